@@ -220,6 +220,7 @@ func (w *World) cutServer() {
 		return
 	}
 	w.Faults.ServerStops++
+	w.Tell("server %s is cut off from the coordinator", s.name)
 	s.cut = true
 	w.lose(s.node, "lease ended")
 	w.After(detection+w.UpTo(2*time.Second), func() {

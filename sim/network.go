@@ -15,12 +15,12 @@ func (w *World) transmit(from, to param.NodeID, deliver func()) {
 		w.Faults.Blocked++
 		return
 	}
-	if w.Chance(w.config.Drop) {
+	if w.Mishap(w.config.Drop, "lost messages") {
 		w.Faults.Dropped++
 		return
 	}
 	w.arrive(to, w.UpTo(w.config.Delay), deliver)
-	if w.Chance(w.config.Repeat) {
+	if w.Mishap(w.config.Repeat, "repeated messages") {
 		w.Faults.Repeated++
 		w.arrive(to, w.UpTo(3*w.config.Delay), deliver)
 	}
@@ -54,12 +54,14 @@ func (w *World) closeWay() {
 		x = way{to.name, from}
 	}
 	w.closed[x] = w.Now() + w.UpTo(3*time.Second)
+	w.Tell("nothing gets from %s to %s", x.from, x.to)
 }
 
 // stall has a server stand still for a while. Nobody takes it for dead.
 func (w *World) stall() {
 	if s := w.pickServer(); s != nil {
 		w.Faults.Stalls++
+		w.Tell("server %s stands still", s.name)
 		s.still = w.Now() + w.UpTo(2*time.Second)
 	}
 }
@@ -67,5 +69,6 @@ func (w *World) stall() {
 // jump sets the coordinator's clock forward.
 func (w *World) jump() {
 	w.Faults.Jumps++
+	w.Tell("the clock of the coordinator jumps")
 	w.ahead += w.UpTo(4 * time.Second)
 }

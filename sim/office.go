@@ -71,9 +71,11 @@ func (w *World) replaceOffice(dies bool) {
 	w.Faults.Coordinators++
 	w.replacing = true
 	if dies {
+		w.Tell("the coordinator dies")
 		o.open = false
 	} else {
 		w.After(w.UpTo(2*time.Second), func() { o.open = false })
+		w.Tell("the coordinator is replaced, and does not know it")
 	}
 	w.After(detection+w.UpTo(time.Second), func() {
 		w.replacing = false

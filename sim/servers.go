@@ -87,6 +87,7 @@ func (w *World) killServer() {
 		return
 	}
 	w.Faults.Servers++
+	w.Tell("server %s dies", s.name)
 	s.alive = false
 	w.lose(s.node, "killed")
 	w.After(w.UpTo(2*time.Second), w.addServer)
@@ -110,6 +111,7 @@ func (w *World) drainServer() {
 		return
 	}
 	w.Faults.Drains++
+	w.Tell("server %s is drained", s.name)
 	w.After(w.UpTo(time.Second), w.addServer)
 	var leave func()
 	leave = func() {
@@ -175,7 +177,7 @@ func (s *server) create(o *coordinator.Create) error {
 	for _, id := range o.Ranges {
 		r := ps.NewRange(w.spec(id))
 		if o.From != nil {
-			if w.Chance(w.config.Damage) {
+			if w.Mishap(w.config.Damage, "damaged parts of checkpoints") {
 				return param.Errorf(param.Corrupt, "part %d of %s is damaged", id, o.From.Dir)
 			}
 			if !w.done[o.From.Dir] || w.disk[o.From.Dir][id] == nil {
@@ -239,7 +241,7 @@ func (s *server) take() {
 		if s.parts[id] != nil || s.ranges[id].Version() != c.Version {
 			continue
 		}
-		if w.Chance(w.config.Full) {
+		if w.Mishap(w.config.Full, "parts of checkpoints that found no room") {
 			w.Faults.Unwritten++
 			s.due = nil
 			s.tell(coordinator.Snapped{Checkpoint: *c, Err: param.Errorf(param.Retryable, "no space left on device")})

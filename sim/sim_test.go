@@ -23,7 +23,7 @@ func small(t testing.TB, overrides ...string) (*job.Job, *plan.Manifest) {
 
 // faulty is a run in which everything goes wrong at once.
 func faulty(j *job.Job, m *plan.Manifest, seed uint64) Config {
-	return Config{Seed: seed, Job: j, Manifest: m, Servers: 1 + int(seed%3), Trainers: 1 + int(seed/3%4),
+	return Config{Job: j, Manifest: m, Servers: 1 + int(seed%3), Trainers: 1 + int(seed/3%4),
 		Drop: 0.05, Repeat: 0.2, Delay: 60 * time.Millisecond, Kills: 4, Stops: 3, Joins: 2, Span: 4 * time.Second}
 }
 
@@ -54,12 +54,12 @@ func TestSameBitsTogether(t *testing.T) {
 
 func sameBits(t *testing.T, j *job.Job, m *plan.Manifest, runs uint64, faulty func(*job.Job, *plan.Manifest, uint64) Config) (total Faults) {
 	t.Helper()
-	want, _, err := Run(Config{Job: j, Manifest: m, Servers: 1, Trainers: 1, Delay: time.Millisecond})
+	want, _, err := Run(agenda.New(0), Config{Job: j, Manifest: m, Servers: 1, Trainers: 1, Delay: time.Millisecond})
 	if err != nil || len(want) == 0 {
 		t.Fatalf("undisturbed run: %v, %d weights", err, len(want))
 	}
-	agenda.Each(t, runs, func(seed uint64) error {
-		got, faults, err := Run(faulty(j, m, seed))
+	agenda.Each(t, runs, func(a *agenda.Agenda) error {
+		got, faults, err := Run(a, faulty(j, m, a.Seed))
 		total.add(faults)
 		if err == nil && !slices.Equal(got, want) {
 			err = errors.New("other parameters")
@@ -176,11 +176,11 @@ func (f Faults) all() int {
 // TestReplay runs a seed twice: the same faults, so that one can be looked into.
 func TestReplay(t *testing.T) {
 	j, m := small(t)
-	_, first, err := Run(faulty(j, m, 17))
+	_, first, err := Run(agenda.New(17), faulty(j, m, 17))
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, second, err := Run(faulty(j, m, 17))
+	_, second, err := Run(agenda.New(17), faulty(j, m, 17))
 	if err != nil {
 		t.Fatal(err)
 	}

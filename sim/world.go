@@ -25,7 +25,6 @@ import (
 
 // Config says what goes wrong in a run. The zero value is a run without faults.
 type Config struct {
-	Seed     uint64
 	Trainers int
 	Servers  int
 	Job      *job.Job
@@ -124,10 +123,10 @@ const horizon = 10 * time.Minute
 var limits = coordinator.Limits{Start: 30 * time.Second, Trainer: 5 * time.Minute, Release: time.Second, Stall: 5 * time.Second, Tries: 4,
 	Checkpoint: 5 * time.Second, Move: 5 * time.Second, Takeover: 5 * time.Second, Return: time.Second}
 
-// Run runs a job to its end and returns the weights of all keys. The error says
+// Run runs a job to its end on a new agenda, and returns the weights of all keys. The error says
 // how the job failed, or that it hung and for whom it waited.
-func Run(config Config) ([]float32, Faults, error) {
-	w := &World{Agenda: agenda.New(config.Seed), config: config, servers: map[param.NodeID]*server{},
+func Run(a *agenda.Agenda, config Config) ([]float32, Faults, error) {
+	w := &World{Agenda: a, config: config, servers: map[param.NodeID]*server{},
 		trainers: map[param.NodeID]*trainerNode{}, terms: map[param.RangeID]map[param.Worker]param.Term{},
 		disk: map[string]map[param.RangeID]*ps.Snapshot{}, done: map[string]bool{}, closed: map[way]time.Duration{}}
 	if config.Council != nil {
@@ -166,14 +165,14 @@ func (w *World) plotFaults() {
 	}{
 		{c.Kills, w.kill}, {c.Stops, w.cutOff},
 		{c.ServerKills, w.killServer}, {c.ServerStops, w.cutServer},
-		{c.ServerJoins, func() { w.Faults.Servers++; w.addServer() }},
+		{c.ServerJoins, func() { w.Faults.Servers++; w.Tell("a server joins"); w.addServer() }},
 		{c.Drains, w.drainServer}, {c.Cuts, w.closeWay}, {c.Stalls, w.stall}, {c.Jumps, w.jump},
 		{c.officeKills(), func() { w.replaceOffice(true) }},
 		{c.Takeovers, func() { w.replaceOffice(false) }},
-		{c.Joins, func() { w.Faults.Joins++; w.addTrainer() }},
+		{c.Joins, func() { w.Faults.Joins++; w.Tell("a trainer joins"); w.addTrainer() }},
 	} {
 		for range fault.times {
-			w.After(w.UpTo(c.Span), fault.do)
+			w.Fault(c.Span, fault.do)
 		}
 	}
 }
@@ -203,6 +202,7 @@ func (w *World) kill() {
 		return
 	}
 	w.Faults.Kills++
+	w.Tell("trainer %s dies", t.name)
 	t.alive = false
 	w.lose(t.node, "killed")
 	w.After(w.UpTo(2*time.Second), w.addTrainer)
@@ -217,6 +217,7 @@ func (w *World) cutOff() {
 		return
 	}
 	w.Faults.Stops++
+	w.Tell("trainer %s is cut off from the coordinator", t.name)
 	t.cut = true
 	w.lose(t.node, "lease ended")
 	w.After(detection+w.UpTo(2*time.Second), func() {

@@ -10,14 +10,18 @@ import (
 
 // Agenda is what will happen.
 type Agenda struct {
+	Seed     uint64
 	Random   *rand.Rand
 	now      time.Duration
 	sequence uint64
 	events   events
+	story
 }
 
 // New returns an empty agenda at time zero.
-func New(seed uint64) *Agenda { return &Agenda{Random: rand.New(rand.NewPCG(seed, 7))} }
+func New(seed uint64) *Agenda {
+	return &Agenda{Seed: seed, Random: rand.New(rand.NewPCG(seed, 7)), story: story{mishaps: map[string]int{}}}
+}
 
 // Now returns the simulated time.
 func (a *Agenda) Now() time.Duration { return a.now }

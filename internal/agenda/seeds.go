@@ -8,10 +8,10 @@ import (
 	"testing"
 )
 
-// Each runs a simulation with many seeds, and tells how many went wrong, and how to run the first of them again.
+// Each runs a simulation with many seeds, and tells how many went wrong, how to run the first of them again, and its short story.
 // PARLEY_SIM_RUNS says how many there are instead of usual, and PARLEY_SIM_SEED which is the first. With fewer
 // than usual, the test ends there: some faults may never have happened.
-func Each(t testing.TB, usual uint64, run func(seed uint64) error) {
+func Each(t testing.TB, usual uint64, run func(*Agenda) error) {
 	t.Helper()
 	if testing.Short() {
 		usual /= 10
@@ -19,9 +19,10 @@ func Each(t testing.TB, usual uint64, run func(seed uint64) error) {
 	runs, first := fromEnvironment(t, "PARLEY_SIM_RUNS", usual), fromEnvironment(t, "PARLEY_SIM_SEED", 0)
 	wrong, example := 0, ""
 	for seed := first; seed < first+runs; seed++ {
-		if err := whole(run, seed); err != nil {
+		if err := whole(run, New(seed)); err != nil {
 			if wrong++; wrong == 1 {
-				example = fmt.Sprintf("seed %d: %v\nrun it again: PARLEY_SIM_SEED=%d PARLEY_SIM_RUNS=1 go test -run '%s$'", seed, err, seed, t.Name())
+				example = fmt.Sprintf("seed %d: %v\nrun it again: PARLEY_SIM_SEED=%d PARLEY_SIM_RUNS=1 go test -run '%s$'\nwith as few faults as it takes:\n%s",
+					seed, err, seed, t.Name(), Shrink(seed, run))
 			}
 		}
 	}
@@ -34,13 +35,13 @@ func Each(t testing.TB, usual uint64, run func(seed uint64) error) {
 }
 
 // whole runs a simulation, and returns a panic of it as an error.
-func whole(run func(uint64) error, seed uint64) (err error) {
+func whole(run func(*Agenda) error, a *Agenda) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%v\n%s", p, debug.Stack())
 		}
 	}()
-	return run(seed)
+	return run(a)
 }
 
 func fromEnvironment(t testing.TB, name string, otherwise uint64) uint64 {

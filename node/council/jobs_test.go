@@ -65,16 +65,16 @@ func TestJobs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want, _, err := sim.Run(sim.Config{Job: j, Manifest: m, Servers: 1, Trainers: 1, Delay: time.Millisecond})
+	want, _, err := sim.Run(agenda.New(0), sim.Config{Job: j, Manifest: m, Servers: 1, Trainers: 1, Delay: time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}
 	var total faults
 	promoted := 0
-	agenda.Each(t, 40, func(seed uint64) error {
-		cryptotest.SetGlobalRandom(t, seed)
+	agenda.Each(t, 40, func(a *agenda.Agenda) error {
+		cryptotest.SetGlobalRandom(t, a.Seed)
 		var w *world
-		config := sim.Config{Seed: seed, Job: j, Manifest: m, Servers: 3, Trainers: 3, Drop: 0.05, Repeat: 0.1, Delay: 60 * time.Millisecond, Span: span,
+		config := sim.Config{Job: j, Manifest: m, Servers: 3, Trainers: 3, Drop: 0.05, Repeat: 0.1, Delay: 60 * time.Millisecond, Span: span,
 			Kills: 2, Stops: 1, Joins: 1, ServerKills: 2, ServerStops: 1, ServerJoins: 1, Drains: 1, Cuts: 2, Stalls: 1, Jumps: 1, Full: 0.1,
 			Council: func(cluster *sim.World) sim.Council {
 				w = newWorld(cluster.Agenda)
@@ -82,7 +82,7 @@ func TestJobs(t *testing.T) {
 				w.plot()
 				return w.jobs
 			}}
-		got, happened, err := sim.Run(config)
+		got, happened, err := sim.Run(a, config)
 		total.add(w.faults)
 		promoted += happened.Promoted
 		if err == nil && !slices.Equal(got, want) {

@@ -216,12 +216,12 @@ func (s *seat) send(to ID, message []byte) {
 			o.turn()
 		}
 	}
-	if !w.calm && w.Chance(0.05) {
+	if !w.calm && w.Mishap(0.05, "lost messages between coordinators") {
 		w.faults.Dropped++
 		return
 	}
 	w.After(s.longDisk+w.UpTo(20*time.Millisecond), deliver)
-	if !w.calm && w.Chance(0.1) {
+	if !w.calm && w.Mishap(0.1, "repeated messages between coordinators") {
 		w.faults.Repeated++
 		w.After(w.UpTo(time.Second), deliver)
 	}

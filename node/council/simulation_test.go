@@ -15,9 +15,9 @@ import (
 // goes on.
 func TestSimulated(t *testing.T) {
 	var total faults
-	agenda.Each(t, 60, func(seed uint64) error {
-		cryptotest.SetGlobalRandom(t, seed) // the library draws from it when a member wants an election
-		f, err := simulate(seed)
+	agenda.Each(t, 60, func(a *agenda.Agenda) error {
+		cryptotest.SetGlobalRandom(t, a.Seed) // the library draws from it when a member wants an election
+		f, err := simulate(a)
 		total.add(f)
 		return err
 	})
@@ -34,7 +34,7 @@ func TestSimulatedAgain(t *testing.T) {
 	var played [2]faults
 	for i := range played {
 		cryptotest.SetGlobalRandom(t, 17)
-		played[i], _ = simulate(17)
+		played[i], _ = simulate(agenda.New(17))
 	}
 	if played[0] != played[1] {
 		t.Errorf("%+v, then %+v", played[0], played[1])
@@ -58,8 +58,8 @@ func newWorld(a *agenda.Agenda) *world {
 	return w
 }
 
-func simulate(seed uint64) (faults, error) {
-	w := newWorld(agenda.New(seed))
+func simulate(a *agenda.Agenda) (faults, error) {
+	w := newWorld(a)
 	w.talk()
 	w.plot()
 	before := -1
@@ -83,7 +83,7 @@ func simulate(seed uint64) (faults, error) {
 // plot has things happen to the members for a while.
 func (w *world) plot() {
 	for range 12 {
-		w.After(w.UpTo(span), w.disturb)
+		w.Fault(span, w.disturb)
 	}
 	w.After(span, func() {
 		w.calm = true
@@ -135,26 +135,33 @@ func (w *world) disturb() {
 	switch w.Random.IntN(8) {
 	case 0, 1:
 		w.faults.PowerCuts++
+		w.Tell("coordinator %d is about to lose power", s.name)
 		s.fuse = 1 + w.Random.IntN(20)
 	case 2:
 		w.faults.Stops++
+		w.Tell("coordinator %d is stopped", s.name)
 		s.down(false)
 		w.After(w.UpTo(2*time.Second), s.start)
 	case 3:
 		w.faults.Pauses++
+		w.Tell("coordinator %d stands still", s.name)
 		s.still = w.Now() + w.UpTo(3*time.Second)
 		s.busy = max(s.busy, s.still)
 	case 4:
 		w.faults.Full++
+		w.Tell("the disk of coordinator %d is full", s.name)
 		s.storage.full = true
 		w.After(w.UpTo(2*time.Second), func() { s.storage.full = false })
 	case 5:
 		w.faults.Slow++
+		w.Tell("the disk of coordinator %d is slow", s.name)
 		s.longDisk = w.UpTo(time.Second)
 	case 6:
 		w.separate(s)
+		w.Tell("coordinator %d is cut off from others", s.name)
 	case 7:
 		w.replace(s)
+		w.Tell("coordinator %d is to be replaced", s.name)
 	}
 }
 
