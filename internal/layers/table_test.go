@@ -32,10 +32,10 @@ var order = [][]string{
 
 	// The wings: parameters, models, data, and the one who says what happens next.
 	{"ps/optim",
-		"trainer/linear", "trainer/softmax", "trainer/fm", "trainer/mlp", "trainer/lsi",
+		"trainer/linear", "trainer/softmax", "trainer/fm", "trainer/neural", "trainer/lsi",
 		"datashard/libsvm", "datashard/vw", "datashard/csv", "datashard/jsonl", "datashard/bow", "datashard/idx",
 		"datashard/columnar", "datashard/npz", "datashard/blockcache", "datashard/avro", "datashard/roaring", "datashard/condition"},
-	{"datashard/lake", "datashard/store"},
+	{"trainer/mlp", "datashard/lake", "datashard/store"},
 	{"datashard/lake/delta", "datashard/lake/iceberg", "datashard/lake/laketest", "datashard/store/protobuf", "datashard/store/rest", "datashard/store/storetest", "datashard/store/postgres/postgrestest"},
 	{"datashard/store/postgres", "datashard/store/kudu", "datashard/store/hbase", "datashard/store/mongodb", "datashard/store/neo4j", "datashard/lake/catalog"},
 	{"ps", "trainer", "datashard", "datashard/export", "coordinator"},

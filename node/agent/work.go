@@ -19,7 +19,9 @@ import (
 	"parley/ps/optim"
 	"parley/ps/psclient"
 	"parley/trainer"
+	"parley/trainer/mlp"
 	"parley/trainer/models"
+	"parley/trainer/neural"
 )
 
 // work is what this node does for one job. Orders come from the session's
@@ -179,8 +181,12 @@ func (w *work) dial(address string) (grpc.ClientConnInterface, error) {
 // servers.
 func modelOf(p *plan.Plan, rule optim.Rule) (trainer.Model, error) {
 	m, train := &p.Job.Model, p.Train
-	return models.New(models.Settings{Model: *m, Layers: p.Layers, Fields: batch.FieldsOrOne(train.Fields), Labels: train.LabelValues(),
+	model, err := models.New(models.Settings{Model: *m, Layers: p.Layers, Fields: batch.FieldsOrOne(train.Fields), Labels: train.LabelValues(),
 		Shares: plan.ClassShares(m, train), Clip: plan.Clip(m, train), Rule: rule})
+	if network, ok := model.(*neural.Model); ok {
+		return mlp.New(network), err
+	}
+	return model, err
 }
 
 func (w *work) fence(m *parleyv1.FenceOrder) {

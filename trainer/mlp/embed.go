@@ -1,207 +1,27 @@
 package mlp
 
 import (
-	"cmp"
-	"fmt"
-	"slices"
-
 	"gorgonia.org/gorgonia"
 
-	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/linalg/parallel"
 )
-
-// embedding is the first layer of wide_deep (Cheng et al., "Wide & deep learning for
-// recommender systems", DLRS 2016). Each column has 1+dim parameters: a weight, of the
-// wide part, which is linear, and an embedding. A row's columns are of fields; those of
-// a field are summed up, value times embedding, and the fields' sums, one behind the
-// other, with a bias each, are what the layers above see:
-//
-//	x_f = Σ_{c in f} value·E_c + b_f        outputs = layers(x) + Σ value·w_c
-//
-// A field that is a number has one unit, the value and a bias. With pairs the output has
-// those of a factorization machine too, all columns with one another (Guo et al.,
-// "DeepFM", IJCAI 2017):
-//
-//	Σ_{c<d} value_c·value_d·⟨E_c, E_d⟩
-type embedding struct {
-	dim    int
-	pairs  bool
-	fields []batch.Field
-	ends   []int // of the fields' units
-}
-
-// newEmbedding returns that of the settings. The error says what cannot be.
-func newEmbedding(s *Settings) (*embedding, error) {
-	e := &embedding{dim: s.Dim, pairs: s.Pairs, fields: s.Fields}
-	units := 0
-	for i, f := range s.Fields {
-		if i == 0 && f.First != 0 || i > 0 && f.First <= s.Fields[i-1].First {
-			return nil, fmt.Errorf("the fields of wide_deep begin at the columns %v, which must ascend from 0", s.Fields)
-		}
-		if units += s.Dim; f.Number {
-			units += 1 - s.Dim
-		}
-		e.ends = append(e.ends, units)
-	}
-	if len(s.Fields) == 0 || s.Layers[1] != units || s.Loss == "softmax" {
-		return nil, fmt.Errorf("wide_deep has fields of %d units, a second layer of %d and the loss %s", units, s.Layers[1], s.Loss)
-	}
-	return e, nil
-}
-
-// outputs returns the number of units.
-func (e *embedding) outputs() int { return e.ends[len(e.ends)-1] }
-
-// units returns those of a field, of a row of them all.
-func (e *embedding) units(row []float32, field int) []float32 {
-	from := 0
-	if field > 0 {
-		from = e.ends[field-1]
-	}
-	return row[from:e.ends[field]]
-}
-
-// field returns the number of the field of a column.
-func (e *embedding) field(column uint32) int {
-	i, found := slices.BinarySearchFunc(e.fields, column, func(f batch.Field, c uint32) int { return cmp.Compare(f.First, c) })
-	if !found {
-		i--
-	}
-	return i
-}
-
-// places are what a batch has of fields: the ends of a row's nonzeros in each.
-type places struct {
-	of   []int    // the field of each column of the batch
-	ends []uint32 // [rows, fields]
-}
-
-// take finds the fields of a batch, whose columns are called columns, or by their
-// place.
-func (p *places) take(e *embedding, rows *sparse, columns []uint32) {
-	p.of = resize(p.of, rows.columns)
-	for i := range p.of {
-		c := uint32(i)
-		if columns != nil {
-			c = columns[i]
-		}
-		p.of[i] = e.field(c)
-	}
-	p.find(rows, len(e.fields), func(i uint32) int { return p.of[i] })
-}
-
-func (p *places) find(rows *sparse, fields int, of func(i uint32) int) {
-	p.ends = resize(p.ends, rows.rows()*fields)
-	for r := range rows.rows() {
-		at, end := rows.offsets[r], rows.offsets[r+1]
-		for f := range fields {
-			for at < end && of(rows.index[at]) <= f {
-				at++
-			}
-			p.ends[r*fields+f] = at
-		}
-	}
-}
-
-// forward sets x [rows, outputs] and wide, one a row, for the embeddings [columns, 1+dim].
-// sums, if not nil, become those of the rows' embeddings [rows, dim], with pairs.
-func (e *embedding) forward(x, wide, sums []float32, rows *sparse, ends []uint32, embeddings, bias []float32) {
-	n, fields, outputs := rows.rows(), len(e.fields), e.outputs()
-	parallel.Do((n+rowPart-1)/rowPart, len(rows.values)*(4+e.dim/8)+n*fields*8, func(part int) {
-		sum, all, squares := make([]float32, 1+e.dim), make([]float32, e.dim), make([]float32, e.dim)
-		for r := part * rowPart; r < min(n, (part+1)*rowPart); r++ {
-			lo, total := rows.offsets[r], float32(0)
-			for f := range fields {
-				hi := ends[r*fields+f]
-				linalg.MulRow(sum, rows.index[lo:hi], rows.values[lo:hi], embeddings)
-				total += sum[0]
-				if e.fields[f].Number {
-					sum[1] = 0
-					for _, v := range rows.values[lo:hi] {
-						sum[1] += v
-					}
-				}
-				to := e.units(x[r*outputs:], f)
-				for k, b := range e.units(bias, f) {
-					to[k] = sum[1+k] + b
-				}
-				lo = hi
-			}
-			if e.pairs {
-				lo, hi := rows.offsets[r], rows.offsets[r+1]
-				linalg.FactorSums(all, squares, rows.index[lo:hi], rows.values[lo:hi], embeddings)
-				total += float32(linalg.Pairs(all, squares))
-				if sums != nil {
-					copy(sums[r*e.dim:], all)
-				}
-			}
-			wide[r] = total
-		}
-	})
-}
-
-// gradient sets d [columns, 1+dim], which has the embeddings at first, to the derivative for
-// that of x and of wide; turned are the rows' transpose, sums those of forward. slopes is
-// room.
-func (e *embedding) gradient(d, dx, dwide, sums []float32, turned *sparse, of []int, slopes []float32) []float32 {
-	rows, width, outputs := len(dwide), 1+e.dim, e.outputs()
-	slopes = resize(slopes, rows*width*len(e.fields)) // [fields, rows, 1+dim]
-	for f := range e.fields {
-		for r := range rows {
-			to := slopes[(f*rows+r)*width:][:width]
-			to[0] = dwide[r]
-			if clear(to[1:]); !e.fields[f].Number {
-				copy(to[1:], e.units(dx[r*outputs:], f))
-			}
-			if e.pairs {
-				for k, s := range sums[r*e.dim : (r+1)*e.dim] {
-					to[1+k] += float32(dwide[r] * s)
-				}
-			}
-		}
-	}
-	n := turned.rows()
-	const part = 64
-	parallel.Do((n+part-1)/part, len(turned.values)*(4+e.dim/8)+n*8, func(i int) {
-		own := make([]float32, width)
-		for c := i * part; c < min(n, (i+1)*part); c++ {
-			lo, hi := turned.offsets[c], turned.offsets[c+1]
-			f, to := of[c], d[c*width:(c+1)*width]
-			copy(own, to)
-			linalg.MulRow(to, turned.index[lo:hi], turned.values[lo:hi], slopes[f*rows*width:(f+1)*rows*width])
-			if e.pairs { // a column is no pair with itself
-				var share float32
-				for q := lo; q < hi; q++ {
-					v := turned.values[q]
-					share += float32(dwide[turned.index[q]] * float32(v*v))
-				}
-				for k, w := range own[1:] {
-					to[1+k] -= float32(share * w)
-				}
-			}
-		}
-	})
-	return slopes
-}
 
 // embed is the node of x, wide that of the linear part. The embeddings and the weights of
 // the wide part are two inputs for gorgonia and one memory: both derivatives are made
 // by that of x, which comes last.
 func (g *graph) embed() *op {
-	e, out := g.embedding, g.embedding.outputs()
+	e, out := g.embedding, g.embedding.Outputs()
 	x := newValue(1, out)
 	return &op{name: "x0", inputs: []int{2, 1}, output: 2, out: x,
 		do: func(in [][]float32) {
-			g.wide, g.sums = resize(g.wide, g.rows), resize(g.sums, g.rows*e.dim)
-			e.forward(x.room(g.rows*out), g.wide, g.sums, &g.input.rows, g.input.places.ends, in[0], in[1])
+			g.wide, g.sums = resize(g.wide, g.rows), resize(g.sums, g.rows*g.settings.Dim)
+			e.Forward(x.room(g.rows*out), g.wide, g.sums, g.input, in[0], in[1])
 		},
 		diff: func(in gorgonia.Nodes, _, dx *gorgonia.Node) gorgonia.Nodes {
 			de := newValue(in[0].Shape()...)
 			embeddings := &op{name: "dE", inputs: []int{2}, output: 2, out: de, do: func(in [][]float32) {
 				de.data = g.weights[0].data // which nothing behind x0 reads
-				g.slopesOf = e.gradient(de.data, in[0], g.dwide, g.sums, &g.input.turned, g.input.places.of, g.slopesOf)
+				g.slopesOf = e.Gradient(de.data, in[0], g.dwide, g.sums, g.input, g.slopesOf)
 			}}
 			return gorgonia.Nodes{g.apply(embeddings, dx), g.apply(biasSlope(0, out), dx)}
 		}}

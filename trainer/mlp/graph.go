@@ -11,6 +11,7 @@ import (
 	"gorgonia.org/tensor"
 
 	"parley/internal/batch"
+	"parley/trainer/neural"
 )
 
 // graph is the loss of a batch as an expression of the parameters, which gorgonia has
@@ -22,8 +23,8 @@ import (
 // dependencies. Gorgonia's tape machine gives the same bits, but starts a goroutine and
 // locks a thread for each run, which takes longer than a small network's step.
 type graph struct {
-	settings  *Settings
-	embedding *embedding // of wide_deep, else nil
+	settings  *neural.Settings
+	embedding *neural.Embedding // of wide_deep, else nil
 	expr      *gorgonia.ExprGraph
 	tape      []step
 	values    map[*gorgonia.Node]*value // of all nodes
@@ -33,7 +34,7 @@ type graph struct {
 
 	block *batch.Block
 	rows  int
-	input *input
+	input *neural.Input
 	loss  float64
 	p     []float64 // an element an output
 
@@ -52,7 +53,7 @@ type step struct {
 var building sync.Mutex
 
 // newGraph returns the graph of a model.
-func newGraph(s *Settings, e *embedding) *graph {
+func newGraph(s *neural.Settings, e *neural.Embedding) *graph {
 	building.Lock()
 	defer building.Unlock()
 	expr := gorgonia.NewGraph()
@@ -61,7 +62,7 @@ func newGraph(s *Settings, e *embedding) *graph {
 	for i := range s.Layers.Count() {
 		in, out := s.Layers[i], s.Layers[i+1]
 		if i == 0 {
-			out = s.width()
+			out = s.Width()
 		}
 		w, b := newValue(out, in), newValue(s.Layers[i+1])
 		g.weights, g.biases = append(g.weights, w), append(g.biases, b)
@@ -79,7 +80,7 @@ func newGraph(s *Settings, e *embedding) *graph {
 		default:
 			x = g.apply(g.first(), weights[0], biases[0])
 		}
-		if !s.activated(i) {
+		if !s.Activated(i) {
 			continue
 		}
 		x = g.apply(g.activation(i), x)
@@ -118,7 +119,7 @@ func (g *graph) apply(o *op, inputs ...*gorgonia.Node) *gorgonia.Node {
 func (g *graph) run(b *batch.Block, state []float32) (loss float64) {
 	layers := g.settings.Layers
 	g.block, g.rows, g.loss = b, b.Rows(), 0
-	g.input = b.Ready.(*input)
+	g.input = b.Ready.(*neural.Input)
 	tail := g.lend(state)
 	for _, s := range g.tape {
 		for i, a := range s.arg {
@@ -264,12 +265,12 @@ func (g *graph) first() *op {
 	out := g.settings.Layers[1]
 	z := newValue(1, out)
 	return &op{name: "z0", inputs: []int{2, 1}, output: 2, out: z,
-		do: func(in [][]float32) { g.input.forward(z.room(g.rows*out), in[0], in[1]) },
+		do: func(in [][]float32) { g.input.Forward(z.room(g.rows*out), in[0], in[1]) },
 		diff: func(in gorgonia.Nodes, _, dz *gorgonia.Node) gorgonia.Nodes {
 			dw := newValue(in[0].Shape()...)
 			weights := &op{name: "dW0", inputs: []int{2}, output: 2, out: dw, do: func(in [][]float32) {
 				dw.data = g.weights[0].data // which nothing behind z0 reads
-				g.input.gradient(dw.data, in[0], out)
+				g.input.Gradient(dw.data, in[0], out)
 			}}
 			return gorgonia.Nodes{g.apply(weights, dz), g.apply(biasSlope(0, out), dz)}
 		}}
@@ -279,13 +280,13 @@ func (g *graph) layer(i int) *op {
 	inputs, out := g.settings.Layers[i], g.settings.Layers[i+1]
 	z := newValue(1, out)
 	return &op{name: fmt.Sprintf("z%d", i), inputs: []int{2, 2, 1}, output: 2, out: z,
-		do: func(in [][]float32) { forward(z.room(g.rows*out), in[0], in[1], in[2]) },
+		do: func(in [][]float32) { neural.Forward(z.room(g.rows*out), in[0], in[1], in[2]) },
 		diff: func(in gorgonia.Nodes, _, dz *gorgonia.Node) gorgonia.Nodes {
 			dx, dw := newValue(1, inputs), newValue(in[1].Shape()...)
 			input := &op{name: fmt.Sprintf("dx%d", i), inputs: []int{2, 2}, output: 2, out: dx,
-				do: func(in [][]float32) { backward(dx.room(g.rows*inputs), in[0], in[1], inputs, out) }}
+				do: func(in [][]float32) { neural.Backward(dx.room(g.rows*inputs), in[0], in[1], inputs, out) }}
 			weights := &op{name: fmt.Sprintf("dW%d", i), inputs: []int{2, 2}, output: 2, out: dw,
-				do: func(in [][]float32) { weightGradient(dw.room(out*inputs), in[0], in[1], inputs, out) }}
+				do: func(in [][]float32) { neural.WeightGradient(dw.room(out*inputs), in[0], in[1], inputs, out) }}
 			return gorgonia.Nodes{g.apply(input, dz, in[1]), g.apply(weights, dz, in[0]), g.apply(biasSlope(i, out), dz)}
 		}}
 }
@@ -293,17 +294,17 @@ func (g *graph) layer(i int) *op {
 func biasSlope(i, out int) *op {
 	db := newValue(out)
 	return &op{name: fmt.Sprintf("db%d", i), inputs: []int{2}, output: 1, out: db,
-		do: func(in [][]float32) { biasGradient(db.room(out), in[0]) }}
+		do: func(in [][]float32) { neural.BiasGradient(db.room(out), in[0]) }}
 }
 
 func (g *graph) activation(i int) *op {
-	f, units := activations[g.settings.Activation], g.settings.Layers[i+1]
+	units := g.settings.Layers[i+1]
 	y, dz := newValue(1, units), newValue(1, units)
 	return &op{name: fmt.Sprintf("y%d", i), inputs: []int{2}, output: 2, out: y,
-		do: func(in [][]float32) { activate(f, y.room(g.rows*units), in[0]) },
+		do: func(in [][]float32) { g.settings.Activate(y.room(g.rows*units), in[0]) },
 		diff: func(in gorgonia.Nodes, y, dy *gorgonia.Node) gorgonia.Nodes {
 			slope := &op{name: fmt.Sprintf("dz%d", i), inputs: []int{2, 2, 2}, output: 2, out: dz,
-				do: func(in [][]float32) { deactivate(f, dz.room(g.rows*units), in[2], in[0], in[1]) }}
+				do: func(in [][]float32) { g.settings.Deactivate(dz.room(g.rows*units), in[2], in[0], in[1]) }}
 			return gorgonia.Nodes{g.apply(slope, in[0], y, dy)}
 		}}
 }
@@ -315,7 +316,7 @@ func (g *graph) dropout(i int) *op {
 		y := newValue(1, units)
 		return &op{name: fmt.Sprintf("%s%d", name, i), inputs: []int{2}, output: 2, out: y,
 			do: func(in [][]float32) {
-				drop(y.room(g.rows*units), in[0], g.settings.Dropout, g.block.Seed+uint64(i)<<48)
+				neural.Drop(y.room(g.rows*units), in[0], g.settings.Dropout, g.block.Seed+uint64(i)<<48)
 			}}
 	}
 	o := dropped("drop")
@@ -334,7 +335,7 @@ func (g *graph) lossOf() *op {
 			dz := slope.room(g.rows * out)
 			for r, label := range g.block.Labels {
 				lo, hi := r*out, (r+1)*out
-				g.loss += g.settings.rowLoss(dz[lo:hi], in[0][lo:hi], g.p, label, batch.Weight(g.block.Weights, r))
+				g.loss += g.settings.RowLoss(dz[lo:hi], in[0][lo:hi], g.p, label, batch.Weight(g.block.Weights, r))
 			}
 			loss.room(1)[0] = float32(g.loss)
 		},

@@ -1,97 +1,27 @@
-// Package mlp has neural networks with fully connected layers. There is an activation
-// function after each layer but the last:
-//
-//	z_i = x_i·W_iᵀ + b_i        x_{i+1} = activation(z_i)
-//
-// The loss depends on the outputs of the last layer. It is softmax (cross entropy over
-// classes), logistic (two classes, one output) or mse (half the squared error of a
-// number, one output). The objective is the mean of the row losses. With embeddings in
-// front, the model is wide_deep (embed.go).
-//
-// layer.go has what a layer computes: in float32, with sums in one order. So the bits are
-// the same on every machine and with any number of cores. graph.go finds the gradients.
-// It makes a graph of gorgonia once, and uses it again. The nodes of the graph are the
-// functions of layer.go, and gorgonia differentiates it (docs/adr/0018-networks.md).
-//
-// Rows are sparse. The first layer multiplies only their nonzeros, unless more than half
-// of the values are nonzero. plan.Layers says which keys the parameters have. Package
-// trainer gives a Model blocks to learn from, and data shards to evaluate. Prediction
-// calls Predict and Probabilities.
+// Package mlp finds the gradients of the networks of package neural. It makes a graph of
+// gorgonia once, and uses it again. The nodes of the graph are the functions of the layers,
+// and gorgonia differentiates it (docs/adr/0018-networks.md). Package trainer gives a Model
+// blocks to learn from.
 package mlp
 
 import (
 	"slices"
-	"strconv"
 	"sync"
 
 	"parley/internal/batch"
-	"parley/internal/linalg"
-	"parley/internal/param"
-	"parley/internal/plan"
+	"parley/trainer/neural"
 )
 
-// Settings are what models differ in.
-type Settings struct {
-	Layers     plan.Layers // units from the inputs to the outputs
-	Activation string      // relu, tanh or gelu
-	Loss       string      // softmax, logistic or mse
-	Dropout    float64     // share of the hidden units that a row of a batch goes without, in [0, 1)
-	Labels     []float32   // of softmax's classes, ascending
-	Positive   float32     // label of the positive class, for logistic; every other is negative
-	// Dim is the length of the columns' embeddings of wide_deep, 0 of mlp, and Fields are what
-	// is summed up to one embedding each, or is a number. The layers begin with the columns
-	// and then Dim units a field, one a number. Pairs adds those of a factorization machine.
-	Dim    int
-	Fields []batch.Field
-	Pairs  bool
-}
-
-// width returns the parameters of a column.
-func (s *Settings) width() int { return s.Layers.Width(s.Dim) }
-
-// activated reports whether an activation is behind a layer: all but the last, and what
-// embeds.
-func (s *Settings) activated(i int) bool { return i+1 < s.Layers.Count() && (i > 0 || s.Dim == 0) }
-
-// Model learns and predicts. It holds no parameters; any number of goroutines may use
+// Model is a network that learns. It holds no parameters; any number of goroutines may use
 // it at once.
 type Model struct {
-	settings  Settings
-	embedding *embedding // of wide_deep, else nil
-	mu        sync.Mutex
-	graphs    []*graph // that nobody uses
+	*neural.Model
+	mu     sync.Mutex
+	graphs []*graph // that nobody uses
 }
 
-// New returns a model. The error is Invalid.
-func New(s Settings) (*Model, error) {
-	outputs := 1
-	if s.Loss == "softmax" {
-		outputs = len(s.Labels)
-	}
-	switch {
-	case len(s.Layers) < 2 || slices.Min(s.Layers) < 1:
-		return nil, param.Errorf(param.Invalid, "model mlp has no layers %v: there must be two numbers or more, of one unit or more", s.Layers)
-	case s.Loss != "softmax" && s.Loss != "logistic" && s.Loss != "mse":
-		return nil, param.Errorf(param.Invalid, "model mlp has no loss %q: softmax, logistic or mse", s.Loss)
-	case s.Layers[len(s.Layers)-1] != outputs:
-		return nil, param.Errorf(param.Invalid, "model mlp ends with %d units, and the loss %s needs %d", s.Layers[len(s.Layers)-1], s.Loss, outputs)
-	case activations[s.Activation] == nil:
-		return nil, param.Errorf(param.Invalid, "model mlp has no activation %q: relu, tanh or gelu", s.Activation)
-	case !(s.Dropout >= 0 && s.Dropout < 1):
-		return nil, param.Errorf(param.Invalid, "model mlp has no dropout %v: at least 0 and below 1", s.Dropout)
-	}
-	m := &Model{settings: s}
-	if s.Dim > 0 {
-		var err error
-		if m.embedding, err = newEmbedding(&s); err != nil {
-			return nil, param.Errorf(param.Invalid, "%w", err)
-		}
-	}
-	return m, nil
-}
-
-// Classes returns the number of classes of the softmax loss.
-func (m *Model) Classes() int { return len(m.settings.Labels) }
+// New returns what trains a network.
+func New(network *neural.Model) *Model { return &Model{Model: network} }
 
 // Learn returns the gradient of the sum of a block's row losses, each times its row's
 // weight, at the parameters, in their memory, and the sum of the losses. The
@@ -107,27 +37,6 @@ func (m *Model) Learn(b *batch.Block, state []float32) (gradient []float32, loss
 	return state, g.run(b, state)
 }
 
-// Prepare makes the block's input of the first layer.
-func (m *Model) Prepare(b *batch.Block) {
-	in, ok := b.Ready.(*input)
-	if !ok {
-		in = new(input)
-		b.Ready = in
-	}
-	columns := len(b.Columns) - 1 // without the bias's, which is the last one
-	if b.Columns == nil {
-		columns = m.settings.Layers[0]
-	}
-	if b.Rows() == 0 {
-		return
-	}
-	e := m.embedding
-	in.take(b, columns, e != nil)
-	if e != nil {
-		in.places.take(e, &in.rows, b.Columns)
-	}
-}
-
 // graph returns a graph that nobody uses.
 func (m *Model) graph() *graph {
 	m.mu.Lock()
@@ -137,7 +46,7 @@ func (m *Model) graph() *graph {
 		m.graphs = m.graphs[:n-1]
 		return g
 	}
-	return newGraph(&m.settings, m.embedding)
+	return newGraph(m.Settings(), m.Embedding())
 }
 
 func (m *Model) giveBack(g *graph) {
@@ -146,53 +55,5 @@ func (m *Model) giveBack(g *graph) {
 	m.graphs = append(m.graphs, g)
 }
 
-// Locate names the layer of which a gradient holds NaN or an infinity, "" if none
-// does.
-func (m *Model) Locate(gradient []float32) string {
-	if linalg.Finite(gradient) {
-		return ""
-	}
-	layers := m.settings.Layers
-	tail := len(gradient) - layers.Tail()
-	last := "layer 0"
-	for i := 1; i < layers.Count(); i++ {
-		from, to := layers.Weights(i)
-		if !linalg.Finite(gradient[tail+from : tail+to]) {
-			last = "layer " + strconv.Itoa(i)
-		}
-	}
-	return last
-}
-
-// classOf returns the number of the class with a label. Jobs whose data has other
-// labels are refused before training.
-func (s *Settings) classOf(label float32) int {
-	k, ok := slices.BinarySearch(s.Labels, label)
-	if !ok {
-		panic("mlp: a label that is not a class's")
-	}
-	return k
-}
-
-// rowLoss sets slope to the derivative of the loss of a row with respect to its
-// outputs, and returns the loss; both times the row's weight. p is room for as many
-// float64s as there are outputs.
-func (s *Settings) rowLoss(slope, outputs []float32, p []float64, label float32, weight float64) (loss float64) {
-	switch s.Loss {
-	case "softmax":
-		for k, z := range outputs {
-			p[k] = float64(z)
-		}
-		y := s.classOf(label)
-		loss = linalg.Softmax(p, p) - float64(outputs[y])
-		p[y]--
-	case "logistic":
-		loss, p[0] = linalg.Logistic(float64(outputs[0]), label == s.Positive)
-	default:
-		loss, p[0] = linalg.Squared(float64(outputs[0]), float64(label))
-	}
-	for k, g := range p {
-		slope[k] = float32(g * weight)
-	}
-	return float64(loss * weight)
-}
+// resize returns n elements, of any values, in the memory of s if they fit.
+func resize(s []float32, n int) []float32 { return slices.Grow(s[:0], n)[:n] }

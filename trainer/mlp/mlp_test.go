@@ -14,6 +14,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/metric"
 	"parley/internal/plan"
+	"parley/trainer/neural"
 )
 
 // draw returns rows of a share of nonzeros in some columns, with labels below
@@ -39,18 +40,18 @@ func draw(rng *rand.Rand, rows, columns, classes int, share float64, weighted bo
 	return c, b
 }
 
-func newModel(t *testing.T, s Settings) *Model {
+func newModel(t testing.TB, s neural.Settings) *Model {
 	t.Helper()
-	m, err := New(s)
+	m, err := neural.New(s)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return m
+	return New(m)
 }
 
 // parameters draws those of all keys.
-func parameters(rng *rand.Rand, s Settings) []float32 {
-	p := make([]float32, s.Layers[0]*s.width()+s.Layers.Tail())
+func parameters(rng *rand.Rand, s neural.Settings) []float32 {
+	p := make([]float32, s.Layers[0]*s.Width()+s.Layers.Tail())
 	for i := range p {
 		p[i] = float32(rng.NormFloat64() / 2)
 	}
@@ -58,18 +59,18 @@ func parameters(rng *rand.Rand, s Settings) []float32 {
 }
 
 // settings are models of every loss, activation and depth.
-func settings() (all []Settings) {
+func settings() (all []neural.Settings) {
 	for _, activation := range []string{"relu", "tanh", "gelu"} {
 		all = append(all,
-			Settings{Layers: plan.Layers{7, 5, 3}, Activation: activation, Loss: "softmax", Labels: []float32{0, 1, 2}},
-			Settings{Layers: plan.Layers{7, 6, 5, 1}, Activation: activation, Loss: "logistic", Positive: 1},
-			Settings{Layers: plan.Layers{7, 4, 1}, Activation: activation, Loss: "mse"},
-			Settings{Layers: plan.Layers{7, 6, 5, 3}, Activation: activation, Loss: "softmax", Labels: []float32{0, 1, 2}, Dropout: 0.4},
-			Settings{Layers: plan.Layers{7, 5, 5, 1}, Activation: activation, Loss: "logistic", Positive: 1, Dim: 2, Fields: []batch.Field{{}, {First: 3}, {First: 6, Number: true}}},
-			Settings{Layers: plan.Layers{7, 9, 8, 4, 1}, Activation: activation, Loss: "mse", Dim: 9, Fields: []batch.Field{{}}, Dropout: 0.3},
-			Settings{Layers: plan.Layers{7, 7, 4, 1}, Activation: activation, Loss: "logistic", Positive: 1, Dim: 3, Pairs: true, Fields: []batch.Field{{}, {First: 2, Number: true}, {First: 3}}})
+			neural.Settings{Layers: plan.Layers{7, 5, 3}, Activation: activation, Loss: "softmax", Labels: []float32{0, 1, 2}},
+			neural.Settings{Layers: plan.Layers{7, 6, 5, 1}, Activation: activation, Loss: "logistic", Positive: 1},
+			neural.Settings{Layers: plan.Layers{7, 4, 1}, Activation: activation, Loss: "mse"},
+			neural.Settings{Layers: plan.Layers{7, 6, 5, 3}, Activation: activation, Loss: "softmax", Labels: []float32{0, 1, 2}, Dropout: 0.4},
+			neural.Settings{Layers: plan.Layers{7, 5, 5, 1}, Activation: activation, Loss: "logistic", Positive: 1, Dim: 2, Fields: []batch.Field{{}, {First: 3}, {First: 6, Number: true}}},
+			neural.Settings{Layers: plan.Layers{7, 9, 8, 4, 1}, Activation: activation, Loss: "mse", Dim: 9, Fields: []batch.Field{{}}, Dropout: 0.3},
+			neural.Settings{Layers: plan.Layers{7, 7, 4, 1}, Activation: activation, Loss: "logistic", Positive: 1, Dim: 3, Pairs: true, Fields: []batch.Field{{}, {First: 2, Number: true}, {First: 3}}})
 	}
-	return append(all, Settings{Layers: plan.Layers{7, 3}, Activation: "relu", Loss: "softmax", Labels: []float32{0, 1, 2}})
+	return append(all, neural.Settings{Layers: plan.Layers{7, 3}, Activation: "relu", Loss: "softmax", Labels: []float32{0, 1, 2}})
 }
 
 // learn prepares and learns.
@@ -79,8 +80,8 @@ func learn(m *Model, b *batch.Block, state []float32) ([]float32, float64) {
 }
 
 // naiveLoss is the loss of a block in float64, by its definition.
-func naiveLoss(s Settings, b *batch.Block, p []float64) (sum float64) {
-	tail := p[s.Layers[0]*s.width():]
+func naiveLoss(s neural.Settings, b *batch.Block, p []float64) (sum float64) {
+	tail := p[s.Layers[0]*s.Width():]
 	for r, label := range b.Labels {
 		x := make([]float64, s.Layers[0])
 		for q := b.Offsets[r]; q < b.Offsets[r+1]-1; q++ {
@@ -90,7 +91,7 @@ func naiveLoss(s Settings, b *batch.Block, p []float64) (sum float64) {
 		for i := range s.Layers.Count() {
 			in, out := s.Layers[i], s.Layers[i+1]
 			if i == 0 && s.Dim > 0 {
-				x, wide = naiveEmbedded(s, x, p[:s.Layers[0]*s.width()], tail[s.Layers.TailWeights():])
+				x, wide = naiveEmbedded(s, x, p[:s.Layers[0]*s.Width()], tail[s.Layers.TailWeights():])
 				continue
 			}
 			from, _ := s.Layers.Biases(i)
@@ -133,7 +134,7 @@ func naiveLoss(s Settings, b *batch.Block, p []float64) (sum float64) {
 }
 
 // naiveEmbedded returns the units above the embeddings of a row, and its wide part.
-func naiveEmbedded(s Settings, x, table, bias []float64) (y []float64, wide float64) {
+func naiveEmbedded(s neural.Settings, x, table, bias []float64) (y []float64, wide float64) {
 	y = slices.Clone(bias[:s.Layers[1]])
 	unit, next := 0, 0 // the first of the column's field, and the one behind
 	row := func(c int) []float64 { return table[c*(1+s.Dim) : (c+1)*(1+s.Dim)] }
@@ -166,7 +167,7 @@ func naiveEmbedded(s Settings, x, table, bias []float64) (y []float64, wide floa
 	return y, wide
 }
 
-func naiveRow(s Settings, z []float64, label float32) float64 {
+func naiveRow(s neural.Settings, z []float64, label float32) float64 {
 	switch s.Loss {
 	case "softmax":
 		total := 0.0
@@ -216,7 +217,7 @@ func TestWaysAgree(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	for _, s := range settings() {
 		m := newModel(t, s)
-		width, tail := s.width(), s.Layers.Tail()
+		width, tail := s.Width(), s.Layers.Tail()
 		var group sync.WaitGroup
 		for range 20 {
 			rows, share := 1+rng.IntN(40), rng.Float64()
@@ -255,7 +256,7 @@ func TestTapeMachine(t *testing.T) {
 	rng := rand.New(rand.NewPCG(11, 12))
 	for _, s := range settings() {
 		m := newModel(t, s)
-		g := newGraph(&m.settings, m.embedding)
+		g := newGraph(m.Settings(), m.Embedding())
 		_, b := draw(rng, 9, s.Layers[0], max(2, len(s.Labels)), 0.5, true)
 		m.Prepare(b)
 		p := parameters(rng, s)
@@ -278,41 +279,6 @@ func TestTapeMachine(t *testing.T) {
 		}
 		if g.loss != loss {
 			t.Errorf("%+v: loss %v, want %v", s, g.loss, loss)
-		}
-	}
-}
-
-// TestFullRows compares both ways of the first layer.
-func TestFullRows(t *testing.T) {
-	rng := rand.New(rand.NewPCG(5, 6))
-	for range 50 {
-		rows, columns, width := 1+rng.IntN(60), 1+rng.IntN(60), 1+rng.IntN(70)
-		in := input{rows: sparse{columns: columns, offsets: []uint32{0}}}
-		for range rows {
-			for c := range columns {
-				if rng.Float64() < 0.7 {
-					in.rows.index, in.rows.values = append(in.rows.index, uint32(c)), append(in.rows.values, float32(rng.NormFloat64()))
-				}
-			}
-			in.rows.offsets = append(in.rows.offsets, uint32(len(in.rows.index)))
-		}
-		table, bias, dz := make([]float32, columns*width), make([]float32, width), make([]float32, rows*width)
-		for _, x := range [][]float32{table, bias, dz} {
-			for i := range x {
-				x[i] = float32(rng.NormFloat64())
-			}
-		}
-		in.prepare(true)
-		in.rows.transpose(&in.turned)
-		z, dw := make([]float32, rows*width), make([]float32, columns*width)
-		in.forward(z, table, bias)
-		in.gradient(dw, dz, width)
-		z2, dw2 := make([]float32, rows*width), make([]float32, columns*width)
-		in.rows.mul(z2, table, width)
-		addBias(z2, bias)
-		in.turned.mul(dw2, dz, width)
-		if !slices.Equal(z, z2) || !slices.Equal(dw, dw2) {
-			t.Fatalf("%d rows of %d columns, %d wide: other bits", rows, columns, width)
 		}
 	}
 }
@@ -344,9 +310,9 @@ func TestEvaluateEqualsLearn(t *testing.T) {
 		of.Own(int64(s.Layers[0]))
 		var theirs []float32
 		for _, c := range of.Names {
-			theirs = append(theirs, p[int(c)*s.width():][:s.width()]...)
+			theirs = append(theirs, p[int(c)*s.Width():][:s.Width()]...)
 		}
-		m.Evaluate(of, few, append(theirs, p[s.Layers[0]*s.width():]...), own)
+		m.Evaluate(of, few, append(theirs, p[s.Layers[0]*s.Width():]...), own)
 		if s.Dim > 0 && (own.Loss != whole.Loss || len(of.Names) == s.Layers[0]) {
 			t.Errorf("%+v: loss %v over the %d columns of two rows, want %v", s, own.Loss, len(of.Names), whole.Loss)
 		}
@@ -366,7 +332,7 @@ func TestEvaluateEqualsLearn(t *testing.T) {
 }
 
 func TestLocate(t *testing.T) {
-	s := Settings{Layers: plan.Layers{2, 3, 4, 1}, Activation: "relu", Loss: "mse"}
+	s := neural.Settings{Layers: plan.Layers{2, 3, 4, 1}, Activation: "relu", Loss: "mse"}
 	m := newModel(t, s)
 	g := make([]float32, 2*3+s.Layers.Tail())
 	if got := m.Locate(g); got != "" {
@@ -383,26 +349,6 @@ func TestLocate(t *testing.T) {
 	}
 }
 
-func TestRefused(t *testing.T) {
-	good := Settings{Layers: plan.Layers{2, 3, 1}, Activation: "relu", Loss: "mse"}
-	for i, change := range []func(s *Settings){
-		func(s *Settings) { s.Layers = plan.Layers{2} },
-		func(s *Settings) { s.Layers = plan.Layers{2, 0, 1} },
-		func(s *Settings) { s.Layers = plan.Layers{2, 3, 2} },
-		func(s *Settings) { s.Activation = "sine" },
-		func(s *Settings) { s.Loss = "hinge" },
-		func(s *Settings) { s.Dropout = 1 },
-		func(s *Settings) { s.Loss, s.Labels = "softmax", []float32{0, 1} },
-	} {
-		s := good
-		change(&s)
-		if _, err := New(s); err == nil {
-			t.Errorf("%d: accepted %+v", i, s)
-		}
-	}
-	newModel(t, good)
-}
-
 // BenchmarkLearn is a step of the sizes of digits, with a share of the pixels.
 func BenchmarkLearn(b *testing.B) {
 	rng := rand.New(rand.NewPCG(9, 10))
@@ -412,12 +358,9 @@ func BenchmarkLearn(b *testing.B) {
 	}{{128, 128, 0.19}, {256, 256, 0.19}, {256, 256, 1}} {
 		layers := plan.Layers{784, c.hidden, 10}
 		b.Run(fmt.Sprintf("%dx784-%d-10/share=%g", c.rows, c.hidden, c.share), func(b *testing.B) {
-			m, err := New(Settings{Layers: layers, Activation: "relu", Loss: "softmax", Labels: []float32{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}})
-			if err != nil {
-				b.Fatal(err)
-			}
+			m := newModel(b, neural.Settings{Layers: layers, Activation: "relu", Loss: "softmax", Labels: []float32{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}})
 			_, block := draw(rng, c.rows, 784, 10, c.share, false)
-			p := parameters(rng, m.settings)
+			p := parameters(rng, *m.Settings())
 			state := make([]float32, len(p))
 			b.ReportAllocs()
 			for b.Loop() {

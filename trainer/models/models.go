@@ -1,5 +1,5 @@
 // Package models makes the models that learn, evaluate and predict: New chooses their
-// package by the kind. Nodes make them to train, the command line makes them to predict.
+// package by the kind. Nodes make them to train, package predict makes them to predict.
 package models
 
 import (
@@ -10,7 +10,7 @@ import (
 	"parley/trainer/fm"
 	"parley/trainer/linear"
 	"parley/trainer/lsi"
-	"parley/trainer/mlp"
+	"parley/trainer/neural"
 	"parley/trainer/softmax"
 )
 
@@ -72,7 +72,8 @@ var constructors = map[string]func(s *Settings) (trainer.Model, error){
 	"lsi":       func(s *Settings) (trainer.Model, error) { return lsi.New(s.Model.Topics) },
 }
 
-// New returns a model of the kind that its job names. The error is param.Invalid.
+// New returns a model of the kind that its job names. A network learns only when mlp.New has
+// added its gradients. The error is param.Invalid.
 func New(s Settings) (trainer.Model, error) {
 	of := constructors[s.Model.Kind]
 	if of == nil {
@@ -95,6 +96,6 @@ func newFM(s *Settings) (trainer.Model, error) {
 
 func newNetwork(s *Settings) (trainer.Model, error) {
 	m := &s.Model
-	return mlp.New(mlp.Settings{Layers: s.Layers, Activation: m.Activation, Loss: m.Loss, Dropout: m.Dropout,
+	return neural.New(neural.Settings{Layers: s.Layers, Activation: m.Activation, Loss: m.Loss, Dropout: m.Dropout,
 		Labels: s.Labels, Positive: s.positive(), Dim: m.Dim, Fields: s.Fields, Pairs: m.FM})
 }

@@ -7,6 +7,8 @@ import (
 	"parley/internal/kind"
 	"parley/internal/param"
 	"parley/trainer"
+	"parley/trainer/mlp"
+	"parley/trainer/neural"
 )
 
 // TestEveryKind: each kind has a model for each of its losses, which can do what the
@@ -27,6 +29,9 @@ func TestEveryKind(t *testing.T) {
 			if err != nil {
 				t.Errorf("%s, %s: %v", name, loss, err)
 				continue
+			}
+			if network, ok := m.(*neural.Model); ok {
+				m = mlp.New(network)
 			}
 			_, learns := m.(trainer.Learner)
 			_, curved := m.(trainer.Curved)

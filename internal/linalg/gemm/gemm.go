@@ -16,7 +16,7 @@
 // portable kernel would have to emulate it. A fused one would be faster by a fifth or
 // more (BenchmarkSquare). Equal bits everywhere are worth that.
 //
-// trainer/mlp calls this package. The functions hold no state, and any goroutine may call
+// trainer/neural calls this package. The functions hold no state, and any goroutine may call
 // them. Each uses as many goroutines of its own as there are cores, and returns after the
 // last one.
 package gemm

@@ -1,4 +1,4 @@
-package mlp
+package neural
 
 import (
 	"math"
@@ -84,9 +84,9 @@ func resize[T any](s []T, n int) []T {
 	return slices.Grow(s[:0], n)[:n]
 }
 
-// input is what the first layer has of a batch: its rows and, unless they are full,
+// Input is what the first layer has of a batch: its rows and, unless they are full,
 // their transpose.
-type input struct {
+type Input struct {
 	rows, turned sparse
 	x            []float32 // the rows, if they are full
 	places       places    // of wide_deep
@@ -94,7 +94,7 @@ type input struct {
 
 // take makes the input of a block of so many columns. The bias, the last nonzero of
 // each row, is left out.
-func (in *input) take(b *batch.Block, columns int, embedded bool) {
+func (in *Input) take(b *batch.Block, columns int, embedded bool) {
 	m := &in.rows
 	m.columns, m.offsets = columns, append(m.offsets[:0], 0)
 	m.index, m.values = m.index[:0], m.values[:0]
@@ -111,7 +111,7 @@ func (in *input) take(b *batch.Block, columns int, embedded bool) {
 }
 
 // prepare makes what is needed beside the rows.
-func (in *input) prepare(gradient bool) {
+func (in *Input) prepare(gradient bool) {
 	switch {
 	case in.rows.full():
 		in.x = resize(in.x, in.rows.rows()*in.rows.columns)
@@ -121,9 +121,9 @@ func (in *input) prepare(gradient bool) {
 	}
 }
 
-// forward sets z [rows, width] to x·W + b for the weights W [columns, width]. Both
+// Forward sets z [rows, width] to x·W + b for the weights W [columns, width]. Both
 // ways have the same bits, as 0·w changes no sum.
-func (in *input) forward(z, weights, bias []float32) {
+func (in *Input) Forward(z, weights, bias []float32) {
 	n, width := in.rows.rows(), len(bias)
 	if in.rows.full() {
 		gemm.Float32(gemm.AsIs, gemm.AsIs, n, width, in.rows.columns, 1, in.x, in.rows.columns, weights, width, 0, z, width)
@@ -133,8 +133,8 @@ func (in *input) forward(z, weights, bias []float32) {
 	addBias(z, bias)
 }
 
-// gradient sets dw [columns, width] to xᵀ·dz.
-func (in *input) gradient(dw, dz []float32, width int) {
+// Gradient sets dw [columns, width] to xᵀ·dz.
+func (in *Input) Gradient(dw, dz []float32, width int) {
 	n := in.rows.rows()
 	if in.rows.full() {
 		gemm.Float32(gemm.Transposed, gemm.AsIs, in.rows.columns, width, n, 1, in.x, in.rows.columns, dz, width, 0, dw, width)
@@ -143,8 +143,8 @@ func (in *input) gradient(dw, dz []float32, width int) {
 	in.turned.mul(dw, dz, width)
 }
 
-// forward sets z [n, out] to x·Wᵀ + b for x [n, in] and W [out, in].
-func forward(z, x, weights, bias []float32) {
+// Forward sets z [n, out] to x·Wᵀ + b for x [n, in] and W [out, in].
+func Forward(z, x, weights, bias []float32) {
 	out := len(bias)
 	in := len(weights) / out
 	n := len(z) / out
@@ -152,18 +152,18 @@ func forward(z, x, weights, bias []float32) {
 	addBias(z, bias)
 }
 
-// backward sets dx [n, in] to dz·W.
-func backward(dx, dz, weights []float32, in, out int) {
+// Backward sets dx [n, in] to dz·W.
+func Backward(dx, dz, weights []float32, in, out int) {
 	gemm.Float32(gemm.AsIs, gemm.AsIs, len(dz)/out, in, out, 1, dz, out, weights, in, 0, dx, in)
 }
 
-// weightGradient sets dw [out, in] to dzᵀ·x.
-func weightGradient(dw, dz, x []float32, in, out int) {
+// WeightGradient sets dw [out, in] to dzᵀ·x.
+func WeightGradient(dw, dz, x []float32, in, out int) {
 	gemm.Float32(gemm.Transposed, gemm.AsIs, out, in, len(dz)/out, 1, dz, out, x, in, 0, dw, in)
 }
 
-// biasGradient sets db to the sum of the rows of dz, one after the other.
-func biasGradient(db, dz []float32) {
+// BiasGradient sets db to the sum of the rows of dz, one after the other.
+func BiasGradient(db, dz []float32) {
 	clear(db)
 	for ; len(dz) > 0; dz = dz[len(db):] {
 		linalg.AddTo(db, dz[:len(db)])
@@ -196,11 +196,15 @@ func each(n, operations int, part func(lo, hi int)) {
 	parallel.Do((n+elements-1)/elements, n*operations, func(i int) { part(i*elements, min(n, (i+1)*elements)) })
 }
 
-func activate(f activation, y, z []float32) {
+// Activate sets y to the activation of z.
+func (s *Settings) Activate(y, z []float32) {
+	f := activations[s.Activation]
 	each(len(z), f.cost(), func(lo, hi int) { f.value(y[lo:hi], z[lo:hi]) })
 }
 
-func deactivate(f activation, dz, dy, z, y []float32) {
+// Deactivate sets dz to dy times the slope of the activation at z, whose value is y.
+func (s *Settings) Deactivate(dz, dy, z, y []float32) {
+	f := activations[s.Activation]
 	each(len(z), f.cost(), func(lo, hi int) { f.slope(dz[lo:hi], dy[lo:hi], z[lo:hi], y[lo:hi]) })
 }
 
@@ -278,10 +282,10 @@ func (gelu) slope(dz, dy, z, _ []float32) {
 	}
 }
 
-// drop sets y to x without some of its units [rows, width], and what is left times
+// Drop sets y to x without some of its units [rows, width], and what is left times
 // 1/(1-rate), so that the mean stays. Which they are follows from the seed and the
 // place. y may be x.
-func drop(y, x []float32, rate float64, seed uint64) {
+func Drop(y, x []float32, rate float64, seed uint64) {
 	threshold := uint64(rate * (1 << 53))
 	scale := float32(1 / (1 - rate))
 	each(len(x), 4, func(lo, hi int) {

@@ -1,4 +1,4 @@
-package mlp
+package neural
 
 import (
 	"parley/internal/batch"
@@ -14,10 +14,10 @@ const predicted = 256
 // columns that they do not have are ignored and counted.
 func (m *Model) outputs(rows *batch.CSR, keep func(i int) bool, parameters []float32, each func(numbers []int, outputs []float32)) (unknown int64) {
 	layers := m.settings.Layers
-	width := m.settings.width()
+	width := m.settings.Width()
 	columns := (len(parameters) - layers.Tail()) / width
 	e := m.embedding
-	var in input
+	var in Input
 	var wide []float32
 	var numbers []int
 	var x, z []float32
@@ -32,7 +32,7 @@ func (m *Model) outputs(rows *batch.CSR, keep func(i int) bool, parameters []flo
 			switch {
 			case i > 0:
 				lo, hi := layers.Weights(i)
-				forward(z, x, tail[lo:hi], tail[from:to])
+				Forward(z, x, tail[lo:hi], tail[from:to])
 			case e != nil:
 				wide = resize(wide, len(numbers))
 				in.places.find(&in.rows, len(e.fields), func(i uint32) int {
@@ -41,15 +41,15 @@ func (m *Model) outputs(rows *batch.CSR, keep func(i int) bool, parameters []flo
 					}
 					return e.field(i)
 				})
-				e.forward(z, wide, nil, &in.rows, in.places.ends, parameters[:columns*width], tail[from:to])
+				e.Forward(z, wide, nil, &in, parameters[:columns*width], tail[from:to])
 			default:
 				in.prepare(false)
-				in.forward(z, parameters[:columns*width], tail[from:to])
+				in.Forward(z, parameters[:columns*width], tail[from:to])
 			}
 			switch {
-			case m.settings.activated(i):
+			case m.settings.Activated(i):
 				x = resize(x, len(z))
-				activate(activations[m.settings.Activation], x, z)
+				m.settings.Activate(x, z)
 			case i == 0 && e != nil: // they go on as they are
 				x, z = z, x
 			}
@@ -96,7 +96,7 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, parameters []fl
 	into.Unknown += m.outputs(rows, keep, parameters, func(numbers []int, outputs []float32) {
 		for k, i := range numbers {
 			z, label := outputs[k*n:(k+1)*n], rows.Labels[i]
-			seen.Losses = append(seen.Losses, s.rowLoss(slope, z, p, label, 1))
+			seen.Losses = append(seen.Losses, s.RowLoss(slope, z, p, label, 1))
 			if rows.Weights != nil {
 				seen.Weights = append(seen.Weights, rows.Weights[i])
 			}

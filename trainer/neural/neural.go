@@ -1,0 +1,168 @@
+// Package neural has neural networks with fully connected layers. There is an activation
+// function after each layer but the last:
+//
+//	z_i = x_i·W_iᵀ + b_i        x_{i+1} = activation(z_i)
+//
+// The loss depends on the outputs of the last layer. It is softmax (cross entropy over
+// classes), logistic (two classes, one output) or mse (half the squared error of a
+// number, one output). The objective is the mean of the row losses. With embeddings in
+// front, the model is wide_deep (embed.go).
+//
+// layer.go has what a layer computes: in float32, with sums in one order. So the bits are
+// the same on every machine and with any number of cores. Package mlp finds the gradients.
+// It is apart from this one, so that programs that only predict do not carry gorgonia.
+//
+// Rows are sparse. The first layer multiplies only their nonzeros, unless more than half
+// of the values are nonzero. plan.Layers says which keys the parameters have. Package
+// trainer gives a Model data shards to evaluate. Prediction
+// calls Predict and Probabilities.
+package neural
+
+import (
+	"slices"
+	"strconv"
+
+	"parley/internal/batch"
+	"parley/internal/linalg"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// Settings are what models differ in.
+type Settings struct {
+	Layers     plan.Layers // units from the inputs to the outputs
+	Activation string      // relu, tanh or gelu
+	Loss       string      // softmax, logistic or mse
+	Dropout    float64     // share of the hidden units that a row of a batch goes without, in [0, 1)
+	Labels     []float32   // of softmax's classes, ascending
+	Positive   float32     // label of the positive class, for logistic; every other is negative
+	// Dim is the length of the columns' embeddings of wide_deep, 0 of mlp, and Fields are what
+	// is summed up to one embedding each, or is a number. The layers begin with the columns
+	// and then Dim units a field, one a number. Pairs adds those of a factorization machine.
+	Dim    int
+	Fields []batch.Field
+	Pairs  bool
+}
+
+// Width returns the parameters of a column.
+func (s *Settings) Width() int { return s.Layers.Width(s.Dim) }
+
+// Activated reports whether an activation is behind a layer: all but the last, and what
+// embeds.
+func (s *Settings) Activated(i int) bool { return i+1 < s.Layers.Count() && (i > 0 || s.Dim == 0) }
+
+// Model evaluates and predicts. It holds no parameters; any number of goroutines may use
+// it at once.
+type Model struct {
+	settings  Settings
+	embedding *Embedding // of wide_deep, else nil
+}
+
+// New returns a model. The error is Invalid.
+func New(s Settings) (*Model, error) {
+	outputs := 1
+	if s.Loss == "softmax" {
+		outputs = len(s.Labels)
+	}
+	switch {
+	case len(s.Layers) < 2 || slices.Min(s.Layers) < 1:
+		return nil, param.Errorf(param.Invalid, "model mlp has no layers %v: there must be two numbers or more, of one unit or more", s.Layers)
+	case s.Loss != "softmax" && s.Loss != "logistic" && s.Loss != "mse":
+		return nil, param.Errorf(param.Invalid, "model mlp has no loss %q: softmax, logistic or mse", s.Loss)
+	case s.Layers[len(s.Layers)-1] != outputs:
+		return nil, param.Errorf(param.Invalid, "model mlp ends with %d units, and the loss %s needs %d", s.Layers[len(s.Layers)-1], s.Loss, outputs)
+	case activations[s.Activation] == nil:
+		return nil, param.Errorf(param.Invalid, "model mlp has no activation %q: relu, tanh or gelu", s.Activation)
+	case !(s.Dropout >= 0 && s.Dropout < 1):
+		return nil, param.Errorf(param.Invalid, "model mlp has no dropout %v: at least 0 and below 1", s.Dropout)
+	}
+	m := &Model{settings: s}
+	if s.Dim > 0 {
+		var err error
+		if m.embedding, err = newEmbedding(&s); err != nil {
+			return nil, param.Errorf(param.Invalid, "%w", err)
+		}
+	}
+	return m, nil
+}
+
+// Settings returns what the model was made of. The caller must not change it.
+func (m *Model) Settings() *Settings { return &m.settings }
+
+// Embedding returns the first layer of wide_deep, and nil for other networks.
+func (m *Model) Embedding() *Embedding { return m.embedding }
+
+// Classes returns the number of classes of the softmax loss.
+func (m *Model) Classes() int { return len(m.settings.Labels) }
+
+// Prepare makes the block's input of the first layer.
+func (m *Model) Prepare(b *batch.Block) {
+	in, ok := b.Ready.(*Input)
+	if !ok {
+		in = new(Input)
+		b.Ready = in
+	}
+	columns := len(b.Columns) - 1 // without the bias's, which is the last one
+	if b.Columns == nil {
+		columns = m.settings.Layers[0]
+	}
+	if b.Rows() == 0 {
+		return
+	}
+	e := m.embedding
+	in.take(b, columns, e != nil)
+	if e != nil {
+		in.places.take(e, &in.rows, b.Columns)
+	}
+}
+
+// Locate names the layer of which a gradient holds NaN or an infinity, "" if none
+// does.
+func (m *Model) Locate(gradient []float32) string {
+	if linalg.Finite(gradient) {
+		return ""
+	}
+	layers := m.settings.Layers
+	tail := len(gradient) - layers.Tail()
+	last := "layer 0"
+	for i := 1; i < layers.Count(); i++ {
+		from, to := layers.Weights(i)
+		if !linalg.Finite(gradient[tail+from : tail+to]) {
+			last = "layer " + strconv.Itoa(i)
+		}
+	}
+	return last
+}
+
+// classOf returns the number of the class with a label. Jobs whose data has other
+// labels are refused before training.
+func (s *Settings) classOf(label float32) int {
+	k, ok := slices.BinarySearch(s.Labels, label)
+	if !ok {
+		panic("mlp: a label that is not a class's")
+	}
+	return k
+}
+
+// RowLoss sets slope to the derivative of the loss of a row with respect to its
+// outputs, and returns the loss; both times the row's weight. p is room for as many
+// float64s as there are outputs.
+func (s *Settings) RowLoss(slope, outputs []float32, p []float64, label float32, weight float64) (loss float64) {
+	switch s.Loss {
+	case "softmax":
+		for k, z := range outputs {
+			p[k] = float64(z)
+		}
+		y := s.classOf(label)
+		loss = linalg.Softmax(p, p) - float64(outputs[y])
+		p[y]--
+	case "logistic":
+		loss, p[0] = linalg.Logistic(float64(outputs[0]), label == s.Positive)
+	default:
+		loss, p[0] = linalg.Squared(float64(outputs[0]), float64(label))
+	}
+	for k, g := range p {
+		slope[k] = float32(g * weight)
+	}
+	return float64(loss * weight)
+}
