@@ -74,14 +74,11 @@ func lineRows(at *table.Places, text []byte) {
 	}
 }
 
-// defaultVWBits is what vw hashes to when it is not told.
-const defaultVWBits = 18
-
 func (d *Dataset) vwBits() int {
 	if h := d.source.Spec.Hash; h != nil {
 		return h.Bits
 	}
-	return defaultVWBits
+	return vw.DefaultBits
 }
 
 // hashed returns the number of columns of a format whose reader hashes, 0 if it

@@ -37,6 +37,7 @@ func (d *Dataset) newReader() *reader {
 	}
 	r.vw = vw.Parser{Bits: d.vwBits(), Unlabeled: d.source.Unlabeled, Skips: !d.source.Unlabeled && d.source.Spec.Rules > 1}
 	r.csv = csv.Parser{Named: len(d.source.Columns) > 0, Written: d.unpacked.format == "csv"}
+	r.jsonl.MarksPlain = d.source.Fitted != nil // the model may know a column with decimal commas
 	return r
 }
 

@@ -11,7 +11,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"parley/datashard/bow"
 	"parley/datashard/columnar"
@@ -245,12 +244,10 @@ func kindOf(f columnar.Field) feature.Reading {
 		return feature.OfBytes
 	case f.Index:
 		return feature.OfIndex
-	case f.Kind == table.Number:
+	case f.IsNumber():
 		return feature.AsNumber
 	case f.Kind == table.Time:
 		return feature.AsTime
-	case strings.Contains(strings.ToLower(f.Type), "decimal"):
-		return feature.AsNumber
 	}
 	return feature.AsNames
 }

@@ -25,23 +25,43 @@ func (r *Remote) Model(ctx context.Context, name, within string) (dir string, en
 		return "", nil, err
 	}
 	end = func() { os.RemoveAll(dir) }
-	if err = r.download(ctx, strings.TrimRight(name, "/"), dir); err != nil {
+	if err = r.download(ctx, name, dir); err != nil {
 		end()
 		return "", nil, err
 	}
 	return dir, end, nil
 }
 
-// download copies the objects of a model's folder.
-func (r *Remote) download(ctx context.Context, url, dir string) error {
+// ModelStamp returns a text that changes whenever an object of the model at a URL does.
+func (r *Remote) ModelStamp(ctx context.Context, url string) (string, error) {
+	found, err := r.modelObjects(ctx, url)
+	var stamp strings.Builder
+	for _, o := range found {
+		fmt.Fprintln(&stamp, o.Name, o.Size, o.Tag)
+	}
+	return stamp.String(), err
+}
+
+// modelObjects lists a model's folder, which is at a URL or in the output there.
+func (r *Remote) modelObjects(ctx context.Context, url string) ([]source.Object, error) {
+	url = strings.TrimRight(url, "/")
 	if there, err := r.remote.Exists(ctx, url+"/"+artifact.ModelFile); err != nil {
-		return err
+		return nil, err
 	} else if !there {
 		url += "/" + artifact.ModelDir
 	}
 	found, err := r.remote.List(ctx, url+"/")
 	if err != nil {
-		return fmt.Errorf("model: %w", err)
+		return nil, fmt.Errorf("model: %w", err)
+	}
+	return found, nil
+}
+
+// download copies the objects of a model's folder.
+func (r *Remote) download(ctx context.Context, url, dir string) error {
+	found, err := r.modelObjects(ctx, url)
+	if err != nil {
+		return err
 	}
 	for _, o := range found {
 		if err := r.downloadObject(ctx, o, filepath.Join(dir, path.Base(o.Name))); err != nil {

@@ -74,6 +74,9 @@ nested() {
 	fi
 }
 
+step a program with the package model
+(race=() && nested examples/go ./...)
+
 step S3
 # The gateway takes minutes to build.
 nested internal/source/s3test ./... tool

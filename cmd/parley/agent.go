@@ -25,20 +25,17 @@ import (
 
 // agentOptions are the flags of parley agent.
 type agentOptions struct {
-	roles, join                          []string
-	bind, gossip, advertise, label, http string
-	chaos                                []string
-	dataRoots, outputs                   []string
-	insecure, secure, pprof, exec        bool
-	token                                string
-	own                                  keys.Own
-	stageLimit                           float64
-	coordinators                         int
-	log                                  slog.Level
-	room                                 coordserver.Room
-	keepModels                           size
-	keepFor                              span
-	data                                 dataOptions
+	memberOptions
+	gossip             string
+	chaos              []string
+	dataRoots, outputs []string
+	pprof, exec        bool
+	stageLimit         float64
+	coordinators       int
+	log                slog.Level
+	room               coordserver.Room
+	keepModels         size
+	keepFor            span
 }
 
 // defaultLabel is the name of clusters that were given none.
@@ -96,12 +93,17 @@ the cluster to join has another label.`,
 	f.BoolVar(&o.exec, "allow-exec", false, "run the commands of jobs whose data is exec:COMMAND. Who may submit jobs can do all that this user may")
 	f.Float64Var(&o.stageLimit, "stage-limit", node.DefaultStageLimit>>30, "size in GiB of the rows of stores that are kept for later jobs; when they are more, the oldest go first")
 	o.data.addFlags(c, "folder for models, the coordinator's jobs, temporary files and the cache of parsed rows (default: parley-data/PORT in the user's cache folder; with port 0 a temporary folder)")
-	o.membershipFlags(c)
-	f.TextVar(&o.log, "log", slog.LevelInfo, "lowest `level` that is logged: debug, info, warn or error")
-	values(c, "log", oneOf("debug", "info", "warn", "error"))
+	o.membershipFlags(c, "can read data, change models, and submit jobs that read files of this user. Use it only on networks that you trust entirely")
+	logFlag(c, &o.log)
 	addChaos(c, &o.chaos)
 	c.RunE = do(func(c *cobra.Command, _ []string) error { return runAgent(c.Context(), o) })
 	return c
+}
+
+// logFlag adds --log to a command.
+func logFlag(c *cobra.Command, level *slog.Level) {
+	c.Flags().TextVar(level, "log", slog.LevelInfo, "lowest `level` that is logged: debug, info, warn or error")
+	values(c, "log", oneOf("debug", "info", "warn", "error"))
 }
 
 // check refuses options that make no sense.
@@ -178,7 +180,7 @@ func runAgent(ctx context.Context, o agentOptions) error {
 		return err
 	}
 	if m != nil && m.owns != nil && len(o.join) == 0 {
-		m.invite(os.Stderr, term.IsTerminal(int(os.Stderr.Fd())), n.Address(), &o)
+		m.invite(os.Stderr, term.IsTerminal(int(os.Stderr.Fd())), n.Address(), &o.memberOptions)
 	}
 	signalled := ctx
 	group, ctx := errgroup.WithContext(context.WithoutCancel(ctx))

@@ -35,6 +35,7 @@ type codes map[string]bool
 
 // seenElsewhere are the codes that other tests see, or none, and why.
 var seenElsewhere = map[string]string{
+	"parley serve 0":        "TestServeTokens",
 	"parley train 130":      "TestInterruptEmbedded",
 	"parley tune 130":       "TestTuneInterrupted",
 	"parley resume 0":       "TestAllKilled",
@@ -114,6 +115,14 @@ func TestExitCodes(t *testing.T) {
 		{3, "nobody answers", "status GONE"},
 		{0, "", "runs out"},
 		{2, "there is no finished run", "runs none"},
+		{1, "damaged-out", "serve damaged-out --http 127.0.0.1:0"},
+		{2, "no finished model", "serve none --http 127.0.0.1:0"},
+		{2, "choose another address", "serve out --http " + node.HTTP},
+		{2, "two models are called", "serve out out --http 127.0.0.1:0"},
+		{2, "cannot be the shadow", "serve out --shadow news --http 127.0.0.1:0"},
+		{2, "for which model", "serve out news --shadow out --http 127.0.0.1:0"},
+		{2, "has no topics", "serve out --corpus news.jsonl --http 127.0.0.1:0"},
+		{2, "must be above 0", "serve out --max-rows 0"},
 		{0, "", "predict out train.svm"},
 		{1, "damaged-out", "predict damaged-out train.svm"},
 		{2, "no such file", "predict out none.svm"},

@@ -23,19 +23,29 @@ import (
 // joinAgain is the time between two tries to join a cluster that does not answer yet.
 const joinAgain = time.Second
 
-// membershipFlags are the flags that say how an agent belongs to its cluster.
-func (o *agentOptions) membershipFlags(c *cobra.Command) {
+// memberOptions say how an agent, or a server of models, gets its keys.
+type memberOptions struct {
+	roles, join                  []string
+	bind, advertise, http, label string
+	insecure, secure             bool
+	token                        string
+	own                          keys.Own
+	data                         dataOptions
+}
+
+// membershipFlags are the flags that say how a process belongs to its cluster. risk says what strangers can do without keys.
+func (o *memberOptions) membershipFlags(c *cobra.Command, risk string) {
 	f := c.Flags()
 	f.StringVar(&o.token, "token", "", "join token of the cluster to join, or @FILE with it (default: that of "+tokenVariable+"). Everybody on this machine sees the command line, so prefer a file or the variable")
 	f.BoolVar(&o.secure, "secure", false, "use keys on loopback too")
-	f.BoolVar(&o.insecure, "insecure", false, "use no keys, also beyond loopback. Everybody who reaches the node can read data, change models, and submit jobs that read files of this user. Use it only on networks that you trust entirely")
+	f.BoolVar(&o.insecure, "insecure", false, "use no keys, also beyond loopback. Everybody who reaches the node "+risk)
 	f.StringVar(&o.own.Certificate, "tls-cert", "", "file with a certificate of your own authority for this node, in place of the one that the cluster gives it; a new one is taken when the file changes")
 	f.StringVar(&o.own.Key, "tls-key", "", "file with the key of --tls-cert")
 	f.StringVar(&o.own.Authority, "tls-ca", "", "file with the certificate of the authority of --tls-cert. All that it gives certificates to count as nodes of the cluster")
 }
 
 // ownCertificate returns the files of --tls-cert, --tls-key and --tls-ca, nil without them.
-func (o *agentOptions) ownCertificate() (*keys.Own, error) {
+func (o *memberOptions) ownCertificate() (*keys.Own, error) {
 	switch own := &o.own; {
 	case *own == keys.Own{}:
 		return nil, nil
@@ -47,7 +57,7 @@ func (o *agentOptions) ownCertificate() (*keys.Own, error) {
 }
 
 // hosts are the names and addresses by which people ask the node by HTTPS: its certificate has them.
-func (o *agentOptions) hosts() []string {
+func (o *memberOptions) hosts() []string {
 	hosts := []string{"localhost", "127.0.0.1", "::1", o.advertise}
 	if name, err := os.Hostname(); err == nil {
 		hosts = append(hosts, name)
@@ -73,7 +83,7 @@ func (o *agentOptions) hosts() []string {
 
 // joinNames are the names in --join. Such a name can stand for all nodes, as that of a service in
 // Kubernetes does. Only nodes with the cluster's keys answer HTTPS by it: others could pose as the first node.
-func (o *agentOptions) joinNames() (names []string) {
+func (o *memberOptions) joinNames() (names []string) {
 	for _, join := range o.join {
 		if host, _, err := net.SplitHostPort(join); err == nil && net.ParseIP(host) == nil {
 			names = append(names, host)
@@ -92,7 +102,7 @@ type membership struct {
 
 // member makes an agent a member of a cluster that has keys. It is nil for an agent whose cluster
 // has none: on loopback unless --secure, and with --insecure.
-func (o *agentOptions) member(ctx context.Context, logger *slog.Logger) (*membership, error) {
+func (o *memberOptions) member(ctx context.Context, logger *slog.Logger) (*membership, error) {
 	if o.secure && o.insecure {
 		return nil, exit(exitUsage, errors.New("--secure and --insecure exclude each other"))
 	}
@@ -128,7 +138,7 @@ func (o *agentOptions) member(ctx context.Context, logger *slog.Logger) (*member
 }
 
 // joined waits until a node of the cluster takes the agent in.
-func (o *agentOptions) joined(ctx context.Context, t keys.Token, self keys.Subject, own *keys.Own, logger *slog.Logger) (*membership, error) {
+func (o *memberOptions) joined(ctx context.Context, t keys.Token, self keys.Subject, own *keys.Own, logger *slog.Logger) (*membership, error) {
 	for told := false; ; told = true {
 		i, err := keys.JoinAt(ctx, o.join, t, self, own)
 		if err == nil {
@@ -149,7 +159,7 @@ func (o *agentOptions) joined(ctx context.Context, t keys.Token, self keys.Subje
 }
 
 // owner uses the keys in the agent's folder. The first node of a cluster makes them.
-func (o *agentOptions) owner(ctx context.Context, self keys.Subject, own *keys.Own) (*membership, error) {
+func (o *memberOptions) owner(ctx context.Context, self keys.Subject, own *keys.Own) (*membership, error) {
 	dir, err := filepath.Abs(filepath.Join(o.data.dir, node.KeysDir)) // invite shows it
 	if err != nil {
 		return nil, err
@@ -172,7 +182,7 @@ func (o *agentOptions) owner(ctx context.Context, self keys.Subject, own *keys.O
 
 // invite prints how other machines join the cluster of the node at an address. The token is shown when it is new, or
 // to somebody at a terminal. Otherwise its file is named: what is printed at each start is kept in logs.
-func (m *membership) invite(out io.Writer, terminal bool, address string, o *agentOptions) {
+func (m *membership) invite(out io.Writer, terminal bool, address string, o *memberOptions) {
 	token, where := "TOKEN", ", and the token of "+filepath.Join(m.dir, keys.TokenFile(keys.Join))+" for TOKEN"
 	if t, err := keys.FirstToken(m.dir, keys.Join); err == nil && (m.made || terminal) {
 		token, where = t.Text(), ""

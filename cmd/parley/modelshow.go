@@ -71,7 +71,7 @@ func printModel(m *artifact.Model) error {
 		fmt.Fprintf(w, "feature ids\tfrom 0\n")
 	}
 	if m.TellsClasses() {
-		fmt.Fprintf(w, "labels\t%s\n", strings.Join(labelNames(m), ", "))
+		fmt.Fprintf(w, "labels\t%s\n", strings.Join(m.Classes(), ", "))
 	} else if len(m.LabelNames) == 2 {
 		fmt.Fprintf(w, "labels\tnegative %s, positive %s\n", m.LabelNames[0], m.LabelNames[1])
 	} else if len(m.Labels) == 2 {

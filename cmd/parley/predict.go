@@ -9,7 +9,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 
 	"github.com/google/renameio/v2"
@@ -19,8 +18,8 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/batch"
 	"parley/internal/job"
-	"parley/internal/kind"
 	"parley/internal/param"
+	"parley/predict"
 )
 
 func predictCommand() *cobra.Command {
@@ -58,10 +57,7 @@ Exit codes: 0 done; 1 the model is damaged; 2 usage, there is no model, or the r
 	c.Flags().StringVar(&out, "out", "", "file to write to (default: standard output)")
 	c.RunE = do(func(c *cobra.Command, args []string) error {
 		rows.path, rows.named = args[1], c.Flags().Changed("columns")
-		lines := func(m *artifact.Model, weights []float32) (lineWriter, error) {
-			return linesOf(m, weights, form)
-		}
-		return reading(c, &rows.path, &rows.store, func() error { return predictTo(c.Context(), args[0], rows, lines, out) })
+		return reading(c, &rows.path, &rows.store, func() error { return predictTo(c.Context(), args[0], rows, form.predictions, out) })
 	})
 	return c
 }
@@ -78,30 +74,30 @@ type predictRows struct {
 // or to standard output.
 func predictTo(ctx context.Context, model string, rows predictRows, lines linesFor, out string) error {
 	if out == "" {
-		return predict(ctx, os.Stdout, model, rows, lines)
+		return writeLines(ctx, os.Stdout, model, rows, lines)
 	}
 	f, err := renameio.NewPendingFile(out, renameio.WithPermissions(0o644))
 	if err != nil {
 		return exit(exitUsage, fmt.Errorf("--out %s: cannot write there: %w: choose another file", out, unnamed(err)))
 	}
 	defer f.Cleanup()
-	if err := predict(ctx, f, model, rows, lines); err != nil {
+	if err := writeLines(ctx, f, model, rows, lines); err != nil {
 		return err
 	}
 	return f.CloseAtomicallyReplace()
 }
 
-func predict(ctx context.Context, out io.Writer, path string, from predictRows, of linesFor) error {
+func writeLines(ctx context.Context, out io.Writer, path string, from predictRows, of linesFor) error {
 	m, done, err := openModel(ctx, path)
 	if err != nil {
 		return err
 	}
 	defer done()
-	weights, err := m.Keys()
+	scorer, err := predict.NewScorer(m)
 	if err != nil {
 		return err
 	}
-	lines, err := of(m, weights)
+	lines, err := of(scorer)
 	if err != nil {
 		return err
 	}
@@ -150,26 +146,6 @@ func eachShard(ctx context.Context, m *artifact.Model, from predictRows, f func(
 		fmt.Fprintf(os.Stderr, "parley: %d values in columns beyond the model's %d were ignored\n", unknown, m.Columns)
 	}
 	return nil
-}
-
-// shown returns how a prediction is written: as the number that it is, or, where it
-// is a margin, as the label of the class on its side.
-func shown(m *artifact.Model, form lineForm) func(line []byte, prediction float32) []byte {
-	if !kind.Of(m.Kind).Loss("").Margins {
-		return appendNumber
-	}
-	names := form.labels(m)
-	return func(line []byte, margin float32) []byte {
-		class := 0
-		if margin > 0 {
-			class = 1
-		}
-		return append(line, names[class]...)
-	}
-}
-
-func appendNumber(line []byte, x float32) []byte {
-	return strconv.AppendFloat(line, float64(x), 'g', -1, 32)
 }
 
 // openFitted opens raw rows of which rows of a model are to be made. end closes

@@ -45,7 +45,7 @@ Exit codes: 0 done; 1 the job or something else failed; 2 a mistake in usage, jo
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		return exit(exitUsage, fmt.Errorf("%w (see %s --help)", err, c.CommandPath()))
 	})
-	root.AddCommand(trainCommand(), resumeCommand(), tuneCommand(), agentCommand(), healthCommand(), statusCommand(), coordinatorsCommand(), jobsCommand(), waitCommand(), backupCommand(), restoreCommand(), runsCommand(), predictCommand(), transformCommand(), topicsCommand(), similarCommand(), modelCommand(), benchCommand(), jobCommand(), dataCommand(), devCommand(), keysCommand(), tokenCommand(), loginCommand(), logoutCommand(), completionCommand(), manCommand(), versionCommand())
+	root.AddCommand(trainCommand(), resumeCommand(), tuneCommand(), agentCommand(), healthCommand(), statusCommand(), coordinatorsCommand(), jobsCommand(), waitCommand(), backupCommand(), restoreCommand(), runsCommand(), predictCommand(), serveCommand(), transformCommand(), topicsCommand(), similarCommand(), modelCommand(), benchCommand(), jobCommand(), dataCommand(), devCommand(), keysCommand(), tokenCommand(), loginCommand(), logoutCommand(), completionCommand(), manCommand(), versionCommand())
 	root.SetHelpCommand(helpCommand())
 	return root
 }

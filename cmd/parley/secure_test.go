@@ -110,16 +110,16 @@ func TestDevSecure(t *testing.T) {
 func TestMember(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		o    agentOptions
+		o    memberOptions
 		keys bool
 	}{
-		{agentOptions{bind: "127.0.0.1:7700"}, false},
-		{agentOptions{bind: "localhost:0", insecure: true}, false},
-		{agentOptions{bind: "127.0.0.1:7700", join: []string{"127.0.0.1:1"}}, false},
-		{agentOptions{bind: "127.0.0.1:7700", secure: true}, true},
-		{agentOptions{bind: "10.0.0.1:7700"}, true},
-		{agentOptions{bind: "0.0.0.0:7700", advertise: "first"}, true},
-		{agentOptions{bind: "10.0.0.1:7700", insecure: true}, false},
+		{memberOptions{bind: "127.0.0.1:7700"}, false},
+		{memberOptions{bind: "localhost:0", insecure: true}, false},
+		{memberOptions{bind: "127.0.0.1:7700", join: []string{"127.0.0.1:1"}}, false},
+		{memberOptions{bind: "127.0.0.1:7700", secure: true}, true},
+		{memberOptions{bind: "10.0.0.1:7700"}, true},
+		{memberOptions{bind: "0.0.0.0:7700", advertise: "first"}, true},
+		{memberOptions{bind: "10.0.0.1:7700", insecure: true}, false},
 	} {
 		c.o.data.dir, c.o.label = t.TempDir(), "new label"
 		m, err := c.o.member(t.Context(), slog.New(slog.DiscardHandler))
@@ -151,7 +151,7 @@ func TestMember(t *testing.T) {
 // TestServiceName: browsers can verify a node by the name that stands for all, if the node has the cluster's keys.
 func TestServiceName(t *testing.T) {
 	t.Parallel()
-	o := agentOptions{bind: "127.0.0.1:7700", secure: true, join: []string{"10.0.0.1:7700", "parley:7700"}}
+	o := memberOptions{bind: "127.0.0.1:7700", secure: true, join: []string{"10.0.0.1:7700", "parley:7700"}}
 	o.data.dir = t.TempDir()
 	if _, err := keys.Create(filepath.Join(o.data.dir, node.KeysDir), keys.DefaultLife); err != nil {
 		t.Fatal(err)

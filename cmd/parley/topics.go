@@ -2,17 +2,13 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"text/tabwriter"
-	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -20,7 +16,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/batch"
 	"parley/internal/explain"
-	"parley/trainer/lsi"
+	"parley/predict"
 )
 
 // rowFlags are the flags that tell how raw rows are to be read.
@@ -57,8 +53,8 @@ Exit codes: 0 done; 1 the model is damaged; 2 usage, there is no model, or the r
 	c.RunE = do(func(c *cobra.Command, args []string) error {
 		rows.path, rows.named = args[1], c.Flags().Changed("columns")
 		all, unknown := 0, 0
-		lines := func(m *artifact.Model, weights []float32) (lineWriter, error) {
-			line, err := vectorLines(m, weights, asJSON)
+		lines := func(s *predict.Scorer) (lineWriter, error) {
+			m, line := s.Stored, lineForm{json: asJSON}.lines(s)
 			return func(dst []byte, rows *batch.CSR) []byte {
 				for i := range rows.Rows() {
 					if columns, _, _ := rows.Known(i, int(m.Columns)); len(columns) == 0 {
@@ -67,7 +63,7 @@ Exit codes: 0 done; 1 the model is damaged; 2 usage, there is no model, or the r
 					all++
 				}
 				return line(dst, rows)
-			}, err
+			}, hasTopics(m)
 		}
 		err := reading(c, &rows.path, &rows.store, func() error { return predictTo(c.Context(), args[0], rows, lines, out) })
 		if unknown > 0 {
@@ -78,40 +74,12 @@ Exit codes: 0 done; 1 the model is damaged; 2 usage, there is no model, or the r
 	return c
 }
 
-// topicModel returns the model of topics that a folder holds.
-func topicModel(m *artifact.Model) (*lsi.Model, error) {
-	topics := m.Sizes().Topics
-	if topics == 0 {
-		return nil, exit(exitUsage, fmt.Errorf("%s is a %s model, which has no topics: use one of kind lsi", m.Dir(), m.Kind))
+// hasTopics refuses a model without topics.
+func hasTopics(m *artifact.Model) error {
+	if m.Sizes().Topics == 0 {
+		return exit(exitUsage, fmt.Errorf("%s is a %s model, which has no topics: use one of kind lsi", m.Dir(), m.Kind))
 	}
-	return lsi.New(topics)
-}
-
-// vectorLines writes each row's vector, tab-separated or as an array of JSON.
-func vectorLines(m *artifact.Model, weights []float32, asJSON bool) (lineWriter, error) {
-	model, err := topicModel(m)
-	if err != nil {
-		return nil, err
-	}
-	begin, between, end := "", "\t", "\n"
-	if asJSON {
-		begin, between, end = "[", ",", "]\n"
-	}
-	var vectors []float64
-	return func(dst []byte, rows *batch.CSR) []byte {
-		vectors = model.Transform(vectors[:0], rows, weights)
-		for vector := range slices.Chunk(vectors, model.Topics()) {
-			dst = append(dst, begin...)
-			for i, x := range vector {
-				if i > 0 {
-					dst = append(dst, between...)
-				}
-				dst = appendNumber(dst, float32(x))
-			}
-			dst = append(dst, end...)
-		}
-		return dst
-	}, nil
+	return nil
 }
 
 func topicsCommand() *cobra.Command {
@@ -146,7 +114,7 @@ Exit codes: 0 done; 1 the model is damaged; 2 usage, there is no model, or the d
 			return err
 		}
 		defer done()
-		if _, err := topicModel(m); err != nil {
+		if err := hasTopics(m); err != nil {
 			return err
 		}
 		topics, err := explain.Topics(m, top)
@@ -204,12 +172,6 @@ func printTopics(out io.Writer, topics []explain.Topic, coherence bool) error {
 	return w.Flush()
 }
 
-// neighbour is a document of a corpus and how near it is.
-type neighbour struct {
-	Row    int64   `json:"row"` // from 1, in the order of the corpus
-	Cosine float64 `json:"cosine"`
-}
-
 func similarCommand() *cobra.Command {
 	var rows predictRows
 	var asJSON bool
@@ -240,7 +202,7 @@ Exit codes: 0 done; 1 the model is damaged; 2 usage, there is no model, or corpu
 		if err != nil {
 			return err
 		}
-		var found []neighbour
+		var found []predict.Neighbour
 		if err := reading(c, &rows.path, &rows.store, func() (err error) {
 			found, err = similar(c.Context(), args[0], rows, text, top)
 			return err
@@ -278,107 +240,54 @@ func queryText(query string, in io.Reader) (string, error) {
 	return line, nil
 }
 
-func similar(ctx context.Context, path string, corpus predictRows, query string, top int) ([]neighbour, error) {
-	m, done, err := openModel(ctx, path)
+func similar(ctx context.Context, path string, corpus predictRows, query string, top int) ([]predict.Neighbour, error) {
+	stored, done, err := openModel(ctx, path)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
-	model, err := topicModel(m)
+	if err := hasTopics(stored); err != nil {
+		return nil, err
+	}
+	m, err := predict.New(stored)
 	if err != nil {
 		return nil, err
 	}
-	weights, err := m.Keys()
+	vector, err := queryVector(m, query)
 	if err != nil {
 		return nil, err
 	}
-	vector, err := queryVector(ctx, m, model, weights, query)
-	if err != nil {
-		return nil, err
-	}
-	search := lsi.NewSearch(vector, top)
-	var vectors []float64
-	err = eachShard(ctx, m, corpus, func(rows *batch.CSR) error {
-		vectors = model.Transform(vectors[:0], rows, weights)
-		search.Add(vectors)
-		return nil
-	})
-	found := []neighbour{}
-	for _, n := range search.Found() {
-		found = append(found, neighbour{Row: n.Row + 1, Cosine: n.Cosine})
-	}
-	return found, err
+	search := predict.NewSearch(vector, top)
+	err = eachVector(ctx, m.Scorer, corpus, search.Add)
+	return search.Found(), err
 }
 
-// queryVector makes a row of a text as if it were a line of a file, and a vector of
-// the row.
-func queryVector(ctx context.Context, m *artifact.Model, model *lsi.Model, weights []float32, query string) ([]float64, error) {
-	j, err := m.MadeBy()
-	if err != nil {
-		return nil, err
-	}
-	trained := j.Data.Train.Format
-	text, format := query+"\n", "text"
-	switch names, err := m.ColumnNames(); {
-	case err != nil:
-		return nil, err
-	case trained == "uci-bow" && names != nil:
-		text, format = bagOf(query, names), trained
-	case j.Data.Text == nil || trained == "uci-bow":
-		return nil, exit(exitUsage, fmt.Errorf("%s knows no terms, so a query has none: train on text, or on a bag of words with its vocabulary", m.Dir()))
-	}
-	if j.Data.Text != nil && j.Data.Text.Field != "" {
-		line, err := json.Marshal(map[string]string{j.Data.Text.Field: query})
-		if err != nil {
-			return nil, err
-		}
-		text, format = string(line)+"\n", "jsonl"
-	}
-	dir, err := os.MkdirTemp("", "parley-query-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(dir)
-	file := filepath.Join(dir, "query.txt")
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		return nil, err
-	}
-	var vector []float64
-	err = eachShard(ctx, m, predictRows{path: file, format: format, named: true}, func(rows *batch.CSR) error {
-		vector = model.Transform(vector, rows, weights)
+// eachVector calls f with the vectors of the documents of a corpus, some at a time and in order.
+func eachVector(ctx context.Context, s *predict.Scorer, corpus predictRows, f func(vectors []float64)) error {
+	var scores predict.Scores
+	return eachShard(ctx, s.Stored, corpus, func(rows *batch.CSR) error {
+		s.Score(&scores, rows, false)
+		f(scores.Vectors)
 		return nil
 	})
+}
+
+// queryVector returns the vector of a text.
+func queryVector(m *predict.Model, query string) ([]float64, error) {
+	if m.Document() == "" {
+		return nil, exit(exitUsage, fmt.Errorf("%s knows no terms, so a query has none: train on text, or on a bag of words with its vocabulary", m.Stored.Dir()))
+	}
+	rows := m.Rows()
+	defer rows.Release()
+	rows.Set([]byte(m.Document()), predict.Cell{Text: []byte(query)})
+	features, err := rows.One()
 	if err != nil {
 		return nil, fmt.Errorf("query: %w", err)
 	}
-	for _, x := range vector {
-		if x != 0 {
-			return vector, nil
-		}
+	var scores predict.Scores
+	m.Score(&scores, features, false)
+	if !slices.ContainsFunc(scores.Vectors, func(x float64) bool { return x != 0 }) {
+		return nil, exit(exitUsage, errors.New("the query has no term that the model knows: use other words"))
 	}
-	return nil, exit(exitUsage, errors.New("the query has no term that the model knows: use other words"))
-}
-
-// bagOf returns a file of one bag of words: those of a text that are among the names
-// of columns, in lower case if they are not as they stand.
-func bagOf(text string, names [][]byte) string {
-	columns, counts := map[string]int{}, map[int]int{}
-	for i, name := range names {
-		columns[string(name)] = i + 1
-	}
-	for _, word := range strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }) {
-		column := columns[word]
-		if column == 0 {
-			column = columns[strings.ToLower(word)]
-		}
-		if column > 0 {
-			counts[column]++
-		}
-	}
-	var bag strings.Builder
-	fmt.Fprintf(&bag, "1\n%d\n%d\n", len(names), len(counts))
-	for _, column := range slices.Sorted(maps.Keys(counts)) {
-		fmt.Fprintf(&bag, "1 %d %d\n", column, counts[column])
-	}
-	return bag.String()
+	return scores.Vectors, nil
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"parley/internal/explain"
+	"parley/predict"
 )
 
 // newsFile writes documents about two subjects, in turn.
@@ -79,7 +80,7 @@ func TestTopics(t *testing.T) {
 		t.Errorf("unknown terms: %s%s", o.stdout, o.stderr)
 	}
 
-	var found []neighbour
+	var found []predict.Neighbour
 	if err := json.Unmarshal([]byte(p.ok("similar", "out", "news.jsonl", "the ICE hockey", "--top", "5", "--json")), &found); err != nil {
 		t.Fatal(err)
 	}

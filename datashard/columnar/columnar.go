@@ -112,7 +112,13 @@ func OpenParquet(r io.ReaderAt, size int64, name string) (*File, error) {
 // which columns have bytes that are no text: none is marked here, and their cells come as they
 // are.
 func OpenPart(r io.ReaderAt, size int64, name string) (*File, error) {
-	f := &File{name: name, in: &input{r: r, size: size}, rows: -1}
+	return OpenBounded(r, size, name, 0)
+}
+
+// OpenBounded is OpenPart for a file that a stranger has sent. Reading fails with param.Full when it has unpacked
+// to more than so many bytes; 0 is no bound.
+func OpenBounded(r io.ReaderAt, size int64, name string, bound int64) (*File, error) {
+	f := &File{name: name, in: &input{r: r, size: size, bound: bound}, rows: -1}
 	return f, f.guard(func() error { return openParquet(f) })
 }
 
@@ -125,6 +131,11 @@ func open(r io.ReaderAt, size int64, name string, format func(f *File) error) (*
 		again := &File{name: name, in: &input{r: r, size: size}, rows: -1}
 		return again, again.guard(func() error { return format(again) })
 	})
+}
+
+// IsNumber reports whether the cells of a field are numbers. Decimals are, though they come as text.
+func (f Field) IsNumber() bool {
+	return f.Kind == table.Number || strings.Contains(strings.ToLower(f.Type), "decimal")
 }
 
 // Schema returns what the file holds. The caller must not change its fields.

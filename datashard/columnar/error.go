@@ -15,6 +15,16 @@ type input struct {
 	r    io.ReaderAt
 	size int64
 	err  error
+	// bound is what OpenBounded was given, else 0. taken is how much of it is used.
+	bound, taken int64
+}
+
+// take counts memory that the file asks for, and refuses what is beyond its bound.
+func (in *input) take(bytes int64) error {
+	if in.taken += bytes; in.bound > 0 && in.taken > in.bound {
+		return param.Errorf(param.Full, "the Parquet file unpacks to more than %d bytes: give fewer rows at a time", in.bound)
+	}
+	return nil
 }
 
 // ReadAt reads within the size that the file was opened with.

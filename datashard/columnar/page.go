@@ -99,10 +99,15 @@ func (p *pages) read() (*format.PageHeader, []byte, error) {
 	if plain < 0 || plain > 64<<20+1024*packed {
 		return nil, nil, damage("a page of %d bytes claims to hold %d", packed, plain)
 	}
+	unpacked := plain
 	for _, n := range []int32{header.DataPageHeader.V.NumValues, header.DataPageHeaderV2.V.NumValues, header.DictionaryPageHeader.V.NumValues} {
 		if n < 0 || int64(n) > 16<<20+8*plain {
 			return nil, nil, damage("a page of %d bytes claims to hold %d values", plain, n)
 		}
+		unpacked = max(unpacked, 4*int64(n))
+	}
+	if err := p.in.take(unpacked); err != nil {
+		return nil, nil, err
 	}
 	data, err := p.fetch(p.at, packed)
 	if err != nil {

@@ -42,6 +42,9 @@ func openParquet(f *File) error {
 	if err != nil {
 		return err
 	}
+	if err := f.in.take(16 * int64(len(footer))); err != nil { // what is decoded of it is larger
+		return err
+	}
 	s := &parquetSource{f: f, group: -1}
 	f.src, f.rows = s, 0
 	if err := decodeThrift(footer, &s.meta); err != nil {

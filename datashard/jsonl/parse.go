@@ -12,6 +12,8 @@ import (
 // Parser makes columns of fields.
 type Parser struct {
 	Want []string // names of fields: column i of a batch is field Want[i]
+	// MarksPlain has the cells marked that are no strings (table.Column.Plain).
+	MarksPlain bool
 
 	built []string // Want as root has it
 	root  *node
@@ -79,6 +81,20 @@ func (p *Parser) Parse(dst *table.Batch, at *table.Places, text []byte) {
 		text = p.clean
 	}
 	dst.End(text)
+	if p.MarksPlain {
+		markPlain(dst, text)
+	}
+}
+
+// markPlain marks the cells that have no quote before them.
+func markPlain(b *table.Batch, text []byte) {
+	for i := range b.Columns {
+		c := &b.Columns[i]
+		c.Plain = c.Plain[:0]
+		for _, start := range c.Start {
+			c.Plain = append(c.Plain, start > 0 && text[start-1] != '"')
+		}
+	}
 }
 
 // row adds the line at text[begin], whose first byte that is no blank is at

@@ -12,6 +12,9 @@ import (
 	"parley/internal/table"
 )
 
+// DefaultBits is what vw hashes to when it is not told.
+const DefaultBits = 18
+
 // MaxBits is the most bits that a column may have.
 const MaxBits = 28
 

@@ -9,7 +9,6 @@ import (
 	"parley/internal/batch"
 	"parley/internal/feature"
 	"parley/internal/kind"
-	"parley/internal/linalg"
 )
 
 // TensorsOf returns the tensors of a parameter file, for a model with a layout.
@@ -119,16 +118,23 @@ func readColumns(file *TensorFile, columns []float32, width int, t *kind.Tensor)
 	if t.Width == width && !t.Across {
 		return file.ReadFloat32(columns, t.Name, 0)
 	}
-	values, err := file.Float32(t.Name)
-	if err != nil {
-		return err
-	}
+	// The tensor is read in pieces, so that a model takes its memory once.
+	all := len(columns) / width
+	size := max(1, min(all, pieceBytes/4/t.Width))
+	piece := make([]float32, size*t.Width)
+	runs, keys := 1, t.Width // the file has so many runs through all columns, each with so many keys of a column
 	if t.Across {
-		rows := values
-		values = make([]float32, len(rows))
-		linalg.Transpose(values, rows, t.Width)
+		runs, keys = t.Width, 1
 	}
-	scatter(columns, width, t.First, values, t.Width)
+	for at := 0; at < all; at += size {
+		values := piece[:min(size, all-at)*keys]
+		for run := range runs {
+			if err := file.ReadFloat32(values, t.Name, int64((run*all+at)*keys)); err != nil {
+				return err
+			}
+			scatter(columns[at*width:], width, t.First+run, values, keys)
+		}
+	}
 	return nil
 }
 

@@ -93,6 +93,15 @@ func (m *Model) Class(output, outputs int) string {
 	return strconv.Itoa(output)
 }
 
+// Classes returns the labels of the classes as people write them.
+func (m *Model) Classes() []string {
+	names := make([]string, len(m.Labels))
+	for k := range names {
+		names[k] = m.Class(k, len(names))
+	}
+	return names
+}
+
 // ColumnNames returns the names of the columns as the vocabulary has them, nil where
 // columns have no names. The error is param.Corrupt where the file was changed.
 func (m *Model) ColumnNames() ([][]byte, error) {

@@ -140,7 +140,12 @@ func (in *input) writtenNumbers(n *numbers, c *table.Column, r Reading) {
 			continue
 		}
 		var ok bool
-		if n.values[i], ok = r.number(c.Cell(i)); ok {
+		if c.Plain != nil && c.Plain[i] {
+			n.values[i], ok = decimal.Float64(c.Cell(i))
+		} else {
+			n.values[i], ok = r.number(c.Cell(i))
+		}
+		if ok {
 			n.states[i] = present
 		} else if spelledMissing(c.Cell(i)) < 0 {
 			n.states[i] = wrong

@@ -199,7 +199,7 @@ func (t *Transform) BindUnlabeled(columns []string) (*Applier, error) {
 	r.Ranges = slices.DeleteFunc(ranges, func(rule rangeRule) bool {
 		return r.Label != nil && rule.Column == r.Label.Column || rule.Column == r.Weight
 	})
-	r.Label, r.Weight = nil, ""
+	r.Label, r.Weight, r.Labels = nil, "", nil
 	return t.bindTo(r, columns)
 }
 

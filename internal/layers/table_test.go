@@ -11,7 +11,8 @@ var floors = [][]string{
 	{"proto"},
 	{"internal"},
 	{"ps", "trainer", "datashard", "coordinator"},
-	{"node", "sim"},
+	{"predict"},
+	{"node", "sim", "serve", "model"},
 	{"cmd"},
 }
 
@@ -42,6 +43,11 @@ var order = [][]string{
 	{"ps/psserver", "ps/psclient", "trainer/models", "datashard/convert", "datashard/survey", "datashard/parsebench", "datashard/stage", "coordinator/coordserver"},
 	{"ps/psbench"},
 
+	// What has trained models answer.
+	{"predict"},
+	{"model", "serve/decode"},
+	{"serve"},
+
 	// What puts nodes together, and simulated clusters.
 	{"node/gossip", "node/council", "node/client", "node/agent", "node/httpapi", "sim"},
 	{"node"},
@@ -51,7 +57,7 @@ var order = [][]string{
 // drivers own time, network and goroutines. All other packages are cores: they are
 // stepped or called, without sockets, clocks and chance.
 var drivers = below("internal/duplex", "internal/keys", "internal/permit", "internal/rpc", "internal/source", "internal/checkpoint",
-	"ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "datashard/store", "datashard/stage", "datashard/lake/catalog", "node", "cmd")
+	"ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "datashard/store", "datashard/stage", "datashard/lake/catalog", "node", "serve", "cmd")
 
 // wired are the packages that may know gRPC and its messages.
 var wired = but(below("proto", "internal/rpc", "ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "node", "cmd"),
@@ -144,7 +150,8 @@ var dependencies = []dependency{
 	{"gorgonia.org/tensor", below("trainer/mlp"), "shapes and types of gorgonia's values"},
 	{"github.com/chewxy/hm", below("trainer/mlp"), "types of gorgonia's operations"},
 	{"gonum.org/v1/gonum", below("internal/search"), "factors of covariances"},
-	{"github.com/prometheus/client_golang", below("node/httpapi"), "metrics, and what the Go runtime and the process say of themselves"},
+	{"github.com/prometheus/client_golang", below("node/httpapi", "serve"), "metrics, and what the Go runtime and the process say of themselves"},
+	{"golang.org/x/time", below("serve"), "the limit on requests a second"},
 	{"golang.org/x/net", below("internal/duplex"), "http2/hpack, the heads of a gRPC call"},
 	{"golang.org/x/sync", not(below("proto", "internal")), "groups of goroutines that end together"},
 	{"golang.org/x/sys", below("internal/artifact", "internal/checksum", "internal/linalg", "internal/radix"), "renames that exchange, and what the processor can do"},

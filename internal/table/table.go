@@ -81,6 +81,9 @@ type Column struct {
 	Numbers    []float64
 	Times      []int64 // nanoseconds since 1970 in UTC
 	Missing    []bool  // nil: none is missing. What else is there of such a cell is undefined
+	// Plain marks the cells of a Text column that were numbers of JSON or of a program: their point is a
+	// decimal point, however the column is read otherwise. nil: none was.
+	Plain []bool
 }
 
 // IsMissing reports whether cell i has no value.

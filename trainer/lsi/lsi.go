@@ -11,6 +11,7 @@
 package lsi
 
 import (
+	"slices"
 	"sync"
 
 	"parley/internal/batch"
@@ -62,11 +63,9 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float
 // Transform appends the vectors of the rows in topic space to dst, K elements each.
 // Weights are as in Evaluate.
 func (m *Model) Transform(dst []float64, rows *batch.CSR, weights []float32) []float64 {
-	y, done := m.vector(m.topics)
-	defer done()
 	for i := range rows.Rows() {
-		m.transform(y, rows, i, weights)
-		dst = append(dst, y...)
+		dst = slices.Grow(dst, m.topics)[:len(dst)+m.topics]
+		m.transform(dst[len(dst)-m.topics:], rows, i, weights)
 	}
 	return dst
 }

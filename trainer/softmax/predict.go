@@ -33,7 +33,9 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float
 // PredictClasses appends the number of the most probable class of each row to dst, the
 // lower one of two that are equal. Weights are as in Evaluate.
 func (m *Model) PredictClasses(dst []int, rows *batch.CSR, weights []float32) []int {
-	margins := make([]float64, len(m.labels))
+	s := m.scratch.Get().(*scratch)
+	defer m.scratch.Put(s)
+	margins := s.margins
 	for i := range rows.Rows() {
 		m.margins(margins, rows, i, weights)
 		dst = append(dst, linalg.Largest(margins))
@@ -44,7 +46,9 @@ func (m *Model) PredictClasses(dst []int, rows *batch.CSR, weights []float32) []
 // Probabilities appends the probabilities of the K classes for each row to dst.
 // Weights are as in Evaluate.
 func (m *Model) Probabilities(dst []float32, rows *batch.CSR, weights []float32) []float32 {
-	margins := make([]float64, len(m.labels))
+	s := m.scratch.Get().(*scratch)
+	defer m.scratch.Put(s)
+	margins := s.margins
 	for i := range rows.Rows() {
 		m.margins(margins, rows, i, weights)
 		m.loss.probabilities(margins)

@@ -1,0 +1,26 @@
+package csv
+
+import (
+	"bytes"
+	"errors"
+)
+
+// Record calls visit with each cell of the first record of a text, and returns the text behind it. The text
+// ends in a newline, and its quotes are doubled. An empty cell without quotes is missing. Record needs no memory,
+// however many cells there are.
+func Record(text []byte, comma byte, visit func(cell []byte, missing bool)) (rest []byte, err error) {
+	mustEnd(text)
+	var c cell
+	for i := 0; ; i = c.stop + 1 {
+		if c.scan(text, i, Dialect{Comma: comma}); c.fault != sound {
+			return nil, errors.New("a quote is not closed at the end of its cell: write quotes inside of a cell twice")
+		}
+		content := text[c.start:c.end]
+		if c.escaped {
+			content = bytes.ReplaceAll(content, []byte(`""`), []byte(`"`))
+		}
+		if visit(content, len(content) == 0 && !c.quoted); text[c.stop] == '\n' {
+			return text[c.stop+1:], nil
+		}
+	}
+}

@@ -1,0 +1,20 @@
+module example
+
+go 1.26.0
+
+require parley v0.0.0
+
+require (
+	github.com/bahlo/generic-list-go v0.2.0 // indirect
+	github.com/buger/jsonparser v1.1.2 // indirect
+	github.com/google/renameio/v2 v2.0.2 // indirect
+	github.com/invopop/jsonschema v0.14.0 // indirect
+	github.com/pb33f/ordered-map/v2 v2.3.1 // indirect
+	github.com/twmb/murmur3 v1.1.8 // indirect
+	go.yaml.in/yaml/v4 v4.0.0 // indirect
+	golang.org/x/sync v0.25.0 // indirect
+	golang.org/x/sys v0.50.0 // indirect
+)
+
+// The module's name is no address, so Go cannot fetch it. This line says where the clone of Parley is.
+replace parley => ../..

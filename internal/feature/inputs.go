@@ -1,0 +1,60 @@
+package feature
+
+import "slices"
+
+// Input is a column of raw rows that is read when they are predicted.
+type Input struct {
+	Name string `json:"name"`
+	// Type is "number", "category", "time" or "text".
+	Type string `json:"type"`
+	// Optional says that rows need not have the column: it is the exposure, or is only checked.
+	Optional bool `json:"optional,omitempty"`
+	// Exposure says that the column has the exposure and nothing else.
+	Exposure bool `json:"-"`
+	// Known are the names of a category that have a column of their own, sorted.
+	Known []string `json:"-"`
+}
+
+// Inputs returns the columns that BindUnlabeled looks for, in the order of the features. Optional ones
+// follow, and the exposure is the last of them. There are none where rows are sparse.
+func (t *Transform) Inputs() (inputs []Input) {
+	if t.sparse {
+		return nil
+	}
+	r, listed := &t.recipe, map[string]bool{"": true}
+	add := func(in Input) {
+		if !listed[in.Name] {
+			inputs, listed[in.Name] = append(inputs, in), true
+		}
+	}
+	for i, f := range r.Features {
+		add(Input{Name: f.Column, Type: "number"})
+		for _, p := range f.Parts {
+			in := Input{Name: p.Column, Type: "category"}
+			if p.Time != "" {
+				in.Type = "time"
+			} else if len(f.Parts) == 1 {
+				in.Known = t.blocks[i].Values
+			}
+			add(in)
+		}
+	}
+	add(Input{Name: r.Text, Type: "text"})
+	for _, rule := range r.Ranges {
+		if c := rule.Column; c != r.Exposure && c != r.Weight && (r.Label == nil || c != r.Label.Column) {
+			add(Input{Name: c, Type: "number", Optional: true})
+		}
+	}
+	add(Input{Name: r.Exposure, Type: "number", Optional: true, Exposure: true})
+	return inputs
+}
+
+// FeatureOf returns the name of the feature that has given a column to a row of the last batch. It is empty for
+// terms and sparse rows. Hashed columns have no other name.
+func (a *Applier) FeatureOf(row int, column uint32) string {
+	i := slices.IndexFunc(a.slots, func(s slot) bool { return row < len(s.columns) && s.columns[row] == column })
+	if i < 0 {
+		return ""
+	}
+	return a.t.recipe.Features[i/2].name()
+}

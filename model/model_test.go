@@ -1,0 +1,86 @@
+package model
+
+import (
+	"math"
+	"os/exec"
+	"strings"
+	"sync"
+	"testing"
+)
+
+func open(t testing.TB, name string) *Model {
+	t.Helper()
+	m, err := Open("testdata/" + name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+func TestConcurrent(t *testing.T) {
+	m := open(t, "homes")
+	var all sync.WaitGroup
+	for g := range 8 {
+		all.Go(func() {
+			for size := g; size < 2000; size += 8 {
+				p, err := m.Predict(Fields{"size": &size, "city": "Bergen", "other": []int{1}})
+				if err != nil || math.Abs(float64(p.Value)-float64(80+3*size)) > 0.1 {
+					t.Errorf("size %d: %v, %v", size, p, err)
+				}
+			}
+		})
+	}
+	all.Wait()
+}
+
+func TestRefused(t *testing.T) {
+	for _, c := range []struct {
+		model string
+		row   Row
+		want  string
+	}{
+		{"homes", Fields{"size": []int{1}, "city": nil}, `field "size" is a []int`},
+		{"homes", Fields{"size": math.Inf(1), "city": nil}, `size "+Inf" is not a number`},
+		{"homes", Dense{1}, "size, city"},
+		{"homes", Sparse{}, `"size"`},
+		{"homes", nil, "nil"},
+		{"clicks", Sparse{IDs: []uint64{1}}, "1 ids and 0 values"},
+		{"clicks", Sparse{IDs: []uint64{0}, Values: []float32{1}}, "begin at 1"},
+		{"clicks", Dense{}, "no values"},
+		{"news", Text("moon"), "use Transform"},
+	} {
+		if _, err := open(t, c.model).Predict(c.row); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%v: %v, want %q", c.row, err, c.want)
+		}
+	}
+}
+
+// TestLight: a program that predicts does not carry what trains, or reads from networks.
+func TestLight(t *testing.T) {
+	imports, err := exec.Command("go", "list", "-deps", ".").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, heavy := range []string{"gorgonia", "gonum", "grpc", "arrow", "parquet", "net/http"} {
+		if strings.Contains(string(imports), heavy) {
+			t.Errorf("the package needs %s", heavy)
+		}
+	}
+}
+
+func BenchmarkPredict(b *testing.B) {
+	for name, row := range map[string]Row{
+		"clicks": Sparse{IDs: []uint64{1, 2, 4}, Values: []float32{1, 0.5, 1}},
+		"homes":  Fields{"size": 100, "city": "Oslo"},
+	} {
+		b.Run(name, func(b *testing.B) {
+			m := open(b, name)
+			b.ReportAllocs()
+			for b.Loop() {
+				if _, err := m.Predict(row); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}

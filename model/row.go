@@ -1,0 +1,115 @@
+package model
+
+import (
+	"encoding/json"
+	"reflect"
+	"strconv"
+	"time"
+
+	"parley/predict"
+)
+
+// Row is a raw row: [Fields], [Sparse], [Dense] or [Text].
+type Row interface{ isRow() }
+
+// Fields is a row of a table, by the names of its columns. Values are strings, numbers, bools, time.Time, or
+// pointers to them. nil and NaN are missing values. A map[string]any has nested fields, such as user.age.
+// All of [Model.Fields] must be there, except the exposure. Others are ignored.
+type Fields map[string]any
+
+// Sparse is a row of numbered features. The ids are those of the training data, in any order. Ids that the
+// model does not know are ignored.
+type Sparse struct {
+	IDs    []uint64
+	Values []float32 // one for each id
+}
+
+// Dense has a number for each of [Model.Fields], or for each numbered feature. NaN is a missing value.
+type Dense []float64
+
+// Text is a document. For a model that knows no terms it is a line of libsvm or vw, with or without a label.
+type Text string
+
+func (Fields) isRow() {}
+func (Sparse) isRow() {}
+func (Dense) isRow()  {}
+func (Text) isRow()   {}
+
+// give passes the cells of a row on. A method of Row would do that too, but each row would go to the heap.
+func (c *call) give(m *predict.Model, row Row) {
+	switch row := row.(type) {
+	case Fields:
+		c.fields(m, "", row)
+	case Sparse:
+		c.sparse(row)
+	case Dense:
+		if len(row) == 0 {
+			c.rows.Refuse("it has no values")
+		}
+		for _, x := range row {
+			c.rows.Add(predict.Float(c.text, x, 64))
+		}
+	case Text:
+		if c.name = append(c.name[:0], m.Document()...); len(c.name) == 0 {
+			c.name = append(c.name, predict.FeaturesField...)
+		}
+		c.text = append(c.text[:0], row...)
+		c.rows.Set(c.name, predict.Cell{Text: c.text})
+	default:
+		c.rows.Refuse("it is nil or a pointer: give Fields, Sparse, Dense or Text")
+	}
+}
+
+func (c *call) sparse(row Sparse) {
+	if len(row.IDs) != len(row.Values) {
+		c.rows.Refuse("it has %d ids and %d values: give a value for each id", len(row.IDs), len(row.Values))
+		return
+	}
+	for i, id := range row.IDs {
+		c.name = strconv.AppendUint(c.name[:0], id, 10)
+		c.rows.Set(c.name, predict.Float(c.text, float64(row.Values[i]), 32))
+	}
+}
+
+func (c *call) fields(m *predict.Model, prefix string, row map[string]any) {
+	for name, value := range row {
+		c.name = append(append(c.name[:0], prefix...), name...)
+		if own, ok := value.(Fields); ok {
+			value = map[string]any(own)
+		}
+		if nested, ok := value.(map[string]any); ok && m.ReadsWithin(c.name) {
+			c.fields(m, prefix+name+".", nested)
+			continue
+		}
+		cell, ok := c.cell(reflect.ValueOf(value))
+		if !ok && m.Reads(c.name) {
+			c.rows.Refuse("field %q is a %v: give a string, a number, a bool, a time or nil", c.name, reflect.TypeOf(value))
+		}
+		c.rows.Set(c.name, cell)
+	}
+}
+
+// cell returns a value as a cell. It is false for a type that no cell has.
+func (c *call) cell(v reflect.Value) (cell predict.Cell, ok bool) {
+	switch v = reflect.Indirect(v); {
+	case !v.IsValid():
+		return predict.Cell{Missing: true}, true
+	case v.CanFloat():
+		return predict.Float(c.text, v.Float(), v.Type().Bits()), true
+	case v.CanInt():
+		c.text, cell.Plain = strconv.AppendInt(c.text[:0], v.Int(), 10), true
+	case v.CanUint():
+		c.text, cell.Plain = strconv.AppendUint(c.text[:0], v.Uint(), 10), true
+	case v.Kind() == reflect.String:
+		c.text, cell.Plain = append(c.text[:0], v.String()...), v.Type() == reflect.TypeFor[json.Number]()
+	case v.Kind() == reflect.Bool:
+		c.text = strconv.AppendBool(c.text[:0], v.Bool())
+	case v.Type() == reflect.TypeFor[time.Time]():
+		t, _ := reflect.TypeAssert[time.Time](v)
+		c.text = t.AppendFormat(c.text[:0], time.RFC3339Nano)
+	default:
+		return cell, false
+	}
+	cell.Text = c.text
+	return cell, true
+}

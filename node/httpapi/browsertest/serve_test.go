@@ -1,0 +1,43 @@
+package browsertest
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+// try chooses a model on the page of parley serve, fills in its fields, and asks for the answer.
+func (b *browser) try(model string, values ...string) {
+	b.t.Helper()
+	b.until(`!document.getElementById("row").hidden`)
+	b.eval(fmt.Sprintf(`model.value = %q, model.dispatchEvent(new Event("change")), ""`, model))
+	for i, value := range values {
+		b.eval(fmt.Sprintf(`document.getElementById("field-%d").value = %q`, i, value))
+	}
+	b.eval(`document.getElementById("predict").click(), ""`)
+}
+
+// TestServe tries rows on the page of a server that asks for a token.
+func TestServe(t *testing.T) {
+	needBrowser(t)
+	binary, dir := build(t), t.TempDir()
+	c := exec.Command(binary, "serve", "homes", "cities", "news", "--http", "127.0.0.1:0", "--secure", "--data-dir", dir)
+	c.Dir = "../../../model/testdata"
+	server := startProcess(t, c)
+	b := open(t, server.HTTP)
+	b.do(patience, chromedp.Navigate("http://"+server.HTTP))
+	b.give(command(t, binary, "token", "create", "--role", "read", "--keys", filepath.Join(dir, "security")))
+
+	b.try("homes", "100", "Oslo")
+	b.until(`answer.textContent === "430" && effects.textContent.includes("city=Oslo")`)
+	b.try("homes", "<b>big</b>")
+	b.until(`result.hidden && failure.textContent.includes('size "<b>big</b>" is not a number')`)
+	b.try("news", "a rocket to the moon")
+	b.until(`effects.textContent.includes("rocket")`)
+	b.try("cities", "100", "430")
+	b.until(`answer.textContent === "Oslo" && more.textContent.includes("0.9399")`)
+	b.looks("serve")
+}

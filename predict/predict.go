@@ -1,0 +1,98 @@
+// Package predict has trained models answer. parley predict, parley serve and the package model all
+// use it, so their answers are the same.
+//
+// A Scorer has the parameters, and turns rows of features (batch.CSR) into Scores. A Model is a Scorer
+// that also knows how features are made. Its Rows take raw rows cell by cell, and pass them through
+// the parsers and the transformation of training.
+//
+// Goroutines may share a Scorer and a Model. Only one at a time may use Scores or Rows.
+package predict
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"parley/internal/artifact"
+	"parley/internal/param"
+)
+
+// Model answers raw rows. All of it is in memory: its files may change or go away.
+type Model struct {
+	*Scorer
+	*Schema
+}
+
+// New reads a model. It does not compare hashes.
+func New(stored *artifact.Model) (*Model, error) {
+	scorer, err := NewScorer(stored)
+	if err != nil {
+		return nil, err
+	}
+	schema, err := newSchema(stored, scorer.Job)
+	if err != nil {
+		return nil, err
+	}
+	return &Model{scorer, schema}, nil
+}
+
+// Open checks a model against its hashes, and reads it. The path is its folder or the output around it.
+// The error is param.Invalid where there is no model, and param.Corrupt where it is damaged.
+func Open(path string) (*Model, error) {
+	const tries = 3 // a job may put a new model in place just now
+	for range tries {
+		before := Stamp(path)
+		var m *Model
+		stored, err := artifact.Verify(path)
+		if err == nil {
+			m, err = New(stored)
+		}
+		if Stamp(path) == before {
+			return m, err
+		}
+	}
+	return nil, param.Errorf(param.Retryable, "%s: the files change while they are read: try again when they are complete", path)
+}
+
+// Stamp returns a text that changes whenever a file of the model at a path does.
+func Stamp(path string) string {
+	var stamp strings.Builder
+	for _, dir := range []string{path, filepath.Join(path, artifact.ModelDir)} {
+		for _, name := range []string{artifact.ModelFile, artifact.ParamsFile, artifact.TransformFile, artifact.VocabularyFile} {
+			if info, err := os.Stat(filepath.Join(dir, name)); err == nil {
+				fmt.Fprintln(&stamp, name, info.Size(), info.ModTime().UnixNano())
+			}
+		}
+	}
+	if stored, err := artifact.Open(path); err == nil { // some tools give all files the same time
+		fmt.Fprintln(&stamp, stored.Files)
+	}
+	return stamp.String()
+}
+
+// Succeed prepares a model to take the rows that were meant for another one: values without names keep
+// their meaning. The error says why those who ask the other one would not be served by this one. Nobody may
+// have used m before.
+func (m *Model) Succeed(old *Model) error {
+	if now, before := m.Answers(), old.Answers(); now != before {
+		return fmt.Errorf("it answers with %s, and the served one with %s", now, before)
+	}
+	if m.Output == Class && !slices.ContainsFunc(m.Classes, func(c string) bool { return slices.Contains(old.Classes, c) }) {
+		return fmt.Errorf("it has none of the classes of the served one, such as %q", old.Classes[0])
+	}
+	if now, before := m.Takes(), old.Takes(); now != before {
+		return fmt.Errorf("it takes %s, and the served one %s", now, before)
+	}
+	for _, in := range m.Inputs {
+		if !in.Optional && !slices.Contains(old.order[:old.required], in.Name) {
+			return fmt.Errorf("it needs the field %q, which the served one does not", in.Name)
+		}
+		if i, ok := old.index[in.Name]; ok && (in.Type == "number" || in.Type == "time") && old.Inputs[i].Type != in.Type {
+			return fmt.Errorf("its field %q is a %s, and that of the served one a %s", in.Name, in.Type, old.Inputs[i].Type)
+		}
+	}
+	m.unnamed = old.unnamed
+	return nil
+}

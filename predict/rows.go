@@ -1,0 +1,210 @@
+package predict
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+
+	"parley/internal/batch"
+	"parley/internal/feature"
+	"parley/internal/param"
+	"parley/internal/table"
+)
+
+// Cell is a value of a raw row.
+type Cell struct {
+	Text    []byte
+	Missing bool
+	// Plain says that the text is a number as programs write them, whatever the training data was like.
+	Plain bool
+}
+
+// Float returns the cell of a number of 32 or 64 bits, in the memory of room. NaN is missing.
+func Float(room []byte, x float64, bits int) Cell {
+	switch {
+	case x != x:
+		return Cell{Missing: true}
+	case bits == 32 && x != math.Trunc(x): // the shortest text is what somebody has meant: 0.1, not 0.10000000149
+		return Cell{Text: strconv.AppendFloat(room[:0], x, 'g', -1, 32), Plain: true}
+	}
+	return Cell{Text: table.AppendNumber(room[:0], x), Plain: true}
+}
+
+// A batch is full with so many rows, or bytes of cells. It stays in the processor's cache.
+const (
+	batchRows  = 256
+	batchBytes = 64 << 10
+)
+
+// MaxRowBytes bounds the cells that a model reads of one row.
+const MaxRowBytes = 16 << 20
+
+// Rows makes features of raw rows. The caller gives the cells of a row to Set or Add, and calls End. It takes
+// a Batch whenever they are Full, and the Last one at the end. Errors are param.Invalid, and name row and field.
+// After one of them only Release may be called.
+type Rows struct {
+	schema  *Schema
+	applier *feature.Applier // nil where rows are taken as they are
+	fields  fields
+	sparse  sparse
+	text    []byte // the cells of the batch
+	made    batch.CSR
+
+	first, count int      // how many rows there were before the batch, and in all
+	begin        int      // where the row at hand begins in text
+	added        int      // how many values without names it has
+	fault        string   // what is wrong with it
+	unknown      []string // some names of fields that the model does not read, for messages
+}
+
+func newRows(s *Schema) *Rows {
+	r := &Rows{schema: s}
+	if s.Sparse {
+		r.prepareSparse()
+	} else {
+		r.prepareFields()
+	}
+	return r
+}
+
+// bind returns what transforms rows that have some of the inputs.
+func (s *Schema) bind(inputs []feature.Input) *feature.Applier {
+	var names []string
+	for _, in := range inputs {
+		names = append(names, in.Name)
+	}
+	a, err := s.transform.BindUnlabeled(names)
+	if err != nil {
+		panic("predict: a transformation needs more than its inputs: " + err.Error())
+	}
+	return a
+}
+
+// Rows returns empty Rows. The caller releases them.
+func (s *Schema) Rows() *Rows {
+	r := s.pool.Get().(*Rows)
+	r.first, r.count, r.begin, r.added, r.fault, r.unknown, r.text = 0, 0, 0, 0, "", r.unknown[:0], r.text[:0]
+	r.sparse.row = sparseRow{}
+	clear(r.fields.last)
+	return r
+}
+
+// Release gives the memory back for other rows.
+func (r *Rows) Release() {
+	if cap(r.text) <= 16*batchBytes {
+		r.schema.pool.Put(r)
+	}
+}
+
+// Set gives a field of the row. Fields that the model does not read are ignored.
+func (r *Rows) Set(name []byte, c Cell) {
+	if r.schema.Sparse {
+		r.setSparse(name, c)
+	} else {
+		r.setField(name, c)
+	}
+}
+
+// Add gives the next value of a row without names.
+func (r *Rows) Add(c Cell) {
+	if r.schema.Sparse {
+		r.addSparse(c)
+	} else if r.added < len(r.schema.order) {
+		r.setField([]byte(r.schema.order[r.added]), c)
+	}
+	r.added++
+}
+
+// Refuse says what is wrong with the row. End returns the first such reason.
+func (r *Rows) Refuse(format string, values ...any) {
+	if r.fault == "" {
+		r.fault = fmt.Sprintf(format, values...)
+	}
+}
+
+// keep appends to the text of the row.
+func (r *Rows) keep(text []byte) {
+	if len(r.text)-r.begin+len(text) > MaxRowBytes {
+		r.Refuse("it has more than %d bytes: send a shorter one", MaxRowBytes)
+	} else {
+		r.text = append(r.text, text...)
+	}
+}
+
+// ignore notes the name of a field that the model does not read. It may be a misspelt one.
+func (r *Rows) ignore(name []byte) {
+	const most, longest = 20, 64
+	if len(r.unknown) < most {
+		r.unknown = append(r.unknown, string(name[:min(len(name), longest)]))
+	}
+}
+
+// End ends a row.
+func (r *Rows) End() error {
+	if r.schema.Sparse {
+		r.endSparse()
+	} else {
+		r.endFields()
+	}
+	if r.fault != "" {
+		return rowError(r.count, r.fault)
+	}
+	r.count, r.begin, r.added = r.count+1, len(r.text), 0
+	return nil
+}
+
+func rowError(row int, reason string) error {
+	return param.Errorf(param.Invalid, "row %d: %s", row+1, reason)
+}
+
+// Count returns how many rows have ended.
+func (r *Rows) Count() int { return r.count }
+
+// Full reports whether it is time to take a Batch.
+func (r *Rows) Full() bool { return r.count-r.first >= batchRows || len(r.text) >= batchBytes }
+
+// Batch returns the features of the rows since the last batch. They are valid until the next one.
+func (r *Rows) Batch() (*batch.CSR, error) {
+	r.made.Reset()
+	var bad table.BadRows
+	if r.schema.Sparse {
+		bad = r.makeSparse()
+	} else {
+		bad = r.makeFields()
+	}
+	if len(bad) > 0 {
+		return nil, rowError(r.first+bad[0].Row, bad[0].Reason)
+	}
+	r.made.FirstRow = int64(r.first)
+	r.first, r.begin, r.text = r.count, 0, r.text[:0]
+	return &r.made, nil
+}
+
+// Last is Batch for the last rows. As in a file, a field may be absent from some rows, but not from all.
+func (r *Rows) Last() (*batch.CSR, error) {
+	if r.count == 0 {
+		return nil, param.Errorf(param.Invalid, "there are no rows: send at least one")
+	}
+	for i, last := range r.fields.last {
+		if in := &r.schema.Inputs[i]; last == 0 && !in.Optional {
+			return nil, param.Errorf(param.Invalid, "no row has the field %q: add it, with null if it has no value%s", in.Name, r.unread())
+		}
+	}
+	return r.Batch()
+}
+
+// One ends the only row, and returns its features.
+func (r *Rows) One() (*batch.CSR, error) {
+	if err := r.End(); err != nil {
+		return nil, err
+	}
+	return r.Last()
+}
+
+// unread ends a message with the fields that were ignored.
+func (r *Rows) unread() string {
+	if len(r.unknown) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; the model does not read %q", r.unknown)
+}

@@ -1,0 +1,153 @@
+package predict
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+
+	"parley/internal/artifact"
+	"parley/internal/feature"
+	"parley/internal/job"
+)
+
+// The fields of sparse rows, beside their feature ids.
+const (
+	FeaturesField = "features" // a line of libsvm or vw
+	TextField     = "text"     // a document, for a model of bags of words with a vocabulary
+)
+
+// Schema says which raw rows a model takes.
+type Schema struct {
+	// Inputs are the fields of a row. Those that are not optional come first.
+	Inputs []feature.Input
+	// Sparse says that rows are features already, as in libsvm and vw.
+	Sparse bool
+	unnamed
+
+	transform *feature.Transform // nil where rows are taken as they are
+	index     map[string]int     // the places in Inputs by name
+	within    map[string][]int   // the inputs below a name: user.age is below user
+	columns   int
+	names     [][]byte       // of the columns, nil if they have none
+	words     map[string]int // the ids of the words of a bag of words
+	firstID   int            // the feature id of the first column
+	hashBits  int
+	vw        bool
+	pool      sync.Pool // of *Rows
+}
+
+// unnamed says what values without names are.
+type unnamed struct {
+	order    []string // the fields that they stand for
+	required int      // how many of these must be there
+	width    int      // how many numbers a sparse row has when it comes with its zeros
+}
+
+func newSchema(stored *artifact.Model, j *job.Job) (*Schema, error) {
+	s := &Schema{Sparse: true, columns: int(stored.Columns), vw: j.Data.Train.Format == "vw"}
+	text, err := stored.Read(artifact.TransformFile)
+	if err != nil {
+		return nil, err
+	}
+	if text != nil {
+		s.transform = new(feature.Transform)
+		if err := json.Unmarshal(text, s.transform); err != nil {
+			return nil, fmt.Errorf("%s: %s: %w", stored.Dir(), artifact.TransformFile, err)
+		}
+		s.Sparse, s.Inputs = s.transform.TakesSparse(), s.transform.Inputs()
+	}
+	if s.names, err = stored.ColumnNames(); err != nil {
+		return nil, err
+	}
+	if s.Sparse {
+		s.describeSparse(stored, j)
+	}
+	s.indexInputs()
+	s.pool.New = func() any { return newRows(s) }
+	return s, nil
+}
+
+func (s *Schema) describeSparse(stored *artifact.Model, j *job.Job) {
+	s.Inputs, s.width = []feature.Input{{Name: FeaturesField, Type: "libsvm"}}, s.columns
+	if s.vw {
+		s.Inputs[0].Type = "vw"
+	}
+	if !stored.ZeroBased {
+		s.firstID = 1
+	}
+	if j.Data.Hash != nil {
+		s.hashBits = j.Data.Hash.Bits
+	} else if j.Data.Train.Format == "uci-bow" && s.names != nil {
+		s.Inputs = append(s.Inputs, feature.Input{Name: TextField, Type: "text", Optional: true})
+		s.words = make(map[string]int, len(s.names))
+		for i, name := range s.names {
+			s.words[string(name)] = s.firstID + i
+		}
+	}
+}
+
+func (s *Schema) indexInputs() {
+	s.index, s.within = map[string]int{}, map[string][]int{}
+	for i, in := range s.Inputs {
+		s.index[in.Name] = i
+		if !in.Optional {
+			s.required++
+		}
+		if !in.Optional || in.Exposure {
+			s.order = append(s.order, in.Name)
+		}
+		for at, c := range in.Name {
+			if c == '.' {
+				s.within[in.Name[:at]] = append(s.within[in.Name[:at]], i)
+			}
+		}
+	}
+}
+
+// Takes says in words what a row is.
+func (s *Schema) Takes() string {
+	switch {
+	case !s.Sparse:
+		return "named fields"
+	case s.vw:
+		return "lines of vw"
+	case s.words != nil:
+		return "bags of words"
+	}
+	return fmt.Sprintf("features with ids from %d", s.firstID)
+}
+
+// Order returns the fields that values without names stand for. The caller must not change it.
+func (s *Schema) Order() []string { return s.order }
+
+// Input returns the input of a name, or nil.
+func (s *Schema) Input(name []byte) *feature.Input {
+	if i, ok := s.index[string(name)]; ok {
+		return &s.Inputs[i]
+	}
+	return nil
+}
+
+// Reads reports whether a field counts for the answer.
+func (s *Schema) Reads(name []byte) bool { return s.Sparse && isID(name) || s.Input(name) != nil }
+
+// ReadsWithin reports whether there are fields below a name, as user.age is below user.
+func (s *Schema) ReadsWithin(name []byte) bool { return s.within[string(name)] != nil }
+
+// Document returns the name of the field for documents. It is empty if the model knows no terms.
+func (s *Schema) Document() string {
+	if i := slices.IndexFunc(s.Inputs, func(in feature.Input) bool { return in.Type == "text" }); i >= 0 {
+		return s.Inputs[i].Name
+	}
+	return ""
+}
+
+func isID(name []byte) bool {
+	for _, c := range name {
+		if c-'0' > 9 {
+			return false
+		}
+	}
+	return len(name) > 0
+}

@@ -1,0 +1,123 @@
+package predict
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"parley/internal/artifact"
+	"parley/internal/batch"
+	"parley/internal/job"
+	"parley/internal/kind"
+	"parley/trainer"
+	"parley/trainer/lsi"
+	"parley/trainer/models"
+)
+
+// Output is what a model answers for a row.
+type Output int
+
+// The outputs of models.
+const (
+	Number Output = iota // a probability or a mean
+	Class
+	Vector // a number for each topic
+)
+
+// Scorer computes the answers for rows of features.
+type Scorer struct {
+	Stored  *artifact.Model
+	Job     *job.Job
+	Output  Output
+	Classes []string // the labels of the classes, as people write them
+	Topics  int
+
+	model      trainer.Model
+	classifier models.Classifier // nil unless each class has a probability
+	weights    []float32
+	quoted     []string // Classes in JSON
+}
+
+// NewScorer reads the parameters of a model.
+func NewScorer(stored *artifact.Model) (*Scorer, error) {
+	j, err := stored.MadeBy()
+	if err != nil {
+		return nil, err
+	}
+	s := &Scorer{Stored: stored, Job: j, Classes: stored.Classes(), Topics: stored.Sizes().Topics}
+	if s.model, err = modelOf(stored, j); err != nil {
+		return nil, err
+	}
+	if s.weights, err = stored.Keys(); err != nil {
+		return nil, err
+	}
+	if stored.TellsClasses() {
+		s.classifier, _ = s.model.(models.Classifier)
+	}
+	switch {
+	case s.Topics > 0:
+		s.Output = Vector
+	case s.classifier != nil, kind.Of(stored.Kind).Loss("").Margins:
+		s.Output = Class
+	}
+	for _, name := range s.Classes {
+		text, _ := json.Marshal(name) // of a string it never fails
+		s.quoted = append(s.quoted, string(text))
+	}
+	return s, nil
+}
+
+// modelOf returns what predicts with the parameters of a model.
+func modelOf(stored *artifact.Model, j *job.Job) (_ trainer.Model, err error) {
+	if stored.Kind != j.Model.Kind {
+		return nil, fmt.Errorf("%s: the model is of the kind %q, and its job of %q: copy it again", stored.Dir(), stored.Kind, j.Model.Kind)
+	}
+	s := models.Settings{Model: j.Model, Layers: stored.Sizes().Layers, Labels: stored.Labels, Clip: stored.Clip}
+	s.Model.Topics = stored.Sizes().Topics
+	if j.Model.Dim > 0 {
+		if s.Fields, err = stored.Fields(); err != nil {
+			return nil, err
+		}
+	}
+	return models.New(s)
+}
+
+// HasProbabilities reports whether the model gives a probability for each class.
+func (s *Scorer) HasProbabilities() bool { return s.classifier != nil }
+
+// Answers says in words what an answer is.
+func (s *Scorer) Answers() string {
+	switch {
+	case s.Output == Vector:
+		return fmt.Sprintf("a vector of %d topics", s.Topics)
+	case s.HasProbabilities():
+		return "the most probable class"
+	case s.Output == Class:
+		return "one of two classes"
+	case kind.Of(s.Stored.Kind).Loss(s.Job.Model.Loss).Labels != kind.TwoClasses:
+		return "a number"
+	case len(s.Classes) == 2:
+		return "the probability of the class " + s.quoted[1]
+	}
+	return "a probability"
+}
+
+// Score sets dst to the answers for some rows. It adds the probabilities of all classes if they are asked for
+// and the model has them.
+func (s *Scorer) Score(dst *Scores, rows *batch.CSR, probabilities bool) {
+	*dst = Scores{Numbers: dst.Numbers[:0], Classes: dst.Classes[:0], Vectors: dst.Vectors[:0], Probabilities: dst.Probabilities[:0],
+		Rows: rows.Rows(), output: s.Output, names: s.Classes, quoted: s.quoted}
+	switch {
+	case s.Output == Vector:
+		dst.Vectors = s.model.(*lsi.Model).Transform(dst.Vectors, rows, s.weights)
+	case s.classifier != nil:
+		dst.Classes = s.classifier.PredictClasses(dst.Classes, rows, s.weights)
+		if probabilities {
+			dst.Probabilities = s.classifier.Probabilities(dst.Probabilities, rows, s.weights)
+		}
+	default:
+		dst.Numbers = s.model.(models.Predictor).Predict(dst.Numbers, rows, s.weights)
+		if s.Output == Class {
+			dst.classify()
+		}
+	}
+}

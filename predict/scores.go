@@ -1,0 +1,105 @@
+package predict
+
+import (
+	"math"
+	"slices"
+	"strconv"
+)
+
+// Scores are the answers for some rows. Their memory is used again by the next Score.
+type Scores struct {
+	Rows          int
+	Numbers       []float32 // one for each row; those of a hinge model are margins
+	Classes       []int     // one for each row
+	Probabilities []float32 // [rows, classes]
+	Vectors       []float64 // [rows, topics]
+
+	output        Output
+	names, quoted []string // of the classes
+}
+
+// classify chooses the classes on whose sides the margins are.
+func (s *Scores) classify() {
+	for _, margin := range s.Numbers {
+		class := 0
+		if margin > 0 {
+			class = 1
+		}
+		s.Classes = append(s.Classes, class)
+	}
+}
+
+// Class returns the label of a row's class.
+func (s *Scores) Class(row int) string { return s.names[s.Classes[row]] }
+
+// Vector returns a row's numbers for the topics.
+func (s *Scores) Vector(row int) []float64 { return part(s.Vectors, row, s.Rows) }
+
+func part[T any](all []T, i, parts int) []T {
+	n := len(all) / parts
+	return all[i*n : (i+1)*n]
+}
+
+// Overflow returns the first row whose answer is infinite or no number, and -1 if there is none.
+func (s *Scores) Overflow() int {
+	return max(overflow(s.Numbers, s.Rows), overflow(s.Probabilities, s.Rows), overflow(s.Vectors, s.Rows))
+}
+
+func overflow[T float32 | float64](all []T, rows int) int {
+	i := slices.IndexFunc(all, func(x T) bool { return !(math.Abs(float64(x)) <= math.MaxFloat32) })
+	if i < 0 {
+		return -1
+	}
+	return i / (len(all) / rows)
+}
+
+// AppendText appends a row's answer as plain text. Probabilities take the place of the class, if they were asked for.
+func (s *Scores) AppendText(dst []byte, row int, separator byte) []byte {
+	switch {
+	case s.output == Vector:
+		return appendNumbers(dst, s.Vector(row), separator)
+	case s.output == Number:
+		return appendNumber(dst, s.Numbers[row])
+	case len(s.Probabilities) > 0:
+		return appendNumbers(dst, part(s.Probabilities, row, s.Rows), separator)
+	}
+	return append(dst, s.Class(row)...)
+}
+
+// AppendValue appends a row's answer as JSON: a number, a label, or an array.
+func (s *Scores) AppendValue(dst []byte, row int) []byte {
+	switch s.output {
+	case Vector:
+		return append(s.AppendText(append(dst, '['), row, ','), ']')
+	case Class:
+		return append(dst, s.quoted[s.Classes[row]]...)
+	}
+	return appendNumber(dst, s.Numbers[row])
+}
+
+// AppendObject appends a row's answer as an object of JSON, with the probabilities by label if they were asked for.
+func (s *Scores) AppendObject(dst []byte, row int) []byte {
+	dst = s.AppendValue(append(dst, `{"prediction":`...), row)
+	if len(s.Probabilities) > 0 {
+		dst = append(dst, `,"probabilities":{`...)
+		for k, p := range part(s.Probabilities, row, s.Rows) {
+			dst = append(appendNumber(append(append(dst, s.quoted[k]...), ':'), p), ',')
+		}
+		dst[len(dst)-1] = '}'
+	}
+	return append(dst, '}')
+}
+
+func appendNumbers[T float32 | float64](dst []byte, all []T, separator byte) []byte {
+	for i, x := range all {
+		if i > 0 {
+			dst = append(dst, separator)
+		}
+		dst = appendNumber(dst, float32(x))
+	}
+	return dst
+}
+
+func appendNumber(dst []byte, x float32) []byte {
+	return strconv.AppendFloat(dst, float64(x), 'g', -1, 32)
+}

@@ -1,0 +1,172 @@
+package predict
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"unicode"
+
+	"parley/datashard/libsvm"
+	"parley/datashard/vw"
+	"parley/internal/batch"
+	"parley/internal/decimal"
+	"parley/internal/table"
+)
+
+// sparse is the part of Rows for models whose rows are features already. Each row becomes a line of
+// text, in whatever form it comes. So the parser of training alone decides what ids and values mean.
+type sparse struct {
+	parser interface {
+		Parse(dst *batch.CSR, at *table.Places, bad *table.BadRows, text []byte)
+	}
+	bad table.BadRows
+	row sparseRow
+}
+
+// sparseRow says how the row at hand has come.
+type sparseRow struct {
+	lines   int  // whole lines or documents
+	ids     bool // values by their ids
+	dense   bool // values without names
+	ignored bool // fields that the model does not read
+}
+
+func (r *Rows) prepareSparse() {
+	s := r.schema
+	r.sparse.parser = &libsvm.Parser{Base: libsvm.Base(s.firstID), HashBits: s.hashBits, Unlabeled: true}
+	if s.vw {
+		r.sparse.parser = &vw.Parser{Bits: cmp.Or(s.hashBits, vw.DefaultBits), Unlabeled: true}
+	}
+	if s.transform != nil {
+		r.applier = s.bind(nil)
+	}
+}
+
+func (r *Rows) setSparse(name []byte, c Cell) {
+	switch row := &r.sparse.row; {
+	case isID(name):
+		row.ids = true
+		r.feature(name, c)
+	case string(name) == FeaturesField:
+		r.line(c)
+	case string(name) == TextField && r.schema.words != nil:
+		row.lines++
+		r.bag(c.Text)
+	case !row.ignored && !row.ids && row.lines == 0:
+		row.ignored, r.unknown = true, r.unknown[:0]
+		r.ignore(name)
+	}
+}
+
+func (r *Rows) addSparse(c Cell) {
+	if r.added == 0 && !c.Plain && !c.Missing {
+		if _, number := decimal.Float64(c.Text); !number {
+			r.line(c)
+			return
+		}
+	}
+	r.sparse.row.dense = true
+	if !isZero(c) {
+		var id [20]byte
+		r.feature(strconv.AppendInt(id[:0], int64(r.schema.firstID+r.added), 10), c)
+	}
+}
+
+func isZero(c Cell) bool { return c.Missing || string(c.Text) == "0" || string(c.Text) == "0.0" }
+
+// feature adds a value by its id. Zeros are left out, as in files.
+func (r *Rows) feature(id []byte, c Cell) {
+	if r.schema.firstID == 1 && r.schema.hashBits == 0 && string(id) == "0" {
+		r.Refuse("it has the feature id 0, and those of the model begin at 1: count from 1")
+	}
+	if isZero(c) || r.fault != "" {
+		return
+	}
+	if !c.Plain {
+		if _, number := decimal.Float64(c.Text); !number {
+			r.Refuse("feature %.20s is %.40q: give a number", string(id), string(c.Text))
+		}
+	}
+	r.keep(id)
+	r.text = append(r.text, ':')
+	r.keep(c.Text)
+	r.text = append(r.text, ' ')
+}
+
+// line adds a whole row as text.
+func (r *Rows) line(c Cell) {
+	r.sparse.row.lines++
+	text := bytes.TrimSpace(c.Text)
+	switch {
+	case c.Plain:
+		r.Refuse("field %q is one number: give %s", FeaturesField, r.example())
+	case bytes.IndexByte(text, '\n') >= 0:
+		r.Refuse("field %q has several lines: give each in a row of its own", FeaturesField)
+	case len(text) > 0 && text[0] == '#':
+		r.Refuse("field %q is a comment: give %s", FeaturesField, r.example())
+	}
+	r.keep(text)
+}
+
+func (r *Rows) example() string {
+	if r.schema.vw {
+		return `a line such as "| price:0.5 red"`
+	}
+	return `a line such as "3:0.5 7:1"`
+}
+
+// bag adds the counts of the words of a document that the model knows, as they stand or in lower case.
+func (r *Rows) bag(document []byte) {
+	counts := map[int]int{}
+	for word := range bytes.FieldsFuncSeq(bytes.Clone(document), func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) }) {
+		id, known := r.schema.words[string(word)]
+		if !known {
+			id, known = r.schema.words[string(bytes.ToLower(word))]
+		}
+		if known {
+			counts[id]++
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(counts)) {
+		r.keep(fmt.Appendf(nil, "%d:%d ", id, counts[id]))
+	}
+}
+
+func (r *Rows) endSparse() {
+	s, row := r.schema, r.sparse.row
+	r.sparse.row = sparseRow{}
+	switch numbered := row.ids || row.dense; {
+	case row.lines > 1 || row.lines > 0 && numbered || row.ids && row.dense:
+		r.Refuse("it has its features in more than one way: give either %s, or numbers alone", r.example())
+	case numbered && s.vw:
+		r.Refuse("the model knows features by their names: give %s in the field %q", r.example(), FeaturesField)
+	case row.dense && s.hashBits == 0 && r.added != s.width && r.added != s.columns:
+		r.Refuse("it has %d values without names, and the model takes %d: give all, or %s", r.added, s.columns, r.example())
+	case row.ignored && !numbered && row.lines == 0:
+		r.Refuse("it lacks the field %q, with %s%s", FeaturesField, r.example(), r.unread())
+	}
+	switch { // an empty line would be no row
+	case len(r.text) > r.begin:
+	case s.vw:
+		r.text = append(r.text, '|')
+	default:
+		r.text = append(r.text, '0')
+	}
+	r.text = append(r.text, '\n')
+}
+
+func (r *Rows) makeSparse() table.BadRows {
+	s := &r.sparse
+	s.bad = s.bad[:0]
+	s.parser.Parse(&r.made, nil, &s.bad, r.text)
+	if r.applier != nil {
+		r.applier.ApplySparse(&r.made, &s.bad)
+	}
+	if len(s.bad) > 0 {
+		s.bad[0].Reason = FeaturesField + ": " + s.bad[0].Reason
+	}
+	return s.bad
+}

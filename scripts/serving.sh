@@ -1,0 +1,51 @@
+#!/usr/bin/env bash
+# Longer checks of parley serve, on loopback. They need Linux and Python 3.11, and install what else they need.
+#
+#   scripts/serving.sh clients            public clients get what parley predict prints
+#   scripts/serving.sh speed              requests and rows a second, beside a constant answer and scikit-learn
+#   scripts/serving.sh swaps [SECONDS]    a new version every 5 s under load (default 600)
+#   scripts/serving.sh limits             slow clients, idle connections, deep JSON and huge bodies, beside a good client
+#
+# PARLEY=path/to/parley uses that binary instead of building one.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+if ! [[ ${1:-} =~ ^(clients|speed|swaps|limits)$ ]]; then
+	echo "usage: scripts/serving.sh clients | speed | swaps [SECONDS] | limits" >&2
+	exit 2
+fi
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/parley-serving
+export PYTHONDONTWRITEBYTECODE=1
+if [ -z "${PARLEY:-}" ]; then
+	export PARLEY=$cache/parley
+	CGO_ENABLED=0 go build -o "$PARLEY" ./cmd/parley
+fi
+
+# environment NAME PACKAGE... makes a virtual environment. Each client has its own, since their dependencies clash.
+environment() {
+	[ -d "$cache/$1" ] || python3 -m venv "$cache/$1"
+	"$cache/$1/bin/pip" install --quiet --no-compile --disable-pip-version-check "${@:2}"
+}
+
+client() {
+	environment "$@" pandas
+	"$cache/$1/bin/python" scripts/serving/clients.py "$1"
+}
+
+if [ "$1" != clients ] && ! command -v wrk >/dev/null; then
+	(apt-get update && apt-get install -y --no-install-recommends wrk) >/dev/null
+fi
+case $1 in
+clients)
+	client ovms ovmsclient==2023.1
+	client mlflow mlflow-skinny==3.18.2 scipy
+	client sagemaker sagemaker==2.257.7
+	client triton 'tritonclient[http]==2.75.0'
+	client kserve kserve==0.21.0
+	;;
+speed)
+	environment peer scikit-learn fastapi 'uvicorn[standard]'
+	go -C tools build -o "$cache/constant" ./constant
+	"$cache/peer/bin/python" scripts/serving/speed.py "$cache/constant"
+	;;
+*) python3 "scripts/serving/$1.py" "${@:2}" ;;
+esac

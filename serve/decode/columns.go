@@ -1,0 +1,87 @@
+package decode
+
+import (
+	"fmt"
+
+	"parley/datashard/jsonl"
+)
+
+// Inputs reads an object with an array for each column, or an array of rows. An object without arrays is one row.
+func Inputs(inputs jsonl.Cursor) Source {
+	if inputs.Peek() != '{' {
+		return Instances(inputs)
+	}
+	return func(s *Sink) error {
+		columns, err := columnsOf(inputs)
+		if err != nil || len(columns) == 0 {
+			return err
+		}
+		unnamed := len(columns) == 1 && !s.knows(columns[0].name)
+		for range columns[0].rows {
+			for i := range columns {
+				c := &columns[i]
+				if c.values.More(); unnamed && c.values.Peek() == '[' {
+					s.unnamed(&c.values)
+				} else {
+					s.element(c.name, &c.values)
+				}
+			}
+			if err := s.End(); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+// knows reports whether the model reads a field, or fields below it.
+func (s *Sink) knows(name []byte) bool { return s.Model.Reads(name) || s.Model.ReadsWithin(name) }
+
+// element reads the value of a column for a row. A column of the shape [n, 1] has brackets around each.
+func (s *Sink) element(name []byte, c *jsonl.Cursor) {
+	if c.Peek() != '[' || s.Model.ReadsWithin(name) || length(*c) != 1 {
+		s.field(name, c)
+		return
+	}
+	c.Enter()
+	c.More()
+	s.field(name, c)
+	c.More()
+}
+
+type column struct {
+	name   []byte
+	values jsonl.Cursor // before the value of the next row
+	rows   int
+}
+
+// columnsOf returns the columns of an object, which must be of one length.
+func columnsOf(c jsonl.Cursor) (columns []column, err error) {
+	for c.Enter(); c.More(); c.Skip() {
+		name := c.Key()
+		next := column{name: name, values: c, rows: 1}
+		if c.Peek() == '[' {
+			next.rows = length(c)
+			next.values.Enter()
+		}
+		if columns = append(columns, next); len(columns) > MaxColumns {
+			return nil, errColumns
+		}
+		if first := columns[0]; next.rows != first.rows {
+			return nil, unequal(first.name, first.rows, name, next.rows)
+		}
+	}
+	return columns, nil
+}
+
+func unequal(one []byte, rows int, other []byte, otherRows int) error {
+	return fmt.Errorf("input %.64q has %d rows, and %.64q has %d: give as many for each", one, rows, other, otherRows)
+}
+
+// length returns the number of elements of an array.
+func length(c jsonl.Cursor) (n int) {
+	for c.Enter(); c.More(); c.Skip() {
+		n++
+	}
+	return n
+}

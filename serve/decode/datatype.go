@@ -1,0 +1,88 @@
+package decode
+
+import (
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+
+	"parley/internal/decimal"
+	"parley/predict"
+)
+
+// datatype says how the values of a binary tensor are written. They are little-endian.
+type datatype struct {
+	family family
+	size   int // bytes of a value, or of the length before a text
+}
+
+type family int
+
+const (
+	texts family = iota
+	truths
+	signed
+	unsigned
+	floats
+)
+
+var datatypes = map[string]datatype{
+	"BYTES": {texts, 4}, "BOOL": {truths, 1}, "FP32": {floats, 4}, "FP64": {floats, 8},
+	"INT8": {signed, 1}, "INT16": {signed, 2}, "INT32": {signed, 4}, "INT64": {signed, 8},
+	"UINT8": {unsigned, 1}, "UINT16": {unsigned, 2}, "UINT32": {unsigned, 4}, "UINT64": {unsigned, 8},
+}
+
+func datatypeOf(name string) (datatype, error) {
+	d, ok := datatypes[name]
+	if !ok {
+		return d, fmt.Errorf("the datatype %.20q is not read: give one of %v", name, slices.Sorted(maps.Keys(datatypes)))
+	}
+	return d, nil
+}
+
+// count returns how many values there are in some data, and 0 if the last one is not whole.
+func (d datatype) count(data []byte) (n int) {
+	for ; len(data) > 0; n++ {
+		size := d.size
+		if d.family == texts && len(data) >= size {
+			size += int(binary.LittleEndian.Uint32(data))
+		}
+		if size > len(data) {
+			return 0
+		}
+		data = data[size:]
+	}
+	return n
+}
+
+// cut returns the first value of some data, and the data behind it. Numbers are written to room.
+func (d datatype) cut(room, data []byte) (cell predict.Cell, rest []byte) {
+	var word [8]byte
+	copy(word[:d.size], data)
+	bits, rest, unused := binary.LittleEndian.Uint64(word[:]), data[d.size:], 64-8*d.size
+	switch {
+	case d.family == texts:
+		return predict.Cell{Text: rest[:bits]}, rest[bits:]
+	case d.family == truths:
+		return predict.Cell{Text: strconv.AppendBool(room, bits != 0)}, rest
+	case d.family == signed:
+		return predict.Cell{Text: strconv.AppendInt(room, int64(bits)<<unused>>unused, 10), Plain: true}, rest
+	case d.family == unsigned:
+		return predict.Cell{Text: strconv.AppendUint(room, bits, 10), Plain: true}, rest
+	case d.size == 4:
+		return predict.Float(room, float64(math.Float32frombits(uint32(bits))), 32), rest
+	}
+	return predict.Float(room, math.Float64frombits(bits), 64), rest
+}
+
+// round makes a number of JSON what it would be in a binary tensor. Clients write 0.1 of 32 bits as 0.10000000149011612.
+func (d datatype) round(room []byte, cell predict.Cell) predict.Cell {
+	if d == (datatype{floats, 4}) && cell.Plain {
+		if x, ok := decimal.Float64(cell.Text); ok && x == float64(float32(x)) {
+			return predict.Float(room, x, 32)
+		}
+	}
+	return cell
+}

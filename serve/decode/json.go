@@ -1,0 +1,197 @@
+package decode
+
+import (
+	"bytes"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"parley/datashard/jsonl"
+	"parley/predict"
+)
+
+// Instances reads an array of rows. Each is an object, an array of values without names, or one such value.
+func Instances(rows jsonl.Cursor) Source {
+	return func(s *Sink) error { return s.each(rows, (*Sink).instance) }
+}
+
+// each reads the rows of an array.
+func (s *Sink) each(c jsonl.Cursor, row func(*Sink, *jsonl.Cursor)) error {
+	if c.Peek() != '[' {
+		return errors.New("the rows are not in an array: put [ and ] around them")
+	}
+	for c.Enter(); c.More(); {
+		row(s, &c)
+		if err := s.End(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// JSONLines reads a text with a row in each line that is not blank. It ends in a newline.
+func JSONLines(text []byte) Source {
+	return eachLine(text, func(s *Sink, line []byte) {
+		if c, err := jsonl.Check(line, nil); err != nil {
+			s.Rows.Refuse("%v", err)
+		} else {
+			s.instance(&c)
+		}
+	})
+}
+
+// Split reads a data frame in the form {"columns": […], "data": [[…], …]}.
+func Split(frame jsonl.Cursor) Source {
+	return func(s *Sink) error {
+		names, numbered, err := columnNames(frame.Member("columns"))
+		data := frame.Member("data")
+		switch {
+		case err != nil:
+			return err
+		case data.Peek() == 0:
+			return errors.New(`dataframe_split lacks "data": give {"columns": ["a", "b"], "data": [[1, 2]]}`)
+		case numbered && (s.Model.Sparse || !slices.ContainsFunc(names, s.Model.Reads)):
+			return s.each(data, (*Sink).instance)
+		}
+		return s.each(data, func(s *Sink, c *jsonl.Cursor) { s.named(names, c) })
+	}
+}
+
+// columnNames reads the names of a data frame. numbered says that there are none but 0, 1, 2 and so on, which
+// pandas gives to the columns of an array.
+func columnNames(c jsonl.Cursor) (names [][]byte, numbered bool, err error) {
+	if c.Peek() == 0 {
+		return nil, true, nil
+	}
+	if c.Peek() != '[' {
+		return nil, false, errors.New(`"columns" is no array: give the names as in ["a", "b"]`)
+	}
+	for c.Enter(); c.More(); {
+		if names = append(names, c.Text()); len(names) > MaxColumns {
+			return nil, false, errColumns
+		}
+	}
+	return names, countFrom(0, names), nil
+}
+
+var errColumns = fmt.Errorf("there are more than %d columns: send rows as objects, or sparse ones as text", MaxColumns)
+
+// countFrom reports whether names are whole numbers, one after the other.
+func countFrom(first int, names [][]byte) bool {
+	for i, name := range names {
+		if string(name) != strconv.Itoa(first+i) {
+			return false
+		}
+	}
+	return true
+}
+
+// named reads an array with a value for each name.
+func (s *Sink) named(names [][]byte, c *jsonl.Cursor) {
+	if c.Peek() != '[' {
+		s.Rows.Refuse("it is no array: give one with a value for each column")
+		return
+	}
+	n := 0
+	for c.Enter(); c.More(); n++ {
+		if n < len(names) {
+			s.field(names[n], c)
+		} else {
+			c.Skip()
+		}
+	}
+	s.checkWidth(n, len(names))
+}
+
+func (s *Sink) checkWidth(values, columns int) {
+	if values != columns {
+		s.Rows.Refuse("it has %d values, and there are %d columns: give one for each", values, columns)
+	}
+}
+
+func (s *Sink) instance(c *jsonl.Cursor) {
+	if c.Peek() != '{' || isBase64(*c) {
+		s.unnamed(c)
+		return
+	}
+	for c.Enter(); c.More(); {
+		s.field(c.Key(), c)
+	}
+}
+
+// unnamed reads values without names. Arrays may be nested, as the lines of an image are.
+func (s *Sink) unnamed(c *jsonl.Cursor) {
+	if c.Peek() != '[' {
+		s.Rows.Add(s.cell([]byte("without a name"), c))
+		return
+	}
+	empty := true
+	for c.Enter(); c.More(); empty = false {
+		s.unnamed(c)
+	}
+	if empty {
+		s.Rows.Refuse("it has an empty array: give the values")
+	}
+}
+
+// field reads the value of a name.
+func (s *Sink) field(name []byte, c *jsonl.Cursor) {
+	switch first := c.Peek(); {
+	case first != '{' && first != '[':
+		s.Rows.Set(name, s.cell(name, c))
+	case s.Model.ReadsWithin(name):
+		s.nested(name, c)
+	case s.Model.Sparse && string(name) == predict.FeaturesField:
+		s.instance(c)
+	case !s.Model.Reads(name):
+		s.Rows.Set(name, predict.Cell{Text: c.Skip()})
+	default:
+		s.Rows.Set(name, s.cell(name, c))
+	}
+}
+
+// nested reads the fields below a name: user.age of an object, and vector.0 of an array.
+func (s *Sink) nested(name []byte, c *jsonl.Cursor) {
+	prefix, object := append(slices.Clip(name), '.'), c.Peek() == '{'
+	c.Enter()
+	for i := int64(0); c.More(); i++ {
+		if object {
+			s.field(append(prefix, c.Key()...), c)
+		} else {
+			s.field(strconv.AppendInt(prefix, i, 10), c)
+		}
+	}
+}
+
+// cell reads one value.
+func (s *Sink) cell(name []byte, c *jsonl.Cursor) predict.Cell {
+	switch c.Peek() {
+	case '"', 't', 'f':
+		return predict.Cell{Text: c.Text()}
+	case 'n', 'N':
+		c.Skip()
+		return predict.Cell{Missing: true}
+	case '{', '[':
+		text, err := base64.StdEncoding.DecodeString(c.Member("b64").String())
+		if !isBase64(*c) || err != nil {
+			s.Rows.Refuse(`field %s is an object or an array: give text, a number, true, false, null or {"b64": BASE64}`, string(name))
+		}
+		c.Skip()
+		return predict.Cell{Text: text}
+	}
+	return predict.Cell{Text: c.Skip(), Plain: true}
+}
+
+// isBase64 reports whether a value is {"b64": "…"}, as TensorFlow Serving has bytes.
+func isBase64(c jsonl.Cursor) bool {
+	if c.Peek() != '{' {
+		return false
+	}
+	if c.Enter(); !c.More() || !bytes.Equal(c.Key(), []byte("b64")) || c.Peek() != '"' {
+		return false
+	}
+	c.Skip()
+	return !c.More()
+}

@@ -1,0 +1,57 @@
+package decode
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"parley/datashard/columnar"
+	"parley/internal/table"
+	"parley/predict"
+)
+
+// Parquet reads a table. Its pages may unpack to so many bytes in all.
+func Parquet(file []byte, most int64) Source {
+	return func(s *Sink) error {
+		f, err := columnar.OpenBounded(bytes.NewReader(file), int64(len(file)), "the body", most)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		var want []int
+		for i, field := range f.Schema().Fields {
+			if s.Model.Reads([]byte(field.Name)) {
+				want = append(want, i)
+			}
+		}
+		if len(want) == 0 {
+			return fmt.Errorf("the table has none of the fields of the model: give %.400s", strings.Join(s.Model.Order(), ", "))
+		}
+		for b := new(table.Batch); err == nil; {
+			if err = f.NextTable(b, want); errors.Is(err, io.EOF) {
+				return nil
+			} else if err == nil {
+				err = s.table(b, f.Schema().Fields, want)
+			}
+		}
+		return err
+	}
+}
+
+// table reads a batch that has some of the fields of a file.
+func (s *Sink) table(b *table.Batch, fields []columnar.Field, want []int) error {
+	var text []byte
+	for row := range b.Rows {
+		for i, at := range want {
+			c, field := &b.Columns[i], &fields[at]
+			text = c.AppendText(text[:0], row)
+			s.Rows.Set([]byte(field.Name), predict.Cell{Text: text, Missing: c.IsMissing(row), Plain: field.IsNumber()})
+		}
+		if err := s.End(); err != nil {
+			return err
+		}
+	}
+	return nil
+}

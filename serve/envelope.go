@@ -1,0 +1,61 @@
+package serve
+
+import (
+	"errors"
+	"fmt"
+
+	"parley/datashard/jsonl"
+	"parley/serve/decode"
+)
+
+// envelope is the JSON around the rows, in TensorFlow Serving and in MLflow. Their keys do not clash, so
+// each of the two takes those of the other.
+type envelope struct {
+	source    decode.Source
+	sources   int
+	columns   bool // the rows came as "inputs"
+	signature signature
+	params    jsonl.Cursor
+}
+
+// readEnvelope sets the source of a call whose body is JSON.
+func (c *call) readEnvelope() (*envelope, error) {
+	e := &envelope{signature: prediction}
+	whole, err := jsonl.Check(c.text(), e.member)
+	switch {
+	case err != nil:
+		return nil, err
+	case whole.Peek() == '[':
+		e.source = decode.Instances(whole)
+	case e.sources != 1:
+		return nil, errors.New(`the body must have exactly one of "instances", "inputs", "dataframe_split" and "dataframe_records", as in {"instances": [{"age": 31}]}`)
+	}
+	for _, s := range signatures[1:] {
+		if e.params.Member(string(s)).String() != "true" {
+			continue
+		}
+		if e.signature != prediction && e.signature != s {
+			return nil, fmt.Errorf("both %.40s and %s are asked for: ask for one at a time", e.signature, s)
+		}
+		e.signature = s
+	}
+	c.source = e.source
+	return e, c.readTop(e.params)
+}
+
+func (e *envelope) member(key []byte, value jsonl.Cursor) {
+	switch string(key) {
+	case "instances", "dataframe_records":
+		e.source, e.sources = decode.Instances(value), e.sources+1
+	case "inputs":
+		e.source, e.sources, e.columns = decode.Inputs(value), e.sources+1, true
+	case "dataframe_split":
+		e.source, e.sources = decode.Split(value), e.sources+1
+	case "params":
+		e.params = value
+	case "signature_name":
+		if name := value.String(); name != "" && name != defaultSignature {
+			e.signature = signature(name)
+		}
+	}
+}

@@ -1,0 +1,138 @@
+package serve
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"parley/datashard/jsonl"
+	"parley/predict"
+	"parley/serve/decode"
+)
+
+// jsonLength is the header that says where the JSON of a body ends, and binary tensors begin.
+const jsonLength = "Inference-Header-Content-Length"
+
+// inference is the convention of the Open Inference Protocol. Answers are always JSON, which all clients read.
+func inference(c *call, q *http.Request) error {
+	text, binary := c.text(), []byte(nil)
+	if header := q.Header.Get(jsonLength); header != "" {
+		n, err := strconv.Atoi(header)
+		if err != nil || n < 0 || n > len(c.body) {
+			return fmt.Errorf("%s is %.20s, and the body has %d bytes: give the length of its JSON", jsonLength, header, len(c.body))
+		}
+		c.body = slices.Insert(c.body, n, '\n')
+		text, binary = c.body[:n+1], c.body[n+1:]
+	}
+	var request struct{ id, inputs, outputs, parameters jsonl.Cursor }
+	if _, err := jsonl.Check(text, func(key []byte, value jsonl.Cursor) {
+		switch string(key) {
+		case "id":
+			request.id = value
+		case "inputs":
+			request.inputs = value
+		case "outputs":
+			request.outputs = value
+		case "parameters":
+			request.parameters = value
+		}
+	}); err != nil {
+		return err
+	}
+	c.source = decode.Tensors(request.inputs, binary)
+	return errors.Join(c.readTop(request.parameters), c.wantTensors(request.id.String(), outputNames(request.outputs)))
+}
+
+// outputNames returns what a request asks for.
+func outputNames(c jsonl.Cursor) (wanted []signature) {
+	if c.Peek() == '[' {
+		for c.Enter(); len(wanted) <= len(signatures) && c.More(); c.Skip() { // one more is enough for a refusal
+			wanted = append(wanted, signature(c.Member("name").String()))
+		}
+	}
+	if wanted == nil {
+		return signatures[:1]
+	}
+	return wanted
+}
+
+// longestID bounds the id of a request, which its answer repeats.
+const longestID = 1024
+
+// wantTensors adds an output for each signature. Together they are the whole answer.
+func (c *call) wantTensors(id string, wanted []signature) error {
+	if len(id) > longestID {
+		return fmt.Errorf("the id has more than %d bytes: give a shorter one", longestID)
+	}
+	head := `{"model_name":` + string(appendJSON(nil, c.model.name)) + `,"model_version":"` + c.version.String() + `",`
+	if id != "" {
+		head += `"id":` + string(appendJSON(nil, id)) + ","
+	}
+	head += `"outputs":[`
+	for i, s := range wanted {
+		t, tail := c.version.outputTensor(s), "]}"
+		if len(t.Shape) > 1 {
+			tail = "," + strconv.Itoa(t.Shape[1]) + tail
+		}
+		if i == len(wanted)-1 {
+			tail += "]}\n"
+		}
+		if err := c.want(s, inTensor, head+`{"name":"`+t.Name+`","datatype":"`+t.Datatype+`","data":[`, tail); err != nil {
+			return err
+		}
+		head = ","
+	}
+	return nil
+}
+
+// tensor describes an input or an output. The first number of its shape is -1, for any number of rows.
+type tensor struct {
+	Name     string `json:"name"`
+	Datatype string `json:"datatype"`
+	Shape    []int  `json:"shape"`
+}
+
+// inputTensors returns the inputs that make a difference to the answer.
+func (v *version) inputTensors() (tensors []tensor) {
+	for _, in := range v.Inputs {
+		t := tensor{in.Name, "BYTES", []int{-1}}
+		if in.Type == "number" {
+			t.Datatype = "FP64"
+		}
+		if !in.Optional || in.Exposure {
+			tensors = append(tensors, t)
+		}
+	}
+	return tensors
+}
+
+func (v *version) outputTensor(s signature) tensor {
+	switch {
+	case s != prediction || v.Output == predict.Class:
+		return tensor{string(s), "BYTES", []int{-1}}
+	case v.Output == predict.Vector:
+		return tensor{string(s), "FP64", []int{-1, v.Topics}}
+	}
+	return tensor{string(s), "FP64", []int{-1}}
+}
+
+// inferenceMetadata leaves the explanation out: some clients ask for all outputs that are listed, and it is slow.
+func inferenceMetadata(name string, v *version) object {
+	var outputs []tensor
+	for _, s := range v.signatures() {
+		if s != explanation {
+			outputs = append(outputs, v.outputTensor(s))
+		}
+	}
+	return object{"name": name, "versions": []string{v.String()}, "platform": "parley", "inputs": v.inputTensors(), "outputs": outputs}
+}
+
+func (s *Server) repositoryIndex() any {
+	var index []object
+	for _, m := range s.models {
+		index = append(index, object{"name": m.name, "version": m.live.current.Load().String(), "state": "READY", "reason": ""})
+	}
+	return index
+}

@@ -1,0 +1,82 @@
+package serve
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+)
+
+// metrics are those of a Server. docs/serving.md lists them.
+type metrics struct {
+	registry                                 *prometheus.Registry
+	connections                              prometheus.Gauge
+	displaced                                prometheus.Counter
+	rows, refusals, refused, skipped, failed *prometheus.CounterVec
+	version, stale                           *prometheus.GaugeVec
+	seconds, difference                      *prometheus.HistogramVec
+}
+
+func newMetrics(memory *budget) *metrics {
+	const prefix = "parley_serve_"
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	auto := promauto.With(registry)
+	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
+		return auto.NewCounterVec(prometheus.CounterOpts{Name: prefix + name, Help: help}, labels)
+	}
+	gauge := func(name, help string, labels ...string) *prometheus.GaugeVec {
+		return auto.NewGaugeVec(prometheus.GaugeOpts{Name: prefix + name, Help: help}, labels)
+	}
+	histogram := func(name, help string, buckets ...float64) *prometheus.HistogramVec {
+		return auto.NewHistogramVec(prometheus.HistogramOpts{Name: prefix + name, Help: help, Buckets: buckets}, []string{"model"})
+	}
+	auto.NewGaugeFunc(prometheus.GaugeOpts{Name: prefix + "buffer_bytes", Help: "Memory that the bodies and answers of larger requests take."},
+		func() float64 { return float64(memory.used.Load()) })
+	return &metrics{
+		registry:    registry,
+		connections: gauge("connections", "Connections that are open.").WithLabelValues(),
+		displaced:   counter("displaced_connections_total", "Connections that were closed to make room for new ones.").WithLabelValues(),
+		rows:        counter("rows_total", "Rows that were answered.", "model"),
+		refusals:    counter("refusals_total", "Requests that were refused, by their HTTP status.", "code"),
+		refused:     counter("refused_versions_total", "New versions that were not taken.", "model", "role"),
+		skipped:     counter("shadow_skipped_rows_total", "Rows that the shadow did not get, since it was behind.", "model"),
+		failed:      counter("shadow_failures_total", "Requests that the model answered and its shadow refused.", "model"),
+		version:     gauge("model_version", "The number of the version that answers.", "model", "role"),
+		stale:       gauge("model_stale", "1 while the files of a model are not those of the version that answers.", "model", "role"),
+		seconds: histogram("request_seconds", "Time from the header of a request until its predictions were ready.",
+			1e-5, 3e-5, 1e-4, 3e-4, 1e-3, 3e-3, 0.01, 0.03, 0.1, 0.3, 1, 3, 10),
+		difference: histogram("shadow_difference", "Distance between the answers of a model and its shadow for a row; 1 for another class.",
+			0, 1e-4, 1e-3, 0.01, 0.03, 0.1, 0.3, 1, 10, 100, 1e3, 1e4),
+	}
+}
+
+type modelMetrics struct {
+	rows    prometheus.Counter
+	seconds prometheus.Observer
+	shadow  shadowMetrics
+}
+
+func (m *metrics) ofModel(name string) modelMetrics {
+	return modelMetrics{rows: m.rows.WithLabelValues(name), seconds: m.seconds.WithLabelValues(name)}
+}
+
+type shadowMetrics struct {
+	skipped, failed prometheus.Counter
+	difference      prometheus.Observer
+}
+
+func (m *metrics) ofShadow(name string) shadowMetrics {
+	return shadowMetrics{m.skipped.WithLabelValues(name), m.failed.WithLabelValues(name), m.difference.WithLabelValues(name)}
+}
+
+type versionMetrics struct {
+	version, stale prometheus.Gauge
+	refused        prometheus.Counter
+}
+
+// ofVersions returns the metrics of a model whose first version is served.
+func (m *metrics) ofVersions(name, role string) versionMetrics {
+	v := versionMetrics{m.version.WithLabelValues(name, role), m.stale.WithLabelValues(name, role), m.refused.WithLabelValues(name, role)}
+	v.version.Set(1)
+	return v
+}

@@ -1,0 +1,190 @@
+package serve
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"parley/datashard/csv"
+	"parley/datashard/jsonl"
+	"parley/internal/batch"
+	"parley/predict"
+)
+
+// signature is what a client wants to know of each row.
+type signature string
+
+const (
+	prediction    signature = "prediction"
+	probabilities signature = "probabilities"
+	similar       signature = "similar"
+	explanation   signature = "explanation"
+)
+
+var signatures = [...]signature{prediction, probabilities, similar, explanation}
+
+// check refuses a signature that the version cannot answer.
+func (v *version) check(s signature) error {
+	switch {
+	case !slices.Contains(signatures[:], s):
+		return fmt.Errorf("there is no signature or output %.40q: ask for one of %q", s, v.signatures())
+	case s == probabilities && !v.HasProbabilities():
+		return fmt.Errorf("probabilities are for models of several classes, and this %s model answers with %s: ask without them", v.Stored.Kind, v.Answers())
+	case s == similar && v.Corpus == nil:
+		return fmt.Errorf("the model has no documents to find %s ones in: serve a model of topics with --corpus", s)
+	}
+	return nil
+}
+
+// signatures returns those that the version answers.
+func (v *version) signatures() []signature {
+	return slices.DeleteFunc(slices.Clone(signatures[:]), func(s signature) bool { return v.check(s) != nil })
+}
+
+// layout is how the answers of rows are written one after the other.
+type layout int
+
+const (
+	inArray  layout = iota // as the elements of an array of JSON
+	inTensor               // the same, but vectors are without brackets and objects are strings
+	inLines                // as a line of JSON each
+	inCSV
+)
+
+// output is a part of an answer, which has something for each row.
+type output struct {
+	signature signature
+	layout    layout
+	text      []byte
+	tail      string // what follows the rows, and in a tensor their number
+}
+
+// want adds an output, which begins with head.
+func (c *call) want(s signature, l layout, head, tail string) error {
+	if err := c.version.check(s); err != nil {
+		return err
+	}
+	if c.wants(s) {
+		return fmt.Errorf("the output %s is asked for twice: remove one", s)
+	}
+	c.outputs = slices.Grow(c.outputs, 1)[:len(c.outputs)+1]
+	o := &c.outputs[len(c.outputs)-1]
+	*o = output{signature: s, layout: l, text: append(o.text[:0], head...), tail: tail}
+	return nil
+}
+
+func (c *call) wants(s signature) bool {
+	return slices.ContainsFunc(c.outputs, func(o output) bool { return o.signature == s })
+}
+
+// How many documents or features an answer lists.
+const (
+	defaultTop = 10
+	mostTop    = 1000
+)
+
+// readTop reads the member "top" of the parameters of a request.
+func (c *call) readTop(parameters jsonl.Cursor) (err error) {
+	if text := parameters.Member("top").String(); text != "" {
+		if c.top, err = strconv.Atoi(text); err != nil || c.top < 1 || c.top > mostTop {
+			return fmt.Errorf("top is %.20s: give a whole number from 1 to %d", text, mostTop)
+		}
+	}
+	return nil
+}
+
+// write adds the answers for a batch to all outputs.
+func (c *call) write(features *batch.CSR) (err error) {
+	size := 0
+	for i := range c.outputs {
+		o := &c.outputs[i]
+		for row := 0; row < c.scores.Rows && err == nil; row++ {
+			err = c.writeRow(o, features, row)
+		}
+		size += len(o.text)
+	}
+	if err != nil {
+		return err
+	}
+	if size > c.server.config.Limits.Body {
+		return c.tooLarge("answer")
+	}
+	if c.model.shadow != nil {
+		c.said.add(&c.scores)
+	}
+	return c.hold(c.bytes())
+}
+
+func (c *call) writeRow(o *output, features *batch.CSR, row int) error {
+	s, begin, vector := &c.scores, len(o.text), c.version.Output == predict.Vector
+	listed := o.signature == similar || o.signature == explanation
+	switch {
+	case listed:
+		text, err := c.list(o.signature, features, row)
+		if err != nil {
+			return err
+		}
+		o.text = append(o.text, text...)
+	case o.layout == inCSV, o.layout == inTensor && vector:
+		o.text = s.AppendText(o.text, row, ',')
+	case o.layout == inLines, o.signature == probabilities:
+		o.text = s.AppendObject(o.text, row)
+	default:
+		o.text = s.AppendValue(o.text, row)
+	}
+	switch {
+	case o.layout == inTensor && o.signature != prediction:
+		o.text = appendJSON(o.text[:begin], string(o.text[begin:]))
+	case o.layout == inCSV && (listed || o.signature == prediction && c.version.Output == predict.Class):
+		o.text = csv.AppendCell(o.text[:begin], slices.Clone(o.text[begin:]), ',', false)
+	}
+	o.text = append(o.text, o.separator())
+	return nil
+}
+
+func (o *output) separator() byte {
+	if o.layout == inLines || o.layout == inCSV {
+		return '\n'
+	}
+	return ','
+}
+
+// list returns the similar documents or the explanation of a row, as JSON. Both take far longer than a prediction.
+func (c *call) list(s signature, features *batch.CSR, row int) ([]byte, error) {
+	if c.overdue() {
+		return nil, c.late()
+	}
+	if s == similar {
+		query := c.scores.Vector(row)
+		search := predict.NewSearch(query, c.top)
+		if slices.ContainsFunc(query, func(x float64) bool { return x != 0 }) {
+			search.Add(c.version.Corpus)
+		}
+		return json.Marshal(search.Found())
+	}
+	e, err := c.version.Explain(c.sink.Rows, row, c.top)
+	if err != nil {
+		return nil, err
+	}
+	text, err := json.Marshal(struct {
+		Prediction json.RawMessage `json:"prediction"`
+		predict.Explanation
+	}{c.scores.AppendValue(nil, row), e})
+	if err != nil { // JSON has no infinite numbers
+		return nil, overflow(features, row)
+	}
+	return text, nil
+}
+
+// finish returns the whole text of an output, which has at least one row.
+func (o *output) finish(rows int) []byte {
+	if o.separator() == ',' {
+		o.text[len(o.text)-1] = ']'
+	}
+	if o.layout == inTensor {
+		o.text = strconv.AppendInt(append(o.text, `,"shape":[`...), int64(rows), 10)
+	}
+	o.text = append(o.text, o.tail...)
+	return o.text
+}

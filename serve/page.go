@@ -1,0 +1,80 @@
+package serve
+
+import (
+	"embed"
+	"mime"
+	"net/http"
+	"path"
+	"strings"
+	"time"
+
+	"parley/internal/feature"
+)
+
+//go:embed web
+var web embed.FS
+
+// home is the page for browsers. KServe's client asks the same path whether the server lives.
+func home(w http.ResponseWriter, q *http.Request) error {
+	w.Header().Set("Vary", "Accept")
+	if strings.Contains(q.Header.Get("Accept"), "text/html") {
+		return sendFile(w, "try.html")
+	}
+	sendJSON(w, http.StatusOK, object{"status": "alive"})
+	return nil
+}
+
+func webFile(w http.ResponseWriter, q *http.Request) error { return sendFile(w, q.PathValue("file")) }
+
+func sendFile(w http.ResponseWriter, name string) error {
+	content, err := web.ReadFile("web/" + name)
+	if err != nil {
+		return refuse(http.StatusNotFound, "there is no file %.100q", name)
+	}
+	w.Header().Set("Content-Security-Policy", "default-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	send(w, http.StatusOK, []string{mime.TypeByExtension(path.Ext(name))}, content)
+	return nil
+}
+
+// about is what /v1/models says of a model. The page is made of it.
+type about struct {
+	Kind       string       `json:"kind"`
+	Version    int          `json:"version"`
+	Since      time.Time    `json:"since"`
+	SHA256     string       `json:"model_sha256"`
+	Answers    string       `json:"answers"`
+	Classes    []string     `json:"classes,omitempty"`
+	Inputs     []aboutInput `json:"inputs"`
+	Order      []string     `json:"order"`
+	Signatures []signature  `json:"signatures"`
+	Refused    *string      `json:"refused,omitempty"`
+	Shadow     *about       `json:"shadow,omitempty"`
+}
+
+type aboutInput struct {
+	feature.Input
+	Examples []string `json:"examples,omitempty"`
+}
+
+// catalog lists the names as KServe does, and has the rest beside them.
+func (s *Server) catalog() any {
+	details := map[string]*about{}
+	for _, m := range s.models {
+		if details[m.name] = m.live.about(); m.shadow != nil {
+			details[m.name].Shadow = m.shadow.about()
+		}
+	}
+	return object{"models": s.Names(), "details": details}
+}
+
+func (w *watched) about() *about {
+	const examples = 20
+	v := w.current.Load()
+	a := &about{Kind: v.Stored.Kind, Version: v.number, Since: v.since, SHA256: v.Stored.SHA256(), Answers: v.Answers(), Classes: v.Classes,
+		Order: v.Order(), Signatures: v.signatures(), Refused: w.refused.Load()}
+	for _, in := range v.Inputs {
+		a.Inputs = append(a.Inputs, aboutInput{in, in.Known[:min(examples, len(in.Known))]})
+	}
+	return a
+}

@@ -1,0 +1,98 @@
+package serve
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"parley/internal/param"
+)
+
+// refusal is an error with its HTTP status. Other errors of a request have the status 400.
+type refusal struct {
+	status int
+	text   string
+}
+
+func (r *refusal) Error() string { return r.text }
+
+func refuse(status int, format string, values ...any) error {
+	return &refusal{status, fmt.Sprintf(format, values...)}
+}
+
+// object is an object of JSON.
+type object = map[string]any
+
+// sendRefusal answers with an error. The clients of all conventions find its text.
+func (s *Server) sendRefusal(w http.ResponseWriter, q *http.Request, err error) {
+	status := http.StatusBadRequest
+	if r, ok := errors.AsType[*refusal](err); ok {
+		status = r.status
+	} else if param.KindOf(err) == param.Full {
+		status = http.StatusRequestEntityTooLarge
+	}
+	s.metrics.refusals.WithLabelValues(strconv.Itoa(status)).Inc()
+	switch status {
+	case http.StatusUnauthorized:
+		w.Header().Set("WWW-Authenticate", "Bearer")
+	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
+		w.Header().Set("Retry-After", "1")
+	}
+	if status == http.StatusRequestTimeout || status == http.StatusRequestEntityTooLarge || q.ContentLength < 0 || q.ContentLength > keptBytes {
+		w.Header().Set("Connection", "close")
+		defer linger(w, q.Body, status != http.StatusRequestTimeout)
+	}
+	code := strings.ToUpper(strings.ReplaceAll(http.StatusText(status), " ", "_"))
+	sendJSON(w, status, object{"error": err.Error(), "error_code": code, "message": err.Error()})
+}
+
+// linger sends a refusal at once, and throws away what the client goes on sending for a while. Most clients
+// read nothing before they have sent all, and would see a broken connection in place of the reason.
+func linger(w http.ResponseWriter, body io.Reader, wait bool) {
+	control := http.NewResponseController(w)
+	if control.Flush() == nil && wait && control.SetReadDeadline(time.Now().Add(sendWithin)) == nil {
+		_, _ = io.Copy(io.Discard, body) // the connection is closed anyway
+	}
+}
+
+// The types of answers. KServe's client shows errors only if their type has no charset.
+var (
+	jsonType  = []string{"application/json"}
+	linesType = []string{"application/jsonlines"}
+	csvType   = []string{"text/csv; charset=utf-8"}
+	textType  = []string{"text/plain; charset=utf-8"}
+)
+
+func sendJSON(w http.ResponseWriter, status int, value any) {
+	send(w, status, jsonType, append(appendJSON(nil, value), '\n'))
+}
+
+// appendJSON appends a value that has no numbers but finite ones.
+func appendJSON(dst []byte, value any) []byte {
+	text, err := json.Marshal(value)
+	if err != nil {
+		panic("serve: " + err.Error())
+	}
+	return append(dst, text...)
+}
+
+// send writes an answer. A client that has gone away is nobody's error.
+func send(w http.ResponseWriter, status int, contentType []string, parts ...[]byte) {
+	size := 0
+	for _, part := range parts {
+		size += len(part)
+	}
+	const counted = 2048 // net/http finds the length of an answer up to this size, unless it is flushed
+	if w.Header()["Content-Type"] = contentType; size >= counted || status != http.StatusOK {
+		w.Header().Set("Content-Length", strconv.Itoa(size))
+	}
+	w.WriteHeader(status)
+	for _, part := range parts {
+		_, _ = w.Write(part)
+	}
+}

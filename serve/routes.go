@@ -1,0 +1,152 @@
+package serve
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+)
+
+// handler answers a request, or returns why it does not.
+type handler func(w http.ResponseWriter, q *http.Request) error
+
+// freeRoutes need no token. They tell nothing of the models.
+func (s *Server) freeRoutes() map[string]handler {
+	healthy := text("\n") // a Server listens only when all its models are loaded
+	return map[string]handler{
+		"/{$}": get(home), "/web/{file}": get(webFile),
+		"/ping": healthy, "/health": healthy, "/healthz": healthy, "/readyz": healthy,
+		"/v2/health/live": constant(object{"live": true}), "/v2/health/ready": constant(object{"ready": true}),
+		"/": func(_ http.ResponseWriter, q *http.Request) error {
+			return refuse(http.StatusNotFound, "there is no route %.100s: post rows to /v1/models/NAME:predict, /invocations or /v2/models/NAME/infer", q.URL.Path)
+		},
+	}
+}
+
+// guardedRoutes need a token, if the server has keys.
+func (s *Server) guardedRoutes() map[string]handler {
+	scrape := promhttp.HandlerFor(s.metrics.registry, promhttp.HandlerOpts{})
+	routes := map[string]handler{
+		"/metrics":             get(func(w http.ResponseWriter, q *http.Request) error { scrape.ServeHTTP(w, q); return nil }),
+		"/v1/models":           get(tell(s.catalog)),
+		"/invocations":         post(s.invoke),
+		"/version":             text(s.config.Release),
+		"/v2":                  constant(object{"name": "parley", "version": s.config.Release, "extensions": []string{"binary_tensor_data"}}),
+		"/v2/repository/index": post(tell(s.repositoryIndex)),
+	}
+	for _, model := range []string{"/models/{name}", "/models/{name}/versions/{version}"} {
+		status, predict := s.describe(tfStatus), s.predictions(tfServing)
+		routes["/v1"+model] = func(w http.ResponseWriter, q *http.Request) error {
+			if strings.HasSuffix(q.URL.Path, predictVerb) {
+				return predict(w, q)
+			}
+			return status(w, q)
+		}
+		routes["/v1"+model+"/metadata"] = s.describe(tfMetadata)
+		routes["/v2"+model] = s.describe(inferenceMetadata)
+		routes["/v2"+model+"/ready"] = s.describe(func(name string, _ *version) object { return object{"name": name, "ready": true} })
+		routes["/v2"+model+"/infer"] = s.predictions(inference)
+	}
+	return routes
+}
+
+// predictVerb follows a name or a version without a slash, so no pattern can match it.
+const predictVerb = ":predict"
+
+func (s *Server) routes() http.Handler {
+	routes := s.freeRoutes()
+	for pattern, h := range s.guardedRoutes() {
+		routes[pattern] = s.guard(h)
+	}
+	mux := http.NewServeMux()
+	for pattern, h := range routes {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, q *http.Request) {
+			if err := h(w, q); err != nil {
+				s.sendRefusal(w, q, err)
+			}
+		})
+	}
+	return mux
+}
+
+// guard has a handler answer only those who have a token.
+func (s *Server) guard(h handler) handler {
+	if s.config.Admit == nil {
+		return h
+	}
+	return func(w http.ResponseWriter, q *http.Request) error {
+		scheme, token, _ := strings.Cut(q.Header.Get("Authorization"), " ")
+		if !strings.EqualFold(scheme, "Bearer") {
+			return refuse(http.StatusUnauthorized, "this server has keys: send a token in the header Authorization: Bearer TOKEN. parley token create makes one")
+		}
+		if err := s.config.Admit(q.Context(), token); err != nil {
+			return refuse(http.StatusUnauthorized, "%v", err)
+		}
+		return h(w, q)
+	}
+}
+
+func get(h handler) handler  { return only(http.MethodGet, h) }
+func post(h handler) handler { return only(http.MethodPost, h) }
+
+// only refuses other methods. ServeMux could do that, but not in JSON.
+func only(method string, h handler) handler {
+	return func(w http.ResponseWriter, q *http.Request) error {
+		if q.Method == method || q.Method == http.MethodHead && method == http.MethodGet {
+			return h(w, q)
+		}
+		w.Header().Set("Allow", method)
+		return refuse(http.StatusMethodNotAllowed, "%.100s takes %s, and not %.20s", q.URL.Path, method, q.Method)
+	}
+}
+
+func text(answer string) handler {
+	return get(func(w http.ResponseWriter, _ *http.Request) error {
+		send(w, http.StatusOK, textType, []byte(answer))
+		return nil
+	})
+}
+
+func constant(answer object) handler { return get(tell(func() any { return answer })) }
+
+func tell(answer func() any) handler {
+	return func(w http.ResponseWriter, _ *http.Request) error {
+		sendJSON(w, http.StatusOK, answer())
+		return nil
+	}
+}
+
+// describe answers with what a function says of the model in the path.
+func (s *Server) describe(answer func(name string, v *version) object) handler {
+	return get(func(w http.ResponseWriter, q *http.Request) error {
+		m, v, err := s.find(q.PathValue("name"), q.PathValue("version"))
+		if err == nil {
+			sendJSON(w, http.StatusOK, answer(m.name, v))
+		}
+		return err
+	})
+}
+
+// predictions answers with those of the model in the path.
+func (s *Server) predictions(read convention) handler {
+	return post(func(w http.ResponseWriter, q *http.Request) error {
+		m, v, err := s.find(strings.TrimSuffix(q.PathValue("name"), predictVerb), strings.TrimSuffix(q.PathValue("version"), predictVerb))
+		if err != nil {
+			return err
+		}
+		return s.predict(w, q, m, v, read)
+	})
+}
+
+// find returns a model and the version that answers now. No number, and 0, stand for that version.
+func (s *Server) find(name, number string) (*served, *version, error) {
+	m := s.named(name)
+	if m == nil {
+		return nil, nil, refuse(http.StatusNotFound, "there is no model %.100q: ask for one of %q", name, s.Names())
+	}
+	v := m.live.current.Load()
+	if number != "" && number != "0" && number != v.String() {
+		return nil, nil, refuse(http.StatusNotFound, "model %s has no version %.20s: ask for version %s, or for none", name, number, v)
+	}
+	return m, v, nil
+}

@@ -1,0 +1,96 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"parley/internal/batch"
+	"parley/predict"
+)
+
+// shadowQueue holds the calls of some milliseconds of full load. A shadow that is further behind misses calls.
+const shadowQueue = 1024
+
+// said is what a model has answered: a class for each row, or else the same count of numbers for each.
+type said struct {
+	classes []string
+	numbers []float32
+}
+
+func (s *said) add(scores *predict.Scores) {
+	for row := range scores.Classes {
+		s.classes = append(s.classes, scores.Class(row))
+	}
+	if len(scores.Classes) == 0 {
+		s.numbers = append(s.numbers, scores.Numbers...)
+	}
+	for _, x := range scores.Vectors {
+		s.numbers = append(s.numbers, float32(x))
+	}
+}
+
+func (s *said) bytes() int { return 16*cap(s.classes) + 4*cap(s.numbers) }
+
+// shadow hands an answered call to the shadow of its model, and reports whether that has taken it. No client waits
+// for a shadow, or is refused for its sake.
+func (s *Server) shadow(c *call) bool {
+	if c.model.shadow == nil {
+		return false
+	}
+	c.version, c.sink.Model, c.sink.Rows = nil, nil, nil // a call that waits must not keep an old version in memory
+	if s.memory.used.Load() < smallRoom {
+		select {
+		case s.shadows <- c:
+			return true
+		default:
+		}
+	}
+	c.model.metrics.shadow.skipped.Add(float64(c.rows))
+	return false
+}
+
+// compare runs the shadows until ctx ends.
+func (s *Server) compare(ctx context.Context) {
+	var told time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case c := <-s.shadows:
+			c.ctx, c.version, c.deadline = ctx, c.model.shadow.current.Load(), time.Now().Add(s.config.Limits.Time)
+			if err := c.run((*call).differ); err != nil && ctx.Err() == nil {
+				if c.model.metrics.shadow.failed.Inc(); time.Since(told) > time.Minute {
+					told = time.Now()
+					s.config.Logger.Warn("the shadow refuses a request that the model has answered", "model", c.model.name, "error", err)
+				}
+			}
+			c.release()
+		}
+	}
+}
+
+// differ counts how far the shadow's answers for a batch are from those that the client got.
+func (c *call) differ(features *batch.CSR) error {
+	var own said
+	own.add(&c.scores)
+	m, width := &c.model.metrics.shadow, len(own.numbers)/c.scores.Rows
+	for row := range c.scores.Rows {
+		at, difference := int(features.FirstRow)+row, 0.0
+		if at >= len(c.said.classes)+len(c.said.numbers)/max(1, width) {
+			return errMoreRows
+		}
+		if own.classes != nil && own.classes[row] != c.said.classes[at] {
+			difference = 1
+		}
+		for k := range width {
+			difference = max(difference, math.Abs(float64(own.numbers[row*width+k])-float64(c.said.numbers[at*width+k])))
+		}
+		m.difference.Observe(difference)
+	}
+	return nil
+}
+
+// errMoreRows is the error of a shadow that takes the header of a csv for a row, since it has other fields.
+var errMoreRows = errors.New("it finds more rows")

@@ -1,0 +1,121 @@
+// The page on which a person tries a row. It uses the same routes as programs do.
+
+const $ = (id) => document.getElementById(id);
+const examples = { libsvm: "3:0.5 7:1", vw: "| price:0.5 red", time: "2024-01-31 07:05" };
+let details = {};
+
+function element(tag, properties, ...children) {
+  const made = Object.assign(document.createElement(tag), properties);
+  made.append(...children);
+  return made;
+}
+
+function say(id, text) {
+  $(id).textContent = text ?? "";
+  $(id).hidden = !text;
+}
+
+async function ask(path, body) {
+  const headers = $("token").value ? { Authorization: `Bearer ${$("token").value.trim()}` } : {};
+  const response = await fetch(path, { method: body ? "POST" : "GET", headers, body: JSON.stringify(body) });
+  $("enter").hidden = response.status !== 401;
+  const answer = await response.json();
+  if (!response.ok) throw new Error(answer.error);
+  return answer;
+}
+
+// handle returns a listener that shows what goes wrong in an action.
+function handle(action) {
+  return async (event) => {
+    event?.preventDefault();
+    try {
+      await action();
+      say("failure");
+    } catch (error) {
+      $("result").hidden = true;
+      say("failure", error.message);
+      $("failure").scrollIntoView({ block: "nearest" });
+    }
+  };
+}
+
+async function listModels() {
+  const catalog = await ask("v1/models");
+  details = catalog.details;
+  $("model").replaceChildren(...catalog.models.map((name) => new Option(name, name)));
+  showModel();
+}
+
+function describe(model) {
+  say("about", `This is version ${model.version}, of the kind ${model.kind}. It answers with ${model.answers}.`);
+  say("refused", model.refused && `A newer model is not used: ${model.refused}`);
+}
+
+function showModel() {
+  const model = details[$("model").value];
+  const documents = model.inputs.some((input) => input.type === "text");
+  describe(model);
+  $("fields").replaceChildren(...model.inputs.filter((input) => !documents || input.type !== "libsvm").map(field));
+  $("row").hidden = false;
+  $("result").hidden = true;
+}
+
+function field(input, i) {
+  const long = ["text", "libsvm", "vw"].includes(input.type);
+  const control = element(long ? "textarea" : "input", { input, id: `field-${i}`, placeholder: examples[input.type] ?? "" });
+  const known = element("datalist", { id: `known-${i}` }, ...(input.examples ?? []).map((name) => new Option(name)));
+  control.setAttribute("list", known.id);
+  return element("label", {}, `${input.name} `, element("small", {}, input.type), control, known);
+}
+
+function readRow() {
+  const given = [...$("fields").querySelectorAll("input, textarea")].filter((control) => control.value || !control.input.optional);
+  return Object.fromEntries(given.map((control) => [control.input.name, control.value || null]));
+}
+
+// fill makes a table whose rows end in a number, with a bar for it.
+function fill(id, heads, rows) {
+  const largest = Math.max(...rows.map((row) => Math.abs(row.at(-1)))) || 1;
+  const shown = (cell) => (typeof cell === "number" ? String(Number(cell.toPrecision(4))) : cell);
+  const lines = rows.map((row) => {
+    const bar = element("div", { className: row.at(-1) < 0 ? "bar negative" : "bar" });
+    bar.style.width = `${(100 * Math.abs(row.at(-1))) / largest}%`;
+    return element("tr", {}, ...[...row, bar].map((cell) => element("td", {}, shown(cell))));
+  });
+  $(id).replaceChildren(element("tr", {}, ...heads.map((head) => element("th", {}, head))), ...lines);
+  $(id).hidden = rows.length === 0;
+}
+
+// showMore lists the probabilities, the similar documents or the topics, whichever the model has.
+async function showMore(model, prediction, answerOf) {
+  const top = (rows) => rows.sort((a, b) => Math.abs(b[1]) - Math.abs(a[1])).slice(0, 10);
+  if (model.signatures.includes("probabilities")) {
+    fill("more", ["class", "probability"], top(Object.entries((await answerOf("probabilities")).probabilities)));
+  } else if (model.signatures.includes("similar")) {
+    fill("more", ["similar document", "cosine"], top((await answerOf("similar")).map((found) => [String(found.row), found.cosine])));
+  } else {
+    fill("more", ["topic", "value"], Array.isArray(prediction) ? top(Object.entries(prediction)) : []);
+  }
+}
+
+async function predict() {
+  const name = $("model").value, instances = [readRow()];
+  const path = `v1/models/${encodeURIComponent(name)}:predict`;
+  const answerOf = async (signature_name) => (await ask(path, { instances, signature_name, params: { top: 15 } })).predictions[0];
+  const { prediction, of, features } = await answerOf("explanation");
+  const model = (await ask("v1/models")).details[name];
+  describe(model);
+  await showMore(model, prediction, answerOf);
+  say("answer", Array.isArray(prediction) ? model.answers : String(prediction));
+  say("explained", features.length ? `The effect is what a feature adds to ${of}, compared with the same row without it.` : "The row has no feature that the model knows.");
+  fill("effects", ["feature", "value", "effect"], features.map((f) => [f.feature, f.value, f.effect]));
+  const token = $("token").value ? ` -H "Authorization: Bearer $TOKEN"` : "";
+  say("command", `curl ${new URL(path, location)}${token} -d '${JSON.stringify({ instances }).replaceAll("'", "'\\''")}'`);
+  $("result").hidden = false;
+  $("result").scrollIntoView({ block: "nearest" });
+}
+
+$("enter").addEventListener("submit", handle(listModels));
+$("model").addEventListener("change", handle(showModel));
+$("row").addEventListener("submit", handle(predict));
+handle(listModels)();
