@@ -15,6 +15,7 @@ if ! [[ ${1:-} =~ ^(clients|speed|swaps|limits)$ ]]; then
 fi
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/parley-serving
 export PYTHONDONTWRITEBYTECODE=1
+export AWS_EC2_METADATA_DISABLED=true MLFLOW_DISABLE_TELEMETRY=true # the clients speak with our server alone
 if [ -z "${PARLEY:-}" ]; then
 	export PARLEY=$cache/parley
 	CGO_ENABLED=0 go build -o "$PARLEY" ./cmd/parley

@@ -27,7 +27,8 @@ def ovms(address: str, frame: pd.DataFrame) -> Answers:
 
     client = make_http_client(address)
     assert client.get_model_status("m")[1]["state"] == "AVAILABLE"
-    assert set(client.get_model_metadata("m")["inputs"]) == set(frame)
+    signatures = client.get_model_metadata("m")["metadata"]["signature_def"]["signature_def"]
+    assert set(signatures["serving_default"]["inputs"]) == set(frame)
     inputs = {name: [x.encode() for x in a] if a.dtype == object else a for name, a in arrays(frame).items()}
     yield client.predict(inputs, "m")
 
@@ -38,7 +39,7 @@ def mlflow(address: str, frame: pd.DataFrame) -> Answers:
     client = ScoringServerClient(*address.split(":"))
     client.wait_server_ready(timeout=10)
     assert client.get_version()
-    for data in (frame, frame.to_dict("list")):
+    for data in (frame, {name: column.to_numpy() for name, column in frame.items()}):
         yield client.invoke(data).get_predictions("ndarray")
 
 
