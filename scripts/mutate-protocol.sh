@@ -66,7 +66,7 @@ guarded() {
 seeds "the undo" ps/pull.go 'r.round.parameters.before(values[:n], p.Offsets)' 'r.parameters.read(values[:n], p.Offsets)'
 seeds "the fencing" ps/range.go 'if term < r.terms[w] {' 'if false {'
 seeds "the duplicate check" ps/round.go 'if p.Round < r.next(p.Worker+param.Worker(i)) {' 'if i >= 0 && p.Round < param.Round(r.version) {'
-seeds "the check that a team is new as a whole" ps/round.go 'if known > 0 && known < team.Size {' 'if false {'
+simulated ./sim TestSameBitsTogether "the check that a team is new as a whole" ps/round.go 'if known > 0 && known < team.Size {' 'if false {'
 
 copies "the undo of a copy" ps/follow.go $'	r.apply()\n	return nil' $'	r.apply()\n	r.round.undo = false\n	return nil'
 copies "the wait for the copy" ps/gate.go 'if !g.closed || needs <= g.acked {' 'if true {'
