@@ -1,6 +1,11 @@
 package ps
 
-import "parley/internal/param"
+import (
+	"slices"
+	"time"
+
+	"parley/internal/param"
+)
 
 // Gate holds answers of a range back until the range's copy on another server has what they tell of. So
 // the copy can go on in place of the range at any time. Nobody notices but by the time that it takes.
@@ -14,6 +19,7 @@ type Gate[T any] struct {
 	whole       bool  // nothing was answered before it closed
 	from        int64 // how many were sent when the gate closed
 	held        []heldAnswer[T]
+	owed        []time.Time // when the changes were sent that the copy lacks, once the gate is closed
 }
 
 // heldAnswer waits until the copy has a number of changes.
@@ -30,7 +36,10 @@ func (g *Gate[T]) Whole() { g.whole = true }
 func (g *Gate[T]) Sent() int64 { return g.sent }
 
 // Send counts a change that is sent to the copy, and returns its number.
-func (g *Gate[T]) Send() int64 {
+func (g *Gate[T]) Send(now time.Time) int64 {
+	if g.closed {
+		g.owed = append(g.owed, now)
+	}
 	g.sent++
 	return g.sent
 }
@@ -61,6 +70,7 @@ func (g *Gate[T]) Acknowledge(number int64) (free []T) {
 	if !g.closed && g.acked == g.sent {
 		g.closed, g.from = true, g.sent
 	}
+	g.owed = slices.Delete(g.owed, 0, max(0, len(g.owed)-int(g.sent-g.acked)))
 	waiting := g.held[:0]
 	for _, h := range g.held {
 		if h.needs <= g.acked {
@@ -77,17 +87,20 @@ func (g *Gate[T]) Acknowledge(number int64) (free []T) {
 // Ready reports whether the copy could take over.
 func (g *Gate[T]) Ready() bool { return g.closed && (g.whole || g.acked > g.from) }
 
-// Drop returns the answers that wait, which are not given any more.
-func (g *Gate[T]) Drop() []T {
-	held := g.Held()
-	g.held = nil
-	return held
+// Waited returns for how long the copy has owed a change that answers may wait for. A push is also held until
+// its round is complete. That time does not count, since a slow trainer is not the fault of the copy.
+func (g *Gate[T]) Waited(now time.Time) time.Duration {
+	if len(g.owed) == 0 {
+		return 0
+	}
+	return now.Sub(g.owed[0])
 }
 
-// Held returns the answers that wait, the oldest first.
-func (g *Gate[T]) Held() (answers []T) {
+// Drop returns the answers that wait, the oldest first. They are not given any more.
+func (g *Gate[T]) Drop() (answers []T) {
 	for _, h := range g.held {
 		answers = append(answers, h.answer)
 	}
+	g.held = nil
 	return answers
 }

@@ -15,7 +15,7 @@ type follower struct {
 	id    param.RangeID
 	view  param.View
 	to    *server
-	gate  ps.Gate[held]
+	gate  ps.Gate[func()]
 	there bool     // the copy is on its server
 	queue []change // what is not acknowledged, the oldest first
 	told  bool
@@ -28,16 +28,10 @@ type change struct {
 	digest  uint32
 }
 
-// held is an answer that waits for the copy.
-type held struct {
-	give  func()
-	since time.Duration
-}
-
 // waited returns for how long the oldest answer has waited.
 func (f *follower) waited() time.Duration {
-	if f != nil && len(f.gate.Held()) > 0 {
-		return f.of.world.Now() - f.gate.Held()[0].since
+	if f != nil {
+		return f.gate.Waited(f.of.world.steady())
 	}
 	return 0
 }
@@ -76,7 +70,7 @@ func (s *server) copyRange(o *coordinator.Copy) {
 		f.to.copies[o.Range.Copy(o.View)], f.to.era = copied, era
 		f.there = true
 		for range f.queue {
-			f.gate.Send()
+			f.gate.Send(s.world.steady())
 		}
 		if o.Whole {
 			f.gate.Whole()
@@ -98,7 +92,7 @@ func (s *server) alone(id param.RangeID) {
 	}
 	if f != nil {
 		for _, answer := range f.gate.Drop() {
-			answer.give()
+			answer()
 		}
 	}
 }
@@ -112,7 +106,7 @@ func (s *server) ship(id param.RangeID) {
 	for _, p := range s.ranges[id].Shipped() {
 		f.queue = append(f.queue, change{p, s.ranges[id].Applied(), s.ranges[id].Digest(nil)})
 		if f.there {
-			f.gate.Send()
+			f.gate.Send(s.world.steady())
 		}
 		if f.there && len(f.queue) == 1 {
 			f.attempt()
@@ -129,7 +123,7 @@ func (s *server) afterCopies(ranges []param.RangeID, do func()) {
 		}
 	}
 	for _, id := range ranges {
-		if f := s.followers[id]; f != nil && !f.gate.Pass(held{done, s.world.Now()}) {
+		if f := s.followers[id]; f != nil && !f.gate.Pass(done) {
 			left++
 		}
 	}
@@ -173,7 +167,7 @@ func (f *follower) acknowledge(number int64) {
 		f.queue = f.queue[1:]
 	}
 	for _, answer := range f.gate.Acknowledge(number) {
-		answer.give()
+		answer()
 	}
 	if f.gate.Ready() {
 		f.tell(nil)

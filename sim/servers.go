@@ -326,7 +326,7 @@ func (s *server) answer(id param.RangeID, answers []ps.Answer) {
 		if reply == nil || a.Superseded {
 			continue
 		}
-		if f := s.followers[id]; f == nil || a.Err != nil || f.gate.Pass(held{func() { reply(a) }, s.world.Now()}) {
+		if f := s.followers[id]; f == nil || a.Err != nil || f.gate.Pass(func() { reply(a) }) {
 			reply(a)
 		}
 	}
@@ -354,7 +354,7 @@ func (s *server) handle(r *exchange.Request, reply func(ps.Answer)) {
 	if r.Push {
 		answers, err := x.Push(ps.Push{Worker: r.Worker, Term: r.Term, Others: r.Others, Round: r.Round, Offsets: r.Offsets, Change: slices.Clone(r.Change), Rows: r.Rows, Loss: r.Loss})
 		s.ship(r.Range)
-		if f := s.followers[r.Range]; f == nil || err != nil || f.gate.PassPush(x, r.Round, held{func() { reply(ps.Answer{}) }, s.world.Now()}) {
+		if f := s.followers[r.Range]; f == nil || err != nil || f.gate.PassPush(x, r.Round, func() { reply(ps.Answer{}) }) {
 			reply(ps.Answer{Err: err})
 		}
 		s.answer(r.Range, answers)

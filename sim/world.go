@@ -114,7 +114,10 @@ type Faults struct {
 }
 
 // clock is the virtual time as the machine is told it.
-func (w *World) clock() time.Time { return time.Unix(0, 0).Add(w.Now() + w.ahead) }
+func (w *World) clock() time.Time { return w.steady().Add(w.ahead) }
+
+// steady is the virtual time on a clock that does not jump.
+func (w *World) steady() time.Time { return time.Unix(0, 0).Add(w.Now()) }
 
 // horizon is when a run is given up: no run of the tests needs a tenth of it.
 const horizon = 10 * time.Minute

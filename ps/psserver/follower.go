@@ -39,7 +39,6 @@ const (
 type answer struct {
 	give   func()
 	refuse func(error)
-	since  time.Time
 }
 
 // Copying says how a copy begins.
@@ -155,7 +154,7 @@ func (h *hosted) compareLocked(f *follower, offsets []uint32) {
 }
 
 func (h *hosted) tellLocked(f *follower, p ps.Push) {
-	number := f.gate.Send()
+	number := f.gate.Send(time.Now())
 	f.copier.Send(p, func(err error) { h.acknowledge(f, number, err) })
 }
 
@@ -176,13 +175,13 @@ func (h *hosted) acknowledge(f *follower, number int64, err error) {
 
 // passLocked reports whether the answer to a pull may be given now. Else it waits for the copy.
 func (h *hosted) passLocked(w waiting, a ps.Answer) bool {
-	return h.mu.follower.gate.Pass(answer{func() { w.answer(a) }, func(err error) { a.Drop(); w.refuse(err) }, time.Now()})
+	return h.mu.follower.gate.Pass(answer{func() { w.answer(a) }, func(err error) { a.Drop(); w.refuse(err) }})
 }
 
 // passPushLocked is passLocked for the acknowledgement of a contribution.
 func (h *hosted) passPushLocked(round param.Round, id uint64, out *outbox) bool {
 	tell := func(err error) { out.put(wire.Reply{ID: id, Refused: err}) }
-	return h.mu.follower.gate.PassPush(h.mu.r, round, answer{func() { tell(nil) }, tell, time.Now()})
+	return h.mu.follower.gate.PassPush(h.mu.r, round, answer{func() { tell(nil) }, tell})
 }
 
 // passFence reports whether it may be told now which rounds workers begin with. Else that waits until the
@@ -190,15 +189,13 @@ func (h *hosted) passPushLocked(round param.Round, id uint64, out *outbox) bool 
 func (h *hosted) passFence(done func(error)) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.mu.follower == nil || h.mu.follower.gate.Pass(answer{func() { done(nil) }, done, time.Now()})
+	return h.mu.follower == nil || h.mu.follower.gate.Pass(answer{func() { done(nil) }, done})
 }
 
-// waitedLocked returns for how long the oldest answer has waited for the copy.
+// waitedLocked returns for how long the range has waited for its copy.
 func (h *hosted) waitedLocked() time.Duration {
 	if f := h.mu.follower; f != nil {
-		if held := f.gate.Held(); len(held) > 0 {
-			return time.Since(held[0].since)
-		}
+		return f.gate.Waited(time.Now())
 	}
 	return 0
 }
