@@ -50,7 +50,7 @@ mkdir "$work/kept" "$work/tmp"
 go test -c -o "$work/test" ./cmd/parley
 tests='^TestFaultLoop$'
 if [ "$runs" = each ]; then
-	tests='^Test(Group|(First)?ServerKilled|BothServersKilled|ServerAndTrainerKilled|ServerStopped|CoordinatorKilled|CoordinatorStopped|AllKilled|ServerDrained|ServerAdded|DiskFull|DamagedPart)$'
+	tests='^Test(Group|TrainerStandsStill|(First)?ServerKilled|BothServersKilled|ServerAndTrainerKilled|ServerStopped|CoordinatorKilled|CoordinatorStopped|AllKilled|ServerDrained|ServerAdded|DiskFull|DamagedPart)$'
 	tests=${2:-$tests}
 	export PARLEY_FAULT_TABLE=1 PARLEY_FAULT_STOP="${PARLEY_FAULT_STOP:-20}" PARLEY_FAULT_EPOCHS="${PARLEY_FAULT_EPOCHS:-3000}"
 	if [ "$(id -u)" = 0 ] && ! { command -v ip && command -v nft; } >/dev/null && command -v apt-get >/dev/null; then

@@ -132,6 +132,24 @@ var groupVictims = []struct {
 // groupQuick are the faults that are tested without scripts/faults.sh.
 var groupQuick = []string{"kill -9: leader and server", "kill -9: two coordinators", "cable pulled: server"}
 
+// TestTrainerStandsStill: ranges keep their copies while they wait for a trainer. So a server may die just then, as
+// it does when both are on one machine.
+func TestTrainerStandsStill(t *testing.T) {
+	if os.Getenv("PARLEY_FAULT_TABLE") == "" {
+		t.Skip("scripts/faults.sh each has it")
+	}
+	slowTest(t)
+	g := startGuarded(t, groupFault{})
+	g.strike("SIGSTOP of a trainer, and then kill -9 of a server")
+	mend := g.stop(g.trainers[0])
+	time.Sleep(1400 * time.Millisecond)
+	g.kill(g.servers[0])
+	mend()
+	if r := g.same(); r.RoundsRepeated > 0 {
+		t.Errorf("%d rounds were done again", r.RoundsRepeated)
+	}
+}
+
 // TestGroup: whatever happens to a minority, and for a while to a majority, the job ends with the bits of the
 // undisturbed run.
 func TestGroup(t *testing.T) {
