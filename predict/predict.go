@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"parley/internal/artifact"
@@ -70,29 +69,4 @@ func Stamp(path string) string {
 		fmt.Fprintln(&stamp, stored.Files)
 	}
 	return stamp.String()
-}
-
-// Succeed prepares a model to take the rows that were meant for another one: values without names keep
-// their meaning. The error says why those who ask the other one would not be served by this one. Nobody may
-// have used m before.
-func (m *Model) Succeed(old *Model) error {
-	if now, before := m.Answers(), old.Answers(); now != before {
-		return fmt.Errorf("it answers with %s, and the served one with %s", now, before)
-	}
-	if m.Output == Class && !slices.ContainsFunc(m.Classes, func(c string) bool { return slices.Contains(old.Classes, c) }) {
-		return fmt.Errorf("it has none of the classes of the served one, such as %q", old.Classes[0])
-	}
-	if now, before := m.Takes(), old.Takes(); now != before {
-		return fmt.Errorf("it takes %s, and the served one %s", now, before)
-	}
-	for _, in := range m.Inputs {
-		if !in.Optional && !slices.Contains(old.order[:old.required], in.Name) {
-			return fmt.Errorf("it needs the field %q, which the served one does not", in.Name)
-		}
-		if i, ok := old.index[in.Name]; ok && (in.Type == "number" || in.Type == "time") && old.Inputs[i].Type != in.Type {
-			return fmt.Errorf("its field %q is a %s, and that of the served one a %s", in.Name, in.Type, old.Inputs[i].Type)
-		}
-	}
-	m.unnamed = old.unnamed
-	return nil
 }

@@ -36,8 +36,11 @@ const (
 	batchBytes = 64 << 10
 )
 
-// MaxRowBytes bounds the cells that a model reads of one row.
-const MaxRowBytes = 16 << 20
+// The cells that a model reads of one row are bounded. Those of a sparse row take many times their size when they are parsed.
+const (
+	mostRowBytes    = 16 << 20
+	mostSparseBytes = 2 << 20
+)
 
 // Rows makes features of raw rows. The caller gives the cells of a row to Set or Add, and calls End. It takes
 // a Batch whenever they are Full, and the Last one at the end. Errors are param.Invalid, and name row and field.
@@ -49,6 +52,7 @@ type Rows struct {
 	sparse  sparse
 	text    []byte // the cells of the batch
 	made    batch.CSR
+	most    int // bytes of a row
 
 	first, count int      // how many rows there were before the batch, and in all
 	begin        int      // where the row at hand begins in text
@@ -58,7 +62,7 @@ type Rows struct {
 }
 
 func newRows(s *Schema) *Rows {
-	r := &Rows{schema: s}
+	r := &Rows{schema: s, most: mostRowBytes}
 	if s.Sparse {
 		r.prepareSparse()
 	} else {
@@ -124,11 +128,18 @@ func (r *Rows) Refuse(format string, values ...any) {
 
 // keep appends to the text of the row.
 func (r *Rows) keep(text []byte) {
-	if len(r.text)-r.begin+len(text) > MaxRowBytes {
-		r.Refuse("it has more than %d bytes: send a shorter one", MaxRowBytes)
-	} else {
+	if r.fits(len(text)) {
 		r.text = append(r.text, text...)
 	}
+}
+
+// fits reports whether the row may have more bytes. If not, it is refused.
+func (r *Rows) fits(more int) bool {
+	ok := len(r.text)-r.begin+more <= r.most
+	if !ok {
+		r.Refuse("it has more than %d bytes: send a shorter one", r.most)
+	}
+	return ok
 }
 
 // ignore notes the name of a field that the model does not read. It may be a misspelt one.

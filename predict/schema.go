@@ -23,7 +23,7 @@ type Schema struct {
 	Inputs []feature.Input
 	// Sparse says that rows are features already, as in libsvm and vw.
 	Sparse bool
-	unnamed
+	contract
 
 	transform *feature.Transform // nil where rows are taken as they are
 	index     map[string]int     // the places in Inputs by name
@@ -35,13 +35,6 @@ type Schema struct {
 	hashBits  int
 	vw        bool
 	pool      sync.Pool // of *Rows
-}
-
-// unnamed says what values without names are.
-type unnamed struct {
-	order    []string // the fields that they stand for
-	required int      // how many of these must be there
-	width    int      // how many numbers a sparse row has when it comes with its zeros
 }
 
 func newSchema(stored *artifact.Model, j *job.Job) (*Schema, error) {
@@ -64,12 +57,13 @@ func newSchema(stored *artifact.Model, j *job.Job) (*Schema, error) {
 		s.describeSparse(stored, j)
 	}
 	s.indexInputs()
+	s.contract = newContract(s.Inputs, s.columns, j.Data.Train.Columns)
 	s.pool.New = func() any { return newRows(s) }
 	return s, nil
 }
 
 func (s *Schema) describeSparse(stored *artifact.Model, j *job.Job) {
-	s.Inputs, s.width = []feature.Input{{Name: FeaturesField, Type: "libsvm"}}, s.columns
+	s.Inputs = []feature.Input{{Name: FeaturesField, Type: "libsvm"}}
 	if s.vw {
 		s.Inputs[0].Type = "vw"
 	}
@@ -91,12 +85,6 @@ func (s *Schema) indexInputs() {
 	s.index, s.within = map[string]int{}, map[string][]int{}
 	for i, in := range s.Inputs {
 		s.index[in.Name] = i
-		if !in.Optional {
-			s.required++
-		}
-		if !in.Optional || in.Exposure {
-			s.order = append(s.order, in.Name)
-		}
 		for at, c := range in.Name {
 			if c == '.' {
 				s.within[in.Name[:at]] = append(s.within[in.Name[:at]], i)
@@ -117,9 +105,6 @@ func (s *Schema) Takes() string {
 	}
 	return fmt.Sprintf("features with ids from %d", s.firstID)
 }
-
-// Order returns the fields that values without names stand for. The caller must not change it.
-func (s *Schema) Order() []string { return s.order }
 
 // Input returns the input of a name, or nil.
 func (s *Schema) Input(name []byte) *feature.Input {

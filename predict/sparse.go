@@ -36,6 +36,7 @@ type sparseRow struct {
 
 func (r *Rows) prepareSparse() {
 	s := r.schema
+	r.most = mostSparseBytes
 	r.sparse.parser = &libsvm.Parser{Base: libsvm.Base(s.firstID), HashBits: s.hashBits, Unlabeled: true}
 	if s.vw {
 		r.sparse.parser = &vw.Parser{Bits: cmp.Or(s.hashBits, vw.DefaultBits), Unlabeled: true}
@@ -90,10 +91,9 @@ func (r *Rows) feature(id []byte, c Cell) {
 			r.Refuse("feature %.20s is %.40q: give a number", string(id), string(c.Text))
 		}
 	}
-	r.keep(id)
-	r.text = append(r.text, ':')
-	r.keep(c.Text)
-	r.text = append(r.text, ' ')
+	if r.fits(len(id) + len(c.Text)) {
+		r.text = append(append(append(append(r.text, id...), ':'), c.Text...), ' ')
+	}
 }
 
 // line adds a whole row as text.
@@ -121,13 +121,22 @@ func (r *Rows) example() string {
 // bag adds the counts of the words of a document that the model knows, as they stand or in lower case.
 func (r *Rows) bag(document []byte) {
 	counts := map[int]int{}
-	for word := range bytes.FieldsFuncSeq(bytes.Clone(document), func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) }) {
+	count := func(word []byte) bool {
 		id, known := r.schema.words[string(word)]
 		if !known {
 			id, known = r.schema.words[string(bytes.ToLower(word))]
 		}
 		if known {
 			counts[id]++
+		}
+		return known
+	}
+	for token := range bytes.FieldsSeq(document) {
+		if count(token) || count(bytes.TrimFunc(token, unicode.IsPunct)) { // a vocabulary may have don't and new_york
+			continue
+		}
+		for word := range bytes.FieldsFuncSeq(token, func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) }) {
+			count(word)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(counts)) {
@@ -143,7 +152,7 @@ func (r *Rows) endSparse() {
 		r.Refuse("it has its features in more than one way: give either %s, or numbers alone", r.example())
 	case numbered && s.vw:
 		r.Refuse("the model knows features by their names: give %s in the field %q", r.example(), FeaturesField)
-	case row.dense && s.hashBits == 0 && r.added != s.width && r.added != s.columns:
+	case row.dense && (s.hashBits == 0 || r.added == 1) && r.added != s.width && r.added != s.columns:
 		r.Refuse("it has %d values without names, and the model takes %d: give all, or %s", r.added, s.columns, r.example())
 	case row.ignored && !numbered && row.lines == 0:
 		r.Refuse("it lacks the field %q, with %s%s", FeaturesField, r.example(), r.unread())

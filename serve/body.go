@@ -15,6 +15,7 @@ import (
 
 const (
 	freeBytes  = 8 << 10   // a call with up to so much memory is not counted: the limit of connections bounds these
+	smallBytes = 32 << 10  // a call with such a body never waits for others
 	keptBytes  = 256 << 10 // a call with up to so much keeps it for the next request
 	largeBytes = 1 << 20   // a call with more is large
 	smallRoom  = 64 << 20  // a part of the budget that large calls cannot take

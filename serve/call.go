@@ -26,7 +26,7 @@ type call struct {
 
 	body        []byte
 	source      decode.Source
-	heavy       bool // it waits until few others of its kind are computed
+	heavy       bool // it counts as large, whatever the size of its body
 	outputs     []output
 	top         int // how many documents or features an answer lists
 	contentType []string
@@ -80,15 +80,27 @@ func (c *call) answer(q *http.Request, read convention) error {
 	if err := read(c, q); err != nil {
 		return err
 	}
-	if c.heavy || len(c.body) > largeBytes {
+	if turns := c.turns(); turns != nil {
 		select {
-		case c.server.heavy <- struct{}{}:
-			defer func() { <-c.server.heavy }()
+		case turns <- struct{}{}:
+			defer func() { <-turns }()
 		case <-time.After(time.Until(c.deadline)):
 			return c.late()
 		}
 	}
 	return c.run((*call).write)
+}
+
+// turns returns where the call waits until few others of its size are computed. This bounds the memory for that. It is
+// nil for a small call.
+func (c *call) turns() chan struct{} {
+	switch small := len(c.body) <= smallBytes; {
+	case c.heavy, len(c.body) > largeBytes, !small && (c.wants(similar) || c.wants(explanation)):
+		return c.server.heavy
+	case small:
+		return nil
+	}
+	return c.server.medium
 }
 
 // run has the call's version score the rows, a batch at a time.

@@ -31,8 +31,10 @@ func (c *call) readEnvelope() (*envelope, error) {
 		return nil, errors.New(`the body must have exactly one of "instances", "inputs", "dataframe_split" and "dataframe_records", as in {"instances": [{"age": 31}]}`)
 	}
 	for _, s := range signatures[1:] {
-		if e.params.Member(string(s)).String() != "true" {
+		if value := e.params.Member(string(s)).String(); value == "" || value == "false" {
 			continue
+		} else if value != "true" {
+			return nil, fmt.Errorf("params: %s is %.20s: give true or false", s, value)
 		}
 		if e.signature != prediction && e.signature != s {
 			return nil, fmt.Errorf("both %.40s and %s are asked for: ask for one at a time", e.signature, s)

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"mime"
 	"net/http"
@@ -59,33 +60,33 @@ var linesTypes = []string{"application/jsonlines", "application/jsonl", "applica
 // chooseSource sets the source for a type of body. It sets none for JSON, which clients send under any type.
 func (c *call) chooseSource(contentType string) error {
 	start := bytes.TrimLeft(c.text(), " \t\r\n")
-	switch media, charset := mediaType(contentType); {
+	bracket := len(start) > 0 && (start[0] == '{' || start[0] == '[')
+	switch media, parameters := mediaType(contentType); {
 	case slices.Contains(linesTypes, media):
 		c.source = decode.JSONLines(c.text())
-	case media == "application/json", media == "", bytes.HasPrefix(start, []byte(`{"`)):
-	case !slices.Contains([]string{"", "utf-8", "utf8", "us-ascii"}, charset):
-		return refuse(http.StatusUnsupportedMediaType, "the charset %.20q is not read: send utf-8", charset)
+	case media == "application/json", media == "", bytes.HasPrefix(start, []byte(`{"`)), bracket && json.Valid(start):
+	case !slices.Contains([]string{"", "utf-8", "utf8", "us-ascii"}, parameters["charset"]):
+		return refuse(http.StatusUnsupportedMediaType, "the charset %.20q is not read: send utf-8", parameters["charset"])
 	case media == "text/csv":
-		c.source = decode.CSV(c.text(), ',')
+		c.source = decode.CSV(c.text(), ',', decode.Header(parameters["header"]))
 	case media == "text/tab-separated-values":
-		c.source = decode.CSV(c.text(), '\t')
+		c.source = decode.CSV(c.text(), '\t', decode.Header(parameters["header"]))
 	case media == "text/libsvm", media == "text/x-libsvm":
 		c.source = decode.Libsvm(c.text())
 	case media == "application/vnd.apache.parquet", media == "application/x-parquet":
 		c.source, c.heavy = decode.Parquet(c.body, int64(c.server.config.Limits.Body)), true
-	case len(start) == 0 || start[0] != '{' && start[0] != '[':
+	case !bracket:
 		return refuse(http.StatusUnsupportedMediaType, "the Content-Type %.60q is not read: send application/json, application/jsonlines, text/csv, "+
 			"text/tab-separated-values, text/libsvm or application/vnd.apache.parquet", media)
 	}
 	return nil
 }
 
-// mediaType returns the type and the charset of a header, in lower case.
-func mediaType(header string) (media, charset string) {
+// mediaType returns the type and the parameters of a header, in lower case.
+func mediaType(header string) (media string, parameters map[string]string) {
 	media, _, more := strings.Cut(header, ";")
 	if more {
-		_, parameters, _ := mime.ParseMediaType(header) // malformed parameters are as good as none
-		charset = parameters["charset"]
+		_, parameters, _ = mime.ParseMediaType(strings.ToLower(header)) // malformed parameters are as good as none
 	}
-	return strings.ToLower(strings.TrimSpace(media)), strings.ToLower(charset)
+	return strings.ToLower(strings.TrimSpace(media)), parameters
 }

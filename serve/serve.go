@@ -72,13 +72,15 @@ type Server struct {
 	memory  budget
 	rate    *rate.Limiter // nil without a limit
 	heavy   chan struct{} // has an element for each large request that is computed
+	medium  chan struct{} // has one for each that is neither large nor small
 	shadows chan *call    // answered calls that wait for a shadow
 }
 
 // New loads the models.
 func New(ctx context.Context, config Config) (*Server, error) {
 	s := &Server{config: config, memory: budget{most: 4 * int64(config.Limits.Body)}, shadows: make(chan *call, shadowQueue),
-		heavy: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)-1))} // one core is left for small requests
+		medium: make(chan struct{}, 4*runtime.GOMAXPROCS(0)),
+		heavy:  make(chan struct{}, max(1, runtime.GOMAXPROCS(0)-1))} // one core is left for small requests
 	s.metrics = newMetrics(&s.memory)
 	if r := config.Limits.Rate; r > 0 {
 		s.rate = rate.NewLimiter(rate.Limit(r), int(math.Ceil(r)))

@@ -31,7 +31,7 @@ func (p *Parser) explain(line []byte) (code, reason string) {
 	} else if !p.Unlabeled {
 		return "label", "missing label: the row begins with the feature " + table.Quote(tokens[0])
 	}
-	seen := make(map[int64]bool, len(tokens))
+	seen := map[int64]bool{}
 	for _, token := range tokens {
 		id, reason := p.explainFeature(token, seen)
 		if reason != "" {

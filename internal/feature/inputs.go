@@ -7,6 +7,8 @@ type Input struct {
 	Name string `json:"name"`
 	// Type is "number", "category", "time" or "text".
 	Type string `json:"type"`
+	// Written says how texts are read, if they are numbers with separators, or dates in an order of their own.
+	Written Reading `json:"written,omitempty"`
 	// Optional says that rows need not have the column: it is the exposure, or is only checked.
 	Optional bool `json:"optional,omitempty"`
 	// Exposure says that the column has the exposure and nothing else.
@@ -24,6 +26,7 @@ func (t *Transform) Inputs() (inputs []Input) {
 	r, listed := &t.recipe, map[string]bool{"": true}
 	add := func(in Input) {
 		if !listed[in.Name] {
+			in.Written = r.Read[in.Name]
 			inputs, listed[in.Name] = append(inputs, in), true
 		}
 	}

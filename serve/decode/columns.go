@@ -39,14 +39,17 @@ func (s *Sink) knows(name []byte) bool { return s.Model.Reads(name) || s.Model.R
 
 // element reads the value of a column for a row. A column of the shape [n, 1] has brackets around each.
 func (s *Sink) element(name []byte, c *jsonl.Cursor) {
-	if c.Peek() != '[' || s.Model.ReadsWithin(name) || length(*c) != 1 {
+	switch {
+	case c.Peek() == '[' && !s.Model.ReadsWithin(name) && length(*c) == 1:
+		c.Enter()
+		c.More()
+		s.element(name, c)
+		c.More()
+	case c.Peek() == '"' || isBase64(*c):
+		s.Rows.Set(name, s.inTensor(name, s.cell(name, c)))
+	default:
 		s.field(name, c)
-		return
 	}
-	c.Enter()
-	c.More()
-	s.field(name, c)
-	c.More()
 }
 
 type column struct {

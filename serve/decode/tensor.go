@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 
 	"parley/datashard/jsonl"
@@ -19,9 +18,6 @@ type tensor struct {
 	datatype    datatype
 	data        jsonl.Cursor // nowhere if the values are binary
 	binary      []byte
-	// keepsEmpty says that the model knows the empty text as a name. Otherwise it stands for a missing value,
-	// since binary tensors have no null.
-	keepsEmpty bool
 }
 
 // Tensors reads the inputs of the Open Inference Protocol. binary is what follows the JSON in the body.
@@ -75,7 +71,15 @@ func (s *Sink) next(t *tensor) (cell predict.Cell) {
 		}
 		cell = t.datatype.round(s.room[:0], s.cell(t.name, &t.data))
 	}
-	cell.Missing = cell.Missing || len(cell.Text) == 0 && !t.keepsEmpty
+	return s.inTensor(t.name, cell)
+}
+
+// inTensor makes an empty text a missing value, since tensors have no null. It stays if the model knows it as a name.
+func (s *Sink) inTensor(name []byte, cell predict.Cell) predict.Cell {
+	if len(cell.Text) == 0 {
+		in := s.Model.Input(name)
+		cell.Missing = cell.Missing || in == nil || len(in.Known) == 0 || in.Known[0] != ""
+	}
 	return cell
 }
 
@@ -87,9 +91,6 @@ func (s *Sink) tensorsOf(c jsonl.Cursor, binary []byte) (tensors []tensor, err e
 		t := tensor{name: []byte(c.Member("name").String())}
 		if binary, err = t.read(c, binary); err != nil {
 			return nil, fmt.Errorf("input %.64q: %w", t.name, err)
-		}
-		if in := s.Model.Input(t.name); in != nil {
-			_, t.keepsEmpty = slices.BinarySearch(in.Known, "")
 		}
 		if tensors = append(tensors, t); len(tensors) > MaxColumns {
 			return nil, errColumns

@@ -1,0 +1,88 @@
+package predict
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+
+	"parley/internal/feature"
+)
+
+// contract is what the senders of rows rely on. A model takes it over from the one that it succeeds.
+type contract struct {
+	order       []string // the fields that values without names stand for
+	required    int      // how many of these must be there; the exposure may follow
+	width       int      // how many numbers a sparse row has when it comes with its zeros
+	fileColumns []string
+	sent        map[string]feature.Input // the fields that rows have, without the names that they know
+}
+
+// newContract returns the contract of a first version. fileColumns are those of training data without a header.
+func newContract(inputs []feature.Input, columns int, fileColumns []string) contract {
+	c := contract{width: columns, fileColumns: fileColumns, sent: map[string]feature.Input{}}
+	for _, in := range inputs {
+		if !in.Optional {
+			c.required++
+		}
+		if !in.Optional || in.Exposure {
+			in.Known = nil
+			c.order, c.sent[in.Name] = append(c.order, in.Name), in
+		}
+	}
+	slices.SortStableFunc(c.order[:c.required], func(a, b string) int { return slices.Index(fileColumns, a) - slices.Index(fileColumns, b) })
+	return c
+}
+
+// Order returns the fields that values without names stand for. The caller must not change it.
+func (c *contract) Order() []string { return c.order }
+
+// FileColumns returns all columns of the training data if that had no header, and else nil.
+func (c *contract) FileColumns() []string { return c.fileColumns }
+
+// Succeed prepares a model to take the rows that were meant for another one: values without names keep
+// their meaning. The error says why those who ask the other one would not be served by this one. Nobody may
+// have used m before.
+func (m *Model) Succeed(old *Model) error {
+	shared := min(len(m.names), len(old.names))
+	switch {
+	case m.Answers() != old.Answers():
+		return fmt.Errorf("it answers with %s, and the served one with %s", m.Answers(), old.Answers())
+	case m.Output == Class && !slices.ContainsFunc(m.Classes, func(c string) bool { return slices.Contains(old.Classes, c) }):
+		return fmt.Errorf("it has none of the classes of the served one, such as %q", old.Classes[0])
+	case m.Takes() != old.Takes():
+		return fmt.Errorf("it takes %s, and the served one %s", m.Takes(), old.Takes())
+	case m.exposure() != old.exposure():
+		return fmt.Errorf("its exposure is the field %q, and that of the served one %q", m.exposure(), old.exposure())
+	case m.words != nil && !slices.EqualFunc(m.names[:shared], old.names[:shared], bytes.Equal):
+		return errors.New("its words have other numbers than those of the served one")
+	}
+	for _, in := range m.Inputs {
+		if err := old.check(in); err != nil {
+			return err
+		}
+	}
+	m.contract = old.contract
+	return nil
+}
+
+func (m *Model) exposure() string {
+	if e := m.Job.Data.Exposure; e != nil {
+		return e.Column
+	}
+	return ""
+}
+
+// check refuses an input that rows lack, or that would be read in another way than it is meant.
+func (c *contract) check(in feature.Input) error {
+	switch sent, ok := c.sent[in.Name]; {
+	case !in.Optional && (!ok || sent.Optional):
+		return fmt.Errorf("it needs the field %q, which the served one does not", in.Name)
+	case !ok || in.Type != "number" && in.Type != "time": // anything can be a name
+	case in.Type != sent.Type:
+		return fmt.Errorf("its field %q is a %s, and that of the served one a %s", in.Name, in.Type, sent.Type)
+	case in.Written != sent.Written:
+		return fmt.Errorf("its field %q is written in another way than that of the served one", in.Name)
+	}
+	return nil
+}

@@ -1,0 +1,86 @@
+package decode
+
+import (
+	"bytes"
+	"errors"
+	"strings"
+
+	"parley/datashard/csv"
+)
+
+// Header says whether the first line of a csv has names. The values are those of the parameter header of text/csv.
+type Header string
+
+// What a client can say of the first line. If it says nothing, the fields of the model decide.
+const (
+	Present Header = "present"
+	Absent  Header = "absent"
+)
+
+// layout is how the records of a csv are read.
+type layout struct {
+	comma   byte
+	names   [][]byte // nil if the cells come in the order of the model
+	width   int
+	records []byte // the text from the first row on
+}
+
+// layoutOf looks at the first line of a text that is not blank.
+func (s *Sink) layoutOf(text []byte, comma byte, header Header) (layout, error) {
+	start := bytes.TrimLeft(text, "\r\n")
+	first, err := firstLine(start, comma)
+	if other, otherErr := firstLine(start, csv.Separator(start, 0)); otherErr == nil && header != Absent && s.isHeader(other.names) {
+		return other, nil
+	}
+	const unlikely = 16 // hardly a row has so many numbers one after the other, but the header that pandas gives to an array has
+	switch {
+	case err != nil:
+		return first, err
+	case header == Present && countFrom(0, first.names):
+		first.names = nil
+		return first, nil
+	case header == Present, header != Absent && s.isHeader(first.names):
+		return first, nil
+	case header != Absent && first.width >= unlikely && len(first.records) > 0 && (countFrom(0, first.names) || countFrom(1, first.names)):
+		return first, errors.New("the first line may be a header or a row: say which, by the Content-Type text/csv; header=present or header=absent")
+	}
+	l := layout{comma: comma, width: first.width, records: text}
+	if trained := s.Model.FileColumns(); l.width == len(trained) { // a whole line, as in the training data
+		for _, name := range trained {
+			l.names = append(l.names, []byte(name))
+		}
+	}
+	return l, nil
+}
+
+// firstLine returns the layout of a text whose first line is a header.
+func firstLine(text []byte, comma byte) (l layout, err error) {
+	l.comma = comma
+	l.records, err = csv.Record(text, comma, func(cell []byte, _ bool) {
+		if l.width++; l.width <= MaxColumns {
+			l.names = append(l.names, cell)
+		}
+	})
+	if l.width > MaxColumns {
+		return l, errColumns
+	}
+	return l, err
+}
+
+// isHeader reports whether most cells are names of the model's fields, or all fields are among them. Names in another
+// case count here, so that they are refused by name and not taken for a row.
+func (s *Sink) isHeader(cells [][]byte) bool {
+	has := map[string]bool{}
+	for _, cell := range cells {
+		has[strings.ToLower(string(cell))] = true
+	}
+	named, all := 0, true
+	for _, in := range s.Model.Inputs {
+		if has[strings.ToLower(in.Name)] {
+			named++
+		} else if !in.Optional {
+			all = false
+		}
+	}
+	return all || 2*named > len(cells) || s.Model.Sparse && named > 0
+}
