@@ -132,7 +132,7 @@ func checkTable(packages []*pkg) []string {
 // "" for one that it may import and for the standard library.
 func checkModule(pkg, path string, test bool) string {
 	first, _, _ := strings.Cut(path, "/")
-	if !strings.Contains(first, ".") {
+	if !strings.Contains(first, ".") || within(path, module) {
 		return ""
 	}
 	for _, d := range dependencies {
