@@ -50,6 +50,17 @@ func TestHoldout(t *testing.T) {
 	}
 }
 
+// TestDryRun: the job is printed with its overrides and without its secrets, and nothing is written.
+func TestDryRun(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	text := p.ok("train", "job.yaml", "--dry-run", "run.epochs=7", "data.test.path=https://me:sesame@rows.example/test.svm")
+	if !json.Valid([]byte(text)) || !strings.Contains(text, `"epochs": 7`) || strings.Contains(text, "sesame") || p.exists("out") {
+		t.Errorf("output exists: %v; printed:\n%s", p.exists("out"), text)
+	}
+	p.refused(exitUsage, "override run.workers=0: must be at least 1, not 0", "train", "job.yaml", "--dry-run", "run.workers=0")
+}
+
 // TestReport: what train --json prints is the report in the output folder, with
 // every key that it is to have.
 func TestReport(t *testing.T) {

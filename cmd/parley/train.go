@@ -30,6 +30,7 @@ type trainOptions struct {
 	servers  int
 	trainers int
 	detach   bool
+	dryRun   bool
 	json     bool
 	force    bool
 	chaos    []string
@@ -87,6 +88,7 @@ parley resume goes on from there.`,
 	tokenFlag(c)
 	f.DurationVar(&o.within, "connect-within", 0, "with --cluster: wait this long, such as 5m, for a cluster that does not answer yet (default: some seconds)")
 	f.StringVar(&o.once, "once", "", "with --cluster: a `name` for this run. The same command with the same name does not start a second job: it follows the first one, or continues it if it has failed or was stopped")
+	f.BoolVar(&o.dryRun, "dry-run", false, "check the job and print it as JSON, with overrides and defaults, instead of training")
 	o.addFlags(c)
 	addChaos(c, &o.chaos)
 	c.RunE = do(func(c *cobra.Command, args []string) error {
@@ -132,6 +134,9 @@ func train(ctx context.Context, o trainOptions, path string, overrides []string)
 	j, err := job.Load(path, overrides, formatBehind(ctx))
 	if err != nil {
 		return err
+	}
+	if o.dryRun {
+		return printJSON(os.Stdout, json.RawMessage(j.Public().Canonical()))
 	}
 	return launch(ctx, o, j, false)
 }
