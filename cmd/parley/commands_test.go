@@ -61,6 +61,16 @@ func TestDryRun(t *testing.T) {
 	p.refused(exitUsage, "override run.workers=0: must be at least 1, not 0", "train", "job.yaml", "--dry-run", "run.workers=0")
 }
 
+// TestDoubtsBesideJSON: with --json, standard error says that a model has not converged.
+func TestDoubtsBesideJSON(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	o := p.run("train", "job.yaml", "--json", "run={epochs: 2, tolerance: 1e-9}")
+	if o.code != exitDone || !json.Valid([]byte(o.stdout)) || !strings.Contains(o.stderr, "parley: newton has used all of its 2 epochs") {
+		t.Errorf("%+v", o)
+	}
+}
+
 // TestReport: what train --json prints is the report in the output folder, with
 // every key that it is to have.
 func TestReport(t *testing.T) {

@@ -180,20 +180,8 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool) er
 	if err := printMetrics(out, &r.Metrics); err != nil {
 		return err
 	}
-	if r.UnknownFeatures > 0 {
-		fmt.Fprintf(out, "\n%d values of the test data are in columns that the training data lacks: they were ignored\n", r.UnknownFeatures)
-	}
-	if j.Samples() && r.Epochs >= j.Run.Epochs {
-		fmt.Fprintf(out, "\n%s has used all of its %d epochs before it was done: raise run.epochs, or leave it out\n", j.Optimizer.Kind, r.Epochs)
-	} else if j.FullBatch() && r.Epochs >= j.Run.Epochs {
-		fmt.Fprintf(out, "\n%s has used all of its %d epochs, and may be short of run.tolerance %v: raise run.epochs\n", j.Optimizer.Kind, r.Epochs, j.Run.Tolerance)
-	} else if hint := poor(r.Metrics.Train, classesOf(r)); hint != "" {
-		fmt.Fprintf(out, "\n%s: lower optimizer.rate, scale the features, or train for more epochs; or leave run.epochs and optimizer out, and Parley chooses how to train\n", hint)
-	}
-	if _, numbers := r.Metrics.Train["mse"]; numbers {
-		if _, differ := r.Metrics.Train["r2"]; !differ {
-			fmt.Fprint(out, "\nall labels of the training data are the same number: there was nothing to learn but that\n")
-		}
+	for _, doubt := range doubts(j, r) {
+		fmt.Fprintf(out, "\n%s\n", doubt)
 	}
 	output := j.Output
 	if !strings.Contains(output, "://") {
@@ -209,19 +197,50 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool) er
 	return nil
 }
 
+// doubts returns the reasons why a finished model may not be what was meant.
+func doubts(j *job.Job, r *artifact.Report) (all []string) {
+	if r.UnknownFeatures > 0 {
+		all = append(all, fmt.Sprintf("%d values of the test data are in columns that the training data lacks: they were ignored", r.UnknownFeatures))
+	}
+	if j.Samples() && r.Epochs >= j.Run.Epochs {
+		all = append(all, fmt.Sprintf("%s has used all of its %d epochs before it was done: raise run.epochs, or leave it out", j.Optimizer.Kind, r.Epochs))
+	} else if j.FullBatch() && r.Epochs >= j.Run.Epochs {
+		all = append(all, fmt.Sprintf("%s has used all of its %d epochs, and may be short of run.tolerance %v: raise run.epochs", j.Optimizer.Kind, r.Epochs, j.Run.Tolerance))
+	} else if hint := poor(r.Metrics.Train, classesOf(r)); hint != "" {
+		all = append(all, fmt.Sprintf("%s: lower optimizer.rate, scale the features, or train for more epochs; or leave run.epochs and optimizer out, and Parley chooses how to train", hint))
+	}
+	if _, numbers := r.Metrics.Train["mse"]; numbers {
+		if _, differ := r.Metrics.Train["r2"]; !differ {
+			all = append(all, "all labels of the training data are the same number: there was nothing to learn but that")
+		}
+	}
+	return all
+}
+
 // printAccuracy tells how near the singular triplets are to those of the data.
 func printAccuracy(out io.Writer, j *job.Job, r *artifact.Report) {
-	largest, above := 0.0, 0
+	largest := 0.0
 	for _, t := range r.Topics {
 		largest = max(largest, t.Residual)
+	}
+	fmt.Fprintf(out, "\nlargest residual ‖Aᵀu - σv‖/σ₁: %.2g, tolerance %.2g\n", largest, j.Model.Tolerance)
+	for _, doubt := range doubtsOfTopics(j, r) {
+		fmt.Fprintln(out, doubt)
+	}
+}
+
+// doubtsOfTopics tells if the passes were too few for the tolerance.
+func doubtsOfTopics(j *job.Job, r *artifact.Report) []string {
+	above := 0
+	for _, t := range r.Topics {
 		if t.Residual > j.Model.Tolerance {
 			above++
 		}
 	}
-	fmt.Fprintf(out, "\nlargest residual ‖Aᵀu - σv‖/σ₁: %.2g, tolerance %.2g\n", largest, j.Model.Tolerance)
-	if above > 0 && r.Epochs >= j.Model.Passes {
-		fmt.Fprintf(out, "%d of %d triplets are above the tolerance after %d passes: raise model.passes or model.tolerance\n", above, len(r.Topics), r.Epochs)
+	if above == 0 || r.Epochs < j.Model.Passes {
+		return nil
 	}
+	return []string{fmt.Sprintf("%d of %d triplets are above the tolerance after %d passes: raise model.passes or model.tolerance", above, len(r.Topics), r.Epochs)}
 }
 
 // printMetrics prints a table with a column for each set of rows.

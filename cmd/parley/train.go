@@ -352,6 +352,9 @@ func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outc
 			return exit(exitFailed, err)
 		}
 		fmt.Println(string(text))
+		for _, doubt := range append(doubts(log.Job, report), doubtsOfTopics(log.Job, report)...) {
+			fmt.Fprintln(os.Stderr, "parley:", doubt)
+		}
 		return nil
 	}
 	return printResult(os.Stdout, log.Job, report, resume) // which names the rows of a store by their files
