@@ -91,6 +91,10 @@ type checkedSet struct {
 	Columns []checkedColumn `json:"columns"` // those that were read
 	// Decisions tell of columns that are not plain, as in report.json.
 	Decisions []feature.Decision `json:"decisions"`
+	// ModelColumns and Classes are what model.layers of an mlp begin and end with. Only training
+	// data that passes has them, and Classes only if its labels can be classes.
+	ModelColumns int64 `json:"model_columns,omitempty"`
+	Classes      int   `json:"classes,omitempty"`
 }
 
 type checkedColumn struct {
@@ -159,8 +163,10 @@ func (c *check) set(ctx context.Context, set plan.Set, s job.Source, like *plan.
 	}
 	r.Decisions = found.Decisions()
 	if r.Passed && like == nil { // what features are made of may be wrong too
-		if _, err := found.Train(m); err != nil {
+		if fitted, err := found.Train(m); err != nil {
 			r.Passed, r.Faults = false, append(r.Faults, feature.Fault{Key: "data", Text: err.Error()})
+		} else if r.ModelColumns = fitted.Columns; !fitted.MoreLabels {
+			r.Classes = len(fitted.Labels)
 		}
 	}
 	*to = r

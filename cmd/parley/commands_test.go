@@ -71,6 +71,18 @@ func TestDoubtsBesideJSON(t *testing.T) {
 	}
 }
 
+// TestCheckTellsLayers: data check counts the columns and classes that an mlp must have.
+func TestCheckTellsLayers(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	p.write("rows.csv", "size,city,label\n"+strings.Repeat("1,Oslo,a\n2,Bergen,b\n,Oslo,c\n", 5))
+	text := p.ok("data", "check", "job.yaml", "data=rows.csv", "--json")
+	if !strings.Contains(text, `"model_columns": 4`) || !strings.Contains(text, `"classes": 3`) {
+		t.Error(text)
+	}
+	p.ok("train", "job.yaml", "data=rows.csv", "model={kind: mlp, layers: [4, 3]}")
+}
+
 // TestReport: what train --json prints is the report in the output folder, with
 // every key that it is to have.
 func TestReport(t *testing.T) {
