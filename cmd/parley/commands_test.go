@@ -83,6 +83,20 @@ func TestCheckTellsLayers(t *testing.T) {
 	p.ok("train", "job.yaml", "data=rows.csv", "model={kind: mlp, layers: [4, 3]}")
 }
 
+// TestConvertUnlabeled: a model makes features of rows that have no labels.
+func TestConvertUnlabeled(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	p.write("rows.csv", "size,label\n"+strings.Repeat("1,a\n3,b\n", 5))
+	p.write("new.csv", "size\n4\n")
+	p.ok("train", "job.yaml", "data=rows.csv")
+	p.ok("data", "convert", "new.csv", "new.svm", "--model", "out", "--unlabeled")
+	if text := p.read("new.svm"); text != "0 1:2\n" {
+		t.Errorf("%q", text)
+	}
+	p.refused(exitUsage, "--unlabeled needs --model, which says how features are made", "data", "convert", "new.csv", "other.svm", "--unlabeled")
+}
+
 // TestReport: what train --json prints is the report in the output folder, with
 // every key that it is to have.
 func TestReport(t *testing.T) {

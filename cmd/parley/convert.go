@@ -27,6 +27,7 @@ type convertOptions struct {
 	bits, parts                       int
 	force, json                       bool
 	choice
+	unlabeled bool
 }
 
 // converted is what parley data convert --json prints.
@@ -76,6 +77,7 @@ Exit codes: 0 done; 1 the model of --model is damaged; 2 usage, SRC cannot be re
 	values(c, "job", jobFiles)
 	f.StringVar(&o.model, "model", "", "trained model that says how to make features")
 	values(c, "model", folders)
+	f.BoolVar(&o.unlabeled, "unlabeled", false, "with --model: SRC needs no labels, as for parley predict")
 	f.StringVar(&o.format, "format", "", "format of SRC (default: told by its suffix, else that of the job or model, else libsvm)")
 	values(c, "format", oneOf(datashard.Formats()...))
 	f.StringVar(&o.labels, "labels", "", "file with the labels of uci-bow or idx")
@@ -109,6 +111,8 @@ func (o convertOptions) check() error {
 	switch {
 	case o.job != "" && o.model != "":
 		return errors.New("--job and --model exclude each other: features are made as one of them says")
+	case o.unlabeled && o.model == "":
+		return errors.New("--unlabeled needs --model, which says how features are made")
 	case o.bits != 0 && (o.job != "" || o.model != ""):
 		return errors.New("--bits is for data without --job and --model, which have data.hash.bits")
 	case o.parts < 0 || o.parts > 10_000:
@@ -191,7 +195,7 @@ func (o convertOptions) source(path string) (s datashard.Source, labels kind.Lab
 	case o.bits != 0:
 		s.Spec.Hash = &job.Hash{Bits: o.bits}
 	}
-	s.Path = path
+	s.Path, s.Unlabeled = path, o.unlabeled
 	o.choice.of(&s)
 	for _, format := range []string{job.FormatAt(path), o.format} {
 		if format != "" {
