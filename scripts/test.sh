@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Everything that a change has to pass: format, vet, staticcheck, layers, generated code, tests.
 # Needs Go alone; with a C compiler the tests run under the race detector. Without a network the steps S3 and
-# browser are skipped where their modules have not been fetched before.
+# browser are skipped where their modules have not been fetched before. The step Python needs python3 and a
+# package index.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -73,6 +74,9 @@ nested() {
 		exit 1
 	fi
 }
+
+step Python
+scripts/python.sh --or-skip
 
 step S3
 # The gateway takes minutes to build.

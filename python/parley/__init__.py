@@ -1,0 +1,25 @@
+"""Parley trains machine-learning models in one process or on a cluster.
+
+`train` runs a job, and `Model` predicts with its result. `Classifier`, `Regressor` and `LSI` do both
+in the way of scikit-learn. All of them run the command `parley`, which is installed with this package.
+"""
+
+from ._classifier import Classifier
+from ._errors import ClusterError, InputError, ParleyError, ParleyWarning
+from ._lsi import LSI
+from ._model import Model
+from ._regressor import Regressor
+from ._train import Run, train
+
+__all__ = [
+    "LSI",
+    "Classifier",
+    "ClusterError",
+    "InputError",
+    "Model",
+    "ParleyError",
+    "ParleyWarning",
+    "Regressor",
+    "Run",
+    "train",
+]

@@ -1,0 +1,33 @@
+"""The exceptions and the warning of the package."""
+
+import inspect
+import warnings
+
+
+class ParleyError(Exception):
+    """A job or another command has failed. The text is that of the command."""
+
+
+class InputError(ParleyError, ValueError):
+    """There is a mistake in the job, the data or an argument. The command has exit code 2 for it."""
+
+
+class ClusterError(ParleyError, ConnectionError):
+    """No cluster answers. The command has exit code 3 for it."""
+
+
+class ParleyWarning(UserWarning):
+    """There is a result, but it may not be what was meant."""
+
+
+def error_of(code: int, text: str) -> ParleyError:
+    """Return the exception for an exit code of the command."""
+    return {2: InputError, 3: ClusterError}.get(code, ParleyError)(text)
+
+
+def warn(text: str) -> None:
+    """Issue a warning that points at the line which called this package."""
+    frame, level = inspect.currentframe(), 1
+    while frame and frame.f_globals.get("__package__") == __package__:
+        frame, level = frame.f_back, level + 1
+    warnings.warn(text, ParleyWarning, stacklevel=level)

@@ -1,0 +1,118 @@
+"""Turns a job and its overrides, as Python has them, into arguments of the command."""
+
+import json
+import os
+import re
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Any
+
+from ._errors import InputError
+from ._matrix import Matrix
+from ._scratch import StrPath
+from ._table import is_table, table_of, write_table
+
+# These keys may have rows in memory as their value.
+SOURCES = {"data", "data.train", "data.test"}
+# The values of these keys are paths, if they are texts.
+PATHS = re.compile(r"output|model\.init|run\.checkpoint\.to|data(\.stage|\.(train|test)(\.(path|labels|vocab))?)?")
+# The keys within these are names from the data, which may have any character.
+NAMED = {"data.label.map", "data.read", "data.quality.range", "data.quality.max_missing"}
+
+
+class Whole(dict[str, Any]):
+    """A section that replaces the one of the job, instead of changing single keys of it."""
+
+
+class Job:
+    """A job as the command takes it. The files that it needs are written to `scratch`."""
+
+    def __init__(self, job: StrPath | Mapping[str, Any], overrides: Mapping[str, Any], scratch: Path) -> None:
+        self._scratch = scratch
+        #: The sets that came from memory, with the number of columns if they are a matrix.
+        self.in_memory: dict[str, int | None] = {}
+        if isinstance(job, Mapping):
+            file = scratch / "job"
+            file.write_text(_json({"name": "python", **self._settle("", job)}, indent=1), encoding="utf-8")
+        else:
+            file = Path(job)
+        changes = [f"{key}={_json(value)}" for key, value in flatten(self._settle("", overrides))]
+        self.arguments = ["--", str(file), *changes]
+        columns = self.in_memory.get("test")
+        if columns is not None and columns != self.in_memory.get("train"):
+            raise InputError(f"data.test is a matrix of {columns} columns, so data.train must be such a matrix too")
+
+    def _settle(self, key: str, value: Any) -> Any:
+        """Return a value in which paths are absolute, and rows in memory have become files."""
+        if isinstance(value, Mapping):
+            return {_plain(k): self._settle(f"{key}.{k}" if key else k, v) for k, v in value.items()}
+        if isinstance(value, str | os.PathLike):
+            return _absolute(os.fspath(value)) if PATHS.fullmatch(key) else os.fspath(value)
+        if key not in SOURCES or value is None:
+            return value
+        if key == "data":
+            return {"train": self._write("train", value)}
+        return self._write(key.removeprefix("data."), value)
+
+    def _write(self, name: str, rows: Any) -> Whole:
+        path = self._scratch / f"{name}.arrow"
+        if is_table(rows):
+            write_table(path, table_of(rows))
+            self.in_memory[name] = None
+        else:
+            if not isinstance(rows, Matrix):
+                if not isinstance(rows, tuple) or len(rows) != 2 or is_table(rows[0]):
+                    raise InputError(
+                        f"data.{name} must be a path, a table that has the label as a column, "
+                        "or a pair of a matrix and its labels, which are None for lsi"
+                    )
+                rows = Matrix.of(*rows)
+            rows.write(path)
+            self.in_memory[name] = rows.values.shape[1]
+        return Whole(path=str(path), format="arrow")
+
+
+def flatten(section: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
+    """Yield the values of nested sections with keys such as run.epochs."""
+    for name, value in section.items():
+        key = f"{prefix}{name}"
+        if isinstance(value, Mapping) and not isinstance(value, Whole) and key not in NAMED:
+            yield from flatten(value, key + ".")
+        else:
+            yield key, value
+
+
+def nest(keys: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the sections that keys such as run.epochs stand for."""
+    job: dict[str, Any] = {}
+    for key, value in keys.items():
+        *parents, name = key.split(".")
+        section = job
+        for parent in parents:
+            section = section.setdefault(parent, {})
+        section[name] = value
+    return job
+
+
+def _absolute(path: str) -> str:
+    if not path or re.match(r"exec:|[A-Za-z][A-Za-z0-9+.-]*://", path):
+        return path
+    return os.path.abspath(os.path.expanduser(path))
+
+
+def _plain(value: Any) -> Any:
+    """Return the numbers and arrays of NumPy, which searches for settings give, as those of Python."""
+    return value.tolist() if hasattr(value, "tolist") else value
+
+
+def _json(value: Any, indent: int | None = None) -> str:
+    """Return JSON, which the command reads as YAML."""
+
+    def other(value: Any) -> Any:
+        if hasattr(value, "isoformat"):
+            return value.isoformat()
+        if hasattr(value, "tolist"):
+            return value.tolist()
+        raise InputError(f"a job has numbers, texts, lists and dicts, and no {type(value).__name__}")
+
+    return json.dumps(value, default=other, ensure_ascii=False, indent=indent)

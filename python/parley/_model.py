@@ -1,0 +1,173 @@
+"""A trained model."""
+
+import contextlib
+import io
+import json
+import os
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+import scipy.sparse
+from numpy.typing import NDArray
+
+from . import _command
+from ._errors import InputError, ParleyError
+from ._matrix import Matrix
+from ._scratch import StrPath, scratch_folder
+from ._table import column_of, is_documents, is_table, table_of, write_table
+
+
+class Model:
+    """The model in the output folder of a job, or in the folder `model` within it.
+
+    The files are read once. So the object can be pickled, and outlives the folder.
+
+    Its methods take rows as the training data had them. A model of named columns takes a table of pandas
+    or Arrow, and finds its columns by name. A model of numbered features takes a matrix of NumPy or SciPy.
+    A model of text also takes a list of documents. Every model takes a path or URL.
+    """
+
+    def __init__(self, path: StrPath) -> None:
+        if "://" in os.fspath(path):
+            raise InputError(f"{path}: Python opens models in folders only: copy it to one")
+        folder = Path(path).expanduser()
+        _command.run("model", "verify", "--", folder)
+        if not (folder / "model.json").exists():
+            folder /= "model"
+        about = (folder / "model.json").read_bytes()
+        #: All of model.json.
+        self.info: dict[str, Any] = json.loads(about)
+        self._files = {name: (folder / name).read_bytes() for name in self.info["files"]} | {"model.json": about}
+        transform = json.loads(self._files.get("transform.json", '{"sparse": true, "recipe": {}}'))
+        self._text: str | None = transform["recipe"].get("text")
+        #: Whether the model takes columns by name. Otherwise it takes a matrix.
+        self.takes_tables = not transform.get("sparse")
+
+    @property
+    def kind(self) -> str:
+        """The `model.kind` of the job."""
+        return str(self.info["kind"])
+
+    @property
+    def sha256(self) -> str:
+        """The hash of the parameters, which `parley train` prints."""
+        return str(self.info["files"]["params.safetensors"])
+
+    @property
+    def classes(self) -> NDArray[Any]:
+        """The labels, in the order of `predict_proba`. There are none for models of numbers or topics."""
+        return np.array(self.info.get("label_names") or self.info.get("labels") or [])
+
+    @property
+    def _loss(self) -> str:
+        return str(self.info["job"]["model"].get("loss") or self.kind)
+
+    def predict(self, rows: Any) -> NDArray[Any]:
+        """Return what `parley predict` prints for each row.
+
+        That is a label for the losses hinge and softmax, the probability of the second class for the
+        logistic loss, and a number for the others.
+        """
+        if self._loss not in ("hinge", "softmax"):
+            return self._numbers(rows, 1, "predict")[:, 0]
+        lines = self._lines(rows, "predict", "--json").splitlines()
+        parse = str if self.info.get("label_names") else float
+        labels = {line: parse(json.loads(line)["prediction"]) for line in set(lines)}
+        return np.array([labels[line] for line in lines], dtype=self.classes.dtype)
+
+    def predict_proba(self, rows: Any) -> NDArray[np.float64]:
+        """Return the probabilities of `classes`, with the shape (rows, classes)."""
+        if self._loss == "softmax":
+            return self._numbers(rows, len(self.classes), "predict", "--probabilities")
+        if self._loss != "logistic":
+            raise InputError(f"this {self.kind} model has no probabilities: they need the loss logistic or softmax")
+        positive = self.predict(rows)
+        return np.column_stack([1 - positive, positive])
+
+    def transform(self, rows: Any) -> NDArray[np.float64]:
+        """Return what `parley transform` prints, with the shape (rows, topics)."""
+        return self._numbers(rows, self.info["job"]["model"].get("topics", 0), "transform")
+
+    def topics(self, top: int = 10) -> list[dict[str, Any]]:
+        """Return the topics with their `top` most important terms, as `parley topics --json` does."""
+        with self._on_disk() as scratch:
+            return list(json.loads(_command.run("topics", "--json", f"--top={top}", scratch, scratch=scratch)))
+
+    def arrays(self) -> dict[str, NDArray[Any]]:
+        """Return the tensors, and the `names` of columns if they have any, as `parley model export` does."""
+        with self._on_disk() as scratch:
+            _command.run("model", "export", scratch, "--to=npz", "--out", scratch / "model.npz", scratch=scratch)
+            with np.load(scratch / "model.npz") as arrays:
+                return dict(arrays)
+
+    def features(self, rows: Any) -> Any:
+        """Return the features that the model makes of rows, as a CSR matrix of SciPy."""
+        with self._on_disk() as scratch:
+            source, _ = self._source(rows, scratch)
+            made = scratch / "rows.npz"
+            _command.run("data", "convert", "--unlabeled", "--model", scratch, "--", source, made, scratch=scratch)
+            return scipy.sparse.load_npz(made)
+
+    def save(self, path: StrPath) -> None:
+        """Write the model to a new or empty folder, which all commands take as MODEL."""
+        folder = Path(path).expanduser()
+        folder.mkdir(parents=True, exist_ok=True)
+        if any(folder.iterdir()):
+            raise InputError(f"{path} is not empty: choose another folder")
+        for name, content in self._files.items():  # The last one is model.json, which marks a model as complete.
+            (folder / name).write_bytes(content)
+
+    @contextlib.contextmanager
+    def _on_disk(self) -> Iterator[Path]:
+        with scratch_folder() as scratch:
+            self.save(scratch / "model")
+            yield scratch
+
+    def _numbers(self, rows: Any, width: int, *command: str) -> NDArray[np.float64]:
+        lines = self._lines(rows, *command)
+        return np.loadtxt(io.BytesIO(lines), ndmin=2) if lines else np.empty((0, width))
+
+    def _lines(self, rows: Any, *command: str) -> bytes:
+        with self._on_disk() as scratch:
+            source, count = self._source(rows, scratch)
+            lines = b"" if count == 0 else _command.run(*command, scratch, "--", source, scratch=scratch)
+        if count is not None and (answers := lines.count(b"\n")) != count:
+            raise ParleyError(f"parley {command[0]} gave {answers} answers for {count} rows")
+        return lines
+
+    def _source(self, rows: Any, scratch: Path) -> tuple[StrPath, int | None]:
+        """Return the path of rows, and their number if they are in memory."""
+        if isinstance(rows, str | os.PathLike):
+            return rows, None
+        path = scratch / "rows.arrow"
+        if self.takes_tables:
+            table = self._table(rows)
+            write_table(path, table)
+            return path, table.num_rows
+        matrix = self._matrix(rows)
+        matrix.write(path, self.info["zero_based"])
+        return path, matrix.values.shape[0]
+
+    def _table(self, rows: Any) -> pa.Table:
+        if self._text and is_documents(rows):
+            return pa.table({self._text: column_of(self._text, rows)})
+        if not is_table(rows):
+            raise InputError("the model finds its columns by name: give a table of pandas or Arrow, or a path")
+        return table_of(rows)
+
+    def _matrix(self, rows: Any) -> Matrix:
+        data = self.info["job"]["data"]
+        if data.get("hash") or data["train"]["format"] == "vw":
+            raise InputError("the model hashes the features of files, which a matrix does not have: give a path")
+        if is_table(rows):
+            raise InputError("the columns of the model have no names: give a matrix that has them in their order")
+        matrix = Matrix.of(rows)
+        if (given := matrix.values.shape[1]) != self.info["columns"]:
+            raise InputError(f"the matrix has {given} columns, and the model has {self.info['columns']}")
+        return matrix
+
+    def __repr__(self) -> str:
+        return f"<parley.Model {self.kind}: {self.info['columns']} columns, SHA-256 {self.sha256[:12]}>"

@@ -1,0 +1,55 @@
+"""The estimator for numbers."""
+
+from dataclasses import dataclass
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+from sklearn.base import RegressorMixin
+
+from ._errors import InputError
+from ._matrix import numbers_of
+from ._supervised import Supervised
+
+# These are the kinds, each with its model.loss if it has a choice.
+LOSSES = {"linear": None, "poisson": None, "fm": "squared", "mlp": "mse", "wide_deep": "mse"}
+
+
+@dataclass(repr=False, eq=False)
+class Regressor(RegressorMixin, Supervised):  # type: ignore[misc]
+    """Predicts numbers.
+
+    `kind` is linear, poisson, fm, mlp or wide_deep. docs/python.md has the other parameters.
+    """
+
+    kind: str = "linear"
+
+    def fit(self, X: Any, y: Any = None, *, weight: Any = None) -> "Regressor":
+        """Train on a matrix, a table, documents or a path.
+
+        `y` and `weight` have a value for each row, or are the names of columns of X.
+        """
+        if self.kind not in LOSSES:
+            raise InputError(f"kind must be one of {', '.join(LOSSES)}, not {self.kind!r}")
+        keys, y = self._labelled(X, y, weight)
+        self._fit(keys, None if y is None else numbers_of("labels", y, len(y)), self.kind, LOSSES[self.kind], 1)
+        return self
+
+    def predict(self, X: Any) -> NDArray[np.float64]:
+        """Return the number for each row."""
+        return self.model_.predict(self._rows(X))
+
+    @property
+    def coef_(self) -> NDArray[np.float64]:
+        """The weights of a linear or poisson model of a matrix, one for each column."""
+        return self._tensor("weights")
+
+    @property
+    def intercept_(self) -> float:
+        """The bias that goes with `coef_`."""
+        return float(self._tensor("bias")[0])
+
+    def __sklearn_tags__(self) -> Any:
+        tags = super().__sklearn_tags__()
+        tags.target_tags.positive_only = self.kind == "poisson"
+        return tags

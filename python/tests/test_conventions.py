@@ -1,0 +1,102 @@
+"""The estimators follow the conventions of scikit-learn."""
+
+import pickle
+import subprocess
+import sys
+
+import numpy as np
+import pytest
+from sklearn.datasets import load_iris
+from sklearn.exceptions import NotFittedError
+from sklearn.model_selection import GridSearchCV, cross_val_score
+from sklearn.multiclass import OneVsRestClassifier
+from sklearn.pipeline import make_pipeline
+from sklearn.preprocessing import StandardScaler
+from sklearn.utils import estimator_checks
+
+from parley import LSI, Classifier, InputError, Regressor
+
+# The checks train on noise, of which Parley warns.
+noisy = pytest.mark.filterwarnings("ignore::parley.ParleyWarning")
+OTHER_KINDS = [
+    *map(Classifier, ["softmax", "hinge", "fm", "mlp", "wide_deep"]),
+    *map(Regressor, ["poisson", "fm", "mlp", "wide_deep"]),
+]
+
+
+@noisy
+@pytest.mark.parametrize(
+    "estimator",
+    [Classifier(), Regressor(), LSI(), *(pytest.param(other, marks=pytest.mark.slow) for other in OTHER_KINDS)],
+    ids=repr,
+)
+def test_check_estimator(estimator):
+    results = estimator_checks.check_estimator(estimator, on_fail=None)
+    assert len(results) > 40
+    assert [(r["check_name"], r["exception"]) for r in results if r["status"] != "passed"] == []
+    estimator_checks.check_dataframe_column_names_consistency(type(estimator).__name__, estimator)
+
+
+@pytest.mark.filterwarnings("ignore:X .* feature names")
+def test_lsi_gives_data_frames():
+    estimator_checks.check_set_output_transform_pandas("LSI", LSI())
+    estimator_checks.check_transformer_get_feature_names_out_pandas("LSI", LSI())
+
+
+def test_search_over_a_pipeline_in_other_processes():
+    X, y = load_iris(return_X_y=True)
+    pipeline = make_pipeline(StandardScaler(), LSI(), Classifier())
+    grid = {"lsi__n_components": np.array([1, 4]), "classifier__l2": np.float32([10, 0.001])}
+    search = GridSearchCV(pipeline, grid, cv=2, n_jobs=2, scoring="neg_log_loss", error_score="raise").fit(X, y)
+    assert search.best_params_ == {"lsi__n_components": 4, "classifier__l2": np.float32(0.001)}
+    assert (search.predict(X) == y).mean() > 0.95
+
+
+def test_cross_val_score_on_a_table(homes):
+    assert cross_val_score(Regressor(), *homes, cv=3).min() > 0.99
+
+
+def test_hinge_for_three_classes():
+    X, y = load_iris(return_X_y=True, as_frame=True)
+    assert OneVsRestClassifier(Classifier("hinge")).fit(X, y).score(X, y) > 0.9
+
+
+def test_a_pickle_predicts_in_another_process(homes):
+    X, y = homes
+    fitted = Regressor().fit(X, y)
+    code = "import pickle, sys; e, X = pickle.load(sys.stdin.buffer); pickle.dump(e.predict(X), sys.stdout.buffer)"
+    answer = subprocess.check_output([sys.executable, "-c", code], input=pickle.dumps((fitted, X)))
+    np.testing.assert_array_equal(pickle.loads(answer), fitted.predict(X))
+
+
+def test_a_failed_fit_leaves_no_earlier_model(matrix):
+    fitted = Regressor().fit(*matrix)
+    with pytest.raises(InputError, match=r"model\.l2"):
+        fitted.set_params(l2=-1).fit(*matrix)
+    with pytest.raises(NotFittedError):
+        fitted.predict(matrix[0])
+
+
+def test_parameters_reach_the_job(matrix):
+    sections = {"data": {"holdout": 0.2}, "model": {"dropout": 0.1}, "optimizer": {"rate": 0.02}, "run": {"batch": 8}}
+    job = Regressor("mlp", hidden=(7, 3), epochs=9, random_state=4, **sections).fit(*matrix).model_.info["job"]
+    assert (job["model"]["layers"], job["run"]["epochs"], job["run"]["seed"]) == ([5, 7, 3, 1], 9, 4)
+    for name, section in sections.items():
+        assert section.items() <= job[name].items()
+
+
+@pytest.mark.parametrize(
+    ("estimator", "message"),
+    [
+        (Regressor(l2=1, model={"l2": 2}), "model.l2 is given twice"),
+        (Regressor(data={"train": {"path": "other.csv"}}), "data.train.path is given twice"),
+        (Regressor(hidden=[3]), "model.layers"),
+        (Regressor(text="body"), "data.text"),
+        (Regressor(features=[{"numeric": "x"}]), "data.features"),
+        (Regressor("logistic"), "kind must be one of linear"),
+        (Classifier("linear"), "kind must be one of logistic"),
+    ],
+)
+def test_no_parameter_is_ignored(matrix, estimator, message):
+    with pytest.raises(InputError, match=message):
+        estimator.fit(*matrix)

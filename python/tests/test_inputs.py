@@ -1,0 +1,147 @@
+"""Rows reach the model as they were meant, or are refused."""
+
+import numpy as np
+import pandas as pd
+import pyarrow as pa
+import pytest
+import scipy.sparse
+from numpy.testing import assert_allclose, assert_array_equal
+from sklearn.datasets import dump_svmlight_file
+
+from parley import Classifier, InputError, ParleyWarning, Regressor
+
+
+def test_all_forms_of_a_matrix_give_the_same_bits(matrix, monkeypatch):
+    X, y = matrix
+    wanted = Regressor().fit(X, y).model_.sha256
+    # This matrix has each column twice and out of order, and stores its zeros.
+    untidy = scipy.sparse.csr_array((np.tile(X / 2, 2).ravel(), np.arange(3000) % 5, np.arange(301) * 10), dtype="f4")
+    monkeypatch.setattr("parley._matrix.BATCH_VALUES", 70)
+    for form in (X.tolist(), np.asfortranarray(X), pd.DataFrame(X), scipy.sparse.csc_matrix(X), untidy):
+        assert Regressor().fit(form, y).model_.sha256 == wanted
+    assert untidy.nnz == 3000
+
+
+def test_columns_of_zeros_keep_their_places(matrix):
+    X, y = matrix
+    fitted = Regressor(l2=0.1).fit(scipy.sparse.csr_array(np.pad(X, [(0, 0), (1, 2)])), y)
+    assert_allclose(fitted.coef_, np.pad(Regressor(l2=0.1).fit(X, y).coef_, (1, 2)), atol=1e-4)
+    assert_allclose(fitted.predict(np.eye(8)), fitted.coef_ + fitted.intercept_, atol=1e-6)
+
+
+def test_a_model_of_a_matrix_does_not_shift_libsvm_files(matrix):
+    fitted = Regressor().fit(*matrix)
+    dump_svmlight_file(*matrix, "one.svm", zero_based=False)
+    dump_svmlight_file(*matrix, "zero.svm", zero_based=True)
+    assert_array_equal(fitted.predict("one.svm"), fitted.predict(matrix[0]))
+    with pytest.raises(InputError):
+        fitted.predict("zero.svm")
+
+
+def test_every_column_of_a_table_counts(homes):
+    X, y = homes
+    fitted = Regressor(l2=1e-8, tolerance=1e-6).fit(X, y)
+    assert_allclose(fitted.predict(X), y, atol=0.01)
+    assert_array_equal(fitted.predict(X.astype({"district": float, "city": "category"})), fitted.predict(X))
+    with pytest.warns(UserWarning, match="feature names"):
+        assert_array_equal(fitted.predict(X.to_numpy()), fitted.predict(X))
+
+
+def test_all_forms_of_a_table_give_the_same_bits(homes):
+    X, y = homes[0].drop(columns="district").reset_index(drop=True), homes[1]
+    weight = np.arange(600) % 3
+    wanted = Regressor().fit(X, y, weight=weight)
+    assert wanted.model_.sha256 != Regressor().fit(X, y).model_.sha256
+    whole = X.assign(price=y, w=weight)
+    whole.to_parquet("homes.parquet")
+    for form in (whole, pa.table(whole), pa.table(whole).to_reader(50), "homes.parquet"):
+        fitted = Regressor().fit(form, "price", weight="w")
+        assert fitted.model_.sha256 == wanted.model_.sha256
+        assert_array_equal(fitted.predict(X), wanted.predict("homes.parquet"))
+
+
+@pytest.mark.parametrize("names", [["label", "label_", "weight", "y", "user_id"], ["0", "1", "a,b", " c", "d;e 🙂"]])
+def test_names_of_columns_change_nothing(matrix, names):
+    X, y, weight = (matrix[0] * 10).astype(int), matrix[1], np.arange(300) % 3
+    odd, plain = pd.DataFrame(X, columns=names), pd.DataFrame(X, columns=list("abcde"))
+    wanted = Regressor().fit(plain, y, weight=weight).predict(plain)
+    assert_array_equal(Regressor().fit(odd, y, weight=weight).predict(odd), wanted)
+
+
+@pytest.mark.parametrize("name", ["x", "a;b", "0"])
+@pytest.mark.parametrize("cells", [[None, 1.0, 2.0, None], [None, "", "# a", None]])
+def test_rows_without_any_value_are_answered(name, cells):
+    X, y = pd.DataFrame({name: cells * 10}), [5, 1, 2, 5] * 10
+    assert_allclose(Regressor(l2=1e-6).fit(X, y).predict(X), y, atol=0.05)
+
+
+@pytest.mark.parametrize(
+    ("classes", "in_model"),
+    [
+        ([-1, 3, 2_000_000], [-1, 3, 2_000_000]),
+        (["Zoo", "no way", "été"], ["Zoo", "no way", "été"]),
+        (["NA", "None", "null"], ["NA", "None", "null"]),
+        (["", "01", "1"], [0, 1, 2]),
+        ([2**40, 2**40 + 1], [0, 1]),
+        ([False, True], [0, 1]),
+    ],
+)
+def test_labels_come_back(classes, in_model):
+    X, y = pd.DataFrame({"x": list("abc")[: len(classes)] * 20}), classes[::-1] * 20
+    fitted = Classifier().fit(X, y)
+    assert fitted.predict(X).tolist() == y
+    assert fitted.model_.classes.tolist() == in_model
+
+
+@pytest.mark.parametrize("kind", ["logistic", "hinge", "mlp"])
+def test_classifier_of_a_path(homes, kind):
+    X, y = homes[0], np.where(homes[1] > 4, "dear", "cheap")
+    X.assign(level=y).to_csv("homes.csv", index=False)
+    assert Classifier(kind, epochs=50).fit("homes.csv", "level").score(X, y) > 0.8
+
+
+def test_documents_beside_other_columns():
+    row = np.arange(100)
+    X = pd.DataFrame({"body": [f"review {i} says it is {['bad', 'good'][i % 2]}" for i in row], "x": row % 3})
+    y = 2 * (row % 2) + row % 3
+    assert Regressor(text="body").fit(X[:70], y[:70]).score(X[70:], y[70:]) > 0.8
+    with pytest.warns(ParleyWarning, match="column body: .* documents"):
+        Regressor().fit(X, y)
+
+
+def test_a_column_that_is_left_out_is_named(homes):
+    X, y = homes
+    with pytest.warns(ParleyWarning, match="column age"):
+        Regressor().fit(X.assign(age=X.sold - X.sold.min()), y)
+
+
+def test_changed_tables_are_refused(homes):
+    X, y = homes
+    fitted = Regressor().fit(X, y)
+    for changed, message in [
+        (X[X.columns[::-1]], "same order"),
+        (X.drop(columns="city"), "missing:\n- city"),
+        (X.astype({"garden": int}), "'garden' has numbers, and it had bool"),
+        (X.assign(sold=X.sold.dt.tz_localize("Asia/Tokyo")), "'sold' has times with a zone"),
+        (X.assign(size=np.inf), "size"),
+        (X.assign(city=["a", 1] * 300), "column 'city'"),
+        (X.rename(columns={"rooms": "size"}), "2 columns are called 'size'"),
+    ]:
+        with pytest.raises(ValueError, match=message):
+            fitted.predict(changed)
+
+
+def test_bad_rows_are_refused(matrix):
+    X, y = matrix[0], matrix[1] > 0
+    for rows, labels, weight, message in [
+        (np.ma.masked_less(X, 0), y, None, "masked"),
+        (X * 1e20, y, None, "scale"),
+        (X, ["a", "b", None] * 100, None, "missing values"),
+        (X, "label", None, "no column 'label'"),
+        (X, y, np.ones(3), "300 rows"),
+        (X, y, -np.ones(300), "weight"),
+        (X, y, np.zeros(300), "weight"),
+        ("rows.csv", y, None, "names of their columns"),
+    ]:
+        with pytest.raises(InputError, match=message):
+            Classifier().fit(rows, labels, weight=weight)

@@ -1,0 +1,27 @@
+"""The wheel is complete, and the examples do what they say."""
+
+import importlib.metadata
+import json
+import runpy
+
+import parley
+
+
+def test_the_wheel(command, matrix, monkeypatch):
+    wheel = importlib.metadata.distribution("parley")
+    assert wheel.version == json.loads(command("version", "--json").stdout)["version"]
+    assert "parley/py.typed" in map(str, wheel.files)
+    assert "none-any" not in wheel.read_text("WHEEL")
+    monkeypatch.setenv("PATH", "")
+    assert parley.Regressor().fit(*matrix).model_.info["parley"] == wheel.version
+
+
+def test_clicks(pytestconfig):
+    found = runpy.run_path(str(pytestconfig.rootpath / "examples/clicks.py"))
+    assert found["crossed_auc"] > 0.75 > found["plain_auc"] > 0.6
+
+
+def test_topics(pytestconfig):
+    found = runpy.run_path(str(pytestconfig.rootpath / "examples/topics.py"))
+    assert set(found["subjects"][found["nearest"]]) == {"space"}
+    assert found["accuracy"] > 0.95
