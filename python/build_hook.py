@@ -25,7 +25,8 @@ class BinaryHook(BuildHookInterface):  # type: ignore[type-arg]
         binary = os.path.join(self.folder.name, "parley")
         # The wheel is tagged for this machine, so settings for another target must not apply.
         environment = {**os.environ, "CGO_ENABLED": "0", "GOOS": "", "GOARCH": ""}
-        build = ["go", "build", "-trimpath", "-ldflags=-s -w", "-o", binary, "./cmd/parley"]
+        # There is no -trimpath, with which Go could use nothing that a plain `go build` has left in its cache.
+        build = ["go", "build", "-ldflags=-s -w", "-o", binary, "./cmd/parley"]
         subprocess.run(build, cwd=self.root, env=environment, check=True)
         build_data["shared_scripts"] = {binary: "parley"}
         build_data["pure_python"] = False

@@ -41,7 +41,7 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         keys, y = self._labelled(X, y, weight)
         if y is None:
             self._fit(keys, None, self.kind, LOSSES[self.kind], None)
-            self.classes_ = self.model_.classes
+            self.classes_: NDArray[Any] = self.model_.classes
             return self
         check_classification_targets(y)
         classes, codes = np.unique(y, return_inverse=True)

@@ -20,6 +20,9 @@ from ._scratch import StrPath
 from ._table import column_of, content_of, is_documents, is_table, table_of
 from ._train import train
 
+# This is the remark of a report on a column of numbers in which some are missing.
+ONLY_MISSING = "all other cells are numbers"
+
 
 # A dataclass has the __init__ that scikit-learn asks for: one that only stores its arguments.
 @dataclass(repr=False, eq=False, kw_only=True)
@@ -55,7 +58,7 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
         `aside` are the columns of a table that are no features.
         """
         for name in ("run_", "classes_", "n_features_in_", "feature_names_in_"):
-            vars(self).pop(name, None)
+            self.__dict__.pop(name, None)
         self._aside = set(aside)
         self._contents: dict[str, str | None] = {}
         keys: dict[str, Any] = {"data.text.field": self.text}
@@ -65,6 +68,8 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
             field = self.text or "text"
             return {"data.text.field": field, "data.train": pa.table({field: column_of(field, X)})}
         if as_matrix or not is_table(X):
+            if self.text is not None:
+                raise InputError("text names a column of documents, and X has only numbers")
             return keys | {"data.train": Matrix(self._matrix(X, reset=True))}
         table = table_of(X)
         self._contents = {name: content_of(table[name]) for name in self._features(table, reset=True)}
@@ -118,7 +123,14 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
 
     def _matrix(self, X: Any, reset: bool) -> Any:
         refuse_masked(X)
-        return validate_data(self, X, reset=reset, accept_sparse="csr")
+        values = validate_data(self, table_of(X) if is_table(X) else X, reset=reset, accept_sparse="csr")
+        # scikit-learn compares the names of columns only if they are texts.
+        numbered = [] if is_table(X) else list(getattr(X, "columns", []))
+        if reset:
+            self._numbered = numbered
+        elif numbered and self._numbered and numbered != self._numbered:
+            raise InputError("X must have the same columns as in fit, in the same order")
+        return values
 
     def _features(self, table: pa.Table, reset: bool) -> list[str]:
         """Note or check the names of the columns that are features, and return them."""
@@ -128,8 +140,8 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
 
 
 def _is_surprising(decision: Mapping[str, Any], keys: Mapping[str, Any]) -> bool:
-    """Report whether the command has left out a column, or doubts that it has names, and nobody asked for that."""
+    """Report whether the command has a remark on a column that says more than its type or the job does."""
     name, table = decision.get("column"), keys.get("data.train")
-    if decision.get("as") not in ("ignore", "category") or name in keys.get("data.read", {}):
+    if name is None or decision["as"] == "time" or decision["why"] == ONLY_MISSING or name in keys.get("data.read", {}):
         return False
     return not (isinstance(table, pa.Table) and name in table.column_names and pa.types.is_dictionary(table[name].type))

@@ -25,8 +25,9 @@ class LSI(ClassNamePrefixFeaturesOutMixin, TransformerMixin, Estimator):  # type
 
     def fit(self, X: Any, y: Any = None) -> "LSI":
         """Find the topics of a matrix, a table, documents or a path. `y` is ignored."""
+        X = table_of(X) if is_table(X) else X
         # The command would standardize the columns of a table, which gives another decomposition.
-        numbers = is_table(X) and all(content_of(column) == "numbers" for column in table_of(X).columns)
+        numbers = is_table(X) and all(content_of(column) == "numbers" for column in X.columns)
         own = {"model.kind": "lsi", "model.topics": self.n_components, "model.tolerance": self.tolerance}
         self._train(self._job(self._begin(X, as_matrix=numbers) | own))
         return self

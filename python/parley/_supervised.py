@@ -1,25 +1,20 @@
 """What Classifier and Regressor share: labels, weights and the settings of training."""
 
-import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-import pyarrow as pa
 from numpy.typing import NDArray
 from sklearn.utils import assert_all_finite, check_consistent_length, column_or_1d
 
+from ._defaults import suit
 from ._errors import InputError
 from ._estimator import Estimator
 from ._job import nest
 from ._matrix import Matrix, numbers_of, refuse_masked
-from ._table import with_column
+from ._table import column_of, feature_of, with_column
 from ._train import measure
 
-# The command trains for 5 epochs where it does not choose them from the data. On a small table that is
-# a handful of steps. So such a fit goes on until it has seen so many rows, within the bounds of EPOCHS.
-ROWS_SEEN = 100_000
-EPOCHS = 5, 200
 # These are the hidden layers of an mlp, for which the command has no default.
 HIDDEN = (100,)
 
@@ -48,7 +43,7 @@ class Supervised(Estimator):
         """Begin a fit. Return the keys of the job that name the rows, and the labels if rows are in memory."""
         columns = {"data.label.column": y, "data.weight.column": weight}
         named = {key: name for key, name in columns.items() if isinstance(name, str)}
-        keys = self._begin(X, named.values()) | named
+        keys: dict[str, Any] = self._begin(X, named.values()) | named
         rows = keys.get("data.train")
         if rows is None:
             if any(value is not None for key, value in columns.items() if key not in named):
@@ -65,12 +60,15 @@ class Supervised(Estimator):
             keys["data.train"], y = rows.drop_columns(y), rows[y].to_pylist()
         refuse_masked(y)
         y = column_or_1d(y, warn=True)
-        if y.dtype == object and pa.array(y, from_pandas=True).null_count:
+        if y.dtype == object and column_of("y", y).null_count:
             raise InputError("y has missing values (None or NaN): leave these rows out")
         assert_all_finite(y, input_name="y")
         check_consistent_length(rows.values if isinstance(rows, Matrix) else rows, y)
         if weight is not None and not isinstance(weight, str):
-            _attach(keys, "weight", numbers_of("weights", weight, len(y)))
+            weight = numbers_of("weights", weight, len(y))
+            if (weight < 0).any() or not weight.any():
+                raise InputError("weights must not be negative, nor all zero")
+            _attach(keys, "weight", weight)
         return keys, y
 
     def _fit(self, keys: dict[str, Any], labels: Any, kind: str, loss: str | None, outputs: int | None) -> None:
@@ -88,11 +86,24 @@ class Supervised(Estimator):
             "run.tolerance": self.tolerance,
         }
         keys = self._job(keys | own, optimizer=self.optimizer)
+        self._keep_columns_beside_text(keys)
         if kind == "mlp" and "layers" not in (self.model or {}):
             keys["model.layers"] = _layers(keys, HIDDEN if self.hidden is None else self.hidden, outputs)
-        if kind in ("mlp", "wide_deep") and labels is not None:
-            keys.setdefault("run.epochs", min(max(EPOCHS[0], math.ceil(ROWS_SEEN / max(1, len(labels)))), EPOCHS[1]))
+        if labels is not None:
+            suit(keys, len(labels))
         self._train(keys)
+
+    def _keep_columns_beside_text(self, keys: dict[str, Any]) -> None:
+        """List the other columns of a table. Beside documents, a job has only the features that it lists."""
+        field, listed = keys.get("data.text.field", keys.get("data.text")), keys.get("data.features", [])
+        if field is None and any(key.startswith("data.text.") for key in keys):
+            field = "text"
+        if field is None or any("ignore" not in feature for feature in listed):
+            return
+        roles = ("data.weight", "data.weight.column", "data.exposure", "data.exposure.column")
+        taken = {field, *map(keys.get, roles), *(feature["ignore"] for feature in listed)}
+        if others := [name for name in self._contents if name not in taken]:
+            keys["data.features"] = [feature_of(name, keys["data.train"][name]) for name in others]
 
 
 def _attach(keys: dict[str, Any], what: str, cells: Any) -> None:
@@ -111,5 +122,9 @@ def _layers(keys: Mapping[str, Any], hidden: Sequence[int], outputs: int | None)
     rows = keys.get("data.train")
     if isinstance(rows, Matrix) and outputs and not any(key.startswith("data.hash") for key in keys):
         return [rows.values.shape[1], *hidden, outputs]
-    columns, classes = measure(nest({**keys, "model.layers": [1, outputs or 2], "output": "unused"}))
+    guess = [1, *hidden, outputs or 2]
+    try:
+        columns, classes = measure(nest({**keys, "model.layers": guess, "output": "unused"}))
+    except InputError:
+        return guess  # Training refuses the job too, and its message names the bad rows.
     return [columns, *hidden, outputs or classes]

@@ -43,7 +43,7 @@ def table_of(rows: Any) -> pa.Table:
     for name, count in collections.Counter(table.column_names).items():
         if count > 1:
             raise InputError(f"{count} columns are called {name!r}: give each a name of its own")
-    return table
+    return table.drop_columns([name for name in table.column_names if name.startswith("__index_level_")])
 
 
 def column_of(name: object, cells: Any) -> Any:
@@ -66,6 +66,16 @@ def content_of(column: Any) -> str | None:
     if pa.types.is_timestamp(of) or pa.types.is_date(of):
         return "times with a zone" if getattr(of, "tz", None) else "times"
     return "text" if of in (pa.string(), pa.large_string(), pa.string_view()) else str(of)
+
+
+def feature_of(name: str, column: Any) -> dict[str, Any]:
+    """Return an item of data.features that suits the type of a column."""
+    content = content_of(column)
+    if content in ("times", "times with a zone"):
+        return {"time": name, "parts": ["hour", "weekday", "month"]}
+    if content == "numbers" and not pa.types.is_dictionary(column.type):
+        return {"numeric": name, "transform": ["standardize"]}
+    return {"category": name, "min_count": 2}
 
 
 def with_column(table: pa.Table, name: str, cells: Any) -> tuple[pa.Table, str]:

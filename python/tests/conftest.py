@@ -69,4 +69,4 @@ def homes():
     for name in X.columns.drop("garden"):
         X[name] = X[name].mask(random.random(rows) < 0.05)
     price = X["size"].fillna(2) + X.rooms.fillna(0) + (X.city == "Oslo") + (X.district == 20) + X.garden
-    return X, (price + (X.sold.dt.weekday == 2)).to_numpy(float)
+    return X, (price + (X.sold.dt.day_of_week == 2)).to_numpy(float)

@@ -48,12 +48,12 @@ def test_every_column_of_a_table_counts(homes):
 
 
 def test_all_forms_of_a_table_give_the_same_bits(homes):
-    X, y = homes[0].drop(columns="district").reset_index(drop=True), homes[1]
+    X, y = homes[0].drop(columns="district"), homes[1]
     weight = np.arange(600) % 3
     wanted = Regressor().fit(X, y, weight=weight)
     assert wanted.model_.sha256 != Regressor().fit(X, y).model_.sha256
     whole = X.assign(price=y, w=weight)
-    whole.to_parquet("homes.parquet")
+    whole.to_parquet("homes.parquet", index=False)
     for form in (whole, pa.table(whole), pa.table(whole).to_reader(50), "homes.parquet"):
         fitted = Regressor().fit(form, "price", weight="w")
         assert fitted.model_.sha256 == wanted.model_.sha256
@@ -100,11 +100,11 @@ def test_classifier_of_a_path(homes, kind):
     assert Classifier(kind, epochs=50).fit("homes.csv", "level").score(X, y) > 0.8
 
 
-def test_documents_beside_other_columns():
-    row = np.arange(100)
-    X = pd.DataFrame({"body": [f"review {i} says it is {['bad', 'good'][i % 2]}" for i in row], "x": row % 3})
-    y = 2 * (row % 2) + row % 3
-    assert Regressor(text="body").fit(X[:70], y[:70]).score(X[70:], y[70:]) > 0.8
+def test_documents_beside_other_columns(homes):
+    X = homes[0].assign(body=[f"review {i} says it is {['bad', 'good'][i % 2]}" for i in range(600)])
+    y = homes[1] + np.arange(600) % 2
+    fitted = Regressor(text="body", data={"text": {"min_df": 2}}).fit(X[:500], y[:500])
+    assert fitted.score(X[500:], y[500:]) > 0.99
     with pytest.warns(ParleyWarning, match="column body: .* documents"):
         Regressor().fit(X, y)
 
@@ -113,6 +113,22 @@ def test_a_column_that_is_left_out_is_named(homes):
     X, y = homes
     with pytest.warns(ParleyWarning, match="column age"):
         Regressor().fit(X.assign(age=X.sold - X.sold.min()), y)
+
+
+def test_numbers_that_spoil_a_model_are_told(matrix):
+    X, y = matrix
+    with pytest.warns(ParleyWarning, match="StandardScaler"):
+        Regressor().fit(X * [1e5, 1, 1, 1, 1], y)
+    with pytest.warns(ParleyWarning, match="column x: .* far from all others"):
+        Regressor().fit(pd.DataFrame({"x": [1e19, *y[1:]]}), y)
+    with pytest.raises(InputError, match=r"train\.arrow:1\b"):
+        Regressor("mlp").fit(pd.DataFrame({"x": [np.inf, *y[1:]]}), y)
+
+
+def test_numbered_columns_in_another_order_are_refused(matrix):
+    X = pd.DataFrame(matrix[0])
+    with pytest.raises(InputError, match="same order"):
+        Regressor().fit(X, matrix[1]).predict(X[X.columns[::-1]])
 
 
 def test_changed_tables_are_refused(homes):

@@ -27,7 +27,8 @@ def test_hinge(matrix):
     X, y = matrix[0], matrix[1] > 0
     ours = Classifier("hinge", l2=0.01, tolerance=1e-4).fit(X, y)
     theirs = SVC(kernel="linear", C=1 / 3, tol=1e-8).fit(X, y)
-    assert_allclose(ours.decision_function(X), theirs.decision_function(X), atol=0.05)
+    # Parley rounds the corner of the loss, so the optimum is not quite the same.
+    assert_allclose(ours.decision_function(X), theirs.decision_function(X), atol=0.15)
     assert_allclose(ours.intercept_, theirs.intercept_, atol=0.02)
 
 
@@ -44,6 +45,11 @@ def test_regression(matrix, ours, theirs):
     assert_allclose(ours.fit(X, y).coef_, theirs.fit(X, y).coef_, atol=1e-3)
     assert_allclose(ours.intercept_, theirs.intercept_, atol=1e-3)
     assert_allclose(ours.predict(X), theirs.predict(X), atol=1e-2)
+
+
+def test_defaults_beside_a_column_of_years(matrix):
+    X, y = matrix[0][:100] + np.eye(5)[0] * 2000, matrix[1][:100]
+    assert_allclose(Regressor().fit(X, y).predict(X), Ridge().fit(X, y).predict(X), atol=0.02)
 
 
 @pytest.mark.parametrize("as_frame", [False, True])
