@@ -62,8 +62,8 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         """Return the class of each row."""
         model, rows = self.model_, self._rows(X)
         if model.kind == "hinge":
-            return self.classes_.take(model.predict(rows) == model.classes[1])
-        return self.classes_.take(model.predict_proba(rows).argmax(axis=1))
+            return np.asarray(self.classes_.take(model.predict(rows) == model.classes[1]))
+        return np.asarray(self.classes_.take(model.predict_proba(rows).argmax(axis=1)))
 
     @available_if(lambda self: self.kind != "hinge")  # type: ignore[untyped-decorator]
     def predict_proba(self, X: Any) -> NDArray[np.float64]:

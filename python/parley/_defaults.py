@@ -35,7 +35,7 @@ def suit(keys: dict[str, Any], rows: int) -> None:
     if left_open and rows < SMALL_ROWS and apart > 20:
         # The search for a penalty ends when the gradient has fallen to a hundredth. One large column makes
         # nearly all of the gradient, so the others would not be learned. This is C=1 of scikit-learn instead.
-        keys["run.tolerance"] = 1e-8
+        keys["run.tolerance"] = 1e-7
         keys.setdefault("model.l2", 1 / rows)
     if apart > (10_000 if "run.tolerance" in keys else 1000):
         warn("columns of X are far from 0 or of very different sizes, so the model may be poor: use StandardScaler")
