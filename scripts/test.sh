@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Everything that a change has to pass: format, vet, staticcheck, layers, generated code, tests.
 # Needs Go alone; with a C compiler the tests run under the race detector. Without a network the steps S3 and
-# browser are skipped where their modules have not been fetched before.
+# browser are skipped where their modules have not been fetched before. The step Python needs python3 and a
+# package index.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -76,6 +77,9 @@ nested() {
 
 step a program with the package model
 (race=() && nested examples/go ./...)
+
+step Python
+scripts/python.sh --or-skip
 
 step S3
 # The gateway takes minutes to build.

@@ -50,6 +50,53 @@ func TestHoldout(t *testing.T) {
 	}
 }
 
+// TestDryRun: the job is printed with its overrides and without its secrets, and nothing is written.
+func TestDryRun(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	text := p.ok("train", "job.yaml", "--dry-run", "run.epochs=7", "data.test.path=https://me:sesame@rows.example/test.svm")
+	if !json.Valid([]byte(text)) || !strings.Contains(text, `"epochs": 7`) || strings.Contains(text, "sesame") || p.exists("out") {
+		t.Errorf("output exists: %v; printed:\n%s", p.exists("out"), text)
+	}
+	p.refused(exitUsage, "override run.workers=0: must be at least 1, not 0", "train", "job.yaml", "--dry-run", "run.workers=0")
+}
+
+// TestDoubtsBesideJSON: with --json, standard error says that a model has not converged.
+func TestDoubtsBesideJSON(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	o := p.run("train", "job.yaml", "--json", "run={epochs: 2, tolerance: 1e-9}")
+	if o.code != exitDone || !json.Valid([]byte(o.stdout)) || !strings.Contains(o.stderr, "parley: newton has used all of its 2 epochs") {
+		t.Errorf("%+v", o)
+	}
+}
+
+// TestCheckTellsLayers: data check counts the columns and classes that an mlp must have.
+func TestCheckTellsLayers(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	p.write("rows.csv", "size,city,label\n"+strings.Repeat("1,Oslo,a\n2,Bergen,b\n,Oslo,c\n", 5))
+	text := p.ok("data", "check", "job.yaml", "data=rows.csv", "--json")
+	if !strings.Contains(text, `"model_columns": 4`) || !strings.Contains(text, `"classes": 3`) {
+		t.Error(text)
+	}
+	p.ok("train", "job.yaml", "data=rows.csv", "model={kind: mlp, layers: [4, 3]}")
+}
+
+// TestConvertUnlabeled: a model makes features of rows that have no labels.
+func TestConvertUnlabeled(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	p.write("rows.csv", "size,label\n"+strings.Repeat("1,a\n3,b\n", 5))
+	p.write("new.csv", "size\n4\n")
+	p.ok("train", "job.yaml", "data=rows.csv")
+	p.ok("data", "convert", "new.csv", "new.svm", "--model", "out", "--unlabeled")
+	if text := p.read("new.svm"); text != "0 1:2\n" {
+		t.Errorf("%q", text)
+	}
+	p.refused(exitUsage, "--unlabeled needs --model, which says how features are made", "data", "convert", "new.csv", "other.svm", "--unlabeled")
+}
+
 // TestReport: what train --json prints is the report in the output folder, with
 // every key that it is to have.
 func TestReport(t *testing.T) {

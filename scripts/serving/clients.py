@@ -122,7 +122,13 @@ def models() -> Iterator[tuple[str, pd.DataFrame, list[Any]]]:
         yield kind, new, printed("predict", kind, "new.csv")
     documents = pd.DataFrame({"text": ["rocket orbit", "moon, rocket", "hockey goal", "ice\nhockey", "goal"] * 5})
     documents.to_csv("news.csv", index=False)
-    parley("train", "job.yaml", "data={train: {path: news.csv}, text: {field: text}}", "model={kind: lsi, topics: 2}", "output=lsi")
+    parley(
+        "train",
+        "job.yaml",
+        "data={train: {path: news.csv}, text: {field: text}}",
+        "model={kind: lsi, topics: 2}",
+        "output=lsi",
+    )
     yield "lsi", documents, printed("transform", "lsi", "news.csv")
 
 

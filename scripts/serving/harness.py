@@ -59,7 +59,14 @@ class Server:
     def load(self, rows: list[str], seconds: int, connections: int = 32) -> Load:
         """Ask for the same rows again and again. No request may fail."""
         Path("body.json").write_text(json.dumps({"instances": [{"features": row} for row in rows]}))
-        command = ["wrk", "-t1", f"-c{connections}", f"-d{seconds}", f"-s{HERE}/post.lua", f"http://{self.address}{ROUTE}"]
+        command = [
+            "wrk",
+            "-t1",
+            f"-c{connections}",
+            f"-d{seconds}",
+            f"-s{HERE}/post.lua",
+            f"http://{self.address}{ROUTE}",
+        ]
         load = Load(*json.loads(subprocess.check_output(command).splitlines()[-1]))
         assert load.failed == 0, load
         return load
