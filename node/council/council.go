@@ -52,7 +52,7 @@ type Config struct {
 	Old bool
 	// Others returns the coordinators that gossip tells of, without this one.
 	Others func() []Member
-	// Send brings a message to a member, or loses it. It does not wait.
+	// Send brings a message to a member, or loses it. It does not wait. Several goroutines call it.
 	Send func(to ID, message []byte)
 	// Apply does what an entry says. After a restart some entries come again. An error that is param.Invalid is the
 	// entry's own, and the same at all members. After any other, such as that of a full disk, the entry comes again.
@@ -79,6 +79,7 @@ type Council struct {
 	first    bool          // this member has begun the group, and others need what it had before
 	wake     chan struct{} // there may be something for a turn
 	hand     hand
+	echo     echo
 	founding bool // at the last look, this member was the one to begin the group
 	tired    bool // something has failed, and is tried again after the next look
 	stuck    bool // something could not be written, and was not since
@@ -105,7 +106,7 @@ func New(config Config) (*Council, error) {
 }
 
 func restore(config Config, d disk) (*Council, error) {
-	c := &Council{config: config, wake: make(chan struct{}, 1)}
+	c := &Council{config: config, wake: make(chan struct{}, 1), echo: echo{last: map[ID]heartbeat{}}}
 	c.mu.waits, c.mu.members = map[uint64]chan error{}, &raftpb.ConfState{}
 	var err error
 	if c.journal, err = openJournal(d); err != nil {
@@ -186,10 +187,16 @@ func (c *Council) ID() ID { return c.id }
 // Run takes part in the group until ctx ends.
 func (c *Council) Run(ctx context.Context) error {
 	defer c.rest()
+	ctx, cancel := context.WithCancel(ctx)
+	var echoing sync.WaitGroup
+	echoing.Go(func() { c.echo.run(ctx, c.config.Send) })
+	defer echoing.Wait()
+	defer cancel()
+	turn := func() error { return c.turn(ctx) }
 	tick, look := time.NewTicker(tickEvery), time.NewTicker(lookEvery)
 	defer tick.Stop()
 	defer look.Stop()
-	for err := c.look(); ; err = c.turn(ctx) {
+	for err := c.look(); ; err = c.echo.during(turn) {
 		for err != nil && ctx.Err() == nil {
 			c.complain(err)
 			c.yield()

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -38,6 +39,7 @@ type member struct {
 	old    bool
 	cancel context.CancelFunc
 	done   chan struct{}
+	stall  atomic.Int64 // how long the next sync of its log takes
 
 	mu      sync.Mutex
 	applied []string

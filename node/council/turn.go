@@ -142,6 +142,7 @@ func (c *Council) send(messages []*raftpb.Message) error {
 			return err
 		}
 		c.config.Send(ID(m.GetTo()), text)
+		c.echo.note(m, text)
 		if m.GetType() == raftpb.MessageType_MsgSnap { // it is small: the member fetches the rest
 			c.mu.Lock()
 			c.mu.node.ReportSnapshot(m.GetTo(), raft.SnapshotFinish)
