@@ -1,8 +1,8 @@
-"""A logistic regression of scikit-learn behind FastAPI and uvicorn, with a worker for each core."""
+"""A logistic regression of scikit-learn behind FastAPI and uvicorn. The argument is the number of workers."""
 
 import json
-import os
 import socket
+import sys
 
 import numpy as np
 import uvicorn
@@ -31,4 +31,4 @@ if __name__ == "__main__":
     listener = socket.create_server(("127.0.0.1", 0))
     listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     print(json.dumps({"http": f"127.0.0.1:{listener.getsockname()[1]}"}), flush=True)
-    uvicorn.run("peer:app", fd=listener.fileno(), workers=os.cpu_count(), log_level="warning")
+    uvicorn.run("peer:app", fd=listener.fileno(), workers=int(sys.argv[1]), log_level="warning")
