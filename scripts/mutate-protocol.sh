@@ -81,7 +81,7 @@ guarded "the copy of a range while it moves" coordinator/ranges.go '(older || !r
 guarded "the copy that a range gets before workers hear of its move" coordinator/ranges.go 'if !r.copies[v.id].ready {' 'if r.forget(v.id); true {'
 copies "what reads the version before, in that copy" ps/handover.go 'undo && r.round != nil' 'false && r.round != nil'
 
-PARLEY_SIM_RUNS=1500 offices "the wait until a decision is written down" coordinator/order.go 'return o.Copy != nil || o.Promote != nil || o.Yield != nil || o.Create != nil' 'return false'
+PARLEY_SIM_RUNS=400 simulated ./node/council TestJobs "the wait until a decision is written down" coordinator/order.go 'return o.Copy != nil || o.Promote != nil || o.Yield != nil || o.Create != nil' 'return false'
 offices "the answers while a coordinator takes over" coordinator/adopt.go $'		take()\n' $'		_ = take\n'
 copied "the terms of workers for who takes over" coordinator/copies.go 'Terms: terms' 'Terms: make([]param.Term, len(terms))'
 offices "the look whether a remembered copy is there" coordinator/adopt.go 'c.ready && t.has(c.node, id.Copy(c.view))' 'c.ready'

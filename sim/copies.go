@@ -28,7 +28,7 @@ type change struct {
 	digest  uint32
 }
 
-// waited returns for how long the oldest answer has waited.
+// waited returns for how long the range has waited for its copy.
 func (f *follower) waited() time.Duration {
 	if f != nil {
 		return f.gate.Waited(f.of.world.steady())

@@ -23,7 +23,7 @@ type crewing struct {
 
 func newCrewing(t *trainerNode) *crewing {
 	w := t.world
-	ranges := trainer.NewRanges(w.plan().Ranges)
+	ranges := trainer.NewRanges(w.planned.Ranges)
 	return &crewing{node: t, ranges: ranges, crew: trainer.NewCrew(w.config.Job.Run.Workers, ranges, 1)}
 }
 
@@ -123,7 +123,7 @@ func (c *crewing) receive(r *exchange.Request, a ps.Answer) {
 func (c *crewing) compute() {
 	members, over := c.crew.Present()
 	totals := linalg.NewTreeSum(c.node.world.program().Terms())
-	for id := range c.node.world.plan().Ranges {
+	for id := range c.node.world.planned.Ranges {
 		if tail := linalg.FromWords(nil, c.crew.Front().Tail(param.RangeID(id))); !over {
 			over = param.Task(tail[0]) == param.Over
 			if err := totals.Merge(tail[2:]); err != nil {
@@ -172,7 +172,7 @@ func (c *crewing) contribution(m *trainer.Member, totals []float64) *trainer.Con
 			gradient = append(gradient, float32(float64(k+1)*share))
 		}
 	}
-	p := w.plan()
+	p := w.planned
 	rows := int64(0)
 	for _, id := range p.Pass(m.ID) {
 		rows += p.Train.Shards[id].Rows

@@ -29,7 +29,7 @@ func (h *hosting) awaits(*exchange.Request) bool {
 
 // begin starts a round, or ends the assignment.
 func (h *hosting) begin() {
-	plan := h.node.world.plan()
+	plan := h.node.world.planned
 	ranges := trainer.NewRanges(plan.Ranges)
 	switch {
 	case h.release && h.worker.Settled():
@@ -75,7 +75,7 @@ func (h *hosting) compute() {
 func (h *hosting) disowned() bool { return h.node.world.disowned(h.worker.ID, h.worker.Term) }
 
 func (w *World) disowned(worker param.Worker, term param.Term) bool {
-	for id := range w.plan().Ranges {
+	for id := range w.planned.Ranges {
 		if w.terms[param.RangeID(id)][worker] <= term {
 			return false
 		}
@@ -85,7 +85,7 @@ func (w *World) disowned(worker param.Worker, term param.Term) bool {
 
 // rows is what the plan gives the worker in its round.
 func (h *hosting) rows() int64 {
-	p := h.node.world.plan()
+	p := h.node.world.planned
 	epoch, step := p.Position(h.worker.Round())
 	total := int64(0)
 	for _, window := range p.Stream(epoch, h.worker.ID) {

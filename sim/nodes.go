@@ -8,18 +8,10 @@ import (
 	"parley/coordinator"
 	"parley/internal/metric"
 	"parley/internal/param"
-	"parley/internal/plan"
 	"parley/ps"
 	"parley/ps/optim"
 	"parley/trainer"
 )
-
-func (w *World) plan() *plan.Plan {
-	if w.planned == nil {
-		w.planned = w.office.machine.Plan()
-	}
-	return w.planned
-}
 
 func (w *World) rule() optim.Rule {
 	j := w.config.Job
@@ -31,7 +23,7 @@ func (w *World) rule() optim.Rule {
 }
 
 func (w *World) spec(id param.RangeID) ps.Spec {
-	p := w.plan()
+	p := w.planned
 	spec := ps.Spec{ID: id, Span: p.Ranges[id].Span, Width: p.Ranges[id].Width, Workers: w.config.Job.Run.Workers, Penalized: p.Bias(), PerTally: p.PerEpoch}
 	if w.config.Job.FullBatch() {
 		spec.Program = w.program()
@@ -133,7 +125,7 @@ func (t *trainerNode) obey(o coordinator.Order) {
 		t.crew.release(o.Release)
 	case o.Assign != nil:
 		for _, a := range o.Assign {
-			h := &hosting{node: t, until: a.Until, worker: trainer.NewWorker(a.Worker, a.Term, a.Round, trainer.NewRanges(w.plan().Ranges), w.rule().Pulled())}
+			h := &hosting{node: t, until: a.Until, worker: trainer.NewWorker(a.Worker, a.Term, a.Round, trainer.NewRanges(w.planned.Ranges), w.rule().Pulled())}
 			t.workers[a.Worker] = h
 			h.begin()
 		}

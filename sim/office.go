@@ -119,6 +119,9 @@ func (o *office) leave(n *node, reason string) {
 
 // route takes what comes out of the machine.
 func (o *office) route() {
+	if w := o.world; w.planned == nil { // an order may arrive when a coordinator leads that has no plan yet
+		w.planned = o.machine.Plan()
+	}
 	orders, events := o.machine.Take()
 	if o.world.office == o {
 		for _, e := range events {
