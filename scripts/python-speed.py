@@ -21,13 +21,13 @@ import pandas as pd
 import parley
 
 
-def processor():
+def processor() -> str:
     info = Path("/proc/cpuinfo")
     found = re.search(r"model name\s*: (.*)", info.read_text()) if info.exists() else None
     return found[1] if found else platform.machine()
 
 
-def command(folder):
+def command(folder: Path) -> None:
     binary = Path(sysconfig.get_path("scripts"), "parley")
     cache = tempfile.mkdtemp(dir=folder)
     subprocess.run(
@@ -35,7 +35,7 @@ def command(folder):
     )
 
 
-def main():
+def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rows", type=int, default=1_000_000)
     parser.add_argument("--columns", type=int, default=50)
@@ -57,7 +57,7 @@ def main():
             "NumPy": lambda: of_array.fit(X, y),
             "pandas": lambda: of_frame.fit(frame, y),
         }
-        seconds = {way: [] for way in ways}
+        seconds: dict[str, list[float]] = {way: [] for way in ways}
         for _ in range(options.turns):
             for way, fit in ways.items():
                 began = time.perf_counter()
