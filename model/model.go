@@ -116,7 +116,12 @@ func (m *Model) score(row Row, probabilities bool, use func(*predict.Scores)) er
 	if err != nil {
 		return err
 	}
-	if m.m.Score(&c.scores, features, probabilities); c.scores.Overflow() >= 0 {
+	if probabilities {
+		m.m.ScoreProbabilities(&c.scores, features)
+	} else {
+		m.m.Score(&c.scores, features, false)
+	}
+	if c.scores.Overflow() >= 0 {
 		return errors.New("the answer is beyond the range of 32-bit floats: look for values that are far too large")
 	}
 	use(&c.scores)

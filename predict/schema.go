@@ -1,7 +1,6 @@
 package predict
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"sync"
@@ -39,15 +38,11 @@ type Schema struct {
 
 func newSchema(stored *artifact.Model, j *job.Job) (*Schema, error) {
 	s := &Schema{Sparse: true, columns: int(stored.Columns), vw: j.Data.Train.Format == "vw"}
-	text, err := stored.Read(artifact.TransformFile)
-	if err != nil {
+	var err error
+	if s.transform, err = stored.Transform(); err != nil {
 		return nil, err
 	}
-	if text != nil {
-		s.transform = new(feature.Transform)
-		if err := json.Unmarshal(text, s.transform); err != nil {
-			return nil, fmt.Errorf("%s: %s: %w", stored.Dir(), artifact.TransformFile, err)
-		}
+	if s.transform != nil {
 		s.Sparse, s.Inputs = s.transform.TakesSparse(), s.transform.Inputs()
 	}
 	if s.names, err = stored.ColumnNames(); err != nil {

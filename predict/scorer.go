@@ -104,8 +104,7 @@ func (s *Scorer) Answers() string {
 // Score sets dst to the answers for some rows. It adds the probabilities of all classes if they are asked for
 // and the model has them.
 func (s *Scorer) Score(dst *Scores, rows *batch.CSR, probabilities bool) {
-	*dst = Scores{Numbers: dst.Numbers[:0], Classes: dst.Classes[:0], Vectors: dst.Vectors[:0], Probabilities: dst.Probabilities[:0],
-		Rows: rows.Rows(), output: s.Output, names: s.Classes, quoted: s.quoted}
+	s.reset(dst, rows)
 	switch {
 	case s.Output == Vector:
 		dst.Vectors = s.model.(*lsi.Model).Transform(dst.Vectors, rows, s.weights)
@@ -120,4 +119,17 @@ func (s *Scorer) Score(dst *Scores, rows *batch.CSR, probabilities bool) {
 			dst.classify()
 		}
 	}
+}
+
+// ScoreProbabilities sets dst to the probabilities of all classes, which the model must have. It saves the pass that
+// chooses each row's class, so AppendText is the only way to write them.
+func (s *Scorer) ScoreProbabilities(dst *Scores, rows *batch.CSR) {
+	s.reset(dst, rows)
+	dst.Probabilities = s.classifier.Probabilities(dst.Probabilities, rows, s.weights)
+}
+
+// reset empties dst for some rows, and keeps its memory.
+func (s *Scorer) reset(dst *Scores, rows *batch.CSR) {
+	*dst = Scores{Numbers: dst.Numbers[:0], Classes: dst.Classes[:0], Vectors: dst.Vectors[:0], Probabilities: dst.Probabilities[:0],
+		Rows: rows.Rows(), output: s.Output, names: s.Classes, quoted: s.quoted}
 }

@@ -53,10 +53,7 @@ func (c *call) readBody(q *http.Request) error {
 		return c.tooLarge("body")
 	}
 	from, err := unpacked(q)
-	for err == nil {
-		if len(c.body) > limits.Body {
-			return c.tooLarge("body")
-		}
+	for err == nil && len(c.body) <= limits.Body {
 		if len(c.body)+1 >= cap(c.body) {
 			err = c.growBody(int(q.ContentLength))
 			continue

@@ -147,7 +147,9 @@ func (w *watched) update(ctx context.Context) (swapped bool, err error) {
 	if w.stamp = "not judged"; err != nil {
 		return false, err
 	}
-	giveMemoryBack() // a slow request may have held the version before the old one
+	if old != nil {
+		giveMemoryBack() // a slow request may have held the version before the old one
+	}
 	loaded, err := w.place.Load(ctx)
 	if err == nil || param.KindOf(err) == param.Corrupt { // other errors may go away by themselves
 		w.stamp = stamp

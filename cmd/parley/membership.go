@@ -100,6 +100,9 @@ type membership struct {
 	made     bool            // the keys, just now
 }
 
+// hasKeys reports whether the flags and the address ask for keys.
+func (o *memberOptions) hasKeys() bool { return o.secure || !o.insecure && !rpc.IsLoopback(o.bind) }
+
 // member makes an agent a member of a cluster that has keys. It is nil for an agent whose cluster
 // has none: on loopback unless --secure, and with --insecure.
 func (o *memberOptions) member(ctx context.Context, logger *slog.Logger) (*membership, error) {
@@ -107,7 +110,7 @@ func (o *memberOptions) member(ctx context.Context, logger *slog.Logger) (*membe
 		return nil, exit(exitUsage, errors.New("--secure and --insecure exclude each other"))
 	}
 	_, port, err := net.SplitHostPort(o.bind)
-	if o.insecure || err != nil || !o.secure && rpc.IsLoopback(o.bind) { // node.New refuses what is no address
+	if err != nil || !o.hasKeys() { // node.New refuses what is no address
 		if o.token != "" || o.own != (keys.Own{}) {
 			return nil, exit(exitUsage, errors.New("--token and --tls-cert are for a cluster with keys: add --secure, and leave --insecure out"))
 		}

@@ -34,7 +34,11 @@ func (f lineForm) predictions(s *predict.Scorer) (lineWriter, error) {
 func (f lineForm) lines(s *predict.Scorer) lineWriter {
 	var scores predict.Scores
 	return func(dst []byte, rows *batch.CSR) []byte {
-		s.Score(&scores, rows, f.probabilities)
+		if f.probabilities && !f.json {
+			s.ScoreProbabilities(&scores, rows)
+		} else {
+			s.Score(&scores, rows, f.probabilities)
+		}
 		for row := range scores.Rows {
 			switch {
 			case !f.json:

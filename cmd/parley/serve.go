@@ -60,7 +60,7 @@ Exit codes: 0 it was told to end; 1 a model is damaged; 2 usage, there is no mod
 		ValidArgsFunction: folders,
 	}
 	f, usual := c.Flags(), serve.DefaultLimits
-	f.StringVar(&o.http, "http", "127.0.0.1:8080", "address to listen on; port 0 chooses a free port")
+	f.StringVar(&o.bind, "http", "127.0.0.1:8080", "address to listen on; port 0 chooses a free port")
 	f.DurationVar(&o.watch, "watch", 0, "how often to look for new versions of the models, such as 10s (default: never)")
 	f.StringArrayVar(&o.shadows, "shadow", nil, "`[NAME=]MODEL` that gets the same rows as the model NAME; /metrics says how their answers differ")
 	f.StringArrayVar(&o.corpora, "corpus", nil, "`[NAME=]PATH` of documents among which the model of topics NAME finds similar ones")
@@ -106,8 +106,6 @@ func (o *serveOptions) check() error {
 	return nil
 }
 
-func (o *serveOptions) hasKeys() bool { return o.secure || !o.insecure && !rpc.IsLoopback(o.http) }
-
 func (o *serveOptions) run(ctx context.Context, args []string) (err error) {
 	remote := newRemote()
 	defer remote.Close()
@@ -115,12 +113,12 @@ func (o *serveOptions) run(ctx context.Context, args []string) (err error) {
 	if config.Models, err = o.entries(args, remote); err != nil {
 		return exit(exitUsage, err)
 	}
-	if _, _, err := net.SplitHostPort(o.http); err != nil {
+	if _, _, err := net.SplitHostPort(o.bind); err != nil {
 		return exit(exitUsage, fmt.Errorf("--http: %w: give HOST:PORT, such as 127.0.0.1:8080", err))
 	}
 	if o.hasKeys() && o.data.dir == "" {
 		var end func()
-		if o.data.dir, end, err = defaultDataDir(o.http); err != nil {
+		if o.data.dir, end, err = defaultDataDir(o.bind); err != nil {
 			return exit(exitUsage, fmt.Errorf("%w: give --data-dir", err))
 		}
 		defer end()
@@ -132,7 +130,7 @@ func (o *serveOptions) run(ctx context.Context, args []string) (err error) {
 	if err != nil {
 		return err
 	}
-	l, err := net.Listen("tcp", o.http)
+	l, err := net.Listen("tcp", o.bind)
 	if err != nil {
 		return exit(exitUsage, fmt.Errorf("%w: choose another address with --http", err))
 	}
@@ -152,7 +150,7 @@ type serving struct {
 
 // useKeys has a server ask for tokens and speak HTTPS where an agent would. The keys stay fresh until ctx ends.
 func (o *serveOptions) useKeys(ctx context.Context, config *serve.Config) error {
-	o.bind, o.roles = o.http, []string{node.Trainer} // the role with the fewest rights
+	o.roles = []string{node.Trainer} // the role with the fewest rights
 	m, err := o.member(ctx, config.Logger)
 	if m == nil || err != nil {
 		return err
@@ -163,7 +161,7 @@ func (o *serveOptions) useKeys(ctx context.Context, config *serve.Config) error 
 		_, err := m.identity.Holder(ctx, token)
 		return err
 	}
-	if !rpc.IsLoopback(o.http) || o.own.Certificate != "" {
+	if !rpc.IsLoopback(o.bind) || o.own.Certificate != "" {
 		config.TLS = m.identity.HTTPS()
 	}
 	if m.owns != nil {

@@ -44,18 +44,27 @@ func (m *Model) TellsClasses() bool {
 
 // Fields returns those of the columns of a model with embeddings, as it has them.
 func (m *Model) Fields() ([]batch.Field, error) {
-	text, err := m.Read(TransformFile)
+	t, err := m.Transform()
 	if err != nil {
 		return nil, err
 	}
-	if text == nil {
+	if t == nil {
 		return batch.FieldsOrOne(nil), nil
+	}
+	return batch.FieldsOrOne(t.Fields()), nil
+}
+
+// Transform returns how features are made of raw rows. It is nil where rows are taken as they are.
+func (m *Model) Transform() (*feature.Transform, error) {
+	text, err := m.Read(TransformFile)
+	if text == nil || err != nil {
+		return nil, err
 	}
 	t := &feature.Transform{}
 	if err := json.Unmarshal(text, t); err != nil {
 		return nil, fmt.Errorf("%s: %s: %w", m.Dir(), TransformFile, err)
 	}
-	return batch.FieldsOrOne(t.Fields()), nil
+	return t, nil
 }
 
 // checkKind reports labels and tensors that are not those of the model's kind. Kinds that
@@ -121,11 +130,11 @@ func readColumns(file *TensorFile, columns []float32, width int, t *kind.Tensor)
 	// The tensor is read in pieces, so that a model takes its memory once.
 	all := len(columns) / width
 	size := max(1, min(all, pieceBytes/4/t.Width))
-	piece := make([]float32, size*t.Width)
 	runs, keys := 1, t.Width // the file has so many runs through all columns, each with so many keys of a column
 	if t.Across {
 		runs, keys = t.Width, 1
 	}
+	piece := make([]float32, size*keys)
 	for at := 0; at < all; at += size {
 		values := piece[:min(size, all-at)*keys]
 		for run := range runs {

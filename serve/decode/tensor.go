@@ -23,7 +23,7 @@ type tensor struct {
 // Tensors reads the inputs of the Open Inference Protocol. binary is what follows the JSON in the body.
 func Tensors(inputs jsonl.Cursor, binary []byte) Source {
 	return func(s *Sink) error {
-		tensors, err := s.tensorsOf(inputs, binary)
+		tensors, err := tensorsOf(inputs, binary)
 		if err != nil || len(tensors) == 0 {
 			return err
 		}
@@ -83,7 +83,7 @@ func (s *Sink) inTensor(name []byte, cell predict.Cell) predict.Cell {
 	return cell
 }
 
-func (s *Sink) tensorsOf(c jsonl.Cursor, binary []byte) (tensors []tensor, err error) {
+func tensorsOf(c jsonl.Cursor, binary []byte) (tensors []tensor, err error) {
 	if c.Peek() != '[' {
 		return nil, errors.New(`the body lacks the array "inputs": give one such as [{"name": "age", "shape": [1], "datatype": "FP64", "data": [31]}]`)
 	}

@@ -40,9 +40,6 @@ func New(topics int) (*Model, error) {
 	return m, nil
 }
 
-// Topics returns K.
-func (m *Model) Topics() int { return m.topics }
-
 // Evaluate adds the rows for which keep holds to a summary: the squares of their
 // lengths, and of those in topic space. Weights are of all keys; nonzeros in columns
 // that they do not have are counted as Unknown and in the length of the row alone.

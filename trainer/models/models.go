@@ -23,8 +23,6 @@ type Predictor interface {
 
 // Classifier is a model that tells several classes apart.
 type Classifier interface {
-	// Classes returns how many there are.
-	Classes() int
 	// PredictClasses appends the number of the most probable class of each row to dst.
 	PredictClasses(dst []int, rows *batch.CSR, weights []float32) []int
 	// Probabilities appends those of all classes for each row to dst.

@@ -96,9 +96,6 @@ func New(s Settings, rule Stepper) (*Model, error) {
 	return m, nil
 }
 
-// Classes returns K.
-func (m *Model) Classes() int { return len(m.labels) }
-
 // class returns the number of the class with a label. Jobs whose data has other
 // labels are refused before training.
 func (m *Model) class(label float32) int {
