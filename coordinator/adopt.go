@@ -57,6 +57,8 @@ func (m *Machine) reconcile() {
 	}
 	m.takeover = nil
 	switch {
+	case !t.known() && m.backup.stop != "": // there is nothing left to save
+		m.stop(m.backup.stop)
 	case !t.known() && m.job.Run.Resume == "never":
 		m.fail(fmt.Errorf("the cluster was restarted, and run.resume is never: go on with parley job resume %s", m.id))
 	case !t.known() && !m.outlives():

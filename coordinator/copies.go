@@ -194,6 +194,18 @@ func (m *Machine) loseCopies(node param.NodeID) {
 	}
 }
 
+// Copies returns the ranges of which a node has a copy that could take over.
+func (m *Machine) Copies(node param.NodeID) []param.RangeID {
+	r := m.ranges
+	return slices.DeleteFunc(r.ids(), func(id param.RangeID) bool { return r.copies[id].node != node || !r.copies[id].ready || r.replaces(id) })
+}
+
+// Spares reports whether the job could go on without a node, and would not go back to a checkpoint.
+func (m *Machine) Spares(node param.NodeID) bool {
+	r := m.ranges
+	return m.over() || !slices.ContainsFunc(r.of(node), func(id param.RangeID) bool { return !r.ready() || !r.copies[id].ready || r.replaces(id) })
+}
+
 // takeOver has the copies of a lost server's ranges go on in their place, and reports whether they can. No
 // round is done again: what workers have sent, and was not acknowledged, they send to the copies.
 func (m *Machine) takeOver(node param.NodeID, reason string) bool {

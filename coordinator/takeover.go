@@ -24,6 +24,7 @@ type State struct {
 	Moving      *Moving   `json:",omitempty"`
 	Checkpoints []Checkpoint
 	Off         string // why there are no checkpoints
+	Stop        string `json:",omitempty"` // why the job ends with its next checkpoint
 	Resume      bool
 	From        param.Version `json:",omitempty"` // of the checkpoint that it was resumed from
 	Bounds      Bounds
@@ -66,7 +67,7 @@ type Held struct {
 
 // State returns what is to be remembered.
 func (m *Machine) State() State {
-	s := State{Phase: m.phase, Era: m.ranges.era, Servers: m.ranges.servers, Trainers: m.trainers(), Copies: m.ranges.standbys(), Moving: m.ranges.moves(), Checkpoints: m.backup.done, Off: m.backup.off, Resume: m.backup.resume, From: m.backup.from,
+	s := State{Phase: m.phase, Era: m.ranges.era, Servers: m.ranges.servers, Trainers: m.trainers(), Copies: m.ranges.standbys(), Moving: m.ranges.moves(), Checkpoints: m.backup.done, Off: m.backup.off, Stop: m.backup.stop, Resume: m.backup.resume, From: m.backup.from,
 		Bounds: m.bounds, Epochs: m.ranges.epochs, Scores: m.judge.scores, Restarts: m.recovery.restarts, Repeated: m.recovery.repeated, Incarnation: m.incarnation, Outlived: m.recovery.outlived, Again: m.recovery.again, Times: m.times}
 	if m.over() { // while it runs they change all the time
 		timing, last := m.Timing(), m.Status(m.now)
@@ -87,7 +88,7 @@ const termBits = 32
 func Recover(id param.JobID, j *job.Job, limits Limits, now time.Time, s State, train, test *plan.Manifest) *Machine {
 	m := New(id, j, limits, now)
 	m.bounds, m.incarnation = s.Bounds, s.Incarnation+1
-	m.backup.resume, m.backup.from = s.Resume, s.From
+	m.backup.resume, m.backup.from, m.backup.stop, m.backup.asked = s.Resume, s.From, s.Stop, now
 	m.recovery.restarts, m.recovery.repeated, m.recovery.outlived, m.recovery.again = s.Restarts, s.Repeated, s.Outlived, s.Again
 	if s.Phase == Queued { // nobody has anything of it
 		m.enter(Queued)

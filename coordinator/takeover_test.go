@@ -181,3 +181,26 @@ func TestClusterRestoredFromBackup(t *testing.T) {
 	f.Step(f.now, "s1'", Created{f.ranges.era, param.Errorf(param.Corrupt, "there is no such checkpoint")})
 	f.failed("the checkpoints of before are gone", "parley job resume job")
 }
+
+// TestStopOutlivesCoordinator: a job that somebody has stopped ends, although its coordinator dies before the last
+// checkpoint, or the whole cluster does.
+func TestStopOutlivesCoordinator(t *testing.T) {
+	for name, restart := range map[string]func(*fixture){
+		"the coordinator": func(f *fixture) {
+			f.restarted(func(param.NodeID) bool { return true })
+			f.pass(testLimits.Checkpoint + time.Second)
+		},
+		"the cluster": (*fixture).everybodyAnew,
+	} {
+		f := saved(t)
+		f.reach(5)
+		f.Stop(f.now, "enough")
+		if f.Phase() != Training {
+			t.Fatalf("it does not wait for a last checkpoint: %s", f.Phase())
+		}
+		restart(f)
+		if _, err := f.Ended(); f.Phase() != Stopped || !strings.Contains(err.Error(), "enough") {
+			t.Errorf("%s was restarted: the job is %s: %v", name, f.Phase(), err)
+		}
+	}
+}

@@ -1,36 +1,32 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	"google.golang.org/grpc"
 
 	"parley/coordinator/coordserver"
 	"parley/internal/param"
-	"parley/internal/rpc"
 	"parley/node/council"
 	"parley/node/gossip"
-	parleyv1 "parley/proto/parley/v1"
 )
 
 const (
-	// stepWithin bounds the time that a message to another coordinator takes, and commitWithin that until a
-	// majority has something.
-	stepWithin   = 2 * time.Second
+	// commitWithin bounds the time until a majority has something.
 	commitWithin = 10 * time.Second
-	// waitingMessages bounds those that wait for a coordinator that is slow. Raft repeats what is lost.
-	waitingMessages = 256
+	// leaderlessFor is how long a coordinator knows no leader before its log says what it waits for.
+	leaderlessFor = 5 * time.Second
 )
 
 // bench is this node's seat among several coordinators.
@@ -39,7 +35,8 @@ type bench struct {
 	node *Node
 	old  bool
 	// ended says that there may be models which this coordinator lacks
-	ended atomic.Bool
+	ended   atomic.Bool
+	copying sync.Mutex // a model
 
 	mu    sync.Mutex
 	peers map[council.ID]chan []byte
@@ -47,9 +44,12 @@ type bench struct {
 	ctx   context.Context // of Run
 }
 
-// newBench returns nil for a node that is no coordinator, or the only one.
+// newBench returns nil for a node that is no coordinator, or the only one. A coordinator that has joined a group stays in
+// it without being told again: its folder of jobs must not change but by what the group decides.
 func newBench(n *Node) (*bench, error) {
-	if n.config.Coordinators == 0 || !n.has(Coordinator) {
+	dir := filepath.Join(n.config.DataDir, CouncilDir)
+	member := council.Exists(dir)
+	if n.config.Coordinators == 0 && !member || !n.has(Coordinator) {
 		return nil, nil
 	}
 	if _, ok := n.members.(*gossipMembers); !ok || n.config.JobsDir == "" {
@@ -59,80 +59,90 @@ func newBench(n *Node) (*bench, error) {
 	if err := recoverJobs(n.config.JobsDir); err != nil {
 		return nil, err
 	}
-	dir := filepath.Join(n.config.DataDir, councilDir)
-	if _, err := os.Stat(filepath.Join(dir, "log")); errors.Is(err, os.ErrNotExist) {
+	if !member {
 		jobs, _ := os.ReadDir(n.config.JobsDir) // there may be none
 		b.old = len(jobs) > 0
 	}
 	var err error
 	b.Council, err = council.New(council.Config{Dir: dir, Size: n.config.Coordinators, Old: b.old, Logger: n.config.Logger.With("node", n.name),
-		Others: b.others, Send: b.send, Fetch: b.fetch, Lead: b.lead,
-		Apply: func(entry []byte) error {
-			ended, err := coordserver.ApplyEntry(n.config.JobsDir, entry)
-			if ended {
-				b.ended.Store(true)
-			}
-			return err
-		}})
+		Others: b.others, Send: b.send, Fetch: b.fetch, Lead: b.lead, Apply: b.apply})
+	if err != nil {
+		return nil, err
+	}
 	b.ended.Store(true)
-	return b, err
+	// Gossip has the seat from its first word on, or others would take the node for a coordinator that works alone. The
+	// error only says that gossip does not run yet.
+	_ = b.gossip().say(func(m *gossip.Meta) { m.Council = b.seat() })
+	return b, nil
 }
-
-// councilDir has what a coordinator needs to agree with others.
-const councilDir = "council"
 
 func (b *bench) gossip() *gossipMembers { return b.node.members.(*gossipMembers) }
 
-// others returns the other coordinators that gossip tells of.
+// others returns the other coordinators that gossip tells of. A coordinator that has just been started again
+// is there twice, and its new life counts.
 func (b *bench) others() (others []council.Member) {
-	for _, m := range b.gossip().cluster.Members() {
-		if s := m.Council; s.ID != 0 && council.ID(s.ID) != b.ID() {
-			others = append(others, council.Member{ID: council.ID(s.ID), Belong: s.Belongs, Old: s.Old})
+	members := slices.DeleteFunc(b.gossip().cluster.Members(), func(m gossip.Member) bool {
+		return m.Council == gossip.Seat{} || council.ID(m.Council.ID) == b.ID() || m.Bind == b.node.address
+	})
+	slices.SortFunc(members, func(x, y gossip.Member) int { return cmp.Compare(y.Started, x.Started) })
+	for _, m := range members {
+		s := m.Council
+		if !slices.ContainsFunc(others, func(o council.Member) bool { return o.Address == m.Bind || s.ID != 0 && o.ID == council.ID(s.ID) }) {
+			others = append(others, council.Member{ID: council.ID(s.ID), Address: m.Bind, Size: s.Size, Belong: s.Belongs, Old: s.Old})
 		}
 	}
 	return others
 }
 
-// waits says for whom the group waits if no majority is there. It is empty without a group.
+// present returns the address of a coordinator that gossip tells of now, "" if it does not.
+func (b *bench) present(id council.ID) string {
+	if id == b.ID() {
+		return b.node.address
+	}
+	for _, m := range b.others() {
+		if m.ID == id && id != 0 {
+			return m.Address
+		}
+	}
+	return ""
+}
+
+// addressOf returns where a coordinator is, or was seen last; "" if nobody knows.
+func (b *bench) addressOf(id council.ID) string { return cmp.Or(b.present(id), b.Addresses()[id]) }
+
+// addresses returns those of the other members. It is nil without a group.
+func (b *bench) addresses() []string {
+	if b == nil {
+		return nil
+	}
+	return slices.Sorted(maps.Values(b.Addresses()))
+}
+
+// waits says what a coordinator waits for that knows no leader. It is empty without a group, and during an election.
 func (b *bench) waits() string {
 	if b == nil {
 		return ""
 	}
+	if !b.Belongs() {
+		return b.Awaits()
+	}
+	if leader, _ := b.Leader(); leader != 0 {
+		return ""
+	}
+	if leader := b.gossip().leader(); leader != "" {
+		return fmt.Sprintf("the leader at %s, which does not speak with it. If it was taken out of the group, it joins again with --coordinators and an empty --data-dir", leader)
+	}
 	members := b.Members()
-	missing := slices.DeleteFunc(slices.Clone(members), func(id council.ID) bool { return b.addressOf(id) != "" })
-	switch {
-	case len(members) == 0:
-		return fmt.Sprintf("the first start of all %d coordinators", b.node.config.Coordinators)
-	case 2*len(missing) < len(members):
-		return ""
-	}
-	return fmt.Sprintf("coordinators that are gone: %v of %v", missing, members)
-}
-
-// addresses returns where the other coordinators are that are there now.
-func (b *bench) addresses() (binds []string) {
-	for _, id := range b.Members() {
-		if at := b.addressOf(id); at != "" && id != b.ID() {
-			binds = append(binds, at)
+	var missing []string
+	for _, id := range members {
+		if b.present(id) == "" {
+			missing = append(missing, fmt.Sprintf("%v at %s", id, cmp.Or(b.addressOf(id), "an unknown address")))
 		}
 	}
-	return binds
-}
-
-// addressOf returns where a coordinator is now, "" if nobody knows.
-func (b *bench) addressOf(id council.ID) string {
-	switch id {
-	case 0:
+	if 2*len(missing) < len(members) {
 		return ""
-	case b.ID():
-		return b.node.address
 	}
-	for _, m := range b.gossip().cluster.Members() {
-		if council.ID(m.Council.ID) == id {
-			return m.Bind
-		}
-	}
-	return ""
+	return fmt.Sprintf("%d more of its %d coordinators: these are gone: %s", len(missing)-(len(members)-1)/2, len(members), strings.Join(missing, ", "))
 }
 
 // Run takes part until ctx ends.
@@ -142,22 +152,26 @@ func (b *bench) Run(ctx context.Context) error {
 	b.mu.Lock()
 	b.ctx = ctx
 	b.mu.Unlock()
-	b.group.Go(func() error { b.tell(ctx); return nil })
-	b.group.Go(func() error { b.keepModels(ctx); return nil })
+	for _, run := range []func(context.Context){b.tell, b.complain, b.keepModels} {
+		b.group.Go(func() error { run(ctx); return nil })
+	}
 	err := b.Council.Run(ctx)
 	cancel()
 	return errors.Join(err, b.group.Wait())
+}
+
+// seat returns what gossip is to tell of this coordinator.
+func (b *bench) seat() gossip.Seat {
+	_, term := b.Leader()
+	return gossip.Seat{ID: uint64(b.ID()), Size: b.node.config.Coordinators, Belongs: b.Belongs(), Old: b.old, Leads: term}
 }
 
 // tell has gossip know what changes.
 func (b *bench) tell(ctx context.Context) {
 	var told gossip.Seat
 	for ctx.Err() == nil {
-		_, term := b.Leader()
-		if now := (gossip.Seat{ID: uint64(b.ID()), Belongs: b.Belongs(), Old: b.old, Leads: term}); now != told {
-			if b.gossip().say(func(m *gossip.Meta) { m.Council = now }) == nil {
-				told = now
-			}
+		if now := b.seat(); now != told && b.gossip().say(func(m *gossip.Meta) { m.Council = now }) == nil {
+			told = now
 		}
 		select {
 		case <-ctx.Done():
@@ -166,234 +180,43 @@ func (b *bench) tell(ctx context.Context) {
 	}
 }
 
-// lead has the coordinator begin or end.
-func (b *bench) lead(leads bool) { b.node.coord.Lead(leads) }
-
-// commit has all coordinators remember something.
-func (b *bench) commit(entry []byte) error {
-	ctx, cancel := context.WithTimeout(context.Background(), commitWithin)
-	defer cancel()
-	return b.Propose(ctx, entry)
-}
-
-// send puts a message on its way. Each coordinator gets its own in their order.
-func (b *bench) send(to council.ID, message []byte) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	queue := b.peers[to]
-	if queue == nil && b.ctx != nil && b.ctx.Err() == nil {
-		queue = make(chan []byte, waitingMessages)
-		b.peers[to] = queue
-		ctx := b.ctx
-		b.group.Go(func() error { b.post(ctx, to, queue); return nil })
-	}
-	select {
-	case queue <- message:
-	default:
-	}
-}
-
-// post sends the messages to a coordinator, as many at a time as wait.
-func (b *bench) post(ctx context.Context, to council.ID, queue chan []byte) {
-	var conn rpc.Conn
-	at := ""
-	defer func() {
-		if conn != nil {
-			conn.Close()
-		}
-	}()
-	for {
-		var r parleyv1.StepRequest
+// complain logs what this coordinator waits for, once, when that has been the same for a while.
+func (b *bench) complain(ctx context.Context) {
+	for before, said := "", ""; ; {
 		select {
 		case <-ctx.Done():
 			return
-		case m := <-queue:
-			r.Messages = append(r.Messages, m)
+		case <-time.After(leaderlessFor / 2):
 		}
-		for len(queue) > 0 && len(r.Messages) < waitingMessages {
-			r.Messages = append(r.Messages, <-queue)
-		}
-		if now := b.addressOf(to); conn == nil || now != at { // it may have come back elsewhere
-			if conn != nil {
-				conn.Close()
+		now := b.waits()
+		if now == before && now != said {
+			if said = now; now != "" {
+				b.node.config.Logger.Warn("this coordinator waits for "+now, "node", b.node.name, "id", b.ID())
 			}
-			var err error
-			if conn, err = b.dial(to); err != nil {
-				conn = nil
-				continue
-			}
-			at = now
 		}
-		within, cancel := context.WithTimeout(ctx, stepWithin)
-		_, err := parleyv1.NewCouncilClient(conn).Step(within, &r)
-		cancel()
-		if err != nil && ctx.Err() == nil {
-			b.node.config.Logger.Debug("a coordinator does not answer", "id", to, "error", err)
-		}
+		before = now
 	}
 }
 
-func (b *bench) dial(to council.ID) (rpc.Conn, error) {
-	address := b.addressOf(to)
-	if address == "" {
-		return nil, param.Errorf(param.Retryable, "nobody knows where coordinator %v is", to)
+// lead has the coordinator begin or end.
+func (b *bench) lead(leads bool) {
+	if !leads {
+		b.node.coord.Lead(nil)
+		return
 	}
-	return b.node.config.Network.Dial(address, rpc.Control)
-}
-
-// fetch replaces the jobs that are remembered here by those of another coordinator, which has applied an entry.
-func (b *bench) fetch(ctx context.Context, from council.ID, index uint64) error {
-	conn, err := b.dial(from)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	stream, err := parleyv1.NewCouncilClient(conn).Copy(ctx, &parleyv1.CopyRequest{Applied: index})
-	if err != nil {
-		return err
-	}
-	dir := b.node.config.JobsDir
-	next := dir + ".new"
-	if err := errors.Join(os.RemoveAll(next), os.MkdirAll(next, 0o755)); err != nil {
-		return err
-	}
-	for {
-		m, err := stream.Recv()
-		if errors.Is(err, io.EOF) {
-			if err := syncFiles(next); err != nil {
-				return err
-			}
-			b.ended.Store(true)
-			return exchange(next, dir)
-		}
-		if err == nil {
-			err = addTo(next, m)
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
-
-// exchange puts a folder of jobs in the place of another, which recoverJobs brings back if the process ends in between.
-func exchange(next, dir string) error {
-	old := dir + ".old"
-	if err := os.RemoveAll(old); err != nil {
-		return err
-	}
-	if err := os.Rename(dir, old); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return err
-	}
-	return errors.Join(os.Rename(next, dir), os.RemoveAll(old))
-}
-
-// recoverJobs brings back the folder of jobs that was about to be replaced.
-func recoverJobs(dir string) error {
-	if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
-		return err
-	}
-	if err := os.Rename(dir+".old", dir); !errors.Is(err, os.ErrNotExist) {
-		return err
-	}
-	return nil
-}
-
-// addTo adds a piece of a file to a folder.
-func addTo(dir string, m *parleyv1.FetchReply) error {
-	if !filepath.IsLocal(m.GetName()) {
-		return param.Errorf(param.Invalid, "%q is no file of a job", m.GetName())
-	}
-	path := filepath.Join(dir, m.GetName())
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return err
-	}
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(m.GetData())
-	return errors.Join(err, f.Close())
-}
-
-// syncFiles makes the files of a folder durable. They may be ten thousands, and a disk takes hardly longer for many at a
-// time than for one.
-func syncFiles(dir string) error {
-	var group errgroup.Group
-	group.SetLimit(64)
-	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
-		if err == nil && !e.IsDir() {
-			group.Go(func() error {
-				f, err := os.Open(path)
-				if err != nil {
-					return err
-				}
-				return errors.Join(f.Sync(), f.Close())
-			})
-		}
-		return err
+	_, term := b.Leader()
+	b.node.coord.Lead(func(entry []byte) error {
+		ctx, cancel := context.WithTimeout(context.Background(), commitWithin)
+		defer cancel()
+		return b.Propose(ctx, term, entry)
 	})
-	return errors.Join(err, group.Wait())
 }
 
-// councils answers other coordinators, and people.
-type councils struct {
-	parleyv1.UnimplementedCouncilServer
-	node *Node
-}
-
-// bench returns the node's seat, and refuses where there is one coordinator alone.
-func (c *councils) bench() (*bench, error) {
-	if c.node.bench == nil {
-		return nil, param.Errorf(param.Invalid, "this cluster has one coordinator: others join it when all are started with --coordinators 3")
+// apply changes the folder of jobs as the group has decided.
+func (b *bench) apply(entry []byte) error {
+	ended, err := coordserver.ApplyEntry(b.node.config.JobsDir, entry)
+	if ended {
+		b.ended.Store(true)
 	}
-	return c.node.bench, nil
-}
-
-// Step takes messages of another coordinator.
-func (c *councils) Step(_ context.Context, r *parleyv1.StepRequest) (*parleyv1.StepReply, error) {
-	b, err := c.bench()
-	for i := 0; i < len(r.GetMessages()) && err == nil; i++ {
-		err = b.Step(r.GetMessages()[i])
-	}
-	return &parleyv1.StepReply{}, err
-}
-
-// Copy hands out what all remember.
-func (c *councils) Copy(r *parleyv1.CopyRequest, stream grpc.ServerStreamingServer[parleyv1.FetchReply]) error {
-	b, err := c.bench()
-	if err != nil {
-		return err
-	}
-	if !b.Has(r.GetApplied()) {
-		return param.Errorf(param.Retryable, "coordinator %v has not applied entry %d yet", b.ID(), r.GetApplied())
-	}
-	return c.node.coord.Stored(stream.Send)
-}
-
-// Coordinators lists the members.
-func (c *councils) Coordinators(context.Context, *parleyv1.CoordinatorsRequest) (*parleyv1.CoordinatorsReply, error) {
-	b, err := c.bench()
-	if err != nil {
-		return nil, err
-	}
-	leader, _ := b.Leader()
-	reply := &parleyv1.CoordinatorsReply{}
-	for _, id := range b.Members() {
-		address := b.addressOf(id)
-		reply.Members = append(reply.Members, &parleyv1.CoordinatorStatus{Id: id.String(), Address: address, Leader: id == leader, Alive: address != ""})
-	}
-	return reply, nil
-}
-
-// Dismiss takes a member out.
-func (c *councils) Dismiss(_ context.Context, r *parleyv1.DismissRequest) (*parleyv1.DismissReply, error) {
-	b, err := c.bench()
-	if err != nil {
-		return nil, err
-	}
-	id, err := council.ParseID(r.GetId())
-	if err != nil {
-		return nil, err
-	}
-	return &parleyv1.DismissReply{}, b.Remove(id)
+	return err
 }

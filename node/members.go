@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"parley/internal/param"
@@ -19,6 +20,9 @@ import (
 type gossipMembers struct {
 	node    *Node
 	cluster *gossip.Cluster
+	// grouped says that a group of coordinators was seen. While all of it is away, no other coordinator leads: that one would
+	// know no jobs, and end the nodes' work on them.
+	grouped atomic.Bool
 
 	mu   sync.Mutex
 	meta gossip.Meta // what the node says of itself
@@ -81,28 +85,39 @@ func gossipAddress(n *Node) (host string, port int, err error) {
 }
 
 // Run gossips until ctx ends.
-func (g *gossipMembers) Run(ctx context.Context) error { return g.cluster.Run(ctx) }
+func (g *gossipMembers) Run(ctx context.Context) error {
+	var telling sync.WaitGroup
+	defer telling.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if n := g.node; n.coord != nil && n.bench == nil {
+		telling.Go(func() { g.tellUse(ctx, n.coord.Used()) })
+	}
+	return g.cluster.Run(ctx)
+}
 
 // Gossip is the address to join by.
 func (g *gossipMembers) Gossip() string { return g.cluster.Addr() }
 
-// Coordinator is the oldest live member with the role. It is a hint by which
-// nodes find the same one: what it says counts by the sessions that it has.
+// Coordinator is the leader of the group of coordinators. Where there is no group, it is the oldest live member with the
+// role. It is a hint by which nodes find the same one: what it says counts by the sessions that it has.
 func (g *gossipMembers) Coordinator() (bind string, self bool) {
 	if !g.cluster.Settled() {
 		return "", false // or each new node would lead itself for a moment
 	}
-	if g.node.bench != nil {
-		leader, term := g.node.bench.Leader()
-		return g.node.bench.addressOf(leader), term > 0
+	if b := g.node.bench; b != nil {
+		if leader, term := b.Leader(); leader != 0 {
+			g.grouped.Store(true)
+			return b.addressOf(leader), term > 0
+		}
 	}
 	members := g.cluster.Members()
-	if bind, several := leaderOf(members); several {
-		return bind, false
+	if g.groupIn(members); g.grouped.Load() {
+		return leaderOf(members, g.node.address), false
 	}
 	var oldest *gossip.Member
 	for _, m := range members {
-		if !slices.Contains(m.Roles, Coordinator) {
+		if !slices.Contains(m.Roles, Coordinator) || m.Council.ID != 0 {
 			continue
 		}
 		if oldest == nil || m.Started < oldest.Started || m.Started == oldest.Started && m.Name < oldest.Name {
@@ -115,28 +130,56 @@ func (g *gossipMembers) Coordinator() (bind string, self bool) {
 	return oldest.Bind, oldest.Name == string(g.node.name)
 }
 
-// leaderOf returns the one of several coordinators that leads, "" if none does now. A cluster may have just one.
-func leaderOf(members []gossip.Member) (bind string, several bool) {
+// Group returns the addresses of the coordinators that remember the jobs together, none if there is no such group.
+func (g *gossipMembers) Group() []string {
+	if b := g.node.bench; b != nil && b.Belongs() {
+		return append(b.addresses(), g.node.address)
+	}
+	return g.groupIn(g.cluster.Members())
+}
+
+func (g *gossipMembers) groupIn(members []gossip.Member) (binds []string) {
+	for _, m := range members {
+		if m.Council.Belongs {
+			binds = append(binds, m.Bind)
+			g.grouped.Store(true)
+		}
+	}
+	return binds
+}
+
+// leader returns the address of another node that says that it leads the group, "" if none does.
+func (g *gossipMembers) leader() string { return leaderOf(g.cluster.Members(), g.node.address) }
+
+// leaderOf returns the member that leads in the highest term. A node knows better than gossip whether it leads itself.
+func leaderOf(members []gossip.Member, self string) (bind string) {
 	term := uint64(0)
 	for _, m := range members {
-		several = several || m.Council.ID != 0
-		if m.Council.Leads > term {
+		if m.Council.Leads > term && m.Bind != self {
 			bind, term = m.Bind, m.Council.Leads
 		}
 	}
-	return bind, several
+	return bind
+}
+
+// tellUse has gossip say that a coordinator which works alone has jobs, as soon as it does. No group begins without them then.
+func (g *gossipMembers) tellUse(ctx context.Context, used <-chan struct{}) {
+	select {
+	case <-ctx.Done():
+	case <-used:
+		_ = g.say(func(m *gossip.Meta) { m.Council.Old = true }) // if gossip does not run yet, it begins with that
+	}
 }
 
 // Replaced reports that another one of several coordinators leads in place of the one at an address.
 func (g *gossipMembers) Replaced(address string) bool {
 	leader, _ := g.Coordinator()
-	return replacedIn(g.cluster.Members(), leader, address)
+	return g.grouped.Load() && replacedIn(g.cluster.Members(), leader, address)
 }
 
 // replacedIn does not trust gossip that has lost sight of the one at the address: it may know an earlier leader only.
 func replacedIn(members []gossip.Member, leader, address string) bool {
-	_, several := leaderOf(members)
-	return several && leader != "" && leader != address && slices.ContainsFunc(members, func(m gossip.Member) bool { return m.Bind == address })
+	return leader != "" && leader != address && slices.ContainsFunc(members, func(m gossip.Member) bool { return m.Bind == address })
 }
 
 // Members returns who is there.

@@ -23,9 +23,9 @@ func TestReplaced(t *testing.T) {
 		{"an earlier one, which does not know it yet", []gossip.Member{member("b", 2, 2), member("a", 1, 3)}, false},
 		{"nobody leads", []gossip.Member{member("b", 2, 0), member("a", 1, 0)}, false},
 		{"it is out of sight", []gossip.Member{member("b", 2, 2)}, false},
-		{"there are not several", []gossip.Member{member("a", 0, 0), member("b", 0, 0)}, false},
+		{"this node has led, and gossip says so still", []gossip.Member{member("a", 1, 3), member("self", 2, 4)}, false},
 	} {
-		leader, _ := leaderOf(c.members)
+		leader := leaderOf(c.members, "self")
 		if got := replacedIn(c.members, leader, "a"); got != c.want {
 			t.Errorf("%s: %v", c.name, got)
 		}

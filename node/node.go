@@ -46,10 +46,11 @@ const (
 var Roles = []string{Coordinator, Server, Trainer}
 
 // Folders in that of a node's data: ModelsDir has the models that it keeps, CoordinatorDir is the
-// JobsDir of agents, and KeysDir has the keys of the cluster.
+// JobsDir of agents, CouncilDir has what a coordinator needs to agree with others, and KeysDir has the keys of the cluster.
 const (
 	ModelsDir      = agent.ModelsDir
 	CoordinatorDir = "coordinator"
+	CouncilDir     = "council"
 	KeysDir        = "security"
 )
 
@@ -68,7 +69,7 @@ type Config struct {
 	// JobsDir is where a coordinator writes its jobs down; empty: nowhere.
 	JobsDir string
 	// Coordinators is how many remember the jobs together, so that another one goes on when one is gone; 0: this one
-	// alone, if it has the role.
+	// alone, if it has the role and has never been in a group.
 	Coordinators int
 	Version      string
 	Limits       coordinator.Limits
@@ -127,6 +128,8 @@ type members interface {
 	Coordinator() (bind string, self bool)
 	// Replaced reports that another one of several coordinators has taken over from the one at an address.
 	Replaced(address string) bool
+	// Group returns the addresses of the coordinators that remember the jobs together, if there are such.
+	Group() []string
 	Gossip() string
 	Members() []*parleyv1.Member
 }
@@ -156,6 +159,7 @@ func New(config Config) (*Node, error) {
 	}
 	if n.bench, err = newBench(n); err != nil {
 		listener.Close()
+		n.closeGossip()
 		return nil, err
 	}
 	n.connectKeys()
@@ -251,20 +255,21 @@ func (n *Node) assemble() {
 	if n.config.Keys != nil {
 		certificate = n.config.Keys.Ends
 	}
-	n.agent = agent.New(agent.Config{Certificate: certificate, Node: n.name, Label: n.config.Label, Roles: n.config.Roles, Bind: n.address, Version: n.config.Version,
+	var group func() []string
+	var share func(context.Context, param.JobID)
+	if n.bench != nil {
+		group, share = n.members.Group, n.bench.share
+	}
+	n.agent = agent.New(agent.Config{Certificate: certificate, Share: share, Node: n.name, Label: n.config.Label, Roles: n.config.Roles, Bind: n.address, Version: n.config.Version,
 		Blocks: n.config.Blocks, StageLimit: n.config.StageLimit, Exec: n.config.Exec, Permit: n.permit, Remote: n.remote, Store: busy.why, Memory: func() (used, limit int64) { return memoryUsed(), allowed }, Checkpoints: n.remote.Checkpoints, Model: n.remote.Model, Deliver: n.deliver, DataDir: n.config.DataDir, Network: n.config.Network, Ranges: ranges, Library: library, Logger: logger,
 		Replaced: n.members.Replaced, Coordinator: func() string { bind, _ := n.members.Coordinator(); return bind }})
 	if n.has(Coordinator) {
-		var commit func([]byte) error
-		if n.bench != nil {
-			commit = n.bench.commit
-		}
 		var vanished func(string) bool
 		if tcp, ok := n.config.Network.(rpc.TCP); ok {
 			vanished = tcp.Vanished
 		}
 		n.coord = coordserver.New(coordserver.Config{Node: n.name, Label: n.config.Label, Version: n.config.Version, Leader: n.members.Coordinator,
-			Lease: coordserver.DefaultLease, ServerLease: coordserver.DefaultServerLease, Limits: n.config.Limits, Room: n.config.Room, Keep: n.config.Keep, Disk: n.disk, Outputs: n.outputs(), Dir: n.config.JobsDir, Commit: commit, Vanished: vanished, Logger: logger})
+			Lease: coordserver.DefaultLease, ServerLease: coordserver.DefaultServerLease, Limits: n.config.Limits, Room: n.config.Room, Keep: n.config.Keep, Disk: n.disk, Outputs: n.outputs(), Dir: n.config.JobsDir, Group: group, Vanished: vanished, Logger: logger})
 	}
 	register := func(r grpc.ServiceRegistrar) { n.register(r, ranges) }
 	n.server = rpc.NewServer(rpc.ServerConfig{Listener: n.listener, Services: []func(grpc.ServiceRegistrar){register}, Guard: n.guard(), Logger: logger})
@@ -303,6 +308,10 @@ func (n *Node) Close() {
 	if n.http != nil {
 		n.http.Close()
 	}
+	n.closeGossip()
+}
+
+func (n *Node) closeGossip() {
 	if g, ok := n.members.(*gossipMembers); ok {
 		g.cluster.Kill()
 	}
@@ -360,7 +369,7 @@ func (d *describer) Describe(_ context.Context, r *parleyv1.DescribeRequest) (*p
 	}
 	bind, _ := n.members.Coordinator()
 	return &parleyv1.DescribeReply{Node: string(n.name), Label: n.config.Label, Gossip: n.members.Gossip(), Coordinator: bind,
-		Version: n.config.Version, Members: n.members.Members(), Protocol: protocol.Version, Waits: n.bench.waits()}, nil
+		Version: n.config.Version, Members: n.members.Members(), Protocol: protocol.Version, Waits: n.bench.waits(), Group: n.members.Group()}, nil
 }
 
 // static is the membership of nodes that are told where the coordinator is.
@@ -379,6 +388,8 @@ func (s static) Coordinator() (string, bool) {
 }
 
 func (s static) Replaced(string) bool { return false }
+
+func (s static) Group() []string { return nil }
 
 func (s static) Gossip() string { return "" }
 

@@ -25,7 +25,10 @@ func permitOf(c *Config) (*permit.Permit, error) {
 	p := &permit.Permit{Reads: reads, Writes: writes}
 	if c.Keys != nil {
 		// The coordinator's folder has the jobs, and the passwords in the addresses of their data.
-		p.Never = append([]string{filepath.Join(c.DataDir, KeysDir), filepath.Join(c.DataDir, CoordinatorDir), "/proc"}, c.Secrets...)
+		p.Never = append([]string{"/proc"}, c.Secrets...)
+		for _, dir := range []string{KeysDir, CouncilDir, CoordinatorDir, CoordinatorDir + newJobs, CoordinatorDir + oldJobs} {
+			p.Never = append(p.Never, filepath.Join(c.DataDir, dir))
+		}
 	}
 	return p, nil
 }

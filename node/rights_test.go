@@ -34,6 +34,7 @@ var allowed = map[string]string{
 	"/parley.v1.Jobs/Remove":          "admin submit",
 	"/parley.v1.Council/Step":         "coordinator",
 	"/parley.v1.Council/Copy":         "coordinator",
+	"/parley.v1.Council/Keep":         "coordinator",
 	"/parley.v1.Council/Coordinators": "admin submit read",
 	"/parley.v1.Council/Dismiss":      "admin",
 	"/parley.v1.Jobs/Backup":          "admin coordinator",

@@ -40,6 +40,7 @@ var rights = map[string][]string{
 
 	parleyv1.Council_Step_FullMethodName:         {Coordinator},
 	parleyv1.Council_Copy_FullMethodName:         {Coordinator},
+	parleyv1.Council_Keep_FullMethodName:         {Coordinator},
 	parleyv1.Council_Coordinators_FullMethodName: {admin, submit, read},
 	parleyv1.Council_Dismiss_FullMethodName:      {admin},
 

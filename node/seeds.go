@@ -56,7 +56,7 @@ func (n *Node) CheckSeeds(ctx context.Context) error {
 	if !ok {
 		return nil
 	}
-	found, refused := g.askSeeds(ctx)
+	found, refused := g.askSeeds(ctx, n.config.Gossip.Join)
 	if refused != nil || len(found) > 0 || n.config.Keys != nil {
 		return refused
 	}
@@ -71,19 +71,28 @@ func (n *Node) CheckSeeds(ctx context.Context) error {
 }
 
 // seeds returns the gossip addresses of nodes to join. Nodes that have restarted
-// answer with another one, so it asks each time.
+// answer with another one, so it asks each time. A coordinator also asks the members of its group that it misses: the node
+// of --join may be the one that does not come back.
 func (g *gossipMembers) seeds(ctx context.Context) []string {
-	seeds, _ := g.askSeeds(ctx)
+	joins := slices.Clone(g.node.config.Gossip.Join)
+	if b := g.node.bench; b != nil {
+		for id, address := range b.Addresses() {
+			if b.present(id) == "" && !slices.Contains(joins, address) {
+				joins = append(joins, address)
+			}
+		}
+	}
+	seeds, _ := g.askSeeds(ctx, joins)
 	return seeds
 }
 
-// askSeeds asks the nodes of --join for their gossip addresses, all at once: where a node
+// askSeeds asks nodes for their gossip addresses, all at once: where a node
 // was before it restarted, nobody answers. refused is the error of a node that is of
 // another cluster.
-func (g *gossipMembers) askSeeds(ctx context.Context) (seeds []string, refused error) {
+func (g *gossipMembers) askSeeds(ctx context.Context, joins []string) (seeds []string, refused error) {
 	var group sync.WaitGroup
 	var mu sync.Mutex // guards the results
-	for _, join := range g.node.config.Gossip.Join {
+	for _, join := range joins {
 		for _, bind := range g.behind(ctx, join) {
 			group.Go(func() {
 				address, err := g.node.seedGossip(ctx, bind)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -24,9 +25,10 @@ func coordinatorsCommand() *cobra.Command {
 must be there, or the cluster takes no jobs.
 
 A coordinator that may come back can stay away for any time: it learns what it has missed. One that will not come back is
-taken out by --remove. Another one that is started with --coordinators then takes its place.
+taken out by --remove. Another one that is started with --coordinators then takes its place. --remove also takes out
+one that works, even the leader, while jobs run. It refuses if no majority of the others answers.
 
-Exit codes: 0 done; 2 usage, there is no such coordinator, or the cluster has one alone; 3 cluster unreachable.`,
+Exit codes: 0 done; 2 usage, there is no such coordinator, it cannot be spared, or the cluster has one alone; 3 cluster unreachable.`,
 		Example: `  parley coordinators --cluster 10.0.0.1:7700
   parley coordinators --remove 5d0c3a9e41b7`,
 		Args:              takes(),
@@ -73,14 +75,14 @@ func printCoordinators(out io.Writer, list []*parleyv1.CoordinatorStatus) error 
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "ID\tADDRESS\tSTATE")
 	for _, m := range list {
-		state, address := "is there", m.GetAddress()
+		state := "is there"
 		switch {
 		case m.GetLeader():
 			state = "leads"
 		case !m.GetAlive():
-			state, address = "is gone", "-"
+			state = "is gone"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\n", m.GetId(), address, state)
+		fmt.Fprintf(w, "%s\t%s\t%s\n", m.GetId(), cmp.Or(m.GetAddress(), "-"), state)
 	}
 	return w.Flush()
 }

@@ -3,6 +3,9 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"io"
+	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -197,5 +200,93 @@ func TestGroupFromFolder(t *testing.T) {
 		if !p.exists(dir + "/coordinator/" + done + "/outcome.bin") {
 			t.Errorf("coordinator %s does not have the job of before", dir)
 		}
+	}
+}
+
+// TestGroupGrowsAndShrinks: a group of one grows to three, loses its first member and shrinks to one, all during one job. The
+// command knows only the first one, which stands still. It hears each event once, and so does a stream by HTTP.
+func TestGroupGrowsAndShrinks(t *testing.T) {
+	slowTest(t)
+	c := &coordinating{place: newPlace(t)}
+	first := startNode(t, "--coordinators", "1", "--roles", "coordinator", "--data-dir", c.folder(0))
+	c.heads = []*agentProcess{first}
+	c.others = []*agentProcess{startNode(t, "--roles", "ps", "--http", "127.0.0.1:0", "--join", first.Bind)}
+	trainer := startNode(t, "--roles", "trainer", "--join", first.Bind)
+	job := c.start("train", jobFile(t), "output="+c.path("a9a"), "--cluster", first.Bind, faultEpochs())
+	says(t, job, "epoch")
+	trainer.kill(t) // so the job lasts, however fast this machine is
+	id := regexp.MustCompile(`a9a-[0-9a-f]{6}`).FindString(job.errOut.String())
+	stream, err := http.Get("http://" + c.others[0].HTTP + "/v1/jobs/" + id + "/events")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stream.Body.Close()
+	heard := make(chan string, 1)
+	go func() { text, _ := io.ReadAll(stream.Body); heard <- string(text) }()
+
+	c.heads = append(c.heads, c.head(1), c.head(2))
+	members := c.list(3)
+	time.Sleep(time.Second) // the command hears of the group twice a second
+	first.signal(t, syscall.SIGSTOP)
+	c.ok("coordinators", "--cluster", c.others[0].Bind, "--remove", members[slices.IndexFunc(members, func(m aCoordinator) bool { return m.Address == first.Bind })].ID)
+	members = c.list(2)
+	c.ok("coordinators", "--cluster", c.others[0].Bind, "--remove", members[slices.IndexFunc(members, func(m aCoordinator) bool { return m.Leader })].ID)
+	c.list(1)
+	startNode(t, "--roles", "trainer", "--join", c.others[0].Bind)
+
+	if o := c.end(job); o.code != 0 {
+		t.Fatalf("the job: %+v", o)
+	}
+	if r := c.report("a9a"); r.ModelSHA256 != undisturbed(t) || r.RoundsRepeated != 0 {
+		t.Errorf("the model is %s, and %d rounds were done again", r.ModelSHA256, r.RoundsRepeated)
+	}
+	text, events := <-heard, readFile(t, c.path("a9a/events.jsonl"))
+	if got, want := strings.Count(text, "event: event\n"), strings.Count(events, "\n"); got != want || !strings.Contains(text, "event: outcome") {
+		t.Errorf("the stream has %d events, and the command %d; it ends with %s", got, want, text[max(0, len(text)-300):])
+	}
+}
+
+// TestGroupRestarted: all coordinators die just when a job is done, and the leader does not come back. The others are started
+// without any flag of the group. One alone says whom it misses. Two find each other, and have the model.
+func TestGroupRestarted(t *testing.T) {
+	c := startCoordinators(t, "ps,trainer")
+	leader := c.leader()
+	job := c.start("train", "job.yaml", "--cluster", leader.Bind)
+	if o := c.end(job); o.code != 0 {
+		t.Fatalf("the job: %+v", o)
+	}
+	for _, n := range slices.Concat(c.heads, c.others) {
+		n.kill(t)
+	}
+	var back []*agentProcess
+	for i, n := range c.heads {
+		if n == leader {
+			continue
+		}
+		back = append(back, startNode(t, "--roles", "coordinator", "--bind", n.Bind, "--data-dir", c.folder(i)))
+		if len(back) > 1 {
+			break
+		}
+		if o := c.run("jobs", "--cluster", n.Bind); o.code != exitUnreachable || !strings.Contains(o.stderr, "1 more of its 3") || !strings.Contains(o.stderr, "at "+leader.Bind) {
+			t.Errorf("one of three does not say whom it misses: %+v", o)
+		}
+	}
+	c.others = back
+	c.list(3)
+	c.ok("job", "fetch", regexp.MustCompile(`\S+-[0-9a-f]{6}`).FindString(job.errOut.String()), "fetched", "--cluster", back[0].Bind)
+}
+
+// TestBesideOneAlone: coordinators that are started for a group do not disturb one that has jobs and works alone. They say
+// what to do.
+func TestBesideOneAlone(t *testing.T) {
+	slowTest(t)
+	c := &coordinating{place: newPlace(t), others: []*agentProcess{startNode(t)}}
+	done := strings.TrimSpace(c.ok("train", "job.yaml", "--detach", "--cluster", c.others[0].Bind))
+	for i := range 3 {
+		c.heads = append(c.heads, c.head(i))
+	}
+	says(t, c.heads[0].background, "start that one again with --coordinators 3")
+	if jobs := c.ok("jobs", "--cluster", c.heads[0].Bind); !strings.Contains(jobs, done) {
+		t.Errorf("the job is gone:\n%s", jobs)
 	}
 }

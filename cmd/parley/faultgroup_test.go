@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"parley/internal/artifact"
+	"parley/node/httpapi"
 )
 
 // guarded is a job that no single death stops: it has run.replicas=2, three coordinators, three servers and
@@ -20,7 +22,7 @@ type guarded struct {
 }
 
 // startGuarded starts the job, and waits until all ranges have copies and there is a checkpoint.
-func startGuarded(t *testing.T, needs groupFault) *guarded {
+func startGuarded(t *testing.T, needs groupFault, settings ...string) *guarded {
 	t.Helper()
 	c := &coordinating{place: newPlace(t)}
 	if needs.cables {
@@ -34,7 +36,7 @@ func startGuarded(t *testing.T, needs groupFault) *guarded {
 	g := &guarded{c, &faulty{t: t, epochs: groupEpochs(), servers: c.others[:3], trainers: c.others[3:]}}
 	t.Cleanup(g.logs)
 	g.run = &training{output: c.path("guarded")}
-	g.run.background = c.command("train", jobFile(t), "--json", "output="+g.run.output, "run.replicas=2", "run.checkpoint.every=1s", g.epochs)
+	g.run.background = c.command(append([]string{"train", jobFile(t), "--json", "output=" + g.run.output, "run.replicas=2", "run.checkpoint.every=1s", g.epochs}, settings...)...)
 	g.checkpoints = filepath.Join(g.run.output, "checkpoints")
 	g.traffic = watchTraffic(t, g.trainers)
 	g.saved(1)
@@ -80,6 +82,29 @@ func (g *guarded) leads(yes bool) []*agentProcess {
 	return slices.DeleteFunc(slices.Clone(g.heads), func(n *agentProcess) bool { return (n == leader) != yes })
 }
 
+// holder returns the first server of which parley status lists something.
+func (g *guarded) holder(of func(httpapi.Member) []string) []*agentProcess {
+	var s httpapi.Status
+	if o := g.ask("status", "--json"); json.Unmarshal([]byte(o.stdout), &s) != nil {
+		g.t.Fatalf("status: %+v", o)
+	}
+	for _, n := range g.servers {
+		if slices.ContainsFunc(s.Members, func(m httpapi.Member) bool { return m.Node == n.Node && len(of(m)) > 0 }) {
+			return []*agentProcess{n}
+		}
+	}
+	g.t.Fatalf("no server has it: %+v", s.Members)
+	return nil
+}
+
+// primary returns a server that has a range, and backup one that has a copy.
+func (g *guarded) primary() []*agentProcess {
+	return g.holder(func(m httpapi.Member) []string { return m.Ranges })
+}
+func (g *guarded) backup() []*agentProcess {
+	return g.holder(func(m httpapi.Member) []string { return m.Copies })
+}
+
 // machine is the number of a node.
 func (g *guarded) machine(n *agentProcess) int {
 	return slices.Index(slices.Concat(g.heads, g.others), n)
@@ -120,17 +145,19 @@ var groupFaults = []groupFault{
 var groupVictims = []struct {
 	name     string
 	of       func(*guarded) []*agentProcess
-	majority bool // the job waits for one of them
+	settings []string // of the job
+	majority bool     // the job waits for one of them
 }{
 	{name: "leader", of: func(g *guarded) []*agentProcess { return g.leads(true) }},
 	{name: "follower", of: func(g *guarded) []*agentProcess { return g.leads(false)[:1] }},
-	{name: "server", of: func(g *guarded) []*agentProcess { return g.servers[:1] }},
-	{name: "leader and server", of: func(g *guarded) []*agentProcess { return append(g.leads(true), g.servers[0]) }},
+	{name: "primary", of: (*guarded).primary},                                   // which has copies of other ranges too
+	{name: "backup", of: (*guarded).backup, settings: []string{"run.ranges=1"}}, // which has nothing but a copy
+	{name: "leader and primary", of: func(g *guarded) []*agentProcess { return append(g.leads(true), g.primary()...) }},
 	{name: "two coordinators", majority: true, of: func(g *guarded) []*agentProcess { return append(g.leads(true), g.leads(false)[0]) }},
 }
 
 // groupQuick are the faults that are tested without scripts/faults.sh.
-var groupQuick = []string{"kill -9: leader and server", "kill -9: two coordinators", "cable pulled: server"}
+var groupQuick = []string{"kill -9: leader and primary", "kill -9: two coordinators", "cable pulled: primary"}
 
 // TestTrainerStandsStill: ranges keep their copies while they wait for a trainer. So a server may die just then, as
 // it does when both are on one machine.
@@ -161,7 +188,7 @@ func TestGroup(t *testing.T) {
 					t.Skip("scripts/faults.sh each has it")
 				}
 				slowTest(t)
-				g := startGuarded(t, fault)
+				g := startGuarded(t, fault, victim.settings...)
 				nodes := victim.of(g)
 				g.strike(name)
 				var mend []func()

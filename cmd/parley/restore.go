@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/node"
+	"parley/node/council"
 )
 
 func restoreCommand() *cobra.Command {
@@ -50,6 +51,9 @@ func restore(file, dir string) (jobs int, err error) {
 		if entries, err := os.ReadDir(filepath.Join(dir, name)); err == nil && len(entries) > 0 {
 			return 0, exit(exitUsage, fmt.Errorf("%s has jobs already: give a new folder, or remove its folders %s", dir, strings.Join(restored, " and ")))
 		}
+	}
+	if council.Exists(filepath.Join(dir, node.CouncilDir)) {
+		return 0, exit(exitUsage, fmt.Errorf("%s is the folder of one of several coordinators, which only remembers what all of them do: give a new folder", dir))
 	}
 	f, err := os.Open(file)
 	if err != nil {

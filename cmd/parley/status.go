@@ -26,7 +26,7 @@ func statusCommand() *cobra.Command {
 
   HEARD      when the coordinator last heard from the node
   WORKERS    the workers that the node runs, as JOB/NUMBER
-  RANGES     the parameter ranges that the node holds
+  RANGES     the parameter ranges that the node holds, and its copies of others (run.replicas: 2)
   ROUND      the rounds that are complete on all servers
   RESTARTS   how often nodes or workers were lost, so that work moved or the job went back to a checkpoint
   WHY        who the job waits for and for how long, or why it is over; parley job why ID says more
@@ -87,6 +87,15 @@ func withCluster(ctx context.Context, address string, call func(context.Context,
 	return call(ctx, cl)
 }
 
+// rangesOf returns the ranges of a node, and then its copies.
+func rangesOf(m *parleyv1.MemberStatus) []string {
+	all := slices.Clone(m.GetRanges())
+	for _, id := range m.GetCopies() {
+		all = append(all, "copy:"+id)
+	}
+	return all
+}
+
 func printStatus(out io.Writer, s *parleyv1.StatusReply) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tBIND\tROLES\tHEARD\tWORKERS\tRANGES")
@@ -95,7 +104,7 @@ func printStatus(out io.Writer, s *parleyv1.StatusReply) error {
 		if m.GetNode() == s.GetCoordinator() {
 			roles += " (leads)"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%.1f s ago\t%s\t%s\n", m.GetNode(), m.GetBind(), roles, m.GetSilent(), list(m.GetWorkers()), list(m.GetRanges()))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%.1f s ago\t%s\t%s\n", m.GetNode(), m.GetBind(), roles, m.GetSilent(), list(m.GetWorkers()), list(rangesOf(m)))
 	}
 	fmt.Fprintln(w)
 	if len(s.GetJobs()) > 0 {

@@ -86,7 +86,7 @@ func waitAll(ctx context.Context, cl *client.Client, ids []string, timeout time.
 // untilOver returns a job's status when it is over, or the last one that there was.
 func untilOver(ctx context.Context, cl *client.Client, id string) (j *parleyv1.JobStatus, err error) {
 	for {
-		s, err := cl.Status(ctx, id)
+		s, err := cl.AwaitStatus(ctx, id)
 		if ctx.Err() != nil {
 			return j, ctx.Err()
 		}

@@ -12,6 +12,7 @@ import (
 
 // addLocked takes a job up.
 func (s *Server) addLocked(r *record) {
+	s.use.Do(func() { close(s.used) })
 	s.mu.jobs[r.id] = r
 	s.mu.order = append(s.mu.order, r.id)
 	if r.active() {
@@ -19,6 +20,9 @@ func (s *Server) addLocked(r *record) {
 	}
 	r.machine.Beside(s.besideLocked(r))
 }
+
+// Used is closed when the coordinator has a job for the first time.
+func (s *Server) Used() <-chan struct{} { return s.used }
 
 // active reports whether there is anything to do for a job: it is not over, or its results are to be delivered.
 func (r *record) active() bool {

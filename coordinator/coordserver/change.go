@@ -103,7 +103,7 @@ func writeAt(path string, at int64, data []byte, mode os.FileMode) error {
 	return errors.Join(err, f.Close())
 }
 
-// ApplyEntry applies a change that Config.Commit has got, and reports whether a job has ended with it.
+// ApplyEntry applies a change that a Commit has got, and reports whether a job has ended with it.
 func ApplyEntry(dir string, entry []byte) (ended bool, err error) {
 	var c Change
 	if err := json.Unmarshal(entry, &c); err != nil {
@@ -113,9 +113,9 @@ func ApplyEntry(dir string, entry []byte) (ended bool, err error) {
 }
 
 // commit has a change remembered, by several coordinators if there are some.
-func (s *Server) commit(c Change) error {
+func (s *Server) commit(c Change, commit Commit) error {
 	for _, piece := range c.split(pieceBytes) {
-		if s.config.Commit == nil {
+		if !s.several() {
 			if err := piece.Apply(s.keeper.dir); err != nil {
 				return err
 			}
@@ -123,7 +123,7 @@ func (s *Server) commit(c Change) error {
 		}
 		entry, err := json.Marshal(piece)
 		if err == nil {
-			err = s.config.Commit(entry)
+			err = commit(entry)
 		}
 		if err != nil {
 			return err

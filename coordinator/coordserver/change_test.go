@@ -48,7 +48,7 @@ func TestChangesComeAgain(t *testing.T) {
 		want := t.TempDir()
 		apply(want, changes[:end])
 		other := New(Config{Node: "c", Leader: func() (string, bool) { return "", false }, Limits: coordinator.DefaultLimits, Dir: want, Logger: slog.New(slog.DiscardHandler)})
-		other.Lead(false)
+		other.Lead(nil)
 		for from := range end {
 			got := t.TempDir()
 			err := other.Stored(func(r *parleyv1.FetchReply) error {

@@ -32,7 +32,7 @@ func (s *Server) drain(x *session) {
 
 // endsWith reports whether all jobs stand still when a node ends: it has the only coordinator.
 func (s *Server) endsWith(x *session) bool {
-	return x.member.Node == s.config.Node && s.config.Commit == nil
+	return x.member.Node == s.config.Node && !s.several()
 }
 
 // releaseLocked tells the draining nodes that have no work any more that they may

@@ -20,34 +20,36 @@ import (
 // Submit takes a job, unless its run was submitted before: it starts on the members of
 // the cluster, or waits in the queue for others to end. When that is full the error
 // is param.Full.
-func (s *Server) Submit(ctx context.Context, r *parleyv1.SubmitRequest) (*parleyv1.SubmitReply, error) {
-	s.begun(ctx)
-	reply, err := s.submit(r, keys.CallerOf(ctx))
-	if err == nil && s.keeper.dir != "" { // who has an answer may rely on the job, whatever dies
-		s.writeAll(false)
-	}
-	return reply, err
-}
-
-func (s *Server) submit(r *parleyv1.SubmitRequest, by *keys.Caller) (*parleyv1.SubmitReply, error) {
-	if bind, self := s.config.Leader(); !self {
+func (s *Server) Submit(ctx context.Context, r *parleyv1.SubmitRequest) (reply *parleyv1.SubmitReply, err error) {
+	if bind, self := s.config.Leader(); !self && !s.several() {
 		return nil, param.Errorf(param.NotOwner, "the coordinator of this cluster is at %s", bind)
 	}
 	j, err := job.Decode(r.GetSpec())
+	if err == nil && r.GetConfined() {
+		err = j.Confine(s.config.Outputs)
+	}
 	if err != nil {
 		return nil, err
 	}
-	if r.GetConfined() {
-		if err := j.Confine(s.config.Outputs); err != nil {
-			return nil, err
-		}
+	err = s.agreed(ctx, func() (err error) {
+		reply, err = s.submitLocked(r, j, keys.CallerOf(ctx))
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	if !s.several() && s.keeper.dir != "" { // the job outlives a restart, if the disk takes it
+		s.writeAll(false)
+	}
+	return reply, nil
+}
+
+func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *keys.Caller) (*parleyv1.SubmitReply, error) {
 	if err := s.leadsLocked(); err != nil {
 		return nil, err
 	}
-	if j, err = s.wholeLocked(j, by); err != nil {
+	j, err := s.wholeLocked(j, by)
+	if err != nil {
 		return nil, err
 	}
 	now := s.nowLocked()
@@ -127,11 +129,16 @@ func (s *Server) news(job string, told int) (*parleyv1.WatchReply, <-chan struct
 	if rec == nil {
 		return nil, nil, s.unknownJob(job)
 	}
-	reply := &parleyv1.WatchReply{Events: rec.piece(told), Status: s.statusLocked(rec, s.nowLocked(), false)}
-	if told+len(reply.GetEvents()) < len(rec.events) {
+	reply, sure := &parleyv1.WatchReply{Status: s.statusLocked(rec, s.nowLocked(), false)}, agreement{len(rec.events), rec.over}
+	if s.several() {
+		reply.Group, sure = s.config.Group(), rec.agreed
+	}
+	if reply.Events = rec.piece(told, sure.events); told+len(reply.GetEvents()) < sure.events {
 		return reply, nil, nil
 	}
-	reply.Outcome = rec.outcome
+	if sure.over {
+		reply.Outcome = rec.outcome
+	}
 	return reply, rec.changed, nil
 }
 
@@ -201,6 +208,7 @@ func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1
 			if !rec.over {
 				workers, ranges := rec.machine.Holdings(x.member.Node)
 				m.Workers, m.Ranges = append(m.Workers, qualify(rec.id, workers)...), append(m.Ranges, qualify(rec.id, ranges)...)
+				m.Copies = append(m.Copies, qualify(rec.id, rec.machine.Copies(x.member.Node))...)
 			}
 		}
 		reply.Members = append(reply.Members, m)
@@ -255,48 +263,49 @@ func (s *Server) roomFor(r *record) string {
 // maxScale bounds what Scale is asked for. It is beyond any cluster.
 const maxScale = 1 << 16
 
+// change does something to a job that the caller may change, and returns when that is agreed.
+func (s *Server) change(ctx context.Context, id, what string, doLocked func(*record) error) error {
+	return s.agreed(ctx, func() error {
+		rec, err := s.ownLocked(ctx, id, what)
+		if err != nil {
+			return err
+		}
+		s.turnLocked(rec)
+		return doLocked(rec)
+	})
+}
+
 // Scale bounds how many nodes of the cluster a job uses.
 func (s *Server) Scale(ctx context.Context, r *parleyv1.ScaleRequest) (*parleyv1.ScaleReply, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	rec, err := s.ownLocked(ctx, r.GetJob(), "scale")
-	switch {
-	case err != nil:
-		return nil, err
-	case rec.over:
-		return nil, param.Errorf(param.Invalid, "job %s is over (%s): there is nothing to scale", rec.id, rec.machine.Phase())
-	case r.GetServers() == 0 && r.GetTrainers() == 0:
-		return nil, param.Errorf(param.Invalid, "job %s: how many servers or trainers?", rec.id)
-	}
-	rec.machine.Scale(s.nowLocked(), int(min(r.GetServers(), maxScale)), int(min(r.GetTrainers(), maxScale)))
-	s.drainLocked(rec)
-	return &parleyv1.ScaleReply{}, nil
+	return &parleyv1.ScaleReply{}, s.change(ctx, r.GetJob(), "scale", func(rec *record) error {
+		switch {
+		case rec.over:
+			return param.Errorf(param.Invalid, "job %s is over (%s): there is nothing to scale", rec.id, rec.machine.Phase())
+		case r.GetServers() == 0 && r.GetTrainers() == 0:
+			return param.Errorf(param.Invalid, "job %s: how many servers or trainers?", rec.id)
+		}
+		rec.machine.Scale(s.nowLocked(), int(min(r.GetServers(), maxScale)), int(min(r.GetTrainers(), maxScale)))
+		s.drainLocked(rec)
+		return nil
+	})
 }
 
 // Stop ends a job on request. To stop one that has ended is no error.
 func (s *Server) Stop(ctx context.Context, r *parleyv1.StopRequest) (*parleyv1.StopReply, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	rec, err := s.ownLocked(ctx, r.GetJob(), "stop")
-	if err != nil {
-		return nil, err
-	}
-	rec.machine.Stop(s.nowLocked(), r.GetReason())
-	s.drainLocked(rec)
-	return &parleyv1.StopReply{}, nil
+	return &parleyv1.StopReply{}, s.change(ctx, r.GetJob(), "stop", func(rec *record) error {
+		rec.machine.Stop(s.nowLocked(), r.GetReason())
+		s.drainLocked(rec)
+		return nil
+	})
 }
 
 // Remove forgets a job that is over.
 func (s *Server) Remove(ctx context.Context, r *parleyv1.RemoveRequest) (*parleyv1.RemoveReply, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	rec, err := s.ownLocked(ctx, r.GetJob(), "remove")
-	switch {
-	case err != nil:
-		return nil, err
-	case !rec.over:
-		return nil, param.Errorf(param.Invalid, "job %s is not over (%s): stop it first", rec.id, rec.machine.Phase())
-	}
-	s.removeLocked(rec.id)
-	return &parleyv1.RemoveReply{}, nil
+	return &parleyv1.RemoveReply{}, s.change(ctx, r.GetJob(), "remove", func(rec *record) error {
+		if !rec.over {
+			return param.Errorf(param.Invalid, "job %s is not over (%s): stop it first", rec.id, rec.machine.Phase())
+		}
+		s.removeLocked(rec.id)
+		return nil
+	})
 }

@@ -6,15 +6,22 @@ import (
 	"parley/internal/param"
 )
 
-// Lead says whether this one leads several coordinators. Who begins to takes up the jobs that all remember, as a
+// Commit has several coordinators remember an entry, which each of them gives to ApplyEntry. It fails when the
+// term of the leader that has got it is over.
+type Commit func(entry []byte) error
+
+// several reports whether this coordinator is one of a group.
+func (s *Server) several() bool { return s.config.Group != nil }
+
+// Lead says that this one leads several coordinators from now on, or with nil that it ends. Who begins to takes up the jobs that all remember, as a
 // coordinator that was started again. Who ends forgets them, and the nodes go to the next one. Lead returns at once: whoever
 // leads has to go on saying so, and to read thousands of jobs takes seconds.
-func (s *Server) Lead(leads bool) {
+func (s *Server) Lead(commit Commit) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.mu.terms++
+	s.mu.terms, s.mu.commit = s.mu.terms+1, commit
 	s.begunLocked()
-	if leads && !s.mu.stopped {
+	if commit != nil && !s.mu.stopped {
 		term := s.mu.terms
 		s.mu.begins = make(chan struct{})
 		s.chores.Go(func() { s.takeUp(term) })
@@ -75,4 +82,24 @@ func (s *Server) leadsLocked() error {
 	default:
 		return param.Errorf(param.NotOwner, "the coordinator of this cluster is at %s", bind)
 	}
+}
+
+// agreed does what a caller has asked for, and returns when several coordinators remember it. So the caller may rely on
+// its answer, whichever of them dies. A leader that is cut off from the others takes a moment to notice that. It answers with
+// an error that is param.Retryable.
+func (s *Server) agreed(ctx context.Context, changeLocked func() error) error {
+	s.begun(ctx)
+	s.mu.Lock()
+	term, err := s.mu.terms, changeLocked()
+	s.mu.Unlock()
+	if err != nil || !s.several() {
+		return err
+	}
+	err = s.writeAll(true)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err != nil || s.mu.terms != term {
+		return param.Errorf(param.Retryable, "a majority of the coordinators has not confirmed this: ask again")
+	}
+	return nil
 }

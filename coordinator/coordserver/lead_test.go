@@ -26,7 +26,7 @@ func TestLeadDoesNotWait(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := New(Config{Node: "c", Leader: func() (string, bool) { return "c:1", true }, Limits: coordinator.DefaultLimits, Dir: dir,
-		Commit: func([]byte) error { return nil }, Logger: slog.New(slog.DiscardHandler)})
+		Group: func() []string { return nil }, Logger: slog.New(slog.DiscardHandler)})
 	status := func() error {
 		_, err := s.Status(t.Context(), &parleyv1.StatusRequest{})
 		return err
@@ -43,7 +43,11 @@ func TestLeadDoesNotWait(t *testing.T) {
 	returns := func(leads bool) {
 		t.Helper()
 		done := make(chan struct{})
-		go func() { s.Lead(leads); close(done) }()
+		var commit Commit
+		if leads {
+			commit = func([]byte) error { return nil }
+		}
+		go func() { s.Lead(commit); close(done) }()
 		select {
 		case <-done:
 		case <-time.After(10 * time.Second):

@@ -43,10 +43,18 @@ type world struct {
 // it returns, or the test fails.
 func inBubble(t *testing.T, f func(t *testing.T, w *world)) {
 	t.Helper()
+	inBubbleWith(t, func(*Config) {}, f)
+}
+
+// inBubbleWith is inBubble for a coordinator with other settings.
+func inBubbleWith(t *testing.T, change func(*Config), f func(t *testing.T, w *world)) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, leader: true}
-		w.server = New(Config{Node: "c", Label: "red", Version: "test", Leader: func() (string, bool) { return "c:1", w.leader },
-			Lease: DefaultLease, ServerLease: DefaultServerLease, Limits: coordinator.DefaultLimits, Logger: slog.New(slog.DiscardHandler)})
+		config := Config{Node: "c", Label: "red", Version: "test", Leader: func() (string, bool) { return "c:1", w.leader },
+			Lease: DefaultLease, ServerLease: DefaultServerLease, Limits: coordinator.DefaultLimits, Logger: slog.New(slog.DiscardHandler)}
+		change(&config)
+		w.server = New(config)
 		network := rpc.NewInProcess()
 		listener, err := network.Listen("c:1")
 		if err != nil {

@@ -1,6 +1,9 @@
 package coordserver
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // pulse is how regularly a node is heard: the more so, the sooner its silence means that
 // something is wrong (as in Hayashibara et al., "The φ accrual failure detector", 2004).
@@ -28,4 +31,22 @@ func (s *Server) leaseOf(x *session) time.Duration {
 		return s.config.Lease
 	}
 	return min(s.config.ServerLease, time.Second+4*x.pulse.gap)
+}
+
+// sparedLease is how long a server at work may be silent if copies can take its place. A false alarm costs no round then, so it
+// does not matter how regularly the server was heard.
+const sparedLease = 2 * time.Second
+
+// lapsedLocked reports whether a node has been silent for too long.
+func (s *Server) lapsedLocked(now time.Time, x *session) bool {
+	silent := now.Sub(x.pulse.last)
+	if silent > s.leaseOf(x) {
+		return true
+	}
+	has := func(r *record) bool {
+		_, ranges := r.machine.Holdings(x.member.Node)
+		return !r.over && len(ranges) > 0
+	}
+	needs := func(r *record) bool { return !r.machine.Spares(x.member.Node) }
+	return silent > sparedLease && slices.ContainsFunc(s.mu.active, has) && !slices.ContainsFunc(s.mu.active, needs)
 }

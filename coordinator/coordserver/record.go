@@ -38,6 +38,7 @@ type record struct {
 	owner     string    // the name of the token that has, "" in a cluster without keys
 	pass      string    // opens the job's parameters to the nodes that work on it
 	written   written
+	agreed    agreement
 	turned    bool      // it may have changed, and has to be written down
 	delivery  *delivery // of its results, nil if its client writes them
 
@@ -91,6 +92,10 @@ func (r *record) record(events []coordinator.Event) {
 			r.recent = append(r.recent[max(0, len(r.recent)-statusEvents+1):], line)
 		}
 	}
+	r.wakeWatchers()
+}
+
+func (r *record) wakeWatchers() {
 	close(r.changed)
 	r.changed = make(chan struct{})
 }
@@ -112,10 +117,10 @@ func encodeLine(now time.Time, e coordinator.Event) []byte {
 // watchBytes bounds the events of one message of Watch, unless it is a single one.
 const watchBytes = 4 << 20
 
-// piece returns events from number told on, as many as a message takes.
-func (r *record) piece(told int) [][]byte {
+// piece returns events from number told on and before number end, as many as a message takes.
+func (r *record) piece(told, end int) [][]byte {
 	n, bytes := told, 0
-	for n < len(r.events) && (n == told || bytes+len(r.events[n]) <= watchBytes) {
+	for n < end && (n == told || bytes+len(r.events[n]) <= watchBytes) {
 		bytes += len(r.events[n])
 		n++
 	}
@@ -160,8 +165,7 @@ func (r *record) finish(config Config) {
 	r.machine.Forget()
 	r.scans, r.scanned, r.manifests, r.described, r.names = [2][]byte{}, nil, [2][]byte{}, nil, nil
 	config.Logger.Info("job ended", "job", r.id, "phase", phase, "cause", cause)
-	close(r.changed)
-	r.changed = make(chan struct{})
+	r.wakeWatchers()
 }
 
 // report is report.json of a job that is done.

@@ -51,9 +51,9 @@ type Config struct {
 	// Dir is where jobs are written down, so that this coordinator takes them over
 	// when it is started again; empty: they are not.
 	Dir string
-	// Commit has several coordinators remember an entry, which each of them gives to ApplyEntry; nil: this one
+	// Group returns the addresses of several coordinators that remember the jobs together; nil: this one
 	// remembers alone. Lead then says when this one leads.
-	Commit func(entry []byte) error
+	Group func() []string
 	// Vanished reports that no node is at an address any more. It returns within a second or two. nil: nobody
 	// can tell.
 	Vanished func(bind string) bool
@@ -76,7 +76,9 @@ type Server struct {
 	config Config
 	keeper keeper
 	chores sync.WaitGroup // of jobs
-	large  chan struct{}  // has an item for each large message that is being sent
+	used   chan struct{}  // closed with the first job
+	use    sync.Once
+	large  chan struct{} // has an item for each large message that is being sent
 	mu     struct {
 		sync.Mutex
 		sessions map[param.NodeID]*session
@@ -93,6 +95,7 @@ type Server struct {
 		looked    time.Time     // for jobs to forget
 		rests     bool          // another coordinator leads, or this one has not taken up the jobs yet
 		terms     int           // counts the calls of Lead
+		commit    Commit        // of the last call
 		begins    chan struct{} // closed when this one has taken up the jobs, or another one leads; nil if there is nothing to wait for
 		stopped   bool          // no chores are begun any more
 		clock     clock
@@ -103,10 +106,10 @@ type Server struct {
 // New returns a coordinator without members, with the jobs of before. Run makes it watch them.
 func New(config Config) *Server {
 	config.Room, config.Keep = cmp.Or(config.Room, DefaultRoom), cmp.Or(config.Keep, DefaultKeep)
-	s := &Server{config: config, keeper: keeper{dir: config.Dir, wake: make(chan struct{}, 1)}, large: make(chan struct{}, largeSends)}
+	s := &Server{config: config, keeper: keeper{dir: config.Dir, wake: make(chan struct{}, 1)}, used: make(chan struct{}), large: make(chan struct{}, largeSends)}
 	s.mu.sessions, s.mu.jobs, s.mu.sought = map[param.NodeID]*session{}, map[param.JobID]*record{}, map[param.NodeID]bool{}
-	s.mu.rests = config.Commit != nil
-	if config.Dir != "" && config.Commit == nil {
+	s.mu.rests = s.several()
+	if config.Dir != "" && !s.several() {
 		s.takeUpLocked(s.load())
 	}
 	return s
@@ -136,9 +139,11 @@ func (s *Server) tick(at time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.mu.clock.at(at)
-	silent := func(x *session) bool { return now.Sub(x.pulse.last) > s.leaseOf(x) }
+	silent := func(x *session) bool { return s.lapsedLocked(now, x) }
 	for _, x := range s.sessionsLocked(silent) {
-		s.endSessionLocked(x, param.Errorf(param.Stale, "lease ended: nothing was heard for %v", now.Sub(x.pulse.last).Round(10*time.Millisecond)))
+		if silent(x) { // it may have taken over the ranges of the one before
+			s.endSessionLocked(x, param.Errorf(param.Stale, "lease ended: nothing was heard for %v", now.Sub(x.pulse.last).Round(10*time.Millisecond)))
+		}
 	}
 	s.retireLocked()
 	s.welcomeLocked(now)
@@ -237,7 +242,7 @@ func (s *Server) bindsLocked(r *record) bool {
 		return false
 	}
 	over, _ := r.machine.Ended()
-	return r.writing || over && !r.written.outcome || s.config.Commit != nil && slices.ContainsFunc(r.orders, coordinator.Order.Binding)
+	return r.writing || over && !r.written.outcome || s.several() && slices.ContainsFunc(r.orders, coordinator.Order.Binding)
 }
 
 // releaseOrdersLocked sends the first orders of those that wait.

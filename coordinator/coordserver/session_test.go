@@ -82,6 +82,33 @@ func TestPunctual(t *testing.T) {
 	})
 }
 
+// TestSpared: a server whose ranges have copies is missed soon, however it was heard before. If the server with the copies
+// is silent too, that one has its whole lease.
+func TestSpared(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		isAssign := func(m *parleyv1.CoordinatorMessage) bool { return m.GetAssign() != nil }
+		w.connect("t", "trainer").lives().works(isAssign)
+		servers := []*agent{w.connect("a", "ps").lives().works(), w.connect("b", "ps").lives().works()}
+		j := testJob(t)
+		j.Run.Replicas = 2
+		if _, err := w.jobs().Submit(t.Context(), &parleyv1.SubmitRequest{Spec: j.Canonical()}); err != nil {
+			t.Fatal(err)
+		}
+		w.pass(300 * time.Millisecond)
+		for _, s := range servers {
+			for _, m := range s.orders(func(m *parleyv1.CoordinatorMessage) bool { return m.GetCopy() != nil }) {
+				c := m.GetCopy()
+				s.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Copied{Copied: &parleyv1.Copied{Job: c.GetJob(), Range: c.GetRange(), View: c.GetView()}}})
+			}
+			s.beats()
+		}
+		w.pass(sparedLease + 2*tickEvery)
+		if got := w.members(); !slices.Equal(got, []string{"b", "t"}) {
+			t.Errorf("members %v", got)
+		}
+	})
+}
+
 // TestCoordinatorHeldUp: the time in which the coordinator itself did not run does
 // not count against the members, nor against a job.
 func TestCoordinatorHeldUp(t *testing.T) {

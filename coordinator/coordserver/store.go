@@ -55,7 +55,8 @@ type pages struct {
 	events      [][]byte
 	at          int64 // where the events begin in their file: what is behind may be there in part
 	outcome     *parleyv1.Outcome
-	orders      int // how many of the job's orders may be sent then
+	told        agreement // what watchers may be told then
+	orders      int       // how many of the job's orders may be sent then
 	of          *record
 	gone        bool
 }
@@ -106,19 +107,20 @@ func (s *Server) keep(done <-chan struct{}) {
 	}
 }
 
-// writeAll writes what has changed. Jobs that could not be written have a pause, but for the last time.
-func (s *Server) writeAll(last bool) {
+// writeAll writes what has changed, and returns an error if anything could not be written. Jobs that could not be
+// written before have a pause, unless it is urgent.
+func (s *Server) writeAll(urgent bool) (failed error) {
 	s.keeper.flushing.Lock()
 	defer s.keeper.flushing.Unlock()
 	s.mu.Lock()
 	var list []pages
 	s.mu.unwritten = slices.DeleteFunc(s.mu.unwritten, func(r *record) bool {
-		if !last && time.Now().Before(r.written.again) {
+		if !urgent && time.Now().Before(r.written.again) {
 			return false
 		}
 		r.turned = false
 		binds := s.bindsLocked(r)
-		p, changed := r.pages(s.keeper.dir, s.config.Commit != nil)
+		p, changed := r.pages(s.keeper.dir, s.several())
 		switch {
 		case s.mu.jobs[r.id] != r: // it is forgotten
 		case !changed:
@@ -135,39 +137,49 @@ func (s *Server) writeAll(last bool) {
 		list = append(list, pages{dir: filepath.Join(s.keeper.dir, string(id)), gone: true})
 	}
 	s.mu.forgotten = nil
+	commit := s.mu.commit
 	s.mu.Unlock()
 	for _, p := range list {
 		s.keeper.writing.Lock()
 		c, err := p.change()
 		if err == nil {
-			err = s.commit(c)
+			err = s.commit(c, commit)
 		}
 		s.keeper.writing.Unlock()
 		if err != nil {
+			failed = err
 			s.config.Logger.Error("the state of a job could not be written, which is tried again: a coordinator that is restarted now will not know it", "error", err)
 		}
 		if p.of != nil { // a job that is forgotten has none
 			s.wrote(p, err)
 		}
 	}
+	return failed
 }
 
 // rewriteAfter is how long the state of a job waits that could not be written.
 const rewriteAfter = 10 * time.Second
 
 // wrote sends the orders that have waited for the state of a job to be written. If it could not be, it is written anew
-// in a while. The nodes do not wait for a job that is over then.
+// in a while. The nodes do not wait for a job that is over then, unless another coordinator may go on with it.
 func (s *Server) wrote(p pages, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := p.of
 	r.writing = false
+	if s.mu.jobs[r.id] != r { // it is forgotten, or another coordinator leads by now
+		return
+	}
+	if err == nil && s.several() && r.agreed != p.told {
+		r.agreed = p.told
+		r.wakeWatchers()
+	}
 	if err != nil {
 		r.written = written{again: time.Now().Add(rewriteAfter)}
 		s.turnLocked(r)
 		time.AfterFunc(rewriteAfter, s.wake)
 	}
-	if s.mu.jobs[r.id] == r && (err == nil || p.outcome != nil) { // else another coordinator leads by now
+	if err == nil || p.outcome != nil && !s.several() {
 		s.releaseOrdersLocked(r, p.orders)
 	}
 }
@@ -198,7 +210,7 @@ func (r *record) pages(dir string, binding bool) (p pages, changed bool) {
 	for _, line := range p.events {
 		r.written.bytes += int64(len(line)) + 1
 	}
-	r.written.events = len(r.events)
+	r.written.events, p.told = len(r.events), agreement{len(r.events), r.over}
 	if r.over && !r.written.outcome {
 		p.outcome, r.written.outcome = r.outcome, true
 	}
@@ -212,6 +224,13 @@ type written struct {
 	events                        int
 	bytes                         int64     // of the events
 	again                         time.Time // when it is tried again, after a failure
+}
+
+// agreement is what several coordinators remember of a job. Watchers are told no more than that, since the next
+// leader would tell them another story.
+type agreement struct {
+	events int
+	over   bool
 }
 
 // change returns what is to be written.
@@ -263,6 +282,7 @@ func (s *Server) load() (jobs []found) {
 func (s *Server) takeUpLocked(jobs []found) {
 	for _, r := range jobs {
 		r.begin(s.nowLocked())
+		r.agreed = agreement{len(r.events), r.over}
 		s.addLocked(r.record)
 		s.turnLocked(r.record) // it counts the coordinators that it has had
 	}

@@ -61,6 +61,8 @@ type Config struct {
 	Model func(ctx context.Context, name, within string) (dir string, end func(), err error)
 	// Deliver writes the results of a job that is over to its output, if its claim is there.
 	Deliver func(ctx context.Context, m *parleyv1.Deliver) (found bool, err error)
+	// Share has other coordinators copy the model of a job that this node has just written. nil: there are none.
+	Share func(ctx context.Context, job param.JobID)
 	// Coordinator returns the address of the coordinator to register with, empty
 	// while there is none.
 	Coordinator func() string

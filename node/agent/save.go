@@ -44,6 +44,9 @@ func (w *work) save(m *parleyv1.Save) {
 			}
 			model, g, err = w.writeModel(ctx, m)
 		}
+		if share := w.agent.config.Share; err == nil && share != nil {
+			share(ctx, w.id)
+		}
 		if ctx.Err() != nil {
 			return
 		}

@@ -12,7 +12,7 @@ import (
 func (c *Client) Backup(ctx context.Context, each func(name string, data []byte) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := parleyv1.NewJobsClient(c.conn).Backup(ctx, &parleyv1.BackupRequest{})
+	stream, err := c.jobs().Backup(ctx, &parleyv1.BackupRequest{})
 	if err != nil {
 		return err
 	}

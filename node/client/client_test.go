@@ -45,8 +45,8 @@ func (c *coordinator) Describe(context.Context, *parleyv1.DescribeRequest) (*par
 		return nil, param.Errorf(param.Retryable, "it does not answer")
 	}
 	r := &parleyv1.DescribeReply{Coordinator: c.name}
-	for c.group && len(r.Members) < 2 {
-		r.Members = append(r.Members, &parleyv1.Member{Bind: c.name, Roles: []string{"coordinator"}})
+	if c.group {
+		r.Group, r.Members = []string{c.name}, []*parleyv1.Member{{Bind: c.name, Roles: []string{"coordinator"}}}
 	}
 	return r, nil
 }

@@ -51,13 +51,13 @@ func (c *Client) Follow(ctx context.Context, id string, w Watcher) (*parleyv1.Ou
 			return nil, fmt.Errorf("job %s goes on without this command: %w", id, err)
 		case param.KindOf(err) == param.Invalid:
 			return nil, fmt.Errorf("the coordinator at %s does not know the job any more: go on with parley resume: %w", c.coordinator, err)
+		case away >= c.patience() && c.group.several():
+			return nil, fmt.Errorf("no coordinator has led for %v: job %s goes on when a majority of them is back. %s", c.patience(), id, c.group.waits())
 		case away >= c.patience():
 			return nil, fmt.Errorf("the coordinator at %s was lost, and is not back after %v: job %s goes on when it is started again with its data folder; else go on with parley resume", c.coordinator, c.patience(), id)
-		case time.Since(f.heard) >= silentFor:
+		case c.group.several() || time.Since(f.heard) >= silentFor:
 			c.reconnect(ctx)
-			pause = retryLater
-		case len(c.others) > 1: // another one may lead by now
-			c.reconnect(ctx)
+			pause = c.pause()
 		}
 		f.waits()
 		select {
@@ -70,7 +70,7 @@ func (c *Client) Follow(ctx context.Context, id string, w Watcher) (*parleyv1.Ou
 
 // patience is how long the coordinator of a job may be away.
 func (c *Client) patience() time.Duration {
-	if len(c.others) > 1 {
+	if c.group.several() {
 		return groupGoneFor
 	}
 	return goneFor
@@ -94,19 +94,21 @@ func (f *follower) waits() {
 	s := proto.Clone(f.status).(*parleyv1.JobStatus)
 	s.Owner, s.Since = "a coordinator", time.Since(f.heard).Seconds()
 	s.Why = fmt.Sprintf("the one at %s does not answer, and rounds go on meanwhile", f.client.coordinator)
-	if len(f.client.others) > 1 {
-		s.Why += ". Of several coordinators, a majority must be there"
+	if f.client.group.several() {
+		s.Why += ". Of several coordinators, a majority must be there. " + f.client.group.waits()
 	}
 	f.watcher.Status(s)
 }
 
 // watch follows one stream until the outcome or its end.
 func (f *follower) watch(ctx context.Context) (*parleyv1.Outcome, error) {
+	ctx, heard, end := f.client.group.attend(ctx, f.client.bind)
+	defer end()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	silence := time.AfterFunc(silentFor, func() { cancel(errors.New("it was silent for 5 s")) })
 	defer silence.Stop()
-	stream, err := parleyv1.NewJobsClient(f.client.conn).Watch(ctx, &parleyv1.WatchRequest{Job: f.id})
+	stream, err := f.client.jobs().Watch(ctx, &parleyv1.WatchRequest{Job: f.id})
 	if err != nil {
 		return nil, err
 	}
@@ -120,6 +122,8 @@ func (f *follower) watch(ctx context.Context) (*parleyv1.Outcome, error) {
 			return nil, err
 		}
 		silence.Reset(silentFor)
+		heard()
+		f.client.group.join(m.GetGroup())
 		if received++; received > 1 { // one that says a word and falls silent is not back
 			f.heard = time.Now()
 		}

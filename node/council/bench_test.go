@@ -152,7 +152,7 @@ func (s *benchSeat) stop() {
 func (s *benchSeat) others() (others []Member) {
 	for _, o := range s.seats {
 		if c := o.council.Load(); o != s && c != nil {
-			others = append(others, Member{ID: c.ID(), Belong: c.Belongs()})
+			others = append(others, Member{ID: c.ID(), Address: c.ID().String(), Belong: c.Belongs()})
 		}
 	}
 	return others
@@ -187,7 +187,8 @@ func (s *benchSeat) fetch(_ context.Context, from ID, index uint64) error {
 func (s *benchSeat) say(size int) {
 	entry, err := json.Marshal(coordserver.Change{Job: "new", Files: []coordserver.File{{Name: "state.json", Data: make([]byte, size)}}})
 	if err == nil {
-		err = s.council.Load().Propose(s.b.Context(), entry)
+		_, term := s.council.Load().Leader()
+		err = s.council.Load().Propose(s.b.Context(), term, entry)
 	}
 	if err != nil {
 		s.b.Fatal(err)

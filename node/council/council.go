@@ -4,23 +4,20 @@
 // order. package node makes a Council for each coordinator that was told to be one of several, and gives it
 // the network and what gossip knows.
 //
-// A group begins with one member, and the leader takes others in until there are enough. Members are known
+// A group begins with one member, and the leader takes others in until there are as many as they ask for. Members are known
 // by numbers that they keep in their data folders, and not by their addresses.
 //
 // Only this package imports go.etcd.io/raft. A Council is safe for concurrent use. Run owns the goroutines.
 package council
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -30,11 +27,6 @@ import (
 
 	"parley/internal/param"
 )
-
-// ID numbers a member. It is kept in the data folder.
-type ID uint64
-
-func (id ID) String() string { return fmt.Sprintf("%012x", uint64(id)) }
 
 // The leader speaks at each tick. Who has not heard it for electionTicks wants another one.
 const (
@@ -47,7 +39,7 @@ const (
 // Config says what a member does, and whom it knows.
 type Config struct {
 	Dir  string // for the member's number and log
-	Size int    // the members that the group is to have
+	Size int    // the members that the group is to have; 0 leaves that to those who want to join
 	// Old says that there are jobs of before, which the group has to begin with.
 	Old bool
 	// Others returns the coordinators that gossip tells of, without this one.
@@ -64,37 +56,41 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Member is what gossip tells of a coordinator.
-type Member struct {
-	ID     ID
-	Belong bool // it is in a group
-	Old    bool // as in Config
-}
-
 // Council is one member of the group. Run drives it by ticks, looks and turns.
 type Council struct {
 	config   Config
 	id       ID
 	journal  *journal
-	first    bool          // this member has begun the group, and others need what it had before
 	wake     chan struct{} // there may be something for a turn
 	hand     hand
 	echo     echo
 	founding bool // at the last look, this member was the one to begin the group
+	growing  bool // it leads, and another member is on its way in
 	tired    bool // something has failed, and is tried again after the next look
 	stuck    bool // something could not be written, and was not since
 
 	mu struct {
 		sync.Mutex
-		node    *raft.RawNode // nil before the member is in a group
-		members *raftpb.ConfState
-		leader  ID
-		term    uint64
-		leads   bool
-		applied uint64
-		waits   map[uint64]chan error // for proposals of this member, by their numbers
-		last    uint64                // number of a proposal
+		node      *raft.RawNode // nil before the member is in a group
+		members   *raftpb.ConfState
+		changed   uint64 // the entry that has changed them last
+		leader    ID
+		term      uint64
+		leads     bool
+		applied   uint64
+		waits     map[uint64]chan error // for proposals of this member, by their numbers
+		last      uint64                // number of a proposal
+		ticks     int                   // since the start
+		heard     map[ID]int            // the tick at which each member has spoken last
+		addresses map[ID]string         // see addresses.go
+		damage    error                 // why the member cannot go on
 	}
+}
+
+// Exists reports whether a folder is that of a member of a group.
+func Exists(dir string) bool {
+	info, err := os.Stat(filepath.Join(dir, logFile))
+	return err == nil && info.Size() > 0
 }
 
 // New reads what the member has remembered. Run makes it work.
@@ -107,7 +103,8 @@ func New(config Config) (*Council, error) {
 
 func restore(config Config, d disk) (*Council, error) {
 	c := &Council{config: config, wake: make(chan struct{}, 1), echo: echo{last: map[ID]heartbeat{}}}
-	c.mu.waits, c.mu.members = map[uint64]chan error{}, &raftpb.ConfState{}
+	c.mu.waits, c.mu.members, c.mu.heard = map[uint64]chan error{}, &raftpb.ConfState{}, map[ID]int{}
+	c.mu.addresses = readAddresses(d)
 	var err error
 	if c.journal, err = openJournal(d); err != nil {
 		return nil, fmt.Errorf("log of the coordinators in %s: %w", config.Dir, err)
@@ -121,30 +118,6 @@ func restore(config Config, d disk) (*Council, error) {
 	return c, nil
 }
 
-// identify reads the member's number, or draws one for a member that is new.
-func (c *Council) identify(d disk) error {
-	f, err := d.open("id")
-	if err != nil {
-		return err
-	}
-	text, err := io.ReadAll(f)
-	if err = errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	if len(text) == 0 && c.journal.size == 0 {
-		c.id = draw()
-		f, err := replace(d, "id", func(f file) error { _, err := io.WriteString(f, c.id.String()+"\n"); return err })
-		if err != nil {
-			return err
-		}
-		return f.Close()
-	}
-	if c.id, err = ParseID(strings.TrimSpace(string(text))); err != nil || c.id == 0 {
-		return param.Errorf(param.Invalid, "%s has no number of a coordinator: remove the folder %s, and this one joins the others anew", filepath.Join(c.config.Dir, "id"), c.config.Dir)
-	}
-	return nil
-}
-
 // belongLocked makes the member one of a group, which knows what is in its log.
 func (c *Council) belongLocked() (err error) {
 	if _, c.mu.members, err = c.journal.memory.InitialState(); err != nil {
@@ -154,9 +127,9 @@ func (c *Council) belongLocked() (err error) {
 	if err != nil {
 		return err
 	}
-	c.mu.applied = first - 1
+	c.mu.applied, c.mu.changed = first-1, 0
 	c.mu.node, err = raft.NewRawNode(&raft.Config{ID: uint64(c.id), ElectionTick: electionTicks, HeartbeatTick: 1, Storage: storage{c.journal.memory, c},
-		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 64, CheckQuorum: true, PreVote: true, DisableProposalForwarding: true, Logger: quiet{c.config.Logger}})
+		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 64, CheckQuorum: true, PreVote: true, DisableProposalForwarding: true, StepDownOnRemoval: true, Logger: quiet{c.config.Logger}})
 	return err
 }
 
@@ -169,6 +142,9 @@ type storage struct {
 
 // Snapshot implements raft.Storage. The library calls it from its own methods, so the lock is held.
 func (s storage) Snapshot() (*raftpb.Snapshot, error) {
+	if s.council.mu.applied < s.council.mu.changed { // the members are ahead of the folder
+		return nil, raft.ErrSnapshotTemporarilyUnavailable
+	}
 	snapshot, err := s.CreateSnapshot(s.council.mu.applied, s.council.mu.members, nil)
 	if errors.Is(err, raft.ErrSnapOutOfDate) {
 		snapshot, err = s.MemoryStorage.Snapshot()
@@ -212,7 +188,7 @@ func (c *Council) Run(ctx context.Context) error {
 		case <-tick.C:
 			c.tick()
 		case <-look.C:
-			if err := c.look(); err != nil {
+			if err := cmp.Or(c.damaged(), c.look()); err != nil {
 				return err
 			}
 		case <-c.wake:
@@ -222,54 +198,15 @@ func (c *Council) Run(ctx context.Context) error {
 
 // tick lets the library know that time has passed.
 func (c *Council) tick() {
+	if c.growing {
+		c.grow()
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.mu.node != nil {
+	if c.mu.ticks++; c.mu.node != nil {
 		c.mu.node.Tick()
+		c.resignIfDeafLocked()
 	}
-}
-
-// look does what depends on the coordinators that gossip tells of: a member founds a group, or has others join.
-// What could not be stored is tried again.
-func (c *Council) look() error {
-	c.tired = false
-	if c.Belongs() {
-		c.invite()
-		return nil
-	}
-	sure := c.founding || c.config.Size == 1
-	if c.founding = c.founds(); !c.founding || !sure { // gossip may not know all of them yet
-		return nil
-	}
-	c.config.Logger.Info("this coordinator begins a group", "id", c.id, "size", c.config.Size)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.mu.node != nil { // another member has spoken to it just now
-		return nil
-	}
-	c.first = c.config.Old
-	if err := c.belongLocked(); err != nil {
-		return err
-	}
-	return c.mu.node.Bootstrap([]raft.Peer{{ID: uint64(c.id)}})
-}
-
-// founds decides whether this member is the one that begins the group. All that know the same coordinators
-// decide alike: the one with jobs of before, or the one with the lowest number when all are there.
-func (c *Council) founds() bool {
-	others := c.config.Others()
-	if slices.ContainsFunc(others, func(m Member) bool { return m.Belong }) {
-		return false
-	}
-	old := slices.ContainsFunc(others, func(m Member) bool { return m.Old })
-	switch {
-	case c.config.Size == 1, c.config.Old && !old:
-		return true
-	case c.config.Old:
-		c.config.Logger.Warn("several coordinators have jobs of before: give all but one of them an empty --data-dir")
-		return false
-	}
-	return !old && len(others)+1 >= c.config.Size && !slices.ContainsFunc(others, func(m Member) bool { return m.ID < c.id })
 }
 
 // Step takes a message of another member.
@@ -289,8 +226,23 @@ func (c *Council) Step(message []byte) error {
 			return err
 		}
 	}
+	if last, _ := c.journal.memory.LastIndex(); m.GetType() == raftpb.MessageType_MsgHeartbeat && m.GetCommit() > last {
+		c.mu.damage = param.Errorf(param.Corrupt, "%s lacks entries that this coordinator has had: it is damaged, or an older copy: %s",
+			filepath.Join(c.config.Dir, logFile), joinAnew(c.id.String()))
+	}
+	if c.mu.damage != nil {
+		return c.mu.damage
+	}
+	c.mu.heard[ID(m.GetFrom())] = c.mu.ticks
 	_ = c.mu.node.Step(m) // it refuses what is out of date, which is nobody's fault
 	return nil
+}
+
+// damaged returns why the member must not take part any more, nil if it may.
+func (c *Council) damaged() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.mu.damage
 }
 
 // poke has Run take a turn.
@@ -301,41 +253,10 @@ func (c *Council) poke() {
 	}
 }
 
-// Propose has all members apply an entry, and returns when this one has. An error that is param.Retryable says that
-// nobody knows whether they will.
-func (c *Council) Propose(ctx context.Context, data []byte) error {
-	number, done, err := c.propose(data)
-	if err != nil {
-		return err
-	}
-	c.poke()
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		delete(c.mu.waits, number)
-		return param.Errorf(param.Retryable, "a majority of the coordinators has not answered")
-	}
-}
-
-// propose gives an entry to the library, and returns where this member says that it has applied it.
-func (c *Council) propose(data []byte) (number uint64, done chan error, err error) {
+// Has reports whether this member has applied an entry, and all before it, since it was started. Before, its folder
+// may have had more, and an older state comes back for a moment.
+func (c *Council) Has(index uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.mu.leads {
-		return 0, nil, param.Errorf(param.Retryable, "this coordinator does not lead any more")
-	}
-	c.mu.last++
-	text, err := json.Marshal(proposal{By: c.id, Number: c.mu.last, Data: data})
-	if err == nil {
-		err = c.mu.node.Propose(text)
-	}
-	if err != nil {
-		return 0, nil, param.Errorf(param.Retryable, "the coordinators do not agree: %w", err)
-	}
-	done = make(chan error, 1)
-	c.mu.waits[c.mu.last] = done
-	return c.mu.last, done, nil
+	return c.mu.applied >= index
 }

@@ -27,6 +27,7 @@ type group struct {
 	t    *testing.T
 	size int
 	dirs string
+	ends chan error // takes the errors with which members end; nil: there are to be none
 
 	mu    sync.Mutex
 	lives map[ID]*member
@@ -83,7 +84,7 @@ func (g *group) start(name string, old bool) *member {
 			defer g.mu.Unlock()
 			for id, o := range g.lives {
 				if o != m && !g.cut[id] && !g.cut[m.id] {
-					others = append(others, Member{ID: id, Belong: o.Belongs(), Old: o.old})
+					others = append(others, Member{ID: id, Address: o.name, Size: o.config.Size, Belong: o.Belongs(), Old: o.old})
 				}
 			}
 			return others
@@ -133,7 +134,9 @@ func (g *group) start(name string, old bool) *member {
 	g.mu.Unlock()
 	go func() {
 		defer close(m.done)
-		if err := m.Run(ctx); err != nil {
+		if err := m.Run(ctx); err != nil && g.ends != nil {
+			g.ends <- err
+		} else if err != nil {
 			g.t.Error(err)
 		}
 	}()
@@ -186,7 +189,8 @@ func (m *member) has() []string {
 func (m *member) propose(text string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
-	return m.Propose(ctx, []byte(text))
+	_, term := m.Leader()
+	return m.Propose(ctx, term, []byte(text))
 }
 
 // TestGroup: three coordinators remember the same, whichever of them ends and comes back, and one that is
@@ -312,11 +316,11 @@ func TestGrows(t *testing.T) {
 	g.until("three members that know all", func() bool { return len(old.Members()) == 3 && len(last.has()) == 5 })
 	g.stop(last)
 	leader, _ := g.leader()
-	if err := leader.Remove(last.id); err != nil {
+	if err := leader.Remove(t.Context(), last.id); err != nil {
 		t.Fatal(err)
 	}
 	g.until("two members", func() bool { return len(leader.Members()) == 2 })
-	if err := leader.Remove(77); param.KindOf(err) != param.Invalid {
+	if err := leader.Remove(t.Context(), 77); param.KindOf(err) != param.Invalid {
 		t.Errorf("a member that there is not: %v", err)
 	}
 }

@@ -15,10 +15,8 @@ func (f smallFile) Sync() error {
 // TestSlowDisk: the leader stays while its disk or those of the others are slow. If its disk hangs, another one leads.
 func TestSlowDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newGroup(t, 3)
-		all := []*member{g.start("a", false), g.start("b", false), g.start("c", false)}
-		leader, _ := g.leader()
-		g.until("three members", func() bool { return len(leader.Members()) == 3 })
+		g, leader, others := three(t)
+		all := append(others, leader)
 		for _, leads := range []bool{true, false} {
 			time.Sleep(time.Second)
 			for _, m := range all {

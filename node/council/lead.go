@@ -1,34 +1,14 @@
 package council
 
 import (
-	"crypto/rand"
-	"encoding/binary"
-	"fmt"
-	"log/slog"
+	"context"
+	"encoding/json"
 	"slices"
-	"strconv"
 
 	"go.etcd.io/raft/v3"
-	"go.etcd.io/raft/v3/raftpb"
 
 	"parley/internal/param"
 )
-
-// draw returns a number that no other member has. It has few enough digits for people.
-func draw() ID {
-	var b [8]byte
-	rand.Read(b[2:])
-	return ID(binary.BigEndian.Uint64(b[:])) | 1
-}
-
-// ParseID reads the number of a member as people write it.
-func ParseID(text string) (ID, error) {
-	n, err := strconv.ParseUint(text, 16, 64)
-	if err != nil {
-		return 0, param.Errorf(param.Invalid, "%q is no number of a coordinator: parley coordinators lists them", text)
-	}
-	return ID(n), nil
-}
 
 // follow notes who leads. This member begins to when it has applied an entry of its own term: then it knows all
 // that was decided before.
@@ -36,13 +16,15 @@ func (c *Council) follow() {
 	c.mu.Lock()
 	before, status := c.mu.leads, c.mu.node.BasicStatus()
 	c.mu.leader, c.mu.term = ID(status.Lead), status.HardState.GetTerm()
+	if !slices.Contains(c.votersLocked(), c.id) { // the library does not notice when such a member hears its leader no more
+		c.mu.leader = 0
+	}
 	term, _ := c.journal.memory.Term(c.mu.applied)
 	leads := status.RaftState == raft.StateLeader && term == c.mu.term && !c.stuck
 	c.mu.leads = leads
 	c.mu.Unlock()
 	if leads != before {
-		c.config.Logger.Info("coordinators", "id", c.id, "leads", leads, "term", status.HardState.GetTerm())
-		c.config.Lead(leads)
+		c.announce(leads)
 	}
 }
 
@@ -53,7 +35,34 @@ func (c *Council) yield() {
 	c.mu.leads, c.mu.leader = false, 0
 	c.mu.Unlock()
 	if leads {
-		c.config.Lead(false)
+		c.announce(false)
+	}
+}
+
+// announce tells that this member begins to lead, or ends. Nobody waits for its earlier proposals then.
+func (c *Council) announce(leads bool) {
+	c.mu.Lock()
+	term := c.mu.term
+	for _, wait := range c.mu.waits {
+		wait <- errLeadsNoMore
+	}
+	clear(c.mu.waits)
+	c.mu.Unlock()
+	c.config.Logger.Info("coordinators", "id", c.id, "leads", leads, "term", term)
+	c.config.Lead(leads)
+}
+
+var errLeadsNoMore = param.Errorf(param.Retryable, "this coordinator does not lead any more")
+
+// resignIfDeafLocked ends the lead of a member that has not heard a majority for electionTicks. The others may still
+// hear it, and choose no other leader while they do. The library would take up to twice as long to notice, so its clock
+// is put forward until it has.
+func (c *Council) resignIfDeafLocked() {
+	if c.mu.ticks < electionTicks || c.majorityLocked(c.votersLocked(), c.mu.ticks-electionTicks) {
+		return
+	}
+	for i := 0; i < 2*electionTicks && c.mu.node.BasicStatus().RaftState == raft.StateLeader; i++ {
+		c.mu.node.Tick()
 	}
 }
 
@@ -76,84 +85,59 @@ func (c *Council) Leader() (id ID, term uint64) {
 	return c.mu.leader, 0
 }
 
-// Belongs reports whether the member is in a group.
-func (c *Council) Belongs() bool {
+// proposal is an entry, with the number by which the member that has proposed it waits for it.
+type proposal struct {
+	By     ID
+	Number uint64
+	Data   []byte
+}
+
+// Propose has all members apply an entry, and returns when this one has. It refuses unless this member still leads in
+// the term, since another one may have decided something in between. An error that is param.Retryable says that nobody
+// knows whether the entry will be applied.
+func (c *Council) Propose(ctx context.Context, term uint64, data []byte) error {
+	number, done, err := c.propose(term, data)
+	if err != nil {
+		return err
+	}
+	c.poke()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.mu.waits, number)
+		return param.Errorf(param.Retryable, "a majority of the coordinators has not answered")
+	}
+}
+
+// propose gives an entry to the library, and returns where this member says that it has applied it.
+func (c *Council) propose(term uint64, data []byte) (number uint64, done chan error, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.mu.node != nil
+	if !c.mu.leads || c.mu.term != term {
+		return 0, nil, errLeadsNoMore
+	}
+	c.mu.last++
+	text, err := json.Marshal(proposal{By: c.id, Number: c.mu.last, Data: data})
+	if err == nil {
+		err = c.mu.node.Propose(text)
+	}
+	if err != nil {
+		return 0, nil, param.Errorf(param.Retryable, "the coordinators do not agree: %w", err)
+	}
+	done = make(chan error, 1)
+	c.mu.waits[c.mu.last] = done
+	return c.mu.last, done, nil
 }
 
-// Has reports whether this member has applied an entry, and all before it, since it was started. Before, its folder
-// may have had more, and an older state comes back for a moment.
-func (c *Council) Has(index uint64) bool {
+// answer tells who waits for a proposal that it was applied.
+func (c *Council) answer(p *proposal, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.mu.applied >= index
-}
-
-// Members returns the numbers of all members.
-func (c *Council) Members() (ids []ID) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, id := range c.mu.members.GetVoters() {
-		ids = append(ids, ID(id))
-	}
-	slices.Sort(ids)
-	return ids
-}
-
-// invite has a coordinator join the group, if it has too few members.
-func (c *Council) invite() {
-	members := c.Members()
-	if _, term := c.Leader(); term == 0 || len(members) >= c.config.Size {
-		return
-	}
-	for _, m := range c.config.Others() {
-		if !m.Belong && !m.Old && !slices.Contains(members, m.ID) {
-			c.config.Logger.Info("a coordinator joins the group", "id", m.ID)
-			c.change(raftpb.ConfChangeType_ConfChangeAddNode, m.ID)
-			return // one at a time
-		}
+	if wait := c.mu.waits[p.Number]; p.By == c.id && wait != nil {
+		wait <- err
+		delete(c.mu.waits, p.Number)
 	}
 }
-
-func (c *Council) change(kind raftpb.ConfChangeType, id ID) {
-	defer c.poke()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	n := uint64(id)
-	if err := c.mu.node.ProposeConfChange(&raftpb.ConfChange{Type: &kind, NodeId: &n}); err != nil {
-		c.config.Logger.Warn("the group of coordinators does not change", "error", err)
-	}
-}
-
-// Remove takes a member out of the group, for instance one whose machine is gone.
-func (c *Council) Remove(id ID) error {
-	members := c.Members()
-	switch _, term := c.Leader(); {
-	case term == 0:
-		return param.Errorf(param.NotOwner, "this coordinator does not lead")
-	case !slices.Contains(members, id):
-		return param.Errorf(param.Invalid, "there is no coordinator %v: the coordinators are %v", id, members)
-	case len(members) == 1:
-		return param.Errorf(param.Invalid, "coordinator %v is the only one", id)
-	}
-	c.change(raftpb.ConfChangeType_ConfChangeRemoveNode, id)
-	return nil
-}
-
-// quiet passes on what the library has to say that people should know.
-type quiet struct{ *slog.Logger }
-
-func (q quiet) Debug(...any)                {}
-func (q quiet) Debugf(string, ...any)       {}
-func (q quiet) Info(...any)                 {}
-func (q quiet) Infof(string, ...any)        {}
-func (q quiet) Warning(v ...any)            { q.Logger.Debug("raft: " + fmt.Sprint(v...)) }
-func (q quiet) Warningf(f string, v ...any) { q.Logger.Debug("raft: " + fmt.Sprintf(f, v...)) }
-func (q quiet) Error(v ...any)              { q.Logger.Warn("raft: " + fmt.Sprint(v...)) }
-func (q quiet) Errorf(f string, v ...any)   { q.Logger.Warn("raft: " + fmt.Sprintf(f, v...)) }
-func (q quiet) Fatal(v ...any)              { panic("raft: " + fmt.Sprint(v...)) }
-func (q quiet) Fatalf(f string, v ...any)   { panic("raft: " + fmt.Sprintf(f, v...)) }
-func (q quiet) Panic(v ...any)              { panic("raft: " + fmt.Sprint(v...)) }
-func (q quiet) Panicf(f string, v ...any)   { panic("raft: " + fmt.Sprintf(f, v...)) }

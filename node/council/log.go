@@ -20,6 +20,9 @@ const (
 	snapshotRecord
 )
 
+// logFile is the name of the log in a member's folder.
+const logFile = "log"
+
 // compactBytes is the size of the log file from which on it is written anew, without what all have.
 const compactBytes = 16 << 20
 
@@ -37,7 +40,7 @@ type journal struct {
 func openJournal(d disk) (*journal, error) {
 	j := &journal{disk: d, limit: compactBytes, memory: raft.NewMemoryStorage()}
 	var err error
-	if j.file, err = d.open("log"); err != nil {
+	if j.file, err = d.open(logFile); err != nil {
 		return nil, err
 	}
 	j.size, err = j.read()
@@ -148,6 +151,12 @@ func (j *journal) save(r *raft.Ready) error {
 	return j.file.Sync()
 }
 
+// whole reports whether the log still begins with the first entry of the group.
+func (j *journal) whole() bool {
+	first, _ := j.memory.FirstIndex()
+	return first == 1
+}
+
 // compact writes the file anew without the entries up to an index, whose effects are in the members' folders. A
 // member that needs one of them copies a folder.
 func (j *journal) compact(index uint64, members *raftpb.ConfState) error {
@@ -178,7 +187,7 @@ func (j *journal) compact(index uint64, members *raftpb.ConfState) error {
 	}
 	next := *j
 	next.size = 0
-	next.file, err = replace(j.disk, "log", func(f file) error {
+	next.file, err = replace(j.disk, logFile, func(f file) error {
 		next.file = f
 		err := errors.Join(next.append(snapshotRecord, snapshot), next.append(stateRecord, state))
 		for _, e := range entries {
@@ -190,6 +199,6 @@ func (j *journal) compact(index uint64, members *raftpb.ConfState) error {
 		return err
 	}
 	old := j.file
-	*j = next
+	j.file, j.size = next.file, next.size
 	return old.Close()
 }

@@ -26,7 +26,9 @@ type world struct {
 	cut    map[[2]*seat]bool // what the first sends to the second is lost
 	faults faults
 	wrong  error // the first thing that must not happen
-	jobs   *jobs // that the coordinators have, or nil
+	// replacing says that a member is to be taken out, and is not gone yet.
+	replacing bool
+	jobs      *jobs // that the coordinators have, or nil
 
 	// decided has what all have applied, in order, and at says where something is in it.
 	decided []string
@@ -42,7 +44,7 @@ type faults struct {
 	PowerCuts, Stops, Pauses, Full, Slow int
 	Torn                                 int // logs that ended within a record, or before
 	Unapplied                            int // entries that had to come again, since the disk was full
-	Replaced                             int // members whose disk is gone
+	Replaced                             int // members that were taken out
 	Decided, Leaders, Copied, Compacts   int
 }
 
@@ -192,7 +194,7 @@ func (s *seat) burn() bool {
 func (s *seat) others() (others []Member) {
 	for _, o := range s.world.seats {
 		if o != s && o.process != nil && !s.world.cut[[2]*seat{o, s}] {
-			others = append(others, Member{ID: o.process.id, Belong: o.process.Belongs()})
+			others = append(others, Member{ID: o.process.id, Address: o.process.id.String(), Belong: o.process.Belongs()})
 		}
 	}
 	return others
@@ -314,7 +316,7 @@ func (s *seat) say() string {
 	w.said++
 	text := fmt.Sprintf("%d by %d", w.said, s.name)
 	w.by[text] = s.leading
-	_, done, err := s.process.propose([]byte(text))
+	_, done, err := s.process.propose(s.leading, []byte(text))
 	if err != nil { // it leads no more
 		return ""
 	}

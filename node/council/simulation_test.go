@@ -107,6 +107,9 @@ func (w *world) talk() {
 
 // agree reports whether there are three members that know the same.
 func (w *world) agree() bool {
+	if w.replacing {
+		return false
+	}
 	for _, s := range w.seats {
 		if !s.gone && (s.process == nil || s.known < len(w.decided) || len(s.process.Members()) != 3) {
 			return false
@@ -178,10 +181,11 @@ func (w *world) separate(s *seat) {
 	}
 }
 
-// replace takes a member's disk away. Somebody has the others dismiss it, and a new one comes.
+// replace has somebody take a member out, and a new one comes. The member has lost its disk, or it works on until it is out.
+// Then it may be the leader.
 func (w *world) replace(s *seat) {
-	leader := w.leader()
-	if leader == nil || leader == s || !s.process.Belongs() || len(leader.process.Members()) < 3 ||
+	leader, lost := w.leader(), w.Chance(0.5)
+	if leader == nil || leader == s && lost || w.replacing || !slices.Contains(leader.process.Members(), s.process.id) || len(leader.process.Members()) < 3 ||
 		slices.ContainsFunc(leader.process.Members(), func(id ID) bool {
 			return !slices.ContainsFunc(w.seats, func(o *seat) bool { return !o.gone && o.process != nil && o.process.id == id })
 		}) {
@@ -189,18 +193,23 @@ func (w *world) replace(s *seat) {
 	}
 	w.faults.Replaced++
 	id := s.process.id
-	s.down(false)
-	s.gone = true
+	end := func() { s.down(false); s.gone = true }
+	if w.replacing = true; lost {
+		end()
+	}
 	w.add()
 	var dismiss func()
 	dismiss = func() {
-		if l := w.leader(); l == nil || slices.Contains(l.process.Members(), id) {
-			if l != nil {
-				_ = l.process.Remove(id) // it may lead no more
-				l.turn()
-			}
-			w.After(time.Second, dismiss)
+		l := w.leader()
+		if l != nil && !slices.Contains(l.process.Members(), id) {
+			w.After(w.UpTo(2*time.Second), func() { end(); w.replacing = false })
+			return
 		}
+		if l != nil {
+			_, _ = l.process.remove(id, l.process.mu.ticks-electionTicks) // it may lead no more
+			l.turn()
+		}
+		w.After(time.Second, dismiss)
 	}
 	dismiss()
 }

@@ -86,7 +86,7 @@ func (c *Council) do(ctx context.Context) error {
 }
 
 // joinLocked changes the group, if an entry says so. It does not wait until the entries before are applied: the library
-// has to know the members, and what an entry says of them can be done twice.
+// has to know the members.
 func (c *Council) joinLocked(e *raftpb.Entry) error {
 	if e.GetType() != raftpb.EntryType_EntryConfChange {
 		return nil
@@ -95,7 +95,10 @@ func (c *Council) joinLocked(e *raftpb.Entry) error {
 	if err := proto.Unmarshal(e.GetData(), change); err != nil {
 		return err
 	}
-	c.mu.members = c.mu.node.ApplyConfChange(change)
+	c.mu.members, c.mu.changed = c.mu.node.ApplyConfChange(change), e.GetIndex()
+	if c.mu.leads {
+		c.config.Logger.Info("the group of coordinators has changed", "members", c.votersLocked())
+	}
 	return nil
 }
 
@@ -178,13 +181,6 @@ func (c *Council) forget() error {
 	return c.belongLocked()
 }
 
-// proposal is an entry, with the number by which the member that has proposed it waits for it.
-type proposal struct {
-	By     ID
-	Number uint64
-	Data   []byte
-}
-
 func (c *Council) apply(e *raftpb.Entry) error {
 	if e.GetType() == raftpb.EntryType_EntryNormal && len(e.GetData()) > 0 {
 		var p proposal
@@ -203,24 +199,14 @@ func (c *Council) apply(e *raftpb.Entry) error {
 	return nil
 }
 
-func (c *Council) answer(p *proposal, err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if wait := c.mu.waits[p.Number]; p.By == c.id && wait != nil {
-		wait <- err
-		delete(c.mu.waits, p.Number)
-	}
-}
-
 // compact makes the log short when it has become long. It waits until this member has applied what it has in hand, or most
-// of the log would stay.
+// of the log would stay. The first leader does so at once: newcomers then copy its folder, which may have jobs of before.
 func (c *Council) compact() error {
 	c.mu.Lock()
 	applied, members, leads := c.mu.applied, c.mu.members, c.mu.leads
 	c.mu.Unlock()
-	if len(c.hand.queue) > 0 || c.journal.size <= c.journal.limit && !(c.first && leads) {
+	if len(c.hand.queue) > 0 || c.journal.size <= c.journal.limit && !(leads && c.journal.whole()) {
 		return nil
 	}
-	c.first = false
 	return c.journal.compact(applied, members)
 }

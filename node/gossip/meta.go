@@ -31,9 +31,10 @@ type Meta struct {
 	Council Seat `json:"c,omitzero"`
 }
 
-// Seat is what a coordinator tells of itself that is one of several.
+// Seat is what a coordinator tells of itself that is one of several. A coordinator that works alone only says whether it is Old.
 type Seat struct {
 	ID      uint64 `json:"i"`
+	Size    int    `json:"n,omitempty"` // of the group that it was started for
 	Belongs bool   `json:"b,omitempty"` // it is in a group
 	Old     bool   `json:"o,omitempty"` // it has jobs of before, with which the group has to begin
 	Leads   uint64 `json:"l,omitempty"` // the term in which it leads, 0 if it does not

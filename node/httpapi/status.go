@@ -23,6 +23,7 @@ type Member struct {
 	Silent  float64  `json:"silent"`  // seconds since it was heard
 	Workers []string `json:"workers"` // job/number, of jobs that run
 	Ranges  []string `json:"ranges"`
+	Copies  []string `json:"copies,omitempty"` // of ranges, that could take over
 	// In a cluster with keys, when the node's certificate ends, in seconds since 1970, and whether it should
 	// have been renewed by now.
 	CertificateEnds int64 `json:"certificate_ends,omitempty"`

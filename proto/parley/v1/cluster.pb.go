@@ -100,7 +100,8 @@ type DescribeReply struct {
 	Version       string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
 	Members       []*Member              `protobuf:"bytes,6,rep,name=members,proto3" json:"members,omitempty"`
 	Protocol      uint32                 `protobuf:"varint,7,opt,name=protocol,proto3" json:"protocol,omitempty"`
-	Waits         string                 `protobuf:"bytes,8,opt,name=waits,proto3" json:"waits,omitempty"` // for which coordinators, if no majority of several is there
+	Waits         string                 `protobuf:"bytes,8,opt,name=waits,proto3" json:"waits,omitempty"` // what a coordinator of a group waits for, if it knows no leader
+	Group         []string               `protobuf:"bytes,9,rep,name=group,proto3" json:"group,omitempty"` // bind addresses of the coordinators that remember the jobs together, if there are such
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -189,6 +190,13 @@ func (x *DescribeReply) GetWaits() string {
 		return x.Waits
 	}
 	return ""
+}
+
+func (x *DescribeReply) GetGroup() []string {
+	if x != nil {
+		return x.Group
+	}
+	return nil
 }
 
 type Member struct {
@@ -492,6 +500,7 @@ type WatchReply struct {
 	Events        [][]byte               `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"` // JSON, a line of events.jsonl each
 	Status        *JobStatus             `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"`
 	Outcome       *Outcome               `protobuf:"bytes,3,opt,name=outcome,proto3" json:"outcome,omitempty"` // set in the last message
+	Group         []string               `protobuf:"bytes,4,rep,name=group,proto3" json:"group,omitempty"`     // as in DescribeReply: the group may change while a job runs
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -543,6 +552,13 @@ func (x *WatchReply) GetStatus() *JobStatus {
 func (x *WatchReply) GetOutcome() *Outcome {
 	if x != nil {
 		return x.Outcome
+	}
+	return nil
+}
+
+func (x *WatchReply) GetGroup() []string {
+	if x != nil {
+		return x.Group
 	}
 	return nil
 }
@@ -753,6 +769,7 @@ type MemberStatus struct {
 	Ranges          []string               `protobuf:"bytes,6,rep,name=ranges,proto3" json:"ranges,omitempty"`
 	CertificateEnds int64                  `protobuf:"varint,7,opt,name=certificate_ends,json=certificateEnds,proto3" json:"certificate_ends,omitempty"` // as in Heartbeat
 	CertificateLate bool                   `protobuf:"varint,8,opt,name=certificate_late,json=certificateLate,proto3" json:"certificate_late,omitempty"`
+	Copies          []string               `protobuf:"bytes,9,rep,name=copies,proto3" json:"copies,omitempty"` // of ranges, that could take over: "job/range"
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -841,6 +858,13 @@ func (x *MemberStatus) GetCertificateLate() bool {
 		return x.CertificateLate
 	}
 	return false
+}
+
+func (x *MemberStatus) GetCopies() []string {
+	if x != nil {
+		return x.Copies
+	}
+	return nil
 }
 
 type JobStatus struct {
@@ -1735,6 +1759,94 @@ func (x *CopyRequest) GetApplied() uint64 {
 	return 0
 }
 
+type KeepRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	From          uint64                 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"` // the number of the member that has the model
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeepRequest) Reset() {
+	*x = KeepRequest{}
+	mi := &file_parley_v1_cluster_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeepRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeepRequest) ProtoMessage() {}
+
+func (x *KeepRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_cluster_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeepRequest.ProtoReflect.Descriptor instead.
+func (*KeepRequest) Descriptor() ([]byte, []int) {
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *KeepRequest) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *KeepRequest) GetFrom() uint64 {
+	if x != nil {
+		return x.From
+	}
+	return 0
+}
+
+type KeepReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeepReply) Reset() {
+	*x = KeepReply{}
+	mi := &file_parley_v1_cluster_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeepReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeepReply) ProtoMessage() {}
+
+func (x *KeepReply) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_cluster_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeepReply.ProtoReflect.Descriptor instead.
+func (*KeepReply) Descriptor() ([]byte, []int) {
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{27}
+}
+
 type CoordinatorsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1743,7 +1855,7 @@ type CoordinatorsRequest struct {
 
 func (x *CoordinatorsRequest) Reset() {
 	*x = CoordinatorsRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[26]
+	mi := &file_parley_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1755,7 +1867,7 @@ func (x *CoordinatorsRequest) String() string {
 func (*CoordinatorsRequest) ProtoMessage() {}
 
 func (x *CoordinatorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[26]
+	mi := &file_parley_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1768,7 +1880,7 @@ func (x *CoordinatorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorsRequest.ProtoReflect.Descriptor instead.
 func (*CoordinatorsRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 type CoordinatorsReply struct {
@@ -1780,7 +1892,7 @@ type CoordinatorsReply struct {
 
 func (x *CoordinatorsReply) Reset() {
 	*x = CoordinatorsReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[27]
+	mi := &file_parley_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1792,7 +1904,7 @@ func (x *CoordinatorsReply) String() string {
 func (*CoordinatorsReply) ProtoMessage() {}
 
 func (x *CoordinatorsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[27]
+	mi := &file_parley_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1805,7 +1917,7 @@ func (x *CoordinatorsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorsReply.ProtoReflect.Descriptor instead.
 func (*CoordinatorsReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *CoordinatorsReply) GetMembers() []*CoordinatorStatus {
@@ -1818,7 +1930,7 @@ func (x *CoordinatorsReply) GetMembers() []*CoordinatorStatus {
 type CoordinatorStatus struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Address       string                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"` // empty: nobody knows where it is
+	Address       string                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"` // where it is, or was seen last; empty: nobody knows
 	Leader        bool                   `protobuf:"varint,3,opt,name=leader,proto3" json:"leader,omitempty"`
 	Alive         bool                   `protobuf:"varint,4,opt,name=alive,proto3" json:"alive,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1827,7 +1939,7 @@ type CoordinatorStatus struct {
 
 func (x *CoordinatorStatus) Reset() {
 	*x = CoordinatorStatus{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[28]
+	mi := &file_parley_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1839,7 +1951,7 @@ func (x *CoordinatorStatus) String() string {
 func (*CoordinatorStatus) ProtoMessage() {}
 
 func (x *CoordinatorStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[28]
+	mi := &file_parley_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1852,7 +1964,7 @@ func (x *CoordinatorStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorStatus.ProtoReflect.Descriptor instead.
 func (*CoordinatorStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *CoordinatorStatus) GetId() string {
@@ -1892,7 +2004,7 @@ type DismissRequest struct {
 
 func (x *DismissRequest) Reset() {
 	*x = DismissRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[29]
+	mi := &file_parley_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1904,7 +2016,7 @@ func (x *DismissRequest) String() string {
 func (*DismissRequest) ProtoMessage() {}
 
 func (x *DismissRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[29]
+	mi := &file_parley_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1917,7 +2029,7 @@ func (x *DismissRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissRequest.ProtoReflect.Descriptor instead.
 func (*DismissRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *DismissRequest) GetId() string {
@@ -1935,7 +2047,7 @@ type DismissReply struct {
 
 func (x *DismissReply) Reset() {
 	*x = DismissReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[30]
+	mi := &file_parley_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1947,7 +2059,7 @@ func (x *DismissReply) String() string {
 func (*DismissReply) ProtoMessage() {}
 
 func (x *DismissReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[30]
+	mi := &file_parley_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1960,7 +2072,7 @@ func (x *DismissReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReply.ProtoReflect.Descriptor instead.
 func (*DismissReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 var File_parley_v1_cluster_proto protoreflect.FileDescriptor
@@ -1972,7 +2084,7 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x05label\x18\x01 \x01(\tR\x05label\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\tR\aversion\x12\x1a\n" +
-	"\bprotocol\x18\x04 \x01(\rR\bprotocol\"\xec\x01\n" +
+	"\bprotocol\x18\x04 \x01(\rR\bprotocol\"\x82\x02\n" +
 	"\rDescribeReply\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x16\n" +
@@ -1981,7 +2093,8 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\aversion\x18\x05 \x01(\tR\aversion\x12+\n" +
 	"\amembers\x18\x06 \x03(\v2\x11.parley.v1.MemberR\amembers\x12\x1a\n" +
 	"\bprotocol\x18\a \x01(\rR\bprotocol\x12\x14\n" +
-	"\x05waits\x18\b \x01(\tR\x05waits\"F\n" +
+	"\x05waits\x18\b \x01(\tR\x05waits\x12\x14\n" +
+	"\x05group\x18\t \x03(\tR\x05group\"F\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04bind\x18\x02 \x01(\tR\x04bind\x12\x14\n" +
@@ -2000,12 +2113,13 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x06beside\x18\x03 \x01(\tR\x06beside\"4\n" +
 	"\fWatchRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
-	"\x04pace\x18\x02 \x01(\rR\x04pace\"\x80\x01\n" +
+	"\x04pace\x18\x02 \x01(\rR\x04pace\"\x96\x01\n" +
 	"\n" +
 	"WatchReply\x12\x16\n" +
 	"\x06events\x18\x01 \x03(\fR\x06events\x12,\n" +
 	"\x06status\x18\x02 \x01(\v2\x14.parley.v1.JobStatusR\x06status\x12,\n" +
-	"\aoutcome\x18\x03 \x01(\v2\x12.parley.v1.OutcomeR\aoutcome\"\xd6\x01\n" +
+	"\aoutcome\x18\x03 \x01(\v2\x12.parley.v1.OutcomeR\aoutcome\x12\x14\n" +
+	"\x05group\x18\x04 \x03(\tR\x05group\"\xd6\x01\n" +
 	"\aOutcome\x12&\n" +
 	"\x05fault\x18\x01 \x01(\v2\x10.parley.v1.FaultR\x05fault\x12\x18\n" +
 	"\astopped\x18\x02 \x01(\bR\astopped\x12\x16\n" +
@@ -2021,7 +2135,7 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\vStatusReply\x12 \n" +
 	"\vcoordinator\x18\x01 \x01(\tR\vcoordinator\x121\n" +
 	"\amembers\x18\x02 \x03(\v2\x17.parley.v1.MemberStatusR\amembers\x12(\n" +
-	"\x04jobs\x18\x03 \x03(\v2\x14.parley.v1.JobStatusR\x04jobs\"\xec\x01\n" +
+	"\x04jobs\x18\x03 \x03(\v2\x14.parley.v1.JobStatusR\x04jobs\"\x84\x02\n" +
 	"\fMemberStatus\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04bind\x18\x02 \x01(\tR\x04bind\x12\x14\n" +
@@ -2030,7 +2144,8 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\aworkers\x18\x05 \x03(\tR\aworkers\x12\x16\n" +
 	"\x06ranges\x18\x06 \x03(\tR\x06ranges\x12)\n" +
 	"\x10certificate_ends\x18\a \x01(\x03R\x0fcertificateEnds\x12)\n" +
-	"\x10certificate_late\x18\b \x01(\bR\x0fcertificateLate\"\xed\x05\n" +
+	"\x10certificate_late\x18\b \x01(\bR\x0fcertificateLate\x12\x16\n" +
+	"\x06copies\x18\t \x03(\tR\x06copies\"\xed\x05\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -2098,7 +2213,11 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\bmessages\x18\x01 \x03(\fR\bmessages\"\v\n" +
 	"\tStepReply\"'\n" +
 	"\vCopyRequest\x12\x18\n" +
-	"\aapplied\x18\x01 \x01(\x04R\aapplied\"\x15\n" +
+	"\aapplied\x18\x01 \x01(\x04R\aapplied\"3\n" +
+	"\vKeepRequest\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\x04R\x04from\"\v\n" +
+	"\tKeepReply\"\x15\n" +
 	"\x13CoordinatorsRequest\"K\n" +
 	"\x11CoordinatorsReply\x126\n" +
 	"\amembers\x18\x01 \x03(\v2\x1c.parley.v1.CoordinatorStatusR\amembers\"k\n" +
@@ -2121,10 +2240,11 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x06Remove\x12\x18.parley.v1.RemoveRequest\x1a\x16.parley.v1.RemoveReply\x12;\n" +
 	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.FetchReply0\x012C\n" +
 	"\x06Models\x129\n" +
-	"\x05Fetch\x12\x17.parley.v1.FetchRequest\x1a\x15.parley.v1.FetchReply0\x012\x85\x02\n" +
+	"\x05Fetch\x12\x17.parley.v1.FetchRequest\x1a\x15.parley.v1.FetchReply0\x012\xbb\x02\n" +
 	"\aCouncil\x124\n" +
 	"\x04Step\x12\x16.parley.v1.StepRequest\x1a\x14.parley.v1.StepReply\x127\n" +
-	"\x04Copy\x12\x16.parley.v1.CopyRequest\x1a\x15.parley.v1.FetchReply0\x01\x12L\n" +
+	"\x04Copy\x12\x16.parley.v1.CopyRequest\x1a\x15.parley.v1.FetchReply0\x01\x124\n" +
+	"\x04Keep\x12\x16.parley.v1.KeepRequest\x1a\x14.parley.v1.KeepReply\x12L\n" +
 	"\fCoordinators\x12\x1e.parley.v1.CoordinatorsRequest\x1a\x1c.parley.v1.CoordinatorsReply\x12=\n" +
 	"\aDismiss\x12\x19.parley.v1.DismissRequest\x1a\x17.parley.v1.DismissReplyB!Z\x1fparley/proto/parley/v1;parleyv1b\x06proto3"
 
@@ -2140,7 +2260,7 @@ func file_parley_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_parley_v1_cluster_proto_rawDescData
 }
 
-var file_parley_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_parley_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
 var file_parley_v1_cluster_proto_goTypes = []any{
 	(*DescribeRequest)(nil),     // 0: parley.v1.DescribeRequest
 	(*DescribeReply)(nil),       // 1: parley.v1.DescribeReply
@@ -2168,27 +2288,29 @@ var file_parley_v1_cluster_proto_goTypes = []any{
 	(*StepRequest)(nil),         // 23: parley.v1.StepRequest
 	(*StepReply)(nil),           // 24: parley.v1.StepReply
 	(*CopyRequest)(nil),         // 25: parley.v1.CopyRequest
-	(*CoordinatorsRequest)(nil), // 26: parley.v1.CoordinatorsRequest
-	(*CoordinatorsReply)(nil),   // 27: parley.v1.CoordinatorsReply
-	(*CoordinatorStatus)(nil),   // 28: parley.v1.CoordinatorStatus
-	(*DismissRequest)(nil),      // 29: parley.v1.DismissRequest
-	(*DismissReply)(nil),        // 30: parley.v1.DismissReply
-	(*Claim)(nil),               // 31: parley.v1.Claim
-	(*Fault)(nil),               // 32: parley.v1.Fault
-	(*Spent)(nil),               // 33: parley.v1.Spent
+	(*KeepRequest)(nil),         // 26: parley.v1.KeepRequest
+	(*KeepReply)(nil),           // 27: parley.v1.KeepReply
+	(*CoordinatorsRequest)(nil), // 28: parley.v1.CoordinatorsRequest
+	(*CoordinatorsReply)(nil),   // 29: parley.v1.CoordinatorsReply
+	(*CoordinatorStatus)(nil),   // 30: parley.v1.CoordinatorStatus
+	(*DismissRequest)(nil),      // 31: parley.v1.DismissRequest
+	(*DismissReply)(nil),        // 32: parley.v1.DismissReply
+	(*Claim)(nil),               // 33: parley.v1.Claim
+	(*Fault)(nil),               // 34: parley.v1.Fault
+	(*Spent)(nil),               // 35: parley.v1.Spent
 }
 var file_parley_v1_cluster_proto_depIdxs = []int32{
 	2,  // 0: parley.v1.DescribeReply.members:type_name -> parley.v1.Member
-	31, // 1: parley.v1.SubmitRequest.claim:type_name -> parley.v1.Claim
+	33, // 1: parley.v1.SubmitRequest.claim:type_name -> parley.v1.Claim
 	12, // 2: parley.v1.WatchReply.status:type_name -> parley.v1.JobStatus
 	8,  // 3: parley.v1.WatchReply.outcome:type_name -> parley.v1.Outcome
-	32, // 4: parley.v1.Outcome.fault:type_name -> parley.v1.Fault
+	34, // 4: parley.v1.Outcome.fault:type_name -> parley.v1.Fault
 	11, // 5: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
 	12, // 6: parley.v1.StatusReply.jobs:type_name -> parley.v1.JobStatus
 	13, // 7: parley.v1.JobStatus.timing:type_name -> parley.v1.Timing
 	14, // 8: parley.v1.Timing.workers:type_name -> parley.v1.WorkerTiming
-	33, // 9: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
-	28, // 10: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
+	35, // 9: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
+	30, // 10: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
 	0,  // 11: parley.v1.Cluster.Describe:input_type -> parley.v1.DescribeRequest
 	4,  // 12: parley.v1.Jobs.Submit:input_type -> parley.v1.SubmitRequest
 	6,  // 13: parley.v1.Jobs.Watch:input_type -> parley.v1.WatchRequest
@@ -2200,23 +2322,25 @@ var file_parley_v1_cluster_proto_depIdxs = []int32{
 	21, // 19: parley.v1.Models.Fetch:input_type -> parley.v1.FetchRequest
 	23, // 20: parley.v1.Council.Step:input_type -> parley.v1.StepRequest
 	25, // 21: parley.v1.Council.Copy:input_type -> parley.v1.CopyRequest
-	26, // 22: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
-	29, // 23: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
-	1,  // 24: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
-	5,  // 25: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
-	7,  // 26: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
-	10, // 27: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
-	16, // 28: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
-	18, // 29: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
-	20, // 30: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
-	22, // 31: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
-	22, // 32: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
-	24, // 33: parley.v1.Council.Step:output_type -> parley.v1.StepReply
-	22, // 34: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
-	27, // 35: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
-	30, // 36: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
-	24, // [24:37] is the sub-list for method output_type
-	11, // [11:24] is the sub-list for method input_type
+	26, // 22: parley.v1.Council.Keep:input_type -> parley.v1.KeepRequest
+	28, // 23: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
+	31, // 24: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
+	1,  // 25: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
+	5,  // 26: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
+	7,  // 27: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
+	10, // 28: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
+	16, // 29: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
+	18, // 30: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
+	20, // 31: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
+	22, // 32: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
+	22, // 33: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
+	24, // 34: parley.v1.Council.Step:output_type -> parley.v1.StepReply
+	22, // 35: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
+	27, // 36: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
+	29, // 37: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
+	32, // 38: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
+	25, // [25:39] is the sub-list for method output_type
+	11, // [11:25] is the sub-list for method input_type
 	11, // [11:11] is the sub-list for extension type_name
 	11, // [11:11] is the sub-list for extension extendee
 	0,  // [0:11] is the sub-list for field type_name
@@ -2234,7 +2358,7 @@ func file_parley_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_cluster_proto_rawDesc), len(file_parley_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   31,
+			NumMessages:   33,
 			NumExtensions: 0,
 			NumServices:   4,
 		},

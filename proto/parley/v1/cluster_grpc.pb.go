@@ -591,6 +591,7 @@ var Models_ServiceDesc = grpc.ServiceDesc{
 const (
 	Council_Step_FullMethodName         = "/parley.v1.Council/Step"
 	Council_Copy_FullMethodName         = "/parley.v1.Council/Copy"
+	Council_Keep_FullMethodName         = "/parley.v1.Council/Keep"
 	Council_Coordinators_FullMethodName = "/parley.v1.Council/Coordinators"
 	Council_Dismiss_FullMethodName      = "/parley.v1.Council/Dismiss"
 )
@@ -605,6 +606,8 @@ type CouncilClient interface {
 	// Copy hands out the files that all coordinators remember, to one that has missed something. Their
 	// names are JOB/FILE.
 	Copy(ctx context.Context, in *CopyRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[FetchReply], error)
+	// Keep has a member copy the model of a job from another one, and returns when it has it.
+	Keep(ctx context.Context, in *KeepRequest, opts ...grpc.CallOption) (*KeepReply, error)
 	// Coordinators lists the members.
 	Coordinators(ctx context.Context, in *CoordinatorsRequest, opts ...grpc.CallOption) (*CoordinatorsReply, error)
 	// Dismiss takes a member out, which may be gone.
@@ -648,6 +651,16 @@ func (c *councilClient) Copy(ctx context.Context, in *CopyRequest, opts ...grpc.
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Council_CopyClient = grpc.ServerStreamingClient[FetchReply]
 
+func (c *councilClient) Keep(ctx context.Context, in *KeepRequest, opts ...grpc.CallOption) (*KeepReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(KeepReply)
+	err := c.cc.Invoke(ctx, Council_Keep_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *councilClient) Coordinators(ctx context.Context, in *CoordinatorsRequest, opts ...grpc.CallOption) (*CoordinatorsReply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(CoordinatorsReply)
@@ -678,6 +691,8 @@ type CouncilServer interface {
 	// Copy hands out the files that all coordinators remember, to one that has missed something. Their
 	// names are JOB/FILE.
 	Copy(*CopyRequest, grpc.ServerStreamingServer[FetchReply]) error
+	// Keep has a member copy the model of a job from another one, and returns when it has it.
+	Keep(context.Context, *KeepRequest) (*KeepReply, error)
 	// Coordinators lists the members.
 	Coordinators(context.Context, *CoordinatorsRequest) (*CoordinatorsReply, error)
 	// Dismiss takes a member out, which may be gone.
@@ -697,6 +712,9 @@ func (UnimplementedCouncilServer) Step(context.Context, *StepRequest) (*StepRepl
 }
 func (UnimplementedCouncilServer) Copy(*CopyRequest, grpc.ServerStreamingServer[FetchReply]) error {
 	return status.Error(codes.Unimplemented, "method Copy not implemented")
+}
+func (UnimplementedCouncilServer) Keep(context.Context, *KeepRequest) (*KeepReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Keep not implemented")
 }
 func (UnimplementedCouncilServer) Coordinators(context.Context, *CoordinatorsRequest) (*CoordinatorsReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Coordinators not implemented")
@@ -754,6 +772,24 @@ func _Council_Copy_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Council_CopyServer = grpc.ServerStreamingServer[FetchReply]
 
+func _Council_Keep_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(KeepRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CouncilServer).Keep(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Council_Keep_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CouncilServer).Keep(ctx, req.(*KeepRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Council_Coordinators_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(CoordinatorsRequest)
 	if err := dec(in); err != nil {
@@ -800,6 +836,10 @@ var Council_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Step",
 			Handler:    _Council_Step_Handler,
+		},
+		{
+			MethodName: "Keep",
+			Handler:    _Council_Keep_Handler,
 		},
 		{
 			MethodName: "Coordinators",

@@ -1,0 +1,129 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/peer"
+
+	"parley/internal/param"
+	"parley/internal/rpc"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// Connect asks the node at address for the coordinator and connects to it. The
+// error is ErrUnreachable when there is no answer in a few seconds.
+func Connect(ctx context.Context, network rpc.Network, address string) (*Client, error) {
+	ctx, cancel := context.WithTimeout(ctx, connectWithin)
+	defer cancel()
+	c := &Client{network: network, group: &group{network: network, address: address}}
+	for leaderless := error(nil); ; {
+		asked := time.Now()
+		d, at, err := describe(ctx, network, address)
+		switch {
+		case param.KindOf(err) == param.Retryable && ctx.Err() == nil && time.Since(asked) > refusedWithin:
+			continue // somebody is there, and busy or stopped
+		case err != nil && ctx.Err() != nil && leaderless != nil: // the time is up, and it did answer
+			return nil, leaderless
+		case err != nil:
+			return nil, unreachable(address, err)
+		}
+		c.group.learn(d)
+		leaderless = fmt.Errorf("%w: the node at %s knows no node with the role coordinator: start an agent that has it", ErrUnreachable, address)
+		if d.GetCoordinator() == "" && len(c.group.others()) > 0 {
+			d, at = c.group.look(ctx)
+			leaderless = c.group.leaderless()
+		}
+		if d.GetCoordinator() != "" {
+			if err := c.use(d, at); err != nil {
+				return nil, fmt.Errorf("%w: coordinator at %s: %w", ErrUnreachable, d.GetCoordinator(), err)
+			}
+			return c, nil
+		}
+		select {
+		case <-ctx.Done():
+			return nil, leaderless
+		case <-time.After(retryEvery):
+		}
+	}
+}
+
+// reconnect looks for the coordinator anew: it may be at another address.
+func (c *Client) reconnect(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, connectWithin)
+	defer cancel()
+	if c.group.several() {
+		_ = c.use(c.group.look(ctx)) // else it stays with the one that it has
+		return
+	}
+	for _, address := range append([]string{c.group.address}, c.group.others()...) {
+		if d, at, err := describe(ctx, c.network, address); err == nil {
+			c.group.learn(d)
+			_ = c.use(d, at)
+			return
+		}
+	}
+}
+
+// use connects to the coordinator that a node names, if that is another one.
+func (c *Client) use(d *parleyv1.DescribeReply, at string) error {
+	leader := leaderOf(d, at)
+	if leader == "" || leader == c.coordinator {
+		return nil
+	}
+	conn, err := c.network.Dial(leader, rpc.Control)
+	if err != nil {
+		return err
+	}
+	if c.conn != nil {
+		c.conn.Close()
+	}
+	c.conn, c.coordinator, c.bind = conn, leader, d.GetCoordinator()
+	return nil
+}
+
+// unreachable leaves out what gRPC tells of a connection that was refused.
+func unreachable(address string, err error) error {
+	if param.KindOf(err) == param.Retryable {
+		return fmt.Errorf("%w: nobody answers at %s: is an agent running there?", ErrUnreachable, address)
+	}
+	return fmt.Errorf("%w: %s: %w", ErrUnreachable, address, err)
+}
+
+// describe asks the node at address, and also returns where the answer came from: a name may
+// stand for several nodes, and for another one when it is dialled again.
+func describe(ctx context.Context, network rpc.Network, address string) (d *parleyv1.DescribeReply, at string, err error) {
+	conn, err := network.Dial(address, rpc.Control)
+	if err != nil {
+		return nil, "", err
+	}
+	defer conn.Close()
+	var from peer.Peer
+	d, err = parleyv1.NewClusterClient(conn).Describe(ctx, &parleyv1.DescribeRequest{}, grpc.Peer(&from))
+	if from.Addr == nil { // a network within the process
+		return d, address, err
+	}
+	return d, from.Addr.String(), err
+}
+
+// leaderOf returns where to reach the coordinator. When it is the node that was
+// asked, that is the address which it was asked at: the one that it is known by in
+// the cluster may not be reachable from here (a published port of a container, NAT).
+func leaderOf(d *parleyv1.DescribeReply, asked string) string {
+	if leads(d) {
+		return asked
+	}
+	return d.GetCoordinator()
+}
+
+// leads reports whether a node says that it is the coordinator itself.
+func leads(d *parleyv1.DescribeReply) bool {
+	for _, m := range d.GetMembers() {
+		if m.GetNode() == d.GetNode() && m.GetBind() == d.GetCoordinator() {
+			return true
+		}
+	}
+	return false
+}

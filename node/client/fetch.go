@@ -1,0 +1,140 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"parley/internal/artifact"
+	"parley/internal/param"
+	"parley/internal/rpc"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// directWithin is how long the node that keeps a model has to begin with it, before
+// the coordinator is asked to relay.
+const directWithin = 10 * time.Second
+
+// Fetch copies the model of a job into output/model from the node that keeps it. Where
+// node is empty that is the coordinator, which has a while to come back if it is away.
+func (c *Client) Fetch(ctx context.Context, id, node, output string, force bool) (*artifact.Model, error) {
+	if c.Kept != nil {
+		dir, err := c.Kept(cmp.Or(node, c.coordinator), id)
+		if err != nil {
+			return nil, err
+		}
+		m, err := artifact.Link(dir, output, force)
+		if link := (*os.LinkError)(nil); !errors.As(err, &link) {
+			return m, err
+		}
+	}
+	if node != "" {
+		return c.fetch(ctx, id, node, output, force)
+	}
+	for began := time.Now(); ; c.reconnect(ctx) {
+		m, err := c.fetch(ctx, id, c.coordinator, output, force)
+		if param.KindOf(err) != param.Retryable || time.Since(began) >= goneFor {
+			return m, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, err
+		case <-time.After(c.pause()):
+		}
+	}
+}
+
+// fetch asks the node directly, or the coordinator to relay where that node cannot be
+// reached from here.
+func (c *Client) fetch(ctx context.Context, id, node, output string, force bool) (*artifact.Model, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	recv, closeConn, err := c.open(ctx, node, &parleyv1.FetchRequest{Job: id, Pass: c.pass}, directWithin)
+	if param.KindOf(err) == param.Retryable && node != c.coordinator && ctx.Err() == nil {
+		direct := err
+		if recv, closeConn, err = c.open(ctx, c.coordinator, &parleyv1.FetchRequest{Job: id, From: node, Pass: c.pass}, 0); err != nil {
+			err = fmt.Errorf("%w (and from %s itself: %w)", err, node, direct)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer closeConn()
+	return artifact.Receive(output, force, func(create func(string) (io.WriteCloser, error)) error {
+		return receive(recv, create)
+	})
+}
+
+// open asks a node for a model and waits for its first piece, for within if that is
+// not 0. The pieces come from recv.
+func (c *Client) open(ctx context.Context, node string, r *parleyv1.FetchRequest, within time.Duration) (recv func() (*parleyv1.FetchReply, error), closeConn func() error, err error) {
+	conn, err := c.network.Dial(node, rpc.Data)
+	if err != nil {
+		return nil, nil, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	end := func() error { cancel(); return conn.Close() }
+	inTime := func() bool { return true }
+	if within > 0 {
+		inTime = time.AfterFunc(within, cancel).Stop
+	}
+	stream, err := parleyv1.NewModelsClient(conn).Fetch(ctx, r)
+	var first *parleyv1.FetchReply
+	if err == nil {
+		first, err = stream.Recv()
+	}
+	if !inTime() {
+		err = param.Errorf(param.Retryable, "node %s has not answered in %v", node, within)
+	}
+	if err != nil && !errors.Is(err, io.EOF) {
+		end()
+		return nil, nil, err
+	}
+	begun := false
+	return func() (*parleyv1.FetchReply, error) {
+		if !begun {
+			begun = true
+			return first, err
+		}
+		return stream.Recv()
+	}, end, nil
+}
+
+// receive writes the files that come in pieces.
+func receive(recv func() (*parleyv1.FetchReply, error), create func(string) (io.WriteCloser, error)) (err error) {
+	var file io.WriteCloser
+	name := ""
+	finish := func() {
+		if file != nil {
+			err = errors.Join(err, file.Close())
+		}
+	}
+	defer func() { finish() }()
+	for {
+		m, rerr := recv()
+		if errors.Is(rerr, io.EOF) {
+			return nil
+		}
+		if rerr != nil {
+			return rerr
+		}
+		if file == nil || m.GetName() != name {
+			if finish(); err != nil {
+				file = nil
+				return err
+			}
+			if file, err = create(m.GetName()); err != nil {
+				file = nil
+				return err
+			}
+			name = m.GetName()
+		}
+		if _, err := file.Write(m.GetData()); err != nil {
+			return err
+		}
+	}
+}

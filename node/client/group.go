@@ -1,0 +1,196 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"parley/internal/param"
+	"parley/internal/rpc"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// A leader that has been silent for lookAfter may have been replaced. The others are then asked, each of them every
+// lookEvery and for lookWithin, until one says that it leads.
+const (
+	lookAfter  = time.Second
+	lookEvery  = 200 * time.Millisecond
+	lookWithin = 2 * time.Second
+)
+
+// group is what a client knows of the nodes that may lead. It is safe for concurrent use.
+type group struct {
+	network rpc.Network
+	address string // as given
+
+	mu struct {
+		sync.Mutex
+		binds   []string // of nodes with the role coordinator
+		several bool     // they remember the jobs together, so that another one may lead at any time
+		waits   string   // what they have said that they wait for, at the last look
+	}
+}
+
+// learn takes what a node tells of the coordinators.
+func (g *group) learn(d *parleyv1.DescribeReply) {
+	g.join(d.GetGroup())
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, m := range d.GetMembers() {
+		if !g.mu.several && slices.Contains(m.GetRoles(), "coordinator") && !slices.Contains(g.mu.binds, m.GetBind()) {
+			g.mu.binds = append(g.mu.binds, m.GetBind())
+		}
+	}
+}
+
+// join adds members of a group. Those of before stay, since a node may not know all that are there.
+func (g *group) join(binds []string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, bind := range binds {
+		if g.mu.several = true; !slices.Contains(g.mu.binds, bind) {
+			g.mu.binds = append(g.mu.binds, bind)
+		}
+	}
+}
+
+func (g *group) others() []string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return slices.Clone(g.mu.binds)
+}
+
+func (g *group) several() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.mu.several
+}
+
+// look returns the answer of the coordinator that says that it leads, and where it came from; nil if none does. All are
+// asked at once, since a machine that is stopped or cut off takes seconds to give no answer.
+func (g *group) look(ctx context.Context) (leader *parleyv1.DescribeReply, at string) {
+	ctx, found := context.WithTimeout(ctx, lookWithin)
+	defer found()
+	var asking sync.WaitGroup
+	var first sync.Once
+	for _, address := range slices.Compact(slices.Sorted(slices.Values(append(g.others(), g.address)))) {
+		asking.Go(func() {
+			if d, from := g.await(ctx, address); d != nil {
+				first.Do(func() { leader, at = d, from })
+				found()
+			}
+		})
+	}
+	asking.Wait()
+	if leader != nil {
+		g.setWaits("")
+	}
+	return leader, at
+}
+
+// await asks a node until it says that it leads. It returns nil when ctx ends.
+func (g *group) await(ctx context.Context, address string) (d *parleyv1.DescribeReply, at string) {
+	for {
+		d, at, err := describe(ctx, g.network, address)
+		if g.learn(d); err == nil && leads(d) {
+			return d, at
+		}
+		if d.GetWaits() != "" {
+			g.setWaits(fmt.Sprintf("The coordinator at %s waits for %s", address, d.GetWaits()))
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ""
+		case <-time.After(lookEvery):
+		}
+	}
+}
+
+func (g *group) setWaits(waits string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.mu.waits = waits
+}
+
+// waits says why nobody leads.
+func (g *group) waits() string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.mu.waits != "" {
+		return g.mu.waits
+	}
+	return "None of these leads: " + strings.Join(g.mu.binds, ", ")
+}
+
+func (g *group) leaderless() error {
+	return fmt.Errorf("%w: a majority of its coordinators must be there. %s", ErrUnreachable, g.waits())
+}
+
+var errReplaced = param.Errorf(param.Retryable, "another coordinator leads now")
+
+// attend returns the context for a call to the leader at bind. It ends with errReplaced when that is silent and
+// another one leads. heard says that the leader has spoken.
+func (g *group) attend(ctx context.Context, bind string) (_ context.Context, heard, end func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	silence := time.NewTimer(lookAfter)
+	heard = func() { silence.Reset(lookAfter) }
+	var looking sync.WaitGroup
+	looking.Go(func() {
+		for ; ; heard() {
+			select {
+			case <-ctx.Done():
+				return
+			case <-silence.C:
+			}
+			if !g.several() {
+				continue
+			}
+			if d, _ := g.look(ctx); d != nil && d.GetCoordinator() != bind {
+				cancel(errReplaced)
+			}
+		}
+	})
+	return ctx, heard, func() { cancel(nil); looking.Wait(); silence.Stop() }
+}
+
+// away reports whether a call has failed because its coordinator does not answer or does not lead.
+func away(err error) bool {
+	kind := param.KindOf(err)
+	return kind == param.Retryable || kind == param.NotOwner
+}
+
+// once makes a call to the coordinator, and gives it up when another one leads.
+func (c *Client) once(ctx context.Context, call func(context.Context) error) error {
+	ctx, _, end := c.group.attend(ctx, c.bind)
+	defer end()
+	err := call(ctx)
+	if err != nil && errors.Is(context.Cause(ctx), errReplaced) {
+		return errReplaced
+	}
+	return err
+}
+
+// ask makes a call to the coordinator. If there are several, it goes on with the next leader, and waits for one as long as
+// patience says.
+func (c *Client) ask(ctx context.Context, patience time.Duration, call func(context.Context) error) error {
+	within, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for {
+		try, cancel := context.WithTimeout(within, connectWithin)
+		err := c.once(try, call)
+		cancel()
+		if !away(err) || !c.group.several() {
+			return err
+		}
+		select {
+		case <-within.Done():
+			return c.group.leaderless()
+		case <-time.After(retryEvery):
+		}
+		c.reconnect(within)
+	}
+}

@@ -1,0 +1,304 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+
+	"parley/internal/job"
+	"parley/internal/param"
+	"parley/internal/rpc"
+	"parley/node/httpapi"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// reporter is what the HTTP endpoint knows of the node. Whichever node this is, it
+// asks the coordinator, over one connection. In a cluster with keys each question has the
+// token of the person who wants to know.
+type reporter struct {
+	node *Node
+	mu   struct {
+		sync.Mutex
+		bind string // of the coordinator that conn goes to
+		conn rpc.Conn
+	}
+}
+
+// Ready implements httpapi.Reporter.
+func (r *reporter) Ready() error {
+	if bind, _ := r.node.members.Coordinator(); bind == "" {
+		if waits := r.node.bench.waits(); waits != "" {
+			return errors.New("this coordinator waits for " + waits)
+		}
+		return errors.New("no node with the role coordinator is known")
+	}
+	if !r.node.agent.InSession() {
+		return errors.New("not registered with the coordinator")
+	}
+	if _, free, err := r.node.disk(); err == nil && free < leastRoom {
+		return fmt.Errorf("the data folder %s has room for %d MB only: remove something there", r.node.config.DataDir, free>>20)
+	}
+	return nil
+}
+
+// leastRoom is what the data folder of a node has to have left for models, checkpoints and temporary
+// files, in bytes.
+const leastRoom = 64 << 20
+
+// againEvery is how often a call looks whether another coordinator leads. A stream waits for a leader as long as
+// nodes keep their work, leaderWithin.
+const (
+	againEvery   = 100 * time.Millisecond
+	leaderWithin = 2 * time.Minute
+)
+
+// call makes a call to the coordinator. If there are several, it goes on with the next leader until ctx ends.
+func (r *reporter) call(ctx context.Context, do func(context.Context, parleyv1.JobsClient) error) error {
+	err := r.callOnce(ctx, do)
+	for r.awaitsNext(ctx, err) {
+		err = r.callOnce(ctx, do)
+	}
+	if r.mayGoOn(err) {
+		return r.leaderless()
+	}
+	return err
+}
+
+// mayGoOn reports whether another coordinator may do what has just failed.
+func (r *reporter) mayGoOn(err error) bool {
+	kind := param.KindOf(err)
+	return (kind == param.Retryable || kind == param.NotOwner) && len(r.node.members.Group()) > 0
+}
+
+// awaitsNext waits a moment if a call that has failed is worth another try, and reports whether it is.
+func (r *reporter) awaitsNext(ctx context.Context, err error) bool {
+	if !r.mayGoOn(err) {
+		return false
+	}
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(againEvery):
+		return true
+	}
+}
+
+// callOnce gives a call up when another coordinator leads: the one that was asked may be stopped or cut off.
+func (r *reporter) callOnce(ctx context.Context, do func(context.Context, parleyv1.JobsClient) error) error {
+	bind, _ := r.node.members.Coordinator()
+	c, err := r.client(bind)
+	if err != nil {
+		return err
+	}
+	var looking sync.WaitGroup
+	defer looking.Wait()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	replaced := param.Errorf(param.NotOwner, "another coordinator leads now")
+	looking.Go(func() {
+		for ticks := time.Tick(againEvery); ctx.Err() == nil; {
+			select {
+			case <-ctx.Done():
+			case <-ticks:
+				if r.node.members.Replaced(bind) {
+					cancel(replaced)
+				}
+			}
+		}
+	})
+	if err = do(ctx, c); err != nil && errors.Is(context.Cause(ctx), replaced) {
+		return replaced
+	}
+	return err
+}
+
+func (r *reporter) leaderless() error {
+	why := "no coordinator leads: a majority of them must be there"
+	if waits := r.node.bench.waits(); waits != "" {
+		why += ". This one waits for " + waits
+	}
+	return param.Errorf(param.Retryable, "%s", why)
+}
+
+// client returns a client of the coordinator at an address.
+func (r *reporter) client(bind string) (parleyv1.JobsClient, error) {
+	if bind == "" {
+		return nil, param.Errorf(param.Retryable, "no node with the role coordinator is known")
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.mu.conn == nil || r.mu.bind != bind {
+		conn, err := r.node.config.Network.Dial(bind, rpc.Control) // does not wait for an answer
+		if err != nil {
+			return nil, err
+		}
+		if r.mu.conn != nil {
+			r.mu.conn.Close()
+		}
+		r.mu.conn, r.mu.bind = conn, bind
+	}
+	return parleyv1.NewJobsClient(withTokens{r.mu.conn}), nil
+}
+
+// withTokens is a connection on which each call has the token of the person that it is for, if there
+// is one.
+type withTokens struct{ grpc.ClientConnInterface }
+
+func (c withTokens) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
+	return c.ClientConnInterface.Invoke(withToken(ctx), method, args, reply, opts...)
+}
+
+func (c withTokens) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+	return c.ClientConnInterface.NewStream(withToken(ctx), desc, method, opts...)
+}
+
+func withToken(ctx context.Context) context.Context {
+	if token := httpapi.Token(ctx); token != "" {
+		return metadata.AppendToOutgoingContext(ctx, tokenKey, token)
+	}
+	return ctx
+}
+
+func (r *reporter) close() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.mu.conn != nil {
+		r.mu.conn.Close()
+		r.mu.conn = nil
+	}
+}
+
+func (r *reporter) ask(ctx context.Context, id string) (reply *parleyv1.StatusReply, err error) {
+	err = r.call(ctx, func(ctx context.Context, c parleyv1.JobsClient) (err error) {
+		reply, err = c.Status(ctx, &parleyv1.StatusRequest{Job: id})
+		return err
+	})
+	return reply, err
+}
+
+// Status implements httpapi.Reporter.
+func (r *reporter) Status(ctx context.Context) (*httpapi.Status, error) {
+	m, err := r.ask(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	return StatusOf(m), nil
+}
+
+// Job implements httpapi.Reporter.
+func (r *reporter) Job(ctx context.Context, id string) (*httpapi.Job, error) {
+	m, err := r.ask(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	return jobOfStatus(m.GetJobs()[0]), nil
+}
+
+// Submit implements httpapi.Director. A job that is resumed writes where it did. One without a run gets one here,
+// so that the next leader takes it only if the one before has not.
+func (r *reporter) Submit(ctx context.Context, j *job.Job, resume bool, run string) (id string, known bool, err error) {
+	q := &parleyv1.SubmitRequest{Spec: j.Canonical(), Resume: resume, Run: cmp.Or(run, rand.Text()), Confined: !resume}
+	err = r.call(ctx, func(ctx context.Context, c parleyv1.JobsClient) error {
+		reply, err := c.Submit(ctx, q)
+		id, known = reply.GetJob(), reply.GetKnown() && run != ""
+		return err
+	})
+	return id, known, err
+}
+
+// Stop implements httpapi.Director.
+func (r *reporter) Stop(ctx context.Context, id, reason string) error {
+	return r.call(ctx, func(ctx context.Context, c parleyv1.JobsClient) error {
+		_, err := c.Stop(ctx, &parleyv1.StopRequest{Job: id, Reason: reason})
+		return err
+	})
+}
+
+// Remove implements httpapi.Director.
+func (r *reporter) Remove(ctx context.Context, id string) error {
+	return r.call(ctx, func(ctx context.Context, c parleyv1.JobsClient) error {
+		_, err := c.Remove(ctx, &parleyv1.RemoveRequest{Job: id})
+		return err
+	})
+}
+
+// Scale implements httpapi.Director.
+func (r *reporter) Scale(ctx context.Context, id string, servers, trainers int) error {
+	return r.call(ctx, func(ctx context.Context, c parleyv1.JobsClient) error {
+		_, err := c.Scale(ctx, &parleyv1.ScaleRequest{Job: id, Servers: uint32(servers), Trainers: uint32(trainers)})
+		return err
+	})
+}
+
+// silentFor is how long a coordinator, which speaks twice a second, may be silent.
+const silentFor = 5 * time.Second
+
+// pace is how often a client is told something at most, in milliseconds: there may
+// be hundreds of them, and a job with short epochs has much to tell.
+const pace = 500
+
+// Follow implements httpapi.Follower. It goes on with the next of several coordinators, and tells each event once.
+// While nobody leads, the status says so.
+func (r *reporter) Follow(ctx context.Context, id string, tell func(httpapi.Update) error) error {
+	var last *httpapi.Job
+	for told, heard := 0, time.Now(); ; {
+		at := 0
+		err := r.callOnce(ctx, func(ctx context.Context, c parleyv1.JobsClient) error {
+			return watch(ctx, c, id, func(u httpapi.Update) error {
+				known := min(told-at, len(u.Events))
+				at, u.Events = at+len(u.Events), u.Events[known:]
+				if err := tell(u); err != nil {
+					return err
+				}
+				told, heard, last = max(told, at), time.Now(), u.Status
+				return nil
+			})
+		})
+		if !r.awaitsNext(ctx, err) {
+			return err
+		}
+		switch away := time.Since(heard); {
+		case away > leaderWithin || last == nil && away > silentFor:
+			return r.leaderless()
+		case last != nil && away > time.Second:
+			waiting := *last
+			waiting.Owner, waiting.Why, waiting.Since = "a coordinator", r.leaderless().Error(), away.Seconds()
+			if err := tell(httpapi.Update{Status: &waiting}); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// watch tells what one coordinator says of a job, from its first event on.
+func watch(ctx context.Context, c parleyv1.JobsClient, id string, tell func(httpapi.Update) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	silence := time.AfterFunc(silentFor, func() {
+		cancel(param.Errorf(param.Retryable, "the coordinator has said nothing for %v", silentFor))
+	})
+	defer silence.Stop()
+	stream, err := c.Watch(ctx, &parleyv1.WatchRequest{Job: id, Pace: pace})
+	if err != nil {
+		return err
+	}
+	for {
+		m, err := stream.Recv()
+		if err != nil {
+			return cmp.Or(context.Cause(ctx), err)
+		}
+		silence.Stop() // whoever is told may take its time
+		u := httpapi.Update{Events: raw(m.GetEvents()), Status: jobOfStatus(m.GetStatus()), Outcome: outcomeOf(m)}
+		if err := tell(u); err != nil || u.Outcome != nil {
+			return err
+		}
+		silence.Reset(silentFor)
+	}
+}

@@ -1,0 +1,59 @@
+package node
+
+import (
+	"encoding/json"
+	"math"
+	"time"
+
+	"parley/coordinator"
+	"parley/node/httpapi"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// StatusOf returns what a coordinator tells as the HTTP API and the command line
+// have it in JSON.
+func StatusOf(m *parleyv1.StatusReply) *httpapi.Status {
+	s := &httpapi.Status{Coordinator: m.GetCoordinator(), Members: []httpapi.Member{}, Jobs: []httpapi.Job{}}
+	for _, x := range m.GetMembers() {
+		s.Members = append(s.Members, httpapi.Member{Node: x.GetNode(), Bind: x.GetBind(), Roles: x.GetRoles(), Silent: x.GetSilent(),
+			Workers: append([]string{}, x.GetWorkers()...), Ranges: append([]string{}, x.GetRanges()...), Copies: x.GetCopies(), CertificateEnds: x.GetCertificateEnds(), CertificateLate: x.GetCertificateLate()})
+	}
+	for _, j := range m.GetJobs() {
+		s.Jobs = append(s.Jobs, *jobOfStatus(j))
+	}
+	return s
+}
+
+func jobOfStatus(m *parleyv1.JobStatus) *httpapi.Job {
+	j := &httpapi.Job{ID: m.GetJob(), Name: m.GetName(), Phase: m.GetPhase(), Place: int(m.GetPlace()), Owner: m.GetOwner(), Why: m.GetWhy(), Since: m.GetSince(), Round: m.GetRound(), Rounds: m.GetRounds(),
+		Epoch: int(m.GetEpoch()), Epochs: int(m.GetEpochs()), Rows: m.GetRows(), Seconds: m.GetSeconds(), Pushed: m.GetPushed(), Pulled: m.GetPulled(),
+		Restarts: int(m.GetRestarts()), Cause: m.GetCause(), Warning: m.GetWarning(),
+		Unsaved: m.GetUnsaved(), Interval: m.GetInterval(), Quarantined: m.GetQuarantined(), User: m.GetUser(), Submitted: time.UnixMilli(m.GetSubmitted()).UTC(), Events: raw(m.GetEvents()), Spec: m.GetSpec(), Report: m.GetReport()}
+	if until := m.GetKeptUntil(); until != 0 {
+		j.KeptUntil = time.UnixMilli(until).UTC()
+	}
+	if loss := m.GetLoss(); j.Rows > 0 && !math.IsNaN(loss) && !math.IsInf(loss, 0) {
+		j.Loss = &loss
+	}
+	return j
+}
+
+func raw(lines [][]byte) (out []json.RawMessage) {
+	for _, line := range lines {
+		out = append(out, line)
+	}
+	return out
+}
+
+func outcomeOf(m *parleyv1.WatchReply) *httpapi.Outcome {
+	o := m.GetOutcome()
+	switch {
+	case o == nil:
+		return nil
+	case o.GetFault() == nil:
+		return &httpapi.Outcome{Phase: string(coordinator.Done), Report: o.GetReport()}
+	case o.GetStopped():
+		return &httpapi.Outcome{Phase: string(coordinator.Stopped), Cause: o.GetFault().GetMessage()}
+	}
+	return &httpapi.Outcome{Phase: string(coordinator.Failed), Cause: o.GetFault().GetMessage()}
+}
