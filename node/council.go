@@ -55,6 +55,10 @@ func newBench(n *Node) (*bench, error) {
 	if _, ok := n.members.(*gossipMembers); !ok || n.config.JobsDir == "" {
 		return nil, param.Errorf(param.Invalid, "several coordinators need gossip, and a folder for what they remember")
 	}
+	if k := n.config.Keys; k != nil && !k.Keeps() {
+		n.config.Logger.Warn("this coordinator has joined by a token, so commands and nodes cannot get into the cluster while the first node is away: " +
+			"copy the folder " + KeysDir + " from the --data-dir of that node to " + n.config.DataDir + ", and start this one without a token")
+	}
 	b := &bench{node: n, peers: map[council.ID]chan []byte{}}
 	if err := recoverJobs(n.config.JobsDir); err != nil {
 		return nil, err
@@ -130,7 +134,7 @@ func (b *bench) waits() string {
 		return ""
 	}
 	if leader := b.gossip().leader(); leader != "" {
-		return fmt.Sprintf("the leader at %s, which does not speak with it. If it was taken out of the group, it joins again with --coordinators and an empty --data-dir", leader)
+		return fmt.Sprintf("the leader at %s, which does not speak with it. It may have been taken out of the group. %s", leader, council.HowToJoin)
 	}
 	members := b.Members()
 	var missing []string
@@ -142,7 +146,7 @@ func (b *bench) waits() string {
 	if 2*len(missing) < len(members) {
 		return ""
 	}
-	return fmt.Sprintf("%d more of its %d coordinators: these are gone: %s", len(missing)-(len(members)-1)/2, len(members), strings.Join(missing, ", "))
+	return fmt.Sprintf("%d more of its %d coordinators. Missing: %s", len(missing)-(len(members)-1)/2, len(members), strings.Join(missing, ", "))
 }
 
 // Run takes part until ctx ends.

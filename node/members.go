@@ -48,7 +48,7 @@ func newGossip(n *Node) (*gossipMembers, error) {
 	g.meta = gossip.Meta{Roles: n.config.Roles, Bind: n.address, Started: time.Now().UnixNano(), Version: n.config.Version}
 	var keys [][]byte
 	if k := n.config.Keys; k != nil {
-		keys, g.meta.Keys = k.GossipKeys(), k.Version()
+		keys, g.meta.Keys, g.meta.Keeps = k.GossipKeys(), k.Version(), k.Keeps()
 	}
 	g.cluster, err = gossip.New(gossip.Config{
 		Name: string(n.name), Label: n.config.Label, Keys: keys, BindAddr: host, BindPort: port, AdvertiseAddr: n.config.Gossip.Advertise,

@@ -126,7 +126,7 @@ func (n *Node) connectKeys() {
 func (g *gossipMembers) keyPeers() (peers []keys.Peer) {
 	for _, m := range g.cluster.Members() {
 		if m.Name != string(g.node.name) {
-			peers = append(peers, keys.Peer{Address: m.Bind, Version: m.Keys})
+			peers = append(peers, keys.Peer{Address: m.Bind, Version: m.Keys, Keeps: m.Keeps})
 		}
 	}
 	return peers

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -289,4 +291,31 @@ func TestBesideOneAlone(t *testing.T) {
 	if jobs := c.ok("jobs", "--cluster", c.heads[0].Bind); !strings.Contains(jobs, done) {
 		t.Errorf("the job is gone:\n%s", jobs)
 	}
+}
+
+// TestGroupWithKeys: all coordinators have the folder of keys. When the first one is gone, a node that has joined by it leads
+// commands and new nodes to the others.
+func TestGroupWithKeys(t *testing.T) {
+	slowTest(t)
+	c := &coordinating{place: newPlace(t)}
+	c.ok("keys", "create", c.path("keys"))
+	var join []string
+	for i := range 3 {
+		if err := os.CopyFS(filepath.Join(c.folder(i), "security"), os.DirFS(c.path("keys"))); err != nil {
+			t.Fatal(err)
+		}
+		c.heads = append(c.heads, startNode(t, append([]string{"--secure", "--coordinators", "3", "--roles", "coordinator", "--data-dir", c.folder(i)}, join...)...))
+		join = []string{"--join", c.heads[0].Bind}
+	}
+	member := []string{"--secure", "--token", "@" + c.path("keys/join.token")}
+	server := startNode(t, append(member, "--roles", "ps", "--join", c.heads[0].Bind)...)
+	admin := []string{"--cluster", server.Bind, "--token", "@" + c.path("keys/admin.token")}
+	for began := time.Now(); strings.Count(c.run(append([]string{"coordinators"}, admin...)...).stdout, "\n") < 4; time.Sleep(100 * time.Millisecond) {
+		if time.Since(began) > 30*time.Second {
+			t.Fatal("there are not three coordinators")
+		}
+	}
+	c.heads[0].kill(t)
+	startNode(t, append(member, "--roles", "trainer", "--join", server.Bind)...)
+	c.ok(append([]string{"train", "job.yaml"}, admin...)...)
 }

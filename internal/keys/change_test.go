@@ -69,7 +69,7 @@ func TestRotation(t *testing.T) {
 	}
 	behind := serve(t, member)
 	run(t, owner, nil)
-	run(t, member, func() []Peer { return []Peer{{address, owner.Version()}} })
+	run(t, member, func() []Peer { return []Peer{{Address: address, Version: owner.Version()}} })
 	before := owner.known.Load().ring.Authorities[0].Certificate
 	for range 2 { // who was away may have missed more than one
 		join, _, _, err := a.rotate(time.Hour)
@@ -156,7 +156,7 @@ func TestTokens(t *testing.T) {
 		t.Fatal(err)
 	}
 	run(t, owner, nil)
-	run(t, other, func() []Peer { return []Peer{{address, owner.Version()}} })
+	run(t, other, func() []Peer { return []Peer{{Address: address, Version: owner.Version()}} })
 	for _, k := range []Kind{Admin, Submit, Read} {
 		token := newTokenOf(t, a, k, "ann-"+string(k), time.Hour)
 		c, err := other.Holder(t.Context(), token.Text())

@@ -3,6 +3,7 @@ package keys
 import (
 	"context"
 	"crypto/tls"
+	"slices"
 	"sync"
 	"time"
 
@@ -23,19 +24,30 @@ func JoinAt(ctx context.Context, addresses []string, t Token, s Subject, own *Ow
 type guest struct {
 	token     Token
 	addresses []string
+	peers     func() []Peer // nil before Connect
 
 	mu   sync.Mutex
 	from string // who has given out the last certificate
 }
 
-// ask names first who is known to give out certificates.
-func (g *guest) ask() []string {
+// ask names first who is known to give out certificates: those that gossip tells of, since the node by which this one has
+// joined may be gone.
+func (g *guest) ask() (addresses []string) {
+	if g.peers != nil {
+		for _, p := range g.peers() {
+			if p.Keeps {
+				addresses = append(addresses, p.Address)
+			}
+		}
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.from == "" {
-		return g.addresses
+	for _, address := range append([]string{g.from}, g.addresses...) {
+		if address != "" && !slices.Contains(addresses, address) {
+			addresses = append(addresses, address)
+		}
 	}
-	return append([]string{g.from}, g.addresses...)
+	return addresses
 }
 
 // issue asks with the certificate that the process has, as long as it is valid: the token may have

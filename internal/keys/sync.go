@@ -27,6 +27,7 @@ const (
 type Peer struct {
 	Address string
 	Version int64 // of the ring that it has
+	Keeps   bool  // it says that it has the authority's folder; tokens are shown only if its certificate says so too
 }
 
 // Links connect an identity with the rest of its node.
@@ -37,7 +38,18 @@ type Links struct {
 }
 
 // Connect sets the links of a node's identity, before it is used.
-func (i *Identity) Connect(l Links) { i.links = l }
+func (i *Identity) Connect(l Links) {
+	i.links = l
+	if g, is := i.issuer.(*guest); is {
+		g.peers = l.Peers
+	}
+}
+
+// Keeps reports whether the process has the authority's folder, and gives out certificates.
+func (i *Identity) Keeps() bool {
+	_, is := i.issuer.(*owner)
+	return is
+}
 
 func (i *Identity) logger() *slog.Logger {
 	if i.links.Logger == nil {

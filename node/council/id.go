@@ -58,7 +58,10 @@ func (c *Council) identify(d disk) error {
 	return nil
 }
 
+// HowToJoin tells people how a coordinator with a past becomes a new member. Its data folder may also have the keys of the cluster.
+const HowToJoin = "To have it join as a new member, remove the folders council and coordinator from its --data-dir, and start it with --coordinators"
+
 // joinAnew says how a coordinator whose folder is of no use any more becomes a member again.
 func joinAnew(id string) string {
-	return fmt.Sprintf("take it out with parley coordinators --remove %s, and start it with --coordinators and an empty --data-dir", id)
+	return fmt.Sprintf("take it out with parley coordinators --remove %s. %s", id, HowToJoin)
 }

@@ -107,7 +107,7 @@ func (c *Council) Awaits() string {
 	willing := 1 + len(slices.DeleteFunc(slices.Clone(others), func(m Member) bool { return m.ID == 0 }))
 	switch {
 	case c.config.Old && (member != "" || old != ""):
-		return fmt.Sprintf("an empty --data-dir: it has jobs of its own, and a group can only begin with those of one coordinator, such as %s", cmp.Or(member, old))
+		return fmt.Sprintf("somebody to give its jobs up: a group has the jobs of one coordinator, and %s has some too. %s", cmp.Or(member, old), HowToJoin)
 	case member != "":
 		return fmt.Sprintf("a free place in the group of %s: parley coordinators --remove takes out a coordinator that is gone", member)
 	case c.config.Old:

@@ -128,8 +128,8 @@ func TestAwaits(t *testing.T) {
 		{"with jobs, and gossip still has its life before", 3, true, []Member{{Address: "x", Old: true}}, ""},
 		{"another one has jobs", 3, false, []Member{{ID: 6, Address: "x"}, {ID: 7, Address: "y", Old: true}}, "the coordinator at y"},
 		{"one with jobs works alone", 3, false, []Member{{ID: 6, Address: "x"}, {ID: 7, Address: "y"}, {Address: "z", Old: true}}, "again with --coordinators 3"},
-		{"two have jobs", 3, true, []Member{{ID: 6, Address: "x", Old: true}}, "an empty --data-dir"},
-		{"with jobs, beside a group", 3, true, []Member{{ID: 6, Address: "x", Belong: true}}, "an empty --data-dir"},
+		{"two have jobs", 3, true, []Member{{ID: 6, Address: "x", Old: true}}, "give its jobs up"},
+		{"with jobs, beside a group", 3, true, []Member{{ID: 6, Address: "x", Belong: true}}, "give its jobs up"},
 		{"beside a group", 1, false, []Member{{ID: 6, Address: "x", Belong: true}}, "a free place"},
 	} {
 		member := &Council{id: 5, config: Config{Size: c.size, Old: c.old, Others: func() []Member { return c.others }}}

@@ -27,6 +27,8 @@ type Meta struct {
 	Version string `json:"v,omitempty"`
 	// Keys is the version of the cluster's keys that the member has, in a cluster with keys.
 	Keys int64 `json:"k,omitempty"`
+	// Keeps says that the member has the folder of these keys, and gives out certificates.
+	Keeps bool `json:"a,omitempty"`
 	// Council is the member's seat among several coordinators, if it has one.
 	Council Seat `json:"c,omitzero"`
 }
