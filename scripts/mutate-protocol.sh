@@ -6,11 +6,13 @@
 # other steps of the coordinator each have a transcript in coordinator/testdata/stories.
 #
 #   scripts/mutate-protocol.sh [WORDS]    only the steps whose names have the words
-set -euo pipefail
-cd "$(dirname "$0")/.."
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit
 only=${1:-}
-work=$(mktemp -d)
+work=$(mktemp -d) || exit
 trap 'rm -rf "$work"' EXIT
+unnoticed=0
+trap 'unnoticed=$((unnoticed + 1))' ERR # the other steps are tried all the same
 
 # mutate NAME FILE OLD NEW WORDS TEST...: OLD must stand in FILE exactly once; the test has to fail with
 # the words. It keeps what the test says in $work/out.
@@ -19,7 +21,7 @@ mutate() {
 	shift 5
 	rm -rf "$work/tree" && mkdir "$work/tree"
 	git ls-files -z --cached --others --exclude-standard -- '*.go' '*.s' go.mod go.sum coordinator/testdata | xargs -0 cp --parents -t "$work/tree"
-	OLD=$old NEW=$new perl -0pi -e '$n = s/\Q$ENV{OLD}\E/$ENV{NEW}/g; die "does not stand there once\n" unless $n == 1' "$work/tree/$file"
+	OLD=$old NEW=$new perl -0pi -e '$n = s/\Q$ENV{OLD}\E/$ENV{NEW}/g; die "$ENV{OLD} does not stand in $ARGV once\n" unless $n == 1' "$work/tree/$file" || return
 	if (cd "$work/tree" && go test -vet=off -count=1 -run "$@") >"$work/out" 2>&1; then
 		echo "without $name: the test passes, so it tests nothing"
 		return 1
@@ -32,7 +34,7 @@ simulated() {
 	local package=$1 test=$2
 	shift 2
 	[[ $1 == *"$only"* ]] || return 0
-	mutate "$@" 'runs are wrong' "$test\$" "$package"
+	mutate "$@" 'runs are wrong' "$test\$" "$package" || return
 	echo "without $1: $(grep -o '[0-9]* of [0-9]* runs are wrong' "$work/out" | paste -sd, | sed 's/,/, /g')"
 }
 
@@ -45,21 +47,25 @@ story() {
 	local story=$1
 	shift
 	[[ $1 == *"$only"* ]] || return 0
-	mutate "$@" "FAIL: TestStories/$story" "TestStories/$story\$" ./coordinator
+	mutate "$@" "FAIL: TestStories/$story" "TestStories/$story\$" ./coordinator || return
 	echo "without $1: the story $story is another one"
 }
 
-# copied is for steps that seeds notice too rarely.
-copied() {
+# tested PACKAGE TEST NAME FILE OLD NEW is for steps that seeds notice too rarely, or that are not simulated.
+tested() {
+	local package=$1 test=$2
+	shift 2
 	[[ $1 == *"$only"* ]] || return 0
-	mutate "$@" 'FAIL: TestCop' 'TestCop(ies|iesTakeOver)$' ./coordinator
-	echo "without $1: a test of copies fails"
+	mutate "$@" 'FAIL: Test' "$test\$" "$package" || return
+	echo "without $1: $(grep -o -m 1 'FAIL: Test[A-Za-z]*' "$work/out" | cut -c 7-) fails"
 }
+
+copied() { tested ./coordinator 'TestCop(ies|iesTakeOver)' "$@"; }
 
 # guarded is for steps without which one death sends jobs back.
 guarded() {
 	[[ $1 == *"$only"* ]] || return 0
-	mutate "$@" 'jobs went back' 'TestReplicas$' ./sim
+	mutate "$@" 'jobs went back' 'TestReplicas$' ./sim || return
 	echo "without $1: $(grep -o '[0-9]* jobs went back' "$work/out" | paste -sd, | sed 's/,/, /g')"
 }
 
@@ -72,11 +78,14 @@ copies "the undo of a copy" ps/follow.go $'	r.apply()\n	return nil' $'	r.apply()
 copies "the wait for the copy" ps/gate.go 'if !g.closed || needs <= g.acked {' 'if true {'
 copies "the wait of a push for its whole round" ps/gate.go 'g.after(g.sent+1, answer)' 'g.after(g.sent, answer)'
 PARLEY_SIM_RUNS=1000 copies "the number of an acknowledgement" ps/gate.go 'g.acked = max(g.acked, number)' 'g.acked = g.sent'
+copies "the view in the number of a copy" internal/param/param.go 'RangeID(v%Views)<<16 | id' 'RangeID(1)<<16 | id'
+copies "the end of a copy that a lost server was about to get" coordinator/copies.go 'if r.copies[id].node != node {' 'if r.copies[id].node != node || !r.copies[id].ready {'
 copied "the view that a copy is of" coordinator/copies.go 'x.node == "" || x.view != c.View' 'x.node == ""'
 copies "the look whether copies are ready" coordinator/copies.go 'return !r.copies[id].ready' 'return r.copies[id].node == ""'
 copies "the fences that a lost server has not answered" coordinator/copies.go $'	m.crew.fenceAgain()\n' ''
 copied "the end of a copy that does not follow" coordinator/copies.go 'r.status[id].Waited > patience' 'patience < 0'
 
+guarded "the look for copies before a job goes back" coordinator/join.go 'replaced := m.takeOver(node, reason)' 'replaced := false'
 guarded "the copy of a range while it moves" coordinator/ranges.go '(older || !r.copies[id].ready)' '(older || true)'
 guarded "the copy that a range gets before workers hear of its move" coordinator/ranges.go 'if !r.copies[v.id].ready {' 'if r.forget(v.id); true {'
 copies "what reads the version before, in that copy" ps/handover.go 'undo && r.round != nil' 'false && r.round != nil'
@@ -86,7 +95,7 @@ offices "the answers while a coordinator takes over" coordinator/adopt.go $'		ta
 copied "the terms of workers for who takes over" coordinator/copies.go 'Terms: terms' 'Terms: make([]param.Term, len(terms))'
 offices "the look whether a remembered copy is there" coordinator/adopt.go 'c.ready && t.has(c.node, id.Copy(c.view))' 'c.ready'
 
-council "the majority" node/council/council.go 'done = make(chan error, 1)' 'done = make(chan error, 2); done <- nil'
+council "the majority" node/council/lead.go 'done = make(chan error, 1)' 'done = make(chan error, 2); done <- nil'
 council "the end of who leads no more" node/council/lead.go 'leads := status.RaftState == raft.StateLeader &&' 'leads := before || status.RaftState == raft.StateLeader &&'
 council "an entry of the leader's own term" node/council/lead.go '&& term == c.mu.term' '&& term > 0'
 council "a member in a shortened log" node/council/turn.go 'c.journal.compact(applied, members)' 'c.journal.compact(applied, &raftpb.ConfState{Voters: members.GetVoters()[1:]})'
@@ -95,6 +104,16 @@ council "the log on disk before it is told" node/council/log.go 'return j.file.S
 council "the votes on disk" node/council/log.go 'errors.Join(j.append(stateRecord, r.HardState), j.memory.SetHardState(r.HardState))' 'j.memory.SetHardState(r.HardState)'
 council "the sync of a log that was shortened" node/council/disk.go 'write(f), f.Sync()' 'write(f)'
 council "the entries behind a snapshot" node/council/log.go 'if last > index {' 'if false {'
+council "the end of a leader that was taken out" node/council/council.go 'StepDownOnRemoval: true' 'StepDownOnRemoval: false'
+
+tested ./node/council TestRemoveKeepsMajority "the look for a majority before a member is taken out" node/council/members.go 'case c.majorityLocked(stay, since):' 'case true:'
+tested ./node/council TestGrowsFromOne "the time in which a newcomer only learns" node/council/members.go 'ConfChangeAddLearnerNode' 'ConfChangeAddNode'
+tested ./node/council TestOldJobsAfterRestart "the copy of jobs of before" node/council/log.go 'return first == 1' 'return first == 0'
+tested ./node/council TestCutOffLeader "the term of a proposal" node/council/lead.go '!c.mu.leads || c.mu.term != term' '!c.mu.leads'
+tested ./node/council TestCutOffLeader "the early end of a leader that hears nobody" node/council/council.go 'c.resignIfDeafLocked()' ''
+tested ./coordinator/coordserver TestCutOffLeaderPromisesNothing "the majority before an answer" coordinator/coordserver/lead.go 'err != nil || s.mu.terms != term' 's.mu.terms != term'
+tested ./coordinator/coordserver TestWatchersHearWhatIsAgreed "the majority before an event is told" coordinator/coordserver/jobs.go 'reply.Group, sure = s.config.Group(), rec.agreed' 'reply.Group = s.config.Group()'
+tested ./coordinator TestStopOutlivesCoordinator "the stop in what is remembered" coordinator/takeover.go 'Stop: m.backup.stop, ' ''
 
 story trainer-dies-between-pushes "the earliest round that is needed" coordinator/workers.go 'min(w.next, f.Next)' 'f.Next'
 story trainer-joins "the round boundary" coordinator/workers.go 'w.standing, w.target, w.asked = releasing, node, c.now' 'w.target = node; c.fence(w); return true'
@@ -102,3 +121,5 @@ story server-dies-during-move "the look at who has the range" coordinator/move.g
 story stop-while-recovering "the end at once" coordinator/checkpoint.go '(m.phase == Training || m.phase == Evaluating)' 'true'
 story stop-while-training "the last checkpoint" coordinator/checkpoint.go 'if b.stop == "" && b.off == ""' 'if false'
 story coordinator-comes-back "what nodes say that they host" coordinator/adopt.go 'm.crew.adopt(x.Node, h.Workers)' ''
+
+exit $((unnoticed > 0))
