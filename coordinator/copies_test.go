@@ -108,3 +108,19 @@ func TestSpares(t *testing.T) {
 		t.Error("the last server can be spared")
 	}
 }
+
+// TestCopyIsCancelled: a server is lost while it gets copies. Their ranges do not wait for it, and the news that the copies are
+// ready comes too late to count.
+func TestCopyIsCancelled(t *testing.T) {
+	f := running(t, "run.replicas=2", "run.ranges=1")
+	f.pass(10 * time.Second)
+	primary, c := f.ranges.servers[0], f.ranges.copies[0]
+	before := len(f.sent)
+	f.leave(string(c.node))
+	if !slices.ContainsFunc(f.sent[before:], func(o Order) bool { return o.To == primary && o.Copy != nil && o.Copy.To == "" }) {
+		t.Errorf("the range is not told that it has no copy: %+v", f.sent[before:])
+	}
+	if f.Step(f.now, primary, Copied{View: c.view}); f.Spares(primary) {
+		t.Error("a copy on a server that is lost counts")
+	}
+}

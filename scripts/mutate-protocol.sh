@@ -62,13 +62,6 @@ tested() {
 
 copied() { tested ./coordinator 'TestCop(ies|iesTakeOver)' "$@"; }
 
-# guarded is for steps without which one death sends jobs back.
-guarded() {
-	[[ $1 == *"$only"* ]] || return 0
-	mutate "$@" 'jobs went back' 'TestReplicas$' ./sim || return
-	echo "without $1: $(grep -o '[0-9]* jobs went back' "$work/out" | paste -sd, | sed 's/,/, /g')"
-}
-
 seeds "the undo" ps/pull.go 'r.round.parameters.before(values[:n], p.Offsets)' 'r.parameters.read(values[:n], p.Offsets)'
 seeds "the fencing" ps/range.go 'if term < r.terms[w] {' 'if false {'
 seeds "the duplicate check" ps/round.go 'if p.Round < r.next(p.Worker+param.Worker(i)) {' 'if i >= 0 && p.Round < param.Round(r.version) {'
@@ -79,18 +72,18 @@ copies "the wait for the copy" ps/gate.go 'if !g.closed || needs <= g.acked {' '
 copies "the wait of a push for its whole round" ps/gate.go 'g.after(g.sent+1, answer)' 'g.after(g.sent, answer)'
 PARLEY_SIM_RUNS=1000 copies "the number of an acknowledgement" ps/gate.go 'g.acked = max(g.acked, number)' 'g.acked = g.sent'
 copies "the view in the number of a copy" internal/param/param.go 'RangeID(v%Views)<<16 | id' 'RangeID(1)<<16 | id'
-copies "the end of a copy that a lost server was about to get" coordinator/copies.go 'if r.copies[id].node != node {' 'if r.copies[id].node != node || !r.copies[id].ready {'
+tested ./coordinator TestCopyIsCancelled "the end of a copy that a lost server was about to get" coordinator/copies.go 'if r.copies[id].node != node {' 'if r.copies[id].node != node || !r.copies[id].ready {'
 copied "the view that a copy is of" coordinator/copies.go 'x.node == "" || x.view != c.View' 'x.node == ""'
 copies "the look whether copies are ready" coordinator/copies.go 'return !r.copies[id].ready' 'return r.copies[id].node == ""'
 copies "the fences that a lost server has not answered" coordinator/copies.go $'	m.crew.fenceAgain()\n' ''
 copied "the end of a copy that does not follow" coordinator/copies.go 'r.status[id].Waited > patience' 'patience < 0'
 
-guarded "the look for copies before a job goes back" coordinator/join.go 'replaced := m.takeOver(node, reason)' 'replaced := false'
-guarded "the copy of a range while it moves" coordinator/ranges.go '(older || !r.copies[id].ready)' '(older || true)'
-guarded "the copy that a range gets before workers hear of its move" coordinator/ranges.go 'if !r.copies[v.id].ready {' 'if r.forget(v.id); true {'
+copies "the look for copies before a job goes back" coordinator/join.go 'replaced := m.takeOver(node, reason)' 'replaced := false'
+copies "the copy of a range while it moves" coordinator/ranges.go '(older || !r.copies[id].ready)' '(older || true)'
+copies "the copy that a range gets before workers hear of its move" coordinator/ranges.go 'if !r.copies[v.id].ready {' 'if r.forget(v.id); true {'
 copies "what reads the version before, in that copy" ps/handover.go 'undo && r.round != nil' 'false && r.round != nil'
 
-PARLEY_SIM_RUNS=400 simulated ./node/council TestJobs "the wait until a decision is written down" coordinator/order.go 'return o.Copy != nil || o.Promote != nil || o.Yield != nil || o.Create != nil' 'return false'
+copies "the wait until a decision is written down" coordinator/order.go 'return o.Copy != nil || o.Promote != nil || o.Yield != nil || o.Create != nil' 'return false'
 offices "the answers while a coordinator takes over" coordinator/adopt.go $'		take()\n' $'		_ = take\n'
 copied "the terms of workers for who takes over" coordinator/copies.go 'Terms: terms' 'Terms: make([]param.Term, len(terms))'
 offices "the look whether a remembered copy is there" coordinator/adopt.go 'c.ready && t.has(c.node, id.Copy(c.view))' 'c.ready'
@@ -104,8 +97,8 @@ council "the log on disk before it is told" node/council/log.go 'return j.file.S
 council "the votes on disk" node/council/log.go 'errors.Join(j.append(stateRecord, r.HardState), j.memory.SetHardState(r.HardState))' 'j.memory.SetHardState(r.HardState)'
 council "the sync of a log that was shortened" node/council/disk.go 'write(f), f.Sync()' 'write(f)'
 council "the entries behind a snapshot" node/council/log.go 'if last > index {' 'if false {'
-council "the end of a leader that was taken out" node/council/council.go 'StepDownOnRemoval: true' 'StepDownOnRemoval: false'
 
+tested ./node/council TestShrinks "the end of a leader that was taken out" node/council/council.go 'StepDownOnRemoval: true' 'StepDownOnRemoval: false'
 tested ./node/council TestRemoveKeepsMajority "the look for a majority before a member is taken out" node/council/members.go 'case c.majorityLocked(stay, since):' 'case true:'
 tested ./node/council TestGrowsFromOne "the time in which a newcomer only learns" node/council/members.go 'ConfChangeAddLearnerNode' 'ConfChangeAddNode'
 tested ./node/council TestOldJobsAfterRestart "the copy of jobs of before" node/council/log.go 'return first == 1' 'return first == 0'

@@ -190,6 +190,10 @@ func (o *office) send(n int) {
 		if s := o.sessions[x.To]; s != nil {
 			s.order(x)
 		}
+		if w := o.world; x.Promote != nil && w.doomed {
+			w.doomed = false
+			w.After(w.UpTo(10*time.Millisecond), func() { w.replaceOffice(true) })
+		}
 		if x.Yield != nil && o.world.config.KillCopied { // in the middle of the move, or when it has just ended
 			o.world.After(o.world.UpTo(300*time.Millisecond), o.world.killCopied)
 		}
@@ -206,11 +210,10 @@ func (w *World) hear(e coordinator.Event) {
 	case strings.Contains(e.Message, "moved from node"):
 		w.Faults.Moves++
 	case strings.Contains(e.Message, "goes on without a copy"):
-		w.copied = false
+		w.copied = horizon
 	case strings.Contains(e.Message, "each range has a copy"):
-		w.copied = true
-		if w.config.KillCopied {
-			w.After(100*time.Millisecond+w.UpTo(3*time.Second), w.killCopied) // when that is written down
+		if w.copied = min(w.copied, w.Now()+100*time.Millisecond); w.config.KillCopied { // by then it is written down
+			w.After(100*time.Millisecond+w.UpTo(3*time.Second), w.killCopied)
 		}
 	}
 }

@@ -93,12 +93,13 @@ func (w *World) killServer() {
 	w.After(w.UpTo(2*time.Second), w.addServer)
 }
 
-// killCopied ends a server, once, unless a range has no copy at the moment.
+// killCopied ends a server, once, unless a range has no copy at the moment. A coordinator that is to die does so at the
+// same time, or just when it has told the copies to take over.
 func (w *World) killCopied() {
-	if w.copied && !w.struck {
+	if w.Now() >= w.copied && !w.struck {
 		w.struck = true
 		w.killServer()
-		if w.config.OfficeKills > 0 {
+		if w.doomed = w.config.OfficeKills > 0 && w.Chance(0.5); w.config.OfficeKills > 0 && !w.doomed {
 			w.replaceOffice(true)
 		}
 	}

@@ -59,8 +59,12 @@ func sameBits(t *testing.T, j *job.Job, m *plan.Manifest, runs uint64, faulty fu
 		t.Fatalf("undisturbed run: %v, %d weights", err, len(want))
 	}
 	agenda.Each(t, runs, func(a *agenda.Agenda) error {
-		got, faults, err := Run(a, faulty(j, m, a.Seed))
+		config := faulty(j, m, a.Seed)
+		got, faults, err := Run(a, config)
 		total.add(faults)
+		if err == nil && config.KillCopied && faults.Rewinds > 0 {
+			err = errors.New("one server has died while each range had a copy, and the job went back")
+		}
 		if err == nil && !slices.Equal(got, want) {
 			err = errors.New("other parameters")
 		}
@@ -152,8 +156,8 @@ func TestReplicas(t *testing.T) {
 						c.Servers, c.Span, c.KillCopied, c.OfficeKills, c.ServerJoins = 2, 3*time.Second, true, offices, 2
 						return c
 					})
-					if total.Promoted == 0 || total.Moves == 0 || total.Rewinds > 0 {
-						t.Errorf("one server has died while each range had a copy, and %d jobs went back: %+v", total.Rewinds, total)
+					if total.Promoted == 0 || total.Moves == 0 {
+						t.Errorf("no copy has taken over, or no range moved: %+v", total)
 					}
 				})
 			}

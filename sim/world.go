@@ -88,8 +88,9 @@ type World struct {
 	replacing bool // another coordinator is about to lead
 	planned   *plan.Plan
 	manifest  *plan.Manifest        // that the coordinator has been told
-	copied    bool                  // each range has a copy that could take over
+	copied    time.Duration         // from then on each range has a copy that could take over; horizon while one has none
 	struck    bool                  // killCopied has ended a server
+	doomed    bool                  // the coordinator dies when it has copies take over
 	closed    map[way]time.Duration // until when
 	ahead     time.Duration         // of the coordinator's clock
 	Faults    Faults
@@ -129,7 +130,7 @@ var limits = coordinator.Limits{Start: 30 * time.Second, Trainer: 5 * time.Minut
 // Run runs a job to its end on a new agenda, and returns the weights of all keys. The error says
 // how the job failed, or that it hung and for whom it waited.
 func Run(a *agenda.Agenda, config Config) ([]float32, Faults, error) {
-	w := &World{Agenda: a, config: config, servers: map[param.NodeID]*server{},
+	w := &World{Agenda: a, config: config, copied: horizon, servers: map[param.NodeID]*server{},
 		trainers: map[param.NodeID]*trainerNode{}, terms: map[param.RangeID]map[param.Worker]param.Term{},
 		disk: map[string]map[param.RangeID]*ps.Snapshot{}, done: map[string]bool{}, closed: map[way]time.Duration{}}
 	if config.Council != nil {
