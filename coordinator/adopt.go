@@ -139,18 +139,37 @@ func (m *Machine) adopt(t *takeover) {
 		}
 	}
 	const why = "it was gone, or had other ranges, when the coordinator was back"
+	lose := func(node param.NodeID) {
+		m.recovery.from = m.reached(t)
+		m.lose(node, why)
+	}
 	if m.phase == Recovering {
-		m.lose(r.servers[0], why)
+		lose(r.servers[0])
 		return
 	}
 	for _, node := range slices.Sorted(maps.Keys(missing)) {
 		if !m.replace(node, missing[node], why) {
-			m.lose(node, why)
+			lose(node)
 			return
 		}
 	}
 	m.startTraining()
 	m.ranges.route()
+}
+
+// reached returns the version that the job has come to, before any server has told it to this coordinator. Workers know it
+// to the round. Without them it is the end of the last epoch that was told.
+func (m *Machine) reached(t *takeover) param.Version {
+	var rounds []param.Round
+	for _, h := range t.held {
+		for _, w := range h.Workers {
+			rounds = append(rounds, w.Round)
+		}
+	}
+	if len(rounds) == 0 {
+		return param.Version(m.data.plan.PerEpoch) * param.Version(m.ranges.epochs)
+	}
+	return param.Version(slices.Min(rounds))
 }
 
 // startOver begins a job anew on the nodes that there are.

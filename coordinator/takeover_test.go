@@ -204,3 +204,23 @@ func TestStopOutlivesCoordinator(t *testing.T) {
 		}
 	}
 }
+
+// TestTakeoverCountsRepeatedRounds: the job goes back before any server has told the new coordinator how far it was.
+func TestTakeoverCountsRepeatedRounds(t *testing.T) {
+	f := saved(t)
+	f.ranges.epochs = 2
+	want := 2*param.Version(f.Plan().PerEpoch) - 3
+	f.everybodyAnew()
+	if f.run(Training); f.recovery.repeated != want {
+		t.Errorf("the whole cluster: %d rounds are repeated, want %d", f.recovery.repeated, want)
+	}
+
+	f = saved(t)
+	f.restarted(func(id param.NodeID) bool { return id == "s2" })
+	f.Join(f.now, Member{Node: "t1", Bind: "t1", Trainer: true})
+	f.Step(f.now, "t1", Held{Any: true, Prepared: true, Workers: []WorkerStatus{{Worker: 0, Round: 6}, {Worker: 1, Round: 5}}})
+	f.pass(testLimits.Takeover + time.Second)
+	if f.run(Training); f.recovery.repeated != 2 {
+		t.Errorf("a server with the coordinator: %d rounds are repeated, want 2", f.recovery.repeated)
+	}
+}

@@ -172,9 +172,7 @@ func TestTrainerStandsStill(t *testing.T) {
 	time.Sleep(1400 * time.Millisecond)
 	g.kill(g.servers[0])
 	mend()
-	if r := g.same(); r.RoundsRepeated > 0 {
-		t.Errorf("%d rounds were done again", r.RoundsRepeated)
-	}
+	g.sameWithoutRewind()
 }
 
 // TestGroup: whatever happens to a minority, and for a while to a majority, the job ends with the bits of the
@@ -202,9 +200,7 @@ func TestGroup(t *testing.T) {
 				for _, f := range mend {
 					f()
 				}
-				if r := g.same(); r.RoundsRepeated > 0 {
-					t.Errorf("%d rounds were done again", r.RoundsRepeated)
-				}
+				g.sameWithoutRewind()
 			})
 		}
 	}

@@ -99,7 +99,9 @@ func (f *faulty) same() artifact.Report {
 
 func (f *faulty) sameWithoutRewind() {
 	f.t.Helper()
-	f.same()
+	if r := f.same(); r.RoundsRepeated > 0 {
+		f.t.Errorf("%d rounds were done again", r.RoundsRepeated)
+	}
 	for _, e := range f.run.events(f.t) {
 		if e.Kind == artifact.EventRestore {
 			f.t.Errorf("a rewind: %s", e.Message)
