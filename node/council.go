@@ -69,7 +69,7 @@ func newBench(n *Node) (*bench, error) {
 	}
 	var err error
 	b.Council, err = council.New(council.Config{Dir: dir, Size: n.config.Coordinators, Old: b.old, Logger: n.config.Logger.With("node", n.name),
-		Others: b.others, Send: b.send, Fetch: b.fetch, Lead: b.lead, Apply: b.apply})
+		Others: b.others, Settled: b.gossip().cluster.Settled, Send: b.send, Fetch: b.fetch, Lead: b.lead, Apply: b.apply})
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +86,7 @@ func (b *bench) gossip() *gossipMembers { return b.node.members.(*gossipMembers)
 // is there twice, and its new life counts.
 func (b *bench) others() (others []council.Member) {
 	members := slices.DeleteFunc(b.gossip().cluster.Members(), func(m gossip.Member) bool {
-		return m.Council == gossip.Seat{} || council.ID(m.Council.ID) == b.ID() || m.Bind == b.node.address
+		return m.Council == gossip.Seat{} || m.Council.Out || council.ID(m.Council.ID) == b.ID() || m.Bind == b.node.address
 	})
 	slices.SortFunc(members, func(x, y gossip.Member) int { return cmp.Compare(y.Started, x.Started) })
 	for _, m := range members {
@@ -130,11 +130,11 @@ func (b *bench) waits() string {
 	if !b.Belongs() {
 		return b.Awaits()
 	}
-	if leader, _ := b.Leader(); leader != 0 {
+	if leader, _ := b.Leader(); leader != 0 || b.Out() {
 		return ""
 	}
 	if leader := b.gossip().leader(); leader != "" {
-		return fmt.Sprintf("the leader at %s, which does not speak with it. It may have been taken out of the group. %s", leader, council.HowToJoin)
+		return fmt.Sprintf("the leader at %s, which does not speak with it. This coordinator may have been taken out of the group. %s", leader, council.HowToJoin)
 	}
 	members := b.Members()
 	var missing []string
@@ -167,7 +167,7 @@ func (b *bench) Run(ctx context.Context) error {
 // seat returns what gossip is to tell of this coordinator.
 func (b *bench) seat() gossip.Seat {
 	_, term := b.Leader()
-	return gossip.Seat{ID: uint64(b.ID()), Size: b.node.config.Coordinators, Belongs: b.Belongs(), Old: b.old, Leads: term}
+	return gossip.Seat{ID: uint64(b.ID()), Size: b.node.config.Coordinators, Belongs: b.Belongs(), Out: b.Out(), Old: b.old, Leads: term}
 }
 
 // tell has gossip know what changes.
@@ -184,7 +184,7 @@ func (b *bench) tell(ctx context.Context) {
 	}
 }
 
-// complain logs what this coordinator waits for, once, when that has been the same for a while.
+// complain logs why this coordinator takes no part, once, when that has been the same for a while.
 func (b *bench) complain(ctx context.Context) {
 	for before, said := "", ""; ; {
 		select {
@@ -193,9 +193,15 @@ func (b *bench) complain(ctx context.Context) {
 		case <-time.After(leaderlessFor / 2):
 		}
 		now := b.waits()
+		switch {
+		case b.Out():
+			now = "this coordinator was taken out of its group. " + council.HowToJoin
+		case now != "":
+			now = "this coordinator waits for " + now
+		}
 		if now == before && now != said {
 			if said = now; now != "" {
-				b.node.config.Logger.Warn("this coordinator waits for "+now, "node", b.node.name, "id", b.ID())
+				b.node.config.Logger.Warn(now, "node", b.node.name, "id", b.ID())
 			}
 		}
 		before = now
@@ -218,9 +224,12 @@ func (b *bench) lead(leads bool) {
 
 // apply changes the folder of jobs as the group has decided.
 func (b *bench) apply(entry []byte) error {
-	ended, err := coordserver.ApplyEntry(b.node.config.JobsDir, entry)
-	if ended {
+	change, err := coordserver.ApplyEntry(b.node.config.JobsDir, entry)
+	if change.Ends() {
 		b.ended.Store(true)
+	}
+	if change.Remove && err == nil {
+		b.dropModel(change.Job)
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -21,6 +22,10 @@ const (
 	oldJobs = ".old"
 )
 
+// copySilence bounds the wait for each piece of a copy. Meanwhile this coordinator does not vote, and the one that it copies
+// from may be a leader that has stopped.
+const copySilence = 3 * time.Second
+
 // fetch replaces the jobs that are remembered here by those of another coordinator, which has applied an entry.
 func (b *bench) fetch(ctx context.Context, from council.ID, index uint64) error {
 	conn, err := b.dial(from)
@@ -28,23 +33,23 @@ func (b *bench) fetch(ctx context.Context, from council.ID, index uint64) error 
 		return err
 	}
 	defer conn.Close()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	silence := time.AfterFunc(copySilence, cancel)
+	defer silence.Stop()
 	stream, err := parleyv1.NewCouncilClient(conn).Copy(ctx, &parleyv1.CopyRequest{Applied: index})
-	if err != nil {
+	if silence.Stop(); err != nil {
 		return err
 	}
-	dir := b.node.config.JobsDir
-	next := dir + newJobs
+	next := b.node.config.JobsDir + newJobs
 	if err := errors.Join(os.RemoveAll(next), os.MkdirAll(next, 0o755)); err != nil {
 		return err
 	}
 	for {
+		silence.Reset(copySilence)
 		m, err := stream.Recv()
-		if errors.Is(err, io.EOF) {
-			if err := syncFiles(next); err != nil {
-				return err
-			}
-			b.ended.Store(true)
-			return exchange(next, dir)
+		if silence.Stop(); errors.Is(err, io.EOF) {
+			return b.takeJobs(next)
 		}
 		if err == nil {
 			err = addTo(next, m)
@@ -53,6 +58,25 @@ func (b *bench) fetch(ctx context.Context, from council.ID, index uint64) error 
 			return err
 		}
 	}
+}
+
+// takeJobs makes a copy the folder of jobs. Jobs may have ended meanwhile, and others been forgotten.
+func (b *bench) takeJobs(next string) error {
+	dir := b.node.config.JobsDir
+	before, _ := os.ReadDir(dir) // there may be none
+	if err := syncFiles(next); err != nil {
+		return err
+	}
+	if err := exchange(next, dir); err != nil {
+		return err
+	}
+	b.ended.Store(true)
+	for _, job := range before {
+		if _, err := os.Stat(filepath.Join(dir, job.Name())); errors.Is(err, os.ErrNotExist) {
+			b.dropModel(job.Name())
+		}
+	}
+	return nil
 }
 
 // exchange puts a folder of jobs in the place of another, which recoverJobs brings back if the process ends in between.

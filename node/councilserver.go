@@ -51,6 +51,9 @@ func (c *councils) Keep(ctx context.Context, r *parleyv1.KeepRequest) (*parleyv1
 	if err != nil {
 		return nil, err
 	}
+	if to := council.ID(r.GetTo()); to != b.ID() {
+		return nil, param.Errorf(param.NotOwner, "coordinator %v is not at this address any more", to)
+	}
 	from := council.ID(r.GetFrom())
 	address := b.addressOf(from)
 	if address == "" {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"os"
 	"sync"
 	"time"
 
@@ -72,6 +73,20 @@ func (b *bench) copyModel(ctx context.Context, id param.JobID, from string) erro
 	return err
 }
 
+// dropModel removes the model of a job that the group has forgotten. The leader tells that only to the nodes that are there.
+func (b *bench) dropModel(job string) {
+	dir, err := b.node.agent.Models().Of(job)
+	if err != nil {
+		return
+	}
+	b.group.Go(func() error { // it may be large
+		if err := os.RemoveAll(dir); err != nil {
+			b.node.config.Logger.Error("the model of a job that was forgotten is still here", "job", job, "error", err)
+		}
+		return nil
+	})
+}
+
 // shareWithin bounds the time in which other coordinators copy a new model.
 const shareWithin = 10 * time.Minute
 
@@ -110,6 +125,6 @@ func (b *bench) askToKeep(ctx context.Context, id council.ID, job param.JobID) e
 		return err
 	}
 	defer conn.Close()
-	_, err = parleyv1.NewCouncilClient(conn).Keep(ctx, &parleyv1.KeepRequest{Job: string(job), From: uint64(b.ID())})
+	_, err = parleyv1.NewCouncilClient(conn).Keep(ctx, &parleyv1.KeepRequest{Job: string(job), From: uint64(b.ID()), To: uint64(id)})
 	return err
 }

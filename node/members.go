@@ -20,9 +20,8 @@ import (
 type gossipMembers struct {
 	node    *Node
 	cluster *gossip.Cluster
-	// grouped says that a group of coordinators was seen. While all of it is away, no other coordinator leads: that one would
-	// know no jobs, and end the nodes' work on them.
-	grouped atomic.Bool
+	// grouped is when a group of coordinators was seen last, nil if never.
+	grouped atomic.Pointer[time.Time]
 
 	mu   sync.Mutex
 	meta gossip.Meta // what the node says of itself
@@ -107,42 +106,51 @@ func (g *gossipMembers) Coordinator() (bind string, self bool) {
 	}
 	if b := g.node.bench; b != nil {
 		if leader, term := b.Leader(); leader != 0 {
-			g.grouped.Store(true)
+			g.grouped.Store(new(time.Now()))
 			return b.addressOf(leader), term > 0
 		}
 	}
 	members := g.cluster.Members()
-	if g.groupIn(members); g.grouped.Load() {
+	if len(groupIn(members)) > 0 {
+		g.grouped.Store(new(time.Now()))
 		return leaderOf(members, g.node.address), false
 	}
-	var oldest *gossip.Member
+	oldest := oldestOf(members, g.hadGroup())
+	return oldest.Bind, oldest.Name == string(g.node.name)
+}
+
+// hadGroup reports whether a group was seen so recently that nodes may still have work of it.
+func (g *gossipMembers) hadGroup() bool {
+	seen := g.grouped.Load()
+	return seen != nil && time.Since(*seen) < leaderWithin
+}
+
+// oldestOf returns the coordinator that leads where there is no group, or the zero Member. If a group has just gone, a
+// coordinator without jobs does not take its place: it would end the nodes' work, and the group may be back in a moment.
+func oldestOf(members []gossip.Member, hadGroup bool) (oldest gossip.Member) {
 	for _, m := range members {
-		if !slices.Contains(m.Roles, Coordinator) || m.Council.ID != 0 {
+		if !slices.Contains(m.Roles, Coordinator) || m.Council.ID != 0 || hadGroup && !m.Council.Old {
 			continue
 		}
-		if oldest == nil || m.Started < oldest.Started || m.Started == oldest.Started && m.Name < oldest.Name {
-			oldest = &m
+		if oldest.Name == "" || m.Started < oldest.Started || m.Started == oldest.Started && m.Name < oldest.Name {
+			oldest = m
 		}
 	}
-	if oldest == nil {
-		return "", false
-	}
-	return oldest.Bind, oldest.Name == string(g.node.name)
+	return oldest
 }
 
 // Group returns the addresses of the coordinators that remember the jobs together, none if there is no such group.
 func (g *gossipMembers) Group() []string {
-	if b := g.node.bench; b != nil && b.Belongs() {
+	if b := g.node.bench; b != nil && b.Belongs() && !b.Out() {
 		return append(b.addresses(), g.node.address)
 	}
-	return g.groupIn(g.cluster.Members())
+	return groupIn(g.cluster.Members())
 }
 
-func (g *gossipMembers) groupIn(members []gossip.Member) (binds []string) {
+func groupIn(members []gossip.Member) (binds []string) {
 	for _, m := range members {
-		if m.Council.Belongs {
+		if m.Council.Belongs && !m.Council.Out {
 			binds = append(binds, m.Bind)
-			g.grouped.Store(true)
 		}
 	}
 	return binds
@@ -174,7 +182,7 @@ func (g *gossipMembers) tellUse(ctx context.Context, used <-chan struct{}) {
 // Replaced reports that another one of several coordinators leads in place of the one at an address.
 func (g *gossipMembers) Replaced(address string) bool {
 	leader, _ := g.Coordinator()
-	return g.grouped.Load() && replacedIn(g.cluster.Members(), leader, address)
+	return g.hadGroup() && replacedIn(g.cluster.Members(), leader, address)
 }
 
 // replacedIn does not trust gossip that has lost sight of the one at the address: it may know an earlier leader only.

@@ -31,3 +31,21 @@ func TestReplaced(t *testing.T) {
 		}
 	}
 }
+
+// TestOldest: without a group the oldest coordinator leads. Just after a group has gone, it must have jobs, as one has that
+// was restored from a backup.
+func TestOldest(t *testing.T) {
+	member := func(name string, started int64, role string, seat gossip.Seat) gossip.Member {
+		return gossip.Member{Name: name, Meta: gossip.Meta{Roles: []string{role}, Started: started, Council: seat}}
+	}
+	members := []gossip.Member{member("server", 1, Server, gossip.Seat{}), member("taken out", 2, Coordinator, gossip.Seat{ID: 7, Belongs: true, Out: true}),
+		member("without jobs", 3, Coordinator, gossip.Seat{}), member("with jobs", 4, Coordinator, gossip.Seat{Old: true})}
+	if group := groupIn(members); len(group) > 0 {
+		t.Errorf("there is a group: %v", group)
+	}
+	for want, got := range map[string]gossip.Member{"without jobs": oldestOf(members, false), "with jobs": oldestOf(members, true), "": oldestOf(members[:3], true)} {
+		if got.Name != want {
+			t.Errorf("%q leads, want %q", got.Name, want)
+		}
+	}
+}

@@ -104,7 +104,7 @@ tested ./node/council TestGrowsFromOne "the time in which a newcomer only learns
 tested ./node/council TestOldJobsAfterRestart "the copy of jobs of before" node/council/log.go 'return first == 1' 'return first == 0'
 tested ./node/council TestCutOffLeader "the term of a proposal" node/council/lead.go '!c.mu.leads || c.mu.term != term' '!c.mu.leads'
 tested ./node/council TestCutOffLeader "the early end of a leader that hears nobody" node/council/council.go 'c.resignIfDeafLocked()' ''
-tested ./coordinator/coordserver TestCutOffLeaderPromisesNothing "the majority before an answer" coordinator/coordserver/lead.go 'err != nil || s.mu.terms != term' 's.mu.terms != term'
+tested ./coordinator/coordserver TestCutOffLeaderPromisesNothing "the majority before an answer" coordinator/coordserver/lead.go 'if err != nil || s.mu.terms != term' 'if s.mu.terms != term'
 tested ./coordinator/coordserver TestWatchersHearWhatIsAgreed "the majority before an event is told" coordinator/coordserver/jobs.go 'reply.Group, sure = s.config.Group(), rec.agreed' 'reply.Group = s.config.Group()'
 tested ./coordinator TestStopOutlivesCoordinator "the stop in what is remembered" coordinator/takeover.go 'Stop: m.backup.stop, ' ''
 

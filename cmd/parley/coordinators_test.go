@@ -248,8 +248,9 @@ func TestGroupGrowsAndShrinks(t *testing.T) {
 	}
 }
 
-// TestGroupRestarted: all coordinators die just when a job is done, and the leader does not come back. The others are started
-// without any flag of the group. One alone says whom it misses. Two find each other, and have the model.
+// TestGroupRestarted: all coordinators die just when a job is done. Those that did not lead are started again,
+// without any flag of the group. One alone says whom it misses. Two find each other, and have the model. The third comes back when the job is removed,
+// and removes its model too.
 func TestGroupRestarted(t *testing.T) {
 	c := startCoordinators(t, "ps,trainer")
 	leader := c.leader()
@@ -275,7 +276,19 @@ func TestGroupRestarted(t *testing.T) {
 	}
 	c.others = back
 	c.list(3)
-	c.ok("job", "fetch", regexp.MustCompile(`\S+-[0-9a-f]{6}`).FindString(job.errOut.String()), "fetched", "--cluster", back[0].Bind)
+	id, last := regexp.MustCompile(`\S+-[0-9a-f]{6}`).FindString(job.errOut.String()), slices.Index(c.heads, leader)
+	c.ok("job", "fetch", id, "fetched", "--cluster", back[0].Bind)
+	c.ok("job", "rm", id, "--cluster", back[0].Bind)
+	model := fmt.Sprintf("%d/jobs/%s", last, id)
+	if !c.exists(model) {
+		t.Fatal("the leader has never had the model")
+	}
+	startNode(t, "--roles", "coordinator", "--data-dir", c.folder(last))
+	for began := time.Now(); c.exists(model); time.Sleep(100 * time.Millisecond) {
+		if time.Since(began) > 30*time.Second {
+			t.Fatal("the model of a job that was removed stays")
+		}
+	}
 }
 
 // TestBesideOneAlone: coordinators that are started for a group do not disturb one that has jobs and works alone. They say

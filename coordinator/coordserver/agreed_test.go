@@ -36,6 +36,8 @@ func inGroup(t *testing.T, f func(t *testing.T, w *world, cut *atomic.Bool, lead
 func TestCutOffLeaderPromisesNothing(t *testing.T) {
 	inGroup(t, func(t *testing.T, w *world, cut *atomic.Bool, lead func()) {
 		id := w.submit()
+		n := w.connect("n", "ps").lives()
+		isForget := func(m *parleyv1.CoordinatorMessage) bool { return m.GetForget() != nil }
 		cut.Store(true)
 		again := &parleyv1.SubmitRequest{Spec: testJob(t).Canonical(), Run: "again"}
 		_, first := w.jobs().Submit(t.Context(), again)
@@ -47,6 +49,9 @@ func TestCutOffLeaderPromisesNothing(t *testing.T) {
 			if param.KindOf(err) != param.Retryable {
 				t.Errorf("%s: %v", name, err)
 			}
+		}
+		if synctest.Wait(); len(n.orders(isForget)) > 0 {
+			t.Error("the model is gone, and the next leader knows the job")
 		}
 		cut.Store(false)
 		lead()
@@ -72,10 +77,17 @@ func TestWatchersHearWhatIsAgreed(t *testing.T) {
 		if !slices.Equal(x.events, before) || x.outcome != nil || len(n.orders(isEnd)) > 0 {
 			t.Errorf("it has told %v, the outcome %v, and the node %v", x.events, x.outcome, n.orders(isEnd))
 		}
+		if phase := w.status(id).GetJobs()[0].GetPhase(); phase == "stopped" {
+			t.Error("the status tells the end")
+		}
 		cut.Store(false)
 		w.wait(x)
 		if synctest.Wait(); !x.outcome.GetStopped() || len(x.events) == len(before) || len(n.orders(isEnd)) == 0 {
 			t.Errorf("it has told %v, the outcome %v, and the node %v", x.events, x.outcome, n.orders(isEnd))
+		}
+		_, err := w.jobs().Remove(t.Context(), &parleyv1.RemoveRequest{Job: id})
+		if synctest.Wait(); err != nil || len(n.orders(func(m *parleyv1.CoordinatorMessage) bool { return m.GetForget() != nil })) != 1 {
+			t.Errorf("the node keeps the model of a job that was removed: %v", err)
 		}
 	})
 }

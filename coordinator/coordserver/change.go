@@ -103,13 +103,17 @@ func writeAt(path string, at int64, data []byte, mode os.FileMode) error {
 	return errors.Join(err, f.Close())
 }
 
-// ApplyEntry applies a change that a Commit has got, and reports whether a job has ended with it.
-func ApplyEntry(dir string, entry []byte) (ended bool, err error) {
-	var c Change
+// Ends reports whether a job is over with the change.
+func (c Change) Ends() bool {
+	return slices.ContainsFunc(c.Files, func(f File) bool { return f.Name == outcomeFile })
+}
+
+// ApplyEntry applies a change that a Commit has got, and returns it.
+func ApplyEntry(dir string, entry []byte) (c Change, err error) {
 	if err := json.Unmarshal(entry, &c); err != nil {
-		return false, param.Errorf(param.Invalid, "a change that this version of Parley cannot read: %w", err)
+		return c, param.Errorf(param.Invalid, "a change that this version of Parley cannot read: %w", err)
 	}
-	return slices.ContainsFunc(c.Files, func(f File) bool { return f.Name == outcomeFile }), c.Apply(dir)
+	return c, c.Apply(dir)
 }
 
 // commit has a change remembered, by several coordinators if there are some.

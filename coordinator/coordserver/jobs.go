@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"parley/coordinator"
 	"parley/internal/job"
 	"parley/internal/keys"
 	"parley/internal/param"
@@ -232,6 +233,9 @@ func (s *Server) statusLocked(r *record, now time.Time, events bool) *parleyv1.J
 	if r.over {
 		m.Delivering = r.delivery.pending()
 		m.KeptUntil = r.ended.Add(s.config.Keep.For).UnixMilli()
+	}
+	if s.several() && r.over && !r.agreed.over { // the next leader might go on with it
+		m.Phase, m.Owner, m.Why = string(coordinator.Saving), "the coordinators", "write down that the job is over"
 	}
 	if m.Warning == "" {
 		m.Warning = cmp.Or(r.delivery.warning(r), s.roomFor(r))

@@ -47,8 +47,27 @@ func (s *Server) removeLocked(id param.JobID) {
 	s.mu.order = slices.DeleteFunc(s.mu.order, func(other param.JobID) bool { return other == id })
 	s.mu.active = slices.DeleteFunc(s.mu.active, func(other *record) bool { return other == r })
 	s.mu.forgotten = append(s.mu.forgotten, id)
+	if !s.several() {
+		s.dropModelsLocked(id)
+	}
+	s.turnLocked(r)
+}
+
+// removed takes note that several coordinators have forgotten a job, or that this has to be tried again. Its model goes only
+// now: the next leader might know the job still.
+func (s *Server) removed(id param.JobID, term int, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case err == nil:
+		s.dropModelsLocked(id)
+	case s.mu.terms == term:
+		s.mu.forgotten = append(s.mu.forgotten, id)
+	}
+}
+
+func (s *Server) dropModelsLocked(id param.JobID) {
 	for _, x := range s.mu.sessions {
 		x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Forget{Forget: &parleyv1.Forget{Job: string(id)}}})
 	}
-	s.turnLocked(r)
 }

@@ -137,7 +137,7 @@ func (s *Server) writeAll(urgent bool) (failed error) {
 		list = append(list, pages{dir: filepath.Join(s.keeper.dir, string(id)), gone: true})
 	}
 	s.mu.forgotten = nil
-	commit := s.mu.commit
+	commit, term := s.mu.commit, s.mu.terms
 	s.mu.Unlock()
 	for _, p := range list {
 		s.keeper.writing.Lock()
@@ -150,8 +150,11 @@ func (s *Server) writeAll(urgent bool) (failed error) {
 			failed = err
 			s.config.Logger.Error("the state of a job could not be written, which is tried again: a coordinator that is restarted now will not know it", "error", err)
 		}
-		if p.of != nil { // a job that is forgotten has none
+		switch {
+		case !p.gone:
 			s.wrote(p, err)
+		case s.several():
+			s.removed(param.JobID(c.Job), term, err)
 		}
 	}
 	return failed

@@ -44,6 +44,8 @@ type Config struct {
 	Old bool
 	// Others returns the coordinators that gossip tells of, without this one.
 	Others func() []Member
+	// Settled reports whether gossip has asked the nodes that it was told of. Before, it knows nobody. nil: it has.
+	Settled func() bool
 	// Send brings a message to a member, or loses it. It does not wait. Several goroutines call it.
 	Send func(to ID, message []byte)
 	// Apply does what an entry says. After a restart some entries come again. An error that is param.Invalid is the

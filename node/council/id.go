@@ -59,7 +59,7 @@ func (c *Council) identify(d disk) error {
 }
 
 // HowToJoin tells people how a coordinator with a past becomes a new member. Its data folder may also have the keys of the cluster.
-const HowToJoin = "To have it join as a new member, remove the folders council and coordinator from its --data-dir, and start it with --coordinators"
+const HowToJoin = "A coordinator forgets its jobs and joins as a new member if you remove the folders council and coordinator from its --data-dir, and start it with --coordinators"
 
 // joinAnew says how a coordinator whose folder is of no use any more becomes a member again.
 func joinAnew(id string) string {

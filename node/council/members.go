@@ -29,6 +29,14 @@ func (c *Council) Belongs() bool {
 	return c.mu.node != nil
 }
 
+// Out reports whether the member knows that it was taken out of its group.
+func (c *Council) Out() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	all := slices.Concat(c.mu.members.GetVoters(), c.mu.members.GetLearners())
+	return len(all) > 0 && !slices.Contains(all, uint64(c.id))
+}
+
 // Members returns the numbers of all members that count for a majority.
 func (c *Council) Members() []ID {
 	c.mu.Lock()
@@ -106,8 +114,11 @@ func (c *Council) Awaits() string {
 	lower := find(func(m Member) bool { return m.ID != 0 && m.ID < c.id })
 	willing := 1 + len(slices.DeleteFunc(slices.Clone(others), func(m Member) bool { return m.ID == 0 }))
 	switch {
+	case c.config.Settled != nil && !c.config.Settled():
+		return "the answers of the nodes in --join"
 	case c.config.Old && (member != "" || old != ""):
-		return fmt.Sprintf("somebody to give its jobs up: a group has the jobs of one coordinator, and %s has some too. %s", cmp.Or(member, old), HowToJoin)
+		return fmt.Sprintf("a decision, since a group can have the jobs of only one: both this coordinator and the one at %s have some. Stop the one whose jobs are "+
+			"not needed. %s", cmp.Or(member, old), HowToJoin)
 	case member != "":
 		return fmt.Sprintf("a free place in the group of %s: parley coordinators --remove takes out a coordinator that is gone", member)
 	case c.config.Old:

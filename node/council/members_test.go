@@ -39,8 +39,8 @@ func TestShrinks(t *testing.T) {
 				t.Fatal(err)
 			}
 			time.Sleep(3 * time.Second)
-			if id, _ := leader.Leader(); id != 0 {
-				t.Errorf("a member that is out knows the leader %v", id)
+			if id, _ := leader.Leader(); id != 0 || !leader.Out() {
+				t.Errorf("a member does not know that it is out, or knows the leader %v", id)
 			}
 			leader, _ = g.leader(leader)
 			if err := leader.propose("something"); err != nil || len(leader.Members()) != left {
@@ -128,13 +128,16 @@ func TestAwaits(t *testing.T) {
 		{"with jobs, and gossip still has its life before", 3, true, []Member{{Address: "x", Old: true}}, ""},
 		{"another one has jobs", 3, false, []Member{{ID: 6, Address: "x"}, {ID: 7, Address: "y", Old: true}}, "the coordinator at y"},
 		{"one with jobs works alone", 3, false, []Member{{ID: 6, Address: "x"}, {ID: 7, Address: "y"}, {Address: "z", Old: true}}, "again with --coordinators 3"},
-		{"two have jobs", 3, true, []Member{{ID: 6, Address: "x", Old: true}}, "give its jobs up"},
-		{"with jobs, beside a group", 3, true, []Member{{ID: 6, Address: "x", Belong: true}}, "give its jobs up"},
+		{"two have jobs", 3, true, []Member{{ID: 6, Address: "x", Old: true}}, "a decision"},
+		{"with jobs, beside a group", 3, true, []Member{{ID: 6, Address: "x", Belong: true}}, "a decision"},
 		{"beside a group", 1, false, []Member{{ID: 6, Address: "x", Belong: true}}, "a free place"},
 	} {
 		member := &Council{id: 5, config: Config{Size: c.size, Old: c.old, Others: func() []Member { return c.others }}}
 		if got := member.Awaits(); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: it waits for %q", c.name, got)
+		}
+		if member.config.Settled = func() bool { return false }; member.Awaits() == "" {
+			t.Errorf("%s: it begins a group before gossip has asked anybody", c.name)
 		}
 	}
 }

@@ -38,6 +38,7 @@ type Seat struct {
 	ID      uint64 `json:"i"`
 	Size    int    `json:"n,omitempty"` // of the group that it was started for
 	Belongs bool   `json:"b,omitempty"` // it is in a group
+	Out     bool   `json:"x,omitempty"` // it was taken out of that, and counts for nothing
 	Old     bool   `json:"o,omitempty"` // it has jobs of before, with which the group has to begin
 	Leads   uint64 `json:"l,omitempty"` // the term in which it leads, 0 if it does not
 }

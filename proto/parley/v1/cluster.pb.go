@@ -1763,6 +1763,7 @@ type KeepRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	From          uint64                 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"` // the number of the member that has the model
+	To            uint64                 `protobuf:"varint,3,opt,name=to,proto3" json:"to,omitempty"`     // and of the one that is asked: another one may have its address by now
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1807,6 +1808,13 @@ func (x *KeepRequest) GetJob() string {
 func (x *KeepRequest) GetFrom() uint64 {
 	if x != nil {
 		return x.From
+	}
+	return 0
+}
+
+func (x *KeepRequest) GetTo() uint64 {
+	if x != nil {
+		return x.To
 	}
 	return 0
 }
@@ -2213,10 +2221,11 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\bmessages\x18\x01 \x03(\fR\bmessages\"\v\n" +
 	"\tStepReply\"'\n" +
 	"\vCopyRequest\x12\x18\n" +
-	"\aapplied\x18\x01 \x01(\x04R\aapplied\"3\n" +
+	"\aapplied\x18\x01 \x01(\x04R\aapplied\"C\n" +
 	"\vKeepRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
-	"\x04from\x18\x02 \x01(\x04R\x04from\"\v\n" +
+	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x0e\n" +
+	"\x02to\x18\x03 \x01(\x04R\x02to\"\v\n" +
 	"\tKeepReply\"\x15\n" +
 	"\x13CoordinatorsRequest\"K\n" +
 	"\x11CoordinatorsReply\x126\n" +
