@@ -18,6 +18,7 @@ type jobs struct {
 	cluster *sim.World
 	states  map[string][]byte // that were proposed
 	waiting map[string]func() // for a majority
+	term    uint64            // the highest in which a member has led
 }
 
 // Commit implements sim.Council.
@@ -46,11 +47,13 @@ func (j *jobs) told(text string, err error) {
 	delete(j.waiting, text)
 }
 
-// lead has a member's coordinator begin with what the member knows, or end.
+// lead has a member's coordinator begin with what the member knows, or end. A member that has stood still may begin when
+// the next one leads already. No node goes to it then, since gossip tells of a higher term.
 func (j *jobs) lead(s *seat, leads bool) {
-	if j == nil {
+	if j == nil || leads && s.leading < j.term {
 		return
 	}
+	j.term = max(j.term, s.leading)
 	var state []byte
 	if s.known > 0 {
 		state = j.states[j.decided[s.known-1]]
