@@ -190,7 +190,8 @@ func (m *Machine) loseCopies(node param.NodeID) {
 		}
 	}
 	if moved != nil && moved.copy.node == node {
-		moved.copy = copied{} // it gets another one
+		moved.copy = copied{} // it gets another one, if there is a server for that
+		r.send(moved.to, Order{Copy: &Copy{Range: moved.id}})
 	}
 }
 

@@ -32,6 +32,9 @@ type heldAnswer[T any] struct {
 // acknowledged. So the copy can take over as soon as it has caught up.
 func (g *Gate[T]) Whole() { g.whole = true }
 
+// Withholds reports whether the range must not take requests yet, so that what Whole says stays true until the copy is there.
+func (g *Gate[T]) Withholds() bool { return g.whole && !g.closed }
+
 // Sent returns how many changes were sent to the copy.
 func (g *Gate[T]) Sent() int64 { return g.sent }
 

@@ -64,6 +64,15 @@ func (r *Range) CopyOf(s *Snapshot, undo bool) *Handover {
 	return h
 }
 
+// Unheard returns an error if a worker has reached the range since it came to this server. That happens before workers are
+// told of a move if the range is back where it was a moment ago. A copy lacks what was acknowledged then, so it is not whole.
+func (r *Range) Unheard() error {
+	if r.asked {
+		return param.Errorf(param.Retryable, "workers have reached range %d before it had a copy at its new server", r.spec.ID)
+	}
+	return nil
+}
+
 func (g *gathering) handOver(h *Handover) {
 	h.Sum = g.parameters.sum()
 	h.Sum.Workers, h.Sum.Tally = g.next, g.tally

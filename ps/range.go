@@ -258,6 +258,7 @@ type Range struct {
 	total      Tally
 	tallies    []Tally
 	whole      param.Version // at which it was last frozen as a whole
+	asked      bool          // a worker has pulled or pushed since the range came to its server
 	ships      bool          // what makes each version is noted, for a copy
 	names      bool          // see NameColumns
 	shipped    []Push
@@ -390,6 +391,7 @@ func (r *Range) admit(w param.Worker, term param.Term) (refused []Answer, err er
 	if term < r.terms[w] {
 		return nil, r.stale(w, term)
 	}
+	r.asked = true
 	_, refused, err = r.Fence(w, term)
 	return refused, err
 }

@@ -81,6 +81,7 @@ copied "the end of a copy that does not follow" coordinator/copies.go 'r.status[
 copies "the look for copies before a job goes back" coordinator/join.go 'replaced := m.takeOver(node, reason)' 'replaced := false'
 copies "the copy of a range while it moves" coordinator/ranges.go '(older || !r.copies[id].ready)' '(older || true)'
 copies "the copy that a range gets before workers hear of its move" coordinator/ranges.go 'if !r.copies[v.id].ready {' 'if r.forget(v.id); true {'
+tested ./ps/psserver TestWholeCopy "the silence of a range until that copy is there" ps/gate.go 'return g.whole && !g.closed' 'return false'
 copies "what reads the version before, in that copy" ps/handover.go 'undo && r.round != nil' 'false && r.round != nil'
 
 copies "the wait until a decision is written down" coordinator/order.go 'return o.Copy != nil || o.Promote != nil || o.Yield != nil || o.Create != nil' 'return false'

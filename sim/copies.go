@@ -53,6 +53,13 @@ func (s *server) copyRange(o *coordinator.Copy) {
 	}
 	w, era, state := s.world, s.era, r.CopyOf(r.Snapshot(), o.Whole)
 	f := &follower{of: s, id: o.Range, view: o.View, to: w.servers[param.NodeID(o.To)]}
+	if o.Whole {
+		if err := r.Unheard(); err != nil {
+			f.tell(err)
+			return
+		}
+		f.gate.Whole()
+	}
 	s.followers[o.Range] = f
 	r.Ship(true)
 	w.After(w.UpTo(3*w.config.Delay), func() {
@@ -71,9 +78,6 @@ func (s *server) copyRange(o *coordinator.Copy) {
 		f.there = true
 		for range f.queue {
 			f.gate.Send(s.world.steady())
-		}
-		if o.Whole {
-			f.gate.Whole()
 		}
 		f.gate.Acknowledge(0)
 		if f.gate.Ready() {

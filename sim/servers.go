@@ -349,7 +349,7 @@ func (s *server) status() (out []coordinator.RangeStatus) {
 // that is not here is on its way: the client asks again.
 func (s *server) handle(r *exchange.Request, reply func(ps.Answer)) {
 	x := s.ranges[r.Range]
-	if x == nil {
+	if f := s.followers[r.Range]; x == nil || f != nil && f.gate.Withholds() {
 		return
 	}
 	if r.Push {

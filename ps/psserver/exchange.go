@@ -125,6 +125,8 @@ func (s *Server) handle(x *step, out *outbox) {
 	switch {
 	case h.mu.away != nil:
 		w.refuse(h.mu.away)
+	case h.mu.follower != nil && h.mu.follower.gate.Withholds():
+		w.refuse(errOnItsWay)
 	case h.copy.Load():
 		h.followLocked(r, w)
 	case r.Push:

@@ -41,6 +41,8 @@ type answer struct {
 	refuse func(error)
 }
 
+var errOnItsWay = param.Errorf(param.NotOwner, "the range has just come, and waits for its copy")
+
 // Copying says how a copy begins.
 type Copying struct {
 	Whole bool // nobody has heard anything yet of the range as it is here
@@ -58,6 +60,9 @@ func (s *Server) Copy(job param.JobID, id param.RangeID, how Copying) (*Yielded,
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.aloneLocked()
+	if err := h.mu.r.Unheard(); how.Whole && err != nil {
+		return nil, nil, err
+	}
 	h.mu.follower = &follower{}
 	if how.Whole {
 		h.mu.follower.gate.Whole()

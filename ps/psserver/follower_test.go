@@ -83,6 +83,34 @@ func TestCopyDiffers(t *testing.T) {
 	})
 }
 
+// TestWholeCopy: a range that has just come back to a server may be asked by a worker that has not heard of its moves. It
+// acknowledges nothing that a whole copy would lack. If it has already, there is no whole copy.
+func TestWholeCopy(t *testing.T) {
+	everywhere(t, func(t *testing.T, s *Server, c *peer) {
+		if err := s.Create("j", 0, ranges(spec(t, 0, 2))); err != nil {
+			t.Fatal(err)
+		}
+		_, frozen, err := s.Copy("j", 0, Copying{Whole: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		frozen.Snapshot()
+		pushes := open(t, c)
+		pushes.send(push(1, 0, 0))
+		if _, kind := pushes.kind(); kind != param.NotOwner {
+			t.Errorf("a push while the copy is on its way: %v", kind)
+		}
+		s.Alone("j", 0)
+		pushes.send(push(2, 0, 0))
+		if r := pushes.next(); r.Refused != nil {
+			t.Fatal(r.Refused)
+		}
+		if _, _, err := s.Copy("j", 0, Copying{Whole: true}); param.KindOf(err) != param.Retryable {
+			t.Errorf("a whole copy of a range that has acknowledged a push: %v", err)
+		}
+	})
+}
+
 // TestReplaced: what waits for a range is refused when a later one takes its place, so that it is asked again.
 func TestReplaced(t *testing.T) {
 	everywhere(t, func(t *testing.T, s *Server, c *peer) {
