@@ -170,12 +170,20 @@ func (b *bench) seat() gossip.Seat {
 	return gossip.Seat{ID: uint64(b.ID()), Size: b.node.config.Coordinators, Belongs: b.Belongs(), Out: b.Out(), Old: b.old, Leads: term}
 }
 
+// leadTold is how often a new leader says so. Gossip misses about one node in fifty, which would hear of it seconds later,
+// when it has been taken for lost.
+const leadTold = 3
+
 // tell has gossip know what changes.
 func (b *bench) tell(ctx context.Context) {
-	var told gossip.Seat
+	told, times := gossip.Seat{}, 0
 	for ctx.Err() == nil {
-		if now := b.seat(); now != told && b.gossip().say(func(m *gossip.Meta) { m.Council = now }) == nil {
-			told = now
+		now := b.seat()
+		if now != told {
+			told, times = now, 0
+		}
+		if (times == 0 || now.Leads > 0 && times < leadTold) && b.gossip().say(func(m *gossip.Meta) { m.Council = now }) == nil {
+			times++
 		}
 		select {
 		case <-ctx.Done():
