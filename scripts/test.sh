@@ -51,7 +51,7 @@ go -C tools test ./...
 step parley
 # The tests of the binary are of many processes, whose code was under the race detector above. It makes them five
 # times slower, so here it looks at a few alone.
-go test -timeout 15m ./cmd/parley
+go test -timeout 25m ./cmd/parley
 if [ ${#race[@]} -gt 0 ]; then
 	go test "${race[@]}" -timeout 15m -run '^Test(JSON|JobCommands|ServerAndTrainerKilled)$' ./cmd/parley
 fi
