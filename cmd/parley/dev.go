@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,6 +21,8 @@ import (
 	"parley/internal/keys"
 	"parley/internal/rpc"
 	"parley/node"
+	"parley/node/client"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // devOptions are the flags of parley dev.
@@ -87,8 +90,12 @@ func (o *devOptions) agent(i int, join string) []string {
 	return args
 }
 
-// devStop is how long an agent has to end after SIGTERM.
-const devStop = 5 * time.Second
+const (
+	// devStop is how long an agent has to end after SIGTERM.
+	devStop = 5 * time.Second
+	// devGroup is how long the coordinators have to become a group.
+	devGroup = time.Minute
+)
 
 // dev starts the agents one after the other, the first as everybody's seed.
 func dev(ctx context.Context, o devOptions) error {
@@ -98,29 +105,20 @@ func dev(ctx context.Context, o devOptions) error {
 	}
 	defer os.RemoveAll(dir)
 	var agents []*devAgent
-	defer func() {
-		for _, a := range agents {
-			a.process.Process.Signal(syscall.SIGTERM)
-		}
-		late := time.After(devStop) // fires once; from then on it kills
-		for _, a := range agents {
-			select {
-			case <-a.ended:
-				continue
-			case <-late:
-			}
-			for _, b := range agents {
-				b.process.Process.Kill() // one that has ended does not mind
-			}
-			<-a.ended
-		}
-	}()
-	token := func(k keys.Kind) string { return "@" + filepath.Join(dir, "0", node.KeysDir, keys.TokenFile(k)) }
+	defer func() { stopAgents(agents) }()
+	keysOf := func(i int) string { return filepath.Join(dir, fmt.Sprint(i), node.KeysDir) }
+	token := func(k keys.Kind) string { return "@" + filepath.Join(keysOf(0), keys.TokenFile(k)) }
 	ended := make(chan *devAgent, o.nodes)
 	first := ""
 	for i := range o.nodes {
 		args := o.agent(i, first)
-		if o.secure && i > 0 {
+		switch {
+		case !o.secure || i == 0:
+		case i < o.coordinators: // each of them has the keys, so that the first one may be killed too
+			if err := os.CopyFS(keysOf(i), os.DirFS(keysOf(0))); err != nil {
+				return err
+			}
+		default:
 			args = append(args, "--token", token(keys.Join))
 		}
 		a, err := startAgent(append(args, "--log", "warn", "--data-dir", filepath.Join(dir, fmt.Sprint(i))), ended)
@@ -133,13 +131,19 @@ func dev(ctx context.Context, o devOptions) error {
 		}
 		fmt.Printf("node %s  pid %d\n", a.bind, a.process.Process.Pid)
 	}
-	reach := "--cluster " + first
+	reach, admin := "--cluster "+first, ""
 	if o.secure {
-		reach += " --token " + token(keys.Admin)
+		admin = token(keys.Admin)
+		reach += " --token " + admin
+	}
+	if err := awaitGroup(ctx, first, admin, o.coordinators); ctx.Err() != nil {
+		return nil
+	} else if err != nil {
+		return exit(exitUsage, fmt.Errorf("the %d coordinators have not become a group: %w", o.coordinators, err))
 	}
 	fmt.Printf("\n%d nodes; Ctrl-C ends them. In another terminal:\n  parley train JOB.yaml %s\n  parley status %s\nIn a browser:\n  http://%s/\n", o.nodes, reach, reach, agents[0].http)
 	if o.secure {
-		fmt.Printf("The pages ask for the token in %s\n", strings.TrimPrefix(token(keys.Admin), "@"))
+		fmt.Printf("The pages ask for the token in %s\n", strings.TrimPrefix(admin, "@"))
 	}
 	left := o.nodes
 	for left > 0 {
@@ -152,6 +156,61 @@ func dev(ctx context.Context, o devOptions) error {
 		}
 	}
 	return exit(exitFailed, errors.New("all nodes have ended"))
+}
+
+// awaitGroup returns when the cluster at an address has a group of so many coordinators. Only then may any of them be killed.
+// token is empty for a cluster without keys.
+func awaitGroup(ctx context.Context, address, token string, size int) error {
+	if size == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, devGroup)
+	defer cancel()
+	for {
+		list, err := coordinatorsAt(ctx, address, token)
+		if len(list) == size {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return cmp.Or(err, fmt.Errorf("%d are in it", len(list)))
+		case <-time.After(50 * time.Millisecond):
+		}
+	}
+}
+
+// coordinatorsAt lists the group of a cluster that dev has started. Tokens that people have for other clusters do not count.
+func coordinatorsAt(ctx context.Context, address, token string) (list []*parleyv1.CoordinatorStatus, err error) {
+	var cl *client.Client
+	if token == "" {
+		cl, err = client.Connect(ctx, rpc.TCP{}, address)
+	} else {
+		cl, err = connect(context.WithValue(ctx, tokenKey{}, token), address)
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer cl.Close()
+	return cl.Coordinators(ctx)
+}
+
+// stopAgents ends the agents, and kills those that take too long.
+func stopAgents(agents []*devAgent) {
+	for _, a := range agents {
+		a.process.Process.Signal(syscall.SIGTERM)
+	}
+	late := time.After(devStop) // fires once; from then on it kills
+	for _, a := range agents {
+		select {
+		case <-a.ended:
+			continue
+		case <-late:
+		}
+		for _, b := range agents {
+			b.process.Process.Kill() // one that has ended does not mind
+		}
+		<-a.ended
+	}
 }
 
 // devAgent is an agent process.

@@ -215,7 +215,7 @@ func TestDev(t *testing.T) {
 	testDev(t, false)
 }
 
-// TestDevCoordinators: any node may be killed.
+// TestDevCoordinators: any node may be killed, as soon as the cluster is said to be there.
 func TestDevCoordinators(t *testing.T) {
 	t.Parallel()
 	testDev(t, true, "--coordinators", "3")
@@ -232,18 +232,14 @@ func testDev(t *testing.T, kills bool, flags ...string) {
 	if len(nodes) != 3 {
 		t.Fatalf("%d nodes:\n%s", len(nodes), b.out.String())
 	}
+	if kills {
+		killProcess(t, nodes[1][2])
+	}
 	p.ok("train", "job.yaml")
 	want := p.report("out").ModelSHA256
 	p.ok("train", "job.yaml", "output=other", "--cluster", nodes[2][1])
 	if got := p.report("other").ModelSHA256; got != want {
 		t.Errorf("hash %s, want %s", got, want)
-	}
-	if kills {
-		killProcess(t, nodes[1][2])
-		p.ok("train", "job.yaml", "output=again", "--cluster", nodes[2][1])
-		if got := p.report("again").ModelSHA256; got != want {
-			t.Errorf("with two of three coordinators: hash %s, want %s", got, want)
-		}
 	}
 	if page := getPage(t, devPage.FindString(b.out.String())); !strings.Contains(page, `<span class="phase done">done</span>`) || !strings.Contains(page, "<tr data-node=") {
 		t.Errorf("the page of the cluster:\n%s", page)

@@ -34,6 +34,8 @@ const (
 	electionTicks = 10
 	// lookEvery is how often a member looks whether others are missing, and tries again what has failed.
 	lookEvery = 500 * time.Millisecond
+	// formTicks bounds the time for which a new group decides nothing, because not all of its members count yet.
+	formTicks = 125
 )
 
 // Config says what a member does, and whom it knows.
@@ -83,6 +85,7 @@ type Council struct {
 		waits     map[uint64]chan error // for proposals of this member, by their numbers
 		last      uint64                // number of a proposal
 		ticks     int                   // since the start
+		formedBy  int                   // the tick until which a new group waits for its members; 0: it does not wait
 		heard     map[ID]int            // the tick at which each member has spoken last
 		addresses map[ID]string         // see addresses.go
 		damage    error                 // why the member cannot go on
@@ -207,6 +210,7 @@ func (c *Council) tick() {
 	defer c.mu.Unlock()
 	if c.mu.ticks++; c.mu.node != nil {
 		c.mu.node.Tick()
+		c.electIfAloneLocked()
 		c.resignIfDeafLocked()
 	}
 }

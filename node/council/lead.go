@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"time"
 
 	"go.etcd.io/raft/v3"
 
@@ -24,6 +25,7 @@ func (c *Council) follow() {
 	c.mu.leads = leads
 	c.mu.Unlock()
 	if leads != before {
+		c.growing = leads // others may be waiting to join
 		c.announce(leads)
 	}
 }
@@ -52,7 +54,17 @@ func (c *Council) announce(leads bool) {
 	c.config.Lead(leads)
 }
 
-var errLeadsNoMore = param.Errorf(param.Retryable, "this coordinator does not lead any more")
+var (
+	errLeadsNoMore = param.Errorf(param.Retryable, "this coordinator does not lead any more")
+	errNoMajority  = param.Errorf(param.Retryable, "a majority of the coordinators has not answered")
+)
+
+// electIfAloneLocked has the only member of a group lead at once. There is no other leader that it could wait for.
+func (c *Council) electIfAloneLocked() {
+	if slices.Equal(c.votersLocked(), []ID{c.id}) && c.mu.node.BasicStatus().RaftState == raft.StateFollower {
+		_ = c.mu.node.Campaign() // the next tick tries again
+	}
+}
 
 // resignIfDeafLocked ends the lead of a member that has not heard a majority for electionTicks. The others may still
 // hear it, and choose no other leader while they do. The library would take up to twice as long to notice, so its clock
@@ -96,6 +108,13 @@ type proposal struct {
 // the term, since another one may have decided something in between. An error that is param.Retryable says that nobody
 // knows whether the entry will be applied.
 func (c *Council) Propose(ctx context.Context, term uint64, data []byte) error {
+	for c.forming() {
+		select {
+		case <-ctx.Done():
+			return errNoMajority
+		case <-time.After(tickEvery):
+		}
+	}
 	number, done, err := c.propose(term, data)
 	if err != nil {
 		return err
@@ -108,7 +127,7 @@ func (c *Council) Propose(ctx context.Context, term uint64, data []byte) error {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		delete(c.mu.waits, number)
-		return param.Errorf(param.Retryable, "a majority of the coordinators has not answered")
+		return errNoMajority
 	}
 }
 

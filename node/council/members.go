@@ -95,7 +95,21 @@ func (c *Council) look() error {
 	if err := c.belongLocked(); err != nil {
 		return err
 	}
+	if !c.config.Old { // one with jobs of before does not wait for the others to start
+		c.mu.formedBy = c.mu.ticks + formTicks
+	}
 	return c.mu.node.Bootstrap([]raft.Peer{{ID: uint64(c.id)}})
+}
+
+// forming reports whether the group has just begun, and is still taking in its members. A group of two survives no death,
+// so whoever gets an answer from a new group can rely on all of it.
+func (c *Council) forming() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.mu.members.GetVoters()) >= c.config.Size {
+		c.mu.formedBy = 0
+	}
+	return c.mu.ticks < c.mu.formedBy
 }
 
 // Awaits says what a member that is in no group waits for. It is empty for the member that begins the group. All that
@@ -190,7 +204,7 @@ func (c *Council) Remove(ctx context.Context, id ID) error {
 		}
 		select {
 		case <-ctx.Done():
-			return param.Errorf(param.Retryable, "a majority of the coordinators has not answered")
+			return errNoMajority
 		case <-time.After(2 * tickEvery):
 		}
 	}

@@ -1,6 +1,7 @@
 package council
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"path/filepath"
@@ -91,6 +92,45 @@ func TestGrowsFromOne(t *testing.T) {
 		g.until("three members that know all", func() bool { return len(first.Members()) == 3 && len(b.has()) == 1 && len(c.has()) == 1 })
 		if slices.Contains(first.Members(), full.id) {
 			t.Error("a member with a full disk counts")
+		}
+	})
+}
+
+// TestFirstEntry: a new group survives the death of any member as soon as it has decided anything, even if a
+// member was slow to join.
+func TestFirstEntry(t *testing.T) {
+	for victim := range 3 {
+		synctest.Test(t, func(t *testing.T) {
+			g := newGroup(t, 3)
+			all := []*member{g.start("a", false), g.start("b", false), g.start("c", false)}
+			slices.SortFunc(all, func(x, y *member) int { return cmp.Compare(x.id, y.id) })
+			all[2].stall.Store(int64(time.Second))
+			leader, _ := g.leader()
+			if err := leader.propose("first"); err != nil {
+				t.Fatal(err)
+			}
+			g.stop(all[victim])
+			leader, _ = g.leader(all[victim])
+			if err := leader.propose("second"); err != nil || !slices.Contains(leader.has(), "first") {
+				t.Errorf("without member %d the group has %q: %v", victim, leader.has(), err)
+			}
+		})
+	}
+}
+
+// TestNewGroupWithFullDisk: a new group does not wait for ever for a member that cannot join.
+func TestNewGroupWithFullDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t, 3)
+		all := []*member{g.start("a", false), g.start("b", false), g.start("c", false)}
+		full := slices.MaxFunc(all, func(x, y *member) int { return cmp.Compare(x.id, y.id) })
+		full.mu.Lock()
+		full.logFull = true
+		full.mu.Unlock()
+		leader, _ := g.leader()
+		time.Sleep(formTicks * tickEvery)
+		if err := leader.propose("something"); err != nil || len(leader.Members()) != 2 {
+			t.Errorf("members %v: %v", leader.Members(), err)
 		}
 	})
 }
