@@ -74,14 +74,35 @@ func benchmarkCoordinator(b *testing.B, nodes, jobs int, share share) {
 	b.ReportMetric(float64(after.memory)/1e6, "MB")
 	b.ReportMetric(float64(f.slowest.Load())/1e6, "slowest-ack-ms")
 	b.ReportMetric(0, "ns/op")
+	loseRack(b, f, nodes)
 	sessions = f.sessions.Load()
 	leader.kill(b)
-	for killed := time.Now(); f.sessions.Load() < sessions+int64(nodes); time.Sleep(10 * time.Millisecond) {
-		if time.Since(killed) > time.Minute {
-			b.Fatalf("a minute after the loss of the coordinator, %d of %d nodes have registered with the next one", f.sessions.Load()-sessions, nodes)
+	b.ReportMetric(awaitSessions(b, f, sessions, nodes).Seconds(), "s-to-next")
+}
+
+// loseRack has a tenth of the nodes fall silent at once, and come back. The others should not notice.
+func loseRack(b *testing.B, f *fleet, nodes int) {
+	sessions := f.sessions.Load()
+	f.slowest.Store(0)
+	f.cut.Store(true)
+	time.Sleep(10 * time.Second)
+	b.ReportMetric(float64(f.sessions.Load()-sessions), "others-lost-with-rack")
+	b.ReportMetric(float64(f.slowest.Load())/1e6, "slowest-ack-ms-with-rack")
+	sessions = f.sessions.Load()
+	f.cut.Store(false)
+	awaitSessions(b, f, sessions, nodes/10)
+	time.Sleep(5 * time.Second) // what was begun ends
+}
+
+// awaitSessions returns how long it took until so many more nodes had registered than before.
+func awaitSessions(b *testing.B, f *fleet, before int64, more int) time.Duration {
+	began := time.Now()
+	for ; f.sessions.Load() < before+int64(more); time.Sleep(10 * time.Millisecond) {
+		if time.Since(began) > time.Minute {
+			b.Fatalf("after a minute, %d of %d nodes have registered again", f.sessions.Load()-before, more)
 		}
-		b.ReportMetric(time.Since(killed).Seconds(), "s-to-next")
 	}
+	return time.Since(began)
 }
 
 // startHeads starts three coordinators that take so many jobs, and waits until one of them leads.

@@ -49,12 +49,16 @@ type fleet struct {
 
 	sent, received, sessions atomic.Int64 // messages, and how often nodes have registered
 	slowest                  atomic.Int64 // longest time from a heartbeat to its acknowledgement, in nanoseconds
+	cut                      atomic.Bool  // the nodes of one rack say nothing
 
 	mu     sync.Mutex
 	jobs   map[string]*fleetJob
 	leader string    // address of the coordinator that leads, as it was known
 	asked  time.Time // then
 }
+
+// inRack reports whether a node is one of those that can be cut off together. They are a tenth of all, and trainers.
+func inRack(number int) bool { return number%10 == 1 }
 
 // fleetJob is what all nodes know of a job.
 type fleetJob struct {
@@ -81,7 +85,7 @@ func startFleet(ctx context.Context, nodes int, share share, coordinators ...str
 		}
 	})
 	for i := range nodes {
-		n := &fleetNode{fleet: f, name: fmt.Sprintf("%s-%04x", door.Addr(), i), bind: door.Addr().String(), role: "trainer", beats: map[uint64]time.Time{}, works: map[string]*fleetWork{}}
+		n := &fleetNode{fleet: f, name: fmt.Sprintf("%s-%04x", door.Addr(), i), bind: door.Addr().String(), role: "trainer", inRack: inRack(i), beats: map[uint64]time.Time{}, works: map[string]*fleetWork{}}
 		if i%5 == 0 {
 			n.role = "ps"
 		}
@@ -227,6 +231,7 @@ func (s share) manifest() []byte {
 type fleetNode struct {
 	*fleet
 	name, bind, role string
+	inRack           bool
 
 	mu    sync.Mutex
 	out   *rpc.Queue[*parleyv1.AgentMessage] // of the session
@@ -245,6 +250,9 @@ type fleetWork struct {
 
 // session registers, and does what the coordinator says until the session ends.
 func (n *fleetNode) session(ctx context.Context, conn rpc.Conn) error {
+	for n.silent() && ctx.Err() == nil {
+		time.Sleep(100 * time.Millisecond)
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := parleyv1.NewControlClient(conn).Session(ctx)
@@ -281,6 +289,8 @@ func (n *fleetNode) session(ctx context.Context, conn rpc.Conn) error {
 	}
 }
 
+func (n *fleetNode) silent() bool { return n.inRack && n.cut.Load() }
+
 // begins notes that a session begins, and returns what the node says first.
 func (n *fleetNode) begins(out *rpc.Queue[*parleyv1.AgentMessage]) *parleyv1.Hello {
 	n.mu.Lock()
@@ -310,7 +320,7 @@ func (n *fleetNode) beat(ctx context.Context) {
 		case <-ticker.C:
 		}
 		n.mu.Lock()
-		if h := n.heartbeat(sequence); !h.GetIdle() || sequence%4 == 0 {
+		if h := n.heartbeat(sequence); !n.silent() && (!h.GetIdle() || sequence%4 == 0) {
 			n.beats[sequence] = time.Now()
 			n.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Heartbeat{Heartbeat: h}})
 		}
