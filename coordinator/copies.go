@@ -195,12 +195,6 @@ func (m *Machine) loseCopies(node param.NodeID) {
 	}
 }
 
-// Copies returns the ranges of which a node has a copy that could take over.
-func (m *Machine) Copies(node param.NodeID) []param.RangeID {
-	r := m.ranges
-	return slices.DeleteFunc(r.ids(), func(id param.RangeID) bool { return r.copies[id].node != node || !r.copies[id].ready || r.replaces(id) })
-}
-
 // Spares reports whether the job could go on without a node, and would not go back to a checkpoint.
 func (m *Machine) Spares(node param.NodeID) bool {
 	r := m.ranges

@@ -97,14 +97,14 @@ func TestCopies(t *testing.T) {
 
 // TestSpares: a job can do without a server while each of its ranges has a copy on another one.
 func TestSpares(t *testing.T) {
-	if f := running(t, "run.replicas=2"); f.Spares("s1") || len(f.Copies("s2")) > 0 {
+	if f := running(t, "run.replicas=2"); f.Spares("s1") || len(f.Holdings()["s2"].Copies) > 0 {
 		t.Error("copies count that are not ready")
 	}
 	f := copiedJob(t)
-	if !f.Spares("s1") || !f.Spares("s2") || !slices.Equal(f.Copies("s2"), f.ranges.of("s1")) {
-		t.Errorf("s2 has copies of %v", f.Copies("s2"))
+	if !f.Spares("s1") || !f.Spares("s2") || !slices.Equal(f.Holdings()["s2"].Copies, f.ranges.of("s1")) {
+		t.Errorf("s2 has copies of %v", f.Holdings()["s2"].Copies)
 	}
-	if f.leave("s1"); f.Spares("s2") || len(f.Copies("s2")) > 0 {
+	if f.leave("s1"); f.Spares("s2") || len(f.Holdings()["s2"].Copies) > 0 {
 		t.Error("the last server can be spared")
 	}
 }

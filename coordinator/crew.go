@@ -123,16 +123,6 @@ func (c *crew) on(node param.NodeID) (n int) {
 	return n
 }
 
-// hosted returns the workers that a node runs.
-func (c *crew) hosted(node param.NodeID) (ids []param.Worker) {
-	for _, w := range c.workers {
-		if w.node == node && w.hosted() {
-			ids = append(ids, w.id)
-		}
-	}
-	return ids
-}
-
 // dismiss takes all workers from their nodes.
 func (c *crew) dismiss() {
 	for _, w := range c.workers {

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"slices"
 	"testing"
 
 	"parley/internal/param"
@@ -37,7 +38,7 @@ func TestCrewLose(t *testing.T) {
 	if c.on("a") != 2 || c.on("b") != 2 {
 		t.Fatalf("%d workers on a, %d on b", c.on("a"), c.on("b"))
 	}
-	stays := c.hosted("a")[0]
+	stays := c.workers[slices.IndexFunc(c.workers, func(w *worker) bool { return w.node == "a" })].id
 	c.move(c.find(stays), "b")
 	lost := c.lose("b")
 	if len(lost) != 2 || c.find(stays).standing != assigned || c.on("a") != 2 {

@@ -54,7 +54,7 @@ const mostStarved = 2
 // that has killed several nodes in this way ends, so that it does not kill the others too.
 func (m *Machine) Starve(now time.Time, node param.NodeID) {
 	m.now = now
-	if workers, ranges := m.Holdings(node); m.over() || len(workers)+len(ranges) == 0 {
+	if h := m.Holdings()[node]; len(h.Workers)+len(h.Ranges) == 0 {
 		return
 	}
 	if m.recovery.starved++; m.recovery.starved == mostStarved {

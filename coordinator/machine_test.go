@@ -650,7 +650,7 @@ func TestMalformed(t *testing.T) {
 			f.Leave(f.now, "nobody", "")
 			f.Tick(f.now)
 			f.Status(f.now)
-			f.Holdings(node)
+			f.Holdings()
 		}
 		if f.Phase() != p {
 			t.Errorf("phase %s became %s", p, f.Phase())

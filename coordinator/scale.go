@@ -66,8 +66,11 @@ func (m *Machine) Loads() map[param.NodeID]Load {
 	for node, n := range count(m.ranges.servers) {
 		loads[node] = Load{Workers: loads[node].Workers, Ranges: n}
 	}
+	if m.phase != Preparing || m.bounds == (Bounds{}) {
+		return loads
+	}
 	for _, x := range m.members {
-		if m.phase == Preparing && m.bounds != (Bounds{}) && (sighted(x) || opening(x)) { // it gets some in a moment
+		if sighted(x) || opening(x) { // it gets some in a moment
 			l := loads[x.Node]
 			loads[x.Node] = Load{Workers: max(l.Workers, 1), Ranges: max(l.Ranges, 1)}
 		}

@@ -83,9 +83,37 @@ func (m *Machine) warning() string {
 	return ""
 }
 
-// Holdings returns the workers and ranges that are on a node.
-func (m *Machine) Holdings(node param.NodeID) (workers []param.Worker, ranges []param.RangeID) {
-	return m.crew.hosted(node), m.ranges.of(node)
+// Holding is what a node has of a job.
+type Holding struct {
+	Workers []param.Worker
+	Ranges  []param.RangeID
+	Copies  []param.RangeID // of ranges of other nodes, and ready to take over
+}
+
+// Holdings returns what each node has of the job. It leaves out nodes that have nothing, and all when the job is over.
+func (m *Machine) Holdings() map[param.NodeID]Holding {
+	all := map[param.NodeID]Holding{}
+	if m.over() {
+		return all
+	}
+	for _, w := range m.crew.workers {
+		if h := all[w.node]; w.hosted() {
+			h.Workers = append(h.Workers, w.id)
+			all[w.node] = h
+		}
+	}
+	r := m.ranges
+	for _, id := range r.ids() {
+		if h := all[r.servers[id]]; r.servers[id] != "" {
+			h.Ranges = append(h.Ranges, id)
+			all[r.servers[id]] = h
+		}
+		if h := all[r.copies[id].node]; r.copies[id].ready && !r.replaces(id) {
+			h.Copies = append(h.Copies, id)
+			all[r.copies[id].node] = h
+		}
+	}
+	return all
 }
 
 // FaultOfInput reports whether the job failed for its job file or data before

@@ -49,6 +49,9 @@ type bench struct {
 func newBench(n *Node) (*bench, error) {
 	dir := filepath.Join(n.config.DataDir, CouncilDir)
 	member := council.Exists(dir)
+	if n.config.Coordinators > 0 && !n.has(Coordinator) {
+		n.config.Logger.Warn("--coordinators has no effect on this node, and it joins no group: add coordinator to --roles if it should")
+	}
 	if n.config.Coordinators == 0 && !member || !n.has(Coordinator) {
 		return nil, nil
 	}
@@ -85,9 +88,12 @@ func (b *bench) gossip() *gossipMembers { return b.node.members.(*gossipMembers)
 // others returns the other coordinators that gossip tells of. A coordinator that has just been started again
 // is there twice, and its new life counts.
 func (b *bench) others() (others []council.Member) {
-	members := slices.DeleteFunc(b.gossip().cluster.Members(), func(m gossip.Member) bool {
-		return m.Council == gossip.Seat{} || m.Council.Out || council.ID(m.Council.ID) == b.ID() || m.Bind == b.node.address
-	})
+	var members []gossip.Member
+	for _, m := range b.gossip().cluster.Members() {
+		if m.Council != (gossip.Seat{}) && !m.Council.Out && council.ID(m.Council.ID) != b.ID() && m.Bind != b.node.address {
+			members = append(members, m)
+		}
+	}
 	slices.SortFunc(members, func(x, y gossip.Member) int { return cmp.Compare(y.Started, x.Started) })
 	for _, m := range members {
 		s := m.Council

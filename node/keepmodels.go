@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"os"
 	"sync"
 	"time"
 
@@ -75,16 +74,7 @@ func (b *bench) copyModel(ctx context.Context, id param.JobID, from string) erro
 
 // dropModel removes the model of a job that the group has forgotten. The leader tells that only to the nodes that are there.
 func (b *bench) dropModel(job string) {
-	dir, err := b.node.agent.Models().Of(job)
-	if err != nil {
-		return
-	}
-	b.group.Go(func() error { // it may be large
-		if err := os.RemoveAll(dir); err != nil {
-			b.node.config.Logger.Error("the model of a job that was forgotten is still here", "job", job, "error", err)
-		}
-		return nil
-	})
+	b.group.Go(func() error { b.node.agent.Forget(job); return nil })
 }
 
 // shareWithin bounds the time in which other coordinators copy a new model.

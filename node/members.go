@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	"parley/internal/protocol"
 	"parley/node/gossip"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -122,7 +123,7 @@ func (g *gossipMembers) Coordinator() (bind string, self bool) {
 // hadGroup reports whether a group was seen so recently that nodes may still have work of it.
 func (g *gossipMembers) hadGroup() bool {
 	seen := g.grouped.Load()
-	return seen != nil && time.Since(*seen) < leaderWithin
+	return seen != nil && time.Since(*seen) < protocol.OrphanAge
 }
 
 // oldestOf returns the coordinator that leads where there is no group, or the zero Member. If a group has just gone, a

@@ -14,6 +14,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/protocol"
 	"parley/internal/rpc"
 	"parley/node/httpapi"
 	parleyv1 "parley/proto/parley/v1"
@@ -52,12 +53,8 @@ func (r *reporter) Ready() error {
 // files, in bytes.
 const leastRoom = 64 << 20
 
-// againEvery is how often a call looks whether another coordinator leads. A stream waits for a leader as long as
-// nodes keep their work, leaderWithin.
-const (
-	againEvery   = 100 * time.Millisecond
-	leaderWithin = 2 * time.Minute
-)
+// againEvery is how often a call looks whether another coordinator leads.
+const againEvery = 100 * time.Millisecond
 
 // call makes a call to the coordinator. If there are several, it goes on with the next leader until ctx ends.
 func (r *reporter) call(ctx context.Context, do func(context.Context, parleyv1.JobsClient) error) error {
@@ -73,8 +70,7 @@ func (r *reporter) call(ctx context.Context, do func(context.Context, parleyv1.J
 
 // mayGoOn reports whether another coordinator may do what has just failed.
 func (r *reporter) mayGoOn(err error) bool {
-	kind := param.KindOf(err)
-	return (kind == param.Retryable || kind == param.NotOwner) && len(r.node.members.Group()) > 0
+	return param.Away(err) && len(r.node.members.Group()) > 0
 }
 
 // awaitsNext waits a moment if a call that has failed is worth another try, and reports whether it is.
@@ -265,7 +261,7 @@ func (r *reporter) Follow(ctx context.Context, id string, tell func(httpapi.Upda
 			return err
 		}
 		switch away := time.Since(heard); {
-		case away > leaderWithin || last == nil && away > silentFor:
+		case away > protocol.OrphanAge || last == nil && away > silentFor:
 			return r.leaderless()
 		case last != nil && away > time.Second:
 			waiting := *last

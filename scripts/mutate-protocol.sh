@@ -99,6 +99,7 @@ council "the votes on disk" node/council/log.go 'errors.Join(j.append(stateRecor
 council "the sync of a log that was shortened" node/council/disk.go 'write(f), f.Sync()' 'write(f)'
 council "the entries behind a snapshot" node/council/log.go 'if last > index {' 'if false {'
 
+tested ./coordinator/coordserver TestCoordinatorBusy "that a node has spoken when its message has come" coordinator/coordserver/pulse.go 'if x.speaks.Load() {' 'if false {'
 tested ./node/council TestShrinks "the end of a leader that was taken out" node/council/council.go 'StepDownOnRemoval: true' 'StepDownOnRemoval: false'
 tested ./node/council TestRemoveKeepsMajority "the look for a majority before a member is taken out" node/council/members.go 'case c.majorityLocked(stay, since):' 'case true:'
 tested ./node/council TestGrowsFromOne "the time in which a newcomer only learns" node/council/members.go 'ConfChangeAddLearnerNode' 'ConfChangeAddNode'

@@ -180,10 +180,7 @@ func runAgent(ctx context.Context, o agentOptions) error {
 		return err
 	}
 	if m != nil && m.owns != nil && len(o.join) == 0 {
-		m.invite(os.Stderr, term.IsTerminal(int(os.Stderr.Fd())), n.Address(), &o.memberOptions)
-		if o.coordinators > 1 {
-			fmt.Fprintf(os.Stderr, "The other coordinators need no token. Copy the folder %s into the --data-dir of each, so that any of them may be lost.\n\n", m.dir)
-		}
+		m.invite(os.Stderr, term.IsTerminal(int(os.Stderr.Fd())), n.Address(), &o.memberOptions, o.coordinators)
 	}
 	signalled := ctx
 	group, ctx := errgroup.WithContext(context.WithoutCancel(ctx))

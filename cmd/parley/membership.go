@@ -185,7 +185,7 @@ func (o *memberOptions) owner(ctx context.Context, self keys.Subject, own *keys.
 
 // invite prints how other machines join the cluster of the node at an address. The token is shown when it is new, or
 // to somebody at a terminal. Otherwise its file is named: what is printed at each start is kept in logs.
-func (m *membership) invite(out io.Writer, terminal bool, address string, o *memberOptions) {
+func (m *membership) invite(out io.Writer, terminal bool, address string, o *memberOptions, coordinators int) {
 	token, where := "TOKEN", ", and the token of "+filepath.Join(m.dir, keys.TokenFile(keys.Join))+" for TOKEN"
 	if t, err := keys.FirstToken(m.dir, keys.Join); err == nil && (m.made || terminal) {
 		token, where = t.Text(), ""
@@ -204,4 +204,7 @@ Commands need the admin token:
   %s=@%s parley status --cluster %s
 
 `, where, tokenVariable, token, bind, address, more, tokenVariable, filepath.Join(m.dir, keys.TokenFile(keys.Admin)), address)
+	if coordinators > 1 {
+		fmt.Fprintf(out, "The other coordinators need no token. Copy the folder %s into the --data-dir of each, so that any of them may be lost.\n\n", m.dir)
+	}
 }

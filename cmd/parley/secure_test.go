@@ -133,7 +133,7 @@ func TestMember(t *testing.T) {
 			continue
 		}
 		var said strings.Builder
-		m.invite(&said, false, "first:7700", &c.o)
+		m.invite(&said, false, "first:7700", &c.o, 0)
 		want := "agent --bind HOST:7700 --join first:7700 --label \"new label\""
 		if c.o.secure {
 			want = "agent --bind 127.0.0.1:0 --join first:7700 --secure --label \"new label\""

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	"parley/internal/protocol"
 )
 
 // clock tells the time without what passed while the coordinator's process did not run,
@@ -24,17 +25,16 @@ func (c *clock) at(now time.Time) time.Time {
 	}
 	c.last = now
 	now = now.Add(-c.stood)
-	if stood && gap > silentFor && gap < orphanAge {
+	if stood && gap > silentFor && gap < protocol.OrphanAge {
 		c.woke = now
 	}
 	return now
 }
 
 // Nodes give up a coordinator that has been silent for longer than silentFor, keep their work
-// for orphanAge, and find the coordinator again soon after it woke.
+// for protocol.OrphanAge, and find the coordinator again soon after it woke.
 const (
 	silentFor = 3 * time.Second
-	orphanAge = 2 * time.Minute
 	soon      = 2 * time.Second
 	// refusedFor is how long a node waits for a refusal. Old builds ask again at once.
 	refusedFor = 5 * time.Second

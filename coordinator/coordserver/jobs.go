@@ -203,18 +203,27 @@ func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1
 			reply.Jobs = append(reply.Jobs, s.statusLocked(s.mu.jobs[id], now, false))
 		}
 	}
+	reply.Members = s.membersLocked(now)
+	return reply, nil
+}
+
+// membersLocked returns all nodes in the order of their names, with what they have of each job.
+func (s *Server) membersLocked(now time.Time) (list []*parleyv1.MemberStatus) {
+	members := map[param.NodeID]*parleyv1.MemberStatus{}
 	for _, x := range s.sessionsLocked(every) {
 		m := &parleyv1.MemberStatus{Node: string(x.member.Node), Bind: x.member.Bind, Roles: x.roles, Silent: now.Sub(x.pulse.last).Seconds(), CertificateEnds: x.ends, CertificateLate: x.late}
-		for _, rec := range s.mu.active {
-			if !rec.over {
-				workers, ranges := rec.machine.Holdings(x.member.Node)
-				m.Workers, m.Ranges = append(m.Workers, qualify(rec.id, workers)...), append(m.Ranges, qualify(rec.id, ranges)...)
-				m.Copies = append(m.Copies, qualify(rec.id, rec.machine.Copies(x.member.Node))...)
+		list, members[x.member.Node] = append(list, m), m
+	}
+	for _, r := range s.mu.active {
+		for node, h := range r.machine.Holdings() {
+			if m := members[node]; m != nil {
+				m.Workers = append(m.Workers, qualify(r.id, h.Workers)...)
+				m.Ranges = append(m.Ranges, qualify(r.id, h.Ranges)...)
+				m.Copies = append(m.Copies, qualify(r.id, h.Copies)...)
 			}
 		}
-		reply.Members = append(reply.Members, m)
 	}
-	return reply, nil
+	return list
 }
 
 func qualify[T param.Worker | param.RangeID](id param.JobID, numbers []T) (out []string) {

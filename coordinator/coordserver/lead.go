@@ -33,7 +33,8 @@ func (s *Server) Lead(commit Commit) {
 	}
 	clear(s.mu.sessions)
 	clear(s.mu.jobs)
-	s.mu.order, s.mu.forgotten, s.mu.active, s.mu.unwritten, s.mu.leaving, s.mu.coming, s.mu.loads = nil, nil, nil, nil, nil, nil, nil
+	s.mu.order, s.mu.forgotten, s.mu.active, s.mu.unwritten, s.mu.leaving, s.mu.coming = nil, nil, nil, nil, nil, nil
+	s.mu.loads = newLoads()
 }
 
 // takeUp takes up the jobs that all remember, if this one still leads then.

@@ -37,16 +37,17 @@ func (s *Server) leaseOf(x *session) time.Duration {
 // does not matter how regularly the server was heard.
 const sparedLease = 2 * time.Second
 
-// lapsedLocked reports whether a node has been silent for too long.
+// lapsedLocked reports whether a node has been silent for too long. A node whose message waits for the coordinator is not
+// silent. Otherwise the work that follows the loss of many nodes would make the coordinator give up the others too.
 func (s *Server) lapsedLocked(now time.Time, x *session) bool {
+	if x.speaks.Load() {
+		return false
+	}
 	silent := now.Sub(x.pulse.last)
 	if silent > s.leaseOf(x) {
 		return true
 	}
-	has := func(r *record) bool {
-		_, ranges := r.machine.Holdings(x.member.Node)
-		return !r.over && len(ranges) > 0
-	}
+	has := func(r *record) bool { return r.machine.Holdings()[x.member.Node].Ranges != nil }
 	needs := func(r *record) bool { return !r.machine.Spares(x.member.Node) }
 	return silent > sparedLease && slices.ContainsFunc(s.mu.active, has) && !slices.ContainsFunc(s.mu.active, needs)
 }

@@ -85,7 +85,7 @@ type Server struct {
 		jobs     map[param.JobID]*record
 		order    []param.JobID // of submission
 		active   []*record     // in that order
-		loads    *loads        // nil when something has changed
+		loads    *loads        // of the active jobs
 		leaving  []*session    // that drain
 		coming   []*session    // of which the jobs do not know yet
 		came     time.Time     // when they were told last
@@ -108,7 +108,7 @@ func New(config Config) *Server {
 	config.Room, config.Keep = cmp.Or(config.Room, DefaultRoom), cmp.Or(config.Keep, DefaultKeep)
 	s := &Server{config: config, keeper: keeper{dir: config.Dir, wake: make(chan struct{}, 1)}, used: make(chan struct{}), large: make(chan struct{}, largeSends)}
 	s.mu.sessions, s.mu.jobs, s.mu.sought = map[param.NodeID]*session{}, map[param.JobID]*record{}, map[param.NodeID]bool{}
-	s.mu.rests = s.several()
+	s.mu.loads, s.mu.rests = newLoads(), s.several()
 	if config.Dir != "" && !s.several() {
 		s.takeUpLocked(s.load())
 	}

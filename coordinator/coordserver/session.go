@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -27,7 +28,8 @@ type session struct {
 	build  protocol.Build
 	roles  []string
 	pulse  pulse
-	store  string // that its last heartbeat has told
+	speaks atomic.Bool // a message of it has come, and waits for the coordinator
+	store  string      // that its last heartbeat has told
 	out    *rpc.Queue[*parleyv1.CoordinatorMessage]
 	cancel context.CancelCauseFunc
 
@@ -261,7 +263,9 @@ func (s *Server) receive(stream grpc.BidiStreamingServer[parleyv1.AgentMessage, 
 		if err != nil {
 			return err
 		}
-		if err := s.handle(x, m); err != nil {
+		x.speaks.Store(true)
+		err = s.handle(x, m)
+		if x.speaks.Store(false); err != nil {
 			return err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -122,6 +123,26 @@ func TestCoordinatorHeldUp(t *testing.T) {
 		}
 		if s := w.status(id).GetJobs()[0]; s.GetPhase() != "waiting" || s.GetSeconds() > 1 {
 			t.Errorf("the job: %v", s)
+		}
+	})
+}
+
+// TestCoordinatorBusy: a node whose heartbeat waits for a busy coordinator is not silent, however long that takes.
+func TestCoordinatorBusy(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		a, b := w.connect("a", "trainer"), w.connect("b", "trainer")
+		defer a.cancel()
+		defer b.cancel()
+		s := w.server
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		go a.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Heartbeat{Heartbeat: &parleyv1.Heartbeat{}}})
+		for !s.mu.sessions["a"].speaks.Load() { // the time of the bubble stands while somebody waits for a lock
+			runtime.Gosched()
+		}
+		late := s.nowLocked().Add(time.Minute)
+		if s.lapsedLocked(late, s.mu.sessions["a"]) || !s.lapsedLocked(late, s.mu.sessions["b"]) {
+			t.Error("the node that has spoken is given up, or the silent one is not")
 		}
 	})
 }

@@ -76,7 +76,7 @@ type keeper struct {
 
 // turnLocked notes that a record may have changed. Only those are written down for which it was called.
 func (s *Server) turnLocked(r *record) {
-	s.mu.loads = nil
+	s.mu.loads.changed[r] = true
 	if s.keeper.dir != "" && !r.turned {
 		r.turned, s.mu.unwritten = true, append(s.mu.unwritten, r)
 	}

@@ -73,3 +73,10 @@ func KindOf(err error) Kind {
 	}
 	return Unknown
 }
+
+// Away reports whether a call has failed because its node does not answer, or is not the one to ask. The call may succeed
+// later, or at another node.
+func Away(err error) bool {
+	kind := KindOf(err)
+	return kind == Retryable || kind == NotOwner
+}

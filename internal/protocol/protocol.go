@@ -1,9 +1,10 @@
-// Package protocol says which builds of Parley can work together in a cluster.
+// Package protocol says which builds of Parley can work together in a cluster, and what each may expect of the others.
 package protocol
 
 import (
 	"cmp"
 	"fmt"
+	"time"
 
 	"parley/internal/param"
 )
@@ -18,6 +19,10 @@ const Version = 2
 // Copies is the version from which on a range that moves keeps its copy until it has another one, and the sums for copies of
 // dense ranges do not name their columns.
 const Copies = 2
+
+// OrphanAge is how long nodes go on with their work without a coordinator. A restart takes seconds, so one that is gone for
+// longer has given the job up. Coordinators count on this, and commands wait as long for the majority of a group.
+const OrphanAge = 2 * time.Minute
 
 // Build is what a node says of the program that it runs.
 type Build struct {

@@ -6,12 +6,9 @@ import (
 	"time"
 
 	"parley/internal/param"
+	"parley/internal/protocol"
 	parleyv1 "parley/proto/parley/v1"
 )
-
-// orphanAge is how long work goes on without a coordinator. A restart takes seconds;
-// whoever is gone for longer has given the job up.
-const orphanAge = 2 * time.Minute
 
 // work returns what this node does for a job, which begins with the first order.
 func (a *Agent) work(id string) *work {
@@ -85,7 +82,7 @@ func (a *Agent) orphan(s *session) {
 // checkOrphans ends work that no coordinator has asked for in a long time.
 func (a *Agent) checkOrphans(now time.Time) {
 	a.mu.Lock()
-	late := a.mu.session == nil && !a.mu.alone.IsZero() && now.Sub(a.mu.alone) > orphanAge
+	late := a.mu.session == nil && !a.mu.alone.IsZero() && now.Sub(a.mu.alone) > protocol.OrphanAge
 	a.mu.Unlock()
 	if late {
 		a.dropAll("there was no coordinator for too long")

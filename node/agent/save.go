@@ -147,18 +147,16 @@ func (m *Models) Has(id string) bool {
 	return err == nil
 }
 
-// forget removes the model of a job, if it is here. Whoever copies it meanwhile gets
-// an error.
-func (a *Agent) forget(id string) {
+// Forget removes the model of a job, if it is here. Whoever copies it meanwhile gets an error. A large model takes a
+// while, so callers do not wait for it.
+func (a *Agent) Forget(id string) {
 	dir, err := a.models.Of(id)
 	if err != nil {
 		return
 	}
-	a.group.Go(func() { // it may be large
-		if err := os.RemoveAll(dir); err != nil {
-			a.config.Logger.Error("the model of a job that was forgotten is still here", "job", id, "error", err)
-		}
-	})
+	if err := os.RemoveAll(dir); err != nil {
+		a.config.Logger.Error("the model of a job that was forgotten is still here", "job", id, "error", err)
+	}
 }
 
 // fetchPiece is the number of bytes in one message of Fetch.

@@ -223,7 +223,7 @@ func (s *session) handle(m *parleyv1.CoordinatorMessage) {
 	case *parleyv1.CoordinatorMessage_End:
 		s.agent.drop(param.JobID(b.End.GetJob()), b.End.GetReason(), b.End.GetDisowned())
 	case *parleyv1.CoordinatorMessage_Forget:
-		s.agent.forget(b.Forget.GetJob())
+		s.agent.group.Go(func() { s.agent.Forget(b.Forget.GetJob()) })
 	case *parleyv1.CoordinatorMessage_Deliver:
 		s.deliver(b.Deliver)
 	case *parleyv1.CoordinatorMessage_Drained:

@@ -16,6 +16,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/protocol"
 	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -31,8 +32,6 @@ const (
 	refusedWithin = time.Second
 	silentFor     = 5 * time.Second
 	goneFor       = 30 * time.Second
-	// groupGoneFor is goneFor where there are several coordinators, which need a majority. Nodes keep their work for as long.
-	groupGoneFor = 2 * time.Minute
 	// electedWithin is how long a command that changes something waits for the next of several coordinators.
 	electedWithin = 10 * time.Second
 	retryEvery    = 100 * time.Millisecond
@@ -79,9 +78,9 @@ func (c *Client) SubmitAs(ctx context.Context, j *job.Job, r *parleyv1.SubmitReq
 		switch {
 		case err == nil:
 			return reply, nil
-		case away(err) && c.group.several() && time.Since(began) >= electedWithin:
+		case param.Away(err) && c.group.several() && time.Since(began) >= electedWithin:
 			return nil, c.group.leaderless()
-		case !away(err) || time.Since(began) >= goneFor || ctx.Err() != nil:
+		case !param.Away(err) || time.Since(began) >= goneFor || ctx.Err() != nil:
 			return nil, fmt.Errorf("submit: %w", err)
 		}
 		select {
@@ -117,7 +116,7 @@ func (c *Client) Status(ctx context.Context, id string) (*parleyv1.StatusReply, 
 
 // AwaitStatus is Status for somebody who waits for a job. It waits for a majority of several coordinators as long as the nodes do.
 func (c *Client) AwaitStatus(ctx context.Context, id string) (*parleyv1.StatusReply, error) {
-	return c.status(ctx, id, groupGoneFor)
+	return c.status(ctx, id, protocol.OrphanAge)
 }
 
 func (c *Client) status(ctx context.Context, id string, patience time.Duration) (reply *parleyv1.StatusReply, err error) {

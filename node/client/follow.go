@@ -12,6 +12,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/param"
+	"parley/internal/protocol"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -71,7 +72,7 @@ func (c *Client) Follow(ctx context.Context, id string, w Watcher) (*parleyv1.Ou
 // patience is how long the coordinator of a job may be away.
 func (c *Client) patience() time.Duration {
 	if c.group.several() {
-		return groupGoneFor
+		return protocol.OrphanAge
 	}
 	return goneFor
 }

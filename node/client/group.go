@@ -157,12 +157,6 @@ func (g *group) attend(ctx context.Context, bind string) (_ context.Context, hea
 	return ctx, heard, func() { cancel(nil); looking.Wait(); silence.Stop() }
 }
 
-// away reports whether a call has failed because its coordinator does not answer or does not lead.
-func away(err error) bool {
-	kind := param.KindOf(err)
-	return kind == param.Retryable || kind == param.NotOwner
-}
-
 // once makes a call to the coordinator, and gives it up when another one leads.
 func (c *Client) once(ctx context.Context, call func(context.Context) error) error {
 	ctx, _, end := c.group.attend(ctx, c.bind)
@@ -183,7 +177,7 @@ func (c *Client) ask(ctx context.Context, patience time.Duration, call func(cont
 		try, cancel := context.WithTimeout(within, connectWithin)
 		err := c.once(try, call)
 		cancel()
-		if !away(err) || !c.group.several() {
+		if !param.Away(err) || !c.group.several() {
 			return err
 		}
 		select {

@@ -16,6 +16,7 @@ import (
 // ID numbers a member. It is kept in the data folder.
 type ID uint64
 
+// String returns the number as people see it, and as ParseID reads it.
 func (id ID) String() string { return fmt.Sprintf("%012x", uint64(id)) }
 
 // draw returns a number that no other member has. It has few enough digits for people.

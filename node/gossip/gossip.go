@@ -90,7 +90,7 @@ func New(cfg Config) (*Cluster, error) {
 func (c *Cluster) Addr() string { return c.transport.advertised() }
 
 // Members returns the live members, this node included while it runs, sorted by
-// name. Their events have been delivered or are on the way.
+// name. Their events have been delivered or are on the way. Callers must not change them.
 func (c *Cluster) Members() []Member { return c.members.list() }
 
 // Settled tells whether the seeds have been asked: until then, that this node

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -62,6 +63,7 @@ type members struct {
 	mu struct {
 		sync.Mutex
 		byName map[string]Member
+		sorted []Member // by name; nil after a change
 		queue  []Event
 		muted  bool // this node is leaving: what follows concerns it no more
 		closed bool
@@ -121,8 +123,9 @@ func (ms *members) put(m Member) {
 	}
 }
 
+// pushLocked notes a change.
 func (ms *members) pushLocked(e Event) {
-	ms.mu.queue = append(ms.mu.queue, e)
+	ms.mu.queue, ms.mu.sorted = append(ms.mu.queue, e), nil
 	ms.signal()
 }
 
@@ -133,17 +136,14 @@ func (ms *members) signal() {
 	}
 }
 
-// list returns a sorted copy.
+// list returns the members by name. All callers get the same slice until something changes.
 func (ms *members) list() []Member {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
-	names := slices.Sorted(maps.Keys(ms.mu.byName))
-	out := make([]Member, len(names))
-	for i, name := range names {
-		out[i] = ms.mu.byName[name]
-		out[i].Roles = slices.Clone(out[i].Roles)
+	if ms.mu.sorted == nil {
+		ms.mu.sorted = slices.SortedFunc(maps.Values(ms.mu.byName), func(a, b Member) int { return cmp.Compare(a.Name, b.Name) })
 	}
-	return out
+	return ms.mu.sorted
 }
 
 // mute stops taking in changes.
@@ -157,7 +157,7 @@ func (ms *members) mute() {
 func (ms *members) close() {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
-	ms.mu.muted, ms.mu.closed = true, true
+	ms.mu.muted, ms.mu.closed, ms.mu.sorted = true, true, nil
 	clear(ms.mu.byName)
 	ms.signal()
 }

@@ -77,15 +77,9 @@ func (a *api) events(w http.ResponseWriter, q *http.Request) {
 	stream := &stream{w: w, control: http.NewResponseController(w), rest: func() time.Duration { return time.Duration(len(a.streams)) * share }}
 	if err := stream.follow(q.Context(), s, at); errors.Is(err, os.ErrDeadlineExceeded) {
 		a.metrics.dropped.Inc()
-	} else if err != nil && !stream.begun && (!isAway(err) || !comesBack(w, q)) {
+	} else if err != nil && !stream.begun && (!param.Away(err) || !comesBack(w, q)) {
 		refuse(w, err, http.StatusNotFound)
 	}
-}
-
-// isAway reports that there is no coordinator now, as when it is started again.
-func isAway(err error) bool {
-	kind := param.KindOf(err)
-	return kind == param.Retryable || kind == param.NotOwner
 }
 
 // comesBack tells a client that cannot be served now to ask again in 5 seconds, if it is

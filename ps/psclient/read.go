@@ -136,12 +136,12 @@ func (r *reading) whole(ctx context.Context) error {
 	var last error
 	for pause := firstAdrift; ; pause = min(2*pause, lastAdrift) {
 		err := r.attempt(ctx)
-		switch kind := param.KindOf(err); {
+		switch {
 		case err == nil || r.failed:
 			return err
 		case last != nil && errors.Is(err, context.DeadlineExceeded): // it was cut off: the one before says more
 			err = last
-		case kind != param.NotOwner && kind != param.Retryable:
+		case !param.Away(err):
 			return err
 		}
 		last = err
