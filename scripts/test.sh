@@ -6,7 +6,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-step() { printf '== %s\n' "$*"; }
+step() { printf '== %s (after %d s)\n' "$*" "$SECONDS"; }
 
 step gofmt
 unformatted=$(gofmt -l .)
@@ -44,8 +44,11 @@ if [ "$(go env CGO_ENABLED)" != 1 ]; then
 	echo "there is no C compiler here: the tests run without the race detector"
 fi
 step go test "${race[@]}"
-# One package at a time: clusters of processes and measured waits want the cores to themselves.
-go test "${race[@]}" -p 1 -timeout 25m $(go list ./... | grep -v '/cmd/parley$')
+# The tests of these packages run clusters, or wait by the real clock. They want the cores to themselves.
+clocked='^parley/(node|serve|ps/ps[a-z]+|internal/(duplex|keys|rpc)|tools/slowlink)(/|$)'
+go test "${race[@]}" -timeout 25m $(go list ./... | grep -vE -e "$clocked" -e '^parley/(sim|cmd/parley)$')
+go test "${race[@]}" -timeout 25m -p 1 $(go list ./... | grep -E "$clocked")
+go test ./sim # It has no goroutines, and the race detector makes it six times slower.
 go -C tools test ./...
 
 step parley
