@@ -17,19 +17,20 @@ func (m *Machine) wanted(bound int, fresh, engaged func(*member) bool, others fu
 		missing++
 	}
 	for _, x := range m.members {
-		switch {
-		case x.draining:
-		case fresh(x):
-			list = append(list, x)
-		case engaged(x):
+		if !x.draining && engaged(x) {
 			missing--
+		}
+	}
+	if bound > 0 && missing <= 0 {
+		return nil
+	}
+	for _, x := range m.members {
+		if !x.draining && fresh(x) {
+			list = append(list, x)
 		}
 	}
 	if bound == 0 || len(list) <= missing {
 		return list
-	}
-	if missing <= 0 {
-		return nil
 	}
 	load := make(map[*member]int, len(list))
 	for _, x := range list {

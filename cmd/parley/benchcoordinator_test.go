@@ -56,7 +56,7 @@ func benchmarkCoordinator(b *testing.B, nodes, jobs int, share share) {
 		}
 	}
 	time.Sleep(5 * time.Second) // what was begun ends
-	leader := heads[slices.IndexFunc(heads, func(h *headProcess) bool { return h.Bind == f.coordinator(ctx) })]
+	leader := leaderAmong(b, heads)
 	sent, received, sessions, before := f.sent.Load(), f.received.Load(), f.sessions.Load(), leader.used(b)
 	f.slowest.Store(0)
 	for b.Loop() {
@@ -76,8 +76,27 @@ func benchmarkCoordinator(b *testing.B, nodes, jobs int, share share) {
 	b.ReportMetric(0, "ns/op")
 	loseRack(b, f, nodes)
 	sessions = f.sessions.Load()
-	leader.kill(b)
+	leaderAmong(b, heads).kill(b)
 	b.ReportMetric(awaitSessions(b, f, sessions, nodes).Seconds(), "s-to-next")
+}
+
+// leaderAmong returns the coordinator that leads now.
+func leaderAmong(b *testing.B, heads []*headProcess) *headProcess {
+	b.Helper()
+	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
+		var list []aCoordinator
+		o := runParley(b, "coordinators", "--json", "--cluster", heads[0].Bind)
+		if json.Unmarshal([]byte(o.stdout), &list) == nil && len(list) == len(heads) {
+			for _, h := range heads {
+				if slices.ContainsFunc(list, func(m aCoordinator) bool { return m.Leader && m.Address == h.Bind }) {
+					return h
+				}
+			}
+		}
+		if time.Since(began) > 30*time.Second {
+			b.Fatalf("nobody leads: %+v", o)
+		}
+	}
 }
 
 // loseRack has a tenth of the nodes fall silent at once, and come back. The others should not notice.
@@ -116,16 +135,8 @@ func startHeads(b *testing.B, jobs int) (heads []*headProcess) {
 		}
 		heads = append(heads, &headProcess{startAgentCommand(b, parley(b, args...)), dir})
 	}
-	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
-		var list []aCoordinator
-		o := runParley(b, "coordinators", "--json", "--cluster", heads[0].Bind)
-		if json.Unmarshal([]byte(o.stdout), &list) == nil && len(list) == len(heads) && slices.ContainsFunc(list, func(m aCoordinator) bool { return m.Leader }) {
-			return heads
-		}
-		if time.Since(began) > 30*time.Second {
-			b.Fatalf("nobody leads: %+v", o)
-		}
-	}
+	leaderAmong(b, heads)
+	return heads
 }
 
 // headProcess is an agent that is one of several coordinators.

@@ -48,6 +48,9 @@ const (
 	// dataBuffer makes one system call of what would be 16 with gRPC's 32 KB.
 	dataBuffer    = 512 << 10
 	controlBuffer = 32 << 10
+	// serverBuffer is what a server writes at a time. Each connection that has something to write takes one, even for a few bytes.
+	// So a coordinator that is late with 1,000 heartbeats needs 1,000 at once.
+	serverBuffer = 64 << 10
 
 	connectTimeout = 2 * time.Second
 	unansweredFor  = 1500 * time.Millisecond // systems ask twice in this time
@@ -156,15 +159,15 @@ func (l *tcpListener) Close() error {
 }
 
 // engine makes a grpc.Server. Connections of both classes arrive at the same
-// port, so it has the windows of Data. Each connection has a buffer to read, which is small, since a coordinator
-// has one for each node of its cluster. Those to write are shared.
+// port, so it has the windows of Data. Its buffers are small, since a coordinator has a connection for each node of its
+// cluster. Pulls and pushes do not go through them.
 func (l *tcpListener) engine(in intercept) engine {
 	x := newExchanges(in, l.security)
 	return &tcpEngine{lis: l.lis, exchanges: x, Server: grpc.NewServer(
 		grpc.Creds(x),
 		grpc.UnaryInterceptor(in.unary), grpc.StreamInterceptor(in.stream),
 		grpc.StaticStreamWindowSize(dataWindow), grpc.StaticConnWindowSize(dataWindow),
-		grpc.ReadBufferSize(controlBuffer), grpc.WriteBufferSize(dataBuffer),
+		grpc.ReadBufferSize(controlBuffer), grpc.WriteBufferSize(serverBuffer),
 		experimental.BufferPool(&wire.Buffers),
 		grpc.MaxRecvMsgSize(MaxMessage), grpc.MaxSendMsgSize(MaxMessage),
 		grpc.WaitForHandlers(true),
