@@ -44,19 +44,22 @@ func (p *Push) clone() Push {
 	return c
 }
 
-// together returns the contributions of all workers to the round as one, in memory of its own. Behind the
-// values it has how many of them were to each column. If all of them were to all columns, as those to a dense
+// applyTogether makes the next version, and returns the contributions of all workers to it as one, in memory of its own.
+// Behind the values it has how many of them were to each column. If all of them were to all columns, as those to a dense
 // model are, it names no columns, and has one number for all.
-func (r *Range) together() Push {
+func (r *Range) applyTogether() Push {
 	p := Push{Term: r.terms[0], Others: slices.Clone(r.terms[1:]), Round: param.Round(r.version), Rows: r.round.tally.Rows, Loss: r.round.tally.Loss}
-	if t, ok := r.parameters.(*denseParameters); ok && !r.names {
-		if p.Change = t.sumToAll(); p.Change != nil {
-			return p
-		}
-	}
-	sum := r.round.parameters.sum()
+	var sum Sum
 	if t, ok := r.parameters.(*touchedParameters); ok {
-		t.shipped(&sum)
+		sum = t.sumDuring(r.apply)
+	} else {
+		if t, ok := r.parameters.(*denseParameters); ok && !r.names {
+			sum.Values = t.sumToAll()
+		}
+		if sum.Values == nil {
+			sum = r.round.parameters.sum()
+		}
+		r.apply()
 	}
 	p.Offsets, p.Change = sum.Offsets, sum.Values
 	for _, n := range sum.Counts {

@@ -169,13 +169,14 @@ func (r *Range) take(p *Push) (advanced bool) {
 	}
 	switch {
 	case !r.ships:
+		r.apply()
 	case r.round.teams != nil:
 		r.shipped = append(r.shipped, r.round.whole)
 		r.round.whole = Push{}
+		r.apply()
 	default:
-		r.shipped = append(r.shipped, r.together())
+		r.shipped = append(r.shipped, r.applyTogether())
 	}
-	r.apply()
 	return true
 }
 

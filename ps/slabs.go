@@ -35,19 +35,25 @@ type slabs struct {
 
 // slabFloats is the size from which on a slab is not larger. What is not written of it
 // takes no memory.
-const slabFloats = 1 << 20
+const slabFloats = 1 << 22
+
+// smallFloats is how much of the first slab has small pages, so that a range with few rows takes little memory.
+const smallFloats = 1 << 19
 
 // slab is rows in memory that the garbage collector does not see: it would leave as
 // much again lying about in proportion. The memory goes with the slab.
 type slab struct{ floats []float32 }
 
-func newSlab(n int) *slab {
+// newSlab returns n floats, which have large pages from one of them on. Rows are read all over the slabs, and with small
+// pages the processor spends as long on finding their addresses as on loading them.
+func newSlab(n, large int) *slab {
 	s := &slab{mapFloats(n)}
 	if s.floats == nil {
 		s.floats = make([]float32, n)
 	} else {
 		runtime.AddCleanup(s, unmapFloats, s.floats)
 	}
+	hugePages(s.floats[large:])
 	return s
 }
 
@@ -68,7 +74,11 @@ func (t *slabs) number() uint32 {
 		return r
 	}
 	if int(t.rows)>>t.bits == len(t.slabs) {
-		t.slabs = append(t.slabs, newSlab(t.stride<<t.bits))
+		large := 0
+		if t.rows == 0 {
+			large = smallFloats
+		}
+		t.slabs = append(t.slabs, newSlab(t.stride<<t.bits, large))
 	}
 	t.rows++
 	return t.rows - 1

@@ -19,7 +19,8 @@ type touchedParameters struct {
 	counts  []uint32
 	now     list // the sum of those that are added up
 	spare   list
-	room    int    // that the next sum will need, of which no list has stayed
+	noted   *list  // takes the sum while it is applied; nil if nobody wants it
+	room    int    // how many columns the next such sum will probably have at most
 	lives   *lives // nil: columns live for ever
 	changes *changes
 	last    list // the leading slots of the columns that the last round changed, before it
@@ -56,14 +57,6 @@ func (l *list) reset() {
 	}
 }
 
-// grow makes room for so many more columns of a width.
-func (l *list) grow(columns, width int) {
-	l.offsets, l.counts = slices.Grow(l.offsets, columns), slices.Grow(l.counts, columns)
-	for s := range l.values {
-		l.values[s] = slices.Grow(l.values[s], columns*width)
-	}
-}
-
 // append adds columns of a width with slot-major values, of which there may be more
 // slots than the list keeps.
 func (l *list) append(offsets, counts []uint32, values []float32, width int) {
@@ -89,21 +82,10 @@ func (t *touchedParameters) fold() {
 	if len(t.now.offsets) == 0 { // one list is enough
 		t.now, t.spare = t.spare, t.now
 	}
-	t.spare.grow(t.room, t.layout.width)
-	t.room = 0
 	t.adder.each(t.all(), func(p *part) { t.spare.append(p.offsets, p.counts, p.values, t.layout.width) })
 	t.now, t.spare = t.spare, t.now
 	t.spare.reset()
 	t.close()
-}
-
-// shipped says that the sum so far is also in memory that goes after the round. Then its list can go now, if it takes
-// memory that counts beside that of the range.
-func (t *touchedParameters) shipped(sum *Sum) {
-	if m := len(sum.Offsets); m > t.layout.columns()/8 {
-		t.resume(sum, nil)
-		t.room = m + m/16
-	}
 }
 
 // all returns what the sum is of, in the order of addition.
@@ -133,6 +115,9 @@ func (t *touchedParameters) apply(round optim.Round, penalized int) {
 	t.last.reset()
 	t.adder.each(t.all(), func(p *part) {
 		width := t.layout.width
+		if t.noted != nil {
+			t.noted.append(p.offsets, p.counts, p.values, width)
+		}
 		size := len(p.offsets) * width * t.rule.Slots()
 		t.old, t.fresh, t.counts = resize(t.old, size), resize(t.fresh, size), countsByKey(t.counts, p.counts, width)
 		t.read(t.old, p.offsets)
@@ -152,6 +137,26 @@ func (t *touchedParameters) apply(round optim.Round, penalized int) {
 	}
 	t.now.reset()
 	t.close()
+}
+
+// sumDuring returns the sum of a round, as sum does. It notes the parts of it while a function applies them, which copies
+// them once where sum and apply would do so three times.
+func (t *touchedParameters) sumDuring(apply func()) Sum {
+	noted, slot := newList(t.rule.Pushed()), t.room*t.layout.width
+	noted.offsets, noted.counts = make([]uint32, 0, t.room), make([]uint32, 0, t.room)
+	values := make([]float32, 0, slot*len(noted.values)+t.room)
+	for f := range noted.values { // slots that outgrow their places go elsewhere, all of them at once
+		noted.values[f] = values[f*slot : f*slot : (f+1)*slot]
+	}
+	t.noted = &noted
+	apply()
+	m := len(noted.offsets)
+	t.noted, t.room = nil, m+m/16
+	values = slices.Grow(values, m*t.layout.width*len(noted.values)+m)
+	for _, v := range noted.values {
+		values = append(values, v...)
+	}
+	return Sum{Offsets: noted.offsets, Counts: noted.counts, Values: values}
 }
 
 // below returns how many of the ascending offsets are below n: those of the columns
