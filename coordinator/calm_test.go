@@ -36,3 +36,23 @@ func TestCalm(t *testing.T) {
 	f.finish()
 	f.done()
 }
+
+// TestCalmFences: each server answers for each trainer that is lost. The job does not look at all nodes for answers that
+// leave workers waiting for others, and assigns them with the last one.
+func TestCalmFences(t *testing.T) {
+	f := start(t, parse(t, "run.ranges=3"), 3, 2)
+	f.run(Training)
+	f.settle()
+	f.leave("t1")
+	f.one("s1")
+	tried := f.tried
+	f.now = f.now.Add(time.Millisecond)
+	if !f.one("s2") || f.tried != tried || !f.crew.any(fencing) {
+		t.Error("it has looked at all nodes for the second of three answers, or does not wait for the third")
+	}
+	if f.one("s3"); f.crew.any(fencing) {
+		t.Error("workers still wait when all servers have answered")
+	}
+	f.finish()
+	f.done()
+}

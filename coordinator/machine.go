@@ -124,6 +124,9 @@ func (m *Machine) Step(now time.Time, node param.NodeID, a Answer) {
 		m.waiter.begin(m.ranges.version(), now)
 		return
 	}
+	if f, is := a.(Fenced); is && f.Err == nil && m.calms() && m.crew.awaits(f.Fences) { // each server answers for each lost node
+		return
+	}
 	m.advance()
 }
 
@@ -153,7 +156,7 @@ func (m *Machine) calms() bool {
 	return m.calm && m.phase == Training && m.takeover == nil && len(m.orders)+len(m.events) == 0
 }
 
-// advance does what the job can do now. Every input ends with it, but for heartbeats and ticks of a job that is calm.
+// advance does what the job can do now. Every input ends with it, but for those that change nothing for a job that is calm.
 func (m *Machine) advance() {
 	m.calm, m.tried = false, m.now
 	m.try()

@@ -142,6 +142,14 @@ func (c *crew) fenced(by param.NodeID, fences []Fence, until param.Round) (all [
 	return all
 }
 
+// awaits reports whether the workers of some fences still wait for the answers of servers.
+func (c *crew) awaits(fences []Fence) bool {
+	return !slices.ContainsFunc(fences, func(f Fence) bool {
+		w := c.find(f.Worker)
+		return w == nil || w.standing != fencing
+	})
+}
+
 // begin puts a fenced worker on its target.
 func (w *worker) begin(now time.Time) {
 	w.standing, w.node, w.target, w.moved = assigned, w.target, "", now

@@ -45,14 +45,15 @@ func benchmarkCoordinator(b *testing.B, nodes, jobs int, share share) {
 		cancel()
 		f.group.Wait()
 	}()
+	awaitSessions(b, f, 0, nodes)
 	for i := range jobs {
 		if err := f.submit(ctx, i); err != nil {
 			b.Fatal(err)
 		}
 	}
-	for began := time.Now(); f.training() < jobs || int(f.sessions.Load()) < nodes; time.Sleep(100 * time.Millisecond) {
+	for began := time.Now(); f.training() < jobs; time.Sleep(100 * time.Millisecond) {
 		if time.Since(began) > time.Minute {
-			b.Fatalf("%d of %d jobs train, and there were %d sessions of %d nodes", f.training(), jobs, f.sessions.Load(), nodes)
+			b.Fatalf("%d of %d jobs train", f.training(), jobs)
 		}
 	}
 	time.Sleep(5 * time.Second) // what was begun ends
@@ -118,7 +119,7 @@ func awaitSessions(b *testing.B, f *fleet, before int64, more int) time.Duration
 	began := time.Now()
 	for ; f.sessions.Load() < before+int64(more); time.Sleep(10 * time.Millisecond) {
 		if time.Since(began) > time.Minute {
-			b.Fatalf("after a minute, %d of %d nodes have registered again", f.sessions.Load()-before, more)
+			b.Fatalf("after a minute, %d of %d nodes have registered", f.sessions.Load()-before, more)
 		}
 	}
 	return time.Since(began)
