@@ -195,6 +195,11 @@ func (m *Machine) loseCopies(node param.NodeID) {
 	}
 }
 
+// Serves reports whether a node has a range of the job, and the job is not over.
+func (m *Machine) Serves(node param.NodeID) bool {
+	return !m.over() && slices.Contains(m.ranges.servers, node)
+}
+
 // Spares reports whether the job could go on without a node, and would not go back to a checkpoint.
 func (m *Machine) Spares(node param.NodeID) bool {
 	r := m.ranges

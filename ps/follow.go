@@ -49,23 +49,26 @@ func (p *Push) clone() Push {
 // model are, it names no columns, and has one number for all.
 func (r *Range) applyTogether() Push {
 	p := Push{Term: r.terms[0], Others: slices.Clone(r.terms[1:]), Round: param.Round(r.version), Rows: r.round.tally.Rows, Loss: r.round.tally.Loss}
-	var sum Sum
-	if t, ok := r.parameters.(*touchedParameters); ok {
-		sum = t.sumDuring(r.apply)
-	} else {
-		if t, ok := r.parameters.(*denseParameters); ok && !r.names {
-			sum.Values = t.sumToAll()
-		}
-		if sum.Values == nil {
-			sum = r.round.parameters.sum()
-		}
-		r.apply()
-	}
+	sum := r.applySum()
 	p.Offsets, p.Change = sum.Offsets, sum.Values
 	for _, n := range sum.Counts {
 		p.Change = append(p.Change, float32(n))
 	}
 	return p
+}
+
+// applySum makes the next version, and returns the sum that has made it.
+func (r *Range) applySum() Sum {
+	if t, ok := r.parameters.(*touchedParameters); ok {
+		return t.sumDuring(r.apply)
+	}
+	defer r.apply()
+	if t, ok := r.parameters.(*denseParameters); ok && !r.names {
+		if all := t.sumToAll(); all != nil {
+			return Sum{Values: all}
+		}
+	}
+	return r.round.parameters.sum()
 }
 
 // Follow takes what another range has shipped. Something that was taken before changes nothing. The

@@ -44,8 +44,8 @@ const smallFloats = 1 << 19
 // much again lying about in proportion. The memory goes with the slab.
 type slab struct{ floats []float32 }
 
-// newSlab returns n floats, which have large pages from one of them on. Rows are read all over the slabs, and with small
-// pages the processor spends as long on finding their addresses as on loading them.
+// newSlab returns n floats, which have large pages from one of them on. Rows are read all over the slabs, and the
+// processor finds their addresses faster in large pages.
 func newSlab(n, large int) *slab {
 	s := &slab{mapFloats(n)}
 	if s.floats == nil {

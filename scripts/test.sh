@@ -48,7 +48,7 @@ step go test "${race[@]}"
 clocked='^parley/(node|serve|ps/ps[a-z]+|internal/(duplex|keys|rpc)|tools/slowlink)(/|$)'
 go test "${race[@]}" -timeout 25m $(go list ./... | grep -vE -e "$clocked" -e '^parley/(sim|cmd/parley)$')
 go test "${race[@]}" -timeout 25m -p 1 $(go list ./... | grep -E "$clocked")
-go test ./sim # It has no goroutines, and the race detector makes it six times slower.
+go test ./sim # It has no goroutines, and the race detector makes it much slower.
 go -C tools test ./...
 
 step parley

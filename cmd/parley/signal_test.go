@@ -212,16 +212,31 @@ func getPage(t *testing.T, url string) string {
 // TestDev: a local cluster trains, and ends with Ctrl-C, all of it.
 func TestDev(t *testing.T) {
 	t.Parallel()
-	testDev(t, false)
+	testDev(t, noKill)
 }
 
-// TestDevCoordinators: any node may be killed, as soon as the cluster is said to be there.
+// TestDevCoordinators: any node may be killed.
 func TestDevCoordinators(t *testing.T) {
 	t.Parallel()
-	testDev(t, true, "--coordinators", "3")
+	testDev(t, killAfterJob, "--coordinators", "3")
 }
 
-func testDev(t *testing.T, kills bool, flags ...string) {
+// TestDevCoordinatorsAtOnce: a node may be killed as soon as the cluster is said to be there.
+func TestDevCoordinatorsAtOnce(t *testing.T) {
+	t.Parallel()
+	testDev(t, killAtOnce, "--coordinators", "3")
+}
+
+// devKill says when testDev kills a node.
+type devKill int
+
+const (
+	noKill devKill = iota
+	killAtOnce
+	killAfterJob
+)
+
+func testDev(t *testing.T, kill devKill, flags ...string) {
 	p := newPlace(t)
 	c := parley(t, append([]string{"dev", "--nodes", "3", "--bind", "127.0.0.1:0"}, flags...)...)
 	tmp := t.TempDir()
@@ -232,7 +247,7 @@ func testDev(t *testing.T, kills bool, flags ...string) {
 	if len(nodes) != 3 {
 		t.Fatalf("%d nodes:\n%s", len(nodes), b.out.String())
 	}
-	if kills {
+	if kill == killAtOnce {
 		killProcess(t, nodes[1][2])
 	}
 	p.ok("train", "job.yaml")
@@ -240,6 +255,13 @@ func testDev(t *testing.T, kills bool, flags ...string) {
 	p.ok("train", "job.yaml", "output=other", "--cluster", nodes[2][1])
 	if got := p.report("other").ModelSHA256; got != want {
 		t.Errorf("hash %s, want %s", got, want)
+	}
+	if kill == killAfterJob {
+		killProcess(t, nodes[1][2])
+		p.ok("train", "job.yaml", "output=again", "--cluster", nodes[2][1])
+		if got := p.report("again").ModelSHA256; got != want {
+			t.Errorf("with two of three coordinators: hash %s, want %s", got, want)
+		}
 	}
 	if page := getPage(t, devPage.FindString(b.out.String())); !strings.Contains(page, `<span class="phase done">done</span>`) || !strings.Contains(page, "<tr data-node=") {
 		t.Errorf("the page of the cluster:\n%s", page)

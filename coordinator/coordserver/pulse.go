@@ -47,7 +47,7 @@ func (s *Server) lapsedLocked(now time.Time, x *session) bool {
 	if silent > s.leaseOf(x) {
 		return true
 	}
-	has := func(r *record) bool { return r.machine.Holdings()[x.member.Node].Ranges != nil }
+	has := func(r *record) bool { return r.machine.Serves(x.member.Node) }
 	needs := func(r *record) bool { return !r.machine.Spares(x.member.Node) }
 	return silent > sparedLease && slices.ContainsFunc(s.mu.active, has) && !slices.ContainsFunc(s.mu.active, needs)
 }

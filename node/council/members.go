@@ -101,14 +101,11 @@ func (c *Council) look() error {
 	return c.mu.node.Bootstrap([]raft.Peer{{ID: uint64(c.id)}})
 }
 
-// forming reports whether the group has just begun, and is still taking in its members. A group of two survives no death,
-// so whoever gets an answer from a new group can rely on all of it.
+// forming reports whether the group has just begun, and is still taking in its members. It decides nothing meanwhile,
+// because a group of two survives no death.
 func (c *Council) forming() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.mu.members.GetVoters()) >= c.config.Size {
-		c.mu.formedBy = 0
-	}
 	return c.mu.ticks < c.mu.formedBy
 }
 

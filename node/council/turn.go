@@ -96,6 +96,9 @@ func (c *Council) joinLocked(e *raftpb.Entry) error {
 		return err
 	}
 	c.mu.members, c.mu.changed = c.mu.node.ApplyConfChange(change), e.GetIndex()
+	if len(c.mu.members.GetVoters()) >= c.config.Size {
+		c.mu.formedBy = 0
+	}
 	if c.mu.leads {
 		c.config.Logger.Info("the group of coordinators has changed", "members", c.votersLocked())
 	}
