@@ -28,6 +28,7 @@ type Result struct {
 	Restarts     int
 	Repeated     param.Version     // rounds that were done again
 	Chosen       []choice.Decision // how the job was trained, where it left that open
+	Warnings     []param.Warning
 	ReadTime     time.Duration
 	TrainTime    time.Duration
 	EvaluateTime time.Duration
@@ -51,6 +52,10 @@ func (m *Machine) Result() Result {
 				r.Metrics[set]["rows"] = float64(sum.Rows)
 			}
 		}
+	}
+	r.Warnings = append([]param.Warning{}, m.data.train.Warnings...)
+	if m.data.test != nil {
+		r.Warnings = append(r.Warnings, m.data.test.Warnings...)
 	}
 	r.Pushed, r.Pulled = m.ranges.transferred()
 	return r

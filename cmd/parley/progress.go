@@ -199,6 +199,9 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool) er
 
 // doubts returns the reasons why a finished model may not be what was meant.
 func doubts(j *job.Job, r *artifact.Report) (all []string) {
+	for _, w := range r.Warnings {
+		all = append(all, "warning: "+w.Message)
+	}
 	if r.UnknownFeatures > 0 {
 		all = append(all, fmt.Sprintf("%d values of the test data are in columns that the training data lacks: they were ignored", r.UnknownFeatures))
 	}

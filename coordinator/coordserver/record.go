@@ -194,7 +194,7 @@ func (r *record) report() *artifact.Report {
 		Topics:        topics,
 		RowsPerSecond: float64(rows) * x.Trained / max(1e-9, x.TrainTime.Seconds()),
 		Bytes:         artifact.Bytes{Pushed: x.Pushed, Pulled: x.Pulled}, Nodes: len(r.nodes), Restarts: x.Restarts, RoundsRepeated: uint64(x.Repeated),
-		UnknownFeatures: x.Unknown, QuarantinedRows: x.Quarantined, Decisions: decisions,
+		UnknownFeatures: x.Unknown, QuarantinedRows: x.Quarantined, Decisions: decisions, Warnings: x.Warnings,
 	}
 }
 

@@ -42,6 +42,8 @@ type Report struct {
 	// Decisions tell what Parley has decided where the job leaves it open: columns that are
 	// not plain (feature.Decision).
 	Decisions []json.RawMessage `json:"decisions"`
+	// Warnings say why the model may not be what was meant.
+	Warnings []param.Warning `json:"warnings"`
 }
 
 // Topic is a singular value σ, and ‖Aᵀu - σv‖/σ₁ of it and its vectors.

@@ -18,6 +18,9 @@ type Run struct {
 	// penalty that suits them best. It begins with model.l2, and trains on all rows at the end.
 	// With 0 it keeps model.l2. It is no key of the job file: package choice sets it.
 	Parts int `yaml:"-" json:"parts,omitempty" jsonschema:"-"`
+	// Rules is the version of the training defaults, 0 for version 1. It is no key of the job
+	// file: an interrupted job resumes under the rules that it began with.
+	Rules int `yaml:"-" json:"rules,omitempty" jsonschema:"-"`
 	// Batch is the number of rows in a worker's contribution. Larger ones mean
 	// fewer rounds and less traffic, smaller ones learn more from an epoch.
 	Batch int `yaml:"batch" json:"batch" jsonschema:"minimum=1,maximum=1048576,default=1024" jsonschema_description:"Rows that one worker learns from in one round. The default is 8192 for adagrad with linear models and with fm for two classes, 32 for mlp and 128 for wide_deep."`
@@ -61,6 +64,13 @@ type Run struct {
 	// Stop ends the run early; nil runs all epochs.
 	Stop *Stop `yaml:"stop" json:"stop,omitempty" jsonschema_description:"Ends the run when the model gets no better."`
 }
+
+// RunRules is Run.Rules of new jobs.
+const RunRules = 2
+
+// Legacy reports whether the job began under version 1 of the training defaults: it starts from
+// zeros, trains on the rows as they are, and its solvers stop by the gradient norm.
+func (j *Job) Legacy() bool { return j.Run.Rules < 2 }
 
 // Checkpoint says when and where the state of a run is saved.
 type Checkpoint struct {

@@ -14,6 +14,7 @@ import (
 // settle gives the defaults that hang on the values of other keys, after all were
 // decoded.
 func (d *decoder) settle(j *Job) {
+	j.Run.Rules = RunRules
 	d.settleModel(j)
 	d.settleOptimizer(j)
 	j.Open = d.leavesOpen(j)

@@ -71,6 +71,8 @@ type Manifest struct {
 	// Decisions tell what was decided about columns that are not plain: a feature.Decision
 	// each, as JSON.
 	Decisions []json.RawMessage `json:",omitempty"`
+	// Warnings say what in the data may make the model worse than it should be.
+	Warnings []param.Warning `json:",omitempty"`
 	// Transform is the fitted feature.Transform that makes rows of the raw data, as
 	// JSON; nil where the raw data is rows already.
 	Transform json.RawMessage `json:",omitempty"`
