@@ -11,10 +11,17 @@ import (
 // Job returns the job, with all that it leaves open once the data is known.
 func (m *Machine) Job() *job.Job { return m.job }
 
-// complete settles by the data what the job leaves open, and returns the plan for it.
+// shape settles the loss and the sizes that the job leaves to its data, and returns a plan that
+// the data can be checked against.
+func (m *Machine) shape(train *plan.Manifest) *plan.Plan {
+	m.job, m.chosen = choice.Shape(m.job, train)
+	return plan.New(m.job, train)
+}
+
+// complete settles how the job is trained, where it leaves that open, and returns the plan for it.
 func (m *Machine) complete(p *plan.Plan) *plan.Plan {
 	j, chosen := choice.Of(p)
-	if m.chosen = chosen; j == p.Job {
+	if m.chosen = append(m.chosen, chosen...); j == p.Job {
 		return p
 	}
 	m.job = j

@@ -102,7 +102,7 @@ func (m *Machine) pin(train, test *plan.Manifest) {
 
 // begin plans the job over its final manifests.
 func (m *Machine) begin(train, test *plan.Manifest) {
-	made := plan.New(m.job, train)
+	made := m.shape(train)
 	if err := checkData(made, test); err != nil {
 		m.fail(err)
 		return

@@ -108,7 +108,7 @@ func Recover(id param.JobID, j *job.Job, limits Limits, now time.Time, s State, 
 	}
 	m.enter(s.Phase)
 	m.times = s.Times
-	m.data = data{train: train, test: test, plan: m.complete(plan.New(j, train))}
+	m.data = data{train: train, test: test, plan: m.complete(m.shape(train))}
 	m.divide(len(m.data.plan.Ranges), m.job.Run.Workers, param.Term(m.incarnation)<<termBits)
 	m.ranges.servers, m.ranges.era, m.ranges.epochs = s.Servers, s.Era, s.Epochs
 	m.ranges.view = param.View(m.incarnation * copiesEach) // copies of before may still be there
