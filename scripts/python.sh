@@ -28,7 +28,7 @@ if [ "$wanted" != "$(cat "$venv/made-of" 2>/dev/null)" ]; then
 	echo "$wanted" >"$venv/made-of"
 fi
 
-sources=(python examples scripts/python-speed.py scripts/serving)
+sources=(python examples experiments/differential scripts/python-speed.py scripts/serving)
 "$venv/bin/ruff" check "${sources[@]}"
 "$venv/bin/ruff" format --check "${sources[@]}"
 "$venv/bin/mypy"
