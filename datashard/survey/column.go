@@ -248,7 +248,7 @@ func (c *column) decide() feature.Names {
 	}
 	names.Distinct, _ = c.tally.distinct()
 	names.Counts = c.counts(c.looked.Numbers) && c.looked.Values() == c.looked.Numbers
-	names.Key = feature.IsKey(c.name)
+	names.Key = feature.IsKey(c.name, feature.Rules)
 	c.looked.Missing = c.missing
 	c.reading = c.looked.Decide(c.kindOf, names)
 	if !c.reading.IsNumber() && !c.reading.IsTime() || c.reading == feature.AsNumber {

@@ -35,7 +35,7 @@ func (c *column) kind(all *sums, distinct int64, names feature.Names) Type {
 	case c.reading.IsTime(), all.times == all.rows && all.numbers == all.rows && namesTime(c.name):
 		return Time
 	case c.reading.IsNumber() && all.integers == all.rows:
-		if unique && (c.counts(all.rows) || feature.IsKey(c.name)) {
+		if unique && (c.counts(all.rows) || feature.IsKey(c.name, feature.Rules)) {
 			return ID
 		}
 		return Integer

@@ -20,6 +20,7 @@ type Applier struct {
 	slots   []slot
 	classes map[string]float32
 	labels  []float32
+	hidden  []float32 // labels of the rows of weight 0
 	encoder *text.Encoder
 	key     []byte
 	sorter  batch.RowSorter
@@ -84,16 +85,18 @@ func (a *Applier) Labeled() bool { return a.binding.label >= 0 }
 
 // Apply appends a row to dst for each of b, with columns that ascend strictly. A
 // row that is bad, or that it marks as bad in b.Bad, is empty and has the label
-// 0 and the weight and exposure 1.
+// 0 and the weight and exposure 1. A row of weight 0 is empty too.
 func (a *Applier) Apply(dst *batch.CSR, b *table.Batch) {
 	in := &a.in
 	in.begin(b, &a.binding)
 	a.readLabels(in)
+	a.hideWeightless(in)
 	a.binding.check(in)
 	for i := range a.t.blocks {
 		a.fill(in, i)
 	}
 	a.appendFactors(dst, in)
+	a.restoreWeightless(dst, in)
 	a.assemble(dst, in)
 }
 

@@ -115,7 +115,7 @@ func (a *autoFit) finish(t *Transform, name string, r Reading) error {
 		b.Indicator = a.moments.missing > 0
 		b.set(a.moments, true, t.recipe.Rules)
 		t.recipe.Features = append(t.recipe.Features, feature{Kind: numeric, Column: name, Scale: 1, Standardize: true})
-	case t.recipe.HashBits == 0 && a.values.full && t.recipe.Rules > 2 && IsKey(name):
+	case t.recipe.HashBits == 0 && a.values.full && t.recipe.Rules > 2 && IsKey(name, t.recipe.Rules):
 		return nil // an id of its own in nearly each row says nothing of others
 	case t.recipe.HashBits == 0 && a.values.full:
 		return param.Errorf(param.Invalid, "data.features: column %s has more than %d different names: set data.hash, or leave it out with {ignore: %s}", name, maxAutoNames, name)

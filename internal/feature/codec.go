@@ -13,7 +13,7 @@ import (
 // A marshalled Fit is, in uvarints, little-endian float64 and strings with their
 // lengths before them: magic and version, the plan's fingerprint, the parts in the
 // order of Fit's fields, and the CRC32C of all that. Everything is sorted.
-const fitMagic = "PFIT\x03"
+const fitMagic = "PFIT\x04"
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -40,6 +40,7 @@ func (f *Fit) MarshalBinary() ([]byte, error) {
 	}
 	f.labels.encode(&w)
 	f.farthest.encode(&w)
+	w.count(f.weightless)
 	for i := range f.features {
 		g := &f.features[i]
 		g.moments.encode(&w)
@@ -90,6 +91,7 @@ func (f *Fit) UnmarshalBinary(data []byte) error {
 	}
 	f.labels.decode(r)
 	f.farthest.decode(r)
+	f.weightless = r.count()
 	for i := range f.features {
 		g := &f.features[i]
 		g.moments.decode(r)

@@ -89,27 +89,19 @@ func (m *momentFit) encode(w *encoder) {
 	w.count(m.missing)
 	w.sum(&m.total)
 	w.sum(&m.squares)
-	w.count(int64(len(m.far)))
-	for _, x := range m.far {
-		w.float(x)
-	}
+	m.extremes.encode(w)
 }
 
 func (m *momentFit) decode(r *decoder) {
 	m.present, m.missing = r.count(), r.count()
 	r.sum(&m.total)
 	r.sum(&m.squares)
-	m.far = nil
-	for range r.length(1) {
-		x := r.float()
-		r.failed = r.failed || x != x || math.IsInf(x, 0)
-		m.far.add(x)
-	}
+	m.extremes.decode(r, m.present)
 }
 
 func (q *quantiles) encode(w *encoder) {
 	values, counts := q.sorted()
-	w.flag(q.coarse)
+	w.count(int64(q.dropped))
 	w.count(int64(len(values)))
 	for i, v := range values {
 		w.float(v)
@@ -118,12 +110,12 @@ func (q *quantiles) encode(w *encoder) {
 }
 
 func (q *quantiles) decode(r *decoder) {
-	q.coarse = r.flag()
+	q.dropped = uint(r.count())
 	n := r.length(9)
-	r.failed = r.failed || !q.coarse && n > maxExact
+	r.failed = r.failed || q.dropped > gridBits || q.dropped < gridBits && n > maxExact
 	for range n {
 		x, count := r.float(), r.count()
-		if r.failed || tooLarge(x) || count == 0 || q.coarse && onGrid(math.Float64bits(x)) != math.Float64bits(x) {
+		if r.failed || tooLarge(x) || count == 0 || q.rounded(math.Float64bits(x)) != math.Float64bits(x) {
 			r.failed = true
 			return
 		}

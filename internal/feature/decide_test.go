@@ -181,13 +181,13 @@ func TestKeys(t *testing.T) {
 		for i := range 200 {
 			l.Add([]byte(strconv.Itoa(1+i%40)), 1)
 		}
-		if got := l.Decide(Undecided, Names{Key: IsKey(name)}); got != want {
+		if got := l.Decide(Undecided, Names{Key: IsKey(name, Rules)}); got != want {
 			t.Errorf("%s: %s, want %s", name, got, want)
 		}
-		if got := l.Decide(Undecided, Names{Key: IsKey(name), Counts: true}); got != AsNumber {
+		if got := l.Decide(Undecided, Names{Key: IsKey(name, Rules), Counts: true}); got != AsNumber {
 			t.Errorf("%s counts the rows: %s", name, got)
 		}
-		if got := l.Decide(AsNumber, Names{Key: IsKey(name)}); got != AsNumber {
+		if got := l.Decide(AsNumber, Names{Key: IsKey(name, Rules)}); got != AsNumber {
 			t.Errorf("%s is a number in its file: %s", name, got)
 		}
 	}

@@ -6,51 +6,131 @@ import (
 	"slices"
 )
 
-// keptFar is how many numbers of a column may be left out because they are far from the others.
-const keptFar = 16
+const (
+	// keptFar is how many outliers of a column may be left out of its mean and deviation.
+	keptFar = 16
+	// farRanges is the least gap between an outlier and all other numbers, in multiples of their range.
+	farRanges = 512
+	// fewNear is how many other numbers there must be for their range to mean something.
+	fewNear = 8
+)
 
-// farNumbers are the numbers of a column that are farthest from 0, the farthest first: one more
-// than may be left out. They follow from the set of numbers, not from their order.
-type farNumbers []float64
+// extremes are the smallest and the largest numbers of a column, the outermost first: on each
+// side one more than may be left out. They follow from the set of numbers, not from their order.
+type extremes struct{ low, high []float64 }
 
-func (f *farNumbers) add(x float64) {
-	n := len(*f)
-	if n > keptFar && byDistance((*f)[n-1], x) <= 0 {
-		return
+func (e *extremes) add(x float64) {
+	x += 0 // -0 is 0
+	if len(e.low) <= keptFar || x < e.low[keptFar] {
+		e.low = keepFirst(e.low, x, cmp.Compare)
 	}
-	i, _ := slices.BinarySearchFunc(*f, x, byDistance)
-	*f = slices.Insert(*f, i, x)
-	*f = (*f)[:min(len(*f), keptFar+1)]
+	if len(e.high) <= keptFar || x > e.high[keptFar] {
+		e.high = keepFirst(e.high, x, descending)
+	}
 }
 
-// byDistance is the order of such numbers.
-func byDistance(a, b float64) int {
-	return cmp.Or(cmp.Compare(math.Abs(b), math.Abs(a)), cmp.Compare(b, a))
+func (e *extremes) merge(f *extremes) {
+	for i := range f.low {
+		e.low, e.high = keepFirst(e.low, f.low[i], cmp.Compare), keepFirst(e.high, f.high[i], descending)
+	}
 }
 
-// apart returns those that are so much larger than all others that these are nothing beside
-// them, as the error values of sensors are (see Sizes.Far). n is how many numbers there are.
-func (f farNumbers) apart(n int64) (apart []float64) {
-	for i := 1; i < len(f) && (i == 1 || int64(i)*farShare <= n); i++ {
-		if next := math.Abs(f[i]); next > 0 && math.Abs(f[i-1]) >= next*(1<<farOrders) {
-			apart = f[:i]
+// keepFirst inserts x into a sorted list, of which the first keptFar+1 numbers stay.
+func keepFirst(list []float64, x float64, order func(a, b float64) int) []float64 {
+	i, _ := slices.BinarySearchFunc(list, x, order)
+	list = slices.Insert(list, i, x)
+	return list[:min(len(list), keptFar+1)]
+}
+
+func descending(a, b float64) int { return cmp.Compare(b, a) }
+
+// fewOf reports whether some of n numbers are few enough to be outliers.
+func fewOf(some int, n int64) bool { return some == 1 || int64(some)*farShare <= n }
+
+// outliers returns the numbers that are so far from all others that the differences among those
+// vanish beside them, as with the error values of sensors. Neither unit nor offset of the column
+// matter. n is how many numbers there are.
+func (e *extremes) outliers(n int64) []float64 {
+	for count := int(min(keptFar, n-fewNear)); count > 0; count-- {
+		for below := 0; below <= count && fewOf(count, n); below++ {
+			if above := count - below; e.gapped(below, above) {
+				return slices.Concat(e.low[:below], e.high[:above])
+			}
+		}
+	}
+	return nil
+}
+
+// gapped reports whether so many of the smallest and of the largest numbers are far from the rest.
+func (e *extremes) gapped(below, above int) bool {
+	least, most := e.low[below], e.high[above]
+	gap := float64((most - least) * farRanges)
+	return !IsConstant(least, most) && (below == 0 || least-e.low[below-1] >= gap) && (above == 0 || e.high[above-1]-most >= gap)
+}
+
+// outliersFromZero is outliers under rules 3: numbers that are a thousand times as far from 0 as
+// all others (see Sizes.Far), the farthest first.
+func (e *extremes) outliersFromZero(n int64) (apart []float64) {
+	var far []float64
+	for low, high := e.low, e.high; len(far) < len(e.low); {
+		if math.Abs(low[0]) > math.Abs(high[0]) {
+			far, low = append(far, low[0]), low[1:]
+		} else {
+			far, high = append(far, high[0]), high[1:]
+		}
+	}
+	for i := 1; i < len(far) && fewOf(i, n); i++ {
+		if next := math.Abs(far[i]); next > 0 && math.Abs(far[i-1]) >= next*(1<<farOrders) {
+			apart = far[:i]
 		}
 	}
 	return apart
 }
 
-// without returns the moments of the other numbers, and from which distance on numbers are far.
-func (m momentFit) without(standardize bool) (momentFit, float64) {
-	apart := m.far.apart(m.present)
-	if len(apart) == 0 {
-		return m, 0
+// outliers returns the numbers that some rules leave out of mean and deviation.
+func (m *momentFit) outliers(rules int) []float64 {
+	switch {
+	case rules > 3:
+		return m.extremes.outliers(m.present)
+	case rules == 3:
+		return m.extremes.outliersFromZero(m.present)
 	}
-	for _, x := range apart {
+	return nil
+}
+
+// without returns the moments of all numbers but some.
+func (m momentFit) without(outliers []float64) momentFit {
+	for _, x := range outliers {
 		m.total.add(-x)
-		if standardize {
-			m.squares.subtractSquare(x)
-		}
+		m.squares.subtractSquare(x)
 	}
-	m.present -= int64(len(apart))
-	return m, math.Abs(apart[len(apart)-1])
+	m.present -= int64(len(outliers))
+	return m
+}
+
+// distance returns what Far bounds: how far a number is from the mean, or up to rules 3 from 0.
+func (b *block) distance(x float64, rules int) float64 {
+	if rules > 3 {
+		x -= b.Mean
+	}
+	return math.Abs(x)
+}
+
+func (e *extremes) encode(w *encoder) {
+	w.count(int64(len(e.low)))
+	for i := range e.low {
+		w.float(e.low[i])
+		w.float(e.high[i])
+	}
+}
+
+// decode reads the extremes of n numbers.
+func (e *extremes) decode(r *decoder, n int64) {
+	*e = extremes{}
+	for range r.length(16) {
+		low, high := r.float(), r.float()
+		r.failed = r.failed || !finite(low) || !finite(high)
+		e.low, e.high = append(e.low, low), append(e.high, high)
+	}
+	r.failed = r.failed || int64(len(e.low)) != min(n, keptFar+1) || !slices.IsSorted(e.low) || !slices.IsSortedFunc(e.high, descending)
 }

@@ -2,7 +2,6 @@ package feature
 
 import (
 	"fmt"
-	"math"
 	"strconv"
 
 	"github.com/twmb/murmur3"
@@ -49,7 +48,7 @@ func (a *Applier) fillNumbers(in *input, i int, s *slot) {
 			continue
 		}
 		v := b.mean(f)
-		if x == x && !(b.Far > 0 && math.Abs(x) >= b.Far) {
+		if b.counts(x, a.binding.Rules) {
 			v = b.value(f, x)
 		}
 		if tooLarge(v) {

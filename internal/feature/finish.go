@@ -18,6 +18,9 @@ func (f *Fit) Finish() (*Transform, error) {
 	if f.good() == 0 {
 		return nil, param.Errorf(param.Invalid, "there is no row that can be used (%d are bad)", f.rows)
 	}
+	if f.good() == f.weightless {
+		return nil, param.Errorf(param.Invalid, "data.weight: %s is 0 in all rows, so there is nothing to learn from: correct the weights", p.recipe.Weight)
+	}
 	if p.sparse {
 		t.columns = f.largest + 1
 	}
@@ -57,7 +60,7 @@ func (f *Fit) good() int64 {
 // finishFeatures fills the blocks of t: bins first, because combinations need
 // their edges.
 func (f *Fit) finishFeatures(t *Transform) error {
-	t.blocks = make([]block, len(f.features))
+	t.blocks, t.recipe.Features = make([]block, len(f.features)), slices.Clone(t.recipe.Features)
 	for i := range f.features {
 		if spec := &t.recipe.Features[i]; spec.Kind != category {
 			if err := f.features[i].finish(&t.blocks[i], spec, f.plan.paths[i], t.recipe.Rules); err != nil {
@@ -86,21 +89,10 @@ func (f *featureFit) finish(b *block, spec *feature, path string, rules int) err
 		return nil
 	}
 	b.set(f.moments, spec.Standardize, rules)
+	if rules > 3 && f.moments.cancels() {
+		spec.Standardize = true // with a deviation of 1 the unit stays, and the bias takes the offset
+	}
 	return nil
-}
-
-func (b *block) set(m momentFit, standardize bool, rules int) {
-	if rules > 2 {
-		m, b.Far = m.without(standardize)
-	}
-	if b.Deviation = 1; !standardize {
-		m.squares = sum{}
-	}
-	mean, deviation := moments(&m.total, &m.squares, m.present)
-	b.Mean = mean
-	if deviation > 0 {
-		b.Deviation = deviation
-	}
 }
 
 // finishNames makes the block of a category or combination.

@@ -55,6 +55,8 @@ type Fit struct {
 	nonzeros int64
 	largest  int64 // column of sparse rows; -1: none
 	farthest largestFit
+
+	weightless int64 // good rows of weight 0
 }
 
 // featureFit is what is known of a feature: moments of the numbers, quantiles or
@@ -70,13 +72,13 @@ type featureFit struct {
 type momentFit struct {
 	present, missing int64
 	total, squares   sum
-	far              farNumbers
+	extremes         extremes
 }
 
 func (m *momentFit) add(x float64, squares bool) {
 	m.present++
 	m.total.add(x)
-	m.far.add(x)
+	m.extremes.add(x)
 	if squares {
 		m.squares.addSquare(x)
 	}
@@ -89,6 +91,12 @@ type columnFit struct {
 	total            sum
 }
 
+func (c *columnFit) add(x float64) {
+	c.numbers++
+	c.least, c.most = min(c.least, x), max(c.most, x)
+	c.total.add(x)
+}
+
 // NewFit returns a Fit that has seen no rows.
 func (p *Plan) NewFit() *Fit {
 	f := &Fit{
@@ -98,7 +106,7 @@ func (p *Plan) NewFit() *Fit {
 	}
 	f.looked = f.binding.lookedAt()
 	for i := range f.features {
-		f.features[i].dictionary = newDictionary(maxNames)
+		f.features[i].dictionary, f.features[i].quantiles.relative = newDictionary(maxNames), p.recipe.Rules > 3
 	}
 	for i := range f.auto {
 		f.auto[i].values, f.auto[i].reading = newDictionary(maxAutoNames), p.recipe.Read[p.recipe.Auto[i]]
@@ -118,6 +126,7 @@ func (p *Plan) NewFit() *Fit {
 func (f *Fit) Add(b *table.Batch, first Place) {
 	in := &f.in
 	in.begin(b, &f.binding)
+	f.addWeightless(in, first)
 	f.look(in)
 	f.countMissing(in)
 	f.addLabels(in)
@@ -170,10 +179,7 @@ func (f *Fit) countNumbers(in *input) {
 		if n, c := &in.numbers[i], &f.columns[i]; n.fresh {
 			for row, state := range n.states {
 				if state == present && !in.bad[row] {
-					x := n.values[row]
-					c.numbers++
-					c.least, c.most = min(c.least, x), max(c.most, x)
-					c.total.add(x)
+					c.add(n.values[row])
 				}
 			}
 		}
@@ -195,6 +201,7 @@ func (f *Fit) addFeature(in *input, i int) {
 			fit.moments.missing++
 		case spec.Kind == binned:
 			fit.moments.present++
+			fit.moments.extremes.add(x)
 			fit.quantiles.add(x, 1)
 		default:
 			fit.moments.add(x, spec.Standardize)

@@ -44,6 +44,8 @@ type input struct {
 	numbers []numbers
 	times   []times
 	scratch []byte
+
+	weightless []int // rows of weight 0
 }
 
 // begin takes up a batch of the columns of a binding, in which some texts stand for no

@@ -225,23 +225,31 @@ func (f *Fit) addLabels(in *input) {
 	if b.label < 0 {
 		return
 	}
-	f.values, f.numeric = sized(f.values, in.b.Rows), sized(f.numeric, in.b.Rows)
 	for row, bad := range in.bad {
 		if !bad {
-			f.values[row], f.numeric[row] = b.labelValue(in, row)
+			f.addLabel(in, row)
 		}
 	}
 }
 
+func (f *Fit) addLabel(in *input, row int) {
+	f.values, f.numeric = sized(f.values, in.b.Rows), sized(f.numeric, in.b.Rows)
+	f.values[row], f.numeric[row] = f.binding.labelValue(in, row)
+}
+
 // countLabels counts the labels of the rows that are good after all checks.
 func (f *Fit) countLabels(in *input, first Place) {
-	for row, bad := range in.bad {
-		switch {
-		case bad:
-		case f.numeric[row]:
-			f.labels.number(f.values[row], 1, first, row)
-		default:
-			f.labels.name(in.cell(f.binding.label, row), first, row)
-		}
+	for row := range in.bad {
+		f.countLabel(in, first, row)
+	}
+}
+
+func (f *Fit) countLabel(in *input, first Place, row int) {
+	switch {
+	case in.bad[row]:
+	case f.numeric[row]:
+		f.labels.number(f.values[row], 1, first, row)
+	default:
+		f.labels.name(in.cell(f.binding.label, row), first, row)
 	}
 }

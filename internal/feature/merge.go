@@ -9,6 +9,7 @@ func (f *Fit) Merge(g *Fit) error {
 		return param.Errorf(param.Invalid, "the fits are of different plans: data and job must be the same everywhere")
 	}
 	f.rows, f.nonzeros, f.largest = f.rows+g.rows, f.nonzeros+g.nonzeros, max(f.largest, g.largest)
+	f.weightless += g.weightless
 	for code, n := range g.bad {
 		f.bad[code] += n
 	}
@@ -37,9 +38,7 @@ func (m *momentFit) merge(n *momentFit) {
 	m.present, m.missing = m.present+n.present, m.missing+n.missing
 	m.total.merge(&n.total)
 	m.squares.merge(&n.squares)
-	for _, x := range n.far {
-		m.far.add(x)
-	}
+	m.extremes.merge(&n.extremes)
 }
 
 func (c *columnFit) merge(d *columnFit) {

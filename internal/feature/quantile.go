@@ -15,44 +15,58 @@ const (
 )
 
 // quantiles counts numbers by value. Up to maxExact distinct values, all are
-// kept. Beyond, numbers are rounded to 12 bits of mantissa, so that a quantile is
-// off by a factor of 1 ± 2^-13 at most (numbers below 2^-126 count as 0). Which of
-// the two it is follows from the set of numbers, not from their order.
+// kept. Beyond, numbers lose lower bits, down to 12 bits of mantissa, so that a quantile is
+// off by a factor of 1 ± 2^-12 at most. How many they lose follows from the set of numbers, not
+// from their order.
 type quantiles struct {
-	coarse bool
-	counts map[uint64]int64 // by bits
+	// relative is from rules 4 on: numbers lose no more bits than they must, and edges are
+	// told apart by their relative distance, so that unit and offset do not matter. Before,
+	// numbers are rounded to the grid at once.
+	relative bool
+	dropped  uint             // lower bits
+	counts   map[uint64]int64 // by bits
 }
 
 // add counts n numbers of the value x.
 func (q *quantiles) add(x float64, n int64) {
-	b := math.Float64bits(x + 0) // -0 is 0
-	if q.coarse {
-		b = onGrid(b)
-	}
 	if q.counts == nil {
 		q.counts = map[uint64]int64{}
 	}
-	q.counts[b] += n
-	if !q.coarse && len(q.counts) > maxExact {
-		q.coarsen()
+	q.counts[q.rounded(math.Float64bits(x+0))] += n // -0 is 0
+	for q.dropped < gridBits && len(q.counts) > maxExact {
+		if q.relative {
+			q.coarsen(q.dropped + 4)
+		} else {
+			q.coarsen(gridBits)
+		}
 	}
 }
 
-func (q *quantiles) coarsen() {
-	if q.coarse {
+// rounded returns the bits under which a number is counted. Cutting bits off in steps gives
+// the same as cutting them off at once, which is not so of rounding.
+func (q *quantiles) rounded(b uint64) uint64 {
+	switch {
+	case q.dropped == 0:
+		return b
+	case q.relative:
+		return math.Float64bits(math.Float64frombits(b>>q.dropped<<q.dropped) + 0)
+	}
+	return onGrid(b)
+}
+
+func (q *quantiles) coarsen(dropped uint) {
+	if q.dropped >= dropped {
 		return
 	}
 	fine := q.counts
-	q.coarse, q.counts = true, make(map[uint64]int64, len(fine)/8)
+	q.dropped, q.counts = dropped, make(map[uint64]int64, len(fine)/8)
 	for b, n := range fine {
-		q.counts[onGrid(b)] += n
+		q.counts[q.rounded(b)] += n
 	}
 }
 
 func (q *quantiles) merge(r *quantiles) {
-	if r.coarse {
-		q.coarsen()
-	}
+	q.coarsen(r.dropped)
 	for b, n := range r.counts {
 		q.add(math.Float64frombits(b), n)
 	}
@@ -82,7 +96,7 @@ func (q *quantiles) sorted() (values []float64, counts []int64) {
 
 // edges returns the bounds between which a number of bins lie, as
 // KBinsDiscretizer of scikit-learn with strategy quantile: percentiles by linear
-// interpolation, without those that are within 1e-8 of the one before. There is
+// interpolation, without those that hardly differ from the one before. There is
 // at least one value; fewer than two edges are one bin.
 func (q *quantiles) edges(bins int) []float64 {
 	values, counts := q.sorted()
@@ -100,15 +114,23 @@ func (q *quantiles) edges(bins int) []float64 {
 		return values[i]
 	}
 	edges := make([]float64, 0, bins+1)
-	before := math.Inf(-1)
+	before := 0.0
 	for i := range bins + 1 {
 		edge := percentile(at, n, i, bins)
-		if edge-before > 1e-8 {
+		if i == 0 || q.differ(before, edge) {
 			edges = append(edges, edge)
 		}
 		before = edge
 	}
 	return edges
+}
+
+// differ reports whether there is room for a bin between two edges.
+func (q *quantiles) differ(low, high float64) bool {
+	if q.relative {
+		return !IsConstant(low, high)
+	}
+	return high-low > 1e-8
 }
 
 // percentile returns the i-th of bins+1 equally spaced percentiles of n numbers

@@ -21,7 +21,7 @@ func TestQuantilesOfManyValuesAreNearlyExact(t *testing.T) {
 			b.add(x, 1)
 		}
 	}
-	if !q.coarse {
+	if q.dropped == 0 {
 		t.Fatal("not on the grid")
 	}
 	slices.Sort(values)
@@ -43,10 +43,10 @@ func TestQuantilesStayExactUpToTheLimit(t *testing.T) {
 	for i := range maxExact {
 		q.add(float64(i), 2)
 	}
-	if q.add(0, 1); q.coarse {
+	if q.add(0, 1); q.dropped > 0 {
 		t.Error("coarse within the limit")
 	}
-	if q.add(-1, 1); !q.coarse {
+	if q.add(-1, 1); q.dropped == 0 {
 		t.Error("exact beyond the limit")
 	}
 }

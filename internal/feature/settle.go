@@ -108,7 +108,7 @@ func (f *Fit) reading(name string) Reading {
 func (f *Fit) namesOf(column, auto int) Names {
 	n := f.auto[auto].asNames()
 	n.Counts = f.looks[column].Parts+f.looks[column].Others == 0 && f.columns[column].counts()
-	n.Key = f.plan.recipe.Rules > 2 && IsKey(f.plan.names[column])
+	n.Key = f.plan.recipe.Rules > 2 && IsKey(f.plan.names[column], f.plan.recipe.Rules)
 	return n
 }
 

@@ -73,7 +73,7 @@ func (s *Sizes) whyFar(column string) string {
 		return ""
 	}
 	if n <= keptFar {
-		return fmt.Sprintf("%d of its numbers %s far from all others, such as %g, and the mean stands for %s: correct %s", n, verb(n), s.Largest, them(n), them(n))
+		return whyMean(n, s.Largest)
 	}
 	return fmt.Sprintf("%d of its numbers %s far from all others, such as %g: correct %s, or let {numeric: %s, bins: 10} heed no sizes", n, verb(n), s.Largest, them(n), column)
 }

@@ -27,9 +27,12 @@ type block struct {
 	// feature, what it is measured by.
 	Mean      float64 `json:"mean,omitempty"`
 	Deviation float64 `json:"deviation,omitempty"`
-	// Far is from which distance from 0 on numbers count as the mean, since a few in the training
+	// Far is from which distance on numbers count as the mean, since a few in the training
 	// data were that far from all others; 0 is nowhere.
 	Far float64 `json:"far,omitempty"`
+	// Constant says that all numbers count as the mean, since those of the training data
+	// differed by rounding alone.
+	Constant bool `json:"constant,omitempty"`
 	// Indicator says that a column marks missing numbers.
 	Indicator bool `json:"indicator,omitempty"`
 	// Edges are the bounds of bins, ascending.

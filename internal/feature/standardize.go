@@ -1,0 +1,87 @@
+package feature
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+)
+
+// Ranges of numbers, relative to their size.
+const (
+	// rounding64 is what arithmetic in float64, or text of 15 digits, leaves of a constant.
+	rounding64 = 0x1p-42
+	// rounding32 is the same of float32: a few units in the last place.
+	rounding32 = 0x1p-21
+	// narrow is a range within which float32 tells no more than about a thousand values apart.
+	narrow = 0x1p-14
+)
+
+// IsConstant reports whether the numbers from least to most differ by rounding alone. A real
+// spread around a large offset, such as 1e9 ± 10, is as narrow as the rounding of float32. So
+// that rounding is only assumed of small numbers that are float32 values.
+func IsConstant(least, most float64) bool {
+	size, width := max(math.Abs(least), math.Abs(most)), most-least
+	return width <= size*rounding64 || width <= size*rounding32 && size < 1<<16 && isFloat32(least) && isFloat32(most)
+}
+
+// isFloat32 reports whether x is a float32, or the shortest decimal of one.
+func isFloat32(x float64) bool {
+	written, _ := strconv.ParseFloat(strconv.FormatFloat(x, 'e', -1, 32), 64)
+	return x == float64(float32(x)) || x == written
+}
+
+// constant reports whether there are numbers, and they differ by rounding alone.
+func (m *momentFit) constant() bool {
+	return m.present > 0 && IsConstant(m.extremes.low[0], m.extremes.high[0])
+}
+
+// cancels reports whether the numbers vary, but float32 would lose most of that beside their offset.
+func (m *momentFit) cancels() bool {
+	least, most := m.extremes.low[0], m.extremes.high[0]
+	return !m.constant() && most-least < math.Abs(least)*narrow
+}
+
+// set finds mean, deviation and the bound of outliers.
+func (b *block) set(m momentFit, standardize bool, rules int) {
+	b.Constant = rules > 3 && m.constant()
+	outliers := m.outliers(rules)
+	if m = m.without(outliers); !standardize || b.Constant {
+		m.squares = sum{}
+	}
+	if b.Mean, b.Deviation = moments(&m.total, &m.squares, m.present); b.Deviation == 0 {
+		b.Deviation = 1
+	}
+	b.Far = 0
+	for i, x := range outliers {
+		if d := min(b.distance(x, rules), math.MaxFloat32); i == 0 || d < b.Far {
+			b.Far = d
+		}
+	}
+}
+
+// counts reports whether a number is taken as it is. If not, the mean stands for it.
+func (b *block) counts(x float64, rules int) bool {
+	return x == x && !b.Constant && !(b.Far > 0 && b.distance(x, rules) >= b.Far)
+}
+
+// whyConstant is the reason for which a constant column is ignored.
+const whyConstant = "it is constant in the training data, apart from rounding, so it has no effect"
+
+// whyFar tells of the outliers for which the mean stands, if there are some.
+func (m *momentFit) whyFar(rules int) string {
+	outliers := m.outliers(rules)
+	if len(outliers) == 0 {
+		return ""
+	}
+	example := outliers[0]
+	for _, x := range outliers {
+		if math.Abs(x) >= math.Abs(example) {
+			example = x
+		}
+	}
+	return whyMean(int64(len(outliers)), example)
+}
+
+func whyMean(n int64, example float64) string {
+	return fmt.Sprintf("%d of its numbers %s far from all others, such as %g, and the mean stands for %s: correct %s", n, verb(n), example, them(n), them(n))
+}
