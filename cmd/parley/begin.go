@@ -48,6 +48,9 @@ func fits(m *artifact.Model, j *job.Job) error {
 		return param.Errorf(param.Corrupt, "the job of %s: %w", name, err)
 	}
 	was, is := &earlier.Data, &j.Data
+	if was.Text != nil && is.Text != nil && was.Text.Analyzer == "" && is.Text.Analyzer == "word" {
+		is.Text.Analyzer = "" // words are cut as they were for the model
+	}
 	for _, x := range []struct {
 		key  string
 		same bool
@@ -73,7 +76,10 @@ func termsOf(t *job.Text) job.Text {
 		return job.Text{}
 	}
 	u := *t
-	u.Field, u.Label, u.MinDF, u.MaxDF, u.MaxTerms = "", "", 0, 0, 0
+	u.Label, u.MinDF, u.MaxDF, u.MaxTerms = "", 0, 0, 0
+	if len(u.Field) < 2 { // the terms of a single column do not carry its name
+		u.Field = nil
+	}
 	return u
 }
 

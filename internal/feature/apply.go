@@ -196,7 +196,7 @@ func (a *Applier) row(columns []uint32, values []float32, in *input, row int) ([
 	}
 	if a.encoder != nil {
 		begin := len(columns)
-		columns, values = a.encoder.Append(columns, values, in.document(a.binding.text, row))
+		columns, values = a.encoder.AppendFields(columns, values, a.binding.text.of(in, row))
 		if a.t.first > 0 {
 			for i := begin; i < len(columns); i++ {
 				columns[i] += a.t.first

@@ -12,16 +12,17 @@ import (
 // binding is a recipe and where its columns are in a batch; -1 is nowhere.
 type binding struct {
 	*recipe
-	label, weight, exposure, text int
-	ranges                        []int
-	features                      []int        // column of each feature
-	parts                         [][]int      // columns of its parts
-	clocks                        [][]timePart // parts of times that they are
-	auto                          []int
-	width                         int         // columns of a batch
-	names                         []string    // of these
-	readings                      []Reading   // of these, as far as they are settled
-	prepared                      [][]float64 // by feature: numbers after scale and logarithms; NaN is missing
+	label, weight, exposure int
+	text                    documents
+	ranges                  []int
+	features                []int        // column of each feature
+	parts                   [][]int      // columns of its parts
+	clocks                  [][]timePart // parts of times that they are
+	auto                    []int
+	width                   int         // columns of a batch
+	names                   []string    // of these
+	readings                []Reading   // of these, as far as they are settled
+	prepared                [][]float64 // by feature: numbers after scale and logarithms; NaN is missing
 }
 
 // bind finds the columns of a recipe among names.
@@ -32,7 +33,7 @@ func (r *recipe) bind(names []string) binding {
 		}
 		return slices.Index(names, name)
 	}
-	b := binding{recipe: r, label: -1, weight: at(r.Weight), exposure: at(r.Exposure), text: at(r.Text), width: len(names), names: names}
+	b := binding{recipe: r, label: -1, weight: at(r.Weight), exposure: at(r.Exposure), text: bindDocuments(r.Text, names), width: len(names), names: names}
 	if r.Label != nil {
 		b.label = at(r.Label.Column)
 	}

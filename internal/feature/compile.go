@@ -160,6 +160,9 @@ func (c *compiler) text(sparse bool) {
 		Lowercase: t.Lowercase, Stop: t.Stop, NGramMin: 1, NGramMax: 1, MinDF: t.MinDF, MaxDF: t.MaxDF, MaxTerms: t.MaxTerms,
 		Weight: t.Weight, IDF: t.IDF, Sublinear: t.Sublinear, Normalize: t.Weight == "tfidf",
 	}
+	if !sparse { // bags of words are cut already
+		o.Analyzer = t.Analyzer
+	}
 	if len(t.NGrams) == 2 {
 		o.NGramMin, o.NGramMax = t.NGrams[0], t.NGrams[1]
 	}
@@ -171,14 +174,16 @@ func (c *compiler) text(sparse bool) {
 		return
 	}
 	c.plan.terms = &o
-	if field := textField(t); !sparse && c.has("data.text.field", field) {
-		c.plan.recipe.Text = field
+	for _, field := range textFields(t) {
+		if !sparse && c.has("data.text.field", field) {
+			c.plan.recipe.Text = append(c.plan.recipe.Text, field)
+		}
 	}
 }
 
-func textField(t *job.Text) string {
-	if t.Field == "" {
-		return "text"
+func textFields(t *job.Text) []string {
+	if len(t.Field) == 0 {
+		return []string{"text"}
 	}
 	return t.Field
 }
@@ -203,7 +208,7 @@ func (c *compiler) wanted() {
 // needs returns the names of the columns that a recipe reads, some more than
 // once, and "" for those that it has not.
 func (r *recipe) needs() []string {
-	need := []string{r.Weight, r.Exposure, r.Text}
+	need := append([]string{r.Weight, r.Exposure}, r.Text...)
 	if r.Label != nil {
 		need = append(need, r.Label.Column)
 	}

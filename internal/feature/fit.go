@@ -259,26 +259,6 @@ func (f *Fit) addClock(in *input, i int) {
 	}
 }
 
-func (f *Fit) addDocuments(in *input) {
-	column := f.binding.text
-	if column < 0 || f.terms == nil {
-		return
-	}
-	for row, bad := range in.bad {
-		if !bad {
-			f.terms.Add(in.document(column, row))
-		}
-	}
-}
-
-// document returns a cell as a document: a missing one is empty.
-func (in *input) document(column, row int) []byte {
-	if in.b.Columns[column].IsMissing(row) {
-		return nil
-	}
-	return in.cell(column, row)
-}
-
 // AddSparse counts rows whose features are there already, and marks those whose
 // label is not allowed.
 func (f *Fit) AddSparse(rows *batch.CSR, bad *table.BadRows, first Place) {

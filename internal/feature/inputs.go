@@ -42,7 +42,9 @@ func (t *Transform) Inputs() (inputs []Input) {
 			add(in)
 		}
 	}
-	add(Input{Name: r.Text, Type: "text"})
+	for _, name := range r.Text {
+		add(Input{Name: name, Type: "text"})
+	}
 	for _, rule := range r.Ranges {
 		if c := rule.Column; c != r.Exposure && c != r.Weight && (r.Label == nil || c != r.Label.Column) {
 			add(Input{Name: c, Type: "number", Optional: true})

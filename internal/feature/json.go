@@ -99,9 +99,9 @@ func (t *Transform) check(version int) error {
 		return fmt.Errorf("%d blocks of %d features", len(t.blocks), len(r.Features))
 	case len(r.Auto) > 0 || r.HashBits < 0 || r.HashBits > 28:
 		return fmt.Errorf("the recipe is not complete")
-	case t.sparse && (len(r.Features) > 0 || r.Label != nil || r.Weight+r.Exposure+r.Text != "" || len(r.Ranges) > 0):
+	case t.sparse && (len(r.Features) > 0 || r.Label != nil || r.Weight+r.Exposure != "" || len(r.Text) > 0 || len(r.Ranges) > 0):
 		return fmt.Errorf("sparse rows have no named columns")
-	case !t.sparse && (r.Text == "") != (t.terms == nil):
+	case !t.sparse && ((len(r.Text) == 0) != (t.terms == nil) || slices.Contains(r.Text, "")):
 		return fmt.Errorf("documents without terms, or terms without documents")
 	case t.terms != nil && (t.sparse && !t.terms.TakesBags() || !t.sparse && !t.terms.TakesDocuments()):
 		return fmt.Errorf("the terms are of other rows")

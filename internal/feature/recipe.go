@@ -3,6 +3,8 @@ package feature
 import (
 	"math"
 	"strings"
+
+	"parley/internal/job"
 )
 
 // recipe is what a job asks for, with columns by name: the part of a Transform
@@ -13,7 +15,7 @@ type recipe struct {
 	Exposure string      `json:"exposure,omitempty"`
 	Features []feature   `json:"features,omitempty"`
 	Auto     []string    `json:"auto,omitempty"` // columns of which the fit decides what they are; none in a Transform
-	Text     string      `json:"text,omitempty"` // column of documents
+	Text     job.Names   `json:"text,omitempty"` // columns of documents
 	HashBits int         `json:"hash_bits,omitempty"`
 	Scale    float64     `json:"scale"` // of values that are features already
 	Ranges   []rangeRule `json:"ranges,omitempty"`

@@ -219,8 +219,8 @@ func (t *Transform) bindTo(r recipe, columns []string) (*Applier, error) {
 			c.needs(r.Features[i].name(), p.Column)
 		}
 	}
-	if !t.sparse {
-		c.needs("text", r.Text)
+	for _, name := range r.Text {
+		c.needs("text", name)
 	}
 	if err := c.err(); err != nil {
 		return nil, err

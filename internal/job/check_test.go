@@ -70,6 +70,8 @@ func TestFaultsOfLabels(t *testing.T) {
 func TestFaultsOfDocuments(t *testing.T) {
 	dataFaults(t, []struct{ data, want string }{
 		{"text: {ngrams: [2, 1]}", "text.ngrams: must be the least and the largest number of words, such as [1, 2], not [2, 1]"},
+		{"text: [a, b, a]", `text.field[2]: "a" is [0] already; keep one of them`},
+		{"text: {analyzer: char, stop: english}", "text.stop: does nothing for analyzer char, only for word; remove it"},
 		{"text: {ngrams: [1, x]}", `text.ngrams[1]: must be an integer, not "x"`},
 		{"text: {ngrams: [0, 9]}", "text.ngrams[0]: must be at least 1, not 0\ntext.ngrams[1]: must be at most 8, not 9"},
 		{"text: {ngrams: [1, 2, 3]}", "text.ngrams: must have 2 items, not 3"},
@@ -178,8 +180,8 @@ func TestNoFaultsFollowFromFaults(t *testing.T) {
 			want: `j.yaml:1: data.train: must be a mapping of keys (path, format, columns, labels, vocab, catalog, version, as_of, select, table, query, where, order), not a list`},
 		{name: "format is a list", text: "data: {train: {path: a, format: [csv]}, label: {column: a}}\nmodel: {kind: linear}\noutput: o\n",
 			want: "j.yaml:1: data.train.format: must be text, not a list"},
-		{name: "text", text: "data: {train: {path: a, format: text}, text: [3]}\nmodel: {kind: linear}\noutput: o\n",
-			want: "j.yaml:1: data.text: must be a mapping of keys (field, label, min_df, max_df, max_terms, stop, lowercase, ngrams, weight, idf, sublinear, normalize), not a list"},
+		{name: "text", text: "data: {train: {path: a, format: csv}, text: [[3]]}\nmodel: {kind: linear}\noutput: o\n",
+			want: "j.yaml:1: data.text.field[0]: must be text, not a list"},
 	})
 }
 

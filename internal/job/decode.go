@@ -61,7 +61,10 @@ func (d *decoder) value(path string, n *node, v reflect.Value, r rule) {
 			d.mapping(path, n, v)
 		}
 	case reflect.Slice:
-		if d.shaped(path, n, list, v.Type()) {
+		if v.Type() == namesType && n.shape == scalar {
+			v.Set(reflect.ValueOf(Names{""}))
+			d.value(path, n, v.Index(0), r)
+		} else if d.shaped(path, n, list, v.Type()) {
 			d.list(path, n, v, r)
 		}
 	case reflect.Map:

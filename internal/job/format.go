@@ -117,7 +117,7 @@ var (
 	}
 	textRules = []formatRule{
 		{"field", columnFormats}, {"label", columnFormats}, {"max_terms", tokenFormats},
-		{"stop", tokenFormats}, {"lowercase", tokenFormats}, {"ngrams", tokenFormats},
+		{"stop", tokenFormats}, {"lowercase", tokenFormats}, {"analyzer", tokenFormats}, {"ngrams", tokenFormats},
 	}
 )
 

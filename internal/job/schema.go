@@ -84,13 +84,16 @@ func refine(s *jsonschema.Schema, t reflect.Type) {
 			if kind.Elem().Kind() == reflect.Struct {
 				refine(p.Items, kind.Elem())
 			}
+			if kind == namesType {
+				p.AnyOf, p.Type = []*jsonschema.Schema{{Type: p.Type}, p.Items}, ""
+			}
 		}
 	}
 }
 
 // short returns the schema of the value that a short form is.
 func short(p *jsonschema.Schema) *jsonschema.Schema {
-	if len(p.AnyOf) > 0 { // it has a short form itself
+	if len(p.AnyOf) > 0 && p.Items == nil { // it has a short form itself
 		return p.AnyOf[1]
 	}
 	return p

@@ -83,7 +83,8 @@ var runValues = []string{
 var dataValues = []string{
 	"cache: off", "cache: on", "missing: [NA, '?']", "missing: NA", "missing: []", "cache: 1", "quality: {max_bad_rows: 1}", "quality: {max_bad_rows: -1}", "quality: []",
 	"hash: {bits: 1}", "hash: {}", "hash: {bits: 29}", "hash: 3",
-	"text: {}", "text: {ngrams: [1, 2]}", "text: {ngrams: [1]}", "text: {ngrams: [1, 9]}", "text: {ngrams: []}", "text: {ngrams: [1, a]}", "text: {ngrams: 1}",
+	"text: {}", "text: [a, b]", "text: a", "text: []", "text: {field: [a, b]}", "text: {field: []}", "text: {field: [a, '']}", "text: {field: 1}", "text: {analyzer: char}", "text: {analyzer: x}",
+	"text: {ngrams: [1, 2]}", "text: {ngrams: [1]}", "text: {ngrams: [1, 9]}", "text: {ngrams: []}", "text: {ngrams: [1, a]}", "text: {ngrams: 1}",
 	"text: {normalize: true}", "text: {normalize: 1}", "text: {min_df: -1}", "text: {max_df: 0}", "text: {stop: french}", "text: {field: ''}", "text: {max_terms: 1.5}",
 	"label: {column: a}", "label: {column: ''}", "label: {column: a, above: 0}", "label: {column: a, above: x}",
 	"label: {column: a, map: {b: 1}}", "label: {column: a, map: {b: x}}", "label: {column: a, map: [1]}",
@@ -155,7 +156,7 @@ func TestEveryKeyIsDocumented(t *testing.T) {
 		}
 		row, _, _ = strings.Cut(row, "\n")
 		d := ruleAt(path).fallback
-		if kind.Kind() == reflect.Slice && d != "" {
+		if kind.Kind() == reflect.Slice && kind != namesType && d != "" {
 			d = "[" + strings.ReplaceAll(d, " ", ", ") + "]"
 		}
 		if d != "" && !strings.HasPrefix(row, " "+d+" |") && !strings.HasPrefix(row, " "+d+", if not ") {

@@ -222,7 +222,10 @@ func (d *decoder) settleText(data *Data) {
 		setDefaults(reflect.ValueOf(data.Text).Elem())
 	}
 	if data.Text != nil && !slices.Contains(columnFormats, data.Train.Format) && !d.given("data.text.field") {
-		data.Text.Field = ""
+		data.Text.Field = nil
+	}
+	if data.Text != nil && data.Text.Analyzer == "char" && !d.given("data.text.ngrams") {
+		data.Text.NGrams = []int{1, 3} // single characters say little
 	}
 }
 

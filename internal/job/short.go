@@ -21,10 +21,10 @@ var shortForms = map[reflect.Type]string{
 // spellOut makes a mapping of n if it is the short form of one. The value of n is to be of
 // type t, which is nil for none that a job has.
 func (n *node) spellOut(t reflect.Type) {
-	if t == nil || n.shape != scalar || n.isNull() {
+	if t == nil || n.shape == mapping || n.isNull() {
 		return
 	}
-	if key, ok := shortForms[direct(t)]; ok {
+	if key, ok := shortForms[direct(t)]; ok && (n.shape == scalar || kindOfKey(t, key) == namesType) {
 		value := *n
 		*n = node{at: n.at, shape: mapping, entries: []entry{{key, n.at, &value}}}
 	}
@@ -41,7 +41,7 @@ func wantsText(path, value string) bool {
 		}
 		t = kindOfKey(t, key)
 	}
-	return t != nil && t.Kind() == reflect.String
+	return t != nil && t.Kind() == reflect.String || t == namesType && !strings.HasPrefix(strings.TrimSpace(value), "[")
 }
 
 // tidy returns overrides as key=value, without the spaces that people put around the =. A

@@ -7,9 +7,9 @@ import (
 
 // Text says how documents become features.
 type Text struct {
-	// Field is the column with the document, for formats with columns. Format text
-	// has no columns: a line is the document.
-	Field string `yaml:"field" json:"field,omitempty" jsonschema:"minLength=1,default=text" jsonschema_description:"Column with the document."`
+	// Field is the column with the document, or several columns, each with terms of its
+	// own. Format text has no columns: a line is the document.
+	Field Names `yaml:"field" json:"field,omitempty" jsonschema:"minLength=1,minItems=1,default=text" jsonschema_description:"Column with the document, or a list of such columns."`
 	// Label is the column with the label, as data.label.column.
 	Label string `yaml:"label" json:"label,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column with the label; the same as data.label.column."`
 	// MinDF is the least number of documents that a term must be in: a fraction
@@ -24,8 +24,12 @@ type Text struct {
 	Stop string `yaml:"stop" json:"stop" jsonschema:"enum=none,enum=english,default=none" jsonschema_description:"Words to leave out."`
 	// Lowercase folds letters before words are cut.
 	Lowercase bool `yaml:"lowercase" json:"lowercase" jsonschema:"default=true" jsonschema_description:"Whether letters are folded to lower case."`
-	// NGrams are the least and the largest number of words in a term.
-	NGrams []int `yaml:"ngrams" json:"ngrams" jsonschema:"minItems=2,maxItems=2,minimum=1,maximum=8,default=1 1" jsonschema_description:"Least and largest number of words in a term."`
+	// Analyzer says what terms are made of: word or char. It is empty in the canonical
+	// form of jobs that began without this key, which keep scikit-learn's word pattern
+	// for all scripts.
+	Analyzer string `yaml:"analyzer" json:"analyzer,omitempty" jsonschema:"enum=word,enum=char,default=word" jsonschema_description:"Whether terms are n-grams of words or of characters."`
+	// NGrams are the least and the largest number of words, or characters, in a term.
+	NGrams []int `yaml:"ngrams" json:"ngrams" jsonschema:"minItems=2,maxItems=2,minimum=1,maximum=8,default=1 1" jsonschema_description:"Least and largest number of words or characters in a term; [1, 3] by default for analyzer char."`
 	// Weight is what a term of a document weighs.
 	Weight string `yaml:"weight" json:"weight" jsonschema:"enum=count,enum=binary,enum=tfidf,default=tfidf" jsonschema_description:"Weight of a term in a document."`
 	// IDF is the inverse document frequency: smooth is ln((1+N)/(1+df))+1
@@ -42,8 +46,12 @@ type Text struct {
 func (c *checker) text(d *Data) {
 	const path = "data.text"
 	t := d.Text
-	if format := c.format("data.train", &d.Train); t.Field == "" && slices.Contains(columnFormats, format) {
+	if format := c.format("data.train", &d.Train); len(t.Field) == 0 && slices.Contains(columnFormats, format) {
 		c.fault(path+".field", "is required; add it")
+	}
+	c.distinct(path+".field", t.Field)
+	if t.Analyzer == "char" && t.Stop == "english" {
+		c.fault(path+".stop", "does nothing for analyzer char, only for word; remove it")
 	}
 	if n := t.NGrams; len(n) == 2 && n[0] > n[1] && !c.itemsAreBad(path+".ngrams", 2) {
 		c.fault(path+".ngrams", "must be the least and the largest number of words, such as [1, 2], not [%d, %d]", n[0], n[1])

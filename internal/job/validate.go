@@ -83,6 +83,10 @@ func (c *checker) value(path string, v reflect.Value, r rule) {
 	case reflect.Struct:
 		c.fields(path, v)
 	case reflect.Slice:
+		if _, listed := c.at[itemOf(path, 0)]; v.Type() == namesType && v.Len() == 1 && !listed {
+			text = checkText(path, v.Index(0).String(), r)
+			break
+		}
 		text = checkLength(v.Len(), r)
 		for i := range v.Len() {
 			c.value(itemOf(path, i), v.Index(i), r)

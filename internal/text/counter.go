@@ -68,7 +68,10 @@ func NewCounter(o Options) (*Counter, error) {
 
 // Add counts one document in UTF-8. Bytes that are no UTF-8 separate words. It
 // panics after AddCounts.
-func (c *Counter) Add(doc []byte) {
+func (c *Counter) Add(doc []byte) { c.AddFields([]Field{{Text: doc}}) }
+
+// AddFields is Add for a document of several fields.
+func (c *Counter) AddFields(doc []Field) {
 	if c.scanner == nil {
 		emit := c.addTerm
 		if c.options.HashBits > 0 {
@@ -77,7 +80,9 @@ func (c *Counter) Add(doc []byte) {
 		c.scanner = newScanner(c.options, emit)
 	}
 	c.begin(c.options.source())
-	c.scanner.scan(doc)
+	for _, f := range doc {
+		c.scanner.field(f)
+	}
 }
 
 func (o Options) source() source {

@@ -2,6 +2,7 @@ package text
 
 import (
 	"math"
+	"slices"
 
 	"parley/internal/linalg"
 )
@@ -14,6 +15,7 @@ type Encoder struct {
 	counts  tally
 	logs    [64]float64 // ln of small counts
 	row     []float64   // weights of the row
+	entries []uint64    // of several fields: column<<32 | bits of the value
 }
 
 // NewEncoder returns an Encoder for one goroutine.
@@ -46,8 +48,45 @@ func (e *Encoder) addHash(term []byte) { e.counts.add(hash(term, e.v.options.Has
 // whose terms cancel out is left out, or has 1 where weights are binary, as in
 // scikit-learn. A Vectorizer of bags of words knows no terms.
 func (e *Encoder) Append(columns []uint32, values []float32, doc []byte) ([]uint32, []float32) {
+	return e.appendField(columns, values, Field{Text: doc})
+}
+
+// AppendFields is Append for a document of several fields. Each field is weighted and
+// normalized by itself, so that a long one does not drown a short one.
+func (e *Encoder) AppendFields(columns []uint32, values []float32, doc []Field) ([]uint32, []float32) {
+	if len(doc) == 1 {
+		return e.appendField(columns, values, doc[0])
+	}
+	first, firstValue := len(columns), len(values)
+	for _, f := range doc {
+		columns, values = e.appendField(columns, values, f)
+	}
+	e.entries = e.entries[:0]
+	for i, column := range columns[first:] {
+		e.entries = append(e.entries, uint64(column)<<32|uint64(math.Float32bits(values[firstValue+i])))
+	}
+	return e.merge(columns[:first], values[:firstValue])
+}
+
+// merge appends e.entries in the order of their columns. The values of fields that hash to
+// the same column are added up.
+func (e *Encoder) merge(columns []uint32, values []float32) ([]uint32, []float32) {
+	slices.Sort(e.entries)
+	for i := 0; i < len(e.entries); {
+		column, sum := uint32(e.entries[i]>>32), float32(0)
+		for ; i < len(e.entries) && uint32(e.entries[i]>>32) == column; i++ {
+			sum += math.Float32frombits(uint32(e.entries[i]))
+		}
+		if sum != 0 {
+			columns, values = append(columns, column), append(values, sum)
+		}
+	}
+	return columns, values
+}
+
+func (e *Encoder) appendField(columns []uint32, values []float32, f Field) ([]uint32, []float32) {
 	e.counts.reset()
-	e.scanner.scan(doc)
+	e.scanner.field(f)
 	e.row = e.row[:0]
 	for _, touched := range e.counts.sorted() {
 		columns = e.add(columns, uint32(touched>>32), float64(e.counts.count(touched)))

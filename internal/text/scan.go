@@ -4,7 +4,8 @@ import "unicode/utf8"
 
 // A scanner cuts documents into terms: runs of two or more word characters, as
 // the pattern (?u)\b\w\w+\b finds them, less the stop words, and runs of those
-// joined by a space.
+// joined by a space. That is all there is to ASCII text, and to any text without
+// Options.Analyzer. The rest is in analyze.go.
 type scanner struct {
 	fold     *[256]byte // what a byte becomes; space between words, high from 0x80
 	lower    bool
@@ -17,6 +18,12 @@ type scanner struct {
 	compact  int    // length of buf from which words that are done with are dropped
 	emit     func(term []byte)
 	document []byte
+	analyzer string
+	normal   normalizer
+
+	// While a field with a prefix is scanned, emit is prefixed, which hands on to emitTerm.
+	prefixed, emitTerm func(term []byte)
+	term               []byte // the prefix, with room behind it
 }
 
 // high marks bytes that are no character by themselves. It is no word's byte.
@@ -47,7 +54,12 @@ func foldTable(lower bool) *[256]byte {
 // newScanner returns a scanner that gives each term to emit, which must not keep
 // it.
 func newScanner(o Options, emit func(term []byte)) *scanner {
-	s := &scanner{fold: keepCase, lower: o.Lowercase, least: o.NGramMin, most: o.NGramMax, kinds: kinds(), compact: 1 << 16, emit: emit}
+	s := &scanner{fold: keepCase, lower: o.Lowercase, least: o.NGramMin, most: o.NGramMax, kinds: kinds(), compact: 1 << 16, emit: emit, analyzer: o.Analyzer}
+	s.prefixed = func(term []byte) {
+		whole := append(s.term, term...)
+		s.term = whole[:len(s.term)]
+		s.emitTerm(whole)
+	}
 	if o.Lowercase {
 		s.fold = foldCase
 	}
@@ -57,13 +69,38 @@ func newScanner(o Options, emit func(term []byte)) *scanner {
 	return s
 }
 
+// field emits the terms of a field, each behind its prefix.
+func (s *scanner) field(f Field) {
+	if f.Prefix == "" {
+		s.scan(f.Text)
+		return
+	}
+	emit := s.emit
+	s.term, s.emitTerm, s.emit = append(s.term[:0], f.Prefix...), emit, s.prefixed
+	s.scan(f.Text)
+	s.emit = emit
+}
+
 // scan emits the terms of doc. Terms that end at the same word follow one
 // another, shorter ones first.
 func (s *scanner) scan(doc []byte) {
 	if cap(s.buf) > mostIdle {
 		s.buf = nil // of a word, or words, out of the ordinary
 	}
-	s.document, s.buf, s.starts = doc, s.buf[:0], s.starts[:0]
+	s.buf, s.starts = s.buf[:0], s.starts[:0]
+	switch {
+	case s.analyzer == "char":
+		s.characters(s.normal.of(doc, s.lower))
+	case s.analyzer == "word" && !isASCII(doc):
+		s.tokens(s.normal.of(doc, s.lower))
+	default:
+		s.words(doc)
+	}
+}
+
+// words emits the terms of scikit-learn's pattern.
+func (s *scanner) words(doc []byte) {
+	s.document = doc
 	for i := 0; i < len(doc); {
 		if s.fold[doc[i]] == between {
 			i++

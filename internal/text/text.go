@@ -22,7 +22,7 @@ import (
 type Options struct {
 	Lowercase bool    // fold letters before words are cut
 	Stop      string  // words that are left out: "none" or "english"
-	NGramMin  int     // least number of words in a term, from 1
+	NGramMin  int     // least number of words or characters in a term, from 1
 	NGramMax  int     // largest number, up to 8
 	MinDF     float64 // documents a term must be in: a fraction below 1, else a count
 	MaxDF     float64 // documents a term may be in: a fraction up to 1, else a count
@@ -32,6 +32,16 @@ type Options struct {
 	Sublinear bool    // 1+ln(tf) in place of tf
 	Normalize bool    // rows of L2 norm 1
 	HashBits  int     // columns are 2^HashBits hashes; 0: a dictionary
+	// Analyzer is "word", "char", or "" for scikit-learn's word pattern in all scripts and
+	// without Unicode normalization.
+	Analyzer string `json:",omitempty"`
+}
+
+// Field is one text of a document that has several, such as its title. Its terms begin with
+// the prefix, which keeps them apart from those of other fields.
+type Field struct {
+	Prefix string
+	Text   []byte
 }
 
 const (
@@ -43,6 +53,8 @@ const (
 // binary weights, nor IDF on others than tfidf; both may be set.
 func (o Options) check() error {
 	switch {
+	case o.Analyzer != "" && o.Analyzer != "word" && o.Analyzer != "char":
+		return param.Errorf(param.Invalid, "analyzer %q is not known: write word or char", o.Analyzer)
 	case o.Stop != "none" && o.Stop != "english":
 		return param.Errorf(param.Invalid, "stop words %q are not known: write none or english", o.Stop)
 	case o.NGramMin < 1 || o.NGramMax < o.NGramMin || o.NGramMax > maxWords:

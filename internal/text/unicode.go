@@ -44,7 +44,13 @@ var kinds = sync.OnceValue(func() *kindTable {
 	for c := range rune(utf8.RuneSelf) {
 		flat[c] = asciiKind(c)
 	}
-	for _, r := range kindRanges {
+	return newKindTable(flat, kindRanges)
+})
+
+// newKindTable returns the table of flat, which has a value for each code point, after the
+// ranges were written into it.
+func newKindTable(flat []uint8, ranges []kindRange) *kindTable {
+	for _, r := range ranges {
 		for c := r.first; c <= r.last; c++ {
 			flat[c] = r.kind
 		}
@@ -61,7 +67,7 @@ var kinds = sync.OnceValue(func() *kindTable {
 		t.page[i] = at
 	}
 	return t
-})
+}
 
 func asciiKind(c rune) uint8 {
 	switch {

@@ -26,6 +26,35 @@ def kind(c):
     return k
 
 
+# The classes of class.go, and the blocks of the scripts that have one.
+SPACE, MARK, INVISIBLE, IDEOGRAPH, SYLLABLE, BRAHMIC = 2, 3, 4, 5, 6, 7
+BLOCKS = {
+    # Han and Yi
+    IDEOGRAPH: "3005-3007 3021-3029 3038-303C 3400-4DBF 4E00-A48F F900-FAFF 20000-3FFFF",
+    # Thai, Lao, Myanmar, Hangul, Khmer, the Tai scripts, Balinese, kana, Bopomofo, Javanese
+    SYLLABLE: "E00-EFF 1000-109F 1100-11FF 1780-17FF 1950-19DF 1A20-1AAF 1B00-1B7F 3031-3035 3040-31FF "
+    "A960-A9FF AA60-AADF AC00-D7FF 1AFF0-1B16F",
+    # Devanagari to Sinhala, Tibetan
+    BRAHMIC: "900-DFF F00-FFF",
+}
+scripts = {}
+for script, blocks in BLOCKS.items():
+    for block in blocks.split():
+        first, last = (int(end, 16) for end in block.split("-"))
+        scripts.update(dict.fromkeys(range(first, last + 1), script))
+
+
+def class_of(c):
+    category = unicodedata.category(chr(c))
+    if category[0] == "Z" or category == "Cc" or c == 0x200B:
+        return SPACE
+    if category == "Cf" or c == 0x34F or "VARIATION SELECTOR" in unicodedata.name(chr(c), ""):
+        return INVISIBLE
+    if category[0] == "M":
+        return MARK
+    return scripts.get(c, 0) if word.match(chr(c)) else 0
+
+
 def ranges(values):
     """Runs (first, last, value) of consecutive code points with one value, 0 left out."""
     runs = []
@@ -67,4 +96,7 @@ with open("../unicode_table.go", "w") as out:
     print("}\n\n// lowerRanges has the lower case of each code point from U+0080 with kindUpper,", file=out)
     print("// but that of U+0130, which is two.\nvar lowerRanges = []lowerRange{", file=out)
     write(out, steps(lower), "0x%X, 0x%X, %d, %d", 8)
+    print("}\n\n// classRanges has the class of each code point that is neither classSymbol nor classLetter.", file=out)
+    print("var classRanges = []kindRange{", file=out)
+    write(out, ranges([(c, class_of(c)) for c in [*range(0x80), *points]]), "0x%X, 0x%X, %d", 8)
     print("}", file=out)

@@ -1,0 +1,50 @@
+package feature
+
+import (
+	"slices"
+
+	"parley/internal/text"
+)
+
+// documents reads the text columns of rows.
+type documents struct {
+	columns []int
+	fields  []text.Field
+}
+
+// bindDocuments finds the text columns among names. Where there are several, a term
+// begins with the name of its column.
+func bindDocuments(columns, names []string) (d documents) {
+	for _, name := range columns {
+		f := text.Field{}
+		if len(columns) > 1 {
+			f.Prefix = name + ":"
+		}
+		d.columns, d.fields = append(d.columns, slices.Index(names, name)), append(d.fields, f)
+	}
+	return d
+}
+
+// of returns the document of a row, which is valid until the next call. A missing cell is
+// an empty text.
+func (d *documents) of(in *input, row int) []text.Field {
+	for i, column := range d.columns {
+		f := &d.fields[i]
+		f.Text = f.Text[:0]
+		if !in.b.Columns[column].IsMissing(row) {
+			f.Text = append(f.Text, in.cell(column, row)...) // the next cell may reuse the memory
+		}
+	}
+	return d.fields
+}
+
+func (f *Fit) addDocuments(in *input) {
+	if len(f.binding.text.columns) == 0 || f.terms == nil {
+		return
+	}
+	for row, bad := range in.bad {
+		if !bad {
+			f.terms.AddFields(f.binding.text.of(in, row))
+		}
+	}
+}

@@ -1,0 +1,96 @@
+package text
+
+import (
+	"encoding/binary"
+	"unicode/utf8"
+
+	"golang.org/x/text/unicode/norm"
+)
+
+// A normalizer gives all spellings of a text the same bytes. It keeps its memory between
+// documents.
+type normalizer struct {
+	folded, composed []byte
+	scripts          bool // the last text has characters of classIdeograph or above
+}
+
+// of returns doc in NFC, without invisible characters, with single spaces for white space and
+// for bytes that are not UTF-8, and in lower case if so asked. The result is valid until the
+// next call.
+//
+// Full NFKC would also turn ™, ² and … into letters, digits and dots, and so change the words of
+// English text. It is applied to ligatures, presentation forms and width variants alone.
+func (n *normalizer) of(doc []byte, toLower bool) []byte {
+	if cap(n.folded) > mostIdle {
+		n.folded, n.composed = nil, nil
+	}
+	n.fold(doc)
+	n.composed = norm.NFC.Append(n.composed[:0], n.folded...)
+	if !toLower {
+		return n.composed
+	}
+	n.folded = appendLower(n.folded[:0], n.composed)
+	return n.folded
+}
+
+// The blocks from Alphabetic Presentation Forms to Halfwidth and Fullwidth Forms.
+const firstVariant, lastVariant = 0xFB00, 0xFFEF
+
+// fold writes n.folded: all that of does before NFC.
+func (n *normalizer) fold(doc []byte) {
+	out, classes, highest := n.folded[:0], classes(), uint8(0)
+	for len(doc) > 0 {
+		c, size := utf8.DecodeRune(doc)
+		class := classes.of(c)
+		switch {
+		case class == classSpace || c == utf8.RuneError:
+			if len(out) == 0 || out[len(out)-1] != ' ' {
+				out = append(out, ' ')
+			}
+		case size == 1:
+			out = append(out, doc[0])
+		case class == classInvisible:
+		case firstVariant <= c && c <= lastVariant:
+			start := len(out)
+			out = append(out, norm.NFKC.Bytes(doc[:size])...)
+			c, _ = utf8.DecodeRune(out[start:])
+			class = classes.of(c)
+		default:
+			out = append(out, doc[:size]...)
+		}
+		doc, highest = doc[size:], max(highest, class)
+	}
+	n.folded, n.scripts = out, highest >= classIdeograph
+}
+
+// appendLower appends text, which is UTF-8, in lower case.
+func appendLower(dst, text []byte) []byte {
+	kinds := kinds()
+	for i := 0; i < len(text); {
+		c, size := utf8.DecodeRune(text[i:])
+		switch {
+		case kinds.of(c)&kindUpper == 0:
+		case size == 1:
+			c += 'a' - 'A'
+		case c == 'İ': // without a combining dot, so that İzmir and izmir are one word
+			c = 'i'
+		case c == 'Σ':
+			c = kinds.sigma(text, i)
+		default:
+			c = lower(c)
+		}
+		dst, i = utf8.AppendRune(dst, c), i+size
+	}
+	return dst
+}
+
+func isASCII(text []byte) bool {
+	all := uint64(0)
+	for ; len(text) >= 8; text = text[8:] {
+		all |= binary.LittleEndian.Uint64(text)
+	}
+	for _, c := range text {
+		all |= uint64(c)
+	}
+	return all&0x8080808080808080 == 0
+}
