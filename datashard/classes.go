@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"parley/datashard/bow"
+	"parley/internal/feature"
 	"parley/internal/table"
 )
 
@@ -36,7 +37,11 @@ func (d *Dataset) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 		return nil, nil
 	}
 	err := d.beside(ctx, path, func(r io.Reader, name string) (err error) {
-		d.classes, err = bow.ReadClasses(r, name)
+		if d.classes, err = bow.ReadClasses(r, name); err != nil {
+			return err
+		}
+		earlier, err := feature.UnpackEarlier(d.source.Spec.Earlier)
+		d.classes = earlier.Classes(d.classes)
 		return err
 	})
 	if d.classes == nil {

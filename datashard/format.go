@@ -102,7 +102,7 @@ func (d *Dataset) NeedsFit() bool {
 	if d.source.Fitted != nil {
 		return false
 	}
-	if s.Quality != nil || d.plan.NeedsFit() {
+	if s.Quality != nil || s.Earlier != "" || d.plan.NeedsFit() {
 		return true
 	}
 	if d.format.sparse {

@@ -165,6 +165,9 @@ func (p *scan) manifest() (*plan.Manifest, error) {
 		m.Commas = d.Commas()
 		m.Rules, m.Kinds, m.Label = d.source.Spec.Rules, d.kinds, finding.UsualLabel(d.source.Spec, d.names)
 	}
+	if d.plan != nil && d.plan.Earlier() != nil { // new rows may lack the id 0, and hashes are of ids as they are
+		m.ZeroBased = d.plan.Earlier().ZeroBased || m.ZeroBased && !m.Hashed
+	}
 	m.Classes = d.classes
 	if d.lake != nil {
 		m.Table = d.lake.about()

@@ -12,28 +12,57 @@ import (
 	"parley/internal/param"
 )
 
-// beginWith opens the model that a job goes on from, refuses one that cannot fit,
-// and notes the SHA-256 of its parameters in the job. What hangs on the data, such
-// as columns and labels, is looked at when the data has been read; and each server
-// opens the model by itself.
-func beginWith(ctx context.Context, j *job.Job) error {
+// warmStart is the model of a job's model.init. Its zero value is none.
+type warmStart struct {
+	model  *artifact.Model // whose files may be gone
+	packed string          // job.Data.Earlier
+}
+
+// beginWith opens the model that a job continues, and applies it to the job.
+func beginWith(ctx context.Context, j *job.Job) (w warmStart, err error) {
 	if j.Model.Init == "" {
-		return nil
+		return w, nil
 	}
 	dir, end, err := localModel(ctx, j.Model.Init)
-	if err != nil {
-		return exit(exitUsage, fmt.Errorf("model.init: %w", err))
-	}
-	defer end()
-	m, err := artifact.Open(dir)
 	if err == nil {
-		err = fits(m, j)
+		defer end()
+		w.model, err = artifact.Open(dir)
+	}
+	if err == nil {
+		w.packed, err = packEarlier(w.model)
 	}
 	if err != nil {
+		return w, exit(exitUsage, fmt.Errorf("model.init: %w", err))
+	}
+	return w, w.apply(j)
+}
+
+// apply refuses a job that the model cannot fit, and notes in the job the SHA-256 of its
+// parameters, its columns and its labels. These are compared with the data when that has been
+// read, and each server opens the model by itself.
+func (w warmStart) apply(j *job.Job) error {
+	if w.model == nil {
+		return nil
+	}
+	if err := fits(w.model, j); err != nil {
 		return exit(exitUsage, fmt.Errorf("model.init: %w", err))
 	}
-	j.Model.InitSHA256 = m.SHA256()
+	j.Model.InitSHA256, j.Data.Earlier = w.model.SHA256(), w.packed
 	return nil
+}
+
+// packEarlier returns the description of a model that a job carries.
+func packEarlier(m *artifact.Model) (string, error) {
+	e, err := m.Earlier()
+	if err != nil {
+		return "", err
+	}
+	packed, err := e.Pack()
+	if err != nil || len(packed) <= job.MaxEarlier {
+		return packed, err
+	}
+	e.Transform, e.Words, e.Omitted = nil, nil, true
+	return e.Pack()
 }
 
 // fits compares what the job files of a model and of a job say of kind and
@@ -63,7 +92,7 @@ func fits(m *artifact.Model, j *job.Job) error {
 			return param.Errorf(param.Invalid, "%s was trained with another %s, so its columns are others: give the job the same, or another model", name, x.key)
 		}
 	}
-	if len(is.Read) == 0 {
+	if len(is.Read) == 0 || was.Rules > 1 { // version 1 has no data.read
 		is.Rules = was.Rules // other rules would make other columns
 	}
 	return fitFeatures(name, was.Features, is.Features)

@@ -91,8 +91,8 @@ func (p *place) goesOn(job, metric string, epochs int) {
 	}
 }
 
-// TestBeginByNames: weights go to the columns of their names, and new ones begin
-// at 0.
+// TestBeginByNames: weights go to the columns of their names, also those that the new rows
+// lack, and new ones begin at 0.
 func TestBeginByNames(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
@@ -114,7 +114,7 @@ func TestBeginByNames(t *testing.T) {
 			t.Errorf("%s: %v, was %v", name, w, old[name])
 		}
 	}
-	if old["town=Rome"] == 0 || len(now) != 4 {
+	if old["town=Rome"] == 0 || len(now) != 6 {
 		t.Errorf("weights %v, then %v", old, now)
 	}
 }

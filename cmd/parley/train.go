@@ -157,7 +157,7 @@ func launch(ctx context.Context, o trainOptions, j *job.Job, resume bool) error 
 		warnOfEarlier(j)
 	}
 	if !resume { // else the checkpoint has it, and the job the SHA-256
-		if err := beginWith(ctx, j); err != nil {
+		if _, err := beginWith(ctx, j); err != nil {
 			return err
 		}
 	}

@@ -86,9 +86,10 @@ type tuning struct {
 	keys    []string // that are searched
 	spaces  []search.Dimension
 	job     *job.Job // as it is
-	share   float64  // of the rows, that a trial is measured on
-	folds   int      // 0 until the number of rows is known
-	scratch string   // folder for what trials leave behind
+	warm    warmStart
+	share   float64 // of the rows, that a trial is measured on
+	folds   int     // 0 until the number of rows is known
+	scratch string  // folder for what trials leave behind
 
 	client *client.Client
 	best   *settled
@@ -213,7 +214,7 @@ func folderOf(path string) string {
 }
 
 func (t *tuning) run(ctx context.Context) (err error) {
-	if err := beginWith(ctx, t.job); err != nil {
+	if t.warm, err = beginWith(ctx, t.job); err != nil {
 		return err
 	}
 	if t.scratch, err = os.MkdirTemp("", "parley-tune-"); err != nil {
@@ -369,7 +370,7 @@ func (t *tuning) load(ctx context.Context, trial *settled, fold int) (*job.Job, 
 		return t.load(ctx, trial, fold)
 	}
 	if err == nil {
-		j.Model.InitSHA256 = t.job.Model.InitSHA256
+		err = t.warm.apply(j)
 	}
 	return j, err
 }

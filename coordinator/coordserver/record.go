@@ -3,6 +3,7 @@ package coordserver
 import (
 	"crypto/rand"
 	"encoding/json"
+	"slices"
 	"time"
 
 	"parley/coordinator"
@@ -229,7 +230,7 @@ func evaluation(x coordinator.Result, set plan.Set) *artifact.Evaluation {
 // model is model.json as far as the coordinator knows it.
 func (r *record) model(metrics map[plan.Set]map[string]float64) *artifact.Model {
 	train, p := r.machine.Manifest(), r.machine.Plan()
-	m := &artifact.Model{Kind: r.job.Model.Kind, Parley: r.version, Job: r.machine.Job().Public().Canonical(), DataSHA256: train.SHA256, PlanSHA256: p.Hash(),
+	m := &artifact.Model{Kind: r.job.Model.Kind, Parley: r.version, Job: r.machine.Job().Public().WithoutEarlier().Canonical(), DataSHA256: train.SHA256, PlanSHA256: p.Hash(),
 		Kernels: linalg.Kernels(), Columns: train.Columns, ZeroBased: train.ZeroBased,
 		Metrics:    artifact.Metrics{Train: artifact.Values(metrics[plan.SetTrain]), Test: artifact.Values(metrics[plan.SetTest]), Holdout: artifact.Values(metrics[plan.SetHoldout])},
 		MultiClass: r.job.Model.MultiClass, Clip: plan.Clip(&r.job.Model, train), Tensors: artifact.TensorsOf(p.Layout)}
@@ -245,6 +246,9 @@ func (r *record) files() map[string][]byte {
 	train := r.machine.Manifest()
 	files := map[string][]byte{}
 	names := train.Names
+	if train.Earlier != nil {
+		names = slices.Concat(names, train.Earlier.Words)
+	}
 	if train.Transform != nil {
 		files[artifact.TransformFile] = train.Transform
 		if t := (&feature.Transform{}); !train.Sparse || train.Hashed { // others keep their columns

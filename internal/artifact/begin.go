@@ -17,9 +17,9 @@ type Beginning struct {
 	params *TensorFile
 	layout *kind.Layout // of the other model
 	shift  int64        // column j is column j + shift of the earlier model, unless there are names
-	// names of the columns, in order, of the other model and of the earlier one; nil
-	// where columns go by their place.
-	names, earlier [][]byte
+	// sources has for each column the earlier one that it begins as, or -1. It is nil where
+	// columns go by their place.
+	sources []int32
 }
 
 // Begin opens the parameters of the earlier model m for a model like to, of which
@@ -90,11 +90,12 @@ func (b *Beginning) match(to *Model, vocabulary []byte) error {
 	if bytes.Equal(text, vocabulary) {
 		return nil
 	}
-	b.names, b.earlier = lines(vocabulary), lines(text)
-	if int64(len(b.names)) != to.Columns || int64(len(b.earlier)) != m.Columns {
+	names, earlier := lines(vocabulary), lines(text)
+	if int64(len(names)) != to.Columns || int64(len(earlier)) != m.Columns {
 		return param.Errorf(param.Corrupt, "%s: %d names for %d columns, and %d for the %d of the data", filepath.Join(m.dir, VocabularyFile),
-			len(b.earlier), m.Columns, len(b.names), to.Columns)
+			len(earlier), m.Columns, len(names), to.Columns)
 	}
+	b.sources = sourcesOf(names, earlier)
 	return nil
 }
 
@@ -175,7 +176,7 @@ type rows struct {
 }
 
 func (b *Beginning) rows(dst []float32, from int64, in rows) error {
-	if b.names != nil {
+	if b.sources != nil {
 		return b.named(dst, from, in)
 	}
 	n := int64(len(dst)) / in.width
@@ -186,27 +187,29 @@ func (b *Beginning) rows(dst []float32, from int64, in rows) error {
 	return b.params.ReadFloat32(dst[(lo-from-b.shift)*in.width:(hi-from-b.shift)*in.width], in.tensor, in.first+lo*in.width)
 }
 
-// named is rows by names. Only the names that are asked for are looked up, so that
-// memory is of the size of dst.
+// named is rows by names. The earlier columns are read piece by piece, so that memory is
+// of the size of dst.
 func (b *Beginning) named(dst []float32, from int64, in rows) error {
 	width := int(in.width)
-	n := len(dst) / width
-	place := make(map[string]int, n)
-	for i, name := range b.names[from : from+int64(n)] {
-		place[string(name)] = i
+	sources := b.sources[from:][:len(dst)/width]
+	size := max(1, pieceBytes/4/width)
+	wanted := make([][]int, int(b.model.Columns)/size+1) // columns of dst, by piece
+	for j, source := range sources {
+		if source >= 0 {
+			wanted[int(source)/size] = append(wanted[int(source)/size], j)
+		}
 	}
-	size := min(pieceBytes/4/width, len(b.earlier))
-	piece := make([]float32, size*width)
-	for at := 0; at < len(b.earlier); at += size {
-		size = min(size, len(b.earlier)-at)
-		piece = piece[:size*width]
-		if err := b.params.ReadFloat32(piece, in.tensor, in.first+int64(at*width)); err != nil {
+	piece := make([]float32, min(size, int(b.model.Columns))*width)
+	for n, columns := range wanted {
+		if len(columns) == 0 {
+			continue
+		}
+		at := n * size
+		if err := b.params.ReadFloat32(piece[:min(size, int(b.model.Columns)-at)*width], in.tensor, in.first+int64(at*width)); err != nil {
 			return err
 		}
-		for i := range size {
-			if j, ok := place[string(b.earlier[at+i])]; ok {
-				copy(dst[j*width:(j+1)*width], piece[i*width:])
-			}
+		for _, j := range columns {
+			copy(dst[j*width:(j+1)*width], piece[(int(sources[j])-at)*width:])
 		}
 	}
 	return nil

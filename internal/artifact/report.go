@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/renameio/v2"
 
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -184,5 +185,5 @@ func WriteJob(output string, canonical []byte) error {
 
 // ReadJob reads output/job.json. The error is fs.ErrNotExist where there is none.
 func ReadJob(output string) ([]byte, error) {
-	return readBounded(filepath.Join(output, JobFile), maxModelJSON)
+	return readBounded(filepath.Join(output, JobFile), maxModelJSON+job.MaxEarlier)
 }

@@ -35,6 +35,7 @@ func New(name string, spec []byte, report *artifact.Report) (*Run, error) {
 	}
 	r := &Run{Name: name, Report: report, Settings: map[string]json.RawMessage{}}
 	flatten(r.Settings, "", settings)
+	delete(r.Settings, "data.earlier") // long, and model.init_sha256 stands for it
 	return r, nil
 }
 

@@ -1,6 +1,8 @@
 package feature
 
 import (
+	"slices"
+
 	"parley/internal/param"
 	"parley/internal/table"
 )
@@ -80,7 +82,7 @@ func (f *Fit) finishAuto(t *Transform) error {
 	if len(f.auto) == 0 {
 		return nil
 	}
-	t.recipe.Auto, t.recipe.Features, t.blocks = nil, nil, nil
+	t.recipe.Auto, t.recipe.Features = nil, slices.Clip(t.recipe.Features)
 	for i := range f.auto {
 		a, name := &f.auto[i], f.plan.recipe.Auto[i]
 		r := AsNames

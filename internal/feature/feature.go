@@ -57,6 +57,11 @@ type Spec struct {
 	Kinds map[string]Reading
 	// Commas says that commas stand between the cells of the files.
 	Commas bool
+	// Earlier is the packed Earlier of a warm start, or empty. Words and ZeroBased say how the
+	// columns of sparse rows are named or numbered, as far as that is known.
+	Earlier   string
+	Words     []string
+	ZeroBased bool
 }
 
 // Plan is a Spec that fits the columns of the data. It is immutable.
@@ -72,6 +77,7 @@ type Plan struct {
 	least  int64 // rows that there must be
 	kinds  map[string]Reading
 	commas bool
+	warm   warmStart
 }
 
 // missingLimit is the largest fraction of missing values of a column.
@@ -102,6 +108,7 @@ func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
 		c.features()
 		c.readings()
 	}
+	c.warmStart()
 	if err := c.err(); err != nil {
 		return nil, err
 	}

@@ -32,13 +32,13 @@ func (f *Fit) Finish() (*Transform, error) {
 		if classes != nil && len(p.recipe.Labels) > 0 {
 			return nil, param.Errorf(param.Invalid, "data.quality.labels: the labels are names such as %s, not numbers", f.labels.name1.text)
 		}
-		t.classes = classes
+		t.classes = p.warm.Classes(classes)
 	}
 	if err := f.finishFeatures(t); err != nil {
 		return nil, err
 	}
 	if f.terms != nil {
-		terms, err := f.terms.Finish()
+		terms, err := f.finishTerms()
 		if err != nil {
 			return nil, fmt.Errorf("data.text: %w", err)
 		}
@@ -62,7 +62,9 @@ func (f *Fit) good() int64 {
 func (f *Fit) finishFeatures(t *Transform) error {
 	t.blocks, t.recipe.Features = make([]block, len(f.features)), slices.Clone(t.recipe.Features)
 	for i := range f.features {
-		if spec := &t.recipe.Features[i]; spec.Kind != category {
+		if spec := &t.recipe.Features[i]; spec.Kind != category && f.plan.warm.continues(i) {
+			t.blocks[i] = f.continueNumbers(i)
+		} else if spec.Kind != category {
 			if err := f.features[i].finish(&t.blocks[i], spec, f.plan.paths[i], t.recipe.Rules); err != nil {
 				return err
 			}
@@ -102,12 +104,16 @@ func (f *Fit) finishNames(t *Transform, i int) error {
 	if d.full {
 		return param.Errorf(param.Invalid, "%s: %s has more than %d different values: set data.hash, or leave the feature out", path, spec.name(), maxNames)
 	}
-	if len(spec.Parts) == 1 && !slices.ContainsFunc(d.names, func(name string) bool { return name != missing }) {
+	if len(spec.Parts) == 1 && !f.plan.warm.continues(i) && !slices.ContainsFunc(d.names, func(name string) bool { return name != missing }) {
 		return param.Errorf(param.Invalid, "%s: column %s has no value in any row: leave the feature out", path, spec.Parts[0].Column)
 	}
 	if t.recipe.withBins(i) {
 		binned := f.toBins(t, i)
 		d = &binned
+	}
+	if f.plan.warm.continues(i) {
+		f.continueNames(t, i, d)
+		return nil
 	}
 	t.blocks[i].choose(d, len(spec.Parts), spec.MinCount)
 	return nil

@@ -32,7 +32,7 @@ type Part struct {
 // SpecOf returns what a job asks of the rows of its data.
 func SpecOf(d *job.Data) feature.Spec {
 	return feature.Spec{Label: d.Label, Weight: d.Weight, Exposure: d.Exposure, Features: d.Features, Text: d.Text, Hash: d.Hash, Scale: d.Scale, Missing: d.Missing, Quality: d.Quality,
-		Rules: d.Rules, Read: readings(d.Read)}
+		Rules: d.Rules, Read: readings(d.Read), Earlier: d.Earlier}
 }
 
 // readings are those of a job or manifest.
@@ -90,6 +90,9 @@ func UsualLabel(s feature.Spec, names []string) string {
 // CompileFor is Compile for the dataset of a manifest, with what that has settled of the
 // columns.
 func CompileFor(s feature.Spec, m *plan.Manifest) (*feature.Plan, error) {
+	if m.Sparse {
+		s.Words, s.ZeroBased = m.Names, m.ZeroBased
+	}
 	if m.Sparse || s.Rules < 2 {
 		return Compile(s, m.Names, m.Sparse, m.Hashed)
 	}
@@ -282,8 +285,10 @@ func (f *Findings) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	if final.Decisions, err = encode(f.Decisions()); err != nil {
 		return nil, err
 	}
+	keepEarlier(&final, f.plan.Earlier())
+	final.Warnings = slices.Concat(final.Warnings, f.fit.Warnings())
 	if m.Sparse && bare(f.spec, m.Hashed) {
-		final.Columns = max(m.Columns, summary.LargestColumn+1)
+		final.Columns = max(final.Columns, summary.LargestColumn+1)
 		return &final, nil
 	}
 	t, err := f.fit.Finish()

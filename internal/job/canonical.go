@@ -17,18 +17,33 @@ func (j *Job) Canonical() []byte {
 	return text
 }
 
+// MaxEarlier bounds Data.Earlier, so that a job and its manifests fit into one message.
+const MaxEarlier = 20 << 20
+
+var errTooLarge = param.Errorf(param.Invalid, "decode job: larger than 1 MiB")
+
+// WithoutEarlier returns the job without Data.Earlier, which is long and only needed to run it.
+func (j *Job) WithoutEarlier() *Job {
+	short := *j
+	short.Data.Earlier = ""
+	return &short
+}
+
 // Decode returns the job that Canonical encoded as b. It accepts nothing else:
 // other keys, missing keys, other orders and invalid jobs are errors of kind
 // param.Invalid.
 func Decode(b []byte) (*Job, error) {
-	if len(b) > maxBytes {
-		return nil, param.Errorf(param.Invalid, "decode job: larger than 1 MiB")
+	if len(b) > maxBytes+MaxEarlier {
+		return nil, errTooLarge
 	}
 	j := new(Job)
 	decoder := json.NewDecoder(bytes.NewReader(b))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(j); err != nil {
 		return nil, param.Errorf(param.Invalid, "decode job: %w", err)
+	}
+	if len(b)-len(j.Data.Earlier) > maxBytes {
+		return nil, errTooLarge
 	}
 	if err := j.Validate(); err != nil {
 		return nil, err

@@ -40,6 +40,9 @@ type Data struct {
 	// Rules is the version of the rules by which columns are read, 0 for version 1. It is
 	// no key of the job file: a job keeps the rules under which it was begun.
 	Rules int `yaml:"-" json:"rules,omitempty" jsonschema:"-"`
+	// Earlier describes the columns and labels of model.init: a packed feature.Earlier. It is no key
+	// of the job file: the command that submits the job sets it.
+	Earlier string `yaml:"-" json:"earlier,omitempty" jsonschema:"-"`
 	// Scale multiplies all values of features, 1/255 to bring bytes to [0, 1].
 	Scale float64 `yaml:"scale" json:"scale" jsonschema:"exclusiveMinimum=0,default=1" jsonschema_description:"Factor of all values of features."`
 	// Cache is on or off: whether parsed rows are kept on disk. It costs disk of

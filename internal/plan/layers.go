@@ -21,6 +21,9 @@ type Layers []int
 // have what embeds the columns in front, with an embedding's length of outputs for each
 // field, and one for a number.
 func LayersFor(j *job.Job, train *Manifest) Layers {
+	if j.Model.Dim == 0 && train.Earlier != nil && len(j.Model.Layers) > 0 { // the job cannot count the columns that are kept
+		return append(Layers{int(train.Columns)}, j.Model.Layers[1:]...)
+	}
 	if j.Model.Dim == 0 {
 		return j.Model.Layers
 	}

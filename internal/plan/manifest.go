@@ -78,9 +78,20 @@ type Manifest struct {
 	Transform json.RawMessage `json:",omitempty"`
 	// Fields are the features, by their columns, ascending; nil where nobody knows.
 	Fields []batch.Field `json:",omitempty"`
+	// Earlier is nil without a warm start.
+	Earlier *Earlier `json:",omitempty"`
 	// Bad are the positions of the rows that are set aside, ascending: they keep
 	// their place in the shards, and nobody reads them.
 	Bad []int64 `json:",omitempty"`
+}
+
+// Earlier is what a warm start keeps of the earlier model, beside columns and classes.
+type Earlier struct {
+	// Words are those of its vocabulary that the bags of words lack. Their columns follow
+	// those of Names.
+	Words []string `json:",omitempty"`
+	// Clip is its least and its greatest prediction, nil where it has no bounds.
+	Clip []float32 `json:",omitempty"`
 }
 
 // Label is one distinct label of a dataset.

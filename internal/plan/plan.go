@@ -96,7 +96,14 @@ func Clip(m *job.Model, train *Manifest) []float32 {
 	if m.Rank == 0 || m.Loss != "squared" || len(labels) == 0 || len(labels) > param.FewLabels {
 		return nil
 	}
-	return []float32{labels[0], labels[len(labels)-1]}
+	clip := []float32{labels[0], labels[len(labels)-1]}
+	if e := train.Earlier; e != nil { // a few new rows need not have all labels
+		if len(e.Clip) != 2 {
+			return nil
+		}
+		clip = []float32{min(clip[0], e.Clip[0]), max(clip[1], e.Clip[1])}
+	}
+	return clip
 }
 
 // Penalized returns the end of the keys that l2 is for.

@@ -15,6 +15,7 @@ import (
 	"parley/coordinator"
 	"parley/internal/artifact"
 	"parley/internal/comparison"
+	"parley/internal/job"
 	"parley/internal/keys"
 	"parley/internal/param"
 )
@@ -114,7 +115,7 @@ func (a *api) jobPage(w http.ResponseWriter, q *http.Request) {
 		return
 	}
 	p := a.page(q)
-	p.Job, p.Places, p.Spec, p.Result = j, placesOf(j.ID, s.Members), indented(j.Spec), resultOf(j)
+	p.Job, p.Places, p.Spec, p.Result = j, placesOf(j.ID, s.Members), indented(shortSpec(j.Spec)), resultOf(j)
 	for _, line := range slices.Backward(j.Events[max(0, len(j.Events)-showEvents):]) {
 		var e artifact.Event
 		if json.Unmarshal(line, &e) == nil { // what a newer coordinator adds is not for us
@@ -256,4 +257,12 @@ func (m Member) Heard() string {
 		return "late"
 	}
 	return "fresh"
+}
+
+// shortSpec returns a canonical job without what it carries of an earlier model.
+func shortSpec(spec []byte) []byte {
+	if j, err := job.Decode(spec); err == nil {
+		return j.WithoutEarlier().Canonical()
+	}
+	return spec
 }

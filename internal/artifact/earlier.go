@@ -1,0 +1,59 @@
+package artifact
+
+import (
+	"bytes"
+	"path/filepath"
+
+	"parley/internal/feature"
+	"parley/internal/param"
+)
+
+// Earlier describes the columns and labels of m for a warm start. The error is param.Corrupt for
+// files that were changed.
+func (m *Model) Earlier() (e *feature.Earlier, err error) {
+	sizes := m.Sizes()
+	e = &feature.Earlier{Columns: m.Columns, ZeroBased: m.ZeroBased, Labels: m.Labels, LabelNames: m.LabelNames, Clip: m.Clip,
+		FixedFields: sizes.Layers != nil && sizes.Factors > 0}
+	if hash := m.Files[TransformFile]; hash != "" {
+		if err := verifyFile(filepath.Join(m.dir, TransformFile), hash); err != nil {
+			return nil, param.Errorf(param.Corrupt, "%w", err)
+		}
+	}
+	if e.Transform, err = m.Transform(); err != nil || e.Transform != nil && !e.Transform.TakesSparse() {
+		return e, err
+	}
+	words, err := m.ColumnNames()
+	for _, word := range words {
+		e.Words = append(e.Words, string(word))
+	}
+	return e, err
+}
+
+// otherSuffix ends the name of the column that the rare values of a category share.
+const otherSuffix = "=(other)"
+
+// sourcesOf returns for each name the place of the earlier column that it begins as, or -1. A name
+// that is there twice, as that of a column and of a term, is matched in order. A new value of a
+// category begins as the column of the rare values, by which the earlier model predicted it.
+func sourcesOf(names, earlier [][]byte) []int32 {
+	first, next := make(map[string]int32, len(earlier)), make([]int32, len(earlier))
+	others := map[string]int32{} // by the name of the feature
+	for i := len(earlier) - 1; i >= 0; i-- {
+		next[i] = first[string(earlier[i])] - 1
+		first[string(earlier[i])] = int32(i) + 1 // so that 0 is none
+		if name, ok := bytes.CutSuffix(earlier[i], []byte(otherSuffix)); ok {
+			others[string(name)] = int32(i)
+		}
+	}
+	sources := make([]int32, len(names))
+	for j, name := range names {
+		if sources[j] = first[string(name)] - 1; sources[j] >= 0 {
+			first[string(name)] = next[sources[j]] + 1
+		} else if of, _, ok := bytes.Cut(name, []byte("=")); ok {
+			if i, ok := others[string(of)]; ok {
+				sources[j] = i
+			}
+		}
+	}
+	return sources
+}

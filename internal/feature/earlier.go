@@ -1,0 +1,100 @@
+package feature
+
+import (
+	"bytes"
+	"compress/flate"
+	"encoding/base64"
+	"encoding/json"
+	"io"
+	"strings"
+
+	"parley/internal/param"
+)
+
+// Earlier describes the columns and labels of the model that a warm start continues (model.init).
+// The command that submits the job packs it into the job, so that it reaches the coordinator and
+// the trainers, which need not see the model, and is there again when the job is resumed.
+type Earlier struct {
+	Transform *Transform `json:",omitempty"` // nil where rows were taken as they are
+	// Omitted says that Transform and Words were too large for a job, and are left out.
+	Omitted    bool `json:",omitempty"`
+	Columns    int64
+	ZeroBased  bool
+	Words      []string  `json:",omitempty"` // the vocabulary of bags of words
+	Labels     []float32 `json:",omitempty"` // of the classes, ascending
+	LabelNames []string  `json:",omitempty"` // of Labels, where labels are names
+	Clip       []float32 `json:",omitempty"` // least and greatest prediction
+	// FixedFields says that the model cannot take another field (see Transform.Fields).
+	FixedFields bool `json:",omitempty"`
+}
+
+// maxEarlier bounds the JSON that a packed Earlier unpacks to.
+const maxEarlier = 1 << 30
+
+// Pack returns e as compressed JSON in base64.
+func (e *Earlier) Pack() (string, error) {
+	text, err := json.Marshal(e)
+	if err != nil {
+		return "", err
+	}
+	var packed bytes.Buffer
+	w, _ := flate.NewWriter(&packed, flate.DefaultCompression) // the level is valid
+	_, _ = w.Write(text)                                       // to memory
+	_ = w.Close()
+	return base64.StdEncoding.EncodeToString(packed.Bytes()), nil
+}
+
+// UnpackEarlier is the inverse of Pack. It returns nil for the empty text of a job without a warm
+// start. The error is Corrupt.
+func UnpackEarlier(packed string) (*Earlier, error) {
+	if packed == "" {
+		return nil, nil
+	}
+	e := new(Earlier)
+	text := flate.NewReader(base64.NewDecoder(base64.StdEncoding, strings.NewReader(packed)))
+	if err := json.NewDecoder(io.LimitReader(text, maxEarlier)).Decode(e); err != nil {
+		return nil, param.Errorf(param.Corrupt, "the job's description of the earlier model is damaged: %v", err)
+	}
+	if n := len(e.LabelNames); n > 0 && n != len(e.Labels) || len(e.Clip) != 0 && len(e.Clip) != 2 || e.Columns < 0 || e.Columns > MaxColumns {
+		return nil, param.Errorf(param.Corrupt, "the job's description of the earlier model is inconsistent")
+	}
+	return e, nil
+}
+
+// Earlier returns the model that the Plan continues, nil without a warm start. The caller must
+// not change it.
+func (p *Plan) Earlier() *Earlier { return p.warm.Earlier }
+
+// Place returns where the earlier model's columns of sparse rows are among those of new rows, and
+// the earlier words that the new vocabulary lacks, whose columns follow those of its own. words
+// is that vocabulary, or nil for numbered features, which keep their ids.
+func (e *Earlier) Place(words []string, zeroBased bool) (column func(uint32) uint32, lacking []string) {
+	if words == nil || e.Words == nil {
+		if zeroBased && !e.ZeroBased {
+			return func(c uint32) uint32 { return c + 1 }, nil
+		}
+		return func(c uint32) uint32 { return c }, nil
+	}
+	index := indexOf(words, 1)
+	for _, word := range e.Words {
+		if _, ok := index[word]; !ok {
+			index[word], lacking = uint32(len(words)+len(lacking)), append(lacking, word)
+		}
+	}
+	return func(c uint32) uint32 { return index[e.Words[min(int(c), len(e.Words)-1)]] }, lacking
+}
+
+// Classes returns the names of the earlier model's classes if all of names are among them, so that
+// each class keeps its number. Otherwise, and for a nil Earlier, it returns names.
+func (e *Earlier) Classes(names []string) []string {
+	if e == nil || names == nil {
+		return names
+	}
+	known := indexOf(e.LabelNames, 1)
+	for _, name := range names {
+		if _, ok := known[name]; !ok {
+			return names
+		}
+	}
+	return e.LabelNames
+}

@@ -1,0 +1,234 @@
+package feature
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"parley/internal/param"
+	"parley/internal/text"
+)
+
+// warmStart is what a Plan takes over from an earlier model. Its zero value takes nothing.
+type warmStart struct {
+	*Earlier
+	blocks  []*block // of the earlier model, for the first features of the Plan
+	dropped []string // its features that the job or the data no longer has
+	// words and zeroBased are of the new rows, if these are sparse.
+	words     []string
+	zeroBased bool
+}
+
+// warmStart makes the features of the earlier model the first ones of the Plan, in their order.
+// Columns that the job leaves to the fit become the features that they were, whatever their
+// cells are like now.
+func (c *compiler) warmStart() {
+	e, err := UnpackEarlier(c.spec.Earlier)
+	if err != nil {
+		c.fault("model.init", "%v", err)
+	}
+	c.plan.warm = warmStart{Earlier: e, words: c.spec.Words, zeroBased: c.spec.ZeroBased}
+	if e == nil || e.Transform == nil || e.Transform.sparse || c.plan.sparse || len(c.faults) > 0 {
+		return
+	}
+	r, w := &c.plan.recipe, &c.plan.warm
+	listed, paths := r.Features, c.plan.paths
+	r.Features, c.plan.paths = nil, nil
+	unused := make(map[string]int, len(listed))
+	for i := range listed {
+		unused[listed[i].identity()] = i
+	}
+	free := c.freeColumns()
+	for k, was := range e.Transform.recipe.Features {
+		if i, ok := unused[was.identity()]; ok {
+			delete(unused, was.identity())
+			c.add(paths[i], c.continued(paths[i], listed[i], &was))
+		} else if was.readsOnly(free) {
+			c.add("model.init", was)
+		} else {
+			w.dropped = append(w.dropped, was.name())
+			continue
+		}
+		w.blocks = append(w.blocks, &e.Transform.blocks[k])
+	}
+	c.takeColumns()
+	for i := range listed {
+		if _, ok := unused[listed[i].identity()]; ok {
+			c.add(paths[i], listed[i])
+		}
+	}
+	r.linkBins()
+	r.Read = c.withStyles(e.Transform.recipe.Read)
+}
+
+// identity is the same for features whose columns have the same names.
+func (f *feature) identity() string {
+	id := string(f.Kind) + "\x00" + f.name()
+	for _, p := range f.Parts {
+		if id += "\x00"; p.Bins != nil {
+			id += "bins"
+		}
+	}
+	return id
+}
+
+// columns returns those of the data that a feature is made of.
+func (f *feature) columns() []string {
+	if len(f.Parts) == 0 {
+		return []string{f.Column}
+	}
+	names := make([]string, len(f.Parts))
+	for i, p := range f.Parts {
+		names[i] = cmp.Or(p.Column, p.Name) // bins have the name of their column
+	}
+	return names
+}
+
+// freeColumns returns the columns that the job leaves to the fit, with what data.read says of them.
+func (c *compiler) freeColumns() map[string]Reading {
+	free := map[string]Reading{}
+	for _, name := range c.plan.recipe.Auto {
+		free[name] = c.plan.recipe.Read[name]
+	}
+	return free
+}
+
+// readsOnly reports whether all columns of a feature are free, and may be read as it reads them.
+func (f *feature) readsOnly(free map[string]Reading) bool {
+	for i, name := range f.columns() {
+		r, ok := free[name]
+		switch {
+		case !ok || r == AsNothing:
+			return false
+		case r == Undecided:
+		case len(f.Parts) == 0 || f.Parts[i].Bins != nil:
+			ok = r.IsNumber()
+		case f.Parts[i].Time != "":
+			ok = r.IsTime()
+		default:
+			ok = r == AsNames
+		}
+		if !ok {
+			return false
+		}
+	}
+	return true
+}
+
+// takeColumns takes the columns of the features away from those that are left to the fit.
+func (c *compiler) takeColumns() {
+	r, taken := &c.plan.recipe, map[string]bool{}
+	for i := range r.Features {
+		for _, name := range r.Features[i].columns() {
+			taken[name] = true
+		}
+	}
+	r.Auto = slices.DeleteFunc(r.Auto, func(name string) bool { return taken[name] })
+}
+
+// continued returns a feature that the job lists, in the units that the earlier weights are of.
+func (c *compiler) continued(path string, f feature, was *feature) feature {
+	if f.Scale != was.Scale || f.Bins != was.Bins || !slices.Equal(f.Logs, was.Logs) {
+		c.fault(path, "the model of model.init has %s with another scale, transform or bins: give the job the same, or another model", f.name())
+	}
+	f.Standardize = was.Standardize
+	return f
+}
+
+// linkBins points the parts of combinations to their bins again, after features have moved.
+func (r *recipe) linkBins() {
+	for i := range r.Features {
+		parts := slices.Clone(r.Features[i].Parts)
+		for j, p := range parts {
+			if p.Bins != nil {
+				at := slices.IndexFunc(r.Features, func(f feature) bool { return f.Kind == binned && f.Column == p.Name })
+				parts[j].Bins = &at
+			}
+		}
+		r.Features[i].Parts = parts
+	}
+}
+
+// withStyles returns the readings of the Plan, and for its other columns of text the earlier
+// styles: a few new rows may not tell whether 01/02/2024 begins with the day.
+func (c *compiler) withStyles(earlier map[string]Reading) map[string]Reading {
+	read := styles(earlier, c.plan.recipe.needs())
+	if read == nil {
+		return c.plan.recipe.Read
+	}
+	for name := range read {
+		if kind := c.spec.Kinds[name]; kind == AsNumber || kind == AsTime {
+			delete(read, name)
+		}
+	}
+	for name, r := range c.plan.recipe.Read {
+		read[name] = r
+	}
+	return read
+}
+
+// continues reports whether feature i has a block of the earlier model.
+func (w *warmStart) continues(i int) bool { return i < len(w.blocks) }
+
+// continueNumbers returns the earlier block of numbers or bins. It gets a column that marks
+// missing numbers if the new rows are the first to have some.
+func (f *Fit) continueNumbers(i int) block {
+	w := &f.plan.warm
+	b := *w.blocks[i]
+	b.Indicator = b.Indicator || f.features[i].moments.missing > 0 && !w.FixedFields
+	return b
+}
+
+// continueNames makes the block of a category of the earlier names and of the new ones in d that
+// are frequent enough.
+func (f *Fit) continueNames(t *Transform, i int, d *dictionary) {
+	was, spec, b := f.plan.warm.blocks[i], &t.recipe.Features[i], &t.blocks[i]
+	parts, fresh := len(spec.Parts), newDictionary(maxNames)
+	for k, name := range d.names {
+		_, known := was.index[name]
+		if usual := spelt(nil, []byte(name)); !known && usual != nil {
+			_, known = was.spelt[string(usual)]
+		}
+		if !known {
+			fresh.insert(name, d.counts[k])
+		}
+	}
+	b.choose(&fresh, parts, spec.MinCount)
+	all := slices.Collect(slices.Chunk(slices.Concat(was.Values, b.Values), parts))
+	slices.SortFunc(all, slices.Compare)
+	b.Values, b.Other = slices.Concat(all...), b.Other || was.Other
+}
+
+// finishTerms returns the terms of the rows, together with those of the earlier model.
+func (f *Fit) finishTerms() (*text.Vectorizer, error) {
+	w := &f.plan.warm
+	if w.Earlier == nil || w.Transform == nil || w.Transform.terms == nil {
+		return f.terms.Finish()
+	}
+	column, _ := w.Place(w.words, w.zeroBased)
+	return f.terms.Extend(w.Transform.terms, column)
+}
+
+// Warnings tell what the Transform loses of the labels or of an earlier model.
+func (f *Fit) Warnings() []param.Warning { return f.plan.warm.warnings() }
+
+// warnings tell what of the earlier model is not kept.
+func (w *warmStart) warnings() (all []param.Warning) {
+	if len(w.dropped) > 0 {
+		all = append(all, param.Warningf("init_features_dropped", "the model of model.init has features that the data or the job now lacks, and their weights are dropped: %s: to keep them, give the data these columns and the job the same data.features",
+			someOf(w.dropped)))
+	}
+	if w.Earlier != nil && w.Omitted {
+		all = append(all, param.Warningf("init_too_large", "the dictionaries of the model of model.init are too large to send with a job, so columns, means and idf are those of the new data alone: train both models with data.hash"))
+	}
+	return all
+}
+
+// someOf lists the first of some names.
+func someOf(names []string) string {
+	const shown = 5
+	if len(names) > shown {
+		return strings.Join(names[:shown], ", ") + ", ..."
+	}
+	return strings.Join(names, ", ")
+}
