@@ -155,21 +155,24 @@ const (
 
 // Dataset is an opened dataset. Open returns one, and Close releases its files.
 type Dataset struct {
-	source   Source
-	options  Options
-	format   *format
-	files    []*file
-	names    []string // of the raw columns, nil for formats without
-	keyNames []string // of key=value folders
-	keys     int      // how many of names they are; the last ones
-	plan     *feature.Plan
-	lake     *lakeTable                               // nil where the data is files
-	unpacked unpacked                                 // what the files were before they became text
-	kinds    map[string]string                        // what typed files say of their columns, as in plan.Manifest
-	classes  []string                                 // of a file of labels that are names
-	number   func(dst, label []byte) ([]byte, string) // of a label of a file of its own, nil where it is one
-	sizes    sizes
-	mu       struct {
+	source    Source
+	options   Options
+	format    *format
+	files     []*file
+	names     []string // of the raw columns, nil for formats without
+	keyNames  []string // of key=value folders
+	keys      int      // how many of names they are; the last ones
+	plan      *feature.Plan
+	lake      *lakeTable                               // nil where the data is files
+	unpacked  unpacked                                 // what the files were before they became text
+	kinds     map[string]string                        // what typed files say of their columns, as in plan.Manifest
+	classes   []string                                 // of a file of labels that are names
+	number    func(dst, label []byte) ([]byte, string) // of a label of a file of its own, nil where it is one
+	arrays    bool                                     // the elements of arrays in jsonl are columns
+	ffm       bool                                     // some files are of libffm
+	sharedIDs bool                                     // whose fields use the same ids
+	sizes     sizes
+	mu        struct {
 		sync.Mutex
 		manifest *plan.Manifest // never changed, only replaced, the view with it:
 		view     *view          // a load that is under way may end into the old one
@@ -253,7 +256,7 @@ func (d *Dataset) prepare(ctx context.Context) (err error) {
 		return nil
 	}
 	if d.plan, err = finding.Compile(d.source.Spec, d.names, d.format.sparse, d.hashed() > 0); err != nil {
-		return param.Errorf(param.Invalid, "%s: %w%s", d.source.Path, err, d.unpacked.hint())
+		return param.Errorf(param.Invalid, "%s: %w%s", d.source.Path, err, d.unpacked.hint()+d.unreadHint())
 	}
 	return nil
 }

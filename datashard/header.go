@@ -65,6 +65,11 @@ func (d *Dataset) readHeaders(ctx context.Context) error {
 	if first == nil && d.format.quotes {
 		return noRows(d.files[0].path)
 	}
+	if d.format.name == "jsonl" && d.rules() > 3 {
+		if err := d.readFields(ctx); err != nil {
+			return err
+		}
+	}
 	if d.format.name == "jsonl" && len(d.names) == 0 {
 		return d.noFields(&buffer)
 	}

@@ -19,11 +19,7 @@ type stamp struct {
 // scanOnce is scan for files that were not scanned before, or have changed: else it
 // returns the manifest of that time.
 func (d *Dataset) scanOnce(scan func() (*plan.Manifest, error)) (*plan.Manifest, error) {
-	key, changed := d.stamped()
-	if key == "" {
-		return scan()
-	}
-	text, keep := d.options.Blocks.Recall(key, changed)
+	text, keep := d.recall("scan")
 	m := new(plan.Manifest)
 	if text != nil && json.Unmarshal(text, m) == nil && len(m.Files) == len(d.files) && d.check(m) == nil {
 		return m, nil
@@ -38,9 +34,18 @@ func (d *Dataset) scanOnce(scan func() (*plan.Manifest, error)) (*plan.Manifest,
 	return m, nil
 }
 
-// stamped returns a key of all that the manifest of a scan depends on, and when the last of
-// the files was changed. There is none if a file has no stamp, or nobody would keep it.
-func (d *Dataset) stamped() (key string, changed time.Time) {
+// recall returns what is kept of the files under a name, as Blocks.Recall does.
+func (d *Dataset) recall(what string) (text []byte, keep func(text []byte)) {
+	key, changed := d.stamped(what)
+	if key == "" {
+		return nil, nil
+	}
+	return d.options.Blocks.Recall(key, changed)
+}
+
+// stamped returns a key of all that the result of a pass over the files depends on, and when the
+// last of them was changed. There is none if a file has no stamp, or nobody would keep it.
+func (d *Dataset) stamped(what string) (key string, changed time.Time) {
 	if d.options.Blocks == nil {
 		return "", changed
 	}
@@ -61,9 +66,10 @@ func (d *Dataset) stamped() (key string, changed time.Time) {
 	}
 	key, _ = keyOf(struct { // none of a transform that is no JSON, which Use refuses
 		Generation int
+		What       string
 		Source     Source
 		Names      []string
 		Files      []named
-	}{generation, d.source, d.names, files})
+	}{generation, what, d.source, d.names, files})
 	return key, changed
 }

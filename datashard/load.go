@@ -75,7 +75,7 @@ func (d *Dataset) newView(m *plan.Manifest) (*view, error) {
 	v.key = d.blockKey(m, v.together)
 	r := d.newReader()
 	if err := r.bind(v); err != nil {
-		return nil, fmt.Errorf("%s: %w", d.source.Path, err)
+		return nil, fmt.Errorf("%s: %w%s", d.source.Path, err, d.unreadHint())
 	}
 	v.readers.Put(r)
 	v.readers.New = func() any {
@@ -147,15 +147,16 @@ type layout struct {
 	Rows  int64
 	Order []int
 	Keys  []string
+	Zones map[string]string `json:",omitempty"`
 }
 
 // layout returns the layouts of the files, nil where the text says all.
 func (d *Dataset) layout(m *plan.Manifest) (all []layout) {
-	if !slices.ContainsFunc(d.files, func(f *file) bool { return f.order != nil || len(f.keys) > 0 }) {
+	if !slices.ContainsFunc(d.files, func(f *file) bool { return f.order != nil || len(f.keys) > 0 || len(f.unpacked.zones) > 0 }) {
 		return nil
 	}
 	for i, f := range d.files {
-		all = append(all, layout{m.Files[i].Rows, f.order, f.keys})
+		all = append(all, layout{m.Files[i].Rows, f.order, f.keys, f.unpacked.zones})
 	}
 	return all
 }

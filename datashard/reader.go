@@ -17,6 +17,7 @@ import (
 type reader struct {
 	d        *Dataset
 	manifest *plan.Manifest // nil in a scan
+	names    []string       // of the dataset's columns, then of those that a model reads and it lacks
 	libsvm   libsvm.Parser
 	vw       vw.Parser
 	csv      csv.Parser
@@ -30,13 +31,14 @@ type reader struct {
 
 // newReader returns a reader. What it parses into model rows needs bind too.
 func (d *Dataset) newReader() *reader {
-	r := &reader{d: d}
+	r := &reader{d: d, names: d.names}
 	r.libsvm = libsvm.Parser{Unlabeled: d.source.Unlabeled, Weighted: d.unpacked.weighted}
 	if d.format.name == "libsvm" && d.source.Spec.Hash != nil {
 		r.libsvm.HashBits = d.source.Spec.Hash.Bits
 	}
 	r.vw = vw.Parser{Bits: d.vwBits(), Unlabeled: d.source.Unlabeled, Skips: !d.source.Unlabeled && d.source.Spec.Rules > 1}
 	r.csv = csv.Parser{Named: len(d.source.Columns) > 0, Written: d.unpacked.format == "csv"}
+	r.jsonl.Arrays = d.arrays
 	r.jsonl.MarksPlain = d.source.Fitted != nil // the model may know a column with decimal commas
 	return r
 }
@@ -61,7 +63,8 @@ func (r *reader) bind(v *view) error {
 	if v.transform == nil {
 		return nil
 	}
-	names := r.d.names
+	r.names = r.d.withRare(v.transform)
+	names := r.names
 	if r.d.format.sparse {
 		names = nil
 	}
@@ -96,7 +99,7 @@ func (r *reader) cells(run run, want []int) {
 		own, keys := r.split(want)
 		r.jsonl.Want = r.jsonl.Want[:0]
 		for _, i := range own {
-			r.jsonl.Want = append(r.jsonl.Want, r.d.names[i])
+			r.jsonl.Want = append(r.jsonl.Want, r.names[i])
 		}
 		r.jsonl.Parse(&r.table, &r.at, run.text)
 		r.addKeys(run, want, keys)
@@ -117,6 +120,9 @@ func (r *reader) cells(run run, want []int) {
 		r.csv.Parse(&r.table, &r.at, run.text)
 		r.number(&r.at)
 		r.addKeys(run, want, others)
+		for i, column := range want {
+			r.table.Columns[i].Zone = run.file.unpacked.zones[r.names[column]]
+		}
 	}
 }
 
@@ -136,7 +142,7 @@ func (r *reader) number(at *table.Places) {
 // keys of folders.
 func (r *reader) split(want []int) (own []int, keys bool) {
 	for _, i := range want {
-		if i < len(r.d.names)-r.d.keys {
+		if i < len(r.d.names)-r.d.keys || i >= len(r.d.names) {
 			own = append(own, i)
 		} else {
 			keys = true
@@ -158,7 +164,7 @@ func (r *reader) addKeys(run run, want []int, keys bool) {
 			columns = append(columns, noCells(r.table.Rows))
 			continue
 		}
-		if i < fromFile {
+		if i < fromFile || i >= len(r.d.names) {
 			columns, own = append(columns, own[0]), own[1:]
 			continue
 		}

@@ -10,12 +10,14 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"parley/datashard/csv"
 	"parley/datashard/jsonl"
+	"parley/datashard/libsvm"
 )
 
 // recode returns a text file as UTF-8 with \n at the end of lines, if its beginning shows
-// that it is UTF-16, has other line ends, or has JSON objects that are not one a line. It returns the file itself if it is as it should
-// be. The new file replaces the old one, which is closed.
+// that it is UTF-16, has other line ends, has JSON objects that are not one a line, is of libffm, or
+// has "::" between its cells. It returns the file itself if it is as it should be. The new file replaces the old one, which is closed.
 func (d *Dataset) recode(ctx context.Context, f *file, head []byte, memory *budget) (*file, error) {
 	var change func(to *bufio.Writer, from *bufio.Reader) error
 	if order := wide(head); order != nil {
@@ -24,6 +26,10 @@ func (d *Dataset) recode(ctx context.Context, f *file, head []byte, memory *budg
 		change = jsonl.Lines
 	} else if oddLineEnds(head, d.format.quotes) {
 		change = endLines
+	} else if text := bytes.TrimPrefix(head, byteOrderMark); d.format.name == "libsvm" && libsvm.IsFFM(text) {
+		change, d.ffm, d.sharedIDs = libsvm.WithoutFields, true, d.sharedIDs || libsvm.SharesIDs(text)
+	} else if d.format.name == "csv" && csv.HasColons(text, len(d.source.Columns)) {
+		change = csv.FromColons
 	} else {
 		return f, nil
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"hash/crc32"
 
+	"parley/internal/feature"
 	"parley/internal/finding"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -154,7 +155,7 @@ func (p *scan) manifest() (*plan.Manifest, error) {
 	}
 	d := p.d
 	m := &plan.Manifest{
-		Rows: p.rows, ZeroBased: p.zero || d.unpacked.zeroBased, SHA256: p.sum.sum(), Names: d.names,
+		Rows: p.rows, ZeroBased: p.zero || d.unpacked.zeroBased || d.ffm, FFM: d.ffm, SHA256: p.sum.sum(), Names: d.names,
 		Sparse: d.format.sparse, Hashed: d.hashed() > 0, Columns: max(d.hashed(), d.unpacked.columns), Pixels: d.unpacked.pixels,
 		Unlabelled: p.unlabelled, Shards: cutShards(p.rows, p.spans[:len(d.files)], &p.marks),
 	}
@@ -168,7 +169,7 @@ func (p *scan) manifest() (*plan.Manifest, error) {
 	if d.plan != nil && d.plan.Earlier() != nil { // new rows may lack the id 0, and hashes are of ids as they are
 		m.ZeroBased = d.plan.Earlier().ZeroBased || m.ZeroBased && !m.Hashed
 	}
-	m.Classes = d.classes
+	m.Classes, m.Warnings = d.classes, d.warnings()
 	if d.lake != nil {
 		m.Table = d.lake.about()
 	}
@@ -184,4 +185,12 @@ func (p *scan) manifest() (*plan.Manifest, error) {
 		}
 	}
 	return m, d.check(m)
+}
+
+// warnings tell of what the files have and the rows do not.
+func (d *Dataset) warnings() (all []param.Warning) {
+	if d.sharedIDs {
+		all = append(all, param.Warning{Code: "shared_feature_ids", Message: d.source.Path + ": the fields of its libffm rows use the same feature ids, and fields are not read, so such features are taken for one: give the features of each field ids of their own"})
+	}
+	return append(all, feature.Unread(d.source.Path, d.kinds)...)
 }

@@ -36,6 +36,7 @@ type unpacked struct {
 	unread    []string          // columns of types that cannot be read, and the types
 	kinds     map[string]string // of the columns of a table, as in plan.Manifest
 	types     map[string]string // of the columns of a table, in the words of its format
+	zones     map[string]string // of its columns of times, as in table.Column
 }
 
 // unpacker writes the rows of a file as text. The spool reads nothing back, so
@@ -220,10 +221,13 @@ type columns interface {
 }
 
 func (d *Dataset) unpackColumns(ctx context.Context, c columns, path string, to io.Writer) (unpacked, error) {
-	u := unpacked{format: "csv", kinds: map[string]string{}, types: map[string]string{}}
+	u := unpacked{format: "csv", kinds: map[string]string{}, types: map[string]string{}, zones: map[string]string{}}
 	for _, f := range c.Schema().Fields {
 		u.schema = append(u.schema, f.Name)
 		u.types[f.Name] = f.Type
+		if zone := f.Zone(); zone != "" {
+			u.zones[f.Name] = zone
+		}
 		if u.kinds[f.Name] = string(kindOf(f)); slices.Contains(c.Schema().Cells, f.Name) {
 			u.kinds[f.Name] = string(feature.Undecided)
 		}

@@ -52,6 +52,7 @@ func (r *Rows) put(i int, c Cell) {
 	r.keep(c.Text)
 	column.Start, column.End = append(column.Start[:row], uint32(start)), append(column.End[:row], uint32(len(r.text)))
 	column.Missing, column.Plain = append(column.Missing[:row], c.Missing), append(column.Plain[:row], c.Plain)
+	column.Zone = c.Zone
 }
 
 func (r *Rows) endFields() {

@@ -17,6 +17,8 @@ type Cell struct {
 	Missing bool
 	// Plain says that the text is a number as programs write them, whatever the training data was like.
 	Plain bool
+	// Zone is that of a time of a typed file, as in table.Column. It is the same in all rows.
+	Zone string
 }
 
 // Float returns the cell of a number of 32 or 64 bits, in the memory of room. NaN is missing.
@@ -197,7 +199,7 @@ func (r *Rows) Last() (*batch.CSR, error) {
 		return nil, param.Errorf(param.Invalid, "there are no rows: send at least one")
 	}
 	for i, last := range r.fields.last {
-		if in := &r.schema.Inputs[i]; last == 0 && !in.Optional {
+		if in := &r.schema.Inputs[i]; last == 0 && !in.Optional && !in.Rare {
 			return nil, param.Errorf(param.Invalid, "no row has the field %q: add it, with null if it has no value%s", in.Name, r.unread())
 		}
 	}

@@ -108,6 +108,9 @@ func (r *Rows) line(c Cell) {
 	case len(text) > 0 && text[0] == '#':
 		r.Refuse("field %q is a comment: give %s", FeaturesField, r.example())
 	}
+	if !r.schema.vw && libsvm.IsFFM(text) {
+		text = libsvm.AppendWithoutFields(nil, text)
+	}
 	r.keep(text)
 }
 

@@ -51,7 +51,7 @@ to DST (a file or an s3:// URL). The suffix of DST chooses the format: .svm .vw 
 
 Named columns keep their types: numbers, dates, times and truth values are such in Arrow and Parquet files,
 and names stay text. Training on the new file gives the same model.
-Of jsonl, only fields that occur in the first MiB are kept, as in training. Rows of libsvm, vw, uci-bow
+Of jsonl, nested fields and arrays of numbers become columns, as in training. Rows of libsvm, vw, uci-bow
 and idx keep their columns; in csv, tsv and jsonl these are called c0, c1 and so on.
 
 SRC may also be a store such as postgres://HOST/DATABASE, with --table or --query. --parts N makes a folder
@@ -243,6 +243,9 @@ func tellConversion(r *convert.Result, to convert.Target, took time.Duration) {
 	fmt.Fprintf(os.Stderr, "%s: %d rows of %d columns in %.1f s (%.0f MB/s of text)\n", to.Name, r.Rows, r.Columns, seconds, float64(r.Bytes)/1e6/seconds)
 	if r.Left > 0 {
 		fmt.Fprintf(os.Stderr, "%d bad rows were left out, as data.quality.max_bad_rows allows\n", r.Left)
+	}
+	for _, d := range r.Unread {
+		fmt.Fprintf(os.Stderr, "field %s was left out: %s\n", d.Column, d.Why)
 	}
 	if r.Unknown > 0 {
 		fmt.Fprintf(os.Stderr, "%d values in columns beyond the model's %d were left out\n", r.Unknown, r.Columns)

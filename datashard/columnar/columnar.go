@@ -58,6 +58,8 @@ type Field struct {
 	Vector bool
 	// ID is the number of a column that table formats write into Parquet files, 0 without one.
 	ID int
+
+	zone string // of times, where the type does not say it
 }
 
 const (

@@ -64,6 +64,7 @@ func openParquet(f *File) error {
 		}
 		f.rows += group.NumRows
 	}
+	f.markZones(s.meta.lookup)
 	f.finish(types, s.meta.lookup)
 	s.finishWide()
 	return nil

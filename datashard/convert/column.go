@@ -124,8 +124,8 @@ func (s *seen) decide(name string, kind feature.Reading, typed string) column {
 		kind = feature.AsTime
 	}
 	reading := l.Decide(kind, feature.Names{})
-	if l.Values() == 0 && kind != feature.Undecided {
-		reading = kind // the column has a type, though no values
+	if l.Values() == 0 && kind != feature.Undecided || kind == feature.AsNames {
+		reading = kind // the column keeps its type, though it has no values, or texts that can be parsed
 	}
 	out := column{field: columnar.Field{Name: name, Kind: table.Number}, reading: reading, cells: text.cells}
 	switch {

@@ -21,6 +21,7 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/columnar"
+	"parley/internal/feature"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -54,6 +55,8 @@ type Result struct {
 	Signed bool
 	// Names are those of the columns of sparse rows, or nil.
 	Names []string
+	// Unread are the fields of JSON that were left out, and why.
+	Unread []feature.Decision
 	// Schema has the columns of the files of RunParts.
 	Schema columnar.Schema
 }
@@ -116,7 +119,7 @@ type conversion struct {
 
 // begin takes up the manifest of the rows.
 func (c *conversion) begin(m *plan.Manifest) {
-	c.manifest = m
+	c.manifest, c.result.Unread = m, c.d.Unread(m.Rows)
 	for _, f := range m.Files {
 		c.result.Bytes += f.Bytes
 	}

@@ -17,6 +17,8 @@ const (
 // has its place. Lines that are not JSON objects, keys of more than 1,000 bytes and
 // fields that have no name do not count. text may begin with a byte order mark, and
 // its last line may lack the newline.
+//
+// These are the columns by the rules before version 4. Later ones take those of a Schema.
 func Fields(text []byte) []string {
 	f := &fieldList{seen: make(map[string]sight)}
 	text = bytes.TrimPrefix(text, byteOrderMark)

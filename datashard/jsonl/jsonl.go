@@ -2,15 +2,15 @@
 // docs/formats/jsonl.md has the format.
 //
 // The main type is Parser. It puts the fields that its caller needs into the columns of a
-// table.Batch. It checks the whole line, but builds no values. Fields lists the fields of
-// a text. AppendString, AppendNumber and similar functions write an object. datashard
+// table.Batch. It checks the whole line, but builds no values. A Schema collects the fields
+// of texts. AppendString, AppendNumber and similar functions write an object. datashard
 // calls this package with texts of whole lines. Cells stay text here. Others turn them
 // into numbers.
 //
 // A field has the name of its key. In a nested object it has the names of all keys on the
 // way to it, with dots between them: "user.age" is age in the object user. If the line
-// itself has a key "user.age", that one is the field. Two kinds of values have no name:
-// those of keys with a dot in nested objects, and those in arrays.
+// itself has a key "user.age", that one is the field. The elements of an array have
+// their position for a key: "scores.0". The values of keys with a dot in nested objects have no name.
 //
 // All functions are pure. Only one goroutine at a time may use a Parser.
 package jsonl

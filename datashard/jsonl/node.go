@@ -2,6 +2,7 @@ package jsonl
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -10,6 +11,7 @@ type node struct {
 	p      *Parser
 	name   string // with the keys before it
 	kids   map[string]*node
+	items  []*node // the kids that are elements of an array, by their position
 	leaves []leaf
 	seen   uint64
 }
@@ -52,6 +54,10 @@ func (n *node) kid(key string) *node {
 		k.name = n.name + "." + key
 	}
 	n.kids[key] = k
+	if i, err := strconv.Atoi(key); n.p.Arrays && err == nil && 0 <= i && i < maxFields && strconv.Itoa(i) == key {
+		n.items = append(n.items, make([]*node, max(0, i+1-len(n.items)))...)
+		n.items[i] = k
+	}
 	return k
 }
 
@@ -93,6 +99,15 @@ func (n *node) value(s *scanner, depth int) bool {
 		}
 	case '[':
 		c.kind = array
+		if n.items != nil {
+			n.note(c)
+			return s.elements(depth+1, func(i int) bool {
+				if i < len(n.items) && n.items[i] != nil {
+					return n.items[i].value(s, depth+1)
+				}
+				return s.value(depth+1, nil)
+			})
+		}
 	case 'n':
 		c.kind = none
 	default:

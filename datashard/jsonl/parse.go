@@ -14,6 +14,8 @@ type Parser struct {
 	Want []string // names of fields: column i of a batch is field Want[i]
 	// MarksPlain has the cells marked that are no strings (table.Column.Plain).
 	MarksPlain bool
+	// Arrays gives the elements of arrays names: "a.0" is the first one of a.
+	Arrays bool
 
 	built []string // Want as root has it
 	root  *node

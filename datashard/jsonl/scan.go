@@ -39,7 +39,7 @@ func (s *scanner) value(depth int, m members) bool {
 	case '{':
 		return s.object(depth+1, m)
 	case '[':
-		return s.array(depth + 1)
+		return s.elements(depth+1, func(int) bool { return s.value(depth+1, nil) })
 	case '"':
 		_, _, _, ok := s.quoted()
 		return ok
@@ -95,7 +95,8 @@ func (s *scanner) object(depth int, m members) bool {
 	}
 }
 
-func (s *scanner) array(depth int) bool {
+// elements walks through an array, and leaves each of its elements to a function.
+func (s *scanner) elements(depth int, each func(i int) bool) bool {
 	if !s.open(depth) {
 		return false
 	}
@@ -103,8 +104,8 @@ func (s *scanner) array(depth int) bool {
 		s.i++
 		return true
 	}
-	for {
-		if !s.value(depth, nil) {
+	for i := 0; ; i++ {
+		if !each(i) {
 			return false
 		}
 		if more, ok := s.next(']', ", or ]"); !more {

@@ -23,6 +23,9 @@ func (p *Parser) explain(line []byte) (code, reason string) {
 	if len(tokens) == 0 {
 		return "row", "is not a row" // not reached: such a line is blank
 	}
+	if strings.Contains(tokens[0], "::") {
+		return "label", `has "::" between its cells, as the tables of MovieLens have: give the format csv, and name the columns`
+	}
 	if labelled := !strings.Contains(tokens[0], ":"); labelled {
 		if reason := explainNumber("label", tokens[0]); reason != "" {
 			return "label", reason
@@ -52,6 +55,9 @@ func (p *Parser) explainFeature(token string, seen map[int64]bool) (int64, strin
 		return 0, fmt.Sprintf("feature %s has no colon: write id:value", table.Quote(token))
 	case !isDigits.MatchString(name):
 		return 0, fmt.Sprintf("feature %s has no id: write id:value, the id a whole number", table.Quote(token))
+	}
+	if id, _, twice := strings.Cut(value, ":"); twice && isDigits.MatchString(id) {
+		return 0, fmt.Sprintf("feature %s has a field as in libffm (field:id:value), but not all features do: write all of them in one way", table.Quote(token))
 	}
 	id, err := strconv.ParseInt(name, 10, 64)
 	switch {

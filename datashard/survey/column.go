@@ -122,7 +122,7 @@ func (c *column) addCells(cells *table.Column, skip []bool) {
 		case cells.IsMissing(i):
 			c.missing++
 		default:
-			c.add(cells.Cell(i))
+			c.add(feature.LocalTime(cells.Cell(i), cells.Zone))
 		}
 	}
 }
@@ -211,6 +211,9 @@ func (c *column) finish() Column {
 	fits.rows -= out.strays
 	out.Type = c.kind(&fits, out.Distinct, names)
 	c.describe(&out, &all)
+	if c.reading.IsTime() && out.Type == Time {
+		out.decision.NoteRange(int64(out.Numbers.Min), int64(out.Numbers.Max))
+	}
 	return out
 }
 

@@ -128,20 +128,11 @@ func (c *Column) longTail() bool {
 
 const day = 24 * 60 * 60
 
-// time makes categories of the parts of a time that can tell something of other
+// time makes features of the parts of a time that can tell something of other
 // times.
-func (d *draft) time(c *Column) (feature, note string) {
-	var parts []string
+func (d *draft) time(c *Column) (made, note string) {
 	span := c.Numbers.Max - c.Numbers.Min
-	if c.Times.Clock {
-		parts = append(parts, "hour")
-	}
-	if span >= 6*day {
-		parts = append(parts, "weekday")
-	}
-	if span >= 330*day {
-		parts = append(parts, "month")
-	}
+	parts := feature.ClockParts(int64(c.Numbers.Min), int64(c.Numbers.Max), c.Times.Clock)
 	note = fmt.Sprintf("%s to %s", c.Times.First, c.Times.Last)
 	if len(parts) == 0 {
 		return "", note + ": too short a time to tell weekdays apart"

@@ -116,6 +116,9 @@ func Take(ctx context.Context, source datashard.Source, options datashard.Option
 		s.Bytes += f.Bytes
 	}
 	if d.Sparse() {
+		if m.FFM {
+			s.Decisions = append(s.Decisions, feature.WithoutFields(m.Rows))
+		}
 		err = s.takeSparse(ctx, d, m)
 	} else {
 		err = s.takeColumns(ctx, d)
@@ -195,6 +198,7 @@ func (s *Survey) takeColumns(ctx context.Context, d *datashard.Dataset) error {
 			s.Decisions = append(s.Decisions, *d)
 		}
 	}
+	s.Decisions = append(s.Decisions, d.Unread(s.Rows)...)
 	s.folders = d.FolderKeys()
 	return nil
 }

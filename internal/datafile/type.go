@@ -150,7 +150,7 @@ func looksLikeJSON(head []byte) bool {
 }
 
 // looksLikeTable reports whether a text begins with lines of cells: at least three lines with as
-// many commas, tabs or semicolons each, and no pair of libsvm such as 3:0.5.
+// many commas, tabs, semicolons or "::" each, and no pair of libsvm such as 3:0.5.
 func looksLikeTable(head []byte) bool {
 	var lines [][]byte
 	for line := range bytes.Lines(head[:bytes.LastIndexByte(head, '\n')+1]) {
@@ -161,7 +161,7 @@ func looksLikeTable(head []byte) bool {
 	if len(lines) < 3 || slices.ContainsFunc(bytes.Fields(lines[0]), isPair) || isBinary(head) {
 		return false
 	}
-	return slices.ContainsFunc([]string{",", "\t", ";"}, func(separator string) bool {
+	return slices.ContainsFunc([]string{",", "\t", ";", "::"}, func(separator string) bool {
 		n := bytes.Count(lines[0], []byte(separator))
 		return n > 0 && !slices.ContainsFunc(lines, func(line []byte) bool { return bytes.Count(line, []byte(separator)) != n })
 	})

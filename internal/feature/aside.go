@@ -1,10 +1,25 @@
 package feature
 
+import (
+	"fmt"
+
+	"parley/internal/param"
+)
+
 // Kinds of columns in typed files that are no features unless a job names them.
 const (
 	OfBytes Reading = "bytes"
 	OfIndex Reading = "index"
 	OfLists Reading = "lists" // and other types that are not read
+)
+
+// Kinds of fields of JSON that are no columns.
+const (
+	OfArrays       Reading = "arrays"
+	OfUnevenArrays Reading = "uneven arrays"
+	OfLongArrays   Reading = "long arrays"
+	OfNameless     Reading = "nameless"
+	OfTooMany      Reading = "too many" // the first field for which there is no room
 )
 
 // whyAside says why a column of such a kind is no feature, or "" for other kinds.
@@ -16,6 +31,16 @@ func (r Reading) whyAside() string {
 		return "pandas made it of the labels of its rows: it is no feature"
 	case OfLists:
 		return "its type is not read: it is no feature"
+	case OfArrays:
+		return "its values are arrays of other things than numbers: write the elements as fields, or as one text"
+	case OfUnevenArrays:
+		return "its arrays differ in length: give all of them the same, with null for a missing number"
+	case OfLongArrays:
+		return "its arrays have more than 4096 numbers, or more than fit into 10000 columns: write the rows as libsvm"
+	case OfNameless:
+		return "its key is empty, longer than 1000 bytes, or has a dot where a nested key may be meant: rename it"
+	case OfTooMany:
+		return "there are 10000 fields at most, so it and all that appear after it are left out: write the rows as libsvm or vw"
 	}
 	return ""
 }
@@ -27,4 +52,22 @@ func Aside(column string, kind Reading, rows int64) *Decision {
 		return nil
 	}
 	return &Decision{Column: column, As: AsNothing, Rows: rows, Why: kind.whyAside()}
+}
+
+// Unread warns of the first field of each kind that would be a feature if it were not beyond a
+// limit. kinds are those of the dataset at a path, as in plan.Manifest.
+func Unread(path string, kinds map[string]string) (all []param.Warning) {
+	told := map[Reading]bool{}
+	for _, name := range sortedKeys(kinds) {
+		if kind := Reading(kinds[name]); !told[kind] && (kind == OfLongArrays || kind == OfNameless || kind == OfTooMany) {
+			told[kind] = true
+			all = append(all, param.Warning{Code: "field_not_read", Message: fmt.Sprintf("%s: field %s is not read: %s", path, name, kind.whyAside())})
+		}
+	}
+	return all
+}
+
+// WithoutFields returns the decision about rows of libffm.
+func WithoutFields(rows int64) Decision {
+	return Decision{Column: "field", As: AsNothing, Rows: rows, Why: "the rows are those of libffm, field:id:value: ids and values are read as in libsvm"}
 }

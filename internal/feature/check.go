@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"parley/internal/linalg"
 	"parley/internal/table"
@@ -19,10 +20,12 @@ type binding struct {
 	parts                   [][]int      // columns of its parts
 	clocks                  [][]timePart // parts of times that they are
 	auto                    []int
-	width                   int         // columns of a batch
-	names                   []string    // of these
-	readings                []Reading   // of these, as far as they are settled
-	prepared                [][]float64 // by feature: numbers after scale and logarithms; NaN is missing
+	width                   int                // columns of a batch
+	names                   []string           // of these
+	readings                []Reading          // of these, as far as they are settled
+	prepared                [][]float64        // by feature: numbers after scale and logarithms; NaN is missing
+	zones                   [][]*time.Location // of the columns, in the training data
+	codes                   []float64          // numbers that stand for no value
 }
 
 // bind finds the columns of a recipe among names.
@@ -54,7 +57,9 @@ func (r *recipe) bind(names []string) binding {
 	}
 	for _, name := range names {
 		b.readings = append(b.readings, r.Read[name])
+		b.zones = append(b.zones, loadZones(r.Zones[name]))
 	}
+	b.codes = r.missingNumbers()
 	b.prepared = make([][]float64, len(r.Features))
 	return b
 }
@@ -132,7 +137,13 @@ func (r *rangeRule) check(in *input, column int) {
 // prepare fills out with the numbers of a column after scale and logarithms, NaN
 // where they are missing, and marks the rows where it cannot.
 func (f *feature) prepare(in *input, column int, out []float64) []float64 {
-	n := in.number(column)
+	var n *numbers
+	if f.Trend {
+		(&part{Column: f.Column}).check(in, column)
+		n = in.timeNumbers(&in.trend, column)
+	} else {
+		n = in.number(column)
+	}
 	for row, state := range n.states {
 		if in.bad[row] {
 			continue
@@ -194,7 +205,12 @@ func (f *feature) unusable(in *input, column, row int) string {
 func (p *part) check(in *input, column int) {
 	for row, state := range in.time(column).states {
 		if state == wrong && !in.bad[row] {
-			in.mark(row, "time", fmt.Sprintf("%s %s is not a time: write it as 2001-01-31 07:05 or 2001-01-31T07:05:09Z, or as 10 digits of seconds since 1970", p.Column, table.Quote(in.cell(column, row))))
+			in.mark(row, "time", in.notTime(p.Column, column, row))
 		}
 	}
+}
+
+// notTime says what is wrong with a cell that should be a time.
+func (in *input) notTime(name string, column, row int) string {
+	return fmt.Sprintf("%s %s is not a time: write it as 2001-01-31 07:05 or 2001-01-31T07:05:09Z, or as 10 digits of seconds since 1970", name, table.Quote(in.cell(column, row)))
 }

@@ -16,7 +16,8 @@ type clockFit struct {
 	counts      [3][maxClock]int64 // of clockParts, by value
 	without     int64              // rows without a time
 	present     int64
-	first, last int64 // in seconds since 1970
+	first, last int64     // in seconds since 1970
+	days        momentFit // for the trend
 }
 
 func (c *clockFit) add(in *input, column int) {
@@ -30,6 +31,7 @@ func (c *clockFit) add(in *input, column int) {
 			m := t.values[row]
 			c.see(m.seconds(), m.seconds())
 			c.present++
+			c.days.add(days(m.seconds()), true)
 			for i, p := range clockParts {
 				c.counts[i][m.part(p.part)]++
 			}
@@ -55,6 +57,7 @@ func (c *clockFit) merge(d *clockFit) {
 		c.see(d.first, d.last)
 	}
 	c.present, c.without = c.present+d.present, c.without+d.without
+	c.days.merge(&d.days)
 	for i := range c.counts {
 		for v, n := range d.counts[i] {
 			c.counts[i][v] += n
@@ -63,7 +66,7 @@ func (c *clockFit) merge(d *clockFit) {
 }
 
 // ClockParts returns the parts of times that are worth a feature: the hour if some are not
-// at midnight, the weekday and the month if the times go over enough of them.
+// at midnight, and the weekday, the month and the trend if the times go over enough days.
 func ClockParts(first, last int64, clock bool) (parts []string) {
 	const day = secondsOfDay
 	if clock {
@@ -75,6 +78,9 @@ func ClockParts(first, last int64, clock bool) (parts []string) {
 	if last-first >= 330*day {
 		parts = append(parts, "month")
 	}
+	if hasTrend(last-first, parts) {
+		parts = append(parts, TrendPart)
+	}
 	return parts
 }
 
@@ -82,7 +88,13 @@ func ClockParts(first, last int64, clock bool) (parts []string) {
 func (c *clockFit) finish(t *Transform, name string) {
 	clock := c.counts[0][0] < c.present
 	for _, part := range ClockParts(c.first, c.last, clock) {
-		t.addClock(c, name, part)
+		if part != TrendPart {
+			t.addClock(c, name, part)
+		} else if t.recipe.Rules > 3 {
+			b := block{Indicator: c.without > 0}
+			b.set(c.days, true, t.recipe.Rules)
+			t.recipe.Features, t.blocks = append(t.recipe.Features, trendOf(name)), append(t.blocks, b)
+		}
 	}
 }
 
@@ -107,6 +119,7 @@ func (t *Transform) addClock(c *clockFit, name, word string) {
 }
 
 func (c *clockFit) encode(w *encoder) {
+	c.days.encode(w)
 	w.count(c.present)
 	w.count(c.without)
 	w.float(float64(c.first))
@@ -119,6 +132,7 @@ func (c *clockFit) encode(w *encoder) {
 }
 
 func (c *clockFit) decode(r *decoder) {
+	c.days.decode(r)
 	c.present, c.without = r.count(), r.count()
 	first, last := r.float(), r.float()
 	if !(math.Abs(first) < 1<<53) || !(math.Abs(last) < 1<<53) {

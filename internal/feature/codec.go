@@ -58,6 +58,7 @@ func (f *Fit) MarshalBinary() ([]byte, error) {
 	}
 	for i := range f.columns {
 		f.columns[i].encode(&w)
+		f.columns[i].times.encode(&w)
 	}
 	f.unique.encode(&w)
 	if f.terms != nil {
@@ -112,6 +113,7 @@ func (f *Fit) UnmarshalBinary(data []byte) error {
 	}
 	for i := range f.columns {
 		f.columns[i].decode(r)
+		f.columns[i].times.decode(r)
 	}
 	f.unique.decode(r)
 	if f.terms != nil {

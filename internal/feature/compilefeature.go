@@ -75,7 +75,7 @@ func (c *compiler) readings() {
 			continue
 		}
 		label := r.Label != nil && r.Label.Column == name
-		if !reading.isStyle() && !slices.Contains(r.Auto, name) && !(label && reading == AsNumber) {
+		if !reading.isStyle() && !slices.Contains(r.Auto, name) && !(label && reading == AsNumber) && !(reading == AsTime && r.Rules > 3 && r.isNumeric(name)) {
 			c.fault(path, "%s is for columns that are features without being named in the job: leave it out, or change the feature", reading)
 			continue
 		}
@@ -171,8 +171,12 @@ func (c *compiler) time(path string, f job.Feature) {
 		c.fault(path+".parts", "is missing: say which parts of %s are features, such as [hour, weekday]", f.Time)
 	}
 	for j, name := range f.Parts {
+		if name == TrendPart {
+			c.add(path+".time", trendOf(f.Time))
+			continue
+		}
 		if timeParts[name] == 0 {
-			c.fault(fmt.Sprintf("%s.parts[%d]", path, j), "unknown value %q; use %s", name, strings.Join(sortedKeys(timeParts), ", "))
+			c.fault(fmt.Sprintf("%s.parts[%d]", path, j), "unknown value %q; use %s, %s", name, strings.Join(sortedKeys(timeParts), ", "), TrendPart)
 			continue
 		}
 		c.add(path+".time", feature{Kind: category, Parts: []part{{Name: f.Time + "." + name, Column: f.Time, Time: name}}, MinCount: max(1, f.MinCount)})

@@ -1,6 +1,7 @@
 package feature
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -45,6 +46,8 @@ func (l *Look) Decide(kind Reading, names Names) Reading {
 		return AsNothing
 	case values == 0:
 		return AsNothing
+	case kind == AsNames && !l.legacy:
+		return l.ofStrings()
 	case kind != Undecided:
 		return kind
 	}
@@ -84,6 +87,8 @@ func (l *Look) written() Reading {
 	switch {
 	case currencies > 1 || currencies > 0 && percents > 0 || percents > 0 && !nearly(percents, l.Numbers+best):
 		return AsNumber // the column does not agree with itself, and its cells are refused
+	case l.Point == l.Comma && l.Either > 0 && l.Numbers == 0 && currencies > 0 && !l.legacy:
+		return l.ofAmounts()
 	case l.Point == l.Comma && l.Either > 0 && l.Numbers == 0 && !l.Commas:
 		return AsNumber // 1,234 alone is two numbers
 	case comma && (l.Thirds > best || (l.Parts-l.Thirds)*strayShare > values):
@@ -169,7 +174,7 @@ func (l *Look) why(column string, kind, r Reading, names Names) string {
 	case r == DayFirst || r == MonthFirst:
 		return fmt.Sprintf("its dates are written as %s", r)
 	case r == AsTime:
-		return "its cells are times: their hour, weekday and month are features, where they differ"
+		return "its cells are times: their hour, weekday and month and the time itself are features, as far as their range allows"
 	case r == AsNumber && 2*l.Numbers < values:
 		return fmt.Sprintf("its numbers are not written in one way, or can be read in two: %s or %s says how to read them", set(PointNumber), set(CommaNumber))
 	case r == AsNumber && values > l.Numbers:
@@ -177,7 +182,7 @@ func (l *Look) why(column string, kind, r Reading, names Names) string {
 	case r == AsNumber && names.Counts && values >= fewNames:
 		return fmt.Sprintf("it counts the rows, which says nothing of others: {ignore: %s} leaves it out", column)
 	case r == AsNumber:
-		return l.Sizes.whyFar(column)
+		return cmp.Or(l.Sizes.whyFar(column), l.whyCode())
 	case values == 0:
 		return ""
 	case values >= fewNames && 10*names.Distinct > 9*values && !IsText(names, values):
@@ -190,6 +195,8 @@ func (l *Look) why(column string, kind, r Reading, names Names) string {
 		return fmt.Sprintf("numbers that begin with a zero are codes: if they are numbers, %s says so", set(AsNumber))
 	case IsText(names, values):
 		return fmt.Sprintf("its cells are documents, and nearly each is another: data.text={field: %s} makes words of them", column)
+	case !l.legacy && 2*l.Numbers <= values && 2*(l.Numbers+max(l.Point, l.Comma)) > values:
+		return fmt.Sprintf("most cells are numbers with separators or a currency, but not all in one way: if they are to be numbers, %s or %s says how to read them", set(PointNumber), set(CommaNumber))
 	case 2*l.Numbers > values:
 		return fmt.Sprintf("%d of %d cells are no numbers: if they are to be bad rows, %s says so", values-l.Numbers, values, set(AsNumber))
 	}

@@ -127,7 +127,7 @@ func TestReadTime(t *testing.T) {
 	}
 	want, _ := parseTime([]byte(same[0]))
 	for _, cell := range same {
-		if m, ok := readTime([]byte(cell), AsTime); !ok || m != want {
+		if m, ok := readTime([]byte(cell), AsTime); !ok || onClock(m) != want {
 			t.Errorf("%s: %+v, %v", cell, m, ok)
 		}
 	}

@@ -62,6 +62,8 @@ type Spec struct {
 	Earlier   string
 	Words     []string
 	ZeroBased bool
+	// JSON says that the training rows are objects, which lack the fields that they have no value of.
+	JSON bool
 }
 
 // Plan is a Spec that fits the columns of the data. It is immutable.
@@ -78,6 +80,7 @@ type Plan struct {
 	kinds  map[string]Reading
 	commas bool
 	warm   warmStart
+	json   bool
 }
 
 // missingLimit is the largest fraction of missing values of a column.
@@ -90,7 +93,7 @@ type missingLimit struct {
 // rows of sparse data are features already: columns is nil then. Its Invalid
 // error names the key path of every fault, one a line.
 func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
-	c := compiler{spec: s, columns: columns, plan: &Plan{sparse: sparse, kinds: s.Kinds, commas: s.Commas}}
+	c := compiler{spec: s, columns: columns, plan: &Plan{sparse: sparse, kinds: s.Kinds, commas: s.Commas, json: s.JSON}}
 	c.plan.recipe.Rules = max(1, s.Rules)
 	c.scale()
 	c.quality()
@@ -128,6 +131,9 @@ func (p *Plan) NeedsFit() bool {
 	r := &p.recipe
 	if p.terms != nil && (p.sparse && p.terms.CountsNeedFit() || !p.sparse && p.terms.NeedsFit()) {
 		return true
+	}
+	if r.Rules > 3 && slices.ContainsFunc(r.Features, func(f feature) bool { return f.readsTimes() || r.Read[f.Column].IsTime() }) {
+		return true // for their zone
 	}
 	return len(r.Auto) > 0 || r.Label != nil && r.Label.named() || slices.ContainsFunc(r.Features, func(f feature) bool { return f.needsFit(r.HashBits > 0) })
 }

@@ -45,6 +45,8 @@ func (f *Fit) Finish() (*Transform, error) {
 		t.terms = terms
 	}
 	t.recipe.Read = styles(f.Readings(), t.recipe.needs())
+	f.finishTimes(t)
+	t.recipe.Rare = f.rare(t.recipe.needs())
 	return t, t.layOut(p.paths)
 }
 

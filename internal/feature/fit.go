@@ -89,6 +89,7 @@ type columnFit struct {
 	missing, numbers int64
 	least, most      float64
 	total            sum
+	times            timeFit
 }
 
 func (c *columnFit) add(x float64) {
@@ -113,6 +114,7 @@ func (p *Plan) NewFit() *Fit {
 	}
 	for i := range f.columns {
 		f.columns[i].least, f.columns[i].most = math.Inf(1), math.Inf(-1)
+		f.looks[i].legacy = p.recipe.Rules < 4
 	}
 	if p.terms != nil {
 		f.terms, _ = text.NewCounter(*p.terms) // Compile has checked the options
@@ -142,6 +144,7 @@ func (f *Fit) Add(b *table.Batch, first Place) {
 		f.auto[i].add(in, f.binding.auto[i], f.binding.HashBits == 0)
 	}
 	f.countNumbers(in)
+	f.countTimes(in)
 	f.addDocuments(in)
 	f.countBad(b.Rows, b.Bad)
 }

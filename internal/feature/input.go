@@ -43,6 +43,7 @@ type input struct {
 	bad     []bool // by row; what b.Bad says, for the inner loops
 	numbers []numbers
 	times   []times
+	trend   numbers // of the trend at hand
 	scratch []byte
 
 	weightless []int // rows of weight 0
@@ -66,6 +67,9 @@ func (in *input) begin(b *table.Batch, of *binding) {
 		in.numbers[i].fresh, in.times[i].fresh = false, false
 		if len(missing) > 0 && b.Columns[i].Kind == table.Text {
 			lose(&b.Columns[i], b.Rows, missing)
+		}
+		if len(of.codes) > 0 {
+			loseValues(&b.Columns[i], b.Rows, of.readings[i], of.codes)
 		}
 	}
 }
@@ -107,6 +111,8 @@ func (in *input) number(column int) *numbers {
 	if r := in.binding.readings[column]; r.isWritten() && c.Kind == table.Text {
 		in.writtenNumbers(n, c, r)
 		return n
+	} else if r.IsTime() && in.binding.Rules > 3 {
+		return in.timeNumbers(n, column)
 	}
 	for i := range in.b.Rows {
 		n.states[i] = absent
@@ -145,7 +151,7 @@ func (in *input) writtenNumbers(n *numbers, c *table.Column, r Reading) {
 		if c.Plain != nil && c.Plain[i] {
 			n.values[i], ok = decimal.Float64(c.Cell(i))
 		} else {
-			n.values[i], ok = r.number(c.Cell(i))
+			n.values[i], ok = r.number(c.Cell(i), in.binding.Rules < 4)
 		}
 		if ok {
 			n.states[i] = present
@@ -198,6 +204,9 @@ func (in *input) time(column int) *times {
 			t.states[i] = present
 		}
 	}
+	if zones := in.binding.zones[column]; in.binding.Rules > 3 && (c.Zone != "" || zones != nil) {
+		t.localize(c, zones)
+	}
 	return t
 }
 
@@ -244,6 +253,9 @@ func (in *input) notNumber(name string, column, row int) string {
 		return fmt.Sprintf("%s %s is not finite: leave the row out", name, in.cell(column, row))
 	}
 	cell := in.cell(column, row)
+	if in.binding.readings[column].IsTime() {
+		return in.notTime(name, column, row)
+	}
 	if _, err := strconv.ParseFloat(string(cell), 64); errors.Is(err, strconv.ErrRange) && !bytes.ContainsAny(cell, "xX_") {
 		return fmt.Sprintf("%s %s is beyond the range of 64-bit floats: correct it, or leave the row out", name, table.Quote(cell))
 	}
@@ -261,9 +273,12 @@ func (in *input) otherwise(column int, cell []byte) string {
 	r, name := in.binding.readings[column], in.binding.names[column]
 	_, _, point := writtenNumber(cell, false)
 	_, _, comma := writtenNumber(cell, true)
+	_, isTime := readTime(cell, AsTime)
 	switch {
 	case r.isWritten():
 		return fmt.Sprintf(" as others of its column are, such as %s: correct it", examples[r])
+	case isTime && in.binding.Rules > 3:
+		return fmt.Sprintf(" but a time: correct it, or say with data.read={%s: %s} that the column has times", name, AsTime)
 	case point && comma:
 		return fmt.Sprintf(" in plain decimal digits, and the column does not tell what its separators mean: data.read={%s: %s} or %s says it", name, PointNumber, CommaNumber)
 	case point || comma:

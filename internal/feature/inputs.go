@@ -11,6 +11,8 @@ type Input struct {
 	Written Reading `json:"written,omitempty"`
 	// Optional says that rows need not have the column: it is the exposure, or is only checked.
 	Optional bool `json:"optional,omitempty"`
+	// Rare says that all rows of JSON may lack the field: most of the training data did.
+	Rare bool `json:"-"`
 	// Exposure says that the column has the exposure and nothing else.
 	Exposure bool `json:"-"`
 	// Known are the names of a category that have a column of their own, sorted.
@@ -26,11 +28,17 @@ func (t *Transform) Inputs() (inputs []Input) {
 	r, listed := &t.recipe, map[string]bool{"": true}
 	add := func(in Input) {
 		if !listed[in.Name] {
-			in.Written = r.Read[in.Name]
+			if r.Read[in.Name].isStyle() {
+				in.Written = r.Read[in.Name]
+			}
+			_, in.Rare = slices.BinarySearch(r.Rare, in.Name)
 			inputs, listed[in.Name] = append(inputs, in), true
 		}
 	}
 	for i, f := range r.Features {
+		if f.Trend || r.Read[f.Column].IsTime() {
+			add(Input{Name: f.Column, Type: "time"})
+		}
 		add(Input{Name: f.Column, Type: "number"})
 		for _, p := range f.Parts {
 			in := Input{Name: p.Column, Type: "category"}
@@ -62,4 +70,18 @@ func (a *Applier) FeatureOf(row int, column uint32) string {
 		return ""
 	}
 	return a.t.recipe.Features[i/2].name()
+}
+
+// rare returns those of some columns that are fields of JSON, and missing in most rows.
+func (f *Fit) rare(columns []string) (names []string) {
+	if !f.plan.json || f.plan.recipe.Rules < 4 {
+		return nil
+	}
+	for i, name := range f.plan.names {
+		if 2*f.columns[i].missing > f.rows && slices.Contains(columns, name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }

@@ -124,6 +124,9 @@ func (t *Transform) check(version int) error {
 			return fmt.Errorf("feature %s: %v", r.Features[i].name(), err)
 		}
 	}
+	if err := r.checkZones(); err != nil {
+		return err
+	}
 	columns := t.columns
 	if err := t.layOut(nil); err != nil {
 		return err
@@ -178,6 +181,8 @@ func (b *block) checkNumeric(f *feature) error {
 		return fmt.Errorf("numbers have no names")
 	case tooLarge(b.Mean) || tooLarge(b.Far) || b.Far < 0 || !(b.Deviation >= 0) || f.Kind == numeric && !(b.Deviation > 0) || tooLarge(b.Deviation):
 		return fmt.Errorf("mean %v and deviation %v", b.Mean, b.Deviation)
+	case b.Limits != nil && (len(b.Limits) != 2 || b.Limits[0] > b.Limits[1]):
+		return fmt.Errorf("limits %v", b.Limits)
 	case len(b.Edges) > f.Bins+1 || f.Kind == numeric && len(b.Edges) > 0 || f.Kind == binned && len(b.Edges) == 0:
 		return fmt.Errorf("%d edges of %d bins", len(b.Edges), f.Bins)
 	}

@@ -1,6 +1,7 @@
 package feature
 
 import (
+	"bytes"
 	"math"
 
 	"parley/internal/decimal"
@@ -26,6 +27,7 @@ type Look struct {
 	// Point and Comma count others that are numbers with separators or signs, if the decimal
 	// separator is a point or a comma. Either of them cannot tell the two, as 1,234.
 	Point, Comma, Either int64
+	Dotted               int64 // those of Either that have a point, as 1.234
 	Signs                [lastSign]int64
 	// Times are others that are times in one way alone. DayFirst and MonthFirst are dates such
 	// as 3/4/2024, if they begin with the day or the month.
@@ -35,6 +37,9 @@ type Look struct {
 	// Commas says that commas stand between the cells of the file. Those who write decimal
 	// commas put others there, so 1,234 is above a thousand then.
 	Commas bool
+
+	tails  tails // of the numbers
+	legacy bool  // the cells are read by rules before version 4
 }
 
 // Values returns how many cells have a value, if usualMissing have none.
@@ -72,6 +77,7 @@ func (l *Look) AddNumber(cell []byte, x float64, n int64) {
 	}
 	l.Numbers += n
 	l.Sizes.Add(x, n)
+	l.tails.add(x, n)
 	if isPadded(cell) {
 		l.Padded += n
 	}
@@ -101,14 +107,14 @@ func isPadded(cell []byte) bool {
 // addOther looks at cells that are neither plain numbers nor known for none.
 func (l *Look) addOther(cell []byte, n int64) {
 	l.Others += n
-	if !mayBeWritten(cell) {
+	if !mayBeWritten(cell) && (l.legacy || !hasLetterSign(cell)) {
 		return
 	}
 	if isAddress(cell) {
 		return // 192.168.100.200 is no number of thousands
 	}
-	x, s, point := writtenNumber(cell, false)
-	y, t, comma := writtenNumber(cell, true)
+	x, s, point := amount(cell, false, l.legacy)
+	y, t, comma := amount(cell, true, l.legacy)
 	if point {
 		l.Point += n
 	}
@@ -117,6 +123,9 @@ func (l *Look) addOther(cell []byte, n int64) {
 	}
 	if point && comma && x != y {
 		l.Either += n
+		if bytes.IndexByte(cell, '.') >= 0 {
+			l.Dotted += n
+		}
 	}
 	if point || comma {
 		l.Signs[s] += n
@@ -216,11 +225,12 @@ func (l *Look) merge(m *Look) {
 		*to[i] += *from[i]
 	}
 	l.Sizes.merge(&m.Sizes)
+	l.tails.merge(&m.tails)
 }
 
 // counts returns all that is counted, in the order of the fields.
 func (l *Look) counts() []*int64 {
-	all := []*int64{&l.Missing, &l.Numbers, &l.Padded, &l.Parts, &l.Thirds, &l.Others, &l.Large, &l.Point, &l.Comma, &l.Either, &l.Times, &l.DayFirst, &l.MonthFirst}
+	all := []*int64{&l.Missing, &l.Numbers, &l.Padded, &l.Parts, &l.Thirds, &l.Others, &l.Large, &l.Point, &l.Comma, &l.Either, &l.Dotted, &l.Times, &l.DayFirst, &l.MonthFirst}
 	for i := range l.Spelled {
 		all = append(all, &l.Spelled[i])
 	}
@@ -235,6 +245,7 @@ func (l *Look) encode(w *encoder) {
 		w.count(*n)
 	}
 	l.Sizes.encode(w)
+	l.tails.encode(w)
 }
 
 func (l *Look) decode(r *decoder) {
@@ -242,4 +253,5 @@ func (l *Look) decode(r *decoder) {
 		*n = r.count()
 	}
 	l.Sizes.decode(r)
+	l.tails.decode(r)
 }

@@ -45,6 +45,7 @@ func (c *columnFit) merge(d *columnFit) {
 	c.missing, c.numbers = c.missing+d.missing, c.numbers+d.numbers
 	c.least, c.most = min(c.least, d.least), max(c.most, d.most)
 	c.total.merge(&d.total)
+	c.times.merge(&d.times)
 }
 
 func (f *featureFit) merge(g *featureFit, parts []part, bins bool) {

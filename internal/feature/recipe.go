@@ -24,6 +24,12 @@ type recipe struct {
 	// Read says how columns are read, as far as that is settled. A Transform has the columns
 	// alone whose cells are written in a way of their own.
 	Read map[string]Reading `json:"read,omitempty"`
+	// Rare are the fields of JSON that most training rows have no value of, sorted. Other data may
+	// lack them in all rows.
+	Rare []string `json:"rare,omitempty"`
+	// Zones are, by column, the time zones that the times of the training data agree with. A time
+	// that agrees with none of them is converted to the first.
+	Zones map[string][]string `json:"zones,omitempty"`
 	// Rules is the version of the rules for the rest: 1 or Rules. It is the version of a
 	// Transform.
 	Rules int `json:"-"`
@@ -65,6 +71,8 @@ type feature struct {
 	Standardize bool     `json:"standardize,omitempty"`
 	Refuse      bool     `json:"refuse,omitempty"` // missing numbers are bad rows
 	Bins        int      `json:"bins,omitempty"`
+	// Trend says that the column has times, which are limited to those near the training data.
+	Trend bool `json:"trend,omitempty"`
 	// Parts and MinCount are of a category; more than one part are a combination.
 	Parts    []part `json:"parts,omitempty"`
 	MinCount int64  `json:"min_count,omitempty"`
@@ -80,6 +88,9 @@ type part struct {
 }
 
 func (f *feature) name() string {
+	if f.Trend {
+		return f.Column + "." + TrendPart
+	}
 	if f.Kind != category {
 		return f.Column
 	}

@@ -30,6 +30,9 @@ func (b *binding) lookedAt() []looked {
 		}
 	}
 	for i := range b.Features {
+		if b.Features[i].Trend {
+			mark(lookedTimes, b.features[i])
+		}
 		for j, clock := range b.clocks[i] {
 			if clock != 0 {
 				mark(lookedTimes, b.parts[i][j])
@@ -37,7 +40,11 @@ func (b *binding) lookedAt() []looked {
 		}
 	}
 	mark(lookedNumbers, b.weight, b.exposure)
-	mark(lookedNumbers, b.features...)
+	for i, column := range b.features {
+		if !b.Features[i].Trend {
+			mark(lookedNumbers, column)
+		}
+	}
 	mark(lookedNumbers, b.ranges...)
 	mark(lookedNumbers, b.auto...)
 	if b.label >= 0 && b.Label.Map == nil {
@@ -97,6 +104,8 @@ func (f *Fit) reading(name string) Reading {
 	r := f.looks[i].Decide(Undecided, Names{})
 	switch {
 	case r.isStyle() && (f.looked[i] == lookedTimes) == r.IsTime():
+		return r
+	case r.IsTime() && f.plan.recipe.Rules > 3 && f.plan.recipe.isNumeric(name):
 		return r
 	case r == AsNumber && i == f.binding.label && f.looks[i].Numbers > 0 && f.looks[i].unlike() > 0:
 		return r
@@ -166,6 +175,11 @@ func (f *Fit) Decisions() (all []Decision) {
 		}
 		if d := f.looks[i].Decision(name, f.plan.kinds[name], r, names); d != nil {
 			d.Doubt = r == AsNumber && f.looks[i].Others > 0 && slices.Contains(f.plan.recipe.Auto, name)
+			if times := &f.columns[i].times; r.IsTime() && slices.Contains(f.plan.recipe.Auto, name) {
+				d.NoteRange(times.first, times.last)
+			} else if r == AsTime {
+				d.Why = "its cells are times: their numbers are the days since 1970"
+			}
 			all = append(all, *d)
 		}
 	}

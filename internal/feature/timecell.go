@@ -1,13 +1,33 @@
 package feature
 
-import "parley/internal/decimal"
+import (
+	"time"
+
+	"parley/internal/decimal"
+	"parley/internal/table"
+	"parley/internal/zone"
+)
 
 // Number reads a cell as a column that is read so has it. It is false for no number.
 func (r Reading) Number(cell []byte) (float64, bool) {
 	if r.isWritten() {
-		return r.number(cell)
+		return r.number(cell, false)
 	}
 	return decimal.Float64(cell)
+}
+
+// LocalTime returns a time of a typed file, whose cell is in UTC, as the clock of its zone shows
+// it (see table.Column.Zone). Other cells are returned as they are.
+func LocalTime(cell []byte, name string) []byte {
+	if name == "" || name == table.WallClock {
+		return cell
+	}
+	l := zone.Load(name)
+	at, err := time.Parse(time.RFC3339Nano, string(cell))
+	if l == nil || err != nil {
+		return cell
+	}
+	return at.In(l).AppendFormat(nil, time.RFC3339Nano)
 }
 
 // Time reads a cell as a feature of kind time does: a date with or without a time of day, or

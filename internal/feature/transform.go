@@ -33,6 +33,8 @@ type block struct {
 	// Constant says that all numbers count as the mean, since those of the training data
 	// differed by rounding alone.
 	Constant bool `json:"constant,omitempty"`
+	// Limits are the least and the largest number of a trend; others count as the nearer one.
+	Limits []float64 `json:"limits,omitempty"`
 	// Indicator says that a column marks missing numbers.
 	Indicator bool `json:"indicator,omitempty"`
 	// Edges are the bounds of bins, ascending.
@@ -248,7 +250,7 @@ func (b *block) mean(f *feature) float64 {
 // value returns a number as the value of the feature.
 func (b *block) value(f *feature, x float64) float64 {
 	if f.Standardize {
-		return (x - b.Mean) / b.Deviation
+		return (b.limit(x) - b.Mean) / b.Deviation
 	}
 	return x
 }

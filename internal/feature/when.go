@@ -5,12 +5,14 @@ import (
 	"strconv"
 )
 
-// moment is a time as it was written: no zone is applied.
+// moment is a time as a clock shows it, and what is known of that clock.
 type moment struct {
 	year                 int32
 	month, day           uint8
 	hour, minute, second uint8
 	weekday              uint8 // 0 is Monday
+	stamp                stamp
+	offset               int32 // seconds by which the clock is ahead of UTC
 }
 
 // part returns one of the time parts that a job may name.
@@ -58,6 +60,7 @@ func ofUnix(seconds int64) moment {
 	m := ofDay(days)
 	rest := int(seconds - days*secondsOfDay)
 	m.hour, m.minute, m.second = uint8(rest/3600), uint8(rest/60%60), uint8(rest%60)
+	m.stamp = inUTC
 	return m
 }
 
@@ -173,20 +176,31 @@ func (m *moment) parseClock(clock []byte) bool {
 			rest = rest[i:]
 		}
 	}
-	return isZone(rest)
+	return m.parseZone(rest)
 }
 
-// isZone reports whether text is empty, Z or ±hh:mm.
-func isZone(text []byte) bool {
+// parseZone reads a text that is empty, Z or ±hh:mm.
+func (m *moment) parseZone(text []byte) bool {
 	switch {
-	case len(text) == 0 || bytes.EqualFold(text, []byte{'Z'}):
+	case len(text) == 0:
+		return true
+	case bytes.EqualFold(text, []byte{'Z'}):
+		m.stamp = inUTC
 		return true
 	case len(text) != 6 || text[0] != '+' && text[0] != '-' || text[3] != ':':
 		return false
 	}
 	hour, ok1 := digits(text, 1, 3)
 	minute, ok2 := digits(text, 4, 6)
-	return ok1 && ok2 && hour <= 23 && minute <= 59
+	return ok1 && ok2 && m.setOffset(text[0] == '-', int(hour), int(minute))
+}
+
+// setOffset notes the offset from UTC, and reports whether there is such a one.
+func (m *moment) setOffset(behind bool, hour, minute int) bool {
+	if m.stamp, m.offset = byOffset, int32(hour*3600+minute*60); behind {
+		m.offset = -m.offset
+	}
+	return hour <= 23 && minute <= 59
 }
 
 // digits reads the decimal digits text[from:to].

@@ -9,7 +9,7 @@ import (
 func TestParseTime(t *testing.T) {
 	at := func(y, mo, d, h, mi, s int) moment {
 		w := time.Date(y, time.Month(mo), d, 0, 0, 0, 0, time.UTC).Weekday()
-		return moment{int32(y), uint8(mo), uint8(d), uint8(h), uint8(mi), uint8(s), uint8(w+6) % 7}
+		return moment{int32(y), uint8(mo), uint8(d), uint8(h), uint8(mi), uint8(s), uint8(w+6) % 7, wallClock, 0}
 	}
 	tests := []struct {
 		text string
@@ -29,7 +29,7 @@ func TestParseTime(t *testing.T) {
 		{"1980924709999", at(2032, 10, 9, 8, 51, 49)},
 	}
 	for _, test := range tests {
-		if got, ok := parseTime([]byte(test.text)); !ok || got != test.want {
+		if got, ok := parseTime([]byte(test.text)); !ok || onClock(got) != test.want {
 			t.Errorf("%q is %+v, %v; want %+v", test.text, got, ok, test.want)
 		}
 	}
@@ -94,4 +94,20 @@ func FuzzParseTime(f *testing.F) {
 			t.Errorf("%q is %+v", text, m)
 		}
 	})
+}
+
+// onClock returns a moment without its zone.
+func onClock(m moment) moment {
+	m.stamp, m.offset = wallClock, 0
+	return m
+}
+
+func TestZonesOfTexts(t *testing.T) {
+	const instant = 1704449229
+	for _, cell := range []string{"2024-01-05T10:07:09Z", "2024-01-05 03:07:09-07:00", "2024-01-05 15:37:09 +0530", "2024-01-05 11:07:09+01",
+		"Fri, 05 Jan 2024 06:37:09 GMT-3:30", "2024-01-05 10:07:09 UTC", "1704449229"} {
+		if m, ok := readTime([]byte(cell), AsTime); !ok || m.stamp == wallClock || m.instant() != instant {
+			t.Errorf("%s is %+v, %v", cell, m, ok)
+		}
+	}
 }

@@ -21,7 +21,8 @@ func readTime(cell []byte, r Reading) (moment, bool) {
 	if !s.take(" ") && !s.take("T") && !s.take("t") && !s.take(", ") {
 		return m, false
 	}
-	return m, s.clock(&m) && s.zone()
+	ok = s.clock(&m) && s.zone(&m)
+	return m, ok
 }
 
 // dateFits reports whether a cell is a date with two numbers in front of the year, and which
@@ -203,7 +204,7 @@ func (s *timeScanner) clock(m *moment) bool {
 }
 
 // zone takes the rest: nothing, or a zone.
-func (s *timeScanner) zone() bool {
+func (s *timeScanner) zone(m *moment) bool {
 	s.take(" ")
 	if len(s.rest) == 0 {
 		return true
@@ -211,25 +212,26 @@ func (s *timeScanner) zone() bool {
 	switch s.word() {
 	case "z", "utc", "gmt":
 		if len(s.rest) == 0 {
+			m.stamp = inUTC
 			return true
 		}
 	case "":
 	default:
 		return false
 	}
-	if !s.take("+") && !s.take("-") {
+	behind := s.take("-")
+	if !behind && !s.take("+") {
 		return false
 	}
 	hour, length, ok := s.number(1, 4)
 	if !ok || length == 3 {
 		return false
 	}
+	minute := 0
 	if length == 4 {
-		return len(s.rest) == 0 && hour/100 <= 23 && hour%100 <= 59
+		hour, minute = hour/100, hour%100
+	} else if s.take(":") {
+		minute, _, ok = s.number(2, 2)
 	}
-	if s.take(":") {
-		minute, _, ok := s.number(2, 2)
-		return ok && minute <= 59 && hour <= 23 && len(s.rest) == 0
-	}
-	return hour <= 23 && len(s.rest) == 0
+	return ok && len(s.rest) == 0 && m.setOffset(behind, hour, minute)
 }

@@ -14,11 +14,17 @@ const (
 	noSign sign = iota
 	percent
 	firstCurrency
-	lastSign = 12
+	// legacySigns is how many signs the rules before version 4 know.
+	legacySigns = 12
+	lastSign    = 46
 )
 
 // signs are the texts of signs, by their number.
-var signs = [lastSign]string{"", "%", "$", "€", "£", "¥", "₹", "USD", "EUR", "GBP", "CHF", "JPY"}
+var signs = [lastSign]string{
+	"", "%", "$", "€", "£", "¥", "₹", "USD", "EUR", "GBP", "CHF", "JPY",
+	"US$", "CA$", "AU$", "NZ$", "HK$", "MX$", "C$", "A$", "S$", "R$", "₩", "₽", "₺", "₪", "₫", "₱", "฿", "₦", "₴", "￥", "円", "元",
+	"kr", "zł", "Kč", "CAD", "AUD", "CNY", "INR", "SEK", "NOK", "DKK", "PLN", "BRL",
+}
 
 // longestNumber bounds the text of a number that is written with separators.
 const longestNumber = 48
@@ -147,8 +153,8 @@ func appendFraction(dst, cell []byte) ([]byte, bool) {
 
 // number reads a cell as a number in the way that r says. Percents may leave out the sign of
 // a zero alone.
-func (r Reading) number(cell []byte) (float64, bool) {
-	x, s, ok := writtenNumber(cell, r == CommaNumber || r == CommaPercent)
+func (r Reading) number(cell []byte, legacy bool) (float64, bool) {
+	x, s, ok := amount(cell, r == CommaNumber || r == CommaPercent, legacy)
 	if !ok && r == PointNumber { // as exponents
 		return decimal.Float64(cell)
 	}

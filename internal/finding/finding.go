@@ -32,7 +32,7 @@ type Part struct {
 // SpecOf returns what a job asks of the rows of its data.
 func SpecOf(d *job.Data) feature.Spec {
 	return feature.Spec{Label: d.Label, Weight: d.Weight, Exposure: d.Exposure, Features: d.Features, Text: d.Text, Hash: d.Hash, Scale: d.Scale, Missing: d.Missing, Quality: d.Quality,
-		Rules: d.Rules, Read: readings(d.Read), Earlier: d.Earlier}
+		Rules: d.Rules, Read: readings(d.Read), Earlier: d.Earlier, JSON: d.Train.Format == "jsonl"}
 }
 
 // readings are those of a job or manifest.
@@ -227,6 +227,9 @@ func (f *Findings) Decisions() []feature.Decision { return append(f.fit.Decision
 // asideOf tells what the scan has left out: rows of vw text without a label, and the columns
 // of typed files that are no features since nobody has named them.
 func asideOf(s feature.Spec, m *plan.Manifest) (all []feature.Decision) {
+	if m.FFM {
+		return []feature.Decision{feature.WithoutFields(m.Rows)}
+	}
 	if m.Unlabelled > 0 {
 		return []feature.Decision{{Column: "label", As: feature.AsNumber, Missing: m.Unlabelled, Rows: m.Rows + m.Unlabelled,
 			Why: "rows without a label are left out"}}
@@ -282,6 +285,7 @@ func (f *Findings) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	final := *m
 	f.complete(&final, &summary)
 	final.Read, _ = f.Readings()
+	final.Warnings = slices.Concat(final.Warnings, f.fit.MissingCodes())
 	if final.Decisions, err = encode(f.Decisions()); err != nil {
 		return nil, err
 	}
@@ -338,6 +342,11 @@ func (f *Findings) Test(m, like *plan.Manifest) (*plan.Manifest, error) {
 	final := *m
 	f.complete(&final, &summary)
 	final.Transform = like.Transform
+	for _, w := range f.fit.MissingCodes() {
+		if !slices.ContainsFunc(like.Warnings, func(told param.Warning) bool { return told.Code == w.Code }) {
+			final.Warnings = append(slices.Clip(final.Warnings), param.Warning{Code: w.Code, Message: "in the test data, " + w.Message})
+		}
+	}
 	final.Columns = max(like.Columns, m.Columns, summary.LargestColumn+1)
 	return &final, nameLabels(&final, like)
 }

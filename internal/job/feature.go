@@ -23,7 +23,7 @@ type Feature struct {
 	// ones share one.
 	MinCount int64    `yaml:"min_count" json:"min_count,omitempty" jsonschema:"minimum=1,default=1" jsonschema_description:"Rows that a name must be in to have a column of its own; the others share one."`
 	Time     string   `yaml:"time" json:"time,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column of times."`
-	Parts    []string `yaml:"parts" json:"parts,omitempty" jsonschema:"minItems=1,enum=hour,enum=weekday,enum=month,enum=day,enum=minute,enum=year" jsonschema_description:"Categories made of a time: COLUMN.PART."`
+	Parts    []string `yaml:"parts" json:"parts,omitempty" jsonschema:"minItems=1,enum=hour,enum=weekday,enum=month,enum=day,enum=minute,enum=year,enum=trend" jsonschema_description:"Features made of a time, called COLUMN.PART: categories, and the numeric trend."`
 	Cross    []string `yaml:"cross" json:"cross,omitempty" jsonschema:"minItems=2,minLength=1" jsonschema_description:"Categories, bins or time parts whose combination is a category."`
 	Ignore   string   `yaml:"ignore" json:"ignore,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column that is no feature, where no others are named."`
 }

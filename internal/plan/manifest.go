@@ -50,6 +50,8 @@ type Manifest struct {
 	// Sparse says that the raw rows are features already, without columns of cells;
 	// Hashed, that their reader has hashed them, into Columns columns.
 	Sparse, Hashed bool `json:",omitempty"`
+	// FFM says that the rows are those of libffm, read without their fields.
+	FFM bool `json:",omitempty"`
 	// Pixels is the size of each image, 0 of data that has none.
 	Pixels int64 `json:",omitempty"`
 	// Names are the columns of the raw data (of a bag of words: its vocabulary), nil

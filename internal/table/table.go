@@ -84,7 +84,13 @@ type Column struct {
 	// Plain marks the cells of a Text column that were numbers of JSON or of a program: their point is a
 	// decimal point, however the column is read otherwise. nil: none was.
 	Plain []bool
+	// Zone is what the schema of a typed file says of times, which are given in UTC: the name or
+	// the offset of their zone, or WallClock. It is empty for other columns.
+	Zone string
 }
+
+// WallClock is the Zone of times that have none. They are given as if they were in UTC.
+const WallClock = "none"
 
 // IsMissing reports whether cell i has no value.
 func (c *Column) IsMissing(i int) bool { return c.Missing != nil && c.Missing[i] }

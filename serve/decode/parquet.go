@@ -43,11 +43,15 @@ func Parquet(file []byte, most int64) Source {
 // table reads a batch that has some of the fields of a file.
 func (s *Sink) table(b *table.Batch, fields []columnar.Field, want []int) error {
 	var text []byte
+	var zones []string
+	for _, at := range want {
+		zones = append(zones, fields[at].Zone())
+	}
 	for row := range b.Rows {
 		for i, at := range want {
 			c, field := &b.Columns[i], &fields[at]
 			text = c.AppendText(text[:0], row)
-			s.Rows.Set([]byte(field.Name), predict.Cell{Text: text, Missing: c.IsMissing(row), Plain: field.IsNumber()})
+			s.Rows.Set([]byte(field.Name), predict.Cell{Text: text, Missing: c.IsMissing(row), Plain: field.IsNumber(), Zone: zones[i]})
 		}
 		if err := s.End(); err != nil {
 			return err

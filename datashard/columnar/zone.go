@@ -1,0 +1,85 @@
+package columnar
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"parley/internal/table"
+)
+
+// Zone returns what the schema says of the times of a field, as table.Column.Zone has it.
+func (f Field) Zone() string {
+	switch {
+	case f.Kind != table.Time:
+		return ""
+	case f.zone != "":
+		return f.zone
+	}
+	return zoneOf(f.Type)
+}
+
+// zoneOf returns the zone that the name of a type has, in the words of Arrow or Parquet.
+func zoneOf(name string) string {
+	if _, rest, found := strings.Cut(name, ", tz="); found {
+		zone, _, _ := strings.Cut(rest, "]")
+		return zone
+	}
+	if strings.Contains(name, "date") || strings.Contains(name, "timestamp[") || strings.Contains(name, "isadjustedtoutc=false") {
+		return table.WallClock
+	}
+	return ""
+}
+
+// markZones finds the zones of the times of a Parquet file. Its types only say whether times are
+// instants. Writers that know the zone keep it in the metadata: those of Arrow (pandas, Polars) in
+// a schema, fastparquet as pandas has it. Metadata that cannot be read leaves instants in UTC.
+func (f *File) markZones(metadata func(key string) (string, bool)) {
+	if !slices.ContainsFunc(f.schema.Fields, func(c Field) bool { return c.Kind == table.Time }) {
+		return
+	}
+	zones := map[string]string{}
+	if text, ok := metadata("pandas"); ok {
+		pandasZones(zones, text)
+	}
+	if text, ok := metadata("ARROW:schema"); ok {
+		arrowZones(zones, text)
+	}
+	for i := range f.schema.Fields {
+		if c := &f.schema.Fields[i]; c.Zone() != table.WallClock {
+			c.zone = zones[c.Name]
+		}
+	}
+}
+
+func pandasZones(zones map[string]string, text string) {
+	var said struct {
+		Columns []struct {
+			Name     string `json:"field_name"`
+			Metadata struct{ Timezone string }
+		}
+	}
+	if json.Unmarshal([]byte(text), &said) != nil {
+		return
+	}
+	for _, c := range said.Columns {
+		zones[c.Name] = c.Metadata.Timezone
+	}
+}
+
+func arrowZones(zones map[string]string, text string) {
+	message, err := base64.StdEncoding.DecodeString(text)
+	if err != nil {
+		return
+	}
+	f := &File{in: &input{r: bytes.NewReader(message), size: int64(len(message))}}
+	if f.guard(func() error { return openArrow(f) }) != nil {
+		return
+	}
+	defer f.Close() // it has no rows
+	for _, c := range f.schema.Fields {
+		zones[c.Name] = c.Zone()
+	}
+}

@@ -1,0 +1,68 @@
+package csv
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"io"
+)
+
+var colons = []byte("::")
+
+// HasColons reports whether a text begins with lines whose cells have "::" between them, as those
+// of MovieLens: its first lines have as many each, and no usual separator divides them alike.
+// columns is their number, 0 if that is not known.
+func HasColons(head []byte, columns int) bool {
+	var lines [][]byte
+	for line := range bytes.Lines(head[:bytes.LastIndexByte(head, '\n')+1]) {
+		if len(bytes.TrimSpace(line)) > 0 {
+			lines = append(lines, line)
+		}
+		if len(lines) == sampleRows {
+			break
+		}
+	}
+	n := evenly(lines, colons)
+	if n == 0 || columns > 0 && columns != n+1 {
+		return false
+	}
+	for i := range len(separators) {
+		if m := evenly(lines, []byte(separators[i:i+1])); m > 0 && (columns == 0 || columns == m+1) {
+			return false
+		}
+	}
+	return true
+}
+
+// evenly returns how often each line has a separator, 0 if they differ in that.
+func evenly(lines [][]byte, separator []byte) (n int) {
+	for i, line := range lines {
+		m := bytes.Count(line, separator)
+		if i > 0 && m != n {
+			return 0
+		}
+		n = m
+	}
+	return n
+}
+
+// FromColons copies such lines as records with commas.
+func FromColons(to *bufio.Writer, from *bufio.Reader) error {
+	for {
+		line, err := from.ReadBytes('\n')
+		if err != nil && !errors.Is(err, io.EOF) {
+			return err
+		}
+		if len(line) == 0 {
+			return nil
+		}
+		record := to.AvailableBuffer()
+		for cell := range bytes.SplitSeq(bytes.TrimRight(bytes.TrimPrefix(line, []byte("\uFEFF")), "\r\n"), colons) {
+			record = append(AppendCell(record, cell, ',', len(cell) == 0), ',')
+		}
+		record[len(record)-1] = '\n'
+		if _, err := to.Write(record); err != nil {
+			return err
+		}
+	}
+}

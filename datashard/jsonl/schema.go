@@ -1,0 +1,226 @@
+package jsonl
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+)
+
+const (
+	// maxElements is the length of the longest array whose elements are columns.
+	maxElements = 4096
+	// maxKeys bounds the keys that a Schema remembers, with objects and arrays. Where keys are
+	// data, as in a map from words to counts, there is no end to them.
+	maxKeys = 4 * maxFields
+)
+
+// Unread says why a field is no column.
+type Unread uint8
+
+// The reasons.
+const (
+	OtherArray  Unread = iota + 1 // its elements are not all numbers, or there are none
+	UnevenArray                   // of numbers, with different lengths
+	LongArray                     // of numbers, too many for columns
+	Nameless                      // its key is empty or too long, or has a dot where that is ambiguous
+	BeyondLimit                   // it is the first of the fields for which there is no room
+)
+
+// Schema collects the fields of lines. The schemas of consecutive texts merge to that of all.
+// The zero value is that of no lines.
+type Schema struct {
+	keys   []key // in the order of first sight
+	index  map[string]int
+	beyond string // the first key that was not remembered
+
+	line   []sighting // of the line at hand, which counts only if it is well-formed
+	names  []byte     // of these
+	prefix []byte     // of the members of the object at hand
+}
+
+// key is what the values of a name have been. Without anything they have all been null.
+type key struct {
+	name string
+	shape
+}
+
+type shape struct {
+	scalar, object, array bool
+	length                int // of its arrays that are not empty
+	unread                Unread
+}
+
+type sighting struct {
+	end int // of its name
+	shape
+}
+
+func (s *shape) merge(t shape) {
+	s.scalar, s.object, s.array = s.scalar || t.scalar, s.object || t.object, s.array || t.array
+	if s.unread == 0 || t.unread == OtherArray {
+		s.unread = t.unread
+	}
+	if s.unread == 0 && s.length > 0 && t.length > 0 && s.length != t.length {
+		s.unread = UnevenArray
+	}
+	s.length = max(s.length, t.length)
+}
+
+// Add looks at whole lines, each with its newline. Lines that are no JSON objects do not count.
+func (f *Schema) Add(text []byte) {
+	mustEnd(text)
+	valid := utf8.Valid(text)
+	for i := 0; i < len(text); {
+		end := i + bytes.IndexByte(text[i:], '\n') + 1
+		f.line, f.names, f.prefix = f.line[:0], f.names[:0], f.prefix[:0]
+		if s := (scanner{text: text, i: skipBlanks(text, i)}); (valid || utf8.Valid(text[i:end])) && s.line(f) {
+			start := 0
+			for n, seen := range f.line {
+				f.note(f.names[start:seen.end], seen.shape, n)
+				start = seen.end
+			}
+		}
+		i = end
+	}
+}
+
+// Merge adds the schema of the lines that follow.
+func (f *Schema) Merge(g *Schema) {
+	for i, k := range g.keys {
+		f.note([]byte(k.name), k.shape, i)
+	}
+	if f.beyond == "" {
+		f.beyond = g.beyond
+	}
+}
+
+// note adds to what is known of a name. Most lines have their keys in one order, so it is likely
+// to be at a known place.
+func (f *Schema) note(name []byte, s shape, likely int) {
+	i, known := likely, likely < len(f.keys) && f.keys[likely].name == string(name)
+	if !known {
+		i, known = f.index[string(name)]
+	}
+	switch {
+	case known:
+		f.keys[i].merge(s)
+	case len(f.keys) < maxKeys:
+		if f.index == nil {
+			f.index = map[string]int{}
+		}
+		k := key{string(name), s}
+		f.index[k.name], f.keys = len(f.keys), append(f.keys, k)
+	case f.beyond == "":
+		f.beyond = string(name)
+	}
+}
+
+func (f *Schema) member(s *scanner, start, end int, escaped bool, depth int) bool {
+	before := len(f.prefix)
+	defer func() { f.prefix = f.prefix[:before] }()
+	if f.prefix = append(f.prefix, s.text[start:end]...); escaped {
+		f.prefix = f.prefix[:before+unescape(f.prefix[before:], s.text[start:end])]
+	}
+	own, first := f.prefix[before:], s.text[s.i]
+	switch {
+	case len(own) == 0 || len(f.prefix) > maxName || bytes.IndexByte(own, '.') >= 0 && (depth > 1 || first == '{' || first == '['):
+		f.see(standIn(f.prefix), shape{unread: Nameless})
+	case first == '{':
+		f.see(f.prefix, shape{object: true})
+		f.prefix = append(f.prefix, '.')
+		return s.value(depth, f)
+	case first == '[':
+		array, ok := s.shapeOfArray(depth + 1)
+		f.see(f.prefix, array)
+		return ok
+	default:
+		f.see(f.prefix, shape{scalar: first != 'n' && first != 'N'})
+	}
+	return s.value(depth, nil)
+}
+
+func (f *Schema) see(name []byte, s shape) {
+	f.names = append(f.names, name...)
+	f.line = append(f.line, sighting{len(f.names), s})
+}
+
+// standIn returns what messages call a field that has no name: the beginning of its keys, in
+// quotes, so that it is not taken for a field that has this name.
+func standIn(name []byte) []byte {
+	const most = 60
+	if len(name) > most {
+		return []byte(strconv.Quote(strings.ToValidUTF8(string(name[:most]), "") + "..."))
+	}
+	return []byte(strconv.Quote(string(name)))
+}
+
+// shapeOfArray walks through an array.
+func (s *scanner) shapeOfArray(depth int) (a shape, ok bool) {
+	a.array = true
+	ok = s.elements(depth, func(int) bool {
+		if c := s.text[s.i]; c != '-' && c-'0' > 9 && c != 'n' && c != 'N' {
+			a.unread = OtherArray
+		}
+		a.length++
+		return s.value(depth, nil)
+	})
+	return a, ok
+}
+
+// Columns returns the names of the columns, in the order of first sight, and why other fields are
+// none. An array of numbers of one length gives the columns NAME.0, NAME.1, …, if there is room for
+// them beside the other fields. whole says of which arrays that is not wanted: these are one
+// column, which cannot be parsed.
+func (f *Schema) Columns(whole func(name string) bool) (names []string, unread map[string]Unread) {
+	unread = map[string]Unread{}
+	scalars, beyond := 0, ""
+	room := maxFields
+	for _, k := range f.keys {
+		if k.isColumn() {
+			room--
+		}
+	}
+	for _, k := range f.keys {
+		switch {
+		case k.isColumn() && scalars < maxFields:
+			names, scalars = append(names, k.name), scalars+1
+		case k.isColumn():
+			if beyond == "" {
+				beyond = k.name
+			}
+		case k.array && whole(k.name):
+			names = append(names, k.name)
+		case k.unread != 0:
+			unread[k.name] = k.unread
+		case !k.array:
+		case k.length == 0 || k.object:
+			unread[k.name] = OtherArray
+		case k.length > min(maxElements, room):
+			unread[k.name] = LongArray
+		default:
+			names, room = f.appendElements(names, k), room-k.length
+		}
+	}
+	if beyond == "" {
+		beyond = f.beyond
+	}
+	if beyond != "" {
+		unread[beyond] = BeyondLimit
+	}
+	return slices.Clip(names), unread
+}
+
+// isColumn reports whether a key has a string, number or truth value somewhere, or is always null.
+func (s *shape) isColumn() bool { return s.scalar || !s.object && !s.array && s.unread == 0 }
+
+func (f *Schema) appendElements(names []string, k key) []string {
+	for i := range k.length {
+		name := k.name + "." + strconv.Itoa(i)
+		if _, taken := f.index[name]; !taken {
+			names = append(names, name)
+		}
+	}
+	return names
+}

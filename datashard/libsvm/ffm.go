@@ -1,0 +1,127 @@
+package libsvm
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
+	"io"
+	"slices"
+	"strconv"
+)
+
+// libffm and xLearn write features as field:id:value. Ids are those of all fields together, so
+// without the fields a row is one of libsvm.
+
+// triple is a feature of libffm.
+type triple struct {
+	field, id uint64
+	value     []byte
+}
+
+// triples appends the features of a line of libffm, and returns its label, which may be empty. It
+// is false for other lines.
+func triples(dst []triple, line []byte) (label []byte, all []triple, ok bool) {
+	line, _, _ = bytes.Cut(line, []byte{'#'})
+	first := true
+	for token := range bytes.FieldsSeq(line) {
+		field, rest, colon := bytes.Cut(token, []byte{':'})
+		id, value, twice := bytes.Cut(rest, []byte{':'})
+		if first && !colon {
+			label, first = token, false
+			continue
+		}
+		if !twice {
+			return nil, dst, false
+		}
+		f, wrongField := strconv.ParseUint(string(field), 10, 63)
+		n, wrongID := strconv.ParseUint(string(id), 10, 63)
+		if wrongField != nil || wrongID != nil || bytes.IndexByte(value, ':') >= 0 {
+			return nil, dst, false
+		}
+		dst, first = append(dst, triple{f, n, value}), false
+	}
+	return label, dst, true
+}
+
+// IsFFM reports whether a text begins with lines of libffm: its first lines have two features or
+// more, and all of them have fields. A single one may be libsvm that has lost a blank.
+func IsFFM(head []byte) bool {
+	const enough = 20
+	var all []triple
+	for line := range bytes.Lines(head) {
+		var ok bool
+		if _, all, ok = triples(all, line); !ok {
+			return false
+		}
+		if len(all) >= enough {
+			break
+		}
+	}
+	return len(all) > 1
+}
+
+// SharesIDs reports whether the fields of libffm lines seem to count their features each for
+// itself: most features have an id that is also in another field. Hashed ids collide too, but
+// rarely.
+func SharesIDs(head []byte) bool {
+	var all []triple
+	for line := range bytes.Lines(head[:bytes.LastIndexByte(head, '\n')+1]) {
+		_, all, _ = triples(all, line)
+	}
+	fields, shared := map[uint64]uint64{}, map[uint64]bool{}
+	for _, t := range all {
+		if field, seen := fields[t.id]; seen && field != t.field {
+			shared[t.id] = true
+		}
+		fields[t.id] = t.field
+	}
+	n := 0
+	for _, t := range all {
+		if shared[t.id] {
+			n++
+		}
+	}
+	return 2*n > len(all)
+}
+
+// AppendWithoutFields appends a line of libffm as one of libsvm, without its newline. The values
+// of an id that is there several times are added up. A malformed line is appended as it is, for
+// Parse to refuse.
+func AppendWithoutFields(dst, line []byte) []byte {
+	var room [64]triple
+	label, all, ok := triples(room[:0], line)
+	if !ok {
+		return append(dst, bytes.TrimRight(line, "\r\n")...)
+	}
+	slices.SortStableFunc(all, func(a, b triple) int { return cmp.Compare(a.id, b.id) })
+	dst = append(dst, label...)
+	for i, t := range all {
+		if i+1 < len(all) && all[i+1].id == t.id && isNumber.Match(t.value) && isNumber.Match(all[i+1].value) {
+			x, _ := strconv.ParseFloat(string(t.value), 64) // Parse refuses a sum that is not finite
+			y, _ := strconv.ParseFloat(string(all[i+1].value), 64)
+			all[i+1].value = strconv.AppendFloat(nil, x+y, 'g', -1, 64)
+			continue
+		}
+		dst = strconv.AppendUint(append(dst, ' '), t.id, 10)
+		dst = append(append(dst, ':'), t.value...)
+	}
+	return dst
+}
+
+// WithoutFields copies lines of libffm as lines of libsvm.
+func WithoutFields(to *bufio.Writer, from *bufio.Reader) error {
+	for {
+		line, err := from.ReadBytes('\n')
+		if err != nil && !errors.Is(err, io.EOF) {
+			return err
+		}
+		if len(line) == 0 {
+			return nil
+		}
+		line = bytes.TrimPrefix(line, []byte("\uFEFF"))
+		if _, err := to.Write(append(AppendWithoutFields(to.AvailableBuffer(), line), '\n')); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,222 @@
+package feature
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+
+	"parley/internal/decimal"
+	"parley/internal/param"
+	"parley/internal/table"
+)
+
+// missingNumbers returns the numbers among the entries of data.missing. They match by value, so
+// -999 is also -999.0 and -9.99e2 (Rules 4). A column of 32-bit floats has -999.9 rounded.
+func (r *recipe) missingNumbers() (all []float64) {
+	for _, text := range r.Missing {
+		x, ok := decimal.Float64([]byte(text))
+		if !ok || isPadded([]byte(text)) || r.Rules < 4 {
+			continue
+		}
+		if all = append(all, x); x != math.Trunc(x) || math.Abs(x) >= 1e15 {
+			all = append(all, float64(float32(x)))
+		}
+	}
+	return all
+}
+
+// loseValues makes cells missing that are one of some numbers. A cell with a zero in front is a
+// code: 099 is not 99.
+func loseValues(c *table.Column, rows int, r Reading, codes []float64) {
+	if c.Missing == nil {
+		c.Missing = make([]bool, rows)
+	}
+	for row := range rows {
+		var x float64
+		var ok bool
+		switch {
+		case c.Missing[row]:
+			continue
+		case c.Kind == table.Number:
+			x, ok = c.Numbers[row], true
+		case c.Kind != table.Text || isPadded(c.Cell(row)):
+		case c.Plain != nil && c.Plain[row]:
+			x, ok = decimal.Float64(c.Cell(row))
+		default:
+			x, ok = r.Number(c.Cell(row))
+		}
+		c.Missing[row] = ok && slices.Contains(codes, x)
+	}
+}
+
+const (
+	// keptTail is how many different numbers are counted at each end of a column, and
+	// mostCodes how many of them may be codes, as -9997, -9998 and -9999 are in a survey.
+	keptTail  = 8
+	mostCodes = 3
+)
+
+// tally is a number and how many rows have it.
+type tally struct {
+	value float64
+	rows  int64
+}
+
+// lowest are the smallest different numbers, ascending. They follow from the set of rows, not
+// from their order.
+type lowest []tally
+
+func (l *lowest) add(x float64, rows int64) {
+	if n := len(*l); n == keptTail && x > (*l)[n-1].value {
+		return
+	}
+	i := 0
+	for i < len(*l) && (*l)[i].value < x {
+		i++
+	}
+	if i < len(*l) && (*l)[i].value == x {
+		(*l)[i].rows += rows
+		return
+	}
+	*l = slices.Insert(*l, i, tally{x + 0, rows}) // -0 is 0
+	*l = (*l)[:min(len(*l), keptTail)]
+}
+
+// tails are the numbers at both ends of a column: the smallest, and the largest negated.
+type tails [2]lowest
+
+func (e *tails) add(x float64, rows int64) {
+	e[0].add(x, rows)
+	e[1].add(-x, rows)
+}
+
+func (e *tails) merge(f *tails) {
+	for end := range f {
+		for _, t := range f[end] {
+			e[end].add(t.value, t.rows)
+		}
+	}
+}
+
+func (e *tails) encode(w *encoder) {
+	for _, end := range e {
+		w.count(int64(len(end)))
+		for _, t := range end {
+			w.float(t.value)
+			w.count(t.rows)
+		}
+	}
+}
+
+func (e *tails) decode(r *decoder) {
+	for end := range e {
+		for range r.length(9) {
+			x, rows := r.float(), r.count()
+			r.failed = r.failed || tooLarge(x)
+			e[end].add(x, rows)
+		}
+	}
+	r.failed = r.failed || len(e[0]) != len(e[1])
+}
+
+// usualCode matches numbers that programs and surveys write for no value: nines and eights, and
+// the limits of integer types.
+var usualCode = regexp.MustCompile(`^(-?(9+[6-9]|8{3,}|7{3,})(\.(9+|25))?|-1|-9|-3276[78]|32767|65535|-214748364[78]|2147483647|4294967295)$`)
+
+// codes returns the numbers that are likely to stand for no value. It looks for the most numbers
+// at the two ends that are all apart from the rest.
+func (e *tails) codes() (best []tally) {
+	for low := range min(mostCodes+1, len(e[0])) {
+		for high := range min(mostCodes+1, len(e[1])) {
+			least, most := e[0][low].value, -e[1][high].value
+			if low+high <= len(best) || least >= most {
+				continue
+			}
+			found := slices.Clone(e[0][:low])
+			for _, t := range e[1][:high] {
+				found = append(found, tally{0 - t.value, t.rows})
+			}
+			varied := len(e[0]) == keptTail
+			if !slices.ContainsFunc(found, func(t tally) bool { return !t.isCode(least, most, varied) }) {
+				best = found
+			}
+		}
+	}
+	return best
+}
+
+// isCode reports whether a number looks like a code beside others from least to most. varied says
+// that the column has many different numbers. Heavy tails have gaps too, but their largest
+// numbers do not repeat.
+func (t tally) isCode(least, most float64, varied bool) bool {
+	gap := max(least-t.value, t.value-most) / (most - least)
+	switch {
+	case t.value == 0:
+		return false
+	case !usualCode.Match(appendNumber(nil, t.value)):
+		return varied && t.rows >= 5 && gap >= 20
+	case t.value <= -99 && least >= 0: // the only negative number
+		return true
+	case t.rows == 1:
+		return math.Abs(t.value) >= 990 && gap >= 10
+	case math.Abs(t.value) < 10:
+		return varied && gap >= 2
+	}
+	return gap >= 2
+}
+
+// suspicion says which numbers of a column may stand for no value, or is empty.
+func (l *Look) suspicion() (values string, rows int64) {
+	if l.legacy {
+		return "", 0
+	}
+	codes := l.tails.codes()
+	slices.SortFunc(codes, func(a, b tally) int { return cmp.Compare(a.value, b.value) })
+	for i, t := range codes {
+		if i > 0 {
+			values += ", "
+		}
+		values, rows = values+string(appendNumber(nil, t.value)), rows+t.rows
+	}
+	return values, rows
+}
+
+// whyCode is the reason of the decision about a column with such numbers, or empty.
+func (l *Look) whyCode() string {
+	if values, _ := l.suspicion(); values != "" {
+		return fmt.Sprintf("%s may stand for no value: data.missing=[%s] says so", values, values)
+	}
+	return ""
+}
+
+// MissingCodes warns of numbers that may stand for no value. They are still used as numbers: what
+// looks like a code in one unit does not in another, and a model must not depend on units.
+func (f *Fit) MissingCodes() (all []param.Warning) {
+	const most = 10
+	more := 0
+	for i, name := range f.plan.names {
+		l := &f.looks[i]
+		values, rows := l.suspicion()
+		if values == "" || f.looked[i] != lookedNumbers || i == f.binding.label && len(l.tails[0]) < keptTail { // classes
+			continue
+		}
+		if r := f.reading(name); r != Undecided && !r.IsNumber() {
+			continue
+		}
+		if len(all) == most {
+			more++
+			continue
+		}
+		message := fmt.Sprintf("column %s has %s in %d of %d rows, far from all other values: if that is a code for a missing value, set data.missing=[%s]", name, values, rows, f.rows, values)
+		if i == f.binding.label || i == f.binding.weight || i == f.binding.exposure {
+			message += ", and data.quality.max_bad_rows to leave these rows out"
+		}
+		all = append(all, param.Warning{Code: "missing_value_code", Message: message})
+	}
+	if more > 0 {
+		all[most-1].Message += fmt.Sprintf(" (%d more columns have such values: parley data profile names them)", more)
+	}
+	return all
+}

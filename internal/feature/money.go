@@ -1,0 +1,97 @@
+package feature
+
+import (
+	"bytes"
+	"slices"
+)
+
+// amount is writtenNumber with the further spellings of Rules 4, unless legacy is set: more
+// currencies, and other ways to write a minus.
+func amount(cell []byte, comma, legacy bool) (float64, sign, bool) {
+	x, s, ok := writtenNumber(cell, comma)
+	if legacy {
+		return x, s, ok && s < legacySigns
+	}
+	if ok || len(cell) > longestNumber {
+		return x, s, ok
+	}
+	if usual := respell(cell); usual != nil {
+		return writtenNumber(usual, comma)
+	}
+	return 0, noSign, false
+}
+
+// respell returns an amount as writtenNumber reads it, or nil if it knows of no other way to write
+// it. Spreadsheets pad amounts with blanks, and write $ (5.00) for -5 and $ - for 0. Typesetters
+// have a minus sign of their own, and ledgers put the minus behind.
+func respell(cell []byte) []byte {
+	text := bytes.TrimSpace(cell)
+	if len(text) < len(cell) {
+		if usual := respell(text); usual != nil {
+			return usual
+		}
+		return text
+	}
+	if before, after, found := bytes.Cut(text, []byte("−")); found {
+		return slices.Concat(before, []byte("-"), after)
+	}
+	if !bytes.ContainsAny(text, "(-") {
+		return nil
+	}
+	rest, s, _ := cutSign(text)
+	switch n := len(rest); {
+	case s == noSign && n > 1 && rest[n-1] == '-' && bytes.ContainsAny(rest, ".,"):
+		return slices.Concat([]byte("-"), rest[:n-1])
+	case s < firstCurrency || n == 0:
+		return nil
+	case string(rest) == "-":
+		return []byte(signs[s] + "0")
+	case rest[n-1] == '-':
+		return slices.Concat([]byte("-"+signs[s]), rest[:n-1])
+	case n > 2 && rest[0] == '(' && rest[n-1] == ')':
+		return slices.Concat([]byte("("+signs[s]), rest[1:])
+	}
+	return nil
+}
+
+// hasLetterSign reports whether a currency in small letters may touch the digits of a cell.
+func hasLetterSign(cell []byte) bool {
+	return bytes.HasPrefix(cell, []byte("kr")) || bytes.HasSuffix(cell, []byte("kr"))
+}
+
+// ofAmounts tells how amounts of money are written if each has three digits behind its separator,
+// or none. Beside 975 €, 1.825 € is above a thousand.
+func (l *Look) ofAmounts() Reading {
+	if l.Dotted == l.Either && l.Either < l.Point {
+		return CommaNumber
+	}
+	return PointNumber
+}
+
+// ofStrings says what a column of text in a typed file is. Plain digits were made text on
+// purpose, as codes are. Amounts of money and dates are text because nobody has parsed them: they
+// are read as in a csv file, if that makes no row bad.
+func (l *Look) ofStrings() Reading {
+	values := l.Values()
+	switch r := l.written(); {
+	case r.isWritten() && l.allRead(r):
+		return r
+	case l.Times == values:
+		return AsTime
+	case max(l.DayFirst, l.MonthFirst)+l.Times == values && l.dates() != AsNothing:
+		return l.dates()
+	}
+	return AsNames
+}
+
+// allRead reports whether all values are numbers by a reading that written has chosen.
+func (l *Look) allRead(r Reading) bool {
+	switch values := l.Values(); r {
+	case PointNumber:
+		return l.Point+l.Numbers == values && l.Padded == 0
+	case CommaNumber:
+		return l.Comma+l.Numbers == values && l.Padded == 0 && l.Parts == l.Thirds
+	default:
+		return max(l.Point, l.Comma) == values && l.Signs[percent] == values
+	}
+}

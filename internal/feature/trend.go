@@ -1,0 +1,110 @@
+package feature
+
+import (
+	"fmt"
+	"slices"
+)
+
+// TrendPart is the part of a time that is a numeric feature: the time itself, standardized.
+const TrendPart = "trend"
+
+func trendOf(column string) feature {
+	return feature{Kind: numeric, Column: column, Scale: 1, Standardize: true, Trend: true}
+}
+
+// days returns a time as a number: the days since 1970, with their fraction.
+func days(seconds int64) float64 { return float64(seconds) / secondsOfDay }
+
+// timeNumbers fills n with the times of a column as numbers.
+func (in *input) timeNumbers(n *numbers, column int) *numbers {
+	t := in.time(column)
+	n.values, n.states = sized(n.values, in.b.Rows), append(n.states[:0], t.states...)
+	for row, state := range t.states {
+		if state == present {
+			n.values[row] = days(t.values[row].seconds())
+		}
+	}
+	return n
+}
+
+// hasTrend reports whether a trend can be told from the other parts of times with a span, in
+// seconds. Within a single cycle it cannot: the fit would divide one effect between the trend and
+// the hours, weekdays or months at random, and the two would not add up in the next cycle.
+func hasTrend(span int64, parts []string) bool {
+	switch {
+	case slices.Contains(parts, "month"):
+		return span >= 395*secondsOfDay
+	case slices.Contains(parts, "weekday"):
+		return span >= 13*secondsOfDay
+	case slices.Contains(parts, "hour"):
+		return span >= 2*secondsOfDay
+	}
+	return span > 0
+}
+
+// NoteRange adds to the decision about a column of times, which are from first to last in seconds,
+// that they give no trend although they cover a long time.
+func (d *Decision) NoteRange(first, last int64) {
+	if parts := ClockParts(first, last, false); slices.Contains(parts, "month") && !slices.Contains(parts, TrendPart) {
+		d.Why += fmt.Sprintf("; within one year a trend cannot be told from the months, so none is learned: {time: %s, parts: [weekday, trend]} learns it instead of them", d.Column)
+	}
+}
+
+// trendLimits returns how far the trend of times from first to last is extrapolated, in days: by
+// their span if that is a year or more. What rises for some weeks is more often the season than a
+// trend, so for a part of a year it is that part of the span: 23 days after three months.
+func trendLimits(first, last int64) []float64 {
+	span := days(last - first)
+	horizon := float64(span * min(1, span/365))
+	return []float64{days(first) - horizon, days(last) + horizon}
+}
+
+// limit returns the nearest number within the limits of a block.
+func (b *block) limit(x float64) float64 {
+	if b.Limits == nil {
+		return x
+	}
+	return min(max(x, b.Limits[0]), b.Limits[1])
+}
+
+// isNumeric reports whether a column is that of a numeric feature, and not only of a trend.
+func (r *recipe) isNumeric(column string) bool {
+	return slices.ContainsFunc(r.Features, func(f feature) bool { return f.Column == column && !f.Trend })
+}
+
+// readsTimes reports whether a feature is a part of a time.
+func (f *feature) readsTimes() bool {
+	return f.Trend || slices.ContainsFunc(f.Parts, func(p part) bool { return p.Time != "" })
+}
+
+// finishTimes completes what a Transform knows of the columns that were read as times: their
+// zones, which of them are numeric features, and the limits of trends.
+func (f *Fit) finishTimes(t *Transform) {
+	r := &t.recipe
+	for i, name := range f.plan.names {
+		times := &f.columns[i].times
+		if times.rows == 0 {
+			continue
+		}
+		if zones := times.zones(); zones != nil {
+			r.Zones = with(r.Zones, name, zones)
+		}
+		if f.binding.readings[i] == AsTime && r.isNumeric(name) {
+			r.Read = with(r.Read, name, AsTime)
+		}
+		for j := range r.Features {
+			if r.Features[j].Trend && r.Features[j].Column == name {
+				t.blocks[j].Limits = trendLimits(times.first, times.last)
+			}
+		}
+	}
+}
+
+// with sets a key of a map that may be nil.
+func with[V any](m map[string]V, key string, value V) map[string]V {
+	if m == nil {
+		m = map[string]V{}
+	}
+	m[key] = value
+	return m
+}
