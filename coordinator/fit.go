@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"parley/internal/finding"
@@ -161,6 +162,7 @@ func (f *fitting) manifests() (train, test *plan.Manifest, err error) {
 	if test, err = f.test.Test(f.testScan, train); err != nil {
 		return nil, nil, fmt.Errorf("data.test: %w", err)
 	}
+	test.Warnings = slices.Concat(test.Warnings, f.train.UnseenIn(f.test))
 	return train, test, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"parley/internal/feature"
+	"parley/internal/finding"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -125,16 +126,15 @@ func (m *Machine) begin(train, test *plan.Manifest) {
 // toldDecisions is how many decisions are told one by one.
 const toldDecisions = 20
 
-// tellDecisions tells what was decided about columns that are not plain.
+// tellDecisions tells what was decided about columns that are not plain, and which are ignored.
 func (m *Machine) tellDecisions(all []json.RawMessage) {
-	for i, text := range all {
-		var d feature.Decision
-		switch {
-		case i == toldDecisions:
-			m.note(Event{Kind: "decision", Message: fmt.Sprintf("and %d more columns that are not plain: report.json has all", len(all)-i)})
-			return
-		case json.Unmarshal(text, &d) == nil:
+	used, ignored := feature.Grouped(finding.DecisionsOf(all))
+	for _, group := range [][]feature.Decision{used, ignored} {
+		for _, d := range group[:min(len(group), toldDecisions)] {
 			m.note(Event{Kind: "decision", Message: d.String()})
+		}
+		if more := len(group) - toldDecisions; more > 0 {
+			m.note(Event{Kind: "decision", Message: fmt.Sprintf("and %d more columns that are not plain: report.json has all", more)})
 		}
 	}
 }

@@ -166,6 +166,7 @@ type Dataset struct {
 	lake      *lakeTable                               // nil where the data is files
 	unpacked  unpacked                                 // what the files were before they became text
 	kinds     map[string]string                        // what typed files say of their columns, as in plan.Manifest
+	dropped   map[string]string                        // the same of the columns of csv files that are not read
 	classes   []string                                 // of a file of labels that are names
 	number    func(dst, label []byte) ([]byte, string) // of a label of a file of its own, nil where it is one
 	arrays    bool                                     // the elements of arrays in jsonl are columns

@@ -11,6 +11,7 @@ import (
 	"parley/datashard/columnar"
 	"parley/datashard/csv"
 	"parley/datashard/jsonl"
+	"parley/internal/feature"
 	"parley/internal/param"
 	"parley/internal/table"
 )
@@ -183,7 +184,12 @@ func (d *Dataset) dropColumns(l *csv.Layout) {
 	var names []string
 	var cells []int
 	for i, name := range l.Names {
-		if !d.selects(name) || slices.Contains(l.Index, name) && d.isAside(columnar.Field{Name: name, Index: true}) && !d.ignores(name) {
+		if !d.selects(name) {
+			d.noteDropped(name, feature.Undecided)
+			continue
+		}
+		if slices.Contains(l.Index, name) && d.isAside(columnar.Field{Name: name, Index: true}) && !d.ignores(name) {
+			d.noteDropped(name, feature.OfIndex)
 			continue
 		}
 		if names = append(names, name); l.Cells != nil {

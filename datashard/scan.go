@@ -164,7 +164,7 @@ func (p *scan) manifest() (*plan.Manifest, error) {
 	}
 	if !m.Sparse && d.source.Spec.Rules > 1 && d.source.Fitted == nil {
 		m.Commas = d.Commas()
-		m.Rules, m.Kinds, m.Label = d.source.Spec.Rules, d.kinds, finding.UsualLabel(d.source.Spec, d.names)
+		m.Rules, m.Kinds, m.Label = d.source.Spec.Rules, d.allKinds(), finding.UsualLabel(d.source.Spec, d.names)
 	}
 	if d.plan != nil && d.plan.Earlier() != nil { // new rows may lack the id 0, and hashes are of ids as they are
 		m.ZeroBased = d.plan.Earlier().ZeroBased || m.ZeroBased && !m.Hashed

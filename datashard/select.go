@@ -1,8 +1,10 @@
 package datashard
 
 import (
+	"maps"
 	"slices"
 
+	"parley/internal/feature"
 	"parley/internal/param"
 	"parley/internal/table"
 )
@@ -10,6 +12,24 @@ import (
 // selects reports whether a column is read.
 func (d *Dataset) selects(name string) bool {
 	return len(d.source.Select) == 0 || slices.Contains(d.source.Select, name)
+}
+
+// noteDropped notes a column of a file that is not read, so that the manifest accounts for it.
+func (d *Dataset) noteDropped(name string, kind feature.Reading) {
+	if d.dropped == nil {
+		d.dropped = map[string]string{}
+	}
+	d.dropped[name] = string(kind)
+}
+
+// allKinds returns the kinds of columns for the manifest.
+func (d *Dataset) allKinds() map[string]string {
+	if d.dropped == nil {
+		return d.kinds
+	}
+	all := maps.Clone(d.dropped)
+	maps.Copy(all, d.kinds)
+	return all
 }
 
 // selectKeys notes the keys of the folders that files are in, and leaves out those that are not

@@ -314,11 +314,12 @@ func (d *Dataset) unpackTable(ctx context.Context, c columns, path string, u *un
 	}
 	var all, want []int
 	var names, ignored []string
+	unused := d.ignoredOf(c.Schema().Fields)
 	for i, f := range c.Schema().Fields {
 		if !d.selects(f.Name) {
 			continue
 		}
-		if d.ignores(f.Name) {
+		if slices.Contains(unused, f.Name) {
 			ignored = append(ignored, f.Name)
 		} else if (!f.Unsupported || d.source.ShowTypes) && !d.isAside(f) {
 			all, names = append(all, i), append(names, f.Name)
@@ -383,7 +384,22 @@ func (d *Dataset) needed(names, ignored []string) []int {
 
 // ignores reports whether the job names a column to say that it is no feature.
 func (d *Dataset) ignores(name string) bool {
-	return d.source.Fitted == nil && slices.ContainsFunc(d.source.Spec.Features, func(f job.Feature) bool { return f.Ignore == name })
+	return d.source.Fitted == nil && slices.ContainsFunc(d.source.Spec.Features, func(f job.Feature) bool { return f.Ignore != "" && slices.Contains(f.Columns(), name) })
+}
+
+// ignoredOf returns the columns that the job ignores, by name or by a pattern, and has no other use for.
+func (d *Dataset) ignoredOf(fields []columnar.Field) []string {
+	if d.source.Fitted != nil || !slices.ContainsFunc(d.source.Spec.Features, func(f job.Feature) bool { return f.Ignore != "" }) {
+		return nil
+	}
+	names := slices.Clone(d.keyNames)
+	for _, f := range fields {
+		names = append(names, f.Name)
+	}
+	if p, err := finding.Compile(d.source.Spec, names, false, false); err == nil {
+		return p.Ignored()
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return !d.ignores(name) })
 }
 
 // isAside reports whether a column is a feature only if the job names it: bytes, and what pandas
@@ -392,6 +408,9 @@ func (d *Dataset) isAside(f columnar.Field) bool {
 	s := d.source.Spec
 	named := d.source.Fitted != nil || len(d.source.Select) > 0 || s.Text != nil || slices.ContainsFunc(s.Features, func(f job.Feature) bool { return f.Ignore == "" }) ||
 		s.Label != nil && s.Label.Column == f.Name || s.Weight != nil && s.Weight.Column == f.Name || s.Exposure != nil && s.Exposure.Column == f.Name
+	if s.Rules > 3 { // no pattern matches them either
+		named = d.source.Fitted != nil || len(d.source.Select) > 0 || s.Mentions(f.Name)
+	}
 	return !named && (f.Bytes || f.Index && s.Rules > 1 || f.Vector && s.Rules < 2)
 }
 

@@ -55,6 +55,7 @@ type Rows struct {
 	text    []byte // the cells of the batch
 	made    batch.CSR
 	most    int // bytes of a row
+	unseen  *feature.Unseen
 
 	first, count int      // how many rows there were before the batch, and in all
 	begin        int      // where the row at hand begins in text
@@ -64,7 +65,7 @@ type Rows struct {
 }
 
 func newRows(s *Schema) *Rows {
-	r := &Rows{schema: s, most: mostRowBytes}
+	r := &Rows{schema: s, most: mostRowBytes, unseen: s.transform.NewUnseen()}
 	if s.Sparse {
 		r.prepareSparse()
 	} else {
@@ -92,6 +93,7 @@ func (s *Schema) Rows() *Rows {
 	r.first, r.count, r.begin, r.added, r.fault, r.unknown, r.text = 0, 0, 0, 0, "", r.unknown[:0], r.text[:0]
 	r.sparse.row = sparseRow{}
 	clear(r.fields.last)
+	clear(r.unseen.Counts)
 	return r
 }
 
@@ -173,6 +175,9 @@ func rowError(row int, reason string) error {
 // Count returns how many rows have ended.
 func (r *Rows) Count() int { return r.count }
 
+// Unseen counts the unseen categories of the batches that were taken. It is valid until Release.
+func (r *Rows) Unseen() *feature.Unseen { return r.unseen }
+
 // Full reports whether it is time to take a Batch.
 func (r *Rows) Full() bool { return r.count-r.first >= batchRows || len(r.text) >= batchBytes }
 
@@ -188,6 +193,7 @@ func (r *Rows) Batch() (*batch.CSR, error) {
 	if len(bad) > 0 {
 		return nil, rowError(r.first+bad[0].Row, bad[0].Reason)
 	}
+	r.unseen.Add(&r.made)
 	r.made.FirstRow = int64(r.first)
 	r.first, r.begin, r.text = r.count, 0, r.text[:0]
 	return &r.made, nil

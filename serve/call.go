@@ -88,7 +88,7 @@ func (c *call) answer(q *http.Request, read convention) error {
 			return c.late()
 		}
 	}
-	return c.run((*call).write)
+	return c.run((*call).write, true)
 }
 
 // turns returns where the call waits until few others of its size are computed. This bounds the memory for that. It is
@@ -103,15 +103,19 @@ func (c *call) turns() chan struct{} {
 	return c.server.medium
 }
 
-// run has the call's version score the rows, a batch at a time.
-func (c *call) run(each func(*call, *batch.CSR) error) error {
+// run has the call's version score the rows, a batch at a time. It is live, or the shadow.
+func (c *call) run(each func(*call, *batch.CSR) error, live bool) error {
 	c.sink.Model, c.sink.Rows, c.each = c.version.Model, c.version.Rows(), each
 	defer c.sink.Rows.Release()
 	if err := c.source(&c.sink); err != nil {
 		return err
 	}
 	c.rows = c.sink.Rows.Count()
-	return c.score(c.sink.Rows.Last())
+	err := c.score(c.sink.Rows.Last())
+	if err == nil && live {
+		c.model.metrics.countUnseen(c.sink.Rows.Unseen())
+	}
+	return err
 }
 
 func (c *call) endRow() error {

@@ -1,9 +1,13 @@
 package serve
 
 import (
+	"strings"
+
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"parley/internal/feature"
 )
 
 // metrics are those of a Server. docs/serving.md lists them.
@@ -12,6 +16,7 @@ type metrics struct {
 	connections                              prometheus.Gauge
 	displaced                                prometheus.Counter
 	rows, refusals, refused, skipped, failed *prometheus.CounterVec
+	unseen                                   *prometheus.CounterVec
 	version, stale                           *prometheus.GaugeVec
 	seconds, difference                      *prometheus.HistogramVec
 }
@@ -37,6 +42,7 @@ func newMetrics(memory *budget) *metrics {
 		connections: gauge("connections", "Connections that are open.").WithLabelValues(),
 		displaced:   counter("displaced_connections_total", "Connections that were closed to make room for new ones.").WithLabelValues(),
 		rows:        counter("rows_total", "Rows that were answered.", "model"),
+		unseen:      counter("unseen_categories_total", "Values of a categorical feature that the training data lacked, or had too rarely.", "model", "column"),
 		refusals:    counter("refusals_total", "Requests that were refused, by their HTTP status.", "code"),
 		refused:     counter("refused_versions_total", "New versions that were not taken.", "model", "role"),
 		skipped:     counter("shadow_skipped_rows_total", "Rows that the shadow did not get, since it was behind.", "model"),
@@ -53,11 +59,20 @@ func newMetrics(memory *budget) *metrics {
 type modelMetrics struct {
 	rows    prometheus.Counter
 	seconds prometheus.Observer
+	unseen  *prometheus.CounterVec // by column
 	shadow  shadowMetrics
 }
 
 func (m *metrics) ofModel(name string) modelMetrics {
-	return modelMetrics{rows: m.rows.WithLabelValues(name), seconds: m.seconds.WithLabelValues(name)}
+	return modelMetrics{rows: m.rows.WithLabelValues(name), seconds: m.seconds.WithLabelValues(name), unseen: m.unseen.MustCurryWith(prometheus.Labels{"model": name})}
+}
+
+func (m *modelMetrics) countUnseen(u *feature.Unseen) {
+	for i, n := range u.Counts {
+		if n > 0 {
+			m.unseen.WithLabelValues(strings.ToValidUTF8(u.Columns[i], "?")).Add(float64(n))
+		}
+	}
 }
 
 type shadowMetrics struct {

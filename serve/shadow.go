@@ -60,7 +60,7 @@ func (s *Server) compare(ctx context.Context) {
 			return
 		case c := <-s.shadows:
 			c.ctx, c.version, c.deadline = ctx, c.model.shadow.current.Load(), time.Now().Add(s.config.Limits.Time)
-			if err := c.run((*call).differ); err != nil && ctx.Err() == nil {
+			if err := c.run((*call).differ, false); err != nil && ctx.Err() == nil {
 				if c.model.metrics.shadow.failed.Inc(); time.Since(told) > time.Minute {
 					told = time.Now()
 					s.config.Logger.Warn("the shadow refuses a request that the model has answered", "model", c.model.name, "error", err)

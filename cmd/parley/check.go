@@ -165,7 +165,7 @@ func (c *check) set(ctx context.Context, set plan.Set, s job.Source, like *plan.
 	if r.Passed && like == nil { // what features are made of may be wrong too
 		if fitted, err := found.Train(m); err != nil {
 			r.Passed, r.Faults = false, append(r.Faults, feature.Fault{Key: "data", Text: err.Error()})
-		} else if r.ModelColumns = fitted.Columns; !fitted.MoreLabels {
+		} else if r.ModelColumns, r.Decisions = fitted.Columns, finding.DecisionsOf(fitted.Decisions); !fitted.MoreLabels {
 			r.Classes = len(fitted.Labels)
 		}
 	}
@@ -252,7 +252,7 @@ func (r *checkedSet) describe(b *strings.Builder) {
 	for _, fault := range r.Faults {
 		fmt.Fprintf(b, "  %s: %s\n", fault.Key, fault.Text)
 	}
-	for _, d := range r.Decisions {
+	for _, d := range slices.Concat(feature.Grouped(r.Decisions)) {
 		if !d.Plain() {
 			fmt.Fprintf(b, "  column %s\n", d.String())
 		}

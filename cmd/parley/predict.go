@@ -127,7 +127,7 @@ func eachShard(ctx context.Context, m *artifact.Model, from predictRows, f func(
 	} else if n := manifest.Pixels; n > 0 && n != m.Columns && source.Format == "idx" {
 		return param.Errorf(param.Invalid, "%s: has images of %d pixels, and the model learned from images of %d: give images of the same size", from.path, n, m.Columns)
 	}
-	unknown := 0
+	unknown, unseen := 0, set.Transform().NewUnseen()
 	for _, s := range manifest.Shards {
 		rows, err := set.Load(ctx, s.ID, nil)
 		if err != nil {
@@ -138,12 +138,16 @@ func eachShard(ctx context.Context, m *artifact.Model, from predictRows, f func(
 				unknown++
 			}
 		}
+		unseen.Add(rows)
 		if err := f(rows); err != nil {
 			return err
 		}
 	}
 	if unknown > 0 {
 		fmt.Fprintf(os.Stderr, "parley: %d values in columns beyond the model's %d were ignored\n", unknown, m.Columns)
+	}
+	if counts := unseen.String(); counts != "" {
+		fmt.Fprintf(os.Stderr, "parley: unseen categories, which the training data lacked or had too rarely: %s\n", counts)
 	}
 	return nil
 }

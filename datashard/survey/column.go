@@ -214,7 +214,23 @@ func (c *column) finish() Column {
 	if c.reading.IsTime() && out.Type == Time {
 		out.decision.NoteRange(int64(out.Numbers.Min), int64(out.Numbers.Max))
 	}
+	if d := c.ignored(&out, names); d != nil {
+		out.decision = d
+	}
 	return out
+}
+
+// ignored returns the decision about a column that training ignores for the range or the number
+// of its values, or nil.
+func (c *column) ignored(out *Column, names feature.Names) *feature.Decision {
+	rows := out.Values + out.Missing
+	switch {
+	case c.reading.IsNumber() && out.Numbers != nil && out.Missing == 0:
+		return feature.Constant(c.name, out.Numbers.Min, out.Numbers.Max, rows)
+	case c.reading == feature.AsNames:
+		return feature.TooManyKeys(c.name, names, rows)
+	}
+	return nil
 }
 
 // describe adds what there is to say of a column of its type.

@@ -70,7 +70,7 @@ func (d *draft) feature(c *Column) (made, note string) {
 		return "", why
 	}
 	switch {
-	case c.decision != nil && c.decision.As == feature.AsNothing && c.Type != Empty:
+	case c.decision != nil && c.decision.As == feature.AsNothing && c.Type != Empty && c.Distinct > 1:
 		return "", c.decision.Why
 	case c.Type == Empty:
 		return "", "it has no value in any row"

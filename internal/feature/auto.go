@@ -1,6 +1,7 @@
 package feature
 
 import (
+	"fmt"
 	"slices"
 
 	"parley/internal/param"
@@ -8,11 +9,23 @@ import (
 )
 
 const (
-	// maxAutoNames bounds the names of a column that nobody mentions.
-	maxAutoNames = 100_000
+	// maxAutoNames and maxAutoBytes bound the dictionary of a column that nobody mentions, so that
+	// ids and documents do not fill the memory. oldAutoNames is the bound up to rules 3.
+	maxAutoNames = 5_000_000
+	maxAutoBytes = 256 << 20
+	oldAutoNames = 100_000
 	// autoMinCount is min_count of such a column.
 	autoMinCount = 2
 )
+
+func newAutoDictionary(rules int) dictionary {
+	if rules < 4 {
+		return newDictionary(oldAutoNames)
+	}
+	d := newDictionary(maxAutoNames)
+	d.room = maxAutoBytes
+	return d
+}
 
 // autoFit is about a column that nobody mentions: all things that it may be.
 type autoFit struct {
@@ -71,7 +84,7 @@ func (a *autoFit) add(in *input, column int, names bool) {
 			}
 		}
 		if names && !a.values.full {
-			a.values.add(in.cell(column, row), 1)
+			a.values.addRow(in.category(column, row), in.held[row])
 		}
 	}
 }
@@ -118,9 +131,13 @@ func (a *autoFit) finish(t *Transform, name string, r Reading) error {
 		b.set(a.moments, true, t.recipe.Rules)
 		t.recipe.Features = append(t.recipe.Features, feature{Kind: numeric, Column: name, Scale: 1, Standardize: true})
 	case t.recipe.HashBits == 0 && a.values.full && t.recipe.Rules > 2 && IsKey(name, t.recipe.Rules):
-		return nil // an id of its own in nearly each row says nothing of others
+		return nil // see Dropped
 	case t.recipe.HashBits == 0 && a.values.full:
-		return param.Errorf(param.Invalid, "data.features: column %s has more than %d different names: set data.hash, or leave it out with {ignore: %s}", name, maxAutoNames, name)
+		bound := fmt.Sprintf("%d different names", a.values.limit)
+		if t.recipe.Rules > 3 {
+			bound += fmt.Sprintf(", or %d MiB of them", maxAutoBytes>>20)
+		}
+		return param.Errorf(param.Invalid, "data.features: column %s has more than %s: set data.hash, or leave it out with {ignore: %s}", name, bound, name)
 	default:
 		if t.recipe.HashBits == 0 {
 			b.choose(&a.values, 1, autoMinCount)

@@ -129,6 +129,7 @@ func (d *dictionary) encode(w *encoder) {
 	for _, i := range d.sorted() {
 		w.text(d.names[i])
 		w.count(d.counts[i])
+		w.count(d.held.count(d.names[i]))
 	}
 }
 
@@ -139,6 +140,9 @@ func (d *dictionary) decode(r *decoder) {
 	for range n {
 		name := r.text()
 		d.add([]byte(name), r.count())
+		if held := r.count(); held > 0 {
+			d.heldOut().add([]byte(name), held)
+		}
 		if r.failed {
 			return
 		}

@@ -12,27 +12,23 @@ import (
 // features takes over the list of features, or lists the columns for the fit to
 // decide about where there is no list.
 func (c *compiler) features() {
-	var listed, ignored []int
-	for i, f := range c.spec.Features {
-		if f.Ignore != "" {
-			ignored = append(ignored, i)
-		} else {
-			listed = append(listed, i)
+	ignored, listed, patterns := c.entries()
+	for _, e := range ignored {
+		if c.has(e.path+".ignore", e.Ignore) && len(listed) > 0 && !patterns {
+			c.fault(e.path+".ignore", "says nothing beside features that are named: columns that are not named are no features")
 		}
-	}
-	for _, i := range ignored {
-		path := fmt.Sprintf("data.features[%d].ignore", i)
-		if c.has(path, c.spec.Features[i].Ignore) && len(listed) > 0 {
-			c.fault(path, "says nothing beside features that are named: columns that are not named are no features")
-		}
+		c.plan.ignored = append(c.plan.ignored, e.Ignore)
 	}
 	switch {
-	case len(listed) == 0 && c.spec.Text != nil:
+	case c.spec.Automatic():
+		c.plan.whyRest = whyUnselected
+		c.automatic()
 	case len(listed) == 0:
-		c.automatic(ignored)
+		c.plan.whyRest = whyBesideText
 	default:
-		for _, i := range listed {
-			c.feature(i)
+		c.plan.whyRest = whyUnlisted
+		for _, e := range listed {
+			c.feature(e.path, e.Feature)
 		}
 		for _, x := range c.crosses {
 			c.crossed(x) // knows the bins by now
@@ -42,15 +38,9 @@ func (c *compiler) features() {
 }
 
 // automatic lists the columns that have no other purpose.
-func (c *compiler) automatic(ignored []int) {
+func (c *compiler) automatic() {
 	r := &c.plan.recipe
-	taken := []string{r.Weight, r.Exposure}
-	if r.Label != nil {
-		taken = append(taken, r.Label.Column)
-	}
-	for _, i := range ignored {
-		taken = append(taken, c.spec.Features[i].Ignore)
-	}
+	taken := append(r.reserved(), c.plan.ignored...)
 	for _, name := range c.columns {
 		switch {
 		case name == "" || slices.Contains(taken, name):
@@ -60,7 +50,7 @@ func (c *compiler) automatic(ignored []int) {
 			r.Auto = append(r.Auto, name)
 		}
 	}
-	if len(r.Auto) == 0 && len(c.faults) == 0 {
+	if len(r.Auto) == 0 && len(c.faults) == 0 && c.spec.Text == nil {
 		c.fault("data.features", "no column is left to be a feature: name them in data.features")
 	}
 }
@@ -87,9 +77,7 @@ func (c *compiler) readings() {
 }
 
 // feature compiles a feature, but leaves the parts of a combination open.
-func (c *compiler) feature(i int) {
-	f := c.spec.Features[i]
-	path := fmt.Sprintf("data.features[%d]", i)
+func (c *compiler) feature(path string, f job.Feature) {
 	given := 0
 	for _, is := range []bool{f.Numeric != "", f.Category != "", f.Time != "", f.Cross != nil} {
 		if is {
@@ -108,7 +96,7 @@ func (c *compiler) feature(i int) {
 	case f.Time != "":
 		c.time(path, f)
 	default:
-		c.crosses = append(c.crosses, pendingCross{i, len(c.plan.recipe.Features)})
+		c.crosses = append(c.crosses, pendingCross{f.Cross, len(c.plan.recipe.Features)})
 		c.add(path+".cross", feature{Kind: category, MinCount: max(1, f.MinCount)})
 	}
 }
@@ -183,12 +171,15 @@ func (c *compiler) time(path string, f job.Feature) {
 	}
 }
 
-// pendingCross is a combination, listed as spec, whose parts are not yet known.
-type pendingCross struct{ spec, feature int }
+// pendingCross is a combination of some names, whose parts are not yet known.
+type pendingCross struct {
+	names   []string
+	feature int
+}
 
 // crossed finds the parts of a combination.
 func (c *compiler) crossed(x pendingCross) {
-	names, path := c.spec.Features[x.spec].Cross, c.plan.paths[x.feature]
+	names, path := x.names, c.plan.paths[x.feature]
 	if len(names) < 2 {
 		c.fault(path, "a combination needs two columns or more")
 		return

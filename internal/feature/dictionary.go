@@ -1,19 +1,24 @@
 package feature
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
-// dictionary counts how often names occur. Beyond limit distinct names it is
-// full: it forgets them, whatever the order in which they came.
+// dictionary counts how often names occur. Beyond limit distinct names, or more bytes
+// of them than there is room for, it is full: it forgets them, whatever the order in which they came.
 type dictionary struct {
 	limit  int
+	room   int64 // bytes that are left
 	full   bool
 	index  map[string]uint32 // into names and counts
 	names  []string
 	counts []int64
+	held   *dictionary // counts the held-out rows among these; nil: none
 }
 
 func newDictionary(limit int) dictionary {
-	return dictionary{limit: limit, index: map[string]uint32{}}
+	return dictionary{limit: limit, room: math.MaxInt64, index: map[string]uint32{}}
 }
 
 // add counts n more of a name, which is copied if it is new.
@@ -25,11 +30,36 @@ func (d *dictionary) add(name []byte, n int64) {
 	d.insert(string(name), n)
 }
 
+// addRow counts the name of one row, which may be held out.
+func (d *dictionary) addRow(name []byte, held bool) {
+	if d.add(name, 1); held && !d.full {
+		d.heldOut().add(name, 1)
+	}
+}
+
+func (d *dictionary) heldOut() *dictionary {
+	if d.held == nil {
+		held := newDictionary(d.limit)
+		d.held = &held
+	}
+	return d.held
+}
+
+// count returns how often a name occurs. d may be nil.
+func (d *dictionary) count(name string) int64 {
+	if d != nil {
+		if i, ok := d.index[name]; ok {
+			return d.counts[i]
+		}
+	}
+	return 0
+}
+
 func (d *dictionary) insert(name string, n int64) {
 	if d.full {
 		return
 	}
-	if len(d.names) == d.limit {
+	if d.room -= int64(len(name)); len(d.names) == d.limit || d.room < 0 {
 		d.forget()
 		return
 	}
@@ -38,7 +68,7 @@ func (d *dictionary) insert(name string, n int64) {
 }
 
 func (d *dictionary) forget() {
-	d.full, d.index, d.names, d.counts = true, nil, nil, nil
+	*d = dictionary{limit: d.limit, full: true}
 }
 
 func (d *dictionary) merge(e *dictionary) {
@@ -51,6 +81,9 @@ func (d *dictionary) merge(e *dictionary) {
 			continue
 		}
 		d.insert(name, e.counts[i])
+	}
+	if e.held != nil && !d.full {
+		d.heldOut().merge(e.held)
 	}
 }
 

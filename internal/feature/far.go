@@ -65,7 +65,7 @@ func (e *extremes) outliers(n int64) []float64 {
 func (e *extremes) gapped(below, above int) bool {
 	least, most := e.low[below], e.high[above]
 	gap := float64((most - least) * farRanges)
-	return !IsConstant(least, most) && (below == 0 || least-e.low[below-1] >= gap) && (above == 0 || e.high[above-1]-most >= gap)
+	return !isConstant(least, most) && (below == 0 || least-e.low[below-1] >= gap) && (above == 0 || e.high[above-1]-most >= gap)
 }
 
 // outliersFromZero is outliers under rules 3: numbers that are a thousand times as far from 0 as

@@ -64,6 +64,9 @@ type Spec struct {
 	ZeroBased bool
 	// JSON says that the training rows are objects, which lack the fields that they have no value of.
 	JSON bool
+	// Holdout and Fold say which rows are held out of training.
+	Holdout float64
+	Fold    int
 }
 
 // Plan is a Spec that fits the columns of the data. It is immutable.
@@ -81,6 +84,11 @@ type Plan struct {
 	commas bool
 	warm   warmStart
 	json   bool
+
+	ignored []string // columns, by data.features
+	whyRest string   // why other columns are not used
+	holdout float64
+	fold    int
 }
 
 // missingLimit is the largest fraction of missing values of a column.
@@ -93,7 +101,7 @@ type missingLimit struct {
 // rows of sparse data are features already: columns is nil then. Its Invalid
 // error names the key path of every fault, one a line.
 func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
-	c := compiler{spec: s, columns: columns, plan: &Plan{sparse: sparse, kinds: s.Kinds, commas: s.Commas, json: s.JSON}}
+	c := compiler{spec: s, columns: columns, plan: &Plan{sparse: sparse, kinds: s.Kinds, commas: s.Commas, json: s.JSON, holdout: s.Holdout, fold: s.Fold}}
 	c.plan.recipe.Rules = max(1, s.Rules)
 	c.scale()
 	c.quality()

@@ -86,7 +86,7 @@ func (a *Applier) fillNames(in *input, i int, columns []uint32) {
 	if b.Other {
 		rest = b.base + uint32(len(b.Values)/len(f.Parts))
 	}
-	plain := len(f.Parts) == 1 && f.Parts[0].Time == ""
+	plain := f.isPlain()
 	for row, bad := range in.bad {
 		columns[row] = none
 		if bad {
@@ -98,7 +98,7 @@ func (a *Applier) fillNames(in *input, i int, columns []uint32) {
 		}
 		var key []byte
 		if plain {
-			key = in.cell(a.binding.parts[i][0], row)
+			key = in.category(a.binding.parts[i][0], row)
 		} else {
 			key = a.keyOf(in, i, row)
 		}

@@ -110,7 +110,7 @@ func (p *Plan) NewFit() *Fit {
 		f.features[i].dictionary, f.features[i].quantiles.relative = newDictionary(maxNames), p.recipe.Rules > 3
 	}
 	for i := range f.auto {
-		f.auto[i].values, f.auto[i].reading = newDictionary(maxAutoNames), p.recipe.Read[p.recipe.Auto[i]]
+		f.auto[i].values, f.auto[i].reading = newAutoDictionary(p.recipe.Rules), p.recipe.Read[p.recipe.Auto[i]]
 	}
 	for i := range f.columns {
 		f.columns[i].least, f.columns[i].most = math.Inf(1), math.Inf(-1)
@@ -128,6 +128,7 @@ func (p *Plan) NewFit() *Fit {
 func (f *Fit) Add(b *table.Batch, first Place) {
 	in := &f.in
 	in.begin(b, &f.binding)
+	f.findHeldOut(in, first)
 	f.addWeightless(in, first)
 	f.look(in)
 	f.countMissing(in)
@@ -225,7 +226,7 @@ func (f *Fit) addNames(in *input, i int) {
 		switch {
 		case bad:
 		case plain:
-			d.add(in.cell(f.binding.parts[i][0], row), 1)
+			d.addRow(in.category(f.binding.parts[i][0], row), in.held[row])
 		default:
 			key = f.binding.rawKey(key[:0], in, i, row, f.features[i].coarse)
 			d.add(key, 1)

@@ -46,7 +46,9 @@ type input struct {
 	trend   numbers // of the trend at hand
 	scratch []byte
 
-	weightless []int // rows of weight 0
+	weightless []int  // rows of weight 0
+	held       []bool // by row, in a Fit: whether it is held out
+	normal     []byte // a cell in its normal form
 }
 
 // begin takes up a batch of the columns of a binding, in which some texts stand for no

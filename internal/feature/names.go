@@ -52,6 +52,9 @@ func cutPart(key string) (value, rest string, ok bool) {
 // call. Bins are not among them.
 func (b *binding) partValue(in *input, i, j, row int) []byte {
 	clock, column := b.clocks[i][j], b.parts[i][j]
+	if clock == 0 && b.Rules > 3 {
+		return usualName(in.category(column, row))
+	}
 	if clock == 0 && b.Rules > 1 {
 		return wholeName(in.cell(column, row))
 	}

@@ -128,7 +128,7 @@ func (q *quantiles) edges(bins int) []float64 {
 // differ reports whether there is room for a bin between two edges.
 func (q *quantiles) differ(low, high float64) bool {
 	if q.relative {
-		return !IsConstant(low, high)
+		return !isConstant(low, high)
 	}
 	return high-low > 1e-8
 }

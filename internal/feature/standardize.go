@@ -16,10 +16,10 @@ const (
 	narrow = 0x1p-14
 )
 
-// IsConstant reports whether the numbers from least to most differ by rounding alone. A real
+// isConstant reports whether the numbers from least to most differ by rounding alone. A real
 // spread around a large offset, such as 1e9 ± 10, is as narrow as the rounding of float32. So
 // that rounding is only assumed of small numbers that are float32 values.
-func IsConstant(least, most float64) bool {
+func isConstant(least, most float64) bool {
 	size, width := max(math.Abs(least), math.Abs(most)), most-least
 	return width <= size*rounding64 || width <= size*rounding32 && size < 1<<16 && isFloat32(least) && isFloat32(most)
 }
@@ -32,7 +32,7 @@ func isFloat32(x float64) bool {
 
 // constant reports whether there are numbers, and they differ by rounding alone.
 func (m *momentFit) constant() bool {
-	return m.present > 0 && IsConstant(m.extremes.low[0], m.extremes.high[0])
+	return m.present > 0 && isConstant(m.extremes.low[0], m.extremes.high[0])
 }
 
 // cancels reports whether the numbers vary, but float32 would lose most of that beside their offset.
@@ -63,9 +63,6 @@ func (b *block) set(m momentFit, standardize bool, rules int) {
 func (b *block) counts(x float64, rules int) bool {
 	return x == x && !b.Constant && !(b.Far > 0 && b.distance(x, rules) >= b.Far)
 }
-
-// whyConstant is the reason for which a constant column is ignored.
-const whyConstant = "it is constant in the training data, apart from rounding, so it has no effect"
 
 // whyFar tells of the outliers for which the mean stands, if there are some.
 func (m *momentFit) whyFar(rules int) string {

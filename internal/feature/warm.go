@@ -175,6 +175,9 @@ func (w *warmStart) continues(i int) bool { return i < len(w.blocks) }
 func (f *Fit) continueNumbers(i int) block {
 	w := &f.plan.warm
 	b := *w.blocks[i]
+	if m := f.features[i].moments; b.Constant && m.present > 0 && !(m.constant() && isConstant(min(b.Mean, m.extremes.low[0]), max(b.Mean, m.extremes.high[0]))) {
+		b.set(m, f.plan.recipe.Features[i].Standardize, f.plan.recipe.Rules) // nothing was learned in its old units
+	}
 	b.Indicator = b.Indicator || f.features[i].moments.missing > 0 && !w.FixedFields
 	return b
 }

@@ -32,7 +32,7 @@ type Part struct {
 // SpecOf returns what a job asks of the rows of its data.
 func SpecOf(d *job.Data) feature.Spec {
 	return feature.Spec{Label: d.Label, Weight: d.Weight, Exposure: d.Exposure, Features: d.Features, Text: d.Text, Hash: d.Hash, Scale: d.Scale, Missing: d.Missing, Quality: d.Quality,
-		Rules: d.Rules, Read: readings(d.Read), Earlier: d.Earlier, JSON: d.Train.Format == "jsonl"}
+		Rules: d.Rules, Read: readings(d.Read), Earlier: d.Earlier, JSON: d.Train.Format == "jsonl", Holdout: d.Holdout, Fold: d.Fold}
 }
 
 // readings are those of a job or manifest.
@@ -124,6 +124,9 @@ func Unfitted(s feature.Spec, p *feature.Plan, m *plan.Manifest) (err error) {
 	if err != nil {
 		return err
 	}
+	if m.Decisions, err = encode(p.Account(t, asideOf(s, m), m.Names, m.Kinds, m.Rows)); err != nil {
+		return err
+	}
 	if m.Labels == nil && s.Label != nil {
 		m.Labels = labelsOf(s.Label)
 		if len(m.Labels) > 0 {
@@ -168,6 +171,7 @@ type Findings struct {
 	bad   []plan.BadRow // the first ones by row
 	limit int64
 	aside []feature.Decision // about columns that were not read
+	made  *feature.Transform // by Train; nil before, and for bare rows
 }
 
 // shownPlaces is how many bad rows a message names.
@@ -234,7 +238,7 @@ func asideOf(s feature.Spec, m *plan.Manifest) (all []feature.Decision) {
 		return []feature.Decision{{Column: "label", As: feature.AsNumber, Missing: m.Unlabelled, Rows: m.Rows + m.Unlabelled,
 			Why: "rows without a label are left out"}}
 	}
-	if m.Sparse || s.Rules < 2 || s.Text != nil || slices.ContainsFunc(s.Features, func(f job.Feature) bool { return f.Ignore == "" }) {
+	if m.Sparse || s.Rules < 2 || !s.Automatic() {
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.Kinds)) {
@@ -302,6 +306,9 @@ func (f *Findings) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", m.Files[0].Path, err)
+	}
+	if err := f.account(&final, t); err != nil {
+		return nil, err
 	}
 	return &final, setTransform(&final, t)
 }

@@ -38,6 +38,8 @@ func (d *decoder) mapping(path string, n *node, v reflect.Value) {
 		case f.kind == reflect.TypeFor[*Checkpoint]() && e.value.shape == scalar && e.value.text == off:
 			every := entry{"every", e.at, e.value} // checkpoint: off is short for {every: off}
 			d.value(p, &node{at: e.value.at, shape: mapping, entries: []entry{every}}, v.Field(f.index), f.rule)
+		case e.value.shape == list && takesColumnList(p):
+			d.columnList(p, e.value, v.Field(f.index), v.Addr().Interface().(*Feature))
 		default:
 			d.value(p, e.value, v.Field(f.index), f.rule)
 		}

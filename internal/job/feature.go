@@ -7,9 +7,9 @@ import (
 )
 
 // Feature makes columns of the model from columns of the data. Exactly one of
-// Numeric, Category, Time, Cross and Ignore is set.
+// Numeric, Category, Time, Cross and Ignore is set. A column may be a glob pattern.
 type Feature struct {
-	Numeric string `yaml:"numeric" json:"numeric,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column of numbers."`
+	Numeric string `yaml:"numeric" json:"numeric,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column of numbers; or a pattern, or a list of either."`
 	// Transform is applied to a numeric column in this order.
 	Transform []string `yaml:"transform" json:"transform,omitempty" jsonschema:"enum=log,enum=log1p,enum=standardize" jsonschema_description:"What is done to the numbers, in this order."`
 	// Scale multiplies a numeric column, before Transform.
@@ -18,14 +18,17 @@ type Feature struct {
 	Bins int `yaml:"bins" json:"bins,omitempty" jsonschema:"minimum=2,maximum=65536" jsonschema_description:"Number of quantile bins."`
 	// Missing says what a missing number is.
 	Missing  string `yaml:"missing" json:"missing,omitempty" jsonschema:"enum=mean,enum=refuse,default=mean" jsonschema_description:"Missing numbers: the mean and an indicator column, or a bad row."`
-	Category string `yaml:"category" json:"category,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column of names."`
+	Category string `yaml:"category" json:"category,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column of names; or a pattern, or a list of either."`
 	// MinCount is how often a name must occur to have a column of its own; rarer
 	// ones share one.
 	MinCount int64    `yaml:"min_count" json:"min_count,omitempty" jsonschema:"minimum=1,default=1" jsonschema_description:"Rows that a name must be in to have a column of its own; the others share one."`
-	Time     string   `yaml:"time" json:"time,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column of times."`
+	Time     string   `yaml:"time" json:"time,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column of times; or a pattern, or a list of either."`
 	Parts    []string `yaml:"parts" json:"parts,omitempty" jsonschema:"minItems=1,enum=hour,enum=weekday,enum=month,enum=day,enum=minute,enum=year,enum=trend" jsonschema_description:"Features made of a time, called COLUMN.PART: categories, and the numeric trend."`
 	Cross    []string `yaml:"cross" json:"cross,omitempty" jsonschema:"minItems=2,minLength=1" jsonschema_description:"Categories, bins or time parts whose combination is a category."`
-	Ignore   string   `yaml:"ignore" json:"ignore,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column that is no feature, where no others are named."`
+	Ignore   string   `yaml:"ignore" json:"ignore,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column that is no feature, where no others are named; or a pattern, or a list of either."`
+	// More are the columns after the first, where Numeric, Category, Time or Ignore is written
+	// as a list. It is no key of the job file.
+	More []string `yaml:"-" json:"more,omitempty" jsonschema:"-"`
 }
 
 // featureKinds are the keys of which a feature has exactly one.
@@ -65,6 +68,9 @@ func (c *checker) feature(path string, f *Feature) {
 		if c.uses(path, v, o.key) && !slices.Contains(o.kinds, kinds[0]) {
 			c.fault(join(path, o.key), "is for features of kind %s, and this one is %s; remove it", either(o.kinds), kinds[0])
 		}
+	}
+	if len(f.More) > 0 {
+		c.distinct(join(path, kinds[0]), f.Columns())
 	}
 	c.options(path, f, kinds[0])
 }

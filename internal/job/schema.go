@@ -37,6 +37,11 @@ func Schema() []byte {
 	for _, kind := range featureKinds {
 		feature.OneOf = append(feature.OneOf, &jsonschema.Schema{Required: []string{kind}})
 	}
+	for _, kind := range listKinds {
+		p := property(feature, kind)
+		one := &jsonschema.Schema{Type: p.Type, MinLength: p.MinLength}
+		p.AnyOf, p.Type, p.MinLength = []*jsonschema.Schema{one, {Type: "array", Items: one, MinItems: length("1")}}, "", nil
+	}
 	checkpoint := property(property(s, "run"), "checkpoint")
 	checkpoint.AnyOf = []*jsonschema.Schema{{Type: checkpoint.Type}, {Const: off}}
 	checkpoint.Type = ""

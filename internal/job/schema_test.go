@@ -93,6 +93,7 @@ var dataValues = []string{
 	"features: [{numeric: a, transform: [log]}]", "features: [{numeric: a, transform: log}]", "features: [{numeric: a, transform: [exp]}]", "features: [{numeric: a, bins: 1}]",
 	"features: [{numeric: a, missing: zero}]", "features: [{category: a, min_count: 2}]", "features: [{category: a, min_count: 0}]",
 	"features: [{time: a, parts: [hour]}]", "features: [{time: a, parts: []}]", "features: [{time: a, parts: [second]}]",
+	"features: [{numeric: [a, 'b*']}]", "features: [{category: [a]}]", "features: [{ignore: []}]", "features: [{ignore: [a, '']}]", "features: [{numeric: [3, a]}]", "features: [{numeric: [a, [b]]}]",
 	"features: [{cross: [a, b]}]", "features: [{cross: [a]}]", "features: [{cross: [a, '']}]", "features: [{cross: [a, 3]}]", "features: [{ignore: a}, {name: b}]",
 	"quality: {min_rows: 1}", "quality: {max_missing: {a: 1}}", "quality: {max_missing: {a: 1.5}}", "quality: {max_missing: {a: [1]}}", "quality: {max_missing: 0.5}",
 	"quality: {range: {a: [0, 1]}}", "quality: {range: {a: [0]}}", "quality: {range: {a: 1}}", "quality: {range: {a: [0, b]}}",

@@ -33,6 +33,9 @@ func (n *node) spellOut(t reflect.Type) {
 // wantsText reports whether the key at path takes a text, or a mapping whose short form is
 // one.
 func wantsText(path, value string) bool {
+	if v := strings.TrimSpace(value); takesColumnList(path) && strings.HasPrefix(v, "[") && strings.HasSuffix(v, "]") {
+		return false
+	}
 	t, inYAML := typeAt(path), strings.HasPrefix(strings.TrimSpace(value), "{") || strings.Contains(value+" ", ": ") || strings.Contains(value, ":\n")
 	for t != nil && direct(t).Kind() == reflect.Struct && !inYAML {
 		key, ok := shortForms[direct(t)]

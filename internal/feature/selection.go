@@ -1,0 +1,141 @@
+package feature
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"parley/internal/job"
+)
+
+// entry is an item of data.features for one column: lists and patterns are expanded.
+type entry struct {
+	job.Feature
+	path string // of the item in the job
+}
+
+// Automatic reports whether each column without another purpose is a feature.
+func (s *Spec) Automatic() bool {
+	if slices.ContainsFunc(s.Features, func(f job.Feature) bool { return f.Ignore == "" }) {
+		return false
+	}
+	return s.Text == nil || len(s.Features) > 0 && s.Rules > 3
+}
+
+// Mentions reports whether the job asks for a column by its name.
+func (s *Spec) Mentions(name string) bool {
+	q := s.Quality
+	_, read := s.Read[name]
+	switch {
+	case read, s.Label != nil && s.Label.Column == name, s.Weight != nil && s.Weight.Column == name, s.Exposure != nil && s.Exposure.Column == name,
+		s.Text != nil && (s.Text.Label == name || slices.Contains(textFields(s.Text), name)):
+		return true
+	case q != nil && (q.Unique == name || q.Range[name] != nil || slices.Contains(sortedKeys(q.MaxMissing), name)):
+		return true
+	}
+	return slices.ContainsFunc(s.Features, func(f job.Feature) bool {
+		return f.Ignore == "" && slices.Contains(f.Columns(), name) ||
+			slices.ContainsFunc(f.Cross, func(part string) bool { return part == name || strings.HasPrefix(part, name+".") })
+	})
+}
+
+// reserved returns the columns of label, weight, exposure and text.
+func (r *recipe) reserved() []string {
+	return (&recipe{Label: r.Label, Weight: r.Weight, Exposure: r.Exposure, Text: r.Text}).needs()
+}
+
+// isPattern reports whether a name in data.features is a glob pattern. The name of a column is none.
+func (c *compiler) isPattern(name string) bool {
+	return strings.ContainsAny(name, "*?[") && !slices.Contains(c.columns, name)
+}
+
+// entries expands the items of data.features that are ignore, and the others. It reports whether
+// one of the others has a pattern.
+//
+// A pattern gets the columns that nothing else has claimed. Claims come in this order: label,
+// weight, exposure and text; names; patterns of ignore; other patterns, as they are listed.
+func (c *compiler) entries() (ignored, listed []entry, patterns bool) {
+	claimed := map[string]string{} // by which pattern; "" is by name
+	for _, name := range c.plan.recipe.reserved() {
+		claimed[name] = ""
+	}
+	for _, f := range c.spec.Features {
+		for _, name := range f.Columns() {
+			claimed[name] = ""
+			patterns = patterns || f.Ignore == "" && c.isPattern(name)
+		}
+	}
+	for i, f := range c.spec.Features {
+		if f.Ignore != "" {
+			ignored = c.expand(ignored, i, claimed)
+		}
+	}
+	for i, f := range c.spec.Features {
+		if f.Ignore == "" {
+			listed = c.expand(listed, i, claimed)
+		}
+	}
+	return ignored, listed, patterns
+}
+
+// expand appends the entries of item i of data.features.
+func (c *compiler) expand(entries []entry, i int, claimed map[string]string) []entry {
+	f, at := c.spec.Features[i], fmt.Sprintf("data.features[%d]", i)
+	if f.Columns() == nil {
+		return append(entries, entry{f, at})
+	}
+	for _, name := range f.Columns() {
+		columns := []string{name}
+		if c.isPattern(name) {
+			columns = c.claim(at, name, claimed)
+		}
+		for _, column := range columns {
+			entries = append(entries, entry{f.Of(column), at})
+		}
+	}
+	return entries
+}
+
+// claim returns the columns that a pattern gets, in the order of the data. The same pattern gets
+// the same columns again, so that they can be both numbers and bins.
+func (c *compiler) claim(at, pattern string, claimed map[string]string) (columns []string) {
+	var taken []string
+	for _, name := range c.columns {
+		// A slash is an ordinary character in the name of a column.
+		ok, err := path.Match(strings.ReplaceAll(pattern, "/", "\x00"), strings.ReplaceAll(name, "/", "\x00"))
+		if err != nil {
+			c.fault(at, "%q is neither a column nor a valid pattern: close each [ with ]; %s", pattern, suggest(pattern, c.columns))
+			return nil
+		}
+		switch by, is := claimed[name]; {
+		case !ok || name == "":
+		case is && by != pattern:
+			taken = append(taken, name)
+		default:
+			claimed[name], columns = pattern, append(columns, name)
+		}
+	}
+	switch {
+	case len(columns) > 0:
+	case len(taken) > 0:
+		c.fault(at, "the pattern %q matches only columns that have another use (%s): change or remove it", pattern, listOf(taken))
+	default:
+		c.fault(at, "no column matches the pattern %q; %s", pattern, suggest(pattern, c.columns))
+	}
+	return columns
+}
+
+// Ignored returns the columns that data.features ignores and that the job has no other use for.
+func (p *Plan) Ignored() []string {
+	return slices.DeleteFunc(slices.Clone(p.ignored), func(name string) bool { return slices.Contains(p.names, name) })
+}
+
+// listOf lists the first of some names for a message.
+func listOf(names []string) string {
+	const shown = 20
+	if len(names) > shown {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,166 @@
+package feature
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/internal/batch"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/table"
+)
+
+// isPlain reports whether the feature is a categorical one of the cells of a single column.
+func (f *feature) isPlain() bool { return len(f.Parts) == 1 && f.Parts[0].Time == "" }
+
+// Unseen counts the values of categorical features that have no column of their own in a model:
+// the training data lacked them, or had them less than min_count times.
+type Unseen struct {
+	// Columns are those of the data, and Counts has a number for each.
+	Columns []string
+	Counts  []int64
+	spans   [][2]uint32 // of the model's columns that the known values have
+}
+
+// NewUnseen returns counts of 0. Hashed features know no values, and ids of which none was
+// frequent enough have nothing to tell, so neither is counted. t may be nil.
+func (t *Transform) NewUnseen() *Unseen {
+	u := new(Unseen)
+	if t == nil {
+		return u
+	}
+	for i := range t.blocks {
+		if b, f := &t.blocks[i], &t.recipe.Features[i]; f.isPlain() && len(b.Values) > 0 {
+			u.Columns, u.spans = append(u.Columns, f.name()), append(u.spans, [2]uint32{b.base, b.base + uint32(len(b.Values))})
+		}
+	}
+	u.Counts = make([]int64, len(u.Columns))
+	return u
+}
+
+// Add counts the values of rows that the Transform has made.
+func (u *Unseen) Add(rows *batch.CSR) {
+	for row := range rows.Rows() {
+		columns := rows.Columns[rows.Offsets[row]:rows.Offsets[row+1]]
+		for i, span := range u.spans {
+			for len(columns) > 0 && columns[0] < span[0] {
+				columns = columns[1:]
+			}
+			if len(columns) == 0 || columns[0] >= span[1] {
+				u.Counts[i]++
+			}
+		}
+	}
+}
+
+// String lists the counts that are not 0, as in "12 of city, 1 of shop".
+func (u *Unseen) String() string {
+	var parts []string
+	for i, n := range u.Counts {
+		if n > 0 {
+			parts = append(parts, fmt.Sprintf("%d of %s", n, u.Columns[i]))
+		}
+	}
+	return listOf(parts)
+}
+
+// findHeldOut marks the rows of a batch that data.holdout keeps out of training.
+func (f *Fit) findHeldOut(in *input, first Place) {
+	in.held = sized(in.held, in.b.Rows)
+	for row := range in.held {
+		in.held[row] = f.plan.holdout > 0 && plan.HeldOut(first.Row+int64(row), f.plan.holdout, f.plan.fold)
+	}
+}
+
+// dictionaryOf returns the counts of the values of a column, or nil.
+func (f *Fit) dictionaryOf(column string) *dictionary {
+	r := &f.plan.recipe
+	if i := slices.Index(r.Auto, column); i >= 0 {
+		return &f.auto[i].values
+	}
+	if i := slices.IndexFunc(r.Features, func(f feature) bool { return f.isPlain() && f.name() == column }); i >= 0 {
+		return &f.features[i].dictionary
+	}
+	return nil
+}
+
+// novelty counts the rows of an evaluation set whose value of a column no training row has.
+type novelty struct {
+	unseen, rows int64
+	example      string // the most frequent of these values
+	most         int64  // its rows
+	// once counts the training rows with a value of their own, of so many.
+	once, trained int64
+}
+
+func (n *novelty) add(name string, rows int64) {
+	if n.unseen += rows; rows > n.most || rows == n.most && name < n.example {
+		n.example, n.most = name, rows
+	}
+}
+
+// notable reports whether the rows are at least 1% of all, or twice as many as the training data
+// lets one expect (the Good-Turing estimate). Nobody expects ids to recur.
+func (n *novelty) notable() bool {
+	if n.unseen == 0 || n.trained >= fewNames && 10*n.once > 9*n.trained {
+		return false
+	}
+	return 100*n.unseen >= n.rows || float64(n.unseen)/float64(n.rows) > 2*float64(n.once)/float64(n.trained)
+}
+
+// noveltyOf compares the values of test rows with those of training, which has the block b, and of
+// an earlier model. If test is nil, the held-out rows are compared with the others.
+func noveltyOf(b *block, earlier map[string]uint32, train, test *dictionary) (n novelty) {
+	for i, name := range train.names {
+		held := train.held.count(name)
+		rows := train.counts[i] - held
+		if n.trained, n.rows = n.trained+rows, n.rows+held; rows == 1 {
+			n.once++
+		} else if _, known := earlier[name]; rows == 0 && !known {
+			n.add(name, held)
+		}
+	}
+	if test == nil {
+		return n
+	}
+	for i, name := range test.names {
+		_, known := b.index[name]
+		_, alike := b.spelt[string(spelt(nil, []byte(name)))]
+		if n.rows += test.counts[i]; !known && !alike && train.count(name) == 0 {
+			n.add(name, test.counts[i])
+		}
+	}
+	return n
+}
+
+// UnseenIn warns of categories that the training data lacks, and that the rows of test have, or
+// the held-out rows if that is nil. t is the Transform that Finish has made.
+func (f *Fit) UnseenIn(t *Transform, test *Fit) []param.Warning {
+	var parts []string
+	for i := range t.blocks {
+		spec := &t.recipe.Features[i]
+		if !spec.isPlain() || t.recipe.HashBits > 0 {
+			continue
+		}
+		var earlier map[string]uint32
+		if f.plan.warm.continues(i) {
+			earlier = f.plan.warm.blocks[i].index
+		}
+		var other *dictionary
+		if test != nil {
+			other = test.dictionaryOf(spec.name())
+		}
+		if n := noveltyOf(&t.blocks[i], earlier, f.dictionaryOf(spec.name()), other); n.notable() {
+			parts = append(parts, fmt.Sprintf("%s in %d of %d rows (such as %s)", spec.name(), n.unseen, n.rows, table.Quote(n.example)))
+		}
+	}
+	if len(parts) == 0 {
+		return nil
+	}
+	set := "test"
+	if test == nil {
+		set = "holdout"
+	}
+	return []param.Warning{{Code: "unseen_categories", Message: fmt.Sprintf(
+		"the %s rows have unseen categories, of which the model has learned nothing: %s: check their spelling, or train on rows that have them", set, listOf(parts))}}
+}
