@@ -14,7 +14,7 @@ func (m *Machine) checkpoint() {
 	b := &m.backup
 	if m.ranges.moving == nil && b.running == nil && !b.ends {
 		due := m.phase == Training && (m.now.Sub(b.last) >= m.job.Run.Checkpoint.Interval() || b.urgent())
-		if b.off == "" && (b.stop != "" || due) {
+		if b.off == "" && !m.inTrial() && (b.stop != "" || due) {
 			b.begin(param.Version(m.judge.target()))
 		}
 	}
@@ -88,7 +88,7 @@ func (s Snapped) take(m *Machine, from *member) {
 		}
 		if len(running.awaited) == 0 {
 			running.committing = true
-			m.send(m.ranges.servers[0], Order{Commit: &Commit{Checkpoint: s.Checkpoint, Parts: running.parts, Scores: m.judge.scores}})
+			m.send(m.ranges.servers[0], Order{Commit: &Commit{Checkpoint: s.Checkpoint, Parts: running.parts, Scores: m.scores()}})
 		}
 	}
 }
@@ -139,7 +139,7 @@ func (m *Machine) Save(now time.Time) {
 }
 
 // Saves reports whether a checkpoint is still to come that Save has asked for.
-func (m *Machine) Saves() bool { return m.phase == Training && m.backup.urgent() }
+func (m *Machine) Saves() bool { return m.phase == Training && !m.inTrial() && m.backup.urgent() }
 
 // Stop ends the job on request. If the job trains, it first makes a last checkpoint, for
 // which it waits as long as limits.Checkpoint. A second call ends the job at once.
@@ -149,7 +149,7 @@ func (m *Machine) Stop(now time.Time, reason string) {
 		return
 	}
 	b := &m.backup
-	if b.stop == "" && b.off == "" && m.takeover == nil && (m.phase == Training || m.phase == Evaluating) {
+	if b.stop == "" && b.off == "" && !m.inTrial() && m.takeover == nil && (m.phase == Training || m.phase == Evaluating) {
 		b.stop, b.asked = reason, now
 	} else {
 		m.stop(reason)

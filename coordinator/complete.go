@@ -21,11 +21,13 @@ func (m *Machine) shape(train *plan.Manifest) *plan.Plan {
 // complete settles how the job is trained, where it leaves that open, and returns the plan for it.
 func (m *Machine) complete(p *plan.Plan) *plan.Plan {
 	j, chosen := choice.Of(p)
-	if m.chosen = append(m.chosen, chosen...); j == p.Job {
-		return p
+	if m.chosen = append(m.chosen, chosen...); j != p.Job {
+		m.job, p = j, plan.New(j, p.Train)
 	}
-	m.job = j
-	return plan.New(j, p.Train)
+	if m.trials = (trials{}); j.Search != nil {
+		m.trials.open = p
+	}
+	return p
 }
 
 // keepPenalty takes over the l2 that the method has found, so that the model says what it was

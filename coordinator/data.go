@@ -86,6 +86,9 @@ func checkLayers(p *plan.Plan) error {
 	if columns := p.Train.Columns; int64(layers[0]) != columns {
 		return param.Errorf(param.Invalid, "%s: model.layers %v begin with %d units, and the data has %d columns: begin with %d", file, []int(layers), layers[0], columns, columns)
 	}
+	if m := &p.Job.Model; m.FM && m.Loss == "softmax" {
+		return param.Errorf(param.Invalid, "%s: model.fm adds one number to the output, which does nothing for the classes of model.loss softmax: remove it, or set another loss", file)
+	}
 	if p.Keys > p.MaxKeys() {
 		return param.Errorf(param.Invalid, "%s: model.layers %v would have %d parameters, and there may be %d: make the layers smaller (model.layers, model.dim), or fewer columns (data.hash.bits, data.text.max_terms)", file, []int(layers), p.Keys, p.MaxKeys())
 	}

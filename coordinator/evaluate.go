@@ -31,10 +31,12 @@ func (o *outcome) metrics() map[plan.Set]map[string]float64 {
 func (m *Machine) startEvaluation() {
 	m.enter(Evaluating)
 	m.units.list = nil
-	if !m.judge.judging() {
+	if !m.judge.judging() && !m.inTrial() {
 		m.units.add(plan.SetTrain, m.data.train)
 	}
 	switch {
+	case m.inTrial():
+		m.units.add(plan.SetValidation, m.data.train)
 	case m.data.test != nil:
 		m.units.add(plan.SetTest, m.data.test)
 	case m.data.plan.HeldOut > 0:
@@ -48,12 +50,14 @@ func (m *Machine) startEvaluation() {
 // placeUnits hands out the units that nobody has, and goes on when all are done.
 func (m *Machine) placeUnits() {
 	read := m.units.deal(m.trainers(), func(list []plan.Unit) Order { return Order{Evaluate: list} })
-	if read && m.settled() {
-		if m.judge.judging() {
-			m.verdict()
-		} else {
-			m.save()
-		}
+	switch {
+	case !read || !m.settled():
+	case m.inTrial():
+		m.scoreTrial()
+	case m.judge.judging():
+		m.verdict()
+	default:
+		m.save()
 	}
 }
 

@@ -110,6 +110,9 @@ func (m *Machine) keepBest(why string) {
 // diverged ends a job whose model has values that are no numbers. If an epoch was judged
 // before, the job ends with the best one. Otherwise it fails, and says how the loss went.
 func (m *Machine) diverged(err error) {
+	if m.failTrial() {
+		return
+	}
 	if j := &m.judge; m.judge.judging() && j.best > 0 && linalg.FiniteScalar(float64(j.scores[j.best-1])) {
 		m.keepBest(fmt.Sprintf("%v; %s was best after epoch %d: its model is kept", err, m.job.Run.Stop.Metric, j.best))
 		return

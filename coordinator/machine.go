@@ -73,6 +73,7 @@ type Machine struct {
 	crew     *crew
 	backup   backup
 	judge    judge
+	trials   trials
 	recovery recovery
 	result   outcome
 

@@ -13,6 +13,7 @@ type member struct {
 	draining bool      // the node gets no work, and what it has goes elsewhere
 	sight    sight     // whether it sees the location of checkpoints; servers alone are asked
 	trainer  readiness // how far it is with the data, if it is a trainer
+	outdated bool      // it was asked to prepare an earlier trial
 	held     bool      // it had something of the job when the coordinator came back
 	store    string    // why it waits for a store of data, "" if it does not
 }

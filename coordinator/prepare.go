@@ -32,9 +32,17 @@ func (m *Machine) prepareTrainers() {
 	if !m.ranges.asked {
 		return
 	}
-	for _, x := range m.wantedTrainers() {
-		x.trainer = asked
+	ask := func(x *member) {
+		x.trainer, x.outdated = asked, false
 		m.send(x.Node, Order{Prepare: &Prepare{Servers: m.ranges.addresses()}})
+	}
+	for _, x := range m.members { // wanted or not: none may keep the job of an earlier trial
+		if x.outdated && x.trainer == unasked {
+			ask(x)
+		}
+	}
+	for _, x := range m.wantedTrainers() {
+		ask(x)
 	}
 }
 
@@ -53,6 +61,10 @@ func (m *Machine) train() {
 // training; if it joins later it gets no workers.
 func (p Prepared) take(m *Machine, from *member) {
 	if from.trainer != asked {
+		return
+	}
+	if from.outdated {
+		from.trainer = unasked
 		return
 	}
 	from.trainer = prepared

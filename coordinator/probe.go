@@ -74,12 +74,13 @@ func (m *Machine) choose(p Probed) {
 	for _, d := range p.Damaged {
 		m.note(Event{Kind: "failure", Message: "a checkpoint is damaged and not used: " + d})
 	}
-	b, hash, others := &m.backup, m.data.plan.Hash(), 0
+	b, others := &m.backup, 0
 	for _, f := range p.Found {
-		if f.PlanHash != hash {
+		if at := m.planAfter(f.Scores); f.PlanHash != at.Hash() || at.Job.Run.Validation != nil {
 			others++
 			continue
 		}
+		m.tell(m.searchFrom(f.Scores))
 		b.done = append(b.done, f.Checkpoint)
 		m.judge.restore(f.Scores, f.Version)
 		m.ranges.epochs, _ = m.data.plan.Position(param.Round(f.Version)) // those before have been told

@@ -162,7 +162,7 @@ func (r *ranges) hear(node param.NodeID, s RangeStatus) {
 
 // tellEpochs tells of the epochs that have ended, by what the first range has counted.
 func (r *ranges) tellEpochs(rounds param.Round) {
-	for first := r.status[0]; r.epochs < len(first.Tallies); {
+	for first := r.status[0]; r.epochs < len(first.Tallies) && !r.inTrial(); {
 		rows, loss := first.epoch(r.epochs)
 		of, name := "progressive loss", "progressive_loss"
 		switch {

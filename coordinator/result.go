@@ -74,5 +74,6 @@ func (m *Machine) ModelAt() string {
 // there are no Result and no manifests.
 func (m *Machine) Forget() {
 	m.data.forget()
+	m.trials = trials{}
 	m.result.sums, m.units.list = nil, nil
 }

@@ -119,6 +119,7 @@ func (m *Machine) begin(train, test *plan.Manifest) {
 	for _, d := range m.chosen {
 		m.note(Event{Kind: "decision", Message: d.String()})
 	}
+	m.tell(m.searchFrom(nil))
 	m.divide(len(m.data.plan.Ranges), m.job.Run.Workers, m.crew.least)
 	m.enter(Preparing)
 }

@@ -30,6 +30,7 @@ type State struct {
 	Bounds      Bounds
 	Epochs      int // for how many epochs there was an event
 	Scores      []Score
+	Trial       bool `json:",omitempty"` // the job is in a trial of its search
 	Restarts    int
 	Repeated    param.Version `json:",omitempty"` // rounds
 	Incarnation int           // how many coordinators the job has had before
@@ -68,7 +69,7 @@ type Held struct {
 // State returns what is to be remembered.
 func (m *Machine) State() State {
 	s := State{Phase: m.phase, Era: m.ranges.era, Servers: m.ranges.servers, Trainers: m.trainers(), Copies: m.ranges.standbys(), Moving: m.ranges.moves(), Checkpoints: m.backup.done, Off: m.backup.off, Stop: m.backup.stop, Resume: m.backup.resume, From: m.backup.from,
-		Bounds: m.bounds, Epochs: m.ranges.epochs, Scores: m.judge.scores, Restarts: m.recovery.restarts, Repeated: m.recovery.repeated, Incarnation: m.incarnation, Outlived: m.recovery.outlived, Again: m.recovery.again, Times: m.times}
+		Bounds: m.bounds, Epochs: m.ranges.epochs, Scores: m.scores(), Trial: m.inTrial(), Restarts: m.recovery.restarts, Repeated: m.recovery.repeated, Incarnation: m.incarnation, Outlived: m.recovery.outlived, Again: m.recovery.again, Times: m.times}
 	if m.over() { // while it runs they change all the time
 		timing, last := m.Timing(), m.Status(m.now)
 		s.Timing, s.Last, s.Loss = &timing, &last, math.Float64bits(last.Loss)
@@ -83,7 +84,7 @@ const termBits = 32
 
 // Recover returns the machine of a job whose coordinator was restarted. The machine waits
 // for the nodes to tell what they have of the job, and continues with that. If training
-// had not begun, the job starts over. If no node has anything of it, the whole cluster
+// had not begun, or was that of a trial, the job starts over. If no node has anything of it, the whole cluster
 // was restarted, and the job goes back to its last checkpoint. A job in the queue stays there.
 func Recover(id param.JobID, j *job.Job, limits Limits, now time.Time, s State, train, test *plan.Manifest) *Machine {
 	m := New(id, j, limits, now)
@@ -96,7 +97,7 @@ func Recover(id param.JobID, j *job.Job, limits Limits, now time.Time, s State, 
 		return m
 	}
 	m.takeover = &takeover{until: now.Add(limits.Takeover), soon: now.Add(limits.Return), held: map[param.NodeID]Held{}}
-	if train == nil || !slices.Contains([]Phase{Training, Recovering, Evaluating, Saving}, s.Phase) {
+	if train == nil || s.Trial || !slices.Contains([]Phase{Training, Recovering, Evaluating, Saving}, s.Phase) {
 		m.takeover.early = true
 		return m
 	}
@@ -109,6 +110,7 @@ func Recover(id param.JobID, j *job.Job, limits Limits, now time.Time, s State, 
 	m.enter(s.Phase)
 	m.times = s.Times
 	m.data = data{train: train, test: test, plan: m.complete(m.shape(train))}
+	m.searchFrom(s.Scores)
 	m.divide(len(m.data.plan.Ranges), m.job.Run.Workers, param.Term(m.incarnation)<<termBits)
 	m.ranges.servers, m.ranges.era, m.ranges.epochs = s.Servers, s.Era, s.Epochs
 	m.ranges.view = param.View(m.incarnation * copiesEach) // copies of before may still be there
@@ -127,7 +129,11 @@ func Recover(id param.JobID, j *job.Job, limits Limits, now time.Time, s State, 
 
 // Return returns the machine of the same job under a coordinator that was away for a while.
 func (m *Machine) Return(now time.Time) *Machine {
-	next := Recover(m.id, m.job, m.limits, now, m.State(), m.data.train, m.data.test)
+	j := m.job
+	if m.trials.open != nil {
+		j = m.trials.open.Job
+	}
+	next := Recover(m.id, j, m.limits, now, m.State(), m.data.train, m.data.test)
 	next.chosen = m.chosen
 	return next
 }

@@ -451,6 +451,8 @@ func (h *Host) keep(set plan.Set, first int64) func(i int) bool {
 	switch set {
 	case plan.SetTrain:
 		return func(i int) bool { return p.Trains(first + int64(i)) }
+	case plan.SetValidation:
+		return func(i int) bool { return p.Validates(first + int64(i)) }
 	case plan.SetHoldout:
 		return func(i int) bool { return !p.Trains(first+int64(i)) && !p.Train.IsBad(first+int64(i)) }
 	}

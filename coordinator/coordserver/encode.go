@@ -139,7 +139,7 @@ func (r *record) commit(o *coordinator.Commit) *parleyv1.Commit {
 
 // extra is what a manifest has of the coordinator.
 type extra struct {
-	Scores []coordinator.Score `json:"scores"` // of early stopping
+	Scores []coordinator.Score `json:"scores"` // of the epochs of run.stop, or of the trials of a search
 }
 
 // mustMarshal is for plain values.

@@ -234,7 +234,7 @@ func (r *record) model(metrics map[plan.Set]map[string]float64) *artifact.Model 
 		Kernels: linalg.Kernels(), Columns: train.Columns, ZeroBased: train.ZeroBased,
 		Metrics:    artifact.Metrics{Train: artifact.Values(metrics[plan.SetTrain]), Test: artifact.Values(metrics[plan.SetTest]), Holdout: artifact.Values(metrics[plan.SetHoldout])},
 		MultiClass: r.job.Model.MultiClass, Clip: plan.Clip(&r.job.Model, train), Tensors: artifact.TensorsOf(p.Layout)}
-	if l := r.job.Model.RowLoss().Labels; l == kind.TwoClasses || l == kind.Classes {
+	if l := r.machine.Job().Model.RowLoss().Labels; l == kind.TwoClasses || l == kind.Classes {
 		m.Labels, m.LabelNames = train.LabelValues(), train.LabelNames()
 	}
 	return m

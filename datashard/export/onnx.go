@@ -72,7 +72,7 @@ func onnx(w io.Writer, m *artifact.Model) error {
 		}
 	}
 	if dim > 0 {
-		at = g.node("Add", "deep and wide", attribute{}, at, g.linear(m.Columns))
+		at = g.node("Add", "deep and wide", attribute{}, at, g.linear(m.Columns, layers[layers.Count()]))
 	}
 	if j.Model.FM {
 		at = g.node("Add", "all", attribute{}, at, g.pairs(dim))
@@ -170,8 +170,8 @@ func (g *onnxGraph) embed(fields []batch.Field, columns int64) string {
 }
 
 // linear adds the wide part.
-func (g *onnxGraph) linear(columns int64) string {
-	g.integers("column", []int64{columns, 1})
+func (g *onnxGraph) linear(columns int64, outputs int) string {
+	g.integers("column", []int64{columns, int64(outputs)})
 	return g.node("MatMul", "linear", attribute{}, "x", g.node("Reshape", "weights", attribute{}, "wide", "column"))
 }
 

@@ -3,10 +3,15 @@
 search over penalties and passes, and with a constant. Writes results.tsv beside itself.
 
     compare.py DATA [SET...]
+    compare.py --kinds [--only fm,mlp,wide_deep,epochs] DATA [SET...]
+
+With --kinds it compares fm, mlp, wide_deep and the linear kind with run.epochs=10 with the default linear
+model, and writes kinds.tsv.
 
 DATA and the sets are explained in README.md. PARLEY names the binary (default: parley). Sets that are in
-results.tsv already are left as they are, unless they are named.
+the file already are left as they are, unless they are named.
 """
+import argparse
 import csv
 import json
 import os
@@ -26,6 +31,8 @@ METRIC = {"logistic": "logloss", "softmax": "logloss", "linear": "mse", "poisson
 EPOCHS = "1 2 5 20"
 NEWTON = ["optimizer.kind=newton", "run.tolerance=0.01", "run.epochs=200"]
 COLUMNS = ["set", "kind", "parts", "metric", "constant", "scikit-learn", "best", "by", "parley", "lost", "passes", "cpu"]
+KINDS = ["fm", "mlp", "wide_deep", "epochs"]
+KIND_COLUMNS = ["set", "metric", "linear", *(f"{kind}{suffix}" for kind in KINDS for suffix in ("", " %", " cpu"))]
 
 
 def job(s: Set, part: tuple[str, str], folder: str) -> str:
@@ -108,18 +115,39 @@ def compare(name: str, data: str, work: str) -> dict[str, object]:
     return dict(zip(COLUMNS, [f"{v:.5g}" if isinstance(v, float) else v for v in values]))
 
 
+def compare_kinds(name: str, data: str, work: str, kinds: list[str]) -> dict[str, object]:
+    """Returns the test loss of other kinds, and by how many percent it is above that of the default linear model."""
+    s = SETS[name](data, work)
+    linear = float(np.mean([train(s, part, work)[0] for part in s.parts]))
+    line: dict[str, object] = {"set": name, "metric": METRIC[s.kind], "linear": f"{linear:.5g}"}
+    for kind in kinds:
+        if s.kind == "poisson" and kind != "epochs":  # the other kinds take no exposure
+            continue
+        key = "run.epochs=10" if kind == "epochs" else f"model.kind={kind}"
+        metric, _, spent = np.mean([train(s, part, work, key) for part in s.parts], axis=0)
+        line |= {kind: f"{metric:.5g}", f"{kind} %": f"{100 * (metric / linear - 1):+.1f}", f"{kind} cpu": f"{spent:.1f}"}
+    return line
+
+
 def main() -> None:
-    data, names, path = sys.argv[1], sys.argv[2:], f"{HERE}/results.tsv"
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--kinds", action="store_true")
+    parser.add_argument("--only", type=lambda text: text.split(","), default=KINDS)
+    parser.add_argument("data")
+    parser.add_argument("sets", nargs="*")
+    args = parser.parse_args()
+    path, columns = (f"{HERE}/kinds.tsv", KIND_COLUMNS) if args.kinds else (f"{HERE}/results.tsv", COLUMNS)
     lines: dict[str, dict[str, Any]] = {}
     if os.path.exists(path):
         with open(path) as f:
             lines = {line["set"]: line for line in csv.DictReader(f, delimiter="\t")}
     with tempfile.TemporaryDirectory() as work:
-        for name in names or [n for n in SETS if n not in lines]:
-            lines[name] = compare(name, data, work)
-            print(*lines[name].values(), flush=True)
+        for name in args.sets or [n for n in SETS if n not in lines]:
+            line = compare_kinds(name, args.data, work, args.only) if args.kinds else compare(name, args.data, work)
+            lines[name] = lines.get(name, {}) | line
+            print(*(f"{key}={value}" for key, value in line.items()), sep="\t", flush=True)
             with open(path, "w", newline="") as f:
-                out = csv.DictWriter(f, COLUMNS, delimiter="\t", lineterminator="\n")
+                out = csv.DictWriter(f, columns, delimiter="\t", lineterminator="\n")
                 out.writeheader()
                 out.writerows(lines[n] for n in SETS if n in lines)
 

@@ -1,7 +1,11 @@
 package choice
 
 import (
+	"fmt"
+	"slices"
+
 	"parley/internal/job"
+	"parley/internal/kind"
 	"parley/internal/plan"
 )
 
@@ -9,5 +13,128 @@ import (
 // from the labels, and the sizes of layers. It comes before the labels are checked and before Of,
 // since both need a plan. It does not change j, and returns j where nothing is open.
 func Shape(j *job.Job, train *plan.Manifest) (*job.Job, []Decision) {
+	if j.Model.IsNetwork() {
+		return shapeNetwork(j, train)
+	}
 	return j, nil
+}
+
+func shapeNetwork(given *job.Job, train *plan.Manifest) (*job.Job, []Decision) {
+	sized := given.Model.Layers != nil
+	if given.AutoLoss == "" && sized {
+		return given, nil
+	}
+	j := *given
+	var all []Decision
+	if j.AutoLoss != "" {
+		all = append(all, networkLoss(&j, train))
+	}
+	if !sized {
+		all = append(all, networkLayers(&j.Model, train))
+	}
+	return &j, all
+}
+
+// networkLoss sets the loss that suits the labels.
+func networkLoss(j *job.Job, train *plan.Manifest) Decision {
+	m := &j.Model
+	labels, why := LabelKind(train)
+	oneOutput := m.Dim == 0 && m.Layers != nil
+	switch {
+	case labels == kind.TwoClasses:
+		m.Loss = "logistic"
+	case j.AutoLoss == job.ClassLoss:
+		m.Loss, why = "softmax", "model.class_weight or run.stop.metric says that the labels are classes"
+	case labels == kind.Numbers:
+		m.Loss = "mse"
+	case oneOutput && train.LabelNames() == nil && len(train.Labels) > 1:
+		m.Loss, why = "mse", "the labels are numbers, and model.layers ends with one output"
+	default:
+		m.Loss = "softmax"
+	}
+	if s := j.Run.Stop; s != nil && j.AutoLoss == job.AnyLoss {
+		stop := *s
+		stop.Metric = m.RowLoss().Metrics[0]
+		j.Run.Stop = &stop
+	}
+	j.AutoLoss = ""
+	return Decision{"model.loss", m.Loss, why}
+}
+
+// LabelKind tells whether the labels of a dataset are two classes, several classes or numbers, and
+// why. Whole numbers can be either: they are taken for class codes unless their frequencies look like
+// those of a quantity.
+func LabelKind(train *plan.Manifest) (kind.Labels, string) {
+	const (
+		fewClasses   = 32 // up to which codes may have gaps, and classes may be rare
+		rowsPerClass = 5
+		forNumbers   = "; set model.loss if they are classes"
+	)
+	labels, n := train.Labels, len(train.Labels)
+	switch {
+	case n == 2:
+		return kind.TwoClasses, "the labels have two values"
+	case train.LabelNames() != nil || train.MoreLabels && train.Least == nil:
+		return kind.Classes, "the labels are names"
+	case train.MoreLabels || slices.ContainsFunc(labels, func(l plan.Label) bool { return l.Value != float32(int64(l.Value)) }):
+		return kind.Numbers, "the labels are numbers"
+	case n > 3 && train.Rows < int64(rowsPerClass*n) || n > fewClasses && !(isNumbered(labels) && isEven(labels)):
+		return kind.Numbers, fmt.Sprintf("the labels are %d different whole numbers%s", n, forNumbers)
+	case n > 4 && hasOnePeak(labels) && !isEven(labels):
+		return kind.Numbers, "the labels are whole numbers that are distributed like ratings or counts" + forNumbers
+	}
+	return kind.Classes, fmt.Sprintf("the labels are %d whole numbers that look like class codes; set model.loss if they are quantities", n)
+}
+
+// isNumbered reports whether whole labels count from 0 or 1 without gaps.
+func isNumbered(labels []plan.Label) bool {
+	first, last := labels[0].Value, labels[len(labels)-1].Value
+	return (first == 0 || first == 1) && int(last-first) == len(labels)-1
+}
+
+// isEven reports whether no label is three times as frequent as another.
+func isEven(labels []plan.Label) bool {
+	least, most := labels[0].Rows, labels[0].Rows
+	for _, l := range labels {
+		least, most = min(least, l.Rows), max(most, l.Rows)
+	}
+	return most <= 3*least
+}
+
+// hasOnePeak reports whether the frequencies of labels fall on both sides of the most frequent one, up to
+// sampling noise.
+func hasOnePeak(labels []plan.Label) bool {
+	peak := 0
+	for i, l := range labels {
+		if l.Rows > labels[peak].Rows {
+			peak = i
+		}
+	}
+	for i := 1; i < len(labels); i++ {
+		inner, outer := labels[i-1].Rows, labels[i].Rows
+		if i <= peak {
+			inner, outer = outer, inner
+		}
+		if rise := float64(outer - inner); rise > 0 && rise*rise > 9*float64(outer+inner) {
+			return false
+		}
+	}
+	return true
+}
+
+// networkLayers sets the layers of an mlp. The default hidden layer is narrower where columns are many,
+// since each of its units has a weight for every column.
+func networkLayers(m *job.Model, train *plan.Manifest) Decision {
+	const widest, narrowest, firstWeights = 64, 16, 1 << 20
+	outputs := plan.Outputs(m, train)
+	hidden, source := m.Hidden, "model.hidden"
+	if hidden == nil {
+		units := widest
+		for units > max(narrowest, 2*outputs) && train.Columns*int64(units) > firstWeights {
+			units /= 2
+		}
+		hidden, source = []int{units}, "one hidden layer (set model.hidden for others)"
+	}
+	m.Layers, m.Hidden = slices.Concat([]int{int(train.Columns)}, hidden, []int{outputs}), nil
+	return Decision{"model.layers", m.Layers, fmt.Sprintf("the columns of the data, %s, and the outputs of the loss", source)}
 }

@@ -40,6 +40,9 @@ func (c *checker) train(j *Job) {
 	if j.Run.Stop != nil {
 		c.stop(j)
 	}
+	if v := j.Run.Validation; v != nil && (v.Fold < 0 || v.Fold >= v.Folds) {
+		c.fault("run.validation", "there is no fold %d of %d", v.Fold, v.Folds)
+	}
 }
 
 var hexSHA256 = regexp.MustCompile(`^[0-9a-f]{64}$`)
@@ -142,6 +145,9 @@ func (c *checker) layers(j *Job) {
 	}
 	_, embeds := m.About().Key("dim")
 	n := len(m.Layers)
+	if n > 0 && len(m.Hidden) > 0 {
+		c.fault("model.hidden", "cannot be used together with model.layers, which has the hidden layers too; keep one of them")
+	}
 	if n == 1 && !embeds && !c.isBad("model.layers") {
 		c.fault("model.layers", "must have at least 2 items for model.kind %s, the columns and the outputs, not 1", m.Kind)
 	} else if n > 8 && embeds { // with what embeds and the output 10: the names of their tensors ascend

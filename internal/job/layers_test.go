@@ -13,7 +13,7 @@ func TestLayersFaults(t *testing.T) {
 		{mlp, "model.layers=[]", "must not be empty"},
 		{mlp, "model.layers=[7]", "must have at least 2 items for model.kind mlp, the columns and the outputs, not 1"},
 		{mlp, "model.dim=3", "does nothing for model.kind mlp, only for wide_deep"},
-		{wide, "model.loss=softmax", `"softmax" is no loss of model.kind wide_deep; use logistic or mse`},
+		{wide, "model.loss=squared", `"squared" is no loss of model.kind wide_deep; use logistic, softmax or mse`},
 		{wide, "model.layers=[1, 2, 3, 4, 5, 6, 7, 8, 9]", "must have at most 8 items for model.kind wide_deep, the hidden layers, not 9"},
 		{wide, "model.rank=3", "does nothing for model.kind wide_deep, only for fm"},
 		{mlp, "model.fm=true", "does nothing for model.kind mlp, only for wide_deep"},
@@ -37,7 +37,7 @@ func TestLayersFaults(t *testing.T) {
 		{minimal, "optimizer.clip_norm=2", "whose steps are not of gradients"},
 		{mlp, "optimizer.clip_norm=-1", "must be at least 0"},
 		{minimal, "optimizer.warmup=2", "whose rate is constant"},
-		{strings.Replace(minimal, "kind: logistic", "kind: mlp", 1), "model.dropout=0", "model.layers: is required for model.kind mlp"},
+		{mlp, "model.hidden=[5]", "model.hidden: cannot be used together with model.layers"},
 		{strings.Replace(minimal, "kind: logistic", "kind: fm", 1), "model.loss=mse", `"mse" is no loss of model.kind fm; use squared or logistic`},
 	} {
 		if _, err := Parse("j.yaml", []byte(c.text), []string{c.override}); err == nil || !strings.Contains(err.Error(), c.want) {

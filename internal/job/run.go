@@ -18,6 +18,8 @@ type Run struct {
 	// penalty that suits them best. It begins with model.l2, and trains on all rows at the end.
 	// With 0 it keeps model.l2. It is no key of the job file: package choice sets it.
 	Parts int `yaml:"-" json:"parts,omitempty" jsonschema:"-"`
+	// Validation makes the job a trial of a search. It is no key of the job file: package choice sets it.
+	Validation *Validation `yaml:"-" json:"validation,omitempty" jsonschema:"-"`
 	// Rules is the version of the training defaults, 0 for version 1. It is no key of the job
 	// file: an interrupted job resumes under the rules that it began with.
 	Rules int `yaml:"-" json:"rules,omitempty" jsonschema:"-"`

@@ -18,6 +18,7 @@ func (d *decoder) settle(j *Job) {
 	d.settleModel(j)
 	d.settleOptimizer(j)
 	j.Open = d.leavesOpen(j)
+	d.settleNetwork(j)
 	d.settleRun(j)
 	train, test := &j.Data.Train, j.Data.Test
 	if !d.given("data.train.format") {

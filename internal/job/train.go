@@ -16,13 +16,16 @@ type Model struct {
 	Rank int `yaml:"rank" json:"rank,omitempty" jsonschema:"minimum=1,maximum=256" jsonschema_description:"Factors of a column, for fm; 8 by default."`
 	// Loss is that of fm and mlp: squared or mse for numbers, logistic for two classes,
 	// softmax for several.
-	Loss string `yaml:"loss" json:"loss,omitempty" jsonschema:"enum=squared,enum=logistic,enum=softmax,enum=mse" jsonschema_description:"Loss of a row. For fm: squared (the default) for numbers, logistic for two classes. For mlp: softmax (the default) for classes, logistic for two, mse for numbers. For wide_deep: logistic (the default) or mse."`
+	Loss string `yaml:"loss" json:"loss,omitempty" jsonschema:"enum=squared,enum=logistic,enum=softmax,enum=mse" jsonschema_description:"Loss of a row. For fm: squared (the default) for numbers, logistic for two classes. For mlp and wide_deep: softmax for classes, logistic for two, mse for numbers; by default it follows from the labels."`
 	// InitScale bounds the factors that fm begins with, which are drawn evenly from
 	// -init_scale to init_scale. Were they 0, none would ever change.
 	InitScale float64 `yaml:"init_scale" json:"init_scale,omitempty" jsonschema:"exclusiveMinimum=0,maximum=10" jsonschema_description:"Bound of the random factors that fm begins with, and of wide_deep's embeddings; 0.03 by default for fm, 0.01 for wide_deep."`
 	// Layers are the units of mlp from the inputs, which are the columns, to the outputs:
 	// one for each class, or one. Of wide_deep they are those of the hidden layers alone.
-	Layers []int `yaml:"layers" json:"layers,omitempty" jsonschema:"minItems=1,maxItems=11,minimum=1,maximum=1000000" jsonschema_description:"Units of the layers. For mlp: first the columns of the data, then those of the hidden layers, and last the classes, or 1 for the losses logistic and mse. For wide_deep those of the hidden layers, [64, 32] by default."`
+	Layers []int `yaml:"layers" json:"layers,omitempty" jsonschema:"minItems=1,maxItems=11,minimum=1,maximum=1000000" jsonschema_description:"Units of the layers. For mlp: first the columns of the data, then those of the hidden layers, and last the classes, or 1 for the losses logistic and mse; without it they follow from the data and model.hidden. For wide_deep those of the hidden layers, [64, 32] by default."`
+	// Hidden are the units of the hidden layers of an mlp without Layers. Package choice makes
+	// Layers of them when the data is known.
+	Hidden []int `yaml:"hidden" json:"hidden,omitempty" jsonschema:"minItems=1,maxItems=9,minimum=1,maximum=1000000" jsonschema_description:"Units of the hidden layers of an mlp whose inputs and outputs follow from the data; [64] by default, fewer for very many columns."`
 	// Dim is the length of a column's embedding, of wide_deep.
 	Dim int `yaml:"dim" json:"dim,omitempty" jsonschema:"minimum=1,maximum=256" jsonschema_description:"Length of a column's embedding, for wide_deep; 8 by default."`
 	// FM adds the products of all pairs of embeddings to wide_deep's output, as a

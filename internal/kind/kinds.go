@@ -26,11 +26,11 @@ var kinds = []Kind{
 		Refuses: notConvex("fm", "factors would begin at 0 and stay there", "adagrad")},
 
 	{Name: "mlp", For: "neural networks", Losses: []string{"softmax", "logistic", "mse"}, tensors: layerTensors,
-		Keys:      map[string]string{"layers": "", "activation": "relu", "initial": "", "dropout": Optional, "weight_decay": Optional, "class_weight": Optional},
+		Keys:      map[string]string{"layers": Optional, "hidden": Optional, "activation": "relu", "initial": "", "dropout": Optional, "weight_decay": Optional, "class_weight": Optional},
 		Optimizer: "adam", Rates: deepRates, Gradients: true, Batch: 32, Workers: 4, // a round is a step, of the batches of all workers
 		Refuses: notConvex("mlp", "all would begin at 0 and stay alike", "adam")},
 
-	{Name: "wide_deep", For: "networks on embeddings", Losses: []string{"logistic", "mse"}, tensors: embeddedTensors,
+	{Name: "wide_deep", For: "networks on embeddings", Losses: []string{"logistic", "softmax", "mse"}, tensors: embeddedTensors,
 		Keys: map[string]string{"layers": "64 32", "activation": "relu", "initial": "", "dropout": Optional, "weight_decay": Optional, "class_weight": Optional,
 			"dim": "8", "init_scale": "0.01", "fm": Optional, "min_count": Optional, "ttl": Optional},
 		Optimizer: "adam", Rates: deepRates, Gradients: true, Batch: 128, Workers: 4, // rows have few nonzeros: more of them make a round worth its messages

@@ -91,9 +91,16 @@ func layerTensors(s Sizes) []Tensor {
 	return append([]Tensor{across("layer0.weight", s.Layers[1], s.Columns)}, laterLayers(s.Layers)...)
 }
 
-// embeddedTensors are those of layers on embeddings, with a weight for each column beside.
+// embeddedTensors are those of layers on embeddings, with a weight for each column and output beside.
 func embeddedTensors(s Sizes) []Tensor {
-	return append([]Tensor{columnWeights("wide", s.Columns), columnRows("embeddings", s.Columns, s.Factors)}, laterLayers(s.Layers)...)
+	if len(s.Layers) < 2 { // of a damaged file
+		return nil
+	}
+	wide := columnWeights("wide", s.Columns)
+	if outputs := s.Layers[len(s.Layers)-1]; outputs > 1 {
+		wide = columnRows("wide", s.Columns, outputs)
+	}
+	return append([]Tensor{wide, columnRows("embeddings", s.Columns, s.Factors)}, laterLayers(s.Layers)...)
 }
 
 // laterLayers are the weights of all layers but the first, and then the biases of all.

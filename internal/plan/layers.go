@@ -35,7 +35,15 @@ func LayersFor(j *job.Job, train *Manifest) Layers {
 			l[1] += j.Model.Dim
 		}
 	}
-	return append(append(l, j.Model.Layers...), 1)
+	return append(append(l, j.Model.Layers...), Outputs(&j.Model, train))
+}
+
+// Outputs returns the units of a network's last layer: one for each class with the softmax loss, else one.
+func Outputs(m *job.Model, train *Manifest) int {
+	if m.Loss == "softmax" {
+		return max(1, len(train.Labels))
+	}
+	return 1
 }
 
 // wholeKeys is the size of a first layer of mlp up to which rounds are of all its
@@ -59,10 +67,10 @@ func (l Layers) ClipsSums(j *job.Job) bool {
 func (l Layers) Count() int { return len(l) - 1 }
 
 // Width returns the number of keys of a column: of mlp, or of wide_deep with embeddings
-// of a length above 0, which have a weight beside.
+// of a length above 0, which have a weight for each output in front.
 func (l Layers) Width(dim int) int {
 	if dim > 0 {
-		return 1 + dim
+		return l[l.Count()] + dim
 	}
 	return l[1]
 }
@@ -135,14 +143,14 @@ func (l Layers) bound(i int, initial string) float64 {
 	return math.Sqrt(6 / float64(l[i]))
 }
 
-// DrawEmbedded is Draw for the layers of wide_deep, whose columns have a weight each,
-// which begins at 0, and an embedding, which begins between -scale and scale.
+// DrawEmbedded is Draw for the layers of wide_deep, whose columns have a weight for each
+// output, which begins at 0, and an embedding, which begins between -scale and scale.
 func (l Layers) DrawEmbedded(values []float32, lo param.Key, dim int, scale float64, initial string, seed uint64) {
 	width := param.Key(l.Width(dim))
 	first := param.Key(l[0]) * width
 	l.draw(values, lo, first, scale, initial, seed)
 	for i := range values {
-		if key := lo + param.Key(i); key < first && key%width == 0 {
+		if key := lo + param.Key(i); key < first && key%width < width-param.Key(dim) {
 			values[i] = 0
 		}
 	}

@@ -69,7 +69,7 @@ func New(j *job.Job, train *Manifest) *Plan {
 	p.kept = make([]int64, len(train.Shards))
 	for i, s := range train.Shards {
 		p.kept[i] = s.Rows
-		if j.Data.Holdout > 0 || len(train.Bad) > 0 {
+		if j.Data.Holdout > 0 || j.Run.Validation != nil || len(train.Bad) > 0 {
 			p.kept[i] = p.keptRows(s)
 		}
 		p.TrainRows += p.kept[i]
@@ -125,8 +125,13 @@ func (p *Plan) keptRows(s Shard) int64 {
 }
 
 // Trains reports whether the row at a position of the training data is learned
-// from: it is neither held out nor bad.
-func (p *Plan) Trains(row int64) bool {
+// from: it is neither held out, nor bad, nor a validation row.
+func (p *Plan) Trains(row int64) bool { return p.isTraining(row) && !p.inFold(row) }
+
+// Validates reports whether a trial is scored on the row at a position of the training data.
+func (p *Plan) Validates(row int64) bool { return p.isTraining(row) && p.inFold(row) }
+
+func (p *Plan) isTraining(row int64) bool {
 	return !HeldOut(row, p.Job.Data.Holdout, p.Job.Data.Fold) && !p.Train.IsBad(row)
 }
 

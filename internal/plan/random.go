@@ -46,6 +46,7 @@ const (
 	forBatches
 	forSamples
 	forParts
+	forFolds
 )
 
 // Seed returns what a worker's draws in a round begin with.
@@ -85,4 +86,17 @@ func HeldOut(row int64, fraction float64, fold int) bool {
 // belongs to where parts are held out.
 func (p *Plan) Part(row int64) int {
 	return 1 + int(linalg.Mix(linalg.Mix(forParts^linalg.Mix(p.Job.Run.Seed))^linalg.Mix(uint64(row)))%param.Parts)
+}
+
+// inFold reports whether the row at a position is in the validation fold of a trial. Each run of as
+// many rows as there are folds has one row of every fold. So folds are equally large, and stratified
+// where rows are sorted by label.
+func (p *Plan) inFold(row int64) bool {
+	v := p.Job.Run.Validation
+	if v == nil {
+		return false
+	}
+	folds := int64(v.Folds)
+	g := newGenerator(forFolds, p.Job.Run.Seed, uint64(row/folds))
+	return (row+int64(g.below(v.Folds)))%folds == int64(v.Fold)
 }

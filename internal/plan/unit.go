@@ -15,6 +15,8 @@ const (
 	SetTrain   Set = "train"
 	SetHoldout Set = "holdout"
 	SetTest    Set = "test"
+	// SetValidation are the training rows that a trial is scored on. No report has them.
+	SetValidation Set = "validation"
 )
 
 // UnitShards is the number of data shards that are evaluated as one unit. It is

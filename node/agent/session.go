@@ -23,8 +23,8 @@ type session struct {
 	group  sync.WaitGroup
 	mu     sync.Mutex // guards acked and news
 	acked  time.Time
-	news   []news              // refusals that the coordinator has not acknowledged
-	told   map[param.JobID]int // the heartbeats' alone: tallies that were sent
+	news   []news         // refusals that the coordinator has not acknowledged
+	told   map[jobEra]int // the heartbeats' alone: tallies that were sent
 }
 
 // news is a refusal that was sent before the heartbeat of a sequence number.
@@ -33,9 +33,15 @@ type news struct {
 	sequence uint64
 }
 
+// jobEra names the ranges of a job that were made together. Those of another era count their epochs anew.
+type jobEra struct {
+	job param.JobID
+	era int
+}
+
 func newSession(a *Agent, stream grpc.BidiStreamingClient[parleyv1.AgentMessage, parleyv1.CoordinatorMessage]) *session {
 	return &session{agent: a, stream: stream, out: rpc.NewQueue[*parleyv1.AgentMessage](), poll: make(chan struct{}, 1),
-		told: map[param.JobID]int{}, acked: time.Now()}
+		told: map[jobEra]int{}, acked: time.Now()}
 }
 
 // close ends the session. The work goes on: the next coordinator says what is to
@@ -165,7 +171,7 @@ func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 	if s.agent.waitsForRoom.Load() {
 		h.Store = "the data folder " + s.agent.config.DataDir + " has no room for the model: remove something there"
 	}
-	told := map[param.JobID]int{} // of the jobs that are here yet
+	told := map[jobEra]int{} // of the jobs that are here yet
 	for _, x := range s.agent.config.Ranges.Status() {
 		r := &parleyv1.RangeStatus{Job: string(x.Job), Range: uint32(x.Range), Era: uint64(x.Era), Version: uint64(x.Version), Rows: x.Total.Rows, Loss: x.Total.Loss,
 			Pushed: x.Pushed, Pulled: x.Pulled, L2: x.L2, Waited: int64(x.Waited)}
@@ -173,12 +179,12 @@ func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 			r.Missing = append(r.Missing, uint32(w))
 		}
 		if x.Range == 0 { // one range's tallies are as good as all
-			first := min(s.told[x.Job], len(x.Tallies))
+			first := min(s.told[jobEra{x.Job, x.Era}], len(x.Tallies))
 			r.FirstTally = uint32(first)
 			for _, t := range x.Tallies[first:] {
 				r.Tallies = append(r.Tallies, &parleyv1.Tally{Rows: t.Rows, Loss: t.Loss})
 			}
-			told[x.Job] = len(x.Tallies)
+			told[jobEra{x.Job, x.Era}] = len(x.Tallies)
 		}
 		h.Ranges = append(h.Ranges, r)
 	}

@@ -49,6 +49,7 @@ type work struct {
 	host    *trainer.Host               // nil before the job was prepared here
 	held    map[param.Worker]param.Term // assigned here and not reported ended
 	servers *psclient.Client            // nil before the job was prepared here
+	retire  func()                      // ends host and servers
 	routed  *parleyv1.Route             // the last one that came
 }
 
@@ -149,11 +150,16 @@ func (w *work) setUp(m *parleyv1.Prepare) error {
 		return err
 	}
 	client := psclient.New(psclient.Config{Job: w.id, Pass: m.GetPass(), Servers: m.GetRanges(), Encoding: encoding, Dial: w.dial, Logger: w.agent.config.Logger})
-	w.group.Go(func() { client.Run(w.ctx) })
 	config.Servers = client
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.host, w.servers = trainer.NewHost(config), client
+	if w.retire != nil { // the job has gone on to another trial
+		w.group.Go(w.retire)
+	}
+	ctx, cancel := context.WithCancel(w.ctx)
+	w.group.Go(func() { client.Run(ctx) })
+	host := trainer.NewHost(config)
+	w.host, w.servers, w.retire = host, client, func() { host.Close(); cancel() }
 	if w.routed != nil { // it came while the data was opened
 		client.Route(w.routed.GetRanges())
 	}

@@ -14,7 +14,7 @@ func (g *graph) embed() *op {
 	x := newValue(1, out)
 	return &op{name: "x0", inputs: []int{2, 1}, output: 2, out: x,
 		do: func(in [][]float32) {
-			g.wide, g.sums = resize(g.wide, g.rows), resize(g.sums, g.rows*g.settings.Dim)
+			g.wide, g.sums = resize(g.wide, g.rows*len(g.p)), resize(g.sums, g.rows*g.settings.Dim)
 			e.Forward(x.room(g.rows*out), g.wide, g.sums, g.input, in[0], in[1])
 		},
 		diff: func(in gorgonia.Nodes, _, dx *gorgonia.Node) gorgonia.Nodes {
@@ -27,20 +27,21 @@ func (g *graph) embed() *op {
 		}}
 }
 
-// addWide is the node that adds the linear part to the only output. Its derivative is
-// that of the output.
+// addWide is the node that adds the linear part to the outputs. Its derivative is
+// that of the outputs.
 func (g *graph) addWide() *op {
-	z := newValue(1, 1)
+	outputs := len(g.p)
+	z := newValue(1, outputs)
 	return &op{name: "wide", inputs: []int{2}, output: 2, out: z,
 		do: func(in [][]float32) {
-			copy(z.room(g.rows), in[0])
+			copy(z.room(g.rows*outputs), in[0])
 			linalg.AddTo(z.data, g.wide)
 		},
 		diff: func(_ gorgonia.Nodes, _, dz *gorgonia.Node) gorgonia.Nodes {
-			d := newValue(1, 1)
+			d := newValue(1, outputs)
 			keep := &op{name: "dwide", inputs: []int{2}, output: 2, out: d, do: func(in [][]float32) {
 				g.dwide = append(g.dwide[:0], in[0]...)
-				copy(d.room(g.rows), in[0])
+				copy(d.room(g.rows*outputs), in[0])
 			}}
 			return gorgonia.Nodes{g.apply(keep, dz)}
 		}}

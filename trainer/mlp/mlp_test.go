@@ -67,6 +67,7 @@ func settings() (all []neural.Settings) {
 			neural.Settings{Layers: plan.Layers{7, 4, 1}, Activation: activation, Loss: "mse"},
 			neural.Settings{Layers: plan.Layers{7, 6, 5, 3}, Activation: activation, Loss: "softmax", Labels: []float32{0, 1, 2}, Dropout: 0.4},
 			neural.Settings{Layers: plan.Layers{7, 5, 5, 1}, Activation: activation, Loss: "logistic", Positive: 1, Dim: 2, Fields: []batch.Field{{}, {First: 3}, {First: 6, Number: true}}},
+			neural.Settings{Layers: plan.Layers{7, 5, 5, 3}, Activation: activation, Loss: "softmax", Labels: []float32{0, 1, 2}, Dim: 2, Fields: []batch.Field{{}, {First: 3}, {First: 6, Number: true}}},
 			neural.Settings{Layers: plan.Layers{7, 9, 8, 4, 1}, Activation: activation, Loss: "mse", Dim: 9, Fields: []batch.Field{{}}, Dropout: 0.3},
 			neural.Settings{Layers: plan.Layers{7, 7, 4, 1}, Activation: activation, Loss: "logistic", Positive: 1, Dim: 3, Pairs: true, Fields: []batch.Field{{}, {First: 2, Number: true}, {First: 3}}})
 	}
@@ -87,7 +88,7 @@ func naiveLoss(s neural.Settings, b *batch.Block, p []float64) (sum float64) {
 		for q := b.Offsets[r]; q < b.Offsets[r+1]-1; q++ {
 			x[b.Index[q]] = float64(b.Values[q])
 		}
-		wide := 0.0
+		var wide []float64
 		for i := range s.Layers.Count() {
 			in, out := s.Layers[i], s.Layers[i+1]
 			if i == 0 && s.Dim > 0 {
@@ -127,17 +128,21 @@ func naiveLoss(s neural.Settings, b *batch.Block, p []float64) (sum float64) {
 				}
 			}
 		}
-		x[0] += wide
+		for k, w := range wide {
+			x[k] += w
+		}
 		sum += naiveRow(s, x, label) * batch.Weight(b.Weights, r)
 	}
 	return sum
 }
 
 // naiveEmbedded returns the units above the embeddings of a row, and its wide part.
-func naiveEmbedded(s neural.Settings, x, table, bias []float64) (y []float64, wide float64) {
+func naiveEmbedded(s neural.Settings, x, table, bias []float64) (y, wide []float64) {
+	outputs := s.Layers[s.Layers.Count()]
+	wide = make([]float64, outputs)
 	y = slices.Clone(bias[:s.Layers[1]])
 	unit, next := 0, 0 // the first of the column's field, and the one behind
-	row := func(c int) []float64 { return table[c*(1+s.Dim) : (c+1)*(1+s.Dim)] }
+	row := func(c int) []float64 { return table[c*(outputs+s.Dim) : (c+1)*(outputs+s.Dim)] }
 	for c, v := range x {
 		number := false
 		for _, f := range s.Fields {
@@ -151,16 +156,18 @@ func naiveEmbedded(s neural.Settings, x, table, bias []float64) (y []float64, wi
 				next = unit + 1
 			}
 		}
-		wide += v * row(c)[0]
+		for k := range wide {
+			wide[k] += v * row(c)[k]
+		}
 		if number {
 			y[unit] += v
 		}
-		for k, e := range row(c)[1:] {
+		for k, e := range row(c)[outputs:] {
 			if !number {
 				y[unit+k] += v * e
 			}
 			for d := 0; s.Pairs && d < c; d++ {
-				wide += v * e * x[d] * row(d)[1+k]
+				wide[0] += v * e * x[d] * row(d)[1+k]
 			}
 		}
 	}

@@ -11,20 +11,21 @@ import (
 )
 
 // Embedding is the first layer of wide_deep (Cheng et al., "Wide & deep learning for
-// recommender systems", DLRS 2016). Each column has 1+dim parameters: a weight, of the
-// wide part, which is linear, and an embedding. A row's columns are of fields; those of
+// recommender systems", DLRS 2016). Each column has K+dim parameters: a weight of the
+// linear wide part for each of the network's K outputs, and an embedding. A row's columns are of fields; those of
 // a field are summed up, value times embedding, and the fields' sums, one behind the
 // other, with a bias each, are what the layers above see:
 //
 //	x_f = Σ_{c in f} value·E_c + b_f        outputs = layers(x) + Σ value·w_c
 //
-// A field that is a number has one unit, the value and a bias. With pairs the output has
+// A field that is a number has one unit, the value and a bias. With pairs the only output has
 // those of a factorization machine too, all columns with one another (Guo et al.,
 // "DeepFM", IJCAI 2017):
 //
 //	Σ_{c<d} value_c·value_d·⟨E_c, E_d⟩
 type Embedding struct {
 	dim    int
+	wide   int // K
 	pairs  bool
 	fields []batch.Field
 	ends   []int // of the fields' units
@@ -32,7 +33,7 @@ type Embedding struct {
 
 // newEmbedding returns that of the settings. The error says what cannot be.
 func newEmbedding(s *Settings) (*Embedding, error) {
-	e := &Embedding{dim: s.Dim, pairs: s.Pairs, fields: s.Fields}
+	e := &Embedding{dim: s.Dim, wide: s.Layers[s.Layers.Count()], pairs: s.Pairs, fields: s.Fields}
 	units := 0
 	for i, f := range s.Fields {
 		if i == 0 && f.First != 0 || i > 0 && f.First <= s.Fields[i-1].First {
@@ -43,8 +44,11 @@ func newEmbedding(s *Settings) (*Embedding, error) {
 		}
 		e.ends = append(e.ends, units)
 	}
-	if len(s.Fields) == 0 || s.Layers[1] != units || s.Loss == "softmax" {
-		return nil, fmt.Errorf("wide_deep has fields of %d units, a second layer of %d and the loss %s", units, s.Layers[1], s.Loss)
+	if len(s.Fields) == 0 || s.Layers[1] != units {
+		return nil, fmt.Errorf("wide_deep has fields of %d units and a second layer of %d", units, s.Layers[1])
+	}
+	if e.pairs && e.wide > 1 {
+		return nil, fmt.Errorf("wide_deep with pairs has one output, not %d", e.wide)
 	}
 	return e, nil
 }
@@ -103,57 +107,60 @@ func (p *places) find(rows *sparse, fields int, of func(i uint32) int) {
 	}
 }
 
-// Forward sets x [rows, outputs] and wide, one a row, for the embeddings [columns, 1+dim].
+// Forward sets x [rows, outputs] and wide [rows, K] for the embeddings [columns, K+dim].
 // sums, if not nil, become those of the rows' embeddings [rows, dim], with pairs.
 func (e *Embedding) Forward(x, wide, sums []float32, in *Input, embeddings, bias []float32) {
 	rows, ends := &in.rows, in.places.ends
 	n, fields, outputs := rows.rows(), len(e.fields), e.Outputs()
 	parallel.Do((n+rowPart-1)/rowPart, len(rows.values)*(4+e.dim/8)+n*fields*8, func(part int) {
-		sum, all, squares := make([]float32, 1+e.dim), make([]float32, e.dim), make([]float32, e.dim)
+		sum, all, squares := make([]float32, e.wide+e.dim), make([]float32, e.dim), make([]float32, e.dim)
 		for r := part * rowPart; r < min(n, (part+1)*rowPart); r++ {
-			lo, total := rows.offsets[r], float32(0)
+			lo, totals := rows.offsets[r], wide[r*e.wide:(r+1)*e.wide]
+			clear(totals)
 			for f := range fields {
 				hi := ends[r*fields+f]
 				linalg.MulRow(sum, rows.index[lo:hi], rows.values[lo:hi], embeddings)
-				total += sum[0]
+				for k := range totals {
+					totals[k] += sum[k]
+				}
+				embedded := sum[e.wide:]
 				if e.fields[f].Number {
-					sum[1] = 0
+					embedded[0] = 0
 					for _, v := range rows.values[lo:hi] {
-						sum[1] += v
+						embedded[0] += v
 					}
 				}
 				to := e.units(x[r*outputs:], f)
 				for k, b := range e.units(bias, f) {
-					to[k] = sum[1+k] + b
+					to[k] = embedded[k] + b
 				}
 				lo = hi
 			}
 			if e.pairs {
 				lo, hi := rows.offsets[r], rows.offsets[r+1]
 				linalg.FactorSums(all, squares, rows.index[lo:hi], rows.values[lo:hi], embeddings)
-				total += float32(linalg.Pairs(all, squares))
+				totals[0] += float32(linalg.Pairs(all, squares))
 				if sums != nil {
 					copy(sums[r*e.dim:], all)
 				}
 			}
-			wide[r] = total
 		}
 	})
 }
 
-// Gradient sets d [columns, 1+dim], which has the embeddings at first, to the derivative for
+// Gradient sets d [columns, K+dim], which has the embeddings at first, to the derivative for
 // that of x and of wide; sums are those of Forward. slopes is
 // room.
 func (e *Embedding) Gradient(d, dx, dwide, sums []float32, in *Input, slopes []float32) []float32 {
 	turned, of := &in.turned, in.places.of
-	rows, width, outputs := len(dwide), 1+e.dim, e.Outputs()
-	slopes = resize(slopes, rows*width*len(e.fields)) // [fields, rows, 1+dim]
+	rows, width, outputs := len(dwide)/e.wide, e.wide+e.dim, e.Outputs()
+	slopes = resize(slopes, rows*width*len(e.fields)) // [fields, rows, K+dim]
 	for f := range e.fields {
 		for r := range rows {
 			to := slopes[(f*rows+r)*width:][:width]
-			to[0] = dwide[r]
-			if clear(to[1:]); !e.fields[f].Number {
-				copy(to[1:], e.units(dx[r*outputs:], f))
+			copy(to[:e.wide], dwide[r*e.wide:])
+			if clear(to[e.wide:]); !e.fields[f].Number {
+				copy(to[e.wide:], e.units(dx[r*outputs:], f))
 			}
 			if e.pairs {
 				for k, s := range sums[r*e.dim : (r+1)*e.dim] {

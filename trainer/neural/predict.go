@@ -34,7 +34,7 @@ func (m *Model) outputs(rows *batch.CSR, keep func(i int) bool, parameters []flo
 				lo, hi := layers.Weights(i)
 				Forward(z, x, tail[lo:hi], tail[from:to])
 			case e != nil:
-				wide = resize(wide, len(numbers))
+				wide = resize(wide, len(numbers)*e.wide)
 				in.places.find(&in.rows, len(e.fields), func(i uint32) int {
 					if rows.Names != nil {
 						i = rows.Names[i]

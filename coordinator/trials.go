@@ -1,0 +1,118 @@
+package coordinator
+
+import (
+	"math"
+	"slices"
+
+	"parley/internal/choice"
+	"parley/internal/plan"
+)
+
+// trials is the search of a job that leaves run.epochs open (job.Search). Each trial is a training
+// of its own, from the first round on, and ends with the loss of its validation rows. Package choice
+// says which one is next. After the last one the job is trained on all rows.
+//
+// Trials have no checkpoints. Those of the last training keep the scores, from which its job follows.
+type trials struct {
+	open   *plan.Plan // of the job with its search; nil if it has none
+	scores []Score
+	told   int // candidates that there were events for
+}
+
+// step returns where a search with the given scores stands.
+func (t *trials) step(scores []Score) choice.Step {
+	values := make([]float64, len(scores))
+	for i, x := range scores {
+		values[i] = float64(x)
+	}
+	return choice.Search(t.open, values)
+}
+
+// inTrial reports whether the training that runs is a trial.
+func (d *desk) inTrial() bool { return d.job.Run.Validation != nil }
+
+// scores returns what a checkpoint or another coordinator needs to decide as this one did. A job has
+// run.stop or a search, never both.
+func (m *Machine) scores() []Score {
+	if m.trials.open != nil {
+		return m.trials.scores
+	}
+	return m.judge.scores
+}
+
+// planAfter returns the plan of the job that has come so far as to have the given scores.
+func (m *Machine) planAfter(scores []Score) *plan.Plan {
+	if m.trials.open == nil {
+		return m.data.plan
+	}
+	return plan.New(m.trials.step(scores).Job, m.data.train)
+}
+
+// searchFrom makes the job the one that follows the scores, and returns what there is to tell of it.
+func (m *Machine) searchFrom(scores []Score) (news []Event) {
+	t := &m.trials
+	if t.open == nil || len(t.scores) > 0 && !m.inTrial() {
+		return nil
+	}
+	step := t.step(scores)
+	m.job, m.data.plan = step.Job, plan.New(step.Job, m.data.train)
+	for _, text := range step.Tried[t.told:] {
+		news = append(news, Event{Kind: "decision", Message: "tried " + text})
+	}
+	for _, d := range step.Decisions {
+		news = append(news, Event{Kind: "decision", Message: d.String()})
+	}
+	t.scores, t.told = scores, len(step.Tried)
+	if m.chosen = append(slices.Clip(m.chosen), step.Decisions...); len(scores) == 0 && !m.inTrial() {
+		t.open = nil // it needs no trials
+	}
+	return news
+}
+
+// tell notes events.
+func (m *Machine) tell(events []Event) {
+	for _, e := range events {
+		m.note(e)
+	}
+}
+
+// scoreTrial ends a trial whose validation rows have been evaluated.
+func (m *Machine) scoreTrial() {
+	sums, err := m.units.merge(&m.data)
+	if err != nil {
+		m.fail(err)
+		return
+	}
+	m.nextTrial(Score(sums[plan.SetValidation].Loss))
+}
+
+// failTrial ends a trial that has diverged. If the first one does, so would the others.
+func (m *Machine) failTrial() (goesOn bool) {
+	if goesOn = m.inTrial() && len(m.trials.scores) > 0; goesOn {
+		m.nextTrial(Score(math.Inf(1)))
+	}
+	return goesOn
+}
+
+// nextTrial takes the score of a trial, and begins the training after it: servers make their ranges
+// anew, and trainers get the new job.
+func (m *Machine) nextTrial(score Score) {
+	m.tell(m.searchFrom(append(slices.Clip(m.trials.scores), score)))
+	m.ranges.void(m.crew.restart())
+	m.ranges.epochs, m.units.list = 0, nil
+	for i := range m.ranges.status {
+		m.ranges.status[i].Tallies, m.ranges.status[i].Version = nil, 0
+	}
+	m.recovery.until, m.recovery.from = 0, 0
+	for _, x := range m.members {
+		switch x.trainer {
+		case asked:
+			x.outdated = true
+		case prepared:
+			x.trainer, x.outdated = unasked, true
+		}
+	}
+	first := m.times[Preparing]
+	m.enter(Preparing)
+	m.times[Preparing] = first // reading the data has ended then
+}

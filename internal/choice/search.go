@@ -1,0 +1,253 @@
+package choice
+
+import (
+	"fmt"
+	"math"
+
+	"parley/internal/job"
+	"parley/internal/linalg"
+	"parley/internal/plan"
+)
+
+// Step is how far the search of a job has come (job.Search).
+type Step struct {
+	// Job is what to train next. With Run.Validation it is a trial, whose score is the summed loss of
+	// its validation rows. Without, the search is over, and it is the job that trains on all rows.
+	Job *job.Job
+	// Tried describes each candidate whose trials are complete, with its loss.
+	Tried []string
+	// Decisions are those of a search that is over.
+	Decisions []Decision
+}
+
+// Search returns the next step of the search of a plan's job, given the scores of its trials so far. It
+// keeps no state: it goes through the search from its beginning each time, until it needs a score that
+// is not there. So the scores are all that a checkpoint has to keep.
+func Search(p *plan.Plan, scores []float64) Step {
+	s := &search{job: *p.Job, open: *p.Job.Search, rows: p.TrainRows, scores: scores}
+	s.job.Search = nil
+	decisions := s.setSteps()
+	best := s.first(p)
+	if s.rows < leastSearched || s.rows > mostSearched {
+		return Step{Job: s.with(best), Decisions: append(decisions, s.untried(best)...)}
+	}
+	best = s.try(best)
+	if s.open.L2 {
+		best = s.bestPenalty(best)
+	}
+	best = s.bestEpochs(best)
+	if s.next != nil {
+		return Step{Job: s.next, Tried: s.tried}
+	}
+	return Step{Job: s.with(best), Tried: s.tried, Decisions: append(decisions, s.found(best)...)}
+}
+
+const (
+	// Fewer rows than leastSearched say nothing when they are divided, and more than mostSearched
+	// are learned in one epoch.
+	leastSearched, mostSearched = 20, 5_000_000
+	// Up to crossValidated rows every fold is the validation set in turn.
+	crossValidated = 1000
+	// With a penalty every parameter takes part in every round, which bounds their number. More than
+	// mostPenalizedRows need no other regularization than few epochs.
+	mostPenalizedKeys, mostPenalizedRows = 1 << 23, 200_000
+	// firstSteps is how many updates a penalized model gets at first, and mostSteps how many any may
+	// get by doubling its epochs.
+	firstSteps, mostSteps = 300, 8000
+	// leastGain is the share by which the validation loss has to fall for the search to go on.
+	leastGain = 0.003
+	// The penalty begins at firstPenalty, or lower for the small values of texts, and stays between
+	// weakest and strongest.
+	firstPenalty, textPenalty, weakest, strongest = 1, -1, -4, 5
+)
+
+// search is one pass through the search.
+type search struct {
+	job    job.Job // with all that no trial changes
+	open   job.Search
+	rows   int64
+	scores []float64 // that have not been used yet
+	next   *job.Job  // the first trial without a score
+	tried  []string
+}
+
+// candidate is what trials differ in.
+type candidate struct {
+	epochs  int
+	penalty float64 // log10 of l2 times the rows: the precision of a Gaussian prior
+	loss    float64 // of the validation rows; +Inf if it is unknown, or no number
+}
+
+// setSteps sets the size of a round and of its step.
+func (s *search) setSteps() (all []Decision) {
+	j := &s.job
+	if s.open.Workers && s.open.Batch && s.rows <= 4096 { // messages would take longer than the rows
+		j.Run.Workers, j.Run.Ranges = 1, 1
+	}
+	if s.open.Batch {
+		j.Run.Batch = max(1, int(min(max(s.rows/32, 128), 1024))/j.Run.Workers)
+		all = append(all, Decision{"run.batch", j.Run.Batch, fmt.Sprintf("rounds of %d rows suit %d training rows", j.Run.Batch*j.Run.Workers, s.rows)})
+	}
+	if s.open.Rate {
+		rate, why := 0.02, "it suits standardized features and a short training"
+		if j.Model.Init != "" {
+			rate, why = 0.002, "small steps keep what model.init has learned"
+		}
+		j.Optimizer.Rate = rate
+		all = append(all, Decision{"optimizer.rate", rate, why})
+	}
+	if s.open.Schedule {
+		j.Optimizer.Schedule = "cosine"
+		all = append(all, Decision{"optimizer.schedule", "cosine", "a rate that falls to 0 removes the noise of the last batches"})
+	}
+	return all
+}
+
+// steps returns the updates of an epoch.
+func (s *search) steps() int {
+	round := int64(s.job.Run.Batch) * int64(s.job.Run.Workers)
+	return int((s.rows + round - 1) / round)
+}
+
+// first returns the candidate that the search begins with. A penalized model is trained until it has
+// nearly converged. Any other is regularized by stopping early, so it begins with few updates.
+func (s *search) first(p *plan.Plan) candidate {
+	warm := s.job.Model.Init != "" // a penalty would pull its weights to 0
+	s.open.L2 = s.open.L2 && !warm && p.Keys <= mostPenalizedKeys && s.rows <= mostPenalizedRows
+	steps := firstSteps
+	if penalized := s.open.L2 || s.job.Model.L2 > 0; warm || !penalized && s.rows >= leastSearched {
+		steps = firstSteps / 16
+	}
+	c := candidate{epochs: (steps + s.steps() - 1) / s.steps(), penalty: firstPenalty}
+	if s.job.Data.Text != nil {
+		c.penalty = textPenalty
+	} else if s.rows < leastSearched {
+		c.penalty = 0
+	}
+	return c
+}
+
+// with returns the job that trains a candidate on all rows.
+func (s *search) with(c candidate) *job.Job {
+	j := s.job
+	j.Run.Epochs = c.epochs
+	if s.open.L2 {
+		j.Model.L2 = linalg.Exp(float64(c.penalty*math.Ln10)) / float64(s.rows)
+	}
+	return &j
+}
+
+// folds returns into how many parts the rows are divided, and how many of them are scored.
+func (s *search) folds() (folds, scored int) {
+	if s.rows <= crossValidated {
+		return 5, 5
+	}
+	return int(min(max(s.rows/10_000, 5), 20)), 1
+}
+
+// try returns a candidate with its loss. If a score is missing, that trial is the next one.
+func (s *search) try(c candidate) candidate {
+	folds, scored := s.folds()
+	c.loss = 0
+	for fold := range scored {
+		if len(s.scores) == 0 {
+			if s.next == nil {
+				s.next = s.with(c)
+				s.next.Run.Validation = &job.Validation{Folds: folds, Fold: fold}
+			}
+			c.loss = math.Inf(1)
+			return c
+		}
+		c.loss, s.scores = c.loss+s.scores[0], s.scores[1:]
+	}
+	if !linalg.FiniteScalar(c.loss) {
+		c.loss = math.Inf(1)
+	}
+	s.tried = append(s.tried, fmt.Sprintf("%d epochs with l2 %.3g: validation loss %.5g", c.epochs, s.with(c).Model.L2, c.loss*float64(folds)/float64(scored)/float64(s.rows)))
+	return c
+}
+
+// beats reports whether a candidate's loss is below another's by more than a share.
+func (c candidate) beats(other candidate, share float64) bool { return c.loss < other.loss*(1-share) }
+
+// noise returns the share of the validation loss by which it may differ by chance.
+func (s *search) noise() float64 {
+	folds, scored := s.folds()
+	return max(leastGain, 0.5/math.Sqrt(float64(s.rows)*float64(scored)/float64(folds)))
+}
+
+// bestPenalty moves the penalty by factors of 10 while the loss falls, and then tries the vertex of the
+// parabola through the best one and its neighbours.
+func (s *search) bestPenalty(best candidate) candidate {
+	moved := func(c candidate, by float64) candidate {
+		c.penalty += by
+		return s.try(c)
+	}
+	var weaker candidate
+	stronger, rose := moved(best, 1), false
+	for ; stronger.beats(best, leastGain) && stronger.penalty < strongest; rose = true {
+		weaker, best, stronger = best, stronger, moved(stronger, 1)
+	}
+	if !rose {
+		first := best
+		for weaker = moved(best, -1); weaker.penalty > weakest; stronger, best, weaker = best, weaker, moved(weaker, -1) {
+			// Penalties that are far too strong all give the null model.
+			plateau := !best.beats(first, s.noise()) && !best.beats(weaker, leastGain) && !first.beats(weaker, leastGain)
+			if !plateau && !weaker.beats(best, leastGain) {
+				break
+			}
+		}
+	}
+	if bend := (weaker.loss - best.loss) + (stronger.loss - best.loss); bend > 0 && bend < math.Inf(1) {
+		shift := max(-0.5, min(0.5, (weaker.loss-stronger.loss)/(2*bend)))
+		if between := moved(best, shift); between.beats(best, 0) {
+			return between
+		}
+	}
+	return best
+}
+
+// bestEpochs doubles the epochs until the validation loss stops falling.
+func (s *search) bestEpochs(best candidate) candidate {
+	for 2*best.epochs*s.steps() <= s.mostSteps() || best.epochs < 4 {
+		longer := best
+		longer.epochs *= 2
+		longer = s.try(longer)
+		goesOn := longer.beats(best, s.noise())
+		if longer.beats(best, 0) {
+			best = longer
+		}
+		if !goesOn {
+			break
+		}
+	}
+	return best
+}
+
+// mostSteps bounds the updates of a candidate, over all of its folds.
+func (s *search) mostSteps() int {
+	_, scored := s.folds()
+	return mostSteps / scored
+}
+
+// found tells the result of a search.
+func (s *search) found(c candidate) []Decision {
+	all := []Decision{{"run.epochs", c.epochs, "early stopping: further epochs gain nothing on a validation split of the training rows"}}
+	if s.open.L2 {
+		all = append(all, Decision{"model.l2", s.with(c).Model.L2, "it gives the least validation loss"})
+	}
+	return all
+}
+
+// untried tells what was chosen without a search.
+func (s *search) untried(c candidate) []Decision {
+	why := fmt.Sprintf("%d rows are too few for a validation split", s.rows)
+	if s.rows > mostSearched {
+		why = fmt.Sprintf("further passes over %d rows gain little", s.rows)
+	}
+	all := []Decision{{"run.epochs", c.epochs, why}}
+	if s.open.L2 {
+		all = append(all, Decision{"model.l2", s.with(c).Model.L2, why})
+	}
+	return all
+}

@@ -1,0 +1,77 @@
+package job
+
+import (
+	"slices"
+
+	"parley/internal/kind"
+)
+
+// The values of Job.AutoLoss.
+const (
+	AnyLoss   = "any"     // the labels may be classes or numbers
+	ClassLoss = "classes" // other keys of the job say that they are classes
+)
+
+// Search says that run.epochs is found by trials on a validation split of the training rows, and
+// which other keys the job leaves open. It is no key of the job file. Package choice runs the search.
+type Search struct {
+	L2       bool `json:"l2,omitempty"`
+	Batch    bool `json:"batch,omitempty"`
+	Workers  bool `json:"workers,omitempty"`
+	Rate     bool `json:"rate,omitempty"`
+	Schedule bool `json:"schedule,omitempty"`
+}
+
+// Validation names the training rows that a trial is scored on and does not learn from: the rows are
+// divided into Folds parts, and these are those of part Fold, from 0.
+type Validation struct {
+	Folds int `json:"folds"`
+	Fold  int `json:"fold"`
+}
+
+// IsNetwork reports whether the model has layers.
+func (m *Model) IsNetwork() bool {
+	_, has := m.About().Key("layers")
+	return has
+}
+
+// settleNetwork notes what a network leaves to its data.
+func (d *decoder) settleNetwork(j *Job) {
+	if !j.Model.IsNetwork() {
+		return
+	}
+	d.settleNetworkLoss(j)
+	if d.given("run.epochs") || d.given("run.stop") {
+		return
+	}
+	m := &j.Model
+	j.Search = &Search{
+		L2:       !d.given("model.l2") && !d.given("model.weight_decay") && m.MinCount <= 1 && m.TTL == 0,
+		Batch:    !d.given("run.batch"),
+		Workers:  !d.given("run.workers"),
+		Rate:     !d.given("optimizer.rate") && j.Optimizer.Kind == "adam",
+		Schedule: !d.given("optimizer.schedule"),
+	}
+}
+
+// settleNetworkLoss leaves the loss to the labels, unless other keys say which it is. Several outputs
+// in model.layers are those of softmax.
+func (d *decoder) settleNetworkLoss(j *Job) {
+	m := &j.Model
+	if n := len(m.Layers); d.given("model.loss") || m.Dim == 0 && n > 0 && m.Layers[n-1] != 1 {
+		return
+	}
+	has := func(loss string) bool {
+		return d.given("run.stop.metric") && j.Run.Stop != nil && slices.Contains(kind.Of("mlp").Loss(loss).Metrics, j.Run.Stop.Metric)
+	}
+	switch {
+	case has("mse"):
+		m.Loss = "mse"
+	case has("softmax") || m.ClassWeight != "":
+		j.AutoLoss = ClassLoss
+	case has("logistic"):
+		m.Loss = "logistic"
+	default:
+		j.AutoLoss = AnyLoss
+	}
+}
