@@ -21,9 +21,9 @@ import (
 
 // profileOptions are the flags of parley data profile.
 type profileOptions struct {
-	format, labels, vocab, page string
-	columns                     []string
-	job, json                   bool
+	format, label, labels, vocab, page string
+	columns                            []string
+	job, json                          bool
 	choice
 }
 
@@ -35,7 +35,8 @@ func dataProfileCommand() *cobra.Command {
 		Long: `Profile reads all rows of PATH (a file, a directory, a glob or a URL) once. For each column it shows the
 type, how many values are missing and how many are different. For numbers it shows the least, the mean
 and the largest one with a histogram, and for names the most frequent ones. It also says which column is
-probably the label, and which rows are bad. If PATH is -, the rows come from standard input.
+probably the label (--label names another), which columns predict it suspiciously well, and which rows
+are bad. If PATH is -, the rows come from standard input.
 
 With --job it prints a job file instead. The job trains on the data as it is, and its comments say
 what was guessed. With --html it also writes a web page with charts.
@@ -44,6 +45,7 @@ Exit codes: 0 done, whatever the rows are like; 2 usage, or PATH cannot be read.
 		Example: `  parley data profile flights.csv.gz
   parley data profile flights.csv.gz --html flights.html
   parley data profile flights.csv.gz --job > job.yaml && parley train job.yaml
+  parley data profile policies.csv --label claims --job > job.yaml
   parley data profile s3://shop/orders --version 12 --select price,city,bought
   parley data profile clicks.txt --format tsv --columns click,i1,i2,c1,c2`,
 		Args:              takes("PATH"),
@@ -53,6 +55,7 @@ Exit codes: 0 done, whatever the rows are like; 2 usage, or PATH cannot be read.
 	f.StringVar(&o.format, "format", "", "format of the rows (default: told by the suffix of PATH, else libsvm)")
 	values(c, "format", oneOf(datashard.Formats()...))
 	f.StringSliceVar(&o.columns, "columns", nil, "names of the columns of csv and tsv files without a header, separated by commas")
+	f.StringVar(&o.label, "label", "", "column with the label (default: a guess)")
 	f.StringVar(&o.labels, "labels", "", "file with the labels of uci-bow or idx")
 	f.StringVar(&o.vocab, "vocab", "", "file with the words of uci-bow")
 	choiceFlags(c, &o.choice)
@@ -107,6 +110,11 @@ func profileData(ctx context.Context, o profileOptions, in *input) error {
 			s.Places[i].File = in.name
 		}
 	}
+	if o.label != "" {
+		if err := s.SetLabel(o.label); err != nil {
+			return err
+		}
+	}
 	if err := o.print(os.Stdout, s, in.dir == ""); err != nil {
 		return err
 	}
@@ -146,8 +154,8 @@ func (o *profileOptions) print(w io.Writer, s *survey.Survey, again bool) error 
 	if err := s.Print(w); err != nil {
 		return err
 	}
-	if _, err := s.Draft(); err == nil && again {
-		_, err = fmt.Fprintf(w, "\nA job to start from: parley data profile %s --job > job.yaml\n", strings.Join(o.again(s.Path), " "))
+	if again && s.CanDraft() {
+		_, err := fmt.Fprintf(w, "\nA job to start from: parley data profile %s --job > job.yaml\n", strings.Join(o.again(s.Path), " "))
 		return err
 	}
 	return nil
@@ -156,7 +164,7 @@ func (o *profileOptions) print(w io.Writer, s *survey.Survey, again bool) error 
 // again returns the arguments of this command, for a message.
 func (o *profileOptions) again(path string) []string {
 	args := []string{shellWord(path)}
-	for _, flag := range []struct{ name, value string }{{"format", o.format}, {"columns", strings.Join(o.columns, ",")}, {"labels", o.labels}, {"vocab", o.vocab}} {
+	for _, flag := range []struct{ name, value string }{{"format", o.format}, {"columns", strings.Join(o.columns, ",")}, {"label", o.label}, {"labels", o.labels}, {"vocab", o.vocab}} {
 		if flag.value != "" {
 			args = append(args, "--"+flag.name, shellWord(flag.value))
 		}

@@ -57,6 +57,9 @@ func TestProfileOutputs(t *testing.T) {
 			t.Errorf("no %q in\n%s", want, text)
 		}
 	}
+	if text := p.ok("data", "profile", "visits.csv", "--label", "pages"); !strings.Contains(text, "pages, as --label says") || !strings.Contains(text, "visits.csv --label pages --job") {
+		t.Error(text)
+	}
 	p.write("bare.csv", "31,Rome\n44,Oslo\n25,Rome\n")
 	p.write("years.csv", "town,2020\nRome,31\nOslo,44\n")
 	if o := p.run("data", "profile", "bare.csv"); o.code != exitUsage || !strings.Contains(o.stderr, "looks like a row") {
@@ -94,6 +97,7 @@ func TestProfileErrors(t *testing.T) {
 		{`header.csv: format "xls" is not known: the formats are arrow, csv, idx, jsonl, libsvm, parquet, text, tsv, uci-bow, vw`, []string{"header.csv", "--format", "xls"}},
 		{"--html nowhere/page.html: cannot write there: no such file or directory: choose another file", []string{"train.svm", "--html", "nowhere/page.html"}},
 		{"--html folder: is a folder: give the name of a file in it", []string{"train.svm", "--html", "folder"}},
+		{"train.svm: rows of format libsvm have no named columns: leave out --label", []string{"train.svm", "--label", "y"}},
 		{"--job and --json exclude each other: each is all of standard output", []string{"train.svm", "--job", "--json"}},
 		{"train.svm: names of columns are for csv and tsv files without a header, and this is libsvm: leave them out, or give the format", []string{"train.svm", "--columns", "a,b"}},
 		{"bad.csv: all 1 rows are bad (the first: bad.csv:2: has 1 cell, the header has 2: correct the row), so no job can train on them: is --format right?", []string{"bad.csv", "--job", "--html", "page.html"}},

@@ -37,6 +37,8 @@ type Column struct {
 	// Characters are those of all values together, in Unicode code points.
 	Characters int64 `json:"characters"`
 
+	sample   sample
+	whole    bool              // all numbers are whole, also if written as 3.0
 	mixed    bool              // some values are numbers, and some are not
 	decision *feature.Decision // nil for a column that is plain
 	sizes    feature.Sizes     // of numbers
@@ -64,7 +66,7 @@ type Times struct {
 // Texts is how long texts are.
 type Texts struct {
 	Bytes float64 `json:"mean_bytes"`
-	Words float64 `json:"mean_words"` // between blanks
+	Words float64 `json:"mean_words"` // between blanks; two characters of Chinese, Japanese or Thai count as one
 	Most  int64   `json:"most_bytes"`
 }
 
@@ -238,6 +240,7 @@ func (c *column) describe(out *Column, all *sums) {
 	switch out.Type {
 	case Integer, Number, Time:
 		out.Numbers, out.Histogram = c.spread(out.Type)
+		out.whole = !slices.ContainsFunc(c.tally.entries, func(e entry) bool { return e.about.number != math.Trunc(e.about.number) })
 	case ID, Category:
 		if all.numbers == all.rows {
 			out.Numbers, _ = c.spread(Number)

@@ -17,6 +17,22 @@ import (
 // The error is Invalid: nothing can be learned from the data without labels,
 // without features, or when all rows are bad.
 func (s *Survey) Draft() ([]byte, error) {
+	d, err := s.newDraft()
+	if err != nil {
+		return nil, err
+	}
+	d.choose()
+	d.write()
+	return []byte(d.text.String()), nil
+}
+
+// CanDraft reports whether Draft succeeds, and takes less time.
+func (s *Survey) CanDraft() bool {
+	_, err := s.newDraft()
+	return err == nil
+}
+
+func (s *Survey) newDraft() (*draft, error) {
 	switch {
 	case s.BadRows == s.Rows:
 		return nil, param.Errorf(param.Invalid, "%s: all %d rows are bad (%s), so no job can train on them: is --format right?", s.Path, s.Rows, s.firstReason())
@@ -25,11 +41,11 @@ func (s *Survey) Draft() ([]byte, error) {
 	case s.Label == nil:
 		return nil, param.Errorf(param.Invalid, "%s: no column can be the label (numbers or names, at least two different ones), so no job can train on them: add one", s.Path)
 	}
-	d := draft{survey: s, goal: s.goal()}
-	if err := d.write(); err != nil {
-		return nil, err
+	d := &draft{survey: s}
+	if d.assign(); s.Sparse == nil && len(d.texts) == 0 && !d.hasFeature() {
+		return nil, param.Errorf(param.Invalid, "%s: no column can be a feature beside the label %s, so no job can train on them: add some", s.Path, quoted(s.Label.Column))
 	}
-	return []byte(d.text.String()), nil
+	return d, nil
 }
 
 func (s *Survey) firstReason() string {
@@ -45,13 +61,18 @@ type draft struct {
 	survey *Survey
 	goal   goal
 	text   strings.Builder
+
+	exposure, weight *Column   // nil for none
+	texts            []*Column // the longest first
+	inputs           []*Column // all columns without another role
+	logged           []*Column // inputs whose logarithm is the feature
 }
 
 func (d *draft) line(format string, args ...any) {
 	fmt.Fprintf(&d.text, format+"\n", args...)
 }
 
-func (d *draft) write() error {
+func (d *draft) write() {
 	s := d.survey
 	d.line("# A job to start from, drafted from %s rows of %s.", thousands(s.Rows), oneLine(path.Base(s.Path)))
 	d.line("# Train with: parley train job.yaml (docs/job.md explains all keys)")
@@ -70,9 +91,8 @@ func (d *draft) write() error {
 	if s.Sparse == nil {
 		d.missing()
 		d.label()
-		if err := d.features(); err != nil {
-			return err
-		}
+		d.factors()
+		d.features()
 	} else {
 		if d.goal.option != "" {
 			d.line("  label: {%s}", d.goal.option)
@@ -86,7 +106,16 @@ func (d *draft) write() error {
 	}
 	d.model()
 	d.line("output: runs/%s", name)
-	return nil
+}
+
+// factors writes data.exposure and data.weight.
+func (d *draft) factors() {
+	if c := d.exposure; c != nil {
+		d.line("  exposure: {column: %s}   # guessed from its name; the expected count is proportional to it, so it is no feature", scalar(c.Name))
+	}
+	if c := d.weight; c != nil {
+		d.line("  weight: {column: %s}   # guessed from its name; it is the weight of each row, so it is no feature", scalar(c.Name))
+	}
 }
 
 // missing names the texts that stand for no value.
@@ -162,9 +191,10 @@ func appendNames(keys []string, key string, names []string) []string {
 
 func (d *draft) label() {
 	l := d.survey.Label
-	d.line("  # The label is a guess: %s.", l.Why)
-	d.line("  # To predict another column, name it here, take its line out of the features, and make a")
-	d.line("  # feature of this one or leave it out.")
+	if l.Why != givenLabel {
+		d.line("  # The label is a guess: %s.", l.Why)
+		d.line("  # To predict another column, draft again with --label COLUMN.")
+	}
 	option := ""
 	if d.goal.option != "" {
 		option = ", " + d.goal.option
@@ -173,10 +203,11 @@ func (d *draft) label() {
 	if d.goal.kind == "softmax" {
 		d.line("  # label: {column: %s, %s}   # with model.kind logistic: one name against all others", scalar(l.Column), oneOf(l.Values))
 	}
-	if d.goal.kind == "linear" {
+	numeric := l.Values.isNumeric() && l.Values.Distinct > 2 && d.exposure == nil
+	if numeric {
 		d.line("  # label: {column: %s, above: %s}   # with model.kind logistic: is it above that?", scalar(l.Column), plainNumber(d.goal.above))
 	}
-	if c := l.Values; d.goal.kind == "linear" && c.Type == Integer && c.Distinct <= fewClasses {
+	if c := l.Values; numeric && c.Type == Integer && c.Distinct <= fewClasses {
 		d.line("  # label: {column: %s, map: {%s: 1, \"*\": 0}}   # with model.kind logistic: that number against all others", scalar(l.Column), quoted(c.Top[0].Text))
 	}
 }

@@ -67,15 +67,14 @@ data:
   train: {path: flights.csv.gz, format: csv}
   holdout: 0.1   # share of the rows to measure the model on; or, instead: test: {path: ...}
   # The label is a guess: labels are often called so.
-  # To predict another column, name it here, take its line out of the features, and make a
-  # feature of this one or leave it out.
+  # To predict another column, draft again with --label COLUMN.
   label: {column: delay}   # -10 to 29, half of them -1 to 19
   # label: {column: delay, above: 19}   # with model.kind logistic: is it above that?
   features:
     - {time: date, parts: [hour, weekday]}   # 2001-01-01 00:30 to 2001-01-28 23:30; no month: it is less than a year
     - {numeric: distance, transform: [standardize]}   # 100 to 189
-    - {category: origin, min_count: 5}   # 7 values
-    - {category: destination, min_count: 5}   # 5 values
+    - {category: origin, min_count: 2}   # 7 values
+    - {category: destination, min_count: 2}   # 5 values
 model: {kind: linear}   # the label is a number; how it is trained follows from the data
 output: runs/flights
 `
@@ -98,7 +97,7 @@ func TestDrafts(t *testing.T) {
 		{"no values", "csv", "x,z,answer\n1.5,?,yes\nNA,3,no\n3.5,4,no\n2,5,no\n", nil, []string{`missing: ["NA", "?"]`, `{numeric: x,`, `{numeric: z,`}},
 		{"a stray cell", "csv", rowsOf("n", 60, func(i int) string { return fmt.Sprint(i%5) + "."[:i/59] + "x"[:i/59] }), nil,
 			[]string{"quality: {max_bad_rows: 1}", "1 of 60 cells are no numbers, such as \"4.x\", which make bad rows"}},
-		{"codes", "csv", rowsOf("zip", 60, func(i int) string { return fmt.Sprintf("%05d", 2138+i%5*10007) }), nil, []string{"{category: zip, min_count: 1}"}},
+		{"codes", "csv", rowsOf("zip", 60, func(i int) string { return fmt.Sprintf("%05d", 2138+i%5*10007) }), nil, []string{"{category: zip, min_count: 2}"}},
 		{"dates of two readings", "csv", "when,size,target\n" + strings.Join(repeat(11, "%[1]d/1/2024,%[2]d,%[1]d\n")[1:], ""), nil,
 			[]string{"# when is left out: its dates begin with the day or the month"}},
 		{"two names", "csv", "x,answer\n1.5,yes\n2.5,no\n3.5,yes\n", nil, []string{`label: {column: answer, map: {"yes": 1, "no": 0}}`, "kind: logistic}   # the label has two values; how it is trained"}},
@@ -107,7 +106,6 @@ func TestDrafts(t *testing.T) {
 		{"two numbers", "csv", "x,target\n1.5,0\n2.5,1\n3.5,1\n", nil, []string{"label: {column: target}", "kind: logistic"}},
 		{"some have no label", "csv", "x,target\n1.5,0\n2.5,\n3.5,1\n4,1,2\n", nil, []string{"quality: {max_bad_rows: 2}"}},
 		{"some have no number", "csv", "x,target\n1.5,0\n,1\n3.5,1\n4,0\n", nil, []string{"{numeric: x, transform: [standardize]}   # 1.5 to 4; missing in 25% of the rows"}},
-		{"a long tail", "csv", rowsOf("n", 100, func(i int) string { return fmt.Sprint(1 << (i % 30)) }), nil, []string{"{numeric: \"n\", transform: [log1p, standardize]}"}},
 		{"constant, empty, id", "csv", "a,b,z,c,d,y\n" + strings.Join(repeat(30, "1,,z%[1]d,%[1]d,%[2]d,%[2]d\n"), ""), nil,
 			[]string{`# a is left out: it has one value alone, "1"`, "# b is left out: it has no value", "# c is left out: nearly every row"}},
 		{"no header", "tsv", "1\t2.5\n3\t4.5\n4\t5\n", []string{"click", "i 1"}, []string{`columns: [click, "i 1"]`, `{numeric: "i 1"`}},

@@ -3,65 +3,70 @@ package survey
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"parley/internal/feature"
-	"parley/internal/param"
 )
 
 // features writes data.features and data.text. A column that is no feature is
 // there as a comment with the reason.
-func (d *draft) features() error {
-	var lines []string
-	text, listed := "", 0
-	for i := range d.survey.Columns {
-		c := &d.survey.Columns[i]
-		if c == d.survey.Label.Values {
-			continue
-		}
-		if c.Type == Text && text == "" && whyNot(c.Name) == "" {
-			text = c.Name
-			continue
-		}
-		feature, note := d.feature(c)
-		if note != "" {
-			note = "   # " + note
-		}
-		if feature == "" {
-			lines = append(lines, fmt.Sprintf("    # %s is left out:%s", scalar(c.Name), strings.TrimPrefix(note, "   #")))
-			continue
-		}
-		listed++
-		lines = append(lines, "    - "+feature+note)
-	}
-	switch {
-	case text == "" && listed == 0:
-		return param.Errorf(param.Invalid, "%s: no column can be a feature beside the label %s, so no job can train on them: add some", d.survey.Path, quoted(d.survey.Label.Column))
-	case text != "":
-		d.line("  text: {field: %s, min_df: %d, weight: tfidf}   # words become features", scalar(text), d.minCount())
-	}
-	if listed > 0 {
+func (d *draft) features() {
+	d.documents()
+	if d.hasFeature() {
 		d.line("  features:")
-	} else if len(lines) > 0 {
+	} else if len(d.inputs) > 0 {
 		d.line("  # no other column is a feature:")
 	}
-	for _, line := range lines {
-		d.line("%s", line)
+	for _, c := range d.inputs {
+		made, note := d.feature(c)
+		if made == "" {
+			d.line("    # %s is left out: %s", scalar(c.Name), note)
+			continue
+		}
+		if slices.Contains(d.survey.Label.Leaks, c.Name) {
+			d.line("    # Suspected leakage: %s alone predicts the label almost perfectly. Remove it if it is not known at prediction time.", scalar(c.Name))
+		}
+		d.line("    - %s   # %s%s", made, note, d.otherRole(c))
 	}
-	return nil
 }
 
-// minCount is how often a name or word must occur for training to learn of it.
-func (d *draft) minCount() int {
+// otherRole is a note on a feature that may be meant as the exposure or the weight.
+func (d *draft) otherRole(c *Column) string {
+	switch name := plainName(c.Name); {
+	case c.namedExposure() && d.goal.kind == "poisson":
+		return "; if it is the exposure, move it to data.exposure, which needs a number above 0 in each row"
+	case c.namedWeight(), c.isNumeric() && (name == "weight" || name == "weights"):
+		return "; if it is the weight of the row, move it to data.weight"
+	}
+	return ""
+}
+
+// documents writes data.text.
+func (d *draft) documents() {
+	if len(d.texts) == 0 {
+		return
+	}
+	names := make([]string, len(d.texts))
+	for i, c := range d.texts {
+		names[i] = scalar(c.Name)
+	}
+	field := names[0]
+	if len(names) > 1 {
+		field = "[" + strings.Join(names, ", ") + "]"
+	}
+	d.line("  text: {field: %s, min_df: %d, weight: tfidf}   # words become features", field, d.minDF())
+}
+
+// minDF is how many documents must have a term. More than 2 costs accuracy unless there are very many.
+func (d *draft) minDF() int {
 	switch rows := d.survey.Rows; {
 	case rows < 1000:
 		return 1
-	case rows < 20_000:
-		return 2
 	case rows < 200_000:
-		return 5
+		return 2
 	}
-	return 10
+	return 5
 }
 
 // feature returns the feature to make of a column, or "", and why.
@@ -78,23 +83,20 @@ func (d *draft) feature(c *Column) (made, note string) {
 		return "", fmt.Sprintf("it has one value alone, %s", quoted(short(c.Top[0].Text, 24)))
 	case c.Type == ID:
 		return "", "nearly every row has a value of its own, as ids have, which tells nothing of other rows"
-	case c.Type == Text:
-		return "", "it is text, and data.text takes one column"
 	case c.Type == Time:
 		return d.time(c)
 	case c.Type == Integer, c.Type == Number:
-		return number(c)
+		return d.number(c)
 	}
 	note = fmt.Sprintf("%s values", distinct(c))
 	if c.NotNumbers > 0 {
 		note += "; " + c.strayed() + ", so it is taken as names"
 	}
-	return fmt.Sprintf("{category: %s, min_count: %d}", scalar(c.Name), d.minCount()), note
+	return fmt.Sprintf("{category: %s, min_count: %d}", scalar(c.Name), feature.AutoMinCount), note
 }
 
-// number makes a feature of numbers: of their logarithm where few are far above
-// all others.
-func number(c *Column) (feature, note string) {
+// number makes a feature of numbers: of their logarithm where that predicts better.
+func (d *draft) number(c *Column) (feature, note string) {
 	n := c.Numbers
 	if c.huge() {
 		return "", "it has numbers beyond the range of 32-bit floats"
@@ -109,8 +111,8 @@ func number(c *Column) (feature, note string) {
 	if far := c.sizes.Far(); far > 0 {
 		return fmt.Sprintf("{numeric: %s, bins: 10}", scalar(c.Name)), note + fmt.Sprintf("; %s far from all others, so by bins, which heed no sizes", many(far, "number"))
 	}
-	if c.longTail() {
-		return fmt.Sprintf("{numeric: %s, transform: [log1p, standardize]}", scalar(c.Name)), note + "; most are small, so by size"
+	if slices.Contains(d.logged, c) {
+		return fmt.Sprintf("{numeric: %s, transform: [log1p, standardize]}", scalar(c.Name)), note + "; its logarithm predicts the label better"
 	}
 	return fmt.Sprintf("{numeric: %s, transform: [standardize]}", scalar(c.Name)), note
 }

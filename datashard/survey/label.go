@@ -5,14 +5,20 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"parley/internal/feature"
+	"parley/internal/param"
 )
 
-// labelNames are what labels are often called, the surest first.
-var labelNames = []string{
-	"label", "target", "y", "class", "outcome", "response", "clicked", "click", "churned", "churn", "survived", "defaulted", "fraud",
-	"converted", "conversion", "delay", "claimnb", "claims", "income", "price", "rating", "score", "quality", "diagnosis", "species",
-	"category", "spam", "sentiment", "result",
-}
+// What labels are often called, the surest first. Features have the names of amounts as often as
+// labels do. Traits are what rows are described by, and seldom a label.
+var (
+	outcomeNames = strings.Fields(`label target y outcome survived clicked click churned churn defaulted fraud attrition exited
+		converted conversion response class claimnb claimcount numclaims claims diagnosis species spam sentiment`)
+	amountNames = strings.Fields("delay saleprice income price rating stars score quality sales charges count category result")
+	labelNames  = slices.Concat(outcomeNames, amountNames)
+	traitWords  = strings.Fields("name title sex gender age year city country state region origin zip has")
+)
 
 // mostClasses is the number of names up to which a column of names may be a label.
 const mostClasses = 1000
@@ -25,21 +31,93 @@ func (s *Survey) guessLabel() {
 		}
 		return
 	}
-	for _, want := range labelNames {
-		for i := range s.Columns {
-			if c := &s.Columns[i]; plainName(c.Name) == want && c.canBeLabel() {
-				s.Label = &Label{Column: c.Name, Why: "labels are often called so", Values: c}
-				return
-			}
-		}
-	}
-	for i := range slices.Backward(s.Columns[:len(s.Columns)-s.folders]) {
-		if c := &s.Columns[i]; c.canBeLabel() {
-			s.Label = &Label{Column: c.Name, Why: "the last column that can be one; none is called as labels are", Values: c}
-			return
-		}
+	if c, why := s.likelyLabel(); c != nil {
+		s.Label = &Label{Column: c.Name, Why: why, Values: c}
+		s.findLeaks()
 	}
 }
+
+func (s *Survey) likelyLabel() (c *Column, why string) {
+	const byName, byPlace = "labels are often called so", " column that can be one; none is called as labels are"
+	var able []*Column
+	for i := range s.Columns {
+		if c := &s.Columns[i]; c.canBeLabel() {
+			able = append(able, c)
+		}
+	}
+	if c := firstNamed(able, outcomeNames); c != nil {
+		return c, byName
+	}
+	if i := slices.IndexFunc(able, func(c *Column) bool { return c.hasWord([]string{"label", "target"}) }); i >= 0 {
+		return able[i], byName
+	}
+	amount := firstNamed(able, amountNames)
+	able = slices.DeleteFunc(able, func(c *Column) bool { return s.isFolderKey(c) || c.namedExposure() || c.namedWeight() })
+	if len(able) == 0 {
+		return amount, byName
+	}
+	first, last := able[0], able[len(able)-1]
+	switch {
+	case amount != nil && (amount == first || last.Distinct > 2 || last.Values < fewRows || last.isTrait()), amount == last:
+		return amount, byName
+	case amount != nil:
+		return last, "the last column that can be one, and it has two values"
+	case !last.isTrait():
+		return last, "the last" + byPlace
+	case !first.isTrait():
+		return first, "the first" + byPlace
+	}
+	for _, c := range slices.Backward(able) {
+		if !c.isTrait() {
+			return c, "the last" + byPlace
+		}
+	}
+	return last, "the last" + byPlace
+}
+
+// firstNamed returns the column with the earliest of some names, or nil.
+func firstNamed(columns []*Column, names []string) *Column {
+	for _, name := range names {
+		if i := slices.IndexFunc(columns, func(c *Column) bool { return plainName(c.Name) == name }); i >= 0 {
+			return columns[i]
+		}
+	}
+	return nil
+}
+
+func (s *Survey) isFolderKey(c *Column) bool {
+	return slices.ContainsFunc(s.Columns[len(s.Columns)-s.folders:], func(k Column) bool { return k.Name == c.Name })
+}
+
+// isTrait reports whether a column rather describes or names the rows than is to be predicted.
+func (c *Column) isTrait() bool {
+	rareClasses := c.Type == Category && c.Distinct > fewClasses && 5*c.Distinct > c.Values
+	return rareClasses || c.hasWord(traitWords) || feature.IsKey(c.Name, feature.Rules)
+}
+
+// SetLabel makes a column the label, in place of the guess. The error is Invalid.
+func (s *Survey) SetLabel(name string) error {
+	if s.Sparse != nil {
+		return param.Errorf(param.Invalid, "%s: rows of format %s have no named columns: leave out --label", s.Path, s.Format)
+	}
+	var names []string
+	for i := range s.Columns {
+		c := &s.Columns[i]
+		if c.Name == name && !c.canBeLabel() {
+			return param.Errorf(param.Invalid, "%s: column %s (%s, %s) cannot be the label: choose one with at least two different numbers, or with 2 to %d classes",
+				s.Path, quoted(name), c.Type, many(c.Distinct, "distinct value"), mostClasses)
+		}
+		if c.Name == name {
+			s.Label = &Label{Column: name, Why: givenLabel, Values: c}
+			s.findLeaks()
+			return nil
+		}
+		names = append(names, c.Name)
+	}
+	return param.Errorf(param.Invalid, "%s: --label: no column %s; %s", s.Path, quoted(name), feature.Suggest(name, names))
+}
+
+const givenLabel = "as --label says"
 
 // labelled reports whether rows that are features have labels at all.
 func (s *Survey) labelled() bool {

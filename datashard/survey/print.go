@@ -242,6 +242,9 @@ func (s *Survey) printLabel(b *strings.Builder) {
 		name = short(name, 40) + ", "
 	}
 	fmt.Fprintf(b, "\nlabel      %s%s\n", name, s.Label.Why)
+	for _, leak := range s.Label.Leaks {
+		fmt.Fprintf(b, "           suspected leakage: %s alone predicts it almost perfectly\n", short(leak, 30))
+	}
 	if n := c.Numbers; n != nil && c.Distinct > topValues {
 		fmt.Fprintf(b, "           %s to %s, mean %s, standard deviation %s\n", number4(n.Min), number4(n.Max), number4(n.Mean), number4(n.Std))
 		fmt.Fprintf(b, "           a quarter is up to %s, half up to %s, three quarters up to %s\n", number4(n.Quartiles[0]), number4(n.Quartiles[1]), number4(n.Quartiles[2]))

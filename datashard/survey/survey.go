@@ -9,7 +9,8 @@
 //
 // A survey takes bounded memory. It counts up to 100,000 different values of a column one
 // by one. If all columns together have more than 128 MiB of such values, it counts fewer.
-// For the rest it estimates, and says so.
+// For the rest it estimates, and says so. How columns relate to the label, it tells from a
+// sample of up to 20,000 rows.
 //
 // Take runs in the goroutine of its caller. Any number of goroutines may read a Survey.
 package survey
@@ -73,6 +74,8 @@ type Label struct {
 	Column string  `json:"column"` // "" in sparse formats, whose rows begin with it
 	Why    string  `json:"why"`
 	Values *Column `json:"values"` // the column itself
+	// Leaks are the columns that alone predict the label almost perfectly, in a sample of the rows.
+	Leaks []string `json:"leaks,omitempty"`
 }
 
 // shownPlaces is how many bad rows are told one by one.
@@ -170,6 +173,7 @@ func (s *Survey) takeColumns(ctx context.Context, d *datashard.Dataset) error {
 	}
 	bad := badRows{reasons: map[string]int64{}}
 	var skip []bool
+	sampled := newSampler(len(names))
 	err := d.Cells(ctx, want, func(b *table.Batch, first int64) error {
 		skip = slices.Grow(skip[:0], b.Rows)[:b.Rows]
 		clear(skip)
@@ -180,6 +184,7 @@ func (s *Survey) takeColumns(ctx context.Context, d *datashard.Dataset) error {
 		for i, c := range columns {
 			c.addCells(&b.Columns[i], skip)
 		}
+		sampled.add(b, skip)
 		return nil
 	})
 	if err != nil {
@@ -192,8 +197,9 @@ func (s *Survey) takeColumns(ctx context.Context, d *datashard.Dataset) error {
 		}
 	}
 	s.setBad(&bad)
-	for _, c := range columns {
+	for i, c := range columns {
 		s.Columns = append(s.Columns, c.finish())
+		s.Columns[i].sample = newSample(sampled.cells[i], c.reading)
 		if d := s.Columns[len(s.Columns)-1].decision; d != nil {
 			s.Decisions = append(s.Decisions, *d)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/param"
 	"parley/internal/table"
+	"parley/internal/text"
 )
 
 const (
@@ -198,7 +199,7 @@ func isName(cell []byte) bool {
 	return l.Others > 0
 }
 
-// Words counts what is between blanks.
+// Words counts what is between blanks. In scripts without blanks, two characters are about a word.
 func Words(cell []byte) (n int64) {
 	blank := true
 	for _, b := range cell {
@@ -208,5 +209,5 @@ func Words(cell []byte) (n int64) {
 			}
 		}
 	}
-	return n
+	return n + (text.Unspaced(cell)-1)/2
 }

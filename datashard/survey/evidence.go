@@ -1,0 +1,140 @@
+package survey
+
+import (
+	"math"
+	"slices"
+
+	"parley/internal/linalg"
+)
+
+const (
+	// mostFeatures bounds the time of a glm. Columns beyond it are not asked about.
+	mostFeatures = 100
+	// logEvidence is by how much a logarithm must lower the deviance.
+	logEvidence = 4
+	// linearEvidence is by how many standard errors a linear model of counts must beat a Poisson model.
+	linearEvidence = 3
+	// testedClasses is how many classes of a label are each set against all others.
+	testedClasses = 3
+)
+
+// design returns the features of the sampled rows with a label: a constant, the logarithm of each
+// of logged (with both, the column itself after it), the other numbers, and frequent categories.
+func (d *draft) design(rows []int, logged []*Column, both bool) [][]float64 {
+	x := [][]float64{slices.Repeat([]float64{1}, len(rows))}
+	for _, c := range logged {
+		numbers := pick(c.sample.numbers, rows)
+		if x = append(x, standardized(logs(numbers, 1))); both {
+			x = append(x, standardized(numbers))
+		}
+	}
+	room := min(mostFeatures, len(rows)/5)
+	for _, c := range d.inputs {
+		if c.sample.numbers != nil && !c.huge() && !slices.Contains(logged, c) && len(x) < room {
+			x = append(x, standardized(pick(c.sample.numbers, rows)))
+		}
+	}
+	for _, c := range d.inputs {
+		if c.Type != Category && c.Type != Boolean {
+			continue
+		}
+		for _, v := range c.Top[1:] {
+			if len(x) < room && 50*v.Rows >= c.Values {
+				x = append(x, oneHot(pick(c.sample.cells, rows), v.Text))
+			}
+		}
+	}
+	return x
+}
+
+// logs returns ln(x + shift) of each number.
+func logs(xs []float64, shift float64) []float64 {
+	out := slices.Clone(xs)
+	for i, x := range xs {
+		if !math.IsNaN(x) {
+			out[i] = linalg.Log(x + shift)
+		}
+	}
+	return out
+}
+
+func oneHot(cells []string, value string) []float64 {
+	out := make([]float64, len(cells))
+	for i, cell := range cells {
+		if cell == value {
+			out[i] = 1
+		}
+	}
+	return out
+}
+
+// models returns the fitted models that stand for the job's: one for each frequent class, or one.
+func (d *draft) models(rows []int, x [][]float64) (all []*glm) {
+	label := d.survey.Label.Values
+	switch d.goal.kind {
+	case "linear":
+		all = []*glm{{kind: "linear", y: standardized(pick(label.sample.numbers, rows))}}
+	case "poisson":
+		all = []*glm{{kind: "poisson", y: pick(label.sample.numbers, rows)}}
+		if d.exposure != nil {
+			all[0].offset = logs(pick(d.exposure.sample.numbers, rows), 0)
+		}
+	default:
+		classes := label.Top[:1]
+		if d.goal.kind == "softmax" {
+			classes = label.Top[:testedClasses]
+		}
+		for _, v := range classes {
+			all = append(all, &glm{kind: "logistic", y: oneHot(pick(label.sample.cells, rows), v.Text)})
+		}
+	}
+	for _, m := range all {
+		m.x = x
+		m.fit()
+	}
+	return all
+}
+
+// chooseLogs returns the columns with a long tail whose logarithm predicts the label clearly better
+// than they do themselves. One model has both forms of each, so that a column gets no credit for
+// what others explain. In doubt a column stays as it is, as in a job without features.
+func (d *draft) chooseLogs() (chosen []*Column) {
+	rows := d.survey.Label.Values.sample.present()
+	var tails []*Column
+	for _, c := range d.inputs {
+		if (c.Type == Integer || c.Type == Number) && !c.huge() && c.longTail() && 2*len(tails) < min(mostFeatures, len(rows)/5) {
+			tails = append(tails, c)
+		}
+	}
+	if len(tails) == 0 {
+		return nil
+	}
+	models := d.models(rows, d.design(rows, tails, true))
+	for i, c := range tails {
+		gain := 0.0
+		for _, m := range models {
+			gain += m.wald(1+2*i) - m.wald(2+2*i)
+		}
+		if gain > logEvidence {
+			chosen = append(chosen, c)
+		}
+	}
+	return chosen
+}
+
+// linearFitsBetter reports whether a linear model has clearly smaller squared errors than the
+// Poisson model, as where the effects on a count add up.
+func (d *draft) linearFitsBetter() bool {
+	rows := d.survey.Label.Values.sample.present()
+	poisson := d.models(rows, d.design(rows, d.logged, false))[0]
+	linear := glm{kind: "linear", x: d.design(rows, nil, false), y: poisson.y}
+	linear.fit()
+	gains := make([]float64, len(rows))
+	for i, y := range linear.y {
+		a, b := y-poisson.means[i], y-linear.means[i]
+		gains[i] = float64(a*a) - float64(b*b)
+	}
+	mean, variance := meanVariance(gains)
+	errors := linear.dispersion()
+	return mean > errors || mean > 0.01*errors && mean > linearEvidence*math.Sqrt(variance/float64(len(rows)))
+}

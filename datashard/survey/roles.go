@@ -1,0 +1,118 @@
+package survey
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// The names of columns with a role, as plainName has them, and words in such names.
+var (
+	exposureNames = strings.Fields("exposure exposures expo exposureyears earnedexposure personyears persontime pyears policyyears timeatrisk yearsatrisk")
+	// weight alone is more often that of a car or a patient.
+	weightNames = strings.Fields("sampleweight sampleweights samplingweight rowweight caseweight instanceweight exampleweight obsweight surveyweight")
+	countWords  = strings.Fields("count counts cnt nb num n claims numclaims claimnb visits events cases incidents accidents deaths defects goals orders clicks calls")
+	amountWords = strings.Fields("price cost amount income salary revenue age year rating score stars quality grade class category level delay")
+)
+
+// wordsOf cuts a name such as ClaimNb or claim_count into words in lower case.
+func wordsOf(name string) []string {
+	var b strings.Builder
+	last := ' '
+	for _, r := range name {
+		if unicode.IsUpper(r) && unicode.IsLower(last) {
+			b.WriteByte(' ')
+		}
+		b.WriteRune(unicode.ToLower(r))
+		last = r
+	}
+	return strings.FieldsFunc(b.String(), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+}
+
+// hasWord reports whether the name of the column has one of some words.
+func (c *Column) hasWord(words []string) bool {
+	return slices.ContainsFunc(wordsOf(c.Name), func(w string) bool { return slices.Contains(words, w) })
+}
+
+func (c *Column) isNumeric() bool { return c.Type == Integer || c.Type == Number }
+
+func (c *Column) namedExposure() bool {
+	return c.isNumeric() && slices.Contains(exposureNames, plainName(c.Name))
+}
+
+func (c *Column) namedWeight() bool {
+	return c.isNumeric() && slices.Contains(weightNames, plainName(c.Name))
+}
+
+// isFactor reports whether all rows have a number that training takes as a weight.
+func (c *Column) isFactor() bool {
+	return c.Missing == 0 && c.strays == 0 && c.Numbers.Min >= 0 && c.Numbers.Max > 0 && !c.huge() && whyNot(c.Name) == ""
+}
+
+// isCount reports whether a label counts something: it has whole numbers from 0 on, and is named
+// as counts are, or has an exposure, or is skewed and scatters as counts do.
+func (c *Column) isCount(exposed bool) bool {
+	n := c.Numbers
+	switch {
+	case !c.isNumeric() || !c.whole || n.Min < 0:
+		return false
+	case c.hasWord(countWords):
+		return c.Distinct > 2 || exposed
+	case c.Distinct <= 2 || c.hasWord(amountWords):
+		return false
+	}
+	skewed := n.Max-n.Mean > 1.5*(n.Mean-n.Min)
+	return exposed || c.Values >= fewRows && skewed && n.Std*n.Std >= 0.7*n.Mean && (n.Min <= 1 || n.Mean < 50)
+}
+
+// assign gives each column one role: label, exposure, weight, text, or input of a feature.
+func (d *draft) assign() {
+	s := d.survey
+	for i := range s.Columns {
+		switch c := &s.Columns[i]; {
+		case c == s.Label.Values:
+		case d.exposure == nil && c.namedExposure() && c.isFactor() && c.Numbers.Min > 0 && s.Label.Values.isCount(true):
+			d.exposure = c
+		case d.weight == nil && c.namedWeight() && c.isFactor():
+			d.weight = c
+		case c.Type == Text && whyNot(c.Name) == "":
+			d.texts = append(d.texts, c)
+		default:
+			d.inputs = append(d.inputs, c)
+		}
+	}
+	if len(d.texts) == 0 && !d.hasFeature() { // short documents look like ids
+		if i := slices.IndexFunc(d.inputs, func(c *Column) bool { return c.Type == ID && c.Texts.Words >= 2 && whyNot(c.Name) == "" }); i >= 0 {
+			d.texts = []*Column{d.inputs[i]}
+			d.inputs = slices.Delete(d.inputs, i, i+1)
+		}
+	}
+	slices.SortStableFunc(d.texts, func(a, b *Column) int { return cmp.Compare(b.Characters, a.Characters) })
+}
+
+func (d *draft) hasFeature() bool {
+	return slices.ContainsFunc(d.inputs, func(c *Column) bool {
+		made, _ := d.feature(c)
+		return made != ""
+	})
+}
+
+// choose decides what follows from the label: the kind of model, and which numbers are logged.
+func (d *draft) choose() {
+	s := d.survey
+	d.goal = s.goal()
+	plain := d.goal
+	if s.Label.Values.isCount(d.exposure != nil) {
+		d.goal.kind, d.goal.why = "poisson", "the label is a count"
+	}
+	if s.Sparse != nil {
+		return
+	}
+	d.logged = d.chooseLogs()
+	if d.goal.kind == "poisson" && d.exposure == nil && d.linearFitsBetter() {
+		d.goal = plain
+		d.goal.why = "the label may be a count, but this fits a sample better than poisson"
+		d.logged = d.chooseLogs()
+	}
+}

@@ -1,0 +1,130 @@
+package survey
+
+import (
+	"math"
+
+	"parley/internal/feature"
+	"parley/internal/table"
+)
+
+// The sample has as many rows as make sampleCells cells, within these bounds.
+const (
+	sampleCells                     = 500_000
+	leastSampleRows, mostSampleRows = 100, 20_000
+)
+
+// A sampler keeps a uniform sample of whole rows, to tell how columns relate to the label.
+// It is reservoir sampling (Vitter 1985), with a hash of the row number as the random number.
+type sampler struct {
+	size  uint64
+	seen  uint64
+	cells [][]string // by column; a missing cell is empty, and a long one is cut
+}
+
+func newSampler(columns int) *sampler {
+	size := min(max(sampleCells/max(columns, 1), leastSampleRows), mostSampleRows)
+	return &sampler{size: uint64(size), cells: make([][]string, columns)}
+}
+
+// add offers the rows of a batch that are not to be skipped.
+func (s *sampler) add(b *table.Batch, skip []bool) {
+	for row, skipped := range skip {
+		if skipped {
+			continue
+		}
+		at := s.seen
+		if s.seen++; at >= s.size {
+			if at = scramble(at) % s.seen; at >= s.size {
+				continue
+			}
+		}
+		for i := range s.cells {
+			if s.seen <= s.size {
+				s.cells[i] = append(s.cells[i], "")
+			}
+			s.cells[i][at] = ""
+			if c := &b.Columns[i]; !c.IsMissing(row) {
+				s.cells[i][at] = string(c.Cell(row)[:min(len(c.Cell(row)), shownBytes)])
+			}
+		}
+	}
+}
+
+func scramble(n uint64) uint64 {
+	return fold(fold(n+1, 0xa0761d6478bd642f), 0xe7037ed1a0b428db)
+}
+
+// sample is a column in the sampled rows.
+type sample struct {
+	cells   []string
+	numbers []float64 // of numbers and times, else nil; NaN is missing
+}
+
+func newSample(cells []string, r feature.Reading) sample {
+	s := sample{cells: cells}
+	if !r.IsNumber() && !r.IsTime() {
+		return s
+	}
+	s.numbers = make([]float64, len(cells))
+	for i, cell := range cells {
+		a := about{number: math.NaN()}
+		if cell != "" {
+			a.read([]byte(cell), r)
+		}
+		s.numbers[i] = a.number
+	}
+	return s
+}
+
+// has reports whether a row has a value.
+func (s *sample) has(row int) bool {
+	if s.numbers != nil {
+		return !math.IsNaN(s.numbers[row])
+	}
+	return s.cells[row] != ""
+}
+
+// present returns the rows that have a value.
+func (s *sample) present() (rows []int) {
+	for row := range s.cells {
+		if s.has(row) {
+			rows = append(rows, row)
+		}
+	}
+	return rows
+}
+
+// meanVariance returns the mean and the variance of the numbers that are not NaN.
+func meanVariance(xs []float64) (mean, variance float64) {
+	n := 0.0
+	for _, x := range xs {
+		if !math.IsNaN(x) {
+			n++
+			d := x - mean
+			mean += d / n
+			variance += float64(d * (x - mean))
+		}
+	}
+	return mean, variance / max(n, 1)
+}
+
+// standardized returns numbers with mean 0 and variance 1. NaN becomes 0, as in training.
+func standardized(xs []float64) []float64 {
+	mean, variance := meanVariance(xs)
+	out := make([]float64, len(xs))
+	for i, x := range xs {
+		if !math.IsNaN(x) && variance > 0 {
+			out[i] = (x - mean) / math.Sqrt(variance)
+		}
+	}
+	return out
+}
+
+// pick returns the values of some rows.
+func pick[T any](values []T, rows []int) []T {
+	out := make([]T, len(rows))
+	for i, row := range rows {
+		out[i] = values[row]
+	}
+	return out
+}
