@@ -71,7 +71,7 @@ data:
   label: {column: delay}   # -10 to 29, half of them -1 to 19
   # label: {column: delay, above: 19}   # with model.kind logistic: is it above that?
   features:
-    - {time: date, parts: [hour, weekday]}   # 2001-01-01 00:30 to 2001-01-28 23:30; no month: it is less than a year
+    - {time: date, parts: [hour, weekday, trend]}   # 2001-01-01 00:30 to 2001-01-28 23:30; no month: it is less than a year
     - {numeric: distance, transform: [standardize]}   # 100 to 189
     - {category: origin, min_count: 2}   # 7 values
     - {category: destination, min_count: 2}   # 5 values
