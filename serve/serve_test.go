@@ -121,3 +121,11 @@ const (
 func many(row string, n int) string {
 	return `{"instances":[` + strings.Repeat(row+",", n-1) + row + "]}"
 }
+
+func TestUnseenCategoriesAreCounted(t *testing.T) {
+	s := newTested(t)
+	for _, body := range []string{many(`{"size":100,"city":"Atlantis"}`, 300), oslo, many(`{"size":100,"city":"Utopia"}`, 2)} {
+		s.expect(http.StatusOK, "predictions", homes, body)
+	}
+	s.metric(`unseen_categories_total{column="city",model="homes"} 302` + "\n")
+}

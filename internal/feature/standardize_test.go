@@ -129,3 +129,22 @@ func TestMeasuresAreNoKeys(t *testing.T) {
 		}
 	}
 }
+
+// TestOutliersOfRules3: jobs and models of before measure outliers from 0.
+func TestOutliersOfRules3(t *testing.T) {
+	d := numbersOf(1, 2, 3, -5000)
+	if b := d.transform(t, Spec{Rules: 3}).blocks[0]; b.Mean != 2 || b.Far != 5000 || !b.counts(-4999, 3) || b.counts(5000, 3) {
+		t.Errorf("the block is %+v", b)
+	}
+}
+
+// TestConstantColumnVariesInWarmStart: a column that the earlier model ignored is used once it varies.
+func TestConstantColumnVariesInWarmStart(t *testing.T) {
+	packed, err := (&Earlier{Transform: numbersOf(3, 3).transform(t, Spec{Rules: Rules})}).Pack()
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := numbersOf(2, 6)
+	rows, _ := d.apply(t, d.transform(t, Spec{Rules: Rules, Earlier: packed}))
+	same(t, rows.Values, []float32{-1, 1})
+}
