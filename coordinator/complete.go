@@ -33,12 +33,12 @@ func (m *Machine) complete(p *plan.Plan) *plan.Plan {
 // keepPenalty takes over the l2 that the method has found, so that the model says what it was
 // trained with.
 func (m *Machine) keepPenalty() {
-	if m.job.Run.Parts == 0 {
+	if solver := m.job.Run.Solver; m.job.Run.Parts == 0 && (solver == nil || !solver.Criterion) {
 		return
 	}
 	j := *m.job
 	j.Model.L2, j.Run.Parts = m.ranges.status[0].L2, 0
-	found := choice.Penalty(j.Model.L2)
+	found := choice.Penalty(m.job, j.Model.L2)
 	m.job, m.chosen = &j, append(slices.Clip(m.chosen), found)
 	m.note(Event{Kind: "decision", Message: found.String()})
 }

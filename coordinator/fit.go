@@ -118,7 +118,10 @@ func (f Fitted) take(m *Machine, from *member) {
 		}
 		return
 	}
-	u.done = true
+	if u.done = true; u.Set == plan.SetSample {
+		m.sampled(from, f.Fit)
+		return
+	}
 	m.chores = append(m.chores, Chore{machine: m, then: func() {}, Do: func() error {
 		if err := findings.Decode(f.Fit, f.Bad); err != nil {
 			return m.at(from.Node, fmt.Errorf("%s: %w", key, err))

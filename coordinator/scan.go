@@ -103,6 +103,10 @@ func (m *Machine) pin(train, test *plan.Manifest) {
 
 // begin plans the job over its final manifests.
 func (m *Machine) begin(train, test *plan.Manifest) {
+	if train.Unsampled {
+		m.startSampling(train, test)
+		return
+	}
 	made := m.shape(train)
 	if err := checkData(made, test); err != nil {
 		m.fail(err)

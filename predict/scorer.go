@@ -8,6 +8,7 @@ import (
 	"parley/internal/batch"
 	"parley/internal/job"
 	"parley/internal/kind"
+	"parley/internal/scaling"
 	"parley/trainer"
 	"parley/trainer/lsi"
 	"parley/trainer/models"
@@ -34,6 +35,7 @@ type Scorer struct {
 	model      trainer.Model
 	classifier models.Classifier // nil unless each class has a probability
 	weights    []float32
+	centers    *scaling.Rows
 	quoted     []string // Classes in JSON
 }
 
@@ -43,7 +45,7 @@ func NewScorer(stored *artifact.Model) (*Scorer, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Scorer{Stored: stored, Job: j, Classes: stored.Classes(), Topics: stored.Sizes().Topics}
+	s := &Scorer{Stored: stored, Job: j, Classes: stored.Classes(), Topics: stored.Sizes().Topics, centers: scaling.Centering(stored.Centers)}
 	if s.model, err = modelOf(stored, j); err != nil {
 		return nil, err
 	}
@@ -105,6 +107,7 @@ func (s *Scorer) Answers() string {
 // and the model has them.
 func (s *Scorer) Score(dst *Scores, rows *batch.CSR, probabilities bool) {
 	s.reset(dst, rows)
+	rows = s.centers.Apply(rows)
 	switch {
 	case s.Output == Vector:
 		dst.Vectors = s.model.(*lsi.Model).Transform(dst.Vectors, rows, s.weights)
@@ -125,6 +128,7 @@ func (s *Scorer) Score(dst *Scores, rows *batch.CSR, probabilities bool) {
 // chooses each row's class, so AppendText is the only way to write them.
 func (s *Scorer) ScoreProbabilities(dst *Scores, rows *batch.CSR) {
 	s.reset(dst, rows)
+	rows = s.centers.Apply(rows)
 	dst.Probabilities = s.classifier.Probabilities(dst.Probabilities, rows, s.weights)
 }
 

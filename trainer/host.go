@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"runtime"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -68,6 +67,7 @@ type Status struct {
 type Host struct {
 	config   Config
 	held     Shards        // the training data as it is, for rows that are held out
+	raw      Shards        // the same with the weights of classes, in its own units
 	builders chan struct{} // one for each batch that is being built
 	ranges   *Ranges
 	group    sync.WaitGroup
@@ -99,6 +99,9 @@ func NewHost(config Config) *Host {
 	h := &Host{config: config, held: config.Train, builders: make(chan struct{}, runtime.GOMAXPROCS(0)), ranges: NewRanges(config.Plan.Ranges)}
 	if weights := config.Plan.ClassWeights(); weights != nil {
 		h.config.Train = balanced{config.Train, config.Plan.Train.LabelValues(), weights}
+	}
+	if h.raw = h.config.Train; config.Plan.Scaling != nil {
+		h.config.Train = standardized{h.raw, config.Plan.Scaling.Rows()}
 	}
 	h.mu.workers = map[param.Worker]*run{}
 	return h
@@ -236,6 +239,8 @@ func (s *session) round(ctx context.Context, block *batch.Block) error {
 		return err
 	}
 	state := s.worker.State()
+	scaling := s.host.config.Plan.Scaling
+	scaling.AddOffsets(state[:len(state)/s.host.config.Pulled])
 	var change []float32
 	var loss float64
 	s.host.config.Slow(func() { change, loss = s.host.config.Model.(Learner).Learn(block, state) })
@@ -248,7 +253,7 @@ func (s *session) round(ctx context.Context, block *batch.Block) error {
 			return s.host.diverged(s.worker.ID, s.worker.Round(), " of "+where)
 		}
 	}
-	s.push(ctx, s.worker.Push(change, int64(block.Rows()), loss))
+	s.push(ctx, s.worker.Push(change, int64(block.Rows()), scaling.RawLoss(loss)))
 	return nil
 }
 
@@ -352,21 +357,15 @@ func (s *session) handle(r exchange.Reply) error {
 // Evaluate evaluates units and reports each. It returns when all are done or one
 // has failed.
 func (h *Host) Evaluate(ctx context.Context, units []plan.Unit) error {
-	var weights []float32
-	if !h.piecemeal() {
-		var err error
-		if weights, err = h.config.Servers.Weights(ctx); err != nil {
-			return fmt.Errorf("read the model: %w", err)
-		}
-		if param.Key(len(weights)) != h.config.Plan.Keys {
-			return param.Errorf(param.Invalid, "the model has %d keys, not %d", len(weights), h.config.Plan.Keys)
-		}
+	model, err := h.readModel(ctx)
+	if err != nil {
+		return err
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(runtime.GOMAXPROCS(0))
 	for _, u := range units {
 		group.Go(func() error {
-			sum, err := h.evaluate(ctx, u, weights)
+			sum, err := h.evaluate(ctx, u, model)
 			if err == nil {
 				h.config.Report(Outcome{Unit: &u, Summary: sum})
 			}
@@ -390,25 +389,10 @@ func (h *Host) piecemeal() bool {
 // data shards may be small, and each request waits for a server.
 const readTogether = 1 << 16
 
-// own changes rows to be over their own columns, and returns the parameters of these.
-func (h *Host) own(ctx context.Context, rows *batch.CSR) ([]float32, error) {
-	p := h.config.Plan
-	rows.Own(p.Train.Columns)
-	needed := h.ranges.Cut(append(slices.Clone(rows.Names), uint32(p.Train.Columns)))
-	weights, err := h.config.Servers.Values(ctx, needed.offsets)
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("read the model: %w", err)
-	case len(weights) != needed.keys():
-		return nil, param.Errorf(param.Invalid, "the model has %d of %d keys", len(weights), needed.keys())
-	}
-	return weights, nil
-}
-
 // evaluate summarises the rows of one unit, shard by shard in order, with the weights of
 // all keys or, without them, what it reads itself.
-func (h *Host) evaluate(ctx context.Context, u plan.Unit, weights []float32) (*metric.Summary, error) {
-	manifest, shards := h.config.Plan.Train, h.config.Train
+func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluated) (*metric.Summary, error) {
+	manifest, shards := h.config.Plan.Train, h.raw
 	switch u.Set {
 	case plan.SetTest:
 		manifest, shards = h.config.Held, h.config.Test
@@ -428,12 +412,13 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, weights []float32) (*m
 			return nil, fmt.Errorf("load data shard %d: %w", s.ID, err)
 		}
 		keep := h.keep(u.Set, rows.FirstRow)
-		of := weights
+		rows = model.centers.Apply(rows)
+		of := model.weights
 		if of == nil {
 			if own.Add(rows, keep); len(own.Columns) < readTogether && i+1 < len(measured) {
 				continue
 			}
-			if of, err = h.own(ctx, own); err != nil {
+			if of, err = h.own(ctx, own, model.conversion); err != nil {
 				return nil, err
 			}
 			rows, keep, own = own, h.keep(u.Set, own.FirstRow), new(batch.CSR)

@@ -57,10 +57,21 @@ func (p *pass) read(front *Worker) (over bool, err error) {
 		}
 	}
 	p.totals = sum.Total()
+	p.addOffsets()
 	if plan := p.host.config.Plan; p.gathers && p.task.Block() > 0 && p.choices == nil {
 		p.choices = p.groups.found.choose(p.host.ranges, p.rows.columns, uint32(plan.Train.Columns), plan.Width)
 	}
 	return p.task == param.Over, nil
+}
+
+// addOffsets adds the null model to the point that the task is at.
+func (p *pass) addOffsets() {
+	d := len(p.state) / p.host.config.Pulled
+	point := p.state[:d]
+	if p.task == param.Product {
+		point = p.state[d:]
+	}
+	p.host.config.Plan.Scaling.AddOffsets(point)
 }
 
 func (p *pass) prepare(w param.Worker, r *run) error {
@@ -163,7 +174,7 @@ func (p *pass) learn(w param.Worker, r *run) (*Contribution, error) {
 		}
 		c.Parts[i] = linalg.AppendWords(part, []float64{loss, weight})
 	}
-	c.Loss = loss
+	c.Loss = min(beyond, p.host.config.Plan.Scaling.RawLoss(loss))
 	return c, nil
 }
 

@@ -228,7 +228,7 @@ func evaluation(x coordinator.Result, set plan.Set) *artifact.Evaluation {
 }
 
 // model is model.json as far as the coordinator knows it.
-func (r *record) model(metrics map[plan.Set]map[string]float64) *artifact.Model {
+func (r *record) model(metrics map[plan.Set]map[string]float64) artifact.Described {
 	train, p := r.machine.Manifest(), r.machine.Plan()
 	m := &artifact.Model{Kind: r.job.Model.Kind, Parley: r.version, Job: r.machine.Job().Public().WithoutEarlier().Canonical(), DataSHA256: train.SHA256, PlanSHA256: p.Hash(),
 		Kernels: linalg.Kernels(), Columns: train.Columns, ZeroBased: train.ZeroBased,
@@ -237,7 +237,10 @@ func (r *record) model(metrics map[plan.Set]map[string]float64) *artifact.Model 
 	if l := r.machine.Job().Model.RowLoss().Labels; l == kind.TwoClasses || l == kind.Classes {
 		m.Labels, m.LabelNames = train.LabelValues(), train.LabelNames()
 	}
-	return m
+	if p.Scaling != nil {
+		m.Centers = p.Scaling.Kept
+	}
+	return artifact.Described{Model: m, Scaling: p.Scaling}
 }
 
 // files are the further files of the model: what is made of raw rows before they

@@ -25,6 +25,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/scaling"
 )
 
 // Names within an output folder.
@@ -43,9 +44,23 @@ const (
 	QuarantineFile = "quarantine.jsonl" // in the output folder: rows that were set aside
 )
 
-// Format is the version of model.json that this package writes, and the highest
-// it reads.
-const Format = 1
+// Format is the highest version of model.json. A model has the lowest version that can hold it, so
+// that older builds open all that they can predict with.
+const Format = 2
+
+func (m *Model) format() int {
+	if len(m.Centers) > 0 {
+		return 2
+	}
+	return 1
+}
+
+// Described is a model as the coordinator describes it to nodes, while its parameters are on the
+// servers in standardized units.
+type Described struct {
+	*Model
+	Scaling *scaling.Scaling `json:"scaling,omitempty"`
+}
 
 // maxModelJSON bounds model.json before it is read.
 const maxModelJSON = 16 << 20
@@ -66,6 +81,7 @@ type Model struct {
 	LabelNames []string          `json:"label_names,omitempty"` // of Labels, where labels are names
 	MultiClass string            `json:"multi_class,omitempty"` // ovr: of softmax, each class was learned against the rest
 	Clip       []float32         `json:"clip,omitempty"`        // least and greatest prediction, of fm
+	Centers    []scaling.Center  `json:"centers,omitempty"`     // subtracted from their columns before predicting, ascending
 	Tensors    []Tensor          `json:"tensors"`               // in the order of the parameter file
 	Metrics    Metrics           `json:"metrics"`               // final
 	Files      map[string]string `json:"files"`                 // SHA-256 by name of every other file; set by Save
@@ -159,6 +175,11 @@ func (m *Model) validate() error {
 	}
 	if err := validateTensors(m.Tensors); err != nil {
 		return fmt.Errorf("tensors: %w", err)
+	}
+	for i, c := range m.Centers {
+		if int64(c.Column) >= m.Columns || i > 0 && c.Column <= m.Centers[i-1].Column {
+			return fmt.Errorf("centers: column %d is out of order or beyond the last one", c.Column)
+		}
 	}
 	for name := range m.Files {
 		if name == ModelFile || name == "." || name == ".." || name == "" || !plainName(name) {

@@ -82,7 +82,7 @@ func (m *Model) write(dir string, files map[string][]byte, fill func(*Writer) er
 	if err != nil {
 		return err
 	}
-	m.Format, m.Job, m.JobSHA256 = Format, job, hexSHA256(job)
+	m.Format, m.Job, m.JobSHA256 = m.format(), job, hexSHA256(job)
 	m.Files = map[string]string{ParamsFile: sum}
 	for name, text := range files {
 		if err := writeSynced(filepath.Join(dir, name), text); err != nil {

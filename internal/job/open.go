@@ -11,6 +11,13 @@ type Open struct {
 	Rules int `json:"rules"`
 	// L2 says that model.l2 is open too.
 	L2 bool `json:"l2,omitempty"`
+	// Given says that the job names its method, or has a key that selects one. Only details are
+	// left to the data then: newton's solver, and what Batch and Rate say of adagrad.
+	Given bool `json:"given,omitempty"`
+	Batch bool `json:"batch,omitempty"`
+	Rate  bool `json:"rate,omitempty"`
+	// SelectedBy is the key that has selected adagrad, where the job names no method.
+	SelectedBy string `json:"selected_by,omitempty"`
 }
 
 // OpenRules is the version of the rules by which new jobs are completed.
@@ -19,14 +26,41 @@ const OpenRules = 1
 // methodKeys are the keys with which a job says how it is trained.
 var methodKeys = []string{"optimizer", "run.epochs", "run.tolerance", "run.batch", "run.stop"}
 
-// leavesOpen returns what a job leaves to its data. Going on from an earlier model, and rounds
-// that do not wait, are for the methods that take many small steps.
+// leavesOpen returns what a job leaves to its data. Rounds that do not wait are for
+// the methods that take many small steps.
 func (d *decoder) leavesOpen(j *Job) *Open {
 	if j.Samples() && !d.given("optimizer.kind") { // unless rows are too many for that
 		return &Open{Rules: OpenRules}
 	}
-	if !j.Model.About().Open || slices.ContainsFunc(methodKeys, d.given) || j.Model.Init != "" || j.Model.L1 != 0 || j.Run.Consistency != "bsp" || j.Run.Wire != "f32" {
+	if !j.Model.About().Open {
 		return nil
 	}
-	return &Open{Rules: OpenRules, L2: !d.given("model.l2")}
+	switch key := d.methodKey(j); {
+	case key == "":
+		return &Open{Rules: OpenRules, L2: !d.given("model.l2")}
+	case j.Optimizer.Kind == "newton":
+		return &Open{Rules: OpenRules, Given: true}
+	case j.Optimizer.Kind == "adagrad":
+		open := &Open{Rules: OpenRules, Given: true, Batch: !d.given("run.batch"), Rate: !d.given("optimizer.rate")}
+		if !d.given("optimizer.kind") {
+			open.SelectedBy = key
+		}
+		return open
+	}
+	return nil
+}
+
+// methodKey returns a key with which a job says how it is trained, or "".
+func (d *decoder) methodKey(j *Job) string {
+	switch i := slices.IndexFunc(methodKeys, d.given); {
+	case i >= 0:
+		return methodKeys[i]
+	case j.Model.L1 != 0:
+		return "model.l1"
+	case j.Run.Consistency != "bsp":
+		return "run.consistency"
+	case j.Run.Wire != "f32":
+		return "run.wire"
+	}
+	return ""
 }

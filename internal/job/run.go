@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"parley/internal/param"
 )
 
 // Run says how the work is cut and how long it goes on.
@@ -20,6 +22,8 @@ type Run struct {
 	Parts int `yaml:"-" json:"parts,omitempty" jsonschema:"-"`
 	// Validation makes the job a trial of a search. It is no key of the job file: package choice sets it.
 	Validation *Validation `yaml:"-" json:"validation,omitempty" jsonschema:"-"`
+	// Solver is set by package choice too, for newton in jobs that are not Legacy.
+	Solver *param.Solver `yaml:"-" json:"solver,omitempty" jsonschema:"-"`
 	// Rules is the version of the training defaults, 0 for version 1. It is no key of the job
 	// file: an interrupted job resumes under the rules that it began with.
 	Rules int `yaml:"-" json:"rules,omitempty" jsonschema:"-"`

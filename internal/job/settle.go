@@ -14,7 +14,7 @@ import (
 // settle gives the defaults that hang on the values of other keys, after all were
 // decoded.
 func (d *decoder) settle(j *Job) {
-	j.Run.Rules = RunRules
+	j.Run.Rules, j.Model.RawPenalty = RunRules, j.Model.L1 != 0 || j.Model.L2 != 0
 	d.settleModel(j)
 	d.settleOptimizer(j)
 	j.Open = d.leavesOpen(j)
@@ -180,7 +180,7 @@ func (d *decoder) settleRun(j *Job) {
 			r.Workers = 4
 		}
 	}
-	if j.Open != nil && !d.given("run.workers") {
+	if j.Open != nil && !j.Open.Given && !d.given("run.workers") {
 		r.Workers = 4
 	}
 	if r.Consistency == "ssp" && !d.given("run.staleness") {

@@ -68,6 +68,9 @@ type Model struct {
 	L2 float64 `yaml:"l2" json:"l2" jsonschema:"minimum=0,default=0" jsonschema_description:"Weight of the penalty l2/2 · ‖w‖² beside the mean row loss."`
 	// L1 weighs the penalty l1 · ‖w‖₁, which makes weights zero. Only lbfgs and ftrl have it.
 	L1 float64 `yaml:"l1" json:"l1,omitempty" jsonschema:"minimum=0" jsonschema_description:"Weight of the penalty l1 · ‖w‖₁ beside the mean row loss, for optimizer.kind lbfgs and ftrl; none by default."`
+	// RawPenalty says that the job file gives L1 or L2, which then apply to the parameters for raw
+	// rows. A penalty that is chosen from the data applies to standardized ones.
+	RawPenalty bool `yaml:"-" json:"raw_penalty,omitempty" jsonschema:"-"`
 	// PenalizeBias applies the penalty to the bias too, as liblinear does.
 	PenalizeBias bool `yaml:"penalize_bias" json:"penalize_bias" jsonschema:"default=false" jsonschema_description:"Whether the penalty holds for the bias too."`
 	// Init is the folder of an earlier model, the output that holds one, or the

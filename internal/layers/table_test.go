@@ -26,6 +26,7 @@ var order = [][]string{
 	{"internal/param", "internal/kind", "internal/checksum", "internal/decimal", "internal/radix", "internal/table", "internal/zone", "internal/search", "internal/linalg/parallel", "internal/fieldtest", "internal/agenda"},
 	{"internal/datafile", "internal/protocol"},
 	{"internal/linalg", "internal/batch", "internal/exchange", "internal/job", "internal/wire", "internal/checkpoint", "internal/source", "internal/keys"},
+	{"internal/scaling"},
 	{"internal/linalg/gemm", "internal/metric", "internal/permit", "internal/plan", "internal/text", "internal/duplex"},
 	{"internal/feature", "internal/rpc"},
 	{"internal/artifact", "internal/finding", "internal/choice"},

@@ -20,6 +20,7 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/param"
+	"parley/internal/scaling"
 )
 
 // Manifest describes a dataset, as it was found in its files. It does not depend on
@@ -78,6 +79,10 @@ type Manifest struct {
 	// Transform is the fitted feature.Transform that makes rows of the raw data, as
 	// JSON; nil where the raw data is rows already.
 	Transform json.RawMessage `json:",omitempty"`
+	// Unsampled says that Statistics are still to be computed. They are nil for jobs that train on
+	// the rows as they are.
+	Unsampled  bool                `json:",omitempty"`
+	Statistics *scaling.Statistics `json:",omitempty"`
 	// Fields are the features, by their columns, ascending; nil where nobody knows.
 	Fields []batch.Field `json:",omitempty"`
 	// Earlier is nil without a warm start.
@@ -175,6 +180,14 @@ func (m *Manifest) LabelValues() []float32 {
 		values = append(values, l.Value)
 	}
 	return values
+}
+
+// LabelRows returns how many rows have each distinct label.
+func (m *Manifest) LabelRows() (rows []int64) {
+	for _, l := range m.Labels {
+		rows = append(rows, l.Rows)
+	}
+	return rows
 }
 
 // LabelNames returns the names of the distinct labels by value, nil where labels

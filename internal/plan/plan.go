@@ -10,6 +10,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/kind"
 	"parley/internal/param"
+	"parley/internal/scaling"
 )
 
 // MaxColumns bounds the dimension of a model with a dense parameter vector.
@@ -33,16 +34,17 @@ const windowRows = 32 << 10
 type Plan struct {
 	Job       *job.Job
 	Train     *Manifest
-	Ranges    []Range      // of the key space, in order
-	Layers    Layers       // of mlp and wide_deep, else nil
-	Whole     bool         // each round is of all parameters
-	Layout    *kind.Layout // which keys the model's tensors have
-	Width     int          // keys of a column, as the layout has them
-	Keys      param.Key    // size of the key space: Width a column, then the layout's tail
-	PerEpoch  param.Round  // rounds of one epoch
-	Rounds    param.Round  // rounds of the whole run
-	TrainRows int64        // rows of an epoch: those not held out
-	HeldOut   int64        // rows held out
+	Ranges    []Range          // of the key space, in order
+	Layers    Layers           // of mlp and wide_deep, else nil
+	Whole     bool             // each round is of all parameters
+	Layout    *kind.Layout     // which keys the model's tensors have
+	Scaling   *scaling.Scaling // of the rows for training; nil for none
+	Width     int              // keys of a column, as the layout has them
+	Keys      param.Key        // size of the key space: Width a column, then the layout's tail
+	PerEpoch  param.Round      // rounds of one epoch
+	Rounds    param.Round      // rounds of the whole run
+	TrainRows int64            // rows of an epoch: those not held out
+	HeldOut   int64            // rows held out
 
 	kept []int64 // each shard's rows that are trained on
 }
@@ -63,6 +65,7 @@ func New(j *job.Job, train *Manifest) *Plan {
 	m := &j.Model
 	p.Layout = m.About().Layout(kind.Sizes{Columns: train.Columns, Classes: max(1, len(train.Labels)), Factors: m.Rank + m.Dim, Topics: m.Topics, Layers: p.Layers})
 	p.Width = p.Layout.Width
+	p.Scaling = scaling.New(j, train.Statistics, scaling.ShapeOf(p.Layout, train.Fields, m.FM), train.LabelRows())
 	p.Whole = p.Layers.whole(m)
 	p.Keys = param.Key(p.Layout.Keys())
 	p.Ranges = p.cutKeys()
@@ -146,6 +149,8 @@ func (p *Plan) cutKeys() []Range {
 	switch {
 	case p.Job.Model.FindsTopics():
 		return cut(p.Keys, n, 256*uint64(p.Width), Range{Width: 1})
+	case p.Job.Run.Solver != nil && p.Job.Run.Solver.Exact:
+		return cut(p.Keys, 1, 1, Range{Width: 1, Dense: true})
 	case p.Job.Optimizer.Kind == "newton":
 		return cut(p.Keys, n, 256, Range{Width: 1, Dense: true})
 	case p.Job.Samples():
@@ -298,11 +303,12 @@ func (p *Plan) Hash() string {
 		Stop      *job.Stop `json:",omitempty"`
 		ShardRows int64
 		Window    int
+		Rules     int `json:",omitempty"`
 	}{
 		p.Train.SHA256, p.Train.Rows, p.Train.Columns, p.Train.Bad, string(p.Train.Transform), p.Job.Data.Holdout, p.Job.Data.Fold, model, p.Job.Optimizer,
 		p.Job.Run.Epochs, p.Job.Run.Batch, p.Job.Run.Workers, p.Job.Run.Seed, p.Job.Run.Consistency,
 		p.Job.Run.Staleness, p.Job.Run.Tolerance, wire, ranges, p.Job.Run.Stop,
-		ShardRows(p.Train.Rows), windowRows,
+		ShardRows(p.Train.Rows), windowRows, p.Job.Run.Rules,
 	})
 	if err != nil { // numbers and strings alone; NaN is refused by job.Validate
 		panic("plan: hash: " + err.Error())

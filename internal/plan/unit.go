@@ -19,6 +19,9 @@ const (
 	SetValidation Set = "validation"
 )
 
+// SetSample is the one unit that computes the statistics of the training data.
+const SetSample Set = "sample"
+
 // UnitShards is the number of data shards that are evaluated as one unit. It is
 // a constant, since sums are grouped by it.
 const UnitShards = 64
@@ -68,4 +71,12 @@ func (p *Plan) Measured(u Unit, m *Manifest) []Shard {
 		some = append(some, few[draw.below(len(few))])
 	}
 	return some
+}
+
+// SampleOrder returns the data shards in the order in which they join a sample: at random, so that
+// sorted data is represented, and the same for every seed.
+func SampleOrder(m *Manifest) []Shard {
+	shards, g := slices.Clone(m.Shards), newGenerator(forSamples)
+	g.shuffle(len(shards), func(i, j int) { shards[i], shards[j] = shards[j], shards[i] })
+	return shards
 }

@@ -41,25 +41,11 @@ func (w *work) begin(m *parleyv1.Create, ranges []*ps.Range) error {
 	defer b.Close()
 	drawn := drawingOf(j, m)
 	for _, r := range ranges {
-		if err := setWeights(r, b, drawn); err != nil {
+		if err := b.set(r, drawn); err != nil {
 			return fmt.Errorf("model.init: %w", err)
 		}
 	}
 	return nil
-}
-
-// setWeights sets a range to the parameters that a model begins with. Those that the
-// earlier model does not have begin as they do without one.
-func setWeights(r *ps.Range, b *artifact.Beginning, drawn ps.Initial) error {
-	span := r.Spec().Span
-	values := make([]float32, span.Len())
-	if drawn != nil {
-		drawn.Draw(values, span.Lo)
-	}
-	if err := b.Set(values, span.Lo); err != nil {
-		return err
-	}
-	return r.SetWeights(values)
 }
 
 // model returns a local copy of a model, which end removes if it is one.
@@ -93,7 +79,7 @@ func (a *Agent) mayRead(model string) error {
 }
 
 // openBeginning opens the model at dir for that of an order.
-func openBeginning(dir string, j *job.Job, m *parleyv1.Create) (*artifact.Beginning, error) {
+func openBeginning(dir string, j *job.Job, m *parleyv1.Create) (*warmStart, error) {
 	earlier, err := artifact.Open(dir)
 	if err != nil {
 		return nil, err
@@ -102,8 +88,8 @@ func openBeginning(dir string, j *job.Job, m *parleyv1.Create) (*artifact.Beginn
 		return nil, param.Errorf(param.Invalid, "%s has parameters of the SHA-256 %s here, and of %.64q where the job was submitted: it has changed, or is another one here",
 			j.Model.Init, got, j.Model.InitSHA256)
 	}
-	to := &artifact.Model{}
-	if err := rpc.Unpack(m.GetColumns(), to); err != nil {
+	to := artifact.Described{Model: &artifact.Model{}}
+	if err := rpc.Unpack(m.GetColumns(), &to); err != nil {
 		return nil, err
 	}
 	var vocabulary []byte
@@ -112,7 +98,11 @@ func openBeginning(dir string, j *job.Job, m *parleyv1.Create) (*artifact.Beginn
 			return nil, err
 		}
 	}
-	return earlier.Begin(to, vocabulary)
+	b, err := earlier.Begin(to.Model, vocabulary)
+	if err != nil {
+		return nil, err
+	}
+	return newWarmStart(b, to)
 }
 
 // layersOf returns the layers of an order's model, nil if it has none.

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"runtime"
 	"sync"
@@ -17,6 +18,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rpc"
+	"parley/internal/scaling"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -156,6 +158,7 @@ func (w *work) scanned(spec []byte) (*parleyv1.Scanned, error) {
 		return nil, fmt.Errorf("data.train: %w", err)
 	}
 	train.Table = train.Table.Found(w.tables[0])
+	train.Unsampled = !j.Legacy() && !j.Model.FindsTopics()
 	answer := &parleyv1.Scanned{Train: rpc.Pack(train), Fit: w.train.NeedsFit()}
 	if w.test == nil {
 		return answer, nil
@@ -192,6 +195,9 @@ func (w *work) fitUnits(m *parleyv1.Fit) error {
 	if _, err := use(w.train, m.GetTrain()); err != nil {
 		return err
 	}
+	if units := m.GetUnits(); len(units) == 1 && plan.Set(units[0].GetSet()) == plan.SetSample {
+		return w.sample(j, units[0])
+	}
 	if w.test != nil {
 		if _, err := use(w.test, m.GetTest()); err != nil {
 			return err
@@ -219,6 +225,17 @@ func (w *work) fitUnit(ctx context.Context, u *parleyv1.Unit, limit int64) error
 		return fmt.Errorf("data.%s: %w", u.GetSet(), err)
 	}
 	w.fitted(u, part, nil)
+	return nil
+}
+
+// sample tells the statistics of the training data.
+func (w *work) sample(j *job.Job, u *parleyv1.Unit) error {
+	sample, err := w.train.Sample(w.ctx, &j.Data)
+	if err != nil {
+		return fmt.Errorf("data.train: %w", err)
+	}
+	stats, err := json.Marshal(scaling.Measure(sample))
+	w.tell(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: &parleyv1.Fitted{Job: string(w.id), Unit: u, Fit: stats, Bad: rpc.Pack([]plan.BadRow{}), Fault: rpc.Fault(err)}}})
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"parley/internal/kind"
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/internal/scaling"
 	"parley/ps/psclient"
 )
 
@@ -19,34 +20,25 @@ type gatherer struct {
 	tail   []float32 // keys behind those of the columns
 	all    []float32 // those of the columns, where the file has a row across them; else nil
 
-	// norm is over the values that the penalty is on: in the order of the file or, of a
-	// model with layers, of the keys. Its last digits hang on that.
-	norm         linalg.Norms
-	byKey        bool
+	scaling    *scaling.Scaling    // of the parameters on the servers; nil for none
+	conversion *scaling.Conversion // to raw units; nil where none is left to do
+
+	norm         linalg.Norms // of the values that the penalty is on, in the order of the keys
 	l1, l2       float64
 	penalizeBias bool
 }
 
 // penalty is the objective's.
 func (g *gatherer) penalty() float64 {
-	return float64(g.l2/2*g.norm.Squares) + float64(g.l1*g.norm.Absolutes)
-}
-
-// measure adds values that the penalty is on, if there is one.
-func (g *gatherer) measure(values []float32) {
-	if g.l1 != 0 || g.l2 != 0 {
-		g.norm.Add(values)
-	}
+	return g.scaling.RawLoss(float64(g.l2/2*g.norm.Squares) + float64(g.l1*g.norm.Absolutes))
 }
 
 func (g *gatherer) write(ctx context.Context, to *artifact.Writer) error {
 	if err := g.read(ctx); err != nil {
 		return err
 	}
-	if g.byKey && (g.l1 != 0 || g.l2 != 0) {
-		if err := g.measureKeys(ctx); err != nil {
-			return err
-		}
+	if err := g.prepare(ctx); err != nil {
+		return err
 	}
 	for _, t := range g.layout.Stored() {
 		if err := g.writeTensor(ctx, to, &t); err != nil {
@@ -56,37 +48,53 @@ func (g *gatherer) write(ctx context.Context, to *artifact.Writer) error {
 	return nil
 }
 
-// measureKeys measures the columns, and then what the penalty is on of the rest.
-func (g *gatherer) measureKeys(ctx context.Context) error {
-	penalized := g.tail[:g.layout.Weights]
-	if g.penalizeBias {
-		penalized = g.tail
+// prepare goes over the columns once if the penalty or the conversion needs them, and converts
+// what is in memory.
+func (g *gatherer) prepare(ctx context.Context) error {
+	penalized := g.l1 != 0 || g.l2 != 0
+	if g.scaling != nil {
+		g.conversion = g.scaling.ToRaw()
 	}
-	err := g.columns(ctx, func(columns []float32) error {
-		g.measure(columns)
+	if penalized || g.conversion != nil && len(g.conversion.Needs()) > 0 {
+		err := g.columns(ctx, func(first uint32, columns []float32) error {
+			if g.norm.Add(columns); g.conversion != nil {
+				g.conversion.Observe(first, columns)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if g.penalizeBias {
+		g.norm.Add(g.tail)
+	} else {
+		g.norm.Add(g.tail[:g.layout.Weights])
+	}
+	if g.conversion == nil {
 		return nil
-	})
-	g.measure(penalized)
-	return err
+	}
+	g.conversion.Finish()
+	if g.conversion.Tail(g.tail); g.all != nil {
+		g.conversion.Columns(0, g.all)
+		g.conversion = nil
+	}
+	return nil
 }
 
 func (g *gatherer) writeTensor(ctx context.Context, to *artifact.Writer, t *kind.Tensor) error {
 	if t.Width == 0 {
-		values := g.tail[t.First : t.First+t.Elements()]
-		if !g.byKey && g.penalizeBias {
-			g.measure(values)
-		}
-		return to.Float32(values)
+		return to.Float32(g.tail[t.First : t.First+t.Elements()])
 	}
 	var values []float32
-	return g.columns(ctx, func(columns []float32) error {
+	return g.columns(ctx, func(first uint32, columns []float32) error {
+		if g.conversion != nil {
+			g.conversion.Columns(first, columns)
+		}
 		if t.Width == g.layout.Width {
 			values = columns
 		} else {
 			values = artifact.Gather(values[:0], columns, g.layout.Width, t.First, t.Width)
-		}
-		if !g.byKey {
-			g.measure(values)
 		}
 		if t.Across { // all columns are here
 			rows := make([]float32, len(values))
@@ -139,13 +147,14 @@ func (g *gatherer) readTail(ctx context.Context) error {
 	return nil
 }
 
-// columns calls each with the keys of whole columns, some after the others.
-func (g *gatherer) columns(ctx context.Context, each func(columns []float32) error) error {
+// columns calls each with the keys of whole columns, some after the others, and the first of these.
+func (g *gatherer) columns(ctx context.Context, each func(first uint32, columns []float32) error) error {
 	if g.all != nil {
-		return each(g.all)
+		return each(0, g.all)
 	}
 	width, left := g.layout.Width, int(g.layout.Keys())-g.layout.Tail
 	var part []float32 // of a column
+	next := uint32(0)
 	err := g.client.Ranges(ctx, 0, param.RangeID(g.ranges), func(piece []float32) error {
 		piece = piece[:min(left, len(piece))] // what follows is the tail
 		left -= len(piece)
@@ -154,7 +163,9 @@ func (g *gatherer) columns(ctx context.Context, each func(columns []float32) err
 		}
 		whole := len(piece) / width * width
 		part = append([]float32(nil), piece[whole:]...)
-		return each(piece[:whole])
+		first := next
+		next += uint32(whole / width)
+		return each(first, piece[:whole])
 	})
 	if err == nil && left+len(part) > 0 {
 		err = g.misfit(int(g.layout.Keys()) - left)

@@ -94,7 +94,8 @@ func (a *Agent) full(err error) bool {
 
 func (w *work) writeModel(ctx context.Context, m *parleyv1.Save) (*artifact.Model, *gatherer, error) {
 	model := &artifact.Model{}
-	if err := rpc.Unpack(m.GetModel(), model); err != nil {
+	described := artifact.Described{Model: model}
+	if err := rpc.Unpack(m.GetModel(), &described); err != nil {
 		return nil, nil, fmt.Errorf("model: %w", err)
 	}
 	var files map[string][]byte
@@ -109,7 +110,7 @@ func (w *work) writeModel(ctx context.Context, m *parleyv1.Save) (*artifact.Mode
 	if err != nil {
 		return nil, nil, err
 	}
-	g := &gatherer{client: client, ranges: len(m.GetRanges()), layout: model.Layout(), byKey: j.Model.Layers != nil, penalizeBias: j.Model.PenalizeBias}
+	g := &gatherer{client: client, ranges: len(m.GetRanges()), layout: model.Layout(), penalizeBias: j.Model.PenalizeBias, scaling: described.Scaling}
 	if j.Optimizer.Kind != "ftrl" { // whose penalties are not on the scale of a mean loss
 		g.l1, g.l2 = j.Model.L1, j.Model.L2
 	}

@@ -19,6 +19,9 @@ import (
 // only trial points cost a pass.
 //
 // The objective and what makes a trial point a better one are those of lbfgs.
+//
+// As a Program it is the solver of legacy jobs, which stops by the gradient norm. glm builds on
+// its conjugate gradients and its line search.
 type newton struct {
 	l2, tolerance float64
 	whole         int // keys, where the range has all of them and H is held; else 0
@@ -235,6 +238,11 @@ func (m newton) judge(state []float32, n int, memory, totals []float64) {
 		memory[newtonTask] = float64(param.Over)
 		return
 	}
+	beginConjugate(state, n, memory)
+}
+
+// beginConjugate begins conjugate gradients at the accepted point, whose gradient is in slotResidual.
+func beginConjugate(state []float32, n int, memory []float64) {
 	asked, r, s, inverse := slot(state, n, slotAsked), slot(state, n, slotResidual), slot(state, n, slotStep), slot(state, n, slotInverse)
 	inParts(n, func(lo, hi int) {
 		for i := lo; i < hi; i++ {
@@ -279,16 +287,17 @@ func (m newton) try(state []float32, n int, memory []float64) {
 	memory[newtonTask] = float64(param.Diagonal)
 }
 
-// conjugate takes a step of conjugate gradients along d, which H has been multiplied by.
-func (m newton) conjugate(state []float32, n int, memory, totals []float64) {
+// conjugateStep takes a step of conjugate gradients along d, which H has been multiplied by.
+// It returns by how much q has fallen, and the next r·z. Both are 0 where rounding has used up
+// what there was to gain.
+func conjugateStep(state []float32, n int, memory, totals []float64) (gain, next float64) {
 	rr, curvature := totals[termRR], totals[termDH]
-	if !(rr > 0 && curvature > 0) || rr > math.MaxFloat64 { // rounding has used up what there was to gain
-		m.leave(state, n, memory)
-		return
+	if !(rr > 0 && curvature > 0) || rr > math.MaxFloat64 {
+		return 0, 0
 	}
 	length := rr / curvature
-	gain := float64(length*rr) / 2
-	next := max(0, rr-float64(2*float64(length*totals[termZH]))+float64(float64(length*length)*totals[termHH]))
+	gain = float64(length*rr) / 2
+	next = max(0, rr-float64(2*float64(length*totals[termZH]))+float64(float64(length*length)*totals[termHH]))
 	turn := next / rr
 	inParts(n, func(lo, hi int) {
 		d, r, s := slot(state, n, slotAsked)[lo:hi], slot(state, n, slotResidual)[lo:hi], slot(state, n, slotStep)[lo:hi]
@@ -303,6 +312,12 @@ func (m newton) conjugate(state []float32, n int, memory, totals []float64) {
 	})
 	memory[newtonModel] -= gain
 	memory[newtonInner]++
+	return gain, next
+}
+
+// conjugate takes such a step, and ends the conjugate gradients if it was enough.
+func (m newton) conjugate(state []float32, n int, memory, totals []float64) {
+	gain, next := conjugateStep(state, n, memory, totals)
 	inner := memory[newtonInner]
 	if m.whole > 0 && inner < 2*float64(n) && next > 1e-12*-memory[newtonModel] {
 		return // a step costs no pass

@@ -100,6 +100,9 @@ func NewProgram(s Settings) (Program, error) {
 	}
 	if s.Kind == "newton" {
 		m := newton{l2: s.L2, tolerance: s.Tolerance}
+		if s.Solver != nil {
+			return glm{newton: m, Solver: *s.Solver, folds: min(s.Parts, param.Parts), passes: s.Passes}, nil
+		}
 		if s.Parts > 0 {
 			return search{newton: m, parts: min(s.Parts, param.Parts), passes: s.Passes}, nil
 		}

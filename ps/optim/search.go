@@ -7,7 +7,7 @@ import (
 	"parley/internal/param"
 )
 
-// search is newton with the l2 that suits the data best. It trains without a part of the
+// search is for legacy jobs; see crossvalidate.go for others. It is newton with the l2 that suits the data best. It trains without a part of the
 // rows, judges the model by their loss, and goes on from there with another l2, ten times
 // as large or small, until the loss has passed its least value. A parabola through the
 // last three losses says where that is (on logarithmic scales). With this l2 it trains on all

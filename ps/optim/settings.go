@@ -45,9 +45,11 @@ type Settings struct {
 	Classes bool   `json:"classes,omitempty"`
 	// Parts is how many parts of the rows take turns to be held out while newton looks for a
 	// better L2; 0 keeps that.
-	Parts  int     `json:"parts,omitempty"`
-	Passes int     `json:"passes,omitempty"` // over all rows that there may be, with Parts
-	Beta   float64 `json:"beta,omitempty"`   // β of ftrl, at least 0: the larger, the smaller the first steps
+	Parts  int `json:"parts,omitempty"`
+	Passes int `json:"passes,omitempty"` // over all rows that there may be, with Parts
+	// Solver chooses the current newton. Without it, newton is that of legacy jobs.
+	Solver *param.Solver `json:"solver,omitempty"`
+	Beta   float64       `json:"beta,omitempty"` // β of ftrl, at least 0: the larger, the smaller the first steps
 }
 
 // Default returns the settings of a kind that a job has where it does not say

@@ -1,0 +1,32 @@
+package coordinator
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"parley/internal/plan"
+)
+
+// startSampling has one trainer compute the statistics by which rows are standardized. It is the
+// last step of fitting, since it needs the final manifest.
+func (m *Machine) startSampling(train, test *plan.Manifest) {
+	m.fitting = &fitting{trainScan: train, testScan: test, concluding: true}
+	m.units.list = []*unit{{Unit: plan.Unit{Set: plan.SetSample}}}
+	if m.phase != Fitting {
+		m.enter(Fitting)
+	}
+}
+
+// sampled begins the job with the statistics that a trainer has sent.
+func (m *Machine) sampled(from *member, statistics []byte) {
+	train, test := *m.fitting.trainScan, m.fitting.testScan
+	m.chores = append(m.chores, Chore{machine: m, Do: func() error {
+		if err := json.Unmarshal(statistics, &train.Statistics); err != nil {
+			return m.at(from.Node, fmt.Errorf("data.train: statistics: %w", err))
+		}
+		return nil
+	}, then: func() {
+		m.fitting, m.units.list, train.Unsampled = nil, nil, false
+		m.begin(&train, test)
+	}})
+}

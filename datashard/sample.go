@@ -1,0 +1,67 @@
+package datashard
+
+import (
+	"context"
+
+	"parley/internal/batch"
+	"parley/internal/job"
+	"parley/internal/plan"
+	"parley/internal/scaling"
+)
+
+// A sample is complete with so many rows or nonzeros. Scales need not be exact: they change how
+// fast training converges and what the automatic penalty means, not what a model can be.
+const sampleRows, sampleNonzeros = 1 << 17, 1 << 23
+
+// Sample returns some of the rows that a job trains on. The dataset must use its final manifest.
+func (d *Dataset) Sample(ctx context.Context, data *job.Data) (*scaling.Sample, error) {
+	d.mu.Lock()
+	v := d.mu.view
+	d.mu.Unlock()
+	m := v.manifest
+	s := &scaling.Sample{Rows: &batch.CSR{Offsets: []uint32{0}}, Columns: m.Columns, Labels: m.LabelValues(), Raw: m.Sparse && data.Text == nil}
+	if t := v.transform; t != nil {
+		s.Numbers = t.RawNumbers()
+		t.OneHot(func(first, end uint32) { s.Categories = append(s.Categories, scaling.Span{First: first, End: end}) })
+	}
+	weighing := 0
+	for _, shard := range plan.SampleOrder(m) {
+		rows, err := d.Load(ctx, shard.ID, nil)
+		if err != nil {
+			return nil, err
+		}
+		for i := range rows.Rows() {
+			if row := shard.FirstRow + int64(i); !m.IsBad(row) && !plan.HeldOut(row, data.Holdout, data.Fold) {
+				weighing += sampleRow(s.Rows, rows, i)
+			}
+		}
+		if weighing >= sampleRows || len(s.Rows.Values) >= sampleNonzeros {
+			break
+		}
+	}
+	return s, nil
+}
+
+// sampleRow appends row i, without its values if its weight is 0. It returns 1 if it has a weight.
+func sampleRow(to, rows *batch.CSR, i int) (weighs int) {
+	to.Labels = append(to.Labels, rows.Labels[i])
+	if rows.Weights != nil || to.Weights != nil {
+		to.Weights = append(padded(to.Weights, to.Rows()-1), float32(batch.Weight(rows.Weights, i)))
+	}
+	if rows.Exposure != nil {
+		to.Exposure = append(to.Exposure, rows.Exposure[i])
+	}
+	if lo, hi := rows.Offsets[i], rows.Offsets[i+1]; batch.Weight(rows.Weights, i) > 0 {
+		to.Columns, to.Values, weighs = append(to.Columns, rows.Columns[lo:hi]...), append(to.Values, rows.Values[lo:hi]...), 1
+	}
+	to.Offsets = append(to.Offsets, uint32(len(to.Columns)))
+	return weighs
+}
+
+// padded fills weights up with ones: of vw text only some data shards may have any.
+func padded(weights []float32, n int) []float32 {
+	for len(weights) < n {
+		weights = append(weights, 1)
+	}
+	return weights
+}

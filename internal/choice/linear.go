@@ -1,0 +1,198 @@
+package choice
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"parley/internal/job"
+	"parley/internal/kind"
+	"parley/internal/linalg"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/scaling"
+)
+
+const (
+	// With so many rows, of which so many are in the smaller of two classes, one pass of adagrad
+	// learns what there is to learn, unless the exact Hessian is affordable.
+	onePassRows, onePassMinority = 5_000_000, 100_000
+	// maxExactKeys bounds the exact Hessian: each worker sends its square in every pass.
+	maxExactKeys = 2048
+	// thoroughKeys is up to where conjugate gradients solve each step to the last digits.
+	thoroughKeys = 256
+	// The tolerances of newton with the exact Hessian, where digits are cheap, and without it.
+	exactTolerance, iterativeTolerance = 1e-3, 1e-2
+	// totalWork bounds the operations of all passes of newton, within these numbers of passes.
+	totalWork, minPasses, maxPasses = 2e11, 200, 10_000
+)
+
+// problem is what the choices for a linear kind follow from.
+type problem struct {
+	*scaling.Statistics
+	loss   kind.Loss
+	shares []float64 // of the classes
+	rows   float64   // trained on
+	keys   float64   // of the columns that the data has, and the biases
+	width  float64
+}
+
+func newProblem(p *plan.Plan) *problem {
+	x := &problem{Statistics: p.Train.Statistics, loss: p.Job.Model.RowLoss(), rows: float64(p.TrainRows), width: float64(p.Width)}
+	if x.Statistics == nil { // no row has a weight, which fails the job later
+		x.Statistics = &scaling.Statistics{Effective: 1, Rate: 1, Dispersion: 1, LabelMean: 1, Used: p.Train.Columns, Classes: make([]float64, len(p.Train.Labels))}
+	}
+	if x.keys = float64(x.Used+1) * x.width; x.loss.Labels == kind.TwoClasses || x.loss.Labels == kind.Classes {
+		x.shares = x.Shares(p.Train.LabelRows())
+	}
+	return x
+}
+
+// passWork is about the number of operations of a pass for a gradient or a Hessian product.
+func (x *problem) passWork() float64 {
+	const row, round = 20, 2e5
+	return float64(x.rows*(float64(2*x.Nonzeros*x.width)+row)) + float64(50*x.keys) + round
+}
+
+// exactWork is the same for a pass that sends the Hessian of so many keys, and for its factorization.
+func (x *problem) exactWork(keys float64) float64 {
+	rows := x.rows * x.Squares * x.width * x.width
+	if x.width == 1 { // one triangle is enough
+		rows /= 2
+	}
+	return float64(rows) + float64(keys*keys*(keys/16+20))
+}
+
+// informative returns how many rows tell something: for rare labels, those that have one.
+func (x *problem) informative() float64 {
+	rows := x.rows * x.Effective
+	switch {
+	case x.shares != nil:
+		return rows * (1 - slices.Max(x.shares))
+	case x.loss.Labels == kind.Counts && x.Rows > 0:
+		return rows * float64(x.Events) / float64(x.Rows)
+	}
+	return rows
+}
+
+// asymptotic reports whether there are enough rows for an information criterion to hold.
+func (x *problem) asymptotic() bool {
+	if x.loss.Labels == kind.Numbers {
+		return x.rows*x.Effective >= 5*x.keys+20
+	}
+	return !x.loss.Margins && x.rows*x.Effective >= 50*x.keys && x.informative() >= 5*x.keys
+}
+
+// linear completes a job of a linear kind.
+func linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
+	open, x := p.Job.Open, newProblem(p)
+	if open.Given && j.Optimizer.Kind == "adagrad" {
+		return j, adagrad(j, open, x)
+	}
+	solver := x.solver(float64(p.Keys), open.L2)
+	if !open.Given && !solver.Exact && j.Model.Init == "" {
+		if why := x.prefersAdaGrad(j, p.Train, solver); why != "" {
+			return j, append([]Decision{{"optimizer.kind", "adagrad", why}}, adagrad(j, &job.Open{Batch: true, Rate: true}, x)...)
+		}
+	}
+	if j.Run.Solver = solver; open.Given {
+		return j, nil
+	}
+	j.Optimizer = job.Optimizer{Kind: "newton", Rate: 1}
+	j.Run.Epochs, j.Run.Tolerance = int(max(minPasses, min(maxPasses, totalWork/x.passWork()))), iterativeTolerance
+	why := "with conjugate gradients"
+	if solver.Exact {
+		j.Run.Tolerance, why = exactTolerance, "with the exact Hessian"
+	}
+	if open.L2 {
+		x.searchPenalty(j)
+	}
+	return j, []Decision{{"optimizer.kind", "newton", why + ", until the model has converged"}}
+}
+
+// prefersAdaGrad says why adagrad suits the data better than newton, or returns "".
+func (x *problem) prefersAdaGrad(j *job.Job, train *plan.Manifest, solver *param.Solver) string {
+	switch {
+	case solver.Thorough:
+	case x.loss.Labels == kind.TwoClasses && x.rows >= onePassRows && x.informative() >= onePassMinority:
+		j.Run.Epochs = 1
+		return fmt.Sprintf("one pass over %.0f rows learns nearly all there is; set run.tolerance for the exact optimum", x.rows)
+	case x.loss.Margins && (train.Sparse || j.Data.Text != nil) && x.Nonzeros < 0.1*float64(x.Used):
+		return "on sparse rows, hinge generalizes better with early stopping than at the optimum"
+	}
+	return ""
+}
+
+// solver returns how newton works on a model with so many keys. searches says that the penalty is open.
+func (x *problem) solver(keys float64, searches bool) *param.Solver {
+	passes := 30.0 // of conjugate gradients that one Hessian is worth
+	if !searches || x.asymptotic() {
+		passes = 100
+	}
+	s := &param.Solver{Rows: max(1, x.rows*x.Effective), Dispersion: 1, NullLoss: 0.5, Mean: 1}
+	s.Exact = keys <= maxExactKeys && x.exactWork(keys) <= passes*x.passWork()
+	s.Thorough = s.Exact || x.keys <= thoroughKeys
+	switch {
+	case x.loss.Labels == kind.Numbers:
+		s.Dispersion = 0
+	case x.loss.Labels == kind.Counts:
+		s.Dispersion, s.NullLoss, s.Mean = x.Dispersion, min(x.Dispersion/2, 5*x.LabelMean), x.LabelMean
+	case x.loss.Margins:
+		s.NullLoss, s.Mean = 2*slices.Min(x.shares), 0
+	default:
+		s.NullLoss, s.Mean = 0, slices.Min(x.shares)
+		for _, p := range x.shares {
+			s.NullLoss -= float64(p * linalg.Log(p))
+		}
+	}
+	return s
+}
+
+// searchPenalty has newton choose model.l2, and sets the one that it begins with. The natural unit
+// of the penalty is dispersion/rows: that of a standard normal prior on standardized weights.
+func (x *problem) searchPenalty(j *job.Job) {
+	s := j.Run.Solver
+	unit := 1 / s.Rows
+	if s.Dispersion > 0 {
+		unit = s.Dispersion / s.Rows
+	}
+	if s.Prior = j.Model.Init != ""; s.Exact && x.asymptotic() {
+		s.Criterion, j.Model.L2 = true, unit
+		return
+	}
+	// The search begins where the model is nearly the null model, or the earlier one.
+	first, usual := max(1000*unit, 10*s.NullLoss), 10*unit
+	switch t := j.Data.Text; {
+	case s.Prior:
+	case x.Documents || t != nil && (t.Normalize == nil && t.Weight == "tfidf" || t.Normalize != nil && *t.Normalize):
+		first, usual = 10*unit, 0.1*unit // their values are small
+	case x.Nonzeros < 0.01*float64(x.Used):
+		first = 1000 * unit
+	}
+	j.Model.L2, s.Levels, s.MinLevels = first, min(param.MaxLevels, levels(first, min(1e-4*unit, 1e-8*s.NullLoss))), levels(first, usual)
+	if j.Run.Parts = 1; x.passWork() <= 3e6 || x.informative() < 1000 && x.passWork() <= 5e7 {
+		j.Run.Parts = param.Parts
+	}
+}
+
+// levels counts the powers of ten from one penalty down to another.
+func levels(from, to float64) int { return 1 + int(math.Round(linalg.Log(from/to)/math.Ln10)) }
+
+// Penalty tells the l2 that newton has found for a job.
+func Penalty(j *job.Job, l2 float64) Decision {
+	why := "it has the least loss on held-out rows"
+	switch s := j.Run.Solver; {
+	case s == nil:
+		return Decision{"model.l2", l2, why}
+	case s.Criterion && s.Dispersion == 0:
+		why = "it is best by generalized cross-validation"
+	case s.Criterion:
+		why = "it is best by AIC"
+	case j.Run.Parts > 1:
+		why = fmt.Sprintf("it has the least loss in %d-fold cross-validation", j.Run.Parts)
+	}
+	if j.Run.Solver.Prior {
+		return Decision{"model.l2", l2, why + " (towards the earlier model, in standardized units)"}
+	}
+	return Decision{"model.l2", l2, why + " (in standardized units)"}
+}

@@ -1,0 +1,32 @@
+package param
+
+// Solver is what the data says about how newton should work. Package choice fills it in. It is
+// part of the completed job, and no key of the job file.
+type Solver struct {
+	// Exact says that workers send the whole Hessian, so one range has all parameters.
+	Exact bool `json:"exact,omitempty"`
+	// Thorough says that there are few parameters, so that nearly collinear features are worth
+	// resolving: conjugate gradients and the search for a penalty do not end on a plateau.
+	Thorough bool `json:"thorough,omitempty"`
+	// Criterion says that the penalty is chosen by AIC or GCV, from the exact Hessian.
+	Criterion bool `json:"criterion,omitempty"`
+	// Prior says that the penalty pulls towards the parameters that training begins with.
+	Prior bool `json:"prior,omitempty"`
+	// Rows is the effective number of training rows.
+	Rows float64 `json:"rows"`
+	// Dispersion is that of the likelihood. It is 0 for the squared loss, where it is estimated
+	// from the residuals.
+	Dispersion float64 `json:"dispersion,omitempty"`
+	// NullLoss is the size of the null model's mean loss above that of a perfect model.
+	NullLoss float64 `json:"null_loss"`
+	// Mean is what the gradient of a bias is compared with: the mean label, or the share of the
+	// rarest class. It is 0 where the optimum does not make the mean prediction equal to it.
+	Mean float64 `json:"mean,omitempty"`
+	// Levels is how many penalties the search may try, each a tenth of the one before, and
+	// MinLevels how many it tries unless the loss clearly rises.
+	Levels    int `json:"levels,omitempty"`
+	MinLevels int `json:"min_levels,omitempty"`
+}
+
+// MaxLevels bounds Solver.Levels.
+const MaxLevels = 16

@@ -1,0 +1,138 @@
+package scaling
+
+import (
+	"math"
+	"slices"
+
+	"parley/internal/batch"
+)
+
+const (
+	// dense is the share of rows from which on a column is centered. Below it, the mean is at most
+	// three deviations from 0, and centering would only cost sparsity.
+	dense = 0.9
+	// fewValues is how many nonzeros a sparse column needs for a scale below the typical one. One
+	// value that is small by chance would give the column a huge weight.
+	fewValues = 5
+)
+
+// measureColumns decides how columns are standardized. Dense ones get the mean 0 and the deviation
+// 1. Sparse ones are divided by the root mean square of their nonzeros, which leaves one-hot
+// columns as they are. Documents of equal length are scaled as a whole.
+func (s *Statistics) measureColumns(sample *Sample) {
+	places := batch.NewPlaces(sample.Columns)
+	places.Mark(sample.Rows.Columns)
+	used := places.Number()
+	s.Used = int64(len(used))
+	if !sample.Raw && len(sample.Numbers) == 0 {
+		return
+	}
+	if length := documentLength(sample.Rows, s); sample.Raw && length > 0 {
+		s.Rest, s.Documents = length, true
+		return
+	}
+	all, total := columnMoments(sample.Rows, places, len(used))
+	if sample.Raw {
+		s.Rest = typicalScale(all, total)
+	}
+	for i, column := range used {
+		if m := &all[i]; m.count > 0 && (sample.Raw || slices.Contains(sample.Numbers, column)) {
+			if c := s.standardization(column, m, total); c.Center != 0 || c.Scale != s.Rest {
+				s.Columns = append(s.Columns, c)
+			}
+		}
+	}
+}
+
+// columnMoments returns those of the nonzeros of each column, and the weight of all rows.
+func columnMoments(rows *batch.CSR, places *batch.Places, used int) (all []moments, total float64) {
+	all = make([]moments, used+1) // the last one is for columns beyond the model's
+	var index []uint32
+	for i := range rows.Rows() {
+		w, lo, hi := batch.Weight(rows.Weights, i), rows.Offsets[i], rows.Offsets[i+1]
+		total += w
+		index = places.Of(index[:0], rows.Columns[lo:hi])
+		for j, x := range rows.Values[lo:hi] {
+			if x != 0 {
+				all[index[j]].add(float64(x), w)
+			}
+		}
+	}
+	return all[:used], total
+}
+
+// typicalScale is the median scale of the sparse columns. Those that the sample lacks get it.
+func typicalScale(all []moments, total float64) float64 {
+	var scales []float64
+	for i := range all {
+		if m := &all[i]; m.count > 0 && m.weight < dense*total {
+			scales = append(scales, m.rootMeanSquare())
+		}
+	}
+	if len(scales) == 0 {
+		return 1
+	}
+	slices.Sort(scales)
+	return scales[len(scales)/2]
+}
+
+func (s *Statistics) standardization(column uint32, m *moments, total float64) Column {
+	c := Column{Column: column, Scale: m.rootMeanSquare()}
+	zeros := total - m.weight
+	switch {
+	case m.weight < dense*total:
+		if m.count < fewValues && c.Scale != 1 {
+			c.Scale = max(c.Scale, s.Rest)
+		}
+		return c
+	case m.least == m.greatest && zeros > 0: // an indicator
+		return c
+	case zeros > 0:
+		m.add(0, zeros)
+	}
+	mean, deviation := m.meanAndDeviation()
+	c.Center = float64(float32(mean))
+	size := float32(max(-m.least, m.greatest))
+	resolution := float64(size) - float64(math.Nextafter32(size, 0))
+	exact := size <= 1<<24 && m.least == math.Trunc(m.least) && m.greatest == math.Trunc(m.greatest)
+	if !exact && deviation < 4*resolution && (deviation > 0 || size > 1<<24) {
+		s.Imprecise = append(s.Imprecise, column)
+	}
+	if m.greatest-m.least > resolution || exact && deviation > 0 { // else it is constant but for rounding
+		c.Scale = deviation
+	}
+	return c
+}
+
+// documentLength returns the L2 norm of the rows if they look like normalized documents: very
+// sparse, with different values, and all of the same norm. Otherwise it is 0. Scaling their columns
+// one by one would undo the idf.
+func documentLength(rows *batch.CSR, s *Statistics) float64 {
+	if s.Nonzeros < 4 || s.Nonzeros > 0.1*float64(s.Used) {
+		return 0
+	}
+	var lengths moments
+	repeats := 0
+	for i := range rows.Rows() {
+		values, squares := rows.Values[rows.Offsets[i]:rows.Offsets[i+1]], 0.0
+		for j, x := range values {
+			if squares += float64(float64(x) * float64(x)); j > 0 && x == values[j-1] {
+				repeats++
+			}
+		}
+		if squares > 0 {
+			lengths.add(math.Sqrt(squares), 1)
+		}
+	}
+	if lengths.count == 0 || 2*repeats > len(rows.Values) {
+		return 0
+	}
+	mean, deviation := lengths.meanAndDeviation()
+	switch {
+	case deviation > 0.02*mean:
+		return 0
+	case math.Abs(mean-1) < 1e-3:
+		return 1
+	}
+	return mean
+}

@@ -1,0 +1,239 @@
+package scaling
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"sort"
+
+	"parley/internal/linalg"
+)
+
+// Conversion changes the units of a model without changing its predictions. Given parameters for
+// inputs u = (v - Center) / Scale, it gives those for inputs v, whose outputs are multiplied by a
+// factor and shifted.
+//
+// A center is like a column with a constant value, and so is the mean of a one-hot feature's
+// parameters. What these constants contribute moves into the biases and, for products of pairs,
+// into the weights of the other columns. So their parameters must be seen first: the caller gives
+// all columns of Needs to Observe, in ascending order, and then calls Finish. From then on
+// goroutines may share the Conversion, and call Column and Tail.
+type Conversion struct {
+	shape        Shape
+	columns      []Column
+	rest         float64
+	offsets      []float64 // added to the outputs before factor and shift
+	factor, root float64
+	shift        float64
+	constants    []constant // ascending
+	total        []float64  // of their parameters
+}
+
+// constant is a center or the mean of a one-hot feature.
+type constant struct {
+	Span
+	share      float64   // of each column's parameters in it
+	category   bool      // it is taken out of the columns
+	parameters []float64 // times its value
+}
+
+// ToRaw returns the conversion from the trained parameters to those that are saved.
+func (s *Scaling) ToRaw() *Conversion {
+	columns := slices.Clone(s.Columns)
+	for _, kept := range s.Kept {
+		columns[sort.Search(len(columns), func(i int) bool { return columns[i].Column >= kept.Column })].Center = 0
+	}
+	c := newConversion(s.Shape, columns, s.Rest, s.LabelScale, s.LabelCenter, s.Categories)
+	c.offsets = s.Offsets
+	return c
+}
+
+// FromRaw returns the conversion from a saved model with some centers to parameters for training.
+func (s *Scaling) FromRaw(centers []Center) *Conversion {
+	all := map[uint32]Column{}
+	for _, c := range s.Columns {
+		all[c.Column] = c
+	}
+	for _, kept := range centers {
+		c := find(s.Columns, s.Rest, kept.Column)
+		c.Center -= kept.Value
+		all[c.Column] = c
+	}
+	var inverse []Column
+	for _, column := range slices.Sorted(maps.Keys(all)) {
+		c := all[column]
+		inverse = append(inverse, Column{Column: column, Center: -c.Center / c.Scale, Scale: 1 / c.Scale})
+	}
+	return newConversion(s.Shape, inverse, 1/s.Rest, 1/s.LabelScale, -s.LabelCenter/s.LabelScale, nil)
+}
+
+func newConversion(shape Shape, columns []Column, rest, factor, shift float64, categories []Span) *Conversion {
+	c := &Conversion{shape: shape, columns: columns, rest: rest, factor: factor, root: math.Sqrt(factor), shift: shift}
+	for _, x := range columns {
+		if x.Center != 0 {
+			c.constants = append(c.constants, constant{Span: Span{x.Column, x.Column + 1}, share: -x.Center / x.Scale})
+		}
+	}
+	for _, span := range categories {
+		c.constants = append(c.constants, constant{Span: span, share: 1 / float64(span.End-span.First), category: true})
+	}
+	slices.SortFunc(c.constants, func(a, b constant) int { return cmp.Compare(a.First, b.First) })
+	for i := range c.constants {
+		c.constants[i].parameters = make([]float64, shape.Width)
+	}
+	return c
+}
+
+// Needs returns the columns that must be observed, ascending.
+func (c *Conversion) Needs() (spans []Span) {
+	for _, k := range c.constants {
+		if n := len(spans); n > 0 && spans[n-1].End == k.First {
+			spans[n-1].End = k.End
+		} else {
+			spans = append(spans, k.Span)
+		}
+	}
+	return spans
+}
+
+// constantOf returns the constant that a column is part of, or nil.
+func (c *Conversion) constantOf(column uint32) *constant {
+	i := sort.Search(len(c.constants), func(i int) bool { return c.constants[i].End > column })
+	if i == len(c.constants) || c.constants[i].First > column {
+		return nil
+	}
+	return &c.constants[i]
+}
+
+// Observe takes the keys of whole columns, from the given one on. It skips those not needed.
+func (c *Conversion) Observe(first uint32, keys []float32) {
+	for i, w := 0, c.shape.Width; i*w < len(keys) && len(c.constants) > 0; i++ {
+		if k := c.constantOf(first + uint32(i)); k != nil {
+			for j, x := range keys[i*w : (i+1)*w] {
+				k.parameters[j] += float64(k.share * float64(x))
+			}
+		}
+	}
+}
+
+// Finish ends the observing.
+func (c *Conversion) Finish() {
+	c.total = make([]float64, c.shape.Width)
+	for _, k := range c.constants {
+		linalg.AddScaled(c.total, k.parameters, 1)
+	}
+}
+
+// All observes and converts all keys of a model, in place.
+func (c *Conversion) All(keys []float32) {
+	end := len(keys) - c.shape.Tail
+	c.Observe(0, keys[:end])
+	c.Finish()
+	c.Columns(0, keys[:end])
+	c.Tail(keys[end:])
+}
+
+// Columns converts the keys of whole columns in place, from the given one on.
+func (c *Conversion) Columns(first uint32, keys []float32) {
+	if len(c.columns)+len(c.constants) == 0 && c.rest == 1 && c.factor == 1 {
+		return
+	}
+	values := make([]float64, c.shape.Width)
+	for i, w := 0, c.shape.Width; i*w < len(keys); i++ {
+		c.column(first+uint32(i), keys[i*w:(i+1)*w], values)
+	}
+}
+
+func (c *Conversion) column(column uint32, keys []float32, values []float64) {
+	s, own := &c.shape, c.constantOf(column)
+	if own == nil && !slices.ContainsFunc(keys, func(x float32) bool { return x != 0 }) {
+		return
+	}
+	scale := find(c.columns, c.rest, column).Scale
+	for j, x := range keys {
+		if values[j] = float64(x) / scale; own != nil && own.category {
+			values[j] -= own.parameters[j]
+		}
+	}
+	if s.Pairs {
+		s.addPairs(values, values, c.total, 1)
+		if own != nil { // a feature is not paired with itself
+			s.addPairs(values, values, own.parameters, -1)
+		}
+	}
+	for j, x := range values {
+		switch {
+		case j < s.Direct:
+			x *= c.factor
+		case s.Pairs:
+			x *= c.root
+		}
+		keys[j] = float32(x)
+	}
+}
+
+// addPairs adds to each output a multiple of what the factors of two columns give together.
+func (s *Shape) addPairs(outputs, a, b []float64, times float64) {
+	product := float64(times * linalg.Dot(a[s.Direct:], b[s.Direct:]))
+	for k := range s.Outputs {
+		outputs[k] += product
+	}
+}
+
+// Tail converts the keys behind the last column, in place.
+func (c *Conversion) Tail(keys []float32) {
+	s, tail := &c.shape, linalg.Doubles(keys)
+	biases := tail[s.OutputBias:][:s.Outputs]
+	if s.Pairs {
+		s.addPairs(biases, c.total, c.total, 0.5)
+		for _, k := range c.constants {
+			s.addPairs(biases, k.parameters, k.parameters, -0.5)
+		}
+	}
+	for k := range biases {
+		if k < s.Direct {
+			biases[k] += c.total[k]
+		}
+		if c.offsets != nil {
+			biases[k] += c.offsets[k]
+		}
+		biases[k] = float64(biases[k]*c.factor) + c.shift
+	}
+	if s.Units > 0 {
+		c.hidden(tail)
+	}
+	for i := s.Last.First; i < s.Last.End; i++ {
+		tail[i] *= c.factor
+	}
+	linalg.Round(keys, tail)
+}
+
+// hidden converts the first hidden layer's biases, and the weights above units that change scale.
+func (c *Conversion) hidden(tail []float64) {
+	s, constants := &c.shape, c.constants
+	biases, second := tail[s.HiddenBias:][:s.Units], tail[s.Second.First:s.Second.End]
+	multiply := func(unit int, by float64) {
+		biases[unit] *= by
+		for i := unit; i < len(second); i += s.Units {
+			second[i] /= by
+		}
+	}
+	s.eachField(func(columns Span, number bool, unit int) {
+		for ; len(constants) > 0 && constants[0].First < columns.End; constants = constants[1:] {
+			if k := &constants[0]; number { // its unit is the value itself
+				biases[unit] += k.share
+			} else {
+				linalg.AddScaled(biases[unit:][:s.Width-s.Direct], k.parameters[s.Direct:], 1)
+			}
+		}
+		switch {
+		case number:
+			multiply(unit, find(c.columns, c.rest, columns.First).Scale)
+		case s.Pairs:
+			for j := range s.Width - s.Direct {
+				multiply(unit+j, c.root)
+			}
+		}
+	})
+}

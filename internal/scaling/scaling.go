@@ -1,0 +1,171 @@
+// Package scaling is internal standardization: it makes training independent of the units of
+// features, labels and weights (docs/adr/0034-internal-standardization.md).
+//
+// Measure computes Statistics from a sample of the training rows. New derives a job's Scaling from
+// them. Trainers learn from standardized rows (Rows), so parameters on the servers are in
+// standardized units, and are 0 for the null model. A Conversion turns them into parameters for
+// raw rows when the model is evaluated or saved, and back for a warm start.
+//
+// Statistics, Scaling and Rows are immutable, so goroutines may share them.
+package scaling
+
+import (
+	"math"
+	"slices"
+
+	"parley/internal/job"
+	"parley/internal/kind"
+	"parley/internal/linalg"
+)
+
+// Column says how a column is standardized: (x - Center) / Scale. Center is a float32 value, so
+// that subtracting it from a nearby value is exact.
+type Column struct {
+	Column uint32  `json:"column"`
+	Center float64 `json:"center,omitempty"`
+	Scale  float64 `json:"scale"`
+}
+
+// Center is a value that a saved model subtracts from a column before it predicts.
+type Center struct {
+	Column uint32  `json:"column"`
+	Value  float64 `json:"value"`
+}
+
+// Span is the columns from First up to End, exclusive.
+type Span struct{ First, End uint32 }
+
+// Scaling is how a job's rows are standardized for training.
+type Scaling struct {
+	Columns []Column // ascending
+	Rest    float64  // the scale of all other columns
+	// Kept are the centers that stay in the saved model.
+	Kept []Center
+	// LabelCenter and LabelScale standardize numeric labels. They are 0 and 1 for others.
+	LabelCenter, LabelScale float64
+	// Weight is the mean row weight, which weights are divided by.
+	Weight float64
+	// Offsets are the null model's margins, which are added to the output biases; nil for none.
+	Offsets []float64
+	// Categories are the one-hot features whose parameters are saved with the mean 0, so that an
+	// unseen category is predicted as the average of the known ones.
+	Categories []Span
+	Shape      Shape
+}
+
+// New returns the scaling of a job, or nil without statistics. labels are the rows of each class
+// in the whole dataset, where they were counted.
+//
+// An explicit penalty applies to the parameters for raw rows. Whatever would change that
+// objective is left out.
+func New(j *job.Job, stats *Statistics, shape Shape, labels []int64) *Scaling {
+	if stats == nil {
+		return nil
+	}
+	m := &j.Model
+	s := &Scaling{Rest: 1, LabelScale: 1, Weight: stats.MeanWeight, Shape: shape}
+	freeBias := !(m.RawPenalty && m.PenalizeBias)
+	switch {
+	case !m.RawPenalty:
+		s.Columns, s.Rest = stats.Columns, stats.Rest
+	case freeBias && !shape.Pairs:
+		s.Columns = centersOnly(stats.Columns)
+	}
+	if s.Columns != nil {
+		s.Kept = farCenters(stats.Columns, shape.Pairs)
+	}
+	if freeBias && m.L1 == 0 && !(m.RawPenalty && shape.Pairs) && j.Optimizer.Kind != "ftrl" { // which keep zeros
+		s.Categories = stats.Categories
+	}
+	switch {
+	case m.RowLoss().Labels == kind.Numbers:
+		if freeBias {
+			s.LabelCenter = stats.LabelMean
+		}
+		if stats.LabelDeviation > 0 && (!m.RawPenalty || m.L1 == 0 && j.Optimizer.Kind != "ftrl" && m.About().IsConvex()) {
+			s.LabelScale = stats.LabelDeviation
+		}
+	case freeBias && m.Init == "" && m.ClassWeight == "":
+		s.Offsets = nullMargins(m, stats, labels)
+	}
+	return s
+}
+
+func centersOnly(columns []Column) (centered []Column) {
+	for _, c := range columns {
+		if c.Center != 0 {
+			centered = append(centered, Column{Column: c.Column, Center: c.Center, Scale: 1})
+		}
+	}
+	return centered
+}
+
+// nullMargins returns the link of the mean label, for counts and classes.
+func nullMargins(m *job.Model, stats *Statistics, labels []int64) []float64 {
+	loss := m.RowLoss()
+	if loss.Labels == kind.Counts {
+		return []float64{linalg.Log(stats.Rate)}
+	}
+	shares := stats.Shares(labels)
+	switch {
+	case len(shares) < 2 || loss.Labels == kind.TwoClasses && len(shares) != 2: // the job is refused
+		return nil
+	case loss.Margins:
+		return []float64{shares[1] - shares[0]}
+	case loss.Labels == kind.TwoClasses:
+		return []float64{linalg.Log(shares[1] / shares[0])}
+	}
+	margins, most := make([]float64, len(shares)), slices.Max(shares)
+	for k, p := range shares {
+		if m.OneAgainstRest() {
+			most = 1 - p
+		}
+		margins[k] = linalg.Log(p / most)
+	}
+	return margins
+}
+
+// AddOffsets adds the null model to the output biases. weights end with the model's tail.
+func (s *Scaling) AddOffsets(weights []float32) {
+	if s == nil || len(weights) < s.Shape.Tail {
+		return
+	}
+	biases := weights[len(weights)-s.Shape.Tail+s.Shape.OutputBias:]
+	for k, offset := range s.Offsets {
+		biases[k] = float32(float64(biases[k]) + offset)
+	}
+}
+
+// RawLoss converts a loss of standardized rows to the label's units.
+func (s *Scaling) RawLoss(loss float64) float64 {
+	if s == nil {
+		return loss
+	}
+	return float64(loss * float64(s.LabelScale*s.LabelScale))
+}
+
+// A center of more than so many deviations is not folded into the biases, since float32
+// parameters would cancel. Products of pairs lose twice the digits.
+const farCenter, farCenterOfPairs = 4096, 32
+
+// farCenters returns those that a saved model subtracts itself.
+func farCenters(columns []Column, pairs bool) (centers []Center) {
+	far := float64(farCenter)
+	if pairs {
+		far = farCenterOfPairs
+	}
+	for _, c := range columns {
+		if math.Abs(c.Center) > far*c.Scale {
+			centers = append(centers, Center{c.Column, c.Center})
+		}
+	}
+	return centers
+}
+
+// find returns how a column is standardized.
+func find(columns []Column, rest float64, column uint32) Column {
+	if i, ok := slices.BinarySearchFunc(columns, column, func(c Column, x uint32) int { return int(int64(c.Column) - int64(x)) }); ok {
+		return columns[i]
+	}
+	return Column{Column: column, Scale: rest}
+}

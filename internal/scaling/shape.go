@@ -1,0 +1,78 @@
+package scaling
+
+import (
+	"fmt"
+
+	"parley/internal/batch"
+	"parley/internal/kind"
+)
+
+// Shape says what a model's parameters do, as far as a change of units affects them. A column has
+// Width keys. The first Direct of them are multiplied by its value and added to the outputs. The
+// others are factors of pairs, or feed the first hidden layer, or both. Positions are in the tail.
+type Shape struct {
+	Width, Tail     int
+	Outputs, Direct int
+	OutputBias      int // position
+	Pairs           bool
+	// Units is the size of the first hidden layer, 0 without one. HiddenBias is the position of its
+	// biases. Second and Last are the weights of the layer above it and of the output layer.
+	Units, HiddenBias int
+	Second, Last      Span
+	// Fields divide the units of an embedding layer; nil if all columns feed all units.
+	Fields []batch.Field
+}
+
+// ShapeOf returns the shape of a model. fields are those of its columns, and pairs says that its
+// embeddings are factors too.
+func ShapeOf(l *kind.Layout, fields []batch.Field, pairs bool) Shape {
+	s := Shape{Width: l.Width, Tail: l.Tail, Pairs: pairs}
+	tensors := map[string]*kind.Tensor{}
+	for i := range l.Tensors {
+		tensors[l.Tensors[i].Name] = &l.Tensors[i]
+	}
+	output := tensors["bias"]
+	for i := 0; tensors[fmt.Sprintf("layer%d.bias", i)] != nil; i++ {
+		output = tensors[fmt.Sprintf("layer%d.bias", i)]
+		if i == 0 {
+			continue
+		}
+		w := tensors[fmt.Sprintf("layer%d.weight", i)]
+		if s.Last = (Span{uint32(w.First), uint32(w.First + w.Elements())}); i == 1 {
+			first := tensors["layer0.bias"]
+			s.Second, s.Units, s.HiddenBias = s.Last, first.Elements(), first.First
+		}
+	}
+	if output == nil {
+		return s
+	}
+	s.Outputs, s.OutputBias = output.Elements(), output.First
+	if tensors["embeddings"] != nil {
+		s.Fields = batch.FieldsOrOne(fields)
+	}
+	if s.Units == 0 || s.Fields != nil {
+		s.Direct = s.Outputs
+	}
+	s.Pairs = s.Pairs || tensors["factors"] != nil
+	return s
+}
+
+// eachField calls visit with each field's columns and the first of its hidden units.
+func (s *Shape) eachField(visit func(columns Span, number bool, unit int)) {
+	if s.Fields == nil {
+		visit(Span{0, ^uint32(0)}, false, 0)
+	}
+	unit := 0
+	for i, f := range s.Fields {
+		columns := Span{f.First, ^uint32(0)}
+		if i+1 < len(s.Fields) {
+			columns.End = s.Fields[i+1].First
+		}
+		visit(columns, f.Number, unit)
+		if f.Number {
+			unit++
+		} else {
+			unit += s.Width - s.Direct
+		}
+	}
+}

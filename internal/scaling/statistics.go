@@ -1,0 +1,152 @@
+package scaling
+
+import (
+	"math"
+
+	"parley/internal/batch"
+)
+
+// Statistics describe a sample of the training rows. Means are weighted, so rows of weight 0
+// count for nothing.
+type Statistics struct {
+	// Rows is the size of the sample. Effective is Kish's effective sample size as a share of it.
+	Rows       int64
+	Effective  float64
+	MeanWeight float64
+	Weighted   bool
+
+	LabelMean, LabelDeviation float64
+	// Rate is the sum of the labels over that of the exposures. Dispersion is Pearson's, of a
+	// Poisson model with that rate alone. Events counts the rows with a label above 0.
+	Rate, Dispersion float64
+	Events           int64
+	// Classes is the weight of each distinct label, in rows, where the labels are listed.
+	Classes []float64 `json:",omitempty"`
+
+	// Used counts the columns that the sample has. Nonzeros is the mean number of values of a
+	// row, and Squares the mean of its square.
+	Used              int64
+	Nonzeros, Squares float64
+	// Columns are those that need a center or another scale than Rest, ascending.
+	Columns []Column `json:",omitempty"`
+	Rest    float64
+	// Documents says that the rows look like normalized documents, and are scaled as a whole.
+	Documents bool `json:",omitempty"`
+	// Imprecise are the columns whose spread is near the resolution of float32.
+	Imprecise  []uint32 `json:",omitempty"`
+	Categories []Span   `json:",omitempty"`
+}
+
+// Sample is some rows of a dataset, and what is known of their columns.
+type Sample struct {
+	// Rows has no rows that are held out or bad. Rows of weight 0 have no values.
+	Rows    *batch.CSR
+	Columns int64
+	Labels  []float32 // the distinct ones, ascending; nil if there are too many
+	// Raw says that any column may be in any unit. Otherwise only Numbers are, and the others are
+	// one-hot, terms or standardized already.
+	Raw        bool
+	Numbers    []uint32
+	Categories []Span // one-hot features of which each row has exactly one column
+}
+
+// Measure returns the statistics of a sample, or nil if its rows have no weight.
+func Measure(sample *Sample) *Statistics {
+	s := &Statistics{Rows: int64(sample.Rows.Rows()), Weighted: sample.Rows.Weights != nil, Rest: 1, Categories: sample.Categories}
+	if !s.measureRows(sample.Rows) {
+		return nil
+	}
+	s.measureLabels(sample.Rows, sample.Labels)
+	s.measureColumns(sample)
+	return s
+}
+
+func (s *Statistics) measureRows(rows *batch.CSR) (weighs bool) {
+	var sum, squares float64
+	for i := range rows.Rows() {
+		w, n := batch.Weight(rows.Weights, i), float64(rows.Offsets[i+1]-rows.Offsets[i])
+		sum, squares = sum+w, squares+float64(w*w)
+		s.Nonzeros, s.Squares = s.Nonzeros+n, s.Squares+float64(n*n)
+	}
+	if !(sum > 0) {
+		return false
+	}
+	n := float64(s.Rows)
+	s.MeanWeight, s.Effective, s.Nonzeros, s.Squares = sum/n, float64(sum*sum)/squares/n, s.Nonzeros/n, s.Squares/n
+	return true
+}
+
+func (s *Statistics) measureLabels(rows *batch.CSR, labels []float32) {
+	class := make(map[float32]int, len(labels))
+	for k, l := range labels {
+		class[l] = k
+	}
+	s.Classes = make([]float64, len(labels))
+	var m moments
+	var counted, exposed, pearson float64
+	for i, label := range rows.Labels {
+		w, y, e := batch.Weight(rows.Weights, i)/s.MeanWeight, float64(label), batch.Weight(rows.Exposure, i)
+		if w == 0 {
+			continue
+		}
+		m.add(y, w)
+		if k, ok := class[label]; ok {
+			s.Classes[k] += w
+		}
+		if exposed += float64(w * e); y > 0 {
+			s.Events, counted, pearson = s.Events+1, counted+float64(w*y), pearson+float64(w*y)*y/e
+		}
+	}
+	s.LabelMean, s.LabelDeviation = m.meanAndDeviation()
+	if s.Rate, s.Dispersion = 0.5/exposed, 1; counted > 0 {
+		s.Rate = counted / exposed
+		s.Dispersion = max(pearson/s.Rate-counted, 1e-9*counted) / m.weight
+	}
+}
+
+// Shares returns those of the classes, all above 0. Where rows have no weights, labels are used:
+// the rows of each class in the whole dataset, if they were counted.
+func (s *Statistics) Shares(labels []int64) []float64 {
+	counted := !s.Weighted && len(labels) == len(s.Classes) && len(labels) > 0 && labels[0] > 0
+	shares, total := make([]float64, len(s.Classes)), 0.0
+	for k, n := range s.Classes {
+		if counted {
+			n = float64(labels[k])
+		}
+		if n == 0 {
+			n = 0.5
+		}
+		shares[k], total = n, total+n
+	}
+	for k := range shares {
+		shares[k] /= total
+	}
+	return shares
+}
+
+// moments are weighted sums of values. They are relative to the first value, so that a large
+// mean costs the variance no digits.
+type moments struct {
+	count                       int64
+	first, weight, sum, squares float64
+	least, greatest             float64
+}
+
+func (m *moments) add(x, w float64) {
+	if m.count++; m.count == 1 {
+		m.first, m.least, m.greatest = x, x, x
+	}
+	d := x - m.first
+	m.weight, m.sum, m.squares = m.weight+w, m.sum+float64(w*d), m.squares+float64(float64(w*d)*d)
+	m.least, m.greatest = min(m.least, x), max(m.greatest, x)
+}
+
+func (m *moments) meanAndDeviation() (mean, deviation float64) {
+	shift := m.sum / m.weight
+	return m.first + shift, math.Sqrt(max(0, m.squares/m.weight-float64(shift*shift)))
+}
+
+func (m *moments) rootMeanSquare() float64 {
+	mean, deviation := m.meanAndDeviation()
+	return math.Sqrt(float64(mean*mean) + float64(deviation*deviation))
+}

@@ -1,0 +1,86 @@
+package agent
+
+import (
+	"math"
+	"slices"
+
+	"parley/internal/artifact"
+	"parley/internal/kind"
+	"parley/internal/param"
+	"parley/internal/scaling"
+	"parley/ps"
+)
+
+// warmStart reads an earlier model's parameters in the units that a job trains in.
+type warmStart struct {
+	*artifact.Beginning
+	layout     *kind.Layout
+	conversion *scaling.Conversion // nil for a job that trains on raw rows
+}
+
+// newWarmStart takes over b, and closes it if it fails.
+func newWarmStart(b *artifact.Beginning, to artifact.Described) (*warmStart, error) {
+	w := &warmStart{Beginning: b, layout: to.Layout()}
+	if to.Scaling == nil {
+		return w, nil
+	}
+	w.conversion = to.Scaling.FromRaw(b.Centers())
+	for _, span := range w.conversion.Needs() {
+		keys := make([]float32, int(span.End-span.First)*w.layout.Width)
+		if err := b.Set(keys, param.Key(span.First)*param.Key(w.layout.Width)); err != nil {
+			b.Close()
+			return nil, err
+		}
+		w.conversion.Observe(span.First, keys)
+	}
+	w.conversion.Finish()
+	return w, nil
+}
+
+// set sets a range to the earlier parameters. Those that the earlier model lacks are as drawn.
+func (w *warmStart) set(r *ps.Range, drawn ps.Initial) error {
+	span, whole := r.Spec().Span, w.widened(r.Spec().Span)
+	earlier := slices.Repeat([]float32{float32(math.NaN())}, whole.Len())
+	if err := w.Set(earlier, whole.Lo); err != nil {
+		return err
+	}
+	lacking := make([]bool, len(earlier))
+	for i, x := range earlier {
+		if lacking[i] = x != x; lacking[i] {
+			earlier[i] = 0
+		}
+	}
+	w.convert(earlier, whole)
+	values, skipped := make([]float32, span.Len()), int(span.Lo-whole.Lo)
+	if drawn != nil {
+		drawn.Draw(values, span.Lo)
+	}
+	for i := range values {
+		if !lacking[skipped+i] {
+			values[i] = earlier[skipped+i]
+		}
+	}
+	return r.SetWeights(values)
+}
+
+// widened returns the keys of whole columns, and of the whole tail, that cover a span.
+func (w *warmStart) widened(s param.Span) param.Span {
+	width, keys := param.Key(w.layout.Width), param.Key(w.layout.Keys())
+	tail := keys - param.Key(w.layout.Tail)
+	if s.Lo = min(s.Lo, tail) / width * width; s.Hi > tail {
+		return param.Span{Lo: s.Lo, Hi: keys}
+	}
+	return param.Span{Lo: s.Lo, Hi: (s.Hi + width - 1) / width * width}
+}
+
+func (w *warmStart) convert(keys []float32, whole param.Span) {
+	if w.conversion == nil {
+		return
+	}
+	if uint64(whole.Hi) == w.layout.Keys() {
+		end := len(keys) - w.layout.Tail
+		w.conversion.Tail(keys[end:])
+		keys = keys[:end]
+	}
+	w.conversion.Columns(uint32(whole.Lo/param.Key(w.layout.Width)), keys)
+}

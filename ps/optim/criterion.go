@@ -1,0 +1,104 @@
+package optim
+
+import (
+	"math"
+
+	"parley/internal/linalg"
+)
+
+// With many rows for each parameter, the penalty is chosen without holding rows out. Near the
+// optimum the loss is quadratic, so the exact Hessian tells both the training loss and the
+// effective degrees of freedom for every penalty, at no further pass. The criterion is AIC, or
+// generalized cross-validation for the squared loss (Golub, Heath, Wahba, Technometrics 1979).
+
+const (
+	// The criterion is evaluated at these powers of ten of the first penalty.
+	lowestLevel, highestLevel, levelStep = -9.0, 8.0, 0.125
+	// maxSelections bounds how often the penalty changes: each change moves the Hessian too.
+	maxSelections = 3
+	// The quadratic model is good enough where a step predicts less than this share of the gain.
+	nearlyQuadratic = 1e-3
+)
+
+// selects reports whether it is time to choose a penalty.
+func (g glm) selects(memory []float64, decrease float64) bool {
+	value := memory[newtonValue]
+	return g.Criterion && memory[glmSelections] < maxSelections && decrease <= nearlyQuadratic*max(memory[newtonFirst]-value, g.noise(value))
+}
+
+// selectPenalty sets the penalty that the criterion prefers, and reports whether it has changed.
+func (g glm) selectPenalty(state []float32, n int, memory, totals []float64, penalized int) bool {
+	loss := memory[newtonLoss] / memory[newtonWeight]
+	path := newRidgePath(state, n, loss, penalized)
+	level, least := memory[glmLevel], math.Inf(1)
+	for at := highestLevel; at >= lowestLevel; at -= levelStep {
+		fit, freedom := path.at(timesPowerOfTen(g.l2, at))
+		score := fit + float64(freedom*g.noise(fit))
+		if rest := 1 - freedom/g.Rows; g.Dispersion == 0 {
+			score = max(fit, 0) / float64(rest*rest)
+		}
+		if score < least-float64(0.01*g.noise(max(fit, 0))) { // on a plateau the stronger penalty stays
+			level, least = at, score
+		}
+	}
+	change := math.Abs(level - memory[glmLevel])
+	if memory[glmSelections]++; change <= 1 {
+		memory[glmSelections] = maxSelections
+	}
+	if change <= 2*levelStep {
+		return false
+	}
+	memory[glmLevel] = level
+	memory[newtonValue] = loss + float64(g.Penalty(memory)/2*totals[termDistance])
+	return true
+}
+
+// ridgePath is the quadratic model of the loss around a point, with the biases at their best, in
+// the basis of the Hessian's eigenvectors.
+type ridgePath struct {
+	loss, biases                  float64
+	curvatures, slopes, distances []float64
+}
+
+func newRidgePath(state []float32, n int, loss float64, penalized int) *ridgePath {
+	h, gradient := hessianOf(state, n, rounding), linalg.Doubles(slot(state, n, slotProduct))
+	for b := n - 1; b >= penalized; b-- { // Gaussian elimination of the biases
+		pivot := h[b*n+b]
+		if !(pivot > 0) {
+			continue
+		}
+		loss -= float64(gradient[b]*gradient[b]) / (2 * pivot)
+		for i := range b {
+			share := -h[b*n+i] / pivot
+			linalg.AddScaled(h[i*n:i*n+b], h[b*n:b*n+b], share)
+			gradient[i] += float64(share * gradient[b])
+		}
+	}
+	for i := range penalized {
+		copy(h[i*penalized:], h[i*n:i*n+penalized])
+	}
+	p := &ridgePath{loss: loss, biases: float64(n - penalized), slopes: make([]float64, penalized), distances: make([]float64, penalized)}
+	if penalized == 0 {
+		return p
+	}
+	var vectors []float64
+	p.curvatures, vectors = linalg.NewSpectrum(h[:penalized*penalized], penalized).Eigen(penalized)
+	for i, distance := range fromPrior(state, n, penalized) {
+		row := vectors[i*penalized:][:penalized]
+		linalg.AddScaled(p.slopes, row, gradient[i])
+		linalg.AddScaled(p.distances, row, distance)
+	}
+	return p
+}
+
+// at returns the training loss and the effective degrees of freedom at the optimum for a penalty.
+func (p *ridgePath) at(l2 float64) (loss, freedom float64) {
+	loss, freedom = p.loss, p.biases
+	for i, e := range p.curvatures {
+		e = math.Abs(e) // below 0 only by rounding
+		step := -(p.slopes[i] + float64(l2*p.distances[i])) / (e + l2)
+		loss += float64(step * (p.slopes[i] + float64(e*step)/2))
+		freedom += e / (e + l2)
+	}
+	return loss, freedom
+}

@@ -1,0 +1,102 @@
+package optim
+
+import (
+	"math"
+
+	"parley/internal/linalg"
+)
+
+// rounding is added to the diagonal of the exact Hessian, as a share of it. Its float32 elements
+// err by about so much, so it is not known to be positive definite without.
+const rounding = 1.0 / (1 << 22)
+
+// gatherExact takes the gradient of a trial point and the Hessian. slotProduct gets the gradient
+// of the loss alone, and slotResidual that of the objective.
+func (g glm) gatherExact(state []float32, n int, memory []float64, sums []float32, loss, weight float64, penalized int) {
+	memory[newtonLoss], memory[newtonWeight] = loss, max(weight, math.SmallestNonzeroFloat64)
+	scale := 1 / memory[newtonWeight]
+	mean(slot(state, n, slotProduct), nil, sums, scale, 0, 0)
+	mean(state[slotExact*n:], nil, sums[n:], scale, 0, 0)
+	linalg.Round(slot(state, n, slotResidual), penalizedGradient(state, n, g.l2, penalized))
+}
+
+// penalizedGradient returns the gradient of the objective at the trial point.
+func penalizedGradient(state []float32, n int, l2 float64, penalized int) []float64 {
+	gradient := linalg.Doubles(slot(state, n, slotProduct))
+	linalg.AddScaled(gradient[:penalized], fromPrior(state, n, penalized), l2)
+	return gradient
+}
+
+// fromPrior returns how far the penalized keys of the trial point are from the prior.
+func fromPrior(state []float32, n, penalized int) []float64 {
+	distance := linalg.Doubles(slot(state, n, slotAsked)[:penalized])
+	linalg.AddScaled(distance, linalg.Doubles(slot(state, n, slotStart)[:penalized]), -1)
+	return distance
+}
+
+// hessianOf returns that of the loss, with a margin for its rounding.
+func hessianOf(state []float32, n int, margin float64) []float64 {
+	h := linalg.Doubles(state[slotExact*n:])
+	for i := range n {
+		h[i*n+i] *= 1 + margin
+	}
+	return h
+}
+
+// stepExactly goes on from the point that was just accepted.
+func (g glm) stepExactly(state []float32, n int, memory, totals []float64, penalized int) {
+	decrease := solve(state, n, g.Penalty(memory), penalized)
+	near := g.converged(memory, decrease, totals[termBiases])
+	if g.selects(memory, decrease) && g.selectPenalty(state, n, memory, totals, penalized) {
+		decrease, near = solve(state, n, g.Penalty(memory), penalized), false
+	}
+	if memory[newtonModel] = -decrease; near {
+		g.end(state, n, memory)
+		return
+	}
+	g.leave(state, n, memory)
+}
+
+// solve sets slotStep to the Newton step, and returns the decrease that it predicts.
+func solve(state []float32, n int, l2 float64, penalized int) float64 {
+	var factor []float64
+	for margin := rounding; factor == nil; margin *= 8 {
+		if margin > 1e6 { // the Hessian has no numbers
+			return 0
+		}
+		factor = hessianOf(state, n, margin)
+		for i := range n {
+			if at := &factor[i*n+i]; i < penalized && l2 > 0 {
+				*at += l2
+			} else if *at == 0 { // a column without values, which never moves
+				*at = 1
+			}
+		}
+		factor = cholesky(factor, n)
+	}
+	step := penalizedGradient(state, n, l2, penalized)
+	linalg.SolveFactor(factor, step)
+	decrease := linalg.Dot(step, step) / 2
+	linalg.SolveTransposed(factor, step)
+	for i, x := range step {
+		state[slotStep*n+i] = float32(-x)
+	}
+	return decrease
+}
+
+// cholesky replaces the lower triangle of a matrix by its Cholesky factor, and returns it. It
+// returns nil if the matrix is not safely positive definite.
+func cholesky(a []float64, n int) []float64 {
+	for i := range n {
+		row := a[i*n : i*n+i+1]
+		for j := range i {
+			row[j] = (row[j] - linalg.Dot(row[:j], a[j*n:j*n+j])) / a[j*n+j]
+		}
+		pivot := row[i] - linalg.Dot(row[:i], row[:i])
+		if !(pivot > row[i]*(rounding/4)) {
+			return nil
+		}
+		row[i] = math.Sqrt(pivot)
+	}
+	return a
+}

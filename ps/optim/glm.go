@@ -1,0 +1,194 @@
+package optim
+
+import (
+	"math"
+
+	"parley/internal/linalg"
+	"parley/internal/param"
+)
+
+// glm is Newton's method for the linear kinds. It solves for a step with the exact Hessian
+// (exact.go) or by the conjugate gradients of newton, and can choose its own L2 penalty, by
+// cross-validation (crossvalidate.go) or by an information criterion (criterion.go).
+//
+// It stops in units of the loss: when the decrease that a step predicts, half the squared Newton
+// decrement (Boyd, Vandenberghe, "Convex Optimization", 9.5.1), is below tolerance² of what the
+// model has gained, and the gradient of the biases is zero. Unlike the gradient norm, this does not
+// depend on the units of any column.
+type glm struct {
+	newton // whole is 0: the exact Hessian is kept here
+	param.Solver
+	keys   int // of the model, if Exact
+	folds  int // of the cross-validation; 0 for none
+	passes int // that there may be in all
+}
+
+// The slots behind those of newton.
+const (
+	slotStart = slotHessian + iota // the parameters that training began with
+	slotExact                      // and those behind it: the Hessian of the loss, if Exact
+)
+
+// The terms of a trial point.
+const (
+	termDistance = iota // squared, of the penalized keys from the prior
+	termGradient        // its squared norm
+	termResidual        // the same, by the preconditioner
+	termBiases          // squared norm of the gradient of the keys without a penalty
+)
+
+// The memory behind that of newton. newtonFirst is the objective at the start.
+const (
+	glmPasses     = newtonMemory + iota
+	glmBegun      // 1 when newtonFirst is set
+	glmLevel      // the penalty is that of the settings times 10 to this power
+	glmResidual   // r·z at the beginning of the conjugate gradients
+	glmSelections // of a penalty by the criterion
+	glmMemory
+)
+
+const (
+	// searchTolerance is the finest tolerance of models that are only compared.
+	searchTolerance = 0.03
+	// The mean prediction may differ from the mean label by biasShare of the tolerance, and by
+	// leastBias in any case, which float32 biases can still reach.
+	biasShare, leastBias = 0.05, 1e-5
+	// Conjugate gradients go on until r·z has fallen to this share.
+	forcing, thoroughForcing = 0.1, 1e-8
+)
+
+func (glm) Memory() int  { return searchedMemory }
+func (g glm) Slots() int { return slotExact + g.keys }
+
+func (g glm) On(_, n int) Program {
+	if g.Exact {
+		g.keys = n
+	}
+	return g
+}
+
+func (g glm) Task(memory []float64) param.Task {
+	if task := param.Task(memory[newtonTask]); task != param.Diagonal || !g.Exact {
+		return task
+	}
+	return param.Hessian
+}
+
+func (g glm) Penalty(memory []float64) float64 { return timesPowerOfTen(g.l2, memory[glmLevel]) }
+
+func timesPowerOfTen(x, power float64) float64 {
+	return float64(x * linalg.Exp(float64(power*math.Ln10)))
+}
+
+func (g glm) Gather(state []float32, n int, memory []float64, sums []float32, loss, weight float64, penalized int) {
+	if memory[glmPasses]++; memory[glmPasses] == 1 && g.Prior {
+		copy(slot(state, n, slotStart), slot(state, n, slotAsked))
+	}
+	g.l2 = g.Penalty(memory)
+	switch task := g.Task(memory); task {
+	case param.Judge:
+		memory[newtonLoss], memory[newtonWeight] = loss, weight
+	case param.Hessian:
+		g.gatherExact(state, n, memory, sums, loss, weight, penalized)
+	default:
+		g.newton.Gather(state, n, memory, sums, loss, weight, penalized)
+		if task != param.Product && g.Prior {
+			gradient := slot(state, n, slotResidual)
+			mean(gradient, slot(state, n, slotStart), gradient, 1, -g.l2, penalized)
+		}
+	}
+}
+
+func (g glm) Sum(dst []float64, state []float32, n, lo, hi int, memory []float64, penalized int) {
+	if g.newton.Sum(dst, state, n, lo, hi, memory, penalized); g.Task(memory) == param.Product {
+		return
+	}
+	x, start, gradient := slot(state, n, slotAsked), slot(state, n, slotStart), slot(state, n, slotResidual)
+	dst[termDistance] = 0
+	for i := lo; i < hi; i++ {
+		if d, r := float64(x[i])-float64(start[i]), float64(gradient[i]); i < penalized {
+			dst[termDistance] += float64(d * d)
+		} else {
+			dst[termBiases] += float64(r * r)
+		}
+	}
+}
+
+func (g glm) Move(state []float32, n int, memory, totals []float64, penalized int) {
+	switch g.Task(memory) {
+	case param.Over:
+		return
+	case param.Judge:
+		g.validated(state, n, memory)
+		return
+	case param.Product:
+		g.conjugate(state, n, memory, totals)
+	default:
+		g.tried(state, n, memory, totals, penalized)
+	}
+	if g.Task(memory) == param.Over && g.Part(memory) > 0 {
+		memory[newtonTask] = float64(param.Judge)
+	}
+}
+
+// tried accepts the trial point and looks for the next step, or tries a point nearer by.
+func (g glm) tried(state []float32, n int, memory, totals []float64, penalized int) {
+	value := memory[newtonLoss]/memory[newtonWeight] + float64(g.Penalty(memory)/2*totals[termDistance])
+	best, first := memory[newtonValue], memory[newtonPoints] == 0
+	if !first && !(value <= best+float64(armijo*float64(memory[newtonShare]*2*memory[newtonModel]))) &&
+		!(value <= best+float64(flat*math.Abs(best)) && totals[termGradient] < memory[newtonNorm]) {
+		g.nearer(state, n, memory, value)
+		return
+	}
+	if memory[glmBegun] == 0 {
+		memory[glmBegun], memory[newtonFirst] = 1, value
+	}
+	memory[newtonPoints]++
+	memory[newtonValue], memory[newtonNorm], memory[glmResidual] = value, totals[termGradient], totals[termResidual]
+	copy(slot(state, n, slotPoint), slot(state, n, slotAsked))
+	switch {
+	case g.Exact:
+		g.stepExactly(state, n, memory, totals, penalized)
+	case !first && g.converged(memory, max(-memory[newtonModel], best-value), totals[termBiases]):
+		g.end(state, n, memory) // by the last step, since finding out about the next one costs passes
+	default:
+		beginConjugate(state, n, memory)
+	}
+}
+
+// converged reports whether a decrease of the objective is negligible, and the biases are right.
+func (g glm) converged(memory []float64, decrease, biases float64) bool {
+	tolerance := g.tolerance
+	if g.Part(memory) > 0 {
+		tolerance = max(tolerance, searchTolerance)
+	} else if bound := g.Mean * max(leastBias, biasShare*tolerance); bound > 0 && biases > bound*bound {
+		return false
+	}
+	value := memory[newtonValue]
+	gain := memory[newtonFirst] - value
+	if g.Dispersion == 0 { // a nearly perfect regression is measured by what is left
+		gain = min(gain, value)
+	}
+	return decrease <= float64(tolerance*tolerance)*max(gain, g.noise(value))
+}
+
+// noise returns what one more parameter gains by chance, for a model with a mean loss, times two.
+func (g glm) noise(loss float64) float64 {
+	if g.Dispersion == 0 {
+		return 2 * loss / g.Rows
+	}
+	return g.Dispersion / g.Rows
+}
+
+// conjugate takes a step of conjugate gradients, and ends them if it was enough.
+func (g glm) conjugate(state []float32, n int, memory, totals []float64) {
+	gain, next := conjugateStep(state, n, memory, totals)
+	inner, share := memory[newtonInner], forcing
+	if g.Thorough {
+		share = thoroughForcing
+	}
+	solved := float64(inner*gain) <= float64(truncate*-memory[newtonModel]) && next <= float64(share*memory[glmResidual])
+	if solved || next == 0 || inner >= maxInner {
+		g.leave(state, n, memory)
+	}
+}

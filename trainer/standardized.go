@@ -1,0 +1,103 @@
+package trainer
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"parley/internal/batch"
+	"parley/internal/param"
+	"parley/internal/scaling"
+)
+
+// standardized are rows in other units. See package scaling.
+type standardized struct {
+	Shards
+	rows *scaling.Rows
+}
+
+func (s standardized) Load(ctx context.Context, id param.ShardID, spare *batch.Spare) (*batch.CSR, error) {
+	rows, err := s.Shards.Load(ctx, id, spare)
+	if err != nil {
+		return nil, err
+	}
+	return s.rows.Apply(rows), nil
+}
+
+// evaluated is the model as it would be saved, which is what evaluations measure.
+type evaluated struct {
+	weights    []float32           // of all keys; nil if they are read as rows need them
+	conversion *scaling.Conversion // for those that are read so; nil for none
+	centers    *scaling.Rows
+}
+
+// readModel returns the model at the end of training.
+func (h *Host) readModel(ctx context.Context) (e evaluated, err error) {
+	p := h.config.Plan
+	if p.Scaling != nil {
+		e.conversion, e.centers = p.Scaling.ToRaw(), scaling.Centering(p.Scaling.Kept)
+	}
+	if h.piecemeal() {
+		return e, h.observe(ctx, e.conversion)
+	}
+	if e.weights, err = h.config.Servers.Weights(ctx); err != nil {
+		return e, fmt.Errorf("read the model: %w", err)
+	}
+	if param.Key(len(e.weights)) != p.Keys {
+		return e, param.Errorf(param.Invalid, "the model has %d keys, not %d", len(e.weights), p.Keys)
+	}
+	if e.conversion != nil {
+		e.conversion.All(e.weights)
+	}
+	return e, nil
+}
+
+// observe gives a conversion the parameters that it needs, some columns at a time.
+func (h *Host) observe(ctx context.Context, c *scaling.Conversion) error {
+	if c == nil {
+		return nil
+	}
+	for _, span := range c.Needs() {
+		for first := span.First; first < span.End; first += readTogether {
+			columns := make([]uint32, min(readTogether, span.End-first))
+			for i := range columns {
+				columns[i] = first + uint32(i)
+			}
+			weights, err := h.values(ctx, columns)
+			if err != nil {
+				return err
+			}
+			c.Observe(first, weights[:len(columns)*h.config.Plan.Width])
+		}
+	}
+	c.Finish()
+	return nil
+}
+
+// values returns the parameters of some columns, and then the tail.
+func (h *Host) values(ctx context.Context, columns []uint32) ([]float32, error) {
+	needed := h.ranges.Cut(append(slices.Clone(columns), uint32(h.config.Plan.Train.Columns)))
+	weights, err := h.config.Servers.Values(ctx, needed.offsets)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("read the model: %w", err)
+	case len(weights) != needed.keys():
+		return nil, param.Errorf(param.Invalid, "the model has %d of %d keys", len(weights), needed.keys())
+	}
+	return weights, nil
+}
+
+// own changes rows to be over their own columns, and returns the parameters of these.
+func (h *Host) own(ctx context.Context, rows *batch.CSR, c *scaling.Conversion) ([]float32, error) {
+	p := h.config.Plan
+	rows.Own(p.Train.Columns)
+	weights, err := h.values(ctx, rows.Names)
+	if err != nil || c == nil {
+		return weights, err
+	}
+	for i, column := range rows.Names {
+		c.Columns(column, weights[i*p.Width:(i+1)*p.Width])
+	}
+	c.Tail(weights[len(rows.Names)*p.Width:])
+	return weights, nil
+}
