@@ -62,6 +62,10 @@ func TestDraftFollowsTheLabel(t *testing.T) {
 			b := math.Log(a) + r.NormFloat64()/3
 			return []any{a, b, a/50 + 5*b + r.NormFloat64()}
 		}, []string{rawA}},
+		{"one outlier is left to training", "a,y", func(r dice) []any {
+			a := r.Float64()
+			return []any{map[bool]float64{false: a, true: 1e9}[a < 0.004], a + r.Float64()}
+		}, []string{rawA}},
 		{"two classes", "a,b,y", func(r dice) []any {
 			a, b := r.tail(), r.tail()
 			return []any{a, b, r.coin(2*math.Log(a) - 4 - b/15)}
@@ -88,6 +92,10 @@ func TestDraftFollowsTheLabel(t *testing.T) {
 			y := r.coin(0)
 			return []any{r.Float64(), float64(y) * r.tail(), y}
 		}, []string{"Suspected leakage: refund alone", "- {numeric: refund", "!leakage: a"}},
+		{"a value or none", "flag,one,ticket,y", func(r dice) []any {
+			y := r.coin(0)
+			return []any{"x"[:r.coin(0)], "1"[:r.coin(0)], []string{"", fmt.Sprint("t", r.Int())}[y], y}
+		}, []string{"{category: flag", "{numeric: one", "{category: ticket", "leakage: ticket"}},
 		{"title and body", "title,body,y", func(r dice) []any {
 			return []any{fmt.Sprint("a title of number ", r.Int()), fmt.Sprint(strings.Repeat("many words ", 9), r.Int()), r.coin(0)}
 		}, []string{"field: [body, title]"}},
@@ -104,6 +112,21 @@ func TestDraftFollowsTheLabel(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestBinsOnlyWhereFarNumbersMislead(t *testing.T) {
+	for want, slope := range map[string]float64{"bins: 10": 0, "transform: [standardize]": 1} {
+		_, text := jobOf(t, generate(t, "a,y", 4000, func(r dice) []any {
+			a := r.Float64()
+			if r.IntN(150) == 0 {
+				return []any{9999999, 9999999*slope + a}
+			}
+			return []any{a, a + r.NormFloat64()/10}
+		}))
+		if !strings.Contains(text, "{numeric: a, "+want) || !strings.Contains(text, "data.missing=[9999999]") {
+			t.Errorf("no %s in\n%s", want, text)
+		}
 	}
 }
 

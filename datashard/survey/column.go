@@ -38,6 +38,7 @@ type Column struct {
 	Characters int64 `json:"characters"`
 
 	sample   sample
+	code     string            // which numbers may stand for no value
 	whole    bool              // all numbers are whole, also if written as 3.0
 	mixed    bool              // some values are numbers, and some are not
 	decision *feature.Decision // nil for a column that is plain
@@ -204,7 +205,7 @@ func (c *column) finish() Column {
 	if out.Values > 0 && out.strays == out.Values { // no number or time can be read
 		c.reading, out.strays = feature.AsNames, 0
 	}
-	out.sizes = c.looked.Sizes
+	out.sizes, out.code = c.looked.Sizes, c.looked.WhyCode()
 	out.decision = c.looked.Decision(c.name, c.kindOf, c.reading, names)
 	if c.reading != feature.AsNames && out.decision != nil {
 		out.MissingTexts = out.decision.Spelled

@@ -65,7 +65,7 @@ type draft struct {
 	exposure, weight *Column   // nil for none
 	texts            []*Column // the longest first
 	inputs           []*Column // all columns without another role
-	logged           []*Column // inputs whose logarithm is the feature
+	compressed       []*Column // inputs whose logarithm or bin is the feature
 }
 
 func (d *draft) line(format string, args ...any) {

@@ -79,9 +79,9 @@ func (d *draft) feature(c *Column) (made, note string) {
 		return "", c.decision.Why
 	case c.Type == Empty:
 		return "", "it has no value in any row"
-	case c.Distinct == 1:
+	case c.Distinct == 1 && c.Missing == 0: // else it says which rows have a value
 		return "", fmt.Sprintf("it has one value alone, %s", quoted(short(c.Top[0].Text, 24)))
-	case c.Type == ID:
+	case c.isID():
 		return "", "nearly every row has a value of its own, as ids have, which tells nothing of other rows"
 	case c.Type == Time:
 		return d.time(c)
@@ -95,7 +95,10 @@ func (d *draft) feature(c *Column) (made, note string) {
 	return fmt.Sprintf("{category: %s, min_count: %d}", scalar(c.Name), feature.AutoMinCount), note
 }
 
-// number makes a feature of numbers: of their logarithm where that predicts better.
+// isID reports whether a column only tells the rows apart. Where some have none, it tells more.
+func (c *Column) isID() bool { return c.Type == ID && c.Missing == 0 }
+
+// number makes a feature of numbers: of their logarithm, or of bins, where that predicts better.
 func (d *draft) number(c *Column) (feature, note string) {
 	n := c.Numbers
 	if c.huge() {
@@ -108,10 +111,13 @@ func (d *draft) number(c *Column) (feature, note string) {
 	if c.strays > 0 {
 		note += "; " + c.strayed() + ", which make bad rows"
 	}
-	if far := c.sizes.Far(); far > 0 {
-		return fmt.Sprintf("{numeric: %s, bins: 10}", scalar(c.Name)), note + fmt.Sprintf("; %s far from all others, so by bins, which heed no sizes", many(far, "number"))
+	if why := c.code; why != "" {
+		note += "; " + why
 	}
-	if slices.Contains(d.logged, c) {
+	if far := c.sizes.Far(); far > 0 && slices.Contains(d.compressed, c) {
+		return fmt.Sprintf("{numeric: %s, bins: 10}", scalar(c.Name)), note + fmt.Sprintf("; %s far from all others, and bins predict the label better", many(far, "number"))
+	}
+	if slices.Contains(d.compressed, c) {
 		return fmt.Sprintf("{numeric: %s, transform: [log1p, standardize]}", scalar(c.Name)), note + "; its logarithm predicts the label better"
 	}
 	return fmt.Sprintf("{numeric: %s, transform: [standardize]}", scalar(c.Name)), note

@@ -10,27 +10,27 @@ import (
 const (
 	// mostFeatures bounds the time of a glm. Columns beyond it are not asked about.
 	mostFeatures = 100
-	// logEvidence is by how much a logarithm must lower the deviance.
-	logEvidence = 4
+	// compressEvidence is by how much a logarithm or bins must lower the deviance.
+	compressEvidence = 4
 	// linearEvidence is by how many standard errors a linear model of counts must beat a Poisson model.
 	linearEvidence = 3
 	// testedClasses is how many classes of a label are each set against all others.
 	testedClasses = 3
 )
 
-// design returns the features of the sampled rows with a label: a constant, the logarithm of each
-// of logged (with both, the column itself after it), the other numbers, and frequent categories.
-func (d *draft) design(rows []int, logged []*Column, both bool) [][]float64 {
+// design returns the features of the sampled rows with a label: a constant, each of compressed in its
+// compressed form (with both, the column itself after it), the other numbers, and frequent categories.
+func (d *draft) design(rows []int, compressed []*Column, both bool) [][]float64 {
 	x := [][]float64{slices.Repeat([]float64{1}, len(rows))}
-	for _, c := range logged {
+	for _, c := range compressed {
 		numbers := pick(c.sample.numbers, rows)
-		if x = append(x, standardized(logs(numbers, 1))); both {
+		if x = append(x, standardized(c.compress(numbers))); both {
 			x = append(x, standardized(numbers))
 		}
 	}
 	room := min(mostFeatures, len(rows)/5)
 	for _, c := range d.inputs {
-		if c.sample.numbers != nil && !c.huge() && !slices.Contains(logged, c) && len(x) < room {
+		if c.sample.numbers != nil && !c.huge() && !slices.Contains(compressed, c) && len(x) < room {
 			x = append(x, standardized(pick(c.sample.numbers, rows)))
 		}
 	}
@@ -45,6 +45,27 @@ func (d *draft) design(rows []int, logged []*Column, both bool) [][]float64 {
 		}
 	}
 	return x
+}
+
+// compressible reports whether a few large numbers may dominate the column. A handful of outliers
+// do not: training sets them aside.
+func (c *Column) compressible() bool {
+	return c.isNumeric() && !c.huge() && (c.sizes.ManyFar() || c.sizes.Far() == 0 && c.longTail())
+}
+
+// compress returns the logarithms of numbers, or where some are far from all others their ranks,
+// which stand for bins.
+func (c *Column) compress(xs []float64) []float64 {
+	if !c.sizes.ManyFar() {
+		return logs(xs, 1)
+	}
+	sorted, ranks := slices.Sorted(slices.Values(xs)), slices.Clone(xs)
+	for i, x := range xs {
+		if rank, _ := slices.BinarySearch(sorted, x); !math.IsNaN(x) {
+			ranks[i] = float64(rank)
+		}
+	}
+	return ranks
 }
 
 // logs returns ln(x + shift) of each number.
@@ -95,14 +116,14 @@ func (d *draft) models(rows []int, x [][]float64) (all []*glm) {
 	return all
 }
 
-// chooseLogs returns the columns with a long tail whose logarithm predicts the label clearly better
+// chooseCompressed returns the columns whose compressed form predicts the label clearly better
 // than they do themselves. One model has both forms of each, so that a column gets no credit for
 // what others explain. In doubt a column stays as it is, as in a job without features.
-func (d *draft) chooseLogs() (chosen []*Column) {
+func (d *draft) chooseCompressed() (chosen []*Column) {
 	rows := d.survey.Label.Values.sample.present()
 	var tails []*Column
 	for _, c := range d.inputs {
-		if (c.Type == Integer || c.Type == Number) && !c.huge() && c.longTail() && 2*len(tails) < min(mostFeatures, len(rows)/5) {
+		if c.compressible() && 2*len(tails) < min(mostFeatures, len(rows)/5) {
 			tails = append(tails, c)
 		}
 	}
@@ -115,7 +136,7 @@ func (d *draft) chooseLogs() (chosen []*Column) {
 		for _, m := range models {
 			gain += m.wald(1+2*i) - m.wald(2+2*i)
 		}
-		if gain > logEvidence {
+		if gain > compressEvidence {
 			chosen = append(chosen, c)
 		}
 	}
@@ -126,7 +147,7 @@ func (d *draft) chooseLogs() (chosen []*Column) {
 // Poisson model, as where the effects on a count add up.
 func (d *draft) linearFitsBetter() bool {
 	rows := d.survey.Label.Values.sample.present()
-	poisson := d.models(rows, d.design(rows, d.logged, false))[0]
+	poisson := d.models(rows, d.design(rows, d.compressed, false))[0]
 	linear := glm{kind: "linear", x: d.design(rows, nil, false), y: poisson.y}
 	linear.fit()
 	gains := make([]float64, len(rows))

@@ -26,7 +26,7 @@ func (s *Survey) findLeaks() {
 	}
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		if c != label && c.Type != ID && c.Type != Text && c.Type != Unread && t.explainedBy(&c.sample) >= leakShare {
+		if c != label && !c.isID() && c.Type != Text && c.Type != Unread && t.explainedBy(&c.sample) >= leakShare {
 			s.Label.Leaks = append(s.Label.Leaks, c.Name)
 		}
 	}

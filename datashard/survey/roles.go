@@ -82,7 +82,7 @@ func (d *draft) assign() {
 			d.inputs = append(d.inputs, c)
 		}
 	}
-	if len(d.texts) == 0 && !d.hasFeature() { // short documents look like ids
+	if len(d.texts) == 0 && !slices.ContainsFunc(d.inputs, func(c *Column) bool { return c.Type != ID && d.isFeature(c) }) { // short documents look like ids
 		if i := slices.IndexFunc(d.inputs, func(c *Column) bool { return c.Type == ID && c.Texts.Words >= 2 && whyNot(c.Name) == "" }); i >= 0 {
 			d.texts = []*Column{d.inputs[i]}
 			d.inputs = slices.Delete(d.inputs, i, i+1)
@@ -91,14 +91,14 @@ func (d *draft) assign() {
 	slices.SortStableFunc(d.texts, func(a, b *Column) int { return cmp.Compare(b.Characters, a.Characters) })
 }
 
-func (d *draft) hasFeature() bool {
-	return slices.ContainsFunc(d.inputs, func(c *Column) bool {
-		made, _ := d.feature(c)
-		return made != ""
-	})
+func (d *draft) hasFeature() bool { return slices.ContainsFunc(d.inputs, d.isFeature) }
+
+func (d *draft) isFeature(c *Column) bool {
+	made, _ := d.feature(c)
+	return made != ""
 }
 
-// choose decides what follows from the label: the kind of model, and which numbers are logged.
+// choose decides what follows from the label: the kind of model, and which numbers are compressed.
 func (d *draft) choose() {
 	s := d.survey
 	d.goal = s.goal()
@@ -109,10 +109,10 @@ func (d *draft) choose() {
 	if s.Sparse != nil {
 		return
 	}
-	d.logged = d.chooseLogs()
+	d.compressed = d.chooseCompressed()
 	if d.goal.kind == "poisson" && d.exposure == nil && d.linearFitsBetter() {
 		d.goal = plain
 		d.goal.why = "the label may be a count, but this fits a sample better than poisson"
-		d.logged = d.chooseLogs()
+		d.compressed = d.chooseCompressed()
 	}
 }

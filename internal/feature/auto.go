@@ -15,8 +15,8 @@ const (
 	maxAutoNames = 5_000_000
 	maxAutoBytes = 256 << 20
 	oldAutoNames = 100_000
-	// autoMinCount is min_count of such a column.
-	autoMinCount = 2
+	// AutoMinCount is min_count of such a column.
+	AutoMinCount = 2
 )
 
 func newAutoDictionary(rules int) dictionary {
@@ -141,9 +141,9 @@ func (a *autoFit) finish(t *Transform, name string, r Reading) error {
 		return param.Errorf(param.Invalid, "data.features: column %s has more than %s: set data.hash, or leave it out with {ignore: %s}", name, bound, name)
 	default:
 		if t.recipe.HashBits == 0 {
-			b.choose(&a.values, 1, autoMinCount)
+			b.choose(&a.values, 1, AutoMinCount)
 		}
-		t.recipe.Features = append(t.recipe.Features, feature{Kind: category, Parts: []part{{Name: name, Column: name}}, MinCount: autoMinCount})
+		t.recipe.Features = append(t.recipe.Features, feature{Kind: category, Parts: []part{{Name: name, Column: name}}, MinCount: AutoMinCount})
 	}
 	t.blocks = append(t.blocks, b)
 	return nil

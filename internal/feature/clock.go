@@ -112,9 +112,9 @@ func (t *Transform) addClock(c *clockFit, name, word string) {
 		if c.without > 0 {
 			d.insert(missing, c.without)
 		}
-		b.choose(&d, 1, autoMinCount)
+		b.choose(&d, 1, AutoMinCount)
 	}
-	t.recipe.Features = append(t.recipe.Features, feature{Kind: category, Parts: []part{{Name: name + "." + word, Column: name, Time: word}}, MinCount: autoMinCount})
+	t.recipe.Features = append(t.recipe.Features, feature{Kind: category, Parts: []part{{Name: name + "." + word, Column: name, Time: word}}, MinCount: AutoMinCount})
 	t.blocks = append(t.blocks, b)
 }
 

@@ -29,7 +29,7 @@ func (c *compiler) has(path, name string) bool {
 	first := slices.Index(c.columns, name)
 	switch {
 	case first < 0:
-		c.fault(path, "no column %q; %s", name, suggest(name, c.columns))
+		c.fault(path, "no column %q; %s", name, Suggest(name, c.columns))
 	case slices.Contains(c.columns[first+1:], name):
 		c.fault(path, "the data has more than one column %q: rename the others", name)
 	default:

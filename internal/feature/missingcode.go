@@ -183,8 +183,8 @@ func (l *Look) suspicion() (values string, rows int64) {
 	return values, rows
 }
 
-// whyCode is the reason of the decision about a column with such numbers, or empty.
-func (l *Look) whyCode() string {
+// WhyCode is the reason of the decision about a column with such numbers, or empty.
+func (l *Look) WhyCode() string {
 	if values, _ := l.suspicion(); values != "" {
 		return fmt.Sprintf("%s may stand for no value: data.missing=[%s] says so", values, values)
 	}

@@ -105,7 +105,7 @@ func (c *compiler) claim(at, pattern string, claimed map[string]string) (columns
 		// A slash is an ordinary character in the name of a column.
 		ok, err := path.Match(strings.ReplaceAll(pattern, "/", "\x00"), strings.ReplaceAll(name, "/", "\x00"))
 		if err != nil {
-			c.fault(at, "%q is neither a column nor a valid pattern: close each [ with ]; %s", pattern, suggest(pattern, c.columns))
+			c.fault(at, "%q is neither a column nor a valid pattern: close each [ with ]; %s", pattern, Suggest(pattern, c.columns))
 			return nil
 		}
 		switch by, is := claimed[name]; {
@@ -121,7 +121,7 @@ func (c *compiler) claim(at, pattern string, claimed map[string]string) (columns
 	case len(taken) > 0:
 		c.fault(at, "the pattern %q matches only columns that have another use (%s): change or remove it", pattern, listOf(taken))
 	default:
-		c.fault(at, "no column matches the pattern %q; %s", pattern, suggest(pattern, c.columns))
+		c.fault(at, "no column matches the pattern %q; %s", pattern, Suggest(pattern, c.columns))
 	}
 	return columns
 }

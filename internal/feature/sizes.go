@@ -66,6 +66,9 @@ func (s *Sizes) Far() int64 {
 	return 0
 }
 
+// ManyFar reports whether more numbers are Far than standardization sets aside as outliers.
+func (s *Sizes) ManyFar() bool { return s.Far() > keptFar }
+
 // whyFar tells of numbers that are far from all others, if there are some.
 func (s *Sizes) whyFar(column string) string {
 	n := s.Far()

@@ -7,14 +7,8 @@ import (
 	"parley/internal/job"
 )
 
-// Suggest is suggest, for messages of other packages.
-func Suggest(name string, columns []string) string { return suggest(name, columns) }
-
-// AutoMinCount is min_count of a categorical column that the job does not list.
-const AutoMinCount = autoMinCount
-
-// suggest names the column that was most likely meant, and those that there are.
-func suggest(name string, columns []string) string {
+// Suggest names the column that was most likely meant, and those that there are.
+func Suggest(name string, columns []string) string {
 	const most = 20 // a message names no more
 	best, least := "", max(1, min(3, len(name)/3))+1
 	for _, column := range columns {

@@ -13,7 +13,7 @@ import (
 // warnings about categories.
 func (f *Findings) account(m *plan.Manifest, t *feature.Transform) (err error) {
 	f.made = t
-	m.Warnings = slices.Concat(m.Warnings, f.fit.Dropped())
+	m.Warnings = slices.Concat(m.Warnings, f.fit.Dropped(), t.Reused())
 	if f.spec.Holdout > 0 {
 		m.Warnings = append(m.Warnings, f.fit.UnseenIn(t, nil)...)
 	}
