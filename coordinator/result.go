@@ -7,6 +7,7 @@ import (
 	"parley/internal/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/selfcheck"
 )
 
 // Result has what the report says of a job that is done.
@@ -57,7 +58,20 @@ func (m *Machine) Result() Result {
 	if m.data.test != nil {
 		r.Warnings = append(r.Warnings, m.data.test.Warnings...)
 	}
+	r.Warnings = append(r.Warnings, selfcheck.OfResult(m.checked())...)
 	r.Pushed, r.Pulled = m.ranges.transferred()
+	return r
+}
+
+// checked returns what the self-checks look at.
+func (m *Machine) checked() *selfcheck.Result {
+	j, epochs, first := m.job, m.judge.epochs(), m.ranges.status[0]
+	r := &selfcheck.Result{Plan: m.data.plan, Summaries: m.result.sums, Exhausted: j.FullBatch() && epochs >= j.Run.Epochs,
+		Fixed: m.trials.open == nil && epochs == j.Run.Epochs}
+	for i := range min(epochs, len(first.Tallies)) {
+		_, loss := first.epoch(i)
+		r.Losses = append(r.Losses, loss)
+	}
 	return r
 }
 

@@ -3,6 +3,7 @@ package coordinator
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"parley/internal/plan"
 )
@@ -21,9 +22,11 @@ func (m *Machine) startSampling(train, test *plan.Manifest) {
 func (m *Machine) sampled(from *member, statistics []byte) {
 	train, test := *m.fitting.trainScan, m.fitting.testScan
 	m.chores = append(m.chores, Chore{machine: m, Do: func() error {
-		if err := json.Unmarshal(statistics, &train.Statistics); err != nil {
+		var found plan.Sampled
+		if err := json.Unmarshal(statistics, &found); err != nil {
 			return m.at(from.Node, fmt.Errorf("data.train: statistics: %w", err))
 		}
+		train.Statistics, train.Warnings = found.Statistics, slices.Concat(train.Warnings, found.Warnings)
 		return nil
 	}, then: func() {
 		m.fitting, m.units.list, train.Unsampled = nil, nil, false

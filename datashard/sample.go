@@ -2,6 +2,7 @@ package datashard
 
 import (
 	"context"
+	"fmt"
 
 	"parley/internal/batch"
 	"parley/internal/job"
@@ -15,9 +16,7 @@ const sampleRows, sampleNonzeros = 1 << 17, 1 << 23
 
 // Sample returns some of the rows that a job trains on. The dataset must use its final manifest.
 func (d *Dataset) Sample(ctx context.Context, data *job.Data) (*scaling.Sample, error) {
-	d.mu.Lock()
-	v := d.mu.view
-	d.mu.Unlock()
+	v := d.usedView()
 	m := v.manifest
 	s := &scaling.Sample{Rows: &batch.CSR{Offsets: []uint32{0}}, Columns: m.Columns, Labels: m.LabelValues(), Raw: m.Sparse && data.Text == nil}
 	if t := v.transform; t != nil {
@@ -64,4 +63,27 @@ func padded(weights []float32, n int) []float32 {
 		weights = append(weights, 1)
 	}
 	return weights
+}
+
+func (d *Dataset) usedView() *view {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.mu.view
+}
+
+// FeatureName returns what the feature of a column is called in messages.
+func (d *Dataset) FeatureName(column uint32) string {
+	v := d.usedView()
+	if v.transform != nil {
+		if name := v.transform.FeatureAt(column); name != "" {
+			return "column " + name
+		}
+	}
+	switch m := v.manifest; {
+	case m.Hashed || d.source.Spec.Hash != nil:
+		return fmt.Sprintf("hashed column %d", column)
+	case m.ZeroBased:
+		return fmt.Sprintf("feature %d", column)
+	}
+	return fmt.Sprintf("feature %d", column+1)
 }

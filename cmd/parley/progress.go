@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -180,7 +179,7 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool) er
 	if err := printMetrics(out, &r.Metrics); err != nil {
 		return err
 	}
-	for _, doubt := range doubts(j, r) {
+	for _, doubt := range doubts(r) {
 		fmt.Fprintf(out, "\n%s\n", doubt)
 	}
 	output := j.Output
@@ -198,24 +197,9 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool) er
 }
 
 // doubts returns the reasons why a finished model may not be what was meant.
-func doubts(j *job.Job, r *artifact.Report) (all []string) {
+func doubts(r *artifact.Report) (all []string) {
 	for _, w := range r.Warnings {
 		all = append(all, "warning: "+w.Message)
-	}
-	if r.UnknownFeatures > 0 {
-		all = append(all, fmt.Sprintf("%d values of the test data are in columns that the training data lacks: they were ignored", r.UnknownFeatures))
-	}
-	if j.Samples() && r.Epochs >= j.Run.Epochs {
-		all = append(all, fmt.Sprintf("%s has used all of its %d epochs before it was done: raise run.epochs, or leave it out", j.Optimizer.Kind, r.Epochs))
-	} else if j.FullBatch() && r.Epochs >= j.Run.Epochs {
-		all = append(all, fmt.Sprintf("%s has used all of its %d epochs, and may be short of run.tolerance %v: raise run.epochs", j.Optimizer.Kind, r.Epochs, j.Run.Tolerance))
-	} else if hint := poor(r.Metrics.Train, classesOf(r)); hint != "" {
-		all = append(all, fmt.Sprintf("%s: lower optimizer.rate, scale the features, or train for more epochs; or leave run.epochs and optimizer out, and Parley chooses how to train", hint))
-	}
-	if _, numbers := r.Metrics.Train["mse"]; numbers {
-		if _, differ := r.Metrics.Train["r2"]; !differ {
-			all = append(all, "all labels of the training data are the same number: there was nothing to learn but that")
-		}
 	}
 	return all
 }
@@ -259,32 +243,6 @@ func printMetrics(out io.Writer, m *artifact.Metrics) error {
 		fmt.Fprintln(w)
 	}
 	return w.Flush()
-}
-
-// poor tells of a model that predicts its own training data worse than a
-// constant does. Labels are of so many classes.
-func poor(train artifact.Values, classes int) string {
-	if loss, guess := train["logloss"], math.Log(float64(classes)); loss > guess {
-		return fmt.Sprintf("the training logloss is above %.4f, which guessing 1/%d would reach", guess, classes)
-	}
-	if loss := train["hinge_loss"]; loss > 1 {
-		return "the training hinge_loss is above 1, which margins of 0 would reach"
-	}
-	if d2 := train["d2"]; d2 < 0 {
-		return "the training d2 is below 0, which guessing the mean rate would reach"
-	}
-	if r2 := train["r2"]; r2 < 0 {
-		return "the training r2 is below 0, which guessing the mean would reach"
-	}
-	return ""
-}
-
-// classesOf returns the number of classes of a job's labels, at least 2.
-func classesOf(r *artifact.Report) int {
-	if e := r.Evaluation.Train; e != nil && e.Confusion != nil {
-		return max(2, len(e.Confusion.Labels))
-	}
-	return 2
 }
 
 // quoted is a path as a shell takes it.

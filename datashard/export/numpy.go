@@ -37,6 +37,9 @@ func numpy(w io.Writer, m *artifact.Model) error {
 		arrays = append(arrays, npz.Array{Name: t.Name, Kind: kinds[t.DType], Shape: npz.Shape(t.Shape...),
 			Data: func(w io.Writer) error { return params.CopyData(w, t) }})
 	}
+	if arrays, err = withCenters(arrays, m); err != nil {
+		return err
+	}
 	if n := len(m.Labels); n > 0 {
 		arrays = append(arrays, npz.Array{Name: "labels", Kind: "<f4", Shape: npz.Shape(int64(n)),
 			Data: func(w io.Writer) error { return binary.Write(w, binary.LittleEndian, m.Labels) }})
@@ -65,6 +68,26 @@ func numpy(w io.Writer, m *artifact.Model) error {
 		}
 	}
 	return z.Close()
+}
+
+// withCenters folds a linear model's centers into a bias of float64. Other models get an array.
+func withCenters(arrays []npz.Array, m *artifact.Model) ([]npz.Array, error) {
+	array := func(name, kind string, n int, values any) npz.Array {
+		return npz.Array{Name: name, Kind: kind, Shape: npz.Shape(int64(n)), Data: func(w io.Writer) error { return binary.Write(w, binary.LittleEndian, values) }}
+	}
+	switch centers := m.DenseCenters(); {
+	case centers == nil:
+		return arrays, nil
+	case !m.IsLinear():
+		return append(arrays, array("centers", "<f4", len(centers), centers)), nil
+	}
+	l, err := m.Linear()
+	if err != nil {
+		return nil, err
+	}
+	defer l.Close()
+	arrays[0] = array("bias", "<f8", len(l.Bias), l.Bias)
+	return arrays, nil
 }
 
 // textArray is an array of text: UTF-32, every element filled up with zeros to the

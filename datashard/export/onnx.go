@@ -54,7 +54,11 @@ func onnx(w io.Writer, m *artifact.Model) error {
 		}
 		g.constant(t.Name, t.Shape, values)
 	}
-	at := "x"
+	if g.input = "x"; len(m.Centers) > 0 {
+		g.constant("centers", []int64{m.Columns}, m.DenseCenters())
+		g.input = g.node("Sub", "centered", attribute{}, "x", "centers")
+	}
+	at := g.input
 	if dim > 0 {
 		fields, err := m.Fields()
 		if err != nil {
@@ -107,6 +111,7 @@ func fitsONNX(bytes int64) error {
 
 // onnxGraph is a GraphProto that grows.
 type onnxGraph struct {
+	input            string // the name of the rows, after their centers are subtracted
 	nodes, constants message
 	gelu             bool // there are its constants
 }
@@ -157,7 +162,7 @@ func (g *onnxGraph) embed(fields []batch.Field, columns int64) string {
 		rows, tables = append(rows, fmt.Sprintf("x.%d", i)), append(tables, fmt.Sprintf("embeddings.%d", i))
 	}
 	g.integers("sizes", sizes)
-	g.several("Split", "fields", rows, attribute{"axis", 1}, "x", "sizes")
+	g.several("Split", "fields", rows, attribute{"axis", 1}, g.input, "sizes")
 	g.several("Split", "tables", tables, attribute{"axis", 0}, "embeddings", "sizes")
 	for i, f := range fields {
 		if f.Number {
@@ -172,7 +177,7 @@ func (g *onnxGraph) embed(fields []batch.Field, columns int64) string {
 // linear adds the wide part.
 func (g *onnxGraph) linear(columns int64, outputs int) string {
 	g.integers("column", []int64{columns, int64(outputs)})
-	return g.node("MatMul", "linear", attribute{}, "x", g.node("Reshape", "weights", attribute{}, "wide", "column"))
+	return g.node("MatMul", "linear", attribute{}, g.input, g.node("Reshape", "weights", attribute{}, "wide", "column"))
 }
 
 // pairs adds what a factorization machine has: half of the sum of (x·E)² - x²·E².
@@ -183,8 +188,8 @@ func (g *onnxGraph) pairs(dim int) string {
 	}
 	g.constant("halves", []int64{int64(dim), 1}, halves)
 	of := func(op, name string, inputs ...string) string { return g.node(op, name, attribute{}, inputs...) }
-	sums := of("MatMul", "sums", "x", "embeddings")
-	own := of("MatMul", "own", of("Mul", "x squared", "x", "x"), of("Mul", "embeddings squared", "embeddings", "embeddings"))
+	sums := of("MatMul", "sums", g.input, "embeddings")
+	own := of("MatMul", "own", of("Mul", "x squared", g.input, g.input), of("Mul", "embeddings squared", "embeddings", "embeddings"))
 	return of("MatMul", "pairs", of("Sub", "others", of("Mul", "sums squared", sums, sums), own), "halves")
 }
 

@@ -8,8 +8,11 @@ import (
 	"parley/internal/artifact"
 )
 
-// safetensors writes the parameters as the model has them.
+// safetensors writes the parameters as the model has them, and its centers if it has any.
 func safetensors(w io.Writer, m *artifact.Model) error {
+	if len(m.Centers) > 0 {
+		return m.WriteWithCenters(w)
+	}
 	f, err := os.Open(filepath.Join(m.Dir(), artifact.ParamsFile))
 	if err != nil {
 		return err

@@ -43,7 +43,15 @@ func table(w io.Writer, m *artifact.Model) error {
 		}
 		return out.Write(record)
 	}
-	if err := row("bias", l.Bias); err != nil {
+	bits := 32
+	if len(m.Centers) > 0 { // the bias has to cancel large products
+		bits = 64
+	}
+	record[0] = "bias"
+	for k, bias := range l.Bias {
+		record[1+k] = strconv.FormatFloat(bias, 'g', -1, bits)
+	}
+	if err := out.Write(record); err != nil {
 		return err
 	}
 	err = l.Each(func(column int64, weights []float32) error { return row(m.FeatureName(names, column), weights) })

@@ -1,13 +1,76 @@
 package artifact
 
-import "parley/internal/scaling"
+import (
+	"io"
+	"slices"
+
+	"parley/internal/scaling"
+)
 
 // Centers returns those of the earlier model, by the columns of the new one.
 func (b *Beginning) Centers() (centers []scaling.Center) {
 	for _, c := range b.model.Centers {
-		if column := int64(c.Column) - b.shift; 0 <= column && column < b.layout.Columns {
+		column := int64(c.Column) - b.shift
+		if b.sources != nil {
+			column = int64(slices.Index(b.sources, int32(c.Column)))
+		}
+		if 0 <= column && column < b.layout.Columns {
 			centers = append(centers, scaling.Center{Column: uint32(column), Value: c.Value})
 		}
 	}
 	return centers
+}
+
+// DenseCenters returns a center for each column, or nil if the model has none.
+func (m *Model) DenseCenters() []float32 {
+	if len(m.Centers) == 0 {
+		return nil
+	}
+	dense := make([]float32, m.Columns)
+	for _, c := range m.Centers {
+		dense[c.Column] = float32(c.Value)
+	}
+	return dense
+}
+
+// foldCenters moves a model's centers into the biases, which float64 can hold.
+func (l *Linear) foldCenters(centers []scaling.Center) error {
+	var weight [1]float32
+	for k := range l.Bias {
+		for _, c := range centers {
+			if err := l.params.ReadFloat32(weight[:], "weights", int64(k)*l.columns+int64(c.Column)); err != nil {
+				return err
+			}
+			l.Bias[k] -= float64(float64(weight[0]) * c.Value)
+		}
+	}
+	return nil
+}
+
+// WriteWithCenters writes the parameter file with one more tensor, centers [columns].
+func (m *Model) WriteWithCenters(dst io.Writer) error {
+	params, err := m.Params()
+	if err != nil {
+		return err
+	}
+	defer params.Close()
+	tensors := append(slices.Clone(m.Tensors), Tensor{Name: "centers", DType: Float32, Shape: []int64{m.Columns}})
+	slices.SortFunc(tensors, compareTensors)
+	w, err := NewWriter(dst, tensors)
+	if err != nil {
+		return err
+	}
+	for _, t := range tensors {
+		values := m.DenseCenters()
+		if t.Name != "centers" {
+			if values, err = params.Float32(t.Name); err != nil {
+				return err
+			}
+		}
+		if err := w.Float32(values); err != nil {
+			return err
+		}
+	}
+	_, err = w.Close()
+	return err
 }

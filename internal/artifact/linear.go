@@ -6,14 +6,15 @@ import (
 	"slices"
 	"strconv"
 
+	"parley/internal/linalg"
 	"parley/internal/param"
 )
 
 // Linear is the open parameter file of a model of weights and a bias alone. It has
 // one output, or as many as there are classes. One goroutine uses it at a time.
 type Linear struct {
-	// Bias has an element for each output.
-	Bias    []float32
+	// Bias has an element for each output. It is for raw rows: the model's centers are folded in.
+	Bias    []float64
 	params  *TensorFile
 	columns int64
 }
@@ -44,11 +45,15 @@ func (m *Model) Linear() (*Linear, error) {
 		return nil, err
 	}
 	bias, err := params.Float32("bias")
+	l := &Linear{Bias: linalg.Doubles(bias), params: params, columns: m.Columns}
+	if err == nil {
+		err = l.foldCenters(m.Centers)
+	}
 	if err != nil {
 		params.Close()
 		return nil, err
 	}
-	return &Linear{Bias: bias, params: params, columns: m.Columns}, nil
+	return l, nil
 }
 
 // Close closes the parameter file.

@@ -42,7 +42,7 @@ func Heaviest(m *artifact.Model, top int) ([]Output, error) {
 	defer l.Close()
 	outputs := make([]Output, len(l.Bias))
 	for k, bias := range l.Bias {
-		outputs[k] = Output{Bias: bias, Positive: []Weight{}, Negative: []Weight{}}
+		outputs[k] = Output{Bias: float32(bias), Positive: []Weight{}, Negative: []Weight{}}
 		if len(l.Bias) > 1 {
 			outputs[k].Class = m.Class(k, len(l.Bias))
 		}

@@ -8,7 +8,7 @@ func (t *Transform) RawNumbers() (columns []uint32) {
 		switch f := &t.recipe.Features[i]; {
 		case f.Kind != numeric || f.Standardize:
 		case t.recipe.HashBits > 0:
-			columns = append(columns, murmur3.StringSum32(f.name())&(1<<t.recipe.HashBits-1))
+			columns = append(columns, t.hashedNumber(f))
 		default:
 			columns = append(columns, t.blocks[i].base)
 		}
@@ -25,4 +25,23 @@ func (t *Transform) OneHot(visit func(first, end uint32)) {
 			visit(b.base, b.base+n)
 		}
 	}
+}
+
+func (t *Transform) hashedNumber(f *feature) uint32 {
+	return murmur3.StringSum32(f.name()) & (1<<t.recipe.HashBits - 1)
+}
+
+// FeatureAt returns the name of the feature that a column belongs to, or "" if that is not known.
+func (t *Transform) FeatureAt(column uint32) string {
+	for i := range t.blocks {
+		b, f := &t.blocks[i], &t.recipe.Features[i]
+		if hashed := t.recipe.HashBits > 0; hashed && f.Kind == numeric && t.hashedNumber(f) == column ||
+			!hashed && b.base <= column && int64(column-b.base) < b.width(f) {
+			return f.name()
+		}
+	}
+	if names := t.Names(); int(column) < len(names) {
+		return names[column]
+	}
+	return ""
 }

@@ -29,7 +29,7 @@ var order = [][]string{
 	{"internal/scaling"},
 	{"internal/linalg/gemm", "internal/metric", "internal/permit", "internal/plan", "internal/text", "internal/duplex"},
 	{"internal/feature", "internal/rpc"},
-	{"internal/artifact", "internal/finding", "internal/choice"},
+	{"internal/artifact", "internal/finding", "internal/choice", "internal/selfcheck"},
 	{"internal/comparison", "internal/explain"},
 
 	// The wings: parameters, models, data, and the one who says what happens next.

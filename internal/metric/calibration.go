@@ -14,7 +14,7 @@ type Bin struct {
 }
 
 // calibrate counts rows by the probability of their margin, a log-odds.
-func (s *Summary) calibrate(margins []float64, positive []bool) {
+func (s *Summary) calibrate(margins []float64, positive []bool, weights []float32) {
 	part := make([]Bin, Bins)
 	for i, m := range margins {
 		p := linalg.Sigmoid(m)
@@ -23,7 +23,9 @@ func (s *Summary) calibrate(margins []float64, positive []bool) {
 		b.Sum += p
 		if positive[i] {
 			b.Positives++
+			p--
 		}
+		s.Excess += weigh(p, weights, i)
 	}
 	s.mergeBins(part)
 }

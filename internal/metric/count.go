@@ -23,6 +23,7 @@ func (s *Summary) AddCounts(margins, means []float64, labels, weights, exposure 
 		part.Loss += weigh(mean-float64(y*margins[i]), weights, i)
 		part.Deviance += weigh(2*(e+labelTerm(y, margins[i])), weights, i)
 		part.AbsoluteError += weigh(max(e, -e), weights, i)
+		part.Excess += weigh(e, weights, i)
 		part.Exposure += weigh(share, weights, i)
 		part.Counted += weigh(y, weights, i)
 		part.CountedLog += weigh(labelTerm(y, linalg.Log(share)), weights, i)
@@ -30,11 +31,11 @@ func (s *Summary) AddCounts(margins, means []float64, labels, weights, exposure 
 	s.add(&part)
 }
 
-// constantDeviance returns what Deviance would be if each row was predicted the mean
+// NullDeviance returns what Deviance would be if each row was predicted the mean
 // rate of them all: with r = Σ label / Σ exposure, 2 · Σ label·ln(label/exposure/r),
 // as Σ (r·exposure - label) is 0. It is 0 where all rates are equal: what the
 // difference of the two terms has of them then is their rounding.
-func (s *Summary) constantDeviance() float64 {
+func (s *Summary) NullDeviance() float64 {
 	const rounding = 1e-13
 	mean := labelTerm(s.Counted, linalg.Log(s.Exposure))
 	half := s.CountedLog - mean

@@ -37,6 +37,8 @@ type Summary struct {
 	Unknown int64   `json:"unknown"` // nonzeros in columns that the model does not have
 	Weight  float64 `json:"weight"`  // sum of the rows' weights
 	Loss    float64 `json:"loss"`    // sum of the objective's row losses, each times its weight
+	// Excess is the weighted sum of the predicted means less the labels, which are 0 and 1 for two classes.
+	Excess float64 `json:"excess,omitempty"`
 
 	// Classification and Separation.
 	TruePositive  int64     `json:"true_positive,omitempty"` // at the threshold 0.5: margin above 0
@@ -65,7 +67,8 @@ type Summary struct {
 	// lose; it differs from Loss where the objective is not of these.
 	Deviance float64 `json:"deviance,omitempty"`
 	Exposure float64 `json:"exposure,omitempty"`
-	// And sums of the labels y and of y·ln(y/exposure).
+	// And sums of the labels y and of y·ln(y/exposure). For two classes, Counted is the weight of
+	// the positive rows.
 	Counted    float64 `json:"counted,omitempty"`
 	CountedLog float64 `json:"counted_log,omitempty"`
 }
@@ -91,7 +94,7 @@ func NewSummary(total int64) *Summary {
 func (s *Summary) AddClassified(margins, losses []float64, positive []bool, weights []float32) {
 	s.become(Classification)
 	s.separate(margins, losses, positive, weights)
-	s.calibrate(margins, positive)
+	s.calibrate(margins, positive, weights)
 }
 
 // AddSeparated is AddClassified for margins that are no log-odds, and have no
@@ -104,7 +107,9 @@ func (s *Summary) AddSeparated(margins, losses []float64, positive []bool, weigh
 func (s *Summary) separate(margins, losses []float64, positive []bool, weights []float32) {
 	for i, m := range margins {
 		s.Loss += weigh(losses[i], weights, i)
-		s.count(m > 0, positive[i])
+		if s.count(m > 0, positive[i]); positive[i] {
+			s.Counted += weigh(1, weights, i)
+		}
 	}
 	s.Rows += int64(len(margins))
 	s.Weight += sumOf(weights, len(margins))
@@ -135,6 +140,7 @@ func (s *Summary) AddMeans(means []float64, labels, weights []float32) {
 		e := mean - float64(labels[i])
 		part.SquaredError += weigh(float64(e*e), weights, i)
 		part.AbsoluteError += weigh(max(e, -e), weights, i)
+		part.Excess += weigh(e, weights, i)
 		part.Mean += weigh(float64(labels[i]), weights, i)
 	}
 	if part.Weight > 0 {
@@ -230,6 +236,7 @@ func (s *Summary) add(o *Summary) {
 	s.Weight += o.Weight
 	s.Unknown += o.Unknown
 	s.Loss += o.Loss
+	s.Excess += o.Excess
 	s.SquaredError += o.SquaredError
 	s.AbsoluteError += o.AbsoluteError
 	s.Deviance += o.Deviance
@@ -293,7 +300,7 @@ func (s *Summary) Metrics() map[string]float64 {
 	case Projection:
 		put("explained", s.M2-s.SquaredError, s.M2)
 	case Counts:
-		null := s.constantDeviance()
+		null := s.NullDeviance()
 		put("poisson_deviance", s.Deviance, s.Exposure)
 		put("d2", null-s.Deviance, null)
 		put("mae", s.AbsoluteError, s.Weight)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/param"
+	"parley/internal/scaling"
 )
 
 // Set names the rows that an evaluation is about.
@@ -71,6 +72,12 @@ func (p *Plan) Measured(u Unit, m *Manifest) []Shard {
 		some = append(some, few[draw.below(len(few))])
 	}
 	return some
+}
+
+// Sampled is the result of the unit SetSample.
+type Sampled struct {
+	Statistics *scaling.Statistics
+	Warnings   []param.Warning
 }
 
 // SampleOrder returns the data shards in the order in which they join a sample: at random, so that

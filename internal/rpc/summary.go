@@ -8,7 +8,7 @@ import (
 
 // Summary packs the statistics of an evaluation into a message.
 func Summary(s *metric.Summary) *parleyv1.Summary {
-	m := &parleyv1.Summary{Kind: string(s.Kind), Bits: int32(s.Bits), Rows: s.Rows, Unknown: s.Unknown, Loss: s.Loss, Weight: s.Weight,
+	m := &parleyv1.Summary{Kind: string(s.Kind), Bits: int32(s.Bits), Rows: s.Rows, Unknown: s.Unknown, Excess: s.Excess, Loss: s.Loss, Weight: s.Weight,
 		TruePositive: s.TruePositive, FalsePositive: s.FalsePositive, TrueNegative: s.TrueNegative, FalseNegative: s.FalseNegative,
 		Positives: s.Scores.Positives, Negatives: s.Scores.Negatives,
 		Mean: s.Mean, M2: s.M2, SquaredError: s.SquaredError, AbsoluteError: s.AbsoluteError, Deviance: s.Deviance, Exposure: s.Exposure, Counted: s.Counted, CountedLog: s.CountedLog, Confusion: s.Confusion}
@@ -34,7 +34,7 @@ func FromSummary(m *parleyv1.Summary) (*metric.Summary, error) {
 	if len(m.GetBinPositives()) != bins || len(m.GetBinSums()) != bins {
 		return nil, param.Errorf(param.Invalid, "summary: %d bins with %d and %d sums", bins, len(m.GetBinPositives()), len(m.GetBinSums()))
 	}
-	s := &metric.Summary{Kind: metric.Kind(m.GetKind()), Bits: int(m.GetBits()), Rows: m.GetRows(), Unknown: m.GetUnknown(), Loss: m.GetLoss(), Weight: m.GetWeight(),
+	s := &metric.Summary{Kind: metric.Kind(m.GetKind()), Bits: int(m.GetBits()), Rows: m.GetRows(), Unknown: m.GetUnknown(), Excess: m.GetExcess(), Loss: m.GetLoss(), Weight: m.GetWeight(),
 		TruePositive: m.GetTruePositive(), FalsePositive: m.GetFalsePositive(), TrueNegative: m.GetTrueNegative(), FalseNegative: m.GetFalseNegative(),
 		Mean: m.GetMean(), M2: m.GetM2(), SquaredError: m.GetSquaredError(), AbsoluteError: m.GetAbsoluteError(), Deviance: m.GetDeviance(), Exposure: m.GetExposure(), Counted: m.GetCounted(), CountedLog: m.GetCountedLog(), Confusion: m.GetConfusion()}
 	for i, rows := range m.GetBinRows() {

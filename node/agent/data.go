@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"runtime"
 	"sync"
@@ -18,7 +17,6 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rpc"
-	"parley/internal/scaling"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -192,11 +190,12 @@ func (w *work) fitUnits(m *parleyv1.Fit) error {
 	if err := w.open(j); err != nil {
 		return err
 	}
-	if _, err := use(w.train, m.GetTrain()); err != nil {
+	train, err := use(w.train, m.GetTrain())
+	if err != nil {
 		return err
 	}
 	if units := m.GetUnits(); len(units) == 1 && plan.Set(units[0].GetSet()) == plan.SetSample {
-		return w.sample(j, units[0])
+		return w.sample(j, train, units[0])
 	}
 	if w.test != nil {
 		if _, err := use(w.test, m.GetTest()); err != nil {
@@ -225,17 +224,6 @@ func (w *work) fitUnit(ctx context.Context, u *parleyv1.Unit, limit int64) error
 		return fmt.Errorf("data.%s: %w", u.GetSet(), err)
 	}
 	w.fitted(u, part, nil)
-	return nil
-}
-
-// sample tells the statistics of the training data.
-func (w *work) sample(j *job.Job, u *parleyv1.Unit) error {
-	sample, err := w.train.Sample(w.ctx, &j.Data)
-	if err != nil {
-		return fmt.Errorf("data.train: %w", err)
-	}
-	stats, err := json.Marshal(scaling.Measure(sample))
-	w.tell(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: &parleyv1.Fitted{Job: string(w.id), Unit: u, Fit: stats, Bad: rpc.Pack([]plan.BadRow{}), Fault: rpc.Fault(err)}}})
 	return nil
 }
 

@@ -1,0 +1,232 @@
+package selfcheck
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"parley/internal/batch"
+	"parley/internal/kind"
+	"parley/internal/param"
+	"parley/internal/scaling"
+)
+
+const (
+	// A feature leaks the label if it alone leaves less than this share of the null model's error.
+	leakError = 0.01
+	// leakRows is how many rows with another label than most it takes to tell.
+	leakRows = 20
+	// maxClasses bounds the classes that leakage is looked for with, and maxNamed the features that
+	// a warning names.
+	maxClasses, maxNamed = 256, 5
+)
+
+// OfSample returns the warnings that a sample of the training rows calls for. name returns what the
+// feature of a column is called.
+func OfSample(sample *scaling.Sample, stats *scaling.Statistics, labels kind.Labels, name func(column uint32) string) (all []param.Warning) {
+	if stats == nil {
+		return nil
+	}
+	if len(stats.Imprecise) > 0 {
+		all = append(all, param.Warningf("feature_precision", "the values of %s vary too little for their size: 32-bit floats have 7 digits, so differences are lost; subtract a constant from them",
+			listed(stats.Imprecise, name)))
+	}
+	if leaks := leaking(sample, labels); len(leaks) > 0 {
+		all = append(all, param.Warningf("leakage", "%s alone predicts the label almost perfectly, which suggests leakage: leave it out if it is not known at prediction time", listed(leaks, name)))
+	}
+	return all
+}
+
+func listed(columns []uint32, name func(uint32) string) string {
+	var names []string
+	for _, c := range columns[:min(len(columns), maxNamed)] {
+		names = append(names, name(c))
+	}
+	if names = slices.Compact(names); len(columns) > maxNamed {
+		names = append(names, fmt.Sprintf("%d more", len(columns)-maxNamed))
+	}
+	return strings.Join(names, ", ")
+}
+
+// target is the labels of a sample's rows, and the error of the best constant prediction.
+type target struct {
+	values, weights []float64 // numbers less their mean, or the numbers of classes
+	classes         int       // 0 for numbers
+	all             cell
+	others          int // rows with another label than most
+}
+
+// cell sums up the labels of some rows: by class, or their weight, sum and squares.
+type cell []float64
+
+func (t *target) newCell() cell { return make(cell, max(3, t.classes)) }
+
+func (t *target) add(c cell, row uint32, sign float64) {
+	w, y := sign*t.weights[row], t.values[row]
+	if t.classes > 0 {
+		c[int(y)] += w
+		return
+	}
+	c[0], c[1], c[2] = c[0]+w, c[1]+w*y, c[2]+w*y*y
+}
+
+// error returns that of the best constant for a cell's rows: wrong classes, or squared errors.
+func (t *target) error(c cell) (sum float64) {
+	if t.classes == 0 {
+		return c[2] - c[1]*c[1]/max(c[0], math.SmallestNonzeroFloat64)
+	}
+	for _, w := range c {
+		sum += w
+	}
+	return sum - slices.Max(c)
+}
+
+func newTarget(s *scaling.Sample, labels kind.Labels) *target {
+	t, counts := &target{}, map[float32]int{}
+	if labels == kind.TwoClasses || labels == kind.Classes {
+		t.classes = len(s.Labels)
+	}
+	t.all = t.newCell()
+	most := 0
+	for i, label := range s.Rows.Labels {
+		y := float64(label) - float64(s.Rows.Labels[0])
+		if t.classes > 0 {
+			k, _ := slices.BinarySearch(s.Labels, label)
+			y = float64(min(k, t.classes-1))
+		}
+		t.values, t.weights = append(t.values, y), append(t.weights, batch.Weight(s.Rows.Weights, i))
+		t.add(t.all, uint32(i), 1)
+		counts[label]++
+		most = max(most, counts[label])
+	}
+	t.others = len(t.values) - most
+	return t
+}
+
+// leaking returns a column of each feature that alone predicts the label almost perfectly. With a
+// single feature there is nothing else to predict it from, so that one is no suspect.
+func leaking(s *scaling.Sample, labels kind.Labels) (leaks []uint32) {
+	t := newTarget(s, labels)
+	if t.others < leakRows || t.classes > maxClasses || len(s.Rows.Values) <= s.Rows.Rows() {
+		return nil
+	}
+	places, rows := batch.NewPlaces(s.Columns), *s.Rows
+	places.Mark(rows.Columns)
+	used := places.Number()
+	rows.Columns = places.Of(nil, rows.Columns)
+	offsets, index, values := rows.Transposed(len(used) + 1)
+	bound, categories := leakError*t.error(t.all), s.Categories
+	for at := 0; at < len(used); at++ {
+		for len(categories) > 0 && categories[0].End <= used[at] {
+			categories = categories[1:]
+		}
+		first, left := at, math.Inf(1)
+		if lo, hi := offsets[at], offsets[at+1]; len(categories) > 0 && categories[0].First <= used[at] {
+			end, _ := slices.BinarySearch(used, categories[0].End)
+			left, at = t.byCategory(offsets[at:end+1], index), end-1
+		} else if int(hi-lo) >= min(t.others, len(t.values)-t.others)/2 {
+			left = t.byNumber(index[lo:hi], values[lo:hi])
+		}
+		if left <= bound {
+			leaks = append(leaks, used[first])
+		}
+	}
+	return leaks
+}
+
+// byCategory returns the error that is left with a constant for each category. Those of a single
+// row, such as ids, prove nothing, and count as the null model.
+func (t *target) byCategory(offsets, index []uint32) (left float64) {
+	c, singles := t.newCell(), 0
+	for i := range len(offsets) - 1 {
+		clear(c)
+		for _, row := range index[offsets[i]:offsets[i+1]] {
+			t.add(c, row, 1)
+		}
+		if left += t.error(c); offsets[i+1]-offsets[i] == 1 {
+			singles++
+		}
+	}
+	return left + t.error(t.all)*float64(singles)/float64(len(t.values))
+}
+
+// byNumber returns the error that is left with a line through a column's values, or for classes
+// with an interval for each.
+func (t *target) byNumber(index []uint32, values []float32) float64 {
+	if t.classes > 0 {
+		return t.byIntervals(index, values)
+	}
+	first := 0.0 // large offsets would cost digits
+	if len(index) == len(t.values) {
+		first = float64(values[0])
+	}
+	var sum, squares, products float64
+	for i, row := range index {
+		x, w := float64(values[i])-first, t.weights[row]
+		sum, squares, products = sum+w*x, squares+w*x*x, products+w*x*t.values[row]
+	}
+	variance, covariance := squares-sum*sum/t.all[0], products-sum*t.all[1]/t.all[0]
+	if !(variance > 0) {
+		return math.Inf(1)
+	}
+	return t.error(t.all) - covariance*covariance/variance
+}
+
+// byIntervals returns the weight of the rows that are nearer to the mean of another class than to
+// that of their own.
+func (t *target) byIntervals(index []uint32, values []float32) (wrong float64) {
+	means, zeros := make([]float64, t.classes), slices.Clone(t.all)
+	for i, row := range index {
+		means[int(t.values[row])] += t.weights[row] * float64(values[i])
+		t.add(zeros, row, -1)
+	}
+	var order []int
+	for k := range means {
+		if t.all[k] > 0 {
+			means[k], order = means[k]/t.all[k], append(order, k)
+		}
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(means[a], means[b]) })
+	low, high := make([]float64, t.classes), make([]float64, t.classes)
+	for i, k := range order {
+		if low[k], high[k] = math.Inf(-1), math.Inf(1); i > 0 {
+			low[k] = (means[k] + means[order[i-1]]) / 2
+			high[order[i-1]] = low[k]
+		}
+	}
+	count := func(k int, x, weight float64) {
+		if !(low[k] < x && x < high[k]) {
+			wrong += weight
+		}
+	}
+	for i, row := range index {
+		count(int(t.values[row]), float64(values[i]), t.weights[row])
+	}
+	for _, k := range order {
+		count(k, 0, zeros[k])
+	}
+	if t.classes == 2 && len(order) == 2 && wrong <= t.error(t.all)/2 {
+		return t.byThreshold(index, values, zeros)
+	}
+	return wrong
+}
+
+// byThreshold returns the least error of any threshold on a column. zeros are the rows without a value.
+func (t *target) byThreshold(index []uint32, values []float32, zeros cell) float64 {
+	type point struct{ x, first, second float64 }
+	points := []point{{0, zeros[0], zeros[1]}}
+	for i, row := range index {
+		w, y := t.weights[row], t.values[row]
+		points = append(points, point{float64(values[i]), w * (1 - y), w * y})
+	}
+	slices.SortStableFunc(points, func(a, b point) int { return cmp.Compare(a.x, b.x) })
+	least, first, second := math.Inf(1), 0.0, 0.0
+	for i, p := range points[:len(points)-1] {
+		if first, second = first+p.first, second+p.second; p.x < points[i+1].x {
+			least = min(least, min(first, second)+min(t.all[0]-first, t.all[1]-second))
+		}
+	}
+	return least
+}

@@ -1,0 +1,181 @@
+// Package selfcheck looks at a job's own result, and warns where the model may not be what was
+// meant. docs/warnings.md lists the codes.
+//
+// A trainer calls OfSample before training, for what the rows alone show. The coordinator calls
+// OfResult after the last evaluation. All functions are pure.
+package selfcheck
+
+import (
+	"fmt"
+	"math"
+
+	"parley/internal/job"
+	"parley/internal/metric"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// Result is what is known of a job after its last evaluation.
+type Result struct {
+	Plan      *plan.Plan
+	Summaries map[plan.Set]*metric.Summary
+	// Losses are the mean training losses of the model's epochs, as they were logged.
+	Losses []float64
+	// Exhausted says that a method that ends by itself has used all of run.epochs.
+	Exhausted bool
+	// Fixed says that the number of epochs was not chosen by early stopping.
+	Fixed bool
+}
+
+const (
+	// farMean is the share of the mean label, or of a numeric label's deviation, by which the mean
+	// prediction may be off.
+	farMean = 0.05
+	// aboveNull is the share of the null model's loss by which a loss must exceed it to count.
+	aboveNull = 0.01
+	// A loss that moves by these shares of the gain over the null model is worth a warning.
+	stillFalling, worseSaved = 0.05, 0.1
+)
+
+// OfResult returns the warnings about a trained model.
+func OfResult(r *Result) (all []param.Warning) {
+	train := r.Summaries[plan.SetTrain]
+	if train == nil || train.Kind == metric.Projection {
+		return nil
+	}
+	for _, check := range []func(*Result, *metric.Summary) *param.Warning{notConverged, constantLabel, worseThanNull, miscalibrated, savedWorse, unknownFeatures} {
+		if w := check(r, train); w != nil {
+			all = append(all, *w)
+		}
+	}
+	return all
+}
+
+func warning(code, format string, args ...any) *param.Warning {
+	w := param.Warningf(code, format, args...)
+	return &w
+}
+
+func notConverged(r *Result, train *metric.Summary) *param.Warning {
+	j, n := r.Plan.Job, len(r.Losses)
+	switch {
+	case r.Exhausted && j.Samples():
+		return warning("not_converged", "%s has used all of its %d epochs before it was done: set optimizer.kind to %[1]s and raise run.epochs", j.Optimizer.Kind, j.Run.Epochs)
+	case r.Exhausted:
+		return warning("not_converged", "%s has used all of its %d epochs, and may be short of run.tolerance %v: set run.tolerance and raise run.epochs", j.Optimizer.Kind, j.Run.Epochs, j.Run.Tolerance)
+	case j.Together() || !r.Fixed || n < 3: // the first epoch's loss is mostly that of the start
+		return nil
+	}
+	null, ok := nullOf(r.Plan, plan.SetTrain, train)
+	fall := r.Losses[n-2] - r.Losses[n-1]
+	if !ok || !(fall > stillFalling*null.gain() && fall > aboveNull*null.loss) || overfits(r, train, fall) {
+		return nil
+	}
+	return warning("not_converged", "the training loss was still falling in the last epoch, from %.4g to %.4g, so the model has not converged: raise run.epochs, or leave it out", r.Losses[n-2], r.Losses[n-1])
+}
+
+// overfits reports whether other rows have a loss that exceeds the training loss by more than a gap.
+func overfits(r *Result, train *metric.Summary, gap float64) bool {
+	for _, s := range r.Summaries {
+		if s.MeanLoss()-train.MeanLoss() > gap {
+			return true
+		}
+	}
+	return false
+}
+
+func constantLabel(_ *Result, train *metric.Summary) *param.Warning {
+	if train.Kind != metric.Regression || train.M2 > 0 {
+		return nil
+	}
+	return warning("constant_label", "all labels of the training data are the same number: there was nothing to learn but that")
+}
+
+// worseThanNull tells of the first set of rows on which a constant prediction does better.
+func worseThanNull(r *Result, _ *metric.Summary) *param.Warning {
+	for _, set := range []plan.Set{plan.SetTrain, plan.SetHoldout, plan.SetTest} {
+		s := r.Summaries[set]
+		if s == nil {
+			continue
+		}
+		null, ok := nullOf(r.Plan, set, s)
+		if !ok || !(-null.gain() > max(aboveNull*null.loss, null.noise)) {
+			continue
+		}
+		name, advice := map[plan.Set]string{plan.SetTrain: "training"}[set], trainingAdvice(r.Plan.Job)
+		if name == "" {
+			name, advice = string(set), "the model overfits, or these rows differ from the training rows; "+overfitAdvice(r.Plan.Job)
+		}
+		return warning("worse_than_null", "the %s %s is %.4g, worse than the null model, a constant prediction, which has %.4g: %s", name, null.metric, null.model*null.shown, null.loss*null.shown, advice)
+	}
+	return nil
+}
+
+// trainingAdvice says what may help a model that does not fit its own training rows.
+func trainingAdvice(j *job.Job) string {
+	switch {
+	case j.Model.RawPenalty && j.FullBatch():
+		return "lower model.l2 or model.l1, or leave them out"
+	case j.FullBatch():
+		return "look for extreme values with parley data profile"
+	case j.Model.RawPenalty:
+		return "lower optimizer.rate or raise run.epochs; with a penalty in the job, features and label are not scaled internally, so scale them or leave model.l2 out"
+	}
+	return "lower optimizer.rate or raise run.epochs"
+}
+
+func overfitAdvice(j *job.Job) string {
+	switch {
+	case j.Samples():
+		return "compare them with parley data profile"
+	case j.FullBatch():
+		return "compare them with parley data profile, or set a larger model.l2"
+	}
+	return "compare them with parley data profile, set a larger model.l2, or fewer run.epochs"
+}
+
+// miscalibrated compares the mean prediction with the mean label, where the loss makes them equal.
+func miscalibrated(r *Result, s *metric.Summary) *param.Warning {
+	m := &r.Plan.Job.Model
+	label := s.Counted / s.Weight
+	var unit float64
+	switch s.Kind {
+	case metric.Regression:
+		label, unit = s.Mean, math.Sqrt(s.M2/s.Weight)
+	case metric.Classification:
+		unit = min(label, 1-label)
+	case metric.Counts:
+		unit = label
+	}
+	if off := s.Excess / s.Weight; m.ClassWeight == "" && !m.PenalizeBias && unit > 0 && math.Abs(off) > farMean*unit {
+		return warning("mean_prediction", "the mean prediction on the training rows is %.6g, and the mean label is %.6g, so predictions are biased: %s", label+off, label, trainingAdvice(r.Plan.Job))
+	}
+	return nil
+}
+
+func savedWorse(r *Result, train *metric.Summary) *param.Warning {
+	null, ok := nullOf(r.Plan, plan.SetTrain, train)
+	if !ok || len(r.Losses) == 0 || r.Plan.Job.Legacy() && r.Plan.Job.Data.Weight != nil { // whose logged losses are not means
+		return nil
+	}
+	last := r.Losses[len(r.Losses)-1]
+	rise := train.MeanLoss() - last
+	if !(rise > worseSaved*(null.gain()+rise) && rise > 2*worseSaved*null.model && rise > aboveNull*null.loss) {
+		return nil
+	}
+	return warning("saved_model_worse", "the saved model has the training loss %.4g, worse than the %.4g of the last epoch: %s", train.MeanLoss(), last, savedAdvice(r.Plan.Job))
+}
+
+func savedAdvice(j *job.Job) string {
+	if j.FullBatch() {
+		return "try another optimizer.kind"
+	}
+	return fmt.Sprintf("the last updates were too large; lower optimizer.rate from %g", j.Optimizer.Rate)
+}
+
+func unknownFeatures(r *Result, _ *metric.Summary) *param.Warning {
+	if s := r.Summaries[plan.SetTest]; s != nil && s.Unknown > 0 {
+		return warning("unknown_features", "%d values of the test data are in columns that the training data lacks: they were ignored", s.Unknown)
+	}
+	return nil
+}

@@ -1,0 +1,28 @@
+package agent
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"parley/internal/choice"
+	"parley/internal/job"
+	"parley/internal/plan"
+	"parley/internal/rpc"
+	"parley/internal/scaling"
+	"parley/internal/selfcheck"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// sample tells the statistics of the training data, and what is suspicious in it.
+func (w *work) sample(j *job.Job, train *plan.Manifest, u *parleyv1.Unit) error {
+	sample, err := w.train.Sample(w.ctx, &j.Data)
+	if err != nil {
+		return fmt.Errorf("data.train: %w", err)
+	}
+	found := plan.Sampled{Statistics: scaling.Measure(sample)}
+	shaped, _ := choice.Shape(j, train)
+	found.Warnings = selfcheck.OfSample(sample, found.Statistics, shaped.Model.RowLoss().Labels, w.train.FeatureName)
+	text, err := json.Marshal(found)
+	w.tell(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: &parleyv1.Fitted{Job: string(w.id), Unit: u, Fit: text, Bad: rpc.Pack(nil), Fault: rpc.Fault(err)}}})
+	return nil
+}
