@@ -169,7 +169,7 @@ func (r *ranges) tellEpochs(rounds param.Round) {
 		case r.job.Model.FindsTopics():
 			of, name = "largest residual", "residual"
 		case r.job.FullBatch():
-			of, name = "loss at the point tried", "loss"
+			of, name = "training loss", "loss"
 		}
 		r.epochs++
 		r.note(Event{Kind: "epoch", Routine: true, Epoch: r.epochs, Round: rounds * param.Round(r.epochs),

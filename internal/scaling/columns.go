@@ -27,11 +27,13 @@ func (s *Statistics) measureColumns(sample *Sample) {
 	if !sample.Raw && len(sample.Numbers) == 0 {
 		return
 	}
-	if length := documentLength(sample.Rows, s); sample.Raw && length > 0 {
-		s.Rest, s.Documents = length, true
-		return
-	}
 	all, total := columnMoments(sample.Rows, places, len(used))
+	if sample.Raw && s.Nonzeros >= 4 && s.Nonzeros <= 0.1*float64(s.Used) && mostlySparse(all, total) {
+		if length := documentLength(sample.Rows); length > 0 {
+			s.Rest, s.Documents = length, true
+			return
+		}
+	}
 	if sample.Raw {
 		s.Rest = typicalScale(all, total)
 	}
@@ -104,27 +106,39 @@ func (s *Statistics) standardization(column uint32, m *moments, total float64) C
 	return c
 }
 
-// documentLength returns the L2 norm of the rows if they look like normalized documents: very
-// sparse, with different values, and all of the same norm. Otherwise it is 0. Scaling their columns
-// one by one would undo the idf.
-func documentLength(rows *batch.CSR, s *Statistics) float64 {
-	if s.Nonzeros < 4 || s.Nonzeros > 0.1*float64(s.Used) {
-		return 0
+// mostlySparse reports whether sparse columns make most of the rows' squared norms.
+func mostlySparse(all []moments, total float64) bool {
+	balance := 0.0
+	for i := range all {
+		if m := &all[i]; m.count > 0 {
+			size := m.rootMeanSquare()
+			balance += math.Copysign(float64(size*size)*m.weight, dense*total-m.weight)
+		}
 	}
+	return balance > 0
+}
+
+// documentLength returns the L2 norm of sparse rows that look like normalized documents: all have
+// the same norm, and unlike one-hot rows they have different values. Otherwise it is 0. Scaling
+// their columns one by one would undo the idf.
+func documentLength(rows *batch.CSR) float64 {
 	var lengths moments
-	repeats := 0
+	repeats, before := int64(0), 0.0
 	for i := range rows.Rows() {
-		values, squares := rows.Values[rows.Offsets[i]:rows.Offsets[i+1]], 0.0
-		for j, x := range values {
-			if squares += float64(float64(x) * float64(x)); j > 0 && x == values[j-1] {
-				repeats++
-			}
+		squares, largest := 0.0, 0.0
+		for _, x := range rows.Values[rows.Offsets[i]:rows.Offsets[i+1]] {
+			square := float64(float64(x) * float64(x))
+			squares, largest = squares+square, max(largest, square)
 		}
-		if squares > 0 {
-			lengths.add(math.Sqrt(squares), 1)
+		if squares == 0 {
+			continue
 		}
+		if lengths.add(math.Sqrt(squares), 1); largest == before {
+			repeats++
+		}
+		before = largest
 	}
-	if lengths.count == 0 || 2*repeats > len(rows.Values) {
+	if 4*repeats >= lengths.count {
 		return 0
 	}
 	mean, deviation := lengths.meanAndDeviation()
