@@ -1,10 +1,8 @@
 package coordinator
 
 import (
-	"cmp"
-	"slices"
-
 	"parley/internal/kind"
+	"parley/internal/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -43,19 +41,40 @@ func checkClasses(p *plan.Plan, test *plan.Manifest) error {
 	return nil
 }
 
-// checkTestLabels finds labels that the training data does not have: no model could
-// predict them.
+// checkTestLabels refuses test labels that are no classes.
 func checkTestLabels(train, test *plan.Manifest) error {
-	if test == nil {
-		return nil
-	}
-	if test.MoreLabels {
+	if test != nil && test.MoreLabels {
 		return param.Errorf(param.Invalid, "%s: the test data has more than %d distinct labels, the training data %d: correct the labels", test.Files[0].Path, param.FewLabels, len(train.Labels))
 	}
-	for _, l := range test.Labels {
-		if _, known := slices.BinarySearchFunc(train.Labels, l.Value, func(t plan.Label, v float32) int { return cmp.Compare(t.Value, v) }); !known {
-			return param.Errorf(param.Invalid, "%s:%d: label %s is not one of the training data's, which has %s: correct the labels", test.Files[l.File].Path, l.Line, describeLabel(l), describeLabels(train))
+	return nil
+}
+
+// unseenClasses warns of classes that only the test data, or only the rows that are held out, have.
+// holdout is the summary of those rows, or nil.
+func (d *data) unseenClasses(holdout *metric.Summary) []param.Warning {
+	if labels := d.plan.UnseenClasses(d.test); labels != nil {
+		return unseenWarning("data.test", d.test, labels, "add rows of them to the training data, or correct their labels")
+	}
+	if holdout == nil || d.train.Earlier != nil {
+		return nil
+	}
+	var labels []plan.Label
+	for k, rows := range holdout.ClassRows(len(d.train.Labels)) {
+		if rows > 0 && rows == d.train.Labels[k].Rows {
+			labels = append(labels, d.train.Labels[k])
 		}
 	}
-	return nil
+	return unseenWarning("data.holdout", d.train, labels, "add more rows of them, or hold out others (data.fold)")
+}
+
+func unseenWarning(key string, m *plan.Manifest, labels []plan.Label, remedy string) []param.Warning {
+	if labels == nil {
+		return nil
+	}
+	rows := int64(0)
+	for _, l := range labels {
+		rows += l.Rows
+	}
+	listed := &plan.Manifest{Files: m.Files, Labels: labels}
+	return []param.Warning{param.Warningf("unseen_classes", "%s: %d of %d rows count as errors in the metrics, since no training row has their class. Of such classes there are %s: %s", key, rows, m.Rows, describeLabels(listed), remedy)}
 }

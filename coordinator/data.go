@@ -199,7 +199,7 @@ func describeLabel(l plan.Label) string {
 	if l.Name != "" {
 		return fmt.Sprintf("%q", l.Name)
 	}
-	return fmt.Sprintf("%g", l.Value)
+	return l.Text()
 }
 
 func describeLabels(m *plan.Manifest) string {

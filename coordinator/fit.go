@@ -60,7 +60,7 @@ func (m *Machine) startFitting(s Scanned) {
 
 // newFitting returns what is known before any unit is read.
 func newFitting(j *job.Job, train, test *plan.Manifest) (f *fitting, err error) {
-	spec := finding.SpecOf(&j.Data)
+	spec := finding.SpecFor(j)
 	f = &fitting{trainScan: train, testScan: test}
 	if f.train, err = finding.New(plan.SetTrain, spec, train); err != nil {
 		return nil, fmt.Errorf("data.train: %w", err)

@@ -59,6 +59,7 @@ func (m *Machine) Result() Result {
 		r.Warnings = append(r.Warnings, m.data.test.Warnings...)
 	}
 	r.Warnings = append(r.Warnings, selfcheck.OfResult(m.checked())...)
+	r.Warnings = append(r.Warnings, m.data.unseenClasses(m.result.sums[plan.SetHoldout])...)
 	r.Pushed, r.Pulled = m.ranges.transferred()
 	return r
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -20,13 +21,15 @@ func (d *Dataset) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 	if rule := d.source.Spec.Label; rule != nil {
 		return func(dst, label []byte) ([]byte, string) {
 			value, ok := rule.Map[string(label)]
-			if !ok {
+			if ok {
+				d.matched.Store(string(label), true)
+			} else {
 				value, ok = rule.Map["*"]
 			}
 			if !ok {
 				return dst, fmt.Sprintf("label %s is not in data.label.map: add it, or * for all others", table.Quote(label))
 			}
-			return strconv.AppendFloat(dst, value, 'g', -1, 32), ""
+			return strconv.AppendFloat(dst, value, 'g', -1, d.labelBits()), ""
 		}, nil
 	}
 	path := d.source.Classes
@@ -49,9 +52,33 @@ func (d *Dataset) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 	}
 	return func(dst, label []byte) ([]byte, string) {
 		i, ok := slices.BinarySearch(d.classes, string(label))
+		if !ok && d.source.Spec.Target != feature.NoTarget { // of test data
+			i, ok = feature.UnseenClass, true
+		}
 		if !ok {
 			return dst, fmt.Sprintf("label %s is none of the %d classes of the training data", table.Quote(label), len(d.classes))
 		}
 		return strconv.AppendInt(dst, int64(i), 10), ""
 	}, nil
+}
+
+// labelBits is the precision with which mapped labels are written. The text is part of the data's
+// hash, so jobs that do not keep labels exact write it as they did.
+func (d *Dataset) labelBits() int {
+	if d.source.Spec.Target == feature.NoTarget {
+		return 32
+	}
+	return 64
+}
+
+// unmatchedKeys returns the keys of data.label.map that no line of the file of labels has.
+func (d *Dataset) unmatchedKeys() []string {
+	rule := d.source.Spec.Label
+	if rule == nil || d.source.Labels == "" {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(rule.Map)), func(key string) bool {
+		_, matched := d.matched.Load(key)
+		return matched || key == "*"
+	})
 }

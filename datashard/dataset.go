@@ -168,6 +168,7 @@ type Dataset struct {
 	kinds     map[string]string                        // what typed files say of their columns, as in plan.Manifest
 	dropped   map[string]string                        // the same of the columns of csv files that are not read
 	classes   []string                                 // of a file of labels that are names
+	matched   sync.Map                                 // keys of data.label.map that a line of that file has
 	number    func(dst, label []byte) ([]byte, string) // of a label of a file of its own, nil where it is one
 	arrays    bool                                     // the elements of arrays in jsonl are columns
 	ffm       bool                                     // some files are of libffm

@@ -8,6 +8,7 @@ import (
 	"parley/datashard/jsonl"
 	"parley/datashard/libsvm"
 	"parley/datashard/vw"
+	"parley/internal/feature"
 	"parley/internal/table"
 )
 
@@ -103,6 +104,9 @@ func (d *Dataset) NeedsFit() bool {
 		return false
 	}
 	if s.Quality != nil || s.Earlier != "" || d.plan.NeedsFit() {
+		return true
+	}
+	if s.Target != feature.NoTarget && (s.Label == nil || s.Label.Above == nil) { // labels may need recoding
 		return true
 	}
 	if d.format.sparse {

@@ -124,8 +124,9 @@ func (d *Dataset) blockKey(m *plan.Manifest, together int) string {
 		Unpacked        string
 		Weighted        bool
 		Layout          []layout
+		OfModel         bool `json:",omitempty"` // labels are recoded otherwise than in training
 	}{generation, m.SHA256, d.format.name, d.names, d.hashed(), m.ZeroBased, d.source.Unlabeled, sha256.Sum256(m.Transform), together,
-		d.unpacked.format, d.unpacked.weighted, d.layout(m)})
+		d.unpacked.format, d.unpacked.weighted, d.layout(m), d.source.Fitted != nil})
 	if err != nil { // plain values
 		panic("datashard: block key: " + err.Error())
 	}
@@ -388,9 +389,13 @@ func (r *reader) model(rows *batch.CSR, run run, fit *feature.Fit) {
 	r.sparse(rows, run.text)
 	if fit != nil {
 		fit.AddSparse(rows, &r.bad, r.place(run))
+		fit.AddSparseLabels(rows, &r.bad, r.place(run), r.labelTexts(run.text))
 	}
 	if r.applier != nil {
 		r.applier.ApplySparse(rows, &r.bad)
+	}
+	if r.applier != nil && !r.d.source.Unlabeled {
+		r.applier.RecodeSparse(rows, &r.bad, r.labelTexts(run.text))
 	}
 }
 

@@ -74,6 +74,9 @@ func (r *reader) bind(v *view) error {
 	}
 	if err == nil {
 		r.applier.Typed(r.d.kinds)
+		if r.d.source.Fitted == nil {
+			r.applier.ForTraining()
+		}
 	}
 	return err
 }
@@ -86,6 +89,14 @@ func (r *reader) sparse(dst *batch.CSR, text []byte) {
 		return
 	}
 	r.libsvm.Parse(dst, &r.at, &r.bad, text)
+}
+
+// labelTexts returns how the labels of the rows that sparse has parsed are written.
+func (r *reader) labelTexts(text []byte) feature.SparseLabels {
+	return func(row int) []byte {
+		line := bytes.TrimLeft(text[r.at.Starts[row]:], " \t")
+		return line[:bytes.IndexAny(line, " \t\r\n|#")]
+	}
 }
 
 // cells sets r.table to the wanted columns of the run's rows, and r.at to their

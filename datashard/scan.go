@@ -169,7 +169,7 @@ func (p *scan) manifest() (*plan.Manifest, error) {
 	if d.plan != nil && d.plan.Earlier() != nil { // new rows may lack the id 0, and hashes are of ids as they are
 		m.ZeroBased = d.plan.Earlier().ZeroBased || m.ZeroBased && !m.Hashed
 	}
-	m.Classes, m.Warnings = d.classes, d.warnings()
+	m.Classes, m.Warnings = d.classes, append(d.warnings(), finding.UnmatchedKeys(d.source.Labels, d.unmatchedKeys())...)
 	if d.lake != nil {
 		m.Table = d.lake.about()
 	}

@@ -58,7 +58,11 @@ func (d *Dataset) readFields(ctx context.Context) error {
 		}
 	}
 	d.names, d.kinds = found.Names, found.Kinds
-	return nil
+	earlier, err := feature.UnpackEarlier(d.source.Spec.Earlier)
+	if earlier != nil && earlier.Transform != nil { // a warm start keeps the rare fields that no new row has
+		d.names = slices.DeleteFunc(d.withRare(earlier.Transform), func(name string) bool { return !d.selects(name) })
+	}
+	return err
 }
 
 // modelInputs returns what the model reads, nil if there is none.

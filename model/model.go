@@ -54,6 +54,9 @@ type Prediction struct {
 	Value float32
 	// Class is the predicted label, if the loss is softmax or hinge.
 	Class string
+	// Value64 is Value with all its digits. It has more than Value where the labels were far from 0
+	// and close to each other, as timestamps are.
+	Value64 float64
 }
 
 // Predict returns the answer for a row. The error names the field that is wrong.
@@ -65,7 +68,8 @@ func (m *Model) Predict(row Row) (p Prediction, err error) {
 		if m.m.Output == predict.Class {
 			p.Class = s.Class(0)
 		} else {
-			p.Value = s.Numbers[0]
+			p.Value64 = s.Number(0)
+			p.Value = float32(p.Value64)
 		}
 	})
 	return p, err

@@ -69,6 +69,9 @@ func (m *Model) explained(s *Scores) (of string, read func() float32) {
 	case m.Output == Class:
 		return "the margin for the class " + m.quoted[1], func() float32 { return s.Numbers[0] }
 	}
+	if offset := m.Stored.LabelOffset; offset != 0 {
+		return fmt.Sprintf("the prediction minus the label offset %v", offset), func() float32 { return s.Numbers[0] }
+	}
 	return "the prediction", func() float32 { return s.Numbers[0] }
 }
 

@@ -135,5 +135,5 @@ func (s *Scorer) ScoreProbabilities(dst *Scores, rows *batch.CSR) {
 // reset empties dst for some rows, and keeps its memory.
 func (s *Scorer) reset(dst *Scores, rows *batch.CSR) {
 	*dst = Scores{Numbers: dst.Numbers[:0], Classes: dst.Classes[:0], Vectors: dst.Vectors[:0], Probabilities: dst.Probabilities[:0],
-		Rows: rows.Rows(), output: s.Output, names: s.Classes, quoted: s.quoted}
+		Rows: rows.Rows(), output: s.Output, offset: s.Stored.LabelOffset, names: s.Classes, quoted: s.quoted}
 }

@@ -9,12 +9,13 @@ import (
 // Scores are the answers for some rows. Their memory is used again by the next Score.
 type Scores struct {
 	Rows          int
-	Numbers       []float32 // one for each row; those of a hinge model are margins
+	Numbers       []float32 // one for each row, without the label offset (see Number); those of a hinge model are margins
 	Classes       []int     // one for each row
 	Probabilities []float32 // [rows, classes]
 	Vectors       []float64 // [rows, topics]
 
 	output        Output
+	offset        float64  // of the labels
 	names, quoted []string // of the classes
 }
 
@@ -27,6 +28,17 @@ func (s *Scores) classify() {
 		}
 		s.Classes = append(s.Classes, class)
 	}
+}
+
+// Number returns the number that is predicted for a row. It has more digits than a float32 if the
+// model's labels have an offset.
+func (s *Scores) Number(row int) float64 { return s.offset + float64(s.Numbers[row]) }
+
+func (s *Scores) appendNumber(dst []byte, row int) []byte {
+	if s.offset != 0 {
+		return strconv.AppendFloat(dst, s.Number(row), 'f', -1, 64)
+	}
+	return appendNumber(dst, s.Numbers[row])
 }
 
 // Class returns the label of a row's class.
@@ -59,7 +71,7 @@ func (s *Scores) AppendText(dst []byte, row int, separator byte) []byte {
 	case s.output == Vector:
 		return appendNumbers(dst, s.Vector(row), separator)
 	case s.output == Number:
-		return appendNumber(dst, s.Numbers[row])
+		return s.appendNumber(dst, row)
 	case len(s.Probabilities) > 0:
 		return appendNumbers(dst, part(s.Probabilities, row, s.Rows), separator)
 	}
@@ -74,7 +86,7 @@ func (s *Scores) AppendValue(dst []byte, row int) []byte {
 	case Class:
 		return append(dst, s.quoted[s.Classes[row]]...)
 	}
-	return appendNumber(dst, s.Numbers[row])
+	return s.appendNumber(dst, row)
 }
 
 // AppendObject appends a row's answer as an object of JSON, with the probabilities by label if they were asked for.

@@ -16,7 +16,7 @@ const shadowQueue = 1024
 // said is what a model has answered: a class for each row, or else the same count of numbers for each.
 type said struct {
 	classes []string
-	numbers []float32
+	numbers []float64
 }
 
 func (s *said) add(scores *predict.Scores) {
@@ -24,14 +24,16 @@ func (s *said) add(scores *predict.Scores) {
 		s.classes = append(s.classes, scores.Class(row))
 	}
 	if len(scores.Classes) == 0 {
-		s.numbers = append(s.numbers, scores.Numbers...)
+		for row := range scores.Numbers {
+			s.numbers = append(s.numbers, scores.Number(row))
+		}
 	}
 	for _, x := range scores.Vectors {
-		s.numbers = append(s.numbers, float32(x))
+		s.numbers = append(s.numbers, float64(float32(x)))
 	}
 }
 
-func (s *said) bytes() int { return 16*cap(s.classes) + 4*cap(s.numbers) }
+func (s *said) bytes() int { return 16*cap(s.classes) + 8*cap(s.numbers) }
 
 // shadow hands an answered call to the shadow of its model, and reports whether that has taken it. No client waits
 // for a shadow, or is refused for its sake.
@@ -85,7 +87,7 @@ func (c *call) differ(features *batch.CSR) error {
 			difference = 1
 		}
 		for k := range width {
-			difference = max(difference, math.Abs(float64(own.numbers[row*width+k])-float64(c.said.numbers[at*width+k])))
+			difference = max(difference, math.Abs(own.numbers[row*width+k]-c.said.numbers[at*width+k]))
 		}
 		m.difference.Observe(difference)
 	}

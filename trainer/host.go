@@ -70,6 +70,7 @@ type Host struct {
 	raw      Shards        // the same with the weights of classes, in its own units
 	builders chan struct{} // one for each batch that is being built
 	ranges   *Ranges
+	unseen   bool // the test data has classes that the model has not
 	group    sync.WaitGroup
 	mu       struct {
 		sync.Mutex
@@ -103,6 +104,7 @@ func NewHost(config Config) *Host {
 	if h.raw = h.config.Train; config.Plan.Scaling != nil {
 		h.config.Train = standardized{h.raw, config.Plan.Scaling.Rows()}
 	}
+	h.unseen = config.Plan.UnseenClasses(config.Held) != nil
 	h.mu.workers = map[param.Worker]*run{}
 	return h
 }
@@ -423,7 +425,7 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluated) (*met
 			}
 			rows, keep, own = own, h.keep(u.Set, own.FirstRow), new(batch.CSR)
 		}
-		h.config.Model.Evaluate(rows, keep, of, sum)
+		h.measure(u.Set, rows, keep, of, sum)
 		scores, sum.Scores = append(scores, sum.Scores), metric.Histogram{}
 	}
 	sum.Scores = metric.Union(scores)

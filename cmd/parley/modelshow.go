@@ -75,7 +75,10 @@ func printModel(m *artifact.Model) error {
 	} else if len(m.LabelNames) == 2 {
 		fmt.Fprintf(w, "labels\tnegative %s, positive %s\n", m.LabelNames[0], m.LabelNames[1])
 	} else if len(m.Labels) == 2 {
-		fmt.Fprintf(w, "labels\tnegative %g, positive %g\n", m.Labels[0], m.Labels[1])
+		fmt.Fprintf(w, "labels\tnegative %s, positive %s\n", m.Class(0, 2), m.Class(1, 2))
+	}
+	if m.LabelOffset != 0 {
+		fmt.Fprintf(w, "label offset\t%v, added to each prediction\n", m.LabelOffset)
 	}
 	for _, t := range m.Tensors {
 		fmt.Fprintf(w, "tensor\t%s %s %v\n", t.Name, t.DType, t.Shape)

@@ -262,13 +262,11 @@ output: out
 func TestNetworkFaults(t *testing.T) {
 	t.Parallel()
 	p := networkPlace(t)
-	p.write("other.csv", "x,y,class\n1,2,7\n")
 	for _, c := range []struct{ override, want string }{
 		{"model.layers=[3, 24, 3]", "model.layers [3 24 3] begin with 3 units, and the data has 2 columns: begin with 2"},
 		{"model.layers=[2, 24, 4]", "end with 4 units, and the data has 3 classes"},
 		{"model.layers=[]", "model.layers"},
 		{"model.dropout=1.0", "must be less than 1"},
-		{"data.test.path=other.csv", "other.csv:2: label 7 is not one of the training data's"},
 		{"optimizer={kind: sgd, rate: 1e9}", "NaN or Inf in the contribution to round"},
 	} {
 		o := p.run("train", "net.yaml", c.override)

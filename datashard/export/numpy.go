@@ -19,8 +19,8 @@ const maxText = 2 << 30
 // kinds are NumPy's names of the types of tensors.
 var kinds = map[artifact.DType]string{artifact.Float32: "<f4", artifact.Float64: "<f8"}
 
-// numpy writes .npz: an array for each tensor under its name, labels and
-// label_names where the model has such, and names, those of the columns, where they
+// numpy writes .npz: an array for each tensor under its name, labels, label_names and
+// label_offset where the model has such, and names, those of the columns, where they
 // have some. Text is of NumPy's fixed width, so that no pickle is needed.
 func numpy(w io.Writer, m *artifact.Model) error {
 	names, err := m.ColumnNames()
@@ -43,6 +43,10 @@ func numpy(w io.Writer, m *artifact.Model) error {
 	if n := len(m.Labels); n > 0 {
 		arrays = append(arrays, npz.Array{Name: "labels", Kind: "<f4", Shape: npz.Shape(int64(n)),
 			Data: func(w io.Writer) error { return binary.Write(w, binary.LittleEndian, m.Labels) }})
+	}
+	if m.LabelOffset != 0 && !m.IsLinear() {
+		arrays = append(arrays, npz.Array{Name: "label_offset", Kind: "<f8", Shape: npz.Shape(1),
+			Data: func(w io.Writer) error { return binary.Write(w, binary.LittleEndian, m.LabelOffset) }})
 	}
 	var labels [][]byte
 	for _, name := range m.LabelNames {
@@ -70,13 +74,13 @@ func numpy(w io.Writer, m *artifact.Model) error {
 	return z.Close()
 }
 
-// withCenters folds a linear model's centers into a bias of float64. Other models get an array.
+// withCenters folds a linear model's centers and label offset into a bias of float64. Other models get an array.
 func withCenters(arrays []npz.Array, m *artifact.Model) ([]npz.Array, error) {
 	array := func(name, kind string, n int, values any) npz.Array {
 		return npz.Array{Name: name, Kind: kind, Shape: npz.Shape(int64(n)), Data: func(w io.Writer) error { return binary.Write(w, binary.LittleEndian, values) }}
 	}
 	switch centers := m.DenseCenters(); {
-	case centers == nil:
+	case centers == nil && (m.LabelOffset == 0 || !m.IsLinear()):
 		return arrays, nil
 	case !m.IsLinear():
 		return append(arrays, array("centers", "<f4", len(centers), centers)), nil

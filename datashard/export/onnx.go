@@ -81,6 +81,10 @@ func onnx(w io.Writer, m *artifact.Model) error {
 	if j.Model.FM {
 		at = g.node("Add", "all", attribute{}, at, g.pairs(dim))
 	}
+	if m.LabelOffset != 0 {
+		g.constant("label_offset", []int64{1}, []float32{float32(m.LabelOffset)})
+		at = g.node("Add", "with offset", attribute{}, at, "label_offset")
+	}
 	output := "mean"
 	switch j.Model.Loss {
 	case "softmax":

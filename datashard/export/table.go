@@ -44,7 +44,7 @@ func table(w io.Writer, m *artifact.Model) error {
 		return out.Write(record)
 	}
 	bits := 32
-	if len(m.Centers) > 0 { // the bias has to cancel large products
+	if len(m.Centers) > 0 || m.LabelOffset != 0 { // the bias is large beside the predictions' spread
 		bits = 64
 	}
 	record[0] = "bias"

@@ -2,6 +2,7 @@ package artifact
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -116,5 +117,13 @@ func TestBeginRefuses(t *testing.T) {
 		if _, err := c.earlier.Begin(&c.to, c.vocabulary); param.KindOf(err) != c.want {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+func TestSourcesOf(t *testing.T) {
+	earlier := lines([]byte("age\ncity=Oslo\ncity=(other)\nshop=a\nage\n"))
+	names := lines([]byte("age\ncity=Bern\ncity=Oslo\ncity=(other)\nshop=b\nage\nage\n"))
+	if got, want := fmt.Sprint(sourcesOf(names, earlier)), "[0 2 1 2 -1 4 -1]"; got != want {
+		t.Errorf("%s, want %s", got, want)
 	}
 }

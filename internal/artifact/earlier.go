@@ -19,8 +19,13 @@ func (m *Model) Earlier() (e *feature.Earlier, err error) {
 			return nil, param.Errorf(param.Corrupt, "%w", err)
 		}
 	}
-	if e.Transform, err = m.Transform(); err != nil || e.Transform != nil && !e.Transform.TakesSparse() {
-		return e, err
+	if e.Transform, err = m.Transform(); err != nil {
+		return nil, err
+	}
+	if t := e.Transform; t != nil {
+		if e.LabelCodes, e.LabelOffset = t.LabelCodes(), t.LabelOffset(); !t.TakesSparse() {
+			return e, nil
+		}
 	}
 	words, err := m.ColumnNames()
 	for _, word := range words {

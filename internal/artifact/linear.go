@@ -13,7 +13,7 @@ import (
 // Linear is the open parameter file of a model of weights and a bias alone. It has
 // one output, or as many as there are classes. One goroutine uses it at a time.
 type Linear struct {
-	// Bias has an element for each output. It is for raw rows: the model's centers are folded in.
+	// Bias has an element for each output. It is for raw rows: the model's centers and label offset are folded in.
 	Bias    []float64
 	params  *TensorFile
 	columns int64
@@ -52,6 +52,9 @@ func (m *Model) Linear() (*Linear, error) {
 	if err != nil {
 		params.Close()
 		return nil, err
+	}
+	if m.LabelOffset != 0 {
+		l.Bias[0] += m.LabelOffset
 	}
 	return l, nil
 }
@@ -93,7 +96,7 @@ func (m *Model) Class(output, outputs int) string {
 	case len(m.LabelNames):
 		return m.LabelNames[output]
 	case len(m.Labels):
-		return strconv.FormatFloat(float64(m.Labels[output]), 'g', -1, 32)
+		return param.FormatLabel(m.Labels[output])
 	}
 	return strconv.Itoa(output)
 }

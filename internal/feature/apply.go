@@ -26,6 +26,8 @@ type Applier struct {
 	sorter  batch.RowSorter
 	masks   uint32
 	fixed   []fixedHash
+
+	training bool // see ForTraining
 }
 
 // slot is what a feature gives to the rows of a batch: at most one nonzero each.
@@ -108,19 +110,31 @@ func (a *Applier) readLabels(in *input) {
 		return
 	}
 	for row, bad := range in.bad {
-		if bad {
-			continue
+		if !bad {
+			a.labels[row] = a.label(in, row)
 		}
-		if a.classes != nil {
-			a.labels[row] = a.class(in, row)
-			continue
-		}
-		value, isNumber := a.binding.labelValue(in, row)
-		if !isNumber {
-			in.mark(row, badLabel, in.notNumber("label", a.binding.label, row))
-		}
-		a.labels[row] = value
 	}
+}
+
+// label returns the label of a row, or marks it.
+func (a *Applier) label(in *input, row int) float32 {
+	b := &a.binding
+	if a.classes != nil && !b.LabelCodes {
+		return a.class(in, row)
+	}
+	value, isNumber := b.labelValue(in, row)
+	switch {
+	case !isNumber && b.LabelCodes:
+		return a.class(in, row)
+	case !isNumber:
+		in.mark(row, badLabel, in.notNumber("label", b.label, row))
+	case !in.bad[row] && a.recodes():
+		var ok bool
+		if value, ok = a.recode(b.exactLabel(in, row)); !ok {
+			in.mark(row, badLabel, a.noClass(in.cell(b.label, row)))
+		}
+	}
+	return value
 }
 
 // class returns the class of a row whose label is a name.
@@ -130,11 +144,15 @@ func (a *Applier) class(in *input, row int) float32 {
 		return 0
 	}
 	cell := in.cell(a.binding.label, row)
-	value, ok := a.classes[string(cell)]
+	value, ok := a.classOf(cell)
 	if !ok {
-		in.mark(row, badLabel, fmt.Sprintf("label %s is none of the %d classes of the training data", table.Quote(cell), len(a.classes)))
+		in.mark(row, badLabel, a.noClass(cell))
 	}
 	return value
+}
+
+func (a *Applier) noClass(cell []byte) string {
+	return fmt.Sprintf("label %s is none of the %d classes of the training data", table.Quote(cell), len(a.classes))
 }
 
 // appendFactors appends labels, weights and exposures.

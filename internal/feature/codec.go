@@ -19,7 +19,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // fingerprint is a hash of all that the meaning of a Fit depends on.
 func (p *Plan) fingerprint() uint64 {
-	text, err := json.Marshal([]any{p.recipe, p.sparse, p.names, p.terms, p.limits, p.unique, p.recipe.Rules, p.kinds, p.commas})
+	text, err := json.Marshal([]any{p.recipe, p.sparse, p.names, p.terms, p.limits, p.unique, p.recipe.Rules, p.kinds, p.commas, p.target})
 	if err != nil {
 		panic("feature: a recipe is not JSON") // Compile lets finite numbers pass alone
 	}
@@ -39,6 +39,7 @@ func (f *Fit) MarshalBinary() ([]byte, error) {
 		w.count(f.bad[code])
 	}
 	f.labels.encode(&w)
+	f.exact.encode(&w)
 	f.farthest.encode(&w)
 	w.count(f.weightless)
 	for i := range f.features {
@@ -91,6 +92,7 @@ func (f *Fit) UnmarshalBinary(data []byte) error {
 		}
 	}
 	f.labels.decode(r)
+	f.exact.decode(r)
 	f.farthest.decode(r)
 	f.weightless = r.count()
 	for i := range f.features {

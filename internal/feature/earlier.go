@@ -17,13 +17,15 @@ import (
 type Earlier struct {
 	Transform *Transform `json:",omitempty"` // nil where rows were taken as they are
 	// Omitted says that Transform and Words were too large for a job, and are left out.
-	Omitted    bool `json:",omitempty"`
-	Columns    int64
-	ZeroBased  bool
-	Words      []string  `json:",omitempty"` // the vocabulary of bags of words
-	Labels     []float32 `json:",omitempty"` // of the classes, ascending
-	LabelNames []string  `json:",omitempty"` // of Labels, where labels are names
-	Clip       []float32 `json:",omitempty"` // least and greatest prediction
+	Omitted     bool `json:",omitempty"`
+	Columns     int64
+	ZeroBased   bool
+	Words       []string  `json:",omitempty"` // the vocabulary of bags of words
+	Labels      []float32 `json:",omitempty"` // of the classes, ascending
+	LabelNames  []string  `json:",omitempty"` // of Labels, where labels are names
+	LabelCodes  bool      `json:",omitempty"` // see Transform.LabelCodes
+	LabelOffset float64   `json:",omitempty"` // see Transform.LabelOffset
+	Clip        []float32 `json:",omitempty"` // least and greatest prediction
 	// FixedFields says that the model cannot take another field (see Transform.Fields).
 	FixedFields bool `json:",omitempty"`
 }

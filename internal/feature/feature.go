@@ -57,6 +57,8 @@ type Spec struct {
 	Kinds map[string]Reading
 	// Commas says that commas stand between the cells of the files.
 	Commas bool
+	// Target says what the model takes its labels for.
+	Target Target
 	// Earlier is the packed Earlier of a warm start, or empty. Words and ZeroBased say how the
 	// columns of sparse rows are named or numbered, as far as that is known.
 	Earlier   string
@@ -82,6 +84,7 @@ type Plan struct {
 	least  int64 // rows that there must be
 	kinds  map[string]Reading
 	commas bool
+	target Target
 	warm   warmStart
 	json   bool
 
@@ -101,7 +104,7 @@ type missingLimit struct {
 // rows of sparse data are features already: columns is nil then. Its Invalid
 // error names the key path of every fault, one a line.
 func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
-	c := compiler{spec: s, columns: columns, plan: &Plan{sparse: sparse, kinds: s.Kinds, commas: s.Commas, json: s.JSON, holdout: s.Holdout, fold: s.Fold}}
+	c := compiler{spec: s, columns: columns, plan: &Plan{sparse: sparse, kinds: s.Kinds, commas: s.Commas, json: s.JSON, holdout: s.Holdout, fold: s.Fold, target: s.Target}}
 	c.plan.recipe.Rules = max(1, s.Rules)
 	c.scale()
 	c.quality()

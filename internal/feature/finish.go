@@ -34,6 +34,9 @@ func (f *Fit) Finish() (*Transform, error) {
 		}
 		t.classes = p.warm.Classes(classes)
 	}
+	if err := f.finishCoding(t); err != nil {
+		return nil, err
+	}
 	if err := f.finishFeatures(t); err != nil {
 		return nil, err
 	}
@@ -45,8 +48,10 @@ func (f *Fit) Finish() (*Transform, error) {
 		t.terms = terms
 	}
 	t.recipe.Read = styles(f.Readings(), t.recipe.needs())
+	t.recipe.Zones = nil // those of the Plan are shared
 	f.finishTimes(t)
 	t.recipe.Rare = f.rare(t.recipe.needs())
+	p.warm.keepReadings(t)
 	return t, t.layOut(p.paths)
 }
 

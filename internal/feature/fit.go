@@ -43,6 +43,8 @@ type Fit struct {
 	rows     int64
 	bad      map[string]int64
 	labels   labelFit
+	exact    exactFit
+	code     []byte    // of the row at hand
 	values   []float32 // labels of a batch, if they are numeric
 	numeric  []bool
 	features []featureFit
@@ -101,7 +103,7 @@ func (c *columnFit) add(x float64) {
 // NewFit returns a Fit that has seen no rows.
 func (p *Plan) NewFit() *Fit {
 	f := &Fit{
-		plan: p, binding: p.recipe.bind(p.names), bad: map[string]int64{}, labels: newLabelFit(), largest: -1,
+		plan: p, binding: p.recipe.bind(p.names), bad: map[string]int64{}, labels: newLabelFit(), exact: newExactFit(), largest: -1,
 		features: make([]featureFit, len(p.recipe.Features)), auto: make([]autoFit, len(p.recipe.Auto)),
 		columns: make([]columnFit, len(p.names)), looks: make([]Look, len(p.names)),
 	}

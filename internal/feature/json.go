@@ -109,7 +109,7 @@ func (t *Transform) check(version int) error {
 		return fmt.Errorf("the terms are not hashed as the features are")
 	case t.columns < 0 || t.columns > math.MaxUint32+1:
 		return fmt.Errorf("%d columns", t.columns)
-	case t.classes != nil && (r.Label == nil || !r.Label.named() || len(t.classes) > param.MaxLabels || !ascend(t.classes)):
+	case t.classes != nil && !t.hasClasses(), t.classes == nil && r.LabelCodes:
 		return fmt.Errorf("the classes are not sorted, or need a label")
 	}
 	if l := r.Label; l != nil {

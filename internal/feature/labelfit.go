@@ -249,6 +249,7 @@ func (f *Fit) countLabel(in *input, first Place, row int) {
 	case in.bad[row]:
 	case f.numeric[row]:
 		f.labels.number(f.values[row], 1, first, row)
+		f.countExact(in, first, row)
 	default:
 		f.labels.name(in.cell(f.binding.label, row), first, row)
 	}

@@ -14,6 +14,7 @@ func (f *Fit) Merge(g *Fit) error {
 		f.bad[code] += n
 	}
 	f.labels.merge(&g.labels)
+	f.exact.merge(&g.exact)
 	f.farthest.merge(&g.farthest)
 	for i := range f.features {
 		f.features[i].merge(&g.features[i], f.binding.Features[i].Parts, f.binding.withBins(i))

@@ -21,6 +21,10 @@ type recipe struct {
 	Ranges   []rangeRule `json:"ranges,omitempty"`
 	Labels   []float64   `json:"labels,omitempty"`  // the labels allowed; none: all
 	Missing  []string    `json:"missing,omitempty"` // cells that stand for no value
+	// LabelCodes says that labels are numbers and the classes are named by them. LabelOffset is
+	// subtracted from labels. A fit sets both where float32 would lose too much.
+	LabelCodes  bool    `json:"label_codes,omitempty"`
+	LabelOffset float64 `json:"label_offset,omitempty"`
 	// Read says how columns are read, as far as that is settled. A Transform has the columns
 	// alone whose cells are written in a way of their own.
 	Read map[string]Reading `json:"read,omitempty"`

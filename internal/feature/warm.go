@@ -2,6 +2,7 @@ package feature
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -43,7 +44,7 @@ func (c *compiler) warmStart() {
 		if i, ok := unused[was.identity()]; ok {
 			delete(unused, was.identity())
 			c.add(paths[i], c.continued(paths[i], listed[i], &was))
-		} else if was.readsOnly(free) {
+		} else if was.readsOnly(free, e.Transform.recipe.Read) {
 			c.add("model.init", was)
 		} else {
 			w.dropped = append(w.dropped, was.name())
@@ -58,7 +59,7 @@ func (c *compiler) warmStart() {
 		}
 	}
 	r.linkBins()
-	r.Read = c.withStyles(e.Transform.recipe.Read)
+	r.Read, r.Zones = c.withStyles(e.Transform.recipe.Read), e.Transform.recipe.Zones
 }
 
 // identity is the same for features whose columns have the same names.
@@ -94,19 +95,20 @@ func (c *compiler) freeColumns() map[string]Reading {
 }
 
 // readsOnly reports whether all columns of a feature are free, and may be read as it reads them.
-func (f *feature) readsOnly(free map[string]Reading) bool {
+// before are the readings of its Transform.
+func (f *feature) readsOnly(free, before map[string]Reading) bool {
 	for i, name := range f.columns() {
 		r, ok := free[name]
 		switch {
 		case !ok || r == AsNothing:
 			return false
 		case r == Undecided:
-		case len(f.Parts) == 0 || f.Parts[i].Bins != nil:
-			ok = r.IsNumber()
-		case f.Parts[i].Time != "":
+		case f.Trend || len(f.Parts) > 0 && f.Parts[i].Time != "":
 			ok = r.IsTime()
+		case len(f.Parts) == 0 || f.Parts[i].Bins != nil:
+			ok = r != AsNames && r.IsTime() == before[name].IsTime()
 		default:
-			ok = r == AsNames
+			ok = r == AsNames || r.isStyle()
 		}
 		if !ok {
 			return false
@@ -202,6 +204,32 @@ func (f *Fit) continueNames(t *Transform, i int, d *dictionary) {
 	b.Values, b.Other = slices.Concat(all...), b.Other || was.Other
 }
 
+// keepReadings gives t what the earlier model knew of how its columns are written, where the new
+// rows have shown less: zones, styles of typed columns, rare fields and the limits of trends.
+func (w *warmStart) keepReadings(t *Transform) {
+	if len(w.blocks) == 0 {
+		return
+	}
+	r, was := &t.recipe, &w.Transform.recipe
+	needs := setOf(r.needs())
+	for name, zones := range was.Zones {
+		r.Zones = with(r.Zones, name, zones)
+	}
+	maps.DeleteFunc(r.Zones, func(name string, _ []string) bool { return !needs[name] })
+	for name, style := range was.Read {
+		if r.Read[name] == Undecided && needs[name] && style.isStyle() {
+			r.Read = with(r.Read, name, style)
+		}
+	}
+	rare := slices.DeleteFunc(slices.Concat(r.Rare, was.Rare), func(name string) bool { return !needs[name] })
+	r.Rare = slices.Compact(slices.Sorted(slices.Values(rare)))
+	for i, b := range w.blocks {
+		if now := t.blocks[i].Limits; b.Limits != nil {
+			t.blocks[i].Limits = []float64{min(now[0], b.Limits[0]), max(now[1], b.Limits[1])}
+		}
+	}
+}
+
 // finishTerms returns the terms of the rows, together with those of the earlier model.
 func (f *Fit) finishTerms() (*text.Vectorizer, error) {
 	w := &f.plan.warm
@@ -211,9 +239,6 @@ func (f *Fit) finishTerms() (*text.Vectorizer, error) {
 	column, _ := w.Place(w.words, w.zeroBased)
 	return f.terms.Extend(w.Transform.terms, column)
 }
-
-// Warnings tell what the Transform loses of the labels or of an earlier model.
-func (f *Fit) Warnings() []param.Warning { return f.plan.warm.warnings() }
 
 // warnings tell what of the earlier model is not kept.
 func (w *warmStart) warnings() (all []param.Warning) {

@@ -293,9 +293,11 @@ func (f *Findings) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	if final.Decisions, err = encode(f.Decisions()); err != nil {
 		return nil, err
 	}
+	codes, offset := f.fit.Coding()
+	f.recode(&final, codes, offset)
 	keepEarlier(&final, f.plan.Earlier())
 	final.Warnings = slices.Concat(final.Warnings, f.fit.Warnings())
-	if m.Sparse && bare(f.spec, m.Hashed) {
+	if m.Sparse && bare(f.spec, m.Hashed) && !codes && offset == 0 {
 		final.Columns = max(final.Columns, summary.LargestColumn+1)
 		return &final, nil
 	}
@@ -348,6 +350,7 @@ func (f *Findings) Test(m, like *plan.Manifest) (*plan.Manifest, error) {
 	}
 	final := *m
 	f.complete(&final, &summary)
+	f.recode(&final, like.LabelCodes, like.LabelOffset)
 	final.Transform = like.Transform
 	for _, w := range f.fit.MissingCodes() {
 		if !slices.ContainsFunc(like.Warnings, func(told param.Warning) bool { return told.Code == w.Code }) {
@@ -358,27 +361,9 @@ func (f *Findings) Test(m, like *plan.Manifest) (*plan.Manifest, error) {
 	return &final, nameLabels(&final, like)
 }
 
-// nameLabels gives classes the values that they have in the training data. Names
-// that are not there have none, if all of that are known.
-func nameLabels(m, like *plan.Manifest) error {
-	for i, l := range m.Labels {
-		n := slices.IndexFunc(like.Labels, func(o plan.Label) bool { return o.Name == l.Name })
-		switch {
-		case l.Name == "" || like.MoreLabels:
-		case n < 0:
-			return param.Errorf(param.Invalid, "%s: label %q is not one of the training data's: correct the labels", placeIn(m)(l.File, l.Line), l.Name)
-		default:
-			m.Labels[i].Value = like.Labels[n].Value
-		}
-	}
-	return nil
-}
-
 func (f *Findings) complete(m *plan.Manifest, s *feature.Summary) {
-	m.Nonzeros, m.MoreLabels, m.Labels = s.Nonzeros, s.MoreLabels, nil
-	for _, l := range s.Labels {
-		m.Labels = append(m.Labels, plan.Label{Value: l.Value, Name: l.Name, Rows: l.Rows, File: l.File, Line: l.Line})
-	}
+	m.Nonzeros, m.MoreLabels, m.Labels = s.Nonzeros, s.MoreLabels, manifestLabels(s.Labels)
+	m.Warnings = slices.Concat(m.Warnings, UnmatchedKeys(m.Files[0].Path, f.fit.UnmatchedKeys()))
 	m.NameLabels()
 	m.Least = nil
 	if l := s.Least; l != nil {

@@ -34,7 +34,7 @@ func open(t *testing.T, text string, spec feature.Spec) *datashard.Dataset {
 }
 
 // TestTestLabels: classes of the test data are those of the training data, whatever
-// their own order is; a class that is not there is told before training.
+// their own order is; a class that is not there has a label of its own.
 func TestTestLabels(t *testing.T) {
 	spec := feature.Spec{Features: []job.Feature{{Numeric: "x"}}}
 	named, err := open(t, "x,label\n1,ham\n2,spam\n3,ham\n", spec).Describe(t.Context())
@@ -53,9 +53,10 @@ func TestTestLabels(t *testing.T) {
 	}{
 		{named, "x,label\n1,spam\n", []float32{1}, ""},
 		{named, "x,label\n1,spam\n2,ham\n", []float32{0, 1}, ""},
-		{named, "x,label\n1,ham\n2,zebra\n", nil, `a.csv:3: label "zebra" is not one of the training data's: correct the labels`},
-		{named, "x,label\n1,ant\n2,spam\n", nil, `a.csv:2: label "ant" is not one of the training data's: correct the labels`},
-		{numbers, "x,label\n1,ham\n", nil, `a.csv:2: label "ham" is not one of the training data's: correct the labels`},
+		{named, "x,label\n1,ham\n2,zebra\n", []float32{0, feature.UnseenClass}, ""},
+		{named, "x,label\n1,ant\n2,spam\n", []float32{feature.UnseenClass, 1}, ""},
+		{named, "x,label\n1,1\n", []float32{feature.UnseenClass}, ""},
+		{numbers, "x,label\n1,ham\n", nil, `a.csv:2: label "ham" is a name, and those of the training data are numbers: correct the labels`},
 	} {
 		d := open(t, c.text, spec)
 		m, err := d.DescribeAs(t.Context(), c.like)

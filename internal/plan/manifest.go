@@ -16,7 +16,6 @@ import (
 	"math"
 	"slices"
 	"sort"
-	"strconv"
 
 	"parley/internal/batch"
 	"parley/internal/param"
@@ -39,6 +38,10 @@ type Manifest struct {
 	// MoreLabels says that the dataset has too many distinct labels (param.TooManyLabels), and that
 	// Labels is empty therefore.
 	MoreLabels bool
+	// LabelCodes says that the classes are named by labels that float32 cannot tell apart.
+	// LabelOffset is what was subtracted from labels whose spread it cannot hold.
+	LabelCodes  bool    `json:",omitempty"`
+	LabelOffset float64 `json:",omitempty"`
 	// Least is the smallest label, nil where labels are names or nobody has read them.
 	Least *Label `json:",omitempty"`
 	// Unlabelled counts the lines of vw text that are no rows since they have no label.
@@ -161,7 +164,7 @@ func (l Label) Text() string {
 	if l.Name != "" {
 		return l.Name
 	}
-	return strconv.FormatFloat(float64(l.Value), 'g', -1, 32)
+	return param.FormatLabel(l.Value)
 }
 
 // NameLabels gives labels the names that Classes has of them.

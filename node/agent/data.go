@@ -27,11 +27,11 @@ func (w *work) open(j *job.Job) error {
 	var test error
 	var both sync.WaitGroup
 	if w.test == nil && j.Data.Test != nil {
-		both.Go(func() { w.test, test = w.borrow("test", *j.Data.Test, &j.Data, &w.tables[1]) })
+		both.Go(func() { w.test, test = w.borrow("test", *j.Data.Test, j, &w.tables[1]) })
 	}
 	var train error
 	if w.train == nil {
-		w.train, train = w.borrow("train", j.Data.Train, &j.Data, &w.tables[0])
+		w.train, train = w.borrow("train", j.Data.Train, j, &w.tables[0])
 	}
 	both.Wait()
 	if train != nil {
@@ -44,8 +44,8 @@ func (w *work) open(j *job.Job) error {
 }
 
 // borrow opens a dataset. It notes the table that a store or a catalog has for it.
-func (w *work) borrow(set string, source job.Source, data *job.Data, found **plan.Table) (*datashard.Dataset, error) {
-	config := &w.agent.config
+func (w *work) borrow(set string, source job.Source, j *job.Job, found **plan.Table) (*datashard.Dataset, error) {
+	config, data := &w.agent.config, &j.Data
 	options := datashard.Options{TempDir: config.DataDir, Remote: config.Remote, Permit: config.Permit}
 	if data.Cache == "on" {
 		options.Blocks = config.Blocks
@@ -61,7 +61,9 @@ func (w *work) borrow(set string, source job.Source, data *job.Data, found **pla
 		if stage.Wrote(data.Stage, source.Path) { // by this node or another one
 			options.Permit = options.Permit.Also(source.Path)
 		}
-		return datashard.Open(w.ctx, SourceOf(source, data), options)
+		s := SourceOf(source, data)
+		s.Spec = finding.SpecFor(j)
+		return datashard.Open(w.ctx, s, options)
 	})
 }
 

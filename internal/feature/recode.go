@@ -1,0 +1,182 @@
+package feature
+
+import (
+	"math"
+	"slices"
+
+	"parley/internal/batch"
+	"parley/internal/decimal"
+	"parley/internal/param"
+	"parley/internal/table"
+)
+
+// coding is how a Transform recodes labels. Its zero value leaves them as they are.
+type coding struct {
+	codes  bool
+	offset float64
+}
+
+// needed returns the coding that the labels need.
+func (f *Fit) needed() coding {
+	e, target := &f.exact, f.plan.target
+	if target == NoTarget || f.labels.name1.text != "" {
+		return coding{}
+	}
+	if target == ForWhatFits {
+		if labels, more := f.Codes(); !more && !e.fractions && len(labels) <= fewCodes {
+			target = ForClasses
+		}
+	}
+	if target == ForClasses {
+		return coding{codes: e.codes.name1.text != ""}
+	}
+	if middle := e.least/2 + e.most/2; e.least < e.most && math.Abs(middle) > farLabels*(e.most-e.least) {
+		return coding{offset: middle}
+	}
+	return coding{}
+}
+
+// coding returns the one that is used. A warm start keeps that of the earlier model, whose
+// parameters are for it, and counts have no offset.
+func (f *Fit) coding() coding {
+	switch e := f.plan.warm.Earlier; {
+	case e != nil:
+		return coding{e.LabelCodes && f.labels.name1.text == "", e.LabelOffset}
+	case f.plan.target == ForCounts:
+		return coding{}
+	}
+	return f.needed()
+}
+
+// Coding returns what LabelCodes and LabelOffset of the Transform will be.
+func (f *Fit) Coding() (codes bool, offset float64) {
+	c := f.coding()
+	return c.codes, c.offset
+}
+
+// finishCoding sets how t recodes labels.
+func (f *Fit) finishCoding(t *Transform) error {
+	c := f.coding()
+	if t.recipe.LabelCodes, t.recipe.LabelOffset = c.codes, c.offset; !c.codes {
+		return nil
+	}
+	labels, more := f.Codes()
+	if more {
+		return param.Errorf(param.Invalid, "a model of classes takes at most %d labels, %d where they are not all whole numbers, and the data has more: use a model of numbers, such as model.kind linear", param.MaxLabels, param.FewLabels)
+	}
+	for _, l := range labels {
+		t.classes = append(t.classes, l.Name)
+	}
+	t.classes = f.plan.warm.Classes(t.classes)
+	return nil
+}
+
+// precisionWarnings tell of labels that need a coding and do not get it.
+func (f *Fit) precisionWarnings() []param.Warning {
+	needed, used := f.needed(), f.coding()
+	remedy := "train without model.init, since that model takes labels as they are"
+	if f.plan.target == ForCounts {
+		remedy = "use model.kind linear, which learns them relative to an offset"
+	}
+	codes, _ := f.Codes()
+	rounded, _ := f.labels.list()
+	e := &f.exact
+	if needed.codes && !used.codes && len(codes) > len(rounded) {
+		return []param.Warning{param.Warningf("label_precision", "%d class codes become %d classes, since 32-bit floats cannot tell them apart: %s", len(codes), len(rounded), remedy)}
+	}
+	if needed.offset != 0 && used.offset == 0 {
+		return []param.Warning{param.Warningf("label_precision", "the labels from %s to %s lose much of their spread in 32-bit floats: %s", appendNumber(nil, e.least), appendNumber(nil, e.most), remedy)}
+	}
+	return nil
+}
+
+// Warnings tell what the Transform loses of the labels or of an earlier model.
+func (f *Fit) Warnings() []param.Warning {
+	return slices.Concat(f.plan.warm.warnings(), f.precisionWarnings())
+}
+
+// LabelCodes reports whether the classes of t are named by their numbers.
+func (t *Transform) LabelCodes() bool { return t.recipe.LabelCodes }
+
+// LabelOffset returns what is subtracted from the labels for training, and added to predictions.
+func (t *Transform) LabelOffset() float64 { return t.recipe.LabelOffset }
+
+// hasClasses reports whether the classes are some that a fit could have made.
+func (t *Transform) hasClasses() bool {
+	r := &t.recipe
+	if len(t.classes) > param.MaxLabels || r.LabelOffset != 0 {
+		return false
+	}
+	if r.LabelCodes {
+		return slices.IsSortedFunc(t.classes, compareCodes) && len(indexOf(t.classes, 1)) == len(t.classes)
+	}
+	return r.Label != nil && r.Label.named() && ascend(t.classes)
+}
+
+// ForTraining tells the Applier that its rows are those of a job. Their labels are relative to the
+// offset then, and a class that the training data lacks has the label UnseenClass, and makes no bad row.
+func (a *Applier) ForTraining() { a.training = true }
+
+// recodes reports whether the Applier changes labels that are numbers.
+func (a *Applier) recodes() bool {
+	return a.t.recipe.LabelCodes || a.training && a.t.recipe.LabelOffset != 0
+}
+
+// recode returns the model's label for the number x that is written as cell. It is false for a
+// class that makes the row a bad one.
+func (a *Applier) recode(x float64, cell []byte) (float32, bool) {
+	if !a.t.recipe.LabelCodes {
+		return float32(x-a.t.recipe.LabelOffset) + 0, true
+	}
+	a.key = appendCode(a.key[:0], x, cell)
+	return a.classOf(a.key)
+}
+
+// classOf returns the label of a class. It is false if that makes the row a bad one.
+func (a *Applier) classOf(name []byte) (float32, bool) {
+	if value, ok := a.classes[string(name)]; ok {
+		return value, true
+	}
+	return UnseenClass, a.training
+}
+
+// SparseLabels gives the text of the label of each of some sparse rows.
+type SparseLabels func(row int) []byte
+
+// exact returns the label of a row before it was rounded.
+func (texts SparseLabels) exact(rows *batch.CSR, row int) (float64, []byte) {
+	cell := texts(row)
+	if x, ok := decimal.Float64(cell); ok {
+		return x, cell
+	}
+	return float64(rows.Labels[row]), nil
+}
+
+// AddSparseLabels counts the labels of the rows that AddSparse has counted, as they are written.
+func (f *Fit) AddSparseLabels(rows *batch.CSR, bad *table.BadRows, first Place, texts SparseLabels) {
+	if f.plan.target == NoTarget {
+		return
+	}
+	for row, label := range rows.Labels {
+		if (f.plan.target != ForClasses || isCode(float64(label))) && !bad.Has(row) {
+			x, cell := texts.exact(rows, row)
+			f.addExact(x, cell, batch.Weight(rows.Weights, row) != 0, first, row)
+		}
+	}
+}
+
+// RecodeSparse recodes the labels of rows after ApplySparse.
+func (a *Applier) RecodeSparse(rows *batch.CSR, bad *table.BadRows, texts SparseLabels) {
+	if !a.recodes() {
+		return
+	}
+	for row := range rows.Labels {
+		if bad.Has(row) {
+			continue
+		}
+		var ok bool
+		if rows.Labels[row], ok = a.recode(texts.exact(rows, row)); !ok {
+			bad.Mark(row, badLabel, a.noClass(texts(row)))
+		}
+	}
+}
