@@ -76,6 +76,7 @@ func fits(m *artifact.Model, j *job.Job) error {
 	if err := json.Unmarshal(m.Job, &earlier); err != nil {
 		return param.Errorf(param.Corrupt, "the job of %s: %w", name, err)
 	}
+	j.ContinueNetwork(&earlier.Model)
 	was, is := &earlier.Data, &j.Data
 	if was.Text != nil && is.Text != nil && was.Text.Analyzer == "" && is.Text.Analyzer == "word" {
 		is.Text.Analyzer = "" // words are cut as they were for the model

@@ -83,6 +83,7 @@ func TestNetworkONNX(t *testing.T) {
 		{[]string{"model.layers=[2, 9, 8, 3]"}, 3},
 		{[]string{"model.activation=tanh", "model.dropout=0.1"}, 3},
 		{[]string{"model.activation=gelu", "model.layers=[2, 9, 7, 3]"}, 3},
+		{[]string{"model={kind: wide_deep, layers: [9]}"}, 3},
 		{[]string{"model={kind: mlp, loss: mse, layers: [2, 9, 1]}"}, 1},
 		{[]string{"model={kind: mlp, loss: logistic, layers: [2, 9, 1]}", "data.label.above=0.5"}, 1},
 	} {

@@ -75,6 +75,7 @@ func TestServeTables(t *testing.T) {
 		"fm":                                "label: {column: years}, " + features,
 		"mlp, layers: [64, 8, 3]":           "label: {column: class}, hash: {bits: 6}, " + features,
 		"wide_deep, loss: logistic, dim: 4": "label: {column: y}, " + features,
+		"wide_deep":                         "label: {column: class}, " + features,
 	} {
 		t.Run(kind, func(t *testing.T) {
 			p := newPlace(t)

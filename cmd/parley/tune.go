@@ -159,6 +159,7 @@ func newTuning(ctx context.Context, o *tuneOptions, path string, args []string) 
 func (t *tuning) setMetric() error {
 	metrics := t.job.Model.RowLoss().Metrics
 	switch o := t.options; {
+	case t.job.AutoLoss != "": // the report of the first trial tells which metrics there are
 	case len(metrics) == 0:
 		return fmt.Errorf("model.kind %s has no metric that trials could be compared by", t.job.Model.Kind)
 	case o.metric == "":
@@ -167,6 +168,14 @@ func (t *tuning) setMetric() error {
 		return fmt.Errorf("--metric %s: model.kind %s has %s", o.metric, t.job.Model.Kind, strings.Join(metrics, ", "))
 	}
 	return nil
+}
+
+// lossMetric returns the default metric of a network whose loss has followed from its labels.
+func lossMetric(r *artifact.Report) string {
+	if _, numbers := r.Metrics.Train["rmse"]; numbers {
+		return "rmse"
+	}
+	return "logloss"
 }
 
 // checkValues refuses values that the job cannot have, before anything is trained. Which values go
@@ -268,6 +277,9 @@ func (t *tuning) measure(ctx context.Context, table *tuneTable, values []string)
 		value := math.NaN()
 		if err == nil {
 			t.countFolds(report)
+			if t.options.metric == "" {
+				t.options.metric = lossMetric(report)
+			}
 			value = report.Metrics.Holdout[t.options.metric]
 		} else {
 			trial.Error = err.Error()

@@ -86,6 +86,7 @@ func (s *search) setSteps() (all []Decision) {
 	}
 	if s.open.Batch {
 		j.Run.Batch = max(1, int(min(max(s.rows/32, 128), 1024))/j.Run.Workers)
+		j.Run.Batch = s.evenBatch(s.rows)
 		all = append(all, Decision{"run.batch", j.Run.Batch, fmt.Sprintf("rounds of %d rows suit %d training rows", j.Run.Batch*j.Run.Workers, s.rows)})
 	}
 	if s.open.Rate {
@@ -107,6 +108,13 @@ func (s *search) setSteps() (all []Decision) {
 func (s *search) steps() int {
 	round := int64(s.job.Run.Batch) * int64(s.job.Run.Workers)
 	return int((s.rows + round - 1) / round)
+}
+
+// evenBatch returns the batch with which an epoch of so many rows has as many updates as one of all
+// rows. The last batch is not left with a few rows then, whose noise would get a whole step.
+func (s *search) evenBatch(rows int64) int {
+	batches := int64(s.steps()) * int64(s.job.Run.Workers)
+	return int((rows + batches - 1) / batches)
 }
 
 // first returns the candidate that the search begins with. A penalized model is trained until it has
@@ -154,6 +162,9 @@ func (s *search) try(c candidate) candidate {
 			if s.next == nil {
 				s.next = s.with(c)
 				s.next.Run.Validation = &job.Validation{Folds: folds, Fold: fold}
+				if s.open.Batch {
+					s.next.Run.Batch = s.evenBatch(s.rows - s.rows/int64(folds) + 1)
+				}
 			}
 			c.loss = math.Inf(1)
 			return c

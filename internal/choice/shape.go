@@ -38,33 +38,27 @@ func shapeNetwork(given *job.Job, train *plan.Manifest) (*job.Job, []Decision) {
 // networkLoss sets the loss that suits the labels.
 func networkLoss(j *job.Job, train *plan.Manifest) Decision {
 	m := &j.Model
-	labels, why := LabelKind(train)
-	oneOutput := m.Dim == 0 && m.Layers != nil
+	labels, why := labelKind(train)
+	oneOutput := m.Dim == 0 && m.Layers != nil || m.FM
+	loss := "softmax"
 	switch {
 	case labels == kind.TwoClasses:
-		m.Loss = "logistic"
+		loss = "logistic"
 	case j.AutoLoss == job.ClassLoss:
-		m.Loss, why = "softmax", "model.class_weight or run.stop.metric says that the labels are classes"
+		why = "model.class_weight or run.stop.metric says that the labels are classes"
 	case labels == kind.Numbers:
-		m.Loss = "mse"
+		loss = "mse"
 	case oneOutput && train.LabelNames() == nil && len(train.Labels) > 1:
-		m.Loss, why = "mse", "the labels are numbers, and model.layers ends with one output"
-	default:
-		m.Loss = "softmax"
+		loss, why = "mse", "the labels are numbers, and the model has one output"
 	}
-	if s := j.Run.Stop; s != nil && j.AutoLoss == job.AnyLoss {
-		stop := *s
-		stop.Metric = m.RowLoss().Metrics[0]
-		j.Run.Stop = &stop
-	}
-	j.AutoLoss = ""
-	return Decision{"model.loss", m.Loss, why}
+	j.SetNetworkLoss(loss)
+	return Decision{"model.loss", loss, why}
 }
 
-// LabelKind tells whether the labels of a dataset are two classes, several classes or numbers, and
+// labelKind tells whether the labels of a dataset are two classes, several classes or numbers, and
 // why. Whole numbers can be either: they are taken for class codes unless their frequencies look like
 // those of a quantity.
-func LabelKind(train *plan.Manifest) (kind.Labels, string) {
+func labelKind(train *plan.Manifest) (kind.Labels, string) {
 	const (
 		fewClasses   = 32 // up to which codes may have gaps, and classes may be rare
 		rowsPerClass = 5
@@ -76,7 +70,9 @@ func LabelKind(train *plan.Manifest) (kind.Labels, string) {
 		return kind.TwoClasses, "the labels have two values"
 	case train.LabelNames() != nil || train.MoreLabels && train.Least == nil:
 		return kind.Classes, "the labels are names"
-	case train.MoreLabels || slices.ContainsFunc(labels, func(l plan.Label) bool { return l.Value != float32(int64(l.Value)) }):
+	case n == 1: // the check of the labels refuses it
+		return kind.Classes, "all rows have the same label"
+	case n == 0 || slices.ContainsFunc(labels, func(l plan.Label) bool { return l.Value != float32(int64(l.Value)) }):
 		return kind.Numbers, "the labels are numbers"
 	case n > 3 && train.Rows < int64(rowsPerClass*n) || n > fewClasses && !(isNumbered(labels) && isEven(labels)):
 		return kind.Numbers, fmt.Sprintf("the labels are %d different whole numbers%s", n, forNumbers)

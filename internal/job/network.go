@@ -75,3 +75,26 @@ func (d *decoder) settleNetworkLoss(j *Job) {
 		j.AutoLoss = AnyLoss
 	}
 }
+
+// SetNetworkLoss settles the loss of a network that has left it open, and with it the default metric
+// of run.stop.
+func (j *Job) SetNetworkLoss(loss string) {
+	j.Model.Loss = loss
+	if j.Run.Stop != nil && j.AutoLoss == AnyLoss {
+		stop := *j.Run.Stop
+		stop.Metric = j.Model.RowLoss().Metrics[0]
+		j.Run.Stop = &stop
+	}
+	j.AutoLoss = ""
+}
+
+// ContinueNetwork takes the loss and the hidden layers that a job leaves open from the model that it
+// continues: the new data may lack classes, or have so many columns that other layers would be chosen.
+func (j *Job) ContinueNetwork(earlier *Model) {
+	if j.AutoLoss == AnyLoss || j.AutoLoss == ClassLoss && earlier.RowLoss().Labels != kind.Numbers {
+		j.SetNetworkLoss(earlier.Loss)
+	}
+	if m, n := &j.Model, len(earlier.Layers); m.Layers == nil && m.Hidden == nil && n > 2 {
+		m.Hidden = slices.Clone(earlier.Layers[1 : n-1])
+	}
+}
