@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/linalg"
+	"parley/internal/param"
 	"parley/internal/plan"
 )
 
@@ -26,7 +27,7 @@ type Step struct {
 func Search(p *plan.Plan, scores []float64) Step {
 	s := &search{job: *p.Job, open: *p.Job.Search, rows: p.TrainRows, scores: scores}
 	s.job.Search = nil
-	decisions := s.setSteps()
+	decisions := s.setSteps(p.Keys)
 	best := s.first(p)
 	if s.rows < leastSearched || s.rows > mostSearched {
 		return Step{Job: s.with(best), Decisions: append(decisions, s.untried(best)...)}
@@ -79,10 +80,14 @@ type candidate struct {
 }
 
 // setSteps sets the size of a round and of its step.
-func (s *search) setSteps() (all []Decision) {
+func (s *search) setSteps(keys param.Key) (all []Decision) {
 	j := &s.job
-	if s.open.Workers && s.open.Batch && s.rows <= 4096 { // messages would take longer than the rows
-		j.Run.Workers, j.Run.Ranges = 1, 1
+	if s.open.Workers && s.open.Batch && s.rows <= mostPenalizedRows {
+		j.Run.Workers = 1
+		all = append(all, Decision{"run.workers", 1, "more would spend their time on exchanging parameters"})
+		if keys <= 1<<16 {
+			j.Run.Ranges = 1
+		}
 	}
 	if s.open.Batch {
 		j.Run.Batch = max(1, int(min(max(s.rows/32, 128), 1024))/j.Run.Workers)

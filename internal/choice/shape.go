@@ -121,12 +121,12 @@ func hasOnePeak(labels []plan.Label) bool {
 // networkLayers sets the layers of an mlp. The default hidden layer is narrower where columns are many,
 // since each of its units has a weight for every column.
 func networkLayers(m *job.Model, train *plan.Manifest) Decision {
-	const widest, narrowest, firstWeights = 64, 16, 1 << 20
+	const widest, narrowest, firstWeights = 64, 16, 1 << 18
 	outputs := plan.Outputs(m, train)
 	hidden, source := m.Hidden, "model.hidden"
 	if hidden == nil {
 		units := widest
-		for units > max(narrowest, 2*outputs) && train.Columns*int64(units) > firstWeights {
+		for units/2 >= max(narrowest, outputs) && train.Columns*int64(units) > firstWeights {
 			units /= 2
 		}
 		hidden, source = []int{units}, "one hidden layer (set model.hidden for others)"
