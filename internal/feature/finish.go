@@ -18,8 +18,8 @@ func (f *Fit) Finish() (*Transform, error) {
 	if f.good() == 0 {
 		return nil, param.Errorf(param.Invalid, "there is no row that can be used (%d are bad)", f.rows)
 	}
-	if f.good() == f.weightless {
-		return nil, param.Errorf(param.Invalid, "data.weight: %s is 0 in all rows, so there is nothing to learn from: correct the weights", p.recipe.Weight)
+	if f.good() == f.weightless { // not Invalid: the job fails, as it does where only training finds this out
+		return nil, fmt.Errorf("data.weight: all %d rows to train on weigh 0, so there is nothing to learn: give some of them a weight", f.weightless)
 	}
 	if p.sparse {
 		t.columns = f.largest + 1
