@@ -2,6 +2,7 @@ package datashard
 
 import (
 	"context"
+	"slices"
 
 	"parley/internal/feature"
 	"parley/internal/table"
@@ -22,6 +23,16 @@ func (d *Dataset) Transform() *feature.Transform {
 // Types returns the types of the columns by name, in the words of Arrow or Parquet, for data
 // that comes from such files. A type is empty where the files have different ones.
 func (d *Dataset) Types() map[string]string { return d.unpacked.types }
+
+// Zone returns the time zone of a column of typed files, as table.Column has it. It is empty where
+// the files have different ones.
+func (d *Dataset) Zone(column string) string {
+	zone := d.unpacked.zones[column]
+	if slices.ContainsFunc(d.files, func(f *file) bool { return f.unpacked.zones[column] != zone }) {
+		return ""
+	}
+	return zone
+}
 
 // Cells reads the cells of the wanted columns (positions in Columns) of all rows,
 // in order, and hands them to each in batches; first is the position of a batch's

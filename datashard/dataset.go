@@ -173,6 +173,7 @@ type Dataset struct {
 	arrays    bool                                     // the elements of arrays in jsonl are columns
 	ffm       bool                                     // some files are of libffm
 	sharedIDs bool                                     // whose fields use the same ids
+	colons    bool                                     // some files have "::" between their cells
 	sizes     sizes
 	mu        struct {
 		sync.Mutex

@@ -159,6 +159,9 @@ func (d *Dataset) columnsOf(f *file, head []byte) ([]string, error) {
 			return names, err
 		}
 		l, err := csv.Look(endLine(head), int64(len(head)) < f.size-f.begin, d.format.comma, d.source.Columns)
+		if err != nil && d.colons {
+			return nil, fmt.Errorf(`%w; its cells have "::" between them, and such files of MovieLens have no header: columns: [user, item, rating, timestamp] names those of ratings.dat`, err)
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -127,7 +127,7 @@ func TestTypedColumns(t *testing.T) {
 	path := typedFile(t, 30)
 	spec := feature.Spec{Rules: feature.Rules}
 	m := manifestOf(t, openAs(t, Source{Path: path, Format: "parquet", Spec: spec}, Options{}))
-	want := []string{"n", "n missing", "code=00", "code=02", "code=20", "at.weekday=0", "at.weekday=1", "at.weekday=2", "at.weekday=3", "at.weekday=4", "at.weekday=5", "at.weekday=6"}
+	want := []string{"n", "n missing", "code=00", "code=02", "code=20", "at.weekday=0", "at.weekday=1", "at.weekday=2", "at.weekday=3", "at.weekday=4", "at.weekday=5", "at.weekday=6", "at.trend"}
 	if diff := cmp.Diff(want, namesOf(t, m)); diff != "" || m.Label != "LABEL" {
 		t.Errorf("label %s, %s", m.Label, diff)
 	}

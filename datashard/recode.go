@@ -29,7 +29,7 @@ func (d *Dataset) recode(ctx context.Context, f *file, head []byte, memory *budg
 	} else if text := bytes.TrimPrefix(head, byteOrderMark); d.format.name == "libsvm" && libsvm.IsFFM(text) {
 		change, d.ffm, d.sharedIDs = libsvm.WithoutFields, true, d.sharedIDs || libsvm.SharesIDs(text)
 	} else if d.format.name == "csv" && csv.HasColons(text, len(d.source.Columns)) {
-		change = csv.FromColons
+		change, d.colons = csv.FromColons, true
 	} else {
 		return f, nil
 	}

@@ -13,7 +13,8 @@ import (
 type Row interface{ isRow() }
 
 // Fields is a row of a table, by the names of its columns. Values are strings, numbers, bools, time.Time, or
-// pointers to them. nil and NaN are missing values. A map[string]any has nested fields, such as user.age.
+// pointers to them. nil and NaN are missing values. A map[string]any has nested fields, such as user.age,
+// and a slice has the elements of an array, such as embedding.0.
 // All of [Model.Fields] must be there, except the exposure. Others are ignored.
 type Fields map[string]any
 
@@ -74,12 +75,11 @@ func (c *call) sparse(row Sparse) {
 func (c *call) fields(m *predict.Model, prefix string, row map[string]any) {
 	for name, value := range row {
 		c.name = append(append(c.name[:0], prefix...), name...)
-		if own, ok := value.(Fields); ok {
-			value = map[string]any(own)
-		}
-		if nested, ok := value.(map[string]any); ok && m.ReadsWithin(c.name) {
-			c.fields(m, prefix+name+".", nested)
-			continue
+		if m.ReadsWithin(c.name) {
+			if nested, ok := members(value); ok {
+				c.fields(m, prefix+name+".", nested)
+				continue
+			}
 		}
 		cell, ok := c.cell(reflect.ValueOf(value))
 		if !ok && m.Reads(c.name) {
@@ -87,6 +87,25 @@ func (c *call) fields(m *predict.Model, prefix string, row map[string]any) {
 		}
 		c.rows.Set(c.name, cell)
 	}
+}
+
+// members returns the fields of a nested row, or the elements of a slice by their positions.
+func members(value any) (map[string]any, bool) {
+	switch nested := value.(type) {
+	case Fields:
+		return nested, true
+	case map[string]any:
+		return nested, true
+	}
+	v := reflect.ValueOf(value)
+	if v.Kind() != reflect.Slice {
+		return nil, false
+	}
+	elements := make(map[string]any, v.Len())
+	for i := range v.Len() {
+		elements[strconv.Itoa(i)] = v.Index(i).Interface()
+	}
+	return elements, true
 }
 
 // cell returns a value as a cell. It is false for a type that no cell has.

@@ -43,6 +43,10 @@ func openArrow(f *File) error {
 		types = append(types, arrowSparseType(c.Type))
 	}
 	metadata := schema.Metadata()
+	f.markZones(func(key string) (string, bool) { // the types know what others keep there
+		text, ok := metadata.GetValue(key)
+		return text, ok && key == zonesKey
+	})
 	f.finish(types, func(key string) (string, bool) { return metadata.GetValue(key) })
 	return nil
 }

@@ -37,6 +37,9 @@ type Schema struct {
 	// Truths say how the word true was spelled in such columns that are truth values here, if
 	// not in small letters: True or TRUE. It is kept as the metadata "parley.truths".
 	Truths map[string]string
+	// Zones are those of columns of times, for a writer, whose types are all in UTC. They are kept
+	// as the metadata "parley.zones", and a reader has them in Field.Zone.
+	Zones map[string]string
 }
 
 // Field is one column of a file.
@@ -59,7 +62,8 @@ type Field struct {
 	// ID is the number of a column that table formats write into Parquet files, 0 without one.
 	ID int
 
-	zone string // of times, where the type does not say it
+	// Location is the zone of times, where the metadata says it and the type does not: see Zone.
+	Location string
 }
 
 const (

@@ -69,6 +69,7 @@ func (p *plan) metadata() (keys, texts []string) {
 		add(indexKey, len(index), map[string][]string{"index_columns": index}) // as pandas writes it
 		add(cellsKey, len(p.schema.Cells), p.schema.Cells)
 		add(truthsKey, len(p.schema.Truths), p.schema.Truths)
+		add(zonesKey, len(p.schema.Zones), p.schema.Zones)
 		return keys, texts
 	}
 	keys, texts = []string{zeroBasedKey}, []string{strconv.FormatBool(p.schema.ZeroBased)}

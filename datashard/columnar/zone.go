@@ -10,13 +10,15 @@ import (
 	"parley/internal/table"
 )
 
+const zonesKey = "parley.zones"
+
 // Zone returns what the schema says of the times of a field, as table.Column.Zone has it.
 func (f Field) Zone() string {
 	switch {
 	case f.Kind != table.Time:
 		return ""
-	case f.zone != "":
-		return f.zone
+	case f.Location != "":
+		return f.Location
 	}
 	return zoneOf(f.Type)
 }
@@ -33,8 +35,8 @@ func zoneOf(name string) string {
 	return ""
 }
 
-// markZones finds the zones of the times of a Parquet file. Its types only say whether times are
-// instants. Writers that know the zone keep it in the metadata: those of Arrow (pandas, Polars) in
+// markZones finds the zones of the times of a file. The types of Parquet only say whether times
+// are instants. Writers that know the zone keep it in the metadata: those of Arrow (pandas, Polars) in
 // a schema, fastparquet as pandas has it. Metadata that cannot be read leaves instants in UTC.
 func (f *File) markZones(metadata func(key string) (string, bool)) {
 	if !slices.ContainsFunc(f.schema.Fields, func(c Field) bool { return c.Kind == table.Time }) {
@@ -47,9 +49,12 @@ func (f *File) markZones(metadata func(key string) (string, bool)) {
 	if text, ok := metadata("ARROW:schema"); ok {
 		arrowZones(zones, text)
 	}
+	if text, ok := metadata(zonesKey); ok && json.Unmarshal([]byte(text), &zones) != nil {
+		return
+	}
 	for i := range f.schema.Fields {
 		if c := &f.schema.Fields[i]; c.Zone() != table.WallClock {
-			c.zone = zones[c.Name]
+			c.Location = zones[c.Name]
 		}
 	}
 }

@@ -39,6 +39,11 @@ func (c *conversion) cells(ctx context.Context) error {
 	}
 	if err := c.eachCells(ctx, func(b *table.Batch) error {
 		c.result.Rows += int64(b.Rows)
+		for i := range b.Columns {
+			if !c.to.isTyped() && isLocal(b.Columns[i].Zone) {
+				localize(&b.Columns[i], b.Rows)
+			}
+		}
 		return out.Table(b)
 	}); err != nil {
 		return err
@@ -115,11 +120,14 @@ func (c *conversion) cellWriter(columns []column) (cellWriter, error) {
 
 // schemaOf returns the columns as files with types have them.
 func schemaOf(columns []column) columnar.Schema {
-	schema := columnar.Schema{Truths: map[string]string{}}
+	schema := columnar.Schema{Truths: map[string]string{}, Zones: map[string]string{}}
 	for _, column := range columns {
 		schema.Fields = append(schema.Fields, column.field)
 		if column.cells && (column.far || column.field.Kind == table.Text) {
 			schema.Cells = append(schema.Cells, column.field.Name)
+		}
+		if column.zone != "" {
+			schema.Zones[column.field.Name] = column.zone
 		}
 		if column.truth != "" && column.truth != "true" {
 			schema.Truths[column.field.Name] = column.truth

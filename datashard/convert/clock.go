@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"parley/internal/feature"
+	"parley/internal/table"
 )
 
 // zone is what a time says about its time zone.
@@ -72,4 +73,21 @@ func zoneOf(text []byte) zone {
 		return utc
 	}
 	return noZone
+}
+
+// isLocal reports whether the times of a column with a zone, as table.Column has it, are shown by
+// another clock than that of UTC.
+func isLocal(zone string) bool { return zone != "" && zone != table.WallClock && zone != "UTC" }
+
+// localize writes such times with their offsets, so that a text keeps the hour that training reads.
+func localize(c *table.Column, rows int) {
+	var text []byte
+	for row := range rows {
+		start := len(text)
+		if !c.IsMissing(row) {
+			text = append(text, feature.LocalTime(c.Cell(row), c.Zone)...)
+		}
+		c.Start[row], c.End[row] = uint32(start), uint32(len(text))
+	}
+	c.Text = text
 }

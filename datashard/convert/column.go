@@ -22,6 +22,8 @@ type column struct {
 	far bool
 	// truth is how a column of truth values spells true.
 	truth string
+	// zone is that of the times of a typed file, unless it is UTC.
+	zone string
 }
 
 // textColumn is a column that is written as it is.

@@ -29,6 +29,9 @@ func (c *conversion) columns(ctx context.Context) ([]column, error) {
 	for i, name := range names {
 		all[i].finish()
 		columns[i] = all[i].decide(name, feature.Reading(c.d.Kinds()[name]), c.d.Types()[name])
+		if zone := c.d.Zone(name); isLocal(zone) {
+			columns[i].zone = zone
+		}
 	}
 	if !c.to.isTyped() || !slices.ContainsFunc(columns, column.isTime) {
 		return columns, nil

@@ -124,7 +124,7 @@ func TestBinsOnlyWhereFarNumbersMislead(t *testing.T) {
 			}
 			return []any{a, a + r.NormFloat64()/10}
 		}))
-		if !strings.Contains(text, "{numeric: a, "+want) || !strings.Contains(text, "data.missing=[9999999]") {
+		if !strings.Contains(text, "{numeric: a, "+want) || !strings.Contains(text, `data.missing=["9999999"]`) {
 			t.Errorf("no %s in\n%s", want, text)
 		}
 	}

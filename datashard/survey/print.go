@@ -23,6 +23,7 @@ func (s *Survey) Print(w io.Writer) error {
 	if s.BadRows < s.Rows {
 		if s.Sparse != nil {
 			s.Sparse.print(&b)
+			s.printDecisions(&b)
 		} else {
 			s.printColumns(&b)
 		}

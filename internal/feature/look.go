@@ -107,7 +107,7 @@ func isPadded(cell []byte) bool {
 // addOther looks at cells that are neither plain numbers nor known for none.
 func (l *Look) addOther(cell []byte, n int64) {
 	l.Others += n
-	if !mayBeWritten(cell) && (l.legacy || !hasLetterSign(cell)) {
+	if !mayBeWritten(cell) && (l.legacy || !mayBeAmount(cell)) {
 		return
 	}
 	if isAddress(cell) {

@@ -6,6 +6,7 @@ import (
 	"math"
 	"regexp"
 	"slices"
+	"strconv"
 
 	"parley/internal/decimal"
 	"parley/internal/param"
@@ -155,7 +156,7 @@ func (t tally) isCode(least, most float64, varied bool) bool {
 	switch {
 	case t.value == 0:
 		return false
-	case !usualCode.Match(appendNumber(nil, t.value)):
+	case !usualCode.MatchString(t.text()):
 		return varied && t.rows >= 5 && gap >= 20
 	case t.value <= -99 && least >= 0: // the only negative number
 		return true
@@ -167,7 +168,16 @@ func (t tally) isCode(least, most float64, varied bool) bool {
 	return gap >= 2
 }
 
-// suspicion says which numbers of a column may stand for no value, or is empty.
+// text returns a number as somebody has written it: -999.9, though a 32-bit float is near it only.
+func (t tally) text() string {
+	if float64(float32(t.value)) == t.value && t.value != math.Trunc(t.value) {
+		return strconv.FormatFloat(t.value, 'g', -1, 32)
+	}
+	return string(table.AppendNumber(nil, t.value))
+}
+
+// suspicion returns the numbers of a column that may stand for no value, as a list for data.missing
+// has them, and how many rows have one. values is empty if there are none.
 func (l *Look) suspicion() (values string, rows int64) {
 	if l.legacy {
 		return "", 0
@@ -178,7 +188,7 @@ func (l *Look) suspicion() (values string, rows int64) {
 		if i > 0 {
 			values += ", "
 		}
-		values, rows = values+string(appendNumber(nil, t.value)), rows+t.rows
+		values, rows = values+strconv.Quote(t.text()), rows+t.rows
 	}
 	return values, rows
 }

@@ -54,9 +54,11 @@ func respell(cell []byte) []byte {
 	return nil
 }
 
-// hasLetterSign reports whether a currency in small letters may touch the digits of a cell.
-func hasLetterSign(cell []byte) bool {
-	return bytes.HasPrefix(cell, []byte("kr")) || bytes.HasSuffix(cell, []byte("kr"))
+// mayBeAmount reports whether a cell can be an amount although it looks like a name: small letters
+// touch its digits, as in 12kr, or it has none, as $ -.
+func mayBeAmount(cell []byte) bool {
+	cell = bytes.TrimSpace(cell)
+	return bytes.HasPrefix(cell, []byte("kr")) || bytes.HasSuffix(cell, []byte("kr")) || bytes.HasSuffix(cell, []byte("-")) || bytes.HasPrefix(cell, []byte("-"))
 }
 
 // ofAmounts tells how amounts of money are written if each has three digits behind its separator,

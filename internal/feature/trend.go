@@ -2,6 +2,7 @@ package feature
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 )
 
@@ -50,13 +51,21 @@ func (d *Decision) NoteRange(first, last int64) {
 	}
 }
 
-// trendLimits returns how far the trend of times from first to last is extrapolated, in days: by
-// their span if that is a year or more. What rises for some weeks is more often the season than a
-// trend, so for a part of a year it is that part of the span: 23 days after three months.
-func trendLimits(first, last int64) []float64 {
-	span := days(last - first)
+// extend sets how far the trend of days from first to last is extrapolated: by their span if that
+// is a year or more. What rises for some weeks is more often the season than a trend, so for a part
+// of a year it is that part of the span: 22 days after three months. The limits that a warm start
+// has taken over move only as far as the new days need it.
+func (b *block) extend(first, last float64) {
+	least, most := first, last
+	if b.Limits != nil {
+		least, most = min(least, b.Limits[0]), max(most, b.Limits[1])
+	}
+	span := last - least
 	horizon := float64(span * min(1, span/365))
-	return []float64{days(first) - horizon, days(last) + horizon}
+	if b.Limits == nil {
+		least -= horizon
+	}
+	b.Limits = []float64{least, max(most, last+horizon)}
 }
 
 // limit returns the nearest number within the limits of a block.
@@ -81,12 +90,13 @@ func (f *feature) readsTimes() bool {
 // zones, which of them are numeric features, and the limits of trends.
 func (f *Fit) finishTimes(t *Transform) {
 	r := &t.recipe
+	r.Zones = maps.Clone(r.Zones) // those of a warm start stay
 	for i, name := range f.plan.names {
 		times := &f.columns[i].times
 		if times.rows == 0 {
 			continue
 		}
-		if zones := times.zones(); zones != nil {
+		if zones := times.zones(); zones != nil && r.Zones[name] == nil {
 			r.Zones = with(r.Zones, name, zones)
 		}
 		if f.binding.readings[i] == AsTime && r.isNumeric(name) {
@@ -94,7 +104,7 @@ func (f *Fit) finishTimes(t *Transform) {
 		}
 		for j := range r.Features {
 			if r.Features[j].Trend && r.Features[j].Column == name {
-				t.blocks[j].Limits = trendLimits(times.first, times.last)
+				t.blocks[j].extend(days(times.first), days(times.last))
 			}
 		}
 	}

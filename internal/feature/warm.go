@@ -59,7 +59,7 @@ func (c *compiler) warmStart() {
 		}
 	}
 	r.linkBins()
-	r.Read, r.Zones = c.withStyles(e.Transform.recipe.Read), e.Transform.recipe.Zones
+	r.Read, r.Zones = c.withStyles(e.Transform.recipe.Read), c.earlierZones(&e.Transform.recipe)
 }
 
 // identity is the same for features whose columns have the same names.

@@ -197,6 +197,19 @@ func (f *Fit) countTimes(in *input) {
 	}
 }
 
+// earlierZones returns the zones of the model that a warm start continues, whose weights are for
+// the hours of those clocks. Rules before version 4 read the times of typed files in UTC.
+func (c *compiler) earlierZones(earlier *recipe) (zones map[string][]string) {
+	for _, name := range earlier.needs() {
+		if known := earlier.Zones[name]; known != nil {
+			zones = with(zones, name, known)
+		} else if earlier.Rules < 4 && c.spec.Kinds[name] == AsTime {
+			zones = with(zones, name, []string{zone.Fixed(0)})
+		}
+	}
+	return zones
+}
+
 // loadZones returns the zones of some names, nil for those that are not known.
 func loadZones(names []string) []*time.Location {
 	var all []*time.Location
