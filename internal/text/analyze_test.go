@@ -39,7 +39,7 @@ func TestAnalyzers(t *testing.T) {
 		{"Thai keeps marks with their letter", word, "ดีมา", "ดี|ม|ดีม|า|มา|ดีมา"},
 		{"Korean", word, "안 \n좋", "안|안 |좋| 좋|안 좋"},
 		{"runs of words", analyzing("word", 1, 2), "über, uns 好 ab", "über|uns|über uns|,|好| 好|好 |ab"},
-		{"English typography", stopped, "It’s a Parley™ x² — “fine”…", "parley|x²|fine"},
+		{"English typography", stopped, "It’s a Parley™ x² → “fine”…", "parley|x²|fine"},
 		{"Turkish and Greek", word, "İzmir ΟΔΟΣ", "izmir|οδος"},
 		{"not UTF-8", word, "ab\xffcd", "ab|cd"},
 		{"characters", analyzing("char", 1, 2), "Aé\t\tb", "a|é|aé| |é |b| b"},
@@ -67,21 +67,28 @@ func TestSpellingsHaveTheSameTerms(t *testing.T) {
 	}
 }
 
-// ASCII text has a path of its own, which must give what the general one does.
+// Plain text has a path of its own, which must give what the general one does.
 func FuzzAnalyzers(f *testing.F) {
 	for _, doc := range []string{"It's A_b, 12 x\tthe END.", "\u0301a\u0301 \xe4\xb8好ｶﾞ\ufdfaΣ"} {
 		f.Add(doc)
 	}
+	var plain strings.Builder
+	for c := range rune(0x3000) {
+		if isPlain([]byte(string(c))) {
+			plain.WriteString("a" + string(c) + "B " + string(c) + " ")
+		}
+	}
+	f.Add(plain.String())
 	f.Fuzz(func(t *testing.T, doc string) {
 		word := analyzing("word", 1, 3)
 		if terms := analyzed(word, doc) + analyzed(analyzing("char", 2, 8), doc); !utf8.ValidString(terms) || strings.ContainsAny(terms, "\n\r\t") {
 			t.Errorf("terms %q", terms)
 		}
-		if !isASCII([]byte(doc)) {
+		if !isPlain([]byte(doc)) {
 			return
 		}
-		if fast, general := analyzed(word, doc), analyzed(word, doc+"\u00a0"); fast != general {
-			t.Errorf("%q as ASCII, else %q", fast, general)
+		if fast, general := analyzed(word, doc), analyzed(word, doc+"\u2003"); fast != general {
+			t.Errorf("%q as plain text, else %q", fast, general)
 		}
 	})
 }

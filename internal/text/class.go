@@ -38,7 +38,7 @@ const maxGram = 3
 // Unspaced counts the characters of text in scripts that are written without spaces between
 // words, for those who estimate how many words it has.
 func Unspaced(text []byte) (n int64) {
-	if isASCII(text) {
+	if isPlain(text) {
 		return 0
 	}
 	classes := classes()

@@ -50,11 +50,10 @@ func (n *normalizer) fold(doc []byte) {
 		case size == 1:
 			out = append(out, doc[0])
 		case class == classInvisible:
-		case firstVariant <= c && c <= lastVariant:
-			start := len(out)
-			out = append(out, norm.NFKC.Bytes(doc[:size])...)
-			c, _ = utf8.DecodeRune(out[start:])
-			class = classes.of(c)
+		case firstVariant <= c && c <= lastVariant && norm.NFKD.Properties(doc).Decomposition() != nil:
+			plain := norm.NFKD.Properties(doc).Decomposition()
+			c, _ = utf8.DecodeRune(plain)
+			out, class = append(out, plain...), classes.of(c)
 		default:
 			out = append(out, doc[:size]...)
 		}
@@ -84,13 +83,23 @@ func appendLower(dst, text []byte) []byte {
 	return dst
 }
 
-func isASCII(text []byte) bool {
-	all := uint64(0)
-	for ; len(text) >= 8; text = text[8:] {
-		all |= binary.LittleEndian.Uint64(text)
+// isPlain reports whether scikit-learn's pattern gives the terms of the word analyzer, which is three
+// times as fast: text has only Latin and Cyrillic letters without combining marks, and common symbols.
+func isPlain(text []byte) bool {
+	for len(text) > 0 {
+		if len(text) >= 8 && binary.LittleEndian.Uint64(text)&0x8080808080808080 == 0 {
+			text = text[8:]
+			continue
+		}
+		c, size := utf8.DecodeRune(text)
+		switch {
+		case c == '\u00ad' || c == 'İ':
+			return false
+		case c < 0x300, 0x400 <= c && c <= 0x482, 0x2010 <= c && c <= 0x2027, c == '€', c == '™':
+			text = text[size:]
+		default:
+			return false
+		}
 	}
-	for _, c := range text {
-		all |= uint64(c)
-	}
-	return all&0x8080808080808080 == 0
+	return true
 }

@@ -4,7 +4,7 @@ import "unicode/utf8"
 
 // A scanner cuts documents into terms: runs of two or more word characters, as
 // the pattern (?u)\b\w\w+\b finds them, less the stop words, and runs of those
-// joined by a space. That is all there is to ASCII text, and to any text without
+// joined by a space. That is all there is to plain text (see isPlain), and to any text without
 // Options.Analyzer. The rest is in analyze.go.
 type scanner struct {
 	fold     *[256]byte // what a byte becomes; space between words, high from 0x80
@@ -91,7 +91,7 @@ func (s *scanner) scan(doc []byte) {
 	switch {
 	case s.analyzer == "char":
 		s.characters(s.normal.of(doc, s.lower))
-	case s.analyzer == "word" && !isASCII(doc):
+	case s.analyzer == "word" && !isPlain(doc):
 		s.tokens(s.normal.of(doc, s.lower))
 	default:
 		s.words(doc)
