@@ -14,9 +14,8 @@ from ._errors import InputError, ParleyError
 from ._matrix import Matrix
 from ._supervised import Supervised
 
-# These are the kinds, each with its model.loss if it has a choice.
-LOSSES = {"logistic": None, "softmax": None, "hinge": None, "fm": "logistic", "mlp": "softmax", "wide_deep": "logistic"}
-BINARY = ("hinge", "fm", "wide_deep")
+LINEAR = ("logistic", "softmax", "hinge")
+KINDS = (*LINEAR, "fm", "mlp", "wide_deep")
 # The command takes such a label as it is written, and never for a number.
 PLAIN_NAME = re.compile(r"(?!(nan|inf|infinity)$)[^\W\d]\S*( \S+)*", re.IGNORECASE)
 
@@ -26,37 +25,44 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
     """Predicts classes.
 
     `kind` is logistic, softmax, hinge, fm, mlp or wide_deep. logistic becomes softmax if `y` has more than
-    two classes. hinge, fm and wide_deep are for two classes. docs/python.md has the other parameters.
+    two classes. hinge is for two classes. docs/python.md has the other parameters.
     """
 
     kind: str = "logistic"
 
-    def fit(self, X: Any, y: Any = None, *, weight: Any = None) -> "Classifier":
+    def fit(self, X: Any, y: Any = None, sample_weight: Any = None, *, weight: Any = None) -> "Classifier":
         """Train on a matrix, a table, documents or a path.
 
-        `y` and `weight` have a value for each row, or are the names of columns of X.
+        `y` and `sample_weight` have a value for each row, or are the names of columns of X.
+        `weight` is another name for `sample_weight`.
         """
-        if self.kind not in LOSSES:
-            raise InputError(f"kind must be one of {', '.join(LOSSES)}, not {self.kind!r}")
-        keys, y = self._labelled(X, y, weight)
+        if self.kind not in KINDS:
+            raise InputError(f"kind must be one of {', '.join(KINDS)}, not {self.kind!r}")
+        keys, y = self._labelled(X, y, sample_weight, weight)
         if y is None:
-            self._fit(keys, None, self.kind, LOSSES[self.kind], None)
+            self._fit(keys, None, self.kind, self._loss(many=False))
             self.classes_: NDArray[Any] = self.model_.classes
             return self
         check_classification_targets(y)
         classes, codes = np.unique(y, return_inverse=True)
         if len(classes) < 2:
             raise InputError(f"y has {len(classes)} class, and a classifier needs at least two")
-        if len(classes) > 2 and self.kind in BINARY:
-            raise InputError(f"Only binary classification is supported. Use OneVsRestClassifier with kind {self.kind}")
+        if len(classes) > 2 and self.kind == "hinge":
+            raise InputError("Only binary classification is supported. Use OneVsRestClassifier with kind hinge")
         kind = "softmax" if self.kind == "logistic" and len(classes) > 2 else self.kind
         labels = _labels(classes, names=not isinstance(keys["data.train"], Matrix))
-        self._fit(keys, labels[codes], kind, LOSSES[kind], len(classes))
+        self._fit(keys, labels[codes], kind, self._loss(many=len(classes) > 2))
         if (learned := self.model_.classes.tolist()) != labels.tolist():
             del self.run_
             raise ParleyError(f"the model has the classes {learned}, not {labels.tolist()}: rows were set aside")
         self.classes_ = classes
         return self
+
+    def _loss(self, many: bool) -> str | None:
+        """Return model.loss where the job needs it. Without it, the command may take class codes for amounts."""
+        if self.kind in LINEAR or (self.model or {}).get("loss") in ("logistic", "softmax"):
+            return None
+        return "softmax" if many or self.kind == "mlp" else "logistic"
 
     def predict(self, X: Any) -> NDArray[Any]:
         """Return the class of each row."""
@@ -73,25 +79,34 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         probabilities /= probabilities.sum(axis=1, keepdims=True)
         return probabilities
 
-    @available_if(lambda self: self.kind == "hinge")  # type: ignore[untyped-decorator]
     def decision_function(self, X: Any) -> NDArray[np.float64]:
-        """Return the margins of hinge, which are above 0 for the second class."""
-        features, arrays = self.model_.features(self._rows(X)), self.model_.arrays()
-        return np.asarray(features @ arrays["weights"].astype(float) + arrays["bias"])
+        """Return a score for each row that is above 0 for the second of two classes, or one for each of more.
+
+        Linear kinds give their margins. The others give the log-odds, or the logarithms of the probabilities.
+        """
+        model, rows = self.model_, self._rows(X)
+        if model.kind in LINEAR:
+            arrays = model.arrays()
+            scores = model.features(rows) @ np.atleast_2d(arrays["weights"]).T.astype(float) + arrays["bias"]
+        else:
+            scores = np.log(np.maximum(model.predict_proba(rows), np.finfo(np.float32).tiny))
+        if scores.shape[1] > 2:
+            return np.asarray(scores)
+        return np.asarray(scores[:, 0] if scores.shape[1] == 1 else scores[:, 1] - scores[:, 0])
 
     @property
     def coef_(self) -> NDArray[np.float64]:
-        """The weights of a linear model of a matrix: one row, or one for each class of softmax."""
-        return np.atleast_2d(self._tensor("weights"))
+        """The coefficients of a linear model in the units of the raw columns: one row, or one a class of softmax."""
+        return self._coefficients().weights
 
     @property
     def intercept_(self) -> NDArray[np.float64]:
         """The bias for each row of `coef_`."""
-        return self._tensor("bias")
+        return self._coefficients().bias
 
     def __sklearn_tags__(self) -> Any:
         tags = super().__sklearn_tags__()
-        tags.classifier_tags.multi_class = self.kind not in BINARY
+        tags.classifier_tags.multi_class = self.kind != "hinge"
         return tags
 
 

@@ -10,6 +10,7 @@ import subprocess
 import sys
 import tempfile
 import tty
+from collections.abc import Callable
 from pathlib import Path
 
 from ._errors import ParleyError, error_of, warn
@@ -36,16 +37,13 @@ def binary() -> Path:
     raise ParleyError("the command parley is not installed with this package: run pip install . in the repository")
 
 
-def run(*arguments: StrPath, progress: bool = False, scratch: Path | None = None) -> bytes:
+def run(
+    *arguments: StrPath, progress: bool = False, scratch: Path | None = None, on_warning: Callable[[str], None] = warn
+) -> bytes:
     """Run the command to its end, and return its standard output.
 
-    Its error becomes an exception, and its warnings become those of Python. These texts leave out
-    the temporary folder `scratch`, which is gone when somebody reads them.
+    Its error becomes an exception, and its warnings go to `on_warning`. These texts leave out `scratch`.
     """
-
-    def tidy(text: str) -> str:
-        return text.replace(f"{scratch}{os.sep}", "") if scratch else text
-
     said = Progress(progress)
     command = [binary(), *arguments]
     reader, writer = _terminal() if progress and can_redraw() else os.pipe()
@@ -58,7 +56,7 @@ def run(*arguments: StrPath, progress: bool = False, scratch: Path | None = None
         except BaseException:
             _stop(child, reader, said)
             if progress and said.error():
-                print(tidy(said.error()), file=sys.stderr)
+                print(tidy(said.error(), scratch), file=sys.stderr)
             raise
         finally:
             said.draw("")
@@ -66,11 +64,16 @@ def run(*arguments: StrPath, progress: bool = False, scratch: Path | None = None
             how = f"by signal {-code}" if code < 0 else f"with exit code {code}"
             raise ParleyError("\n".join([f"the command parley has ended {how}", *said.lines]))
         if code:
-            raise error_of(code, tidy(said.error()))
+            raise error_of(code, tidy(said.error(), scratch))
         for text in said.warnings():
-            warn(tidy(text))
+            on_warning(tidy(text, scratch))
         stdout.seek(0)
         return stdout.read()
+
+
+def tidy(text: str, scratch: Path | None) -> str:
+    """Remove the temporary folder from the paths in a text. It is gone when somebody reads them."""
+    return text.replace(f"{scratch}{os.sep}", "") if scratch else text
 
 
 def _terminal() -> tuple[int, int]:

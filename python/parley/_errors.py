@@ -19,15 +19,20 @@ class ClusterError(ParleyError, ConnectionError):
 class ParleyWarning(UserWarning):
     """There is a result, but it may not be what was meant."""
 
+    #: The code of a warning of report.json, which docs/warnings.md explains. Other warnings have None.
+    code: str | None = None
+
 
 def error_of(code: int, text: str) -> ParleyError:
     """Return the exception for an exit code of the command."""
     return {2: InputError, 3: ClusterError}.get(code, ParleyError)(text)
 
 
-def warn(text: str) -> None:
+def warn(text: str, code: str | None = None) -> None:
     """Issue a warning that points at the line which called this package."""
     frame, level = inspect.currentframe(), 1
     while frame and frame.f_globals.get("__package__") == __package__:
         frame, level = frame.f_back, level + 1
-    warnings.warn(text, ParleyWarning, stacklevel=level)
+    warning = ParleyWarning(text)
+    warning.code = code
+    warnings.warn(warning, stacklevel=level)

@@ -2,7 +2,7 @@
 
 import numbers
 import os
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -20,8 +20,14 @@ from ._scratch import StrPath
 from ._table import column_of, content_of, is_documents, is_table, table_of
 from ._train import train
 
-# This is the remark of a report on a column of numbers in which some are missing.
-ONLY_MISSING = "all other cells are numbers"
+# Remarks on a column that begin like this only repeat its type or the job, or lose no information.
+UNSURPRISING = (
+    "all other cells are numbers",
+    "data.features says so",
+    "not in data.features",
+    "not selected",
+    "constant in the training data",
+)
 
 
 # A dataclass has the __init__ that scikit-learn asks for: one that only stores its arguments.
@@ -29,7 +35,7 @@ ONLY_MISSING = "all other cells are numbers"
 class Estimator(BaseEstimator):  # type: ignore[misc]
     """The parameters that all estimators have. docs/python.md describes them."""
 
-    text: str | None = None
+    text: str | Sequence[str] | None = None
     data: Mapping[str, Any] | None = None
     model: Mapping[str, Any] | None = None
     run: Mapping[str, Any] | None = None
@@ -66,6 +72,8 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
             return keys | {"data.train.path": X}
         if is_documents(X):
             field = self.text or "text"
+            if not isinstance(field, str):
+                raise InputError("text lists columns, and X is a list of documents: give a table")
             return {"data.text.field": field, "data.train": pa.table({field: column_of(field, X)})}
         if as_matrix or not is_table(X):
             if self.text is not None:
@@ -142,6 +150,8 @@ class Estimator(BaseEstimator):  # type: ignore[misc]
 def _is_surprising(decision: Mapping[str, Any], keys: Mapping[str, Any]) -> bool:
     """Report whether the command has a remark on a column that says more than its type or the job does."""
     name, table = decision.get("column"), keys.get("data.train")
-    if name is None or decision["as"] == "time" or decision["why"] == ONLY_MISSING or name in keys.get("data.read", {}):
+    if name is None or decision["as"] == "time" or name in keys.get("data.read", {}):
+        return False
+    if decision["why"].startswith(UNSURPRISING):
         return False
     return not (isinstance(table, pa.Table) and name in table.column_names and pa.types.is_dictionary(table[name].type))

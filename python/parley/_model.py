@@ -41,10 +41,8 @@ class Model:
         #: All of model.json.
         self.info: dict[str, Any] = json.loads(about)
         self._files = {name: (folder / name).read_bytes() for name in self.info["files"]} | {"model.json": about}
-        transform = json.loads(self._files.get("transform.json", '{"sparse": true, "recipe": {}}'))
-        self._text: str | None = transform["recipe"].get("text")
         #: Whether the model takes columns by name. Otherwise it takes a matrix.
-        self.takes_tables = not transform.get("sparse")
+        self.takes_tables = not self._transform.get("sparse")
 
     @property
     def kind(self) -> str:
@@ -60,6 +58,16 @@ class Model:
     def classes(self) -> NDArray[Any]:
         """The labels, in the order of `predict_proba`. There are none for models of numbers or topics."""
         return np.array(self.info.get("label_names") or self.info.get("labels") or [])
+
+    @property
+    def _transform(self) -> dict[str, Any]:
+        return dict(json.loads(self._files.get("transform.json", '{"sparse": true, "recipe": {}}')))
+
+    @property
+    def _texts(self) -> list[str]:
+        """The columns of documents."""
+        named = self._transform["recipe"].get("text", [])
+        return [named] if isinstance(named, str) else list(named)
 
     @property
     def _loss(self) -> str:
@@ -152,8 +160,8 @@ class Model:
         return path, matrix.values.shape[0]
 
     def _table(self, rows: Any) -> pa.Table:
-        if self._text and is_documents(rows):
-            return pa.table({self._text: column_of(self._text, rows)})
+        if is_documents(rows) and len(texts := self._texts) == 1:
+            return pa.table({texts[0]: column_of(texts[0], rows)})
         if not is_table(rows):
             raise InputError("the model finds its columns by name: give a table of pandas or Arrow, or a path")
         return table_of(rows)

@@ -11,7 +11,7 @@ from ._errors import InputError
 from ._matrix import numbers_of
 from ._supervised import Supervised
 
-# These are the kinds, each with its model.loss if it has a choice.
+# The kinds, each with its model.loss. Without it, the command would take the labels 0 and 1 for classes.
 LOSSES = {"linear": None, "poisson": None, "fm": "squared", "mlp": "mse", "wide_deep": "mse"}
 
 
@@ -24,15 +24,16 @@ class Regressor(RegressorMixin, Supervised):  # type: ignore[misc]
 
     kind: str = "linear"
 
-    def fit(self, X: Any, y: Any = None, *, weight: Any = None) -> "Regressor":
+    def fit(self, X: Any, y: Any = None, sample_weight: Any = None, *, weight: Any = None) -> "Regressor":
         """Train on a matrix, a table, documents or a path.
 
-        `y` and `weight` have a value for each row, or are the names of columns of X.
+        `y` and `sample_weight` have a value for each row, or are the names of columns of X.
+        `weight` is another name for `sample_weight`.
         """
         if self.kind not in LOSSES:
             raise InputError(f"kind must be one of {', '.join(LOSSES)}, not {self.kind!r}")
-        keys, y = self._labelled(X, y, weight)
-        self._fit(keys, None if y is None else numbers_of("labels", y, len(y)), self.kind, LOSSES[self.kind], 1)
+        keys, y = self._labelled(X, y, sample_weight, weight)
+        self._fit(keys, None if y is None else numbers_of("labels", y, len(y)), self.kind, LOSSES[self.kind])
         return self
 
     def predict(self, X: Any) -> NDArray[np.float64]:
@@ -41,13 +42,13 @@ class Regressor(RegressorMixin, Supervised):  # type: ignore[misc]
 
     @property
     def coef_(self) -> NDArray[np.float64]:
-        """The weights of a linear or poisson model of a matrix, one for each column."""
-        return self._tensor("weights")
+        """The coefficients of a linear or poisson model, in the units of the raw columns."""
+        return np.asarray(self._coefficients().weights[0])
 
     @property
     def intercept_(self) -> float:
         """The bias that goes with `coef_`."""
-        return float(self._tensor("bias")[0])
+        return float(self._coefficients().bias[0])
 
     def __sklearn_tags__(self) -> Any:
         tags = super().__sklearn_tags__()

@@ -4,19 +4,15 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+import numpy as np
 from numpy.typing import NDArray
 from sklearn.utils import assert_all_finite, check_consistent_length, column_or_1d
 
-from ._defaults import suit
+from ._coefficients import Coefficients, coefficients
 from ._errors import InputError
 from ._estimator import Estimator
-from ._job import nest
 from ._matrix import Matrix, numbers_of, refuse_masked
-from ._table import column_of, feature_of, with_column
-from ._train import measure
-
-# These are the hidden layers of an mlp, for which the command has no default.
-HIDDEN = (100,)
+from ._table import column_of, with_column
 
 
 @dataclass(repr=False, eq=False, kw_only=True)
@@ -31,16 +27,21 @@ class Supervised(Estimator):
     features: Sequence[Mapping[str, Any]] | None = None
     optimizer: Mapping[str, Any] | str | None = None
 
-    def _tensor(self, name: str) -> NDArray[Any]:
-        if {tensor["name"] for tensor in self.model_.info["tensors"]} != {"weights", "bias"}:
-            raise AttributeError(f"a model of kind {self.model_.kind} is not linear: see model_.arrays()")
-        if self.model_.takes_tables:
-            # Tools of scikit-learn would take weight j for that of column j of the table.
-            raise AttributeError("the weights are those of features made of the table: see model_.arrays()")
-        return self.model_.arrays()[name].astype(float)
+    @property
+    def coef_names_(self) -> NDArray[Any]:
+        """The name of the feature of each coefficient in `coef_`, such as `size` or `city=Oslo`."""
+        if (names := self._coefficients().names) is None:
+            raise AttributeError("the features have no names: coefficient j is that of column j")
+        return np.array(names, dtype=object)
 
-    def _labelled(self, X: Any, y: Any, weight: Any) -> tuple[dict[str, Any], Any]:
+    def _coefficients(self) -> Coefficients:
+        return coefficients(self.model_, list(self._contents))
+
+    def _labelled(self, X: Any, y: Any, sample_weight: Any, weight: Any) -> tuple[dict[str, Any], Any]:
         """Begin a fit. Return the keys of the job that name the rows, and the labels if rows are in memory."""
+        if sample_weight is not None and weight is not None:
+            raise InputError("weight is another name for sample_weight: give one of them")
+        weight = weight if sample_weight is None else sample_weight
         columns = {"data.label.column": y, "data.weight.column": weight}
         named = {key: name for key, name in columns.items() if isinstance(name, str)}
         keys: dict[str, Any] = self._begin(X, named.values()) | named
@@ -71,8 +72,7 @@ class Supervised(Estimator):
             _attach(keys, "weight", weight)
         return keys, y
 
-    def _fit(self, keys: dict[str, Any], labels: Any, kind: str, loss: str | None, outputs: int | None) -> None:
-        """Train. `outputs` is the number of units in the last layer of an mlp, if it is known."""
+    def _fit(self, keys: dict[str, Any], labels: Any, kind: str, loss: str | None) -> None:
         if labels is not None:
             _attach(keys, "label", labels)
         own = {
@@ -81,29 +81,18 @@ class Supervised(Estimator):
             "model.loss": loss,
             "model.l2": self.l2,
             "model.l1": self.l1,
-            "model.layers": self.hidden,
+            "model.layers" if kind == "wide_deep" else "model.hidden": self.hidden,
             "run.epochs": self.epochs,
             "run.tolerance": self.tolerance,
         }
         keys = self._job(keys | own, optimizer=self.optimizer)
         self._keep_columns_beside_text(keys)
-        if kind == "mlp" and "layers" not in (self.model or {}):
-            keys["model.layers"] = _layers(keys, HIDDEN if self.hidden is None else self.hidden, outputs)
-        if labels is not None:
-            suit(keys, len(labels))
         self._train(keys)
 
     def _keep_columns_beside_text(self, keys: dict[str, Any]) -> None:
-        """List the other columns of a table. Beside documents, a job has only the features that it lists."""
-        field, listed = keys.get("data.text.field", keys.get("data.text")), keys.get("data.features", [])
-        if field is None and any(key.startswith("data.text.") for key in keys):
-            field = "text"
-        if field is None or any("ignore" not in feature for feature in listed):
-            return
-        roles = ("data.weight", "data.weight.column", "data.exposure", "data.exposure.column")
-        taken = {field, *map(keys.get, roles), *(feature["ignore"] for feature in listed)}
-        if others := [name for name in self._contents if name not in taken]:
-            keys["data.features"] = [feature_of(name, keys["data.train"][name]) for name in others]
+        """Use the other columns of a table. Beside documents, a job does so only if it has a list of `ignore`."""
+        if self._contents and any(key.startswith("data.text") for key in keys):
+            keys.setdefault("data.features", [{"ignore": keys["data.label.column"]}])
 
 
 def _attach(keys: dict[str, Any], what: str, cells: Any) -> None:
@@ -115,16 +104,3 @@ def _attach(keys: dict[str, Any], what: str, cells: Any) -> None:
         rows.labels = cells
     else:
         rows.weights = cells
-
-
-def _layers(keys: Mapping[str, Any], hidden: Sequence[int], outputs: int | None) -> list[int]:
-    """Return all layers of an mlp. Only the command knows how many columns it makes of a table or a file."""
-    rows = keys.get("data.train")
-    if isinstance(rows, Matrix) and outputs and not any(key.startswith("data.hash") for key in keys):
-        return [rows.values.shape[1], *hidden, outputs]
-    guess = [1, *hidden, outputs or 2]
-    try:
-        columns, classes = measure(nest({**keys, "model.layers": guess, "output": "unused"}))
-    except InputError:
-        return guess  # Training refuses the job too, and its message names the bad rows.
-    return [columns, *hidden, outputs or classes]

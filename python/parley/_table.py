@@ -68,16 +68,6 @@ def content_of(column: Any) -> str | None:
     return "text" if of in (pa.string(), pa.large_string(), pa.string_view()) else str(of)
 
 
-def feature_of(name: str, column: Any) -> dict[str, Any]:
-    """Return an item of data.features that suits the type of a column."""
-    content = content_of(column)
-    if content in ("times", "times with a zone"):
-        return {"time": name, "parts": ["hour", "weekday", "month"]}
-    if content == "numbers" and not pa.types.is_dictionary(column.type):
-        return {"numeric": name, "transform": ["standardize"]}
-    return {"category": name, "min_count": 2}
-
-
 def with_column(table: pa.Table, name: str, cells: Any) -> tuple[pa.Table, str]:
     """Add a column, and return its name too. That is another one if the table has the name already."""
     while name in table.column_names:

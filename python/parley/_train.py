@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from . import _command
-from ._errors import ParleyError
+from ._errors import ParleyError, warn
 from ._job import Job
 from ._model import Model
 from ._scratch import StrPath, scratch_folder
@@ -20,6 +20,8 @@ class Run:
         self.report = report
         #: The final metrics by set and name, as in `metrics["test"]["auc"]`.
         self.metrics: dict[str, dict[str, float]] = report["metrics"]
+        #: Why the model may not be what was meant: a `code` and a `message` for each warning of the report.
+        self.warnings: list[dict[str, str]] = report.get("warnings") or []
         #: The output folder or URL. It is None if the job named none.
         self.output = None if temporary else output
         self._results = None if "://" in output else (Model(output), Path(output, "events.jsonl").read_bytes())
@@ -81,13 +83,19 @@ def train(
             output = json.loads(_command.run("train", "--dry-run", *prepared.arguments, scratch=scratch))["output"]
         # A node that does not find a file must name all of its path.
         hidden = None if cluster else scratch
-        report = _command.run("train", *flags, *prepared.arguments, progress=progress, scratch=hidden)
-        return Run(json.loads(report), output, temporary)
+        printed: list[str] = []
+        arguments = ["train", *flags, *prepared.arguments]
+        report = _command.run(*arguments, progress=progress, scratch=hidden, on_warning=printed.append)
+        run = Run(json.loads(report), output, temporary)
+    _issue_warnings(run, printed, hidden)
+    return run
 
 
-def measure(job: Mapping[str, Any]) -> tuple[int, int]:
-    """Read the training data of a job, and return how many columns and classes a model of it has."""
-    with scratch_folder() as scratch:
-        found = _command.run("data", "check", "--json", *Job(job, {}, scratch).arguments, scratch=scratch)
-    shape = json.loads(found)["train"]
-    return shape["model_columns"], shape.get("classes", 0)
+def _issue_warnings(run: Run, printed: list[str], scratch: Path | None) -> None:
+    """Issue the warnings of the report with their codes, and those that the command has only printed."""
+    for warning in run.warnings:
+        warning["message"] = _command.tidy(warning["message"], scratch)
+        warn(warning["message"], warning["code"])
+    for text in printed:
+        if not any(warning["message"] in text for warning in run.warnings):
+            warn(text)

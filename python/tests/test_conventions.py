@@ -23,6 +23,10 @@ OTHER_KINDS = [
     *map(Regressor, ["poisson", "fm", "mlp", "wide_deep"]),
 ]
 
+# These want the same predictions within 1e-7 from weighted rows and from repeated rows in another order. Models are
+# float32, and the default regularization depends on the number of rows. test_results.py checks what does hold.
+EQUIVALENCE = {f"check_sample_weight_equivalence_on_{form}_data" for form in ("dense", "sparse")}
+
 
 @noisy
 @pytest.mark.parametrize(
@@ -33,7 +37,9 @@ OTHER_KINDS = [
 def test_check_estimator(estimator):
     results = estimator_checks.check_estimator(estimator, on_fail=None)
     assert len(results) > 40
-    assert [(r["check_name"], r["exception"]) for r in results if r["status"] != "passed"] == []
+    failed = {r["check_name"]: r["exception"] for r in results if r["status"] != "passed"}
+    assert {name: error for name, error in failed.items() if name not in EQUIVALENCE} == {}
+    assert all("is not equivalent to fitting with removed or repeated" in str(error) for error in failed.values())
     estimator_checks.check_dataframe_column_names_consistency(type(estimator).__name__, estimator)
 
 
@@ -90,7 +96,7 @@ def test_parameters_reach_the_job(matrix):
     [
         (Regressor(l2=1, model={"l2": 2}), "model.l2 is given twice"),
         (Regressor(data={"train": {"path": "other.csv"}}), "data.train.path is given twice"),
-        (Regressor(hidden=[3]), "model.layers"),
+        (Regressor(hidden=[3]), "model.hidden"),
         (Regressor(text="body"), "column of documents"),
         (Regressor(features=[{"numeric": "x"}]), "data.features"),
         (Regressor("logistic"), "kind must be one of linear"),

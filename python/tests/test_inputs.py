@@ -109,6 +109,14 @@ def test_documents_beside_other_columns(homes):
         Regressor().fit(X, y)
 
 
+def test_several_columns_of_documents():
+    X = pd.DataFrame({"title": ["good", "bad"] * 100, "body": ["bad", "bad", "good", "good"] * 50})
+    y = 2.0 * (X.title == "good") - (X.body == "good")
+    fitted = Regressor(text=["title", "body"]).fit(X, y)
+    assert fitted.score(X, y) > 0.99
+    assert len(fitted.coef_) == 4
+
+
 def test_a_column_that_is_left_out_is_named(homes):
     X, y = homes
     with pytest.warns(ParleyWarning, match="column age"):
@@ -116,9 +124,7 @@ def test_a_column_that_is_left_out_is_named(homes):
 
 
 def test_numbers_that_spoil_a_model_are_told(matrix):
-    X, y = matrix
-    with pytest.warns(ParleyWarning, match="StandardScaler"):
-        Regressor().fit(X * [1e5, 1, 1, 1, 1], y)
+    y = matrix[1]
     with pytest.warns(ParleyWarning, match="column x: .* far from all others"):
         Regressor().fit(pd.DataFrame({"x": [1e19, *y[1:]]}), y)
     with pytest.raises(InputError, match=r"train\.arrow:1\b"):

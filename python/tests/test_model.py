@@ -26,7 +26,8 @@ def test_tables(homes, command, kind):
     X.to_parquet("new.parquet")
     model, printed = parley.Model("out"), numbers(command("predict", "out", "new.parquet"))
     for rows in (X, X[X.columns[::-1]].assign(extra=1), pa.table(X), Path("new.parquet")):
-        assert_array_equal(model.predict(rows), printed)
+        with pytest.warns(parley.ParleyWarning, match="unseen categories.* of city"):
+            assert_array_equal(model.predict(rows), printed)
     assert model.predict(X[:0]).shape == (0,)
 
 

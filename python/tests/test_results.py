@@ -3,7 +3,7 @@
 import numpy as np
 import pandas as pd
 import pytest
-from numpy.testing import assert_allclose
+from numpy.testing import assert_allclose, assert_array_equal
 from sklearn import datasets
 from sklearn.decomposition import TruncatedSVD
 from sklearn.feature_extraction.text import TfidfVectorizer
@@ -11,13 +11,13 @@ from sklearn.linear_model import Lasso, LogisticRegression, PoissonRegressor, Ri
 from sklearn.model_selection import train_test_split
 from sklearn.svm import SVC
 
-from parley import LSI, Classifier, Regressor
+from parley import LSI, Classifier, InputError, Regressor
 
 
 @pytest.mark.parametrize("cuts", [[0], [-1, 1]])
 def test_logistic_with_weights(matrix, cuts):
     X, y, weight = matrix[0], np.digitize(matrix[1], cuts), np.arange(300) % 4
-    ours = Classifier(l2=0.01, tolerance=1e-6).fit(X, y, weight=weight)
+    ours = Classifier(l2=0.01, tolerance=1e-6).fit(X, y, sample_weight=weight)
     theirs = LogisticRegression(C=1 / (0.01 * weight.sum()), tol=1e-10).fit(X, y, sample_weight=weight)
     assert_allclose(ours.coef_, theirs.coef_, atol=1e-4)
     assert_allclose(ours.predict_proba(X), theirs.predict_proba(X), atol=1e-4)
@@ -47,9 +47,22 @@ def test_regression(matrix, ours, theirs):
     assert_allclose(ours.predict(X), theirs.predict(X), atol=1e-2)
 
 
-def test_defaults_beside_a_column_of_years(matrix):
-    X, y = matrix[0][:100] + np.eye(5)[0] * 2000, matrix[1][:100]
-    assert_allclose(Regressor().fit(X, y).predict(X), Ridge().fit(X, y).predict(X), atol=0.02)
+def test_a_weight_counts_like_repeated_rows(matrix):
+    (X, y), weight = matrix, np.arange(300) % 4
+    estimator = Regressor(l2=0.1, tolerance=1e-6)
+    repeated = estimator.fit(X.repeat(weight, axis=0), y.repeat(weight)).predict(X)
+    assert_allclose(estimator.fit(X, y, weight).predict(X), repeated, atol=1e-4)
+    assert_array_equal(estimator.predict(X), estimator.fit(X, y, weight=weight).predict(X))
+    with pytest.raises(InputError, match="one of them"):
+        estimator.fit(X, y, sample_weight=weight, weight=weight)
+
+
+def test_defaults_do_not_depend_on_units(matrix):
+    X, y = matrix[0][:100] + 1, matrix[1][:100]
+    moved = X * [1, 1e6, 1e-6, 1, 1] + [2000, 0, 0, 0, 0]
+    fitted = Regressor().fit(moved, y)
+    assert_allclose(fitted.predict(moved), Regressor().fit(X, y).predict(X), atol=0.02)
+    assert_allclose(moved @ fitted.coef_ + fitted.intercept_, fitted.predict(moved), atol=1e-3)
 
 
 @pytest.mark.parametrize("as_frame", [False, True])
@@ -66,6 +79,14 @@ def test_kinds_that_learn_pairs(kind):
     same = X.left == X.right
     assert Classifier(kind).fit(X, same).score(X, same) == 1
     assert Regressor(kind).fit(X, same).score(X, same) > 0.9
+
+
+@pytest.mark.parametrize("kind", ["fm", "mlp", "wide_deep"])
+def test_three_classes_of_unscaled_columns(kind):
+    X, test, y, truth = train_test_split(*datasets.load_wine(return_X_y=True), random_state=0)
+    fitted = Classifier(kind).fit(X, y * 10)
+    assert fitted.score(test, truth * 10) > 0.9
+    assert_allclose(np.exp(fitted.decision_function(test)), fitted.predict_proba(test), atol=1e-6)
 
 
 @pytest.mark.parametrize("form", [np.asarray, lambda X: pd.DataFrame(X).add_prefix("x")])

@@ -69,8 +69,10 @@ def test_a_job_that_fails(matrix):
 
 
 def test_a_model_that_has_not_converged(matrix):
-    with pytest.warns(parley.ParleyWarning, match="used all of its 2 epochs") as caught:
-        parley.Classifier(epochs=2, tolerance=1e-9).fit(matrix[0], matrix[1] > 0)
+    with pytest.warns(parley.ParleyWarning) as caught:
+        run = parley.Classifier(epochs=2, tolerance=1e-9).fit(matrix[0], matrix[1] > 0).run_
+    assert "not_converged" in [warning["code"] for warning in run.warnings]
+    assert [{"code": w.message.code, "message": str(w.message)} for w in caught] == run.warnings
     assert caught[0].filename == __file__
 
 

@@ -1,0 +1,78 @@
+"""The weights of a linear model in the units of the raw columns."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ._model import Model
+
+
+@dataclass(frozen=True)
+class Coefficients:
+    """`weights` has a row for each output and a column for each feature. Hashed and numbered ones have no `names`."""
+
+    weights: NDArray[np.float64]
+    bias: NDArray[np.float64]
+    names: list[str] | None
+
+
+def coefficients(model: Model, columns: Sequence[str]) -> Coefficients:
+    """Return the coefficients of a model. `columns` are those of the table that it learned from, if it is known.
+
+    A model without any raises AttributeError, so that `hasattr(estimator, "coef_")` is false.
+    """
+    if {tensor["name"] for tensor in model.info["tensors"]} != {"weights", "bias"}:
+        raise AttributeError(f"a model of kind {model.kind} is not linear: see model_.arrays()")
+    arrays = model.arrays()
+    weights, bias = np.atleast_2d(arrays["weights"]).astype(float), arrays["bias"].astype(float)
+    names = arrays["names"].tolist() if "names" in arrays else None
+    if not model.takes_tables:
+        return Coefficients(weights, bias, names)
+    if names is None:
+        raise AttributeError(
+            "hashed features share their weights, so columns have no coefficients: see model_.arrays()"
+        )
+    factor, offset = _standardization(model._transform, names)
+    raw = Coefficients(weights * factor, bias + weights @ offset, names)
+    return _by_columns(raw, columns, _used(model._transform["recipe"]) | set(model._texts))
+
+
+def _standardization(transform: Mapping[str, Any], names: list[str]) -> tuple[NDArray[Any], NDArray[Any]]:
+    """Return the factor and the offset that turn each raw value, or its logarithm, into the model's feature."""
+    factor, offset, at = np.ones(len(names)), np.zeros(len(names)), 0
+    for feature, block in zip(transform["recipe"].get("features", []), transform.get("blocks", []), strict=True):
+        if feature["kind"] != "numeric":
+            continue
+        name = feature["column"] + (".trend" if feature.get("trend") else "")
+        at = names.index(name, at)  # Terms come last, so one that is spelled like a column is not found.
+        if not feature.get("logs"):
+            factor[at] = feature["scale"]
+        if feature.get("standardize"):
+            factor[at] /= block["deviation"]
+            offset[at] = -block.get("mean", 0) / block["deviation"]
+        if block.get("constant"):
+            factor[at] = offset[at] = 0
+        at += 1
+    return factor, offset
+
+
+def _used(recipe: Mapping[str, Any]) -> set[str]:
+    """Return the columns that features other than terms are made of."""
+    parts = [part for feature in recipe.get("features", []) for part in [feature, *feature.get("parts", [])]]
+    return {part["column"] for part in parts if "column" in part}
+
+
+def _by_columns(found: Coefficients, columns: Sequence[str], used: set[str]) -> Coefficients:
+    """Give unused columns the coefficient 0, and keep the order of the table if each column has one coefficient.
+
+    Feature selection in scikit-learn takes coefficient j for that of column j whenever their numbers agree.
+    """
+    unused = [name for name in columns if name not in used]
+    names, weights = [*(found.names or []), *unused], np.pad(found.weights, [(0, 0), (0, len(unused))])
+    if sorted(names) == sorted(columns):
+        position = {name: j for j, name in enumerate(names)}
+        names, weights = list(columns), weights[:, [position[name] for name in columns]]
+    return Coefficients(weights, found.bias, names)
