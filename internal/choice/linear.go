@@ -104,7 +104,11 @@ func linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	if solver.Exact {
 		j.Run.Tolerance, why = exactTolerance, "with the exact Hessian"
 	}
-	if open.L2 {
+	if open.L2 && x.shares != nil && len(p.Train.AbsentClasses()) == len(x.shares)-1 {
+		// Rows of one class would have any search, and a free bias, predict that class alone.
+		j.Model.L2, j.Model.PenalizeBias, solver.Prior = 1, true, true
+		solver.Mean = 0
+	} else if open.L2 {
 		x.searchPenalty(j)
 	}
 	return j, []Decision{{"optimizer.kind", "newton", why + ", until the model has converged"}}

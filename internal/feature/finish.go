@@ -48,7 +48,6 @@ func (f *Fit) Finish() (*Transform, error) {
 		t.terms = terms
 	}
 	t.recipe.Read = styles(f.Readings(), t.recipe.needs())
-	t.recipe.Zones = nil // those of the Plan are shared
 	f.finishTimes(t)
 	t.recipe.Rare = f.rare(t.recipe.needs())
 	p.warm.keepReadings(t)

@@ -2,9 +2,7 @@ package feature
 
 import (
 	"cmp"
-	"maps"
 	"slices"
-	"strings"
 
 	"parley/internal/param"
 	"parley/internal/text"
@@ -205,17 +203,13 @@ func (f *Fit) continueNames(t *Transform, i int, d *dictionary) {
 }
 
 // keepReadings gives t what the earlier model knew of how its columns are written, where the new
-// rows have shown less: zones, styles of typed columns, rare fields and the limits of trends.
+// rows have shown less: the styles of typed columns, and rare fields.
 func (w *warmStart) keepReadings(t *Transform) {
 	if len(w.blocks) == 0 {
 		return
 	}
 	r, was := &t.recipe, &w.Transform.recipe
 	needs := setOf(r.needs())
-	for name, zones := range was.Zones {
-		r.Zones = with(r.Zones, name, zones)
-	}
-	maps.DeleteFunc(r.Zones, func(name string, _ []string) bool { return !needs[name] })
 	for name, style := range was.Read {
 		if r.Read[name] == Undecided && needs[name] && style.isStyle() {
 			r.Read = with(r.Read, name, style)
@@ -223,11 +217,6 @@ func (w *warmStart) keepReadings(t *Transform) {
 	}
 	rare := slices.DeleteFunc(slices.Concat(r.Rare, was.Rare), func(name string) bool { return !needs[name] })
 	r.Rare = slices.Compact(slices.Sorted(slices.Values(rare)))
-	for i, b := range w.blocks {
-		if now := t.blocks[i].Limits; b.Limits != nil {
-			t.blocks[i].Limits = []float64{min(now[0], b.Limits[0]), max(now[1], b.Limits[1])}
-		}
-	}
 }
 
 // finishTerms returns the terms of the rows, together with those of the earlier model.
@@ -244,19 +233,10 @@ func (f *Fit) finishTerms() (*text.Vectorizer, error) {
 func (w *warmStart) warnings() (all []param.Warning) {
 	if len(w.dropped) > 0 {
 		all = append(all, param.Warningf("init_features_dropped", "the model of model.init has features that the data or the job now lacks, and their weights are dropped: %s: to keep them, give the data these columns and the job the same data.features",
-			someOf(w.dropped)))
+			listOf(w.dropped)))
 	}
 	if w.Earlier != nil && w.Omitted {
 		all = append(all, param.Warningf("init_too_large", "the dictionaries of the model of model.init are too large to send with a job, so columns, means and idf are those of the new data alone: train both models with data.hash"))
 	}
 	return all
-}
-
-// someOf lists the first of some names.
-func someOf(names []string) string {
-	const shown = 5
-	if len(names) > shown {
-		return strings.Join(names[:shown], ", ") + ", ..."
-	}
-	return strings.Join(names, ", ")
 }

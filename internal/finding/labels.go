@@ -80,17 +80,21 @@ func nameLabels(m, like *plan.Manifest) error {
 
 // UnmatchedKeys returns the warning about keys of data.label.map that no row of a dataset has.
 func UnmatchedKeys(path string, keys []string) []param.Warning {
-	const shown = 5
 	if len(keys) == 0 {
 		return nil
 	}
+	return []param.Warning{param.Warningf("label_map_unmatched", "%s: no row has the label %s of data.label.map: keys must be written exactly as the labels of this dataset are", path, someOf(keys))}
+}
+
+// someOf quotes the first of some labels.
+func someOf(labels []string) string {
+	const shown = 5
 	var quoted []string
-	for _, key := range keys[:min(len(keys), shown)] {
-		quoted = append(quoted, fmt.Sprintf("%q", key))
+	for _, label := range labels[:min(len(labels), shown)] {
+		quoted = append(quoted, fmt.Sprintf("%q", label))
 	}
-	list := strings.Join(quoted, ", ")
-	if len(keys) > shown {
-		list += fmt.Sprintf(" and %d more", len(keys)-shown)
+	if len(labels) > shown {
+		return fmt.Sprintf("%s and %d more", strings.Join(quoted, ", "), len(labels)-shown)
 	}
-	return []param.Warning{param.Warningf("label_map_unmatched", "%s: no row has the label %s of data.label.map: keys must be written exactly as the labels of this dataset are", path, list)}
+	return strings.Join(quoted, ", ")
 }

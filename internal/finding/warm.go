@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/feature"
+	"parley/internal/param"
 	"parley/internal/plan"
 )
 
@@ -15,6 +16,7 @@ func keepEarlier(m *plan.Manifest, e *feature.Earlier) {
 	}
 	m.Earlier = &plan.Earlier{Clip: e.Clip}
 	keepClasses(m, e)
+	m.Warnings = slices.Concat(m.Warnings, absentClasses(m))
 	if !m.Sparse || m.Hashed || e.Columns == 0 {
 		return
 	}
@@ -49,4 +51,16 @@ func keepClasses(m *plan.Manifest, e *feature.Earlier) {
 		all[k].Rows, all[k].File, all[k].Line = l.Rows, l.File, l.Line
 	}
 	m.Labels = all
+}
+
+// absentClasses warns of the classes that only the earlier model has.
+func absentClasses(m *plan.Manifest) []param.Warning {
+	var names []string
+	for _, k := range m.AbsentClasses() {
+		names = append(names, m.Labels[k].Text())
+	}
+	if names == nil {
+		return nil
+	}
+	return []param.Warning{param.Warningf("init_classes_absent", "no training row has the class %s of model.init. The model keeps it, but cannot learn how to tell it from the others in the new data: add rows of all classes", someOf(names))}
 }

@@ -151,6 +151,14 @@ func Softmax(p, margins []float64) (logSum float64) {
 	return top + Log(sum)
 }
 
+// Exclude gives some classes margins whose probability is 0, by Softmax and by Sigmoid. They stay
+// finite, so that no difference of them is NaN.
+func Exclude(margins []float64, classes []int) {
+	for _, k := range classes {
+		margins[k] = -math.MaxFloat32
+	}
+}
+
 // Transpose sets dst to the transpose of a matrix of so many rows, both
 // row-major. They must not overlap.
 func Transpose(dst, src []float32, rows int) {

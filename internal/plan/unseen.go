@@ -20,3 +20,14 @@ func (p *Plan) UnseenClasses(test *Manifest) (unseen []Label) {
 	}
 	return unseen
 }
+
+// AbsentClasses returns the numbers of the classes that a warm start keeps of the earlier model, and
+// that no row has.
+func (m *Manifest) AbsentClasses() (absent []int) {
+	for k, l := range m.Labels {
+		if m.Earlier != nil && l.Rows == 0 {
+			absent = append(absent, k)
+		}
+	}
+	return absent
+}

@@ -158,6 +158,9 @@ func savedWorse(r *Result, train *metric.Summary) *param.Warning {
 	if !ok || len(r.Losses) == 0 || r.Plan.Job.Legacy() && r.Plan.Job.Data.Weight != nil { // whose logged losses are not means
 		return nil
 	}
+	if r.Plan.Train.AbsentClasses() != nil { // the training loss has left them out
+		return nil
+	}
 	last := r.Losses[len(r.Losses)-1]
 	rise := train.MeanLoss() - last
 	if !(rise > worseSaved*(null.gain()+rise) && rise > 2*worseSaved*null.model && rise > aboveNull*null.loss) {

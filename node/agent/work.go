@@ -188,7 +188,7 @@ func (w *work) dial(address string) (grpc.ClientConnInterface, error) {
 func modelOf(p *plan.Plan, rule optim.Rule) (trainer.Model, error) {
 	m, train := &p.Job.Model, p.Train
 	model, err := models.New(models.Settings{Model: *m, Layers: p.Layers, Fields: batch.FieldsOrOne(train.Fields), Labels: train.LabelValues(),
-		Shares: plan.ClassShares(m, train), Clip: plan.Clip(m, train), Rule: rule})
+		Absent: train.AbsentClasses(), Shares: plan.ClassShares(m, train), Clip: plan.Clip(m, train), Rule: rule})
 	if network, ok := model.(*neural.Model); ok {
 		return mlp.New(network), err
 	}

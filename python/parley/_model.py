@@ -57,7 +57,10 @@ class Model:
     @property
     def classes(self) -> NDArray[Any]:
         """The labels, in the order of `predict_proba`. There are none for models of numbers or topics."""
-        return np.array(self.info.get("label_names") or self.info.get("labels") or [])
+        names = self.info.get("label_names")
+        if names and all(name.removeprefix("-").isdecimal() for name in names):  # codes beyond float32
+            return np.array([int(name) for name in names])
+        return np.array(names or self.info.get("labels") or [])
 
     @property
     def _transform(self) -> dict[str, Any]:
@@ -82,7 +85,7 @@ class Model:
         if self._loss not in ("hinge", "softmax"):
             return self._numbers(rows, 1, "predict")[:, 0]
         lines = self._lines(rows, "predict", "--json").splitlines()
-        parse = str if self.info.get("label_names") else float
+        parse = {"U": str, "f": float}.get(self.classes.dtype.kind, int)
         labels = {line: parse(json.loads(line)["prediction"]) for line in set(lines)}
         return np.array([labels[line] for line in lines], dtype=self.classes.dtype)
 

@@ -42,6 +42,7 @@ type Settings struct {
 	Layers []int         // units from the inputs to the outputs
 	Fields []batch.Field // of the columns, for embeddings
 	Labels []float32     // of the classes, ascending
+	Absent []int         // classes of an earlier model that no training row has
 	Shares []float64     // of the classes among the rows, where each is balanced against the rest
 	Clip   []float32     // the least and the greatest prediction, nil for no bounds
 	// Rule is nil for models that are to evaluate or predict alone, or whose parameters are
@@ -85,7 +86,7 @@ func newLinear(s *Settings) (trainer.Model, error) {
 }
 
 func newSoftmax(s *Settings) (trainer.Model, error) {
-	return softmax.New(softmax.Settings{Labels: s.Labels, OneAgainstRest: s.Model.OneAgainstRest(), Shares: s.Shares}, s.Rule)
+	return softmax.New(softmax.Settings{Labels: s.Labels, OneAgainstRest: s.Model.OneAgainstRest(), Shares: s.Shares, Absent: s.Absent}, s.Rule)
 }
 
 func newFM(s *Settings) (trainer.Model, error) {
@@ -95,5 +96,5 @@ func newFM(s *Settings) (trainer.Model, error) {
 func newNetwork(s *Settings) (trainer.Model, error) {
 	m := &s.Model
 	return neural.New(neural.Settings{Layers: s.Layers, Activation: m.Activation, Loss: m.Loss, Dropout: m.Dropout,
-		Labels: s.Labels, Positive: s.positive(), Dim: m.Dim, Fields: s.Fields, Pairs: m.FM})
+		Labels: s.Labels, Absent: s.Absent, Positive: s.positive(), Dim: m.Dim, Fields: s.Fields, Pairs: m.FM})
 }

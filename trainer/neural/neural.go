@@ -35,6 +35,7 @@ type Settings struct {
 	Loss       string      // softmax, logistic or mse
 	Dropout    float64     // share of the hidden units that a row of a batch goes without, in [0, 1)
 	Labels     []float32   // of softmax's classes, ascending
+	Absent     []int       // softmax's classes that no training row has: a warm start leaves them out of its loss
 	Positive   float32     // label of the positive class, for logistic; every other is negative
 	// Dim is the length of the columns' embeddings of wide_deep, 0 of mlp, and Fields are what
 	// is summed up to one embedding each, or is a number. The layers begin with the columns
@@ -153,6 +154,7 @@ func (s *Settings) RowLoss(slope, outputs []float32, p []float64, label float32,
 		for k, z := range outputs {
 			p[k] = float64(z)
 		}
+		linalg.Exclude(p, s.Absent)
 		y := s.classOf(label)
 		loss = linalg.Softmax(p, p) - float64(outputs[y])
 		p[y]--

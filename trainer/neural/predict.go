@@ -86,7 +86,8 @@ func all(int) bool { return true }
 // keys; nonzeros in columns that they do not have are ignored, and counted as
 // Unknown.
 func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, parameters []float32, into *metric.Summary) {
-	s := &m.settings
+	s := m.settings
+	s.Absent = nil // rows are measured over all classes
 	var seen metric.Classified
 	var margins []float64
 	var positive []bool

@@ -67,6 +67,8 @@ type Settings struct {
 	// Shares are those of the classes among the rows where each is balanced against the
 	// rest, else nil.
 	Shares []float64
+	// Absent are the classes of an earlier model that no training row has.
+	Absent []int
 }
 
 // New returns a model. Learn takes the rule's local steps; with a rule that has none,
@@ -84,6 +86,9 @@ func New(s Settings, rule Stepper) (*Model, error) {
 	m := &Model{labels: slices.Clone(labels), loss: multinomial{}}
 	if s.OneAgainstRest {
 		m.loss = against{s.Shares}
+	}
+	if len(s.Absent) > 0 {
+		m.loss = conditional{m.loss, s.Absent}
 	}
 	if rule != nil && rule.Local() {
 		m.step = rule
