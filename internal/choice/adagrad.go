@@ -4,21 +4,85 @@ import (
 	"fmt"
 
 	"parley/internal/job"
+	"parley/internal/kind"
+	"parley/internal/linalg"
+	"parley/internal/plan"
 )
 
-// wantedRounds is how many rounds a run of adagrad should have. Workers exchange what they have
-// learned only between rounds, so a few large batches leave each of them alone with its own rows.
-const wantedRounds, smallestBatch = 400, 8
+const (
+	// wantedRounds is how many rounds a run of adagrad should have. Workers exchange what they have
+	// learned only between rounds, so a few large batches leave each alone with its own rows.
+	wantedRounds, smallestBatch = 100, 8
+	// Up to oneWorkerRows there is one worker: averaging would divide the few steps among several.
+	oneWorkerRows = 4096
+	// With fewer than enoughSteps rows in all epochs, the rate grows by up to maxBoost.
+	enoughSteps, maxBoost = 2e5, 4
+	// The rate of softmax is softmaxRate over the mean squared norm of a row.
+	softmaxRate, softmaxDamping = 20, 3
+	// With a penalty every parameter takes part in every round, which bounds their number.
+	maxPenalizedKeys = 1 << 20
+)
 
-// adagrad chooses the batch size, where the job leaves it open, and says which key selected adagrad.
-func adagrad(j *job.Job, open *job.Open, x *problem) (all []Decision) {
+// adagrad chooses what a job of a linear kind leaves open of adagrad, and says which key selected it.
+func adagrad(j *job.Job, open *job.Open, x *problem, p *plan.Plan) (all []Decision) {
 	if open.SelectedBy != "" {
 		all = append(all, Decision{"optimizer.kind", "adagrad", fmt.Sprintf("%s selects it; without that key, newton trains until the model has converged", open.SelectedBy)})
 	}
-	batch := int(x.rows) * j.Run.Epochs / (j.Run.Workers * wantedRounds)
-	if batch = max(batch, smallestBatch); open.Batch && batch < j.Run.Batch {
+	if open.Workers && open.Batch && x.rows <= oneWorkerRows && j.Run.Consistency == "bsp" {
+		j.Run.Workers = 1
+		all = append(all, Decision{"run.workers", 1, fmt.Sprintf("%.0f rows are too few to divide", x.rows)})
+	}
+	batch := max(smallestBatch, int(x.rows)*j.Run.Epochs/(j.Run.Workers*wantedRounds))
+	if open.Batch && 2*batch <= j.Run.Batch {
 		j.Run.Batch = batch
 		all = append(all, Decision{"run.batch", batch, fmt.Sprintf("so that %.0f rows give enough updates", x.rows)})
 	}
+	if j.Model.Init != "" { // large steps, or a penalty, would make it forget
+		return all
+	}
+	if open.Rate {
+		all = append(all, x.chooseRate(j, p.Train)...)
+	}
+	if l2 := x.overfitPenalty(j); open.L2 && l2 > 0 && j.Run.Epochs > 1 && p.Keys <= maxPenalizedKeys {
+		j.Model.L2 = l2
+		all = append(all, Decision{"model.l2", l2, fmt.Sprintf("%.0f parameters would overfit %.0f rows in several epochs (in standardized units)", x.keys, x.rows)})
+	}
 	return all
+}
+
+func (x *problem) chooseRate(j *job.Job, train *plan.Manifest) []Decision {
+	o := &j.Optimizer
+	switch steps := x.rows * float64(j.Run.Epochs); {
+	case x.loss.Labels == kind.Classes:
+		if t := j.Data.Text; j.Model.RawPenalty && train.Sparse || t != nil && !x.documents(j) { // of unknown norm
+			return nil
+		}
+		norm := x.Nonzeros + 1
+		if x.documents(j) {
+			norm = 2
+		}
+		o.Rate, o.Damping = min(softmaxRate/norm, softmaxRate/4), softmaxDamping
+		return []Decision{{"optimizer.rate", o.Rate, "it suits the norm of the rows, and falls to 0 over the run"}}
+	case steps < enoughSteps && !x.sparse():
+		o.Rate = float64(o.Rate * min(maxBoost, linalg.Exp(linalg.Log(enoughSteps/steps)/3)))
+		return []Decision{{"optimizer.rate", o.Rate, fmt.Sprintf("%.0f steps are few, so they are larger", steps)}}
+	}
+	return nil
+}
+
+// overfitPenalty returns a typical penalty for data with few rows for each parameter, and 0 for
+// other data. Terms of normalized documents are small, so stopping is regularization enough.
+func (x *problem) overfitPenalty(j *job.Job) float64 {
+	unit := 1 / (x.rows * x.Effective)
+	if x.loss.Labels == kind.Counts {
+		unit *= x.Dispersion
+	}
+	switch columns := float64(x.Used); {
+	case x.documents(j) || j.Data.Text != nil:
+	case x.sparse() && x.informative() < 20*columns:
+		return 8 * unit
+	case x.informative() < 5*columns:
+		return unit
+	}
+	return 0
 }

@@ -92,7 +92,7 @@ func converged(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 		return j, append(all, Decision{"model.l2", j.Model.L2, fmt.Sprintf("%d rows for %d parameters need hardly any", p.TrainRows, p.Keys)})
 	}
 	j.Model.L2 = strong / float64(p.TrainRows)
-	if t := j.Data.Text; t != nil && (t.Normalize == nil && t.Weight == "tfidf" || t.Normalize != nil && *t.Normalize) {
+	if normalizes(j.Data.Text) {
 		j.Model.L2 = forTerms / float64(p.TrainRows)
 	}
 	if j.Run.Parts = 1; p.TrainRows <= fewRows {

@@ -48,6 +48,16 @@ func newProblem(p *plan.Plan) *problem {
 	return x
 }
 
+// sparse reports whether a row has few of the columns.
+func (x *problem) sparse() bool { return x.Nonzeros < 0.1*float64(x.Used) }
+
+// documents reports whether the rows are documents of norm 1.
+func (x *problem) documents(j *job.Job) bool { return x.Documents || normalizes(j.Data.Text) }
+
+func normalizes(t *job.Text) bool {
+	return t != nil && (t.Normalize == nil && t.Weight == "tfidf" || t.Normalize != nil && *t.Normalize)
+}
+
 // passWork is about the number of operations of a pass for a gradient or a Hessian product.
 func (x *problem) passWork() float64 {
 	const row, round = 20, 2e5
@@ -87,12 +97,12 @@ func (x *problem) asymptotic() bool {
 func linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	open, x := p.Job.Open, newProblem(p)
 	if open.Given && j.Optimizer.Kind == "adagrad" {
-		return j, adagrad(j, open, x)
+		return j, adagrad(j, open, x, p)
 	}
 	solver := x.solver(float64(p.Keys), open.L2)
 	if !open.Given && !solver.Exact && j.Model.Init == "" {
 		if why := x.prefersAdaGrad(j, p.Train, solver); why != "" {
-			return j, append([]Decision{{"optimizer.kind", "adagrad", why}}, adagrad(j, &job.Open{Batch: true, Rate: true}, x)...)
+			return j, append([]Decision{{"optimizer.kind", "adagrad", why}}, adagrad(j, &job.Open{Batch: true}, x, p)...)
 		}
 	}
 	if j.Run.Solver = solver; open.Given {
@@ -121,7 +131,7 @@ func (x *problem) prefersAdaGrad(j *job.Job, train *plan.Manifest, solver *param
 	case x.loss.Labels == kind.TwoClasses && x.rows >= onePassRows && x.informative() >= onePassMinority:
 		j.Run.Epochs = 1
 		return fmt.Sprintf("one pass over %.0f rows learns nearly all there is; set run.tolerance for the exact optimum", x.rows)
-	case x.loss.Margins && (train.Sparse || j.Data.Text != nil) && x.Nonzeros < 0.1*float64(x.Used):
+	case x.loss.Margins && (train.Sparse || j.Data.Text != nil) && x.sparse():
 		return "on sparse rows, hinge generalizes better with early stopping than at the optimum"
 	}
 	return ""
@@ -166,9 +176,9 @@ func (x *problem) searchPenalty(j *job.Job) {
 	}
 	// The search begins where the model is nearly the null model, or the earlier one.
 	first, usual := max(1000*unit, 10*s.NullLoss), 10*unit
-	switch t := j.Data.Text; {
+	switch {
 	case s.Prior:
-	case x.Documents || t != nil && (t.Normalize == nil && t.Weight == "tfidf" || t.Normalize != nil && *t.Normalize):
+	case x.documents(j):
 		first, usual = 10*unit, 0.1*unit // their values are small
 	case x.Nonzeros < 0.01*float64(x.Used):
 		first = 1000 * unit

@@ -12,10 +12,11 @@ type Open struct {
 	// L2 says that model.l2 is open too.
 	L2 bool `json:"l2,omitempty"`
 	// Given says that the job names its method, or has a key that selects one. Only details are
-	// left to the data then: newton's solver, and what Batch and Rate say of adagrad.
-	Given bool `json:"given,omitempty"`
-	Batch bool `json:"batch,omitempty"`
-	Rate  bool `json:"rate,omitempty"`
+	// left to the data then: newton's solver, and what L2, Batch, Rate and Workers say of adagrad.
+	Given   bool `json:"given,omitempty"`
+	Batch   bool `json:"batch,omitempty"`
+	Rate    bool `json:"rate,omitempty"`
+	Workers bool `json:"workers,omitempty"`
 	// SelectedBy is the key that has selected adagrad, where the job names no method.
 	SelectedBy string `json:"selected_by,omitempty"`
 }
@@ -43,7 +44,7 @@ func (d *decoder) leavesOpen(j *Job) *Open {
 	case j.Optimizer.Kind == "adagrad":
 		open := &Open{Rules: OpenRules, Given: true, Batch: !d.given("run.batch"), Rate: !d.given("optimizer.rate")}
 		if !d.given("optimizer.kind") {
-			open.SelectedBy = key
+			open.SelectedBy, open.L2, open.Workers = key, !d.given("model.l2"), !d.given("run.workers")
 		}
 		return open
 	}

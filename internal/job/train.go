@@ -127,6 +127,9 @@ type Optimizer struct {
 	// Rate scales every step; it has no unit. A larger one learns in fewer
 	// epochs until it diverges. Its default hangs on the rule (see rates).
 	Rate float64 `yaml:"rate" json:"rate" jsonschema:"exclusiveMinimum=0,maximum=1e9" jsonschema_description:"Scale of a step; the default is 0.7 for adagrad (0.5 for softmax, 0.1 for fm for numbers), 0.5 for ftrl, 0.05 for sgd, 0.1 for momentum and 0.03 for adam; for mlp and wide_deep 0.001 for adam, 0.01 for momentum and adagrad, 0.1 for sgd."`
+	// Damping is added to the divisor of adagrad's steps for softmax, whose rate then falls to 0 over
+	// the run. It is no key of the job file: package choice sets it together with Rate.
+	Damping float64 `yaml:"-" json:"damping,omitempty" jsonschema:"-"`
 	// ClipNorm bounds the norm of a round's mean gradient, or where no server has all of it
 	// that of a worker's: a longer one is scaled down to it. So no step is of a longer one.
 	ClipNorm float64 `yaml:"clip_norm" json:"clip_norm,omitempty" jsonschema:"minimum=0,maximum=1e9" jsonschema_description:"Largest norm of a round's mean gradient, or of each worker's where no server has all of it, to which longer ones are scaled down; none by default."`

@@ -1,6 +1,10 @@
 package optim
 
-import "parley/internal/linalg"
+import (
+	"math"
+
+	"parley/internal/linalg"
+)
 
 // adagrad is AdaGrad with diagonal accumulators that start at 0 (Duchi, Hazan,
 // Singer, JMLR 2011): slot 0 is the weight, slot 1 the sum of squared gradients
@@ -47,6 +51,30 @@ func (r adagrad) Combine(dst, src, change []float32, touched []uint32, round Rou
 	if p := r.penalty; p.rate > 0 {
 		linalg.ShrinkAdaGrad(dst[:penalized], dst[n:n+penalized], touched[:penalized], round.Steps*p.rate, r.epsilon, p.shares)
 	}
+}
+
+// damped is adagrad for standardized rows, with a large epsilon and a rate that falls to 0. The
+// epsilon keeps a key's first gradients from deciding its weight, so the rate can be high enough
+// for a few epochs over few rows.
+type damped struct {
+	adagrad
+	rounds float64 // of the run
+}
+
+// in returns the rule of a round.
+func (r damped) in(round int64) adagrad {
+	rule, decay := r.adagrad, math.Sqrt(max(0, 1-(float64(round)+0.5)/r.rounds))
+	rule.rate, rule.penalty.rate = rule.rate*decay, rule.penalty.rate*decay
+	return rule
+}
+
+// StepRowsIn returns StepRows for a round.
+func (r damped) StepRowsIn(round int64) func(state []float32, n int, index []uint32, values, gradients []float32) {
+	return r.in(round).StepRows
+}
+
+func (r damped) Combine(dst, src, change []float32, touched []uint32, round Round, penalized int) {
+	r.in(round.Turn).Combine(dst, src, change, touched, round, penalized)
 }
 
 // gradientAdaGrad is AdaGrad on the round's mean gradient, as PyTorch's Adagrad

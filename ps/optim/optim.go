@@ -128,6 +128,10 @@ func New(s Settings) (Rule, error) {
 			return gradientAdaGrad{g, s.Epsilon}, nil
 		}
 		rule := adagrad{rate: s.Rate, epsilon: s.Epsilon, penalty: newPenalty(s)}
+		if s.Damping > 0 {
+			rule.epsilon = s.Damping
+			return damped{rule, float64(max(1, s.Schedule.Rounds))}, nil
+		}
 		if s.Adaptive {
 			return adaptive{rule, float64(max(1, s.Schedule.Rounds))}, nil
 		}

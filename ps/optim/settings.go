@@ -47,6 +47,8 @@ type Settings struct {
 	// better L2; 0 keeps that.
 	Parts  int `json:"parts,omitempty"`
 	Passes int `json:"passes,omitempty"` // over all rows that there may be, with Parts
+	// Damping makes adagrad's local steps those of damped.
+	Damping float64 `json:"damping,omitempty"`
 	// Solver chooses the current newton. Without it, newton is that of legacy jobs.
 	Solver *param.Solver `json:"solver,omitempty"`
 	Beta   float64       `json:"beta,omitempty"` // β of ftrl, at least 0: the larger, the smaller the first steps

@@ -44,6 +44,11 @@ type Stepper interface {
 	StepRows(state []float32, n int, index []uint32, values, gradients []float32)
 }
 
+// Scheduled is a Stepper whose steps change from round to round.
+type Scheduled interface {
+	StepRowsIn(round int64) func(state []float32, n int, index []uint32, values, gradients []float32)
+}
+
 // Model learns and predicts. It holds no parameters; any number of goroutines
 // may use it at once.
 type Model struct {
@@ -131,8 +136,12 @@ func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, 
 	defer m.scratch.Put(s)
 	s.before = append(s.before[:0], state...)
 	weights := s.before
+	var step func(state []float32, n int, index []uint32, values, gradients []float32)
 	if m.step != nil {
-		weights = state[:n]
+		weights, step = state[:n], m.step.StepRows
+		if scheduled, ok := m.step.(Scheduled); ok {
+			step = scheduled.StepRowsIn(b.Round)
+		}
 	} else {
 		clear(state)
 	}
@@ -143,7 +152,7 @@ func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, 
 		linalg.AddRows(s.margins, index, values, weights)
 		loss += m.derive(s, label, batch.Weight(b.Weights, i))
 		if m.step != nil {
-			m.step.StepRows(state, n, index, values, s.gradients)
+			step(state, n, index, values, s.gradients)
 		} else {
 			linalg.ScatterRowsSGD(state, index, values, s.gradients, -1) // sum -= -gradient·x: it is added, to the bit
 		}
