@@ -1,6 +1,10 @@
 package node
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"parley/internal/artifact"
@@ -33,24 +37,35 @@ func TestFMSameHash(t *testing.T) {
 	}
 }
 
-// TestGibbsSameHash: what is drawn hangs on the seed and on the keys, not on who draws it, how
-// often, or which keys a trainer's rows have.
-func TestGibbsSameHash(t *testing.T) {
-	path := dataset(t, 900)
-	of := []string{"model={kind: fm, rank: 3}", "run.workers=4"}
-	first := embedded(t, 1, 1, path, of...)
-	check := func(name string, r *artifact.Report) {
-		t.Helper()
-		if r.ModelSHA256 != first.ModelSHA256 || r.Epochs != first.Epochs || r.Objective != first.Objective {
-			t.Errorf("%s: another model, or %d epochs, not %d", name, r.Epochs, first.Epochs)
-		}
+// TestFMUntunedSameHash: what gibbs and stagewise draw depends on the seed and on the keys, not on who
+// draws it, how often, or which keys a trainer's rows have.
+func TestFMUntunedSameHash(t *testing.T) {
+	var b strings.Builder
+	for i := range 500 { // the label follows from pairs
+		who, what := i%9, i/9%11
+		fmt.Fprintf(&b, "%d %d:1 %d:1\n", (who+what)%3, 1+who, 10+what)
 	}
-	check("3x4", embedded(t, 3, 4, path, of...))
-	check("2x2, 7 ranges", embedded(t, 2, 2, path, append(of, "run.ranges=7")...))
-	throughLosses(t, path, of, func(t *testing.T, r *artifact.Report) { check(t.Name(), r) })
-	for _, other := range []string{"run.seed=5", "model.rank=4", "run.workers=3"} {
-		if embedded(t, 1, 2, path, append(of, other)...).ModelSHA256 == first.ModelSHA256 {
-			t.Errorf("%s has the same hash", other)
+	path := filepath.Join(t.TempDir(), "train.svm")
+	if err := os.WriteFile(path, []byte(b.String()), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for _, method := range []string{"gibbs", "stagewise"} {
+		of := []string{"model={kind: fm, rank: 3}", "run={workers: 2}", "optimizer.kind=" + method}
+		first := embedded(t, 1, 1, path, of...)
+		if r2 := first.Metrics.Train["r2"]; r2 < 0.9 {
+			t.Errorf("%s: r2 is %v", method, r2)
+		}
+		check := func(name string, r *artifact.Report) {
+			t.Helper()
+			if r.ModelSHA256 != first.ModelSHA256 || r.Epochs != first.Epochs || r.Objective != first.Objective {
+				t.Errorf("%s, %s: another model, or %d epochs, not %d", method, name, r.Epochs, first.Epochs)
+			}
+		}
+		c := startCluster(t, rpc.TCP{}, "coordinator,ps", "ps", "trainer", "trainer")
+		r, _ := c.report(jobOf(t, path, of...), func() { c.kill("1") })
+		check("a server is lost", r)
+		if embedded(t, 1, 1, path, append(of, "run.seed=5")...).ModelSHA256 == first.ModelSHA256 {
+			t.Errorf("%s: another seed has the same hash", method)
 		}
 	}
 }

@@ -58,7 +58,7 @@ func NewScorer(stored *artifact.Model) (*Scorer, error) {
 	switch {
 	case s.Topics > 0:
 		s.Output = Vector
-	case s.classifier != nil, kind.Of(stored.Kind).Loss("").Margins:
+	case s.classifier != nil && !j.Model.ExpectedLabel, kind.Of(stored.Kind).Loss("").Margins:
 		s.Output = Class
 	}
 	for _, name := range s.Classes {
@@ -91,6 +91,8 @@ func (s *Scorer) Answers() string {
 	switch {
 	case s.Output == Vector:
 		return fmt.Sprintf("a vector of %d topics", s.Topics)
+	case s.Job.Model.ExpectedLabel:
+		return "a number"
 	case s.HasProbabilities():
 		return "the most probable class"
 	case s.Output == Class:
@@ -115,6 +117,9 @@ func (s *Scorer) Score(dst *Scores, rows *batch.CSR, probabilities bool) {
 		dst.Classes = s.classifier.PredictClasses(dst.Classes, rows, s.weights)
 		if probabilities {
 			dst.Probabilities = s.classifier.Probabilities(dst.Probabilities, rows, s.weights)
+		}
+		if s.Output == Number { // the expected label
+			dst.Numbers = s.model.(models.Predictor).Predict(dst.Numbers, rows, s.weights)
 		}
 	default:
 		dst.Numbers = s.model.(models.Predictor).Predict(dst.Numbers, rows, s.weights)

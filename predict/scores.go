@@ -70,10 +70,10 @@ func (s *Scores) AppendText(dst []byte, row int, separator byte) []byte {
 	switch {
 	case s.output == Vector:
 		return appendNumbers(dst, s.Vector(row), separator)
-	case s.output == Number:
-		return s.appendNumber(dst, row)
 	case len(s.Probabilities) > 0:
 		return appendNumbers(dst, part(s.Probabilities, row, s.Rows), separator)
+	case s.output == Number:
+		return s.appendNumber(dst, row)
 	}
 	return append(dst, s.Class(row)...)
 }

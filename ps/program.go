@@ -210,7 +210,7 @@ func (t *programParameters) fits(p *Push) bool {
 		return false
 	case p.Round%2 == 1:
 		return len(p.Offsets) == 0
-	case task == param.Hessian:
+	case task == param.Hessian, task.KeysPerWeight() > 0:
 		return len(p.Offsets) == t.span
 	}
 	return t.open || t.holds(p.Offsets)

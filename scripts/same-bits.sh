@@ -31,9 +31,12 @@ poisson newton      | count  | model.kind=poisson run.tolerance=1e-3 data.hash.b
 softmax             | class  | model.kind=softmax optimizer.kind=adagrad
 softmax newton      | class  | model.kind=softmax model.l2=1e-4 run.tolerance=1e-3 data.hash.bits=12
 softmax ovr         | class  | model.kind=softmax model.multi_class=ovr optimizer.kind=adagrad
-fm logistic         | sign   | model.kind=fm model.loss=logistic
+fm logistic         | sign   | model.kind=fm model.loss=logistic run.epochs=5
 fm squared          | number | model.kind=fm model.l2=1e-4
-fm gibbs            | number | model.kind=fm
+fm gibbs            | number | model.kind=fm optimizer.kind=gibbs
+fm stagewise        | sign   | model.kind=fm
+fm softmax          | class  | model.kind=fm model.loss=softmax model.rank=2
+fm softmax adagrad  | class  | model.kind=fm model.loss=softmax run.epochs=2
 fm adam             | number | model.kind=fm optimizer.kind=adam
 mlp                 | class  | model.kind=mlp model.layers=[87,16,4] run.epochs=2
 wide_deep           | sign   | model.kind=wide_deep model.dim=4 model.layers=[16] run.epochs=6

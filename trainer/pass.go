@@ -154,6 +154,8 @@ func (p *pass) learn(w param.Worker, r *run) (*Contribution, error) {
 	}
 	if p.task == param.Hessian {
 		mirror(sums[d:], d)
+	} else if each := p.task.KeysPerWeight(); each > 0 {
+		mirror(sums[d/each:], d/each)
 	}
 	if choice != nil {
 		weight = float64(c.Rows)
@@ -224,9 +226,12 @@ func mirror(matrix []float64, n int) {
 // accumulate adds what the method asks for of the rows of a shard to the sums, of d keys.
 func (p *pass) accumulate(data *batch.CSR, keep func(i int) bool, own *ownRows, shard int, sums []float64, d int) (rows int64, loss float64) {
 	model := p.host.config.Model
+	if each := p.task.KeysPerWeight(); each > 0 {
+		return model.(Exact).Hessian(data, keep, p.state[:d], sums[:d/each], sums[d/each:])
+	}
 	switch p.task {
 	case param.Hessian:
-		return model.(Curved).Hessian(data, keep, p.state[:d], sums[:d], sums[d:])
+		return model.(Exact).Hessian(data, keep, p.state[:d], sums[:d], sums[d:])
 	case param.Diagonal:
 		var curves []float64
 		if model, ok := model.(Curved); ok {

@@ -8,6 +8,7 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/param"
+	"parley/internal/plan"
 )
 
 // allRows are the rows of a full-batch method's workers on a host, over the columns that any
@@ -45,6 +46,11 @@ const (
 	fewKeys = 1 << 12
 )
 
+// sparesColumns reports whether workers leave out the columns that no row has. An exact Hessian is of all.
+func sparesColumns(p *plan.Plan) bool {
+	return p.Keys > fewKeys && (p.Job.Run.Solver == nil || !p.Job.Run.Solver.Exact)
+}
+
 func newAllRows(h *Host) *allRows {
 	a := &allRows{host: h}
 	a.mu.workers = map[param.Worker]*ownRows{}
@@ -55,7 +61,7 @@ func newAllRows(h *Host) *allRows {
 func (a *allRows) read(w param.Worker, r *run) error {
 	p := a.host.config.Plan
 	o := &ownRows{all: a, shards: p.Pass(w)}
-	if p.Keys > fewKeys {
+	if sparesColumns(p) {
 		o.places = batch.NewPlaces(p.Train.Columns)
 	}
 	room := int64(keptBytes / p.Job.Run.Workers)
@@ -95,7 +101,7 @@ func (a *allRows) cut() (keys *Cut, news bool) {
 	a.mu.news = false
 	p := a.host.config.Plan
 	a.places, a.columns = nil, nil
-	if p.Keys > fewKeys {
+	if sparesColumns(p) {
 		a.places = batch.NewPlaces(p.Train.Columns)
 		for _, o := range a.mu.workers {
 			a.places.Join(o.places)

@@ -80,6 +80,10 @@ type Curved interface {
 	Curve(curves []float64, rows *batch.CSR, point []float32)
 	// Product adds the Hessian of the sum of the losses, times a direction.
 	Product(rows *batch.CSR, keep func(i int) bool, curves []float64, direction []float32, product []float64) (n int64)
+}
+
+// Exact is a Curved that gives the whole Hessian.
+type Exact interface {
 	// Hessian adds the gradient, and the Hessian as columns one behind the other, of which
 	// what is in front of the diagonal need not be there.
 	Hessian(rows *batch.CSR, keep func(i int) bool, point []float32, gradient, hessian []float64) (n int64, loss float64)

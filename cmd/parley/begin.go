@@ -77,6 +77,9 @@ func fits(m *artifact.Model, j *job.Job) error {
 		return param.Errorf(param.Corrupt, "the job of %s: %w", name, err)
 	}
 	j.ContinueNetwork(&earlier.Model)
+	if j.Model.OpenLoss != nil {
+		j.SetLoss(earlier.Model.Loss, earlier.Model.ExpectedLabel)
+	}
 	was, is := &earlier.Data, &j.Data
 	if was.Text != nil && is.Text != nil && was.Text.Analyzer == "" && is.Text.Analyzer == "word" {
 		is.Text.Analyzer = "" // words are cut as they were for the model

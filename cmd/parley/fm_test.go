@@ -92,11 +92,44 @@ output: plain
 `)
 	p.ok("train", "plain.yaml")
 	r := p.report("plain")
-	if r.Metrics.Train["rmse"] > 0.4 || len(r.Decisions) != 1 || !strings.Contains(string(r.Decisions[0]), "gibbs") {
+	if r.Metrics.Train["rmse"] > 0.4 || !strings.Contains(fmt.Sprintf("%s", r.Decisions), "stagewise") {
 		t.Errorf("rmse %v, decisions %s", r.Metrics.Train["rmse"], r.Decisions)
 	}
 	p.write("new.csv", "who,what\nnobody,nothing\n")
 	if v, err := strconv.ParseFloat(strings.TrimSpace(p.ok("predict", "plain", "new.csv")), 64); err != nil || v < 2 || v > 4 {
 		t.Errorf("the prediction for new names is %v, %v", v, err)
+	}
+}
+
+// TestFMClasses: named classes are predicted as classes, and class codes on their own scale, with
+// the probabilities of all classes for both.
+func TestFMClasses(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	var b strings.Builder
+	b.WriteString("who,what,name,code\n")
+	for i := range 600 {
+		who, what := i%6, i/6%9
+		fmt.Fprintf(&b, "w%d,t%d,%c,%d\n", who, what, 'a'+(who+what)%3, (who+what)%3)
+	}
+	p.write("rows.csv", b.String())
+	p.write("new.csv", "who,what\nw1,t4\n")
+	p.write("fm.yaml", "{data: {train: rows.csv, label: name, features: [{category: who}, {category: what}]}, model: fm, output: names}")
+	p.ok("train", "fm.yaml")
+	if got := p.ok("predict", "names", "new.csv"); got != "c\n" || p.report("names").Metrics.Train["accuracy"] != 1 {
+		t.Errorf("the class is %q, and the metrics are %v", got, p.report("names").Metrics.Train)
+	}
+	if shown := p.ok("model", "show", "names"); !strings.Contains(shown, "factors F32 [15 3 8]") || !strings.Contains(shown, "a, b, c") {
+		t.Error(shown)
+	}
+	p.ok("model", "export", "names", "--to", "npz", "--out", "model.npz")
+
+	p.ok("train", "fm.yaml", "data.label=code", "output=codes")
+	metrics := p.report("codes").Metrics.Train
+	if v, err := strconv.ParseFloat(strings.TrimSpace(p.ok("predict", "codes", "new.csv")), 64); err != nil || v < 1.9 || v >= 2 || metrics["accuracy"] != 1 || metrics["r2"] < 0.99 {
+		t.Errorf("the expected label is %v, %v, and the metrics are %v", v, err, metrics)
+	}
+	if a, b := p.ok("predict", "names", "new.csv", "--probabilities"), p.ok("predict", "codes", "new.csv", "--probabilities"); len(strings.Fields(a)) != len(strings.Fields(b)) || len(strings.Fields(b)) < 3 {
+		t.Errorf("the probabilities are %q and %q", a, b)
 	}
 }

@@ -233,7 +233,7 @@ func (r *record) model(metrics map[plan.Set]map[string]float64) artifact.Describ
 	m := &artifact.Model{Kind: r.job.Model.Kind, Parley: r.version, Job: r.machine.Job().Public().WithoutEarlier().Canonical(), DataSHA256: train.SHA256, PlanSHA256: p.Hash(),
 		Kernels: linalg.Kernels(), Columns: train.Columns, ZeroBased: train.ZeroBased,
 		Metrics:     artifact.Metrics{Train: artifact.Values(metrics[plan.SetTrain]), Test: artifact.Values(metrics[plan.SetTest]), Holdout: artifact.Values(metrics[plan.SetHoldout])},
-		LabelOffset: train.LabelOffset, MultiClass: r.job.Model.MultiClass, Clip: plan.Clip(&r.job.Model, train), Tensors: artifact.TensorsOf(p.Layout)}
+		LabelOffset: train.LabelOffset, MultiClass: r.job.Model.MultiClass, Clip: plan.Clip(&p.Job.Model, train), Tensors: artifact.TensorsOf(p.Layout)}
 	if l := r.machine.Job().Model.RowLoss().Labels; l == kind.TwoClasses || l == kind.Classes {
 		m.Labels, m.LabelNames = train.LabelValues(), train.LabelNames()
 	}

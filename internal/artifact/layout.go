@@ -39,7 +39,7 @@ func (m *Model) Layout() *kind.Layout { return kind.Of(m.Kind).Layout(m.Sizes())
 // output for each.
 func (m *Model) TellsClasses() bool {
 	l := m.Sizes().Layers
-	return kind.Of(m.Kind).Loss("").Labels == kind.Classes || l != nil && l[len(l)-1] > 1
+	return kind.Of(m.Kind).Loss("").Labels == kind.Classes || m.Sizes().Outputs > 0 || l != nil && l[len(l)-1] > 1
 }
 
 // Fields returns those of the columns of a model with embeddings, as it has them.
@@ -94,6 +94,8 @@ func (m *Model) checkLabels(l kind.Loss) error {
 		return fmt.Errorf("labels: a %s model has 2 of them, not %d, and names of both or none", m.Kind, classes)
 	case l.Labels == kind.Classes && (classes < 2 || names > 0 && names != classes):
 		return fmt.Errorf("labels: a %s model has %d, and %d names of them", m.Kind, classes, names)
+	case m.Sizes().Outputs > 0 && (classes != m.Sizes().Outputs || names > 0 && names != classes):
+		return fmt.Errorf("labels: there are %d, and %d names of them, for %d outputs", classes, names, m.Sizes().Outputs)
 	case layers != nil && classes > 0:
 		if outputs := layers[len(layers)-1]; classes != outputs && (classes != 2 || outputs != 1) {
 			return fmt.Errorf("labels: there are %d for %d outputs", classes, outputs)

@@ -22,19 +22,6 @@ type Decision struct {
 	Why   string `json:"why"`
 }
 
-// factors chooses how a factorization machine is trained.
-func factors(j *job.Job, rows int64) (*job.Job, []Decision) {
-	if rows <= mostSampled {
-		return j, []Decision{{"optimizer.kind", j.Optimizer.Kind, "it finds the penalties, and when to end, by itself"}}
-	}
-	j.Optimizer = job.Optimizer{Kind: "adagrad", Rate: 0.1}
-	j.Run.Epochs, j.Run.Batch, j.Run.Workers, j.Model.L2 = 5, 1024, 8, 10/float64(rows)
-	return j, []Decision{
-		{"optimizer.kind", j.Optimizer.Kind, fmt.Sprintf("%d rows are too many to go over them hundreds of times", rows)},
-		{"model.l2", j.Model.L2, "so many rows need hardly any"},
-	}
-}
-
 // String tells the decision in a line.
 func (d Decision) String() string {
 	if x, ok := d.Value.(float64); ok {
@@ -52,9 +39,6 @@ func (d Decision) JSON() json.RawMessage {
 	return text
 }
 
-// mostSampled is up to where the parameters of a factorization machine are drawn.
-const mostSampled = 10_000_000
-
 // Of returns the job of a plan with all that it leaves open, and why. Of a plan whose job
 // leaves nothing open it returns the job.
 func Of(p *plan.Plan) (*job.Job, []Decision) {
@@ -64,8 +48,8 @@ func Of(p *plan.Plan) (*job.Job, []Decision) {
 	j := *p.Job
 	j.Open = nil
 	switch {
-	case j.Samples():
-		return factors(&j, p.TrainRows)
+	case j.Model.Rank > 0:
+		return factors(&j, p)
 	case j.Legacy():
 		return legacy(&j, p)
 	}

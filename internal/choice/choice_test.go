@@ -53,22 +53,3 @@ func TestOf(t *testing.T) {
 		}
 	}
 }
-
-func TestFactors(t *testing.T) {
-	for _, c := range []struct {
-		rows      int64
-		overrides []string
-		kind      string
-		keys      []string
-	}{
-		{100_000, nil, "gibbs", []string{"optimizer.kind"}},
-		{20_000_000, nil, "adagrad", []string{"optimizer.kind", "model.l2"}},
-		{20_000_000, []string{"optimizer.kind=gibbs"}, "gibbs", nil},
-		{100_000, []string{"run.epochs=3"}, "adagrad", nil},
-	} {
-		j, keys := of(t, c.rows, 1000, 2*c.rows, append(c.overrides, "model.kind=fm")...)
-		if j.Optimizer.Kind != c.kind || !slices.Equal(keys, c.keys) {
-			t.Errorf("%d rows, %v: %s, decisions %v", c.rows, c.overrides, j.Optimizer.Kind, keys)
-		}
-	}
-}

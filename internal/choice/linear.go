@@ -109,10 +109,10 @@ func linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 		return j, nil
 	}
 	j.Optimizer = job.Optimizer{Kind: "newton", Rate: 1}
-	j.Run.Epochs, j.Run.Tolerance = int(max(minPasses, min(maxPasses, totalWork/x.passWork()))), iterativeTolerance
+	x.converge(j)
 	why := "with conjugate gradients"
 	if solver.Exact {
-		j.Run.Tolerance, why = exactTolerance, "with the exact Hessian"
+		why = "with the exact Hessian"
 	}
 	if open.L2 && x.shares != nil && len(p.Train.AbsentClasses()) == len(x.shares)-1 {
 		// Rows of one class would have any search, and a free bias, predict that class alone.
@@ -122,6 +122,14 @@ func linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 		x.searchPenalty(j)
 	}
 	return j, []Decision{{"optimizer.kind", "newton", why + ", until the model has converged"}}
+}
+
+// converge sets the passes and the tolerance of a job that has a solver.
+func (x *problem) converge(j *job.Job) {
+	j.Run.Epochs, j.Run.Tolerance = int(max(minPasses, min(maxPasses, totalWork/x.passWork()))), iterativeTolerance
+	if j.Run.Solver.Exact {
+		j.Run.Tolerance = exactTolerance
+	}
 }
 
 // prefersAdaGrad says why adagrad suits the data better than newton, or returns "".

@@ -16,6 +16,9 @@ func Shape(j *job.Job, train *plan.Manifest) (*job.Job, []Decision) {
 	if j.Model.IsNetwork() {
 		return shapeNetwork(j, train)
 	}
+	if j.Model.Rank > 0 {
+		return shapeFactors(j, train)
+	}
 	return j, nil
 }
 

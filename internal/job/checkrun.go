@@ -80,7 +80,7 @@ func (c *checker) modelKnobs(m *Model) {
 
 // classWeight refuses balanced classes where the loss is of numbers.
 func (c *checker) classWeight(m *Model) {
-	if m.ClassWeight != "" && m.RowLoss().Labels == kind.Numbers {
+	if m.ClassWeight != "" && m.OpenLoss == nil && m.RowLoss().Labels == kind.Numbers {
 		c.fault("model.class_weight", "does nothing for model.loss %s, which has no classes; remove it, or set the loss", m.Loss)
 	}
 }
@@ -228,7 +228,7 @@ func (c *checker) fullBatch(j *Job) {
 		return
 	}
 	method := j.Optimizer.Kind
-	if j.Samples() {
+	if j.Samples() || j.Stagewise() {
 		c.samples(j)
 	}
 	if j.Optimizer.Rate != 1 {
@@ -241,14 +241,14 @@ func (c *checker) fullBatch(j *Job) {
 		c.fault("run.tolerance", "must be more than 0, not 0")
 	}
 	c.exact(&j.Run, "optimizer.kind "+method)
-	if j.Run.Stop != nil && !j.Samples() {
+	if j.Run.Stop != nil && !j.Samples() && !j.Stagewise() {
 		c.fault("run.stop", "is not for optimizer.kind %s, which ends by run.tolerance; remove it, or set another kind", method)
 	}
 }
 
-// samples checks what goes with gibbs, which finds penalties and the end by itself.
+// samples checks what goes with gibbs and stagewise, which find penalties and the end by themselves.
 func (c *checker) samples(j *Job) {
-	const method = "gibbs"
+	method := j.Optimizer.Kind
 	if !j.Model.About().Samples && !c.isBad("model.kind") {
 		c.fault("optimizer.kind", "%s is only for model.kind %s, and this is %s; remove it, or set the kind", method, either(kind.Names(func(k *kind.Kind) bool { return k.Samples })), j.Model.Kind)
 		return
@@ -257,6 +257,15 @@ func (c *checker) samples(j *Job) {
 		if _, given := c.at[path]; given {
 			c.fault(path, "does nothing for optimizer.kind %s, which finds penalties and the end by itself; remove it, or set another kind", method)
 		}
+	}
+	if j.Stagewise() {
+		if _, given := c.at["run.epochs"]; given {
+			c.fault("run.epochs", "does nothing for optimizer.kind %s, which finds penalties and the end by itself; remove it, or set another kind", method)
+		}
+		return
+	}
+	if j.Model.Loss == "softmax" {
+		c.fault("model.loss", "softmax is not for optimizer.kind %s; remove optimizer.kind, or set it to stagewise", method)
 	}
 	if j.Model.Init != "" {
 		c.fault("model.init", "is not for optimizer.kind %s, which begins with no model; remove it, or set another kind", method)

@@ -8,7 +8,7 @@ import (
 // TestClassesFaults: what is for models of classes, and for several of them.
 func TestClassesFaults(t *testing.T) {
 	softmax := strings.Replace(minimal, "kind: logistic", "kind: softmax", 1)
-	fm := strings.Replace(minimal, "kind: logistic", "kind: fm", 1)
+	fm := strings.Replace(minimal, "kind: logistic", "kind: fm\n  loss: squared", 1)
 	for _, c := range []struct{ text, override, want string }{
 		{minimal, "model.multi_class=ovr", "does nothing for model.kind logistic, only for softmax"},
 		{softmax, "model.multi_class=ova", `unknown value "ova"; did you mean ovr?`},

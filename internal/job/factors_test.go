@@ -33,26 +33,23 @@ func TestFactorsFaults(t *testing.T) {
 	}
 }
 
-// TestUntuned: fm for numbers has gibbs, unless the job says anything that is for an update rule. gibbs
-// takes nothing that it would ignore.
+// TestUntuned: fm leaves the method to its data, unless the job says anything that is for an update
+// rule. gibbs and stagewise take nothing that they would ignore.
 func TestUntuned(t *testing.T) {
 	fm := strings.Replace(minimal, "kind: logistic", "kind: fm", 1)
-	kindOf := func(overrides ...string) string {
-		t.Helper()
-		j, err := Parse("j.yaml", []byte(fm), overrides)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return j.Optimizer.Kind
-	}
-	for _, override := range []string{"model.rank=4", "run.workers=2", "run.seed=3", "run.ranges=7"} {
-		if kind := kindOf(override); kind != "gibbs" {
-			t.Errorf("%s: %s", override, kind)
+	for open, overrides := range map[bool][]string{
+		true:  {"model.rank=4", "run.workers=2", "run.seed=3", "run.ranges=7", "model.loss=logistic", "data.hash=12", "model.init=earlier", "optimizer.kind=stagewise"},
+		false: {"run.epochs=5", "run.batch=64", "optimizer.rate=0.1", "optimizer.kind=adagrad", "model.l2=0", "model.init_scale=0.1", "run.consistency=asp", "run.wire=f16"},
+	} {
+		for _, override := range overrides {
+			if j, err := Parse("j.yaml", []byte(fm), []string{override}); err != nil || (j.Open != nil) != open {
+				t.Errorf("%s: %+v, %v", override, j, err)
+			}
 		}
 	}
-	for _, override := range []string{"model.loss=logistic", "run.epochs=5", "run.batch=64", "optimizer.rate=0.1", "optimizer.kind=adagrad", "model.l2=0", "model.init_scale=0.1", "run.consistency=asp", "run.wire=f16", "data.hash=12"} {
-		if kind := kindOf(override); kind != "adagrad" {
-			t.Errorf("%s: %s", override, kind)
+	for _, override := range []string{"model.l2=1e-4", "run.epochs=3", "run.tolerance=1e-3", "run.batch=64"} {
+		if _, err := Parse("j.yaml", []byte(fm), []string{"optimizer.kind=stagewise", override}); err == nil || !strings.Contains(err.Error(), "does nothing for optimizer.kind stagewise") {
+			t.Errorf("%s: %v", override, err)
 		}
 	}
 	for override, want := range map[string]string{
@@ -62,6 +59,7 @@ func TestUntuned(t *testing.T) {
 		"run.stop={}":          "does nothing for optimizer.kind gibbs",
 		"run.batch=64":         "run.batch",
 		"optimizer.rate=0.1":   "optimizer.rate",
+		"model.loss=softmax":   "softmax is not for optimizer.kind gibbs",
 		"model.init=earlier":   "is not for optimizer.kind gibbs",
 		"model={kind: linear}": "gibbs is only for model.kind fm, and this is linear",
 		"run.consistency=asp":  "must be bsp for optimizer.kind gibbs",

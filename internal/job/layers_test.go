@@ -38,7 +38,7 @@ func TestLayersFaults(t *testing.T) {
 		{mlp, "optimizer.clip_norm=-1", "must be at least 0"},
 		{minimal, "optimizer.warmup=2", "whose rate is constant"},
 		{mlp, "model.hidden=[5]", "model.hidden: cannot be used together with model.layers"},
-		{strings.Replace(minimal, "kind: logistic", "kind: fm", 1), "model.loss=mse", `"mse" is no loss of model.kind fm; use squared or logistic`},
+		{strings.Replace(minimal, "kind: logistic", "kind: fm", 1), "model.loss=mse", `"mse" is no loss of model.kind fm; use squared, logistic or softmax`},
 	} {
 		if _, err := Parse("j.yaml", []byte(c.text), []string{c.override}); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %s", c.override, err, c.want)

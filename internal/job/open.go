@@ -30,7 +30,7 @@ var methodKeys = []string{"optimizer", "run.epochs", "run.tolerance", "run.batch
 // leavesOpen returns what a job leaves to its data. Rounds that do not wait are for
 // the methods that take many small steps.
 func (d *decoder) leavesOpen(j *Job) *Open {
-	if j.Samples() && !d.given("optimizer.kind") { // unless rows are too many for that
+	if j.Stagewise() || j.Model.About().Samples && !d.tuned() {
 		return &Open{Rules: OpenRules}
 	}
 	if !j.Model.About().Open {

@@ -16,6 +16,7 @@ import (
 func (d *decoder) settle(j *Job) {
 	j.Run.Rules, j.Model.RawPenalty = RunRules, j.Model.L1 != 0 || j.Model.L2 != 0
 	d.settleModel(j)
+	d.settleLoss(j)
 	d.settleOptimizer(j)
 	j.Open = d.leavesOpen(j)
 	d.settleNetwork(j)
@@ -109,9 +110,6 @@ func (d *decoder) settleModel(j *Job) {
 // settleOptimizer gives the rate and the knobs of the update rule.
 func (d *decoder) settleOptimizer(j *Job) {
 	o, k := &j.Optimizer, j.Model.About()
-	if k.Samples && j.Model.RowLoss().Labels == kind.Numbers && !d.tuned() {
-		o.Kind = "gibbs"
-	}
 	if k.Optimizer != "" && !d.given("optimizer.kind") {
 		o.Kind = k.Optimizer
 	}
@@ -124,7 +122,7 @@ func (d *decoder) settleOptimizer(j *Job) {
 	if !d.given("optimizer.rate") {
 		o.Rate = cmp.Or(k.Rates[o.Kind], rates[o.Kind], 1) // a kind that is none is a fault of its own
 		if o.Kind == "adagrad" && j.Model.Adapts() {
-			o.Rate = 0.7
+			o.Rate = AdaptiveRate
 		}
 	}
 	if o.Schedule == "step" && !d.given("optimizer.step_every") {
@@ -140,29 +138,13 @@ func (d *decoder) settleOptimizer(j *Job) {
 	}
 }
 
-// untaken are the keys that say something to other methods than gibbs.
-var untaken = []string{"model.l2", "model.init_scale", "model.penalize_bias", "run.tolerance", "run.stop"}
-
-// tuned reports whether the job has keys that gibbs does not take, or how long and how fast it
-// is to learn: it is meant for an update rule then. So are texts and hashed features, of which
-// rows have too many for gibbs.
-func (d *decoder) tuned() bool {
-	for path := range d.at {
-		if strings.HasPrefix(path, "optimizer.") || strings.HasPrefix(path, "data.text") || strings.HasPrefix(path, "data.hash") || slices.Contains(untaken, path) ||
-			slices.Contains([]string{"model.init", "model.l1", "run.epochs", "run.batch", "run.consistency", "run.staleness", "run.wire"}, path) {
-			return true
-		}
-	}
-	return false
-}
-
 // settleRun gives the staleness, the checkpoint and the metric that stops.
 func (d *decoder) settleRun(j *Job) {
 	r := &j.Run
 	if j.FullBatch() {
 		if !d.given("run.epochs") {
-			if r.Epochs = 500; j.Samples() { // which takes a pass for each group of columns, and ends by itself
-				r.Epochs = 10_000
+			if r.Epochs = 500; j.Samples() {
+				r.Epochs = GibbsEpochs
 			}
 		}
 		if !d.given("run.tolerance") && !j.Samples() {

@@ -16,7 +16,16 @@ type Model struct {
 	Rank int `yaml:"rank" json:"rank,omitempty" jsonschema:"minimum=1,maximum=256" jsonschema_description:"Factors of a column, for fm; 8 by default."`
 	// Loss is that of fm and mlp: squared or mse for numbers, logistic for two classes,
 	// softmax for several.
-	Loss string `yaml:"loss" json:"loss,omitempty" jsonschema:"enum=squared,enum=logistic,enum=softmax,enum=mse" jsonschema_description:"Loss of a row. For fm: squared (the default) for numbers, logistic for two classes. For mlp and wide_deep: softmax for classes, logistic for two, mse for numbers; by default it follows from the labels."`
+	Loss string `yaml:"loss" json:"loss,omitempty" jsonschema:"enum=squared,enum=logistic,enum=softmax,enum=mse" jsonschema_description:"Loss of a row. For fm: squared for numbers, logistic for two classes, softmax for several. For mlp and wide_deep: softmax for classes, logistic for two, mse for numbers. By default it follows from the labels."`
+	// OpenLoss is set while the loss of an fm is left to its labels. It is no key of the job file.
+	OpenLoss *OpenLoss `yaml:"-" json:"open_loss,omitempty" jsonschema:"-"`
+	// ExpectedLabel says that an fm learns numeric labels as classes, and predicts their mean under
+	// the probabilities of the classes. So predictions are on the labels' scale, as with the squared
+	// loss. It is no key of the job file, and is set where the loss was inferred.
+	ExpectedLabel bool `yaml:"-" json:"expected_label,omitempty" jsonschema:"-"`
+	// Outputs is the number of classes of an fm with the softmax loss, else 0. It is no key of the job
+	// file, and is set when the data is known.
+	Outputs int `yaml:"-" json:"outputs,omitempty" jsonschema:"-"`
 	// InitScale bounds the factors that fm begins with, which are drawn evenly from
 	// -init_scale to init_scale. Were they 0, none would ever change.
 	InitScale float64 `yaml:"init_scale" json:"init_scale,omitempty" jsonschema:"exclusiveMinimum=0,maximum=10" jsonschema_description:"Bound of the random factors that fm begins with, and of wide_deep's embeddings; 0.03 by default for fm, 0.01 for wide_deep."`
@@ -87,7 +96,13 @@ type Model struct {
 func (m *Model) About() *kind.Kind { return kind.Of(m.Kind) }
 
 // RowLoss returns what there is to know of the loss that training makes smaller.
-func (m *Model) RowLoss() kind.Loss { return m.About().Loss(m.Loss) }
+func (m *Model) RowLoss() kind.Loss {
+	loss := m.About().Loss(m.Loss)
+	if m.ExpectedLabel {
+		loss.Metrics = slices.Concat(loss.Metrics, m.About().Loss("squared").Metrics)
+	}
+	return loss
+}
 
 // FindsTopics reports whether the model is a truncated singular value decomposition.
 func (m *Model) FindsTopics() bool { return m.About().Panels }
@@ -122,8 +137,8 @@ type Optimizer struct {
 	// history, which suits sparse data; sgd keeps no state beside the weights.
 	// These two take local steps; momentum, adam and ftrl step once a round. newton
 	// and lbfgs take all rows at a time, and find the optimum to the last digits. gibbs
-	// does so for fm, and finds the penalties too.
-	Kind string `yaml:"kind" json:"kind" jsonschema:"enum=adagrad,enum=sgd,enum=momentum,enum=adam,enum=ftrl,enum=lbfgs,enum=newton,enum=gibbs,default=adagrad" jsonschema_description:"The update rule."`
+	// and stagewise are for fm, and find the penalties too.
+	Kind string `yaml:"kind" json:"kind" jsonschema:"enum=adagrad,enum=sgd,enum=momentum,enum=adam,enum=ftrl,enum=lbfgs,enum=newton,enum=gibbs,enum=stagewise,default=adagrad" jsonschema_description:"The update rule."`
 	// Rate scales every step; it has no unit. A larger one learns in fewer
 	// epochs until it diverges. Its default hangs on the rule (see rates).
 	Rate float64 `yaml:"rate" json:"rate" jsonschema:"exclusiveMinimum=0,maximum=1e9" jsonschema_description:"Scale of a step; the default is 0.7 for adagrad (0.5 for softmax, 0.1 for fm for numbers), 0.5 for ftrl, 0.05 for sgd, 0.1 for momentum and 0.03 for adam; for mlp and wide_deep 0.001 for adam, 0.01 for momentum and adagrad, 0.1 for sgd."`
@@ -162,7 +177,7 @@ type Optimizer struct {
 // no others: those that divide by a key's history start with larger steps. Of momentum,
 // adam and ftrl they do well on a9a, from few rounds of large batches to many of small
 // ones. lbfgs and newton find their steps themselves.
-var rates = map[string]float64{"adagrad": 0.5, "sgd": 0.05, "momentum": 0.1, "adam": 0.03, "ftrl": 0.5, "lbfgs": 1, "newton": 1, "gibbs": 1}
+var rates = map[string]float64{"adagrad": 0.5, "sgd": 0.05, "momentum": 0.1, "adam": 0.03, "ftrl": 0.5, "lbfgs": 1, "newton": 1, "gibbs": 1, "stagewise": 1}
 
 // TakesGradients reports whether the servers step with the gradients of rounds, at a
 // rate that may change: neither with what local steps have changed, nor by ftrl's sums.
@@ -179,10 +194,14 @@ func (j *Job) TakesGradients() bool {
 // FullBatch reports whether each step is of all training rows.
 func (j *Job) FullBatch() bool { return slices.Contains(fullBatch, j.Optimizer.Kind) }
 
-var fullBatch = []string{"lbfgs", "newton", "gibbs"}
+var fullBatch = []string{"lbfgs", "newton", "gibbs", "stagewise"}
 
 // Samples reports whether the model is the mean of its distribution given the rows.
 func (j *Job) Samples() bool { return j.Optimizer.Kind == "gibbs" }
+
+// Stagewise reports whether a factorization machine is trained as a linear model first, and gets
+// pairs only if they help on validation rows.
+func (j *Job) Stagewise() bool { return j.Optimizer.Kind == "stagewise" }
 
 // Together reports whether a round is of all rows: the workers of a trainer go through
 // it together, and contribute once.

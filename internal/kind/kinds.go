@@ -20,7 +20,7 @@ var kinds = []Kind{
 
 	{Name: "poisson", For: "counts", Open: true, Losses: []string{"poisson"}, Adapts: []string{"poisson"}},
 
-	{Name: "fm", For: "pairs of features", Losses: []string{"squared", "logistic"}, Adapts: []string{"logistic"}, tensors: factorTensors, Samples: true,
+	{Name: "fm", For: "pairs of features", Losses: []string{"squared", "logistic", "softmax"}, Adapts: []string{"logistic"}, tensors: factorTensors, Samples: true,
 		Keys:    map[string]string{"rank": "8", "init_scale": "0.03", "class_weight": Optional},
 		Rates:   map[string]float64{"adagrad": 0.1},
 		Refuses: notConvex("fm", "factors would begin at 0 and stay there", "adagrad")},

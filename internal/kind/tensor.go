@@ -10,6 +10,7 @@ type Sizes struct {
 	Columns int64 // of the rows
 	Classes int   // different labels of the rows
 	Factors int   // numbers that a column has beside its weight: model.rank or model.dim
+	Outputs int   // classes of a factorization machine with the softmax loss, else 0
 	Topics  int   // model.topics
 	Layers  []int // units from the inputs, which are the columns, to the outputs
 }
@@ -73,8 +74,13 @@ func classTensors(s Sizes) []Tensor {
 }
 
 // factorTensors are those of a factorization machine. The bias is the weight of one more
-// column, whose factors are 0.
+// column, whose factors are 0. With several outputs a column has the weights of all, and then the
+// factors of each.
 func factorTensors(s Sizes) []Tensor {
+	if n := s.Outputs; n > 0 {
+		factors := Tensor{Name: "factors", Shape: []int64{s.Columns, int64(n), int64(s.Factors)}, Width: n * s.Factors}
+		return []Tensor{across("weights", n, s.Columns), factors, behind("bias", n), behind("", n*s.Factors)}
+	}
 	return []Tensor{columnWeights("weights", s.Columns), columnRows("factors", s.Columns, s.Factors), behind("bias", 1), behind("", s.Factors)}
 }
 
@@ -120,6 +126,8 @@ func (s *Sizes) Read(name string, shape []int64) {
 	switch {
 	case len(shape) == 2 && (name == "factors" || name == "embeddings"):
 		s.Factors = int(shape[1])
+	case len(shape) == 3 && name == "factors":
+		s.Outputs, s.Factors = int(shape[1]), int(shape[2])
 	case len(shape) == 2 && name == "components":
 		s.Topics = int(shape[0])
 	case len(shape) == 1 && strings.HasPrefix(name, "layer"):

@@ -135,6 +135,20 @@ func (s *Summary) count(predicted, actual bool) {
 // slices.
 func (s *Summary) AddMeans(means []float64, labels, weights []float32) {
 	s.become(Regression)
+	s.add(errorsOf(means, labels, weights))
+}
+
+// AddExpected adds the errors of the expected labels of rows that were just added as classes. The
+// summary then has the metrics of a regression too.
+func (s *Summary) AddExpected(means []float64, labels, weights []float32) {
+	part := errorsOf(means, labels, weights)
+	sums := Summary{Weight: s.Weight - part.Weight, Mean: s.Mean, M2: s.M2, SquaredError: s.SquaredError, AbsoluteError: s.AbsoluteError}
+	sums.add(part)
+	s.Mean, s.M2, s.SquaredError, s.AbsoluteError = sums.Mean, sums.M2, sums.SquaredError, sums.AbsoluteError
+}
+
+// errorsOf returns the sums of a regression.
+func errorsOf(means []float64, labels, weights []float32) *Summary {
 	part := Summary{Rows: int64(len(means)), Weight: sumOf(weights, len(means))}
 	for i, mean := range means {
 		e := mean - float64(labels[i])
@@ -151,7 +165,7 @@ func (s *Summary) AddMeans(means []float64, labels, weights []float32) {
 			part.M2 += weigh(float64(d*d), weights, i)
 		}
 	}
-	s.add(&part)
+	return &part
 }
 
 // AddProjected adds a row by the squares of its length and of that of its projection.
@@ -292,11 +306,6 @@ func (s *Summary) Metrics() map[string]float64 {
 		put("precision", precision, 1)
 		put("recall", recall, 1)
 		put("f1", f1, 1)
-	case Regression:
-		put("mse", s.SquaredError, s.Weight)
-		put("rmse", root(s.SquaredError/s.Weight), 1)
-		put("mae", s.AbsoluteError, s.Weight)
-		put("r2", s.M2-s.SquaredError, s.M2)
 	case Projection:
 		put("explained", s.M2-s.SquaredError, s.M2)
 	case Counts:
@@ -304,6 +313,12 @@ func (s *Summary) Metrics() map[string]float64 {
 		put("poisson_deviance", s.Deviance, s.Exposure)
 		put("d2", null-s.Deviance, null)
 		put("mae", s.AbsoluteError, s.Weight)
+	}
+	if s.Kind == Regression || (s.Kind == Classification || s.Kind == Multiclass) && s.M2+s.SquaredError > 0 { // see AddExpected
+		put("mse", s.SquaredError, s.Weight)
+		put("rmse", root(s.SquaredError/s.Weight), 1)
+		put("mae", s.AbsoluteError, s.Weight)
+		put("r2", s.M2-s.SquaredError, s.M2)
 	}
 	return m
 }

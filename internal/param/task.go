@@ -12,7 +12,7 @@ const (
 	Hessian              // the gradient at slot 0, and the columns of the Hessian there
 	Over                 // nothing: the method has ended
 	Judge                // the loss at slot 0, of the rows that other tasks do without
-	blocks               // and all tasks above it: see Blocks
+	blocks               // and the tasks above it: see Blocks and WeightHessian
 )
 
 // Blocks is the task of a method that solves for the parameters of each column by
@@ -29,10 +29,36 @@ const MostGroups = 32
 const NoPlace = ^uint32(0)
 
 // Block returns the parameters of a column if the task is one of Blocks, else 0.
-func (t Task) Block() int { return int(max(0, t-blocks)) }
+func (t Task) Block() int {
+	if t > weightHessians {
+		return 0
+	}
+	return int(max(0, t-blocks))
+}
+
+// weightHessians is above all tasks of Blocks.
+const weightHessians Task = mostTasks / 2
+
+// WeightHessian is Hessian for the weights alone of a factorization machine that has so many keys
+// for each weight. The contribution begins with what a linear model would push, and is padded to a
+// whole number of floats a key.
+func WeightHessian(keysPerWeight int) Task { return weightHessians + Task(keysPerWeight) }
+
+// KeysPerWeight is the inverse of WeightHessian, and 0 for other tasks.
+func (t Task) KeysPerWeight() int { return int(max(0, t-weightHessians)) }
 
 // Parts is how many parts the rows are divided into, where tasks do without one of them.
 const Parts = 5
+
+// PairPasses bounds the passes over the rows that the optimizer stagewise takes to fit factors.
+const PairPasses = 250
+
+// StagewisePasses returns the most passes of stagewise, if each of its three runs of newton may
+// take so many.
+func StagewisePasses(linear int) int { return 3*linear + PairPasses }
+
+// LinearPasses is the inverse of StagewisePasses.
+func LinearPasses(stagewise int) int { return (stagewise - PairPasses) / 3 }
 
 // mostTasks is above all tasks: a column has up to 257 parameters.
 const mostTasks = 1024
@@ -48,6 +74,9 @@ func TaskIn(word int) (t Task, part int) { return Task(word % mostTasks), word /
 func (t Task) Pushed(keys int) int {
 	if width := t.Block(); width > 0 {
 		return 3 + (width-1)/2
+	}
+	if each := t.KeysPerWeight(); each > 0 {
+		return 1 + keys/each/each
 	}
 	switch t {
 	case Diagonal:

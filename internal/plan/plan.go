@@ -63,7 +63,7 @@ func (r Range) Columns() int { return r.Len() / r.Width }
 func New(j *job.Job, train *Manifest) *Plan {
 	p := &Plan{Job: j, Train: train, Layers: LayersFor(j, train)}
 	m := &j.Model
-	p.Layout = m.About().Layout(kind.Sizes{Columns: train.Columns, Classes: max(1, len(train.Labels)), Factors: m.Rank + m.Dim, Topics: m.Topics, Layers: p.Layers})
+	p.Layout = m.About().Layout(kind.Sizes{Columns: train.Columns, Classes: max(1, len(train.Labels)), Factors: m.Rank + m.Dim, Outputs: m.Outputs, Topics: m.Topics, Layers: p.Layers})
 	p.Width = p.Layout.Width
 	p.Scaling = scaling.New(j, train.Statistics, scaling.ShapeOf(p.Layout, train.Fields, m.FM), train.LabelRows())
 	p.Whole = p.Layers.whole(m)
@@ -93,9 +93,12 @@ func (p *Plan) MaxKeys() param.Key {
 
 // Clip returns the least and the greatest label of training data whose labels are a
 // few numbers, such as ratings: predictions of fm with the squared loss are moved to
-// between them. It is nil where they are not.
+// between them, and so are expected labels by their nature. It is nil where they are not.
 func Clip(m *job.Model, train *Manifest) []float32 {
 	labels := train.LabelValues()
+	if m.ExpectedLabel && len(labels) > 0 {
+		return []float32{labels[0], labels[len(labels)-1]}
+	}
 	if m.Rank == 0 || m.Loss != "squared" || len(labels) == 0 || len(labels) > param.FewLabels {
 		return nil
 	}
@@ -153,7 +156,7 @@ func (p *Plan) cutKeys() []Range {
 		return cut(p.Keys, 1, 1, Range{Width: 1, Dense: true})
 	case p.Job.Optimizer.Kind == "newton":
 		return cut(p.Keys, n, 256, Range{Width: 1, Dense: true})
-	case p.Job.Samples():
+	case p.Job.Samples(), p.Job.Stagewise():
 		return cut(p.Keys, n, 16*uint64(p.Width), Range{Width: 1, Dense: true})
 	case p.Job.FullBatch():
 		return cut(p.Keys, n, 16, Range{Width: 1, Dense: true})

@@ -175,6 +175,14 @@ func (c *Conversion) column(column uint32, keys []float32, values []float64) {
 
 // addPairs adds to each output a multiple of what the factors of two columns give together.
 func (s *Shape) addPairs(outputs, a, b []float64, times float64) {
+	if s.OwnFactors {
+		rank := (s.Width - s.Direct) / s.Outputs
+		for k := range s.Outputs {
+			at := s.Direct + k*rank
+			outputs[k] += float64(times * linalg.Dot(a[at:at+rank], b[at:at+rank]))
+		}
+		return
+	}
 	product := float64(times * linalg.Dot(a[s.Direct:], b[s.Direct:]))
 	for k := range s.Outputs {
 		outputs[k] += product

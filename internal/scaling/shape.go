@@ -15,6 +15,7 @@ type Shape struct {
 	Outputs, Direct int
 	OutputBias      int // position
 	Pairs           bool
+	OwnFactors      bool // each output has factors of its own, those of one after those of the other
 	// Units is the size of the first hidden layer, 0 without one. HiddenBias is the position of its
 	// biases. Second and Last are the weights of the layer above it and of the output layer.
 	Units, HiddenBias int
@@ -53,7 +54,8 @@ func ShapeOf(l *kind.Layout, fields []batch.Field, pairs bool) Shape {
 	if s.Units == 0 || s.Fields != nil {
 		s.Direct = s.Outputs
 	}
-	s.Pairs = s.Pairs || tensors["factors"] != nil
+	s.OwnFactors = tensors["factors"] != nil
+	s.Pairs = s.Pairs || s.OwnFactors
 	return s
 }
 

@@ -126,7 +126,7 @@ func trainingAdvice(j *job.Job) string {
 
 func overfitAdvice(j *job.Job) string {
 	switch {
-	case j.Samples():
+	case j.Samples(), j.Stagewise():
 		return "compare them with parley data profile"
 	case j.FullBatch():
 		return "compare them with parley data profile, or set a larger model.l2"

@@ -20,12 +20,13 @@ func drawingOf(j *job.Job, m *parleyv1.Create) ps.Initial {
 	if layers := layersOf(m); layers != nil {
 		return drawing{job: j, layers: layers}
 	}
-	if j.Model.Rank == 0 {
+	if j.Model.Rank == 0 || j.Stagewise() {
 		return nil
 	}
 	bias := param.Key(m.GetPenalized()) // or the end of the keys, which is as much further as a column has
 	if j.Model.PenalizeBias {
-		bias -= param.Key(1 + j.Model.Rank)
+		width, _ := j.Model.FactorWidth()
+		bias -= param.Key(width)
 	}
 	return drawing{job: j, bias: bias}
 }
@@ -38,11 +39,12 @@ func (d drawing) Draw(values []float32, lo param.Key) {
 	case d.layers != nil:
 		d.layers.Draw(values, lo, m.Initial, d.job.Run.Seed)
 	default:
-		width, drawn := 1+m.Rank, plan.NewFactors(d.job.Run.Seed)
-		at := int(lo % param.Key(width)) // in its column, whose weight comes first
+		width, weights := m.FactorWidth()
+		drawn := plan.NewFactors(d.job.Run.Seed)
+		at := int(lo % param.Key(width)) // in its column, whose weights come first
 		for i := range values {
 			values[i] = 0
-			if key := lo + param.Key(i); key < d.bias && at != 0 {
+			if key := lo + param.Key(i); key < d.bias && at >= weights {
 				values[i] = drawn.At(key, m.InitScale)
 			}
 			if at++; at == width {

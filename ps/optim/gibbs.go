@@ -28,9 +28,10 @@ import (
 // model, and their mean would become too small. So each sweep first turns them to where they are
 // nearest to the mean.
 type gibbs struct {
-	width int // K
-	seed  uint64
-	known bool // the precision of the labels is 1, as for two classes
+	width  int // K
+	seed   uint64
+	known  bool // the precision of the labels is 1, as for two classes
+	refits bool // see Settings.Refit
 }
 
 const (
@@ -38,6 +39,9 @@ const (
 	firstSweeps = 25
 	// meanSweeps are what the mean is over.
 	meanSweeps = 75
+	// refitSweeps follow them. They are for the columns whose curvature is that of more than frequent
+	// rows, beside which the prior says little.
+	refitSweeps, frequent = 5, 200
 	// firstFactors is how large factors are at first, in units of the labels' deviation.
 	firstFactors = 0.1
 )
@@ -75,7 +79,7 @@ func newGibbs(s Settings) (Program, error) {
 	if s.Block < 2 {
 		return nil, param.Errorf(param.Invalid, "optimizer gibbs is for columns with factors, not with %d parameters", s.Block)
 	}
-	return gibbs{width: s.Block, seed: s.Seed, known: s.Classes}, nil
+	return gibbs{width: s.Block, seed: s.Seed, known: s.Classes, refits: s.Refit}, nil
 }
 
 func (gibbs) Pulled() int            { return 1 }
@@ -161,10 +165,12 @@ func (m gibbs) Move(state []float32, n int, memory, totals []float64, penalized 
 	shift := 0.0                 // of the bias
 	if more[termCurvature] > 0 { // the round is for the bias, with which a sweep begins
 		memory[gibbsSweeps]++
-		if memory[gibbsSweeps] > firstSweeps+meanSweeps {
-			memory[gibbsOver] = 1
-			return
-		}
+	}
+	if memory[gibbsSweeps] > firstSweeps+meanSweeps {
+		m.refit(state, n, memory, more, penalized)
+		return
+	}
+	if more[termCurvature] > 0 {
 		shift, memory[gibbsGroup] = more[termBias]/more[termCurvature], 0
 		if penalized < n {
 			state[penalized] += float32(shift)
@@ -180,6 +186,42 @@ func (m gibbs) Move(state []float32, n int, memory, totals []float64, penalized 
 		m.turn(state, memory, slices.Clone(more[termTurn:]), penalized)
 	}
 	memory[gibbsRounds]++
+}
+
+// refit fits the bias and the weights of frequent columns to the mean of the factors. Factors of
+// different columns are correlated, so the pairs of their means are not the mean of their pairs, and
+// with many values in a row the difference adds up. The last round is for the bias alone, so the mean
+// prediction is the mean label.
+func (m gibbs) refit(state []float32, n int, memory, more []float64, penalized int) {
+	sweep, begins := memory[gibbsSweeps]-firstSweeps-meanSweeps, more[termCurvature] > 0
+	asked, point := slot(state, n, slotAsked), slot(state, n, slotPoint)
+	switch {
+	case !m.refits:
+		memory[gibbsOver] = 1
+		return
+	case begins && sweep == 1: // the sums are of the last draw
+	case begins:
+		if penalized < n {
+			point[penalized] += float32(more[termBias] / more[termCurvature])
+		}
+		if sweep > refitSweeps {
+			memory[gibbsOver] = 1
+			break
+		}
+		fallthrough
+	default:
+		shift := 0.0
+		if begins {
+			shift = more[termBias] / more[termCurvature]
+		}
+		for at := 0; at < penalized; at += m.width {
+			gradient, curvature := float64(state[slotSums*n+at]), float64(state[(slotSums+1)*n+at])
+			if _, square := m.column(state, n, at); curvature > float64(frequent*square) {
+				point[at] += float32(gradient/curvature - shift)
+			}
+		}
+	}
+	copy(asked, point)
 }
 
 // first takes the variance of the labels, and the first factors that are not 0. Where all
@@ -281,6 +323,9 @@ func (m gibbs) draw(state []float32, n int, memory, totals []float64, shift floa
 	memory[gibbsGroup] = float64(min(group+1, param.MostGroups-1))
 	before, means, others := make([]float64, m.width), m.means(memory, group), m.others(memory, group)
 	covers := !m.known && math.Abs(totals[2*m.width+termCovered]-memory[gibbsWeight]) <= float64(1e-5*memory[gibbsWeight])
+	if m.refits && columns < 2 { // a standardized number has the curvature of a category too
+		covers = false
+	}
 	clear(means)
 	for f := range before { // Λ
 		differ, usual := totals[f], variance

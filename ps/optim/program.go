@@ -85,6 +85,8 @@ func NewProgram(s Settings) (Program, error) {
 	case "lbfgs", "newton":
 	case "gibbs":
 		return newGibbs(s)
+	case "stagewise":
+		return newStagewise(s)
 	default:
 		return nil, nil
 	}

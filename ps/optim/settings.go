@@ -43,6 +43,11 @@ type Settings struct {
 	Block   int    `json:"block,omitempty"`
 	Seed    uint64 `json:"seed,omitempty"`
 	Classes bool   `json:"classes,omitempty"`
+	// Refit makes gibbs fit the bias and frequent weights to the mean of the factors at its end. Jobs
+	// of earlier training defaults do without.
+	Refit bool `json:"refit,omitempty"`
+	// Outputs is how many of a column's parameters are weights, for stagewise; 0 stands for 1.
+	Outputs int `json:"outputs,omitempty"`
 	// Parts is how many parts of the rows take turns to be held out while newton looks for a
 	// better L2; 0 keeps that.
 	Parts  int `json:"parts,omitempty"`

@@ -5,13 +5,14 @@
 //	bias + Σ w_j·x_j + Σ over pairs i < j of ⟨v_i, v_j⟩·x_i·x_j
 //
 // which takes k·n operations for n nonzeros (linalg.Pairs). The loss is squared or
-// logistic, as in package linear. The objective is the mean of the row losses +
+// logistic, as in package linear, or softmax over a margin for each class.
+// The objective is the mean of the row losses +
 // l2/2·(‖w‖² + ‖V‖²). It is not convex, so the result depends on the first values of the
 // factors, which the servers draw.
 //
 // A column has 1+k neighbouring keys: its weight, and then its factors. The bias is the
 // weight of one more column, behind the last one. The factors of that column are always
-// 0.
+// 0. With C classes a column has C weights, and then the k factors of each class.
 //
 // Package trainer gives a Model blocks to learn from, and data shards to evaluate.
 // Prediction calls Predict. Sums of factors are float32, and the rest of a margin is
@@ -55,11 +56,14 @@ const usual = 1
 
 // Settings are what models differ in.
 type Settings struct {
-	Loss     string  // squared or logistic
+	Loss     string  // squared, logistic or softmax
 	Rank     int     // k
 	Positive float32 // label of the positive class, for logistic; every other is negative
-	// Clip is the least and the greatest prediction of the squared loss, nil for no
-	// bounds. Learning does not look at it.
+	// Labels are those of the classes, ascending, for softmax.
+	Labels []float32
+	// Clip is the least and the greatest prediction of the squared loss, nil for no bounds.
+	// With another loss it is the range of numeric labels, and asks for predictions on their
+	// scale: the expected label. Learning does not look at it.
 	Clip []float32
 }
 
@@ -67,35 +71,50 @@ type Settings struct {
 // may use it at once.
 type Model struct {
 	settings Settings
+	outputs  int       // margins of a row
+	width    int       // keys of a column
 	step     Stepper   // nil where contributions are gradients
 	scratch  sync.Pool // of *scratch
 }
 
 // scratch is what a call needs.
 type scratch struct {
-	before        []float32 // the state as it was pulled
-	sums, squares []float32
+	before                  []float32 // the state as it was pulled
+	sums, squares           []float32 // of a row's values times each key of their columns but the first
+	margins, slopes, curves []float64 // of a row, one for each output
+	keys                    []uint32
+	gradient                []float32
 }
 
 // New returns a model. Learn takes the rule's local steps; with a rule that has
 // none, or with nil, it computes gradients. The error is Invalid.
 func New(s Settings, rule Stepper) (*Model, error) {
 	switch {
-	case s.Loss != "squared" && s.Loss != "logistic":
-		return nil, param.Errorf(param.Invalid, "model fm has no loss %q: squared or logistic", s.Loss)
+	case s.Loss != "squared" && s.Loss != "logistic" && s.Loss != "softmax":
+		return nil, param.Errorf(param.Invalid, "model fm has no loss %q: squared, logistic or softmax", s.Loss)
+	case s.Loss == "softmax" && len(s.Labels) < 2:
+		return nil, param.Errorf(param.Invalid, "model fm with the softmax loss needs two classes or more, not %d", len(s.Labels))
 	case s.Rank < 1:
 		return nil, param.Errorf(param.Invalid, "model fm needs a rank of 1 or more, not %d", s.Rank)
-	case len(s.Clip) != 0 && (len(s.Clip) != 2 || s.Loss != "squared"):
+	case len(s.Clip) != 0 && len(s.Clip) != 2:
 		return nil, param.Errorf(param.Invalid, "predictions of model fm with the %s loss cannot be clipped to %v", s.Loss, s.Clip)
 	}
-	m := &Model{settings: s}
+	if len(s.Clip) == 0 {
+		s.Clip = nil
+	}
+	m := &Model{settings: s, outputs: 1}
+	if s.Loss == "softmax" {
+		m.outputs = len(s.Labels)
+	}
+	m.width = m.outputs * (1 + s.Rank)
 	if rule != nil && rule.Local() {
 		m.step = rule
 	} else if rule != nil && rule.Pulled() != 1 {
 		return nil, param.Errorf(param.Invalid, "the update rule asks for %d floats a key and gradients at them: there must be 1, the parameter", rule.Pulled())
 	}
 	m.scratch.New = func() any {
-		return &scratch{sums: make([]float32, s.Rank), squares: make([]float32, s.Rank)}
+		return &scratch{sums: make([]float32, m.width-1), squares: make([]float32, m.width-1),
+			margins: make([]float64, m.outputs), slopes: make([]float64, m.outputs), curves: make([]float64, m.outputs)}
 	}
 	return m, nil
 }
@@ -109,7 +128,7 @@ func New(s Settings, rule Stepper) (*Model, error) {
 // row losses, in float32. The loss is progressive: the sum of the row losses, each
 // times its weight and before the row's own step, in row order.
 func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, loss float64) {
-	n, pulled := len(b.Columns)*(1+m.settings.Rank), 1
+	n, pulled := len(b.Columns)*m.width, 1
 	if m.step != nil {
 		pulled = m.step.Pulled()
 	}
@@ -122,9 +141,15 @@ func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, 
 	if m.step == nil {
 		clear(state)
 	}
-	take := m.taker(b, state, n, s)
-	for i := range b.Labels {
-		loss += m.learn(b, i, state, n, s, take)
+	if m.outputs > 1 {
+		for i := range b.Labels {
+			loss += m.learnClasses(b, i, state, n, s)
+		}
+	} else {
+		take := m.taker(b, state, n, s)
+		for i := range b.Labels {
+			loss += m.learn(b, i, state, n, s, take)
+		}
 	}
 	if m.step != nil {
 		linalg.SubFrom(state, s.before)
@@ -155,7 +180,7 @@ func (m *Model) taker(b *batch.Block, state []float32, n int, s *scratch) (take 
 // row returns a row's nonzeros and the key of the bias, which the last one is of.
 func (m *Model) row(b *batch.Block, i int) (index []uint32, values []float32, bias uint32) {
 	lo, hi := b.Offsets[i], b.Offsets[i+1]-1
-	return b.Index[lo:hi], b.Values[lo:hi], b.Index[hi] * uint32(1+m.settings.Rank)
+	return b.Index[lo:hi], b.Values[lo:hi], b.Index[hi] * uint32(m.width)
 }
 
 // learn learns from a row.
@@ -189,7 +214,11 @@ func (m *Model) at(margin float64, label float32) (loss, slope float64) {
 func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, parameters []float32, into *metric.Summary) {
 	s := m.scratch.Get().(*scratch)
 	defer m.scratch.Put(s)
-	var margins, losses []float64
+	if m.outputs > 1 {
+		m.evaluateClasses(s, rows, keep, parameters, into)
+		return
+	}
+	var margins, means, losses []float64
 	var labels, weights []float32
 	var positive []bool
 	for i, label := range rows.Labels {
@@ -201,49 +230,55 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, parameters []fl
 		if m.settings.Loss == "logistic" {
 			loss, _ := m.at(margin, label)
 			losses, positive = append(losses, loss), append(positive, label == m.settings.Positive)
-		} else {
-			margin = m.clip(margin)
 		}
-		margins, labels = append(margins, margin), append(labels, label)
+		margins, means, labels = append(margins, margin), append(means, m.mean(margin)), append(labels, label)
 		if rows.Weights != nil {
 			weights = append(weights, rows.Weights[i])
 		}
 	}
-	if m.settings.Loss == "logistic" {
-		into.AddClassified(margins, losses, positive, weights)
+	if m.settings.Loss == "squared" {
+		into.AddMeans(means, labels, weights)
 		return
 	}
-	into.AddMeans(margins, labels, weights)
+	if into.AddClassified(margins, losses, positive, weights); m.settings.Clip != nil {
+		into.AddExpected(means, labels, weights)
+	}
 }
 
 // Predict appends a prediction a row to dst: the probability of the positive class,
-// or the mean, clipped. Parameters are as in Evaluate.
+// the expected label, or the mean, clipped. Parameters are as in Evaluate.
 func (m *Model) Predict(dst []float32, rows *batch.CSR, parameters []float32) []float32 {
 	s := m.scratch.Get().(*scratch)
 	defer m.scratch.Put(s)
 	for i := range rows.Rows() {
-		margin, _ := m.margin(s, rows, i, parameters)
-		if m.settings.Loss == "logistic" {
-			margin = linalg.Sigmoid(margin)
+		m.margins(s, rows, i, parameters)
+		if m.outputs > 1 {
+			linalg.Softmax(s.margins, s.margins)
+			dst = append(dst, float32(m.expected(s.margins)))
+		} else {
+			dst = append(dst, float32(m.mean(s.margins[0])))
 		}
-		dst = append(dst, float32(m.clip(margin)))
 	}
 	return dst
 }
 
-func (m *Model) clip(mean float64) float64 {
-	if c := m.settings.Clip; len(c) == 2 {
-		return min(max(mean, float64(c[0])), float64(c[1]))
+// mean returns the prediction of a model with one output.
+func (m *Model) mean(margin float64) float64 {
+	c, logistic := m.settings.Clip, m.settings.Loss == "logistic"
+	switch {
+	case logistic && c != nil:
+		return float64(c[0]) + float64(linalg.Sigmoid(margin)*(float64(c[1])-float64(c[0])))
+	case logistic:
+		return linalg.Sigmoid(margin)
+	case c != nil:
+		return min(max(margin, float64(c[0])), float64(c[1]))
 	}
-	return mean
+	return margin
 }
 
-// margin returns a row's margin and the number of its unknown columns, which are
-// the last ones.
+// margin returns the margin of a model with one output for a row, and the number of its unknown
+// columns, which are the last ones.
 func (m *Model) margin(s *scratch, rows *batch.CSR, i int, parameters []float32) (margin float64, unknown int) {
-	width := 1 + m.settings.Rank
-	d := len(parameters)/width - 1
-	index, values, unknown := rows.Known(i, d)
-	margin = linalg.FactorSums(s.sums, s.squares, index, values, parameters) + float64(parameters[d*width])
-	return margin + linalg.Pairs(s.sums, s.squares), unknown
+	_, _, unknown = m.margins(s, rows, i, parameters)
+	return s.margins[0], unknown
 }

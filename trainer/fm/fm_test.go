@@ -101,7 +101,7 @@ func wide(p []float32) []float64 {
 }
 
 func TestNewRefuses(t *testing.T) {
-	for _, s := range []Settings{{Loss: "hinge", Rank: 2}, {Loss: "squared"}, {Loss: "squared", Rank: -1}, {Loss: "logistic", Rank: 2, Clip: []float32{0, 1}}, {Loss: "squared", Rank: 2, Clip: []float32{1}}} {
+	for _, s := range []Settings{{Loss: "hinge", Rank: 2}, {Loss: "squared"}, {Loss: "squared", Rank: -1}, {Loss: "softmax", Rank: 2, Labels: []float32{0}}, {Loss: "squared", Rank: 2, Clip: []float32{1}}} {
 		if _, err := New(s, nil); param.KindOf(err) != param.Invalid {
 			t.Errorf("%+v: %v", s, err)
 		}

@@ -1,0 +1,153 @@
+package choice
+
+import (
+	"fmt"
+
+	"parley/internal/job"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+const (
+	// A factorization machine goes over all rows hundreds of times, unless they are more than
+	// mostSampled, or at least largeRows with more than mostPairWork operations in a pass.
+	mostSampled, largeRows, mostPairWork = 10_000_000, 1_000_000, 2e9
+	// Ratings have two categories with manyValues each, in rows of at most fewValues nonzeros.
+	manyValues, fewValues = 64, 16
+	// evenClasses is how many times as frequent as another a class code may be. Counts fall off faster.
+	evenClasses = 10
+)
+
+// shapeFactors settles the loss and the outputs of a factorization machine by its labels.
+func shapeFactors(open *job.Job, train *plan.Manifest) (*job.Job, []Decision) {
+	j := *open
+	var all []Decision
+	if j.Model.OpenLoss != nil {
+		loss, why := factorLoss(&j, train)
+		// Numeric labels had the squared loss before any was inferred, so predictions stay on their scale.
+		j.SetLoss(loss, loss != "squared" && !areNames(train.Labels) && j.Model.ClassWeight == "")
+		if why != "" {
+			all = []Decision{{"model.loss", loss, why + expectedLabel(&j.Model, train.Labels)}}
+		}
+	}
+	if j.Model.Loss == "softmax" {
+		j.Model.Outputs = len(train.Labels)
+	}
+	return &j, all
+}
+
+// factorLoss returns the loss for the labels, and why. Labels that can only be numbers need no reason.
+func factorLoss(j *job.Job, train *plan.Manifest) (loss, why string) {
+	n := len(train.Labels)
+	classes := areNames(train.Labels) || j.Model.ClassWeight != ""
+	switch {
+	case classes && (n <= 2 && !train.MoreLabels || j.Samples()): // gibbs has no softmax: the check of the labels refuses more
+		return "logistic", "the labels are two classes"
+	case classes:
+		return "softmax", fmt.Sprintf("the labels are %d classes", n)
+	case n < 2 || n > param.FewLabels:
+		return "squared", ""
+	case j.Model.OpenLoss.Squared:
+		return "squared", "other keys of the job rely on it: set model.loss to logistic or softmax if the labels are classes"
+	case n == 2:
+		return "logistic", "the labels are two classes"
+	case areClassCodes(train.Labels) && !areRatings(j, train):
+		return "softmax", fmt.Sprintf("the labels 0 to %d look like class codes", n-1)
+	}
+	return "squared", fmt.Sprintf("the %d different labels are taken for quantities: set model.loss to softmax if they are classes", n)
+}
+
+func areNames(labels []plan.Label) bool { return len(labels) > 0 && labels[0].Name != "" }
+
+// expectedLabel tells what a prediction is, where that is neither a probability nor a class.
+func expectedLabel(m *job.Model, labels []plan.Label) string {
+	if !m.ExpectedLabel || len(labels) == 2 && labels[0].Value == 0 && labels[1].Value == 1 {
+		return ""
+	}
+	what := "probabilities"
+	if m.Loss == "softmax" {
+		what = "classes"
+	}
+	return fmt.Sprintf("; predictions are the expected label, from %s to %s: set model.loss to %s to predict %s", labels[0].Text(), labels[len(labels)-1].Text(), m.Loss, what)
+}
+
+// areClassCodes reports whether the labels are 0, 1, 2, … and none is rare.
+func areClassCodes(labels []plan.Label) bool {
+	least, most := labels[0].Rows, labels[0].Rows
+	for i, l := range labels {
+		if l.Value != float32(i) {
+			return false
+		}
+		least, most = min(least, l.Rows), max(most, l.Rows)
+	}
+	return most <= evenClasses*least
+}
+
+// areRatings reports whether rows are little more than pairs of categories with many values, such
+// as a user and an item.
+func areRatings(j *job.Job, m *plan.Manifest) bool {
+	s := m.Statistics
+	switch {
+	case s == nil, j.Data.Text != nil, j.Data.Hash != nil, m.Hashed, s.Nonzeros > fewValues:
+		return false
+	case len(m.Fields) == 0:
+		return m.Columns >= 2*manyValues
+	}
+	large := 0
+	for i, f := range m.Fields {
+		end := m.Columns
+		if i+1 < len(m.Fields) {
+			end = int64(m.Fields[i+1].First)
+		}
+		if end-int64(f.First) >= manyValues {
+			large++
+		}
+	}
+	return large >= 2
+}
+
+// factors chooses how a factorization machine is trained.
+func factors(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
+	rows, x := p.TrainRows, newProblem(p)
+	switch {
+	case j.Stagewise():
+		return stagewise(j, p), nil
+	case rows > mostSampled, !j.Legacy() && x.rows >= largeRows && x.passWork() > mostPairWork:
+		return fewPasses(j, rows)
+	case j.Legacy():
+	case j.Model.Loss == "squared" && j.Model.Init == "" && areRatings(j, p.Train):
+		j.Optimizer, j.Run.Epochs = job.Optimizer{Kind: "gibbs", Rate: 1}, job.GibbsEpochs
+	default:
+		j = stagewise(j, p)
+		return j, []Decision{{"optimizer.kind", j.Optimizer.Kind, "it fits a linear model, and adds pairs if they lower the loss of validation rows"}}
+	}
+	return j, []Decision{{"optimizer.kind", j.Optimizer.Kind, "it finds the penalties, and when to end, by itself"}}
+}
+
+// linearKinds are the kinds that a factorization machine without pairs is, by its loss.
+var linearKinds = map[string]string{"squared": "linear", "logistic": "logistic", "softmax": "softmax"}
+
+// stagewise gives its runs of newton the settings that a linear model of the same data has.
+func stagewise(j *job.Job, p *plan.Plan) *job.Job {
+	twin := *j
+	twin.Model.Kind, twin.Model.Loss, twin.Model.Rank, twin.Model.Outputs = linearKinds[j.Model.Loss], "", 0, 0
+	of := plan.New(&twin, p.Train)
+	x := newProblem(of)
+	j.Run.Solver = x.solver(float64(of.Keys), true)
+	x.converge(j)
+	x.searchPenalty(j)
+	j.Optimizer, j.Run.Epochs = job.Optimizer{Kind: "stagewise", Rate: 1}, param.StagewisePasses(j.Run.Epochs)
+	return j
+}
+
+// fewPasses is for data that is too large for full-batch methods.
+func fewPasses(j *job.Job, rows int64) (*job.Job, []Decision) {
+	j.Optimizer = job.Optimizer{Kind: "adagrad", Rate: 0.1}
+	all := []Decision{{"optimizer.kind", j.Optimizer.Kind, fmt.Sprintf("%d rows are too many to go over them hundreds of times", rows)}}
+	if j.Model.Adapts() {
+		j.Optimizer.Rate, j.Run.Epochs, j.Run.Batch = job.AdaptiveRate, 1, 8192
+		return j, append(all, Decision{"run.epochs", 1, "further passes over so many rows gain little"})
+	}
+	j.Run.Epochs, j.Run.Batch, j.Run.Workers, j.Model.L2 = 5, 1024, 8, 10/float64(rows)
+	return j, append(all, Decision{"model.l2", j.Model.L2, "so many rows need hardly any"})
+}

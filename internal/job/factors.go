@@ -1,0 +1,74 @@
+package job
+
+import (
+	"slices"
+	"strings"
+)
+
+// untaken are the keys that say something to other methods than gibbs and stagewise.
+var untaken = []string{"model.l2", "model.init_scale", "model.penalize_bias", "run.tolerance", "run.stop"}
+
+// stepKeys say how long, or in what kind of rounds, an update rule is to learn.
+var stepKeys = []string{"model.l1", "run.epochs", "run.batch", "run.consistency", "run.staleness", "run.wire"}
+
+// tuned reports whether the job of a factorization machine has keys that are meant for an update rule.
+func (d *decoder) tuned() bool {
+	return d.givesOptimizer() || slices.ContainsFunc(untaken, d.given) || slices.ContainsFunc(stepKeys, d.given)
+}
+
+func (d *decoder) givesOptimizer() bool {
+	for path := range d.at {
+		if strings.HasPrefix(path, "optimizer.") {
+			return true
+		}
+	}
+	return false
+}
+
+// OpenLoss says what may be chosen with the loss of a factorization machine.
+type OpenLoss struct {
+	// Squared says that numeric labels keep the squared loss: the job has a rate, a penalty or a
+	// metric in its units.
+	Squared bool `json:"squared,omitempty"`
+	// Rate says that optimizer.rate is the default.
+	Rate bool `json:"rate,omitempty"`
+}
+
+// settleLoss leaves the loss of a factorization machine to its labels, unless the job names it or
+// one of its metrics.
+func (d *decoder) settleLoss(j *Job) {
+	m := &j.Model
+	if m.About().Samples && !d.given("model.loss") && (!d.given("run.stop.metric") || m.Init != "") {
+		relies := d.givesOptimizer() && !j.Stagewise() || slices.ContainsFunc(untaken, d.given)
+		m.OpenLoss = &OpenLoss{Squared: relies, Rate: !d.given("optimizer.rate")}
+	}
+}
+
+const (
+	// AdaptiveRate is the default rate of adagrad where its steps adapt to the rows.
+	AdaptiveRate = 0.7
+	// GibbsEpochs bounds the passes of gibbs, which takes one for each group of columns in a sweep, and
+	// ends by itself.
+	GibbsEpochs = 10_000
+)
+
+// FactorWidth returns the parameters that a column of a factorization machine has, and how many of
+// them are weights.
+func (m *Model) FactorWidth() (width, weights int) {
+	weights = max(1, m.Outputs)
+	return weights * (1 + m.Rank), weights
+}
+
+// SetLoss settles the loss of a job that has left it to its labels.
+func (j *Job) SetLoss(loss string, expectedLabel bool) {
+	m := &j.Model
+	m.Loss, m.ExpectedLabel = loss, expectedLabel
+	if m.OpenLoss.Rate && m.Adapts() && j.Optimizer.Kind == "adagrad" {
+		j.Optimizer.Rate = AdaptiveRate
+	}
+	m.OpenLoss = nil
+	if metrics := m.RowLoss().Metrics; j.Run.Stop != nil && !slices.Contains(metrics, j.Run.Stop.Metric) {
+		stop := *j.Run.Stop
+		stop.Metric, j.Run.Stop = metrics[0], &stop
+	}
+}

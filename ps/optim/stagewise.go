@@ -1,0 +1,291 @@
+package optim
+
+import (
+	"math"
+
+	"parley/internal/param"
+)
+
+// stagewise trains a factorization machine as a linear model first, and adds pairs only if
+// they lower the loss of validation rows. Its stages are:
+//
+//  1. newton finds the l2 of the weights, as it does for a linear model.
+//  2. newton fits the weights without the validation rows. Their loss is the baseline.
+//  3. Weights and factors are fitted along a path of falling penalties (pairs.go).
+//  4. If the best point of the path beats the baseline significantly, it is trained further on
+//     all rows. Otherwise the factors are as at the start.
+//  5. newton fits the weights on all rows, with the factors fixed.
+//
+// So without useful pairs the result is the linear model, and with them the mean prediction
+// still equals the mean label. All penalties are on the distance from the starting point, which
+// makes an earlier model the prior of a warm start.
+//
+// newton runs on a state of its own that has the weights alone, as changes of the starting point.
+// Workers' Hessian products are of the weights alone too.
+type stagewise struct {
+	linear  Settings // of newton
+	search  Program  // newton with these settings
+	width   int      // keys of a column: its weights, then its factors
+	outputs int      // weights of a column
+	// first and weights are the range among the weights of all columns: its start and its length.
+	first, weights int
+}
+
+// The slots behind slotAsked and slotPoint.
+const (
+	slotOrigin       = 2 + iota // the parameters before the first round
+	slotBest                    // the point with the least validation loss
+	slotTrial                   // the gradient at the trial point
+	slotKept                    // the gradient at the accepted point
+	slotPrecondition            // the inverse of the Hessian's diagonal
+	slotWeights                 // and the following ones: the state of newton, then the first key of each column
+)
+
+// The stages, in their order.
+const (
+	stageSearch = iota
+	stageBaseline
+	stageBaselineLoss
+	stageProbe
+	stagePath
+	stagePathLoss
+	stageAllRows
+	stageWeights
+	stageOver
+)
+
+// The memory, in front of that of newton.
+const (
+	stagedStage    = iota
+	stagedBegun    // 1 once slotOrigin is set
+	stagedPasses   // in this stage
+	stagedLoss     // the sum over the rows of the last pass
+	stagedWeight   // of these rows
+	stagedL2       // of the weights
+	stagedPenalty  // of the factors
+	stagedValue    // the objective at the accepted point
+	stagedStep     // the scale of a preconditioned gradient step
+	stagedBaseline // the validation loss without pairs
+	stagedLeast    // the least validation loss
+	stagedChosen   // the penalty with which it was reached
+	stagedTried    // penalties
+	stagedFailed   // penalties in a row that made nothing better
+	stagedMemory
+)
+
+// validationPart is the part of the rows that pairs are judged by.
+const validationPart = 1
+
+func newStagewise(s Settings) (Program, error) {
+	outputs := max(1, s.Outputs)
+	if s.Block <= outputs {
+		return nil, param.Errorf(param.Invalid, "optimizer stagewise is for columns with factors, not with %d parameters", s.Block)
+	}
+	if s.Solver == nil {
+		return nil, param.Errorf(param.Invalid, "optimizer stagewise has no settings for newton: the job was not completed")
+	}
+	s.Kind, s.Passes = "newton", param.LinearPasses(s.Passes)
+	search, err := NewProgram(s)
+	return stagewise{linear: s, search: search, width: s.Block, outputs: outputs}, err
+}
+
+func (stagewise) Pulled() int   { return 2 }
+func (m stagewise) Memory() int { return stagedMemory + m.search.Memory() }
+func (m stagewise) Terms() int  { return max(pairTerms, m.search.Terms()) }
+
+func (m stagewise) On(lo, n int) Program {
+	m.first, m.weights = m.weightsBelow(lo), m.weightsBelow(n)
+	m.search = m.search.On(m.first, m.weights)
+	return m
+}
+
+func (m stagewise) Slots() int {
+	return slotWeights + (m.search.Slots()*m.outputs+1+m.width-1)/m.width
+}
+
+func (stagewise) Loss(memory []float64) float64 { return memory[stagedLoss] }
+
+// Penalty implements [Program]: it is that of the weights.
+func (m stagewise) Penalty(memory []float64) float64 {
+	if memory[stagedStage] == stageSearch {
+		return m.search.Penalty(memory[stagedMemory:])
+	}
+	return memory[stagedL2]
+}
+
+// newton returns the program that fits the weights now, and nil in the other stages.
+func (m stagewise) newton(memory []float64) Program {
+	switch memory[stagedStage] {
+	case stageSearch:
+		return m.search
+	case stageBaseline, stageWeights:
+		s, solver := m.linear, *m.linear.Solver
+		s.L2, s.Parts, s.Solver, solver.Criterion = memory[stagedL2], 0, &solver, false
+		fixed, err := NewProgram(s)
+		if err != nil { // search has accepted the settings, and found the l2
+			panic(err)
+		}
+		return fixed.On(m.first, m.weights)
+	}
+	return nil
+}
+
+func (m stagewise) Task(memory []float64) param.Task {
+	if inner := m.newton(memory); inner != nil {
+		if task := inner.Task(memory[stagedMemory:]); task != param.Hessian {
+			return task
+		}
+		return param.WeightHessian(m.width / m.outputs)
+	}
+	switch memory[stagedStage] {
+	case stageBaselineLoss, stagePathLoss:
+		return param.Judge
+	case stageProbe:
+		return param.Gradient
+	case stageOver:
+		return param.Over
+	}
+	return param.Diagonal
+}
+
+func (m stagewise) Part(memory []float64) int {
+	switch stage := memory[stagedStage]; {
+	case stage == stageSearch:
+		return m.search.Part(memory[stagedMemory:])
+	case stage < stageAllRows:
+		return validationPart
+	}
+	return 0
+}
+
+// weightsBelow returns how many of the first n keys are weights.
+func (m stagewise) weightsBelow(n int) int { return n/m.width*m.outputs + min(n%m.width, m.outputs) }
+
+// weightsState returns the state of newton, and the number of its keys.
+func (m stagewise) weightsState(state []float32, n int) ([]float32, int) {
+	weights := m.weightsBelow(n)
+	return state[slotWeights*n:][:m.search.Slots()*weights], weights
+}
+
+// columnKeys returns the bits of each column's first key, from which its random numbers follow.
+func (m stagewise) columnKeys(state []float32, n int) []float32 {
+	return state[slotWeights*n+m.search.Slots()*m.weightsBelow(n):][:n/m.width]
+}
+
+// Begin implements [Beginner].
+func (m stagewise) Begin(state []float32, n int, key func(place int) uint32) {
+	keys := m.columnKeys(state, n)
+	for i := range keys {
+		keys[i] = math.Float32frombits(key(i * m.width))
+	}
+}
+
+func (m stagewise) Gather(state []float32, n int, memory []float64, sums []float32, loss, weight float64, penalized int) {
+	if memory[stagedBegun] == 0 {
+		memory[stagedBegun] = 1
+		copy(slot(state, n, slotOrigin), slot(state, n, slotAsked))
+	}
+	memory[stagedPasses]++
+	task := m.Task(memory)
+	if task != param.Product {
+		memory[stagedLoss], memory[stagedWeight] = loss, weight
+	}
+	if inner := m.newton(memory); inner != nil {
+		own, weights := m.weightsState(state, n)
+		inner.Gather(own, weights, memory[stagedMemory:], m.weightSums(task, sums, weights), loss, weight, m.weightsBelow(penalized))
+	} else if task != param.Judge {
+		m.gatherPairs(state, n, memory, sums, penalized)
+	}
+}
+
+// weightSums returns what workers have pushed of so many weights.
+func (m stagewise) weightSums(task param.Task, sums []float32, weights int) []float32 {
+	if task.KeysPerWeight() > 0 {
+		return sums[:weights*param.Hessian.Pushed(weights)]
+	}
+	of := make([]float32, 0, m.weightsBelow(len(sums)))
+	for at := 0; at < len(sums); at += m.width {
+		of = append(of, sums[at:at+m.outputs]...)
+	}
+	return of
+}
+
+func (m stagewise) Sum(dst []float64, state []float32, n, lo, hi int, memory []float64, penalized int) {
+	clear(dst)
+	switch memory[stagedStage] {
+	case stageSearch, stageBaseline, stageWeights:
+		if from, to := m.weightsBelow(lo), m.weightsBelow(hi); from < to {
+			inner := m.newton(memory)
+			own, weights := m.weightsState(state, n)
+			inner.Sum(dst[:inner.Terms()], own, weights, from, to, memory[stagedMemory:], m.weightsBelow(penalized))
+		}
+	case stageProbe, stagePath, stageAllRows:
+		m.sumPairs(dst, state, n, lo, hi, penalized)
+	}
+}
+
+func (m stagewise) Move(state []float32, n int, memory, totals []float64, penalized int) {
+	switch memory[stagedStage] {
+	case stageSearch, stageBaseline, stageWeights:
+		m.moveWeights(state, n, memory, totals, penalized)
+	case stageBaselineLoss:
+		memory[stagedBaseline], memory[stagedLeast] = memory[stagedLoss], memory[stagedLoss]
+		enter(memory, stageProbe)
+	case stageProbe:
+		m.probe(state, n, memory, totals, penalized)
+	case stagePath, stageAllRows:
+		m.descend(state, n, memory, totals)
+	case stagePathLoss:
+		m.validated(state, n, memory, penalized)
+	}
+}
+
+func enter(memory []float64, stage float64) { memory[stagedStage], memory[stagedPasses] = stage, 0 }
+
+// moveWeights lets newton take its step, and goes on to the next stage when it has ended.
+func (m stagewise) moveWeights(state []float32, n int, memory, totals []float64, penalized int) {
+	inner, its := m.newton(memory), memory[stagedMemory:]
+	own, weights := m.weightsState(state, n)
+	inner.Move(own, weights, its, totals[:inner.Terms()], m.weightsBelow(penalized))
+	task := inner.Task(its)
+	ended := task == param.Over || memory[stagedPasses] >= float64(m.linear.Passes)
+	switch stage := memory[stagedStage]; {
+	case stage == stageSearch && (ended || inner.Part(its) == 0 && !m.linear.Solver.Criterion):
+		memory[stagedL2] = inner.Penalty(its)
+		m.beginWeights(state, n, memory, stageBaseline)
+	case ended:
+		m.show(state, n, param.Over)
+		enter(memory, stage+1)
+	default:
+		m.show(state, n, task)
+	}
+}
+
+// beginWeights starts newton anew, with the factors of the accepted point.
+func (m stagewise) beginWeights(state []float32, n int, memory []float64, stage float64) {
+	own, _ := m.weightsState(state, n)
+	clear(own)
+	clear(memory[stagedMemory:])
+	m.show(state, n, param.Over)
+	enter(memory, stage)
+}
+
+// show makes the slots that workers read follow from those of newton, for its next task.
+func (m stagewise) show(state []float32, n int, task param.Task) {
+	own, weights := m.weightsState(state, n)
+	asked, point, start := slot(state, n, slotAsked), slot(state, n, slotPoint), slot(state, n, slotOrigin)
+	for i, change := range slot(own, weights, slotPoint) {
+		at := i/m.outputs*m.width + i%m.outputs
+		point[at] = start[at] + change
+	}
+	copy(asked, point)
+	if task == param.Over {
+		return
+	}
+	for i, x := range slot(own, weights, slotAsked) {
+		at := i/m.outputs*m.width + i%m.outputs
+		if asked[at] = x; task != param.Product { // else it is a direction
+			asked[at] += start[at]
+		}
+	}
+}

@@ -1,0 +1,142 @@
+package fm
+
+import (
+	"slices"
+
+	"parley/internal/batch"
+	"parley/internal/linalg"
+	"parley/internal/metric"
+)
+
+// This file has what differs for the softmax loss, where each class has a factorization machine
+// of its own.
+
+// margins sets s.margins to those of a row, one for each output, and returns its nonzeros. It leaves
+// the sums of the factors in s.
+func (m *Model) margins(s *scratch, rows *batch.CSR, i int, parameters []float32) (index []uint32, values []float32, unknown int) {
+	d := len(parameters)/m.width - 1
+	index, values, unknown = rows.Known(i, d)
+	m.marginsOf(s, index, values, parameters, d*m.width)
+	return index, values, unknown
+}
+
+// marginsOf is margins for some nonzeros, with the biases at a key. linalg.FactorSums takes all
+// weights but the first one for factors, and so sums them up too.
+func (m *Model) marginsOf(s *scratch, index []uint32, values, parameters []float32, bias int) {
+	linear := linalg.FactorSums(s.sums, s.squares, index, values, parameters)
+	for c := range s.margins {
+		if c > 0 {
+			linear = float64(s.sums[c-1])
+		}
+		s.margins[c] = linear + float64(parameters[bias+c]) + linalg.Pairs(m.ofOutput(s.sums, c), m.ofOutput(s.squares, c))
+	}
+}
+
+// ofOutput returns the part of a scratch's sums or squares that is of an output's factors.
+func (m *Model) ofOutput(sums []float32, c int) []float32 {
+	return sums[m.outputs-1+c*m.settings.Rank:][:m.settings.Rank]
+}
+
+// class returns the number of a label's class.
+func (m *Model) class(label float32) int {
+	c, _ := slices.BinarySearch(m.settings.Labels, label)
+	return min(c, m.outputs-1)
+}
+
+// softmax replaces margins by probabilities, and returns the loss of a row of class y.
+func softmax(margins []float64, y int) float64 {
+	margin := margins[y]
+	return linalg.Softmax(margins, margins) - margin
+}
+
+// learnClasses is learn for several classes.
+func (m *Model) learnClasses(b *batch.Block, i int, state []float32, n int, s *scratch) float64 {
+	index, values, bias := m.row(b, i)
+	parameters, weight := s.before, weightOf(b.Weights, i)
+	if m.step != nil {
+		parameters = state[:n]
+	}
+	m.marginsOf(s, index, values, parameters, int(bias))
+	loss := m.derive(s, b.Labels[i], weight)
+	s.keys, s.gradient = s.keys[:0], s.gradient[:0]
+	add := func(key int, g float64) {
+		s.keys, s.gradient = append(s.keys, uint32(key)), append(s.gradient, float32(g))
+	}
+	for c, slope := range s.slopes {
+		add(int(bias)+c, slope)
+		for j, column := range index {
+			x, at := float64(values[j]), int(column)*m.width
+			g, first := float64(slope*x), at+m.outputs+c*m.settings.Rank
+			add(at+c, g)
+			for f, sum := range m.ofOutput(s.sums, c) {
+				add(first+f, g*(float64(sum)-float64(x*float64(parameters[first+f]))))
+			}
+		}
+	}
+	if m.step != nil {
+		m.step.Step(state, n, s.keys, s.gradient, 1)
+		return loss
+	}
+	for j, key := range s.keys {
+		state[key] += s.gradient[j]
+	}
+	return loss
+}
+
+// evaluateClasses is Evaluate for several classes.
+func (m *Model) evaluateClasses(s *scratch, rows *batch.CSR, keep func(i int) bool, parameters []float32, into *metric.Summary) {
+	var seen metric.Classified
+	var expected []float64
+	var labels []float32
+	for i, label := range rows.Labels {
+		if !keep(i) {
+			continue
+		}
+		_, _, unknown := m.margins(s, rows, i, parameters)
+		into.Unknown += int64(unknown)
+		y := m.class(label)
+		seen.Actual, seen.Predicted = append(seen.Actual, y), append(seen.Predicted, linalg.Largest(s.margins))
+		seen.Losses = append(seen.Losses, softmax(s.margins, y))
+		expected, labels = append(expected, m.expected(s.margins)), append(labels, label)
+		if rows.Weights != nil {
+			seen.Weights = append(seen.Weights, rows.Weights[i])
+		}
+	}
+	if into.AddClasses(seen); m.settings.Clip != nil {
+		into.AddExpected(expected, labels, seen.Weights)
+	}
+}
+
+// expected returns the mean of the labels under the probabilities of their classes.
+func (m *Model) expected(probabilities []float64) (mean float64) {
+	for c, p := range probabilities {
+		mean += float64(p * float64(m.settings.Labels[c]))
+	}
+	return mean
+}
+
+// PredictClasses appends the number of the most probable class of each row to dst. It is for the
+// softmax loss. Parameters are as in Evaluate.
+func (m *Model) PredictClasses(dst []int, rows *batch.CSR, parameters []float32) []int {
+	s := m.scratch.Get().(*scratch)
+	defer m.scratch.Put(s)
+	for i := range rows.Rows() {
+		m.margins(s, rows, i, parameters)
+		dst = append(dst, linalg.Largest(s.margins))
+	}
+	return dst
+}
+
+// Probabilities appends those of all classes for each row to dst. It is for the softmax loss.
+func (m *Model) Probabilities(dst []float32, rows *batch.CSR, parameters []float32) []float32 {
+	s := m.scratch.Get().(*scratch)
+	defer m.scratch.Put(s)
+	for i := range rows.Rows() {
+		m.margins(s, rows, i, parameters)
+		linalg.Softmax(s.margins, s.margins)
+		for _, p := range s.margins {
+			dst = append(dst, float32(p))
+		}
+	}
+	return dst
+}
