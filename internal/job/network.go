@@ -29,6 +29,9 @@ type Validation struct {
 	Fold  int `json:"fold"`
 }
 
+// stoppedEpochs is the default of run.epochs for networks with run.stop, which is to end them.
+const stoppedEpochs = 1000
+
 // IsNetwork reports whether the model has layers.
 func (m *Model) IsNetwork() bool {
 	_, has := m.About().Key("layers")
@@ -41,7 +44,13 @@ func (d *decoder) settleNetwork(j *Job) {
 		return
 	}
 	d.settleNetworkLoss(j)
-	if d.given("run.epochs") || d.given("run.stop") {
+	if d.given("run.epochs") {
+		return
+	}
+	if j.Run.Stop != nil {
+		if j.Optimizer.Schedule != "cosine" { // whose rates depend on the last epoch
+			j.Run.Epochs = stoppedEpochs
+		}
 		return
 	}
 	m := &j.Model
