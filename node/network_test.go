@@ -70,10 +70,10 @@ func TestNetworkSameHash(t *testing.T) {
 // TestSearchSameHash: a network that finds its loss and its epochs by itself is the same on clusters of
 // any shape, also when a server dies in a trial, and is trained on all rows.
 func TestSearchSameHash(t *testing.T) {
-	path := classes(t, 1100)
-	of := []string{"model={kind: wide_deep, dim: 2, layers: [4], l2: 0}", "data.label.column=label", "run={batch: 64, workers: 2, ranges: 2}", "optimizer.rate=0.2"}
+	path := classes(t, 2100)
+	of := []string{"model={kind: wide_deep, dim: 2, layers: [4], l2: 0}", "data.label.column=label", "run={batch: 256, workers: 2, ranges: 2}", "optimizer.rate=0.2"}
 	first := embedded(t, 1, 1, path, of...)
-	if first.Rows != 1100 || first.Metrics.Holdout != nil || first.Restarts != 0 {
+	if first.Rows != 2100 || first.Metrics.Holdout != nil || first.Restarts != 0 {
 		t.Errorf("%d rows, holdout %v, %d restarts", first.Rows, first.Metrics.Holdout, first.Restarts)
 	}
 	cluster := startCluster(t, rpc.TCP{}, "coordinator,ps", "ps", "trainer", "trainer")

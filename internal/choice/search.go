@@ -30,13 +30,21 @@ func Search(p *plan.Plan, scores []float64) Step {
 	decisions := s.setSteps(p.Keys)
 	best := s.first(p)
 	if s.rows < leastSearched || s.rows > mostSearched {
+		if s.job.Model.Init != "" {
+			best.epochs = 1
+		}
 		return Step{Job: s.with(best), Decisions: append(decisions, s.untried(best)...)}
 	}
 	best = s.try(best)
 	if s.open.L2 {
 		best = s.bestPenalty(best)
 	}
-	best = s.bestEpochs(best)
+	if best = s.bestEpochs(best); s.job.Model.Init != "" && best.epochs > 1 {
+		// A warm start moves no further than the new rows clearly ask for.
+		if once := s.try(candidate{epochs: 1}); !best.beats(once, s.noise()) {
+			best = once
+		}
+	}
 	if s.next != nil {
 		return Step{Job: s.next, Tried: s.tried}
 	}
@@ -48,7 +56,7 @@ const (
 	// are learned in one epoch.
 	leastSearched, mostSearched = 20, 5_000_000
 	// Up to crossValidated rows every fold is the validation set in turn.
-	crossValidated = 1000
+	crossValidated = 2000
 	// With a penalty every parameter takes part in every round, which bounds their number. More than
 	// mostPenalizedRows need no other regularization than few epochs.
 	mostPenalizedKeys, mostPenalizedRows = 1 << 23, 200_000
@@ -97,7 +105,7 @@ func (s *search) setSteps(keys param.Key) (all []Decision) {
 	if s.open.Rate {
 		rate, why := 0.02, "it suits standardized features and a short training"
 		if j.Model.Init != "" {
-			rate, why = 0.002, "small steps keep what model.init has learned"
+			rate, why = 0.001, "small steps keep what model.init has learned"
 		}
 		j.Optimizer.Rate = rate
 		all = append(all, Decision{"optimizer.rate", rate, why})
@@ -208,8 +216,8 @@ func (s *search) bestPenalty(best candidate) candidate {
 		first := best
 		for weaker = moved(best, -1); weaker.penalty > weakest; stronger, best, weaker = best, weaker, moved(weaker, -1) {
 			// Penalties that are far too strong all give the null model.
-			plateau := !best.beats(first, s.noise()) && !best.beats(weaker, leastGain) && !first.beats(weaker, leastGain)
-			if !plateau && !weaker.beats(best, leastGain) {
+			plateau := !best.beats(first, s.noise()) && !best.beats(weaker, leastGain)
+			if !plateau && !weaker.beats(best, s.noise()) {
 				break
 			}
 		}

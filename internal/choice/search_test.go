@@ -111,7 +111,8 @@ func TestSearchStopsEarly(t *testing.T) {
 			t.Errorf("%d epochs with the penalty 10^%v, want %d without any", got, penalty, want)
 		}
 	}
-	if penalty, _ := searched(t, func(_, _ float64) float64 { return 1 }, "model.init=earlier"); !math.IsInf(penalty, -1) {
-		t.Errorf("a warm start is pulled to 0 by the penalty 10^%v", penalty)
+	barely := func(_, epochs float64) float64 { return 1 - epochs/1e4 }
+	if penalty, epochs := searched(t, barely, "model.init=earlier"); !math.IsInf(penalty, -1) || epochs != 1 {
+		t.Errorf("a warm start that gains nothing has %d epochs and the penalty 10^%v", epochs, penalty)
 	}
 }
