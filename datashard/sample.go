@@ -71,11 +71,19 @@ func (d *Dataset) usedView() *view {
 	return d.mu.view
 }
 
+// IsTime reports whether a column is made of a time.
+func (d *Dataset) IsTime(column uint32) (time bool) {
+	if t := d.usedView().transform; t != nil {
+		_, time = t.FeatureAt(column)
+	}
+	return time
+}
+
 // FeatureName returns what the feature of a column is called in messages.
 func (d *Dataset) FeatureName(column uint32) string {
 	v := d.usedView()
 	if v.transform != nil {
-		if name := v.transform.FeatureAt(column); name != "" {
+		if name, _ := v.transform.FeatureAt(column); name != "" {
 			return "column " + name
 		}
 	}

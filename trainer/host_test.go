@@ -253,16 +253,16 @@ func TestOwnParameters(t *testing.T) {
 	}
 	h := NewHost(Config{Plan: p, Train: all, Model: dotting{}, Servers: f})
 	u := plan.Unit{Set: plan.SetTrain}
-	want, err := h.evaluate(t.Context(), u, f.weights)
+	want, err := h.evaluate(t.Context(), u, evaluated{weights: f.weights})
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := h.evaluate(t.Context(), u, nil)
+	got, err := h.evaluate(t.Context(), u, evaluated{})
 	if err != nil || got.Loss != want.Loss || got.Loss == 0 || got.Unknown != want.Unknown {
 		t.Errorf("loss %v and %d unknown, %v; want %v and %d", got.Loss, got.Unknown, err, want.Loss, want.Unknown)
 	}
 	f.fail = errors.New("cable")
-	if _, err := h.evaluate(t.Context(), u, nil); !errors.Is(err, f.fail) {
+	if _, err := h.evaluate(t.Context(), u, evaluated{}); !errors.Is(err, f.fail) {
 		t.Errorf("%v", err)
 	}
 }

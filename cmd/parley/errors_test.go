@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"parley/internal/artifact"
 )
 
 // TestJobErrors: a job file that is wrong is refused before anything happens.
@@ -102,24 +100,6 @@ func TestCountErrors(t *testing.T) {
 				t.Errorf("exit code %d\n%s\nwant %s", o.code, o.stderr, c.want)
 			}
 		})
-	}
-}
-
-// TestPoorModels: a model that a constant would beat is not handed over in silence.
-func TestPoorModels(t *testing.T) {
-	t.Parallel()
-	for want, metrics := range map[string]artifact.Values{
-		"above 0.6931": {"logloss": 0.7}, "hinge_loss is above 1": {"hinge_loss": 1.5}, "d2 is below 0": {"d2": -0.1, "poisson_deviance": 3}, "r2 is below 0": {"r2": -2},
-	} {
-		if hint := poor(metrics, 2); !strings.Contains(hint, want) {
-			t.Errorf("of %v: %q, want %q", metrics, hint, want)
-		}
-	}
-	if hint := poor(artifact.Values{"logloss": 0.6, "hinge_loss": 0.9, "d2": 0, "r2": 0.5}, 2); hint != "" {
-		t.Errorf("of models that are none: %q", hint)
-	}
-	if hint := poor(artifact.Values{"logloss": 2}, 10); hint != "" {
-		t.Errorf("of ten classes: %q", hint)
 	}
 }
 

@@ -179,8 +179,8 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool) er
 	if err := printMetrics(out, &r.Metrics); err != nil {
 		return err
 	}
-	for _, doubt := range doubts(r) {
-		fmt.Fprintf(out, "\n%s\n", doubt)
+	for _, w := range r.Warnings {
+		fmt.Fprintf(out, "\nwarning (%s):\n%s\n", w.Code, w.Message)
 	}
 	output := j.Output
 	if !strings.Contains(output, "://") {
@@ -194,14 +194,6 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool) er
 	fmt.Fprintf(out, "\nmodel   %s  (SHA-256 %s)\nreport  %s\n\nnext: parley %s %s %s\n      parley %s %s\n", output+"/"+artifact.ModelDir, r.ModelSHA256,
 		output+"/"+artifact.ReportFile, use, quoted(output), quoted(shortPath(job.Shown(testPath(j)))), show, quoted(output))
 	return nil
-}
-
-// doubts returns the reasons why a finished model may not be what was meant.
-func doubts(r *artifact.Report) (all []string) {
-	for _, w := range r.Warnings {
-		all = append(all, "warning: "+w.Message)
-	}
-	return all
 }
 
 // printAccuracy tells how near the singular triplets are to those of the data.

@@ -352,7 +352,10 @@ func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outc
 			return exit(exitFailed, err)
 		}
 		fmt.Println(string(text))
-		for _, doubt := range append(doubts(report), doubtsOfTopics(log.Job, report)...) {
+		for _, w := range report.Warnings {
+			fmt.Fprintln(os.Stderr, "parley:", w.Message)
+		}
+		for _, doubt := range doubtsOfTopics(log.Job, report) {
 			fmt.Fprintln(os.Stderr, "parley:", doubt)
 		}
 		return nil

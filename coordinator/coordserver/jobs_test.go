@@ -49,7 +49,7 @@ func TestJob(t *testing.T) {
 			kind, _, _ := strings.Cut(e, ":")
 			kinds = append(kinds, kind)
 		}
-		if want := []string{"profile", "assignment", "epoch", "epoch", "evaluation", "saved", "end"}; !slices.Equal(kinds, want) {
+		if want := []string{"profile", "decision", "decision", "assignment", "epoch", "epoch", "evaluation", "saved", "end"}; !slices.Equal(kinds, want) {
 			t.Errorf("events %v, want %v", kinds, want)
 		}
 		o := first.outcome

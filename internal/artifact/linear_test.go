@@ -50,7 +50,7 @@ func TestLinear(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if n := int64(len(l.Bias)); n != shape[0] || l.Bias[n-1] != float32(n-1) {
+		if n := int64(len(l.Bias)); n != shape[0] || l.Bias[n-1] != float64(n-1) {
 			t.Errorf("%v: %d biases, the last %v", shape, n, l.Bias[n-1])
 		}
 		next, wrong := int64(0), 0

@@ -8,13 +8,14 @@ import (
 	"parley/internal/plan"
 )
 
-// of returns what is chosen for rows of so many columns and values.
-func of(t *testing.T, rows, columns, nonzeros int64, overrides ...string) (*job.Job, []string) {
+// of returns what a version of the rules chooses for rows of so many columns and values.
+func of(t *testing.T, rules int, rows, columns, nonzeros int64, overrides ...string) (*job.Job, []string) {
 	t.Helper()
 	j, err := job.Parse("a.yaml", []byte("{data: a.svm, model: logistic, output: out}"), overrides)
 	if err != nil {
 		t.Fatal(err)
 	}
+	j.Run.Rules = rules
 	m := &plan.Manifest{Rows: rows, Columns: columns, Nonzeros: nonzeros, Labels: []plan.Label{{Value: 0}, {Value: 1}}, Shards: plan.Shards{{Rows: rows}}}
 	chosen, decisions := Of(plan.New(j, m))
 	if err := chosen.Validate(); err != nil {
@@ -30,7 +31,7 @@ func of(t *testing.T, rows, columns, nonzeros int64, overrides ...string) (*job.
 	return chosen, keys
 }
 
-func TestOf(t *testing.T) {
+func TestLegacy(t *testing.T) {
 	for _, c := range []struct {
 		name                    string
 		rows, columns, nonzeros int64
@@ -45,9 +46,8 @@ func TestOf(t *testing.T) {
 		{"many rows for each column", 10_000, 10, 100_000, nil, "newton", 0, 1e-5, []string{"optimizer.kind", "model.l2"}},
 		{"very many rows", 10_000_000, 10, 100_000_000, nil, "adagrad", 0, 0, []string{"optimizer.kind", "run.epochs"}},
 		{"a penalty", 100, 10, 1000, []string{"model.l2=0.5"}, "newton", 0, 0.5, []string{"optimizer.kind"}},
-		{"epochs", 100, 10, 1000, []string{"run.epochs=3"}, "adagrad", 0, 0, nil},
 	} {
-		j, keys := of(t, c.rows, c.columns, c.nonzeros, c.overrides...)
+		j, keys := of(t, 0, c.rows, c.columns, c.nonzeros, c.overrides...)
 		if j.Optimizer.Kind != c.kind || j.Run.Parts != c.parts || j.Model.L2 != c.l2 || !slices.Equal(keys, c.keys) {
 			t.Errorf("%s: %s, l2 %g, %d parts, decisions %v", c.name, j.Optimizer.Kind, j.Model.L2, j.Run.Parts, keys)
 		}

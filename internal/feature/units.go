@@ -31,17 +31,18 @@ func (t *Transform) hashedNumber(f *feature) uint32 {
 	return murmur3.StringSum32(f.name()) & (1<<t.recipe.HashBits - 1)
 }
 
-// FeatureAt returns the name of the feature that a column belongs to, or "" if that is not known.
-func (t *Transform) FeatureAt(column uint32) string {
+// FeatureAt returns the name of the feature that a column belongs to, or "" if that is not known,
+// and whether it is a part of a time.
+func (t *Transform) FeatureAt(column uint32) (name string, time bool) {
 	for i := range t.blocks {
 		b, f := &t.blocks[i], &t.recipe.Features[i]
 		if hashed := t.recipe.HashBits > 0; hashed && f.Kind == numeric && t.hashedNumber(f) == column ||
 			!hashed && b.base <= column && int64(column-b.base) < b.width(f) {
-			return f.name()
+			return f.name(), f.Trend || len(f.Parts) == 1 && f.Parts[0].Time != ""
 		}
 	}
 	if names := t.Names(); int(column) < len(names) {
-		return names[column]
+		return names[column], false
 	}
-	return ""
+	return "", false
 }

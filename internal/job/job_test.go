@@ -26,7 +26,7 @@ func TestDefaults(t *testing.T) {
 		Data:      Data{Train: Source{Path: "a.svm", Format: "libsvm"}, Scale: 1, Cache: "on"},
 		Model:     Model{Kind: "logistic"},
 		Optimizer: Optimizer{Kind: "adagrad", Rate: 0.7},
-		Run:       Run{Epochs: 5, Batch: 8192, Workers: 4, Ranges: 4, Seed: 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: &Checkpoint{"30s", 3, "runs/a/checkpoints"}},
+		Run:       Run{Rules: RunRules, Epochs: 5, Batch: 8192, Workers: 4, Ranges: 4, Seed: 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: &Checkpoint{"30s", 3, "runs/a/checkpoints"}},
 		Output:    "runs/a",
 		Open:      &Open{Rules: OpenRules, L2: true},
 	}
@@ -63,9 +63,9 @@ func TestEveryKeyReachesTheJob(t *testing.T) {
 			Test:  &Source{Path: "b.svm", Format: "libsvm"},
 			Scale: 1, Cache: "off", Quality: &Quality{},
 		},
-		Model:     Model{Kind: "linear", L2: 1e-5, PenalizeBias: true, Init: "../old"},
+		Model:     Model{Kind: "linear", L2: 1e-5, RawPenalty: true, PenalizeBias: true, Init: "../old"},
 		Optimizer: Optimizer{Kind: "sgd", Rate: 2},
-		Run:       Run{Epochs: 1, Batch: 2, Workers: 3, Ranges: 40, MaxServers: 2, MaxTrainers: 3, Seed: 1<<64 - 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: &Checkpoint{"30s", 3, "runs: a/checkpoints"}},
+		Run:       Run{Rules: RunRules, Epochs: 1, Batch: 2, Workers: 3, Ranges: 40, MaxServers: 2, MaxTrainers: 3, Seed: 1<<64 - 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: &Checkpoint{"30s", 3, "runs: a/checkpoints"}},
 		Output:    "runs: a",
 	}
 	if diff := cmp.Diff(want, parsed(t, full)); diff != "" {
@@ -84,10 +84,10 @@ func TestOverrides(t *testing.T) {
 		{[]string{"run.epochs=7"}, func(j *Job) { j.Run.Epochs = 7 }},
 		{[]string{"run.epochs=7", "run.epochs=8"}, func(j *Job) { j.Run.Epochs = 8 }},
 		{[]string{"run={epochs: 2}"}, func(j *Job) {
-			j.Run = Run{Epochs: 2, Batch: 1024, Workers: 8, Ranges: 4, Seed: 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: j.Run.Checkpoint}
+			j.Run = Run{Rules: RunRules, Epochs: 2, Batch: 1024, Workers: 8, Ranges: 4, Seed: 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: j.Run.Checkpoint}
 		}},
 		{[]string{"run.epochs=null", "run=~"}, func(j *Job) {
-			j.Run = Run{Epochs: 5, Batch: 1024, Workers: 8, Ranges: 4, Seed: 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: j.Run.Checkpoint}
+			j.Run = Run{Rules: RunRules, Epochs: 5, Batch: 1024, Workers: 8, Ranges: 4, Seed: 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: j.Run.Checkpoint}
 		}},
 		{[]string{"data.test=null", "data.holdout=0.5"}, func(j *Job) { j.Data.Test, j.Data.Holdout = nil, 0.5 }},
 		{[]string{"data.train.path=*.gz"}, func(j *Job) { j.Data.Train.Path = "*.gz" }},
@@ -96,7 +96,7 @@ func TestOverrides(t *testing.T) {
 		{[]string{"run.seed=-0"}, func(j *Job) { j.Run.Seed = 0 }},
 		{[]string{"run.seed=+7", "run.epochs=+9"}, func(j *Job) { j.Run.Seed, j.Run.Epochs = 7, 9 }},
 		{[]string{`name="a"`}, func(j *Job) { j.Name = "a" }},
-		{[]string{"optimizer.rate=1", "model.l2=-0.0"}, func(j *Job) { j.Optimizer.Rate, j.Model.L2 = 1, 0 }},
+		{[]string{"optimizer.rate=1", "model.l2=-0.0"}, func(j *Job) { j.Optimizer.Rate, j.Model.L2, j.Model.RawPenalty = 1, 0, false }},
 	}
 	for _, c := range cases {
 		want := parsed(t, full)

@@ -37,7 +37,7 @@ func TestLayersFaults(t *testing.T) {
 		{minimal, "optimizer.clip_norm=2", "whose steps are not of gradients"},
 		{mlp, "optimizer.clip_norm=-1", "must be at least 0"},
 		{minimal, "optimizer.warmup=2", "whose rate is constant"},
-		{mlp, "model.hidden=[5]", "model.hidden: cannot be used together with model.layers"},
+		{mlp, "model.hidden=[5]", "model.hidden=[5]: cannot be used together with model.layers"},
 		{strings.Replace(minimal, "kind: logistic", "kind: fm", 1), "model.loss=mse", `"mse" is no loss of model.kind fm; use squared, logistic or softmax`},
 	} {
 		if _, err := Parse("j.yaml", []byte(c.text), []string{c.override}); err == nil || !strings.Contains(err.Error(), c.want) {

@@ -1,35 +1,42 @@
 package job
 
-import "testing"
+import (
+	"testing"
 
-// TestOpen: a job that says how it is trained leaves nothing open, and its canonical form is
-// that of jobs before there was anything to choose.
+	"github.com/google/go-cmp/cmp"
+)
+
+// TestOpen: what a job leaves to its data, also after it was sent to another node.
 func TestOpen(t *testing.T) {
-	for _, c := range []struct {
-		override string
-		open, l2 bool
-	}{
-		{"run.seed=2", true, true},
-		{"run.workers=2", true, true},
-		{"model.l2=0", true, false},
-		{"model.kind=softmax", true, true},
-		{"model.kind=hinge", true, true},
-		{"model.kind=fm", true, false},
-		{"run.epochs=5", false, false},
-		{"run.tolerance=0.1", false, false},
-		{"run.batch=8", false, false},
-		{"run.consistency=asp", false, false},
-		{"run.wire=f16", false, false},
-		{"optimizer.rate=1", false, false},
-		{"optimizer=newton", false, false},
-		{"model.init=old", false, false},
+	selected := func(key string) *Open {
+		return &Open{Given: true, L2: true, Batch: key != "run.batch", Rate: key != "optimizer", Workers: true, SelectedBy: key}
+	}
+	for override, want := range map[string]*Open{
+		"run.seed=2":          {L2: true},
+		"run.workers=2":       {L2: true},
+		"model.l2=0":          {},
+		"model.kind=softmax":  {L2: true},
+		"model.kind=hinge":    {L2: true},
+		"model.init=old":      {L2: true},
+		"run.epochs=5":        selected("run.epochs"),
+		"run.batch=8":         selected("run.batch"),
+		"run.consistency=asp": selected("run.consistency"),
+		"run.wire=f16":        selected("run.wire"),
+		"optimizer.rate=1":    selected("optimizer"),
+		"optimizer=adagrad":   {Given: true, Batch: true, Rate: true},
+		"run.tolerance=0.1":   {Given: true},
+		"optimizer=newton":    {Given: true},
+		"optimizer=lbfgs":     nil,
 	} {
-		j := parsed(t, minimal, c.override)
-		if open, l2 := j.Open != nil, j.Open != nil && j.Open.L2; open != c.open || l2 != c.l2 {
-			t.Errorf("%s: open is %+v", c.override, j.Open)
+		if want != nil {
+			want.Rules = OpenRules
 		}
-		if again, err := Decode(j.Canonical()); err != nil || (again.Open != nil) != c.open {
-			t.Errorf("%s: decoded as %+v, %v", c.override, again, err)
+		j, err := Decode(parsed(t, minimal, override).Canonical())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if diff := cmp.Diff(want, j.Open); diff != "" {
+			t.Errorf("%s: -want +got\n%s", override, diff)
 		}
 	}
 }

@@ -23,26 +23,31 @@ const (
 	maxClasses, maxNamed = 256, 5
 )
 
-// OfSample returns the warnings that a sample of the training rows calls for. name returns what the
-// feature of a column is called.
-func OfSample(sample *scaling.Sample, stats *scaling.Statistics, labels kind.Labels, name func(column uint32) string) (all []param.Warning) {
+// Features says what the columns of a sample are.
+type Features interface {
+	FeatureName(column uint32) string
+	IsTime(column uint32) bool
+}
+
+// OfSample returns the warnings that a sample of the training rows calls for.
+func OfSample(sample *scaling.Sample, stats *scaling.Statistics, labels kind.Labels, features Features) (all []param.Warning) {
 	if stats == nil {
 		return nil
 	}
 	if len(stats.Imprecise) > 0 {
 		all = append(all, param.Warningf("feature_precision", "the values of %s vary too little for their size: 32-bit floats have 7 digits, so differences are lost; subtract a constant from them",
-			listed(stats.Imprecise, name)))
+			listed(stats.Imprecise, features)))
 	}
-	if leaks := leaking(sample, labels); len(leaks) > 0 {
-		all = append(all, param.Warningf("leakage", "%s alone predicts the label almost perfectly, which suggests leakage: leave it out if it is not known at prediction time", listed(leaks, name)))
+	if leaks := slices.DeleteFunc(leaking(sample, labels), features.IsTime); len(leaks) > 0 { // times are known beforehand
+		all = append(all, param.Warningf("leakage", "%s alone predicts the label almost perfectly, which suggests leakage: leave it out if it is not known at prediction time", listed(leaks, features)))
 	}
 	return all
 }
 
-func listed(columns []uint32, name func(uint32) string) string {
+func listed(columns []uint32, features Features) string {
 	var names []string
 	for _, c := range columns[:min(len(columns), maxNamed)] {
-		names = append(names, name(c))
+		names = append(names, features.FeatureName(c))
 	}
 	if names = slices.Compact(names); len(columns) > maxNamed {
 		names = append(names, fmt.Sprintf("%d more", len(columns)-maxNamed))

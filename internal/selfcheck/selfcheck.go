@@ -60,9 +60,9 @@ func notConverged(r *Result, train *metric.Summary) *param.Warning {
 	j, n := r.Plan.Job, len(r.Losses)
 	switch {
 	case r.Exhausted && j.Samples():
-		return warning("not_converged", "%s has used all of its %d epochs before it was done: set optimizer.kind to %[1]s and raise run.epochs", j.Optimizer.Kind, j.Run.Epochs)
+		return warning("not_converged", "%s has used all of its %d epochs before it was done: raise run.epochs, with optimizer.kind set to %[1]s", j.Optimizer.Kind, j.Run.Epochs)
 	case r.Exhausted:
-		return warning("not_converged", "%s has used all of its %d epochs, and may be short of run.tolerance %v: set run.tolerance and raise run.epochs", j.Optimizer.Kind, j.Run.Epochs, j.Run.Tolerance)
+		return warning("not_converged", "%s has used all of its %d epochs, and may be short of run.tolerance %v: raise run.epochs, with optimizer.kind set to %[1]s", j.Optimizer.Kind, j.Run.Epochs, j.Run.Tolerance)
 	case j.Together() || !r.Fixed || n < 3: // the first epoch's loss is mostly that of the start
 		return nil
 	}

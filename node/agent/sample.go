@@ -21,7 +21,7 @@ func (w *work) sample(j *job.Job, train *plan.Manifest, u *parleyv1.Unit) error 
 	}
 	found := plan.Sampled{Statistics: scaling.Measure(sample)}
 	shaped, _ := choice.Shape(j, train)
-	found.Warnings = selfcheck.OfSample(sample, found.Statistics, shaped.Model.RowLoss().Labels, w.train.FeatureName)
+	found.Warnings = selfcheck.OfSample(sample, found.Statistics, shaped.Model.RowLoss().Labels, w.train)
 	text, err := json.Marshal(found)
 	w.tell(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: &parleyv1.Fitted{Job: string(w.id), Unit: u, Fit: text, Bad: rpc.Pack(nil), Fault: rpc.Fault(err)}}})
 	return nil

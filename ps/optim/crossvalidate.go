@@ -26,8 +26,10 @@ const (
 )
 
 const (
-	// A loss has clearly risen above the least one if by clearRise of the null model's loss.
-	clearRise = 0.01
+	// A loss has clearly risen above the least one if by clearRise of the null model's loss. A
+	// thorough search goes on up to steepRise: between nearly collinear features there may be a
+	// signal that only a much weaker penalty lets through.
+	clearRise, steepRise = 0.01, 0.25
 	// A level that gains less than this share of what the path has gained is the last one.
 	littleGain = 0.002
 	// Levels whose losses differ by less than so many nats in all are taken for equally good.
@@ -78,9 +80,11 @@ func (g glm) descends(memory, path []float64) bool {
 		return false
 	case level == 0 || len(sums) > 0 && level <= slices.Index(sums, slices.Min(sums)): // other folds went further
 		return true
+	case g.Thorough:
+		return last <= least+steepRise*g.NullLoss
 	case !(last <= least+clearRise*g.NullLoss):
 		return false
-	case g.Thorough || level+1 < g.MinLevels:
+	case level+1 < g.MinLevels:
 		return true
 	}
 	gain := path[level-1] - last

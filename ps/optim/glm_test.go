@@ -1,0 +1,131 @@
+package optim
+
+import (
+	"math"
+	"math/rand/v2"
+	"testing"
+
+	"gonum.org/v1/gonum/mat"
+
+	"parley/internal/linalg"
+	"parley/internal/param"
+)
+
+// leastSquares is a dense regression. The last column is that of the bias.
+type leastSquares struct {
+	x [][]float64
+	y []float64
+}
+
+// regression returns rows whose first two columns differ by about gap. The label follows their
+// difference, with the size signal.
+func regression(rows, columns int, gap, signal float64) *leastSquares {
+	r, p := rand.New(rand.NewPCG(3, 4)), &leastSquares{}
+	for range rows {
+		x := make([]float64, columns+1)
+		for j := range x {
+			x[j] = r.NormFloat64()
+		}
+		difference := x[1]
+		x[1], x[columns] = x[0]+gap*difference, 1
+		p.x, p.y = append(p.x, x), append(p.y, 0.3+signal*difference+0.1*r.NormFloat64())
+	}
+	return p
+}
+
+// sums does what workers do for a task.
+func (p *leastSquares) sums(task param.Task, part int, at []float64) (sums []float64, loss, weight float64) {
+	n := len(at)
+	sums = make([]float64, n*task.Pushed(n))
+	for i, x := range p.x {
+		if part > 0 && (1+i%param.Parts == part) != (task == param.Judge) {
+			continue
+		}
+		slope := linalg.Dot(x, at)
+		if task != param.Product {
+			slope -= p.y[i]
+		}
+		linalg.AddScaled(sums[:n], x, slope)
+		loss, weight = loss+slope*slope/2, weight+1
+		for j, v := range x {
+			if task == param.Diagonal {
+				sums[n+j] += v * v
+			} else if task == param.Hessian {
+				linalg.AddScaled(sums[(1+j)*n:][:n], x, v)
+			}
+		}
+	}
+	return sums, loss, weight
+}
+
+// train runs glm on one range, from some weights or zeros.
+func (p *leastSquares) train(t *testing.T, s Settings, start []float32) (weights []float64, l2 float64, passes int) {
+	t.Helper()
+	s.Kind, s.Passes = "newton", 5000
+	s.Solver.Rows, s.Solver.NullLoss, s.Solver.Mean = float64(len(p.y)), 0.5, 1
+	program, err := NewProgram(s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n := len(p.x[0])
+	program = program.On(0, n)
+	state, memory, terms := make([]float32, n*program.Slots()), make([]float64, program.Memory()), make([]float64, program.Terms())
+	copy(state, start)
+	for ; program.Task(memory) != param.Over; passes++ {
+		if passes == s.Passes {
+			t.Fatal("it does not end")
+		}
+		sums, loss, weight := p.sums(program.Task(memory), program.Part(memory), linalg.Doubles(state[:n]))
+		program.Gather(state, n, memory, linalg.Singles(sums), loss, weight, n-1)
+		program.Sum(terms, state, n, 0, n, memory, n-1)
+		program.Move(state, n, memory, terms, n-1)
+	}
+	return linalg.Doubles(state[n : 2*n]), program.Penalty(memory), passes
+}
+
+// TestGLMOptimum compares with gonum's solution of the normal equations, also around a prior.
+func TestGLMOptimum(t *testing.T) {
+	const l2 = 0.05
+	p := regression(200, 5, 0.5, 1)
+	for _, prior := range [][]float32{nil, {3, -2, 1, 0, 0.5, 7}} {
+		sums, _, rows := p.sums(param.Hessian, 0, make([]float64, 6))
+		h, right := mat.NewDense(6, 6, sums[6:]), mat.NewVecDense(6, sums[:6])
+		right.ScaleVec(-1, right)
+		for j := range 5 {
+			if h.Set(j, j, h.At(j, j)+l2*rows); prior != nil {
+				right.SetVec(j, right.AtVec(j)+l2*rows*float64(prior[j]))
+			}
+		}
+		var want mat.VecDense
+		if err := want.SolveVec(h, right); err != nil {
+			t.Fatal(err)
+		}
+		for _, exact := range []bool{true, false} {
+			got, _, passes := p.train(t, Settings{L2: l2, Tolerance: 1e-5, Solver: &param.Solver{Exact: exact, Prior: prior != nil}}, prior)
+			if !mat.EqualApprox(mat.NewVecDense(6, got), &want, 1e-4) || exact && passes > 3 {
+				t.Errorf("exact %v, prior %v: %v after %d passes, want %v", exact, prior, got, passes, want.RawVector().Data)
+			}
+		}
+	}
+}
+
+// TestGLMPenalty: each way to choose a penalty keeps a signal in the difference of two nearly equal
+// columns, which needs a tiny one, and removes noise, which needs a large one.
+func TestGLMPenalty(t *testing.T) {
+	const rows, columns = 300, 10
+	for name, s := range map[string]Settings{
+		"criterion":             {L2: 1.0 / rows, Solver: &param.Solver{Exact: true, Thorough: true, Criterion: true}},
+		"folds":                 {L2: 10, Parts: 5, Solver: &param.Solver{Exact: true, Thorough: true, Levels: 12}},
+		"one fold, iteratively": {L2: 10, Parts: 1, Solver: &param.Solver{Thorough: true, Levels: 12}},
+	} {
+		s.Tolerance = 1e-2
+		p := regression(rows, columns, 2e-3, 1)
+		weights, l2, _ := p.train(t, s, nil)
+		if _, loss, _ := p.sums(param.Gradient, 0, weights); 2*loss/rows > 0.012 {
+			t.Errorf("%s: with l2 %g the mse is %g, and the noise has 0.01", name, l2, 2*loss/rows)
+		}
+		if weights, l2, _ = regression(rows, columns, 1, 0).train(t, s, nil); l2 < 0.3 || math.Abs(weights[columns]-0.3) > 0.02 {
+			t.Errorf("%s: noise gets the l2 %g and the bias %g", name, l2, weights[columns])
+		}
+	}
+}
