@@ -212,7 +212,7 @@ func TestErrors(t *testing.T) {
 func TestShardFails(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bench) {
 		broke := errors.New("cable")
-		b.host.config.Train = made{b.plan, broke}
+		b.host.config.Train, b.host.raw = made{b.plan, broke}, made{b.plan, broke}
 		b.host.Assign(t.Context(), 0, 1, 0, b.plan.Rounds)
 		got := b.told()
 		if len(got) != 1 || !errors.Is(got[0].Err, broke) {

@@ -13,9 +13,9 @@ type Run struct {
 	// Epochs is the number of passes over the training rows. Time grows in
 	// proportion.
 	Epochs int `yaml:"epochs" json:"epochs" jsonschema:"minimum=1,maximum=1000000,default=5" jsonschema_description:"Passes over the training rows."`
-	// Tolerance ends newton and lbfgs when the norm of the gradient is this share of what it
-	// was at the beginning; 0 for the other methods, which have no such end.
-	Tolerance float64 `yaml:"tolerance" json:"tolerance,omitempty" jsonschema:"exclusiveMinimum=0,exclusiveMaximum=1" jsonschema_description:"Share of the first gradient's norm at which newton and lbfgs end; 1e-6 by default. With it and no optimizer.kind, the kind is newton, or lbfgs if there is model.l1."`
+	// Tolerance ends lbfgs when the norm of the gradient is this share of what it was at the
+	// beginning, and newton when the Newton decrement is; 0 for the other methods, which have no such end.
+	Tolerance float64 `yaml:"tolerance" json:"tolerance,omitempty" jsonschema:"exclusiveMinimum=0,exclusiveMaximum=1" jsonschema_description:"Share of the first gradient's norm at which lbfgs ends, and of the Newton decrement at which newton does; 1e-6 by default. With it and no optimizer.kind, the kind is newton, or lbfgs if there is model.l1."`
 	// Parts is how many parts of the rows take turns to be held out while newton looks for the
 	// penalty that suits them best. It begins with model.l2, and trains on all rows at the end.
 	// With 0 it keeps model.l2. It is no key of the job file: package choice sets it.

@@ -111,7 +111,8 @@ func (w *work) writeModel(ctx context.Context, m *parleyv1.Save) (*artifact.Mode
 		return nil, nil, err
 	}
 	g := &gatherer{client: client, ranges: len(m.GetRanges()), layout: model.Layout(), penalizeBias: j.Model.PenalizeBias, scaling: described.Scaling}
-	if j.Optimizer.Kind != "ftrl" { // whose penalties are not on the scale of a mean loss
+	// The penalties of ftrl are not on the scale of a mean loss, and a prior is not on the servers any more.
+	if solver := j.Run.Solver; j.Optimizer.Kind != "ftrl" && (solver == nil || !solver.Prior) {
 		g.l1, g.l2 = j.Model.L1, j.Model.L2
 	}
 	model, err = artifact.Save(filepath.Join(modelDir(w.agent.config.DataDir), string(w.id)), model, files,
