@@ -23,7 +23,9 @@ func (h *Host) measure(set plan.Set, rows *batch.CSR, keep func(i int) bool, wei
 	}
 	model.Evaluate(rows, func(i int) bool { return keep(i) && known(i) }, weights, into)
 	asFirst, unseen := *rows, metric.NewSummary(0)
-	asFirst.Labels = slices.Repeat(classes[:1], rows.Rows())
+	if !h.config.Plan.Job.Model.ExpectedLabel { // whose errors are of the labels as they are
+		asFirst.Labels = slices.Repeat(classes[:1], rows.Rows())
+	}
 	model.Evaluate(&asFirst, func(i int) bool { return keep(i) && !known(i) }, weights, unseen)
 	into.AddUnseen(unseen, len(classes))
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"strconv"
 	"strings"
 	"testing"
@@ -124,12 +125,59 @@ func TestFMClasses(t *testing.T) {
 	}
 	p.ok("model", "export", "names", "--to", "npz", "--out", "model.npz")
 
-	p.ok("train", "fm.yaml", "data.label=code", "output=codes")
+	p.write("test.csv", "who,what,name,code\nw1,t4,c,2\nw1,t4,c,4\n")
+	p.ok("train", "fm.yaml", "data.label=code", "data.test=test.csv", "output=codes")
+	if mse := p.report("codes").Metrics.Test["mse"]; math.Abs(mse-2) > 0.1 {
+		t.Errorf("the mse with a label that only the test data has is %v", mse)
+	}
 	metrics := p.report("codes").Metrics.Train
 	if v, err := strconv.ParseFloat(strings.TrimSpace(p.ok("predict", "codes", "new.csv")), 64); err != nil || v < 1.9 || v >= 2 || metrics["accuracy"] != 1 || metrics["r2"] < 0.99 {
 		t.Errorf("the expected label is %v, %v, and the metrics are %v", v, err, metrics)
 	}
 	if a, b := p.ok("predict", "names", "new.csv", "--probabilities"), p.ok("predict", "codes", "new.csv", "--probabilities"); len(strings.Fields(a)) != len(strings.Fields(b)) || len(strings.Fields(b)) < 3 {
 		t.Errorf("the probabilities are %q and %q", a, b)
+	}
+}
+
+// TestFMKeepsLinear: without useful pairs an fm is the linear model, and a warm start on a few rows
+// keeps what it has learned. gibbs predicts the mean label, also where a number is a group of its own.
+func TestFMKeepsLinear(t *testing.T) {
+	t.Parallel()
+	p, rng := newPlace(t), rand.New(rand.NewPCG(1, 2))
+	write := func(name string, rows int) (mean float64) {
+		var b strings.Builder
+		b.WriteString("a,b,c,d,e,y\n")
+		for range rows {
+			y := 3000 + 100*rng.NormFloat64()
+			for j := range 5 {
+				x := rng.NormFloat64()
+				y += 100 * float64(j) * x
+				fmt.Fprintf(&b, "%.4f,", 10+x)
+			}
+			fmt.Fprintf(&b, "%.4f\n", y)
+			mean += y / float64(rows)
+		}
+		p.write(name, b.String())
+		return mean
+	}
+	mean := write("train.csv", 600)
+	write("test.csv", 300)
+	write("few.csv", 15)
+	p.write("fm.yaml", "{data: {train: train.csv, test: test.csv, label: y}, model: {kind: fm}, output: fm}")
+	mse := func(output string, overrides ...string) float64 {
+		p.ok(append([]string{"train", "fm.yaml", "output=" + output}, overrides...)...)
+		return p.report(output).Metrics.Test["mse"]
+	}
+	linear, fm := mse("linear", "model.kind=linear"), mse("fm")
+	if warm := mse("warm", "model.init=fm", "data.train.path=few.csv"); math.Abs(fm/linear-1) > 1e-4 || warm > 1.3*fm {
+		t.Errorf("the mse of linear is %v, of fm %v, and after a warm start %v", linear, fm, warm)
+	}
+	drawn, off := mse("gibbs", "optimizer.kind=gibbs"), -mean
+	for _, cell := range strings.Fields(p.ok("predict", "gibbs", "train.csv")) {
+		v, _ := strconv.ParseFloat(cell, 64)
+		off += v / 600
+	}
+	if drawn > 1.1*linear || math.Abs(off) > 0.01 {
+		t.Errorf("gibbs has the mse %v beside %v, and its mean prediction is off by %v", drawn, linear, off)
 	}
 }

@@ -83,27 +83,35 @@ func areClassCodes(labels []plan.Label) bool {
 	return most <= evenClasses*least
 }
 
-// areRatings reports whether rows are little more than pairs of categories with many values, such
-// as a user and an item.
+// areRatings reports whether rows are pairs of categories with many values, such as a user and an
+// item. If the labels are a few grades there may be some more features. With other labels, which may
+// have little noise, gibbs fits further features worse than a linear model does.
 func areRatings(j *job.Job, m *plan.Manifest) bool {
-	s := m.Statistics
-	switch {
-	case s == nil, j.Data.Text != nil, j.Data.Hash != nil, m.Hashed, s.Nonzeros > fewValues:
+	s, large := m.Statistics, largeCategories(m)
+	if s == nil || j.Data.Text != nil || j.Data.Hash != nil || m.Hashed || large < 2 {
 		return false
-	case len(m.Fields) == 0:
-		return m.Columns >= 2*manyValues
 	}
-	large := 0
+	if n := len(m.Labels); n > 0 && n <= param.FewLabels {
+		return s.Nonzeros <= fewValues
+	}
+	return s.Nonzeros <= float64(min(large, fewValues))
+}
+
+// largeCategories counts the features with many columns. Of rows without fields it guesses up to two.
+func largeCategories(m *plan.Manifest) (n int) {
+	if len(m.Fields) == 0 {
+		return int(min(2, m.Columns/manyValues))
+	}
 	for i, f := range m.Fields {
 		end := m.Columns
 		if i+1 < len(m.Fields) {
 			end = int64(m.Fields[i+1].First)
 		}
 		if end-int64(f.First) >= manyValues {
-			large++
+			n++
 		}
 	}
-	return large >= 2
+	return n
 }
 
 // factors chooses how a factorization machine is trained.

@@ -94,4 +94,10 @@ func TestFactorMethod(t *testing.T) {
 			t.Errorf("%s: %s", c.name, j.Optimizer.Kind)
 		}
 	}
+	for nonzeros, kind := range map[int64]string{2: "gibbs", 5: "stagewise"} {
+		m := &plan.Manifest{Rows: 1000, Columns: 1000, Nonzeros: 1000 * nonzeros, Fields: two, MoreLabels: true}
+		if j := completed(t, m); j.Optimizer.Kind != kind {
+			t.Errorf("continuous labels, %d nonzeros a row: %s", nonzeros, j.Optimizer.Kind)
+		}
+	}
 }

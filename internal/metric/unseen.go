@@ -16,6 +16,7 @@ func (s *Summary) AddUnseen(o *Summary, classes int) {
 	}
 	s.become(o.Kind)
 	part := Summary{Rows: o.Rows, Weight: o.Weight, Unknown: o.Unknown, Loss: float64(o.Weight * unseenLogLoss), Confusion: Confusion{}}
+	part.Mean, part.M2, part.SquaredError, part.AbsoluteError = o.Mean, o.M2, o.SquaredError, o.AbsoluteError // see AddExpected
 	switch o.Kind {
 	case Separation:
 		part.Loss = float64(o.Weight * unseenHingeLoss)
