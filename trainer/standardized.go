@@ -21,7 +21,7 @@ func (s standardized) Load(ctx context.Context, id param.ShardID, spare *batch.S
 	if err != nil {
 		return nil, err
 	}
-	return s.rows.Apply(rows), nil
+	return s.rows.Apply(rows).WithoutWeightless(), nil
 }
 
 // evaluated is the model as it would be saved, which is what evaluations measure.
