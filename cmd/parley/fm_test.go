@@ -181,3 +181,24 @@ func TestFMKeepsLinear(t *testing.T) {
 		t.Errorf("gibbs has the mse %v beside %v, and its mean prediction is off by %v", drawn, linear, off)
 	}
 }
+
+// TestFMTrendHasNoPairs: an effect that comes and goes with time is not extrapolated.
+func TestFMTrendHasNoPairs(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	var b strings.Builder
+	b.WriteString("at,a,b,y\n")
+	for i := range 560 {
+		x, z, day := i%4*2-3, i%5-2, i/20
+		fmt.Fprintf(&b, "2020-02-%02d,%d,%d,%g\n", 1+day, x, z, float64(x*z)+0.11*float64(x*(day-14)))
+	}
+	p.write("rows.csv", b.String())
+	p.write("new.csv", "at,a,b\n2020-02-02,3,2\n2020-02-27,3,2\n")
+	p.write("fm.yaml", "{data: {train: rows.csv, label: y, features: [{time: at, parts: [trend]}, {numeric: a}, {numeric: b}]}, model: fm, output: out}")
+	p.ok("train", "fm.yaml")
+	for _, cell := range strings.Fields(p.ok("predict", "out", "new.csv")) {
+		if v, err := strconv.ParseFloat(cell, 64); err != nil || math.Abs(v-6) > 1 {
+			t.Errorf("the prediction is %s, and the pair of a and b gives 6", cell)
+		}
+	}
+}

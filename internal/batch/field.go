@@ -5,6 +5,7 @@ package batch
 type Field struct {
 	First  uint32
 	Number bool `json:",omitempty"` // a lone column, whose values are quantities
+	Trend  bool `json:",omitempty"` // a number that is the time, which later rows extrapolate
 }
 
 // FieldsOrOne returns the fields, or one of all columns where nobody knows them.

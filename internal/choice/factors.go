@@ -144,6 +144,11 @@ func stagewise(j *job.Job, p *plan.Plan) *job.Job {
 	j.Run.Solver = x.solver(float64(of.Keys), true)
 	x.converge(j)
 	x.searchPenalty(j)
+	for _, f := range p.Train.Fields {
+		if f.Trend { // its pairs fit passing events, which validation rows share and later rows do not
+			j.Model.Unpaired = append(j.Model.Unpaired, f.First)
+		}
+	}
 	j.Optimizer, j.Run.Epochs = job.Optimizer{Kind: "stagewise", Rate: 1}, param.StagewisePasses(j.Run.Epochs)
 	return j
 }

@@ -24,7 +24,7 @@ func (t *Transform) Fields() (fields []batch.Field) {
 		switch n := uint32(b.width(f)); {
 		case f.Kind == numeric:
 			for c := range n {
-				fields = append(fields, batch.Field{First: b.base + c, Number: true})
+				fields = append(fields, batch.Field{First: b.base + c, Number: true, Trend: f.Trend})
 			}
 		case n > 0:
 			fields = append(fields, batch.Field{First: b.base})

@@ -26,6 +26,8 @@ type Model struct {
 	// Outputs is the number of classes of an fm with the softmax loss, else 0. It is no key of the job
 	// file, and is set when the data is known.
 	Outputs int `yaml:"-" json:"outputs,omitempty" jsonschema:"-"`
+	// Unpaired are the columns of an fm whose factors stagewise leaves alone. It is no key of the job file.
+	Unpaired []uint32 `yaml:"-" json:"unpaired,omitempty" jsonschema:"-"`
 	// InitScale bounds the factors that fm begins with, which are drawn evenly from
 	// -init_scale to init_scale. Were they 0, none would ever change.
 	InitScale float64 `yaml:"init_scale" json:"init_scale,omitempty" jsonschema:"exclusiveMinimum=0,maximum=10" jsonschema_description:"Bound of the random factors that fm begins with, and of wide_deep's embeddings; 0.03 by default for fm, 0.01 for wide_deep."`

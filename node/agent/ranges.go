@@ -147,7 +147,7 @@ func settingsOf(j *job.Job, perEpoch param.Round) optim.Settings {
 	o, each := j.Optimizer, int64(perEpoch)
 	width, _ := j.Model.FactorWidth()
 	schedule := optim.Schedule{Kind: o.Schedule, Warmup: o.Warmup * float64(each), Rounds: each * int64(j.Run.Epochs), Every: each * int64(o.StepEvery), Factor: o.StepFactor}
-	return optim.Settings{Kind: o.Kind, Rate: o.Rate, L2: j.Model.L2, L1: j.Model.L1, Block: width, Outputs: j.Model.Outputs, Refit: !j.Legacy(), Seed: j.Run.Seed, Classes: j.Model.RowLoss().Labels != kind.Numbers, Workers: j.Run.Workers, Tolerance: j.Run.Tolerance, Parts: j.Run.Parts, Solver: j.Run.Solver, Damping: o.Damping, Passes: j.Run.Epochs,
+	return optim.Settings{Kind: o.Kind, Rate: o.Rate, L2: j.Model.L2, L1: j.Model.L1, Block: width, Outputs: j.Model.Outputs, Unpaired: j.Model.Unpaired, Refit: !j.Legacy(), Seed: j.Run.Seed, Classes: j.Model.RowLoss().Labels != kind.Numbers, Workers: j.Run.Workers, Tolerance: j.Run.Tolerance, Parts: j.Run.Parts, Solver: j.Run.Solver, Damping: o.Damping, Passes: j.Run.Epochs,
 		Gradient: j.Model.About().Gradients, Adaptive: j.Model.Adapts(), Decay: j.Model.WeightDecay, Schedule: schedule, Momentum: o.Momentum, Nesterov: o.Nesterov, Beta1: o.Beta1, Beta2: o.Beta2, Epsilon: o.Epsilon, Beta: o.Beta}
 }
 

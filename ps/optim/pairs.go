@@ -1,7 +1,9 @@
 package optim
 
 import (
+	"cmp"
 	"math"
+	"slices"
 
 	"parley/internal/linalg"
 	"parley/internal/param"
@@ -134,6 +136,19 @@ func (m stagewise) shake(state []float32, n int, memory []float64, penalized int
 	for at := 0; at < penalized; at += m.width {
 		for f := m.outputs; f < m.width; f++ {
 			asked[at+f] += float32(jitter * normal(m.linear.Seed, uint64(memory[stagedTried]), math.Float32bits(keys[at/m.width])+uint32(f)))
+		}
+	}
+	m.eachUnpaired(state, n, func(lo, hi int) { copy(asked[lo:hi], slot(state, n, slotPoint)[lo:hi]) })
+}
+
+// eachUnpaired calls visit with the places of the factors of each held column that has no pairs.
+func (m stagewise) eachUnpaired(state []float32, n int, visit func(lo, hi int)) {
+	for _, column := range m.linear.Unpaired {
+		i, held := slices.BinarySearchFunc(m.columnKeys(state, n), column*uint32(m.width), func(bits float32, key uint32) int {
+			return cmp.Compare(math.Float32bits(bits), key)
+		})
+		if held {
+			visit(i*m.width+m.outputs, (i+1)*m.width)
 		}
 	}
 }

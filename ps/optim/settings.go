@@ -46,6 +46,8 @@ type Settings struct {
 	// Refit makes gibbs fit the bias and frequent weights to the mean of the factors at its end. Jobs
 	// of earlier training defaults do without.
 	Refit bool `json:"refit,omitempty"`
+	// Unpaired are the columns whose factors stagewise does not change.
+	Unpaired []uint32 `json:"unpaired,omitempty"`
 	// Outputs is how many of a column's parameters are weights, for stagewise; 0 stands for 1.
 	Outputs int `json:"outputs,omitempty"`
 	// Parts is how many parts of the rows take turns to be held out while newton looks for a

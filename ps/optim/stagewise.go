@@ -195,6 +195,7 @@ func (m stagewise) Gather(state []float32, n int, memory []float64, sums []float
 		inner.Gather(own, weights, memory[stagedMemory:], m.weightSums(task, sums, weights), loss, weight, m.weightsBelow(penalized))
 	} else if task != param.Judge {
 		m.gatherPairs(state, n, memory, sums, penalized)
+		m.eachUnpaired(state, n, func(lo, hi int) { clear(slot(state, n, slotTrial)[lo:hi]) })
 	}
 }
 
