@@ -62,7 +62,7 @@ func (d *Dataset) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 	}, nil
 }
 
-// labelBits is the precision with which mapped labels are written. The text is part of the data's
+// labelBits is the precision with which labels are written as libsvm text. The text is part of the data's
 // hash, so jobs that do not keep labels exact write it as they did.
 func (d *Dataset) labelBits() int {
 	if d.source.Spec.Target == feature.NoTarget {

@@ -208,7 +208,7 @@ func unpackParquet(ctx context.Context, d *Dataset, f *file, to io.Writer) (unpa
 func (d *Dataset) unpackFile(ctx context.Context, c *columnar.File, path string, to io.Writer) (u unpacked, err error) {
 	defer func() { err = errors.Join(err, c.Close()) }()
 	if c.Schema().Sparse {
-		return unpackSparse(ctx, c, path, to)
+		return d.unpackSparse(ctx, c, path, to)
 	}
 	return d.unpackColumns(ctx, c, path, to)
 }
@@ -267,7 +267,7 @@ func (u *unpacked) hint() string {
 
 // unpackSparse writes libsvm text, with weights behind the labels if the file has
 // some.
-func unpackSparse(ctx context.Context, c *columnar.File, path string, to io.Writer) (unpacked, error) {
+func (d *Dataset) unpackSparse(ctx context.Context, c *columnar.File, path string, to io.Writer) (unpacked, error) {
 	s := c.Schema()
 	u := unpacked{format: "libsvm", zeroBased: s.ZeroBased, columns: s.Columns}
 	if slices.ContainsFunc(s.Fields, func(f columnar.Field) bool { return f.Name == "exposure" }) {
@@ -290,6 +290,9 @@ func unpackSparse(ctx context.Context, c *columnar.File, path string, to io.Writ
 		}
 		for i := range rows.Rows() {
 			line = libsvm.AppendWeighted(line[:0], &rows, i, base, u.weighted)
+			if x, ok := c.ExactLabel(i); ok && d.labelBits() == 64 {
+				line = slices.Replace(line, 0, bytes.IndexAny(line, " \n"), table.AppendNumber(nil, x)...)
+			}
 			if _, err := to.Write(line); err != nil {
 				return u, err
 			}

@@ -157,7 +157,12 @@ func (s *arrowSource) sparse(dst *batch.CSR) error {
 	for ; s.at < int(s.batch.NumRows()) && !full(dst); s.at++ {
 		var r sparseRow
 		var ok [5]bool
-		r.label, ok[0] = scalar(at.label, s.at)
+		if wide, is := s.batch.Column(at.label).(*array.Float64); is {
+			r.exact = wide.Value(s.at)
+			r.label, ok[0] = float32(r.exact), wide.IsValid(s.at)
+		} else {
+			r.label, ok[0] = scalar(at.label, s.at)
+		}
 		r.weight, ok[1] = scalar(at.weight, s.at)
 		r.exposure, ok[2] = scalar(at.exposure, s.at)
 		r.indices, ok[3] = element(indices, columns, columns.Values(), s.at)
@@ -191,6 +196,9 @@ func element[T any](list array.ListLike, elements arrow.Array, values []T, row i
 func arrowSparseType(t arrow.DataType) int {
 	if t.ID() == arrow.FLOAT32 {
 		return float32Type
+	}
+	if t.ID() == arrow.FLOAT64 {
+		return float64Type
 	}
 	var element arrow.DataType
 	switch t := t.(type) {

@@ -18,7 +18,7 @@ import (
 	"parley/internal/table"
 )
 
-// Schema says what a file holds. A sparse file has the columns label (float32),
+// Schema says what a file holds. A sparse file has the columns label (float32; in Arrow also float64),
 // weight and exposure (float32) if it needs them, indices (list of uint32) and
 // values (list of float32) and no others. Every other file is a table.
 type Schema struct {
@@ -90,6 +90,7 @@ type source interface {
 
 // File is an open file. Its rows are read once, in order.
 type File struct {
+	exact  []float64 // see ExactLabel
 	name   string
 	in     *input
 	schema Schema

@@ -237,7 +237,7 @@ func (s *parquetSource) wideRows(dst *batch.CSR) error {
 			return s.f.invalid(s.f.next+int64(dst.Rows()), "%s", misfitNull)
 		}
 		y, _ := label.vector.values.number(at)
-		r = sparseRow{label: float32(y), weight: 1, exposure: 1, indices: r.indices[:0], values: r.values[:0]}
+		r = sparseRow{label: float32(y), exact: y, weight: 1, exposure: 1, indices: r.indices[:0], values: r.values[:0]}
 		for i, x := range v.row {
 			if x == 0 {
 				continue

@@ -26,6 +26,7 @@ type layout struct{ label, weight, exposure, indices, values int }
 // The types of a sparse file's columns.
 const (
 	float32Type = iota
+	float64Type // of labels alone
 	uint32ListType
 	float32ListType
 	otherType
@@ -39,6 +40,9 @@ func sparseLayout(fields []Field, types []int) (at layout, ok bool) {
 		place, want := &at.label, float32Type
 		switch field.Name {
 		case "label":
+			if types[i] == float64Type {
+				want = float64Type
+			}
 		case "weight":
 			place = &at.weight
 		case "exposure":
@@ -85,9 +89,14 @@ func (f *File) finish(types []int, metadata func(key string) (string, bool)) {
 // sparseRow is a row of a sparse file, with its indices as they are stored.
 type sparseRow struct {
 	label, weight, exposure float32
+	exact                   float64 // the label before rounding, if it is stored with more bits; else 0
 	indices                 []uint32
 	values                  []float32
 }
+
+// ExactLabel returns the label of a row of the last NextSparse, if the file stores it with more
+// than 32 bits. It is false for others, and for 0.
+func (f *File) ExactLabel(row int) (float64, bool) { return f.exact[row], f.exact[row] != 0 }
 
 // add checks a row and appends it to dst.
 func (f *File) add(dst *batch.CSR, r sparseRow) error {
@@ -106,7 +115,7 @@ func (f *File) add(dst *batch.CSR, r sparseRow) error {
 	if err := f.addColumns(dst, row, r); err != nil {
 		return err
 	}
-	dst.Labels = append(dst.Labels, r.label)
+	dst.Labels, f.exact = append(dst.Labels, r.label), append(f.exact[:dst.Rows()], r.exact)
 	if f.layout.weight >= 0 {
 		dst.Weights = append(dst.Weights, r.weight)
 	}

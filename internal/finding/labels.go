@@ -24,6 +24,8 @@ func targetOf(j *job.Job) feature.Target {
 		return feature.NoTarget
 	case j.AutoLoss == job.AnyLoss:
 		return feature.ForWhatFits
+	case j.Model.ClassWeight != "":
+		return feature.ForClasses
 	case labels == kind.Counts:
 		return feature.ForCounts
 	case labels == kind.Numbers:

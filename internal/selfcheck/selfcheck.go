@@ -25,6 +25,8 @@ type Result struct {
 	Exhausted bool
 	// Fixed says that the number of epochs was not chosen by early stopping.
 	Fixed bool
+	// UnseenClasses says that the test loss is that of classes which no model could predict, in part.
+	UnseenClasses bool
 }
 
 const (
@@ -95,7 +97,7 @@ func constantLabel(_ *Result, train *metric.Summary) *param.Warning {
 func worseThanNull(r *Result, _ *metric.Summary) *param.Warning {
 	for _, set := range []plan.Set{plan.SetTrain, plan.SetHoldout, plan.SetTest} {
 		s := r.Summaries[set]
-		if s == nil {
+		if s == nil || set == plan.SetTest && r.UnseenClasses {
 			continue
 		}
 		null, ok := nullOf(r.Plan, set, s)

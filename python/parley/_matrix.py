@@ -47,7 +47,10 @@ class Matrix:
             beside["weight"] = self.weights
         fields = {"indices": pa.large_list(pa.uint32()), "values": pa.large_list(pa.float32())}
         metadata = {"parley.columns": str(columns), "parley.zero_based": str(zero_based).lower()}
-        schema = pa.schema(fields | dict.fromkeys(beside, pa.float32()), metadata)
+        types = dict.fromkeys(beside, pa.float32())
+        if _needs_float64(beside["label"]):
+            types["label"] = pa.float64()
+        schema = pa.schema(fields | types, metadata)
         step = max(1, BATCH_VALUES * rows // max(1, rows, self.values.size))
         with pa.OSFile(str(path), "wb") as file, pa.ipc.new_stream(file, schema) as writer:
             for first in range(0, rows, step):
@@ -55,8 +58,13 @@ class Matrix:
                 offsets, indices, values = _nonzeros(self.values[part])
                 ids = indices if zero_based else indices + 1
                 arrays = [pa.LargeListArray.from_arrays(offsets, cells) for cells in (ids, values)]
-                arrays += [cells[part].astype(np.float32) for cells in beside.values()]
+                arrays += [pa.array(cells[part]).cast(types[name], safe=False) for name, cells in beside.items()]
                 writer.write_batch(pa.record_batch(arrays, schema=schema))
+
+
+def _needs_float64(labels: Any) -> bool:
+    """Report whether float32 would merge class codes, or lose much of the spread of the labels."""
+    return labels.size > 0 and bool(np.abs(labels).max() >= min(2**24, 1000 * np.ptp(labels) or 2**24))
 
 
 def _nonzeros(part: Any) -> tuple[Any, Any, Any]:
