@@ -31,6 +31,7 @@ func (m *Model) derive(s *scratch, label float32, weight float64) (loss float64)
 		return float64(weight * loss)
 	}
 	y := m.class(label)
+	linalg.Exclude(s.margins, m.settings.Absent)
 	loss = softmax(s.margins, y)
 	for c, p := range s.margins {
 		s.slopes[c], s.curves[c] = float64(weight*p), float64(weight*float64(p*(1-p)))

@@ -61,6 +61,8 @@ type Settings struct {
 	Positive float32 // label of the positive class, for logistic; every other is negative
 	// Labels are those of the classes, ascending, for softmax.
 	Labels []float32
+	// Absent are the classes that no training row has: a warm start leaves them out of softmax's loss.
+	Absent []int
 	// Clip is the least and the greatest prediction of the squared loss, nil for no bounds.
 	// With another loss it is the range of numeric labels, and asks for predictions on their
 	// scale: the expected label. Learning does not look at it.

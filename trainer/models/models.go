@@ -90,7 +90,7 @@ func newSoftmax(s *Settings) (trainer.Model, error) {
 }
 
 func newFM(s *Settings) (trainer.Model, error) {
-	return fm.New(fm.Settings{Loss: s.Model.Loss, Rank: s.Model.Rank, Positive: s.positive(), Labels: s.Labels, Clip: s.Clip}, s.Rule)
+	return fm.New(fm.Settings{Loss: s.Model.Loss, Rank: s.Model.Rank, Positive: s.positive(), Labels: s.Labels, Absent: s.Absent, Clip: s.Clip}, s.Rule)
 }
 
 func newNetwork(s *Settings) (trainer.Model, error) {
