@@ -25,10 +25,10 @@ type Step struct {
 // keeps no state: it goes through the search from its beginning each time, until it needs a score that
 // is not there. So the scores are all that a checkpoint has to keep.
 func Search(p *plan.Plan, scores []float64) Step {
-	s := &search{job: *p.Job, open: *p.Job.Search, rows: p.TrainRows, scores: scores}
+	s := &search{job: *p.Job, open: *p.Job.Search, rows: p.TrainRows, keys: p.Keys, scores: scores}
 	s.job.Search = nil
-	decisions := s.setSteps(p.Keys)
-	best := s.first(p)
+	decisions := s.setSteps()
+	best := s.first()
 	if s.rows < leastSearched || s.rows > mostSearched {
 		if s.job.Model.Init != "" {
 			best.epochs = 1
@@ -55,8 +55,8 @@ const (
 	// Fewer rows than leastSearched say nothing when they are divided, and more than mostSearched
 	// are learned in one epoch.
 	leastSearched, mostSearched = 20, 5_000_000
-	// Up to crossValidated rows every fold is the validation set in turn.
-	crossValidated = 2000
+	// Up to so many rows and parameters every fold is the validation set in turn.
+	crossValidatedRows, crossValidatedKeys = 2000, 1 << 17
 	// With a penalty every parameter takes part in every round, which bounds their number. More than
 	// mostPenalizedRows need no other regularization than few epochs.
 	mostPenalizedKeys, mostPenalizedRows = 1 << 23, 200_000
@@ -75,6 +75,7 @@ type search struct {
 	job    job.Job // with all that no trial changes
 	open   job.Search
 	rows   int64
+	keys   param.Key
 	scores []float64 // that have not been used yet
 	next   *job.Job  // the first trial without a score
 	tried  []string
@@ -88,12 +89,12 @@ type candidate struct {
 }
 
 // setSteps sets the size of a round and of its step.
-func (s *search) setSteps(keys param.Key) (all []Decision) {
+func (s *search) setSteps() (all []Decision) {
 	j := &s.job
 	if s.open.Workers && s.open.Batch && s.rows <= mostPenalizedRows {
 		j.Run.Workers = 1
 		all = append(all, Decision{"run.workers", 1, "more would spend their time on exchanging parameters"})
-		if keys <= 1<<16 {
+		if s.keys <= 1<<16 {
 			j.Run.Ranges = 1
 		}
 	}
@@ -132,9 +133,9 @@ func (s *search) evenBatch(rows int64) int {
 
 // first returns the candidate that the search begins with. A penalized model is trained until it has
 // nearly converged. Any other is regularized by stopping early, so it begins with few updates.
-func (s *search) first(p *plan.Plan) candidate {
+func (s *search) first() candidate {
 	warm := s.job.Model.Init != "" // a penalty would pull its weights to 0
-	s.open.L2 = s.open.L2 && !warm && p.Keys <= mostPenalizedKeys && s.rows <= mostPenalizedRows
+	s.open.L2 = s.open.L2 && !warm && s.keys <= mostPenalizedKeys && s.rows <= mostPenalizedRows
 	steps := firstSteps
 	if penalized := s.open.L2 || s.job.Model.L2 > 0; warm || !penalized && s.rows >= leastSearched {
 		steps = firstSteps / 16
@@ -160,7 +161,7 @@ func (s *search) with(c candidate) *job.Job {
 
 // folds returns into how many parts the rows are divided, and how many of them are scored.
 func (s *search) folds() (folds, scored int) {
-	if s.rows <= crossValidated {
+	if s.rows <= crossValidatedRows && s.keys <= crossValidatedKeys {
 		return 5, 5
 	}
 	return int(min(max(s.rows/10_000, 5), 20)), 1
