@@ -62,6 +62,7 @@ def test_cross_val_score_on_a_table(homes):
     assert cross_val_score(Regressor(), *homes, cv=3).min() > 0.99
 
 
+@pytest.mark.filterwarnings("ignore:.*suggests leakage:parley.ParleyWarning")  # The petals do give setosa away.
 def test_hinge_for_three_classes():
     X, y = load_iris(return_X_y=True, as_frame=True)
     assert OneVsRestClassifier(Classifier("hinge")).fit(X, y).score(X, y) > 0.9
@@ -83,6 +84,7 @@ def test_a_failed_fit_leaves_no_earlier_model(matrix):
         fitted.predict(matrix[0])
 
 
+@pytest.mark.filterwarnings("ignore:.*has not converged:parley.ParleyWarning")
 def test_parameters_reach_the_job(matrix):
     sections = {"data": {"holdout": 0.2}, "model": {"dropout": 0.1}, "optimizer": {"rate": 0.02}, "run": {"batch": 8}}
     job = Regressor("mlp", hidden=(7, 3), epochs=9, random_state=4, **sections).fit(*matrix).model_.info["job"]
