@@ -34,6 +34,9 @@ const (
 	littleGain = 0.002
 	// Levels whose losses differ by less than so many nats in all are taken for equally good.
 	tie = 0.3
+	// Each level beyond the usual ones has to gain so many nats. A category without a single event
+	// has none in the held-out rows either, so their loss falls for ever as its weight runs away.
+	weakCost = 0.5
 )
 
 // Part is the fold that is held out, from 1, or 0 when all rows are trained on.
@@ -93,10 +96,13 @@ func (g glm) descends(memory, path []float64) bool {
 
 // bestLevel returns the level, with its fraction, that the folds prefer.
 func (g glm) bestLevel(memory []float64) float64 {
-	sums, weight := memory[searchedSums:][:int(memory[searchedDepth])], memory[searchedWeight]
-	least := slices.Min(sums)
-	margin := float64(tie*g.noise(least/max(weight, math.SmallestNonzeroFloat64))) * weight
-	best := max(0, slices.IndexFunc(sums, func(sum float64) bool { return sum <= least+margin }))
+	sums, weight := slices.Clone(memory[searchedSums:][:int(memory[searchedDepth])]), memory[searchedWeight]
+	nat := float64(g.noise(slices.Min(sums)/max(weight, math.SmallestNonzeroFloat64)) * weight)
+	for level := range sums {
+		sums[level] += float64(weakCost * nat * float64(max(0, level-g.MinLevels)))
+	}
+	good := slices.Min(sums) + float64(tie*nat)
+	best := max(0, slices.IndexFunc(sums, func(sum float64) bool { return sum <= good }))
 	if best == 0 || best+1 == len(sums) {
 		return float64(best)
 	}
