@@ -214,7 +214,7 @@ func Penalty(j *job.Job, l2 float64) Decision {
 		why = fmt.Sprintf("it has the least loss in %d-fold cross-validation", j.Run.Parts)
 	}
 	if j.Run.Solver.Prior {
-		return Decision{"model.l2", l2, why + " (towards the earlier model, in standardized units)"}
+		return Decision{"model.l2", l2, why + " (towards the initial weights, in standardized units)"}
 	}
 	return Decision{"model.l2", l2, why + " (in standardized units)"}
 }
