@@ -57,7 +57,8 @@ func firstLoss(t *testing.T, events string) float64 {
 func TestBeginWithZeros(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
-	p.ok("train", "job.yaml")
+	fromZeros := []string{"train", "job.yaml", "optimizer={kind: sgd, rate: 0.1}", "run.batch=16", "model.l2=1e-4", "model.penalize_bias=true"} // a free bias begins at the null model
+	p.ok(fromZeros...)
 	m, err := artifact.Open(p.path("out"))
 	if err != nil {
 		t.Fatal(err)
@@ -66,7 +67,7 @@ func TestBeginWithZeros(t *testing.T) {
 	if _, err := artifact.Save(p.path("zeros"), m, nil, func(w *artifact.Writer) error { return w.Float32(make([]float32, m.Columns+1)) }, false); err != nil {
 		t.Fatal(err)
 	}
-	p.ok("train", "job.yaml", "model.init=zeros", "output=again")
+	p.ok(append(fromZeros, "model.init=zeros", "output=again")...)
 	if got, want := p.report("again").ModelSHA256, p.report("out").ModelSHA256; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
