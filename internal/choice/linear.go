@@ -66,11 +66,7 @@ func (x *problem) passWork() float64 {
 
 // exactWork is the same for a pass that sends the Hessian of so many keys, and for its factorization.
 func (x *problem) exactWork(keys float64) float64 {
-	rows := x.rows * x.Squares * x.width * x.width
-	if x.width == 1 { // one triangle is enough
-		rows /= 2
-	}
-	return float64(rows) + float64(keys*keys*(keys/16+20))
+	return float64(x.rows*x.Squares*x.width*x.width/2) + float64(keys*keys*(keys/16+20))
 }
 
 // informative returns how many rows tell something: for rare labels, those that have one.
@@ -148,7 +144,7 @@ func (x *problem) prefersAdaGrad(j *job.Job, train *plan.Manifest, solver *param
 // solver returns how newton works on a model with so many keys. searches says that the penalty is open.
 func (x *problem) solver(keys float64, searches bool) *param.Solver {
 	passes := 30.0 // of conjugate gradients that one Hessian is worth
-	if !searches || x.asymptotic() {
+	if !searches || x.asymptotic() || keys <= thoroughKeys {
 		passes = 100
 	}
 	s := &param.Solver{Rows: max(1, x.rows*x.Effective), Dispersion: 1, NullLoss: 0.5, Mean: 1}

@@ -19,6 +19,7 @@ import (
 	"parley/ps/optim"
 	"parley/ps/psclient"
 	"parley/trainer"
+	"parley/trainer/linear"
 	"parley/trainer/mlp"
 	"parley/trainer/models"
 	"parley/trainer/neural"
@@ -189,6 +190,9 @@ func modelOf(p *plan.Plan, rule optim.Rule) (trainer.Model, error) {
 	m, train := &p.Job.Model, p.Train
 	model, err := models.New(models.Settings{Model: *m, Layers: p.Layers, Fields: batch.FieldsOrOne(train.Fields), Labels: train.LabelValues(),
 		Absent: train.AbsentClasses(), Shares: plan.ClassShares(m, train), Clip: plan.Clip(m, train), Rule: rule})
+	if l, ok := model.(*linear.Model); ok && err == nil && p.Job.Run.Solver != nil {
+		l.Sharpen()
+	}
 	if network, ok := model.(*neural.Model); ok {
 		return mlp.New(network), err
 	}

@@ -53,8 +53,10 @@ const (
 	// The mean prediction may differ from the mean label by biasShare of the tolerance, and by
 	// leastBias in any case, which float32 biases can still reach.
 	biasShare, leastBias = 0.05, 1e-5
+	// resolution is the share of the null model's loss that rounding the weights to float32 costs.
+	resolution = 1e-14
 	// Conjugate gradients go on until r·z has fallen to this share.
-	forcing, thoroughForcing = 0.1, 1e-8
+	forcing, thoroughForcing = 0.1, 1e-4
 )
 
 func (glm) Memory() int  { return searchedMemory }
@@ -143,6 +145,10 @@ func (g glm) tried(state []float32, n int, memory, totals []float64, penalized i
 	if memory[glmBegun] == 0 {
 		memory[glmBegun], memory[newtonFirst] = 1, value
 	}
+	if !first && value >= best && totals[termGradient] >= memory[newtonNorm] { // the step is lost in float32
+		g.end(state, n, memory)
+		return
+	}
 	memory[newtonPoints]++
 	memory[newtonValue], memory[newtonNorm], memory[glmResidual] = value, totals[termGradient], totals[termResidual]
 	copy(slot(state, n, slotPoint), slot(state, n, slotAsked))
@@ -169,7 +175,7 @@ func (g glm) converged(memory []float64, decrease, biases float64) bool {
 	if g.Dispersion == 0 { // a nearly perfect regression is measured by what is left
 		gain = min(gain, value)
 	}
-	return decrease <= float64(tolerance*tolerance)*max(gain, g.noise(value))
+	return decrease <= max(float64(tolerance*tolerance)*max(gain, g.noise(value)), resolution*g.NullLoss)
 }
 
 // noise returns what one more parameter gains by chance, for a model with a mean loss, times two.

@@ -129,3 +129,16 @@ func TestGLMPenalty(t *testing.T) {
 		}
 	}
 }
+
+// TestGLMPerfectFit: labels without noise leave a loss that only rounding can lower.
+func TestGLMPerfectFit(t *testing.T) {
+	p := regression(50, 4, 1, 0)
+	for i, x := range p.x {
+		p.y[i] = 0.3*x[0] - 0.7*x[2] + 0.1
+	}
+	for _, exact := range []bool{true, false} {
+		if w, _, passes := p.train(t, Settings{L2: 1e-12, Tolerance: 1e-9, Solver: &param.Solver{Exact: exact, Thorough: true}}, nil); passes > 30 || math.Abs(w[2]+0.7) > 1e-6 {
+			t.Errorf("exact %v: %v after %d passes", exact, w, passes)
+		}
+	}
+}

@@ -79,7 +79,15 @@ func New(kind string, positive float32, rule Stepper) (*Model, error) {
 	}
 	m.smooth = m.loss
 	if h, ok := m.loss.(hinge); ok {
-		m.smooth = rounded{h}
+		m.smooth = rounded{h, 1}
 	}
 	return m, nil
+}
+
+// Sharpen makes the curvature of hinge nearly the true one, where New has an upper bound. Newton
+// steps then converge in far fewer passes, but rely on a line search. It is called before any use.
+func (m *Model) Sharpen() {
+	if r, ok := m.smooth.(rounded); ok {
+		m.smooth = rounded{r.hinge, 0.05}
+	}
 }

@@ -72,7 +72,10 @@ func (h hinge) observe(into *metric.Summary, margins []float64, labels, weights,
 
 // rounded is hinge for methods that need a loss without corners: within width of the corner it
 // is a parabola. Models are still measured by the loss of hinge itself.
-type rounded struct{ hinge }
+type rounded struct {
+	hinge
+	bound float64 // the share of the bounding curvature that is used beside the corner
+}
 
 const width = 0.1
 
@@ -96,7 +99,10 @@ func (r rounded) at(margin float64, label float32) (loss, gradient float64) {
 // beside the corner the loss itself is straight, and says nothing of how far to go.
 func (r rounded) curvature(margin float64, label float32) float64 {
 	gap, _ := r.short(margin, label)
-	return 1 / (2 * max(width, math.Abs(gap-width)))
+	if distance := math.Abs(gap - width); distance > width {
+		return r.bound / (2 * distance)
+	}
+	return 1 / (2 * width)
 }
 
 type poisson struct{}

@@ -8,7 +8,7 @@ import (
 // TestRounded: the rounded loss is hinge's but for the corner, its slope is its derivative, and
 // the parabola of its curvature touches it at a margin and is nowhere below it.
 func TestRounded(t *testing.T) {
-	r := rounded{hinge{positive: 1}}
+	r := rounded{hinge{positive: 1}, 1}
 	for _, label := range []float32{0, 1} {
 		for at := -4.0; at <= 4; at += 0.0625 {
 			loss, slope := r.at(at, label)

@@ -41,8 +41,8 @@ func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, curves []float64
 	return n
 }
 
-// Hessian is Accumulate with the whole Hessian, column by column, in place of its
-// diagonal.
+// Hessian is Accumulate with the Hessian in place of its diagonal, column by column, from
+// the diagonal on.
 func (m *Model) Hessian(rows *batch.CSR, keep func(i int) bool, point []float32, gradient, hessian []float64) (n int64, loss float64) {
 	n, loss = m.Accumulate(rows, keep, point, gradient, nil, nil)
 	classes := len(m.labels)
@@ -66,7 +66,7 @@ func (m *Model) Hessian(rows *batch.CSR, keep func(i int) bool, point []float32,
 				for l, c := range q {
 					scaled[l] = float64(c * float64(values[j]))
 				}
-				linalg.ScatterRows(hessian[key*len(point):][:len(point)], columns, values, scaled)
+				linalg.ScatterRows(hessian[key*len(point):][:len(point)], columns[j:], values[j:], scaled)
 			}
 		}
 	}
