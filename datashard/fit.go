@@ -126,7 +126,7 @@ func (d *Dataset) ScanAs(ctx context.Context, like *plan.Manifest) (*plan.Manife
 // be read in another way, it reads them again. The manifest is that of ScanAs.
 func (d *Dataset) Findings(ctx context.Context, like *plan.Manifest) (*plan.Manifest, *finding.Findings, error) {
 	m, err := d.ScanAs(ctx, like)
-	if err != nil || !d.NeedsFit() {
+	if err != nil || !d.NeedsFit(m) {
 		return m, nil, err
 	}
 	findings, err := d.findings(ctx, m)

@@ -9,6 +9,7 @@ import (
 	"parley/datashard/libsvm"
 	"parley/datashard/vw"
 	"parley/internal/feature"
+	"parley/internal/plan"
 	"parley/internal/table"
 )
 
@@ -97,8 +98,8 @@ func (d *Dataset) hashed() int64 {
 // NeedsFit reports whether something must be learned from all rows before they
 // can be used: then all rows must be parsed before training, and rows that are
 // malformed are found before training too. Quality that is asked for wants that
-// as well.
-func (d *Dataset) NeedsFit() bool {
+// as well. m is the manifest of the scan.
+func (d *Dataset) NeedsFit(m *plan.Manifest) bool {
 	s := d.source.Spec
 	if d.source.Fitted != nil {
 		return false
@@ -106,11 +107,23 @@ func (d *Dataset) NeedsFit() bool {
 	if s.Quality != nil || s.Earlier != "" || d.plan.NeedsFit() {
 		return true
 	}
-	if s.Target != feature.NoTarget && (s.Label == nil || s.Label.Above == nil) { // labels may need recoding
+	if s.Target != feature.NoTarget && (s.Label == nil || s.Label.Above == nil) && !d.plainLabels(m) { // labels may need recoding
 		return true
 	}
 	if d.format.sparse {
 		return d.hashed() == 0 // how many columns there are
 	}
 	return s.Label == nil || s.Label.Above == nil && s.Label.Map == nil // which labels there are
+}
+
+// plainLabels reports whether the scan has seen all labels of rows that are used as they are, and
+// they are small and far enough apart for float32.
+func (d *Dataset) plainLabels(m *plan.Manifest) bool {
+	const largest = 1 << 10
+	s, n := d.source.Spec, len(m.Labels)
+	if !d.format.sparse || s.Scale != 0 && s.Scale != 1 || n < 2 {
+		return false
+	}
+	least, most := m.Labels[0].Value, m.Labels[n-1].Value
+	return least >= -largest && most <= largest && most-least >= 1
 }

@@ -159,7 +159,7 @@ func (w *work) scanned(spec []byte) (*parleyv1.Scanned, error) {
 	}
 	train.Table = train.Table.Found(w.tables[0])
 	train.Unsampled = !j.Legacy() && !j.Model.FindsTopics()
-	answer := &parleyv1.Scanned{Train: rpc.Pack(train), Fit: w.train.NeedsFit()}
+	answer := &parleyv1.Scanned{Train: rpc.Pack(train), Fit: w.train.NeedsFit(train)}
 	if w.test == nil {
 		return answer, nil
 	}
