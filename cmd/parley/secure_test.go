@@ -41,7 +41,7 @@ func TestSecureCluster(t *testing.T) {
 	nodes := []*agentProcess{first, startInvited(t, first), startInvited(t, first)}
 	admin := "@" + p.path("first/security/admin.token")
 	o := p.run("train", jobFile(t), "output="+p.path("a9a"), "--cluster", nodes[2].Bind, "--token", admin)
-	if o.code != 0 || !strings.Contains(o.stdout+o.stderr, "29a98e191344b296") {
+	if o.code != 0 || !strings.Contains(o.stdout+o.stderr, "f59ebf879f7c6ced") {
 		t.Errorf("exit code %d:\n%s%s", o.code, o.stdout, o.stderr)
 	}
 	if s := p.ok("status", "--cluster", first.Bind, "--token", admin); strings.Count(s, "coordinator,ps,trainer") != 3 {
@@ -70,7 +70,7 @@ func TestSecureRoles(t *testing.T) {
 		startNode(t, "--secure", "--join", first.Bind, "--token", "@"+p.path("first/security/join.token"), "--roles", role)
 	}
 	p.ok("train", jobFile(t), "output="+p.path("a9a"), "--cluster", first.Bind, "--token", "@"+p.path("first/security/admin.token"))
-	if hash := p.report("a9a").ModelSHA256; !strings.HasPrefix(hash, "29a98e191344b296") {
+	if hash := p.report("a9a").ModelSHA256; !strings.HasPrefix(hash, "f59ebf879f7c6ced") {
 		t.Errorf("the model is %s", hash)
 	}
 	id := strings.TrimSpace(p.ok("train", "job.yaml", "--detach", "--cluster", first.Bind, "--token", "@"+p.path("first/security/admin.token")))

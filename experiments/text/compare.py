@@ -5,6 +5,7 @@ Usage: compare.py DATA WORK [SET...] > results.tsv
 DATA is the folder that README.md fills. WORK gets the rows, the models, and scikit-learn's
 results, which are computed once. The environment variable PARLEY names the binary.
 """
+
 import csv
 import gettext
 import json
@@ -16,8 +17,8 @@ import sys
 from pathlib import Path
 from statistics import mean
 
-from sklearn.feature_extraction.text import TfidfVectorizer  # type: ignore[import-untyped]
-from sklearn.linear_model import LogisticRegression  # type: ignore[import-untyped]
+from sklearn.feature_extraction.text import TfidfVectorizer
+from sklearn.linear_model import LogisticRegression
 
 Rows = list[tuple[str, str]]  # text and label
 

@@ -15,7 +15,7 @@ const (
 	wantedRounds, smallestBatch = 100, 8
 	// Up to oneWorkerRows there is one worker: averaging would divide the few steps among several.
 	oneWorkerRows = 4096
-	// With fewer than enoughSteps rows in all epochs, the rate grows by up to maxBoost.
+	// With far fewer than enoughSteps rows in all epochs, the rate grows by up to maxBoost.
 	enoughSteps, maxBoost = 2e5, 4
 	// The rate of softmax is softmaxRate over the mean squared norm of a row.
 	softmaxRate, softmaxDamping = 20, 3
@@ -63,7 +63,7 @@ func (x *problem) chooseRate(j *job.Job, train *plan.Manifest) []Decision {
 		}
 		o.Rate, o.Damping = min(softmaxRate/norm, softmaxRate/4), softmaxDamping
 		return []Decision{{"optimizer.rate", o.Rate, "it suits the norm of the rows, and falls to 0 over the run"}}
-	case steps < enoughSteps && !x.sparse():
+	case steps < enoughSteps/4 && !x.sparse():
 		o.Rate = float64(o.Rate * min(maxBoost, linalg.Exp(linalg.Log(enoughSteps/steps)/3)))
 		return []Decision{{"optimizer.rate", o.Rate, fmt.Sprintf("%.0f steps are few, so they are larger", steps)}}
 	}
