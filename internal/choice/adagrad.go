@@ -2,6 +2,7 @@ package choice
 
 import (
 	"fmt"
+	"math"
 
 	"parley/internal/job"
 	"parley/internal/kind"
@@ -19,6 +20,8 @@ const (
 	enoughSteps, maxBoost = 2e5, 4
 	// The rate of softmax is softmaxRate over the mean squared norm of a row.
 	softmaxRate, softmaxDamping = 20, 3
+	// A warm start with fewer than warmRows takes smaller steps.
+	warmRows = 20_000
 	// With a penalty every parameter takes part in every round, which bounds their number.
 	maxPenalizedKeys = 1 << 20
 )
@@ -38,6 +41,10 @@ func adagrad(j *job.Job, open *job.Open, x *problem, p *plan.Plan) (all []Decisi
 		all = append(all, Decision{"run.batch", batch, fmt.Sprintf("so that %.0f rows give enough updates", x.rows)})
 	}
 	if j.Model.Init != "" { // large steps, or a penalty, would make it forget
+		if open.Rate && x.rows < warmRows {
+			j.Optimizer.Rate = float64(j.Optimizer.Rate * math.Sqrt(x.rows/warmRows))
+			all = append(all, Decision{"optimizer.rate", j.Optimizer.Rate, fmt.Sprintf("small steps keep %.0f rows from overwriting model.init", x.rows)})
+		}
 		return all
 	}
 	if open.Rate {

@@ -68,7 +68,7 @@ func expectedLabel(m *job.Model, labels []plan.Label) string {
 	if m.Loss == "softmax" {
 		what = "classes"
 	}
-	return fmt.Sprintf("; predictions are the expected label, from %s to %s: set model.loss to %s to predict %s", labels[0].Text(), labels[len(labels)-1].Text(), m.Loss, what)
+	return fmt.Sprintf("; predictions are the expected label, from %s to %s, unless the job file itself has model.loss: %s, which predicts %s", labels[0].Text(), labels[len(labels)-1].Text(), m.Loss, what)
 }
 
 // areClassCodes reports whether the labels are 0, 1, 2, … and none is rare.

@@ -17,6 +17,8 @@ const (
 	// With so many rows, of which so many are in the smaller of two classes, one pass of adagrad
 	// learns what there is to learn, unless the exact Hessian is affordable.
 	onePassRows, onePassMinority = 5_000_000, 100_000
+	// A warm start with fewer than freeBiasRows has a prior on the bias too: their mean label is noisy.
+	freeBiasRows = 500
 	// maxExactKeys bounds the exact Hessian: each worker sends its square in every pass.
 	maxExactKeys = 2048
 	// thoroughKeys is up to where conjugate gradients solve each step to the last digits.
@@ -115,7 +117,9 @@ func linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 		j.Model.L2, j.Model.PenalizeBias, solver.Prior = 1, true, true
 		solver.Mean = 0
 	} else if open.L2 {
-		x.searchPenalty(j)
+		if x.searchPenalty(j); solver.Prior && solver.Rows < freeBiasRows {
+			j.Model.PenalizeBias = true
+		}
 	}
 	return j, []Decision{{"optimizer.kind", "newton", why + ", until the model has converged"}}
 }
@@ -155,6 +159,7 @@ func (x *problem) solver(keys float64, searches bool) *param.Solver {
 		s.Dispersion = 0
 	case x.loss.Labels == kind.Counts:
 		s.Dispersion, s.NullLoss, s.Mean = x.Dispersion, min(x.Dispersion/2, 5*x.LabelMean), x.LabelMean
+		s.Deviance = x.Deviance
 	case x.loss.Margins:
 		s.NullLoss, s.Mean = 2*slices.Min(x.shares), 0
 	default:

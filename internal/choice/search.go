@@ -259,7 +259,7 @@ func (s *search) mostSteps() int {
 func (s *search) found(c candidate) []Decision {
 	all := []Decision{{"run.epochs", c.epochs, "early stopping: further epochs gain nothing on a validation split of the training rows"}}
 	if s.open.L2 {
-		all = append(all, Decision{"model.l2", s.with(c).Model.L2, "it gives the least validation loss"})
+		all = append(all, Decision{"model.l2", s.with(c).Model.L2, "no other value that was tried has a clearly lower validation loss"})
 	}
 	return all
 }

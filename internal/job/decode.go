@@ -17,6 +17,15 @@ type decoder struct {
 	look []func(url string) string // as Load has it
 }
 
+// isDerived reports whether a key of the canonical form follows from the others. A job that names
+// its method can be submitted again in that form, and these keys are then derived anew.
+func isDerived(path string, value *node) bool {
+	if path == "open" {
+		return slices.ContainsFunc(value.entries, func(e entry) bool { return e.key == "given" })
+	}
+	return slices.Contains([]string{"run.rules", "run.solver", "model.raw_penalty", "optimizer.damping"}, path)
+}
+
 // mapping decodes the entries of n, the mapping at path, into the struct v.
 func (d *decoder) mapping(path string, n *node, v reflect.Value) {
 	fields := fieldsOf(v.Type())
@@ -29,6 +38,7 @@ func (d *decoder) mapping(path string, n *node, v reflect.Value) {
 		switch {
 		case slices.Contains(plannedKeys, p):
 			d.add(e.at, p, "is not yet supported; remove it")
+		case isDerived(p, e.value):
 		case !ok && d.full():
 			d.add(e.at, p, "unknown key")
 		case !ok:

@@ -17,6 +17,9 @@ type Solver struct {
 	// Dispersion is that of the likelihood. It is 0 for the squared loss, where it is estimated
 	// from the residuals.
 	Dispersion float64 `json:"dispersion,omitempty"`
+	// Deviance is half that of the null model, for counts. Their Dispersion is the null model's too,
+	// and falls in proportion to the deviance that is left.
+	Deviance float64 `json:"deviance,omitempty"`
 	// NullLoss is the size of the null model's mean loss above that of a perfect model.
 	NullLoss float64 `json:"null_loss"`
 	// Mean is what the gradient of a bias is compared with: the mean label, or the share of the

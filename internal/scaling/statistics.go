@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"parley/internal/batch"
+	"parley/internal/linalg"
 )
 
 // Statistics describe a sample of the training rows. Means are weighted, so rows of weight 0
@@ -17,9 +18,10 @@ type Statistics struct {
 
 	LabelMean, LabelDeviation float64
 	// Rate is the sum of the labels over that of the exposures. Dispersion is Pearson's, of a
-	// Poisson model with that rate alone. Events counts the rows with a label above 0.
-	Rate, Dispersion float64
-	Events           int64
+	// Poisson model with that rate alone. Deviance is half of that model's, for a row. Events
+	// counts the rows with a label above 0.
+	Rate, Dispersion, Deviance float64
+	Events                     int64
 	// Classes is the weight of each distinct label, in rows, where the labels are listed.
 	Classes []float64 `json:",omitempty"`
 
@@ -83,7 +85,7 @@ func (s *Statistics) measureLabels(rows *batch.CSR, labels []float32) {
 	}
 	s.Classes = make([]float64, len(labels))
 	var m moments
-	var counted, exposed, pearson float64
+	var counted, exposed, pearson, logs float64
 	for i, label := range rows.Labels {
 		w, y, e := batch.Weight(rows.Weights, i)/s.MeanWeight, float64(label), batch.Weight(rows.Exposure, i)
 		if w == 0 {
@@ -95,12 +97,14 @@ func (s *Statistics) measureLabels(rows *batch.CSR, labels []float32) {
 		}
 		if exposed += float64(w * e); y > 0 {
 			s.Events, counted, pearson = s.Events+1, counted+float64(w*y), pearson+float64(w*y)*y/e
+			logs += float64(float64(w*y) * linalg.Log(y/e))
 		}
 	}
 	s.LabelMean, s.LabelDeviation = m.meanAndDeviation()
 	if s.Rate, s.Dispersion = 0.5/exposed, 1; counted > 0 {
 		s.Rate = counted / exposed
 		s.Dispersion = max(pearson/s.Rate-counted, 1e-9*counted) / m.weight
+		s.Deviance = max(0, logs-float64(counted*linalg.Log(s.Rate))) / m.weight
 	}
 }
 

@@ -117,6 +117,9 @@ func (g glm) Sum(dst []float64, state []float32, n, lo, hi int, memory []float64
 }
 
 func (g glm) Move(state []float32, n int, memory, totals []float64, penalized int) {
+	if g.Deviance > 0 && memory[glmBegun] > 0 { // what the features explain of counts is no noise
+		g.Dispersion *= max(1e-4, min(1, 1-(memory[newtonFirst]-memory[newtonValue])/g.Deviance))
+	}
 	switch g.Task(memory) {
 	case param.Over:
 		return
