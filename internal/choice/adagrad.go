@@ -42,7 +42,8 @@ func adagrad(j *job.Job, open *job.Open, x *problem, p *plan.Plan) (all []Decisi
 	}
 	if j.Model.Init != "" { // large steps, or a penalty, would make it forget
 		if open.Rate && x.rows < warmRows {
-			j.Optimizer.Rate = float64(j.Optimizer.Rate * math.Sqrt(x.rows/warmRows))
+			root := math.Sqrt(x.rows / warmRows)
+			j.Optimizer.Rate *= float64(root * math.Sqrt(root))
 			all = append(all, Decision{"optimizer.rate", j.Optimizer.Rate, fmt.Sprintf("small steps keep %.0f rows from overwriting model.init", x.rows)})
 		}
 		return all

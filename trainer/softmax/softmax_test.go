@@ -229,8 +229,8 @@ func TestCurvature(t *testing.T) {
 		largest := 0.0
 		for i, h := range product {
 			d := (more[i] - less[i]) / (2 * step)
-			if math.Abs(d-h) > 1e-3*(1+math.Abs(d)) || math.Abs(h-hessian[j*n+i]) > 1e-9 {
-				t.Fatalf("the Hessian has %v or %v at %d, %d, by differences %v", h, hessian[j*n+i], i, j, d)
+			if math.Abs(d-h) > 1e-3*(1+math.Abs(d)) || math.Abs(h-hessian[min(i, j)*n+max(i, j)]) > 1e-9 {
+				t.Fatalf("the Hessian has %v or %v at %d, %d, by differences %v", h, hessian[min(i, j)*n+max(i, j)], i, j, d)
 			}
 			largest = max(largest, math.Abs(h))
 		}
