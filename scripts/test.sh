@@ -46,9 +46,11 @@ fi
 step go test "${race[@]}"
 # The tests of these packages run clusters, or wait by the real clock. They want the cores to themselves.
 clocked='^parley/(node|serve|ps/ps[a-z]+|internal/(duplex|keys|rpc)|tools/slowlink)(/|$)'
-go test "${race[@]}" -timeout 25m $(go list ./... | grep -vE -e "$clocked" -e '^parley/(sim|cmd/parley)$')
+# These compute, and the race detector makes them much slower. It sees their code in the tests of their callers.
+computing='^parley/(sim|internal/(feature|job|linalg|plan|search|text|wire)|datashard/(columnar|condition|roaring|survey))$'
+go test "${race[@]}" -timeout 25m $(go list ./... | grep -vE -e "$clocked" -e "$computing" -e '^parley/cmd/parley$')
 go test "${race[@]}" -timeout 25m -p 1 $(go list ./... | grep -E "$clocked")
-go test ./sim # It has no goroutines, and the race detector makes it much slower.
+go test $(go list ./... | grep -E "$computing")
 go -C tools test ./...
 
 step parley

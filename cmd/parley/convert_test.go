@@ -50,7 +50,10 @@ func TestConvertTrain(t *testing.T) {
 	if got, want := p.read("features.arrow.vocabulary.txt"), p.read("out/model/vocabulary.txt"); got != want {
 		t.Errorf("the vocabulary is %q, the model's is %q", got, want)
 	}
-	p.ok("train", "job.yaml", "data.train.path=features.arrow", "--force")
+	raw := []string{"model.l2=1e-3", "model.penalize_bias=true", "--force"} // with which nothing is standardized internally
+	p.ok(append([]string{"train", "table.yaml"}, raw...)...)
+	want = p.report("out").ModelSHA256
+	p.ok(append([]string{"train", "job.yaml", "data.train.path=features.arrow"}, raw...)...)
 	if got := p.report("out").ModelSHA256; got != want {
 		t.Errorf("features: hash %s, want %s", got, want)
 	}

@@ -165,7 +165,12 @@ func TestCache(t *testing.T) {
 		}
 	}
 	hash("first job")
-	kept := p.files("data/cache")
+	rows := func() map[string]string { // results of scans are kept too, once their files are old enough
+		found := p.files("data/cache")
+		maps.DeleteFunc(found, func(name, _ string) bool { return strings.HasSuffix(name, "/text") })
+		return found
+	}
+	kept := rows()
 	if len(kept) != 3 {
 		t.Fatalf("the cache has the files %v", slices.Sorted(maps.Keys(kept)))
 	}
@@ -173,7 +178,7 @@ func TestCache(t *testing.T) {
 	hash("another layout", "data.train.path=x.csv.gz")
 	same := func(when string) {
 		t.Helper()
-		if now := p.files("data/cache"); !maps.Equal(now, kept) {
+		if now := rows(); !maps.Equal(now, kept) {
 			t.Errorf("%s the cache has other files or bytes: %v", when, slices.Sorted(maps.Keys(now)))
 		}
 	}

@@ -65,6 +65,9 @@ func restore(file, dir string) (jobs int, err error) {
 	if err != nil {
 		return 0, exit(exitUsage, fmt.Errorf("%s: %w", file, err))
 	}
+	if isCutShort(f) {
+		return 0, fmt.Errorf("%s: is damaged: its end is missing; copy it again", file)
+	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return 0, err
 	}
@@ -83,6 +86,18 @@ func restore(file, dir string) (jobs int, err error) {
 		}
 	}
 	return head.Jobs, nil
+}
+
+// isCutShort reports whether a tar file lacks the two empty blocks that end it. Package tar takes a
+// file that is cut between two entries for a complete one.
+func isCutShort(f *os.File) bool {
+	info, err := f.Stat()
+	if err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	var end [1024]byte
+	_, err = f.ReadAt(end[:], info.Size()-int64(len(end)))
+	return err != nil || end != [1024]byte{}
 }
 
 // restored are the folders of a data folder that a backup has.
