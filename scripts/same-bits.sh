@@ -15,6 +15,7 @@ cd "$(dirname "$0")/.."
 jobs='
 logistic adagrad    | sign   | model.kind=logistic optimizer.kind=adagrad
 logistic alone      | sign   | model.kind=logistic data.hash.bits=12
+poisson alone       | count  | model.kind=poisson
 hinge alone         | sign   | model.kind=hinge
 logistic sgd        | sign   | model.kind=logistic optimizer.kind=sgd
 logistic momentum   | sign   | model.kind=logistic optimizer.kind=momentum
@@ -35,7 +36,7 @@ fm logistic         | sign   | model.kind=fm model.loss=logistic run.epochs=5
 fm squared          | number | model.kind=fm model.l2=1e-4
 fm gibbs            | number | model.kind=fm optimizer.kind=gibbs
 fm stagewise        | sign   | model.kind=fm
-fm softmax          | class  | model.kind=fm model.loss=softmax model.rank=2
+fm softmax alone    | class  | model.kind=fm model.loss=softmax model.rank=2
 fm softmax adagrad  | class  | model.kind=fm model.loss=softmax run.epochs=2
 fm adam             | number | model.kind=fm optimizer.kind=adam
 mlp                 | class  | model.kind=mlp model.layers=[87,16,4] run.epochs=2
@@ -206,7 +207,7 @@ printf '%-19s %-12s %9s %9s %9s %9s\n' '' '' '' '' killed killed
 while IFS='|' read -r job label given; do
 	[[ $job$given =~ ${1:-.} ]] && [ -n "$job" ] || continue
 	read -ra keys <<<"$given"
-	[[ $given =~ newton|lbfgs|tolerance|lsi ]] || keys=(run.batch=512 run.epochs=10 "${keys[@]}") # the others take all rows at a time
+	[[ $job$given =~ alone|stagewise|newton|lbfgs|tolerance|lsi ]] || keys=(run.batch=512 run.epochs=10 "${keys[@]}") # the others choose, or take all rows at a time
 	[ -z "${label// /}" ] || keys+=("data.label.column=${label// /}")
 	more=()
 	train whole "$parley"

@@ -100,7 +100,7 @@ func TestRuleLabels(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(c.want, m.Labels); diff != "" || m.MoreLabels != c.more || d.NeedsFit() {
+			if diff := cmp.Diff(c.want, m.Labels); diff != "" || m.MoreLabels != c.more || d.NeedsFit(m) {
 				t.Error(diff, m.MoreLabels)
 			}
 		})
