@@ -81,6 +81,7 @@ BEGIN {
 		print a "," b ",c" c ",d" d "," (x > 0) "," x "," int(x > 0 ? 2 * x : 0) "," (c + d + draw(2)) % 4
 	}
 }' >"$work/rows.csv"
+head -n 401 "$work/rows.csv" >"$work/few.csv" # for jobs that search, with hundreds of passes on slow trainers
 cat >"$work/job.yaml" <<'YAML'
 data:
   train: {path: rows.csv}
@@ -208,6 +209,7 @@ while IFS='|' read -r job label given; do
 	[[ $job$given =~ ${1:-.} ]] && [ -n "$job" ] || continue
 	read -ra keys <<<"$given"
 	[[ $job$given =~ alone|stagewise|newton|lbfgs|tolerance|lsi ]] || keys=(run.batch=512 run.epochs=10 "${keys[@]}") # the others choose, or take all rows at a time
+	[[ ! $job =~ alone|stagewise ]] || [[ $job =~ poisson ]] || keys+=(data.train.path=few.csv)
 	[ -z "${label// /}" ] || keys+=("data.label.column=${label// /}")
 	more=()
 	train whole "$parley"

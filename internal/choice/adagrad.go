@@ -31,7 +31,7 @@ func adagrad(j *job.Job, open *job.Open, x *problem, p *plan.Plan) (all []Decisi
 	if open.SelectedBy != "" {
 		all = append(all, Decision{"optimizer.kind", "adagrad", fmt.Sprintf("%s selects it; without that key, newton trains until the model has converged", open.SelectedBy)})
 	}
-	if open.Workers && open.Batch && x.rows <= oneWorkerRows && j.Run.Consistency == "bsp" {
+	if open.Workers && open.Batch && x.weighing() <= oneWorkerRows && j.Run.Consistency == "bsp" {
 		j.Run.Workers = 1
 		all = append(all, Decision{"run.workers", 1, fmt.Sprintf("%.0f rows are too few to divide", x.rows)})
 	}
@@ -41,8 +41,8 @@ func adagrad(j *job.Job, open *job.Open, x *problem, p *plan.Plan) (all []Decisi
 		all = append(all, Decision{"run.batch", batch, fmt.Sprintf("so that %.0f rows give enough updates", x.rows)})
 	}
 	if j.Model.Init != "" { // large steps, or a penalty, would make it forget
-		if open.Rate && x.rows < warmRows {
-			root := math.Sqrt(x.rows / warmRows)
+		if open.Rate && x.weighing() < warmRows {
+			root := math.Sqrt(x.weighing() / warmRows)
 			j.Optimizer.Rate *= float64(root * math.Sqrt(root))
 			all = append(all, Decision{"optimizer.rate", j.Optimizer.Rate, fmt.Sprintf("small steps keep %.0f rows from overwriting model.init", x.rows)})
 		}
@@ -58,9 +58,12 @@ func adagrad(j *job.Job, open *job.Open, x *problem, p *plan.Plan) (all []Decisi
 	return all
 }
 
+// weighing returns the number of training rows whose weight is not 0.
+func (x *problem) weighing() float64 { return float64(x.rows * (1 - x.Weightless)) }
+
 func (x *problem) chooseRate(j *job.Job, train *plan.Manifest) []Decision {
 	o := &j.Optimizer
-	switch steps := x.rows * float64(j.Run.Epochs); {
+	switch steps := x.weighing() * float64(j.Run.Epochs); {
 	case x.loss.Labels == kind.Classes:
 		if t := j.Data.Text; j.Model.RawPenalty && train.Sparse || t != nil && !x.documents(j) { // of unknown norm
 			return nil

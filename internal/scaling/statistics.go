@@ -15,6 +15,7 @@ type Statistics struct {
 	Effective  float64
 	MeanWeight float64
 	Weighted   bool
+	Weightless float64 `json:",omitempty"` // the share of rows of weight 0
 
 	LabelMean, LabelDeviation float64
 	// Rate is the sum of the labels over that of the exposures. Dispersion is Pearson's, of a
@@ -68,12 +69,15 @@ func (s *Statistics) measureRows(rows *batch.CSR) (weighs bool) {
 	for i := range rows.Rows() {
 		w, n := batch.Weight(rows.Weights, i), float64(rows.Offsets[i+1]-rows.Offsets[i])
 		sum, squares = sum+w, squares+float64(w*w)
-		s.Nonzeros, s.Squares = s.Nonzeros+n, s.Squares+float64(n*n)
+		if s.Nonzeros, s.Squares = s.Nonzeros+n, s.Squares+float64(n*n); w == 0 {
+			s.Weightless++
+		}
 	}
 	if !(sum > 0) {
 		return false
 	}
 	n := float64(s.Rows)
+	s.Weightless /= n
 	s.MeanWeight, s.Effective, s.Nonzeros, s.Squares = sum/n, float64(sum*sum)/squares/n, s.Nonzeros/n, s.Squares/n
 	return true
 }
