@@ -106,7 +106,7 @@ func TestHTTP(t *testing.T) {
 		t.Errorf("the run was submitted again as %s, not %s", again, id)
 	}
 	ids, kinds, outcome := other.follow(id, "")
-	if told := strings.Join(kinds, " "); outcome.Phase != "done" || !strings.HasPrefix(told, "profile decision decision assignment") || !strings.HasSuffix(told, "saved end") || strings.Count(told, "epoch") != 3 {
+	if told := strings.Join(kinds, " "); outcome.Phase != "done" || !strings.HasPrefix(told, "profile decision decision decision assignment") || !strings.HasSuffix(told, "saved end") || strings.Count(told, "epoch") != 3 {
 		t.Errorf("%+v after %s", outcome, told)
 	}
 	var report artifact.Report

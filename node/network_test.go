@@ -1,6 +1,9 @@
 package node
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"parley/internal/artifact"
@@ -70,7 +73,13 @@ func TestNetworkSameHash(t *testing.T) {
 // TestSearchSameHash: a network that finds its loss and its epochs by itself is the same on clusters of
 // any shape, also when a server dies in a trial, and is trained on all rows.
 func TestSearchSameHash(t *testing.T) {
-	path := classes(t, 2100)
+	rows, path := "x,c,label\n", filepath.Join(t.TempDir(), "noisy.csv")
+	for i := range 2100 { // with much noise, so that the search ends after a few trials
+		rows += fmt.Sprintf("%d,c%d,%c\n", i%17, i%3, 'a'+(i%3+i*i%7/3)%3)
+	}
+	if err := os.WriteFile(path, []byte(rows), 0o644); err != nil {
+		t.Fatal(err)
+	}
 	of := []string{"model={kind: wide_deep, dim: 2, layers: [4], l2: 0}", "data.label.column=label", "run={batch: 256, workers: 2, ranges: 2}", "optimizer.rate=0.2"}
 	first := embedded(t, 1, 1, path, of...)
 	if first.Rows != 2100 || first.Metrics.Holdout != nil || first.Restarts != 0 {

@@ -208,8 +208,8 @@ printf '%-19s %-12s %9s %9s %9s %9s\n' '' '' '' '' killed killed
 while IFS='|' read -r job label given; do
 	[[ $job$given =~ ${1:-.} ]] && [ -n "$job" ] || continue
 	read -ra keys <<<"$given"
-	[[ $job$given =~ alone|stagewise|newton|lbfgs|tolerance|lsi ]] || keys=(run.batch=512 run.epochs=10 "${keys[@]}") # the others choose, or take all rows at a time
-	[[ ! $job =~ alone|stagewise ]] || [[ $job =~ poisson ]] || keys+=(data.train.path=few.csv)
+	[[ $job$given =~ alone|stagewise|gibbs|newton|lbfgs|tolerance|lsi ]] || keys=(run.batch=512 run.epochs=10 "${keys[@]}") # the others choose, or take all rows at a time
+	[[ ! $job =~ alone|stagewise|gibbs ]] || [[ $job =~ poisson ]] || keys+=(data.train.path=few.csv)
 	[ -z "${label// /}" ] || keys+=("data.label.column=${label// /}")
 	more=()
 	train whole "$parley"

@@ -64,15 +64,14 @@ func (x *problem) weighing() float64 { return float64(x.rows * (1 - x.Weightless
 func (x *problem) chooseRate(j *job.Job, train *plan.Manifest) []Decision {
 	o := &j.Optimizer
 	switch steps := x.weighing() * float64(j.Run.Epochs); {
+	case x.loss.Labels == kind.Classes && x.documents(j): // damping would stall their small, rare gradients
+		o.Rate = 1
+		return []Decision{{"optimizer.rate", o.Rate, "it suits normalized documents"}}
 	case x.loss.Labels == kind.Classes:
-		if t := j.Data.Text; j.Model.RawPenalty && train.Sparse || t != nil && !x.documents(j) { // of unknown norm
+		if j.Model.RawPenalty && train.Sparse || j.Data.Text != nil { // of unknown norm
 			return nil
 		}
-		norm := x.Nonzeros + 1
-		if x.documents(j) {
-			norm = 2
-		}
-		o.Rate, o.Damping = min(softmaxRate/norm, softmaxRate/4), softmaxDamping
+		o.Rate, o.Damping = min(softmaxRate/(x.Nonzeros+1), softmaxRate/4), softmaxDamping
 		return []Decision{{"optimizer.rate", o.Rate, "it suits the norm of the rows, and falls to 0 over the run"}}
 	case steps < enoughSteps/4 && !x.sparse():
 		o.Rate = float64(o.Rate * min(maxBoost, linalg.Exp(linalg.Log(enoughSteps/steps)/3)))
