@@ -41,8 +41,8 @@ fm softmax adagrad  | class  | model.kind=fm model.loss=softmax run.epochs=2
 fm adam             | number | model.kind=fm optimizer.kind=adam
 mlp                 | class  | model.kind=mlp model.layers=[87,16,4] run.epochs=2
 wide_deep           | sign   | model.kind=wide_deep model.dim=4 model.layers=[16] run.epochs=6
-mlp alone           | number | model.kind=mlp
-wide_deep alone     | class  | model.kind=wide_deep model.loss=softmax
+mlp alone           | number | model.kind=mlp model.l2=0 model.hidden=[8]
+wide_deep alone     | class  | model.kind=wide_deep model.loss=softmax model.l2=0 model.layers=[8]
 lsi                 |        | model.kind=lsi model.topics=20 data.hash.bits=12
 '
 built='^(logistic adagrad|logistic lbfgs|fm logistic) *$' # also with other builds
