@@ -14,11 +14,7 @@ func (d *Dataset) Sparse() bool { return d.format.sparse }
 
 // Transform returns what makes the rows that Load gives, nil where they are taken as they are. The
 // dataset must have its manifest.
-func (d *Dataset) Transform() *feature.Transform {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.mu.view.transform
-}
+func (d *Dataset) Transform() *feature.Transform { return d.usedView().transform }
 
 // Types returns the types of the columns by name, in the words of Arrow or Parquet, for data
 // that comes from such files. A type is empty where the files have different ones.

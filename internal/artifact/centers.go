@@ -61,11 +61,11 @@ func (m *Model) WriteWithCenters(dst io.Writer) error {
 		return err
 	}
 	for _, t := range tensors {
-		values := m.DenseCenters()
-		if t.Name != "centers" {
-			if values, err = params.Float32(t.Name); err != nil {
-				return err
-			}
+		var values []float32
+		if t.Name == "centers" {
+			values = m.DenseCenters()
+		} else if values, err = params.Float32(t.Name); err != nil {
+			return err
 		}
 		if err := w.Float32(values); err != nil {
 			return err

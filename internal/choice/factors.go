@@ -73,14 +73,12 @@ func expectedLabel(m *job.Model, labels []plan.Label) string {
 
 // areClassCodes reports whether the labels are 0, 1, 2, … and none is rare.
 func areClassCodes(labels []plan.Label) bool {
-	least, most := labels[0].Rows, labels[0].Rows
 	for i, l := range labels {
 		if l.Value != float32(i) {
 			return false
 		}
-		least, most = min(least, l.Rows), max(most, l.Rows)
 	}
-	return most <= evenClasses*least
+	return isEven(labels, evenClasses)
 }
 
 // areRatings reports whether rows are pairs of categories with many values, such as a user and an

@@ -65,6 +65,7 @@ func labelKind(train *plan.Manifest) (kind.Labels, string) {
 	const (
 		fewClasses   = 32 // up to which codes may have gaps, and classes may be rare
 		rowsPerClass = 5
+		evenCounts   = 3
 		forNumbers   = "; set model.loss if they are classes"
 	)
 	labels, n := train.Labels, len(train.Labels)
@@ -77,9 +78,9 @@ func labelKind(train *plan.Manifest) (kind.Labels, string) {
 		return kind.Classes, "all rows have the same label"
 	case n == 0 || slices.ContainsFunc(labels, func(l plan.Label) bool { return l.Value != float32(int64(l.Value)) }):
 		return kind.Numbers, "the labels are numbers"
-	case n > 3 && train.Rows < int64(rowsPerClass*n) || n > fewClasses && !(isNumbered(labels) && isEven(labels)):
+	case n > 3 && train.Rows < int64(rowsPerClass*n) || n > fewClasses && !(isNumbered(labels) && isEven(labels, evenCounts)):
 		return kind.Numbers, fmt.Sprintf("the labels are %d different whole numbers%s", n, forNumbers)
-	case n > 4 && hasOnePeak(labels) && !isEven(labels):
+	case n > 4 && hasOnePeak(labels) && !isEven(labels, evenCounts):
 		return kind.Numbers, "the labels are whole numbers that are distributed like ratings or counts" + forNumbers
 	}
 	return kind.Classes, fmt.Sprintf("the labels are %d whole numbers that look like class codes; set model.loss if they are quantities", n)
@@ -91,13 +92,13 @@ func isNumbered(labels []plan.Label) bool {
 	return (first == 0 || first == 1) && int(last-first) == len(labels)-1
 }
 
-// isEven reports whether no label is three times as frequent as another.
-func isEven(labels []plan.Label) bool {
+// isEven reports whether no label is more than so many times as frequent as another.
+func isEven(labels []plan.Label, times int64) bool {
 	least, most := labels[0].Rows, labels[0].Rows
 	for _, l := range labels {
 		least, most = min(least, l.Rows), max(most, l.Rows)
 	}
-	return most <= 3*least
+	return most <= times*least
 }
 
 // hasOnePeak reports whether the frequencies of labels fall on both sides of the most frequent one, up to

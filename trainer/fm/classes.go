@@ -52,7 +52,7 @@ func softmax(margins []float64, y int) float64 {
 // learnClasses is learn for several classes.
 func (m *Model) learnClasses(b *batch.Block, i int, state []float32, n int, s *scratch) float64 {
 	index, values, bias := m.row(b, i)
-	parameters, weight := s.before, weightOf(b.Weights, i)
+	parameters, weight := s.before, batch.Weight(b.Weights, i)
 	if m.step != nil {
 		parameters = state[:n]
 	}

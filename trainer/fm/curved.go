@@ -10,13 +10,6 @@ import (
 // This file has the sums over all rows that the optimizer stagewise asks for. Gradients are of all
 // parameters. Products with the Hessian are of the weights and biases, with the factors fixed.
 
-func weightOf(weights []float32, i int) float64 {
-	if weights == nil {
-		return 1
-	}
-	return float64(weights[i])
-}
-
 // derive sets s.slopes and s.curves to the first and second derivatives of a row's loss with respect to
 // s.margins, and returns the loss. All are times the row's weight. It replaces s.margins by what
 // Product needs: the probabilities of several classes, or the second derivative.
@@ -51,7 +44,7 @@ func (m *Model) Accumulate(rows *batch.CSR, keep func(i int) bool, point []float
 			continue
 		}
 		index, values, _ := m.margins(s, rows, i, point)
-		n, loss = n+1, loss+m.derive(s, label, weightOf(rows.Weights, i))
+		n, loss = n+1, loss+m.derive(s, label, batch.Weight(rows.Weights, i))
 		if curves != nil {
 			copy(curves[i*m.outputs:], s.margins)
 		}
@@ -139,7 +132,7 @@ func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, curves []float64
 				q[c] += float64(x * float64(d))
 			}
 		}
-		p, mean, weight := curves[i*m.outputs:][:len(q)], 0.0, weightOf(rows.Weights, i)
+		p, mean, weight := curves[i*m.outputs:][:len(q)], 0.0, batch.Weight(rows.Weights, i)
 		if m.outputs > 1 {
 			mean = linalg.Dot(p, q)
 		}
@@ -163,7 +156,7 @@ func (m *Model) Hessian(rows *batch.CSR, keep func(i int) bool, point []float32,
 			continue
 		}
 		index, values, _ := m.margins(s, rows, i, point)
-		weight := weightOf(rows.Weights, i)
+		weight := batch.Weight(rows.Weights, i)
 		n, loss = n+1, loss+m.derive(s, label, weight)
 		for c, p := range s.margins {
 			for k, q := range s.margins {
