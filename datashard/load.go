@@ -109,7 +109,7 @@ func (d *Dataset) cacheBytes() int64 {
 
 // generation is raised when the same data and settings give other rows than those
 // of the program before, so that nobody takes what that one kept.
-const generation = 3
+const generation = 4
 
 // blockKey names the rows of the dataset on disk: all that they depend on.
 func (d *Dataset) blockKey(m *plan.Manifest, together int) string {

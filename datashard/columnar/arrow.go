@@ -62,7 +62,6 @@ func openMessages(f *File, m *messages) error {
 	}
 	switch {
 	case bytes.HasPrefix(start, []byte(arrowMagic)):
-		m.at = 8
 		f.rows, err = m.readFooter()
 		return err
 	case bytes.HasPrefix(start, []byte{0xFF, 0xFF, 0xFF, 0xFF}):

@@ -125,17 +125,17 @@ func OpenPart(r io.ReaderAt, size int64, name string) (*File, error) {
 // OpenBounded is OpenPart for a file that a stranger has sent. Reading fails with param.Full when it has unpacked
 // to more than so many bytes; 0 is no bound.
 func OpenBounded(r io.ReaderAt, size int64, name string, bound int64) (*File, error) {
-	f := &File{name: name, in: &input{r: r, size: size, bound: bound}, rows: -1}
+	f := &File{name: name, in: &input{r: r, name: name, size: size, bound: bound}, rows: -1}
 	return f, f.guard(func() error { return openParquet(f) })
 }
 
 func open(r io.ReaderAt, size int64, name string, format func(f *File) error) (*File, error) {
-	f := &File{name: name, in: &input{r: r, size: size}, rows: -1}
+	f := &File{name: name, in: &input{r: r, name: name, size: size}, rows: -1}
 	if err := f.guard(func() error { return format(f) }); err != nil {
 		return nil, err
 	}
 	return f, f.markBytes(func() (*File, error) {
-		again := &File{name: name, in: &input{r: r, size: size}, rows: -1}
+		again := &File{name: name, in: &input{r: r, name: name, size: size}, rows: -1}
 		return again, again.guard(func() error { return format(again) })
 	})
 }

@@ -13,6 +13,7 @@ import (
 // that a failing disk is not taken for a damaged file.
 type input struct {
 	r    io.ReaderAt
+	name string // for messages
 	size int64
 	err  error
 	// bound is what OpenBounded was given, else 0. taken is how much of it is used.

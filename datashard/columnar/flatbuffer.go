@@ -90,6 +90,27 @@ const (
 	recordHeader     = 3
 )
 
+// schemaMessage returns the metadata of a Message with the schema of a file's footer. A file should
+// also begin with such a message, but Polars leaves out its length, and other readers never look at
+// it. Offsets in a flatbuffer are relative, so a Message in front of the footer can refer into it.
+func schemaMessage(footer []byte) ([]byte, error) {
+	root := flatRoot(footer)
+	schema, ok := root.table(1)
+	if !ok {
+		return nil, damage("the footer has no schema")
+	}
+	message := []byte{
+		16, 0, 0, 0, // where the root table is
+		10, 0, 16, 0, 8, 0, 10, 0, 4, 0, 0, 0, // its vtable: two sizes, then version, header type, header; padding
+		12, 0, 0, 0, // the table: how far back its vtable is
+		0, 0, 0, 0, // the header, set below
+		root.byte(0), 0, schemaHeader, 0, 0, 0, 0, 0,
+	}
+	const header = 20
+	binary.LittleEndian.PutUint32(message[header:], uint32(len(message)-header+schema.at))
+	return append(message, footer...), nil
+}
+
 // The types that need a look of their own.
 const (
 	unionType      = 14

@@ -10,15 +10,15 @@ import (
 )
 
 // messages gives the messages of an Arrow file or stream to the library, each
-// checked. A file is read as the stream that lies within it, except that its
-// footer says where the messages are.
+// checked. The footer of a file has its schema, and says where its other messages are.
 type messages struct {
 	in     *input
 	mem    *allowance
 	at     int64   // where the next message is
 	blocks []int64 // of a file: where those after the next are
 	file   bool
-	views  views // of the schema, once it was read
+	schema []byte // of a file: the metadata of its first message, until that was read
+	views  views  // of the schema, once it was read
 	last   *ipc.Message
 }
 
@@ -28,7 +28,7 @@ func (m *messages) Message() (*ipc.Message, error) {
 	if m.at < 0 {
 		return nil, io.EOF
 	}
-	meta, body, err := m.head(m.at)
+	meta, body, err := m.next()
 	if err != nil {
 		return nil, err
 	}
@@ -48,6 +48,14 @@ func (m *messages) Message() (*ipc.Message, error) {
 	m.last = ipc.NewMessage(memory.NewBufferBytes(meta), buffer)
 	m.step(body + size)
 	return m.last, nil
+}
+
+// next is head for the next message.
+func (m *messages) next() (meta []byte, body int64, err error) {
+	if meta, m.schema = m.schema, nil; meta != nil {
+		return meta, 0, nil
+	}
+	return m.head(m.at)
 }
 
 // step goes on to the message after one that ends at end.
@@ -113,6 +121,9 @@ func (m *messages) readFooter() (rows int64, err error) {
 	size := int64(binary.LittleEndian.Uint32(tail))
 	footer, err := m.in.bytes(m.in.size-10-size, size)
 	if err != nil {
+		return 0, err
+	}
+	if m.schema, err = schemaMessage(footer); err != nil {
 		return 0, err
 	}
 	const blockSize = 24

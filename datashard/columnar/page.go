@@ -11,7 +11,7 @@ import (
 
 // pages reads the pages of one column chunk. The library has a reader of pages too, but it
 // refuses valid ones and misreads others (docs/adr/0024-pages-of-parquet.md), and takes as much
-// memory as a header claims. So only the encodings are the library's.
+// memory as a header claims. So only the simple encodings are the library's.
 type pages struct {
 	in      *input
 	at, end int64 // of the next header, and of the chunk
@@ -160,7 +160,7 @@ func (p *pages) readDictionary(header *format.PageHeader, data []byte) error {
 		return err
 	}
 	var own decoder // the dictionary stays while pages come and go
-	values, err := own.decode(format.Plain, p.column, data, int(header.DictionaryPageHeader.V.NumValues))
+	values, err := own.decode(p.in, format.Plain, p.column, data, int(header.DictionaryPageHeader.V.NumValues))
 	p.dictionary = &values
 	return err
 }
@@ -220,7 +220,7 @@ func (p *pages) readValues(encoding format.Encoding, data []byte) (err error) {
 		there = bytes.Count(p.page.define, []byte{p.column.define})
 	}
 	if encoding != oldDictionary && encoding != format.RLEDictionary {
-		p.page.values, err = p.decoder.decode(encoding, p.column, data, there)
+		p.page.values, err = p.decoder.decode(p.in, encoding, p.column, data, there)
 		return err
 	}
 	if p.dictionary == nil {

@@ -2,6 +2,7 @@ package columnar
 
 import (
 	"encoding/binary"
+	"fmt"
 	"math/bits"
 
 	"github.com/parquet-go/parquet-go"
@@ -9,37 +10,87 @@ import (
 	"github.com/parquet-go/parquet-go/encoding/bitpacked"
 	"github.com/parquet-go/parquet-go/encoding/rle"
 	"github.com/parquet-go/parquet-go/format"
+
+	"parley/internal/param"
+	"parley/internal/table"
 )
 
 // decoder has the memory of the values and levels that it decodes: they are valid until it is
 // used again.
 type decoder struct {
 	repeat, define []byte
+	truths         []byte // a byte for each boolean
 	values         []byte
 	offsets        []uint32
 	places         []int32
+	ints, prefixes []int32
+	longs          []int64
 }
 
-// decode returns n values. What data claims to hold beyond them is checked first, since the
-// library takes memory for it.
-func (d *decoder) decode(encoded format.Encoding, column *node, data []byte, n int) (v parquetValues, err error) {
+// decode returns n values of a file. It may overwrite data.
+func (d *decoder) decode(in *input, encoded format.Encoding, column *node, data []byte, n int) (v parquetValues, err error) {
+	kind := parquet.Kind(column.Type.V)
+	isDeltaString := encoded == format.DeltaLengthByteArray || encoded == format.DeltaByteArray
+	switch {
+	case n == 0: // writers differ in what such a page holds
+		return d.decodePlain(format.Plain, column, nil, 0)
+	case encoded == format.Plain || encoded == format.ByteStreamSplit:
+		return d.decodePlain(encoded, column, data, n)
+	case encoded == format.RLE && kind == parquet.Boolean:
+		return d.runBooleans(data, n)
+	case encoded == format.DeltaBinaryPacked && kind == parquet.Int32:
+		d.ints, _, err = decodeDeltas(d.ints, data, n)
+		return encoding.Int32Values(d.ints), err
+	case encoded == format.DeltaBinaryPacked && kind == parquet.Int64:
+		d.longs, _, err = decodeDeltas(d.longs, data, n)
+		return encoding.Int64Values(d.longs), err
+	case isDeltaString && kind == parquet.ByteArray:
+		return d.deltaStrings(in, encoded, data, n)
+	case isDeltaString && kind == parquet.FixedLenByteArray:
+		if v, err = d.deltaStrings(in, encoded, data, n); err != nil {
+			return v, err
+		}
+		for i := range n {
+			if size := d.offsets[i+1] - d.offsets[i]; int64(size) != int64(column.TypeLength.V) || size == 0 {
+				return v, damage("a byte string of %d bytes in a column of %d", size, column.TypeLength.V)
+			}
+		}
+		return encoding.FixedLenByteArrayValues(d.values, int(column.TypeLength.V)), nil
+	}
+	return v, param.Errorf(param.Invalid, "%s: column %s: cannot read %s values in the encoding %s: write the file with the encoding PLAIN",
+		in.name, table.Quote(column.Name), column.Type.V, encodingName(encoded))
+}
+
+// encodingName also names the encodings that are newer than the library.
+func encodingName(e format.Encoding) string {
+	const alp = 10
+	switch {
+	case e == alp:
+		return "ALP"
+	case e < 0 || e > alp:
+		return fmt.Sprint("number ", int(e))
+	}
+	return e.String()
+}
+
+// runBooleans decodes booleans in the encoding RLE, which are written like levels of one bit. The
+// library's decoder of booleans rounds each run up to whole bytes.
+func (d *decoder) runBooleans(data []byte, n int) (parquetValues, error) {
+	truths, _, err := d.levels(&d.truths, format.RLE, 1, data, n)
+	for i := range truths {
+		truths[i] &= 1 // parquet-go writes true as 0xFF
+	}
+	d.values = appendBits(d.values[:0], truths)
+	return encoding.BooleanValues(d.values), err
+}
+
+// decodePlain has the library decode PLAIN or BYTE_STREAM_SPLIT, whose values are no larger than
+// their data.
+func (d *decoder) decodePlain(encoded format.Encoding, column *node, data []byte, n int) (v parquetValues, err error) {
 	codec := parquet.LookupEncoding(encoded)
 	dst := d.values
 	if codec.CanDecodeInPlace() {
 		dst = data
-	}
-	switch {
-	case len(data) == 0: // nothing to decode, which some encodings refuse
-		codec, dst = parquet.LookupEncoding(format.Plain), data
-	case encoded == format.RLE && len(data) >= 4:
-		if data, err = runs(data[4:], 1, n, data); err != nil {
-			return v, err
-		}
-		binary.LittleEndian.PutUint32(data, uint32(len(data)-4))
-	case encoded == format.DeltaBinaryPacked || encoded == format.DeltaLengthByteArray || encoded == format.DeltaByteArray:
-		if count := deltaCount(data); count > uint64(n) {
-			return v, damage("a page of %d values claims to hold %d", n, count)
-		}
 	}
 	there := 0
 	switch kind := parquet.Kind(column.Type.V); kind {
@@ -85,18 +136,6 @@ func (d *decoder) decode(encoded format.Encoding, column *node, data []byte, n i
 	return v, err
 }
 
-// deltaCount returns how many numbers a delta encoding says that it has.
-func deltaCount(data []byte) uint64 {
-	at, count := 0, uint64(0)
-	for range 3 { // the sizes of blocks, of miniblocks, the count
-		count, at = uvarint(data, at)
-	}
-	if at < 0 {
-		return 0 // the library says what is wrong
-	}
-	return count
-}
-
 // dictionaryPlaces returns the positions of n values in a dictionary.
 func (d *decoder) dictionaryPlaces(data []byte, n int) ([]int32, error) {
 	if n == 0 || len(data) == 0 && n > 0 {
@@ -110,7 +149,7 @@ func (d *decoder) dictionaryPlaces(data []byte, n int) ([]int32, error) {
 		d.places = append(d.places[:0], make([]int32, n)...)
 		return d.places, nil
 	}
-	held, err := runs(data[1:], width, n, data)
+	held, err := runs(data, 1, width, n)
 	if err != nil {
 		return nil, err
 	}
@@ -152,7 +191,7 @@ func (d *decoder) levels(memory *[]byte, encoded format.Encoding, highest byte, 
 // runLevels decodes n levels that are written as runs.
 func runLevels(memory *[]byte, highest byte, data []byte, n int) (levels []byte, err error) {
 	codec := rle.Encoding{BitWidth: bits.Len8(highest)}
-	if data, err = runs(data, codec.BitWidth, n, data); err != nil {
+	if data, err = runs(data, 0, codec.BitWidth, n); err != nil {
 		return nil, err
 	}
 	if *memory, err = codec.DecodeLevels(*memory, data); err == nil && len(*memory) < n {
@@ -164,10 +203,9 @@ func runLevels(memory *[]byte, highest byte, data []byte, n int) (levels []byte,
 	return (*memory)[:n], nil
 }
 
-// runs goes over the runs of values of some bits, which end whole, and returns the beginning of
-// whole that holds n values: a run of a few bytes may claim billions.
-func runs(data []byte, width, n int, whole []byte) ([]byte, error) {
-	before, at := len(whole)-len(data), 0
+// runs goes over the runs of values of some bits that begin at data[at], and returns the beginning
+// of data that holds n values: a run of a few bytes may claim billions.
+func runs(data []byte, at, width, n int) ([]byte, error) {
 	for left := n; left > 0 && at >= 0 && at < len(data); {
 		var head uint64
 		if head, at = uvarint(data, at); at < 0 {
@@ -188,5 +226,5 @@ func runs(data []byte, width, n int, whole []byte) ([]byte, error) {
 		}
 		left -= int(count)
 	}
-	return whole[:before+at], nil
+	return data[:at], nil
 }
