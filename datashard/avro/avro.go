@@ -9,6 +9,7 @@ import (
 	"compress/flate"
 	"encoding/binary"
 	"encoding/json"
+	"hash/crc32"
 	"io"
 	"math"
 
@@ -25,7 +26,11 @@ type Record map[int]any
 const magic = "Obj\x01"
 
 // maxBlock bounds what a block becomes when it is unpacked. Writers make blocks of some 64 kB.
-const maxBlock = 1 << 30
+func maxBlock(packed []byte) int { return min(16<<20+1024*len(packed), 1<<30) }
+
+// valuesPerByte bounds the values of a block. Nulls and records take no bytes, so a small schema or
+// array could stand for billions of them.
+const valuesPerByte = 8
 
 // Each calls do with each record of a file. The records have the fields that want chooses by
 // their field-id. Errors are Corrupt, or Invalid for codecs and types that are not known, or
@@ -57,7 +62,7 @@ func Each(file []byte, want func(id int) bool, do func(Record) error) error {
 		if count > int64(len(plain)) { // each has a byte at least
 			return truncated
 		}
-		block := &decoder{data: plain}
+		block := &decoder{data: plain, values: 64 + valuesPerByte*len(plain)}
 		for range count {
 			record, ok := block.value(schema, true).(Record)
 			if block.short || !ok {
@@ -66,6 +71,9 @@ func Each(file []byte, want func(id int) bool, do func(Record) error) error {
 			if err := do(record); err != nil {
 				return err
 			}
+		}
+		if len(block.data) > 0 { // the count is too small
+			return truncated
 		}
 	}
 	return nil
@@ -78,15 +86,18 @@ func unpack(codec string, data []byte) (plain []byte, err error) {
 	case "", "null":
 		return data, nil
 	case "deflate":
-		plain, err = io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(data)), maxBlock))
+		plain, err = io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(data)), int64(maxBlock(data))))
 	case "snappy": // with a CRC behind it
-		if n, sizeErr := snappy.DecodedLen(data); sizeErr != nil || n > maxBlock || len(data) < 4 {
+		if n, sizeErr := snappy.DecodedLen(data); sizeErr != nil || n > maxBlock(data) || len(data) < 4 {
 			return nil, truncated
 		}
-		plain, err = snappy.Decode(nil, data[:len(data)-4])
+		end := len(data) - 4
+		if plain, err = snappy.Decode(nil, data[:end]); crc32.ChecksumIEEE(plain) != binary.BigEndian.Uint32(data[end:]) {
+			return nil, truncated
+		}
 	case "zstandard":
 		var r *zstd.Decoder
-		if r, err = zstd.NewReader(nil, zstd.WithDecoderMaxMemory(maxBlock)); err == nil {
+		if r, err = zstd.NewReader(nil, zstd.WithDecoderMaxMemory(uint64(maxBlock(data))), zstd.WithDecoderConcurrency(1)); err == nil {
 			defer r.Close()
 			plain, err = r.DecodeAll(data, nil)
 		}
@@ -114,7 +125,8 @@ type field struct {
 	*schema
 }
 
-// parse reads a schema. Types that are named once and used again are known by their names.
+// parse reads a schema. Types that are named once and used again are known by their names, but
+// not within themselves: Iceberg has no recursive types, and their values could nest without end.
 func parse(text []byte, want func(id int) bool) (*schema, error) {
 	var tree any
 	if json.Unmarshal(text, &tree) != nil {
@@ -158,7 +170,7 @@ func (p *parser) schema(tree any, depth int) *schema {
 			return p.schema(t["type"], depth+1)
 		}
 		if s.kind = kind; name != "" {
-			p.named[name] = s
+			defer func() { p.named[name] = s }()
 		}
 		size, _ := t["size"].(float64)
 		s.size = int(size)
@@ -185,8 +197,9 @@ func (p *parser) schema(tree any, depth int) *schema {
 
 // decoder reads values, zeros behind the end of the data.
 type decoder struct {
-	data  []byte
-	short bool
+	data   []byte
+	values int // how many more may be read
+	short  bool
 }
 
 func (d *decoder) bytes(n int) []byte {
@@ -236,6 +249,10 @@ func (d *decoder) blocks(item func()) {
 
 // value reads a value; one that is not kept is skipped.
 func (d *decoder) value(s *schema, keep bool) any {
+	d.values--
+	if d.short = d.short || d.values < 0; d.short {
+		return nil
+	}
 	switch s.kind {
 	case "boolean":
 		b := d.bytes(1)

@@ -12,7 +12,7 @@ import (
 
 var codecs = []string{"null", "deflate", "snappy", "zstandard"}
 
-func file(t *testing.T, codec string) []byte {
+func file(t testing.TB, codec string) []byte {
 	t.Helper()
 	data, err := os.ReadFile("testdata/" + codec + ".avro")
 	if err != nil {
@@ -62,13 +62,16 @@ func TestDamaged(t *testing.T) {
 	read := func(data []byte) error {
 		return Each(data, func(int) bool { return true }, func(Record) error { return nil })
 	}
-	r := rand.New(rand.NewPCG(1, 1))
+	r, tries := rand.New(rand.NewPCG(1, 1)), 3000
+	if testing.Short() {
+		tries = 200
+	}
 	for _, codec := range codecs {
 		whole := file(t, codec)
 		if err := read(whole[:len(whole)-1]); param.KindOf(err) != param.Corrupt {
 			t.Errorf("%s without its last byte: %v", codec, err)
 		}
-		for range 3000 {
+		for range tries {
 			changed := append([]byte(nil), whole...)
 			for range 1 + r.IntN(3) {
 				changed[r.IntN(len(changed))] = byte(r.Uint32())

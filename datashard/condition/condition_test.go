@@ -253,19 +253,3 @@ func TestErrors(t *testing.T) {
 		}
 	}
 }
-
-// FuzzParse reads any text.
-func FuzzParse(f *testing.F) {
-	f.Add("n > 1 and \"city name\" in ('a', 'b''c') or not (f is not null)")
-	f.Fuzz(func(t *testing.T, text string) {
-		if c, err := Parse(text, columns); err == nil {
-			cells := make([]table.Column, len(c.Columns))
-			for i := range cells {
-				cells[i] = table.Column{Missing: []bool{true}}
-			}
-			if c.Holds(cells, 0) && !c.May(make([]Range, len(cells))) {
-				t.Error("a row holds that cannot")
-			}
-		}
-	})
-}

@@ -95,11 +95,14 @@ func newLiteral(t token, k Kind) (l *literal, wrong string) {
 	case k == Truth && t.is("true", "false"):
 		l.text = []byte(strings.ToLower(t.text))
 	case (k == Exact || k == Float) && t.kind == number:
-		if l.near, err = strconv.ParseFloat(t.text, 64); err != nil || l.near == 0 && strings.ContainsAny(t.text, "123456789") {
+		digits, _, _ := strings.Cut(strings.ToLower(t.text), "e")
+		if l.near, err = strconv.ParseFloat(t.text, 64); err != nil || l.near == 0 && strings.ContainsAny(digits, "123456789") {
 			return nil, "a number that a float of 64 bits can hold"
 		}
 		if k == Exact {
-			l.exact, _ = new(big.Rat).SetString(t.text)
+			if l.exact = new(big.Rat); l.near != 0 { // zero may have any exponent
+				l.exact.SetString(t.text)
+			}
 			l.above = new(big.Rat).SetFloat64(l.near).Cmp(l.exact)
 		}
 	case k == Date && t.kind == quoted:

@@ -134,11 +134,10 @@ func (p *parser) quoted(rest string) int {
 			p.fail("the quote is not closed")
 			return 0
 		}
-		p.token.text += rest[at : at+length]
 		if at += length; !strings.HasPrefix(rest[at+1:], quote) {
+			p.token.text = strings.ReplaceAll(rest[1:at], quote+quote, quote)
 			return at + 1
 		}
-		p.token.text += quote
 	}
 }
 

@@ -20,11 +20,16 @@ type Set struct {
 	size   int64
 }
 
-// chunk has the last 16 bits of numbers: in a sorted list while they are few, then as bits.
+// chunk has the last 16 bits of numbers: in a sorted list while they are few, then as bits. Runs
+// that were read stay runs, since as bits they could take 800 times the bytes of their file.
 type chunk struct {
 	list []uint16
 	bits []uint64
+	runs []run // ascending
 }
+
+// run is the numbers from first to last.
+type run struct{ first, last uint16 }
 
 const (
 	mostListed = 4096
@@ -44,6 +49,10 @@ func (s *Set) Has(n uint64) bool {
 	if c.bits != nil {
 		return c.bits[low/64]>>(low%64)&1 == 1
 	}
+	if c.runs != nil {
+		at, _ := slices.BinarySearchFunc(c.runs, low, func(r run, low uint16) int { return int(r.last) - int(low) })
+		return at < len(c.runs) && c.runs[at].first <= low
+	}
 	_, found := slices.BinarySearch(c.list, low)
 	return found
 }
@@ -52,6 +61,9 @@ func (s *Set) Has(n uint64) bool {
 func (s *Set) Add(n uint64) {
 	c := s.at(n >> 16)
 	low := uint16(n)
+	if c.runs != nil {
+		c.toBits()
+	}
 	if c.bits != nil {
 		if word, bit := &c.bits[low/64], uint64(1)<<(low%64); *word&bit == 0 {
 			*word |= bit
@@ -65,24 +77,36 @@ func (s *Set) Add(n uint64) {
 	}
 	s.size++
 	if c.list = slices.Insert(c.list, at, low); len(c.list) > mostListed {
-		c.bits = make([]uint64, chunkWords)
-		for _, low := range c.list {
-			c.bits[low/64] |= 1 << (low % 64)
-		}
-		c.list = nil
+		c.toBits()
 	}
+}
+
+func (c *chunk) toBits() {
+	words := make([]uint64, chunkWords)
+	c.each(func(low uint16) { words[low/64] |= 1 << (low % 64) })
+	*c = chunk{bits: words}
 }
 
 // AddAll adds the numbers of another set.
 func (s *Set) AddAll(other *Set) {
 	for high, c := range other.chunks {
-		for _, low := range c.list {
-			s.Add(high<<16 | uint64(low))
+		c.each(func(low uint16) { s.Add(high<<16 | uint64(low)) })
+	}
+}
+
+// each calls do with each number of a chunk.
+func (c *chunk) each(do func(low uint16)) {
+	for _, low := range c.list {
+		do(low)
+	}
+	for _, r := range c.runs {
+		for low := int(r.first); low <= int(r.last); low++ {
+			do(uint16(low))
 		}
-		for i, word := range c.bits {
-			for ; word != 0; word &= word - 1 {
-				s.Add(high<<16 | uint64(64*i+bits.TrailingZeros64(word)))
-			}
+	}
+	for i, word := range c.bits {
+		for ; word != 0; word &= word - 1 {
+			do(uint16(64*i + bits.TrailingZeros64(word)))
 		}
 	}
 }
@@ -166,7 +190,7 @@ func (r *reader) bitmap(s *Set, high uint64) {
 	for i := 0; i < count && !r.short; i++ {
 		key, size := binary.LittleEndian.Uint16(heads[4*i:]), int(binary.LittleEndian.Uint16(heads[4*i+2:]))+1
 		c := s.at(high<<16 | uint64(key))
-		if c.list != nil || c.bits != nil {
+		if c.list != nil || c.bits != nil || c.runs != nil {
 			r.short = true // the key has come before
 			return
 		}
@@ -177,31 +201,27 @@ func (r *reader) bitmap(s *Set, high uint64) {
 
 // container reads size numbers.
 func (r *reader) container(c *chunk, size int, runs bool) {
+	there := 0
 	switch {
 	case runs:
-		c.bits = make([]uint64, chunkWords)
-		for n := r.take(2); n > 0 && !r.short; n-- {
-			first, more := int(r.take(2)), int(r.take(2))
-			for i := first; i <= first+more && i < 1<<16; i++ {
-				c.bits[i/64] |= 1 << (i % 64)
-			}
+		for n, next := r.take(2), uint64(0); n > 0 && !r.short; n-- {
+			first, more := r.take(2), r.take(2)
+			r.short = r.short || first < next || first+more >= 1<<16
+			c.runs = append(c.runs, run{uint16(first), uint16(first + more)})
+			next, there = first+more+1, there+int(more)+1
 		}
 	case size > mostListed:
 		c.bits = make([]uint64, chunkWords)
 		for i, data := 0, r.bytes(8*chunkWords); i < chunkWords; i++ {
 			c.bits[i] = binary.LittleEndian.Uint64(data[8*i:])
+			there += bits.OnesCount64(c.bits[i])
 		}
 	default:
 		c.list = make([]uint16, size)
-		for i, data := 0, r.bytes(2*size); i < size; i++ {
-			c.list[i] = binary.LittleEndian.Uint16(data[2*i:])
+		for data := r.bytes(2 * size); there < size; there++ {
+			c.list[there] = binary.LittleEndian.Uint16(data[2*there:])
+			r.short = r.short || there > 0 && c.list[there] <= c.list[there-1]
 		}
-		r.short = r.short || !slices.IsSorted(c.list)
-		return
-	}
-	there := 0
-	for _, word := range c.bits {
-		there += bits.OnesCount64(word)
 	}
 	r.short = r.short || there != size
 }

@@ -8,7 +8,7 @@ import (
 	"parley/internal/param"
 )
 
-func read(t *testing.T, name string) []byte {
+func read(t testing.TB, name string) []byte {
 	t.Helper()
 	data, err := os.ReadFile(name)
 	if err != nil {
@@ -47,6 +47,10 @@ func TestRead(t *testing.T) {
 		}
 		if s.Size() != size {
 			t.Errorf("%s: %d numbers, not %d", name, s.Size(), size)
+		}
+		s.Add(400_000)
+		if s.Add(399_999); s.Size() != size+1 || !s.Has(399_999) || !s.Has(400_001) || s.Has(399_998) {
+			t.Errorf("%s: adding to a run", name)
 		}
 	}
 }
