@@ -23,6 +23,9 @@ func (m *Machine) Start(now time.Time) {
 	m.advance()
 }
 
+// Started returns when the job started, and the zero time if it never left the queue.
+func (m *Machine) Started() time.Time { return m.times[Waiting] }
+
 // begun returns when the job began. For a job that never left the queue this is when it was
 // submitted.
 func (m *Machine) begun() time.Time {

@@ -84,7 +84,7 @@ the cluster to join has another label.`,
 	f.StringSliceVar(&o.outputs, "outputs", nil, "folders and s3:// URLs below which jobs may write on this node. Relative outputs of jobs that come by HTTP go to the coordinator's first one (default: all that this user may write; for jobs that come by HTTP, outputs in --data-dir)")
 	f.IntVar(&o.coordinators, "coordinators", 0, "for a coordinator: how many remember the jobs together, so that another one goes on when one is gone. Give all of them the same odd number, such as 3, when they are first started. A coordinator stays in its group from then on (default: this one alone)")
 	f.IntVar(&o.room.Jobs, "max-jobs", coordserver.DefaultRoom.Jobs, "jobs that a coordinator runs at a time; others wait in its queue")
-	f.IntVar(&o.room.Queued, "max-queued", coordserver.DefaultRoom.Queued, "jobs that may wait in the queue; when it is full, new jobs are refused")
+	f.IntVar(&o.room.Queued, "max-queued", coordserver.DefaultRoom.Queued, "jobs that each token may have waiting in the queue; more are refused")
 	o.keepModels, o.keepFor = size(coordserver.DefaultKeep.Models), span(coordserver.DefaultKeep.For)
 	f.Var(&o.keepModels, "keep-models", "size of the models that the cluster keeps for parley job fetch; when they are more, the oldest jobs are forgotten")
 	f.Var(&o.keepFor, "keep-for", "how long the cluster remembers a job that is over, and keeps its model")

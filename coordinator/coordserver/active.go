@@ -13,6 +13,7 @@ func (s *Server) addLocked(r *record) {
 	if r.active() {
 		s.mu.active = append(s.mu.active, r)
 	}
+	s.noteStartLocked(r)
 	r.machine.Beside(s.besideLocked(r))
 }
 

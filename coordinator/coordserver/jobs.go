@@ -60,15 +60,15 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *keys.Ca
 		}
 		return &parleyv1.SubmitReply{Job: string(rec.id), Known: true}, nil
 	}
-	waits, err := s.roomLocked()
+	user, owner := ownerOf(r.GetUser(), by)
+	waits, err := s.roomLocked(owner)
 	if err != nil {
 		return nil, err
 	}
 	rec := newRecord(s.newIDLocked(j.Name), j, s.config, s.submissionLocked(), now)
 	rec.run, rec.delivery = r.GetRun(), deliveryOf(r)
-	rec.user, rec.owner = ownerOf(r.GetUser(), by)
+	rec.user, rec.owner = user, owner
 	beside := s.besideOutputLocked(j.Output)
-	s.addLocked(rec)
 	s.config.Logger.Info("job submitted", "job", rec.id, "by", cmp.Or(rec.owner, rec.user))
 	if r.GetResume() {
 		rec.machine.Resume()
@@ -76,6 +76,7 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *keys.Ca
 	if waits {
 		rec.machine.Hold()
 	}
+	s.addLocked(rec)
 	s.joinLocked(now, rec, s.sessionsLocked(every))
 	s.turnLocked(rec)
 	s.drainLocked(rec)
@@ -131,6 +132,7 @@ func (s *Server) news(job string, told int) (*parleyv1.WatchReply, <-chan struct
 		return nil, nil, s.unknownJob(job)
 	}
 	reply, sure := &parleyv1.WatchReply{Status: s.statusLocked(rec, s.nowLocked(), false)}, agreement{len(rec.events), rec.over}
+	s.addPlacesLocked(reply.GetStatus())
 	if s.several() {
 		reply.Group, sure = s.config.Group(), rec.agreed
 	}
@@ -203,6 +205,7 @@ func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1
 			reply.Jobs = append(reply.Jobs, s.statusLocked(s.mu.jobs[id], now, false))
 		}
 	}
+	s.addPlacesLocked(reply.GetJobs()...)
 	reply.Members = s.membersLocked(now)
 	return reply, nil
 }
@@ -248,10 +251,6 @@ func (s *Server) statusLocked(r *record, now time.Time, events bool) *parleyv1.J
 	}
 	if m.Warning == "" {
 		m.Warning = cmp.Or(r.delivery.warning(r), s.roomFor(r))
-	}
-	if place := s.placeLocked(r); place > 0 {
-		running, _ := s.countLocked()
-		m.Place, m.Owner, m.Why, m.Since = uint32(place), "queue", describeQueue(running, place), m.GetSeconds()
 	}
 	if events {
 		m.Events, m.Spec, m.Timing, m.Report = r.recent, r.job.Public().Canonical(), encodeTiming(r.machine.Timing()), r.outcome.GetReport()

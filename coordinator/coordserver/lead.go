@@ -33,6 +33,7 @@ func (s *Server) Lead(commit Commit) {
 	}
 	clear(s.mu.sessions)
 	clear(s.mu.jobs)
+	clear(s.mu.started)
 	s.mu.order, s.mu.forgotten, s.mu.active, s.mu.unwritten, s.mu.leaving, s.mu.coming = nil, nil, nil, nil, nil, nil
 	s.mu.loads = newLoads()
 }

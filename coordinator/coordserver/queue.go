@@ -1,27 +1,32 @@
 package coordserver
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"parley/coordinator"
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // Room is how many jobs a coordinator takes at a time.
 type Room struct {
 	Jobs   int // that run, at least 1: all share the nodes' cores and memory
-	Queued int // that wait for those to end; what is submitted beyond is refused
+	Queued int // that each token may have waiting; what it submits beyond is refused
 }
 
 // DefaultRoom is that of an agent that is not told otherwise.
 var DefaultRoom = Room{Jobs: 4, Queued: 100}
 
+func (r *record) queued() bool { return r.machine.Phase() == coordinator.Queued }
+
 // countLocked returns how many jobs run and how many wait in the queue.
 func (s *Server) countLocked() (running, queued int) {
 	for _, r := range s.mu.active {
 		switch {
-		case r.machine.Phase() == coordinator.Queued:
+		case r.queued():
 			queued++
 		case !r.over:
 			running++
@@ -30,16 +35,28 @@ func (s *Server) countLocked() (running, queued int) {
 	return running, queued
 }
 
-// roomLocked reports whether a job that is submitted now has to wait, and refuses it
-// when there is no room for that either.
-func (s *Server) roomLocked() (waits bool, err error) {
+// roomLocked reports whether a job that a token submits now has to wait, and refuses it when the
+// token has no place left in the queue. owner is "" in a cluster without tokens.
+func (s *Server) roomLocked(owner string) (waits bool, err error) {
 	running, queued := s.countLocked()
-	waits = running >= s.config.Room.Jobs || queued > 0
-	if !waits || queued < s.config.Room.Queued {
-		return waits, nil
+	if running < s.config.Room.Jobs && queued == 0 {
+		return false, nil
 	}
-	return true, param.Errorf(param.Full, "the cluster has no room for another job: %s, and %d wait, which is all that the queue takes: submit it again when one has ended, stop one (parley status lists them), or start the coordinator with larger --max-jobs or --max-queued",
-		runs(running), queued)
+	own := 0
+	for _, r := range s.mu.active {
+		if r.queued() && r.owner == owner {
+			own++
+		}
+	}
+	if own < s.config.Room.Queued {
+		return true, nil
+	}
+	full := fmt.Sprintf("%d wait, which is all that the queue takes", own)
+	if owner != "" {
+		full = fmt.Sprintf("%d of the token %s wait, which is all that the queue takes of one token", own, owner)
+	}
+	return true, param.Errorf(param.Full, "the cluster has no room for another job: %s, and %s: submit it again when one has ended, stop one (parley status lists them), or start the coordinator with larger --max-jobs or --max-queued",
+		runs(running), full)
 }
 
 func runs(n int) string {
@@ -49,35 +66,92 @@ func runs(n int) string {
 	return fmt.Sprintf("%d jobs run", n)
 }
 
-// startLocked starts the jobs of the queue that there is room for, in the order of
-// their submission.
+// startLocked starts the first jobs of the queue, as many as there is room for.
 func (s *Server) startLocked(now time.Time) {
-	for _, r := range s.mu.active {
-		if r.machine.Phase() != coordinator.Queued {
-			continue
-		}
-		if running, _ := s.countLocked(); running >= s.config.Room.Jobs {
+	for {
+		if running, queued := s.countLocked(); queued == 0 || running >= s.config.Room.Jobs {
 			return
 		}
+		r := s.queueLocked()[0]
 		r.machine.Start(now)
+		s.noteStartLocked(r)
 		s.drainLocked(r)
 	}
 }
 
-// placeLocked returns a job's place in the queue, from 1, and 0 when it is not there.
-func (s *Server) placeLocked(r *record) (place int) {
-	if r.machine.Phase() != coordinator.Queued {
-		return 0
+// noteStartLocked remembers when a token last had a job started.
+func (s *Server) noteStartLocked(r *record) {
+	if at := r.machine.Started(); at.After(s.mu.started[r.owner]) {
+		s.mu.started[r.owner] = at
 	}
-	for _, other := range s.mu.active {
-		if other.machine.Phase() == coordinator.Queued {
-			place++
+}
+
+// share is what one token has of the cluster.
+type share struct {
+	running int
+	started time.Time // when its latest job started; zero if none has
+	queued  []*record // by priority, then in the order of submission
+}
+
+// compareShares puts the token first whose turn it is: the one with the fewest running jobs, then
+// the one that has gone longest without a start. Both must have queued jobs.
+func compareShares(a, b *share) int {
+	return cmp.Or(cmp.Compare(a.running, b.running), a.started.Compare(b.started), a.queued[0].submitted.Compare(b.queued[0].submitted))
+}
+
+// sharesLocked returns the shares of the tokens that have queued jobs.
+func (s *Server) sharesLocked() (waiting []*share) {
+	byOwner := map[string]*share{}
+	for _, r := range s.mu.active {
+		x := byOwner[r.owner]
+		if x == nil {
+			x = &share{started: s.mu.started[r.owner]}
+			byOwner[r.owner] = x
 		}
-		if other == r {
-			break
+		switch {
+		case r.queued():
+			x.queued = append(x.queued, r)
+		case !r.over:
+			x.running++
 		}
 	}
-	return place
+	for _, x := range byOwner {
+		if len(x.queued) > 0 {
+			slices.SortStableFunc(x.queued, func(a, b *record) int { return cmp.Compare(b.job.Run.Priority, a.job.Run.Priority) })
+			waiting = append(waiting, x)
+		}
+	}
+	return waiting
+}
+
+// queueLocked returns the queued jobs in the order in which they would start if no running job
+// ended and none were submitted.
+func (s *Server) queueLocked() (queue []*record) {
+	now := s.nowLocked()
+	for shares := s.sharesLocked(); len(shares) > 0; {
+		x := slices.MinFunc(shares, compareShares)
+		queue = append(queue, x.queued[0])
+		x.queued, x.running, x.started = x.queued[1:], x.running+1, now.Add(time.Duration(len(queue)))
+		shares = slices.DeleteFunc(shares, func(x *share) bool { return len(x.queued) == 0 })
+	}
+	return queue
+}
+
+// addPlacesLocked completes the statuses of queued jobs with their places in the queue.
+func (s *Server) addPlacesLocked(jobs ...*parleyv1.JobStatus) {
+	if !slices.ContainsFunc(jobs, func(m *parleyv1.JobStatus) bool { return m.GetPhase() == string(coordinator.Queued) }) {
+		return
+	}
+	places := map[param.JobID]int{}
+	for i, r := range s.queueLocked() {
+		places[r.id] = i + 1
+	}
+	running, _ := s.countLocked()
+	for _, m := range jobs {
+		if place := places[param.JobID(m.GetJob())]; place > 0 {
+			m.Place, m.Owner, m.Why, m.Since = uint32(place), "queue", describeQueue(running, place), m.GetSeconds()
+		}
+	}
 }
 
 // describeQueue says what the job at a place of the queue waits for.

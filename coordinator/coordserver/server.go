@@ -100,6 +100,7 @@ type Server struct {
 		stopped   bool          // no chores are begun any more
 		clock     clock
 		sought    map[param.NodeID]bool // nodes that are being asked after
+		started   map[string]time.Time  // when the latest job of each token started
 	}
 }
 
@@ -108,7 +109,7 @@ func New(config Config) *Server {
 	config.Room, config.Keep = cmp.Or(config.Room, DefaultRoom), cmp.Or(config.Keep, DefaultKeep)
 	s := &Server{config: config, keeper: keeper{dir: config.Dir, wake: make(chan struct{}, 1)}, used: make(chan struct{}), large: make(chan struct{}, largeSends)}
 	s.mu.sessions, s.mu.jobs, s.mu.sought = map[param.NodeID]*session{}, map[param.JobID]*record{}, map[param.NodeID]bool{}
-	s.mu.loads, s.mu.rests = newLoads(), s.several()
+	s.mu.loads, s.mu.rests, s.mu.started = newLoads(), s.several(), map[string]time.Time{}
 	if config.Dir != "" && !s.several() {
 		s.takeUpLocked(s.load())
 	}

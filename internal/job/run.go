@@ -44,6 +44,9 @@ type Run struct {
 	// MaxTrainers is the number of trainers that host workers, at most; 0 is all
 	// that there are and those that come. It is not part of the result.
 	MaxTrainers int `yaml:"max_trainers" json:"max_trainers,omitempty" jsonschema:"minimum=0,maximum=65536,default=0" jsonschema_description:"Trainers that the job uses at most; 0 is all."`
+	// Priority orders the queued jobs of one token: higher ones start first. It is not part of
+	// the result.
+	Priority int `yaml:"priority" json:"priority,omitempty" jsonschema:"minimum=-1000,maximum=1000,default=0" jsonschema_description:"Among the queued jobs of one token, those with a higher priority start first; not part of the result."`
 	// Seed chooses all random numbers: same job, same seed, same bits.
 	Seed uint64 `yaml:"seed" json:"seed" jsonschema:"minimum=0,maximum=18446744073709551615,default=1" jsonschema_description:"Chooses all random numbers."`
 	// Consistency says what a round may read. bsp: what all have written in the

@@ -201,6 +201,7 @@ func TestHash(t *testing.T) {
 		"=f32":     func(j *job.Job, _ *Manifest) { j.Run.Wire = "f32" },
 		"=saved":   func(j *job.Job, _ *Manifest) { j.Run.Checkpoint = &job.Checkpoint{Every: "1m", Keep: 1, To: "x"} },
 		"=init":    func(j *job.Job, _ *Manifest) { j.Model.Init = "x" },
+		"=queue":   func(j *job.Job, _ *Manifest) { j.Run.Priority = 5 },
 		"=name":    func(j *job.Job, _ *Manifest) { j.Name = "other" },
 		"=output":  func(j *job.Job, _ *Manifest) { j.Output = "other" },
 		"=ranges":  func(j *job.Job, _ *Manifest) { j.Run.Ranges = 9 },
