@@ -3,6 +3,7 @@ package postgres
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -13,54 +14,90 @@ import (
 	"parley/internal/table"
 )
 
-// Read implements [store.Table].
+// Read implements [store.Table]. A part has a connection of its own if it can. Otherwise it waits
+// for the first connection, which has the snapshot and the locks already. That is so behind a load
+// balancer, when the server has no connections left, and when an ALTER TABLE waits for the first
+// connection: a new one would queue behind it, and the server would see no deadlock.
 func (t *Table) Read(ctx context.Context, part int, each func(*table.Batch) error) error {
-	c := t.first
-	if t.snapshot != "" {
-		var err error
-		if c, err = t.connect(ctx); err != nil {
+	if len(t.parts) > 1 && !t.serial.Load() {
+		if done, err := t.readParallel(ctx, part, each); done {
 			return err
 		}
-		defer closeConn(c)
-		if _, err := c.Exec(ctx, "set transaction snapshot "+literal(t.snapshot)).ReadAll(); err != nil {
-			return t.fault("the snapshot", err)
-		}
+		t.serial.Store(true)
 	}
-	rows := c.ExecParams(ctx, t.sql(part), nil, nil, nil, []int16{binaryFormat})
-	err := t.readRows(rows, store.NewBuilder(t.Schema().Fields, each))
-	if _, end := rows.Close(); err == nil && end != nil {
-		return t.fault("reading", end)
+	t.firstMu.Lock()
+	defer t.firstMu.Unlock()
+	if t.firstErr == nil {
+		t.firstErr = t.readOver(ctx, t.first, part, each)
 	}
-	return err
+	return t.firstErr
+}
+
+// readParallel reads a part over a new connection. If done is false, it could not, and has not
+// called each.
+func (t *Table) readParallel(ctx context.Context, part int, each func(*table.Batch) error) (done bool, err error) {
+	c, ok := t.join(ctx)
+	if !ok {
+		return false, nil
+	}
+	defer closeConn(c)
+	begun := false
+	err = t.readOver(ctx, c, part, func(b *table.Batch) error {
+		begun = true
+		return each(b)
+	})
+	return begun || !errors.Is(err, errLocked), err
+}
+
+// readOver reads a part over a connection that has the snapshot. After an error the connection is
+// unusable.
+func (t *Table) readOver(ctx context.Context, c *pgconn.PgConn, part int, each func(*table.Batch) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	rows := c.ExecParams(ctx, t.sql(t.parts[part]), nil, nil, nil, []int16{binaryFormat})
+	b := store.NewBuilder(t.Schema().Fields, each)
+	if err := t.readRows(rows, b); err != nil {
+		cancel()
+		_, _ = rows.Close() // err says more
+		return err
+	}
+	if _, err := rows.Close(); err != nil {
+		return t.fault("reading", err)
+	}
+	if err := t.checkRewrites(ctx, c); err != nil {
+		return err
+	}
+	return b.Flush()
 }
 
 // binaryFormat is how the protocol calls the binary form of values.
 const binaryFormat = 1
 
-// sql returns the query of a part. The column of order is there once more, at the end.
-func (t *Table) sql(part int) string {
+// sql returns the query for the rows that meet a condition. The column of order is there once more,
+// at the end. It is referred to by position, since its name may also be that of its text.
+func (t *Table) sql(condition string) string {
 	var columns []string
 	for i := range t.columns {
 		columns = append(columns, t.columns[i].sql())
 	}
 	if t.order == "" {
-		return "select " + strings.Join(columns, ", ") + t.rows(t.parts[part])
+		return "select " + strings.Join(columns, ", ") + t.rows(condition)
 	}
-	return "select " + strings.Join(append(columns, t.order), ", ") + t.rows(t.parts[part]) + " order by " + t.order + " nulls last"
+	columns = append(columns, t.order)
+	return fmt.Sprintf("select %s%s order by %d nulls last", strings.Join(columns, ", "), t.rows(condition), len(columns))
 }
 
 func (t *Table) readRows(rows *pgconn.ResultReader, b *store.Builder) error {
-	var before []byte // value of the column of order in the last row
+	var key, before []byte // of the column of order, in this row and the last one; empty for null
 	for n := 0; rows.NextRow(); n++ {
 		values := rows.Values()
 		if t.order != "" {
-			at := values[len(t.columns)]
-			if n > 0 && bytes.Equal(before, at) && (before == nil) == (at == nil) {
-				return param.Errorf(param.Invalid, "%s: order: several rows have the same %s, so their order is not settled: name a column whose values are all different", t.address, strings.Trim(t.order, `"`))
+			before, key = key, before[:0]
+			if at := values[len(t.columns)]; at != nil {
+				key = t.orderBy.sortKey(append(key, 1), at)
 			}
-			before = append(before[:0], at...)
-			if at == nil {
-				before = nil
+			if n > 0 && bytes.Equal(before, key) {
+				return param.Errorf(param.Invalid, "%s: order: several rows have the same %s, so their order is not settled: name a column whose values are all different", t.address, t.orderBy.field.Name)
 			}
 		}
 		for i := range t.columns {
@@ -74,7 +111,7 @@ func (t *Table) readRows(rows *pgconn.ResultReader, b *store.Builder) error {
 			return err
 		}
 	}
-	return b.Flush()
+	return nil
 }
 
 // misfit says that a value has no place in a column of files.

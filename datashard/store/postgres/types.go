@@ -18,7 +18,9 @@ type column struct {
 	field  columnar.Field
 	asText bool // the server writes the values as text
 	isCell bool // what the column is, its cells tell, as in a text file
-	read   func(b *store.Builder, i int, value []byte) error
+	// isNumeric says that the type is numeric, which is read as text but sorted by value.
+	isNumeric bool
+	read      func(b *store.Builder, i int, value []byte) error
 }
 
 // sql returns how the column is selected.
@@ -27,6 +29,16 @@ func (c *column) sql() string {
 		return quote(c.field.Name) + "::text"
 	}
 	return quote(c.field.Name)
+}
+
+// sortKey appends a binary value in a form that is the same for equal values. A numeric also has
+// its display scale, by which 1.0 differs from 1.00.
+func (c *column) sortKey(dst, value []byte) []byte {
+	const scaleAt, header = 6, 8
+	if c.isNumeric && len(value) >= header {
+		return append(append(dst, value[:scaleAt]...), value[header:]...)
+	}
+	return append(dst, value...)
 }
 
 var errSize = errors.New("the server has sent a value of another size than its type has")
@@ -77,7 +89,8 @@ func columnOf(name string, oid uint32, modifier int32) column {
 		})
 	}
 	if oid == pgtype.NumericOID {
-		return column{field: columnar.Field{Name: name, Kind: table.Text, Type: numericType(modifier)}, asText: true, isCell: modifier < 4, read: func(b *store.Builder, i int, v []byte) error {
+		decimal := numericType(modifier)
+		return column{field: columnar.Field{Name: name, Kind: table.Text, Type: decimal}, asText: true, isNumeric: true, isCell: decimal == "", read: func(b *store.Builder, i int, v []byte) error {
 			if string(v) == "NaN" {
 				b.Missing(i)
 			} else {
@@ -114,8 +127,8 @@ func timeColumn(name, kind string, size int, read func(v []byte) (micros int64, 
 	}}
 }
 
-// numericType returns the type of a decimal, whose modifier has digits and scale. A column
-// without them has any number of digits, and becomes text.
+// numericType returns the type of a decimal, whose modifier has digits and scale. It is ""
+// if Parquet has no such decimal: for any number of digits, for too many, or for a negative scale.
 func numericType(modifier int32) string {
 	digits, scale := int((modifier-4)>>16), int((modifier-4)&0x7FF)
 	if modifier < 4 || digits > columnar.MostDigits || scale > digits {

@@ -1,0 +1,88 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"parley/datashard/store"
+)
+
+// divide makes conditions for the parts, whose rows follow each other.
+func (t *Table) divide(ctx context.Context, r *store.Request) (err error) {
+	parts := max(1, r.Parts)
+	if t.snapshot.id == "" {
+		parts = 1
+	}
+	var bounds []string
+	place := "ctid"
+	switch {
+	case parts == 1:
+	case t.order != "":
+		place = t.order
+		bounds, err = t.quantiles(ctx, parts)
+	case r.Query == "":
+		bounds, err = t.pages(ctx, parts)
+	}
+	if err != nil {
+		return err
+	}
+	if len(bounds) == 0 {
+		t.parts = []string{""}
+		return nil
+	}
+	t.parts = append(t.parts, place+" < "+bounds[0])
+	for i, bound := range bounds[1:] {
+		t.parts = append(t.parts, fmt.Sprintf("%s >= %s and %s < %s", place, bounds[i], place, bound))
+	}
+	last := place + " >= " + bounds[len(bounds)-1]
+	if t.order != "" {
+		last += " or " + place + " is null"
+	}
+	t.parts = append(t.parts, last)
+	return nil
+}
+
+// pages returns places between the pages of a table. What is no table by itself, such as a view
+// or one with partitions, has none. Nor may a user with rights to some columns only ask for ctid.
+func (t *Table) pages(ctx context.Context, parts int) (bounds []string, err error) {
+	if t.kind != "r" && t.kind != "m" {
+		return nil, nil
+	}
+	rows, err := ask(ctx, t.first, "select pg_relation_size($1::regclass) / current_setting('block_size')::int * has_table_privilege($1::regclass, 'select')::int", t.from)
+	if err != nil {
+		return nil, t.fault("the size of "+t.from, err)
+	}
+	pages, err := strconv.Atoi(rows[0][0])
+	if err != nil {
+		return nil, fmt.Errorf("%s: the size of %s: %w", t.address, t.from, err)
+	}
+	for i := 1; i < parts; i++ {
+		if at := pages * i / parts; at > 0 && (len(bounds) == 0 || bounds[len(bounds)-1] != pageAt(at)) {
+			bounds = append(bounds, pageAt(at))
+		}
+	}
+	return bounds, nil
+}
+
+func pageAt(page int) string { return fmt.Sprintf("'(%d,0)'::tid", page) }
+
+// quantiles returns values of the column of order, between which there are about as many rows.
+func (t *Table) quantiles(ctx context.Context, parts int) (bounds []string, err error) {
+	var shares []string
+	for i := 1; i < parts; i++ {
+		shares = append(shares, strconv.FormatFloat(float64(i)/float64(parts), 'f', -1, 64))
+	}
+	rows, err := ask(ctx, t.first, fmt.Sprintf("select unnest(percentile_disc(array[%s]::float8[]) within group (order by %s))::text", strings.Join(shares, ","), t.order)+t.rows(""))
+	if err != nil {
+		return nil, t.fault("order", err)
+	}
+	for _, row := range rows { // in order
+		if row[0] != "" {
+			bounds = append(bounds, literal(row[0]))
+		}
+	}
+	return slices.Compact(bounds), nil
+}
