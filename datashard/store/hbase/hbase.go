@@ -1,7 +1,7 @@
 // Package hbase reads tables of Apache HBase by its REST gateway. A part is a range of row keys,
-// which follows the regions of the table. All parts are read at one time. So rows that are written
-// meanwhile are not seen, if the table keeps what was deleted, and if the clocks of the servers and of
-// this machine agree to a second.
+// which follows the regions of the table. If the table keeps what was deleted, and has no
+// cells with timestamps in the future, all parts are read as of one time. Rows that are written
+// meanwhile are then not seen, if the clocks of the servers and of this machine agree to a second.
 //
 // A table of HBase has no list of columns. Open looks at the first rows for them. A column that
 // comes up later is an error, so that no cell is lost without a word.
@@ -42,8 +42,7 @@ type Table struct {
 	columns []string
 	place   map[string]int // of the columns
 	all     bool           // no columns were chosen, so another one is an error
-	end     int64          // in milliseconds since 1970: cells from then on are not read
-	keeps   bool           // the table has all that there was at that time
+	end     int64          // in milliseconds since 1970: cells from then on are not read; 0 without a snapshot
 	parts   []keys
 }
 
@@ -77,13 +76,14 @@ func Open(ctx context.Context, r store.Request) (_ store.Table, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := t.takeTime(ctx); err != nil {
-		return nil, err
-	}
 	if err := t.findColumns(ctx, r.Select, families); err != nil {
 		return nil, err
 	}
-	t.keeps = t.keepAll(families)
+	if t.keepAll(families) {
+		if err := t.takeTime(ctx); err != nil {
+			return nil, err
+		}
+	}
 	return t, t.divide(ctx, max(1, r.Parts))
 }
 
@@ -167,8 +167,19 @@ func (t *Table) keepAll(families []family) bool {
 var skew = time.Second
 
 // takeTime takes a time that lies behind all cells of now, and waits until no server will write
-// cells of before it.
+// cells of before it. There is no such time if the table has cells of the future: clients may give
+// any timestamp, such as one in microseconds.
 func (t *Table) takeTime(ctx context.Context) error {
+	future := false
+	if err := t.scan(ctx, scanner{StartTime: time.Now().Add(skew).UnixMilli()}, func(p piece) error {
+		limit := uint64(time.Now().Add(skew).UnixMilli()) // the scan also finds what is written meanwhile
+		if future = slices.ContainsFunc(p.cells, func(c cell) bool { return c.time >= limit }); future {
+			return errEnough
+		}
+		return nil
+	}); err != nil || future {
+		return err
+	}
 	t.end = time.Now().Add(skew).UnixMilli()
 	select {
 	case <-ctx.Done():
@@ -210,7 +221,7 @@ func (t *Table) findColumns(ctx context.Context, wanted []string, families []fam
 // check refuses a column of which no row has a cell.
 func (t *Table) check(ctx context.Context, column string) error {
 	found := false
-	if err := t.scan(ctx, keys{}, column, func(piece) error { found = true; return errEnough }); err != nil {
+	if err := t.scan(ctx, scanner{Column: [][]byte{[]byte(column)}, Filter: t.where}, func(piece) error { found = true; return errEnough }); err != nil {
 		return err
 	}
 	if !found {
@@ -222,7 +233,7 @@ func (t *Table) check(ctx context.Context, column string) error {
 // look returns the columns of the first rows, in order, behind that of the keys.
 func (t *Table) look(ctx context.Context) ([]string, error) {
 	seen, rows := map[string]bool{}, 0
-	err := t.scan(ctx, keys{}, "", func(p piece) error {
+	err := t.scan(ctx, scanner{Filter: t.where}, func(p piece) error {
 		if p.first {
 			rows++
 		}
@@ -265,10 +276,18 @@ func (t *Table) Schema() columnar.Schema { return store.Cells(t.columns) }
 
 // Snapshot implements [store.Table].
 func (t *Table) Snapshot() string {
-	if !t.keeps {
+	if t.end == 0 {
 		return ""
 	}
 	return "before " + time.UnixMilli(t.end).UTC().Format(time.RFC3339)
+}
+
+// Warnings says that the end of a filtered scan cannot be verified.
+func (t *Table) Warnings() []param.Warning {
+	if t.where == "" {
+		return nil
+	}
+	return []param.Warning{param.Warningf("scan_unverified", "%s: the gateway of HBase ends a scan that has failed as if it were complete, and with where this cannot be told: if the gateway's log has errors of ScannerResultGenerator, rows may be missing", t.server.Address)}
 }
 
 // Parts implements [store.Table].

@@ -1,6 +1,8 @@
 package hbase
 
 import (
+	"cmp"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -23,8 +25,12 @@ type gateway struct {
 	scanners map[string][]protobuf.Message // what is left of each: a cell each
 	scans    int
 	ends     map[int64]bool
-	cut      bool // each answer of a scanner
-	lose     int  // so many answers, before their first byte
+	cut      bool             // each answer of a scanner
+	lose     int              // so many answers, before their first byte
+	stamps   map[string]int64 // of the cells of rows; 1 for others
+	// broken says how many more scanners end without an error when they reach a row.
+	broken   map[string]int
+	readOnly bool
 }
 
 func newGateway(t *testing.T) *gateway {
@@ -39,6 +45,7 @@ func newGateway(t *testing.T) *gateway {
 		text(w, `{"name": "t", "Region": [{"startKey": "NjA=", "endKey": ""}, {"startKey": "", "endKey": "MzA="}, {"startKey": "MzA=", "endKey": "NjA="}]}`) // 60, 30
 	})
 	mux.HandleFunc("PUT /t/scanner", g.open)
+	mux.HandleFunc("GET /t/*", g.last)
 	mux.HandleFunc("GET /t/scanner/{id}", g.next)
 	mux.HandleFunc("DELETE /t/scanner/{id}", func(_ http.ResponseWriter, r *http.Request) {
 		g.mu.Lock()
@@ -67,31 +74,45 @@ func (g *gateway) open(w http.ResponseWriter, r *http.Request) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	var wish struct {
-		StartRow, EndRow []byte
-		EndTime          int64
-		MaxVersions      int
-		Filter           string
-		Column           [][]byte
+		StartRow, EndRow   []byte
+		StartTime, EndTime int64
+		MaxVersions        int
+		Filter             string
+		Column             [][]byte
 	}
 	if err := json.NewDecoder(r.Body).Decode(&wish); err != nil || wish.MaxVersions != 1 {
 		http.Error(w, fmt.Sprint("a wrong wish: ", err), http.StatusBadRequest)
 		return
 	}
-	if wish.Filter != "" {
+	if g.readOnly {
+		http.Error(w, "Forbidden", http.StatusForbidden)
+		return
+	}
+	if wish.Filter != "" && wish.Filter != anyRow {
 		http.Error(w, "no such filter", http.StatusBadRequest)
 		return
 	}
-	g.ends[wish.EndTime] = true
+	if wish.EndTime != 0 {
+		g.ends[wish.EndTime] = true
+	}
 	var cells []protobuf.Message
 	for _, key := range slices.Sorted(maps.Keys(g.rows)) {
 		if key < string(wish.StartRow) || len(wish.EndRow) > 0 && key >= string(wish.EndRow) {
 			continue
 		}
+		stamp := cmp.Or(g.stamps[key], 1)
+		if stamp < wish.StartTime || wish.EndTime != 0 && stamp >= wish.EndTime {
+			continue
+		}
+		if g.broken[key] > 0 {
+			g.broken[key]--
+			break
+		}
 		for _, column := range slices.Sorted(maps.Keys(g.rows[key])) {
 			if len(wish.Column) > 0 && column != string(wish.Column[0]) {
 				continue
 			}
-			cells = append(cells, protobuf.Message{}.Text(1, key).Bytes(2, protobuf.Message{}.Text(2, column).Uint(3, 1).Text(4, g.rows[key][column])))
+			cells = append(cells, protobuf.Message{}.Text(1, key).Bytes(2, protobuf.Message{}.Text(2, column).Uint(3, uint64(stamp)).Text(4, g.rows[key][column])))
 		}
 	}
 	g.scans++
@@ -99,6 +120,24 @@ func (g *gateway) open(w http.ResponseWriter, r *http.Request) {
 	g.scanners[id] = cells
 	w.Header().Set("Location", "http://inside.example:8080/t/scanner/"+id)
 	w.WriteHeader(http.StatusCreated)
+}
+
+// anyRow is the only filter that the gateway knows.
+const anyRow = `{"type": "PrefixFilter", "value": ""}`
+
+// last answers a stateless scan for the last row.
+func (g *gateway) last(w http.ResponseWriter, r *http.Request) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if q := r.URL.Query(); q.Get("reversed") != "true" || q.Get("limit") != "1" {
+		http.Error(w, "a wrong scan", http.StatusBadRequest)
+		return
+	}
+	var answer protobuf.Message
+	if len(g.rows) > 0 {
+		answer = answer.Bytes(1, protobuf.Message{}.Text(1, slices.Max(slices.Collect(maps.Keys(g.rows)))))
+	}
+	w.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(answer))), answer...))
 }
 
 // next sends three cells at a time, so that rows are cut.

@@ -20,6 +20,7 @@ import (
 
 	"parley/datashard/store"
 	"parley/datashard/store/protobuf"
+	"parley/datashard/store/rest"
 	"parley/internal/table"
 )
 
@@ -42,7 +43,7 @@ func (t *Table) Read(ctx context.Context, part int, each func(*table.Batch) erro
 		}
 		return to.EndRow()
 	}
-	if err := t.scan(ctx, t.parts[part], "", func(p piece) error {
+	if err := t.scanAll(ctx, t.parts[part], func(p piece) error {
 		if p.first {
 			if err := end(); err != nil {
 				return err
@@ -99,7 +100,10 @@ type piece struct {
 	cells []cell
 }
 
-type cell struct{ column, value []byte }
+type cell struct {
+	column, value []byte
+	time          uint64
+}
 
 // errEnough ends a scan without an error.
 var errEnough = errors.New("enough")
@@ -112,39 +116,49 @@ const (
 	answerBytes = 8 << 20
 )
 
-// scan calls do for the rows in a range, with all their cells, or with those of one column alone. A
-// piece is valid during the call.
-func (t *Table) scan(ctx context.Context, in keys, column string, do func(piece) error) error {
-	wish := map[string]any{"batch": fewCells, "maxVersions": 1, "endTime": t.end}
-	if len(in.start) > 0 {
-		wish["startRow"] = in.start
-	}
-	if len(in.end) > 0 {
-		wish["endRow"] = in.end
-	}
-	if column != "" {
-		wish["column"] = [][]byte{[]byte(column)}
-	}
-	if t.where != "" {
-		wish["filter"] = t.where
-	}
-	body, err := json.Marshal(wish)
+// scanner is what the gateway is asked to scan. Times are in milliseconds, and ends are exclusive.
+type scanner struct {
+	StartRow    []byte   `json:"startRow,omitempty"`
+	EndRow      []byte   `json:"endRow,omitempty"`
+	Column      [][]byte `json:"column,omitempty"`
+	Filter      string   `json:"filter,omitempty"`
+	StartTime   int64    `json:"startTime,omitempty"`
+	EndTime     int64    `json:"endTime,omitempty"`
+	Batch       int      `json:"batch"`
+	MaxVersions int      `json:"maxVersions"`
+}
+
+// create makes a scanner at the gateway, and returns its path.
+func (t *Table) create(ctx context.Context, s scanner) (string, error) {
+	s.Batch, s.MaxVersions = fewCells, 1
+	body, err := json.Marshal(s)
 	if err != nil {
-		return err
+		return "", err
 	}
-	answer, err := t.server.Do(ctx, http.MethodPut, t.path("/scanner"), body, "Content-Type", "application/json")
-	if err != nil {
-		return err
-	}
-	if answer.StatusCode != http.StatusCreated {
-		return t.refused(answer)
+	answer, err := t.server.Send(ctx, http.MethodPut, t.path("/scanner"), body, "Content-Type", "application/json")
+	switch {
+	case err != nil:
+		return "", err
+	case answer.StatusCode == http.StatusForbidden: // the same login has read the schema
+		return "", t.server.Invalid("the gateway forbids scanners, as one does that is read-only: use a gateway without hbase.rest.readonly; Parley writes nothing (%s)", rest.TextOf(answer))
+	case answer.StatusCode != http.StatusCreated:
+		return "", t.refused(answer)
 	}
 	answer.Body.Close()
 	at, err := url.Parse(answer.Header.Get("Location")) // the gateway may know itself by another address than we do
 	if err != nil {
-		return t.server.Invalid("is no REST gateway of HBase: %w", err)
+		return "", t.server.Invalid("is no REST gateway of HBase: %w", err)
 	}
-	scanner := t.path("/scanner/" + url.PathEscape(path.Base(at.Path)))
+	return t.path("/scanner/" + url.PathEscape(path.Base(at.Path))), nil
+}
+
+// scan calls do for the rows of a scanner, until it ends or do returns errEnough. A piece is valid
+// during the call. It may end early without an error: see scanAll.
+func (t *Table) scan(ctx context.Context, s scanner, do func(piece) error) error {
+	scanner, err := t.create(ctx, s)
+	if err != nil {
+		return err
+	}
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
@@ -261,7 +275,7 @@ func (r *rows) row() (err error) {
 		if r.cell, err = protobuf.Parse(r.cell[:0], f.Bytes); err != nil {
 			return r.t.server.Lost(err)
 		}
-		p.cells = append(p.cells, cell{r.cell.Bytes(2), r.cell.Bytes(4)})
+		p.cells = append(p.cells, cell{r.cell.Bytes(2), r.cell.Bytes(4), r.cell.Number(3)})
 	}
 	r.cells = p.cells
 	p.first = !r.begun || !bytes.Equal(p.key, r.key)

@@ -1,0 +1,116 @@
+package hbase
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"parley/internal/table"
+)
+
+// When a scanner fails, such as at a damaged file or at a region that stays offline, the gateway
+// only logs the error, and answers as it does behind the last row. So the end of a scanner proves
+// nothing. The functions here find out whether all rows have come.
+
+// progress is how far the scanners of a part have come.
+type progress struct {
+	next []byte // the first key that was not read yet
+	rows int64
+}
+
+// note counts a piece.
+func (p *progress) note(of piece) {
+	if of.first {
+		p.next, p.rows = append(append(p.next[:0], of.key...), 0), p.rows+1
+	}
+}
+
+// isBehind reports whether there is nothing left to read up to a key. nil stands for no key at all.
+func (p *progress) isBehind(key []byte) bool { return key == nil || bytes.Compare(p.next, key) > 0 }
+
+// scanAll calls do for all rows in a range. They are complete when a scanner has reached a row
+// behind the range, or the last row of the table. Until then new scanners go on where the last one
+// has ended, and it is an error if they get no further.
+func (t *Table) scanAll(ctx context.Context, in keys, do func(piece) error) error {
+	if t.where != "" {
+		return t.scanFiltered(ctx, in, do)
+	}
+	at := progress{next: slices.Clone(in.start)}
+	var before []byte // the last key of the table at the attempt before
+	for {
+		goal, err := t.lastKey(ctx)
+		if err != nil || at.isBehind(goal) {
+			return err
+		}
+		rows, passed := at.rows, false
+		if err := t.scan(ctx, scanner{StartRow: at.next, EndTime: t.end}, func(p piece) error {
+			if passed = len(in.end) > 0 && bytes.Compare(p.key, in.end) >= 0; passed {
+				return errEnough
+			}
+			at.note(p)
+			return do(p)
+		}); err != nil || passed || at.isBehind(goal) {
+			return err
+		}
+		if at.rows == rows && bytes.Equal(goal, before) { // else the last row may have been deleted meanwhile
+			return fmt.Errorf("%s: the scan of the table %s ends at the key %s, but there are rows up to %s: a file may be damaged or a region offline, which the gateway's log tells", t.server.Address, table.Quote(t.name), table.Quote(bytes.TrimSuffix(at.next, []byte{0})), table.Quote(goal))
+		}
+		before = goal
+	}
+}
+
+// scanFiltered is scanAll with a filter, which may rightly leave out the rest of the rows. A second
+// scanner gets past a passing failure, and lastKey reports a table that cannot be read at all.
+// Warnings tells of what remains.
+func (t *Table) scanFiltered(ctx context.Context, in keys, do func(piece) error) error {
+	if _, err := t.lastKey(ctx); err != nil {
+		return err
+	}
+	// Each new scanner with one of these would find more rows.
+	once := strings.Contains(t.where, `"PageFilter"`) || strings.Contains(t.where, `"RandomRowFilter"`)
+	at := progress{next: slices.Clone(in.start)}
+	for {
+		rows := at.rows
+		if len(in.end) > 0 && bytes.Compare(at.next, in.end) >= 0 {
+			return nil
+		}
+		if err := t.scan(ctx, scanner{StartRow: at.next, EndRow: in.end, Filter: t.where, EndTime: t.end}, func(p piece) error {
+			at.note(p)
+			return do(p)
+		}); err != nil || once || at.rows == rows {
+			return err
+		}
+	}
+}
+
+// lastKey returns the key of the table's last row, nil if there is none. It uses a stateless scan,
+// which does report errors, but is too slow for all rows and takes no binary keys as bounds.
+func (t *Table) lastKey(ctx context.Context) (key []byte, err error) {
+	query := url.Values{"reversed": {"true"}, "limit": {"1"}, "filter": {"FirstKeyOnlyFilter() AND KeyOnlyFilter()"}}
+	if t.end != 0 {
+		query.Set("endtime", strconv.FormatInt(t.end, 10))
+	}
+	answer, err := t.server.Do(ctx, http.MethodGet, t.path("/*?"+query.Encode()), nil, "Accept", "application/x-protobuf")
+	if err != nil {
+		return nil, err
+	}
+	if answer.StatusCode != http.StatusOK {
+		return nil, t.refused(answer)
+	}
+	defer answer.Body.Close()
+	const lengthBytes = 2 // before the message
+	if _, err := io.CopyN(io.Discard, answer.Body, lengthBytes); err == io.EOF {
+		return nil, nil
+	} else if err != nil {
+		return nil, t.server.Lost(err)
+	}
+	r := rows{t: t, do: func(p piece) error { key = slices.Clone(p.key); return nil }}
+	err = r.read(answer.Body)
+	return key, err
+}
