@@ -1,6 +1,6 @@
-// Package neo4j reads nodes, relationships and queries of Neo4j, by the HTTP API of the server. It
-// has no snapshots and no ranges, so there is one part, and rows that are written meanwhile may be
-// seen.
+// Package neo4j reads nodes, relationships and queries of Neo4j, by the HTTP API of the server, or
+// by its Query API where that one is absent, as on Aura. Neither has snapshots or ranges, so there is
+// one part, and rows that are written meanwhile may be seen.
 package neo4j
 
 import (
@@ -8,6 +8,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net/url"
 	"os"
 	"slices"
 	"strings"
@@ -19,10 +20,19 @@ import (
 	"parley/internal/table"
 )
 
-const (
-	webPort         = "7474" // unless it is set otherwise
-	defaultDatabase = "neo4j"
-)
+const defaultDatabase = "neo4j"
+
+// defaultPort returns the port of an address that has none.
+func defaultPort(address string) string {
+	at, err := url.Parse(address)
+	switch {
+	case err != nil || at.Scheme != "neo4j+s":
+		return "7474"
+	case strings.HasSuffix(at.Hostname(), ".neo4j.io"): // Aura
+		return "443"
+	}
+	return "7473"
+}
 
 // Columns that each node or relationship has beside its properties.
 const idColumn, startColumn, endColumn = "_id", "_start", "_end"
@@ -31,6 +41,7 @@ const idColumn, startColumn, endColumn = "_id", "_start", "_end"
 type Table struct {
 	server    *rest.Server
 	database  string
+	queryAPI  bool // the server has no transactional HTTP API
 	statement string
 	columns   []string // that are wanted
 	take      []int    // where they are in a row
@@ -40,7 +51,7 @@ type Table struct {
 // Open asks the server for the columns. Errors are Invalid if the address, the login or the
 // request is wrong.
 func Open(ctx context.Context, r store.Request) (_ store.Table, err error) {
-	server, err := rest.New(r.URL, webPort)
+	server, err := rest.New(r.URL, defaultPort(r.URL))
 	if err != nil {
 		return nil, err
 	}

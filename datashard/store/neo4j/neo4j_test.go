@@ -140,3 +140,31 @@ func TestBrokenAnswers(t *testing.T) {
 		}
 	}
 }
+
+func TestDefaultPort(t *testing.T) {
+	for address, want := range map[string]string{"neo4j://db.example": "7474", "neo4j+s://db.example/shop": "7473", "neo4j+s://ann@1a2b.databases.neo4j.io": "443"} {
+		if got := defaultPort(address); got != want {
+			t.Errorf("%s: port %s, want %s", address, got, want)
+		}
+	}
+}
+
+// TestQueryAPI: the server has no transactional API, or forbids it.
+func TestQueryAPI(t *testing.T) {
+	for _, status := range []int{http.StatusNotFound, http.StatusForbidden} {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			var asked struct{ Statement, AccessMode string }
+			if err := json.NewDecoder(r.Body).Decode(&asked); err != nil || r.URL.Path != "/db/neo4j/query/v2" || asked.AccessMode != "READ" {
+				w.WriteHeader(status)
+				return
+			}
+			w.WriteHeader(http.StatusAccepted)
+			io.WriteString(w, `{"data": {"fields": ["a", "b"], "values": [[1, "x"], [2, null]]}, "bookmarks": ["b"]}`)
+		}))
+		defer s.Close()
+		x := opener.Open(t, store.Request{URL: "neo4j://" + s.Listener.Addr().String(), Query: "return a, b"})
+		if got := storetest.Rows(t, x); !cmp.Equal(got, []string{"1|x", "2|-"}) {
+			t.Errorf("after %d: %q", status, got)
+		}
+	}
+}

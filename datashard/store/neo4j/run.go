@@ -12,17 +12,43 @@ import (
 	"parley/internal/param"
 )
 
-// run runs a statement, which may only read, and calls do for the rows of its result.
-func (t *Table) run(ctx context.Context, statement string, do func(row []json.RawMessage) error) (columns []string, err error) {
-	type text struct {
-		Statement string `json:"statement"`
+// send sends a statement, which may only read. The transactional HTTP API comes first, although it is
+// deprecated: old servers have no other, and the Query API writes nodes in another way.
+func (t *Table) send(ctx context.Context, statement string) (*http.Response, error) {
+	query := map[string]any{"statement": statement, "accessMode": "READ"}
+	if t.queryAPI {
+		return t.post(ctx, "/query/v2", query)
 	}
-	body, err := json.Marshal(map[string][]text{"statements": {{statement}}})
+	first, err := t.post(ctx, "/tx/commit", map[string]any{"statements": []any{map[string]any{"statement": statement}}})
+	if err != nil || first.StatusCode != http.StatusNotFound && first.StatusCode != http.StatusForbidden {
+		return first, err
+	}
+	second, err := t.post(ctx, "/query/v2", query)
+	if err == nil && second.StatusCode == http.StatusNotFound && !strings.Contains(second.Header.Get("Content-Type"), "json") {
+		second.Body.Close() // there is no Query API either
+		return first, nil
+	}
+	first.Body.Close()
+	t.queryAPI = err == nil
+	return second, err
+}
+
+// post sends JSON to a path below the database.
+func (t *Table) post(ctx context.Context, path string, request any) (*http.Response, error) {
+	body, err := json.Marshal(request)
 	if err != nil {
 		return nil, err
 	}
-	answer, err := t.server.Do(ctx, http.MethodPost, "/db/"+url.PathEscape(t.database)+"/tx/commit", body,
+	return t.server.Send(ctx, http.MethodPost, "/db/"+url.PathEscape(t.database)+path, body,
 		"Content-Type", "application/json", "Accept", "application/json", "Access-Mode", "READ")
+}
+
+// run runs a statement, and calls do for the rows of its result.
+func (t *Table) run(ctx context.Context, statement string, do func(row []json.RawMessage) error) (columns []string, err error) {
+	answer, err := t.send(ctx, statement)
+	if err == nil {
+		err = t.server.CheckLogin(answer)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -34,7 +60,7 @@ func (t *Table) run(ctx context.Context, statement string, do func(row []json.Ra
 	case r.stopped != nil:
 		return nil, r.stopped
 	case errors.As(err, &syntax) && !errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, errForeign):
-		return nil, t.server.Invalid("is no HTTP API of Neo4j, whose port is %s unless it was changed", webPort)
+		return nil, t.server.Invalid("is no HTTP API of Neo4j, whose port is 7474 unless it was changed (7473 for neo4j+s)")
 	case err != nil:
 		return nil, t.server.Lost(err)
 	case len(r.faults) == 0:
@@ -66,6 +92,9 @@ func (r *result) read() error {
 		case "results":
 			found = true
 			return r.list(func() error { return r.object(r.table) })
+		case "data": // of the Query API
+			found = true
+			return r.object(r.table)
 		case "errors":
 			found = true
 			return r.in.Decode(&r.faults)
@@ -81,12 +110,16 @@ func (r *result) read() error {
 // table reads a field of the result of a statement.
 func (r *result) table(key string) error {
 	switch key {
-	case "columns":
+	case "columns", "fields":
 		return r.in.Decode(&r.columns)
-	case "data":
+	case "data", "values":
 		return r.list(func() error {
 			var d struct{ Row []json.RawMessage }
-			if err := r.in.Decode(&d); err != nil {
+			into := any(&d)
+			if key == "values" { // the Query API has bare lists
+				into = &d.Row
+			}
+			if err := r.in.Decode(into); err != nil {
 				return err
 			}
 			if len(d.Row) != len(r.columns) || len(d.Row) == 0 {

@@ -4,6 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"strings"
 	"testing"
@@ -21,7 +24,7 @@ func realServer(t testing.TB) (address string, do func(statement string)) {
 	if address = os.Getenv("PARLEY_TEST_NEO4J"); address == "" {
 		t.Skip("PARLEY_TEST_NEO4J has no address of a server: run scripts/stores.sh neo4j")
 	}
-	s, err := rest.New(address, webPort)
+	s, err := rest.New(address, defaultPort(address))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,5 +118,28 @@ func TestRealErrors(t *testing.T) {
 		`the server refuses to read: Writing in read access mode not allowed`:           {Query: "match (x:Same) set x.c = 1 return x.c"},
 		`the server refuses to read: `:                                                  {URL: address + "/none", Table: "Same"},
 		`the login of the user "neo4j" is refused: correct the user and the password`:   {URL: strings.Replace(address, "secret123", "hush", 1), Table: "Same"},
+	})
+}
+
+// TestRealQueryAPI reads through a proxy that has no transactional API, as Aura has none.
+func TestRealQueryAPI(t *testing.T) {
+	address, do := realServer(t)
+	do("match (x:Both) delete x")
+	do("unwind range(1, 3000) as i create (:Both {i: i, big: i + 9007199254740992, half: i / 2.0, day: date('2024-02-29'), at: datetime('2024-02-29T01:02:03.004[Europe/Zurich]'), odd: case i % 2 when 1 then true end})")
+	_, host, _ := strings.Cut(address, "@")
+	mux := http.NewServeMux()
+	mux.Handle("/db/{name}/query/v2", httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: host}))
+	proxy := httptest.NewServer(mux)
+	defer proxy.Close()
+	aura := strings.Replace(address, host, proxy.Listener.Addr().String(), 1)
+	want := storetest.Rows(t, opener.Open(t, store.Request{URL: address, Table: "Both", Order: "i"}))
+	if diff := cmp.Diff(want, storetest.Rows(t, opener.Open(t, store.Request{URL: aura, Table: "Both", Order: "i"}))); diff != "" || len(want) != 3000 {
+		t.Errorf("%d rows; -want +got\n%.600s", len(want), diff)
+	}
+	opener.Fails(t, aura, map[string]store.Request{
+		`the server refuses to read: Writing in read access mode not allowed`: {Query: "match (x:Both) set x.c = 1 return x.c"},
+		`the server refuses to read: / by zero`:                               {Query: "unwind range(50000, 0, -1) as i return 1 / i"},
+		`the server refuses to read: `:                                        {URL: aura + "/none", Table: "Both"},
+		`the login of the user "neo4j" is refused`:                            {URL: strings.Replace(aura, "secret123", "hush", 1), Table: "Both"},
 	})
 }

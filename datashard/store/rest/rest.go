@@ -72,17 +72,25 @@ func (s *Server) Lost(err error) error {
 // Do is Send, and fails if the answer refuses the login.
 func (s *Server) Do(ctx context.Context, method, path string, body []byte, headers ...string) (*http.Response, error) {
 	answer, err := s.Send(ctx, method, path, body, headers...)
+	if err == nil {
+		err = s.CheckLogin(answer)
+	}
 	if err != nil {
 		return nil, err
 	}
+	return answer, nil
+}
+
+// CheckLogin returns an error, and closes the answer, if that refuses the login.
+func (s *Server) CheckLogin(answer *http.Response) error {
 	switch answer.StatusCode {
 	case http.StatusUnauthorized:
 		answer.Body.Close()
-		return nil, s.Invalid("the login of the user %q is refused: correct the user and the password", s.User)
+		return s.Invalid("the login of the user %q is refused: correct the user and the password", s.User)
 	case http.StatusForbidden:
-		return nil, s.Invalid("the user %q may not read this: have the right given, or name another user (%s)", s.User, TextOf(answer))
+		return s.Invalid("the user %q may not read this: have the right given, or name another user (%s)", s.User, TextOf(answer))
 	}
-	return answer, nil
+	return nil
 }
 
 // Send sends a request, whose headers are pairs of names and values, and returns the answer. The
