@@ -1,6 +1,7 @@
 // Package mongodb reads collections of MongoDB, and the results of aggregation pipelines. Parts are
 // ranges of _id. On a replica set or a sharded cluster all of them are of one snapshot, so that
-// documents which are written meanwhile are not seen.
+// documents which are written meanwhile are not seen. Servers keep a snapshot for five minutes by
+// default, so another readConcernLevel in the address turns it off.
 //
 // Documents of a collection differ, so Open looks at the first ones for the columns. They are named
 // as package jsonl names fields, and their cells are texts as in such a file. A field that comes up
@@ -81,6 +82,7 @@ func Open(ctx context.Context, r store.Request) (_ store.Table, err error) {
 	if err := t.connect(ctx, at.Database); err != nil {
 		return nil, err
 	}
+	t.snapshot = t.snapshot && (at.ReadConcernLevel == "" || at.ReadConcernLevel == "snapshot")
 	if err := t.find(ctx); err != nil {
 		return nil, err
 	}
@@ -140,7 +142,7 @@ func (t *Table) fault(what string, err error) error {
 	var command mongo.CommandError
 	switch {
 	case errors.As(err, &command) && (command.Code == snapshotTooOld || command.Code == snapshotUnavailable):
-		return t.invalid("%s: the server no longer has the snapshot: let it keep them for longer, by its parameter minSnapshotHistoryWindowInSeconds, or read more parts (%s)", what, command.Message)
+		return t.invalid("%s: the server no longer has the snapshot: let it keep them for longer, by its parameter minSnapshotHistoryWindowInSeconds, or read without a snapshot, by ?readConcernLevel=majority in the address (%s)", what, command.Message)
 	case errors.As(err, &command) && command.Code == unauthorized:
 		return t.invalid("%s: the user may not read this: have the right given, or name another user (%s)", what, command.Message)
 	case mongo.IsNetworkError(err):

@@ -38,6 +38,16 @@ func TestParts(t *testing.T) {
 	}
 }
 
+// TestWithoutSnapshot: a read that takes longer than the server keeps snapshots can do without one.
+func TestWithoutSnapshot(t *testing.T) {
+	m := newMock(t, bson.D{{Key: "_id", Value: 1}})
+	m.set = "rs"
+	x := opener.Open(t, store.Request{URL: "mongodb://" + m.address + "/shop?readConcernLevel=majority", Table: "c"})
+	if got := storetest.Rows(t, x); len(got) != 1 || x.Snapshot() != "" || m.reads != 0 {
+		t.Errorf("%d rows, snapshot %q, %d reads of it", len(got), x.Snapshot(), m.reads)
+	}
+}
+
 func TestErrors(t *testing.T) {
 	m := newMock(t, bson.D{{Key: "_id", Value: 1}, {Key: "a.b", Value: 1}, {Key: "a", Value: bson.D{{Key: "b", Value: 2}}}})
 	nobody := storetest.Nobody(t)
