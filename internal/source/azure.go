@@ -34,7 +34,7 @@ func (s *azure) url(at location, key string, query url.Values) string {
 }
 
 func (s *azure) get(ctx context.Context, at location, tag string, from, to int64) (*answer, error) {
-	a, _, err := s.part(ctx, at, s.url(at, at.key, nil), from, to, func(req *http.Request) error {
+	a, header, err := s.part(ctx, at, s.url(at, at.key, nil), from, to, func(req *http.Request) error {
 		if tag != "" {
 			req.Header.Set("If-Match", tag)
 		}
@@ -42,6 +42,10 @@ func (s *azure) get(ctx context.Context, at location, tag string, from, to int64
 	})
 	if err != nil {
 		return nil, s.explain(at, err)
+	}
+	if strings.EqualFold(header.Get("X-Ms-Meta-Hdi_isfolder"), "true") { // in Data Lake accounts a folder is an empty blob
+		a.body.Close()
+		return nil, isFolder(at)
 	}
 	return a, nil
 }

@@ -54,6 +54,12 @@ func (h *nativeHDFS) namenodes(at location) []string {
 	return []string{withPort(at.bucket, "8020")}
 }
 
+// options are those of a client for a URL.
+func (h *nativeHDFS) options(at location) hdfs.ClientOptions {
+	byName := strings.EqualFold(strings.TrimSpace(h.conf["dfs.client.use.datanode.hostname"]), "true")
+	return hdfs.ClientOptions{Addresses: h.namenodes(at), User: h.user, UseDatanodeHostname: byName}
+}
+
 func (h *nativeHDFS) session(ctx context.Context, at location) (*session, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	dial := func(_ context.Context, network, address string) (net.Conn, error) {
@@ -63,7 +69,9 @@ func (h *nativeHDFS) session(ctx context.Context, at location) (*session, error)
 		}
 		return &boundConn{c, h.patience, context.AfterFunc(ctx, func() { c.Close() })}, nil
 	}
-	c, err := hdfs.NewClient(hdfs.ClientOptions{Addresses: h.namenodes(at), User: h.user, NamenodeDialFunc: dial, DatanodeDialFunc: dial})
+	options := h.options(at)
+	options.NamenodeDialFunc, options.DatanodeDialFunc = dial, dial
+	c, err := hdfs.NewClient(options)
 	if err != nil {
 		cancel(nil)
 		return nil, h.explain(at, err)
@@ -127,8 +135,8 @@ func (h *nativeHDFS) open(s *session, at location, from, to int64) (*answer, err
 	if err != nil {
 		return nil, err
 	}
-	if f.Stat().IsDir() {
-		return nil, isFolder(at)
+	if err := checkReadable(at, f.Stat()); err != nil {
+		return nil, err
 	}
 	body := bufio.NewReader(f)
 	if from < f.Stat().Size() {
@@ -146,6 +154,22 @@ func (h *nativeHDFS) open(s *session, at location, from, to int64) (*answer, err
 	}
 	node := nodeOf(is)
 	return node.answer(&hdfsBody{io.LimitReader(body, to-from), s}, from, to), nil
+}
+
+// checkReadable refuses folders, and files whose blocks do not hold their bytes as they are. The
+// client would take the stripes of an erasure-coded file for whole blocks, and give those of an
+// encrypted file without decrypting them.
+func checkReadable(at location, info os.FileInfo) error {
+	const remedy = "which hdfs:// cannot read: give it as webhdfs://NAMENODE:9870/PATH"
+	switch status := info.Sys().(*hdfs.FileStatus); {
+	case info.IsDir():
+		return isFolder(at)
+	case status.GetEcPolicy() != nil:
+		return param.Errorf(param.Invalid, "%s: is an erasure-coded file, %s", at.name, remedy)
+	case status.GetFileEncryptionInfo() != nil:
+		return param.Errorf(param.Invalid, "%s: is in an encryption zone, %s", at.name, remedy)
+	}
+	return nil
 }
 
 func nodeOf(info os.FileInfo) hdfsNode {

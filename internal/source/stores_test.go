@@ -129,6 +129,7 @@ func TestStoreErrors(t *testing.T) {
 		{"az://bucket/", "x", fine, param.Invalid, "az://bucket/x: there is no such object"},
 		{"az://bucket/", "a.csv", status(403, "X-Ms-Error-Code", "AuthenticationFailed"), param.Invalid, "denies access (403 AuthenticationFailed) to the key in AZURE_STORAGE_CONNECTION_STRING"},
 		{"az://bucket/", "a.csv", status(409, "X-Ms-Error-Code", "BlobArchived"), param.Invalid, "in an archive"},
+		{"az://bucket/", "d", status(200, "X-Ms-Meta-Hdi_isfolder", "true", "Content-Length", "0"), param.Invalid, "is a folder: to read all that is below it, end the URL with /"},
 		{"az://bucket/", "*.csv", status(400, "X-Ms-Error-Code", "Odd"), param.Invalid, "refuses the request (400 Odd)"},
 		{hdfs, "x", fine, param.Invalid, "there is no such file"},
 		{hdfs, "d", fine, param.Invalid, "is a folder: to read all that is below it, end the URL with /"},
