@@ -33,7 +33,15 @@ type lakeTable struct {
 
 // about tells other packages of the table.
 func (t *lakeTable) about() *plan.Table {
-	return &plan.Table{Kind: t.Kind, Version: t.Version, Records: t.Records}
+	return &plan.Table{Kind: t.Kind, Version: t.Version, Records: t.Records, Warnings: t.Warnings}
+}
+
+// TableWarnings say where the records of a Delta or Iceberg table leave open what its rows are.
+func (d *Dataset) TableWarnings() []param.Warning {
+	if d.lake == nil {
+		return nil
+	}
+	return d.lake.Warnings
 }
 
 // readers read the records of tables, by their kinds.
@@ -42,7 +50,7 @@ var readers = map[string]func(context.Context, lake.Folder, lake.Want) (*lake.Ta
 // locate returns the files that a path stands for, or the folder of the table that it is.
 func locate(ctx context.Context, name string, options *Options) (found []place, folder *lakeFolder, err error) {
 	// The name of an object is first taken for one. That it may be a table is only found out if
-	// there is no such object.
+	// there is no such object, or an empty one, which some tools make for a folder.
 	object := isURL.MatchString(name) && !strings.HasSuffix(name, "/")
 	if file, _ := datafile.MetadataFile(name); !object || file != "" {
 		if folder, err = lakeAt(ctx, name, options); folder != nil {
@@ -50,8 +58,9 @@ func locate(ctx context.Context, name string, options *Options) (found []place, 
 		}
 	}
 	found, resolveErr := resolve(ctx, name, options) // which refuses files of tables, and says best what is wrong with a path
-	if object && errors.Is(resolveErr, fs.ErrNotExist) {
-		if folder, err = lakeAt(ctx, name, options); folder != nil {
+	if object && (errors.Is(resolveErr, fs.ErrNotExist) || len(found) == 1 && found[0].empty) {
+		if folder, err := lakeAt(ctx, name, options); folder != nil {
+			closePlaces(found)
 			return nil, folder, err
 		}
 	}

@@ -152,6 +152,7 @@ func convertData(ctx context.Context, o convertOptions, from, to string) error {
 		return err
 	}
 	defer set.Close()
+	tellWarnings(set.TableWarnings())
 	var result *convert.Result
 	if err := out.write("", func(w io.Writer) (err error) {
 		result, err = convert.Run(ctx, set, target, w, convert.Options{Features: o.job != "" || o.model != "", Amounts: labels == kind.Numbers || labels == kind.Counts})

@@ -39,6 +39,7 @@ func (o *convertOptions) stage(ctx context.Context, from, to string) error {
 	if m.Snapshot == nil {
 		fmt.Fprintf(os.Stderr, "%s has no snapshots: rows that were written meanwhile may be among these, or not\n", m.Source.Path)
 	}
+	tellWarnings(m.Warnings)
 	return o.tellParts(m, to, time.Since(began))
 }
 
@@ -68,6 +69,7 @@ func (o *convertOptions) divide(ctx context.Context, from, to string) error {
 		return err
 	}
 	defer d.Close()
+	tellWarnings(d.TableWarnings())
 	f, err := o.folder(ctx, remote, to)
 	if err != nil {
 		return err

@@ -19,6 +19,7 @@ import (
 	"parley/datashard/store"
 	"parley/internal/datafile"
 	"parley/internal/job"
+	"parley/internal/param"
 	"parley/node/agent"
 )
 
@@ -107,7 +108,15 @@ func (in *input) fetch(ctx context.Context, r store.Request) (err error) {
 	if in.name = m.Source.Path; m.Snapshot == nil {
 		fmt.Fprintf(os.Stderr, "parley: %s has no snapshots: rows that were written meanwhile may be among these, or not\n", in.name)
 	}
+	tellWarnings(m.Warnings)
 	return nil
+}
+
+// tellWarnings writes warnings about the rows of a table to standard error.
+func tellWarnings(all []param.Warning) {
+	for _, w := range all {
+		fmt.Fprintln(os.Stderr, "parley:", w.Message)
+	}
 }
 
 // run writes the output of a command to a file.

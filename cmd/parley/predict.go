@@ -176,6 +176,7 @@ func openFitted(ctx context.Context, m *artifact.Model, rows predictRows) (set *
 		remote.Close()
 		return nil, nil, err
 	}
+	tellWarnings(set.TableWarnings())
 	return set, func() { set.Close(); remote.Close() }, nil
 }
 

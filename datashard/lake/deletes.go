@@ -2,6 +2,7 @@ package lake
 
 import (
 	"encoding/binary"
+	"encoding/hex"
 	"hash/crc32"
 	"slices"
 
@@ -44,10 +45,15 @@ func NewEqual(file File, columns []Column) (*Equal, error) {
 	return e, nil
 }
 
-// fields returns where a file has the columns, -1 for those that it lacks.
+// fields returns where a file has the columns, -1 for those that it lacks. Columns that cannot be
+// read otherwise, such as UUIDs, are compared as they are stored.
 func (e *Equal) fields(f *columnar.File) (fields []int) {
 	for _, c := range e.columns {
-		fields = append(fields, c.in(f.Schema().Fields))
+		at := c.in(f.Schema().Fields)
+		if at >= 0 {
+			at = f.Stored(at)
+		}
+		fields = append(fields, at)
 	}
 	return fields
 }
@@ -70,6 +76,30 @@ func (e *Equal) key(dst []byte, columns []table.Column, row int) []byte {
 	return dst
 }
 
+// keyColumn is a column that deletes look at.
+type keyColumn struct {
+	field int // of the file, or -1: all rows have the cell then
+	cell  Cell
+	of    Type
+}
+
+// findKeys notes the columns of all deletes by value, one after the other.
+func (r *Rows) findKeys() {
+	for _, e := range r.deletes.Equal {
+		for i, at := range e.fields(r.file) {
+			c := e.columns[i]
+			k := keyColumn{at, c.Default, c.Type}
+			if column := slices.IndexFunc(r.table.Columns, func(t Column) bool { return t.ID == c.ID && t.Name == c.Name }); column >= 0 {
+				k.cell = r.cellOf(column) // which may be the value of a partition
+			}
+			if bytes, err := hex.DecodeString(k.cell.Text); err == nil && c.Type == Bytes { // as files have them
+				k.cell.Text = string(bytes)
+			}
+			r.keys = append(r.keys, k)
+		}
+	}
+}
+
 // remaining sets r.keep to the rows of r.read that are not deleted and meet the condition, and
 // reports whether others are there. read are the columns of the file that deletes and the condition
 // look at.
@@ -78,12 +108,10 @@ func (r *Rows) remaining(read []table.Column) bool {
 		return false
 	}
 	var keys []table.Column
-	for _, e := range r.deletes.Equal {
-		for i, at := range e.fields(r.file) {
-			if at < 0 {
-				keys = append(keys, e.columns[i].Default.column(e.columns[i].Type, r.read.Rows))
-				continue
-			}
+	for _, k := range r.keys {
+		if k.field < 0 {
+			keys = append(keys, k.cell.column(k.of, r.read.Rows))
+		} else {
 			keys, read = append(keys, read[0]), read[1:]
 		}
 	}

@@ -26,7 +26,9 @@ type Table struct {
 	Columns []Column
 	// Parts are the files that have the rows, in the order of their paths.
 	Parts []Part
-	where *condition.Condition // which all rows meet; nil: none
+	// Warnings say where the records leave open what the table has.
+	Warnings []param.Warning
+	where    *condition.Condition // which all rows meet; nil: none
 }
 
 // Column is a column of a table.

@@ -20,8 +20,8 @@ type Rows struct {
 	from    []origin // of the fields of schema
 	schema  columnar.Schema
 	deletes Deletes
-	keys    []int       // fields that deletes look at
-	where   []int       // those that the condition looks at, -1 for columns that the file lacks
+	keys    []keyColumn
+	where   []int       // fields that the condition looks at, -1 for columns that the file lacks
 	next    int64       // position in the file of the next row
 	read    table.Batch // of the file
 	keep    []int
@@ -53,13 +53,7 @@ func (t *Table) Open(ctx context.Context, folder Folder, part *Part) (*Rows, err
 		return nil, err
 	}
 	r.findColumns(r.file.Schema().Fields)
-	for _, e := range r.deletes.Equal {
-		for _, at := range e.fields(r.file) {
-			if at >= 0 {
-				r.keys = append(r.keys, at)
-			}
-		}
-	}
+	r.findKeys()
 	if t.where != nil {
 		for _, column := range t.where.Columns {
 			at := slices.IndexFunc(r.from, func(o origin) bool { return o.column == column })
@@ -161,7 +155,11 @@ func (r *Rows) NextTable(dst *table.Batch, want []int) error {
 		}
 	}
 	own := len(fields)
-	fields = append(fields, r.keys...)
+	for _, k := range r.keys {
+		if k.field >= 0 {
+			fields = append(fields, k.field)
+		}
+	}
 	for _, at := range r.where {
 		if at >= 0 {
 			fields = append(fields, at)

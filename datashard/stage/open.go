@@ -83,6 +83,9 @@ func fill(ctx context.Context, t store.Table, r store.Request, f *Folder, tell P
 	if v, ok := t.(versioned); ok {
 		m.Version = v.Version()
 	}
+	if w, ok := t.(interface{ Warnings() []param.Warning }); ok {
+		m.Warnings = w.Warnings()
+	}
 	return m, f.End(ctx, m)
 }
 

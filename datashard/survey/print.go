@@ -18,6 +18,9 @@ func (s *Survey) Print(w io.Writer) error {
 	fmt.Fprintf(&b, "%s\n%s\n", s.Path, s.headline())
 	if s.Table != nil {
 		fmt.Fprintf(&b, "%s\n", s.Table)
+		for _, w := range s.Table.Warnings {
+			fmt.Fprintf(&b, "warning: %s\n", w.Message)
+		}
 	}
 	s.printBad(&b)
 	if s.BadRows < s.Rows {

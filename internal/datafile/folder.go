@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"parley/internal/param"
@@ -66,15 +67,21 @@ func Above(path string) string {
 	return path
 }
 
-// MetadataFile splits the path of a metadata file of an Iceberg table into that of the table and the rest. Both are "" for
-// all other paths.
+// versionName matches the names that writers of Iceberg give to metadata files.
+var versionName = regexp.MustCompile(`^(v\d+|(\d+-)?[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})(\.gz)?\.metadata\.json(\.gz)?$`)
+
+// MetadataFile splits the path of a metadata file of an Iceberg table into that of the table and the rest. If the table
+// keeps its metadata in a folder of another name (write.metadata.path), that folder takes the place of the table's.
+// Both are "" for all other paths.
 func MetadataFile(path string) (folder, file string) {
 	above, name := filepath.Split(path)
-	if !strings.Contains(name, ".metadata.json") || filepath.Base(above) != "metadata" {
-		return "", ""
+	switch {
+	case strings.Contains(name, ".metadata.json") && filepath.Base(above) == "metadata":
+		return cmp.Or(strings.TrimSuffix(above, "metadata/"), "."), "metadata/" + name
+	case versionName.MatchString(name):
+		return cmp.Or(above, "."), name
 	}
-	folder = strings.TrimSuffix(above, "metadata/")
-	return cmp.Or(folder, "."), "metadata/" + name
+	return "", ""
 }
 
 // RefuseTable is the error of a path that is a part of a table of a kind, or has such a table in it.

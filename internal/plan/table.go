@@ -3,9 +3,11 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"parley/internal/job"
+	"parley/internal/param"
 )
 
 // Table says which version of a table a dataset is.
@@ -18,6 +20,8 @@ type Table struct {
 	Staged   string `json:"staged,omitempty"`
 	Format   string `json:"format,omitempty"` // of these files
 	Snapshot string `json:"snapshot,omitempty"`
+	// Warnings say why the rows that were read may not be those of the table.
+	Warnings []param.Warning `json:"warnings,omitempty"`
 }
 
 // String tells people.
@@ -63,9 +67,17 @@ func (t Tables) Pin(j *job.Job) *job.Job {
 	return &pinned
 }
 
-// Found returns the table with what was known of it before its records were read: where the rows
+// SetTable completes the table of a manifest with what was known of it before its records were read,
+// and adds its warnings to those of the manifest.
+func (m *Manifest) SetTable(before *Table) {
+	if m.Table = m.Table.found(before); m.Table != nil {
+		m.Warnings = slices.Concat(m.Warnings, m.Table.Warnings)
+	}
+}
+
+// found returns the table with what was known of it before its records were read: where the rows
 // of a store were written to, or the whole path of the records. before is nil if nothing was.
-func (t *Table) Found(before *Table) *Table {
+func (t *Table) found(before *Table) *Table {
 	if before == nil || before.Staged != "" || t == nil {
 		return cmp.Or(before, t)
 	}

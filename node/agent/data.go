@@ -107,7 +107,7 @@ func (w *work) stage(s job.Source, dir string) (*plan.Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	table := &plan.Table{Kind: "store", Staged: folder, Format: "parquet"}
+	table := &plan.Table{Kind: "store", Staged: folder, Format: "parquet", Warnings: m.Warnings}
 	if m.Snapshot != nil {
 		table.Snapshot = *m.Snapshot
 	}
@@ -157,7 +157,7 @@ func (w *work) scanned(spec []byte) (*parleyv1.Scanned, error) {
 	if err != nil {
 		return nil, fmt.Errorf("data.train: %w", err)
 	}
-	train.Table = train.Table.Found(w.tables[0])
+	train.SetTable(w.tables[0])
 	train.Unsampled = !j.Legacy() && !j.Model.FindsTopics()
 	answer := &parleyv1.Scanned{Train: rpc.Pack(train), Fit: w.train.NeedsFit(train)}
 	if w.test == nil {
@@ -167,7 +167,7 @@ func (w *work) scanned(spec []byte) (*parleyv1.Scanned, error) {
 	if err != nil {
 		return nil, fmt.Errorf("data.test: %w", err)
 	}
-	test.Table = test.Table.Found(w.tables[1])
+	test.SetTable(w.tables[1])
 	answer.Test = rpc.Pack(test)
 	return answer, nil
 }

@@ -17,6 +17,7 @@ import (
 
 	"parley/datashard/lake"
 	"parley/datashard/store/rest"
+	"parley/internal/datafile"
 	"parley/internal/param"
 	"parley/internal/table"
 )
@@ -80,6 +81,9 @@ func Find(ctx context.Context, address, name string) (string, error) {
 	scheme, path := lake.Scheme(found.Location)
 	if scheme != "" {
 		path = scheme + "://" + path
+	}
+	if _, file := datafile.MetadataFile(path); file == "" { // it would be read as rows of JSON
+		return "", c.Invalid("the catalog says that the metadata of the table %s are in %s, which is not named like a metadata file of Iceberg: write its rows as Parquet with the tool that writes the table", name, path)
 	}
 	return path, nil
 }

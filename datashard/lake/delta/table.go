@@ -3,6 +3,7 @@ package delta
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 
@@ -73,6 +74,7 @@ func (s *state) table(ctx context.Context, folder lake.Folder, version int64, re
 		}
 		t.Columns = append(t.Columns, c)
 	}
+	zoneless := map[string]bool{}
 	for _, file := range s.files {
 		p := lake.Part{Path: lake.Unescape(file.Path), Set: map[int]lake.Cell{}}
 		for name, i := range partitions {
@@ -86,6 +88,9 @@ func (s *state) table(ctx context.Context, folder lake.Folder, version int64, re
 			if p.Set[i], ok = t.Columns[i].Type.Cell(*value); !ok {
 				return nil, param.Errorf(param.Corrupt, "%s: the log of the Delta table says that the file %s has %s in the column %s, which is no %s", folder.Name(), p.Path, table.Quote(*value), table.Quote(t.Columns[i].Name), t.Columns[i].Type)
 			}
+			if t.Columns[i].Type == lake.Time && !hasZone(*value) {
+				zoneless[t.Columns[i].Name] = true
+			}
 		}
 		if file.Stats != "" {
 			p.Known = func() map[int]lake.Known { return file.known(t.Columns) }
@@ -98,5 +103,14 @@ func (s *state) table(ctx context.Context, folder lake.Folder, version int64, re
 		}
 		t.Parts = append(t.Parts, p)
 	}
+	for _, name := range slices.Sorted(maps.Keys(zoneless)) {
+		t.Warnings = append(t.Warnings, param.Warningf("partition_time_zone", "%s: the log of the Delta table has the times of the partition column %s without a time zone, and they are taken as UTC: if the writer had another zone, they are off by its offset", folder.Name(), table.Quote(name)))
+	}
 	return t, t.Finish(folder.Name())
+}
+
+// hasZone reports whether a time ends in Z or an offset. Partition values without either are in the
+// zone of the writer, which the log does not name.
+func hasZone(time string) bool {
+	return strings.ContainsAny(time[min(len(time), len("2006-01-02")):], "Z+-")
 }

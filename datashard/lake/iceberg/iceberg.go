@@ -8,7 +8,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,20 +17,10 @@ import (
 	"parley/internal/param"
 )
 
-// records is the folder of the metadata.
-const records = "metadata"
-
-// hint is the file in which tables without a catalog say which metadata file counts.
-const hint = "version-hint.text"
-
-// metadataName matches v3.metadata.json and 00003-UUID.metadata.json, also if they are
-// compressed.
-var metadataName = regexp.MustCompile(`^(?:v(\d+)|(\d+)-.*?)(?:\.gz)?\.metadata\.json(?:\.gz)?$`)
-
 // Read returns a snapshot of the table in a folder. Errors are Invalid or Corrupt, and those of
 // the folder.
 func Read(ctx context.Context, folder lake.Folder, want lake.Want) (*lake.Table, error) {
-	m, err := find(ctx, folder, want.Records)
+	m, warnings, err := find(ctx, folder, want.Records)
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +28,7 @@ func Read(ctx context.Context, folder lake.Folder, want lake.Want) (*lake.Table,
 	if err != nil {
 		return nil, err
 	}
-	t := &lake.Table{Kind: "Iceberg", Records: m.path}
+	t := &lake.Table{Kind: "Iceberg", Records: m.path, Warnings: warnings}
 	if t.Columns, err = m.columns(columns); err != nil {
 		return nil, err
 	}
@@ -51,61 +40,6 @@ func Read(ctx context.Context, folder lake.Folder, want lake.Want) (*lake.Table,
 		}
 	}
 	return t, t.Finish(folder.Name())
-}
-
-// find reads the metadata file that counts: the one that was asked for, else that of the hint,
-// else the newest.
-func find(ctx context.Context, folder lake.Folder, path string) (*metadata, error) {
-	if path != "" {
-		return load(ctx, folder, path)
-	}
-	names, err := folder.List(ctx, records)
-	if err != nil {
-		return nil, err
-	}
-	if slices.Contains(names, hint) {
-		text, _, err := lake.Read(ctx, folder, records+"/"+hint)
-		if err != nil {
-			return nil, err
-		}
-		word := strings.TrimSpace(string(text))
-		for _, name := range names {
-			if m := metadataName.FindStringSubmatch(name); m != nil && (m[1] == word || name == word || strings.HasPrefix(name, word+".metadata.json")) {
-				return load(ctx, folder, records+"/"+name)
-			}
-		}
-		return nil, param.Errorf(param.Invalid, "%s: %s/%s names version %q of the Iceberg table, whose metadata file is missing: copy the table again, or give the path of a metadata file", folder.Name(), records, hint, word)
-	}
-	newest, found := int64(-1), []string(nil)
-	for _, name := range names {
-		m := metadataName.FindStringSubmatch(name)
-		if m == nil {
-			continue
-		}
-		n, err := strconv.ParseInt(cmp.Or(m[1], m[2]), 10, 64)
-		if err == nil && n > newest {
-			newest, found = n, nil
-		}
-		if n == newest {
-			found = append(found, name)
-		}
-	}
-	// When two writers have the same number, one of the files was never committed. Only a catalog
-	// knows which.
-	var last *metadata
-	for _, name := range found {
-		m, err := load(ctx, folder, records+"/"+name)
-		if err != nil {
-			return nil, err
-		}
-		if last == nil || m.Updated > last.Updated {
-			last = m
-		}
-	}
-	if last == nil {
-		return nil, param.Errorf(param.Invalid, "%s: the Iceberg table has no metadata file: copy the table again", folder.Name())
-	}
-	return last, nil
 }
 
 // choose returns the snapshot that is wanted, nil for a table without one, and the id of the
@@ -162,9 +96,22 @@ func (m *metadata) list() string {
 // the table may have been moved since.
 func (m *metadata) relative(path string) string {
 	scheme, rest := lake.Scheme(path)
-	from, location := lake.Scheme(m.Location)
+	from, location := lake.Scheme(m.origin())
 	if below, ok := strings.CutPrefix(rest, strings.TrimRight(location, "/")+"/"); ok && scheme == from && location != "" {
 		return strings.TrimLeft(below, "/")
 	}
 	return path
+}
+
+// origin returns the path that the folder had when the metadata file was written, "" if that is not
+// known. It is the location of the table, unless the table keeps its metadata elsewhere.
+func (m *metadata) origin() string {
+	elsewhere := strings.TrimRight(m.Options["write.metadata.path"], "/")
+	if !strings.HasPrefix(m.path, records+"/") { // the folder is that of the file itself
+		return elsewhere
+	}
+	if above, ok := strings.CutSuffix(elsewhere, "/"+records); ok {
+		return above
+	}
+	return m.Location
 }

@@ -28,7 +28,7 @@ func TestFind(t *testing.T) {
 		want  string // the column, or the error
 	}{
 		{files: memory{"metadata/v1.metadata.json": metadataAt(1), "metadata/v10.metadata.json": metadataAt(10), "metadata/v9.metadata.json": metadataAt(9)}, want: "c10"},
-		{files: memory{"metadata/v1.metadata.json": metadataAt(1), "metadata/v2.metadata.json": metadataAt(2), "metadata/version-hint.text": "1\n"}, want: "c1"},
+		{files: memory{"metadata/v1.metadata.json": metadataAt(1), "metadata/v2.metadata.json": metadataAt(2), "metadata/version-hint.text": "1\n"}, want: "c2"},
 		{files: memory{"metadata/v1.metadata.json": metadataAt(1), "metadata/version-hint.text": "3"}, want: `t: metadata/version-hint.text names version "3" of the Iceberg table, whose metadata file is missing`},
 		{files: memory{"metadata/00002-a.metadata.json": metadataAt(7), "metadata/00002-b.metadata.json": metadataAt(8), "metadata/00001-c.metadata.json": metadataAt(9)}, want: "c8"},
 		{files: memory{"metadata/00002-a.metadata.json": metadataAt(7), "metadata/00001-c.metadata.json": metadataAt(9)}, path: "metadata/00001-c.metadata.json", want: "c9"},
@@ -62,7 +62,7 @@ func TestRelative(t *testing.T) {
 		{"/warehouse/t", "/warehouse/t2/data/a.parquet", "/warehouse/t2/data/a.parquet"},
 		{"s3://bucket/t", "/t/data/a.parquet", "/t/data/a.parquet"},
 	} {
-		if got := (&metadata{Location: c.location}).relative(c.path); got != c.want {
+		if got := (&metadata{path: "metadata/v1.metadata.json", Location: c.location}).relative(c.path); got != c.want {
 			t.Errorf("%s in %s: %s, not %s", c.path, c.location, got, c.want)
 		}
 	}

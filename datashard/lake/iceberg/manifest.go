@@ -151,7 +151,11 @@ func (r *reader) take(manifest, entry avro.Record) error {
 	}
 	values, _ := record[filePartition].(avro.Record)
 	for _, by := range r.partitionsOf(f.spec) {
-		f.partition += fmt.Sprintf("%d=%#v;", by.ID, values[by.ID])
+		value := values[by.ID]
+		if bytes, ok := value.(string); ok && by.decimal { // their number grows when the column is widened
+			value = unscaled(bytes).String()
+		}
+		f.partition += fmt.Sprintf("%d=%#v;", by.ID, value)
 	}
 	if f.content() == dataFile {
 		r.data = append(r.data, f)
@@ -223,12 +227,8 @@ func cellOf(t lake.Type, value any) lake.Cell {
 		}
 		text = fmt.Sprint(v)
 	case string:
-		if text = v; t.IsDecimal() { // a whole number in two's complement
-			x := new(big.Int).SetBytes([]byte(v))
-			if len(v) > 0 && v[0] >= 0x80 {
-				x.Sub(x, new(big.Int).Lsh(big.NewInt(1), uint(8*len(v))))
-			}
-			text = t.Scaled(x)
+		if text = v; t.IsDecimal() {
+			text = t.Scaled(unscaled(v))
 		}
 	case float64:
 		text = string(table.AppendNumber(nil, v))
@@ -237,4 +237,13 @@ func cellOf(t lake.Type, value any) lake.Cell {
 	}
 	c, _ := t.Cell(text)
 	return c
+}
+
+// unscaled returns the digits of a decimal, which Avro has in two's complement.
+func unscaled(bytes string) *big.Int {
+	x := new(big.Int).SetBytes([]byte(bytes))
+	if len(bytes) > 0 && bytes[0] >= 0x80 {
+		x.Sub(x, new(big.Int).Lsh(big.NewInt(1), uint(8*len(bytes))))
+	}
+	return x
 }

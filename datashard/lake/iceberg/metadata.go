@@ -20,6 +20,7 @@ type metadata struct {
 	folder, path string
 
 	Format    int               `json:"format-version"`
+	UUID      string            `json:"table-uuid"`
 	Location  string            `json:"location"`
 	Updated   int64             `json:"last-updated-ms"`
 	Current   int64             `json:"current-snapshot-id"`
@@ -38,6 +39,9 @@ type metadata struct {
 		Time int64 `json:"timestamp-ms"`
 		ID   int64 `json:"snapshot-id"`
 	} `json:"snapshot-log"`
+	Earlier []struct {
+		File string `json:"metadata-file"`
+	} `json:"metadata-log"`
 }
 
 type snapshot struct {
@@ -70,6 +74,7 @@ type partition struct {
 	ID        int    `json:"field-id"`
 	Source    int    `json:"source-id"`
 	Transform string `json:"transform"`
+	decimal   bool   // the source is one
 }
 
 // newestFormat is the newest version of the format that is known.
@@ -108,6 +113,11 @@ func load(ctx context.Context, folder lake.Folder, path string) (*metadata, erro
 	if len(m.Specs) == 0 {
 		m.Specs = []spec{{Fields: m.Spec}}
 	}
+	for _, s := range m.Specs {
+		for i := range s.Fields {
+			s.Fields[i].decimal = m.isDecimal(s.Fields[i].Source)
+		}
+	}
 	return m, nil
 }
 
@@ -124,6 +134,21 @@ func typeOf(written json.RawMessage) lake.Type {
 		return lake.Bytes
 	}
 	return t
+}
+
+// isDecimal reports whether a field is a decimal. It may be nested, or dropped by now.
+func (m *metadata) isDecimal(id int) bool {
+	var in func(s schema) bool
+	in = func(s schema) bool {
+		return slices.ContainsFunc(s.Fields, func(f field) bool {
+			if f.ID == id {
+				return typeOf(f.Type).IsDecimal()
+			}
+			var nested schema
+			return bytes.HasPrefix(f.Type, []byte("{")) && json.Unmarshal(f.Type, &nested) == nil && in(nested)
+		})
+	}
+	return slices.ContainsFunc(m.Schemas, in)
 }
 
 // columns returns the columns of a schema.

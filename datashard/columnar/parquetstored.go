@@ -1,0 +1,23 @@
+package columnar
+
+import (
+	"github.com/parquet-go/parquet-go"
+)
+
+// Stored makes a Parquet column of an unsupported type readable as it is stored, such as a UUID as
+// its 16 bytes, or a time of day as a number. Such values can be compared, but are no features. It
+// returns the position of an added field, or the given one if that is supported or is no plain column.
+func (f *File) Stored(field int) int {
+	s, ok := f.src.(*parquetSource)
+	if !ok || !f.schema.Fields[field].Unsupported {
+		return field
+	}
+	c := s.columns[field].node
+	if !c.isLeaf() || c.repeated() {
+		return field
+	}
+	kind, values := physical(parquet.Kind(c.Type.V))
+	s.addField(Field{Name: c.Name, Kind: kind, Type: f.schema.Fields[field].Type, Unsupported: values == nil}, parquetColumn{node: c, values: values})
+	s.open = append(s.open, nil)
+	return len(s.columns) - 1
+}

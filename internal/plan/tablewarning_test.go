@@ -1,0 +1,26 @@
+package plan
+
+import (
+	"testing"
+
+	"parley/internal/param"
+)
+
+// TestSetTable: the warnings of a store and those of a table's records reach the job.
+func TestSetTable(t *testing.T) {
+	doubt := []param.Warning{{Code: "doubt"}}
+	for name, c := range map[string]struct {
+		read, before *Table
+		want         int
+	}{
+		"files":   {nil, nil, 1},
+		"store":   {nil, &Table{Staged: "rows", Warnings: doubt}, 2},
+		"folder":  {&Table{Warnings: doubt}, nil, 2},
+		"catalog": {&Table{Warnings: doubt}, &Table{Records: "v1.metadata.json"}, 2},
+	} {
+		m := Manifest{Table: c.read, Warnings: []param.Warning{{Code: "other"}}}
+		if m.SetTable(c.before); len(m.Warnings) != c.want {
+			t.Errorf("%s: %v", name, m.Warnings)
+		}
+	}
+}
