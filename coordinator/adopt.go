@@ -176,7 +176,7 @@ func (m *Machine) reached(t *takeover) param.Version {
 func (m *Machine) startOver() {
 	m.note(Event{Kind: "recovery", Message: "the coordinator was away before training had begun: the job starts over"})
 	for _, x := range m.members {
-		m.send(x.Node, Order{End: &End{Reason: "the coordinator was away"}})
+		m.send(x.Node, Order{End: &End{Reason: "the coordinator was away", Again: true}})
 	}
 	m.enter(Waiting)
 }

@@ -36,6 +36,7 @@ type Found struct {
 	Checkpoint
 	PlanHash string
 	Scores   []Score
+	Optional bool // of another run, or of a finished one: a different plan is no error
 }
 
 // Snapped is the answer to Snapshot.

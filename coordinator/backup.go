@@ -22,6 +22,7 @@ type backup struct {
 
 	token  bool         // the probe file is written, by which the servers see whether they have the same location
 	writer param.NodeID // the server that writes the probe file
+	stale  bool         // an earlier coordinator had that file written, and it may be gone
 
 	done    []Checkpoint  // the complete checkpoints, oldest first
 	from    param.Version // the version that a resumed job began with

@@ -214,7 +214,11 @@ func (m *Machine) stop(reason string) {
 func (m *Machine) end(p Phase, reason string) {
 	m.enter(p)
 	for _, x := range m.members {
-		m.send(x.Node, Order{End: &End{Reason: reason}})
+		end := &End{Reason: reason}
+		if p == Done && m.backup.off == "" && x.Node == m.ranges.servers[0] {
+			end.DonePlan = m.data.plan.Hash()
+		}
+		m.send(x.Node, Order{End: end})
 	}
 	m.note(Event{Kind: "end", Message: reason})
 	m.fitting = nil

@@ -151,7 +151,13 @@ type Save struct {
 }
 
 // End tells a node that the job is over, whatever the node still does for it.
-type End struct{ Reason string }
+type End struct {
+	Reason string
+	Again  bool // the job starts over, so its probe file stays
+	// DonePlan is the hash of the plan of a job that is done. One server gets it, and marks the job's
+	// checkpoints as those of a finished job.
+	DonePlan string
+}
 
 // Event is something that people should know. It becomes a line of events.jsonl.
 type Event struct {

@@ -10,6 +10,7 @@ import (
 // the ranges when all have.
 func (m *Machine) prepareServers() {
 	if m.backup.off == "" {
+		m.backup.renew()
 		m.backup.probe(m.wantedServers())
 	}
 	if m.ranges.asked || !m.backup.proven() {

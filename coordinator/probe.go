@@ -28,7 +28,33 @@ func (b *backup) probe(servers []*member) {
 		if write {
 			b.writer = x.Node
 		}
-		b.send(x.Node, Order{Probe: &Probe{Write: write, Find: write && b.resume}})
+		b.send(x.Node, Order{Probe: &Probe{Write: write, Find: write && b.finds()}})
+	}
+}
+
+// finds reports whether the writer of the probe file looks for checkpoints to resume from.
+func (b *backup) finds() bool { return b.resume && !b.stale }
+
+// doubted reports whether the probe file is that of an earlier coordinator, and no server has found it.
+// It is gone if the job has ended since, and the coordinator was restored from a backup.
+func (b *backup) doubted() bool {
+	return b.stale && b.token && b.writer == "" && !b.members.any(func(x *member) bool { return x.sight == sees })
+}
+
+// askAgain has the servers probed again that have not found the file, and reports whether there are any.
+func (b *backup) askAgain() (some bool) {
+	for _, x := range b.members {
+		if x.sight == blind {
+			x.sight, some = unproven, true
+		}
+	}
+	return some
+}
+
+// renew has the probe file written again when all servers have missed that of an earlier coordinator.
+func (b *backup) renew() {
+	if b.doubted() && b.proven() && b.askAgain() {
+		b.token = false
 	}
 }
 
@@ -53,12 +79,17 @@ func (p Probed) take(m *Machine, from *member) {
 	switch {
 	case p.Err == nil && writes:
 		from.sight, b.token = sees, true
-		if b.resume {
+		if b.finds() {
 			m.choose(p)
 		}
 	case p.Err == nil:
+		if b.doubted() { // the file is there, so the others are at fault, and an event has to say so
+			b.askAgain()
+		}
 		from.sight = sees
-	case writes && b.resume:
+	case b.doubted():
+		from.sight = blind
+	case writes && (b.resume || b.stale):
 		m.fail(m.at(from.Node, fmt.Errorf("run.checkpoint.to: %w", p.Err)))
 	case m.phase == Preparing:
 		from.sight = blind
@@ -77,7 +108,9 @@ func (m *Machine) choose(p Probed) {
 	b, others := &m.backup, 0
 	for _, f := range p.Found {
 		if at := m.planAfter(f.Scores); f.PlanHash != at.Hash() || at.Job.Run.Validation != nil {
-			others++
+			if !f.Optional {
+				others++
+			}
 			continue
 		}
 		m.tell(m.searchFrom(f.Scores))

@@ -122,6 +122,7 @@ func Recover(id param.JobID, j *job.Job, limits Limits, now time.Time, s State, 
 		m.ranges.copies[i] = copied{node: c.Node, view: c.View, ready: c.Node != ""}
 	}
 	m.backup.done, m.backup.off, m.backup.token, m.backup.kept = s.Checkpoints, s.Off, true, now
+	m.backup.stale = true
 	m.judge.restore(s.Scores, param.Version(m.data.plan.Rounds))
 	m.recovery.lose(now)
 	return m

@@ -71,7 +71,7 @@ func (m *Machine) waitsFor() (owner, why string) {
 		if nodes := m.ranges.unprepared(); m.ranges.asked && len(nodes) > 0 {
 			return joined(nodes), fmt.Sprintf("restores the parameter ranges of round %d", m.ranges.version())
 		}
-		return cluster, needsServer
+		return m.awaitedServers()
 	case Training:
 		if v := m.ranges.moving; v != nil {
 			return string(v.from), fmt.Sprintf("hands range %d over to node %s", v.id, v.to)
@@ -126,10 +126,18 @@ func absentRoles(ms members) string {
 // ranges.
 func (m *Machine) preparing() (owner, why string) {
 	if !m.ranges.asked {
-		if looking := m.members.that(func(x *member) bool { return x.sight == proving }); len(looking) > 0 {
-			return joined(looking), "looks at the location of checkpoints"
-		}
-		return cluster, needsServer
+		return m.awaitedServers()
 	}
 	return orTrainer(m.ranges.unprepared(), "opens the data and makes the parameter ranges")
+}
+
+// awaitedServers says why no server has been asked to make the ranges.
+func (m *Machine) awaitedServers() (owner, why string) {
+	if looking := m.members.that(func(x *member) bool { return x.sight == proving }); len(looking) > 0 {
+		return joined(looking), "looks at the location of checkpoints"
+	}
+	if m.backup.off == "" && m.members.any(func(x *member) bool { return x.sight == blind }) {
+		return cluster, needsServer + " that sees the checkpoints in " + m.job.Public().Run.Checkpoint.To
+	}
+	return cluster, needsServer
 }

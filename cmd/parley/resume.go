@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -157,6 +158,7 @@ func specOf(ctx context.Context, to string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	found = slices.DeleteFunc(found, func(e checkpoint.Entry) bool { return !checkpoint.OwnerOf(e.Manifest.Spec).InOutput() })
 	if len(found) == 0 {
 		return nil, errors.Join(append(damaged, fmt.Errorf("%s: there is no checkpoint to resume from; parley train starts anew", to))...)
 	}

@@ -182,7 +182,7 @@ func launch(ctx context.Context, o trainOptions, j *job.Job, resume bool) error 
 	id := reply.GetJob()
 	err = follow(ctx, cl, o, j, id, to, resume)
 	if o.cluster == "" || err != nil && codeOf(err) == exitUsage { // the nodes do it too, in their time
-		unprobe(j, id)
+		withCheckpoints(j, func(ctx context.Context, s checkpoint.Store) error { return checkpoint.EndProbe(ctx, s, id) })
 		removeEmpty(j, fresh)
 	}
 	return err
@@ -242,8 +242,9 @@ func (o trainOptions) embed(j *job.Job) (e *node.Embedded, stop func(), err erro
 	return e, func() { cancel(); <-done }, nil
 }
 
-// unprobe removes what told the servers of a job that they see its checkpoints.
-func unprobe(j *job.Job, id string) {
+// withCheckpoints tidies up the checkpoint location of a job that is over. An error is dropped: it
+// only leaves files behind.
+func withCheckpoints(j *job.Job, tidy func(context.Context, checkpoint.Store) error) {
 	if j.Run.Checkpoint.Interval() == 0 {
 		return
 	}
@@ -252,7 +253,7 @@ func unprobe(j *job.Job, id string) {
 	ctx, cancel := context.WithTimeout(context.Background(), probeWithin)
 	defer cancel()
 	if store, err := remote.Checkpoints(j.Run.Checkpoint.To); err == nil {
-		checkpoint.EndProbe(ctx, store, id) // a file too many does no harm
+		_ = tidy(ctx, store)
 	}
 }
 
@@ -345,6 +346,11 @@ func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outc
 	report, err := cl.Save(to, id, outcome, log, o.force)
 	if err != nil {
 		return exit(exitFailed, err)
+	}
+	if o.cluster == "" { // the embedded servers may end before they have done it
+		withCheckpoints(log.Job, func(ctx context.Context, s checkpoint.Store) error {
+			return checkpoint.MarkDone(ctx, s, checkpoint.OwnerOf(log.Job.Public().Canonical()), report.PlanSHA256)
+		})
 	}
 	if o.json {
 		text, err := json.MarshalIndent(report, "", "  ")

@@ -129,7 +129,7 @@ func decodeScanned(m *parleyv1.Scanned) (p coordinator.Scanned, err error) {
 func decodeProbed(m *parleyv1.Probed) coordinator.Probed {
 	p := coordinator.Probed{Damaged: m.GetDamaged(), Err: rpc.FromFault(m.GetFault())}
 	for _, f := range m.GetFound() {
-		p.Found = append(p.Found, coordinator.Found{Checkpoint: decodeName(f.GetName()), PlanHash: f.GetPlanHash(), Scores: scoresOf(f.GetExtra())})
+		p.Found = append(p.Found, coordinator.Found{Checkpoint: decodeName(f.GetName()), PlanHash: f.GetPlanHash(), Scores: scoresOf(f.GetExtra()), Optional: f.GetOptional()})
 	}
 	return p
 }

@@ -70,7 +70,7 @@ func (r *record) encode(o coordinator.Order) *parleyv1.CoordinatorMessage {
 	case o.Save != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Save{Save: &parleyv1.Save{Job: id, Model: rpc.Pack(r.model(o.Save.Metrics)), Files: rpc.Pack(r.files()), Ranges: o.Save.Servers, Pass: r.pass}}
 	case o.End != nil:
-		m.Body = &parleyv1.CoordinatorMessage_End{End: &parleyv1.End{Job: id, Reason: o.End.Reason}}
+		m.Body = &parleyv1.CoordinatorMessage_End{End: &parleyv1.End{Job: id, Reason: o.End.Reason, Again: o.End.Again, DonePlan: o.End.DonePlan}}
 	}
 	return m
 }

@@ -11,6 +11,9 @@
 // byte of it. [Prune] removes checkpoints that are too old. [Probe] tells, before
 // training, whether a node sees the same place as the others.
 //
+// Several jobs may share a store. [Owner] tells their checkpoints apart, [Resumable] finds
+// those of one job, and [Hold] shows other processes that a job is running.
+//
 // A [Store] is what the package needs of the place. [Folder] is one, and internal/source
 // has one for S3. node/agent calls this package. Nothing here starts a goroutine.
 // Functions may run at the same time on one Store.

@@ -26,7 +26,12 @@ func Complete(ctx context.Context, s Store) (found []Entry, damaged []error, err
 	if err != nil {
 		return nil, nil, err
 	}
-	return c.complete, c.damaged, nil
+	for _, dir := range c.dirs {
+		if err := c.damaged[dir]; err != nil {
+			damaged = append(damaged, err)
+		}
+	}
+	return c.complete, damaged, nil
 }
 
 // contents is what lies in a store.
@@ -34,8 +39,9 @@ type contents struct {
 	files    map[string][]string // of each folder that Dir may have named, sorted
 	dirs     []string            // those folders, sorted
 	complete []Entry             // the oldest first
-	damaged  []error
-	unsound  map[string]bool // folders of damaged
+	owners   map[string]Owner    // of those, by folder
+	damaged  map[string]error    // by folder
+	probes   []param.JobID       // jobs that have a probe file: they run, or were killed
 }
 
 // survey looks through a store.
@@ -44,9 +50,12 @@ func survey(ctx context.Context, s Store) (*contents, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &contents{files: map[string][]string{}, unsound: map[string]bool{}}
+	c := &contents{files: map[string][]string{}, owners: map[string]Owner{}, damaged: map[string]error{}}
 	for _, name := range names {
 		dir, file, below := strings.Cut(name, "/")
+		if id, is := strings.CutPrefix(name, probePrefix); is && !below {
+			c.probes = append(c.probes, param.JobID(id))
+		}
 		if !below || strings.Contains(file, "/") || !dirs.MatchString(dir) {
 			continue // not ours
 		}
@@ -78,14 +87,13 @@ func (c *contents) add(ctx context.Context, s Store, dir string) error {
 	}
 	switch {
 	case err == nil:
-		c.complete = append(c.complete, Entry{dir, m})
+		c.complete, c.owners[dir] = append(c.complete, Entry{dir, m}), OwnerOf(m.Spec)
 	case gone(err):
 		return nil // another node prunes
 	case ctx.Err() != nil || param.KindOf(err) == param.Retryable:
 		return err
 	default:
-		c.unsound[dir] = true
-		c.damaged = append(c.damaged, err)
+		c.damaged[dir] = err
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ func TestEarlier(t *testing.T) {
 		if err := saveOn(s, step.v, step.whole); err != nil {
 			t.Fatal(err)
 		}
-		left, err := Prune(t.Context(), s, 2)
+		left, err := Prune(t.Context(), s, job, 2)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -23,7 +23,7 @@ func cycle(s Store, committed func(param.Version)) (failed error) {
 		err := saveOn(s, v, c.whole)
 		if err == nil {
 			committed(v)
-			_, err = Prune(context.Background(), s, 2)
+			_, err = Prune(context.Background(), s, job, 2)
 		}
 		failed = errors.Join(failed, err)
 	}

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"os"
 	"regexp"
+	"time"
 
 	"parley/internal/param"
 )
@@ -13,13 +15,16 @@ import (
 // tokens are what a probe may be told by.
 var tokens = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 
-const longestToken = 200
+const (
+	longestToken = 200
+	probePrefix  = "probe-"
+)
 
 func probeFile(token string) (string, error) {
 	if len(token) > longestToken || !tokens.MatchString(token) {
 		return "", param.Errorf(param.Invalid, "%q cannot tell a probe from others: give letters, digits, dots, - and _", token)
 	}
-	return "probe-" + token, nil
+	return probePrefix + token, nil
 }
 
 // Probe finds out, before there is anything to lose, whether checkpoints will be seen
@@ -61,6 +66,51 @@ func look(ctx context.Context, s Store, name, token string) error {
 		return param.Errorf(param.Corrupt, "%s gives other bytes than were written there: %s holds %q", place(s), name, text)
 	}
 	return nil
+}
+
+// holdTries bounds the attempts of Hold, a millisecond apart. probeHeld has its lock for a moment only.
+const holdTries = 100
+
+// Hold takes a shared lock on the probe file of a job, which tells other processes that the job is
+// running. The lock ends with release or with the process. Object stores and some file systems have
+// no locks, and Hold does nothing there.
+func Hold(s Store, id param.JobID) (release func()) {
+	f, err := openProbe(s, id, os.O_RDONLY)
+	if err != nil {
+		return func() {}
+	}
+	for range holdTries {
+		if busy, _ := tryLock(f, false); !busy {
+			break
+		}
+		time.Sleep(time.Millisecond)
+	}
+	return func() { f.Close() }
+}
+
+// probeHeld reports whether a process holds the probe file of a job. After an error that is unknown.
+func probeHeld(s Store, id param.JobID) (bool, error) {
+	f, err := openProbe(s, id, os.O_RDWR) // NFS needs write access for an exclusive lock
+	if errors.Is(err, fs.ErrPermission) {
+		f, err = openProbe(s, id, os.O_RDONLY)
+	}
+	if err != nil {
+		return false, err
+	}
+	defer f.Close() // nothing was written
+	return tryLock(f, true)
+}
+
+func openProbe(s Store, id param.JobID, flag int) (*os.File, error) {
+	f, is := s.(*folder)
+	if !is {
+		return nil, errors.ErrUnsupported
+	}
+	path, err := f.path(probePrefix + string(id))
+	if err != nil {
+		return nil, err
+	}
+	return os.OpenFile(path, flag, 0)
 }
 
 // EndProbe removes the file of a probe. It is no error if there is none.

@@ -7,25 +7,34 @@ import (
 	"parley/internal/param"
 )
 
-// Prune removes all complete checkpoints but the newest keep ones, at least 1, and the
-// folders of incomplete ones whose version is below that of the newest complete one.
+// Prune removes all complete checkpoints of a job but the newest keep ones, at least 1, and the
+// folders of its incomplete ones whose version is below that of its newest complete one.
+// Checkpoints of other jobs stay, except for those that the job supersedes: these count as its own.
+//
 // Parts that those which stay stand on stay too; and if all of these have one in common,
 // so does the newest checkpoint that does without it, so that a damaged file never takes
 // them all. Folders in protect (those that are being written, or read) stay, and so do
 // those whose manifest is damaged or of another format: [Complete] tells of them. All
 // manifests go before any part, so that what is left at any moment is complete or none.
-// A store that several jobs use is pruned as one. Names that [Dir] does not give are
-// never touched. It returns the complete checkpoints that are left.
-func Prune(ctx context.Context, s Store, keep int, protect ...string) ([]Entry, error) {
+// Names that [Dir] does not give are never touched. It returns the complete checkpoints
+// that are left, of all jobs.
+func Prune(ctx context.Context, s Store, id param.JobID, keep int, protect ...string) ([]Entry, error) {
 	if keep < 1 {
 		return nil, param.Errorf(param.Invalid, "keep %d checkpoints: give 1 or more", keep)
 	}
 	c, err := survey(ctx, s)
-	if err != nil || len(c.complete) == 0 {
+	if err != nil {
 		return nil, err
 	}
-	left := c.keep(keep, protect)
-	manifests, parts := c.superseded(left, protect)
+	own := slices.DeleteFunc(slices.Clone(c.complete), func(e Entry) bool { return e.Manifest.Job != id })
+	if len(own) == 0 {
+		return c.complete, nil
+	}
+	newest := own[len(own)-1]
+	pool := append(c.supersededBy(s, newest), own...)
+	kept := keepNewest(pool, keep, protect)
+	left := slices.DeleteFunc(slices.Clone(c.complete), func(e Entry) bool { return slices.Contains(pool, e) && !slices.Contains(kept, e) })
+	manifests, parts := c.unneeded(newest, pool, left, protect)
 	for _, name := range slices.Concat(manifests, parts) {
 		if err := s.Remove(ctx, name); err != nil {
 			return nil, err
@@ -34,10 +43,22 @@ func Prune(ctx context.Context, s Store, keep int, protect ...string) ([]Entry, 
 	return left, nil
 }
 
-// keep returns the complete checkpoints that stay, the oldest first.
-func (c *contents) keep(n int, protect []string) (left []Entry) {
-	first := max(0, len(c.complete)-n)
-	for i, e := range c.complete {
+// supersededBy returns the checkpoints of other jobs that nobody needs once newest exists, the oldest
+// first. They have the same owner, and their job does not run. Either it has finished, or it has the
+// same plan and has not come further, so that resuming it would start from newest.
+func (c *contents) supersededBy(s Store, newest Entry) []Entry {
+	n := newest.Manifest
+	return slices.DeleteFunc(c.ownedBy(c.owners[newest.Dir]), func(e Entry) bool {
+		m := e.Manifest
+		passed := m.PlanHash == n.PlanHash && m.Version <= n.Version
+		return m.Job == n.Job || !passed && !c.finished(e) || c.mayRun(s, m.Job)
+	})
+}
+
+// keepNewest returns the checkpoints of a pool that stay. Both have the oldest first.
+func keepNewest(pool []Entry, n int, protect []string) (left []Entry) {
+	first := max(0, len(pool)-n)
+	for i, e := range pool {
 		if i >= first || slices.Contains(protect, e.Dir) {
 			left = append(left, e)
 		}
@@ -46,10 +67,10 @@ func (c *contents) keep(n int, protect []string) (left []Entry) {
 		return left
 	}
 	for i := first - 1; i >= 0; i-- {
-		if slices.Contains(protect, c.complete[i].Dir) {
+		if slices.Contains(protect, pool[i].Dir) {
 			continue // it is among them
 		}
-		if more := slices.Insert(slices.Clone(left), 0, c.complete[i]); !haveCommon(more) {
+		if more := slices.Insert(slices.Clone(left), 0, pool[i]); !haveCommon(more) {
 			return more
 		}
 	}
@@ -69,8 +90,9 @@ func haveCommon(all []Entry) bool {
 	return false
 }
 
-// superseded returns the files that may go when some of the complete checkpoints stay.
-func (c *contents) superseded(left []Entry, protect []string) (manifests, parts []string) {
+// unneeded returns the files that may go when the checkpoints in left stay. It only considers jobs
+// that have a checkpoint in pool. Of these only the job of newest runs, and may be writing a later one.
+func (c *contents) unneeded(newest Entry, pool, left []Entry, protect []string) (manifests, parts []string) {
 	stay, needed := slices.Clone(protect), map[string]bool{}
 	for _, e := range left {
 		stay = append(stay, e.Dir)
@@ -78,10 +100,11 @@ func (c *contents) superseded(left []Entry, protect []string) (manifests, parts 
 			needed[name] = true
 		}
 	}
-	newest := c.complete[len(c.complete)-1].Dir
 	for _, dir := range c.dirs {
-		whole := slices.ContainsFunc(c.complete, func(e Entry) bool { return e.Dir == dir })
-		if slices.Contains(stay, dir) || c.unsound[dir] || !whole && dir > newest {
+		_, whole := c.owners[dir]
+		pooled := slices.ContainsFunc(pool, func(e Entry) bool { return e.Manifest.Job == jobOf(dir) })
+		writing := !whole && jobOf(dir) == newest.Manifest.Job && dir > newest.Dir
+		if !pooled || writing || slices.Contains(stay, dir) || c.damaged[dir] != nil {
 			continue
 		}
 		for _, name := range c.files[dir] {

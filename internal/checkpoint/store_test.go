@@ -74,7 +74,7 @@ func TestPrune(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := Prune(t.Context(), s, 2, Dir(job, 25), Dir(job, 20)); err != nil {
+	if _, err := Prune(t.Context(), s, job, 2, Dir(job, 25), Dir(job, 20)); err != nil {
 		t.Fatal(err)
 	}
 	entries, err := os.ReadDir(s.(*folder).dir)

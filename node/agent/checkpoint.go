@@ -31,6 +31,7 @@ type backup struct {
 	mu    sync.Mutex
 	store checkpoint.Store // nil before it was opened
 	to    string
+	owner checkpoint.Owner
 	made  []string // folders that were not there before the job, the deepest first
 	wrote map[param.RangeID]written
 }
@@ -65,7 +66,7 @@ func (w *work) openStore(spec []byte) (checkpoint.Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("run.checkpoint.to: %w", err)
 	}
-	w.backup.store, w.backup.to = store, j.Run.Checkpoint.To
+	w.backup.store, w.backup.to, w.backup.owner = store, j.Run.Checkpoint.To, checkpoint.OwnerOf(j.Public().Canonical())
 	return store, nil
 }
 
@@ -114,16 +115,17 @@ func (w *work) look(ctx context.Context, m *parleyv1.Probe) (*parleyv1.Probed, e
 	if err := checkpoint.Probe(ctx, store, string(w.id), m.GetWrite()); err != nil {
 		return nil, fmt.Errorf("checkpoints in %s: %w", w.backup.to, err)
 	}
+	context.AfterFunc(w.ctx, checkpoint.Hold(store, w.id))
 	answer := &parleyv1.Probed{}
 	if !m.GetFind() {
 		return answer, nil
 	}
-	found, damaged, err := checkpoint.Complete(ctx, store)
+	found, damaged, err := checkpoint.Resumable(ctx, store, w.id, w.backup.owner)
 	if err != nil {
 		return nil, err
 	}
 	for _, f := range found {
-		answer.Found = append(answer.Found, &parleyv1.Found{PlanHash: f.Manifest.PlanHash, Extra: f.Manifest.Extra, Name: &parleyv1.CheckpointName{Dir: f.Dir, Version: uint64(f.Manifest.Version)}})
+		answer.Found = append(answer.Found, &parleyv1.Found{PlanHash: f.Manifest.PlanHash, Extra: f.Manifest.Extra, Optional: f.Optional, Name: &parleyv1.CheckpointName{Dir: f.Dir, Version: uint64(f.Manifest.Version)}})
 	}
 	for _, d := range damaged {
 		answer.Damaged = append(answer.Damaged, d.Error())
@@ -132,11 +134,16 @@ func (w *work) look(ctx context.Context, m *parleyv1.Probe) (*parleyv1.Probed, e
 }
 
 // unprobe removes the probe file of a job that is over here, and the folders that were made for it
-// and have nothing else.
-func (w *work) unprobe() {
+// and have nothing else. With donePlan it marks the job's checkpoints as those of a finished job.
+func (w *work) unprobe(donePlan string) {
 	if store, err := w.opened(); err == nil {
 		ctx, cancel := context.WithTimeout(context.Background(), probeWithin)
 		defer cancel()
+		if donePlan != "" {
+			if err := checkpoint.MarkDone(ctx, store, w.backup.owner, donePlan); err != nil {
+				w.agent.config.Logger.Warn("later jobs will not prune the checkpoints of this one", "job", w.id, "error", err)
+			}
+		}
 		checkpoint.EndProbe(ctx, store, string(w.id)) // a file too many does no harm
 		for _, folder := range w.backup.made {
 			os.Remove(folder) // fails where there is anything
@@ -303,7 +310,7 @@ func (w *work) complete(m *parleyv1.Commit) (kept []string, err error) {
 	if err := checkpoint.Commit(w.ctx, store, m.GetName().GetDir(), manifest); err != nil {
 		return nil, err
 	}
-	left, err := checkpoint.Prune(w.ctx, store, int(m.GetKeep()), m.GetName().GetDir())
+	left, err := checkpoint.Prune(w.ctx, store, w.id, int(m.GetKeep()), m.GetName().GetDir())
 	if err != nil {
 		w.agent.config.Logger.Warn("old checkpoints stay", "job", w.id, "error", err)
 	}

@@ -89,8 +89,9 @@ func (a *Agent) checkOrphans(now time.Time) {
 	}
 }
 
-// drop ends the work on a job. A node that is disowned has lost it to others.
-func (a *Agent) drop(id param.JobID, reason string, disowned bool) {
+// drop ends the work on a job. end is the coordinator's order, nil if the node gives up by itself.
+// A node that is disowned has lost the job to others.
+func (a *Agent) drop(id param.JobID, reason string, end *parleyv1.End) {
 	a.mu.Lock()
 	w := a.mu.jobs[id]
 	delete(a.mu.jobs, id)
@@ -100,13 +101,13 @@ func (a *Agent) drop(id param.JobID, reason string, disowned bool) {
 		return
 	}
 	a.config.Logger.Info("job ended here", "job", id, "reason", reason)
-	if disowned {
+	if end.GetDisowned() {
 		w.disown()
 	}
 	w.stop(reason)
 	a.group.Go(func() { // it may take a moment, and heartbeats may not
-		if !disowned && a.ctx.Err() == nil { // the job is over, not this node
-			w.unprobe()
+		if end != nil && !end.GetDisowned() && !end.GetAgain() { // else the job may go on, and other servers need the probe file
+			w.unprobe(end.GetDonePlan())
 		}
 		w.wait()
 	})
@@ -115,7 +116,7 @@ func (a *Agent) drop(id param.JobID, reason string, disowned bool) {
 // dropAll ends all work and waits for it.
 func (a *Agent) dropAll(reason string) {
 	for _, w := range a.works() {
-		a.drop(w.id, reason, false)
+		a.drop(w.id, reason, nil)
 	}
 	for _, id := range a.config.Ranges.Jobs() { // that came from other servers
 		a.config.Ranges.Drop(id, reason)

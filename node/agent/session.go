@@ -227,7 +227,7 @@ func (s *session) handle(m *parleyv1.CoordinatorMessage) {
 		default:
 		}
 	case *parleyv1.CoordinatorMessage_End:
-		s.agent.drop(param.JobID(b.End.GetJob()), b.End.GetReason(), b.End.GetDisowned())
+		s.agent.drop(param.JobID(b.End.GetJob()), b.End.GetReason(), b.End)
 	case *parleyv1.CoordinatorMessage_Forget:
 		s.agent.group.Go(func() { s.agent.Forget(b.Forget.GetJob()) })
 	case *parleyv1.CoordinatorMessage_Deliver:

@@ -50,7 +50,7 @@ func checkpoints(t *testing.T, s checkpoint.Store, data []byte) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := checkpoint.Prune(ctx, s, 1); err != nil {
+	if _, err := checkpoint.Prune(ctx, s, "job", 1); err != nil {
 		t.Fatal(err)
 	}
 	found, damaged, err := checkpoint.Complete(ctx, s)

@@ -1278,7 +1278,8 @@ type Found struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          *CheckpointName        `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	PlanHash      string                 `protobuf:"bytes,2,opt,name=plan_hash,json=planHash,proto3" json:"plan_hash,omitempty"`
-	Extra         []byte                 `protobuf:"bytes,3,opt,name=extra,proto3" json:"extra,omitempty"` // the coordinator's
+	Extra         []byte                 `protobuf:"bytes,3,opt,name=extra,proto3" json:"extra,omitempty"`        // the coordinator's
+	Optional      bool                   `protobuf:"varint,4,opt,name=optional,proto3" json:"optional,omitempty"` // of another run, or of a finished one: a different plan is no error
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1332,6 +1333,13 @@ func (x *Found) GetExtra() []byte {
 		return x.Extra
 	}
 	return nil
+}
+
+func (x *Found) GetOptional() bool {
+	if x != nil {
+		return x.Optional
+	}
+	return false
 }
 
 type CheckpointName struct {
@@ -4452,7 +4460,9 @@ type End struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
-	Disowned      bool                   `protobuf:"varint,3,opt,name=disowned,proto3" json:"disowned,omitempty"` // the job goes on elsewhere
+	Disowned      bool                   `protobuf:"varint,3,opt,name=disowned,proto3" json:"disowned,omitempty"`                // the job goes on elsewhere
+	DonePlan      string                 `protobuf:"bytes,4,opt,name=done_plan,json=donePlan,proto3" json:"done_plan,omitempty"` // hash of the plan of a job that is done: this server marks its checkpoints so
+	Again         bool                   `protobuf:"varint,5,opt,name=again,proto3" json:"again,omitempty"`                      // the job starts over, so its probe file stays
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4504,6 +4514,20 @@ func (x *End) GetReason() string {
 func (x *End) GetDisowned() bool {
 	if x != nil {
 		return x.Disowned
+	}
+	return false
+}
+
+func (x *End) GetDonePlan() string {
+	if x != nil {
+		return x.DonePlan
+	}
+	return ""
+}
+
+func (x *End) GetAgain() bool {
+	if x != nil {
+		return x.Again
 	}
 	return false
 }
@@ -4741,11 +4765,12 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x05found\x18\x02 \x03(\v2\x10.parley.v1.FoundR\x05found\x12\x18\n" +
 	"\adamaged\x18\x03 \x03(\tR\adamaged\x12&\n" +
-	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"i\n" +
+	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"\x85\x01\n" +
 	"\x05Found\x12-\n" +
 	"\x04name\x18\x01 \x01(\v2\x19.parley.v1.CheckpointNameR\x04name\x12\x1b\n" +
 	"\tplan_hash\x18\x02 \x01(\tR\bplanHash\x12\x14\n" +
-	"\x05extra\x18\x03 \x01(\fR\x05extra\"<\n" +
+	"\x05extra\x18\x03 \x01(\fR\x05extra\x12\x1a\n" +
+	"\boptional\x18\x04 \x01(\bR\boptional\"<\n" +
 	"\x0eCheckpointName\x12\x10\n" +
 	"\x03dir\x18\x01 \x01(\tR\x03dir\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\"Y\n" +
@@ -4986,11 +5011,13 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x06ranges\x18\x03 \x03(\tR\x06ranges\x12\x14\n" +
 	"\x05files\x18\x04 \x01(\fR\x05files\x12\x12\n" +
 	"\x04pass\x18\x05 \x01(\tR\x04pass\"\x06\n" +
-	"\x04Poll\"K\n" +
+	"\x04Poll\"~\n" +
 	"\x03End\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
-	"\bdisowned\x18\x03 \x01(\bR\bdisowned\"\x1a\n" +
+	"\bdisowned\x18\x03 \x01(\bR\bdisowned\x12\x1b\n" +
+	"\tdone_plan\x18\x04 \x01(\tR\bdonePlan\x12\x14\n" +
+	"\x05again\x18\x05 \x01(\bR\x05again\"\x1a\n" +
 	"\x06Forget\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\"\x9b\x01\n" +
 	"\aDeliver\x12\x10\n" +

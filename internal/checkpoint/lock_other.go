@@ -1,0 +1,11 @@
+//go:build !unix
+
+package checkpoint
+
+import (
+	"errors"
+	"os"
+)
+
+// tryLock fails: folders are treated like stores without locks.
+func tryLock(*os.File, bool) (busy bool, err error) { return false, errors.ErrUnsupported }
