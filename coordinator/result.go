@@ -40,8 +40,8 @@ type Result struct {
 func (m *Machine) Result() Result {
 	r := Result{Train: m.data.train, Test: m.data.test, Plan: m.data.plan, Epochs: m.judge.epochs(), SHA256: m.result.saved.SHA256, Measured: m.result.saved.Measured, Terms: m.result.saved.Terms,
 		Metrics: map[plan.Set]map[string]float64{}, Summaries: m.result.sums, Restarts: m.recovery.restarts, Repeated: m.recovery.repeated, Chosen: m.chosen,
-		ReadTime: m.times[Preparing].Sub(m.times[Scanning]), TrainTime: m.times[Evaluating].Sub(m.times[Training]),
-		EvaluateTime: m.times[Saving].Sub(m.times[Evaluating]), Total: m.times[Done].Sub(m.times[Waiting])}
+		ReadTime: m.between(Scanning, Preparing), TrainTime: m.between(Training, Evaluating),
+		EvaluateTime: m.between(Evaluating, Saving), Total: m.between(Waiting, Done)}
 	r.Trained = max(0, float64(r.Epochs)-float64(m.backup.from)/float64(m.data.plan.PerEpoch))
 	r.Quarantined = m.data.quarantined()
 	for set, sum := range m.result.sums {
@@ -63,6 +63,15 @@ func (m *Machine) Result() Result {
 	r.Pushed, r.Pulled = m.ranges.transferred()
 	return r
 }
+
+// between returns the time from the start of one phase to that of a later one.
+func (m *Machine) between(first, later Phase) time.Duration {
+	return elapsed(m.times[first], m.times[later])
+}
+
+// elapsed returns the time between two moments. It is never negative, although the first may be by
+// the clock of an earlier coordinator that was ahead.
+func elapsed(from, to time.Time) time.Duration { return max(0, to.Sub(from)) }
 
 // checked returns what the self-checks look at.
 func (m *Machine) checked() *selfcheck.Result {

@@ -40,8 +40,8 @@ func (m *Machine) Status(now time.Time) Status {
 		now = m.times[m.phase]
 	}
 	m.watchWaiter() // heartbeats have brought news since
-	s := Status{Phase: m.phase, Owner: m.waiter.owner, Why: m.waiter.why + m.members.busyStore(m.waiter.owner), Since: now.Sub(m.waiter.since),
-		Epochs: m.job.Run.Epochs, Elapsed: now.Sub(m.begun()), Restarts: m.recovery.restarts, Warning: m.warning(), Interval: m.job.Run.Checkpoint.Interval()}
+	s := Status{Phase: m.phase, Owner: m.waiter.owner, Why: m.waiter.why + m.members.busyStore(m.waiter.owner), Since: elapsed(m.waiter.since, now),
+		Epochs: m.job.Run.Epochs, Elapsed: elapsed(m.begun(), now), Restarts: m.recovery.restarts, Warning: m.warning(), Interval: m.job.Run.Checkpoint.Interval()}
 	if m.cause != nil {
 		s.Cause = m.cause.Error()
 	}

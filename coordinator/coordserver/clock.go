@@ -16,8 +16,12 @@ type clock struct {
 	woke  time.Time     // by this clock, after it had stood so long that nodes may have ended their sessions
 }
 
-// at returns the clock's time at the system's. It is asked once a tick at least.
+// at returns the clock's time at the system's. It is asked once a tick at least. It never runs
+// backwards, although a caller may have read the system's time before it waited for the lock.
 func (c *clock) at(now time.Time) time.Time {
+	if now.Before(c.last) {
+		now = c.last
+	}
 	gap := now.Sub(c.last)
 	stood := gap > 4*tickEvery && !c.last.IsZero()
 	if stood {
