@@ -103,6 +103,10 @@ func (m *Machine) pin(train, test *plan.Manifest) {
 
 // begin plans the job over its final manifests.
 func (m *Machine) begin(train, test *plan.Manifest) {
+	if err := checkTransform(train); err != nil {
+		m.fail(err)
+		return
+	}
 	if train.Unsampled {
 		m.startSampling(train, test)
 		return
@@ -126,6 +130,19 @@ func (m *Machine) begin(train, test *plan.Manifest) {
 	m.tell(m.searchFrom(nil))
 	m.divide(len(m.data.plan.Ranges), m.job.Run.Workers, m.crew.least)
 	m.enter(Preparing)
+}
+
+// maxTransform bounds the bytes of a job's dictionaries. Every trainer gets them in one order, and the
+// order to save the model has their names twice.
+const maxTransform = 300_000_000
+
+// checkTransform refuses dictionaries before training that could not be saved after it.
+func checkTransform(train *plan.Manifest) error {
+	if len(train.Transform) <= maxTransform {
+		return nil
+	}
+	return param.Errorf(param.Invalid, "%s: the dictionaries of categories and terms take %d MB for %d columns, and the limit is %d MB: hash the features (data.hash.bits), or keep fewer of them (data.features[].min_count, data.text.max_terms)",
+		train.Files[0].Path, len(train.Transform)/1e6, train.Columns, maxTransform/1_000_000)
 }
 
 // toldDecisions is how many decisions are told one by one.
