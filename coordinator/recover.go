@@ -46,7 +46,7 @@ func (c Created) take(m *Machine, from *member) {
 	case c.Err == nil:
 		m.ranges.made[from.Node] = true
 		return
-	case checkpoint == nil:
+	case checkpoint == nil, param.KindOf(c.Err) == param.Full: // an older checkpoint would not fit either
 		m.fail(m.at(from.Node, fmt.Errorf("make the parameter ranges: %w", c.Err)))
 		return
 	case mayGoAway(c.Err) && m.backup.retries < m.limits.Tries:

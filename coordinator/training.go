@@ -23,7 +23,7 @@ func (m *Machine) placeWorkers() {
 // take assigns the workers whose terms all servers have raised.
 func (f Fenced) take(m *Machine, from *member) {
 	if f.Err != nil {
-		if m.recovery.refusals++; m.recovery.refusals >= m.limits.Tries {
+		if m.recovery.refusals++; m.recovery.refusals >= m.limits.Tries || param.KindOf(f.Err) == param.Full {
 			m.fail(fmt.Errorf("parameter server %s: %w", from.Node, f.Err))
 		} else if m.crew.any(fencing) { // else it is of ranges of before
 			m.lose(from.Node, f.Err.Error())
@@ -64,11 +64,11 @@ func (e WorkerEnded) take(m *Machine, from *member) {
 	}
 }
 
-// mayGoAway tells errors that another try may not meet from those of data or
-// model, which would come back.
+// mayGoAway tells errors that another try may not meet from those of data,
+// model or a server's memory, which would come back.
 func mayGoAway(err error) bool {
 	switch param.KindOf(err) {
-	case param.Invalid, param.Corrupt, param.Diverged:
+	case param.Invalid, param.Corrupt, param.Diverged, param.Full:
 		return false
 	}
 	return true

@@ -82,7 +82,8 @@ type testCluster struct {
 	library *agent.Library
 	http    string // address of the nodes' HTTP endpoints, empty for none
 	room    coordserver.Room
-	keys    *keys.Authority // nil for a cluster without keys
+	keys    *keys.Authority            // nil for a cluster without keys
+	memory  func() (used, limit int64) // of each node; nil for that of the process
 	nodes   map[string]*running
 }
 
@@ -130,7 +131,7 @@ func (c *testCluster) add(name, roles string) {
 	limits := coordinator.DefaultLimits
 	limits.Release = time.Second
 	n, err := New(Config{Network: c.network, Keys: identityOf(c.t, c.keys), Bind: "127.0.0.1:0", Roles: strings.Split(roles, ","), DataDir: c.t.TempDir(), Version: "test",
-		Limits: limits, Room: c.room, Peer: c.address, HTTP: c.http, Library: c.library, Logger: slog.New(slog.DiscardHandler)})
+		Limits: limits, Room: c.room, Peer: c.address, HTTP: c.http, Library: c.library, memory: c.memory, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		c.t.Fatal(err)
 	}

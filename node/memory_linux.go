@@ -1,7 +1,7 @@
 package node
 
 import (
-	"bytes"
+	"fmt"
 	"math"
 	"os"
 	"path"
@@ -51,13 +51,44 @@ func limitOf(mount, group, file string) int64 {
 	}
 }
 
-// memoryUsed returns how much memory this process takes.
+// measureMemory returns how many bytes this process uses, and how many it may use now: no more than the
+// machine has left for it. The limit of a container may change while it runs.
+func measureMemory() (used, limit int64) {
+	used, limit = memoryUsed(), MemoryLimit()
+	if info, err := os.ReadFile("/proc/meminfo"); err == nil {
+		if available, known := availableIn(string(info)); known {
+			limit = min(limit, used+available)
+		}
+	}
+	return used, limit
+}
+
+// availableIn returns the bytes of memory and swap that the text of /proc/meminfo calls available.
+func availableIn(info string) (bytes int64, known bool) {
+	for line := range strings.Lines(info) { // NAME: NUMBER kB
+		name, rest, _ := strings.Cut(line, ":")
+		if name != "MemAvailable" && name != "SwapFree" {
+			continue
+		}
+		kB, err := strconv.ParseInt(strings.TrimSuffix(strings.TrimSpace(rest), " kB"), 10, 64)
+		if err != nil {
+			return 0, false
+		}
+		bytes, known = bytes+kB<<10, known || name == "MemAvailable"
+	}
+	return bytes, known
+}
+
+// memoryUsed returns how much memory this process takes. Mapped files do not count: the system can drop
+// their pages.
 func memoryUsed() int64 {
 	text, err := os.ReadFile("/proc/self/statm")
-	fields := bytes.Fields(text)
-	if err != nil || len(fields) < 2 {
+	var size, resident, files int64
+	if err == nil {
+		_, err = fmt.Sscan(string(text), &size, &resident, &files)
+	}
+	if err != nil {
 		return 0
 	}
-	pages, _ := strconv.ParseInt(string(fields[1]), 10, 64)
-	return pages * int64(os.Getpagesize())
+	return (resident - files) * int64(os.Getpagesize())
 }

@@ -5,4 +5,4 @@ package node
 // MemoryLimit is told on Linux alone.
 func MemoryLimit() int64 { return 0 }
 
-func memoryUsed() int64 { return 0 }
+func measureMemory() (used, limit int64) { return 0, 0 }

@@ -10,7 +10,7 @@ func TestMemory(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("it is told on Linux alone")
 	}
-	if used, limit := memoryUsed(), MemoryLimit(); used < 1<<20 || limit <= used {
+	if used, limit := measureMemory(); used < 1<<20 || limit <= used {
 		t.Errorf("uses %d of %d bytes", used, limit)
 	}
 }

@@ -94,6 +94,8 @@ type Config struct {
 	// Library is shared by the nodes of one process; nil makes one.
 	Library *agent.Library
 	Logger  *slog.Logger
+
+	memory func() (used, limit int64) // for tests; nil measures the process
 }
 
 // Gossip says how a node finds others.
@@ -249,7 +251,10 @@ func (n *Node) assemble() {
 	if library == nil {
 		library = agent.NewLibrary()
 	}
-	busy, allowed := new(busyStore), MemoryLimit()
+	busy, memory := new(busyStore), n.config.memory
+	if memory == nil {
+		memory = measureMemory
+	}
 	n.remote = NewRemote(logger, busy.waits)
 	var certificate func() (time.Time, bool)
 	if n.config.Keys != nil {
@@ -261,7 +266,7 @@ func (n *Node) assemble() {
 		group, share = n.members.Group, n.bench.share
 	}
 	n.agent = agent.New(agent.Config{Certificate: certificate, Share: share, Node: n.name, Label: n.config.Label, Roles: n.config.Roles, Bind: n.address, Version: n.config.Version,
-		Blocks: n.config.Blocks, StageLimit: n.config.StageLimit, Exec: n.config.Exec, Permit: n.permit, Remote: n.remote, Store: busy.why, Memory: func() (used, limit int64) { return memoryUsed(), allowed }, Checkpoints: n.remote.Checkpoints, Model: n.remote.Model, Deliver: n.deliver, DataDir: n.config.DataDir, Network: n.config.Network, Ranges: ranges, Library: library, Logger: logger,
+		Blocks: n.config.Blocks, StageLimit: n.config.StageLimit, Exec: n.config.Exec, Permit: n.permit, Remote: n.remote, Store: busy.why, Memory: memory, Checkpoints: n.remote.Checkpoints, Model: n.remote.Model, Deliver: n.deliver, DataDir: n.config.DataDir, Network: n.config.Network, Ranges: ranges, Library: library, Logger: logger,
 		Replaced: n.members.Replaced, Coordinator: func() string { bind, _ := n.members.Coordinator(); return bind }})
 	if n.has(Coordinator) {
 		var vanished func(string) bool

@@ -128,9 +128,6 @@ func (s Spec) Slots() int {
 	return s.Rule.Slots()
 }
 
-// Bytes returns what the state of a dense range takes in memory.
-func (s Spec) Bytes() int64 { return 4*int64(s.Slots())*int64(s.Span.Len()) + 8*int64(s.memory()) }
-
 // memory returns the float64s of a program that are kept beside the keys.
 func (s Spec) memory() int {
 	switch {

@@ -118,6 +118,9 @@ func New(config Config) *Agent {
 		refusals: make(chan *parleyv1.Refused, 64), // more are not worth telling
 		draining: make(chan struct{}, 1), released: make(chan struct{}), registered: make(chan struct{})}
 	a.mu.jobs = map[param.JobID]*work{}
+	if config.Memory != nil {
+		config.Ranges.LimitMemory(config.Node, config.Memory)
+	}
 	return a
 }
 

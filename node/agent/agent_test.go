@@ -201,8 +201,8 @@ func create(id string, ranges ...*parleyv1.Range) *parleyv1.CoordinatorMessage {
 func TestTooLarge(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		large := create("j", &parleyv1.Range{Lo: 0, Hi: 1 << 28, Width: 1, Dense: true})
-		w.refuses("parameters of 2 GB", param.Invalid, large)
-		if told := w.order(large); !strings.Contains(told[0].GetCreated().GetFault().GetMessage(), "take 2.1 GB, and this node may use 1.1 GB") {
+		w.refuses("parameters of 7 GB", param.Full, large)
+		if told := w.order(large); !strings.Contains(told[0].GetCreated().GetFault().GetMessage(), "job j is out of memory on parameter server a: its parameters there take 0 MB and it needs 7516 MB more") {
 			t.Errorf("it says %v", told[0])
 		}
 	})

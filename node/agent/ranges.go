@@ -39,9 +39,6 @@ func (w *work) makeRanges(m *parleyv1.Create) error {
 	if err != nil {
 		return err
 	}
-	if err := w.checkMemory(specs); err != nil {
-		return err
-	}
 	var ranges []*ps.Range
 	if m.GetFrom() != nil && len(specs) > 0 {
 		store, err := w.openStore(m.GetSpec())
@@ -52,6 +49,11 @@ func (w *work) makeRanges(m *parleyv1.Create) error {
 			return err
 		}
 	} else {
+		release, err := w.reserveNew(specs)
+		if err != nil {
+			return err
+		}
+		defer release()
 		for _, spec := range specs {
 			ranges = append(ranges, ps.NewRange(spec))
 		}
@@ -64,24 +66,6 @@ func (w *work) makeRanges(m *parleyv1.Create) error {
 	}
 	w.agent.config.Ranges.Protect(w.id, m.GetPass())
 	return w.agent.config.Ranges.Create(w.id, int(m.GetEra()), ranges)
-}
-
-// checkMemory refuses ranges that this node cannot hold. Those of sparse models grow with the columns
-// that the data has, which nobody knows yet.
-func (w *work) checkMemory(specs []ps.Spec) error {
-	if w.agent.config.Memory == nil {
-		return nil
-	}
-	need := int64(0)
-	for i := range specs {
-		if specs[i].Dense {
-			need += specs[i].Bytes()
-		}
-	}
-	if _, limit := w.agent.config.Memory(); limit > 0 && need > limit {
-		return param.Errorf(param.Invalid, "the parameters that are to be here take %.1f GB, and this node may use %.1f GB: add servers, or make the model smaller", float64(need)/1e9, float64(limit)/1e9)
-	}
-	return nil
 }
 
 // specsOf says what the ranges of an order are.
@@ -242,7 +226,10 @@ func (h *Handovers) Adopt(stream grpc.ClientStreamingServer[parleyv1.AdoptPiece,
 	if len(specs) != 1 {
 		return param.Errorf(param.Invalid, "a handover of %d ranges", len(specs))
 	}
-	sections, err := receiveSections(stream, sizeOf(specs[0]))
+	id := param.JobID(first.GetCreate().GetJob())
+	sections, err := receiveSections(stream, sizeOf(specs[0]), func(received int64) error {
+		return h.ranges.Fits(id, max(received, specs[0].Bytes())) // the range is made beside its sections
+	})
 	if err != nil {
 		return err
 	}
@@ -254,7 +241,6 @@ func (h *Handovers) Adopt(stream grpc.ClientStreamingServer[parleyv1.AdoptPiece,
 	if err != nil {
 		return err
 	}
-	id := param.JobID(first.GetCreate().GetJob())
 	h.ranges.Protect(id, first.GetCreate().GetPass())
 	if era := int(first.GetCreate().GetEra()); first.GetCopy() {
 		err = h.ranges.AdoptCopy(id, param.View(first.GetView()), era, r)
@@ -273,8 +259,9 @@ func sizeOf(s ps.Spec) int {
 	return 1<<20 + s.Span.Len()*(4*s.Slots()+8)*(2+s.Workers)
 }
 
-func receiveSections(stream grpc.ClientStreamingServer[parleyv1.AdoptPiece, parleyv1.AdoptReply], limit int) (sections []ps.Section, err error) {
-	for {
+// receiveSections reads up to limit bytes, as long as fits accepts their number.
+func receiveSections(stream grpc.ClientStreamingServer[parleyv1.AdoptPiece, parleyv1.AdoptReply], limit int, fits func(received int64) error) (sections []ps.Section, err error) {
+	for received := 0; ; {
 		m, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
 			return sections, nil
@@ -282,8 +269,11 @@ func receiveSections(stream grpc.ClientStreamingServer[parleyv1.AdoptPiece, parl
 		if err != nil {
 			return nil, err
 		}
-		if limit -= len(m.GetData()) + len(m.GetSection()); limit < 0 {
+		if received += len(m.GetData()) + len(m.GetSection()); received > limit {
 			return nil, param.Errorf(param.Invalid, "a range of more bytes than it can have")
+		}
+		if err := fits(int64(received)); err != nil {
+			return nil, err
 		}
 		if n := len(sections); n == 0 || sections[n-1].Name != m.GetSection() {
 			sections = append(sections, ps.Section{Name: m.GetSection()})

@@ -1,6 +1,7 @@
 package psserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -115,9 +116,22 @@ func (s *Server) admit(receiver *wire.Receiver, r *wire.Request, out *outbox) *h
 	return h
 }
 
-// handle steps a range with one request. Answers, also those that it sets free
-// for others, go to the outboxes of those who asked.
+// handle steps a range with one request, within the server's memory.
 func (s *Server) handle(x *step, out *outbox) {
+	if !x.r.Push {
+		s.step(x, out)
+		return
+	}
+	if err := s.Fits(x.h.job, x.h.pendingKeyBytes.Load()*int64(len(x.r.Offsets))); err != nil {
+		s.evict(x.h.job, err)
+	}
+	buffers := growthPerValue * int64(len(x.r.Values))
+	s.grown(max(buffers, s.step(x, out)))
+}
+
+// step steps a range with one request, and returns by how many bytes the range has grown. Answers, also
+// those that it sets free for others, go to the outboxes of those who asked.
+func (s *Server) step(x *step, out *outbox) (grown int64) {
 	h, r := x.h, &x.r
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -129,14 +143,17 @@ func (s *Server) handle(x *step, out *outbox) {
 		w.refuse(errOnItsWay)
 	case h.copy.Load():
 		h.followLocked(r, w)
+		return h.accountLocked()
 	case r.Push:
 		h.pushLocked(r, out)
+		return h.accountLocked()
 	default:
 		ticket := ps.Ticket(s.ticket.Add(1))
 		h.mu.waiting[ticket] = w
 		h.answerLocked(h.mu.r.Pull(ps.Pull{Worker: r.Worker, Term: r.Term, Round: r.Round, Offsets: r.Offsets,
 			Checked: r.Checked(), Alloc: wire.Floats, Lend: true}, ticket))
 	}
+	return 0
 }
 
 // followLocked takes what has changed the range that this is the copy of.
@@ -235,6 +252,12 @@ func (s *Server) Read(r *parleyv1.ReadRequest, stream grpc.ServerStreamingServer
 	if err != nil {
 		return rpc.Error(err)
 	}
+	columns := cmp.Or(int64(len(r.GetOffsets())), h.columns)
+	release, err := s.Reserve(stream.Context(), h.job, 4*columns*h.width)
+	if err != nil {
+		return rpc.Error(err)
+	}
+	defer release()
 	weights, version, err := h.read(r.GetOffsets())
 	if err != nil {
 		return rpc.Error(err)

@@ -52,7 +52,7 @@ type Copying struct {
 // Copy returns a range as it is, for a copy on another server, and notes what changes it from then on. The snapshot of the
 // handover is that of the ps.Frozen, and is taken while the range goes on.
 func (s *Server) Copy(job param.JobID, id param.RangeID, how Copying) (*Yielded, *ps.Frozen, error) {
-	h, err := s.hosted(job, id)
+	h, err := s.copyable(job, id)
 	if err != nil {
 		return nil, nil, err
 	}

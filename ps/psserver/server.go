@@ -3,7 +3,8 @@
 //
 // The main type is Server. Trainers pull from its ranges and push to them. The agent of
 // the node creates, fences and drops ranges, as the coordinator says. The Server owns the
-// locks of the ranges, their streams, and the answers that wait.
+// locks of the ranges, their streams, and the answers that wait. It refuses jobs that it
+// has no memory for (memory.go).
 //
 // A Server is safe for concurrent use. Each range has a lock of its own, and nobody reads
 // or writes a file or a connection under it.
@@ -29,11 +30,13 @@ type Server struct {
 	// programs says that there is or was a range under a program, which small
 	// messages set long work going in.
 	programs atomic.Bool
+	memory   memoryGuard
 	mu       struct {
 		sync.Mutex
-		jobs   map[param.JobID]map[param.RangeID]*hosted
-		eras   map[param.JobID]int    // of the last Create
-		passes map[param.JobID]string // see Protect
+		jobs    map[param.JobID]map[param.RangeID]*hosted
+		eras    map[param.JobID]int    // of the last Create
+		passes  map[param.JobID]string // see Protect
+		evicted map[param.JobID]error  // why jobs have lost their ranges here
 	}
 }
 
@@ -41,18 +44,22 @@ type Server struct {
 func New() *Server {
 	s := &Server{}
 	s.mu.jobs, s.mu.eras, s.mu.passes = map[param.JobID]map[param.RangeID]*hosted{}, map[param.JobID]int{}, map[param.JobID]string{}
+	s.mu.evicted = map[param.JobID]error{}
 	return s
 }
 
 // hosted is a range with its lock and the streams that wait for its answers.
 type hosted struct {
+	job            param.JobID
 	era            int          // of Create
-	columns        int64        // of the span
+	columns, width int64        // of the span, and the keys of each
 	floats         int          // of a column that a pull brings
 	pushed, pulled atomic.Int64 // bytes of values
 	told           atomic.Pointer[Status]
 	moving         atomic.Bool // the range is on its way to another server
 	copy           atomic.Bool // the range is on another server, which tells this one what changes it
+
+	bytes, pendingKeyBytes atomic.Int64 // as ps.Range has told them last
 
 	mu struct {
 		sync.Mutex
@@ -92,7 +99,9 @@ func (s *Server) Create(job param.JobID, era int, ranges []*ps.Range) error {
 	}
 	old := s.mu.jobs[job]
 	s.mu.jobs[job], s.mu.eras[job] = made, era
+	delete(s.mu.evicted, job)
 	s.mu.Unlock()
+	s.memory.growth.Store(0) // the next push checks the memory
 	for _, h := range old {
 		h.leave(param.Errorf(param.NotOwner, "the ranges of job %s were made anew", job))
 	}
@@ -124,8 +133,9 @@ func (s *Server) passedLocked(job param.JobID, era int) error {
 
 func newHosted(job param.JobID, era int, r *ps.Range) *hosted {
 	spec := r.Spec()
-	h := &hosted{era: era, columns: int64(spec.Columns()), floats: spec.Width * spec.Pulled()}
+	h := &hosted{job: job, era: era, columns: int64(spec.Columns()), width: int64(spec.Width), floats: spec.Width * spec.Pulled()}
 	h.mu.r, h.mu.waiting = r, map[ps.Ticket]waiting{}
+	h.accountLocked()
 	s := h.statusLocked(job, r.Spec().ID)
 	h.told.Store(&s)
 	return h
@@ -138,6 +148,7 @@ func (s *Server) Drop(job param.JobID, reason string) {
 	delete(s.mu.jobs, job)
 	delete(s.mu.eras, job)
 	delete(s.mu.passes, job)
+	delete(s.mu.evicted, job)
 	s.mu.Unlock()
 	for _, h := range ranges {
 		h.leave(param.Errorf(param.NotOwner, "job %s is over: %s", job, reason))
@@ -334,14 +345,19 @@ func (s *Server) asked(name param.JobID, id param.RangeID) (*hosted, error) {
 func (s *Server) hosted(job param.JobID, id param.RangeID) (*hosted, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	ranges := s.mu.jobs[job]
-	if ranges == nil {
+	return s.hostedLocked(job, id)
+}
+
+func (s *Server) hostedLocked(job param.JobID, id param.RangeID) (*hosted, error) {
+	switch ranges := s.mu.jobs[job]; {
+	case ranges == nil:
 		return nil, s.unknown(job)
+	case ranges[id] != nil:
+		return ranges[id], nil
+	case s.mu.evicted[job] != nil:
+		return nil, s.mu.evicted[job]
 	}
-	if ranges[id] == nil {
-		return nil, param.Errorf(param.NotOwner, "range %d of job %s is not on this node", id, job)
-	}
-	return ranges[id], nil
+	return nil, param.Errorf(param.NotOwner, "range %d of job %s is not on this node", id, job)
 }
 
 func (s *Server) unknown(job param.JobID) error {

@@ -24,6 +24,15 @@ func (s *Server) Snapshot(job param.JobID, since map[param.RangeID]param.Version
 	if err != nil {
 		return false, err
 	}
+	copies := int64(0)
+	for _, h := range all {
+		h.mu.Lock()
+		copies += h.mu.r.FreezeBytes()
+		h.mu.Unlock()
+	}
+	if err := s.Fits(job, copies); err != nil {
+		return false, err
+	}
 	for id, h := range all {
 		h.mu.Lock()
 		if h.mu.r.Version() > version {
@@ -56,7 +65,7 @@ type Yielded struct {
 // Yield takes a range out of service and returns all that it is. Keep puts it back,
 // Forget drops it.
 func (s *Server) Yield(job param.JobID, id param.RangeID) (*Yielded, error) {
-	h, err := s.hosted(job, id)
+	h, err := s.copyable(job, id)
 	if err != nil {
 		return nil, err
 	}
@@ -66,6 +75,15 @@ func (s *Server) Yield(job param.JobID, id param.RangeID) (*Yielded, error) {
 	defer h.mu.Unlock()
 	h.leaveLocked(moved(job, id)) // its copy counts until it is in service elsewhere
 	return &Yielded{Spec: h.mu.r.Spec(), Era: h.era, Pass: pass, Handover: h.mu.r.Handover()}, nil
+}
+
+// copyable returns a range if there is memory for a copy of it.
+func (s *Server) copyable(job param.JobID, id param.RangeID) (*hosted, error) {
+	h, err := s.hosted(job, id)
+	if err != nil {
+		return nil, err
+	}
+	return h, s.Fits(job, h.bytes.Load())
 }
 
 func (s *Server) pass(job param.JobID) string {
@@ -149,9 +167,11 @@ func (s *Server) some(job param.JobID, ids []param.RangeID) (map[param.RangeID]*
 	}
 	found := map[param.RangeID]*hosted{}
 	for _, id := range ids {
-		if found[id] = s.mu.jobs[job][id]; found[id] == nil {
-			return nil, param.Errorf(param.NotOwner, "range %d of job %s is not on this node", id, job)
+		h, err := s.hostedLocked(job, id)
+		if err != nil {
+			return nil, err
 		}
+		found[id] = h
 	}
 	return found, nil
 }

@@ -1,0 +1,82 @@
+package ps
+
+// This file estimates the memory of ranges. Buffers of a round are left out.
+
+// Bytes returns the memory of a new range. Sparse ranges and those of a program grow beyond it with
+// the columns that the data has.
+func (s Spec) Bytes() int64 {
+	keys, slots := int64(s.Span.Len()), int64(s.Slots())
+	switch {
+	case s.Program != nil:
+		return 8 * int64(s.memory())
+	case s.Lanczos != nil:
+		return s.FullBytes()
+	case s.Mode == BSP && (s.Dense || !s.Rule.Lazy()): // two versions, the sum, and counts
+		return 4*keys*(2*slots+int64(s.Rule.Pushed())) + 4*int64(s.Columns())
+	case !s.Rule.Lazy():
+		return 4 * keys * (slots + recentSlots + int64(s.Rule.Pushed()) + 1)
+	case keys > flatKeys:
+		return 0
+	case s.Mode != BSP:
+		slots += recentSlots
+	}
+	return 4 * keys * slots
+}
+
+// FullBytes returns the memory of one version of the state when all keys are in use.
+func (s Spec) FullBytes() int64 {
+	return 4*int64(s.Slots())*int64(s.Span.Len()) + 8*int64(s.memory())
+}
+
+// Bytes returns the memory that the range has now.
+func (r *Range) Bytes() int64 {
+	grown := int64(0)
+	switch t := r.parameters.(type) {
+	case *touchedParameters:
+		if grown = sparseBytes(t.rows); t.lives != nil {
+			grown += sparseBytes(t.lives.seen)
+		}
+	case *arrivalParameters:
+		grown = sparseBytes(t.rows)
+	case *programParameters:
+		grown = 4 * int64(len(t.state)+len(t.old))
+	}
+	return r.spec.Bytes() + grown
+}
+
+// sparseBytes returns the memory of rows that grow with their keys, and 0 for others.
+func sparseBytes(r rows) int64 {
+	const head = 64 // of a page
+	switch t := r.(type) {
+	case *pages:
+		return head*int64(len(t.pages)) + 4*int64(t.keys)*int64(t.slots)
+	case *slabs:
+		return sparseBytes(t.index) + 4*int64(t.rows)*int64(t.stride)
+	}
+	return 0
+}
+
+// PendingKeyBytes returns the memory that the range will allocate at once for each key of the round
+// that it gathers. That is 0 except in the first round of a program.
+func (r *Range) PendingKeyBytes() int64 {
+	if t, ok := r.parameters.(*programParameters); ok && t.open {
+		return 4 * int64(t.program.Slots()+t.program.Pulled())
+	}
+	return 0
+}
+
+// FreezeBytes returns the memory that Freeze allocates. Large sparse ranges share their rows with the
+// Frozen, which tells what it needs later.
+func (r *Range) FreezeBytes() int64 {
+	switch t := r.parameters.(type) {
+	case *touchedParameters:
+		if sparseBytes(t.rows) > 0 {
+			return 0
+		}
+	case *arrivalParameters:
+		return 4 * int64(t.size())
+	case *programParameters:
+		return r.Bytes()
+	}
+	return r.spec.FullBytes()
+}

@@ -1,0 +1,243 @@
+package psserver
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"runtime/debug"
+	"runtime/metrics"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"parley/internal/param"
+)
+
+// A server keeps its process below the memory limit, since the system would otherwise kill it with the
+// ranges of all jobs. Large allocations ask first (Fits, Reserve). Ranges that grow by pushes are
+// checked as they do, and the job that overflows the server is evicted. All refusals are param.Full.
+//
+// The measure is the memory of the process, which has the buffers and other roles too. The
+// ranges' own estimates say which job it belongs to.
+
+const (
+	// mostHeadroom bounds the tenth of the limit that is kept free, for what happens between two checks.
+	mostHeadroom = 512 << 20
+	// negligible allocations are not checked: a small job goes on beside whatever fills the node.
+	negligible = 1 << 20
+	// leastShare says that a job below 1/leastShare of the limit is never evicted: that would not help.
+	leastShare = 20
+	// growthPerValue bounds the bytes that a range and its buffers grow by for a pushed value.
+	growthPerValue = 16
+	// Between two checks, ranges may grow by half of what is free, within these bounds.
+	leastGrowth, mostGrowth = 1 << 20, 256 << 20
+)
+
+// memoryGuard is what a server knows of its memory.
+type memoryGuard struct {
+	node    param.NodeID
+	measure func() (used, limit int64) // nil: there is no limit
+	growth  atomic.Int64               // bytes that ranges may grow by until the next check
+
+	mu struct {
+		sync.Mutex
+		reserved int64
+		released chan struct{}         // closed when a reservation ends
+		checked  map[param.JobID]int64 // the bytes of each job at the last check
+		// excused is the memory in use that evicts no further job, while that of the last evicted one is
+		// still being freed. It is 0 at other times.
+		excused int64
+	}
+}
+
+// LimitMemory has the server stay below a limit. measure returns the bytes that the process uses, and
+// that it may use, 0 if that is unknown. LimitMemory is called before the server is used.
+func (s *Server) LimitMemory(node param.NodeID, measure func() (used, limit int64)) {
+	s.memory.node, s.memory.measure = node, measure
+	s.memory.mu.released = make(chan struct{})
+}
+
+// usage is the memory of the server at one moment, in bytes.
+type usage struct {
+	used, limit int64
+	jobs        map[param.JobID]int64 // of their ranges and replicas
+}
+
+func (u usage) headroom() int64 { return min(u.limit/10, mostHeadroom) }
+
+// free returns how much more may be used. It is negative within the headroom.
+func (u usage) free() int64 {
+	if u.limit <= 0 {
+		return 1 << 62
+	}
+	return u.limit - u.headroom() - u.used
+}
+
+func (u usage) parameters() (sum int64) {
+	for _, bytes := range u.jobs {
+		sum += bytes
+	}
+	return sum
+}
+
+func (s *Server) usage() usage {
+	u := usage{jobs: map[param.JobID]int64{}}
+	s.mu.Lock()
+	for job, ranges := range s.mu.jobs {
+		for _, h := range ranges {
+			u.jobs[job] += h.bytes.Load()
+		}
+	}
+	s.mu.Unlock()
+	u.used, u.limit = s.memory.measure()
+	u.used = max(u.used, u.parameters()) // the system counts pages only when they are written
+	return u
+}
+
+// shortage is the error of a job for which memory is short. more is what it has asked for, or 0.
+func (s *Server) shortage(u usage, job param.JobID, more int64) error {
+	has := fmt.Sprintf("its parameters there take %s", megabytes(u.jobs[job]))
+	if more > 0 {
+		has += fmt.Sprintf(" and it needs %s more", megabytes(more))
+	}
+	return param.Errorf(param.Full, "job %s is out of memory on parameter server %s: %s; those of other jobs take %s, and the node uses %s of %s, of which %s must stay free: "+
+		"add parameter servers or give them more memory, or make the model smaller (data.hash.bits, model.rank, model.dim, model.min_count)",
+		job, s.memory.node, has, megabytes(u.parameters()-u.jobs[job]), megabytes(u.used), megabytes(u.limit), megabytes(u.headroom()))
+}
+
+func megabytes(bytes int64) string { return fmt.Sprintf("%.0f MB", float64(bytes)/1e6) }
+
+// Fits returns an error unless the server has memory for so many more bytes of a job.
+func (s *Server) Fits(job param.JobID, bytes int64) error {
+	if s.memory.measure == nil || bytes <= negligible {
+		return nil
+	}
+	s.memory.mu.Lock()
+	defer s.memory.mu.Unlock()
+	return s.fitsLocked(job, bytes, 0)
+}
+
+func (s *Server) fitsLocked(job param.JobID, bytes, reserved int64) error {
+	s.memory.growth.Store(0)
+	if s.usage().free() >= bytes+reserved {
+		return nil
+	}
+	reclaim()
+	if u := s.usage(); u.free() < bytes+reserved {
+		return s.shortage(u, job, bytes)
+	}
+	return nil
+}
+
+// Reserve is Fits for allocations that may happen at the same time. It sets the bytes aside until release is
+// called. While they do not fit beside other reservations, it waits for these, so the caller must hold none.
+func (s *Server) Reserve(ctx context.Context, job param.JobID, bytes int64) (release func(), err error) {
+	g := &s.memory
+	if g.measure == nil || bytes <= negligible {
+		return func() {}, nil
+	}
+	for {
+		g.mu.Lock()
+		others, released := g.mu.reserved, g.mu.released
+		if err = s.fitsLocked(job, bytes, others); err == nil {
+			g.mu.reserved += bytes
+		}
+		g.mu.Unlock()
+		if err == nil {
+			return func() { g.release(bytes) }, nil
+		}
+		if others == 0 {
+			return nil, err
+		}
+		select {
+		case <-released:
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+}
+
+func (g *memoryGuard) release(bytes int64) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.mu.reserved -= bytes
+	close(g.mu.released)
+	g.mu.released = make(chan struct{})
+}
+
+// grown notes that ranges may have grown, and checks the memory when that adds up. Pushes of all jobs
+// wait for the check, so nothing grows meanwhile. The caller holds no lock of a range.
+func (s *Server) grown(bytes int64) {
+	g := &s.memory
+	if g.measure == nil || g.growth.Add(-bytes) >= 0 {
+		return
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.growth.Load() >= 0 { // another push has checked
+		return
+	}
+	u := s.usage()
+	if g.overflowsLocked(u) && (g.culpritLocked(u) != "" || g.mu.excused > 0) {
+		reclaim()
+		u = s.usage()
+	}
+	if job := g.culpritLocked(u); job != "" && g.overflowsLocked(u) {
+		s.evict(job, s.shortage(u, job, 0))
+		g.mu.excused = u.used + u.headroom()/2
+	} else if u.free() >= 0 {
+		g.mu.excused = 0
+	}
+	g.mu.checked = u.jobs
+	g.growth.Store(min(max(u.free()/2, leastGrowth), mostGrowth))
+}
+
+func (g *memoryGuard) overflowsLocked(u usage) bool { return u.free() < 0 && u.used > g.mu.excused }
+
+// culpritLocked returns the largest job that has grown since the last check, or the largest one if none has.
+// It is "" if all are small.
+func (g *memoryGuard) culpritLocked(u usage) (culprit param.JobID) {
+	most, growing := int64(0), false
+	for _, job := range slices.Sorted(maps.Keys(u.jobs)) {
+		bytes := u.jobs[job]
+		grows := bytes > g.mu.checked[job]
+		if bytes >= u.limit/leastShare && (grows && !growing || grows == growing && bytes > most) {
+			culprit, most, growing = job, bytes, grows
+		}
+	}
+	return culprit
+}
+
+// evict drops the ranges of a job. Whoever asks for them gets the error, until they are made anew.
+func (s *Server) evict(job param.JobID, err error) {
+	s.mu.Lock()
+	ranges := s.mu.jobs[job]
+	if ranges != nil {
+		s.mu.jobs[job], s.mu.evicted[job] = map[param.RangeID]*hosted{}, err
+	}
+	s.mu.Unlock()
+	for _, h := range ranges {
+		h.leave(err)
+	}
+}
+
+// reclaim gives all garbage back to the system. Sparse ranges have memory outside of Go's heap, which
+// cleanups free after a collection, so it waits a moment for those.
+func reclaim() {
+	debug.FreeOSMemory()
+	cleanups := []metrics.Sample{{Name: "/gc/cleanups/queued:cleanups"}, {Name: "/gc/cleanups/executed:cleanups"}}
+	for range 1000 {
+		if metrics.Read(cleanups); cleanups[1].Value.Uint64() >= cleanups[0].Value.Uint64() {
+			return
+		}
+		time.Sleep(time.Millisecond)
+	}
+}
+
+// accountLocked notes the memory of the range, and returns by how much it has grown.
+func (h *hosted) accountLocked() int64 {
+	bytes := h.mu.r.Bytes()
+	h.pendingKeyBytes.Store(h.mu.r.PendingKeyBytes())
+	return max(0, bytes-h.bytes.Swap(bytes))
+}
