@@ -15,6 +15,7 @@ type takeover struct {
 	soon  time.Time      // until then it waits even for nodes that others can replace
 	nodes []param.NodeID // the nodes that are waited for
 	early bool           // training had not begun
+	phase Phase          // in which the coordinator went away
 	held  map[param.NodeID]Held
 	// answers take what nodes have told since they came back, when it is clear who has what.
 	answers []func()
@@ -63,6 +64,7 @@ func (m *Machine) reconcile() {
 		m.fail(fmt.Errorf("the cluster was restarted, and run.resume is never: go on with parley job resume %s", m.id))
 	case !t.known() && !m.outlives():
 		m.fail(fmt.Errorf("the cluster was restarted %d times, and the job has had no new checkpoint meanwhile: if the job does not end its nodes itself, go on with parley job resume %s", m.recovery.again, m.id))
+	case m.repeatTakeover(t):
 	case t.early:
 		m.startOver()
 	default:

@@ -39,7 +39,7 @@ func (m *Machine) Leave(now time.Time, node param.NodeID, reason string) {
 	}
 	if m.takeover != nil {
 		delete(m.takeover.held, node)
-	} else {
+	} else if !m.repeatWork(x, reason) {
 		m.lost(node, reason)
 	}
 	if m.phase != Training || x.trainer != unasked || x.sight != unproven || len(m.orders)+len(m.events) > 0 { // else it never had anything to do
@@ -50,15 +50,23 @@ func (m *Machine) Leave(now time.Time, node param.NodeID, reason string) {
 // mostStarved is how many nodes may die of a job.
 const mostStarved = 2
 
-// Starve says that a node is about to leave that had no memory left. It is called before Leave. A job
-// that has killed several nodes in this way ends, so that it does not kill the others too.
+// Size returns how many parameters the job has if a node works for it, and else 0.
+func (m *Machine) Size(node param.NodeID) param.Key {
+	if h := m.Holdings()[node]; len(h.Workers)+len(h.Ranges) == 0 {
+		return 0
+	}
+	return m.data.plan.Keys
+}
+
+// Starve says that a node is about to leave that had no memory left, and that this job was its largest. It is
+// called before Leave. A job that has killed several nodes in this way ends, so that it does not kill the others too.
 func (m *Machine) Starve(now time.Time, node param.NodeID) {
 	m.now = now
-	if h := m.Holdings()[node]; len(h.Workers)+len(h.Ranges) == 0 {
+	if m.Size(node) == 0 {
 		return
 	}
 	if m.recovery.starved++; m.recovery.starved == mostStarved {
-		m.fail(fmt.Errorf("%d nodes have run out of memory while they worked on the job, the last one was %s: give it more nodes, or nodes with more memory, and go on with parley job resume %s", mostStarved, node, m.id))
+		m.fail(fmt.Errorf("%d nodes have run out of memory while they worked on job %s, which was their largest; the last one was %s: give it more nodes, or nodes with more memory, and go on with parley job resume %s", mostStarved, m.id, node, m.id))
 	}
 }
 

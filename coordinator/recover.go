@@ -15,8 +15,11 @@ func (m *Machine) lose(node param.NodeID, reason string) {
 	if c := m.backup.newest(); c != nil {
 		to = fmt.Sprintf("the checkpoint of round %d", c.Version)
 	}
-	m.note(Event{Kind: "failure", Node: node, Round: param.Round(m.ranges.version()),
-		Message: fmt.Sprintf("parameter server %s was lost (%s): the job goes back to %s", node, reason, to)})
+	cause := fmt.Sprintf("parameter server %s was lost (%s)", node, reason)
+	if m.repeatRewind(to, cause) {
+		return
+	}
+	m.note(Event{Kind: "failure", Node: node, Round: param.Round(m.ranges.version()), Message: cause + ": the job goes back to " + to})
 	m.rewind()
 }
 

@@ -18,6 +18,9 @@ type recovery struct {
 	outlived param.Version // of the newest checkpoint when the whole cluster was restarted last
 	again    int           // how often the whole cluster was restarted since there was a newer checkpoint
 	refusals int           // how often servers have refused fences since the rounds went on last
+
+	rewinds, takeovers Repeats
+	steps              map[string]Repeats // of nodes, by name
 }
 
 // lose notes that the rounds may stand still from now on.

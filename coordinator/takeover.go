@@ -20,22 +20,23 @@ type State struct {
 	Trainers []param.NodeID
 	// Copies of the ranges that could take over. A coordinator that does not write down a copy's end before
 	// anybody acts on it leaves them out.
-	Copies      []Standby `json:",omitempty"`
-	Moving      *Moving   `json:",omitempty"`
-	Checkpoints []Checkpoint
-	Off         string // why there are no checkpoints
-	Stop        string `json:",omitempty"` // why the job ends with its next checkpoint
-	Resume      bool
-	From        param.Version `json:",omitempty"` // of the checkpoint that it was resumed from
-	Bounds      Bounds
-	Epochs      int // for how many epochs there was an event
-	Scores      []Score
-	Trial       bool `json:",omitempty"` // the job is in a trial of its search
-	Restarts    int
-	Repeated    param.Version `json:",omitempty"` // rounds
-	Incarnation int           // how many coordinators the job has had before
-	Outlived    param.Version `json:",omitempty"` // of the newest checkpoint when the whole cluster was restarted last
-	Again       int           `json:",omitempty"` // how often that was since there was a newer one
+	Copies             []Standby `json:",omitempty"`
+	Moving             *Moving   `json:",omitempty"`
+	Checkpoints        []Checkpoint
+	Off                string // why there are no checkpoints
+	Stop               string `json:",omitempty"` // why the job ends with its next checkpoint
+	Resume             bool
+	From               param.Version `json:",omitempty"` // of the checkpoint that it was resumed from
+	Bounds             Bounds
+	Epochs             int // for how many epochs there was an event
+	Scores             []Score
+	Trial              bool `json:",omitempty"` // the job is in a trial of its search
+	Restarts           int
+	Repeated           param.Version `json:",omitempty"` // rounds
+	Incarnation        int           // how many coordinators the job has had before
+	Outlived           param.Version `json:",omitempty"` // of the newest checkpoint when the whole cluster was restarted last
+	Again              int           `json:",omitempty"` // how often that was since there was a newer one
+	Rewinds, Takeovers Repeats       `json:",omitzero"`
 	// Times says when the phases of the job began.
 	Times  map[Phase]time.Time
 	Timing *Timing `json:",omitempty"` // where the time went, of a job that is over
@@ -69,7 +70,7 @@ type Held struct {
 // State returns what is to be remembered.
 func (m *Machine) State() State {
 	s := State{Phase: m.phase, Era: m.ranges.era, Servers: m.ranges.servers, Trainers: m.trainers(), Copies: m.ranges.standbys(), Moving: m.ranges.moves(), Checkpoints: m.backup.done, Off: m.backup.off, Stop: m.backup.stop, Resume: m.backup.resume, From: m.backup.from,
-		Bounds: m.bounds, Epochs: m.ranges.epochs, Scores: m.scores(), Trial: m.inTrial(), Restarts: m.recovery.restarts, Repeated: m.recovery.repeated, Incarnation: m.incarnation, Outlived: m.recovery.outlived, Again: m.recovery.again, Times: m.times}
+		Bounds: m.bounds, Epochs: m.ranges.epochs, Scores: m.scores(), Trial: m.inTrial(), Restarts: m.recovery.restarts, Repeated: m.recovery.repeated, Incarnation: m.incarnation, Outlived: m.recovery.outlived, Again: m.recovery.again, Rewinds: m.recovery.rewinds, Takeovers: m.recovery.takeovers, Times: m.times}
 	if m.over() { // while it runs they change all the time
 		timing, last := m.Timing(), m.Status(m.now)
 		s.Timing, s.Last, s.Loss = &timing, &last, math.Float64bits(last.Loss)
@@ -91,12 +92,13 @@ func Recover(id param.JobID, j *job.Job, limits Limits, now time.Time, s State, 
 	m.bounds, m.incarnation = s.Bounds, s.Incarnation+1
 	m.backup.resume, m.backup.from, m.backup.stop, m.backup.asked = s.Resume, s.From, s.Stop, now
 	m.recovery.restarts, m.recovery.repeated, m.recovery.outlived, m.recovery.again = s.Restarts, s.Repeated, s.Outlived, s.Again
+	m.recovery.rewinds, m.recovery.takeovers = s.Rewinds, s.Takeovers
 	if s.Phase == Queued { // nobody has anything of it
 		m.enter(Queued)
 		m.times = s.Times
 		return m
 	}
-	m.takeover = &takeover{until: now.Add(limits.Takeover), soon: now.Add(limits.Return), held: map[param.NodeID]Held{}}
+	m.takeover = &takeover{until: now.Add(limits.Takeover), soon: now.Add(limits.Return), phase: s.Phase, held: map[param.NodeID]Held{}}
 	if train == nil || s.Trial || !slices.Contains([]Phase{Training, Recovering, Evaluating, Saving}, s.Phase) {
 		m.takeover.early = true
 		return m
