@@ -238,6 +238,11 @@ func (c *cut) part(store checkpoint.Store, id param.RangeID, f *ps.Frozen) ([]by
 		return nil, context.Cause(c.work.ctx)
 	}
 	defer c.copies.Release(size)
+	release, err := c.work.agent.config.Ranges.Reserve(c.work.ctx, c.work.id, f.Bytes())
+	if err != nil {
+		return nil, err
+	}
+	defer release()
 	s := f.Snapshot()
 	header, sections := s.Encode()
 	part, err := checkpoint.WritePart(c.work.ctx, store, c.name.GetDir(), id, json.RawMessage(header), sectionsOf(sections))
@@ -331,15 +336,22 @@ func (w *work) restore(store checkpoint.Store, from *parleyv1.CheckpointName, sp
 		return nil, param.Errorf(param.Corrupt, "the checkpoint %s is gone from %s", from.GetDir(), w.backup.to)
 	}
 	parts := found[at].Manifest.Parts
+	bytes := int64(0)
+	for _, spec := range specs {
+		if int(spec.ID) >= len(parts) {
+			return nil, param.Errorf(param.Corrupt, "the checkpoint %s has %d ranges", from.GetDir(), len(parts))
+		}
+		bytes += restoredBytes(spec, parts[spec.ID])
+	}
+	if err := w.makeRoom(bytes); err != nil {
+		return nil, err
+	}
 	ranges := make([]*ps.Range, len(specs))
 	group, ctx := errgroup.WithContext(w.ctx)
 	group.SetLimit(restoring)
 	for i, spec := range specs {
-		if int(spec.ID) >= len(parts) {
-			return nil, param.Errorf(param.Corrupt, "the checkpoint %s has %d ranges", from.GetDir(), len(parts))
-		}
 		group.Go(func() (err error) {
-			ranges[i], err = readRange(ctx, store, from.GetDir(), parts[spec.ID], spec)
+			ranges[i], err = w.restoreRange(ctx, store, from.GetDir(), parts[spec.ID], spec)
 			return err
 		})
 	}
