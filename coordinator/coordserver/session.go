@@ -85,7 +85,7 @@ func (s *Server) Session(stream grpc.BidiStreamingServer[parleyv1.AgentMessage, 
 	go func() {
 		broke <- x.out.Drain(ctx, func(items []*parleyv1.CoordinatorMessage) error {
 			for _, m := range items {
-				if err := s.send(ctx, stream, m); err != nil {
+				if err := s.send(ctx, stream, m, hello.GetPieces()); err != nil {
 					return err
 				}
 			}
@@ -114,18 +114,22 @@ const (
 	largeWait = time.Second
 )
 
-// send sends a message to a node, when it is its turn.
-func (s *Server) send(ctx context.Context, stream grpc.BidiStreamingServer[parleyv1.AgentMessage, parleyv1.CoordinatorMessage], m *parleyv1.CoordinatorMessage) error {
-	if m.GetPrepare() == nil && m.GetFit() == nil {
+// send sends a message to a node, when it is its turn. pieces says that the node understands them.
+func (s *Server) send(ctx context.Context, stream grpc.BidiStreamingServer[parleyv1.AgentMessage, parleyv1.CoordinatorMessage], m *parleyv1.CoordinatorMessage, pieces bool) error {
+	if m.GetPrepare() != nil || m.GetFit() != nil {
+		select {
+		case s.large <- struct{}{}:
+			defer func() { <-s.large }()
+		case <-time.After(largeWait):
+		case <-ctx.Done():
+		}
+	}
+	if !pieces {
 		return stream.Send(m)
 	}
-	select {
-	case s.large <- struct{}{}:
-		defer func() { <-s.large }()
-	case <-time.After(largeWait):
-	case <-ctx.Done():
-	}
-	return stream.Send(m)
+	return rpc.SendPieces(m, stream.Send, func(p *parleyv1.Piece) error {
+		return stream.Send(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Piece{Piece: p}})
+	})
 }
 
 // broken says how a session ended. What gRPC tells of a process that died is of
@@ -144,7 +148,7 @@ func (s *Server) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*s
 	x.member = coordinator.Member{Node: param.NodeID(hello.GetNode()), Bind: hello.GetBind(),
 		Trainer: slices.Contains(x.roles, "trainer"), Server: slices.Contains(x.roles, "ps"),
 		Home: hello.GetNode() == string(s.config.Node), Older: x.build.Version < protocol.Copies}
-	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Welcome{Welcome: &parleyv1.Welcome{Node: string(s.config.Node), Version: s.config.Version, Protocol: protocol.Version}}})
+	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Welcome{Welcome: &parleyv1.Welcome{Node: string(s.config.Node), Version: s.config.Version, Protocol: protocol.Version, Pieces: true}}})
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.leadsLocked(); err != nil {
@@ -258,13 +262,19 @@ func decodeHeld(m *parleyv1.Holding) coordinator.Held {
 }
 
 func (s *Server) receive(stream grpc.BidiStreamingServer[parleyv1.AgentMessage, parleyv1.CoordinatorMessage], x *session) error {
+	var pieces rpc.Joiner
 	for {
 		m, err := stream.Recv()
 		if err != nil {
 			return err
 		}
 		x.speaks.Store(true)
-		err = s.handle(x, m)
+		if p := m.GetPiece(); p != nil {
+			err = pieces.Add(p, m)
+		}
+		if err == nil {
+			err = s.handle(x, m)
+		}
 		if x.speaks.Store(false); err != nil {
 			return err
 		}
@@ -285,7 +295,7 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 	switch { // before the lock: it may be large
 	case m.GetHeartbeat() != nil:
 		news = decodeHeartbeat(m.GetHeartbeat())
-	case m.GetDelivered() == nil:
+	case m.GetDelivered() == nil && m.GetPiece() == nil:
 		id, answer, err = decode(m)
 	}
 	s.mu.Lock()
@@ -294,7 +304,9 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 		return nil
 	}
 	now := s.nowLocked()
-	x.pulse.beat(now)
+	if x.pulse.beat(now); m.GetPiece() != nil {
+		return nil
+	}
 	if h := m.GetHeartbeat(); h != nil {
 		x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Ack{Ack: &parleyv1.HeartbeatAck{Sequence: h.GetSequence()}}})
 		x.idle, x.starved = h.GetIdle(), nil

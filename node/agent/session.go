@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -21,7 +22,8 @@ type session struct {
 	out    *rpc.Queue[*parleyv1.AgentMessage]
 	poll   chan struct{} // capacity 1: a heartbeat is due now
 	group  sync.WaitGroup
-	mu     sync.Mutex // guards acked and news
+	pieces atomic.Bool // the coordinator understands them
+	mu     sync.Mutex  // guards acked and news
 	acked  time.Time
 	news   []news         // refusals that the coordinator has not acknowledged
 	told   map[jobEra]int // the heartbeats' alone: tallies that were sent
@@ -57,11 +59,20 @@ func (s *session) close(cancel context.CancelCauseFunc) {
 func (s *session) send(ctx context.Context) error {
 	return s.out.Drain(ctx, func(items []*parleyv1.AgentMessage) error {
 		for _, m := range items {
-			if err := s.stream.Send(m); err != nil {
+			if err := s.sendOne(m); err != nil {
 				return err
 			}
 		}
 		return nil
+	})
+}
+
+func (s *session) sendOne(m *parleyv1.AgentMessage) error {
+	if !s.pieces.Load() {
+		return s.stream.Send(m)
+	}
+	return rpc.SendPieces(m, s.stream.Send, func(p *parleyv1.Piece) error {
+		return s.stream.Send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Piece{Piece: p}})
 	})
 }
 
@@ -199,8 +210,13 @@ func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 
 // receive handles the coordinator's orders until the session ends.
 func (s *session) receive(ctx context.Context, address string) error {
+	var pieces rpc.Joiner
 	for {
 		m, err := s.stream.Recv()
+		if p := m.GetPiece(); p != nil {
+			s.acknowledge(0) // the answers to heartbeats are behind it
+			err = pieces.Add(p, m)
+		}
 		if err != nil {
 			return lost(ctx, address, err)
 		}
@@ -208,6 +224,7 @@ func (s *session) receive(ctx context.Context, address string) error {
 			if err := protocol.Check(protocol.Own(s.agent.config.Node, s.agent.config.Version), protocol.Of(w)); err != nil {
 				return lost(ctx, address, err)
 			}
+			s.pieces.Store(w.GetPieces())
 		}
 		s.handle(m)
 	}

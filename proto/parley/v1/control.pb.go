@@ -47,6 +47,7 @@ type AgentMessage struct {
 	//	*AgentMessage_Delivered
 	//	*AgentMessage_Copied
 	//	*AgentMessage_Promoted
+	//	*AgentMessage_Piece
 	Body          isAgentMessage_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -260,6 +261,15 @@ func (x *AgentMessage) GetPromoted() *Promoted {
 	return nil
 }
 
+func (x *AgentMessage) GetPiece() *Piece {
+	if x != nil {
+		if x, ok := x.Body.(*AgentMessage_Piece); ok {
+			return x.Piece
+		}
+	}
+	return nil
+}
+
 type isAgentMessage_Body interface {
 	isAgentMessage_Body()
 }
@@ -340,6 +350,10 @@ type AgentMessage_Promoted struct {
 	Promoted *Promoted `protobuf:"bytes,19,opt,name=promoted,proto3,oneof"`
 }
 
+type AgentMessage_Piece struct {
+	Piece *Piece `protobuf:"bytes,20,opt,name=piece,proto3,oneof"`
+}
+
 func (*AgentMessage_Hello) isAgentMessage_Body() {}
 
 func (*AgentMessage_Heartbeat) isAgentMessage_Body() {}
@@ -378,6 +392,8 @@ func (*AgentMessage_Copied) isAgentMessage_Body() {}
 
 func (*AgentMessage_Promoted) isAgentMessage_Body() {}
 
+func (*AgentMessage_Piece) isAgentMessage_Body() {}
+
 type Hello struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
@@ -387,6 +403,7 @@ type Hello struct {
 	Version       string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
 	Holds         []*Holding             `protobuf:"bytes,6,rep,name=holds,proto3" json:"holds,omitempty"`        // work of an earlier session
 	Protocol      uint32                 `protobuf:"varint,7,opt,name=protocol,proto3" json:"protocol,omitempty"` // that the node speaks; 0: an old build
+	Pieces        bool                   `protobuf:"varint,8,opt,name=pieces,proto3" json:"pieces,omitempty"`     // it understands Piece
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -470,6 +487,66 @@ func (x *Hello) GetProtocol() uint32 {
 	return 0
 }
 
+func (x *Hello) GetPieces() bool {
+	if x != nil {
+		return x.Pieces
+	}
+	return false
+}
+
+// Piece is a part of the encoding of a large message. The pieces of a message follow each other.
+type Piece struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Data          []byte                 `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
+	Last          bool                   `protobuf:"varint,2,opt,name=last,proto3" json:"last,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Piece) Reset() {
+	*x = Piece{}
+	mi := &file_parley_v1_control_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Piece) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Piece) ProtoMessage() {}
+
+func (x *Piece) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_control_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Piece.ProtoReflect.Descriptor instead.
+func (*Piece) Descriptor() ([]byte, []int) {
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Piece) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *Piece) GetLast() bool {
+	if x != nil {
+		return x.Last
+	}
+	return false
+}
+
 // Holding is what a node has of a job.
 type Holding struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -484,7 +561,7 @@ type Holding struct {
 
 func (x *Holding) Reset() {
 	*x = Holding{}
-	mi := &file_parley_v1_control_proto_msgTypes[2]
+	mi := &file_parley_v1_control_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -496,7 +573,7 @@ func (x *Holding) String() string {
 func (*Holding) ProtoMessage() {}
 
 func (x *Holding) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[2]
+	mi := &file_parley_v1_control_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -509,7 +586,7 @@ func (x *Holding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holding.ProtoReflect.Descriptor instead.
 func (*Holding) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{2}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Holding) GetJob() string {
@@ -564,7 +641,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_parley_v1_control_proto_msgTypes[3]
+	mi := &file_parley_v1_control_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -576,7 +653,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[3]
+	mi := &file_parley_v1_control_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -589,7 +666,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{3}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Heartbeat) GetSequence() uint64 {
@@ -670,7 +747,7 @@ type WorkerStatus struct {
 
 func (x *WorkerStatus) Reset() {
 	*x = WorkerStatus{}
-	mi := &file_parley_v1_control_proto_msgTypes[4]
+	mi := &file_parley_v1_control_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -682,7 +759,7 @@ func (x *WorkerStatus) String() string {
 func (*WorkerStatus) ProtoMessage() {}
 
 func (x *WorkerStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[4]
+	mi := &file_parley_v1_control_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -695,7 +772,7 @@ func (x *WorkerStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerStatus.ProtoReflect.Descriptor instead.
 func (*WorkerStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{4}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *WorkerStatus) GetJob() string {
@@ -768,7 +845,7 @@ type RangeStatus struct {
 
 func (x *RangeStatus) Reset() {
 	*x = RangeStatus{}
-	mi := &file_parley_v1_control_proto_msgTypes[5]
+	mi := &file_parley_v1_control_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -780,7 +857,7 @@ func (x *RangeStatus) String() string {
 func (*RangeStatus) ProtoMessage() {}
 
 func (x *RangeStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[5]
+	mi := &file_parley_v1_control_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -793,7 +870,7 @@ func (x *RangeStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RangeStatus.ProtoReflect.Descriptor instead.
 func (*RangeStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{5}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *RangeStatus) GetJob() string {
@@ -897,7 +974,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_parley_v1_control_proto_msgTypes[6]
+	mi := &file_parley_v1_control_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -909,7 +986,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[6]
+	mi := &file_parley_v1_control_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -922,7 +999,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{6}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Tally) GetRows() int64 {
@@ -952,7 +1029,7 @@ type Scanned struct {
 
 func (x *Scanned) Reset() {
 	*x = Scanned{}
-	mi := &file_parley_v1_control_proto_msgTypes[7]
+	mi := &file_parley_v1_control_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -964,7 +1041,7 @@ func (x *Scanned) String() string {
 func (*Scanned) ProtoMessage() {}
 
 func (x *Scanned) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[7]
+	mi := &file_parley_v1_control_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -977,7 +1054,7 @@ func (x *Scanned) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scanned.ProtoReflect.Descriptor instead.
 func (*Scanned) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{7}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Scanned) GetJob() string {
@@ -1029,7 +1106,7 @@ type Fitted struct {
 
 func (x *Fitted) Reset() {
 	*x = Fitted{}
-	mi := &file_parley_v1_control_proto_msgTypes[8]
+	mi := &file_parley_v1_control_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1041,7 +1118,7 @@ func (x *Fitted) String() string {
 func (*Fitted) ProtoMessage() {}
 
 func (x *Fitted) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[8]
+	mi := &file_parley_v1_control_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1054,7 +1131,7 @@ func (x *Fitted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fitted.ProtoReflect.Descriptor instead.
 func (*Fitted) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{8}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Fitted) GetJob() string {
@@ -1102,7 +1179,7 @@ type Prepared struct {
 
 func (x *Prepared) Reset() {
 	*x = Prepared{}
-	mi := &file_parley_v1_control_proto_msgTypes[9]
+	mi := &file_parley_v1_control_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1114,7 +1191,7 @@ func (x *Prepared) String() string {
 func (*Prepared) ProtoMessage() {}
 
 func (x *Prepared) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[9]
+	mi := &file_parley_v1_control_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1127,7 +1204,7 @@ func (x *Prepared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prepared.ProtoReflect.Descriptor instead.
 func (*Prepared) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{9}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Prepared) GetJob() string {
@@ -1155,7 +1232,7 @@ type Created struct {
 
 func (x *Created) Reset() {
 	*x = Created{}
-	mi := &file_parley_v1_control_proto_msgTypes[10]
+	mi := &file_parley_v1_control_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1167,7 +1244,7 @@ func (x *Created) String() string {
 func (*Created) ProtoMessage() {}
 
 func (x *Created) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[10]
+	mi := &file_parley_v1_control_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1180,7 +1257,7 @@ func (x *Created) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Created.ProtoReflect.Descriptor instead.
 func (*Created) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{10}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Created) GetJob() string {
@@ -1217,7 +1294,7 @@ type Probed struct {
 
 func (x *Probed) Reset() {
 	*x = Probed{}
-	mi := &file_parley_v1_control_proto_msgTypes[11]
+	mi := &file_parley_v1_control_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1229,7 +1306,7 @@ func (x *Probed) String() string {
 func (*Probed) ProtoMessage() {}
 
 func (x *Probed) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[11]
+	mi := &file_parley_v1_control_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1242,7 +1319,7 @@ func (x *Probed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Probed.ProtoReflect.Descriptor instead.
 func (*Probed) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{11}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Probed) GetJob() string {
@@ -1286,7 +1363,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_parley_v1_control_proto_msgTypes[12]
+	mi := &file_parley_v1_control_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1298,7 +1375,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[12]
+	mi := &file_parley_v1_control_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1311,7 +1388,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{12}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Found) GetName() *CheckpointName {
@@ -1352,7 +1429,7 @@ type CheckpointName struct {
 
 func (x *CheckpointName) Reset() {
 	*x = CheckpointName{}
-	mi := &file_parley_v1_control_proto_msgTypes[13]
+	mi := &file_parley_v1_control_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1364,7 +1441,7 @@ func (x *CheckpointName) String() string {
 func (*CheckpointName) ProtoMessage() {}
 
 func (x *CheckpointName) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[13]
+	mi := &file_parley_v1_control_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1377,7 +1454,7 @@ func (x *CheckpointName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointName.ProtoReflect.Descriptor instead.
 func (*CheckpointName) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{13}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CheckpointName) GetDir() string {
@@ -1406,7 +1483,7 @@ type Yielded struct {
 
 func (x *Yielded) Reset() {
 	*x = Yielded{}
-	mi := &file_parley_v1_control_proto_msgTypes[14]
+	mi := &file_parley_v1_control_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1418,7 +1495,7 @@ func (x *Yielded) String() string {
 func (*Yielded) ProtoMessage() {}
 
 func (x *Yielded) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[14]
+	mi := &file_parley_v1_control_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1431,7 +1508,7 @@ func (x *Yielded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Yielded.ProtoReflect.Descriptor instead.
 func (*Yielded) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{14}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Yielded) GetJob() string {
@@ -1468,7 +1545,7 @@ type Copied struct {
 
 func (x *Copied) Reset() {
 	*x = Copied{}
-	mi := &file_parley_v1_control_proto_msgTypes[15]
+	mi := &file_parley_v1_control_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1480,7 +1557,7 @@ func (x *Copied) String() string {
 func (*Copied) ProtoMessage() {}
 
 func (x *Copied) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[15]
+	mi := &file_parley_v1_control_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1493,7 +1570,7 @@ func (x *Copied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copied.ProtoReflect.Descriptor instead.
 func (*Copied) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{15}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Copied) GetJob() string {
@@ -1535,7 +1612,7 @@ type Promoted struct {
 
 func (x *Promoted) Reset() {
 	*x = Promoted{}
-	mi := &file_parley_v1_control_proto_msgTypes[16]
+	mi := &file_parley_v1_control_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1547,7 +1624,7 @@ func (x *Promoted) String() string {
 func (*Promoted) ProtoMessage() {}
 
 func (x *Promoted) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[16]
+	mi := &file_parley_v1_control_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1560,7 +1637,7 @@ func (x *Promoted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Promoted.ProtoReflect.Descriptor instead.
 func (*Promoted) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{16}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Promoted) GetJob() string {
@@ -1590,7 +1667,7 @@ type Snapped struct {
 
 func (x *Snapped) Reset() {
 	*x = Snapped{}
-	mi := &file_parley_v1_control_proto_msgTypes[17]
+	mi := &file_parley_v1_control_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1602,7 +1679,7 @@ func (x *Snapped) String() string {
 func (*Snapped) ProtoMessage() {}
 
 func (x *Snapped) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[17]
+	mi := &file_parley_v1_control_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1615,7 +1692,7 @@ func (x *Snapped) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapped.ProtoReflect.Descriptor instead.
 func (*Snapped) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{17}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Snapped) GetJob() string {
@@ -1665,7 +1742,7 @@ type Committed struct {
 
 func (x *Committed) Reset() {
 	*x = Committed{}
-	mi := &file_parley_v1_control_proto_msgTypes[18]
+	mi := &file_parley_v1_control_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1677,7 +1754,7 @@ func (x *Committed) String() string {
 func (*Committed) ProtoMessage() {}
 
 func (x *Committed) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[18]
+	mi := &file_parley_v1_control_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1690,7 +1767,7 @@ func (x *Committed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Committed.ProtoReflect.Descriptor instead.
 func (*Committed) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{18}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Committed) GetJob() string {
@@ -1733,7 +1810,7 @@ type Delivered struct {
 
 func (x *Delivered) Reset() {
 	*x = Delivered{}
-	mi := &file_parley_v1_control_proto_msgTypes[19]
+	mi := &file_parley_v1_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1745,7 +1822,7 @@ func (x *Delivered) String() string {
 func (*Delivered) ProtoMessage() {}
 
 func (x *Delivered) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[19]
+	mi := &file_parley_v1_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1758,7 +1835,7 @@ func (x *Delivered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivered.ProtoReflect.Descriptor instead.
 func (*Delivered) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{19}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Delivered) GetJob() string {
@@ -1792,7 +1869,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_parley_v1_control_proto_msgTypes[20]
+	mi := &file_parley_v1_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1804,7 +1881,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[20]
+	mi := &file_parley_v1_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1817,7 +1894,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{20}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{21}
 }
 
 type Fenced struct {
@@ -1831,7 +1908,7 @@ type Fenced struct {
 
 func (x *Fenced) Reset() {
 	*x = Fenced{}
-	mi := &file_parley_v1_control_proto_msgTypes[21]
+	mi := &file_parley_v1_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1843,7 +1920,7 @@ func (x *Fenced) String() string {
 func (*Fenced) ProtoMessage() {}
 
 func (x *Fenced) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[21]
+	mi := &file_parley_v1_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1856,7 +1933,7 @@ func (x *Fenced) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fenced.ProtoReflect.Descriptor instead.
 func (*Fenced) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{21}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Fenced) GetJob() string {
@@ -1891,7 +1968,7 @@ type Fence struct {
 
 func (x *Fence) Reset() {
 	*x = Fence{}
-	mi := &file_parley_v1_control_proto_msgTypes[22]
+	mi := &file_parley_v1_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1903,7 +1980,7 @@ func (x *Fence) String() string {
 func (*Fence) ProtoMessage() {}
 
 func (x *Fence) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[22]
+	mi := &file_parley_v1_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1916,7 +1993,7 @@ func (x *Fence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fence.ProtoReflect.Descriptor instead.
 func (*Fence) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{22}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Fence) GetWorker() uint32 {
@@ -1955,7 +2032,7 @@ type WorkerEnd struct {
 
 func (x *WorkerEnd) Reset() {
 	*x = WorkerEnd{}
-	mi := &file_parley_v1_control_proto_msgTypes[23]
+	mi := &file_parley_v1_control_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1967,7 +2044,7 @@ func (x *WorkerEnd) String() string {
 func (*WorkerEnd) ProtoMessage() {}
 
 func (x *WorkerEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[23]
+	mi := &file_parley_v1_control_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1980,7 +2057,7 @@ func (x *WorkerEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerEnd.ProtoReflect.Descriptor instead.
 func (*WorkerEnd) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{23}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *WorkerEnd) GetJob() string {
@@ -2043,7 +2120,7 @@ type Unit struct {
 
 func (x *Unit) Reset() {
 	*x = Unit{}
-	mi := &file_parley_v1_control_proto_msgTypes[24]
+	mi := &file_parley_v1_control_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2055,7 +2132,7 @@ func (x *Unit) String() string {
 func (*Unit) ProtoMessage() {}
 
 func (x *Unit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[24]
+	mi := &file_parley_v1_control_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2068,7 +2145,7 @@ func (x *Unit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unit.ProtoReflect.Descriptor instead.
 func (*Unit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{24}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Unit) GetSet() string {
@@ -2104,7 +2181,7 @@ type Evaluated struct {
 
 func (x *Evaluated) Reset() {
 	*x = Evaluated{}
-	mi := &file_parley_v1_control_proto_msgTypes[25]
+	mi := &file_parley_v1_control_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2116,7 +2193,7 @@ func (x *Evaluated) String() string {
 func (*Evaluated) ProtoMessage() {}
 
 func (x *Evaluated) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[25]
+	mi := &file_parley_v1_control_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2129,7 +2206,7 @@ func (x *Evaluated) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evaluated.ProtoReflect.Descriptor instead.
 func (*Evaluated) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{25}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Evaluated) GetJob() string {
@@ -2195,7 +2272,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_parley_v1_control_proto_msgTypes[26]
+	mi := &file_parley_v1_control_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2207,7 +2284,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[26]
+	mi := &file_parley_v1_control_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2220,7 +2297,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{26}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Summary) GetKind() string {
@@ -2420,7 +2497,7 @@ type Saved struct {
 
 func (x *Saved) Reset() {
 	*x = Saved{}
-	mi := &file_parley_v1_control_proto_msgTypes[27]
+	mi := &file_parley_v1_control_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2432,7 +2509,7 @@ func (x *Saved) String() string {
 func (*Saved) ProtoMessage() {}
 
 func (x *Saved) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[27]
+	mi := &file_parley_v1_control_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2445,7 +2522,7 @@ func (x *Saved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Saved.ProtoReflect.Descriptor instead.
 func (*Saved) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{27}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Saved) GetJob() string {
@@ -2510,7 +2587,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_parley_v1_control_proto_msgTypes[28]
+	mi := &file_parley_v1_control_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2522,7 +2599,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[28]
+	mi := &file_parley_v1_control_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2535,7 +2612,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{28}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Refused) GetJob() string {
@@ -2594,6 +2671,7 @@ type CoordinatorMessage struct {
 	//	*CoordinatorMessage_Deliver
 	//	*CoordinatorMessage_Copy
 	//	*CoordinatorMessage_Promote
+	//	*CoordinatorMessage_Piece
 	Body          isCoordinatorMessage_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2601,7 +2679,7 @@ type CoordinatorMessage struct {
 
 func (x *CoordinatorMessage) Reset() {
 	*x = CoordinatorMessage{}
-	mi := &file_parley_v1_control_proto_msgTypes[29]
+	mi := &file_parley_v1_control_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2613,7 +2691,7 @@ func (x *CoordinatorMessage) String() string {
 func (*CoordinatorMessage) ProtoMessage() {}
 
 func (x *CoordinatorMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[29]
+	mi := &file_parley_v1_control_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2626,7 +2704,7 @@ func (x *CoordinatorMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorMessage.ProtoReflect.Descriptor instead.
 func (*CoordinatorMessage) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{29}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *CoordinatorMessage) GetBody() isCoordinatorMessage_Body {
@@ -2843,6 +2921,15 @@ func (x *CoordinatorMessage) GetPromote() *Promote {
 	return nil
 }
 
+func (x *CoordinatorMessage) GetPiece() *Piece {
+	if x != nil {
+		if x, ok := x.Body.(*CoordinatorMessage_Piece); ok {
+			return x.Piece
+		}
+	}
+	return nil
+}
+
 type isCoordinatorMessage_Body interface {
 	isCoordinatorMessage_Body()
 }
@@ -2939,6 +3026,10 @@ type CoordinatorMessage_Promote struct {
 	Promote *Promote `protobuf:"bytes,23,opt,name=promote,proto3,oneof"`
 }
 
+type CoordinatorMessage_Piece struct {
+	Piece *Piece `protobuf:"bytes,24,opt,name=piece,proto3,oneof"`
+}
+
 func (*CoordinatorMessage_Welcome) isCoordinatorMessage_Body() {}
 
 func (*CoordinatorMessage_Ack) isCoordinatorMessage_Body() {}
@@ -2985,18 +3076,21 @@ func (*CoordinatorMessage_Copy) isCoordinatorMessage_Body() {}
 
 func (*CoordinatorMessage_Promote) isCoordinatorMessage_Body() {}
 
+func (*CoordinatorMessage_Piece) isCoordinatorMessage_Body() {}
+
 type Welcome struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"` // the coordinator's
 	Version       string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
 	Protocol      uint32                 `protobuf:"varint,3,opt,name=protocol,proto3" json:"protocol,omitempty"` // as in Hello
+	Pieces        bool                   `protobuf:"varint,4,opt,name=pieces,proto3" json:"pieces,omitempty"`     // as in Hello
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Welcome) Reset() {
 	*x = Welcome{}
-	mi := &file_parley_v1_control_proto_msgTypes[30]
+	mi := &file_parley_v1_control_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3008,7 +3102,7 @@ func (x *Welcome) String() string {
 func (*Welcome) ProtoMessage() {}
 
 func (x *Welcome) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[30]
+	mi := &file_parley_v1_control_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3021,7 +3115,7 @@ func (x *Welcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Welcome.ProtoReflect.Descriptor instead.
 func (*Welcome) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{30}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Welcome) GetNode() string {
@@ -3045,6 +3139,13 @@ func (x *Welcome) GetProtocol() uint32 {
 	return 0
 }
 
+func (x *Welcome) GetPieces() bool {
+	if x != nil {
+		return x.Pieces
+	}
+	return false
+}
+
 type HeartbeatAck struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Sequence      uint64                 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"`
@@ -3054,7 +3155,7 @@ type HeartbeatAck struct {
 
 func (x *HeartbeatAck) Reset() {
 	*x = HeartbeatAck{}
-	mi := &file_parley_v1_control_proto_msgTypes[31]
+	mi := &file_parley_v1_control_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3066,7 +3167,7 @@ func (x *HeartbeatAck) String() string {
 func (*HeartbeatAck) ProtoMessage() {}
 
 func (x *HeartbeatAck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[31]
+	mi := &file_parley_v1_control_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3079,7 +3180,7 @@ func (x *HeartbeatAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatAck.ProtoReflect.Descriptor instead.
 func (*HeartbeatAck) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{31}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *HeartbeatAck) GetSequence() uint64 {
@@ -3100,7 +3201,7 @@ type Scan struct {
 
 func (x *Scan) Reset() {
 	*x = Scan{}
-	mi := &file_parley_v1_control_proto_msgTypes[32]
+	mi := &file_parley_v1_control_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3112,7 +3213,7 @@ func (x *Scan) String() string {
 func (*Scan) ProtoMessage() {}
 
 func (x *Scan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[32]
+	mi := &file_parley_v1_control_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3125,7 +3226,7 @@ func (x *Scan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scan.ProtoReflect.Descriptor instead.
 func (*Scan) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{32}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Scan) GetJob() string {
@@ -3156,7 +3257,7 @@ type Fit struct {
 
 func (x *Fit) Reset() {
 	*x = Fit{}
-	mi := &file_parley_v1_control_proto_msgTypes[33]
+	mi := &file_parley_v1_control_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3168,7 +3269,7 @@ func (x *Fit) String() string {
 func (*Fit) ProtoMessage() {}
 
 func (x *Fit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[33]
+	mi := &file_parley_v1_control_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3181,7 +3282,7 @@ func (x *Fit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fit.ProtoReflect.Descriptor instead.
 func (*Fit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{33}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Fit) GetJob() string {
@@ -3234,7 +3335,7 @@ type Prepare struct {
 
 func (x *Prepare) Reset() {
 	*x = Prepare{}
-	mi := &file_parley_v1_control_proto_msgTypes[34]
+	mi := &file_parley_v1_control_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3246,7 +3347,7 @@ func (x *Prepare) String() string {
 func (*Prepare) ProtoMessage() {}
 
 func (x *Prepare) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[34]
+	mi := &file_parley_v1_control_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3259,7 +3360,7 @@ func (x *Prepare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prepare.ProtoReflect.Descriptor instead.
 func (*Prepare) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{34}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Prepare) GetJob() string {
@@ -3326,7 +3427,7 @@ type Create struct {
 
 func (x *Create) Reset() {
 	*x = Create{}
-	mi := &file_parley_v1_control_proto_msgTypes[35]
+	mi := &file_parley_v1_control_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3338,7 +3439,7 @@ func (x *Create) String() string {
 func (*Create) ProtoMessage() {}
 
 func (x *Create) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[35]
+	mi := &file_parley_v1_control_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3351,7 +3452,7 @@ func (x *Create) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Create.ProtoReflect.Descriptor instead.
 func (*Create) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{35}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Create) GetJob() string {
@@ -3451,7 +3552,7 @@ type Probe struct {
 
 func (x *Probe) Reset() {
 	*x = Probe{}
-	mi := &file_parley_v1_control_proto_msgTypes[36]
+	mi := &file_parley_v1_control_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3463,7 +3564,7 @@ func (x *Probe) String() string {
 func (*Probe) ProtoMessage() {}
 
 func (x *Probe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[36]
+	mi := &file_parley_v1_control_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3476,7 +3577,7 @@ func (x *Probe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Probe.ProtoReflect.Descriptor instead.
 func (*Probe) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{36}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Probe) GetJob() string {
@@ -3519,7 +3620,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_parley_v1_control_proto_msgTypes[37]
+	mi := &file_parley_v1_control_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3531,7 +3632,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[37]
+	mi := &file_parley_v1_control_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3544,7 +3645,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{37}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Route) GetJob() string {
@@ -3581,7 +3682,7 @@ type Yield struct {
 
 func (x *Yield) Reset() {
 	*x = Yield{}
-	mi := &file_parley_v1_control_proto_msgTypes[38]
+	mi := &file_parley_v1_control_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3593,7 +3694,7 @@ func (x *Yield) String() string {
 func (*Yield) ProtoMessage() {}
 
 func (x *Yield) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[38]
+	mi := &file_parley_v1_control_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3606,7 +3707,7 @@ func (x *Yield) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Yield.ProtoReflect.Descriptor instead.
 func (*Yield) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{38}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Yield) GetJob() string {
@@ -3655,7 +3756,7 @@ type CopyOrder struct {
 
 func (x *CopyOrder) Reset() {
 	*x = CopyOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[39]
+	mi := &file_parley_v1_control_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3667,7 +3768,7 @@ func (x *CopyOrder) String() string {
 func (*CopyOrder) ProtoMessage() {}
 
 func (x *CopyOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[39]
+	mi := &file_parley_v1_control_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3680,7 +3781,7 @@ func (x *CopyOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyOrder.ProtoReflect.Descriptor instead.
 func (*CopyOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{39}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *CopyOrder) GetJob() string {
@@ -3758,7 +3859,7 @@ type Promote struct {
 
 func (x *Promote) Reset() {
 	*x = Promote{}
-	mi := &file_parley_v1_control_proto_msgTypes[40]
+	mi := &file_parley_v1_control_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3770,7 +3871,7 @@ func (x *Promote) String() string {
 func (*Promote) ProtoMessage() {}
 
 func (x *Promote) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[40]
+	mi := &file_parley_v1_control_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3783,7 +3884,7 @@ func (x *Promote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Promote.ProtoReflect.Descriptor instead.
 func (*Promote) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{40}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Promote) GetJob() string {
@@ -3820,7 +3921,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_parley_v1_control_proto_msgTypes[41]
+	mi := &file_parley_v1_control_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3832,7 +3933,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[41]
+	mi := &file_parley_v1_control_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3845,7 +3946,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{41}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Snapshot) GetJob() string {
@@ -3889,7 +3990,7 @@ type Commit struct {
 
 func (x *Commit) Reset() {
 	*x = Commit{}
-	mi := &file_parley_v1_control_proto_msgTypes[42]
+	mi := &file_parley_v1_control_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3901,7 +4002,7 @@ func (x *Commit) String() string {
 func (*Commit) ProtoMessage() {}
 
 func (x *Commit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[42]
+	mi := &file_parley_v1_control_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3914,7 +4015,7 @@ func (x *Commit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Commit.ProtoReflect.Descriptor instead.
 func (*Commit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{42}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Commit) GetJob() string {
@@ -3954,7 +4055,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_parley_v1_control_proto_msgTypes[43]
+	mi := &file_parley_v1_control_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3966,7 +4067,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[43]
+	mi := &file_parley_v1_control_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3979,7 +4080,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{43}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{44}
 }
 
 type Range struct {
@@ -3995,7 +4096,7 @@ type Range struct {
 
 func (x *Range) Reset() {
 	*x = Range{}
-	mi := &file_parley_v1_control_proto_msgTypes[44]
+	mi := &file_parley_v1_control_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4007,7 +4108,7 @@ func (x *Range) String() string {
 func (*Range) ProtoMessage() {}
 
 func (x *Range) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[44]
+	mi := &file_parley_v1_control_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4020,7 +4121,7 @@ func (x *Range) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Range.ProtoReflect.Descriptor instead.
 func (*Range) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{44}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Range) GetRange() uint32 {
@@ -4069,7 +4170,7 @@ type FenceOrder struct {
 
 func (x *FenceOrder) Reset() {
 	*x = FenceOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[45]
+	mi := &file_parley_v1_control_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4081,7 +4182,7 @@ func (x *FenceOrder) String() string {
 func (*FenceOrder) ProtoMessage() {}
 
 func (x *FenceOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[45]
+	mi := &file_parley_v1_control_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4094,7 +4195,7 @@ func (x *FenceOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceOrder.ProtoReflect.Descriptor instead.
 func (*FenceOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{45}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *FenceOrder) GetJob() string {
@@ -4128,7 +4229,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_parley_v1_control_proto_msgTypes[46]
+	mi := &file_parley_v1_control_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4140,7 +4241,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[46]
+	mi := &file_parley_v1_control_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4153,7 +4254,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{46}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Assign) GetJob() string {
@@ -4182,7 +4283,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_parley_v1_control_proto_msgTypes[47]
+	mi := &file_parley_v1_control_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4194,7 +4295,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[47]
+	mi := &file_parley_v1_control_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4207,7 +4308,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{47}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Assignment) GetWorker() uint32 {
@@ -4248,7 +4349,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_parley_v1_control_proto_msgTypes[48]
+	mi := &file_parley_v1_control_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4260,7 +4361,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[48]
+	mi := &file_parley_v1_control_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4273,7 +4374,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{48}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Release) GetJob() string {
@@ -4300,7 +4401,7 @@ type Evaluate struct {
 
 func (x *Evaluate) Reset() {
 	*x = Evaluate{}
-	mi := &file_parley_v1_control_proto_msgTypes[49]
+	mi := &file_parley_v1_control_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4312,7 +4413,7 @@ func (x *Evaluate) String() string {
 func (*Evaluate) ProtoMessage() {}
 
 func (x *Evaluate) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[49]
+	mi := &file_parley_v1_control_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4325,7 +4426,7 @@ func (x *Evaluate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evaluate.ProtoReflect.Descriptor instead.
 func (*Evaluate) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{49}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Evaluate) GetJob() string {
@@ -4356,7 +4457,7 @@ type Save struct {
 
 func (x *Save) Reset() {
 	*x = Save{}
-	mi := &file_parley_v1_control_proto_msgTypes[50]
+	mi := &file_parley_v1_control_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4368,7 +4469,7 @@ func (x *Save) String() string {
 func (*Save) ProtoMessage() {}
 
 func (x *Save) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[50]
+	mi := &file_parley_v1_control_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4381,7 +4482,7 @@ func (x *Save) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Save.ProtoReflect.Descriptor instead.
 func (*Save) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{50}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Save) GetJob() string {
@@ -4428,7 +4529,7 @@ type Poll struct {
 
 func (x *Poll) Reset() {
 	*x = Poll{}
-	mi := &file_parley_v1_control_proto_msgTypes[51]
+	mi := &file_parley_v1_control_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4440,7 +4541,7 @@ func (x *Poll) String() string {
 func (*Poll) ProtoMessage() {}
 
 func (x *Poll) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[51]
+	mi := &file_parley_v1_control_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4453,7 +4554,7 @@ func (x *Poll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Poll.ProtoReflect.Descriptor instead.
 func (*Poll) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{51}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{52}
 }
 
 type End struct {
@@ -4469,7 +4570,7 @@ type End struct {
 
 func (x *End) Reset() {
 	*x = End{}
-	mi := &file_parley_v1_control_proto_msgTypes[52]
+	mi := &file_parley_v1_control_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4481,7 +4582,7 @@ func (x *End) String() string {
 func (*End) ProtoMessage() {}
 
 func (x *End) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[52]
+	mi := &file_parley_v1_control_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4494,7 +4595,7 @@ func (x *End) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use End.ProtoReflect.Descriptor instead.
 func (*End) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{52}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *End) GetJob() string {
@@ -4542,7 +4643,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_parley_v1_control_proto_msgTypes[53]
+	mi := &file_parley_v1_control_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4554,7 +4655,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[53]
+	mi := &file_parley_v1_control_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4567,7 +4668,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{53}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Forget) GetJob() string {
@@ -4593,7 +4694,7 @@ type Deliver struct {
 
 func (x *Deliver) Reset() {
 	*x = Deliver{}
-	mi := &file_parley_v1_control_proto_msgTypes[54]
+	mi := &file_parley_v1_control_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4605,7 +4706,7 @@ func (x *Deliver) String() string {
 func (*Deliver) ProtoMessage() {}
 
 func (x *Deliver) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[54]
+	mi := &file_parley_v1_control_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4618,7 +4719,7 @@ func (x *Deliver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deliver.ProtoReflect.Descriptor instead.
 func (*Deliver) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{54}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Deliver) GetJob() string {
@@ -4667,7 +4768,7 @@ var File_parley_v1_control_proto protoreflect.FileDescriptor
 
 const file_parley_v1_control_proto_rawDesc = "" +
 	"\n" +
-	"\x17parley/v1/control.proto\x12\tparley.v1\x1a\x14parley/v1/data.proto\"\xad\a\n" +
+	"\x17parley/v1/control.proto\x12\tparley.v1\x1a\x14parley/v1/data.proto\"\xd7\a\n" +
 	"\fAgentMessage\x12(\n" +
 	"\x05hello\x18\x01 \x01(\v2\x10.parley.v1.HelloH\x00R\x05hello\x124\n" +
 	"\theartbeat\x18\x02 \x01(\v2\x14.parley.v1.HeartbeatH\x00R\theartbeat\x12.\n" +
@@ -4689,8 +4790,9 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x05drain\x18\x10 \x01(\v2\x10.parley.v1.DrainH\x00R\x05drain\x124\n" +
 	"\tdelivered\x18\x11 \x01(\v2\x14.parley.v1.DeliveredH\x00R\tdelivered\x12+\n" +
 	"\x06copied\x18\x12 \x01(\v2\x11.parley.v1.CopiedH\x00R\x06copied\x121\n" +
-	"\bpromoted\x18\x13 \x01(\v2\x13.parley.v1.PromotedH\x00R\bpromotedB\x06\n" +
-	"\x04body\"\xbb\x01\n" +
+	"\bpromoted\x18\x13 \x01(\v2\x13.parley.v1.PromotedH\x00R\bpromoted\x12(\n" +
+	"\x05piece\x18\x14 \x01(\v2\x10.parley.v1.PieceH\x00R\x05pieceB\x06\n" +
+	"\x04body\"\xd3\x01\n" +
 	"\x05Hello\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x14\n" +
@@ -4698,7 +4800,11 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04bind\x18\x04 \x01(\tR\x04bind\x12\x18\n" +
 	"\aversion\x18\x05 \x01(\tR\aversion\x12(\n" +
 	"\x05holds\x18\x06 \x03(\v2\x12.parley.v1.HoldingR\x05holds\x12\x1a\n" +
-	"\bprotocol\x18\a \x01(\rR\bprotocol\"\x94\x01\n" +
+	"\bprotocol\x18\a \x01(\rR\bprotocol\x12\x16\n" +
+	"\x06pieces\x18\b \x01(\bR\x06pieces\"/\n" +
+	"\x05Piece\x12\x12\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data\x12\x12\n" +
+	"\x04last\x18\x02 \x01(\bR\x04last\"\x94\x01\n" +
 	"\aHolding\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03era\x18\x02 \x01(\x04R\x03era\x12\x16\n" +
@@ -4875,7 +4981,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\rR\x06worker\x12\x12\n" +
 	"\x04term\x18\x03 \x01(\x04R\x04term\x12\x18\n" +
-	"\amessage\x18\x04 \x01(\tR\amessage\"\x99\b\n" +
+	"\amessage\x18\x04 \x01(\tR\amessage\"\xc3\b\n" +
 	"\x12CoordinatorMessage\x12.\n" +
 	"\awelcome\x18\x01 \x01(\v2\x12.parley.v1.WelcomeH\x00R\awelcome\x12+\n" +
 	"\x03ack\x18\x02 \x01(\v2\x17.parley.v1.HeartbeatAckH\x00R\x03ack\x12%\n" +
@@ -4900,12 +5006,14 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x06forget\x18\x14 \x01(\v2\x11.parley.v1.ForgetH\x00R\x06forget\x12.\n" +
 	"\adeliver\x18\x15 \x01(\v2\x12.parley.v1.DeliverH\x00R\adeliver\x12*\n" +
 	"\x04copy\x18\x16 \x01(\v2\x14.parley.v1.CopyOrderH\x00R\x04copy\x12.\n" +
-	"\apromote\x18\x17 \x01(\v2\x12.parley.v1.PromoteH\x00R\apromoteB\x06\n" +
-	"\x04body\"S\n" +
+	"\apromote\x18\x17 \x01(\v2\x12.parley.v1.PromoteH\x00R\apromote\x12(\n" +
+	"\x05piece\x18\x18 \x01(\v2\x10.parley.v1.PieceH\x00R\x05pieceB\x06\n" +
+	"\x04body\"k\n" +
 	"\aWelcome\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x1a\n" +
-	"\bprotocol\x18\x03 \x01(\rR\bprotocol\"*\n" +
+	"\bprotocol\x18\x03 \x01(\rR\bprotocol\x12\x16\n" +
+	"\x06pieces\x18\x04 \x01(\bR\x06pieces\"*\n" +
 	"\fHeartbeatAck\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\",\n" +
 	"\x04Scan\x12\x10\n" +
@@ -5042,161 +5150,164 @@ func file_parley_v1_control_proto_rawDescGZIP() []byte {
 	return file_parley_v1_control_proto_rawDescData
 }
 
-var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
+var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
 var file_parley_v1_control_proto_goTypes = []any{
 	(*AgentMessage)(nil),       // 0: parley.v1.AgentMessage
 	(*Hello)(nil),              // 1: parley.v1.Hello
-	(*Holding)(nil),            // 2: parley.v1.Holding
-	(*Heartbeat)(nil),          // 3: parley.v1.Heartbeat
-	(*WorkerStatus)(nil),       // 4: parley.v1.WorkerStatus
-	(*RangeStatus)(nil),        // 5: parley.v1.RangeStatus
-	(*Tally)(nil),              // 6: parley.v1.Tally
-	(*Scanned)(nil),            // 7: parley.v1.Scanned
-	(*Fitted)(nil),             // 8: parley.v1.Fitted
-	(*Prepared)(nil),           // 9: parley.v1.Prepared
-	(*Created)(nil),            // 10: parley.v1.Created
-	(*Probed)(nil),             // 11: parley.v1.Probed
-	(*Found)(nil),              // 12: parley.v1.Found
-	(*CheckpointName)(nil),     // 13: parley.v1.CheckpointName
-	(*Yielded)(nil),            // 14: parley.v1.Yielded
-	(*Copied)(nil),             // 15: parley.v1.Copied
-	(*Promoted)(nil),           // 16: parley.v1.Promoted
-	(*Snapped)(nil),            // 17: parley.v1.Snapped
-	(*Committed)(nil),          // 18: parley.v1.Committed
-	(*Delivered)(nil),          // 19: parley.v1.Delivered
-	(*Drain)(nil),              // 20: parley.v1.Drain
-	(*Fenced)(nil),             // 21: parley.v1.Fenced
-	(*Fence)(nil),              // 22: parley.v1.Fence
-	(*WorkerEnd)(nil),          // 23: parley.v1.WorkerEnd
-	(*Unit)(nil),               // 24: parley.v1.Unit
-	(*Evaluated)(nil),          // 25: parley.v1.Evaluated
-	(*Summary)(nil),            // 26: parley.v1.Summary
-	(*Saved)(nil),              // 27: parley.v1.Saved
-	(*Refused)(nil),            // 28: parley.v1.Refused
-	(*CoordinatorMessage)(nil), // 29: parley.v1.CoordinatorMessage
-	(*Welcome)(nil),            // 30: parley.v1.Welcome
-	(*HeartbeatAck)(nil),       // 31: parley.v1.HeartbeatAck
-	(*Scan)(nil),               // 32: parley.v1.Scan
-	(*Fit)(nil),                // 33: parley.v1.Fit
-	(*Prepare)(nil),            // 34: parley.v1.Prepare
-	(*Create)(nil),             // 35: parley.v1.Create
-	(*Probe)(nil),              // 36: parley.v1.Probe
-	(*Route)(nil),              // 37: parley.v1.Route
-	(*Yield)(nil),              // 38: parley.v1.Yield
-	(*CopyOrder)(nil),          // 39: parley.v1.CopyOrder
-	(*Promote)(nil),            // 40: parley.v1.Promote
-	(*Snapshot)(nil),           // 41: parley.v1.Snapshot
-	(*Commit)(nil),             // 42: parley.v1.Commit
-	(*Drained)(nil),            // 43: parley.v1.Drained
-	(*Range)(nil),              // 44: parley.v1.Range
-	(*FenceOrder)(nil),         // 45: parley.v1.FenceOrder
-	(*Assign)(nil),             // 46: parley.v1.Assign
-	(*Assignment)(nil),         // 47: parley.v1.Assignment
-	(*Release)(nil),            // 48: parley.v1.Release
-	(*Evaluate)(nil),           // 49: parley.v1.Evaluate
-	(*Save)(nil),               // 50: parley.v1.Save
-	(*Poll)(nil),               // 51: parley.v1.Poll
-	(*End)(nil),                // 52: parley.v1.End
-	(*Forget)(nil),             // 53: parley.v1.Forget
-	(*Deliver)(nil),            // 54: parley.v1.Deliver
-	nil,                        // 55: parley.v1.Snapped.PartsEntry
-	nil,                        // 56: parley.v1.Summary.ConfusionEntry
-	(*Spent)(nil),              // 57: parley.v1.Spent
-	(*Fault)(nil),              // 58: parley.v1.Fault
-	(*Claim)(nil),              // 59: parley.v1.Claim
+	(*Piece)(nil),              // 2: parley.v1.Piece
+	(*Holding)(nil),            // 3: parley.v1.Holding
+	(*Heartbeat)(nil),          // 4: parley.v1.Heartbeat
+	(*WorkerStatus)(nil),       // 5: parley.v1.WorkerStatus
+	(*RangeStatus)(nil),        // 6: parley.v1.RangeStatus
+	(*Tally)(nil),              // 7: parley.v1.Tally
+	(*Scanned)(nil),            // 8: parley.v1.Scanned
+	(*Fitted)(nil),             // 9: parley.v1.Fitted
+	(*Prepared)(nil),           // 10: parley.v1.Prepared
+	(*Created)(nil),            // 11: parley.v1.Created
+	(*Probed)(nil),             // 12: parley.v1.Probed
+	(*Found)(nil),              // 13: parley.v1.Found
+	(*CheckpointName)(nil),     // 14: parley.v1.CheckpointName
+	(*Yielded)(nil),            // 15: parley.v1.Yielded
+	(*Copied)(nil),             // 16: parley.v1.Copied
+	(*Promoted)(nil),           // 17: parley.v1.Promoted
+	(*Snapped)(nil),            // 18: parley.v1.Snapped
+	(*Committed)(nil),          // 19: parley.v1.Committed
+	(*Delivered)(nil),          // 20: parley.v1.Delivered
+	(*Drain)(nil),              // 21: parley.v1.Drain
+	(*Fenced)(nil),             // 22: parley.v1.Fenced
+	(*Fence)(nil),              // 23: parley.v1.Fence
+	(*WorkerEnd)(nil),          // 24: parley.v1.WorkerEnd
+	(*Unit)(nil),               // 25: parley.v1.Unit
+	(*Evaluated)(nil),          // 26: parley.v1.Evaluated
+	(*Summary)(nil),            // 27: parley.v1.Summary
+	(*Saved)(nil),              // 28: parley.v1.Saved
+	(*Refused)(nil),            // 29: parley.v1.Refused
+	(*CoordinatorMessage)(nil), // 30: parley.v1.CoordinatorMessage
+	(*Welcome)(nil),            // 31: parley.v1.Welcome
+	(*HeartbeatAck)(nil),       // 32: parley.v1.HeartbeatAck
+	(*Scan)(nil),               // 33: parley.v1.Scan
+	(*Fit)(nil),                // 34: parley.v1.Fit
+	(*Prepare)(nil),            // 35: parley.v1.Prepare
+	(*Create)(nil),             // 36: parley.v1.Create
+	(*Probe)(nil),              // 37: parley.v1.Probe
+	(*Route)(nil),              // 38: parley.v1.Route
+	(*Yield)(nil),              // 39: parley.v1.Yield
+	(*CopyOrder)(nil),          // 40: parley.v1.CopyOrder
+	(*Promote)(nil),            // 41: parley.v1.Promote
+	(*Snapshot)(nil),           // 42: parley.v1.Snapshot
+	(*Commit)(nil),             // 43: parley.v1.Commit
+	(*Drained)(nil),            // 44: parley.v1.Drained
+	(*Range)(nil),              // 45: parley.v1.Range
+	(*FenceOrder)(nil),         // 46: parley.v1.FenceOrder
+	(*Assign)(nil),             // 47: parley.v1.Assign
+	(*Assignment)(nil),         // 48: parley.v1.Assignment
+	(*Release)(nil),            // 49: parley.v1.Release
+	(*Evaluate)(nil),           // 50: parley.v1.Evaluate
+	(*Save)(nil),               // 51: parley.v1.Save
+	(*Poll)(nil),               // 52: parley.v1.Poll
+	(*End)(nil),                // 53: parley.v1.End
+	(*Forget)(nil),             // 54: parley.v1.Forget
+	(*Deliver)(nil),            // 55: parley.v1.Deliver
+	nil,                        // 56: parley.v1.Snapped.PartsEntry
+	nil,                        // 57: parley.v1.Summary.ConfusionEntry
+	(*Spent)(nil),              // 58: parley.v1.Spent
+	(*Fault)(nil),              // 59: parley.v1.Fault
+	(*Claim)(nil),              // 60: parley.v1.Claim
 }
 var file_parley_v1_control_proto_depIdxs = []int32{
 	1,  // 0: parley.v1.AgentMessage.hello:type_name -> parley.v1.Hello
-	3,  // 1: parley.v1.AgentMessage.heartbeat:type_name -> parley.v1.Heartbeat
-	7,  // 2: parley.v1.AgentMessage.scanned:type_name -> parley.v1.Scanned
-	9,  // 3: parley.v1.AgentMessage.prepared:type_name -> parley.v1.Prepared
-	10, // 4: parley.v1.AgentMessage.created:type_name -> parley.v1.Created
-	21, // 5: parley.v1.AgentMessage.fenced:type_name -> parley.v1.Fenced
-	23, // 6: parley.v1.AgentMessage.worker_end:type_name -> parley.v1.WorkerEnd
-	25, // 7: parley.v1.AgentMessage.evaluated:type_name -> parley.v1.Evaluated
-	27, // 8: parley.v1.AgentMessage.saved:type_name -> parley.v1.Saved
-	28, // 9: parley.v1.AgentMessage.refused:type_name -> parley.v1.Refused
-	8,  // 10: parley.v1.AgentMessage.fitted:type_name -> parley.v1.Fitted
-	11, // 11: parley.v1.AgentMessage.probed:type_name -> parley.v1.Probed
-	14, // 12: parley.v1.AgentMessage.yielded:type_name -> parley.v1.Yielded
-	17, // 13: parley.v1.AgentMessage.snapped:type_name -> parley.v1.Snapped
-	18, // 14: parley.v1.AgentMessage.committed:type_name -> parley.v1.Committed
-	20, // 15: parley.v1.AgentMessage.drain:type_name -> parley.v1.Drain
-	19, // 16: parley.v1.AgentMessage.delivered:type_name -> parley.v1.Delivered
-	15, // 17: parley.v1.AgentMessage.copied:type_name -> parley.v1.Copied
-	16, // 18: parley.v1.AgentMessage.promoted:type_name -> parley.v1.Promoted
-	2,  // 19: parley.v1.Hello.holds:type_name -> parley.v1.Holding
-	4,  // 20: parley.v1.Holding.workers:type_name -> parley.v1.WorkerStatus
-	4,  // 21: parley.v1.Heartbeat.workers:type_name -> parley.v1.WorkerStatus
-	5,  // 22: parley.v1.Heartbeat.ranges:type_name -> parley.v1.RangeStatus
-	57, // 23: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
-	6,  // 24: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
-	58, // 25: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
-	24, // 26: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
-	58, // 27: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
-	58, // 28: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
-	58, // 29: parley.v1.Created.fault:type_name -> parley.v1.Fault
-	12, // 30: parley.v1.Probed.found:type_name -> parley.v1.Found
-	58, // 31: parley.v1.Probed.fault:type_name -> parley.v1.Fault
-	13, // 32: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
-	58, // 33: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
-	58, // 34: parley.v1.Copied.fault:type_name -> parley.v1.Fault
-	58, // 35: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
-	13, // 36: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
-	55, // 37: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
-	58, // 38: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
-	13, // 39: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
-	58, // 40: parley.v1.Committed.fault:type_name -> parley.v1.Fault
-	58, // 41: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
-	22, // 42: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
-	58, // 43: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
-	58, // 44: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
-	57, // 45: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
-	24, // 46: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
-	26, // 47: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
-	58, // 48: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
-	56, // 49: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
-	58, // 50: parley.v1.Saved.fault:type_name -> parley.v1.Fault
-	30, // 51: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
-	31, // 52: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
-	32, // 53: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
-	34, // 54: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
-	35, // 55: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
-	45, // 56: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
-	46, // 57: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
-	48, // 58: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
-	49, // 59: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
-	50, // 60: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
-	52, // 61: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
-	51, // 62: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
-	33, // 63: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
-	36, // 64: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
-	37, // 65: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
-	38, // 66: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
-	41, // 67: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
-	42, // 68: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
-	43, // 69: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
-	53, // 70: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
-	54, // 71: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
-	39, // 72: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
-	40, // 73: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
-	24, // 74: parley.v1.Fit.units:type_name -> parley.v1.Unit
-	44, // 75: parley.v1.Create.ranges:type_name -> parley.v1.Range
-	13, // 76: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
-	13, // 77: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
-	13, // 78: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
-	22, // 79: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
-	47, // 80: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
-	47, // 81: parley.v1.Release.workers:type_name -> parley.v1.Assignment
-	24, // 82: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
-	59, // 83: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
-	0,  // 84: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
-	29, // 85: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
-	85, // [85:86] is the sub-list for method output_type
-	84, // [84:85] is the sub-list for method input_type
-	84, // [84:84] is the sub-list for extension type_name
-	84, // [84:84] is the sub-list for extension extendee
-	0,  // [0:84] is the sub-list for field type_name
+	4,  // 1: parley.v1.AgentMessage.heartbeat:type_name -> parley.v1.Heartbeat
+	8,  // 2: parley.v1.AgentMessage.scanned:type_name -> parley.v1.Scanned
+	10, // 3: parley.v1.AgentMessage.prepared:type_name -> parley.v1.Prepared
+	11, // 4: parley.v1.AgentMessage.created:type_name -> parley.v1.Created
+	22, // 5: parley.v1.AgentMessage.fenced:type_name -> parley.v1.Fenced
+	24, // 6: parley.v1.AgentMessage.worker_end:type_name -> parley.v1.WorkerEnd
+	26, // 7: parley.v1.AgentMessage.evaluated:type_name -> parley.v1.Evaluated
+	28, // 8: parley.v1.AgentMessage.saved:type_name -> parley.v1.Saved
+	29, // 9: parley.v1.AgentMessage.refused:type_name -> parley.v1.Refused
+	9,  // 10: parley.v1.AgentMessage.fitted:type_name -> parley.v1.Fitted
+	12, // 11: parley.v1.AgentMessage.probed:type_name -> parley.v1.Probed
+	15, // 12: parley.v1.AgentMessage.yielded:type_name -> parley.v1.Yielded
+	18, // 13: parley.v1.AgentMessage.snapped:type_name -> parley.v1.Snapped
+	19, // 14: parley.v1.AgentMessage.committed:type_name -> parley.v1.Committed
+	21, // 15: parley.v1.AgentMessage.drain:type_name -> parley.v1.Drain
+	20, // 16: parley.v1.AgentMessage.delivered:type_name -> parley.v1.Delivered
+	16, // 17: parley.v1.AgentMessage.copied:type_name -> parley.v1.Copied
+	17, // 18: parley.v1.AgentMessage.promoted:type_name -> parley.v1.Promoted
+	2,  // 19: parley.v1.AgentMessage.piece:type_name -> parley.v1.Piece
+	3,  // 20: parley.v1.Hello.holds:type_name -> parley.v1.Holding
+	5,  // 21: parley.v1.Holding.workers:type_name -> parley.v1.WorkerStatus
+	5,  // 22: parley.v1.Heartbeat.workers:type_name -> parley.v1.WorkerStatus
+	6,  // 23: parley.v1.Heartbeat.ranges:type_name -> parley.v1.RangeStatus
+	58, // 24: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
+	7,  // 25: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
+	59, // 26: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
+	25, // 27: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
+	59, // 28: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
+	59, // 29: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
+	59, // 30: parley.v1.Created.fault:type_name -> parley.v1.Fault
+	13, // 31: parley.v1.Probed.found:type_name -> parley.v1.Found
+	59, // 32: parley.v1.Probed.fault:type_name -> parley.v1.Fault
+	14, // 33: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
+	59, // 34: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
+	59, // 35: parley.v1.Copied.fault:type_name -> parley.v1.Fault
+	59, // 36: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
+	14, // 37: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
+	56, // 38: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
+	59, // 39: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
+	14, // 40: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
+	59, // 41: parley.v1.Committed.fault:type_name -> parley.v1.Fault
+	59, // 42: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
+	23, // 43: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
+	59, // 44: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
+	59, // 45: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
+	58, // 46: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
+	25, // 47: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
+	27, // 48: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
+	59, // 49: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
+	57, // 50: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
+	59, // 51: parley.v1.Saved.fault:type_name -> parley.v1.Fault
+	31, // 52: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
+	32, // 53: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
+	33, // 54: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
+	35, // 55: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
+	36, // 56: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
+	46, // 57: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
+	47, // 58: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
+	49, // 59: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
+	50, // 60: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
+	51, // 61: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
+	53, // 62: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
+	52, // 63: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
+	34, // 64: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
+	37, // 65: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
+	38, // 66: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
+	39, // 67: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
+	42, // 68: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
+	43, // 69: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
+	44, // 70: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
+	54, // 71: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
+	55, // 72: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
+	40, // 73: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
+	41, // 74: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
+	2,  // 75: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
+	25, // 76: parley.v1.Fit.units:type_name -> parley.v1.Unit
+	45, // 77: parley.v1.Create.ranges:type_name -> parley.v1.Range
+	14, // 78: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
+	14, // 79: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
+	14, // 80: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
+	23, // 81: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
+	48, // 82: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
+	48, // 83: parley.v1.Release.workers:type_name -> parley.v1.Assignment
+	25, // 84: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
+	60, // 85: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
+	0,  // 86: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
+	30, // 87: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
+	87, // [87:88] is the sub-list for method output_type
+	86, // [86:87] is the sub-list for method input_type
+	86, // [86:86] is the sub-list for extension type_name
+	86, // [86:86] is the sub-list for extension extendee
+	0,  // [0:86] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_control_proto_init() }
@@ -5225,8 +5336,9 @@ func file_parley_v1_control_proto_init() {
 		(*AgentMessage_Delivered)(nil),
 		(*AgentMessage_Copied)(nil),
 		(*AgentMessage_Promoted)(nil),
+		(*AgentMessage_Piece)(nil),
 	}
-	file_parley_v1_control_proto_msgTypes[29].OneofWrappers = []any{
+	file_parley_v1_control_proto_msgTypes[30].OneofWrappers = []any{
 		(*CoordinatorMessage_Welcome)(nil),
 		(*CoordinatorMessage_Ack)(nil),
 		(*CoordinatorMessage_Scan)(nil),
@@ -5250,6 +5362,7 @@ func file_parley_v1_control_proto_init() {
 		(*CoordinatorMessage_Deliver)(nil),
 		(*CoordinatorMessage_Copy)(nil),
 		(*CoordinatorMessage_Promote)(nil),
+		(*CoordinatorMessage_Piece)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -5257,7 +5370,7 @@ func file_parley_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_control_proto_rawDesc), len(file_parley_v1_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   57,
+			NumMessages:   58,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

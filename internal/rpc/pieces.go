@@ -1,0 +1,58 @@
+package rpc
+
+import (
+	"bytes"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// pieceBytes is the size of a piece. Each one shows that its sender is alive, so it has to
+// cross a slow link well within a lease.
+const pieceBytes = 256 << 10
+
+// SendPieces sends a message of a session: a small one by whole, and a large one by piece. So a message
+// may exceed MaxMessage. A Joiner puts the pieces together.
+func SendPieces[M proto.Message](m M, whole func(M) error, piece func(*parleyv1.Piece) error) error {
+	if proto.Size(m) <= pieceBytes {
+		return whole(m)
+	}
+	data, err := proto.Marshal(m)
+	if err != nil {
+		return err
+	}
+	left := len(data)
+	for part := range slices.Chunk(data, pieceBytes) {
+		left -= len(part)
+		if err := piece(&parleyv1.Piece{Data: part, Last: left == 0}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Joiner puts the pieces of one stream together. The zero value is ready for use.
+type Joiner struct {
+	parts [][]byte
+	size  int
+}
+
+// Add takes the next piece. If that is the last one of a message, it sets m to the message. The error
+// is Invalid.
+func (j *Joiner) Add(p *parleyv1.Piece, m proto.Message) error {
+	if j.size += max(len(p.GetData()), pieceBytes); j.size > maxPacked {
+		return param.Errorf(param.Invalid, "a message of more than %d bytes", maxPacked)
+	}
+	if j.parts = append(j.parts, p.GetData()); !p.GetLast() {
+		return nil
+	}
+	data := bytes.Join(j.parts, nil)
+	*j = Joiner{}
+	if err := proto.Unmarshal(data, m); err != nil {
+		return param.Errorf(param.Invalid, "a message in pieces: %w", err)
+	}
+	return nil
+}
