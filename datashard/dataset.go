@@ -155,6 +155,8 @@ const (
 
 // Dataset is an opened dataset. Open returns one, and Close releases its files.
 type Dataset struct {
+	remarks remarks
+
 	source    Source
 	options   Options
 	format    *format

@@ -115,9 +115,10 @@ func (d *Dataset) headerOf(f *file, head []byte) string {
 
 // addNames adds names that are new.
 func (d *Dataset) addNames(names []string) {
+	known := table.NewIndex(d.names)
 	for _, name := range names {
-		if !slices.Contains(d.names, name) {
-			d.names = append(d.names, name)
+		if !known.Has(name) {
+			known[name], d.names = len(d.names), append(d.names, name)
 		}
 	}
 }
@@ -229,9 +230,9 @@ func orderOf(names, want []string, first string) ([]int, error) {
 	if slices.Equal(names, want) {
 		return nil, nil
 	}
-	order := make([]int, len(want))
+	order, index := make([]int, len(want)), table.NewIndex(names)
 	for i, name := range want {
-		if order[i] = slices.Index(names, name); order[i] < 0 {
+		if order[i] = index.Of(name); order[i] < 0 {
 			return nil, fmt.Errorf("has no column %s, which %s has: give files of the same columns (here are %s)", table.Quote(name), first, nameList(names))
 		}
 	}

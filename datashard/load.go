@@ -382,6 +382,9 @@ func (r *reader) model(rows *batch.CSR, run run, fit *feature.Fit) {
 		r.cells(run, r.applier.Want())
 		r.applier.Apply(rows, &r.table)
 		r.bad = r.table.Bad
+		if r.d.source.Unlabeled {
+			r.noteBlank(run)
+		}
 		return
 	}
 	r.at.Reset()

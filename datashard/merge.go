@@ -22,8 +22,9 @@ func (d *Dataset) mergeColumns(names [][]string) error {
 		}
 	}
 	d.names = names[0]
+	all := table.NewIndex(widest.unpacked.schema)
 	for i, f := range d.files {
-		if slices.ContainsFunc(f.unpacked.schema, func(name string) bool { return !slices.Contains(widest.unpacked.schema, name) }) {
+		if slices.ContainsFunc(f.unpacked.schema, func(name string) bool { return !all.Has(name) }) {
 			if _, err := orderOf(f.unpacked.schema, widest.unpacked.schema, widest.path); err != nil {
 				return param.Errorf(param.Invalid, "%s: %w", f.path, err)
 			}
@@ -35,8 +36,9 @@ func (d *Dataset) mergeColumns(names [][]string) error {
 			continue
 		}
 		f.order = make([]int, len(d.names))
+		own := table.NewIndex(names[i])
 		for k, name := range d.names {
-			f.order[k] = slices.Index(names[i], name) // absent if it is not there
+			f.order[k] = own.Of(name) // absent if it is not there
 		}
 	}
 	return nil

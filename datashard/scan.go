@@ -179,6 +179,9 @@ func (p *scan) manifest() (*plan.Manifest, error) {
 	}
 	if fitted := d.source.Fitted; fitted != nil {
 		m.Transform, m.ZeroBased, m.Columns = fitted.Transform, fitted.ZeroBased, fitted.Columns
+		if err := d.restyle(m); err != nil {
+			return nil, err
+		}
 	} else if !d.NeedsFit(m) {
 		if err := finding.Unfitted(d.source.Spec, d.plan, m); err != nil {
 			return nil, err

@@ -10,6 +10,7 @@ import (
 	"parley/datashard/jsonl"
 	"parley/internal/feature"
 	"parley/internal/job"
+	"parley/internal/table"
 )
 
 // rules returns the version of the rules by which columns are read: that of the job or the model,
@@ -40,8 +41,8 @@ type jsonFields struct {
 // beginnings.
 func (d *Dataset) readFields(ctx context.Context) error {
 	d.arrays = true
-	inputs := d.modelInputs()
-	lacking := func(in feature.Input) bool { return !slices.Contains(d.names, in.Name) }
+	inputs, known := d.modelInputs(), table.NewIndex(d.names)
+	lacking := func(in feature.Input) bool { return !known.Has(in.Name) }
 	if d.source.Unlabeled && len(inputs) > 0 && len(d.names) > 0 && !slices.ContainsFunc(inputs, lacking) {
 		return nil
 	}
@@ -143,13 +144,14 @@ func (d *Dataset) unreadHint() (hint string) {
 // withRare returns the columns of the dataset, and behind them the inputs of a model that JSON
 // lines may lack altogether, since most rows of the training data did.
 func (d *Dataset) withRare(t *feature.Transform) []string {
-	names := d.names
+	names := slices.Clip(d.names)
 	if d.format.name != "jsonl" {
 		return names
 	}
+	known := table.NewIndex(names)
 	for _, in := range t.Inputs() {
-		if in.Rare && !slices.Contains(names, in.Name) {
-			names = append(slices.Clip(names), in.Name)
+		if in.Rare && !known.Has(in.Name) {
+			names = append(names, in.Name)
 		}
 	}
 	return names

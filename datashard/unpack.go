@@ -222,13 +222,14 @@ type columns interface {
 
 func (d *Dataset) unpackColumns(ctx context.Context, c columns, path string, to io.Writer) (unpacked, error) {
 	u := unpacked{format: "csv", kinds: map[string]string{}, types: map[string]string{}, zones: map[string]string{}}
+	cells := table.NewIndex(c.Schema().Cells)
 	for _, f := range c.Schema().Fields {
 		u.schema = append(u.schema, f.Name)
 		u.types[f.Name] = f.Type
 		if zone := f.Zone(); zone != "" {
 			u.zones[f.Name] = zone
 		}
-		if u.kinds[f.Name] = string(kindOf(f)); slices.Contains(c.Schema().Cells, f.Name) {
+		if u.kinds[f.Name] = string(kindOf(f)); cells.Has(f.Name) {
 			u.kinds[f.Name] = string(feature.Undecided)
 		}
 		if f.Unsupported {
@@ -317,12 +318,12 @@ func (d *Dataset) unpackTable(ctx context.Context, c columns, path string, u *un
 	}
 	var all, want []int
 	var names, ignored []string
-	unused := d.ignoredOf(c.Schema().Fields)
+	unused := table.NewIndex(d.ignoredOf(c.Schema().Fields))
 	for i, f := range c.Schema().Fields {
 		if !d.selects(f.Name) {
 			continue
 		}
-		if slices.Contains(unused, f.Name) {
+		if unused.Has(f.Name) {
 			ignored = append(ignored, f.Name)
 		} else if (!f.Unsupported || d.source.ShowTypes) && !d.isAside(f) {
 			all, names = append(all, i), append(names, f.Name)
@@ -378,7 +379,7 @@ func (d *Dataset) needed(names, ignored []string) []int {
 	}
 	var positions []int
 	for i := range names {
-		if slices.Contains(want, i) || len(want) == 0 {
+		if _, wanted := slices.BinarySearch(want, i); wanted || len(want) == 0 {
 			positions = append(positions, i)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"parley/internal/feature"
+	"parley/internal/table"
 )
 
 // contract is what the senders of rows rely on. A model takes it over from the one that it succeeds.
@@ -30,7 +31,8 @@ func newContract(inputs []feature.Input, columns int, fileColumns []string) cont
 			c.order, c.sent[in.Name] = append(c.order, in.Name), in
 		}
 	}
-	slices.SortStableFunc(c.order[:c.required], func(a, b string) int { return slices.Index(fileColumns, a) - slices.Index(fileColumns, b) })
+	inFile := table.NewIndex(fileColumns)
+	slices.SortStableFunc(c.order[:c.required], func(a, b string) int { return inFile.Of(a) - inFile.Of(b) })
 	return c
 }
 

@@ -3,7 +3,6 @@ package feature
 import (
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"parley/internal/linalg"
@@ -30,11 +29,12 @@ type binding struct {
 
 // bind finds the columns of a recipe among names.
 func (r *recipe) bind(names []string) binding {
+	index := table.NewIndex(names)
 	at := func(name string) int {
 		if name == "" {
 			return -1
 		}
-		return slices.Index(names, name)
+		return index.Of(name)
 	}
 	b := binding{recipe: r, label: -1, weight: at(r.Weight), exposure: at(r.Exposure), text: bindDocuments(r.Text, names), width: len(names), names: names}
 	if r.Label != nil {

@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
+	"parley/internal/display"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/table"
 	"parley/internal/text"
 )
 
@@ -15,10 +16,27 @@ import (
 type compiler struct {
 	spec    Spec
 	columns []string
+	index   table.Index     // of columns
+	twice   map[string]bool // names of several columns
+	lacking int             // how often a column was not found
 	plan    *Plan
 	crosses []pendingCross
 	faults  []string
 }
+
+func newCompiler(s Spec, columns []string, p *Plan) *compiler {
+	c := &compiler{spec: s, columns: columns, index: table.NewIndex(columns), twice: map[string]bool{}, plan: p}
+	for i, name := range columns {
+		if c.index.Of(name) != i {
+			c.twice[name] = true
+		}
+	}
+	return c
+}
+
+// mostLacking is how many columns that are not found get a fault of their own. Each has a
+// suggestion, which takes a look at all columns.
+const mostLacking = 20
 
 func (c *compiler) fault(path, format string, args ...any) {
 	c.faults = append(c.faults, path+": "+fmt.Sprintf(format, args...))
@@ -26,11 +44,12 @@ func (c *compiler) fault(path, format string, args ...any) {
 
 // has reports whether the data has a column, once.
 func (c *compiler) has(path, name string) bool {
-	first := slices.Index(c.columns, name)
 	switch {
-	case first < 0:
-		c.fault(path, "no column %q; %s", name, Suggest(name, c.columns))
-	case slices.Contains(c.columns[first+1:], name):
+	case !c.index.Has(name):
+		if c.lacking++; c.lacking <= mostLacking {
+			c.fault(path, "no column %q; %s", name, Suggest(name, c.columns))
+		}
+	case c.twice[name]:
 		c.fault(path, "the data has more than one column %q: rename the others", name)
 	default:
 		return true
@@ -198,11 +217,19 @@ func (c *compiler) wanted() {
 		need = append(need, l.Column)
 	}
 	need = append(need, c.plan.unique)
+	c.plan.want, c.plan.names = c.find(need)
+	c.plan.index, c.plan.auto = table.NewIndex(c.plan.names), table.NewIndex(c.plan.recipe.Auto)
+}
+
+// find returns the positions and the names of some columns, in the data's order.
+func (c *compiler) find(names []string) (positions []int, found []string) {
+	wanted := table.NewIndex(names)
 	for i, name := range c.columns {
-		if slices.Contains(need, name) && name != "" {
-			c.plan.want, c.plan.names = append(c.plan.want, i), append(c.plan.names, name)
+		if name != "" && wanted.Has(name) && c.index.Of(name) == i {
+			positions, found = append(positions, i), append(found, name)
 		}
 	}
+	return positions, found
 }
 
 // needs returns the names of the columns that a recipe reads, some more than
@@ -245,5 +272,9 @@ func (c *compiler) err() error {
 	if len(c.faults) == 0 {
 		return nil
 	}
-	return param.Errorf(param.Invalid, "%s", strings.Join(c.faults, "\n"))
+	faults := c.faults
+	if c.lacking > mostLacking {
+		faults = append(faults, fmt.Sprintf("and %d more columns are not found", c.lacking-mostLacking))
+	}
+	return param.Errorf(param.Invalid, "%s", display.Join(faults))
 }

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"parley/internal/job"
+	"parley/internal/table"
 )
 
 // features takes over the list of features, or lists the columns for the fit to
@@ -40,10 +41,10 @@ func (c *compiler) features() {
 // automatic lists the columns that have no other purpose.
 func (c *compiler) automatic() {
 	r := &c.plan.recipe
-	taken := append(r.reserved(), c.plan.ignored...)
+	taken := table.NewIndex(append(r.reserved(), c.plan.ignored...))
 	for _, name := range c.columns {
 		switch {
-		case name == "" || slices.Contains(taken, name):
+		case name == "" || taken.Has(name):
 		case !utf8.ValidString(name):
 			c.fault("data.features", "the name of column %q is not UTF-8: rename it", name)
 		case c.has("data.features", name):
@@ -59,13 +60,14 @@ func (c *compiler) automatic() {
 // only how these are written may be said too.
 func (c *compiler) readings() {
 	r := &c.plan.recipe
+	auto := table.NewIndex(r.Auto)
 	for _, name := range sortedKeys(c.spec.Read) {
 		reading, path := c.spec.Read[name], "data.read."+name
 		if !c.has(path, name) {
 			continue
 		}
 		label := r.Label != nil && r.Label.Column == name
-		if !reading.isStyle() && !slices.Contains(r.Auto, name) && !(label && reading == AsNumber) && !(reading == AsTime && r.Rules > 3 && r.isNumeric(name)) {
+		if !reading.isStyle() && !auto.Has(name) && !(label && reading == AsNumber) && !(reading == AsTime && r.Rules > 3 && r.isNumeric(name)) {
 			c.fault(path, "%s is for columns that are features without being named in the job: leave it out, or change the feature", reading)
 			continue
 		}
@@ -209,7 +211,7 @@ func (c *compiler) part(path, name string) (part, bool) {
 			return f.Parts[0], true
 		}
 	}
-	if dot := strings.LastIndexByte(name, '.'); dot > 0 && !slices.Contains(c.columns, name) && timeParts[name[dot+1:]] != 0 {
+	if dot := strings.LastIndexByte(name, '.'); dot > 0 && !c.index.Has(name) && timeParts[name[dot+1:]] != 0 {
 		ok := c.usable(path, name[:dot])
 		return part{Name: name, Column: name[:dot], Time: name[dot+1:]}, ok
 	}

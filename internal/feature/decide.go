@@ -182,7 +182,7 @@ func (l *Look) why(column string, kind, r Reading, names Names) string {
 	case r == AsNumber && names.Counts && values >= fewNames:
 		return fmt.Sprintf("it counts the rows, which says nothing of others: {ignore: %s} leaves it out", column)
 	case r == AsNumber:
-		return cmp.Or(l.Sizes.whyFar(column), l.WhyCode())
+		return cmp.Or(l.Sizes.whyFar(column), l.WhyCode(), l.whySerial(column))
 	case values == 0:
 		return ""
 	case values >= fewNames && 10*names.Distinct > 9*values && !IsText(names, values):

@@ -29,6 +29,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/table"
 	"parley/internal/text"
 )
 
@@ -75,9 +76,11 @@ type Spec struct {
 type Plan struct {
 	recipe recipe
 	sparse bool
-	want   []int    // positions of the columns of a batch in the data
-	names  []string // of the columns of a batch
-	paths  []string // key path of each feature, for messages
+	want   []int       // positions of the columns of a batch in the data
+	names  []string    // of the columns of a batch
+	index  table.Index // of names
+	auto   table.Index // of recipe.Auto
+	paths  []string    // key path of each feature, for messages
 	terms  *text.Options
 	limits []missingLimit
 	unique string
@@ -104,7 +107,7 @@ type missingLimit struct {
 // rows of sparse data are features already: columns is nil then. Its Invalid
 // error names the key path of every fault, one a line.
 func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
-	c := compiler{spec: s, columns: columns, plan: &Plan{sparse: sparse, kinds: s.Kinds, commas: s.Commas, json: s.JSON, holdout: s.Holdout, fold: s.Fold, target: s.Target}}
+	c := newCompiler(s, columns, &Plan{sparse: sparse, kinds: s.Kinds, commas: s.Commas, json: s.JSON, holdout: s.Holdout, fold: s.Fold, target: s.Target})
 	c.plan.recipe.Rules = max(1, s.Rules)
 	c.scale()
 	c.quality()

@@ -284,7 +284,7 @@ func (in *input) otherwise(column int, cell []byte) string {
 	case point && comma:
 		return fmt.Sprintf(" in plain decimal digits, and the column does not tell what its separators mean: data.read={%s: %s} or %s says it", name, PointNumber, CommaNumber)
 	case point || comma:
-		return " in plain decimal digits, and its column does not agree on one way to write them: correct it"
+		return " in plain decimal digits, and the training data does not write its column in that way throughout: write all its numbers in one way"
 	}
 	return ": correct it, or name it in data.missing if it stands for no value"
 }

@@ -1,6 +1,10 @@
 package feature
 
-import "slices"
+import (
+	"slices"
+
+	"parley/internal/table"
+)
 
 // Input is a column of raw rows that is read when they are predicted.
 type Input struct {
@@ -77,8 +81,9 @@ func (f *Fit) rare(columns []string) (names []string) {
 	if !f.plan.json || f.plan.recipe.Rules < 4 {
 		return nil
 	}
+	wanted := table.NewIndex(columns)
 	for i, name := range f.plan.names {
-		if 2*f.columns[i].missing > f.rows && slices.Contains(columns, name) {
+		if 2*f.columns[i].missing > f.rows && wanted.Has(name) {
 			names = append(names, name)
 		}
 	}

@@ -1,9 +1,8 @@
 package feature
 
 import (
-	"slices"
-
 	"parley/internal/job"
+	"parley/internal/table"
 )
 
 // Rules is the version of the rules by which columns are read. Version 1 takes a column of
@@ -55,8 +54,9 @@ var examples = map[Reading]string{PointNumber: "1,234.5", CommaNumber: "1.234,5"
 // are written.
 func styles(all map[string]Reading, columns []string) map[string]Reading {
 	var out map[string]Reading
+	wanted := table.NewIndex(columns)
 	for name, r := range all {
-		if r.isStyle() && slices.Contains(columns, name) {
+		if r.isStyle() && wanted.Has(name) {
 			if out == nil {
 				out = map[string]Reading{}
 			}

@@ -47,7 +47,7 @@ func (r *recipe) reserved() []string {
 
 // isPattern reports whether a name in data.features is a glob pattern. The name of a column is none.
 func (c *compiler) isPattern(name string) bool {
-	return strings.ContainsAny(name, "*?[") && !slices.Contains(c.columns, name)
+	return strings.ContainsAny(name, "*?[") && !c.index.Has(name)
 }
 
 // entries expands the items of data.features that are ignore, and the others. It reports whether
@@ -128,7 +128,7 @@ func (c *compiler) claim(at, pattern string, claimed map[string]string) (columns
 
 // Ignored returns the columns that data.features ignores and that the job has no other use for.
 func (p *Plan) Ignored() []string {
-	return slices.DeleteFunc(slices.Clone(p.ignored), func(name string) bool { return slices.Contains(p.names, name) })
+	return slices.DeleteFunc(slices.Clone(p.ignored), p.index.Has)
 }
 
 // listOf lists the first of some names for a message.

@@ -1,10 +1,6 @@
 package feature
 
-import (
-	"slices"
-
-	"parley/internal/table"
-)
+import "parley/internal/table"
 
 // looked says which columns a Fit looks at, and what is read of them.
 type looked uint8
@@ -90,11 +86,11 @@ func (f *Fit) reading(name string) Reading {
 	if r := f.plan.recipe.Read[name]; r != Undecided {
 		return r
 	}
-	i := slices.Index(f.plan.names, name)
+	i := f.plan.index.Of(name)
 	if f.looked[i] == notLooked {
 		return Undecided
 	}
-	auto := slices.Index(f.plan.recipe.Auto, name)
+	auto := f.plan.auto.Of(name)
 	f.looks[i].Commas = f.plan.commas
 	if auto >= 0 {
 		return f.looks[i].Decide(f.plan.kinds[name], f.namesOf(i, auto))
@@ -147,7 +143,7 @@ func (f *Fit) Fits(readings map[string]Reading) bool {
 		if r == f.binding.readings[i] || f.looked[i] == notLooked {
 			continue
 		}
-		auto := slices.Contains(f.plan.recipe.Auto, name)
+		auto := f.plan.auto.Has(name)
 		if auto && r == AsNames && f.looks[i].Numbers > 0 && f.binding.HashBits == 0 {
 			return false // their names were not counted
 		}
@@ -165,7 +161,7 @@ func (f *Fit) Decisions() (all []Decision) {
 			continue
 		}
 		r, names := f.reading(name), Names{}
-		if auto := slices.Index(f.plan.recipe.Auto, name); auto >= 0 {
+		if auto := f.plan.auto.Of(name); auto >= 0 {
 			names = f.namesOf(i, auto)
 		} else if r == Undecided && f.looked[i] == lookedNumbers && i != f.binding.label {
 			r = AsNumber
@@ -174,8 +170,8 @@ func (f *Fit) Decisions() (all []Decision) {
 			continue
 		}
 		if d := f.looks[i].Decision(name, f.plan.kinds[name], r, names); d != nil {
-			d.Doubt = r == AsNumber && f.looks[i].Others > 0 && slices.Contains(f.plan.recipe.Auto, name)
-			if times := &f.columns[i].times; r.IsTime() && slices.Contains(f.plan.recipe.Auto, name) {
+			d.Doubt = r == AsNumber && f.looks[i].Others > 0 && f.plan.auto.Has(name)
+			if times := &f.columns[i].times; r.IsTime() && f.plan.auto.Has(name) {
 				d.NoteRange(times.first, times.last)
 			} else if r == AsTime {
 				d.Why = "its cells are times: their numbers are the days since 1970"

@@ -2,7 +2,6 @@ package feature
 
 import (
 	"fmt"
-	"slices"
 )
 
 // Summary is what a fit says of the data to a report.
@@ -106,7 +105,7 @@ func (f *Fit) faults() []Fault {
 		faults = append(faults, Fault{"data.quality.min_rows", fmt.Sprintf("%d rows can be used, but there must be at least %d", good, f.plan.least)})
 	}
 	for _, limit := range f.plan.limits {
-		missing := f.missing(slices.Index(f.plan.names, limit.Column))
+		missing := f.missing(f.plan.index.Of(limit.Column))
 		if share := float64(missing) / float64(max(1, f.rows)); share > limit.Most {
 			faults = append(faults, Fault{"data.quality.max_missing." + limit.Column,
 				fmt.Sprintf("%d of %d rows (%.4g%%) have no %s, but at most %.4g%% may", missing, f.rows, 100*share, limit.Column, 100*limit.Most)})

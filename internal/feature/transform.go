@@ -214,7 +214,7 @@ func (t *Transform) bindTo(r recipe, columns []string) (*Applier, error) {
 	}
 	a := &Applier{t: t}
 	r.Features = slices.Clone(r.Features)
-	c := compiler{columns: columns, plan: &Plan{}}
+	c := newCompiler(Spec{}, columns, &Plan{})
 	for i := range r.Features {
 		c.needs(r.Features[i].name(), r.Features[i].Column)
 		for _, p := range r.Features[i].Parts {
@@ -227,13 +227,8 @@ func (t *Transform) bindTo(r recipe, columns []string) (*Applier, error) {
 	if err := c.err(); err != nil {
 		return nil, err
 	}
-	need := r.needs()
 	var names []string
-	for i, name := range columns {
-		if name != "" && slices.Contains(need, name) && !slices.Contains(names, name) {
-			a.want, names = append(a.want, i), append(names, name)
-		}
-	}
+	a.want, names = c.find(r.needs())
 	a.binding = r.bind(names)
 	a.prepare()
 	return a, nil

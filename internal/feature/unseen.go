@@ -72,16 +72,21 @@ func (f *Fit) findHeldOut(in *input, first Place) {
 	}
 }
 
-// dictionaryOf returns the counts of the values of a column, or nil.
-func (f *Fit) dictionaryOf(column string) *dictionary {
-	r := &f.plan.recipe
-	if i := slices.Index(r.Auto, column); i >= 0 {
-		return &f.auto[i].values
+// dictionaries returns the counts of the values of the categorical columns, by name. f may be nil.
+func (f *Fit) dictionaries() map[string]*dictionary {
+	if f == nil {
+		return nil
 	}
-	if i := slices.IndexFunc(r.Features, func(f feature) bool { return f.isPlain() && f.name() == column }); i >= 0 {
-		return &f.features[i].dictionary
+	r, all := &f.plan.recipe, map[string]*dictionary{}
+	for i := range slices.Backward(r.Features) {
+		if spec := &r.Features[i]; spec.isPlain() {
+			all[spec.name()] = &f.features[i].dictionary
+		}
 	}
-	return nil
+	for i, name := range r.Auto {
+		all[name] = &f.auto[i].values
+	}
+	return all
 }
 
 // novelty counts the rows of an evaluation set whose value of a column no training row has.
@@ -137,6 +142,7 @@ func noveltyOf(b *block, earlier map[string]uint32, train, test *dictionary) (n 
 // the held-out rows if that is nil. t is the Transform that Finish has made.
 func (f *Fit) UnseenIn(t *Transform, test *Fit) []param.Warning {
 	var parts []string
+	trained, tested := f.dictionaries(), test.dictionaries()
 	for i := range t.blocks {
 		spec := &t.recipe.Features[i]
 		if !spec.isPlain() || t.recipe.HashBits > 0 {
@@ -146,11 +152,7 @@ func (f *Fit) UnseenIn(t *Transform, test *Fit) []param.Warning {
 		if f.plan.warm.continues(i) {
 			earlier = f.plan.warm.blocks[i].index
 		}
-		var other *dictionary
-		if test != nil {
-			other = test.dictionaryOf(spec.name())
-		}
-		if n := noveltyOf(&t.blocks[i], earlier, f.dictionaryOf(spec.name()), other); n.notable() {
+		if n := noveltyOf(&t.blocks[i], earlier, trained[spec.name()], tested[spec.name()]); n.notable() {
 			parts = append(parts, fmt.Sprintf("%s in %d of %d rows (such as %s)", spec.name(), n.unseen, n.rows, table.Quote(n.example)))
 		}
 	}

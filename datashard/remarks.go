@@ -1,0 +1,94 @@
+package datashard
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"sync"
+
+	"parley/internal/feature"
+	"parley/internal/plan"
+	"parley/internal/table"
+)
+
+// remarks collects what the user should know of rows that are read for a model's predictions.
+type remarks struct {
+	mu       sync.Mutex
+	restyled []string        // columns whose numbers are not written as in the training data
+	blank    map[int64]int64 // numbers of rows without any value, by the first row of their run
+	first    plan.BadRow     // of these
+}
+
+// Remarks tells what was unusual in the rows that were loaded for predictions, a line each.
+func (d *Dataset) Remarks() (lines []string) {
+	r := &d.remarks
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.restyled) > 0 {
+		lines = append(lines, "numbers are written otherwise than in the training data, and were read so: "+nameList(r.restyled))
+	}
+	if len(r.blank) > 0 {
+		rows := int64(0)
+		for _, n := range r.blank {
+			rows += n
+		}
+		lines = append(lines, fmt.Sprintf("rows without a value in any column that the model reads were predicted from missing values alone: %d, the first at %s:%d (%s): delete lines of units",
+			rows, r.first.File, r.first.Line, table.Quote(strings.TrimSpace(r.first.Excerpt))))
+	}
+	return lines
+}
+
+// noteBlank counts the rows without any value in a run that r has just made features of. A run that
+// is parsed again counts once.
+func (r *reader) noteBlank(run run) {
+	rows := r.applier.Blank()
+	if len(rows) == 0 {
+		return
+	}
+	first, all := run.badRow(&r.at, table.Bad{Row: rows[0]}), &r.d.remarks
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.blank == nil {
+		all.blank, all.first = map[int64]int64{}, first
+	}
+	if all.blank[run.first] = int64(len(rows)); first.Row < all.first.Row {
+		all.first = first
+	}
+}
+
+// restyle makes the manifest's Transform read numbers as a csv or tsv file writes them, such as with
+// decimal commas. It decides by the first data shard, so that predictions need no second pass.
+// Later cells in another notation are refused.
+func (d *Dataset) restyle(m *plan.Manifest) error {
+	t := new(feature.Transform)
+	if !d.format.quotes || d.unpacked.format != "" || len(m.Shards) == 0 || json.Unmarshal(m.Transform, t) != nil {
+		return nil // Use refuses what is no transform
+	}
+	var names []string
+	var want []int
+	columns := table.NewIndex(d.names)
+	for _, name := range t.NumericInputs() {
+		if columns.Has(name) {
+			names, want = append(names, name), append(want, columns.Of(name))
+		}
+	}
+	if len(want) == 0 {
+		return nil
+	}
+	r := d.newReader()
+	run, err := d.readRun(m.Shards[0].Pieces[:1], &r.buffer)
+	if err != nil {
+		return err
+	}
+	r.manifest = m
+	r.cells(run, want)
+	t, notes := t.Restyled(&r.table, names, d.Commas())
+	if len(notes) == 0 {
+		return nil
+	}
+	d.remarks.mu.Lock()
+	defer d.remarks.mu.Unlock()
+	d.remarks.restyled = notes
+	m.Transform, err = json.Marshal(t)
+	return err
+}
