@@ -4,8 +4,10 @@ import (
 	"encoding/csv"
 	"io"
 	"strconv"
+	"strings"
 
 	"parley/internal/artifact"
+	"parley/internal/decimal"
 	"parley/internal/param"
 )
 
@@ -30,14 +32,14 @@ func table(w io.Writer, m *artifact.Model) error {
 	record[0], record[1] = "name", "weight"
 	if len(l.Bias) > 1 {
 		for k := range l.Bias {
-			record[1+k] = m.Class(k, len(l.Bias))
+			record[1+k] = asText(m.Class(k, len(l.Bias)))
 		}
 	}
 	if err := out.Write(record); err != nil {
 		return err
 	}
 	row := func(name string, weights []float32) error {
-		record[0] = name
+		record[0] = asText(name)
 		for k, v := range weights {
 			record[1+k] = strconv.FormatFloat(float64(v), 'g', -1, 32)
 		}
@@ -60,4 +62,14 @@ func table(w io.Writer, m *artifact.Model) error {
 		return err
 	}
 	return out.Error()
+}
+
+// asText puts an apostrophe in front of a name that a spreadsheet would run as a formula. Numbers
+// with a sign are none, and neither is a sign alone.
+func asText(name string) string {
+	trimmed := strings.TrimSpace(name)
+	if _, number := decimal.Float64([]byte(trimmed)); number || len(trimmed) < 2 || !strings.Contains("=+-@", trimmed[:1]) {
+		return name
+	}
+	return "'" + name
 }
