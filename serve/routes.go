@@ -35,13 +35,7 @@ func (s *Server) guardedRoutes() map[string]handler {
 		"/v2/repository/index": post(tell(s.repositoryIndex)),
 	}
 	for _, model := range []string{"/models/{name}", "/models/{name}/versions/{version}"} {
-		status, predict := s.describe(tfStatus), s.predictions(tfServing)
-		routes["/v1"+model] = func(w http.ResponseWriter, q *http.Request) error {
-			if strings.HasSuffix(q.URL.Path, predictVerb) {
-				return predict(w, q)
-			}
-			return status(w, q)
-		}
+		routes["/v1"+model] = s.tfRoute()
 		routes["/v1"+model+"/metadata"] = s.describe(tfMetadata)
 		routes["/v2"+model] = s.describe(inferenceMetadata)
 		routes["/v2"+model+"/ready"] = s.describe(func(name string, _ *version) object { return object{"name": name, "ready": true} })
@@ -49,9 +43,6 @@ func (s *Server) guardedRoutes() map[string]handler {
 	}
 	return routes
 }
-
-// predictVerb follows a name or a version without a slash, so no pattern can match it.
-const predictVerb = ":predict"
 
 func (s *Server) routes() http.Handler {
 	routes := s.freeRoutes()
@@ -130,7 +121,7 @@ func (s *Server) describe(answer func(name string, v *version) object) handler {
 // predictions answers with those of the model in the path.
 func (s *Server) predictions(read convention) handler {
 	return post(func(w http.ResponseWriter, q *http.Request) error {
-		m, v, err := s.find(strings.TrimSuffix(q.PathValue("name"), predictVerb), strings.TrimSuffix(q.PathValue("version"), predictVerb))
+		m, v, err := s.find(q.PathValue("name"), q.PathValue("version"))
 		if err != nil {
 			return err
 		}

@@ -1,8 +1,15 @@
 package serve
 
 import (
+	"errors"
+	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
+
+	"parley/datashard/jsonl"
+	"parley/predict"
+	"parley/serve/decode"
 )
 
 // defaultSignature is what TensorFlow Serving calls the signature prediction.
@@ -18,6 +25,45 @@ func tfServing(c *call, _ *http.Request) error {
 		return c.want(e.signature, inArray, `{"outputs":[`, "}\n")
 	}
 	return c.want(e.signature, inArray, `{"predictions":[`, "}\n")
+}
+
+// tfRegress is the method regress of that API. It has one signature, so it ignores the name of one.
+func tfRegress(c *call, _ *http.Request) error {
+	if c.version.Output != predict.Number {
+		return fmt.Errorf(":regress is for models that answer with a number, and this %s model answers with %s: post the rows to :predict", c.version.Stored.Kind, c.version.Answers())
+	}
+	body, err := jsonl.Check(c.text(), nil)
+	if err != nil {
+		return err
+	}
+	examples := body.Member("examples")
+	if examples.Peek() == 0 {
+		return errors.New(`the body must have "examples", as in {"examples": [{"age": 31}]}`)
+	}
+	c.source = decode.Examples(examples, body.Member("context"))
+	return c.want(prediction, inArray, `{"results":[`, "}\n")
+}
+
+// tfRoute answers at the path of a model. A method follows the name or the version without a slash,
+// so no pattern can match it.
+func (s *Server) tfRoute() handler {
+	methods := map[string]handler{"predict": s.predictions(tfServing), "regress": s.predictions(tfRegress)}
+	status := s.describe(tfStatus)
+	return func(w http.ResponseWriter, q *http.Request) error {
+		last := "name"
+		if q.PathValue("version") != "" {
+			last = "version"
+		}
+		value, method, found := strings.Cut(q.PathValue(last), ":")
+		switch {
+		case !found:
+			return status(w, q)
+		case methods[method] == nil:
+			return refuse(http.StatusNotFound, `there is no method :%.20s: post rows to :predict, with "signature_name": "probabilities" for those of all classes`, method)
+		}
+		q.SetPathValue(last, value)
+		return methods[method](w, q)
+	}
 }
 
 // tfStatus says that a model is ready. The keys name and ready are for KServe's client.

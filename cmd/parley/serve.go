@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -23,6 +24,7 @@ import (
 // serveOptions are the flags of parley serve.
 type serveOptions struct {
 	memberOptions
+	models           []string
 	shadows, corpora []string
 	watch            time.Duration
 	limits           serve.Limits
@@ -56,12 +58,16 @@ Exit codes: 0 it was told to end; 1 a model is damaged; 2 usage, there is no mod
 		Example: `  parley serve runs/a9a
   parley serve clicks=s3://models/clicks --watch 10s --shadow runs/candidate
   parley serve a9a=runs/a9a news=runs/news --corpus news=articles.jsonl`,
-		Args:              takesSome("a model, or several"),
+		Args: func(c *cobra.Command, args []string) error {
+			return takesSome("a model, or several")(c, slices.Concat(o.models, args))
+		},
 		ValidArgsFunction: folders,
 	}
 	f, usual := c.Flags(), serve.DefaultLimits
 	f.StringVar(&o.bind, "http", "127.0.0.1:8080", "address to listen on; port 0 chooses a free port")
 	f.DurationVar(&o.watch, "watch", 0, "how often to look for new versions of the models, such as 10s (default: never)")
+	f.StringArrayVar(&o.models, "model", nil, "`[NAME=]MODEL`, as an argument; for containers whose command line must end in serve, as on SageMaker")
+	values(c, "model", folders)
 	f.StringArrayVar(&o.shadows, "shadow", nil, "`[NAME=]MODEL` that gets the same rows as the model NAME; /metrics says how their answers differ")
 	f.StringArrayVar(&o.corpora, "corpus", nil, "`[NAME=]PATH` of documents among which the model of topics NAME finds similar ones")
 	f.Var(&o.body, "max-body", "largest request after unpacking, and largest answer")
@@ -79,7 +85,7 @@ Exit codes: 0 it was told to end; 1 a model is damaged; 2 usage, there is no mod
 		if err := o.check(); err != nil {
 			return exit(exitUsage, err)
 		}
-		if err := o.run(c.Context(), args); c.Context().Err() == nil {
+		if err := o.run(c.Context(), slices.Concat(o.models, args)); c.Context().Err() == nil {
 			return err
 		}
 		return nil // it was told to end, perhaps while it loaded

@@ -12,10 +12,11 @@ const deepest = 64
 // contains, so that no loop has to ask for the end of the text. Methods return
 // false at the first byte that JSON does not have there, and leave i at it.
 type scanner struct {
-	text   []byte
-	i      int
-	expect string // what there should be at i
-	reason string // or what is wrong there, if more is to be said
+	text     []byte
+	i        int
+	expect   string // what there should be at i
+	reason   string // or what is wrong there, if more is to be said
+	infinite bool   // Infinity and -Infinity are values, as in the requests of TensorFlow Serving
 }
 
 // members is told of the members of an object.
@@ -50,6 +51,12 @@ func (s *scanner) value(depth int, m members) bool {
 	case 'n':
 		return s.literal("null")
 	default:
+		if s.infinite && c == 'I' {
+			return s.literal("Infinity")
+		}
+		if s.infinite && c == '-' && s.text[s.i+1] == 'I' {
+			return s.literal("-Infinity")
+		}
 		if c != '-' && c-'0' > 9 {
 			if c == 'N' && s.text[s.i+1] == 'a' { // Python writes NaN for no value
 				return s.literal("NaN")

@@ -17,6 +17,32 @@ func Instances(rows jsonl.Cursor) Source {
 	return func(s *Sink) error { return s.each(rows, (*Sink).instance) }
 }
 
+// Examples reads the examples of TensorFlow Serving's regress method: objects whose values may be
+// in arrays of one. Each also gets the fields of context, which may be nowhere.
+func Examples(examples, context jsonl.Cursor) Source {
+	return func(s *Sink) error {
+		if first := context.Peek(); first != 0 && first != '{' {
+			return errors.New(`"context" is no object: give the fields that all examples share, as in {"city": "Oslo"}`)
+		}
+		return s.each(examples, func(s *Sink, c *jsonl.Cursor) {
+			if c.Peek() != '{' {
+				s.Rows.Refuse(`it is no object: give its fields, as in {"age": 31}`)
+				return
+			}
+			if shared := context; shared.Peek() != 0 {
+				s.example(&shared)
+			}
+			s.example(c)
+		})
+	}
+}
+
+func (s *Sink) example(c *jsonl.Cursor) {
+	for c.Enter(); c.More(); {
+		s.element(c.Key(), c)
+	}
+}
+
 // each reads the rows of an array.
 func (s *Sink) each(c jsonl.Cursor, row func(*Sink, *jsonl.Cursor)) error {
 	if c.Peek() != '[' {
