@@ -1,15 +1,19 @@
 """Builds the Go binary and puts it into the wheel as the command `parley`."""
 
 import os
+import platform
 import re
 import shutil
 import subprocess
+import sys
 import sysconfig
 import tempfile
 from pathlib import Path
 from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
+
+GO_ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64", "arm64": "arm64"}
 
 
 class BinaryHook(BuildHookInterface):  # type: ignore[type-arg]
@@ -24,16 +28,27 @@ class BinaryHook(BuildHookInterface):  # type: ignore[type-arg]
         self.folder = tempfile.TemporaryDirectory(prefix="parley-wheel-")
         binary = os.path.join(self.folder.name, "parley")
         # The wheel is tagged for this machine, so settings for another target must not apply.
-        environment = {**os.environ, "CGO_ENABLED": "0", "GOOS": "", "GOARCH": ""}
+        machine = platform.machine()
+        target = {"GOOS": "", "GOARCH": GO_ARCHITECTURES.get(machine, ""), "GOAMD64": "v1", "GOARM64": "v8.0"}
+        environment = {**os.environ, "CGO_ENABLED": "0", **target}
         # There is no -trimpath, with which Go could use nothing that a plain `go build` has left in its cache.
         build = ["go", "build", "-ldflags=-s -w", "-o", binary, "./cmd/parley"]
         subprocess.run(build, cwd=self.root, env=environment, check=True)
         build_data["shared_scripts"] = {binary: "parley"}
         build_data["pure_python"] = False
-        build_data["tag"] = "py3-none-" + re.sub(r"[-.]", "_", sysconfig.get_platform())
+        build_data["tag"] = "py3-none-" + platform_tag(sys.platform, machine)
 
     def finalize(self, version: str, build_data: dict[str, Any], artifact_path: str) -> None:
         self.folder.cleanup()
+
+
+def platform_tag(system: str, machine: str) -> str:
+    """Return where the binary runs. The interpreter's own tag may be one that PyPI refuses, or universal2."""
+    if system == "linux" and machine in GO_ARCHITECTURES:  # a static binary needs no C library
+        return ".".join(f"{kind}_{machine}" for kind in ("manylinux2014", "manylinux_2_17", "musllinux_1_1"))
+    if system == "darwin":  # the oldest macOS that Go 1.26 supports
+        return f"macosx_12_0_{machine}"
+    return re.sub(r"[-.]", "_", sysconfig.get_platform())
 
 
 def installed_go() -> tuple[int, int]:

@@ -12,6 +12,7 @@ def test_the_wheel(command, matrix, monkeypatch):
     assert wheel.version == json.loads(command("version", "--json").stdout)["version"]
     assert "parley/py.typed" in map(str, wheel.files)
     assert "none-any" not in wheel.read_text("WHEEL")
+    assert "none-linux_" not in wheel.read_text("WHEEL")  # PyPI refuses that tag
     monkeypatch.setenv("PATH", "")
     assert parley.Regressor().fit(*matrix).model_.info["parley"] == wheel.version
 
