@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 
 	"google.golang.org/grpc"
 
@@ -96,6 +97,9 @@ func (c *councils) Dismiss(ctx context.Context, r *parleyv1.DismissRequest) (*pa
 	id, err := council.ParseID(r.GetId())
 	if err != nil {
 		return nil, err
+	}
+	if r.GetMissingOk() && !slices.Contains(b.Members(), id) {
+		return &parleyv1.DismissReply{}, nil
 	}
 	return &parleyv1.DismissReply{}, b.Remove(ctx, id)
 }

@@ -292,7 +292,7 @@ func (n *Node) register(r grpc.ServiceRegistrar, ranges *psserver.Server) {
 	}
 	if n.has(Coordinator) {
 		parleyv1.RegisterControlServer(r, n.coord)
-		parleyv1.RegisterJobsServer(r, n.coord)
+		parleyv1.RegisterJobsServer(r, jobServer{n.coord, n})
 		parleyv1.RegisterCouncilServer(r, &councils{node: n})
 	}
 }

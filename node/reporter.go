@@ -40,6 +40,9 @@ func (r *reporter) Ready() error {
 		}
 		return errors.New("no node with the role coordinator is known")
 	}
+	if b := r.node.bench; b != nil && !b.Belongs() {
+		return errors.New("this coordinator is not in the Raft group: it waits for " + cmp.Or(b.Awaits(), "the group to begin"))
+	}
 	if !r.node.agent.InSession() {
 		return errors.New("not registered with the coordinator")
 	}
@@ -217,10 +220,13 @@ func (r *reporter) Stop(ctx context.Context, id, reason string) error {
 	})
 }
 
-// Remove implements httpapi.Director.
+// Remove implements httpapi.Director. It looks for the job first, as client.Client.Remove does.
 func (r *reporter) Remove(ctx context.Context, id string) error {
+	if _, err := r.ask(ctx, id); err != nil {
+		return err
+	}
 	return r.call(ctx, func(ctx context.Context, c parleyv1.JobsClient) error {
-		_, err := c.Remove(ctx, &parleyv1.RemoveRequest{Job: id})
+		_, err := c.Remove(ctx, &parleyv1.RemoveRequest{Job: id, MissingOk: true})
 		return err
 	})
 }

@@ -13,7 +13,8 @@ import (
 // StatusOf returns what a coordinator tells as the HTTP API and the command line
 // have it in JSON.
 func StatusOf(m *parleyv1.StatusReply) *httpapi.Status {
-	s := &httpapi.Status{Coordinator: m.GetCoordinator(), Members: []httpapi.Member{}, Jobs: []httpapi.Job{}}
+	s := &httpapi.Status{Coordinator: m.GetCoordinator(), Members: []httpapi.Member{}, Jobs: []httpapi.Job{},
+		CoordinatorsExpected: int(m.GetCoordinatorsExpected()), CoordinatorsActive: int(m.GetCoordinatorsActive())}
 	for _, x := range m.GetMembers() {
 		s.Members = append(s.Members, httpapi.Member{Node: x.GetNode(), Bind: x.GetBind(), Roles: x.GetRoles(), Silent: x.GetSilent(),
 			Workers: append([]string{}, x.GetWorkers()...), Ranges: append([]string{}, x.GetRanges()...), Copies: x.GetCopies(), CertificateEnds: x.GetCertificateEnds(), CertificateLate: x.GetCertificateLate()})

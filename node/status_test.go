@@ -14,7 +14,8 @@ func TestStatusArrives(t *testing.T) {
 	fieldtest.Copy{
 		Renamed: map[string]string{"Jobs.Job": "Jobs.ID"},
 		Left: map[string]string{"Jobs.Timing": "parley job profile tells it, with what follows from it", "Jobs.Submitted": "it arrives as a time, see below",
-			"Jobs.KeptUntil": "it arrives as a time, see below", "Jobs.Delivering": "parley wait alone asks for it"},
+			"Jobs.KeptUntil": "it arrives as a time, see below", "Jobs.Delivering": "parley wait alone asks for it",
+			"Jobs.Undelivered": "the same", "Jobs.DeliveryFailed": "the same"},
 		Other: map[string]string{"Jobs.Submitted": "milliseconds since 1970", "Jobs.KeptUntil": "milliseconds since 1970"},
 	}.Check(t, m, StatusOf(m))
 	if got := StatusOf(m).Jobs[0].Submitted.UnixMilli(); got != m.Jobs[0].Submitted {

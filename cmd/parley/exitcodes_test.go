@@ -52,6 +52,7 @@ var seenElsewhere = map[string]string{
 	"parley bench ps 0":     "TestBenchPS",
 	"parley job stop 1":     "it takes 20 s",
 	"parley coordinators 0": "TestLeaderKilled",
+	"parley coordinators 1": "TestRestoreGroup",
 	"parley login 0":        "TestTokens",
 	"parley logout 0":       "TestTokens",
 }

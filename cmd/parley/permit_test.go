@@ -67,7 +67,7 @@ func TestPermitted(t *testing.T) {
 	}
 	for output, want := range map[string]string{"written/later": "the results are in written/later", "later": "the results could not be written to later: node " + node.Node + ": later" + writes} {
 		id := strings.TrimSpace(p.ok("train", "job.yaml", "--cluster", node.Bind, "--detach", "data.train.path=data/train.svm", "output="+output))
-		p.ok("wait", id, "--cluster", node.Bind)
+		p.run("wait", id, "--cluster", node.Bind) // TestWaitForUnwrittenResults looks at the exit code
 		if said := p.ok("job", "show", id, "--cluster", node.Bind); !strings.Contains(said, want) {
 			t.Errorf("%s: no %q in\n%s", output, want, said)
 		}

@@ -8,10 +8,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/keys"
 	"parley/node"
 	"parley/node/council"
 )
@@ -24,8 +26,12 @@ func restoreCommand() *cobra.Command {
 		Long: `Restore writes the jobs and models of a backup to the data folder of an agent that does not run. Start the
 agent with the same --data-dir: it knows the jobs then. Those that ran when the backup was made go on
 from the checkpoints that they had. If those are gone, parley job resume looks for newer ones.
+A backup that was made with --credentials also restores the folder security.
 
-Exit codes: 0 done; 1 FILE is damaged, or the folder could not be written; 2 usage, FILE is no backup, or the folder has jobs already.`,
+To restore a Raft group, restore into the folder of one coordinator, and start all of them with
+--coordinators. The others begin with empty folders, and a copy of the folder security if there is one.
+
+Exit codes: 0 done; 1 FILE is damaged, or the folder could not be written; 2 usage, FILE is no backup, or the folder has jobs or credentials already.`,
 		Example: `  parley restore cluster.tar --data-dir /var/lib/parley`,
 		Args:    takes("FILE"), ValidArgsFunction: arguments(anyFile),
 	}
@@ -61,8 +67,7 @@ func restore(file, dir string) (jobs int, err error) {
 	}
 	defer f.Close() // read only
 	r := tar.NewReader(f)
-	head, err := headOf(r)
-	if err != nil {
+	if err := checkHead(r); err != nil {
 		return 0, exit(exitUsage, fmt.Errorf("%s: %w", file, err))
 	}
 	if isCutShort(f) {
@@ -79,13 +84,36 @@ func restore(file, dir string) (jobs int, err error) {
 	if err := unpackTo(r, temporary); err != nil {
 		return 0, fmt.Errorf("%s: %w", file, err)
 	}
+	if err := restoreCredentials(temporary, dir); err != nil {
+		return 0, fmt.Errorf("%s: %w", file, err)
+	}
 	for _, name := range restored {
 		os.Remove(filepath.Join(dir, name)) // it is empty
 		if err := os.Rename(filepath.Join(temporary, name), filepath.Join(dir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return 0, err
 		}
 	}
-	return head.Jobs, nil
+	found, _ := os.ReadDir(filepath.Join(dir, node.CoordinatorDir)) // there may be none
+	return len(found), nil
+}
+
+// restoreCredentials moves the folder of keys from an unpacked backup, if that has one, to a data folder.
+func restoreCredentials(unpacked, dir string) error {
+	from, to := filepath.Join(unpacked, node.KeysDir), filepath.Join(dir, node.KeysDir)
+	if _, err := os.Stat(from); errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if _, err := keys.Open(from); err != nil {
+		return exit(exitFailed, fmt.Errorf("is damaged: %w", err))
+	}
+	if entries, err := os.ReadDir(to); err == nil && len(entries) > 0 {
+		return exit(exitUsage, fmt.Errorf("has credentials, and %s has some already, which are never overwritten: give a new folder, or move that one away", to))
+	}
+	os.Remove(to) // it is empty
+	if err := os.Chmod(from, 0o700); err != nil {
+		return err
+	}
+	return os.Rename(from, to)
 }
 
 // isCutShort reports whether a tar file lacks the two empty blocks that end it. Package tar takes a
@@ -100,22 +128,23 @@ func isCutShort(f *os.File) bool {
 	return err != nil || end != [1024]byte{}
 }
 
-// restored are the folders of a data folder that a backup has.
+// restored are the folders of a data folder that every backup has.
 var restored = []string{node.CoordinatorDir, node.ModelsDir}
 
-// headOf reads the first file of a backup.
-func headOf(r *tar.Reader) (head backupHead, err error) {
+// checkHead reads the first file of a backup.
+func checkHead(r *tar.Reader) error {
+	var head backupHead
 	h, err := r.Next()
 	if err != nil || h.Name != backupFile {
-		return head, errors.New("is no backup: parley backup makes one")
+		return errors.New("is no backup: parley backup makes one")
 	}
 	if err := json.NewDecoder(io.LimitReader(r, 1<<20)).Decode(&head); err != nil {
-		return head, fmt.Errorf("is damaged: %w", err)
+		return fmt.Errorf("is damaged: %w", err)
 	}
 	if head.Format > backupFormat {
-		return head, fmt.Errorf("has format %d, and this version of Parley reads up to %d: use version %s or a later one", head.Format, backupFormat, head.Parley)
+		return fmt.Errorf("has format %d, and this version of Parley reads up to %d: use version %s or a later one", head.Format, backupFormat, head.Parley)
 	}
-	return head, nil
+	return nil
 }
 
 // unpackTo writes the files of a backup below a folder.
@@ -128,7 +157,7 @@ func unpackTo(r *tar.Reader, dir string) error {
 		if err != nil {
 			return fmt.Errorf("is damaged: %w", err)
 		}
-		if top, _, _ := strings.Cut(h.Name, "/"); !filepath.IsLocal(h.Name) || top != node.CoordinatorDir && top != node.ModelsDir || h.Typeflag != tar.TypeReg {
+		if top, _, _ := strings.Cut(h.Name, "/"); !filepath.IsLocal(h.Name) || top != node.KeysDir && !slices.Contains(restored, top) || h.Typeflag != tar.TypeReg {
 			return fmt.Errorf("has the file %q, which is no part of a backup", h.Name)
 		}
 		path := filepath.Join(dir, h.Name)

@@ -121,6 +121,9 @@ func printStatus(out io.Writer, s *parleyv1.StatusReply) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
+	if err := checkGroup(s); err != nil {
+		fmt.Fprintf(out, "\nwarning: %v\n", err)
+	}
 	for _, m := range s.GetMembers() {
 		if m.GetCertificateLate() {
 			fmt.Fprintf(out, "\nwarning: the certificate of node %s ends at %s, and has not been renewed: the log of the node says why\n", m.GetNode(), dateOf(time.Unix(m.GetCertificateEnds(), 0), ""))

@@ -30,6 +30,9 @@ func (o trainOptions) submit(ctx context.Context, cl *client.Client, j *job.Job,
 		return err
 	}
 	warnOfOutput(reply, j)
+	if why := reply.GetUnwritable(); why != "" {
+		fmt.Fprintf(os.Stderr, "parley: %s. Unless another node may write there, the results stay on the cluster, and parley job fetch %s DIR copies them\n", why, reply.GetJob())
+	}
 	if _, err := artifact.Open(j.Output); err == nil && !o.force {
 		fmt.Fprintf(os.Stderr, "parley: %s already holds a finished model, which stays: parley job fetch %s DIR copies the new one when the job is done; --force replaces it\n", j.Output, reply.GetJob())
 	}

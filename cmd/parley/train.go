@@ -344,6 +344,9 @@ func failure(id string, outcome *parleyv1.Outcome) error {
 // finish puts model and report into the output folder.
 func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outcome, log *client.Log, to *client.Output, resume bool) error {
 	report, err := cl.Save(to, id, outcome, log, o.force)
+	if errors.Is(err, client.ErrUnsaved) {
+		err = fmt.Errorf("%w. %s", err, o.recovery(id, log.Job, outcome))
+	}
 	if err != nil {
 		return exit(exitFailed, err)
 	}
@@ -367,6 +370,17 @@ func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outc
 		return nil
 	}
 	return printResult(os.Stdout, log.Job, report, resume) // which names the rows of a store by their files
+}
+
+// recovery says how to get the results of a job that is done, when its output could not take them.
+func (o trainOptions) recovery(id string, j *job.Job, outcome *parleyv1.Outcome) string {
+	switch {
+	case o.cluster != "":
+		return fmt.Sprintf("The cluster has them: parley job fetch %s DIR --cluster %s copies them", id, o.cluster)
+	case outcome.GetHasCheckpoint():
+		return fmt.Sprintf("When that is mended, %s makes them again from the checkpoint of round %d", o.again(j), outcome.GetCheckpoint())
+	}
+	return "The job has no checkpoint: train it again"
 }
 
 // watcher tells progress and log.

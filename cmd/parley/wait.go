@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/artifact"
+	"parley/internal/job"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -20,11 +23,13 @@ func waitCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "wait ID...",
 		Short: "Wait until jobs of a cluster are over",
-		Long: `Wait returns when all of the jobs are over, and says how each of them ended. The results of detached
-jobs are in their outputs then. If you interrupt it, the
+		Long: `Wait returns when all of the jobs are over, and says how each of them ended. If you interrupt it, the
 jobs go on.
 
-Exit codes: 0 all are done; 1 one has failed or was stopped, or is not over after --timeout;
+The results of detached jobs are in their outputs then. If a node sees the output and cannot write them,
+that is an error. If no node sees the output, it is a warning. parley job fetch copies them in both cases.
+
+Exit codes: 0 all are done; 1 one has failed or was stopped, is not over after --timeout, or its results could not be written;
 2 usage, or there is no such job; 3 cluster unreachable; 130 interrupted.`,
 		Example: `  parley wait a9a-3f07c2 --cluster 127.0.0.1:7700 --timeout 1h
   parley wait a9a-3f07c2 b7-0c11d9 --json`,
@@ -63,7 +68,7 @@ const endPoll = 100 * time.Millisecond
 
 // waitAll waits for each of the jobs and tells how it ended.
 func waitAll(ctx context.Context, cl *client.Client, ids []string, timeout time.Duration, tell func(jobEnd)) error {
-	bad := 0
+	bad, unwritten := 0, 0
 	for _, id := range ids {
 		j, err := untilOver(ctx, cl, id)
 		switch {
@@ -75,12 +80,33 @@ func waitAll(ctx context.Context, cl *client.Client, ids []string, timeout time.
 		if !isDone(j.GetPhase()) {
 			bad++
 		}
-		tell(endOf(j))
+		end := endOf(j)
+		if tell(end); end.Undelivered != "" {
+			fmt.Fprintf(os.Stderr, "parley: job %s: %s\n", id, end.Undelivered)
+			if j.GetDeliveryFailed() {
+				unwritten++
+			}
+		}
 	}
-	if bad > 0 {
+	switch {
+	case bad > 0:
 		return exit(exitFailed, fmt.Errorf("%d of %d jobs are not done", bad, len(ids)))
+	case unwritten > 0:
+		return exit(exitFailed, fmt.Errorf("the results of %d of %d jobs are not in their outputs", unwritten, len(ids)))
 	}
 	return nil
+}
+
+// undelivered says why the results of a detached job are not in its output. It is empty if they are,
+// also if the cluster does not know that: somebody may have fetched them.
+func undelivered(s *parleyv1.JobStatus) string {
+	var report artifact.Report
+	if j, err := job.Decode(s.GetSpec()); s.GetUndelivered() != "" && err == nil && json.Unmarshal(s.GetReport(), &report) == nil {
+		if m, err := artifact.Open(j.Output); err == nil && m.SHA256() == report.ModelSHA256 {
+			return ""
+		}
+	}
+	return s.GetUndelivered()
 }
 
 // untilOver returns a job's status when it is over, or the last one that there was.
@@ -109,10 +135,12 @@ type jobEnd struct {
 	Job   string `json:"job"`
 	Phase string `json:"phase"`           // done, failed or stopped
 	Cause string `json:"cause,omitempty"` // of a job that is not done
+	// Undelivered says why the results of a detached job that is done are not in its output.
+	Undelivered string `json:"undelivered,omitempty"`
 }
 
 func endOf(j *parleyv1.JobStatus) jobEnd {
-	return jobEnd{Job: j.GetJob(), Phase: j.GetPhase(), Cause: j.GetCause()}
+	return jobEnd{Job: j.GetJob(), Phase: j.GetPhase(), Cause: j.GetCause(), Undelivered: undelivered(j)}
 }
 
 func (e jobEnd) String() string {

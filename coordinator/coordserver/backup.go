@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
@@ -23,10 +24,14 @@ func (s *Server) Backup(_ *parleyv1.BackupRequest, stream grpc.ServerStreamingSe
 	if s.keeper.dir == "" {
 		return param.Errorf(param.Invalid, "this coordinator writes no jobs down: there is nothing to back up")
 	}
+	s.begun(stream.Context())
 	s.writeAll(true)
 	s.mu.Lock()
-	ids := slices.Clone(s.mu.order)
+	ids, err := slices.Clone(s.mu.order), s.leadsLocked() // one that does not lead would hand out no job at all
 	s.mu.Unlock()
+	if err != nil {
+		return err
+	}
 	for _, id := range ids {
 		files, err := s.filesOf(id)
 		if err == nil {
@@ -37,6 +42,15 @@ func (s *Server) Backup(_ *parleyv1.BackupRequest, stream grpc.ServerStreamingSe
 		}
 	}
 	return nil
+}
+
+// DoneJob reports whether a file of Backup is the outcome of a job that is done, and returns that job
+// and the address of the node that has written its model.
+func DoneJob(name string, data []byte) (id, modelAt string, done bool) {
+	id, file, _ := strings.Cut(name, "/")
+	o := &parleyv1.Outcome{}
+	done = file == outcomeFile && proto.Unmarshal(data, o) == nil && o.GetFault() == nil
+	return id, o.GetModel(), done
 }
 
 // filesOf reads the files of a job, none if it was forgotten meanwhile.

@@ -103,9 +103,10 @@ func (s *Server) deliveredLocked(now time.Time, x *session, m *parleyv1.Delivere
 	s.deliverLocked(now, r)
 }
 
-// pending reports whether the results of a job may be in its output in a moment.
+// pending reports whether the results of a job may be in its output in a moment: not all nodes
+// have been asked yet.
 func (d *delivery) pending() bool {
-	return d != nil && d.File != "" && !d.Done && d.fault == nil && d.pause == 0
+	return d != nil && d.File != "" && !d.Done && d.pause == 0
 }
 
 // warning says what to do where a model has not come to its output; "" where there is nothing.

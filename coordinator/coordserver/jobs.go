@@ -61,6 +61,9 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *keys.Ca
 		return &parleyv1.SubmitReply{Job: string(rec.id), Known: true}, nil
 	}
 	user, owner := ownerOf(r.GetUser(), by)
+	if err := s.checkResumeLocked(r, j); err != nil {
+		return nil, err
+	}
 	waits, err := s.roomLocked(owner)
 	if err != nil {
 		return nil, err
@@ -92,6 +95,17 @@ func (s *Server) besideOutputLocked(output string) param.JobID {
 		}
 	}
 	return ""
+}
+
+// checkResumeLocked refuses to resume a job that is not over, which would then run twice.
+func (s *Server) checkResumeLocked(r *parleyv1.SubmitRequest, j *job.Job) error {
+	for _, other := range s.mu.active {
+		if o := other.job; r.GetResume() && !other.over && o.Name == j.Name && o.Output == j.Output && o.Run.Checkpoint.To == j.Run.Checkpoint.To {
+			return param.Errorf(param.Invalid, "job %s has this output and is not over (%s), so there is nothing to resume: parley wait %[1]s waits for it, and parley job fetch %[1]s DIR then copies its results",
+				other.id, other.machine.Phase())
+		}
+	}
+	return nil
 }
 
 // ofRunLocked returns the job of a client's run that is remembered, or nil.
@@ -243,7 +257,8 @@ func (s *Server) statusLocked(r *record, now time.Time, events bool) *parleyv1.J
 		Seconds: x.Elapsed.Seconds(), Restarts: uint32(x.Restarts), Cause: x.Cause, Warning: x.Warning, Pushed: x.Pushed, Pulled: x.Pulled,
 		Unsaved: x.Unsaved.Seconds(), Interval: x.Interval.Seconds(), Quarantined: x.Quarantined, User: r.user, Submitted: r.submitted.UnixMilli()}
 	if r.over {
-		m.Delivering = r.delivery.pending()
+		m.Delivering, m.Undelivered = r.delivery.pending(), r.delivery.warning(r)
+		m.DeliveryFailed = m.Undelivered != "" && r.delivery.fault != nil
 		m.KeptUntil = r.ended.Add(s.config.Keep.For).UnixMilli()
 	}
 	if s.several() && r.over && !r.agreed.over { // the next leader might go on with it
@@ -313,7 +328,14 @@ func (s *Server) Stop(ctx context.Context, r *parleyv1.StopRequest) (*parleyv1.S
 
 // Remove forgets a job that is over.
 func (s *Server) Remove(ctx context.Context, r *parleyv1.RemoveRequest) (*parleyv1.RemoveReply, error) {
-	return &parleyv1.RemoveReply{}, s.change(ctx, r.GetJob(), "remove", func(rec *record) error {
+	return &parleyv1.RemoveReply{}, s.agreed(ctx, func() error {
+		if r.GetMissingOk() && s.mu.jobs[param.JobID(r.GetJob())] == nil {
+			return s.leadsLocked() // agreed still waits for a removal that is not committed yet
+		}
+		rec, err := s.ownLocked(ctx, r.GetJob(), "remove")
+		if err != nil {
+			return err
+		}
 		if !rec.over {
 			return param.Errorf(param.Invalid, "job %s is not over (%s): stop it first", rec.id, rec.machine.Phase())
 		}

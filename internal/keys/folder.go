@@ -128,6 +128,25 @@ func writeSynced(path string, text []byte) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
+// Files returns the files of the authority's folder by name, as they are between two changes. The node
+// must have that folder: see [Identity.Keeps].
+func (i *Identity) Files() (map[string][]byte, error) {
+	a := i.issuer.(*owner)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	files := map[string][]byte{}
+	for _, name := range []string{authorityFile, certificateFile, TokenFile(Join), TokenFile(Admin)} {
+		data, err := os.ReadFile(filepath.Join(a.dir, name))
+		switch {
+		case err == nil:
+			files[name] = data
+		case name == authorityFile || !errors.Is(err, fs.ErrNotExist): // people may have put the others away
+			return nil, fmt.Errorf("keys in %s: %w", a.dir, err)
+		}
+	}
+	return files, nil
+}
+
 // looked notes when the file of the authority was written.
 func (a *Authority) looked() error {
 	info, err := os.Stat(filepath.Join(a.dir, authorityFile))

@@ -8,11 +8,12 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// Backup calls each with the files in which the coordinator has its jobs, as JOB/FILE.
-func (c *Client) Backup(ctx context.Context, each func(name string, data []byte) error) error {
+// Backup calls each with the files in which the coordinator has its jobs, as JOB/FILE. With
+// credentials it also gets those of the folder security, as security/FILE.
+func (c *Client) Backup(ctx context.Context, credentials bool, each func(name string, data []byte) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := c.jobs().Backup(ctx, &parleyv1.BackupRequest{})
+	stream, err := c.jobs().Backup(ctx, &parleyv1.BackupRequest{Credentials: credentials})
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"os"
 	"os/user"
+	"slices"
 	"time"
 
 	"parley/internal/job"
@@ -131,8 +132,12 @@ func (c *Client) status(ctx context.Context, id string, patience time.Duration) 
 }
 
 // Coordinators lists those that remember the jobs together.
-func (c *Client) Coordinators(ctx context.Context) (list []*parleyv1.CoordinatorStatus, err error) {
-	err = c.ask(ctx, connectWithin, func(ctx context.Context) error {
+func (c *Client) Coordinators(ctx context.Context) ([]*parleyv1.CoordinatorStatus, error) {
+	return c.coordinators(ctx, connectWithin)
+}
+
+func (c *Client) coordinators(ctx context.Context, patience time.Duration) (list []*parleyv1.CoordinatorStatus, err error) {
+	err = c.ask(ctx, patience, func(ctx context.Context) error {
 		reply, err := parleyv1.NewCouncilClient(c.conn).Coordinators(ctx, &parleyv1.CoordinatorsRequest{})
 		list = reply.GetMembers()
 		return err
@@ -140,10 +145,15 @@ func (c *Client) Coordinators(ctx context.Context) (list []*parleyv1.Coordinator
 	return list, err
 }
 
-// Dismiss takes a coordinator out.
+// Dismiss takes a coordinator out. Like Remove it succeeds if a leader has done it and not answered.
 func (c *Client) Dismiss(ctx context.Context, id string) error {
+	list, err := c.coordinators(ctx, electedWithin)
+	if err != nil {
+		return err
+	}
+	member := slices.ContainsFunc(list, func(m *parleyv1.CoordinatorStatus) bool { return m.GetId() == id })
 	return c.ask(ctx, electedWithin, func(ctx context.Context) error {
-		_, err := parleyv1.NewCouncilClient(c.conn).Dismiss(ctx, &parleyv1.DismissRequest{Id: id})
+		_, err := parleyv1.NewCouncilClient(c.conn).Dismiss(ctx, &parleyv1.DismissRequest{Id: id, MissingOk: member})
 		return err
 	})
 }
@@ -164,10 +174,14 @@ func (c *Client) Scale(ctx context.Context, id string, servers, trainers int) er
 	})
 }
 
-// Remove forgets a job that is over.
+// Remove forgets a job that is over. A leader may do that and die before it answers, so the next one
+// is told that a missing job is no error. A job that never was there is noticed before.
 func (c *Client) Remove(ctx context.Context, id string) error {
+	if _, err := c.status(ctx, id, electedWithin); err != nil {
+		return err
+	}
 	return c.ask(ctx, electedWithin, func(ctx context.Context) error {
-		_, err := c.jobs().Remove(ctx, &parleyv1.RemoveRequest{Job: id})
+		_, err := c.jobs().Remove(ctx, &parleyv1.RemoveRequest{Job: id, MissingOk: id != ""})
 		return err
 	})
 }

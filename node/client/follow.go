@@ -22,15 +22,6 @@ type Watcher interface {
 	Status(s *parleyv1.JobStatus)
 }
 
-// Deaf is a Watcher that hears nothing.
-type Deaf struct{}
-
-// Event implements [Watcher].
-func (Deaf) Event(artifact.Event) {}
-
-// Status implements [Watcher].
-func (Deaf) Status(*parleyv1.JobStatus) {}
-
 // Follow watches a job to its end. A connection that breaks is opened again
 // without missing an event, also to a coordinator that was started again; when it
 // stays away it is lost, and the job with it.

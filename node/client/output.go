@@ -1,8 +1,10 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -120,26 +122,38 @@ func (o *Output) Close() {
 // fetchWithin bounds the copy of a model.
 const fetchWithin = 10 * time.Minute
 
-// Save puts the model and the report of a job that is done into an output.
+// Save puts the model and the report of a job that is done into an output. It does so also if the
+// events could not be written, and returns that error afterwards: the model matters more.
 func (c *Client) Save(to *Output, id string, outcome *parleyv1.Outcome, log *Log, force bool) (*artifact.Report, error) {
 	report := new(artifact.Report)
 	if err := json.Unmarshal(outcome.GetReport(), report); err != nil {
 		return nil, fmt.Errorf("report of job %s: %w", id, err)
 	}
-	if log.Err != nil {
-		return nil, fmt.Errorf("events: %w", log.Err)
+	output := cmp.Or(to.url, to.Dir)
+	if err := c.save(to, id, outcome.GetModel(), report, force); err != nil {
+		return nil, fmt.Errorf("job %s is done, but its %w to %s: %w", id, ErrUnsaved, output, err)
 	}
+	if log.Err != nil {
+		return nil, fmt.Errorf("job %s is done and its model is in %s, but its events there are incomplete: %w", id, output, log.Err)
+	}
+	return report, nil
+}
+
+// ErrUnsaved is in the error of Save if the output lacks the model or the report.
+var ErrUnsaved = errors.New("results could not be written")
+
+func (c *Client) save(to *Output, id, node string, report *artifact.Report, force bool) error {
 	ctx, cancel := context.WithTimeout(context.Background(), fetchWithin)
 	defer cancel()
-	model, err := c.Fetch(ctx, id, outcome.GetModel(), to.Dir, force)
+	model, err := c.Fetch(ctx, id, node, to.Dir, force)
 	if err != nil {
-		return nil, fmt.Errorf("job %s is done, but its model could not be copied to %s: %w: try parley job fetch", id, to.Dir, err)
+		return err
 	}
 	if model.SHA256() != report.ModelSHA256 {
-		return nil, fmt.Errorf("the model that came has the SHA-256 %s, and the job's has %s", model.SHA256(), report.ModelSHA256)
+		return fmt.Errorf("the model that came has the SHA-256 %s, and the job's has %s", model.SHA256(), report.ModelSHA256)
 	}
 	if err := artifact.WriteReport(to.Dir, report); err != nil {
-		return nil, err
+		return err
 	}
-	return report, to.publish(ctx)
+	return to.publish(ctx)
 }

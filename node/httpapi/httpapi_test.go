@@ -115,7 +115,7 @@ func cluster() *fake {
 		Unsaved: 40, Interval: 30, Quarantined: 7}}
 	failed := Job{ID: "k-2", Name: "k", Phase: "failed", Cause: "data.train.path: no such file: /<none>"}
 	queued := Job{ID: "l-3", Name: "l", Phase: "queued", Place: 1, Owner: "queue", Why: "waits for the running job to end"}
-	f.status = Status{Coordinator: "n1", Jobs: []Job{failed, f.job, queued}, Members: []Member{
+	f.status = Status{Coordinator: "n1", CoordinatorsExpected: 3, CoordinatorsActive: 2, Jobs: []Job{failed, f.job, queued}, Members: []Member{
 		{Node: "n1", Bind: "127.0.0.1:7700", Roles: []string{"coordinator", "ps"}, Silent: 0.1, Workers: []string{}, Ranges: []string{"j-1/0", "j-1/1"}},
 		{Node: "n2", Bind: "127.0.0.1:7702", Roles: []string{"trainer"}, Silent: 4, Workers: []string{"j-1/0"}, Ranges: []string{}}}}
 	f.job.Spec = json.RawMessage(`{"name":"j"}`)

@@ -99,6 +99,9 @@ var (
 	membersDesc = prometheus.NewDesc("parley_cluster_members", "Nodes that have a lease, by role; a node counts for each of its roles.", []string{"role"}, nil)
 	awaitedDesc = prometheus.NewDesc("parley_job_awaited", "1 for each that the job waits for, in the words of its status; none of one that is over.", []string{"parley_job", "owner"}, nil)
 	jobsDesc    = prometheus.NewDesc("parley_cluster_jobs", "Jobs that the coordinator remembers, by phase.", []string{"phase"}, nil)
+
+	expectedDesc = prometheus.NewDesc("parley_cluster_coordinators_expected", "Coordinators that the Raft group should have.", nil, nil)
+	activeDesc   = prometheus.NewDesc("parley_cluster_coordinators_active", "Voters of the Raft group that the leader hears from, itself included.", nil, nil)
 )
 
 // jobMetric is a metric of each job.
@@ -150,6 +153,8 @@ func (c clusterCollector) Describe(out chan<- *prometheus.Desc) {
 	out <- membersDesc
 	out <- jobsDesc
 	out <- awaitedDesc
+	out <- expectedDesc
+	out <- activeDesc
 	for _, m := range jobMetrics {
 		out <- m.desc
 	}
@@ -175,6 +180,10 @@ func (c clusterCollector) Collect(out chan<- prometheus.Metric) {
 	}
 	for role, n := range members {
 		out <- prometheus.MustNewConstMetric(membersDesc, prometheus.GaugeValue, float64(n), role)
+	}
+	if s.CoordinatorsExpected > 0 {
+		out <- prometheus.MustNewConstMetric(expectedDesc, prometheus.GaugeValue, float64(s.CoordinatorsExpected))
+		out <- prometheus.MustNewConstMetric(activeDesc, prometheus.GaugeValue, float64(s.CoordinatorsActive))
 	}
 	c.collectJobs(s.Jobs, out)
 }

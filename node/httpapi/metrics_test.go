@@ -30,6 +30,7 @@ func TestMetrics(t *testing.T) {
 	for _, line := range []string{
 		`parley_node_info{node="n1",version="1"} 1`, `parley_node_ready 1`, `parley_certificate_expiry_timestamp_seconds 1.8e+09`,
 		`parley_cluster_members{role="ps"} 1`, `parley_cluster_members{role="trainer"} 1`,
+		`parley_cluster_coordinators_expected 3`, `parley_cluster_coordinators_active 2`,
 		`parley_cluster_jobs{phase="failed"} 1`, `parley_cluster_jobs{phase="training"} 1`, `parley_cluster_jobs{phase="done"} 0`,
 		`parley_job_rounds{parley_job="j-1"} 30`, `parley_job_planned_rounds{parley_job="j-1"} 120`, `parley_job_rows{parley_job="j-1"} 480`,
 		`parley_job_epoch{parley_job="j-1"} 1`, `parley_job_planned_epochs{parley_job="j-1"} 4`,

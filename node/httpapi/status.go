@@ -13,6 +13,10 @@ type Status struct {
 	Coordinator string   `json:"coordinator"` // node
 	Members     []Member `json:"members"`
 	Jobs        []Job    `json:"jobs"`
+	// The coordinators that the Raft group should have, and its voters that the leader hears from. Both
+	// are 0 without a group.
+	CoordinatorsExpected int `json:"coordinators_expected,omitempty"`
+	CoordinatorsActive   int `json:"coordinators_active,omitempty"`
 }
 
 // Member is a node that has a lease.

@@ -23,6 +23,11 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "no coordinator tells of the cluster: rounds go on, but nothing is placed anew and no job is taken"}
+      - alert: ParleyCoordinatorMissing
+        expr: parley_cluster_coordinators_active < parley_cluster_coordinators_expected
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "only {{ $value }} coordinators are active in the Raft group, so it tolerates fewer failures"}
       - alert: ParleyDiskFull
         expr: parley_node_disk_free_bytes / parley_node_disk_bytes < 0.1
         for: 1m

@@ -52,6 +52,19 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations: {summary: "no coordinator tells of the cluster: rounds go on, but nothing is placed anew and no job is taken"}
+  - name: a coordinator is replaced late
+    interval: 10s
+    input_series:
+      - {series: 'parley_cluster_coordinators_expected{instance="c-1:7780"}', values: '3x20'}
+      - {series: 'parley_cluster_coordinators_active{instance="c-1:7780"}', values: '3 2x10 3x8'}
+    alert_rule_test:
+      - {alertname: ParleyCoordinatorMissing, eval_time: 60s}
+      - alertname: ParleyCoordinatorMissing
+        eval_time: 100s
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: "c-1:7780"}
+            exp_annotations: {summary: "only 2 coordinators are active in the Raft group, so it tolerates fewer failures"}
+      - {alertname: ParleyCoordinatorMissing, eval_time: 150s}
   - name: the cache
     interval: 1m
     input_series:

@@ -261,6 +261,7 @@ func (x *Member) GetRoles() []string {
 
 type BackupRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Credentials   bool                   `protobuf:"varint,1,opt,name=credentials,proto3" json:"credentials,omitempty"` // also send the files of the folder security, under that name
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -293,6 +294,13 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
 	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *BackupRequest) GetCredentials() bool {
+	if x != nil {
+		return x.Credentials
+	}
+	return false
 }
 
 type SubmitRequest struct {
@@ -386,8 +394,9 @@ func (x *SubmitRequest) GetClaim() *Claim {
 type SubmitReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	Known         bool                   `protobuf:"varint,2,opt,name=known,proto3" json:"known,omitempty"`  // the run was submitted before
-	Beside        string                 `protobuf:"bytes,3,opt,name=beside,proto3" json:"beside,omitempty"` // a job that is not over and has the same output; empty: there is none
+	Known         bool                   `protobuf:"varint,2,opt,name=known,proto3" json:"known,omitempty"`          // the run was submitted before
+	Beside        string                 `protobuf:"bytes,3,opt,name=beside,proto3" json:"beside,omitempty"`         // a job that is not over and has the same output; empty: there is none
+	Unwritable    string                 `protobuf:"bytes,4,opt,name=unwritable,proto3" json:"unwritable,omitempty"` // why the coordinator's node may not write the results of a job with a claim; empty: it may
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -439,6 +448,13 @@ func (x *SubmitReply) GetKnown() bool {
 func (x *SubmitReply) GetBeside() string {
 	if x != nil {
 		return x.Beside
+	}
+	return ""
+}
+
+func (x *SubmitReply) GetUnwritable() string {
+	if x != nil {
+		return x.Unwritable
 	}
 	return ""
 }
@@ -700,12 +716,15 @@ func (x *StatusRequest) GetJob() string {
 }
 
 type StatusReply struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Coordinator   string                 `protobuf:"bytes,1,opt,name=coordinator,proto3" json:"coordinator,omitempty"` // node
-	Members       []*MemberStatus        `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
-	Jobs          []*JobStatus           `protobuf:"bytes,3,rep,name=jobs,proto3" json:"jobs,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Coordinator string                 `protobuf:"bytes,1,opt,name=coordinator,proto3" json:"coordinator,omitempty"` // node
+	Members     []*MemberStatus        `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
+	Jobs        []*JobStatus           `protobuf:"bytes,3,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	// The coordinators that the Raft group should have, and its voters that the leader hears from. Both are 0 without a group.
+	CoordinatorsExpected uint32 `protobuf:"varint,4,opt,name=coordinators_expected,json=coordinatorsExpected,proto3" json:"coordinators_expected,omitempty"`
+	CoordinatorsActive   uint32 `protobuf:"varint,5,opt,name=coordinators_active,json=coordinatorsActive,proto3" json:"coordinators_active,omitempty"`
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *StatusReply) Reset() {
@@ -757,6 +776,20 @@ func (x *StatusReply) GetJobs() []*JobStatus {
 		return x.Jobs
 	}
 	return nil
+}
+
+func (x *StatusReply) GetCoordinatorsExpected() uint32 {
+	if x != nil {
+		return x.CoordinatorsExpected
+	}
+	return 0
+}
+
+func (x *StatusReply) GetCoordinatorsActive() uint32 {
+	if x != nil {
+		return x.CoordinatorsActive
+	}
+	return 0
 }
 
 type MemberStatus struct {
@@ -868,39 +901,41 @@ func (x *MemberStatus) GetCopies() []string {
 }
 
 type JobStatus struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Phase         string                 `protobuf:"bytes,3,opt,name=phase,proto3" json:"phase,omitempty"`
-	Owner         string                 `protobuf:"bytes,4,opt,name=owner,proto3" json:"owner,omitempty"`   // who is waited for
-	Why           string                 `protobuf:"bytes,5,opt,name=why,proto3" json:"why,omitempty"`       // what is waited for and how long already
-	Since         float64                `protobuf:"fixed64,6,opt,name=since,proto3" json:"since,omitempty"` // seconds
-	Round         uint64                 `protobuf:"varint,7,opt,name=round,proto3" json:"round,omitempty"`
-	Rounds        uint64                 `protobuf:"varint,8,opt,name=rounds,proto3" json:"rounds,omitempty"`
-	Epoch         uint32                 `protobuf:"varint,9,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	Epochs        uint32                 `protobuf:"varint,10,opt,name=epochs,proto3" json:"epochs,omitempty"`
-	Rows          int64                  `protobuf:"varint,11,opt,name=rows,proto3" json:"rows,omitempty"`
-	Loss          float64                `protobuf:"fixed64,12,opt,name=loss,proto3" json:"loss,omitempty"` // progressive, mean of the running epoch
-	Seconds       float64                `protobuf:"fixed64,13,opt,name=seconds,proto3" json:"seconds,omitempty"`
-	Restarts      uint32                 `protobuf:"varint,14,opt,name=restarts,proto3" json:"restarts,omitempty"`
-	Cause         string                 `protobuf:"bytes,15,opt,name=cause,proto3" json:"cause,omitempty"`     // of its failure
-	Events        [][]byte               `protobuf:"bytes,16,rep,name=events,proto3" json:"events,omitempty"`   // the last ones
-	Warning       string                 `protobuf:"bytes,17,opt,name=warning,proto3" json:"warning,omitempty"` // what the user should know
-	Spec          []byte                 `protobuf:"bytes,18,opt,name=spec,proto3" json:"spec,omitempty"`       // JSON of the job file, where one job is asked for
-	Pushed        int64                  `protobuf:"varint,19,opt,name=pushed,proto3" json:"pushed,omitempty"`  // bytes of values so far
-	Pulled        int64                  `protobuf:"varint,20,opt,name=pulled,proto3" json:"pulled,omitempty"`
-	Place         uint32                 `protobuf:"varint,21,opt,name=place,proto3" json:"place,omitempty"`                          // in the queue, from 1; 0: not there
-	Timing        *Timing                `protobuf:"bytes,22,opt,name=timing,proto3" json:"timing,omitempty"`                         // where one job is asked for
-	Unsaved       float64                `protobuf:"fixed64,23,opt,name=unsaved,proto3" json:"unsaved,omitempty"`                     // seconds of training since what the last checkpoint holds
-	Interval      float64                `protobuf:"fixed64,24,opt,name=interval,proto3" json:"interval,omitempty"`                   // of its checkpoints, seconds; 0: it is to have none
-	Quarantined   int64                  `protobuf:"varint,25,opt,name=quarantined,proto3" json:"quarantined,omitempty"`              // rows that were set aside
-	Report        []byte                 `protobuf:"bytes,26,opt,name=report,proto3" json:"report,omitempty"`                         // JSON of report.json, where one job is asked for that is done
-	User          string                 `protobuf:"bytes,27,opt,name=user,proto3" json:"user,omitempty"`                             // who has submitted it; empty: nobody knows
-	Submitted     int64                  `protobuf:"varint,28,opt,name=submitted,proto3" json:"submitted,omitempty"`                  // when, in milliseconds since 1970
-	Delivering    bool                   `protobuf:"varint,30,opt,name=delivering,proto3" json:"delivering,omitempty"`                // it is over, and a node is about to write its results to the output
-	KeptUntil     int64                  `protobuf:"varint,29,opt,name=kept_until,json=keptUntil,proto3" json:"kept_until,omitempty"` // when the cluster forgets the job and its model, in milliseconds since 1970; 0: not yet over
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Job            string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Name           string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Phase          string                 `protobuf:"bytes,3,opt,name=phase,proto3" json:"phase,omitempty"`
+	Owner          string                 `protobuf:"bytes,4,opt,name=owner,proto3" json:"owner,omitempty"`   // who is waited for
+	Why            string                 `protobuf:"bytes,5,opt,name=why,proto3" json:"why,omitempty"`       // what is waited for and how long already
+	Since          float64                `protobuf:"fixed64,6,opt,name=since,proto3" json:"since,omitempty"` // seconds
+	Round          uint64                 `protobuf:"varint,7,opt,name=round,proto3" json:"round,omitempty"`
+	Rounds         uint64                 `protobuf:"varint,8,opt,name=rounds,proto3" json:"rounds,omitempty"`
+	Epoch          uint32                 `protobuf:"varint,9,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Epochs         uint32                 `protobuf:"varint,10,opt,name=epochs,proto3" json:"epochs,omitempty"`
+	Rows           int64                  `protobuf:"varint,11,opt,name=rows,proto3" json:"rows,omitempty"`
+	Loss           float64                `protobuf:"fixed64,12,opt,name=loss,proto3" json:"loss,omitempty"` // progressive, mean of the running epoch
+	Seconds        float64                `protobuf:"fixed64,13,opt,name=seconds,proto3" json:"seconds,omitempty"`
+	Restarts       uint32                 `protobuf:"varint,14,opt,name=restarts,proto3" json:"restarts,omitempty"`
+	Cause          string                 `protobuf:"bytes,15,opt,name=cause,proto3" json:"cause,omitempty"`     // of its failure
+	Events         [][]byte               `protobuf:"bytes,16,rep,name=events,proto3" json:"events,omitempty"`   // the last ones
+	Warning        string                 `protobuf:"bytes,17,opt,name=warning,proto3" json:"warning,omitempty"` // what the user should know
+	Spec           []byte                 `protobuf:"bytes,18,opt,name=spec,proto3" json:"spec,omitempty"`       // JSON of the job file, where one job is asked for
+	Pushed         int64                  `protobuf:"varint,19,opt,name=pushed,proto3" json:"pushed,omitempty"`  // bytes of values so far
+	Pulled         int64                  `protobuf:"varint,20,opt,name=pulled,proto3" json:"pulled,omitempty"`
+	Place          uint32                 `protobuf:"varint,21,opt,name=place,proto3" json:"place,omitempty"`                                         // in the queue, from 1; 0: not there
+	Timing         *Timing                `protobuf:"bytes,22,opt,name=timing,proto3" json:"timing,omitempty"`                                        // where one job is asked for
+	Unsaved        float64                `protobuf:"fixed64,23,opt,name=unsaved,proto3" json:"unsaved,omitempty"`                                    // seconds of training since what the last checkpoint holds
+	Interval       float64                `protobuf:"fixed64,24,opt,name=interval,proto3" json:"interval,omitempty"`                                  // of its checkpoints, seconds; 0: it is to have none
+	Quarantined    int64                  `protobuf:"varint,25,opt,name=quarantined,proto3" json:"quarantined,omitempty"`                             // rows that were set aside
+	Report         []byte                 `protobuf:"bytes,26,opt,name=report,proto3" json:"report,omitempty"`                                        // JSON of report.json, where one job is asked for that is done
+	User           string                 `protobuf:"bytes,27,opt,name=user,proto3" json:"user,omitempty"`                                            // who has submitted it; empty: nobody knows
+	Submitted      int64                  `protobuf:"varint,28,opt,name=submitted,proto3" json:"submitted,omitempty"`                                 // when, in milliseconds since 1970
+	Delivering     bool                   `protobuf:"varint,30,opt,name=delivering,proto3" json:"delivering,omitempty"`                               // it is over, and a node is about to write its results to the output
+	KeptUntil      int64                  `protobuf:"varint,29,opt,name=kept_until,json=keptUntil,proto3" json:"kept_until,omitempty"`                // when the cluster forgets the job and its model, in milliseconds since 1970; 0: not yet over
+	Undelivered    string                 `protobuf:"bytes,31,opt,name=undelivered,proto3" json:"undelivered,omitempty"`                              // why the results of a detached job that is done are not in its output
+	DeliveryFailed bool                   `protobuf:"varint,32,opt,name=delivery_failed,json=deliveryFailed,proto3" json:"delivery_failed,omitempty"` // a node has seen the output, and could not write them
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *JobStatus) Reset() {
@@ -1141,6 +1176,20 @@ func (x *JobStatus) GetKeptUntil() int64 {
 		return x.KeptUntil
 	}
 	return 0
+}
+
+func (x *JobStatus) GetUndelivered() string {
+	if x != nil {
+		return x.Undelivered
+	}
+	return ""
+}
+
+func (x *JobStatus) GetDeliveryFailed() bool {
+	if x != nil {
+		return x.DeliveryFailed
+	}
+	return false
 }
 
 // Timing is where the time of a job's workers goes.
@@ -1443,6 +1492,7 @@ func (*ScaleReply) Descriptor() ([]byte, []int) {
 type RemoveRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	MissingOk     bool                   `protobuf:"varint,2,opt,name=missing_ok,json=missingOk,proto3" json:"missing_ok,omitempty"` // the caller has seen the job: if it is gone, an earlier try has removed it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1482,6 +1532,13 @@ func (x *RemoveRequest) GetJob() string {
 		return x.Job
 	}
 	return ""
+}
+
+func (x *RemoveRequest) GetMissingOk() bool {
+	if x != nil {
+		return x.MissingOk
+	}
+	return false
 }
 
 type RemoveReply struct {
@@ -2006,6 +2063,7 @@ func (x *CoordinatorStatus) GetAlive() bool {
 type DismissRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	MissingOk     bool                   `protobuf:"varint,2,opt,name=missing_ok,json=missingOk,proto3" json:"missing_ok,omitempty"` // as in RemoveRequest
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2045,6 +2103,13 @@ func (x *DismissRequest) GetId() string {
 		return x.Id
 	}
 	return ""
+}
+
+func (x *DismissRequest) GetMissingOk() bool {
+	if x != nil {
+		return x.MissingOk
+	}
+	return false
 }
 
 type DismissReply struct {
@@ -2106,19 +2171,23 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04bind\x18\x02 \x01(\tR\x04bind\x12\x14\n" +
-	"\x05roles\x18\x03 \x03(\tR\x05roles\"\x0f\n" +
-	"\rBackupRequest\"\xa5\x01\n" +
+	"\x05roles\x18\x03 \x03(\tR\x05roles\"1\n" +
+	"\rBackupRequest\x12 \n" +
+	"\vcredentials\x18\x01 \x01(\bR\vcredentials\"\xa5\x01\n" +
 	"\rSubmitRequest\x12\x12\n" +
 	"\x04spec\x18\x01 \x01(\fR\x04spec\x12\x16\n" +
 	"\x06resume\x18\x02 \x01(\bR\x06resume\x12\x10\n" +
 	"\x03run\x18\x03 \x01(\tR\x03run\x12\x1a\n" +
 	"\bconfined\x18\x04 \x01(\bR\bconfined\x12\x12\n" +
 	"\x04user\x18\x05 \x01(\tR\x04user\x12&\n" +
-	"\x05claim\x18\x06 \x01(\v2\x10.parley.v1.ClaimR\x05claim\"M\n" +
+	"\x05claim\x18\x06 \x01(\v2\x10.parley.v1.ClaimR\x05claim\"m\n" +
 	"\vSubmitReply\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05known\x18\x02 \x01(\bR\x05known\x12\x16\n" +
-	"\x06beside\x18\x03 \x01(\tR\x06beside\"4\n" +
+	"\x06beside\x18\x03 \x01(\tR\x06beside\x12\x1e\n" +
+	"\n" +
+	"unwritable\x18\x04 \x01(\tR\n" +
+	"unwritable\"4\n" +
 	"\fWatchRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04pace\x18\x02 \x01(\rR\x04pace\"\x96\x01\n" +
@@ -2139,11 +2208,13 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"checkpoint\x12%\n" +
 	"\x0ehas_checkpoint\x18\a \x01(\bR\rhasCheckpoint\"!\n" +
 	"\rStatusRequest\x12\x10\n" +
-	"\x03job\x18\x01 \x01(\tR\x03job\"\x8c\x01\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\"\xf2\x01\n" +
 	"\vStatusReply\x12 \n" +
 	"\vcoordinator\x18\x01 \x01(\tR\vcoordinator\x121\n" +
 	"\amembers\x18\x02 \x03(\v2\x17.parley.v1.MemberStatusR\amembers\x12(\n" +
-	"\x04jobs\x18\x03 \x03(\v2\x14.parley.v1.JobStatusR\x04jobs\"\x84\x02\n" +
+	"\x04jobs\x18\x03 \x03(\v2\x14.parley.v1.JobStatusR\x04jobs\x123\n" +
+	"\x15coordinators_expected\x18\x04 \x01(\rR\x14coordinatorsExpected\x12/\n" +
+	"\x13coordinators_active\x18\x05 \x01(\rR\x12coordinatorsActive\"\x84\x02\n" +
 	"\fMemberStatus\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04bind\x18\x02 \x01(\tR\x04bind\x12\x14\n" +
@@ -2153,7 +2224,7 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x06ranges\x18\x06 \x03(\tR\x06ranges\x12)\n" +
 	"\x10certificate_ends\x18\a \x01(\x03R\x0fcertificateEnds\x12)\n" +
 	"\x10certificate_late\x18\b \x01(\bR\x0fcertificateLate\x12\x16\n" +
-	"\x06copies\x18\t \x03(\tR\x06copies\"\xed\x05\n" +
+	"\x06copies\x18\t \x03(\tR\x06copies\"\xb8\x06\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -2188,7 +2259,9 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"delivering\x18\x1e \x01(\bR\n" +
 	"delivering\x12\x1d\n" +
 	"\n" +
-	"kept_until\x18\x1d \x01(\x03R\tkeptUntil\"X\n" +
+	"kept_until\x18\x1d \x01(\x03R\tkeptUntil\x12 \n" +
+	"\vundelivered\x18\x1f \x01(\tR\vundelivered\x12'\n" +
+	"\x0fdelivery_failed\x18  \x01(\bR\x0edeliveryFailed\"X\n" +
 	"\x06Timing\x12\x1b\n" +
 	"\tper_epoch\x18\x01 \x01(\x04R\bperEpoch\x121\n" +
 	"\aworkers\x18\x02 \x03(\v2\x17.parley.v1.WorkerTimingR\aworkers\"b\n" +
@@ -2205,9 +2278,11 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\aservers\x18\x02 \x01(\rR\aservers\x12\x1a\n" +
 	"\btrainers\x18\x03 \x01(\rR\btrainers\"\f\n" +
 	"\n" +
-	"ScaleReply\"!\n" +
+	"ScaleReply\"@\n" +
 	"\rRemoveRequest\x12\x10\n" +
-	"\x03job\x18\x01 \x01(\tR\x03job\"\r\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1d\n" +
+	"\n" +
+	"missing_ok\x18\x02 \x01(\bR\tmissingOk\"\r\n" +
 	"\vRemoveReply\"H\n" +
 	"\fFetchRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
@@ -2234,9 +2309,11 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x16\n" +
 	"\x06leader\x18\x03 \x01(\bR\x06leader\x12\x14\n" +
-	"\x05alive\x18\x04 \x01(\bR\x05alive\" \n" +
+	"\x05alive\x18\x04 \x01(\bR\x05alive\"?\n" +
 	"\x0eDismissRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
+	"\n" +
+	"missing_ok\x18\x02 \x01(\bR\tmissingOk\"\x0e\n" +
 	"\fDismissReply2K\n" +
 	"\aCluster\x12@\n" +
 	"\bDescribe\x12\x1a.parley.v1.DescribeRequest\x1a\x18.parley.v1.DescribeReply2\xa1\x03\n" +

@@ -1,0 +1,84 @@
+package node
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"google.golang.org/grpc"
+
+	"parley/coordinator/coordserver"
+	"parley/internal/job"
+	"parley/internal/keys"
+	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// jobServer is the coordinator's Jobs service. It adds to the answers what only the node knows: its
+// Raft group, its --outputs and its keys.
+type jobServer struct {
+	*coordserver.Server
+	node *Node
+}
+
+// Status adds the size of the Raft group.
+func (s jobServer) Status(ctx context.Context, r *parleyv1.StatusRequest) (*parleyv1.StatusReply, error) {
+	reply, err := s.Server.Status(ctx, r)
+	if b := s.node.bench; b != nil && err == nil {
+		voters := b.Members()
+		reply.CoordinatorsExpected = uint32(max(len(voters), s.node.config.Coordinators))
+		for _, id := range voters {
+			if b.Hears(id) {
+				reply.CoordinatorsActive++
+			}
+		}
+	}
+	return reply, err
+}
+
+// Submit warns of a detached job whose results this node may not write. It is no error, because each
+// node has its own --outputs.
+func (s jobServer) Submit(ctx context.Context, r *parleyv1.SubmitRequest) (*parleyv1.SubmitReply, error) {
+	reply, err := s.Server.Submit(ctx, r)
+	if err != nil || r.GetClaim().GetFile() == "" {
+		return reply, err
+	}
+	if j, err := job.Decode(r.GetSpec()); err == nil {
+		if err := s.node.permit.Write(j.Output); err != nil {
+			reply.Unwritable = "node " + string(s.node.name) + ": " + err.Error()
+		}
+	}
+	return reply, nil
+}
+
+// Backup sends the credentials of the cluster before the jobs, if they are asked for.
+func (s jobServer) Backup(r *parleyv1.BackupRequest, stream grpc.ServerStreamingServer[parleyv1.FetchReply]) error {
+	if r.GetCredentials() {
+		files, err := s.credentials(keys.CallerOf(stream.Context()))
+		if err != nil {
+			return err
+		}
+		for _, name := range slices.Sorted(maps.Keys(files)) {
+			if err := stream.Send(&parleyv1.FetchReply{Name: KeysDir + "/" + name, Data: files[name]}); err != nil {
+				return err
+			}
+		}
+	}
+	return s.Server.Backup(r, stream)
+}
+
+// credentials returns the files of the folder of keys. Only the holder of an admin token gets them: a
+// coordinator that has joined by a token may copy the jobs, but must not get the authority's key.
+func (s jobServer) credentials(by *keys.Caller) (map[string][]byte, error) {
+	k := s.node.config.Keys
+	switch {
+	case k == nil:
+		return nil, param.Errorf(param.Invalid, "this cluster has no TLS and no tokens, so there are no credentials: leave out --credentials")
+	case by == nil || by.Node || !by.May(admin):
+		return nil, param.Errorf(param.Denied, "only a token of the role admin may back up the credentials")
+	case !k.Keeps():
+		return nil, param.Errorf(param.Invalid, "the coordinator %s has joined by a token and has no folder %s: copy that folder from the --data-dir of the first node", s.node.name, KeysDir)
+	}
+	s.node.config.Logger.Warn("the credentials of the cluster are copied to a backup", "by", by.Name)
+	return k.Files()
+}
