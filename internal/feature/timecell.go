@@ -27,7 +27,12 @@ func LocalTime(cell []byte, name string) []byte {
 	if l == nil || err != nil {
 		return cell
 	}
-	return at.In(l).AppendFormat(nil, time.RFC3339Nano)
+	// RFC 3339 has no seconds in an offset, which zones had before standard time. The clock gives way,
+	// so that the instant stays.
+	if at = at.In(l); zone.Offset(l, at.Unix())%60 != 0 {
+		at = at.In(time.FixedZone("", zone.Offset(l, at.Unix())/60*60))
+	}
+	return at.AppendFormat(nil, time.RFC3339Nano)
 }
 
 // Time reads a cell as a feature of kind time does: a date with or without a time of day, or
