@@ -160,7 +160,7 @@ func arrowValues(a arrow.Array) values {
 		return wholes(a.Values())
 	case *array.Float16:
 		v := a.Values()
-		return values{number: func(i int) (float64, bool) { return float64(v[i].Float32()), true }}
+		return values{number: func(i int) (float64, bool) { return fromHalf(v[i].Uint16()), true }}
 	case *array.Float32:
 		return numbers(a.Values())
 	case *array.Float64:

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -147,8 +148,8 @@ func TestTableRoundTrip(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s %v: %v", f.name, sizes, err)
 			}
-			if d := cmp.Diff(want, got); d != "" {
-				t.Errorf("%s %v: %s", f.name, sizes, d)
+			if !slices.Equal(want, got) {
+				t.Errorf("%s %v: %s", f.name, sizes, cmp.Diff(want, got))
 			}
 			names := file.Schema()
 			for i := range names.Fields {
@@ -175,8 +176,8 @@ func TestWant(t *testing.T) {
 	for _, f := range formats {
 		data := writeTable(t, f, tableSchema, b)
 		got, err := readTable(f.reopen(t, data), []int{2, 0, 2})
-		if d := cmp.Diff(project(2, 0, 2), got); d != "" || err != nil {
-			t.Error(f.name, err, d)
+		if want := project(2, 0, 2); !slices.Equal(want, got) || err != nil {
+			t.Error(f.name, err, cmp.Diff(want, got))
 		}
 		got, err = readTable(f.reopen(t, data), []int{})
 		if len(got) != b.Rows || err != nil {
@@ -189,8 +190,8 @@ func TestWant(t *testing.T) {
 			if err := file.NextTable(&part, want); err != nil {
 				t.Fatal(err)
 			}
-			if d := cmp.Diff(project(want...)[row:row+part.Rows], cells(&part)); d != "" {
-				t.Fatal(f.name, row, d)
+			if want, got := project(want...)[row:row+part.Rows], cells(&part); !slices.Equal(want, got) {
+				t.Fatal(f.name, row, cmp.Diff(want, got))
 			}
 			row += part.Rows
 		}

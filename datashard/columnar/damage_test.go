@@ -13,6 +13,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"parley/internal/batch"
+	"parley/internal/fuzztest"
 	"parley/internal/param"
 	"parley/internal/table"
 )
@@ -76,6 +77,14 @@ func checkError(t testing.TB, err error) {
 	}
 }
 
+// sampled returns how many of the n tries of a sweep are made: a tenth with -short.
+func sampled(n int) int {
+	if testing.Short() {
+		return n / 10
+	}
+	return n
+}
+
 func TestTruncated(t *testing.T) {
 	for _, f := range formats {
 		for _, data := range samples(t, f) {
@@ -104,8 +113,11 @@ func TestFlipped(t *testing.T) {
 	r := rand.New(rand.NewPCG(8, 8))
 	for _, f := range formats {
 		for _, data := range samples(t, f) {
-			for at := 0; at < len(data); at += 1 + r.IntN(1+len(data)/40) {
+			for at := 0; at < len(data); at += 1 + r.IntN(1+len(data)/sampled(40)) {
 				for _, with := range []byte{0xFF, 0x7F, 0, data[at] ^ 1<<r.IntN(8)} {
+					if with == data[at] {
+						continue
+					}
 					damaged := bytes.Clone(data)
 					damaged[at] = with
 					tryFile(t, f, damaged)
@@ -190,5 +202,8 @@ func fuzzFile(f *testing.F, format kindOfFile) {
 	for _, data := range samples(f, format) {
 		f.Add(data)
 	}
-	f.Fuzz(func(t *testing.T, data []byte) { tryFile(t, format, data) })
+	f.Fuzz(func(t *testing.T, data []byte) {
+		// A page may claim 16 million cells, and a batch 512 MiB.
+		fuzztest.Allocates(t, 2<<30, func() { tryFile(t, format, data) })
+	})
 }

@@ -13,7 +13,10 @@ func unpackLZ4(dst, src []byte) (int, error) {
 	at, to := 0, 0
 	length := func(n int) int {
 		for more := n == 15; more; {
-			next := src[at] // beyond the end: damaged
+			if at == len(src) {
+				return len(dst) + 1 // which is refused
+			}
+			next := src[at]
 			at++
 			n += int(next)
 			more = next == 255
@@ -31,6 +34,9 @@ func unpackLZ4(dst, src []byte) (int, error) {
 		at, to = at+n, to+n
 		if at == len(src) {
 			return to, nil
+		}
+		if at+2 > len(src) {
+			return to, damage("an LZ4 block ends within a match")
 		}
 		distance := int(binary.LittleEndian.Uint16(src[at:]))
 		at += 2

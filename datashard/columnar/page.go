@@ -21,6 +21,7 @@ type pages struct {
 	*pageMemory
 	windowAt   int64          // where window begins
 	dictionary *parquetValues // nil before there is one
+	entries    int            // of the dictionary
 	page       dataPage
 }
 
@@ -160,7 +161,8 @@ func (p *pages) readDictionary(header *format.PageHeader, data []byte) error {
 		return err
 	}
 	var own decoder // the dictionary stays while pages come and go
-	values, err := own.decode(p.in, format.Plain, p.column, data, int(header.DictionaryPageHeader.V.NumValues))
+	p.entries = int(header.DictionaryPageHeader.V.NumValues)
+	values, err := own.decode(p.in, format.Plain, p.column, data, p.entries)
 	p.dictionary = &values
 	return err
 }
@@ -217,7 +219,14 @@ const oldDictionary format.Encoding = 2
 func (p *pages) readValues(encoding format.Encoding, data []byte) (err error) {
 	there := p.page.cells
 	if p.page.define != nil {
-		there = bytes.Count(p.page.define, []byte{p.column.define})
+		valid := 0
+		for level := range p.column.define + 1 {
+			there = bytes.Count(p.page.define, []byte{level})
+			valid += there
+		}
+		if valid < p.page.cells {
+			return damage("a page has definition levels above %d", p.column.define)
+		}
 	}
 	if encoding != oldDictionary && encoding != format.RLEDictionary {
 		p.page.values, err = p.decoder.decode(p.in, encoding, p.column, data, there)
@@ -227,7 +236,7 @@ func (p *pages) readValues(encoding format.Encoding, data []byte) (err error) {
 		return damage("a page refers to a dictionary that is not there")
 	}
 	p.page.values = *p.dictionary
-	p.page.places, err = p.decoder.dictionaryPlaces(data, there)
+	p.page.places, err = p.decoder.dictionaryPlaces(data, there, p.entries)
 	return err
 }
 

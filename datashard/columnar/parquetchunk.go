@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/klauspost/compress/zstd"
-	"github.com/parquet-go/parquet-go/encoding/delta"
 	"github.com/parquet-go/parquet-go/encoding/thrift"
 	"github.com/parquet-go/parquet-go/format"
 )
@@ -111,22 +110,11 @@ func (c *chunk) endPage(packer *zstd.Encoder) error {
 
 // appendValues appends the values to the data of the page, and returns how they are encoded.
 func (c *chunk) appendValues() format.Encoding {
-	var differences delta.BinaryPackedEncoding
 	switch c.physical {
 	case format.Int32:
-		for _, x := range c.ints {
-			c.whole.add(int64(x))
-		}
-		c.packed, _ = differences.EncodeInt32(c.packed, c.ints) // never fails
-		c.data = append(c.data, c.packed...)
-		return format.DeltaBinaryPacked
+		return appendIntegers(c, c.ints)
 	case format.Int64:
-		for _, x := range c.longs {
-			c.whole.add(x)
-		}
-		c.packed, _ = differences.EncodeInt64(c.packed, c.longs)
-		c.data = append(c.data, c.packed...)
-		return format.DeltaBinaryPacked
+		return appendIntegers(c, c.longs)
 	case format.Double:
 		for _, x := range c.reals {
 			c.real.add(x)
@@ -143,6 +131,19 @@ func (c *chunk) appendValues() format.Encoding {
 	default:
 		c.data = append(c.data, c.plain...)
 	}
+	return format.Plain
+}
+
+// appendIntegers is appendValues for integers.
+func appendIntegers[T int32 | int64](c *chunk, values []T) format.Encoding {
+	for _, x := range values {
+		c.whole.add(int64(x))
+	}
+	if data, ok := appendDeltas(c.data, values); ok {
+		c.data = data
+		return format.DeltaBinaryPacked
+	}
+	c.data, _ = binary.Append(c.data, binary.LittleEndian, values) // never fails for integers
 	return format.Plain
 }
 

@@ -6,10 +6,10 @@ import (
 	"io"
 	"sync"
 
+	"github.com/andybalholm/brotli"
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/snappy"
 	"github.com/klauspost/compress/zstd"
-	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/format"
 )
 
@@ -78,9 +78,9 @@ func unpackZstd(dst, src []byte) (int, error) {
 	return len(out), err
 }
 
+// unpackBrotli stops when dst is full. The codec of parquet-go goes on, to gigabytes from a kilobyte.
 func unpackBrotli(dst, src []byte) (int, error) {
-	out, err := parquet.Brotli.Decode(dst, src)
-	return copy(dst, out), err // the library may have taken other memory
+	return io.ReadFull(brotli.NewReader(bytes.NewReader(src)), dst)
 }
 
 // unpackHadoop reads the older LZ4. Hadoop puts blocks into frames, each behind its two lengths,

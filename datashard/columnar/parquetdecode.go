@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/bits"
+	"slices"
 
 	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/encoding"
@@ -31,9 +32,12 @@ type decoder struct {
 func (d *decoder) decode(in *input, encoded format.Encoding, column *node, data []byte, n int) (v parquetValues, err error) {
 	kind := parquet.Kind(column.Type.V)
 	isDeltaString := encoded == format.DeltaLengthByteArray || encoded == format.DeltaByteArray
+	if n == 0 { // writers differ in what such a page holds
+		encoded, data = format.Plain, nil
+	}
 	switch {
-	case n == 0: // writers differ in what such a page holds
-		return d.decodePlain(format.Plain, column, nil, 0)
+	case encoded == format.Plain && kind == parquet.ByteArray:
+		return d.plainStrings(data, n)
 	case encoded == format.Plain || encoded == format.ByteStreamSplit:
 		return d.decodePlain(encoded, column, data, n)
 	case encoded == format.RLE && kind == parquet.Boolean:
@@ -84,6 +88,21 @@ func (d *decoder) runBooleans(data []byte, n int) (parquetValues, error) {
 	return encoding.BooleanValues(d.values), err
 }
 
+// plainStrings decodes n byte strings, each of which is behind its length. The library would take
+// the last one from beyond the page.
+func (d *decoder) plainStrings(data []byte, n int) (v parquetValues, err error) {
+	d.values, d.offsets = slices.Grow(d.values[:0], len(data)), append(d.offsets[:0], 0)
+	for i := range n {
+		if len(data) < 4 || int64(binary.LittleEndian.Uint32(data)) > int64(len(data)-4) {
+			return v, damage("a page has %d values, not %d", i, n)
+		}
+		end := 4 + int(binary.LittleEndian.Uint32(data))
+		d.values = append(d.values, data[4:end]...)
+		d.offsets, data = append(d.offsets, uint32(len(d.values))), data[end:]
+	}
+	return encoding.ByteArrayValues(d.values, d.offsets), nil
+}
+
 // decodePlain has the library decode PLAIN or BYTE_STREAM_SPLIT, whose values are no larger than
 // their data.
 func (d *decoder) decodePlain(encoded format.Encoding, column *node, data []byte, n int) (v parquetValues, err error) {
@@ -112,10 +131,6 @@ func (d *decoder) decodePlain(encoded format.Encoding, column *node, data []byte
 	case parquet.Double:
 		v, err = encoding.DecodeDouble(encoding.DoubleValuesFromBytes(dst), data, codec)
 		there = len(v.Double())
-	case parquet.ByteArray:
-		v, err = encoding.DecodeByteArray(encoding.ByteArrayValues(dst, d.offsets), data, codec)
-		_, d.offsets = v.ByteArray()
-		there = len(d.offsets) - 1
 	case parquet.FixedLenByteArray:
 		size := int(column.TypeLength.V)
 		if size <= 0 {
@@ -125,7 +140,7 @@ func (d *decoder) decodePlain(encoded format.Encoding, column *node, data []byte
 		b, _ := v.FixedLenByteArray()
 		there = len(b) / size
 	default:
-		return v, damage("a column of type %d", kind)
+		return v, damage("a column of type %d in the encoding %s", kind, encoded)
 	}
 	if err == nil && there < n {
 		err = damage("a page has %d values, not %d", there, n)
@@ -136,13 +151,13 @@ func (d *decoder) decodePlain(encoded format.Encoding, column *node, data []byte
 	return v, err
 }
 
-// dictionaryPlaces returns the positions of n values in a dictionary.
-func (d *decoder) dictionaryPlaces(data []byte, n int) ([]int32, error) {
-	if n == 0 || len(data) == 0 && n > 0 {
-		if n > 0 {
-			return nil, damage("a page has no values, not %d", n)
-		}
+// dictionaryPlaces returns the positions of n values in a dictionary of some size.
+func (d *decoder) dictionaryPlaces(data []byte, n, size int) ([]int32, error) {
+	if n == 0 {
 		return []int32{}, nil
+	}
+	if len(data) == 0 || size == 0 {
+		return nil, damage("a page or its dictionary has no values, not %d", n)
 	}
 	width := int(data[0])
 	if width == 0 { // all are the first value, and some writers say no more
@@ -159,6 +174,11 @@ func (d *decoder) dictionaryPlaces(data []byte, n int) ([]int32, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	for _, place := range d.places[:n] {
+		if uint32(place) >= uint32(size) {
+			return nil, damage("value %d of a dictionary of %d", uint32(place), size)
+		}
 	}
 	return d.places[:n], nil
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/encoding/delta"
 	"github.com/parquet-go/parquet-go/encoding/thrift"
 	"github.com/parquet-go/parquet-go/format"
@@ -82,6 +83,27 @@ func TestUnusualFiles(t *testing.T) {
 		got, err := readTable(c.format.reopen(t, data), []int{0})
 		if diff := cmp.Diff(want, got); diff != "" || err != nil {
 			t.Errorf("%s: %v\n%s", name, err, diff)
+		}
+	}
+}
+
+// TestWrittenDeltas checks that integers are deltas only if these are narrow enough for all
+// readers, however large the integers are.
+func TestWrittenDeltas(t *testing.T) {
+	r := rand.New(rand.NewPCG(2, 2))
+	for width := 1; width < 64; width++ {
+		want := make([]int64, 100+width)
+		for i := range want {
+			want[i] = 1<<50 + int64(i%2)<<(width-1) - r.Int64N(2)*int64(i%2) // deltas of up to ±2^(width-1)
+		}
+		c := &chunk{physical: format.Int64, longs: want}
+		encoded := c.appendValues()
+		if (encoded == format.DeltaBinaryPacked) != (width < widestDelta) {
+			t.Errorf("deltas of %d bits are written as %s", width+1, encoded)
+		}
+		got, err := parquet.LookupEncoding(encoded).DecodeInt64(nil, c.data)
+		if !slices.Equal(got, want) || err != nil {
+			t.Errorf("deltas of %d bits: %v", width+1, err)
 		}
 	}
 }

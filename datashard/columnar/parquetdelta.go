@@ -3,6 +3,7 @@ package columnar
 import (
 	"encoding/binary"
 	"math"
+	"math/bits"
 	"slices"
 
 	"github.com/parquet-go/parquet-go/encoding"
@@ -73,6 +74,45 @@ func appendSums[T int32 | int64](values []T, packed []byte, n int, width uint, l
 		sums[i], bit = last, bit+width
 	}
 	return values
+}
+
+// widestDelta is how many bits a written delta may have. fastparquet misreads wider ones without an
+// error, and they would save little over PLAIN.
+const widestDelta = 28
+
+// appendDeltas appends values in the encoding DELTA_BINARY_PACKED. It returns false if there is no
+// delta, or one would be too wide.
+func appendDeltas[T int32 | int64](dst []byte, values []T) ([]byte, bool) {
+	const block, miniblock = 128, 32
+	if len(values) < 2 {
+		return dst, false
+	}
+	for _, n := range []int{block, block / miniblock, len(values)} {
+		dst = binary.AppendUvarint(dst, uint64(n))
+	}
+	dst = binary.AppendVarint(dst, int64(values[0]))
+	for ; len(values) > 1; values = values[min(block, len(values)-1):] {
+		n, least, most := min(block, len(values)-1), values[1]-values[0], values[1]-values[0]
+		for i := range n {
+			least, most = min(least, values[i+1]-values[i]), max(most, values[i+1]-values[i])
+		}
+		if uint64(most)-uint64(least) >= 1<<widestDelta {
+			return dst, false
+		}
+		var deltas [block]uint32
+		for i := range n {
+			deltas[i] = uint32(values[i+1] - values[i] - least)
+		}
+		dst = binary.AppendVarint(dst, int64(least))
+		widths := len(dst)
+		dst = append(dst, make([]byte, block/miniblock)...)
+		for at := 0; at < n; at += miniblock {
+			width := bits.Len32(slices.Max(deltas[at : at+miniblock]))
+			dst[widths+at/miniblock] = byte(width)
+			dst = appendGroups(dst, deltas[at:at+miniblock], width)
+		}
+	}
+	return dst, true
 }
 
 // varint is uvarint for a signed number in zigzag encoding.

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/apache/arrow-go/v18/arrow/float16"
 	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/deprecated"
 	"github.com/parquet-go/parquet-go/encoding"
@@ -215,7 +214,7 @@ func sparkTimes(v []deprecated.Int96) values {
 func halves(v parquetValues) values {
 	at := byteStrings(v)
 	return values{number: func(i int) (float64, bool) {
-		return float64(float16.FromBits(binary.LittleEndian.Uint16(at(i))).Float32()), true
+		return fromHalf(binary.LittleEndian.Uint16(at(i))), true
 	}}
 }
 

@@ -56,7 +56,12 @@ func (d *dictionary) encode(dst, plain []byte, n int) ([]byte, bool) {
 func appendPacked(dst []byte, numbers []uint32, width int) []byte {
 	groups := (len(numbers) + 7) / 8
 	dst = binary.AppendUvarint(append(dst, byte(width)), uint64(groups)<<1|1)
-	end := len(dst) + groups*width
+	return appendGroups(dst, numbers, width)
+}
+
+// appendGroups appends numbers of some bits each, and zeros up to a multiple of eight numbers.
+func appendGroups(dst []byte, numbers []uint32, width int) []byte {
+	end := len(dst) + (len(numbers)+7)/8*width
 	var waiting uint64
 	have := 0
 	for _, x := range numbers {

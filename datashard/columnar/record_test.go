@@ -91,7 +91,7 @@ func TestRecordsOfLists(t *testing.T) {
 func TestDamagedRecords(t *testing.T) {
 	whole := sidecar(t)
 	r := rand.New(rand.NewPCG(1, 1))
-	for range 1500 {
+	for range sampled(1500) {
 		changed := bytes.Clone(whole)
 		for range 1 + r.IntN(3) {
 			changed[r.IntN(len(changed))] = byte(r.Uint32())

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"parley/internal/linalg"
 )
 
 // exact is the largest whole number up to which float64 has them all.
@@ -20,6 +22,13 @@ type number interface {
 // numbers are values that float64 holds, all of them.
 func numbers[T number](v []T) values {
 	return values{number: func(i int) (float64, bool) { return float64(v[i]), true }}
+}
+
+// fromHalf widens a float of 16 bits. Arrow's library gets those below 6.1e-5 wrong, the subnormal ones.
+func fromHalf(bits uint16) float64 {
+	var x [1]float32
+	linalg.FromFloat16(x[:], []uint16{bits})
+	return float64(x[0])
 }
 
 // wholes are 64-bit integers, which float64 holds up to exact. Larger ones are text.
