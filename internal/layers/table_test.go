@@ -142,6 +142,7 @@ var dependencies = []dependency{
 	{"golang.org/x/text", below("internal/text", "internal/feature"), "Unicode normalization"},
 	{"github.com/twmb/murmur3", below("internal/text", "internal/feature", "datashard"), "the hash of features that scikit-learn and Vowpal Wabbit use"},
 	{"github.com/apache/arrow-go/v18", below("datashard/columnar", "datashard/blockcache"), "Arrow IPC files"},
+	{"github.com/andybalholm/brotli", below("datashard/columnar"), "Parquet pages"},
 	{"github.com/parquet-go/parquet-go", below("datashard/columnar"), "Parquet files"},
 	{"github.com/jackc/pgx/v5", below("datashard/store/postgres"), "the protocol of PostgreSQL"},
 	{"go.mongodb.org/mongo-driver/v2", below("datashard/store/mongodb"), "the protocol of MongoDB"},
