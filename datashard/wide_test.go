@@ -32,7 +32,7 @@ func userTime(t *testing.T) time.Duration {
 // TestWideTableIsNotQuadratic fits and predicts one wide table, and 16 with a sixteenth of its
 // columns. Both take about the same processor time, unless columns are searched for in lists.
 func TestWideTableIsNotQuadratic(t *testing.T) {
-	const columns, parts = 16_000, 16
+	const columns, parts = 8000, 16
 	cost := func(tables int) time.Duration {
 		text, begin := wideTable(columns/tables), userTime(t)
 		for range tables {
@@ -40,7 +40,7 @@ func TestWideTableIsNotQuadratic(t *testing.T) {
 		}
 		return userTime(t) - begin
 	}
-	if narrow, wide := cost(parts), cost(1); wide > 4*narrow {
+	if narrow, wide := cost(parts), cost(1); wide > 3*narrow {
 		t.Errorf("%d columns take %v in one table, and %v in %d tables", columns, wide, narrow, parts)
 	}
 }

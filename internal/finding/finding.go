@@ -21,6 +21,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/table"
 )
 
 // Part is what was found in one unit.
@@ -99,7 +100,8 @@ func CompileFor(s feature.Spec, m *plan.Manifest) (*feature.Plan, error) {
 	s.Kinds, s.Commas = readings(m.Kinds), m.Commas
 	if m.Read != nil {
 		s.Read = readings(m.Read)
-		maps.DeleteFunc(s.Read, func(name string, _ feature.Reading) bool { return !slices.Contains(m.Names, name) })
+		columns := table.NewIndex(m.Names)
+		maps.DeleteFunc(s.Read, func(name string, _ feature.Reading) bool { return !columns.Has(name) })
 	}
 	if s.Label == nil && m.Label != "" {
 		s.Label = &job.Label{Column: m.Label}
@@ -241,8 +243,9 @@ func asideOf(s feature.Spec, m *plan.Manifest) (all []feature.Decision) {
 	if m.Sparse || s.Rules < 2 || !s.Automatic() {
 		return nil
 	}
+	columns := table.NewIndex(m.Names)
 	for _, name := range slices.Sorted(maps.Keys(m.Kinds)) {
-		if d := feature.Aside(name, feature.Reading(m.Kinds[name]), m.Rows); d != nil && !slices.Contains(m.Names, name) {
+		if d := feature.Aside(name, feature.Reading(m.Kinds[name]), m.Rows); d != nil && !columns.Has(name) {
 			all = append(all, *d)
 		}
 	}
