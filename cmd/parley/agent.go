@@ -18,6 +18,7 @@ import (
 
 	"parley/coordinator"
 	"parley/coordinator/coordserver"
+	"parley/internal/display"
 	"parley/internal/keys"
 	"parley/internal/rpc"
 	"parley/node"
@@ -235,7 +236,7 @@ func announce(ctx context.Context, n *node.Node, within time.Duration) error {
 		HTTP   string `json:"http"`
 	}{true, string(n.Name()), n.Address(), n.Gossip(), n.HTTP()})
 	if err == nil {
-		_, err = fmt.Println(string(line))
+		_, err = display.Println(display.JSON(line))
 	}
 	if err == nil {
 		err = tellSupervisor("READY=1")

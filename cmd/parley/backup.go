@@ -18,6 +18,7 @@ import (
 
 	"parley/coordinator/coordserver"
 	"parley/internal/artifact"
+	"parley/internal/display"
 	"parley/node"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
@@ -94,7 +95,7 @@ func backup(ctx context.Context, cl *client.Client, to io.Writer, credentials bo
 	if credentials {
 		head.Format = backupFormat
 	} else if slices.ContainsFunc(s.GetMembers(), func(m *parleyv1.MemberStatus) bool { return m.GetCertificateEnds() != 0 }) {
-		fmt.Fprintln(os.Stderr, "parley: this backup lacks the cluster's certificate authority and tokens: add --credentials, or back up the folder", node.KeysDir)
+		display.Fprintln(os.Stderr, "parley: this backup lacks the cluster's certificate authority and tokens: add --credentials, or back up the folder", node.KeysDir)
 	}
 	text, err := json.Marshal(head)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/datashard/parsebench"
+	"parley/internal/display"
 )
 
 func benchCommand() *cobra.Command {
@@ -44,17 +45,17 @@ Exit codes: 0 done; 2 usage, or --dir cannot be written to.`,
 
 func printSpeeds(r parsebench.Results) error {
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprint(w, "parse\tMB/s\tnaive MB/s\tratio\t\n")
+	display.Fprintf(w, "parse\tMB/s\tnaive MB/s\tratio\t\n")
 	for _, x := range []struct {
 		name  string
 		speed parsebench.Speed
 	}{{"libsvm", r.Libsvm}, {"vw", r.VW}, {"csv", r.CSV}, {"text", r.Text}} {
-		fmt.Fprintf(w, "%s\t%.0f\t%.0f\t%.1f\t\n", x.name, x.speed.MB, x.speed.Naive, x.speed.MB/x.speed.Naive)
+		display.Fprintf(w, "%s\t%.0f\t%.0f\t%.1f\t\n", x.name, x.speed.MB, x.speed.Naive, x.speed.MB/x.speed.Naive)
 	}
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	_, err := fmt.Printf("\ncache: read %.1f GB/s; to build it takes %.2f times the time of parsing alone\nscan for rows, all cores: %.1f GB/s\n%d cores parse %.2f times as fast as one\n",
+	_, err := display.Printf("\ncache: read %.1f GB/s; to build it takes %.2f times the time of parsing alone\nscan for rows, all cores: %.1f GB/s\n%d cores parse %.2f times as fast as one\n",
 		r.Cache.GB, r.Build, r.Scan.GB, r.Cores.Cores, r.Cores.Ratio)
 	return err
 }

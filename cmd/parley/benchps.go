@@ -1,13 +1,13 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"os"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/display"
 	"parley/ps/psbench"
 )
 
@@ -66,19 +66,19 @@ func printPS(out io.Writer, r psbench.Results) error {
 		copied, speed = "plain TLS", r.RawTLS
 	}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintf(w, "\tGB/s\tof %s\t\n", copied)
-	fmt.Fprintf(w, "%s\t%.2f\t\t\n", copied, speed)
-	fmt.Fprintf(w, "dense push\t%.2f\t%.2f\t\n", r.DensePush, r.DensePush/speed)
-	fmt.Fprintf(w, "dense pull\t%.2f\t%.2f\t\n", r.DensePull, r.DensePull/speed)
-	fmt.Fprint(w, "\t\t\t\n\tmillion keys/s\tbytes a key\t\n")
-	fmt.Fprintf(w, "sparse push, known lists\t%.1f\t%.2f\t\n", r.SparsePush, r.KnownBytes)
-	fmt.Fprintf(w, "sparse pull, known lists\t%.1f\t\t\n", r.SparsePull)
-	fmt.Fprintf(w, "sparse push, new lists\t%.1f\t%.2f\t\n", r.SparsePushNew, r.NewBytes)
-	fmt.Fprintf(w, "sparse pull, new lists\t%.1f\t\t\n", r.SparsePullNew)
-	fmt.Fprintf(w, "sparse push, first values\t%.1f\t\t\n", r.SparseInsert)
+	display.Fprintf(w, "\tGB/s\tof %s\t\n", copied)
+	display.Fprintf(w, "%s\t%.2f\t\t\n", copied, speed)
+	display.Fprintf(w, "dense push\t%.2f\t%.2f\t\n", r.DensePush, r.DensePush/speed)
+	display.Fprintf(w, "dense pull\t%.2f\t%.2f\t\n", r.DensePull, r.DensePull/speed)
+	display.Fprintf(w, "\t\t\t\n\tmillion keys/s\tbytes a key\t\n")
+	display.Fprintf(w, "sparse push, known lists\t%.1f\t%.2f\t\n", r.SparsePush, r.KnownBytes)
+	display.Fprintf(w, "sparse pull, known lists\t%.1f\t\t\n", r.SparsePull)
+	display.Fprintf(w, "sparse push, new lists\t%.1f\t%.2f\t\n", r.SparsePushNew, r.NewBytes)
+	display.Fprintf(w, "sparse pull, new lists\t%.1f\t\t\n", r.SparsePullNew)
+	display.Fprintf(w, "sparse push, first values\t%.1f\t\t\n", r.SparseInsert)
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(out, "\n1 KB: %.0f operations/s together; one by one %.0f us, and %.0f us or less for 99 of 100\n", r.SmallOps, r.SmallP50, r.SmallP99)
+	_, err := display.Fprintf(out, "\n1 KB: %.0f operations/s together; one by one %.0f us, and %.0f us or less for 99 of 100\n", r.SmallOps, r.SmallP50, r.SmallP99)
 	return err
 }

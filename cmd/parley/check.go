@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/datashard"
+	"parley/internal/display"
 	"parley/internal/feature"
 	"parley/internal/finding"
 	"parley/internal/job"
@@ -239,28 +240,28 @@ func (r *checkedSet) describe(b *strings.Builder) {
 	if !r.Passed {
 		verdict = "fails"
 	}
-	fmt.Fprintf(b, "%s data %s: %s: %d rows, %d bad (at most %d allowed)\n", r.Set, verdict, r.Path, r.Rows, r.BadRows, r.Allowed)
+	display.Fprintf(b, "%s data %s: %s: %d rows, %d bad (at most %d allowed)\n", r.Set, verdict, r.Path, r.Rows, r.BadRows, r.Allowed)
 	for _, reason := range r.Reasons {
-		fmt.Fprintf(b, "  %s: %s\n", count(reason.Rows, "bad row", "bad rows"), reason.Code)
+		display.Fprintf(b, "  %s: %s\n", count(reason.Rows, "bad row", "bad rows"), reason.Code)
 	}
 	for _, place := range r.Places {
-		fmt.Fprintf(b, "  %s:%d: %s\n", place.File, place.Line, place.Reason)
+		display.Fprintf(b, "  %s:%d: %s\n", place.File, place.Line, place.Reason)
 	}
 	if more := r.BadRows - int64(len(r.Places)); more > 0 && len(r.Places) > 0 {
-		fmt.Fprintf(b, "  and %d more\n", more)
+		display.Fprintf(b, "  and %d more\n", more)
 	}
 	for _, fault := range r.Faults {
-		fmt.Fprintf(b, "  %s: %s\n", fault.Key, fault.Text)
+		display.Fprintf(b, "  %s: %s\n", fault.Key, fault.Text)
 	}
 	for _, d := range slices.Concat(feature.Grouped(r.Decisions)) {
 		if !d.Plain() {
-			fmt.Fprintf(b, "  column %s\n", d.String())
+			display.Fprintf(b, "  column %s\n", d.String())
 		}
 	}
 	for _, column := range r.Columns {
 		told := slices.ContainsFunc(r.Decisions, func(d feature.Decision) bool { return d.Column == column.Name && !d.Plain() })
 		if column.Missing > 0 && !told {
-			fmt.Fprintf(b, "  column %s: no value in %s (%.4g%%)\n", column.Name, count(column.Missing, "row", "rows"), 100*float64(column.Missing)/float64(max(1, r.Rows)))
+			display.Fprintf(b, "  column %s: no value in %s (%.4g%%)\n", column.Name, count(column.Missing, "row", "rows"), 100*float64(column.Missing)/float64(max(1, r.Rows)))
 		}
 	}
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"math/bits"
 	"os"
@@ -15,6 +14,7 @@ import (
 	"parley/datashard"
 	"parley/datashard/convert"
 	"parley/internal/artifact"
+	"parley/internal/display"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/kind"
@@ -241,25 +241,25 @@ func sourceOfModel(m *artifact.Model) (s datashard.Source, err error) {
 // tellConversion says what was done, and what the reader of DST has to know.
 func tellConversion(r *convert.Result, to convert.Target, took time.Duration) {
 	seconds := max(took.Seconds(), 1e-3)
-	fmt.Fprintf(os.Stderr, "%s: %d rows of %d columns in %.1f s (%.0f MB/s of text)\n", to.Name, r.Rows, r.Columns, seconds, float64(r.Bytes)/1e6/seconds)
+	display.Fprintf(os.Stderr, "%s: %d rows of %d columns in %.1f s (%.0f MB/s of text)\n", to.Name, r.Rows, r.Columns, seconds, float64(r.Bytes)/1e6/seconds)
 	if r.Left > 0 {
-		fmt.Fprintf(os.Stderr, "%d bad rows were left out, as data.quality.max_bad_rows allows\n", r.Left)
+		display.Fprintf(os.Stderr, "%d bad rows were left out, as data.quality.max_bad_rows allows\n", r.Left)
 	}
 	for _, d := range r.Unread {
-		fmt.Fprintf(os.Stderr, "field %s was left out: %s\n", d.Column, d.Why)
+		display.Fprintf(os.Stderr, "field %s was left out: %s\n", d.Column, d.Why)
 	}
 	if r.Unknown > 0 {
-		fmt.Fprintf(os.Stderr, "%d values in columns beyond the model's %d were left out\n", r.Unknown, r.Columns)
+		display.Fprintf(os.Stderr, "%d values in columns beyond the model's %d were left out\n", r.Unknown, r.Columns)
 	}
 	if r.Signed {
-		fmt.Fprintln(os.Stderr, "the labels 0 and 1 are -1 and 1 in it, as vw wants those of classes")
+		display.Fprintln(os.Stderr, "the labels 0 and 1 are -1 and 1 in it, as vw wants those of classes")
 	}
 	switch bits := max(1, bits.Len64(uint64(r.Columns-1))); {
 	case to.Format == "libsvm" && r.Used < r.Columns:
-		fmt.Fprintf(os.Stderr, "libsvm text does not say how many columns there are: readers will see %d of the %d, since the others have no values\n", r.Used, r.Columns)
+		display.Fprintf(os.Stderr, "libsvm text does not say how many columns there are: readers will see %d of the %d, since the others have no values\n", r.Used, r.Columns)
 	case to.Format == "vw" && bits > 18:
-		fmt.Fprintf(os.Stderr, "it has more columns than vw expects: read it with vw -b %d, and in Parley with data.hash: {bits: %d}\n", bits, bits)
+		display.Fprintf(os.Stderr, "it has more columns than vw expects: read it with vw -b %d, and in Parley with data.hash: {bits: %d}\n", bits, bits)
 	case to.Format == "vw" && r.Columns != 1<<18:
-		fmt.Fprintf(os.Stderr, "Parley reads it with data.hash: {bits: %d}, so that the columns keep their numbers\n", bits)
+		display.Fprintf(os.Stderr, "Parley reads it with data.hash: {bits: %d}, so that the columns keep their numbers\n", bits)
 	}
 }

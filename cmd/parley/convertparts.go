@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -12,13 +11,14 @@ import (
 	"parley/datashard"
 	"parley/datashard/convert"
 	"parley/datashard/stage"
+	"parley/internal/display"
 	"parley/node"
 )
 
 // sweep removes what runs that were killed have left beside a folder, and says so.
 func sweep(to string) {
 	for _, name := range stage.Sweep(filepath.Dir(filepath.Clean(to))) {
-		fmt.Fprintf(os.Stderr, "removed %s, which was left by a run that was killed: all rows are read anew\n", name)
+		display.Fprintf(os.Stderr, "removed %s, which was left by a run that was killed: all rows are read anew\n", name)
 	}
 }
 
@@ -32,12 +32,12 @@ func (o *convertOptions) stage(ctx context.Context, from, to string) error {
 	if err != nil {
 		return err
 	}
-	m, err := stage.Write(ctx, r, f, func(rows int64) { fmt.Fprintf(os.Stderr, "%d rows\n", rows) })
+	m, err := stage.Write(ctx, r, f, func(rows int64) { display.Fprintf(os.Stderr, "%d rows\n", rows) })
 	if err != nil {
 		return err
 	}
 	if m.Snapshot == nil {
-		fmt.Fprintf(os.Stderr, "%s has no snapshots: rows that were written meanwhile may be among these, or not\n", m.Source.Path)
+		display.Fprintf(os.Stderr, "%s has no snapshots: rows that were written meanwhile may be among these, or not\n", m.Source.Path)
 	}
 	tellWarnings(m.Warnings)
 	return o.tellParts(m, to, time.Since(began))
@@ -90,7 +90,7 @@ func (o *convertOptions) tellParts(m *stage.Manifest, to string, took time.Durat
 	if strings.Contains(to, "://") { // a URL without a / at its end is one object
 		to = strings.TrimRight(to, "/") + "/"
 	}
-	fmt.Fprintf(os.Stderr, "%s: %d rows of %d columns in %.1f s\n", to, m.Rows, len(m.Schema), took.Seconds())
+	display.Fprintf(os.Stderr, "%s: %d rows of %d columns in %.1f s\n", to, m.Rows, len(m.Schema), took.Seconds())
 	if !o.json {
 		return nil
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/display"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -79,7 +80,7 @@ func listCoordinators(ctx context.Context, cl *client.Client, asJSON, check bool
 	case check && short != nil:
 		return exit(exitFailed, short)
 	case short != nil:
-		fmt.Fprintln(os.Stderr, "parley:", short)
+		display.Fprintln(os.Stderr, "parley:", short)
 	}
 	return nil
 }
@@ -111,7 +112,7 @@ func coordinatorsOf(list []*parleyv1.CoordinatorStatus) []aCoordinator {
 
 func printCoordinators(out io.Writer, list []*parleyv1.CoordinatorStatus) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "ID\tADDRESS\tSTATE")
+	display.Fprintf(w, "ID\tADDRESS\tSTATE\n")
 	for _, m := range list {
 		state := "is there"
 		switch {
@@ -120,7 +121,7 @@ func printCoordinators(out io.Writer, list []*parleyv1.CoordinatorStatus) error 
 		case !m.GetAlive():
 			state = "is gone"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\n", m.GetId(), cmp.Or(m.GetAddress(), "-"), state)
+		display.Fprintf(w, "%s\t%s\t%s\n", m.GetId(), cmp.Or(m.GetAddress(), "-"), state)
 	}
 	return w.Flush()
 }

@@ -10,6 +10,7 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/blockcache"
+	"parley/internal/display"
 )
 
 // dataOptions are the flags for the files that a node keeps.
@@ -54,7 +55,7 @@ func (o *dataOptions) blocks(trim bool) datashard.Blocks {
 		err = cache.Trim()
 	}
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "parley: parsed rows are not kept: %v\n", err)
+		display.Fprintf(os.Stderr, "parley: parsed rows are not kept: %v\n", err)
 		return nil
 	}
 	return cache

@@ -16,6 +16,7 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/survey"
+	"parley/internal/display"
 	"parley/internal/job"
 )
 
@@ -119,7 +120,7 @@ func profileData(ctx context.Context, o profileOptions, in *input) error {
 		return err
 	}
 	if name := o.suspectName(s); name != "" {
-		fmt.Fprintf(os.Stderr, "parley: a column is called %s, as the first line says: if that line is a row, since the file has no header, name the columns by --columns\n", name)
+		display.Fprintf(os.Stderr, "parley: a column is called %s, as the first line says: if that line is a row, since the file has no header, name the columns by --columns\n", name)
 	}
 	return save.page(s)
 }
@@ -155,7 +156,7 @@ func (o *profileOptions) print(w io.Writer, s *survey.Survey, again bool) error 
 		return err
 	}
 	if again && s.CanDraft() {
-		_, err := fmt.Fprintf(w, "\nA job to start from: parley data profile %s --job > job.yaml\n", strings.Join(o.again(s.Path), " "))
+		_, err := display.Fprintf(w, "\nA job to start from: parley data profile %s --job > job.yaml\n", strings.Join(o.again(s.Path), " "))
 		return err
 	}
 	return nil

@@ -18,6 +18,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/display"
 	"parley/internal/keys"
 	"parley/internal/rpc"
 	"parley/node"
@@ -129,7 +130,7 @@ func dev(ctx context.Context, o devOptions) error {
 		if i == 0 {
 			first = a.bind
 		}
-		fmt.Printf("node %s  pid %d\n", a.bind, a.process.Process.Pid)
+		display.Printf("node %s  pid %d\n", a.bind, a.process.Process.Pid)
 	}
 	reach, admin := "--cluster "+first, ""
 	if o.secure {
@@ -141,9 +142,9 @@ func dev(ctx context.Context, o devOptions) error {
 	} else if err != nil {
 		return exit(exitUsage, fmt.Errorf("the %d coordinators have not become a group: %w", o.coordinators, err))
 	}
-	fmt.Printf("\n%d nodes; Ctrl-C ends them. In another terminal:\n  parley train JOB.yaml %s\n  parley status %s\nIn a browser:\n  http://%s/\n", o.nodes, reach, reach, agents[0].http)
+	display.Printf("\n%d nodes; Ctrl-C ends them. In another terminal:\n  parley train JOB.yaml %s\n  parley status %s\nIn a browser:\n  http://%s/\n", o.nodes, reach, reach, agents[0].http)
 	if o.secure {
-		fmt.Printf("The pages ask for the token in %s\n", strings.TrimPrefix(admin, "@"))
+		display.Printf("The pages ask for the token in %s\n", strings.TrimPrefix(admin, "@"))
 	}
 	left := o.nodes
 	for left > 0 {
@@ -152,7 +153,7 @@ func dev(ctx context.Context, o devOptions) error {
 			return nil
 		case a := <-ended:
 			left--
-			fmt.Printf("node %s ended: %v\n", a.bind, a.err)
+			display.Printf("node %s ended: %v\n", a.bind, a.err)
 		}
 	}
 	return exit(exitFailed, errors.New("all nodes have ended"))

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"parley/internal/display"
 )
 
 // healthWithin bounds the question of parley health.
@@ -69,7 +71,7 @@ func health(ctx context.Context, out io.Writer, address, path string) error {
 	if reply.StatusCode != http.StatusOK {
 		return exit(exitFailed, errors.New(answer))
 	}
-	fmt.Fprintln(out, answer)
+	display.Fprintln(out, display.Block(answer))
 	return nil
 }
 

@@ -18,6 +18,7 @@ import (
 	"parley/datashard/stage"
 	"parley/datashard/store"
 	"parley/internal/datafile"
+	"parley/internal/display"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/node/agent"
@@ -106,7 +107,7 @@ func (in *input) fetch(ctx context.Context, r store.Request) (err error) {
 		return err
 	}
 	if in.name = m.Source.Path; m.Snapshot == nil {
-		fmt.Fprintf(os.Stderr, "parley: %s has no snapshots: rows that were written meanwhile may be among these, or not\n", in.name)
+		display.Fprintf(os.Stderr, "parley: %s has no snapshots: rows that were written meanwhile may be among these, or not\n", in.name)
 	}
 	tellWarnings(m.Warnings)
 	return nil
@@ -115,7 +116,7 @@ func (in *input) fetch(ctx context.Context, r store.Request) (err error) {
 // tellWarnings writes warnings about the rows of a table to standard error.
 func tellWarnings(all []param.Warning) {
 	for _, w := range all {
-		fmt.Fprintln(os.Stderr, "parley:", w.Message)
+		display.Fprintln(os.Stderr, "parley:", w.Message)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"parley/coordinator"
 	"parley/internal/artifact"
+	"parley/internal/display"
 	"parley/internal/job"
 	"parley/node"
 	"parley/node/client"
@@ -91,7 +92,7 @@ func statusOf(text func(j *parleyv1.JobStatus)) func(context.Context, *client.Cl
 }
 
 func showJob(j *parleyv1.JobStatus) {
-	fmt.Printf("job       %s\nphase     %s\nepoch     %d of %d\nround     %d of %d\nrows      %d\nloss      %.5f (progressive, this epoch)\nrestarts  %d\nrunning   %.1f s\nwhy       %s\n\n",
+	display.Printf("job       %s\nphase     %s\nepoch     %d of %d\nround     %d of %d\nrows      %d\nloss      %.5f (progressive, this epoch)\nrestarts  %d\nrunning   %.1f s\nwhy       %s\n\n",
 		j.GetJob(), j.GetPhase(), j.GetEpoch(), j.GetEpochs(), j.GetRound(), j.GetRounds(), j.GetRows(), j.GetLoss(), j.GetRestarts(), j.GetSeconds(), waits(j))
 	warn(j)
 	printEvents(j, func(artifact.Event) bool { return true })
@@ -101,13 +102,13 @@ func showJob(j *parleyv1.JobStatus) {
 func whyJob(j *parleyv1.JobStatus) {
 	switch {
 	case j.GetCause() != "":
-		fmt.Printf("job %s is over: %s\n", j.GetJob(), j.GetCause())
+		display.Printf("job %s is over: %s\n", j.GetJob(), display.Block(j.GetCause()))
 	case j.GetOwner() == "":
-		fmt.Printf("job %s is %s: it waits for nobody\n", j.GetJob(), j.GetPhase())
+		display.Printf("job %s is %s: it waits for nobody\n", j.GetJob(), j.GetPhase())
 	default:
-		fmt.Printf("job %s is %s and waits for %s\n", j.GetJob(), j.GetPhase(), waits(j))
+		display.Printf("job %s is %s and waits for %s\n", j.GetJob(), j.GetPhase(), waits(j))
 	}
-	fmt.Printf("restarts: %d\n\n", j.GetRestarts())
+	display.Printf("restarts: %d\n\n", j.GetRestarts())
 	warn(j)
 	printEvents(j, func(e artifact.Event) bool { return e.Kind != artifact.EventEpoch })
 }
@@ -131,7 +132,7 @@ func stopJob(ctx context.Context, cl *client.Client, id string, asJSON bool) err
 		if asJSON {
 			return printJSON(os.Stdout, endOf(j))
 		}
-		fmt.Printf("job %s was over before: it is %s\n", id, j.GetPhase())
+		display.Printf("job %s was over before: it is %s\n", id, j.GetPhase())
 		return nil
 	}
 	if err := cl.Stop(ctx, id, "on request"); err != nil {
@@ -148,7 +149,7 @@ func stopJob(ctx context.Context, cl *client.Client, id string, asJSON bool) err
 	case asJSON:
 		return printJSON(os.Stdout, endOf(j))
 	}
-	fmt.Printf("job %s is %s\n", id, j.GetPhase())
+	display.Printf("job %s is %s\n", id, j.GetPhase())
 	return nil
 }
 
@@ -214,6 +215,6 @@ func fetch(ctx context.Context, cl *client.Client, id, dir string, force, asJSON
 	if asJSON {
 		return printJSON(os.Stdout, report)
 	}
-	fmt.Printf("model   %s  (SHA-256 %s)\nreport  %s\n", filepath.Join(shortPath(dir), artifact.ModelDir), report.ModelSHA256, filepath.Join(shortPath(dir), artifact.ReportFile))
+	display.Printf("model   %s  (SHA-256 %s)\nreport  %s\n", filepath.Join(shortPath(dir), artifact.ModelDir), report.ModelSHA256, filepath.Join(shortPath(dir), artifact.ReportFile))
 	return nil
 }

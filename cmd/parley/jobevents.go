@@ -3,13 +3,13 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"os"
 
 	"github.com/spf13/cobra"
 
 	"parley/internal/artifact"
+	"parley/internal/display"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -45,11 +45,11 @@ func (t teller) Event(e artifact.Event) {
 	if err != nil {
 		panic("parley: event: " + err.Error()) // it comes from JSON
 	}
-	fmt.Fprintf(t.out, "%s\n", line)
+	display.Fprintln(t.out, display.JSON(line))
 }
 
 func (teller) Status(*parleyv1.JobStatus) {}
 
 func printEvent(out io.Writer, e artifact.Event) {
-	fmt.Fprintf(out, "%s  %-10s  %s\n", e.Time.Local().Format("2006-01-02 15:04:05.000"), e.Kind, e.Message)
+	display.Fprintf(out, "%s  %-10s  %s\n", e.Time.Local().Format("2006-01-02 15:04:05.000"), e.Kind, e.Message)
 }

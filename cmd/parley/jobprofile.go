@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/display"
 	"parley/internal/param"
 	"parley/internal/rpc"
 	"parley/node/client"
@@ -88,32 +89,32 @@ func printProfile(out io.Writer, id string, t coordinator.Timing) error {
 		all.Add(w.Spent)
 	}
 	if all.Rounds == 0 {
-		_, err := fmt.Fprintf(out, "job %s: no worker has done a round yet\n", id)
+		_, err := display.Fprintf(out, "job %s: no worker has done a round yet\n", id)
 		return err
 	}
-	fmt.Fprintf(out, "job %s: milliseconds of a round, by worker\n\n", id)
+	display.Fprintf(out, "job %s: milliseconds of a round, by worker\n\n", id)
 	w := tabwriter.NewWriter(out, 0, 0, 3, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(w, "WORKER\tROUNDS\tREAD\tCOMPUTE\tPUSH\tWAIT\tPULL\tALL\tNODE\t")
+	display.Fprintf(w, "WORKER\tROUNDS\tREAD\tCOMPUTE\tPUSH\tWAIT\tPULL\tALL\tNODE\t\n")
 	for _, x := range t.Workers {
-		fmt.Fprintf(w, "%d\t%d\t%s\t%s\t\n", x.Worker, x.Spent.Rounds, ofRound(x.Spent), x.Node)
+		display.Fprintf(w, "%d\t%d\t%s\t%s\t\n", x.Worker, x.Spent.Rounds, ofRound(x.Spent), x.Node)
 	}
-	fmt.Fprintf(w, "mean\t\t%s\t\t\n", ofRound(all))
+	display.Fprintf(w, "mean\t\t%s\t\t\n", ofRound(all))
 	share := func(d time.Duration) string {
 		return fmt.Sprintf("%.0f%%", 100*float64(d)/float64(max(1, all.Total())))
 	}
-	fmt.Fprintf(w, "share\t\t%s\t%s\t%s\t%s\t%s\t\t\t\n", share(all.Read), share(all.Compute), share(all.Push), share(all.Wait), share(all.Pull))
+	display.Fprintf(w, "share\t\t%s\t%s\t%s\t%s\t%s\t\t\t\n", share(all.Read), share(all.Compute), share(all.Push), share(all.Wait), share(all.Pull))
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "\nan epoch has %d rounds and takes %.2f s\n", t.PerEpoch, float64(t.PerEpoch)*all.Total().Seconds()/float64(all.Rounds))
-	_, err := fmt.Fprintln(out, describeStraggler(t.Straggler()))
+	display.Fprintf(out, "\nan epoch has %d rounds and takes %.2f s\n", t.PerEpoch, float64(t.PerEpoch)*all.Total().Seconds()/float64(all.Rounds))
+	_, err := display.Fprintln(out, describeStraggler(t.Straggler()))
 	return err
 }
 
 // ofRound writes milliseconds of a round, one column each.
-func ofRound(s param.Spent) string {
+func ofRound(s param.Spent) display.Raw {
 	ms := func(d time.Duration) float64 { return d.Seconds() * 1000 / float64(max(1, s.Rounds)) }
-	return fmt.Sprintf("%.2f\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f", ms(s.Read), ms(s.Compute), ms(s.Push), ms(s.Wait), ms(s.Pull), ms(s.Total()))
+	return display.Raw(fmt.Sprintf("%.2f\t%.2f\t%.2f\t%.2f\t%.2f\t%.2f", ms(s.Read), ms(s.Compute), ms(s.Push), ms(s.Wait), ms(s.Pull), ms(s.Total())))
 }
 
 func describeStraggler(s *coordinator.Straggler) string {

@@ -3,11 +3,11 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/display"
 	"parley/node/client"
 )
 
@@ -32,7 +32,7 @@ Exit codes: 0 done; 2 usage, there is no such job, or one is not over: those bef
 				return errors.Join(err, printJSON(os.Stdout, removed))
 			}
 			for _, id := range removed {
-				fmt.Printf("job %s is removed\n", id)
+				display.Printf("job %s is removed\n", id)
 			}
 			return err
 		})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/display"
 	"parley/node"
 	"parley/node/client"
 	"parley/node/httpapi"
@@ -73,7 +74,7 @@ Exit codes: 0 done; 2 usage; 3 cluster unreachable.`,
 			}
 			choice.Limit = 0
 			if more := len(choice.Of(all.Jobs, time.Now())) - len(jobs); more > 0 {
-				_, err = fmt.Printf("\nand %d older ones: --limit 0 lists all\n", more)
+				_, err = display.Printf("\nand %d older ones: --limit 0 lists all\n", more)
 			}
 			return err
 		})
@@ -83,11 +84,11 @@ Exit codes: 0 done; 2 usage; 3 cluster unreachable.`,
 
 func printJobs(out io.Writer, jobs []httpapi.Job) error {
 	if len(jobs) == 0 {
-		_, err := fmt.Fprintln(out, "no jobs")
+		_, err := display.Fprintln(out, "no jobs")
 		return err
 	}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "JOB\tUSER\tSUBMITTED\tPHASE\tEPOCH\tLOSS\tTIME\tRESTARTS\tKEPT UNTIL\tWHY")
+	display.Fprintf(w, "JOB\tUSER\tSUBMITTED\tPHASE\tEPOCH\tLOSS\tTIME\tRESTARTS\tKEPT UNTIL\tWHY\n")
 	for i := range jobs {
 		j := &jobs[i]
 		loss := "-"
@@ -99,14 +100,14 @@ func printJobs(out io.Writer, jobs []httpapi.Job) error {
 		if !j.KeptUntil.IsZero() {
 			kept = j.KeptUntil.Local().Format(time.DateOnly)
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d/%d\t%s\t%s\t%d\t%s\t%s\n", j.ID, cmp.Or(j.User, "-"), j.Submitted.Local().Format("2006-01-02 15:04"), j.Phase, j.Epoch, j.Epochs, loss, took, j.Restarts, kept, waitsOf(j.Cause, j.Owner, j.Why, j.Since))
+		display.Fprintf(w, "%s\t%s\t%s\t%s\t%d/%d\t%s\t%s\t%d\t%s\t%s\n", j.ID, cmp.Or(j.User, "-"), j.Submitted.Local().Format("2006-01-02 15:04"), j.Phase, j.Epoch, j.Epochs, loss, took, j.Restarts, kept, waitsOf(j.Cause, j.Owner, j.Why, j.Since))
 	}
 	if err := w.Flush(); err != nil {
 		return err
 	}
 	for i := range jobs {
 		if j := &jobs[i]; j.Warning != "" {
-			fmt.Fprintf(out, "\nwarning: job %s: %s\n", j.ID, j.Warning)
+			display.Fprintf(out, "\nwarning: job %s: %s\n", j.ID, j.Warning)
 		}
 	}
 	return nil

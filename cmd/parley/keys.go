@@ -1,12 +1,12 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/display"
 	"parley/internal/keys"
 )
 
@@ -33,7 +33,7 @@ Exit codes: 0 done; 2 usage, or the folder exists.`,
 		if _, err := keys.Create(args[0], time.Duration(life)); err != nil {
 			return err
 		}
-		fmt.Println(args[0])
+		display.Println(args[0])
 		return nil
 	})
 	return c
@@ -67,9 +67,9 @@ Exit codes: 0 done; 2 usage, or the token that is given is not one of an admin; 
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(os.Stderr, "the old keys and tokens count until %s\n", dateOf(changed.Until, ""))
+		display.Fprintf(os.Stderr, "the old keys and tokens count until %s\n", dateOf(changed.Until, ""))
 		for _, text := range changed.Texts {
-			fmt.Println(text)
+			display.Println(text)
 		}
 		return nil
 	})

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"parley/internal/display"
 	"parley/internal/keys"
 	"parley/node/client"
 )
@@ -120,9 +121,9 @@ func askToken(flag string) (keys.Token, error) {
 	}
 	var line string
 	if in := int(os.Stdin.Fd()); term.IsTerminal(in) {
-		fmt.Fprint(os.Stderr, "Token: ")
+		display.Fprintf(os.Stderr, "Token: ")
 		typed, err := term.ReadPassword(in)
-		fmt.Fprintln(os.Stderr)
+		display.Fprintln(os.Stderr)
 		if err != nil {
 			return t, err
 		}

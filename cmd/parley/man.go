@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -9,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"parley/internal/display"
 )
 
 // manCommand is for those who make packages. Users have what it writes.
@@ -52,11 +53,11 @@ func manPage(c *cobra.Command) string {
 	var b strings.Builder
 	section := func(title, text string) {
 		if text != "" {
-			fmt.Fprintf(&b, ".SH %s\n%s\n", title, strings.TrimSuffix(text, "\n"))
+			display.Fprintf(&b, ".SH %s\n%s\n", title, display.Raw(strings.TrimSuffix(text, "\n")))
 		}
 	}
 	text, codes := splitHelp(c)
-	fmt.Fprintf(&b, ".TH %s 1 \"\" \"Parley %s\" \"Parley\"\n", strings.ToUpper(manName(c)), version)
+	display.Fprintf(&b, ".TH %s 1 \"\" \"Parley %s\" \"Parley\"\n", strings.ToUpper(manName(c)), version)
 	section("NAME", roff(manName(c))+` \- `+roff(c.Short))
 	section("SYNOPSIS", roff(c.UseLine()))
 	section("DESCRIPTION", manText(text))
@@ -64,7 +65,7 @@ func manPage(c *cobra.Command) string {
 	section("EXAMPLES", manText(c.Example))
 	var exits strings.Builder
 	for _, code := range codes {
-		fmt.Fprintf(&exits, ".TP\n%s\n%s\n", code.number, roff(code.meaning))
+		display.Fprintf(&exits, ".TP\n%s\n%s\n", code.number, roff(code.meaning))
 	}
 	section("EXIT STATUS", exits.String())
 	section("SEE ALSO", manNeighbours(c))
@@ -83,9 +84,9 @@ func manFlags(flags *pflag.FlagSet) string {
 		if f.Shorthand != "" {
 			name = "-" + f.Shorthand + ", " + name
 		}
-		fmt.Fprintf(&b, ".TP\n%s\n%s\n", strings.TrimSuffix(`\fB`+roff(name)+`\fR \fI`+roff(value)+`\fR`, ` \fI\fR`), roff(usage))
+		display.Fprintf(&b, ".TP\n%s\n%s\n", strings.TrimSuffix(`\fB`+roff(name)+`\fR \fI`+roff(value)+`\fR`, ` \fI\fR`), roff(usage))
 		if f.DefValue != "" && f.DefValue != "false" && f.DefValue != "[]" && f.DefValue != "0" {
-			fmt.Fprintf(&b, "(default %s)\n", roff(f.DefValue))
+			display.Fprintf(&b, "(default %s)\n", roff(f.DefValue))
 		}
 	})
 	return b.String()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/display"
 	"parley/internal/keys"
 	"parley/internal/param"
 	"parley/internal/rpc"
@@ -197,7 +198,7 @@ func (m *membership) invite(out io.Writer, terminal bool, address string, o *mem
 	if o.label != defaultLabel {
 		more += fmt.Sprintf(" --label %q", o.label)
 	}
-	fmt.Fprintf(out, `
+	display.Fprintf(out, `
 This cluster has keys. To add a node, run this line on its machine, with the machine's address for HOST%s:
   %s=%s parley agent --bind %s --join %s%s
 Commands need the admin token:
@@ -205,6 +206,6 @@ Commands need the admin token:
 
 `, where, tokenVariable, token, bind, address, more, tokenVariable, filepath.Join(m.dir, keys.TokenFile(keys.Admin)), address)
 	if coordinators > 1 {
-		fmt.Fprintf(out, "The other coordinators need no token. Copy the folder %s into the --data-dir of each, so that any of them may be lost.\n\n", m.dir)
+		display.Fprintf(out, "The other coordinators need no token. Copy the folder %s into the --data-dir of each, so that any of them may be lost.\n\n", m.dir)
 	}
 }

@@ -2,12 +2,12 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"os"
 
 	"github.com/spf13/cobra"
 
 	"parley/internal/artifact"
+	"parley/internal/display"
 	"parley/internal/param"
 )
 
@@ -47,7 +47,7 @@ Exit codes: 0 the model is whole; 1 it is not; 2 usage, or there is no model.`,
 		case asJSON:
 			return printJSON(os.Stdout, verified{Model: args[0], Whole: true, SHA256: m.SHA256()})
 		}
-		fmt.Printf("%s is whole; SHA-256 %s\n", m.Dir(), m.SHA256())
+		display.Printf("%s is whole; SHA-256 %s\n", m.Dir(), m.SHA256())
 		return nil
 	})
 	return group("model", "Look at a model, check that it is whole, write it for other tools",

@@ -11,6 +11,7 @@ import (
 
 	"parley/datashard/export"
 	"parley/internal/artifact"
+	"parley/internal/display"
 )
 
 func modelExportCommand() *cobra.Command {
@@ -85,7 +86,7 @@ func exportModel(ctx context.Context, model, to, out string) error {
 		return err
 	}
 	if format.Name == "liblinear" && m.ZeroBased {
-		fmt.Fprintln(os.Stderr, "parley: the feature ids of the model's data start at 0, and liblinear's at 1: add 1 to those of the rows that it is to read")
+		display.Fprintln(os.Stderr, "parley: the feature ids of the model's data start at 0, and liblinear's at 1: add 1 to those of the rows that it is to read")
 	}
 	return f.commit()
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/artifact"
+	"parley/internal/display"
 	"parley/internal/explain"
 )
 
@@ -66,28 +66,28 @@ type shownModel struct {
 
 func printModel(m *artifact.Model) error {
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(w, "model\t%s\nkind\t%s\ncolumns\t%d\n", m.Dir(), m.Kind, m.Columns)
+	display.Fprintf(w, "model\t%s\nkind\t%s\ncolumns\t%d\n", m.Dir(), m.Kind, m.Columns)
 	if m.ZeroBased {
-		fmt.Fprintf(w, "feature ids\tfrom 0\n")
+		display.Fprintf(w, "feature ids\tfrom 0\n")
 	}
 	if m.TellsClasses() {
-		fmt.Fprintf(w, "labels\t%s\n", strings.Join(m.Classes(), ", "))
+		display.Fprintf(w, "labels\t%s\n", strings.Join(m.Classes(), ", "))
 	} else if len(m.LabelNames) == 2 {
-		fmt.Fprintf(w, "labels\tnegative %s, positive %s\n", m.LabelNames[0], m.LabelNames[1])
+		display.Fprintf(w, "labels\tnegative %s, positive %s\n", m.LabelNames[0], m.LabelNames[1])
 	} else if len(m.Labels) == 2 {
-		fmt.Fprintf(w, "labels\tnegative %s, positive %s\n", m.Class(0, 2), m.Class(1, 2))
+		display.Fprintf(w, "labels\tnegative %s, positive %s\n", m.Class(0, 2), m.Class(1, 2))
 	}
 	if m.LabelOffset != 0 {
-		fmt.Fprintf(w, "label offset\t%v, added to each prediction\n", m.LabelOffset)
+		display.Fprintf(w, "label offset\t%v, added to each prediction\n", m.LabelOffset)
 	}
 	for _, t := range m.Tensors {
-		fmt.Fprintf(w, "tensor\t%s %s %v\n", t.Name, t.DType, t.Shape)
+		display.Fprintf(w, "tensor\t%s %s %v\n", t.Name, t.DType, t.Shape)
 	}
-	fmt.Fprintf(w, "parameters\tSHA-256 %s\ndata\tSHA-256 %s\nplan\tSHA-256 %s\nkernels\t%s\nparley\t%s\n", m.SHA256(), m.DataSHA256, m.PlanSHA256, m.Kernels, m.Parley)
+	display.Fprintf(w, "parameters\tSHA-256 %s\ndata\tSHA-256 %s\nplan\tSHA-256 %s\nkernels\t%s\nparley\t%s\n", m.SHA256(), m.DataSHA256, m.PlanSHA256, m.Kernels, m.Parley)
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	fmt.Println()
+	display.Println()
 	return printMetrics(os.Stdout, &m.Metrics)
 }
 
@@ -98,12 +98,12 @@ func printHeaviest(w io.Writer, outputs []explain.Output) error {
 		if o.Class != "" {
 			title += " of class " + printable(o.Class)
 		}
-		if _, err := fmt.Fprintf(w, "\n%s (bias %+.6g)\n", title, o.Bias); err != nil {
+		if _, err := display.Fprintf(w, "\n%s (bias %+.6g)\n", title, o.Bias); err != nil {
 			return err
 		}
 		table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 		for _, weight := range slices.Concat(o.Positive, o.Negative) {
-			fmt.Fprintf(table, "  %+.6g\t%s\n", weight.Weight, printable(weight.Feature))
+			display.Fprintf(table, "  %+.6g\t%s\n", weight.Weight, printable(weight.Feature))
 		}
 		if err := table.Flush(); err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"parley/internal/display"
 	"parley/internal/job"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
@@ -47,7 +48,7 @@ func connectWithin(ctx context.Context, address string, within time.Duration) (*
 		}
 		if !told {
 			told = true
-			fmt.Fprintf(os.Stderr, "parley: waits %v for the cluster: %v\n", within, err)
+			display.Fprintf(os.Stderr, "parley: waits %v for the cluster: %v\n", within, err)
 		}
 		select {
 		case <-ctx.Done():

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"io"
 
 	"parley/internal/artifact"
+	"parley/internal/display"
 	"parley/internal/source"
 	"parley/node/client"
 )
@@ -38,8 +40,13 @@ func openModel(ctx context.Context, path string) (m *artifact.Model, done func()
 
 // printJSON writes what a command has to tell as JSON, indented.
 func printJSON(out io.Writer, value any) error {
-	e := json.NewEncoder(out)
+	var text bytes.Buffer
+	e := json.NewEncoder(&text)
 	e.SetEscapeHTML(false)
 	e.SetIndent("", "  ")
-	return e.Encode(value)
+	if err := e.Encode(value); err != nil {
+		return err
+	}
+	_, err := display.Fprintf(out, "%s", display.JSON(text.Bytes()))
+	return err
 }

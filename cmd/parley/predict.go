@@ -17,6 +17,7 @@ import (
 	"parley/datashard"
 	"parley/internal/artifact"
 	"parley/internal/batch"
+	"parley/internal/display"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/predict"
@@ -42,7 +43,9 @@ func predictCommand() *cobra.Command {
 
 With --json each line is an object: {"prediction": NUMBER or LABEL}. --probabilities adds
 "probabilities", by label. The rows may have labels, which are ignored. Features that the model does not
-know are ignored and counted. If PATH is -, the rows come from standard input.
+know are ignored and counted, and so are unseen categories. Rows without any value are predicted and
+counted. Without --json, control characters in a label are written as escapes, such as \n. If PATH is -,
+the rows come from standard input.
 
 Exit codes: 0 done; 1 the model is damaged; 2 usage, there is no model, or the rows cannot be read.`,
 		Example: `  parley predict runs/a9a a9a.t.svm.zst --out predictions.txt
@@ -143,11 +146,14 @@ func eachShard(ctx context.Context, m *artifact.Model, from predictRows, f func(
 			return err
 		}
 	}
+	for _, remark := range set.Remarks() {
+		display.Fprintf(os.Stderr, "parley: %s\n", remark)
+	}
 	if unknown > 0 {
-		fmt.Fprintf(os.Stderr, "parley: %d values in columns beyond the model's %d were ignored\n", unknown, m.Columns)
+		display.Fprintf(os.Stderr, "parley: %d values in columns beyond the model's %d were ignored\n", unknown, m.Columns)
 	}
 	if counts := unseen.String(); counts != "" {
-		fmt.Fprintf(os.Stderr, "parley: unseen categories, which the training data lacked or had too rarely: %s\n", counts)
+		display.Fprintf(os.Stderr, "parley: unseen categories, which the training data lacked or had too rarely: %s\n", counts)
 	}
 	return nil
 }

@@ -2,8 +2,10 @@ package main
 
 import (
 	"fmt"
+	"slices"
 
 	"parley/internal/batch"
+	"parley/internal/display"
 	"parley/predict"
 )
 
@@ -33,6 +35,8 @@ func (f lineForm) predictions(s *predict.Scorer) (lineWriter, error) {
 // lines returns what writes the answers of a model.
 func (f lineForm) lines(s *predict.Scorer) lineWriter {
 	var scores predict.Scores
+	// Labels with control characters are rare, so others are spared the search for them.
+	unsafe := slices.ContainsFunc(s.Classes, func(label string) bool { return display.Escape(label) != label })
 	return func(dst []byte, rows *batch.CSR) []byte {
 		if f.probabilities && !f.json {
 			s.ScoreProbabilities(&scores, rows)
@@ -41,6 +45,10 @@ func (f lineForm) lines(s *predict.Scorer) lineWriter {
 		}
 		for row := range scores.Rows {
 			switch {
+			case unsafe && f.json:
+				dst = append(dst, display.JSON(scores.AppendObject(nil, row))...)
+			case unsafe && s.Output == predict.Class && !f.probabilities:
+				dst = append(dst, display.Escape(scores.Class(row))...)
 			case !f.json:
 				dst = scores.AppendText(dst, row, '\t')
 			case s.Output == predict.Vector:

@@ -14,6 +14,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/comparison"
+	"parley/internal/display"
 	"parley/internal/job"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -47,12 +48,12 @@ func newProgress(f *os.File) *progress {
 // line prints a line of its own.
 func (p *progress) line(format string, args ...any) {
 	p.erase()
-	fmt.Fprintf(p.out, format+"\n", args...)
+	display.Fprintf(p.out, format+"\n", args...)
 }
 
 func (p *progress) erase() {
 	if p.drawn {
-		fmt.Fprint(p.out, "\r\x1b[K")
+		display.Fprintf(p.out, "\r\x1b[K")
 		p.drawn = false
 	}
 }
@@ -137,7 +138,7 @@ func (p *progress) draw(s *parleyv1.JobStatus, wait string) {
 	if p.width > 1 && len(text) >= p.width {
 		text = text[:p.width-1]
 	}
-	fmt.Fprint(p.out, "\r\x1b[K"+text)
+	display.Fprintf(p.out, "\r\x1b[K%s", text)
 	p.drawn = true
 }
 
@@ -174,13 +175,13 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool) er
 	if resumed { // the time is of the last of them
 		epochs = fmt.Sprintf("on to epoch %d", r.Epochs)
 	}
-	fmt.Fprintf(out, "%s: %s on %d rows, %d columns: %s in %.2f s (%s rows/s), %sB pushed, %sB pulled\n\n", r.Job, j.Model.Kind, r.Rows, r.Columns,
+	display.Fprintf(out, "%s: %s on %d rows, %d columns: %s in %.2f s (%s rows/s), %sB pushed, %sB pulled\n\n", r.Job, j.Model.Kind, r.Rows, r.Columns,
 		epochs, r.Seconds.Train, short(r.RowsPerSecond), short(float64(r.Bytes.Pushed)), short(float64(r.Bytes.Pulled)))
 	if err := printMetrics(out, &r.Metrics); err != nil {
 		return err
 	}
 	for _, w := range r.Warnings {
-		fmt.Fprintf(out, "\nwarning (%s):\n%s\n", w.Code, w.Message)
+		display.Fprintf(out, "\nwarning (%s):\n%s\n", w.Code, w.Message)
 	}
 	output := j.Output
 	if !strings.Contains(output, "://") {
@@ -191,7 +192,7 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool) er
 		use, show = "transform", "topics"
 		printAccuracy(out, j, r)
 	}
-	fmt.Fprintf(out, "\nmodel   %s  (SHA-256 %s)\nreport  %s\n\nnext: parley %s %s %s\n      parley %s %s\n", output+"/"+artifact.ModelDir, r.ModelSHA256,
+	display.Fprintf(out, "\nmodel   %s  (SHA-256 %s)\nreport  %s\n\nnext: parley %s %s %s\n      parley %s %s\n", output+"/"+artifact.ModelDir, r.ModelSHA256,
 		output+"/"+artifact.ReportFile, use, quoted(output), quoted(shortPath(job.Shown(testPath(j)))), show, quoted(output))
 	return nil
 }
@@ -202,9 +203,9 @@ func printAccuracy(out io.Writer, j *job.Job, r *artifact.Report) {
 	for _, t := range r.Topics {
 		largest = max(largest, t.Residual)
 	}
-	fmt.Fprintf(out, "\nlargest residual ‖Aᵀu - σv‖/σ₁: %.2g, tolerance %.2g\n", largest, j.Model.Tolerance)
+	display.Fprintf(out, "\nlargest residual ‖Aᵀu - σv‖/σ₁: %.2g, tolerance %.2g\n", largest, j.Model.Tolerance)
 	for _, doubt := range doubtsOfTopics(j, r) {
-		fmt.Fprintln(out, doubt)
+		display.Fprintln(out, doubt)
 	}
 }
 
@@ -226,13 +227,13 @@ func doubtsOfTopics(j *job.Job, r *artifact.Report) []string {
 func printMetrics(out io.Writer, m *artifact.Metrics) error {
 	w := tabwriter.NewWriter(out, 0, 0, 3, ' ', tabwriter.AlignRight)
 	sets, rows := comparison.Metrics(m)
-	fmt.Fprintf(w, "\t%s\t\n", strings.Join(sets, "\t"))
+	display.Fprintf(w, "\t%s\t\n", display.Raw(strings.Join(sets, "\t")))
 	for _, row := range rows {
-		fmt.Fprintf(w, "%s\t", row.Title)
+		display.Fprintf(w, "%s\t", row.Title)
 		for _, cell := range row.Cells {
-			fmt.Fprintf(w, "%s\t", cell.Text)
+			display.Fprintf(w, "%s\t", cell.Text)
 		}
-		fmt.Fprintln(w)
+		display.Fprintln(w)
 	}
 	return w.Flush()
 }

@@ -1,12 +1,12 @@
 package main
 
 import (
-	"fmt"
 	"log/slog"
 	"os"
 	"sync"
 	"time"
 
+	"parley/internal/display"
 	"parley/node"
 )
 
@@ -28,6 +28,6 @@ func tellWait(why string, pause time.Duration) {
 	defer toldWait.Unlock()
 	if pause > time.Second && time.Since(toldWait.at) > 30*time.Second {
 		toldWait.at = time.Now()
-		fmt.Fprintln(os.Stderr, "parley: waits for the store:", why)
+		display.Fprintln(os.Stderr, "parley: waits for the store:", why)
 	}
 }

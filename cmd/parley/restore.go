@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/display"
 	"parley/internal/keys"
 	"parley/node"
 	"parley/node/council"
@@ -45,7 +46,7 @@ Exit codes: 0 done; 1 FILE is damaged, or the folder could not be written; 2 usa
 		if err != nil {
 			return err
 		}
-		_, err = fmt.Printf("%d jobs are in %s: start the agent with --data-dir %s\n", jobs, dir, quoted(dir))
+		_, err = display.Printf("%d jobs are in %s: start the agent with --data-dir %s\n", jobs, dir, quoted(dir))
 		return err
 	})
 	return c

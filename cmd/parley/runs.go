@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -12,6 +11,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/comparison"
+	"parley/internal/display"
 	"parley/internal/param"
 )
 
@@ -70,22 +70,22 @@ const widest = 60
 func printRuns(out io.Writer, runs []*comparison.Run) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	for _, r := range runs {
-		fmt.Fprint(w, "\t", r.Name)
+		display.Fprintf(w, "\t%s", r.Name)
 	}
-	fmt.Fprintln(w)
+	display.Fprintln(w)
 	for _, row := range comparison.Table(runs) {
-		fmt.Fprint(w, row.Title)
+		display.Fprintf(w, "%s", row.Title)
 		for _, cell := range row.Cells {
 			text := []rune(printable(cell.Text))
 			if len(text) > widest {
 				text = append(text[:widest-1], '…')
 			}
-			fmt.Fprint(w, "\t", string(text))
+			display.Fprintf(w, "\t%s", string(text))
 			if cell.Best {
-				fmt.Fprint(w, " +")
+				display.Fprintf(w, " +")
 			}
 		}
-		fmt.Fprintln(w)
+		display.Fprintln(w)
 	}
 	return w.Flush()
 }

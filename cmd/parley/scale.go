@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/display"
 	"parley/node/client"
 )
 
@@ -72,6 +73,6 @@ func scaleJob(ctx context.Context, cl *client.Client, id string, servers, traine
 			text += fmt.Sprintf(", %d %ss", x.n, x.noun)
 		}
 	}
-	fmt.Printf("job %s uses at most%s\n", id, text[1:])
+	display.Printf("job %s uses at most%s\n", id, text[1:])
 	return nil
 }

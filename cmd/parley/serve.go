@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/display"
 	"parley/internal/keys"
 	"parley/internal/rpc"
 	"parley/node"
@@ -171,7 +172,7 @@ func (o *serveOptions) useKeys(ctx context.Context, config *serve.Config) error 
 		config.TLS = m.identity.HTTPS()
 	}
 	if m.owns != nil {
-		fmt.Fprintf(os.Stderr, "This server has keys. Clients of HTTPS trust %s. All need a token:\n  parley token create --role read --keys %s\n", filepath.Join(m.dir, "ca.crt"), m.dir)
+		display.Fprintf(os.Stderr, "This server has keys. Clients of HTTPS trust %s. All need a token:\n  parley token create --role read --keys %s\n", filepath.Join(m.dir, "ca.crt"), m.dir)
 	}
 	return nil
 }

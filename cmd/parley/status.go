@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/display"
 	"parley/node"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
@@ -98,42 +99,42 @@ func rangesOf(m *parleyv1.MemberStatus) []string {
 
 func printStatus(out io.Writer, s *parleyv1.StatusReply) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "NODE\tBIND\tROLES\tHEARD\tWORKERS\tRANGES")
+	display.Fprintf(w, "NODE\tBIND\tROLES\tHEARD\tWORKERS\tRANGES\n")
 	for _, m := range s.GetMembers() {
 		roles := strings.Join(m.GetRoles(), ",")
 		if m.GetNode() == s.GetCoordinator() {
 			roles += " (leads)"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%.1f s ago\t%s\t%s\n", m.GetNode(), m.GetBind(), roles, m.GetSilent(), list(m.GetWorkers()), list(rangesOf(m)))
+		display.Fprintf(w, "%s\t%s\t%s\t%.1f s ago\t%s\t%s\n", m.GetNode(), m.GetBind(), roles, m.GetSilent(), list(m.GetWorkers()), list(rangesOf(m)))
 	}
-	fmt.Fprintln(w)
+	display.Fprintln(w)
 	if len(s.GetJobs()) > 0 {
-		fmt.Fprintln(w, "JOB\tPHASE\tEPOCH\tROUND\tRESTARTS\tWHY")
+		display.Fprintf(w, "JOB\tPHASE\tEPOCH\tROUND\tRESTARTS\tWHY\n")
 	} else {
-		fmt.Fprintln(w, "no jobs")
+		display.Fprintln(w, "no jobs")
 	}
 	jobs := s.GetJobs()
 	older := max(0, len(jobs)-shownJobs)
 	jobs = append(slices.DeleteFunc(slices.Clone(jobs[:older]), func(j *parleyv1.JobStatus) bool { return isEnd(j.GetPhase()) }), jobs[older:]...)
 	for _, j := range jobs {
-		fmt.Fprintf(w, "%s\t%s\t%d/%d\t%d/%d\t%d\t%s\n", j.GetJob(), j.GetPhase(), j.GetEpoch(), j.GetEpochs(), j.GetRound(), j.GetRounds(), j.GetRestarts(), waits(j))
+		display.Fprintf(w, "%s\t%s\t%d/%d\t%d/%d\t%d\t%s\n", j.GetJob(), j.GetPhase(), j.GetEpoch(), j.GetEpochs(), j.GetRound(), j.GetRounds(), j.GetRestarts(), waits(j))
 	}
 	if err := w.Flush(); err != nil {
 		return err
 	}
 	if err := checkGroup(s); err != nil {
-		fmt.Fprintf(out, "\nwarning: %v\n", err)
+		display.Fprintf(out, "\nwarning: %v\n", err)
 	}
 	for _, m := range s.GetMembers() {
 		if m.GetCertificateLate() {
-			fmt.Fprintf(out, "\nwarning: the certificate of node %s ends at %s, and has not been renewed: the log of the node says why\n", m.GetNode(), dateOf(time.Unix(m.GetCertificateEnds(), 0), ""))
+			display.Fprintf(out, "\nwarning: the certificate of node %s ends at %s, and has not been renewed: the log of the node says why\n", m.GetNode(), dateOf(time.Unix(m.GetCertificateEnds(), 0), ""))
 		}
 	}
 	for _, j := range jobs {
 		warn(j)
 	}
 	if more := len(s.GetJobs()) - len(jobs); more > 0 {
-		_, err := fmt.Fprintf(out, "\nand %d older jobs that are over: parley jobs --limit 0 lists all\n", more)
+		_, err := display.Fprintf(out, "\nand %d older jobs that are over: parley jobs --limit 0 lists all\n", more)
 		return err
 	}
 	return nil
@@ -142,7 +143,7 @@ func printStatus(out io.Writer, s *parleyv1.StatusReply) error {
 // warn prints what the user should know of a job that runs.
 func warn(j *parleyv1.JobStatus) {
 	if j.GetWarning() != "" {
-		fmt.Printf("\nwarning: job %s: %s\n", j.GetJob(), j.GetWarning())
+		display.Printf("\nwarning: job %s: %s\n", j.GetJob(), j.GetWarning())
 	}
 }
 

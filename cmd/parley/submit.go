@@ -2,11 +2,11 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 
 	"parley/internal/artifact"
+	"parley/internal/display"
 	"parley/internal/job"
 	"parley/internal/source"
 	"parley/node/client"
@@ -19,7 +19,7 @@ func (o trainOptions) submit(ctx context.Context, cl *client.Client, j *job.Job,
 	options := source.Options{Waits: tellWait}
 	claim, err := client.Claim(ctx, j.Output, o.force, options)
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "parley: the results will stay on the cluster, and parley job fetch copies them: output: %v\n", err)
+		display.Fprintf(os.Stderr, "parley: the results will stay on the cluster, and parley job fetch copies them: output: %v\n", err)
 		claim = &parleyv1.Claim{} // nobody will find it
 	}
 	reply, err := cl.SubmitAs(ctx, j, &parleyv1.SubmitRequest{Resume: resume, Claim: claim})
@@ -31,24 +31,24 @@ func (o trainOptions) submit(ctx context.Context, cl *client.Client, j *job.Job,
 	}
 	warnOfOutput(reply, j)
 	if why := reply.GetUnwritable(); why != "" {
-		fmt.Fprintf(os.Stderr, "parley: %s. Unless another node may write there, the results stay on the cluster, and parley job fetch %s DIR copies them\n", why, reply.GetJob())
+		display.Fprintf(os.Stderr, "parley: %s. Unless another node may write there, the results stay on the cluster, and parley job fetch %s DIR copies them\n", why, reply.GetJob())
 	}
 	if _, err := artifact.Open(j.Output); err == nil && !o.force {
-		fmt.Fprintf(os.Stderr, "parley: %s already holds a finished model, which stays: parley job fetch %s DIR copies the new one when the job is done; --force replaces it\n", j.Output, reply.GetJob())
+		display.Fprintf(os.Stderr, "parley: %s already holds a finished model, which stays: parley job fetch %s DIR copies the new one when the job is done; --force replaces it\n", j.Output, reply.GetJob())
 	}
 	if o.json {
 		return printJSON(os.Stdout, struct {
 			Job string `json:"job"`
 		}{reply.GetJob()})
 	}
-	_, err = fmt.Println(reply.GetJob())
+	_, err = display.Println(reply.GetJob())
 	return err
 }
 
 // warnOfOutput says that another job of the cluster writes to the same output.
 func warnOfOutput(reply *parleyv1.SubmitReply, j *job.Job) {
 	if other := reply.GetBeside(); other != "" {
-		fmt.Fprintf(os.Stderr, "parley: job %s also writes to %s: the model of the job that ends first stays there, unless the other one has --force\n", other, j.Output)
+		display.Fprintf(os.Stderr, "parley: job %s also writes to %s: the model of the job that ends first stays there, unless the other one has --force\n", other, j.Output)
 	}
 }
 
@@ -58,6 +58,6 @@ func warnOfEarlier(j *job.Job) {
 		return
 	}
 	if found, _ := filepath.Glob(filepath.Join(job.DefaultCheckpoints(j.Output), "*", "manifest.json")); len(found) > 0 {
-		fmt.Fprintf(os.Stderr, "parley: %s has checkpoints of an earlier run, and this one begins anew: parley resume %s continues that\n", shortPath(j.Output), quoted(shortPath(j.Output)))
+		display.Fprintf(os.Stderr, "parley: %s has checkpoints of an earlier run, and this one begins anew: parley resume %s continues that\n", shortPath(j.Output), quoted(shortPath(j.Output)))
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/display"
 	"parley/internal/keys"
 	"parley/node"
 )
@@ -94,8 +95,8 @@ Exit codes: 0 done; 2 usage, or the token that is given is not one of an admin; 
 			return err
 		}
 		t := made.Tokens[0]
-		fmt.Fprintf(os.Stderr, "token %s, role %s, ends %s\n", t.Name, t.Role, dateOf(t.Expires, "never"))
-		_, err = fmt.Println(made.Texts[0])
+		display.Fprintf(os.Stderr, "token %s, role %s, ends %s\n", t.Name, t.Role, dateOf(t.Expires, "never"))
+		_, err = display.Println(made.Texts[0])
 		return err
 	})
 	return c
@@ -140,9 +141,9 @@ Exit codes: 0 done; 2 usage, or the token that is given is not one of an admin; 
 
 func printTokens(out io.Writer, tokens []keys.Issued) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "NAME\tROLE\tCREATED\tENDS")
+	display.Fprintf(w, "NAME\tROLE\tCREATED\tENDS\n")
 	for _, t := range tokens {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", t.Name, t.Role, dateOf(t.Created, "-"), dateOf(t.Expires, "never"))
+		display.Fprintf(w, "%s\t%s\t%s\t%s\n", t.Name, t.Role, dateOf(t.Created, "-"), dateOf(t.Expires, "never"))
 	}
 	return w.Flush()
 }
@@ -167,7 +168,7 @@ unreachable.`,
 			if _, err := k.change(c.Context(), &keys.Change{Do: keys.RevokeToken, Name: name}); err != nil {
 				return err
 			}
-			fmt.Println(name)
+			display.Println(name)
 		}
 		return nil
 	})

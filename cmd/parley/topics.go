@@ -15,6 +15,7 @@ import (
 	"parley/datashard"
 	"parley/internal/artifact"
 	"parley/internal/batch"
+	"parley/internal/display"
 	"parley/internal/explain"
 	"parley/predict"
 )
@@ -67,7 +68,7 @@ Exit codes: 0 done; 1 the model is damaged; 2 usage, there is no model, or the r
 		}
 		err := reading(c, &rows.path, &rows.store, func() error { return predictTo(c.Context(), args[0], rows, lines, out) })
 		if unknown > 0 {
-			fmt.Fprintf(os.Stderr, "parley: %d of %d documents have no term that the model knows: their vectors are 0\n", unknown, all)
+			display.Fprintf(os.Stderr, "parley: %d of %d documents have no term that the model knows: their vectors are 0\n", unknown, all)
 		}
 		return err
 	})
@@ -152,22 +153,22 @@ func printTopics(out io.Writer, topics []explain.Topic, coherence bool) error {
 	if coherence {
 		head += "u_mass\tnpmi\t"
 	}
-	fmt.Fprintln(w, head+"terms")
+	display.Fprintln(w, display.Raw(head+"terms"))
 	for _, t := range topics {
-		fmt.Fprintf(w, "%d\t%.6g\t%.1e\t", t.Topic, t.SingularValue, t.Residual)
+		display.Fprintf(w, "%d\t%.6g\t%.1e\t", t.Topic, t.SingularValue, t.Residual)
 		switch {
 		case coherence && t.Coherence == nil:
-			fmt.Fprint(w, "-\t-\t")
+			display.Fprintf(w, "-\t-\t")
 		case coherence:
-			fmt.Fprintf(w, "%.3f\t%.3f\t", t.Coherence.UMass, t.Coherence.NPMI)
+			display.Fprintf(w, "%.3f\t%.3f\t", t.Coherence.UMass, t.Coherence.NPMI)
 		}
 		for i, term := range t.Terms {
 			if i > 0 {
-				fmt.Fprint(w, ", ")
+				display.Fprintf(w, ", ")
 			}
-			fmt.Fprintf(w, "%+.3f %s", term.Weight, printable(term.Feature))
+			display.Fprintf(w, "%+.3f %s", term.Weight, printable(term.Feature))
 		}
-		fmt.Fprintln(w)
+		display.Fprintln(w)
 	}
 	return w.Flush()
 }
@@ -213,7 +214,7 @@ Exit codes: 0 done; 1 the model is damaged; 2 usage, there is no model, or corpu
 			return printJSON(os.Stdout, found)
 		}
 		for _, n := range found {
-			fmt.Printf("%d\t%.6f\n", n.Row, n.Cosine)
+			display.Printf("%d\t%.6f\n", n.Row, n.Cosine)
 		}
 		return nil
 	})

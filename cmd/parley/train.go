@@ -16,6 +16,7 @@ import (
 	"parley/datashard"
 	"parley/internal/artifact"
 	"parley/internal/checkpoint"
+	"parley/internal/display"
 	"parley/internal/job"
 	"parley/node"
 	"parley/node/client"
@@ -236,7 +237,7 @@ func (o trainOptions) embed(j *job.Job) (e *node.Embedded, stop func(), err erro
 	go func() {
 		defer close(done)
 		if err := e.Run(ctx); err != nil {
-			fmt.Fprintln(os.Stderr, "parley: embedded cluster:", err)
+			display.Fprintln(os.Stderr, "parley: embedded cluster:", err)
 		}
 	}()
 	return e, func() { cancel(); <-done }, nil
@@ -360,12 +361,12 @@ func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outc
 		if err != nil {
 			return exit(exitFailed, err)
 		}
-		fmt.Println(string(text))
+		display.Println(display.JSON(text))
 		for _, w := range report.Warnings {
-			fmt.Fprintln(os.Stderr, "parley:", w.Message)
+			display.Fprintln(os.Stderr, "parley:", w.Message)
 		}
 		for _, doubt := range doubtsOfTopics(log.Job, report) {
-			fmt.Fprintln(os.Stderr, "parley:", doubt)
+			display.Fprintln(os.Stderr, "parley:", doubt)
 		}
 		return nil
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"parley/internal/display"
 )
 
 // tuneTable prints a line for each trial as soon as it is over.
@@ -35,7 +37,7 @@ func (t *tuneTable) line(trial, value, seconds string, settings []string) {
 		}
 		text += "  " + s
 	}
-	fmt.Fprintln(t.out, strings.TrimRight(text, " "))
+	display.Fprintln(t.out, strings.TrimRight(text, " "))
 }
 
 // row prints a trial. A + marks one that is better than all before it.
@@ -60,7 +62,7 @@ func (t *tuneTable) row(n int, trial *settled, best bool) {
 	}
 	t.line(fmt.Sprint(n), value, fmt.Sprintf("%.1f", trial.Seconds), settings)
 	if trial.Error != "" {
-		fmt.Fprintln(t.out, "       "+trial.Error)
+		display.Fprintln(t.out, "       "+trial.Error)
 	}
 }
 
@@ -71,6 +73,6 @@ func (t *tuneTable) end() error {
 	if t.tuning.folds > 1 {
 		parts = fmt.Sprintf("%d folds", t.tuning.folds)
 	}
-	_, err := fmt.Fprintf(t.out, "\n%s is measured on %s that the model has not learned from.\nThe best job is in %s\n\nnext: parley train %s\n", o.metric, parts, o.out, quoted(o.out))
+	_, err := display.Fprintf(t.out, "\n%s is measured on %s that the model has not learned from.\nThe best job is in %s\n\nnext: parley train %s\n", o.metric, parts, o.out, quoted(o.out))
 	return err
 }

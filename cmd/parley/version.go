@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/display"
 	"parley/internal/linalg"
 	"parley/internal/protocol"
 )
@@ -44,7 +45,7 @@ Exit codes: 0 done; 2 usage.`,
 		if asJSON {
 			return printJSON(os.Stdout, b)
 		}
-		_, err := fmt.Println(b)
+		_, err := display.Println(display.Raw(b.String()))
 		return err
 	})
 	return c

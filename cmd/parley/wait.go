@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/artifact"
+	"parley/internal/display"
 	"parley/internal/job"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
@@ -50,7 +51,7 @@ Exit codes: 0 all are done; 1 one has failed or was stopped, is not over after -
 				defer cancel()
 			}
 			if !asJSON {
-				return waitAll(ctx, cl, ids, timeout, func(e jobEnd) { fmt.Println(e) })
+				return waitAll(ctx, cl, ids, timeout, func(e jobEnd) { display.Println(e) })
 			}
 			all := []jobEnd{}
 			err := waitAll(ctx, cl, ids, timeout, func(e jobEnd) { all = append(all, e) })
@@ -82,7 +83,7 @@ func waitAll(ctx context.Context, cl *client.Client, ids []string, timeout time.
 		}
 		end := endOf(j)
 		if tell(end); end.Undelivered != "" {
-			fmt.Fprintf(os.Stderr, "parley: job %s: %s\n", id, end.Undelivered)
+			display.Fprintf(os.Stderr, "parley: job %s: %s\n", id, end.Undelivered)
 			if j.GetDeliveryFailed() {
 				unwritten++
 			}

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"parley/coordinator"
+	"parley/internal/display"
 	"parley/internal/job"
 	"parley/internal/keys"
 	"parley/internal/param"
@@ -320,7 +321,7 @@ func (s *Server) Scale(ctx context.Context, r *parleyv1.ScaleRequest) (*parleyv1
 // Stop ends a job on request. To stop one that has ended is no error.
 func (s *Server) Stop(ctx context.Context, r *parleyv1.StopRequest) (*parleyv1.StopReply, error) {
 	return &parleyv1.StopReply{}, s.change(ctx, r.GetJob(), "stop", func(rec *record) error {
-		rec.machine.Stop(s.nowLocked(), r.GetReason())
+		rec.machine.Stop(s.nowLocked(), display.Escape(r.GetReason())) // it becomes a part of messages of several lines
 		s.drainLocked(rec)
 		return nil
 	})

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"parley/internal/display"
 )
 
 // Width is the number of columns of a terminal that Print keeps to.
@@ -15,11 +17,11 @@ const Width = 100
 // for paths and reasons.
 func (s *Survey) Print(w io.Writer) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n%s\n", s.Path, s.headline())
+	display.Fprintf(&b, "%s\n%s\n", s.Path, s.headline())
 	if s.Table != nil {
-		fmt.Fprintf(&b, "%s\n", s.Table)
+		display.Fprintf(&b, "%s\n", s.Table)
 		for _, w := range s.Table.Warnings {
-			fmt.Fprintf(&b, "warning: %s\n", w.Message)
+			display.Fprintf(&b, "warning: %s\n", w.Message)
 		}
 	}
 	s.printBad(&b)
@@ -57,15 +59,15 @@ func (s *Survey) printBad(b *strings.Builder) {
 	if s.BadRows == 0 {
 		return
 	}
-	fmt.Fprintf(b, "\n%s (%s), left out of all that follows: %s\n", many(s.BadRows, "bad row"), percent(s.BadRows, s.Rows), s.reasons())
+	display.Fprintf(b, "\n%s (%s), left out of all that follows: %s\n", many(s.BadRows, "bad row"), percent(s.BadRows, s.Rows), s.reasons())
 	for _, p := range s.Places {
-		fmt.Fprintf(b, "  %s:%d: %s\n", p.File, p.Line, p.Reason)
+		display.Fprintf(b, "  %s:%d: %s\n", p.File, p.Line, p.Reason)
 	}
 	if more := s.BadRows - int64(len(s.Places)); more > 0 {
-		fmt.Fprintf(b, "  and %s more\n", thousands(more))
+		display.Fprintf(b, "  and %s more\n", thousands(more))
 	}
 	if s.BadRows == s.Rows {
-		fmt.Fprintf(b, "  All rows are bad: is %s the format? --format names another, --columns the columns of a file without a header.\n", s.Format)
+		display.Fprintf(b, "  All rows are bad: is %s the format? --format names another, --columns the columns of a file without a header.\n", s.Format)
 	}
 }
 
@@ -92,7 +94,7 @@ func (s *Survey) printColumns(b *strings.Builder) {
 		kinds = max(kinds, len(s.Columns[i].Type))
 	}
 	row := func(cells ...string) {
-		fmt.Fprintln(b, strings.TrimRight(fmt.Sprintf("%s  %s  %s  %s  %s", left(cells[0], name), left(cells[1], kinds), right(cells[2], 7), right(cells[3], 11), cells[4]), " "))
+		display.Fprintln(b, strings.TrimRight(fmt.Sprintf("%s  %s  %s  %s  %s", left(cells[0], name), left(cells[1], kinds), right(cells[2], 7), right(cells[3], 11), cells[4]), " "))
 	}
 	b.WriteByte('\n')
 	row("column", "type", "missing", "distinct", numbersOf("min", "mean", "max")+"histogram")
@@ -107,7 +109,7 @@ func (s *Survey) printColumns(b *strings.Builder) {
 	s.printDecisions(b)
 	for i := range s.Columns {
 		if c := &s.Columns[i]; c.NotNumbers > 0 {
-			fmt.Fprintf(b, "%s: %s: correct them, or name them in data.missing\n", short(c.Name, name), c.strayed())
+			display.Fprintf(b, "%s: %s: correct them, or name them in data.missing\n", short(c.Name, name), c.strayed())
 		}
 	}
 }
@@ -123,12 +125,12 @@ func (s *Survey) printDecisions(b *strings.Builder) {
 		line := ""
 		for word := range strings.FieldsSeq(d.String()) {
 			if utf8.RuneCountInString(line)+utf8.RuneCountInString(word) > Width {
-				fmt.Fprintln(b, strings.TrimRight(line, " "))
+				display.Fprintln(b, strings.TrimRight(line, " "))
 				line = "  "
 			}
 			line += word + " "
 		}
-		fmt.Fprintln(b, strings.TrimRight(line, " "))
+		display.Fprintln(b, strings.TrimRight(line, " "))
 	}
 }
 
@@ -214,9 +216,9 @@ func (s *Sparse) print(b *strings.Builder) {
 	if s.Hashed {
 		columns += " hashed"
 	}
-	fmt.Fprintf(b, "\ncolumns    %s, of which %s occur\n", columns, thousands(s.Used))
-	fmt.Fprintf(b, "nonzeros   %s, which is %s of all cells; values %s to %s\n", thousands(s.Nonzeros), density(s.Density), number4(s.Least), number4(s.Most))
-	fmt.Fprintf(b, "in a row   %s to %s, %s on average   %s\n", thousands(s.MinRow), thousands(s.MaxRow), number4(s.MeanRow), s.PerRow.bars1())
+	display.Fprintf(b, "\ncolumns    %s, of which %s occur\n", columns, thousands(s.Used))
+	display.Fprintf(b, "nonzeros   %s, which is %s of all cells; values %s to %s\n", thousands(s.Nonzeros), density(s.Density), number4(s.Least), number4(s.Most))
+	display.Fprintf(b, "in a row   %s to %s, %s on average   %s\n", thousands(s.MinRow), thousands(s.MaxRow), number4(s.MeanRow), s.PerRow.bars1())
 }
 
 // bars1 is bars of a column that may have no values.
@@ -238,30 +240,30 @@ func (s *Survey) printLabel(b *strings.Builder) {
 		if s.Sparse != nil {
 			none = "the rows have none; --labels names the file that has them"
 		}
-		fmt.Fprintf(b, "\nlabel      none: %s\n", none)
+		display.Fprintf(b, "\nlabel      none: %s\n", none)
 		return
 	}
 	c, name := s.Label.Values, s.Label.Column
 	if name != "" {
 		name = short(name, 40) + ", "
 	}
-	fmt.Fprintf(b, "\nlabel      %s%s\n", name, s.Label.Why)
+	display.Fprintf(b, "\nlabel      %s%s\n", name, s.Label.Why)
 	for _, leak := range s.Label.Leaks {
-		fmt.Fprintf(b, "           suspected leakage: %s alone predicts it almost perfectly\n", short(leak, 30))
+		display.Fprintf(b, "           suspected leakage: %s alone predicts it almost perfectly\n", short(leak, 30))
 	}
 	if n := c.Numbers; n != nil && c.Distinct > topValues {
-		fmt.Fprintf(b, "           %s to %s, mean %s, standard deviation %s\n", number4(n.Min), number4(n.Max), number4(n.Mean), number4(n.Std))
-		fmt.Fprintf(b, "           a quarter is up to %s, half up to %s, three quarters up to %s\n", number4(n.Quartiles[0]), number4(n.Quartiles[1]), number4(n.Quartiles[2]))
+		display.Fprintf(b, "           %s to %s, mean %s, standard deviation %s\n", number4(n.Min), number4(n.Max), number4(n.Mean), number4(n.Std))
+		display.Fprintf(b, "           a quarter is up to %s, half up to %s, three quarters up to %s\n", number4(n.Quartiles[0]), number4(n.Quartiles[1]), number4(n.Quartiles[2]))
 		return
 	}
 	told := int64(0)
 	for _, v := range c.Top[:min(balanceLines, len(c.Top))] {
 		told += v.Rows
 		bar := strings.Repeat("█", int(1+(40*v.Rows-1)/c.Top[0].Rows))
-		fmt.Fprintf(b, "           %s %s %s %s\n", left(short(v.Text, 20), 20), right(thousands(v.Rows), 13), right(percent(v.Rows, c.Values), 6), bar[:len("█")*min(40, utf8.RuneCountInString(bar))])
+		display.Fprintf(b, "           %s %s %s %s\n", left(short(v.Text, 20), 20), right(thousands(v.Rows), 13), right(percent(v.Rows, c.Values), 6), bar[:len("█")*min(40, utf8.RuneCountInString(bar))])
 	}
 	if more := c.Distinct - int64(min(balanceLines, len(c.Top))); more > 0 {
-		fmt.Fprintf(b, "           %s %s %s\n", left(fmt.Sprintf("and %s more", thousands(more)), 20), right(thousands(c.Values-told), 13), right(percent(c.Values-told, c.Values), 6))
+		display.Fprintf(b, "           %s %s %s\n", left(fmt.Sprintf("and %s more", thousands(more)), 20), right(thousands(c.Values-told), 13), right(percent(c.Values-told, c.Values), 6))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"parley/internal/display"
 	"parley/internal/feature"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -78,7 +79,7 @@ func (e *QualityError) Error() string {
 	r := &e.Report
 	junk := len(r.Reasons) == 1 && r.Reasons[0].Code == "binary" && r.BadRows == r.Rows // one place says all
 	if (r.BadRows == 1 || junk) && r.Allowed == 0 && len(r.Faults) == 0 {
-		return strings.Join(append([]string{describe(r.Places[0])}, r.doubts...), "\n")
+		return display.Join(append([]string{describe(r.Places[0])}, r.doubts...))
 	}
 	var lines []string
 	if r.BadRows > r.Allowed || r.BadRows == r.Rows {
@@ -94,7 +95,7 @@ func (e *QualityError) Error() string {
 	for _, f := range r.Faults {
 		lines = append(lines, fmt.Sprintf("%s: %s: %s", r.Path, f.Key, f.Text))
 	}
-	return strings.Join(lines, "\n")
+	return display.Join(lines)
 }
 
 // many says that there are too many bad rows.

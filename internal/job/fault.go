@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"parley/internal/display"
 	"parley/internal/param"
 )
 
@@ -70,7 +71,7 @@ func (f Faults) Error() string {
 	for i := range f {
 		lines[i] = f[i].String()
 	}
-	return strings.Join(lines, "\n")
+	return display.Join(lines)
 }
 
 // maxFaults bounds what is reported of a file that is not a job at all.
