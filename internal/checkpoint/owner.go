@@ -54,6 +54,17 @@ func (o Owner) named(id param.JobID) bool {
 	return string(id[:max(0, strings.LastIndex(string(id), "-"))]) == o.name
 }
 
+func (o Owner) text() string { return o.name + "\n" + o.output + "\n" }
+
+// Announce records the owner of a job that begins, for [Resumable]: the job has no manifest yet that
+// would tell it. [EndProbe] removes the file. It does nothing in a store without locks.
+func Announce(ctx context.Context, s Store, id param.JobID, owner Owner) error {
+	if _, locks := s.(*folder); !locks {
+		return nil
+	}
+	return s.Write(ctx, ownerPrefix+string(id), func(w io.Writer) error { return writeAll(w, owner.text()) })
+}
+
 // jobOf returns the job in a name of Dir.
 func jobOf(dir string) param.JobID {
 	_, id, _ := strings.Cut(dir, "-")
@@ -111,11 +122,9 @@ func surveyIdle(ctx context.Context, s Store, id param.JobID, owner Owner) (*con
 		if err != nil {
 			return nil, err
 		}
-		own := c.ownedBy(owner)
 		i := slices.IndexFunc(c.probes, func(other param.JobID) bool {
-			same := owner.InOutput() && owner.named(other) || slices.ContainsFunc(own, func(e Entry) bool { return e.Manifest.Job == other })
-			held, _ := probeHeld(s, other)
-			return other != id && same && held
+			held, _ := probeHeld(s, other) // if nobody can tell, the job may be resumed
+			return other != id && held && look(ctx, s, ownerPrefix+string(other), owner.text()) == nil
 		})
 		switch {
 		case i < 0:

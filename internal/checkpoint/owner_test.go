@@ -58,6 +58,9 @@ func (j tenant) start(t *testing.T, s Store) (kill func()) {
 	if err := Probe(t.Context(), s, string(j.id), true); err != nil {
 		t.Fatal(err)
 	}
+	if err := Announce(t.Context(), s, j.id, OwnerOf(j.spec())); err != nil {
+		t.Fatal(err)
+	}
 	return Hold(s, j.id)
 }
 
@@ -169,10 +172,10 @@ func TestRunningJobIsLeftAlone(t *testing.T) {
 		if _, err := probeHeld(s, first.id); err != nil {
 			t.Skip("no locks here:", err)
 		}
-		first.train(t, s, 1)
 		if _, _, err := Resumable(t.Context(), s, twin.id, OwnerOf(twin.spec())); param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), "job a-1 is still running") {
 			t.Error(err)
 		}
+		first.train(t, s, 1)
 		tenant{id: "a-3", output: "/b"}.resumes(t, s, "1-a-1?")
 		twin.train(t, s, 2, 3)
 		wantFolders(t, s, "1-a-1", "2-a-2", "3-a-2")

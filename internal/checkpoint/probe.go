@@ -18,6 +18,7 @@ var tokens = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 const (
 	longestToken = 200
 	probePrefix  = "probe-"
+	ownerPrefix  = "owner-" // not in the probe file, whose content older releases compare with its token
 )
 
 func probeFile(token string) (string, error) {
@@ -113,11 +114,14 @@ func openProbe(s Store, id param.JobID, flag int) (*os.File, error) {
 	return os.OpenFile(path, flag, 0)
 }
 
-// EndProbe removes the file of a probe. It is no error if there is none.
+// EndProbe removes the file of a probe, and that of [Announce]. It is no error if there is none.
 func EndProbe(ctx context.Context, s Store, token string) error {
 	name, err := probeFile(token)
 	if err != nil {
 		return err
 	}
-	return s.Remove(ctx, name)
+	if _, locks := s.(*folder); locks {
+		err = s.Remove(ctx, ownerPrefix+token)
+	}
+	return errors.Join(err, s.Remove(ctx, name))
 }

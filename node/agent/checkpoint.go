@@ -116,6 +116,11 @@ func (w *work) look(ctx context.Context, m *parleyv1.Probe) (*parleyv1.Probed, e
 		return nil, fmt.Errorf("checkpoints in %s: %w", w.backup.to, err)
 	}
 	context.AfterFunc(w.ctx, checkpoint.Hold(store, w.id))
+	if m.GetWrite() {
+		if err := checkpoint.Announce(ctx, store, w.id, w.backup.owner); err != nil {
+			return nil, fmt.Errorf("checkpoints in %s: %w", w.backup.to, err)
+		}
+	}
 	answer := &parleyv1.Probed{}
 	if !m.GetFind() {
 		return answer, nil
