@@ -179,21 +179,31 @@ func (s *Server) grown(bytes int64) {
 		return
 	}
 	u := s.usage()
-	if g.overflowsLocked(u) && (g.culpritLocked(u) != "" || g.mu.excused > 0) {
-		reclaim()
-		u = s.usage()
-	}
-	if job := g.culpritLocked(u); job != "" && g.overflowsLocked(u) {
-		s.evict(job, s.shortage(u, job, 0))
-		g.mu.excused = u.used + u.headroom()/2
-	} else if u.free() >= 0 {
+	if u.free() >= 0 {
 		g.mu.excused = 0
+	} else if u.used > g.mu.excused {
+		u = s.relieveLocked(u)
 	}
 	g.mu.checked = u.jobs
 	g.growth.Store(min(max(u.free()/2, leastGrowth), mostGrowth))
 }
 
-func (g *memoryGuard) overflowsLocked(u usage) bool { return u.free() < 0 && u.used > g.mu.excused }
+// relieveLocked collects the garbage of a server that overflows, and evicts a job unless that frees a good part of
+// the headroom again. With less, collections would follow each other and hold up all jobs. It returns the usage then.
+func (s *Server) relieveLocked(full usage) usage {
+	g := &s.memory
+	job := g.culpritLocked(full)
+	if job == "" && g.mu.excused == 0 {
+		return full
+	}
+	reclaim()
+	u := s.usage()
+	if g.mu.excused = 0; job != "" && u.free() < u.headroom()/2 {
+		s.evict(job, s.shortage(full, job, 0))
+		g.mu.excused = max(u.used, full.used) + u.headroom()/2
+	}
+	return u
+}
 
 // culpritLocked returns the largest job that has grown since the last check, or the largest one if none has.
 // It is "" if all are small.
