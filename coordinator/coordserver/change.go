@@ -31,8 +31,9 @@ type File struct {
 	Data []byte `json:"data"`
 }
 
-// pieceBytes bounds what is in one change, beside small files.
-const pieceBytes = 8 << 20
+// pieceBytes bounds what is in one change, beside small files. Raft's heartbeats wait behind an entry, so it has to be
+// sent, logged and applied well within the election timeout.
+const pieceBytes = 1 << 20
 
 // split cuts files above a size into pieces, in changes that follow each other.
 func (c Change) split(size int) (all []Change) {
