@@ -107,6 +107,8 @@ var forbiddenUses = []forbidden{
 	{"time", []string{"Now", "Since", "Until", "Sleep", "After", "AfterFunc", "NewTimer", "NewTicker", "Tick"}, not(drivers),
 		"a core is stepped: its driver owns the clock and passes the time in"},
 	{"os", []string{"Exit"}, not(below("cmd")), "only the command line ends the process: return an error"},
+	{"fmt", []string{"Print", "Printf", "Println", "Fprint", "Fprintf", "Fprintln"}, below("cmd"),
+		"users' text must not reach a terminal raw: print with internal/display, which escapes its operands"},
 	{"log", []string{"Fatal", "Fatalf", "Fatalln"}, everywhere, "only the command line ends the process: return an error"},
 }
 

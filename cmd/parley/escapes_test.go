@@ -1,0 +1,50 @@
+package main
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"parley/node/httpapi"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// hostile clears the screen in two ways, and begins a line of its own.
+const hostile = "a\x1b[2J\u009b2J\nforged"
+
+func checkEscaped(t *testing.T, what any, text string) {
+	t.Helper()
+	if strings.ContainsAny(text, "\x1b\u009b") || strings.Contains(text, "\nforged") || !strings.Contains(text, "forged") {
+		t.Errorf("%q printed:\n%q", what, text)
+	}
+}
+
+func TestDataIsEscaped(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	cell := `"` + hostile + `"`
+	p.write("rows.csv", cell+",x"+"\u009b,label\n"+strings.Repeat("NA,"+cell+","+cell+"\n1,b,c\n2,d,e\n", 10))
+	p.write("bad.csv", cell+",x"+"\u009b,label\nten,b,c\n")
+	p.write("job.yaml", "{data: rows.csv, model: softmax, optimizer: adagrad, run: {epochs: 20}, output: out}")
+	for _, line := range []string{"train job.yaml", "model show out", "model show out --json", "data profile rows.csv", "data profile rows.csv --job",
+		"data check job.yaml", "predict out rows.csv --json --probabilities", "predict out bad.csv"} {
+		o := p.run(strings.Fields(line)...)
+		checkEscaped(t, line, o.stdout+o.stderr)
+	}
+	if lines := p.ok("predict", "out", "rows.csv"); strings.Count(lines, "\n") != 30 || !strings.HasPrefix(lines, `a\x1b[2J\u009b2J\nforged`+"\nc\n") {
+		t.Errorf("predictions of 30 rows: %q", lines)
+	}
+	var first struct{ Prediction string }
+	if err := json.NewDecoder(strings.NewReader(p.ok("predict", "out", "rows.csv", "--json"))).Decode(&first); err != nil || first.Prediction != hostile {
+		t.Errorf("the label is %q in JSON: %v", first.Prediction, err)
+	}
+}
+
+func TestJobsAreEscaped(t *testing.T) {
+	t.Parallel()
+	var jobs, status strings.Builder
+	printJobs(&jobs, []httpapi.Job{{ID: "a-1", User: hostile, Cause: hostile, Warning: hostile}})
+	checkEscaped(t, "jobs", jobs.String())
+	printStatus(&status, &parleyv1.StatusReply{Jobs: []*parleyv1.JobStatus{{Job: "a-1", Cause: hostile}}})
+	checkEscaped(t, "status", status.String())
+}
