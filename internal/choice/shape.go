@@ -23,12 +23,15 @@ func Shape(j *job.Job, train *plan.Manifest) (*job.Job, []Decision) {
 }
 
 func shapeNetwork(given *job.Job, train *plan.Manifest) (*job.Job, []Decision) {
+	var all []Decision
+	if len(train.Statistics.Withheld(&given.Model)) > 0 {
+		all = append(all, Decision{"trend", "unused", "the time hardly correlates with the label, and hidden layers would fit passing events by it; make the column a numeric feature to use it anyway"})
+	}
 	sized := given.Model.Layers != nil
 	if given.AutoLoss == "" && sized {
-		return given, nil
+		return given, all
 	}
 	j := *given
-	var all []Decision
 	if j.AutoLoss != "" {
 		all = append(all, networkLoss(&j, train))
 	}

@@ -235,9 +235,14 @@ func (c *Conversion) hidden(tail []float64) {
 				linalg.AddScaled(biases[unit:][:s.Width-s.Direct], k.parameters[s.Direct:], 1)
 			}
 		}
-		switch {
+		switch scale := find(c.columns, c.rest, columns.First).Scale; {
+		case number && scale == withheld: // the unit was constant, which moves into the biases above
+			for i := unit; i < len(second); i += s.Units {
+				tail[s.HiddenBias+s.Units+i/s.Units] += float64(second[i] * biases[unit])
+				second[i] = 0
+			}
 		case number:
-			multiply(unit, find(c.columns, c.rest, columns.First).Scale)
+			multiply(unit, scale)
 		case s.Pairs:
 			for j := range s.Width - s.Direct {
 				multiply(unit+j, c.root)

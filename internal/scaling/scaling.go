@@ -74,6 +74,7 @@ func New(j *job.Job, stats *Statistics, shape Shape, labels []int64) *Scaling {
 	if s.Columns != nil {
 		s.Kept = farCenters(stats.Columns, shape.Pairs)
 	}
+	s.Columns = withhold(s.Columns, stats.Withheld(m))
 	if freeBias && m.L1 == 0 && !(m.RawPenalty && shape.Pairs) && j.Optimizer.Kind != "ftrl" { // which keep zeros
 		s.Categories = stats.Categories
 	}

@@ -38,6 +38,11 @@ type Statistics struct {
 	// Imprecise are the columns whose spread is near the resolution of float32.
 	Imprecise  []uint32 `json:",omitempty"`
 	Categories []Span   `json:",omitempty"`
+	// WeakTrends is the result of the function of that name.
+	WeakTrends []uint32 `json:",omitempty"`
+	// Optimum bounds the share of the null model's loss that a converged linear model leaves; 0 if it
+	// is not known. Package selfcheck sets it.
+	Optimum float64 `json:",omitempty"`
 }
 
 // Sample is some rows of a dataset, and what is known of their columns.

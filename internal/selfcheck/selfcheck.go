@@ -1,8 +1,8 @@
 // Package selfcheck looks at a job's own result, and warns where the model may not be what was
 // meant. docs/warnings.md lists the codes.
 //
-// A trainer calls OfSample before training, for what the rows alone show. The coordinator calls
-// OfResult after the last evaluation. All functions are pure.
+// A trainer calls OfSample and Optimum before training, for what the rows alone show. The coordinator
+// calls OfResult after the last evaluation. All functions are pure.
 package selfcheck
 
 import (
@@ -37,6 +37,8 @@ const (
 	aboveNull = 0.01
 	// A loss that moves by these shares of the gain over the null model is worth a warning.
 	stillFalling, worseSaved = 0.05, 0.1
+	// shortOfOptimum is the share of the optimum's loss, or of its gain, that a model may lack.
+	shortOfOptimum = 0.1
 )
 
 // OfResult returns the warnings about a trained model.
@@ -65,12 +67,21 @@ func notConverged(r *Result, train *metric.Summary) *param.Warning {
 		return warning("not_converged", "%s has used all of its %d epochs before it was done: raise run.epochs, with optimizer.kind set to %[1]s", j.Optimizer.Kind, j.Run.Epochs)
 	case r.Exhausted:
 		return warning("not_converged", "%s has used all of its %d epochs, and may be short of run.tolerance %v: raise run.epochs, with optimizer.kind set to %[1]s", j.Optimizer.Kind, j.Run.Epochs, j.Run.Tolerance)
-	case j.Together() || !r.Fixed || n < 3: // the first epoch's loss is mostly that of the start
+	case j.Together() || !r.Fixed:
 		return nil
 	}
 	null, ok := nullOf(r.Plan, plan.SetTrain, train)
+	if s := r.Plan.Train.Statistics; ok && s != nil && s.Optimum > 0 {
+		if best := s.Optimum; null.model/null.loss-best > max(aboveNull, shortOfOptimum*min(best, 1-best)) && best < 1 {
+			return warning("not_converged", "the training %s is %.4g, and a converged linear model reaches %.3g or less, so this model underfits: raise run.epochs, or leave it and the other keys of the optimizer out",
+				null.metric, null.model*null.shown, best*null.loss*null.shown)
+		}
+	}
+	if !ok || n < 3 { // the first epoch's loss is mostly that of the start
+		return nil
+	}
 	fall := r.Losses[n-2] - r.Losses[n-1]
-	if !ok || !(fall > stillFalling*null.gain() && fall > aboveNull*null.loss) || overfits(r, train, fall) {
+	if !(fall > stillFalling*null.gain() && fall > aboveNull*null.loss) || overfits(r, train, fall) {
 		return nil
 	}
 	return warning("not_converged", "the training loss was still falling in the last epoch, from %.4g to %.4g, so the model has not converged: raise run.epochs, or leave it out", r.Losses[n-2], r.Losses[n-1])

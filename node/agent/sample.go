@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/choice"
 	"parley/internal/job"
+	"parley/internal/kind"
 	"parley/internal/plan"
 	"parley/internal/rpc"
 	"parley/internal/scaling"
@@ -21,7 +22,12 @@ func (w *work) sample(j *job.Job, train *plan.Manifest, u *parleyv1.Unit) error 
 	}
 	found := plan.Sampled{Statistics: scaling.Measure(sample)}
 	shaped, _ := choice.Shape(j, train)
-	found.Warnings = selfcheck.OfSample(sample, found.Statistics, shaped.Model.RowLoss().Labels, w.train)
+	labels := shaped.Model.RowLoss().Labels
+	found.Warnings = selfcheck.OfSample(sample, found.Statistics, labels, w.train)
+	if s := found.Statistics; s != nil {
+		s.WeakTrends = scaling.WeakTrends(sample, train.Fields, labels == kind.Classes)
+		s.Optimum = selfcheck.Optimum(shaped, sample, s)
+	}
 	text, err := json.Marshal(found)
 	w.tell(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: &parleyv1.Fitted{Job: string(w.id), Unit: u, Fit: text, Bad: rpc.Pack(nil), Fault: rpc.Fault(err)}}})
 	return nil
