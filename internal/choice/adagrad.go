@@ -72,6 +72,9 @@ func (x *problem) chooseRate(j *job.Job, train *plan.Manifest) []Decision {
 			return nil
 		}
 		o.Rate, o.Damping = min(softmaxRate/(x.Nonzeros+1), softmaxRate/4), softmaxDamping
+		if j.Run.Epochs > 1 { // with few rows for each parameter, large steps fit the noise
+			o.Rate = float64(o.Rate * max(0.7, min(1.5, math.Sqrt(x.weighing()/(4*x.keys)))))
+		}
 		return []Decision{{"optimizer.rate", o.Rate, "it suits the norm of the rows, and falls to 0 over the run"}}
 	case steps < enoughSteps/4 && !x.sparse():
 		o.Rate = float64(o.Rate * min(maxBoost, linalg.Exp(linalg.Log(enoughSteps/steps)/3)))
