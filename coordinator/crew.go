@@ -77,6 +77,14 @@ func newCrew(d *desk, r *ranges, n int, least param.Term) *crew {
 	return c
 }
 
+// resize changes the number of workers, while none is on a node.
+func (c *crew) resize(n int) {
+	for len(c.workers) < n {
+		c.workers = append(c.workers, &worker{id: param.Worker(len(c.workers)), term: max(c.ranges.floor, c.least)})
+	}
+	c.workers = c.workers[:n]
+}
+
 // find returns a worker, nil if there is none of that number.
 func (c *crew) find(id param.Worker) *worker {
 	if int(id) >= len(c.workers) {

@@ -38,6 +38,15 @@ func newRanges(d *desk, n int) *ranges {
 	return &ranges{desk: d, servers: make([]param.NodeID, n), status: make([]RangeStatus, n), copies: make([]copied, n)}
 }
 
+// resize changes the number of ranges, before those of an era are made.
+func (r *ranges) resize(n int) {
+	r.servers, r.status, r.copies = resized(r.servers, n), resized(r.status, n), resized(r.copies, n)
+}
+
+func resized[T any](s []T, n int) []T {
+	return append(s[:min(n, len(s))], make([]T, max(0, n-len(s)))...)
+}
+
 // ids returns the numbers of all ranges.
 func (r *ranges) ids() []param.RangeID {
 	ids := make([]param.RangeID, len(r.servers))

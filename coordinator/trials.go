@@ -56,6 +56,8 @@ func (m *Machine) searchFrom(scores []Score) (news []Event) {
 	}
 	step := t.step(scores)
 	m.job, m.data.plan = step.Job, plan.New(step.Job, m.data.train)
+	m.ranges.resize(len(m.data.plan.Ranges))
+	m.crew.resize(m.job.Run.Workers)
 	for _, text := range step.Tried[t.told:] {
 		news = append(news, Event{Kind: "decision", Message: "tried " + text})
 	}
@@ -67,6 +69,22 @@ func (m *Machine) searchFrom(scores []Score) (news []Event) {
 		t.open = nil // it needs no trials
 	}
 	return news
+}
+
+// SavedPlan returns the plan that describes the saved model. That is Plan, unless the search of a
+// network has chosen the linear model: linear then says that this is what the servers have.
+func (m *Machine) SavedPlan() (p *plan.Plan, linear bool) {
+	if m.trials.open == nil || m.job.Model.IsNetwork() {
+		p := *m.data.plan
+		p.Job = m.job // with the penalty that was found
+		return &p, false
+	}
+	p = plan.New(choice.AsNetwork(m.trials.open, m.job), m.data.train)
+	if trained := m.data.plan.Scaling; trained != nil {
+		s := *trained
+		s.Shape, p.Scaling = p.Scaling.Shape, &s
+	}
+	return p, true
 }
 
 // tell notes events.
@@ -97,9 +115,9 @@ func (m *Machine) failTrial() (goesOn bool) {
 // nextTrial takes the score of a trial, and begins the training after it: servers make their ranges
 // anew, and trainers get the new job.
 func (m *Machine) nextTrial(score Score) {
-	m.tell(m.searchFrom(append(slices.Clip(m.trials.scores), score)))
 	m.ranges.void(m.crew.restart())
-	m.ranges.epochs, m.units.list = 0, nil
+	m.tell(m.searchFrom(append(slices.Clip(m.trials.scores), score)))
+	m.ranges.epochs, m.units.list, m.judge.ended = 0, nil, 0
 	for i := range m.ranges.status {
 		m.ranges.status[i].Tallies, m.ranges.status[i].Version = nil, 0
 	}

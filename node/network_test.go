@@ -2,6 +2,8 @@ package node
 
 import (
 	"fmt"
+	"maps"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"testing"
@@ -87,6 +89,29 @@ func TestSearchSameHash(t *testing.T) {
 	}
 	cluster := startCluster(t, rpc.TCP{}, "coordinator,ps", "ps", "trainer", "trainer")
 	if r, _ := cluster.report(jobOf(t, path, of...), func() { cluster.kill("1") }); r.ModelSHA256 != first.ModelSHA256 {
+		t.Error("another model")
+	}
+}
+
+// TestLinearBaseline: where no network is clearly better, the result is the linear model, also when a
+// server dies in the search. Its trials have other ranges and workers than those of the network.
+func TestLinearBaseline(t *testing.T) {
+	rows, path, r := "x,c,label\n", filepath.Join(t.TempDir(), "linear.csv"), rand.New(rand.NewPCG(1, 2))
+	for i := range 2100 {
+		rows += fmt.Sprintf("%d,c%d,%.3f\n", i%17, i%3, float64(i%17+i%3)+3*r.NormFloat64())
+	}
+	if err := os.WriteFile(path, []byte(rows), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	of := func(kind string) []string {
+		return []string{"model={kind: " + kind + "}", "data.label.column=label", "run={ranges: 3}"}
+	}
+	linear, network := embedded(t, 1, 1, path, of("linear")...), embedded(t, 1, 1, path, of("wide_deep")...)
+	if !maps.Equal(network.Metrics.Train, linear.Metrics.Train) || network.Objective != linear.Objective || network.ModelSHA256 == linear.ModelSHA256 {
+		t.Errorf("the network has %v and the objective %v, the linear model %v and %v", network.Metrics.Train, network.Objective, linear.Metrics.Train, linear.Objective)
+	}
+	cluster := startCluster(t, rpc.TCP{}, "coordinator,ps", "ps", "trainer", "trainer")
+	if r, _ := cluster.report(jobOf(t, path, of("wide_deep")...), func() { cluster.kill("1") }); r.ModelSHA256 != network.ModelSHA256 {
 		t.Error("another model")
 	}
 }

@@ -43,6 +43,7 @@ mlp                 | class  | model.kind=mlp model.layers=[87,16,4] run.epochs=
 wide_deep           | sign   | model.kind=wide_deep model.dim=4 model.layers=[16] run.epochs=6
 mlp alone           | number | model.kind=mlp model.l2=0 model.hidden=[8]
 wide_deep alone     | class  | model.kind=wide_deep model.loss=softmax model.l2=0 model.layers=[8]
+mlp as linear       | sign   | model.kind=mlp
 lsi                 |        | model.kind=lsi model.topics=20 data.hash.bits=12
 '
 built='^(logistic adagrad|logistic lbfgs|fm logistic) *$' # also with other builds

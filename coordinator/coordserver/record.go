@@ -229,8 +229,9 @@ func evaluation(x coordinator.Result, set plan.Set) *artifact.Evaluation {
 
 // model is model.json as far as the coordinator knows it.
 func (r *record) model(metrics map[plan.Set]map[string]float64) artifact.Described {
-	train, p := r.machine.Manifest(), r.machine.Plan()
-	m := &artifact.Model{Kind: r.job.Model.Kind, Parley: r.version, Job: r.machine.Job().Public().WithoutEarlier().Canonical(), DataSHA256: train.SHA256, PlanSHA256: p.Hash(),
+	p, linear := r.machine.SavedPlan()
+	train := p.Train
+	m := &artifact.Model{Kind: r.job.Model.Kind, Parley: r.version, Job: p.Job.Public().WithoutEarlier().Canonical(), DataSHA256: train.SHA256, PlanSHA256: r.machine.Plan().Hash(),
 		Kernels: linalg.Kernels(), Columns: train.Columns, ZeroBased: train.ZeroBased,
 		Metrics:     artifact.Metrics{Train: artifact.Values(metrics[plan.SetTrain]), Test: artifact.Values(metrics[plan.SetTest]), Holdout: artifact.Values(metrics[plan.SetHoldout])},
 		LabelOffset: train.LabelOffset, MultiClass: r.job.Model.MultiClass, Clip: plan.Clip(&p.Job.Model, train), Tensors: artifact.TensorsOf(p.Layout)}
@@ -240,7 +241,7 @@ func (r *record) model(metrics map[plan.Set]map[string]float64) artifact.Describ
 	if p.Scaling != nil {
 		m.Centers = p.Scaling.Kept
 	}
-	return artifact.Described{Model: m, Scaling: p.Scaling}
+	return artifact.Described{Model: m, Scaling: p.Scaling, Linear: linear}
 }
 
 // files are the further files of the model: what is made of raw rows before they

@@ -26,7 +26,7 @@ QUICK = [
     "softmax/csv/zero-weight-rows",
     "hinge/libsvm/column-times-1e9",
     "fm-linear/csv/weight-times-1e-6",
-    "mlp-linear/libsvm/label-times-1e9",
+    "mlp-hidden-linear/libsvm/label-times-1e9",
     "wide_deep-logistic/libsvm/column-times-1e9",
 ]
 
@@ -55,6 +55,12 @@ LEARNERS = [
         Learner(f"{kind}-{labels}", kind, labels, ("model.loss=softmax",) if labels == "softmax" else ())
         for kind in ("fm", "mlp", "wide_deep")
         for labels in ("linear", "logistic", "softmax")
+    ),
+    *(
+        # On this data a default network is the linear model, unless the job asks for hidden layers.
+        Learner(f"{kind}-hidden-{labels}", kind, labels, (layers, f"model.loss={loss}"))
+        for kind, layers in (("mlp", "model.hidden=[64]"), ("wide_deep", "model.layers=[64,32]"))
+        for labels, loss in (("linear", "mse"), ("logistic", "logistic"), ("softmax", "softmax"))
     ),
 ]
 

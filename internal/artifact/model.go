@@ -60,6 +60,8 @@ func (m *Model) format() int {
 type Described struct {
 	*Model
 	Scaling *scaling.Scaling `json:"scaling,omitempty"`
+	// Linear says that the servers have a linear model, of which the network is made (plan.Layers.Embed).
+	Linear bool `json:"linear,omitempty"`
 }
 
 // maxModelJSON bounds model.json before it is read.

@@ -130,9 +130,6 @@ func factors(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	return j, []Decision{{"optimizer.kind", j.Optimizer.Kind, "it finds the penalties, and when to end, by itself"}}
 }
 
-// linearKinds are the kinds that a factorization machine without pairs is, by its loss.
-var linearKinds = map[string]string{"squared": "linear", "logistic": "logistic", "softmax": "softmax"}
-
 // stagewise gives its runs of newton the settings that a linear model of the same data has.
 func stagewise(j *job.Job, p *plan.Plan) *job.Job {
 	twin := *j

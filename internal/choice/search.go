@@ -45,8 +45,12 @@ func Search(p *plan.Plan, scores []float64) Step {
 			best = once
 		}
 	}
-	if s.next != nil {
+	linear, why := s.againstBaseline(p, best)
+	switch {
+	case s.next != nil:
 		return Step{Job: s.next, Tried: s.tried}
+	case linear != nil:
+		return Step{Job: linear, Tried: s.tried, Decisions: why}
 	}
 	return Step{Job: s.with(best), Tried: s.tried, Decisions: append(decisions, s.found(best)...)}
 }
@@ -60,6 +64,8 @@ const (
 	// With a penalty every parameter takes part in every round, which bounds their number. More than
 	// mostPenalizedRows need no other regularization than few epochs.
 	mostPenalizedKeys, mostPenalizedRows = 1 << 23, 200_000
+	// A network that is made of a linear model is in one node's memory while it is saved.
+	mostBaselineKeys = 1 << 26
 	// firstSteps is how many updates a penalized model gets at first, and mostSteps how many any may
 	// get by doubling its epochs.
 	firstSteps, mostSteps = 300, 8000
@@ -167,39 +173,49 @@ func (s *search) folds() (folds, scored int) {
 	return int(min(max(s.rows/10_000, 5), 20)), 1
 }
 
-// try returns a candidate with its loss. If a score is missing, that trial is the next one.
-func (s *search) try(c candidate) candidate {
+// validationRows returns how many rows a candidate is scored on, over all of its folds.
+func (s *search) validationRows() float64 {
 	folds, scored := s.folds()
-	c.loss = 0
+	return float64(s.rows) * float64(scored) / float64(folds)
+}
+
+// try returns a candidate with its loss.
+func (s *search) try(c candidate) candidate {
+	c.loss = s.score(fmt.Sprintf("%d epochs with l2 %.3g", c.epochs, s.with(c).Model.L2), func(v *job.Validation) *job.Job {
+		j := s.with(c)
+		if j.Run.Validation = v; s.open.Batch {
+			j.Run.Batch = s.evenBatch(s.rows - s.rows/int64(v.Folds) + 1)
+		}
+		return j
+	})
+	return c
+}
+
+// score returns the validation loss of a model over its folds, +Inf if it is unknown or no number. If
+// the score of a fold is missing, its trial is the next one.
+func (s *search) score(name string, trial func(*job.Validation) *job.Job) (loss float64) {
+	folds, scored := s.folds()
 	for fold := range scored {
 		if len(s.scores) == 0 {
 			if s.next == nil {
-				s.next = s.with(c)
-				s.next.Run.Validation = &job.Validation{Folds: folds, Fold: fold}
-				if s.open.Batch {
-					s.next.Run.Batch = s.evenBatch(s.rows - s.rows/int64(folds) + 1)
-				}
+				s.next = trial(&job.Validation{Folds: folds, Fold: fold})
 			}
-			c.loss = math.Inf(1)
-			return c
+			return math.Inf(1)
 		}
-		c.loss, s.scores = c.loss+s.scores[0], s.scores[1:]
+		loss, s.scores = loss+s.scores[0], s.scores[1:]
 	}
-	if !linalg.FiniteScalar(c.loss) {
-		c.loss = math.Inf(1)
+	if !linalg.FiniteScalar(loss) {
+		loss = math.Inf(1)
 	}
-	s.tried = append(s.tried, fmt.Sprintf("%d epochs with l2 %.3g: validation loss %.5g", c.epochs, s.with(c).Model.L2, c.loss*float64(folds)/float64(scored)/float64(s.rows)))
-	return c
+	s.tried = append(s.tried, fmt.Sprintf("%s: validation loss %.5g", name, loss/s.validationRows()))
+	return loss
 }
 
 // beats reports whether a candidate's loss is below another's by more than a share.
 func (c candidate) beats(other candidate, share float64) bool { return c.loss < other.loss*(1-share) }
 
 // noise returns the share of the validation loss by which it may differ by chance.
-func (s *search) noise() float64 {
-	folds, scored := s.folds()
-	return max(leastGain, 0.5/math.Sqrt(float64(s.rows)*float64(scored)/float64(folds)))
-}
+func (s *search) noise() float64 { return max(leastGain, 0.5/math.Sqrt(s.validationRows())) }
 
 // bestPenalty moves the penalty by factors of 10 while the loss falls, and then tries the vertex of the
 // parabola through the best one and its neighbours.

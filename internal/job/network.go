@@ -20,6 +20,9 @@ type Search struct {
 	Workers  bool `json:"workers,omitempty"`
 	Rate     bool `json:"rate,omitempty"`
 	Schedule bool `json:"schedule,omitempty"`
+	// Baseline says that the linear model is a candidate too: the job says nothing about the network
+	// or its training.
+	Baseline bool `json:"baseline,omitempty"`
 }
 
 // Validation names the training rows that a trial is scored on and does not learn from: the rows are
@@ -60,8 +63,13 @@ func (d *decoder) settleNetwork(j *Job) {
 		Workers:  !d.given("run.workers"),
 		Rate:     !d.given("optimizer.rate") && j.Optimizer.Kind == "adam",
 		Schedule: !d.given("optimizer.schedule"),
+		Baseline: d.methodKey(j) == "" && !slices.ContainsFunc(networkKeys, d.given),
 	}
 }
+
+// networkKeys are the keys with which a job asks for a certain network.
+var networkKeys = []string{"model.layers", "model.hidden", "model.dim", "model.fm", "model.activation", "model.initial", "model.init_scale", "model.init",
+	"model.dropout", "model.l2", "model.weight_decay", "model.penalize_bias", "model.min_count", "model.ttl"}
 
 // settleNetworkLoss leaves the loss to the labels, unless other keys say which it is. Several outputs
 // in model.layers are those of softmax.

@@ -155,3 +155,27 @@ func (l Layers) DrawEmbedded(values []float32, lo param.Key, dim int, scale floa
 		}
 	}
 }
+
+// Embed changes the drawn parameters of a network so that it computes a linear model, whose keys are the
+// weights of each column and then the biases. wide_deep has it as its wide part. An mlp, which must have
+// one hidden layer with relu, has each output z as relu(z) - relu(-z). All other units keep their drawn
+// weights and are not connected to the outputs, so that a warm start can still learn them.
+func (l Layers) Embed(keys, linear []float32, dim int) {
+	last, width := l.Count()-1, l.Width(dim)
+	outputs, tail := l[last+1], keys[l[0]*width:]
+	from, to := l.Weights(last)
+	clear(tail[from:to])
+	copy(tail[len(tail)-outputs:], linear[l[0]*outputs:])
+	for k := range outputs {
+		for c := range l[0] {
+			if w := linear[c*outputs+k]; dim > 0 {
+				keys[c*width+k] = w
+			} else {
+				keys[c*width+2*k], keys[c*width+2*k+1] = w, -w
+			}
+		}
+		if dim == 0 {
+			tail[from+k*width+2*k], tail[from+k*width+2*k+1] = 1, -1
+		}
+	}
+}

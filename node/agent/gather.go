@@ -20,6 +20,8 @@ type gatherer struct {
 	tail   []float32 // keys behind those of the columns
 	all    []float32 // those of the columns, where the file has a row across them; else nil
 
+	network *drawing // that is made of the linear model on the servers; nil where they have the model itself
+
 	scaling    *scaling.Scaling    // of the parameters on the servers; nil for none
 	conversion *scaling.Conversion // to raw units; nil where none is left to do
 
@@ -51,13 +53,16 @@ func (g *gatherer) write(ctx context.Context, to *artifact.Writer) error {
 // prepare goes over the columns once if the penalty or the conversion needs them, and converts
 // what is in memory.
 func (g *gatherer) prepare(ctx context.Context) error {
-	penalized := g.l1 != 0 || g.l2 != 0
+	penalized := (g.l1 != 0 || g.l2 != 0) && g.network == nil
 	if g.scaling != nil {
 		g.conversion = g.scaling.ToRaw()
 	}
 	if penalized || g.conversion != nil && len(g.conversion.Needs()) > 0 {
 		err := g.columns(ctx, func(first uint32, columns []float32) error {
-			if g.norm.Add(columns); g.conversion != nil {
+			if penalized {
+				g.norm.Add(columns)
+			}
+			if g.conversion != nil {
 				g.conversion.Observe(first, columns)
 			}
 			return nil
@@ -66,9 +71,9 @@ func (g *gatherer) prepare(ctx context.Context) error {
 			return err
 		}
 	}
-	if g.penalizeBias {
+	if penalized && g.penalizeBias {
 		g.norm.Add(g.tail)
-	} else {
+	} else if penalized {
 		g.norm.Add(g.tail[:g.layout.Weights])
 	}
 	if g.conversion == nil {
@@ -107,6 +112,9 @@ func (g *gatherer) writeTensor(ctx context.Context, to *artifact.Writer, t *kind
 
 // read reads the tail, and the columns if all of them are needed at a time.
 func (g *gatherer) read(ctx context.Context) error {
+	if g.network != nil {
+		return g.readLinear(ctx)
+	}
 	for _, t := range g.layout.Tensors {
 		if !t.Across {
 			continue
@@ -123,6 +131,26 @@ func (g *gatherer) read(ctx context.Context) error {
 		return nil
 	}
 	return g.readTail(ctx)
+}
+
+// readLinear reads a linear model, and makes the network of it. The penalty is that of the linear model.
+func (g *gatherer) readLinear(ctx context.Context) error {
+	linear, err := g.client.Weights(ctx)
+	if err != nil {
+		return err
+	}
+	layers := g.network.layers
+	outputs := layers[layers.Count()]
+	if len(linear) != (layers[0]+1)*outputs {
+		return g.misfit(len(linear))
+	}
+	g.norm.Add(linear[:len(linear)-outputs])
+	all := make([]float32, g.layout.Keys())
+	g.network.Draw(all, 0)
+	layers.Embed(all, linear, g.network.job.Model.Dim)
+	end := len(all) - g.layout.Tail
+	g.all, g.tail = all[:end:end], all[end:]
+	return nil
 }
 
 // readTail reads the last ranges, until it has the whole tail.

@@ -111,6 +111,9 @@ func (w *work) writeModel(ctx context.Context, m *parleyv1.Save) (*artifact.Mode
 		return nil, nil, err
 	}
 	g := &gatherer{client: client, ranges: len(m.GetRanges()), layout: model.Layout(), penalizeBias: j.Model.PenalizeBias, scaling: described.Scaling}
+	if described.Linear {
+		g.network = &drawing{job: j, layers: model.Sizes().Layers}
+	}
 	// The penalties of ftrl are not on the scale of a mean loss, and a prior is not on the servers any more.
 	if solver := j.Run.Solver; j.Optimizer.Kind != "ftrl" && (solver == nil || !solver.Prior) {
 		g.l1, g.l2 = j.Model.L1, j.Model.L2

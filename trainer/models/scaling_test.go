@@ -64,6 +64,7 @@ func TestConversion(t *testing.T) {
 				m.Labels = append(m.Labels, plan.Label{Value: float32(k), Rows: int64(10 + 10*k)})
 			}
 			m.Statistics = scaling.Measure(&scaling.Sample{Rows: rows, Columns: 6, Labels: m.LabelValues(), Raw: true, Categories: []scaling.Span{{First: 3, End: 6}}})
+			m.Statistics.WeakTrends = []uint32{1} // which networks go without
 			p := plan.New(j, m)
 			s := p.Scaling
 			trained := make([]float32, p.Keys)
@@ -92,5 +93,38 @@ func TestConversion(t *testing.T) {
 			s.FromRaw(s.Kept).All(trained)
 			same("warm start", predictions(t, p, s.Rows().Apply(rows), trained), 0, 1)
 		})
+	}
+}
+
+// TestEmbeddedLinearModel: a network that is made of a linear model predicts what that one does.
+func TestEmbeddedLinearModel(t *testing.T) {
+	for network, linear := range map[string]string{
+		"{kind: mlp, loss: mse, layers: [6, 5, 1]}": "linear", "{kind: mlp, loss: softmax, layers: [6, 6, 3]}": "softmax",
+		"{kind: wide_deep, loss: logistic, layers: [4, 3], dim: 2}": "logistic", "{kind: wide_deep, loss: softmax, layers: [4], dim: 2}": "softmax",
+	} {
+		m := &plan.Manifest{Rows: 60, Columns: 6, Shards: plan.Shards{{Rows: 60}}, Labels: []plan.Label{{Value: 0}, {Value: 1}, {Value: 2}}}
+		planOf := func(model string) *plan.Plan {
+			j, err := job.Parse("a.yaml", []byte("{data: a.svm, model: "+model+", output: out}"), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return plan.New(j, m)
+		}
+		from, to, r := planOf(linear), planOf(network), rand.New(rand.NewPCG(1, 2))
+		m.Fields = batch.FieldsOrOne(nil)
+		rows, weights, keys := unitRows(r), make([]float32, from.Keys), make([]float32, to.Keys)
+		for i := range weights {
+			weights[i] = float32(1e-3 * r.NormFloat64())
+		}
+		if dim := to.Job.Model.Dim; dim > 0 {
+			to.Layers.DrawEmbedded(keys, 0, dim, 0.1, "he", 1)
+		} else {
+			to.Layers.Draw(keys, 0, "he", 1)
+		}
+		to.Layers.Embed(keys, weights, to.Job.Model.Dim)
+		want := predictions(t, from, rows, weights)
+		if got := predictions(t, to, rows, keys); !slices.EqualFunc(got, want, func(a, b float32) bool { return math.Abs(float64(a-b)) < 1e-5 }) {
+			t.Errorf("%s: %v, want %v", network, got, want)
+		}
 	}
 }

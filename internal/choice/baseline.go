@@ -1,0 +1,75 @@
+package choice
+
+import (
+	"fmt"
+	"math"
+
+	"parley/internal/job"
+	"parley/internal/kind"
+	"parley/internal/linalg"
+	"parley/internal/plan"
+)
+
+// A network is kept if it beats the linear model by a log likelihood ratio of clearRatio on the
+// validation rows, or has at most clearShare of its loss: a few dozen rows never reach that ratio.
+const clearRatio, clearShare = 10, 0.5
+
+// linearKinds are the linear kinds, by the loss of an fm or a network.
+var linearKinds = map[string]string{"squared": "linear", "mse": "linear", "logistic": "logistic", "softmax": "softmax"}
+
+// baseline returns the default job of the linear kind on the rows of a network's plan, without those
+// of a validation fold if there is one.
+func baseline(network *plan.Plan, v *job.Validation) (*job.Job, []Decision) {
+	j, m := *network.Job, &network.Job.Model
+	j.Model = job.Model{Kind: linearKinds[m.Loss], ClassWeight: m.ClassWeight}
+	j.Search, j.Open, j.Run.Validation = nil, &job.Open{Rules: job.OpenRules, L2: true}, v
+	return Of(plan.New(&j, network.Train))
+}
+
+// againstBaseline tries the linear model, and returns its job if the best network is not clearly better.
+// On large data that is worth its passes only with the exact Hessian.
+func (s *search) againstBaseline(p *plan.Plan, best candidate) (*job.Job, []Decision) {
+	if !s.open.Baseline || s.keys > mostBaselineKeys {
+		return nil, nil
+	}
+	j, decisions := baseline(p, nil)
+	if s.rows > mostPenalizedRows && (j.Run.Solver == nil || !j.Run.Solver.Exact) {
+		return nil, nil
+	}
+	loss := s.score("a linear model", func(v *job.Validation) *job.Job {
+		trial, _ := baseline(p, v)
+		return trial
+	})
+	if math.IsInf(loss, 1) || best.loss <= clearShare*loss || s.likelihoodRatio(newProblem(p), best.loss, loss) >= clearRatio {
+		return nil, nil
+	}
+	why := fmt.Sprintf("no network is clearly better on a validation split, so the saved network computes the linear model; set %s to train the hidden layers anyway", hiddenKey(&p.Job.Model))
+	return j, append([]Decision{{"model", "linear", why}}, decisions...)
+}
+
+func hiddenKey(m *job.Model) string {
+	if m.Dim > 0 {
+		return "model.layers"
+	}
+	return "model.hidden"
+}
+
+// likelihoodRatio returns the log likelihood ratio of two models with the given validation losses. It
+// does not depend on the units of labels and weights.
+func (s *search) likelihoodRatio(x *problem, loss, other float64) float64 {
+	if x.loss.Labels != kind.Numbers {
+		return float64((other-loss)/x.MeanWeight) * x.Effective
+	}
+	return float64(s.validationRows()*x.Effective) / 2 * linalg.Log(other/loss)
+}
+
+// AsNetwork returns the job that describes a linear model which is saved as the network of a plan
+// (plan.Layers.Embed). An mlp needs two hidden units for each output.
+func AsNetwork(network *plan.Plan, linear *job.Job) *job.Job {
+	j := *network.Job
+	j.Search, j.Data, j.Model.L2 = nil, linear.Data, linear.Model.L2
+	if l := j.Model.Layers; j.Model.Dim == 0 {
+		j.Model.Layers = []int{l[0], max(l[1], 2*l[2]), l[2]}
+	}
+	return &j
+}
