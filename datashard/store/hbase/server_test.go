@@ -172,3 +172,35 @@ func TestRealErrors(t *testing.T) {
 		`the gateway refuses to read the table "split": `: {Table: "split", Where: `{"type": "None"}`},
 	})
 }
+
+// TestRealLastKey: the last row tells whether a scan is complete, also if it has a binary key or is deleted.
+func TestRealLastKey(t *testing.T) {
+	r := realServer(t)
+	r.table("edges")
+	check := func(want string) {
+		t.Helper()
+		x := opener.Open(t, store.Request{URL: r.address, Table: "edges"})
+		if key, err := x.(*Table).lastKey(t.Context()); string(key) != want || err != nil {
+			t.Errorf("the last key is %q, not %q: %v", key, want, err)
+		}
+		storetest.Rows(t, x)
+	}
+	check("")
+	r.put("edges", []string{"a", "f:x", "1"}, []string{"b", "f:x", "1"})
+	r.send(http.MethodDelete, "/edges/b", "")
+	check("a")
+	r.put("edges", []string{"\xff\x00", "f:x", strings.Repeat("x", 100_000)})
+	check("\xff\x00")
+}
+
+// TestRealFutureTimestamps: a table that keeps deleted cells has a cell with a timestamp in microseconds.
+func TestRealFutureTimestamps(t *testing.T) {
+	r := realServer(t)
+	r.table("future")
+	r.put("future", []string{"a", "f:x", "1"})
+	r.send(http.MethodPut, "/future/x", `{"Row": [{"key": "Yg==", "Cell": [{"column": "Zjp4", "timestamp": 1700000000000000, "$": "Mg=="}]}]}`)
+	x := opener.Open(t, store.Request{URL: r.address, Table: "future"})
+	if got := strings.Join(storetest.Rows(t, x), " "); got != "a|1 b|2" || x.Snapshot() != "" {
+		t.Errorf("%q, snapshot %q", got, x.Snapshot())
+	}
+}
