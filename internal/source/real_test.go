@@ -157,3 +157,24 @@ func TestRealStoresRead(t *testing.T) {
 		})
 	}
 }
+
+// TestRealErasureCoding: hdfs:// refuses a striped file, and webhdfs:// reads it.
+func TestRealErasureCoding(t *testing.T) {
+	all := realStores(t)
+	web, native := all["webhdfs"], all["hdfs"]
+	if web == nil {
+		t.Skip("scripts/stores.sh hdfs starts a server for this test")
+	}
+	host, folder, _ := strings.Cut(strings.TrimPrefix(web.bucket, "webhdfs://"), "/")
+	for _, op := range []string{"?op=ENABLEECPOLICY", folder + "?op=MKDIRS", folder + "?op=SETECPOLICY"} {
+		upload(t, "PUT", "http://"+host+"/webhdfs/v1/"+op+"&ecpolicy=XOR-2-1-1024k&user.name=ada", nil, nil)
+	}
+	data := noise(3 << 20)
+	web.put("striped", data)
+	if got := readAll(t, open(t, web.remote, web.bucket+"striped")); !bytes.Equal(got, data) {
+		t.Errorf("%d other bytes", len(got))
+	}
+	if _, err := native.remote.List(t.Context(), native.bucket+"striped"); err == nil || !strings.Contains(err.Error(), "is an erasure-coded file") {
+		t.Errorf("got %v", err)
+	}
+}
