@@ -69,7 +69,8 @@ func (t *Table) scanAll(ctx context.Context, in keys, do func(piece) error) erro
 // scanner gets past a passing failure, and lastKey reports a table that cannot be read at all.
 // Warnings tells of what remains.
 func (t *Table) scanFiltered(ctx context.Context, in keys, do func(piece) error) error {
-	if _, err := t.lastKey(ctx); err != nil {
+	goal, err := t.lastKey(ctx)
+	if err != nil {
 		return err
 	}
 	// Each new scanner with one of these would find more rows.
@@ -83,7 +84,7 @@ func (t *Table) scanFiltered(ctx context.Context, in keys, do func(piece) error)
 		if err := t.scan(ctx, scanner{StartRow: at.next, EndRow: in.end, Filter: t.where, EndTime: t.end}, func(p piece) error {
 			at.note(p)
 			return do(p)
-		}); err != nil || once || at.rows == rows {
+		}); err != nil || once || at.rows == rows || at.isBehind(goal) {
 			return err
 		}
 	}
