@@ -16,8 +16,7 @@ type Cursor struct {
 
 // Check checks a text with one value, by the rules for a line, and returns its beginning. The text ends in a
 // newline. Other newlines in it are overwritten by blanks. If the value is an object, member is called for each of
-// its members that is well-formed, which saves a second walk through the text. Unlike a line, the text may have
-// Infinity and -Infinity.
+// its members that is well-formed, which saves a second walk through the text.
 func Check(text []byte, member func(key []byte, value Cursor)) (Cursor, error) {
 	mustEnd(text)
 	if !utf8.Valid(text) {
@@ -26,7 +25,7 @@ func Check(text []byte, member func(key []byte, value Cursor)) (Cursor, error) {
 	for i := bytes.IndexByte(text, '\n'); i < len(text)-1; i += bytes.IndexByte(text[i:], '\n') {
 		text[i] = '\r' // which strings may not have either
 	}
-	s := scanner{text: text, i: skipBlanks(text, 0), infinite: true}
+	s := scanner{text: text, i: skipBlanks(text, 0)}
 	begin := Cursor{text, s.i}
 	if s.value(0, visitor(member)) {
 		if s.skipBlanks(); text[s.i] == '\n' {

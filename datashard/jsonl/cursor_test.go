@@ -53,7 +53,7 @@ func FuzzCursor(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		c, err := Check([]byte(text+"\n"), nil)
-		if err != nil || strings.Contains(text, "NaN") {
+		if err != nil || strings.Contains(text, "NaN") || strings.Contains(text, "Infinity") {
 			return
 		}
 		var want any

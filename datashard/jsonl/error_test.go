@@ -38,6 +38,7 @@ func TestBadRows(t *testing.T) {
 		{`{"a":.5}`, `json: byte 6 is "." instead of a value: correct the line`},
 		{`{"a":+5}`, `json: byte 6 is "+" instead of a value: correct the line`},
 		{`{"a":NaN}`, ""},
+		{`{"a":Infinity,"z":[-Infinity]}`, ""},
 		{`{"a":-NaN}`, `json: byte 7 is "N" instead of a digit: correct the line`},
 		{`{"a":None}`, `json: byte 6 is "N" instead of a value: correct the line`},
 		{`{"a":nul}`, `json: byte 9 is "}" instead of null: correct the line`},

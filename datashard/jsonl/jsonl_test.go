@@ -181,7 +181,7 @@ func checkNaive(t *testing.T, text string) {
 			continue
 		}
 		row, ok := naive(strings.ReplaceAll(line, ":NaN", ":null"), want)
-		if !ok && strings.Contains(line, "NaN") { // which encoding/json does not take
+		if !ok && (strings.Contains(line, "NaN") || strings.Contains(line, "Infinity")) { // which encoding/json does not take
 			i++
 			continue
 		}

@@ -12,11 +12,10 @@ const deepest = 64
 // contains, so that no loop has to ask for the end of the text. Methods return
 // false at the first byte that JSON does not have there, and leave i at it.
 type scanner struct {
-	text     []byte
-	i        int
-	expect   string // what there should be at i
-	reason   string // or what is wrong there, if more is to be said
-	infinite bool   // Infinity and -Infinity are values, as in the requests of TensorFlow Serving
+	text   []byte
+	i      int
+	expect string // what there should be at i
+	reason string // or what is wrong there, if more is to be said
 }
 
 // members is told of the members of an object.
@@ -51,10 +50,10 @@ func (s *scanner) value(depth int, m members) bool {
 	case 'n':
 		return s.literal("null")
 	default:
-		if s.infinite && c == 'I' {
+		if c == 'I' { // Python, DuckDB and the clients of TensorFlow Serving write it
 			return s.literal("Infinity")
 		}
-		if s.infinite && c == '-' && s.text[s.i+1] == 'I' {
+		if c == '-' && s.text[s.i+1] == 'I' {
 			return s.literal("-Infinity")
 		}
 		if c != '-' && c-'0' > 9 {

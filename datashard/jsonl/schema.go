@@ -160,7 +160,7 @@ func standIn(name []byte) []byte {
 func (s *scanner) shapeOfArray(depth int) (a shape, ok bool) {
 	a.array = true
 	ok = s.elements(depth, func(int) bool {
-		if c := s.text[s.i]; c != '-' && c-'0' > 9 && c != 'n' && c != 'N' {
+		if c := s.text[s.i]; c != '-' && c-'0' > 9 && c != 'n' && c != 'N' && c != 'I' {
 			a.unread = OtherArray
 		}
 		a.length++
