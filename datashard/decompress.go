@@ -162,6 +162,8 @@ func (c *codec) explain(path string, err error) error {
 		return err
 	case errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF):
 		return param.Errorf(param.Invalid, "%s: the %s data is truncated: copy or download it again", path, c.name)
+	case errors.Is(err, bzip2.StructuralError("deprecated randomized files")):
+		return param.Errorf(param.Invalid, "%s: the bzip2 data has randomized blocks, which Spark and Hadoop write for repetitive text and Parley cannot read: unpack it with bunzip2, or write it with gzip", path)
 	}
 	return param.Errorf(param.Invalid, "%s: the %s data is damaged: copy or download it again (%w)", path, c.name, err)
 }
