@@ -19,7 +19,7 @@ func arrowKind(t arrow.DataType) (kind table.Kind, ok bool) {
 		return arrowKind(t.Encoded())
 	case *arrow.DictionaryType:
 		switch t.ValueType.ID() {
-		case arrow.DICTIONARY, arrow.EXTENSION, arrow.NULL:
+		case arrow.DICTIONARY, arrow.EXTENSION:
 			return table.Text, false
 		}
 		return arrowKind(t.ValueType)
@@ -127,7 +127,7 @@ func runsVector(a *array.RunEndEncoded) vector {
 
 // dictionaryIndex returns which value of its dictionary a cell has, -1 for none.
 func dictionaryIndex(d *array.Dictionary, i int) int32 {
-	if d.IsNull(i) {
+	if d.IsNull(i) || d.Dictionary().DataType().ID() == arrow.NULL { // which has no mask that says so
 		return -1
 	}
 	at := d.GetValueIndex(i)

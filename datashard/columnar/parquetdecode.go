@@ -1,6 +1,7 @@
 package columnar
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math/bits"
@@ -243,6 +244,9 @@ func runs(data []byte, at, width, n int) ([]byte, error) {
 		}
 		if at = forward(data, at, size); at < 0 {
 			return nil, damage("a page ends within a run")
+		}
+		if count == 0 && len(bytes.Trim(data[at-int(size):at], "\x00")) > 0 { // the library would take the value for the next run
+			return nil, damage("a run without values")
 		}
 		left -= int(count)
 	}
