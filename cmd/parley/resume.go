@@ -112,7 +112,7 @@ func resumed(ctx context.Context, cluster, name string) (*job.Job, error) {
 		}
 		return jobOf(ctx, path)
 	case cluster == "":
-		return nil, exit(exitUsage, fmt.Errorf("%s: no such folder: give the output of a job, or its id together with --cluster", name))
+		return nil, exit(exitUsage, fmt.Errorf("%s: no such folder: give the output of a job, or its id together with --cluster. A job that ended before training began has no output yet: parley train starts it again", name))
 	}
 	j, err := jobOfID(ctx, cluster, name)
 	if param.KindOf(err) == param.Invalid {
