@@ -16,7 +16,7 @@ import (
 const (
 	usualGarbage  = 32 << 20 // bytes of garbage that are left lying about,
 	serverGarbage = 16 << 20 // by a node that is a parameter server alone: it makes little
-	leastPercent  = 10       // of what is live: collecting costs in proportion to it
+	leastPercent  = 10       // of what is live
 )
 
 var mostGarbage atomic.Int64
@@ -31,13 +31,12 @@ func tuneCollector() {
 		return
 	}
 	mostGarbage.CompareAndSwap(0, usualGarbage) // unless the command has set it already
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
 	percent := 0
 	var tune func(*sentinel)
 	tune = func(s *sentinel) {
-		metrics.Read(live)
-		const least = 4 << 20 // Go takes so much for live at least
-		want := max(leastPercent, int(mostGarbage.Load()*100/int64(max(least, live[0].Value.Uint64()))))
+		metrics.Read(heap)
+		want := garbagePercent(mostGarbage.Load(), int64(heap[0].Value.Uint64()), int64(heap[1].Value.Uint64()))
 		if want != percent {
 			percent = want
 			debug.SetGCPercent(want)
@@ -45,6 +44,16 @@ func tuneCollector() {
 		runtime.SetFinalizer(s, tune)
 	}
 	tune(new(sentinel))
+}
+
+// garbagePercent returns the GOGC for a live heap, of which some bytes have pointers. Parameters and rows have none, so
+// collecting is cheap however many they are. Dictionaries are all pointers, and each collection follows
+// them: a heap of those gets Go's usual 100 percent.
+func garbagePercent(garbage, live, pointers int64) int {
+	const least = 4 << 20 // Go takes so much for live at least
+	live = max(least, live)
+	garbage = max(garbage, min(live, 3*(pointers-garbage)))
+	return max(leastPercent, int(garbage*100/live))
 }
 
 // sentinel is garbage with a finalizer, which runs after each collection.

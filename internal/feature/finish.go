@@ -150,11 +150,14 @@ func (f *Fit) toBins(t *Transform, i int) dictionary {
 func (b *block) choose(d *dictionary, parts int, minCount int64) {
 	var kept [][]string
 	for _, i := range d.sorted() {
-		if d.counts[i] < minCount {
+		switch {
+		case d.counts[i] < minCount:
 			b.Other = true
-			continue
+		case parts == 1: // they are in order already
+			b.Values = append(b.Values, d.names[i])
+		default:
+			kept = append(kept, cutName(d.names[i], parts))
 		}
-		kept = append(kept, cutName(d.names[i], parts))
 	}
 	slices.SortFunc(kept, slices.Compare)
 	for _, names := range kept {

@@ -33,6 +33,9 @@ type rawName struct {
 
 // MarshalJSON writes the names so that UnmarshalJSON gives them back byte by byte.
 func (v values) MarshalJSON() ([]byte, error) {
+	if len(v) > 0 && !slices.ContainsFunc(v, func(name string) bool { return !utf8.ValidString(name) }) {
+		return json.Marshal([]string(v)) // without an allocation for each of millions
+	}
 	out := make([]any, len(v))
 	for i, name := range v {
 		if out[i] = name; !utf8.ValidString(name) {
@@ -44,6 +47,9 @@ func (v values) MarshalJSON() ([]byte, error) {
 
 // UnmarshalJSON reads what MarshalJSON wrote.
 func (v *values) UnmarshalJSON(data []byte) error {
+	if !bytes.Contains(data, []byte("{")) { // all are text
+		return json.Unmarshal(data, (*[]string)(v))
+	}
 	var raw []json.RawMessage
 	if err := json.Unmarshal(data, &raw); err != nil {
 		return err

@@ -1,0 +1,21 @@
+package main
+
+import "testing"
+
+// TestGarbagePercent: heaps of numbers leave little garbage, and large dictionaries are not traversed for each tenth.
+func TestGarbagePercent(t *testing.T) {
+	const mb = 1 << 20
+	for name, c := range map[string]struct {
+		live, pointers int64
+		want           int
+	}{
+		"small":        {16 * mb, 8 * mb, 200},
+		"parameters":   {4000 * mb, 20 * mb, 10},
+		"dictionaries": {600 * mb, 300 * mb, 100},
+		"both":         {4000 * mb, 432 * mb, 30},
+	} {
+		if got := garbagePercent(usualGarbage, c.live, c.pointers); got != c.want {
+			t.Errorf("%s: %d percent, want %d", name, got, c.want)
+		}
+	}
+}
