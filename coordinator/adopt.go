@@ -64,7 +64,7 @@ func (m *Machine) reconcile() {
 		m.fail(fmt.Errorf("the cluster was restarted, and run.resume is never: go on with parley job resume %s", m.id))
 	case !t.known() && !m.outlives():
 		m.fail(fmt.Errorf("the cluster was restarted %d times, and the job has had no new checkpoint meanwhile: if the job does not end its nodes itself, go on with parley job resume %s", m.recovery.again, m.id))
-	case m.repeatTakeover(t):
+	case m.repeatTakeover(t, m.reached(t)):
 	case t.early:
 		m.startOver()
 	default:
@@ -162,6 +162,9 @@ func (m *Machine) adopt(t *takeover) {
 // reached returns the version that the job has come to, before any server has told it to this coordinator. Workers know it
 // to the round. Without them it is the end of the last epoch that was told.
 func (m *Machine) reached(t *takeover) param.Version {
+	if t.early {
+		return 0
+	}
 	var rounds []param.Round
 	for _, h := range t.held {
 		for _, w := range h.Workers {

@@ -90,12 +90,8 @@ func (m *Machine) repeatRewind(to, cause string) (failed bool) {
 	return m.repeat(&m.recovery.rewinds, version, "the job had to go back to "+to, cause)
 }
 
-// repeatTakeover counts a takeover, and reports whether the job has failed for it.
-func (m *Machine) repeatTakeover(t *takeover) (failed bool) {
-	version := param.Version(0)
-	if !t.early {
-		version = m.reached(t)
-	}
+// repeatTakeover counts a takeover at a version, and reports whether the job has failed for it.
+func (m *Machine) repeatTakeover(t *takeover, version param.Version) (failed bool) {
 	return m.repeat(&m.recovery.takeovers, version, "the job was taken over",
 		fmt.Sprintf("the coordinator stood still, was restarted or lost its lead in the phase %s", t.phase))
 }

@@ -44,6 +44,16 @@ func TestRepeats(t *testing.T) {
 	}
 }
 
+// TestEndlessTakeover: takeovers count also when the coordinator stands still again before they end.
+func TestEndlessTakeover(t *testing.T) {
+	f := running(t)
+	for range mostRepeats + 1 {
+		f.pass(time.Second)
+		f.Machine = f.Return(f.now)
+	}
+	f.failed("taken over 10 times")
+}
+
 // advanceTo has the nodes work until those of a phase have their orders.
 func (f *fixture) advanceTo(p Phase) {
 	if p == Scanning {

@@ -138,6 +138,9 @@ func (m *Machine) Return(now time.Time) *Machine {
 	}
 	next := Recover(m.id, j, m.limits, now, m.State(), m.data.train, m.data.test)
 	next.chosen = m.chosen
+	if t := m.takeover; t != nil && next.repeatTakeover(t, next.recovery.takeovers.Version) { // the last one never ended
+		next.takeover = nil
+	}
 	return next
 }
 
