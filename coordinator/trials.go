@@ -45,7 +45,7 @@ func (m *Machine) planAfter(scores []Score) *plan.Plan {
 	if m.trials.open == nil {
 		return m.data.plan
 	}
-	return plan.New(m.trials.step(scores).Job, m.data.train)
+	return m.data.plan.For(m.trials.step(scores).Job)
 }
 
 // searchFrom makes the job the one that follows the scores, and returns what there is to tell of it.
@@ -55,7 +55,7 @@ func (m *Machine) searchFrom(scores []Score) (news []Event) {
 		return nil
 	}
 	step := t.step(scores)
-	m.job, m.data.plan = step.Job, plan.New(step.Job, m.data.train)
+	m.job, m.data.plan = step.Job, m.data.plan.For(step.Job)
 	m.ranges.resize(len(m.data.plan.Ranges))
 	m.crew.resize(m.job.Run.Workers)
 	for _, text := range step.Tried[t.told:] {

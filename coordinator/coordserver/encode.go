@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"parley/coordinator"
-	"parley/internal/artifact"
 	"parley/internal/checkpoint"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -13,30 +12,32 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// encode packs an order for the wire.
-func (r *record) encode(o coordinator.Order) *parleyv1.CoordinatorMessage {
+// encode packs an order for the wire. What takes as long as the manifests are large is left to fill, as in outgoing.
+func (r *record) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage, fill func()) {
 	if o.End == nil {
 		r.nodes[o.To] = true
 	}
-	m := &parleyv1.CoordinatorMessage{}
+	m = &parleyv1.CoordinatorMessage{}
 	id := string(r.id)
 	switch {
 	case o.Scan != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Scan{Scan: &parleyv1.Scan{Job: id, Spec: r.machine.Job().Canonical()}}
 	case o.Fit != nil:
-		train, test := r.machine.Scans()
-		if train != r.scanned { // the units are read once more, in another way
-			r.scanned, r.scans = train, [2][]byte{}
-		}
-		r.pack(&r.scans, train, test)
-		m.Body = &parleyv1.CoordinatorMessage_Fit{Fit: &parleyv1.Fit{Job: id, Spec: r.machine.Job().Canonical(), Train: r.scans[0], Test: r.scans[1], Units: units(o.Fit)}}
+		f := &parleyv1.Fit{Job: id, Spec: r.machine.Job().Canonical(), Units: units(o.Fit)}
+		packed := r.packedOf(r.machine.Scans())
+		m.Body, fill = &parleyv1.CoordinatorMessage_Fit{Fit: f}, func() { f.Train, f.Test = packed.manifests() }
 	case o.Prepare != nil:
-		r.pack(&r.manifests, r.machine.Manifest(), r.machine.TestManifest())
-		m.Body = &parleyv1.CoordinatorMessage_Prepare{Prepare: &parleyv1.Prepare{Job: id, Spec: r.machine.Job().Canonical(), Train: r.manifests[0], Test: r.manifests[1], Ranges: o.Prepare.Servers, Pass: r.pass}}
+		p := &parleyv1.Prepare{Job: id, Spec: r.machine.Job().Canonical(), Ranges: o.Prepare.Servers, Pass: r.pass}
+		packed := r.final()
+		m.Body, fill = &parleyv1.CoordinatorMessage_Prepare{Prepare: p}, func() { p.Train, p.Test = packed.manifests() }
 	case o.Create != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Create{Create: r.create(o.Create)}
+		c := r.create(o.Create)
+		m.Body, fill = &parleyv1.CoordinatorMessage_Create{Create: c}, r.columns(c)
 	case o.Probe != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Probe{Probe: &parleyv1.Probe{Job: id, Spec: r.machine.Job().Canonical(), Write: o.Probe.Write, Find: o.Probe.Find}}
+		if p := r.machine.Plan(); o.Probe.Find {
+			fill = func() { p.Hash() } // the machine compares it with those of the checkpoints, under the lock
+		}
 	case o.Route != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Route{Route: &parleyv1.Route{Job: id, Ranges: o.Route.Servers, Floor: uint64(o.Route.Floor)}}
 	case o.Yield != nil:
@@ -52,7 +53,9 @@ func (r *record) encode(o coordinator.Order) *parleyv1.CoordinatorMessage {
 	case o.Snapshot != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Snapshot{Snapshot: &parleyv1.Snapshot{Job: id, Name: nameOf(o.Snapshot.Checkpoint), Ranges: numbers(o.Ranges), Last: o.Snapshot.Last}}
 	case o.Commit != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Commit{Commit: r.commit(o.Commit)}
+		c := &parleyv1.Commit{Job: id, Name: nameOf(o.Commit.Checkpoint), Keep: uint32(r.job.Run.Checkpoint.Keep)}
+		p, manifest := r.machine.Plan(), r.checkpoint(o.Commit)
+		m.Body, fill = &parleyv1.CoordinatorMessage_Commit{Commit: c}, func() { manifest.PlanHash = p.Hash(); c.Manifest = mustMarshal(manifest) }
 	case o.Fence != nil:
 		f := &parleyv1.FenceOrder{Job: id, Ranges: numbers(o.Ranges)}
 		for _, x := range o.Fence {
@@ -68,11 +71,13 @@ func (r *record) encode(o coordinator.Order) *parleyv1.CoordinatorMessage {
 	case o.Poll:
 		m.Body = &parleyv1.CoordinatorMessage_Poll{Poll: &parleyv1.Poll{}}
 	case o.Save != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Save{Save: &parleyv1.Save{Job: id, Model: rpc.Pack(r.model(o.Save.Metrics)), Files: rpc.Pack(r.files()), Ranges: o.Save.Servers, Pass: r.pass}}
+		s := &parleyv1.Save{Job: id, Ranges: o.Save.Servers, Pass: r.pass}
+		model, packed := r.packModel(o.Save.Metrics), r.final()
+		m.Body, fill = &parleyv1.CoordinatorMessage_Save{Save: s}, func() { s.Model, s.Files = model(), packed.files() }
 	case o.End != nil:
 		m.Body = &parleyv1.CoordinatorMessage_End{End: &parleyv1.End{Job: id, Reason: o.End.Reason, Again: o.End.Again, DonePlan: o.End.DonePlan}}
 	}
-	return m
+	return m, fill
 }
 
 func units(list []plan.Unit) (out []*parleyv1.Unit) {
@@ -98,8 +103,6 @@ func (r *record) create(o *coordinator.Create) *parleyv1.Create {
 	}
 	if o.From != nil {
 		c.From = nameOf(*o.From)
-	} else if r.job.Model.Init != "" {
-		c.Columns, c.Vocabulary = r.columns()
 	}
 	for _, id := range o.Ranges {
 		r := p.Ranges[id]
@@ -108,23 +111,30 @@ func (r *record) create(o *coordinator.Create) *parleyv1.Create {
 	return c
 }
 
-// columns describes the columns of the model to servers that begin with the
-// parameters of an earlier one. It is packed once: names may be many.
-func (r *record) columns() (model, vocabulary []byte) {
-	if r.described == nil {
-		r.described = rpc.Pack(r.model(nil))
-		if names, ok := r.files()[artifact.VocabularyFile]; ok {
-			r.names = rpc.Pack(names)
-		}
+// columns returns what describes the columns of the model to servers that begin with the
+// parameters of an earlier one. It is nil for others.
+func (r *record) columns(c *parleyv1.Create) (fill func()) {
+	if c.GetFrom() != nil || r.job.Model.Init == "" {
+		return nil
 	}
-	return r.described, r.names
+	model, packed := r.packModel(nil), r.final()
+	return func() { c.Columns, c.Vocabulary = model(), packed.vocabulary() }
 }
 
-// commit makes the manifest of a checkpoint.
-func (r *record) commit(o *coordinator.Commit) *parleyv1.Commit {
+// packModel returns what packs model.json, without the lock.
+func (r *record) packModel(metrics map[plan.Set]map[string]float64) func() []byte {
+	model, p := r.model(metrics), r.machine.Plan()
+	return func() []byte {
+		model.PlanSHA256 = p.Hash()
+		return rpc.Pack(model)
+	}
+}
+
+// checkpoint makes the manifest of a checkpoint, but for the hash of the plan.
+func (r *record) checkpoint(o *coordinator.Commit) checkpoint.Manifest {
 	p := r.machine.Plan()
 	epoch, _ := p.Position(param.Round(o.Version))
-	m := checkpoint.Manifest{Job: r.id, Name: r.job.Name, Spec: r.machine.Job().Public().Canonical(), PlanHash: p.Hash(), DataHash: p.Train.SHA256,
+	m := checkpoint.Manifest{Job: r.id, Name: r.job.Name, Spec: r.machine.Job().Public().Canonical(), DataHash: p.Train.SHA256,
 		Version: o.Version, Epoch: epoch, Rounds: p.Rounds, Keys: p.Keys, Created: time.Now().UTC(), Run: string(r.id)}
 	if len(o.Scores) > 0 {
 		m.Extra = mustMarshal(extra{o.Scores})
@@ -134,7 +144,7 @@ func (r *record) commit(o *coordinator.Commit) *parleyv1.Commit {
 		json.Unmarshal(text, &part) // what a server has made; Commit refuses what is no part
 		m.Parts = append(m.Parts, part)
 	}
-	return &parleyv1.Commit{Job: string(r.id), Name: nameOf(o.Checkpoint), Manifest: mustMarshal(m), Keep: uint32(r.job.Run.Checkpoint.Keep)}
+	return m
 }
 
 // extra is what a manifest has of the coordinator.
@@ -164,17 +174,6 @@ func nameOf(c coordinator.Checkpoint) *parleyv1.CheckpointName {
 
 func decodeName(m *parleyv1.CheckpointName) coordinator.Checkpoint {
 	return coordinator.Checkpoint{Dir: m.GetDir(), Version: param.Version(m.GetVersion())}
-}
-
-// pack packs the manifests when they are first sent.
-func (r *record) pack(into *[2][]byte, train, test *plan.Manifest) {
-	if into[0] != nil {
-		return
-	}
-	into[0] = rpc.Pack(train)
-	if test != nil {
-		into[1] = rpc.Pack(test)
-	}
 }
 
 func encodeTiming(t coordinator.Timing) *parleyv1.Timing {

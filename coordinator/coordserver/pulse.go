@@ -3,6 +3,8 @@ package coordserver
 import (
 	"slices"
 	"time"
+
+	parleyv1 "parley/proto/parley/v1"
 )
 
 // pulse is how regularly a node is heard: the more so, the sooner its silence means that
@@ -19,6 +21,22 @@ func newPulse(now time.Time) pulse { return pulse{last: now, gap: time.Second} }
 func (p *pulse) beat(now time.Time) {
 	p.gap = max(now.Sub(p.last), p.gap-p.gap/16)
 	p.last = now
+}
+
+// acknowledge answers a heartbeat. With the sequence 0 it only shows that the coordinator is there.
+func (x *session) acknowledge(now time.Time, sequence uint64) {
+	x.acked = now
+	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Ack{Ack: &parleyv1.HeartbeatAck{Sequence: sequence}}})
+}
+
+// reassureLocked answers the nodes whose heartbeats are held up behind large messages of their own. They would
+// otherwise give the coordinator up.
+func (s *Server) reassureLocked(now time.Time) {
+	for _, x := range s.mu.sessions {
+		if now.Sub(x.acked) > silentFor/2 && (x.speaks.Load() || x.pulse.last.After(x.acked)) {
+			x.acknowledge(now, 0)
+		}
+	}
 }
 
 // leaseOf is how long a node may be silent. One without work is heard less often, and nothing

@@ -3,12 +3,10 @@ package coordserver
 import (
 	"crypto/rand"
 	"encoding/json"
-	"slices"
 	"time"
 
 	"parley/coordinator"
 	"parley/internal/artifact"
-	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/kind"
 	"parley/internal/linalg"
@@ -20,17 +18,15 @@ import (
 
 // record is a job with what its watchers are told.
 type record struct {
-	id      param.JobID
-	run     string // the client's name of it, may be empty
-	job     *job.Job
-	machine *coordinator.Machine
-	version string
-	spec    []byte // canonical JSON
-	// Packed manifests of the training and the test data, made when they are first
-	// sent: to fit by, and final.
-	scans, manifests [2][]byte
-	scanned          *plan.Manifest // that scans has
-	described, names []byte         // the columns, packed when they are first sent: see columns
+	id        param.JobID
+	run       string // the client's name of it, may be empty
+	job       *job.Job
+	machine   *coordinator.Machine
+	version   string
+	spec      []byte     // canonical JSON
+	packed    *packed    // nil before an order has needed it
+	manifests [2][]byte  // of the training and the test data, packed, to be written down
+	outbox    []outgoing // orders that wait for the first of them to be completed
 
 	submitted time.Time
 	ended     time.Time // zero until it is over
@@ -164,7 +160,7 @@ func (r *record) finish(config Config) {
 		r.outcome.Early = r.machine.FaultOfInput()
 	}
 	r.machine.Forget()
-	r.scans, r.scanned, r.manifests, r.described, r.names = [2][]byte{}, nil, [2][]byte{}, nil, nil
+	r.packed, r.manifests = nil, [2][]byte{}
 	config.Logger.Info("job ended", "job", r.id, "phase", phase, "cause", cause)
 	r.wakeWatchers()
 }
@@ -193,10 +189,18 @@ func (r *record) report() *artifact.Report {
 		Seconds:       artifact.Seconds{Total: x.Total.Seconds(), Profile: x.ReadTime.Seconds(), Train: x.TrainTime.Seconds(), Evaluate: x.EvaluateTime.Seconds()},
 		Evaluation:    artifact.Evaluations{Train: evaluation(x, plan.SetTrain), Test: evaluation(x, plan.SetTest), Holdout: evaluation(x, plan.SetHoldout)},
 		Topics:        topics,
-		RowsPerSecond: float64(rows) * x.Trained / max(1e-9, x.TrainTime.Seconds()),
+		RowsPerSecond: perSecond(float64(rows)*x.Trained, x.TrainTime),
 		Bytes:         artifact.Bytes{Pushed: x.Pushed, Pulled: x.Pulled}, Nodes: len(r.nodes), Restarts: x.Restarts, RoundsRepeated: uint64(x.Repeated),
 		UnknownFeatures: x.Unknown, QuarantinedRows: x.Quarantined, Decisions: decisions, Warnings: x.Warnings,
 	}
+}
+
+// perSecond returns a rate, or 0 if no time was measured.
+func perSecond(n float64, d time.Duration) float64 {
+	if d == 0 {
+		return 0
+	}
+	return n / d.Seconds()
 }
 
 // evaluation is what the report has of a set of rows beside its metrics, nil if
@@ -227,11 +231,11 @@ func evaluation(x coordinator.Result, set plan.Set) *artifact.Evaluation {
 	return e
 }
 
-// model is model.json as far as the coordinator knows it.
+// model is model.json as far as the coordinator knows it, but for the hash of the plan.
 func (r *record) model(metrics map[plan.Set]map[string]float64) artifact.Described {
 	p, linear := r.machine.SavedPlan()
 	train := p.Train
-	m := &artifact.Model{Kind: r.job.Model.Kind, Parley: r.version, Job: p.Job.Public().WithoutEarlier().Canonical(), DataSHA256: train.SHA256, PlanSHA256: r.machine.Plan().Hash(),
+	m := &artifact.Model{Kind: r.job.Model.Kind, Parley: r.version, Job: p.Job.Public().WithoutEarlier().Canonical(), DataSHA256: train.SHA256,
 		Kernels: linalg.Kernels(), Columns: train.Columns, ZeroBased: train.ZeroBased,
 		Metrics:     artifact.Metrics{Train: artifact.Values(metrics[plan.SetTrain]), Test: artifact.Values(metrics[plan.SetTest]), Holdout: artifact.Values(metrics[plan.SetHoldout])},
 		LabelOffset: train.LabelOffset, MultiClass: r.job.Model.MultiClass, Clip: plan.Clip(&p.Job.Model, train), Tensors: artifact.TensorsOf(p.Layout)}
@@ -242,27 +246,4 @@ func (r *record) model(metrics map[plan.Set]map[string]float64) artifact.Describ
 		m.Centers = p.Scaling.Kept
 	}
 	return artifact.Described{Model: m, Scaling: p.Scaling, Linear: linear}
-}
-
-// files are the further files of the model: what is made of raw rows before they
-// are predicted, and the columns' names.
-func (r *record) files() map[string][]byte {
-	train := r.machine.Manifest()
-	files := map[string][]byte{}
-	names := train.Names
-	if train.Earlier != nil {
-		names = slices.Concat(names, train.Earlier.Words)
-	}
-	if train.Transform != nil {
-		files[artifact.TransformFile] = train.Transform
-		if t := (&feature.Transform{}); !train.Sparse || train.Hashed { // others keep their columns
-			if json.Unmarshal(train.Transform, t) == nil && !t.KeepsColumns() { // of our own making
-				names = t.Names()
-			}
-		}
-	}
-	if (train.Sparse || train.Transform != nil) && int64(len(names)) == train.Columns {
-		files[artifact.VocabularyFile] = artifact.Vocabulary(names)
-	}
-	return files
 }

@@ -146,6 +146,7 @@ func (s *Server) tick(at time.Time) {
 			s.endSessionLocked(x, param.Errorf(param.Stale, "lease ended: nothing was heard for %v", now.Sub(x.pulse.last).Round(10*time.Millisecond)))
 		}
 	}
+	s.reassureLocked(now)
 	s.retireLocked()
 	s.welcomeLocked(now)
 	for _, r := range s.mu.active {
@@ -205,14 +206,20 @@ func (s *Server) endSessionLocked(x *session, cause error) {
 	}
 	if x.starved != nil {
 		cause = fmt.Errorf("%w; %w", cause, x.starved)
+		s.starveLocked(now, x.member.Node)
 	}
 	for _, r := range s.mu.active {
-		if x.starved != nil {
-			r.machine.Starve(now, x.member.Node)
-		}
 		r.machine.Leave(now, x.member.Node, cause.Error())
 		s.turnLocked(r)
 		s.drainLocked(r)
+	}
+}
+
+// starveLocked blames the largest job of a node that has died for lack of memory.
+func (s *Server) starveLocked(now time.Time, node param.NodeID) {
+	if len(s.mu.active) > 0 {
+		bySize := func(a, b *record) int { return cmp.Compare(a.machine.Size(node), b.machine.Size(node)) }
+		slices.MaxFunc(s.mu.active, bySize).machine.Starve(now, node)
 	}
 }
 
@@ -252,7 +259,8 @@ func (s *Server) releaseOrdersLocked(r *record, n int) {
 	orders, r.orders = r.orders[:n], slices.Clone(r.orders[n:])
 	for _, o := range orders {
 		if x := s.mu.sessions[o.To]; x != nil {
-			x.out.Put(r.encode(o))
+			m, fill := r.encode(o)
+			s.postLocked(r, outgoing{x, m, fill})
 		}
 	}
 }

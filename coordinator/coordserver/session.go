@@ -28,6 +28,7 @@ type session struct {
 	build  protocol.Build
 	roles  []string
 	pulse  pulse
+	acked  time.Time   // when it was answered last
 	speaks atomic.Bool // a message of it has come, and waits for the coordinator
 	store  string      // that its last heartbeat has told
 	out    *rpc.Queue[*parleyv1.CoordinatorMessage]
@@ -161,7 +162,7 @@ func (s *Server) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*s
 		return nil, err
 	}
 	now := s.nowLocked()
-	x.pulse = newPulse(now)
+	x.pulse, x.acked = newPulse(now), now
 	if old := s.mu.sessions[x.member.Node]; old != nil {
 		s.endSessionLocked(old, param.Errorf(param.Stale, "the node has connected anew"))
 	}
@@ -308,7 +309,7 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 		return nil
 	}
 	if h := m.GetHeartbeat(); h != nil {
-		x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Ack{Ack: &parleyv1.HeartbeatAck{Sequence: h.GetSequence()}}})
+		x.acknowledge(now, h.GetSequence())
 		x.idle, x.starved = h.GetIdle(), nil
 		x.ends, x.late = h.GetCertificateEnds(), h.GetCertificateLate()
 		if used, limit := h.GetMemory(), h.GetMemoryLimit(); limit > 0 && used > limit/10*9 {

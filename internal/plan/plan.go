@@ -1,9 +1,6 @@
 package plan
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"slices"
 
 	"parley/internal/batch"
@@ -46,7 +43,8 @@ type Plan struct {
 	TrainRows int64            // rows of an epoch: those not held out
 	HeldOut   int64            // rows held out
 
-	kept []int64 // each shard's rows that are trained on
+	kept []int64   // each shard's rows that are trained on
+	data *dataHash // shared by the plans that For makes
 }
 
 // Range is a part of the keys, which one server holds as a whole.
@@ -60,8 +58,14 @@ type Range struct {
 func (r Range) Columns() int { return r.Len() / r.Width }
 
 // New makes the plan of a job over a dataset.
-func New(j *job.Job, train *Manifest) *Plan {
-	p := &Plan{Job: j, Train: train, Layers: LayersFor(j, train)}
+func New(j *job.Job, train *Manifest) *Plan { return newPlan(j, train, new(dataHash)) }
+
+// For makes the plan of another job over the same dataset. Once one of the two plans has been hashed,
+// the other one's Hash takes no time.
+func (p *Plan) For(j *job.Job) *Plan { return newPlan(j, p.Train, p.data) }
+
+func newPlan(j *job.Job, train *Manifest, data *dataHash) *Plan {
+	p := &Plan{Job: j, Train: train, data: data, Layers: LayersFor(j, train)}
 	m := &j.Model
 	p.Layout = m.About().Layout(kind.Sizes{Columns: train.Columns, Classes: max(1, len(train.Labels)), Factors: m.Rank + m.Dim, Outputs: m.Outputs, Topics: m.Topics, Layers: p.Layers})
 	p.Width = p.Layout.Width
@@ -270,52 +274,3 @@ func (p *Plan) Order(epoch int, w param.Worker, n int, window Window) []batch.Ro
 // Bias is the first key of the bias, or of mlp's tail, behind those of the last
 // column.
 func (p *Plan) Bias() param.Key { return param.Key(p.Train.Columns) * param.Key(p.Width) }
-
-// Hash returns the SHA-256 in hex of all that the result depends on: the data
-// and the settings that shape the model. Placement and paths are not in it, and
-// ranges only where the scales of wire int8 hang on them.
-func (p *Plan) Hash() string {
-	model, wire := p.Job.Model, p.Job.Run.Wire
-	model.Init = "" // a path: InitSHA256 stands for what is there
-	if wire == "f32" {
-		wire = "" // so that jobs have the hash that they had before there was another
-	}
-	ranges := 0
-	if wire == "int8" {
-		ranges = len(p.Ranges)
-	}
-	text, err := json.Marshal(struct {
-		Data      string
-		Rows      int64
-		Columns   int64
-		Bad       []int64 `json:",omitempty"`
-		Transform string  `json:",omitempty"`
-		Holdout   float64
-		Fold      int `json:",omitempty"`
-		Model     job.Model
-		Optimizer job.Optimizer
-		Epochs    int
-		Batch     int
-		Workers   int
-		Seed      uint64
-		Mode      string
-		Staleness int       `json:",omitempty"`
-		Tolerance float64   `json:",omitempty"`
-		Wire      string    `json:",omitempty"`
-		Ranges    int       `json:",omitempty"`
-		Stop      *job.Stop `json:",omitempty"`
-		ShardRows int64
-		Window    int
-		Rules     int `json:",omitempty"`
-	}{
-		p.Train.SHA256, p.Train.Rows, p.Train.Columns, p.Train.Bad, string(p.Train.Transform), p.Job.Data.Holdout, p.Job.Data.Fold, model, p.Job.Optimizer,
-		p.Job.Run.Epochs, p.Job.Run.Batch, p.Job.Run.Workers, p.Job.Run.Seed, p.Job.Run.Consistency,
-		p.Job.Run.Staleness, p.Job.Run.Tolerance, wire, ranges, p.Job.Run.Stop,
-		ShardRows(p.Train.Rows), windowRows, p.Job.Run.Rules,
-	})
-	if err != nil { // numbers and strings alone; NaN is refused by job.Validate
-		panic("plan: hash: " + err.Error())
-	}
-	sum := sha256.Sum256(text)
-	return hex.EncodeToString(sum[:])
-}

@@ -1,0 +1,61 @@
+package coordserver
+
+import (
+	"bytes"
+	"slices"
+
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// A manifest has the dictionaries of the data, which may be hundreds of megabytes. To pack or hash
+// them takes longer than a lease, so that is done without the lock. The later orders of the same job wait.
+
+// outgoing is an order on its way to a session.
+type outgoing struct {
+	to      *session
+	message *parleyv1.CoordinatorMessage
+	fill    func() // completes the message, without the lock; nil if it is complete
+}
+
+// postLocked sends an order when it is complete, and after all earlier ones of its job.
+func (s *Server) postLocked(r *record, o outgoing) {
+	switch {
+	case len(r.outbox) > 0:
+		r.outbox = append(r.outbox, o)
+	case o.fill == nil:
+		o.to.out.Put(o.message)
+	case !s.mu.stopped:
+		r.outbox = append(r.outbox, o)
+		s.chores.Go(func() { s.flush(r) })
+	}
+}
+
+// flush completes and sends the orders of a job that wait.
+func (s *Server) flush(r *record) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for ; len(r.outbox) > 0; r.outbox = r.outbox[1:] {
+		o := r.outbox[0]
+		if o.fill != nil {
+			if r.over || s.mu.stopped || s.mu.sessions[o.to.member.Node] != o.to {
+				continue
+			}
+			s.mu.Unlock()
+			o.fill()
+			s.mu.Lock()
+		}
+		if p := o.message.GetPrepare(); p != nil {
+			s.keepManifestsLocked(r, [2][]byte{p.GetTrain(), p.GetTest()})
+		}
+		o.to.out.Put(o.message)
+	}
+	r.outbox = nil
+}
+
+// keepManifestsLocked has the manifests written down that trainers are prepared with.
+func (s *Server) keepManifestsLocked(r *record, packed [2][]byte) {
+	if !r.over && s.mu.jobs[r.id] == r && !slices.EqualFunc(r.manifests[:], packed[:], bytes.Equal) {
+		r.manifests, r.written.manifests = packed, false
+		s.turnLocked(r)
+	}
+}

@@ -1,0 +1,113 @@
+package coordserver
+
+import (
+	"bytes"
+	"fmt"
+	"runtime"
+	"slices"
+	"testing"
+	"time"
+
+	"parley/coordinator"
+	"parley/internal/param"
+	"parley/internal/rpc"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// TestEncodeLeavesDictionaries: under the lock, no order copies the dictionaries of the data, as packing
+// or hashing them would.
+func TestEncodeLeavesDictionaries(t *testing.T) {
+	j, train, now := testJob(t), testManifest(), time.Now()
+	j.Model.Init = "earlier"
+	train.Transform = fmt.Appendf(nil, "%q", bytes.Repeat([]byte("name"), 1<<20))
+	r := newRecord("j", j, Config{Limits: coordinator.DefaultLimits}, now, now)
+	r.machine.Join(now, coordinator.Member{Node: "a", Trainer: true, Server: true})
+	r.machine.Step(now, "a", coordinator.Scanned{Train: train})
+	for name, o := range map[string]coordinator.Order{
+		"prepare": {Prepare: &coordinator.Prepare{}}, "create": {Create: &coordinator.Create{}},
+		"commit": {Commit: &coordinator.Commit{}}, "save": {Save: &coordinator.Save{}},
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, fill := r.encode(o)
+		runtime.ReadMemStats(&after)
+		if n := after.TotalAlloc - before.TotalAlloc; fill == nil || n > 1<<20 {
+			t.Errorf("%s allocates %d bytes under the lock", name, n)
+		}
+	}
+}
+
+// TestSlowOrder: while an order is packed, heartbeats are answered and other jobs run. Later orders of
+// its own job wait.
+func TestSlowOrder(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		isScan := func(m *parleyv1.CoordinatorMessage) bool { return m.GetScan() != nil }
+		a := w.connect("a", "ps", "trainer").lives().works(isScan)
+		id, s := w.submit(), w.server
+		s.mu.Lock()
+		slow := &parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Drained{Drained: &parleyv1.Drained{}}}
+		s.postLocked(s.mu.jobs[param.JobID(id)], outgoing{s.mu.sessions["a"], slow, func() { <-time.After(time.Minute) }})
+		s.mu.Unlock()
+		w.pass(time.Second)
+		if _, err := w.jobs().Stop(t.Context(), &parleyv1.StopRequest{Job: id}); err != nil {
+			t.Fatal(err)
+		}
+		w.submit()
+		w.pass(50 * time.Second)
+		late := func(m *parleyv1.CoordinatorMessage) bool { return m.GetDrained() != nil || m.GetEnd() != nil }
+		acks := a.orders(func(m *parleyv1.CoordinatorMessage) bool { return m.GetAck() != nil })
+		if len(acks) < 190 || len(a.orders(isScan)) != 2 || len(a.orders(late)) > 0 {
+			t.Fatalf("%d heartbeats were answered, and there are the orders %v and %v", len(acks), a.orders(isScan), a.orders(late))
+		}
+		w.pass(20 * time.Second)
+		if got := a.orders(late); len(got) != 2 || got[1].GetEnd() == nil {
+			t.Errorf("orders %v", got)
+		}
+	})
+}
+
+// TestSlowAnswer: a node whose answer takes longer than any lease to arrive keeps its session, and hears that.
+func TestSlowAnswer(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		a := w.connect("a", "ps", "trainer")
+		id := w.submit()
+		scanned := &parleyv1.Scanned{Job: id, Fault: rpc.Fault(fmt.Errorf("%s", bytes.Repeat([]byte("x"), 3<<20)))}
+		err := rpc.SendPieces(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Scanned{Scanned: scanned}}, a.write, func(p *parleyv1.Piece) error {
+			w.pass(time.Second)
+			return a.write(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Piece{Piece: p}})
+		})
+		acks := a.orders(func(m *parleyv1.CoordinatorMessage) bool { return m.GetAck() != nil })
+		if err != nil || a.end() != nil || len(acks) < 5 {
+			t.Fatalf("%d answers in 13 s; errors %v and %v", len(acks), err, a.end())
+		}
+		if got := w.status(id).GetJobs()[0]; len(got.GetCause()) < 3<<20 {
+			t.Errorf("the job is %s, with a cause of %d bytes", got.GetPhase(), len(got.GetCause()))
+		}
+	})
+}
+
+// TestStarvedByLargest: of the jobs on nodes that die for lack of memory, only the largest one is blamed.
+func TestStarvedByLargest(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		held := func(m *parleyv1.CoordinatorMessage) bool { return m.GetScan() != nil || m.GetAssign() != nil }
+		trainer := w.connect("t", "trainer").lives().works(held)
+		servers := []*agent{w.connect("s1", "ps").lives().works(), w.connect("s2", "ps").lives().works()}
+		var ids []string
+		for _, columns := range []int64{9, 9000, 90} {
+			train := testManifest()
+			train.Columns = columns
+			ids = append(ids, w.submit())
+			trainer.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Scanned{Scanned: &parleyv1.Scanned{Job: ids[len(ids)-1], Train: rpc.Pack(train)}}})
+			w.pass(time.Second)
+		}
+		for _, s := range servers {
+			s.beats()
+			s.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Heartbeat{Heartbeat: &parleyv1.Heartbeat{Memory: 99, MemoryLimit: 100}}})
+			w.pass(10 * time.Second)
+		}
+		failed := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return w.status(id).GetJobs()[0].GetPhase() != "failed" })
+		if !slices.Equal(failed, ids[1:2]) {
+			t.Errorf("of %v, %v have failed", ids, failed)
+		}
+	})
+}

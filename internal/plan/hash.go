@@ -1,0 +1,95 @@
+package plan
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"hash"
+	"sync"
+
+	"parley/internal/job"
+)
+
+// Hash returns the SHA-256 in hex of all that the result depends on: the data
+// and the settings that shape the model. Placement and paths are not in it, and
+// ranges only where the scales of wire int8 hang on them.
+//
+// What is hashed is one JSON object, with the fields of the data and then those of the settings. Only the
+// first call takes as long as the data's dictionaries are large.
+func (p *Plan) Hash() string {
+	h := p.data.state(p.Train)
+	settings := p.hashedSettings()
+	settings[0] = ',' // in place of {
+	h.Write(settings)
+	return hex.EncodeToString(h.Sum(nil))
+}
+
+// dataHash is the state of a plan's hash after the fields of the data.
+type dataHash struct {
+	once sync.Once
+	hash hash.Cloner
+}
+
+// state returns a copy of it.
+func (d *dataHash) state(m *Manifest) hash.Hash {
+	d.once.Do(func() {
+		text := mustMarshal(struct {
+			Data      string
+			Rows      int64
+			Columns   int64
+			Bad       []int64 `json:",omitempty"`
+			Transform string  `json:",omitempty"`
+		}{m.SHA256, m.Rows, m.Columns, m.Bad, string(m.Transform)})
+		d.hash = sha256.New().(hash.Cloner)
+		d.hash.Write(text[:len(text)-1]) // without }
+	})
+	h, err := d.hash.Clone()
+	if err != nil { // SHA-256 can be cloned
+		panic("plan: hash: " + err.Error())
+	}
+	return h
+}
+
+func (p *Plan) hashedSettings() []byte {
+	model, wire := p.Job.Model, p.Job.Run.Wire
+	model.Init = "" // a path: InitSHA256 stands for what is there
+	if wire == "f32" {
+		wire = "" // so that jobs have the hash that they had before there was another
+	}
+	ranges := 0
+	if wire == "int8" {
+		ranges = len(p.Ranges)
+	}
+	return mustMarshal(struct {
+		Holdout   float64
+		Fold      int `json:",omitempty"`
+		Model     job.Model
+		Optimizer job.Optimizer
+		Epochs    int
+		Batch     int
+		Workers   int
+		Seed      uint64
+		Mode      string
+		Staleness int       `json:",omitempty"`
+		Tolerance float64   `json:",omitempty"`
+		Wire      string    `json:",omitempty"`
+		Ranges    int       `json:",omitempty"`
+		Stop      *job.Stop `json:",omitempty"`
+		ShardRows int64
+		Window    int
+		Rules     int `json:",omitempty"`
+	}{
+		p.Job.Data.Holdout, p.Job.Data.Fold, model, p.Job.Optimizer,
+		p.Job.Run.Epochs, p.Job.Run.Batch, p.Job.Run.Workers, p.Job.Run.Seed, p.Job.Run.Consistency,
+		p.Job.Run.Staleness, p.Job.Run.Tolerance, wire, ranges, p.Job.Run.Stop,
+		ShardRows(p.Train.Rows), windowRows, p.Job.Run.Rules,
+	})
+}
+
+func mustMarshal(x any) []byte {
+	text, err := json.Marshal(x)
+	if err != nil { // numbers and strings alone; NaN is refused by job.Validate
+		panic("plan: hash: " + err.Error())
+	}
+	return text
+}
