@@ -8,6 +8,13 @@ cd "$(dirname "$0")/.."
 
 step() { printf '== %s (after %d s)\n' "$*" "$SECONDS"; }
 
+# Only the race detector needs cgo. All else is built as the shipped binary is, so that it is compiled once.
+detector=$(go env CGO_ENABLED)
+export CGO_ENABLED=0
+race() {
+	if [ "$detector" = 1 ]; then CGO_ENABLED=1 go test -race "$@"; else go test "$@"; fi
+}
+
 step gofmt
 unformatted=$(gofmt -l .)
 if [ -n "$unformatted" ]; then
@@ -38,18 +45,27 @@ go test ./internal/layers
 step generated code
 scripts/generate.sh --check
 
-race=(-race)
-if [ "$(go env CGO_ENABLED)" != 1 ]; then
-	race=()
+# The nested modules take minutes to compile. That uses the time in which the next steps leave a core idle.
+for dir in internal/source/s3test deploy/kubernetes/test node/httpapi/browsertest; do
+	nice -n 19 go -C "$dir" build -o /dev/null tool || true
+	nice -n 19 go -C "$dir" test -c -o /dev/null ./... || true
+	nice -n 19 go -C "$dir" vet ./... || true
+done >/dev/null 2>&1 &
+compiling=$!
+trap 'kill "$compiling" 2>/dev/null || true' EXIT
+
+step go test -race
+if [ "$detector" != 1 ]; then
 	echo "there is no C compiler here: the tests run without the race detector"
 fi
-step go test "${race[@]}"
 # The tests of these packages run clusters, or wait by the real clock. They want the cores to themselves.
 clocked='^parley/(node|serve|ps/ps[a-z]+|internal/(duplex|keys|rpc)|tools/slowlink)(/|$)'
 # These compute, and the race detector makes them much slower. It sees their code in the tests of their callers.
 computing='^parley/(sim|internal/(feature|job|linalg|plan|search|text|wire)|datashard/(columnar|condition|roaring|survey))$'
-go test "${race[@]}" -timeout 25m $(go list ./... | grep -vE -e "$clocked" -e "$computing" -e '^parley/cmd/parley$')
-go test "${race[@]}" -timeout 25m -p 1 $(go list ./... | grep -E "$clocked")
+race -timeout 25m $(go list ./... | grep -vE -e "$clocked" -e "$computing" -e '^parley/cmd/parley$')
+step tests by the real clock
+race -timeout 25m -p 1 $(go list ./... | grep -E "$clocked")
+step tests that compute
 go test $(go list ./... | grep -E "$computing")
 go -C tools test ./...
 
@@ -57,21 +73,22 @@ step parley
 # The tests of the binary are of many processes, whose code was under the race detector above. It makes them five
 # times slower, so here it looks at a few alone.
 go test -timeout 25m ./cmd/parley
-if [ ${#race[@]} -gt 0 ]; then
-	go test "${race[@]}" -timeout 15m -run '^Test(JSON|JobCommands|ServerAndTrainerKilled)$' ./cmd/parley
+if [ "$detector" = 1 ]; then
+	race -timeout 15m -run '^Test(JSON|JobCommands|ServerAndTrainerKilled)$' ./cmd/parley
 fi
 
 step portable kernels
 # What processors without AVX2 run. -count=1: the cache of results does not know what is read at start.
 PARLEY_KERNELS=portable go test -short -count=1 ./internal/linalg ./ps/optim ./trainer/mlp ./trainer/neural
 
-# A module of its own, whose dependencies come over the network the first time: nested FOLDER PATTERN...
+# A module of its own, whose dependencies come over the network the first time. They have no concurrent code that
+# was not under the race detector above: nested FOLDER PATTERN...
 nested() {
 	local dir=$1 needs
 	shift
 	if needs=$(go -C "$dir" list -deps -test "$@" 2>&1); then
 		go -C "$dir" vet ./...
-		go -C "$dir" test "${race[@]}" -timeout 15m ./...
+		go -C "$dir" test -timeout 15m ./...
 	elif grep -qE 'Get "http|dial tcp|GOPROXY=off' <<<"$needs"; then
 		printf 'skipped, since its modules cannot be fetched:\n%s\n' "$(tail -n 3 <<<"$needs")"
 	else
@@ -81,19 +98,19 @@ nested() {
 }
 
 step a program with the package model
-(race=() && nested examples/go ./...)
+nested examples/go ./...
 
 step Python
 scripts/python.sh --or-skip
 
 step S3
-# The gateway takes minutes to build.
+wait "$compiling"
+trap - EXIT
 nested internal/source/s3test ./... tool
 
 step manifests for Kubernetes
-# scripts/kubernetes.sh runs them. Nothing here is concurrent, and the types of the API take a minute to build for
-# the race detector.
-(race=() && nested deploy/kubernetes/test ./...)
+# scripts/kubernetes.sh runs them.
+nested deploy/kubernetes/test ./...
 
 step browser
 # Skips itself where there is no Chromium.
