@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -23,11 +24,14 @@ func TestDataIsEscaped(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	cell := `"` + hostile + `"`
-	p.write("rows.csv", cell+",x"+"\u009b,label\n"+strings.Repeat("NA,"+cell+","+cell+"\n1,b,c\n2,d,e\n", 10))
-	p.write("bad.csv", cell+",x"+"\u009b,label\nten,b,c\n")
+	p.write("rows.csv", "x,label\n"+strings.Repeat(cell+","+cell+"\nb,c\nd,e\n", 10))
+	// A header of csv cannot have such a name.
+	name, _ := json.Marshal(hostile)
+	p.write("named.jsonl", strings.Repeat(fmt.Sprintf("{%s: \"NA\", \"label\": 0}\n{%[1]s: 2, \"label\": 1}\n", name), 10))
 	p.write("job.yaml", "{data: rows.csv, model: softmax, optimizer: adagrad, run: {epochs: 20}, output: out}")
-	for _, line := range []string{"train job.yaml", "model show out", "model show out --json", "data profile rows.csv", "data profile rows.csv --job",
-		"data check job.yaml", "predict out rows.csv --json --probabilities", "predict out bad.csv"} {
+	p.ok("train", "job.yaml")
+	for _, line := range []string{"train job.yaml data=named.jsonl output=named", "data check job.yaml data=named.jsonl", "data profile named.jsonl",
+		"data profile named.jsonl --job", "predict named rows.csv", "model show out", "model show out --json", "predict out rows.csv --json --probabilities"} {
 		o := p.run(strings.Fields(line)...)
 		checkEscaped(t, line, o.stdout+o.stderr)
 	}
