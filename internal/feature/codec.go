@@ -158,3 +158,9 @@ func (d *dictionary) splits(parts int) bool {
 	}
 	return true
 }
+
+// DecodeFit returns the Fit of p that MarshalBinary has written. Its errors are those of UnmarshalBinary.
+func (p *Plan) DecodeFit(data []byte) (*Fit, error) {
+	f := &Fit{plan: p}
+	return f, f.UnmarshalBinary(data)
+}

@@ -13,11 +13,11 @@ import (
 // warnings about categories.
 func (f *Findings) account(m *plan.Manifest, t *feature.Transform) (err error) {
 	f.made = t
-	m.Warnings = slices.Concat(m.Warnings, f.fit.Dropped(), t.Reused())
+	m.Warnings = slices.Concat(m.Warnings, f.total().Dropped(), t.Reused())
 	if f.spec.Holdout > 0 {
-		m.Warnings = append(m.Warnings, f.fit.UnseenIn(t, nil)...)
+		m.Warnings = append(m.Warnings, f.total().UnseenIn(t, nil)...)
 	}
-	m.Decisions, err = encode(f.plan.Account(t, append(f.fit.Revised(t), f.aside...), m.Names, m.Kinds, m.Rows))
+	m.Decisions, err = encode(f.plan.Account(t, append(f.total().Revised(t), f.aside...), m.Names, m.Kinds, m.Rows))
 	return err
 }
 
@@ -38,5 +38,5 @@ func (f *Findings) UnseenIn(test *Findings) []param.Warning {
 	if f.made == nil {
 		return nil
 	}
-	return f.fit.UnseenIn(f.made, test.fit)
+	return f.total().UnseenIn(f.made, test.total())
 }

@@ -169,7 +169,7 @@ type Findings struct {
 	set   plan.Set
 	spec  feature.Spec
 	plan  *feature.Plan
-	fit   *feature.Fit
+	fit   *feature.Fit  // see total
 	bad   []plan.BadRow // the first ones by row
 	limit int64
 	aside []feature.Decision // about columns that were not read
@@ -186,7 +186,16 @@ func New(set plan.Set, s feature.Spec, m *plan.Manifest) (*Findings, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Findings{set: set, spec: s, plan: p, fit: p.NewFit(), limit: Limit(s), aside: asideOf(s, m)}, nil
+	return &Findings{set: set, spec: s, plan: p, limit: Limit(s), aside: asideOf(s, m)}, nil
+}
+
+// total returns the sum of the parts. It takes kilobytes for each column, so it is not made by New,
+// which the coordinator calls while it holds its lock.
+func (f *Findings) total() *feature.Fit {
+	if f.fit == nil {
+		f.fit = f.plan.NewFit()
+	}
+	return f.fit
 }
 
 // Limit returns how many bad rows are worth describing.
@@ -201,8 +210,8 @@ func allowed(s feature.Spec) int64 {
 
 // Decode adds a part that came over the wire.
 func (f *Findings) Decode(fit []byte, bad []plan.BadRow) error {
-	x := f.plan.NewFit()
-	if err := x.UnmarshalBinary(fit); err != nil {
+	x, err := f.plan.DecodeFit(fit)
+	if err != nil {
 		return err
 	}
 	return f.Add(&Part{Fit: x, Bad: bad})
@@ -210,7 +219,7 @@ func (f *Findings) Decode(fit []byte, bad []plan.BadRow) error {
 
 // Add adds a part.
 func (f *Findings) Add(p *Part) error {
-	if err := f.fit.Merge(p.Fit); err != nil {
+	if err := f.total().Merge(p.Fit); err != nil {
 		return err
 	}
 	f.bad = append(f.bad, p.Bad...)
@@ -228,7 +237,7 @@ func (f *Findings) Bad() []plan.BadRow {
 }
 
 // Decisions tells what was decided about columns that are not plain.
-func (f *Findings) Decisions() []feature.Decision { return append(f.fit.Decisions(), f.aside...) }
+func (f *Findings) Decisions() []feature.Decision { return append(f.total().Decisions(), f.aside...) }
 
 // asideOf tells what the scan has left out: rows of vw text without a label, and the columns
 // of typed files that are no features since nobody has named them.
@@ -253,12 +262,12 @@ func asideOf(s feature.Spec, m *plan.Manifest) (all []feature.Decision) {
 }
 
 // Summary returns what was found.
-func (f *Findings) Summary() feature.Summary { return f.fit.Summary() }
+func (f *Findings) Summary() feature.Summary { return f.total().Summary() }
 
 // Readings returns how the columns are read, and whether the parts were made so. If not, the
 // rows are to be read again, with the readings in the manifest of the scan (see Read).
 func (f *Findings) Readings() (read map[string]string, fits bool) {
-	all := f.fit.Readings()
+	all := f.total().Readings()
 	if all == nil {
 		return nil, true
 	}
@@ -266,12 +275,12 @@ func (f *Findings) Readings() (read map[string]string, fits bool) {
 	for name, r := range all {
 		read[name] = string(r)
 	}
-	return read, f.fit.Fits(all)
+	return read, f.total().Fits(all)
 }
 
 // Fits reports whether the parts were made as the readings of other data say.
 func (f *Findings) Fits(read map[string]string) bool {
-	return read == nil || f.fit.Fits(readings(read))
+	return read == nil || f.total().Fits(readings(read))
 }
 
 // badRows counts the rows that were set aside.
@@ -285,26 +294,26 @@ func badRows(s *feature.Summary) (n int64) {
 // Train completes the manifest of training data; m is not changed. The error is
 // *QualityError if the data is not what the job asks for.
 func (f *Findings) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
-	summary := f.fit.Summary()
+	summary := f.total().Summary()
 	if err := f.quality(m, &summary); err != nil {
 		return nil, err
 	}
 	final := *m
 	f.complete(&final, &summary)
 	final.Read, _ = f.Readings()
-	final.Warnings = slices.Concat(final.Warnings, f.fit.MissingCodes())
+	final.Warnings = slices.Concat(final.Warnings, f.total().MissingCodes())
 	if final.Decisions, err = encode(f.Decisions()); err != nil {
 		return nil, err
 	}
-	codes, offset := f.fit.Coding()
+	codes, offset := f.total().Coding()
 	f.recode(&final, codes, offset)
 	keepEarlier(&final, f.plan.Earlier())
-	final.Warnings = slices.Concat(final.Warnings, f.fit.Warnings())
+	final.Warnings = slices.Concat(final.Warnings, f.total().Warnings())
 	if m.Sparse && bare(f.spec, m.Hashed) && !codes && offset == 0 {
 		final.Columns = max(final.Columns, summary.LargestColumn+1)
 		return &final, nil
 	}
-	t, err := f.fit.Finish()
+	t, err := f.total().Finish()
 	var mixed *feature.MixedLabels
 	if errors.As(err, &mixed) {
 		return nil, param.Errorf(param.Invalid, "%s", mixed.Text(placeIn(m)))
@@ -344,7 +353,7 @@ func placeIn(m *plan.Manifest) func(file int, line int64) string {
 // Test completes the manifest of data whose rows are made as those of other data
 // are, of which like is the final manifest.
 func (f *Findings) Test(m, like *plan.Manifest) (*plan.Manifest, error) {
-	summary := f.fit.Summary()
+	summary := f.total().Summary()
 	if err := f.quality(m, &summary); err != nil {
 		return nil, err
 	}
@@ -355,7 +364,7 @@ func (f *Findings) Test(m, like *plan.Manifest) (*plan.Manifest, error) {
 	f.complete(&final, &summary)
 	f.recode(&final, like.LabelCodes, like.LabelOffset)
 	final.Transform = like.Transform
-	for _, w := range f.fit.MissingCodes() {
+	for _, w := range f.total().MissingCodes() {
 		if !slices.ContainsFunc(like.Warnings, func(told param.Warning) bool { return told.Code == w.Code }) {
 			final.Warnings = append(slices.Clip(final.Warnings), param.Warning{Code: w.Code, Message: "in the test data, " + w.Message})
 		}
@@ -366,7 +375,7 @@ func (f *Findings) Test(m, like *plan.Manifest) (*plan.Manifest, error) {
 
 func (f *Findings) complete(m *plan.Manifest, s *feature.Summary) {
 	m.Nonzeros, m.MoreLabels, m.Labels = s.Nonzeros, s.MoreLabels, manifestLabels(s.Labels)
-	m.Warnings = slices.Concat(m.Warnings, UnmatchedKeys(m.Files[0].Path, f.fit.UnmatchedKeys()))
+	m.Warnings = slices.Concat(m.Warnings, UnmatchedKeys(m.Files[0].Path, f.total().UnmatchedKeys()))
 	m.NameLabels()
 	m.Least = nil
 	if l := s.Least; l != nil {

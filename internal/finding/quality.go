@@ -32,14 +32,14 @@ type Report struct {
 
 // Report returns what was found, for a dataset with the manifest that Scan made.
 func (f *Findings) Report(m *plan.Manifest) Report {
-	s := f.fit.Summary()
+	s := f.total().Summary()
 	return f.report(m, &s)
 }
 
 func (f *Findings) report(m *plan.Manifest, s *feature.Summary) Report {
 	r := Report{Set: f.set, Path: m.Files[0].Path, Rows: m.Rows, BadRows: badRows(s), Allowed: allowed(f.spec), Reasons: s.Bad, Faults: s.Faults}
 	r.Places = f.Bad()[:min(len(f.bad), shownPlaces)]
-	for _, d := range f.fit.Decisions() {
+	for _, d := range f.total().Decisions() {
 		if d.Doubt {
 			r.doubts = append(r.doubts, d.String())
 		}
