@@ -86,7 +86,13 @@ func (w *work) trainer() *trainer.Host {
 	return w.host
 }
 
-func (w *work) tell(m *parleyv1.AgentMessage) { w.agent.tell(m) }
+// tell answers the coordinator, unless the work has been stopped: the job may have come back to this node
+// since, and the answer would be taken for that of the new work.
+func (w *work) tell(m *parleyv1.AgentMessage) {
+	if w.ctx.Err() == nil {
+		w.agent.tell(m)
+	}
+}
 
 // holding says what the node has of the job, for a coordinator that was restarted.
 func (w *work) holding() *parleyv1.Holding {
