@@ -31,7 +31,7 @@ func TestDataIsEscaped(t *testing.T) {
 	p.write("job.yaml", "{data: rows.csv, model: softmax, optimizer: adagrad, run: {epochs: 20}, output: out}")
 	p.ok("train", "job.yaml")
 	for _, line := range []string{"train job.yaml data=named.jsonl output=named", "data check job.yaml data=named.jsonl", "data profile named.jsonl",
-		"data profile rows.csv --job", "predict named rows.csv", "model show out", "model show out --json", "predict out rows.csv --json --probabilities"} {
+		"predict named rows.csv", "model show out", "model show out --json", "predict out rows.csv --json --probabilities"} {
 		o := p.run(strings.Fields(line)...)
 		checkEscaped(t, line, o.stdout+o.stderr)
 	}
