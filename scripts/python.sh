@@ -28,11 +28,12 @@ if [ "$wanted" != "$(cat "$venv/made-of" 2>/dev/null)" ]; then
 	echo "$wanted" >"$venv/made-of"
 fi
 
-sources=(python examples experiments/differential experiments/text scripts/python-speed.py scripts/serving)
+sources=(python examples experiments/differential experiments/readers experiments/text scripts/python-speed.py scripts/serving)
 "$venv/bin/ruff" check "${sources[@]}"
 "$venv/bin/ruff" format --check "${sources[@]}"
 "$venv/bin/mypy"
-"$venv/bin/mypy" experiments/text/compare.py # apart, since two scripts have this name
+"$venv/bin/mypy" experiments/text/compare.py # apart, since several scripts have this name
+"$venv/bin/mypy" experiments/readers
 
 "$venv/bin/pip" install --quiet --no-build-isolation --no-deps --force-reinstall .
 "$venv/bin/pip" check
