@@ -144,8 +144,11 @@ func opposite(a int) int {
 // told of all rows by their bounds against that of each.
 func TestRandomConditions(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	left := 0
-	for range 30_000 {
+	left, tries := 0, 30_000
+	if testing.Short() {
+		tries = 3_000
+	}
+	for range tries {
 		text, is := random(r, 3)
 		c, err := Parse(text, columns)
 		if err != nil {
@@ -188,7 +191,7 @@ func TestRandomConditions(t *testing.T) {
 			}
 		}
 	}
-	if left < 5_000 {
+	if left < tries/6 {
 		t.Errorf("only %d times nothing was to be read", left)
 	}
 }

@@ -2,6 +2,7 @@ package convert
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -45,6 +46,9 @@ func TestCells(t *testing.T) {
 			}
 			compareCells(t, name+" to "+target, names, rows, path)
 			for _, again := range cellTargets[:5] {
+				if testing.Short() && again != target {
+					continue
+				}
 				_, second := convert(t, datashard.Source{Path: path}, again, Options{})
 				compareCells(t, name+" to "+target+" to "+again, names, rows, second)
 			}
@@ -70,8 +74,8 @@ func compareCells(t *testing.T, what string, names []string, rows [][]string, pa
 	if diff := cmp.Diff(names, gotNames); diff != "" {
 		t.Fatalf("%s: names (-want +got)\n%s", what, diff)
 	}
-	if diff := cmp.Diff(rows, got, cmp.Comparer(alike)); diff != "" {
-		t.Fatalf("%s: (-want +got)\n%s", what, diff)
+	if !slices.EqualFunc(rows, got, func(a, b []string) bool { return slices.EqualFunc(a, b, alike) }) {
+		t.Fatalf("%s: (-want +got)\n%s", what, cmp.Diff(rows, got, cmp.Comparer(alike)))
 	}
 }
 
@@ -101,7 +105,7 @@ func TestSameRows(t *testing.T) {
 		for _, target := range cellTargets {
 			_, path := convert(t, datashard.Source{Path: source.Path}, target, Options{})
 			got, gotRows := rowsOf(t, datashard.Source{Path: path, Spec: spec})
-			if diff := cmp.Diff(rows, gotRows); diff != "" || m.Columns != got.Columns || string(m.Transform) != string(got.Transform) {
+			if diff := diffRows(rows, gotRows); diff != "" || m.Columns != got.Columns || string(m.Transform) != string(got.Transform) {
 				t.Errorf("%s, %s: columns %d and %d (-want +got)\n%s", name, target, m.Columns, got.Columns, diff)
 			}
 		}

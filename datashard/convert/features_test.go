@@ -62,7 +62,7 @@ func TestSparse(t *testing.T) {
 		for _, target := range []string{"x.arrow", "x.parquet"} {
 			result, path := convert(t, source, target, Options{})
 			got, gotRows := rowsOf(t, datashard.Source{Path: path})
-			if diff := cmp.Diff(rows, gotRows); diff != "" || got.Columns != m.Columns || got.ZeroBased != m.ZeroBased || got.Rows != m.Rows {
+			if diff := diffRows(rows, gotRows); diff != "" || got.Columns != m.Columns || got.ZeroBased != m.ZeroBased || got.Rows != m.Rows {
 				t.Errorf("%s to %s: %d columns, from zero: %t; want %d, %t (-want +got)\n%s", name, target, got.Columns, got.ZeroBased, m.Columns, m.ZeroBased, diff)
 			}
 			if result.Columns != m.Columns || result.Used > m.Columns || result.Rows != m.Rows || (result.Names != nil) != (name == "uci-bow") {
@@ -87,7 +87,7 @@ func checkText(t *testing.T, name string, source datashard.Source, m *plan.Manif
 		}
 		result, path := convert(t, source, target, Options{Amounts: true})
 		got, gotRows := rowsOf(t, datashard.Source{Path: path, Spec: spec})
-		if diff := cmp.Diff(rows, gotRows); diff != "" {
+		if diff := diffRows(rows, gotRows); diff != "" {
 			t.Errorf("%s to %s: (-want +got)\n%s", name, target, diff)
 		}
 		if strings.HasPrefix(target, "x.svm") && (got.Columns != result.Used || got.ZeroBased != (name == "from 0")) {

@@ -5,8 +5,10 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"reflect"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	"go.uber.org/goleak"
 
 	"parley/datashard"
@@ -90,6 +92,14 @@ func rowsOf(t testing.TB, s datashard.Source) (*plan.Manifest, *batch.CSR) {
 		add(all, rows)
 	}
 	return m, all
+}
+
+// diffRows is cmp.Diff, which is slow, for rows that are mostly the same.
+func diffRows(want, got *batch.CSR) string {
+	if reflect.DeepEqual(want, got) {
+		return ""
+	}
+	return cmp.Diff(want, got)
 }
 
 // add appends rows, weights that are not there as ones.
