@@ -84,12 +84,15 @@ func TestOptimumBoundsTheTrueModel(t *testing.T) {
 }
 
 func TestUnderfitting(t *testing.T) {
-	for slope, want := range map[float64]string{0.5: "not_converged", 0.68: ""} { // which leave 0.25 and 0.102
-		train := &plan.Manifest{Statistics: &scaling.Statistics{Optimum: 0.1}}
+	for _, c := range []struct {
+		share, optimum float64
+		want           string
+	}{{0.25, 0.1, "not_converged"}, {0.102, 0.1, ""}, {1e-3, 2e-4, "not_converged"}, {1e-5, 1e-9, ""}} {
+		train := &plan.Manifest{Statistics: &scaling.Statistics{Optimum: c.optimum}}
 		r := &Result{Plan: &plan.Plan{Job: parsed(t, "run.epochs=10"), Train: train}, Fixed: true,
-			Summaries: map[plan.Set]*metric.Summary{plan.SetTrain: regression(slope, 0)}}
-		if got := OfResult(r); codes(got) != want {
-			t.Errorf("slope %v: %v, want %q", slope, got, want)
+			Summaries: map[plan.Set]*metric.Summary{plan.SetTrain: regression(1-math.Sqrt(c.share), 0)}}
+		if got := OfResult(r); codes(got) != c.want {
+			t.Errorf("%+v: %v", c, got)
 		}
 	}
 }

@@ -37,8 +37,6 @@ const (
 	aboveNull = 0.01
 	// A loss that moves by these shares of the gain over the null model is worth a warning.
 	stillFalling, worseSaved = 0.05, 0.1
-	// shortOfOptimum is the share of the optimum's loss, or of its gain, that a model may lack.
-	shortOfOptimum = 0.1
 )
 
 // OfResult returns the warnings about a trained model.
@@ -72,7 +70,7 @@ func notConverged(r *Result, train *metric.Summary) *param.Warning {
 	}
 	null, ok := nullOf(r.Plan, plan.SetTrain, train)
 	if s := r.Plan.Train.Statistics; ok && s != nil && s.Optimum > 0 {
-		if best := s.Optimum; null.model/null.loss-best > max(aboveNull, shortOfOptimum*min(best, 1-best)) && best < 1 {
+		if best := s.Optimum; underfits(null.model/null.loss, best) {
 			return warning("not_converged", "the training %s is %.4g, and a converged linear model reaches %.3g or less, so this model underfits: raise run.epochs, or leave it and the other keys of the optimizer out",
 				null.metric, null.model*null.shown, best*null.loss*null.shown)
 		}
@@ -85,6 +83,13 @@ func notConverged(r *Result, train *metric.Summary) *param.Warning {
 		return nil
 	}
 	return warning("not_converged", "the training loss was still falling in the last epoch, from %.4g to %.4g, so the model has not converged: raise run.epochs, or leave it out", r.Losses[n-2], r.Losses[n-1])
+}
+
+// underfits reports whether a loss is clearly above that of the optimum, both as shares of the null
+// model's: by a tenth of the optimum's loss or gain, or by half of it where the fit is nearly perfect.
+func underfits(share, optimum float64) bool {
+	gap := share - optimum
+	return optimum < 1 && (gap > max(aboveNull, 0.1*min(optimum, 1-optimum)) || gap > max(1e-4, 0.5*optimum))
 }
 
 // overfits reports whether other rows have a loss that exceeds the training loss by more than a gap.
