@@ -58,15 +58,18 @@ step go test -race
 if [ "$detector" != 1 ]; then
 	echo "there is no C compiler here: the tests run without the race detector"
 fi
-# The tests of these packages run clusters, or wait by the real clock. They want the cores to themselves.
+# The tests of these packages run clusters, or wait by the real clock. They need a core whenever they ask.
 clocked='^parley/(node|serve|ps/ps[a-z]+|internal/(duplex|keys|rpc)|tools/slowlink)(/|$)'
 # These compute, and the race detector makes them much slower. It sees their code in the tests of their callers.
-computing='^parley/(sim|internal/(feature|job|linalg|plan|search|text|wire)|datashard/(columnar|condition|roaring|survey))$'
+computing='^parley/(sim|ps|internal/(feature|job|linalg|plan|search|text|wire)|datashard/(columnar|condition|roaring|survey))$'
 race -timeout 25m $(go list ./... | grep -vE -e "$clocked" -e "$computing" -e '^parley/cmd/parley$')
-step tests by the real clock
+step tests by the real clock, and those that compute while these wait
+nice -n 19 go test -timeout 25m $(go list ./... | grep -E "$computing") &
+computed=$!
+trap 'kill "$compiling" "$computed" 2>/dev/null || true' EXIT
 race -timeout 25m -p 1 $(go list ./... | grep -E "$clocked")
-step tests that compute
-go test $(go list ./... | grep -E "$computing")
+wait "$computed"
+trap 'kill "$compiling" 2>/dev/null || true' EXIT
 go -C tools test ./...
 
 step parley
