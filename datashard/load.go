@@ -382,7 +382,7 @@ func (r *reader) model(rows *batch.CSR, run run, fit *feature.Fit) {
 		r.cells(run, r.applier.Want())
 		r.applier.Apply(rows, &r.table)
 		r.bad = r.table.Bad
-		if r.d.source.Unlabeled {
+		if s := &r.d.source; s.Unlabeled && (s.Format == "csv" || s.Format == "tsv") { // other formats have no lines of units
 			r.noteBlank(run)
 		}
 		return

@@ -85,6 +85,7 @@ def test_a_failed_fit_leaves_no_earlier_model(matrix):
 
 
 @pytest.mark.filterwarnings("ignore:.*has not converged:parley.ParleyWarning")
+@pytest.mark.filterwarnings("ignore:.*this model underfits")
 def test_parameters_reach_the_job(matrix):
     sections = {"data": {"holdout": 0.2}, "model": {"dropout": 0.1}, "optimizer": {"rate": 0.02}, "run": {"batch": 8}}
     job = Regressor("mlp", hidden=(7, 3), epochs=9, random_state=4, **sections).fit(*matrix).model_.info["job"]
