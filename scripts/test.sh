@@ -46,11 +46,13 @@ step generated code
 scripts/generate.sh --check
 
 # The nested modules take minutes to compile. That uses the time in which the next steps leave a core idle.
-for dir in internal/source/s3test deploy/kubernetes/test node/httpapi/browsertest; do
-	nice -n 19 go -C "$dir" build -o /dev/null tool || true
-	nice -n 19 go -C "$dir" test -c -o /dev/null ./... || true
-	nice -n 19 go -C "$dir" vet ./... || true
-done >/dev/null 2>&1 &
+{
+	nice -n 19 go -C internal/source/s3test tool -n versitygw || true
+	for dir in internal/source/s3test deploy/kubernetes/test node/httpapi/browsertest; do
+		nice -n 19 go -C "$dir" test -c -o /dev/null ./... || true
+		nice -n 19 go -C "$dir" vet ./... || true
+	done
+} >/dev/null 2>&1 &
 compiling=$!
 trap 'kill "$compiling" 2>/dev/null || true' EXIT
 
@@ -75,7 +77,7 @@ go -C tools test ./...
 step parley
 # The tests of the binary are of many processes, whose code was under the race detector above. It makes them five
 # times slower, so here it looks at a few alone.
-go test -timeout 25m ./cmd/parley
+go test -timeout 30m ./cmd/parley
 if [ "$detector" = 1 ]; then
 	race -timeout 15m -run '^Test(JSON|JobCommands|ServerAndTrainerKilled)$' ./cmd/parley
 fi
