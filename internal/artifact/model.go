@@ -45,9 +45,12 @@ const (
 
 // Format is the highest version of model.json. A model has the lowest version that can hold it, so
 // that older builds open all that they can predict with.
-const Format = 2
+const Format = 3
 
 func (m *Model) format() int {
+	if m.Threshold != nil {
+		return 3
+	}
 	if len(m.Centers) > 0 {
 		return 2
 	}
@@ -84,6 +87,7 @@ type Model struct {
 	MultiClass  string            `json:"multi_class,omitempty"`  // ovr: of softmax, each class was learned against the rest
 	Clip        []float32         `json:"clip,omitempty"`         // least and greatest prediction, of fm
 	Centers     []scaling.Center  `json:"centers,omitempty"`      // subtracted from their columns before predicting, ascending
+	Threshold   *float64          `json:"threshold,omitempty"`    // of a binary classifier: see DecisionThreshold
 	Tensors     []Tensor          `json:"tensors"`                // in the order of the parameter file
 	Metrics     Metrics           `json:"metrics"`                // final
 	Files       map[string]string `json:"files"`                  // SHA-256 by name of every other file; set by Save

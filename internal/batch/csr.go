@@ -23,6 +23,9 @@ type CSR struct {
 	// Names are the columns that those of Columns are places in, ascending; nil: they are
 	// columns themselves.
 	Names []uint32
+	// Folds has the fold of each row under data.split, as package plan numbers them, or is nil. Only the
+	// training data of a trainer has it.
+	Folds []uint8
 }
 
 // Reset empties the rows for others in the same memory.

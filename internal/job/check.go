@@ -28,6 +28,7 @@ func (c *checker) data(j *Job) {
 		c.fault("data.stage", "must be a directory shared by all trainers, or an s3:// URL")
 	}
 	c.formats(d)
+	c.split(d)
 	if d.Exposure != nil && j.Model.RowLoss().Labels != kind.Counts {
 		counting := kind.Names(func(k *kind.Kind) bool { return k.Loss("").Labels == kind.Counts })
 		c.fault("data.exposure", "is only for model.kind %s; remove it, or set the kind", orList(counting))

@@ -18,6 +18,8 @@ func (c *checker) train(j *Job) {
 	if !c.isBad("model.kind") {
 		c.modelKeys(&j.Model)
 		c.classWeight(&j.Model)
+		c.threshold(j)
+		c.negativeRate(j)
 		c.ownMethod(j)
 		c.loss(j)
 		c.layers(j)

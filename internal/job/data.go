@@ -15,6 +15,10 @@ type Data struct {
 	// Fold says which of the rows are held out: each fold has others, and with a holdout
 	// of 1/k the folds 0 to k-1 have all.
 	Fold int `yaml:"fold" json:"fold,omitempty" jsonschema:"minimum=0,default=0" jsonschema_description:"Cross-validation fold to hold out, from 0 to 1/holdout - 1."`
+	// Split says which rows are held out, and which ones validate hyperparameters; nil for random rows.
+	Split *Split `yaml:"split" json:"split,omitempty" jsonschema_description:"Holds out rows by time or by group, instead of at random."`
+	// NegativeRate is the share of the negative rows that the data has kept of its population; 0 is 1.
+	NegativeRate float64 `yaml:"negative_rate" json:"negative_rate,omitempty" jsonschema:"minimum=1e-9,maximum=1" jsonschema_description:"Rate at which the negative rows were downsampled; predicted probabilities are corrected for it."`
 	// Hash is feature hashing, nil for none. Of vw, which always hashes, nil means
 	// 18 bits.
 	Hash *Hash `yaml:"hash" json:"hash,omitempty" jsonschema_description:"Feature hashing, in place of a dictionary of categories and terms."`
@@ -85,8 +89,8 @@ type Source struct {
 	// Table is what is read of a store or a catalog. Query stands for it in the store's own language.
 	Table string `yaml:"table" json:"table,omitempty" jsonschema:"minLength=1" jsonschema_description:"Table in a database or a catalog; cannot be used with query."`
 	Query string `yaml:"query" json:"query,omitempty" jsonschema:"minLength=1" jsonschema_description:"Query in the database's own language, in place of a table."`
-	// Where is a condition on the rows of a table, or in the language of a store.
-	Where string `yaml:"where" json:"where,omitempty" jsonschema:"minLength=1" jsonschema_description:"Row filter: a condition on a Delta or Iceberg table, or in the database's own language."`
+	// Where is a condition on the columns of the rows, or in the language of a store.
+	Where string `yaml:"where" json:"where,omitempty" jsonschema:"minLength=1" jsonschema_description:"Row filter: a condition on the columns, such as price > 10, or in the database's own language."`
 	// Order is a column whose values are all different, by which the rows of a store are put
 	// in order.
 	Order string `yaml:"order" json:"order,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column with unique values by which the rows of a database are ordered."`

@@ -76,6 +76,7 @@ var foreignKeys = []foreignKey{
 	{"train_data training_data train_file dataset input", "data.train", ""},
 	{"valid validation valid_data validation_data test_data eval_set", "data.test", ""},
 	{"test_size validation_fraction validation_split", "data.holdout", ""},
+	{"groups group_column time_column", "data.split", "write {group: COLUMN} or {time: COLUMN}"},
 	{"holdout_period", "data.holdout", "it is a fraction: holdout = 1/holdout_period"},
 	{"cv n_splits nfold numFolds", "data.fold", "for k-fold cross-validation set data.holdout to 1/k and train once for each fold"},
 	{"featuresCol feature_columns inputCols", "data.features", ""},

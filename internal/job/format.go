@@ -110,10 +110,10 @@ type formatRule struct {
 var (
 	dataRules = []formatRule{
 		{"hash", hashFormats}, {"text", textFormats}, {"label", labelFormats}, {"weight", columnFormats},
-		{"exposure", columnFormats}, {"features", columnFormats}, {"missing", columnFormats}, {"read", columnFormats}, {"scale", numberFormats},
+		{"exposure", columnFormats}, {"features", columnFormats}, {"missing", columnFormats}, {"read", columnFormats}, {"split", columnFormats}, {"scale", numberFormats},
 	}
 	sourceRules = []formatRule{
-		{"columns", []string{"csv", "tsv"}}, {"catalog", []string{"parquet"}}, {"version", []string{"parquet"}}, {"as_of", []string{"parquet"}}, {"where", []string{"parquet"}}, {"select", columnFormats}, {"labels", besideFormats}, {"vocab", []string{"uci-bow"}},
+		{"columns", []string{"csv", "tsv"}}, {"catalog", []string{"parquet"}}, {"version", []string{"parquet"}}, {"as_of", []string{"parquet"}}, {"where", columnFormats}, {"select", columnFormats}, {"labels", besideFormats}, {"vocab", []string{"uci-bow"}},
 	}
 	textRules = []formatRule{
 		{"field", columnFormats}, {"label", columnFormats}, {"max_terms", tokenFormats},

@@ -42,6 +42,8 @@ func Schema() []byte {
 		one := &jsonschema.Schema{Type: p.Type, MinLength: p.MinLength}
 		p.AnyOf, p.Type, p.MinLength = []*jsonschema.Schema{one, {Type: "array", Items: one, MinItems: length("1")}}, "", nil
 	}
+	threshold := property(property(s, "model"), "threshold")
+	threshold.AnyOf, threshold.Type = []*jsonschema.Schema{{Type: threshold.Type}, {Type: "number"}, {Const: "f1"}}, ""
 	checkpoint := property(property(s, "run"), "checkpoint")
 	checkpoint.AnyOf = []*jsonschema.Schema{{Type: checkpoint.Type}, {Const: off}}
 	checkpoint.Type = ""

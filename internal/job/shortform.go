@@ -24,7 +24,11 @@ func (n *yamlNode) expandShortForm(t reflect.Type) {
 	if t == nil || n.shape == mapping || n.isNull() {
 		return
 	}
-	if key, ok := shortForms[derefType(t)]; ok && (n.shape == scalar || kindOfKey(t, key) == namesType) {
+	key, ok := shortForms[derefType(t)]
+	if derefType(t) == reflect.TypeFor[Threshold]() {
+		key, ok = thresholdKey(n), true
+	}
+	if ok && (n.shape == scalar || kindOfKey(t, key) == namesType) {
 		value := *n
 		*n = yamlNode{at: n.at, shape: mapping, entries: []mappingEntry{{key, n.at, &value}}}
 	}

@@ -77,6 +77,9 @@ type Model struct {
 	// ClassWeight is balanced for rows that weigh in inverse proportion to the number of
 	// rows of their class; "" leaves them as they are.
 	ClassWeight string `yaml:"class_weight" json:"class_weight,omitempty" jsonschema:"enum=balanced" jsonschema_description:"Corrects class imbalance, for classifiers: balanced weights rows in inverse proportion to their class frequency; none by default."`
+	// Threshold is the decision threshold of a binary classifier, nil for a probability of 0.5 or a margin
+	// of 0. It does not affect the parameters.
+	Threshold *Threshold `yaml:"threshold" json:"threshold,omitempty" jsonschema_description:"Decision threshold of a binary classifier: a number, f1, {precision: P} or {recall: R}."`
 	// L2 weighs the penalty l2/2 · ‖w‖² against the mean loss of a row. More
 	// keeps weights small and generalises from few rows; too much underfits.
 	L2 float64 `yaml:"l2" json:"l2" jsonschema:"minimum=0,default=0" jsonschema_description:"L2 regularization strength: l2/2 · ‖w‖² is added to the mean loss."`

@@ -72,6 +72,7 @@ func writeString(h hash.Hash, text []byte) {
 func (p *Plan) hashedSettings() []byte {
 	model, wire := p.Job.Model, p.Job.Run.Wire
 	model.Init = "" // a path: InitSHA256 stands for what is there
+	model.Threshold = nil
 	if wire == "f32" {
 		wire = "" // so that jobs have the hash that they had before there was another
 	}

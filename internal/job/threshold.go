@@ -1,0 +1,58 @@
+package job
+
+import (
+	"slices"
+
+	"parley/internal/kind"
+)
+
+// Threshold says how the decision threshold of a binary classifier is chosen. Exactly one of its fields
+// is set. A job file may give Value or Maximize alone, in place of the mapping.
+type Threshold struct {
+	Value     *float64 `yaml:"value" json:"value,omitempty" jsonschema_description:"The threshold: a probability, or a margin for hinge."`
+	Maximize  string   `yaml:"maximize" json:"maximize,omitempty" jsonschema:"enum=f1" jsonschema_description:"Metric that the threshold maximizes."`
+	Precision float64  `yaml:"precision" json:"precision,omitempty" jsonschema:"exclusiveMinimum=0,maximum=1" jsonschema_description:"Minimum precision, at which recall is maximized."`
+	Recall    float64  `yaml:"recall" json:"recall,omitempty" jsonschema:"exclusiveMinimum=0,maximum=1" jsonschema_description:"Minimum recall, which the highest possible threshold reaches."`
+}
+
+// thresholdKey returns the key that a scalar in place of a Threshold stands for.
+func thresholdKey(n *yamlNode) string {
+	if n.tag == "!!str" {
+		return "maximize"
+	}
+	return "value"
+}
+
+func (c *checker) threshold(j *Job) {
+	const path = "model.threshold"
+	m, t := &j.Model, j.Model.Threshold
+	if t == nil || slices.ContainsFunc([]string{"value", "maximize", "precision", "recall"}, func(key string) bool { return c.isBad(join(path, key)) }) {
+		return
+	}
+	given := slices.DeleteFunc([]bool{t.Value != nil, t.Maximize != "", t.Precision != 0, t.Recall != 0}, func(is bool) bool { return !is })
+	switch {
+	case !j.mayBeBinary():
+		c.fault(path, "is only for binary classifiers (logistic, hinge, and fm and networks with the logistic loss); remove it")
+	case len(given) != 1:
+		c.fault(path, "must be a number, f1, {precision: P} or {recall: R}")
+	case t.Value != nil && !m.RowLoss().Margins && !(0 < *t.Value && *t.Value < 1):
+		c.fault(path, "must be a probability between 0 and 1, not %g", *t.Value)
+	}
+}
+
+func (c *checker) negativeRate(j *Job) {
+	const path = "data.negative_rate"
+	switch m := &j.Model; {
+	case j.Data.NegativeRate == 0:
+	case !j.mayBeBinary() || m.RowLoss().Margins:
+		c.fault(path, "is only for models that predict the probability of one of two classes (logistic, and fm and networks with the logistic loss); remove it")
+	case m.ClassWeight != "":
+		c.fault(path, "cannot be used together with model.class_weight, whose probabilities are those of balanced classes; keep one of them")
+	}
+}
+
+// mayBeBinary reports whether the model has two classes, or the labels may still decide so.
+func (j *Job) mayBeBinary() bool {
+	m := &j.Model
+	return m.RowLoss().Labels == kind.TwoClasses || m.OpenLoss != nil || j.AutoLoss != ""
+}
