@@ -206,22 +206,33 @@ type columnInfo struct {
 // List finds the files of a source, without reading them. The columns are known after Scan, Assemble or
 // Use. The errors are Invalid and name the path. The caller closes the dataset.
 func List(ctx context.Context, source Source, options Options) (*Dataset, error) {
-	format := formats[source.Format]
-	if format == nil && source.Format != "" {
-		return nil, param.Errorf(param.Invalid, "%s: unknown format %s: the formats are %s", source.Path, table.Quote(source.Format), strings.Join(Formats(), ", "))
+	if err := source.checkFormat(); err != nil {
+		return nil, err
 	}
 	options = options.withDefaults()
 	found, folder, err := locate(ctx, source.Path, &options)
 	if err != nil {
 		return nil, err
 	}
-	d := &Dataset{ctx: ctx, source: source, options: options, sizes: defaultLimits, files: found, memory: newMemoryBudget(options.MemoryLimit), splits: newSplitStore()}
-	d.sourceKey = sync.OnceValues(func() (string, error) { return keyOf(d.source) })
-	d.rules = sync.OnceValue(source.rules)
+	d := newDataset(ctx, source, options, found)
 	if err := d.prepare(ctx, folder); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
 	return d, nil
+}
+
+func (s *Source) checkFormat() error {
+	if formats[s.Format] == nil && s.Format != "" {
+		return param.Errorf(param.Invalid, "%s: unknown format %s: the formats are %s", s.Path, table.Quote(s.Format), strings.Join(Formats(), ", "))
+	}
+	return nil
+}
+
+func newDataset(ctx context.Context, source Source, options Options, files []fileLocation) *Dataset {
+	d := &Dataset{ctx: ctx, source: source, options: options, sizes: defaultLimits, files: files, memory: newMemoryBudget(options.MemoryLimit), splits: newSplitStore()}
+	d.sourceKey = sync.OnceValues(func() (string, error) { return keyOf(d.source) })
+	d.rules = sync.OnceValue(source.rules)
+	return d
 }
 
 // prepare finds the format, the files of a table, and the classes in a file of labels.

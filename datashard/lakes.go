@@ -148,6 +148,11 @@ func (d *Dataset) openLake(ctx context.Context, folder *lakeDir) ([]fileLocation
 	if err != nil {
 		return nil, err
 	}
+	return d.useLake(t, folder)
+}
+
+// useLake makes a table that of the dataset, and returns the places of its parts.
+func (d *Dataset) useLake(t *lake.Table, folder lake.Directory) ([]fileLocation, error) {
 	if d.source.Where != "" {
 		if err := t.Where(d.source.Where); err != nil {
 			return nil, param.Errorf(param.Invalid, "%s: %w", d.source.Path, err)

@@ -70,12 +70,7 @@ func objects(ctx context.Context, url string, options *Options) ([]fileLocation,
 	root, _, _ := strings.Cut(url, "*")
 	var all []fileLocation
 	for _, o := range found {
-		p := fileLocation{path: o.Name(), object: o, empty: o.Size() == 0 && !o.Sequential()}
-		if !o.Sequential() {
-			p.stored = o.Size()
-		}
-		p.keys, p.values = hiveKeys(strings.TrimPrefix(p.path, root))
-		all = append(all, p)
+		all = append(all, locationOf(o, root))
 	}
 	return sameKeys(all)
 }

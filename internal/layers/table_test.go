@@ -42,7 +42,7 @@ var order = [][]string{
 	{"datashard/lake/delta", "datashard/lake/iceberg", "datashard/lake/laketest", "datashard/store/protobuf", "datashard/store/rest", "datashard/store/storetest", "datashard/store/postgres/postgrestest"},
 	{"datashard/store/postgres", "datashard/store/kudu", "datashard/store/hbase", "datashard/store/mongodb", "datashard/store/neo4j", "datashard/lake/catalog"},
 	{"ps", "trainer", "datashard", "coordinator"},
-	{"ps/psserver", "ps/psclient", "trainer/models", "datashard/convert", "datashard/survey", "datashard/parsebench", "datashard/stage", "coordinator/report"},
+	{"ps/psserver", "ps/psclient", "trainer/models", "datashard/convert", "datashard/survey", "datashard/parsebench", "datashard/stage", "datashard/stream", "coordinator/report"},
 	{"ps/psbench", "coordinator/coordserver"},
 
 	// Training methods, which join code for servers and for trainers.
@@ -66,7 +66,7 @@ var order = [][]string{
 // drivers own time, network and goroutines. All other packages are cores: they are
 // stepped or called, without sockets, clocks and chance.
 var drivers = below("internal/duplex", "internal/pki", "internal/permit", "internal/rpc", "internal/source", "internal/checkpoint",
-	"ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "datashard/store", "datashard/stage", "datashard/lake/catalog", "node", "serve", "cmd")
+	"ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "datashard/store", "datashard/stage", "datashard/stream", "datashard/lake/catalog", "node", "serve", "cmd")
 
 // wired are the packages that may know gRPC and its messages.
 var wired = but(below("proto", "internal/rpc", "ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "node", "cmd"),

@@ -1,0 +1,135 @@
+package stream
+
+import (
+	"context"
+	"errors"
+	"io"
+	"regexp"
+	"strconv"
+
+	"parley/datashard"
+	"parley/internal/param"
+)
+
+// Data is the rows of a segment, as files that datashard decodes. It is safe for concurrent use.
+type Data struct {
+	// Rejected are the messages that cannot be one row of their format, in order. They are not in the
+	// dataset, and count as its bad rows do.
+	Rejected []Rejected
+
+	name, format string
+	files        datashard.Selection
+	places       map[string]func(line int64) Place // by the name of a file
+	closers      []io.Closer
+}
+
+// Rejected is a malformed message.
+type Rejected struct {
+	Place  Place
+	Reason string
+	Text   string // its beginning
+}
+
+// Place says where a row is in its stream.
+type Place struct {
+	Partition string // or a file
+	Offset    string // a Kafka offset, a Kinesis sequence number, or the line or row of a file
+	Name      string // both, with the stream, as messages give them
+}
+
+func (p Place) String() string { return p.Name }
+
+func placeInFile(file string, line int64) Place {
+	n := strconv.FormatInt(line, 10)
+	return Place{Partition: file, Offset: n, Name: file + ":" + n}
+}
+
+// Empty reports whether there is nothing to decode. Files without rows, such as a header alone, are not
+// detected here: the scan of their dataset returns datashard.ErrNoRows.
+func (d *Data) Empty() bool {
+	return len(d.files.Objects) == 0 && (d.files.Table == nil || len(d.files.Table.Parts) == 0)
+}
+
+// List is datashard.List for these rows. It sets the source's path and format. The caller closes the
+// dataset before the data.
+func (d *Data) List(ctx context.Context, source datashard.Source, options datashard.Options) (*datashard.Dataset, error) {
+	source.Path, source.Format = d.name, d.format
+	return datashard.ListSelection(ctx, source, options, d.files)
+}
+
+// Place returns the place of a row, given the file and the line that the dataset reports.
+func (d *Data) Place(file string, line int64) Place {
+	if place := d.places[file]; place != nil {
+		return place(line)
+	}
+	return placeInFile(file, line)
+}
+
+// Translate replaces each FILE:LINE in a message of the dataset by the place in the stream.
+func (d *Data) Translate(message string) string {
+	for file, place := range d.places {
+		message = regexp.MustCompile(regexp.QuoteMeta(file)+`:\d+`).ReplaceAllStringFunc(message, func(found string) string {
+			line, _ := strconv.ParseInt(found[len(file)+1:], 10, 64)
+			return place(line).Name
+		})
+	}
+	return message
+}
+
+// Explain is Translate for an error, which may be nil. It keeps the kind and the wrapped errors.
+func (d *Data) Explain(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &param.Error{Kind: param.KindOf(err), Err: translated{err, d.Translate(err.Error())}}
+}
+
+type translated struct {
+	error
+	message string
+}
+
+func (t translated) Error() string { return t.message }
+func (t translated) Unwrap() error { return t.error }
+
+// Close releases the files.
+func (d *Data) Close() (err error) {
+	for _, c := range d.closers {
+		err = errors.Join(err, c.Close())
+	}
+	return err
+}
+
+// add appends a file. place is nil if its lines are those of the stream.
+func (d *Data) add(file datashard.Object, place func(line int64) Place) {
+	d.files.Objects = append(d.files.Objects, borrowed{file})
+	if place == nil {
+		return
+	}
+	if d.places == nil {
+		d.places = map[string]func(int64) Place{}
+	}
+	d.places[file.Name()] = place
+}
+
+// borrowed is an object that outlives the datasets that read it.
+type borrowed struct{ datashard.Object }
+
+func (borrowed) Close() error { return nil }
+
+// section is a datashard.Object of some bytes that need no closing.
+type section struct {
+	name string
+	*io.SectionReader
+}
+
+func newSection(name string, r io.ReaderAt, size int64) section {
+	return section{name, io.NewSectionReader(r, 0, size)}
+}
+
+func (s section) Name() string     { return s.name }
+func (s section) Sequential() bool { return false }
+func (s section) Close() error     { return nil }
+func (s section) Stream(context.Context) io.ReadCloser {
+	return io.NopCloser(io.NewSectionReader(s.SectionReader, 0, s.Size()))
+}

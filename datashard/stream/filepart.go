@@ -1,0 +1,209 @@
+package stream
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"compress/bzip2"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"slices"
+
+	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/zstd"
+
+	"parley/datashard"
+	"parley/internal/datafile"
+	"parley/internal/job"
+)
+
+// fileMark is an Offset in a file.
+type fileMark struct {
+	at    int64
+	time  int64  // when the file was modified, as in fileOrder
+	crc   uint32 // of the bytes just before at; 0 for remote files
+	lines int64  // before at
+}
+
+func markOf(o Offset) fileMark {
+	m := fileMark{at: o.At}
+	_, _ = fmt.Sscanf(o.Token, "%d:%x:%d", &m.time, &m.crc, &m.lines) // the beginning has no token
+	return m
+}
+
+func (m fileMark) offset() Offset {
+	return Offset{At: m.at, Token: fmt.Sprintf("%d:%x:%d", m.time, m.crc, m.lines)}
+}
+
+// bytesAt returns the bytes of a file in [from, to), or fewer at its end.
+func bytesAt(f io.ReaderAt, from, to int64) ([]byte, error) {
+	from = max(from, 0)
+	b := make([]byte, to-from)
+	n, err := f.ReadAt(b, from)
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return b[:n], err
+}
+
+// crcBefore returns the checksum by which a rewritten file is told from one that was appended to.
+func crcBefore(f io.ReaderAt, at int64) (uint32, error) {
+	b, err := bytesAt(f, at-datafile.HeadBytes, at)
+	return crc32.ChecksumIEEE(b), err
+}
+
+// lineFormat returns the format of a file whose lines can be read in parts, and "" for all others.
+func lineFormat(format, name string, head []byte) string {
+	format = cmp.Or(format, job.FormatOf(name), datafile.Guess(head), "libsvm")
+	utf16 := bytes.IndexByte(head, 0) >= 0 || bytes.HasPrefix(head, []byte("\xFF\xFE")) || bytes.HasPrefix(head, []byte("\xFE\xFF"))
+	packed := slices.ContainsFunc([]string{".gz", ".zst", ".bz2"}, func(s string) bool { return bytes.HasSuffix([]byte(name), []byte(s)) })
+	if utf16 || packed || datafile.TypeOf(head) != nil || !slices.Contains([]string{"csv", "tsv", "jsonl", "libsvm", "vw", "text"}, format) {
+		return ""
+	}
+	return format
+}
+
+func hasQuotes(format string) bool { return format == "csv" || format == "tsv" }
+
+// rowScanner finds the ends of rows in text.
+type rowScanner struct {
+	r      *bufio.Reader
+	quotes bool   // a newline in quotes ends no row
+	row    []byte // the last one, or at the end what follows it
+}
+
+func newRowScanner(f io.ReaderAt, from, to int64, format string) *rowScanner {
+	return &rowScanner{r: bufio.NewReaderSize(io.NewSectionReader(f, from, to-from), int(min(to-from, 256<<10))), quotes: hasQuotes(format)}
+}
+
+// next reads a row, and returns its number of lines. At the end it returns io.EOF.
+func (s *rowScanner) next() (lines int64, err error) {
+	s.row = s.row[:0]
+	for quoted, begin := false, 0; ; {
+		line, err := s.r.ReadSlice('\n')
+		if s.row = append(s.row, line...); errors.Is(err, bufio.ErrBufferFull) {
+			continue
+		}
+		if err != nil {
+			return lines, err
+		}
+		if lines++; s.quotes {
+			quoted, begin = endsQuoted(s.row[begin:], quoted), len(s.row)
+		}
+		if !quoted {
+			return lines, nil
+		}
+	}
+}
+
+// endsQuoted reports whether a line of csv ends inside quotes, given whether it begins there. A quote opens
+// only at the beginning of a cell.
+func endsQuoted(line []byte, quoted bool) bool {
+	for i, closed := 0, -2; ; i++ {
+		n := bytes.IndexByte(line[i:], '"')
+		if n < 0 {
+			return quoted
+		}
+		if i += n; quoted {
+			quoted, closed = false, i
+		} else {
+			quoted = i == 0 || closed == i-1 || bytes.IndexByte([]byte(",;|\t"), line[i-1]) >= 0
+		}
+	}
+}
+
+// cutLines advances a mark over the complete rows before end, within the budget, which it reduces. rest says
+// that it has stopped at a last row without a newline.
+func cutLines(f io.ReaderAt, m *fileMark, end int64, format string, budget *Limit) (rest bool, err error) {
+	s := newRowScanner(f, m.at, end, format)
+	for budget.Rows > 0 && budget.Bytes > 0 {
+		lines, err := s.next()
+		if errors.Is(err, io.EOF) {
+			if format == "jsonl" && bytes.HasSuffix(s.row, []byte("}")) && json.Valid(s.row) {
+				m.at = end
+			}
+			return m.at < end, nil
+		}
+		if err != nil {
+			return false, err
+		}
+		m.at, m.lines = m.at+int64(len(s.row)), m.lines+lines
+		budget.Rows, budget.Bytes = budget.Rows-1, budget.Bytes-int64(len(s.row))
+	}
+	return false, nil
+}
+
+// headerOf returns the beginning of a csv file up to its first row.
+func headerOf(f io.ReaderAt, end int64, named bool) (header []byte, err error) {
+	s := newRowScanner(f, 0, end, "csv")
+	for {
+		if _, err := s.next(); errors.Is(err, io.EOF) {
+			return append(append(header, s.row...), '\n'), nil
+		} else if err != nil {
+			return nil, err
+		}
+		text := bytes.ToLower(bytes.Trim(s.row, "\xEF\xBB\xBF\" \r\n"))
+		above := len(text) == 0 || bytes.HasPrefix(text, []byte("sep="))
+		if above || !named {
+			header = append(header, s.row...)
+		}
+		if !above {
+			return header, nil
+		}
+	}
+}
+
+// looksComplete reports whether a file that is read as a whole has the end that its format requires. It is
+// false for formats that have none.
+func looksComplete(f datashard.Object, head []byte) bool {
+	tail, _ := bytesAt(f, f.Size()-8, f.Size())
+	t, r := datafile.TypeOf(head), io.Reader(io.NewSectionReader(f, 0, f.Size()))
+	switch {
+	case t == nil || f.Size() < 12:
+		return false
+	case t.Format == "parquet":
+		return bytes.HasSuffix(tail, []byte("PAR1"))
+	case t.Format == "arrow":
+		return bytes.HasSuffix(tail, []byte("ARROW1")) || string(tail) == "\xFF\xFF\xFF\xFF\x00\x00\x00\x00"
+	case t.Suffix == ".gz":
+		z, err := gzip.NewReader(r)
+		if err != nil {
+			return false
+		}
+		r = z
+	case t.Suffix == ".zst":
+		z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1))
+		if err != nil {
+			return false
+		}
+		defer z.Close()
+		r = z
+	case t.Suffix == ".bz2":
+		r = bzip2.NewReader(r)
+	default:
+		return true // the reader says what it is
+	}
+	_, err := io.Copy(io.Discard, r)
+	return err == nil
+}
+
+// prefixed reads some bytes, and then a file from an offset on.
+type prefixed struct {
+	prefix []byte
+	file   io.ReaderAt
+	from   int64
+}
+
+func (p prefixed) ReadAt(b []byte, at int64) (n int, err error) {
+	if at < int64(len(p.prefix)) {
+		n = copy(b, p.prefix[at:])
+	}
+	if n == len(b) {
+		return n, nil
+	}
+	more, err := p.file.ReadAt(b[n:], p.from+at+int64(n-len(p.prefix)))
+	return n + more, err
+}

@@ -1,0 +1,96 @@
+package stream
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+
+	"parley/internal/param"
+)
+
+// recentFiles is how many files a position names.
+const recentFiles = 1000
+
+// oldFiles is the state of a directory's position: a digest of the files that it no longer names. All files
+// up to Newest were read, and the digest shows if another one appears among them.
+type oldFiles struct {
+	Newest fileOrder `json:"newest,omitzero"`
+	Count  int       `json:"count,omitempty"`
+	Sum    uint64    `json:"sum,omitempty,string"` // of the hashes of their names
+	// Changed is the latest listedFile.changed among them.
+	Changed int64 `json:"changed,omitempty"`
+}
+
+func (o *oldFiles) covers(f listedFile) bool {
+	return o.Newest.Name != "" && f.compare(o.Newest) <= 0
+}
+
+func (o *oldFiles) add(f listedFile) {
+	o.Count, o.Sum, o.Changed = o.Count+1, o.Sum+xxh3.HashString(f.Name), max(o.Changed, f.changed)
+}
+
+// reconcile compares the digest with the files that it covers now, and returns those among them that have
+// arrived late. fresh are the files that it does not cover and the position does not name.
+func (o *oldFiles) reconcile(root string, covered, fresh []listedFile) (late []listedFile, err error) {
+	now, unchanged := oldFiles{Newest: o.Newest}, oldFiles{Newest: o.Newest}
+	for _, f := range covered {
+		if now.add(f); f.changed > o.Changed {
+			late = append(late, f)
+		} else {
+			unchanged.add(f)
+		}
+	}
+	hasHash := func(hash uint64) func(listedFile) bool {
+		return func(f listedFile) bool { return xxh3.HashString(f.Name) == hash }
+	}
+	if now.Sum == o.Sum {
+		*o = now
+		return nil, nil
+	}
+	if unchanged.Sum == o.Sum {
+		return late, nil
+	}
+	if i := slices.IndexFunc(covered, hasHash(now.Sum-o.Sum)); i >= 0 {
+		return covered[i : i+1], nil
+	}
+	touched := hasHash(o.Sum - now.Sum)
+	if i := slices.IndexFunc(fresh, func(f listedFile) bool { return touched(f) || f.Name == o.Newest.Name }); i >= 0 {
+		return nil, param.Errorf(param.Invalid, "%s: was modified long after it was read, and would be learned twice: restore its modification time or remove it, and put new rows into new files", root+fresh[i].Name)
+	}
+	if len(late) > 0 || now.Count >= o.Count {
+		suspect := slices.MaxFunc(covered, func(a, b listedFile) int { return cmp.Compare(a.changed, b.changed) })
+		return nil, param.Errorf(param.Invalid, "%s: is older than the last %d files that were read, and other old files have changed too, so it is not known which of them are new: touch the files that are new, or remove them", root+suspect.Name, recentFiles)
+	}
+	*o = now // files were deleted
+	return nil, nil
+}
+
+// absorb moves the oldest files of a position into the digest, so that keep remain, and returns their names.
+// It stops at the first of the unread files.
+func (o *oldFiles) absorb(offsets map[string]Offset, listed map[string]listedFile, unread []listedFile, keep int) (names []string) {
+	if len(offsets) <= keep {
+		return nil
+	}
+	var order []fileOrder
+	for name, offset := range offsets {
+		f, ok := listed[name]
+		if !ok {
+			f.fileOrder = fileOrder{markOf(offset).time, name}
+		}
+		order = append(order, f.fileOrder)
+	}
+	slices.SortFunc(order, fileOrder.compare)
+	for _, oldest := range order[:len(order)-keep] {
+		if len(unread) > 0 && oldest.compare(unread[0].fileOrder) >= 0 {
+			break
+		}
+		if f, ok := listed[oldest.Name]; ok {
+			if o.add(f); !o.covers(f) {
+				o.Newest = oldest
+			}
+		}
+		names = append(names, oldest.Name)
+	}
+	return names
+}
