@@ -38,13 +38,19 @@ type MulticlassRows struct {
 // AddClasses adds rows whose classes are below MaxClasses. Losses count by weight;
 // the confusion matrix counts rows. It does not keep the slices.
 func (s *Summary) AddClasses(rows MulticlassRows) {
-	s.become(Multiclass)
-	if s.Confusion == nil {
-		s.Confusion = Confusion{}
-	}
 	logs := rows.Logs
 	if logs == nil {
 		logs = rows.Losses
+	}
+	if s.Recorded != nil {
+		for i, loss := range rows.Losses {
+			s.record(Outcome{Kind: Multiclass, Weight: weigh(1, rows.Weights, i), Loss: loss, LogLoss: logs[i], Actual: int32(rows.Actual[i]), Predicted: int32(rows.Predicted[i])})
+		}
+		return
+	}
+	s.become(Multiclass)
+	if s.Confusion == nil {
+		s.Confusion = Confusion{}
 	}
 	for i, loss := range rows.Losses {
 		s.Loss += weigh(loss, rows.Weights, i)

@@ -15,6 +15,13 @@ import "parley/internal/linalg"
 // which is scikit-learn's mean_poisson_deviance(y, μ, sample_weight=w), and d2 is its
 // d2_tweedie_score(y, μ, sample_weight=w, power=1).
 func (s *Summary) AddCounts(margins, means []float64, labels, weights, exposure []float32) {
+	if s.Recorded != nil {
+		for i, mean := range means {
+			y := float64(labels[i])
+			s.record(Outcome{Kind: Counts, Weight: weigh(1, weights, i), Loss: mean - float64(y*margins[i]), Margin: margins[i], Prediction: mean, Label: y, Exposure: weigh(1, exposure, i)})
+		}
+		return
+	}
 	s.become(Counts)
 	part := Summary{Rows: int64(len(means)), Weight: sumOf(weights, len(means))}
 	for i, mean := range means {

@@ -73,6 +73,9 @@ type Summary struct {
 	// the positive rows.
 	Counted    float64 `json:"counted,omitempty"`
 	CountedLog float64 `json:"counted_log,omitempty"`
+
+	// Recorded is nil, except of NewRecorder.
+	Recorded *[]Outcome `json:"-"`
 }
 
 // exactRows is the number of rows up to which scores are kept whole.
@@ -94,6 +97,10 @@ func NewSummary(total int64) *Summary {
 // tells each row's class. weights may be nil, for ones. Losses count by weight;
 // confusion, calibration and scores count rows. It does not keep the slices.
 func (s *Summary) AddClassified(margins, losses []float64, positive []bool, weights []float32) {
+	if s.Recorded != nil {
+		s.recordTwoClasses(Classification, margins, losses, positive, weights)
+		return
+	}
 	s.become(Classification)
 	s.separate(margins, losses, positive, weights)
 	s.calibrate(margins, positive, weights)
@@ -102,6 +109,10 @@ func (s *Summary) AddClassified(margins, losses []float64, positive []bool, weig
 // AddSeparated is AddClassified for margins that are no log-odds, and have no
 // calibration.
 func (s *Summary) AddSeparated(margins, losses []float64, positive []bool, weights []float32) {
+	if s.Recorded != nil {
+		s.recordTwoClasses(Separation, margins, losses, positive, weights)
+		return
+	}
 	s.become(Separation)
 	s.separate(margins, losses, positive, weights)
 }
@@ -136,6 +147,13 @@ func (s *Summary) count(predicted, actual bool) {
 // row is half its squared error. weights may be nil, for ones. It does not keep the
 // slices.
 func (s *Summary) AddMeans(means []float64, labels, weights []float32) {
+	if s.Recorded != nil {
+		for i, mean := range means {
+			e := mean - float64(labels[i])
+			s.record(Outcome{Kind: Regression, Weight: weigh(1, weights, i), Loss: float64(e*e) / 2, Prediction: mean, Label: float64(labels[i])})
+		}
+		return
+	}
 	s.become(Regression)
 	s.add(errorsOf(means, labels, weights))
 }
@@ -143,6 +161,13 @@ func (s *Summary) AddMeans(means []float64, labels, weights []float32) {
 // AddExpected adds the errors of the expected labels of rows that were just added as classes. The
 // summary then has the metrics of a regression too.
 func (s *Summary) AddExpected(means []float64, labels, weights []float32) {
+	if s.Recorded != nil {
+		rows := (*s.Recorded)[len(*s.Recorded)-len(means):]
+		for i, mean := range means {
+			rows[i].Expected, rows[i].Prediction, rows[i].Label = true, mean, float64(labels[i])
+		}
+		return
+	}
 	part := errorsOf(means, labels, weights)
 	sums := Summary{Weight: s.Weight - part.Weight, Mean: s.Mean, M2: s.M2, SquaredError: s.SquaredError, AbsoluteError: s.AbsoluteError}
 	sums.add(part)
@@ -173,33 +198,28 @@ func errorsOf(means []float64, labels, weights []float32) *Summary {
 // AddProjected adds a row by the squares of its length and of that of its projection.
 // Its loss is the difference: the square of the error of its reconstruction.
 func (s *Summary) AddProjected(length, projected float64) {
-	s.become(Projection)
-	s.Rows++
-	s.Weight++
 	rest := max(length-projected, 0)
-	s.Loss += rest
-	s.SquaredError += rest
-	s.M2 += length
+	s.addOrRecord(Outcome{Kind: Projection, Weight: 1, Loss: rest, Size: length, Residual: rest})
 }
 
 // AddReconstructed adds a row by the squares of its length and of the error of its reconstruction. Its
 // loss is half of the latter, plus a penalty.
 func (s *Summary) AddReconstructed(length, rest, penalty, weight float64) {
-	s.become(Projection)
-	s.Rows++
-	s.Weight += weight
-	s.Loss += float64(weight * (float64(rest/2) + penalty))
-	s.SquaredError += float64(weight * rest)
-	s.M2 += float64(weight * length)
+	s.addOrRecord(Outcome{Kind: Projection, Weight: weight, Loss: float64(rest/2) + penalty, Size: length, Residual: rest})
 }
 
 // AddCompleted adds a document by the negative log-likelihood of its predicted tokens, and their number.
 // Weight counts tokens.
 func (s *Summary) AddCompleted(loss, tokens, weight float64) {
-	s.become(Completion)
-	s.Rows++
-	s.Weight += float64(weight * tokens)
-	s.Loss += float64(weight * loss)
+	s.addOrRecord(Outcome{Kind: Completion, Weight: weight, Loss: loss, Size: tokens})
+}
+
+func (s *Summary) addOrRecord(o Outcome) {
+	if s.Recorded != nil {
+		s.record(o)
+		return
+	}
+	s.Add(&o)
 }
 
 // weigh returns x times weight i.

@@ -1,0 +1,134 @@
+package metric
+
+import "parley/internal/linalg"
+
+// Outcome is what a model's evaluation finds in one row. Kind says which fields are used.
+type Outcome struct {
+	Kind   Kind
+	Weight float64
+	// Loss is the objective's loss, and LogLoss that of the probability of the row's class, of several classes.
+	Loss, LogLoss float64
+	// Margin is that of two classes, or the logarithm of a predicted count.
+	Margin float64
+	// Prediction and Label are numbers or counts. Of classes they are set if Expected is: see AddExpected.
+	Prediction, Label float64
+	Exposure          float64
+	// Size is the squared length of a projected row, or the number of predicted tokens. Residual is the
+	// squared error of the projection.
+	Size, Residual float64
+	// Actual and Predicted are classes. Of two, the positive one is 1.
+	Actual, Predicted int32
+	Expected          bool
+	// Unseen says that the model does not have the row's class. See MarkUnseen.
+	Unseen bool
+}
+
+// NewRecorder returns a Summary that adds nothing up, but appends an Outcome to *to for each row that a model
+// gives it. The caller can then divide the rows among summaries, with Add.
+func NewRecorder(to *[]Outcome) *Summary { return &Summary{Recorded: to} }
+
+func (s *Summary) record(o Outcome) { *s.Recorded = append(*s.Recorded, o) }
+
+func (s *Summary) recordTwoClasses(k Kind, margins, losses []float64, positive []bool, weights []float32) {
+	for i, m := range margins {
+		o := Outcome{Kind: k, Weight: weigh(1, weights, i), Loss: losses[i], Margin: m}
+		if positive[i] {
+			o.Actual = 1
+		}
+		if m > 0 {
+			o.Predicted = 1
+		}
+		s.record(o)
+	}
+}
+
+// Probability returns that of the positive class, of Classification.
+func (o *Outcome) Probability() float64 { return linalg.Sigmoid(o.Margin) }
+
+// MarkUnseen makes a row an error, as AddUnseen does. The model has so many classes.
+func (o *Outcome) MarkUnseen(classes int) {
+	o.Unseen, o.Loss, o.LogLoss = true, unseenLogLoss, unseenLogLoss
+	if o.Kind == Separation {
+		o.Loss = unseenHingeLoss
+	}
+	if o.Actual = int32(classes); o.Kind != Multiclass || classes == MaxClasses {
+		o.Actual = o.Predicted ^ 1
+	}
+}
+
+// Add adds one row, but not to Scores: Metrics then has no auc.
+func (s *Summary) Add(o *Outcome) {
+	s.become(o.Kind)
+	s.Rows++
+	w := o.Weight
+	if o.Kind == Completion {
+		s.Weight += float64(w * o.Size)
+	} else {
+		s.Weight += w
+	}
+	s.Loss += float64(w * o.Loss)
+	switch o.Kind {
+	case Classification, Separation:
+		s.addTwoClasses(o)
+	case Multiclass:
+		if s.Confusion == nil {
+			s.Confusion = Confusion{}
+		}
+		s.Deviance += float64(w * (2 * o.LogLoss))
+		s.Confusion[pair(int(o.Actual), int(o.Predicted))]++
+	case Counts:
+		s.addCount(o)
+	case Projection:
+		s.SquaredError += float64(w * o.Residual)
+		s.M2 += float64(w * o.Size)
+	}
+	if o.Kind == Regression || o.Expected {
+		s.addError(o)
+	}
+}
+
+func (s *Summary) addTwoClasses(o *Outcome) {
+	s.count(o.Predicted == 1, o.Actual == 1)
+	if o.Unseen {
+		return
+	}
+	y := float64(o.Actual)
+	s.Counted += float64(o.Weight * y)
+	if o.Kind == Separation {
+		return
+	}
+	if s.Calibration == nil {
+		s.Calibration = make([]CalibrationBin, Bins)
+	}
+	p := o.Probability()
+	b := &s.Calibration[binOf(p)]
+	b.Rows, b.Positives, b.Sum = b.Rows+1, b.Positives+int64(o.Actual), b.Sum+p
+	s.Excess += float64(o.Weight * (p - y))
+}
+
+func (s *Summary) addCount(o *Outcome) {
+	w, e := o.Weight, o.Prediction-o.Label
+	s.Deviance += float64(w * (2 * (e + labelTerm(o.Label, o.Margin))))
+	s.AbsoluteError += float64(w * max(e, -e))
+	s.Excess += float64(w * e)
+	s.Exposure += float64(w * o.Exposure)
+	s.Counted += float64(w * o.Label)
+	s.CountedLog += float64(w * labelTerm(o.Label, linalg.Log(o.Exposure)))
+}
+
+// addError adds the error of a row whose weight s.Weight includes. It updates the labels' variance as in West,
+// "Updating mean and variance estimates: an improved method" (1979).
+func (s *Summary) addError(o *Outcome) {
+	w, e := o.Weight, o.Prediction-o.Label
+	if w == 0 {
+		return
+	}
+	s.SquaredError += float64(w * float64(e*e))
+	s.AbsoluteError += float64(w * max(e, -e))
+	if o.Kind == Regression {
+		s.Excess += float64(w * e)
+	}
+	d := o.Label - s.Mean
+	s.Mean += float64(d * (w / s.Weight))
+	s.M2 += float64(float64(w*d) * (o.Label - s.Mean))
+}

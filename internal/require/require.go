@@ -1,0 +1,124 @@
+// Package require parses and checks requirements on metrics, such as "auc>=0.8, logloss<0.4". They gate a
+// model in parley evaluate and parley serve, and when a stream job publishes.
+//
+// The main type is [List]. Its values are immutable, so goroutines may share them.
+package require
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"parley/internal/param"
+)
+
+// Requirement compares one metric with a bound.
+type Requirement struct {
+	Metric   string
+	Operator string // >=, <=, > or <
+	Bound    float64
+}
+
+func (r Requirement) String() string {
+	return r.Metric + r.Operator + strconv.FormatFloat(r.Bound, 'g', -1, 64)
+}
+
+// List is a set of requirements that must all hold. An empty one always passes.
+type List []Requirement
+
+// Parse reads texts that each have one or more requirements, separated by commas. The error is param.Invalid.
+func Parse(texts ...string) (List, error) {
+	var all List
+	for _, text := range texts {
+		for part := range strings.SplitSeq(text, ",") {
+			r, err := parseOne(strings.TrimSpace(part))
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, r)
+		}
+	}
+	return all, nil
+}
+
+func parseOne(text string) (r Requirement, err error) {
+	at := strings.LastIndexAny(text, "<>")
+	if at > 0 {
+		bound, orEqual := strings.CutPrefix(text[at+1:], "=")
+		r.Metric, r.Operator = strings.TrimSpace(text[:at]), text[at:at+1]
+		if orEqual {
+			r.Operator += "="
+		}
+		r.Bound, err = strconv.ParseFloat(strings.TrimSpace(bound), 64)
+	}
+	if at <= 0 || err != nil || !finite(r.Bound) || strings.ContainsAny(r.Metric, "<>=") {
+		return r, param.Errorf(param.Invalid, "invalid requirement %q: write a metric, one of >=, <=, > and <, and a number, such as 'auc>=0.8'; separate several with commas", text)
+	}
+	return r, nil
+}
+
+func finite(x float64) bool { return math.Abs(x) <= math.MaxFloat64 }
+
+func (r Requirement) holds(x float64) bool {
+	switch r.Operator {
+	case ">=":
+		return x >= r.Bound
+	case "<=":
+		return x <= r.Bound
+	case ">":
+		return x > r.Bound
+	}
+	return x < r.Bound
+}
+
+// Result is the outcome of one requirement.
+type Result struct {
+	Requirement string   `json:"requirement"`
+	Metric      string   `json:"metric"`
+	Value       *float64 `json:"value"` // nil if the metric is unknown or undefined
+	Passed      bool     `json:"passed"`
+}
+
+// Results returns the outcome of each requirement. One on a metric that is absent or not finite fails.
+func (l List) Results(metrics map[string]float64) []Result {
+	var all []Result
+	for _, r := range l {
+		result := Result{Requirement: r.String(), Metric: r.Metric}
+		if x, ok := metrics[r.Metric]; ok && finite(x) {
+			result.Value, result.Passed = &x, r.holds(x)
+		}
+		all = append(all, result)
+	}
+	return all
+}
+
+// Check returns nil if all requirements hold, and otherwise an error that describes each one that fails.
+func (l List) Check(metrics map[string]float64) error {
+	var failed []string
+	hint := ""
+	for _, r := range l.Results(metrics) {
+		switch {
+		case r.Value == nil:
+			failed = append(failed, fmt.Sprintf("%s (%s is unknown, or undefined for this model and these rows)", r.Requirement, r.Metric))
+			hint = available(metrics)
+		case !r.Passed:
+			failed = append(failed, fmt.Sprintf("%s (%s is %v)", r.Requirement, r.Metric, *r.Value))
+		}
+	}
+	if failed == nil {
+		return nil
+	}
+	return fmt.Errorf("requirement not met: %s%s", strings.Join(failed, ", "), hint)
+}
+
+// available lists the metrics for a message, without the qualified ones, of which there may be thousands.
+func available(metrics map[string]float64) string {
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(metrics)), func(name string) bool { return strings.Contains(name, ".") })
+	if len(names) == 0 {
+		return ""
+	}
+	return "; the metrics are " + strings.Join(names, ", ")
+}
