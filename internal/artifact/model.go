@@ -40,6 +40,7 @@ const (
 	// them.
 	TransformFile  = "transform.json"
 	VocabularyFile = "vocabulary.txt"
+	BaselineFile   = "baseline.json"    // in the model's directory: histograms of the training data, for drift
 	QuarantineFile = "quarantine.jsonl" // in the output directory: rows that were set aside
 )
 

@@ -29,7 +29,8 @@ type Applier struct {
 	masks   uint32
 	fixed   []precomputedHashes
 
-	training bool // see ForTraining
+	training        bool // see ForTraining
+	keepsWeightless bool // see ForEvaluation
 }
 
 // precomputedHashes holds the hashed columns of a feature that do not depend on the row (value,

@@ -37,7 +37,9 @@ func (f *Fit) addWeightless(in *batchParser, first BatchOrigin) {
 
 // hideWeightless hides the rows of weight 0, whose labels have been read, as if they were bad.
 func (a *Applier) hideWeightless(in *batchParser) {
-	in.findWeightless()
+	if !a.keepsWeightless {
+		in.findWeightless()
+	}
 	a.hidden = a.hidden[:0]
 	for _, row := range in.weightless {
 		in.bad[row], a.hidden = true, append(a.hidden, a.labels[row])

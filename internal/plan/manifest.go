@@ -88,6 +88,8 @@ type Manifest struct {
 	// the rows as they are.
 	Unsampled  bool                `json:",omitempty"`
 	Statistics *scaling.Statistics `json:",omitempty"`
+	// Baseline is a drift.Baseline as JSON. The fit begins it, and the sample completes it.
+	Baseline json.RawMessage `json:",omitempty"`
 	// Fields are the features, by their columns, ascending; nil where nobody knows.
 	Fields []batch.Field `json:",omitempty"`
 	// Earlier is nil without a warm start.

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 
 	"parley/internal/param"
@@ -80,6 +81,7 @@ func (p *Plan) Measured(u Unit, m *Manifest) []Shard {
 type SampleStatistics struct {
 	Statistics *scaling.Statistics
 	Warnings   []param.Warning
+	Baseline   json.RawMessage `json:",omitempty"` // replaces Manifest.Baseline
 }
 
 // SampleOrder returns the data shards in the order in which they join a sample: at random, so that

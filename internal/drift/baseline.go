@@ -1,0 +1,85 @@
+// Package drift compares the distribution of each input column of a model in new data with that in its training data.
+//
+// Training uses a [Builder] to make a [Baseline], which is stored with the model. Evaluation counts rows into the bins of
+// that baseline with a [Counter], merges the [Counts], and gets a [Report] for each column.
+//
+// A Baseline and a Counter are immutable, so goroutines may share them. A Builder and Counts are not safe for
+// concurrent use.
+package drift
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// Limits of the size of a Baseline.
+const (
+	maxValues      = 200  // listed categories of a column
+	maxValueBytes  = 128  // of one of them
+	maxFeatures    = 1000 // columns of sparse rows
+	numericBins    = 10   // of equal frequency, before frequent numbers get their own
+	baselineFormat = 1
+)
+
+// Baseline has a histogram of each input column in the training data. docs/formats/model.md describes its JSON.
+type Baseline struct {
+	Format  int      `json:"format"`
+	Columns []Column `json:"columns"`
+}
+
+// Column is the histogram of one input column, or of one feature of sparse rows.
+type Column struct {
+	Name string `json:"name"`
+	// Type is that of feature.Input. A time is binned by its hour of the week, and a text by its length.
+	Type string `json:"type"`
+	// Feature is the model's column, of sparse rows.
+	Feature *uint32 `json:"feature,omitempty"`
+	// Edges are the upper bounds, inclusive, of all bins but the last one. Categories have none.
+	Edges []float64 `json:"edges,omitempty"`
+	// Values are the most frequent categories, each with a bin. The last bin has all others.
+	Values  []string `json:"values,omitempty"`
+	Counts  []int64  `json:"counts"` // rows in each bin
+	Missing int64    `json:"missing"`
+	// Complete says that Values are taken to be all categories of the training data.
+	Complete bool `json:"complete,omitempty"`
+}
+
+func (c *Column) categorical() bool { return c.Type == "category" }
+
+// Encode returns the JSON of a baseline, or nil if it has no columns.
+func (b *Baseline) Encode() []byte {
+	if len(b.Columns) == 0 {
+		return nil
+	}
+	text, err := json.Marshal(Baseline{baselineFormat, b.Columns})
+	if err != nil {
+		panic("drift: " + err.Error()) // edges are finite
+	}
+	return text
+}
+
+// Decode reads the result of Encode.
+func Decode(text []byte) (*Baseline, error) {
+	b := new(Baseline)
+	if len(text) == 0 {
+		return b, nil
+	}
+	if err := json.Unmarshal(text, b); err != nil {
+		return nil, err
+	}
+	if b.Format != baselineFormat {
+		return nil, errors.New("unsupported format: use a later version of Parley")
+	}
+	for _, c := range b.Columns {
+		bins := len(c.Edges) + 1
+		if c.categorical() {
+			bins = len(c.Values) + 1
+		}
+		if len(c.Counts) != bins || !slices.IsSorted(c.Edges) || min(slices.Min(c.Counts), c.Missing) < 0 {
+			return nil, fmt.Errorf("the histogram of column %q is corrupt", c.Name)
+		}
+	}
+	return b, nil
+}

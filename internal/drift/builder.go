@@ -1,0 +1,217 @@
+package drift
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"parley/internal/batch"
+	"parley/internal/feature"
+)
+
+// OfFit returns the histograms of the categorical columns that a fit has counted in all rows. A sample would miss
+// categories where the data is sorted by them.
+func OfFit(f *feature.Fit, t *feature.Transform) *Baseline {
+	b := new(Baseline)
+	for _, found := range f.Frequencies(t, maxValues, maxValueBytes) {
+		c := categoryColumn(found)
+		c.Complete = c.Counts[len(c.Values)] == 0
+		b.Columns = append(b.Columns, c)
+	}
+	return b
+}
+
+func categoryColumn(f feature.Frequencies) Column {
+	c, others := Column{Name: f.Name, Type: "category", Missing: f.Missing}, f.Rows-f.Missing
+	for i, value := range f.Values {
+		if utf8.ValidString(value) { // JSON has no other
+			c.Values, c.Counts, others = append(c.Values, value), append(c.Counts, f.Counts[i]), others-f.Counts[i]
+		}
+	}
+	c.Counts = append(c.Counts, others)
+	return c
+}
+
+// Builder makes a Baseline of a sample of the training rows, which it keeps in memory.
+type Builder struct {
+	counted map[string]Column // by OfFit
+	columns []sampledColumn
+	sparse  map[uint32][]float64 // the nonzeros of each column
+	rows    int64                // sparse ones
+}
+
+type sampledColumn struct {
+	name, kind string
+	numbers    []float64
+	values     map[string]*int64
+	long       int64 // categories beyond maxValueBytes
+	missing    int64
+}
+
+// NewBuilder returns a Builder that completes the result of OfFit.
+func NewBuilder(counted *Baseline) *Builder {
+	b := &Builder{counted: map[string]Column{}, sparse: map[uint32][]float64{}}
+	for _, c := range counted.Columns {
+		b.counted[c.Name] = c
+	}
+	return b
+}
+
+// Add adds some rows of a batch.
+func (b *Builder) Add(inputs []feature.InputValues, rows []int) {
+	for i := range inputs {
+		in := &inputs[i]
+		if i == len(b.columns) {
+			b.columns = append(b.columns, sampledColumn{name: in.Name, kind: in.Type, values: map[string]*int64{}})
+		}
+		if _, done := b.counted[in.Name]; !done {
+			b.columns[i].add(in, rows)
+		}
+	}
+}
+
+func (c *sampledColumn) add(in *feature.InputValues, rows []int) {
+	for _, row := range rows {
+		switch state := in.States[row]; {
+		case state == feature.IgnoredValue:
+		case state == feature.MissingValue:
+			c.missing++
+		case c.kind != "category":
+			c.numbers = append(c.numbers, in.Numbers[row])
+		case len(in.Category(row)) > maxValueBytes:
+			c.long++
+		default:
+			n := c.values[string(in.Category(row))]
+			if n == nil {
+				n = new(int64)
+				c.values[string(in.Category(row))] = n
+			}
+			*n++
+		}
+	}
+}
+
+// AddSparse adds some rows that are features already.
+func (b *Builder) AddSparse(all *batch.CSR, rows []int) {
+	for _, row := range rows {
+		for at := all.Offsets[row]; at < all.Offsets[row+1]; at++ {
+			b.sparse[all.Columns[at]] = append(b.sparse[all.Columns[at]], float64(all.Values[at]))
+		}
+	}
+	b.rows += int64(len(rows))
+}
+
+// Baseline returns the histograms. whole says that the sample has all rows, and name names a column of sparse rows.
+func (b *Builder) Baseline(whole bool, name func(column uint32) string) *Baseline {
+	out := new(Baseline)
+	for i := range b.columns {
+		c, done := b.counted[b.columns[i].name]
+		if !done {
+			c = b.columns[i].histogram(whole)
+		}
+		out.Columns = append(out.Columns, c)
+	}
+	features := slices.SortedFunc(maps.Keys(b.sparse), func(x, y uint32) int {
+		return cmp.Or(len(b.sparse[y])-len(b.sparse[x]), cmp.Compare(x, y))
+	})
+	features = features[:min(len(features), maxFeatures)]
+	slices.Sort(features)
+	for _, column := range features {
+		c := numberColumn(b.sparse[column], b.rows-int64(len(b.sparse[column])))
+		c.Name, c.Feature = name(column), &column
+		out.Columns = append(out.Columns, c)
+	}
+	return out
+}
+
+func (s *sampledColumn) histogram(whole bool) (c Column) {
+	switch s.kind {
+	case "category":
+		return s.categories(whole)
+	case "time":
+		for hour := periodHours; hour < 7*24; hour += periodHours {
+			c.Edges = append(c.Edges, float64(hour-1))
+		}
+		c.count(s.numbers, 0)
+	default:
+		c = numberColumn(s.numbers, 0)
+	}
+	c.Name, c.Type, c.Missing = s.name, s.kind, s.missing
+	return c
+}
+
+// periodHours is the width of the bins of a time. The date itself is not compared: new rows are always later.
+const periodHours = 6
+
+func (s *sampledColumn) categories(whole bool) Column {
+	type count struct {
+		value string
+		rows  int64
+	}
+	f := feature.Frequencies{Name: s.name, Rows: s.missing + s.long, Missing: s.missing}
+	var all []count
+	for value, n := range s.values {
+		all, f.Rows = append(all, count{value, *n}), f.Rows+*n
+	}
+	slices.SortFunc(all, func(a, b count) int { return cmp.Or(cmp.Compare(b.rows, a.rows), strings.Compare(a.value, b.value)) })
+	for _, c := range all[:min(len(all), maxValues)] {
+		f.Values, f.Counts = append(f.Values, c.value), append(f.Counts, c.rows)
+	}
+	c := categoryColumn(f)
+	// A sample in which no category is rare has most likely met them all (Good, 1953).
+	const rare = 5
+	c.Complete = c.Counts[len(c.Values)] == 0 && (whole || len(all) > 0 && all[len(all)-1].rows > rare)
+	return c
+}
+
+// numberColumn bins numbers, and so many zeros besides, at their deciles. A decile that is a frequent number gets a bin
+// of its own, so that a shift to either side of it shows.
+func numberColumn(numbers []float64, zeros int64) Column {
+	slices.Sort(numbers)
+	c, n := Column{Type: "number"}, int64(len(numbers))+zeros
+	negative, _ := slices.BinarySearch(numbers, 0)
+	at := func(rank int64) float64 {
+		switch {
+		case rank < int64(negative):
+			return numbers[rank]
+		case rank < int64(negative)+zeros:
+			return 0
+		}
+		return numbers[rank-zeros]
+	}
+	for k := int64(1); k < numericBins && n > 0; k++ {
+		rank, span := (k*n-1)/numericBins, max(1, n/(4*numericBins))
+		x := at(rank)
+		if rank >= span && at(rank-span) == x || rank+span < n && at(rank+span) == x {
+			c.Edges = append(c.Edges, math.Nextafter(x, -math.MaxFloat64))
+		}
+		c.Edges = append(c.Edges, x)
+	}
+	slices.Sort(c.Edges)
+	c.Edges = slices.Compact(c.Edges)
+	c.count(numbers, zeros)
+	return c
+}
+
+func (c *Column) count(numbers []float64, zeros int64) {
+	c.Counts = make([]int64, len(c.Edges)+1)
+	c.Counts[c.binOf(0)] = zeros
+	for _, x := range numbers {
+		c.Counts[c.binOf(x)]++
+	}
+}
+
+// binOf returns the bin of a number. The few edges are all compared, which needs no branch.
+func (c *Column) binOf(x float64) (bin int) {
+	for _, edge := range c.Edges {
+		above := 0
+		if x > edge {
+			above = 1
+		}
+		bin += above
+	}
+	return bin
+}

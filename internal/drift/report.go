@@ -1,0 +1,139 @@
+package drift
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+
+	"parley/internal/linalg"
+)
+
+// By convention, a PSI from Moderate on is worth a look, and one from Major on is a major shift.
+const Moderate, Major = 0.1, 0.25
+
+// Report is the drift of one column.
+type Report struct {
+	Column string `json:"column"`
+	// PSI is the population stability index, Σ (new − training) · ln(new / training) over the shares of the bins.
+	PSI float64 `json:"psi"`
+	// Unseen counts the rows with a category that the training data lacks. It is nil if that cannot be told.
+	Unseen  *int64 `json:"unseen"`
+	Missing int64  `json:"missing"`
+	Bins    []Bin  `json:"bins"`
+}
+
+// Bin is a range of numbers or a set of categories, with its share of the training rows and of the new ones.
+type Bin struct {
+	Label    string  `json:"label"`
+	Training float64 `json:"training"`
+	New      float64 `json:"new"`
+}
+
+// leastShare replaces smaller shares in the PSI, which an empty bin would make infinite.
+const leastShare = 1e-4
+
+// Reports compares the counts of new rows with the baseline.
+func (c *Counter) Reports(counts *Counts) []Report {
+	all := []Report{}
+	for i := range counts.Columns {
+		column, found := &c.baseline.Columns[i], counts.Columns[i]
+		if column.Feature != nil {
+			found.Bins = slices.Clone(found.Bins)
+			found.Bins[column.binOf(0)] += counts.Rows - sum(found.Bins)
+		}
+		r := Report{Column: column.Name, Missing: found.Missing, Bins: column.bins(&found)}
+		if !found.Unlisted {
+			r.Unseen = &found.Unseen
+		}
+		for _, b := range r.Bins {
+			p, q := max(b.Training, leastShare), max(b.New, leastShare)
+			r.PSI += float64((q - p) * linalg.Log(q/p))
+		}
+		if r.Bins != nil {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+func sum(counts []int64) (n int64) {
+	for _, c := range counts {
+		n += c
+	}
+	return n
+}
+
+// bins returns the bins that have rows on either side. Sampling noise adds about 1/m to the PSI, where a bin has m
+// rows. So neighbouring categories and periods are pooled until they expect 100 rows, or a tenth of all.
+func (c *Column) bins(found *ColumnCounts) (all []Bin) {
+	trained, seen := sum(c.Counts)+c.Missing, sum(found.Bins)+found.Missing
+	if trained == 0 || seen == 0 {
+		return nil
+	}
+	add := func(label string, before, now int64) {
+		if before+now > 0 {
+			all = append(all, Bin{label, float64(before) / float64(trained), float64(now) / float64(seen)})
+		}
+	}
+	enough, pooled := 0.0, len(c.Counts)
+	if c.categorical() || c.Type == "time" {
+		enough = min(100/float64(min(trained, seen)), 0.1) * float64(trained)
+	}
+	if c.categorical() {
+		pooled--
+	}
+	for from, to := 0, 1; to <= pooled; to++ {
+		if before := sum(c.Counts[from:to]); float64(before) >= enough || to == pooled {
+			add(c.label(from, to-1), before, sum(found.Bins[from:to]))
+			from = to
+		}
+	}
+	add("(other)", sum(c.Counts[pooled:]), sum(found.Bins[pooled:]))
+	add("(missing)", c.Missing, found.Missing)
+	return all
+}
+
+// label describes the bins from first to last.
+func (c *Column) label(first, last int) string {
+	switch {
+	case c.categorical() && first == last:
+		return c.Values[first]
+	case c.categorical():
+		return fmt.Sprintf("%s and %d more", c.Values[first], last-first)
+	case c.Type == "time":
+		return hourOfWeek(first*periodHours) + " to " + hourOfWeek((last+1)*periodHours)
+	case c.Type == "text":
+		return c.interval(first) + " bytes"
+	}
+	return c.interval(first)
+}
+
+func hourOfWeek(hour int) string {
+	return fmt.Sprintf("%s %d:00", [...]string{"Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"}[hour/24%7], hour%24)
+}
+
+// interval describes a bin of numbers.
+func (c *Column) interval(bin int) string {
+	e := c.Edges
+	belowNext := func(i int) bool { return i >= 0 && i+1 < len(e) && math.Nextafter(e[i], math.MaxFloat64) == e[i+1] }
+	text := func(x float64) string {
+		x, _ = strconv.ParseFloat(strconv.FormatFloat(x, 'g', 6, 64), 64)
+		return strconv.FormatFloat(x, 'g', -1, 64)
+	}
+	switch {
+	case len(e) == 0:
+		return "any"
+	case belowNext(bin - 1):
+		return text(e[bin])
+	case bin == len(e):
+		return "> " + text(e[bin-1])
+	case bin == 0 && belowNext(0):
+		return "< " + text(e[1])
+	case bin == 0:
+		return "≤ " + text(e[0])
+	case belowNext(bin):
+		return "(" + text(e[bin-1]) + ", " + text(e[bin+1]) + ")"
+	}
+	return "(" + text(e[bin-1]) + ", " + text(e[bin]) + "]"
+}

@@ -1,0 +1,209 @@
+package feature
+
+import (
+	"cmp"
+	"slices"
+)
+
+// ForEvaluation tells the Applier that its rows measure a trained model. Labels are read as in ForTraining, and rows
+// of weight 0 keep their features, since some metrics count rows.
+func (a *Applier) ForEvaluation() { a.training, a.keepsWeightless = true, true }
+
+// Names returns the names of the columns of Want. The caller must not change them.
+func (a *Applier) Names() []string { return a.binding.names }
+
+// Targets returns the columns of the label, the sample weight and the exposure. Each is empty if there is none.
+func (t *Transform) Targets() (label, weight, exposure string) {
+	if t.recipe.Label != nil {
+		label = t.recipe.Label.Column
+	}
+	return label, t.recipe.Weight, t.recipe.Exposure
+}
+
+// ValueState says what a model knows of a value.
+type ValueState byte
+
+// The states of values.
+const (
+	KnownValue   ValueState = iota // a number, or a category with a column of its own
+	UnknownValue                   // another category
+	MissingValue
+	IgnoredValue // in a row that is bad or hidden
+)
+
+// InputValues are the parsed values of one input of a model, in some rows.
+type InputValues struct {
+	Name, Type string // as in Input
+	States     []ValueState
+	// Numbers are those of a number, the hours since Monday 0:00 of a time, or the lengths of a text in bytes.
+	Numbers []float64
+	// Dictionary says that the model lists the categories. If it does not, all are unknown.
+	Dictionary bool
+
+	column, feature int // in the Applier; feature is -1 without a dictionary
+	text            []byte
+	ends            []int
+}
+
+// Category returns the value of a row, in the spelling of the model.
+func (v *InputValues) Category(row int) []byte { return v.text[v.ends[row]:v.ends[row+1]] }
+
+// Reset removes the rows, and keeps their memory.
+func (v *InputValues) Reset() {
+	v.States, v.Numbers, v.text, v.ends = v.States[:0], v.Numbers[:0], v.text[:0], append(v.ends[:0], 0)
+}
+
+// NewInputValues returns values without rows for each input that features are made of.
+func (a *Applier) NewInputValues() (all []InputValues) {
+	columns, features := indexOf(a.binding.names), a.t.dictionaryFeatures()
+	for _, in := range a.t.Inputs() {
+		if in.Optional {
+			continue
+		}
+		v := InputValues{Name: in.Name, Type: in.Type, column: int(columns[in.Name]), feature: -1, ends: []int{0}}
+		if i, ok := features[in.Name]; ok && in.Type == "category" {
+			v.feature, v.Dictionary = i, true
+		}
+		all = append(all, v)
+	}
+	return all
+}
+
+// dictionaryFeatures returns the positions of the categorical features that list their values, by column.
+func (t *Transform) dictionaryFeatures() map[string]int {
+	all := map[string]int{}
+	for i := range t.recipe.Features {
+		if f := &t.recipe.Features[i]; f.isPlain() && f.Parts[0].Bins == nil && t.recipe.HashBits == 0 {
+			all[f.Parts[0].Column] = i
+		}
+	}
+	return all
+}
+
+// Observe appends the rows of the last batch of Apply to the result of NewInputValues.
+func (a *Applier) Observe(all []InputValues) {
+	for i := range all {
+		v := &all[i]
+		before := len(v.States)
+		switch v.Type {
+		case "number":
+			n := a.in.number(v.column)
+			v.appendStates(n.states)
+			v.Numbers = append(v.Numbers, n.values...)
+		case "time":
+			t := a.in.time(v.column)
+			v.appendStates(t.states)
+			for _, at := range t.values {
+				v.Numbers = append(v.Numbers, float64(24*int(at.weekday)+int(at.hour)))
+			}
+		case "text":
+			a.observeTexts(v)
+		default:
+			a.observeCategories(v)
+		}
+		if a.in.allGood() {
+			continue
+		}
+		for row, bad := range a.in.bad {
+			if bad {
+				v.States[before+row] = IgnoredValue
+			}
+		}
+	}
+}
+
+func (v *InputValues) appendStates(states []cellState) {
+	for _, s := range states {
+		v.States = append(v.States, MissingValue*ValueState(bit(s != present)))
+	}
+}
+
+func (a *Applier) observeTexts(v *InputValues) {
+	c := a.in.column(v.column)
+	for row := range a.in.bad {
+		state, size := MissingValue, 0
+		if !c.IsMissing(row) {
+			size = len(a.in.cell(v.column, row))
+		}
+		if size > 0 {
+			state = KnownValue
+		}
+		v.States, v.Numbers = append(v.States, state), append(v.Numbers, float64(size))
+	}
+}
+
+func (a *Applier) observeCategories(v *InputValues) {
+	c := a.in.column(v.column)
+	var columns []uint32
+	var b *fittedFeature
+	if v.Dictionary {
+		b = &a.t.blocks[v.feature]
+		columns, _ = a.slots.slot(a.slots.first[v.feature])
+	}
+	for row, bad := range a.in.bad {
+		state := UnknownValue
+		switch {
+		case bad || c.IsMissing(row):
+			state = MissingValue
+		case b == nil:
+			v.text = append(v.text, usualName(a.in.category(v.column, row))...)
+		case int64(columns[row]-b.base) < int64(len(b.Values)):
+			state, v.text = KnownValue, append(v.text, b.Values[columns[row]-b.base]...)
+		default:
+			v.text = append(v.text, a.in.category(v.column, row)...)
+		}
+		v.States, v.ends = append(v.States, state), append(v.ends, len(v.text))
+	}
+}
+
+// Frequencies are the most frequent values of a categorical column, in all rows of a Fit.
+type Frequencies struct {
+	Name          string
+	Rows, Missing int64
+	Values        []string // the most frequent first, and equally frequent ones in ascending order
+	Counts        []int64
+}
+
+// Frequencies returns up to top values of each input that has a dictionary in t, the result of Finish. Values of more
+// than longest bytes are left out.
+func (f *Fit) Frequencies(t *Transform, top, longest int) (all []Frequencies) {
+	features, counts := t.dictionaryFeatures(), f.dictionaries()
+	for _, in := range t.Inputs() {
+		i, ok := features[in.Name]
+		if !ok || in.Type != "category" {
+			continue
+		}
+		if d := counts[t.recipe.Features[i].name()]; d != nil && len(d.counts) > 0 {
+			all = append(all, d.frequencies(in.Name, top, longest))
+		}
+	}
+	return all
+}
+
+func (d *categoryCounts) frequencies(name string, top, longest int) Frequencies {
+	out := Frequencies{Name: name}
+	order := func(a, b int) int {
+		if c := cmp.Compare(d.counts[b], d.counts[a]); c != 0 {
+			return c
+		}
+		return slices.Compare(d.names.Key(a), d.names.Key(b))
+	}
+	var best []int
+	last := -1 // the last of top values, once there were that many
+	for id, n := range d.counts {
+		switch out.Rows += n; {
+		case string(d.names.Key(id)) == missing:
+			out.Missing = n
+		case len(d.names.Key(id)) <= longest && (last < 0 || order(id, last) < 0):
+			if best = append(best, id); len(best) == 2*top {
+				slices.SortFunc(best, order)
+				best, last = best[:top], best[top-1]
+			}
+		}
+	}
+	slices.SortFunc(best, order)
+	for _, id := range best[:min(top, len(best))] {
+		out.Values, out.Counts = append(out.Values, string(d.names.Key(id))), append(out.Counts, d.counts[id])
+	}
+	return out
+}
