@@ -208,7 +208,11 @@ func (d *Dataset) needed(names, ignored []string) []int {
 	if f := d.source.Fitted; f != nil {
 		t := new(feature.Transform)
 		if json.Unmarshal(f.Transform, t) == nil {
-			if a, err := t.BindUnlabeled(known); err == nil {
+			bind := t.Bind
+			if d.source.Unlabeled {
+				bind = t.BindUnlabeled
+			}
+			if a, err := bind(known); err == nil {
 				want = a.Want()
 			}
 		}
@@ -216,8 +220,9 @@ func (d *Dataset) needed(names, ignored []string) []int {
 		want = p.Want()
 	}
 	var positions []int
-	for i := range names {
-		if _, wanted := slices.BinarySearch(want, i); wanted || len(want) == 0 {
+	kept := table.NewIndex(d.source.Keep)
+	for i, name := range names {
+		if _, wanted := slices.BinarySearch(want, i); wanted || len(want) == 0 || kept.Has(name) {
 			positions = append(positions, i)
 		}
 	}

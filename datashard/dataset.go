@@ -67,6 +67,8 @@ type Source struct {
 	// Fitted, if not nil, says how the rows of a model are made of the data: Spec is
 	// not looked at then, and nothing is fitted.
 	Fitted *FittedInput
+	// Keep are columns whose raw values a BatchReader returns beside the rows of the model Fitted.
+	Keep []string
 	// Unlabeled takes rows without labels, as prediction does.
 	Unlabeled bool
 	// ShowTypes has columns of types that are not read, such as lists, which are left out
@@ -180,8 +182,7 @@ type Dataset struct {
 	}
 	columnInfo // set by adopt
 
-	inputWarnings inputWarnings
-	mu            struct {
+	mu struct {
 		sync.Mutex
 		manifest *plan.Manifest // never changed, only replaced, the view with it:
 		view     *manifestView  // a load that is under way may end into the old one

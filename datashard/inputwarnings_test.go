@@ -49,8 +49,8 @@ func TestNotationOfNewRows(t *testing.T) {
 	} {
 		d := forModel(t, sizeTable(c.trained), sizeTable(c.cells))
 		got, want := all(t, d), all(t, forModel(t, sizeTable(c.trained), sizeTable(c.same)))
-		if diff := cmp.Diff(want.Values, got.Values); diff != "" || len(d.InputWarnings()) != c.remarks {
-			t.Errorf("%s after %s: remarks %q\n%s", c.cells, c.trained, d.InputWarnings(), diff)
+		if diff := cmp.Diff(want.Values, got.Values); diff != "" || len(d.Manifest().Warnings) != c.remarks {
+			t.Errorf("%s after %s: remarks %q\n%s", c.cells, c.trained, d.Manifest().Warnings, diff)
 		}
 	}
 	for _, cells := range []string{"40,5 40.5 3", "40,5% 3%"} {
@@ -63,11 +63,16 @@ func TestNotationOfNewRows(t *testing.T) {
 
 func TestRowsWithoutValuesAreCounted(t *testing.T) {
 	d := forModel(t, "city,size,age,y\nOslo,1,2,0\nNone,3,4,1\n", "city,size,age,y\n,-,-,\nOslo,1,2,\nNone,NA,,\n,,3,\n-,,,1\n")
-	if rows := all(t, d); rows.Rows() != 5 {
-		t.Errorf("%d rows", rows.Rows())
+	r, err := d.NewBatchReader()
+	if err != nil {
+		t.Fatal(err)
 	}
-	if got := d.InputWarnings(); len(got) != 1 || !strings.Contains(got[0], "only: 2, the first at ") || !strings.Contains(got[0], `new.csv:2 (",-,-,")`) {
-		t.Errorf("remarks %q", got)
+	b, err := r.Read(t.Context(), 0, 5)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if first := b.FirstBlank; b.Features.Rows() != 5 || b.Blank != 2 || !strings.HasSuffix(first.File, "new.csv") || first.Line != 2 || first.Excerpt != ",-,-," {
+		t.Errorf("%d rows, %d of them blank, the first %+v", b.Features.Rows(), b.Blank, first)
 	}
 }
 

@@ -71,7 +71,8 @@ func (d *Dataset) mergeFields(ctx context.Context, layouts []*fileLayout, fields
 // hasModelInputs reports whether the columns that are known include all inputs of the model that predicts.
 func (d *Dataset) hasModelInputs() bool {
 	inputs, known := d.modelInputs(), table.NewIndex(d.names)
-	return d.source.Unlabeled && len(inputs) > 0 && len(d.names) > 0 && !slices.ContainsFunc(inputs, func(in feature.Input) bool { return !known.Has(in.Name) })
+	return d.source.Unlabeled && len(inputs) > 0 && len(d.names) > 0 && !slices.ContainsFunc(d.source.Keep, func(name string) bool { return !known.Has(name) }) &&
+		!slices.ContainsFunc(inputs, func(in feature.Input) bool { return !known.Has(in.Name) })
 }
 
 // readFields reads all lines of the splits that Open has listed.

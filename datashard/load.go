@@ -36,8 +36,8 @@ func (d *Dataset) load(ctx context.Context, id param.ShardID, spare *batch.RowBu
 	if v == nil {
 		return nil, param.Errorf(param.Invalid, "%s: load data shard %d: not described yet", d.source.Path, id)
 	}
-	if v.transform == nil && !d.format.sparse {
-		return nil, param.Errorf(param.Invalid, "%s: is %s, but the model was trained on sparse rows and has no transform for it: use the format of the training data", d.source.Path, d.format.name)
+	if err := d.checkTransform(v); err != nil {
+		return nil, err
 	}
 	if int64(id) >= int64(len(v.manifest.Shards)) {
 		return nil, param.Errorf(param.Invalid, "%s: load data shard %d: there are %d", d.source.Path, id, len(v.manifest.Shards))
@@ -56,6 +56,14 @@ func (d *Dataset) load(ctx context.Context, id param.ShardID, spare *batch.RowBu
 		rows = spare.Copy(rows)
 	}
 	return rows, nil
+}
+
+// checkTransform rejects data with columns for a model that has no transform.
+func (d *Dataset) checkTransform(v *manifestView) error {
+	if v.transform == nil && !d.format.sparse {
+		return param.Errorf(param.Invalid, "%s: is %s, but the model was trained on sparse rows and has no transform for it: use the format of the training data", d.source.Path, d.format.name)
+	}
+	return nil
 }
 
 // slice returns rows of a block. Only the offsets are copied.
@@ -139,21 +147,12 @@ func (d *Dataset) parseBlock(ctx context.Context, v *manifestView, n int, fit *f
 	block.Reset()
 	var size int64
 	var all []plan.BadRow
-	err := v.runs(ctx, n, &r.buffer, func(run rowRun) error {
+	err := v.runs(ctx, n, &r.buffer, func(run rowRun) (err error) {
 		if size += int64(len(run.text)); size > maxBlockBytes {
 			return param.Errorf(param.Invalid, "%s:%d: the data shard with this row has more than the limit of %d bytes", run.file.path, run.line, int64(maxBlockBytes))
 		}
-		before := block.Rows()
-		if err := r.appendModelRows(block, run, fit); err != nil {
-			return err
-		}
-		if got := int64(block.Rows() - before); got != run.rows {
-			return param.Errorf(param.Corrupt, "%s:%d: there are %d rows from here on, but there were %d when the file was scanned", run.file.path, run.line, got, run.rows)
-		}
-		for _, b := range r.bad {
-			all = append(all, run.badRow(&r.at, b))
-		}
-		return nil
+		all, err = r.appendRun(block, all, run, fit)
+		return err
 	})
 	if err != nil {
 		return nil, nil, err
@@ -162,6 +161,21 @@ func (d *Dataset) parseBlock(ctx context.Context, v *manifestView, n int, fit *f
 		*dst = *new(batch.RowBuffer).Copy(block)
 	}
 	return dst, all, nil
+}
+
+// appendRun appends the model rows of a run to block, and the descriptions of its bad rows to bad.
+func (r *rowParser) appendRun(block *batch.CSR, bad []plan.BadRow, run rowRun, fit *feature.Fit) ([]plan.BadRow, error) {
+	before := block.Rows()
+	if err := r.appendModelRows(block, run, fit); err != nil {
+		return nil, err
+	}
+	if got := int64(block.Rows() - before); got != run.rows {
+		return nil, param.Errorf(param.Corrupt, "%s:%d: there are %d rows from here on, but there were %d when the file was scanned", run.file.path, run.line, got, run.rows)
+	}
+	for _, b := range r.bad {
+		bad = append(bad, run.badRow(&r.at, b))
+	}
+	return bad, nil
 }
 
 // appendModelRows appends the model rows of a run to a block. r.bad has those of the run that are bad.
@@ -180,9 +194,6 @@ func (r *rowParser) appendModelRows(block *batch.CSR, run rowRun, fit *feature.F
 	}
 	r.applier.Apply(block, &r.table)
 	r.bad = r.table.Bad
-	if s := &r.d.source; s.Unlabeled && (s.Format == "csv" || s.Format == "tsv") { // other formats have no lines of units
-		r.noteBlank(run)
-	}
 	return nil
 }
 

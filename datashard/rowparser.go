@@ -104,7 +104,9 @@ func (r *rowParser) cells(run rowRun, want []int) error {
 	r.at.Reset()
 	switch r.d.format.name {
 	case "text":
+		_, keys := r.split(want)
 		documents(&r.table, &r.at, run.text)
+		r.addKeys(run, want, keys)
 	case "jsonl":
 		own, keys := r.split(want)
 		r.jsonl.Want = r.jsonl.Want[:0]

@@ -1,9 +1,7 @@
 package main
 
 import (
-	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -92,14 +90,27 @@ func writeLines(ctx context.Context, out io.Writer, path string, from predictRow
 	if err != nil {
 		return err
 	}
-	w := bufio.NewWriterSize(out, 1<<16)
-	var text []byte
-	err = from.eachShard(ctx, m, func(rows *batch.CSR) error {
-		text = lines(text[:0], rows)
-		_, err := w.Write(text)
-		return err
+	return from.read(func(r offline.Reader, in offline.Input) error {
+		d, err := r.Open(ctx, m, in)
+		if err != nil {
+			return err
+		}
+		defer d.Close()
+		notes, err := offline.Scan(ctx, d, d.Units(offline.BatchRows), func(text *[]byte, b *offline.Batch) error {
+			*text = lines(*text, &b.Features)
+			return nil
+		}, func(text *[]byte) error {
+			_, err := out.Write(*text)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		for _, message := range d.Warnings(notes) {
+			printWarning(message)
+		}
+		return nil
 	})
-	return errors.Join(err, w.Flush())
 }
 
 // predictRows are the flags that describe the input rows.
@@ -116,7 +127,7 @@ func (p predictRows) read(f func(offline.Reader, offline.Input) error) error {
 	return f(offline.Reader{Remote: remote, Warn: printWarning}, p.Input)
 }
 
-// eachShard calls f with the feature rows of each shard, in order.
+// eachShard calls f with the feature rows of each batch, in order.
 func (p predictRows) eachShard(ctx context.Context, m *artifact.Model, f func(*batch.CSR) error) error {
 	return p.read(func(r offline.Reader, in offline.Input) error { return r.Rows(ctx, m, in, f) })
 }

@@ -9,7 +9,7 @@ import (
 	"parley/predict"
 )
 
-// lineWriter appends the predictions of rows to dst, a line each.
+// lineWriter appends the predictions of rows to dst, a line each. It is safe for concurrent use.
 type lineWriter func(dst []byte, rows *batch.CSR) []byte
 
 // linesFor returns the lineWriter for a model.
@@ -34,10 +34,10 @@ func (f lineFormat) predictions(s *predict.Scorer) (lineWriter, error) {
 
 // lines returns the lineWriter for a model's output.
 func (f lineFormat) lines(s *predict.Scorer) lineWriter {
-	var scores predict.Scores
 	// Labels rarely contain control characters, so check once instead of for every row.
 	unsafe := slices.ContainsFunc(s.Classes, func(label string) bool { return display.Escape(label) != label })
 	return func(dst []byte, rows *batch.CSR) []byte {
+		var scores predict.Scores
 		if f.probabilities && !f.json {
 			s.ScoreProbabilities(&scores, rows)
 		} else {

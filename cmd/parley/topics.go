@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -56,7 +57,8 @@ read.`,
 	c.Flags().StringVar(&out, "out", "", "output file (default: standard output)")
 	c.RunE = runE(func(c *cobra.Command, args []string) error {
 		rows.Path, rows.HasColumns = args[1], c.Flags().Changed("columns")
-		all, unknown, empty := 0, 0, "0"
+		var all, unknown atomic.Int64
+		empty := "0"
 		lines := func(s *predict.Scorer) (lineWriter, error) {
 			m, line := s.Stored, lineFormat{json: asJSON}.lines(s)
 			if m.Kind == "lda" {
@@ -65,16 +67,16 @@ read.`,
 			return func(dst []byte, rows *batch.CSR) []byte {
 				for i := range rows.Rows() {
 					if columns, _, _ := rows.Known(i, int(m.Columns)); len(columns) == 0 {
-						unknown++
+						unknown.Add(1)
 					}
-					all++
 				}
+				all.Add(int64(rows.Rows()))
 				return line(dst, rows)
 			}, offline.RequireTopics(m)
 		}
 		err := withInput(c, &rows.Path, &rows.store, func() error { return predictTo(c.Context(), args[0], rows, lines, out) })
-		if unknown > 0 {
-			display.Fprintf(os.Stderr, "parley: %d of %d documents have no terms in the model's vocabulary: their vectors are %s\n", unknown, all, empty)
+		if unknown.Load() > 0 {
+			display.Fprintf(os.Stderr, "parley: %d of %d documents have no terms in the model's vocabulary: their vectors are %s\n", unknown.Load(), all.Load(), empty)
 		}
 		return err
 	})

@@ -1,14 +1,14 @@
 // Package offline reads whole datasets for batch prediction. It applies the feature transform of a trained model
-// to the raw rows of files or URLs, and passes them to the caller one shard at a time.
+// to the raw rows of files or URLs, with the readers of training.
 //
-// The main type is [Reader]. The commands predict, transform, topics and similar use it, and serve/loader reads
-// a corpus with it. A Reader has no state, so it is safe for concurrent use if its fields are.
+// [Reader.Open] returns a [Dataset], whose rows are divided into units that can be read independently. [Scan] reads
+// them on all cores, and hands over their results in order. The commands predict, transform, topics and similar use
+// this package, and serve/loader reads a corpus with it. Readers and Datasets are safe for concurrent use.
 package offline
 
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,11 +19,10 @@ import (
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/param"
-	"parley/internal/plan"
 	"parley/predict"
 )
 
-// Input names a dataset of raw rows. Labels are optional and ignored.
+// Input names a dataset of raw rows.
 type Input struct {
 	Path   string
 	Format string // empty: from the extension of Path, else that of the training data
@@ -33,6 +32,9 @@ type Input struct {
 	// data if HasColumns is set, even when it is empty.
 	Columns    []string
 	HasColumns bool
+
+	Labeled bool     // labels and weights are read as in training; otherwise they are optional and ignored
+	Keep    []string // distinct columns whose raw values each Batch has
 }
 
 // Reader reads datasets as rows of a model.
@@ -41,81 +43,54 @@ type Reader struct {
 	Warn   func(string)     // receives warnings about the data, such as unseen categories
 }
 
-// Rows calls f with the feature rows of each shard, in order.
+// Rows calls f with the feature rows of each batch, in order. It runs on one core: see [Scan] for more.
 func (r Reader) Rows(ctx context.Context, m *artifact.Model, in Input, f func(*batch.CSR) error) error {
-	source, err := Source(m)
+	d, err := r.Open(ctx, m, in)
 	if err != nil {
 		return err
 	}
-	trainedOnImages := source.Format == "idx"
-	if err := in.apply(&source); err != nil {
-		return err
+	defer d.Close()
+	notes, err := d.Read(ctx, Unit{Rows: d.Rows}, func(b *Batch) error { return f(&b.Features) })
+	if err == nil {
+		r.warn(d.Warnings(notes))
 	}
-	set, err := datashard.Open(ctx, source, datashard.Options{Remote: r.Remote})
-	if err != nil {
-		return err
-	}
-	defer set.Close()
-	for _, w := range set.TableWarnings() {
-		r.Warn(w.Message)
-	}
-	manifest, err := set.Describe(ctx)
-	if err != nil {
-		return err
-	}
-	if n := manifest.Pixels; n > 0 && n != m.Columns && trainedOnImages {
-		return param.Errorf(param.Invalid, "%s: has images of %d pixels, but the model was trained on images of %d: use images of the same size", in.Path, n, m.Columns)
-	}
-	return r.readShards(ctx, set, manifest.Shards, m.Columns, func(rows *batch.CSR) error {
-		if row, err := predict.CheckValues(m, rows); err != nil {
-			return fmt.Errorf("%s: row %d: %w", in.Path, rows.FirstRow+int64(row)+1, err)
-		}
-		return f(rows)
-	})
+	return err
 }
 
-// readShards passes each shard to f, and then warns about the values that the model does not know.
-func (r Reader) readShards(ctx context.Context, set *datashard.Dataset, shards []plan.Shard, columns int64, f func(*batch.CSR) error) error {
-	unknown, unseen := 0, set.Transform().NewUnseen()
-	for _, s := range shards {
-		rows, err := set.Load(ctx, s.ID, nil)
-		if err != nil {
-			return err
-		}
-		for _, c := range rows.Columns {
-			if int64(c) >= columns {
-				unknown++
-			}
-		}
-		unseen.Add(rows)
-		if err := f(rows); err != nil {
-			return err
-		}
+func (r Reader) warn(messages []string) {
+	for _, message := range messages {
+		r.Warn(message)
 	}
-	for _, remark := range set.InputWarnings() {
-		r.Warn(remark)
-	}
-	if unknown > 0 {
-		r.Warn(fmt.Sprintf("%d values in columns beyond the model's %d were ignored", unknown, columns))
-	}
-	if counts := unseen.String(); counts != "" {
-		r.Warn("unseen categories, absent or too rare in the training data: " + counts)
-	}
-	return nil
 }
 
-// Vectors calls f with the topic vectors of the documents of each shard, in order. Documents without known terms have
-// zeros. f must not keep the slice.
+// Vectors calls f with the topic vectors of consecutive documents, in order. Documents without known terms have zeros.
 func (r Reader) Vectors(ctx context.Context, s *predict.Scorer, corpus Input, f func(vectors []float64)) error {
-	var scores predict.Scores
-	return r.Rows(ctx, s.Stored, corpus, func(rows *batch.CSR) error {
-		s.Score(&scores, rows, false)
-		for i := range rows.Rows() {
-			if columns, _, _ := rows.Known(i, int(s.Stored.Columns)); len(columns) == 0 {
+	d, err := r.Open(ctx, s.Stored, corpus)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	notes, err := d.Vectors(ctx, s, f)
+	if err == nil {
+		r.warn(d.Warnings(notes))
+	}
+	return err
+}
+
+// Vectors is [Reader.Vectors] for a dataset that is open.
+func (d *Dataset) Vectors(ctx context.Context, s *predict.Scorer, f func(vectors []float64)) (Notes, error) {
+	return Scan(ctx, d, d.Units(BatchRows), func(vectors *[]float64, b *Batch) error {
+		var scores predict.Scores
+		s.Score(&scores, &b.Features, false)
+		for i := range scores.Rows {
+			if columns, _, _ := b.Features.Known(i, int(s.Stored.Columns)); len(columns) == 0 {
 				clear(scores.Vector(i))
 			}
 		}
-		f(scores.Vectors)
+		*vectors = append(*vectors, scores.Vectors...)
+		return nil
+	}, func(vectors *[]float64) error {
+		f(*vectors)
 		return nil
 	})
 }
@@ -152,12 +127,16 @@ func Source(m *artifact.Model) (s datashard.Source, err error) {
 	return datashard.Source{Format: j.Data.Train.Format, Columns: j.Data.Train.Columns, Spec: feature.Spec{Hash: j.Data.Hash}, Fitted: fitted}, nil
 }
 
-// apply points a model's source at the input.
-func (in Input) apply(s *datashard.Source) error {
-	s.Path, s.Vocab, s.Where, s.Unlabeled = in.Path, in.Vocab, in.Where, true
+// source returns how a model reads the input.
+func (in Input) source(m *artifact.Model) (datashard.Source, error) {
+	s, err := Source(m)
+	if err != nil {
+		return s, err
+	}
+	s.Path, s.Vocab, s.Where, s.Unlabeled, s.Keep = in.Path, in.Vocab, in.Where, !in.Labeled, in.Keep
 	s.Format = cmp.Or(in.Format, job.FormatAt(in.Path), s.Format)
 	if in.Vocab != "" && s.Format != "uci-bow" {
-		return param.Errorf(param.Invalid, "--vocab applies only to uci-bow data, but %s is %s", in.Path, s.Format)
+		return s, param.Errorf(param.Invalid, "--vocab applies only to uci-bow data, but %s is %s", in.Path, s.Format)
 	}
 	if in.Vocab == "" && s.Format == "uci-bow" && s.Fitted.Words != nil {
 		s.Vocab = vocabBeside(in.Path)
@@ -165,7 +144,7 @@ func (in Input) apply(s *datashard.Source) error {
 	if in.HasColumns {
 		s.Columns = in.Columns
 	}
-	return nil
+	return s, nil
 }
 
 // vocabBeside returns the vocabulary file next to a bag-of-words file with UCI's naming, such as vocab.kos.txt

@@ -22,11 +22,8 @@ func (r Reader) Texts(ctx context.Context, m *artifact.Model, in Input, rows []i
 	if text < 0 || len(rows) == 0 {
 		return nil
 	}
-	source, err := Source(m)
+	source, err := in.source(m)
 	if err != nil {
-		return err
-	}
-	if err := in.apply(&source); err != nil {
 		return err
 	}
 	set, err := datashard.Open(ctx, source, datashard.Options{Remote: r.Remote})

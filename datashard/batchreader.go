@@ -1,0 +1,165 @@
+package datashard
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"parley/internal/batch"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/table"
+)
+
+// Batch is consecutive rows of a dataset, as a trained model reads them.
+type Batch struct {
+	// Features has a row for each row of the data. Those of bad rows are empty.
+	Features batch.CSR
+	// Cells has the raw values of the columns Source.Keep, in this order. No column is dictionary-encoded. One
+	// of numbers or times is of kind Text in a batch where some value does not fit its kind. The cells of a row
+	// that cannot be split into columns are missing.
+	Cells table.Batch
+	// Bad are the rows that cannot be used, in order. Their Row is a position in the dataset.
+	Bad []plan.BadRow
+	// Blank counts the rows of an unlabeled csv or tsv file that have no value in any input of the model.
+	Blank      int64
+	FirstBlank plan.BadRow
+}
+
+// BatchReader reads rows by position, without a cache. Only one goroutine at a time may use it.
+type BatchReader struct {
+	view     *manifestView
+	features *rowParser
+	cells    *rowParser // a second one, since feature extraction modifies the cells that it reads
+	keep     []int
+	batch    Batch
+}
+
+// NewBatchReader returns a reader of a dataset that has its manifest. The error is Invalid if the rows do not fit the
+// model, or if a column of Source.Keep does not exist.
+func (d *Dataset) NewBatchReader() (*BatchReader, error) {
+	v := d.usedView()
+	if err := d.checkTransform(v); err != nil {
+		return nil, err
+	}
+	keep, err := d.keptColumns()
+	if err != nil {
+		return nil, err
+	}
+	r := &BatchReader{view: v, features: v.readers.Get().(*rowParser), cells: d.newRowParser(), keep: keep}
+	r.cells.manifest, r.batch.Cells.Columns = v.manifest, make([]table.Column, len(keep))
+	return r, nil
+}
+
+// keptColumns returns the positions of the columns Source.Keep.
+func (d *Dataset) keptColumns() (positions []int, err error) {
+	for i, name := range d.source.Keep {
+		at, quoted := slices.Index(d.names, name), table.Quote(name)
+		switch {
+		case d.format.sparse:
+			return nil, param.Errorf(param.Invalid, "%s: has no column %s, because %s rows have no named columns: identify the rows by their order", d.source.Path, quoted, d.source.Format)
+		case slices.Contains(d.source.Keep[:i], name):
+			return nil, param.Errorf(param.Invalid, "%s: the column %s is named twice: remove one", d.source.Path, quoted)
+		case at < 0 && slices.Contains(d.unpacked.Schema, name):
+			return nil, param.Errorf(param.Invalid, "%s: the column %s cannot be read%s", d.source.Path, quoted, d.unpacked.hint())
+		case at < 0:
+			names := d.names
+			if len(d.unpacked.Schema) > 0 {
+				names = slices.Concat(d.unpacked.Schema, d.keyNames)
+			}
+			return nil, param.Errorf(param.Invalid, "%s: has no column %s (the columns are %s)%s", d.source.Path, quoted, nameList(names), d.unreadHint())
+		}
+		positions = append(positions, at)
+	}
+	return positions, nil
+}
+
+// Read returns the rows [first, first+rows) of the dataset. The batch is valid until the next call, and the caller may
+// modify it. The errors are those of Load, except that bad rows are no error.
+func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, error) {
+	b, p := &r.batch, r.features
+	b.Features.Reset()
+	b.Cells.Rows, b.Bad, b.Blank = 0, b.Bad[:0], 0
+	var size int64
+	err := r.view.locator.runs(ctx, first, rows, &p.buffer, func(run rowRun) (err error) {
+		if size += int64(len(run.text)); size > math.MaxUint32 {
+			return param.Errorf(param.Invalid, "%s:%d: the %d rows around this one have more than 4 GiB: shorten them", run.file.path, run.line, rows)
+		}
+		if b.Bad, err = p.appendRun(&b.Features, b.Bad, run, nil); err != nil {
+			return err
+		}
+		r.countBlank(run)
+		return r.appendCells(run)
+	})
+	b.Features.FirstRow = first
+	return b, err
+}
+
+// countBlank counts the rows without any value in the run that was parsed last. Only csv and tsv files have lines of units.
+func (r *BatchReader) countBlank(run rowRun) {
+	p, b := r.features, &r.batch
+	if s := &p.d.source; !s.Unlabeled || s.Format != "csv" && s.Format != "tsv" {
+		return
+	}
+	rows := p.applier.Blank()
+	if len(rows) > 0 && b.Blank == 0 {
+		b.FirstBlank = run.badRow(&p.at, table.BadRow{Row: rows[0]})
+	}
+	b.Blank += int64(len(rows))
+}
+
+// appendCells appends the kept columns of the run that was parsed last.
+func (r *BatchReader) appendCells(run rowRun) error {
+	cells, p := &r.batch.Cells, r.cells
+	if len(r.keep) > 0 {
+		if err := p.cells(run, r.keep); err != nil {
+			return err
+		}
+	}
+	for _, b := range p.table.Bad {
+		if !r.features.bad.Has(b.Row) { // such as a JSON field with an array
+			return param.Errorf(param.Invalid, "%s", describe(run.badRow(&p.at, b)))
+		}
+	}
+	for i := range cells.Columns {
+		appendColumn(&cells.Columns[i], cells.Rows, &p.table.Columns[i], int(run.rows))
+	}
+	cells.Rows += int(run.rows)
+	return nil
+}
+
+// appendColumn copies the cells of src to the end of dst, which has before of them.
+func appendColumn(dst *table.Column, before int, src *table.Column, rows int) {
+	src.Expand()
+	if before == 0 {
+		*dst = table.Column{Kind: src.Kind, Zone: src.Zone, Text: dst.Text[:0], Start: dst.Start[:0], End: dst.End[:0],
+			Numbers: dst.Numbers[:0], Times: dst.Times[:0], Missing: dst.Missing[:0]}
+	}
+	if dst.Kind != src.Kind {
+		text := asText(*src, rows)
+		*dst, src = asText(*dst, before), &text
+	}
+	dst.Missing = appendFlags(dst.Missing, before, src.Missing, rows)
+	if dst.Plain != nil || src.Plain != nil {
+		dst.Plain = appendFlags(dst.Plain, before, src.Plain, rows)
+	}
+	switch src.Kind {
+	case table.Number:
+		dst.Numbers = append(dst.Numbers, src.Numbers[:rows]...)
+	case table.Time:
+		dst.Times = append(dst.Times, src.Times[:rows]...)
+	default:
+		for row := range rows {
+			dst.Start = append(dst.Start, uint32(len(dst.Text)))
+			dst.Text = src.AppendText(dst.Text, row)
+			dst.End = append(dst.End, uint32(len(dst.Text)))
+		}
+	}
+}
+
+// appendFlags appends rows flags to before of them. Either slice may be empty for flags that are all false.
+func appendFlags(dst []bool, before int, src []bool, rows int) []bool {
+	dst = append(dst, make([]bool, before+rows-len(dst))...)
+	copy(dst[before:], src)
+	return dst
+}

@@ -1,0 +1,103 @@
+package offline
+
+import (
+	"fmt"
+	"strings"
+
+	"parley/datashard"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/table"
+)
+
+// Notes count what is unusual about some rows. They can be encoded as JSON, and [Dataset.Merge] adds them up.
+type Notes struct {
+	Bad        int64       `json:",omitempty"` // rows that cannot be used
+	FirstBad   plan.BadRow `json:",omitzero"`
+	Blank      int64       `json:",omitempty"` // rows without a value in any input of the model
+	FirstBlank plan.BadRow `json:",omitzero"`
+	Empty      int64       `json:",omitempty"` // other rows than bad ones that have no feature of the model
+	Unknown    int64       `json:",omitempty"` // values in columns beyond those of the model
+	Unseen     []int64     `json:",omitempty"` // unseen categories, as in feature.UnseenCounter
+}
+
+func (d *Dataset) notesOf(b *Batch) Notes {
+	n := Notes{Bad: int64(len(b.Bad)), Blank: b.Blank, FirstBlank: b.FirstBlank}
+	if n.Bad > 0 {
+		n.FirstBad = b.Bad[0]
+	}
+	rows, bad := &b.Features, b.Bad
+	for row := range rows.Rows() {
+		if len(bad) > 0 && bad[0].Row == rows.FirstRow+int64(row) {
+			bad = bad[1:]
+			continue
+		}
+		known, _, unknown := rows.Known(row, int(d.Model.Columns))
+		if n.Unknown += int64(unknown); len(known) == 0 {
+			n.Empty++
+		}
+	}
+	unseen := d.set.Transform().NewUnseen()
+	unseen.Add(rows)
+	for _, count := range unseen.Counts {
+		n.Unseen = append(n.Unseen, max(0, count-n.Bad)) // bad rows have no category at all
+	}
+	return n
+}
+
+// Merge adds the notes of the rows that follow to n. The error is Invalid if these are more than MaxBadRows bad rows.
+func (d *Dataset) Merge(n *Notes, next Notes) error {
+	if n.Bad == 0 {
+		n.FirstBad = next.FirstBad
+	}
+	if n.Blank == 0 {
+		n.FirstBlank = next.FirstBlank
+	}
+	n.Bad, n.Blank, n.Empty, n.Unknown = n.Bad+next.Bad, n.Blank+next.Blank, n.Empty+next.Empty, n.Unknown+next.Unknown
+	for i, count := range next.Unseen {
+		if i == len(n.Unseen) {
+			n.Unseen = append(n.Unseen, 0)
+		}
+		n.Unseen[i] += count
+	}
+	switch {
+	case n.Bad <= d.MaxBadRows:
+		return nil
+	case d.MaxBadRows == 0:
+		return param.Errorf(param.Invalid, "%s", describe(n.FirstBad))
+	}
+	return param.Errorf(param.Invalid, "more than %d of the %d rows are bad: correct them, or raise --max-bad-rows; one is %s", d.MaxBadRows, d.Rows, describe(n.FirstBad))
+}
+
+// describe says where a bad row is, and what is wrong with it.
+func describe(b plan.BadRow) string {
+	if b.Line == 0 {
+		return fmt.Sprintf("%s: row %d: %s", b.File, b.Row+1, b.Reason)
+	}
+	return fmt.Sprintf("%s:%d: %s", b.File, b.Line, b.Reason)
+}
+
+// Warnings returns the warnings about the rows with these notes, one line each.
+func (d *Dataset) Warnings(n Notes) (lines []string) {
+	for _, w := range d.set.Manifest().Warnings {
+		if w.Code == datashard.NumberFormatWarning {
+			lines = append(lines, w.Message)
+		}
+	}
+	if n.Bad > 0 {
+		lines = append(lines, fmt.Sprintf("%d of %d rows are bad and have no prediction; the first is %s", n.Bad, d.Rows, describe(n.FirstBad)))
+	}
+	if first := n.FirstBlank; n.Blank > 0 {
+		lines = append(lines, fmt.Sprintf("rows with no value in any input column of the model were predicted from missing values only: %d, the first at %s:%d (%s): delete any lines that hold units",
+			n.Blank, first.File, first.Line, table.Quote(strings.TrimSpace(first.Excerpt))))
+	}
+	if n.Unknown > 0 {
+		lines = append(lines, fmt.Sprintf("%d values in columns beyond the model's %d were ignored", n.Unknown, d.Model.Columns))
+	}
+	unseen := d.set.Transform().NewUnseen()
+	copy(unseen.Counts, n.Unseen)
+	if counts := unseen.String(); counts != "" {
+		lines = append(lines, "unseen categories, absent or too rare in the training data: "+counts)
+	}
+	return lines
+}
