@@ -3,77 +3,20 @@ package stream
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 
 	"parley/internal/param"
+	"parley/internal/segment"
 )
 
-// Offset is a place between two rows of a partition.
-type Offset struct {
-	// At is a Kafka offset, the number of records of a Kinesis shard that were read, a version of a Delta
-	// table, or a byte offset in a file.
-	At int64 `json:"at"`
-	// Token is whatever else the source needs to continue there, such as a sequence number.
-	Token string `json:"token,omitempty"`
-}
-
-// Position says how far each partition has been read. The partitions of a directory are its newest files.
-// Its size does not grow with the age of the stream. Positions are never modified.
-type Position struct {
-	Offsets map[string]Offset `json:"offsets,omitempty"`
-	// State is the source's own, such as the ID of a topic.
-	State json.RawMessage `json:"state,omitempty"`
-}
-
-// Range is the rows of one partition from an offset up to another.
-type Range struct {
-	Partition string `json:"partition"`
-	From      Offset `json:"from"`
-	To        Offset `json:"to"`
-}
-
-// Segment is a finite part of a stream: the rows of its ranges, in their order. Ranges may have fewer
-// rows than offsets, or none.
-type Segment struct {
-	Ranges []Range `json:"ranges,omitempty"`
-	// Forget are the partitions that the position no longer needs.
-	Forget []string `json:"forget,omitempty"`
-	// State is that of the position after the segment.
-	State json.RawMessage `json:"state,omitempty"`
-	// Skipped is what Config.SkipGone has passed over.
-	Skipped []GoneError `json:"skipped,omitempty"`
-	// Lag is what the source had after the segment when it was cut.
-	Lag Lag `json:"lag,omitzero"`
-	// Last says that the segment, which may be empty, reaches the position until of Cut.
-	Last bool `json:"last,omitempty"`
-}
-
-// Lag is how far a position is behind the end of its stream.
-type Lag struct {
-	Behind int64  `json:"behind"`
-	Unit   string `json:"unit"` // messages (Kafka), milliseconds (Kinesis), versions (Delta) or bytes (directory)
-	// Unavailable are partitions that were left out, because their server did not respond.
-	Unavailable []string `json:"unavailable,omitempty"`
-}
-
-// Empty reports whether nothing was new. Such a segment need not be read or stored.
-func (s Segment) Empty() bool { return len(s.Ranges) == 0 }
-
-// After returns the position that follows a segment which was cut at p.
-func (p Position) After(s Segment) Position {
-	next := Position{Offsets: make(map[string]Offset, len(p.Offsets)), State: p.State}
-	maps.Copy(next.Offsets, p.Offsets)
-	for _, r := range s.Ranges {
-		next.Offsets[r.Partition] = r.To
-	}
-	for _, name := range s.Forget {
-		delete(next.Offsets, name)
-	}
-	if s.State != nil {
-		next.State = s.State
-	}
-	return next
-}
+// These types are defined in package segment, because the coordinator needs them too.
+type (
+	Offset    = segment.Offset
+	Position  = segment.Position
+	Range     = segment.Range
+	Segment   = segment.Segment
+	Lag       = segment.Lag
+	GoneError = segment.GoneError
+)
 
 // decodeState reads the State of a position or a segment, and leaves dst alone if there is none.
 func decodeState(dst any, state json.RawMessage, source string) error {
@@ -90,21 +33,6 @@ func encodeState(state any) json.RawMessage {
 	text, _ := json.Marshal(state) // plain values
 	return text
 }
-
-// GoneError says that a source has deleted rows before they were read. Its kind is Invalid.
-type GoneError struct {
-	Source    string `json:"source"`
-	Partition string `json:"partition"`
-	Offset    string `json:"offset"`   // which was needed
-	Earliest  string `json:"earliest"` // which the source has; "" if it has none
-	// Message is the text of the error, in the terms of the source.
-	Message string `json:"message"`
-}
-
-func (e *GoneError) Error() string { return e.Message }
-
-// Unwrap gives the error its kind.
-func (e *GoneError) Unwrap() error { return param.Errorf(param.Invalid, "%s", e.Message) }
 
 func gone(source, partition string, offset, earliest any, format string, args ...any) *GoneError {
 	return &GoneError{Source: source, Partition: partition, Offset: fmt.Sprint(offset), Earliest: fmt.Sprint(earliest), Message: fmt.Sprintf(format, args...)}

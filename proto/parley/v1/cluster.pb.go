@@ -313,8 +313,9 @@ type SubmitRequest struct {
 	// The job comes from somebody who names no folder of a user: what it writes must lie
 	// below the coordinator's outputs, and relative paths are seen from there.
 	Confined      bool   `protobuf:"varint,4,opt,name=confined,proto3" json:"confined,omitempty"`
-	User          string `protobuf:"bytes,5,opt,name=user,proto3" json:"user,omitempty"`   // who submits it, as the client's system says
-	Claim         *Claim `protobuf:"bytes,6,opt,name=claim,proto3" json:"claim,omitempty"` // unset: the client writes the results itself, or nobody does
+	User          string `protobuf:"bytes,5,opt,name=user,proto3" json:"user,omitempty"`         // who submits it, as the client's system says
+	Claim         *Claim `protobuf:"bytes,6,opt,name=claim,proto3" json:"claim,omitempty"`       // unset: the client writes the results itself, or nobody does
+	Restart       bool   `protobuf:"varint,20,opt,name=restart,proto3" json:"restart,omitempty"` // a stream job starts from scratch, and does not continue from the checkpoints of its output
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -389,6 +390,13 @@ func (x *SubmitRequest) GetClaim() *Claim {
 		return x.Claim
 	}
 	return nil
+}
+
+func (x *SubmitRequest) GetRestart() bool {
+	if x != nil {
+		return x.Restart
+	}
+	return false
 }
 
 type SubmitReply struct {
@@ -934,6 +942,7 @@ type JobStatus struct {
 	KeptUntil      int64                  `protobuf:"varint,29,opt,name=kept_until,json=keptUntil,proto3" json:"kept_until,omitempty"`                // when the cluster forgets the job and its model, in milliseconds since 1970; 0: not yet over
 	Undelivered    string                 `protobuf:"bytes,31,opt,name=undelivered,proto3" json:"undelivered,omitempty"`                              // why the results of a detached job that is done are not in its output
 	DeliveryFailed bool                   `protobuf:"varint,32,opt,name=delivery_failed,json=deliveryFailed,proto3" json:"delivery_failed,omitempty"` // a node has seen the output, and could not write them
+	Stream         []byte                 `protobuf:"bytes,40,opt,name=stream,proto3" json:"stream,omitempty"`                                        // JSON of artifact.Stream, of a stream job
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1190,6 +1199,13 @@ func (x *JobStatus) GetDeliveryFailed() bool {
 		return x.DeliveryFailed
 	}
 	return false
+}
+
+func (x *JobStatus) GetStream() []byte {
+	if x != nil {
+		return x.Stream
+	}
+	return nil
 }
 
 // Timing is where the time of a job's workers goes.
@@ -2173,14 +2189,15 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x04bind\x18\x02 \x01(\tR\x04bind\x12\x14\n" +
 	"\x05roles\x18\x03 \x03(\tR\x05roles\"1\n" +
 	"\rBackupRequest\x12 \n" +
-	"\vcredentials\x18\x01 \x01(\bR\vcredentials\"\xa5\x01\n" +
+	"\vcredentials\x18\x01 \x01(\bR\vcredentials\"\xbf\x01\n" +
 	"\rSubmitRequest\x12\x12\n" +
 	"\x04spec\x18\x01 \x01(\fR\x04spec\x12\x16\n" +
 	"\x06resume\x18\x02 \x01(\bR\x06resume\x12\x10\n" +
 	"\x03run\x18\x03 \x01(\tR\x03run\x12\x1a\n" +
 	"\bconfined\x18\x04 \x01(\bR\bconfined\x12\x12\n" +
 	"\x04user\x18\x05 \x01(\tR\x04user\x12&\n" +
-	"\x05claim\x18\x06 \x01(\v2\x10.parley.v1.ClaimR\x05claim\"m\n" +
+	"\x05claim\x18\x06 \x01(\v2\x10.parley.v1.ClaimR\x05claim\x12\x18\n" +
+	"\arestart\x18\x14 \x01(\bR\arestart\"m\n" +
 	"\vSubmitReply\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05known\x18\x02 \x01(\bR\x05known\x12\x16\n" +
@@ -2224,7 +2241,7 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x06ranges\x18\x06 \x03(\tR\x06ranges\x12)\n" +
 	"\x10certificate_ends\x18\a \x01(\x03R\x0fcertificateEnds\x12)\n" +
 	"\x10certificate_late\x18\b \x01(\bR\x0fcertificateLate\x12\x16\n" +
-	"\x06copies\x18\t \x03(\tR\x06copies\"\xb8\x06\n" +
+	"\x06copies\x18\t \x03(\tR\x06copies\"\xd0\x06\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -2261,7 +2278,8 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"kept_until\x18\x1d \x01(\x03R\tkeptUntil\x12 \n" +
 	"\vundelivered\x18\x1f \x01(\tR\vundelivered\x12'\n" +
-	"\x0fdelivery_failed\x18  \x01(\bR\x0edeliveryFailed\"X\n" +
+	"\x0fdelivery_failed\x18  \x01(\bR\x0edeliveryFailed\x12\x16\n" +
+	"\x06stream\x18( \x01(\fR\x06stream\"X\n" +
 	"\x06Timing\x12\x1b\n" +
 	"\tper_epoch\x18\x01 \x01(\x04R\bperEpoch\x121\n" +
 	"\aworkers\x18\x02 \x03(\v2\x17.parley.v1.WorkerTimingR\aworkers\"b\n" +

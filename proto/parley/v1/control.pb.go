@@ -48,6 +48,7 @@ type AgentMessage struct {
 	//	*AgentMessage_Copied
 	//	*AgentMessage_Promoted
 	//	*AgentMessage_Piece
+	//	*AgentMessage_Stream
 	Body          isAgentMessage_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -270,6 +271,15 @@ func (x *AgentMessage) GetPiece() *Piece {
 	return nil
 }
 
+func (x *AgentMessage) GetStream() *StreamReport {
+	if x != nil {
+		if x, ok := x.Body.(*AgentMessage_Stream); ok {
+			return x.Stream
+		}
+	}
+	return nil
+}
+
 type isAgentMessage_Body interface {
 	isAgentMessage_Body()
 }
@@ -354,6 +364,10 @@ type AgentMessage_Piece struct {
 	Piece *Piece `protobuf:"bytes,20,opt,name=piece,proto3,oneof"`
 }
 
+type AgentMessage_Stream struct {
+	Stream *StreamReport `protobuf:"bytes,40,opt,name=stream,proto3,oneof"`
+}
+
 func (*AgentMessage_Hello) isAgentMessage_Body() {}
 
 func (*AgentMessage_Heartbeat) isAgentMessage_Body() {}
@@ -393,6 +407,8 @@ func (*AgentMessage_Copied) isAgentMessage_Body() {}
 func (*AgentMessage_Promoted) isAgentMessage_Body() {}
 
 func (*AgentMessage_Piece) isAgentMessage_Body() {}
+
+func (*AgentMessage_Stream) isAgentMessage_Body() {}
 
 type Hello struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2680,6 +2696,7 @@ type CoordinatorMessage struct {
 	//	*CoordinatorMessage_Copy
 	//	*CoordinatorMessage_Promote
 	//	*CoordinatorMessage_Piece
+	//	*CoordinatorMessage_Stream
 	Body          isCoordinatorMessage_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2938,6 +2955,15 @@ func (x *CoordinatorMessage) GetPiece() *Piece {
 	return nil
 }
 
+func (x *CoordinatorMessage) GetStream() *StreamOrder {
+	if x != nil {
+		if x, ok := x.Body.(*CoordinatorMessage_Stream); ok {
+			return x.Stream
+		}
+	}
+	return nil
+}
+
 type isCoordinatorMessage_Body interface {
 	isCoordinatorMessage_Body()
 }
@@ -3038,6 +3064,10 @@ type CoordinatorMessage_Piece struct {
 	Piece *Piece `protobuf:"bytes,24,opt,name=piece,proto3,oneof"`
 }
 
+type CoordinatorMessage_Stream struct {
+	Stream *StreamOrder `protobuf:"bytes,40,opt,name=stream,proto3,oneof"`
+}
+
 func (*CoordinatorMessage_Welcome) isCoordinatorMessage_Body() {}
 
 func (*CoordinatorMessage_Ack) isCoordinatorMessage_Body() {}
@@ -3085,6 +3115,8 @@ func (*CoordinatorMessage_Copy) isCoordinatorMessage_Body() {}
 func (*CoordinatorMessage_Promote) isCoordinatorMessage_Body() {}
 
 func (*CoordinatorMessage_Piece) isCoordinatorMessage_Body() {}
+
+func (*CoordinatorMessage_Stream) isCoordinatorMessage_Body() {}
 
 type Welcome struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3654,8 +3686,9 @@ type Probe struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	Spec          []byte                 `protobuf:"bytes,2,opt,name=spec,proto3" json:"spec,omitempty"`
-	Write         bool                   `protobuf:"varint,3,opt,name=write,proto3" json:"write,omitempty"` // a file there; else to read it
-	Find          bool                   `protobuf:"varint,4,opt,name=find,proto3" json:"find,omitempty"`   // the checkpoints that there are
+	Write         bool                   `protobuf:"varint,3,opt,name=write,proto3" json:"write,omitempty"`      // a file there; else to read it
+	Find          bool                   `protobuf:"varint,4,opt,name=find,proto3" json:"find,omitempty"`        // the checkpoints that there are
+	Restart       bool                   `protobuf:"varint,10,opt,name=restart,proto3" json:"restart,omitempty"` // a stream job starts from scratch, whatever its output holds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3714,6 +3747,13 @@ func (x *Probe) GetWrite() bool {
 func (x *Probe) GetFind() bool {
 	if x != nil {
 		return x.Find
+	}
+	return false
+}
+
+func (x *Probe) GetRestart() bool {
+	if x != nil {
+		return x.Restart
 	}
 	return false
 }
@@ -4874,11 +4914,141 @@ func (x *Deliver) GetPass() string {
 	return ""
 }
 
+// StreamOrder is an order that only stream jobs have.
+type StreamOrder struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Order         []byte                 `protobuf:"bytes,2,opt,name=order,proto3" json:"order,omitempty"` // JSON of streamjob.Order
+	Spec          []byte                 `protobuf:"bytes,3,opt,name=spec,proto3" json:"spec,omitempty"`   // JSON of the job file
+	Save          *Save                  `protobuf:"bytes,4,opt,name=save,proto3" json:"save,omitempty"`   // the model to stage
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StreamOrder) Reset() {
+	*x = StreamOrder{}
+	mi := &file_parley_v1_control_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StreamOrder) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StreamOrder) ProtoMessage() {}
+
+func (x *StreamOrder) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_control_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StreamOrder.ProtoReflect.Descriptor instead.
+func (*StreamOrder) Descriptor() ([]byte, []int) {
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *StreamOrder) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *StreamOrder) GetOrder() []byte {
+	if x != nil {
+		return x.Order
+	}
+	return nil
+}
+
+func (x *StreamOrder) GetSpec() []byte {
+	if x != nil {
+		return x.Spec
+	}
+	return nil
+}
+
+func (x *StreamOrder) GetSave() *Save {
+	if x != nil {
+		return x.Save
+	}
+	return nil
+}
+
+// StreamReport is the response to a StreamOrder.
+type StreamReport struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Report        []byte                 `protobuf:"bytes,2,opt,name=report,proto3" json:"report,omitempty"` // packed streamjob.Report
+	Fault         *Fault                 `protobuf:"bytes,3,opt,name=fault,proto3" json:"fault,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StreamReport) Reset() {
+	*x = StreamReport{}
+	mi := &file_parley_v1_control_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StreamReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StreamReport) ProtoMessage() {}
+
+func (x *StreamReport) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_control_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StreamReport.ProtoReflect.Descriptor instead.
+func (*StreamReport) Descriptor() ([]byte, []int) {
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *StreamReport) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *StreamReport) GetReport() []byte {
+	if x != nil {
+		return x.Report
+	}
+	return nil
+}
+
+func (x *StreamReport) GetFault() *Fault {
+	if x != nil {
+		return x.Fault
+	}
+	return nil
+}
+
 var File_parley_v1_control_proto protoreflect.FileDescriptor
 
 const file_parley_v1_control_proto_rawDesc = "" +
 	"\n" +
-	"\x17parley/v1/control.proto\x12\tparley.v1\x1a\x14parley/v1/data.proto\"\xd7\a\n" +
+	"\x17parley/v1/control.proto\x12\tparley.v1\x1a\x14parley/v1/data.proto\"\x8a\b\n" +
 	"\fAgentMessage\x12(\n" +
 	"\x05hello\x18\x01 \x01(\v2\x10.parley.v1.HelloH\x00R\x05hello\x124\n" +
 	"\theartbeat\x18\x02 \x01(\v2\x14.parley.v1.HeartbeatH\x00R\theartbeat\x12.\n" +
@@ -4901,7 +5071,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\tdelivered\x18\x11 \x01(\v2\x14.parley.v1.DeliveredH\x00R\tdelivered\x12+\n" +
 	"\x06copied\x18\x12 \x01(\v2\x11.parley.v1.CopiedH\x00R\x06copied\x121\n" +
 	"\bpromoted\x18\x13 \x01(\v2\x13.parley.v1.PromotedH\x00R\bpromoted\x12(\n" +
-	"\x05piece\x18\x14 \x01(\v2\x10.parley.v1.PieceH\x00R\x05pieceB\x06\n" +
+	"\x05piece\x18\x14 \x01(\v2\x10.parley.v1.PieceH\x00R\x05piece\x121\n" +
+	"\x06stream\x18( \x01(\v2\x17.parley.v1.StreamReportH\x00R\x06streamB\x06\n" +
 	"\x04body\"\xd3\x01\n" +
 	"\x05Hello\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
@@ -5092,7 +5263,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\rR\x06worker\x12\x12\n" +
 	"\x04term\x18\x03 \x01(\x04R\x04term\x12\x18\n" +
-	"\amessage\x18\x04 \x01(\tR\amessage\"\xc3\b\n" +
+	"\amessage\x18\x04 \x01(\tR\amessage\"\xf5\b\n" +
 	"\x12CoordinatorMessage\x12.\n" +
 	"\awelcome\x18\x01 \x01(\v2\x12.parley.v1.WelcomeH\x00R\awelcome\x12+\n" +
 	"\x03ack\x18\x02 \x01(\v2\x17.parley.v1.HeartbeatAckH\x00R\x03ack\x12%\n" +
@@ -5118,7 +5289,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\adeliver\x18\x15 \x01(\v2\x12.parley.v1.DeliverH\x00R\adeliver\x12*\n" +
 	"\x04copy\x18\x16 \x01(\v2\x14.parley.v1.CopyOrderH\x00R\x04copy\x12.\n" +
 	"\apromote\x18\x17 \x01(\v2\x12.parley.v1.PromoteH\x00R\apromote\x12(\n" +
-	"\x05piece\x18\x18 \x01(\v2\x10.parley.v1.PieceH\x00R\x05pieceB\x06\n" +
+	"\x05piece\x18\x18 \x01(\v2\x10.parley.v1.PieceH\x00R\x05piece\x120\n" +
+	"\x06stream\x18( \x01(\v2\x16.parley.v1.StreamOrderH\x00R\x06streamB\x06\n" +
 	"\x04body\"k\n" +
 	"\aWelcome\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
@@ -5168,12 +5340,14 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"vocabulary\x18\v \x01(\fR\n" +
 	"vocabulary\x12\x16\n" +
 	"\x06layers\x18\f \x03(\x04R\x06layers\x12\x12\n" +
-	"\x04pass\x18\r \x01(\tR\x04pass\"W\n" +
+	"\x04pass\x18\r \x01(\tR\x04pass\"q\n" +
 	"\x05Probe\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04spec\x18\x02 \x01(\fR\x04spec\x12\x14\n" +
 	"\x05write\x18\x03 \x01(\bR\x05write\x12\x12\n" +
-	"\x04find\x18\x04 \x01(\bR\x04find\"G\n" +
+	"\x04find\x18\x04 \x01(\bR\x04find\x12\x18\n" +
+	"\arestart\x18\n" +
+	" \x01(\bR\arestart\"G\n" +
 	"\x05Route\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06ranges\x18\x02 \x03(\tR\x06ranges\x12\x14\n" +
@@ -5255,7 +5429,16 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x05claim\x18\x03 \x01(\v2\x10.parley.v1.ClaimR\x05claim\x12\x16\n" +
 	"\x06resume\x18\x04 \x01(\bR\x06resume\x12\x12\n" +
 	"\x04done\x18\x05 \x01(\bR\x04done\x12\x12\n" +
-	"\x04pass\x18\x06 \x01(\tR\x04pass2P\n" +
+	"\x04pass\x18\x06 \x01(\tR\x04pass\"n\n" +
+	"\vStreamOrder\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
+	"\x05order\x18\x02 \x01(\fR\x05order\x12\x12\n" +
+	"\x04spec\x18\x03 \x01(\fR\x04spec\x12#\n" +
+	"\x04save\x18\x04 \x01(\v2\x0f.parley.v1.SaveR\x04save\"`\n" +
+	"\fStreamReport\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
+	"\x06report\x18\x02 \x01(\fR\x06report\x12&\n" +
+	"\x05fault\x18\x03 \x01(\v2\x10.parley.v1.FaultR\x05fault2P\n" +
 	"\aControl\x12E\n" +
 	"\aSession\x12\x17.parley.v1.AgentMessage\x1a\x1d.parley.v1.CoordinatorMessage(\x010\x01B!Z\x1fparley/proto/parley/v1;parleyv1b\x06proto3"
 
@@ -5271,7 +5454,7 @@ func file_parley_v1_control_proto_rawDescGZIP() []byte {
 	return file_parley_v1_control_proto_rawDescData
 }
 
-var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
+var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
 var file_parley_v1_control_proto_goTypes = []any{
 	(*AgentMessage)(nil),       // 0: parley.v1.AgentMessage
 	(*Hello)(nil),              // 1: parley.v1.Hello
@@ -5330,11 +5513,13 @@ var file_parley_v1_control_proto_goTypes = []any{
 	(*End)(nil),                // 54: parley.v1.End
 	(*Forget)(nil),             // 55: parley.v1.Forget
 	(*Deliver)(nil),            // 56: parley.v1.Deliver
-	nil,                        // 57: parley.v1.Snapped.PartsEntry
-	nil,                        // 58: parley.v1.Summary.ConfusionEntry
-	(*Spent)(nil),              // 59: parley.v1.Spent
-	(*Fault)(nil),              // 60: parley.v1.Fault
-	(*Claim)(nil),              // 61: parley.v1.Claim
+	(*StreamOrder)(nil),        // 57: parley.v1.StreamOrder
+	(*StreamReport)(nil),       // 58: parley.v1.StreamReport
+	nil,                        // 59: parley.v1.Snapped.PartsEntry
+	nil,                        // 60: parley.v1.Summary.ConfusionEntry
+	(*Spent)(nil),              // 61: parley.v1.Spent
+	(*Fault)(nil),              // 62: parley.v1.Fault
+	(*Claim)(nil),              // 63: parley.v1.Claim
 }
 var file_parley_v1_control_proto_depIdxs = []int32{
 	1,  // 0: parley.v1.AgentMessage.hello:type_name -> parley.v1.Hello
@@ -5357,81 +5542,85 @@ var file_parley_v1_control_proto_depIdxs = []int32{
 	16, // 17: parley.v1.AgentMessage.copied:type_name -> parley.v1.Copied
 	17, // 18: parley.v1.AgentMessage.promoted:type_name -> parley.v1.Promoted
 	2,  // 19: parley.v1.AgentMessage.piece:type_name -> parley.v1.Piece
-	3,  // 20: parley.v1.Hello.holds:type_name -> parley.v1.Holding
-	5,  // 21: parley.v1.Holding.workers:type_name -> parley.v1.WorkerStatus
-	5,  // 22: parley.v1.Heartbeat.workers:type_name -> parley.v1.WorkerStatus
-	6,  // 23: parley.v1.Heartbeat.ranges:type_name -> parley.v1.RangeStatus
-	59, // 24: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
-	7,  // 25: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
-	60, // 26: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
-	25, // 27: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
-	60, // 28: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
-	60, // 29: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
-	60, // 30: parley.v1.Created.fault:type_name -> parley.v1.Fault
-	13, // 31: parley.v1.Probed.found:type_name -> parley.v1.Found
-	60, // 32: parley.v1.Probed.fault:type_name -> parley.v1.Fault
-	14, // 33: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
-	60, // 34: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
-	60, // 35: parley.v1.Copied.fault:type_name -> parley.v1.Fault
-	60, // 36: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
-	14, // 37: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
-	57, // 38: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
-	60, // 39: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
-	14, // 40: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
-	60, // 41: parley.v1.Committed.fault:type_name -> parley.v1.Fault
-	60, // 42: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
-	23, // 43: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
-	60, // 44: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
-	60, // 45: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
-	59, // 46: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
-	25, // 47: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
-	27, // 48: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
-	60, // 49: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
-	58, // 50: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
-	60, // 51: parley.v1.Saved.fault:type_name -> parley.v1.Fault
-	31, // 52: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
-	32, // 53: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
-	33, // 54: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
-	36, // 55: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
-	37, // 56: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
-	47, // 57: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
-	48, // 58: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
-	50, // 59: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
-	51, // 60: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
-	52, // 61: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
-	54, // 62: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
-	53, // 63: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
-	35, // 64: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
-	38, // 65: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
-	39, // 66: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
-	40, // 67: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
-	43, // 68: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
-	44, // 69: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
-	45, // 70: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
-	55, // 71: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
-	56, // 72: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
-	41, // 73: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
-	42, // 74: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
-	2,  // 75: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
-	34, // 76: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
-	34, // 77: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
-	25, // 78: parley.v1.Fit.units:type_name -> parley.v1.Unit
-	46, // 79: parley.v1.Create.ranges:type_name -> parley.v1.Range
-	14, // 80: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
-	14, // 81: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
-	14, // 82: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
-	23, // 83: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
-	49, // 84: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
-	49, // 85: parley.v1.Release.workers:type_name -> parley.v1.Assignment
-	25, // 86: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
-	61, // 87: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
-	0,  // 88: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
-	30, // 89: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
-	89, // [89:90] is the sub-list for method output_type
-	88, // [88:89] is the sub-list for method input_type
-	88, // [88:88] is the sub-list for extension type_name
-	88, // [88:88] is the sub-list for extension extendee
-	0,  // [0:88] is the sub-list for field type_name
+	58, // 20: parley.v1.AgentMessage.stream:type_name -> parley.v1.StreamReport
+	3,  // 21: parley.v1.Hello.holds:type_name -> parley.v1.Holding
+	5,  // 22: parley.v1.Holding.workers:type_name -> parley.v1.WorkerStatus
+	5,  // 23: parley.v1.Heartbeat.workers:type_name -> parley.v1.WorkerStatus
+	6,  // 24: parley.v1.Heartbeat.ranges:type_name -> parley.v1.RangeStatus
+	61, // 25: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
+	7,  // 26: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
+	62, // 27: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
+	25, // 28: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
+	62, // 29: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
+	62, // 30: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
+	62, // 31: parley.v1.Created.fault:type_name -> parley.v1.Fault
+	13, // 32: parley.v1.Probed.found:type_name -> parley.v1.Found
+	62, // 33: parley.v1.Probed.fault:type_name -> parley.v1.Fault
+	14, // 34: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
+	62, // 35: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
+	62, // 36: parley.v1.Copied.fault:type_name -> parley.v1.Fault
+	62, // 37: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
+	14, // 38: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
+	59, // 39: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
+	62, // 40: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
+	14, // 41: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
+	62, // 42: parley.v1.Committed.fault:type_name -> parley.v1.Fault
+	62, // 43: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
+	23, // 44: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
+	62, // 45: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
+	62, // 46: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
+	61, // 47: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
+	25, // 48: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
+	27, // 49: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
+	62, // 50: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
+	60, // 51: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
+	62, // 52: parley.v1.Saved.fault:type_name -> parley.v1.Fault
+	31, // 53: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
+	32, // 54: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
+	33, // 55: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
+	36, // 56: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
+	37, // 57: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
+	47, // 58: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
+	48, // 59: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
+	50, // 60: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
+	51, // 61: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
+	52, // 62: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
+	54, // 63: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
+	53, // 64: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
+	35, // 65: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
+	38, // 66: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
+	39, // 67: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
+	40, // 68: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
+	43, // 69: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
+	44, // 70: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
+	45, // 71: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
+	55, // 72: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
+	56, // 73: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
+	41, // 74: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
+	42, // 75: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
+	2,  // 76: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
+	57, // 77: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
+	34, // 78: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
+	34, // 79: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
+	25, // 80: parley.v1.Fit.units:type_name -> parley.v1.Unit
+	46, // 81: parley.v1.Create.ranges:type_name -> parley.v1.Range
+	14, // 82: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
+	14, // 83: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
+	14, // 84: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
+	23, // 85: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
+	49, // 86: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
+	49, // 87: parley.v1.Release.workers:type_name -> parley.v1.Assignment
+	25, // 88: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
+	63, // 89: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
+	52, // 90: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
+	62, // 91: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
+	0,  // 92: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
+	30, // 93: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
+	93, // [93:94] is the sub-list for method output_type
+	92, // [92:93] is the sub-list for method input_type
+	92, // [92:92] is the sub-list for extension type_name
+	92, // [92:92] is the sub-list for extension extendee
+	0,  // [0:92] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_control_proto_init() }
@@ -5461,6 +5650,7 @@ func file_parley_v1_control_proto_init() {
 		(*AgentMessage_Copied)(nil),
 		(*AgentMessage_Promoted)(nil),
 		(*AgentMessage_Piece)(nil),
+		(*AgentMessage_Stream)(nil),
 	}
 	file_parley_v1_control_proto_msgTypes[30].OneofWrappers = []any{
 		(*CoordinatorMessage_Welcome)(nil),
@@ -5487,6 +5677,7 @@ func file_parley_v1_control_proto_init() {
 		(*CoordinatorMessage_Copy)(nil),
 		(*CoordinatorMessage_Promote)(nil),
 		(*CoordinatorMessage_Piece)(nil),
+		(*CoordinatorMessage_Stream)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -5494,7 +5685,7 @@ func file_parley_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_control_proto_rawDesc), len(file_parley_v1_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   59,
+			NumMessages:   61,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

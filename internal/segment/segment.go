@@ -1,0 +1,92 @@
+// Package segment has the positions and segments of a stream. Package datashard/stream cuts and reads
+// segments, and the coordinator records them. All types are plain values that encode as JSON.
+package segment
+
+import (
+	"encoding/json"
+	"maps"
+
+	"parley/internal/param"
+)
+
+// Offset is a place between two rows of a partition.
+type Offset struct {
+	// At is a Kafka offset, the number of records of a Kinesis shard that were read, a version of a Delta
+	// table, or a byte offset in a file.
+	At int64 `json:"at"`
+	// Token is whatever else the source needs to continue there, such as a sequence number.
+	Token string `json:"token,omitempty"`
+}
+
+// Position says how far each partition has been read. The partitions of a directory are its newest files.
+// Its size does not grow with the age of the stream. Positions are never modified.
+type Position struct {
+	Offsets map[string]Offset `json:"offsets,omitempty"`
+	// State is the source's own, such as the ID of a topic.
+	State json.RawMessage `json:"state,omitempty"`
+}
+
+// Range is the rows of one partition from an offset up to another.
+type Range struct {
+	Partition string `json:"partition"`
+	From      Offset `json:"from"`
+	To        Offset `json:"to"`
+}
+
+// Segment is a finite part of a stream: the rows of its ranges, in their order. Ranges may have fewer
+// rows than offsets, or none.
+type Segment struct {
+	Ranges []Range `json:"ranges,omitempty"`
+	// Forget are the partitions that the position no longer needs.
+	Forget []string `json:"forget,omitempty"`
+	// State is that of the position after the segment.
+	State json.RawMessage `json:"state,omitempty"`
+	// Skipped is what Config.SkipGone has passed over.
+	Skipped []GoneError `json:"skipped,omitempty"`
+	// Lag is what the source had after the segment when it was cut.
+	Lag Lag `json:"lag,omitzero"`
+	// Last says that the segment, which may be empty, reaches the position until of Cut.
+	Last bool `json:"last,omitempty"`
+}
+
+// Lag is how far a position is behind the end of its stream.
+type Lag struct {
+	Behind int64  `json:"behind"`
+	Unit   string `json:"unit"` // messages (Kafka), milliseconds (Kinesis), versions (Delta) or bytes (directory)
+	// Unavailable are partitions that were left out, because their server did not respond.
+	Unavailable []string `json:"unavailable,omitempty"`
+}
+
+// Empty reports whether nothing was new. Such a segment need not be read or stored.
+func (s Segment) Empty() bool { return len(s.Ranges) == 0 }
+
+// After returns the position that follows a segment which was cut at p.
+func (p Position) After(s Segment) Position {
+	next := Position{Offsets: make(map[string]Offset, len(p.Offsets)), State: p.State}
+	maps.Copy(next.Offsets, p.Offsets)
+	for _, r := range s.Ranges {
+		next.Offsets[r.Partition] = r.To
+	}
+	for _, name := range s.Forget {
+		delete(next.Offsets, name)
+	}
+	if s.State != nil {
+		next.State = s.State
+	}
+	return next
+}
+
+// GoneError says that a source has deleted rows before they were read. Its kind is Invalid.
+type GoneError struct {
+	Source    string `json:"source"`
+	Partition string `json:"partition"`
+	Offset    string `json:"offset"`   // which was needed
+	Earliest  string `json:"earliest"` // which the source has; "" if it has none
+	// Message is the text of the error, in the terms of the source.
+	Message string `json:"message"`
+}
+
+func (e *GoneError) Error() string { return e.Message }
+
+// Unwrap gives the error its kind.
+func (e *GoneError) Unwrap() error { return param.Errorf(param.Invalid, "%s", e.Message) }
