@@ -14,7 +14,8 @@ func (m *Machine) Job() *job.Job { return m.job }
 // shape settles the loss and the sizes that the job leaves to its data, and returns a plan that
 // the data can be checked against. like is nil, or a plan over the same manifest, whose row counts save time.
 func (m *Machine) shape(train *plan.Manifest, like *plan.Plan) *plan.Plan {
-	if m.job, m.chosen = choice.Shape(m.job, train); like != nil {
+	m.job, m.chosen = choice.Shape(m.job, train)
+	if m.chosen = append(choice.Split(train.Folds), m.chosen...); like != nil {
 		return like.For(m.job)
 	}
 	return plan.New(m.job, train)

@@ -35,6 +35,9 @@ func checkManifest(m *plan.Manifest) error {
 			return param.Errorf(param.Invalid, "malformed manifest: bad row %d", row)
 		}
 	}
+	if m.Folds != nil {
+		return param.Errorf(param.Invalid, "malformed manifest: it is already split")
+	}
 	rows := int64(0)
 	for i, s := range m.Shards {
 		if s.ID != param.ShardID(i) || s.FirstRow != rows || s.Rows < 1 || s.Rows > m.Rows-rows {

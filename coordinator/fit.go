@@ -13,9 +13,10 @@ import (
 // featureFit holds the data statistics that are collected while the trainers read all rows to fit the
 // features.
 type featureFit struct {
-	train, test         *datastats.Collector // only tasks use them
-	trainScan, testScan *plan.Manifest       // the manifests of the scan, which say where the units are
-	concluding          bool                 // all units are read, and the final manifests are being made
+	train, test         *datastats.Collector  // only tasks use them
+	search              *datastats.FoldSearch // in their place while the boundaries of data.split are searched
+	trainScan, testScan *plan.Manifest        // the manifests of the scan, which say where the units are
+	concluding          bool                  // all units are read, and the final manifests are being made
 }
 
 // BackgroundTask is work that is too slow for a step of the machine, such as merging data statistics. The
@@ -44,18 +45,19 @@ func (c BackgroundTask) Then(now time.Time, err error) {
 
 // startFitting has all rows read, where something must be known of them before
 // training: the units of both datasets are spread over the trainers.
-func (m *Machine) startFitting(s ScanResponse) {
-	f, err := newFitting(m.job, s.Train, s.Test)
+func (m *Machine) startFitting(train, test *plan.Manifest) {
+	f, err := newFitting(m.job, train, test)
 	if err != nil {
 		m.fail(err)
 		return
 	}
-	m.units.add(plan.SetTrain, s.Train)
-	if s.Test != nil {
-		m.units.add(plan.SetTest, s.Test)
+	m.units.add(plan.SetTrain, train)
+	if test != nil {
+		m.units.add(plan.SetTest, test)
 	}
-	m.fitting = f
-	m.enter(Fitting)
+	if m.fitting = f; m.phase != Fitting {
+		m.enter(Fitting)
+	}
 }
 
 // newFitting returns what is known before any unit is read.
@@ -95,8 +97,12 @@ func (f *featureFit) again(j *job.Job) (*featureFit, error) {
 // are read.
 func (m *Machine) fit() {
 	read := m.units.distribute(m.readers(), fitOrder)
-	if read && !m.fitting.concluding {
-		m.fitting.concluding = true
+	if !read || m.fitting.concluding {
+		return
+	}
+	if m.fitting.concluding = true; m.fitting.search != nil {
+		m.finishSplitPass(m.fitting)
+	} else {
 		m.finishFitting(m.fitting)
 	}
 }
@@ -121,6 +127,10 @@ func (f FitResponse) apply(m *Machine, from *member) {
 	}
 	if u.Set == plan.SetSample {
 		m.sampled(from, f.Fit)
+		return
+	}
+	if u.Set == plan.SetSplit {
+		m.addKeyCounts(from, f.Fit)
 		return
 	}
 	findings, key := m.fitting.train, "data.train"

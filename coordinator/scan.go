@@ -149,8 +149,10 @@ func (s ScanResponse) apply(m *Machine, from *member) {
 	switch {
 	case s.Listed:
 		m.shareScan(s.Train, s.Test)
+	case m.job.Data.Split != nil:
+		m.startSplitting(s.Train, s.Test)
 	case s.Fit:
-		m.startFitting(s)
+		m.startFitting(s.Train, s.Test)
 	default:
 		m.planJob(s.Train, s.Test)
 	}

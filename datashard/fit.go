@@ -27,6 +27,12 @@ func (d *Dataset) Fit(ctx context.Context, unit plan.Unit, limit int64) (*datast
 	if len(shards) == 0 {
 		return part, nil
 	}
+	add := func(r *rowParser, run rowRun) { part.Fit.Add(&r.table, r.locateRows(run)) }
+	var split *splitFit
+	if v.manifest.Folds != nil {
+		split = d.newSplitFit(v, unit, part)
+		add = split.add
+	}
 	step := v.shardsPerBlock
 	if d.format == typedFormat { // whose blocks do not end where shards do
 		step = len(shards)
@@ -38,12 +44,15 @@ func (d *Dataset) Fit(ctx context.Context, unit plan.Unit, limit int64) (*datast
 		if d.format.sparse {
 			bad, err = d.fitBlock(ctx, v, int(some[0].ID)/step, part.Fit)
 		} else {
-			bad, err = d.fitCells(ctx, v, some, part.Fit, room)
+			bad, err = d.fitCells(ctx, v, some, add, room)
 		}
 		if err != nil {
 			return nil, err
 		}
 		part.Bad = append(part.Bad, bad[:min(int64(len(bad)), room)]...)
+	}
+	if split != nil {
+		split.finish(shards)
 	}
 	return part, nil
 }
@@ -64,7 +73,7 @@ func (d *Dataset) fitBlock(ctx context.Context, v *manifestView, n int, fit *fea
 }
 
 // fitCells parses consecutive shards of a format with columns, and describes up to limit bad rows.
-func (d *Dataset) fitCells(ctx context.Context, v *manifestView, shards []plan.Shard, fit *feature.Fit, limit int64) (bad []plan.BadRow, err error) {
+func (d *Dataset) fitCells(ctx context.Context, v *manifestView, shards []plan.Shard, add func(*rowParser, rowRun), limit int64) (bad []plan.BadRow, err error) {
 	r := v.readers.Get().(*rowParser)
 	defer v.readers.Put(r)
 	first, last := shards[0].FirstRow, shards[len(shards)-1]
@@ -72,7 +81,7 @@ func (d *Dataset) fitCells(ctx context.Context, v *manifestView, shards []plan.S
 		if err := r.cells(run, v.plan.Want()); err != nil {
 			return err
 		}
-		fit.Add(&r.table, r.locateRows(run))
+		add(r, run)
 		for _, b := range r.table.Bad[:min(int64(len(r.table.Bad)), limit-int64(len(bad)))] {
 			bad = append(bad, run.badRow(&r.at, b))
 		}
@@ -132,6 +141,11 @@ func (d *Dataset) Findings(ctx context.Context, like *plan.Manifest) (*plan.Mani
 	m, err := d.ScanAs(ctx, like)
 	if err != nil || !d.NeedsFit(m) {
 		return m, nil, err
+	}
+	if like == nil && d.source.Spec.Split != nil {
+		if m, err = d.findFolds(ctx, m); err != nil {
+			return nil, nil, err
+		}
 	}
 	findings, err := d.findings(ctx, m)
 	if err != nil || m.Read != nil {

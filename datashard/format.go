@@ -122,7 +122,7 @@ func (d *Dataset) NeedsFit(m *plan.Manifest) bool {
 	if d.source.Fitted != nil {
 		return false
 	}
-	if s.Quality != nil || s.Earlier != "" || d.plan.NeedsFit() {
+	if s.Quality != nil || s.Split != nil || s.Earlier != "" || d.plan.NeedsFit() {
 		return true
 	}
 	if s.Target != feature.NoTarget && (s.Label == nil || s.Label.Above == nil) && !d.plainLabels(m) { // labels may need recoding

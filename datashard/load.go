@@ -28,7 +28,8 @@ func (d *Dataset) Load(ctx context.Context, id param.ShardID, spare *batch.RowBu
 	if err != nil {
 		return nil, err
 	}
-	return withoutOutliers(rows, d.Manifest()), nil
+	v := d.usedView()
+	return d.withFolds(ctx, v, id, withoutOutliers(rows, v.manifest))
 }
 
 func (d *Dataset) load(ctx context.Context, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {

@@ -40,7 +40,7 @@ func (d *Dataset) Sample(ctx context.Context, data *job.Data) (*scaling.Sample, 
 			s.Rows.Columns, s.Rows.Values = make([]uint32, 0, n), make([]float32, 0, n)
 		}
 		for i := range rows.Rows() {
-			if row := rows.FirstRow + int64(i); !m.IsBad(row) && !plan.HeldOut(row, data.Holdout, data.Fold) {
+			if row := rows.FirstRow + int64(i); !m.IsBad(row) && isTraining(rows, i, data) {
 				weighing += sampleRow(s.Rows, rows, i)
 			}
 		}
@@ -49,6 +49,14 @@ func (d *Dataset) Sample(ctx context.Context, data *job.Data) (*scaling.Sample, 
 		}
 	}
 	return s, nil
+}
+
+// isTraining reports whether row i of a shard is among those that are not held out.
+func isTraining(rows *batch.CSR, i int, data *job.Data) bool {
+	if rows.Folds != nil {
+		return rows.Folds[i] < plan.FoldHeldOut
+	}
+	return !plan.HeldOut(rows.FirstRow+int64(i), data.Holdout, data.Fold)
 }
 
 // loadEach yields the rows of shards in their order. It loads a few at a time, on several cores. The rows
@@ -79,7 +87,7 @@ func (d *Dataset) loadOnce(ctx context.Context, id param.ShardID, spare *batch.R
 	if err != nil {
 		return nil, err
 	}
-	return withoutOutliers(rows, v.manifest), nil
+	return d.withFolds(ctx, v, id, withoutOutliers(rows, v.manifest))
 }
 
 // sampleRow appends row i, without its values if its weight is 0. It returns 1 if it has a weight.

@@ -27,6 +27,7 @@ type manifestView struct {
 	shardsPerBlock int    // shards of a block
 	bypassCache    bool   // the cache holds a fraction of the blocks alone
 	readers        sync.Pool
+	folds          foldCache
 }
 
 // shardsOfBlock returns how many shards make a block: a power of two that divides
@@ -218,6 +219,9 @@ func (d *Dataset) check(m *plan.Manifest) error {
 			return d.malformedShard(i)
 		}
 		first += s.Rows
+	}
+	if m.Folds != nil && (d.source.Spec.Split == nil || m.Folds.Column != d.source.Spec.Split.Column() || !slices.Contains(d.names, m.Folds.Column)) {
+		return param.Errorf(param.Invalid, "%s: the manifest is split by another column than the job", d.source.Path)
 	}
 	return nil
 }

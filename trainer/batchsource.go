@@ -116,7 +116,7 @@ func (f *batchSource) load(ctx context.Context, n int, dst *windowRows) error {
 		}
 		dst.parts = append(dst.parts, rows)
 	}
-	f.cached, dst.order = n, f.plan.Order(f.epoch, f.worker, n, window)
+	f.cached, dst.order = n, f.plan.Order(f.epoch, f.worker, n, window, dst.parts)
 	return nil
 }
 

@@ -18,7 +18,7 @@ import (
 // they are learned from.
 func reference(p *plan.Plan, epoch int, w param.Worker) (rows []int64) {
 	for n, window := range p.Stream(epoch, w) {
-		for _, r := range p.Order(epoch, w, n, window) {
+		for _, r := range p.Order(epoch, w, n, window, nil) {
 			rows = append(rows, p.Train.Shards[window.Shards[r.Part]].FirstRow+int64(r.Row))
 		}
 	}

@@ -277,7 +277,7 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel)
 		if err != nil {
 			return nil, fmt.Errorf("load data shard %d: %w", s.ID, err)
 		}
-		keep := h.rowFilter(u.Set, rows.FirstRow)
+		keep := h.rowFilter(u.Set, rows)
 		rows = model.centers.Apply(rows)
 		of := model.weights
 		if of == nil {
@@ -287,7 +287,7 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel)
 			if of, err = h.readUsedWeights(ctx, own, model.conversion); err != nil {
 				return nil, err
 			}
-			rows, keep, own = own, h.rowFilter(u.Set, own.FirstRow), new(batch.CSR)
+			rows, keep, own = own, h.rowFilter(u.Set, own), new(batch.CSR)
 		}
 		h.measure(u.Set, rows, keep, of, sum)
 		scores, sum.Scores = append(scores, sum.Scores), metric.Histogram{}
@@ -297,15 +297,10 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel)
 }
 
 // rowFilter tells which rows of a data shard belong to a set.
-func (h *Host) rowFilter(set plan.Set, first int64) func(i int) bool {
-	p := h.config.Plan
-	switch set {
-	case plan.SetTrain:
-		return func(i int) bool { return p.Trains(first + int64(i)) }
-	case plan.SetValidation:
-		return func(i int) bool { return p.Validates(first + int64(i)) }
-	case plan.SetHoldout:
-		return func(i int) bool { return !p.Trains(first+int64(i)) && !p.Train.IsBad(first+int64(i)) }
+func (h *Host) rowFilter(set plan.Set, rows *batch.CSR) func(i int) bool {
+	first := rows.FirstRow
+	if set != plan.SetTest {
+		return h.config.Plan.Members(set, first, rows.Folds)
 	}
 	return func(i int) bool { return !h.config.Held.IsBad(first + int64(i)) }
 }

@@ -135,7 +135,7 @@ func (p *optimizerWorkers) learn(a Assignment) (*Contribution, error) {
 			return nil, err
 		}
 		a.Compute(func() {
-			keep := p.rowFilter(data.FirstRow)
+			keep := p.rowFilter(data)
 			var n int64
 			var l float64
 			if model, ok := p.host.config.Model.(HessianMultiplier); ok && p.task == param.Product {
@@ -150,7 +150,7 @@ func (p *optimizerWorkers) learn(a Assignment) (*Contribution, error) {
 			}
 			loss, weight = loss+l, weight+weightOf(data.Weights, n, keep)
 			if p.part > 0 { // the others were passed over too, and each row counts once
-				n = count(data.Rows(), p.host.rowFilter(plan.SetTrain, data.FirstRow))
+				n = count(data.Rows(), p.host.rowFilter(plan.SetTrain, data))
 			}
 			c.Rows += n
 		})
@@ -196,14 +196,14 @@ func (p *optimizerWorkers) roundSums(c *Contribution, sums []float64) (holds boo
 }
 
 // rowFilter returns which rows of a data shard the task is for.
-func (p *optimizerWorkers) rowFilter(first int64) func(i int) bool {
-	all := p.host.rowFilter(plan.SetTrain, first)
+func (p *optimizerWorkers) rowFilter(rows *batch.CSR) func(i int) bool {
+	all := p.host.rowFilter(plan.SetTrain, rows)
 	if p.part == 0 {
 		return all
 	}
 	its := p.task == param.ValidationLoss
 	return func(i int) bool {
-		return all(i) && (p.host.config.Plan.Part(first+int64(i)) == p.part) == its
+		return all(i) && (p.host.config.Plan.Part(rows, i) == p.part) == its
 	}
 }
 

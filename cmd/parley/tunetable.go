@@ -76,6 +76,9 @@ func (t *tuneTable) end(bestJob string) error {
 	if folds > 1 {
 		method = fmt.Sprintf("by %d-fold cross-validation", folds)
 	}
+	if split := t.tuner.Job().Data.Split; split != nil {
+		method += ", with rows split by " + split.Column()
+	}
 	_, err := display.Fprintf(t.out, "\n%s is measured %s.\nThe best job is in %s\n\nnext: parley train %s\n", t.tuner.Metric(), method, bestJob, quoted(bestJob))
 	return err
 }

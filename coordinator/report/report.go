@@ -31,11 +31,19 @@ func New(j *job.Job, x coordinator.Result, version string, nodes int) *artifact.
 		Metrics:       metricsOf(x.Metrics),
 		Seconds:       artifact.Timings{Total: x.Total.Seconds(), Profile: x.ReadTime.Seconds(), Train: x.TrainTime.Seconds(), Evaluate: x.EvaluateTime.Seconds()},
 		Evaluation:    artifact.Evaluations{Train: evaluation(x, plan.SetTrain), Test: evaluation(x, plan.SetTest), Holdout: evaluation(x, plan.SetHoldout)},
+		Split:         splitOf(x.Train),
 		Topics:        topics(x, j.Method().Spectrum),
 		RowsPerSecond: perSecond(float64(rows)*x.Trained, x.TrainTime),
 		Bytes:         artifact.Traffic{Pushed: x.Pushed, Pulled: x.Pulled}, Nodes: nodes, Restarts: x.Restarts, RoundsRepeated: uint64(x.Repeated),
 		UnknownFeatures: x.Unknown, QuarantinedRows: x.Quarantined, Decisions: decisions, Warnings: x.Warnings,
 	}
+}
+
+func splitOf(train *plan.Manifest) *plan.SplitSummary {
+	if train.Folds == nil {
+		return nil
+	}
+	return &train.Folds.SplitSummary
 }
 
 func metricsOf(m map[plan.Set]map[string]float64) artifact.Metrics {

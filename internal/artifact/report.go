@@ -25,6 +25,7 @@ type Report struct {
 	Consistency     string             `json:"consistency"`      // bsp, ssp or asp
 	Kernels         string             `json:"kernels"`          // avx2 or portable
 	Rows            int64              `json:"rows"`             // trained on in an epoch
+	Split           *plan.SplitSummary `json:"split,omitempty"`  // where data.split fell
 	Columns         int64              `json:"columns"`
 	Epochs          int                `json:"epochs"`
 	Rounds          uint64             `json:"rounds"`

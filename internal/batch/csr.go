@@ -100,7 +100,7 @@ func (c *CSR) Add(rows *CSR, keep func(i int) bool) {
 	}
 	c.Weights = join(c.Weights, c.Rows(), rows.Weights, rows.Rows())
 	c.Exposure = join(c.Exposure, c.Rows(), rows.Exposure, rows.Rows())
-	c.Labels = append(c.Labels, rows.Labels...)
+	c.Labels, c.Folds = append(c.Labels, rows.Labels...), append(c.Folds, rows.Folds...)
 	for i := range rows.Rows() {
 		if lo, hi := rows.Offsets[i], rows.Offsets[i+1]; keep(i) {
 			c.Columns, c.Values = append(c.Columns, rows.Columns[lo:hi]...), append(c.Values, rows.Values[lo:hi]...)

@@ -37,10 +37,11 @@ type linearProblem struct {
 	rows   float64   // trained on
 	keys   float64   // of the columns that the data has, and the biases
 	width  float64
+	folds  *plan.Folds // of data.split, or nil
 }
 
 func newProblem(p *plan.Plan) *linearProblem {
-	x := &linearProblem{Statistics: p.Train.Statistics, loss: p.Job.Model.RowLoss(), rows: float64(p.TrainRows), width: float64(p.Width)}
+	x := &linearProblem{Statistics: p.Train.Statistics, loss: p.Job.Model.RowLoss(), rows: float64(p.TrainRows), width: float64(p.Width), folds: p.Train.Folds}
 	if x.Statistics == nil { // no row has a weight, which fails the job later
 		x.Statistics = &scaling.Statistics{Effective: 1, Rate: 1, Dispersion: 1, LabelMean: 1, Used: p.Train.Columns, Classes: make([]float64, len(p.Train.Labels))}
 	}
@@ -83,8 +84,12 @@ func (x *linearProblem) informative() float64 {
 	return rows
 }
 
-// asymptotic reports whether there are enough rows for an information criterion to hold.
+// asymptotic reports whether there are enough rows for an information criterion to hold. It assumes
+// independent rows, which data.split says that they are not.
 func (x *linearProblem) asymptotic() bool {
+	if x.folds != nil {
+		return false
+	}
 	if x.loss.Labels == kind.Numbers {
 		return x.rows*x.Effective >= 5*x.keys+20
 	}
@@ -196,7 +201,7 @@ func (x *linearProblem) searchPenalty(j *job.Job) {
 	}
 	j.Model.L2, s.Levels, s.MinLevels = first, min(param.MaxLevels, levels(first, min(1e-4*unit, 1e-8*s.NullLoss))), levels(first, usual)
 	if j.Run.Parts = 1; x.passWork() <= 3e6 || x.informative() < 1000 && x.passWork() <= 5e7 {
-		j.Run.Parts = param.Parts
+		j.Run.Parts = x.folds.Validating()
 	}
 }
 
@@ -215,6 +220,9 @@ func Penalty(j *job.Job, l2 float64) Decision {
 		why = "it is best by AIC"
 	case j.Run.Parts > 1:
 		why = fmt.Sprintf("it has the lowest loss in %d-fold cross-validation", j.Run.Parts)
+	}
+	if s := j.Data.Split; s != nil {
+		why += ", with rows split by " + s.Column()
 	}
 	if j.Run.Solver.Prior {
 		return Decision{"model.l2", l2, why + " (towards the initial weights, in standardized units)"}

@@ -26,7 +26,7 @@ type SearchStep struct {
 // keeps no state: it goes through the search from its beginning each time, until it needs a score that
 // is not there. So the scores are all that a checkpoint has to keep.
 func Search(p *plan.Plan, scores []float64) SearchStep {
-	s := &networkSearch{job: *p.Job, open: *p.Job.Search, rows: p.TrainRows, keys: p.Keys, scores: scores}
+	s := &networkSearch{job: *p.Job, open: *p.Job.Search, rows: p.TrainRows, keys: p.Keys, split: p.Train.Folds, scores: scores}
 	s.job.Search = nil
 	decisions := s.setSteps()
 	best := s.first()
@@ -85,8 +85,9 @@ type networkSearch struct {
 	open   job.Search
 	rows   int64
 	keys   param.Key
-	scores []float64 // that have not been used yet
-	next   *job.Job  // the first trial without a score
+	split  *plan.Folds // of data.split, or nil
+	scores []float64   // that have not been used yet
+	next   *job.Job    // the first trial without a score
 	tried  []string
 }
 
@@ -175,7 +176,10 @@ func (s *networkSearch) with(c candidate) *job.Job {
 // folds returns into how many parts the rows are divided, and how many of them are scored.
 func (s *networkSearch) folds() (folds, scored int) {
 	if s.rows <= crossValidatedRows && s.keys <= crossValidatedKeys {
-		return 5, 5
+		return param.Parts, s.split.Validating()
+	}
+	if s.split != nil {
+		return param.Parts, 1
 	}
 	return int(min(max(s.rows/10_000, 5), 20)), 1
 }

@@ -25,14 +25,15 @@ import (
 
 // UnitStats holds the statistics of one unit of a dataset.
 type UnitStats struct {
-	Fit *feature.Fit
-	Bad []plan.BadRow // the first ones
+	Fit   *feature.Fit
+	Bad   []plan.BadRow // the first ones
+	Split *SplitStats   // nil without data.split
 }
 
 // SpecOf returns what a job asks of the rows of its data.
 func SpecOf(d *job.Data) feature.Spec {
 	return feature.Spec{Label: d.Label, Weight: d.Weight, Exposure: d.Exposure, Features: d.Features, Text: d.Text, Hash: d.Hash, Scale: d.Scale, Missing: d.Missing, Quality: d.Quality,
-		Rules: d.Rules, Read: readings(d.Read), Earlier: d.Earlier, JSON: d.Train.Format == "jsonl", Holdout: d.Holdout, Fold: d.Fold}
+		Rules: d.Rules, Read: readings(d.Read), Earlier: d.Earlier, JSON: d.Train.Format == "jsonl", Holdout: d.Holdout, Fold: d.Fold, Split: d.Split}
 }
 
 // readings are those of a job or manifest.
@@ -173,6 +174,10 @@ type Collector struct {
 	limit int64
 	aside []feature.Decision // about columns that were not read
 	made  *feature.Transform // by Train; nil before, and for bare rows
+
+	// Under data.split, fit is only of the training rows.
+	folds         *plan.Folds
+	others, whole *feature.Fit // see allRows
 }
 
 // shownPlaces is how many bad rows a message names.
@@ -185,7 +190,12 @@ func New(set plan.Set, s feature.Spec, m *plan.Manifest) (*Collector, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Collector{set: set, spec: s, plan: p, limit: Limit(s), aside: skippedBy(s, m)}, nil
+	f := &Collector{set: set, spec: s, plan: p, limit: Limit(s), aside: skippedBy(s, m)}
+	if m.Folds != nil {
+		folds := *m.Folds
+		f.folds, folds.Counts = &folds, make([]byte, len(m.Shards)*plan.FoldCountBytes)
+	}
+	return f, nil
 }
 
 // total returns the sum of the parts. It takes kilobytes for each column, so it is not made by New,
@@ -208,18 +218,28 @@ func allowed(s feature.Spec) int64 {
 }
 
 // Decode adds a part that came over the wire.
-func (f *Collector) Decode(fit []byte, bad []plan.BadRow) error {
-	x, err := f.plan.DecodeFit(fit)
-	if err != nil {
+func (f *Collector) Decode(fit []byte, bad []plan.BadRow) (err error) {
+	part := &UnitStats{Bad: bad}
+	if f.folds != nil {
+		if part.Split, fit, err = f.decodeSplit(fit); err != nil {
+			return err
+		}
+	}
+	if part.Fit, err = f.plan.DecodeFit(fit); err != nil {
 		return err
 	}
-	return f.Add(&UnitStats{Fit: x, Bad: bad})
+	return f.Add(part)
 }
 
 // Add adds a part.
 func (f *Collector) Add(p *UnitStats) error {
 	if err := f.total().Merge(p.Fit); err != nil {
 		return err
+	}
+	if f.folds != nil {
+		if err := f.addSplit(p.Split); err != nil {
+			return err
+		}
 	}
 	f.bad = append(f.bad, p.Bad...)
 	slices.SortFunc(f.bad, func(a, b plan.BadRow) int { return cmp.Compare(a.Row, b.Row) })
@@ -261,7 +281,7 @@ func skippedBy(s feature.Spec, m *plan.Manifest) (all []feature.Decision) {
 }
 
 // Summary returns what was found.
-func (f *Collector) Summary() feature.Summary { return f.total().Summary() }
+func (f *Collector) Summary() feature.Summary { return f.allRows().Summary() }
 
 // Readings returns how the columns are read, and whether the parts were made so. If not, the
 // rows are to be read again, with the readings in the manifest of the scan (see Read).
@@ -274,7 +294,7 @@ func (f *Collector) Readings() (read map[string]string, fits bool) {
 	for name, r := range all {
 		read[name] = string(r)
 	}
-	return read, f.total().Fits(all)
+	return read, f.total().Fits(all) && (f.others == nil || f.others.Fits(all))
 }
 
 // Fits reports whether the parts were made as the readings of other data say.
@@ -293,7 +313,7 @@ func badRows(s *feature.Summary) (n int64) {
 // Train completes the manifest of training data; m is not changed. The error is
 // *QualityError if the data is not what the job asks for.
 func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
-	summary := f.total().Summary()
+	summary := f.Summary()
 	if err := f.quality(m, &summary); err != nil {
 		return nil, err
 	}
@@ -304,8 +324,12 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	if final.Decisions, err = encode(f.Decisions()); err != nil {
 		return nil, err
 	}
-	codes, offset := f.total().Coding()
-	f.recode(&final, codes, offset)
+	codes, offset := f.allRows().Coding()
+	if f.recode(&final, codes, offset); f.folds != nil {
+		final.Folds = f.folds
+		f.countHeldLabels(&final)
+		f.total().UseLabelsOf(f.allRows())
+	}
 	keepEarlier(&final, f.plan.Earlier())
 	final.Warnings = slices.Concat(final.Warnings, f.total().Warnings())
 	if m.Sparse && isUntransformed(f.spec, m.Hashed) && !codes && offset == 0 {

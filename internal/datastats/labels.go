@@ -46,7 +46,7 @@ func (f *Collector) recode(m *plan.Manifest, codes bool, offset float64) {
 	m.LabelCodes, m.LabelOffset = codes, offset
 	switch {
 	case codes:
-		labels, more := f.total().Codes()
+		labels, more := f.allRows().Codes()
 		m.Labels, m.MoreLabels, m.Least = manifestLabels(labels), more, nil
 	case offset != 0 && m.Least != nil: // they were counted after rounding
 		m.Labels, m.MoreLabels = nil, true

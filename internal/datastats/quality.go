@@ -32,7 +32,7 @@ type QualityReport struct {
 
 // Report returns what was found, for a dataset with the manifest that Scan made.
 func (f *Collector) Report(m *plan.Manifest) QualityReport {
-	s := f.total().Summary()
+	s := f.Summary()
 	return f.report(m, &s)
 }
 

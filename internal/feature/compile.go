@@ -216,7 +216,9 @@ func (c *planCompiler) wanted() {
 	for _, l := range c.plan.limits {
 		need = append(need, l.Column)
 	}
-	need = append(need, c.plan.unique)
+	if need = append(need, c.plan.unique); c.plan.split != nil {
+		need = append(need, c.plan.split.Column())
+	}
 	c.plan.want, c.plan.names = c.find(need)
 	c.plan.index, c.plan.auto = table.NewIndex(c.plan.names), table.NewIndex(c.plan.recipe.Auto)
 }

@@ -44,7 +44,7 @@ func (c *planCompiler) automatic() {
 	taken := table.NewIndex(append(r.reserved(), c.plan.ignored...))
 	for _, name := range c.columns {
 		switch {
-		case name == "" || taken.Has(name):
+		case name == "" || taken.Has(name) || name == c.plan.groupColumn() && c.spec.Read[name] == Undecided:
 		case !utf8.ValidString(name):
 			c.fault("data.features", "the name of column %q is not UTF-8: rename it", name)
 		case c.has("data.features", name):
@@ -67,6 +67,9 @@ func (c *planCompiler) readings() {
 			continue
 		}
 		label := r.Label != nil && r.Label.Column == name
+		if c.plan.split.ByTime() && c.plan.split.Time == name && (reading == AsTime || reading == AsNumber) && !auto.Has(name) && !r.isNumeric(name) {
+			continue // it is only for the split
+		}
 		if !reading.hasFormat() && !auto.Has(name) && !(label && reading == AsNumber) && !(reading == AsTime && r.Rules > 3 && r.isNumeric(name)) {
 			c.fault(path, "%s is only for columns whose type is inferred, not for those listed in the job: remove it, or change the feature", reading)
 			continue

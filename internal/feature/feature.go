@@ -64,6 +64,8 @@ type Spec struct {
 	// Holdout and Fold say which rows are held out of training.
 	Holdout float64
 	Fold    int
+	// Split is nil if these are random rows. Test data need not have its column.
+	Split *job.Split
 }
 
 // Plan is a Spec that has been checked against the columns of the data. It is immutable.
@@ -89,6 +91,7 @@ type Plan struct {
 	whyRest string   // why other columns are not used
 	holdout float64
 	fold    int
+	split   *job.Split
 }
 
 // missingLimit is the largest fraction of missing values of a column.
@@ -101,7 +104,7 @@ type missingLimit struct {
 // rows of sparse data are features already: columns is nil then. Its Invalid
 // error names the key path of every fault, one a line.
 func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
-	c := newCompiler(s, columns, &Plan{sparse: sparse, kinds: s.Kinds, commas: s.Commas, json: s.JSON, holdout: s.Holdout, fold: s.Fold, target: s.Target})
+	c := newCompiler(s, columns, &Plan{sparse: sparse, kinds: s.Kinds, commas: s.Commas, json: s.JSON, holdout: s.Holdout, fold: s.Fold, split: s.Split, target: s.Target})
 	c.plan.recipe.Rules = max(1, s.Rules)
 	c.scale()
 	c.quality()

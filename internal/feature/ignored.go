@@ -16,6 +16,7 @@ const (
 	whyBesideText = "the job has data.text and lists no features, so other columns are ignored: list them in data.features, where a list of only {ignore: COLUMN} uses all others"
 	whyUnnamed    = "a column without a name is ignored: name it in the header to use it"
 	whyUnselected = "not selected, so ignored"
+	whyGroup      = "it is the column of data.split.group, so held-out rows have none of its training values: list it in data.features to use it"
 	whyNoFeature  = "its values vary too little to make a feature"
 	whyConstant   = "constant in the training data, apart from rounding, so its values are ignored"
 )
@@ -69,6 +70,8 @@ func (p *Plan) whyUnused(name string, ignored, auto bool) string {
 		return whyNoFeature
 	case name == "":
 		return whyUnnamed
+	case name == p.groupColumn():
+		return whyGroup
 	}
 	return p.whyRest
 }

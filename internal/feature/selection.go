@@ -28,7 +28,7 @@ func (s *Spec) Mentions(name string) bool {
 	q := s.Quality
 	_, read := s.Read[name]
 	switch {
-	case read, s.Label != nil && s.Label.Column == name, s.Weight != nil && s.Weight.Column == name, s.Exposure != nil && s.Exposure.Column == name,
+	case read, s.Split != nil && s.Split.Column() == name, s.Label != nil && s.Label.Column == name, s.Weight != nil && s.Weight.Column == name, s.Exposure != nil && s.Exposure.Column == name,
 		s.Text != nil && (s.Text.Label == name || slices.Contains(textFields(s.Text), name)):
 		return true
 	case q != nil && (q.Unique == name || q.Range[name] != nil || slices.Contains(sortedKeys(q.MaxMissing), name)):
@@ -54,10 +54,10 @@ func (c *planCompiler) isPattern(name string) bool {
 // one of the others has a pattern.
 //
 // A pattern gets the columns that nothing else has claimed. Claims come in this order: label,
-// weight, exposure and text; names; patterns of ignore; other patterns, as they are listed.
+// weight, exposure, text and data.split.group; names; patterns of ignore; other patterns, as they are listed.
 func (c *planCompiler) entries() (ignored, listed []featureEntry, patterns bool) {
 	claimed := map[string]string{} // by which pattern; "" is by name
-	for _, name := range c.plan.recipe.reserved() {
+	for _, name := range append(c.plan.recipe.reserved(), c.plan.groupColumn()) {
 		claimed[name] = ""
 	}
 	for _, f := range c.spec.Features {

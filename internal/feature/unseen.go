@@ -65,11 +65,11 @@ func (u *UnseenCounter) String() string {
 	return listOf(parts)
 }
 
-// findHeldOut marks the rows of a batch that data.holdout keeps out of training.
+// findHeldOut marks the rows of a batch that data.holdout keeps out of training at random.
 func (f *Fit) findHeldOut(in *batchParser, first BatchOrigin) {
 	in.held = resized(in.held, in.b.Rows)
 	for row := range in.held {
-		in.held[row] = f.plan.holdout > 0 && plan.HeldOut(first.Row+int64(row), f.plan.holdout, f.plan.fold)
+		in.held[row] = f.plan.holdout > 0 && f.plan.split == nil && plan.HeldOut(first.Row+int64(row), f.plan.holdout, f.plan.fold)
 	}
 }
 
@@ -162,7 +162,7 @@ func (f *Fit) UnseenIn(t *Transform, test *Fit) []param.Warning {
 		return nil
 	}
 	set := "test"
-	if test == nil {
+	if f.plan.holdout > 0 {
 		set = "holdout"
 	}
 	return []param.Warning{{Code: "unseen_categories", Message: fmt.Sprintf(

@@ -9,7 +9,7 @@ import "parley/internal/job"
 //	n / (K · n_k)
 //
 // so that the rows of all classes weigh as much together, and a row 1 in the mean: that is
-// scikit-learn's class_weight="balanced". Rows that are held out are counted too, since
+// scikit-learn's class_weight="balanced". Rows that are held out at random are counted too, since
 // nobody has counted the others alone.
 func (p *Plan) ClassWeights() []float32 {
 	m := &p.Job.Model
@@ -35,11 +35,11 @@ func ClassShares(m *job.Model, train *Manifest) []float64 {
 
 func sharesOf(m *Manifest) (shares []float64) {
 	rows := int64(0)
-	for _, l := range m.Labels {
-		rows += l.Rows
+	for _, n := range m.LabelRows() {
+		rows += n
 	}
-	for _, l := range m.Labels {
-		shares = append(shares, float64(l.Rows)/float64(rows))
+	for _, n := range m.LabelRows() {
+		shares = append(shares, float64(n)/float64(rows))
 	}
 	return shares
 }

@@ -71,8 +71,10 @@ func writeString(h hash.Hash, text []byte) {
 
 func (p *Plan) hashedSettings() []byte {
 	model, wire := p.Job.Model, p.Job.Run.Wire
-	model.Init = "" // a path: InitSHA256 stands for what is there
-	model.Threshold = nil
+	model.Init = ""            // a path: InitSHA256 stands for what is there
+	if p.Job.Run.Stop == nil { // whose metric may depend on it
+		model.Threshold = nil
+	}
 	if wire == "f32" {
 		wire = "" // so that jobs have the hash that they had before there was another
 	}
@@ -81,28 +83,30 @@ func (p *Plan) hashedSettings() []byte {
 		ranges = len(p.Ranges)
 	}
 	return mustMarshal(struct {
-		Holdout   float64
-		Fold      int `json:",omitempty"`
-		Model     job.Model
-		Optimizer job.Optimizer
-		Epochs    int
-		Batch     int
-		Workers   int
-		Seed      uint64
-		Mode      string
-		Staleness int                `json:",omitempty"`
-		Tolerance float64            `json:",omitempty"`
-		Wire      string             `json:",omitempty"`
-		Ranges    int                `json:",omitempty"`
-		Stop      *job.EarlyStopping `json:",omitempty"`
-		ShardRows int64
-		Window    int
-		Rules     int `json:",omitempty"`
+		Holdout      float64
+		Fold         int `json:",omitempty"`
+		Model        job.Model
+		Optimizer    job.Optimizer
+		Epochs       int
+		Batch        int
+		Workers      int
+		Seed         uint64
+		Mode         string
+		Staleness    int                `json:",omitempty"`
+		Tolerance    float64            `json:",omitempty"`
+		Wire         string             `json:",omitempty"`
+		Ranges       int                `json:",omitempty"`
+		Stop         *job.EarlyStopping `json:",omitempty"`
+		ShardRows    int64
+		Window       int
+		Rules        int        `json:",omitempty"`
+		Split        *job.Split `json:",omitempty"`
+		NegativeRate float64    `json:",omitempty"`
 	}{
 		p.Job.Data.Holdout, p.Job.Data.Fold, model, p.Job.Optimizer,
 		p.Job.Run.Epochs, p.Job.Run.Batch, p.Job.Run.Workers, p.Job.Run.Seed, p.Job.Run.Consistency,
 		p.Job.Run.Staleness, p.Job.Run.Tolerance, wire, ranges, p.Job.Run.Stop,
-		ShardRows(p.Train.Rows), p.windowSize(), p.Job.Run.Rules,
+		ShardRows(p.Train.Rows), p.windowSize(), p.Job.Run.Rules, p.Job.Data.Split, p.Job.Data.NegativeRate,
 	})
 }
 

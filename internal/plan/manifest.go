@@ -97,6 +97,8 @@ type Manifest struct {
 	// Bad are the positions of the rows that are quarantined, ascending: they keep
 	// their place in the shards, and nobody reads them.
 	Bad []int64 `json:",omitempty"`
+	// Folds is nil unless this is the training data of a job with data.split.
+	Folds *Folds `json:",omitempty"`
 }
 
 // WarmStartInfo is what a warm start keeps of the initial model, besides its columns and classes.
@@ -113,6 +115,7 @@ type Label struct {
 	Value float32
 	Name  string `json:",omitempty"` // of a class, where labels are names
 	Rows  int64
+	Held  int64 `json:",omitempty"` // those of Rows that data.split keeps out of training
 	// Where the label was seen first, for messages: an index into Files and a
 	// line counted from 1.
 	File int
@@ -189,10 +192,11 @@ func (m *Manifest) LabelValues() []float32 {
 	return values
 }
 
-// LabelRows returns how many rows have each distinct label.
+// LabelRows returns how many rows have each distinct label, without those that data.split keeps out of
+// training. A label that only such rows have counts once.
 func (m *Manifest) LabelRows() (rows []int64) {
 	for _, l := range m.Labels {
-		rows = append(rows, l.Rows)
+		rows = append(rows, max(l.Rows-l.Held, min(l.Rows, 1)))
 	}
 	return rows
 }

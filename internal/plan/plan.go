@@ -84,6 +84,9 @@ func newPlan(j *job.Job, train *Manifest, data *dataHash, kept []int64) *Plan {
 		p.TrainRows += rows
 	}
 	p.HeldOut = train.Rows - int64(len(train.Bad)) - p.TrainRows
+	if train.Folds != nil {
+		p.HeldOut -= train.Folds.UnusedRows
+	}
 	p.PerEpoch = p.perEpoch()
 	p.Rounds = p.PerEpoch * param.Round(j.Run.Epochs)
 	return p
@@ -133,6 +136,9 @@ func (p *Plan) Penalized() param.Key {
 }
 
 func (p *Plan) keptRows(s Shard) int64 {
+	if f := p.Train.Folds; f != nil {
+		return f.rowsWithout(s.ID, p.trialFold())
+	}
 	if p.Job.Data.Holdout <= 0 && p.Job.Run.Validation == nil && len(p.Train.BadIn(s.FirstRow, s.Rows)) == 0 {
 		return s.Rows
 	}
@@ -146,11 +152,8 @@ func (p *Plan) keptRows(s Shard) int64 {
 }
 
 // Trains reports whether the row at a position of the training data is learned
-// from: it is neither held out, nor bad, nor a validation row.
+// from: it is neither held out, nor bad, nor a validation row. It is not for jobs with data.split: see Members.
 func (p *Plan) Trains(row int64) bool { return p.isTraining(row) && !p.inFold(row) }
-
-// Validates reports whether a trial is scored on the row at a position of the training data.
-func (p *Plan) Validates(row int64) bool { return p.isTraining(row) && p.inFold(row) }
 
 func (p *Plan) isTraining(row int64) bool {
 	return !HeldOut(row, p.Job.Data.Holdout, p.Job.Data.Fold) && !p.Train.IsBad(row)

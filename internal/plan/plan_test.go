@@ -124,7 +124,7 @@ func TestEveryRowOnce(t *testing.T) {
 func count(t *testing.T, p *Plan, epoch int, w param.Worker, seen []int) (rows int64) {
 	t.Helper()
 	for n, window := range p.Stream(epoch, w) {
-		order := p.Order(epoch, w, n, window)
+		order := p.Order(epoch, w, n, window, nil)
 		if int64(len(order)) != window.Rows || window.Rows >= 2*windowRows {
 			t.Fatalf("a window of %d shards and %d rows has %d", len(window.Shards), window.Rows, len(order))
 		}
@@ -139,18 +139,18 @@ func count(t *testing.T, p *Plan, epoch int, w param.Worker, seen []int) (rows i
 func TestOrder(t *testing.T) {
 	p, again := New(newJob(2, 10, 0), manifest(5000)), New(newJob(2, 10, 0), manifest(5000))
 	first := p.Stream(0, 0)
-	order := p.Order(0, 0, 0, first[0])
+	order := p.Order(0, 0, 0, first[0], nil)
 	if diff := cmp.Diff(first, again.Stream(0, 0)); diff != "" {
 		t.Error("the same plan has another stream", diff)
 	}
-	if !slices.Equal(order, again.Order(0, 0, 0, first[0])) {
+	if !slices.Equal(order, again.Order(0, 0, 0, first[0], nil)) {
 		t.Error("the same plan has another order")
 	}
 	if cmp.Equal(first, p.Stream(1, 0)) {
 		t.Error("the second epoch has the first one's stream")
 	}
 	for name, other := range map[string][]batch.Row{
-		"epoch": p.Order(1, 0, 0, first[0]), "worker": p.Order(0, 1, 0, first[0]), "window": p.Order(0, 0, 1, first[0]),
+		"epoch": p.Order(1, 0, 0, first[0], nil), "worker": p.Order(0, 1, 0, first[0], nil), "window": p.Order(0, 0, 1, first[0], nil),
 	} {
 		if slices.Equal(order, other) {
 			t.Errorf("another %s has the same order", name)

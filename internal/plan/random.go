@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/param"
 )
@@ -83,10 +84,17 @@ func HeldOut(row int64, fraction float64, fold int) bool {
 	return place >= float64(fold)*fraction && place < float64(fold+1)*fraction
 }
 
-// Part returns the part of the training data, from 1 to param.Parts, that the row at a position
+// Part returns the part of the training data, from 1 to param.Parts, that row i of a shard
 // belongs to where parts are held out.
-func (p *Plan) Part(row int64) int {
-	return 1 + int(linalg.Mix(linalg.Mix(forParts^linalg.Mix(p.Job.Run.Seed))^linalg.Mix(uint64(row)))%param.Parts)
+func (p *Plan) Part(rows *batch.CSR, i int) int {
+	if p.Train.Folds != nil {
+		return int(rows.Folds[i])
+	}
+	return randomPart(p.Job.Run.Seed, rows.FirstRow+int64(i))
+}
+
+func randomPart(seed uint64, row int64) int {
+	return 1 + int(linalg.Mix(linalg.Mix(forParts^linalg.Mix(seed))^linalg.Mix(uint64(row)))%param.Parts)
 }
 
 // inFold reports whether the row at a position is in the validation fold of a trial. Each run of as

@@ -22,6 +22,9 @@ const (
 	SetValidation Set = "validation"
 )
 
+// SetSplit are the units of the training data while the boundaries of data.split are searched.
+const SetSplit Set = "split"
+
 // SetSample is the one unit that computes the statistics of the training data.
 const SetSample Set = "sample"
 

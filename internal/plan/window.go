@@ -94,13 +94,19 @@ func stratify(shards []param.ShardID, count int, g splitMix64, add func(window i
 }
 
 // Order returns the rows of window n of a worker's stream in the order in which
-// they are learned from; a Row's Part is the shard's place in the window.
-func (p *Plan) Order(epoch int, w param.Worker, n int, window ShuffleWindow) []batch.Row {
+// they are learned from; a Row's Part is the shard's place in the window. loaded are the window's
+// shards, which only jobs with data.split need.
+func (p *Plan) Order(epoch int, w param.Worker, n int, window ShuffleWindow, loaded []*batch.CSR) []batch.Row {
 	rows := make([]batch.Row, 0, window.Rows)
 	for part, id := range window.Shards {
 		s := p.Train.Shards[id]
-		for i := range s.Rows {
-			if p.Trains(s.FirstRow + i) {
+		var folds []uint8
+		if p.Train.Folds != nil {
+			folds = loaded[part].Folds
+		}
+		trains := p.Members(SetTrain, s.FirstRow, folds)
+		for i := range int(s.Rows) {
+			if trains(i) {
 				rows = append(rows, batch.Row{Part: uint32(part), Row: uint32(i)})
 			}
 		}

@@ -109,7 +109,7 @@ const minSplitRows = 10_000
 // completeDefaults chooses the number of folds and the metric from the first report, where they depend on the data.
 func (t *Tuner) completeDefaults(r *artifact.Report) {
 	if t.folds == 0 {
-		if t.folds = 1; float64(r.Rows) < minSplitRows*(1-t.fraction) {
+		if t.folds = 1; float64(r.Rows) < minSplitRows*(1-t.fraction) && !t.job.Data.Split.ByTime() {
 			t.folds = min(5, int(1/t.fraction+1e-9))
 		}
 	}

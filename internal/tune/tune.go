@@ -65,7 +65,9 @@ func New(config Config) (*Tuner, error) {
 	if err != nil {
 		return nil, err
 	}
-	if config.Folds > 1 {
+	if config.Folds > 1 && t.job.Data.Split.ByTime() { // the earliest part is only trained on
+		t.fraction = 1 / float64(config.Folds+1)
+	} else if config.Folds > 1 {
 		t.fraction = 1 / float64(config.Folds)
 	} else if t.job.Data.Holdout > 0 {
 		t.fraction = t.job.Data.Holdout

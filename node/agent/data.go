@@ -213,6 +213,9 @@ func (w *jobRunner) fitUnit(ctx context.Context, u *parleyv1.Unit, limit int64) 
 	if data == nil {
 		return param.Errorf(param.Invalid, "there is no unit %d of %s data", u.GetNumber(), u.GetSet())
 	}
+	if plan.Set(u.GetSet()) == plan.SetSplit {
+		return w.countKeys(ctx, u)
+	}
 	part, err := data.Fit(ctx, plan.Unit{Number: int(u.GetNumber())}, limit)
 	if err != nil {
 		return fmt.Errorf("data.%s: %w", u.GetSet(), err)
@@ -221,12 +224,22 @@ func (w *jobRunner) fitUnit(ctx context.Context, u *parleyv1.Unit, limit int64) 
 	return nil
 }
 
+// countKeys sends what a pass of the search for the boundaries of data.split needs of a unit.
+func (w *jobRunner) countKeys(ctx context.Context, u *parleyv1.Unit) error {
+	counts, err := w.train.CountKeys(ctx, plan.Unit{Number: int(u.GetNumber())})
+	if err != nil {
+		return fmt.Errorf("data.train: %w", err)
+	}
+	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: &parleyv1.Fitted{Job: string(w.id), Unit: u, Fit: counts, Bad: rpc.Pack(nil)}}})
+	return nil
+}
+
 // fitted tells what was found in a unit.
 func (w *jobRunner) fitted(u *parleyv1.Unit, part *datastats.UnitStats, err error) {
 	answer := &parleyv1.Fitted{Job: string(w.id), Unit: u}
 	if err == nil {
 		answer.Bad = rpc.Pack(part.Bad)
-		answer.Fit, err = part.Fit.MarshalBinary()
+		answer.Fit, err = part.Encode()
 	}
 	answer.Fault = rpc.Fault(err)
 	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: answer}})

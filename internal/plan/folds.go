@@ -1,0 +1,138 @@
+package plan
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"parley/internal/param"
+)
+
+// Under data.split each row has a fold. Those of training rows are 1 to param.Parts, and take turns to
+// validate hyperparameters. The other rows have one of these.
+const (
+	FoldHeldOut = param.Parts + 1
+	// FoldUnused has the rows that are later than those held out by time.
+	FoldUnused = param.Parts + 2
+)
+
+// Folds divides the rows of the training data as data.split asks. Each row has a sort key, which is a
+// function of its cell in the split column: later times have smaller keys, and a group has its hash.
+// The folds are ranges of keys, so trainers find the fold of a row from the row alone.
+type Folds struct {
+	// Reading says how the cells of a time column are read, as in feature.Reading.
+	Reading string `json:",omitempty"`
+	// Pending are the keys whose rows are being counted. The fields below are set once there are none.
+	Pending []KeyRange `json:",omitempty"`
+	Held    *KeyRange  `json:",omitempty"` // nil without data.holdout
+	// Cuts are the first keys of the folds from 2 on. There are none if all training rows have one key.
+	Cuts []uint64 `json:",omitempty"`
+	// Counts has the good rows of each shard in each training fold, as AppendFoldCounts encodes them.
+	Counts []byte `json:",omitempty"`
+	SplitSummary
+}
+
+// KeyRange is the sort keys from Least to Most, inclusive.
+type KeyRange struct{ Least, Most uint64 }
+
+// SplitSummary says where a split fell. It is split in report.json.
+type SplitSummary struct {
+	By          string `json:"by"` // time or group
+	Column      string `json:"column"`
+	TrainRows   int64  `json:"train_rows"`
+	HoldoutRows int64  `json:"holdout_rows"`
+	UnusedRows  int64  `json:"unused_rows,omitempty"`
+	MissingRows int64  `json:"missing_rows"` // without a value in the column
+	// By time: the latest value that is trained on, and the earliest and the latest that are held out.
+	TrainTo     string `json:"train_to,omitempty"`
+	HoldoutFrom string `json:"holdout_from,omitempty"`
+	HoldoutTo   string `json:"holdout_to,omitempty"`
+}
+
+// ByTime reports whether the keys are those of times.
+func (f *Folds) ByTime() bool { return f.By == "time" }
+
+// Of returns the fold of the row that has a key and a position in the dataset.
+func (f *Folds) Of(key uint64, row int64) uint8 {
+	switch {
+	case f.Held != nil && f.Held.Least <= key && key <= f.Held.Most:
+		return FoldHeldOut
+	case f.Held != nil && key < f.Held.Least && f.ByTime():
+		return FoldUnused
+	case len(f.Cuts) == 0:
+		return uint8(randomPart(0, row))
+	}
+	before, found := slices.BinarySearch(f.Cuts, key)
+	if found {
+		before++
+	}
+	return uint8(1 + before)
+}
+
+// Validating returns how many folds, from the first on, can validate a model of the other training rows.
+// By time that is only the latest one. f may be nil.
+func (f *Folds) Validating() int {
+	switch {
+	case f == nil || len(f.Cuts) == 0:
+		return param.Parts
+	case f.ByTime():
+		return 1
+	}
+	return len(f.Cuts) + 1
+}
+
+// FoldCountBytes is the size of a shard's entry in Folds.Counts.
+const FoldCountBytes = 2 * param.Parts
+
+// AppendFoldCounts appends the entry of a shard whose rows have these folds. Bad rows have fold 0.
+func AppendFoldCounts(dst []byte, folds []uint8) []byte {
+	var rows [FoldUnused + 1]uint16
+	for _, fold := range folds {
+		rows[fold]++
+	}
+	for _, n := range rows[1:FoldHeldOut] {
+		dst = binary.LittleEndian.AppendUint16(dst, n)
+	}
+	return dst
+}
+
+// rowsWithout returns the training rows of a shard that are not in a fold, which may be 0 for none.
+func (f *Folds) rowsWithout(id param.ShardID, fold int) (rows int64) {
+	entry := f.Counts[int(id)*FoldCountBytes:]
+	for i := range param.Parts {
+		if i+1 != fold {
+			rows += int64(binary.LittleEndian.Uint16(entry[2*i:]))
+		}
+	}
+	return rows
+}
+
+// Members returns a function that tells whether row i of a shard of the training data belongs to a set.
+// first is the position of row 0, and folds are those of batch.CSR.
+func (p *Plan) Members(set Set, first int64, folds []uint8) func(i int) bool {
+	heldOut := func(i int) bool { return HeldOut(first+int64(i), p.Job.Data.Holdout, p.Job.Data.Fold) }
+	training := func(i int) bool { return !heldOut(i) }
+	validates := func(i int) bool { return p.inFold(first + int64(i)) }
+	if p.Train.Folds != nil {
+		heldOut = func(i int) bool { return folds[i] == FoldHeldOut }
+		training = func(i int) bool { return folds[i] < FoldHeldOut }
+		validates = func(i int) bool { return int(folds[i]) == p.trialFold() }
+	}
+	switch set {
+	case SetHoldout:
+		return func(i int) bool { return heldOut(i) && !p.Train.IsBad(first+int64(i)) }
+	case SetValidation:
+		return func(i int) bool { return training(i) && validates(i) && !p.Train.IsBad(first+int64(i)) }
+	}
+	if p.Train.Folds == nil {
+		return func(i int) bool { return p.Trains(first + int64(i)) }
+	}
+	return func(i int) bool { return training(i) && !validates(i) && !p.Train.IsBad(first+int64(i)) }
+}
+
+// trialFold returns the fold that a trial is scored on under data.split, or 0 if the job is no trial.
+func (p *Plan) trialFold() int {
+	if v := p.Job.Run.Validation; v != nil {
+		return v.Fold + 1
+	}
+	return 0
+}
