@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/internal/batch"
+	"parley/internal/feature"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/table"
@@ -19,6 +20,10 @@ type Batch struct {
 	// of numbers or times is of kind Text in a batch where some value does not fit its kind. The cells of a row
 	// that cannot be split into columns are missing.
 	Cells table.Batch
+	// Inputs has the parsed values of the model's input columns, with Source.Evaluation. Raw has the cells that the
+	// model reads, if ReadSample is asked for them.
+	Inputs []feature.InputValues
+	Raw    table.Batch
 	// Bad are the rows that cannot be used, in order. Their Row is a position in the dataset.
 	Bad []plan.BadRow
 	// Blank counts the rows of an unlabeled csv or tsv file that have no value in any input of the model.
@@ -32,6 +37,7 @@ type BatchReader struct {
 	features *rowParser
 	cells    *rowParser // a second one, since feature extraction modifies the cells that it reads
 	keep     []int
+	raw      bool // see Batch.Raw
 	batch    Batch
 }
 
@@ -48,6 +54,9 @@ func (d *Dataset) NewBatchReader() (*BatchReader, error) {
 	}
 	r := &BatchReader{view: v, features: v.readers.Get().(*rowParser), cells: d.newRowParser(), keep: keep}
 	r.cells.manifest, r.batch.Cells.Columns = v.manifest, make([]table.Column, len(keep))
+	if d.source.Evaluation {
+		r.observeInputs()
+	}
 	return r, nil
 }
 
@@ -80,6 +89,10 @@ func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, erro
 	b, p := &r.batch, r.features
 	b.Features.Reset()
 	b.Cells.Rows, b.Bad, b.Blank = 0, b.Bad[:0], 0
+	b.Raw.Rows = 0
+	for i := range b.Inputs {
+		b.Inputs[i].Reset()
+	}
 	var size int64
 	err := r.view.locator.runs(ctx, first, rows, &p.buffer, func(run rowRun) (err error) {
 		if size += int64(len(run.text)); size > math.MaxUint32 {
@@ -89,6 +102,7 @@ func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, erro
 			return err
 		}
 		r.countBlank(run)
+		r.appendInputs(run)
 		return r.appendCells(run)
 	})
 	b.Features.FirstRow = first

@@ -39,6 +39,10 @@ func (d *Dataset) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 		return nil, nil
 	}
 	err := d.openSidecar(ctx, path, func(r io.Reader, name string) (err error) {
+		if d.source.Evaluation {
+			d.classes = d.source.Fitted.Classes
+			return nil
+		}
 		if d.classes, err = bow.ReadClasses(r, name); err != nil {
 			return err
 		}
@@ -51,7 +55,7 @@ func (d *Dataset) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 	}
 	return func(dst, label []byte) ([]byte, string) {
 		i, ok := slices.BinarySearch(d.classes, string(label))
-		if !ok && d.source.Spec.Target != feature.NoTarget { // of test data
+		if !ok && (d.source.Spec.Target != feature.NoTarget || d.source.Evaluation) { // of test data
 			i, ok = feature.UnseenClass, true
 		}
 		if !ok {
@@ -64,7 +68,7 @@ func (d *Dataset) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 // labelBits is the precision with which labels are written as libsvm text. The text is part of the data's
 // hash, so jobs that do not keep labels exact write it as they did.
 func (d *Dataset) labelBits() int {
-	if d.source.Spec.Target == feature.NoTarget {
+	if d.source.Spec.Target == feature.NoTarget && !d.source.Evaluation {
 		return 32
 	}
 	return 64

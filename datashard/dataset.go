@@ -69,6 +69,8 @@ type Source struct {
 	Fitted *FittedInput
 	// Keep are columns whose raw values a BatchReader returns beside the rows of the model Fitted.
 	Keep []string
+	// Evaluation says that the rows measure the model Fitted: see feature.Applier.ForEvaluation and Batch.Inputs.
+	Evaluation bool `json:",omitempty"`
 	// Unlabeled takes rows without labels, as prediction does.
 	Unlabeled bool
 	// ShowTypes has columns of types that are not read, such as lists, which are left out
@@ -88,6 +90,8 @@ type FittedInput struct {
 	// Words are these, nil if they are not known.
 	Bags  bool
 	Words []string
+	// Classes are the names in the training data's file of labels, in place of Source.Classes.
+	Classes []string `json:",omitempty"`
 }
 
 // Options limit the memory of a dataset, and connect it to caches and URLs. The zero

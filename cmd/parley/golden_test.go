@@ -60,6 +60,7 @@ func TestJSON(t *testing.T) {
 	shows("data-convert.json", exitDone, "data", "convert", "news.jsonl", "news.parquet")
 	shows("train-softmax.json", exitDone, one("train", "job.yaml", "model.kind=softmax", "output=softmax")...)
 	shows("predict-softmax.jsonl", exitDone, "predict", "softmax", "two.svm", "--probabilities")
+	shows("evaluate.json", exitDone, "evaluate", "out", "train.svm", "--against", "softmax", "--importance", "--require", "auc>0.5")
 	shows("model-show-softmax.json", exitDone, "model", "show", "softmax", "--top", "1")
 	shows("train-lsi.json", exitDone, one("train", "news.yaml", "output=news")...)
 	shows("runs.json", exitDone, "runs", "softmax", "news")

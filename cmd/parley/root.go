@@ -20,8 +20,8 @@ describes the data and the model. The job runs in this process, or with --cluste
 agents. The trained model is bit-identical on any number of nodes.
 
 Exit codes: 0 success; 1 the job or another operation failed; 2 usage error, or an invalid job file
-or invalid data detected before training; 3 cluster unreachable; 130 interrupted by Ctrl-C or
-SIGTERM.`,
+or invalid data detected before training; 3 cluster unreachable; 4 a model fails
+evaluate --require; 130 interrupted by Ctrl-C or SIGTERM.`,
 		Example: `  parley train experiments/a9a/job.yaml
   parley train experiments/a9a/job.yaml run.epochs=1 --servers 3 --trainers 2
   parley dev --nodes 3
@@ -46,7 +46,7 @@ SIGTERM.`,
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		return exit(exitUsage, fmt.Errorf("%w%s (see %s --help)", err, jobKeyHint(c, err), c.CommandPath()))
 	})
-	root.AddCommand(trainCommand(), resumeCommand(), tuneCommand(), agentCommand(), healthCommand(), statusCommand(), coordinatorsCommand(), jobsCommand(), waitCommand(), backupCommand(), restoreCommand(), runsCommand(), predictCommand(), serveCommand(), transformCommand(), topicsCommand(), similarCommand(), modelCommand(), benchCommand(), jobCommand(), dataCommand(), devCommand(), keysCommand(), tokenCommand(), loginCommand(), logoutCommand(), completionCommand(), manCommand(), versionCommand())
+	root.AddCommand(trainCommand(), resumeCommand(), tuneCommand(), agentCommand(), healthCommand(), statusCommand(), coordinatorsCommand(), jobsCommand(), waitCommand(), backupCommand(), restoreCommand(), runsCommand(), predictCommand(), evaluateCommand(), serveCommand(), transformCommand(), topicsCommand(), similarCommand(), modelCommand(), benchCommand(), jobCommand(), dataCommand(), devCommand(), keysCommand(), tokenCommand(), loginCommand(), logoutCommand(), completionCommand(), manCommand(), versionCommand())
 	root.SetHelpCommand(helpCommand())
 	return root
 }

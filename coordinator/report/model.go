@@ -38,6 +38,9 @@ func ModelFiles(train *plan.Manifest) map[string][]byte {
 	if train.Earlier != nil {
 		names = slices.Concat(names, train.Earlier.Words)
 	}
+	if train.Baseline != nil {
+		files[artifact.BaselineFile] = train.Baseline
+	}
 	if train.Transform != nil {
 		files[artifact.TransformFile] = train.Transform
 		if t := (&feature.Transform{}); !train.Sparse || train.Hashed { // others keep their columns

@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/drift"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/param"
@@ -346,6 +347,9 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	}
 	if err := f.account(&final, t); err != nil {
 		return nil, err
+	}
+	if m.Unsampled { // the sample completes it
+		final.Baseline = drift.OfFit(f.total(), t).Encode()
 	}
 	return &final, setTransform(&final, t)
 }

@@ -132,3 +132,18 @@ func (s *Summary) addError(o *Outcome) {
 	s.Mean += float64(d * (w / s.Weight))
 	s.M2 += float64(float64(w*d) * (o.Label - s.Mean))
 }
+
+// Decide sets the predicted class of a row of two classes: the positive one above a probability, or above a margin for
+// Separation. They are compared as float32, in which predictions are written.
+func (o *Outcome) Decide(threshold float64) {
+	score := o.Margin
+	switch {
+	case o.Kind == Classification && threshold != 0.5: // at which the margin has decided, more exactly
+		score = o.Probability()
+	case o.Kind != Separation:
+		return
+	}
+	if o.Predicted = 0; float32(score) > float32(threshold) {
+		o.Predicted = 1
+	}
+}

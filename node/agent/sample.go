@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"golang.org/x/sync/errgroup"
+
 	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/kind"
@@ -20,6 +22,12 @@ func (w *jobRunner) sample(j *job.Job, train *plan.Manifest, u *parleyv1.Unit) e
 	if err != nil {
 		return fmt.Errorf("data.train: %w", err)
 	}
+	var baseline []byte
+	var background errgroup.Group // the rest takes one core
+	background.Go(func() (err error) {
+		baseline, err = w.train.Baseline(w.ctx)
+		return err
+	})
 	shaped, _ := choice.Shape(j, train)
 	labels := shaped.Model.RowLoss().Labels
 	var found plan.SampleStatistics
@@ -28,6 +36,10 @@ func (w *jobRunner) sample(j *job.Job, train *plan.Manifest, u *parleyv1.Unit) e
 		s.WeakTrends = scaling.WeakTrends(sample, train.Fields, labels == kind.Classes)
 		s.Optimum = selfcheck.Optimum(shaped, sample, s)
 	}
+	if err := background.Wait(); err != nil {
+		return fmt.Errorf("data.train: %w", err)
+	}
+	found.Baseline = baseline
 	text, err := json.Marshal(found)
 	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: &parleyv1.Fitted{Job: string(w.id), Unit: u, Fit: text, Bad: rpc.Pack(nil), Fault: rpc.Fault(err)}}})
 	return nil

@@ -35,6 +35,9 @@ type Input struct {
 
 	Labeled bool     // labels and weights are read as in training; otherwise they are optional and ignored
 	Keep    []string // distinct columns whose raw values each Batch has
+
+	Evaluation bool   // as in datashard.Source
+	Labels     string // label file of idx or uci-bow data
 }
 
 // Reader reads datasets as rows of a model.
@@ -144,7 +147,25 @@ func (in Input) source(m *artifact.Model) (datashard.Source, error) {
 	if in.HasColumns {
 		s.Columns = in.Columns
 	}
-	return s, nil
+	return s, in.addLabels(&s, m)
+}
+
+// addLabels makes a source for evaluation read its labels as the training data did.
+func (in Input) addLabels(s *datashard.Source, m *artifact.Model) error {
+	if in.Labels != "" && s.Format != "uci-bow" && s.Format != "idx" {
+		return param.Errorf(param.Invalid, "--labels applies only to idx and uci-bow data, but %s is %s", in.Path, s.Format)
+	}
+	if s.Evaluation = in.Evaluation; !in.Evaluation || !in.Labeled {
+		return nil
+	}
+	j, err := m.MadeBy()
+	if err != nil {
+		return err
+	}
+	if s.Labels, s.Spec.Rules = in.Labels, j.Data.Rules; in.Labels != "" {
+		s.Spec.Label, s.Fitted.Classes = j.Data.Label, m.LabelNames
+	}
+	return nil
 }
 
 // vocabBeside returns the vocabulary file next to a bag-of-words file with UCI's naming, such as vocab.kos.txt

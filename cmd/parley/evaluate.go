@@ -1,0 +1,133 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"parley/internal/require"
+	"parley/predict"
+	"parley/predict/evaluate"
+	"parley/predict/offline"
+)
+
+// exitUnmet is the exit code for a model that fails --require.
+const exitUnmet = 4
+
+// evaluateFlags are the flags of parley evaluate.
+type evaluateFlags struct {
+	evaluate.Options
+	rows      predictRows
+	against   string
+	threshold float64
+	require   []string
+	json      bool
+}
+
+func evaluateCommand() *cobra.Command {
+	var f evaluateFlags
+	c := &cobra.Command{
+		Use:   "evaluate MODEL PATH",
+		Short: "Measure a model on labeled rows: metrics, segments, drift and importance",
+		Long: `Evaluate reads labeled rows as in training, and prints the model's metrics, its confusion matrix,
+lift and calibration tables, and the drift of each input column from the training data. The metrics
+are those of report.json, plus pr_auc, mean_prediction and mean_label. Topic models need no labels.
+If PATH is -, rows are read from standard input. docs/evaluation.md explains the results.
+
+--require makes it a gate for pipelines. A requirement compares a number with a metric, with rows or
+bad_rows, with psi (the largest drift) or psi.COLUMN, or with --against with difference.METRIC and
+the bounds difference.METRIC.low and .high of its 95% confidence interval. A requirement on an
+unknown or undefined metric fails.
+
+Exit codes: 0 success; 1 the model is corrupt; 2 usage error, model not found, or the rows cannot be
+read; 4 a requirement is not met.`,
+		Example: `  parley evaluate runs/churn march.parquet --by region --importance --html report.html
+  parley evaluate runs/churn march.parquet --require 'auc>=0.8' --require 'psi<0.25' --json
+  parley evaluate runs/new march.parquet --against runs/old --require 'difference.logloss.high<0'`,
+		Args:              exactArgs("MODEL", "PATH"),
+		ValidArgsFunction: completeArgs(directories, anyFile),
+	}
+	f.register(c)
+	c.RunE = runE(func(c *cobra.Command, args []string) (err error) {
+		if f.Require, err = require.Parse(f.require...); err != nil {
+			return fmt.Errorf("--require: %w", err)
+		}
+		if c.Flags().Changed("threshold") {
+			f.Threshold = &f.threshold
+		}
+		f.rows.Path, f.rows.HasColumns = args[1], c.Flags().Changed("columns")
+		return f.run(c, args[0])
+	})
+	return c
+}
+
+func (f *evaluateFlags) register(c *cobra.Command) {
+	rowFlags(c, &f.rows)
+	flags := c.Flags()
+	flags.StringVar(&f.rows.Labels, "labels", "", "label file of idx or uci-bow data")
+	flags.StringSliceVar(&f.By, "by", nil, "also give the metrics for each value of these columns (comma-separated, or repeated)")
+	flags.StringVar(&f.against, "against", "", "compare with this model on the same rows, with confidence intervals")
+	flags.Float64Var(&f.threshold, "threshold", 0, "predict the positive class above this probability, or margin for hinge (default: the model's)")
+	flags.BoolVar(&f.Importance, "importance", false, "measure the permutation importance of each input column")
+	flags.StringArrayVar(&f.require, "require", nil, "exit with code 4 unless this holds, such as 'auc>=0.8' (comma-separated, or repeated)")
+	flags.BoolVar(&f.Unlabeled, "unlabeled", false, "the rows have no labels: measure only drift and mean_prediction")
+	flags.Int64Var(&f.MaxBadRows, "max-bad-rows", 0, "number of invalid rows, such as those without a label, that may be left out")
+	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
+}
+
+func (f *evaluateFlags) run(c *cobra.Command, path string) error {
+	var by []string
+	for _, name := range f.By {
+		if !slices.Contains(by, name) {
+			by = append(by, name)
+		}
+	}
+	f.By = by
+	model, done, err := openScorer(c.Context(), path)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if c.Flags().Changed("against") {
+		if f.Against, done, err = openScorer(c.Context(), f.against); err != nil {
+			return fmt.Errorf("--against: %w", err)
+		}
+		defer done()
+	}
+	var result *evaluate.Result
+	err = withInput(c, &f.rows.Path, &f.rows.store, func() error {
+		return f.rows.read(func(r offline.Reader, in offline.Input) (err error) {
+			result, err = evaluate.Run(c.Context(), r, model, in, f.Options)
+			return err
+		})
+	})
+	if err != nil {
+		return err
+	}
+	printWarnings(result.Warnings)
+	if f.json {
+		err = printJSON(os.Stdout, result)
+	} else {
+		err = printEvaluation(os.Stdout, result)
+	}
+	if err != nil {
+		return err
+	}
+	return exit(exitUnmet, result.Check())
+}
+
+// openScorer reads a model, which may be at a URL. Its files are there until done is called.
+func openScorer(ctx context.Context, path string) (s *predict.Scorer, done func(), err error) {
+	m, done, err := openModel(ctx, path)
+	if err != nil {
+		return nil, nil, err
+	}
+	if s, err = predict.NewScorer(m); err != nil {
+		done()
+		return nil, nil, err
+	}
+	return s, done, nil
+}

@@ -1,0 +1,156 @@
+package datashard
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"sync"
+
+	"parley/internal/drift"
+	"parley/internal/feature"
+	"parley/internal/linalg"
+	"parley/internal/param"
+)
+
+// NeedsLabelFile reports whether the format has its labels in a separate file, Source.Labels.
+func (d *Dataset) NeedsLabelFile() bool { return d.stored.name == "uci-bow" || d.stored.name == "idx" }
+
+// observeInputs makes the reader fill Batch.Inputs. A model that is evaluated reads its labels as it did in training.
+func (r *BatchReader) observeInputs() {
+	a := r.features.applier
+	if a == nil {
+		return
+	}
+	if r.features.d.source.Evaluation {
+		a.ForEvaluation()
+	}
+	r.batch.Inputs = a.NewInputValues()
+}
+
+// appendInputs appends the values of the run that was parsed last to Batch.Inputs and Batch.Raw.
+func (r *BatchReader) appendInputs(run rowRun) {
+	p, b := r.features, &r.batch
+	if len(b.Inputs) == 0 {
+		return
+	}
+	p.applier.Observe(b.Inputs)
+	if r.raw {
+		b.Raw.Columns = slices.Grow(b.Raw.Columns, len(p.table.Columns))[:len(p.table.Columns)]
+		for i := range p.table.Columns {
+			appendColumn(&b.Raw.Columns[i], b.Raw.Rows, &p.table.Columns[i], int(run.rows))
+		}
+		b.Raw.Rows += int(run.rows)
+	}
+}
+
+// NewApplier returns what makes features of Batch.Raw, or nil if rows are sparse.
+func (d *Dataset) NewApplier() *feature.Applier {
+	r, err := d.NewBatchReader()
+	if err != nil || d.format.sparse {
+		return nil
+	}
+	return r.features.applier
+}
+
+// SamplePieces is the most batches of ReadSample.
+const SamplePieces = 256
+
+// ReadSample reads about so many rows, or all if they are not more, on all cores. It takes a run of rows from a random
+// position in each of SamplePieces equal parts, so that sorted data is represented. each gets the number of the part, the
+// batch with its Inputs, and Raw if raw is set, and the rows of it that are not bad. It is called concurrently.
+func (d *Dataset) ReadSample(ctx context.Context, rows int64, raw bool, each func(piece int, b *Batch, good []int)) error {
+	m := d.Manifest()
+	pieces := min(SamplePieces, (m.Rows+1023)/1024)
+	if rows < m.Rows {
+		pieces = min(SamplePieces, rows)
+	}
+	var readers sync.Pool
+	return inParallel(ctx, int(pieces), func(ctx context.Context, i int) (err error) {
+		r, _ := readers.Get().(*BatchReader)
+		if r == nil {
+			if r, err = d.NewBatchReader(); err != nil {
+				return err
+			}
+			r.keep, r.batch.Cells.Columns, r.raw = nil, nil, raw
+			r.observeInputs()
+		}
+		defer readers.Put(r)
+		first, end := int64(i)*m.Rows/pieces, int64(i+1)*m.Rows/pieces
+		n := min(end-first, (rows+pieces-1)/pieces)
+		first += int64(linalg.Mix(uint64(i)+1) % uint64(end-first-n+1))
+		b, err := r.Read(ctx, first, n)
+		if err != nil {
+			return err
+		}
+		var good []int
+		for row, bad := 0, b.Bad; row < int(n); row++ {
+			if len(bad) > 0 && bad[0].Row == first+int64(row) {
+				bad = bad[1:]
+			} else if !m.IsBad(first + int64(row)) {
+				good = append(good, row)
+			}
+		}
+		each(i, b, good)
+		return nil
+	})
+}
+
+// RowWidth returns about how many values a row has, judging by the first rows. It is at least 1.
+func (d *Dataset) RowWidth(ctx context.Context) (int64, error) {
+	r, err := d.NewBatchReader()
+	if err != nil {
+		return 0, err
+	}
+	n := min(256, d.Manifest().Rows)
+	b, err := r.Read(ctx, 0, n)
+	if err != nil {
+		return 0, err
+	}
+	width := int64(len(b.Features.Values)) / n
+	if t := d.Transform(); t != nil {
+		width = max(width, int64(t.Features()))
+	}
+	return max(width, 1), nil
+}
+
+// The sample of a baseline has about baselineValues values, within the limits of its rows.
+const baselineValues, baselineLeastRows, baselineMostRows = 1 << 20, 1 << 12, 1 << 16
+
+// Baseline returns the histograms of the training data, as the JSON of a drift.Baseline. It is nil for hashed sparse
+// rows, whose features have no names. The dataset must use its final manifest.
+func (d *Dataset) Baseline(ctx context.Context) ([]byte, error) {
+	m := d.Manifest()
+	if m.Sparse && (m.Hashed || d.source.Spec.Hash != nil) {
+		return nil, nil
+	}
+	counted, err := drift.Decode(m.Baseline)
+	if err != nil {
+		return nil, param.Errorf(param.Invalid, "%s: the manifest's baseline: %w", d.source.Path, err)
+	}
+	width, err := d.RowWidth(ctx)
+	if err != nil {
+		return nil, err
+	}
+	rows := min(max(baselineValues/width, baselineLeastRows), baselineMostRows)
+	var adding sync.Mutex // the order of the rows does not matter
+	builder := drift.NewBuilder(counted)
+	err = d.ReadSample(ctx, rows, false, func(_ int, b *Batch, good []int) {
+		adding.Lock()
+		defer adding.Unlock()
+		if builder.Add(b.Inputs, good); m.Sparse {
+			builder.AddSparse(&b.Features, good)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	return builder.Baseline(rows >= m.Rows, func(column uint32) string {
+		switch {
+		case int(column) < len(m.Names):
+			return m.Names[column]
+		case !m.ZeroBased:
+			column++
+		}
+		return strconv.FormatUint(uint64(column), 10)
+	}).Encode(), nil
+}

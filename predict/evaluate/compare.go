@@ -1,0 +1,132 @@
+package evaluate
+
+import (
+	"maps"
+	"math"
+	"slices"
+
+	"parley/internal/linalg"
+)
+
+// Comparison is a paired comparison with another model on the same rows.
+type Comparison struct {
+	ModelSHA256 string             `json:"model_sha256"`
+	Metrics     map[string]float64 `json:"metrics"` // of the other model
+	Confidence  float64            `json:"confidence"`
+	// Differences are the model's metrics less the other's.
+	Differences map[string]Difference `json:"differences"`
+}
+
+// Difference is that of one metric, with its confidence interval. The bounds are nil if there are too few rows for one.
+type Difference struct {
+	Difference float64  `json:"difference"`
+	Low        *float64 `json:"low"`
+	High       *float64 `json:"high"`
+}
+
+// notCompared are the metrics without a difference. The labels are the same, and ece is biased by an amount that
+// depends on the model and the number of rows, so no interval around it would keep its promise.
+var notCompared = []string{"mean_label", "ece"}
+
+// foldOf assigns a row to one of 256 folds at random. Their number makes the width of an interval exact to about 4%.
+func foldOf(row int64) byte { return byte(linalg.Mix(uint64(row)+0x9E3779B97F4A7C15) >> 56) }
+
+// jackknifeLevels bounds the levels of the rankings that are sorted again for each fold.
+const jackknifeLevels = 1 << 14
+
+// compare estimates the variance of each difference by the delete-a-group jackknife (Kott, "The delete-a-group
+// jackknife", 2001): from how it changes when one fold after the other is left out of both models' rows.
+func (e *Evaluator) compare(a *Accumulator, own map[string]float64) *Comparison {
+	other := e.models[1].Stored
+	c := &Comparison{ModelSHA256: other.SHA256(), Confidence: 0.95, Differences: map[string]Difference{}}
+	var replicates [2][]map[string]float64
+	for i, m := range e.models {
+		j := jackknife{dropped: a.Folds[i].Dropped, offset: m.Stored.LabelOffset}
+		var folds []*Tally
+		for _, name := range slices.Sorted(maps.Keys(a.Folds[i].Groups)) {
+			folds = append(folds, a.Folds[i].Groups[name])
+		}
+		all := j.union(folds...)
+		for c.Metrics = all.metrics(j.offset); len(all.Ranking) > jackknifeLevels; {
+			j.dropped++
+			all.Ranking = all.Ranking.coarsened(j.dropped)
+		}
+		j.leaveOut(folds, new(Tally))
+		replicates[i] = j.replicates
+	}
+	for name, x := range own {
+		if y, ok := c.Metrics[name]; ok && !slices.Contains(notCompared, name) {
+			c.Differences[name] = interval(name, x-y, replicates)
+		}
+	}
+	return c
+}
+
+// jackknife computes the metrics of all rows but those of one fold, for each fold.
+type jackknife struct {
+	sorter     sorter
+	dropped    int
+	offset     float64
+	replicates []map[string]float64
+}
+
+func (j *jackknife) union(parts ...*Tally) *Tally {
+	sum := new(Tally)
+	for _, t := range parts {
+		_ = sum.merge(t) // Evaluator.Merge has checked them
+	}
+	sum.Ranking = j.sorter.sorted(sum.Ranking, j.dropped)
+	return sum
+}
+
+// leaveOut adds the replicates of some folds, given the rows of all others. Halving them takes two merges a fold.
+func (j *jackknife) leaveOut(folds []*Tally, others *Tally) {
+	if len(folds) == 1 {
+		j.replicates = append(j.replicates, others.metrics(j.offset))
+		return
+	}
+	left, right := folds[:len(folds)/2], folds[len(folds)/2:]
+	j.leaveOut(left, j.union(others, j.union(right...)))
+	j.leaveOut(right, j.union(others, j.union(left...)))
+}
+
+// leastFolds is the fewest folds with rows that give an interval.
+const leastFolds = 10
+
+func interval(name string, difference float64, replicates [2][]map[string]float64) Difference {
+	d := Difference{Difference: difference}
+	var values []float64
+	for fold, own := range replicates[0] {
+		x, defined := own[name]
+		y, alsoDefined := replicates[1][fold][name]
+		if !defined || !alsoDefined {
+			return d
+		}
+		values = append(values, x-y)
+	}
+	n := float64(len(values))
+	_, squares := meanAndSquares(values)
+	half := float64(studentQuantile(n-1) * math.Sqrt(squares*(n-1)/n))
+	if low, high := difference-half, difference+half; n >= leastFolds && linalg.FiniteScalar(half) {
+		d.Low, d.High = &low, &high
+	}
+	return d
+}
+
+// meanAndSquares returns the mean of some values, and the sum of their squared distances from it.
+func meanAndSquares(values []float64) (mean, squares float64) {
+	for _, x := range values {
+		mean += x
+	}
+	mean /= float64(len(values))
+	for _, x := range values {
+		squares += float64((x - mean) * (x - mean))
+	}
+	return mean, squares
+}
+
+// studentQuantile returns the 97.5% quantile of Student's t distribution, within 0.001 from 9 degrees of freedom on
+// (Abramowitz and Stegun, 26.7.5).
+func studentQuantile(degrees float64) float64 {
+	return 1.959964 + (2.372272+(2.822499+2.555850/degrees)/degrees)/degrees
+}

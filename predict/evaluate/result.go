@@ -1,0 +1,179 @@
+package evaluate
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"parley/internal/decimal"
+	"parley/internal/drift"
+	"parley/internal/kind"
+	"parley/internal/metric"
+	"parley/internal/param"
+	"parley/internal/require"
+)
+
+// Result is the evaluation of a model. Its JSON is the output of parley evaluate --json, which docs/evaluation.md
+// describes.
+type Result struct {
+	Kind        string             `json:"kind"`
+	ModelSHA256 string             `json:"model_sha256"`
+	Rows        int64              `json:"rows"`               // evaluated
+	BadRows     int64              `json:"bad_rows"`           // left out
+	Threshold   *float64           `json:"threshold,omitzero"` // of a binary classifier
+	Metrics     map[string]float64 `json:"metrics"`
+	// ErrorBounds has the most by which a metric can be off, where there were too many distinct scores to keep.
+	ErrorBounds  map[string]float64 `json:"error_bounds,omitempty"`
+	Segments     []Segment          `json:"segments"`
+	Drift        []drift.Report     `json:"drift"`
+	Confusion    *Confusion         `json:"confusion,omitempty"`
+	Calibration  []CalibrationBin   `json:"calibration,omitempty"`
+	Lift         []LiftGroup        `json:"lift,omitempty"`
+	Importance   []Importance       `json:"importance,omitempty"`
+	Against      *Comparison        `json:"against,omitempty"`
+	Requirements []require.Result   `json:"requirements,omitempty"`
+	Warnings     []param.Warning    `json:"warnings"`
+
+	// Curve and Percentiles are for charts. Percentiles is Lift with more groups.
+	Curve       []CurvePoint `json:"-"`
+	Percentiles []LiftGroup  `json:"-"`
+
+	require require.List
+}
+
+// Segment has the metrics of the rows with one value of a column.
+type Segment struct {
+	Column  string             `json:"column"`
+	Value   *string            `json:"value"` // nil for missing values
+	Rows    int64              `json:"rows"`
+	Metrics map[string]float64 `json:"metrics"`
+}
+
+// Result computes the result from the accumulator of all units. For Options.Importance it reads a sample of the
+// rows again.
+func (e *Evaluator) Result(ctx context.Context, a *Accumulator) (*Result, error) {
+	m, all := e.models[0], a.All.Groups[""]
+	if all == nil {
+		return nil, param.Errorf(param.Invalid, "no row can be evaluated: %s", strings.Join(m.data.Warnings(a.Notes[0]), "; "))
+	}
+	a.compact()
+	r := &Result{Kind: m.Stored.Kind, ModelSHA256: m.Stored.SHA256(), Rows: all.Summary.Rows, BadRows: m.data.Rows - all.Summary.Rows,
+		Metrics: e.metricsOf(all), Segments: e.segments(a), Drift: e.drift.Reports(&a.Drift), Warnings: e.warningsOf(a), require: e.options.Require}
+	if !e.options.Unlabeled {
+		r.addTables(m, all)
+	}
+	if _, ranked := r.Metrics["auc"]; ranked && a.All.Dropped > 0 {
+		auc, precision := all.Ranking.bounds()
+		r.ErrorBounds = map[string]float64{"auc": auc, "pr_auc": precision}
+	}
+	if len(e.models) > 1 {
+		r.Against = e.compare(a, r.Metrics)
+	}
+	if e.options.Importance {
+		if err := e.addImportance(ctx, r); err != nil {
+			return nil, err
+		}
+	}
+	r.Requirements = r.require.Results(r.Measures())
+	return r, nil
+}
+
+func (e *Evaluator) metricsOf(t *Tally) map[string]float64 {
+	m := e.models[0]
+	all := t.metrics(m.Stored.LabelOffset)
+	if e.options.Unlabeled && lossOf(m.Scorer).Labels != kind.Ignored {
+		maps.DeleteFunc(all, func(name string, _ float64) bool { return name != "mean_prediction" })
+	}
+	return all
+}
+
+func (e *Evaluator) segments(a *Accumulator) []Segment {
+	all := []Segment{}
+	for i, p := range a.Segments {
+		for _, key := range slices.SortedFunc(maps.Keys(p.Groups), compareSegments) {
+			t := p.Groups[key]
+			s := Segment{Column: e.options.By[i], Rows: t.Summary.Rows, Metrics: e.metricsOf(t)}
+			if value, present := strings.CutPrefix(key, "="); present {
+				s.Value = &value
+			}
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// compareSegments orders the results of segmentKey: numbers by value, then other text, then the missing value.
+func compareSegments(a, b string) int {
+	rank := func(key string) (class int, x float64) {
+		if key == "" {
+			return 2, 0
+		}
+		if x, ok := decimal.Float64([]byte(key[1:])); ok {
+			return 0, x
+		}
+		return 1, 0
+	}
+	classA, x := rank(a)
+	classB, y := rank(b)
+	return cmp.Or(classA-classB, cmp.Compare(x, y), strings.Compare(a, b))
+}
+
+func (e *Evaluator) warningsOf(a *Accumulator) []param.Warning {
+	all, m := append([]param.Warning{}, e.warnings...), e.models[0]
+	add := func(code, format string, values ...any) { all = append(all, param.Warningf(code, format, values...)) }
+	for i, m := range e.models {
+		for _, line := range m.data.Warnings(a.Notes[i]) {
+			add("input", "%s%s", [...]string{"", "--against: "}[i], line)
+		}
+	}
+	s := &a.All.Groups[""].Summary
+	if a.UnseenClasses > 0 {
+		add("unseen_classes", "%d of %d rows have a label that is not one of the model's classes (%.200s), and count as errors: check how the labels are written",
+			a.UnseenClasses, s.Rows, strings.Join(m.Classes, ", "))
+	}
+	if _, _, ok := a.All.Groups[""].Ranking.areas(false); isBinary(s.Kind) && !ok && !e.options.Unlabeled {
+		add("one_class", "the rows do not have both classes, so auc and pr_auc are undefined")
+	}
+	if s.Weight == 0 && s.Kind != metric.Completion {
+		add("no_weight", "all rows have sample weight 0, so weighted metrics are undefined")
+	}
+	if other := e.options.Against; other != nil && m.Topics > 0 && !sameTerms(m.Stored, other.Stored) {
+		add("other_vocabulary", "the two topic models have different vocabularies or term weights, so their metrics are not comparable")
+	}
+	return all
+}
+
+// Measures returns all that a requirement can name: the metrics, rows, bad_rows, psi (the largest), psi.COLUMN,
+// and difference.METRIC with its .low and .high.
+func (r *Result) Measures() map[string]float64 {
+	all := maps.Clone(r.Metrics)
+	all["rows"], all["bad_rows"] = float64(r.Rows), float64(r.BadRows)
+	for _, d := range r.Drift {
+		all["psi"], all["psi."+d.Column] = max(all["psi"], d.PSI), d.PSI
+	}
+	if r.Against == nil {
+		return all
+	}
+	for name, d := range r.Against.Differences {
+		if all["difference."+name] = d.Difference; d.Low != nil {
+			all["difference."+name+".low"], all["difference."+name+".high"] = *d.Low, *d.High
+		}
+	}
+	return all
+}
+
+// Check returns an error that describes the requirements of Options.Require that are not met, or nil.
+func (r *Result) Check() error { return r.require.Check(r.Measures()) }
+
+// metricOrder is the order in which people read metrics.
+var metricOrder = strings.Fields(`logloss hinge_loss poisson_deviance d2 rmse mse mae r2 auc pr_auc accuracy precision recall f1 ece
+	weighted_auc weighted_pr_auc weighted_accuracy perplexity explained mean_prediction mean_label`)
+
+// Names returns the keys of a map of metrics in the order of reports.
+func Names[T any](metrics map[string]T) []string {
+	return slices.SortedFunc(maps.Keys(metrics), func(a, b string) int {
+		return cmp.Or(slices.Index(metricOrder, a)-slices.Index(metricOrder, b), strings.Compare(a, b))
+	})
+}

@@ -1,0 +1,75 @@
+package evaluate
+
+import (
+	"slices"
+
+	"parley/internal/artifact"
+	"parley/internal/linalg"
+	"parley/internal/metric"
+)
+
+// Confusion counts rows by their class (outer list) and the predicted one, as in report.json.
+type Confusion struct {
+	Labels []string  `json:"labels"`
+	Counts [][]int64 `json:"counts"`
+}
+
+// maxConfusionClasses is the most classes that get a confusion matrix.
+const maxConfusionClasses = 64
+
+// CalibrationBin has the rows whose probability is above From and up to To, as in report.json.
+type CalibrationBin struct {
+	From            float64 `json:"from"`
+	To              float64 `json:"to"`
+	Rows            int64   `json:"rows"`
+	Positives       int64   `json:"positives"`
+	MeanProbability float64 `json:"mean_probability"`
+}
+
+// LiftGroup is a quantile of the rows by prediction. Its means are weighted, and those of counts are rates.
+type LiftGroup struct {
+	Rows           int64   `json:"rows"`
+	MeanPrediction float64 `json:"mean_prediction"`
+	MeanLabel      float64 `json:"mean_label"`
+	// Share is that of this group and those before it in the total weight, and Gain their share of the labels' sum. Lift is
+	// MeanLabel over that of all rows. Gain and Lift are nil unless that is above 0.
+	Share float64  `json:"cumulative_share"`
+	Gain  *float64 `json:"cumulative_gain"`
+	Lift  *float64 `json:"lift"`
+}
+
+func (r *Result) addTables(m *subject, all *Tally) {
+	s := &all.Summary
+	switch {
+	case isBinary(s.Kind):
+		r.Threshold, r.Curve = &m.threshold, all.Ranking.curve()
+		r.Confusion = &Confusion{m.Classes, [][]int64{{s.TrueNegative, s.FalsePositive}, {s.FalseNegative, s.TruePositive}}}
+	case s.Kind == metric.Multiclass && len(m.Classes) <= maxConfusionClasses:
+		r.Confusion = &Confusion{m.Classes, s.Confusion.Matrix(len(m.Classes))}
+	}
+	for i, b := range s.Calibration {
+		r.Calibration = append(r.Calibration, CalibrationBin{float64(i) / metric.Bins, float64(i+1) / metric.Bins, b.Rows, b.Positives, b.Sum / float64(max(b.Rows, 1))})
+	}
+	r.Lift = liftOf(all.Ranking, 10, m.Stored.LabelOffset)
+	r.Percentiles = liftOf(all.Ranking, int(min(max(s.Rows/200, 10), 50)), m.Stored.LabelOffset)
+}
+
+func liftOf(r Ranking, n int, offset float64) (groups []LiftGroup) {
+	var sum Level
+	total := r.total()
+	mean := total.Label/total.Weight + offset
+	for _, q := range r.quantiles(n) {
+		sum.add(&q)
+		g := LiftGroup{Rows: q.Rows, MeanPrediction: q.Prediction/q.Weight + offset, MeanLabel: q.Label/q.Weight + offset, Share: sum.Weight / total.Weight}
+		if lift, gain := g.MeanLabel/mean, (sum.Label/sum.Weight+offset)/mean*g.Share; mean > 0 && linalg.FiniteScalar(lift) && linalg.FiniteScalar(gain) {
+			g.Lift, g.Gain = &lift, &gain
+		}
+		groups = append(groups, g)
+	}
+	return groups
+}
+
+// sameTerms reports whether two topic models make the same rows of a document.
+func sameTerms(a, b *artifact.Model) bool {
+	return a.Columns == b.Columns && !slices.ContainsFunc([]string{artifact.TransformFile, artifact.VocabularyFile}, func(name string) bool { return a.Files[name] != b.Files[name] })
+}

@@ -1,0 +1,192 @@
+package evaluate
+
+import (
+	"parley/internal/linalg"
+	"parley/internal/metric"
+)
+
+// Tally has the sufficient statistics of the metrics of some rows.
+type Tally struct {
+	Summary metric.Summary
+	Ranking Ranking
+	// Prediction and Label are weighted sums, without the label offset. Correct is the weight of the rows
+	// whose class is predicted.
+	Prediction, Label, Correct float64
+	// Weighted says that some sample weight is not 1, and Expected that classes are predicted as a number.
+	Weighted, Expected bool
+}
+
+// row is an outcome with what all tallies derive from it.
+type row struct {
+	*metric.Outcome
+	level Level
+}
+
+func newRow(o *metric.Outcome) row {
+	l := Level{Rows: 1, Weight: o.Weight, Label: float64(o.Weight * o.Label), Prediction: float64(o.Weight * o.Prediction)}
+	switch {
+	case isBinary(o.Kind):
+		score := o.Margin
+		if o.Kind == metric.Classification {
+			score = o.Probability()
+		}
+		l.Key, l.Positives = keyOf(o.Margin), int64(o.Actual)
+		l.Label, l.Prediction = float64(o.Weight*float64(o.Actual)), float64(o.Weight*score)
+	case o.Kind == metric.Counts: // ranked by rate
+		l.Key, l.Weight = keyOf(o.Prediction/o.Exposure), float64(o.Weight*o.Exposure)
+	default:
+		l.Key = keyOf(o.Prediction)
+	}
+	return row{o, l}
+}
+
+func isBinary(k metric.Kind) bool { return k == metric.Classification || k == metric.Separation }
+
+// add adds a row, but not to the ranking.
+func (t *Tally) add(r *row) {
+	t.Summary.Add(r.Outcome)
+	t.Weighted, t.Expected = t.Weighted || r.Weight != 1, r.Expected
+	if r.Actual == r.Predicted {
+		t.Correct += r.Weight
+	}
+	switch {
+	case r.Expected:
+		t.Prediction, t.Label = t.Prediction+float64(r.Weight*r.Prediction), t.Label+float64(r.Weight*r.Label)
+	case r.Unseen:
+		t.Prediction += r.level.Prediction
+	default:
+		t.Prediction, t.Label = t.Prediction+r.level.Prediction, t.Label+r.level.Label
+	}
+}
+
+// merge adds the rows of o. The ranking is not sorted afterwards.
+func (t *Tally) merge(o *Tally) error {
+	if err := t.Summary.Merge(&o.Summary); err != nil {
+		return err
+	}
+	t.Ranking = append(t.Ranking, o.Ranking...)
+	t.Prediction, t.Label, t.Correct = t.Prediction+o.Prediction, t.Label+o.Label, t.Correct+o.Correct
+	t.Weighted, t.Expected = t.Weighted || o.Weighted, t.Expected || o.Expected
+	return nil
+}
+
+// metrics returns the metrics of docs/metrics.md that are defined on the rows. The ranking must be sorted.
+func (t *Tally) metrics(labelOffset float64) map[string]float64 {
+	s := &t.Summary
+	m := s.Metrics()
+	put := func(name string, x float64) {
+		if linalg.FiniteScalar(x) {
+			m[name] = x
+		}
+	}
+	binary, number := isBinary(s.Kind), t.Expected || s.Kind == metric.Regression || s.Kind == metric.Counts
+	if number || s.Kind == metric.Classification {
+		put("mean_prediction", t.Prediction/s.Weight+labelOffset)
+	}
+	if number || binary {
+		put("mean_label", t.Label/s.Weight+labelOffset)
+	}
+	if t.Weighted && (binary || s.Kind == metric.Multiclass) {
+		put("weighted_accuracy", t.Correct/s.Weight)
+	}
+	if !binary {
+		return m
+	}
+	if auc, precision, ok := t.Ranking.areas(false); ok {
+		m["auc"], m["pr_auc"] = auc, precision
+	}
+	if !t.Weighted {
+		return m
+	}
+	if auc, precision, ok := t.Ranking.areas(true); ok {
+		put("weighted_auc", auc)
+		put("weighted_pr_auc", precision)
+	}
+	return m
+}
+
+// Limits of the levels of all rankings of a Partition. Those of numbers only make tables and charts.
+const (
+	maxLevels       = 1 << 20
+	maxNumberLevels = 1 << 14
+)
+
+// Partition has a tally for each group of rows. If its rankings would have more than maxLevels levels together, they all
+// drop as many low bits of their keys as it takes.
+type Partition struct {
+	Groups  map[string]*Tally
+	Levels  int // of all rankings, sorted or not
+	Dropped int // bits
+}
+
+// add adds a row to a group. Predicted numbers are ranked only if rankNumbers is set.
+func (p *Partition) add(group []byte, r *row, rankNumbers bool) {
+	t := p.Groups[string(group)]
+	if t == nil {
+		t = p.create(string(group))
+	}
+	t.add(r)
+	if isBinary(r.Kind) && !r.Unseen || rankNumbers && (r.Kind == metric.Regression || r.Kind == metric.Counts || r.Kind == metric.Multiclass && r.Expected) {
+		t.Ranking, p.Levels = append(t.Ranking, r.level), p.Levels+1
+	}
+}
+
+func (p *Partition) create(group string) *Tally {
+	if p.Groups == nil {
+		p.Groups = map[string]*Tally{}
+	}
+	p.Groups[group] = new(Tally)
+	return p.Groups[group]
+}
+
+// merge adds the rows of o.
+func (p *Partition) merge(o *Partition, s *sorter) error {
+	for group, from := range o.Groups {
+		t := p.Groups[group]
+		if t == nil {
+			t = p.create(group)
+		}
+		if err := t.merge(from); err != nil {
+			return err
+		}
+		p.Levels += len(from.Ranking)
+	}
+	if p.Dropped = max(p.Dropped, o.Dropped); p.Levels > 2*p.limit() {
+		p.compact(s)
+	}
+	return nil
+}
+
+// limit returns the most levels that are kept. Once ranks are not exact any more, fewer are faster and nearly as good.
+func (p *Partition) limit() int {
+	for _, t := range p.Groups {
+		if !isBinary(t.Summary.Kind) {
+			return maxNumberLevels
+		}
+		break // all have one kind
+	}
+	if p.Dropped > 0 && len(p.Groups) == 1 {
+		return maxLevels / 4
+	}
+	return maxLevels
+}
+
+// compact sorts the rankings, and brings them within their limit.
+func (p *Partition) compact(s *sorter) {
+	p.each(func(r Ranking) Ranking { return s.sorted(r, p.Dropped) })
+	for p.Levels > p.limit() {
+		p.Dropped++
+		p.each(func(r Ranking) Ranking { return r.coarsened(p.Dropped) })
+	}
+}
+
+// each replaces the rankings.
+func (p *Partition) each(change func(Ranking) Ranking) {
+	p.Levels = 0
+	for _, t := range p.Groups {
+		if len(t.Ranking) > 0 {
+			t.Ranking = change(t.Ranking)
+			p.Levels += len(t.Ranking)
+		}
+	}
+}

@@ -1,0 +1,120 @@
+package evaluate
+
+import (
+	"context"
+	"math"
+
+	"parley/internal/batch"
+	"parley/internal/linalg"
+	"parley/internal/metric"
+	"parley/internal/param"
+	"parley/predict/offline"
+)
+
+// unitReader has the memory for evaluating one unit.
+type unitReader struct {
+	*Evaluator
+	sum      *Accumulator
+	outcomes [2][]metric.Outcome // of a batch, for each model
+	skip     []bool              // its rows that are bad for either
+	key      []byte
+}
+
+// Accumulate evaluates a unit.
+func (e *Evaluator) Accumulate(ctx context.Context, u offline.Unit) (a *Accumulator, err error) {
+	a = &Accumulator{Segments: make([]Partition, len(e.options.By))}
+	r := unitReader{Evaluator: e, sum: a}
+	a.Notes[0], err = e.models[0].data.Read(ctx, u, func(b *offline.Batch) error { return r.addBatch(ctx, b) })
+	if err != nil {
+		return nil, err
+	}
+	a.compact()
+	return a, nil
+}
+
+func (r *unitReader) addBatch(ctx context.Context, b *offline.Batch) error {
+	r.skip = append(r.skip[:0], make([]bool, b.Features.Rows())...)
+	if r.options.Unlabeled && len(r.models[0].Stored.Labels) > 0 { // or all rows would be of an unseen class
+		for i := range b.Features.Labels {
+			b.Features.Labels[i] = r.models[0].Stored.Labels[0]
+		}
+	}
+	if err := r.score(0, b); err != nil {
+		return err
+	}
+	if len(r.models) > 1 {
+		if err := r.scoreOther(ctx, &b.Features); err != nil {
+			return err
+		}
+	}
+	r.drift.Add(&r.sum.Drift, &b.Features, b.Inputs, r.skip)
+	for i, skip := range r.skip {
+		if !skip {
+			r.addRow(b, i)
+		}
+	}
+	return r.checkSegments(r.sum)
+}
+
+// score sets the outcomes of a model.
+func (r *unitReader) score(model int, b *offline.Batch) error {
+	m, first := r.models[model], b.Features.FirstRow
+	r.outcomes[model] = m.Outcomes(r.outcomes[model][:0], &b.Features, m.threshold)
+	for _, bad := range b.Bad {
+		r.skip[bad.Row-first] = true
+	}
+	for i := range r.skip {
+		if o := &r.outcomes[model][i]; !r.skip[i] && !linalg.FiniteScalar(o.Margin+o.Prediction+o.Loss) {
+			return param.Errorf(param.Invalid, "row %d: the prediction of %s is not a finite number: correct the row's extreme values", first+int64(i)+1, m.Stored.Dir())
+		}
+	}
+	return nil
+}
+
+// scoreOther sets the outcomes of the other model for the same rows, with the same sample weights.
+func (r *unitReader) scoreOther(ctx context.Context, rows *batch.CSR) error {
+	data := r.models[1].data
+	notes, err := data.Read(ctx, offline.Unit{First: rows.FirstRow, Rows: int64(rows.Rows())}, func(b *offline.Batch) error { return r.score(1, b) })
+	if err != nil {
+		return err
+	}
+	for i, skip := range r.skip {
+		own, other := &r.outcomes[0][i], &r.outcomes[1][i]
+		if other.Weight = own.Weight; !skip && !r.sameLabel(own, other) {
+			return param.Errorf(param.Invalid, "--against: the two models read different labels from row %d: compare models with the same data.label and the same positive class", rows.FirstRow+int64(i)+1)
+		}
+	}
+	return data.Merge(&r.sum.Notes[1], notes)
+}
+
+func (r *unitReader) sameLabel(own, other *metric.Outcome) bool {
+	a, b := r.models[0], r.models[1]
+	switch {
+	case own.Unseen || other.Unseen:
+		return true
+	case len(a.Classes) == 0 || len(b.Classes) == 0: // labels are float32, each relative to its model's offset
+		x, y := own.Label+a.Stored.LabelOffset, other.Label+b.Stored.LabelOffset
+		return math.Abs(x-y) <= 1e-6*(math.Abs(own.Label)+math.Abs(other.Label))+1e-12*math.Abs(x)
+	case isBinary(own.Kind) || isBinary(other.Kind): // whose names may differ by data.label.map
+		return own.Actual == other.Actual
+	}
+	return a.Classes[own.Actual] == b.Classes[other.Actual]
+}
+
+func (r *unitReader) addRow(b *offline.Batch, i int) {
+	own, sum := newRow(&r.outcomes[0][i]), r.sum
+	sum.All.add(nil, &own, true)
+	if own.Unseen {
+		sum.UnseenClasses++
+	}
+	for c := range sum.Segments {
+		r.key = segmentKey(r.key[:0], &b.Cells.Columns[c], i)
+		sum.Segments[c].add(r.key, &own, false)
+	}
+	if len(r.models) > 1 {
+		other := newRow(&r.outcomes[1][i])
+		r.key = append(r.key[:0], foldOf(b.Features.FirstRow+int64(i)))
+		sum.Folds[0].add(r.key, &own, false)
+		sum.Folds[1].add(r.key, &other, false)
+	}
+}

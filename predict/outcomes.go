@@ -1,0 +1,46 @@
+package predict
+
+import (
+	"slices"
+
+	"parley/internal/batch"
+	"parley/internal/metric"
+)
+
+// Outcomes appends what evaluation finds in each labelled row to dst, by the code that evaluates a model after
+// training. A binary classifier predicts the positive class above the threshold: see artifact.Model.DecisionThreshold.
+// Predictions and labels are without the model's label offset.
+func (s *Scorer) Outcomes(dst []metric.Outcome, rows *batch.CSR, threshold float64) []metric.Outcome {
+	before := len(dst)
+	rows, unseen := s.withKnownClasses(s.centers.Apply(rows))
+	s.model.Evaluate(rows, func(int) bool { return true }, s.weights, metric.NewRecorder(&dst))
+	for i := range dst[before:] {
+		dst[before+i].Decide(threshold)
+	}
+	for _, row := range unseen {
+		dst[before+row].MarkUnseen(len(s.Stored.Labels))
+	}
+	return dst
+}
+
+// withKnownClasses returns the rows whose class the model lacks, and gives them its first class in a copy.
+func (s *Scorer) withKnownClasses(rows *batch.CSR) (known *batch.CSR, unseen []int) {
+	classes := s.Stored.Labels
+	if len(classes) == 0 {
+		return rows, nil
+	}
+	for row, label := range rows.Labels {
+		if _, ok := slices.BinarySearch(classes, label); !ok {
+			unseen = append(unseen, row)
+		}
+	}
+	if unseen == nil || s.Job.Model.ExpectedLabel { // whose errors are of the labels as they are
+		return rows, unseen
+	}
+	replaced := *rows
+	replaced.Labels = slices.Clone(rows.Labels)
+	for _, row := range unseen {
+		replaced.Labels[row] = classes[0]
+	}
+	return &replaced, unseen
+}
