@@ -112,7 +112,7 @@ func fitOrder(list []plan.Unit) Order { return Order{Fit: list} }
 // apply adds up what was found in a unit.
 func (f FitResponse) apply(m *Machine, from *member) {
 	u := m.units.held(f.Unit, from.Node)
-	if u == nil || m.phase != Fitting && !u.Set.IsScan() {
+	if u == nil || m.phase != Fitting && m.phase != Scoring && !u.Set.IsScan() {
 		return
 	}
 	if f.Err != nil { // the error names the dataset
@@ -123,6 +123,10 @@ func (f FitResponse) apply(m *Machine, from *member) {
 	}
 	if m.units.finish(u); u.Set.IsScan() {
 		m.keepScanResult(u.Unit, f.Fit)
+		return
+	}
+	if m.phase == Scoring {
+		m.finishTaskUnit(u.Unit, from.Node, f.Fit)
 		return
 	}
 	if u.Set == plan.SetSample {
@@ -201,12 +205,15 @@ func (m *Machine) quarantine(f *datastats.Collector) {
 	}
 }
 
-// Scans returns the manifests to read the units by, while the job is scanning or fitting.
+// Scans returns the manifests to read the units by, while the job is scanning, fitting or scoring.
 func (m *Machine) Scans() (train, test *plan.Manifest) {
 	if s := m.sharedScan; s != nil && s.Test != nil {
 		return s.Train.Listing, s.Test.Listing
 	} else if s != nil {
 		return s.Train.Listing, nil
+	}
+	if m.task != nil {
+		return m.task.train, m.task.test
 	}
 	if m.fitting == nil {
 		return nil, nil

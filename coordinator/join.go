@@ -101,7 +101,7 @@ func (m *Machine) reassign(node param.NodeID, reason string) bool {
 	if len(workers) == 0 && units == 0 {
 		return false
 	}
-	if m.sharedScan != nil || m.phase == Fitting {
+	if m.sharedScan != nil || m.phase == Fitting || m.phase == Scoring {
 		m.emit(Event{Kind: "failure", Node: node, Message: fmt.Sprintf("node %s was lost (%s): its %d units of data are reassigned", node, reason, units)})
 		return true
 	}

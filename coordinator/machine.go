@@ -22,6 +22,7 @@ const (
 	Training   Phase = "training"
 	Recovering Phase = "recovering" // the ranges go back to a checkpoint; after that comes Training again
 	Evaluating Phase = "evaluating"
+	Scoring    Phase = "scoring" // trainers apply models to the rows; a task has no other phase after Scanning
 	Saving     Phase = "saving"
 	Done       Phase = "done"
 	Failed     Phase = "failed"
@@ -39,6 +40,7 @@ var steps = map[Phase][]func(*Machine){
 	Recovering: {(*Machine).prepareServers, (*Machine).prepareTrainers, (*Machine).restored},
 	Training:   {(*Machine).prepareServers, (*Machine).prepareTrainers, (*Machine).moveRanges, (*Machine).maintainReplicas, (*Machine).checkpoint, (*Machine).placeWorkers},
 	Evaluating: {(*Machine).prepareServers, (*Machine).prepareTrainers, (*Machine).moveRanges, (*Machine).maintainReplicas, (*Machine).checkpoint, (*Machine).placeUnits},
+	Scoring:    {(*Machine).runTask},
 	Saving:     {(*Machine).checkpoint},
 }
 
@@ -66,6 +68,7 @@ type Machine struct {
 	scanner    param.NodeID // the trainer that lists the data or assembles its manifests; empty while nobody does
 	sharedScan *ScanOrder   // the scan that all trainers share; nil before it and in other phases than Scanning
 	fitting    *featureFit  // what was found in the rows so far; nil in other phases than Fitting
+	task       *taskRun     // nil unless the job is a task whose data is scanned
 	units      workUnitSet  // parts of the data that trainers read, to fit or to evaluate
 	jobData
 	chosen []choice.Decision // how the job trains, where it leaves that open

@@ -46,6 +46,7 @@ type Order struct {
 	Assign   []Assignment
 	Release  []Assignment
 	Fit      []plan.Unit // read these rows and tell what was found; one FitResponse for each unit
+	Task     *TaskInput  // beside Fit, whose units are then those of a task
 	Evaluate []plan.Unit // measure the model on these rows; one EvaluateResponse for each unit
 	Poll     bool        // send the status of ranges and workers now
 	Save     *SaveModelOrder

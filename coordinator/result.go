@@ -98,7 +98,7 @@ func (m *Machine) ModelAt() string {
 // there are no Result and no manifests.
 func (m *Machine) ReleaseData() {
 	m.jobData.forget()
-	m.trials = trialSearch{}
+	m.trials, m.task = trialSearch{}, nil
 	m.units.reset()
 	m.result.sums = nil
 }

@@ -51,7 +51,7 @@ func (d *jobData) forget() {
 // trainer was lost. If it responds with listings, all trainers scan their units, and then one is asked
 // to assemble the results. When there is no trainer or no server any more, the job waits as it did at first.
 func (m *Machine) scan() {
-	if !m.members.any(isTrainer) || !m.members.any(isServer) {
+	if !m.members.any(isTrainer) || !m.members.any(isServer) && m.job.Task == nil {
 		if m.phase == Scanning {
 			m.scanner = ""
 			m.enter(Waiting)
@@ -151,6 +151,8 @@ func (s ScanResponse) apply(m *Machine, from *member) {
 		m.shareScan(s.Train, s.Test)
 	case m.job.Data.Split != nil:
 		m.startSplitting(s.Train, s.Test)
+	case m.job.Task != nil:
+		m.startTask(s.Train, s.Test)
 	case s.Fit:
 		m.startFitting(s.Train, s.Test)
 	default:

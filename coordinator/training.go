@@ -119,7 +119,7 @@ func (m *Machine) checkWorkers() {
 
 // checkTrainers ends a job that nobody has come to go on with.
 func (m *Machine) checkTrainers() {
-	needed := m.phase == Fitting || m.phase == Preparing || m.phase == Training || m.phase == Evaluating
+	needed := m.phase == Fitting || m.phase == Scoring || m.phase == Preparing || m.phase == Training || m.phase == Evaluating
 	able := couldTrain
 	if m.phase == Fitting {
 		able = canFit

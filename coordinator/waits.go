@@ -71,7 +71,12 @@ func (m *Machine) waitsForInPhase() (owner, why string) {
 		return cmp.Or(joined(m.takeover.absent()), cluster), "registers with the coordinator, which was away"
 	}
 	switch m.phase {
+	case Scoring:
+		return m.taskWait()
 	case Waiting:
+		if m.job.Task != nil {
+			return cluster, needsTrainer
+		}
 		return cluster, "waits for " + absentRoles(m.members)
 	case Scanning:
 		if m.scanner == "" {

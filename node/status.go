@@ -26,7 +26,7 @@ func StatusOf(m *parleyv1.StatusReply) *httpapi.Status {
 }
 
 func jobOfStatus(m *parleyv1.JobStatus) *httpapi.Job {
-	j := &httpapi.Job{ID: m.GetJob(), Name: m.GetName(), Phase: m.GetPhase(), Place: int(m.GetPlace()), Owner: m.GetOwner(), Why: m.GetWhy(), Since: m.GetSince(), Round: m.GetRound(), Rounds: m.GetRounds(),
+	j := &httpapi.Job{ID: m.GetJob(), Name: m.GetName(), Task: m.GetTask(), Phase: m.GetPhase(), Place: int(m.GetPlace()), Owner: m.GetOwner(), Why: m.GetWhy(), Since: m.GetSince(), Round: m.GetRound(), Rounds: m.GetRounds(),
 		Epoch: int(m.GetEpoch()), Epochs: int(m.GetEpochs()), Rows: m.GetRows(), Seconds: m.GetSeconds(), Pushed: m.GetPushed(), Pulled: m.GetPulled(),
 		Restarts: int(m.GetRestarts()), Cause: m.GetCause(), Warning: m.GetWarning(),
 		Unsaved: m.GetUnsaved(), Interval: m.GetInterval(), Quarantined: m.GetQuarantined(), User: m.GetUser(), Submitted: time.UnixMilli(m.GetSubmitted()).UTC(), Events: rawMessages(m.GetEvents()), Spec: m.GetSpec(), Report: m.GetReport()}

@@ -203,6 +203,9 @@ func fetch(ctx context.Context, cl *client.Client, id, dir string, force, asJSON
 		return exit(exitFailed, fmt.Errorf("job %s is %s: only a job that has completed successfully has a model", id, found.GetPhase()))
 	}
 	j, err := job.Decode(found.GetSpec())
+	if err == nil {
+		err = j.CheckTrains()
+	}
 	if err != nil {
 		return exit(exitFailed, err)
 	}

@@ -182,6 +182,8 @@ func jobOfID(ctx context.Context, cluster, id string) (*job.Job, error) {
 		return nil, err
 	}
 	switch found := s.GetJobs()[0]; {
+	case found.GetTask() != "":
+		return nil, exit(exitUsage, fmt.Errorf("job %s is one of parley %s, which cannot be resumed: run that command again", id, found.GetTask()))
 	case isDone(found.GetPhase()):
 		return nil, exit(exitUsage, fmt.Errorf("job %s is done: there is nothing to resume", id))
 	case !hasEnded(found.GetPhase()):

@@ -44,12 +44,12 @@ func (s *Server) Backup(_ *parleyv1.BackupRequest, stream grpc.ServerStreamingSe
 	return nil
 }
 
-// DoneJob reports whether a file of Backup is the outcome of a job that is done, and returns that job
+// DoneJob reports whether a file of Backup is the outcome of a job that has trained a model, and returns that job
 // and the address of the node that has written its model.
 func DoneJob(name string, data []byte) (id, modelAt string, done bool) {
 	id, file, _ := strings.Cut(name, "/")
 	o := &parleyv1.Outcome{}
-	done = file == outcomeFile && proto.Unmarshal(data, o) == nil && o.GetFault() == nil
+	done = file == outcomeFile && proto.Unmarshal(data, o) == nil && o.GetFault() == nil && !o.GetTask()
 	return id, o.GetModel(), done
 }
 

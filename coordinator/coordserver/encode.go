@@ -26,6 +26,9 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		m.Body, fill = &parleyv1.CoordinatorMessage_Scan{Scan: s}, func() { s.Train, s.Test = sharedScan(o.Scan.Train), sharedScan(o.Scan.Test) }
 	case o.Fit != nil:
 		f := &parleyv1.Fit{Job: id, Spec: r.machine.Job().Canonical(), Units: units(o.Fit), Pass: r.pass, Trainers: r.machine.TrainerAddresses()}
+		if o.Task != nil {
+			f.State, f.Results = o.Task.State, o.Task.Results
+		}
 		packed := r.packedOf(r.machine.Scans())
 		m.Body, fill = &parleyv1.CoordinatorMessage_Fit{Fit: f}, func() { f.Train, f.Test = packed.manifests() }
 	case o.Prepare != nil:

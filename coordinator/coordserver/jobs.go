@@ -100,6 +100,9 @@ func (s *Server) jobWithOutputLocked(output string) param.JobID {
 
 // checkResumeLocked rejects to resume a job that is not over, which would then run twice.
 func (s *Server) checkResumeLocked(r *parleyv1.SubmitRequest, j *job.Job) error {
+	if err := j.CheckTrains(); err != nil && (r.GetResume() || r.GetClaim() != nil) {
+		return err
+	}
 	for _, other := range s.mu.active {
 		if o := other.job; r.GetResume() && !other.over && o.Name == j.Name && o.Output == j.Output && o.Run.Checkpoint.To == j.Run.Checkpoint.To {
 			return param.Errorf(param.Invalid, "job %s has this output and has not ended (%s), so there is nothing to resume: parley wait %[1]s waits for it, and parley job fetch %[1]s DIR then copies its results",
@@ -257,6 +260,9 @@ func (s *Server) statusLocked(r *jobRecord, now time.Time, events bool) *parleyv
 		Round: uint64(x.Version), Rounds: uint64(x.Rounds), Epoch: uint32(x.Epoch), Epochs: uint32(x.Epochs), Rows: x.Rows, Loss: x.Loss,
 		Seconds: x.Elapsed.Seconds(), Restarts: uint32(x.Restarts), Cause: x.Cause, Warning: x.Warning, Pushed: x.Pushed, Pulled: x.Pulled,
 		Unsaved: x.Unsaved.Seconds(), Interval: x.Interval.Seconds(), Quarantined: x.Quarantined, User: r.user, Submitted: r.submitted.UnixMilli()}
+	if r.job.Task != nil {
+		m.Task = r.job.Task.Kind
+	}
 	if r.over {
 		m.Delivering, m.Undelivered = r.delivery.pending(), r.delivery.warning(r)
 		m.DeliveryFailed = m.Undelivered != "" && r.delivery.fault != nil

@@ -144,8 +144,10 @@ func (r *jobRecord) finish(config Config) {
 	}
 	phase := r.machine.Phase()
 	_, cause := r.machine.Ended()
-	switch phase {
-	case coordinator.Done:
+	switch {
+	case phase == coordinator.Done && r.job.Task != nil:
+		r.outcome.Task, r.outcome.Report = true, r.machine.TaskResult()
+	case phase == coordinator.Done:
 		text, err := json.Marshal(report.New(r.job, r.machine.Result(), r.version, len(r.nodes)))
 		if err != nil {
 			panic("coordserver: report: " + err.Error())

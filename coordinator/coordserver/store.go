@@ -355,7 +355,7 @@ func Models(dir string, interest func(param.JobID) bool) map[param.JobID]string 
 	models := map[param.JobID]string{}
 	for _, e := range entries {
 		if id := param.JobID(e.Name()); interest(id) {
-			if o, err := loadOutcome(filepath.Join(dir, e.Name())); err == nil && o.GetFault() == nil {
+			if o, err := loadOutcome(filepath.Join(dir, e.Name())); err == nil && o.GetFault() == nil && !o.GetTask() {
 				models[id] = o.GetModel()
 			}
 		}

@@ -33,6 +33,8 @@ type Job struct {
 	// AutoWorkers says that run.workers is the default for small data, and grows with larger data.
 	AutoWorkers bool        `yaml:"-" json:"auto_workers,omitempty" jsonschema:"-"`
 	AutoTopics  *AutoTopics `yaml:"-" json:"auto_topics,omitempty" jsonschema:"-"`
+	// Task is what the job does instead of training, nil for a job that trains.
+	Task *Task `yaml:"-" json:"task,omitempty" jsonschema:"-"`
 	// Search says what is chosen by trials, nil for nothing.
 	Search *Search `yaml:"-" json:"search,omitempty" jsonschema:"-"`
 }

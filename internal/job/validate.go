@@ -14,6 +14,9 @@ import (
 
 // Validate reports all faults of the job at once, as Faults, or returns nil.
 func (j *Job) Validate() error {
+	if j.Task != nil {
+		return j.validateTask()
+	}
 	c := checker{faultCollector: newReport(textSource{})}
 	c.job(j)
 	return c.err()

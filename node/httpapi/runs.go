@@ -93,7 +93,7 @@ func (a *api) run(ctx context.Context, id string) (*comparison.Run, error) {
 }
 
 // Done reports whether the job has a model.
-func (j *Job) Done() bool { return coordinator.Phase(j.Phase) == coordinator.Done }
+func (j *Job) Done() bool { return coordinator.Phase(j.Phase) == coordinator.Done && j.Task == "" }
 
 // jobResult is the report and the metrics table on a job's page.
 type jobResult struct {
@@ -105,7 +105,7 @@ type jobResult struct {
 // resultOf returns nil for a job that is not done.
 func resultOf(j *Job) *jobResult {
 	r := &jobResult{}
-	if j.Report == nil || json.Unmarshal(j.Report, &r.Report) != nil {
+	if j.Report == nil || j.Task != "" || json.Unmarshal(j.Report, &r.Report) != nil {
 		return nil
 	}
 	r.Sets, r.Table = comparison.Metrics(&r.Report.Metrics)

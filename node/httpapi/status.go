@@ -58,9 +58,10 @@ type Job struct {
 	// Unsaved is for how many seconds the job has trained since what its last checkpoint
 	// holds, 0 while it does not train or is to have none.
 	Unsaved     float64 `json:"unsaved"`
-	Interval    float64 `json:"interval"`    // seconds, of its checkpoints; 0: it is to have none
-	Quarantined int64   `json:"quarantined"` // rows that were set aside
-	User        string  `json:"user"`        // who has submitted it, "" if nobody knows
+	Interval    float64 `json:"interval"`       // seconds, of its checkpoints; 0: it is to have none
+	Quarantined int64   `json:"quarantined"`    // rows that were set aside
+	Task        string  `json:"task,omitempty"` // the command of a job that applies a model instead of training one
+	User        string  `json:"user"`           // who has submitted it, "" if nobody knows
 	// Submitted is when that was.
 	Submitted time.Time `json:"submitted"`
 	// KeptUntil is when the cluster forgets a job that is over and the model that it keeps of it.
@@ -75,7 +76,7 @@ type Job struct {
 
 // Phases are those of a job, in order.
 var phases = []coordinator.Phase{coordinator.Queued, coordinator.Waiting, coordinator.Scanning, coordinator.Fitting, coordinator.Preparing, coordinator.Training,
-	coordinator.Recovering, coordinator.Evaluating, coordinator.Saving, coordinator.Done, coordinator.Failed, coordinator.Stopped}
+	coordinator.Recovering, coordinator.Evaluating, coordinator.Scoring, coordinator.Saving, coordinator.Done, coordinator.Failed, coordinator.Stopped}
 
 // Over reports whether the job has ended.
 func (j *Job) Over() bool {

@@ -596,6 +596,7 @@ type Outcome struct {
 	Early         bool                   `protobuf:"varint,5,opt,name=early,proto3" json:"early,omitempty"`           // the fault is of job or data and was found before training
 	Checkpoint    uint64                 `protobuf:"varint,6,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"` // round of the last complete one, where has_checkpoint
 	HasCheckpoint bool                   `protobuf:"varint,7,opt,name=has_checkpoint,json=hasCheckpoint,proto3" json:"has_checkpoint,omitempty"`
+	Task          bool                   `protobuf:"varint,8,opt,name=task,proto3" json:"task,omitempty"` // the job has no model, and report is the result of its task
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -675,6 +676,13 @@ func (x *Outcome) GetCheckpoint() uint64 {
 func (x *Outcome) GetHasCheckpoint() bool {
 	if x != nil {
 		return x.HasCheckpoint
+	}
+	return false
+}
+
+func (x *Outcome) GetTask() bool {
+	if x != nil {
+		return x.Task
 	}
 	return false
 }
@@ -942,6 +950,7 @@ type JobStatus struct {
 	KeptUntil      int64                  `protobuf:"varint,29,opt,name=kept_until,json=keptUntil,proto3" json:"kept_until,omitempty"`                // when the cluster forgets the job and its model, in milliseconds since 1970; 0: not yet over
 	Undelivered    string                 `protobuf:"bytes,31,opt,name=undelivered,proto3" json:"undelivered,omitempty"`                              // why the results of a detached job that is done are not in its output
 	DeliveryFailed bool                   `protobuf:"varint,32,opt,name=delivery_failed,json=deliveryFailed,proto3" json:"delivery_failed,omitempty"` // a node has seen the output, and could not write them
+	Task           string                 `protobuf:"bytes,33,opt,name=task,proto3" json:"task,omitempty"`                                            // the kind of its task, empty for a job that trains
 	Stream         []byte                 `protobuf:"bytes,40,opt,name=stream,proto3" json:"stream,omitempty"`                                        // JSON of artifact.Stream, of a stream job
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1199,6 +1208,13 @@ func (x *JobStatus) GetDeliveryFailed() bool {
 		return x.DeliveryFailed
 	}
 	return false
+}
+
+func (x *JobStatus) GetTask() string {
+	if x != nil {
+		return x.Task
+	}
+	return ""
 }
 
 func (x *JobStatus) GetStream() []byte {
@@ -2213,7 +2229,7 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x06events\x18\x01 \x03(\fR\x06events\x12,\n" +
 	"\x06status\x18\x02 \x01(\v2\x14.parley.v1.JobStatusR\x06status\x12,\n" +
 	"\aoutcome\x18\x03 \x01(\v2\x12.parley.v1.OutcomeR\aoutcome\x12\x14\n" +
-	"\x05group\x18\x04 \x03(\tR\x05group\"\xd6\x01\n" +
+	"\x05group\x18\x04 \x03(\tR\x05group\"\xea\x01\n" +
 	"\aOutcome\x12&\n" +
 	"\x05fault\x18\x01 \x01(\v2\x10.parley.v1.FaultR\x05fault\x12\x18\n" +
 	"\astopped\x18\x02 \x01(\bR\astopped\x12\x16\n" +
@@ -2223,7 +2239,8 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"checkpoint\x18\x06 \x01(\x04R\n" +
 	"checkpoint\x12%\n" +
-	"\x0ehas_checkpoint\x18\a \x01(\bR\rhasCheckpoint\"!\n" +
+	"\x0ehas_checkpoint\x18\a \x01(\bR\rhasCheckpoint\x12\x12\n" +
+	"\x04task\x18\b \x01(\bR\x04task\"!\n" +
 	"\rStatusRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\"\xf2\x01\n" +
 	"\vStatusReply\x12 \n" +
@@ -2241,7 +2258,7 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x06ranges\x18\x06 \x03(\tR\x06ranges\x12)\n" +
 	"\x10certificate_ends\x18\a \x01(\x03R\x0fcertificateEnds\x12)\n" +
 	"\x10certificate_late\x18\b \x01(\bR\x0fcertificateLate\x12\x16\n" +
-	"\x06copies\x18\t \x03(\tR\x06copies\"\xd0\x06\n" +
+	"\x06copies\x18\t \x03(\tR\x06copies\"\xe4\x06\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -2278,7 +2295,8 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"kept_until\x18\x1d \x01(\x03R\tkeptUntil\x12 \n" +
 	"\vundelivered\x18\x1f \x01(\tR\vundelivered\x12'\n" +
-	"\x0fdelivery_failed\x18  \x01(\bR\x0edeliveryFailed\x12\x16\n" +
+	"\x0fdelivery_failed\x18  \x01(\bR\x0edeliveryFailed\x12\x12\n" +
+	"\x04task\x18! \x01(\tR\x04task\x12\x16\n" +
 	"\x06stream\x18( \x01(\fR\x06stream\"X\n" +
 	"\x06Timing\x12\x1b\n" +
 	"\tper_epoch\x18\x01 \x01(\x04R\bperEpoch\x121\n" +

@@ -3371,6 +3371,8 @@ type Fit struct {
 	Units         []*Unit                `protobuf:"bytes,5,rep,name=units,proto3" json:"units,omitempty"`
 	Pass          string                 `protobuf:"bytes,6,opt,name=pass,proto3" json:"pass,omitempty"`         // as in Create
 	Trainers      []string               `protobuf:"bytes,7,rep,name=trainers,proto3" json:"trainers,omitempty"` // addresses of the job's trainers, which get rows from each other
+	State         []byte                 `protobuf:"bytes,8,opt,name=state,proto3" json:"state,omitempty"`       // of a task: that of its last plan.Pass
+	Results       [][]byte               `protobuf:"bytes,9,rep,name=results,proto3" json:"results,omitempty"`   // of the units of that pass, for planning the next one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3450,6 +3452,20 @@ func (x *Fit) GetPass() string {
 func (x *Fit) GetTrainers() []string {
 	if x != nil {
 		return x.Trainers
+	}
+	return nil
+}
+
+func (x *Fit) GetState() []byte {
+	if x != nil {
+		return x.State
+	}
+	return nil
+}
+
+func (x *Fit) GetResults() [][]byte {
+	if x != nil {
+		return x.Results
 	}
 	return nil
 }
@@ -5308,7 +5324,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\n" +
 	"SharedScan\x12\x18\n" +
 	"\alisting\x18\x01 \x01(\fR\alisting\x12\x18\n" +
-	"\aresults\x18\x02 \x03(\fR\aresults\"\xac\x01\n" +
+	"\aresults\x18\x02 \x03(\fR\aresults\"\xdc\x01\n" +
 	"\x03Fit\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04spec\x18\x02 \x01(\fR\x04spec\x12\x14\n" +
@@ -5316,7 +5332,9 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04test\x18\x04 \x01(\fR\x04test\x12%\n" +
 	"\x05units\x18\x05 \x03(\v2\x0f.parley.v1.UnitR\x05units\x12\x12\n" +
 	"\x04pass\x18\x06 \x01(\tR\x04pass\x12\x1a\n" +
-	"\btrainers\x18\a \x03(\tR\btrainers\"\xa1\x01\n" +
+	"\btrainers\x18\a \x03(\tR\btrainers\x12\x14\n" +
+	"\x05state\x18\b \x01(\fR\x05state\x12\x18\n" +
+	"\aresults\x18\t \x03(\fR\aresults\"\xa1\x01\n" +
 	"\aPrepare\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04spec\x18\x02 \x01(\fR\x04spec\x12\x14\n" +
