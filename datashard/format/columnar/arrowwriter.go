@@ -68,6 +68,8 @@ func (p *writerState) arrowFields() []arrow.Field {
 func arrowType(field Field) arrow.DataType {
 	digits, scale, isDecimal := decimalOf(field)
 	switch {
+	case field.Exact != nil:
+		return field.Exact.arrow()
 	case field.isTimed() && field.Type == Day:
 		return arrow.FixedWidthTypes.Date32
 	case field.isTimed() && field.Type == LocalTime:
@@ -115,6 +117,9 @@ func (w *arrowWriter) cell(i int, c *table.Column, row int) error {
 		return nil
 	}
 	field := &w.schema.Fields[i]
+	if field.Exact != nil {
+		return w.exactCell(i, c, row)
+	}
 	switch builder := w.builder.Field(i).(type) {
 	case *array.Float64Builder:
 		builder.Append(c.Numbers[row])

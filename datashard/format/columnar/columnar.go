@@ -67,6 +67,8 @@ type Field struct {
 
 	// Location is the zone of times, where the metadata says it and the type does not: see Zone.
 	Location string
+	// Exact, if not nil, is the type that a Writer gives the column, whatever the Kind of its cells.
+	Exact *Type
 }
 
 const (

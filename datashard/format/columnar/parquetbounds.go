@@ -33,6 +33,7 @@ func (c *chunkWriter) statistics() (s format.Statistics) {
 	s.NullCount = c.nulls
 	switch {
 	case c.isList: // has no order
+	case c.unsigned && c.whole.least < 0: // the bounds are those of signed integers
 	case c.whole.known && c.physical == format.Int32:
 		s.MinValue = binary.LittleEndian.AppendUint32(nil, uint32(c.whole.least))
 		s.MaxValue = binary.LittleEndian.AppendUint32(nil, uint32(c.whole.most))

@@ -12,6 +12,8 @@ type cellWriter func(c *table.Column, row int) error
 // cellWriter returns how the cells of a column are written.
 func (w *parquetWriter) cellWriter(field *Field, d decimalType, to *chunkWriter) cellWriter {
 	switch {
+	case field.Exact != nil:
+		return w.exactCellWriter(field, d, to)
 	case field.isTimed() && field.Type == Day:
 		return func(c *table.Column, row int) error {
 			to.ints = append(to.ints, int32(floorDiv(c.Times[row], dayMicros)))

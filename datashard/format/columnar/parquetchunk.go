@@ -20,6 +20,7 @@ type chunkWriter struct {
 	path     []string
 	optional bool
 	isList   bool
+	unsigned bool
 
 	define, repeat levelBits // whether a cell is there, and whether an element of a list is not its first
 	ints           []int32   // the values of the type INT32

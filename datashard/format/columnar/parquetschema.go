@@ -81,6 +81,8 @@ func (w *parquetWriter) addColumn(t parquet.Type, as format.FieldRepetitionType,
 func leafType(field *Field) parquet.Type {
 	digits, scale, isDecimal := decimalOf(*field)
 	switch {
+	case field.Exact != nil && !isDecimal:
+		return field.Exact.parquet()
 	case field.isTimed() && field.Type == Day:
 		return parquet.Date().Type()
 	case field.Kind == table.Time:

@@ -52,6 +52,11 @@ func NewParquetWriter(w io.Writer, s Schema) (Writer, error) {
 	for i, key := range keys {
 		f.meta.KeyValueMetadata = append(f.meta.KeyValueMetadata, format.KeyValue{Key: key, Value: texts[i]})
 	}
+	if schema, err := p.arrowSchema(); err != nil {
+		return nil, err
+	} else if schema != "" {
+		f.meta.KeyValueMetadata = append(f.meta.KeyValueMetadata, format.KeyValue{Key: "ARROW:schema", Value: schema})
+	}
 	return f, f.write([]byte(parquetMagic))
 }
 

@@ -30,6 +30,7 @@ type writerState struct {
 	weight, exposure bool
 	rows             int64         // written so far, for messages
 	decimals         []decimalType // by column
+	scratch          []byte        // for a cell that has to be converted
 }
 
 // newWriterState checks a schema. Of a sparse one the fields say only whether there are
@@ -103,7 +104,7 @@ func (p *writerState) checkTable(b *table.Batch) error {
 		return param.Errorf(param.Invalid, "rows of %d columns, but the file has %d", len(b.Columns), len(p.schema.Fields))
 	}
 	for i, c := range b.Columns {
-		if field := p.schema.Fields[i]; c.Kind != field.Kind {
+		if field := p.schema.Fields[i]; c.Kind != field.Kind && field.Exact == nil {
 			return param.Errorf(param.Invalid, "column %s: its type differs from the schema", table.Quote(field.Name))
 		}
 	}

@@ -43,6 +43,9 @@ type decimalType struct {
 
 // decimalOf returns the digits and the scale of a type that Decimal made.
 func decimalOf(field Field) (digits, scale int, ok bool) {
+	if t := field.Exact; t != nil {
+		return t.Digits, t.Scale, t.ID == DecimalType
+	}
 	if field.Kind != table.Text || field.Type == "" {
 		return 0, 0, false
 	}
