@@ -10,30 +10,32 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"parley/internal/param"
 )
 
-// awsAccount holds the credentials, region and endpoint for S3.
+// awsAccount holds the credentials, region and endpoint for an AWS service.
 type awsAccount struct {
-	key, secret, token string // all empty: nobody
-	source             string // of the credentials, as a user may be told
-	region             string // empty if not given
-	endpoint           string // empty for Amazon
-	payer              string // "requester" if the account pays for what it reads
-	renewable          bool   // the credentials are in a file, which may get others
+	key, secret, token string    // all empty: nobody
+	source             string    // of the credentials, as a user may be told
+	region             string    // empty if not given
+	endpoint           string    // empty for Amazon
+	payer              string    // "requester" if the account pays for what it reads
+	renewable          bool      // other credentials may be found later
+	expires            time.Time // zero if unknown
 }
 
 // readAWSAccount reads the environment and the files that the tools of Amazon use. The
 // environment wins.
-func readAWSAccount(getenv func(string) string) (awsAccount, error) {
+func readAWSAccount(getenv func(string) string, service string) (awsAccount, error) {
 	p, err := readProfile(getenv)
 	if err != nil {
 		return awsAccount{}, err
 	}
 	a := awsAccount{
 		region:   first(getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION"), p.config["region"]),
-		endpoint: first(getenv("AWS_ENDPOINT_URL_S3"), getenv("AWS_ENDPOINT_URL"), p.services["s3.endpoint_url"], p.config["endpoint_url"]),
+		endpoint: first(getenv("AWS_ENDPOINT_URL_"+strings.ToUpper(service)), getenv("AWS_ENDPOINT_URL"), p.services[service+".endpoint_url"], p.config["endpoint_url"]),
 	}
 	switch payer := getenv("AWS_REQUEST_PAYER"); strings.ToLower(payer) {
 	case "", "requester":
@@ -49,35 +51,18 @@ func readAWSAccount(getenv func(string) string) (awsAccount, error) {
 	case key != "" || secret != "":
 		return a, param.Errorf(param.Invalid, "only one of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY is set: set both, or neither")
 	default:
-		return a, a.use(p)
+		err = a.use(p, getenv)
 	}
-	return a, nil
+	return a, err
 }
 
-// use takes the credentials of a profile.
-func (a *awsAccount) use(p *awsProfile) error {
-	for _, from := range []configSection{p.credentials, p.config} {
-		if key, secret := from["aws_access_key_id"], from["aws_secret_access_key"]; key != "" && secret != "" {
-			a.key, a.secret, a.token = key, secret, from["aws_session_token"]
-			a.source, a.renewable = "the credentials of the profile "+p.name, true
-			return nil
-		}
-	}
-	a.source = "an anonymous request (there are no credentials in AWS_ACCESS_KEY_ID or the profile " + p.name + ")"
-	switch {
-	case !p.named:
-		return nil
-	case p.credentials == nil && p.config == nil:
-		return param.Errorf(param.Invalid, "AWS_PROFILE names the profile %q, which is in neither ~/.aws/credentials nor ~/.aws/config: correct it", p.name)
-	}
-	return param.Errorf(param.Invalid, "the profile %q of AWS_PROFILE has no aws_access_key_id and aws_secret_access_key, and other authentication methods are not supported: set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN", p.name)
-}
-
-// awsProfile is a named profile of the AWS credentials and config files.
+// awsProfile is a named profile of the AWS credentials and config files. It is read here for its region
+// and endpoints, because the SDK silently skips unreadable files and sections with quoted names.
 type awsProfile struct {
 	name                          string
 	named                         bool // by the user
 	credentials, config, services configSection
+	credentialsFile, configFile   string
 }
 
 func readProfile(getenv func(string) string) (*awsProfile, error) {
@@ -86,11 +71,13 @@ func readProfile(getenv func(string) string) (*awsProfile, error) {
 		p.name = "default"
 	}
 	home := first(getenv("HOME"), getenv("USERPROFILE"))
-	credentials, err := readSections(first(getenv("AWS_SHARED_CREDENTIALS_FILE"), filepath.Join(home, ".aws", "credentials")))
+	p.credentialsFile = first(getenv("AWS_SHARED_CREDENTIALS_FILE"), filepath.Join(home, ".aws", "credentials"))
+	p.configFile = first(getenv("AWS_CONFIG_FILE"), filepath.Join(home, ".aws", "config"))
+	credentials, err := readSections(p.credentialsFile)
 	if err != nil {
 		return nil, err
 	}
-	config, err := readSections(first(getenv("AWS_CONFIG_FILE"), filepath.Join(home, ".aws", "config")))
+	config, err := readSections(p.configFile)
 	if err != nil {
 		return nil, err
 	}
@@ -115,17 +102,17 @@ func readSections(name string) (map[string]configSection, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, param.Errorf(param.Invalid, "credentials for S3: %w", err)
+		return nil, param.Errorf(param.Invalid, "credentials for AWS: %w", err)
 	}
 	defer f.Close()
 	sections, err := parseSections(io.LimitReader(f, maxConfig))
 	if err != nil {
-		return nil, param.Errorf(param.Invalid, "credentials for S3: read %s: %w", name, err)
+		return nil, param.Errorf(param.Invalid, "credentials for AWS: read %s: %w", name, err)
 	}
 	return sections, nil
 }
 
-// parseSections parses what the tools of Amazon write: "[rangeReader]" and "key =
+// parseSections parses what the tools of Amazon write: "[section]" and "key =
 // value", lines that are indented below a key, and comments. Other lines are
 // ignored, as those tools do.
 func parseSections(r io.Reader) (map[string]configSection, error) {

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -50,6 +51,8 @@ sso_start_url = https://example.com
 region = home-1
 [profile "your's"]
 region = your-1
+[profile empty]
+region = r
 [profile plain]
 AWS_ACCESS_KEY_ID = pk
 aws_secret_access_key = ps
@@ -67,7 +70,7 @@ func env(t *testing.T, files map[string]string, pairs ...string) func(string) st
 			t.Fatal(err)
 		}
 	}
-	values := map[string]string{"HOME": home}
+	values := map[string]string{"HOME": home, "AWS_EC2_METADATA_DISABLED": "true"}
 	for i := 0; i < len(pairs); i += 2 {
 		values[pairs[i]] = pairs[i+1]
 	}
@@ -84,19 +87,19 @@ func TestAccount(t *testing.T) {
 	}{
 		"nobody": {nil, nil, awsAccount{source: "an anonymous request (there are no credentials in AWS_ACCESS_KEY_ID or the profile default)"}},
 		"environment": {bothFiles, []string{"AWS_ACCESS_KEY_ID", "k", "AWS_SECRET_ACCESS_KEY", "s", "AWS_SESSION_TOKEN", "t", "AWS_DEFAULT_REGION", "r", "AWS_ENDPOINT_URL", "http://e"},
-			awsAccount{"k", "s", "t", "the credentials in AWS_ACCESS_KEY_ID", "r", "http://e", "", false}},
+			awsAccount{"k", "s", "t", "the credentials in AWS_ACCESS_KEY_ID", "r", "http://e", "", false, time.Time{}}},
 		"environment over profile": {bothFiles, []string{"AWS_PROFILE", "work", "AWS_ACCESS_KEY_ID", "k", "AWS_SECRET_ACCESS_KEY", "s", "AWS_REGION", "r", "AWS_DEFAULT_REGION", "d", "AWS_ENDPOINT_URL_S3", "http://s3", "AWS_ENDPOINT_URL", "http://e"},
-			awsAccount{"k", "s", "", "the credentials in AWS_ACCESS_KEY_ID", "r", "http://s3", "", false}},
-		"default profile":      {bothFiles, nil, awsAccount{"dk", "ds=with=signs", "", "the credentials of the profile default", "eu-west-1", "", "", true}},
-		"profile":              {bothFiles, []string{"AWS_PROFILE", "work"}, awsAccount{"wk", "ws", "wt", "the credentials of the profile work", "eu-central-1", "http://s3-only:9000", "", true}},
-		"profile with spaces":  {bothFiles, []string{"AWS_PROFILE", "my  home"}, awsAccount{"mk", "ms", "", "the credentials of the profile my  home", "home-1", "", "", true}},
-		"profile with a quote": {bothFiles, []string{"AWS_PROFILE", "your's"}, awsAccount{"yk", "ys", "", "the credentials of the profile your's", "your-1", "", "", true}},
-		"who pays":             {nil, []string{"AWS_ACCESS_KEY_ID", "k", "AWS_SECRET_ACCESS_KEY", "s", "AWS_REQUEST_PAYER", "Requester"}, awsAccount{"k", "s", "", "the credentials in AWS_ACCESS_KEY_ID", "", "", "requester", false}},
+			awsAccount{"k", "s", "", "the credentials in AWS_ACCESS_KEY_ID", "r", "http://s3", "", false, time.Time{}}},
+		"default profile":      {bothFiles, nil, awsAccount{"dk", "ds=with=signs", "", "the credentials of the profile default", "eu-west-1", "", "", true, time.Time{}}},
+		"profile":              {bothFiles, []string{"AWS_PROFILE", "work"}, awsAccount{"wk", "ws", "wt", "the credentials of the profile work", "eu-central-1", "http://s3-only:9000", "", true, time.Time{}}},
+		"profile with spaces":  {bothFiles, []string{"AWS_PROFILE", "my  home"}, awsAccount{"mk", "ms", "", "the credentials of the profile my  home", "home-1", "", "", true, time.Time{}}},
+		"profile with a quote": {bothFiles, []string{"AWS_PROFILE", "your's"}, awsAccount{"yk", "ys", "", "the credentials of the profile your's", "your-1", "", "", true, time.Time{}}},
+		"who pays":             {nil, []string{"AWS_ACCESS_KEY_ID", "k", "AWS_SECRET_ACCESS_KEY", "s", "AWS_REQUEST_PAYER", "Requester"}, awsAccount{"k", "s", "", "the credentials in AWS_ACCESS_KEY_ID", "", "", "requester", false, time.Time{}}},
 		"profile in config alone": {bothFiles, []string{"AWS_DEFAULT_PROFILE", "plain"},
-			awsAccount{"pk", "ps", "", "the credentials of the profile plain", "", "https://plain:9000/", "", true}},
+			awsAccount{"pk", "ps", "", "the credentials of the profile plain", "", "https://plain:9000/", "", true, time.Time{}}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got, err := readAWSAccount(env(t, c.files, c.env...))
+			got, err := readAWSAccount(env(t, c.files, c.env...), "s3")
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -114,11 +117,11 @@ func TestFilesOfAccountsMayBeElsewhere(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, variable := range []string{"AWS_SHARED_CREDENTIALS_FILE", "AWS_CONFIG_FILE"} {
-		if a, err := readAWSAccount(env(t, nil, variable, name)); err != nil || a.key != "a" {
+		if a, err := readAWSAccount(env(t, nil, variable, name), "s3"); err != nil || a.key != "a" {
 			t.Errorf("%s: %+v, %v", variable, a, err)
 		}
 	}
-	if _, err := readAWSAccount(env(t, nil, "AWS_CONFIG_FILE", dir)); param.KindOf(err) != param.Invalid {
+	if _, err := readAWSAccount(env(t, nil, "AWS_CONFIG_FILE", dir), "s3"); param.KindOf(err) != param.Invalid {
 		t.Error(err)
 	}
 }
@@ -128,14 +131,15 @@ func TestAccountErrors(t *testing.T) {
 		env  []string
 		says string
 	}{
-		"another payer":      {[]string{"AWS_REQUEST_PAYER", "uncle"}, `AWS_REQUEST_PAYER is "uncle"`},
-		"half":               {[]string{"AWS_ACCESS_KEY_ID", "k"}, "only one of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY is set"},
-		"unknown profile":    {[]string{"AWS_PROFILE", "play"}, `the profile "play", which is in neither`},
-		"profile of halves":  {[]string{"AWS_PROFILE", "half"}, `the profile "half" of AWS_PROFILE has no aws_access_key_id and`},
-		"profile of another": {[]string{"AWS_PROFILE", "sso"}, "other authentication methods are not supported"},
-		"endpoint":           {[]string{"AWS_ENDPOINT_URL", "localhost:9000"}, "is not of the form https://host:port"},
-		"endpoint with path": {[]string{"AWS_ENDPOINT_URL", "http://localhost:9000/s3"}, "is not of the form"},
-		"endpoint with user": {[]string{"AWS_ENDPOINT_URL", "http://u:secret@localhost:9000"}, "is not of the form"},
+		"another payer":        {[]string{"AWS_REQUEST_PAYER", "uncle"}, `AWS_REQUEST_PAYER is "uncle"`},
+		"half":                 {[]string{"AWS_ACCESS_KEY_ID", "k"}, "only one of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY is set"},
+		"unknown profile":      {[]string{"AWS_PROFILE", "play"}, `the profile "play", which is in neither`},
+		"profile of halves":    {[]string{"AWS_PROFILE", "half"}, `partial credentials found for profile half`},
+		"profile without keys": {[]string{"AWS_PROFILE", "empty"}, `the profile "empty" of AWS_PROFILE has no aws_access_key_id and`},
+		"profile of another":   {[]string{"AWS_PROFILE", "sso"}, `the profile "sso" of AWS_PROFILE gives no credentials`},
+		"endpoint":             {[]string{"AWS_ENDPOINT_URL", "localhost:9000"}, "is not of the form https://host:port"},
+		"endpoint with path":   {[]string{"AWS_ENDPOINT_URL", "http://localhost:9000/s3"}, "is not of the form"},
+		"endpoint with user":   {[]string{"AWS_ENDPOINT_URL", "http://u:secret@localhost:9000"}, "is not of the form"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := New(Options{Getenv: env(t, bothFiles, c.env...)})

@@ -59,6 +59,7 @@ type blobListPage struct {
 				Size     int64  `xml:"Content-Length"`
 				Tag      string `xml:"Etag"`
 				Encoding string `xml:"Content-Encoding"`
+				Modified string `xml:"Last-Modified"`
 			}
 			Metadata struct {
 				Folder string `xml:"hdi_isfolder"` // "true" for the directories of accounts that have them
@@ -83,7 +84,8 @@ func (s *azureStore) pages(at location, prefix string, deep bool) listPager {
 		}
 		for _, b := range page.Blobs.Blob {
 			if p := b.Properties; b.Metadata.Folder != "true" {
-				found = append(found, listEntry{b.Name, p.Size, quoted(strings.Trim(p.Tag, `"`)), p.Encoding})
+				modified, _ := http.ParseTime(p.Modified) // zero if unknown
+				found = append(found, listEntry{b.Name, p.Size, quoted(strings.Trim(p.Tag, `"`)), p.Encoding, modified})
 			}
 		}
 		query.Set("marker", page.NextMarker)

@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"parley/internal/datafile"
 	"parley/internal/param"
@@ -33,6 +34,7 @@ type listEntry struct {
 	size     int64
 	tag      string
 	encoding string // Content-Encoding, if the listing tells it
+	modified time.Time
 }
 
 // listBucket returns the objects of a URL of a bucket. A key that exists is taken as it
@@ -140,7 +142,7 @@ func (r *Remote) list(ctx context.Context, s listableStore, at location, prefix 
 			if err != nil {
 				return nil, err
 			}
-			objects = append(objects, Object{Name: here.name, Size: e.size, Tag: e.tag, Sequential: packed, Packed: packed, address: here.name})
+			objects = append(objects, Object{Name: here.name, Size: e.size, Tag: e.tag, Modified: e.modified, Sequential: packed, Packed: packed, address: here.name})
 		}
 		if err != nil {
 			if err := a.waitToRetry(ctx, err); err != nil {

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
 	"parley/internal/param"
 )
@@ -62,14 +63,14 @@ func (g *googleStore) get(ctx context.Context, at location, tag string, from, to
 }
 
 func (g *googleStore) pages(at location, prefix string, deep bool) listPager {
-	query := url.Values{"prefix": {prefix}, "fields": {"nextPageToken,items(name,size,generation,contentEncoding)"}}
+	query := url.Values{"prefix": {prefix}, "fields": {"nextPageToken,items(name,size,generation,contentEncoding,updated)"}}
 	if !deep {
 		query.Set("delimiter", "/")
 	}
 	return func(ctx context.Context) (found []listEntry, more bool, err error) {
 		var page struct {
 			NextPageToken string
-			Items         []struct{ Name, Size, Generation, ContentEncoding string }
+			Items         []struct{ Name, Size, Generation, ContentEncoding, Updated string }
 		}
 		if err := g.read(ctx, at, g.objects(at)+"?"+query.Encode(), g.login.sign, &page); err != nil {
 			return nil, true, g.explain(ctx, at, err)
@@ -79,7 +80,8 @@ func (g *googleStore) pages(at location, prefix string, deep bool) listPager {
 			if err != nil {
 				return nil, false, param.Errorf(param.Corrupt, "%s: the server lists an object with the size %q: check STORAGE_EMULATOR_HOST", at.name, o.Size)
 			}
-			found = append(found, listEntry{key: o.Name, size: size, tag: o.Generation, encoding: o.ContentEncoding})
+			modified, _ := time.Parse(time.RFC3339, o.Updated) // zero if unknown
+			found = append(found, listEntry{o.Name, size, o.Generation, o.ContentEncoding, modified})
 		}
 		query.Set("pageToken", page.NextPageToken)
 		return found, page.NextPageToken != "", nil

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"time"
 
 	"parley/internal/param"
 )
@@ -14,10 +15,11 @@ import (
 
 // hdfsNode is a file or a directory.
 type hdfsNode struct {
-	name   string // in its directory
-	folder bool
-	size   int64
-	tag    string
+	name     string // in its directory
+	folder   bool
+	size     int64
+	tag      string
+	modified time.Time
 }
 
 // hdfsTag identifies a version of a file: a new file may have the time of an old one.
@@ -66,7 +68,7 @@ func hdfsPages(prefix string, deep bool, list func(ctx context.Context, folder, 
 			switch key := folder + n.name; {
 			case !strings.HasPrefix(key, prefix):
 			case !n.folder:
-				found = append(found, listEntry{key: key, size: n.size, tag: n.tag})
+				found = append(found, listEntry{key: key, size: n.size, tag: n.tag, modified: n.modified})
 			case deep:
 				below = append(below, key+"/")
 			}

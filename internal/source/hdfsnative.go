@@ -174,7 +174,7 @@ func checkReadable(at location, info os.FileInfo) error {
 
 func nodeOf(info os.FileInfo) hdfsNode {
 	id := info.Sys().(*hdfs.FileStatus).GetFileId()
-	return hdfsNode{name: info.Name(), folder: info.IsDir(), size: info.Size(), tag: hdfsTag(info.ModTime().UnixMilli(), int64(id))}
+	return hdfsNode{name: info.Name(), folder: info.IsDir(), size: info.Size(), tag: hdfsTag(info.ModTime().UnixMilli(), int64(id)), modified: info.ModTime()}
 }
 
 func (h *nativeHDFS) pages(at location, prefix string, deep bool) listPager {

@@ -19,7 +19,7 @@ import (
 type s3Store struct {
 	options minio.Options
 	host    string
-	login   *s3Credentials
+	login   *awsCredentials
 	payer   string // the value of x-amz-request-payer, or empty
 	// elsewhere has the clients of buckets that are in another region than the one that
 	// they were first looked for in.
@@ -32,7 +32,7 @@ type s3Store struct {
 
 // newS3Store returns a client for the account that the environment describes.
 func newS3Store(getenv func(string) string, transport http.RoundTripper) (*s3Store, error) {
-	a, err := readAWSAccount(getenv)
+	a, err := readAWSAccount(getenv, "s3")
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +40,7 @@ func newS3Store(getenv func(string) string, transport http.RoundTripper) (*s3Sto
 	if err != nil {
 		return nil, err
 	}
-	login := newS3Credentials(getenv, a)
+	login := newAWSCredentials(getenv, a)
 	s := &s3Store{login: login, payer: a.payer, host: host, options: minio.Options{
 		Creds:      credentials.New(login),
 		Secure:     secure,
@@ -99,7 +99,7 @@ func (s *s3Store) pages(at location, prefix string, deep bool) listPager {
 				return found, true, s.explain(at, info.Err)
 			}
 			last = max(last, info.Key) // prefixes come after the keys of their page
-			found = append(found, listEntry{key: info.Key, size: info.Size, tag: quoted(info.ETag)})
+			found = append(found, listEntry{key: info.Key, size: info.Size, tag: quoted(info.ETag), modified: info.LastModified})
 			if len(found) == maxPage {
 				return found, true, nil
 			}

@@ -2,6 +2,7 @@ package source
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -17,10 +18,11 @@ const expiredToken = "ExpiredToken"
 // a file does not say when, so whoever renews it does so some minutes before.
 const credentialsMaxAge = time.Minute
 
-// s3Credentials is the credentials.Provider that signs requests to S3. It reloads the credentials
+// awsCredentials is the credentials.Provider that signs requests to S3. It reloads the credentials
 // while the process runs, since their files may be renewed.
-type s3Credentials struct {
+type awsCredentials struct {
 	getenv func(string) string
+	used   atomic.Bool
 	mu     struct {
 		sync.Mutex
 		account awsAccount
@@ -28,38 +30,50 @@ type s3Credentials struct {
 	}
 }
 
-func newS3Credentials(getenv func(string) string, a awsAccount) *s3Credentials {
-	l := &s3Credentials{getenv: getenv}
+func newAWSCredentials(getenv func(string) string, a awsAccount) *awsCredentials {
+	l := &awsCredentials{getenv: getenv}
 	l.mu.account, l.mu.read = a, time.Now()
 	return l
 }
 
 // source says where the keys are from, as a user may be told, and whether others may be there
 // later.
-func (l *s3Credentials) source() (name string, renewable bool) {
+func (l *awsCredentials) source() (name string, renewable bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.mu.account.source, l.mu.account.renewable
 }
 
 // IsExpired reports whether the keys are to be read again.
-func (l *s3Credentials) IsExpired() bool {
+func (l *awsCredentials) IsExpired() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return time.Since(l.mu.read) > credentialsMaxAge
+	const early = 5 * time.Minute
+	expires := l.mu.account.expires
+	return time.Since(l.mu.read) > credentialsMaxAge && (expires.IsZero() || time.Until(expires) < early)
 }
 
-// RetrieveWithCredContext reads the keys. Those from before stay if there are none: the file may
-// be half written.
-func (l *s3Credentials) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
-	a, err := readAWSAccount(l.getenv)
+// current returns the credentials, which it reads again if asked to. Those from before stay if there are
+// none: the file may be half written.
+func (l *awsCredentials) current(reload bool) awsAccount {
+	var a awsAccount
+	if reload {
+		a, _ = readAWSAccount(l.getenv, "s3") // the keys are those of all services
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err == nil && a.key != "" {
+	if a.key != "" {
 		l.mu.account = a
 	}
-	l.mu.read = time.Now()
-	a = l.mu.account
+	if reload {
+		l.mu.read = time.Now()
+	}
+	return l.mu.account
+}
+
+// RetrieveWithCredContext returns the keys. Its first call follows their first reading at once.
+func (l *awsCredentials) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
+	a := l.current(l.used.Swap(true) || l.IsExpired())
 	if a.key == "" {
 		return credentials.Value{SignerType: credentials.SignatureAnonymous}, nil
 	}
@@ -67,7 +81,7 @@ func (l *s3Credentials) RetrieveWithCredContext(*credentials.CredContext) (crede
 }
 
 // Retrieve implements the rest of credentials.Provider.
-func (l *s3Credentials) Retrieve() (credentials.Value, error) { return l.RetrieveWithCredContext(nil) }
+func (l *awsCredentials) Retrieve() (credentials.Value, error) { return l.RetrieveWithCredContext(nil) }
 
 // explainExpired explains that a server does not know the keys any more, and has them read again. Their
 // session has ended, or they are about to be replaced. So a profile is given some time.

@@ -61,7 +61,7 @@ func TestKeysAreRenewed(t *testing.T) {
 func TestOldKeysAreReadAgain(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "credentials")
 	getenv := env(t, nil, "AWS_SHARED_CREDENTIALS_FILE", file)
-	l := newS3Credentials(getenv, awsAccount{key: "first", secret: "s"})
+	l := newAWSCredentials(getenv, awsAccount{key: "first", secret: "s"})
 	for _, c := range []struct{ text, want string }{
 		{"[default]\naws_access_key_id = second\naws_secret_access_key = s", "second"},
 		{"[default]\naws_access_key_id = thi", "second"},

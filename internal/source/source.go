@@ -35,6 +35,8 @@ type Object struct {
 	// Tag pins the content: the ETag, else the date of Last-Modified, else empty.
 	// Reads of another version fail; without a tag another length is noticed alone.
 	Tag string
+	// Modified is when it was written. It is known for objects below a prefix or of a glob.
+	Modified time.Time
 	// Sequential says that the server cannot send parts: [File.Stream] works,
 	// [File.ReadAt] does not.
 	Sequential bool

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"parley/internal/param"
 )
@@ -43,7 +44,7 @@ type fileStatus struct {
 }
 
 func (s *fileStatus) node() hdfsNode {
-	return hdfsNode{name: s.PathSuffix, folder: s.Type == "DIRECTORY", size: s.Length, tag: hdfsTag(s.ModificationTime, s.FileID)}
+	return hdfsNode{name: s.PathSuffix, folder: s.Type == "DIRECTORY", size: s.Length, tag: hdfsTag(s.ModificationTime, s.FileID), modified: time.UnixMilli(s.ModificationTime)}
 }
 
 func (w *webHDFS) get(ctx context.Context, at location, tag string, from, to int64) (*rangeResponse, error) {
