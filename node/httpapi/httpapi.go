@@ -150,6 +150,7 @@ func (a *api) routes() []route {
 		{"POST /v1/jobs/{id}/resume", accessSubmit, a.resume},
 		{"POST /v1/jobs/{id}/scale", accessSubmit, a.scale},
 		{"GET /v1/jobs/{id}/events", accessRead, a.events},
+		{"GET /v1/jobs/{id}/result", accessRead, a.result},
 	}
 	if a.Pprof {
 		all = append(all, profiles...)

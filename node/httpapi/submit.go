@@ -25,10 +25,10 @@ var jobTypes = []string{"application/json", "application/yaml", "application/x-y
 // jsonOnly is of what else is posted.
 var jsonOnly = []string{"application/json"}
 
-// runID is what clients may call a run.
-var runID = regexp.MustCompile(`^[A-Za-z0-9._:-]+$`)
+// runID is what clients may call a run. It allows all run IDs of Airflow.
+var runID = regexp.MustCompile(`^[A-Za-z0-9._:+~/=-]+$`)
 
-const maxRunLength = 128
+const maxRunLength = 255
 
 // submit starts the job whose file is the body.
 func (a *api) submit(w http.ResponseWriter, q *http.Request) {
@@ -48,7 +48,7 @@ func (a *api) submit(w http.ResponseWriter, q *http.Request) {
 func (a *api) submitJob(w http.ResponseWriter, q *http.Request, j *job.Job, resume bool) {
 	run := strings.Trim(q.Header.Get("Idempotency-Key"), `"`)
 	if run != "" && (len(run) > maxRunLength || !runID.MatchString(run)) {
-		problem(w, http.StatusBadRequest, "Idempotency-Key must be 1 to 128 characters from A-Z a-z 0-9 . _ : -")
+		problem(w, http.StatusBadRequest, "Idempotency-Key must be 1 to 255 characters from A-Z a-z 0-9 . _ : + ~ / = -")
 		return
 	}
 	ctx, cancel := context.WithTimeout(q.Context(), coordinatorTimeout)

@@ -59,7 +59,7 @@ func TestSubmitRefusals(t *testing.T) {
 		{"a path that hangs on a folder", strings.Replace(jobYAML, "/a.svm", "../a.svm", 1), []string{asYAML}, 422, "data.train.path: must be an absolute path or a URL"},
 		{"an earlier model", strings.Replace(jobYAML, "logistic", "logistic, init: /m", 1), []string{asYAML}, 422, "submitted with parley train"},
 		{"run id", jobYAML, []string{asYAML, "Idempotency-Key: a b"}, 400, "Idempotency-Key"},
-		{"long run id", jobYAML, []string{asYAML, "Idempotency-Key: " + strings.Repeat("x", 129)}, 400, "Idempotency-Key"},
+		{"long run id", jobYAML, []string{asYAML, "Idempotency-Key: " + strings.Repeat("x", 256)}, 400, "Idempotency-Key"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := cluster()

@@ -1,0 +1,39 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"parley/internal/param"
+)
+
+// result responds with the outcome of a job that is over. Until then it is 404, which is the status that a
+// deferrable sensor of Airflow waits on.
+func (a *api) result(w http.ResponseWriter, q *http.Request) {
+	found, err := a.find(q)
+	if err != nil {
+		writeError(w, err, http.StatusNotFound)
+		return
+	}
+	if !found.Over() {
+		w.Header().Set("Cache-Control", "no-store")
+		problem(w, http.StatusNotFound, fmt.Sprintf("job %s is %s, and has no result yet: ask again later", found.ID, found.Phase))
+		return
+	}
+	ctx, cancel := context.WithTimeout(q.Context(), coordinatorTimeout)
+	defer cancel()
+	var outcome *JobOutcome
+	err = a.Follower.Follow(ctx, found.ID, func(u JobUpdate) error {
+		outcome = u.Outcome
+		return nil
+	})
+	switch {
+	case outcome != nil:
+		writeJSON(w, http.StatusOK, outcome)
+	case err == nil || ctx.Err() != nil:
+		writeError(w, param.Errorf(param.Retryable, "the coordinator has not sent the result of job %s: ask again later", found.ID), http.StatusNotFound)
+	default:
+		writeError(w, err, http.StatusNotFound)
+	}
+}
