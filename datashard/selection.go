@@ -3,6 +3,7 @@ package datashard
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"parley/datashard/lake"
@@ -39,7 +40,9 @@ func ListSelection(ctx context.Context, source Source, options Options, files Se
 func (d *Dataset) prepareSelection(ctx context.Context, files Selection) (err error) {
 	if files.Table != nil {
 		d.source.Format, d.stored = "parquet", formats["parquet"]
-		d.files, err = d.useLake(files.Table, files.Directory)
+		t := *files.Table // a condition changes it
+		t.Parts = slices.Clone(t.Parts)
+		d.files, err = d.useLake(&t, files.Directory)
 		return err
 	}
 	if len(d.files) == 0 {

@@ -41,12 +41,9 @@ type directory struct {
 	waiting map[listedFile]time.Time // since when incomplete files are as they are
 }
 
-func openDirectory(c Config) (*directory, error) {
+func openDirectory(c Config) (Source, error) {
 	scheme, _ := lake.Scheme(c.Path)
 	d := &directory{Config: c, pattern: c.Path, remote: scheme != "", keep: recentFiles, now: time.Now}
-	if err := c.Options.Permit.Read(c.Path); err != nil {
-		return nil, err
-	}
 	glob := strings.IndexAny(c.Path, "*?[")
 	if d.remote && (c.Options.Remote == nil || strings.HasPrefix(scheme, "http")) {
 		return nil, param.Errorf(param.Invalid, "%s URLs cannot be read as a stream: give a directory, a Delta table, or a kafka:// or kinesis:// URL", scheme)

@@ -19,10 +19,14 @@ package stream
 import (
 	"cmp"
 	"context"
+	"maps"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"parley/datashard"
+	"parley/datashard/lake/delta"
 	"parley/internal/param"
 )
 
@@ -32,8 +36,8 @@ type Source interface {
 	Earliest(ctx context.Context) (Position, error)
 	// Latest returns the position after the newest row.
 	Latest(ctx context.Context) (Position, error)
-	// Cut returns the segment that follows a position, which is empty if nothing is new. until is nil,
-	// or a result of Latest that no segment goes beyond.
+	// Cut returns the segment that follows a position, which is empty if nothing is new. The zero Position
+	// is the earliest. until is nil, or a result of Latest that no segment goes beyond.
 	Cut(ctx context.Context, from Position, until *Position, limit Limit) (Segment, error)
 	// Read returns the rows of a segment. The caller closes them.
 	Read(ctx context.Context, segment Segment) (*Data, error)
@@ -76,12 +80,38 @@ func Open(ctx context.Context, c Config) (Source, error) {
 	if c.Getenv == nil {
 		c.Getenv = os.Getenv
 	}
+	if err := c.Options.Permit.Read(c.Path); err != nil {
+		return nil, err
+	}
+	switch {
+	case strings.HasPrefix(c.Path, "kafka://"):
+		return openKafka(c)
+	case strings.HasPrefix(c.Path, "kinesis://"):
+		return openKinesis(c)
+	}
 	table, kind, err := datashard.TableAt(ctx, c.Path, c.Options)
 	switch {
 	case err != nil:
 		return nil, err
+	case kind == "Delta":
+		return &deltaTable{Config: c, dir: table, log: delta.NewFollower(table)}, nil
 	case table != nil:
 		return nil, param.Errorf(param.Invalid, "%s: a table in the %s format cannot be read as a stream: remove run.until to train on one version of it", c.Path, kind)
 	}
 	return openDirectory(c)
+}
+
+// cutFromEarliest is Cut for the zero Position, which stands for the earliest one.
+func cutFromEarliest(ctx context.Context, source Source, until *Position, limit Limit) (Segment, error) {
+	from, err := source.Earliest(ctx)
+	if err != nil {
+		return Segment{}, err
+	}
+	s, err := source.Cut(ctx, from, until, limit)
+	for _, name := range slices.Sorted(maps.Keys(from.Offsets)) { // the next position needs all partitions
+		if !s.Empty() && !slices.ContainsFunc(s.Ranges, func(r Range) bool { return r.Partition == name }) {
+			s.Ranges = append(s.Ranges, Range{Partition: name, From: from.Offsets[name], To: from.Offsets[name]})
+		}
+	}
+	return s, err
 }

@@ -74,7 +74,7 @@ func (c *checker) source(path string, s *Source) {
 	v := reflect.ValueOf(s).Elem()
 	for _, key := range []string{"path", "labels", "vocab"} {
 		text := fieldOf(v, key).String()
-		if found := scheme.FindString(text); found != "" && !slices.Contains(schemes, found) && !(key == "path" && IsStore(text)) {
+		if found := scheme.FindString(text); found != "" && !slices.Contains(schemes, found) && !(key == "path" && (IsStore(text) || IsBroker(text))) {
 			c.fault(join(path, key), "URLs of %s are not supported; use %s, or a file or directory", found, orList(schemes))
 		}
 	}
@@ -83,6 +83,7 @@ func (c *checker) source(path string, s *Source) {
 	} else {
 		c.store(path, s)
 	}
+	c.broker(path, s)
 	c.distinct(join(path, "columns"), s.Columns)
 	c.distinct(join(path, "select"), s.Select)
 	if _, err := table.ParseTime(s.AsOf); s.AsOf != "" && err != nil {
@@ -139,7 +140,7 @@ func (c *checker) format(path string, s *Source) string {
 	if c.isBad(join(path, "format")) || c.isBad(join(path, "path")) && !given {
 		return ""
 	}
-	return s.Format
+	return s.RowFormat()
 }
 
 // formats checks what depends on the formats of the sources.

@@ -69,7 +69,7 @@ type Source struct {
 	Path string `yaml:"path" json:"path,omitempty" jsonschema:"minLength=1" jsonschema_description:"File, directory or glob, relative to the job file; or a URL of http, https, s3, gs, az, hdfs, webhdfs or a database. Files ending in .gz, .zst and .bz2 are decompressed."`
 	// Format names the layout of a row. The default is told by the suffix of the
 	// path (see FormatOf).
-	Format string `yaml:"format" json:"format" jsonschema:"enum=libsvm,enum=vw,enum=csv,enum=tsv,enum=jsonl,enum=text,enum=uci-bow,enum=arrow,enum=parquet,enum=idx" jsonschema_description:"File format; inferred from the file name or contents by default, otherwise libsvm."`
+	Format string `yaml:"format" json:"format" jsonschema:"enum=libsvm,enum=vw,enum=csv,enum=tsv,enum=jsonl,enum=text,enum=uci-bow,enum=arrow,enum=parquet,enum=idx,enum=avro" jsonschema_description:"File format; inferred from the file name or contents by default, otherwise libsvm."`
 	// Columns names the columns of csv and tsv files that have no header.
 	Columns []string `yaml:"columns" json:"columns,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column names for csv and tsv files without a header."`
 	// Labels is a file with the labels of uci-bow or idx; a path as Path.

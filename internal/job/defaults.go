@@ -25,7 +25,7 @@ func (d *decoder) applyDefaults(j *Job) {
 		train.Format = cmp.Or(d.guess(train), "libsvm")
 	}
 	if test != nil && !d.given("data.test.format") {
-		test.Format = train.Format
+		test.Format = train.RowFormat()
 		if own := d.formatAt(test); own != "" && own != d.formatAt(train) {
 			test.Format = own
 		}
@@ -35,10 +35,10 @@ func (d *decoder) applyDefaults(j *Job) {
 	}
 	d.defaultText(&j.Data)
 	d.defaultLDA(j)
-	if train.Format == "vw" || slices.Contains(columnFormats, train.Format) {
+	if train.Format == "vw" || slices.Contains(columnFormats, train.RowFormat()) {
 		j.Data.Rules = Rules
 	}
-	if j.Model.ClassWeight != "" && j.Data.Quality == nil && slices.Contains(columnFormats, train.Format) {
+	if j.Model.ClassWeight != "" && j.Data.Quality == nil && slices.Contains(columnFormats, train.RowFormat()) {
 		j.Data.Quality = new(Quality) // so that rows are read, and those of each class counted
 	}
 	for i := range j.Data.Features {
@@ -204,7 +204,7 @@ func (d *decoder) defaultText(data *Data) {
 		data.Text = new(Text)
 		setDefaults(reflect.ValueOf(data.Text).Elem())
 	}
-	if data.Text != nil && !slices.Contains(columnFormats, data.Train.Format) && !d.given("data.text.field") {
+	if data.Text != nil && !slices.Contains(columnFormats, data.Train.RowFormat()) && !d.given("data.text.field") {
 		data.Text.Field = nil
 	}
 	if data.Text != nil && data.Text.Analyzer == "char" && !d.given("data.text.ngrams") {

@@ -48,7 +48,7 @@ func Shown(path string) string {
 	}
 	hosts, file, _ := strings.Cut(rest, "/")
 	user := strings.LastIndexByte(hosts, '@') + 1
-	if strings.Contains(query, "@") || !host.MatchString(hosts[user:]) || IsStore(path) && strings.Contains(file, "@") { // a password has a /, ? or # in it
+	if strings.Contains(query, "@") || !host.MatchString(hosts[user:]) || (IsStore(path) || IsBroker(path)) && strings.Contains(file, "@") { // a password has a /, ? or # in it
 		return at + redacted
 	}
 	if user > 0 {
@@ -62,7 +62,7 @@ func Shown(path string) string {
 
 // hasQuery reports whether a question mark in a URL ends its path. In names of objects it does not.
 func hasQuery(url string) bool {
-	return strings.HasPrefix(url, "http://") || strings.HasPrefix(url, "https://") || IsStore(url)
+	return strings.HasPrefix(url, "http://") || strings.HasPrefix(url, "https://") || IsStore(url) || IsBroker(url)
 }
 
 // isRedacted reports whether Shown has removed something from a path.

@@ -16,7 +16,8 @@ var isURL = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+.-]*://`)
 var fileSchemes = []string{"s3", "gs", "az", "hdfs", "webhdfs"}
 
 // safeOptions are those in addresses of databases that do not lead to another server, database or file.
-var safeOptions = []string{"user", "password", "sslmode", "ssl", "tls", "authsource", "authmechanism", "replicaset", "directconnection", "readpreference", "connect_timeout"}
+var safeOptions = []string{"user", "password", "sslmode", "ssl", "tls", "authsource", "authmechanism", "replicaset", "directconnection", "readpreference", "connect_timeout",
+	"sasl", "region", "registry"} // datashard/stream checks the URL of a registry
 
 // parsedURL is a URL in its parts.
 type parsedURL struct {

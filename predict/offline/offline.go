@@ -127,7 +127,7 @@ func Source(m *artifact.Model) (s datashard.Source, err error) {
 			fitted.Words = append(fitted.Words, string(name))
 		}
 	}
-	return datashard.Source{Format: j.Data.Train.Format, Columns: j.Data.Train.Columns, Spec: feature.Spec{Hash: j.Data.Hash}, Fitted: fitted}, nil
+	return datashard.Source{Format: j.Data.Train.RowFormat(), Columns: j.Data.Train.Columns, Spec: feature.Spec{Hash: j.Data.Hash}, Fitted: fitted}, nil
 }
 
 // source returns how a model reads the input.

@@ -1,18 +1,20 @@
 // Package avro reads Avro container files, in which Iceberg stores its manifests and manifest
-// lists.
+// lists, and the single records of messages.
 //
-// Each is the only entry point. It returns the records of a file in order, keyed by Iceberg's field
-// ids. datashard/lake/iceberg calls it. The package has no state.
+// Each returns the records of a file in order, keyed by Iceberg's field ids, for datashard/lake/iceberg.
+// A Schema converts messages to JSON for datashard/stream. The package has no state.
 package avro
 
 import (
 	"bytes"
+	"cmp"
 	"compress/flate"
 	"encoding/binary"
 	"encoding/json"
 	"hash/crc32"
 	"io"
 	"math"
+	"strings"
 
 	"github.com/klauspost/compress/snappy"
 	"github.com/klauspost/compress/zstd"
@@ -118,11 +120,15 @@ type schema struct {
 	fields   []field   // of a record
 	items    *schema   // of an array or a map
 	branches []*schema // of a union
+	symbols  []string  // of an enum
+	logical  string    // the logical type, if any
+	scale    int       // of a decimal
 }
 
 // field is a field of a record type.
 type field struct {
 	id   int
+	name string
 	keep bool
 	*schema
 }
@@ -147,6 +153,7 @@ type parser struct {
 	named   map[string]*schema
 	want    func(id int) bool
 	unknown string
+	space   string // the namespace of the enclosing type
 }
 
 func (p *parser) schema(tree any, depth int) *schema {
@@ -157,7 +164,7 @@ func (p *parser) schema(tree any, depth int) *schema {
 	}
 	switch t := tree.(type) {
 	case string:
-		if known := p.named[t]; known != nil {
+		if known := cmp.Or(p.named[p.fullName(t, p.space)], p.named[t]); known != nil {
 			return known
 		}
 		s.kind = t
@@ -169,20 +176,20 @@ func (p *parser) schema(tree any, depth int) *schema {
 	case map[string]any:
 		kind, _ := t["type"].(string)
 		name, _ := t["name"].(string)
-		if kind == "" { // the type is a schema itself
+		if kind == "" || p.named[p.fullName(kind, p.space)] != nil { // the type is a schema itself
 			return p.schema(t["type"], depth+1)
 		}
 		if s.kind = kind; name != "" {
-			defer func() { p.named[name] = s }()
+			defer p.enter(s, name, t["namespace"])()
 		}
-		size, _ := t["size"].(float64)
-		s.size = int(size)
+		s.annotate(t)
 		switch fields, _ := t["fields"].([]any); kind {
 		case "record":
 			for _, tree := range fields {
 				f, _ := tree.(map[string]any)
 				id, ok := f["field-id"].(float64)
-				s.fields = append(s.fields, field{int(id), ok && p.want(int(id)), p.schema(f["type"], depth+1)})
+				name, _ := f["name"].(string)
+				s.fields = append(s.fields, field{int(id), name, ok && p.want(int(id)), p.schema(f["type"], depth+1)})
 			}
 		case "array":
 			s.items = p.schema(t["items"], depth+1)
@@ -196,6 +203,38 @@ func (p *parser) schema(tree any, depth int) *schema {
 		p.unknown = s.kind + " "
 	}
 	return s
+}
+
+func (p *parser) fullName(name, space string) string {
+	if space == "" || strings.Contains(name, ".") {
+		return name
+	}
+	return space + "." + name
+}
+
+// enter begins the definition of a named type, and returns what ends it.
+func (p *parser) enter(s *schema, name string, namespace any) (leave func()) {
+	outer := p.space
+	space, given := namespace.(string)
+	if !given {
+		space = outer
+	}
+	name = p.fullName(name, space)
+	p.space = name[:max(0, strings.LastIndexByte(name, '.'))]
+	return func() { p.named[name], p.space = s, outer }
+}
+
+// annotate takes the attributes of a type that are no types themselves.
+func (s *schema) annotate(t map[string]any) {
+	size, _ := t["size"].(float64)
+	scale, _ := t["scale"].(float64)
+	s.size, s.scale = int(size), int(scale)
+	s.logical, _ = t["logicalType"].(string)
+	symbols, _ := t["symbols"].([]any)
+	for _, symbol := range symbols {
+		text, _ := symbol.(string)
+		s.symbols = append(s.symbols, text)
+	}
 }
 
 // decoder reads values, zeros after the end of the data.

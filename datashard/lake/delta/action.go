@@ -24,16 +24,23 @@ type action struct {
 	CommitInfo *struct {
 		Timestamp         int64  `json:"timestamp"`
 		InCommitTimestamp *int64 `json:"inCommitTimestamp"`
+		Operation         string `json:"operation"`
 	} `json:"commitInfo"`
 }
 
 // fileAction is an add or remove action: it names a data file of the table.
 type fileAction struct {
-	Path            string             `json:"path"`
-	PartitionValues map[string]*string `json:"partitionValues"`
-	DeletionVector  *deletionVector    `json:"deletionVector"`
-	Stats           string             `json:"stats"` // "" if nobody asks for it
+	Path             string             `json:"path"`
+	PartitionValues  map[string]*string `json:"partitionValues"`
+	DeletionVector   *deletionVector    `json:"deletionVector"`
+	Stats            string             `json:"stats"` // "" if nobody asks for it
+	Size             int64              `json:"size"`
+	ModificationTime int64              `json:"modificationTime"`
+	DataChange       *bool              `json:"dataChange"`
 }
+
+// changesData reports whether the action changes the table's rows, and does not only rearrange them.
+func (a *fileAction) changesData() bool { return a.DataChange == nil || *a.DataChange }
 
 // id names a file together with its deletion vector. A file that gets another vector is removed
 // and added in one commit, in any order.
@@ -123,7 +130,7 @@ func (l *transactionLog) eachRecord(ctx context.Context, path string, do func(*a
 	defer file.Close() // read only
 	wanted := checkpointColumns
 	if l.stats {
-		wanted = append(slices.Clone(wanted), "add.stats")
+		wanted = append(slices.Clone(wanted), "add.stats", "add.size", "add.modificationTime")
 	}
 	return columnar.EachRecord(file, file.Size(), file.Name(), wanted, func(r map[string]any) error {
 		if ctx.Err() != nil {
@@ -131,7 +138,8 @@ func (l *transactionLog) eachRecord(ctx context.Context, path string, do func(*a
 		}
 		a := new(action)
 		if add := record(r["add"]); add != nil {
-			a.Add = &fileAction{Path: text(add["path"]), PartitionValues: map[string]*string{}, DeletionVector: vectorOf(record(add["deletionVector"])), Stats: text(add["stats"])}
+			a.Add = &fileAction{Path: text(add["path"]), PartitionValues: map[string]*string{}, DeletionVector: vectorOf(record(add["deletionVector"])), Stats: text(add["stats"]),
+				Size: number64(add["size"]), ModificationTime: number64(add["modificationTime"])}
 			for name, value := range record(add["partitionValues"]) {
 				if a.Add.PartitionValues[name] = nil; value != nil {
 					value := text(value)

@@ -1,7 +1,7 @@
 // Package delta reads the transaction log of a Delta table, to find the files and rows of one
 // version (https://github.com/delta-io/delta/blob/master/PROTOCOL.md).
 //
-// Read is the only entry point. datashard calls it. The package has no state.
+// datashard calls Read for one version, and datashard/stream uses a Follower for a table that grows.
 package delta
 
 import (

@@ -1,0 +1,196 @@
+package stream
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
+
+	"parley/internal/param"
+)
+
+// idleProgress is how often the position of an idle shard records that nothing has arrived. Without that, a
+// quiet period longer than the retention could not be told from expired records.
+const idleProgress = time.Hour
+
+// shardCut is the part of one shard in a call of Cut.
+type shardCut struct {
+	id      string
+	from    shardMark
+	until   *shardMark // nil without an end
+	cursor  *shardCursor
+	reached bool // the end
+	lost    *GoneError
+	err     error
+}
+
+func (k *kinesis) Cut(ctx context.Context, from Position, until *Position, limit Limit) (Segment, error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	state, err := k.describeLocked(ctx, from.State)
+	if err != nil {
+		return Segment{}, err
+	}
+	shards, err := k.shards(ctx)
+	if err != nil {
+		return Segment{}, err
+	}
+	s := Segment{State: encodeState(state), Lag: Lag{Unit: "milliseconds"}, Last: until != nil}
+	if err := k.forgetExpired(&s, from, shards); err != nil {
+		return Segment{}, err
+	}
+	cuts := k.readableLocked(&s, shards, from, until)
+	limit, n := limit.withDefaults(), int64(max(1, len(cuts)))
+	retention := time.Duration(aws.ToInt32(k.mu.summary.RetentionPeriodHours)) * time.Hour
+	_ = eachShard(len(cuts), func(i int) error { // each keeps its error
+		if cuts[i].err = k.checkRetention(ctx, cuts[i], retention); cuts[i].err == nil {
+			cuts[i].err = k.cutShard(ctx, cuts[i], Limit{Rows: max(1, limit.Rows/n), Bytes: max(1, limit.Bytes/n)})
+		}
+		return nil
+	})
+	return s, k.collectLocked(&s, cuts)
+}
+
+// forgetExpired drops the shards from the position that Kinesis no longer lists.
+func (k *kinesis) forgetExpired(s *Segment, from Position, shards []types.Shard) error {
+	for _, id := range slices.Sorted(maps.Keys(from.Offsets)) {
+		if slices.ContainsFunc(shards, func(s types.Shard) bool { return aws.ToString(s.ShardId) == id }) {
+			continue
+		}
+		if m := shardMarkOf(from.Offsets[id]); !m.ended {
+			if !k.SkipGone {
+				return k.gone(id, m.last, "")
+			}
+			s.Skipped = append(s.Skipped, *k.gone(id, m.last, ""))
+			s.Ranges = append(s.Ranges, Range{Partition: id, From: m.offset(), To: m.offset()})
+		}
+		s.Forget = append(s.Forget, id)
+	}
+	return nil
+}
+
+// readableLocked returns the shards that have not ended, and whose parents have.
+func (k *kinesis) readableLocked(s *Segment, shards []types.Shard, from Position, until *Position) (cuts []*shardCut) {
+	unfinished := map[string]bool{}
+	for _, shard := range shards {
+		c := &shardCut{id: aws.ToString(shard.ShardId)}
+		c.from = shardMarkOf(from.Offsets[c.id])
+		if unfinished[c.id] = !c.from.ended; c.from.ended {
+			continue
+		}
+		if until != nil {
+			end, existed := until.Offsets[c.id]
+			if !existed {
+				continue
+			}
+			c.until = new(shardMarkOf(end))
+		}
+		if unfinished[aws.ToString(shard.ParentShardId)] || unfinished[aws.ToString(shard.AdjacentParentShardId)] {
+			s.Last = false
+			continue
+		}
+		if c.cursor = k.mu.cursors[c.id]; c.cursor == nil || c.cursor.at.last != c.from.last || c.cursor.at.since != c.from.since {
+			c.cursor = &shardCursor{shard: shard.ShardId}
+		}
+		c.cursor.at = c.from
+		cuts = append(cuts, c)
+	}
+	return cuts
+}
+
+// checkRetention finds out whether records after a mark may have expired. Kinesis would silently continue
+// with the oldest one.
+func (k *kinesis) checkRetention(ctx context.Context, c *shardCut, retention time.Duration) error {
+	if c.from.seen == 0 || k.now().Sub(time.UnixMilli(c.from.seen)) < retention {
+		return nil
+	}
+	oldest := &shardCursor{shard: &c.id}
+	for caughtUp := false; oldest.at.last == "" && !caughtUp && !oldest.at.ended; {
+		var err error
+		if _, caughtUp, err = k.next(ctx, oldest, 1); err != nil {
+			return err
+		}
+	}
+	if oldest.at.last != "" && oldest.at.seen <= c.from.seen {
+		return nil
+	}
+	if c.lost = k.gone(c.id, c.from.last, oldest.at.last); !k.SkipGone {
+		return c.lost
+	}
+	c.from = shardMark{count: c.from.count}
+	c.cursor.at = c.from
+	return nil
+}
+
+// cutShard advances the cursor by one response with records.
+func (k *kinesis) cutShard(ctx context.Context, c *shardCut, budget Limit) error {
+	const emptyResponses = 4 // a shard allows 5 calls per second
+	for range emptyResponses {
+		m := c.cursor.at
+		if c.reached = c.until != nil && !c.until.ended && c.until.last != "" && compareSequences(m.last, c.until.last) >= 0; c.reached {
+			return nil
+		}
+		records, caughtUp, err := k.next(ctx, c.cursor, budget.Rows)
+		if err != nil {
+			return err
+		}
+		if len(records) > 0 {
+			c.take(m, records, budget.Bytes)
+			return nil
+		}
+		if c.reached = c.cursor.at.ended || caughtUp && c.until != nil && !c.until.ended; c.reached || caughtUp {
+			return nil
+		}
+	}
+	return nil
+}
+
+// take moves the cursor back to the last of the records after a mark that belongs to the segment.
+func (c *shardCut) take(m shardMark, records []types.Record, bytes int64) {
+	first := aws.ToString(records[0].SequenceNumber)
+	for _, r := range records {
+		if c.reached = c.until != nil && c.until.precedes(r); c.reached || bytes <= 0 {
+			c.cursor.at, c.cursor.iterator = m, nil
+			break
+		}
+		m.pass(r)
+		bytes -= int64(len(r.Data))
+	}
+	if c.cursor.at.count > c.from.count {
+		c.cursor.at.first = first
+	}
+}
+
+// precedes reports whether a record came after a mark of Latest.
+func (m *shardMark) precedes(r types.Record) bool {
+	if m.last != "" {
+		return !m.ended && compareSequences(aws.ToString(r.SequenceNumber), m.last) > 0
+	}
+	return !m.ended && aws.ToTime(r.ApproximateArrivalTimestamp).UnixMilli() >= m.since
+}
+
+// collectLocked puts the shards' parts into the segment.
+func (k *kinesis) collectLocked(s *Segment, cuts []*shardCut) error {
+	k.mu.cursors = map[string]*shardCursor{}
+	for _, c := range cuts {
+		if s.Last = s.Last && c.reached && c.err == nil; c.err != nil {
+			if s.Lag.Unavailable = append(s.Lag.Unavailable, c.id); !param.IsUnavailable(c.err) || len(s.Lag.Unavailable) == len(cuts) {
+				return c.err
+			}
+			continue
+		}
+		to := c.cursor.at
+		k.mu.cursors[c.id], s.Lag.Behind = c.cursor, max(s.Lag.Behind, c.cursor.behind)
+		if c.lost != nil {
+			s.Skipped = append(s.Skipped, *c.lost)
+		}
+		idle := to.seen-c.from.seen >= idleProgress.Milliseconds()
+		if to.count > c.from.count || to.ended || idle || c.lost != nil {
+			s.Ranges = append(s.Ranges, Range{Partition: c.id, From: c.from.offset(), To: to.offset()})
+		}
+	}
+	return nil
+}

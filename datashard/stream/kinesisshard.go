@@ -1,0 +1,146 @@
+package stream
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/md5"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	sdk "github.com/aws/aws-sdk-go-v2/service/kinesis"
+	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
+)
+
+// maxRecords is the most that GetRecords returns.
+const maxRecords = 10000
+
+// shardMark is an Offset in a shard. Times are in Unix milliseconds.
+type shardMark struct {
+	count int64  // of the records before it
+	last  string // the sequence number of the last of them
+	first string // the sequence number with which the range that ends here begins
+	since int64  // without last: records that arrived before this time are not read
+	seen  int64  // all records that arrived before this time were read; 0 if unknown
+	ended bool   // the shard is closed, and was read to its end
+}
+
+func shardMarkOf(o Offset) shardMark {
+	parts := append(strings.Split(o.Token, "/"), "", "", "", "")
+	m := shardMark{count: o.At, last: parts[0], first: parts[1], ended: parts[4] == "true"}
+	m.since, _ = strconv.ParseInt(parts[2], 10, 64) // written by offset
+	m.seen, _ = strconv.ParseInt(parts[3], 10, 64)
+	return m
+}
+
+func (m shardMark) offset() Offset {
+	return Offset{At: m.count, Token: fmt.Sprintf("%s/%s/%d/%d/%t", m.last, m.first, m.since, m.seen, m.ended)}
+}
+
+// pass moves the mark behind a record.
+func (m *shardMark) pass(r types.Record) {
+	m.count, m.last, m.seen = m.count+1, aws.ToString(r.SequenceNumber), aws.ToTime(r.ApproximateArrivalTimestamp).UnixMilli()
+}
+
+// compareSequences orders two decimal numbers.
+func compareSequences(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) }
+
+// shardCursor reads a shard from a mark on.
+type shardCursor struct {
+	shard    *string
+	at       shardMark
+	first    string  // if not empty, the next record has this sequence number
+	iterator *string // nil: not yet requested
+	behind   int64   // milliseconds
+}
+
+func (c *shardCursor) start(stream *string) *sdk.GetShardIteratorInput {
+	in := &sdk.GetShardIteratorInput{StreamName: stream, ShardId: c.shard, ShardIteratorType: types.ShardIteratorTypeTrimHorizon}
+	switch {
+	case c.first != "":
+		in.ShardIteratorType, in.StartingSequenceNumber = types.ShardIteratorTypeAtSequenceNumber, &c.first
+	case c.at.last != "":
+		in.ShardIteratorType, in.StartingSequenceNumber = types.ShardIteratorTypeAfterSequenceNumber, &c.at.last
+	case c.at.since != 0:
+		in.ShardIteratorType, in.Timestamp = types.ShardIteratorTypeAtTimestamp, aws.Time(time.UnixMilli(c.at.since))
+	}
+	return in
+}
+
+// next returns up to limit records and moves the cursor behind them. There may be none although later ones
+// exist; caughtUp says that none do.
+func (k *kinesis) next(ctx context.Context, c *shardCursor, limit int64) (records []types.Record, caughtUp bool, err error) {
+	var out *sdk.GetRecordsOutput
+	asked := k.now()
+	err = k.call(ctx, func(ctx context.Context) (err error) {
+		if c.iterator == nil {
+			got, err := k.client.GetShardIterator(ctx, c.start(k.stream))
+			if err != nil {
+				return err
+			}
+			c.iterator = got.ShardIterator
+		}
+		out, err = k.client.GetRecords(ctx, &sdk.GetRecordsInput{ShardIterator: c.iterator, Limit: aws.Int32(int32(min(limit, maxRecords)))})
+		if errors.As(err, new(*types.ExpiredIteratorException)) {
+			c.iterator = nil
+		}
+		return err
+	})
+	if err != nil {
+		return nil, false, err
+	}
+	for _, r := range out.Records {
+		c.at.pass(r)
+		c.first = ""
+	}
+	c.iterator, c.behind, c.at.ended = out.NextShardIterator, aws.ToInt64(out.MillisBehindLatest), out.NextShardIterator == nil
+	if caughtUp = len(out.Records) == 0 && c.behind == 0; caughtUp {
+		c.at.seen = asked.UnixMilli()
+	}
+	return out.Records, caughtUp, nil
+}
+
+// aggregateMagic begins a record in which the Kinesis Producer Library has put several messages.
+const aggregateMagic = "\xF3\x89\x9A\xC2"
+
+// appendRecord appends the messages of a record.
+func appendRecord(dst []message, r types.Record) []message {
+	sequence := aws.ToString(r.SequenceNumber)
+	body, ok := bytes.CutPrefix(r.Data, []byte(aggregateMagic))
+	end := len(body) - md5.Size
+	if !ok || end < 0 || md5.Sum(body[:end]) != [md5.Size]byte(body[end:]) {
+		return append(dst, message{value: r.Data, sequence: sequence})
+	}
+	const recordsField, dataField = 3, 3
+	for i, record := range protoFields(body[:end], recordsField) {
+		dst = append(dst, message{value: bytes.Join(protoFields(record, dataField), nil), sequence: fmt.Sprintf("%s/%d", sequence, i)})
+	}
+	return dst
+}
+
+// protoFields returns the values of a field of a protobuf message that has only varints and bytes.
+func protoFields(text []byte, field uint64) (values [][]byte) {
+	const lengthDelimited = 2
+	for {
+		tag, n := binary.Uvarint(text)
+		if n <= 0 {
+			return values
+		}
+		size, m := binary.Uvarint(text[n:])
+		if m <= 0 {
+			return values
+		}
+		if text = text[n+m:]; tag&7 == lengthDelimited {
+			size = min(size, uint64(len(text)))
+			if tag>>3 == field {
+				values = append(values, text[:size])
+			}
+			text = text[size:]
+		}
+	}
+}

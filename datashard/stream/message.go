@@ -1,0 +1,249 @@
+package stream
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sort"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"parley/datashard/format/jsonl"
+	"parley/internal/param"
+)
+
+// message is a message of Kafka or a record of Kinesis.
+type message struct {
+	value    []byte
+	offset   int64
+	sequence string // of Kinesis, in place of the offset
+}
+
+// messageFormats are the formats in which a message can be a row.
+var messageFormats = []string{"avro", "csv", "jsonl", "libsvm", "text", "tsv", "vw"}
+
+// messageCodec turns the messages of a segment into one file, in which each is one row.
+type messageCodec struct {
+	name     string // of the stream, without secrets
+	format   string
+	header   []byte // the row of column names, which some producers send with a file's rows
+	comma    byte   // of csv and tsv
+	registry *registry
+	// describe is the format of a place, given its partition and offset.
+	describe string
+}
+
+func newMessageCodec(c Config, name, registryURL, describe string) (m *messageCodec, err error) {
+	m = &messageCodec{name: name, format: c.Format, describe: describe}
+	switch {
+	case c.Format == "":
+		return nil, param.Errorf(param.Invalid, "%s: the format of the messages is not given: set format to one of %s", name, strings.Join(messageFormats, ", "))
+	case !slices.Contains(messageFormats, c.Format):
+		return nil, param.Errorf(param.Invalid, "%s: messages cannot have the format %s: set format to one of %s", name, c.Format, strings.Join(messageFormats, ", "))
+	case c.Format == "avro":
+		m.registry, err = newRegistry(c, name, registryURL)
+	case hasQuotes(c.Format) && len(c.Columns) == 0:
+		return nil, param.Errorf(param.Invalid, "%s: %s messages have no header: name their cells in columns", name, c.Format)
+	case hasQuotes(c.Format):
+		m.comma = map[string]byte{"csv": ',', "tsv": '\t'}[c.Format]
+		m.header = []byte(strings.Join(c.Columns, string(m.comma)))
+	}
+	return m, err
+}
+
+func (m *messageCodec) close() {
+	if m.registry != nil {
+		m.registry.close()
+	}
+}
+
+func (m *messageCodec) place(partition string, of *message) Place {
+	offset := of.sequence
+	if offset == "" {
+		offset = strconv.FormatInt(of.offset, 10)
+	}
+	return Place{Partition: partition, Offset: offset, Name: m.name + ", " + fmt.Sprintf(m.describe, partition, offset)}
+}
+
+// interleaved is about how many messages follow each other before all partitions have had their turn.
+const interleaved = 64
+
+// encode returns the data of a segment, given the messages of each range. It interleaves the ranges, since
+// a producer may partition by something that predicts the label.
+func (m *messageCodec) encode(ctx context.Context, ranges []Range, messages [][]message) (*Data, error) {
+	count, size := 0, 0
+	for _, some := range messages {
+		for _, one := range some {
+			size += len(one.value) + 1
+		}
+		count += len(some)
+	}
+	f := m.newFile(count, size)
+	for turn, turns := 0, count/interleaved+1; turn < turns; turn++ {
+		for i, some := range messages {
+			for j := len(some) * turn / turns; j < len(some)*(turn+1)/turns; j++ {
+				if err := f.add(ctx, ranges[i].Partition, &some[j]); err != nil {
+					return nil, err
+				}
+			}
+		}
+	}
+	if len(f.rows) > 0 {
+		f.data.add(newSection(m.name, bytes.NewReader(f.text), int64(len(f.text))), f.placeOf)
+	}
+	return f.data, nil
+}
+
+// messageFile is the text that messages are appended to.
+type messageFile struct {
+	*messageCodec
+	data  *Data
+	text  []byte
+	lines int64
+	rows  []messageRow
+}
+
+type messageRow struct {
+	line      int64
+	partition string
+	message   *message
+}
+
+// newFile begins the text so that datashard takes no message for a header or for the magic number of a file type.
+func (m *messageCodec) newFile(count, size int) *messageFile {
+	f := &messageFile{messageCodec: m, data: &Data{name: m.name, format: m.format}, text: make([]byte, 0, size+64), rows: make([]messageRow, 0, count)}
+	switch m.format {
+	case "csv", "tsv":
+		f.text, f.lines = fmt.Appendf(f.text, "sep=%c\n", m.comma), 1
+	case "text":
+		f.text = append(f.text, ' ')
+	case "avro":
+		f.data.format = "jsonl"
+		fallthrough
+	default:
+		f.text, f.lines = append(f.text, '\n'), 1
+	}
+	return f
+}
+
+func (f *messageFile) placeOf(line int64) Place {
+	r := f.rows[max(0, sort.Search(len(f.rows), func(i int) bool { return f.rows[i].line > line })-1)]
+	return f.place(r.partition, r.message)
+}
+
+// add appends a message as a row, or rejects it.
+func (f *messageFile) add(ctx context.Context, partition string, m *message) (err error) {
+	value, reason := m.value, ""
+	if m.value = nil; f.registry != nil {
+		var text []byte
+		if text, reason, err = f.registry.toJSON(ctx, value); err != nil {
+			return err
+		} else if reason == "" {
+			value = text
+		}
+	}
+	if value = f.trim(value); f.header != nil && bytes.Equal(value, f.header) {
+		return nil
+	}
+	if reason == "" {
+		reason = f.check(value)
+	}
+	if reason != "" {
+		const shown = 1 << 10
+		text := strings.ToValidUTF8(string(value[:min(len(value), shown)]), "\uFFFD")
+		f.data.Rejected = append(f.data.Rejected, Rejected{Place: f.place(partition, m), Reason: reason, Text: text})
+		return nil
+	}
+	f.lines++
+	f.rows = append(f.rows, messageRow{f.lines, partition, m})
+	f.text = append(append(f.text, value...), '\n')
+	for row := f.text[len(f.text)-len(value)-1 : len(f.text)-1]; ; {
+		i := bytes.IndexByte(row, '\n')
+		if i < 0 {
+			return nil
+		}
+		if f.comma != 0 { // in quotes
+			f.lines++
+		} else {
+			row[i] = ' '
+		}
+		row = row[i+1:]
+	}
+}
+
+// trim removes what surrounds a row: line ends, a byte order mark, and the schema ID that Confluent's
+// serializer puts before JSON.
+func (m *messageCodec) trim(value []byte) []byte {
+	if len(value) > 5 && value[0] == 0 && value[5] == '{' && m.format == "jsonl" {
+		value = value[5:]
+	}
+	value = bytes.TrimPrefix(value, []byte("\xEF\xBB\xBF"))
+	for len(value) > 0 && (value[0] == '\n' || value[0] == '\r') {
+		value = value[1:]
+	}
+	for n := len(value); n > 0 && (value[n-1] == '\n' || value[n-1] == '\r'); n-- {
+		value = value[:n-1]
+	}
+	return value
+}
+
+// check says why a message would not be exactly one row, or would change how other rows are read. All other
+// faults are found when the rows are parsed.
+func (f *messageFile) check(value []byte) (reason string) {
+	switch text := bytes.TrimSpace(value); {
+	case bytes.IndexByte(value, 0) >= 0:
+		return "the message has a NUL byte, so it is binary data or UTF-16: send text in UTF-8, or set format to avro"
+	case f.format == "text":
+	case len(text) == 0:
+		return "the message is empty: send one row per message"
+	case f.comma != 0:
+		return checkCells(value, f.comma)
+	case f.data.format == "jsonl":
+		// A file must have a field in its beginning.
+		if text[0] != '{' || len(f.rows) == 0 && !json.Valid(text) {
+			return "the message is not a JSON object: send one object per message"
+		} else if len(f.rows) == 0 && len(jsonl.Fields(append(bytes.ReplaceAll(text, []byte{'\n'}, []byte{' '}), '\n'))) == 0 {
+			return "the message has no string or numeric field: add at least one"
+		}
+	case bytes.IndexByte(value, '\n') >= 0:
+		return "the message has several lines: send one row per message"
+	case text[0] == '#':
+		return "the message is a comment: send one row per message"
+	}
+	return ""
+}
+
+// checkCells is check for csv and tsv.
+func checkCells(row []byte, comma byte) (reason string) {
+	if (row[0] == comma || row[0] == ' ') && len(bytes.Trim(row, " "+string(comma))) == 0 {
+		return "all cells of the message are empty: send one row per message"
+	}
+	if !utf8.Valid(row) {
+		return "the message is not UTF-8: convert it"
+	}
+	if bytes.IndexByte(row, '"') < 0 && bytes.IndexByte(row, '\n') < 0 {
+		return ""
+	}
+	for i, begins := 0, true; i < len(row); i++ {
+		switch {
+		case row[i] == '\n':
+			return "the message has several lines: send one row per message, and put cells with newlines in quotes"
+		case row[i] == '"' && begins:
+			for ; i < len(row) && row[i] == '"'; i++ { // a doubled quote closes and opens
+				n := bytes.IndexByte(row[i+1:], '"')
+				if i += n + 1; n < 0 {
+					return "a quote is not closed: close it, and write a quote within a cell twice"
+				}
+			}
+			if i < len(row) && row[i] != comma {
+				return "text follows a closing quote: write a quote within a cell twice"
+			}
+		default:
+			begins = row[i] == comma
+		}
+	}
+	return ""
+}

@@ -1,0 +1,34 @@
+package stream
+
+import (
+	"context"
+	"time"
+
+	"parley/internal/param"
+)
+
+// retry calls try until it succeeds, fails with an error that is not Retryable, or the timeout has passed.
+func retry(ctx context.Context, timeout time.Duration, try func(context.Context) error) error {
+	bounded, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var last error
+	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+		err := try(bounded)
+		switch {
+		case err != nil && ctx.Err() != nil:
+			return context.Cause(ctx)
+		case !param.IsUnavailable(err):
+			return err
+		case last == nil || bounded.Err() == nil: // an interrupted try says less than the one before
+			last = err
+		}
+		select {
+		case <-time.After(pause):
+		case <-bounded.Done():
+			if ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
+			return last
+		}
+	}
+}
