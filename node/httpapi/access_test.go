@@ -36,6 +36,7 @@ var routeCodes = []struct{ route, path, body, none, damaged, revoked, join, read
 	{"GET /v1/jobs", "/v1/jobs", "", "401", "401", "401", "401", "200", "200", "200"},
 	{"GET /v1/jobs/{id}", "/v1/jobs/j-1", "", "401", "401", "401", "401", "200", "200", "200"},
 	{"GET /v1/jobs/{id}/events", "/v1/jobs/j-1/events", "", "401", "401", "401", "401", "200", "200", "200"},
+	{"GET /v1/jobs/{id}/result", "/v1/jobs/j-1/result", "", "401", "401", "401", "401", "404", "404", "404"},
 	{"POST /v1/jobs", "/v1/jobs", jobJSON, "401", "401", "401", "401", "403", "201", "200"},
 	{"POST /v1/jobs/{id}/stop", "/v1/jobs/j-1/stop", "{}", "401", "401", "401", "401", "403", "202", "202"},
 	{"POST /v1/jobs/{id}/resume", "/v1/jobs/j-1/resume", "{}", "401", "401", "401", "401", "403", "409", "409"},
