@@ -29,6 +29,8 @@ type Batch struct {
 	// Blank counts the rows of an unlabeled csv or tsv file that have no value in any input of the model.
 	Blank      int64
 	FirstBlank plan.BadRow
+
+	namer featureNamer
 }
 
 // BatchReader reads rows by position, without a cache. Only one goroutine at a time may use it.
@@ -54,6 +56,7 @@ func (d *Dataset) NewBatchReader() (*BatchReader, error) {
 	}
 	r := &BatchReader{view: v, features: v.readers.Get().(*rowParser), cells: d.newRowParser(), keep: keep}
 	r.cells.manifest, r.batch.Cells.Columns = v.manifest, make([]table.Column, len(keep))
+	r.batch.namer.view = v
 	if d.source.Evaluation {
 		r.observeInputs()
 	}

@@ -19,6 +19,20 @@ func (d *Dataset) Transform() *feature.Transform { return d.usedView().transform
 // is empty if it differs between files.
 func (d *Dataset) Types() map[string]string { return d.unpacked.Types }
 
+// ColumnType is the type that the schema of a file gives a column, as in columnar.Field.
+type ColumnType struct{ Name, Zone, File string }
+
+// ColumnTypes returns the types of a column in the Arrow or Parquet files that have it. It is nil for other data.
+func (d *Dataset) ColumnTypes(column string) (all []ColumnType) {
+	seen := map[*fileLayout]bool{}
+	for _, l := range d.layouts {
+		if name, has := l.Unpacked.Types[column]; has && !seen[l] {
+			all, seen[l] = append(all, ColumnType{name, l.Unpacked.Zones[column], l.path}), true
+		}
+	}
+	return all
+}
+
 // Zone returns the time zone of a column of typed files, as table.Column has it. It is empty where
 // the files have different ones.
 func (d *Dataset) Zone(column string) string {

@@ -30,31 +30,54 @@ const maxExplainedFeatures = 4096
 // Explain predicts a row of the last batch again and again, each time without one of its features. This works
 // for all kinds of models. It returns the top features, with the largest effect first.
 func (m *Model) Explain(r *RowEncoder, row, top int) (Explanation, error) {
-	columns, values, _ := r.encoded.Known(row, m.columns)
-	if len(columns) > maxExplainedFeatures {
-		return Explanation{}, rowError(int(r.encoded.FirstRow)+row, fmt.Sprintf("it has %d features, but at most %d can be explained: send a shorter row", len(columns), maxExplainedFeatures))
+	one := m.rowOf(&r.encoded, row)
+	of, value, effects, err := m.effects(one)
+	if err != nil {
+		return Explanation{}, err
 	}
-	one := batch.CSR{Labels: []float32{0}, Offsets: []uint32{0, 0}}
-	if r.encoded.Exposure != nil {
-		one.Exposure = r.encoded.Exposure[row : row+1]
-	}
-	var scores Scores
-	scoreWithout := func(from, to int) {
-		one.Columns = append(append(one.Columns[:0], columns[:from]...), columns[to:]...)
-		one.Values = append(append(one.Values[:0], values[:from]...), values[to:]...)
-		one.Offsets[1] = uint32(len(one.Columns))
-		m.Score(&scores, &one, true)
-	}
-	scoreWithout(0, 0)
-	of, read := m.explained(&scores)
-	e := Explanation{Of: of, Value: read(), Features: []FeatureEffect{}}
-	for i, column := range columns {
-		scoreWithout(i, i+1)
-		e.Features = append(e.Features, FeatureEffect{m.featureName(r, row, column), values[i], e.Value - read()})
+	e := Explanation{Of: of, Value: value, Features: []FeatureEffect{}}
+	for i, column := range one.Columns {
+		name := m.FeatureName(column, func() string {
+			if r.applier == nil {
+				return ""
+			}
+			return r.applier.FeatureOf(row, column)
+		})
+		e.Features = append(e.Features, FeatureEffect{name, one.Values[i], effects[i]})
 	}
 	slices.SortStableFunc(e.Features, func(a, b FeatureEffect) int { return cmp.Compare(max(b.Effect, -b.Effect), max(a.Effect, -a.Effect)) })
 	e.Features = e.Features[:min(top, len(e.Features))]
 	return e, nil
+}
+
+// rowOf returns one of some rows, with the columns that the model knows. It shares their memory.
+func (m *Model) rowOf(rows *batch.CSR, row int) *batch.CSR {
+	columns, values, _ := rows.Known(row, m.columns)
+	one := &batch.CSR{FirstRow: rows.FirstRow + int64(row), Labels: []float32{0}, Offsets: []uint32{0, uint32(len(columns))}, Columns: columns, Values: values}
+	if rows.Exposure != nil {
+		one.Exposure = rows.Exposure[row : row+1]
+	}
+	return one
+}
+
+// effects returns the number that is explained for a single row, and by how much it falls without each of its features.
+func (m *Model) effects(row *batch.CSR) (of string, value float32, effects []float32, err error) {
+	columns, values := row.Columns, row.Values
+	if len(columns) > maxExplainedFeatures {
+		return "", 0, nil, rowError(int(row.FirstRow), fmt.Sprintf("it has %d features, but at most %d can be explained: send a shorter row", len(columns), maxExplainedFeatures))
+	}
+	var scores Scores
+	m.Score(&scores, row, true)
+	of, read := m.explained(&scores)
+	value = read()
+	rest := batch.CSR{Labels: row.Labels, Exposure: row.Exposure, Offsets: []uint32{0, uint32(len(columns) - 1)}}
+	for i := range columns {
+		rest.Columns = append(append(rest.Columns[:0], columns[:i]...), columns[i+1:]...)
+		rest.Values = append(append(rest.Values[:0], values[:i]...), values[i+1:]...)
+		m.Score(&scores, &rest, true)
+		effects = append(effects, value-read())
+	}
+	return of, value, effects, nil
 }
 
 // explained chooses the number that stands for the prediction in s. read returns it from whatever s has later.
@@ -75,13 +98,14 @@ func (m *Model) explained(s *Scores) (of string, read func() float32) {
 	return "the prediction", func() float32 { return s.Numbers[0] }
 }
 
-func (m *Model) featureName(r *RowEncoder, row int, column uint32) string {
+// FeatureName names a column of the model. A hashed column has no name of its own, so hashed is asked which feature has made
+// it in the row at hand, which it may not know.
+func (m *Model) FeatureName(column uint32, hashed func() string) string {
 	if m.names != nil || m.Sparse && !m.vw && m.hashBits == 0 {
 		return m.Stored.FeatureName(m.names, int64(column))
 	}
-	name := ""
-	if r.applier != nil {
-		name = r.applier.FeatureOf(row, column)
+	if name := hashed(); name != "" {
+		return name
 	}
-	return cmp.Or(name, fmt.Sprintf("hashed column %d", column))
+	return fmt.Sprintf("hashed column %d", column)
 }

@@ -30,11 +30,16 @@ func New(stored *artifact.Model) (*Model, error) {
 	if err != nil {
 		return nil, err
 	}
-	schema, err := newSchema(stored, scorer.Job)
+	return scorer.WithSchema()
+}
+
+// WithSchema reads the rest of the model.
+func (s *Scorer) WithSchema() (*Model, error) {
+	schema, err := newSchema(s.Stored, s.Job)
 	if err != nil {
 		return nil, err
 	}
-	return &Model{scorer, schema}, nil
+	return &Model{s, schema}, nil
 }
 
 // Open checks a model against its hashes, and reads it. The path is its directory or the output around it.

@@ -138,7 +138,7 @@ func (s *Scorer) Score(dst *Scores, rows *batch.CSR, probabilities bool) {
 	default:
 		dst.Numbers = s.model.(models.Predictor).Predict(dst.Numbers, rows, s.weights)
 		if s.Output == Class {
-			dst.classify()
+			dst.Classify(0)
 		}
 	}
 }

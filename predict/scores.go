@@ -19,17 +19,6 @@ type Scores struct {
 	names, quoted []string // of the classes
 }
 
-// classify chooses the classes on whose sides the margins are.
-func (s *Scores) classify() {
-	for _, margin := range s.Numbers {
-		class := 0
-		if margin > 0 {
-			class = 1
-		}
-		s.Classes = append(s.Classes, class)
-	}
-}
-
 // Number returns the number that is predicted for a row. It has more digits than a float32 if the
 // model's labels have an offset.
 func (s *Scores) Number(row int) float64 { return s.offset + float64(s.Numbers[row]) }

@@ -2,23 +2,21 @@ package main
 
 import (
 	"context"
-	"fmt"
-	"io"
-	"os"
+	"errors"
 
-	"github.com/google/renameio/v2"
 	"github.com/spf13/cobra"
 
 	"parley/internal/artifact"
 	"parley/internal/batch"
-	"parley/predict"
 	"parley/predict/offline"
 )
 
+// maxExplain bounds --explain: each contribution takes two columns.
+const maxExplain = 1000
+
 func predictCommand() *cobra.Command {
-	var rows predictRows
-	var out string
-	var form lineFormat
+	var f scoreFlags
+	var threshold float64
 	c := &cobra.Command{
 		Use:   "predict MODEL PATH",
 		Short: "Write one prediction for each row of a dataset",
@@ -34,83 +32,45 @@ per line:
   fm, mlp,       depends on the loss: as softmax, as logistic, or as linear for squared and mse
   wide_deep
 
-With --json each line is an object: {"prediction": NUMBER or LABEL}. --probabilities adds
+With --threshold, or a threshold stored in the model, a binary classifier predicts the class. With
+--json each line is an object: {"prediction": NUMBER or LABEL}. --probabilities adds
 "probabilities", keyed by label. Without --json, control characters in a label are escaped, as in
 \n.
+
+With --keep or --explain, or if --out is a .parquet or .arrow file, the output is a table: the kept
+columns with their types, prediction, and what else was asked for. Bad rows keep their place in it,
+with a null prediction and the reason in the column error. A directory, or an s3:// prefix, gets
+parts and then _manifest.json. The output appears only when it is complete. With --cluster the
+trainers share the work, and write the same bytes.
 
 Labels in the input are ignored. Unknown features and unseen categories are ignored and counted.
 Rows without any value are predicted and counted. If PATH is -, rows are read from standard input.
 
-Exit codes: 0 success; 1 the model is corrupt; 2 usage error, model not found, or the rows cannot be
-read.`,
+Exit codes: 0 success; 1 the model is corrupt, or writing or the job failed; 2 usage error, model
+not found, or the rows cannot be read; 3 cluster unreachable.`,
 		Example: `  parley predict runs/a9a a9a.t.svm.zst --out predictions.txt
   parley predict runs/a9a 'new/*.svm.gz' | head
-  zcat new.svm.gz | parley predict runs/a9a -`,
+  zcat new.svm.gz | parley predict runs/a9a -
+  parley predict runs/churn customers.csv --keep id,day --explain 3 --out scores.parquet
+  parley predict runs/churn s3://lake/customers/ --keep id --out s3://lake/scores/ --cluster parley:7700`,
 		Args:              exactArgs("MODEL", "PATH"),
 		ValidArgsFunction: completeArgs(directories, anyFile),
 	}
-	rowFlags(c, &rows)
-	c.Flags().BoolVar(&form.probabilities, "probabilities", false, "print the probabilities of all classes instead of the label (softmax, mlp)")
-	c.Flags().BoolVar(&form.json, "json", false, "print one JSON object per line")
-	c.Flags().StringVar(&out, "out", "", "output file (default: standard output)")
+	f.add(c)
+	c.Flags().BoolVar(&f.Probabilities, "probabilities", false, "print the probabilities of all classes instead of the label (softmax, mlp); in a table, add a column for each class")
+	c.Flags().BoolVar(&f.JSON, "json", false, "print one JSON object per line")
+	c.Flags().IntVar(&f.Explain, "explain", 0, "add the `N` features that contribute most to each prediction")
+	c.Flags().Float64Var(&threshold, "threshold", 0, "predict the positive class of a binary classifier above this probability, or margin for hinge (default: model.threshold, if it was set)")
 	c.RunE = runE(func(c *cobra.Command, args []string) error {
-		rows.Path, rows.HasColumns = args[1], c.Flags().Changed("columns")
-		return withInput(c, &rows.Path, &rows.store, func() error { return predictTo(c.Context(), args[0], rows, form.predictions, out) })
+		if f.Explain < 0 || f.Explain > maxExplain {
+			return exit(exitUsage, errors.New("--explain must be from 0 to 1000"))
+		}
+		if c.Flags().Changed("threshold") {
+			f.Threshold = &threshold
+		}
+		return f.run(c, args[0], args[1])
 	})
 	return c
-}
-
-// predictTo writes the predictions atomically to the file out, or to standard output if out is empty.
-func predictTo(ctx context.Context, model string, rows predictRows, lines linesFor, out string) error {
-	if out == "" {
-		return writeLines(ctx, os.Stdout, model, rows, lines)
-	}
-	f, err := renameio.NewPendingFile(out, renameio.WithPermissions(0o644))
-	if err != nil {
-		return exit(exitUsage, fmt.Errorf("--out %s: cannot write there: %w: choose another file", out, withoutPath(err)))
-	}
-	defer f.Cleanup()
-	if err := writeLines(ctx, f, model, rows, lines); err != nil {
-		return err
-	}
-	return f.CloseAtomicallyReplace()
-}
-
-func writeLines(ctx context.Context, out io.Writer, path string, from predictRows, of linesFor) error {
-	m, done, err := openModel(ctx, path)
-	if err != nil {
-		return err
-	}
-	defer done()
-	scorer, err := predict.NewScorer(m)
-	if err != nil {
-		return err
-	}
-	lines, err := of(scorer)
-	if err != nil {
-		return err
-	}
-	return from.read(func(r offline.Reader, in offline.Input) error {
-		d, err := r.Open(ctx, m, in)
-		if err != nil {
-			return err
-		}
-		defer d.Close()
-		notes, err := offline.Scan(ctx, d, d.Units(offline.BatchRows), func(text *[]byte, b *offline.Batch) error {
-			*text = lines(*text, &b.Features)
-			return nil
-		}, func(text *[]byte) error {
-			_, err := out.Write(*text)
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		for _, message := range d.Warnings(notes) {
-			printWarning(message)
-		}
-		return nil
-	})
 }
 
 // predictRows are the flags that describe the input rows.

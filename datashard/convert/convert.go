@@ -76,7 +76,7 @@ func Run(ctx context.Context, d *datashard.Dataset, to Target, w io.Writer, o Op
 		return nil, param.Errorf(param.Invalid, "%s: %s files hold features, but the data has raw columns: pass --job or --model to define the features", to.Name, to.Format)
 	}
 	buffer := bufio.NewWriterSize(w, bufferBytes)
-	packed, err := to.pack(buffer)
+	packed, err := Compress(buffer, to.suffix)
 	if err != nil {
 		return nil, err
 	}

@@ -64,9 +64,9 @@ func (t Target) holdsCells() bool {
 // isTyped reports whether the columns of the format have types.
 func (t Target) isTyped() bool { return t.Format == "arrow" || t.Format == "parquet" }
 
-// pack returns a writer that compresses to w.
-func (t Target) pack(w io.Writer) (io.WriteCloser, error) {
-	switch t.suffix {
+// Compress returns a writer that compresses to w, if the suffix is .gz or .zst. Closing it does not close w.
+func Compress(w io.Writer, suffix string) (io.WriteCloser, error) {
+	switch suffix {
 	case ".gz":
 		return gzip.NewWriter(w), nil
 	case ".zst":

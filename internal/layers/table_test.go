@@ -53,7 +53,7 @@ var order = [][]string{
 	// What has trained models answer.
 	{"predict", "predict/export"},
 	{"predict/offline", "model", "serve/decode"},
-	{"predict/evaluate"},
+	{"predict/evaluate", "predict/scoring"},
 	{"serve"},
 	{"serve/loader"},
 

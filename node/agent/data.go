@@ -85,6 +85,13 @@ func (w *jobRunner) openDataset(set string, source job.Source, j *job.Job, found
 		if stage.Wrote(data.Stage, source.Path) { // by this node or another one
 			options.Permit = options.Permit.Also(source.Path)
 		}
+		if j.Task != nil {
+			s, err := w.taskSource(j, set == "test", source)
+			if err != nil {
+				return nil, err
+			}
+			return datashard.List(w.ctx, s, options)
+		}
 		s := stage.DatasetSource(source, data)
 		if s.Spec, s.Legacy = datastats.SpecFor(j), j.Legacy(); s.Legacy {
 			return datashard.Open(w.ctx, s, options)
@@ -178,6 +185,9 @@ func (w *jobRunner) fitUnits(m *parleyv1.Fit) error {
 	units := m.GetUnits()
 	if len(units) > 0 && plan.Set(units[0].GetSet()).IsScan() {
 		return w.scanUnits(m)
+	}
+	if j.Task != nil {
+		return w.runTask(j, m)
 	}
 	train, err := w.applyManifest(w.train, m.GetTrain())
 	if err != nil {

@@ -42,6 +42,7 @@ type jobRunner struct {
 	test    *datashard.Dataset
 	tables  [2]*plan.TableVersion // what was found of the two when they were opened; nil for plain files
 
+	task     taskState
 	peers    peerSet
 	decoding sync.Map // of setSplit to *decodeTask
 	// decodeTicks grows while a split is decoded, here or by a trainer that this one waits for. A worker
@@ -91,6 +92,7 @@ func (w *jobRunner) enter() bool {
 // wait returns when everything has stopped.
 func (w *jobRunner) wait() {
 	w.group.Wait()
+	w.task.close()
 	if h := w.trainer(); h != nil {
 		h.Close()
 	}

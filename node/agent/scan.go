@@ -48,7 +48,7 @@ func (w *jobRunner) scanned(m *parleyv1.Scan) (*parleyv1.Scanned, error) {
 		return response, nil
 	}
 	test, err := w.manifest(w.test, m.GetTest(), w.tables[1])
-	if err == nil {
+	if err == nil && j.Task == nil { // a task has a model for each
 		err = w.test.ReadLike(test, train)
 	}
 	if err != nil {

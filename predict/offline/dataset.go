@@ -87,6 +87,9 @@ func (d *Dataset) prepare() error {
 // Close releases the files.
 func (d *Dataset) Close() { _ = d.set.Close() } // they were only read
 
+// Keep returns the names of the columns in Batch.Cells.
+func (d *Dataset) Keep() []string { return d.input.Keep }
+
 // Data returns the underlying dataset, for its columns and their types.
 func (d *Dataset) Data() *datashard.Dataset { return d.set }
 

@@ -28,6 +28,8 @@ type Input struct {
 	Format string // empty: from the extension of Path, else that of the training data
 	Vocab  string // vocabulary file of uci-bow data; empty: the one next to Path, if any
 	Where  string // row filter for Delta and Iceberg tables
+	// Version and AsOf choose a version of a Delta or Iceberg table, as in datashard.Source.
+	Version, AsOf string
 	// Columns names the columns of a csv or tsv file without a header. It replaces the setting of the training
 	// data if HasColumns is set, even when it is empty.
 	Columns    []string
@@ -137,6 +139,7 @@ func (in Input) source(m *artifact.Model) (datashard.Source, error) {
 		return s, err
 	}
 	s.Path, s.Vocab, s.Where, s.Unlabeled, s.Keep = in.Path, in.Vocab, in.Where, !in.Labeled, in.Keep
+	s.Version, s.AsOf = job.TableVersion(in.Version), in.AsOf
 	s.Format = cmp.Or(in.Format, job.FormatAt(in.Path), s.Format)
 	if in.Vocab != "" && s.Format != "uci-bow" {
 		return s, param.Errorf(param.Invalid, "--vocab applies only to uci-bow data, but %s is %s", in.Path, s.Format)

@@ -44,7 +44,7 @@ func RunTask(ctx context.Context, t Task) ([]byte, error) {
 // TaskModel describes a model and how it reads the input, for a job. path is where trainers find it. The location of the
 // input is left out: that is the job's source.
 func TaskModel(m *artifact.Model, path string, in Input) job.TaskModel {
-	in.Path, in.Vocab, in.Where = "", "", ""
+	in.Path, in.Vocab, in.Labels, in.Where = "", "", "", ""
 	input, _ := json.Marshal(in) // plain values
 	return job.TaskModel{Path: path, Digest: digest(m), Input: input}
 }
@@ -62,9 +62,9 @@ func TaskInput(m *artifact.Model, t job.TaskModel, from job.Source) (in Input, s
 	if err := json.Unmarshal(t.Input, &in); err != nil {
 		return in, s, param.Errorf(param.Invalid, "the input of the task is malformed: %w", err)
 	}
-	in.Path, in.Format, in.Vocab, in.Where = from.Path, from.Format, from.Vocab, from.Where
+	in.Path, in.Format, in.Vocab, in.Labels = from.Path, from.Format, from.Vocab, from.Labels
+	in.Where, in.Version, in.AsOf = from.Where, string(from.Version), from.AsOf
 	s, err = in.source(m)
-	s.Version, s.AsOf = from.Version, from.AsOf
 	return in, s, err
 }
 

@@ -8,7 +8,7 @@ import "unicode/utf8"
 // AppendString appends a member that is a text. Invalid UTF-8 becomes U+FFFD, as JSON has no
 // way to write it.
 func AppendString(dst []byte, name string, first bool, value []byte) []byte {
-	return appendQuoted(AppendName(dst, name, first), value)
+	return AppendQuoted(AppendName(dst, name, first), value)
 }
 
 // AppendName appends the name of a member; its value is to follow.
@@ -17,11 +17,11 @@ func AppendName(dst []byte, name string, first bool) []byte {
 	if first {
 		separator = '{'
 	}
-	return append(appendQuoted(append(dst, separator), []byte(name)), ':')
+	return append(AppendQuoted(append(dst, separator), []byte(name)), ':')
 }
 
-// appendQuoted appends a string in quotes.
-func appendQuoted(dst, text []byte) []byte {
+// AppendQuoted appends a string in quotes.
+func AppendQuoted(dst, text []byte) []byte {
 	const digits = "0123456789abcdef"
 	dst = append(dst, '"')
 	for i := 0; i < len(text); {

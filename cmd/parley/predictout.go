@@ -1,0 +1,263 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/internal/job"
+	"parley/internal/param"
+	"parley/node"
+	"parley/predict"
+	"parley/predict/offline"
+	"parley/predict/scoring"
+)
+
+// scoreFlags are the flags that parley predict and parley transform share.
+type scoreFlags struct {
+	scoring.Options
+	rows       predictRows
+	out        string
+	maxBadRows int64
+	task       taskFlags
+}
+
+var tableFormats = []string{"parquet", "arrow", "csv", "tsv", "jsonl"}
+
+func (f *scoreFlags) add(c *cobra.Command) {
+	rowFlags(c, &f.rows)
+	keepFlag(c, &f.rows)
+	c.Flags().StringVar(&f.out, "out", "", "output file, directory or s3:// URL (default: standard output)")
+	c.Flags().StringVar(&f.Format, "out-format", "", "write a table in this format: "+strings.Join(tableFormats, ", ")+" (default: from the extension of --out; parquet for a directory, else csv)")
+	completeFlag(c, "out-format", oneOf(tableFormats...))
+	c.Flags().Int64Var(&f.maxBadRows, "max-bad-rows", 0, "number of invalid rows that get an empty result instead of failing the command (default: for a table, 1000 or 1% of the rows, at most half; else 0)")
+	f.task.add(c)
+}
+
+func keepFlag(c *cobra.Command, rows *predictRows) {
+	c.Flags().StringSliceVar(&rows.Keep, "keep", nil, "comma-separated input columns to copy to the output, such as an id")
+}
+
+// run scores the rows at a path with a model.
+func (f *scoreFlags) run(c *cobra.Command, model, data string) error {
+	f.rows.Path, f.rows.HasColumns, f.Run = data, c.Flags().Changed("columns"), rand.Text()
+	if c.Flags().Changed("max-bad-rows") {
+		f.MaxBadRows = &f.maxBadRows
+	}
+	if err := cmp.Or(f.chooseFormat(), f.check()); err != nil {
+		return exit(exitUsage, err)
+	}
+	m, done, err := openModel(c.Context(), model)
+	if err != nil {
+		return err
+	}
+	defer done()
+	scorer, err := predict.NewScorer(m)
+	if err != nil {
+		return err
+	}
+	if err := f.Check(scorer); err != nil {
+		return err
+	}
+	remote := newRemote()
+	defer remote.Close()
+	result, err := f.score(c, remote, model, scorer)
+	if err != nil {
+		return err
+	}
+	for _, message := range result.Warnings {
+		printWarning(message)
+	}
+	return nil
+}
+
+// isStream reports whether the output is standard output, a pipe or a device.
+func (f *scoreFlags) isStream() bool {
+	info, err := os.Stat(f.out)
+	return f.out == "" || f.out == "/dev/stdout" || strings.HasPrefix(f.out, "/dev/fd/") || err == nil && !info.IsDir() && !info.Mode().IsRegular()
+}
+
+// chooseFormat completes the options from the name of the output.
+func (f *scoreFlags) chooseFormat() error {
+	if f.Format != "" && !slices.Contains(tableFormats, f.Format) {
+		return fmt.Errorf("--out-format %s: the formats are %s", f.Format, strings.Join(tableFormats, ", "))
+	}
+	name := strings.ToLower(path.Base(f.out))
+	named, asked := job.FormatOf(name), f.Format != "" || len(f.rows.Keep) > 0 || f.Explain > 0
+	if !slices.Contains(tableFormats, named) {
+		named = ""
+	}
+	info, err := os.Stat(f.out)
+	bucket := strings.Contains(f.out, "://") && strings.Count(f.out, "/") == 2
+	f.Directory = strings.HasSuffix(f.out, "/") || err == nil && info.IsDir() || bucket ||
+		f.out != "" && err != nil && path.Ext(name) == "" && (asked || strings.Contains(f.out, "://"))
+	if !asked && !f.Directory && named != "parquet" && named != "arrow" {
+		f.Format = scoring.Lines
+		return nil
+	}
+	fallback := "csv"
+	if f.JSON {
+		fallback = "jsonl"
+	} else if f.Directory {
+		fallback = "parquet"
+	}
+	if ext := path.Ext(name); ext == ".gz" || ext == ".zst" || ext == ".bz2" {
+		f.Compression = ext
+	}
+	switch f.Format = cmp.Or(f.Format, named, fallback); {
+	case named != "" && named != f.Format:
+		return fmt.Errorf("--out-format %s contradicts the extension of --out %s: omit the flag", f.Format, f.out)
+	case f.JSON && f.Format != "jsonl":
+		return fmt.Errorf("--json contradicts the output format %s: omit the flag, or write a .jsonl file", f.Format)
+	case f.Compression == ".bz2" || f.Compression != "" && (f.Format == "parquet" || f.Format == "arrow"):
+		return fmt.Errorf("--out %s: only csv, tsv and jsonl can be compressed, as .gz or .zst: remove %s from the name", f.out, f.Compression)
+	}
+	return nil
+}
+
+func (f *scoreFlags) check() error {
+	switch {
+	case f.maxBadRows < 0:
+		return errors.New("--max-bad-rows must be at least 0")
+	case f.task.cluster != "" && f.isStream():
+		return errors.New("--cluster requires --out: a file, directory or s3:// URL that all trainers can write to")
+	case f.task.cluster == "" && f.task.stage != "":
+		return errors.New("--stage requires --cluster")
+	case f.Directory && strings.TrimRight(sharedPath(f.out), "/") == strings.TrimRight(sharedPath(f.rows.Path), "/"):
+		return fmt.Errorf("--out %s is the input: choose another directory", f.out)
+	case f.isStream() || f.Directory || strings.Contains(f.out, "://") || f.task.cluster != "":
+		return nil
+	}
+	probe, err := os.CreateTemp(filepath.Dir(f.out), ".parley-*") // fail before the rows are read
+	if err != nil {
+		return fmt.Errorf("--out %s: cannot write there: %w: choose another file", f.out, withoutPath(err))
+	}
+	return errors.Join(probe.Close(), os.Remove(probe.Name()))
+}
+
+// score writes the output, and removes what it has begun if that fails.
+func (f *scoreFlags) score(c *cobra.Command, remote *node.Remote, model string, scorer *predict.Scorer) (result *scoring.Result, err error) {
+	ctx := c.Context()
+	out, err := scoring.NewOutput(sharedPath(f.out), f.Directory, remote.Checkpoints)
+	if err != nil {
+		return nil, fmt.Errorf("--out: %w", err)
+	}
+	_, missing := os.Stat(f.out)
+	if f.task.cluster != "" {
+		result, err = f.scoreOnCluster(ctx, remote, c.Name(), model, scorer)
+	} else {
+		err = withInput(c, &f.rows.Path, &f.rows.store, func() error {
+			return f.rows.read(func(r offline.Reader, in offline.Input) (err error) {
+				result, err = f.scoreHere(ctx, r, in, scorer, out)
+				return err
+			})
+		})
+	}
+	if err != nil && (f.Directory || f.task.cluster != "") {
+		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+		defer cancel()
+		_ = out.Abort(cleanup, f.Run) // the next run removes what is left
+		if f.Directory && errors.Is(missing, fs.ErrNotExist) {
+			os.Remove(f.out) // fails unless it is empty
+		}
+	}
+	return result, err
+}
+
+func (f *scoreFlags) scoreHere(ctx context.Context, r offline.Reader, in offline.Input, scorer *predict.Scorer, out *scoring.Output) (*scoring.Result, error) {
+	if f.Directory { // before the rows are read
+		if err := out.Check(ctx); err != nil {
+			return nil, err
+		}
+	}
+	d, err := r.Open(ctx, scorer.Stored, in)
+	if err != nil {
+		return nil, err
+	}
+	defer d.Close()
+	switch {
+	case f.isStream():
+		return scoring.Write(ctx, d, scorer, f.Options, f.writeStream)
+	case !f.Directory:
+		return scoring.Write(ctx, d, scorer, f.Options, func(write func(io.Writer) error) error { return out.WriteFile(ctx, write) })
+	}
+	task, err := scoring.NewTask(d, scorer, f.Options, out)
+	if err != nil {
+		return nil, err
+	}
+	return decodeResult(offline.RunTask(ctx, task))
+}
+
+// writeStream writes to standard output or a device. A table goes to a temporary file first, since it may be written twice.
+func (f *scoreFlags) writeStream(write func(io.Writer) error) (err error) {
+	to := os.Stdout
+	if f.Format != scoring.Lines {
+		spool, err := os.CreateTemp("", "parley-output-*")
+		if err != nil {
+			return err
+		}
+		defer spool.Close() // it has no name
+		if err := cmp.Or(os.Remove(spool.Name()), write(spool)); err != nil {
+			return err
+		}
+		write = func(w io.Writer) error {
+			_, err := io.Copy(w, io.NewSectionReader(spool, 0, 1<<62))
+			return err
+		}
+	}
+	if f.out != "" {
+		if to, err = os.OpenFile(f.out, os.O_WRONLY|os.O_APPEND, 0); err != nil {
+			return param.Errorf(param.Invalid, "--out %s: cannot write there: %w: choose another file", f.out, withoutPath(err))
+		}
+		defer to.Close() // writes are not buffered
+	}
+	return write(to)
+}
+
+func (f *scoreFlags) scoreOnCluster(ctx context.Context, remote *node.Remote, command, model string, scorer *predict.Scorer) (*scoring.Result, error) {
+	if _, runs := job.Command(f.rows.Path); f.task.stage == "" && (runs || job.IsStore(f.rows.Path)) {
+		dir, name := path.Split(strings.TrimRight(sharedPath(f.out), "/"))
+		f.task.stage = dir + "." + name + ".stage"
+		defer removeStaged(ctx, remote, f.task.stage)
+	}
+	options, _ := json.Marshal(f.Options) // Check has rejected a threshold that is not finite
+	j, err := f.task.job(job.Task{Kind: command, Models: []job.TaskModel{offline.TaskModel(scorer.Stored, model, f.rows.Input)}, Options: options}, f.rows, f.out)
+	if err != nil {
+		return nil, err
+	}
+	return decodeResult(f.task.run(ctx, j))
+}
+
+// removeStaged removes the rows that a job has staged, as far as this machine can.
+func removeStaged(ctx context.Context, remote *node.Remote, dir string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+	defer cancel()
+	if !strings.Contains(dir, "://") {
+		os.RemoveAll(dir)
+	} else if store, err := remote.Checkpoints(dir); err == nil {
+		names, _ := store.List(ctx, "")
+		for _, name := range names {
+			_ = store.Remove(ctx, name)
+		}
+	}
+}
+
+func decodeResult(text []byte, err error) (*scoring.Result, error) {
+	if err != nil {
+		return nil, err
+	}
+	r := new(scoring.Result)
+	return r, json.Unmarshal(text, r)
+}

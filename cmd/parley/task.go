@@ -1,0 +1,102 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/internal/artifact"
+	"parley/internal/job"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// taskFlags are the flags of a command that can run as a job on a cluster.
+type taskFlags struct {
+	cluster string
+	stage   string
+}
+
+func (o *taskFlags) add(c *cobra.Command) {
+	c.Flags().StringVar(&o.cluster, "cluster", "", "run as a job on the cluster of the agent at this address; all trainers must see the files under the same paths")
+	completeFlag(c, "cluster", completeNodes)
+	tokenFlag(c)
+	c.Flags().StringVar(&o.stage, "stage", "", "with --cluster: a directory or s3:// URL, shared by all trainers, in which the rows of a database or command are staged")
+}
+
+// job returns the job that runs a task on some rows. The paths in it are absolute. output may be empty.
+func (o *taskFlags) job(t job.Task, rows predictRows, output string) (*job.Job, error) {
+	r := rows.store
+	source := job.Source{Path: rows.Path, Format: rows.Format, Vocab: sharedPath(rows.Vocab), Labels: sharedPath(rows.Labels),
+		Version: job.TableVersion(rows.Version), AsOf: rows.AsOf, Table: r.Table, Query: r.Query, Where: r.Where, Order: r.Order}
+	_, command := job.Command(rows.Path)
+	switch info, err := os.Stat(rows.Path); {
+	case r.catalog != "":
+		source.Path, source.Catalog, source.Table = "", r.catalog, rows.Path
+	case command || job.IsStore(rows.Path):
+		if o.stage == "" {
+			return nil, exit(exitUsage, errors.New("with --cluster, the rows of a database or command are staged as files: give a shared directory with --stage"))
+		}
+		if command && source.Format == "" {
+			source.Format = job.FormatAt(rows.Path)
+		}
+	case r.Table+r.Query+r.Order != "":
+		return nil, exit(exitUsage, fmt.Errorf("%s: --table, --query and --order apply only to databases such as postgres://", rows.Path))
+	case rows.Path == "-" || err == nil && !info.Mode().IsRegular() && !info.IsDir():
+		return nil, exit(exitUsage, errors.New("trainers cannot read standard input or a pipe: write the rows to a shared file, or omit --cluster"))
+	default:
+		source.Path = sharedPath(rows.Path)
+	}
+	for i := range t.Models {
+		t.Models[i].Path = sharedPath(t.Models[i].Path)
+	}
+	return job.NewTask(t, source, sharedPath(o.stage), sharedPath(output)), nil
+}
+
+// sharedPath returns a path as other nodes need it: absolute, unless it is empty or a URL.
+func sharedPath(path string) string {
+	if whole, err := filepath.Abs(path); err == nil && path != "" && !strings.Contains(path, "://") {
+		return whole
+	}
+	return path
+}
+
+// run submits the job of a task, shows its progress, and returns its result. Cancelling ctx stops the job.
+func (o *taskFlags) run(ctx context.Context, j *job.Job) ([]byte, error) {
+	if err := checkCluster(o.cluster); err != nil {
+		return nil, err
+	}
+	cl, err := connect(ctx, o.cluster)
+	if err != nil {
+		return nil, err
+	}
+	defer cl.Close()
+	id, err := cl.Submit(ctx, j, false)
+	if err != nil {
+		return nil, err
+	}
+	p := newProgress(os.Stderr)
+	p.line("job %s on the cluster of %s", id, o.cluster)
+	outcome, err := followOrStop(ctx, cl, id, taskWatcher{p}, func() { p.line("stopping the job ...") })
+	p.finish()
+	switch {
+	case ctx.Err() != nil && (err != nil || outcome.GetFault() != nil):
+		return nil, exit(exitInterrupted, fmt.Errorf("interrupted: job %s was stopped", id))
+	case err != nil:
+		return nil, exit(exitFailed, err)
+	case outcome.GetFault() != nil:
+		outcome.Fault.Message = strings.NewReplacer("data.train: ", "", "data.test: ", "").Replace(outcome.Fault.Message) // the user has written no job file
+		return nil, failure(id, outcome)
+	}
+	return outcome.GetReport(), nil
+}
+
+// taskWatcher forwards a job's events to the progress display.
+type taskWatcher struct{ progress *progress }
+
+func (w taskWatcher) Event(e artifact.Event)       { w.progress.event(e) }
+func (w taskWatcher) Status(s *parleyv1.JobStatus) { w.progress.status(s) }

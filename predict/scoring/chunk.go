@@ -1,0 +1,171 @@
+package scoring
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"slices"
+
+	"parley/datashard/convert"
+	"parley/datashard/format/columnar"
+	"parley/internal/table"
+	"parley/predict"
+	"parley/predict/offline"
+)
+
+// evidence is what some rows say about the columns of a table. That of more rows is the union. If each chunk gives the
+// same columns as the first rows, so do all together. Otherwise the evidence of all rows is known after one pass.
+type evidence struct {
+	Kept []typeSet // for each kept column
+	Bad  bool      // some row is bad
+}
+
+func (e evidence) union(other evidence) evidence {
+	sum := evidence{Kept: slices.Clone(e.Kept), Bad: e.Bad || other.Bad}
+	for i := range min(len(sum.Kept), len(other.Kept)) {
+		sum.Kept[i] |= other.Kept[i]
+	}
+	return sum
+}
+
+// observe adds the evidence of a batch to e.
+func (s *scorer) observe(e *evidence, b *offline.Batch) {
+	e.Bad = e.Bad || len(b.Bad) > 0
+	for i := range s.kept {
+		e.Kept[i] = s.kept[i].observe(e.Kept[i], &b.Cells.Columns[i], b.Cells.Rows)
+	}
+}
+
+// guess returns the evidence of the first rows.
+func (s *scorer) guess(ctx context.Context) (e evidence, err error) {
+	e = evidence{Kept: make([]typeSet, len(s.kept)), Bad: s.MaxBadRows != nil && *s.MaxBadRows > 0}
+	if s.Format != Lines {
+		_, err = s.data.Read(ctx, offline.Unit{Rows: min(s.data.Rows, offline.BatchRows)}, func(b *offline.Batch) error {
+			s.observe(&e, b)
+			return nil
+		})
+	}
+	return e, err
+}
+
+// sameColumns reports whether two bodies of evidence give the same output. In JSON only bad rows have the field error.
+func (s *scorer) sameColumns(a, b evidence) bool {
+	for i := range s.kept {
+		if s.kept[i].typeFor(a.Kept[i]) != s.kept[i].typeFor(b.Kept[i]) {
+			return false
+		}
+	}
+	return a.Bad == b.Bad || s.Format == Lines || s.Format == "jsonl"
+}
+
+// summary is what is known of some rows after they were scored.
+type summary struct {
+	Seen  evidence // includes that of the guess
+	Notes offline.Notes
+}
+
+// merge adds the summary of the rows that follow to sum.
+func (s *scorer) merge(sum *summary, next summary) error {
+	sum.Seen = sum.Seen.union(next.Seen)
+	return s.data.Merge(&sum.Notes, next.Notes)
+}
+
+// chunk is consecutive rows in the output format: lines without a header, or a whole Parquet or Arrow file.
+type chunk struct {
+	summary
+	data []byte // of no use if Seen gives other columns than the guess
+}
+
+// tableWriter encodes rows that have the columns of the output.
+type tableWriter interface {
+	Table(*table.Batch) error
+	Close() error
+}
+
+func (s *scorer) newTableWriter(to *bytes.Buffer, fields []columnar.Field) (tableWriter, error) {
+	switch s.Format {
+	case "parquet":
+		return columnar.NewParquetWriter(to, columnar.Schema{Fields: fields})
+	case "arrow":
+		return columnar.NewArrowWriter(to, columnar.Schema{Fields: fields})
+	}
+	return newTextWriter(to, s.Format, fields), nil
+}
+
+// encode scores the rows of a chunk. Once they contradict the guess, it only collects their evidence.
+func (s *scorer) encode(ctx context.Context, guess evidence, u offline.Unit) (c *chunk, err error) {
+	if s.Format == Lines {
+		return s.encodeLines(ctx, u)
+	}
+	var out bytes.Buffer
+	rows := newTableBuilder(s, guess)
+	w, err := s.newTableWriter(&out, s.fields(guess))
+	if err != nil {
+		return nil, err
+	}
+	c = &chunk{summary: summary{Seen: guess.union(evidence{})}}
+	var scores predict.Scores
+	c.Notes, err = s.data.Read(ctx, u, func(b *offline.Batch) error {
+		if s.observe(&c.Seen, b); !s.sameColumns(guess, c.Seen) {
+			return nil
+		}
+		s.score(&scores, b)
+		if err := rows.fill(ctx, b, &scores); err != nil {
+			return err
+		}
+		if err := s.checkKept(guess, b); err != nil {
+			return err
+		}
+		return w.Table(&rows.Batch)
+	})
+	err = errors.Join(err, w.Close())
+	c.data = out.Bytes()
+	return c, err
+}
+
+// errWrongGuess says that a file has to be written again, with the evidence of all rows.
+var errWrongGuess = errors.New("the columns of the output differ from those of its first rows")
+
+// writeFile writes a file of the chunks that chunks passes to add, in order, and returns their summary.
+func (s *scorer) writeFile(w io.Writer, guess evidence, chunks func(add func(*chunk) error) error) (summary, error) {
+	sum := summary{Seen: guess}
+	file, err := s.newJoiner(w, guess)
+	if err != nil {
+		return sum, err
+	}
+	err = chunks(func(c *chunk) error {
+		if err := s.merge(&sum, c.summary); err != nil || !s.sameColumns(guess, sum.Seen) {
+			return err
+		}
+		return file.Add(c.data)
+	})
+	switch {
+	case err != nil:
+		return sum, err
+	case !s.sameColumns(guess, sum.Seen):
+		return sum, errWrongGuess
+	}
+	return sum, file.Close()
+}
+
+func (s *scorer) newJoiner(w io.Writer, e evidence) (columnar.Joiner, error) {
+	switch s.Format {
+	case "parquet":
+		return columnar.NewParquetJoiner(w), nil
+	case "arrow":
+		return columnar.NewArrowJoiner(w), nil
+	}
+	packed, err := convert.Compress(w, s.Compression)
+	if err == nil && (s.Format == "csv" || s.Format == "tsv") {
+		_, err = packed.Write(header(s.Format, s.fields(e)))
+	}
+	return textJoiner{packed}, err
+}
+
+type textJoiner struct{ io.WriteCloser }
+
+func (j textJoiner) Add(lines []byte) error {
+	_, err := j.Write(lines)
+	return err
+}

@@ -1,0 +1,190 @@
+package scoring
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/datashard/format/columnar"
+	"parley/internal/param"
+	"parley/internal/table"
+	"parley/predict"
+	"parley/predict/offline"
+)
+
+const errorColumn = "error"
+
+func (s *scorer) predictsClasses() bool { return s.model.Output == predict.Class || s.Threshold != nil }
+
+// hasProbabilityColumn reports whether a threshold has made classes of probabilities, which then get a column of their own.
+func (s *scorer) hasProbabilityColumn() bool {
+	return s.Threshold != nil && s.model.Output == predict.Number
+}
+
+func field(name string, t columnar.Type) columnar.Field { return columnar.Field{Name: name, Exact: &t} }
+
+// fields returns the columns of the table.
+func (s *scorer) fields(e evidence) (all []columnar.Field) {
+	for i, k := range s.kept {
+		all = append(all, field(k.name, k.typeFor(e.Kept[i])))
+	}
+	return append(all, s.outputFields(e.Bad || s.Format == "jsonl")...)
+}
+
+// outputFields returns the columns after the kept ones, in the order in which a tableBuilder fills them.
+func (s *scorer) outputFields(errors bool) (all []columnar.Field) {
+	number := float64Type
+	if !isTyped(s.Format) && s.data.Model.LabelOffset == 0 { // text has no more digits than were computed
+		number = float32Type
+	}
+	switch {
+	case s.Vectors:
+		for k := range s.model.Topics {
+			all = append(all, field(fmt.Sprint("topic_", k), float32Type))
+		}
+	case s.predictsClasses():
+		all = append(all, field("prediction", labelType(s.model.Classes)))
+	default:
+		all = append(all, field("prediction", number))
+	}
+	if s.hasProbabilityColumn() {
+		all = append(all, field("probability", number))
+	}
+	for k := 0; s.Probabilities && k < len(s.model.Classes); k++ {
+		all = append(all, field("probability_"+s.model.Classes[k], number))
+	}
+	for k := range s.Explain {
+		all = append(all, field(fmt.Sprint("feature_", k+1), stringType), field(fmt.Sprint("contribution_", k+1), float32Type))
+	}
+	if errors {
+		all = append(all, field(errorColumn, stringType))
+	}
+	return all
+}
+
+// checkNames rejects kept columns that are named like those of the output. DuckDB and Spark ignore case.
+func (s *scorer) checkNames() error {
+	output := s.outputFields(s.data.MaxBadRows > 0)
+	for _, k := range s.kept {
+		if slices.ContainsFunc(output, func(f columnar.Field) bool { return strings.EqualFold(f.Name, k.name) }) {
+			hint := ""
+			if strings.EqualFold(k.name, errorColumn) {
+				hint = ", or set --max-bad-rows 0"
+			}
+			return param.Errorf(param.Invalid, "--keep %s: the output has a column of this name already: rename it in the data, or omit it%s", k.name, hint)
+		}
+	}
+	return nil
+}
+
+// tableBuilder makes the rows of the table from a batch and its scores.
+type tableBuilder struct {
+	table.Batch
+	s             *scorer
+	next          int // the column that gets the next cell
+	contributions []predict.Contribution
+}
+
+func newTableBuilder(s *scorer, e evidence) *tableBuilder {
+	t := &tableBuilder{s: s}
+	for _, f := range s.fields(e) {
+		kind := table.Text
+		if f.Exact.ID == columnar.FloatType {
+			kind = table.Number
+		}
+		t.Columns = append(t.Columns, table.Column{Kind: kind})
+	}
+	if !s.Vectors && s.predictsClasses() { // labels are text, whatever their type
+		t.Columns[len(s.kept)].Kind = table.Text
+	}
+	return t
+}
+
+func (t *tableBuilder) fill(ctx context.Context, b *offline.Batch, scores *predict.Scores) error {
+	kept := copy(t.Columns, b.Cells.Columns)
+	for i := range t.Columns[kept:] {
+		c := &t.Columns[kept+i]
+		c.Text, c.Start, c.End, c.Numbers, c.Missing = c.Text[:0], c.Start[:0], c.End[:0], c.Numbers[:0], c.Missing[:0]
+	}
+	t.Rows = scores.Rows
+	for row, bad := 0, b.Bad; row < t.Rows; row++ {
+		if t.next = kept; len(bad) > 0 && bad[0].Row == b.Features.FirstRow+int64(row) {
+			t.nullsUpTo(len(t.Columns) - 1)
+			t.text(strings.ToValidUTF8(reason(bad[0]), "\uFFFD"))
+			bad = bad[1:]
+			continue
+		}
+		t.addPrediction(scores, row)
+		if err := t.addExplanation(ctx, b, row); err != nil {
+			return err
+		}
+		t.nullsUpTo(len(t.Columns))
+	}
+	return nil
+}
+
+func (t *tableBuilder) addPrediction(scores *predict.Scores, row int) {
+	switch s := t.s; {
+	case s.Vectors:
+		for _, x := range scores.Vector(row) {
+			t.number(float64(float32(x)))
+		}
+	case s.predictsClasses():
+		t.text(scores.Class(row))
+	default:
+		t.number(scores.Number(row))
+	}
+	if t.s.hasProbabilityColumn() {
+		t.number(scores.Number(row))
+	}
+	n := len(scores.Probabilities) / scores.Rows
+	for _, p := range scores.Probabilities[row*n : (row+1)*n] {
+		t.number(float64(p))
+	}
+}
+
+func (t *tableBuilder) addExplanation(ctx context.Context, b *offline.Batch, row int) (err error) {
+	if t.s.Explain == 0 {
+		return nil
+	}
+	if t.contributions, err = t.s.model.Contributions(t.contributions, &b.Features, row, t.s.Explain); err != nil {
+		return err
+	}
+	for _, c := range t.contributions {
+		name := t.s.model.FeatureName(c.Column, func() (name string) {
+			name, err = b.FeatureOf(ctx, row, c.Column)
+			return name
+		})
+		if err != nil {
+			return err
+		}
+		t.text(name)
+		t.number(float64(c.Value))
+	}
+	return nil
+}
+
+func (t *tableBuilder) number(x float64) {
+	c := &t.Columns[t.next]
+	c.Numbers, c.Missing, t.next = append(c.Numbers, x), append(c.Missing, false), t.next+1
+}
+
+func (t *tableBuilder) text(x string) {
+	c := &t.Columns[t.next]
+	c.Start, c.Text = append(c.Start, uint32(len(c.Text))), append(c.Text, x...)
+	c.End, c.Missing, t.next = append(c.End, uint32(len(c.Text))), append(c.Missing, false), t.next+1
+}
+
+// nullsUpTo leaves the cells before a column missing.
+func (t *tableBuilder) nullsUpTo(end int) {
+	for t.next < end {
+		c := &t.Columns[t.next]
+		if c.Kind == table.Number {
+			t.number(0)
+		} else {
+			t.text("")
+		}
+		c.Missing[len(c.Missing)-1] = true
+	}
+}

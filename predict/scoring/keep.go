@@ -1,0 +1,128 @@
+package scoring
+
+import (
+	"math/bits"
+	"time"
+	"unicode/utf8"
+
+	"parley/datashard"
+	"parley/datashard/format/columnar"
+	"parley/internal/param"
+	"parley/internal/table"
+	"parley/predict/offline"
+)
+
+func isTyped(format string) bool { return format == "parquet" || format == "arrow" }
+
+// keptColumn is a column of the input that the output has too.
+type keptColumn struct {
+	name string
+	// types are those that it may get: the first one that all cells fit, or else the last one.
+	types []columnar.Type
+	// fits returns which of the types a cell fits. It is nil if there is only one.
+	fits  func(c *table.Column, row int) typeSet
+	empty columnar.Type // if it has no values
+}
+
+// typeSet has a bit for each of the types of a keptColumn. As evidence, it has those that some cell does not fit, and hasValues.
+type typeSet uint16
+
+const hasValues typeSet = 1 << 15
+
+func (k *keptColumn) typeFor(e typeSet) columnar.Type {
+	if e&hasValues == 0 {
+		return k.empty
+	}
+	return k.types[min(bits.TrailingZeros16(uint16(^e)), len(k.types)-1)]
+}
+
+// observe returns the evidence e with that of some cells.
+func (k *keptColumn) observe(e typeSet, c *table.Column, rows int) typeSet {
+	others := typeSet(1)<<(len(k.types)-1) - 1
+	for row := 0; row < rows && e&others != others; row++ {
+		if !c.IsMissing(row) {
+			e |= hasValues | others&^k.fits(c, row)
+		}
+	}
+	return e
+}
+
+func fixedColumn(name string, t columnar.Type) keptColumn {
+	return keptColumn{name: name, types: []columnar.Type{t}, empty: t}
+}
+
+// keptColumns returns how the kept columns of a dataset are written to a format.
+func keptColumns(d *offline.Dataset, format string) (all []keptColumn, err error) {
+	for _, name := range d.Keep() {
+		k, known, err := declaredColumn(name, d.Data().ColumnTypes(name))
+		if err != nil {
+			return nil, err
+		}
+		if !known {
+			k = inferredColumn(name, format)
+		}
+		if isTyped(format) && !k.empty.Writable() {
+			return nil, param.Errorf(param.Invalid, "--keep %s: cannot write values of type %v: store them as text or with at most 38 digits, or write csv or jsonl", name, k.empty)
+		}
+		all = append(all, k)
+	}
+	return all, nil
+}
+
+// declaredColumn returns a column whose type is in the schemas of its files.
+func declaredColumn(name string, declared []datashard.ColumnType) (k keptColumn, known bool, err error) {
+	var common columnar.Type
+	var first datashard.ColumnType
+	for _, d := range declared {
+		t, ok := columnar.ParseType(d.Name, d.Zone)
+		switch {
+		case d.Name == "null": // writers give that type to a column without values
+			continue
+		case !ok:
+			return k, false, param.Errorf(param.Invalid, "--keep %s: %s: cannot keep values of type %s: store them as numbers, text or timestamps", name, d.File, d.Name)
+		case !known:
+			common, first, known = t, d, true
+		default:
+			if common, ok = widen(common, t); !ok {
+				return k, false, param.Errorf(param.Invalid, "--keep %s: has the type %s in %s, but %s in %s: give it the same type in all files", name, first.Name, first.File, d.Name, d.File)
+			}
+		}
+	}
+	if k = fixedColumn(name, common); first.Name == "int96" { // nanoseconds, of which Spark uses and reads only microseconds
+		k.types = append(k.types, columnar.Type{ID: columnar.TimestampType, Unit: time.Nanosecond, Zone: common.Zone})
+		k.fits = func(c *table.Column, row int) typeSet {
+			_, ok := common.Int(c, row)
+			return only(0, ok)
+		}
+	}
+	return k, known, nil
+}
+
+// widen returns a type that has all values of two others.
+func widen(a, b columnar.Type) (columnar.Type, bool) {
+	if a.ID != b.ID && (a.ID == columnar.FloatType || b.ID == columnar.FloatType) { // pandas makes floats of integers with missing values
+		other := a.ID + b.ID - columnar.FloatType
+		return float64Type, other == columnar.IntType || other == columnar.UintType
+	}
+	ok := a.ID == b.ID && a.Scale == b.Scale && a.Zone == b.Zone
+	a.Bits, a.Digits, a.Unit = max(a.Bits, b.Bits), max(a.Digits, b.Digits), min(a.Unit, b.Unit)
+	return a, ok
+}
+
+// checkKept rejects the cells of a batch that would change without the writers noticing.
+func (s *scorer) checkKept(e evidence, b *offline.Batch) error {
+	for i := range s.kept {
+		k, c := &s.kept[i], &b.Cells.Columns[i]
+		t := k.typeFor(e.Kept[i])
+		for row := 0; c.Kind == table.Text && row < b.Cells.Rows; row++ {
+			if c.IsMissing(row) || t.ID == columnar.StringType && utf8.Valid(c.Cell(row)) {
+				continue
+			}
+			if t.ID == columnar.StringType || t.ID == columnar.FloatType && !isFloat(c.Cell(row), true) {
+				return param.Errorf(param.Invalid, "--keep %s: row %d: %s cannot be written as %v without loss: correct it, or omit the column",
+					k.name, b.Features.FirstRow+int64(row)+1, table.Quote(c.Cell(row)), t)
+			}
+		}
+	}
+	return nil
+}

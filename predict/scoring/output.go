@@ -1,0 +1,268 @@
+package scoring
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+
+	"parley/datashard/stage"
+	"parley/internal/checkpoint"
+	"parley/internal/datafile"
+	"parley/internal/param"
+)
+
+// Output is a file or a directory of parts, in a file system or an object store, that several nodes write together.
+//
+// While it is written, a marker file names the run that owns it. Files go to a hidden staging directory first, so an earlier
+// output stays whole until the new one is complete. An object store cannot rename, so there the parts of a directory are
+// written in place, after the earlier manifest is removed. The manifest is always written last.
+type Output struct {
+	name    string
+	store   checkpoint.Store // the directory, or that of the file
+	local   string           // its path, or "" in an object store
+	file    string           // the name of the file in store, or "" for a directory
+	staging string           // in store, with a slash
+	marker  string           // in store
+}
+
+// NewOutput returns the output at a path or an s3:// URL. open opens a directory. Nothing is read or written yet.
+func NewOutput(name string, directory bool, open func(string) (checkpoint.Store, error)) (o *Output, err error) {
+	o = &Output{name: name, staging: "_temporary/", marker: datafile.Unfinished}
+	dir := strings.TrimRight(name, "/") + "/"
+	if !directory {
+		at := strings.LastIndexByte(name, '/') + 1
+		dir, o.file = name[:at], name[at:]
+		o.staging = "." + o.file + ".parts/"
+		o.marker = o.staging + datafile.Unfinished
+	}
+	if !strings.Contains(name, "://") {
+		dir = filepath.Clean(dir) + "/" // with a slash it may be a symbolic link
+		o.local = dir
+	}
+	o.store, err = open(dir)
+	return o, err
+}
+
+// Places returns the paths or URLs at and below which the output writes.
+func (o *Output) Places() []string {
+	if o.inPlace() {
+		return []string{o.name}
+	}
+	return []string{o.name, strings.TrimRight(strings.TrimSuffix(o.name, o.file), "/") + "/" + o.staging}
+}
+
+// WriteFile writes a file in one piece, atomically.
+func (o *Output) WriteFile(ctx context.Context, write func(io.Writer) error) error {
+	return o.writeAs(ctx, o.file, write)
+}
+
+// writeAs writes a file of the store. Errors that are about the rows do not name it.
+func (o *Output) writeAs(ctx context.Context, name string, write func(io.Writer) error) error {
+	var cause error
+	err := o.store.Write(ctx, name, func(w io.Writer) error {
+		cause = write(w)
+		return cause
+	})
+	if kind := param.KindOf(cause); kind == param.Invalid || kind == param.Corrupt || errors.Is(cause, errWrongGuess) {
+		return cause
+	}
+	return o.explain(err)
+}
+
+// explain words an error of the file system for the output. The store would name a temporary file, and give advice on checkpoints.
+func (o *Output) explain(err error) error {
+	var errno syscall.Errno
+	switch {
+	case o.local == "" || !errors.As(err, &errno):
+		return err
+	case errno == syscall.ENOSPC || errno == syscall.EDQUOT:
+		return param.Errorf(param.Retryable, "--out %s: %w: free some space, or choose another location", o.name, errno)
+	}
+	return param.Errorf(param.KindOf(err), "--out %s: cannot write there: %w: choose another location", o.name, errno)
+}
+
+func (o *Output) inPlace() bool { return o.local == "" && o.file == "" }
+
+// staged returns where a file of an attempt is written.
+func (o *Output) staged(run string, attempt int, name string) string {
+	if o.inPlace() {
+		return name
+	}
+	return fmt.Sprintf("%s%x-%d/%s", o.staging, run, attempt, name)
+}
+
+var partName = regexp.MustCompile(`^part-\d+\.(parquet|arrow|(csv|tsv|jsonl)(\.gz|\.zst)?)$`)
+
+// Check rejects a directory that has anything but the output of an earlier run, complete or not.
+func (o *Output) Check(ctx context.Context) error {
+	if o.file != "" {
+		return nil
+	}
+	names, err := o.store.List(ctx, "")
+	if err != nil {
+		return o.explain(err)
+	}
+	var earlier manifest
+	text, err := o.read(ctx, stage.ManifestFile)
+	ours := err == nil && json.Unmarshal(text, &earlier) == nil && earlier.ModelSHA256 != "" || slices.Contains(names, o.marker)
+	for _, name := range names {
+		known := partName.MatchString(name) || name == stage.ManifestFile || name == o.marker || strings.HasPrefix(name, o.staging)
+		if !(known && ours) && !strings.HasPrefix(name, ".") {
+			return param.Errorf(param.Invalid, "--out %s: the directory has other files than earlier predictions, such as %s: give a new or an empty one", o.name, name)
+		}
+	}
+	return nil
+}
+
+// begin takes the output over for a run.
+func (o *Output) begin(ctx context.Context, run string) error {
+	if err := o.Check(ctx); err != nil {
+		return err
+	}
+	if err := o.mark(ctx, run, 0); err != nil {
+		return err
+	}
+	if o.inPlace() {
+		return o.removeParts(ctx, nil)
+	}
+	return o.removeAll(ctx, o.staging, func(name string) bool { return name != o.marker })
+}
+
+// owner returns the content of the marker. Attempts that write in place must not overlap; others have their own directories.
+func (o *Output) owner(run string, attempt int) string {
+	if !o.inPlace() {
+		attempt = 0
+	}
+	return fmt.Sprintln(run, attempt)
+}
+
+func (o *Output) mark(ctx context.Context, run string, attempt int) error {
+	return o.writeAs(ctx, o.marker, func(w io.Writer) error {
+		_, err := io.WriteString(w, o.owner(run, attempt))
+		return err
+	})
+}
+
+// checkOwner stops a node that sees another directory than the others, or whose run is over.
+func (o *Output) checkOwner(ctx context.Context, run string, attempt int) error {
+	text, err := o.read(ctx, o.marker)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && string(text) != o.owner(run, attempt) {
+		return param.Errorf(param.Invalid, "--out %s: another command has replaced or removed the unfinished output, or the trainers do not share it: use a location of its own that all nodes see", o.name)
+	}
+	return err
+}
+
+func (o *Output) read(ctx context.Context, name string) ([]byte, error) {
+	r, err := o.store.Open(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close() // read only
+	return io.ReadAll(r)
+}
+
+// write writes a file of an attempt.
+func (o *Output) write(ctx context.Context, run string, attempt int, name string, write func(io.Writer) error) error {
+	if err := o.checkOwner(ctx, run, attempt); err != nil {
+		return err
+	}
+	return o.writeAs(ctx, o.staged(run, attempt, name), func(w io.Writer) error {
+		if err := write(w); err != nil {
+			return err
+		}
+		return o.checkOwner(ctx, run, attempt)
+	})
+}
+
+// commitFile writes the file. It may be repeated.
+func (o *Output) commitFile(ctx context.Context, run string, attempt int, write func(io.Writer) error) error {
+	if o.local == "" {
+		return o.WriteFile(ctx, write)
+	}
+	const whole = "whole" // so that a node that is killed leaves nothing outside the staging directory
+	if err := o.write(ctx, run, attempt, whole, write); err != nil {
+		return err
+	}
+	return os.Rename(o.local+o.staged(run, attempt, whole), o.local+o.file)
+}
+
+// commitParts puts the parts of an attempt in place, and writes their manifest. It may be repeated.
+func (o *Output) commitParts(ctx context.Context, run string, attempt int, m *manifest) error {
+	if err := o.checkOwner(ctx, run, attempt); err != nil {
+		return err
+	}
+	if err := o.removeParts(ctx, m.Parts); err != nil {
+		return err
+	}
+	for i := 0; !o.inPlace() && i < len(m.Parts); i++ {
+		p := m.Parts[i]
+		err := os.Rename(o.local+o.staged(run, attempt, p.Name), o.local+p.Name)
+		if info, missing := os.Stat(o.local + p.Name); err != nil && (!errors.Is(err, fs.ErrNotExist) || missing != nil || info.Size() != p.Bytes) {
+			return err
+		}
+	}
+	return o.writeAs(ctx, stage.ManifestFile, func(w io.Writer) error {
+		e := json.NewEncoder(w)
+		e.SetIndent("", "  ")
+		return e.Encode(m)
+	})
+}
+
+// removeParts removes the manifest, and then all parts but some.
+func (o *Output) removeParts(ctx context.Context, but []partInfo) error {
+	if err := o.store.Remove(ctx, stage.ManifestFile); err != nil {
+		return err
+	}
+	stays := map[string]bool{}
+	for _, p := range but {
+		stays[p.Name] = true
+	}
+	return o.removeAll(ctx, "part-", func(name string) bool { return partName.MatchString(name) && !stays[name] })
+}
+
+func (o *Output) removeAll(ctx context.Context, prefix string, which func(name string) bool) error {
+	names, err := o.store.List(ctx, prefix)
+	for i := 0; err == nil && i < len(names); i++ {
+		if which(names[i]) {
+			err = o.store.Remove(ctx, names[i])
+		}
+	}
+	return err
+}
+
+// clean removes the staging directory and the marker.
+func (o *Output) clean(ctx context.Context) (err error) {
+	if o.local != "" {
+		err = os.RemoveAll(o.local + o.staging)
+	} else {
+		err = o.removeAll(ctx, o.staging, func(string) bool { return true })
+	}
+	if err != nil {
+		return err
+	}
+	return o.store.Remove(ctx, o.marker)
+}
+
+// Abort removes what a run that has failed has written. It leaves an output alone that the run does not own.
+func (o *Output) Abort(ctx context.Context, run string) error {
+	if text, err := o.read(ctx, o.marker); err != nil || !strings.HasPrefix(string(text), run+" ") {
+		return nil
+	}
+	if o.file == "" {
+		if _, err := o.read(ctx, stage.ManifestFile); errors.Is(err, fs.ErrNotExist) {
+			if err := o.removeParts(ctx, nil); err != nil {
+				return err
+			}
+		}
+	}
+	return o.clean(ctx)
+}

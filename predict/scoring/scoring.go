@@ -1,0 +1,182 @@
+// Package scoring writes a model's predictions for a dataset: as bare lines, or as a table with kept columns of the input,
+// explanations and the reasons for bad rows. parley predict and parley transform use it. docs/scoring.md describes the output.
+//
+// The rows are cut into chunks, which are encoded independently and then joined in order. So the bytes do not depend
+// on the cores or nodes that did the work. [Write] makes one file in this process. [NewTask] makes a directory of parts, or
+// one file on a cluster.
+//
+// The types of columns from text files, and whether there is a column for errors, follow from all rows. They are
+// guessed from the first rows. If the guess is wrong, the output is written once more: see [evidence].
+package scoring
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"parley/internal/kind"
+	"parley/internal/param"
+	"parley/predict"
+	"parley/predict/offline"
+)
+
+// Lines is the format without a header and kept columns: one prediction per line.
+const Lines = "lines"
+
+// Options say what is written.
+type Options struct {
+	Format      string // Lines, csv, tsv, jsonl, parquet or arrow
+	Compression string // of a text table: .gz, .zst or nothing
+	Directory   bool   // the output is a directory of parts
+	JSON        bool   // Lines are JSON
+
+	Vectors       bool // the model must be a topic model; otherwise it must not
+	Probabilities bool // of all classes
+	Explain       int  // the number of contributions for each row
+	// Threshold makes a binary classifier predict classes. nil means the model's own, if it has one.
+	Threshold *float64
+	// MaxBadRows is how many rows may be bad. If it is set and positive, a table always has the column error. nil means 0
+	// for Lines, and defaultMaxBadRows for tables.
+	MaxBadRows *int64
+
+	Run string // a random name of this run, which tells its unfinished files from those of others
+}
+
+// Result describes a complete output.
+type Result struct {
+	Rows     int64    `json:"rows"`
+	BadRows  int64    `json:"bad_rows"`
+	Warnings []string `json:"warnings"`
+}
+
+// defaultMaxBadRows is 1,000 or 1% of the rows, whichever is more, but at most half of them.
+func defaultMaxBadRows(rows int64) int64 { return min(max(1000, rows/100), rows/2) }
+
+// Check returns an Invalid error if the options do not fit a model.
+func (o *Options) Check(s *predict.Scorer) error {
+	m, loss, t := s.Stored, s.Job.Model.RowLoss(), o.Threshold
+	binary := loss.Labels == kind.TwoClasses && len(s.Classes) == 2
+	switch {
+	case o.Vectors:
+		return offline.RequireTopics(m)
+	case s.Output == predict.Vector:
+		return param.Errorf(param.Invalid, "%s is an %s model, which makes no predictions: use parley transform to get document vectors", m.Dir(), m.Kind)
+	case t != nil && !binary:
+		return param.Errorf(param.Invalid, "--threshold applies to binary classifiers, but this %s model predicts %s: omit the flag", m.Kind, s.DescribeOutput())
+	case t != nil && (*t-*t != 0 || !loss.Margins && (*t < 0 || *t > 1)):
+		return param.Errorf(param.Invalid, "--threshold %v: must be a probability from 0 to 1, or a finite margin for hinge", *t)
+	case !o.Probabilities || s.HasProbabilities():
+		return nil
+	case !binary || loss.Margins || o.Format == Lines && t == nil && m.Threshold == nil: // these lines are probabilities already
+		return param.Errorf(param.Invalid, "--probabilities requires a multiclass model, and %s is a %s model without class probabilities: omit the flag", m.Dir(), m.Kind)
+	}
+	return nil
+}
+
+// scorer scores the chunks of a dataset. It is safe for concurrent use.
+type scorer struct {
+	Options
+	data   *offline.Dataset
+	model  *predict.Model // without a Schema, unless rows are explained
+	kept   []keptColumn
+	chunks []offline.Unit
+}
+
+func newScorer(d *offline.Dataset, model *predict.Scorer, o Options) (s *scorer, err error) {
+	if err := o.Check(model); err != nil {
+		return nil, err
+	}
+	s = &scorer{Options: o, data: d, model: &predict.Model{Scorer: model}}
+	if s.Threshold == nil {
+		s.Threshold = d.Model.Threshold
+	}
+	if o.MaxBadRows != nil {
+		d.MaxBadRows = *o.MaxBadRows
+	} else if o.Format != Lines {
+		d.MaxBadRows = defaultMaxBadRows(d.Rows)
+	}
+	if o.Explain > 0 {
+		if s.model, err = model.WithSchema(); err != nil {
+			return nil, err
+		}
+	}
+	if s.kept, err = keptColumns(d, o.Format); err != nil {
+		return nil, err
+	}
+	s.chunks = d.Units(s.chunkRows())
+	return s, s.checkNames()
+}
+
+// chunkRows returns the size of chunks, which are the row groups of Parquet. They hold about 16 MiB at most, and small
+// datasets have several for the sake of parallelism.
+func (s *scorer) chunkRows() int64 {
+	width := int64(16 * len(s.outputFields(false)))
+	if len(s.kept) > 0 {
+		text := int64(0)
+		for _, f := range s.data.Data().Manifest().Files {
+			text += f.Bytes
+		}
+		width += text / s.data.Rows
+	}
+	most := min(128<<10, (16<<20)/width, max(8<<10, s.data.Rows/16))
+	rows := int64(offline.BatchRows)
+	for 2*rows <= most {
+		rows *= 2
+	}
+	return rows
+}
+
+// score sets dst to the predictions for a batch.
+func (s *scorer) score(dst *predict.Scores, b *offline.Batch) {
+	if s.Format == Lines && s.Probabilities && !s.JSON && s.model.HasProbabilities() {
+		s.model.ScoreProbabilities(dst, &b.Features)
+		return
+	}
+	s.model.Score(dst, &b.Features, s.Probabilities)
+	if s.Threshold != nil {
+		dst.Classify(*s.Threshold)
+	}
+	if s.Probabilities && !s.model.HasProbabilities() {
+		dst.AddBinaryProbabilities()
+	}
+}
+
+func (s *scorer) result(n offline.Notes) *Result {
+	r := &Result{Rows: s.data.Rows, BadRows: n.Bad, Warnings: append([]string{}, s.data.Warnings(n)...)}
+	if s.Vectors && n.Empty > 0 {
+		vector := "0"
+		if s.data.Model.Kind == "lda" {
+			vector = "equal shares"
+		}
+		r.Warnings = append(r.Warnings, fmt.Sprintf("%d of %d documents have no terms in the model's vocabulary: their vectors are %s", n.Empty, r.Rows, vector))
+	}
+	return r
+}
+
+// Write scores a dataset on all cores, and writes one file. create calls write with a new file, and keeps the file only if
+// that returns nil. For a table it may be called twice.
+func Write(ctx context.Context, d *offline.Dataset, model *predict.Scorer, o Options, create func(write func(io.Writer) error) error) (*Result, error) {
+	s, err := newScorer(d, model, o)
+	if err != nil {
+		return nil, err
+	}
+	if o.Format == Lines { // which have the same bytes in any chunks, and should appear soon
+		s.chunks = d.Units(offline.BatchRows)
+	}
+	seen, err := s.guess(ctx)
+	for err == nil {
+		var sum summary
+		err = create(func(w io.Writer) (err error) {
+			sum, err = s.writeFile(w, seen, func(add func(*chunk) error) error {
+				return offline.InOrder(ctx, len(s.chunks), func(ctx context.Context, i int) (*chunk, error) { return s.encode(ctx, seen, s.chunks[i]) }, add)
+			})
+			return err
+		})
+		if !errors.Is(err, errWrongGuess) {
+			return s.result(sum.Notes), err
+		}
+		seen, err = sum.Seen, nil
+	}
+	return nil, err
+}
