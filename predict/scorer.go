@@ -31,6 +31,8 @@ type Scorer struct {
 	Output  OutputKind
 	Classes []string // the labels of the classes, as people write them
 	Topics  int
+	// Threshold is that of a binary classifier, nil unless the model has one. See artifact.Model.DecisionThreshold.
+	Threshold *float64
 
 	model       trainer.Model
 	classifier  models.Classifier  // nil unless each class has a probability
@@ -46,7 +48,7 @@ func NewScorer(stored *artifact.Model) (*Scorer, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Scorer{Stored: stored, Job: j, Classes: stored.Classes(), centers: scaling.Centering(stored.Centers)}
+	s := &Scorer{Stored: stored, Job: j, Classes: stored.Classes(), Threshold: stored.Threshold, centers: scaling.Centering(stored.Centers)}
 	if s.model, err = modelOf(stored, j); err != nil {
 		return nil, err
 	}
@@ -138,7 +140,7 @@ func (s *Scorer) Score(dst *Scores, rows *batch.CSR, probabilities bool) {
 	default:
 		dst.Numbers = s.model.(models.Predictor).Predict(dst.Numbers, rows, s.weights)
 		if s.Output == Class {
-			dst.Classify(0)
+			dst.classify()
 		}
 	}
 }
@@ -154,5 +156,5 @@ func (s *Scorer) ScoreProbabilities(dst *Scores, rows *batch.CSR) {
 // reset empties dst for some rows, and keeps its memory.
 func (s *Scorer) reset(dst *Scores, rows *batch.CSR) {
 	*dst = Scores{Numbers: dst.Numbers[:0], Classes: dst.Classes[:0], Vectors: dst.Vectors[:0], Probabilities: dst.Probabilities[:0],
-		Rows: rows.Rows(), output: s.Output, offset: s.Stored.LabelOffset, names: s.Classes, quoted: s.quoted}
+		Rows: rows.Rows(), output: s.Output, threshold: s.Threshold, offset: s.Stored.LabelOffset, names: s.Classes, quoted: s.quoted}
 }

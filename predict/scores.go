@@ -15,9 +15,28 @@ type Scores struct {
 	Vectors       []float64 // [rows, topics]
 
 	output        OutputKind
+	threshold     *float64 // as in Scorer
 	offset        float64  // of the labels
 	names, quoted []string // of the classes
 }
+
+// classify chooses the classes on whose sides of the threshold the margins are.
+func (s *Scores) classify() {
+	for row := range s.Numbers {
+		s.Classes = append(s.Classes, s.side(row))
+	}
+}
+
+// side returns the class of a row by the threshold of a binary classifier.
+func (s *Scores) side(row int) int {
+	if t := s.threshold; t == nil && s.Numbers[row] > 0 || t != nil && s.Numbers[row] > float32(*t) {
+		return 1
+	}
+	return 0
+}
+
+// Decided reports whether the predictions are probabilities with a threshold, so that each row has a Class too.
+func (s *Scores) Decided() bool { return s.output == Number && s.threshold != nil }
 
 // Number returns the number that is predicted for a row. It has more digits than a float32 if the
 // model's labels have an offset.
@@ -31,7 +50,12 @@ func (s *Scores) appendNumber(dst []byte, row int) []byte {
 }
 
 // Class returns the label of a row's class.
-func (s *Scores) Class(row int) string { return s.names[s.Classes[row]] }
+func (s *Scores) Class(row int) string {
+	if s.Decided() {
+		return s.names[s.side(row)]
+	}
+	return s.names[s.Classes[row]]
+}
 
 // Vector returns a row's numbers for the topics.
 func (s *Scores) Vector(row int) []float64 { return part(s.Vectors, row, s.Rows) }
@@ -78,9 +102,18 @@ func (s *Scores) AppendValue(dst []byte, row int) []byte {
 	return s.appendNumber(dst, row)
 }
 
-// AppendObject appends a row's prediction as an object of JSON, with the probabilities by label if they were asked for.
+// AppendClass appends the label of a row as JSON. The scores must be Decided.
+func (s *Scores) AppendClass(dst []byte, row int) []byte {
+	return append(dst, s.quoted[s.side(row)]...)
+}
+
+// AppendObject appends a row's prediction as an object of JSON, with the probabilities by label if they were asked for,
+// and with the class if a threshold decides it.
 func (s *Scores) AppendObject(dst []byte, row int) []byte {
 	dst = s.AppendValue(append(dst, `{"prediction":`...), row)
+	if s.Decided() {
+		dst = s.AppendClass(append(dst, `,"class":`...), row)
+	}
 	if len(s.Probabilities) > 0 {
 		dst = append(dst, `,"probabilities":{`...)
 		for k, p := range part(s.Probabilities, row, s.Rows) {

@@ -32,10 +32,10 @@ per line:
   fm, mlp,       depends on the loss: as softmax, as logistic, or as linear for squared and mse
   wide_deep
 
-With --threshold, or a threshold stored in the model, a binary classifier predicts the class. With
---json each line is an object: {"prediction": NUMBER or LABEL}. --probabilities adds
+With --json each line is an object: {"prediction": NUMBER or LABEL}. --probabilities adds
 "probabilities", keyed by label. Without --json, control characters in a label are escaped, as in
-\n.
+\n. If a binary classifier has a decision threshold, from the model or from --threshold, objects and
+tables have "class" beside the probability. Plain lines have the class instead with --threshold.
 
 With --keep or --explain, or if --out is a .parquet or .arrow file, the output is a table: the kept
 columns with their types, prediction, and what else was asked for. Bad rows keep their place in it,

@@ -15,11 +15,9 @@ import (
 
 const errorColumn = "error"
 
-func (s *scorer) predictsClasses() bool { return s.model.Output == predict.Class || s.Threshold != nil }
-
-// hasProbabilityColumn reports whether a threshold has made classes of probabilities, which then get a column of their own.
-func (s *scorer) hasProbabilityColumn() bool {
-	return s.Threshold != nil && s.model.Output == predict.Number
+// hasClassColumn reports whether the predictions are probabilities, of which a threshold makes classes.
+func (s *scorer) hasClassColumn() bool {
+	return s.model.Threshold != nil && s.model.Output == predict.Number
 }
 
 func field(name string, t columnar.Type) columnar.Field { return columnar.Field{Name: name, Exact: &t} }
@@ -43,13 +41,13 @@ func (s *scorer) outputFields(errors bool) (all []columnar.Field) {
 		for k := range s.model.Topics {
 			all = append(all, field(fmt.Sprint("topic_", k), float32Type))
 		}
-	case s.predictsClasses():
+	case s.model.Output == predict.Class:
 		all = append(all, field("prediction", labelType(s.model.Classes)))
 	default:
 		all = append(all, field("prediction", number))
 	}
-	if s.hasProbabilityColumn() {
-		all = append(all, field("probability", number))
+	if s.hasClassColumn() {
+		all = append(all, field("class", labelType(s.model.Classes)))
 	}
 	for k := 0; s.Probabilities && k < len(s.model.Classes); k++ {
 		all = append(all, field("probability_"+s.model.Classes[k], number))
@@ -95,9 +93,6 @@ func newTableBuilder(s *scorer, e evidence) *tableBuilder {
 		}
 		t.Columns = append(t.Columns, table.Column{Kind: kind})
 	}
-	if !s.Vectors && s.predictsClasses() { // labels are text, whatever their type
-		t.Columns[len(s.kept)].Kind = table.Text
-	}
 	return t
 }
 
@@ -130,13 +125,13 @@ func (t *tableBuilder) addPrediction(scores *predict.Scores, row int) {
 		for _, x := range scores.Vector(row) {
 			t.number(float64(float32(x)))
 		}
-	case s.predictsClasses():
+	case s.model.Output == predict.Class:
 		t.text(scores.Class(row))
 	default:
 		t.number(scores.Number(row))
 	}
-	if t.s.hasProbabilityColumn() {
-		t.number(scores.Number(row))
+	if t.s.hasClassColumn() {
+		t.text(scores.Class(row))
 	}
 	n := len(scores.Probabilities) / scores.Rows
 	for _, p := range scores.Probabilities[row*n : (row+1)*n] {

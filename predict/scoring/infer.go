@@ -51,9 +51,9 @@ func inferredColumn(name, format string) keptColumn {
 	}}
 }
 
-// labelType returns the type of a column of class labels.
+// labelType returns the type of a column of class labels. Their cells are text, so it is not one of floats.
 func labelType(labels []string) columnar.Type {
-	fits := ^typeSet(0)
+	fits := typeSet(1<<asInt | 1<<asBool)
 	for _, label := range labels {
 		fits &= literalTypes([]byte(label), false)
 	}

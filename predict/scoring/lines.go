@@ -38,7 +38,7 @@ func (s *scorer) appendLine(dst []byte, scores *predict.Scores, row int, unsafe 
 	switch {
 	case unsafe && s.JSON:
 		return append(dst, display.JSON(scores.AppendObject(nil, row))...)
-	case unsafe && s.predictsClasses() && !s.Probabilities:
+	case !s.JSON && s.Threshold != nil, unsafe && s.model.Output == predict.Class && !s.Probabilities:
 		return append(dst, display.Escape(scores.Class(row))...)
 	case !s.JSON:
 		return scores.AppendText(dst, row, '\t')

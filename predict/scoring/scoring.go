@@ -34,7 +34,7 @@ type Options struct {
 	Vectors       bool // the model must be a topic model; otherwise it must not
 	Probabilities bool // of all classes
 	Explain       int  // the number of contributions for each row
-	// Threshold makes a binary classifier predict classes. nil means the model's own, if it has one.
+	// Threshold replaces the decision threshold of a binary classifier. Lines of plain text then have the class.
 	Threshold *float64
 	// MaxBadRows is how many rows may be bad. If it is set and positive, a table always has the column error. nil means 0
 	// for Lines, and defaultMaxBadRows for tables.
@@ -68,7 +68,7 @@ func (o *Options) Check(s *predict.Scorer) error {
 		return param.Errorf(param.Invalid, "--threshold %v: must be a probability from 0 to 1, or a finite margin for hinge", *t)
 	case !o.Probabilities || s.HasProbabilities():
 		return nil
-	case !binary || loss.Margins || o.Format == Lines && t == nil && m.Threshold == nil: // these lines are probabilities already
+	case !binary || loss.Margins || o.Format == Lines: // these lines are probabilities already
 		return param.Errorf(param.Invalid, "--probabilities requires a multiclass model, and %s is a %s model without class probabilities: omit the flag", m.Dir(), m.Kind)
 	}
 	return nil
@@ -87,10 +87,11 @@ func newScorer(d *offline.Dataset, model *predict.Scorer, o Options) (s *scorer,
 	if err := o.Check(model); err != nil {
 		return nil, err
 	}
-	s = &scorer{Options: o, data: d, model: &predict.Model{Scorer: model}}
-	if s.Threshold == nil {
-		s.Threshold = d.Model.Threshold
+	if o.Threshold != nil {
+		changed := *model
+		changed.Threshold, model = o.Threshold, &changed
 	}
+	s = &scorer{Options: o, data: d, model: &predict.Model{Scorer: model}}
 	if o.MaxBadRows != nil {
 		d.MaxBadRows = *o.MaxBadRows
 	} else if o.Format != Lines {
@@ -129,16 +130,13 @@ func (s *scorer) chunkRows() int64 {
 
 // score sets dst to the predictions for a batch.
 func (s *scorer) score(dst *predict.Scores, b *offline.Batch) {
-	if s.Format == Lines && s.Probabilities && !s.JSON && s.model.HasProbabilities() {
+	if s.Format == Lines && s.Probabilities && !s.JSON {
 		s.model.ScoreProbabilities(dst, &b.Features)
 		return
 	}
 	s.model.Score(dst, &b.Features, s.Probabilities)
-	if s.Threshold != nil {
-		dst.Classify(*s.Threshold)
-	}
-	if s.Probabilities && !s.model.HasProbabilities() {
-		dst.AddBinaryProbabilities()
+	for i := 0; s.Probabilities && !s.model.HasProbabilities() && i < dst.Rows; i++ { // a binary classifier
+		dst.Probabilities = append(dst.Probabilities, 1-dst.Numbers[i], dst.Numbers[i])
 	}
 }
 
