@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 
 	"github.com/spf13/cobra"
 
@@ -10,9 +9,6 @@ import (
 	"parley/internal/batch"
 	"parley/predict/offline"
 )
-
-// maxExplain bounds --explain: each contribution takes two columns.
-const maxExplain = 1000
 
 func predictCommand() *cobra.Command {
 	var f scoreFlags
@@ -62,9 +58,6 @@ not found, or the rows cannot be read; 3 cluster unreachable.`,
 	c.Flags().IntVar(&f.Explain, "explain", 0, "add the `N` features that contribute most to each prediction")
 	c.Flags().Float64Var(&threshold, "threshold", 0, "predict the positive class of a binary classifier above this probability, or margin for hinge (default: model.threshold, if it was set)")
 	c.RunE = runE(func(c *cobra.Command, args []string) error {
-		if f.Explain < 0 || f.Explain > maxExplain {
-			return exit(exitUsage, errors.New("--explain must be from 0 to 1000"))
-		}
 		if c.Flags().Changed("threshold") {
 			f.Threshold = &threshold
 		}

@@ -34,14 +34,12 @@ type scoreFlags struct {
 	task       taskFlags
 }
 
-var tableFormats = []string{"parquet", "arrow", "csv", "tsv", "jsonl"}
-
 func (f *scoreFlags) add(c *cobra.Command) {
 	rowFlags(c, &f.rows)
 	keepFlag(c, &f.rows)
 	c.Flags().StringVar(&f.out, "out", "", "output file, directory or s3:// URL (default: standard output)")
-	c.Flags().StringVar(&f.Format, "out-format", "", "write a table in this format: "+strings.Join(tableFormats, ", ")+" (default: from the extension of --out; parquet for a directory, else csv)")
-	completeFlag(c, "out-format", oneOf(tableFormats...))
+	c.Flags().StringVar(&f.Format, "out-format", "", "write a table in this format: "+strings.Join(scoring.TableFormats, ", ")+" (default: from the extension of --out; parquet for a directory, else csv)")
+	completeFlag(c, "out-format", oneOf(scoring.TableFormats...))
 	c.Flags().Int64Var(&f.maxBadRows, "max-bad-rows", 0, "number of invalid rows that get an empty result instead of failing the command (default: for a table, 1000 or 1% of the rows, at most half; else 0)")
 	f.task.add(c)
 }
@@ -91,12 +89,9 @@ func (f *scoreFlags) isStream() bool {
 
 // chooseFormat completes the options from the name of the output.
 func (f *scoreFlags) chooseFormat() error {
-	if f.Format != "" && !slices.Contains(tableFormats, f.Format) {
-		return fmt.Errorf("--out-format %s: the formats are %s", f.Format, strings.Join(tableFormats, ", "))
-	}
 	name := strings.ToLower(path.Base(f.out))
 	named, asked := job.FormatOf(name), f.Format != "" || len(f.rows.Keep) > 0 || f.Explain > 0
-	if !slices.Contains(tableFormats, named) {
+	if !slices.Contains(scoring.TableFormats, named) {
 		named = ""
 	}
 	info, err := os.Stat(f.out)
@@ -117,6 +112,8 @@ func (f *scoreFlags) chooseFormat() error {
 		f.Compression = ext
 	}
 	switch f.Format = cmp.Or(f.Format, named, fallback); {
+	case !slices.Contains(scoring.TableFormats, f.Format):
+		return fmt.Errorf("--out-format %s: the formats are %s", f.Format, strings.Join(scoring.TableFormats, ", "))
 	case named != "" && named != f.Format:
 		return fmt.Errorf("--out-format %s contradicts the extension of --out %s: omit the flag", f.Format, f.out)
 	case f.JSON && f.Format != "jsonl":

@@ -127,8 +127,8 @@ func (w *jobRunner) newTask(j *job.Job, data []*offline.Dataset) (offline.Task, 
 
 func (w *jobRunner) scoringTask(j *job.Job, data *offline.Dataset) (offline.Task, error) {
 	var o scoring.Options
-	if err := json.Unmarshal(j.Task.Options, &o); err != nil {
-		return nil, param.Errorf(param.Invalid, "the options of the task are malformed: %w", err)
+	if err := json.Unmarshal(j.Task.Options, &o); err != nil || j.Output == "" {
+		return nil, param.Errorf(param.Invalid, "the options of the task are malformed: submit it with the same version of Parley that the cluster runs")
 	}
 	out, err := scoring.NewOutput(j.Output, o.Directory, w.agent.config.Checkpoints)
 	if err != nil {

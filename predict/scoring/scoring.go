@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"parley/internal/kind"
 	"parley/internal/param"
@@ -24,9 +25,15 @@ import (
 // Lines is the format without a header and kept columns: one prediction per line.
 const Lines = "lines"
 
+// TableFormats are the other formats.
+var TableFormats = []string{"parquet", "arrow", "csv", "tsv", "jsonl"}
+
+// maxExplain bounds Options.Explain: each contribution takes two columns.
+const maxExplain = 1000
+
 // Options say what is written.
 type Options struct {
-	Format      string // Lines, csv, tsv, jsonl, parquet or arrow
+	Format      string // Lines, or one of TableFormats
 	Compression string // of a text table: .gz, .zst or nothing
 	Directory   bool   // the output is a directory of parts
 	JSON        bool   // Lines are JSON
@@ -58,6 +65,10 @@ func (o *Options) Check(s *predict.Scorer) error {
 	m, loss, t := s.Stored, s.Job.Model.RowLoss(), o.Threshold
 	binary := loss.Labels == kind.TwoClasses && len(s.Classes) == 2
 	switch {
+	case o.Format != Lines && !slices.Contains(TableFormats, o.Format):
+		return param.Errorf(param.Invalid, "unsupported output format %q", o.Format)
+	case o.Explain < 0 || o.Explain > maxExplain:
+		return param.Errorf(param.Invalid, "--explain must be from 0 to %d", maxExplain)
 	case o.Vectors:
 		return offline.RequireTopics(m)
 	case s.Output == predict.Vector:

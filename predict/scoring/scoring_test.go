@@ -184,8 +184,8 @@ func TestTypesSurvive(t *testing.T) {
 }
 
 func TestText(t *testing.T) {
-	csv := file(t, "a.csv", "id,n,size,city\n\"a,\"\"b\",1,100,Oslo\n\"\",,?x,Oslo\n007,3,100,Oslo\n007,3,100,Oslo\n")
-	p := strings.TrimSpace(mustWrite(t, "homes", file(t, "b.csv", "size,city\n100,Oslo\n"), Options{Format: Lines}))
+	csv := file(t, "a.csv", "id,n,size,city\n\"a,\"\"b\",1,100.5,Oslo\n\"\",,?x,Oslo\n007,3,100.5,Oslo\n007,3,100.5,Oslo\n")
+	p := strings.TrimSpace(mustWrite(t, "homes", file(t, "b.csv", "size,city\n100.5,Oslo\n"), Options{Format: Lines}))
 	one := int64(1)
 	for _, c := range []struct {
 		path string
@@ -195,7 +195,7 @@ func TestText(t *testing.T) {
 		{csv, Options{Format: "csv"}, []string{"id,n,prediction,error", `"a,""b",1,P,`, `"",,,"a.csv:3: size`, "007,3,P,"}},
 		{csv, Options{Format: "jsonl"}, []string{`{"id":"a,\"b","n":1,"prediction":P}`, `{"id":"","n":null,"prediction":null,"error":"a.csv:3: size`, `{"id":"007","n":3,"prediction":P}`}},
 		{csv, Options{Format: Lines, JSON: true, MaxBadRows: &one}, []string{`{"prediction":P}`, `{"prediction":null,"error":"a.csv:3: size`}},
-		{file(t, "a.jsonl", `{"id":"1","n":1.50,"size":100,"city":"Oslo"}`+"\n"+`{"id":1,"size":100,"city":"Oslo"}`), Options{Format: "jsonl"},
+		{file(t, "a.jsonl", `{"id":"1","n":1.50,"size":100.5,"city":"Oslo"}`+"\n"+`{"id":1,"size":100.5,"city":"Oslo"}`), Options{Format: "jsonl"},
 			[]string{`{"id":"1","n":1.50,"prediction":P}`, `{"id":1,"n":null,"prediction":P}`}},
 	} {
 		got := strings.Split(mustWrite(t, "homes", c.path, c.o, "id", "n"), "\n")
