@@ -16,7 +16,7 @@ type metrics struct {
 	connections                              prometheus.Gauge
 	displaced                                prometheus.Counter
 	rows, refusals, refused, skipped, failed *prometheus.CounterVec
-	unseen                                   *prometheus.CounterVec
+	unseen, unmet                            *prometheus.CounterVec
 	version, stale                           *prometheus.GaugeVec
 	seconds, difference                      *prometheus.HistogramVec
 }
@@ -45,6 +45,7 @@ func newMetrics(memory *memoryBudget) *metrics {
 		unseen:      counter("unseen_categories_total", "Categories that were absent or too rare in the training data.", "model", "column"),
 		refusals:    counter("refusals_total", "Rejected requests, by HTTP status.", "code"),
 		refused:     counter("refused_versions_total", "New model versions that were rejected.", "model", "role"),
+		unmet:       counter("failed_requirements_total", "New model versions that were rejected because they failed --require.", "model", "role"),
 		skipped:     counter("shadow_skipped_rows_total", "Rows that the shadow model skipped because it was behind.", "model"),
 		failed:      counter("shadow_failures_total", "Requests that succeeded on the live model and failed on its shadow.", "model"),
 		version:     gauge("model_version", "Number of the model version being served.", "model", "role"),
@@ -86,12 +87,12 @@ func (m *metrics) ofShadow(name string) shadowMetrics {
 
 type versionMetrics struct {
 	version, stale prometheus.Gauge
-	refused        prometheus.Counter
+	refused, unmet prometheus.Counter
 }
 
 // ofVersions returns the metrics of a model whose first version is served.
 func (m *metrics) ofVersions(name, role string) versionMetrics {
-	v := versionMetrics{m.version.WithLabelValues(name, role), m.stale.WithLabelValues(name, role), m.refused.WithLabelValues(name, role)}
+	v := versionMetrics{m.version.WithLabelValues(name, role), m.stale.WithLabelValues(name, role), m.refused.WithLabelValues(name, role), m.unmet.WithLabelValues(name, role)}
 	v.version.Set(1)
 	return v
 }

@@ -3,6 +3,7 @@ package serve
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"runtime"
@@ -15,6 +16,7 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/param"
+	"parley/internal/require"
 	"parley/predict"
 )
 
@@ -23,7 +25,7 @@ type Loader interface {
 	fmt.Stringer
 	// Stamp returns a string that changes whenever the model's files do.
 	Stamp(ctx context.Context) (string, error)
-	// Load reads the current model and verifies its checksums.
+	// Load reads the current model and verifies its checksums. The error is require.ErrUnmet if it fails a requirement.
 	Load(ctx context.Context) (Loaded, error)
 }
 
@@ -115,8 +117,11 @@ func (s *Server) reload(ctx context.Context, name string, w *reloadingModel) {
 	switch log := s.config.Logger.With("model", name, "from", w.loader.String(), "version", v.number); {
 	case ctx.Err() != nil:
 	case err != nil:
-		why := err.Error()
-		if before := w.rejected.Swap(&why); before == nil || *before != why {
+		why, unmet := err.Error(), errors.Is(err, require.ErrUnmet)
+		if unmet { // each version is evaluated once
+			w.metrics.unmet.Inc()
+		}
+		if before := w.rejected.Swap(&why); before == nil || *before != why || unmet {
 			w.metrics.refused.Inc()
 			log.Warn("rejected the new model; still serving the old one", "error", why)
 		}
@@ -152,7 +157,7 @@ func (w *reloadingModel) update(ctx context.Context) (swapped bool, err error) {
 		freeMemory() // a slow request may have held the version before the old one
 	}
 	loaded, err := w.loader.Load(ctx)
-	if err == nil || param.KindOf(err) == param.Corrupt { // other errors may be transient
+	if err == nil || param.KindOf(err) == param.Corrupt || errors.Is(err, require.ErrUnmet) { // other errors may be transient
 		w.stamp = stamp
 	}
 	if err != nil {

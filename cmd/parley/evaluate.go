@@ -4,18 +4,16 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"slices"
 
+	"github.com/google/renameio/v2"
 	"github.com/spf13/cobra"
 
+	"parley/internal/job"
 	"parley/internal/require"
 	"parley/predict"
 	"parley/predict/evaluate"
 	"parley/predict/offline"
 )
-
-// exitUnmet is the exit code for a model that fails --require.
-const exitUnmet = 4
 
 // evaluateFlags are the flags of parley evaluate.
 type evaluateFlags struct {
@@ -25,6 +23,7 @@ type evaluateFlags struct {
 	threshold float64
 	require   []string
 	json      bool
+	html      string
 }
 
 func evaluateCommand() *cobra.Command {
@@ -75,39 +74,37 @@ func (f *evaluateFlags) register(c *cobra.Command) {
 	flags.StringArrayVar(&f.require, "require", nil, "exit with code 4 unless this holds, such as 'auc>=0.8' (comma-separated, or repeated)")
 	flags.BoolVar(&f.Unlabeled, "unlabeled", false, "the rows have no labels: measure only drift and mean_prediction")
 	flags.Int64Var(&f.MaxBadRows, "max-bad-rows", 0, "number of invalid rows, such as those without a label, that may be left out")
+	flags.StringVar(&f.html, "html", "", "also write a self-contained report with charts to this file")
 	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
 }
 
-func (f *evaluateFlags) run(c *cobra.Command, path string) error {
-	var by []string
-	for _, name := range f.By {
-		if !slices.Contains(by, name) {
-			by = append(by, name)
-		}
-	}
-	f.By = by
-	model, done, err := openScorer(c.Context(), path)
-	if err != nil {
-		return err
-	}
-	defer done()
-	if c.Flags().Changed("against") {
-		if f.Against, done, err = openScorer(c.Context(), f.against); err != nil {
-			return fmt.Errorf("--against: %w", err)
-		}
-		defer done()
-	}
-	var result *evaluate.Result
-	err = withInput(c, &f.rows.Path, &f.rows.store, func() error {
-		return f.rows.read(func(r offline.Reader, in offline.Input) (err error) {
-			result, err = evaluate.Run(c.Context(), r, model, in, f.Options)
+// run evaluates a model, and writes the result also if a requirement is not met.
+func (f *evaluateFlags) run(c *cobra.Command, model string) error {
+	var page *renameio.PendingFile
+	if c.Flags().Changed("html") {
+		var err error
+		if page, err = createPage(f.html); err != nil {
 			return err
-		})
-	})
+		}
+		defer page.Cleanup()
+	}
+	result, err := f.evaluate(c, model)
 	if err != nil {
 		return err
 	}
 	printWarnings(result.Warnings)
+	if page != nil {
+		data := job.Shown(f.rows.Path)
+		if data == "-" {
+			data = stdinName
+		}
+		if _, err := page.WriteString(string(result.Page(job.Shown(model), data))); err != nil {
+			return fmt.Errorf("--html %s: %w", f.html, withoutPath(err))
+		}
+		if err := page.CloseAtomicallyReplace(); err != nil {
+			return err
+		}
+	}
 	if f.json {
 		err = printJSON(os.Stdout, result)
 	} else {
@@ -116,7 +113,28 @@ func (f *evaluateFlags) run(c *cobra.Command, path string) error {
 	if err != nil {
 		return err
 	}
-	return exit(exitUnmet, result.Check())
+	return f.Require.Check(result.Measures())
+}
+
+func (f *evaluateFlags) evaluate(c *cobra.Command, path string) (result *evaluate.Result, err error) {
+	model, done, err := openScorer(c.Context(), path)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	if c.Flags().Changed("against") {
+		if f.Against, done, err = openScorer(c.Context(), f.against); err != nil {
+			return nil, fmt.Errorf("--against: %w", err)
+		}
+		defer done()
+	}
+	err = withInput(c, &f.rows.Path, &f.rows.store, func() error {
+		return f.rows.read(func(r offline.Reader, in offline.Input) (err error) {
+			result, err = evaluate.Run(c.Context(), r, model, in, f.Options)
+			return err
+		})
+	})
+	return result, err
 }
 
 // openScorer reads a model, which may be at a URL. Its files are there until done is called.

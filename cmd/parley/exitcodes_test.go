@@ -124,6 +124,8 @@ func TestExitCodes(t *testing.T) {
 		{2, "must name its model", "serve out news --shadow out --http 127.0.0.1:0"},
 		{2, "has no topics", "serve out --corpus news.jsonl --http 127.0.0.1:0"},
 		{2, "must be positive", "serve out --max-rows 0"},
+		{2, "needs labeled rows", "serve out --require auc>0.5"},
+		{4, "requirement not met: auc<0.5", "serve out --require auc<0.5 --require-data train.svm --http 127.0.0.1:0"},
 		{0, "", "predict out train.svm"},
 		{1, "damaged-out", "predict damaged-out train.svm"},
 		{2, "no such file", "predict out none.svm"},

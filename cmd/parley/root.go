@@ -21,7 +21,7 @@ agents. The trained model is bit-identical on any number of nodes.
 
 Exit codes: 0 success; 1 the job or another operation failed; 2 usage error, or an invalid job file
 or invalid data detected before training; 3 cluster unreachable; 4 a model fails
-evaluate --require; 130 interrupted by Ctrl-C or SIGTERM.`,
+--require; 130 interrupted by Ctrl-C or SIGTERM.`,
 		Example: `  parley train experiments/a9a/job.yaml
   parley train experiments/a9a/job.yaml run.epochs=1 --servers 3 --trainers 2
   parley dev --nodes 3

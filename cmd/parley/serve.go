@@ -27,6 +27,7 @@ type serveOptions struct {
 	memberOptions
 	models           []string
 	shadows, corpora []string
+	require, rows    []string
 	watch            time.Duration
 	limits           serve.Limits
 	body             sizeValue
@@ -54,9 +55,10 @@ On a non-loopback address it uses HTTPS and requires a token, as cluster nodes d
 Ctrl-C it completes the requests in flight and exits.
 
 Exit codes: 0 stopped by a signal; 1 a model is corrupt; 2 usage error, model not found, or address
-already in use.`,
+already in use; 4 a model fails --require at the start.`,
 		Example: `  parley serve runs/a9a
   parley serve clicks=s3://models/clicks --watch 10s --shadow runs/candidate
+  parley serve runs/churn --watch 1m --require 'auc>=0.8' --require-data validation.parquet
   parley serve a9a=runs/a9a news=runs/news --corpus news=articles.jsonl`,
 		Args: func(c *cobra.Command, args []string) error {
 			return atLeastOneArg("one or more models")(c, slices.Concat(o.models, args))
@@ -70,6 +72,8 @@ already in use.`,
 	completeFlag(c, "model", directories)
 	f.StringArrayVar(&o.shadows, "shadow", nil, "`[NAME=]MODEL` to run as a shadow of model NAME: it receives the same rows, and /metrics reports how the predictions differ")
 	f.StringArrayVar(&o.corpora, "corpus", nil, "`[NAME=]PATH` of the documents that topic model NAME searches for similar ones")
+	f.StringArrayVar(&o.require, "require", nil, "`[NAME=]REQUIREMENT` that each version must meet on --require-data, such as 'auc>=0.8', as in parley evaluate; the old version stays if a new one fails")
+	f.StringArrayVar(&o.rows, "require-data", nil, "`[NAME=]PATH` of the labeled rows for --require")
 	f.Var(&o.body, "max-body", "maximum size of a request after decompression, and of a response")
 	f.IntVar(&o.limits.Rows, "max-rows", usual.Rows, "maximum number of rows per request")
 	f.Float64Var(&o.limits.Rate, "max-rate", 0, "rate limit in prediction requests per second, across all clients (default: no limit)")

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"parley/internal/job"
+	"parley/internal/require"
 	"parley/node"
 	"parley/serve"
 	"parley/serve/loader"
@@ -26,14 +27,54 @@ func (o *serveOptions) entries(args []string, remote *node.Remote) ([]serve.Entr
 	if err != nil {
 		return nil, err
 	}
+	rows, err := byModel("--require-data", o.rows, names)
+	if err != nil {
+		return nil, err
+	}
+	required, err := requirementsOf(o.require, names, rows)
+	if err != nil {
+		return nil, err
+	}
 	entries := make([]serve.Entry, len(args))
 	for i := range entries {
-		entries[i] = serve.Entry{Name: names[i], Loader: loader.Loader{Store: remote, Path: paths[i], Corpus: corpora[i], Warn: printWarning}}
+		entries[i] = serve.Entry{Name: names[i], Loader: loader.Loader{Store: remote, Path: paths[i], Corpus: corpora[i], Warn: printWarning,
+			Require: required[i], RequireData: rows[i]}}
 		if shadows[i] != "" {
 			entries[i].Shadow = loader.Loader{Store: remote, Path: shadows[i]}
 		}
 	}
 	return entries, nil
+}
+
+// requirementsOf returns the requirements of each model, given its --require-data. Those without NAME= apply to all
+// models that have such rows.
+func requirementsOf(values, names, rows []string) ([]require.List, error) {
+	lists := make([]require.List, len(names))
+	for _, value := range values {
+		name, text, found := strings.Cut(value, "=")
+		if !found || strings.ContainsAny(name, "<>") || strings.IndexAny(text, "<>") < 1 {
+			name, text = "", value
+		}
+		list, err := require.Parse(text)
+		if err != nil {
+			return nil, fmt.Errorf("--require: %w", err)
+		}
+		used := false
+		for i := range names {
+			if rows[i] != "" && (name == "" || name == names[i] || len(names) == 1 && names[0] == "") {
+				lists[i], used = append(lists[i], list...), true
+			}
+		}
+		if !used {
+			return nil, fmt.Errorf("--require %s needs labeled rows for its model: give them with --require-data", value)
+		}
+	}
+	for i := range rows {
+		if rows[i] != "" && lists[i] == nil {
+			return nil, fmt.Errorf("--require-data %s is not used: add --require, such as 'auc>=0.8'", job.Shown(rows[i]))
+		}
+	}
+	return lists, nil
 }
 
 // cutName splits [NAME=]PATH. A path may itself contain a =, as in runs/day=3.

@@ -18,12 +18,9 @@ import (
 // writeTopicPage writes the topic browser atomically to the file out. If there is a corpus, it also sets the
 // coherence of the topics.
 func writeTopicPage(ctx context.Context, out string, m *artifact.Model, topics []explain.Topic, corpus predictRows) error {
-	if info, err := os.Stat(out); err == nil && !info.Mode().IsRegular() {
-		return exit(exitUsage, fmt.Errorf("--html %s: not a regular file: choose another file", out))
-	}
-	f, err := renameio.NewPendingFile(out, renameio.WithPermissions(0o644))
+	f, err := createPage(out)
 	if err != nil {
-		return exit(exitUsage, fmt.Errorf("--html %s: cannot write there: %w: choose another file", out, withoutPath(err)))
+		return err
 	}
 	defer f.Cleanup()
 	page, err := topicpage.New(m, topics)
@@ -39,6 +36,18 @@ func writeTopicPage(ctx context.Context, out string, m *artifact.Model, topics [
 		return fmt.Errorf("--html %s: %w", out, withoutPath(err))
 	}
 	return f.CloseAtomicallyReplace()
+}
+
+// createPage begins the file of --html, which appears when it is complete.
+func createPage(out string) (*renameio.PendingFile, error) {
+	if info, err := os.Stat(out); out == "" || err == nil && !info.Mode().IsRegular() {
+		return nil, exit(exitUsage, fmt.Errorf("--html %s: not a regular file: choose another file", out))
+	}
+	f, err := renameio.NewPendingFile(out, renameio.WithPermissions(0o644))
+	if err != nil {
+		return nil, exit(exitUsage, fmt.Errorf("--html %s: cannot write there: %w: choose another file", out, withoutPath(err)))
+	}
+	return f, nil
 }
 
 // addExamples reads the corpus twice: for the coherence and the examples, and then for their texts.

@@ -24,7 +24,7 @@ var order = [][]string{
 
 	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
 	{"internal/param", "internal/display", "internal/kind", "internal/checksum", "internal/decimal", "internal/radix", "internal/table", "internal/zone", "internal/search", "internal/linalg/parallel", "internal/fieldtest", "internal/fuzztest", "internal/eventqueue"},
-	{"internal/datafile", "internal/require", "internal/segment", "internal/dictionary", "internal/protocol"},
+	{"internal/datafile", "internal/require", "internal/chart", "internal/segment", "internal/dictionary", "internal/protocol"},
 	{"internal/linalg", "internal/batch", "internal/exchange", "internal/job", "internal/checkpoint", "internal/source", "internal/pki"},
 	{"internal/scaling", "internal/wire"},
 	{"internal/linalg/gemm", "internal/linalg/topicmath", "internal/metric", "internal/permit", "internal/plan", "internal/text", "internal/duplex"},

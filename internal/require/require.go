@@ -5,6 +5,7 @@
 package require
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -95,7 +96,10 @@ func (l List) Results(metrics map[string]float64) []Result {
 	return all
 }
 
-// Check returns nil if all requirements hold, and otherwise an error that describes each one that fails.
+// ErrUnmet says that a model fails a requirement.
+var ErrUnmet = errors.New("requirement not met")
+
+// Check returns nil if all requirements hold, and otherwise an ErrUnmet that describes each one that fails.
 func (l List) Check(metrics map[string]float64) error {
 	var failed []string
 	hint := ""
@@ -111,7 +115,7 @@ func (l List) Check(metrics map[string]float64) error {
 	if failed == nil {
 		return nil
 	}
-	return fmt.Errorf("requirement not met: %s%s", strings.Join(failed, ", "), hint)
+	return fmt.Errorf("%w: %s%s", ErrUnmet, strings.Join(failed, ", "), hint)
 }
 
 // available lists the metrics for a message, without the qualified ones, of which there may be thousands.

@@ -17,8 +17,9 @@ const maxSegments = 10_000
 // The zero value has no rows.
 type Accumulator struct {
 	All      Partition   // one group, named ""
+	Other    Partition   // the same for the model that it is compared with
 	Segments []Partition // one for each column of Options.By; see segmentKey
-	// Folds divide the rows at random, for the model and for the one that it is compared with.
+	// Folds divide the rows at random, for the model and for the other one.
 	Folds         [2]Partition
 	Notes         [2]offline.Notes // likewise
 	Drift         drift.Counts
@@ -42,23 +43,40 @@ func Decode(data []byte) (*Accumulator, error) {
 }
 
 func (a *Accumulator) partitions() []*Partition {
-	all := []*Partition{&a.All, &a.Folds[0], &a.Folds[1]}
+	all := []*Partition{&a.All, &a.Other, &a.Folds[0], &a.Folds[1]}
 	for i := range a.Segments {
 		all = append(all, &a.Segments[i])
 	}
 	return all
 }
 
-func (a *Accumulator) compact() {
+// compact sorts all rankings, and brings each partition within its limit of levels.
+func (a *Accumulator) compact(levels func(*Partition) int) {
 	s := new(sorter)
 	for _, p := range a.partitions() {
-		p.compact(s)
+		p.compact(levels(p), s)
 	}
 }
 
-// Merge adds the rows that follow those of dst. Sums depend on how rows are grouped, so results have the same bits if the
-// same units are merged in the same order. The error is param.Invalid for too many bad rows or segments.
-func (e *Evaluator) Merge(dst, next *Accumulator) error {
+// Merge adds the next part to dst. Sums depend on their order, so parts must be merged in theirs. The error is
+// param.Invalid for too many bad rows or segments.
+func (e *Evaluator) Merge(dst, next *Accumulator) error { return e.merge(dst, next, allLevels) }
+
+func allLevels(*Partition) int { return maxLevels }
+
+// partLevels limits the levels of a partition in one part. Up to maxLevels rows, ranks are exact. Beyond that the parts
+// are kept small, since on a cluster they all pass through the coordinator.
+func (e *Evaluator) partLevels(p *Partition) int {
+	switch {
+	case e.models[0].data.Rows <= maxLevels:
+		return maxLevels
+	case len(p.Groups) == 1:
+		return 1 << 15
+	}
+	return 1 << 17
+}
+
+func (e *Evaluator) merge(dst, next *Accumulator, levels func(*Partition) int) error {
 	if dst.Segments == nil {
 		dst.Segments = make([]Partition, len(e.options.By))
 	}
@@ -72,7 +90,7 @@ func (e *Evaluator) Merge(dst, next *Accumulator) error {
 	}
 	from, s := next.partitions(), new(sorter)
 	for i, p := range dst.partitions() {
-		if err := p.merge(from[i], s); err != nil {
+		if err := p.merge(from[i], max(levels(p), levels(from[i])), s); err != nil {
 			return err
 		}
 	}

@@ -31,29 +31,15 @@ var notCompared = []string{"mean_label", "ece"}
 // foldOf assigns a row to one of 256 folds at random. Their number makes the width of an interval exact to about 4%.
 func foldOf(row int64) byte { return byte(linalg.Mix(uint64(row)+0x9E3779B97F4A7C15) >> 56) }
 
-// jackknifeLevels bounds the levels of the rankings that are sorted again for each fold.
-const jackknifeLevels = 1 << 14
+// jackknifeLevels bounds the levels of the rankings that are merged again for each fold.
+const jackknifeLevels = 1 << 13
 
 // compare estimates the variance of each difference by the delete-a-group jackknife (Kott, "The delete-a-group
 // jackknife", 2001): from how it changes when one fold after the other is left out of both models' rows.
 func (e *Evaluator) compare(a *Accumulator, own map[string]float64) *Comparison {
 	other := e.models[1].Stored
-	c := &Comparison{ModelSHA256: other.SHA256(), Confidence: 0.95, Differences: map[string]Difference{}}
-	var replicates [2][]map[string]float64
-	for i, m := range e.models {
-		j := jackknife{dropped: a.Folds[i].Dropped, offset: m.Stored.LabelOffset}
-		var folds []*Tally
-		for _, name := range slices.Sorted(maps.Keys(a.Folds[i].Groups)) {
-			folds = append(folds, a.Folds[i].Groups[name])
-		}
-		all := j.union(folds...)
-		for c.Metrics = all.metrics(j.offset); len(all.Ranking) > jackknifeLevels; {
-			j.dropped++
-			all.Ranking = all.Ranking.coarsened(j.dropped)
-		}
-		j.leaveOut(folds, new(Tally))
-		replicates[i] = j.replicates
-	}
+	c := &Comparison{ModelSHA256: other.SHA256(), Metrics: a.Other.Groups[""].metrics(other.LabelOffset), Confidence: 0.95, Differences: map[string]Difference{}}
+	replicates := [2][]map[string]float64{replicatesOf(&a.Folds[0]), replicatesOf(&a.Folds[1])}
 	for name, x := range own {
 		if y, ok := c.Metrics[name]; ok && !slices.Contains(notCompared, name) {
 			c.Differences[name] = interval(name, x-y, replicates)
@@ -62,11 +48,25 @@ func (e *Evaluator) compare(a *Accumulator, own map[string]float64) *Comparison 
 	return c
 }
 
-// jackknife computes the metrics of all rows but those of one fold, for each fold.
+// replicatesOf returns the metrics of all rows but those of one fold, for each fold. They lack the label offset, which
+// does not change their variance.
+func replicatesOf(p *Partition) []map[string]float64 {
+	j := jackknife{dropped: p.Dropped}
+	var folds []*Tally
+	for _, name := range slices.Sorted(maps.Keys(p.Groups)) {
+		folds = append(folds, p.Groups[name])
+	}
+	for all := j.union(folds...).Ranking; len(all) > jackknifeLevels; all = all.coarsened(j.dropped) {
+		j.dropped++
+	}
+	j.leaveOut(folds, new(Tally))
+	return j.replicates
+}
+
+// jackknife is the state of replicatesOf.
 type jackknife struct {
 	sorter     sorter
 	dropped    int
-	offset     float64
 	replicates []map[string]float64
 }
 
@@ -82,12 +82,21 @@ func (j *jackknife) union(parts ...*Tally) *Tally {
 // leaveOut adds the replicates of some folds, given the rows of all others. Halving them takes two merges a fold.
 func (j *jackknife) leaveOut(folds []*Tally, others *Tally) {
 	if len(folds) == 1 {
-		j.replicates = append(j.replicates, others.metrics(j.offset))
+		j.replicates = append(j.replicates, others.metrics(0))
 		return
 	}
 	left, right := folds[:len(folds)/2], folds[len(folds)/2:]
-	j.leaveOut(left, j.union(others, j.union(right...)))
-	j.leaveOut(right, j.union(others, j.union(left...)))
+	j.leaveOut(left, j.extended(others, right))
+	j.leaveOut(right, j.extended(others, left))
+}
+
+// extended returns a tally with the rows of some folds added. It merges the rankings instead of sorting the larger one again.
+func (j *jackknife) extended(t *Tally, folds []*Tally) *Tally {
+	sum, base := j.union(folds...), *t
+	base.Ranking = nil
+	_ = sum.merge(&base) // as in union
+	sum.Ranking = merged(sum.Ranking, t.Ranking)
+	return sum
 }
 
 // leastFolds is the fewest folds with rows that give an interval.

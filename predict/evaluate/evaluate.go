@@ -1,9 +1,9 @@
 // Package evaluate measures a trained model on a dataset: metrics, segments, lift and calibration, drift, permutation
 // importance, and a paired comparison with another model. docs/evaluation.md defines the results.
 //
-// [Run] does it all in one process. Its steps are those of an [Evaluator]: each unit of rows gives an [Accumulator], the
-// accumulators are merged in the order of the units, and their sum gives a [Result]. So the result does not depend on the
-// cores or nodes that read the units. parley evaluate and serve/loader use this package.
+// [Run] does it all in one process. Its steps are those of an [Evaluator]: each part of the rows gives an [Accumulator], the
+// accumulators are merged in the order of the parts, and their sum gives a [Result]. So the result does not depend on the
+// cores or nodes that read the parts. parley evaluate and serve/loader use this package.
 //
 // An Evaluator is safe for concurrent use; an Accumulator is not.
 package evaluate
@@ -53,18 +53,15 @@ type subject struct {
 }
 
 // Run evaluates a model on all cores. Errors about the options or the data are param.Invalid. A requirement that is not
-// met is no error: see Result.Check.
+// met is no error: see Result.Measures.
 func Run(ctx context.Context, r offline.Reader, model *predict.Scorer, in offline.Input, o Options) (*Result, error) {
 	e, err := Open(ctx, r, model, in, o)
 	if err != nil {
 		return nil, err
 	}
 	defer e.Close()
-	units, sum := e.Units(), new(Accumulator)
-	err = offline.InOrder(ctx, len(units),
-		func(ctx context.Context, i int) (*Accumulator, error) { return e.Accumulate(ctx, units[i]) },
-		func(next *Accumulator) error { return e.Merge(sum, next) })
-	if err != nil {
+	sum := new(Accumulator)
+	if err := e.Accumulate(ctx, 0, e.Parts(), func(next *Accumulator) error { return e.Merge(sum, next) }); err != nil {
 		return nil, err
 	}
 	return e.Result(ctx, sum)
@@ -75,6 +72,7 @@ func Open(ctx context.Context, r offline.Reader, model *predict.Scorer, in offli
 	if err := o.check(model); err != nil {
 		return nil, err
 	}
+	o.By = distinct(o.By)
 	e := &Evaluator{options: o}
 	err := e.readBaseline(model.Stored)
 	if in.Keep = o.By; err == nil {
@@ -92,18 +90,21 @@ func Open(ctx context.Context, r offline.Reader, model *predict.Scorer, in offli
 	return e, nil
 }
 
+func distinct(names []string) (once []string) {
+	for _, name := range names {
+		if !slices.Contains(once, name) {
+			once = append(once, name)
+		}
+	}
+	return once
+}
+
 // Close releases the data.
 func (e *Evaluator) Close() {
 	for _, m := range e.models {
 		m.data.Close()
 	}
 }
-
-// unitRows is the number of rows that one core evaluates at a time. Sums are grouped by it.
-const unitRows = 16 * offline.BatchRows
-
-// Units divides the rows into the parts that Accumulate takes.
-func (e *Evaluator) Units() []offline.Unit { return e.models[0].data.Units(unitRows) }
 
 func lossOf(m *predict.Scorer) kind.Loss { return m.Job.Model.RowLoss() }
 
@@ -132,6 +133,9 @@ func (e *Evaluator) warn(code, format string, values ...any) {
 	e.warnings = append(e.warnings, param.Warningf(code, format, values...))
 }
 
+// NoBaseline is the code of the warning that drift cannot be measured.
+const NoBaseline = "no_baseline"
+
 func (e *Evaluator) readBaseline(m *artifact.Model) error {
 	text, err := m.Read(artifact.BaselineFile)
 	if err != nil {
@@ -144,9 +148,9 @@ func (e *Evaluator) readBaseline(m *artifact.Model) error {
 	switch {
 	case text != nil:
 	case m.Sizes().Topics > 0:
-		e.warn("no_baseline", "drift is not measured: topic models store no statistics of their training data")
+		e.warn(NoBaseline, "drift is not measured: topic models store no statistics of their training data")
 	default:
-		e.warn("no_baseline", "drift is not measured: the model has no statistics of its training data, because an older version of Parley trained it or its sparse features are hashed")
+		e.warn(NoBaseline, "drift is not measured: the model has no statistics of its training data, because an older version of Parley trained it or its sparse features are hashed")
 	}
 	e.drift = drift.NewCounter(baseline, m.Columns)
 	return nil

@@ -77,6 +77,18 @@ func (r Ranking) with(l *Level, dropped int) Ranking {
 	return r
 }
 
+// merged returns the union of two rankings.
+func merged(a, b Ranking) Ranking {
+	out := make(Ranking, 0, len(a)+len(b))
+	for len(a) > 0 || len(b) > 0 {
+		if len(a) == 0 || len(b) > 0 && b[0].Key < a[0].Key {
+			a, b = b, a
+		}
+		out, a = out.with(&a[0], 0), a[1:]
+	}
+	return out
+}
+
 // coarsened clears the lowest bits of ascending keys, in place.
 func (r Ranking) coarsened(dropped int) Ranking {
 	out := r[:0]

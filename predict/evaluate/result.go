@@ -39,8 +39,6 @@ type Result struct {
 	// Curve and Percentiles are for charts. Percentiles is Lift with more groups.
 	Curve       []CurvePoint `json:"-"`
 	Percentiles []LiftGroup  `json:"-"`
-
-	require require.List
 }
 
 // Segment has the metrics of the rows with one value of a column.
@@ -49,6 +47,8 @@ type Segment struct {
 	Value   *string            `json:"value"` // nil for missing values
 	Rows    int64              `json:"rows"`
 	Metrics map[string]float64 `json:"metrics"`
+
+	ErrorBounds map[string]float64 `json:"error_bounds,omitempty"` // as in Result
 }
 
 // Result computes the result from the accumulator of all units. For Options.Importance it reads a sample of the
@@ -58,15 +58,12 @@ func (e *Evaluator) Result(ctx context.Context, a *Accumulator) (*Result, error)
 	if all == nil {
 		return nil, param.Errorf(param.Invalid, "no row can be evaluated: %s", strings.Join(m.data.Warnings(a.Notes[0]), "; "))
 	}
-	a.compact()
+	a.compact(allLevels)
 	r := &Result{Kind: m.Stored.Kind, ModelSHA256: m.Stored.SHA256(), Rows: all.Summary.Rows, BadRows: m.data.Rows - all.Summary.Rows,
-		Metrics: e.metricsOf(all), Segments: e.segments(a), Drift: e.drift.Reports(&a.Drift), Warnings: e.warningsOf(a), require: e.options.Require}
+		Metrics: e.metricsOf(all), ErrorBounds: all.errorBounds(a.All.Dropped),
+		Segments: e.segments(a), Drift: e.drift.Reports(&a.Drift), Warnings: e.warningsOf(a)}
 	if !e.options.Unlabeled {
 		r.addTables(m, all)
-	}
-	if _, ranked := r.Metrics["auc"]; ranked && a.All.Dropped > 0 {
-		auc, precision := all.Ranking.bounds()
-		r.ErrorBounds = map[string]float64{"auc": auc, "pr_auc": precision}
 	}
 	if len(e.models) > 1 {
 		r.Against = e.compare(a, r.Metrics)
@@ -76,7 +73,7 @@ func (e *Evaluator) Result(ctx context.Context, a *Accumulator) (*Result, error)
 			return nil, err
 		}
 	}
-	r.Requirements = r.require.Results(r.Measures())
+	r.Requirements = e.options.Require.Results(r.Measures())
 	return r, nil
 }
 
@@ -94,7 +91,7 @@ func (e *Evaluator) segments(a *Accumulator) []Segment {
 	for i, p := range a.Segments {
 		for _, key := range slices.SortedFunc(maps.Keys(p.Groups), compareSegments) {
 			t := p.Groups[key]
-			s := Segment{Column: e.options.By[i], Rows: t.Summary.Rows, Metrics: e.metricsOf(t)}
+			s := Segment{Column: e.options.By[i], Rows: t.Summary.Rows, Metrics: e.metricsOf(t), ErrorBounds: t.errorBounds(p.Dropped)}
 			if value, present := strings.CutPrefix(key, "="); present {
 				s.Value = &value
 			}
@@ -163,9 +160,6 @@ func (r *Result) Measures() map[string]float64 {
 	}
 	return all
 }
-
-// Check returns an error that describes the requirements of Options.Require that are not met, or nil.
-func (r *Result) Check() error { return r.require.Check(r.Measures()) }
 
 // metricOrder is the order in which people read metrics.
 var metricOrder = strings.Fields(`logloss hinge_loss poisson_deviance d2 rmse mse mae r2 auc pr_auc accuracy precision recall f1 ece

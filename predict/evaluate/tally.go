@@ -105,13 +105,22 @@ func (t *Tally) metrics(labelOffset float64) map[string]float64 {
 	return m
 }
 
+// errorBounds returns by how much auc and pr_auc can be off if keys have dropped bits, and else nil.
+func (t *Tally) errorBounds(dropped int) map[string]float64 {
+	if _, _, ok := t.Ranking.areas(false); !ok || dropped == 0 {
+		return nil
+	}
+	auc, precision := t.Ranking.bounds()
+	return map[string]float64{"auc": auc, "pr_auc": precision}
+}
+
 // Limits of the levels of all rankings of a Partition. Those of numbers only make tables and charts.
 const (
 	maxLevels       = 1 << 20
 	maxNumberLevels = 1 << 14
 )
 
-// Partition has a tally for each group of rows. If its rankings would have more than maxLevels levels together, they all
+// Partition has a tally for each group of rows. If its rankings would have too many levels together, they all
 // drop as many low bits of their keys as it takes.
 type Partition struct {
 	Groups  map[string]*Tally
@@ -139,8 +148,8 @@ func (p *Partition) create(group string) *Tally {
 	return p.Groups[group]
 }
 
-// merge adds the rows of o.
-func (p *Partition) merge(o *Partition, s *sorter) error {
+// merge adds the rows of o, and keeps the rankings within twice a limit of levels.
+func (p *Partition) merge(o *Partition, levels int, s *sorter) error {
 	for group, from := range o.Groups {
 		t := p.Groups[group]
 		if t == nil {
@@ -151,30 +160,27 @@ func (p *Partition) merge(o *Partition, s *sorter) error {
 		}
 		p.Levels += len(from.Ranking)
 	}
-	if p.Dropped = max(p.Dropped, o.Dropped); p.Levels > 2*p.limit() {
-		p.compact(s)
+	if p.Dropped = max(p.Dropped, o.Dropped); p.Levels > 2*p.limit(levels) {
+		p.compact(levels, s)
 	}
 	return nil
 }
 
-// limit returns the most levels that are kept. Once ranks are not exact any more, fewer are faster and nearly as good.
-func (p *Partition) limit() int {
+// limit returns the most levels that are kept, given those for two classes.
+func (p *Partition) limit(levels int) int {
 	for _, t := range p.Groups {
 		if !isBinary(t.Summary.Kind) {
 			return maxNumberLevels
 		}
 		break // all have one kind
 	}
-	if p.Dropped > 0 && len(p.Groups) == 1 {
-		return maxLevels / 4
-	}
-	return maxLevels
+	return levels
 }
 
-// compact sorts the rankings, and brings them within their limit.
-func (p *Partition) compact(s *sorter) {
+// compact sorts the rankings, and brings them within a limit.
+func (p *Partition) compact(levels int, s *sorter) {
 	p.each(func(r Ranking) Ranking { return s.sorted(r, p.Dropped) })
-	for p.Levels > p.limit() {
+	for p.Levels > p.limit(levels) {
 		p.Dropped++
 		p.each(func(r Ranking) Ranking { return r.coarsened(p.Dropped) })
 	}

@@ -3,6 +3,7 @@ package evaluate
 import (
 	"context"
 	"math"
+	"slices"
 
 	"parley/internal/batch"
 	"parley/internal/linalg"
@@ -20,15 +21,46 @@ type unitReader struct {
 	key      []byte
 }
 
-// Accumulate evaluates a unit.
-func (e *Evaluator) Accumulate(ctx context.Context, u offline.Unit) (a *Accumulator, err error) {
+// unitRows is the number of rows that one core evaluates at a time, and maxParts the most parts that units are grouped in.
+const unitRows, maxParts = 16 * offline.BatchRows, 64
+
+func (e *Evaluator) parts() [][]offline.Unit {
+	units := e.models[0].data.Units(unitRows)
+	return slices.Collect(slices.Chunk(units, max(1, (len(units)+maxParts-1)/maxParts)))
+}
+
+// Parts returns into how many parts the rows are divided. They depend on the number of rows alone.
+func (e *Evaluator) Parts() int { return len(e.parts()) }
+
+// Accumulate evaluates the parts from first to end on all cores, and passes their accumulators to emit, in order.
+func (e *Evaluator) Accumulate(ctx context.Context, first, end int, emit func(*Accumulator) error) error {
+	parts := e.parts()[first:end]
+	units, sum, merged := slices.Concat(parts...), new(Accumulator), 0
+	return offline.InOrder(ctx, len(units), func(ctx context.Context, i int) (*Accumulator, error) { return e.readUnit(ctx, units[i]) },
+		func(next *Accumulator) error {
+			if len(parts[0]) > 1 {
+				if err := e.merge(sum, next, e.partLevels); err != nil {
+					return err
+				}
+				if merged++; merged < len(parts[0]) {
+					return nil
+				}
+				sum.compact(e.partLevels)
+				next, sum, merged = sum, new(Accumulator), 0
+			}
+			parts = parts[1:]
+			return emit(next)
+		})
+}
+
+func (e *Evaluator) readUnit(ctx context.Context, u offline.Unit) (a *Accumulator, err error) {
 	a = &Accumulator{Segments: make([]Partition, len(e.options.By))}
 	r := unitReader{Evaluator: e, sum: a}
 	a.Notes[0], err = e.models[0].data.Read(ctx, u, func(b *offline.Batch) error { return r.addBatch(ctx, b) })
 	if err != nil {
 		return nil, err
 	}
-	a.compact()
+	a.compact(e.partLevels)
 	return a, nil
 }
 
@@ -113,6 +145,7 @@ func (r *unitReader) addRow(b *offline.Batch, i int) {
 	}
 	if len(r.models) > 1 {
 		other := newRow(&r.outcomes[1][i])
+		sum.Other.add(nil, &other, false)
 		r.key = append(r.key[:0], foldOf(b.Features.FirstRow+int64(i)))
 		sum.Folds[0].add(r.key, &own, false)
 		sum.Folds[1].add(r.key, &other, false)

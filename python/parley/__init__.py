@@ -6,6 +6,7 @@ scikit-learn estimators that do both. All of them run the `parley` binary, which
 
 from ._classifier import Classifier
 from ._errors import ClusterError, InputError, ParleyError, ParleyWarning
+from ._evaluation import Evaluation, RequirementError
 from ._model import Model
 from ._regressor import Regressor
 from ._topics import LDA, LSI, NMF
@@ -17,11 +18,13 @@ __all__ = [
     "NMF",
     "Classifier",
     "ClusterError",
+    "Evaluation",
     "InputError",
     "Model",
     "ParleyError",
     "ParleyWarning",
     "Regressor",
+    "RequirementError",
     "Run",
     "train",
 ]

@@ -38,11 +38,16 @@ def binary() -> Path:
 
 
 def run(
-    *arguments: StrPath, progress: bool = False, scratch: Path | None = None, on_warning: Callable[[str], None] = warn
+    *arguments: StrPath,
+    progress: bool = False,
+    scratch: Path | None = None,
+    on_warning: Callable[[str], None] = warn,
+    accept: int = 0,
 ) -> bytes:
     """Run the binary until it exits, and return its standard output.
 
     Its error becomes an exception, and its warnings go to `on_warning`. `scratch` is removed from both.
+    The exit code `accept` counts as success.
     """
     output = Progress(progress)
     command = [binary(), *arguments]
@@ -63,7 +68,7 @@ def run(
         if code < 0 or (code and not output.error()):
             how = f"by signal {-code}" if code < 0 else f"with exit code {code}"
             raise ParleyError("\n".join([f"the parley process ended {how}", *output.lines]))
-        if code:
+        if code not in (0, accept):
             raise error_of(code, strip_scratch(output.error(), scratch))
         for text in output.warnings():
             on_warning(strip_scratch(text, scratch))

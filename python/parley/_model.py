@@ -4,7 +4,7 @@ import contextlib
 import io
 import json
 import os
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -15,7 +15,8 @@ from numpy.typing import NDArray
 
 from . import _command
 from ._errors import InputError, ParleyError
-from ._matrix import Matrix
+from ._evaluation import Evaluation, evaluation_of, listed, quoted, with_targets
+from ._matrix import Matrix, numbers_of
 from ._scratch import StrPath, scratch_directory
 from ._table import column_of, is_documents, is_table, table_of, write_table
 
@@ -97,6 +98,62 @@ class Model:
             raise InputError(f"this {self.kind} model has no probabilities: they require a logistic or softmax loss")
         positive = self.predict(rows)
         return np.column_stack([1 - positive, positive])
+
+    def evaluate(
+        self,
+        rows: Any,
+        y: Any = None,
+        *,
+        sample_weight: Any = None,
+        by: str | Sequence[str] = (),
+        against: "Model | StrPath | None" = None,
+        threshold: float | None = None,
+        importance: bool = False,
+        require: str | Sequence[str] = (),
+        html: StrPath | None = None,
+        unlabeled: bool = False,
+        max_bad_rows: int = 0,
+    ) -> Evaluation:
+        """Measure the model on labeled rows, as `parley evaluate` does with the flags of the same names.
+
+        A table or a path has its labels and weights in the columns of the training data. For a matrix, or a table
+        without these columns, pass them as `y` and `sample_weight`. If a requirement is not met, `RequirementError`
+        is raised, which has the `evaluation`.
+        """
+        flags = ["--json", f"--importance={bool(importance)}", f"--unlabeled={bool(unlabeled)}"]
+        flags += [f"--max-bad-rows={max_bad_rows}", *(f"--require={text}" for text in listed(require))]
+        flags += [f"--by={quoted(name)}" for name in listed(by)]
+        if threshold is not None:
+            flags.append(f"--threshold={float(threshold)!r}")
+        if html is not None:
+            flags.append(f"--html={Path(html).expanduser()}")
+        with self._on_disk() as scratch:
+            if isinstance(against, Model):
+                against.save(scratch / "against")
+                against = scratch / "against"
+            if against is not None:
+                flags.append(f"--against={os.fspath(against)}")
+            source = self._labeled(rows, y, sample_weight, scratch, unlabeled)
+            return evaluation_of([*flags, "--", scratch / "model", source], scratch)
+
+    def _labeled(self, rows: Any, y: Any, weights: Any, scratch: Path, unlabeled: bool) -> StrPath:
+        """Return the path of rows with their labels and weights."""
+        if isinstance(rows, str | os.PathLike):
+            if y is not None or weights is not None:
+                raise InputError("a path has its own labels and weights: omit y and sample_weight")
+            return rows
+        path = scratch / "rows.arrow"
+        if self.takes_tables:
+            write_table(path, with_targets(self._table(rows), self._transform["recipe"], y, weights))
+            return path
+        matrix = self._matrix(rows)
+        if y is None and not unlabeled and not self.info["job"]["model"].get("topics"):
+            raise InputError("a matrix has no labels: pass them as y")
+        count = matrix.values.shape[0]
+        matrix.labels = None if y is None else numbers_of("labels", y, count)
+        matrix.weights = None if weights is None else numbers_of("sample weights", weights, count)
+        matrix.write(path, self.info["zero_based"])
+        return path
 
     def transform(self, rows: Any) -> NDArray[np.float64]:
         """Return what `parley transform` prints, with the shape (rows, topics)."""

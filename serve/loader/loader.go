@@ -12,7 +12,9 @@ import (
 	"parley/datashard"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/require"
 	"parley/predict"
+	"parley/predict/evaluate"
 	"parley/predict/offline"
 	"parley/serve"
 )
@@ -31,7 +33,11 @@ type Loader struct {
 	Store  Store
 	Path   string       // directory or URL of the model
 	Corpus string       // documents for similarity search with a topic model; empty for none
-	Warn   func(string) // receives warnings about the corpus
+	Warn   func(string) // receives warnings about the corpus and RequireData
+
+	// Require is what each version must meet on the labelled rows at RequireData, which are read anew each time.
+	Require     require.List
+	RequireData string
 }
 
 // String returns the location without credentials.
@@ -45,15 +51,25 @@ func (l Loader) Stamp(ctx context.Context) (string, error) {
 	return predict.Stamp(l.Path), nil
 }
 
-// Load reads and verifies the model, and computes the vectors of the corpus.
+// Load reads and verifies the model, checks its requirements, and computes the vectors of the corpus.
 func (l Loader) Load(ctx context.Context) (m serve.Loaded, err error) {
 	dir, done, err := l.Store.Model(ctx, l.Path, "")
 	if err != nil {
 		return m, err
 	}
 	defer done()
+	stamp := predict.Stamp(dir)
 	if m.Model, err = predict.Open(dir); err != nil { // name the URL instead of its temporary directory
 		return m, param.Errorf(param.KindOf(err), "%s", strings.ReplaceAll(err.Error(), dir, l.String()))
+	}
+	if len(l.Require) > 0 {
+		err = l.check(ctx, m.Scorer)
+		if predict.Stamp(dir) != stamp { // evaluation has read some files again
+			return m, param.Errorf(param.Retryable, "%s: the model files changed while they were evaluated: retry when they are complete", l)
+		}
+		if err != nil {
+			return m, err
+		}
 	}
 	if l.Corpus == "" {
 		return m, nil
@@ -64,4 +80,22 @@ func (l Loader) Load(ctx context.Context) (m serve.Loaded, err error) {
 	reader := offline.Reader{Remote: l.Store, Warn: l.Warn}
 	err = reader.Vectors(ctx, m.Scorer, offline.Input{Path: l.Corpus}, func(vectors []float64) { m.Corpus = append(m.Corpus, vectors...) })
 	return m, err
+}
+
+// check evaluates a model. The error is require.ErrUnmet if it fails a requirement.
+func (l Loader) check(ctx context.Context, m *predict.Scorer) error {
+	reader := offline.Reader{Remote: l.Store, Warn: l.Warn}
+	result, err := evaluate.Run(ctx, reader, m, offline.Input{Path: l.RequireData}, evaluate.Options{})
+	if err != nil {
+		return fmt.Errorf("--require-data: %w", err)
+	}
+	for _, w := range result.Warnings {
+		if w.Code != evaluate.NoBaseline {
+			l.Warn("--require-data: " + w.Message)
+		}
+	}
+	if err := l.Require.Check(result.Measures()); err != nil {
+		return fmt.Errorf("%s, evaluated on %s: %w", l, job.Shown(l.RequireData), err)
+	}
+	return nil
 }

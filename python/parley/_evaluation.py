@@ -1,0 +1,107 @@
+"""The result of `parley evaluate`."""
+
+import json
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+import pyarrow as pa
+
+from . import _command
+from ._errors import InputError, ParleyError, warn
+from ._scratch import StrPath
+from ._table import column_of
+
+# The exit code of a requirement that is not met.
+UNMET = 4
+TABLES = ("segments", "drift", "lift", "calibration", "importance", "against", "requirements")
+
+
+class Evaluation(dict[str, Any]):
+    """What `parley evaluate --json` prints, as a dict. docs/evaluation.md describes its keys."""
+
+    @property
+    def rows(self) -> int:
+        """The number of rows that were evaluated."""
+        return int(self["rows"])
+
+    @property
+    def metrics(self) -> dict[str, float]:
+        """The metrics by name. Those that are undefined on the rows are absent."""
+        return dict(self["metrics"])
+
+    def frame(self, table: str) -> Any:
+        """Return a table as a pandas data frame, which is empty if it was not computed.
+
+        The tables are segments, drift, lift, calibration, importance, against and requirements.
+        """
+        import pandas as pd
+
+        if table not in TABLES:
+            raise InputError(f"there is no table {table!r}: the tables are {', '.join(TABLES)}")
+        records = self.get(table) or []
+        if table == "against" and records:
+            own, other, differences = self["metrics"], records["metrics"], records["differences"]
+            records = [{"metric": m, "model": own[m], "other": other[m], **d} for m, d in differences.items()]
+        flat = [{k: v for k, v in r.items() if not isinstance(v, dict | list)} | r.get("metrics", {}) for r in records]
+        return pd.DataFrame(flat)
+
+    def __repr__(self) -> str:
+        metrics = ", ".join(f"{name} {value:.4g}" for name, value in self["metrics"].items())
+        return f"<parley.Evaluation of {self.rows} rows: {metrics}>"
+
+
+class RequirementError(ParleyError):
+    """A model fails a requirement. Corresponds to exit code 4."""
+
+    #: The whole result.
+    evaluation: Evaluation
+
+
+def evaluation_of(arguments: Sequence[StrPath], scratch: Path) -> Evaluation:
+    """Run the command, and issue its warnings with their codes."""
+    printed: list[str] = []
+    output = _command.run("evaluate", *arguments, scratch=scratch, on_warning=printed.append, accept=UNMET)
+    result = Evaluation(json.loads(output))
+    for warning in result["warnings"]:
+        warning["message"] = _command.strip_scratch(warning["message"], scratch)
+        warn(warning["message"], warning["code"])
+    for text in printed:
+        if "requirement not met" not in text and not any(w["message"] in text for w in result["warnings"]):
+            warn(text)
+    failed = [_describe(r) for r in result.get("requirements", []) if not r["passed"]]
+    if failed:
+        error = RequirementError(f"requirement not met: {', '.join(failed)}")
+        error.evaluation = result
+        raise error
+    return result
+
+
+def _describe(requirement: Mapping[str, Any]) -> str:
+    value = "unknown or undefined" if requirement["value"] is None else requirement["value"]
+    return f"{requirement['requirement']} ({requirement['metric']} is {value})"
+
+
+def listed(names: str | Sequence[str]) -> list[str]:
+    """Return one name or several as a list."""
+    return [names] if isinstance(names, str) else list(names)
+
+
+def quoted(name: str) -> str:
+    """Quote a value of a comma-separated flag."""
+    return '"' + str(name).replace('"', '""') + '"'
+
+
+def with_targets(table: pa.Table, recipe: Mapping[str, Any], y: Any, weights: Any) -> pa.Table:
+    """Put labels and weights into the columns where the model reads them."""
+    targets = [("y", y, recipe.get("label", {}).get("column")), ("sample_weight", weights, recipe.get("weight"))]
+    for argument, cells, name in targets:
+        if cells is None:
+            continue
+        if not name:
+            raise InputError(f"the model was trained without a column for {argument}: omit it")
+        column = column_of(name, cells)
+        if len(column) != table.num_rows:
+            raise InputError(f"{argument} has {len(column)} values, but there are {table.num_rows} rows")
+        table = table.drop_columns([name] if name in table.column_names else []).append_column(name, column)
+    return table

@@ -1,0 +1,42 @@
+"""Model.evaluate agrees with scikit-learn, for tables and matrices."""
+
+from pathlib import Path
+
+import numpy as np
+import pytest
+from sklearn.metrics import average_precision_score, mean_squared_error, roc_auc_score
+
+import parley
+
+
+def test_table(homes):
+    X, y = homes
+    y = np.where(y > np.median(y), "dear", "cheap")
+    X = X.assign(**{'a, "b"': np.arange(len(X)) % 2})
+    model = parley.train({"data": X.assign(label=y), "model": "logistic"}, progress=False).model
+    result = model.evaluate(X, y, by=["city", 'a, "b"'], against=model, importance=True, html="page.html")
+    p = model.predict(X)
+    assert result.rows == len(X)
+    assert result.metrics["auc"] == pytest.approx(roc_auc_score(y == "dear", p), abs=1e-5)
+    assert result.metrics["pr_auc"] == pytest.approx(average_precision_score(y == "dear", p), abs=1e-5)
+    segments = result.frame("segments").query("column == 'city'")
+    assert dict(zip(segments.value, segments.rows, strict=True)) == X.city.value_counts().to_dict()
+    assert (result.frame("against").difference == 0).all()
+    assert set(result.frame("drift").column) == set(result.frame("importance").column) == set(X.columns)
+    assert "ROC curve" in Path("page.html").read_text()
+
+    with pytest.raises(parley.RequirementError, match=r"auk>0 \(auk is unknown") as raised:
+        model.evaluate(X.assign(label=y), require=["auc>0.5", "auk>0"])
+    assert raised.value.evaluation.metrics == result.metrics
+    with pytest.raises(parley.InputError, match='has no column "label"'):
+        model.evaluate(X)
+
+
+def test_matrix(matrix):
+    X, y = matrix
+    model = parley.train({"data": {"train": (X, y)}, "model": "linear"}, progress=False).model
+    weights = np.arange(len(y)) % 3
+    expected = mean_squared_error(y, model.predict(X), sample_weight=weights)
+    assert model.evaluate(X, y, sample_weight=weights).metrics["mse"] == pytest.approx(expected, rel=1e-4)
+    with pytest.raises(parley.InputError, match="pass them as y"):
+        model.evaluate(X)
