@@ -12,8 +12,10 @@ import (
 	"parley/internal/param"
 )
 
-// NeedsLabelFile reports whether the format has its labels in a separate file, Source.Labels.
-func (d *Dataset) NeedsLabelFile() bool { return d.stored.name == "uci-bow" || d.stored.name == "idx" }
+// LacksLabelFile reports whether the format has its labels in a separate file, and the source names none.
+func (d *Dataset) LacksLabelFile() bool {
+	return d.source.Labels == "" && (d.stored.name == "uci-bow" || d.stored.name == "idx")
+}
 
 // observeInputs makes the reader fill Batch.Inputs. A model that is evaluated reads its labels as it did in training.
 func (r *BatchReader) observeInputs() {

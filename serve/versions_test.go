@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 	"weak"
+
+	"parley/internal/require"
 )
 
 // put copies a model over what is in a folder, file by file.
@@ -109,4 +111,36 @@ func TestShadow(t *testing.T) {
 	s.metric(`shadow_difference_bucket{model="cities",le="0"} 400`)
 	s.metric(`shadow_difference_bucket{model="news",le="0"} 300`)
 	s.metric("buffer_bytes 0\n")
+}
+
+// gated is a location whose versions after the first fail a requirement.
+type gated struct {
+	folder
+	loads int
+}
+
+func (g *gated) Load(ctx context.Context) (Loaded, error) {
+	if g.loads++; g.loads > 1 {
+		return Loaded{}, fmt.Errorf("%w: mae<2", require.ErrUnmet)
+	}
+	return g.folder.Load(ctx)
+}
+
+func TestFailedRequirement(t *testing.T) {
+	dir := t.TempDir()
+	put(t, dir, "homes")
+	g := &gated{folder: folder(dir)}
+	s := newTested(t, func(c *Config) { c.Models = []Entry{{Loader: g}} })
+	put(t, dir, "dearer")
+	for range 3 {
+		s.reload(t.Context(), "homes", s.models[0].live)
+	}
+	if g.loads != 2 {
+		t.Errorf("the new version was evaluated %d times", g.loads-1)
+	}
+	s.expect(200, "[430]", homes, oslo)
+	s.expect(200, "requirement not met: mae", "/v1/models", "")
+	s.metric(`failed_requirements_total{model="homes",role="live"} 1`)
+	s.metric(`refused_versions_total{model="homes",role="live"} 1`)
+	s.metric(`model_stale{model="homes",role="live"} 1`)
 }

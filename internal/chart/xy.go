@@ -49,7 +49,7 @@ func (c XY) HTML() HTML {
 	var b builder
 	b.printf(`<svg viewBox="0 0 %d %d" role="img" aria-label="%s against %s">`+"\n", width, height, c.Y.Label, c.X.Label)
 	for _, t := range x.ticks {
-		b.printf(`<path class="rule" d="M%.1f %dV%d"/><text x="%[1].1f" y="%[4]d" text-anchor="middle">%s</text>`+"\n", x.at(t), top, bottom, bottom+16, x.label(t))
+		b.printf(`<path class="rule" d="M%.1f %dV%d"/><text x="%.1f" y="%d" text-anchor="middle">%s</text>`+"\n", x.at(t), top, bottom, x.at(t), bottom+16, x.label(t))
 	}
 	for _, t := range y.ticks {
 		b.printf(`<path class="rule" d="M%d %.1fH%d"/><text x="%d" y="%.1f" text-anchor="end">%s</text>`+"\n", left, y.at(t), right, left-6, y.at(t)+4, y.label(t))

@@ -117,9 +117,17 @@ func hourOfWeek(hour int) string {
 func (c *Column) interval(bin int) string {
 	e := c.Edges
 	belowNext := func(i int) bool { return i >= 0 && i+1 < len(e) && math.Nextafter(e[i], math.MaxFloat64) == e[i+1] }
+	digits := 4 // or as many as tell the edges apart
 	text := func(x float64) string {
-		x, _ = strconv.ParseFloat(strconv.FormatFloat(x, 'g', 6, 64), 64)
-		return strconv.FormatFloat(x, 'g', -1, 64)
+		if math.Abs(x) >= math.Pow10(digits) && math.Abs(x) < 1e15 {
+			return strconv.FormatFloat(x, 'f', 0, 64)
+		}
+		return strconv.FormatFloat(x, 'g', digits, 64)
+	}
+	for i := 0; i+1 < len(e); i++ {
+		for !belowNext(i) && digits < 17 && text(e[i]) == text(e[i+1]) {
+			digits++
+		}
 	}
 	switch {
 	case len(e) == 0:

@@ -52,15 +52,19 @@ func (e *Evaluator) compare(a *Accumulator, own map[string]float64) *Comparison 
 // does not change their variance.
 func replicatesOf(p *Partition) []map[string]float64 {
 	j := jackknife{dropped: p.Dropped}
-	var folds []*Tally
-	for _, name := range slices.Sorted(maps.Keys(p.Groups)) {
-		folds = append(folds, p.Groups[name])
-	}
+	folds := foldsOf(p)
 	for all := j.union(folds...).Ranking; len(all) > jackknifeLevels; all = all.coarsened(j.dropped) {
 		j.dropped++
 	}
 	j.leaveOut(folds, new(Tally))
 	return j.replicates
+}
+
+func foldsOf(p *Partition) (folds []*Tally) {
+	for _, name := range slices.Sorted(maps.Keys(p.Groups)) {
+		folds = append(folds, p.Groups[name])
+	}
+	return folds
 }
 
 // jackknife is the state of replicatesOf.

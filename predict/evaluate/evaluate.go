@@ -55,11 +55,23 @@ type subject struct {
 // Run evaluates a model on all cores. Errors about the options or the data are param.Invalid. A requirement that is not
 // met is no error: see Result.Measures.
 func Run(ctx context.Context, r offline.Reader, model *predict.Scorer, in offline.Input, o Options) (*Result, error) {
-	e, err := Open(ctx, r, model, in, o)
+	inputs, err := o.Inputs(model, in)
 	if err != nil {
 		return nil, err
 	}
-	defer e.Close()
+	var data []*offline.Dataset
+	for i, m := range o.Models(model) {
+		d, err := r.Open(ctx, m.Stored, inputs[i])
+		if err != nil {
+			return nil, fmt.Errorf("%s%w", prefixOf[i], err)
+		}
+		defer d.Close()
+		data = append(data, d)
+	}
+	e, err := New(model, data, o)
+	if err != nil {
+		return nil, err
+	}
 	sum := new(Accumulator)
 	if err := e.Accumulate(ctx, 0, e.Parts(), func(next *Accumulator) error { return e.Merge(sum, next) }); err != nil {
 		return nil, err
@@ -67,27 +79,50 @@ func Run(ctx context.Context, r offline.Reader, model *predict.Scorer, in offlin
 	return e.Result(ctx, sum)
 }
 
-// Open opens the data for a model. The caller closes the Evaluator.
-func Open(ctx context.Context, r offline.Reader, model *predict.Scorer, in offline.Input, o Options) (*Evaluator, error) {
+// prefixOf begins the messages about each of Options.Models.
+var prefixOf = [...]string{"", "--against: "}
+
+// Models returns the model, followed by Against if there is one.
+func (o *Options) Models(model *predict.Scorer) []*predict.Scorer {
+	if o.Against == nil {
+		return []*predict.Scorer{model}
+	}
+	return []*predict.Scorer{model, o.Against}
+}
+
+// Inputs checks the options, and returns how each of Models reads the data.
+func (o *Options) Inputs(model *predict.Scorer, in offline.Input) (all []offline.Input, err error) {
+	in.Keep, in.Evaluation = distinct(o.By), true
+	for _, m := range o.Models(model) {
+		in.Labeled = o.readsLabels(m)
+		all, in.Keep = append(all, in), nil
+	}
+	return all, o.check(model)
+}
+
+// readsLabels reports whether a model reads labels and weights. A topic model may need the latter.
+func (o *Options) readsLabels(m *predict.Scorer) bool {
+	return !o.Unlabeled && (lossOf(m).Labels != kind.Ignored || m.Job.Data.Weight != nil)
+}
+
+// New returns an Evaluator. data has a dataset for each of Options.Inputs, which the caller closes.
+func New(model *predict.Scorer, data []*offline.Dataset, o Options) (*Evaluator, error) {
 	if err := o.check(model); err != nil {
 		return nil, err
 	}
 	o.By = distinct(o.By)
 	e := &Evaluator{options: o}
-	err := e.readBaseline(model.Stored)
-	if in.Keep = o.By; err == nil {
-		err = e.open(ctx, r, model, in, o.Threshold)
-	}
-	if in.Keep = nil; err == nil && o.Against != nil {
-		if err = e.open(ctx, r, o.Against, in, nil); err != nil {
-			err = fmt.Errorf("--against: %w", err)
+	for i, scorer := range o.Models(model) {
+		m := &subject{scorer, data[i], scorer.Stored.DecisionThreshold()}
+		m.data.MaxBadRows, e.models = o.MaxBadRows, append(e.models, m)
+		if err := e.checkData(m); err != nil {
+			return nil, fmt.Errorf("%s%s: %w", prefixOf[i], m.data.Data().Manifest().Files[0].Path, err)
 		}
 	}
-	if err != nil {
-		e.Close()
-		return nil, err
+	if o.Threshold != nil {
+		e.models[0].threshold = *o.Threshold
 	}
-	return e, nil
+	return e, e.readBaseline(model.Stored)
 }
 
 func distinct(names []string) (once []string) {
@@ -97,13 +132,6 @@ func distinct(names []string) (once []string) {
 		}
 	}
 	return once
-}
-
-// Close releases the data.
-func (e *Evaluator) Close() {
-	for _, m := range e.models {
-		m.data.Close()
-	}
 }
 
 func lossOf(m *predict.Scorer) kind.Loss { return m.Job.Model.RowLoss() }
@@ -156,41 +184,25 @@ func (e *Evaluator) readBaseline(m *artifact.Model) error {
 	return nil
 }
 
-// open adds a model, and opens the data for it.
-func (e *Evaluator) open(ctx context.Context, r offline.Reader, model *predict.Scorer, in offline.Input, threshold *float64) error {
-	supervised := lossOf(model).Labels != kind.Ignored
-	in.Evaluation, in.Labeled = true, !e.options.Unlabeled && (supervised || model.Job.Data.Weight != nil)
-	data, err := r.Open(ctx, model.Stored, in)
-	if err != nil {
-		return err
+// checkData rejects data without labels, which the readers would take for 0, and warns of missing weights and exposures.
+func (e *Evaluator) checkData(m *subject) error {
+	set, labeled := m.data.Data(), e.options.readsLabels(m.Scorer)
+	supervised := labeled && lossOf(m.Scorer).Labels != kind.Ignored
+	if rows := e.models[0].data.Rows; m.data.Rows != rows {
+		return param.Errorf(param.Invalid, "has %d rows for one model and %d for the other: give --format and --columns", rows, m.data.Rows)
 	}
-	data.MaxBadRows = e.options.MaxBadRows
-	m := &subject{model, data, model.Stored.DecisionThreshold()}
-	if threshold != nil {
-		m.threshold = *threshold
-	}
-	if e.models = append(e.models, m); data.Rows != e.models[0].data.Rows {
-		return param.Errorf(param.Invalid, "%s: has %d rows for one model and %d for the other: give --format and --columns", in.Path, e.models[0].data.Rows, data.Rows)
-	}
-	return e.checkTargets(m, in, supervised)
-}
-
-// checkTargets rejects data without labels, and warns of missing weights and exposures. The readers would take
-// all labels for 0.
-func (e *Evaluator) checkTargets(m *subject, in offline.Input, supervised bool) error {
-	set := m.data.Data()
-	if supervised && in.Labeled && in.Labels == "" && set.NeedsLabelFile() {
-		return param.Errorf(param.Invalid, "%s: its labels are in a separate file: give that with --labels", in.Path)
+	if supervised && set.LacksLabelFile() {
+		return param.Errorf(param.Invalid, "its labels are in a separate file: give that with --labels")
 	}
 	if set.Sparse() {
 		return nil
 	}
 	label, weight, exposure := set.Transform().Targets()
 	lacks := func(name string) bool { return name != "" && !slices.Contains(set.Columns(), name) }
-	if supervised && in.Labeled && lacks(label) {
-		return param.Errorf(param.Invalid, "%s: has no column %s, which is the label in the training data: add it, or use --unlabeled to measure only drift", in.Path, table.Quote(label))
+	if supervised && lacks(label) {
+		return param.Errorf(param.Invalid, "has no column %s, which is the label in the training data: add it, or use --unlabeled to measure only drift", table.Quote(label))
 	}
-	if lacks(weight) && in.Labeled && m == e.models[0] {
+	if lacks(weight) && labeled && m == e.models[0] {
 		e.warn("no_weight", "the data has no column %s, which is the sample weight in the training data: all rows have weight 1", table.Quote(weight))
 	}
 	if lacks(exposure) {

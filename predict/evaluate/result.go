@@ -122,7 +122,7 @@ func (e *Evaluator) warningsOf(a *Accumulator) []param.Warning {
 	add := func(code, format string, values ...any) { all = append(all, param.Warningf(code, format, values...)) }
 	for i, m := range e.models {
 		for _, line := range m.data.Warnings(a.Notes[i]) {
-			add("input", "%s%s", [...]string{"", "--against: "}[i], line)
+			add("input", "%s%s", prefixOf[i], line)
 		}
 	}
 	s := &a.All.Groups[""].Summary

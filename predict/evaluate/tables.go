@@ -51,7 +51,7 @@ func (r *Result) addTables(m *subject, all *Tally) {
 		r.Calibration = append(r.Calibration, CalibrationBin{float64(i) / metric.Bins, float64(i+1) / metric.Bins, b.Rows, b.Positives, b.Sum / float64(max(b.Rows, 1))})
 	}
 	r.Lift = liftOf(all.Ranking, 10, m.Stored.LabelOffset)
-	r.Percentiles = liftOf(all.Ranking, int(min(max(s.Rows/200, 10), 50)), m.Stored.LabelOffset)
+	r.Percentiles = liftOf(all.Ranking, int(min(max(s.Rows/400, 10), 40)), m.Stored.LabelOffset)
 }
 
 func liftOf(r Ranking, n int, offset float64) (groups []LiftGroup) {

@@ -2,6 +2,7 @@ package loader
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"parley/datashard"
 	"parley/internal/param"
+	"parley/internal/require"
 )
 
 const testdata = "../../model/testdata/"
@@ -69,5 +71,25 @@ func TestCorruptModel(t *testing.T) {
 	_, err := remote.Load(t.Context())
 	if param.KindOf(err) != param.Corrupt || !strings.Contains(err.Error(), remote.Path) || strings.Contains(err.Error(), store.dir) {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestRequire(t *testing.T) {
+	rows := filepath.Join(t.TempDir(), "rows.csv")
+	if err := os.WriteFile(rows, []byte("size,city,price\n100,Oslo,431\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	store := &fakeStore{dir: testdata + "homes"}
+	l := Loader{Store: store, Path: "s3://models/homes", Require: require.List{{Metric: "mae", Operator: "<", Bound: 2}}, RequireData: rows, Warn: func(text string) { t.Error(text) }}
+	if _, err := l.Load(t.Context()); err != nil {
+		t.Error(err)
+	}
+	store.dir = testdata + "dearer"
+	if _, err := l.Load(t.Context()); !errors.Is(err, require.ErrUnmet) || !strings.Contains(err.Error(), "mae<2 (mae is 98.99") {
+		t.Errorf("a worse model: %v", err)
+	}
+	l.RequireData += ".gone"
+	if _, err := l.Load(t.Context()); param.KindOf(err) != param.Invalid || store.open != 0 {
+		t.Errorf("without the rows: %v, and %d downloads remain", err, store.open)
 	}
 }

@@ -1,0 +1,64 @@
+package evaluate
+
+import (
+	"context"
+	"encoding/json"
+
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// An Evaluator is an offline.Task of one pass, whose units are its parts.
+
+// Next plans the pass, and then computes the result, which DecodeResult reads.
+func (e *Evaluator) Next(ctx context.Context, state []byte, parts [][]byte) (pass plan.Pass, err error) {
+	if state == nil {
+		return plan.Pass{Units: e.Parts(), Doing: "evaluates the rows", State: []byte("{}")}, nil
+	}
+	sum := new(Accumulator)
+	for _, data := range parts {
+		next, err := Decode(data)
+		if err == nil {
+			err = e.Merge(sum, next)
+		}
+		if err != nil {
+			return pass, err
+		}
+	}
+	r, err := e.Result(ctx, sum)
+	if err != nil {
+		return pass, err
+	}
+	pass.State, err = json.Marshal(wholeResult{r, r.Curve, r.Percentiles})
+	pass.Done = true
+	return pass, err
+}
+
+// Run evaluates a part, and returns its encoded Accumulator.
+func (e *Evaluator) Run(ctx context.Context, _ []byte, part int) (data []byte, err error) {
+	if part < 0 || part >= e.Parts() {
+		return nil, param.Errorf(param.Invalid, "the evaluation has no part %d", part)
+	}
+	err = e.Accumulate(ctx, part, part+1, func(a *Accumulator) (err error) {
+		data, err = a.Encode()
+		return err
+	})
+	return data, err
+}
+
+// wholeResult adds what the JSON of a Result leaves out.
+type wholeResult struct {
+	Result      *Result
+	Curve       []CurvePoint
+	Percentiles []LiftGroup
+}
+
+// DecodeResult reads the result of the task.
+func DecodeResult(text []byte) (*Result, error) {
+	var w wholeResult
+	if err := json.Unmarshal(text, &w); err != nil || w.Result == nil {
+		return nil, param.Errorf(param.Corrupt, "the result of the evaluation is malformed: use the same version of Parley as the cluster")
+	}
+	w.Result.Curve, w.Result.Percentiles = w.Curve, w.Percentiles
+	return w.Result, nil
+}
