@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 
@@ -19,6 +21,7 @@ import (
 type evaluateFlags struct {
 	evaluate.Options
 	rows      predictRows
+	task      taskFlags
 	against   string
 	threshold float64
 	require   []string
@@ -42,7 +45,7 @@ the bounds difference.METRIC.low and .high of its 95% confidence interval. A req
 unknown or undefined metric fails.
 
 Exit codes: 0 success; 1 the model is corrupt; 2 usage error, model not found, or the rows cannot be
-read; 4 a requirement is not met.`,
+read; 3 cluster unreachable; 4 a requirement is not met.`,
 		Example: `  parley evaluate runs/churn march.parquet --by region --importance --html report.html
   parley evaluate runs/churn march.parquet --require 'auc>=0.8' --require 'psi<0.25' --json
   parley evaluate runs/new march.parquet --against runs/old --require 'difference.logloss.high<0'`,
@@ -53,6 +56,9 @@ read; 4 a requirement is not met.`,
 	c.RunE = runE(func(c *cobra.Command, args []string) (err error) {
 		if f.Require, err = require.Parse(f.require...); err != nil {
 			return fmt.Errorf("--require: %w", err)
+		}
+		if f.task.cluster == "" && f.task.stage != "" {
+			return exit(exitUsage, errors.New("--stage requires --cluster"))
 		}
 		if c.Flags().Changed("threshold") {
 			f.Threshold = &f.threshold
@@ -65,6 +71,7 @@ read; 4 a requirement is not met.`,
 
 func (f *evaluateFlags) register(c *cobra.Command) {
 	rowFlags(c, &f.rows)
+	f.task.add(c)
 	flags := c.Flags()
 	flags.StringVar(&f.rows.Labels, "labels", "", "label file of idx or uci-bow data")
 	flags.StringSliceVar(&f.By, "by", nil, "also give the metrics for each value of these columns (comma-separated, or repeated)")
@@ -128,6 +135,9 @@ func (f *evaluateFlags) evaluate(c *cobra.Command, path string) (result *evaluat
 		}
 		defer done()
 	}
+	if f.task.cluster != "" {
+		return f.evaluateOnCluster(c.Context(), path, model)
+	}
 	err = withInput(c, &f.rows.Path, &f.rows.store, func() error {
 		return f.rows.read(func(r offline.Reader, in offline.Input) (err error) {
 			result, err = evaluate.Run(c.Context(), r, model, in, f.Options)
@@ -135,6 +145,27 @@ func (f *evaluateFlags) evaluate(c *cobra.Command, path string) (result *evaluat
 		})
 	})
 	return result, err
+}
+
+func (f *evaluateFlags) evaluateOnCluster(ctx context.Context, path string, model *predict.Scorer) (*evaluate.Result, error) {
+	inputs, err := f.Inputs(model, f.rows.Input)
+	if err != nil {
+		return nil, err
+	}
+	task := job.Task{Kind: "evaluate"}
+	task.Options, _ = json.Marshal(f.Options) // Inputs has rejected a threshold that is not finite
+	for i, m := range f.Models(model) {
+		task.Models = append(task.Models, offline.TaskModel(m.Stored, []string{path, f.against}[i], inputs[i]))
+	}
+	j, err := f.task.job(task, f.rows, "")
+	if err != nil {
+		return nil, err
+	}
+	text, err := f.task.run(ctx, j)
+	if err != nil {
+		return nil, err
+	}
+	return evaluate.DecodeResult(text)
 }
 
 // openScorer reads a model, which may be at a URL. Its files are there until done is called.

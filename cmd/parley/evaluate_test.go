@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -132,8 +133,8 @@ func TestEvaluate(t *testing.T) {
 	}
 }
 
-// TestEvaluateIsReproducible: neither the nodes that train nor the cores that evaluate change a byte. The data is larger
-// than the baseline's sample, and than a unit.
+// TestEvaluateIsReproducible: neither the nodes that train nor the cores or nodes that evaluate change a byte. The
+// data is larger than the baseline's sample, and than a unit.
 func TestEvaluateIsReproducible(t *testing.T) {
 	longTest(t)
 	p := newPlace(t)
@@ -145,17 +146,19 @@ func TestEvaluateIsReproducible(t *testing.T) {
 	if p.read("out/model/baseline.json") != p.read("several/model/baseline.json") {
 		t.Error("the baselines differ")
 	}
-	var outputs []string
-	for _, cores := range []string{"1", "5"} {
-		c := parley(t, "evaluate", p.path("out"), p.path("shops.csv"), "--json", "--by", "day", "--against", p.path("several"), "--require", "psi<0.01")
-		c.Env = append(c.Env, "GOMAXPROCS="+cores)
+	var first string
+	for _, how := range []string{"1", "5", "2 --cluster " + startNode(t).Bind} {
+		cores, flags, _ := strings.Cut(how, " ")
+		c := parley(t, strings.Fields("evaluate out shops.csv --json --by day --against several --require psi<0.01 --html page.html "+flags)...)
+		c.Dir, c.Env = p.dir, append(c.Env, "GOMAXPROCS="+cores)
 		o := p.end(startCommand(t, c))
-		if outputs = append(outputs, o.stdout); o.code != exitDone {
+		if o.code != exitDone {
 			t.Fatal(o.stderr)
 		}
-	}
-	if outputs[0] != outputs[1] {
-		t.Error("the results differ")
+		got := o.stdout + p.read("page.html")
+		if first = cmp.Or(first, got); got != first {
+			t.Errorf("the result differs with %s", how)
+		}
 	}
 }
 

@@ -132,6 +132,7 @@ func TestExitCodes(t *testing.T) {
 		{0, "", "evaluate out train.svm --require auc>0.5"},
 		{1, "damaged-out", "evaluate damaged-out train.svm"},
 		{2, "invalid requirement", "evaluate out train.svm --require auc"},
+		{3, "no response from", "evaluate out train.svm GONE"},
 		{4, "requirement not met: auk>0", "evaluate out train.svm --require auk>0"},
 		{0, "", "transform news news.jsonl"},
 		{1, "damaged-news", "transform damaged-news news.jsonl"},

@@ -13,6 +13,7 @@ import (
 	"parley/internal/plan"
 	"parley/internal/rpc"
 	"parley/predict"
+	"parley/predict/evaluate"
 	"parley/predict/offline"
 	"parley/predict/scoring"
 	parleyv1 "parley/proto/parley/v1"
@@ -121,8 +122,25 @@ func (w *jobRunner) newTask(j *job.Job, data []*offline.Dataset) (offline.Task, 
 	switch j.Task.Kind {
 	case "predict", "transform":
 		return w.scoringTask(j, data[0])
+	case "evaluate":
+		return evaluationTask(j, data)
 	}
 	return nil, param.Errorf(param.Invalid, "this node cannot run parley %s as a job: upgrade it", j.Task.Kind)
+}
+
+func evaluationTask(j *job.Job, data []*offline.Dataset) (offline.Task, error) {
+	var o evaluate.Options
+	if err := json.Unmarshal(j.Task.Options, &o); err != nil {
+		return nil, param.Errorf(param.Invalid, "the options of the task are malformed: %w", err)
+	}
+	model, err := predict.NewScorer(data[0].Model)
+	if err == nil && len(data) > 1 {
+		o.Against, err = predict.NewScorer(data[1].Model)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return evaluate.New(model, data, o)
 }
 
 func (w *jobRunner) scoringTask(j *job.Job, data *offline.Dataset) (offline.Task, error) {
