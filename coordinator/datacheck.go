@@ -63,10 +63,27 @@ func checkData(p *plan.Plan, test *plan.Manifest) error {
 	if test != nil && test.Pixels != train.Pixels && test.Pixels*train.Pixels != 0 {
 		return param.Errorf(param.Invalid, "%s: has images of %d pixels, but the training images have %d: use images of the same size", test.Files[0].Path, test.Pixels, train.Pixels)
 	}
+	if err := checkBinary(p.Job); err != nil {
+		return err
+	}
 	if err := checkSize(p); err != nil {
 		return err
 	}
 	return checkLabels(p, test)
+}
+
+// checkBinary rejects the keys of binary classifiers where the labels have selected another loss.
+func checkBinary(j *job.Job) error {
+	key := "data.negative_rate"
+	if j.Model.Threshold != nil {
+		key = "model.threshold"
+	} else if j.Data.NegativeRate == 0 {
+		return nil
+	}
+	if j.Model.RowLoss().Labels == kind.TwoClasses && !j.Model.ExpectedLabel {
+		return nil
+	}
+	return param.Errorf(param.Invalid, "%s is only for binary classifiers, but the labels have selected model.loss %s: remove it, or make the labels two classes and set model.loss to logistic", key, j.Model.Loss)
 }
 
 // checkSize rejects a model that does not fit the data's columns, or is too large.

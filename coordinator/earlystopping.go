@@ -5,6 +5,7 @@ import (
 	"math"
 	"strconv"
 
+	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/param"
@@ -75,6 +76,7 @@ func (m *Machine) scoreEpoch() {
 		return
 	}
 	j, stop := &m.stopping, m.job.Run.Stop
+	choice.ApplyThreshold(m.job, sums)
 	metrics := sums[j.set()].Metrics()
 	x, ok := metrics[stop.Metric]
 	if !ok { // it is left out where it is no number

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"parley/internal/choice"
 	"parley/internal/linalg"
 	"parley/internal/metric"
 	"parley/internal/param"
@@ -13,9 +14,10 @@ import (
 
 // jobOutcome holds the evaluation and the saved model. It is complete at the end of Saving.
 type jobOutcome struct {
-	sums  map[plan.Set]*metric.Summary // of the evaluation, by set of rows
-	saver Member                       // the node that writes the model
-	saved SaveModelResponse            // what it answered
+	sums      map[plan.Set]*metric.Summary // of the evaluation, by set of rows
+	threshold choice.Threshold
+	saver     Member            // the node that writes the model
+	saved     SaveModelResponse // what it answered
 }
 
 // metrics returns the metrics of each set of rows.
@@ -108,7 +110,10 @@ func (m *Machine) save() {
 	}
 	m.enter(Saving)
 	m.recordL2()
-	m.result.sums = sums
+	m.result.sums, m.result.threshold = sums, choice.ApplyThreshold(m.job, sums)
+	for _, d := range m.result.threshold.Decisions {
+		m.emit(Event{Kind: "decision", Message: d.String()})
+	}
 	metrics := m.result.metrics()
 	for _, set := range []plan.Set{plan.SetTrain, plan.SetTest, plan.SetHoldout} {
 		if metrics[set] != nil {

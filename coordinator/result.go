@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"slices"
 	"time"
 
 	"parley/internal/choice"
@@ -29,6 +30,7 @@ type Result struct {
 	Restarts     int
 	Repeated     param.Version     // rounds that were done again
 	Chosen       []choice.Decision // how the job was trained, where it left that open
+	Threshold    *float64          // of the model, nil without model.threshold
 	Warnings     []param.Warning
 	ReadTime     time.Duration
 	TrainTime    time.Duration
@@ -39,7 +41,7 @@ type Result struct {
 // Result returns the outcome of a job that is done.
 func (m *Machine) Result() Result {
 	r := Result{Train: m.jobData.train, Test: m.jobData.test, Plan: m.jobData.plan, Epochs: m.stopping.epochs(), SHA256: m.result.saved.SHA256, Measured: m.result.saved.Measured, Terms: m.result.saved.Terms,
-		Metrics: map[plan.Set]map[string]float64{}, Summaries: m.result.sums, Restarts: m.recovery.restarts, Repeated: m.recovery.repeated, Chosen: m.chosen,
+		Metrics: map[plan.Set]map[string]float64{}, Summaries: m.result.sums, Restarts: m.recovery.restarts, Repeated: m.recovery.repeated, Chosen: slices.Concat(m.chosen, m.result.threshold.Decisions), Threshold: m.Threshold(),
 		ReadTime: m.between(Scanning, Preparing), TrainTime: m.between(Training, Evaluating),
 		EvaluateTime: m.between(Evaluating, Saving), Total: m.between(Waiting, Done)}
 	r.Trained = max(0, float64(r.Epochs)-float64(m.checkpoints.from)/float64(m.jobData.plan.PerEpoch))
@@ -60,9 +62,13 @@ func (m *Machine) Result() Result {
 	}
 	r.Warnings = append(r.Warnings, selfcheck.OfResult(m.selfCheckInput())...)
 	r.Warnings = append(r.Warnings, m.jobData.unseenClasses(m.result.sums[plan.SetHoldout])...)
+	r.Warnings = append(r.Warnings, m.result.threshold.Warnings...)
 	r.Pushed, r.Pulled = m.ranges.transferred()
 	return r
 }
+
+// Threshold returns the decision threshold of the model from Saving on, nil without model.threshold.
+func (m *Machine) Threshold() *float64 { return m.result.threshold.Value }
 
 // between returns the time from the start of one phase to that of a later one.
 func (m *Machine) between(first, later Phase) time.Duration {

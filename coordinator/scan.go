@@ -225,6 +225,9 @@ func (m *Machine) startPreparing(train, test *plan.Manifest, like *plan.Plan) {
 	}
 	m.jobData = jobData{train: train, test: test, plan: m.complete(made)}
 	m.emit(Event{Kind: "profile", Node: m.scanner, Message: describeData(train), Tables: plan.TablesOf(train, test)})
+	if test != nil && test.Filtered > 0 {
+		m.emit(Event{Kind: "decision", Message: fmt.Sprintf("data.test.where excludes %d rows, and keeps %d", test.Filtered, test.Rows)})
+	}
 	m.emitDecisions(train.Decisions)
 	for _, set := range []*plan.Manifest{train, test} {
 		if set != nil && set.Absurd() != "" {
@@ -277,6 +280,9 @@ func describeData(m *plan.Manifest) string {
 	text := fmt.Sprintf("%d rows, %d columns", m.Rows, m.Columns)
 	if m.Nonzeros > 0 {
 		text += fmt.Sprintf(", %d nonzeros", m.Nonzeros)
+	}
+	if m.Filtered > 0 {
+		text += fmt.Sprintf(", without %d rows that where excludes", m.Filtered)
 	}
 	if m.Table != nil {
 		text += ", " + m.Table.String()

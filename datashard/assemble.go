@@ -20,6 +20,9 @@ func (d *Dataset) assemble(ctx context.Context, splits []plan.Split, all *unitSc
 	}
 	m := &plan.Manifest{Splits: splits, Files: make([]plan.File, len(d.files))}
 	headers := d.addSplits(m, scans)
+	if err := d.checkFiltered(m, scans); err != nil {
+		return nil, err
+	}
 	if err := d.adopt(ctx, headers, d.fieldsOf(all.Fields)); err != nil {
 		return nil, err
 	}
@@ -90,6 +93,7 @@ func (d *Dataset) addSplits(m *plan.Manifest, scans []splitScan) []*fileHeader {
 		f.Rows, f.Bytes = f.Rows+scan.Rows, f.Bytes+scan.Bytes
 		m.Rows += scan.Rows
 		m.Unlabelled += scan.Unlabelled
+		m.Filtered += scan.Filter.Excluded
 		m.ZeroBased = m.ZeroBased || scan.ZeroID
 		hash.join(scan.Hash, scan.Rows)
 	}

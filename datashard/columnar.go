@@ -31,10 +31,13 @@ func (d *Dataset) openColumnar(ctx context.Context, f *textFile, id plan.SplitID
 	if id.Parts > 1 && (c.Schema().Sparse || !c.Restrict(id.Part, id.Parts)) {
 		return nil, errUndivided
 	}
+	if c.Schema().Sparse && d.where != nil {
+		return nil, noColumnsToFilter(f.path)
+	}
 	if c.Schema().Sparse {
 		return d.convertToText(ctx, f.path, f.size, func(w io.Writer) (unpackedInfo, error) { return d.unpackSparse(ctx, c, f.path, w) })
 	}
-	s, err := d.openTable(ctx, c, f.path, f.size)
+	s, err := d.openFiltered(ctx, c, &d.files[id.File], f.size)
 	if err == nil && id.Part > 0 { // the first split has counted the header
 		s.table.scan.Bytes -= int64(len(csvHeader(s.header.Names)))
 	}

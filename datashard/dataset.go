@@ -30,6 +30,7 @@ import (
 	"time"
 
 	"parley/datashard/format/bow"
+	"parley/datashard/lake/condition"
 	"parley/internal/batch"
 	"parley/internal/feature"
 	"parley/internal/job"
@@ -51,7 +52,7 @@ type Source struct {
 	// Version and AsOf choose a version of a table: by its number or name, or the newest one at a time. If neither is set, the newest version is read.
 	Version job.TableVersion
 	AsOf    string
-	// Where is a condition on the rows of a table; "": none (see datashard/lake/condition).
+	// Where is a condition on the rows, of formats with columns; "": none (see datashard/lake/condition).
 	Where string
 	// Select are the columns that are read, of formats with columns; nil: all.
 	Select []string
@@ -173,6 +174,7 @@ type Dataset struct {
 	files     []fileLocation
 	keyNames  []string                                 // of partition directories
 	lake      *lakeTable                               // nil where the data is files
+	where     *condition.Untyped                       // on the rows of files, or nil
 	classes   []string                                 // of a file of labels that are names
 	matched   sync.Map                                 // keys of data.label.map that a line of that file has
 	number    func(dst, label []byte) ([]byte, string) // of a label of a file of its own, nil where it is one
@@ -257,6 +259,11 @@ func (d *Dataset) prepare(ctx context.Context, folder *lakeDir) (err error) {
 		return err
 	}
 	d.stored = formats[s.Format]
+	if s.Where != "" && folder == nil {
+		if d.where, err = d.parseWhere(); err != nil {
+			return err
+		}
+	}
 	d.selectKeys(d.files)
 	if s.Labels != "" {
 		d.number, err = d.numberLabel(ctx)

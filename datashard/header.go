@@ -41,6 +41,8 @@ type fileHeader struct {
 	Unpacked  unpackedInfo      `json:",omitzero"`
 	// Fields are those in the beginning of a jsonl file. They are kept only where the scan does not find all.
 	Fields []string `json:",omitempty"`
+
+	all csv.Layout // of a csv file, with the columns that are not read
 }
 
 // fits reports whether a file was read with the dataset's separator. One without a header was not.
@@ -155,6 +157,7 @@ func (d *Dataset) readLayout(f *textFile, h *fileHeader, head []byte, separator 
 	if err != nil {
 		return err
 	}
+	h.all = l
 	h.Dropped = d.dropColumns(&l)
 	h.Names, h.Dialect, h.Cells, h.Positions = l.Names, l.Dialect, l.Columns, l.Cells
 	h.Blanks = int64(bytes.Count(head[:len(head)-len(bytes.TrimLeft(head, "\r\n"))], []byte{'\n'}))

@@ -177,8 +177,6 @@ func (d *Dataset) useLake(t *lake.Table, folder lake.Directory) ([]fileLocation,
 // checkVersion rejects choices that the data does not have.
 func (s *Source) checkVersion(isTable bool) error {
 	switch {
-	case !isTable && s.Where != "":
-		return param.Errorf(param.Invalid, "%s: is not a Delta or Iceberg table, so its rows cannot be filtered: remove where", s.Path)
 	case s.Version != "" && s.AsOf != "":
 		return param.Errorf(param.Invalid, "%s: both a version and a time were given: keep one of them", s.Path)
 	case !isTable && (s.Version != "" || s.AsOf != ""):

@@ -308,7 +308,7 @@ func TestWhere(t *testing.T) {
 		}
 		refused(t, Source{Path: path, Where: "nix = 1"}, path+`: where: character 1, "nix = 1": there is no such column`)
 	}
-	refused(t, Source{Path: "lakes_test.go", Format: "csv", Where: "a = 1"}, "is not a Delta or Iceberg table, so its rows cannot be filtered")
+	refused(t, Source{Path: "lakes_test.go", Format: "csv", Where: "a ="}, "where: character 4, the end: expected a number")
 }
 
 // compareCells compares numbers as such, and other cells as texts.

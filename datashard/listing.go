@@ -84,7 +84,7 @@ func (d *Dataset) divisible(p *fileLocation) bool {
 	case d.stored.name == "parquet":
 		c, err := columnar.OpenPart(f.random(), f.size, f.path)
 		return err == nil && !c.Schema().Sparse && c.Close() == nil
-	case d.stored.rows == nil || d.stored.unpack != nil:
+	case d.stored.rows == nil || d.stored.unpack != nil || d.where != nil: // filtered text is rewritten
 		return false
 	}
 	head, err := d.head(f, new([]byte))

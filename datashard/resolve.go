@@ -20,14 +20,15 @@ import (
 
 // fileLocation says where a file of a dataset is, and what its partition values are.
 type fileLocation struct {
-	path   string   // or the name of the object
-	object Object   // nil for a file of this machine
-	keys   []string // of the partition directories on the way to it
-	values []string
-	empty  bool  // has no bytes
-	stored int64 // its size; 0 if that is not known
-	stamp  fileStamp
-	part   *lake.DataFile // of a table; nil for all other files
+	path               string   // or the name of the object
+	object             Object   // nil for a file of this machine
+	keys               []string // of the partition directories on the way to it
+	values             []string
+	allKeys, allValues []string // also those that are not selected
+	empty              bool     // has no bytes
+	stored             int64    // its size; 0 if that is not known
+	stamp              fileStamp
+	part               *lake.DataFile // of a table; nil for all other files
 }
 
 var isURL = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+.-]*://`)

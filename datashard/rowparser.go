@@ -2,6 +2,7 @@ package datashard
 
 import (
 	"bytes"
+	"slices"
 
 	"parley/datashard/format/csv"
 	"parley/datashard/format/jsonl"
@@ -189,18 +190,17 @@ func (r *rowParser) addKeys(run rowRun, want []int, keys bool) {
 			columns, own = append(columns, own[0]), own[1:]
 			continue
 		}
-		value := run.file.values[i-fromFile]
-		if value == noValue {
-			columns = append(columns, noCells(r.table.Rows))
-			continue
-		}
-		c := table.Column{Text: []byte(value), Start: make([]uint32, r.table.Rows), End: make([]uint32, r.table.Rows)}
-		for row := range c.End {
-			c.End[row] = uint32(len(value))
-		}
-		columns = append(columns, c)
+		columns = append(columns, constantCells(run.file.values[i-fromFile], r.table.Rows))
 	}
 	r.table.Columns = columns
+}
+
+// constantCells is a column with the value of a partition key in all rows.
+func constantCells(value string, rows int) table.Column {
+	if value == noValue {
+		return noCells(rows)
+	}
+	return table.Column{Text: []byte(value), Start: make([]uint32, rows), End: slices.Repeat([]uint32{uint32(len(value))}, rows)}
 }
 
 // documents makes a column of the lines of text. Bytes that are no UTF-8 separate

@@ -17,14 +17,15 @@ import (
 
 // splitScan is what the scan finds in one split.
 type splitScan struct {
-	Layout     int        `json:",omitempty"` // index of its header in unitScan.Headers
-	Rows       int64      `json:",omitempty"`
-	Lines      int64      `json:",omitempty"`
-	Unlabelled int64      `json:",omitempty"` // lines that are no rows since they have no label
-	Bytes      int64      `json:",omitempty"` // that it adds to those of its plan.File
-	Hash       uint64     `json:",omitempty"` // the sum of a rowsHash
-	ZeroID     bool       `json:",omitempty"` // a libsvm row has the feature id 0
-	Quotes     csv.Quotes `json:",omitempty"`
+	Layout     int          `json:",omitempty"` // index of its header in unitScan.Headers
+	Rows       int64        `json:",omitempty"`
+	Lines      int64        `json:",omitempty"`
+	Unlabelled int64        `json:",omitempty"` // lines that are no rows since they have no label
+	Bytes      int64        `json:",omitempty"` // that it adds to those of its plan.File
+	Hash       uint64       `json:",omitempty"` // the sum of a rowsHash
+	ZeroID     bool         `json:",omitempty"` // a libsvm row has the feature id 0
+	Quotes     csv.Quotes   `json:",omitempty"`
+	Filter     filterCounts `json:",omitzero"`
 	// Again says that its file has to be scanned again, as one split and with the dataset's separator.
 	Again bool `json:",omitempty"`
 

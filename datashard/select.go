@@ -28,6 +28,7 @@ func (d *Dataset) allKinds() map[string]string {
 func (d *Dataset) selectKeys(found []fileLocation) {
 	for i := range found {
 		p := &found[i]
+		p.allKeys, p.allValues = p.keys, p.values
 		var keys, values []string
 		for k, key := range p.keys {
 			if d.selects(key) {

@@ -36,7 +36,8 @@ type openSplit struct {
 	// data is the text of the whole file, or the blocks of the split's typed rows.
 	data *textFile
 	// table is set for typed rows, which are indexed as they are decoded.
-	table *decodedSplit
+	table    *decodedSplit
+	filtered filterCounts
 }
 
 // decodedSplit is an open split with an index of its rows.
@@ -120,7 +121,7 @@ func (d *Dataset) decode(ctx context.Context, id plan.SplitID) (*decodedSplit, e
 			s, err = d.scanText(ctx, id, opened)
 		}
 		if err == nil {
-			s.digest = s.scan.digest()
+			s.scan.Filter, s.digest = opened.filtered, s.scan.digest()
 			state.decoded.Store(s)
 		}
 		return err
@@ -169,7 +170,11 @@ func (d *Dataset) openSplit(ctx context.Context, id plan.SplitID) (*openSplit, e
 		return nil, param.Errorf(param.Corrupt, "%s: has changed from %d to %d bytes since it was listed: do not modify it while a job reads it, and restart the job", p.path, p.stored, f.size)
 	}
 	if d.stored.unpack == nil && d.stored.columnar == nil {
-		return d.openText(ctx, f, unpackedInfo{}, id.Separator)
+		s, err := d.openText(ctx, f, unpackedInfo{}, id.Separator)
+		if err != nil || d.where == nil {
+			return s, err
+		}
+		return d.filterText(ctx, s, &d.files[id.File])
 	}
 	defer f.close() // read only: nothing is lost
 	if err := d.checkStored(f); err != nil {

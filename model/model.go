@@ -47,11 +47,20 @@ func (m *Model) Fields() []string {
 // Classes returns the class labels. In binary classification the second is the positive class.
 func (m *Model) Classes() []string { return slices.Clone(m.m.Classes) }
 
-// Prediction is the prediction for one row: either a number or a class.
+// Threshold returns the decision threshold that model.threshold has stored in a binary classifier. Above it,
+// a probability, or the margin of a hinge model, stands for the positive class.
+func (m *Model) Threshold() (threshold float64, ok bool) {
+	if m.m.Threshold == nil {
+		return 0, false
+	}
+	return *m.m.Threshold, true
+}
+
+// Prediction is the prediction for one row: a number, a class, or both.
 type Prediction struct {
 	// Value is the predicted number. With a logistic loss it is the probability of the positive class.
 	Value float32
-	// Class is the predicted label, if the loss is softmax or hinge.
+	// Class is the predicted label, if the loss is softmax or hinge, or the model has a decision threshold.
 	Class string
 	// Value64 is Value at full precision. It differs from Value if the labels were large and close together, like
 	// timestamps.
@@ -64,9 +73,10 @@ func (m *Model) Predict(row Row) (p Prediction, err error) {
 		return p, fmt.Errorf("an %s model makes no predictions: use Transform to get document vectors", m.Kind())
 	}
 	err = m.score(row, false, func(s *predict.Scores) {
-		if m.m.Output == predict.Class {
+		if m.m.Output == predict.Class || s.Decided() {
 			p.Class = s.Class(0)
-		} else {
+		}
+		if m.m.Output != predict.Class {
 			p.Value64 = s.Number(0)
 			p.Value = float32(p.Value64)
 		}

@@ -18,11 +18,12 @@ type signature string
 const (
 	prediction    signature = "prediction"
 	probabilities signature = "probabilities"
+	class         signature = "class"
 	similar       signature = "similar"
 	explanation   signature = "explanation"
 )
 
-var signatures = [...]signature{prediction, probabilities, similar, explanation}
+var signatures = [...]signature{prediction, probabilities, class, similar, explanation}
 
 // check rejects a signature that the version does not support.
 func (v *version) check(s signature) error {
@@ -31,6 +32,8 @@ func (v *version) check(s signature) error {
 		return fmt.Errorf("unknown signature or output %.40q: use one of %q", s, v.signatures())
 	case s == probabilities && !v.HasProbabilities():
 		return fmt.Errorf("probabilities require a multiclass model, but this %s model predicts %s: omit them from the request", v.Stored.Kind, v.DescribeOutput())
+	case s == class && (v.Threshold == nil || v.Output != predict.Number):
+		return fmt.Errorf("the output class requires a probability with a decision threshold, but this %s model predicts %s: request the prediction, or train with model.threshold", v.Stored.Kind, v.DescribeOutput())
 	case s == similar && v.Corpus == nil:
 		return fmt.Errorf("the model has no corpus to search for %s documents: serve a topic model with --corpus", s)
 	}
@@ -126,6 +129,10 @@ func (c *call) writeRow(o *output, features *batch.CSR, row int) error {
 			return err
 		}
 		o.text = append(o.text, text...)
+	case o.signature == class && o.layout == inCSV:
+		o.text = csv.AppendCell(o.text, []byte(s.Class(row)), ',', false)
+	case o.signature == class && o.layout != inLines:
+		o.text = s.AppendClass(o.text, row)
 	case o.layout == inCSV, o.layout == inTensor && vector:
 		o.text = s.AppendText(o.text, row, ',')
 	case o.layout == inLines, o.signature == probabilities:
@@ -134,7 +141,7 @@ func (c *call) writeRow(o *output, features *batch.CSR, row int) error {
 		o.text = s.AppendValue(o.text, row)
 	}
 	switch {
-	case o.layout == inTensor && o.signature != prediction:
+	case o.layout == inTensor && o.signature != prediction && o.signature != class:
 		o.text = appendJSON(o.text[:begin], string(o.text[begin:]))
 	case o.layout == inCSV && (listed || o.signature == prediction && c.version.Output == predict.Class):
 		o.text = csv.AppendCell(o.text[:begin], slices.Clone(o.text[begin:]), ',', false)

@@ -258,10 +258,10 @@ const readBatchNonzeros = 1 << 16
 // evaluate summarises the rows of one unit, shard by shard in order, with the weights of
 // all keys or, without them, what it reads itself.
 func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel) (*metric.Summary, error) {
-	manifest, shards := h.config.Plan.Train, h.raw
+	manifest, shards, correction := h.config.Plan.Train, h.raw, float32(0)
 	switch u.Set {
 	case plan.SetTest:
-		manifest, shards = h.config.Held, h.config.Test
+		manifest, shards, correction = h.config.Held, h.config.Test, plan.Correction(h.config.Plan.Job)
 	case plan.SetHoldout:
 		shards = h.held
 	}
@@ -280,6 +280,9 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel)
 		keep := h.rowFilter(u.Set, rows)
 		rows = model.centers.Apply(rows)
 		of := model.weights
+		if u.Set == plan.SetTest && of != nil {
+			of = model.corrected()
+		}
 		if of == nil {
 			if own.Add(rows, keep); len(own.Columns) < readBatchNonzeros && i+1 < len(measured) {
 				continue
@@ -287,6 +290,7 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel)
 			if of, err = h.readUsedWeights(ctx, own, model.conversion); err != nil {
 				return nil, err
 			}
+			plan.Correct(of, h.config.Plan.Layout, correction)
 			rows, keep, own = own, h.rowFilter(u.Set, own), new(batch.CSR)
 		}
 		h.measure(u.Set, rows, keep, of, sum)

@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"parley/internal/batch"
 	"parley/internal/param"
+	"parley/internal/plan"
 	"parley/internal/scaling"
 )
 
@@ -27,6 +29,7 @@ func (s standardizedShards) Load(ctx context.Context, id param.ShardID, spare *b
 // evaluationModel is the model as it would be saved, which is what evaluations measure.
 type evaluationModel struct {
 	weights    []float32           // of all keys; nil if they are read as rows need them
+	corrected  func() []float32    // weights, corrected for data.negative_rate as those of the saved model are
 	conversion *scaling.Conversion // for those that are read so; nil for none
 	centers    *scaling.RowScaler
 }
@@ -52,6 +55,14 @@ func (h *Host) readModel(ctx context.Context) (e evaluationModel, err error) {
 	if f, ok := h.config.Model.(Finisher); ok {
 		f.Finish(e.weights)
 	}
+	e.corrected = sync.OnceValue(func() []float32 {
+		weights, correction := e.weights, plan.Correction(p.Job)
+		if correction != 0 {
+			weights = slices.Clone(weights)
+		}
+		plan.Correct(weights, p.Layout, correction)
+		return weights
+	})
 	return e, nil
 }
 

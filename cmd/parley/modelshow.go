@@ -77,6 +77,9 @@ func printModel(m *artifact.Model) error {
 	} else if len(m.Labels) == 2 {
 		display.Fprintf(w, "labels\tnegative %s, positive %s\n", m.Class(0, 2), m.Class(1, 2))
 	}
+	if m.Threshold != nil {
+		display.Fprintf(w, "threshold\t%v, above which the class is positive\n", *m.Threshold)
+	}
 	if m.LabelOffset != 0 {
 		display.Fprintf(w, "label offset\t%v, added to each prediction\n", m.LabelOffset)
 	}

@@ -29,7 +29,7 @@ func storeFlags(c *cobra.Command, r *storeRequest) {
 	f.StringVar(&r.catalog, "catalog", "", "URL of an Iceberg catalog; the path is then a table name, such as shop.orders")
 	f.StringVar(&r.Table, "table", "", "for a database such as postgres://: the table to read")
 	f.StringVar(&r.Query, "query", "", "for a database: a query in its own language, instead of --table")
-	f.StringVar(&r.Where, "where", "", "row filter: \"price > 10 and city = 'Oslo'\" for Delta and Iceberg tables; for a database, in its own language")
+	f.StringVar(&r.Where, "where", "", "row filter, such as \"price > 10 and city = 'Oslo'\"; for a database, in its own language")
 	f.StringVar(&r.Order, "order", "", "for a database: a column with unique values that defines the row order")
 }
 

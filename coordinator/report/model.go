@@ -20,7 +20,7 @@ func Model(j *job.Job, machine *coordinator.Machine, version string, metrics map
 	train := p.Train
 	m := &artifact.Model{Kind: j.Model.Kind, Parley: version, Job: p.Job.Public().WithoutEarlier().Canonical(), DataSHA256: train.SHA256,
 		Kernels: linalg.Kernels(), Columns: train.Columns, ZeroBased: train.ZeroBased,
-		Metrics:     metricsOf(metrics),
+		Metrics: metricsOf(metrics), Threshold: machine.Threshold(),
 		LabelOffset: train.LabelOffset, MultiClass: j.Model.MultiClass, Clip: plan.Clip(&p.Job.Model, train), Tensors: artifact.TensorsOf(p.Layout)}
 	if l := machine.Job().Model.RowLoss().Labels; l == kind.TwoClasses || l == kind.Classes {
 		m.Labels, m.LabelNames = train.LabelValues(), train.LabelNames()

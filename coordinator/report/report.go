@@ -28,10 +28,10 @@ func New(j *job.Job, x coordinator.Result, version string, nodes int) *artifact.
 		Job: j.Name, Parley: version, ModelSHA256: x.SHA256, DataSHA256: x.Train.SHA256, PlanSHA256: x.Plan.Hash(),
 		Reproducible: j.Run.Consistency == "bsp", Consistency: j.Run.Consistency, Kernels: linalg.Kernels(),
 		Tables: plan.TablesOf(x.Train, x.Test), Rows: rows, Columns: x.Train.Columns, Epochs: x.Epochs, Rounds: uint64(x.Plan.PerEpoch) * uint64(x.Epochs), Objective: x.Objective,
-		Metrics:       metricsOf(x.Metrics),
-		Seconds:       artifact.Timings{Total: x.Total.Seconds(), Profile: x.ReadTime.Seconds(), Train: x.TrainTime.Seconds(), Evaluate: x.EvaluateTime.Seconds()},
-		Evaluation:    artifact.Evaluations{Train: evaluation(x, plan.SetTrain), Test: evaluation(x, plan.SetTest), Holdout: evaluation(x, plan.SetHoldout)},
-		Split:         splitOf(x.Train),
+		Metrics:    metricsOf(x.Metrics),
+		Seconds:    artifact.Timings{Total: x.Total.Seconds(), Profile: x.ReadTime.Seconds(), Train: x.TrainTime.Seconds(), Evaluate: x.EvaluateTime.Seconds()},
+		Evaluation: artifact.Evaluations{Train: evaluation(x, plan.SetTrain), Test: evaluation(x, plan.SetTest), Holdout: evaluation(x, plan.SetHoldout)},
+		Split:      splitOf(x.Train), Threshold: x.Threshold, FilteredRows: filteredRows(x),
 		Topics:        topics(x, j.Method().Spectrum),
 		RowsPerSecond: perSecond(float64(rows)*x.Trained, x.TrainTime),
 		Bytes:         artifact.Traffic{Pushed: x.Pushed, Pulled: x.Pulled}, Nodes: nodes, Restarts: x.Restarts, RoundsRepeated: uint64(x.Repeated),
@@ -44,6 +44,20 @@ func splitOf(train *plan.Manifest) *plan.SplitSummary {
 		return nil
 	}
 	return &train.Folds.SplitSummary
+}
+
+// filteredRows returns how many rows where has excluded from each dataset, nil for none.
+func filteredRows(x coordinator.Result) (rows map[plan.Set]int64) {
+	for set, m := range map[plan.Set]*plan.Manifest{plan.SetTrain: x.Train, plan.SetTest: x.Test} {
+		if m == nil || m.Filtered == 0 {
+			continue
+		}
+		if rows == nil {
+			rows = map[plan.Set]int64{}
+		}
+		rows[set] = m.Filtered
+	}
+	return rows
 }
 
 func metricsOf(m map[plan.Set]map[string]float64) artifact.Metrics {

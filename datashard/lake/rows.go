@@ -198,7 +198,7 @@ func (r *RowReader) NextTable(dst *table.Batch, want []int) error {
 			}
 			c := r.read.Columns[column]
 			if column++; kept {
-				choose(&c, r.keep)
+				KeepRows(&c, r.keep)
 			}
 			fit(&c, r.table.Columns[of].Type, dst.Rows)
 			dst.Columns = append(dst.Columns, c)
@@ -217,8 +217,8 @@ func (r *RowReader) cellOf(column int) Scalar {
 	return r.table.Columns[column].Default
 }
 
-// choose leaves the cells of some rows, in their order.
-func choose(c *table.Column, rows []int) {
+// KeepRows leaves the cells of some rows, which ascend, in a column.
+func KeepRows(c *table.Column, rows []int) {
 	if c.Codes != nil {
 		c.Codes = chosen(c.Codes, rows)
 		return

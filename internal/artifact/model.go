@@ -188,6 +188,9 @@ func (m *Model) validate() error {
 			return fmt.Errorf("centers: column %d is out of order or out of range", c.Column)
 		}
 	}
+	if m.Threshold != nil && len(m.Labels) != 2 {
+		return errors.New("threshold: the model does not have two classes")
+	}
 	for name := range m.Files {
 		if name == ModelFile || name == "." || name == ".." || name == "" || !plainName(name) {
 			return fmt.Errorf("files: %.64q is not a valid model file name", name)

@@ -29,7 +29,8 @@ type Report struct {
 	Columns         int64              `json:"columns"`
 	Epochs          int                `json:"epochs"`
 	Rounds          uint64             `json:"rounds"`
-	Objective       float64            `json:"objective"` // on the training data, with the penalty
+	Objective       float64            `json:"objective"`           // on the training data, with the penalty
+	Threshold       *float64           `json:"threshold,omitempty"` // as in model.json
 	Metrics         Metrics            `json:"metrics"`
 	Evaluation      Evaluations        `json:"evaluation,omitzero"` // of models of classes
 	Topics          []Topic            `json:"topics,omitempty"`    // of a topic model, in its order
@@ -40,7 +41,8 @@ type Report struct {
 	Restarts        int                `json:"restarts"`        // of workers, placed anew after a failure
 	RoundsRepeated  uint64             `json:"rounds_repeated"` // since the ranges went back to a checkpoint, or to the start
 	QuarantinedRows int64              `json:"quarantined_rows"`
-	UnknownFeatures int64              `json:"unknown_features"` // values of the test data in columns that training never saw
+	FilteredRows    map[plan.Set]int64 `json:"filtered_rows,omitempty"` // that where has excluded
+	UnknownFeatures int64              `json:"unknown_features"`        // values of the test data in columns that training never saw
 	// Decisions tell what Parley has decided where the job leaves it open: columns that are
 	// not plain (feature.Decision).
 	Decisions []json.RawMessage `json:"decisions"`

@@ -25,7 +25,7 @@ func shapeFactors(open *job.Job, train *plan.Manifest) (*job.Job, []Decision) {
 	if j.Model.OpenLoss != nil {
 		loss, why := factorLoss(&j, train)
 		// Numeric labels had the squared loss before any was inferred, so predictions stay on their scale.
-		j.SetLoss(loss, loss != "squared" && !areStrings(train.Labels) && j.Model.ClassWeight == "")
+		j.SetLoss(loss, loss != "squared" && !areStrings(train.Labels) && !namesClasses(&j))
 		if why != "" {
 			all = []Decision{{"model.loss", loss, why + expectedLabel(&j.Model, train.Labels)}}
 		}
@@ -39,7 +39,7 @@ func shapeFactors(open *job.Job, train *plan.Manifest) (*job.Job, []Decision) {
 // factorLoss returns the loss for the labels, and why. Labels that can only be numbers need no reason.
 func factorLoss(j *job.Job, train *plan.Manifest) (loss, why string) {
 	n := len(train.Labels)
-	classes := areStrings(train.Labels) || j.Model.ClassWeight != ""
+	classes := areStrings(train.Labels) || namesClasses(j)
 	switch {
 	case classes && (n <= 2 && !train.MoreLabels || j.Samples()): // gibbs has no softmax: the check of the labels refuses more
 		return "logistic", "the labels are two classes"
@@ -55,6 +55,11 @@ func factorLoss(j *job.Job, train *plan.Manifest) (loss, why string) {
 		return "softmax", fmt.Sprintf("the labels 0 to %d look like class codes", n-1)
 	}
 	return "squared", fmt.Sprintf("the %d distinct labels are treated as a regression target: set model.loss to softmax if they are classes", n)
+}
+
+// namesClasses reports whether the job has a key that only classifiers have.
+func namesClasses(j *job.Job) bool {
+	return j.Model.ClassWeight != "" || j.Model.Threshold != nil || j.Data.NegativeRate != 0
 }
 
 func areStrings(labels []plan.Label) bool { return len(labels) > 0 && labels[0].Name != "" }

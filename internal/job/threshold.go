@@ -51,6 +51,9 @@ func (c *checker) negativeRate(j *Job) {
 	}
 }
 
+// Downsampled reports whether the training data lacks some of the negative rows of its population.
+func (d *Data) Downsampled() bool { return 0 < d.NegativeRate && d.NegativeRate < 1 }
+
 // mayBeBinary reports whether the model has two classes, or the labels may still decide so.
 func (j *Job) mayBeBinary() bool {
 	m := &j.Model

@@ -43,11 +43,14 @@ type Summary struct {
 	Excess float64 `json:"excess,omitempty"`
 
 	// Classification and Separation.
-	TruePositive  int64     `json:"true_positive,omitempty"` // at the threshold 0.5: margin above 0
+	TruePositive  int64     `json:"true_positive,omitempty"` // at the threshold 0.5, margin above 0, until Decide
 	FalsePositive int64     `json:"false_positive,omitempty"`
 	TrueNegative  int64     `json:"true_negative,omitempty"`
 	FalseNegative int64     `json:"false_negative,omitempty"`
 	Scores        Histogram `json:"scores"`
+	// NegativeRate is the rate at which negative rows were downsampled, or 0. Scores are those before the
+	// correction then, and accuracy, precision and f1 are estimates for the population.
+	NegativeRate float64 `json:"-"`
 	// Classification: Bins of them, or none where there are no rows.
 	Calibration []CalibrationBin `json:"calibration,omitempty"`
 
@@ -334,10 +337,12 @@ func (s *Summary) Metrics() map[string]float64 {
 			put("ece", s.calibrationError(), rows)
 		}
 		right := float64(2 * s.TruePositive)
-		put("accuracy", float64(s.TruePositive+s.TrueNegative), rows)
-		put("precision", float64(s.TruePositive), float64(s.TruePositive+s.FalsePositive))
+		falsePositive, trueNegative := float64(float64(s.FalsePositive)*s.negativeWeight()), float64(float64(s.TrueNegative)*s.negativeWeight())
+		others := float64(s.Rows - s.FalsePositive - s.TrueNegative)
+		put("accuracy", float64(s.TruePositive)+trueNegative, others+falsePositive+trueNegative)
+		put("precision", float64(s.TruePositive), float64(s.TruePositive)+falsePositive)
 		put("recall", float64(s.TruePositive), float64(s.TruePositive+s.FalseNegative))
-		put("f1", right, right+float64(s.FalsePositive+s.FalseNegative))
+		put("f1", right, right+falsePositive+float64(s.FalseNegative))
 		if auc, ok := s.Scores.AUC(); ok {
 			m["auc"] = auc
 		}

@@ -1,6 +1,12 @@
 package plan
 
-import "parley/internal/job"
+import (
+	"slices"
+
+	"parley/internal/job"
+	"parley/internal/kind"
+	"parley/internal/linalg"
+)
 
 // ClassWeights returns what the weights of rows are multiplied by in training, by class in
 // the order of the labels, nil for a job that does not balance them so. Of n rows, n_k of
@@ -42,4 +48,28 @@ func sharesOf(m *Manifest) (shares []float64) {
 		shares = append(shares, float64(n)/float64(rows))
 	}
 	return shares
+}
+
+// Correction returns what is added to the output bias of a trained model, so that its probabilities are those
+// of the population and not of the downsampled rows: ln(data.negative_rate), or 0. Downsampling multiplies the
+// odds of each row by the same factor, so this is exact (King and Zeng, "Logistic regression in rare events
+// data", 2001, equation 7).
+func Correction(j *job.Job) float32 {
+	if !j.Data.Downsampled() {
+		return 0
+	}
+	return float32(linalg.Log(j.Data.NegativeRate))
+}
+
+// Correct adds a correction to the output bias of a model with one output. keys end with the layout's tail.
+func Correct(keys []float32, l *kind.Layout, correction float32) {
+	if correction == 0 {
+		return
+	}
+	for _, t := range slices.Backward(l.Tensors) {
+		if t.Name != "" {
+			keys[len(keys)-l.Tail+t.First] += correction
+			return
+		}
+	}
 }

@@ -44,6 +44,8 @@ type Manifest struct {
 	Least *Label `json:",omitempty"`
 	// Unlabelled counts the lines of vw text that are no rows since they have no label.
 	Unlabelled int64 `json:",omitempty"`
+	// Filtered counts the rows of files that where excludes. They are not among Rows.
+	Filtered int64 `json:",omitempty"`
 	// Largest is the value farthest from 0 of rows that are features already, nil where nobody
 	// has looked.
 	Largest *FeatureValue `json:",omitempty"`

@@ -48,7 +48,7 @@ func OfResult(r *Result) (all []param.Warning) {
 	if train == nil || r.Plan.Job.Method().Spectrum {
 		return nil
 	}
-	checks := []check{notConverged, constantLabel, worseThanNull, miscalibrated, savedWorse, unknownFeatures}
+	checks := []check{notConverged, constantLabel, downsampledTest, worseThanNull, miscalibrated, savedWorse, unknownFeatures}
 	if r.Plan.Job.Model.Topics > 0 {
 		checks = []check{passesUsedUp, noTopics, worseThanUniform, weightedTerms, unknownFeatures}
 	}
@@ -101,7 +101,10 @@ func underfits(share, optimum float64) bool {
 
 // overfits reports whether other rows have a loss that exceeds the training loss by more than a gap.
 func overfits(r *Result, train *metric.Summary, gap float64) bool {
-	for _, s := range r.Summaries {
+	for set, s := range r.Summaries {
+		if set == plan.SetTest && r.Plan.Job.Data.Downsampled() { // whose loss is of other rows
+			continue
+		}
 		if s.MeanLoss()-train.MeanLoss() > gap {
 			return true
 		}
@@ -117,10 +120,10 @@ func constantLabel(_ *Result, train *metric.Summary) *param.Warning {
 }
 
 // worseThanNull tells of the first set of rows on which a constant prediction does better.
-func worseThanNull(r *Result, _ *metric.Summary) *param.Warning {
+func worseThanNull(r *Result, train *metric.Summary) *param.Warning {
 	for _, set := range []plan.Set{plan.SetTrain, plan.SetHoldout, plan.SetTest} {
 		s := r.Summaries[set]
-		if s == nil || set == plan.SetTest && r.UnseenClasses {
+		if s == nil || set == plan.SetTest && (r.UnseenClasses || downsampledTest(r, train) != nil) {
 			continue
 		}
 		null, ok := nullOf(r.Plan, set, s)

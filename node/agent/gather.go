@@ -7,6 +7,7 @@ import (
 	"parley/internal/kind"
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/internal/plan"
 	"parley/internal/scaling"
 	"parley/ps/psclient"
 	"parley/trainer"
@@ -21,6 +22,8 @@ type parameterWriter struct {
 	tail     []float32        // keys behind those of the columns
 	all      []float32        // those of the columns, where the file has a row across them; else nil
 	finisher trainer.Finisher // nil for most kinds
+
+	correction float32 // of the output bias: see plan.Correction
 
 	network *randomInitializer // that is made of the linear model on the servers; nil where they have the model itself
 
@@ -44,6 +47,7 @@ func (g *parameterWriter) write(ctx context.Context, to *artifact.Writer) error 
 	if err := g.prepare(ctx); err != nil {
 		return err
 	}
+	plan.Correct(g.tail, g.layout, g.correction)
 	for _, t := range g.layout.Stored() {
 		if err := g.writeTensor(ctx, to, &t); err != nil {
 			return err

@@ -103,7 +103,11 @@ func openWarmStart(dir string, j *job.Job, m *parleyv1.Create) (*warmStart, erro
 	if err != nil {
 		return nil, err
 	}
-	return newWarmStart(b, to, models.FinisherOf(&j.Model))
+	w, err := newWarmStart(b, to, models.FinisherOf(&j.Model))
+	if err == nil {
+		w.correction = plan.Correction(j)
+	}
+	return w, err
 }
 
 // layersOf returns the layers of an order's model, nil if it has none.

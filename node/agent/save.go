@@ -19,6 +19,7 @@ import (
 	"parley/internal/explain"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/plan"
 	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps/psclient"
@@ -116,7 +117,7 @@ func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save) (*artifact
 		return nil, nil, err
 	}
 	g := &parameterWriter{client: client, ranges: len(m.GetRanges()), layout: model.Layout(), penalizeBias: j.Model.PenalizeBias, scaling: described.Scaling, finisher: models.FinisherOf(&j.Model)}
-	if described.Linear {
+	if g.correction = plan.Correction(j); described.Linear {
 		g.network = &randomInitializer{job: j, layers: model.Sizes().Layers}
 	}
 	// The penalties of ftrl are not on the scale of a mean loss, and a prior is not on the servers any more.

@@ -7,6 +7,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/kind"
 	"parley/internal/param"
+	"parley/internal/plan"
 	"parley/internal/scaling"
 	"parley/ps"
 	"parley/trainer"
@@ -19,6 +20,7 @@ type warmStart struct {
 	conversion *scaling.Conversion // nil for a job that trains on raw rows
 	finisher   trainer.Finisher    // nil for most kinds
 	tail       []float32           // of the earlier model, for the finisher
+	correction float32             // that the job will add to the output bias: see plan.Correction
 }
 
 // newWarmStart takes over b, and closes it if it fails.
@@ -86,6 +88,9 @@ func (w *warmStart) widened(s param.Span) param.Span {
 func (w *warmStart) convert(keys []float32, whole param.Span) {
 	if w.finisher != nil && uint64(whole.Hi) < w.layout.Keys() { // the tail has its own range
 		w.finisher.Unfinish(keys, w.tail, w.Columns())
+	}
+	if uint64(whole.Hi) == w.layout.Keys() {
+		plan.Correct(keys, w.layout, -w.correction)
 	}
 	if w.conversion == nil {
 		return

@@ -47,6 +47,9 @@ func liblinear(w io.Writer, m *artifact.Model) error {
 	if err != nil {
 		return err
 	}
+	if m.Kind == "hinge" { // liblinear decides at the margin 0
+		l.Bias[0] -= m.DecisionThreshold()
+	}
 	share := 1.0 // of the difference of two margins, as weigh has it
 	if m.OneAgainstRest() {
 		solver, share = "L2R_LR", 0.5 // of two classes each margin is the other's negative

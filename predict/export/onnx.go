@@ -294,6 +294,12 @@ func (g *onnxGraph) model(m *artifact.Model, output string, outputs int64) proto
 		p.text(2, strings.Join(labels, "\n"))
 		model.field(14, p)
 	}
+	if m.Threshold != nil {
+		var p protoMessage
+		p.text(1, "threshold")
+		p.text(2, fmt.Sprint(*m.Threshold))
+		model.field(14, p)
+	}
 	return model
 }
 

@@ -7,7 +7,8 @@
 // logic: a comparison with a missing value is unknown, and a row matches only if the condition is
 // true.
 //
-// datashard/lake calls this package. Goroutines may share a Condition.
+// A Condition is for tables, whose columns have types, and datashard/lake uses it. Untyped is the same
+// language for files, and datashard uses it. Goroutines may share both.
 package condition
 
 import (

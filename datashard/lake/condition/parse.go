@@ -31,10 +31,15 @@ const maxLength = 1 << 16
 //
 // Errors are Invalid and say at which character something is wrong.
 func Parse(text string, columns []Column) (*Condition, error) {
+	return (&parser{text: text, all: columns}).parse()
+}
+
+func (p *parser) parse() (*Condition, error) {
+	text := p.text
 	if len(text) > maxLength {
 		return nil, param.Errorf(param.Invalid, "the condition has %d bytes, more than the limit of %d", len(text), maxLength)
 	}
-	p := &parser{text: text, all: columns, condition: new(Condition)}
+	p.condition = new(Condition)
 	p.next()
 	p.condition.root = p.parseOr()
 	if p.token.kind != end {
@@ -49,6 +54,7 @@ type parser struct {
 	at        int // after the token
 	token     token
 	all       []Column
+	open      bool // any name is a column, and is added to all
 	condition *Condition
 	err       error
 }
@@ -192,6 +198,9 @@ func (p *parser) column() (at int, k Kind) {
 		return 0, ""
 	}
 	i := slices.IndexFunc(p.all, func(c Column) bool { return c.Name == p.token.text })
+	if i < 0 && p.open {
+		i, p.all = len(p.all), append(p.all, Column{p.token.text, untyped})
+	}
 	if i < 0 {
 		i = slices.IndexFunc(p.all, func(c Column) bool { return strings.EqualFold(c.Name, p.token.text) })
 	}
@@ -258,6 +267,9 @@ func negatedIf(negate bool, n *exprNode) *exprNode {
 // compare reads the value that a column is compared with.
 func (p *parser) compare(column int, k Kind, s outcomeSet) *exprNode {
 	l, wrong := newLiteral(p.token, k)
+	if k == untyped {
+		l, wrong = untypedLiteral(p.token)
+	}
 	switch {
 	case p.err != nil:
 		return nil
@@ -265,6 +277,8 @@ func (p *parser) compare(column int, k Kind, s outcomeSet) *exprNode {
 		p.fail("bytes cannot be compared: use IS NULL or IS NOT NULL")
 	case p.token.is("null"):
 		p.fail("nothing is equal to null: use IS NULL or IS NOT NULL")
+	case wrong != "" && k == untyped:
+		p.fail("expected " + wrong)
 	case wrong != "":
 		p.fail("the column has " + string(k) + ": write " + wrong)
 	}

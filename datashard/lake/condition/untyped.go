@@ -1,0 +1,206 @@
+package condition
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/internal/feature"
+	"parley/internal/table"
+)
+
+// untyped is the kind of columns whose cells are compared as what their literal is.
+const untyped Kind = "values"
+
+// Untyped is a condition on files, whose columns need not have types. A literal says how its column is
+// compared: as numbers, times, booleans or strings. A typed cell means what its text does, so the same rows
+// match in every format.
+type Untyped struct {
+	// Names are the columns that it names.
+	Names []string
+	root  *exprNode
+}
+
+// ParseUntyped is Parse for columns that are not known yet.
+func ParseUntyped(text string) (*Untyped, error) {
+	p := &parser{text: text, open: true}
+	c, err := p.parse()
+	if err != nil {
+		return nil, err
+	}
+	u := &Untyped{root: c.root}
+	for _, column := range p.all {
+		u.Names = append(u.Names, column.Name)
+	}
+	return u, nil
+}
+
+// untypedLiteral is newLiteral for a value of any kind.
+func untypedLiteral(t token) (l *literal, wrong string) {
+	switch {
+	case t.kind == number && strings.ContainsAny(t.text, ".eE"):
+		return newLiteral(t, Float)
+	case t.kind == number:
+		return newLiteral(t, Exact)
+	case t.is("true", "false"):
+		return newLiteral(t, Bool)
+	case t.kind != quoted:
+		return nil, "a number, a string in single quotes such as 'Oslo', true or false"
+	}
+	l = &literal{kind: Text, text: []byte(t.text)}
+	if _, isNumber := feature.AsNumber.Number(l.text); !isNumber {
+		if at, isTime := feature.AsTime.Instant(l.text); isTime {
+			l.kind, l.at = Time, at
+		}
+	}
+	return l, ""
+}
+
+// Notation says how the cells of a file are written.
+type Notation struct {
+	Missing []string                   // further markers of missing values
+	Read    map[string]feature.Reading // formats of numbers and dates, by column
+	// NoNull says that the format has no null, so that NA and the like stand for it in a column that the
+	// condition does not compare with a string.
+	NoNull bool
+}
+
+// Matcher evaluates an Untyped condition on the rows of one file. It is not safe for concurrent use.
+type Matcher struct {
+	root    *exprNode
+	missing []string
+	columns []matchedColumn
+	text    []byte
+	err     error
+}
+
+// matchedColumn is what a Matcher knows of one of the condition's columns.
+type matchedColumn struct {
+	name    string
+	reading feature.Reading
+	spelled bool // NA and the like are null
+}
+
+// Matcher returns the Matcher for a file that calls the columns by these names.
+func (u *Untyped) Matcher(names []string, n Notation) *Matcher {
+	m := &Matcher{root: u.root, missing: n.Missing}
+	for _, name := range names {
+		m.columns = append(m.columns, matchedColumn{name, n.Read[name], n.NoNull})
+	}
+	u.root.outcome(func(n *exprNode) outcomeSet {
+		if n.kind == compare && n.literal.kind == Text {
+			m.columns[n.column].spelled = false
+		}
+		return isTrue
+	})
+	return m
+}
+
+// Matches reports whether a row matches. cells are the columns of Untyped.Names, none dictionary-encoded.
+// The error says which cell cannot be compared, if the result depends on it.
+func (m *Matcher) Matches(cells []table.Column, row int) (bool, error) {
+	m.err = nil
+	may := m.root.outcome(func(n *exprNode) outcomeSet { return m.leaf(n, &cells[n.column], row) })
+	if may&isTrue != 0 && may != isTrue {
+		return false, m.err
+	}
+	return may == isTrue, nil
+}
+
+func (m *Matcher) leaf(n *exprNode, c *table.Column, row int) outcomeSet {
+	column := &m.columns[n.column]
+	missing := m.isMissing(c, row, column.spelled || n.kind == compare && n.literal.kind != Text)
+	switch {
+	case n.kind == isNull:
+		return truth(missing)
+	case missing:
+		return isUnknown
+	}
+	ordered := n.signs != equal && n.signs != less|greater
+	sign, needed := m.sign(n.literal, column.reading, c, row, ordered)
+	if needed == "" {
+		return truth(n.signs&sign != 0)
+	}
+	if m.err == nil {
+		m.err = fmt.Errorf("%s %s is not %s", column.name, table.Quote(m.cell(c, row)), needed)
+	}
+	return isTrue | isFalse
+}
+
+func (m *Matcher) cell(c *table.Column, row int) []byte {
+	if c.Kind == table.Text {
+		return c.Cell(row)
+	}
+	m.text = c.AppendText(m.text[:0], row)
+	return m.text
+}
+
+func (m *Matcher) isMissing(c *table.Column, row int, spelled bool) bool {
+	return c.IsMissing(row) || c.Kind == table.Number && math.IsNaN(c.Numbers[row]) ||
+		spelled && c.Kind == table.Text && feature.SpellsMissing(c.Cell(row)) ||
+		len(m.missing) > 0 && slices.Contains(m.missing, string(m.cell(c, row)))
+}
+
+// sign compares a cell with a literal. If it cannot, needed says what the cell would have to be. ordered says
+// that it matters which is larger.
+func (m *Matcher) sign(l *literal, r feature.Reading, c *table.Column, row int, ordered bool) (sign outcomeSet, needed string) {
+	switch {
+	case l.kind == Exact || l.kind == Float:
+		return m.signOfNumber(l, r, c, row)
+	case l.kind == Time:
+		return m.signOfTime(l, r, c, row, ordered)
+	case l.kind == Bool:
+		value, ok := booleans[strings.ToLower(string(m.cell(c, row)))]
+		if !ok {
+			return 0, "true or false, as the condition needs: compare the column with a string in single quotes"
+		}
+		return signOf(strings.Compare(value, string(l.text))), ""
+	case c.Kind == table.Time || c.Kind == table.Number && ordered:
+		return 0, "a string, as the condition needs: write a number without quotes, and a time as '2024-01-31 07:05:00'"
+	}
+	return signOf(bytes.Compare(m.cell(c, row), l.text)), ""
+}
+
+var booleans = map[string]string{"true": "true", "t": "true", "1": "true", "false": "false", "f": "false", "0": "false"}
+
+func signOf(order int) outcomeSet { return [...]outcomeSet{less, equal, greater}[order+1] }
+
+func (m *Matcher) signOfNumber(l *literal, r feature.Reading, c *table.Column, row int) (outcomeSet, string) {
+	if c.Kind == table.Number {
+		return l.sign(c, row), ""
+	}
+	cell := bytes.TrimSpace(m.cell(c, row))
+	x, ok := r.Number(cell)
+	if word := string(cell); !ok && strings.EqualFold(strings.TrimLeft(word, "+-"), "inf") {
+		return signOf(l.ofNumber(word)), ""
+	}
+	switch {
+	case !ok:
+		return 0, "a number, as the condition needs: correct it, add it to data.missing, set the column's format in data.read, or compare with a string in single quotes"
+	case x < l.near:
+		return less, ""
+	case x > l.near:
+		return greater, ""
+	case math.Abs(x) >= 1<<53 && (r == feature.Undecided || r == feature.AsNumber): // its digits say more than x
+		return signOf(l.ofNumber(string(cell))), ""
+	}
+	return equal, ""
+}
+
+func (m *Matcher) signOfTime(l *literal, r feature.Reading, c *table.Column, row int, ordered bool) (outcomeSet, string) {
+	if c.Kind == table.Time {
+		return signOf(time.Unix(0, c.Times[row]).Compare(l.at)), ""
+	}
+	cell := bytes.TrimSpace(m.cell(c, row))
+	if at, ok := r.Instant(cell); ok {
+		return signOf(at.Compare(l.at)), ""
+	}
+	_, dayFirst := feature.DayFirst.Instant(cell)
+	if _, monthFirst := feature.MonthFirst.Instant(cell); ordered || dayFirst || monthFirst {
+		return 0, "a time, as the condition needs: correct it, add it to data.missing, or set the column to d/m/y or m/d/y in data.read"
+	}
+	return less, ""
+}

@@ -1,0 +1,292 @@
+package datashard
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"slices"
+	"strings"
+
+	"parley/datashard/format/columnar"
+	"parley/datashard/format/csv"
+	"parley/datashard/format/jsonl"
+	"parley/datashard/lake"
+	"parley/datashard/lake/condition"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/table"
+)
+
+// Source.Where filters the rows of files while they are decoded. Everything after that sees only the rows
+// that match, so a job gives the model that a file of these rows would.
+
+// filterCounts is what Source.Where has found in a split.
+type filterCounts struct {
+	Excluded int64  `json:",omitempty"`
+	Has      []bool `json:",omitempty"` // whether the file has each column of the condition
+}
+
+func (d *Dataset) parseWhere() (*condition.Untyped, error) {
+	if f := d.stored; f.sparse || f.name == "text" {
+		return nil, noColumnsToFilter(d.source.Path)
+	}
+	where, err := condition.ParseUntyped(d.source.Where)
+	if err != nil {
+		return nil, param.Errorf(param.Invalid, "%s: where: %w", d.source.Path, err)
+	}
+	return where, nil
+}
+
+func noColumnsToFilter(path string) error {
+	return param.Errorf(param.Invalid, "%s: has no named columns, so its rows cannot be filtered: remove where", path)
+}
+
+// checkFiltered rejects a condition with a column that no file has, or that no row meets.
+func (d *Dataset) checkFiltered(m *plan.Manifest, scans []splitScan) error {
+	if d.where == nil || m.Rows+m.Filtered == 0 {
+		return nil
+	}
+	for i, name := range d.where.Names {
+		if !slices.ContainsFunc(scans, func(s splitScan) bool { return i < len(s.Filter.Has) && s.Filter.Has[i] }) {
+			return noSuchColumn(d.source.Path, name, scans[0].header.Unpacked.Schema)
+		}
+	}
+	return d.checkRows(m)
+}
+
+func noSuchColumn(path, name string, columns []string) error {
+	hint := ""
+	if len(columns) > 0 {
+		hint = " (the columns are " + nameList(columns) + ")"
+	}
+	return param.Errorf(param.Invalid, "%s: where: there is no column %s%s: correct the condition", path, table.Quote(name), hint)
+}
+
+// rowFilter applies Source.Where to the batches of one file.
+type rowFilter struct {
+	*condition.Matcher
+	filterCounts
+	want   []int     // the positions in the file of those columns of the condition that it has
+	fixed  []*string // by column of the condition: its value in all rows, noValue for none; nil if it is read
+	cells  []table.Column
+	passed []int
+}
+
+// newRowFilter finds the columns of the condition among those of a file and its partition keys. Case is
+// ignored if no name matches exactly.
+func (d *Dataset) newRowFilter(file *fileLocation, columns []string) *rowFilter {
+	f, all := new(rowFilter), slices.Concat(columns, file.allKeys)
+	names := slices.Clone(d.where.Names)
+	for i, name := range names {
+		at := slices.Index(all, name)
+		if at < 0 {
+			at = slices.IndexFunc(all, func(column string) bool { return strings.EqualFold(column, name) })
+		}
+		value := new(noValue)
+		switch {
+		case at >= len(columns):
+			names[i], *value = all[at], file.allValues[at-len(columns)]
+		case at >= 0:
+			names[i], value, f.want = all[at], nil, append(f.want, at)
+		}
+		f.Has, f.fixed = append(f.Has, at >= 0), append(f.fixed, value)
+	}
+	f.Matcher = d.where.Matcher(names, condition.Notation{Missing: d.source.Spec.Missing, Read: d.source.Spec.Read, NoNull: d.stored.quotes})
+	return f
+}
+
+// pass returns the rows of a batch that match, given its columns of want. Bad rows pass, so that they are
+// reported. After an error, row is the one that has caused it.
+func (f *rowFilter) pass(b *table.Batch, read []table.Column) (passed []int, row int, err error) {
+	f.cells, f.passed = f.cells[:0], f.passed[:0]
+	for _, value := range f.fixed {
+		if value != nil {
+			f.cells = append(f.cells, constantCells(*value, b.Rows))
+			continue
+		}
+		read[0].Expand()
+		f.cells, read = append(f.cells, read[0]), read[1:]
+	}
+	for row := range b.Rows {
+		ok := b.Bad.Has(row)
+		if !ok {
+			if ok, err = f.Matches(f.cells, row); err != nil {
+				return nil, row, err
+			}
+		}
+		if ok {
+			f.passed = append(f.passed, row)
+		}
+	}
+	f.Excluded += int64(b.Rows - len(f.passed))
+	return f.passed, 0, nil
+}
+
+// filteredTable is an Arrow or Parquet file without the rows that do not match.
+type filteredTable struct {
+	*columnar.File
+	filter *rowFilter
+	path   string
+	read   table.Batch
+}
+
+// openFiltered is openTable for the rows of a file that match.
+func (d *Dataset) openFiltered(ctx context.Context, c *columnar.File, file *fileLocation, size int64) (*openSplit, error) {
+	if d.where == nil {
+		return d.openTable(ctx, c, file.path, size)
+	}
+	var names []string
+	for _, f := range c.Schema().Fields {
+		names = append(names, f.Name)
+	}
+	filter := d.newRowFilter(file, names)
+	s, err := d.openTable(ctx, &filteredTable{File: c, filter: filter, path: file.path}, file.path, size)
+	if err == nil {
+		s.filtered = filter.filterCounts
+	}
+	return s, err
+}
+
+func (t *filteredTable) NextTable(dst *table.Batch, want []int) error {
+	for fields := slices.Concat(want, t.filter.want); ; {
+		if err := t.File.NextTable(&t.read, fields); err != nil {
+			return err
+		}
+		passed, _, err := t.filter.pass(&t.read, t.read.Columns[len(want):])
+		if err != nil {
+			return param.Errorf(param.Invalid, "%s: where: %w", t.path, err)
+		}
+		if len(passed) == 0 {
+			continue
+		}
+		dst.Rows, dst.Columns = len(passed), append(dst.Columns[:0], t.read.Columns[:len(want)]...)
+		for i := range dst.Columns {
+			lake.KeepRows(&dst.Columns[i], passed)
+		}
+		return nil
+	}
+}
+
+// textFilter rewrites csv or jsonl text. Rows that do not match become empty lines, so that the others
+// keep their line numbers.
+type textFilter struct {
+	*rowFilter
+	d     *Dataset
+	from  *openSplit
+	csv   *csv.Parser // nil for jsonl
+	jsonl jsonl.Parser
+	batch table.Batch
+	at    table.RowOffsets
+	lines int64 // before the current chunk
+}
+
+// filterText returns a split with the rows of s that match. It takes over s.
+func (d *Dataset) filterText(ctx context.Context, s *openSplit, file *fileLocation) (_ *openSplit, err error) {
+	if s.header.Blank {
+		return s, nil
+	}
+	defer s.data.close() // read only
+	t, cuts := &textFilter{d: d, from: s, lines: s.header.Lines}, []int64(nil)
+	if d.stored.quotes {
+		cuts, err = t.prepareCSV(ctx, file)
+	} else {
+		t.prepareJSON(file)
+	}
+	if err != nil {
+		return nil, err
+	}
+	data, err := d.spool(s.data.path, s.data.size, func(w *bufio.Writer) error { return t.copy(ctx, w, cuts) })
+	if err != nil {
+		return nil, err
+	}
+	return &openSplit{header: s.header, data: data, filtered: t.filterCounts}, nil
+}
+
+// prepareCSV returns the boundaries of the file's chunks, as cutQuoted does.
+func (t *textFilter) prepareCSV(ctx context.Context, file *fileLocation) (cuts []int64, err error) {
+	h := t.from.header
+	t.rowFilter = t.d.newRowFilter(file, h.all.Names)
+	if i := slices.Index(t.Has, false); i >= 0 {
+		return nil, noSuchColumn(file.path, t.d.where.Names[i], h.all.Names)
+	}
+	t.csv = &csv.Parser{Dialect: h.Dialect, Columns: h.Cells, Want: slices.Clone(t.want)}
+	for i, column := range t.want {
+		if h.all.Cells != nil {
+			t.csv.Want[i] = h.all.Cells[column]
+		}
+	}
+	t.csv.Quotes, cuts, err = t.from.cutQuoted(ctx, t.d.sizes, h.Dialect.Quotes, true)
+	return cuts, err
+}
+
+// prepareJSON takes each name that is no partition key for a field, which any line may have.
+func (t *textFilter) prepareJSON(file *fileLocation) {
+	fields := slices.DeleteFunc(slices.Clone(t.d.where.Names), func(name string) bool { return slices.Contains(file.allKeys, name) })
+	t.rowFilter, t.jsonl = t.d.newRowFilter(file, fields), jsonl.Parser{Want: fields, Arrays: true}
+	for i, value := range t.fixed {
+		t.Has[i] = value != nil
+	}
+}
+
+func (t *textFilter) copy(ctx context.Context, w *bufio.Writer, cuts []int64) error {
+	var chunk lineRange
+	var buffer []byte
+	f, sizes := t.from.data, t.d.sizes
+	for n, lo := 1, f.begin; lo < f.size; n++ {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		hi, read := min(lo+sizes.chunk, f.size), chunk.read
+		if cuts != nil {
+			hi, read = cuts[n], chunk.whole
+		}
+		if err := read(f, &buffer, lo, hi, sizes.line); err != nil {
+			return err
+		}
+		if err := t.copyChunk(w, chunk.text); err != nil {
+			return err
+		}
+		if chunk.tooLong {
+			return param.Errorf(param.Invalid, "%s:%d: the row that begins here is longer than %d bytes: close its quotes, or split it", f.path, t.lines+1, sizes.line)
+		}
+		lo = hi
+		t.d.options.Progress()
+	}
+	return nil
+}
+
+// copyChunk writes the rows of whole lines that match. w keeps its errors.
+func (t *textFilter) copyChunk(w *bufio.Writer, text []byte) error {
+	if t.csv != nil {
+		t.csv.Parse(&t.batch, &t.at, text)
+	} else {
+		t.jsonl.Parse(&t.batch, &t.at, text)
+	}
+	passed, row, err := t.pass(&t.batch, t.batch.Columns)
+	if err != nil {
+		return param.Errorf(param.Invalid, "%s:%d: where: %w", t.from.data.path, t.lines+int64(t.at.Lines[row]), err)
+	}
+	t.noteFields(text)
+	t.at.Add(len(text), t.at.Total+1)
+	line := uint32(1)
+	for _, row := range append(passed, t.batch.Rows) {
+		for ; line < t.at.Lines[row] && (t.csv == nil || t.csv.Columns > 1); line++ { // else an empty line is a row
+			w.WriteByte('\n')
+		}
+		if row < t.batch.Rows {
+			w.Write(text[t.at.Starts[row]:t.at.Starts[row+1]])
+			line = t.at.Lines[row+1]
+		}
+	}
+	t.lines += int64(t.at.Total)
+	return nil
+}
+
+// noteFields notes which fields of the condition occur in jsonl text that has just been filtered.
+func (t *textFilter) noteFields(text []byte) {
+	for i, has := range t.Has {
+		if !has {
+			t.Has[i] = t.cells[i].CountMissing() < int64(t.batch.Rows) || bytes.Contains(text, []byte(`"`+t.d.where.Names[i]+`":`))
+		}
+	}
+}
