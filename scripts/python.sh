@@ -45,6 +45,8 @@ if [ -n "$checks" ]; then
 	"$venv/bin/mypy" experiments/text/compare.py || failed=1 # separately, because several scripts have this name
 	"$venv/bin/mypy" experiments/readers || failed=1
 	"$venv/bin/mypy" experiments/sharding || failed=1
+	"$venv/bin/mypy" experiments/splits || failed=1
+	"$venv/bin/mypy" experiments/sql || failed=1
 	MYPYPATH=experiments/sharding "$venv/bin/mypy" experiments/lda || failed=1
 	"$venv/bin/pip" install --quiet --no-build-isolation --no-deps --force-reinstall .
 	"$venv/bin/pip" check || failed=1

@@ -12,11 +12,13 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/display"
 	"parley/predict/export"
+	"parley/predict/export/sql"
 )
 
 func modelExportCommand() *cobra.Command {
 	var to, out string
 	var asJSON bool
+	var options sql.Options
 	formats := strings.Join(export.Names(), ", ")
 	c := &cobra.Command{Use: "export MODEL --to FORMAT --out FILE", Short: "Export a model to a format that other tools read", Args: exactArgs("MODEL"), ValidArgsFunction: completeArgs(directories),
 		Long: `Export verifies the model's checksums and writes it in one of these formats:
@@ -26,22 +28,32 @@ func modelExportCommand() *cobra.Command {
   onnx         an ONNX graph (mlp, wide_deep)
   csv          one line per column, with its name or feature ID and its weights; the first line is the bias
   safetensors  only the tensors
+  sql          a SELECT that adds a column prediction to a table, with all feature steps (linear,
+               logistic, hinge, poisson, softmax; without hashed and text features)
 
-FILE is written atomically, and overwritten if it exists.
+FILE is written atomically, and overwritten if it exists. Without --out, sql goes to standard output.
 
 Exit codes: 0 success; 1 the model is corrupt; 2 usage error, model not found, or the format does
 not support this kind of model.`,
 		Example: `  parley model export runs/a9a --to liblinear --out a9a.model
-  parley model export runs/a9a --to csv --out weights.csv`}
+  parley model export runs/a9a --to csv --out weights.csv
+  parley model export runs/churn --to sql --table crm.customers --dialect postgres`}
 	c.Flags().StringVar(&to, "to", "", "format: "+formats)
 	completeFlag(c, "to", oneOf(export.Names()...))
 	c.Flags().StringVar(&out, "out", "", "output file")
+	c.Flags().StringVar(&options.Table, "table", "", "for sql: the table or view to score (default: input)")
+	c.Flags().StringVar(&options.Dialect, "dialect", "", "for sql: duckdb (the default) or postgres")
+	completeFlag(c, "dialect", oneOf(sql.Dialects...))
 	c.Flags().BoolVar(&asJSON, "json", false, "print format, file and size in bytes as JSON")
 	c.RunE = runE(func(c *cobra.Command, args []string) error {
-		if to == "" || out == "" {
+		if to == "" || out == "" && (to != "sql" || asJSON) {
 			return exit(exitUsage, fmt.Errorf("give --to FORMAT (%s) and --out FILE", formats))
 		}
-		if err := exportModel(c.Context(), args[0], to, out); err != nil || !asJSON {
+		format, err := exportFormat(to, options)
+		if err != nil {
+			return err
+		}
+		if err := exportModel(c.Context(), args[0], format, out); err != nil || !asJSON {
 			return err
 		}
 		info, err := os.Stat(out)
@@ -57,17 +69,26 @@ not support this kind of model.`,
 	return c
 }
 
-// exportModel writes the exported file atomically.
-func exportModel(ctx context.Context, model, to, out string) error {
-	format, err := export.Find(to)
-	if err != nil {
-		return err
+func exportFormat(name string, options sql.Options) (export.Format, error) {
+	if name == "sql" {
+		return export.SQL(options), nil
 	}
+	format, err := export.Find(name)
+	if err == nil && options != (sql.Options{}) {
+		err = exit(exitUsage, errors.New("--table and --dialect are only for --to sql: remove them"))
+	}
+	return format, err
+}
+
+// exportModel writes the exported file atomically, or to standard output if out is empty.
+func exportModel(ctx context.Context, model string, format export.Format, out string) error {
 	if strings.Contains(out, "://") {
 		return exit(exitUsage, errors.New("--out "+out+": export writes only local files: give a local path"))
 	}
-	if _, err := (&destination{name: out}).exists(""); err != nil { // also rejects what is not a regular file
-		return err
+	if out != "" {
+		if _, err := (&destination{name: out}).exists(""); err != nil { // also rejects what is not a regular file
+			return err
+		}
 	}
 	dir, done, err := localModel(ctx, model)
 	if err != nil {
@@ -77,6 +98,9 @@ func exportModel(ctx context.Context, model, to, out string) error {
 	m, err := artifact.Verify(dir)
 	if err != nil {
 		return err
+	}
+	if out == "" {
+		return format.Write(os.Stdout, m)
 	}
 	f, err := pendingFile(out)
 	if err != nil {

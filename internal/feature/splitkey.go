@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/zeebo/xxh3"
+	"github.com/twmb/murmur3"
 	"golang.org/x/text/unicode/norm"
 
 	"parley/internal/linalg"
@@ -141,7 +141,7 @@ func (k *SplitKeys) ofText(cell []byte) (uint64, bool) {
 		if !isASCII(cell) {
 			cell = norm.NFC.Bytes(cell)
 		}
-		return xxh3.Hash(usualName(cell)), true
+		return murmur3.Sum64(usualName(cell)), true
 	}
 	dayFirst, monthFirst := dateFits(cell)
 	k.Kinds.DayFirst += int64(bit(dayFirst))

@@ -51,6 +51,7 @@ var order = [][]string{
 	{"method"},
 
 	// What has trained models answer.
+	{"predict/export/sql"},
 	{"predict", "predict/export"},
 	{"predict/offline", "model", "serve/decode"},
 	{"predict/evaluate", "predict/scoring"},

@@ -89,7 +89,10 @@ func (t *TableVersion) found(before *TableVersion) *TableVersion {
 // Pin returns a source that reads this version.
 func (t *TableVersion) Pin(s job.Source) job.Source {
 	if t.Staged != "" {
-		s.Path, s.Format, s.Table, s.Query, s.Where, s.Order = t.Staged, t.Format, "", "", "", ""
+		s.Path, s.Format, s.Table, s.Query, s.Order = t.Staged, t.Format, "", "", ""
+		if t.Kind != "command" { // a database has applied it
+			s.Where = ""
+		}
 		return s
 	}
 	if s.Catalog != "" {

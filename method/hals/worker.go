@@ -91,8 +91,9 @@ const flushRows = 1 << 16
 
 func (p *pass) add(rows *batch.CSR) {
 	k := p.topics()
+	trains := p.plan.Members(plan.SetTrain, rows.FirstRow, rows.Folds)
 	for i := range rows.Rows() {
-		if !p.plan.Trains(rows.FirstRow + int64(i)) {
+		if !trains(i) {
 			continue
 		}
 		index, values, _ := rows.Known(i, int(p.plan.Train.Columns))

@@ -57,8 +57,9 @@ func newGramMultiplier(p *plan.Plan, a trainer.Assignment, most int64) (*gramMul
 // add appends rows to others, empty ones for those that are not learned from, and returns how
 // many are.
 func (g *gramMultiplier) add(to, rows *batch.CSR) (learned int64) {
+	trains := g.plan.Members(plan.SetTrain, rows.FirstRow, rows.Folds)
 	to.Add(rows, func(i int) bool {
-		if !g.plan.Trains(rows.FirstRow + int64(i)) {
+		if !trains(i) {
 			return false
 		}
 		learned++

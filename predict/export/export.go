@@ -2,8 +2,8 @@
 // function in its own file. parley model export calls Find, and then Write. docs/models.md says
 // what each format holds and how other tools read it.
 //
-// Models are streamed with internal/artifact, so memory depends only on the column names. The
-// package has no state, and calls may be concurrent.
+// Models are streamed with internal/artifact, so memory depends only on the column names, except
+// for sql. The package has no state, and calls may be concurrent.
 package export
 
 import (
@@ -12,6 +12,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/param"
+	"parley/predict/export/sql"
 )
 
 // Format is an export format.
@@ -26,6 +27,12 @@ var formats = []Format{
 	{"onnx", onnx},
 	{"csv", table},
 	{"safetensors", safetensors},
+	SQL(sql.Options{}),
+}
+
+// SQL returns the format sql with options.
+func SQL(o sql.Options) Format {
+	return Format{"sql", func(w io.Writer, m *artifact.Model) error { return sql.Write(w, m, o) }}
 }
 
 // vw is why there is no format of that name. That there is no way back from a

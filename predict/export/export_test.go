@@ -87,8 +87,8 @@ func TestFind(t *testing.T) {
 		}
 	}
 	for name, want := range map[string]string{
-		"xml": `unknown format "xml": choose one of liblinear, npz, onnx, csv, safetensors`,
-		"vw":  "--invert_hash): choose one of liblinear, npz, onnx, csv, safetensors",
+		"xml": `unknown format "xml": choose one of liblinear, npz, onnx, csv, safetensors, sql`,
+		"vw":  "--invert_hash): choose one of liblinear, npz, onnx, csv, safetensors, sql",
 	} {
 		if _, err := Find(name); param.KindOf(err) != param.Invalid || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("%s: %v", name, err)
@@ -208,6 +208,8 @@ func TestWriteErrors(t *testing.T) {
 		m := m
 		if f.Name == "onnx" {
 			m = network(t)
+		} else if f.Name == "sql" { // which is written at once, and needs named columns
+			continue
 		}
 		size := len(write(t, f.Name, m))
 		for _, left := range []int{0, size / 2, size - 1} {

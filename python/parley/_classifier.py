@@ -1,7 +1,8 @@
 """The scikit-learn classifier."""
 
 import re
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from typing import Any
 
 import numpy as np
@@ -29,6 +30,8 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
     """
 
     kind: str = "logistic"
+    threshold: float | str | Mapping[str, float] | None = field(default=None, kw_only=True)
+    negative_rate: float | None = field(default=None, kw_only=True)
 
     def fit(self, X: Any, y: Any = None, sample_weight: Any = None, *, weight: Any = None) -> "Classifier":
         """Train on a matrix, a table, documents or a path.
@@ -39,6 +42,7 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         if self.kind not in KINDS:
             raise InputError(f"kind must be one of {', '.join(KINDS)}, not {self.kind!r}")
         keys, y = self._labelled(X, y, sample_weight, weight)
+        keys |= {"model.threshold": self.threshold, "data.negative_rate": self.negative_rate}
         if y is None:
             self._fit(keys, None, self.kind, self._loss(many=False))
             self.classes_: NDArray[Any] = self.model_.classes
@@ -69,7 +73,17 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         model, rows = self.model_, self._rows(X)
         if model.kind == "hinge":
             return np.asarray(self.classes_.take(model.predict(rows) == model.classes[1]))
+        if model.threshold is not None:  # The model compares in float32.
+            return np.asarray(self.classes_.take(model.predict(rows).astype(np.float32) > np.float32(model.threshold)))
         return np.asarray(self.classes_.take(model.predict_proba(rows).argmax(axis=1)))
+
+    @property
+    def threshold_(self) -> float:
+        """The probability, or the margin of hinge, above which `predict` returns the second of two classes."""
+        if len(self.classes_) != 2:
+            raise AttributeError("only binary classifiers have a threshold")
+        default = 0.0 if self.kind == "hinge" else 0.5
+        return default if self.model_.threshold is None else self.model_.threshold
 
     @available_if(lambda self: self.kind != "hinge")  # type: ignore[untyped-decorator]
     def predict_proba(self, X: Any) -> NDArray[np.float64]:

@@ -26,6 +26,7 @@ UNSURPRISING = (
     "data.features says so",
     "not in data.features",
     "not selected",
+    "it is the column of data.split.group",
     "constant in the training data",
 )
 

@@ -64,6 +64,11 @@ class Model:
         return np.array(names or self.info.get("labels") or [])
 
     @property
+    def threshold(self) -> float | None:
+        """The decision threshold that `model.threshold` has stored in a binary classifier, or None."""
+        return float(self.info["threshold"]) if "threshold" in self.info else None
+
+    @property
     def _transform(self) -> dict[str, Any]:
         return dict(json.loads(self._files.get("transform.json", '{"sparse": true, "recipe": {}}')))
 
@@ -170,6 +175,12 @@ class Model:
             _command.run("model", "export", scratch, "--to=npz", "--out", scratch / "model.npz", scratch=scratch)
             with np.load(scratch / "model.npz") as arrays:
                 return dict(arrays)
+
+    def to_sql(self, table: str = "input", dialect: str = "duckdb") -> str:
+        """Return a SELECT that adds a column `prediction` to a table, as `parley model export --to sql` does."""
+        with self._on_disk() as scratch:
+            options = ("--to=sql", f"--table={table}", f"--dialect={dialect}")
+            return _command.run("model", "export", scratch, *options, scratch=scratch).decode()
 
     def features(self, rows: Any) -> Any:
         """Return the features that the model computes from rows, as a SciPy CSR matrix."""

@@ -26,6 +26,8 @@ class Supervised(Estimator):
     hidden: Sequence[int] | None = None
     features: Sequence[Mapping[str, Any]] | None = None
     optimizer: Mapping[str, Any] | str | None = None
+    holdout: float | None = None
+    split: Mapping[str, str] | None = None
 
     @property
     def coef_names_(self) -> NDArray[Any]:
@@ -77,6 +79,8 @@ class Supervised(Estimator):
             _attach(keys, "label", labels)
         own = {
             "data.features": self.features,
+            "data.holdout": self.holdout,
+            "data.split": self.split,
             "model.kind": kind,
             "model.loss": loss,
             "model.l2": self.l2,

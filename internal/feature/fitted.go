@@ -1,0 +1,65 @@
+package feature
+
+import "slices"
+
+// Fitted describes a feature of a Transform, for code that computes it in another language. Its fields are
+// those of transform.json, and must not be changed.
+type Fitted struct {
+	*featureSpec
+	*fittedFeature
+}
+
+// Fitted returns the features of t, without those of text.
+func (t *Transform) Fitted() []Fitted {
+	all := make([]Fitted, len(t.blocks))
+	for i := range all {
+		all[i] = Fitted{&t.recipe.Features[i], &t.blocks[i]}
+	}
+	return all
+}
+
+// Name is the feature's name in messages.
+func (f Fitted) Name() string { return f.name() }
+
+// IsNumeric reports whether the feature is a number, and not bins or categories.
+func (f Fitted) IsNumeric() bool { return f.Kind == numeric }
+
+// IsBinned reports whether the feature is the bins of a number.
+func (f Fitted) IsBinned() bool { return f.Kind == binned }
+
+// Span returns the first of the model's columns that the feature has, and their number. The missing
+// indicator and the column of other categories come last.
+func (f Fitted) Span() (first, columns int) { return int(f.base), int(f.width(f.featureSpec)) }
+
+// ByCanonical returns the positions in Values of booleans and numbers, which match in any spelling. Its
+// keys are true, false and numbers.
+func (f Fitted) ByCanonical() map[string]uint32 { return f.byCanonical }
+
+// MissingCategory is the category of a missing value.
+const MissingCategory = missing
+
+// CellRules are the settings by which a Transform reads cells. Its fields must not be changed.
+type CellRules struct {
+	Version  int // of the rules
+	Hashed   bool
+	Text     []string // the columns of documents
+	Exposure string
+	// Markers and Codes are the texts and the numbers of data.missing. Spellings mark a missing value among
+	// numbers and times.
+	Markers, Spellings []string
+	Codes              []float64
+	Read               map[string]Reading
+	Zones              map[string][]string
+	Units              []string // signs that a formatted number may have
+}
+
+// CellRules returns how t reads cells.
+func (t *Transform) CellRules() CellRules {
+	r := &t.recipe
+	rules := CellRules{Version: r.Rules, Hashed: r.HashBits > 0, Text: r.Text, Exposure: r.Exposure, Markers: r.Missing,
+		Codes: r.missingNumbers(), Read: r.Read, Zones: r.Zones, Units: slices.Clone(signs[percent:])}
+	if r.Rules > 1 {
+		rules.Spellings = usualMissing
+	}
+	return rules
+}

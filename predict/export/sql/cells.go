@@ -1,0 +1,102 @@
+package sql
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"parley/internal/feature"
+)
+
+func source(column string) term { return term{text: "input." + identifier(column)} }
+
+// isText reports whether a column of the table has a text type.
+func (q *query) isText(column string) term {
+	return q.let(sqlf(q.typeName+" IN (%s)", source(column), q.textTypes))
+}
+
+// isZoned reports whether a column of the table has timestamps with a time zone.
+func (q *query) isZoned(column string) term {
+	return q.let(sqlf(q.typeName+" = %s", source(column), q.zonedType))
+}
+
+// text returns a column as text, NULL where it is missing or data.missing says so.
+func (q *query) text(column string) term {
+	text := q.let(sqlf("CAST(%s AS TEXT)", source(column)))
+	if len(q.rules.Markers) == 0 {
+		return text
+	}
+	marked := q.oneOf(text, q.rules.Markers)
+	if len(q.rules.Codes) > 0 {
+		codes := make([]term, len(q.rules.Codes))
+		for i, x := range q.rules.Codes {
+			codes[i] = number(x)
+		}
+		marked = sqlf("%s OR %s IN (%s) AND NOT %s", marked, q.readNumber(column, text), list(", ", codes), q.matches(text, `^0[0-9]+$`))
+	}
+	return q.let(sqlf("CASE WHEN %s THEN NULL ELSE %s END", marked, text))
+}
+
+// cell returns the text of a column of numbers or times, NULL also where it spells a missing value.
+func (q *query) cell(column string) term {
+	text := sqlf("trim(%s)", q.text(column))
+	return q.let(sqlf("CASE WHEN %s THEN NULL ELSE %s END", q.oneOf(text, q.rules.Spellings), text))
+}
+
+// number returns a column as a number, NULL if it is missing.
+func (q *query) number(column string) term {
+	cell := q.cell(column)
+	x := q.readNumber(column, cell)
+	q.reject(sqlf("%s IS NULL AND %s IS NOT NULL", x, cell))
+	return x
+}
+
+// readNumber parses text in the format of a column. It is NULL for text that is no such number.
+func (q *query) readNumber(column string, text term) term {
+	r, plain := q.rules.Read[column], q.let(q.parseNumber(text))
+	if !r.IsNumber() || r == feature.AsNumber {
+		return plain
+	}
+	formatted := q.parseFormatted(text, r)
+	if r == feature.PointNumber {
+		formatted = sqlf("COALESCE(%s, %s)", formatted, plain)
+	}
+	return q.let(sqlf("CASE WHEN %s THEN %s ELSE %s END", q.isText(column), formatted, plain))
+}
+
+// parseNumber parses plain decimal digits. It is NULL for other text.
+func (q *query) parseNumber(text term) term {
+	const digits = `^[+-]?(?:[0-9]+[.]?[0-9]*|[.][0-9]+)(?:[eE][+-]?[0-9]{1,3})?$`
+	if !q.postgres {
+		return sqlf("CASE WHEN %s THEN TRY_CAST(%s AS FLOAT8) END", q.matches(text, digits), text)
+	}
+	// PostgreSQL fails on a number that is out of range.
+	return sqlf("CASE WHEN %s THEN CASE WHEN length(%s) < 30 AND strpos(lower(%[2]s), 'e') = 0 THEN CAST(%[2]s AS FLOAT8)"+
+		" WHEN abs(CAST(%[2]s AS NUMERIC)) < 1e-290 THEN 0 WHEN abs(CAST(%[2]s AS NUMERIC)) < 1e290 THEN CAST(%[2]s AS FLOAT8) END END", q.matches(text, digits), text)
+}
+
+// parseFormatted parses a number with separators, a currency or a percent sign, and a minus before or
+// after it or parentheses around it.
+func (q *query) parseFormatted(text term, r feature.Reading) term {
+	const blank = " \u00a0\u2009\u202f"
+	point, group := ".", ","
+	if r == feature.CommaNumber || r == feature.CommaPercent {
+		point, group = group, point
+	}
+	units := slices.Clone(q.rules.Units)
+	slices.SortStableFunc(units, func(a, b string) int { return cmp.Compare(len(b), len(a)) })
+	for i, unit := range units {
+		units[i] = regexp.QuoteMeta(unit)
+	}
+	around := "(?:" + strings.Join(units, "|") + "|[-+−()" + blank + "])+"
+	body := q.let(q.replace(q.replace(text, "^"+around, ""), around+"$", ""))
+	separator := "[" + group + "'" + blank + "]"
+	grouped := "^(?:[1-9][0-9]{0,2}(?:" + separator + "[0-9]{2,3})*" + separator + "[0-9]{3}|[0-9]*)(?:[" + point + "][0-9]*)?$"
+	digits := q.let(sqlf("CASE WHEN %s = '' AND %s THEN '0' WHEN %s THEN replace(%s, ',', '.') END", body, q.matches(text, "-"), q.matches(body, grouped), q.replace(body, separator, "")))
+	x := q.let(sqlf("CASE WHEN %s THEN -1 ELSE 1 END * %s", q.matches(text, "[-−(]"), q.parseNumber(digits)))
+	if r == feature.PointPercent || r == feature.CommaPercent {
+		return sqlf("CASE WHEN %s OR %s = 0 THEN %[2]s END", q.matches(text, "%"), x)
+	}
+	return sqlf("CASE WHEN NOT %s THEN %s END", q.matches(text, "%"), x)
+}

@@ -1,0 +1,200 @@
+package sql
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"parley/internal/feature"
+)
+
+// effect returns what a feature adds to a margin, given the weights of its columns.
+func (q *query) effect(f feature.Fitted, all []feature.Fitted) func(weights []float32) term {
+	if f.IsNumeric() {
+		x := q.prepared(f)
+		value := q.value(f, x)
+		return func(weights []float32) term {
+			product := sqlf("%s * %s", number(float64(weights[0])), value)
+			if f.Indicator {
+				return sqlf("%s + CASE WHEN %s IS NULL THEN %s ELSE 0 END", product, x, number(float64(weights[1])))
+			}
+			return product
+		}
+	}
+	var position term
+	if f.IsBinned() {
+		position = sqlf("%s + 1", q.bin(f))
+	} else {
+		position = q.category(f, all)
+	}
+	if _, columns := f.Span(); f.Indicator || f.Other {
+		position = sqlf("COALESCE(%s, %d)", position, columns)
+	}
+	position = q.let(position)
+	return func(weights []float32) term { return q.weightAt(weights, position) }
+}
+
+// prepared returns the number of a numeric or binned feature after its scale and logarithms, NULL if it is missing.
+func (q *query) prepared(f feature.Fitted) (x term) {
+	if f.Trend || q.rules.Read[f.Column].IsTime() {
+		x = q.let(sqlf("CAST(extract(epoch FROM %s) AS FLOAT8) / 86400", q.time(f.Column)))
+	} else {
+		x = q.number(f.Column)
+	}
+	if f.Refuse {
+		q.reject(sqlf("%s IS NULL", x))
+	}
+	if f.Scale != 1 {
+		x = q.let(sqlf("%s * %s", x, number(f.Scale)))
+	}
+	for _, step := range f.Logs {
+		if step == "log" {
+			q.reject(sqlf("%s <= 0", x))
+			x = q.let(sqlf("CASE WHEN %s > 0 THEN ln(%[1]s) END", x))
+		} else {
+			q.reject(sqlf("%s <= -1", x))
+			x = q.let(sqlf("CASE WHEN abs(%s) < 1e-8 THEN %[1]s WHEN %[1]s > -1 THEN ln(1 + %[1]s) END", x))
+		}
+	}
+	q.reject(sqlf("abs(%s) > %s", x, number(math.MaxFloat32)))
+	return x
+}
+
+// value returns a numeric feature after imputation and standardization. It is rounded to 32 bits as in predict,
+// which matters for large values whose effect the bias cancels.
+func (q *query) value(f feature.Fitted, x term) term {
+	mean, v := number(f.Mean), x
+	if f.Standardize {
+		if f.Limits != nil {
+			v = sqlf("least(greatest(%s, %s), %s)", v, number(f.Limits[0]), number(f.Limits[1]))
+		}
+		mean, v = number(0), sqlf("(%s - %s) / %s", v, number(f.Mean), number(f.Deviation))
+	}
+	imputed := sqlf("%s IS NULL", x)
+	switch {
+	case f.Constant:
+		imputed = term{text: "true"}
+	case f.Far > 0 && q.rules.Version > 3:
+		imputed = sqlf("%s OR abs(%s - %s) >= %s", imputed, x, number(f.Mean), number(f.Far))
+	case f.Far > 0:
+		imputed = sqlf("%s OR abs(%s) >= %s", imputed, x, number(f.Far))
+	}
+	v = q.let(sqlf("CASE WHEN %s THEN %s ELSE %s END", imputed, mean, v))
+	v = q.let(sqlf("CAST(CAST(CASE WHEN abs(%s) < %s THEN 0 WHEN abs(%[1]s) < 3.4e38 THEN %[1]s END AS REAL) AS FLOAT8)", v, number(leastReal)))
+	q.reject(sqlf("%s IS NULL", v))
+	return v
+}
+
+// bin returns the bin of a binned feature, from 0, or NULL.
+func (q *query) bin(f feature.Fitted) term {
+	x := q.prepared(f)
+	var search func(first, last int) term
+	search = func(first, last int) term {
+		if first == last {
+			return sqlf("%d", first)
+		}
+		middle := (first + last + 1) / 2
+		return sqlf("CASE WHEN %s < %s THEN %s ELSE %s END", x, number(f.Edges[middle]), search(first, middle-1), search(middle, last))
+	}
+	return q.let(sqlf("CASE WHEN %s IS NOT NULL THEN %s END", x, search(0, max(0, len(f.Edges)-2))))
+}
+
+// partSeparator stands between the parts of a crossed feature's value. It is ASCII's unit separator.
+const partSeparator = "\x1f"
+
+// category returns the position of a row's category among those of a feature, from 1, or NULL.
+func (q *query) category(f feature.Fitted, all []feature.Fitted) term {
+	var entries []entry
+	for values := range slices.Chunk([]string(f.Values), len(f.Parts)) {
+		entries = append(entries, entry{strings.Join(values, partSeparator), len(entries) + 1})
+	}
+	parts := make([]term, len(f.Parts))
+	for i, p := range f.Parts {
+		switch {
+		case p.Bins != nil:
+			parts[i] = sqlf("CAST(%s AS TEXT)", q.bin(all[*p.Bins]))
+		case p.Time != "":
+			parts[i] = q.timePart(p.Column, p.Time)
+		case len(f.Parts) == 1:
+			name := q.name(p.Column, f.Values)
+			return q.respelled(q.lookUp(q.orMissing(name), entries), name, f.ByCanonical())
+		default:
+			parts[i] = q.usualName(q.name(p.Column, f.Values))
+		}
+		parts[i] = q.orMissing(parts[i])
+	}
+	return q.lookUp(list(" || chr(31) || ", parts), entries)
+}
+
+func (q *query) orMissing(name term) term {
+	return sqlf("COALESCE(%s, %s)", name, q.quote(feature.MissingCategory))
+}
+
+// name returns a cell as a category, in the form that the known ones have.
+func (q *query) name(column string, known []string) term {
+	text := q.text(column)
+	if slices.ContainsFunc(known, isTypedTime) {
+		inUTC := sqlf("CASE WHEN %s THEN CAST(timezone('UTC', CAST(%s AS TIMESTAMPTZ)) AS TEXT) ELSE %[2]s END", q.isZoned(column), text)
+		written := q.replace(q.replace(inUTC, `^([0-9]{4}-[0-9-]{5})$`, `\1 00:00:00`), `^([0-9]{4}-[0-9-]{5}) ([0-9:.]+)$`, `\1T\2Z`)
+		text = q.let(sqlf("CASE WHEN %s THEN %s ELSE %s END", q.isText(column), text, written))
+	}
+	if q.rules.Version > 3 && slices.ContainsFunc(known, func(s string) bool { return utf8.RuneCountInString(s) != len(s) }) {
+		text = q.let(sqlf(q.normalize, text))
+	}
+	return text
+}
+
+// isTypedTime reports whether a category is written as a date or timestamp of Parquet or Arrow is.
+func isTypedTime(name string) bool {
+	if !strings.HasSuffix(name, "Z") {
+		return false
+	}
+	_, err := time.Parse(time.RFC3339Nano, name)
+	return err == nil
+}
+
+// usualName spells booleans and whole numbers as the parts of a crossed feature have them.
+func (q *query) usualName(name term) term {
+	switch {
+	case q.rules.Version > 3:
+		return q.let(sqlf("CASE WHEN lower(%s) IN ('true', 'false') THEN lower(%[1]s) ELSE %s END", name, q.replace(name, `^(-?[0-9]+)[.]0+$`, `\1`)))
+	case q.rules.Version > 1:
+		return q.replace(name, `^(-?[0-9]+)[.]0$`, `\1`)
+	}
+	return name
+}
+
+// respelled adds to the exact lookup of a name one that finds booleans and numbers in any spelling.
+func (q *query) respelled(exact, name term, canonical map[string]uint32) term {
+	const largest = "1e15" // of the whole numbers that are looked up by their digits
+	var whole []entry
+	var fractions, positions []string
+	lookups := []term{exact}
+	for _, key := range slices.Sorted(maps.Keys(canonical)) {
+		position := int(canonical[key]) + 1
+		switch x, err := strconv.ParseFloat(key, 64); {
+		case err != nil:
+			lookups = append(lookups, sqlf("CASE WHEN lower(%s) = %s THEN %d END", name, q.quote(key), position))
+		case x == math.Trunc(x) && math.Abs(x) < 1e15:
+			whole = append(whole, entry{key, position})
+		default:
+			fractions, positions = append(fractions, key), append(positions, strconv.Itoa(position))
+		}
+	}
+	if len(whole)+len(fractions) == 0 {
+		return sqlf("COALESCE(%s)", list(", ", lookups))
+	}
+	lookups[0] = q.let(exact)
+	x := q.let(sqlf("CASE WHEN %s IS NULL AND NOT %s THEN %s END", lookups[0], q.matches(name, `^0[0-9]+$`), q.parseNumber(name)))
+	if whole != nil {
+		lookups = append(lookups, q.lookUp(sqlf("CASE WHEN %s = trunc(%[1]s) AND abs(%[1]s) < %s THEN CAST(CAST(%[1]s AS BIGINT) AS TEXT) END", x, largest), whole))
+	}
+	if fractions != nil {
+		lookups = append(lookups, sqlf("CASE WHEN %s IS NOT NULL THEN %s[array_position(%s, %[1]s)] END", x, q.array(positions, "INTEGER"), q.array(fractions, "FLOAT8")))
+	}
+	return sqlf("COALESCE(%s)", list(", ", lookups))
+}

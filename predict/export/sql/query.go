@@ -1,0 +1,139 @@
+package sql
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"parley/internal/feature"
+)
+
+// term is an SQL expression.
+type term struct {
+	text  string
+	stage int // the last one whose columns it uses; 0 for the input table
+}
+
+func (t term) String() string { return t.text }
+
+// sqlf formats an expression of terms and plain values.
+func sqlf(format string, args ...any) term {
+	t := term{text: fmt.Sprintf(format, args...)}
+	for _, arg := range args {
+		if used, ok := arg.(term); ok {
+			t.stage = max(t.stage, used.stage)
+		}
+	}
+	return t
+}
+
+// list puts a separator between terms.
+func list(separator string, terms []term) (all term) {
+	texts := make([]string, len(terms))
+	for i, t := range terms {
+		texts[i], all.stage = t.text, max(all.stage, t.stage)
+	}
+	all.text = strings.Join(texts, separator)
+	return all
+}
+
+// join is list for an associative operator. It groups the terms, since databases limit the depth of an expression.
+func join(operator string, terms []term) term {
+	const group = 32
+	if len(terms) <= group {
+		return list(operator, terms)
+	}
+	var groups []term
+	for some := range slices.Chunk(terms, group) {
+		groups = append(groups, sqlf("(%s)", list(operator, some)))
+	}
+	return join(operator, groups)
+}
+
+// number returns a literal that is read as exactly x. Without an exponent DuckDB would read a decimal.
+func number(x float64) term {
+	text := strconv.FormatFloat(x, 'g', -1, 64)
+	if !strings.Contains(text, "e") && (x != math.Trunc(x) || math.Abs(x) > math.MaxInt32) {
+		text += "e0"
+	}
+	return term{text: text}
+}
+
+// query collects the intermediate columns of a statement. Each stage computes columns from those of the
+// stages before it.
+type query struct {
+	*dialect
+	rules   feature.CellRules
+	stages  [][]string      // items of select lists
+	names   []string        // of all intermediate columns
+	known   map[string]term // their names by their expressions
+	invalid []term          // conditions under which predict rejects a row
+}
+
+// let returns a column that has the value of an expression.
+func (q *query) let(value term) term {
+	column, ok := q.known[value.text]
+	if ok {
+		return column
+	}
+	column = term{fmt.Sprint("_parley", len(q.names)+1), value.stage + 1}
+	if value.stage == len(q.stages) {
+		q.stages = append(q.stages, nil)
+	}
+	q.stages[value.stage] = append(q.stages[value.stage], value.text+" AS "+column.text)
+	q.known[value.text], q.names = column, append(q.names, column.text)
+	return column
+}
+
+// reject makes the outputs NULL where a condition is true.
+func (q *query) reject(condition term) {
+	if condition = sqlf("(%s)", condition); !slices.Contains(q.invalid, condition) {
+		q.invalid = append(q.invalid, condition)
+	}
+}
+
+// statement returns the SELECT, without a semicolon so that it can be a subquery.
+func (q *query) statement(table string, outputs []output) string {
+	items := make([]string, len(outputs))
+	for i, o := range outputs {
+		if len(q.invalid) > 0 {
+			o.value = sqlf("CASE WHEN %s THEN NULL ELSE %s END", q.let(join("\n      OR ", q.invalid)), o.value)
+		}
+		if items[i] = o.value.text + " AS prediction"; i > 0 {
+			items[i] = o.value.text + " AS " + identifier(o.name)
+		}
+	}
+	if q.postgres {
+		return q.lateral(table, strings.Join(items, ",\n  "))
+	}
+	return q.nested(table, strings.Join(items, ",\n  "))
+}
+
+// nested makes each stage a subquery. These are projections, so DuckDB keeps the order of the rows.
+func (q *query) nested(table, outputs string) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "SELECT * EXCLUDE (%s),\n  %s\n", strings.Join(q.names, ", "), outputs)
+	for _, items := range slices.Backward(q.stages) {
+		fmt.Fprintf(&b, "FROM (SELECT *,\n    %s\n", strings.Join(items, ",\n    "))
+	}
+	fmt.Fprintf(&b, "FROM %s AS input%s\n", table, strings.Repeat(")", len(q.stages)))
+	return b.String()
+}
+
+// lateral makes each stage a lateral join, since PostgreSQL cannot leave columns out of *. OFFSET 0 keeps it from
+// copying an expression to each of its uses.
+func (q *query) lateral(table, outputs string) string {
+	const mostColumns = 1000
+	var b strings.Builder
+	fmt.Fprintf(&b, "SELECT input.*,\n  %s\nFROM %s AS input\n", outputs, table)
+	n := 0
+	for _, stage := range q.stages {
+		for items := range slices.Chunk(stage, mostColumns) {
+			n++
+			fmt.Fprintf(&b, "CROSS JOIN LATERAL (SELECT\n    %s\n  OFFSET 0) AS _parley_step%d\n", strings.Join(items, ",\n    "), n)
+		}
+	}
+	return b.String()
+}

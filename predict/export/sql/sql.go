@@ -1,0 +1,212 @@
+// Package sql writes a linear model as one SELECT statement with all its feature steps, for DuckDB or
+// PostgreSQL. Package export calls Write.
+//
+// Each input column is cast to text and parsed in SQL as internal/feature parses a cell, so that it may
+// have any type. A row that predict would reject gets NULL. The package has no state.
+package sql
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"parley/internal/artifact"
+	"parley/internal/feature"
+	"parley/internal/param"
+)
+
+// Options say what the statement is for. The zero value reads the table input in DuckDB.
+type Options struct {
+	Table   string // may be qualified, as in sales.orders
+	Dialect string // one of Dialects
+}
+
+// maxClasses keeps the columns of the result below PostgreSQL's limit of 1,664.
+const maxClasses = 1000
+
+// Write writes the statement for a model. A model that SQL cannot compute is rejected with param.Invalid
+// before anything is written.
+func Write(w io.Writer, m *artifact.Model, o Options) error {
+	d, err := dialectOf(o.Dialect)
+	if err != nil {
+		return err
+	}
+	t, err := transformOf(m)
+	if err != nil {
+		return err
+	}
+	if err := d.checkColumns(t.Inputs()); err != nil {
+		return err
+	}
+	weights, bias, err := weightsOf(m)
+	if err != nil {
+		return err
+	}
+	q := &query{dialect: d, rules: t.CellRules(), known: map[string]term{}}
+	outputs := q.outputs(m, q.margins(t.Fitted(), weights, bias))
+	_, err = io.WriteString(w, q.statement(tableName(o.Table), outputs))
+	return err
+}
+
+// transformOf returns the feature steps of a model that can be written as SQL.
+func transformOf(m *artifact.Model) (*feature.Transform, error) {
+	if !m.IsLinear() {
+		return nil, param.Errorf(param.Invalid, "sql supports the linear kinds (linear, logistic, hinge, poisson and softmax), not %s: score with parley predict", m.Kind)
+	}
+	if n := len(m.Labels); n > maxClasses {
+		return nil, param.Errorf(param.Invalid, "sql supports up to %d classes, but the model has %d: score with parley predict", maxClasses, n)
+	}
+	text, err := m.Read(artifact.TransformFile)
+	if err != nil {
+		return nil, err
+	}
+	t := new(feature.Transform)
+	if text != nil {
+		if err := t.UnmarshalJSON(text); err != nil {
+			return nil, fmt.Errorf("%s: %w", artifact.TransformFile, err)
+		}
+	}
+	switch rules := t.CellRules(); {
+	case text == nil || t.TakesSparse():
+		return nil, param.Errorf(param.Invalid, "sql needs a model of named columns, but this one was trained on sparse rows, such as libsvm: train it on csv, jsonl, Arrow or Parquet, or export it to csv")
+	case len(rules.Text) > 0:
+		return nil, param.Errorf(param.Invalid, "sql cannot compute the text features of %s (data.text): train without them, or score with parley predict", strings.Join(rules.Text, ", "))
+	case rules.Hashed:
+		return nil, param.Errorf(param.Invalid, "sql cannot compute the hashed features %s (data.hash): train without hashing, or score with parley predict", featureNames(t.Fitted()))
+	case t.Columns() != m.Columns:
+		return nil, param.Errorf(param.Corrupt, "%s has %d columns, but the model has %d", artifact.TransformFile, t.Columns(), m.Columns)
+	}
+	return t, nil
+}
+
+func featureNames(features []feature.Fitted) string {
+	const shown = 50
+	var names []string
+	for _, f := range features[:min(len(features), shown)] {
+		names = append(names, f.Name())
+	}
+	if len(features) > shown {
+		names = append(names, fmt.Sprintf("and %d more", len(features)-shown))
+	}
+	return strings.Join(names, ", ")
+}
+
+// weightsOf returns the weights by output and column, and the bias of each output.
+func weightsOf(m *artifact.Model) (weights [][]float32, bias []float64, err error) {
+	l, err := m.Linear()
+	if err != nil {
+		return nil, nil, err
+	}
+	defer l.Close()
+	weights = make([][]float32, len(l.Bias))
+	return weights, l.Bias, l.Each(func(_ int64, column []float32) error {
+		for k, w := range column {
+			weights[k] = append(weights[k], w)
+		}
+		return nil
+	})
+}
+
+// margins returns the margin of each output.
+func (q *query) margins(features []feature.Fitted, weights [][]float32, bias []float64) []term {
+	terms := make([][]term, len(bias))
+	for k, b := range bias {
+		terms[k] = []term{number(b)}
+	}
+	for _, f := range features {
+		first, columns := f.Span()
+		if columns == 0 {
+			continue
+		}
+		effect := q.effect(f, features)
+		for k := range terms {
+			terms[k] = append(terms[k], effect(weights[k][first:first+columns]))
+		}
+	}
+	if name := q.rules.Exposure; name != "" {
+		x := q.number(name)
+		q.reject(sqlf("%s IS NULL OR %[1]s <= 0", x))
+		terms[0] = append(terms[0], sqlf("CASE WHEN %s > 0 THEN ln(%[1]s) END", x))
+	}
+	margins := make([]term, len(terms))
+	for k := range terms {
+		margins[k] = q.let(join("\n      + ", terms[k]))
+	}
+	return margins
+}
+
+// output is a column of the result.
+type output struct {
+	name  string
+	value term
+}
+
+// outputs returns the prediction, and what a classifier has beside it.
+func (q *query) outputs(m *artifact.Model, margins []term) []output {
+	decide := func(score term) term {
+		return sqlf("CASE WHEN %s > %s THEN %s ELSE %s END", score, number(m.DecisionThreshold()), q.label(m, 1), q.label(m, 0))
+	}
+	switch m.Kind {
+	case "softmax":
+		return q.classes(m, margins)
+	case "hinge":
+		return []output{{"prediction", decide(margins[0])}}
+	case "poisson":
+		return []output{{"prediction", exp(margins[0])}}
+	case "logistic":
+		p := q.let(sigmoid(margins[0]))
+		if m.Threshold == nil {
+			return []output{{"prediction", p}}
+		}
+		return []output{{"prediction", p}, {"class", decide(p)}}
+	}
+	return []output{{"prediction", margins[0]}}
+}
+
+// exp limits its argument, since PostgreSQL fails on overflow and underflow.
+func exp(x term) term { return sqlf("exp(least(greatest(%s, -300), 300))", x) }
+
+func sigmoid(x term) term { return sqlf("1 / (1 + %s)", exp(sqlf("-%s", x))) }
+
+// classes returns the most probable class, the first of equal ones, and the probability of each.
+func (q *query) classes(m *artifact.Model, margins []term) []output {
+	top := q.let(sqlf("greatest(%s)", list(", ", margins)))
+	shares, choices := make([]term, len(margins)), make([]term, len(margins))
+	for k, margin := range margins {
+		share := exp(sqlf("%s - %s", margin, top))
+		if m.OneAgainstRest() {
+			share = sigmoid(margin)
+		}
+		shares[k], choices[k] = q.let(share), sqlf("WHEN %s THEN %s", margin, q.label(m, k))
+	}
+	sum := q.let(join(" + ", shares))
+	all := []output{{"prediction", sqlf("CASE %s %s END", top, list(" ", choices))}}
+	for k, name := range q.probabilityNames(m.Classes()) {
+		all = append(all, output{name, sqlf("%s / %s", shares[k], sum)})
+	}
+	return all
+}
+
+// probabilityNames names the columns by the classes, or by their positions if the dialect cannot tell these apart.
+func (q *query) probabilityNames(classes []string) []string {
+	names, distinct := make([]string, len(classes)), map[string]bool{}
+	for k, class := range classes {
+		names[k] = "probability_" + class
+		distinct[q.fold(names[k])] = true
+	}
+	if len(distinct) < len(names) || slices.ContainsFunc(names, func(name string) bool { return !representable(name) }) {
+		for k := range names {
+			names[k] = fmt.Sprint("probability_", k)
+		}
+	}
+	return names
+}
+
+// label returns a class as a literal: a number, unless the labels are names.
+func (q *query) label(m *artifact.Model, k int) term {
+	if len(m.LabelNames) > 0 {
+		return q.quote(strings.ToValidUTF8(strings.ReplaceAll(m.LabelNames[k], "\x00", ""), "\uFFFD"))
+	}
+	return term{text: m.Class(k, len(m.Labels))}
+}
