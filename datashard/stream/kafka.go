@@ -24,8 +24,9 @@ import (
 type kafka struct {
 	Config
 	kafkaURL
-	client *kgo.Client
-	codec  *messageCodec
+	client       *kgo.Client
+	codec        *messageCodec
+	decompressor kgo.Decompressor
 	// offsetBytes is about how many bytes a fetch returns per offset.
 	offsetBytes atomic.Int64
 }
@@ -41,7 +42,7 @@ func openKafka(c Config) (Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	k := &kafka{Config: c, kafkaURL: u}
+	k := &kafka{Config: c, kafkaURL: u, decompressor: kgo.DefaultDecompressor()}
 	if k.codec, err = newMessageCodec(c, u.name, u.options.Get("registry"), "partition %s, offset %s"); err != nil {
 		return nil, err
 	}

@@ -128,12 +128,10 @@ func (k *kafka) fetchFrom(ctx context.Context, b *kgo.Broker, t *kafkaTopic, led
 	}
 }
 
-var decompressor = kgo.DefaultDecompressor()
-
 // receive takes the messages of a response, without control records, aborted transactions and tombstones.
 func (k *kafka) receive(r *partitionRead, response *kmsg.FetchResponseTopicPartition) error {
 	options := kgo.ProcessFetchPartitionOpts{Offset: r.next, IsolationLevel: kgo.ReadCommitted(), Topic: k.topic, Partition: response.Partition}
-	fetched, next := kgo.ProcessFetchPartition(options, response, decompressor, nil)
+	fetched, next := kgo.ProcessFetchPartition(options, response, k.decompressor, nil)
 	switch {
 	case response.ErrorCode != 0:
 		return fetched.Err

@@ -29,11 +29,11 @@ type kafkaURL struct {
 	options        url.Values
 }
 
-var kafkaPattern = regexp.MustCompile(`^kafka://(?:([^:@/?]*)(?::([^@/?]*))?@)?((?:(?:[\w.-]+|\[[0-9a-fA-F:.]+\])(?::\d+)?,?)+)/([\w.-]+)/?(?:\?(.*))?$`)
+const kafkaPattern = `^kafka://(?:([^:@/?]*)(?::([^@/?]*))?@)?((?:(?:[\w.-]+|\[[0-9a-fA-F:.]+\])(?::\d+)?,?)+)/([\w.-]+)/?(?:\?(.*))?$`
 
 func parseKafkaURL(text string) (u kafkaURL, err error) {
 	malformed := param.Errorf(param.Invalid, "the Kafka URL is malformed: write kafka://HOST:9092/TOPIC, and percent-encode @, / and ? in a password")
-	m := kafkaPattern.FindStringSubmatch(text)
+	m := regexp.MustCompile(kafkaPattern).FindStringSubmatch(text)
 	if m == nil {
 		return u, malformed
 	}

@@ -6,9 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
-
 	"parley/internal/param"
 )
 
@@ -44,7 +41,7 @@ func (k *kinesis) Cut(ctx context.Context, from Position, until *Position, limit
 	}
 	cuts := k.readableLocked(&s, shards, from, until)
 	limit, n := limit.withDefaults(), int64(max(1, len(cuts)))
-	retention := time.Duration(aws.ToInt32(k.mu.summary.RetentionPeriodHours)) * time.Hour
+	retention := time.Duration(k.mu.summary.RetentionPeriodHours) * time.Hour
 	_ = eachShard(len(cuts), func(i int) error { // each keeps its error
 		if cuts[i].err = k.checkRetention(ctx, cuts[i], retention); cuts[i].err == nil {
 			cuts[i].err = k.cutShard(ctx, cuts[i], Limit{Rows: max(1, limit.Rows/n), Bytes: max(1, limit.Bytes/n)})
@@ -55,9 +52,9 @@ func (k *kinesis) Cut(ctx context.Context, from Position, until *Position, limit
 }
 
 // forgetExpired drops the shards from the position that Kinesis no longer lists.
-func (k *kinesis) forgetExpired(s *Segment, from Position, shards []types.Shard) error {
+func (k *kinesis) forgetExpired(s *Segment, from Position, shards []shard) error {
 	for _, id := range slices.Sorted(maps.Keys(from.Offsets)) {
-		if slices.ContainsFunc(shards, func(s types.Shard) bool { return aws.ToString(s.ShardId) == id }) {
+		if slices.ContainsFunc(shards, func(s shard) bool { return s.ID == id }) {
 			continue
 		}
 		if m := shardMarkOf(from.Offsets[id]); !m.ended {
@@ -73,10 +70,10 @@ func (k *kinesis) forgetExpired(s *Segment, from Position, shards []types.Shard)
 }
 
 // readableLocked returns the shards that have not ended, and whose parents have.
-func (k *kinesis) readableLocked(s *Segment, shards []types.Shard, from Position, until *Position) (cuts []*shardCut) {
+func (k *kinesis) readableLocked(s *Segment, shards []shard, from Position, until *Position) (cuts []*shardCut) {
 	unfinished := map[string]bool{}
-	for _, shard := range shards {
-		c := &shardCut{id: aws.ToString(shard.ShardId)}
+	for _, listed := range shards {
+		c := &shardCut{id: listed.ID}
 		c.from = shardMarkOf(from.Offsets[c.id])
 		if unfinished[c.id] = !c.from.ended; c.from.ended {
 			continue
@@ -88,12 +85,12 @@ func (k *kinesis) readableLocked(s *Segment, shards []types.Shard, from Position
 			}
 			c.until = new(shardMarkOf(end))
 		}
-		if unfinished[aws.ToString(shard.ParentShardId)] || unfinished[aws.ToString(shard.AdjacentParentShardId)] {
+		if unfinished[listed.Parent] || unfinished[listed.AdjacentParent] {
 			s.Last = false
 			continue
 		}
 		if c.cursor = k.mu.cursors[c.id]; c.cursor == nil || c.cursor.at.last != c.from.last || c.cursor.at.since != c.from.since {
-			c.cursor = &shardCursor{shard: shard.ShardId}
+			c.cursor = &shardCursor{shard: listed.ID}
 		}
 		c.cursor.at = c.from
 		cuts = append(cuts, c)
@@ -107,7 +104,7 @@ func (k *kinesis) checkRetention(ctx context.Context, c *shardCut, retention tim
 	if c.from.seen == 0 || k.now().Sub(time.UnixMilli(c.from.seen)) < retention {
 		return nil
 	}
-	oldest := &shardCursor{shard: &c.id}
+	oldest := &shardCursor{shard: c.id}
 	for caughtUp := false; oldest.at.last == "" && !caughtUp && !oldest.at.ended; {
 		var err error
 		if _, caughtUp, err = k.next(ctx, oldest, 1); err != nil {
@@ -149,11 +146,11 @@ func (k *kinesis) cutShard(ctx context.Context, c *shardCut, budget Limit) error
 }
 
 // take moves the cursor back to the last of the records after a mark that belongs to the segment.
-func (c *shardCut) take(m shardMark, records []types.Record, bytes int64) {
-	first := aws.ToString(records[0].SequenceNumber)
+func (c *shardCut) take(m shardMark, records []kinesisRecord, bytes int64) {
+	first := records[0].SequenceNumber
 	for _, r := range records {
 		if c.reached = c.until != nil && c.until.precedes(r); c.reached || bytes <= 0 {
-			c.cursor.at, c.cursor.iterator = m, nil
+			c.cursor.at, c.cursor.iterator = m, ""
 			break
 		}
 		m.pass(r)
@@ -165,11 +162,11 @@ func (c *shardCut) take(m shardMark, records []types.Record, bytes int64) {
 }
 
 // precedes reports whether a record came after a mark of Latest.
-func (m *shardMark) precedes(r types.Record) bool {
+func (m *shardMark) precedes(r kinesisRecord) bool {
 	if m.last != "" {
-		return !m.ended && compareSequences(aws.ToString(r.SequenceNumber), m.last) > 0
+		return !m.ended && compareSequences(r.SequenceNumber, m.last) > 0
 	}
-	return !m.ended && aws.ToTime(r.ApproximateArrivalTimestamp).UnixMilli() >= m.since
+	return !m.ended && r.ApproximateArrivalTimestamp.millis() >= m.since
 }
 
 // collectLocked puts the shards' parts into the segment.

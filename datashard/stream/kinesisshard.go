@@ -6,15 +6,9 @@ import (
 	"context"
 	"crypto/md5"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
-	"time"
-
-	"github.com/aws/aws-sdk-go-v2/aws"
-	sdk "github.com/aws/aws-sdk-go-v2/service/kinesis"
-	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
 )
 
 // maxRecords is the most that GetRecords returns.
@@ -43,8 +37,8 @@ func (m shardMark) offset() Offset {
 }
 
 // pass moves the mark behind a record.
-func (m *shardMark) pass(r types.Record) {
-	m.count, m.last, m.seen = m.count+1, aws.ToString(r.SequenceNumber), aws.ToTime(r.ApproximateArrivalTimestamp).UnixMilli()
+func (m *shardMark) pass(r kinesisRecord) {
+	m.count, m.last, m.seen = m.count+1, r.SequenceNumber, r.ApproximateArrivalTimestamp.millis()
 }
 
 // compareSequences orders two decimal numbers.
@@ -52,42 +46,41 @@ func compareSequences(a, b string) int { return cmp.Or(len(a)-len(b), strings.Co
 
 // shardCursor reads a shard from a mark on.
 type shardCursor struct {
-	shard    *string
+	shard    string
 	at       shardMark
-	first    string  // if not empty, the next record has this sequence number
-	iterator *string // nil: not yet requested
-	behind   int64   // milliseconds
+	first    string // if not empty, the next record has this sequence number
+	iterator string // empty: not yet requested
+	behind   int64  // milliseconds
 }
 
-func (c *shardCursor) start(stream *string) *sdk.GetShardIteratorInput {
-	in := &sdk.GetShardIteratorInput{StreamName: stream, ShardId: c.shard, ShardIteratorType: types.ShardIteratorTypeTrimHorizon}
+// start returns the request for the cursor's iterator.
+func (c *shardCursor) start(stream string) kinesisRequest {
+	in := kinesisRequest{StreamName: stream, ShardID: c.shard, ShardIteratorType: "TRIM_HORIZON"}
 	switch {
 	case c.first != "":
-		in.ShardIteratorType, in.StartingSequenceNumber = types.ShardIteratorTypeAtSequenceNumber, &c.first
+		in.ShardIteratorType, in.StartingSequenceNumber = "AT_SEQUENCE_NUMBER", c.first
 	case c.at.last != "":
-		in.ShardIteratorType, in.StartingSequenceNumber = types.ShardIteratorTypeAfterSequenceNumber, &c.at.last
+		in.ShardIteratorType, in.StartingSequenceNumber = "AFTER_SEQUENCE_NUMBER", c.at.last
 	case c.at.since != 0:
-		in.ShardIteratorType, in.Timestamp = types.ShardIteratorTypeAtTimestamp, aws.Time(time.UnixMilli(c.at.since))
+		in.ShardIteratorType, in.Timestamp = "AT_TIMESTAMP", epochTime(c.at.since)/1000
 	}
 	return in
 }
 
 // next returns up to limit records and moves the cursor behind them. There may be none although later ones
 // exist; caughtUp says that none do.
-func (k *kinesis) next(ctx context.Context, c *shardCursor, limit int64) (records []types.Record, caughtUp bool, err error) {
-	var out *sdk.GetRecordsOutput
+func (k *kinesis) next(ctx context.Context, c *shardCursor, limit int64) (records []kinesisRecord, caughtUp bool, err error) {
+	var out kinesisResponse
 	asked := k.now()
-	err = k.call(ctx, func(ctx context.Context) (err error) {
-		if c.iterator == nil {
-			got, err := k.client.GetShardIterator(ctx, c.start(k.stream))
-			if err != nil {
+	err = retry(ctx, k.Timeout, func(ctx context.Context) (err error) {
+		if c.iterator == "" {
+			if out, err = k.send(ctx, "GetShardIterator", c.start(k.stream)); err != nil {
 				return err
 			}
-			c.iterator = got.ShardIterator
+			c.iterator = out.ShardIterator
 		}
-		out, err = k.client.GetRecords(ctx, &sdk.GetRecordsInput{ShardIterator: c.iterator, Limit: aws.Int32(int32(min(limit, maxRecords)))})
-		if errors.As(err, new(*types.ExpiredIteratorException)) {
-			c.iterator = nil
+		if out, err = k.send(ctx, "GetRecords", kinesisRequest{ShardIterator: c.iterator, Limit: min(limit, maxRecords)}); out.Fault == expiredIterator {
+			c.iterator = ""
 		}
 		return err
 	})
@@ -98,7 +91,7 @@ func (k *kinesis) next(ctx context.Context, c *shardCursor, limit int64) (record
 		c.at.pass(r)
 		c.first = ""
 	}
-	c.iterator, c.behind, c.at.ended = out.NextShardIterator, aws.ToInt64(out.MillisBehindLatest), out.NextShardIterator == nil
+	c.iterator, c.behind, c.at.ended = out.NextShardIterator, out.MillisBehindLatest, out.NextShardIterator == ""
 	if caughtUp = len(out.Records) == 0 && c.behind == 0; caughtUp {
 		c.at.seen = asked.UnixMilli()
 	}
@@ -109,8 +102,8 @@ func (k *kinesis) next(ctx context.Context, c *shardCursor, limit int64) (record
 const aggregateMagic = "\xF3\x89\x9A\xC2"
 
 // appendRecord appends the messages of a record.
-func appendRecord(dst []message, r types.Record) []message {
-	sequence := aws.ToString(r.SequenceNumber)
+func appendRecord(dst []message, r kinesisRecord) []message {
+	sequence := r.SequenceNumber
 	body, ok := bytes.CutPrefix(r.Data, []byte(aggregateMagic))
 	end := len(body) - md5.Size
 	if !ok || end < 0 || md5.Sum(body[:end]) != [md5.Size]byte(body[end:]) {

@@ -11,8 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard"
@@ -133,7 +131,7 @@ func TestAvroMessages(t *testing.T) {
 func TestAggregatedRecords(t *testing.T) {
 	const body = "\x0A\x01k" + "\x1A\x06\x08\x00\x1A\x02ab" + "\x1A\x05\x08\x00\x1A\x01c"
 	sum := md5.Sum([]byte(body))
-	got := appendRecord(nil, types.Record{SequenceNumber: aws.String("49"), Data: append([]byte(aggregateMagic+body), sum[:]...)})
+	got := appendRecord(nil, kinesisRecord{SequenceNumber: "49", Data: append([]byte(aggregateMagic+body), sum[:]...)})
 	want := []message{{value: []byte("ab"), sequence: "49/0"}, {value: []byte("c"), sequence: "49/1"}}
 	if diff := cmp.Diff(want, got, cmp.AllowUnexported(message{})); diff != "" {
 		t.Error(diff)

@@ -164,7 +164,7 @@ var dependencies = []dependency{
 	{"github.com/minio/minio-go/v7", below("internal/source"), "objects in S3"},
 	{"github.com/twmb/franz-go", below("datashard/stream"), "the protocol of Kafka"},
 	{"github.com/aws/aws-sdk-go-v2", below("datashard/stream", "internal/source"), "Kinesis, and the credential chain of AWS"},
-	{"github.com/aws/smithy-go", below("datashard/stream", "internal/source"), "the errors and the logger of the AWS SDK"},
+	{"github.com/aws/smithy-go", below("internal/source"), "the logger of the AWS SDK"},
 	{"github.com/colinmarc/hdfs/v2", below("internal/source"), "files in HDFS, by its own protocol"},
 	{"golang.org/x/oauth2", below("internal/source"), "logs in to Google as its own clients do"},
 	{"gorgonia.org/gorgonia", below("trainer/mlp"), "differentiates the expression of a network"},
