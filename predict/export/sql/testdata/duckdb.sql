@@ -1,6 +1,6 @@
 SELECT * EXCLUDE (_parley1, _parley2, _parley3, _parley4, _parley5, _parley6, _parley7, _parley8, _parley9, _parley10, _parley11, _parley12, _parley13, _parley14, _parley15, _parley16, _parley17, _parley18, _parley19, _parley20, _parley21, _parley22, _parley23, _parley24, _parley25, _parley26, _parley27, _parley28, _parley29, _parley30, _parley31, _parley32, _parley33, _parley34, _parley35, _parley36, _parley37, _parley38, _parley39),
-  CASE WHEN _parley39 THEN NULL ELSE CASE WHEN _parley38 > 0.3e0 THEN 1 ELSE 0 END END AS prediction,
-  CASE WHEN _parley39 THEN NULL ELSE _parley38 END AS "probability"
+  CASE WHEN _parley39 THEN NULL ELSE _parley38 END AS prediction,
+  CASE WHEN _parley39 THEN NULL ELSE CASE WHEN _parley38 > 0.3e0 THEN 1 ELSE 0 END END AS "class"
 FROM (SELECT *,
     1 / (1 + exp(least(greatest(-_parley37, -300), 300))) AS _parley38
 FROM (SELECT *,

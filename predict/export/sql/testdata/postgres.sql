@@ -1,6 +1,6 @@
 SELECT input.*,
-  CASE WHEN _parley39 THEN NULL ELSE CASE WHEN _parley38 > 0.3e0 THEN 1 ELSE 0 END END AS prediction,
-  CASE WHEN _parley39 THEN NULL ELSE _parley38 END AS "probability"
+  CASE WHEN _parley39 THEN NULL ELSE _parley38 END AS prediction,
+  CASE WHEN _parley39 THEN NULL ELSE CASE WHEN _parley38 > 0.3e0 THEN 1 ELSE 0 END END AS "class"
 FROM "shop"."order" AS input
 CROSS JOIN LATERAL (SELECT
     CAST(input."a""b" AS TEXT) AS _parley1,
