@@ -39,7 +39,7 @@ class Evaluation(dict[str, Any]):
 
         if table not in TABLES:
             raise InputError(f"there is no table {table!r}: the tables are {', '.join(TABLES)}")
-        records = self.get(table) or []
+        records: Any = self.get(table) or []
         if table == "against" and records:
             own, other, differences = self["metrics"], records["metrics"], records["differences"]
             records = [{"metric": m, "model": own[m], "other": other[m], **d} for m, d in differences.items()]

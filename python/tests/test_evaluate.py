@@ -19,7 +19,7 @@ def test_table(homes):
     assert result.rows == len(X)
     assert result.metrics["auc"] == pytest.approx(roc_auc_score(y == "dear", p), abs=1e-5)
     assert result.metrics["pr_auc"] == pytest.approx(average_precision_score(y == "dear", p), abs=1e-5)
-    segments = result.frame("segments").query("column == 'city'")
+    segments = result.frame("segments").query("column == 'city'").dropna(subset="value")
     assert dict(zip(segments.value, segments.rows, strict=True)) == X.city.value_counts().to_dict()
     assert (result.frame("against").difference == 0).all()
     assert set(result.frame("drift").column) == set(result.frame("importance").column) == set(X.columns)
