@@ -73,7 +73,7 @@ func (f *batchSource) batch(ctx context.Context, round param.Round, dst *batch.B
 	} else {
 		scratch.builder.Number(dst, bias)
 	}
-	dst.Seed, dst.Round = f.plan.Seed(round, f.worker), int64(round)
+	dst.Seed, dst.Round, dst.Worker = f.plan.Seed(round, f.worker), int64(round), int(f.worker)
 	return nil
 }
 

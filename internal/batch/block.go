@@ -16,6 +16,7 @@ type Block struct {
 	Columns  []uint32 // sorted, unique; nil where the index is of the columns themselves
 	Seed     uint64   // of what a model draws for the batch
 	Round    int64    // that the batch is of
+	Worker   int      // whose batch it is
 	Labels   []float32
 	Weights  []float32 // one a row, or nil: all 1
 	Exposure []float32 // one a row, or nil: all 1

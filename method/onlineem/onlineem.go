@@ -79,25 +79,25 @@ func (r rule) Combine(dst, src, change []float32, _ []uint32, round optim.RoundI
 
 // rate returns the weight of a round in the moving average. High rates at first let topics reorganize, but
 // make them forget rare terms unless each topic sees enough documents in a round. Later the average is of the
-// last 7% of all rounds, and at most of about a pass.
+// last few percent of all rounds, and at most of about a pass.
 func (m Method) rate(round int64) float64 {
 	if round == 0 || m.PerEpoch == 1 { // a round of all rows needs no average
 		return 1
 	}
 	t, run := float64(round+1), &m.Job.Run
 	early := min(max(float64(run.Batch*run.Workers)/float64(4*m.Job.Model.Topics), 0.25), 4)
-	return min(1, max(1/t, min(math.Sqrt(early/t), 14/t), 0.7/float64(m.PerEpoch)))
+	return min(1, max(1/t, min(math.Sqrt(early/t), 14*m.patience()/t), 0.7/float64(m.PerEpoch)))
 }
 
-// priorsFrom is the round from which the priors are learned.
-const priorsFrom = 48
+// patience stretches the schedule, since random topics take longer to settle than seeded ones.
+func (m Method) patience() float64 { return float64(64+lda.RandomTopics(m.Job.Model.Topics)) / 64 }
 
 // advance sets the priors and the progress after a round.
 func (m Method) advance(next, before, pushed lda.Tail, round int64) {
 	model, pass := &m.Job.Model, round/m.PerEpoch
 	withheld := lda.Withholds(m.Job, pass, before)
 	alpha, eta := lda.Priors(model, before)
-	if round >= min(priorsFrom, 5*m.PerEpoch) && (withheld || pass == 0) { // else the counts know the documents
+	if round >= lda.SeedingRounds(m.Job, m.PerEpoch)*3/2 && (withheld || pass == 0) { // else the counts know the documents
 		if model.Alpha == 0 {
 			alpha = adapt(alpha, pushed.Progress[lda.AlphaUsed], pushed.Progress[lda.AlphaExpected])
 		}
@@ -119,14 +119,17 @@ func (m Method) advance(next, before, pushed lda.Tail, round int64) {
 	switch {
 	case p[lda.Phase] == lda.LastPass:
 		p[lda.Phase] = lda.Done
-	case withheld && pass > 0 && round >= min(minRounds, minPasses*m.PerEpoch) && model.Tolerance > 0 && float64(p[lda.PreviousLoss]-loss) < model.Tolerance:
+	case withheld && pass > 0 && round >= m.minRounds() && model.Tolerance > 0 && float64(p[lda.PreviousLoss]-loss) < model.Tolerance:
 		p[lda.Phase] = lda.LastPass
 	}
 	p[lda.PreviousLoss], p[lda.HeldLoss], p[lda.HeldTokens] = loss, 0, 0
 }
 
-// Training does not stop before it has done one of these.
-const minRounds, minPasses = 240, 30
+// minRounds returns the round before which training does not stop: the last topics need time after they were seeded.
+func (m Method) minRounds() int64 {
+	const rounds, passes = 128, 30
+	return lda.SeedingRounds(m.Job, m.PerEpoch) + min(int64(rounds*m.patience()), passes*m.PerEpoch)
+}
 
 // adapt takes a damped EM step for a prior. A few imagined tokens keep it steady on small data.
 func adapt(prior, used, expected float32) float32 {

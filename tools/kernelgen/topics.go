@@ -1,6 +1,8 @@
 package main
 
 import (
+	"math"
+
 	"github.com/mmcloughlin/avo/build"
 	"github.com/mmcloughlin/avo/operand"
 	"github.com/mmcloughlin/avo/reg"
@@ -13,7 +15,7 @@ func topics(c *build.Context) {
 	scatterOuter(c)
 	prefetchRows(c)
 	blend(c)
-	mulShifted(c)
+	assign(c)
 	sweep(c)
 }
 
@@ -167,15 +169,49 @@ func blend(c *build.Context) {
 	}, nil)
 }
 
-func mulShifted(c *build.Context) {
-	k := begin(c, "mulShiftedAVX2", "func(dst, x *float32, n int, c *float32)", "mulShiftedAVX2 is MulShifted. c is the shift.")
-	dst, x, shift, zero := k.pointer("dst"), k.pointer("x"), k.constants(1)[0], k.zeros(1, k.YMM)[0]
-	k.loop(8, func() {
-		y := k.YMM()
-		k.add(y, shift, k.at(dst, 4))
-		k.mul(y, y, k.at(x, 4))
-		k.store(dst, y)
-		k.store(x, zero)
+func assign(c *build.Context) {
+	k := begin(c, "assignAVX2", "func(shares, topics, weights, table, counts, prior *float32, n, rows int)", "assignAVX2 is Assign.")
+	shares, topics, weights, table, counts, prior := k.pointer("shares"), k.pointer("topics"), k.pointer("weights"), k.pointer("table"), k.pointer("counts"), k.pointer("prior")
+	zero, one := k.zeros(1, k.YMM)[0], k.all(math.Float32bits(1))
+	k.repeat("rows", func() {
+		count, others, sum := k.broadcast(operand.Mem{Base: counts}), k.YMM(), k.zeros(1, k.YMM)[0]
+		k.sub(others, count, one)
+		k.VMAXPS(zero, others, others)
+		k.scan("weigh", 8, func() {
+			share, rest, y := k.load(shares), k.load(topics), k.YMM()
+			k.mul(y, count, share)
+			k.sub(rest, rest, y)
+			k.VMAXPS(zero, rest, rest)
+			k.store(topics, rest)
+			k.mul(y, others, share)
+			k.add(y, y, k.at(prior, 4))
+			k.add(y, y, rest)
+			k.mul(y, y, k.at(table, 4))
+			k.store(shares, y)
+			k.add(sum, sum, y)
+		})
+		other := k.YMM()
+		for _, swap := range []uint8{0xb1, 0x4e} {
+			k.VPERMILPS(operand.U8(swap), sum, other)
+			k.add(sum, sum, other)
+		}
+		k.VPERM2F128(operand.U8(1), sum, sum, other)
+		k.add(sum, sum, other)
+		k.VMOVSS(sum.AsX(), operand.Mem{Base: weights})
+		k.VDIVPS(sum, one, sum)
+		k.scan("divide", 8, func() {
+			y := k.YMM()
+			k.mul(y, sum, k.at(shares, 4))
+			k.store(shares, y)
+			k.mul(y, y, count)
+			k.add(y, y, k.at(topics, 4))
+			k.store(topics, y)
+		})
+		for _, p := range []reg.Register{shares, table} {
+			k.LEAQ(operand.Mem{Base: p, Index: k.count, Scale: 4}, p)
+		}
+		k.ADDQ(operand.U8(4), counts)
+		k.ADDQ(operand.U8(4), weights)
 	}, nil)
 }
 

@@ -41,6 +41,7 @@ type document struct {
 	theta, sums, counts []float32
 	index               [2][]uint32
 	values              [2][]float32
+	pruned              pruned
 }
 
 // table is the probabilities of terms in topics, as (row + eta) * scale.

@@ -3,14 +3,12 @@ package lda
 import (
 	"cmp"
 	"math"
-	"math/bits"
 	"runtime"
 	"slices"
 
 	"parley/internal/batch"
 	"parley/internal/job"
 	"parley/internal/linalg"
-	"parley/internal/linalg/topicmath"
 )
 
 // Learner is the Model of a job that is being trained.
@@ -28,9 +26,8 @@ type Learner struct {
 // judgingSteps is the number of EM steps for a held-out document.
 const judgingSteps = 20
 
-// trainingSteps returns the number of EM steps for a document that is learned from. From equal shares, it takes
-// longer to single out a few of many topics.
-func trainingSteps(topics int) int { return max(8, 3*bits.Len(uint(topics))-10) }
+// cachedFloats is how many numbers are copied and then cleared at once, while they are in the cache.
+const cachedFloats = 4096
 
 // initialEta is the eta that auto starts with.
 const initialEta = 0.01
@@ -73,7 +70,8 @@ type priors struct {
 type step struct {
 	*document
 	training, judging priors
-	expected          []float32 // the sums of ratio * theta, for each term
+	expected          []float32 // the expected counts of each term
+	totals            []float32 // the expected tokens of each topic
 	stats             [EtaExpected + 1]float64
 }
 
@@ -86,32 +84,34 @@ func (l *Learner) Learn(b *batch.Block, state []float32) (change []float32, loss
 		buffer = make([]float32, len(state)+len(state)/8)
 	}
 	defer func() { l.buffers <- buffer }()
-	s := &step{document: l.scratch.Get().(*document), expected: buffer}
+	s := &step{document: l.scratch.Get().(*document), expected: buffer, totals: make([]float32, l.topics)}
 	defer l.scratch.Put(s.document)
 	l.begin(s, b, state)
 	withholds := Withholds(l.job, b.Round/l.perEpoch, tail)
+	toSeed, candidates := l.toSeed(b, tail), []*candidate(nil)
 	for i := range b.Rows() {
 		lo, hi := b.Offsets[i], b.Offsets[i+1]-1 // without the bias
 		index, values := b.Index[lo:hi], b.Values[lo:hi]
-		seed := l.job.Run.Seed
-		for j, at := range index { // the same in each pass
-			seed = linalg.Mix(seed ^ uint64(b.Columns[at]) ^ uint64(math.Float32bits(values[j]))<<32)
-		}
-		weight := batch.Weight(b.Weights, i)
-		isHeld := float64(linalg.Mix(seed)>>11) < l.heldShare*(1<<53)
+		weight, isHeld := batch.Weight(b.Weights, i), l.isHeld(b, index, values)
 		if isHeld {
 			s.judge(index, values, weight)
 		}
-		if !isHeld || !withholds {
-			s.learn(index, values, float32(weight))
+		if isHeld && withholds || weight == 0 {
+			continue
+		}
+		if s.learn(index, values, float32(weight)); len(toSeed) > 0 {
+			candidates = append(candidates, s.candidateOf(index, values, float32(weight)))
 		}
 	}
-	topicmath.MulShifted(state[:n], buffer[:n], s.training.eta)
+	s.seed(toSeed, candidates)
+	for at := 0; at < n; at += cachedFloats {
+		part := buffer[at:min(at+cachedFloats, n)]
+		copy(state[at:], part)
+		clear(part)
+	}
 	before := *tail.Progress
 	clear(state[n:])
-	for at := 0; at < n; at += l.topics {
-		linalg.AddTo(tail.Totals, state[at:at+l.topics])
-	}
+	copy(tail.Totals, s.totals)
 	for i, x := range s.stats {
 		tail.Progress[i] = float32(x)
 	}
@@ -120,49 +120,35 @@ func (l *Learner) Learn(b *batch.Block, state []float32) (change []float32, loss
 	return state, float64(b.Rows()) * loss / (s.stats[HeldTokens] + float64(before[HeldTokens]) + 1)
 }
 
+// isHeld reports whether a document is held out. That depends only on its terms, so it is the same in each pass.
+func (l *Learner) isHeld(b *batch.Block, index []uint32, values []float32) bool {
+	seed := l.job.Run.Seed
+	for j, at := range index {
+		seed = linalg.Mix(seed ^ uint64(b.Columns[at]) ^ uint64(math.Float32bits(values[j]))<<32)
+	}
+	return float64(linalg.Mix(seed)>>11) < l.heldShare*(1<<53)
+}
+
 // begin sets the priors of a step.
 func (l *Learner) begin(s *step, b *batch.Block, state []float32) {
 	tail, m := TailOf(state, l.topics), &l.job.Model
-	if b.Round == 0 && m.Init == "" {
+	if slices.Max(tail.Totals) == 0 {
 		l.draw(b, state)
 	}
 	with := func(alpha, eta float32) priors {
-		p := priors{table{rows: state, eta: eta}, slices.Repeat([]float32{alpha}, l.topics), float32(l.terms)}
-		for _, n := range tail.Totals {
-			p.scale = append(p.scale, 1/(n+float32(p.terms*eta)))
+		p := priors{table{rows: state, scale: make([]float32, l.topics), eta: eta}, slices.Repeat([]float32{alpha}, l.topics), float32(l.terms)}
+		for k, n := range tail.Totals {
+			if n > 0 { // an empty topic gets no tokens until it is seeded
+				p.scale[k] = 1 / (n + float32(p.terms*eta))
+			}
 		}
 		return p
 	}
 	alpha, eta := Priors(m, tail)
 	s.judging = with(alpha, eta)
-	// The priors that predict best do not train best. A few steps from equal shares smooth a document
-	// enough, and with a tiny eta a term could never enter a topic that lacks it.
+	// The priors that predict best do not train best. A small alpha makes topics more distinct,
+	// and with a tiny eta a term could never enter a topic that lacks it.
 	s.training = with(cmp.Or(float32(m.Alpha), 1/float32(l.topics)), cmp.Or(float32(m.Eta), max(eta, initialEta)))
-}
-
-// draw sets the counts that training starts with: the same random numbers for all workers.
-func (l *Learner) draw(b *batch.Block, state []float32) {
-	seed := linalg.Mix(l.job.Run.Seed)
-	for i := range (len(state) - TailSize(l.topics)) / l.topics {
-		first := seed + uint64(b.Columns[i])*uint64(l.topics)
-		for k := range l.topics {
-			state[i*l.topics+k] = 0.5 + float32(float32(linalg.Mix(first+uint64(k))>>40)*0x1p-24)
-		}
-	}
-}
-
-// learn adds the expected counts of a document.
-func (s *step) learn(index []uint32, values []float32, weight float32) {
-	p := &s.training
-	s.observed.Set(index, values, s.topics)
-	s.observed.Prefetch(p.rows, s.topics)
-	s.infer(&p.table, p.alpha, trainingSteps(s.topics)-1, 0)
-	s.observed.Prefetch(s.expected, s.topics)
-	s.expect(&s.observed, &p.table)
-	if weight != 1 {
-		linalg.Scale(s.observed.Ratios, weight)
-	}
-	s.observed.Scatter(s.expected, s.theta)
 }
 
 // judge completes a held-out document. It adds the loss, and the terms of an EM step for the priors.

@@ -27,10 +27,10 @@ func prefetchAVX2(table *float32, starts *uint32, n int, rows int)
 //go:noescape
 func blendAVX2(dst *float32, x *float32, y *float32, n int, c *[3]float32)
 
-// mulShiftedAVX2 is MulShifted. c is the shift.
+// assignAVX2 is Assign.
 //
 //go:noescape
-func mulShiftedAVX2(dst *float32, x *float32, n int, c *float32)
+func assignAVX2(shares *float32, topics *float32, weights *float32, table *float32, counts *float32, prior *float32, n int, rows int)
 
 // sweepAVX2 is Sweep for n = rows unknowns. largest is set to the largest change and value, by lane.
 //

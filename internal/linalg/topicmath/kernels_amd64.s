@@ -209,25 +209,70 @@ loop:
 	VZEROUPPER
 	RET
 
-// func mulShiftedAVX2(dst *float32, x *float32, n int, c *float32)
-// Requires: AVX
-TEXT ·mulShiftedAVX2(SB), NOSPLIT, $0-32
-	MOVQ         n+16(FP), CX
-	MOVQ         dst+0(FP), DX
-	MOVQ         x+8(FP), BX
-	MOVQ         c+24(FP), AX
-	VBROADCASTSS (AX), Y0
-	VXORPS       Y1, Y1, Y1
+// func assignAVX2(shares *float32, topics *float32, weights *float32, table *float32, counts *float32, prior *float32, n int, rows int)
+// Requires: AVX, AVX2
+TEXT ·assignAVX2(SB), NOSPLIT, $0-64
+	MOVQ         n+48(FP), CX
+	MOVQ         shares+0(FP), DX
+	MOVQ         topics+8(FP), BX
+	MOVQ         weights+16(FP), SI
+	MOVQ         table+24(FP), DI
+	MOVQ         counts+32(FP), R8
+	MOVQ         prior+40(FP), R9
+	VXORPS       Y0, Y0, Y0
+	MOVL         $0x3f800000, AX
+	VMOVD        AX, X1
+	VPBROADCASTD X1, Y1
+	MOVQ         rows+56(FP), R10
+
+next:
+	VBROADCASTSS (R8), Y2
+	VXORPS       Y4, Y4, Y4
+	VSUBPS       Y1, Y2, Y3
+	VMAXPS       Y0, Y3, Y3
 	XORQ         AX, AX
 
-loop:
-	VADDPS  (DX)(AX*4), Y0, Y2
-	VMULPS  (BX)(AX*4), Y2, Y2
-	VMOVUPS Y2, (DX)(AX*4)
-	VMOVUPS Y1, (BX)(AX*4)
+weigh:
+	VMOVUPS    (DX)(AX*4), Y5
+	VMOVUPS    (BX)(AX*4), Y6
+	VMULPS     Y5, Y2, Y7
+	VSUBPS     Y7, Y6, Y6
+	VMAXPS     Y0, Y6, Y6
+	VMOVUPS    Y6, (BX)(AX*4)
+	VMULPS     Y5, Y3, Y7
+	VADDPS     (R9)(AX*4), Y7, Y7
+	VADDPS     Y6, Y7, Y7
+	VMULPS     (DI)(AX*4), Y7, Y7
+	VMOVUPS    Y7, (DX)(AX*4)
+	VADDPS     Y7, Y4, Y4
+	ADDQ       $0x08, AX
+	CMPQ       AX, CX
+	JLT        weigh
+	VPERMILPS  $0xb1, Y4, Y3
+	VADDPS     Y3, Y4, Y4
+	VPERMILPS  $0x4e, Y4, Y3
+	VADDPS     Y3, Y4, Y4
+	VPERM2F128 $0x01, Y4, Y4, Y3
+	VADDPS     Y3, Y4, Y4
+	VMOVSS     X4, (SI)
+	VDIVPS     Y4, Y1, Y4
+	XORQ       AX, AX
+
+divide:
+	VMULPS  (DX)(AX*4), Y4, Y3
+	VMOVUPS Y3, (DX)(AX*4)
+	VMULPS  Y2, Y3, Y3
+	VADDPS  (BX)(AX*4), Y3, Y3
+	VMOVUPS Y3, (BX)(AX*4)
 	ADDQ    $0x08, AX
 	CMPQ    AX, CX
-	JLT     loop
+	JLT     divide
+	LEAQ    (DX)(CX*4), DX
+	LEAQ    (DI)(CX*4), DI
+	ADDQ    $0x04, R8
+	ADDQ    $0x04, SI
+	DECQ    R10
+	JNZ     next
 	VZEROUPPER
 	RET
 

@@ -9,5 +9,5 @@ func scatterAVX2(_ *float32, _ *uint32, _, _ *float32, _, _ int)                
 func gatherAVX2(_, _ *float32, _ *uint32, _ *float32, _, _ int)                                  {}
 func prefetchAVX2(_ *float32, _ *uint32, _, _ int)                                               {}
 func blendAVX2(_, _, _ *float32, _ int, _ *[3]float32)                                           {}
-func mulShiftedAVX2(_, _ *float32, _ int, _ *float32)                                            {}
+func assignAVX2(_, _, _, _, _, _ *float32, _, _ int)                                             {}
 func sweepAVX2(_, _, _, _ *float32, _, _ int, _ *[2][8]float32)                                  {}

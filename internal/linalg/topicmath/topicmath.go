@@ -104,6 +104,10 @@ func dot(x, y []float32) float32 {
 	for k := range x {
 		s[k&7] += float32(x[k] * y[k])
 	}
+	return sumLanes(&s)
+}
+
+func sumLanes(s *[8]float32) float32 {
 	return ((s[0] + s[1]) + (s[2] + s[3])) + ((s[4] + s[5]) + (s[6] + s[7]))
 }
 
@@ -154,18 +158,36 @@ func Blend(dst, x, y []float32, a, b float32) {
 	}
 }
 
-// MulShifted multiplies by x, and clears it for its next use:
+// Assign is a sweep of collapsed variational inference (CVB0; Asuncion et al., 2009) over the terms of a document. A
+// token's topics follow from those of the other tokens. table and shares have a padded row for each term, and topics
+// has the sum of the shares times the counts. For one term after the other:
 //
-//	dst[i], x[i] = (dst[i] + shift) * x[i], 0
-func MulShifted(dst, x []float32, shift float32) {
-	if len(x) != len(dst) {
+//	topics -= count * shares
+//	shares = row * (topics + max(count-1, 0)*shares + prior)
+//	weight = Σ shares
+//	shares /= weight
+//	topics += count * shares
+func Assign(shares, topics, weights, table, counts, prior []float32) {
+	n := len(topics)
+	if n == 0 || n%8 != 0 || len(prior) != n || len(weights) != len(counts) || len(table) != n*len(counts) || len(shares) != len(table) {
 		panic(badLength)
 	}
-	done := vectors(len(dst))
-	if done > 0 {
-		mulShiftedAVX2(&dst[0], &x[0], done, &shift)
+	if wide && len(counts) > 0 {
+		assignAVX2(&shares[0], &topics[0], &weights[0], &table[0], &counts[0], &prior[0], n, len(counts))
+		return
 	}
-	for i := done; i < len(dst); i++ {
-		dst[i], x[i] = (dst[i]+shift)*x[i], 0
+	for i, count := range counts {
+		var s [8]float32
+		shares, row, others := shares[i*n:][:n], table[i*n:][:n], max(count-1, 0)
+		for k, share := range shares {
+			topics[k] = max(topics[k]-float32(count*share), 0)
+			shares[k] = float32((float32(others*share) + prior[k] + topics[k]) * row[k])
+			s[k&7] += shares[k]
+		}
+		weights[i] = sumLanes(&s)
+		for k, by := 0, 1/weights[i]; k < n; k++ {
+			shares[k] = float32(shares[k] * by)
+			topics[k] += float32(shares[k] * count)
+		}
 	}
 }

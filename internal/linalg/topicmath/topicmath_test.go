@@ -55,10 +55,13 @@ func TestPortableKernelsGiveTheSameBits(t *testing.T) {
 				doc.Gather(sums, other)
 				doc.Scatter(table, theta)
 				Blend(table, table, other, 1e-9, 1e-10)
-				MulShifted(table, other, 1e-11)
+				shares, weights := make([]float32, terms*len(sums)), make([]float32, terms)
+				for range 2 {
+					Assign(shares, sums, weights, other[:len(shares)], slices.Repeat([]float32{0.5, 1, 7}, 3)[:terms], theta)
+				}
 				x := draw(rng, topics*Lanes, topics*Lanes)
 				change, largest := NewLeastSquares(gramOf(rng, topics), topics, 0.1).Sweep(x, draw(rng, len(x), len(x)))
-				results[i] = slices.Concat(sums, doc.Ratios, table, other, x, []float32{total, change, largest})
+				results[i] = slices.Concat(sums, doc.Ratios, table, shares, weights, x, []float32{total, change, largest})
 			}
 			if !slices.Equal(results[0], results[1]) {
 				t.Errorf("%d topics, %d terms: the results differ", topics, terms)
@@ -75,7 +78,9 @@ func TestExpectKeepsTokens(t *testing.T) {
 	theta, sums, counts := draw(rng, topics, Padded(topics)), make([]float32, Padded(topics)), make([]float32, len(table))
 	doc.Expect(sums, table, theta, 0)
 	doc.Scatter(counts, theta)
-	MulShifted(table, counts, 0)
+	for i, x := range counts {
+		table[i] *= x
+	}
 	byTopic := make([]float64, topics)
 	for i, term := range index {
 		sum := 0.0
@@ -90,6 +95,21 @@ func TestExpectKeepsTokens(t *testing.T) {
 	for k, want := range byTopic {
 		if got := float64(sums[k] * theta[k]); math.Abs(got/want-1) > 1e-5 {
 			t.Errorf("topic %d: %v, want %v", k, got, want)
+		}
+	}
+}
+
+// TestAssignLeavesTokenOut: the topics of a document's only token do not reinforce themselves, and those of two do.
+func TestAssignLeavesTokenOut(t *testing.T) {
+	table, prior := []float32{0.3, 0.1, 7: 0}, []float32{0.5, 0.5, 7: 0}
+	// The share x of a term that occurs twice solves x/(1-x) = 3(x+0.5)/(1.5-x).
+	for count, want := range map[float32]float64{1: 0.75, 2: math.Sqrt(0.75)} {
+		shares, topics := make([]float32, 8), make([]float32, 8)
+		for range 30 {
+			Assign(shares, topics, []float32{0}, table, []float32{count}, prior)
+		}
+		if math.Abs(float64(shares[0])-want) > 1e-5 || math.Abs(float64(topics[1]/count)-(1-want)) > 1e-5 {
+			t.Errorf("count %v: shares %v, topics %v", count, shares, topics)
 		}
 	}
 }
