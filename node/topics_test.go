@@ -19,10 +19,14 @@ const plantedTopics, plantedTerms = 4, 12
 
 // plantedCorpus writes documents of one topic each.
 func plantedCorpus(t *testing.T, rows int, seed uint64) string {
+	return plantedDocuments(t, rows, 60, seed, func(g *rand.Rand) int { return g.IntN(plantedTopics) })
+}
+
+func plantedDocuments(t *testing.T, rows, tokens int, seed uint64, topicOf func(*rand.Rand) int) string {
 	g, b := rand.New(rand.NewPCG(seed, 1)), new(strings.Builder)
 	for range rows {
-		counts, topic := make([]int, plantedTerms), g.IntN(plantedTopics)
-		for range 60 {
+		counts, topic := make([]int, plantedTerms), topicOf(g)
+		for range tokens {
 			counts[g.IntN(plantedTerms)]++
 		}
 		b.WriteString("0")
@@ -77,6 +81,19 @@ func TestPlantedTopicsAreFound(t *testing.T) {
 		}
 		if !good(r.Metrics.Test) || r.Epochs >= 100 || len(r.Warnings) > 0 {
 			t.Errorf("%s: %v after %d passes, warnings %v", kind, r.Metrics.Test, r.Epochs, r.Warnings)
+		}
+	}
+}
+
+// TestRareTopicsAreFound has 100 topics, of which the most frequent has 20 times the documents of the rarest.
+func TestRareTopicsAreFound(t *testing.T) {
+	skipIfShort(t)
+	topicOf := func(g *rand.Rand) int { return int(5*math.Pow(21, g.Float64())) - 5 }
+	for tokens, limit := range map[int]float64{40: 1.1, 4: 1.6} {
+		path, test := plantedDocuments(t, 6000, tokens, 1, topicOf), plantedDocuments(t, 500, 40, 2, topicOf)
+		r := embedded(t, 1, 2, path, "model={kind: lda, topics: 100}", "run={}", "data.test.path="+test)
+		if got := r.Metrics.Test["perplexity"]; got > limit*plantedTerms {
+			t.Errorf("documents of %d tokens: perplexity %v, where the planted topics have %d", tokens, got, plantedTerms)
 		}
 	}
 }

@@ -38,7 +38,7 @@ def timed(train: Callable[[], Any]) -> tuple[Any, float]:
     return train(), time.perf_counter() - began
 
 
-def tomotopy_lda(path: Path, k: int, iterations: int) -> Result:
+def tomotopy_lda(path: Path, k: int, iterations: int, workers: int = WORKERS) -> Result:
     import tomotopy
 
     (_, terms), (rows, columns, counts) = read_cells(path)
@@ -47,7 +47,7 @@ def tomotopy_lda(path: Path, k: int, iterations: int) -> Result:
     model = tomotopy.LDAModel(k=k, alpha=ALPHA_SUM / k, eta=ETA, seed=1)
     for document in np.split(tokens, starts):
         model.add_doc(document.tolist())
-    _, seconds = timed(lambda: model.train(iterations, workers=WORKERS))
+    _, seconds = timed(lambda: model.train(iterations, workers=workers))
     topics = np.zeros((k, terms), np.float32)
     topics[:, [int(term) for term in model.used_vocabs]] = [model.get_topic_word_dist(topic) for topic in range(k)]
     return {"topics": topics, "passes": iterations, "seconds": seconds}
