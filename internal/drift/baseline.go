@@ -16,7 +16,7 @@ import (
 
 // Limits of the size of a Baseline.
 const (
-	maxValues      = 200  // listed categories of a column
+	maxValues      = 1000 // listed categories of a column
 	maxValueBytes  = 128  // of one of them
 	maxFeatures    = 1000 // columns of sparse rows
 	numericBins    = 10   // of equal frequency, before frequent numbers get their own
