@@ -44,6 +44,7 @@ if [ -n "$checks" ]; then
 	"$venv/bin/mypy" || failed=1
 	"$venv/bin/mypy" experiments/text/compare.py || failed=1 # separately, because several scripts have this name
 	"$venv/bin/mypy" experiments/readers || failed=1
+	"$venv/bin/mypy" experiments/evaluation || failed=1
 	"$venv/bin/mypy" experiments/sharding || failed=1
 	"$venv/bin/mypy" experiments/splits || failed=1
 	"$venv/bin/mypy" experiments/sql || failed=1
