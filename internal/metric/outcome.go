@@ -134,7 +134,7 @@ func (s *Summary) addError(o *Outcome) {
 }
 
 // Decide sets the predicted class of a row of two classes: the positive one above a probability, or above a margin for
-// Separation. It is rounded to float32 first, as in parley predict.
+// Separation. Both are compared as float32, as in parley predict.
 func (o *Outcome) Decide(threshold float64) {
 	score := o.Margin
 	switch {
@@ -143,7 +143,7 @@ func (o *Outcome) Decide(threshold float64) {
 	case o.Kind != Separation:
 		return
 	}
-	if o.Predicted = 0; float64(float32(score)) > threshold {
+	if o.Predicted = 0; float32(score) > float32(threshold) {
 		o.Predicted = 1
 	}
 }
