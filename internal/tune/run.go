@@ -86,7 +86,7 @@ func (r *run) evaluate(ctx context.Context, values []string) (*Trial, error) {
 func (r *run) foldJob(trial *Trial, fold int) (*job.Job, error) {
 	for {
 		j, err := r.load(append(trial.overrides(r.keys), "data.test=null", fmt.Sprintf("data.holdout=%v", r.fraction),
-			fmt.Sprintf("data.fold=%d", fold), "run.checkpoint.every=off", "output="+r.output)...)
+			fmt.Sprintf("data.fold=%d", fold), "run.checkpoint=off", "output="+r.output)...)
 		if !trial.drop(job.Idle(err), r.keys) {
 			return j, err
 		}

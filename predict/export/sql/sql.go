@@ -8,6 +8,7 @@ package sql
 import (
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 
@@ -153,7 +154,7 @@ func (q *query) outputs(m *artifact.Model, margins []term) []output {
 	case "hinge":
 		return []output{{"prediction", decide(margins[0])}}
 	case "poisson":
-		return []output{{"prediction", exp(margins[0])}}
+		return []output{{"prediction", sqlf("least(%s, %s)", exp(margins[0]), number(math.MaxFloat32))}}
 	case "logistic":
 		p := q.let(sigmoid(margins[0]))
 		if m.Threshold == nil {
