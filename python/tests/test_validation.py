@@ -11,14 +11,14 @@ import parley
 @pytest.fixture
 def orders():
     random = np.random.default_rng(0)
-    X = pd.DataFrame({"x": random.normal(size=500), "day": random.permutation(500)})
+    X = pd.DataFrame({"x": random.normal(size=500), "day": 2 * random.permutation(500)})
     return X, np.where(X.x + random.normal(size=500) > 1, "yes", "no")
 
 
 def test_threshold_is_chosen_on_the_latest_rows(orders):
     X, y = orders
     model = parley.Classifier(holdout=0.2, split={"time": "day"}, threshold="f1").fit(X, y)
-    late, positive = X.day >= 400, model.predict_proba(X)[:, 1]
+    late, positive = X.day >= 800, model.predict_proba(X)[:, 1]
     precision, recall, _ = precision_recall_curve(y[late] == "yes", positive[late])
     best = np.max(2 * precision * recall / np.maximum(precision + recall, 1e-9))
     assert model.run_.report["metrics"]["holdout"]["f1"] == pytest.approx(best)

@@ -69,6 +69,7 @@ type query struct {
 	stages  [][]string      // items of select lists
 	names   []string        // of all intermediate columns
 	known   map[string]term // their names by their expressions
+	blocks  []string        // of PostgreSQL, before the stages: see addBlock
 	invalid []term          // conditions under which predict rejects a row
 }
 
@@ -125,9 +126,29 @@ func (q *query) nested(table, outputs string) string {
 // lateral makes each stage a lateral join, since PostgreSQL cannot leave columns out of *. OFFSET 0 keeps it from
 // copying an expression to each of its uses.
 func (q *query) lateral(table, outputs string) string {
+	return fmt.Sprintf("SELECT input.*,\n  %s\nFROM %s AS input\n%s%s", outputs, table, strings.Join(q.blocks, ""), q.joins())
+}
+
+// blockFeatures is the number of features whose intermediate columns surely fit into PostgreSQL's 1,664.
+const blockFeatures = 40
+
+// addBlock adds a lateral join that has the stages of another query to itself, and returns the sums of its terms.
+func (q *query) addBlock(inner *query, terms [][]term) (sums []term) {
+	name := fmt.Sprint("_parley_block", len(q.blocks)+1)
+	items := []string{fmt.Sprintf("%s AS %s_invalid", join(" OR ", append(inner.invalid, term{text: "false"})), name)}
+	for k := range terms {
+		sums = append(sums, term{text: fmt.Sprintf("%s_%d", name, k)})
+		items = append(items, fmt.Sprintf("%s AS %s", join("\n      + ", append(terms[k], number(0))), sums[k]))
+	}
+	q.reject(term{text: name + "_invalid"})
+	q.blocks = append(q.blocks, fmt.Sprintf("CROSS JOIN LATERAL (SELECT\n    %s\nFROM (SELECT) AS _parley_row\n%sOFFSET 0) AS %s\n", strings.Join(items, ",\n    "), inner.joins(), name))
+	return sums
+}
+
+// joins returns the lateral joins of the stages.
+func (q *query) joins() string {
 	const mostColumns = 1000
 	var b strings.Builder
-	fmt.Fprintf(&b, "SELECT input.*,\n  %s\nFROM %s AS input\n", outputs, table)
 	n := 0
 	for _, stage := range q.stages {
 		for items := range slices.Chunk(stage, mostColumns) {

@@ -115,14 +115,15 @@ func (q *query) margins(features []feature.Fitted, weights [][]float32, bias []f
 	for k, b := range bias {
 		terms[k] = []term{number(b)}
 	}
-	for _, f := range features {
-		first, columns := f.Span()
-		if columns == 0 {
-			continue
-		}
-		effect := q.effect(f, features)
-		for k := range terms {
-			terms[k] = append(terms[k], effect(weights[k][first:first+columns]))
+	if !q.postgres || len(features) <= blockFeatures {
+		q.addEffects(terms, features, features, weights)
+	} else {
+		for some := range slices.Chunk(features, blockFeatures) {
+			inner, own := &query{dialect: q.dialect, rules: q.rules, known: map[string]term{}}, make([][]term, len(terms))
+			inner.addEffects(own, some, features, weights)
+			for k, sum := range q.addBlock(inner, own) {
+				terms[k] = append(terms[k], sum)
+			}
 		}
 	}
 	if name := q.rules.Exposure; name != "" {
@@ -135,6 +136,20 @@ func (q *query) margins(features []feature.Fitted, weights [][]float32, bias []f
 		margins[k] = q.let(join("\n      + ", terms[k]))
 	}
 	return margins
+}
+
+// addEffects appends what some of the features add to each output.
+func (q *query) addEffects(terms [][]term, some, all []feature.Fitted, weights [][]float32) {
+	for _, f := range some {
+		first, columns := f.Span()
+		if columns == 0 {
+			continue
+		}
+		effect := q.effect(f, all)
+		for k := range terms {
+			terms[k] = append(terms[k], effect(weights[k][first:first+columns]))
+		}
+	}
 }
 
 // output is a column of the result.
