@@ -17,6 +17,7 @@ from . import _command
 from ._errors import InputError, ParleyError
 from ._evaluation import Evaluation, evaluation_of, listed, quoted, with_targets
 from ._matrix import Matrix, numbers_of
+from ._scoring import check_keep, frame_of, result_like
 from ._scratch import StrPath, scratch_directory
 from ._table import column_of, is_documents, is_table, table_of, write_table
 
@@ -103,6 +104,37 @@ class Model:
             raise InputError(f"this {self.kind} model has no probabilities: they require a logistic or softmax loss")
         positive = self.predict(rows)
         return np.column_stack([1 - positive, positive])
+
+    def predict_table(
+        self,
+        rows: Any,
+        *,
+        keep: str | Sequence[str] = (),
+        explain: int = 0,
+        probabilities: bool = False,
+        threshold: float | None = None,
+        max_bad_rows: int | None = None,
+    ) -> Any:
+        """Return the table that `parley predict` writes with the flags of the same names, or `parley transform`.
+
+        A data frame gives a data frame with the same index, and an Arrow table gives an Arrow table. Other rows
+        give a data frame if pandas is installed. Bad rows have no prediction, and a reason in the column `error`.
+        """
+        keep, stored = list(listed(keep)), isinstance(rows, str | os.PathLike)
+        flags = [f"--keep={quoted(name)}" for name in keep if stored]
+        if not stored:  # Their columns need not pass through the command.
+            check_keep(rows, keep)
+        given = {"explain": explain or None, "threshold": threshold, "max-bad-rows": max_bad_rows}
+        flags += [f"--{name}={value}" for name, value in given.items() if value is not None]
+        flags += ["--probabilities"] if probabilities else []
+        command = "transform" if self.info["job"]["model"].get("topics") else "predict"
+        with self._on_disk() as scratch:
+            source, _ = self._source(rows, scratch)
+            out = scratch / "scores.arrow"
+            _command.run(command, *flags, f"--out={out}", scratch, "--", source, scratch=scratch)
+            with pa.OSFile(str(out)) as file:
+                scores = pa.ipc.open_file(file).read_all()
+        return frame_of(scores) if stored else result_like(rows, keep, scores)
 
     def evaluate(
         self,

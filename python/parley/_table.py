@@ -16,7 +16,7 @@ BATCH_ROWS = 65536
 
 def is_table(rows: Any) -> bool:
     """Report whether rows have columns with names: those of pandas, or of any Arrow-compatible object."""
-    if _is_frame(rows):
+    if is_frame(rows):
         # A frame that only wraps an array of numbers is a matrix, as it is to scikit-learn.
         return any(isinstance(name, str) for name in rows.columns) or any(t.kind not in "biuf" for t in rows.dtypes)
     return hasattr(rows, "__arrow_c_stream__") and hasattr(rows, "schema")
@@ -30,14 +30,14 @@ def is_documents(rows: Any) -> bool:
     return flat and any(isinstance(row, str) for row in rows)
 
 
-def _is_frame(rows: Any) -> bool:
+def is_frame(rows: Any) -> bool:
     pandas = sys.modules.get("pandas")
     return pandas is not None and isinstance(rows, pandas.DataFrame)
 
 
 def table_of(rows: Any) -> pa.Table:
     """Convert a table to Arrow, without the index of a data frame."""
-    if _is_frame(rows):
+    if is_frame(rows):
         rows = pa.table([column_of(name, cells) for name, cells in rows.items()], [str(name) for name in rows.columns])
     table = pa.table(rows)
     for name, count in collections.Counter(table.column_names).items():
