@@ -25,6 +25,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -49,6 +50,8 @@ type Source struct {
 	Path string
 	// Format of the rows, as in the job file. Empty means that of FormatOf.
 	Format string
+	// FormatByName says that Format applies only if the names of the files do not tell theirs.
+	FormatByName bool
 	// Version and AsOf choose a version of a table: by its number or name, or the newest one at a time. If neither is set, the newest version is read.
 	Version job.TableVersion
 	AsOf    string
@@ -252,7 +255,7 @@ func (d *Dataset) prepare(ctx context.Context, folder *lakeDir) (err error) {
 	case folder != nil:
 		s.Format = "parquet"
 		d.files, err = d.openLake(ctx, folder)
-	case s.Format == "":
+	case s.Format == "", s.FormatByName && slices.ContainsFunc(d.files, func(f fileLocation) bool { return job.FormatOf(f.path) != "" }):
 		s.Format, err = formatOf(ctx, s.Path, d.files, &d.options)
 	}
 	if err != nil {

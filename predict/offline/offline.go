@@ -140,7 +140,8 @@ func (in Input) source(m *artifact.Model) (datashard.Source, error) {
 	}
 	s.Path, s.Vocab, s.Where, s.Unlabeled, s.Keep = in.Path, in.Vocab, in.Where, !in.Labeled, in.Keep
 	s.Version, s.AsOf = job.TableVersion(in.Version), in.AsOf
-	s.Format = cmp.Or(in.Format, job.FormatAt(in.Path), s.Format)
+	known := cmp.Or(in.Format, job.FormatAt(in.Path)) // which does not list the objects below a URL
+	s.Format, s.FormatByName = cmp.Or(known, s.Format), known == ""
 	if in.Vocab != "" && s.Format != "uci-bow" {
 		return s, param.Errorf(param.Invalid, "--vocab applies only to uci-bow data, but %s is %s", in.Path, s.Format)
 	}

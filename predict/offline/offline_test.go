@@ -1,6 +1,8 @@
 package offline
 
 import (
+	"context"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -8,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"parley/datashard"
 	"parley/internal/batch"
 	"parley/internal/param"
 	"parley/predict"
@@ -68,4 +71,28 @@ func TestVocabBeside(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
 	}
+}
+
+// prefix is an object store with one object, a.jsonl, below every URL.
+type prefix struct{ *strings.Reader }
+
+func (p prefix) List(context.Context, string) ([]datashard.Object, error) {
+	return []datashard.Object{p}, nil
+}
+func (p prefix) Name() string                         { return "s3://bucket/new/a.jsonl" }
+func (p prefix) Sequential() bool                     { return false }
+func (p prefix) Stream(context.Context) io.ReadCloser { return io.NopCloser(p) }
+func (p prefix) Close() error                         { return nil }
+
+// TestFormatOfPrefix: the objects below a URL may have another format than the training data, which is csv.
+func TestFormatOfPrefix(t *testing.T) {
+	m, err := predict.Open("../../model/testdata/homes")
+	if err != nil {
+		t.Fatal(err)
+	}
+	d, err := Reader{Remote: prefix{strings.NewReader(`{"size":1,"city":"Oslo"}` + "\n")}}.Open(t.Context(), m.Stored, Input{Path: "s3://bucket/new/"})
+	if err != nil || d.Rows != 1 {
+		t.Fatal(err)
+	}
+	d.Close()
 }
