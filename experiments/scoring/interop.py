@@ -12,6 +12,7 @@ import pyarrow.csv
 import pyarrow.parquet
 
 from cluster import Failed
+from data import PART_ROWS
 
 ROWS = 20_000
 # The columns that a csv file keeps with their types.
@@ -49,6 +50,16 @@ def write_inputs(work: Path) -> list[str]:
     pyarrow.parquet.write_table(table, work / "typed.parquet", row_group_size=7001)
     pyarrow.csv.write_csv(table.select([*TEXT, "x"]), work / "text.csv")
     return list(kept)
+
+
+def write_narrow(path: Path, rows: int) -> str:
+    """Writes one Parquet file with a label, a number and a category, in row groups of PART_ROWS."""
+    numbers = np.random.default_rng(0).integers(1000, size=PART_ROWS)
+    group = pa.table({"label": numbers % 2, "i1": numbers, "c1": (numbers % 97).astype(str)})
+    with pyarrow.parquet.ParquetWriter(path, group.schema) as writer:
+        for _ in range(-(-rows // PART_ROWS)):
+            writer.write_table(group)
+    return str(path)
 
 
 def count(path: Path) -> int:

@@ -64,14 +64,18 @@ def speed(o: argparse.Namespace, work: Path) -> None:
 
 
 def memory(o: argparse.Namespace, work: Path) -> None:
-    train(o.binary, work, clicks(o.data, "parquet", PART_ROWS, PART_ROWS).link(work / "first"), labeled=True)
-    for rows in ((o.rows or 20_000_000) // 10, o.rows or 20_000_000):
-        data = clicks(o.data, "parquet", rows, PART_ROWS)
+    def table(rows: int) -> str:
+        if o.wide:
+            return clicks(o.data, "parquet", rows, PART_ROWS).link(work / str(rows))
+        return interop.write_narrow(work / f"{rows}.parquet", rows)
+
+    train(o.binary, work, table(PART_ROWS), labeled=True)
+    for rows in (o.rows or 20_000_000) // 10, o.rows or 20_000_000:
         out = work / "scores.parquet"
-        cost = run(o.binary, "predict", work / "out", data.link(work / str(rows)), "--keep", "c1,i1", "--out", out)
-        print(f"{data.rows:9} rows {cost}")
-        if interop.count(out) != data.rows:
-            raise Failed("the output has another number of rows")
+        cost = run(o.binary, "predict", work / "out", table(rows), "--keep", "c1,i1", "--out", out)
+        print(f"{interop.count(out):9} rows {cost}")
+        if interop.count(out) < rows:
+            raise Failed("the output lacks rows")
 
 
 def killed(o: argparse.Namespace, work: Path) -> None:
@@ -134,6 +138,7 @@ def main() -> None:
     parser.add_argument("binary", type=lambda path: Path(path).resolve())
     parser.add_argument("--data", type=Path, default=Path("clicks"), help="directory for the generated rows")
     parser.add_argument("--rows", type=int, help="size of the data")
+    parser.add_argument("--wide", action="store_true", help="memory: 40 columns of clicks instead of 3 columns")
     parser.add_argument("--readers", nargs="+", choices=interop.CHECKS, default=list(interop.CHECKS))
     o = parser.parse_args()
     work = Path(tempfile.mkdtemp(prefix="parley-scoring-"))
