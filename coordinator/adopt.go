@@ -164,6 +164,9 @@ func (m *Machine) adopt(t *coordinatorTakeover) {
 // reached returns the version that the job has come to, before any server has told it to this coordinator. Workers know it
 // to the round. Without them it is the end of the last epoch that was told.
 func (m *Machine) reached(t *coordinatorTakeover) param.Version {
+	if c := m.checkpoints.newest(); c != nil && m.stream != nil {
+		return c.Version
+	}
 	if t.early {
 		return 0
 	}
@@ -181,7 +184,12 @@ func (m *Machine) reached(t *coordinatorTakeover) param.Version {
 
 // startOver begins a job anew on the nodes that there are.
 func (m *Machine) startOver() {
-	m.emit(Event{Kind: "recovery", Message: "the coordinator was away before training had begun: the job starts over"})
+	text := "the coordinator was away before training had begun: the job starts over"
+	if m.stream != nil {
+		text = "the coordinator was away: the job repeats its segments since the last checkpoint"
+		m.recovery.restarts++
+	}
+	m.emit(Event{Kind: "recovery", Message: text})
 	for _, x := range m.members {
 		m.send(x.Node, Order{End: &EndJobOrder{Reason: "the coordinator was away", Again: true}})
 	}

@@ -12,6 +12,9 @@ import (
 // last one.
 func (m *Machine) checkpoint() {
 	b := &m.checkpoints
+	if m.stream != nil { // see checkpointStream
+		return
+	}
 	if m.ranges.moving == nil && b.running == nil && !b.ends {
 		due := m.phase == Training && (m.now.Sub(b.last) >= m.job.Run.Checkpoint.Interval() || b.urgent())
 		if b.off == "" && !m.inTrial() && (b.stop != "" || due) {
@@ -37,10 +40,15 @@ func (b *checkpointer) begin(until param.Version) {
 		b.settled()
 		return
 	}
+	b.beginAt(version)
+}
+
+// beginAt is begin for a given version.
+func (b *checkpointer) beginAt(version param.Version) {
 	b.running = &pendingCheckpoint{Checkpoint: Checkpoint{Dir: fmt.Sprintf("%012d-%s", version, b.id), Version: version},
 		awaited: b.ranges.nodes(), parts: make([][]byte, len(b.ranges.servers)), began: b.now}
 	o := SnapshotOrder{Checkpoint: b.running.Checkpoint}
-	if last != nil {
+	if last := b.newest(); last != nil {
 		o.Last = last.Dir
 	}
 	for _, node := range b.running.awaited {
@@ -88,7 +96,7 @@ func (s SnapshotResponse) apply(m *Machine, from *member) {
 		}
 		if len(running.awaited) == 0 {
 			running.committing = true
-			m.send(m.ranges.servers[0], Order{Commit: &CommitCheckpointOrder{Checkpoint: s.Checkpoint, Parts: running.parts, Scores: m.scores()}})
+			m.send(m.ranges.servers[0], Order{Commit: &CommitCheckpointOrder{Checkpoint: s.Checkpoint, Parts: running.parts, Scores: m.scores(), Stream: running.stream}})
 		}
 	}
 }
@@ -108,8 +116,10 @@ func (c CommitCheckpointResponse) apply(m *Machine, from *member) {
 		b.done = slices.DeleteFunc(b.done, func(x Checkpoint) bool { return !slices.Contains(c.Kept, x.Dir) })
 	}
 	b.last, b.kept, b.margin, b.failed = m.now, s.began, 0, ""
-	m.emit(Event{Kind: "checkpoint", Node: from.Node, Round: param.Round(s.Version), Message: fmt.Sprintf("checkpoint of round %d", s.Version),
-		Metrics: map[string]float64{"seconds": m.now.Sub(s.began).Seconds()}})
+	if m.stream == nil || m.streamCheckpointed() {
+		m.emit(Event{Kind: "checkpoint", Node: from.Node, Round: param.Round(s.Version), Message: fmt.Sprintf("checkpoint of round %d", s.Version),
+			Metrics: map[string]float64{"seconds": m.now.Sub(s.began).Seconds()}})
+	}
 	b.settled()
 }
 

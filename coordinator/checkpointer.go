@@ -47,6 +47,7 @@ type pendingCheckpoint struct {
 	Checkpoint
 	awaited    []param.NodeID // the servers that have not written their parts
 	parts      [][]byte       // by range, as their servers describe them for the manifest
+	stream     []byte         // as in CommitCheckpointOrder
 	began      time.Time
 	reached    time.Time // when all ranges were known to be at the version
 	committing bool      // all parts are written, and the manifest is on its way

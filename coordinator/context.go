@@ -36,7 +36,7 @@ func (d *jobContext) send(to param.NodeID, o Order) {
 
 func (d *jobContext) emit(e Event) {
 	d.events = append(d.events, e)
-	if !slices.Contains([]string{"assignment", "epoch", "evaluation", "checkpoint"}, e.Kind) {
+	if !slices.Contains([]string{"assignment", "epoch", "evaluation", "checkpoint", "publish", "quarantine"}, e.Kind) {
 		clear(d.reportedWorkers)
 	}
 }

@@ -81,6 +81,9 @@ func (m *Machine) handleNodeLoss(node param.NodeID, reason string) {
 		m.emit(Event{Kind: "failure", Node: node, Message: fmt.Sprintf("node %s was lost (%s) while reading the data", node, reason)})
 		m.recovery.restarts++
 	}
+	if m.stream != nil {
+		m.loseStreamNode(node)
+	}
 	m.loseReplicas(node)
 	replaced := m.failOver(node, reason)
 	worked := m.reassign(node, reason)

@@ -47,7 +47,7 @@ var steps = map[Phase][]func(*Machine){
 // deadlines end waits that have taken too long. Tick calls them all.
 var deadlines = []func(*Machine){
 	(*Machine).checkStart, (*Machine).checkTrainers, (*Machine).checkServers, (*Machine).checkMove, (*Machine).checkWorkers,
-	(*Machine).checkCheckpoint, (*Machine).checkStop,
+	(*Machine).checkCheckpoint, (*Machine).checkStop, (*Machine).checkSource,
 }
 
 // Machine runs one job from submission to completion. The package comment lists its inputs and outputs. Its
@@ -78,6 +78,7 @@ type Machine struct {
 	checkpoints checkpointer
 	stopping    earlyStopping
 	trials      trialSearch
+	stream      *streamRun // nil unless the job trains on a stream
 	recovery    recoveryStats
 	result      jobOutcome
 
@@ -97,6 +98,9 @@ func New(id param.JobID, j *job.Job, limits Limits, now time.Time) *Machine {
 	d := &jobContext{id: id, job: j, limits: limits, bounds: NodeLimits{j.Run.MaxServers, j.Run.MaxTrainers}, now: now, reportedWorkers: map[param.NodeID]string{}}
 	m := &Machine{jobContext: d, times: map[Phase]time.Time{}, units: workUnitSet{jobContext: d}, wait: waitReason{since: now}}
 	m.stopping.data = &m.jobData
+	if j.IsStream() {
+		m.stream = &streamRun{settings: j.Public().StreamSettings(), marks: map[param.Version][]byte{}}
+	}
 	m.partition(0, 0, 0)
 	m.enter(Waiting)
 	if j.Run.Checkpoint.Interval() == 0 {
@@ -158,7 +162,7 @@ const tryEvery = time.Second
 
 // isIdle reports whether nothing has happened to a training job since its steps last found nothing to do.
 func (m *Machine) isIdle() bool {
-	return m.idle && m.phase == Training && m.takeover == nil && len(m.orders)+len(m.events) == 0
+	return m.idle && m.phase == Training && m.stream == nil && m.takeover == nil && len(m.orders)+len(m.events) == 0
 }
 
 // advance does what the job can do now. Every input ends with it, but for those that change nothing for a job that is idle.
@@ -187,7 +191,7 @@ func (m *Machine) steps() []func(*Machine) {
 	switch {
 	case m.takeover != nil && !m.over():
 		return []func(*Machine){(*Machine).reconcile}
-	case m.idle:
+	case m.idle && m.stream == nil:
 		return []func(*Machine){(*Machine).checkpoint} // which is due at a time of its own
 	}
 	return steps[m.phase]

@@ -14,6 +14,7 @@ type member struct {
 	storage  storageAccess // whether it sees the location of checkpoints; servers alone are asked
 	trainer  trainerState  // how far it is with the data, if it is a trainer
 	outdated bool          // it was asked to prepare an earlier trial
+	step     uint64        // the ticket of the last step of a stream that it was told
 	held     bool          // it had something of the job when the coordinator came back
 	store    string        // why it waits for a store of data, "" if it does not
 }

@@ -16,6 +16,7 @@ package coordinator
 import (
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/streamjob"
 )
 
 // Member is a live node. The driver knows it by its session.
@@ -51,7 +52,19 @@ type Order struct {
 	Poll     bool        // send the status of ranges and workers now
 	Save     *SaveModelOrder
 	End      *EndJobOrder
+	Stream   *StreamOrder
 }
+
+// StreamOrder is an order that only stream jobs have. The response is StreamResponse.
+type StreamOrder struct {
+	streamjob.Order
+	Save   *SaveModelOrder // the model of Stage
+	Result *Result         // for the report of Install
+}
+
+// Durable reports whether an order may be sent only after the machine's state is persisted, even by a coordinator without a Raft
+// group: the next coordinator must learn from the same segments. Later orders of the same job wait too.
+func (o Order) Durable() bool { return o.Stream != nil && o.Stream.Step != nil }
 
 // Binding reports whether an order may be sent only after the machine's state is persisted, so that the
 // next coordinator knows which replicas are valid. Later orders of the same job wait too.
@@ -86,7 +99,10 @@ type CreateRangesOrder struct {
 // ProbeStorageOrder asks a server whether it sees the location of checkpoints. The server writes a
 // file there, or looks for the one that another server has written. With Find it also
 // looks for checkpoints. The response is ProbeStorageResponse.
-type ProbeStorageOrder struct{ Write, Find bool }
+type ProbeStorageOrder struct {
+	Write, Find bool
+	Restart     bool // see StreamState
+}
 
 // RouteOrder tells a trainer where the ranges are now, and to end its workers with terms below
 // the floor.
@@ -133,6 +149,7 @@ type CommitCheckpointOrder struct {
 	Checkpoint
 	Parts  [][]byte // by range
 	Scores []Score  // of the epochs, where the job may stop early
+	Stream []byte   // of a stream job, its offsets and metrics as JSON
 }
 
 // Fence raises the term of a worker on a server. The response is FenceResponse, with Next set: the

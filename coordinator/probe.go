@@ -77,6 +77,8 @@ func (p ProbeStorageResponse) apply(m *Machine, from *member) {
 	b := &m.checkpoints
 	writes := b.writer == from.Node && !b.probeWritten
 	switch {
+	case m.stream != nil && writes:
+		m.streamProbed(from, p)
 	case p.Err == nil && writes:
 		from.storage, b.probeWritten = storageVisible, true
 		if b.searchesCheckpoints() {
@@ -91,7 +93,7 @@ func (p ProbeStorageResponse) apply(m *Machine, from *member) {
 		from.storage = storageInvisible
 	case writes && (b.resume || b.stale):
 		m.fail(m.errorAt(from.Node, fmt.Errorf("run.checkpoint.to: %w", p.Err)))
-	case m.phase == Preparing:
+	case m.phase == Preparing && m.stream == nil: // a stream needs its checkpoints
 		from.storage = storageInvisible
 		b.disable(m.errorAt(from.Node, p.Err).Error())
 	default: // it came later

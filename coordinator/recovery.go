@@ -48,3 +48,9 @@ func (r *recoveryStats) ends(now time.Time, version, last param.Version) (took t
 	r.lost, r.until, r.refusals = time.Time{}, 0, 0
 	return took, true
 }
+
+// forgive forgets the failures of a stream job that has learned from all rows. It makes no progress, but failures
+// are not the reason.
+func (r *recoveryStats) forgive() {
+	r.again, r.outOfMemory, r.rollbacks, r.takeovers, r.steps = 0, 0, RetryCounter{}, RetryCounter{}, nil
+}

@@ -37,7 +37,9 @@ type FoundCheckpoint struct {
 	Checkpoint
 	PlanHash string
 	Scores   []Score
-	Optional bool // of another run, or of a finished one: a different plan is no error
+	Optional bool           // of another run, or of a finished one: a different plan is no error
+	Stream   []byte         // as in CommitCheckpointOrder
+	Head     *plan.Manifest // of a stream job
 }
 
 // SnapshotResponse is the response to SnapshotOrder.

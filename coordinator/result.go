@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/artifact"
 	"parley/internal/choice"
 	"parley/internal/metric"
 	"parley/internal/param"
@@ -15,8 +16,12 @@ import (
 type Result struct {
 	Train, Test  *plan.Manifest
 	Plan         *plan.Plan
-	Epochs       int     // done, of which the model is
-	Trained      float64 // epochs of them that this run has done: fewer than all when it was resumed
+	Rows         int64 // of an epoch
+	Rounds       param.Round
+	DataSHA256   string
+	Stream       *artifact.Stream // of a stream job
+	Epochs       int              // done, of which the model is
+	Trained      float64          // epochs of them that this run has done: fewer than all when it was resumed
 	SHA256       string
 	Metrics      map[plan.Set]map[string]float64
 	Summaries    map[plan.Set]*metric.Summary // what the metrics follow from
@@ -45,13 +50,13 @@ func (m *Machine) Result() Result {
 		ReadTime: m.between(Scanning, Preparing), TrainTime: m.between(Training, Evaluating),
 		EvaluateTime: m.between(Evaluating, Saving), Total: m.between(Waiting, Done)}
 	r.Trained = max(0, float64(r.Epochs)-float64(m.checkpoints.from)/float64(m.jobData.plan.PerEpoch))
-	r.Quarantined = m.jobData.quarantined()
+	r.Rows, r.Rounds, r.DataSHA256, r.Quarantined = r.Plan.TrainRows, r.Plan.PerEpoch*param.Round(r.Epochs), r.Train.SHA256, m.jobData.quarantined()
 	for set, sum := range m.result.sums {
 		r.Metrics[set] = sum.Metrics()
 		r.Unknown += sum.Unknown
 		if set == plan.SetTrain {
 			r.Objective = sum.MeanLoss() + m.result.saved.Penalty
-			if sum.Rows < m.jobData.plan.TrainRows { // a sample
+			if sum.Rows < m.jobData.plan.TrainRows && m.stream == nil { // a sample
 				r.Metrics[set]["rows"] = float64(sum.Rows)
 			}
 		}
@@ -60,10 +65,13 @@ func (m *Machine) Result() Result {
 	if m.jobData.test != nil {
 		r.Warnings = append(r.Warnings, m.jobData.test.Warnings...)
 	}
+	if r.Pushed, r.Pulled = m.ranges.transferred(); m.stream != nil {
+		m.addStreamResult(&r)
+		return r
+	}
 	r.Warnings = append(r.Warnings, selfcheck.OfResult(m.selfCheckInput())...)
 	r.Warnings = append(r.Warnings, m.jobData.unseenClasses(m.result.sums[plan.SetHoldout])...)
 	r.Warnings = append(r.Warnings, m.result.threshold.Warnings...)
-	r.Pushed, r.Pulled = m.ranges.transferred()
 	return r
 }
 
@@ -103,6 +111,10 @@ func (m *Machine) ModelAt() string {
 // ReleaseData lets go of what the status of a job that is over does not need: after it
 // there are no Result and no manifests.
 func (m *Machine) ReleaseData() {
+	if m.stream != nil {
+		last := m.Status(m.now)
+		m.finished.status, m.stream = &last, nil
+	}
 	m.jobData.forget()
 	m.trials, m.task = trialSearch{}, nil
 	m.units.reset()

@@ -32,7 +32,10 @@ func (m *Machine) rollback() {
 	m.checkpoints.running = nil
 	m.units.reset()
 	m.result.sums = nil
-	if m.phase != Preparing {
+	if m.stream != nil {
+		m.rewindStream()
+	}
+	if m.phase != Preparing && !m.over() {
 		m.enter(Recovering)
 	}
 }

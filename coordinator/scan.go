@@ -58,6 +58,10 @@ func (m *Machine) scan() {
 		}
 		return
 	}
+	if m.stream != nil {
+		m.openStream()
+		return
+	}
 	if m.scanner != "" {
 		return
 	}
@@ -224,7 +228,7 @@ func (m *Machine) startPreparing(train, test *plan.Manifest, like *plan.Plan) {
 		return
 	}
 	m.jobData = jobData{train: train, test: test, plan: m.complete(made)}
-	m.emit(Event{Kind: "profile", Node: m.scanner, Message: describeData(train), Tables: plan.TablesOf(train, test)})
+	m.emit(Event{Kind: "profile", Node: m.scanner, Message: m.describeData(train), Tables: plan.TablesOf(train, test)})
 	if test != nil && test.Filtered > 0 {
 		m.emit(Event{Kind: "decision", Message: fmt.Sprintf("data.test.where excludes %d rows, and keeps %d", test.Filtered, test.Rows)})
 	}
@@ -276,13 +280,16 @@ func (m *Machine) emitDecisions(all []json.RawMessage) {
 }
 
 // describeData tells the size of the data.
-func describeData(m *plan.Manifest) string {
+func (d *jobContext) describeData(m *plan.Manifest) string {
 	text := fmt.Sprintf("%d rows, %d columns", m.Rows, m.Columns)
 	if m.Nonzeros > 0 {
 		text += fmt.Sprintf(", %d nonzeros", m.Nonzeros)
 	}
 	if m.Filtered > 0 {
 		text += fmt.Sprintf(", without %d rows that where excludes", m.Filtered)
+	}
+	if d.job.IsStream() {
+		return "the head of the stream, which fixes the features and their scales: " + text
 	}
 	if m.Table != nil {
 		text += ", " + m.Table.String()

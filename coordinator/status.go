@@ -3,6 +3,7 @@ package coordinator
 import (
 	"time"
 
+	"parley/internal/artifact"
 	"parley/internal/param"
 )
 
@@ -28,7 +29,8 @@ type Status struct {
 	// 0 while it does not train or is to have none. Interval is that of its checkpoints.
 	Unsaved     time.Duration
 	Interval    time.Duration
-	Quarantined int64 // rows that were quarantined
+	Quarantined int64            // rows that were quarantined
+	Stream      *artifact.Stream `json:",omitempty"` // of a stream job
 }
 
 // Status returns how the job stands.
@@ -47,6 +49,7 @@ func (m *Machine) Status(now time.Time) Status {
 	}
 	p := m.jobData.plan
 	if p == nil {
+		m.addStreamStatus(&s)
 		return s
 	}
 	if m.phase == Training && s.Interval > 0 {
@@ -64,6 +67,7 @@ func (m *Machine) Status(now time.Time) Status {
 		s.Loss = first.lastLoss()
 	}
 	s.Pushed, s.Pulled = m.ranges.transferred()
+	m.addStreamStatus(&s)
 	return s
 }
 

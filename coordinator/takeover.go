@@ -36,6 +36,7 @@ type PersistentState struct {
 	Outlived           param.Version `json:",omitempty"` // of the newest checkpoint when the whole cluster was restarted last
 	Again              int           `json:",omitempty"` // how often that was since there was a newer one
 	Rewinds, Takeovers RetryCounter  `json:",omitzero"`
+	Stream             *StreamState  `json:",omitempty"`
 	// Times says when the phases of the job began.
 	Times  map[Phase]time.Time
 	Timing *Timing `json:",omitempty"` // where the time went, of a job that is over
@@ -70,6 +71,10 @@ type NodeInventory struct {
 func (m *Machine) State() PersistentState {
 	s := PersistentState{Phase: m.phase, Era: m.ranges.era, Servers: m.ranges.servers, Trainers: m.trainers(), Copies: m.ranges.replicaStates(), Moving: m.ranges.moves(), Checkpoints: m.checkpoints.done, Off: m.checkpoints.off, Stop: m.checkpoints.stop, Resume: m.checkpoints.resume, From: m.checkpoints.from,
 		Bounds: m.bounds, Epochs: m.ranges.epochs, Scores: m.scores(), Trial: m.inTrial(), Restarts: m.recovery.restarts, Repeated: m.recovery.repeated, Incarnation: m.incarnation, Outlived: m.recovery.outlived, Again: m.recovery.again, Rewinds: m.recovery.rollbacks, Takeovers: m.recovery.takeovers, Times: m.times}
+	if m.stream != nil && !m.over() {
+		stream := m.stream.StreamState
+		s.Stream = &stream
+	}
 	if m.over() { // while it runs they change all the time
 		timing, last := m.Timing(), m.Status(m.now)
 		s.Timing, s.Last, s.Loss = &timing, &last, math.Float64bits(last.Loss)
@@ -97,13 +102,16 @@ func recoverWith(id param.JobID, j *job.Job, limits Limits, now time.Time, s Per
 	m.checkpoints.resume, m.checkpoints.from, m.checkpoints.stop, m.checkpoints.asked = s.Resume, s.From, s.Stop, now
 	m.recovery.restarts, m.recovery.repeated, m.recovery.outlived, m.recovery.again = s.Restarts, s.Repeated, s.Outlived, s.Again
 	m.recovery.rollbacks, m.recovery.takeovers = s.Rewinds, s.Takeovers
+	if m.stream != nil {
+		m.recoverStream(s)
+	}
 	if s.Phase == Queued { // nobody has anything of it
 		m.enter(Queued)
 		m.times = s.Times
 		return m
 	}
 	m.takeover = &coordinatorTakeover{until: now.Add(limits.Takeover), soon: now.Add(limits.Return), phase: s.Phase, held: map[param.NodeID]NodeInventory{}}
-	if data.train == nil || s.Trial || !slices.Contains([]Phase{Training, Recovering, Evaluating, Saving}, s.Phase) {
+	if data.train == nil || m.stream != nil || s.Trial || !slices.Contains([]Phase{Training, Recovering, Evaluating, Saving}, s.Phase) {
 		m.takeover.early = true
 		return m
 	}

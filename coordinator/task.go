@@ -30,7 +30,7 @@ const maxPassUnits = 1 << 22
 
 // startTask begins a task once its data is scanned.
 func (m *Machine) startTask(train, test *plan.Manifest) {
-	m.emit(Event{Kind: "profile", Node: m.scanner, Message: describeData(train), Tables: plan.TablesOf(train, test)})
+	m.emit(Event{Kind: "profile", Node: m.scanner, Message: m.describeData(train), Tables: plan.TablesOf(train, test)})
 	m.task = &taskRun{train: train, test: test}
 	m.enter(Scoring)
 }

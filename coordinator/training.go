@@ -9,6 +9,10 @@ import (
 
 // placeWorkers has trainers do the rounds, up to the target of all workers.
 func (m *Machine) placeWorkers() {
+	if m.stream != nil {
+		m.trainStream()
+		return
+	}
 	if m.workers.finished() {
 		m.startEvaluation()
 		return

@@ -107,7 +107,7 @@ func TestSearchDisturbed(t *testing.T) {
 	}
 	f := newFixture(t, parse(t, "model.kind=mlp", "run.epochs=null"), manifest(200, 1, 2))
 	f.Resume()
-	f.found = []FoundCheckpoint{{Checkpoint{"a", 3}, want, calm.scores(), false}, {Checkpoint{"b", 5}, want, calm.scores(), false}}
+	f.found = []FoundCheckpoint{{Checkpoint{"a", 3}, want, calm.scores(), false, nil, nil}, {Checkpoint{"b", 5}, want, calm.scores(), false, nil, nil}}
 	f.join("s1", false, true)
 	f.join("t1", true, false)
 	if f.run(Training); f.Plan().Hash() != want || f.ranges.version() != 5 || len(f.chosen) != len(calm.chosen) {

@@ -70,6 +70,11 @@ func (m *Machine) waitsForInPhase() (owner, why string) {
 	case m.takeover != nil:
 		return cmp.Or(joined(m.takeover.absent()), cluster), "registers with the coordinator, which was away"
 	}
+	if m.stream != nil {
+		if owner, why = m.waitsForStream(); why != "" {
+			return owner, why
+		}
+	}
 	switch m.phase {
 	case Scoring:
 		return m.taskWait()

@@ -131,6 +131,10 @@ func (d *Dataset) addColumns(ctx context.Context, m *plan.Manifest) error {
 		m.Table = d.lake.planTable()
 	}
 	m.NameLabels()
+	if like := d.source.Like; like != nil {
+		m.Transform, m.ZeroBased, m.Columns = like.Transform, like.ZeroBased, like.Columns
+		return nil
+	}
 	if fitted := d.source.Fitted; fitted != nil {
 		m.Transform, m.ZeroBased, m.Columns = fitted.Transform, fitted.ZeroBased, fitted.Columns
 		return d.detectNumberFormat(ctx, m)

@@ -20,7 +20,7 @@ type Batch struct {
 	// of numbers or times is of kind Text in a batch where some value does not fit its kind. The cells of a row
 	// that cannot be split into columns are missing.
 	Cells table.Batch
-	// Inputs has the parsed values of the model's input columns, with Source.Evaluation. Raw has the cells that the
+	// Inputs has the parsed values of the model's input columns, with Source.Evaluation or Like. Raw has the cells that the
 	// model reads, if ReadSample is asked for them.
 	Inputs []feature.InputValues
 	Raw    table.Batch
@@ -57,7 +57,7 @@ func (d *Dataset) NewBatchReader() (*BatchReader, error) {
 	r := &BatchReader{view: v, features: v.readers.Get().(*rowParser), cells: d.newRowParser(), keep: keep}
 	r.cells.manifest, r.batch.Cells.Columns = v.manifest, make([]table.Column, len(keep))
 	r.batch.namer.view = v
-	if d.source.Evaluation {
+	if d.source.Evaluation || d.source.Like != nil {
 		r.observeInputs()
 	}
 	return r, nil

@@ -71,6 +71,9 @@ type Source struct {
 	// Fitted, if not nil, says how the rows of a model are made of the data: Spec is
 	// not looked at then, and nothing is fitted.
 	Fitted *FittedInput
+	// Like, if not nil, is the manifest of the head of a stream that these rows belong to. Spec is that of its job. Scan
+	// then returns a final manifest with the features of the head, and nothing is fitted.
+	Like *plan.Manifest `json:"-"`
 	// Keep are columns whose raw values a BatchReader returns beside the rows of the model Fitted.
 	Keep []string
 	// Evaluation says that the rows measure the model Fitted: see feature.Applier.ForEvaluation and Batch.Inputs.

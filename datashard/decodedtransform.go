@@ -18,12 +18,21 @@ type DecodedTransform struct {
 
 // DecodeTransform decodes the Transform of one of the dataset's manifests, which may be nil.
 func (d *Dataset) DecodeTransform(text []byte) (*DecodedTransform, error) {
+	t, err := DecodeTransform(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", d.source.Path, err)
+	}
+	return t, nil
+}
+
+// DecodeTransform decodes the Transform of a manifest, which may be nil.
+func DecodeTransform(text []byte) (*DecodedTransform, error) {
 	if text == nil {
 		return &DecodedTransform{}, nil
 	}
 	t := new(feature.Transform)
 	if err := t.UnmarshalJSON(text); err != nil { // json.Unmarshal would scan it twice before
-		return nil, fmt.Errorf("%s: features: %w", d.source.Path, err)
+		return nil, fmt.Errorf("features: %w", err)
 	}
 	return &DecodedTransform{t, xxh3.Hash128(text)}, nil
 }

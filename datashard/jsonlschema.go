@@ -62,7 +62,7 @@ func (d *Dataset) mergeFields(ctx context.Context, layouts []*fileLayout, fields
 			d.names = slices.DeleteFunc(d.withRare(earlier.Transform), func(name string) bool { return !d.selects(name) })
 		}
 	}
-	if len(d.names) == 0 {
+	if len(d.names) == 0 && d.source.Like == nil {
 		return d.noFields(ctx)
 	}
 	return nil
@@ -108,6 +108,9 @@ func (d *Dataset) modelInputs() []feature.Input {
 
 // fieldsOf returns the fields of a schema that are selected, nil without a schema.
 func (d *Dataset) fieldsOf(schema *jsonl.Schema) *jsonFields {
+	if d.source.Like != nil {
+		return d.likeFields()
+	}
 	if schema == nil {
 		return nil
 	}

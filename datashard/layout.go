@@ -97,7 +97,7 @@ func (d *Dataset) compile(ctx context.Context, layouts []*fileLayout) (err error
 			return err
 		}
 	}
-	if d.source.Fitted != nil {
+	if d.source.Fitted != nil || d.source.Like != nil {
 		return nil
 	}
 	if d.plan, err = datastats.Compile(d.source.Spec, d.names, d.format.sparse, d.hashed() > 0); err != nil {

@@ -171,7 +171,7 @@ func (d *Dataset) scanSplit(ctx context.Context, id plan.SplitID) (*unitScan, er
 		return nil, err
 	}
 	u := &unitScan{Headers: []*fileHeader{s.header}, Splits: []splitScan{s.scan}, Labels: s.scan.Labels}
-	if d.infersFields() && d.listed == nil {
+	if d.infersFields() && d.listed == nil && d.source.Like == nil {
 		u.Fields, err = d.readSchema(ctx, s.data, id)
 	}
 	return u, err

@@ -71,7 +71,7 @@ func (d *Dataset) newView(m *plan.Manifest, t *DecodedTransform) (*manifestView,
 		return nil, param.Errorf(param.Invalid, "%s: format %s: the features were fitted to rows %s: give data of that kind", d.source.Path, d.source.Format, kinds[!d.format.sparse])
 	}
 	d.sizeCache(v)
-	if d.source.Fitted == nil {
+	if d.source.Fitted == nil && d.source.Like == nil {
 		if v.plan, err = datastats.CompileFor(d.source.Spec, m); err != nil {
 			return nil, fmt.Errorf("%s: %w", d.source.Path, err)
 		}

@@ -14,6 +14,9 @@ type minibatch struct{ rule, server optim.Rule }
 func newMinibatch(s Settings) (Method, error) {
 	settings := s.optim()
 	rule, err := optim.New(settings)
+	if kind := s.Job.Optimizer.Kind; err == nil && s.Job.IsStream() && kind != "ftrl" { // whose zeros an average would lose
+		return minibatch{rule, optim.Endless(rule, kind == "adagrad")}, nil
+	}
 	if err == nil && rule.Local() && s.needsServerMomentum() {
 		return minibatch{rule, optim.WithServerMomentum(rule, s.Job.Run.Workers, settings.Schedule.Rounds)}, nil
 	}
@@ -25,13 +28,13 @@ func newMinibatch(s Settings) (Method, error) {
 func (s Settings) needsServerMomentum() bool {
 	const fewWorkers, largeRows = 8, 500_000
 	r := &s.Job.Run
-	if s.Job.Legacy() || r.Consistency != "bsp" || r.Workers <= optim.PlainMeanWorkers {
+	if s.Job.Legacy() || s.Job.IsStream() || r.Consistency != "bsp" || r.Workers <= optim.PlainMeanWorkers {
 		return false
 	}
 	return r.Workers > fewWorkers || int64(s.PerEpoch)*int64(r.Batch)*int64(r.Workers) >= largeRows
 }
 
-func (m minibatch) Pulled() int                            { return m.rule.Pulled() }
+func (m minibatch) Pulled() int                            { return m.server.Pulled() }
 func (m minibatch) Server(param.Span) ps.Method            { return m.server }
 func (m minibatch) Worker(*trainer.Host) trainer.FullBatch { return nil }
 
@@ -39,6 +42,17 @@ func (m minibatch) Worker(*trainer.Host) trainer.FullBatch { return nil }
 func Rule(m Method) optim.Rule {
 	steps, _ := m.(minibatch)
 	return steps.rule
+}
+
+// OwnState returns what turns the pulled state of a round into that of Rule, or nil if they are the same.
+func OwnState(m Method) func(pulled []float32) ([]float32, int) {
+	steps, ok := m.(minibatch)
+	if !ok || steps.rule.Pulled() == steps.server.Pulled() {
+		return nil
+	}
+	return func(pulled []float32) ([]float32, int) {
+		return optim.OwnState(pulled, steps.Pulled()), steps.rule.Pulled()
+	}
 }
 
 // fullBatch is training by a full-batch optimizer.

@@ -292,7 +292,7 @@ func (r *Range) checkOffsets(w param.Worker, offsets []uint32) error {
 // as the undo.
 func (r *Range) apply() {
 	round := r.round.roundInfo()
-	round.Number, round.Turn = r.applied, r.applied
+	round.Number, round.Turn, round.Seen = r.applied, r.applied, r.total.Rows+r.round.tally.Rows
 	r.round.parameters.apply(round, r.spec.penalized())
 	r.round.undo = true
 	r.applied++

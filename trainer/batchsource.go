@@ -3,6 +3,7 @@ package trainer
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -62,7 +63,8 @@ func (f *batchSource) batch(ctx context.Context, round param.Round, dst *batch.B
 		if err := f.load(ctx, n, rows); err != nil {
 			return err
 		}
-		dst.Append(rows.parts, rows.order[from:to], bias)
+		have := int64(len(rows.order))
+		dst.Append(rows.parts, rows.order[min(from, have):min(to, have)], bias)
 		return nil
 	})
 	if err != nil {
@@ -117,6 +119,9 @@ func (f *batchSource) load(ctx context.Context, n int, dst *windowRows) error {
 		dst.parts = append(dst.parts, rows)
 	}
 	f.cached, dst.order = n, f.plan.Order(f.epoch, f.worker, n, window, dst.parts)
+	if f.plan.Job.IsStream() { // whose shards lack their bad rows
+		dst.order = slices.DeleteFunc(dst.order, func(r batch.Row) bool { return int(r.Row) >= dst.parts[r.Part].Rows() })
+	}
 	return nil
 }
 

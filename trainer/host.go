@@ -16,17 +16,21 @@ import (
 	"parley/internal/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/scaling"
 )
 
 // Config has what a Host needs for one job.
 type Config struct {
-	Plan    *plan.Plan
-	Train   ShardLoader
-	Test    ShardLoader // nil where the job has no test data
-	Held    *plan.Manifest
-	Model   Model
-	Pulled  int // floats per parameter of what workers pull
-	Servers ServerClient
+	Plan   *plan.Plan
+	Train  ShardLoader
+	Test   ShardLoader // nil where the job has no test data
+	Held   *plan.Manifest
+	Model  Model
+	Pulled int // floats per parameter of what workers pull
+	// OwnState turns what a worker has pulled into the state that Model learns from, and returns its floats per
+	// parameter. It is nil if they are the same.
+	OwnState func(pulled []float32) ([]float32, int)
+	Servers  ServerClient
 	// FullBatch returns the worker half of a full-batch method. Only such jobs need it.
 	FullBatch func(*Host) FullBatch
 	// Slow is called with everything that computes, which it must run: experiments
@@ -65,9 +69,11 @@ type WorkerStatus struct {
 // Host runs the workers and evaluations of one job on one trainer.
 type Host struct {
 	config   Config
-	held     ShardLoader   // the training data as it is, for rows that are held out
-	raw      ShardLoader   // the same with the weights of classes, in its own units
-	builders chan struct{} // one for each batch that is being built
+	held     ShardLoader // the training data as it is, for rows that are held out
+	raw      ShardLoader // the same with the weights of classes, in its own units
+	scaler   *scaling.RowScaler
+	data     atomic.Pointer[epochData] // of the current step of a stream, else nil
+	builders chan struct{}             // one for each batch that is being built
 	blocks   *blockPool
 	states   BufferPool[float32] // of what workers pull
 	ranges   *Partitioner
@@ -104,14 +110,9 @@ func NewHost(config Config) *Host {
 		config.Test = nonnegativeShards{config.Test, config.Held, k.Name}
 	}
 	// More builders than cores would only hold up the workers that can learn.
-	h := &Host{config: config, held: config.Train, builders: make(chan struct{}, runtime.GOMAXPROCS(0)), ranges: NewPartitioner(config.Plan.Ranges)}
+	h := &Host{config: config, held: config.Train, builders: make(chan struct{}, runtime.GOMAXPROCS(0)), ranges: NewPartitioner(config.Plan.Ranges), scaler: config.Plan.Scaling.Rows()}
 	h.blocks = &blockPool{limit: blocksFor(config.Plan.Job.Run.Batch, cap(h.builders))}
-	if weights := config.Plan.ClassWeights(); weights != nil {
-		h.config.Train = classWeightedShards{config.Train, config.Plan.Train.LabelValues(), weights}
-	}
-	if h.raw = h.config.Train; config.Plan.Scaling != nil {
-		h.config.Train = standardizedShards{h.raw, config.Plan.Scaling.Rows()}
-	}
+	h.raw, h.config.Train = h.forTraining(config.Train)
 	h.unseen = config.Plan.UnseenClasses(config.Held) != nil
 	h.mu.workers = map[param.Worker]*activeWorker{}
 	return h
@@ -144,7 +145,8 @@ func (h *Host) Assign(ctx context.Context, w param.Worker, term param.Term, star
 		h.joinLocked(GroupMember{ID: w, Term: term, Round: start, Until: until}, r)
 		return
 	}
-	h.group.Go(func() { h.work(ctx, w, r, start, until) })
+	batches := newBatchPrefetcher(h, w, until) // now, before another step is set
+	h.group.Go(func() { h.work(ctx, w, r, batches, start, until) })
 }
 
 // Release asks a worker to stop at its next round boundary and to report so.
@@ -193,8 +195,8 @@ func (h *Host) Status() []WorkerStatus {
 }
 
 // work runs a worker to its end and reports it.
-func (h *Host) work(ctx context.Context, w param.Worker, r *activeWorker, start, until param.Round) {
-	s := &minibatchLoop{host: h, run: r, until: until, batches: newBatchPrefetcher(h, w, until),
+func (h *Host) work(ctx context.Context, w param.Worker, r *activeWorker, batches *batchPrefetcher, start, until param.Round) {
+	s := &minibatchLoop{host: h, run: r, until: until, batches: batches,
 		worker: NewWorker(w, r.term, start, h.ranges, h.config.Pulled)}
 	// As many replies as a worker can have open: a push and a pull to each range.
 	s.replies = make(chan exchange.Reply, 2*len(h.config.Plan.Ranges))

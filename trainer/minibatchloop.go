@@ -79,8 +79,11 @@ func (s *minibatchLoop) round(ctx context.Context, block *batch.Block) (stopped 
 	if m, ok := s.host.config.Model.(SelfStopper); ok && m.Stopped(state) {
 		return true, nil
 	}
-	scaling := s.host.config.Plan.Scaling
-	scaling.AddOffsets(state[:len(state)/s.host.config.Pulled])
+	scaling, slots := s.host.config.Plan.Scaling, s.host.config.Pulled
+	if own := s.host.config.OwnState; own != nil {
+		state, slots = own(state)
+	}
+	scaling.AddOffsets(state[:len(state)/slots])
 	var change []float32
 	var loss float64
 	s.host.config.Slow(func() { change, loss = s.host.config.Model.(Learner).Learn(block, state) })
@@ -110,7 +113,11 @@ func clip(gradient []float32, rows int, most float64) {
 
 // diverged is the error of a contribution with NaN or Inf.
 func (h *Host) diverged(w param.Worker, round param.Round, where string) error {
-	return param.Errorf(param.Diverged, "NaN or Inf in the contribution to round %d%s (%s): the model has diverged: lower optimizer.rate or scale the features%s", round, where, newBatchSource(h.config.Plan, nil, w).provenance(round), h.config.Plan.Train.Far())
+	rows := "the newest segment of the stream"
+	if !h.config.Plan.Job.IsStream() {
+		rows = newBatchSource(h.config.Plan, nil, w).provenance(round)
+	}
+	return param.Errorf(param.Diverged, "NaN or Inf in the contribution to round %d%s (%s): the model has diverged: lower optimizer.rate or scale the features%s", round, where, rows, h.config.Plan.Train.Far())
 }
 
 // partitionOf returns what a round of a block needs. The column of the bias stands for the

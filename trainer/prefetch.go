@@ -1,6 +1,7 @@
 package trainer
 
 import (
+	"cmp"
 	"context"
 
 	"parley/internal/batch"
@@ -24,7 +25,8 @@ type batchPrefetcher struct {
 }
 
 func newBatchPrefetcher(h *Host, w param.Worker, until param.Round) *batchPrefetcher {
-	return &batchPrefetcher{host: h, until: until, feed: newBatchSource(h.config.Plan, h.config.Train, w), ended: make(chan error, 1)}
+	data := cmp.Or(h.data.Load(), &epochData{h.config.Plan, h.config.Train})
+	return &batchPrefetcher{host: h, until: until, feed: newBatchSource(data.plan, data.rows, w), ended: make(chan error, 1)}
 }
 
 // request starts building the batch of a round, unless that has begun. The channel is closed when it has a block.

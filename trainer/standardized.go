@@ -35,12 +35,17 @@ type evaluationModel struct {
 }
 
 // readModel returns the model at the end of training.
-func (h *Host) readModel(ctx context.Context) (e evaluationModel, err error) {
+func (h *Host) readModel(ctx context.Context) (evaluationModel, error) {
+	return h.readModelAs(ctx, h.readsPerShard())
+}
+
+// readModelAs is readModel. With perShard it leaves the parameters to be read as rows need them.
+func (h *Host) readModelAs(ctx context.Context, perShard bool) (e evaluationModel, err error) {
 	p := h.config.Plan
 	if p.Scaling != nil {
 		e.conversion, e.centers = p.Scaling.ToRaw(), scaling.Centering(p.Scaling.Kept)
 	}
-	if h.readsPerShard() {
+	if perShard {
 		return e, h.observe(ctx, e.conversion)
 	}
 	if e.weights, err = h.config.Servers.Weights(ctx); err != nil {

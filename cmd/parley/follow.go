@@ -19,11 +19,11 @@ import (
 // follow shows a job's progress until it ends, and writes its results. Cancelling ctx stops the job.
 func follow(ctx context.Context, cl *client.Client, o trainOptions, j *job.Job, id string, to *client.Output, resume bool) error {
 	p := newProgress(os.Stderr)
-	if p.embedded = o.cluster == ""; !p.embedded {
+	if p.embedded, p.stream = o.cluster == "", j.IsStream(); !p.embedded {
 		p.line("job %s on the cluster of %s", id, o.cluster)
 	}
 	log := client.NewEventWriter(to, j, resume)
-	if _, err := artifact.Open(to.Dir); err == nil { // openOutput has allowed it
+	if _, err := artifact.Open(to.Dir); err == nil && !j.IsStream() { // openOutput has allowed it
 		log.Replaces = true
 	}
 	defer log.Close()
@@ -71,7 +71,7 @@ func (o trainOptions) resumeCommandLine(j *job.Job) string {
 	if o.cluster != "" { // only the cluster may have access to the checkpoints
 		again += " --cluster " + o.cluster
 	}
-	if o.force { // the finished model is still there
+	if o.force && !j.IsStream() { // the finished model is still there
 		again += " --force"
 	}
 	return again

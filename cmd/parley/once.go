@@ -16,10 +16,10 @@ import (
 // submitOnce submits a job idempotently: if the cluster already has a run with this name, it returns that job. If
 // that job failed or was stopped, a new job resumes from its last checkpoint under the name with the attempt
 // number appended, and resumed is true.
-func submitOnce(ctx context.Context, cl *client.Client, j *job.Job, name string) (reply *parleyv1.SubmitReply, resumed bool, err error) {
+func submitOnce(ctx context.Context, cl *client.Client, j *job.Job, name string, restart bool) (reply *parleyv1.SubmitReply, resumed bool, err error) {
 	for try, run := 1, name; ; run = fmt.Sprintf("%s.%d", name, try) {
 		resumed = try > 1
-		reply, err = cl.SubmitAs(ctx, j, &parleyv1.SubmitRequest{Run: run, Resume: resumed})
+		reply, err = cl.SubmitAs(ctx, j, &parleyv1.SubmitRequest{Run: run, Resume: resumed, Restart: restart && !resumed})
 		if err != nil || !reply.GetKnown() {
 			return reply, resumed, err
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -24,6 +25,7 @@ type progress struct {
 	out      io.Writer
 	live     bool
 	embedded bool // the nodes are in this process, so joins are not reported
+	stream   bool // the job trains on a stream
 	width    int
 	drawn    bool
 	epoch    time.Time // when the last epoch line was printed
@@ -84,8 +86,12 @@ func (p *progress) event(e artifact.Event) {
 		}
 		p.epoch = time.Now()
 		p.line("%s", e.Message)
-	case artifact.EventFailure, artifact.EventRecovery, artifact.EventFenced, artifact.EventLeave, artifact.EventStop:
+	case artifact.EventFailure, artifact.EventRecovery, artifact.EventFenced, artifact.EventLeave, artifact.EventStop, artifact.EventPublish:
 		p.line("%s", e.Message)
+	case artifact.EventResume, artifact.EventQuarantine:
+		if p.stream {
+			p.line("%s", e.Message)
+		}
 	case artifact.EventCheckpoint:
 		if e.Round == nil && !p.embedded { // checkpoints are disabled, which does not matter in one process
 			p.line("%s", e.Message)
@@ -131,6 +137,9 @@ func (p *progress) draw(s *parleyv1.JobStatus, wait string) {
 			text += "  ETA " + left.Round(time.Second).String()
 		}
 	}
+	if x := new(artifact.Stream); s.GetRows() > 0 && json.Unmarshal(s.GetStream(), x) == nil {
+		text = fmt.Sprintf("%s rows  %s rows/s  %s %.4g  lag %s %s", formatCount(float64(x.Rows)), formatCount(p.rate), p.loss, s.GetLoss(), formatCount(float64(x.Lag)), x.LagUnit)
+	}
 	if wait != "" {
 		text += fmt.Sprintf("  %s (%.0f s)", wait, s.GetSince())
 	}
@@ -172,6 +181,9 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool) er
 	epochs := fmt.Sprintf("%d epochs", r.Epochs)
 	if resumed { // the time covers only the resumed epochs
 		epochs = fmt.Sprintf("on to epoch %d", r.Epochs)
+	}
+	if r.Stream != nil {
+		epochs = fmt.Sprintf("%d new rows", r.Stream.NewRows)
 	}
 	display.Fprintf(out, "%s: %s on %d rows, %d columns: %s in %.2f s (%s rows/s), %sB pushed, %sB pulled\n\n", r.Job, j.Model.Kind, r.Rows, r.Columns,
 		epochs, r.Seconds.Train, formatCount(r.RowsPerSecond), formatCount(float64(r.Bytes.Pushed)), formatCount(float64(r.Bytes.Pulled)))

@@ -63,7 +63,7 @@ unreachable; 130 interrupted, after writing a checkpoint.`,
 		if err != nil {
 			return err
 		}
-		if _, err := artifact.Open(j.Output); err == nil && !o.force && !client.Replaces(j.Output) {
+		if _, err := artifact.Open(j.Output); err == nil && !o.force && !j.IsStream() && !client.Replaces(j.Output) {
 			return exit(exitUsage, fmt.Errorf("%s contains a finished model, so there is nothing to resume: use parley train --force to retrain it", args[0]))
 		}
 		return launch(c.Context(), o, j, true)

@@ -21,7 +21,7 @@ func (o trainOptions) submit(ctx context.Context, cl *client.Client, j *job.Job,
 		display.Fprintf(os.Stderr, "parley: the results will stay on the cluster; download them with parley job fetch: output: %v\n", err)
 		claim = &parleyv1.Claim{} // matches no node
 	}
-	reply, err := cl.SubmitAs(ctx, j, &parleyv1.SubmitRequest{Resume: resume, Claim: claim})
+	reply, err := cl.SubmitAs(ctx, j, &parleyv1.SubmitRequest{Resume: resume, Restart: o.restart, Claim: claim})
 	if err != nil {
 		if claim.GetFile() != "" {
 			client.Unclaim(ctx, j.Output, claim, options)

@@ -34,6 +34,7 @@ type trainOptions struct {
 	dryRun   bool
 	json     bool
 	force    bool
+	restart  bool // a stream job starts from scratch
 	chaos    []string
 	data     dataOptions
 }
@@ -52,7 +53,7 @@ func (o *trainOptions) addOutputFlags(c *cobra.Command, detach string) {
 	f := c.Flags()
 	f.BoolVar(&o.detach, "detach", false, detach)
 	f.BoolVar(&o.json, "json", false, "print only the report, as JSON, on standard output; with --detach, the job ID")
-	f.BoolVar(&o.force, "force", false, "overwrite an existing model in the output directory")
+	f.BoolVar(&o.force, "force", false, "overwrite an existing model in the output directory; a stream job then starts from scratch")
 }
 
 // needsJob validates the arguments of commands that take a job file followed by overrides.
@@ -148,14 +149,18 @@ func launch(ctx context.Context, o trainOptions, j *job.Job, resume bool) error 
 	var to *client.Output
 	_, err := os.Stat(j.Output)
 	fresh := errors.Is(err, fs.ErrNotExist)
+	o.restart = j.IsStream() && o.force && !resume
 	o.force = o.force || resume && client.Replaces(j.Output) // the first run had --force
+	if j.IsStream() {                                        // which replaces its own models, and rejects an output with that of another job
+		o.force = true
+	}
 	if !o.detach {
 		if to, err = openOutput(ctx, j.Output, o.force); err != nil {
 			return err
 		}
 		defer to.Close()
 	}
-	if !resume && !o.detach {
+	if !resume && !o.detach && !j.IsStream() {
 		warnResumable(j)
 	}
 	if !resume { // on resume the checkpoint has the parameters, and the job their SHA-256
@@ -173,9 +178,9 @@ func launch(ctx context.Context, o trainOptions, j *job.Job, resume bool) error 
 	}
 	var reply *parleyv1.SubmitReply
 	if o.once != "" {
-		reply, resume, err = submitOnce(ctx, cl, j, o.once)
+		reply, resume, err = submitOnce(ctx, cl, j, o.once, o.restart)
 	} else {
-		reply, err = cl.SubmitAs(ctx, j, &parleyv1.SubmitRequest{Resume: resume})
+		reply, err = cl.SubmitAs(ctx, j, &parleyv1.SubmitRequest{Resume: resume, Restart: o.restart})
 	}
 	if err != nil {
 		return err
@@ -221,7 +226,7 @@ func (o trainOptions) embed(j *job.Job) (e *node.Embedded, stop func(), err erro
 	trainers := o.trainers
 	switch {
 	case trainers > 0:
-	case j.Method().FullBatch(): // each trainer would hold a copy of all parameters
+	case j.Method().FullBatch() || j.IsStream(): // each trainer would hold a copy of all parameters, or read each segment
 		trainers = 1
 	default:
 		trainers = runtime.NumCPU()

@@ -60,6 +60,10 @@ func decode(m *parleyv1.AgentMessage) (job param.JobID, answer coordinator.Respo
 		x := b.Saved
 		job = param.JobID(x.GetJob())
 		answer = coordinator.SaveModelResponse{SHA256: x.GetSha256(), Penalty: x.GetPenalty(), Measured: x.GetMeasured(), Terms: x.GetTerms(), Err: rpc.FromFault(x.GetFault())}
+	case *parleyv1.AgentMessage_Stream:
+		r := coordinator.StreamResponse{Err: rpc.FromFault(b.Stream.GetFault())}
+		err = json.Unmarshal(b.Stream.GetReport(), &r.Report)
+		job, answer = param.JobID(b.Stream.GetJob()), r
 	case *parleyv1.AgentMessage_Refused:
 		r := b.Refused
 		job = param.JobID(r.GetJob())
@@ -129,15 +133,24 @@ func decodeScanned(m *parleyv1.Scanned) (p coordinator.ScanResponse, err error) 
 func decodeProbed(m *parleyv1.Probed) coordinator.ProbeStorageResponse {
 	p := coordinator.ProbeStorageResponse{Damaged: m.GetDamaged(), Err: rpc.FromFault(m.GetFault())}
 	for _, f := range m.GetFound() {
-		p.Found = append(p.Found, coordinator.FoundCheckpoint{Checkpoint: decodeName(f.GetName()), PlanHash: f.GetPlanHash(), Scores: scoresOf(f.GetExtra()), Optional: f.GetOptional()})
+		var x checkpointExtra
+		json.Unmarshal(f.GetExtra(), &x) // a checkpoint may have none
+		p.Found = append(p.Found, coordinator.FoundCheckpoint{Checkpoint: decodeName(f.GetName()), PlanHash: f.GetPlanHash(), Scores: x.Scores,
+			Stream: x.Stream, Head: unpackManifest(x.Head), Optional: f.GetOptional()})
 	}
 	return p
 }
 
-func scoresOf(text []byte) []coordinator.Score {
-	var x checkpointExtra
-	json.Unmarshal(text, &x) // a checkpoint without has none
-	return x.Scores
+// unpackManifest returns a packed manifest with its transform, or nil if it is none.
+func unpackManifest(packed []byte) *plan.Manifest {
+	m, transform, err := rpc.UnpackManifest(packed)
+	if err == nil && transform != nil {
+		m.Transform, err = rpc.Decompress(transform)
+	}
+	if err != nil {
+		return nil
+	}
+	return m
 }
 
 func decodeSnapped(m *parleyv1.Snapped) coordinator.SnapshotResponse {

@@ -39,8 +39,8 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		c := r.create(o.Create)
 		m.Body, fill = &parleyv1.CoordinatorMessage_Create{Create: c}, r.columns(c)
 	case o.Probe != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Probe{Probe: &parleyv1.Probe{Job: id, Spec: r.machine.Job().Canonical(), Write: o.Probe.Write, Find: o.Probe.Find}}
-		if p := r.machine.Plan(); o.Probe.Find {
+		m.Body = &parleyv1.CoordinatorMessage_Probe{Probe: &parleyv1.Probe{Job: id, Spec: r.machine.Job().Canonical(), Write: o.Probe.Write, Find: o.Probe.Find, Restart: o.Probe.Restart}}
+		if p := r.machine.Plan(); o.Probe.Find && p != nil {
 			fill = func() { p.Hash() } // the machine compares it with those of the checkpoints, under the lock
 		}
 	case o.Route != nil:
@@ -59,8 +59,8 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		m.Body = &parleyv1.CoordinatorMessage_Snapshot{Snapshot: &parleyv1.Snapshot{Job: id, Name: nameOf(o.Snapshot.Checkpoint), Ranges: numbers(o.Ranges), Last: o.Snapshot.Last}}
 	case o.Commit != nil:
 		c := &parleyv1.Commit{Job: id, Name: nameOf(o.Commit.Checkpoint), Keep: uint32(r.job.Run.Checkpoint.Keep)}
-		p, manifest := r.machine.Plan(), r.checkpoint(o.Commit)
-		m.Body, fill = &parleyv1.CoordinatorMessage_Commit{Commit: c}, func() { manifest.PlanHash = p.Hash(); c.Manifest = mustMarshal(manifest) }
+		manifest := r.checkpoint(o.Commit)
+		m.Body, fill = &parleyv1.CoordinatorMessage_Commit{Commit: c}, func() { c.Manifest = manifest() }
 	case o.Fence != nil:
 		f := &parleyv1.FenceOrder{Job: id, Ranges: numbers(o.Ranges)}
 		for _, x := range o.Fence {
@@ -76,13 +76,37 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 	case o.Poll:
 		m.Body = &parleyv1.CoordinatorMessage_Poll{Poll: &parleyv1.Poll{}}
 	case o.Save != nil:
-		s := &parleyv1.Save{Job: id, Ranges: o.Save.Servers, Pass: r.pass}
-		model, packed := r.packModel(o.Save.Metrics), r.final()
-		m.Body, fill = &parleyv1.CoordinatorMessage_Save{Save: s}, func() { s.Model, s.Files = model(), packed.files() }
+		s := new(parleyv1.Save)
+		m.Body, fill = &parleyv1.CoordinatorMessage_Save{Save: s}, r.save(s, o.Save)
+	case o.Stream != nil:
+		s := &parleyv1.StreamOrder{Job: id}
+		m.Body, fill = &parleyv1.CoordinatorMessage_Stream{Stream: s}, r.streamOrder(s, o.Stream)
 	case o.End != nil:
 		m.Body = &parleyv1.CoordinatorMessage_End{End: &parleyv1.End{Job: id, Reason: o.End.Reason, Again: o.End.Again, DonePlan: o.End.DonePlan}}
 	}
 	return m, fill
+}
+
+// save sets the fields of an order to write the model, and returns what completes it.
+func (r *jobRecord) save(s *parleyv1.Save, o *coordinator.SaveModelOrder) (fill func()) {
+	s.Job, s.Ranges, s.Pass = string(r.id), o.Servers, r.pass
+	model, packed := r.packModel(o.Metrics), r.final()
+	return func() { s.Model, s.Files = model(), packed.files() }
+}
+
+// streamOrder is save for the orders of stream jobs.
+func (r *jobRecord) streamOrder(s *parleyv1.StreamOrder, o *coordinator.StreamOrder) (fill func()) {
+	if o.Fit != nil || o.Install != nil {
+		s.Spec = r.spec
+	}
+	if o.Install != nil {
+		o.Install.Report = mustMarshal(report.New(r.job, *o.Result, r.version, len(r.nodes)))
+	}
+	if s.Order = mustMarshal(o.Order); o.Save == nil {
+		return nil
+	}
+	s.Save = new(parleyv1.Save)
+	return r.save(s.Save, o.Save)
 }
 
 func units(list []plan.Unit) (out []*parleyv1.Unit) {
@@ -135,26 +159,39 @@ func (r *jobRecord) packModel(metrics map[plan.Set]map[string]float64) func() []
 	}
 }
 
-// checkpoint makes the manifest of a checkpoint, but for the hash of the plan.
-func (r *jobRecord) checkpoint(o *coordinator.CommitCheckpointOrder) checkpoint.Manifest {
+// checkpoint returns what encodes the manifest of a checkpoint, without the lock.
+func (r *jobRecord) checkpoint(o *coordinator.CommitCheckpointOrder) func() []byte {
 	p := r.machine.Plan()
 	epoch, _ := p.Position(param.Round(o.Version))
 	m := checkpoint.Manifest{Job: r.id, Name: r.job.Name, Spec: r.machine.Job().Public().Canonical(), DataHash: p.Train.SHA256,
 		Version: o.Version, Epoch: epoch, Rounds: p.Rounds, Keys: p.Keys, Created: time.Now().UTC(), Run: string(r.id)}
 	if len(o.Scores) > 0 {
-		m.Extra = mustMarshal(checkpointExtra{o.Scores})
+		m.Extra = mustMarshal(checkpointExtra{Scores: o.Scores})
+	}
+	if o.Stream != nil { // parley resume needs the job as it was submitted
+		m.Spec = r.job.Public().Canonical()
 	}
 	for _, text := range o.Parts {
 		var part checkpoint.Part
 		json.Unmarshal(text, &part) // what a server has made; Commit rejects what is no part
 		m.Parts = append(m.Parts, part)
 	}
-	return m
+	packed := r.final()
+	return func() []byte {
+		if m.PlanHash = p.Hash(); o.Stream != nil {
+			head, _ := packed.manifests()
+			m.Extra = mustMarshal(checkpointExtra{Stream: o.Stream, Head: head})
+		}
+		return mustMarshal(m)
+	}
 }
 
 // checkpointExtra is the coordinator's part of a checkpoint manifest.
 type checkpointExtra struct {
-	Scores []coordinator.Score `json:"scores"` // of the epochs of run.stop, or of the trials of a search
+	Scores []coordinator.Score `json:"scores,omitempty"` // of the epochs of run.stop, or of the trials of a search
+	// A stream job has its offsets and metrics, and the packed manifest of its head.
+	Stream json.RawMessage `json:"stream,omitempty"`
+	Head   []byte          `json:"head,omitempty"`
 }
 
 // mustMarshal is for plain values.

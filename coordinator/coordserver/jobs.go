@@ -77,6 +77,9 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Cal
 	if r.GetResume() {
 		rec.machine.Resume()
 	}
+	if r.GetRestart() {
+		rec.machine.RestartStream()
+	}
 	if waits {
 		rec.machine.Enqueue()
 	}
@@ -104,6 +107,9 @@ func (s *Server) checkResumeLocked(r *parleyv1.SubmitRequest, j *job.Job) error 
 		return err
 	}
 	for _, other := range s.mu.active {
+		if !other.over && other.job.Output == j.Output && (j.IsStream() || other.job.IsStream()) {
+			return param.Errorf(param.Invalid, "job %s has this output and has not ended (%s), and a stream job cannot share its output: stop it with parley job stop %[1]s, or choose another output", other.id, other.machine.Phase())
+		}
 		if o := other.job; r.GetResume() && !other.over && o.Name == j.Name && o.Output == j.Output && o.Run.Checkpoint.To == j.Run.Checkpoint.To {
 			return param.Errorf(param.Invalid, "job %s has this output and has not ended (%s), so there is nothing to resume: parley wait %[1]s waits for it, and parley job fetch %[1]s DIR then copies its results",
 				other.id, other.machine.Phase())
@@ -262,6 +268,13 @@ func (s *Server) statusLocked(r *jobRecord, now time.Time, events bool) *parleyv
 		Unsaved: x.Unsaved.Seconds(), Interval: x.Interval.Seconds(), Quarantined: x.Quarantined, User: r.user, Submitted: r.submitted.UnixMilli()}
 	if r.job.Task != nil {
 		m.Task = r.job.Task.Kind
+	}
+	if x.Stream != nil {
+		stream := *x.Stream
+		if !events { // one of many statuses
+			stream.Windows, stream.Offsets, stream.Quarantine = stream.Windows[max(0, len(stream.Windows)-1):], nil, nil
+		}
+		m.Stream = mustMarshal(stream)
 	}
 	if r.over {
 		m.Delivering, m.Undelivered = r.delivery.pending(), r.delivery.warning(r)

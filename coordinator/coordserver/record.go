@@ -62,6 +62,9 @@ func (r *jobRecord) pin(s coordinator.ScanResponse) {
 // first, by dropping those of epochs.
 const keepEvents = 20000
 
+// keepStreamEvents bounds the events of all kinds of a stream job. Its status still has the latest ones.
+const keepStreamEvents = 5000
+
 func newRecord(id param.JobID, j *job.Job, config Config, submitted, now time.Time) *jobRecord {
 	return &jobRecord{id: id, job: j, machine: coordinator.New(id, j, config.Limits, now), version: config.Version, submitted: submitted, pass: rand.Text(),
 		spec: j.Canonical(), changed: make(chan struct{}), nodes: map[param.NodeID]bool{}}
@@ -78,7 +81,9 @@ func (r *jobRecord) appendEvents(events []coordinator.Event) {
 			continue
 		}
 		line := encodeLine(now, e)
-		r.events = append(r.events, line)
+		if !r.job.IsStream() || len(r.events) < keepStreamEvents || e.Kind == "end" {
+			r.events = append(r.events, line)
+		}
 		if len(e.Rows) > 0 { // they are for the output directory, and many
 			e.Rows = nil
 			line = encodeLine(now, e)

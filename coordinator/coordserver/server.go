@@ -268,7 +268,7 @@ func (s *Server) mustPersistFirstLocked(r *jobRecord) bool {
 		return false
 	}
 	over, _ := r.machine.Ended()
-	return r.writing || over && !r.written.outcome || s.replicated() && slices.ContainsFunc(r.orders, coordinator.Order.Binding)
+	return r.writing || slices.ContainsFunc(r.orders, coordinator.Order.Durable) || over && !r.written.outcome || s.replicated() && slices.ContainsFunc(r.orders, coordinator.Order.Binding)
 }
 
 // releaseOrdersLocked sends the first orders of those that wait.
@@ -276,7 +276,7 @@ func (s *Server) releaseOrdersLocked(r *jobRecord, n int) {
 	var orders []coordinator.Order
 	orders, r.orders = r.orders[:n], slices.Clone(r.orders[n:])
 	for _, o := range orders {
-		if x := s.mu.sessions[o.To]; x != nil {
+		if x := s.mu.sessions[o.To]; x != nil && (!r.over || o.End != nil) { // the data of a job that is over is gone
 			m, fill := r.encode(o)
 			s.postLocked(r, outgoingOrder{x, m, fill})
 		}

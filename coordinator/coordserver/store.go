@@ -18,7 +18,6 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -379,13 +378,9 @@ func (r *jobRecord) loadManifest(dir, name string, i int) *plan.Manifest {
 	if err != nil {
 		return nil
 	}
-	m, transform, err := rpc.UnpackManifest(text)
-	if err == nil && transform != nil {
-		m.Transform, err = rpc.Decompress(transform)
+	m := unpackManifest(text)
+	if m != nil {
+		r.manifests[i] = text
 	}
-	if err != nil {
-		return nil
-	}
-	r.manifests[i] = text
 	return m
 }

@@ -19,15 +19,15 @@ import (
 // New returns the report of a job that is done. j is the job as it was submitted, version that of
 // Parley, and nodes the number of nodes that have worked on it.
 func New(j *job.Job, x coordinator.Result, version string, nodes int) *artifact.Report {
-	rows := x.Plan.TrainRows
+	rows := x.Rows
 	decisions := append([]json.RawMessage{}, x.Train.Decisions...)
 	for _, d := range x.Chosen {
 		decisions = append(decisions, d.JSON())
 	}
 	return &artifact.Report{
-		Job: j.Name, Parley: version, ModelSHA256: x.SHA256, DataSHA256: x.Train.SHA256, PlanSHA256: x.Plan.Hash(),
+		Job: j.Name, Parley: version, ModelSHA256: x.SHA256, DataSHA256: x.DataSHA256, PlanSHA256: x.Plan.Hash(),
 		Reproducible: j.Run.Consistency == "bsp", Consistency: j.Run.Consistency, Kernels: linalg.Kernels(),
-		Tables: plan.TablesOf(x.Train, x.Test), Rows: rows, Columns: x.Train.Columns, Epochs: x.Epochs, Rounds: uint64(x.Plan.PerEpoch) * uint64(x.Epochs), Objective: x.Objective,
+		Tables: plan.TablesOf(x.Train, x.Test), Rows: rows, Columns: x.Train.Columns, Epochs: x.Epochs, Rounds: uint64(x.Rounds), Objective: x.Objective,
 		Metrics:    metricsOf(x.Metrics),
 		Seconds:    artifact.Timings{Total: x.Total.Seconds(), Profile: x.ReadTime.Seconds(), Train: x.TrainTime.Seconds(), Evaluate: x.EvaluateTime.Seconds()},
 		Evaluation: artifact.Evaluations{Train: evaluation(x, plan.SetTrain), Test: evaluation(x, plan.SetTest), Holdout: evaluation(x, plan.SetHoldout)},
@@ -35,7 +35,7 @@ func New(j *job.Job, x coordinator.Result, version string, nodes int) *artifact.
 		Topics:        topics(x, j.Method().Spectrum),
 		RowsPerSecond: perSecond(float64(rows)*x.Trained, x.TrainTime),
 		Bytes:         artifact.Traffic{Pushed: x.Pushed, Pulled: x.Pulled}, Nodes: nodes, Restarts: x.Restarts, RoundsRepeated: uint64(x.Repeated),
-		UnknownFeatures: x.Unknown, QuarantinedRows: x.Quarantined, Decisions: decisions, Warnings: x.Warnings,
+		UnknownFeatures: x.Unknown, QuarantinedRows: x.Quarantined, Stream: x.Stream, Decisions: decisions, Warnings: x.Warnings,
 	}
 }
 

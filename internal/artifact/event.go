@@ -38,6 +38,7 @@ const (
 	EventRecovery   EventKind = "recovery"   // rounds advance again
 	EventFenced     EventKind = "fenced"     // a worker was refused by its term
 	EventSaved      EventKind = "saved"      // the model was written
+	EventPublish    EventKind = "publish"    // a model of a stream was published, or did not meet the requirements
 	EventEnd        EventKind = "end"        // the job is over
 	EventReplace    EventKind = "replace"    // the job may replace the model that is in its output
 	EventOutput     EventKind = "output"     // a node has written the results to the output, or could not

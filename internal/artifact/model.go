@@ -153,6 +153,12 @@ func locate(path string) (string, error) {
 			return "", err
 		}
 	}
+	if dir := newestVersion(filepath.Join(path, VersionsDir)); dir != "" {
+		return dir, nil
+	}
+	if dir := newestVersion(path); dir != "" && filepath.Base(path) == VersionsDir {
+		return dir, nil
+	}
 	return "", param.Errorf(param.Invalid, "%s: there is no finished model here: neither %s nor %s is in it",
 		path, ModelFile, filepath.Join(ModelDir, ModelFile))
 }

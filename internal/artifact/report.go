@@ -43,6 +43,9 @@ type Report struct {
 	QuarantinedRows int64              `json:"quarantined_rows"`
 	FilteredRows    map[plan.Set]int64 `json:"filtered_rows,omitempty"` // that where has excluded
 	UnknownFeatures int64              `json:"unknown_features"`        // values of the test data in columns that training never saw
+	// Stream is set for a stream job. Rows counts all rows that the model has learned from then, and Metrics.Train
+	// are their progressive metrics.
+	Stream *Stream `json:"stream,omitempty"`
 	// Decisions tell what Parley has decided where the job leaves it open: columns that are
 	// not plain (feature.Decision).
 	Decisions []json.RawMessage `json:"decisions"`

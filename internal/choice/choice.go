@@ -42,6 +42,9 @@ func (d Decision) JSON() json.RawMessage {
 // Of returns a plan's job with its unset hyperparameters filled in, and the reasons. A job that has
 // none is returned as it is.
 func Of(p *plan.Plan) (*job.Job, []Decision) {
+	if p.Job.IsStream() {
+		return stream(p)
+	}
 	if p.Job.Open == nil && !p.Job.AutoWorkers && p.Job.AutoTopics == nil {
 		return p.Job, nil
 	}

@@ -92,3 +92,8 @@ func (f *Fit) rare(columns []string) (names []string) {
 	slices.Sort(names)
 	return names
 }
+
+// HasOpenValues reports whether a feature is made of categories or terms, of which later rows may have new ones.
+func (t *Transform) HasOpenValues() bool {
+	return slices.ContainsFunc(t.Inputs(), func(in Input) bool { return in.Type == "category" || in.Type == "text" })
+}

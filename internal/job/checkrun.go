@@ -16,13 +16,14 @@ import (
 func (c *checker) train(j *Job) {
 	c.init(j)
 	if !c.isBad("model.kind") {
-		c.modelKeys(&j.Model)
+		c.modelKeys(j)
 		c.classWeight(&j.Model)
 		c.threshold(j)
 		c.negativeRate(j)
 		c.ownMethod(j)
 		c.loss(j)
 		c.layers(j)
+		c.admission(j)
 		if why := j.Model.About().Refuses[j.Optimizer.Kind]; why != "" {
 			c.fault("optimizer.kind", "%s %s", j.Optimizer.Kind, why)
 		}
@@ -63,11 +64,12 @@ func (c *checker) init(j *Job) {
 
 // modelKeys reports the keys that do nothing for the kind of model, and those that
 // it needs and a job lacks that was not parsed: there are no defaults then.
-func (c *checker) modelKeys(m *Model) {
+func (c *checker) modelKeys(j *Job) {
+	m := &j.Model
 	v := reflect.ValueOf(m).Elem()
 	for _, f := range fieldsOf(v.Type()) {
 		kinds := kind.With(f.key)
-		if kinds == nil {
+		if kinds == nil || j.IsStream() && m.About().Method == "" && (f.key == "min_count" || f.key == "ttl") {
 			continue
 		}
 		path := join("model", f.key)
@@ -169,6 +171,11 @@ func (c *checker) layers(j *Job) {
 	} else if n > 0 && !embeds && !c.isBad("model.layers") && m.Loss != "softmax" && m.Layers[n-1] != 1 && !c.isBad(itemOf("model.layers", n-1)) {
 		c.fault("model.layers", "must end with 1 for model.loss %s, which has one output, not with %d", m.Loss, m.Layers[n-1])
 	}
+}
+
+// admission checks the keys that bound the features of a model.
+func (c *checker) admission(j *Job) {
+	m := &j.Model
 	for _, k := range []struct {
 		key  string
 		used bool

@@ -94,6 +94,8 @@ type Source struct {
 	// Order is a column whose values are all different, by which the rows of a store are put
 	// in order.
 	Order string `yaml:"order" json:"order,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column with unique values by which the rows of a database are ordered."`
+	// OnGap says what a stream job does when the source has deleted rows that it has not read; "" is fail.
+	OnGap string `yaml:"on_gap" json:"on_gap,omitempty" jsonschema:"enum=fail,enum=skip" jsonschema_description:"What a stream job does if the source has deleted unread rows: fail (the default), or skip them with a warning."`
 }
 
 // Hash holds the settings of feature hashing, which maps features to a fixed number of columns without

@@ -44,6 +44,7 @@ func (d *decoder) applyDefaults(j *Job) {
 	for i := range j.Data.Features {
 		d.defaultFeature(itemOf("data.features", i), &j.Data.Features[i])
 	}
+	d.defaultStream(j)
 }
 
 // formatAt is FormatAt for a dataset of the job file.

@@ -35,6 +35,8 @@ type Job struct {
 	AutoTopics  *AutoTopics `yaml:"-" json:"auto_topics,omitempty" jsonschema:"-"`
 	// Task is what the job does instead of training, nil for a job that trains.
 	Task *Task `yaml:"-" json:"task,omitempty" jsonschema:"-"`
+	// AutoHash says that data.hash is the default of a stream, which a table of only numeric features drops.
+	AutoHash bool `yaml:"-" json:"auto_hash,omitempty" jsonschema:"-"`
 	// Search says what is chosen by trials, nil for nothing.
 	Search *Search `yaml:"-" json:"search,omitempty" jsonschema:"-"`
 }

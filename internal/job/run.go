@@ -72,6 +72,10 @@ type Run struct {
 	Checkpoint *Checkpoint `yaml:"checkpoint" json:"checkpoint,omitempty" jsonschema_description:"Checkpoint interval and location, or off."`
 	// Stop ends the run early; nil runs all epochs.
 	Stop *EarlyStopping `yaml:"stop" json:"stop,omitempty" jsonschema_description:"Early stopping."`
+	// Until makes the training data a stream: UntilForever or UntilNow. It is empty for a dataset that ends.
+	Until string `yaml:"until" json:"until,omitempty" jsonschema:"enum=forever,enum=now" jsonschema_description:"Trains on a stream: forever has no end, now ends at the offsets that the stream has at the start."`
+	// Publish is set exactly if Until is.
+	Publish *Publish `yaml:"publish" json:"publish,omitempty" jsonschema_description:"When a stream job publishes its model."`
 }
 
 // RunRules is Run.Rules of new jobs.

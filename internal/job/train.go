@@ -44,10 +44,10 @@ type Model struct {
 	FM bool `yaml:"fm" json:"fm,omitempty" jsonschema_description:"Whether wide_deep adds the pairwise interactions of a factorization machine (DeepFM); false by default."`
 	// MinCount is the number of batches, of one worker each, that must have had a column of
 	// wide_deep before it is learned from.
-	MinCount int `yaml:"min_count" json:"min_count,omitempty" jsonschema:"minimum=1,maximum=1000000" jsonschema_description:"Number of batches that a feature must occur in before it is trained and takes memory, for wide_deep; 1 by default."`
+	MinCount int `yaml:"min_count" json:"min_count,omitempty" jsonschema:"minimum=1,maximum=1000000" jsonschema_description:"Number of batches that a feature must occur in before it is trained and takes memory, for wide_deep and for streams; 1 by default."`
 	// TTL is the number of rounds after which a column of wide_deep that no batch had is
 	// forgotten.
-	TTL int `yaml:"ttl" json:"ttl,omitempty" jsonschema:"minimum=1,maximum=1000000000" jsonschema_description:"Number of rounds after which an unused feature is evicted, for wide_deep; never by default."`
+	TTL int `yaml:"ttl" json:"ttl,omitempty" jsonschema:"minimum=1,maximum=1000000000" jsonschema_description:"Number of rounds after which an unused feature is evicted, for wide_deep and for streams; never by default."`
 	// Activation is the function behind each hidden layer of mlp.
 	Activation string `yaml:"activation" json:"activation,omitempty" jsonschema:"enum=relu,enum=tanh,enum=gelu" jsonschema_description:"Activation function of the hidden layers, for mlp and wide_deep; relu by default."`
 	// Dropout is the share of the hidden units that each row of a batch goes without, of

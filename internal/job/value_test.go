@@ -35,7 +35,7 @@ func TestFaultsOfValues(t *testing.T) {
 		{"run.seed=18446744073709551616", "must be at most 18446744073709551615, not 18446744073709551616"},
 		{"run.consistency=bps", `unknown value "bps"; did you mean bsp?`},
 		{"run.replicas=3", "must be at most 2, not 3"},
-		{"run=3", "must be a mapping of keys (epochs, tolerance, batch, workers, ranges, max_servers, max_trainers, priority, seed, consistency, staleness, replicas, resume, wire, checkpoint, stop), not 3"},
+		{"run=3", "must be a mapping of keys (epochs, tolerance, batch, workers, ranges, max_servers, max_trainers, priority, seed, consistency, staleness, replicas, resume, wire, checkpoint, stop, until, publish), not 3"},
 		{"optimizer.kind=lbgfs", `unknown value "lbgfs"; did you mean lbfgs?`},
 		{"optimizer.kind=''", "must not be empty; use adagrad, sgd, momentum, adam, ftrl, lbfgs, newton, gibbs or stagewise"},
 		{"optimizer.rate=0", "must be more than 0, not 0"},

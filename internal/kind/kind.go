@@ -48,6 +48,8 @@ type Kind struct {
 	// Open reports that how a model is trained is chosen from the data, where a job does not
 	// say it.
 	Open bool
+	// Streams reports that the model can be trained on a stream, in one pass that has no end.
+	Streams bool
 	// Method names the training method of a kind that has its own. With "", optimizer.kind
 	// selects it (see MethodFor).
 	Method string

@@ -10,20 +10,20 @@ var deepRates = map[string]float64{"adagrad": 0.01, "sgd": 0.1, "momentum": 0.01
 
 // kinds has an entry for each value of model.kind, in the order in which messages name them.
 var kinds = []Kind{
-	{Name: "logistic", For: "binary classification", Open: true, Losses: []string{"logistic"}, Adapts: []string{"logistic"},
+	{Name: "logistic", For: "binary classification", Streams: true, Open: true, Losses: []string{"logistic"}, Adapts: []string{"logistic"},
 		Keys: map[string]string{"class_weight": Optional, "threshold": Optional}},
 
-	{Name: "softmax", For: "multiclass classification", Open: true, Losses: []string{"softmax"}, tensors: classTensors,
+	{Name: "softmax", For: "multiclass classification", Streams: true, Open: true, Losses: []string{"softmax"}, tensors: classTensors,
 		Keys: map[string]string{"class_weight": Optional, "multi_class": Optional}},
 
-	{Name: "linear", For: "regression", Open: true, Losses: []string{"squared"}, Adapts: []string{"squared"}},
+	{Name: "linear", For: "regression", Streams: true, Open: true, Losses: []string{"squared"}, Adapts: []string{"squared"}},
 
-	{Name: "hinge", For: "binary classification", Open: true, Losses: []string{"hinge"}, Adapts: []string{"hinge"},
+	{Name: "hinge", For: "binary classification", Streams: true, Open: true, Losses: []string{"hinge"}, Adapts: []string{"hinge"},
 		Keys: map[string]string{"class_weight": Optional, "threshold": Optional}},
 
-	{Name: "poisson", For: "counts", Open: true, Losses: []string{"poisson"}, Adapts: []string{"poisson"}},
+	{Name: "poisson", For: "counts", Streams: true, Open: true, Losses: []string{"poisson"}, Adapts: []string{"poisson"}},
 
-	{Name: "fm", For: "feature interactions", Losses: []string{"squared", "logistic", "softmax"}, Adapts: []string{"logistic"}, tensors: factorTensors, Samples: true,
+	{Name: "fm", For: "feature interactions", Streams: true, Losses: []string{"squared", "logistic", "softmax"}, Adapts: []string{"logistic"}, tensors: factorTensors, Samples: true,
 		Keys:    map[string]string{"rank": "8", "init_scale": "0.03", "class_weight": Optional, "threshold": Optional},
 		Rates:   map[string]float64{"adagrad": 0.1},
 		Refuses: notConvex("fm", "the factors would start at 0 and stay there", "adagrad")},
@@ -33,7 +33,7 @@ var kinds = []Kind{
 		Optimizer: "adam", Rates: deepRates, Gradients: true, Batch: 32, Workers: 4, // a round is a step, of the batches of all workers
 		Refuses: notConvex("mlp", "all weights would start at 0 and stay identical", "adam")},
 
-	{Name: "wide_deep", For: "networks on embeddings", Losses: []string{"logistic", "softmax", "mse"}, tensors: embeddedTensors,
+	{Name: "wide_deep", For: "networks on embeddings", Streams: true, Losses: []string{"logistic", "softmax", "mse"}, tensors: embeddedTensors,
 		Keys: map[string]string{"layers": "64 32", "activation": "relu", "initial": "", "dropout": Optional, "weight_decay": Optional, "class_weight": Optional, "threshold": Optional,
 			"dim": "8", "init_scale": "0.01", "fm": Optional, "min_count": Optional, "ttl": Optional},
 		Optimizer: "adam", Rates: deepRates, Gradients: true, Batch: 128, Workers: 4, // rows have few nonzeros: more of them make a round worth its messages
@@ -43,7 +43,7 @@ var kinds = []Kind{
 		Keys:    map[string]string{"topics": "100", "tolerance": "1e-6", "block": "16", "passes": "200"},
 		Workers: 4}, // each sends a panel a pass
 
-	{Name: "lda", For: "topics", Method: "online_em", tensors: dirichletTensors, Values: TermCounts, Metrics: []string{"perplexity"}, MeasuredRows: 512,
+	{Name: "lda", For: "topics", Streams: true, Method: "online_em", tensors: dirichletTensors, Values: TermCounts, Metrics: []string{"perplexity"}, MeasuredRows: 512,
 		Keys:   map[string]string{"topics": "100", "alpha": Optional, "eta": Optional, "tolerance": Optional, "passes": "100"},
 		Shares: []string{"model.init", "run.batch", "run.stop"}, Workers: 4},
 

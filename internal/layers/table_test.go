@@ -31,7 +31,7 @@ var order = [][]string{
 	{"internal/feature", "internal/rpc"},
 	{"internal/drift"},
 	{"internal/artifact", "internal/datastats", "internal/choice", "internal/selfcheck"},
-	{"internal/comparison", "internal/explain", "internal/tune", "internal/warmstart"},
+	{"internal/comparison", "internal/explain", "internal/tune", "internal/warmstart", "internal/streamjob", "internal/versions"},
 	{"internal/topicpage"},
 
 	// The wings: parameters, models, data, and the one who says what happens next.
@@ -44,7 +44,7 @@ var order = [][]string{
 	{"datashard/store/postgres", "datashard/store/kudu", "datashard/store/hbase", "datashard/store/mongodb", "datashard/store/neo4j", "datashard/lake/catalog"},
 	{"ps", "trainer", "datashard", "coordinator"},
 	{"ps/psserver", "ps/psclient", "trainer/models", "datashard/convert", "datashard/survey", "datashard/parsebench", "datashard/stage", "datashard/stream", "coordinator/report"},
-	{"ps/psbench", "coordinator/coordserver"},
+	{"ps/psbench", "datashard/feed", "coordinator/coordserver"},
 
 	// Training methods, which join code for servers and for trainers.
 	{"method/lanczos", "method/onlineem", "method/hals"},

@@ -298,12 +298,15 @@ func (m *Manifest) BadIn(first, rows int64) []int64 {
 // BadRow is a row that cannot be used: where it is, and why. It is a line of
 // quarantine.jsonl.
 type BadRow struct {
-	Set     Set    `json:"set"`
-	Row     int64  `json:"row"` // position in the dataset
-	File    string `json:"file"`
-	Line    int64  `json:"line"`   // from 1
-	Offset  int64  `json:"offset"` // of its first byte in the decompressed file
-	Code    string `json:"code"`   // kind of reason
+	Set    Set    `json:"set"`
+	Row    int64  `json:"row"` // position in the dataset
+	File   string `json:"file"`
+	Line   int64  `json:"line"`   // from 1
+	Offset int64  `json:"offset"` // of its first byte in the decompressed file
+	// Place is set for a row of a stream, as messages name it. File is its partition then, Line its offset or line,
+	// and Row and Offset are 0.
+	Place   string `json:"place,omitempty"`
+	Code    string `json:"code"` // kind of reason
 	Reason  string `json:"reason"`
 	Excerpt string `json:"excerpt"` // its beginning
 }

@@ -36,8 +36,9 @@ type Plan struct {
 	TrainRows int64            // rows of an epoch: those not held out
 	HeldOut   int64            // rows held out
 
-	kept []int64   // each shard's rows that are trained on
-	data *dataHash // shared by the plans that For makes
+	kept  []int64     // each shard's rows that are trained on
+	first param.Round // of the plan of a step, else 0
+	data  *dataHash   // shared by the plans that For makes
 	// firstPermutation returns that of the shards in the first epoch, which it computes once.
 	firstPermutation func() []param.ShardID
 }
@@ -89,6 +90,9 @@ func newPlan(j *job.Job, train *Manifest, data *dataHash, kept []int64) *Plan {
 	}
 	p.PerEpoch = p.perEpoch()
 	p.Rounds = p.PerEpoch * param.Round(j.Run.Epochs)
+	if j.IsStream() {
+		p.PerEpoch, p.Rounds = Endless, Endless
+	}
 	return p
 }
 
@@ -204,7 +208,13 @@ func (p *Plan) perEpoch() param.Round {
 	if method := p.Job.Method(); method.FullBatch() {
 		return param.Round(method.Rounds)
 	}
-	workers, batch := p.Job.Run.Workers, int64(p.Job.Run.Batch)
+	batch := int64(p.Job.Run.Batch)
+	return param.Round(max(1, (p.mostRows()+batch-1)/batch))
+}
+
+// mostRows bounds the rows that a worker has in an epoch.
+func (p *Plan) mostRows() int64 {
+	workers := p.Job.Run.Workers
 	each := (len(p.kept) + workers - 1) / workers
 	largest := slices.Clone(p.kept)
 	slices.SortFunc(largest, func(a, b int64) int { return int(b - a) })
@@ -212,11 +222,12 @@ func (p *Plan) perEpoch() param.Round {
 	for _, rows := range largest[:each] {
 		most += rows
 	}
-	return param.Round(max(1, (most+batch-1)/batch))
+	return most
 }
 
 // Position returns the epoch of a round and the round's number within it.
 func (p *Plan) Position(r param.Round) (epoch int, step int64) {
+	r -= p.first
 	return int(r / p.PerEpoch), int64(r % p.PerEpoch)
 }
 

@@ -67,8 +67,11 @@ func (r rule) Combine(dst, src, change []float32, _ []uint32, round optim.RoundI
 		earlier = src[:len(earlier)]
 	}
 	copy(dst[n:], earlier)
-	rate := m.rate(round.Turn)
-	topicmath.Blend(dst[:n], src[:n], change, float32(1-rate), float32(rate*float64(m.PerEpoch)))
+	rate, rounds := m.rate(round.Turn), float64(m.PerEpoch)
+	if m.Job.IsStream() {
+		rate, rounds = m.streamRate(round)
+	}
+	topicmath.Blend(dst[:n], src[:n], change, float32(1-rate), float32(rate*rounds))
 	if len(earlier) > 0 {
 		topicmath.Blend(dst[:n], dst[:n], dst[n:], 1, float32(rate))
 	}
@@ -91,6 +94,21 @@ func (m Method) rate(round int64) float64 {
 
 // patience stretches the schedule, since random topics take longer to settle than seeded ones.
 func (m Method) patience() float64 { return float64(64+lda.RandomTopics(m.Job.Model.Topics)) / 64 }
+
+// streamDocuments is about how many of its latest documents the topics of a stream stand for, at most.
+const streamDocuments = 1 << 17
+
+// streamRate is rate for a stream, whose rounds differ in size. It also returns how many such rounds the
+// counts stand for.
+func (m Method) streamRate(round optim.RoundInfo) (rate, rounds float64) {
+	if round.Steps == 0 { // no rows
+		return 0, 0
+	}
+	rows, seen := float64(round.Rows), float64(round.Seen)
+	early := min(max(rows/float64(4*m.Job.Model.Topics), 0.25), 4)
+	t := seen / rows
+	return min(1, max(1/t, min(math.Sqrt(early/t), 14/t), rows/streamDocuments)), min(seen, streamDocuments) / rows
+}
 
 // advance sets the priors and the progress after a round.
 func (m Method) advance(next, before, pushed lda.Tail, round int64) {

@@ -130,6 +130,11 @@ func (w *jobRunner) probeStorage(ctx context.Context, m *parleyv1.Probe) (*parle
 	if err != nil {
 		return nil, err
 	}
+	if j, err := job.Decode(m.GetSpec()); err == nil && j.IsStream() { // openStore has decoded it
+		if found, err = w.findStream(ctx, store, j, m.GetRestart()); err != nil {
+			return nil, err
+		}
+	}
 	for _, f := range found {
 		answer.Found = append(answer.Found, &parleyv1.Found{PlanHash: f.Manifest.PlanHash, Extra: f.Manifest.Extra, Optional: f.Optional, Name: &parleyv1.CheckpointName{Dir: f.Dir, Version: uint64(f.Manifest.Version)}})
 	}

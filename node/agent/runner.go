@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"fmt"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -54,6 +55,7 @@ type jobRunner struct {
 	creating    sync.Mutex // held while ranges are made
 	era         uint64     // of those that were made last
 	checkpoints checkpointState
+	stream      streamState
 
 	mu       sync.Mutex
 	replicas replicaClients
@@ -95,6 +97,10 @@ func (w *jobRunner) wait() {
 	w.task.close()
 	if h := w.trainer(); h != nil {
 		h.Close()
+	}
+	w.stream.close()
+	if w.stream.cancel != nil {
+		os.RemoveAll(w.stagedDir())
 	}
 	if w.train != nil {
 		w.agent.config.Library.release(w.cacheKey("train"))
@@ -145,34 +151,25 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 	if err != nil {
 		return err
 	}
-	if err := w.open(j); err != nil {
-		return err
-	}
-	config := trainer.Config{Train: w.train, Report: w.report, Now: time.Now}
+	config := trainer.Config{Report: w.report, Now: time.Now}
 	if slow := w.agent.slow; slow > 1 {
 		config.Slow = slowdown(w.ctx, slow)
 	} else if file := w.agent.throttleFile; file != "" {
 		config.Slow = throttled(w.ctx, file)
 	}
-	train, err := w.applyManifest(w.train, m.GetTrain())
+	train, err := w.openData(j, m, &config)
 	if err != nil {
-		return fmt.Errorf("data.train: %w", err)
+		return err
 	}
 	config.Plan = plan.New(j, train)
 	if len(m.GetRanges()) != len(config.Plan.Ranges) {
 		return param.Errorf(param.Invalid, "got servers for %d ranges, but the plan has %d", len(m.GetRanges()), len(config.Plan.Ranges))
 	}
-	if w.test != nil {
-		if config.Held, err = w.applyManifest(w.test, m.GetTest()); err != nil {
-			return fmt.Errorf("data.test: %w", err)
-		}
-		config.Test = w.test
-	}
 	training, err := method.New(method.Settings{Job: j, Layers: config.Plan.Layers, PerEpoch: config.Plan.PerEpoch, Penalized: config.Plan.Penalized()})
 	if err != nil {
 		return err
 	}
-	config.Pulled, config.FullBatch = training.Pulled(), training.Worker
+	config.Pulled, config.OwnState, config.FullBatch = training.Pulled(), method.OwnState(training), training.Worker
 	if config.Model, err = modelOf(config.Plan, method.Rule(training)); err != nil {
 		return err
 	}
@@ -195,6 +192,26 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 		client.Route(w.routed.GetRanges())
 	}
 	return nil
+}
+
+// openData gives a host's configuration the datasets of a job, and returns the manifest of the training data.
+func (w *jobRunner) openData(j *job.Job, m *parleyv1.Prepare, config *trainer.Config) (train *plan.Manifest, err error) {
+	if j.IsStream() {
+		return w.openStream(j, m.GetTrain())
+	}
+	if err := w.open(j); err != nil {
+		return nil, err
+	}
+	if train, err = w.applyManifest(w.train, m.GetTrain()); err != nil {
+		return nil, fmt.Errorf("data.train: %w", err)
+	}
+	if config.Train = w.train; w.test != nil {
+		if config.Held, err = w.applyManifest(w.test, m.GetTest()); err != nil {
+			return nil, fmt.Errorf("data.test: %w", err)
+		}
+		config.Test = w.test
+	}
+	return train, nil
 }
 
 // route tells this node's workers where the ranges are now, and ends those of terms

@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"parley/datashard"
 	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/kind"
@@ -18,29 +19,37 @@ import (
 
 // sample tells the statistics of the training data, and what is suspicious in it.
 func (w *jobRunner) sample(j *job.Job, train *plan.Manifest, u *parleyv1.Unit) error {
-	sample, err := w.train.Sample(w.ctx, &j.Data)
+	found, err := w.statistics(w.train, j, train)
 	if err != nil {
 		return fmt.Errorf("data.train: %w", err)
+	}
+	text, err := json.Marshal(found)
+	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: &parleyv1.Fitted{Job: string(w.id), Unit: u, Fit: text, Bad: rpc.Pack(nil), Fault: rpc.Fault(err)}}})
+	return nil
+}
+
+// statistics samples a dataset that uses the manifest train.
+func (w *jobRunner) statistics(d *datashard.Dataset, j *job.Job, train *plan.Manifest) (found plan.SampleStatistics, err error) {
+	sample, err := d.Sample(w.ctx, &j.Data)
+	if err != nil {
+		return found, err
 	}
 	var baseline []byte
 	var background errgroup.Group // the rest takes one core
 	background.Go(func() (err error) {
-		baseline, err = w.train.Baseline(w.ctx)
+		baseline, err = d.Baseline(w.ctx)
 		return err
 	})
 	shaped, _ := choice.Shape(j, train)
 	labels := shaped.Model.RowLoss().Labels
-	var found plan.SampleStatistics
-	found.Statistics, found.Warnings = selfcheck.OfSample(sample, labels, w.train)
+	found.Statistics, found.Warnings = selfcheck.OfSample(sample, labels, d)
 	if s := found.Statistics; s != nil {
 		s.WeakTrends = scaling.WeakTrends(sample, train.Fields, labels == kind.Classes)
 		s.Optimum = selfcheck.Optimum(shaped, sample, s)
 	}
 	if err := background.Wait(); err != nil {
-		return fmt.Errorf("data.train: %w", err)
+		return found, err
 	}
 	found.Baseline = baseline
-	text, err := json.Marshal(found)
-	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: &parleyv1.Fitted{Job: string(w.id), Unit: u, Fit: text, Bad: rpc.Pack(nil), Fault: rpc.Fault(err)}}})
-	return nil
+	return found, nil
 }

@@ -36,14 +36,14 @@ func (w *jobRunner) save(m *parleyv1.Save) {
 	w.saving = cancel
 	w.group.Go(func() {
 		defer cancel()
-		saved := &parleyv1.Saved{Job: string(w.id)}
-		model, g, err := w.writeModel(ctx, m)
+		saved, dir := &parleyv1.Saved{Job: string(w.id)}, filepath.Join(modelDir(w.agent.config.DataDir), string(w.id))
+		model, g, err := w.writeModel(ctx, m, dir)
 		for w.agent.isDiskFull(err) { // all that was learned is here: it is worth the wait
 			select {
 			case <-ctx.Done():
 			case <-time.After(diskFullRetry):
 			}
-			model, g, err = w.writeModel(ctx, m)
+			model, g, err = w.writeModel(ctx, m, dir)
 		}
 		if share := w.agent.config.Share; err == nil && share != nil {
 			share(ctx, w.id)
@@ -98,7 +98,8 @@ func (a *Agent) isDiskFull(err error) bool {
 	return is
 }
 
-func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save) (*artifact.Model, *parameterWriter, error) {
+// writeModel writes the model to output/model.
+func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save, output string) (*artifact.Model, *parameterWriter, error) {
 	model := &artifact.Model{}
 	described := artifact.ModelDescription{Model: model}
 	if err := rpc.Unpack(m.GetModel(), &described); err != nil {
@@ -124,7 +125,7 @@ func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save) (*artifact
 	if solver := j.Run.Solver; j.Optimizer.Kind != "ftrl" && (solver == nil || !solver.Prior) {
 		g.l1, g.l2 = j.Model.L1, j.Model.L2
 	}
-	model, err = artifact.Save(filepath.Join(modelDir(w.agent.config.DataDir), string(w.id)), model, files,
+	model, err = artifact.Save(output, model, files,
 		func(to *artifact.Writer) error { return g.write(ctx, to) }, true) // a coordinator that was restarted asks again
 	return model, g, err
 }

@@ -291,6 +291,8 @@ func (s *session) order(m *parleyv1.CoordinatorMessage) {
 		s.agent.runner(b.Release.GetJob()).release(b.Release)
 	case *parleyv1.CoordinatorMessage_Evaluate:
 		s.agent.runner(b.Evaluate.GetJob()).evaluate(b.Evaluate)
+	case *parleyv1.CoordinatorMessage_Stream:
+		s.agent.runner(b.Stream.GetJob()).streamOrder(b.Stream)
 	case *parleyv1.CoordinatorMessage_Save:
 		s.agent.runner(b.Save.GetJob()).save(b.Save)
 	}

@@ -23,7 +23,7 @@ type EventWriter struct {
 
 // NewEventWriter returns the log of a job in an output.
 func NewEventWriter(to *Output, j *job.Job, resume bool) *EventWriter {
-	return &EventWriter{Job: j, output: to.Dir, resume: resume}
+	return &EventWriter{Job: j, output: to.Dir, resume: resume || j.IsStream()}
 }
 
 // Event implements [Watcher].

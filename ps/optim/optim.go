@@ -105,6 +105,7 @@ type RoundInfo struct {
 	Number int64   // of rounds applied before; in ssp and asp, of contributions
 	Turn   int64   // rounds of the run before this one
 	Rows   int64   // that the contributions are of
+	Seen   int64   // rows of all rounds so far, including this one; 0 in ssp and asp
 	Steps  float64 // mean number of rows of a worker, all workers counted
 }
 

@@ -1,0 +1,229 @@
+package coordinator
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"parley/internal/artifact"
+	"parley/internal/drift"
+	"parley/internal/metric"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/segment"
+	"parley/internal/streamjob"
+)
+
+// streamCursor is the beginning of a segment.
+type streamCursor struct {
+	Segment  int64 // its number
+	Position segment.Position
+	Scanned  int64  // rows before it, including bad ones
+	Skipped  int64  `json:",omitempty"` // gaps before it, where the source had deleted rows
+	Hash     string // of these rows
+}
+
+func (c streamCursor) after(e streamjob.Entry) streamCursor {
+	return streamCursor{Segment: c.Segment + 1, Position: c.Position.After(e.Segment), Scanned: c.Scanned + e.Rows,
+		Skipped: c.Skipped + int64(len(e.Segment.Skipped)), Hash: fmt.Sprintf("%x", sha256.Sum256([]byte(c.Hash+e.Digest)))}
+}
+
+// streamProgress is what has been learned up to a round. Its size is bounded.
+type streamProgress struct {
+	streamCursor
+	Shards int              // of the cursor's segment that are learned from
+	Entry  *streamjob.Entry `json:",omitempty"` // that segment, if Shards > 0
+	Begun  int64            // the rows of these shards
+	Round  param.Round
+	Total  streamjob.Scored
+	Open   streamjob.Scored // the window that is not closed yet
+	// Recent and Rest are the rows that requirements are checked on: the last closed windows that had
+	// minGateRows together, and those after them.
+	Recent, Rest streamjob.Scored
+	Windows      []artifact.StreamWindow
+}
+
+// A window ends with each publication, or when it has a quarter of all rows before it, within these bounds.
+const (
+	minWindowRows, maxWindowRows = 1000, 1 << 20
+	minGateRows                  = 500
+	keptWindows, driftColumns    = 100, 10
+)
+
+// add counts a finished step.
+func (p *streamProgress) add(step *streamStep, d *driftCounter) error {
+	p.Round, p.Shards, p.Entry = step.until, p.Shards+step.order.Shards, &step.order.Entry
+	if p.Begun += step.rows; step.order.Last {
+		p.streamCursor, p.Shards, p.Begun, p.Entry = p.after(step.order.Entry), 0, 0, nil
+	}
+	return cmp.Or(d.add(&p.Open, &step.sum), addScores(&p.Total, &step.sum))
+}
+
+// addScores adds all but the drift counts.
+func addScores(dst, src *streamjob.Scored) error {
+	dst.Rows, dst.Bad, dst.Unknown = dst.Rows+src.Rows, dst.Bad+src.Bad, dst.Unknown+src.Unknown
+	if dst.Summary == nil {
+		dst.Summary = streamjob.NewSummary()
+	}
+	if src.Summary == nil {
+		return nil
+	}
+	return dst.Summary.Merge(src.Summary)
+}
+
+func (p *streamProgress) windowIsFull() bool {
+	return p.Open.Rows >= min(max((p.Total.Rows-p.Open.Rows)/4, minWindowRows), maxWindowRows)
+}
+
+func (p *streamProgress) closeWindow(now time.Time, d *driftCounter) {
+	w := &p.Open
+	if w.Rows+w.Bad == 0 {
+		return
+	}
+	p.Windows = append(slices.Clone(p.Windows[max(0, len(p.Windows)-keptWindows+1):]), artifact.StreamWindow{End: now.UTC().Round(time.Millisecond),
+		FirstRow: p.Total.Rows - w.Rows, Rows: w.Rows, Quarantined: w.Bad, Metrics: windowMetrics(w.Summary, d.labelOffset), Drift: d.largest(&w.Drift)})
+	_ = addScores(&p.Rest, w) // add has merged the same summaries
+	if *w = (streamjob.Scored{}); p.Rest.Rows >= minGateRows {
+		p.Recent, p.Rest = p.Rest, streamjob.Scored{}
+	}
+}
+
+// recent returns the summary of the rows that requirements are checked on.
+func (p *streamProgress) recent() *metric.Summary {
+	var sum streamjob.Scored
+	_, _ = addScores(&sum, &p.Recent), addScores(&sum, &p.Rest) // as in closeWindow
+	return sum.Summary
+}
+
+// windowMetrics adds the means of the labels and of the predictions, in which drift shows first. offset is that of the labels.
+func windowMetrics(s *metric.Summary, offset float64) map[string]float64 {
+	m := metricsOf(s)
+	if s == nil || s.Weight == 0 {
+		return m
+	}
+	switch label := s.Counted / s.Weight; s.Kind {
+	case metric.Regression:
+		m["mean_label"], m["mean_prediction"] = offset+s.Mean, offset+s.Mean+s.Excess/s.Weight
+	case metric.Classification, metric.Counts:
+		m["mean_label"], m["mean_prediction"] = label, label+s.Excess/s.Weight
+	}
+	return m
+}
+
+// metricsOf returns the metrics of a summary, which may be nil.
+func metricsOf(s *metric.Summary) map[string]float64 {
+	if s == nil {
+		return map[string]float64{}
+	}
+	return s.Metrics()
+}
+
+// streamMark is the coordinator's part of a checkpoint.
+type streamMark struct {
+	Lineage  time.Time
+	Settings map[string]string // job.Job.StreamSettings
+	Progress streamProgress
+}
+
+func decodeMark(text []byte) (mark streamMark, err error) {
+	err = json.Unmarshal(text, &mark)
+	return mark, err
+}
+
+// restore sets the progress, and keeps as much of the log as follows it.
+func (s *streamRun) restore(mark streamMark) {
+	s.at = mark.Progress
+	at := slices.IndexFunc(s.Log, func(e logEntry) bool { return e.Number == s.at.Segment && e.Follows == s.at.Hash })
+	switch e := s.at.Entry; {
+	case at >= 0 && (e == nil || e.Digest == s.Log[at].Digest):
+		s.Log = s.Log[at:]
+	case e != nil:
+		s.Log = []logEntry{{Entry: *e, Follows: s.at.Hash}}
+	default:
+		s.Log = nil
+	}
+}
+
+// checkpointStream begins a checkpoint between two steps, if one is due or needed. It reports whether the newest
+// checkpoint has all that was learned.
+func (m *Machine) checkpointStream(needed bool) (saved bool) {
+	s, b := m.stream, &m.checkpoints
+	version := param.Version(s.at.Round)
+	if c := b.newest(); version == 0 || c != nil && c.Version == version {
+		b.kept = m.now
+		if b.urgent() {
+			b.last = m.now
+		}
+		return true
+	}
+	since := m.now.Sub(b.last)
+	due := needed || b.urgent() || since >= m.job.Run.Checkpoint.Interval() || len(s.Log) >= logForCheckpoint
+	if !due || b.running != nil || m.ranges.moving != nil || m.ranges.anyPromoting() || b.failed != "" && since < pollEvery {
+		return false
+	}
+	mark, err := json.Marshal(streamMark{Lineage: s.Lineage, Settings: s.settings, Progress: s.at})
+	if err != nil { // sums of finite losses
+		m.fail(param.Errorf(param.Diverged, "the progressive loss is not finite: the model has diverged: lower optimizer.rate"))
+		return false
+	}
+	maps.DeleteFunc(s.marks, func(v param.Version, _ []byte) bool {
+		return !slices.ContainsFunc(b.done, func(c Checkpoint) bool { return c.Version == v })
+	})
+	s.marks[version], s.saving = mark, s.at.Segment
+	b.beginAt(version)
+	b.running.stream = mark
+	return false
+}
+
+// maxCheckpointEvents is how many checkpoints of a stream job have an event.
+const maxCheckpointEvents = 20
+
+// streamCheckpointed drops the segments that a new checkpoint has, and reports whether it gets an event.
+func (m *Machine) streamCheckpointed() bool {
+	s := m.stream
+	s.Log = slices.DeleteFunc(slices.Clone(s.Log), func(e logEntry) bool { return e.Number < s.saving })
+	s.Saved, s.Start, s.Head = true, nil, nil
+	s.checkpoints++
+	return s.checkpoints <= maxCheckpointEvents
+}
+
+// driftCounter compares windows with the head of the stream.
+type driftCounter struct {
+	counter     *drift.Counter // nil without a baseline
+	labelOffset float64
+}
+
+func newDriftCounter(head *plan.Manifest) (driftCounter, error) {
+	if head.Baseline == nil {
+		return driftCounter{labelOffset: head.LabelOffset}, nil
+	}
+	baseline, err := drift.Decode(head.Baseline)
+	if err != nil {
+		return driftCounter{}, err
+	}
+	return driftCounter{drift.NewCounter(baseline, head.Columns), head.LabelOffset}, nil
+}
+
+// add adds scores with their drift counts.
+func (d *driftCounter) add(dst, src *streamjob.Scored) error {
+	if err := addScores(dst, src); err != nil || d.counter == nil {
+		return err
+	}
+	return d.counter.Merge(&dst.Drift, &src.Drift)
+}
+
+// largest returns the columns that have drifted most.
+func (d *driftCounter) largest(counts *drift.Counts) (all []artifact.ColumnDrift) {
+	if d.counter == nil || counts.Rows == 0 {
+		return nil
+	}
+	for _, r := range d.counter.Reports(counts) {
+		all = append(all, artifact.ColumnDrift{Column: r.Column, PSI: r.PSI, Unseen: r.Unseen, Missing: r.Missing})
+	}
+	slices.SortStableFunc(all, func(a, b artifact.ColumnDrift) int { return cmp.Compare(b.PSI, a.PSI) })
+	return slices.Clone(all[:min(len(all), driftColumns)])
+}

@@ -1,0 +1,201 @@
+package coordinator
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"parley/internal/job"
+	"parley/internal/kind"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/streamjob"
+)
+
+// A job without an end begins when its stream has enoughHeadRows, or has had some rows for run.publish.every or
+// for headPatience.
+const enoughHeadRows, headPatience = 10_000, time.Minute
+
+// RestartStream makes a stream job start from scratch, whatever its output holds. It is called before anything else.
+func (m *Machine) RestartStream() {
+	if m.stream != nil {
+		m.stream.Restart = true
+	}
+}
+
+// openStream is scan for a stream job. A server looks for checkpoints to continue from. If there are none, a
+// trainer fits the features to the head of the stream.
+func (m *Machine) openStream() {
+	s, b := m.stream, &m.checkpoints
+	if m.phase != Scanning {
+		m.enter(Scanning)
+	}
+	switch servers := m.wantedServers(); {
+	case s.failure != nil:
+		m.fail(s.failure)
+	case !s.recalled && b.writer == "" && len(servers) > 0:
+		servers[0].storage, b.writer = storageProbing, servers[0].Node
+		m.send(b.writer, Order{Probe: &ProbeStorageOrder{Write: true, Find: true, Restart: s.Restart}})
+	case s.recalled && !s.source.request.open() && !m.now.Before(s.source.next):
+		fit := &streamjob.Fit{Origin: s.Origin}
+		if s.Head == nil && m.awaitsHead() {
+			fit.MinRows = enoughHeadRows
+		}
+		s.source.request = m.ask(Place(m.id, m.readers(), make([]param.NodeID, 1), m.otherWorkers)[0], StreamOrder{Order: streamjob.Order{Fit: fit}})
+	}
+}
+
+// awaitsHead reports whether a small head is still worth waiting with.
+func (m *Machine) awaitsHead() bool {
+	seen := m.stream.source.headSeen
+	return m.job.Run.Until == job.UntilForever && (seen.IsZero() || m.now.Sub(seen) < min(m.job.Run.Publish.Interval(), headPatience))
+}
+
+// headFitted begins the job with the manifest of the head, or waits for a better one.
+func (m *Machine) headFitted(from *member, r StreamResponse) {
+	if m.sourceFailed(from, r) {
+		return
+	}
+	s, c := m.stream, &m.stream.source
+	if r.Entry.Rows > 0 && c.headSeen.IsZero() {
+		c.headSeen = m.now
+	}
+	c.next = m.now.Add(pollEvery)
+	switch head := r.Manifest; {
+	case head == nil && r.Entry.Segment.Last:
+		s.failure = param.Errorf(param.Invalid, "data.train: %s has no rows%s: wait until it has some, or use run.until forever", job.Shown(m.job.Data.Train.Path), rejectedHint(r))
+	case head == nil && r.Entry.Rejected >= enoughHeadRows:
+		s.failure = param.Errorf(param.Invalid, "data.train: %s begins with no usable rows%s: check data.train.format", job.Shown(m.job.Data.Train.Path), rejectedHint(r))
+	case head == nil:
+		c.headFault = fmt.Sprintf("has %d rows%s; training begins at %d, or %v after the first one", r.Entry.Rows, rejectedHint(r), enoughHeadRows, min(m.job.Run.Publish.Interval(), headPatience))
+	case m.lacksClass(head) && r.Entry.Segment.Lag.Behind == 0:
+		c.headFault = fmt.Sprintf("has %d rows, all with the same label; training begins when there is another", head.Rows)
+	default:
+		s.Origin, c.next = r.Origin, time.Time{}
+		s.publish.due = m.now.Add(max(0, m.job.Run.Publish.Interval()-m.now.Sub(c.headSeen)))
+		s.restore(streamMark{Progress: streamProgress{streamCursor: streamCursor{Position: *s.Start}}})
+		m.planStream(from, head)
+	}
+}
+
+func rejectedHint(r StreamResponse) string {
+	if len(r.Bad) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" and %d malformed messages, such as %s", r.Entry.Rejected, describeBadRow(r.Bad[0]))
+}
+
+// lacksClass reports whether a job without an end needs a second label, which may still come.
+func (m *Machine) lacksClass(head *plan.Manifest) bool {
+	return m.job.Run.Until == job.UntilForever && m.job.Model.RowLoss().Labels != kind.Ignored && len(head.Labels) == 1
+}
+
+// planStream completes the job for the head of its stream.
+func (m *Machine) planStream(from *member, head *plan.Manifest) {
+	s := m.stream
+	err := checkManifest(head)
+	if err == nil {
+		s.drift, err = newDriftCounter(head)
+	}
+	if err != nil {
+		m.fail(m.errorAt(from.Node, err))
+		return
+	}
+	s.source.headFault, m.scanner = "", from.Node
+	if m.startPreparing(head, nil, nil); m.over() {
+		return
+	}
+	if err := m.job.CheckRequirements(); err != nil {
+		m.fail(param.Errorf(param.Invalid, "run.publish.require: %w", err))
+	}
+	m.ranges.era, m.ranges.floor = s.era, m.workers.minTerm
+}
+
+// streamProbed takes the response of the server that has looked for checkpoints.
+func (m *Machine) streamProbed(from *member, p ProbeStorageResponse) {
+	s, b := m.stream, &m.checkpoints
+	if p.Err != nil {
+		m.fail(m.errorAt(from.Node, p.Err))
+		return
+	}
+	from.storage, b.probeWritten, s.recalled = storageVisible, true, true
+	for _, d := range p.Damaged {
+		m.emit(Event{Kind: "failure", Message: "skipping a corrupt checkpoint: " + d})
+	}
+	mark, head := m.chooseLineage(p.Found)
+	switch {
+	case head == nil && s.Saved:
+		m.fail(param.Errorf(param.Corrupt, "the checkpoints in %s are gone, so the stream cannot be continued: restore them, or train with --force to start from scratch", m.job.Public().Run.Checkpoint.To))
+	case head == nil && s.Lineage.IsZero():
+		s.Lineage = m.now.UTC().Round(0)
+	case head != nil:
+		m.continueStream(from, mark, head)
+	}
+}
+
+// chooseLineage keeps the checkpoints of the job's lineage, or of the newest one if it has none yet. It returns the
+// mark and the manifest of the last one.
+func (m *Machine) chooseLineage(found []FoundCheckpoint) (last streamMark, head *plan.Manifest) {
+	s, b := m.stream, &m.checkpoints
+	lineage := s.Lineage
+	for _, f := range found {
+		if mark, err := decodeMark(f.Stream); err == nil && s.Lineage.IsZero() && !s.Restart && mark.Lineage.After(lineage) {
+			lineage = mark.Lineage
+		}
+	}
+	b.done = nil
+	for _, f := range found {
+		if mark, err := decodeMark(f.Stream); err == nil && f.Head != nil && mark.Lineage.Equal(lineage) {
+			b.drop(f.Version - 1)
+			b.done, s.marks[f.Version], last, head = append(b.done, f.Checkpoint), f.Stream, mark, f.Head
+		}
+	}
+	return last, head
+}
+
+// continueStream begins the job at a checkpoint.
+func (m *Machine) continueStream(from *member, mark streamMark, head *plan.Manifest) {
+	s := m.stream
+	if key := changedSetting(mark.Settings, s.settings); key != "" {
+		m.fail(param.Errorf(param.Invalid, "%s is %s, but was %s when the stream in %s was begun: restore it to continue, choose another output, or train with --force to start from scratch",
+			key, orUnset(s.settings[key]), orUnset(mark.Settings[key]), job.Shown(m.job.Output)))
+		return
+	}
+	if s.Lineage.IsZero() {
+		s.Lineage, s.Continued, s.Reported = mark.Lineage, mark.Progress.Total.Rows, mark.Progress.Round
+	}
+	s.restore(mark)
+	s.Saved, s.Start, s.Head, s.publish.due, m.stopping.ended = true, nil, nil, m.now, s.at.Round
+	if m.job.Run.Until == job.UntilNow { // else the model of the checkpoint may have to wait long
+		s.publish.due = m.now.Add(m.job.Run.Publish.Interval())
+	}
+	m.emit(Event{Kind: "resume", Round: s.at.Round, Message: fmt.Sprintf("the job continues from the checkpoint of round %d, after %d rows of the stream", s.at.Round, s.at.Total.Rows)})
+	m.planStream(from, head)
+}
+
+// changedSetting returns the first key whose values differ, or "".
+func changedSetting(before, now map[string]string) string {
+	keys := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(now))
+	if keys = slices.DeleteFunc(keys, func(key string) bool { return before[key] == now[key] }); len(keys) == 0 {
+		return ""
+	}
+	return slices.Min(keys)
+}
+
+func orUnset(value string) string {
+	if value == "" {
+		return "not set"
+	}
+	return value
+}
+
+// recoverStream gives the machine of a new coordinator the log of a stream job. The job starts over from its
+// checkpoints, and learns from the same segments again.
+func (m *Machine) recoverStream(p PersistentState) {
+	if p.Stream != nil {
+		m.stream.StreamState = *p.Stream
+	}
+	m.stream.era, m.checkpoints.done = p.Era+1, p.Checkpoints
+	m.ranges.era, m.workers.minTerm = m.stream.era, param.Term(m.incarnation)<<termBits
+}

@@ -1,0 +1,145 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"parley/datashard"
+	"parley/datashard/stream"
+	"parley/internal/job"
+	"parley/internal/plan"
+	"parley/internal/streamjob"
+)
+
+// HeadRows bounds the rows of the head. It is the size of the sample that other jobs are standardized by.
+const HeadRows = 1 << 17
+
+// Head cuts the head of the stream, unless the order has one, and fits the job's features to it. sample completes the
+// manifest of a dataset that uses it. The report has no manifest if the head has too few rows.
+func (f *Feed) Head(ctx context.Context, j *job.Job, order *streamjob.Fit, sample func(*datashard.Dataset, *plan.Manifest) error) (r streamjob.Report, err error) {
+	if r.Origin, err = f.origin(ctx, j, order.Origin); err != nil {
+		return streamjob.Report{}, err
+	}
+	r.Entry = &streamjob.Entry{Segment: *r.Origin.Head}
+	data, err := f.source.Read(ctx, *r.Origin.Head)
+	if err != nil {
+		return r, err
+	}
+	defer data.Close() // read only
+	if r.Entry.Rejected, r.Bad = int64(len(data.Rejected)), rejectedRows(data.Rejected); data.Empty() {
+		return r, nil
+	}
+	h := headFit{ctx: ctx, feed: f, data: data, source: lenient(sourceOf(j.Data.Train, j))}
+	defer h.close()
+	if r.Entry.Rows, err = h.count(); err != nil || r.Entry.Rows == 0 || r.Entry.Rows < order.MinRows && r.Origin.Head.Lag.Behind == 0 {
+		return r, data.Explain(err)
+	}
+	m, err := h.fit(j)
+	if err == nil {
+		err = sample(h.dataset, m)
+	}
+	if err != nil {
+		return r, data.Explain(err)
+	}
+	for i, w := range m.Warnings {
+		m.Warnings[i].Message = data.Translate(w.Message)
+	}
+	r.Manifest = m
+	return r, nil
+}
+
+// origin fills in what is not known yet.
+func (f *Feed) origin(ctx context.Context, j *job.Job, o streamjob.Origin) (_ streamjob.Origin, err error) {
+	if o.End, err = f.end(ctx, j, o.End); err != nil {
+		return o, err
+	}
+	if o.Start == nil {
+		start, err := f.source.Earliest(ctx)
+		if o.Start = &start; err != nil {
+			return o, err
+		}
+	}
+	if o.Head == nil {
+		head, err := f.source.Cut(ctx, *o.Start, o.End, stream.Limit{Rows: HeadRows})
+		o.Head = &head
+		return o, err
+	}
+	return o, nil
+}
+
+// lenient allows any number of bad rows. They are counted when they are scored.
+func lenient(s datashard.Source) datashard.Source {
+	var q job.Quality
+	if s.Spec.Quality != nil {
+		q = *s.Spec.Quality
+	}
+	q.MaxBadRows, s.Spec.Quality = 1<<40, &q
+	return s
+}
+
+// headFit is a call of Head.
+type headFit struct {
+	ctx     context.Context
+	feed    *Feed
+	data    *stream.Data
+	source  datashard.Source
+	dataset *datashard.Dataset // the one that was listed last
+}
+
+func (h *headFit) close() {
+	if h.dataset != nil {
+		_ = h.dataset.Close() // temporary files of our own
+		h.dataset = nil
+	}
+}
+
+func (h *headFit) list(s datashard.Source) (err error) {
+	h.close()
+	options := h.feed.options
+	options.CacheBytes = 0 // the sample reads the rows again
+	h.dataset, err = h.data.List(h.ctx, s, options)
+	return err
+}
+
+// count returns the number of rows. It does not look at the job's columns, which the first few rows may lack.
+func (h *headFit) count() (int64, error) {
+	s := h.source
+	s.Like = new(plan.Manifest)
+	var m *plan.Manifest
+	err := h.list(s)
+	if err == nil {
+		m, err = h.dataset.Scan(h.ctx)
+	}
+	switch {
+	case errors.Is(err, datashard.ErrNoRows):
+		return 0, nil
+	case err != nil:
+		return 0, err
+	}
+	return m.Rows, nil
+}
+
+func (h *headFit) describe(s datashard.Source) (*plan.Manifest, error) {
+	if err := h.list(s); err != nil {
+		return nil, err
+	}
+	m, err := h.dataset.Describe(h.ctx)
+	if err != nil {
+		return nil, err
+	}
+	own := *m
+	own.Warnings, own.Table = slices.Clone(m.Warnings), nil // the job is not pinned to a version of a table
+	return &own, nil
+}
+
+// fit returns the manifest of the head. Hashing that is only a default is left out if no feature can get new values.
+func (h *headFit) fit(j *job.Job) (*plan.Manifest, error) {
+	m, err := h.describe(h.source)
+	if err != nil || !j.AutoHash || m.Sparse || h.dataset.Transform().HasOpenValues() {
+		return m, err
+	}
+	plain := h.source
+	plain.Spec.Hash = nil
+	return h.describe(plain)
+}

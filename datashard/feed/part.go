@@ -1,0 +1,200 @@
+package feed
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+
+	"parley/datashard"
+	"parley/datashard/stream"
+	"parley/internal/batch"
+	"parley/internal/drift"
+	"parley/internal/job"
+	"parley/internal/kind"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/streamjob"
+)
+
+// rowFormat is what all segments of a job have in common.
+type rowFormat struct {
+	job       *job.Job
+	head      *plan.Manifest
+	transform *datashard.DecodedTransform
+	drift     *drift.Counter // nil without a baseline
+	loss      kind.LabelType
+	labels    []float32 // that are allowed, ascending; nil for any
+}
+
+func newRowFormat(j *job.Job, head *plan.Manifest) (*rowFormat, error) {
+	f := &rowFormat{job: j, head: head, loss: j.Model.RowLoss().Labels}
+	if q := j.Data.Quality; f.loss == kind.TwoClasses || f.loss == kind.Classes {
+		f.labels = head.LabelValues()
+	} else if q != nil && head.Transform == nil { // a transform checks them itself
+		for _, label := range q.Labels {
+			f.labels = append(f.labels, float32(label))
+		}
+		slices.Sort(f.labels)
+	}
+	if head.Baseline != nil {
+		baseline, err := drift.Decode(head.Baseline)
+		if err != nil {
+			return nil, err
+		}
+		f.drift = drift.NewCounter(baseline, head.Columns)
+	}
+	var err error
+	f.transform, err = datashard.DecodeTransform(head.Transform)
+	return f, err
+}
+
+// fault returns why the model cannot learn from row i, or "".
+func (f *rowFormat) fault(rows *batch.CSR, i int) (code, reason string) {
+	label := rows.Labels[i]
+	if _, known := slices.BinarySearch(f.labels, label); f.labels != nil && !known && batch.Weight(rows.Weights, i) > 0 {
+		return "label", fmt.Sprintf("its label is not one of the %d that the stream began with", len(f.labels))
+	}
+	if f.loss == kind.Counts && label < 0 {
+		return "label", fmt.Sprintf("its label %g is negative, but must be a count", label)
+	}
+	if f.loss != kind.Ignored && f.labels == nil && math.Abs(float64(label)) >= plan.AbsurdValue {
+		return "label", fmt.Sprintf("its label %g is implausibly large", label)
+	}
+	least := float32(-plan.AbsurdValue)
+	if f.job.Model.About().Values != kind.AnyValues {
+		least = 0
+	}
+	for _, x := range rows.Values[rows.Offsets[i]:rows.Offsets[i+1]] {
+		switch {
+		case x >= plan.AbsurdValue || x < -plan.AbsurdValue:
+			return "value", fmt.Sprintf("its value %g is implausibly large", x)
+		case x < least:
+			return "value", fmt.Sprintf("its value %g is negative, but model.kind %s needs values of 0 or more", x, f.job.Model.Kind)
+		}
+	}
+	return "", ""
+}
+
+// Part is the rows of a segment.
+type Part struct {
+	format  *rowFormat
+	data    *stream.Data
+	rows    int64
+	digest  string
+	readers sync.Pool // of *datashard.BatchReader
+
+	mu      sync.RWMutex       // is held for writing by Close alone
+	dataset *datashard.Dataset // nil without rows, and after Close
+}
+
+func (p *Part) scan(ctx context.Context, open func(datashard.Source) (*datashard.Dataset, error), s job.Source) (err error) {
+	source := sourceOf(s, p.format.job)
+	source.Like, source.Spec.Earlier = p.format.head, ""
+	if p.dataset, err = open(source); err != nil {
+		return err
+	}
+	m, err := p.dataset.Scan(ctx)
+	if err != nil {
+		return err
+	}
+	p.rows, p.digest = m.Rows, m.SHA256
+	return p.dataset.UseDecoded(m, p.format.transform)
+}
+
+// Rows returns the number of rows, including bad ones.
+func (p *Part) Rows() int64 { return p.rows }
+
+// Close releases the data when no call reads it any more.
+func (p *Part) Close() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.dataset != nil {
+		_ = p.dataset.Close() // temporary files of our own
+		p.dataset = nil
+	}
+	_ = p.data.Close() // read only
+}
+
+// Findings are what reading some rows has shown, beside the usable rows themselves.
+type Findings struct {
+	streamjob.Scored               // without a Summary
+	Examples         []plan.BadRow // the first bad rows
+}
+
+// Read returns the usable rows of a shard, without the values of features that the model lacks, and adds to found.
+func (p *Part) Read(ctx context.Context, shard plan.Shard, found *Findings) (*batch.CSR, error) {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	if p.dataset == nil {
+		return nil, param.Errorf(param.Retryable, "the segment is no longer in use")
+	}
+	reader, ok := p.readers.Get().(*datashard.BatchReader)
+	if !ok {
+		var err error
+		if reader, err = p.dataset.NewBatchReader(); err != nil {
+			return nil, err
+		}
+	}
+	defer p.readers.Put(reader)
+	b, err := reader.Read(ctx, shard.FirstRow, shard.Rows)
+	if err != nil {
+		return nil, p.data.Explain(err)
+	}
+	skip, err := p.findBad(ctx, b, found)
+	if err != nil {
+		return nil, p.data.Explain(err)
+	}
+	if c := p.format.drift; c != nil {
+		c.Add(&found.Drift, &b.Features, b.Inputs, skip)
+	}
+	return usable(&b.Features, skip, int(p.format.head.Columns), found), nil
+}
+
+// findBad tells which rows of a batch are bad.
+func (p *Part) findBad(ctx context.Context, b *datashard.Batch, found *Findings) (skip []bool, err error) {
+	rows, unparsed := &b.Features, b.Bad
+	skip = make([]bool, rows.Rows())
+	for i := range skip {
+		var bad plan.BadRow
+		if len(unparsed) > 0 && unparsed[0].Row == rows.FirstRow+int64(i) {
+			bad, unparsed = unparsed[0], unparsed[1:]
+		} else if bad.Code, bad.Reason = p.format.fault(rows, i); bad.Code == "" {
+			continue
+		}
+		skip[i] = true
+		if found.Bad++; len(found.Examples) >= streamjob.MaxExamples {
+			continue
+		}
+		if bad.File == "" {
+			if bad.File, bad.Line, err = p.dataset.Place(ctx, rows.FirstRow+int64(i)); err != nil {
+				return nil, err
+			}
+		}
+		found.Examples = append(found.Examples, at(bad, p.data.Place(bad.File, bad.Line)))
+	}
+	return skip, nil
+}
+
+// usable copies the rows that are not skipped, with their values in the model's columns.
+func usable(rows *batch.CSR, skip []bool, columns int, found *Findings) *batch.CSR {
+	out := &batch.CSR{Labels: make([]float32, 0, len(skip)), Offsets: make([]uint32, 1, len(skip)+1),
+		Columns: make([]uint32, 0, len(rows.Columns)), Values: make([]float32, 0, len(rows.Columns))}
+	for i, skipped := range skip {
+		if skipped {
+			continue
+		}
+		known, values, unknown := rows.Known(i, columns)
+		found.Rows, found.Unknown = found.Rows+1, found.Unknown+int64(unknown)
+		out.Columns, out.Values = append(out.Columns, known...), append(out.Values, values...)
+		out.Labels, out.Offsets = append(out.Labels, rows.Labels[i]), append(out.Offsets, uint32(len(out.Columns)))
+		if rows.Weights != nil {
+			out.Weights = append(out.Weights, rows.Weights[i])
+		}
+		if rows.Exposure != nil {
+			out.Exposure = append(out.Exposure, rows.Exposure[i])
+		}
+	}
+	return out
+}

@@ -1,0 +1,241 @@
+package job
+
+import (
+	"encoding/json"
+	"fmt"
+	"path"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/internal/kind"
+	"parley/internal/require"
+)
+
+// Publish says when a stream job publishes its model.
+type Publish struct {
+	// Every is the time between publications, a duration from 1s to 24h. Interval reads it.
+	Every string `yaml:"every" json:"every" jsonschema:"default=5m" jsonschema_description:"Publication interval, such as 30s or 5m, from 1s to 24h."`
+	// Require has the requirements that a model must meet to be published, as package require parses them.
+	Require string `yaml:"require" json:"require,omitempty" jsonschema:"minLength=1" jsonschema_description:"Requirements that a model must meet to be published, such as auc>=0.7; separate several with commas."`
+	// Keep is how many versions are kept; older ones are deleted.
+	Keep int `yaml:"keep" json:"keep" jsonschema:"minimum=1,maximum=1000,default=5" jsonschema_description:"Number of published versions to keep."`
+}
+
+// Interval returns the time between publications. The job must be valid.
+func (p *Publish) Interval() time.Duration { return (&Checkpoint{Every: p.Every}).Interval() }
+
+// Requirements returns those of Require. The job must be valid.
+func (p *Publish) Requirements() require.List {
+	if p.Require == "" {
+		return nil
+	}
+	list, _ := require.Parse(p.Require) // Validate has parsed it
+	return list
+}
+
+// The values of Run.Until.
+const (
+	UntilNow     = "now"
+	UntilForever = "forever"
+)
+
+// IsStream reports whether the job trains on a stream.
+func (j *Job) IsStream() bool { return j.Run.Until != "" }
+
+// The default hash sizes of streams: for models with one parameter for each column, and with several.
+const narrowStreamBits, wideStreamBits = 20, 18
+
+// streamNetworkRate is the default rate of adam on a stream: there is one pass, and the average of the weights removes the noise.
+const streamNetworkRate = 0.01
+
+// streamTopicBatch is the default of run.batch for lda on a stream.
+const streamTopicBatch = 256
+
+// defaultStream replaces the defaults that need all rows, or several passes over them. It follows all
+// other defaults.
+func (d *decoder) defaultStream(j *Job) {
+	if !j.IsStream() {
+		return
+	}
+	r, m := &j.Run, &j.Model
+	if r.Publish == nil {
+		r.Publish = new(Publish)
+		setDefaults(reflect.ValueOf(r.Publish).Elem())
+	}
+	if every, err := time.ParseDuration(r.Publish.Every); err == nil && everyFault(r.Publish.Every) == "" {
+		r.Publish.Every = formatDuration(every)
+	}
+	if j.Open, j.Search, j.AutoWorkers = nil, nil, false; !d.given("run.epochs") {
+		r.Epochs = 1
+	}
+	if m.About().Open && j.Optimizer.Kind == "adagrad" {
+		j.Open = &AutoSettings{Rules: OpenRules, Given: true, Rate: !d.given("optimizer.rate")}
+	}
+	if !d.given("optimizer.rate") && m.IsNetwork() && j.Optimizer.Kind == "adam" {
+		j.Optimizer.Rate = streamNetworkRate
+	}
+	if !d.given("run.workers") {
+		r.Workers = 4
+	}
+	if j.AutoTopics != nil {
+		m.Passes, m.Tolerance, j.AutoTopics = 1, 0, nil
+		if !d.given("run.batch") {
+			r.Batch = streamTopicBatch
+		}
+	}
+	d.defaultStreamHash(j)
+}
+
+// defaultStreamHash turns feature hashing on, so that categories, terms and feature ids that first occur
+// late in the stream are learned too. A job that needs a dictionary keeps it.
+func (d *decoder) defaultStreamHash(j *Job) {
+	data, m := &j.Data, &j.Model
+	limitsTerms := slices.ContainsFunc([]string{"max_terms", "words_only", "min_df", "max_df"}, func(key string) bool { return d.given(join("data.text", key)) })
+	if data.Hash != nil || m.Init != "" || m.About().Values != kind.AnyValues || limitsTerms || data.Train.Format == "vw" {
+		return
+	}
+	data.Hash, j.AutoHash = &Hash{Bits: wideStreamBits}, true
+	if m.About().IsConvex() && m.RowLoss().Labels != kind.Classes {
+		data.Hash.Bits = narrowStreamBits
+	}
+}
+
+// notForStreams are the keys that a stream job rejects, with the reason and the remedy.
+var notForStreams = []struct{ path, why string }{
+	{"data.holdout", "every row is scored before it is learned from; remove it, or use data.test"},
+	{"data.split", "every row is scored before it is learned from; remove it"},
+	{"data.train.version", "a stream reads all versions as they appear; remove it"},
+	{"data.train.as_of", "a stream reads all versions as they appear; remove it"},
+	{"data.quality.unique", "it needs all rows; remove it"},
+	{"data.quality.max_missing", "it needs all rows; remove it"},
+	{"data.quality.min_rows", "it needs all rows; remove it"},
+	{"model.passes", "each row is learned from once; remove it"},
+	{"model.tolerance", "each row is learned from once; remove it"},
+	{"optimizer.warmup", "a stream has no epochs; remove it"},
+	{"optimizer.schedule", "a stream has no epochs; remove it"},
+	{"run.stop", "a stream has no epochs; remove it, or gate publications with run.publish.require"},
+	{"run.tolerance", "each row is learned from once; remove it"},
+}
+
+// stream checks the keys of a stream job. It precedes the other checks, whose remedies may not apply.
+func (c *checker) stream(j *Job) {
+	r := &j.Run
+	if t := j.Data.Test; t != nil && t.OnGap != "" {
+		c.fault("data.test.on_gap", "is only for data.train; remove it")
+	}
+	if !j.IsStream() {
+		if r.Publish != nil && !c.isBad("run.until") {
+			c.fault("run.publish", "is only for streams; set run.until to forever or now, or remove it")
+		}
+		if IsBroker(j.Data.Train.Path) && !c.isBad("run.until") {
+			c.fault("run.until", "is required for a Kafka topic or a Kinesis stream; set it to forever or now")
+		}
+		if j.Data.Train.OnGap != "" && !c.isBad("run.until") {
+			c.fault("data.train.on_gap", "is only for streams; set run.until to forever or now, or remove it")
+		}
+		return
+	}
+	for _, key := range notForStreams {
+		if _, given := c.at[key.path]; given {
+			c.fault(key.path, "cannot be used with run.until: %s", key.why)
+		}
+	}
+	if r.Publish == nil {
+		c.fault("run.publish", "is required for a stream; add it")
+	} else {
+		c.publish(j)
+	}
+	c.streamSource(&j.Data.Train)
+	c.streamTraining(j)
+	if r.Checkpoint == nil || r.Checkpoint.Every == off {
+		c.fault("run.checkpoint.every", "cannot be off with run.until, because checkpoints hold the offsets of the stream; set an interval")
+	}
+}
+
+func (c *checker) streamSource(s *Source) {
+	switch {
+	case isStaged(s.Path) || s.Catalog != "":
+		c.fault("run.until", "needs a Kafka topic, a Kinesis stream, a Delta table or a directory as data.train, not a database, a catalog or a command; remove it")
+	case slices.Contains(besideFormats, s.Format):
+		c.fault("data.train.format", "%s cannot be read as a stream; convert the data with parley data convert, or remove run.until", s.Format)
+	}
+}
+
+// streamTraining rejects the models and methods that cannot learn from one pass without an end.
+func (c *checker) streamTraining(j *Job) {
+	m := &j.Model
+	switch {
+	case c.isBad("model.kind") || c.isBad("optimizer.kind") || c.isBad("run.tolerance"):
+	case !m.About().Streams:
+		c.fault("model.kind", "%s cannot be trained on a stream; use %s, or remove run.until", m.Kind, orList(kind.Names(func(k *kind.Kind) bool { return k.Streams })))
+	case j.Method().FullBatch():
+		c.fault("optimizer.kind", "%s needs many passes over all rows, so it cannot be used with run.until; remove it", j.Optimizer.Kind)
+	case j.Run.Epochs != 1:
+		c.fault("run.epochs", "cannot be used with run.until: each row is learned from once; remove it")
+	}
+	if j.Run.Consistency != "bsp" {
+		c.fault("run.consistency", "must be bsp with run.until, not %s", printable(j.Run.Consistency))
+	}
+	if t := m.Threshold; t != nil && t.Value == nil {
+		c.fault("model.threshold", "must be a number with run.until, because a stream has no validation set to choose it on")
+	}
+}
+
+func (c *checker) publish(j *Job) {
+	p := j.Run.Publish
+	if _, err := time.ParseDuration(p.Every); err != nil {
+		c.fault("run.publish.every", "must be a duration with a unit, such as 30s, 5m or 1h30m, not %q", shorten(p.Every))
+	} else if fault := everyFault(p.Every); fault != "" {
+		c.fault("run.publish.every", "%s", fault)
+	}
+	if p.Require == "" {
+		return
+	}
+	_, err := require.Parse(p.Require)
+	if err == nil && j.AutoLoss == "" && j.Model.OpenLoss == nil && !c.isBad("model.kind") {
+		err = j.CheckRequirements()
+	}
+	if err != nil {
+		c.fault("run.publish.require", "%v", err)
+	}
+}
+
+// CheckRequirements returns an error if run.publish.require names a metric that the model does not have.
+// The loss of the model must be settled.
+func (j *Job) CheckRequirements() error {
+	metrics := j.Model.RowLoss().Metrics
+	for _, r := range j.Run.Publish.Requirements() {
+		if !slices.Contains(metrics, r.Metric) {
+			return fmt.Errorf("the model %s has no metric %s; use %s", j.Model.Kind, printable(r.Metric), orList(metrics))
+		}
+	}
+	return nil
+}
+
+// StreamSettings returns the JSON of each key that must stay the same when a stream job continues from the
+// checkpoints of an earlier one. Of the source's path it has only the last element, such as a Kafka topic, so that
+// brokers and directories may move.
+func (j *Job) StreamSettings() map[string]string {
+	d, m, o, r, s := j.Data, j.Model, j.Optimizer, j.Run, j.Data.Train
+	name, _, _ := strings.Cut(s.Path, "?")
+	d.Train, d.Test, d.Quality, d.Rules, d.Earlier, d.Cache, d.Stage = Source{}, nil, nil, 0, "", "", ""
+	m.Init, m.InitSHA256, m.Threshold, m.OpenLoss, o.Rate = "", "", nil, nil, 0
+	all := map[string]string{"model.init": fmt.Sprint(j.Model.Init != "")}
+	for section, values := range map[string]any{
+		"data": d, "model": m, "optimizer": o,
+		"data.train": Source{Path: path.Base(name), Format: s.Format, Columns: s.Columns, Select: s.Select, Where: s.Where},
+		"run":        Run{Batch: r.Batch, Workers: r.Workers, Ranges: r.Ranges, Seed: r.Seed, Wire: r.Wire},
+	} {
+		var keys map[string]json.RawMessage
+		text, _ := json.Marshal(values) // as in Canonical
+		_ = json.Unmarshal(text, &keys)
+		for key, value := range keys {
+			if v := string(value); v != "0" && v != `""` && v != "false" && key != "train" {
+				all[join(section, key)] = v
+			}
+		}
+	}
+	return all
+}

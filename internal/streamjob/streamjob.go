@@ -1,0 +1,99 @@
+// Package streamjob has the orders and reports that the coordinator exchanges with the nodes of a stream job, in
+// addition to those of all jobs (docs/adr/0041-streams.md). They are plain values that travel as JSON.
+package streamjob
+
+import (
+	"encoding/json"
+
+	"parley/internal/drift"
+	"parley/internal/metric"
+	"parley/internal/plan"
+	"parley/internal/segment"
+)
+
+// Entry is a segment in the log of a job.
+type Entry struct {
+	Number   int64 // from 0
+	Segment  segment.Segment
+	Rows     int64  // including bad ones
+	Rejected int64  `json:",omitempty"` // messages that are no rows
+	Digest   string // the data hash of the rows
+}
+
+// Order asks a node for one thing. A Report with its Ticket is the response, except to Prefetch and Step.
+type Order struct {
+	Ticket uint64
+
+	Fit      *Fit        `json:",omitempty"`
+	Cut      *Cut        `json:",omitempty"`
+	Prefetch *Entry      `json:",omitempty"` // a step will soon need this segment
+	Step     *Step       `json:",omitempty"`
+	Score    []plan.Unit `json:",omitempty"` // the rows of the current step, by worker; one Report for each
+	Test     bool        `json:",omitempty"` // score data.test
+	Stage    bool        `json:",omitempty"` // write the model to the node's data directory
+	Install  *Install    `json:",omitempty"`
+}
+
+// Origin says where a job begins and ends. A node fills in what is nil.
+type Origin struct {
+	Start *segment.Position `json:",omitempty"`
+	End   *segment.Position `json:",omitempty"` // stays nil with run.until forever
+	Head  *segment.Segment  `json:",omitempty"` // the rows that features and scales are fitted to
+}
+
+// Fit asks a trainer for the manifest of the head of the stream. It returns none for fewer than MinRows rows.
+type Fit struct {
+	Origin
+	MinRows int64
+}
+
+// Cut asks a trainer to cut the segment that follows a position, and to count its rows.
+type Cut struct {
+	Number      int64
+	From        segment.Position
+	End         *segment.Position `json:",omitempty"` // as in Origin
+	Rows, Bytes int64             // at most
+}
+
+// Step tells a trainer which rows the next units and assignments are about.
+type Step struct {
+	plan.Step
+	Entry Entry
+}
+
+// Install asks the node that has staged a model to publish it.
+type Install struct {
+	Report json.RawMessage // report.json, but for what the node knows of the model
+}
+
+// Report is the response to an Order. The fields that the order does not ask for are zero.
+type Report struct {
+	Ticket uint64
+	// Waiting says that this is no response yet: the node retries after the error that comes with the report.
+	Waiting bool `json:",omitempty"`
+
+	Origin   Origin         `json:",omitzero"`  // of Fit and Cut
+	Manifest *plan.Manifest `json:",omitempty"` // of Fit
+	Entry    *Entry         `json:",omitempty"` // of Cut; of Fit, with the row count of the head
+	Unit     *plan.Unit     `json:",omitempty"` // of Score
+	Scored   Scored         `json:",omitzero"`  // of Score and Test
+	Version  int            `json:",omitempty"` // of Install; 0 if a newer model is published already
+	// Bad are the first few bad rows, of Score, and the first few rejected messages, of Cut.
+	Bad []plan.BadRow `json:",omitempty"`
+}
+
+// MaxExamples bounds Report.Bad.
+const MaxExamples = 100
+
+// Scored is what a model made of some rows before it learned from them.
+type Scored struct {
+	Rows    int64 // usable ones
+	Bad     int64
+	Unknown int64           // values of features that the model has no parameters for
+	Summary *metric.Summary `json:",omitempty"`
+	Drift   drift.Counts    `json:",omitzero"`
+}
+
+// NewSummary returns an empty summary for scores of a stream. It keeps 16 bits of a score, so that its size is
+// bounded, and margins closer than 1 part in 128 count as ties.
+func NewSummary() *metric.Summary { return &metric.Summary{Bits: 16} }

@@ -1,0 +1,220 @@
+// Package versions publishes the models of a stream job. Each becomes the directory versions/N of the job's output,
+// with its report, and replaces the output's own model and report.
+//
+// The main type is [Output], which node/agent uses. One goroutine at a time may publish to an output.
+package versions
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"parley/internal/artifact"
+	"parley/internal/checkpoint"
+	"parley/internal/job"
+	"parley/internal/param"
+)
+
+// Dir is the directory of the versions in an output.
+const Dir = artifact.VersionsDir
+
+// Output is the output of a stream job, a directory or a prefix of an object store.
+type Output struct {
+	path  string
+	store checkpoint.Store
+}
+
+// Open returns the output at a path, which store gives access to.
+func Open(path string, store checkpoint.Store) *Output { return &Output{path, store} }
+
+func (o *Output) local() bool { return !strings.Contains(o.path, "://") }
+
+func nameOf(version int) string { return Dir + "/" + strconv.Itoa(version) }
+
+// list returns the numbers of the complete versions, ascending, and the files of all versions.
+func (o *Output) list(ctx context.Context) (complete []int, files map[int][]string, err error) {
+	names, err := o.store.List(ctx, Dir+"/")
+	files = map[int][]string{}
+	for _, name := range names {
+		number, file, _ := strings.Cut(strings.TrimPrefix(name, Dir+"/"), "/")
+		if n, ok := artifact.VersionOf(number); ok {
+			if files[n] = append(files[n], name); file == artifact.ModelFile {
+				complete = append(complete, n)
+			}
+		}
+	}
+	slices.Sort(complete)
+	return complete, files, err
+}
+
+// CheckUnused returns an error if a job without checkpoints would replace a model in the output.
+func (o *Output) CheckUnused(ctx context.Context, checkpoints string) error {
+	complete, _, err := o.list(ctx)
+	if err != nil {
+		return fmt.Errorf("output: %w", err)
+	}
+	if shown := job.Shown(o.path); len(complete) > 0 {
+		return param.Errorf(param.Invalid, "%s has published versions, but %s has no checkpoint with their offsets and optimizer state: restore the checkpoints, or train with --force to start from scratch", shown, checkpoints)
+	} else if f, err := o.store.Open(ctx, artifact.ModelDir+"/"+artifact.ModelFile); err == nil {
+		_ = f.Close() // read only
+		return param.Errorf(param.Invalid, "%s already holds a finished model: choose another output, or replace it with --force", shown)
+	}
+	return nil
+}
+
+// Publish publishes a local model, completes its report, and deletes all versions but the newest keep ones. It returns
+// the number of the version. A model that is the newest version already keeps that number, and an older model
+// of the same lineage is not published, with the number 0.
+func (o *Output) Publish(ctx context.Context, model *artifact.Model, report *artifact.Report, keep int) (int, error) {
+	complete, files, err := o.list(ctx)
+	if err != nil {
+		return 0, err
+	}
+	s := report.Stream
+	s.Version, s.PublishedRows = 1, report.Rows
+	var newest *artifact.Report
+	if n := len(complete); n > 0 {
+		s.Version, newest = complete[n-1]+1, o.reportOf(ctx, complete[n-1])
+	}
+	switch continues := newest != nil && newest.Stream.Began.Equal(s.Began); {
+	case continues && newest.Rows > report.Rows:
+		return 0, nil
+	case continues && newest.Rows == report.Rows && newest.ModelSHA256 == report.ModelSHA256:
+		s.Version--
+	default:
+		err, complete = o.writeVersion(ctx, s.Version, model, report), append(complete, s.Version)
+	}
+	if err == nil {
+		err = o.replaceModel(ctx, model, report)
+	}
+	for n, names := range files {
+		if err == nil && n < complete[max(0, len(complete)-keep)] {
+			err = o.remove(ctx, n, names)
+		}
+	}
+	return s.Version, err
+}
+
+// reportOf returns the report of a version, or nil if it has none.
+func (o *Output) reportOf(ctx context.Context, version int) *artifact.Report {
+	f, err := o.store.Open(ctx, nameOf(version)+"/"+artifact.ReportFile)
+	if err != nil {
+		return nil
+	}
+	defer f.Close() // read only
+	r := new(artifact.Report)
+	if json.NewDecoder(f).Decode(r) != nil || r.Stream == nil {
+		return nil
+	}
+	return r
+}
+
+// writeVersion makes a version appear all at once in a directory, and with model.json last in an object store.
+func (o *Output) writeVersion(ctx context.Context, version int, model *artifact.Model, report *artifact.Report) error {
+	if !o.local() {
+		if err := o.uploadReport(ctx, nameOf(version)+"/", report); err != nil {
+			return err
+		}
+		return o.upload(ctx, nameOf(version), model)
+	}
+	temp := filepath.Join(o.path, ".version.tmp")
+	defer os.RemoveAll(temp) // what is left is removed the next time
+	copied, err := copyModel(temp, model)
+	if err == nil {
+		err = artifact.WriteReport(copied.Dir(), report)
+	}
+	if err == nil {
+		err = os.MkdirAll(filepath.Join(o.path, Dir), 0o755)
+	}
+	if err != nil {
+		return err
+	}
+	return os.Rename(copied.Dir(), filepath.Join(o.path, nameOf(version)))
+}
+
+func (o *Output) replaceModel(ctx context.Context, model *artifact.Model, report *artifact.Report) error {
+	if o.local() {
+		if _, err := copyModel(o.path, model); err != nil {
+			return err
+		}
+		return artifact.WriteReport(o.path, report)
+	}
+	if err := o.upload(ctx, artifact.ModelDir, model); err != nil {
+		return err
+	}
+	return o.uploadReport(ctx, "", report)
+}
+
+// filesOf returns the files of a model, model.json last.
+func filesOf(model *artifact.Model) []string {
+	return append(slices.Sorted(maps.Keys(model.Files)), artifact.ModelFile)
+}
+
+// copyModel replaces the model in a local output.
+func copyModel(output string, model *artifact.Model) (*artifact.Model, error) {
+	return artifact.Receive(output, true, func(create func(name string) (io.WriteCloser, error)) error {
+		for _, name := range filesOf(model) {
+			to, err := create(name)
+			if err != nil {
+				return err
+			}
+			if err := errors.Join(copyFile(to, filepath.Join(model.Dir(), name)), to.Close()); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func copyFile(to io.Writer, path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close() // read only
+	_, err = io.Copy(to, f)
+	return err
+}
+
+func (o *Output) upload(ctx context.Context, dir string, model *artifact.Model) error {
+	for _, name := range filesOf(model) {
+		if err := o.store.Write(ctx, dir+"/"+name, func(w io.Writer) error { return copyFile(w, filepath.Join(model.Dir(), name)) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (o *Output) uploadReport(ctx context.Context, prefix string, report *artifact.Report) error {
+	return o.store.Write(ctx, prefix+artifact.ReportFile, func(w io.Writer) error {
+		e := json.NewEncoder(w)
+		e.SetIndent("", "  ")
+		return e.Encode(report)
+	})
+}
+
+// remove deletes a version so that it is complete or gone at any moment.
+func (o *Output) remove(ctx context.Context, version int, files []string) error {
+	if o.local() {
+		aside := filepath.Join(o.path, ".version.tmp")
+		if err := os.Rename(filepath.Join(o.path, nameOf(version)), aside); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return errors.Join(err, os.RemoveAll(aside))
+		}
+		return os.RemoveAll(aside)
+	}
+	for _, name := range append([]string{nameOf(version) + "/" + artifact.ModelFile}, files...) {
+		if err := o.store.Remove(ctx, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}

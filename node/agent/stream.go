@@ -1,0 +1,165 @@
+package agent
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"sync"
+
+	"parley/datashard"
+	"parley/datashard/feed"
+	"parley/datashard/stage"
+	"parley/datashard/stream"
+	"parley/internal/job"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/rpc"
+	"parley/internal/streamjob"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// streamState is this node's state for a stream job.
+type streamState struct {
+	opening sync.Mutex
+	feed    *feed.Feed // nil before the source is opened
+	test    *feed.Part // nil before data.test is read
+	step    *stepRows  // the current one; the receiver's alone
+	// publishing is held while a model is staged or installed. cancel, which is the receiver's alone, ends that.
+	publishing sync.Mutex
+	cancel     context.CancelFunc
+}
+
+func (s *streamState) close() {
+	if s.test != nil {
+		s.test.Close()
+	}
+	if s.feed != nil {
+		s.feed.Close()
+	}
+}
+
+// openFeed returns the feed of a job, and opens its source on first use.
+func (w *jobRunner) openFeed(j *job.Job) (*feed.Feed, error) {
+	s, config := &w.stream, &w.agent.config
+	s.opening.Lock()
+	defer s.opening.Unlock()
+	if s.feed != nil {
+		return s.feed, nil
+	}
+	options := datashard.Options{TempDir: config.DataDir, Remote: config.Remote, Permit: config.Permit, Progress: func() { w.decodeTicks.Add(1) }}
+	source, err := stream.Open(w.ctx, feed.ConfigOf(j, options))
+	if err == nil {
+		s.feed = feed.New(w.ctx, source, options)
+	}
+	return s.feed, err
+}
+
+// openStream is openData for a stream job.
+func (w *jobRunner) openStream(j *job.Job, packed []byte) (*plan.Manifest, error) {
+	head, transform, err := rpc.UnpackManifest(packed)
+	if err == nil && transform != nil {
+		head.Transform, err = rpc.Decompress(transform)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("manifest: %w", err)
+	}
+	f, err := w.openFeed(j)
+	if err == nil {
+		err = f.Use(j, head)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("data.train: %w", err)
+	}
+	if j.Data.Test != nil {
+		if err := w.openTest(j, f); err != nil {
+			return nil, fmt.Errorf("data.test: %w", err)
+		}
+	}
+	return head, nil
+}
+
+func (w *jobRunner) openTest(j *job.Job, f *feed.Feed) error {
+	config, source := &w.agent.config, *j.Data.Test
+	table, err := w.resolveTable(source, j.Data.Stage)
+	if err != nil {
+		return err
+	}
+	options := datashard.Options{TempDir: config.DataDir, Remote: config.Remote, Permit: config.Permit, MemoryLimit: clusterDecodedBytes, CacheBytes: -1}
+	if table != nil {
+		source = table.Pin(source)
+	}
+	if stage.Wrote(j.Data.Stage, source.Path) {
+		options.Permit = options.Permit.Also(source.Path)
+	}
+	w.stream.test, err = f.Test(w.ctx, source, options)
+	return err
+}
+
+// streamOrder follows an order of a stream job.
+func (w *jobRunner) streamOrder(m *parleyv1.StreamOrder) {
+	var o streamjob.Order
+	err := json.Unmarshal(m.GetOrder(), &o)
+	host := w.trainer()
+	switch {
+	case err != nil:
+		w.streamReport(streamjob.Report{Ticket: o.Ticket}, param.Errorf(param.Invalid, "malformed order: %w", err))
+	case o.Fit != nil:
+		w.respond(o.Ticket, func() (streamjob.Report, error) { return w.fitHead(m.GetSpec(), o.Fit) })
+	case o.Stage || o.Install != nil:
+		w.publish(&o, m)
+	case host == nil:
+		w.streamReport(streamjob.Report{Ticket: o.Ticket}, w.unprepared())
+	case o.Cut != nil:
+		w.respond(o.Ticket, func() (streamjob.Report, error) { return w.stream.feed.Cut(w.ctx, o.Cut) })
+	case o.Prefetch != nil:
+		w.stream.feed.Prefetch(*o.Prefetch)
+	case o.Step != nil:
+		w.beginStep(host, o.Step)
+	case o.Score != nil:
+		step := w.stream.step
+		w.group.Go(func() { step.score(host, o.Ticket, o.Score) })
+	case o.Test:
+		w.respond(o.Ticket, func() (streamjob.Report, error) { return w.scoreTest(host) })
+	}
+}
+
+// respond does slow work in the background, and reports its result.
+func (w *jobRunner) respond(ticket uint64, work func() (streamjob.Report, error)) {
+	w.group.Go(func() {
+		r, err := work()
+		r.Ticket = ticket
+		w.streamReport(r, err)
+	})
+}
+
+func (w *jobRunner) streamReport(r streamjob.Report, err error) {
+	text, invalid := json.Marshal(r)
+	if invalid != nil { // a sum of scores
+		r.Scored, err = streamjob.Scored{}, param.Errorf(param.Diverged, "the loss on new rows is not finite: the model has diverged: lower optimizer.rate, or check the rows for extreme values")
+		text, _ = json.Marshal(r)
+	}
+	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Stream{Stream: &parleyv1.StreamReport{Job: string(w.id), Report: text, Fault: rpc.Fault(err)}}})
+}
+
+// fitHead fits the features and the scales of a job to the head of its stream.
+func (w *jobRunner) fitHead(spec []byte, order *streamjob.Fit) (streamjob.Report, error) {
+	j, err := job.Decode(spec)
+	if err != nil {
+		return streamjob.Report{}, err
+	}
+	f, err := w.openFeed(j)
+	if err != nil {
+		return streamjob.Report{}, err
+	}
+	return f.Head(w.ctx, j, order, func(d *datashard.Dataset, m *plan.Manifest) error {
+		if len(j.Model.About().Losses) == 0 {
+			return nil
+		}
+		found, err := w.statistics(d, j, m)
+		m.Statistics, m.Warnings = found.Statistics, append(m.Warnings, found.Warnings...)
+		if found.Baseline != nil {
+			m.Baseline = found.Baseline
+		}
+		return err
+	})
+}

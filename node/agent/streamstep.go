@@ -1,0 +1,159 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"runtime"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"parley/datashard/feed"
+	"parley/internal/batch"
+	"parley/internal/metric"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/streamjob"
+	"parley/trainer"
+)
+
+// stepRows are the rows of a step of a stream job. It implements trainer.ShardLoader.
+type stepRows struct {
+	runner *jobRunner
+	ctx    context.Context // ends with the next step
+	cancel context.CancelFunc
+	entry  streamjob.Entry
+	first  bool // of the model
+	plan   *plan.Plan
+	places []plan.Shard // of the plan's shards, in the segment
+	parsed sync.Map     // of param.ShardID to the *batch.CSR that scoring has left for training
+}
+
+func (w *jobRunner) beginStep(host *trainer.Host, o *streamjob.Step) {
+	if last := w.stream.step; last != nil {
+		last.cancel()
+	}
+	s := &stepRows{runner: w, entry: o.Entry, first: o.Round == 0}
+	s.ctx, s.cancel = context.WithCancel(w.ctx)
+	s.plan, s.places = host.Plan().ForStep(o.Step)
+	w.stream.step = s
+	w.stream.feed.Advance(o.Entry.Number)
+	host.SetStep(s.plan, s)
+}
+
+// sourceRetry is the pause before a worker asks an unavailable source again.
+const sourceRetry = time.Second
+
+// Load returns the usable rows of a shard. A worker that has moved here may have to wait for the source. Its
+// assignment owns that wait, and the coordinator is told of it.
+func (s *stepRows) Load(ctx context.Context, id param.ShardID, _ *batch.RowBuffer) (*batch.CSR, error) {
+	if rows, ok := s.parsed.LoadAndDelete(id); ok {
+		return rows.(*batch.CSR), nil
+	}
+	for waited := false; ; waited = true {
+		rows, err := s.read(ctx, id, new(feed.Findings))
+		if !param.IsUnavailable(err) {
+			if waited {
+				s.runner.streamReport(streamjob.Report{Waiting: true}, nil)
+			}
+			return rows, err
+		}
+		s.runner.decodeTicks.Add(1)
+		s.runner.streamReport(streamjob.Report{Waiting: true}, err)
+		select {
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		case <-time.After(sourceRetry):
+		}
+	}
+}
+
+func (s *stepRows) read(ctx context.Context, id param.ShardID, found *feed.Findings) (*batch.CSR, error) {
+	part, err := s.runner.stream.feed.Part(ctx, s.entry)
+	if err != nil {
+		return nil, err
+	}
+	return part.Read(ctx, s.places[id], found)
+}
+
+// score scores the rows of some workers, and reports each.
+func (s *stepRows) score(host *trainer.Host, ticket uint64, units []plan.Unit) {
+	scorer := sync.OnceValues(func() (*trainer.Scorer, error) {
+		return host.NewScorer(s.ctx, s.plan.TrainRows*int64(len(units))/int64(s.plan.Job.Run.Workers))
+	})
+	var group errgroup.Group
+	group.SetLimit(runtime.GOMAXPROCS(0))
+	for _, u := range units {
+		group.Go(func() error {
+			found, err := s.scoreWorker(param.Worker(u.Number), scorer)
+			if s.ctx.Err() == nil {
+				s.runner.streamReport(streamjob.Report{Ticket: ticket, Unit: &u, Scored: found.Scored, Bad: found.Examples}, err)
+			}
+			return nil
+		})
+	}
+	_ = group.Wait() // errors are reported
+}
+
+func (s *stepRows) scoreWorker(w param.Worker, scorer func() (*trainer.Scorer, error)) (found feed.Findings, err error) {
+	sample := int64(math.MaxInt64)
+	if n := s.plan.Job.Model.About().MeasuredRows; n > 0 && s.first {
+		sample = 0 // a topic model predicts nothing yet
+	} else if n > 0 { // scoring a row takes longer than learning from it
+		sample = max(1, n/int64(s.plan.Job.Run.Workers))
+	}
+	var shards []*batch.CSR
+	for _, id := range s.plan.ShardsOf(w) {
+		before := found.Rows
+		rows, err := s.read(s.ctx, id, &found)
+		if err != nil {
+			return found, err
+		}
+		if s.parsed.Store(id, rows); before < sample {
+			shards = append(shards, rows)
+		}
+	}
+	if found.Summary = streamjob.NewSummary(); len(shards) == 0 {
+		return found, nil
+	}
+	model, err := scorer()
+	if err != nil {
+		return found, err
+	}
+	return found, model.Add(s.ctx, shards, found.Summary)
+}
+
+// scoreTest scores all rows of data.test.
+func (w *jobRunner) scoreTest(host *trainer.Host) (r streamjob.Report, err error) {
+	const shardRows = 8192
+	test := w.stream.test
+	scorer, err := host.NewScorer(w.ctx, test.Rows())
+	r.Scored.Summary = metric.NewSummary(test.Rows())
+	var scores []metric.Histogram
+	for first := int64(0); first < test.Rows() && err == nil; first += shardRows {
+		var found feed.Findings
+		var rows *batch.CSR
+		if rows, err = test.Read(w.ctx, plan.Shard{FirstRow: first, Rows: min(shardRows, test.Rows()-first)}, &found); err != nil {
+			break
+		}
+		if r.Scored.Bad += found.Bad; found.Bad > 0 && r.Scored.Bad > allowedBadRows(host.Plan()) {
+			return r, param.Errorf(param.Invalid, "data.test: %s: %s: correct the row, or allow bad rows with data.quality.max_bad_rows", found.Examples[0].Place, found.Examples[0].Reason)
+		}
+		err = scorer.Add(w.ctx, []*batch.CSR{rows}, r.Scored.Summary)
+		scores, r.Scored.Summary.Scores = append(scores, r.Scored.Summary.Scores), metric.Histogram{}
+	}
+	if err != nil {
+		return r, fmt.Errorf("data.test: %w", err)
+	}
+	r.Scored.Summary.Scores = metric.Union(scores)
+	return r, nil
+}
+
+func allowedBadRows(p *plan.Plan) int64 {
+	if q := p.Job.Data.Quality; q != nil {
+		return q.MaxBadRows
+	}
+	return 0
+}

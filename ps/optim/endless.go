@@ -1,0 +1,65 @@
+package optim
+
+import (
+	"slices"
+	"sync"
+
+	"parley/internal/linalg"
+)
+
+// The model of a stream averages about the last 1/averagedShare of a weight's history, of which it remembers
+// historyRows. AdaGrad's accumulators remember accumulatedRows, so that its steps stop shrinking.
+const averagedShare, historyRows, accumulatedRows = 4, 1 << 20, 1 << 24
+
+// endless is the servers' half of a rule in a run without an end, where the learning rate cannot decay to 0. The model
+// is a moving average of the rule's weights (polynomial-decay averaging: Shamir, Zhang, ICML 2013), which removes
+// their noise as a decay would.
+//
+// Slot 0 is the average, so that it is what is evaluated and saved. The rule's own slots follow, with the weight as
+// its distance from the average. So a key whose other slots are 0 has the same weight for both. The last slot counts
+// the rows of the rounds that touched the key, m. In such a round, of n rows:
+//
+//	m = min(m + n, historyRows)        average += min(1, averagedShare · n/m) · (w - average)
+type endless struct {
+	Rule
+	forgets bool // the rule's slot 1 is an accumulator of AdaGrad
+}
+
+// Endless returns the servers' half of a rule for a stream. Workers pass what they pull to OwnState.
+func Endless(rule Rule, adagrad bool) Rule { return endless{rule, adagrad} }
+
+// OwnState turns what a worker has pulled from Endless, with so many slots, into the state of the rule itself.
+func OwnState(pulled []float32, slots int) []float32 {
+	n := len(pulled) / slots
+	linalg.AddTo(pulled[n:2*n], pulled[:n])
+	return pulled[n:]
+}
+
+func (r endless) Slots() int  { return r.Rule.Slots() + 2 }
+func (r endless) Pulled() int { return r.Rule.Pulled() + 1 }
+
+var distances = sync.Pool{New: func() any { return new([]float32) }}
+
+func (r endless) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
+	n, rows := len(touched), float32(round.Rows)
+	end := n * (r.Slots() - 1)
+	copy(dst[:end+n], src)
+	averages, own, history := dst[:n], dst[n:end], dst[end:][:n]
+	before := distances.Get().(*[]float32)
+	defer distances.Put(before)
+	*before = append(slices.Grow((*before)[:0], n), own[:n]...)
+	linalg.AddTo(own[:n], averages)
+	r.Rule.Combine(own, own, change, touched, round, penalized)
+	lazy, kept := r.Lazy(), 1-min(rows/accumulatedRows, 0.5)
+	for i, workers := range touched {
+		if workers == 0 && lazy {
+			own[i] = (*before)[i]
+			continue
+		}
+		history[i] = min(history[i]+rows, historyRows)
+		averages[i] += float32(min(1, averagedShare*rows/history[i]) * (own[i] - averages[i]))
+		if own[i] -= averages[i]; r.forgets && workers > 0 {
+			own[n+i] *= kept
+		}
+	}
+}

@@ -1,0 +1,72 @@
+package trainer
+
+import (
+	"context"
+
+	"parley/internal/batch"
+	"parley/internal/metric"
+	"parley/internal/plan"
+)
+
+// epochData is the plan and the training rows that batches are built from: those of the job, or of one step of a stream.
+type epochData struct {
+	plan *plan.Plan
+	rows ShardLoader
+}
+
+// SetStep gives the workers that are assigned from now on the plan and the rows of a step of a stream. A shard of
+// rows may be shorter than the plan says, because it lacks its bad rows.
+func (h *Host) SetStep(step *plan.Plan, rows ShardLoader) {
+	_, standardized := h.forTraining(rows)
+	h.data.Store(&epochData{step, standardized})
+}
+
+// forTraining returns rows with the weights of their classes, in their own units and standardized.
+func (h *Host) forTraining(rows ShardLoader) (raw, standardized ShardLoader) {
+	p := h.config.Plan
+	if weights := p.ClassWeights(); weights != nil {
+		rows = classWeightedShards{rows, p.Train.LabelValues(), weights}
+	}
+	if h.scaler == nil {
+		return rows, rows
+	}
+	return rows, standardizedShards{rows, h.scaler}
+}
+
+// Scorer measures the model that the servers have on rows of a stream. No round may run while it is used. It
+// is safe for concurrent use.
+type Scorer struct {
+	host  *Host
+	model evaluationModel
+}
+
+// NewScorer returns a Scorer for about so many rows. For a few rows it reads only the parameters that they need.
+func (h *Host) NewScorer(ctx context.Context, rows int64) (*Scorer, error) {
+	p := h.config.Plan
+	_, finishes := h.config.Model.(Finisher)
+	few := !finishes && 4*rows*p.RowValues()*int64(p.Width) < int64(p.Keys)
+	model, err := h.readModelAs(ctx, few || h.readsPerShard())
+	return &Scorer{h, model}, err
+}
+
+// Add adds the rows of some shards to a summary.
+func (s *Scorer) Add(ctx context.Context, shards []*batch.CSR, into *metric.Summary) (err error) {
+	all := func(int) bool { return true }
+	own := new(batch.CSR)
+	for i, rows := range shards {
+		rows, weights := s.model.centers.Apply(rows), s.model.weights
+		if weights == nil {
+			if own.Add(rows, all); len(own.Columns) < readBatchNonzeros && i+1 < len(shards) {
+				continue
+			}
+			if weights, err = s.host.readUsedWeights(ctx, own, s.model.conversion); err != nil {
+				return err
+			}
+			rows, own = own, new(batch.CSR)
+		}
+		if rows.Rows() > 0 {
+			s.host.config.Model.Evaluate(rows, all, weights, into)
+		}
+	}
+	return nil
+}
