@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/choice"
 	"parley/internal/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -102,7 +103,7 @@ func (m *Machine) beginPublication() {
 		m.send(node, Order{Poll: true})
 	}
 	if m.job.Data.Test == nil {
-		m.checkRequirements(s.at.recent())
+		m.checkRequirements(decided(m.job, s.at.recent()))
 	}
 }
 
@@ -160,6 +161,7 @@ func (m *Machine) checkpointAndStage() {
 		return
 	}
 	m.result.sums = m.streamSummaries()
+	m.result.threshold = choice.ApplyThreshold(m.job, m.result.sums)
 	p.stage, p.rows = staging, s.at.Total.Rows
 	p.request = m.ask(m.ranges.servers[0], StreamOrder{Order: streamjob.Order{Stage: true}, Save: &SaveModelOrder{Servers: m.ranges.addresses(), Metrics: m.result.metrics()}})
 }
@@ -184,7 +186,7 @@ func (m *Machine) publicationAdvanced(from *member, r StreamResponse) {
 	case r.Err != nil:
 		m.publicationFailed(m.errorAt(from.Node, r.Err))
 	case p.stage == testingModel:
-		p.test = r.Scored.Summary
+		p.test = decided(m.job, r.Scored.Summary)
 		m.checkRequirements(p.test)
 	case p.stage == staging:
 		result := m.Result()

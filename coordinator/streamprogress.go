@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"parley/internal/artifact"
+	"parley/internal/choice"
 	"parley/internal/drift"
+	"parley/internal/job"
 	"parley/internal/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -85,7 +87,7 @@ func (p *streamProgress) closeWindow(now time.Time, d *driftCounter) {
 		return
 	}
 	p.Windows = append(slices.Clone(p.Windows[max(0, len(p.Windows)-keptWindows+1):]), artifact.StreamWindow{End: now.UTC().Round(time.Millisecond),
-		FirstRow: p.Total.Rows - w.Rows, Rows: w.Rows, Quarantined: w.Bad, Metrics: windowMetrics(w.Summary, d.labelOffset), Drift: d.largest(&w.Drift)})
+		FirstRow: p.Total.Rows - w.Rows, Rows: w.Rows, Quarantined: w.Bad, Metrics: windowMetrics(decided(d.job, w.Summary), d.labelOffset), Drift: d.largest(&w.Drift)})
 	_ = addScores(&p.Rest, w) // add has merged the same summaries
 	if *w = (streamjob.Scored{}); p.Rest.Rows >= minGateRows {
 		p.Recent, p.Rest = p.Rest, streamjob.Scored{}
@@ -97,6 +99,16 @@ func (p *streamProgress) recent() *metric.Summary {
 	var sum streamjob.Scored
 	_, _ = addScores(&sum, &p.Recent), addScores(&sum, &p.Rest) // as in closeWindow
 	return sum.Summary
+}
+
+// decided returns a summary, which may be nil, with its classes predicted by model.threshold.
+func decided(j *job.Job, s *metric.Summary) *metric.Summary {
+	if s == nil || j.Model.Threshold == nil {
+		return s
+	}
+	own := *s
+	choice.ApplyThreshold(j, map[plan.Set]*metric.Summary{plan.SetTrain: &own})
+	return &own
 }
 
 // windowMetrics adds the means of the labels and of the predictions, in which drift shows first. offset is that of the labels.
@@ -195,17 +207,18 @@ func (m *Machine) streamCheckpointed() bool {
 type driftCounter struct {
 	counter     *drift.Counter // nil without a baseline
 	labelOffset float64
+	job         *job.Job
 }
 
-func newDriftCounter(head *plan.Manifest) (driftCounter, error) {
+func newDriftCounter(j *job.Job, head *plan.Manifest) (driftCounter, error) {
 	if head.Baseline == nil {
-		return driftCounter{labelOffset: head.LabelOffset}, nil
+		return driftCounter{labelOffset: head.LabelOffset, job: j}, nil
 	}
 	baseline, err := drift.Decode(head.Baseline)
 	if err != nil {
 		return driftCounter{}, err
 	}
-	return driftCounter{drift.NewCounter(baseline, head.Columns), head.LabelOffset}, nil
+	return driftCounter{drift.NewCounter(baseline, head.Columns), head.LabelOffset, j}, nil
 }
 
 // add adds scores with their drift counts.

@@ -96,7 +96,7 @@ func (m *Machine) planStream(from *member, head *plan.Manifest) {
 	s := m.stream
 	err := checkManifest(head)
 	if err == nil {
-		s.drift, err = newDriftCounter(head)
+		s.drift, err = newDriftCounter(m.job, head)
 	}
 	if err != nil {
 		m.fail(m.errorAt(from.Node, err))

@@ -158,6 +158,9 @@ func (c clusterCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, m := range jobMetrics {
 		out <- m.desc
 	}
+	for _, desc := range streamDescs {
+		out <- desc
+	}
 }
 
 // Collect implements prometheus.Collector.
@@ -196,7 +199,7 @@ func (c clusterCollector) collectJobs(list []Job, out chan<- prometheus.Metric) 
 		for _, m := range jobMetrics {
 			out <- prometheus.MustNewConstMetric(m.desc, m.kind, m.value(j), j.ID)
 		}
-		if j.Owner == "" || j.Over() {
+		if collectStream(j, out); j.Owner == "" || j.Over() {
 			continue
 		}
 		for _, owner := range strings.Split(j.Owner, ", ") {

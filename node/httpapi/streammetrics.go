@@ -1,0 +1,61 @@
+package httpapi
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+func streamDesc(name, help string, labels ...string) *prometheus.Desc {
+	return prometheus.NewDesc("parley_stream_"+name, help, append([]string{"parley_job"}, labels...), nil)
+}
+
+// The metrics of stream jobs. docs/streams.md lists them.
+var (
+	lagDesc         = streamDesc("lag", "Consumer lag: what the source has beyond the segments that are cut.", "unit")
+	pendingDesc     = streamDesc("pending_rows", "Rows of segments that are cut but not yet learned from.")
+	unavailableDesc = streamDesc("unavailable", "1 if the source or some of its partitions cannot be read, otherwise 0.")
+	versionDesc     = streamDesc("version", "Number of the newest published model; 0 for none.")
+	publishedDesc   = streamDesc("published_timestamp_seconds", "When the newest model was published, in Unix seconds.")
+	unpublishedDesc = streamDesc("unpublished_rows", "Rows learned from that are in no published model.")
+	withheldDesc    = streamDesc("withheld_total", "Models that did not meet run.publish.require.")
+	windowDesc      = streamDesc("window_metric", "Progressive validation metrics of the last window.", "metric")
+	driftDesc       = streamDesc("drift_psi", "Population stability index of the last window against the head of the stream, for the ten columns where it is largest.", "column")
+
+	streamDescs = []*prometheus.Desc{lagDesc, pendingDesc, unavailableDesc, versionDesc, publishedDesc, unpublishedDesc, withheldDesc, windowDesc, driftDesc}
+)
+
+// collectStream reports a stream job that runs.
+func collectStream(j *Job, out chan<- prometheus.Metric) {
+	s := j.Stream
+	if s == nil || j.Over() {
+		return
+	}
+	gauge := func(desc *prometheus.Desc, value float64, labels ...string) {
+		if m, err := prometheus.NewConstMetric(desc, prometheus.GaugeValue, value, append([]string{j.ID}, labels...)...); err == nil { // a label must be UTF-8
+			out <- m
+		}
+	}
+	if s.LagUnit != "" {
+		gauge(lagDesc, float64(s.Lag), s.LagUnit)
+	}
+	gauge(pendingDesc, float64(s.Pending))
+	gauge(unavailableDesc, boolValue(s.Unavailable != ""))
+	gauge(versionDesc, float64(s.Version))
+	gauge(unpublishedDesc, float64(max(0, s.Rows-s.PublishedRows)))
+	if !s.Published.IsZero() {
+		gauge(publishedDesc, float64(s.Published.Unix()))
+	}
+	out <- prometheus.MustNewConstMetric(withheldDesc, prometheus.CounterValue, float64(s.Withheld), j.ID)
+	if len(s.Windows) == 0 {
+		return
+	}
+	last, seen := s.Windows[len(s.Windows)-1], map[string]bool{}
+	for name, value := range last.Metrics {
+		gauge(windowDesc, value, name)
+	}
+	for _, d := range last.Drift {
+		if !seen[d.Column] { // a repeated series would fail the scrape
+			seen[d.Column] = true
+			gauge(driftDesc, d.PSI, d.Column)
+		}
+	}
+}

@@ -1,0 +1,55 @@
+package httpapi
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/internal/artifact"
+	"parley/internal/drift"
+)
+
+// shownWindows is how many windows of a stream its page lists.
+const shownWindows = 20
+
+// shownMetrics are the metrics of a window that the page has, in order, as far as the model has them.
+var shownMetrics = strings.Fields("logloss hinge_loss rmse poisson_deviance perplexity auc accuracy r2 d2 mean_label mean_prediction")
+
+// windowTable is the latest windows of a stream, the newest first.
+type windowTable struct {
+	Metrics []string
+	Rows    []windowRow
+}
+
+type windowRow struct {
+	artifact.StreamWindow
+	Cells   []string // by metric
+	Drifted string   // the columns with at least a moderate PSI
+}
+
+// Windows returns the table of a stream job's page.
+func (j *Job) Windows() (t windowTable) {
+	all := j.Stream.Windows[max(0, len(j.Stream.Windows)-shownWindows):]
+	t.Metrics = slices.DeleteFunc(slices.Clone(shownMetrics), func(name string) bool {
+		return !slices.ContainsFunc(all, func(w artifact.StreamWindow) bool { _, has := w.Metrics[name]; return has })
+	})
+	for _, w := range slices.Backward(all) {
+		row := windowRow{StreamWindow: w}
+		for _, name := range t.Metrics {
+			cell := "–"
+			if x, has := w.Metrics[name]; has {
+				cell = fmt.Sprintf("%.4g", x)
+			}
+			row.Cells = append(row.Cells, cell)
+		}
+		var drifted []string
+		for _, d := range w.Drift[:min(len(w.Drift), 3)] {
+			if d.PSI >= drift.Moderate {
+				drifted = append(drifted, fmt.Sprintf("%s %.2f", d.Column, d.PSI))
+			}
+		}
+		row.Drifted = strings.Join(drifted, ", ")
+		t.Rows = append(t.Rows, row)
+	}
+	return t
+}

@@ -1,0 +1,246 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"parley/internal/artifact"
+	"parley/internal/job"
+	"parley/internal/rpc"
+	"parley/node/client"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// clickLog is a directory of jsonl files that a test appends to.
+type clickLog struct {
+	t           *testing.T
+	dir, output string
+	random      *rand.Rand
+	files       int
+	// A row has x around shift, and the effect of x on its label is slope. Its item is one of ten from items on.
+	shift, slope float64
+	items        int
+}
+
+func newClickLog(t *testing.T) *clickLog {
+	return &clickLog{t: t, dir: t.TempDir(), output: t.TempDir(), random: rand.New(rand.NewPCG(3, 4)), slope: 2}
+}
+
+// write appends some rows to the newest file, and then the given lines.
+func (l *clickLog) write(rows int, lines ...string) {
+	var text strings.Builder
+	for range rows {
+		x, item := l.random.NormFloat64(), l.items+l.random.IntN(10)
+		label := l.random.Float64() < 1/(1+math.Exp(-l.slope*x-float64(item%2*2-1)))
+		fmt.Fprintf(&text, `{"x": %.3f, "item": "i%d", "y": %d}`+"\n", 1000*(x+l.shift), item, map[bool]int{true: 1}[label])
+	}
+	for _, line := range lines {
+		text.WriteString(line + "\n")
+	}
+	f, err := os.OpenFile(filepath.Join(l.dir, fmt.Sprintf("%04d.jsonl", l.files)), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	if err == nil {
+		_, err = f.WriteString(text.String())
+	}
+	if err != nil || f.Close() != nil {
+		l.t.Fatal(err)
+	}
+}
+
+func (l *clickLog) job(overrides ...string) *job.Job {
+	j, err := job.Parse("clicks.yaml", fmt.Appendf(nil, "data: {train: {path: %s, format: jsonl}, hash: 12}\nmodel: logistic\nrun: {until: now}\noutput: %s\n", l.dir, l.output), overrides)
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	return j
+}
+
+func TestStreamSurvivesFailures(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newClickLog(t)
+		l.write(1500, "{torn", `{"x": 1, "item": "i1"}`)
+		l.write(1500)
+		c := startCluster(t, rpc.NewInProcess(), "coordinator", "ps", "ps", "trainer", "trainer")
+		want, w := c.report(l.job(), nil)
+		if want.Rows != 3000 || want.QuarantinedRows != 2 || len(w.told(artifact.EventQuarantine)) == 0 || want.Metrics.Train["auc"] < 0.8 {
+			t.Fatalf("%d rows, %d quarantined, metrics %v", want.Rows, want.QuarantinedRows, want.Metrics.Train)
+		}
+		for _, victim := range []string{"3", "1"} {
+			l.output = t.TempDir()
+			got, _ := c.report(l.job(), func() { c.kill(victim) })
+			if got.Restarts == 0 || got.ModelSHA256 != want.ModelSHA256 || got.Rows != want.Rows || got.QuarantinedRows != 2 || got.Metrics.Train["logloss"] != want.Metrics.Train["logloss"] {
+				t.Errorf("without node %s: got %+v, want %+v", victim, got, want)
+			}
+		}
+	})
+}
+
+func TestStreamContinues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newClickLog(t)
+		c := startCluster(t, rpc.NewInProcess(), "coordinator,ps,trainer")
+		fails := func(j *job.Job, want string) {
+			t.Helper()
+			if o, _ := c.follow(j, nil); !strings.Contains(o.GetFault().GetMessage(), want) {
+				t.Errorf("got %q, want %q", o.GetFault().GetMessage(), want)
+			}
+		}
+		fails(l.job(), "has no rows")
+		for i, rows := range []int{600, 0, 300, 100} {
+			l.write(rows)
+			r, _ := c.report(l.job("run.publish={keep: 2, require: auc>0.999}"), nil)
+			if s := r.Stream; s.NewRows != int64(rows) || r.Rows != []int64{600, 600, 900, 1000}[i] || s.Version != max(1, i) || r.Warnings[len(r.Warnings)-1].Code != "requirement_not_met" {
+				t.Errorf("run %d: %d rows, warnings %v, %+v", i, r.Rows, r.Warnings, s)
+			}
+			for _, path := range []string{"", "versions", fmt.Sprint("versions/", r.Stream.Version)} {
+				if m, err := artifact.Open(filepath.Join(l.output, path)); err != nil || m.SHA256() != r.ModelSHA256 {
+					t.Errorf("run %d: %q does not have its model: %v", i, path, err)
+				}
+			}
+		}
+		if kept, _ := os.ReadDir(filepath.Join(l.output, "versions")); len(kept) != 2 {
+			t.Errorf("versions: %v", kept)
+		}
+		fails(l.job("data.hash=13"), `data.hash is {"bits":13}, but was {"bits":12}`)
+		l.write(10, "{torn", "{torn")
+		fails(l.job("data.quality.max_bad_rows=1"), "2 rows are bad, such as "+l.dir)
+		if err := os.RemoveAll(filepath.Join(l.output, "checkpoints")); err != nil {
+			t.Fatal(err)
+		}
+		fails(l.job(), "has published versions, but")
+	})
+}
+
+func TestStreamKinds(t *testing.T) {
+	for _, overrides := range [][]string{{"model={kind: fm, min_count: 2, ttl: 50}"}, {"model.kind=wide_deep"}, {"model.kind=softmax"}, {"model.kind=linear"},
+		{"model={kind: lda, topics: 2}", "data={train: {path: DIR, format: jsonl}, text: item}"}} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newClickLog(t)
+			l.write(3000)
+			overrides[len(overrides)-1] = strings.Replace(overrides[len(overrides)-1], "DIR", l.dir, 1)
+			r, _ := startCluster(t, rpc.NewInProcess(), "coordinator,ps,trainer").report(l.job(overrides...), nil)
+			m := r.Stream.Windows[len(r.Stream.Windows)-1].Metrics
+			if r.Rows != 3000 || !(m["accuracy"] > 0.7 || m["r2"] > 0.25 || len(r.Topics) == 2) {
+				t.Errorf("%v: %d rows, %v", overrides, r.Rows, m)
+			}
+		})
+	}
+}
+
+// footprint is what must not grow with the age of a stream job.
+type footprint struct{ heap, output, coordinator int64 }
+
+func sizeOf(dir string) (bytes int64) {
+	_ = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() {
+			if info, err := d.Info(); err == nil {
+				bytes += info.Size()
+			}
+		}
+		return nil
+	})
+	return bytes
+}
+
+// TestStreamForever runs a job in virtual time, for 24 periods of 10 seconds, or of PARLEY_STREAM_PERIOD. Items change in
+// each period, and the effect of x is reversed in the 13th. With a period of 1h it also checks that nothing grows.
+func TestStreamForever(t *testing.T) {
+	period, err := time.ParseDuration(os.Getenv("PARLEY_STREAM_PERIOD"))
+	if err != nil {
+		period = 10 * time.Second
+	}
+	synctest.Test(t, func(t *testing.T) {
+		l, ctx := newClickLog(t), context.Background()
+		c := startCluster(t, rpc.NewInProcess(), "coordinator,ps,trainer")
+		cl, err := client.Connect(ctx, c.network, c.address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer cl.Close()
+		writes := max(1, int(period/(3*time.Minute)))
+		every := period / time.Duration(writes)
+		id, err := cl.Submit(ctx, l.job("run.until=forever", "model.ttl=60", fmt.Sprintf("run.publish={every: %v, require: auc>=0.7}", every/4)), false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		status := func() (*parleyv1.JobStatus, *artifact.Stream) {
+			reply, err := cl.Status(ctx, id)
+			s := new(artifact.Stream)
+			if err != nil || json.Unmarshal(reply.GetJobs()[0].GetStream(), s) != nil {
+				t.Fatal(err)
+			}
+			return reply.GetJobs()[0], s
+		}
+		var sizes []footprint
+		for n := range 24 {
+			if l.items, l.files = 10*n, n; n == 12 {
+				l.slope, l.shift = -2, 1
+			}
+			for i := range writes {
+				l.write(1000)
+				time.Sleep(every)
+				j, s := status()
+				if s.Rows != int64(1000*(n*writes+i+1)) || !strings.Contains(j.GetWhy(), "is idle") || s.Lag+s.Pending != 0 {
+					t.Fatalf("period %d: %v", n, j)
+				}
+				last := s.Windows[len(s.Windows)-1]
+				at := slices.IndexFunc(last.Drift, func(d artifact.ColumnDrift) bool { return d.Column == "x" })
+				if at < 0 || (last.Drift[at].PSI > 0.25) != (n >= 12) {
+					t.Errorf("period %d: drift %+v", n, last.Drift)
+				}
+				switch published := s.PublishedRows == s.Rows; {
+				case n == 12 && i == 0 && (published || last.Metrics["auc"] > 0.5 || !strings.Contains(j.GetWarning(), "auc>=0.7")):
+					t.Errorf("the drift does not show: %v", j)
+				case (n >= 1 && n < 12 || n >= 20) && !published:
+					t.Errorf("period %d: the model is not published: %s", n, s.Refusal)
+				}
+			}
+			var m runtime.MemStats
+			if period >= time.Hour {
+				runtime.GC()
+				runtime.ReadMemStats(&m)
+			}
+			sizes = append(sizes, footprint{int64(m.HeapAlloc), sizeOf(l.output), sizeOf(c.nodes["0"].config.DataDir)})
+		}
+		t.Logf("by period: %+v", sizes)
+		if a, b := sizes[11], sizes[23]; period >= time.Hour && (b.heap > a.heap*5/4 || b.output > a.output*5/4 || b.coordinator > a.coordinator*5/4) {
+			t.Errorf("grew from %+v to %+v", a, b)
+		}
+		checkExpired(t, l.output)
+		if err := cl.Stop(ctx, id, "enough"); err != nil {
+			t.Fatal(err)
+		}
+		w := new(recordingWatcher)
+		if o, err := cl.Follow(ctx, id, w); err != nil || !o.GetStopped() || !o.GetHasCheckpoint() || len(w.events) > 150 {
+			t.Errorf("got %v and %v after %d events", o, err, len(w.events))
+		}
+	})
+}
+
+// checkExpired checks that a model has weights for some of the 240 items, and that most are forgotten.
+func checkExpired(t *testing.T, output string) {
+	text, err := os.ReadFile(filepath.Join(output, artifact.ModelDir, artifact.ParamsFile))
+	if err != nil {
+		t.Fatal(err)
+	}
+	used := 0
+	for value := range slices.Chunk(text[len(text)-4*(1<<12):], 4) {
+		if string(value[:3]) != "\x00\x00\x00" {
+			used++
+		}
+	}
+	if used < 10 || used > 160 {
+		t.Errorf("the model has %d weights", used)
+	}
+}
