@@ -1,9 +1,9 @@
 package coordinator
 
 import (
+	"encoding/json"
 	"time"
 
-	"parley/internal/artifact"
 	"parley/internal/param"
 )
 
@@ -29,8 +29,8 @@ type Status struct {
 	// 0 while it does not train or is to have none. Interval is that of its checkpoints.
 	Unsaved     time.Duration
 	Interval    time.Duration
-	Quarantined int64            // rows that were quarantined
-	Stream      *artifact.Stream `json:",omitempty"` // of a stream job
+	Quarantined int64           // rows that were quarantined
+	Stream      json.RawMessage `json:",omitempty"` // of a stream job: artifact.Stream, with its last window and without offsets and rows
 }
 
 // Status returns how the job stands.

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 
@@ -34,13 +35,25 @@ func (m *Machine) streamStatus() *artifact.Stream {
 	return x
 }
 
+// StreamDetails returns Status.Stream with all that it leaves out, as long as the job runs.
+func (m *Machine) StreamDetails() json.RawMessage {
+	if m.stream == nil {
+		return m.Status(m.now).Stream
+	}
+	text, _ := json.Marshal(m.streamStatus()) // metrics write NaN as null, and a PSI is finite
+	return text
+}
+
 // addStreamStatus replaces what a status says of epochs and rounds, of which a stream job has no fixed number.
 func (m *Machine) addStreamStatus(x *Status) {
 	s := m.stream
 	if s == nil {
 		return
 	}
-	x.Stream, x.Rounds, x.Epoch, x.Epochs, x.Quarantined = m.streamStatus(), 0, 0, 0, s.at.Total.Bad
+	brief := m.streamStatus()
+	brief.Windows, brief.Offsets, brief.Quarantine = brief.Windows[max(0, len(brief.Windows)-1):], nil, nil
+	x.Stream, _ = json.Marshal(brief) // as in StreamDetails
+	x.Rounds, x.Epoch, x.Epochs, x.Quarantined = 0, 0, 0, s.at.Total.Bad
 	x.Rows, x.Version, x.Loss = s.at.Total.Rows, param.Version(s.at.Round), 0
 	if recent := s.at.recent(); s.at.Open.Rows >= minGateRows || recent.Rows == 0 && s.at.Open.Rows > 0 {
 		x.Loss = s.at.Open.Summary.MeanLoss()
@@ -51,8 +64,8 @@ func (m *Machine) addStreamStatus(x *Status) {
 	case x.Warning != "" || m.over():
 	case p.failed != "":
 		x.Warning = "the last publication failed: " + p.failed
-	case x.Stream.Unavailable != "":
-		x.Warning = "the stream cannot be read: " + x.Stream.Unavailable
+	case brief.Unavailable != "":
+		x.Warning = "the stream cannot be read: " + brief.Unavailable
 	case p.refusal != "":
 		x.Warning = "the last model was not published: " + p.refusal
 	}

@@ -29,8 +29,7 @@ func jobOfStatus(m *parleyv1.JobStatus) *httpapi.Job {
 	j := &httpapi.Job{ID: m.GetJob(), Name: m.GetName(), Task: m.GetTask(), Phase: m.GetPhase(), Place: int(m.GetPlace()), Owner: m.GetOwner(), Why: m.GetWhy(), Since: m.GetSince(), Round: m.GetRound(), Rounds: m.GetRounds(),
 		Epoch: int(m.GetEpoch()), Epochs: int(m.GetEpochs()), Rows: m.GetRows(), Seconds: m.GetSeconds(), Pushed: m.GetPushed(), Pulled: m.GetPulled(),
 		Restarts: int(m.GetRestarts()), Cause: m.GetCause(), Warning: m.GetWarning(),
-		Unsaved: m.GetUnsaved(), Interval: m.GetInterval(), Quarantined: m.GetQuarantined(), User: m.GetUser(), Submitted: time.UnixMilli(m.GetSubmitted()).UTC(), Events: rawMessages(m.GetEvents()), Spec: m.GetSpec(), Report: m.GetReport()}
-	_ = json.Unmarshal(m.GetStream(), &j.Stream) // other jobs have none
+		Unsaved: m.GetUnsaved(), Interval: m.GetInterval(), Quarantined: m.GetQuarantined(), User: m.GetUser(), Submitted: time.UnixMilli(m.GetSubmitted()).UTC(), Events: rawMessages(m.GetEvents()), Spec: m.GetSpec(), Report: m.GetReport(), Stream: m.GetStream()}
 	if until := m.GetKeptUntil(); until != 0 {
 		j.KeptUntil = time.UnixMilli(until).UTC()
 	}

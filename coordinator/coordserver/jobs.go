@@ -269,12 +269,8 @@ func (s *Server) statusLocked(r *jobRecord, now time.Time, events bool) *parleyv
 	if r.job.Task != nil {
 		m.Task = r.job.Task.Kind
 	}
-	if x.Stream != nil {
-		stream := *x.Stream
-		if !events { // one of many statuses
-			stream.Windows, stream.Offsets, stream.Quarantine = stream.Windows[max(0, len(stream.Windows)-1):], nil, nil
-		}
-		m.Stream = mustMarshal(stream)
+	if m.Stream = x.Stream; events && x.Stream != nil {
+		m.Stream = r.machine.StreamDetails()
 	}
 	if r.over {
 		m.Delivering, m.Undelivered = r.delivery.pending(), r.delivery.warning(r)

@@ -276,7 +276,7 @@ func (s *Server) releaseOrdersLocked(r *jobRecord, n int) {
 	var orders []coordinator.Order
 	orders, r.orders = r.orders[:n], slices.Clone(r.orders[n:])
 	for _, o := range orders {
-		if x := s.mu.sessions[o.To]; x != nil && (!r.over || o.End != nil) { // the data of a job that is over is gone
+		if x := s.mu.sessions[o.To]; x != nil && (!r.over || o.End != nil || !r.job.IsStream()) { // its orders often wait, and its data is gone by now
 			m, fill := r.encode(o)
 			s.postLocked(r, outgoingOrder{x, m, fill})
 		}

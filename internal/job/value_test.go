@@ -100,7 +100,7 @@ func TestFaultsOfOverrides(t *testing.T) {
 		{"=3", "override =3: must be key.path=value, such as run.epochs=3"},
 		{"run.epochs=", "override run.epochs=: has no value; write run.epochs=VALUE, or run.epochs=null for the default"},
 		{"run.epoch=3", "override run.epoch=3: unknown key; did you mean run.epochs?"},
-		{"run..epochs=3", "override run..epochs=3: run.: unknown key; the keys here are epochs, tolerance, batch, workers, ranges, max_servers, max_trainers, priority, seed, consistency, staleness, replicas, resume, wire, checkpoint, stop\n" +
+		{"run..epochs=3", "override run..epochs=3: run.: unknown key; the keys here are epochs, tolerance, batch, workers, ranges, max_servers, max_trainers, priority, seed, consistency, staleness, replicas, resume, wire, checkpoint, stop, until, publish\n" +
 			"override run..epochs=3: unknown key; did you mean run.epochs?"},
 		{"run={epochs: 0}", "override run={epochs: 0}: run.epochs: must be at least 1, not 0"},
 		{"run={epochs: 1, epochs: 2}", "override run={epochs: 1, epochs: 2}: run.epochs: is given twice, first on line 1; keep one of them"},

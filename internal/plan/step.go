@@ -23,7 +23,8 @@ type Step struct {
 const (
 	// A segment or a step has at most 1/growth of the rows before it.
 	growth = 4
-	// A batch of local steps has at most 1/batchGrowth of the rows that its worker has learned.
+	// A batch of local steps has at most 1/batchGrowth of the rows that its worker has learned. Topic models
+	// learn only between rounds, and have smaller ones.
 	batchGrowth, minStreamBatch = 16, 16
 	minSegmentRows, minStepRows = 8192, 256
 	// These bound what a step has for each worker: its rows are in memory, and nothing is published during it.
@@ -51,7 +52,9 @@ func (p *Plan) RowValues() int64 {
 func (p *Plan) NextStep(segment, rows int64, first int, learned int64, round param.Round) Step {
 	workers, batch := int64(p.Job.Run.Workers), int64(p.Job.Run.Batch)
 	most := workers * min(maxStepRows, maxStepValues/p.RowValues(), maxStepRounds*batch)
-	if p.Job.TakesLocalSteps() && p.Job.Model.About().Method == "" {
+	if p.Job.Model.Topics > 0 {
+		batch = min(batch, max(2*minStreamBatch, learned/workers/batchGrowth/8))
+	} else if p.Job.TakesLocalSteps() {
 		batch = min(batch, max(minStreamBatch, learned/workers/batchGrowth))
 	}
 	size := p.segmentShardRows(rows)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"parley/coordinator"
-	"parley/internal/artifact"
 )
 
 // Status is what the coordinator knows of the cluster.
@@ -58,12 +57,12 @@ type Job struct {
 	Warning  string   `json:"warning"`
 	// Unsaved is for how many seconds the job has trained since what its last checkpoint
 	// holds, 0 while it does not train or is to have none.
-	Unsaved     float64          `json:"unsaved"`
-	Interval    float64          `json:"interval"`         // seconds, of its checkpoints; 0: it is to have none
-	Quarantined int64            `json:"quarantined"`      // rows that were set aside
-	Task        string           `json:"task,omitempty"`   // the command of a job that applies a model instead of training one
-	User        string           `json:"user"`             // who has submitted it, "" if nobody knows
-	Stream      *artifact.Stream `json:"stream,omitempty"` // of a stream job; only with its last window in a list of jobs
+	Unsaved     float64         `json:"unsaved"`
+	Interval    float64         `json:"interval"`         // seconds, of its checkpoints; 0: it is to have none
+	Quarantined int64           `json:"quarantined"`      // rows that were set aside
+	Task        string          `json:"task,omitempty"`   // the command of a job that applies a model instead of training one
+	User        string          `json:"user"`             // who has submitted it, "" if nobody knows
+	Stream      json.RawMessage `json:"stream,omitempty"` // artifact.Stream, of a stream job; only with its last window in a list of jobs
 	// Submitted is when that was.
 	Submitted time.Time `json:"submitted"`
 	// KeptUntil is when the cluster forgets a job that is over and the model that it keeps of it.

@@ -25,7 +25,7 @@ var (
 
 // collectStream reports a stream job that runs.
 func collectStream(j *Job, out chan<- prometheus.Metric) {
-	s := j.Stream
+	s := j.StreamState()
 	if s == nil || j.Over() {
 		return
 	}

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,9 +28,20 @@ type windowRow struct {
 	Drifted string   // the columns with at least a moderate PSI
 }
 
+// StreamState returns the state of a stream job, and nil for other jobs. The report of one that is done has more
+// windows than its status.
+func (j *Job) StreamState() *artifact.Stream {
+	var report struct{ Stream *artifact.Stream }
+	if len(j.Stream) > 0 && (json.Unmarshal(j.Report, &report) == nil || json.Unmarshal(j.Stream, &report.Stream) == nil) {
+		return report.Stream
+	}
+	return nil
+}
+
 // Windows returns the table of a stream job's page.
 func (j *Job) Windows() (t windowTable) {
-	all := j.Stream.Windows[max(0, len(j.Stream.Windows)-shownWindows):]
+	s := j.StreamState()
+	all := s.Windows[max(0, len(s.Windows)-shownWindows):]
 	t.Metrics = slices.DeleteFunc(slices.Clone(shownMetrics), func(name string) bool {
 		return !slices.ContainsFunc(all, func(w artifact.StreamWindow) bool { _, has := w.Metrics[name]; return has })
 	})
