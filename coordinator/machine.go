@@ -99,7 +99,7 @@ func New(id param.JobID, j *job.Job, limits Limits, now time.Time) *Machine {
 	m := &Machine{jobContext: d, times: map[Phase]time.Time{}, units: workUnitSet{jobContext: d}, wait: waitReason{since: now}}
 	m.stopping.data = &m.jobData
 	if j.IsStream() {
-		m.stream = &streamRun{settings: j.Public().StreamSettings(), marks: map[param.Version][]byte{}}
+		m.stream = &streamRun{submitted: j, settings: j.Public().StreamSettings(), marks: map[param.Version][]byte{}}
 	}
 	m.partition(0, 0, 0)
 	m.enter(Waiting)

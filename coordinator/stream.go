@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/streamjob"
@@ -15,7 +16,8 @@ import (
 // Checkpoints and publications happen between two steps.
 type streamRun struct {
 	StreamState
-	at streamProgress // what the ranges have learned, but for the step in progress
+	submitted *job.Job       // before it was completed for the head
+	at        streamProgress // what the ranges have learned, but for the step in progress
 	// marks are the progress of each checkpoint, as JSON.
 	marks       map[param.Version][]byte
 	recalled    bool              // the checkpoints of earlier jobs or coordinators have been looked for
@@ -222,7 +224,7 @@ func (m *Machine) beginRounds(step *streamStep) bool {
 		step.sum.Bad, bad = step.sum.Bad+e.Rejected, append(e.bad[:len(e.bad):len(e.bad)], bad...)
 	}
 	m.reportStep(step, bad)
-	if q := m.job.Data.Quality; q != nil && q.MaxBadRows > 0 && s.at.Total.Bad+step.sum.Bad > q.MaxBadRows {
+	if s.at.Total.Bad+step.sum.Bad > m.maxBadRows() {
 		s.failure, s.step = m.tooManyBadRows(s.at.Total.Bad+step.sum.Bad, bad), nil
 		s.Log = s.Log[:len(s.Log)-len(s.pending())]
 		m.units.reset()

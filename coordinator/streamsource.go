@@ -3,6 +3,7 @@ package coordinator
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -107,7 +108,7 @@ func (m *Machine) sourceFailed(from *member, r StreamResponse) bool {
 
 // segmentCut logs a segment. No trainer learns from it before the log is persisted: see Order.Durable.
 func (m *Machine) segmentCut(from *member, r StreamResponse) {
-	if m.sourceFailed(from, r) {
+	if m.stream.failure != nil || m.sourceFailed(from, r) { // after a failure the log lacks the segments before this one
 		return
 	}
 	s, c, cut := m.stream, &m.stream.source, r.Entry.Segment
@@ -171,6 +172,16 @@ func (m *Machine) reportStep(step *streamStep, bad []plan.BadRow) {
 }
 
 func describeBadRow(b plan.BadRow) string { return b.Place + ": " + b.Reason }
+
+// maxBadRows returns data.quality.max_bad_rows. There is no limit if it is only the default of 0, which it is taken to be
+// if something else explains why the job has data.quality.
+func (m *Machine) maxBadRows() int64 {
+	q := m.job.Data.Quality
+	if q == nil || q.MaxBadRows == 0 && (len(q.Range)+len(q.Labels) > 0 || m.job.Model.ClassWeight != "") {
+		return math.MaxInt64
+	}
+	return q.MaxBadRows
+}
 
 func (m *Machine) tooManyBadRows(n int64, bad []plan.BadRow) error {
 	example := ""

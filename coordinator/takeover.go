@@ -148,6 +148,9 @@ func (m *Machine) Restart(now time.Time) *Machine {
 	if m.trials.open != nil {
 		j = m.trials.open.Job
 	}
+	if m.stream != nil {
+		j = m.stream.submitted
+	}
 	next := recoverWith(m.id, j, m.limits, now, m.State(), m.jobData)
 	next.chosen = m.chosen
 	if t := m.takeover; t != nil && next.countTakeover(t, next.recovery.takeovers.Version) { // the last one never ended

@@ -3,6 +3,7 @@ package coordinator
 import (
 	"encoding/json"
 	"math"
+	"reflect"
 	"testing"
 	"time"
 
@@ -99,7 +100,7 @@ func TestTiming(t *testing.T) {
 	}
 	ended := Ended("j", f.job, f.limits, s)
 	check(ended)
-	if got, want := ended.Status(f.now.Add(time.Hour)), f.Status(f.now); got != want || got.Rounds == 0 || got.Cause == "" {
+	if got, want := ended.Status(f.now.Add(time.Hour)), f.Status(f.now); !reflect.DeepEqual(got, want) || got.Rounds == 0 || got.Cause == "" {
 		t.Errorf("after a restart its status is %+v, before %+v", got, want)
 	}
 }

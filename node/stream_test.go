@@ -8,6 +8,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -67,65 +68,62 @@ func (l *clickLog) job(overrides ...string) *job.Job {
 }
 
 func TestStreamSurvivesFailures(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newClickLog(t)
-		l.write(1500, "{torn", `{"x": 1, "item": "i1"}`)
-		l.write(1500)
-		c := startCluster(t, rpc.NewInProcess(), "coordinator", "ps", "ps", "trainer", "trainer")
-		want, w := c.report(l.job(), nil)
-		if want.Rows != 3000 || want.QuarantinedRows != 2 || len(w.told(artifact.EventQuarantine)) == 0 || want.Metrics.Train["auc"] < 0.8 {
-			t.Fatalf("%d rows, %d quarantined, metrics %v", want.Rows, want.QuarantinedRows, want.Metrics.Train)
+	l := newClickLog(t)
+	l.write(1500, "{torn", `{"x": 1, "item": "i1"}`)
+	l.write(1500)
+	c := startCluster(t, rpc.NewInProcess(), "coordinator", "ps", "ps", "trainer", "trainer")
+	want, w := c.report(l.job(), nil)
+	if want.Rows != 3000 || want.QuarantinedRows != 2 || len(w.told(artifact.EventQuarantine)) == 0 || want.Metrics.Train["auc"] < 0.8 {
+		t.Fatalf("%d rows, %d quarantined, metrics %v", want.Rows, want.QuarantinedRows, want.Metrics.Train)
+	}
+	for _, victim := range []string{"3", "1"} {
+		l.output = t.TempDir()
+		got, _ := c.report(l.job(), func() { c.kill(victim) })
+		if got.Restarts == 0 || got.ModelSHA256 != want.ModelSHA256 || got.Rows != want.Rows || got.QuarantinedRows != 2 || got.Metrics.Train["logloss"] != want.Metrics.Train["logloss"] {
+			t.Errorf("without node %s: got %+v, want %+v", victim, got, want)
 		}
-		for _, victim := range []string{"3", "1"} {
-			l.output = t.TempDir()
-			got, _ := c.report(l.job(), func() { c.kill(victim) })
-			if got.Restarts == 0 || got.ModelSHA256 != want.ModelSHA256 || got.Rows != want.Rows || got.QuarantinedRows != 2 || got.Metrics.Train["logloss"] != want.Metrics.Train["logloss"] {
-				t.Errorf("without node %s: got %+v, want %+v", victim, got, want)
-			}
-		}
-	})
+	}
 }
 
 func TestStreamContinues(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newClickLog(t)
-		c := startCluster(t, rpc.NewInProcess(), "coordinator,ps,trainer")
-		fails := func(j *job.Job, want string) {
-			t.Helper()
-			if o, _ := c.follow(j, nil); !strings.Contains(o.GetFault().GetMessage(), want) {
-				t.Errorf("got %q, want %q", o.GetFault().GetMessage(), want)
+	l := newClickLog(t)
+	c := startCluster(t, rpc.NewInProcess(), "coordinator,ps,trainer")
+	fails := func(j *job.Job, want string) {
+		t.Helper()
+		if o, _ := c.follow(j, nil); !strings.Contains(o.GetFault().GetMessage(), want) {
+			t.Errorf("got %q, want %q", o.GetFault().GetMessage(), want)
+		}
+	}
+	fails(l.job(), "has no rows")
+	for i, rows := range []int{600, 0, 300, 100} {
+		l.write(rows)
+		r, _ := c.report(l.job("run.publish={keep: 2, require: auc>0.999}"), nil)
+		if s := r.Stream; s.NewRows != int64(rows) || r.Rows != []int64{600, 600, 900, 1000}[i] || s.Version != max(1, i) || r.Warnings[len(r.Warnings)-1].Code != "requirement_not_met" {
+			t.Errorf("run %d: %d rows, warnings %v, %+v", i, r.Rows, r.Warnings, s)
+		}
+		for _, path := range []string{"", "versions", fmt.Sprint("versions/", r.Stream.Version)} {
+			if m, err := artifact.Open(filepath.Join(l.output, path)); err != nil || m.SHA256() != r.ModelSHA256 {
+				t.Errorf("run %d: %q does not have its model: %v", i, path, err)
 			}
 		}
-		fails(l.job(), "has no rows")
-		for i, rows := range []int{600, 0, 300, 100} {
-			l.write(rows)
-			r, _ := c.report(l.job("run.publish={keep: 2, require: auc>0.999}"), nil)
-			if s := r.Stream; s.NewRows != int64(rows) || r.Rows != []int64{600, 600, 900, 1000}[i] || s.Version != max(1, i) || r.Warnings[len(r.Warnings)-1].Code != "requirement_not_met" {
-				t.Errorf("run %d: %d rows, warnings %v, %+v", i, r.Rows, r.Warnings, s)
-			}
-			for _, path := range []string{"", "versions", fmt.Sprint("versions/", r.Stream.Version)} {
-				if m, err := artifact.Open(filepath.Join(l.output, path)); err != nil || m.SHA256() != r.ModelSHA256 {
-					t.Errorf("run %d: %q does not have its model: %v", i, path, err)
-				}
-			}
-		}
-		if kept, _ := os.ReadDir(filepath.Join(l.output, "versions")); len(kept) != 2 {
-			t.Errorf("versions: %v", kept)
-		}
-		fails(l.job("data.hash=13"), `data.hash is {"bits":13}, but was {"bits":12}`)
-		l.write(10, "{torn", "{torn")
-		fails(l.job("data.quality.max_bad_rows=1"), "2 rows are bad, such as "+l.dir)
-		if err := os.RemoveAll(filepath.Join(l.output, "checkpoints")); err != nil {
-			t.Fatal(err)
-		}
-		fails(l.job(), "has published versions, but")
-	})
+	}
+	if kept, _ := os.ReadDir(filepath.Join(l.output, "versions")); len(kept) != 2 {
+		t.Errorf("versions: %v", kept)
+	}
+	fails(l.job("data.hash=13"), `data.hash is {"bits":13}, but was {"bits":12}`)
+	l.write(10, "{torn", "{torn")
+	fails(l.job("data.quality.max_bad_rows=1"), "2 rows are bad, such as "+l.dir)
+	if err := os.RemoveAll(filepath.Join(l.output, "checkpoints")); err != nil {
+		t.Fatal(err)
+	}
+	fails(l.job(), "has published versions, but")
 }
 
 func TestStreamKinds(t *testing.T) {
+	skipIfShort(t)
 	for _, overrides := range [][]string{{"model={kind: fm, min_count: 2, ttl: 50}"}, {"model.kind=wide_deep"}, {"model.kind=softmax"}, {"model.kind=linear"},
 		{"model={kind: lda, topics: 2}", "data={train: {path: DIR, format: jsonl}, text: item}"}} {
-		synctest.Test(t, func(t *testing.T) {
+		t.Run(overrides[0], func(t *testing.T) {
 			l := newClickLog(t)
 			l.write(3000)
 			overrides[len(overrides)-1] = strings.Replace(overrides[len(overrides)-1], "DIR", l.dir, 1)
@@ -156,9 +154,15 @@ func sizeOf(dir string) (bytes int64) {
 // TestStreamForever runs a job in virtual time, for 24 periods of 10 seconds, or of PARLEY_STREAM_PERIOD. Items change in
 // each period, and the effect of x is reversed in the 13th. With a period of 1h it also checks that nothing grows.
 func TestStreamForever(t *testing.T) {
+	skipIfShort(t)
 	period, err := time.ParseDuration(os.Getenv("PARLEY_STREAM_PERIOD"))
-	if err != nil {
-		period = 10 * time.Second
+	if err != nil { // in a process of its own, since global channels cannot be shared with virtual time
+		cmd := exec.Command(os.Args[0], "-test.run=^TestStreamForever$")
+		cmd.Env = append(os.Environ(), "PARLEY_STREAM_PERIOD=10s")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		return
 	}
 	synctest.Test(t, func(t *testing.T) {
 		l, ctx := newClickLog(t), context.Background()

@@ -18,6 +18,9 @@ func RandomTopics(topics int) int { return max(1, min(9*topics/10, 100-topics)) 
 
 // SeedingRounds returns the number of rounds in which topics are added: two passes within limits, and at most a third of all.
 func SeedingRounds(j *job.Job, perEpoch int64) int64 {
+	if j.IsStream() { // which may end after a few
+		return 16
+	}
 	return min(max(int64(j.Run.Epochs)*perEpoch/3, 1), max(2*perEpoch, 32), 128)
 }
 
