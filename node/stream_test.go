@@ -174,7 +174,7 @@ func TestStreamForever(t *testing.T) {
 		defer cl.Close()
 		writes := max(1, int(period/(3*time.Minute)))
 		every := period / time.Duration(writes)
-		id, err := cl.Submit(ctx, l.job("run.until=forever", "model.ttl=60", fmt.Sprintf("run.publish={every: %v, require: auc>=0.7}", every/4)), false)
+		id, err := cl.Submit(ctx, l.job("run.until=forever", "model.ttl=8", fmt.Sprintf("run.publish={every: %v, require: auc>=0.7}", every/4)), false)
 		if err != nil {
 			t.Fatal(err)
 		}
