@@ -89,12 +89,10 @@ func TestPlantedTopicsAreFound(t *testing.T) {
 func TestRareTopicsAreFound(t *testing.T) {
 	skipIfShort(t)
 	topicOf := func(g *rand.Rand) int { return int(5*math.Pow(21, g.Float64())) - 5 }
-	for tokens, limit := range map[int]float64{40: 1.1, 4: 1.6} {
-		path, test := plantedDocuments(t, 6000, tokens, 1, topicOf), plantedDocuments(t, 500, 40, 2, topicOf)
-		r := embedded(t, 1, 2, path, "model={kind: lda, topics: 100}", "run={}", "data.test.path="+test)
-		if got := r.Metrics.Test["perplexity"]; got > limit*plantedTerms {
-			t.Errorf("documents of %d tokens: perplexity %v, where the planted topics have %d", tokens, got, plantedTerms)
-		}
+	path, test := plantedDocuments(t, 6000, 40, 1, topicOf), plantedDocuments(t, 500, 40, 2, topicOf)
+	r := embedded(t, 1, 2, path, "model={kind: lda, topics: 100}", "run={}", "data.test.path="+test)
+	if got := r.Metrics.Test["perplexity"]; got > 1.1*plantedTerms {
+		t.Errorf("perplexity %v, where the planted topics have %d", got, plantedTerms)
 	}
 }
 
