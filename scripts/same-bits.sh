@@ -177,14 +177,18 @@ if [ -z "$parley" ]; then
 	parley=$work/parley
 	build "$parley" "$(go env GOHOSTARCH)" v1
 fi
-v3=() arm64=()
-if [ "$(go env GOHOSTARCH)" != amd64 ] || ! grep -qw avx2 /proc/cpuinfo || ! grep -qw fma /proc/cpuinfo; then
+v3=() arm64=() other_builds=yes
+if ! grep -E "${1:-.}" <<<"$jobs" | cut -d'|' -f1 | grep -qE "$built"; then
+	other_builds=
+elif [ "$(go env GOHOSTARCH)" != amd64 ] || ! grep -qw avx2 /proc/cpuinfo || ! grep -qw fma /proc/cpuinfo; then
 	echo "no v3: this processor lacks AVX2 or FMA"
 else
 	build "$work/parley-v3" amd64 v3
 	v3=("$work/parley-v3")
 fi
-if [ "$(go env GOHOSTARCH)" = arm64 ]; then
+if [ -z "$other_builds" ]; then
+	echo "no other builds: the selected jobs do not use them"
+elif [ "$(go env GOHOSTARCH)" = arm64 ]; then
 	echo "no arm64: that is what this machine is"
 elif ! command -v qemu-aarch64-static >/dev/null; then
 	echo "no arm64: there is no qemu-aarch64-static (Debian: qemu-user-static)"
@@ -211,7 +215,7 @@ printf '%-19s %-12s %9s %9s %9s %9s\n' '' '' '' '' killed killed
 while IFS='|' read -r job label given; do
 	[[ $job$given =~ ${1:-.} ]] && [ -n "$job" ] || continue
 	read -ra keys <<<"$given"
-	[[ $job$given =~ alone|stagewise|gibbs|newton|lbfgs|tolerance|lsi ]] || keys=(run.batch=512 run.epochs=10 "${keys[@]}") # the others choose, or take all rows at a time
+	[[ $job$given =~ alone|stagewise|gibbs|newton|lbfgs|tolerance|lsi|lda|nmf ]] || keys=(run.batch=512 run.epochs=10 "${keys[@]}") # the others choose, or take all rows at a time
 	[[ ! $job =~ alone|stagewise|gibbs ]] || [[ $job =~ poisson ]] || keys+=(data.train.path=few.csv)
 	[ -z "${label// /}" ] || keys+=("data.label.column=${label// /}")
 	more=()
