@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -302,11 +303,15 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel)
 	return sum, nil
 }
 
-// rowFilter tells which rows of a data shard belong to a set.
+// rowFilter tells which rows of a data shard are measured for a set. A table's rows of weight 0 are not: their features
+// were not read, so they would count in auc and accuracy with a false prediction.
 func (h *Host) rowFilter(set plan.Set, rows *batch.CSR) func(i int) bool {
-	first := rows.FirstRow
+	belongs := func(i int) bool { return !h.config.Held.IsBad(rows.FirstRow + int64(i)) }
 	if set != plan.SetTest {
-		return h.config.Plan.Members(set, first, rows.Folds)
+		belongs = h.config.Plan.Members(set, rows.FirstRow, rows.Folds)
 	}
-	return func(i int) bool { return !h.config.Held.IsBad(first + int64(i)) }
+	if !slices.Contains(rows.Weights, 0) {
+		return belongs
+	}
+	return func(i int) bool { return belongs(i) && (rows.Weights[i] != 0 || rows.Offsets[i] < rows.Offsets[i+1]) }
 }
