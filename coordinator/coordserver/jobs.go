@@ -1,7 +1,6 @@
 package coordserver
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -56,7 +55,7 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Cal
 	}
 	now := s.nowLocked()
 	if rec := s.ofRunLocked(r.GetRun()); rec != nil {
-		if !bytes.Equal(rec.spec, j.Canonical()) {
+		if !rec.wasSubmittedAs(j.Canonical()) {
 			return nil, param.Errorf(param.Invalid, "run %q was already submitted with a different job, %s: use another run id", rec.run, rec.id)
 		}
 		return &parleyv1.SubmitReply{Job: string(rec.id), Known: true}, nil

@@ -1,8 +1,11 @@
 package coordserver
 
 import (
+	"bytes"
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/json"
+	"fmt"
 	"time"
 
 	"parley/coordinator"
@@ -48,14 +51,26 @@ type jobRecord struct {
 	nodes   map[param.NodeID]bool // that were told to do something
 	orders  []coordinator.Order   // not sent yet: see mustPersistFirstLocked
 	writing bool                  // what they wait for is being written
+
+	unpinned string // the digest of spec before pin changed it, if the job has a run
 }
 
 // pin has the job keep to the versions of tables that a scan has found, whatever is written to them meanwhile.
 func (r *jobRecord) pin(s coordinator.ScanResponse) {
 	if tables := plan.TablesOf(s.Train, s.Test); tables != nil {
+		if r.run != "" && r.unpinned == "" {
+			r.unpinned = digestOf(r.spec)
+		}
 		r.job = tables.Pin(r.job)
 		r.spec = r.job.Canonical()
 	}
+}
+
+func digestOf(spec []byte) string { return fmt.Sprintf("%x", sha256.Sum256(spec)) }
+
+// wasSubmittedAs reports whether a job file is the one that this job began with.
+func (r *jobRecord) wasSubmittedAs(spec []byte) bool {
+	return bytes.Equal(r.spec, spec) || r.unpinned == digestOf(spec)
 }
 
 // keepEvents bounds the events that are kept of a job; the ones in the middle go

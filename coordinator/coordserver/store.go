@@ -44,6 +44,7 @@ type jobStateFile struct {
 	Bytes     int64     `json:",omitempty"` // of the model
 	State     coordinator.PersistentState
 	Delivery  *resultDelivery `json:",omitempty"`
+	Unpinned  string          `json:",omitempty"` // as in jobRecord
 }
 
 // pendingWrite is the unwritten state of a job, captured under the lock.
@@ -196,7 +197,7 @@ func (r *jobRecord) nextWrite(dir string, binding bool) (p pendingWrite, changed
 	if !binding {
 		now.Copies = nil
 	}
-	state, err := json.Marshal(jobStateFile{ID: r.id, Run: r.run, User: r.user, Owner: r.owner, Pass: r.pass, Spec: r.spec, Submitted: r.submitted, Ended: r.ended, Bytes: r.bytes, State: now, Delivery: r.delivery})
+	state, err := json.Marshal(jobStateFile{ID: r.id, Run: r.run, User: r.user, Owner: r.owner, Pass: r.pass, Spec: r.spec, Unpinned: r.unpinned, Submitted: r.submitted, Ended: r.ended, Bytes: r.bytes, State: now, Delivery: r.delivery})
 	if err != nil {
 		panic("coordserver: state: " + err.Error()) // plain values
 	}
@@ -307,6 +308,7 @@ func (s *Server) loadJob(dir string) (f recoveredJob, err error) {
 	}
 	r := newRecord(x.ID, j, s.config, x.Submitted, x.Submitted)
 	r.spec, r.run, r.user, r.owner, r.pass, r.delivery = x.Spec, x.Run, x.User, x.Owner, x.Pass, x.Delivery
+	r.unpinned = x.Unpinned
 	if text, err := os.ReadFile(filepath.Join(dir, eventsFile)); err == nil {
 		r.loadEvents(text)
 	}
