@@ -88,59 +88,45 @@ func (k *kinesis) describeLocked(ctx context.Context, state []byte) (now kinesis
 	return now, err
 }
 
-// shards returns the shards that have not expired, in the order of their creation.
-func (k *kinesis) shards(ctx context.Context) (all []shard, err error) {
+// shards returns the shards that have not expired, in the order of their creation, and the time. That is
+// the server's if the local clock is behind.
+func (k *kinesis) shards(ctx context.Context) (all []shard, now time.Time, err error) {
 	for in := (kinesisRequest{StreamName: k.stream}); in != (kinesisRequest{}); {
 		out, err := k.call(ctx, "ListShards", in)
 		if err != nil {
-			return nil, err
+			return nil, now, err
+		}
+		if now = k.now(); out.date.After(now) {
+			now = out.date
 		}
 		all, in = append(all, out.Shards...), kinesisRequest{NextToken: out.NextToken}
 	}
 	slices.SortFunc(all, func(a, b shard) int { return strings.Compare(a.ID, b.ID) })
-	return all, nil
+	return all, now, nil
 }
 
 func (k *kinesis) Earliest(ctx context.Context) (Position, error) {
-	return k.position(ctx, func(context.Context, shard) (shardMark, error) { return shardMark{}, nil })
+	return k.position(ctx, func(shard, time.Time) shardMark { return shardMark{} })
 }
 
-// Latest finds the last record of each shard among the recent ones, since Kinesis does not name it.
+// Latest is a time, since Kinesis does not name the last record of a shard.
 func (k *kinesis) Latest(ctx context.Context) (Position, error) {
-	const clockSkew = 10 * time.Second
-	now := k.now()
-	return k.position(ctx, func(ctx context.Context, s shard) (shardMark, error) {
-		c := &shardCursor{shard: s.ID, at: shardMark{since: now.Add(-clockSkew).UnixMilli(), ended: s.closed()}}
-		for c.at.seen = c.at.since; !c.at.ended; {
-			records, caughtUp, err := k.next(ctx, c, maxRecords)
-			if err != nil || caughtUp || len(records) > 0 && c.at.seen >= now.UnixMilli() {
-				return c.at, err
-			}
-		}
-		return c.at, nil
+	return k.position(ctx, func(s shard, now time.Time) shardMark {
+		return shardMark{since: now.UnixMilli() + 1, seen: now.UnixMilli(), ended: s.closed()}
 	})
 }
 
-func (k *kinesis) position(ctx context.Context, markOf func(context.Context, shard) (shardMark, error)) (Position, error) {
+func (k *kinesis) position(ctx context.Context, markOf func(s shard, now time.Time) shardMark) (Position, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	state, err := k.describeLocked(ctx, nil)
 	if err != nil {
 		return Position{}, err
 	}
-	shards, err := k.shards(ctx)
-	if err != nil {
-		return Position{}, err
-	}
-	marks := make([]shardMark, len(shards))
-	err = eachShard(len(shards), func(i int) (err error) {
-		marks[i], err = markOf(ctx, shards[i])
-		return err
-	})
+	shards, now, err := k.shards(ctx)
 	p := Position{Offsets: map[string]Offset{}, State: encodeState(state)}
-	for i, s := range shards {
-		marks[i].count = 0
-		p.Offsets[s.ID] = marks[i].offset()
+	for _, s := range shards {
+		p.Offsets[s.ID] = markOf(s, now).offset()
 	}
 	return p, err
 }

@@ -62,6 +62,7 @@ func (k *fakeKinesis) change(do func()) {
 func (k *fakeKinesis) write(from, to int) {
 	k.Lock()
 	defer k.Unlock()
+	k.now = k.now.Add(time.Second)
 	var open []*fakeShard
 	for _, s := range k.shards {
 		if !s.closed {
@@ -104,6 +105,7 @@ type fakeRequest struct {
 func (k *fakeKinesis) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	k.Lock()
 	defer k.Unlock()
+	w.Header().Set("Date", k.now.UTC().Format(http.TimeFormat))
 	var in fakeRequest
 	_ = json.NewDecoder(r.Body).Decode(&in)
 	var out map[string]any

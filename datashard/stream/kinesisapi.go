@@ -55,6 +55,8 @@ type kinesisResponse struct {
 
 	Fault   string `json:"__type"`
 	Message string
+
+	date time.Time // of the server, in whole seconds; zero if unknown
 }
 
 // epochTime is in seconds since 1970.
@@ -134,6 +136,7 @@ func (a *kinesisAPI) send(ctx context.Context, operation string, in kinesisReque
 		return out, param.Errorf(param.Retryable, "%s: Kinesis is unavailable: %w", a.name, store.CauseOf(err))
 	}
 	if err := json.Unmarshal(body, &out); err == nil && response.StatusCode == http.StatusOK {
+		out.date, _ = http.ParseTime(response.Header.Get("Date"))
 		return out, nil
 	}
 	out.Fault = out.Fault[strings.LastIndexByte(out.Fault, '#')+1:] // after its namespace

@@ -31,7 +31,7 @@ func (k *kinesis) Cut(ctx context.Context, from Position, until *Position, limit
 	if err != nil {
 		return Segment{}, err
 	}
-	shards, err := k.shards(ctx)
+	shards, _, err := k.shards(ctx)
 	if err != nil {
 		return Segment{}, err
 	}
@@ -127,9 +127,6 @@ func (k *kinesis) cutShard(ctx context.Context, c *shardCut, budget Limit) error
 	const emptyResponses = 4 // a shard allows 5 calls per second
 	for range emptyResponses {
 		m := c.cursor.at
-		if c.reached = c.until != nil && !c.until.ended && c.until.last != "" && compareSequences(m.last, c.until.last) >= 0; c.reached {
-			return nil
-		}
 		records, caughtUp, err := k.next(ctx, c.cursor, budget.Rows)
 		if err != nil {
 			return err
@@ -163,9 +160,6 @@ func (c *shardCut) take(m shardMark, records []kinesisRecord, bytes int64) {
 
 // precedes reports whether a record came after a mark of Latest.
 func (m *shardMark) precedes(r kinesisRecord) bool {
-	if m.last != "" {
-		return !m.ended && compareSequences(r.SequenceNumber, m.last) > 0
-	}
 	return !m.ended && r.ApproximateArrivalTimestamp.millis() >= m.since
 }
 

@@ -2,7 +2,6 @@ package stream
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/md5"
 	"encoding/binary"
@@ -40,9 +39,6 @@ func (m shardMark) offset() Offset {
 func (m *shardMark) pass(r kinesisRecord) {
 	m.count, m.last, m.seen = m.count+1, r.SequenceNumber, r.ApproximateArrivalTimestamp.millis()
 }
-
-// compareSequences orders two decimal numbers.
-func compareSequences(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) }
 
 // shardCursor reads a shard from a mark on.
 type shardCursor struct {
