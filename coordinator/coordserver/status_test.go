@@ -30,7 +30,7 @@ func TestStatusArrives(t *testing.T) {
 	m := s.statusLocked(r, time.Time{}, true)
 	fieldtest.Copy{
 		Renamed: map[string]string{"Version": "Round", "Elapsed": "Seconds"},
-		Other: map[string]string{"Job": "the record", "Name": "the job file", "Events": "the record", "Spec": "the record", "Report": "the outcome", "User": "the record", "Submitted": "the record", "KeptUntil": "the record", "Delivering": "the record", "Undelivered": "the record", "DeliveryFailed": "the record",
+		Other: map[string]string{"Job": "the record", "Name": "the job file", "Task": "the job file", "Events": "the record", "Spec": "the record", "Report": "the outcome", "User": "the record", "Submitted": "the record", "KeptUntil": "the record", "Delivering": "the record", "Undelivered": "the record", "DeliveryFailed": "the record",
 			"Place": "the queue", "Timing": "Machine.Timing, which is looked at below"},
 	}.Check(t, status, m)
 	fieldtest.Copy{}.Check(t, timing, m.GetTiming())

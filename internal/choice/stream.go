@@ -6,8 +6,8 @@ import (
 	"parley/internal/plan"
 )
 
-// streamBoost multiplies the rate of adagrad on a stream. The average of the weights removes the noise of larger steps.
-const streamBoost = 2
+// logisticBoost multiplies the rate of adagrad for logistic regression on a stream. The average of the weights removes the noise of larger steps.
+const logisticBoost = 2
 
 // stream completes a stream job. The plan is over the head of the stream, whose size says nothing about the number
 // of rows to come.
@@ -19,11 +19,14 @@ func stream(p *plan.Plan) (*job.Job, []Decision) {
 	} else if j.AutoHash {
 		all = append(all, Decision{"data.hash.bits", j.Data.Hash.Bits, "feature hashing lets the model learn categories, terms and feature ids that first occur later in the stream"})
 	}
-	if j.Open != nil && j.Open.Rate {
-		if x := newProblem(p); x.loss.Labels == kind.Classes {
-			x.chooseRate(&j, p.Train)
+	switch x := newProblem(p); {
+	case j.Open == nil || !j.Open.Rate:
+	case x.loss.Labels == kind.Classes:
+		for _, d := range x.chooseRate(&j, p.Train) {
+			all = append(all, Decision{d.Key, d.Value, "it suits the norm of the rows"})
 		}
-		j.Optimizer.Rate *= streamBoost
+	case x.loss.Labels == kind.TwoClasses && !x.loss.Margins:
+		j.Optimizer.Rate *= logisticBoost
 		all = append(all, Decision{"optimizer.rate", j.Optimizer.Rate, "it suits one pass whose weights are averaged"})
 	}
 	j.Open, j.AutoHash = nil, false
