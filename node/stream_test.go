@@ -121,9 +121,9 @@ func TestStreamContinues(t *testing.T) {
 
 func TestStreamKinds(t *testing.T) {
 	skipIfShort(t)
-	for _, overrides := range [][]string{{"model={kind: fm, min_count: 2, ttl: 50}"}, {"model.kind=wide_deep"}, {"model.kind=softmax"}, {"model.kind=linear"},
+	for i, overrides := range [][]string{{"model={kind: fm, min_count: 2, ttl: 50}"}, {"model.kind=wide_deep"}, {"model.kind=softmax"}, {"model.kind=linear"},
 		{"model={kind: lda, topics: 2}", "data={train: {path: DIR, format: jsonl}, text: item}"}} {
-		t.Run(overrides[0], func(t *testing.T) {
+		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			l := newClickLog(t)
 			l.write(3000)
 			overrides[len(overrides)-1] = strings.Replace(overrides[len(overrides)-1], "DIR", l.dir, 1)
