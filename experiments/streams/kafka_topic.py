@@ -160,10 +160,8 @@ def kills(r: Rig) -> None:
     r.submit(r.job_file("killed", source, "now"))
 
     def leader() -> int:
-        status = r.api("members")
-        name = status["coordinator"]
-        address = next((m["address"] for m in status["members"] if name in m.values()), name)
-        return next(port for port in coordinators if address.endswith(f":{port}"))
+        name = wait_for("leader", lambda: r.api("members")["coordinator"])
+        return next(port for port in coordinators if name.startswith(f"127.0.0.1:{port}-"))
 
     for step, name in enumerate(["a trainer", "a server", "the leading coordinator"], 1):
         rows = wait_for("progress", lambda n=step: (x := r.rows()) >= n * ROWS // 6 and x)  # type: ignore[misc]
