@@ -92,7 +92,7 @@ start)
   (certificate) >"$dir/openssl.log" 2>&1
   for n in $(seq "$nodes"); do alive "$n" || launch "$n"; done
   for n in $(seq "$nodes"); do
-    for _ in $(seq 240); do
+    for _ in $(seq 1200); do
       grep -q 'Kafka Server started' "$dir/$n.log" && continue 2
       alive "$n" || break
       sleep 0.5
