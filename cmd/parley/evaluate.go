@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/google/renameio/v2"
 	"github.com/spf13/cobra"
@@ -56,6 +57,14 @@ read; 3 cluster unreachable; 4 a requirement is not met.`,
 	c.RunE = runE(func(c *cobra.Command, args []string) (err error) {
 		if f.Require, err = require.Parse(f.require...); err != nil {
 			return fmt.Errorf("--require: %w", err)
+		}
+		for _, r := range f.Require {
+			if strings.HasPrefix(r.Metric, "difference.") && f.against == "" {
+				return exit(exitUsage, fmt.Errorf("--require %s compares two models: give the other one with --against", r))
+			}
+		}
+		if err := checkNotInput("--html", f.html, args[1]); err != nil {
+			return exit(exitUsage, err)
 		}
 		if f.task.cluster == "" && f.task.stage != "" {
 			return exit(exitUsage, errors.New("--stage requires --cluster"))

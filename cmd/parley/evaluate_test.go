@@ -127,6 +127,11 @@ func TestEvaluate(t *testing.T) {
 		t.Errorf("without labels: %+v", u)
 	}
 	p.write("bad.csv", p.read("new.csv")+"s1,1,1,2024-03-01,1,,1,S,1\n")
+	p.refused(exitUsage, "--html bad.csv is the input, which would be lost: choose another file", "evaluate", "out", "bad.csv", "--html", "bad.csv")
+	p.refused(exitUsage, "--out bad.csv is the input, which would be lost: choose another file", "predict", "out", "ba?.csv", "--out", "bad.csv")
+	p.refused(exitUsage, "bad.csv: there is no finished model here: neither model.json nor model/model.json is in it: this looks like data, and MODEL is the first argument", "evaluate", "bad.csv", "out")
+	p.refused(exitUsage, "--require difference.auc>0 compares two models: give the other one with --against", "evaluate", "out", "bad.csv", "--require", "difference.auc>0")
+	p.refused(exitUsage, `--require: invalid requirement "auc": write it like 'auc>=0.8', with the quotes: without them a shell takes > and < for redirections`, "evaluate", "out", "bad.csv", "--require", "auc")
 	p.refused(exitUsage, "bad.csv:2002: label sold is missing", "evaluate", "out", "bad.csv", "--html", "none.html")
 	if b := p.evaluate("out", "bad.csv", "--max-bad-rows", "1"); b.BadRows != 1 || b.Rows != 2000 || b.Metrics["logloss"] != r.Metrics["logloss"] {
 		t.Errorf("with a bad row: %+v", b)

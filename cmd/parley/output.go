@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"os"
 
 	"parley/internal/artifact"
 	"parley/internal/display"
+	"parley/internal/job"
 	"parley/internal/source"
 	"parley/node/client"
 )
@@ -34,6 +36,9 @@ func openModel(ctx context.Context, path string) (m *artifact.Model, done func()
 	}
 	if m, err = artifact.Open(dir); err != nil {
 		done()
+		if info, unknown := os.Stat(path); unknown == nil && info.Mode().IsRegular() && job.FormatOf(path) != "" {
+			err = fmt.Errorf("%w: this looks like data, and MODEL is the first argument", err)
+		}
 		return nil, nil, err
 	}
 	return m, done, nil

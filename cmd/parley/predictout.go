@@ -54,7 +54,7 @@ func (f *scoreFlags) run(c *cobra.Command, model, data string) error {
 	if c.Flags().Changed("max-bad-rows") {
 		f.MaxBadRows = &f.maxBadRows
 	}
-	if err := cmp.Or(f.chooseFormat(), f.check()); err != nil {
+	if err := cmp.Or(f.chooseFormat(), f.check(), checkNotInput("--out", f.out, data)); err != nil {
 		return exit(exitUsage, err)
 	}
 	m, done, err := openModel(c.Context(), model)
@@ -142,6 +142,21 @@ func (f *scoreFlags) check() error {
 		return fmt.Errorf("--out %s: cannot write there: %w: choose another file", f.out, withoutPath(err))
 	}
 	return errors.Join(probe.Close(), os.Remove(probe.Name()))
+}
+
+// checkNotInput rejects an output file that is the input, or one that its pattern matches.
+func checkNotInput(flag, out, input string) error {
+	written, err := os.Stat(out)
+	if err != nil || !written.Mode().IsRegular() {
+		return nil
+	}
+	matches, _ := filepath.Glob(input)
+	for _, name := range append(matches, input) {
+		if read, err := os.Stat(name); err == nil && os.SameFile(read, written) {
+			return fmt.Errorf("%s %s is the input, which would be lost: choose another file", flag, out)
+		}
+	}
+	return nil
 }
 
 // score writes the output, and removes what it has begun if that fails.

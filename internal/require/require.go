@@ -55,6 +55,9 @@ func parseOne(text string) (r Requirement, err error) {
 		}
 		r.Bound, err = strconv.ParseFloat(strings.TrimSpace(bound), 64)
 	}
+	if at < 0 && text != "" && !strings.Contains(text, "=") {
+		return r, param.Errorf(param.Invalid, "invalid requirement %q: write it like '%s>=0.8', with the quotes: without them a shell takes > and < for redirections", text, text)
+	}
 	if at <= 0 || err != nil || !finite(r.Bound) || strings.ContainsAny(r.Metric, "<>=") {
 		return r, param.Errorf(param.Invalid, "invalid requirement %q: write a metric, one of >=, <=, > and <, and a number, such as 'auc>=0.8'; separate several with commas", text)
 	}

@@ -58,6 +58,9 @@ func (e *Evaluator) Result(ctx context.Context, a *Accumulator) (*Result, error)
 	if all == nil {
 		return nil, param.Errorf(param.Invalid, "no row can be evaluated: %s", strings.Join(m.data.Warnings(a.Notes[0]), "; "))
 	}
+	if int64(a.UnseenClasses) == all.Summary.Rows && !e.options.Unlabeled {
+		return nil, param.Errorf(param.Invalid, "no row has a label that is one of the model's classes (%.200s): write the labels as in the training data", strings.Join(m.Classes, ", "))
+	}
 	a.compact(allLevels)
 	r := &Result{Kind: m.Stored.Kind, ModelSHA256: m.Stored.SHA256(), Rows: all.Summary.Rows, BadRows: m.data.Rows - all.Summary.Rows,
 		Metrics: e.metricsOf(all), ErrorBounds: all.errorBounds(a.All.Dropped),

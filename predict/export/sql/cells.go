@@ -16,6 +16,11 @@ func (q *query) isText(column string) term {
 	return q.let(sqlf(q.typeName+" IN (%s)", source(column), q.textTypes))
 }
 
+// isBoolean reports whether a column of the table has booleans.
+func (q *query) isBoolean(column string) term {
+	return q.let(sqlf("lower("+q.typeName+") = 'boolean'", source(column)))
+}
+
 // isZoned reports whether a column of the table has timestamps with a time zone.
 func (q *query) isZoned(column string) term {
 	return q.let(sqlf(q.typeName+" = %s", source(column), q.zonedType))

@@ -109,7 +109,11 @@ const partSeparator = "\x1f"
 // category returns the position of a row's category among those of a feature, from 1, or NULL.
 func (q *query) category(f feature.Fitted, all []feature.Fitted) term {
 	var entries []entry
+	known := make([][]string, len(f.Parts))
 	for values := range slices.Chunk([]string(f.Values), len(f.Parts)) {
+		for i, value := range values {
+			known[i] = append(known[i], value)
+		}
 		entries = append(entries, entry{strings.Join(values, partSeparator), len(entries) + 1})
 	}
 	parts := make([]term, len(f.Parts))
@@ -120,10 +124,10 @@ func (q *query) category(f feature.Fitted, all []feature.Fitted) term {
 		case p.Time != "":
 			parts[i] = q.timePart(p.Column, p.Time)
 		case len(f.Parts) == 1:
-			name := q.name(p.Column, f.Values)
+			name := q.name(p.Column, known[i])
 			return q.respelled(q.lookUp(q.orMissing(name), entries), name, f.ByCanonical())
 		default:
-			parts[i] = q.usualName(q.name(p.Column, f.Values))
+			parts[i] = q.usualName(q.name(p.Column, known[i]))
 		}
 		parts[i] = q.orMissing(parts[i])
 	}
@@ -136,7 +140,7 @@ func (q *query) orMissing(name term) term {
 
 // name returns a cell as a category, in the form that the known ones have.
 func (q *query) name(column string, known []string) term {
-	text := q.text(column)
+	text := q.spellBoolean(column, q.text(column), known)
 	if slices.ContainsFunc(known, isTypedTime) {
 		inUTC := sqlf("CASE WHEN %s THEN CAST(timezone('UTC', CAST(%s AS TIMESTAMPTZ)) AS TEXT) ELSE %[2]s END", q.isZoned(column), text)
 		written := q.replace(q.replace(inUTC, `^([0-9]{4}-[0-9-]{5})$`, `\1 00:00:00`), `^([0-9]{4}-[0-9-]{5}) ([0-9:.]+)$`, `\1T\2Z`)
@@ -144,6 +148,29 @@ func (q *query) name(column string, known []string) term {
 	}
 	if q.rules.Version > 3 && slices.ContainsFunc(known, func(s string) bool { return utf8.RuneCountInString(s) != len(s) }) {
 		text = q.let(sqlf(q.normalize, text))
+	}
+	return text
+}
+
+// spellBoolean turns the text of a boolean column back into known categories such as yes and no, which databases load as
+// booleans. A row is rejected if several categories stand for its value.
+func (q *query) spellBoolean(column string, text term, known []string) term {
+	for _, spellings := range [][]string{{"true", "t", "yes", "y", "on"}, {"false", "f", "no", "n", "off"}} {
+		var found []string
+		for _, name := range known {
+			if slices.Contains(spellings, strings.ToLower(name)) && !slices.Contains(found, name) {
+				found = append(found, name)
+			}
+		}
+		if !slices.ContainsFunc(found, func(name string) bool { return !strings.EqualFold(name, spellings[0]) }) {
+			continue
+		}
+		isValue := sqlf("%s AND %s = %s", q.isBoolean(column), text, q.quote(spellings[0]))
+		if len(found) > 1 {
+			q.reject(isValue)
+		} else {
+			text = q.let(sqlf("CASE WHEN %s THEN %s ELSE %s END", isValue, q.quote(found[0]), text))
+		}
 	}
 	return text
 }

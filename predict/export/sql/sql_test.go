@@ -81,6 +81,19 @@ func TestStatements(t *testing.T) {
 	}
 }
 
+func TestBooleanColumnsKeepTheirCategories(t *testing.T) {
+	m := fitted(t, feature.Spec{Features: []job.Feature{{Category: "a"}}}, []string{"a"}, []string{"Yes"}, []string{"no"}, []string{"N"})
+	var got strings.Builder
+	if err := Write(&got, m, Options{}); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{`= 'boolean' AS _parley2`, `_parley2 AND _parley1 = 'true' THEN 'Yes'`, `(_parley2 AND _parley3 = 'false') AS`} {
+		if !strings.Contains(got.String(), want) {
+			t.Errorf("no %s in:\n%s", want, &got)
+		}
+	}
+}
+
 func TestRefusals(t *testing.T) {
 	long := strings.Repeat("n", 63)
 	categories := func(names ...string) (all []job.Feature) {
