@@ -64,6 +64,7 @@ transaction.state.log.replication.factor=$nodes
 transaction.state.log.min.isr=$((nodes > 1 ? 2 : 1))
 transaction.state.log.num.partitions=4
 group.initial.rebalance.delay.ms=0
+initial.broker.registration.timeout.ms=600000
 sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512
 ssl.keystore.type=PEM
 ssl.keystore.location=$dir/broker.pem
