@@ -38,7 +38,10 @@ func (a *Authority) change(do func(now time.Time) (files map[string]string, err 
 }
 
 // tokenName is what names of tokens look like: they are in logs and in certificates.
-var tokenName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$`)
+var tokenName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@-]*$`)
+
+// maxTokenName is not part of the pattern, whose repetition would be expanded at every start.
+const maxTokenName = 64
 
 // createToken makes the token that a change describes.
 func (a *Authority) createToken(c *Change) (t Token, issued TokenRecord, err error) {
@@ -60,7 +63,7 @@ func (c *Change) checkToken() error {
 	switch {
 	case !slices.Contains(Kinds, c.Role):
 		return param.Errorf(param.Invalid, "unknown token role %q: the roles are %s", c.Role, kindList())
-	case c.Name != "" && !tokenName.MatchString(c.Name):
+	case c.Name != "" && (len(c.Name) > maxTokenName || !tokenName.MatchString(c.Name)):
 		return param.Errorf(param.Invalid, "invalid token name %.70q: use up to 64 letters, digits and . _ @ -", c.Name)
 	case c.Time < 0:
 		return param.Errorf(param.Invalid, "the token would have expired %v ago: give a positive lifetime", -c.Time)
