@@ -124,7 +124,7 @@ func TestNegativeRate(t *testing.T) {
 func TestTestRowsOfWeightZeroDoNotCount(t *testing.T) {
 	t.Parallel()
 	dir, rows := t.TempDir(), "x,w,y\n"+strings.Repeat("1,1,0\n2,1,0\n8,1,1\n9,2,1\n", 10)
-	for name, text := range map[string]string{"all.csv": rows, "test.csv": rows + "9,0,1\n1,0,0\n"} {
+	for name, text := range map[string]string{"all.csv": rows + "5,0,1\n", "test.csv": rows + "9,0,1\n1,0,0\n"} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}

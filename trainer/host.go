@@ -280,7 +280,7 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel)
 		if err != nil {
 			return nil, fmt.Errorf("load data shard %d: %w", s.ID, err)
 		}
-		keep := h.rowFilter(u.Set, rows)
+		keep := h.measuredRows(u.Set, rows)
 		rows = model.centers.Apply(rows)
 		of := model.weights
 		if u.Set == plan.SetTest && of != nil {
@@ -294,7 +294,7 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel)
 				return nil, err
 			}
 			plan.Correct(of, h.config.Plan.Layout, correction)
-			rows, keep, own = own, h.rowFilter(u.Set, own), new(batch.CSR)
+			rows, keep, own = own, h.measuredRows(u.Set, own), new(batch.CSR)
 		}
 		h.measure(u.Set, rows, keep, of, sum)
 		scores, sum.Scores = append(scores, sum.Scores), metric.Histogram{}
@@ -303,13 +303,19 @@ func (h *Host) evaluate(ctx context.Context, u plan.Unit, model evaluationModel)
 	return sum, nil
 }
 
-// rowFilter tells which rows of a data shard are measured for a set. A table's rows of weight 0 are not: their features
-// were not read, so they would count in auc and accuracy with a false prediction.
+// rowFilter tells which rows of a data shard belong to a set.
 func (h *Host) rowFilter(set plan.Set, rows *batch.CSR) func(i int) bool {
-	belongs := func(i int) bool { return !h.config.Held.IsBad(rows.FirstRow + int64(i)) }
+	first := rows.FirstRow
 	if set != plan.SetTest {
-		belongs = h.config.Plan.Members(set, rows.FirstRow, rows.Folds)
+		return h.config.Plan.Members(set, first, rows.Folds)
 	}
+	return func(i int) bool { return !h.config.Held.IsBad(first + int64(i)) }
+}
+
+// measuredRows is rowFilter for metrics. It leaves out a table's rows of weight 0: their features were not read, so they
+// would count in auc and accuracy with a false prediction.
+func (h *Host) measuredRows(set plan.Set, rows *batch.CSR) func(i int) bool {
+	belongs := h.rowFilter(set, rows)
 	if !slices.Contains(rows.Weights, 0) {
 		return belongs
 	}
