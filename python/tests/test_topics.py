@@ -29,7 +29,13 @@ def test_lda_of_counts(counts):
     assert_allclose(fitted.alpha_, [0.2] * 3)
     components = fitted.components_
     order = np.argsort(components.argmax(axis=1))
-    assert_allclose((components / components.sum(axis=1, keepdims=True))[order], TOPICS, atol=0.03)
+    # The posterior if every token is assigned to its true topic. The sample itself is 0.02 from TOPICS.
+    expected = (TOPICS > 0) * counts.sum(axis=0) + 4
+    assert_allclose(
+        (components / components.sum(axis=1, keepdims=True))[order],
+        expected / expected.sum(axis=1, keepdims=True),
+        atol=0.015,
+    )
     assert components.sum() == pytest.approx(counts.sum() + 4 * components.size, rel=0.005)
     assert_allclose(fitted.transform(counts)[:, order], (counts @ (TOPICS > 0).T + 0.2) / 41.6, atol=0.03)
 
