@@ -1,14 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/cobra/doc"
 	"github.com/spf13/pflag"
 )
 
@@ -21,10 +22,10 @@ func manCommand() *cobra.Command {
 		Args:   exactArgs("DIR"),
 	}
 	c.RunE = runE(func(_ *cobra.Command, args []string) error {
-		root := rootCommand() // a tree of its own, since its help texts are rewritten
+		root := rootCommand()
 		root.InitDefaultHelpCmd()
-		for _, page := range userCommands(root) { // doc.GenManTree would omit parley help
-			if err := writeManPage(page, args[0]); err != nil {
+		for _, page := range userCommands(root) {
+			if err := os.WriteFile(filepath.Join(args[0], manName(page)+".1"), []byte(manPage(page)), 0o644); err != nil {
 				return err
 			}
 		}
@@ -33,50 +34,80 @@ func manCommand() *cobra.Command {
 	return c
 }
 
-// writeManPage converts a command's help to the Markdown that package doc expects, and writes its page.
-func writeManPage(c *cobra.Command, dir string) error {
+// manPage returns the help of a command in roff. Cobra's package doc would do that, but it links a Markdown converter
+// whose initialization slows the start of every command.
+func manPage(c *cobra.Command) string {
+	var b strings.Builder
 	text, codes := splitHelp(c)
-	c.Long, c.DisableAutoGenTag = markdownOf(text), true
+	fmt.Fprintf(&b, ".nh\n.TH \"%s\" \"1\" \"\" \"Parley %s\" \"Parley\"\n", roff(strings.ToUpper(manName(c))), roff(version))
+	fmt.Fprintf(&b, ".SH NAME\n%s\n", roff(manName(c)+" - "+c.Short))
+	c.InitDefaultHelpFlag()
+	fmt.Fprintf(&b, ".SH SYNOPSIS\n\\fB%s\\fP\n.SH DESCRIPTION\n%s", roff(c.UseLine()), roffText(cmp.Or(text, c.Short)))
 	if len(codes) > 0 {
-		c.Long += "\n\n# EXIT STATUS\n"
+		b.WriteString(".SH EXIT STATUS\n")
 	}
 	for _, code := range codes {
-		c.Long += fmt.Sprintf("\n**%s**\n: %s\n", code.number, markdownOf(code.meaning))
+		fmt.Fprintf(&b, ".TP\n\\fB%s\\fP\n%s\n", code.number, roff(code.meaning))
 	}
-	c.Flags().VisitAll(func(f *pflag.Flag) {
-		_, usage := pflag.UnquoteUsage(f)
-		f.Usage = "\n: " + markdownOf(usage) // a definition list, so that it is indented below the flag
-	})
-	var page strings.Builder
-	if err := doc.GenMan(c, &doc.GenManHeader{Source: "Parley " + version, Manual: "Parley"}, &page); err != nil {
-		return err
+	b.WriteString(".SH OPTIONS\n")
+	for _, flags := range []*pflag.FlagSet{c.NonInheritedFlags(), c.InheritedFlags()} {
+		flags.VisitAll(func(f *pflag.Flag) { b.WriteString(roffFlag(f)) })
 	}
-	// Some formatters print an unescaped - as a typographic hyphen, and flags could then not be pasted.
-	roff := strings.NewReplacer(`\-`, `\-`, "-", `\-`).Replace(page.String())
-	return os.WriteFile(filepath.Join(dir, manName(c)+".1"), []byte(roff), 0o644)
+	if c.Example != "" {
+		fmt.Fprintf(&b, ".SH EXAMPLE\n.EX\n%s\n.EE\n", roff(c.Example))
+	}
+	var related []string
+	for _, other := range append([]*cobra.Command{c.Parent()}, c.Commands()...) {
+		if other != nil && !other.Hidden {
+			related = append(related, `\fB`+roff(manName(other))+`(1)\fP`)
+		}
+	}
+	return b.String() + ".SH SEE ALSO\n" + strings.Join(related, ", ") + "\n"
 }
 
-var markdownEscaper = strings.NewReplacer(`\`, `\\`, "*", `\*`, "_", `\_`, "<", `\<`, "[", `\[`)
+// roff escapes text. Some formatters print an unescaped - as a typographic hyphen, and flags could then not be pasted.
+// A period or an apostrophe at the beginning of a line would be a request.
+func roff(text string) string {
+	return strings.NewReplacer(`\`, `\e`, "-", `\-`, "\n.", "\n\\&.", "\n'", "\n\\&'").Replace("\n" + text)[1:]
+}
 
-// markdownOf escapes plain text, and turns its indented lines into code blocks.
-func markdownOf(text string) string {
+// roffText converts paragraphs, and turns their indented lines into examples.
+func roffText(text string) string {
 	var b strings.Builder
 	inCode := false
-	for line := range strings.SplitSeq(text, "\n") {
+	for line := range strings.SplitSeq(text+"\n", "\n") {
 		code, indented := strings.CutPrefix(line, "  ")
-		if indented != inCode {
-			inCode = indented
-			b.WriteString("```\n")
+		if indented && !inCode {
+			b.WriteString(".EX\n")
+		} else if inCode && !indented {
+			b.WriteString(".EE\n")
 		}
-		if !indented {
-			code = markdownEscaper.Replace(line)
+		if inCode = indented; line == "" {
+			b.WriteString(".PP\n")
+		} else {
+			b.WriteString(roff(code) + "\n")
 		}
-		b.WriteString(code + "\n")
 	}
-	if inCode {
-		b.WriteString("```")
+	return strings.TrimSuffix(b.String(), ".PP\n")
+}
+
+// roffFlag describes a flag with its default.
+func roffFlag(f *pflag.Flag) string {
+	if f.Hidden || f.Deprecated != "" {
+		return ""
 	}
-	return strings.TrimSuffix(b.String(), "\n")
+	name, value := `\fB`+roff("--"+f.Name)+`\fP`, f.DefValue
+	if f.Shorthand != "" {
+		name = `\fB` + roff("-"+f.Shorthand) + `\fP, ` + name
+	}
+	if f.Value.Type() == "string" {
+		value = strconv.Quote(value)
+	}
+	if value = "=" + roff(value); f.NoOptDefVal != "" {
+		value = "[" + value + "]"
+	}
+	_, usage := pflag.UnquoteUsage(f)
+	return ".TP\n" + name + value + "\n" + roff(usage) + "\n"
 }
 
 // userCommands returns a command and its descendants, except the hidden ones.

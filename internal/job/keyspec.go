@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"parley/internal/kind"
 )
@@ -34,7 +35,9 @@ type valueConstraints struct {
 
 // fieldsByType are the keys of the mappings that Job and the structs within it
 // stand for. They are parsed once: a job may hold very many features.
-var fieldsByType = parseFields(map[reflect.Type][]keySpec{}, reflect.TypeFor[Job]())
+var fieldsByType = sync.OnceValue(func() map[reflect.Type][]keySpec {
+	return parseFields(map[reflect.Type][]keySpec{}, reflect.TypeFor[Job]())
+})
 
 func parseFields(known map[reflect.Type][]keySpec, t reflect.Type) map[reflect.Type][]keySpec {
 	var fields []keySpec
@@ -61,7 +64,7 @@ func parseFields(known map[reflect.Type][]keySpec, t reflect.Type) map[reflect.T
 
 // fieldsOf returns the keys of the mapping that the struct t stands for. They are
 // shared: nobody may change them.
-func fieldsOf(t reflect.Type) []keySpec { return fieldsByType[t] }
+func fieldsOf(t reflect.Type) []keySpec { return fieldsByType()[t] }
 
 func findKey(fields []keySpec, key string) (keySpec, bool) {
 	i := slices.IndexFunc(fields, func(f keySpec) bool { return f.key == key })
