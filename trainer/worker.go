@@ -1,6 +1,7 @@
 package trainer
 
 import (
+	"slices"
 	"sort"
 	"sync"
 
@@ -176,6 +177,10 @@ func (c *ColumnPartition) parts(change []float32, scalars []float64) [][]float32
 	pushed := len(change) / max(1, n)
 	for i := range parts {
 		lo, hi := c.at[i], c.at[i+1]
+		if pushed == 1 && scalars == nil { // unlike make, Clone does not clear the memory first
+			parts[i] = slices.Clone(change[lo:hi])
+			continue
+		}
 		part := make([]float32, 0, (hi-lo)*pushed+2*len(scalars))
 		for s := range pushed {
 			part = append(part, change[s*n+lo:s*n+hi]...)

@@ -16,6 +16,8 @@ func topics(c *build.Context) {
 	prefetchRows(c)
 	blend(c)
 	assign(c)
+	pack(c)
+	unpack(c)
 	sweep(c)
 }
 
@@ -212,6 +214,62 @@ func assign(c *build.Context) {
 		}
 		k.ADDQ(operand.U8(4), counts)
 		k.ADDQ(operand.U8(4), weights)
+	}, nil)
+}
+
+// The offsets of the fields of topicmath.window, and its size.
+const windowFirst, windowPacked, windowPick, windowScale, windowPlace, windowMask, windowSize = 0, 4, 8, 40, 72, 104, 136
+
+// eachWindow runs the body for each of n windows, with its fields and its lanes in a row of the table and in a packed row.
+func (k *kernel) eachWindow(row, packed reg.Register, body func(field func(int) operand.Mem, inRow, inPacked operand.Mem)) {
+	w, first, at := k.pointer("windows"), k.GP64(), k.GP64()
+	field := func(offset int) operand.Mem { return operand.Mem{Base: w, Disp: offset} }
+	k.scan("window", 1, func() {
+		k.MOVL(field(windowFirst), first.As32())
+		k.MOVL(field(windowPacked), at.As32())
+		body(field, operand.Mem{Base: row, Index: first, Scale: 4}, operand.Mem{Base: packed, Index: at, Scale: 4})
+		k.ADDQ(operand.U32(windowSize), w)
+	})
+}
+
+func pack(c *build.Context) {
+	k := begin(c, "packAVX2", "func(packed, table *float32, starts, windows *uint32, n, width, rows int, c *float32)", "packAVX2 is Pack for n windows. c is eta.")
+	packed, table, starts, width := k.pointer("packed"), k.pointer("table"), k.pointer("starts"), k.pointer("width")
+	eta, zero := k.constants(1)[0], k.zeros(1, k.YMM)[0]
+	k.repeat("rows", func() {
+		k.VMOVUPS(zero, operand.Mem{Base: packed, Index: width, Scale: 4, Disp: -32}) // the last window may end before the padding does
+		k.eachWindow(k.rowAt(table, starts, 0), packed, func(field func(int) operand.Mem, inRow, inPacked operand.Mem) {
+			y := k.YMM()
+			k.VMOVDQU(field(windowPick), y)
+			k.VPERMPS(inRow, y, y)
+			k.add(y, y, eta)
+			k.mul(y, y, field(windowScale))
+			k.VMOVUPS(y, inPacked)
+		})
+		k.LEAQ(operand.Mem{Base: packed, Index: width, Scale: 4}, packed)
+		k.ADDQ(operand.U8(4), starts)
+	}, nil)
+}
+
+func unpack(c *build.Context) {
+	k := begin(c, "unpackAVX2", "func(packed, table *float32, starts, windows *uint32, counts *float32, n, width, rows int, c *float32)", "unpackAVX2 is Unpack for n windows. c is the weight.")
+	packed, table, starts, counts, width := k.pointer("packed"), k.pointer("table"), k.pointer("starts"), k.pointer("counts"), k.pointer("width")
+	weight := k.constants(1)[0]
+	k.repeat("rows", func() {
+		count := k.broadcast(operand.Mem{Base: counts})
+		k.mul(count, count, weight)
+		k.eachWindow(k.rowAt(table, starts, 0), packed, func(field func(int) operand.Mem, inRow, inPacked operand.Mem) {
+			y := k.YMM()
+			k.VMOVDQU(field(windowPlace), y)
+			k.VPERMPS(inPacked, y, y)
+			k.mul(y, y, count)
+			k.VANDPS(field(windowMask), y, y)
+			k.add(y, y, inRow)
+			k.VMOVUPS(y, inRow)
+		})
+		k.LEAQ(operand.Mem{Base: packed, Index: width, Scale: 4}, packed)
+		k.ADDQ(operand.U8(4), starts)
+		k.ADDQ(operand.U8(4), counts)
 	}, nil)
 }
 

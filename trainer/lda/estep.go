@@ -21,7 +21,7 @@ const prunedTokens, prunedShare = 0.1, 1.0 / 300
 
 // pruned is a document with only the topics that it uses. The vectors are padded with zeros.
 type pruned struct {
-	topics        []uint32
+	topicmath.Selection
 	counts, prior []float32 // of those topics
 	// table and shares have a row for each term: its probabilities in the topics, and how they divide its tokens.
 	table, shares []float32
@@ -40,22 +40,17 @@ func (s *step) learn(index []uint32, values []float32, weight float32) {
 	p, d := &s.training, &s.pruned
 	steps := s.selectTopics(index, values)
 	s.observed.Prefetch(s.expected, s.topics)
-	d.set(index, s.counts, p)
+	d.prune(&s.observed, len(index), s.counts, p)
 	for i := range leastSweeps + 2*(mostDenseSteps-steps) {
 		topicmath.Assign(d.shares, d.counts, d.weights, d.table, values, d.prior)
 		if i == 0 {
-			copy(d.prior, p.alpha[:len(d.topics)])
+			copy(d.prior, p.alpha[:len(d.Topics)])
 		}
 	}
-	for j, k := range d.topics {
+	for j, k := range d.Topics {
 		s.totals[k] += float32(weight * d.counts[j])
 	}
-	for q, at := range index {
-		row, n := s.expected[int(at)*s.topics:][:s.topics], float32(weight*values[q])
-		for j, share := range d.shares[q*len(d.counts):][:len(d.topics)] {
-			row[d.topics[j]] += float32(n * share)
-		}
-	}
+	d.Unpack(s.expected, d.shares, &s.observed, len(index), weight)
 }
 
 // selectTopics estimates the counts of all topics. Each step discounts small counts, so that few topics stay. A model of
@@ -80,25 +75,27 @@ func (s *step) selectTopics(index []uint32, values []float32) (steps int) {
 	return steps
 }
 
-// set keeps the topics with large counts, and copies their part of the table. The counts are the prior of the first sweep.
-func (d *pruned) set(index []uint32, counts []float32, p *priors) {
-	least := min(prunedTokens, prunedShare*slices.Max(counts))
-	d.topics, d.prior, d.counts = d.topics[:0], d.prior[:0], d.counts[:0]
-	for k, n := range counts {
-		if n >= least && p.scale[k] > 0 {
-			d.topics, d.prior, d.counts = append(d.topics, uint32(k)), append(d.prior, n+p.alpha[k]), append(d.counts, p.scale[k])
+// prune keeps the topics with large counts, and copies their part of the table. The counts are the prior of the first sweep.
+func (d *pruned) prune(document *topicmath.Terms, terms int, counts []float32, p *priors) {
+	d.Set(counts, p.scale, min(prunedTokens, prunedShare*largest(counts)))
+	width := topicmath.Padded(len(d.Topics))
+	d.prior, d.counts, d.weights = zeros(d.prior, width), zeros(d.counts, width), zeros(d.weights, terms)
+	for j, k := range d.Topics {
+		d.prior[j] = counts[k] + p.alpha[k]
+	}
+	n := terms * width
+	d.table, d.shares = slices.Grow(d.table[:0], n+8)[:n], zeros(d.shares, n+8)[:n]
+	d.Pack(d.table, p.rows, document, terms, p.eta)
+}
+
+// largest returns the maximum of numbers that are not negative. It is several times faster than slices.Max, which looks for NaN.
+func largest(x []float32) (most float32) {
+	for _, n := range x {
+		if n > most {
+			most = n
 		}
 	}
-	scales, width := d.counts, topicmath.Padded(len(d.topics))
-	d.table = zeros(d.table, len(index)*width)
-	for q, at := range index {
-		from, to := p.rows[int(at)*len(counts):][:len(counts)], d.table[q*width:][:len(d.topics)]
-		for j, k := range d.topics {
-			to[j] = (from[k] + p.eta) * scales[j]
-		}
-	}
-	d.prior = append(d.prior, make([]float32, width-len(d.prior))...)
-	d.counts, d.shares, d.weights = zeros(d.counts, width), zeros(d.shares, len(d.table)), zeros(d.weights, len(index))
+	return most
 }
 
 // zeros returns n zeros, in the memory of x if they fit.

@@ -32,6 +32,16 @@ func blendAVX2(dst *float32, x *float32, y *float32, n int, c *[3]float32)
 //go:noescape
 func assignAVX2(shares *float32, topics *float32, weights *float32, table *float32, counts *float32, prior *float32, n int, rows int)
 
+// packAVX2 is Pack for n windows. c is eta.
+//
+//go:noescape
+func packAVX2(packed *float32, table *float32, starts *uint32, windows *uint32, n int, width int, rows int, c *float32)
+
+// unpackAVX2 is Unpack for n windows. c is the weight.
+//
+//go:noescape
+func unpackAVX2(packed *float32, table *float32, starts *uint32, windows *uint32, counts *float32, n int, width int, rows int, c *float32)
+
 // sweepAVX2 is Sweep for n = rows unknowns. largest is set to the largest change and value, by lane.
 //
 //go:noescape

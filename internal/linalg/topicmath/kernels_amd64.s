@@ -276,6 +276,87 @@ divide:
 	VZEROUPPER
 	RET
 
+// func packAVX2(packed *float32, table *float32, starts *uint32, windows *uint32, n int, width int, rows int, c *float32)
+// Requires: AVX, AVX2
+TEXT ·packAVX2(SB), NOSPLIT, $0-64
+	MOVQ         n+32(FP), CX
+	MOVQ         packed+0(FP), DX
+	MOVQ         table+8(FP), BX
+	MOVQ         starts+16(FP), SI
+	MOVQ         width+40(FP), DI
+	MOVQ         c+56(FP), AX
+	VBROADCASTSS (AX), Y0
+	VXORPS       Y1, Y1, Y1
+	MOVQ         rows+48(FP), R8
+
+next:
+	VMOVUPS Y1, -32(DX)(DI*4)
+	MOVL    (SI), R9
+	LEAQ    (BX)(R9*4), R9
+	MOVQ    windows+24(FP), R10
+	XORQ    AX, AX
+
+window:
+	MOVL    (R10), R11
+	MOVL    4(R10), R12
+	VMOVDQU 8(R10), Y2
+	VPERMPS (R9)(R11*4), Y2, Y2
+	VADDPS  Y0, Y2, Y2
+	VMULPS  40(R10), Y2, Y2
+	VMOVUPS Y2, (DX)(R12*4)
+	ADDQ    $0x00000088, R10
+	ADDQ    $0x01, AX
+	CMPQ    AX, CX
+	JLT     window
+	LEAQ    (DX)(DI*4), DX
+	ADDQ    $0x04, SI
+	DECQ    R8
+	JNZ     next
+	VZEROUPPER
+	RET
+
+// func unpackAVX2(packed *float32, table *float32, starts *uint32, windows *uint32, counts *float32, n int, width int, rows int, c *float32)
+// Requires: AVX, AVX2
+TEXT ·unpackAVX2(SB), NOSPLIT, $0-72
+	MOVQ         n+40(FP), CX
+	MOVQ         packed+0(FP), DX
+	MOVQ         table+8(FP), BX
+	MOVQ         starts+16(FP), SI
+	MOVQ         counts+32(FP), DI
+	MOVQ         width+48(FP), R8
+	MOVQ         c+64(FP), AX
+	VBROADCASTSS (AX), Y0
+	MOVQ         rows+56(FP), R9
+
+next:
+	VBROADCASTSS (DI), Y1
+	VMULPS       Y0, Y1, Y1
+	MOVL         (SI), R10
+	LEAQ         (BX)(R10*4), R10
+	MOVQ         windows+24(FP), R11
+	XORQ         AX, AX
+
+window:
+	MOVL    (R11), R12
+	MOVL    4(R11), R13
+	VMOVDQU 72(R11), Y2
+	VPERMPS (DX)(R13*4), Y2, Y2
+	VMULPS  Y1, Y2, Y2
+	VANDPS  104(R11), Y2, Y2
+	VADDPS  (R10)(R12*4), Y2, Y2
+	VMOVUPS Y2, (R10)(R12*4)
+	ADDQ    $0x00000088, R11
+	ADDQ    $0x01, AX
+	CMPQ    AX, CX
+	JLT     window
+	LEAQ    (DX)(R8*4), DX
+	ADDQ    $0x04, SI
+	ADDQ    $0x04, DI
+	DECQ    R9
+	JNZ     next
+	VZEROUPPER
+	RET
+
 // func sweepAVX2(x *float32, b *float32, gram *float32, inverse *float32, n int, rows int, largest *[2][8]float32)
 // Requires: AVX, AVX2
 TEXT ·sweepAVX2(SB), NOSPLIT, $0-56

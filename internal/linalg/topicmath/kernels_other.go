@@ -10,4 +10,6 @@ func gatherAVX2(_, _ *float32, _ *uint32, _ *float32, _, _ int)                 
 func prefetchAVX2(_ *float32, _ *uint32, _, _ int)                                               {}
 func blendAVX2(_, _, _ *float32, _ int, _ *[3]float32)                                           {}
 func assignAVX2(_, _, _, _, _, _ *float32, _, _ int)                                             {}
+func packAVX2(_, _ *float32, _, _ *uint32, _, _, _ int, _ *float32)                              {}
+func unpackAVX2(_, _ *float32, _, _ *uint32, _ *float32, _, _, _ int, _ *float32)                {}
 func sweepAVX2(_, _, _, _ *float32, _, _ int, _ *[2][8]float32)                                  {}

@@ -99,6 +99,40 @@ func TestExpectKeepsTokens(t *testing.T) {
 	}
 }
 
+func TestPackAndUnpack(t *testing.T) {
+	defer func(was bool) { wide = was }(wide)
+	const terms, eta, weight = 6, 0.25, 3
+	for _, wide = range slices.Compact([]bool{wide, false}) {
+		for seed := range uint64(200) {
+			rng := rand.New(rand.NewPCG(seed, 5))
+			topics := 1 + rng.IntN(70)
+			doc, index, table := document(rng, terms, topics)
+			counts, scale := draw(rng, topics, topics), draw(rng, topics, topics)
+			scale[rng.IntN(topics)] = 0
+			least, width := counts[rng.IntN(topics)], 0
+			var s Selection
+			s.Set(counts, scale, least)
+			want, wantTable := []float32(nil), slices.Clone(table)
+			for i, term := range index {
+				for k := range topics {
+					if at := int(term)*topics + k; counts[k] >= least && scale[k] > 0 {
+						want = append(want, (table[at]+eta)*scale[k])
+						wantTable[at] += float32(float32(weight*doc.Counts[i]) * want[len(want)-1])
+					}
+				}
+				want = append(want, make([]float32, Padded(len(want))-len(want))...)
+				width = len(want) / (i + 1)
+			}
+			packed := slices.Repeat([]float32{1}, terms*width+8)[:terms*width]
+			s.Pack(packed, table, doc, terms, eta)
+			s.Unpack(table, packed, doc, terms, weight)
+			if !slices.Equal(packed, want) || !slices.Equal(table, wantTable) {
+				t.Fatalf("seed %d, AVX2 %v: topics %v of %d: packed %v, want %v", seed, wide, s.Topics, topics, packed, want)
+			}
+		}
+	}
+}
+
 // TestAssignLeavesTokenOut: the topics of a document's only token do not reinforce themselves, and those of two do.
 func TestAssignLeavesTokenOut(t *testing.T) {
 	table, prior := []float32{0.3, 0.1, 7: 0}, []float32{0.5, 0.5, 7: 0}
