@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/internal/choice"
+	"parley/internal/job"
 	"parley/internal/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -45,6 +46,7 @@ type publisher struct {
 	failures int  // in a row
 	failed   string
 	events   int
+	warned   []string // codes
 
 	test     *metric.Summary // of the model that was checked last
 	rows     int64           // of the model that is being installed
@@ -110,6 +112,9 @@ func (m *Machine) beginPublication() {
 // checkRequirements decides whether the model is published. A job that has reached its end always publishes.
 func (m *Machine) checkRequirements(scores *metric.Summary) {
 	s, p := m.stream, &m.stream.publish
+	if m.job.Run.Until == job.UntilForever {
+		m.announceWarnings()
+	}
 	before := p.refusal
 	p.stage, p.withhold, p.refusal = checkpointing, false, ""
 	err := m.job.Run.Publish.Requirements().Check(metricsOf(scores))

@@ -47,6 +47,9 @@ type streamProgress struct {
 	// minGateRows together, and those after them.
 	Recent, Rest streamjob.Scored
 	Windows      []artifact.StreamWindow
+	Changed      streamjob.Changes `json:",omitzero"`
+	// HeadDropped is the share of the terms of the head that the vocabulary lacks, because of its limits.
+	HeadDropped float64 `json:",omitempty"`
 }
 
 // A window ends with each publication, or when it has a quarter of all rows before it, within these bounds.
@@ -62,13 +65,21 @@ func (p *streamProgress) add(step *streamStep, d *driftCounter) error {
 	if p.Begun += step.rows; step.order.Last {
 		p.streamCursor, p.Shards, p.Begun, p.Entry = p.after(step.order.Entry), 0, 0, nil
 	}
-	return cmp.Or(d.add(&p.Open, &step.sum), addScores(&p.Total, &step.sum))
+	err := cmp.Or(d.add(&p.Open, &step.sum), addScores(&p.Total, &step.sum))
+	if p.Changed = p.Changed.With(step.order.Entry.Changed); p.Total.Rows <= d.headRows {
+		p.HeadDropped = droppedShare(&p.Total)
+	}
+	return err
+}
+
+func droppedShare(s *streamjob.Scored) float64 {
+	return float64(s.Dropped) / float64(max(1, s.Terms))
 }
 
 // addScores adds all but the drift counts.
 func addScores(dst, src *streamjob.Scored) error {
 	dst.Rows, dst.Bad, dst.Unknown = dst.Rows+src.Rows, dst.Bad+src.Bad, dst.Unknown+src.Unknown
-	if dst.Summary == nil {
+	if dst.Terms, dst.Dropped = dst.Terms+src.Terms, dst.Dropped+src.Dropped; dst.Summary == nil {
 		dst.Summary = streamjob.NewSummary()
 	}
 	if src.Summary == nil {
@@ -86,8 +97,12 @@ func (p *streamProgress) closeWindow(now time.Time, d *driftCounter) {
 	if w.Rows+w.Bad == 0 {
 		return
 	}
+	metrics := windowMetrics(decided(d.job, w.Summary), d.labelOffset)
+	if w.Terms > 0 {
+		metrics["dropped_terms"] = droppedShare(w)
+	}
 	p.Windows = append(slices.Clone(p.Windows[max(0, len(p.Windows)-keptWindows+1):]), artifact.StreamWindow{End: now.UTC().Round(time.Millisecond),
-		FirstRow: p.Total.Rows - w.Rows, Rows: w.Rows, Quarantined: w.Bad, Metrics: windowMetrics(decided(d.job, w.Summary), d.labelOffset), Drift: d.largest(&w.Drift)})
+		FirstRow: p.Total.Rows - w.Rows, Rows: w.Rows, Quarantined: w.Bad, Metrics: metrics, Drift: d.largest(&w.Drift)})
 	_ = addScores(&p.Rest, w) // add has merged the same summaries
 	if *w = (streamjob.Scored{}); p.Rest.Rows >= minGateRows {
 		p.Recent, p.Rest = p.Rest, streamjob.Scored{}
@@ -95,10 +110,12 @@ func (p *streamProgress) closeWindow(now time.Time, d *driftCounter) {
 }
 
 // recent returns the summary of the rows that requirements are checked on.
-func (p *streamProgress) recent() *metric.Summary {
-	var sum streamjob.Scored
-	_, _ = addScores(&sum, &p.Recent), addScores(&sum, &p.Rest) // as in closeWindow
-	return sum.Summary
+func (p *streamProgress) recent() *metric.Summary { return p.recentRows().Summary }
+
+func (p *streamProgress) recentRows() *streamjob.Scored {
+	sum := new(streamjob.Scored)
+	_, _ = addScores(sum, &p.Recent), addScores(sum, &p.Rest) // as in closeWindow
+	return sum
 }
 
 // decided returns a summary, which may be nil, with its classes predicted by model.threshold.
@@ -207,18 +224,19 @@ func (m *Machine) streamCheckpointed() bool {
 type driftCounter struct {
 	counter     *drift.Counter // nil without a baseline
 	labelOffset float64
+	headRows    int64
 	job         *job.Job
 }
 
 func newDriftCounter(j *job.Job, head *plan.Manifest) (driftCounter, error) {
 	if head.Baseline == nil {
-		return driftCounter{labelOffset: head.LabelOffset, job: j}, nil
+		return driftCounter{labelOffset: head.LabelOffset, headRows: head.Rows, job: j}, nil
 	}
 	baseline, err := drift.Decode(head.Baseline)
 	if err != nil {
 		return driftCounter{}, err
 	}
-	return driftCounter{drift.NewCounter(baseline, head.Columns), head.LabelOffset, j}, nil
+	return driftCounter{drift.NewCounter(baseline, head.Columns), head.LabelOffset, head.Rows, j}, nil
 }
 
 // add adds scores with their drift counts.

@@ -1,12 +1,15 @@
 package coordinator
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	"parley/internal/artifact"
 	"parley/internal/param"
+	"parley/internal/selfcheck"
 )
 
 // streamStatus returns the state of a stream job.
@@ -98,8 +101,50 @@ func (m *Machine) streamWarnings() (all []param.Warning) {
 	if n := s.at.Skipped; n > 0 {
 		all = append(all, param.Warningf("stream_gaps", "the source had deleted rows before they were read, in %d places: run the job more often, or keep the rows longer", n))
 	}
-	if s.publish.refusal != "" {
+	if all = append(all, m.outgrownHead()...); s.publish.refusal != "" {
 		all = append(all, param.Warningf("requirement_not_met", "the model is published because the job has reached its end, but it fails run.publish.require: %s", s.publish.refusal))
 	}
 	return all
+}
+
+// outgrownHead returns the warnings about rows that no longer suit the features and scales of the head.
+func (m *Machine) outgrownHead() (all []param.Warning) {
+	const moreDropped, manyUnseen, shifted = 0.01, 0.05, 0.1
+	at := &m.stream.at
+	if names := at.Changed.Added; len(names) > 0 {
+		all = append(all, param.Warningf("stream_new_columns", "these columns first appeared after the head of the stream, so the model does not use them: %s: give their types, as in data.read={%s: number}, and train with --force", strings.Join(names, ", "), names[0]))
+	}
+	if names := at.Changed.Lacking; len(names) > 0 {
+		all = append(all, param.Warningf("stream_missing_columns", "some files of the stream lack these columns of the model, so their values count as missing: %s", strings.Join(names, ", ")))
+	}
+	recent := at.recentRows()
+	if share := droppedShare(recent); share > at.HeadDropped+moreDropped {
+		all = append(all, param.Warningf("stream_unknown_terms", "%.1f%% of the terms in the latest rows are dropped, against %.1f%% in the head of the stream, which has fixed the vocabulary: to renew it, start from scratch on recent rows", 100*share, 100*at.HeadDropped))
+	}
+	var last artifact.StreamWindow
+	if n := len(at.Windows); n > 0 {
+		last = at.Windows[n-1]
+	}
+	drifted := ""
+	for _, c := range last.Drift {
+		if c.PSI <= shifted || last.Rows < minGateRows {
+			break
+		}
+		if drifted = cmp.Or(drifted, c.Column); c.Unseen != nil && float64(*c.Unseen) > manyUnseen*float64(last.Rows) {
+			all = append(all, param.Warningf("stream_unseen_categories", "%d of the latest %d rows have a category of %s that the fixed dictionary lacks, so it is not learned: start from scratch with data.hash, also in the model of model.init", *c.Unseen, last.Rows, c.Column))
+			break
+		}
+	}
+	return append(all, selfcheck.OfStream(m.jobData.plan, recent.Summary, m.stream.publish.test, drifted)...)
+}
+
+// announceWarnings emits each kind of warning once, since a job that goes on has no final report to show them.
+func (m *Machine) announceWarnings() {
+	p := &m.stream.publish
+	for _, w := range slices.Concat(m.jobData.train.Warnings, m.outgrownHead()) {
+		if !slices.Contains(p.warned, w.Code) {
+			p.warned = append(p.warned, w.Code)
+			m.emit(Event{Kind: "publish", Round: m.stream.at.Round, Message: "warning: " + w.Message})
+		}
+	}
 }

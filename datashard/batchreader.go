@@ -29,6 +29,8 @@ type Batch struct {
 	// Blank counts the rows of an unlabeled csv or tsv file that have no value in any input of the model.
 	Blank      int64
 	FirstBlank plan.BadRow
+	// Terms counts the terms that were looked up in the model's vocabulary, and Dropped those that it lacks.
+	Terms, Dropped int64
 
 	namer featureNamer
 }
@@ -108,7 +110,9 @@ func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, erro
 		r.appendInputs(run)
 		return r.appendCells(run)
 	})
-	b.Features.FirstRow = first
+	if b.Features.FirstRow = first; p.applier != nil {
+		b.Terms, b.Dropped = p.applier.TakeTermCounts()
+	}
 	return b, err
 }
 

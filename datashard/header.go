@@ -142,7 +142,7 @@ func (d *Dataset) readFirstFields(f *textFile, h *fileHeader, head []byte) error
 	if jsonl.ByColumns(head, names) {
 		return param.Errorf(param.Invalid, "has a single object keyed by column, as pandas writes by default: write one object per row, with orient=\"records\" and lines=True")
 	}
-	if !d.infersFields() || d.source.Unlabeled {
+	if !d.infersFields() || d.source.Unlabeled || d.source.Spec.Stream && d.source.Like != nil {
 		h.Fields = slices.DeleteFunc(names, func(name string) bool { return !d.selects(name) })
 	}
 	return nil

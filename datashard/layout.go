@@ -76,6 +76,9 @@ func (d *Dataset) findColumns(ctx context.Context, layouts []*fileLayout, fields
 		return nil
 	case d.format.name == "jsonl":
 		err = d.mergeFields(ctx, layouts, fields)
+		d.addNames(d.expectedNames())
+	case d.unitesColumns(layouts):
+		d.uniteColumns(layouts)
 	case d.unpacked.Format != "":
 		err = d.mergeColumns(layouts)
 	default:

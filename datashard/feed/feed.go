@@ -61,9 +61,10 @@ func (f *Feed) Close() {
 }
 
 // sourceOf describes a dataset of a job.
-func sourceOf(s job.Source, j *job.Job) datashard.Source {
+func sourceOf(s job.Source, j *job.Job, stream bool) datashard.Source {
 	source := stage.DatasetSource(s, &j.Data)
 	source.Spec = datastats.SpecFor(j)
+	source.Spec.Stream = stream
 	return source
 }
 
@@ -96,7 +97,7 @@ func (f *Feed) Cut(ctx context.Context, c *streamjob.Cut) (r streamjob.Report, e
 		return r, err
 	}
 	r.Entry.Rows, r.Entry.Digest, r.Entry.Rejected = part.rows, part.digest, int64(len(part.data.Rejected))
-	r.Bad = rejectedRows(part.data.Rejected)
+	r.Bad, r.Entry.Changed = rejectedRows(part.data.Rejected), part.changes()
 	done := &lazyPart{ready: make(chan struct{}), part: part}
 	close(done.ready)
 	f.mu.Lock()
@@ -131,7 +132,7 @@ func (f *Feed) read(s stream.Segment) (*Part, error) {
 	}
 	p := &Part{format: f.format, data: data}
 	if !data.Empty() {
-		err = p.scan(f.ctx, func(s datashard.Source) (*datashard.Dataset, error) { return data.List(f.ctx, s, f.options) }, f.format.job.Data.Train)
+		err = p.scan(f.ctx, func(s datashard.Source) (*datashard.Dataset, error) { return data.List(f.ctx, s, f.options) }, sourceOf(f.format.job.Data.Train, f.format.job, true))
 	}
 	if err != nil && !errors.Is(err, datashard.ErrNoRows) {
 		p.Close()
@@ -204,7 +205,7 @@ func (f *Feed) keep(needed func(number int64) bool) {
 // Test returns the rows of a dataset that is no stream, read like those of the stream. The caller closes them.
 func (f *Feed) Test(ctx context.Context, test job.Source, options datashard.Options) (*Part, error) {
 	p := &Part{format: f.format, data: new(stream.Data)}
-	if err := p.scan(ctx, func(s datashard.Source) (*datashard.Dataset, error) { return datashard.List(ctx, s, options) }, test); err != nil {
+	if err := p.scan(ctx, func(s datashard.Source) (*datashard.Dataset, error) { return datashard.List(ctx, s, options) }, sourceOf(test, f.format.job, false)); err != nil {
 		p.Close()
 		return nil, err
 	}

@@ -2,12 +2,16 @@ package feed
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"slices"
+	"strings"
 
 	"parley/datashard"
 	"parley/datashard/stream"
+	"parley/internal/feature"
 	"parley/internal/job"
+	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/streamjob"
 )
@@ -30,7 +34,7 @@ func (f *Feed) Head(ctx context.Context, j *job.Job, order *streamjob.Fit, sampl
 	if r.Entry.Rejected, r.Bad = int64(len(data.Rejected)), rejectedRows(data.Rejected); data.Empty() {
 		return r, nil
 	}
-	h := headFit{ctx: ctx, feed: f, data: data, source: lenient(sourceOf(j.Data.Train, j))}
+	h := headFit{ctx: ctx, feed: f, data: data, source: lenient(sourceOf(j.Data.Train, j, true))}
 	defer h.close()
 	if r.Entry.Rows, err = h.count(); err != nil || r.Entry.Rows == 0 || r.Entry.Rows < order.MinRows && r.Origin.Head.Lag.Behind == 0 {
 		return r, data.Explain(err)
@@ -45,8 +49,24 @@ func (f *Feed) Head(ctx context.Context, j *job.Job, order *streamjob.Fit, sampl
 	for i, w := range m.Warnings {
 		m.Warnings[i].Message = data.Translate(w.Message)
 	}
-	r.Manifest = m
+	m.Warnings, r.Manifest = append(m.Warnings, emptyColumns(m, &h.source.Spec)...), m
 	return r, nil
+}
+
+// emptyColumns warns of the columns that get no feature because the head has no value of theirs.
+func emptyColumns(m *plan.Manifest, spec *feature.Spec) []param.Warning {
+	var names []string
+	for _, text := range m.Decisions {
+		var d feature.Decision
+		if json.Unmarshal(text, &d) == nil && d.As == feature.AsIgnored && d.Rows > 0 && d.Missing == d.Rows && spec.Automatic() && spec.Read[d.Column] == feature.Undecided {
+			names = append(names, d.Column)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return []param.Warning{param.Warningf("stream_empty_columns", "these columns have no values in the head of the stream, so the model will never use them: %s: give their types, as in data.read={%s: number}, and train with --force",
+		strings.Join(names[:min(len(names), 20)], ", "), names[0])}
 }
 
 // origin fills in what is not known yet.

@@ -89,8 +89,7 @@ type Part struct {
 	dataset *datashard.Dataset // nil without rows, and after Close
 }
 
-func (p *Part) scan(ctx context.Context, open func(datashard.Source) (*datashard.Dataset, error), s job.Source) (err error) {
-	source := sourceOf(s, p.format.job)
+func (p *Part) scan(ctx context.Context, open func(datashard.Source) (*datashard.Dataset, error), source datashard.Source) (err error) {
 	source.Like, source.Spec.Earlier = p.format.head, ""
 	if p.dataset, err = open(source); err != nil {
 		return err
@@ -101,6 +100,14 @@ func (p *Part) scan(ctx context.Context, open func(datashard.Source) (*datashard
 	}
 	p.rows, p.digest = m.Rows, m.SHA256
 	return p.dataset.UseDecoded(m, p.format.transform)
+}
+
+// changes compares the columns with those of the head.
+func (p *Part) changes() (c streamjob.Changes) {
+	if p.rows > 0 {
+		c.Added, c.Lacking = p.dataset.Unlike()
+	}
+	return c.With(streamjob.Changes{})
 }
 
 // Rows returns the number of rows, including bad ones.
@@ -146,6 +153,7 @@ func (p *Part) Read(ctx context.Context, shard plan.Shard, found *Findings) (*ba
 	if err != nil {
 		return nil, p.data.Explain(err)
 	}
+	found.Terms, found.Dropped = found.Terms+b.Terms, found.Dropped+b.Dropped
 	if c := p.format.drift; c != nil {
 		c.Add(&found.Drift, &b.Features, b.Inputs, skip)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -128,9 +129,34 @@ func (k *kafka) fetchFrom(ctx context.Context, b *kgo.Broker, t *kafkaTopic, led
 	}
 }
 
+// recordArena is the memory of the records of one response, which are several times as large as short messages. It
+// implements kgo.PoolRecords.
+type recordArena struct{ used []kgo.Record }
+
+var recordArenas = sync.Pool{New: func() any { return new(recordArena) }}
+
+func (a *recordArena) GetRecords(n int) []kgo.Record {
+	if len(a.used)+n > cap(a.used) {
+		a.used = make([]kgo.Record, 0, 2*cap(a.used)+n)
+	}
+	a.used = a.used[:len(a.used)+n]
+	return a.used[len(a.used)-n : len(a.used) : len(a.used)]
+}
+
+func (*recordArena) PutRecords([]kgo.Record) {}
+
+// release ends the use of the records. Their values stay valid.
+func (a *recordArena) release() {
+	clear(a.used)
+	a.used = a.used[:0]
+	recordArenas.Put(a)
+}
+
 // receive takes the messages of a response, without control records, aborted transactions and tombstones.
 func (k *kafka) receive(r *partitionRead, response *kmsg.FetchResponseTopicPartition) error {
-	options := kgo.ProcessFetchPartitionOpts{Offset: r.next, IsolationLevel: kgo.ReadCommitted(), Topic: k.topic, Partition: response.Partition}
+	arena := recordArenas.Get().(*recordArena)
+	defer arena.release()
+	options := kgo.ProcessFetchPartitionOpts{Offset: r.next, IsolationLevel: kgo.ReadCommitted(), Topic: k.topic, Partition: response.Partition, Pools: []kgo.Pool{arena}}
 	fetched, next := kgo.ProcessFetchPartition(options, response, k.decompressor, nil)
 	switch {
 	case response.ErrorCode != 0:

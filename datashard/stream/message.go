@@ -81,11 +81,11 @@ func (m *messageCodec) encode(ctx context.Context, ranges []Range, messages [][]
 		}
 		count += len(some)
 	}
-	f := m.newFile(count, size)
+	f := m.newFile(ranges, count, size)
 	for turn, turns := 0, count/interleaved+1; turn < turns; turn++ {
 		for i, some := range messages {
 			for j := len(some) * turn / turns; j < len(some)*(turn+1)/turns; j++ {
-				if err := f.add(ctx, ranges[i].Partition, &some[j]); err != nil {
+				if err := f.add(ctx, i, &some[j]); err != nil {
 					return nil, err
 				}
 			}
@@ -103,18 +103,21 @@ type messageFile struct {
 	data  *Data
 	text  []byte
 	lines int64
-	rows  []messageRow
+	// These say where each row came from. Only Kinesis has sequences.
+	ranges    []Range
+	rows      []messageRow
+	sequences []string
 }
 
+// messageRow has no pointers, since the garbage collector would scan them for as long as the segment is in use.
 type messageRow struct {
-	line      int64
-	partition string
-	message   *message
+	line, offset int64
+	from         int // in ranges
 }
 
 // newFile begins the text so that datashard takes no message for a header or for the magic number of a file type.
-func (m *messageCodec) newFile(count, size int) *messageFile {
-	f := &messageFile{messageCodec: m, data: &Data{name: m.name, format: m.format}, text: make([]byte, 0, size+64), rows: make([]messageRow, 0, count)}
+func (m *messageCodec) newFile(ranges []Range, count, size int) *messageFile {
+	f := &messageFile{messageCodec: m, ranges: ranges, data: &Data{name: m.name, format: m.format}, text: make([]byte, 0, size+64), rows: make([]messageRow, 0, count)}
 	switch m.format {
 	case "csv", "tsv":
 		f.text, f.lines = fmt.Appendf(f.text, "sep=%c\n", m.comma), 1
@@ -130,14 +133,18 @@ func (m *messageCodec) newFile(count, size int) *messageFile {
 }
 
 func (f *messageFile) placeOf(line int64) Place {
-	r := f.rows[max(0, sort.Search(len(f.rows), func(i int) bool { return f.rows[i].line > line })-1)]
-	return f.place(r.partition, r.message)
+	i := max(0, sort.Search(len(f.rows), func(i int) bool { return f.rows[i].line > line })-1)
+	m := message{offset: f.rows[i].offset}
+	if f.sequences != nil {
+		m.sequence = f.sequences[i]
+	}
+	return f.place(f.ranges[f.rows[i].from].Partition, &m)
 }
 
 // add appends a message as a row, or rejects it.
-func (f *messageFile) add(ctx context.Context, partition string, m *message) (err error) {
+func (f *messageFile) add(ctx context.Context, from int, m *message) (err error) {
 	value, reason := m.value, ""
-	if m.value = nil; f.registry != nil {
+	if f.registry != nil {
 		var text []byte
 		if text, reason, err = f.registry.toJSON(ctx, value); err != nil {
 			return err
@@ -154,11 +161,13 @@ func (f *messageFile) add(ctx context.Context, partition string, m *message) (er
 	if reason != "" {
 		const shown = 1 << 10
 		text := strings.ToValidUTF8(string(value[:min(len(value), shown)]), "\uFFFD")
-		f.data.Rejected = append(f.data.Rejected, Rejected{Place: f.place(partition, m), Reason: reason, Text: text})
+		f.data.Rejected = append(f.data.Rejected, Rejected{Place: f.place(f.ranges[from].Partition, m), Reason: reason, Text: text})
 		return nil
 	}
 	f.lines++
-	f.rows = append(f.rows, messageRow{f.lines, partition, m})
+	if f.rows = append(f.rows, messageRow{f.lines, m.offset, from}); m.sequence != "" {
+		f.sequences = append(f.sequences, m.sequence)
+	}
 	f.text = append(append(f.text, value...), '\n')
 	for row := f.text[len(f.text)-len(value)-1 : len(f.text)-1]; ; {
 		i := bytes.IndexByte(row, '\n')

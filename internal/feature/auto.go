@@ -107,7 +107,7 @@ func (f *Fit) finishAuto(t *Transform) error {
 		case !a.names:
 			r = AsNumber
 		}
-		if err := a.finish(t, name, r); err != nil {
+		if err := a.finish(t, name, r, f.plan.stream); err != nil {
 			return err
 		}
 	}
@@ -115,20 +115,22 @@ func (f *Fit) finishAuto(t *Transform) error {
 }
 
 // finish adds the features that a column gives.
-func (a *inferredColumnStats) finish(t *Transform, name string, r Reading) error {
+func (a *inferredColumnStats) finish(t *Transform, name string, r Reading, stream bool) error {
 	var b fittedFeature
 	switch {
 	case r == AsIgnored:
 		return nil
 	case r.IsTime():
-		a.times.finish(t, name)
+		a.times.finish(t, name, stream)
 		return nil
 	case r.IsNumber():
-		if a.moments.present == 0 {
+		if b.Indicator = a.moments.missing > 0; stream && a.moments.mayVaryLater() {
+			b.setOpen(&a.moments)
+		} else if a.moments.present == 0 {
 			return nil
+		} else {
+			b.set(a.moments, true, t.recipe.Rules)
 		}
-		b.Indicator = a.moments.missing > 0
-		b.set(a.moments, true, t.recipe.Rules)
 		t.recipe.Features = append(t.recipe.Features, featureSpec{Kind: numeric, Column: name, Scale: 1, Standardize: true})
 	case t.recipe.HashBits == 0 && a.values.full && t.recipe.Rules > 2 && IsIDName(name, t.recipe.Rules):
 		return nil // see Dropped

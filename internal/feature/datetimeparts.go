@@ -2,6 +2,7 @@ package feature
 
 import (
 	"math"
+	"slices"
 	"strconv"
 )
 
@@ -85,9 +86,12 @@ func ClockParts(first, last int64, clock bool) (parts []string) {
 }
 
 // finish adds a feature for each part that tells something.
-func (c *datetimePartCounts) finish(t *Transform, name string) {
-	clock := c.counts[0][0] < c.present
-	for _, part := range ClockParts(c.first, c.last, clock) {
+func (c *datetimePartCounts) finish(t *Transform, name string, stream bool) {
+	parts := ClockParts(c.first, c.last, c.counts[0][0] < c.present)
+	if stream && t.recipe.HashBits > 0 && !slices.Contains(parts, "weekday") { // its head is often shorter than a week
+		parts = append(parts, "weekday")
+	}
+	for _, part := range parts {
 		if part != TrendPart {
 			t.addClock(c, name, part)
 		} else if t.recipe.Rules > 3 {

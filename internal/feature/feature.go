@@ -66,12 +66,15 @@ type Spec struct {
 	Fold    int
 	// Split is nil if these are random rows. Test data need not have its column.
 	Split *job.Split
+	// Stream says that the rows are a part of a stream, whose other rows may have values that these lack.
+	Stream bool
 }
 
 // Plan is a Spec that has been checked against the columns of the data. It is immutable.
 type Plan struct {
 	recipe featureConfig
 	sparse bool
+	stream bool
 	want   []int       // positions of the columns of a batch in the data
 	names  []string    // of the columns of a batch
 	index  table.Index // of names
@@ -104,7 +107,7 @@ type missingLimit struct {
 // rows of sparse data are features already: columns is nil then. Its Invalid
 // error names the key path of every fault, one a line.
 func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
-	c := newCompiler(s, columns, &Plan{sparse: sparse, kinds: s.Kinds, commas: s.Commas, json: s.JSON, holdout: s.Holdout, fold: s.Fold, split: s.Split, target: s.Target})
+	c := newCompiler(s, columns, &Plan{sparse: sparse, stream: s.Stream, kinds: s.Kinds, commas: s.Commas, json: s.JSON, holdout: s.Holdout, fold: s.Fold, split: s.Split, target: s.Target})
 	c.plan.recipe.Rules = max(1, s.Rules)
 	c.scale()
 	c.quality()

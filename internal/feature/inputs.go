@@ -93,7 +93,7 @@ func (f *Fit) rare(columns []string) (names []string) {
 	return names
 }
 
-// HasOpenValues reports whether a feature is made of categories or terms, of which later rows may have new ones.
+// HasOpenValues reports whether a feature is made of categories, datetimes or terms, of which later rows may have new ones.
 func (t *Transform) HasOpenValues() bool {
-	return slices.ContainsFunc(t.Inputs(), func(in Input) bool { return in.Type == "category" || in.Type == "text" })
+	return slices.ContainsFunc(t.Inputs(), func(in Input) bool { return in.Type != "number" })
 }

@@ -9,6 +9,14 @@ import (
 // of weight 0 keep their features, since some metrics count rows.
 func (a *Applier) ForEvaluation() { a.training, a.keepsWeightless = true, true }
 
+// TakeTermCounts returns how many terms were looked up in the vocabulary since the last call, and how many of them it lacks.
+func (a *Applier) TakeTermCounts() (terms, dropped int64) {
+	if e := a.encoder; e != nil {
+		terms, dropped, e.Terms, e.Dropped = e.Terms, e.Dropped, 0, 0
+	}
+	return terms, dropped
+}
+
 // Names returns the names of the columns of Want. The caller must not change them.
 func (a *Applier) Names() []string { return a.binding.names }
 

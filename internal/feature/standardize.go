@@ -59,6 +59,18 @@ func (b *fittedFeature) set(m momentStats, standardize bool, rules int) {
 	}
 }
 
+// mayVaryLater reports whether the head of a stream has no number, or only one that is repeated exactly.
+func (m *momentStats) mayVaryLater() bool {
+	return m.present == 0 || m.extremes.low[0] == m.extremes.high[0]
+}
+
+// setOpen is set for such a column. Later numbers are measured from that one, in their own unit.
+func (b *fittedFeature) setOpen(m *momentStats) {
+	if b.Deviation = 1; m.present > 0 {
+		b.Mean = m.extremes.low[0]
+	}
+}
+
 // usesValue reports whether a number is taken as it is. If not, the mean stands for it.
 func (b *fittedFeature) usesValue(x float64, rules int) bool {
 	return x == x && !b.Constant && !(b.Far > 0 && b.distance(x, rules) >= b.Far)

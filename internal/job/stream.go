@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"path"
@@ -86,6 +87,23 @@ func (d *decoder) defaultStream(j *Job) {
 		}
 	}
 	d.defaultStreamHash(j)
+}
+
+// formatToCome returns the format of a stream that has no files to detect it from: that of the test data, or "".
+func (d *decoder) formatToCome(j *Job) string {
+	data := &j.Data
+	if !j.IsStream() || IsBroker(data.Train.Path) {
+		return ""
+	}
+	format := ""
+	if data.Test != nil {
+		format = cmp.Or(data.Test.Format, d.formatAt(data.Test))
+	}
+	if format == "" && (data.Label != nil || data.Text != nil || len(data.Features) > 0) {
+		d.reject(d.at["data.train"], "data.train.format", "cannot be detected from the files that the stream has so far; set it, for example to csv, jsonl or parquet")
+		return "csv"
+	}
+	return format
 }
 
 // defaultStreamHash turns feature hashing on, so that categories, terms and feature ids that first occur

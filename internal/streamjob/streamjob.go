@@ -4,6 +4,7 @@ package streamjob
 
 import (
 	"encoding/json"
+	"slices"
 
 	"parley/internal/drift"
 	"parley/internal/metric"
@@ -15,9 +16,26 @@ import (
 type Entry struct {
 	Number   int64 // from 0
 	Segment  segment.Segment
-	Rows     int64  // including bad ones
-	Rejected int64  `json:",omitempty"` // messages that are no rows
-	Digest   string // the data hash of the rows
+	Rows     int64   // including bad ones
+	Rejected int64   `json:",omitempty"` // messages that are no rows
+	Digest   string  // the data hash of the rows
+	Changed  Changes `json:",omitzero"`
+}
+
+// Changes are the columns by which some rows differ from the head of their stream.
+type Changes struct {
+	Added   []string `json:",omitempty"` // the model does not use them
+	Lacking []string `json:",omitempty"` // the model uses them
+}
+
+// With returns the union of both, sorted, with a bounded number of columns.
+func (c Changes) With(more Changes) Changes {
+	const most = 20
+	union := func(a, b []string) []string {
+		all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+		return all[:min(len(all), most)]
+	}
+	return Changes{union(c.Added, more.Added), union(c.Lacking, more.Lacking)}
 }
 
 // Order asks a node for one thing. A Report with its Ticket is the response, except to Prefetch and Step.
@@ -89,9 +107,11 @@ const MaxExamples = 100
 type Scored struct {
 	Rows    int64 // usable ones
 	Bad     int64
-	Unknown int64           // values of features that the model has no parameters for
-	Summary *metric.Summary `json:",omitempty"`
-	Drift   drift.Counts    `json:",omitzero"`
+	Unknown int64 // values of features that the model has no parameters for
+	// Terms were looked up in a vocabulary, and Dropped are those of them that it lacks.
+	Terms, Dropped int64           `json:",omitempty"`
+	Summary        *metric.Summary `json:",omitempty"`
+	Drift          drift.Counts    `json:",omitzero"`
 }
 
 // NewSummary returns an empty summary for scores of a stream. It keeps 16 bits of a score, so that its size is

@@ -18,6 +18,8 @@ type Encoder struct {
 	logs    [64]float64 // ln of small counts
 	row     []float64   // weights of the row
 	entries []uint64    // of several fields: column<<32 | bits of the value
+	// Terms counts the terms of documents that were looked up in a vocabulary, and Dropped those that it lacks.
+	Terms, Dropped int64
 }
 
 // NewEncoder returns an Encoder for one goroutine.
@@ -38,8 +40,11 @@ func (v *Vectorizer) NewEncoder() *Encoder {
 }
 
 func (e *Encoder) addTerm(term []byte) {
+	e.Terms++
 	if id := e.numbers.Find(term); id >= 0 {
 		e.counts.add(uint32(id), 1)
+	} else {
+		e.Dropped++
 	}
 }
 
