@@ -222,6 +222,7 @@ func (m *Machine) beginRounds(step *streamStep) bool {
 	}
 	if e := s.pending()[0]; step.order.First == 0 {
 		step.sum.Bad, bad = step.sum.Bad+e.Rejected, append(e.bad[:len(e.bad):len(e.bad)], bad...)
+		step.sum.Changed = step.sum.Changed.With(e.Changed)
 	}
 	m.reportStep(step, bad)
 	if s.at.Total.Bad+step.sum.Bad > m.maxBadRows() {

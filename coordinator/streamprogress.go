@@ -47,9 +47,8 @@ type streamProgress struct {
 	// minGateRows together, and those after them.
 	Recent, Rest streamjob.Scored
 	Windows      []artifact.StreamWindow
-	Changed      streamjob.Changes `json:",omitzero"`
-	// HeadDropped is the share of the terms of the head that the vocabulary lacks, because of its limits.
-	HeadDropped float64 `json:",omitempty"`
+	// HeadTerms and HeadDropped are those of Total after the rows of the head.
+	HeadTerms, HeadDropped int64 `json:",omitempty"`
 }
 
 // A window ends with each publication, or when it has a quarter of all rows before it, within these bounds.
@@ -66,19 +65,18 @@ func (p *streamProgress) add(step *streamStep, d *driftCounter) error {
 		p.streamCursor, p.Shards, p.Begun, p.Entry = p.after(step.order.Entry), 0, 0, nil
 	}
 	err := cmp.Or(d.add(&p.Open, &step.sum), addScores(&p.Total, &step.sum))
-	if p.Changed = p.Changed.With(step.order.Entry.Changed); p.Total.Rows <= d.headRows {
-		p.HeadDropped = droppedShare(&p.Total)
+	if p.Total.Rows <= d.headRows {
+		p.HeadTerms, p.HeadDropped = p.Total.Terms, p.Total.Dropped
 	}
 	return err
 }
 
-func droppedShare(s *streamjob.Scored) float64 {
-	return float64(s.Dropped) / float64(max(1, s.Terms))
-}
+func share(some, all int64) float64 { return float64(some) / float64(max(1, all)) }
 
 // addScores adds all but the drift counts.
 func addScores(dst, src *streamjob.Scored) error {
 	dst.Rows, dst.Bad, dst.Unknown = dst.Rows+src.Rows, dst.Bad+src.Bad, dst.Unknown+src.Unknown
+	dst.Changed = dst.Changed.With(src.Changed)
 	if dst.Terms, dst.Dropped = dst.Terms+src.Terms, dst.Dropped+src.Dropped; dst.Summary == nil {
 		dst.Summary = streamjob.NewSummary()
 	}
@@ -99,7 +97,7 @@ func (p *streamProgress) closeWindow(now time.Time, d *driftCounter) {
 	}
 	metrics := windowMetrics(decided(d.job, w.Summary), d.labelOffset)
 	if w.Terms > 0 {
-		metrics["dropped_terms"] = droppedShare(w)
+		metrics["dropped_terms"] = share(w.Dropped, w.Terms)
 	}
 	p.Windows = append(slices.Clone(p.Windows[max(0, len(p.Windows)-keptWindows+1):]), artifact.StreamWindow{End: now.UTC().Round(time.Millisecond),
 		FirstRow: p.Total.Rows - w.Rows, Rows: w.Rows, Quarantined: w.Bad, Metrics: metrics, Drift: d.largest(&w.Drift)})
@@ -110,12 +108,10 @@ func (p *streamProgress) closeWindow(now time.Time, d *driftCounter) {
 }
 
 // recent returns the summary of the rows that requirements are checked on.
-func (p *streamProgress) recent() *metric.Summary { return p.recentRows().Summary }
-
-func (p *streamProgress) recentRows() *streamjob.Scored {
-	sum := new(streamjob.Scored)
-	_, _ = addScores(sum, &p.Recent), addScores(sum, &p.Rest) // as in closeWindow
-	return sum
+func (p *streamProgress) recent() *metric.Summary {
+	var sum streamjob.Scored
+	_, _ = addScores(&sum, &p.Recent), addScores(&sum, &p.Rest) // as in closeWindow
+	return sum.Summary
 }
 
 // decided returns a summary, which may be nil, with its classes predicted by model.threshold.

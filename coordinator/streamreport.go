@@ -111,15 +111,17 @@ func (m *Machine) streamWarnings() (all []param.Warning) {
 func (m *Machine) outgrownHead() (all []param.Warning) {
 	const moreDropped, manyUnseen, shifted = 0.01, 0.05, 0.1
 	at := &m.stream.at
-	if names := at.Changed.Added; len(names) > 0 {
+	if names := at.Total.Changed.Added; len(names) > 0 {
 		all = append(all, param.Warningf("stream_new_columns", "these columns first appeared after the head of the stream, so the model does not use them: %s: give their types, as in data.read={%s: number}, and train with --force", strings.Join(names, ", "), names[0]))
 	}
-	if names := at.Changed.Lacking; len(names) > 0 {
+	if names := at.Total.Changed.Lacking; len(names) > 0 {
 		all = append(all, param.Warningf("stream_missing_columns", "some files of the stream lack these columns of the model, so their values count as missing: %s", strings.Join(names, ", ")))
 	}
-	recent := at.recentRows()
-	if share := droppedShare(recent); share > at.HeadDropped+moreDropped {
-		all = append(all, param.Warningf("stream_unknown_terms", "%.1f%% of the terms in the latest rows are dropped, against %.1f%% in the head of the stream, which has fixed the vocabulary: to renew it, start from scratch on recent rows", 100*share, 100*at.HeadDropped))
+	if names := at.Total.Changed.Clipped; len(names) > 0 {
+		all = append(all, param.Warningf("stream_clipped_columns", "these columns did not vary in the head of the stream, so they have no scale, and their values are clipped: %s: start from scratch on recent rows", strings.Join(names, ", ")))
+	}
+	if head, later := share(at.HeadDropped, at.HeadTerms), share(at.Total.Dropped-at.HeadDropped, at.Total.Terms-at.HeadTerms); later > head+moreDropped {
+		all = append(all, param.Warningf("stream_unknown_terms", "%.1f%% of the terms after the head of the stream were dropped, against %.1f%% in the head, which has fixed the vocabulary: to renew it, start from scratch on recent rows", 100*later, 100*head))
 	}
 	var last artifact.StreamWindow
 	if n := len(at.Windows); n > 0 {
@@ -130,12 +132,12 @@ func (m *Machine) outgrownHead() (all []param.Warning) {
 		if c.PSI <= shifted || last.Rows < minGateRows {
 			break
 		}
-		if drifted = cmp.Or(drifted, c.Column); c.Unseen != nil && float64(*c.Unseen) > manyUnseen*float64(last.Rows) {
+		if drifted = cmp.Or(drifted, c.Column); len(m.jobData.train.Fields) > 0 && c.Unseen != nil && float64(*c.Unseen) > manyUnseen*float64(last.Rows) {
 			all = append(all, param.Warningf("stream_unseen_categories", "%d of the latest %d rows have a category of %s that the fixed dictionary lacks, so it is not learned: start from scratch with data.hash, also in the model of model.init", *c.Unseen, last.Rows, c.Column))
 			break
 		}
 	}
-	return append(all, selfcheck.OfStream(m.jobData.plan, recent.Summary, m.stream.publish.test, drifted)...)
+	return append(all, selfcheck.OfStream(m.jobData.plan, at.recent(), m.stream.publish.test, drifted)...)
 }
 
 // announceWarnings emits each kind of warning once, since a job that goes on has no final report to show them.

@@ -119,6 +119,55 @@ func TestStreamContinues(t *testing.T) {
 	fails(l.job(), "has published versions, but")
 }
 
+// TestStreamOutgrowsHead continues a job with rows that its head has not prepared it for. It must learn them, or warn.
+func TestStreamOutgrowsHead(t *testing.T) {
+	skipIfShort(t)
+	c := startCluster(t, rpc.NewInProcess(), "coordinator,ps,trainer")
+	for _, test := range []struct {
+		name, header, row string // of the head; later rows have a z of ±1000 that is the label
+		overrides         []string
+		learned           bool
+		warnings          string
+	}{
+		{"constant", "x,z,y", "%d,7,%d", nil, true, ""},
+		{"constant for fm", "x,z,y", "%d,7,%d", []string{"model.kind=fm"}, true, "stream_clipped_columns"},
+		{"empty", "x,z,y", "%d,,%d", nil, false, "stream_empty_columns"},
+		{"absent", "x,y", "%d,%d", nil, false, "stream_new_columns"},
+		{"declared", "x,y", "%d,%d", []string{"data.read.z=number"}, true, ""},
+		{"removed", "x,w,z,y", "%d,1,7,%d", nil, true, "stream_missing_columns"},
+		{"other unit", "x,z,y", "%d,-%[2]de-3,%[2]d", nil, false, "worse_than_null"},
+		{"constant label", "x,z,y", "%d,%d000,0", []string{"model.kind=linear"}, false, "stream_label_scale"},
+		{"new terms", "x,z,y", "word%d,%[2]d,%[2]d", []string{"data.hash=null", "data.text={field: x, max_terms: 9}"}, false, "stream_unknown_terms"},
+	} {
+		l := newClickLog(t)
+		head, later := test.header+"\n", "x,z,y\n"
+		for i := range 1500 {
+			if y := l.random.IntN(2); i < 300 {
+				head += fmt.Sprintf(test.row+"\n", 10+i%7, y)
+			} else {
+				later += fmt.Sprintf("%d,%d,%d\n", 10+i%7, 2000*y-1000, y)
+			}
+		}
+		var r *artifact.Report
+		for i, text := range []string{head, later} {
+			if err := os.WriteFile(filepath.Join(l.dir, fmt.Sprint(i, ".csv")), []byte(text), 0o644); err != nil {
+				t.Fatal(err)
+			}
+			r, _ = c.report(l.job(append(test.overrides, "data.train.format=csv")...), nil)
+		}
+		var codes []string
+		for _, w := range r.Warnings {
+			if strings.HasPrefix(w.Code, "stream_") || w.Code == "worse_than_null" {
+				codes = append(codes, w.Code)
+			}
+		}
+		last := r.Stream.Windows[len(r.Stream.Windows)-1].Metrics
+		if r.Rows != 1500 || test.learned && last["accuracy"] < 0.8 || test.warnings == "" && codes != nil || test.warnings != "" && !slices.Contains(codes, test.warnings) {
+			t.Errorf("%s: %d rows, %v, %v", test.name, r.Rows, last, r.Warnings)
+		}
+	}
+}
+
 func TestStreamKinds(t *testing.T) {
 	skipIfShort(t)
 	for i, overrides := range [][]string{{"model={kind: fm, min_count: 2, ttl: 50}"}, {"model.kind=wide_deep"}, {"model.kind=softmax"}, {"model.kind=linear"},

@@ -65,6 +65,7 @@ func sourceOf(s job.Source, j *job.Job, stream bool) datashard.Source {
 	source := stage.DatasetSource(s, &j.Data)
 	source.Spec = datastats.SpecFor(j)
 	source.Spec.Stream = stream
+	source.Spec.AnyScale = j.Optimizer.Kind == "adagrad" && j.Model.About().IsConvex() && j.Model.Adapts()
 	return source
 }
 

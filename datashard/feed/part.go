@@ -11,6 +11,7 @@ import (
 	"parley/datashard/stream"
 	"parley/internal/batch"
 	"parley/internal/drift"
+	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/kind"
 	"parley/internal/param"
@@ -83,7 +84,8 @@ type Part struct {
 	data    *stream.Data
 	rows    int64
 	digest  string
-	readers sync.Pool // of *datashard.BatchReader
+	clipped map[string][]float64 // the limits of some numeric columns
+	readers sync.Pool            // of *datashard.BatchReader
 
 	mu      sync.RWMutex       // is held for writing by Close alone
 	dataset *datashard.Dataset // nil without rows, and after Close
@@ -99,7 +101,10 @@ func (p *Part) scan(ctx context.Context, open func(datashard.Source) (*datashard
 		return err
 	}
 	p.rows, p.digest = m.Rows, m.SHA256
-	return p.dataset.UseDecoded(m, p.format.transform)
+	if err = p.dataset.UseDecoded(m, p.format.transform); err == nil && p.format.head.Transform != nil {
+		p.clipped = p.dataset.Transform().Clipped()
+	}
+	return err
 }
 
 // changes compares the columns with those of the head.
@@ -154,10 +159,24 @@ func (p *Part) Read(ctx context.Context, shard plan.Shard, found *Findings) (*ba
 		return nil, p.data.Explain(err)
 	}
 	found.Terms, found.Dropped = found.Terms+b.Terms, found.Dropped+b.Dropped
+	p.findClipped(b, found)
 	if c := p.format.drift; c != nil {
 		c.Add(&found.Drift, &b.Features, b.Inputs, skip)
 	}
 	return usable(&b.Features, skip, int(p.format.head.Columns), found), nil
+}
+
+// findClipped notes the columns that have values beyond their limits.
+func (p *Part) findClipped(b *datashard.Batch, found *Findings) {
+	for _, in := range b.Inputs {
+		limits := p.clipped[in.Name]
+		for row := 0; limits != nil && row < len(in.Numbers); row++ {
+			if x := in.Numbers[row]; in.States[row] == feature.KnownValue && (x < limits[0] || x > limits[1]) {
+				found.Changed = found.Changed.With(streamjob.Changes{Clipped: []string{in.Name}})
+				break
+			}
+		}
+	}
 }
 
 // findBad tells which rows of a batch are bad.

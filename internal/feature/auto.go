@@ -107,7 +107,7 @@ func (f *Fit) finishAuto(t *Transform) error {
 		case !a.names:
 			r = AsNumber
 		}
-		if err := a.finish(t, name, r, f.plan.stream); err != nil {
+		if err := a.finish(t, name, r, f.plan); err != nil {
 			return err
 		}
 	}
@@ -115,17 +115,17 @@ func (f *Fit) finishAuto(t *Transform) error {
 }
 
 // finish adds the features that a column gives.
-func (a *inferredColumnStats) finish(t *Transform, name string, r Reading, stream bool) error {
+func (a *inferredColumnStats) finish(t *Transform, name string, r Reading, p *Plan) error {
 	var b fittedFeature
 	switch {
 	case r == AsIgnored:
 		return nil
 	case r.IsTime():
-		a.times.finish(t, name, stream)
+		a.times.finish(t, name, p.stream)
 		return nil
 	case r.IsNumber():
-		if b.Indicator = a.moments.missing > 0; stream && a.moments.mayVaryLater() {
-			b.setOpen(&a.moments)
+		if b.Indicator = a.moments.missing > 0; p.stream && a.moments.mayVaryLater() {
+			b.setOpen(&a.moments, p.anyScale)
 		} else if a.moments.present == 0 {
 			return nil
 		} else {

@@ -67,28 +67,29 @@ type Spec struct {
 	// Split is nil if these are random rows. Test data need not have its column.
 	Split *job.Split
 	// Stream says that the rows are a part of a stream, whose other rows may have values that these lack.
-	Stream bool
+	// AnyScale says that the model learns from numbers that are not standardized.
+	Stream, AnyScale bool
 }
 
 // Plan is a Spec that has been checked against the columns of the data. It is immutable.
 type Plan struct {
-	recipe featureConfig
-	sparse bool
-	stream bool
-	want   []int       // positions of the columns of a batch in the data
-	names  []string    // of the columns of a batch
-	index  table.Index // of names
-	auto   table.Index // of recipe.Auto
-	paths  []string    // key path of each feature, for messages
-	terms  *text.Options
-	limits []missingLimit
-	unique string
-	least  int64 // rows that there must be
-	kinds  map[string]Reading
-	commas bool
-	target LabelUse
-	warm   warmStart
-	json   bool
+	recipe           featureConfig
+	sparse           bool
+	stream, anyScale bool        // as in Spec
+	want             []int       // positions of the columns of a batch in the data
+	names            []string    // of the columns of a batch
+	index            table.Index // of names
+	auto             table.Index // of recipe.Auto
+	paths            []string    // key path of each feature, for messages
+	terms            *text.Options
+	limits           []missingLimit
+	unique           string
+	least            int64 // rows that there must be
+	kinds            map[string]Reading
+	commas           bool
+	target           LabelUse
+	warm             warmStart
+	json             bool
 
 	ignored []string // columns, by data.features
 	whyRest string   // why other columns are not used
@@ -107,7 +108,7 @@ type missingLimit struct {
 // rows of sparse data are features already: columns is nil then. Its Invalid
 // error names the key path of every fault, one a line.
 func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
-	c := newCompiler(s, columns, &Plan{sparse: sparse, stream: s.Stream, kinds: s.Kinds, commas: s.Commas, json: s.JSON, holdout: s.Holdout, fold: s.Fold, split: s.Split, target: s.Target})
+	c := newCompiler(s, columns, &Plan{sparse: sparse, stream: s.Stream, anyScale: s.AnyScale, kinds: s.Kinds, commas: s.Commas, json: s.JSON, holdout: s.Holdout, fold: s.Fold, split: s.Split, target: s.Target})
 	c.plan.recipe.Rules = max(1, s.Rules)
 	c.scale()
 	c.quality()

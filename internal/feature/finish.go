@@ -71,7 +71,7 @@ func (f *Fit) finishFeatures(t *Transform) error {
 		if spec := &t.recipe.Features[i]; spec.Kind != category && f.plan.warm.continues(i) {
 			t.blocks[i] = f.continueNumbers(i)
 		} else if m := &f.features[i].moments; f.plan.stream && spec.Kind == numeric && !spec.Trend && m.mayVaryLater() {
-			t.blocks[i].setOpen(m)
+			t.blocks[i].setOpen(m, f.plan.anyScale || len(spec.Logs) > 0)
 			t.blocks[i].Indicator, spec.Standardize = m.missing > 0, true
 		} else if spec.Kind != category {
 			if err := f.features[i].finish(&t.blocks[i], spec, f.plan.paths[i], t.recipe.Rules); err != nil {

@@ -93,6 +93,18 @@ func (f *Fit) rare(columns []string) (names []string) {
 	return names
 }
 
+// Clipped returns the limits of the numeric columns whose values are clipped.
+func (t *Transform) Clipped() map[string][]float64 {
+	all := map[string][]float64{}
+	for i, f := range t.recipe.Features {
+		if limits := t.blocks[i].Limits; limits != nil && !f.Trend {
+			a, b := limits[0]/f.Scale, limits[1]/f.Scale
+			all[f.Column] = []float64{min(a, b), max(a, b)}
+		}
+	}
+	return all
+}
+
 // HasOpenValues reports whether a feature is made of categories, datetimes or terms, of which later rows may have new ones.
 func (t *Transform) HasOpenValues() bool {
 	return slices.ContainsFunc(t.Inputs(), func(in Input) bool { return in.Type != "number" })

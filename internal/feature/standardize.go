@@ -64,10 +64,16 @@ func (m *momentStats) mayVaryLater() bool {
 	return m.present == 0 || m.extremes.low[0] == m.extremes.high[0]
 }
 
+// openRange is how far later numbers of such a column may be from that one, for a model that needs standardized numbers.
+const openRange = 4
+
 // setOpen is set for such a column. Later numbers are measured from that one, in their own unit.
-func (b *fittedFeature) setOpen(m *momentStats) {
+func (b *fittedFeature) setOpen(m *momentStats, anyScale bool) {
 	if b.Deviation = 1; m.present > 0 {
 		b.Mean = m.extremes.low[0]
+	}
+	if !anyScale {
+		b.Limits = []float64{b.Mean - openRange, b.Mean + openRange}
 	}
 }
 

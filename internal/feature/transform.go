@@ -34,7 +34,7 @@ type fittedFeature struct {
 	// Constant says that all numbers count as the mean, since those of the training data
 	// differed by rounding alone.
 	Constant bool `json:"constant,omitempty"`
-	// Limits are the minimum and maximum number of a trend; others count as the nearer one.
+	// Limits are the minimum and maximum number of a trend, or of a column without a scale (see setOpen); others count as the nearer one.
 	Limits []float64 `json:"limits,omitempty"`
 	// Indicator says that a column marks missing numbers.
 	Indicator bool `json:"indicator,omitempty"`

@@ -26,6 +26,7 @@ type Entry struct {
 type Changes struct {
 	Added   []string `json:",omitempty"` // the model does not use them
 	Lacking []string `json:",omitempty"` // the model uses them
+	Clipped []string `json:",omitempty"` // they had no scale in the head, and have values beyond their limits
 }
 
 // With returns the union of both, sorted, with a bounded number of columns.
@@ -35,7 +36,7 @@ func (c Changes) With(more Changes) Changes {
 		all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 		return all[:min(len(all), most)]
 	}
-	return Changes{union(c.Added, more.Added), union(c.Lacking, more.Lacking)}
+	return Changes{union(c.Added, more.Added), union(c.Lacking, more.Lacking), union(c.Clipped, more.Clipped)}
 }
 
 // Order asks a node for one thing. A Report with its Ticket is the response, except to Prefetch and Step.
@@ -107,7 +108,8 @@ const MaxExamples = 100
 type Scored struct {
 	Rows    int64 // usable ones
 	Bad     int64
-	Unknown int64 // values of features that the model has no parameters for
+	Unknown int64   // values of features that the model has no parameters for
+	Changed Changes `json:",omitzero"`
 	// Terms were looked up in a vocabulary, and Dropped are those of them that it lacks.
 	Terms, Dropped int64           `json:",omitempty"`
 	Summary        *metric.Summary `json:",omitempty"`

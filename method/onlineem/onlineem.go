@@ -99,7 +99,7 @@ func (m Method) patience() float64 { return float64(64+lda.RandomTopics(m.Job.Mo
 const streamDocuments = 1 << 17
 
 // streamRate is rate for a stream, whose rounds differ in size. It also returns how many such rounds the
-// counts stand for.
+// counts stand for. The average is of the last third of the rounds, since no later pass brings rare terms back.
 func (m Method) streamRate(round optim.RoundInfo) (rate, rounds float64) {
 	if round.Steps == 0 { // no rows
 		return 0, 0
@@ -107,7 +107,7 @@ func (m Method) streamRate(round optim.RoundInfo) (rate, rounds float64) {
 	rows, seen := float64(round.Rows), float64(round.Seen)
 	early := min(max(rows/float64(4*m.Job.Model.Topics), 0.25), 4)
 	t := seen / rows
-	return min(1, max(1/t, min(math.Sqrt(early/t), 14/t), rows/streamDocuments)), min(seen, streamDocuments) / rows
+	return min(1, max(1/t, min(math.Sqrt(early/t), 3/t), rows/streamDocuments)), min(seen, streamDocuments) / rows
 }
 
 // advance sets the priors and the progress after a round.
