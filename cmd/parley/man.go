@@ -37,24 +37,23 @@ func manCommand() *cobra.Command {
 // manPage returns the help of a command in roff. Cobra's package doc would do that, but it links a Markdown converter
 // whose initialization slows the start of every command.
 func manPage(c *cobra.Command) string {
-	var b strings.Builder
 	text, codes := splitHelp(c)
-	fmt.Fprintf(&b, ".nh\n.TH \"%s\" \"1\" \"\" \"Parley %s\" \"Parley\"\n", roff(strings.ToUpper(manName(c))), roff(version))
-	fmt.Fprintf(&b, ".SH NAME\n%s\n", roff(manName(c)+" - "+c.Short))
+	page := fmt.Sprintf(".nh\n.TH \"%s\" \"1\" \"\" \"Parley %s\" \"Parley\"\n", roff(strings.ToUpper(manName(c))), roff(version))
+	page += fmt.Sprintf(".SH NAME\n%s\n", roff(manName(c)+" - "+c.Short))
 	c.InitDefaultHelpFlag()
-	fmt.Fprintf(&b, ".SH SYNOPSIS\n\\fB%s\\fP\n.SH DESCRIPTION\n%s", roff(c.UseLine()), roffText(cmp.Or(text, c.Short)))
+	page += fmt.Sprintf(".SH SYNOPSIS\n\\fB%s\\fP\n.SH DESCRIPTION\n%s", roff(c.UseLine()), roffText(cmp.Or(text, c.Short)))
 	if len(codes) > 0 {
-		b.WriteString(".SH EXIT STATUS\n")
+		page += ".SH EXIT STATUS\n"
 	}
 	for _, code := range codes {
-		fmt.Fprintf(&b, ".TP\n\\fB%s\\fP\n%s\n", code.number, roff(code.meaning))
+		page += fmt.Sprintf(".TP\n\\fB%s\\fP\n%s\n", code.number, roff(code.meaning))
 	}
-	b.WriteString(".SH OPTIONS\n")
+	page += ".SH OPTIONS\n"
 	for _, flags := range []*pflag.FlagSet{c.NonInheritedFlags(), c.InheritedFlags()} {
-		flags.VisitAll(func(f *pflag.Flag) { b.WriteString(roffFlag(f)) })
+		flags.VisitAll(func(f *pflag.Flag) { page += roffFlag(f) })
 	}
 	if c.Example != "" {
-		fmt.Fprintf(&b, ".SH EXAMPLE\n.EX\n%s\n.EE\n", roff(c.Example))
+		page += fmt.Sprintf(".SH EXAMPLE\n.EX\n%s\n.EE\n", roff(c.Example))
 	}
 	var related []string
 	for _, other := range append([]*cobra.Command{c.Parent()}, c.Commands()...) {
@@ -62,7 +61,7 @@ func manPage(c *cobra.Command) string {
 			related = append(related, `\fB`+roff(manName(other))+`(1)\fP`)
 		}
 	}
-	return b.String() + ".SH SEE ALSO\n" + strings.Join(related, ", ") + "\n"
+	return page + ".SH SEE ALSO\n" + strings.Join(related, ", ") + "\n"
 }
 
 // roff escapes text. Some formatters print an unescaped - as a typographic hyphen, and flags could then not be pasted.

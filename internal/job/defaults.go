@@ -22,7 +22,9 @@ func (d *decoder) applyDefaults(j *Job) {
 	d.defaultRun(j)
 	train, test := &j.Data.Train, j.Data.Test
 	if !d.given("data.train.format") {
-		train.Format = cmp.Or(d.guess(train), d.formatToCome(j), "libsvm")
+		if train.Format = d.guess(train); train.Format == "" {
+			train.Format = cmp.Or(d.formatToCome(j), "libsvm")
+		}
 	}
 	if test != nil && !d.given("data.test.format") {
 		test.Format = train.RowFormat()
