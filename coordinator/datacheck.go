@@ -156,13 +156,22 @@ func checkNumbers(m *job.Model, train *plan.Manifest) error {
 
 // checkCounts rejects labels that count nothing.
 func checkCounts(p *plan.Plan, test *plan.Manifest) error {
-	train, name := p.Train, p.Job.Model.Kind
+	train, name, what := p.Train, p.Job.Model.Kind, "counts"
+	if p.Job.Model.VariancePower() > 1 {
+		what = "amounts"
+	} else if p.Job.Model.Loss != "" {
+		name += " with the loss poisson"
+	}
 	if len(train.Labels) == 1 && train.Labels[0].Value == 0 && train.Labels[0].Name == "" {
-		return param.Errorf(param.Invalid, "%s: model.kind %s needs counts as labels, but all labels are 0, so there is no rate to learn: check the label column", train.Files[0].Path, name)
+		return param.Errorf(param.Invalid, "%s: model.kind %s needs %s as labels, but all labels are 0, so there is no rate to learn: check the label column", train.Files[0].Path, name, what)
 	}
 	for _, m := range []*plan.Manifest{train, test} {
-		if m != nil && m.Least != nil && m.Least.Value < 0 {
-			return param.Errorf(param.Invalid, "%s: model.kind %s needs non-negative counts as labels, but found %s: correct it, or use model.kind linear", labelLocation(m, m.Least), name, describeLabel(*m.Least))
+		switch {
+		case m == nil || m.Least == nil:
+		case p.Job.Model.RowLoss().Positive && m.Least.Value <= 0:
+			return param.Errorf(param.Invalid, "%s: model.kind %s needs positive labels, but found %s: correct it, leave such rows out with where, or use model.kind tweedie for labels with zeros", labelLocation(m, m.Least), name, describeLabel(*m.Least))
+		case m.Least.Value < 0:
+			return param.Errorf(param.Invalid, "%s: model.kind %s needs non-negative %s as labels, but found %s: correct it, or use model.kind linear", labelLocation(m, m.Least), name, what, describeLabel(*m.Least))
 		}
 	}
 	return checkNumbers(&p.Job.Model, train)

@@ -131,9 +131,9 @@ func windowMetrics(s *metric.Summary, offset float64) map[string]float64 {
 		return m
 	}
 	switch label := s.Counted / s.Weight; s.Kind {
-	case metric.Regression:
+	case metric.Regression, metric.Quantiles:
 		m["mean_label"], m["mean_prediction"] = offset+s.Mean, offset+s.Mean+s.Excess/s.Weight
-	case metric.Classification, metric.Counts:
+	case metric.Classification, metric.Counts, metric.Amounts:
 		m["mean_label"], m["mean_prediction"] = label, label+s.Excess/s.Weight
 	}
 	return m

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/choice"
+	"parley/internal/metric"
 	"parley/internal/plan"
 )
 
@@ -101,7 +102,12 @@ func (m *Machine) scoreTrial() {
 		m.fail(err)
 		return
 	}
-	m.nextTrial(Score(sums[plan.SetValidation].Loss))
+	s := sums[plan.SetValidation]
+	if s.Kind == metric.Counts { // the search compares ratios of losses, so a perfect model must have 0
+		m.nextTrial(Score(s.Deviance / 2))
+		return
+	}
+	m.nextTrial(Score(s.Loss))
 }
 
 // failTrial ends a trial that has diverged. If the first one does, so would the others.

@@ -13,6 +13,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/method/hals"
+	"parley/method/irls"
 	"parley/method/lanczos"
 	"parley/method/onlineem"
 	"parley/ps"
@@ -46,6 +47,7 @@ var constructors = map[string]func(Settings) (Method, error){
 	"newton":    newFullBatch,
 	"gibbs":     newFullBatch,
 	"stagewise": newFullBatch,
+	"irls":      func(s Settings) (Method, error) { return irls.New(s.Job, int(s.Penalized)) },
 	"lanczos":   func(s Settings) (Method, error) { return lanczos.ForJob(s.Job) },
 	"online_em": func(s Settings) (Method, error) {
 		return onlineem.Method{Job: s.Job, PerEpoch: int64(s.PerEpoch), Tail: s.Penalized}, nil

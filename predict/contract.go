@@ -56,6 +56,8 @@ func (m *Model) InheritContract(old *Model) error {
 		return fmt.Errorf("it expects %s, but the served model expects %s", m.DescribeInput(), old.DescribeInput())
 	case m.exposure() != old.exposure():
 		return fmt.Errorf("its exposure field is %q, but the served model's is %q", m.exposure(), old.exposure())
+	case m.offset() != old.offset():
+		return fmt.Errorf("its offset field is %q, but the served model's is %q", m.offset(), old.offset())
 	case m.words != nil && !slices.EqualFunc(m.names[:shared], old.names[:shared], bytes.Equal):
 		return errors.New("its vocabulary has different word ids than the served model's")
 	}
@@ -71,6 +73,13 @@ func (m *Model) InheritContract(old *Model) error {
 func (m *Model) exposure() string {
 	if e := m.Job.Data.Exposure; e != nil {
 		return e.Column
+	}
+	return ""
+}
+
+func (m *Model) offset() string {
+	if o := m.Job.Data.Offset; o != nil {
+		return o.Column
 	}
 	return ""
 }

@@ -62,12 +62,29 @@ func (p *optimizerWorkers) Read(front *Worker) (over bool, err error) {
 			return false, param.Errorf(param.Invalid, "range %d: %w", id, err)
 		}
 	}
+	var stage int
+	p.part, stage = param.SplitStage(p.part)
+	p.smooth(stage)
 	p.totals = sum.Total()
 	p.addOffsets()
 	if plan := p.host.config.Plan; p.gathers && p.task.Block() > 0 && p.selections == nil {
 		p.selections = p.groups.found.selections(p.host.ranges, p.rows.columns, uint32(plan.Train.Columns), plan.Width)
 	}
 	return p.task == param.Over, nil
+}
+
+// fixedStage is the smoothing of optimizers that have no stages. It costs about 0.01% of the loss.
+const fixedStage = 3
+
+// smooth rounds the corner of the pinball loss as a stage asks for.
+func (p *optimizerWorkers) smooth(stage int) {
+	plan := p.host.config.Plan
+	if model, ok := p.host.config.Model.(Smoother); ok && plan.Scaling != nil && plan.Scaling.Smoothing > 0 {
+		if plan.Job.Run.Solver == nil {
+			stage = fixedStage
+		}
+		model.Smooth(param.SmoothingAt(plan.Scaling.Smoothing, stage))
+	}
 }
 
 // addOffsets adds the null model to the point that the task is at.

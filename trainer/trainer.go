@@ -95,6 +95,12 @@ type HessianMultiplier interface {
 	Product(rows *batch.CSR, keep func(i int) bool, curves []float64, direction []float32, product []float64) (n int64)
 }
 
+// Smoother is a GradientAccumulator whose loss may have a corner that the optimizer narrows in stages.
+type Smoother interface {
+	// Smooth sets the width of the corner for the sums that follow.
+	Smooth(width float64)
+}
+
 // ExactHessian is a model that computes the full Hessian matrix.
 type ExactHessian interface {
 	// Hessian adds the gradient, and the Hessian as columns one behind the other, of which

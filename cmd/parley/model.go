@@ -51,5 +51,5 @@ Exit codes: 0 the model is intact; 1 it is corrupt; 2 usage error, or model not 
 		return nil
 	})
 	return commandGroup("model", "Inspect, verify and export models",
-		"  parley model show runs/a9a\n  parley model verify runs/a9a\n  parley model export runs/a9a --to csv --out a9a.csv", modelShowCommand(), verify, modelExportCommand())
+		"  parley model show runs/a9a\n  parley model verify runs/a9a\n  parley model export runs/a9a --to csv --out a9a.csv", modelShowCommand(), modelSummaryCommand(), verify, modelExportCommand())
 }

@@ -29,7 +29,8 @@ func modelExportCommand() *cobra.Command {
   csv          one line per column, with its name or feature ID and its weights; the first line is the bias
   safetensors  only the tensors
   sql          a SELECT that adds a column prediction to a table, with all feature steps (linear,
-               logistic, hinge, poisson, softmax; without hashed and text features)
+               logistic, hinge, poisson, gamma, tweedie, quantile, softmax; without hashed
+               and text features)
 
 FILE is written atomically, and overwritten if it exists. Without --out, sql goes to standard output.
 

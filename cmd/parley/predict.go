@@ -22,6 +22,8 @@ per line:
   logistic       the probability of the positive class
   linear         the predicted value
   poisson        the expected count for the row's exposure, or for 1 without an exposure column
+  gamma, tweedie the expected amount, likewise
+  quantile       the quantile of the label
   hinge          the predicted class
   softmax        the predicted class; with --probabilities, the probabilities of all classes,
                  tab-separated, in the order of the labels in model.json

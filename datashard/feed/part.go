@@ -26,11 +26,12 @@ type rowFormat struct {
 	transform *datashard.DecodedTransform
 	drift     *drift.Counter // nil without a baseline
 	loss      kind.LabelType
+	positive  bool      // labels must be above 0
 	labels    []float32 // that are allowed, ascending; nil for any
 }
 
 func newRowFormat(j *job.Job, head *plan.Manifest) (*rowFormat, error) {
-	f := &rowFormat{job: j, head: head, loss: j.Model.RowLoss().Labels}
+	f := &rowFormat{job: j, head: head, loss: j.Model.RowLoss().Labels, positive: j.Model.RowLoss().Positive}
 	if q := j.Data.Quality; f.loss == kind.TwoClasses || f.loss == kind.Classes {
 		f.labels = head.LabelValues()
 	} else if q != nil && head.Transform == nil { // a transform checks them itself
@@ -56,6 +57,9 @@ func (f *rowFormat) fault(rows *batch.CSR, i int) (code, reason string) {
 	label := rows.Labels[i]
 	if _, known := slices.BinarySearch(f.labels, label); f.labels != nil && !known && batch.Weight(rows.Weights, i) > 0 {
 		return "label", fmt.Sprintf("its label is not one of the %d that the stream began with", len(f.labels))
+	}
+	if f.positive && label <= 0 {
+		return "label", fmt.Sprintf("its label is %g, but model.kind %s needs positive labels", label, f.job.Model.Kind)
 	}
 	if f.loss == kind.Counts && label < 0 {
 		return "label", fmt.Sprintf("its label %g is negative, but must be a count", label)

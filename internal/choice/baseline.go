@@ -15,7 +15,7 @@ import (
 const clearRatio, clearShare = 10, 0.5
 
 // linearKinds are the linear kinds, by the loss of an fm or a network.
-var linearKinds = map[string]string{"squared": "linear", "mse": "linear", "logistic": "logistic", "softmax": "softmax"}
+var linearKinds = map[string]string{"squared": "linear", "mse": "linear", "logistic": "logistic", "softmax": "softmax", "poisson": "poisson"}
 
 // baseline returns the default job of the linear kind on the rows of a network's plan, without those
 // of a validation fold if there is one.
@@ -57,6 +57,10 @@ func hiddenKey(m *job.Model) string {
 // likelihoodRatio returns the log likelihood ratio of two models with the given validation losses. It
 // does not depend on the units of labels and weights.
 func (s *networkSearch) likelihoodRatio(x *linearProblem, loss, other float64) float64 {
+	if x.loss.Labels == kind.Counts && x.Deviance > 0 { // the dispersion falls with the deviance, as in newton
+		left := loss / float64(x.MeanWeight*s.validationRows()) / x.Deviance
+		return float64((other-loss)/x.MeanWeight) * x.Effective / float64(x.Dispersion*min(1, left))
+	}
 	if x.loss.Labels != kind.Numbers {
 		return float64((other-loss)/x.MeanWeight) * x.Effective
 	}

@@ -62,6 +62,8 @@ func chooseMethod(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 		return topics(j, p)
 	case p.Job.Open == nil:
 		return j, nil
+	case j.Model.Inference:
+		return inference(j, p)
 	case j.Model.Rank > 0:
 		return factors(j, p)
 	case j.Legacy():

@@ -32,16 +32,17 @@ const (
 // linearProblem is what the choices for a linear kind follow from.
 type linearProblem struct {
 	*scaling.Statistics
-	loss   kind.Loss
-	shares []float64 // of the classes
-	rows   float64   // trained on
-	keys   float64   // of the columns that the data has, and the biases
-	width  float64
-	folds  *plan.Folds // of data.split, or nil
+	loss    kind.Loss
+	shares  []float64 // of the classes
+	rows    float64   // trained on
+	keys    float64   // of the columns that the data has, and the biases
+	width   float64
+	folds   *plan.Folds // of data.split, or nil
+	scaling *scaling.Scaling
 }
 
 func newProblem(p *plan.Plan) *linearProblem {
-	x := &linearProblem{Statistics: p.Train.Statistics, loss: p.Job.Model.RowLoss(), rows: float64(p.TrainRows), width: float64(p.Width), folds: p.Train.Folds}
+	x := &linearProblem{Statistics: p.Train.Statistics, loss: p.Job.Model.RowLoss(), rows: float64(p.TrainRows), width: float64(p.Width), folds: p.Train.Folds, scaling: p.Scaling}
 	if x.Statistics == nil { // no row has a weight, which fails the job later
 		x.Statistics = &scaling.Statistics{Effective: 1, Rate: 1, Dispersion: 1, LabelMean: 1, Used: p.Train.Columns, Classes: make([]float64, len(p.Train.Labels))}
 	}
@@ -162,8 +163,13 @@ func (x *linearProblem) solver(keys float64, searches bool) *param.NewtonSetting
 	s.Exact = keys <= maxExactKeys && x.exactWork(keys) <= passes*x.passWork()
 	s.Thorough = s.Exact || x.keys <= thoroughKeys
 	switch {
+	case x.Spread > 0: // the dispersion of the pinball loss is about twice its mean
+		s.NullLoss, s.Mean, s.Smoothing = max(x.Deviance, 1e-6)*x.Spread/x.scaling.LabelScale, 0, x.scaling.Smoothing
+		s.Dispersion, s.Deviance = 2*s.NullLoss, s.NullLoss
 	case x.loss.Labels == kind.Numbers:
 		s.Dispersion = 0
+	case x.Curvature > 0:
+		s.Dispersion, s.NullLoss, s.Mean, s.Deviance = x.Dispersion, max(x.Deviance, 1e-9*x.Curvature), x.Curvature, x.Deviance
 	case x.loss.Labels == kind.Counts:
 		s.Dispersion, s.NullLoss, s.Mean = x.Dispersion, min(x.Dispersion/2, 5*x.LabelMean), x.LabelMean
 		s.Deviance = x.Deviance

@@ -237,7 +237,7 @@ var figures = []struct {
 func shortHash(sha string) string { return sha[:min(12, len(sha))] }
 
 // order is that in which metrics are shown: first what training makes smaller.
-var order = []string{"logloss", "hinge_loss", "accuracy", "auc", "precision", "recall", "f1", "ece", "poisson_deviance", "d2", "mse", "rmse", "mae", "r2", "perplexity", "explained"}
+var order = []string{"logloss", "hinge_loss", "accuracy", "auc", "precision", "recall", "f1", "ece", "poisson_deviance", "gamma_deviance", "tweedie_deviance", "pinball_loss", "coverage", "d2", "mse", "rmse", "mae", "r2", "perplexity", "explained"}
 
 // metrics are those of a set of rows.
 func (r *Run) metrics(set string) artifact.MetricValues { return metricsOf(&r.Report.Metrics, set) }

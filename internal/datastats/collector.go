@@ -33,7 +33,7 @@ type UnitStats struct {
 
 // SpecOf returns what a job asks of the rows of its data.
 func SpecOf(d *job.Data) feature.Spec {
-	return feature.Spec{Label: d.Label, Weight: d.Weight, Exposure: d.Exposure, Features: d.Features, Text: d.Text, Hash: d.Hash, Scale: d.Scale, Missing: d.Missing, Quality: d.Quality,
+	return feature.Spec{Label: d.Label, Weight: d.Weight, Exposure: d.Exposure, Offset: d.Offset, Features: d.Features, Text: d.Text, Hash: d.Hash, Scale: d.Scale, Missing: d.Missing, Quality: d.Quality,
 		Rules: d.Rules, Read: readings(d.Read), Earlier: d.Earlier, JSON: d.Train.RowFormat() == "jsonl", Holdout: d.Holdout, Fold: d.Fold, Split: d.Split}
 }
 

@@ -14,7 +14,7 @@ import (
 // SpecFor is SpecOf for the rows that a job trains on, whose labels are kept exact.
 func SpecFor(j *job.Job) feature.Spec {
 	s := SpecOf(&j.Data)
-	s.Target = targetOf(j)
+	s.Target, s.Inference = targetOf(j), j.Model.Inference
 	return s
 }
 

@@ -65,7 +65,9 @@ func (a *Applier) assemble(dst *batch.CSR, in *batchParser) {
 			a.tiles.sort(&a.slots, row)
 		}
 		if !bad {
-			a.appendRow(dst, in, row, tiled)
+			if a.appendRow(dst, in, row, tiled); a.binding.offset >= 0 {
+				a.appendOffset(dst, in, row)
+			}
 		}
 		dst.Offsets = append(dst.Offsets, uint32(len(dst.Columns)))
 	}

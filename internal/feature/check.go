@@ -15,6 +15,7 @@ import (
 type columnBinding struct {
 	*featureConfig
 	label, weight, exposure int
+	offset                  int
 	text                    textColumns
 	ranges                  []int
 	features                []int        // column of each feature
@@ -39,7 +40,7 @@ func (r *featureConfig) bind(names []string) columnBinding {
 		}
 		return index.Of(name)
 	}
-	b := columnBinding{featureConfig: r, label: -1, weight: at(r.Weight), exposure: at(r.Exposure), text: bindDocuments(r.Text, names), width: len(names), names: names}
+	b := columnBinding{featureConfig: r, label: -1, weight: at(r.Weight), exposure: at(r.Exposure), offset: at(r.Offset), text: bindDocuments(r.Text, names), width: len(names), names: names}
 	if r.Label != nil {
 		b.label = at(r.Label.Column)
 	}
@@ -76,6 +77,9 @@ func (b *columnBinding) check(in *batchParser) {
 	}
 	if b.exposure >= 0 {
 		b.factor(in, b.exposure, b.Exposure, "exposure", true)
+	}
+	if b.offset >= 0 {
+		b.checkOffset(in)
 	}
 	for i, column := range b.ranges {
 		if column >= 0 {

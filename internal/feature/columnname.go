@@ -59,6 +59,9 @@ func (t *Transform) SplitNames() (features []string, terms *dictionary.List) {
 	for i := range t.blocks {
 		features = t.blocks[i].appendNames(features, t.recipe.Features, i, t.blocks)
 	}
+	if t.recipe.Offset != "" {
+		return append(append(features, terms.Strings()...), t.recipe.offsetName()), new(dictionary.List)
+	}
 	return features, terms
 }
 

@@ -96,7 +96,7 @@ func (c *planCompiler) refuseColumns() {
 		path  string
 		given bool
 	}{
-		{"data.label", s.Label != nil && s.Label.Column != ""}, {"data.weight", s.Weight != nil}, {"data.exposure", s.Exposure != nil},
+		{"data.label", s.Label != nil && s.Label.Column != ""}, {"data.weight", s.Weight != nil}, {"data.exposure", s.Exposure != nil}, {"data.offset", s.Offset != nil},
 		{"data.features", len(s.Features) > 0}, {"data.missing", len(s.Missing) > 0},
 		{"data.quality.range", s.Quality != nil && len(s.Quality.Range) > 0},
 		{"data.quality.max_missing", s.Quality != nil && len(s.Quality.MaxMissing) > 0},
@@ -237,7 +237,7 @@ func (c *planCompiler) find(names []string) (positions []int, found []string) {
 // needs returns the names of the columns that a recipe reads, some more than
 // once, and "" for those that it has not.
 func (r *featureConfig) needs() []string {
-	need := append([]string{r.Weight, r.Exposure}, r.Text...)
+	need := append([]string{r.Weight, r.Exposure, r.Offset}, r.Text...)
 	if r.Label != nil {
 		need = append(need, r.Label.Column)
 	}

@@ -96,7 +96,7 @@ func (c *planCompiler) feature(path string, f job.Feature) {
 		c.numeric(path, f)
 	case f.Category != "":
 		if c.usable(path+".category", f.Category) {
-			c.add(path+".category", featureSpec{Kind: category, Parts: []categorySource{{Name: f.Category, Column: f.Category}}, MinCount: max(1, f.MinCount)})
+			c.add(path+".category", featureSpec{Kind: category, Parts: []categorySource{{Name: f.Category, Column: f.Category}}, MinCount: max(1, f.MinCount), ReferenceLevel: string(f.Reference)})
 		}
 	case f.Time != "":
 		c.time(path, f)

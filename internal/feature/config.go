@@ -13,6 +13,7 @@ type featureConfig struct {
 	Label    *labelRule      `json:"label,omitempty"`
 	Weight   string          `json:"weight,omitempty"`
 	Exposure string          `json:"exposure,omitempty"`
+	Offset   string          `json:"offset,omitempty"` // it is the last column of the rows
 	Features []featureSpec   `json:"features,omitempty"`
 	Auto     []string        `json:"auto,omitempty"` // columns of which the fit decides what they are; none in a Transform
 	Text     job.ColumnNames `json:"text,omitempty"` // columns of documents
@@ -80,6 +81,8 @@ type featureSpec struct {
 	// Parts and MinCount are of a category; more than one part are a crossed feature.
 	Parts    []categorySource `json:"parts,omitempty"`
 	MinCount int64            `json:"min_count,omitempty"`
+	// ReferenceLevel is the one that the job names.
+	ReferenceLevel string `json:"reference,omitempty"`
 }
 
 // categorySource is one component of a categorical or crossed feature: a column, a datetime part, or

@@ -36,6 +36,7 @@ const MaxColumns = 1 << 28
 type Spec struct {
 	Label            *job.Label
 	Weight, Exposure *job.Column
+	Offset           *job.Column
 	Features         []job.Feature
 	Text             *job.Text
 	Hash             *job.Hash
@@ -54,6 +55,8 @@ type Spec struct {
 	Commas bool
 	// Target says what the model takes its labels for.
 	Target LabelUse
+	// Inference asks for the reference levels of categories, and for numbers that lose no digits.
+	Inference bool
 	// Earlier is the packed Earlier of a warm start, or empty. Words and ZeroBased say how the
 	// columns of sparse rows are named or numbered, as far as that is known.
 	Earlier   string
@@ -91,11 +94,12 @@ type Plan struct {
 	warm             warmStart
 	json             bool
 
-	ignored []string // columns, by data.features
-	whyRest string   // why other columns are not used
-	holdout float64
-	fold    int
-	split   *job.Split
+	inference bool
+	ignored   []string // columns, by data.features
+	whyRest   string   // why other columns are not used
+	holdout   float64
+	fold      int
+	split     *job.Split
 }
 
 // missingLimit is the largest fraction of missing values of a column.
@@ -108,7 +112,7 @@ type missingLimit struct {
 // rows of sparse data are features already: columns is nil then. Its Invalid
 // error names the key path of every fault, one a line.
 func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
-	c := newCompiler(s, columns, &Plan{sparse: sparse, stream: s.Stream, anyScale: s.AnyScale, kinds: s.Kinds, commas: s.Commas, json: s.JSON, holdout: s.Holdout, fold: s.Fold, split: s.Split, target: s.Target})
+	c := newCompiler(s, columns, &Plan{sparse: sparse, stream: s.Stream, anyScale: s.AnyScale, kinds: s.Kinds, commas: s.Commas, json: s.JSON, holdout: s.Holdout, fold: s.Fold, split: s.Split, target: s.Target, inference: s.Inference})
 	c.plan.recipe.Rules = max(1, s.Rules)
 	c.scale()
 	c.quality()
@@ -123,6 +127,7 @@ func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
 		c.plan.recipe.Missing = s.Missing
 		c.plan.recipe.Weight = c.single("data.weight.column", s.Weight)
 		c.plan.recipe.Exposure = c.single("data.exposure.column", s.Exposure)
+		c.plan.recipe.Offset = c.single("data.offset.column", s.Offset)
 		c.features()
 		c.readings()
 	}

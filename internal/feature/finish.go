@@ -51,7 +51,10 @@ func (f *Fit) Finish() (*Transform, error) {
 	f.finishTimes(t)
 	t.recipe.Rare = f.rare(t.recipe.needs())
 	p.warm.keepReadings(t)
-	return t, t.layOut(p.paths)
+	if err := t.layOut(p.paths); err != nil || !p.inference {
+		return t, err
+	}
+	return t, t.setReferences(p.paths)
 }
 
 // good returns the number of rows that can be used.
@@ -76,6 +79,9 @@ func (f *Fit) finishFeatures(t *Transform) error {
 		} else if spec.Kind != category {
 			if err := f.features[i].finish(&t.blocks[i], spec, f.plan.paths[i], t.recipe.Rules); err != nil {
 				return err
+			}
+			if f.plan.inference && spec.Kind == numeric && f.features[i].moments.offCenter() {
+				spec.Standardize = true // as in finish
 			}
 		}
 	}
@@ -153,7 +159,13 @@ func (f *Fit) toBins(t *Transform, i int) categoryCounts {
 // choose gives the names that are frequent enough a column.
 func (b *fittedFeature) choose(d *categoryCounts, parts int, minCount int64) {
 	var kept [][]string
+	var frequent []byte
+	most := int64(0)
 	for _, i := range d.names.Sorted() {
+		if n := d.counts[i]; n >= minCount && n > most {
+			frequent, most = d.names.Key(int(i)), n
+			b.frequent = len(b.Values) + 1
+		}
 		switch {
 		case d.counts[i] < minCount:
 			b.Other = true
@@ -164,6 +176,10 @@ func (b *fittedFeature) choose(d *categoryCounts, parts int, minCount int64) {
 		}
 	}
 	slices.SortFunc(kept, slices.Compare)
+	if len(kept) > 0 {
+		at, _ := slices.BinarySearchFunc(kept, cutName(frequent, parts), slices.Compare)
+		b.frequent = at + 1
+	}
 	for _, names := range kept {
 		b.Values = append(b.Values, names...)
 	}

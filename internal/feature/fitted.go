@@ -44,6 +44,7 @@ type CellRules struct {
 	Hashed   bool
 	Text     []string // the columns of documents
 	Exposure string
+	Offset   string
 	// Markers and Codes are the texts and the numbers of data.missing. Spellings mark a missing value among
 	// numbers and times.
 	Markers, Spellings []string
@@ -56,7 +57,7 @@ type CellRules struct {
 // CellRules returns how t reads cells.
 func (t *Transform) CellRules() CellRules {
 	r := &t.recipe
-	rules := CellRules{Version: r.Rules, Hashed: r.HashBits > 0, Text: r.Text, Exposure: r.Exposure, Markers: r.Missing,
+	rules := CellRules{Version: r.Rules, Hashed: r.HashBits > 0, Text: r.Text, Exposure: r.Exposure, Offset: r.Offset, Markers: r.Missing,
 		Codes: r.missingNumbers(), Read: r.Read, Zones: r.Zones, Units: slices.Clone(signs[percent:])}
 	if r.Rules > 1 {
 		rules.Spellings = usualMissing

@@ -32,7 +32,7 @@ func (b *columnBinding) profileModes() []profileMode {
 			}
 		}
 	}
-	mark(profileNumbers, b.weight, b.exposure)
+	mark(profileNumbers, b.weight, b.exposure, b.offset)
 	for i, column := range b.features {
 		if !b.Features[i].Trend {
 			mark(profileNumbers, column)

@@ -57,6 +57,7 @@ func (t *Transform) Inputs() (inputs []Input) {
 	for _, name := range r.Text {
 		add(Input{Name: name, Type: "text"})
 	}
+	add(Input{Name: r.Offset, Type: "number"})
 	for _, rule := range r.Ranges {
 		if c := rule.Column; c != r.Exposure && c != r.Weight && (r.Label == nil || c != r.Label.Column) {
 			add(Input{Name: c, Type: "number", Optional: true})
@@ -69,6 +70,9 @@ func (t *Transform) Inputs() (inputs []Input) {
 // FeatureOf returns the name of the feature that has given a column to a row of the last batch. It is empty for
 // terms and sparse rows. Hashed columns have no other name.
 func (a *Applier) FeatureOf(row int, column uint32) string {
+	if r := &a.t.recipe; r.Offset != "" && int64(column) == a.t.columns-1 {
+		return r.offsetName()
+	}
 	for s := range a.slots.slots {
 		if columns, _ := a.slots.slot(s); row < len(columns) && columns[row] == column {
 			next, _ := slices.BinarySearch(a.slots.first, s+1)

@@ -141,7 +141,7 @@ func (t *Transform) check(version int) error {
 		return fmt.Errorf("%d blocks for %d features", len(t.blocks), len(r.Features))
 	case len(r.Auto) > 0 || r.HashBits < 0 || r.HashBits > 28:
 		return fmt.Errorf("the recipe is not complete")
-	case t.sparse && (len(r.Features) > 0 || r.Label != nil || r.Weight+r.Exposure != "" || len(r.Text) > 0 || len(r.Ranges) > 0):
+	case t.sparse && (len(r.Features) > 0 || r.Label != nil || r.Weight+r.Exposure+r.Offset != "" || len(r.Text) > 0 || len(r.Ranges) > 0):
 		return fmt.Errorf("sparse rows have no named columns")
 	case !t.sparse && ((len(r.Text) == 0) != (t.terms == nil) || slices.Contains(r.Text, "")):
 		return fmt.Errorf("documents without terms, or terms without documents")
@@ -258,6 +258,8 @@ func (b *fittedFeature) checkValues(f *featureSpec, hashed bool) error {
 		return fmt.Errorf("a categorical feature has bins or an indicator")
 	case len(b.Values)%n != 0:
 		return fmt.Errorf("%d categories of %d parts each", len(b.Values), n)
+	case b.Reference < 0 || b.Reference > len(b.Values)/n:
+		return fmt.Errorf("there is no category %d for the reference level", b.Reference)
 	case hashed && (len(b.Values) > 0 || b.Other):
 		return fmt.Errorf("a hashed feature has categories")
 	}

@@ -29,6 +29,7 @@ func (s *Spec) Mentions(name string) bool {
 	_, read := s.Read[name]
 	switch {
 	case read, s.Split != nil && s.Split.Column() == name, s.Label != nil && s.Label.Column == name, s.Weight != nil && s.Weight.Column == name, s.Exposure != nil && s.Exposure.Column == name,
+		s.Offset != nil && s.Offset.Column == name,
 		s.Text != nil && (s.Text.Label == name || slices.Contains(textFields(s.Text), name)):
 		return true
 	case q != nil && (q.Unique == name || q.Range[name] != nil || slices.Contains(sortedKeys(q.MaxMissing), name)):
@@ -40,9 +41,9 @@ func (s *Spec) Mentions(name string) bool {
 	})
 }
 
-// reserved returns the columns of label, weight, exposure and text.
+// reserved returns the columns of label, weight, exposure, offset and text.
 func (r *featureConfig) reserved() []string {
-	return (&featureConfig{Label: r.Label, Weight: r.Weight, Exposure: r.Exposure, Text: r.Text}).needs()
+	return (&featureConfig{Label: r.Label, Weight: r.Weight, Exposure: r.Exposure, Offset: r.Offset, Text: r.Text}).needs()
 }
 
 // isPattern reports whether a name in data.features is a glob pattern. The name of a column is none.

@@ -44,7 +44,10 @@ type fittedFeature struct {
 	// part by part. Other says that a column is shared by the rest.
 	Values binarySafeStrings `json:"values,omitempty"`
 	Other  bool              `json:"other,omitempty"`
+	// Reference is the position of the reference level among the categories, from 1, under model.inference.
+	Reference int `json:"reference,omitempty"`
 
+	frequent    int    // the same of the most frequent category, during a fit
 	base        uint32 // first column
 	index       *dictionary.Dictionary
 	byCanonical map[string]uint32 // positions of names that programs write in several ways
@@ -131,7 +134,7 @@ func (t *Transform) layOut(paths []string) error {
 	case total > MaxColumns:
 		return param.Errorf(param.Invalid, "data.text: %d columns are more than %d: set max_terms or min_df, or data.hash", total, MaxColumns)
 	}
-	t.columns = total
+	t.columns = total + int64(bit(t.recipe.Offset != ""))
 	return nil
 }
 
@@ -229,6 +232,7 @@ func (t *Transform) bindTo(r featureConfig, columns []string) (*Applier, error) 
 			c.needs(r.Features[i].name(), p.Column)
 		}
 	}
+	c.needs(r.offsetName(), r.Offset)
 	for _, name := range r.Text {
 		c.needs("text", name)
 	}

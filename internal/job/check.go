@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/kind"
 	"parley/internal/table"
 )
 
@@ -29,10 +28,7 @@ func (c *checker) data(j *Job) {
 	}
 	c.formats(d)
 	c.split(d)
-	if d.Exposure != nil && j.Model.RowLoss().Labels != kind.Counts {
-		counting := kind.Names(func(k *kind.Kind) bool { return k.Loss("").Labels == kind.Counts })
-		c.fault("data.exposure", "is only for model.kind %s; remove it, or set the kind", orList(counting))
-	}
+	c.exposureAndOffset(j)
 	c.label(d)
 	if d.Text != nil {
 		c.text(d)

@@ -19,6 +19,7 @@ func (c *checker) train(j *Job) {
 		c.modelKeys(j)
 		c.classWeight(&j.Model)
 		c.threshold(j)
+		c.inference(j)
 		c.negativeRate(j)
 		c.ownMethod(j)
 		c.loss(j)
@@ -84,7 +85,7 @@ func (c *checker) modelKeys(j *Job) {
 
 // classWeight rejects balanced classes where the loss is of numbers.
 func (c *checker) classWeight(m *Model) {
-	if m.ClassWeight != "" && m.OpenLoss == nil && m.RowLoss().Labels == kind.Numbers {
+	if m.ClassWeight != "" && m.OpenLoss == nil && (m.RowLoss().Labels == kind.Numbers || m.Loss == "poisson") {
 		c.fault("model.class_weight", "does nothing for model.loss %s, which has no classes; remove it, or set the loss", m.Loss)
 	}
 }
@@ -287,8 +288,8 @@ func (c *checker) selfTuningMethod(j *Job) {
 		}
 		return
 	}
-	if j.Model.Loss == "softmax" {
-		c.fault("model.loss", "softmax is not for optimizer.kind %s; remove optimizer.kind, or set it to stagewise", method)
+	if loss := j.Model.Loss; loss == "softmax" || loss == "poisson" {
+		c.fault("model.loss", "%s is not for optimizer.kind %s; remove optimizer.kind, or set it to stagewise", loss, method)
 	}
 	if j.Model.Init != "" {
 		c.fault("model.init", "is not for optimizer.kind %s, which does not support a warm start; remove it, or set another kind", method)

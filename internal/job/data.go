@@ -30,8 +30,10 @@ type Data struct {
 	Label *Label `yaml:"label" json:"label,omitempty" jsonschema_description:"Label (target) column; defaults to the column named label, target or y."`
 	// Weight is the column with the weight of the row, nil for 1.
 	Weight *Column `yaml:"weight" json:"weight,omitempty" jsonschema_description:"Column with the sample weights."`
-	// Exposure is the column with the exposure of a row, nil for 1: poisson alone.
-	Exposure *Column `yaml:"exposure" json:"exposure,omitempty" jsonschema_description:"Column with the exposure, for Poisson regression."`
+	// Exposure is the column with the exposure of a row, nil for 1: only for the log link.
+	Exposure *Column `yaml:"exposure" json:"exposure,omitempty" jsonschema_description:"Column with the exposure, to which the prediction is proportional: for poisson, gamma, tweedie and model.loss poisson."`
+	// Offset is the column that is added to the margin of a linear model, nil for none.
+	Offset *Column `yaml:"offset" json:"offset,omitempty" jsonschema_description:"Column that is added to the linear predictor with the coefficient 1, for the linear kinds except softmax."`
 	// Features are made of the columns; none makes a feature of each column that
 	// has no other use.
 	Features []Feature `yaml:"features" json:"features,omitempty" jsonschema_description:"Numeric, categorical, datetime and crossed features; inferred from the columns by default."`

@@ -169,6 +169,10 @@ func (d *decoder) names(path string, n *yamlNode, v reflect.Value, r valueConstr
 func (d *decoder) scalar(n *yamlNode, v reflect.Value, r valueConstraints) string {
 	switch v.Kind() {
 	case reflect.String:
+		if n.tag != "" && v.Type() == reflect.TypeFor[Level]() {
+			v.SetString(n.text)
+			return ""
+		}
 		switch n.tag {
 		case "!!int":
 			if v.Type() != reflect.TypeFor[TableVersion]() {

@@ -15,6 +15,7 @@ import (
 func (d *decoder) applyDefaults(j *Job) {
 	j.Run.Rules, j.Model.RawPenalty = RunRules, j.Model.L1 != 0 || j.Model.L2 != 0
 	d.defaultModel(j)
+	d.defaultPoissonLoss(j)
 	d.defaultFMLoss(j)
 	d.defaultOptimizer(j)
 	j.Open = d.autoSettings(j)
@@ -116,7 +117,9 @@ func (d *decoder) defaultOptimizer(j *Job) {
 	if k.Optimizer != "" && !d.given("optimizer.kind") {
 		o.Kind = k.Optimizer
 	}
-	if k.IsConvex() && d.given("run.tolerance") && !d.given("optimizer.kind") { // who says how near wants the optimum
+	if j.Model.Inference && !d.given("optimizer.kind") {
+		o.Kind = "newton"
+	} else if k.IsConvex() && d.given("run.tolerance") && !d.given("optimizer.kind") { // who says how near wants the optimum
 		o.Kind = "newton"
 		if j.Model.L1 != 0 { // with which the objective has corners
 			o.Kind = "lbfgs"

@@ -21,15 +21,20 @@ type Feature struct {
 	Category string `yaml:"category" json:"category,omitempty" jsonschema:"minLength=1" jsonschema_description:"Categorical feature, one-hot encoded: a column, a pattern, or a list of either."`
 	// MinCount is how often a name must occur to have a column of its own; rarer
 	// ones share one.
-	MinCount int64    `yaml:"min_count" json:"min_count,omitempty" jsonschema:"minimum=1,default=1" jsonschema_description:"Minimum number of rows for a category to get its own column; rarer categories share one."`
-	Time     string   `yaml:"time" json:"time,omitempty" jsonschema:"minLength=1" jsonschema_description:"Datetime feature: a column, a pattern, or a list of either."`
-	Parts    []string `yaml:"parts" json:"parts,omitempty" jsonschema:"minItems=1,enum=hour,enum=weekday,enum=month,enum=day,enum=minute,enum=year,enum=trend" jsonschema_description:"Datetime components, named COLUMN.PART; trend is numeric, the others are categorical."`
-	Cross    []string `yaml:"cross" json:"cross,omitempty" jsonschema:"minItems=2,minLength=1" jsonschema_description:"Crossed feature: the interaction of categorical columns, bins or datetime components."`
-	Ignore   string   `yaml:"ignore" json:"ignore,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column to exclude from the inferred features: a column, a pattern, or a list of either."`
+	MinCount int64 `yaml:"min_count" json:"min_count,omitempty" jsonschema:"minimum=1,default=1" jsonschema_description:"Minimum number of rows for a category to get its own column; rarer categories share one."`
+	// Reference is the category that the others are compared with, under model.inference.
+	Reference Level    `yaml:"reference" json:"reference,omitempty" jsonschema:"minLength=1" jsonschema_description:"Reference level of a categorical feature, for model.inference; the most frequent category by default."`
+	Time      string   `yaml:"time" json:"time,omitempty" jsonschema:"minLength=1" jsonschema_description:"Datetime feature: a column, a pattern, or a list of either."`
+	Parts     []string `yaml:"parts" json:"parts,omitempty" jsonschema:"minItems=1,enum=hour,enum=weekday,enum=month,enum=day,enum=minute,enum=year,enum=trend" jsonschema_description:"Datetime components, named COLUMN.PART; trend is numeric, the others are categorical."`
+	Cross     []string `yaml:"cross" json:"cross,omitempty" jsonschema:"minItems=2,minLength=1" jsonschema_description:"Crossed feature: the interaction of categorical columns, bins or datetime components."`
+	Ignore    string   `yaml:"ignore" json:"ignore,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column to exclude from the inferred features: a column, a pattern, or a list of either."`
 	// More are the columns after the first, where Numeric, Category, Time or Ignore is written
 	// as a list. It is not a key of the job file.
 	More []string `yaml:"-" json:"more,omitempty" jsonschema:"-"`
 }
+
+// Level is a category. A job file may write it as a number or a boolean.
+type Level string
 
 // featureKinds are the keys of which a feature has exactly one.
 var featureKinds = []string{"numeric", "category", "time", "cross", "ignore"}
@@ -41,6 +46,7 @@ var featureOptions = []struct {
 }{
 	{"transform", []string{"numeric"}}, {"scale", []string{"numeric"}}, {"bins", []string{"numeric"}},
 	{"missing", []string{"numeric"}}, {"min_count", []string{"category", "cross"}}, {"parts", []string{"time"}},
+	{"reference", []string{"category"}},
 }
 
 // feature checks what no tag of a feature can say.

@@ -110,7 +110,7 @@ type formatRule struct {
 var (
 	dataRules = []formatRule{
 		{"hash", hashFormats}, {"text", textFormats}, {"label", labelFormats}, {"weight", columnFormats},
-		{"exposure", columnFormats}, {"features", columnFormats}, {"missing", columnFormats}, {"read", columnFormats}, {"split", columnFormats}, {"scale", numberFormats},
+		{"exposure", columnFormats}, {"offset", columnFormats}, {"features", columnFormats}, {"missing", columnFormats}, {"read", columnFormats}, {"split", columnFormats}, {"scale", numberFormats},
 	}
 	sourceRules = []formatRule{
 		{"columns", []string{"csv", "tsv"}}, {"catalog", []string{"parquet"}}, {"version", []string{"parquet"}}, {"as_of", []string{"parquet"}}, {"where", columnFormats}, {"select", columnFormats}, {"labels", besideFormats}, {"vocab", []string{"uci-bow"}},

@@ -76,7 +76,7 @@ var networkKeys = []string{"model.layers", "model.hidden", "model.dim", "model.f
 // in model.layers are those of softmax.
 func (d *decoder) defaultNetworkLoss(j *Job) {
 	m := &j.Model
-	if n := len(m.Layers); d.given("model.loss") || m.Dim == 0 && n > 0 && m.Layers[n-1] != 1 {
+	if n := len(m.Layers); d.given("model.loss") || m.Loss == "poisson" || m.Dim == 0 && n > 0 && m.Layers[n-1] != 1 {
 		return
 	}
 	has := func(loss string) bool {
@@ -109,7 +109,7 @@ func (j *Job) SetNetworkLoss(loss string) {
 // ContinueNetwork takes the loss and the hidden layers that a job leaves open from the model that it
 // continues: the new data may lack classes, or have so many columns that other layers would be chosen.
 func (j *Job) ContinueNetwork(earlier *Model) {
-	if j.AutoLoss == AnyLoss || j.AutoLoss == ClassLoss && earlier.RowLoss().Labels != kind.Numbers {
+	if j.AutoLoss == AnyLoss || j.AutoLoss == ClassLoss && earlier.RowLoss().Labels != kind.Numbers && earlier.Loss != "poisson" {
 		j.SetNetworkLoss(earlier.Loss)
 	}
 	if m, n := &j.Model, len(earlier.Layers); m.Layers == nil && m.Hidden == nil && n > 2 {

@@ -139,7 +139,7 @@ func formatDuration(d time.Duration) string {
 type EarlyStopping struct {
 	// Metric is the one that must get better. The default is logloss for logistic and softmax,
 	// hinge_loss for hinge, rmse for linear and poisson_deviance for poisson; that of fm and mlp is their loss's.
-	Metric string `yaml:"metric" json:"metric" jsonschema:"enum=logloss,enum=accuracy,enum=auc,enum=precision,enum=recall,enum=f1,enum=mse,enum=rmse,enum=mae,enum=r2,enum=ece,enum=hinge_loss,enum=poisson_deviance,enum=d2,enum=perplexity" jsonschema_description:"Validation metric for early stopping; the default is logloss for logistic and softmax, hinge_loss for hinge, rmse for linear, poisson_deviance for poisson and perplexity for lda; for fm and mlp it depends on the loss."`
+	Metric string `yaml:"metric" json:"metric" jsonschema:"enum=logloss,enum=accuracy,enum=auc,enum=precision,enum=recall,enum=f1,enum=mse,enum=rmse,enum=mae,enum=r2,enum=ece,enum=hinge_loss,enum=poisson_deviance,enum=gamma_deviance,enum=tweedie_deviance,enum=pinball_loss,enum=d2,enum=perplexity" jsonschema_description:"Validation metric for early stopping; the default is logloss for logistic and softmax, hinge_loss for hinge, rmse for linear, poisson_deviance, gamma_deviance and tweedie_deviance for their kinds, pinball_loss for quantile and perplexity for lda; for fm and mlp it depends on the loss."`
 	// Patience is the number of epochs in a row without a better value that end
 	// the run.
 	Patience int `yaml:"patience" json:"patience" jsonschema:"minimum=1,maximum=1000000,default=2" jsonschema_description:"Number of consecutive epochs without improvement after which training stops."`

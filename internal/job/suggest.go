@@ -61,7 +61,9 @@ func applies(k *kind.Kind, path string) bool {
 		_, has := k.Key(key)
 		return has
 	case path == "data.exposure":
-		return k.Loss("").Labels == kind.Counts
+		return k.Loss("poisson").Labels == kind.Counts
+	case path == "data.offset":
+		return takesOffset(k)
 	case path == "run.tolerance" || path == "model.l1":
 		return k.IsConvex()
 	}

@@ -15,8 +15,14 @@ type Model struct {
 	// need more rows, and take time and memory in proportion.
 	Rank int `yaml:"rank" json:"rank,omitempty" jsonschema:"minimum=1,maximum=256" jsonschema_description:"Number of latent factors per feature, for fm; 8 by default."`
 	// Loss is that of fm and mlp: squared or mse for numbers, logistic for two classes,
-	// softmax for several.
-	Loss string `yaml:"loss" json:"loss,omitempty" jsonschema:"enum=squared,enum=logistic,enum=softmax,enum=mse" jsonschema_description:"Loss function; inferred from the labels by default. For fm: squared (regression), logistic (binary) or softmax (multiclass). For mlp and wide_deep: mse, logistic or softmax."`
+	// softmax for several, poisson for counts.
+	Loss string `yaml:"loss" json:"loss,omitempty" jsonschema:"enum=squared,enum=logistic,enum=softmax,enum=mse,enum=poisson" jsonschema_description:"Loss function; inferred from the labels by default. For fm: squared (regression), logistic (binary) or softmax (multiclass). For mlp and wide_deep: mse, logistic or softmax. All three also take poisson (counts), which data.exposure selects."`
+	// Power is that of the variance function of tweedie: see VariancePower.
+	Power float64 `yaml:"power" json:"power,omitempty" jsonschema:"exclusiveMinimum=1,exclusiveMaximum=2" jsonschema_description:"Variance power of tweedie, between 1 (poisson) and 2 (gamma); 1.5 by default."`
+	// Quantile is the one that model.kind quantile predicts, and 0 for other kinds.
+	Quantile float64 `yaml:"quantile" json:"quantile,omitempty" jsonschema:"exclusiveMinimum=0,exclusiveMaximum=1" jsonschema_description:"Quantile to predict, for model.kind quantile; 0.5 (the median) by default."`
+	// Inference asks for maximum likelihood estimates with their covariance.
+	Inference bool `yaml:"inference" json:"inference,omitempty" jsonschema_description:"Whether standard errors are computed, for parley model summary; the model is then not regularized unless model.l2 is set."`
 	// AutoLossOptions is set while the loss of an fm is left to its labels. It is not a key of the job file.
 	OpenLoss *AutoLossOptions `yaml:"-" json:"open_loss,omitempty" jsonschema:"-"`
 	// ExpectedLabel says that an fm learns numeric labels as classes, and predicts their mean under
@@ -196,7 +202,12 @@ func (j *Job) TakesGradients() bool {
 }
 
 // Method returns the job's training method.
-func (j *Job) Method() *kind.Method { return j.Model.About().MethodFor(j.Optimizer.Kind) }
+func (j *Job) Method() *kind.Method {
+	if j.Model.Inference && j.Optimizer.Kind == "newton" {
+		return j.Model.About().MethodFor("irls")
+	}
+	return j.Model.About().MethodFor(j.Optimizer.Kind)
+}
 
 // Samples reports whether the model is the mean of its distribution given the rows.
 func (j *Job) Samples() bool { return j.Optimizer.Kind == "gibbs" }

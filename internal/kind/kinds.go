@@ -11,29 +11,40 @@ var deepRates = map[string]float64{"adagrad": 0.01, "sgd": 0.1, "momentum": 0.01
 // kinds has an entry for each value of model.kind, in the order in which messages name them.
 var kinds = []Kind{
 	{Name: "logistic", For: "binary classification", Streams: true, Open: true, Losses: []string{"logistic"}, Adapts: []string{"logistic"},
-		Keys: map[string]string{"class_weight": Optional, "threshold": Optional}},
+		Keys: map[string]string{"class_weight": Optional, "threshold": Optional, "inference": Optional}},
 
 	{Name: "softmax", For: "multiclass classification", Streams: true, Open: true, Losses: []string{"softmax"}, tensors: classTensors,
 		Keys: map[string]string{"class_weight": Optional, "multi_class": Optional}},
 
-	{Name: "linear", For: "regression", Streams: true, Open: true, Losses: []string{"squared"}, Adapts: []string{"squared"}},
+	{Name: "linear", For: "regression", Streams: true, Open: true, Losses: []string{"squared"}, Adapts: []string{"squared"},
+		Keys: map[string]string{"inference": Optional}},
 
 	{Name: "hinge", For: "binary classification", Streams: true, Open: true, Losses: []string{"hinge"}, Adapts: []string{"hinge"},
 		Keys: map[string]string{"class_weight": Optional, "threshold": Optional}},
 
-	{Name: "poisson", For: "counts", Streams: true, Open: true, Losses: []string{"poisson"}, Adapts: []string{"poisson"}},
+	{Name: "poisson", For: "counts", Streams: true, Open: true, Losses: []string{"poisson"}, Adapts: []string{"poisson"},
+		Keys: map[string]string{"inference": Optional}},
 
-	{Name: "fm", For: "feature interactions", Streams: true, Losses: []string{"squared", "logistic", "softmax"}, Adapts: []string{"logistic"}, tensors: factorTensors, Samples: true,
+	{Name: "gamma", For: "positive amounts", Streams: true, Open: true, Losses: []string{"gamma"}, Adapts: []string{"gamma"},
+		Keys: map[string]string{"inference": Optional}},
+
+	{Name: "tweedie", For: "amounts with zeros", Streams: true, Open: true, Losses: []string{"tweedie"}, Adapts: []string{"tweedie"},
+		Keys: map[string]string{"power": "1.5", "inference": Optional}},
+
+	{Name: "quantile", For: "quantile regression", Streams: true, Open: true, Losses: []string{"pinball"}, Adapts: []string{"pinball"},
+		Keys: map[string]string{"quantile": "0.5"}},
+
+	{Name: "fm", For: "feature interactions", Streams: true, Losses: []string{"squared", "logistic", "softmax", "poisson"}, Adapts: []string{"logistic"}, tensors: factorTensors, Samples: true,
 		Keys:    map[string]string{"rank": "8", "init_scale": "0.03", "class_weight": Optional, "threshold": Optional},
 		Rates:   map[string]float64{"adagrad": 0.1},
 		Refuses: notConvex("fm", "the factors would start at 0 and stay there", "adagrad")},
 
-	{Name: "mlp", For: "neural networks", Losses: []string{"softmax", "logistic", "mse"}, tensors: layerTensors,
+	{Name: "mlp", For: "neural networks", Losses: []string{"softmax", "logistic", "mse", "poisson"}, tensors: layerTensors,
 		Keys:      map[string]string{"layers": Optional, "hidden": Optional, "activation": "relu", "initial": "", "dropout": Optional, "weight_decay": Optional, "class_weight": Optional, "threshold": Optional},
 		Optimizer: "adam", Rates: deepRates, Gradients: true, Batch: 32, Workers: 4, // a round is a step, of the batches of all workers
 		Refuses: notConvex("mlp", "all weights would start at 0 and stay identical", "adam")},
 
-	{Name: "wide_deep", For: "networks on embeddings", Streams: true, Losses: []string{"logistic", "softmax", "mse"}, tensors: embeddedTensors,
+	{Name: "wide_deep", For: "networks on embeddings", Streams: true, Losses: []string{"logistic", "softmax", "mse", "poisson"}, tensors: embeddedTensors,
 		Keys: map[string]string{"layers": "64 32", "activation": "relu", "initial": "", "dropout": Optional, "weight_decay": Optional, "class_weight": Optional, "threshold": Optional,
 			"dim": "8", "init_scale": "0.01", "fm": Optional, "min_count": Optional, "ttl": Optional},
 		Optimizer: "adam", Rates: deepRates, Gradients: true, Batch: 128, Workers: 4, // rows have few nonzeros: more of them make a round worth its messages
@@ -61,6 +72,8 @@ var methods = []Method{
 	optimizer(Method{Name: "newton", Epochs: 500, Tolerance: 1e-6, AlignKeys: 256}),      // a model of optim.ExactHessianKeys parameters has one range
 	optimizer(Method{Name: "gibbs", Epochs: 10_000, SelfTuning: true, AlignColumns: 16}), // a sweep takes a pass for each group of columns
 	optimizer(Method{Name: "stagewise", Epochs: 500, Tolerance: 1e-6, SelfTuning: true, ZeroInit: true, AlignColumns: 16}),
+	// model.inference selects it, in place of newton. All its parameters are in one range.
+	{Name: "irls", Optimizer: true, Rounds: 1, Epochs: 500, Workers: 4, Tolerance: 1e-6, AlignKeys: 2 * MaxInferenceColumns, Loss: "training loss", LossMetric: "loss", check: checkInference},
 
 	{Name: "lanczos", Rounds: 3, AlignColumns: 256, Loss: "largest residual", LossMetric: "residual", LossAtEnd: true, Spectrum: true, check: checkRank},
 	{Name: "online_em", OwnTail: true, Loss: "log perplexity", LossMetric: "progressive_loss", check: checkTerms},
@@ -78,6 +91,16 @@ func optimizer(m Method) Method {
 func checkRank(s ModelSizes, rows int64) error {
 	if most := min(rows, s.Columns); int64(s.Topics) > most {
 		return fmt.Errorf("model.topics %d: a matrix of %d rows and %d columns has no more than %d singular values: set it to that or less", s.Topics, rows, s.Columns, most)
+	}
+	return nil
+}
+
+// MaxInferenceColumns bounds the columns of a model with a covariance matrix.
+const MaxInferenceColumns = 5000
+
+func checkInference(s ModelSizes, _ int64) error {
+	if s.Columns > MaxInferenceColumns {
+		return fmt.Errorf("model.inference supports up to %d columns, but the features make %d: use fewer features, merge rare categories with min_count, or remove model.inference", MaxInferenceColumns, s.Columns)
 	}
 	return nil
 }

@@ -9,7 +9,7 @@ type LabelType int
 const (
 	Ignored    LabelType = iota // rows need no labels
 	Numbers                     // any numbers
-	Counts                      // numbers that are not negative, and not all 0
+	Counts                      // numbers that are not negative, and not all 0; the link is the logarithm
 	TwoClasses                  // two different labels, of which the larger one is the positive class
 	Classes                     // two different labels or more, each of which is a class
 )
@@ -24,6 +24,8 @@ type Loss struct {
 	// Margins reports that a prediction is no probability: it is above 0 for the positive
 	// class, and by how much says nothing.
 	Margins bool
+	// Positive reports that Counts must be above 0.
+	Positive bool
 }
 
 var numbers = Loss{Labels: Numbers, Metrics: []string{"rmse", "mse", "mae", "r2"}}
@@ -33,6 +35,9 @@ var losses = map[string]Loss{
 	"squared":  numbers,
 	"mse":      numbers,
 	"poisson":  {Labels: Counts, Metrics: []string{"poisson_deviance", "mae", "d2"}},
+	"gamma":    {Labels: Counts, Metrics: []string{"gamma_deviance", "mae", "d2"}, Positive: true},
+	"tweedie":  {Labels: Counts, Metrics: []string{"tweedie_deviance", "mae", "d2"}},
+	"pinball":  {Labels: Numbers, Metrics: []string{"pinball_loss", "mae"}},
 	"logistic": {Labels: TwoClasses, Metrics: []string{"logloss", "accuracy", "auc", "precision", "recall", "f1", "ece"}},
 	"hinge":    {Labels: TwoClasses, Metrics: []string{"hinge_loss", "accuracy", "auc", "precision", "recall", "f1"}, Margins: true},
 	"softmax":  {Labels: Classes, Metrics: []string{"logloss", "accuracy", "precision", "recall", "f1"}},

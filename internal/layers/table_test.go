@@ -26,12 +26,13 @@ var order = [][]string{
 	{"internal/param", "internal/display", "internal/kind", "internal/checksum", "internal/decimal", "internal/radix", "internal/table", "internal/zone", "internal/search", "internal/linalg/parallel", "internal/fieldtest", "internal/fuzztest", "internal/eventqueue"},
 	{"internal/datafile", "internal/require", "internal/chart", "internal/segment", "internal/dictionary", "internal/protocol"},
 	{"internal/linalg", "internal/batch", "internal/exchange", "internal/job", "internal/checkpoint", "internal/source", "internal/pki"},
-	{"internal/scaling", "internal/wire"},
-	{"internal/linalg/gemm", "internal/linalg/topicmath", "internal/metric", "internal/permit", "internal/plan", "internal/text", "internal/duplex"},
+	{"internal/metric", "internal/wire"},
+	{"internal/scaling"},
+	{"internal/linalg/gemm", "internal/linalg/topicmath", "internal/permit", "internal/plan", "internal/text", "internal/duplex"},
 	{"internal/feature", "internal/rpc"},
 	{"internal/drift"},
 	{"internal/artifact", "internal/datastats", "internal/choice", "internal/selfcheck"},
-	{"internal/comparison", "internal/explain", "internal/tune", "internal/warmstart", "internal/streamjob", "internal/versions"},
+	{"internal/comparison", "internal/explain", "internal/inference", "internal/tune", "internal/warmstart", "internal/streamjob", "internal/versions"},
 	{"internal/topicpage"},
 
 	// The wings: parameters, models, data, and the one who says what happens next.
@@ -47,7 +48,7 @@ var order = [][]string{
 	{"ps/psbench", "datashard/feed", "coordinator/coordserver"},
 
 	// Training methods, which join code for servers and for trainers.
-	{"method/lanczos", "method/onlineem", "method/hals"},
+	{"method/lanczos", "method/onlineem", "method/hals", "method/irls"},
 	{"method"},
 
 	// What has trained models answer.

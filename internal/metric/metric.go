@@ -21,6 +21,10 @@ const (
 	Separation Kind = "separation"
 	// Counts is a number of events, predicted by a mean.
 	Counts Kind = "counts"
+	// Amounts is a number that is not negative, predicted by the mean of a gamma or Tweedie distribution.
+	Amounts Kind = "amounts"
+	// Quantiles is a number, predicted by a quantile.
+	Quantiles Kind = "quantiles"
 	// Regression is a number, predicted by a mean.
 	Regression Kind = "regression"
 	// Projection is a row, by what of it lies in the space of the topics.
@@ -76,6 +80,12 @@ type Summary struct {
 	// the positive rows.
 	Counted    float64 `json:"counted,omitempty"`
 	CountedLog float64 `json:"counted_log,omitempty"`
+
+	// Shape is the variance power p of Amounts, or the quantile of Quantiles, whose Counted is the weight of
+	// the rows with a label up to the prediction. Of Amounts, Exposure is the sum of exposure^(2-p), Rates that
+	// of y·exposure^(1-p), and CountedLog that of y^(2-p), or for gamma of ln(y/exposure).
+	Shape float64 `json:"shape,omitempty"`
+	Rates float64 `json:"rates,omitempty"`
 
 	// Recorded is nil, except of NewRecorder.
 	Recorded *[]Outcome `json:"-"`
@@ -269,7 +279,7 @@ func (s *Summary) Merge(o *Summary) error {
 		return err
 	}
 	if o.Kind != "" {
-		s.Kind = o.Kind
+		s.Kind, s.Shape = o.Kind, o.Shape
 	}
 	s.add(o)
 	s.TruePositive += o.TruePositive
@@ -302,6 +312,7 @@ func (s *Summary) add(o *Summary) {
 	s.Exposure += o.Exposure
 	s.Counted += o.Counted
 	s.CountedLog += o.CountedLog
+	s.Rates += o.Rates
 }
 
 // MeanLoss returns the mean of the objective's row losses by weight, the objective
@@ -316,7 +327,7 @@ func (s *Summary) MeanLoss() float64 {
 // Metrics returns the metrics by name: logloss, accuracy, auc, precision,
 // recall, f1 and ece; the same with hinge_loss and without logloss and ece; those
 // without auc and ece, the last three means over classes, of several classes; mse,
-// rmse, mae and r2; poisson_deviance, d2 and mae; perplexity; or explained, the share of the
+// rmse, mae and r2; a deviance, d2 and mae; pinball_loss, coverage and mae; perplexity; or explained, the share of the
 // squared Frobenius norm that the topics explain. Those that are not defined on the
 // rows are left out: all of them without rows, auc when there is one class only, r2
 // when all labels are equal, d2 when all rates are, any that is not finite.
@@ -363,6 +374,15 @@ func (s *Summary) Metrics() map[string]float64 {
 		null := s.NullDeviance()
 		put("poisson_deviance", s.Deviance, s.Exposure)
 		put("d2", null-s.Deviance, null)
+		put("mae", s.AbsoluteError, s.Weight)
+	case Amounts:
+		null := s.NullLoss()
+		put(s.DevianceName(), 2*s.Loss, s.Weight)
+		put("d2", null-s.Loss, null)
+		put("mae", s.AbsoluteError, s.Weight)
+	case Quantiles:
+		put("pinball_loss", s.Loss, s.Weight)
+		put("coverage", s.Counted, s.Weight)
 		put("mae", s.AbsoluteError, s.Weight)
 	}
 	if s.Kind == Regression || (s.Kind == Classification || s.Kind == Multiclass) && s.M2+s.SquaredError > 0 { // see AddExpected

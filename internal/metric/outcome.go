@@ -13,6 +13,7 @@ type Outcome struct {
 	// Prediction and Label are numbers or counts. Of classes they are set if Expected is: see AddExpected.
 	Prediction, Label float64
 	Exposure          float64
+	Shape             float64 // as in Summary
 	// Size is the squared length of a projected row, or the number of predicted tokens. Residual is the
 	// squared error of the projection.
 	Size, Residual float64
@@ -59,7 +60,7 @@ func (o *Outcome) MarkUnseen(classes int) {
 // Add adds one row, but not to Scores: Metrics then has no auc.
 func (s *Summary) Add(o *Outcome) {
 	s.become(o.Kind)
-	s.Rows++
+	s.Rows, s.Shape = s.Rows+1, o.Shape
 	w := o.Weight
 	if o.Kind == Completion {
 		s.Weight += float64(w * o.Size)
@@ -78,6 +79,12 @@ func (s *Summary) Add(o *Outcome) {
 		s.Confusion[pair(int(o.Actual), int(o.Predicted))]++
 	case Counts:
 		s.addCount(o)
+	case Amounts:
+		s.addAmount(o)
+	case Quantiles:
+		if s.addError(o); o.Label <= o.Prediction {
+			s.Counted += w
+		}
 	case Projection:
 		s.SquaredError += float64(w * o.Residual)
 		s.M2 += float64(w * o.Size)
@@ -125,7 +132,7 @@ func (s *Summary) addError(o *Outcome) {
 	}
 	s.SquaredError += float64(w * float64(e*e))
 	s.AbsoluteError += float64(w * max(e, -e))
-	if o.Kind == Regression {
+	if !o.Expected {
 		s.Excess += float64(w * e)
 	}
 	d := o.Label - s.Mean

@@ -29,7 +29,26 @@ type NewtonSettings struct {
 	// MinLevels how many it tries unless the loss clearly rises.
 	Levels    int `json:"levels,omitempty"`
 	MinLevels int `json:"min_levels,omitempty"`
+	// Smoothing is the first width of the rounded corner of the pinball loss, and 0 for other losses.
+	Smoothing float64 `json:"smoothing,omitempty"`
+	// Roles has the ColumnRole of each column, under model.inference.
+	Roles string `json:"roles,omitempty"`
 }
 
 // MaxLevels bounds NewtonSettings.Levels.
 const MaxLevels = 16
+
+// SmoothingAt returns the width of a rounded corner that was halved twice in each of some stages.
+func SmoothingAt(first float64, stage int) float64 { return first / float64(uint64(1)<<(2*stage)) }
+
+// ColumnRole says what inference does with a column that is a linear combination of others. Columns
+// are examined in the order of their roles, so those of later roles are left out first.
+type ColumnRole = byte
+
+// The roles.
+const (
+	Required  ColumnRole = 'a' + iota // the job fails
+	Optional                          // it is left out, and reported
+	Baseline                          // it is left out: a cell of a crossed feature that has a reference level
+	Reference                         // it is left out in any case
+)

@@ -69,6 +69,15 @@ const mostTasks = 1024
 // ValidationLoss. Part 0 is none.
 func (t FullBatchTask) In(part int) int { return int(t) + mostTasks*part }
 
+// A part may carry the stage of smoothing (see SmoothingAt) in its higher bits.
+const partBits = 4
+
+// WithStage returns a part together with a stage.
+func WithStage(part, stage int) int { return part | stage<<partBits }
+
+// SplitStage is the inverse of WithStage.
+func SplitStage(both int) (part, stage int) { return both & (1<<partBits - 1), both >> partBits }
+
 // TaskIn is the inverse of In.
 func TaskIn(word int) (t FullBatchTask, part int) {
 	return FullBatchTask(word % mostTasks), word / mostTasks

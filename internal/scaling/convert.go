@@ -28,6 +28,7 @@ type Conversion struct {
 	shift        float64
 	constants    []columnConstant // ascending
 	total        []float64        // of their parameters
+	fixed        *Center          // the weight of the offset's column, or nil
 }
 
 // columnConstant is a center or the mean of a one-hot feature.
@@ -45,7 +46,9 @@ func (s *Scaling) ToRaw() *Conversion {
 		columns[sort.Search(len(columns), func(i int) bool { return columns[i].Column >= kept.Column })].Center = 0
 	}
 	c := newConversion(s.Shape, columns, s.Rest, s.LabelScale, s.LabelCenter, s.Categories)
-	c.offsets = s.Offsets
+	if c.offsets = s.Offsets; s.Offset != nil {
+		c.fixed, c.shift = &Center{s.Offset.Column, 1}, c.shift-s.Offset.Center
+	}
 	return c
 }
 
@@ -65,7 +68,11 @@ func (s *Scaling) FromRaw(centers []Center) *Conversion {
 		c := all[column]
 		inverse = append(inverse, Column{Column: column, Center: -c.Center / c.Scale, Scale: 1 / c.Scale})
 	}
-	return newConversion(s.Shape, inverse, 1/s.Rest, 1/s.LabelScale, -s.LabelCenter/s.LabelScale, nil)
+	c := newConversion(s.Shape, inverse, 1/s.Rest, 1/s.LabelScale, -s.LabelCenter/s.LabelScale, nil)
+	if s.Offset != nil {
+		c.fixed, c.shift = &Center{s.Offset.Column, 0}, c.shift+s.Offset.Center
+	}
+	return c
 }
 
 func newConversion(shape Shape, columns []Column, rest, factor, shift float64, categories []ColumnSpan) *Conversion {
@@ -137,6 +144,13 @@ func (c *Conversion) All(keys []float32) {
 
 // Columns converts the keys of whole columns in place, from the given one on.
 func (c *Conversion) Columns(first uint32, keys []float32) {
+	c.rescale(first, keys)
+	if f := c.fixed; f != nil && first <= f.Column && int(f.Column-first) < len(keys) { // a column has one key
+		keys[f.Column-first] = float32(f.Value)
+	}
+}
+
+func (c *Conversion) rescale(first uint32, keys []float32) {
 	if len(c.columns)+len(c.constants) == 0 && c.rest == 1 && c.factor == 1 {
 		return
 	}

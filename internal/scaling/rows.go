@@ -18,6 +18,7 @@ type RowScaler struct {
 	rest     float64
 
 	labelCenter, labelScale, weight float64
+	offset                          *RowOffset
 }
 
 // maxTabled bounds the columns whose scales are in a table. Others are searched for.
@@ -29,7 +30,7 @@ func (s *Scaling) Rows() *RowScaler {
 		return nil
 	}
 	r := newRows(s.Columns, s.Rest)
-	r.labelCenter, r.labelScale, r.weight = s.LabelCenter, s.LabelScale, s.Weight
+	r.labelCenter, r.labelScale, r.weight, r.offset = s.LabelCenter, s.LabelScale, s.Weight, s.Offset
 	return r
 }
 
@@ -82,9 +83,13 @@ func (r *RowScaler) ApplyIn(spare *batch.RowBuffer, rows *batch.CSR) *batch.CSR 
 	if spare != nil {
 		memory = &spare.Scaled
 	}
+	center := r.labelCenter
+	if r.offset != nil {
+		rows, center = r.offset.apply(rows, center), 0
+	}
 	out := *rows
-	if r.labelCenter != 0 || r.labelScale != 1 {
-		out.Labels = standardize(rows.Labels, r.labelCenter, r.labelScale)
+	if center != 0 || r.labelScale != 1 {
+		out.Labels = standardize(rows.Labels, center, r.labelScale)
 	}
 	if rows.Weights != nil && r.weight != 1 {
 		out.Weights = standardize(rows.Weights, 0, r.weight)

@@ -43,6 +43,10 @@ type Scaling struct {
 	Kept []Center
 	// LabelCenter and LabelScale standardize numeric labels. They are 0 and 1 for others.
 	LabelCenter, LabelScale float64
+	// Smoothing is the first width of the corner of the pinball loss, in standardized units; 0 for other losses.
+	Smoothing float64 `json:",omitempty"`
+	// Offset is nil without data.offset.
+	Offset *RowOffset `json:",omitempty"`
 	// Weight is the mean row weight, which weights are divided by.
 	Weight float64
 	// Offsets are the null model's margins, which are added to the output biases; nil for none.
@@ -78,7 +82,18 @@ func New(j *job.Job, stats *Statistics, shape Shape, labels []int64) *Scaling {
 	if freeBias && m.L1 == 0 && !(m.RawPenalty && shape.Pairs) && j.Optimizer.Kind != "ftrl" { // which keep zeros
 		s.Categories = stats.Categories
 	}
+	if s.Offset = stats.Offset; s.Offset != nil && !freeBias {
+		s.Offset = &RowOffset{Column: s.Offset.Column, InLabel: s.Offset.InLabel}
+	}
 	switch {
+	case m.Quantile > 0:
+		if freeBias {
+			s.LabelCenter = stats.LabelQuantile
+		}
+		if stats.Spread > 0 && !(m.RawPenalty && (m.L2 > 0 || j.Optimizer.Kind == "ftrl")) { // l1 has the unit of the loss
+			s.LabelScale = stats.Spread
+		}
+		s.Smoothing = float64(m.Quantile*(1-m.Quantile)) / 2 * stats.Spread / s.LabelScale
 	case m.RowLoss().Labels == kind.Numbers:
 		if freeBias {
 			s.LabelCenter = stats.LabelMean
@@ -137,10 +152,28 @@ func (s *Scaling) AddOffsets(weights []float32) {
 	}
 }
 
+// Of returns how a column is standardized.
+func (s *Scaling) Of(column uint32) Column { return find(s.Columns, s.Rest, column) }
+
+// Intercept returns the output of a model with one output and the parameters 0, in raw units.
+func (s *Scaling) Intercept() float64 {
+	x := s.LabelCenter
+	if s.Offsets != nil {
+		x += s.Offsets[0]
+	}
+	if s.Offset != nil {
+		x -= s.Offset.Center
+	}
+	return x
+}
+
 // RawLoss converts a loss of standardized rows to the label's units.
 func (s *Scaling) RawLoss(loss float64) float64 {
 	if s == nil {
 		return loss
+	}
+	if s.Smoothing > 0 {
+		return float64(loss * s.LabelScale)
 	}
 	return float64(loss * float64(s.LabelScale*s.LabelScale))
 }

@@ -23,6 +23,15 @@ type Statistics struct {
 	// counts the rows with a label above 0.
 	Rate, Dispersion, Deviance float64
 	Events                     int64
+	// For gamma and tweedie they are of that family, and Curvature is the mean Fisher information of a margin.
+	Curvature float64 `json:",omitempty"`
+	// For quantile regression, LabelQuantile is the null model, Spread the median distance of the other labels
+	// from it, and Deviance its loss in units of Spread.
+	LabelQuantile float64    `json:",omitempty"`
+	Spread        float64    `json:",omitempty"`
+	Offset        *RowOffset `json:",omitempty"`
+	// Roles are those of param.NewtonSettings.
+	Roles string `json:",omitempty"`
 	// Classes is the weight of each distinct label, in rows, where the labels are listed.
 	Classes []float64 `json:",omitempty"`
 
@@ -56,15 +65,23 @@ type Sample struct {
 	Raw        bool
 	Numbers    []uint32
 	Categories []ColumnSpan // one-hot features of which each row has exactly one column
+	// Power and Quantile are the variance power and the quantile of the job's model, or 0.
+	Power, Quantile float64
+	Offset          *RowOffset // see RemoveOffset
 }
 
 // Measure returns the statistics of a sample, or nil if its rows have no weight.
 func Measure(sample *Sample) *Statistics {
-	s := &Statistics{Rows: int64(sample.Rows.Rows()), Weighted: sample.Rows.Weights != nil, Rest: 1, Categories: sample.Categories}
+	s := &Statistics{Rows: int64(sample.Rows.Rows()), Weighted: sample.Rows.Weights != nil, Rest: 1, Categories: sample.Categories, Offset: sample.Offset}
 	if !s.measureRows(sample.Rows) {
 		return nil
 	}
 	s.measureLabels(sample.Rows, sample.Labels)
+	if sample.Power > 1 {
+		s.measureAmounts(sample.Rows, sample.Power)
+	} else if sample.Quantile > 0 {
+		s.measureQuantile(sample.Rows, sample.Quantile)
+	}
 	s.measureColumns(sample)
 	return s
 }

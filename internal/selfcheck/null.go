@@ -33,6 +33,12 @@ func nullOf(p *plan.Plan, set plan.Set, s *metric.Summary) (c nullComparison, ok
 	case metric.Counts:
 		c.model, c.loss = s.Deviance/s.Weight/2, s.NullDeviance()/s.Weight/2
 		c.metric, c.shown, unit = "poisson_deviance", 2*s.Weight/s.Exposure, max(1, 2*c.loss)
+	case metric.Amounts:
+		c.loss, c.metric, c.shown = s.NullLoss()/s.Weight, s.DevianceName(), 2
+		unit = 2 * c.loss
+	case metric.Quantiles: // the labels' quantile is not known, but their variance bounds its loss (Scarf, 1958)
+		c.loss, c.metric = math.Sqrt(s.Shape*(1-s.Shape)*s.M2/s.Weight), "pinball_loss"
+		unit = 2 * c.loss
 	case metric.Classification:
 		c.loss = entropy([]float64{share, 1 - share})
 	case metric.Separation:

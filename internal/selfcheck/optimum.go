@@ -25,14 +25,18 @@ const (
 func Optimum(j *job.Job, sample *scaling.Sample, stats *scaling.Statistics) float64 {
 	m, loss := &j.Model, j.Model.RowLoss()
 	switch {
-	case stats.Used > fitColumns || loss.Labels == kind.Ignored || loss.Labels == kind.Classes || loss.Margins:
+	case stats.Used > fitColumns || loss.Labels == kind.Ignored || loss.Labels == kind.Classes || loss.Margins || m.Quantile > 0:
 		return 0
 	case j.Method().FullBatch() || j.Search != nil || j.Open != nil && !j.Open.Given || m.RawPenalty || m.ClassWeight != "" || m.Init != "":
 		return 0
 	case loss.Labels == kind.TwoClasses && len(sample.Labels) != 2:
 		return 0
 	}
-	f := newFit(sample, scaling.New(j, stats, scaling.Shape{}, nil), loss.Labels)
+	s := scaling.New(j, stats, scaling.Shape{}, nil)
+	if s.Offset != nil { // the null model of the metrics has none
+		return 0
+	}
+	f := newFit(sample, s, loss.Labels)
 	if f.informative() < float64(rowsPerParameter*f.n) {
 		return 0
 	}
@@ -43,6 +47,7 @@ func Optimum(j *job.Job, sample *scaling.Sample, stats *scaling.Statistics) floa
 // sampleGLM is a generalized linear model of some standardized rows. Parameter 0 is the bias.
 type sampleGLM struct {
 	labels  kind.LabelType
+	power   float64 // of the variance of counts
 	n       int
 	rows    []glmRow
 	sampled float64 // the share of the sample's rows that are here
@@ -58,7 +63,7 @@ func newFit(sample *scaling.Sample, s *scaling.Scaling, labels kind.LabelType) *
 	stride := (sample.Rows.Rows() + fitRows - 1) / fitRows
 	rows, places := s.Rows().Apply(sample.Rows), batch.NewColumnIndex(sample.Columns)
 	places.Mark(rows.Columns)
-	f := &sampleGLM{labels: labels, n: len(places.Number()) + 2, sampled: 1 / float64(stride)} // one is for columns beyond the model's
+	f := &sampleGLM{labels: labels, power: sample.Power, n: len(places.Number()) + 2, sampled: 1 / float64(stride)} // one is for columns beyond the model's
 	for i := range rows.Rows() {
 		if linalg.Mix(uint64(i))%uint64(stride) != 0 {
 			continue
@@ -110,6 +115,10 @@ func (f *sampleGLM) loss(r *glmRow, w []float64) (loss, slope, curve float64) {
 		loss, slope = linalg.Logistic(margin, r.label > 0)
 		curve = math.Abs(slope) * (1 - math.Abs(slope))
 	case kind.Counts:
+		if f.power > 1 {
+			loss, slope, curve = linalg.Tweedie(margin, r.label, f.power)
+			break
+		}
 		if loss, slope = linalg.Poisson(margin, r.label); r.label > 0 {
 			loss += r.label * (linalg.Log(r.label) - 1)
 		}

@@ -43,10 +43,21 @@ func OfSample(sample *scaling.Sample, labels kind.LabelType, features Features) 
 		all = append(all, param.Warningf("feature_precision", "the values of %s vary too little for their size: 32-bit floats have 7 digits, so differences are lost; subtract a constant from them",
 			listed(stats.Imprecise, features)))
 	}
+	if o := stats.Offset; o != nil && o.Resolution > 0.01*offsetUnit(stats) {
+		all = append(all, param.Warningf("feature_precision", "the values of data.offset are too large for 32-bit floats, which resolve only differences of %.2g there; subtract a constant from them", o.Resolution))
+	}
 	if leaks = slices.DeleteFunc(leaks, features.IsTime); len(leaks) > 0 { // times are known beforehand
 		all = append(all, param.Warningf("leakage", "%s alone predicts the label almost perfectly, which suggests leakage: leave it out if it is not known at prediction time", listed(leaks, features)))
 	}
 	return stats, all
+}
+
+// offsetUnit returns the size of the differences in an offset that matter.
+func offsetUnit(s *scaling.Statistics) float64 {
+	if s.Offset.InLabel {
+		return cmp.Or(s.LabelDeviation, math.Inf(1))
+	}
+	return 1
 }
 
 func listed(columns []uint32, features Features) string {

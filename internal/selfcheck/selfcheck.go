@@ -113,7 +113,7 @@ func overfits(r *Result, train *metric.Summary, gap float64) bool {
 }
 
 func constantLabel(_ *Result, train *metric.Summary) *param.Warning {
-	if train.Kind != metric.Regression || train.M2 > 0 {
+	if train.Kind != metric.Regression && train.Kind != metric.Quantiles || train.M2 > 0 {
 		return nil
 	}
 	return warning("constant_label", "all labels of the training data are the same number, so the model is a constant")
@@ -121,6 +121,9 @@ func constantLabel(_ *Result, train *metric.Summary) *param.Warning {
 
 // worseThanNull tells of the first set of rows on which a constant prediction does better.
 func worseThanNull(r *Result, train *metric.Summary) *param.Warning {
+	if r.Plan.Job.Data.Offset != nil { // such a model cannot be a constant
+		return nil
+	}
 	for _, set := range []plan.Set{plan.SetTrain, plan.SetHoldout, plan.SetTest} {
 		s := r.Summaries[set]
 		if s == nil || set == plan.SetTest && (r.UnseenClasses || downsampledTest(r, train) != nil) {
@@ -134,7 +137,8 @@ func worseThanNull(r *Result, train *metric.Summary) *param.Warning {
 		if name == "" {
 			name, advice = string(set), "the model overfits, or these rows differ from the training rows; "+overfitAdvice(r.Plan.Job)
 		}
-		return warning("worse_than_null", "the %s %s is %.4g, worse than the null model, a constant prediction, which has %.4g: %s", name, null.metric, null.model*null.shown, null.loss*null.shown, advice)
+		bound := map[metric.Kind]string{metric.Quantiles: "at most "}[s.Kind]
+		return warning("worse_than_null", "the %s %s is %.4g, worse than the null model, a constant prediction, which has %s%.4g: %s", name, null.metric, null.model*null.shown, bound, null.loss*null.shown, advice)
 	}
 	return nil
 }
@@ -168,6 +172,8 @@ func miscalibrated(r *Result, s *metric.Summary) *param.Warning {
 	label := s.Counted / s.Weight
 	var unit float64
 	switch s.Kind {
+	case metric.Quantiles:
+		return wrongCoverage(r, s)
 	case metric.Regression:
 		label, unit = s.Mean, math.Sqrt(s.M2/s.Weight)
 	case metric.Classification:
@@ -179,6 +185,20 @@ func miscalibrated(r *Result, s *metric.Summary) *param.Warning {
 		return warning("mean_prediction", "the mean prediction on the training rows is %.6g, and the mean label is %.6g, so predictions are biased: %s", label+off, label, trainingAdvice(r.Plan.Job))
 	}
 	return nil
+}
+
+// wrongCoverage compares the share of the labels up to their prediction with model.quantile. The optimum
+// passes through up to one row for each parameter, and more where labels are tied, which may count either way.
+// So only a stochastic optimizer, on labels with many values, is judged by it.
+func wrongCoverage(r *Result, s *metric.Summary) *param.Warning {
+	p, covered, stats := r.Plan, s.Counted/s.Weight, r.Plan.Train.Statistics
+	if p.Job.Method().FullBatch() || p.Job.Model.PenalizeBias || len(p.Train.Labels) > 0 || stats == nil || stats.LabelQuantile == 0 {
+		return nil
+	}
+	if math.Abs(covered-s.Shape) <= 4*farMean*min(s.Shape, 1-s.Shape)+float64(stats.Used+1)/float64(s.Rows) {
+		return nil
+	}
+	return warning("mean_prediction", "%.3g of the training labels are at most their prediction, but model.quantile is %g, so predictions are biased: %s", covered, s.Shape, trainingAdvice(p.Job))
 }
 
 func savedWorse(r *Result, train *metric.Summary) *param.Warning {

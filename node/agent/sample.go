@@ -42,9 +42,15 @@ func (w *jobRunner) statistics(d *datashard.Dataset, j *job.Job, train *plan.Man
 	})
 	shaped, _ := choice.Shape(j, train)
 	labels := shaped.Model.RowLoss().Labels
+	if sample.Power, sample.Quantile = shaped.Model.VariancePower(), j.Model.Quantile; j.Data.Offset != nil {
+		sample.RemoveOffset(labels == kind.Numbers)
+	}
 	found.Statistics, found.Warnings = selfcheck.OfSample(sample, labels, d)
 	if s := found.Statistics; s != nil {
 		s.WeakTrends = scaling.WeakTrends(sample, train.Fields, labels == kind.Classes)
+		if j.Model.Inference {
+			s.Roles = d.Transform().Roles(train.Columns)
+		}
 		s.Optimum = selfcheck.Optimum(shaped, sample, s)
 	}
 	if err := background.Wait(); err != nil {

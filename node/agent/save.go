@@ -117,6 +117,11 @@ func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save, output str
 	if err != nil {
 		return nil, nil, err
 	}
+	if j.Model.Inference {
+		if err := addInference(ctx, files, client, j, described); err != nil {
+			return nil, nil, err
+		}
+	}
 	g := &parameterWriter{client: client, ranges: len(m.GetRanges()), layout: model.Layout(), penalizeBias: j.Model.PenalizeBias, scaling: described.Scaling, finisher: models.FinisherOf(&j.Model)}
 	if g.correction = plan.Correction(j); described.Linear {
 		g.network = &randomInitializer{job: j, layers: model.Sizes().Layers}

@@ -32,7 +32,7 @@ func newRow(o *metric.Outcome) row {
 		}
 		l.Key, l.Positives = keyOf(o.Margin), int64(o.Actual)
 		l.Label, l.Prediction = float64(o.Weight*float64(o.Actual)), float64(o.Weight*score)
-	case o.Kind == metric.Counts: // ranked by rate
+	case o.Kind == metric.Counts || o.Kind == metric.Amounts: // ranked by rate
 		l.Key, l.Weight = keyOf(o.Prediction/o.Exposure), float64(o.Weight*o.Exposure)
 	default:
 		l.Key = keyOf(o.Prediction)
@@ -79,7 +79,7 @@ func (t *Tally) metrics(labelOffset float64) map[string]float64 {
 			m[name] = x
 		}
 	}
-	binary, number := isBinary(s.Kind), t.Expected || s.Kind == metric.Regression || s.Kind == metric.Counts
+	binary, number := isBinary(s.Kind), t.Expected || s.Kind.IsNumeric()
 	if number || s.Kind == metric.Classification {
 		put("mean_prediction", t.Prediction/s.Weight+labelOffset)
 	}
@@ -135,7 +135,7 @@ func (p *Partition) add(group []byte, r *row, rankNumbers bool) {
 		t = p.create(string(group))
 	}
 	t.add(r)
-	if isBinary(r.Kind) && !r.Unseen || rankNumbers && (r.Kind == metric.Regression || r.Kind == metric.Counts || r.Kind == metric.Multiclass && r.Expected) {
+	if isBinary(r.Kind) && !r.Unseen || rankNumbers && (r.Kind.IsNumeric() || r.Kind == metric.Multiclass && r.Expected) {
 		t.Ranking, p.Levels = append(t.Ranking, r.level), p.Levels+1
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"parley/internal/artifact"
+	"parley/internal/kind"
 	"parley/internal/param"
 )
 
@@ -22,6 +23,7 @@ var solvers = map[string]string{
 	"hinge":    "L2R_L1LOSS_SVC_DUAL",
 	"softmax":  "MCSVM_CS",
 	"linear":   "L2R_L2LOSS_SVR",
+	"quantile": "L2R_L1LOSS_SVR_DUAL",
 }
 
 // liblinear writes the text that liblinear's save_model writes and its load_model
@@ -30,7 +32,7 @@ var solvers = map[string]string{
 func liblinear(w io.Writer, m *artifact.Model) error {
 	solver := solvers[m.Kind]
 	switch {
-	case m.Kind == "poisson":
+	case kind.Of(m.Kind).Loss("").Labels == kind.Counts:
 		return param.Errorf(param.Invalid, "liblinear has no count model, whose prediction is the exponential of the margin: choose npz or csv")
 	case solver == "":
 		return param.Errorf(param.Invalid, "liblinear does not support %s models: choose npz or safetensors", m.Kind)
@@ -87,7 +89,7 @@ func appendWeights[T float32 | float64](line []byte, weights []T, share float64)
 // labelsOf returns the line of labels, none for a regression. Of two classes the
 // first label is the one of margins above 0, the positive one.
 func labelsOf(m *artifact.Model, classes int) (string, error) {
-	if m.Kind == "linear" {
+	if m.Kind == "linear" || m.Kind == "quantile" {
 		return "", nil
 	}
 	if len(m.Labels) != classes {

@@ -112,6 +112,8 @@ func (g *onnxGraph) output(margins, loss string, labelOffset float64) string {
 		return g.node("Softmax", "probabilities", onnxAttribute{"axis", 1}, margins)
 	case "logistic":
 		return g.node("Sigmoid", "probability", onnxAttribute{}, margins)
+	case "poisson": // for the exposure 1
+		return g.node("Exp", "rate", onnxAttribute{}, margins)
 	}
 	return g.node("Identity", "mean", onnxAttribute{}, margins)
 }

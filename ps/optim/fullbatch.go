@@ -29,7 +29,7 @@ type FullBatchOptimizer interface {
 	// Task says what the next contributions are, to a gathering round.
 	Task(memory []float64) param.FullBatchTask
 	// Part is the part of the rows that these contributions do without, or that ValidationLoss is for;
-	// 0 is none.
+	// 0 is none. It may carry a stage (param.WithStage).
 	Part(memory []float64) int
 	// Penalty returns the l2 of the objective.
 	Penalty(memory []float64) float64
@@ -103,7 +103,11 @@ func NewFullBatch(s Settings) (FullBatchOptimizer, error) {
 	if s.Kind == "newton" {
 		m := newton{l2: s.L2, tolerance: s.Tolerance}
 		if s.Solver != nil {
-			return glmNewton{newton: m, NewtonSettings: *s.Solver, folds: min(s.Parts, param.Parts), passes: s.Passes}, nil
+			g := glmNewton{newton: m, NewtonSettings: *s.Solver, folds: min(s.Parts, param.Parts), passes: s.Passes}
+			if g.Smoothing > 0 {
+				return quantileNewton{g}, nil
+			}
+			return g, nil
 		}
 		if s.Parts > 0 {
 			return legacyL2Search{newton: m, parts: min(s.Parts, param.Parts), passes: s.Passes}, nil

@@ -21,6 +21,8 @@ type glmNewton struct {
 	keys   int // of the model, if Exact
 	folds  int // of the cross-validation; 0 for none
 	passes int // that there may be in all
+	// negligible is a decrease at which it stops in place of its own rule, or 0.
+	negligible float64
 }
 
 // The slots behind those of newton.
@@ -118,7 +120,7 @@ func (g glmNewton) Sum(dst []float64, state []float32, n, lo, hi int, memory []f
 
 func (g glmNewton) Move(state []float32, n int, memory, totals []float64, penalized int) {
 	if g.Deviance > 0 && memory[glmBegun] > 0 { // what the features explain of counts is no noise
-		g.Dispersion *= max(1e-4, min(1, 1-(memory[newtonFirst]-memory[newtonValue])/g.Deviance))
+		g.Dispersion = dispersionLeft(&g.NewtonSettings, memory)
 	}
 	switch g.Task(memory) {
 	case param.Over:
@@ -134,6 +136,11 @@ func (g glmNewton) Move(state []float32, n int, memory, totals []float64, penali
 	if g.Task(memory) == param.Over && g.Part(memory) > 0 {
 		memory[newtonTask] = float64(param.ValidationLoss)
 	}
+}
+
+// dispersionLeft returns the null model's dispersion, reduced by the share of its deviance that was gained.
+func dispersionLeft(s *param.NewtonSettings, memory []float64) float64 {
+	return float64(s.Dispersion * max(1e-4, min(1, 1-(memory[newtonFirst]-memory[newtonValue])/s.Deviance)))
 }
 
 // evaluateTrial accepts the trial point and looks for the next step, or tries a point nearer by.
@@ -167,6 +174,9 @@ func (g glmNewton) evaluateTrial(state []float32, n int, memory, totals []float6
 
 // converged reports whether a decrease of the objective is negligible, and the biases are right.
 func (g glmNewton) converged(memory []float64, decrease, biases float64) bool {
+	if g.negligible > 0 {
+		return decrease <= g.negligible
+	}
 	tolerance := g.tolerance
 	if g.Part(memory) > 0 {
 		tolerance = max(tolerance, searchTolerance)

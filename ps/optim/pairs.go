@@ -238,6 +238,9 @@ func (m stagewiseFM) recordValidationLoss(state []float32, n int, memory []float
 // pairsHelp reports whether the best point of the path is significantly better than the baseline.
 func (m stagewiseFM) pairsHelp(memory []float64) bool {
 	baseline, least := memory[stagedBaseline], memory[stagedLeast]
+	if s, its := m.linear.Solver, memory[stagedMemory:]; s.Deviance > 0 { // counts, which may be overdispersed
+		return baseline-least > float64(evidence*dispersionLeft(s, its))
+	}
 	if m.linear.Classes {
 		return baseline-least > evidence
 	}

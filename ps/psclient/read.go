@@ -95,6 +95,16 @@ func (c *Client) Range(ctx context.Context, id param.RangeID, piece func([]float
 	return r.readAll(ctx)
 }
 
+// Result reads what the method of a range has found besides its weights (ps.ResultState). It waits as Range does.
+func (c *Client) Result(ctx context.Context, id param.RangeID) (words []float32, err error) {
+	r := rangeReader{client: c, id: id, result: true, piece: func(piece []float32) error {
+		words = append(words, piece...)
+		return nil
+	}}
+	err = r.readAll(ctx)
+	return words, err
+}
+
 // aheadPieces bounds the pieces that Ranges reads before they are taken: 32 MB.
 const aheadPieces = 32
 
@@ -158,6 +168,7 @@ type rangeReader struct {
 	client  *Client
 	id      param.RangeID
 	offsets []uint32 // of columns; empty: all
+	result  bool     // see Result
 	piece   func([]float32) error
 	read    int
 	version uint64 // of what was read
@@ -172,7 +183,7 @@ func (r *rangeReader) attempt(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithCancel(ctx) // ends the stream also when piece fails
 	defer cancel()
-	stream, err := parleyv1.NewParametersClient(conn).Read(ctx, &parleyv1.ReadRequest{Job: string(r.client.job), Range: uint32(r.id), Offsets: r.offsets})
+	stream, err := parleyv1.NewParametersClient(conn).Read(ctx, &parleyv1.ReadRequest{Job: string(r.client.job), Range: uint32(r.id), Offsets: r.offsets, Result: r.result})
 	switch {
 	case errors.Is(err, io.EOF) && ctx.Err() != nil: // it ended before the request was on its way
 		return rpc.FromError(status.FromContextError(ctx.Err()).Err())

@@ -258,7 +258,7 @@ func (s *Server) Read(r *parleyv1.ReadRequest, stream grpc.ServerStreamingServer
 		return rpc.Error(err)
 	}
 	defer release()
-	weights, version, err := h.read(r.GetOffsets())
+	weights, version, err := h.read(r.GetOffsets(), r.GetResult())
 	if err != nil {
 		return rpc.Error(err)
 	}
@@ -272,10 +272,13 @@ func (s *Server) Read(r *parleyv1.ReadRequest, stream grpc.ServerStreamingServer
 	return nil
 }
 
-// read returns the weights of some keys, or of all.
-func (h *hostedRange) read(offsets []uint32) (weights []float32, version param.Version, err error) {
+// read returns the weights of some keys, or of all, or the result of the method.
+func (h *hostedRange) read(offsets []uint32, result bool) (weights []float32, version param.Version, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if result {
+		return h.mu.r.Result(), h.mu.r.Version(), nil
+	}
 	if len(offsets) == 0 {
 		return h.mu.r.Weights(nil), h.mu.r.Version(), nil
 	}

@@ -36,8 +36,10 @@ def coefficients(model: Model, columns: Sequence[str]) -> Coefficients:
             "hashed features share their weights, so columns have no coefficients: see model_.arrays()"
         )
     factor, offset = _standardization(model._transform, names)
-    raw = Coefficients(weights * factor, bias + weights @ offset, names)
-    return _by_columns(raw, columns, _used(model._transform["recipe"]) | set(model._texts))
+    used = _used(model._transform["recipe"]) | set(model._texts)
+    if (column := model._transform["recipe"].get("offset")) and column not in used:
+        names[-1], used = column, used | {column}  # with the coefficient 1
+    return _by_columns(Coefficients(weights * factor, bias + weights @ offset, names), columns, used)
 
 
 def _standardization(transform: Mapping[str, Any], names: list[str]) -> tuple[NDArray[Any], NDArray[Any]]:

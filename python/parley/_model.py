@@ -201,6 +201,20 @@ class Model:
         with self._on_disk() as scratch:
             return list(json.loads(_command.run("topics", "--json", f"--top={top}", scratch, scratch=scratch)))
 
+    def summary(self, *, robust: bool = False, confidence: float = 0.95) -> Any:
+        """Return the coefficients of a model trained with `model.inference`, as `parley model summary` does.
+
+        The result is a pandas data frame, indexed by name. Its `attrs` have the deviance and the other statistics.
+        """
+        import pandas as pd  # Only this method needs it.
+
+        flags = ("--json", f"--robust={bool(robust)}", f"--confidence={float(confidence)!r}")
+        with self._on_disk() as scratch:
+            summary = json.loads(_command.run("model", "summary", *flags, scratch, scratch=scratch))
+        frame = pd.DataFrame(summary.pop("coefficients")).set_index("name")
+        frame.attrs.update(summary)
+        return frame
+
     def arrays(self) -> dict[str, NDArray[Any]]:
         """Return the tensors, and the `names` of columns if they have any, as `parley model export` does."""
         with self._on_disk() as scratch:

@@ -1,6 +1,6 @@
 """The scikit-learn regressor."""
 
-from dataclasses import dataclass
+from dataclasses import KW_ONLY, dataclass
 from typing import Any
 
 import numpy as np
@@ -12,17 +12,26 @@ from ._matrix import numbers_of
 from ._supervised import Supervised
 
 # The kinds, each with its model.loss. Without it, the command would take the labels 0 and 1 for classes.
-LOSSES = {"linear": None, "poisson": None, "fm": "squared", "mlp": "mse", "wide_deep": "mse"}
+LOSSES = dict.fromkeys(("linear", "poisson", "gamma", "tweedie", "quantile")) | {
+    "fm": "squared",
+    "mlp": "mse",
+    "wide_deep": "mse",
+}
 
 
 @dataclass(repr=False, eq=False)
 class Regressor(RegressorMixin, Supervised):  # type: ignore[misc]
-    """A regressor for continuous targets or counts.
+    """A regressor for continuous targets, counts, amounts or quantiles.
 
-    `kind` is linear, poisson, fm, mlp or wide_deep. docs/python.md describes the other parameters.
+    `kind` is linear, poisson, gamma, tweedie, quantile, fm, mlp or wide_deep.
+    docs/python.md describes the other parameters.
     """
 
     kind: str = "linear"
+    _: KW_ONLY
+    power: float | None = None
+    quantile: float | None = None
+    exposure: str | None = None
 
     def fit(self, X: Any, y: Any = None, sample_weight: Any = None, *, weight: Any = None) -> "Regressor":
         """Train on a matrix, a table, documents or a path.
@@ -33,8 +42,16 @@ class Regressor(RegressorMixin, Supervised):  # type: ignore[misc]
         if self.kind not in LOSSES:
             raise InputError(f"kind must be one of {', '.join(LOSSES)}, not {self.kind!r}")
         keys, y = self._labelled(X, y, sample_weight, weight)
-        self._fit(keys, None if y is None else numbers_of("labels", y, len(y)), self.kind, LOSSES[self.kind])
+        keys |= {"model.power": self.power, "model.quantile": self.quantile, "data.exposure": self.exposure}
+        self._fit(keys, None if y is None else numbers_of("labels", y, len(y)), self.kind, self._loss)
         return self
+
+    @property
+    def _loss(self) -> str | None:
+        """The model.loss of the job, unless other parameters ask for the Poisson loss."""
+        if self.exposure or "exposure" in (self.data or {}) or (self.model or {}).get("loss") == "poisson":
+            return None
+        return LOSSES.get(self.kind)
 
     def predict(self, X: Any) -> NDArray[np.float64]:
         """Return the predicted value for each row."""
@@ -42,7 +59,7 @@ class Regressor(RegressorMixin, Supervised):  # type: ignore[misc]
 
     @property
     def coef_(self) -> NDArray[np.float64]:
-        """The coefficients of a linear or poisson model, in the units of the raw columns."""
+        """The coefficients of a linear kind, in the units of the raw columns."""
         return np.asarray(self._coefficients().weights[0])
 
     @property
@@ -52,5 +69,5 @@ class Regressor(RegressorMixin, Supervised):  # type: ignore[misc]
 
     def __sklearn_tags__(self) -> Any:
         tags = super().__sklearn_tags__()
-        tags.target_tags.positive_only = self.kind == "poisson"
+        tags.target_tags.positive_only = self.kind in ("poisson", "gamma", "tweedie")
         return tags

@@ -28,6 +28,12 @@ class Supervised(Estimator):
     optimizer: Mapping[str, Any] | str | None = None
     holdout: float | None = None
     split: Mapping[str, str] | None = None
+    offset: str | None = None
+    inference: bool = False
+
+    def summary(self, *, robust: bool = False, confidence: float = 0.95) -> Any:
+        """Return the coefficient table of a fit with `inference=True`. See `Model.summary`."""
+        return self.model_.summary(robust=robust, confidence=confidence)
 
     @property
     def coef_names_(self) -> NDArray[Any]:
@@ -81,7 +87,9 @@ class Supervised(Estimator):
             "data.features": self.features,
             "data.holdout": self.holdout,
             "data.split": self.split,
+            "data.offset": self.offset,
             "model.kind": kind,
+            "model.inference": True if self.inference else None,
             "model.loss": loss,
             "model.l2": self.l2,
             "model.l1": self.l1,

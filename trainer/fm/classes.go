@@ -17,6 +17,7 @@ func (m *Model) margins(s *scratch, rows *batch.CSR, i int, parameters []float32
 	d := len(parameters)/m.width - 1
 	index, values, unknown = rows.Known(i, d)
 	m.marginsOf(s, index, values, parameters, d*m.width)
+	s.margins[0] = linalg.WithExposure(s.margins[0], rows.Exposure, i)
 	return index, values, unknown
 }
 

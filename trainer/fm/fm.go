@@ -4,8 +4,8 @@
 //
 //	bias + Σ w_j·x_j + Σ over pairs i < j of ⟨v_i, v_j⟩·x_i·x_j
 //
-// which takes k·n operations for n nonzeros (linalg.Pairs). The loss is squared or
-// logistic, as in package linear, or softmax over a margin for each class.
+// which takes k·n operations for n nonzeros (linalg.Pairs). The loss is squared,
+// poisson or logistic, as in package linear, or softmax over a margin for each class.
 // The objective is the mean of the row losses +
 // l2/2·(‖w‖² + ‖V‖²). It is not convex, so the result depends on the first values of the
 // factors, which the servers draw.
@@ -56,7 +56,7 @@ const initialSquaredGradient = 1
 
 // Settings are the hyperparameters and labels of a factorization machine.
 type Settings struct {
-	Loss     string  // squared, logistic or softmax
+	Loss     string  // squared, logistic, softmax or poisson
 	Rank     int     // k
 	Positive float32 // label of the positive class, for logistic; every other is negative
 	// Labels are those of the classes, ascending, for softmax.
@@ -92,8 +92,8 @@ type scratch struct {
 // none, or with nil, it computes gradients. The error is Invalid.
 func New(s Settings, rule Stepper) (*Model, error) {
 	switch {
-	case s.Loss != "squared" && s.Loss != "logistic" && s.Loss != "softmax":
-		return nil, param.Errorf(param.Invalid, "model fm does not support the loss %q: use squared, logistic or softmax", s.Loss)
+	case s.Loss != "squared" && s.Loss != "logistic" && s.Loss != "softmax" && s.Loss != "poisson":
+		return nil, param.Errorf(param.Invalid, "model fm does not support the loss %q: use squared, logistic, softmax or poisson", s.Loss)
 	case s.Loss == "softmax" && len(s.Labels) < 2:
 		return nil, param.Errorf(param.Invalid, "model fm with the softmax loss needs two classes or more, not %d", len(s.Labels))
 	case s.Rank < 1:
@@ -193,7 +193,7 @@ func (m *Model) learn(b *batch.Block, i int, state []float32, n int, s *scratch,
 		parameters = state[:n]
 	}
 	margin := linalg.FactorSums(s.sums, s.squares, index, values, parameters) + float64(parameters[bias])
-	loss, slope := m.at(margin+linalg.Pairs(s.sums, s.squares), b.Labels[i])
+	loss, slope := m.at(linalg.WithExposure(margin+linalg.Pairs(s.sums, s.squares), b.Exposure, i), b.Labels[i])
 	if b.Weights != nil {
 		w := float64(b.Weights[i])
 		loss, slope = float64(loss*w), float64(slope*w)
@@ -204,8 +204,11 @@ func (m *Model) learn(b *batch.Block, i int, state []float32, n int, s *scratch,
 
 // at returns a row's loss and its derivative with respect to the margin.
 func (m *Model) at(margin float64, label float32) (loss, slope float64) {
-	if m.settings.Loss == "logistic" {
+	switch m.settings.Loss {
+	case "logistic":
 		return linalg.Logistic(margin, label == m.settings.Positive)
+	case "poisson":
+		return linalg.Poisson(margin, float64(label))
 	}
 	return linalg.Squared(margin, float64(label))
 }
@@ -221,7 +224,7 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, parameters []fl
 		return
 	}
 	var margins, means, losses []float64
-	var labels, weights []float32
+	var labels, weights, exposure []float32
 	var positive []bool
 	for i, label := range rows.Labels {
 		if !keep(i) {
@@ -237,6 +240,13 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, parameters []fl
 		if rows.Weights != nil {
 			weights = append(weights, rows.Weights[i])
 		}
+		if rows.Exposure != nil {
+			exposure = append(exposure, rows.Exposure[i])
+		}
+	}
+	if m.settings.Loss == "poisson" {
+		into.AddCounts(margins, means, labels, weights, exposure)
+		return
 	}
 	if m.settings.Loss == "squared" {
 		into.AddMeans(means, labels, weights)
@@ -272,6 +282,8 @@ func (m *Model) mean(margin float64) float64 {
 		return float64(c[0]) + float64(linalg.Sigmoid(margin)*(float64(c[1])-float64(c[0])))
 	case logistic:
 		return linalg.Sigmoid(margin)
+	case m.settings.Loss == "poisson":
+		return linalg.FiniteExp(margin)
 	case c != nil:
 		return min(max(margin, float64(c[0])), float64(c[1]))
 	}

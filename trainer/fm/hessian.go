@@ -19,6 +19,8 @@ func (m *Model) derive(s *scratch, label float32, weight float64) (loss float64)
 		if s.margins[0] = 1; m.settings.Loss == "logistic" {
 			p := max(slope, -slope)
 			s.margins[0] = float64(p * (1 - p))
+		} else if m.settings.Loss == "poisson" {
+			s.margins[0] = slope + float64(label)
 		}
 		s.slopes[0], s.curves[0] = float64(weight*slope), float64(weight*s.margins[0])
 		return float64(weight * loss)

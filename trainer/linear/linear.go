@@ -1,5 +1,5 @@
 // Package linear has the linear models. The margin of a row is the dot product of its
-// values and the weights, plus the bias. There are four kinds:
+// values and the weights, plus the bias. The kinds are:
 //
 //   - logistic: the loss is log(1 + exp(-y·margin)) in nats, where y is 1 for the
 //     positive label and -1 for any other. The margin is a log-odds.
@@ -8,6 +8,8 @@
 //   - poisson: the loss is exp(η) - label·η, with η = margin + log(exposure of the row).
 //     exp(margin) is the rate of what labels count, and exp(η) is the mean of the row.
 //     (This is half the Poisson deviance, up to terms that depend only on the label.)
+//   - gamma and tweedie: the loss is half the deviance (linalg.Tweedie), with the same η.
+//   - quantile: the loss is the pinball loss, and the margin is the predicted quantile.
 //   - linear: the loss is (margin - label)²/2, and the margin is the predicted mean. (So
 //     the objective is half the metric mse, plus the penalty.)
 //
@@ -58,25 +60,21 @@ type Model struct {
 // rule's local steps; with a rule that has none, or with nil, it computes
 // gradients. The error is Invalid.
 func New(kind string, positive float32, rule Stepper) (*Model, error) {
-	m := new(Model)
+	loss := map[string]marginLoss{"logistic": logistic{positive}, "hinge": hinge{positive}, "poisson": poisson{}, "linear": squared{}}[kind]
+	if loss == nil {
+		return nil, param.Errorf(param.Invalid, "model %q is not a linear model: use logistic, hinge, poisson or linear", kind)
+	}
+	return withLoss(loss, rule)
+}
+
+func withLoss(loss marginLoss, rule Stepper) (*Model, error) {
+	m := &Model{loss: loss}
 	if rule != nil && rule.Local() {
 		m.step = rule
 	} else if rule != nil && rule.Pulled() != 1 {
 		return nil, param.Errorf(param.Invalid, "a gradient update rule must pull 1 float per parameter, not %d", rule.Pulled())
 	}
 	m.scratch.New = func() any { return new([]float32) }
-	switch kind {
-	case "logistic":
-		m.loss = logistic{positive}
-	case "hinge":
-		m.loss = hinge{positive}
-	case "poisson":
-		m.loss = poisson{}
-	case "linear":
-		m.loss = squared{}
-	default:
-		return nil, param.Errorf(param.Invalid, "model %q is not a linear model: use logistic, hinge, poisson or linear", kind)
-	}
 	m.smooth = m.loss
 	if h, ok := m.loss.(hinge); ok {
 		m.smooth = smoothedHinge{h, 1}

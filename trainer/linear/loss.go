@@ -129,16 +129,18 @@ func (poisson) usual() float64 { return 0 }
 
 func (poisson) curvature(margin float64, _ float32) float64 { return linalg.Exp(margin) }
 
-// mean stays finite in 32 bits: a row far from those of training has a mean that is
-// absurd, and can be seen to be.
-func (poisson) mean(margin float64) float64 { return min(linalg.Exp(margin), math.MaxFloat32) }
+func (poisson) mean(margin float64) float64 { return linalg.FiniteExp(margin) }
 
 func (p poisson) observe(into *metric.Summary, margins []float64, labels, weights, exposure []float32) {
+	into.AddCounts(margins, p.means(margins), labels, weights, exposure)
+}
+
+func (p poisson) means(margins []float64) []float64 {
 	means := make([]float64, len(margins))
 	for i, m := range margins {
 		means[i] = p.mean(m)
 	}
-	into.AddCounts(margins, means, labels, weights, exposure)
+	return means
 }
 
 type squared struct{}

@@ -18,7 +18,7 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float
 			continue
 		}
 		margin, unknown := marginOf(rows, i, weights)
-		margin = withExposure(margin, rows.Exposure, i)
+		margin = linalg.WithExposure(margin, rows.Exposure, i)
 		into.Unknown += int64(unknown)
 		margins, labels = append(margins, margin), append(labels, label)
 		if rows.Weights != nil {
@@ -63,7 +63,7 @@ func (m *Model) accumulate(rows *batch.CSR, keep func(i int) bool, weights []flo
 			continue
 		}
 		margin, unknown := marginOf(rows, i, weights)
-		margin = withExposure(margin, rows.Exposure, i)
+		margin = linalg.WithExposure(margin, rows.Exposure, i)
 		var l, slope, curvature float64
 		if fused != nil {
 			l, slope, curvature = fused.curved(margin, label)
@@ -118,7 +118,7 @@ func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, curves []float64
 // curvature returns the second derivative of row i's loss at a margin, times the row's
 // weight.
 func (m *Model) curvature(rows *batch.CSR, i int, margin float64) float64 {
-	c := m.smooth.curvature(withExposure(margin, rows.Exposure, i), rows.Labels[i])
+	c := m.smooth.curvature(linalg.WithExposure(margin, rows.Exposure, i), rows.Labels[i])
 	if rows.Weights != nil {
 		c = float64(c * float64(rows.Weights[i]))
 	}
@@ -143,7 +143,7 @@ func (m *Model) Hessian(rows *batch.CSR, keep func(i int) bool, point []float32,
 func (m *Model) Predict(dst []float32, rows *batch.CSR, weights []float32) []float32 {
 	for i := range rows.Rows() {
 		margin, _ := marginOf(rows, i, weights)
-		dst = append(dst, float32(m.loss.mean(withExposure(margin, rows.Exposure, i))))
+		dst = append(dst, float32(m.loss.mean(linalg.WithExposure(margin, rows.Exposure, i))))
 	}
 	return dst
 }

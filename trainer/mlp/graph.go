@@ -335,7 +335,7 @@ func (g *graph) lossOf() *graphOp {
 			dz := slope.resize(g.rows * out)
 			for r, label := range g.block.Labels {
 				lo, hi := r*out, (r+1)*out
-				g.loss += g.settings.RowLoss(dz[lo:hi], in[0][lo:hi], g.p, label, batch.Weight(g.block.Weights, r))
+				g.loss += g.settings.RowLoss(dz[lo:hi], in[0][lo:hi], g.p, label, batch.Weight(g.block.Weights, r), batch.Weight(g.block.Exposure, r))
 			}
 			loss.resize(1)[0] = float32(g.loss)
 		},

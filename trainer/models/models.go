@@ -84,6 +84,9 @@ var constructors = map[string]func(s *Settings) (trainer.Model, error){
 	"linear":    newLinear,
 	"hinge":     newLinear,
 	"poisson":   newLinear,
+	"gamma":     newTweedie,
+	"tweedie":   newTweedie,
+	"quantile":  func(s *Settings) (trainer.Model, error) { return linear.NewQuantile(s.Model.Quantile, s.Rule) },
 	"softmax":   newSoftmax,
 	"fm":        newFM,
 	"mlp":       newNetwork,
@@ -105,6 +108,10 @@ func New(s Settings) (trainer.Model, error) {
 
 func newLinear(s *Settings) (trainer.Model, error) {
 	return linear.New(s.Model.Kind, s.positive(), s.Rule)
+}
+
+func newTweedie(s *Settings) (trainer.Model, error) {
+	return linear.NewTweedie(s.Model.VariancePower(), s.Rule)
 }
 
 func newSoftmax(s *Settings) (trainer.Model, error) {

@@ -4,8 +4,8 @@
 //	z_i = x_i·W_iᵀ + b_i        x_{i+1} = activation(z_i)
 //
 // The loss depends on the outputs of the last layer. It is softmax (cross entropy over
-// classes), logistic (two classes, one output) or mse (half the squared error of a
-// number, one output). The objective is the mean of the row losses. With embeddings in
+// classes), logistic (two classes, one output), mse (half the squared error of a number, one
+// output) or poisson (counts, one output: the logarithm of their rate). The objective is the mean of the row losses. With embeddings in
 // front, the model is wide_deep (embed.go).
 //
 // layer.go has what a layer computes: in float32, with sums in one order. So the bits are
@@ -32,7 +32,7 @@ import (
 type Settings struct {
 	Layers     plan.Layers // units from the inputs to the outputs
 	Activation string      // relu, tanh or gelu
-	Loss       string      // softmax, logistic or mse
+	Loss       string      // softmax, logistic, mse or poisson
 	Dropout    float64     // share of the hidden units that a row of a batch goes without, in [0, 1)
 	Labels     []float32   // of softmax's classes, ascending
 	Absent     []int       // softmax's classes that no training row has: a warm start leaves them out of its loss
@@ -68,8 +68,8 @@ func New(s Settings) (*Model, error) {
 	switch {
 	case len(s.Layers) < 2 || slices.Min(s.Layers) < 1:
 		return nil, param.Errorf(param.Invalid, "model mlp: invalid layers %v: there must be at least two, each with at least one unit", s.Layers)
-	case s.Loss != "softmax" && s.Loss != "logistic" && s.Loss != "mse":
-		return nil, param.Errorf(param.Invalid, "model mlp does not support the loss %q: use softmax, logistic or mse", s.Loss)
+	case s.Loss != "softmax" && s.Loss != "logistic" && s.Loss != "mse" && s.Loss != "poisson":
+		return nil, param.Errorf(param.Invalid, "model mlp does not support the loss %q: use softmax, logistic, mse or poisson", s.Loss)
 	case s.Layers[len(s.Layers)-1] != outputs:
 		return nil, param.Errorf(param.Invalid, "model mlp has %d output units, but the loss %s needs %d", s.Layers[len(s.Layers)-1], s.Loss, outputs)
 	case activations[s.Activation] == nil:
@@ -148,7 +148,7 @@ func (s *Settings) classOf(label float32) int {
 // RowLoss sets slope to the derivative of the loss of a row with respect to its
 // outputs, and returns the loss; both times the row's weight. p is room for as many
 // float64s as there are outputs.
-func (s *Settings) RowLoss(slope, outputs []float32, p []float64, label float32, weight float64) (loss float64) {
+func (s *Settings) RowLoss(slope, outputs []float32, p []float64, label float32, weight, exposure float64) (loss float64) {
 	switch s.Loss {
 	case "softmax":
 		for k, z := range outputs {
@@ -160,6 +160,8 @@ func (s *Settings) RowLoss(slope, outputs []float32, p []float64, label float32,
 		p[y]--
 	case "logistic":
 		loss, p[0] = linalg.Logistic(float64(outputs[0]), label == s.Positive)
+	case "poisson":
+		loss, p[0] = linalg.Poisson(float64(outputs[0])+linalg.Log(exposure), float64(label))
 	default:
 		loss, p[0] = linalg.Squared(float64(outputs[0]), float64(label))
 	}

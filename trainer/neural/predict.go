@@ -91,13 +91,13 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, parameters []fl
 	var seen metric.MulticlassRows
 	var margins []float64
 	var positive []bool
-	var labels []float32
+	var labels, exposure []float32
 	n := s.Layers[s.Layers.Count()]
 	slope, p := make([]float32, n), make([]float64, n)
 	into.Unknown += m.outputs(rows, keep, parameters, func(numbers []int, outputs []float32) {
 		for k, i := range numbers {
 			z, label := outputs[k*n:(k+1)*n], rows.Labels[i]
-			seen.Losses = append(seen.Losses, s.RowLoss(slope, z, p, label, 1))
+			seen.Losses = append(seen.Losses, s.RowLoss(slope, z, p, label, 1, 1))
 			if rows.Weights != nil {
 				seen.Weights = append(seen.Weights, rows.Weights[i])
 			}
@@ -107,7 +107,10 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, parameters []fl
 			case "logistic":
 				margins, positive = append(margins, float64(z[0])), append(positive, label == s.Positive)
 			default:
-				margins, labels = append(margins, float64(z[0])), append(labels, label)
+				margins, labels = append(margins, linalg.WithExposure(float64(z[0]), rows.Exposure, i)), append(labels, label)
+				if rows.Exposure != nil {
+					exposure = append(exposure, rows.Exposure[i])
+				}
 			}
 		}
 	})
@@ -116,18 +119,26 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, parameters []fl
 		into.AddClasses(seen)
 	case "logistic":
 		into.AddClassified(margins, seen.Losses, positive, seen.Weights)
+	case "poisson":
+		means := make([]float64, len(margins))
+		for i, margin := range margins {
+			means[i] = linalg.FiniteExp(margin)
+		}
+		into.AddCounts(margins, means, labels, seen.Weights, exposure)
 	default:
 		into.AddMeans(margins, labels, seen.Weights)
 	}
 }
 
 // Predict appends a prediction a row to dst: the probability of the positive class
-// (logistic), or the mean (mse). Parameters are as in Evaluate.
+// (logistic), or the mean (mse, poisson). Parameters are as in Evaluate.
 func (m *Model) Predict(dst []float32, rows *batch.CSR, parameters []float32) []float32 {
-	m.outputs(rows, all, parameters, func(_ []int, outputs []float32) {
-		for _, z := range outputs {
+	m.outputs(rows, all, parameters, func(numbers []int, outputs []float32) {
+		for k, z := range outputs {
 			if m.settings.Loss == "logistic" {
 				z = float32(linalg.Sigmoid(float64(z)))
+			} else if m.settings.Loss == "poisson" {
+				z = float32(linalg.FiniteExp(linalg.WithExposure(float64(z), rows.Exposure, numbers[k])))
 			}
 			dst = append(dst, z)
 		}

@@ -53,7 +53,7 @@ func Write(w io.Writer, m *artifact.Model, o Options) error {
 // transformOf returns the feature steps of a model that can be written as SQL.
 func transformOf(m *artifact.Model) (*feature.Transform, error) {
 	if !m.IsLinear() {
-		return nil, param.Errorf(param.Invalid, "sql supports the linear kinds (linear, logistic, hinge, poisson and softmax), not %s: score with parley predict", m.Kind)
+		return nil, param.Errorf(param.Invalid, "sql supports the linear kinds (linear, logistic, hinge, poisson, gamma, tweedie, quantile and softmax), not %s: score with parley predict", m.Kind)
 	}
 	if n := len(m.Labels); n > maxClasses {
 		return nil, param.Errorf(param.Invalid, "sql supports up to %d classes, but the model has %d: score with parley predict", maxClasses, n)
@@ -126,6 +126,11 @@ func (q *query) margins(features []feature.Fitted, weights [][]float32, bias []f
 			}
 		}
 	}
+	if name := q.rules.Offset; name != "" {
+		x := q.number(name)
+		q.reject(sqlf("%s IS NULL", x))
+		terms[0] = append(terms[0], x)
+	}
 	if name := q.rules.Exposure; name != "" {
 		x := q.number(name)
 		q.reject(sqlf("%s IS NULL OR %[1]s <= 0", x))
@@ -168,7 +173,7 @@ func (q *query) outputs(m *artifact.Model, margins []term) []output {
 		return q.classes(m, margins)
 	case "hinge":
 		return []output{{"prediction", decide(margins[0])}}
-	case "poisson":
+	case "poisson", "gamma", "tweedie":
 		return []output{{"prediction", sqlf("least(%s, %s)", exp(margins[0]), number(math.MaxFloat32))}}
 	case "logistic":
 		p := q.let(sigmoid(margins[0]))

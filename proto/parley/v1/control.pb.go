@@ -2289,6 +2289,8 @@ type Summary struct {
 	Counted       float64                `protobuf:"fixed64,23,opt,name=counted,proto3" json:"counted,omitempty"`
 	CountedLog    float64                `protobuf:"fixed64,24,opt,name=counted_log,json=countedLog,proto3" json:"counted_log,omitempty"`
 	Excess        float64                `protobuf:"fixed64,40,opt,name=excess,proto3" json:"excess,omitempty"`
+	Shape         float64                `protobuf:"fixed64,41,opt,name=shape,proto3" json:"shape,omitempty"`
+	Rates         float64                `protobuf:"fixed64,42,opt,name=rates,proto3" json:"rates,omitempty"`
 	Confusion     map[uint32]int64       `protobuf:"bytes,31,rep,name=confusion,proto3" json:"confusion,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // see metric.Confusion
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2495,6 +2497,20 @@ func (x *Summary) GetCountedLog() float64 {
 func (x *Summary) GetExcess() float64 {
 	if x != nil {
 		return x.Excess
+	}
+	return 0
+}
+
+func (x *Summary) GetShape() float64 {
+	if x != nil {
+		return x.Shape
+	}
+	return 0
+}
+
+func (x *Summary) GetRates() float64 {
+	if x != nil {
+		return x.Rates
 	}
 	return 0
 }
@@ -5234,7 +5250,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12#\n" +
 	"\x04unit\x18\x02 \x01(\v2\x0f.parley.v1.UnitR\x04unit\x12,\n" +
 	"\asummary\x18\x03 \x01(\v2\x12.parley.v1.SummaryR\asummary\x12&\n" +
-	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"\xcc\x06\n" +
+	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"\xf8\x06\n" +
 	"\aSummary\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04bits\x18\x02 \x01(\x05R\x04bits\x12\x12\n" +
@@ -5262,7 +5278,9 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\acounted\x18\x17 \x01(\x01R\acounted\x12\x1f\n" +
 	"\vcounted_log\x18\x18 \x01(\x01R\n" +
 	"countedLog\x12\x16\n" +
-	"\x06excess\x18( \x01(\x01R\x06excess\x12?\n" +
+	"\x06excess\x18( \x01(\x01R\x06excess\x12\x14\n" +
+	"\x05shape\x18) \x01(\x01R\x05shape\x12\x14\n" +
+	"\x05rates\x18* \x01(\x01R\x05rates\x12?\n" +
 	"\tconfusion\x18\x1f \x03(\v2!.parley.v1.Summary.ConfusionEntryR\tconfusion\x1a<\n" +
 	"\x0eConfusionEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +

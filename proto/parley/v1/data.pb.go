@@ -167,6 +167,7 @@ type ReadRequest struct {
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	Range         uint32                 `protobuf:"varint,2,opt,name=range,proto3" json:"range,omitempty"`
 	Offsets       []uint32               `protobuf:"fixed32,3,rep,packed,name=offsets,proto3" json:"offsets,omitempty"` // keys minus the range's lowest, ascending; none: all
+	Result        bool                   `protobuf:"varint,4,opt,name=result,proto3" json:"result,omitempty"`           // in place of weights: what the training method has found besides (ps.ResultState)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -220,6 +221,13 @@ func (x *ReadRequest) GetOffsets() []uint32 {
 		return x.Offsets
 	}
 	return nil
+}
+
+func (x *ReadRequest) GetResult() bool {
+	if x != nil {
+		return x.Result
+	}
+	return false
 }
 
 type ReadReply struct {
@@ -350,11 +358,12 @@ const file_parley_v1_data_proto_rawDesc = "" +
 	"\acompute\x18\x03 \x01(\x03R\acompute\x12\x12\n" +
 	"\x04push\x18\x04 \x01(\x03R\x04push\x12\x12\n" +
 	"\x04wait\x18\x05 \x01(\x03R\x04wait\x12\x12\n" +
-	"\x04pull\x18\x06 \x01(\x03R\x04pull\"O\n" +
+	"\x04pull\x18\x06 \x01(\x03R\x04pull\"g\n" +
 	"\vReadRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05range\x18\x02 \x01(\rR\x05range\x12\x18\n" +
-	"\aoffsets\x18\x03 \x03(\aR\aoffsets\"?\n" +
+	"\aoffsets\x18\x03 \x03(\aR\aoffsets\x12\x16\n" +
+	"\x06result\x18\x04 \x01(\bR\x06result\"?\n" +
 	"\tReadReply\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x18\n" +
 	"\aweights\x18\x02 \x03(\x02R\aweights\"G\n" +

@@ -1,0 +1,80 @@
+package linalg
+
+import "math"
+
+// Tweedie returns half the deviance of a row whose mean is μ = exp(margin), and its first two derivatives
+// with respect to the margin. The variance power p is from 1 (Poisson) to 2 (gamma, for labels above 0):
+//
+//	loss      = y^(2-p)/((1-p)(2-p)) - y·μ^(1-p)/(1-p) + μ^(2-p)/(2-p), or its limit
+//	gradient  = μ^(2-p) - y·μ^(1-p)
+//	curvature = (2-p)·μ^(2-p) + (p-1)·y·μ^(1-p)
+func Tweedie(margin, label, power float64) (loss, gradient, curvature float64) {
+	size := Exp(float64((2 - power) * margin))
+	if label == 0 {
+		return size / (2 - power), size, float64((2 - power) * size)
+	}
+	residual := Log(label) - margin
+	ratio := Exp(residual) // y/μ
+	switch power {
+	case 1:
+		loss = float64(ratio*residual) - ratio + 1
+	case 2:
+		loss = ratio - 1 - residual
+	default:
+		loss = (ratio-Exp(float64((2-power)*residual))/(2-power))/(power-1) + 1/(2-power)
+	}
+	return float64(size * max(loss, 0)), float64(size * (1 - ratio)), float64(size * (2 - power + float64((power-1)*ratio)))
+}
+
+// Pinball returns the loss of a row in quantile regression, and its derivative with respect to the
+// prediction, which is 0 at the corner.
+func Pinball(prediction, label, quantile float64) (loss, gradient float64) {
+	switch e := prediction - label; {
+	case e > 0:
+		return float64((1 - quantile) * e), 1 - quantile
+	case e < 0:
+		return float64(-quantile * e), -quantile
+	default:
+		return e, 0
+	}
+}
+
+// SmoothPinball is Pinball with a corner of the given width, and its second derivative. It is what the
+// logarithmic barrier of an interior point method makes of the loss (Portnoy, Koenker, Statistical Science
+// 1997), so it is curved everywhere. With e = prediction - label and s = √(e² + width²):
+//
+//	loss = (1/2 - quantile)·e + (s - width - width·ln((width + s)/(2·width)))/2
+func SmoothPinball(prediction, label, quantile, width float64) (loss, gradient, curvature float64) {
+	e := prediction - label
+	s := math.Sqrt(float64(e*e) + float64(width*width))
+	rounded := s - width - float64(width*Log((width+s)/(2*width)))
+	return float64((0.5-quantile)*e) + float64(rounded/2), 0.5 - quantile + e/(2*(width+s)), width / float64(2*s*(width+s))
+}
+
+// LogGamma returns ln Γ(x) for x above 0, by Stirling's series. Unlike math.Lgamma it has the same bits on
+// all processors.
+func LogGamma(x float64) float64 {
+	product := 1.0
+	for ; x < 12; x++ {
+		product *= x
+	}
+	r := 1 / float64(x*x)
+	series := (1.0/12 - float64(r*(1.0/360-float64(r*(1.0/1260-r/1680))))) / x
+	return float64((x-0.5)*Log(x)) - x + LogTwoPi/2 + series - Log(product)
+}
+
+// LogTwoPi is ln(2π).
+const LogTwoPi = 1.8378770664093454835606594728112353
+
+// FiniteExp is Exp that stays finite in 32 bits: a row far from those of training has a mean that is absurd,
+// and can be seen to be.
+func FiniteExp(x float64) float64 { return min(Exp(x), math.MaxFloat32) }
+
+// WithExposure returns a margin with the exposure of row i: a row counts what happens
+// in that much time, so the logarithm of its mean is higher by that of the exposure.
+func WithExposure(margin float64, exposure []float32, i int) float64 {
+	if exposure == nil {
+		return margin
+	}
+	return margin + Log(float64(exposure[i]))
+}

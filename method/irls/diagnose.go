@@ -1,0 +1,80 @@
+package irls
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"parley/internal/feature"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// involved names the columns that have more than a share of the largest component of a direction, in their order.
+// A category's components are relative to their median, since the reference level has none of its own.
+func involved(p *plan.Plan, direction []float64, share float64) (names []string) {
+	train, t := p.Train, new(feature.Transform)
+	direction = slices.Clone(direction[:train.Columns])
+	all := train.Names
+	if t.UnmarshalJSON(train.Transform) == nil && !t.KeepsColumns() {
+		all = t.Names()
+		for _, f := range t.Fitted() {
+			if first, n := f.Span(); f.Reference > 0 && n > 2 {
+				center(direction[first : first+n])
+			}
+		}
+	}
+	largest := math.Abs(slices.MaxFunc(append(direction, 0), func(a, b float64) int { return cmp.Compare(math.Abs(a), math.Abs(b)) }))
+	for i, x := range direction {
+		switch {
+		case !(math.Abs(x) > share*largest):
+		case len(all) == len(direction):
+			names = append(names, all[i])
+		case train.ZeroBased:
+			names = append(names, fmt.Sprint("feature ", i))
+		default:
+			names = append(names, fmt.Sprint("feature ", i+1))
+		}
+	}
+	return names
+}
+
+func center(x []float64) {
+	median := slices.Sorted(slices.Values(x))[len(x)/2]
+	for i := range x {
+		x[i] -= median
+	}
+}
+
+func listed(names []string) string {
+	const shown = 12
+	if len(names) > shown {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
+	}
+	return strings.Join(names, ", ")
+}
+
+// collinearity returns the error for a linear dependence among the columns.
+func collinearity(p *plan.Plan, dependence []float64) error {
+	names := involved(p, dependence, 1e-4)
+	what := fmt.Sprintf("the columns %s are collinear: one is a linear combination of the others and the bias, so their coefficients", listed(names))
+	if len(names) == 1 {
+		what = fmt.Sprintf("the column %s is constant, and so collinear with the bias: its coefficient", names[0])
+	}
+	if p.TrainRows <= p.Train.Columns {
+		what += fmt.Sprintf(", with %d rows for %d columns,", p.TrainRows, p.Train.Columns)
+	}
+	return param.Errorf(param.Invalid, "model.inference: %s cannot be estimated; remove a feature from data.features, or set model.l2", what)
+}
+
+// separation returns the error for a direction in which the likelihood grows without end.
+func separation(p *plan.Plan, direction []float64) error {
+	what := "predict the class of some rows perfectly"
+	if p.Job.Model.VariancePower() > 0 {
+		what = "single out rows whose labels are all 0"
+	}
+	return param.Errorf(param.Invalid, "model.inference: separation by %s: these columns %s, so the estimates would be infinite; remove the feature, merge rare categories with min_count, or set model.l2",
+		cmp.Or(listed(involved(p, direction, 0.1)), "the bias"), what)
+}

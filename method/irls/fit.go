@@ -1,0 +1,63 @@
+package irls
+
+import (
+	"parley/internal/inference"
+	"parley/internal/linalg"
+	"parley/internal/param"
+)
+
+// Fit returns the estimates and their covariance, from the result of the range. The error is param.Invalid.
+func (m *Method) Fit(result []float64) (*inference.Fit, error) {
+	if len(result) != m.memorySize() {
+		return nil, param.Errorf(param.Invalid, "model.inference: the server has returned %d numbers instead of %d", len(result), m.memorySize())
+	}
+	s := m.solverOf(result)
+	if s.head[task] != converged {
+		return nil, param.Errorf(param.Invalid, "model.inference: the estimates have not converged within run.epochs, so standard errors would be wrong: raise run.epochs, or leave it out")
+	}
+	parameters, t := s.parameters(), s.totals
+	n := len(parameters)
+	if !m.fixedDispersion() && t[rows] <= float64(n) {
+		return nil, param.Errorf(param.Invalid, "model.inference: %.0f rows leave no degrees of freedom to estimate the dispersion of %d coefficients: add rows, or use fewer features", t[rows], n)
+	}
+	f := &inference.Fit{Columns: parameters[1:], Rows: int64(t[rows]), Deviance: 2 * t[loss], NullDeviance: 2 * t[nullLoss],
+		Dispersion: s.dispersion(n), Likelihood: t[likelihood], Parameters: float64(n)}
+	if m.normal() { // at the maximum likelihood estimate of the variance
+		f.Likelihood -= float64(t[rows] / 2 * (linalg.LogTwoPi + 1 + linalg.Log(f.Deviance/t[rows])))
+	}
+	for _, i := range parameters {
+		f.Estimates = append(f.Estimates, s.accepted[i])
+	}
+	return f, s.covariances(f, parameters)
+}
+
+// covariances sets both of a fit. The bread of the sandwich is the Hessian, which is right whatever the
+// true distribution is.
+func (s *solver) covariances(f *inference.Fit, parameters []int) error {
+	n := len(parameters)
+	invert := func(matrix int) ([]float64, error) {
+		factor, dependent := s.factorize(matrix, parameters)
+		if dependent != nil {
+			return nil, param.Errorf(param.Invalid, "model.inference: the information matrix is singular at the estimates: remove nearly collinear features, or raise model.l2")
+		}
+		return factor.inverse(n), nil
+	}
+	inverse, err := invert(hessian)
+	if err != nil {
+		return err
+	}
+	f.Robust = sandwich(inverse, symmetric(n, func(i, j int) float64 { return s.matrices[scores].at(parameters[i], parameters[j]) }), n)
+	if !s.canonical() {
+		if inverse, err = invert(information); err != nil {
+			return err
+		}
+	}
+	for i := 1; i < n; i++ {
+		f.Parameters -= float64(s.penalty(s.totals) * inverse[i*n+i])
+	}
+	for i := range inverse {
+		inverse[i] *= f.Dispersion
+	}
+	f.Covariance = inverse
+	return nil
+}

@@ -1,0 +1,94 @@
+package irls
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"parley/internal/batch"
+	"parley/internal/linalg"
+	"parley/internal/plan"
+	"parley/internal/scaling"
+	"parley/ps"
+)
+
+// TestSaturated compares densities with those of statsmodels.
+func TestSaturated(t *testing.T) {
+	for _, c := range [][4]float64{{3, 1.1, 0.5, -1.19293809}, {40, 1.8, 0.01, -1.93677547}, {2, 1.5, 0.001, 2.01501242}, {1, 2, 1, -1}} {
+		if got := saturated(c[0], c[1], c[2]); math.Abs(got-c[3]) > 1e-6 {
+			t.Errorf("y %v, power %v, dispersion %v: %v, want %v", c[0], c[1], c[2], got, c[3])
+		}
+	}
+}
+
+// TestFactor uses more rows than a panel has. Row 140 is the sum of two others.
+func TestFactor(t *testing.T) {
+	const n = 150
+	g, x := rand.New(rand.NewPCG(1, 2)), make([][]float64, n)
+	var a triangle
+	for i := range x {
+		for r := range 2 * n {
+			if x[i] = append(x[i], g.NormFloat64()); i == 140 {
+				x[i][r] = x[3][r] + x[135][r]
+			}
+		}
+		for j := range i + 1 {
+			a = append(a, linalg.Dot(x[i], x[j]))
+		}
+	}
+	factor := slices.Clone(a)
+	if dependent := factor.factor(n, collinearShare); !slices.Equal(dependent, []int{140}) {
+		t.Fatal(dependent)
+	}
+	if d := factor.dependence(140); math.Abs(d[3]-1)+math.Abs(d[135]-1)+math.Abs(d[4]) > 1e-9 {
+		t.Error(d)
+	}
+	inverse := factor.inverse(n)
+	for i, v := range sandwich(inverse, symmetric(n, a.at), n) {
+		if math.Abs(v-inverse[i]) > 1e-12 || i%(n+1) == 0 && i/n != 140 && !(v > 0) {
+			t.Fatalf("element %d: A⁻¹·A·A⁻¹ has %v, and A⁻¹ %v", i, v, inverse[i])
+		}
+	}
+}
+
+// TestBands: the fit has the same bits if matrices come in bands, and if the state is restored from a snapshot
+// after every round.
+func TestBands(t *testing.T) {
+	const columns = 12
+	g, data := rand.New(rand.NewPCG(3, 4)), &batch.CSR{Offsets: []uint32{0}}
+	for range 100 {
+		for c := range uint32(columns) {
+			if g.IntN(8) > 0 {
+				data.Columns, data.Values = append(data.Columns, c), append(data.Values, float32(g.NormFloat64()))
+			}
+		}
+		data.Labels, data.Offsets = append(data.Labels, float32(0.01*g.ExpFloat64())), append(data.Offsets, uint32(len(data.Columns)))
+	}
+	var results [][]float64
+	for _, size := range []int{bandSize, 30} {
+		m := &Method{family: family{power: 2}, roles: strings.Repeat("a", columns), n: columns + 1}
+		m.cut(size)
+		s := m.NewState(ps.Spec{}).(*state)
+		for round := 0; round < 500 && s.head[task] <= scores; round++ {
+			p := pass{workers: &workers{Method: m, order: s.order, plan: &plan.Plan{Scaling: &scaling.Scaling{Weight: 1}}}, sums: m.sumsOf(make([]float64, m.sumsSize(s.order)))}
+			for i := range data.Rows() {
+				p.add(data, i)
+			}
+			s.take(p.sums)
+			var snapshot ps.Snapshot
+			s.Save(&snapshot)
+			s = m.NewState(ps.Spec{}).(*state)
+			s.Load(&snapshot)
+		}
+		f, err := m.Fit(s.memory)
+		if err != nil {
+			t.Fatal(err)
+		}
+		results = append(results, slices.Concat(f.Estimates, f.Covariance, f.Robust))
+	}
+	if !slices.Equal(results[0], results[1]) || math.Abs(results[0][0]-math.Log(0.01)) > 0.5 {
+		t.Errorf("estimates %v and %v", results[0][:columns], results[1][:columns])
+	}
+}

@@ -1,0 +1,170 @@
+package irls
+
+import (
+	"math"
+
+	"parley/internal/batch"
+	"parley/internal/linalg"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/trainer"
+)
+
+// workers is the worker half, for all workers of a host. It implements trainer.FullBatch.
+type workers struct {
+	*Method
+	plan  *plan.Plan
+	none  *trainer.ColumnPartition
+	order order
+}
+
+func (w *workers) Prepare(trainer.Assignment) error { return nil }
+
+func (w *workers) Keys(param.Round) *trainer.ColumnPartition { return w.none }
+
+func (w *workers) Read(front *trainer.Worker) (ended bool, err error) {
+	tail := front.Tail(0)
+	if len(tail) != 2*w.orderSize() {
+		return false, param.Errorf(param.Invalid, "range 0: the response has %d values for %d parameters", len(tail), w.n)
+	}
+	w.order = w.orderOf(linalg.FromWords(nil, tail))
+	switch w.order.head[task] {
+	case collinear:
+		return false, collinearity(w.plan, w.order.step)
+	case separated:
+		return false, separation(w.plan, w.order.step)
+	}
+	return w.order.head[task] == converged, nil
+}
+
+// pass is one worker's work in a round.
+type pass struct {
+	*workers
+	sums
+	start    float64 // the null model's margin, which the parameters are relative to
+	positive float32 // the label of the positive class
+	reported float64 // the loss as evaluations define it
+	index    []uint32
+	values   []float64
+}
+
+// overflow stands for a loss that float64 cannot hold, and is small enough to be summed over all workers.
+const overflow = math.MaxFloat64 / (1 << 20)
+
+func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error) {
+	scalars, s := make([]float64, w.sumsSize(w.order)), w.plan.Scaling
+	p, out := &pass{workers: w, sums: w.sumsOf(scalars)}, &trainer.Contribution{Scalars: len(scalars)}
+	if s.Offsets != nil {
+		p.start = s.Offsets[0]
+	}
+	if w.binary {
+		p.positive = w.plan.Train.LabelValues()[1]
+	}
+	var spare batch.RowBuffer
+	for _, id := range w.plan.Pass(a.Worker()) {
+		data, err := a.Load(id, &spare)
+		if err != nil {
+			return nil, err
+		}
+		a.Compute(func() {
+			trains := w.plan.Members(plan.SetTrain, data.FirstRow, data.Folds)
+			for i := range data.Rows() {
+				if trains(i) {
+					p.add(data, i)
+					out.Rows++
+				}
+			}
+		})
+	}
+	if out.Loss = s.RawLoss(p.reported / s.Weight); !(math.Abs(out.Loss) < overflow && p.totals[loss] < overflow) {
+		clear(scalars)
+		out.Loss, p.totals[loss] = overflow/(1<<20), overflow
+	}
+	out.Parts = [][]float32{linalg.AppendWords(nil, scalars)}
+	return out, nil
+}
+
+// add adds row i to the sums.
+func (p *pass) add(data *batch.CSR, i int) {
+	w := float64(batch.Weight(data.Weights, i) * p.plan.Scaling.Weight) // as the data has it
+	if w == 0 {
+		return
+	}
+	y, base := float64(data.Labels[i]), linalg.WithExposure(p.start, data.Exposure, i)
+	if p.binary {
+		if y = 0; data.Labels[i] == p.positive {
+			y = 1
+		}
+	}
+	margin, moved := p.load(data, i)
+	margin += base
+	l, slope, curvature := p.at(margin, y)
+	expected, t := p.information(margin), p.totals
+	t[loss], t[weight], t[rows] = t[loss]+float64(w*l), t[weight]+w, t[rows]+1
+	if p.reported += float64(w * l); p.power == 1 && y > 0 {
+		p.reported -= float64(float64(w*y) * (linalg.Log(y) - 1))
+	}
+	if !p.fixedDispersion() {
+		t[pearson] += float64(w*slope) * slope / expected
+	}
+	if y == 0 && moved < -runaway || p.binary && y == 1 && moved > runaway {
+		t[runaways]++
+	}
+	p.addNull(base, y, w)
+	switch p.order.head[task] {
+	case information:
+		curvature = expected
+	case scores:
+		curvature = float64(w*slope) * slope
+		t[likelihood] += p.likelihood(margin, y, w, p.order.head[dispersion])
+	}
+	p.scatter(float64(w*slope), float64(w*curvature))
+}
+
+// runaway is a change of a margin that counts as far. Under separation, each step changes some by at least 1.
+const runaway = 0.3
+
+// load reads the nonzeros of row i and the bias, and returns their products with the point and the last step.
+func (p *pass) load(data *batch.CSR, i int) (margin, moved float64) {
+	index, values, _ := data.Known(i, p.n-1)
+	p.index, p.values = append(append(p.index[:0], index...), uint32(p.n-1)), append(linalg.AppendDoubles(p.values[:0], values), 1)
+	for k, column := range p.index {
+		margin += float64(p.values[k] * p.order.point[column])
+		moved += float64(p.values[k] * p.order.step[column])
+	}
+	return margin, moved
+}
+
+func (p *pass) addNull(base, y, w float64) {
+	l, slope, curvature := p.at(base+p.order.head[nullBias], y)
+	p.totals[nullLoss] += float64(w * l)
+	p.totals[nullSlope] += float64(w * slope)
+	p.totals[nullCurvature] += float64(w * curvature)
+}
+
+// scatter adds a multiple of the row to the gradient, and of its outer product to the band.
+func (p *pass) scatter(slope, curvature float64) {
+	b := int(p.order.head[band])
+	first, end, dense := p.bands[b], p.bands[b+1], 0
+	for a, column := range p.index {
+		x := p.values[a]
+		if p.gradient[column] += float64(slope * x); x != 0 {
+			p.counts[column]++
+			p.squares[column] += float64(x * x)
+		}
+		if int(column) == a {
+			dense++ // the leading columns are all there
+		}
+		if int(column) < first || int(column) >= end {
+			continue
+		}
+		row, scale, done := p.band[packed(int(column))-packed(first):], float64(curvature*x), 0
+		if dense >= 8 {
+			done = dense
+			linalg.AddScaled(row[:done], p.values[:done], scale)
+		}
+		for k := done; k <= a; k++ {
+			row[p.index[k]] += float64(scale * p.values[k])
+		}
+	}
+}
