@@ -46,6 +46,7 @@ if [ -n "$checks" ]; then
 	"$venv/bin/mypy" experiments/readers || failed=1
 	"$venv/bin/mypy" experiments/evaluation || failed=1
 	"$venv/bin/mypy" experiments/sharding || failed=1
+	"$venv/bin/mypy" experiments/glm || failed=1
 	"$venv/bin/mypy" experiments/splits || failed=1
 	"$venv/bin/mypy" experiments/sql || failed=1
 	MYPYPATH=experiments/sharding "$venv/bin/mypy" experiments/lda || failed=1
