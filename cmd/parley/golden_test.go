@@ -57,6 +57,10 @@ func TestJSON(t *testing.T) {
 	shows("model-verify.json", exitDone, "model", "verify", "out")
 	p.write("torn/model/model.json", p.read("out/model/model.json"))
 	shows("model-verify-torn.json", exitFailed, "model", "verify", "torn")
+	p.write("glm.yaml", "data: glm.csv\nmodel: {kind: linear, inference: true}\noutput: glm\n")
+	p.write("glm.csv", "y,x\n1,1\n3,2\n2,3\n5,4\n")
+	p.ok("train", "glm.yaml")
+	shows("model-summary.json", exitDone, "model", "summary", "glm")
 	shows("data-convert.json", exitDone, "data", "convert", "news.jsonl", "news.parquet")
 	shows("train-softmax.json", exitDone, one("train", "job.yaml", "model.kind=softmax", "output=softmax")...)
 	shows("predict-softmax.jsonl", exitDone, "predict", "softmax", "two.svm", "--probabilities")
@@ -115,7 +119,7 @@ func TestJSON(t *testing.T) {
 // varying are the keys whose values differ between runs, with all that is below
 // them. The terms of a topic of so few documents have equal weights, whose order is
 // that of errors of rounding.
-var varying = []string{"id", "created", "time", "submitted", "kept_until", "user", "seconds", "rows_per_second", "silent", "since", "bytes", "pushed", "pulled", "kernels", "residual", "terms", "row", "commit", "modified", "go", "platform"}
+var varying = []string{"id", "created", "time", "submitted", "kept_until", "user", "seconds", "rows_per_second", "silent", "since", "bytes", "pushed", "pulled", "kernels", "residual", "terms", "p", "row", "commit", "modified", "go", "platform"}
 
 // normal returns JSON with its keys in their order, without what differs between
 // runs and machines.
