@@ -34,7 +34,7 @@ def differences(p: Problem, parley: Parley) -> dict[str, float]:
     if report["warnings"] and {w["code"] for w in report["warnings"]} - {"leakage"}:
         raise RuntimeError(report["warnings"])
     summary, convert, glm = parley.summary(), to_raw(p), p.reference()
-    start = np.linalg.solve(convert, column(summary, p, "estimate")) * 0
+    start = np.zeros(len(p.design))
     start[0] = np.log(np.mean(glm.endog / np.exp(glm.offset))) if p.model["kind"] in ("gamma", "tweedie") else 0
     options = {"tol": 1e-11, "tol_criterion": "params", "rtol": 1e-11, "maxiter": 200}
     fit = glm.fit(start_params=start if start[0] else None, **options)

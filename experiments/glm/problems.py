@@ -108,7 +108,9 @@ def labels(rng: np.random.Generator, model: dict[str, Any], margin: Array, dispe
         case "tweedie":
             power = model["power"]
             events = rng.poisson(mean ** (2 - power) / (dispersion * (2 - power)))
-            return np.asarray(rng.gamma(events * (2 - power) / (power - 1), dispersion * (power - 1) * mean ** (power - 1)))
+            return np.asarray(
+                rng.gamma(events * (2 - power) / (power - 1), dispersion * (power - 1) * mean ** (power - 1))
+            )
     return margin
 
 
@@ -170,7 +172,9 @@ class Parley:
         self.binary, self.directory = binary.resolve(), directory
 
     def run(self, *arguments: str) -> str:
-        done = subprocess.run([self.binary, *arguments], cwd=self.directory, capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            [self.binary, *arguments], cwd=self.directory, capture_output=True, text=True, check=False
+        )
         if done.returncode != 0:
             raise RuntimeError(done.stderr[-600:])
         return done.stdout
