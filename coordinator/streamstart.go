@@ -69,7 +69,7 @@ func (m *Machine) headFitted(from *member, r StreamResponse) {
 		s.failure = param.Errorf(param.Invalid, "data.train: %s begins with no usable rows%s: check data.train.format", job.Shown(m.job.Data.Train.Path), rejectedHint(r))
 	case head == nil:
 		c.headFault = fmt.Sprintf("has %d rows%s; training begins at %d, or %v after the first one", r.Entry.Rows, rejectedHint(r), enoughHeadRows, min(m.job.Run.Publish.Interval(), headPatience))
-	case m.lacksClass(head) && r.Entry.Segment.Lag.Behind == 0:
+	case m.lacksClass(head) && r.Entry.Segment.Lag.CaughtUp():
 		c.headFault = fmt.Sprintf("has %d rows, all with the same label; training begins when there is another", head.Rows)
 	default:
 		s.Origin, c.next = r.Origin, time.Time{}

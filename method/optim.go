@@ -15,7 +15,7 @@ func newMinibatch(s Settings) (Method, error) {
 	settings := s.optim()
 	rule, err := optim.New(settings)
 	if kind := s.Job.Optimizer.Kind; err == nil && s.Job.IsStream() && kind != "ftrl" { // whose zeros an average would lose
-		return minibatch{rule, optim.Endless(rule, kind == "adagrad")}, nil
+		return minibatch{rule, optim.Endless(rule, kind == "adagrad", s.Job.Model.Init != "")}, nil
 	}
 	if err == nil && rule.Local() && s.needsServerMomentum() {
 		return minibatch{rule, optim.WithServerMomentum(rule, s.Job.Run.Workers, settings.Schedule.Rounds)}, nil

@@ -20,6 +20,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/rpc"
+	"parley/internal/warmstart"
 	"parley/node/client"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -165,6 +166,29 @@ func TestStreamOutgrowsHead(t *testing.T) {
 		if r.Rows != 1500 || test.learned && last["accuracy"] < 0.8 || test.warnings == "" && codes != nil || test.warnings != "" && !slices.Contains(codes, test.warnings) {
 			t.Errorf("%s: %d rows, %v, %v", test.name, r.Rows, last, r.Warnings)
 		}
+	}
+}
+
+func TestStreamWarmStart(t *testing.T) {
+	skipIfShort(t)
+	l := newClickLog(t)
+	l.write(3000)
+	c := startCluster(t, rpc.NewInProcess(), "coordinator,ps,trainer")
+	c.report(l.job(), nil)
+	initial := l.output
+	earlier, err := warmstart.Open(initial)
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.dir, l.output, l.slope = t.TempDir(), t.TempDir(), -2
+	l.write(1000)
+	j := l.job("data.hash=null", "model.init="+initial)
+	if err := earlier.Apply(j); err != nil { // the job takes over the hashing
+		t.Fatal(err)
+	}
+	// So few rows do not overturn the initial model yet.
+	if r, _ := c.report(j, nil); r.Columns != 1<<12 || r.Metrics.Train["auc"] > 0.4 {
+		t.Errorf("%d columns, %v", r.Columns, r.Metrics.Train)
 	}
 }
 

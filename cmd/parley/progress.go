@@ -265,6 +265,9 @@ func testPath(j *job.Job) string {
 	if j.Data.Test != nil {
 		return j.Data.Test.Path
 	}
+	if job.IsBroker(j.Data.Train.Path) { // which only training reads
+		return "FILE"
+	}
 	return j.Data.Train.Path
 }
 

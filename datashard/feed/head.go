@@ -36,7 +36,7 @@ func (f *Feed) Head(ctx context.Context, j *job.Job, order *streamjob.Fit, sampl
 	}
 	h := headFit{ctx: ctx, feed: f, data: data, source: lenient(sourceOf(j.Data.Train, j, true))}
 	defer h.close()
-	if r.Entry.Rows, err = h.count(); err != nil || r.Entry.Rows == 0 || r.Entry.Rows < order.MinRows && r.Origin.Head.Lag.Behind == 0 {
+	if r.Entry.Rows, err = h.count(); err != nil || r.Entry.Rows == 0 || r.Entry.Rows < order.MinRows && r.Origin.Head.Lag.CaughtUp() {
 		return r, data.Explain(err)
 	}
 	m, err := h.fit(j)

@@ -19,9 +19,11 @@ import (
 )
 
 const (
-	// A file that does not look complete is taken as it is when it has not changed for this long. A job
+	// A file that may be incomplete is taken as it is when it has not changed for this long. A job
 	// that has an end waits less.
 	quietForever, quietUntil = 30 * time.Second, 2 * time.Second
+	// quietTorn is the same for one that is certainly incomplete. A job that has an end leaves it to the next one.
+	quietTorn = 10 * time.Minute
 	// segmentFiles bounds the files of a segment, which are all open while it is read.
 	segmentFiles = 128
 )
@@ -269,25 +271,25 @@ func (c *directoryCut) advanceLocal(file datashard.Object, f listedFile, m *file
 		if m.at > 0 {
 			return errRewritten(file.Name())
 		}
-		if c.quiet(f) || looksComplete(newSection(f.Name, file, f.size), head) {
+		complete := looksComplete(newSection(f.Name, file, f.size), head)
+		torn := !complete && datafile.TypeOf(head) != nil
+		if complete || c.quiet(f, torn) {
 			m.at, c.budget.Bytes = f.size, c.budget.Bytes-f.size
 		}
-		c.segment.Last = c.segment.Last && m.at == f.size
+		c.segment.Last = c.segment.Last && (m.at == f.size || torn)
 		return nil
 	}
-	if around, _ := bytesAt(file, m.at-1, m.at+1); m.at > 0 && !bytes.ContainsAny(around, "\r\n") {
-		return param.Errorf(param.Invalid, "%s:%d: the line was continued after it had been read: write whole lines, or give the file a name that begins with a dot until it is complete", file.Name(), m.lines+1)
-	}
 	rest, err := cutLines(file, m, end, format, &c.budget)
-	if rest && end == f.size && c.quiet(f) {
+	torn := len(rest) > 0 && isTorn(rest, head, format)
+	if len(rest) > 0 && end == f.size && c.quiet(f, torn) {
 		m.at = end
 	}
-	c.segment.Last = c.segment.Last && (m.at == end || rest && end < f.size)
+	c.segment.Last = c.segment.Last && (m.at == end || len(rest) > 0 && end < f.size || torn)
 	return err
 }
 
 // quiet reports whether a file has been unchanged for long. The clock of its file system may be ahead.
-func (c *directoryCut) quiet(f listedFile) bool {
+func (c *directoryCut) quiet(f listedFile, torn bool) bool {
 	since, known := c.directory.waiting[f]
 	if modified := time.Unix(0, f.Time); !known {
 		if since = c.now(); modified.Before(since) {
@@ -295,7 +297,10 @@ func (c *directoryCut) quiet(f listedFile) bool {
 		}
 	}
 	c.waiting[f] = since
-	if c.until != nil {
+	switch {
+	case torn:
+		return c.now().Sub(since) >= quietTorn
+	case c.until != nil:
 		return c.now().Sub(since) >= quietUntil
 	}
 	return c.now().Sub(since) >= quietForever
@@ -348,8 +353,14 @@ func (d *directory) readRange(ctx context.Context, data *Data, r Range) error {
 	if err == nil && hasQuotes(lineFormat(d.Format, r.Partition, head)) {
 		header, err = headerOf(file, from.at, len(d.Columns) > 0)
 	}
-	if around, _ := bytesAt(file, from.at-1, from.at+2); len(around) > 1 && around[0] != '\n' { // the newline of a row that was read
-		from.at, from.lines = min(to.at, from.at+int64(bytes.IndexByte(around, '\n'))), from.lines+1
+	if before, _ := bytesAt(file, from.at-1, from.at); string(before) != "\n" { // the rest of a line that was read
+		s := newRowScanner(file, from.at, to.at, "")
+		lines, _ := s.next() // the file was just read, and the rest need not end yet
+		if rest := bytes.TrimSpace(s.row); len(rest) > 0 {
+			data.Rejected = append(data.Rejected, Rejected{Place: placeInFile(path, from.lines+1), Text: excerpt(rest),
+				Reason: "the line was continued after it had been read: write whole lines, or give the file a name that begins with a dot until it is complete"})
+		}
+		from.at, from.lines = from.at+int64(len(s.row)), from.lines+lines
 	}
 	if from.at < to.at {
 		skipped := from.lines - int64(bytes.Count(header, []byte{'\n'}))

@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"encoding/json"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -124,7 +125,39 @@ func TestFilesThatAreBeingWritten(t *testing.T) {
 	d.now = d.now.Add(quietForever)
 	r.drain(nil)
 	d.append("a.csv", "lf\r\n")
-	wantError(t, r.cutError(), param.Invalid, "a.csv:8: the line was continued")
+	d.append("a.csv", "6,after\r\n")
+	s := must(r.source.Cut(t.Context(), r.at, nil, Limit{}))(t)
+	data := must(r.source.Read(t.Context(), s))(t)
+	defer data.Close()
+	if bad := data.Rejected; len(bad) != 1 || bad[0].Place.Offset != "8" || bad[0].Text != "lf" {
+		t.Errorf("rejected: %+v", bad)
+	}
+	if text := must(io.ReadAll(data.files.Objects[0].Stream(t.Context())))(t); string(text) != "id,note\r\n6,after\r\n" {
+		t.Errorf("the rows after a continued line are %q", text)
+	}
+}
+
+// TestTornFilesAreLeft checks that a job with an end neither takes nor awaits what is certainly incomplete.
+func TestTornFilesAreLeft(t *testing.T) {
+	for name, parts := range map[string][2]string{
+		"a.csv":      {"id,y,z\n1,0,0\n", "2,0"},
+		"b.csv":      {"id,note\n", "2,\"open"},
+		"a.jsonl":    {jsonRows(0, 1), `{"id": 1, `},
+		"a.svm":      {"1 3:1\n", "1 3:1 14:"},
+		"a.vw":       {"1 | a\n", "-1"},
+		"a.jsonl.gz": {"", zipped(jsonRows(0, 50))[:40]},
+	} {
+		d := newTestDir(t)
+		source := d.reader(Config{}).source
+		d.append(name, parts[0]+parts[1])
+		end := must(source.Latest(t.Context()))(t)
+		for _, left := range []int{len(parts[1]), 0} {
+			d.now = d.now.Add(quietTorn * 3 / 4)
+			if s := must(source.Cut(t.Context(), Position{}, &end, Limit{}))(t); !s.Last || s.Lag.Behind != int64(left) {
+				t.Errorf("%s: got %+v, want %d bytes left", name, s, left)
+			}
+		}
+	}
 }
 
 func TestIncompleteAndHiddenFiles(t *testing.T) {

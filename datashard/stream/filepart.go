@@ -115,25 +115,43 @@ func endsQuoted(line []byte, quoted bool) bool {
 	}
 }
 
-// cutLines advances a mark over the complete rows before end, within the budget, which it reduces. rest says
-// that it has stopped at a last row without a newline.
-func cutLines(f io.ReaderAt, m *fileMark, end int64, format string, budget *Limit) (rest bool, err error) {
+// cutLines advances a mark over the complete rows before end, within the budget, which it reduces. rest is
+// the last row, if it has stopped there because that has no newline.
+func cutLines(f io.ReaderAt, m *fileMark, end int64, format string, budget *Limit) (rest []byte, err error) {
 	s := newRowScanner(f, m.at, end, format)
 	for budget.Rows > 0 && budget.Bytes > 0 {
 		lines, err := s.next()
 		if errors.Is(err, io.EOF) {
 			if format == "jsonl" && bytes.HasSuffix(s.row, []byte("}")) && json.Valid(s.row) {
 				m.at = end
+				return nil, nil
 			}
-			return m.at < end, nil
+			return s.row, nil
 		}
 		if err != nil {
-			return false, err
+			return nil, err
 		}
 		m.at, m.lines = m.at+int64(len(s.row)), m.lines+lines
 		budget.Rows, budget.Bytes = budget.Rows-1, budget.Bytes-int64(len(s.row))
 	}
-	return false, nil
+	return nil, nil
+}
+
+// isTorn reports whether the rest that cutLines has left is certainly only the beginning of a row. head is that of the file.
+func isTorn(rest, head []byte, format string) bool {
+	switch text := bytes.TrimSpace(rest); {
+	case len(text) == 0 || format == "text":
+		return false
+	case format == "jsonl":
+		return !json.Valid(text)
+	case format == "libsvm": // a label, an id or an id with its colon
+		return !bytes.Contains(bytes.TrimRight(text[bytes.LastIndexAny(text, " \t")+1:], ":"), []byte{':'}) && !bytes.Contains(text, []byte{'#'})
+	case format == "vw":
+		return !bytes.Contains(text, []byte{'|'}) || bytes.HasSuffix(text, []byte{':'})
+	}
+	first, _, _ := bytes.Cut(head, []byte{'\n'})
+	comma := slices.MaxFunc([][]byte{{','}, {';'}, {'\t'}, {'|'}}, func(a, b []byte) int { return bytes.Count(first, a) - bytes.Count(first, b) })
+	return endsQuoted(rest, false) || !bytes.Contains(first, []byte{'"'}) && bytes.Count(rest, comma) < bytes.Count(first, comma)
 }
 
 // headerOf returns the beginning of a csv file up to its first row.

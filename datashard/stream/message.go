@@ -159,9 +159,7 @@ func (f *messageFile) add(ctx context.Context, from int, m *message) (err error)
 		reason = f.check(value)
 	}
 	if reason != "" {
-		const shown = 1 << 10
-		text := strings.ToValidUTF8(string(value[:min(len(value), shown)]), "\uFFFD")
-		f.data.Rejected = append(f.data.Rejected, Rejected{Place: f.place(f.ranges[from].Partition, m), Reason: reason, Text: text})
+		f.data.Rejected = append(f.data.Rejected, Rejected{Place: f.place(f.ranges[from].Partition, m), Reason: reason, Text: excerpt(value)})
 		return nil
 	}
 	f.lines++
@@ -181,6 +179,12 @@ func (f *messageFile) add(ctx context.Context, from int, m *message) (err error)
 		}
 		row = row[i+1:]
 	}
+}
+
+// excerpt returns the beginning of a malformed row.
+func excerpt(row []byte) string {
+	const shown = 1 << 10
+	return strings.ToValidUTF8(string(row[:min(len(row), shown)]), "\uFFFD")
 }
 
 // trim removes what surrounds a row: line ends, a byte order mark, and the schema ID that Confluent's

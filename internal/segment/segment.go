@@ -57,6 +57,9 @@ type Lag struct {
 	Unavailable []string `json:"unavailable,omitempty"`
 }
 
+// CaughtUp reports whether nothing is left, or only as much as a line that is still being written.
+func (l Lag) CaughtUp() bool { return l.Behind == 0 || l.Unit == "bytes" && l.Behind < 64<<10 }
+
 // Empty reports whether nothing was new. Such a segment need not be read or stored.
 func (s Segment) Empty() bool { return len(s.Ranges) == 0 }
 

@@ -80,6 +80,9 @@ func adopt(m *artifact.Model, j *job.Job) error {
 		j.SetLoss(earlier.Model.Loss, earlier.Model.ExpectedLabel)
 	}
 	was, is := &earlier.Data, &j.Data
+	if is.Hash == nil && (j.IsStream() || earlier.IsStream()) { // streams hash by default, so neither job need say it
+		is.Hash = was.Hash
+	}
 	if was.Text != nil && is.Text != nil && was.Text.Analyzer == "" && is.Text.Analyzer == "word" {
 		is.Text.Analyzer = "" // tokenize as the model did
 	}

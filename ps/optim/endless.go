@@ -11,6 +11,10 @@ import (
 // historyRows. AdaGrad's accumulators remember accumulatedRows, so that its steps stop shrinking.
 const averagedShare, historyRows, accumulatedRows = 4, 1 << 20, 1 << 24
 
+// initialRows is how many rows the weights of a warm start count for in the average, since the rule's first steps are
+// as large as those from scratch.
+const initialRows = 1 << 15
+
 // endless is the servers' half of a rule in a run without an end, where the learning rate cannot decay to 0. The model
 // is a moving average of the rule's weights (polynomial-decay averaging: Shamir, Zhang, ICML 2013), which removes
 // their noise as a decay would.
@@ -20,13 +24,16 @@ const averagedShare, historyRows, accumulatedRows = 4, 1 << 20, 1 << 24
 // the rows of the rounds that touched the key, m. In such a round, of n rows:
 //
 //	m = min(m + n, historyRows)        average += min(1, averagedShare · n/m) · (w - average)
+//
+// After a warm start, n is divided by m plus as much of initialRows as the stream has not had yet.
 type endless struct {
 	Rule
 	forgets bool // the rule's slot 1 is an accumulator of AdaGrad
+	warm    bool
 }
 
 // Endless returns the servers' half of a rule for a stream. Workers pass what they pull to OwnState.
-func Endless(rule Rule, adagrad bool) Rule { return endless{rule, adagrad} }
+func Endless(rule Rule, adagrad, warm bool) Rule { return endless{rule, adagrad, warm} }
 
 // OwnState turns what a worker has pulled from Endless, with so many slots, into the state of the rule itself.
 func OwnState(pulled []float32, slots int) []float32 {
@@ -51,13 +58,17 @@ func (r endless) Combine(dst, src, change []float32, touched []uint32, round Rou
 	linalg.AddTo(own[:n], averages)
 	r.Rule.Combine(own, own, change, touched, round, penalized)
 	lazy, kept := r.Lazy(), 1-min(rows/accumulatedRows, 0.5)
+	var initial float32
+	if r.warm {
+		initial = float32(max(0, initialRows-round.Seen))
+	}
 	for i, workers := range touched {
 		if workers == 0 && lazy {
 			own[i] = (*before)[i]
 			continue
 		}
 		history[i] = min(history[i]+rows, historyRows)
-		averages[i] += float32(min(1, averagedShare*rows/history[i]) * (own[i] - averages[i]))
+		averages[i] += float32(min(1, averagedShare*rows/(history[i]+initial)) * (own[i] - averages[i]))
 		if own[i] -= averages[i]; r.forgets && workers > 0 {
 			own[n+i] *= kept
 		}
