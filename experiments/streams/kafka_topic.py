@@ -250,7 +250,14 @@ def brokers(r: Rig) -> None:
     wait_for("end", lambda: r.api(f"jobs/{r.job}/result"))
     offset = r.published()["stream"]["offsets"]["5"]
     topic.send(rig.libsvm(600))
-    next(iter(topic.admin.delete_records([TopicPartition(topic.name, 5, offset + 40)]).values())).result()
+
+    def delete() -> bool:
+        admin = AdminClient(topic.settings)  # the first one still has the leaders from before the restart
+        return (
+            next(iter(admin.delete_records([TopicPartition(topic.name, 5, offset + 40)]).values())).exception() is None
+        )
+
+    wait_for("deletion", delete)
     error = r.train("faults", topic.source()).get("error", "")
     check(f"offset {offset}," in error and f"is {offset + 40}," in error, f"retention: {error}")
     rig.server("kafka", "stop", "kafka3", PORT + 10)
