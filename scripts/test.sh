@@ -126,6 +126,8 @@ other_packages() {
 		kind=sequential
 		if grep -qE '^\s*go [a-z]|"sync(/atomic)?"|/errgroup"|/linalg/parallel"' "$dir"/*.go; then
 			kind=concurrent
+		elif ! grep -qE 'testing\.Short\(|/eventqueue"|/postgrestest"' "$dir"/*.go; then
+			continue # the quick run has all its tests
 		fi
 		if [ "$kind" = "$1" ]; then echo ".${dir#"$PWD"}"; fi
 	done
@@ -177,16 +179,18 @@ nested() {
 test_tools() {
 	cd tools
 	go vet ./...
-	go_test ./...
+	go_test "$@" ./...
 }
 
 go_background() {
+	step "sequential packages" test_others sequential go_test
 	step "CPU-bound tests" go_test "${cpu_bound[@]}"
 	step "portable kernels" test_portable_kernels
 	step "staticcheck" run_staticcheck
 	step "generated code" scripts/generate.sh --check
 	step "Kubernetes manifests" nested deploy/kubernetes/test
 	step "Go example" nested examples/go
+	step "build the tools' tests" test_tools -list '^$'
 	step "build the S3 tests" nested internal/source/s3test -list '^$'
 	step "build the browser tests" nested node/httpapi/browsertest -list '^$'
 }
@@ -210,7 +214,6 @@ echo "the quick run took $SECONDS s"
 
 start_background 19 go_background
 start_background 19 python_background
-step "sequential packages" test_others sequential go_test
 step "concurrent packages, race detector" test_others concurrent race_test -skip "^$cpu_bound_tests\$"
 step "real-time packages, race detector" race_test -p 1 -skip "^$cpu_bound_tests\$" "${real_time[@]}"
 step "CPU-bound tests of concurrent packages" test_cpu_bound
