@@ -27,9 +27,9 @@ func checkClasses(p *plan.Plan, test *plan.Manifest) error {
 	case n < 2:
 		return param.Errorf(param.Invalid, "%s: model.kind %s needs at least two classes, but all rows have the label %s: %s", train.Files[0].Path, name, describeLabel(train.Labels[0]), singleClassHint(p.Job.Data.Train))
 	}
-	if p.Keys > plan.MaxColumns { // checkLayers has rejected such networks
+	if p.Keys > p.MaxKeys() { // checkLayers has rejected such networks
 		return param.Errorf(param.Invalid, "%s: model.kind %s would have %d parameters, for %d columns and %d classes, but the limit is %d: use fewer columns (data.hash.bits, data.text.max_terms), or fewer classes (data.label.map)",
-			train.Files[0].Path, name, p.Keys, train.Columns, p.Width, plan.MaxColumns)
+			train.Files[0].Path, name, p.Keys, train.Columns, p.Width, p.MaxKeys())
 	}
 	if err := checkTestLabels(train, test); err != nil || p.Layers == nil {
 		return err

@@ -19,7 +19,7 @@ func checkManifests(train, test *plan.Manifest) error {
 }
 
 func checkManifest(m *plan.Manifest) error {
-	if m == nil || m.Rows < 1 || m.Columns < 0 || m.Columns > plan.MaxColumns || len(m.Files) == 0 || len(m.Labels) > param.MaxLabels {
+	if m == nil || m.Rows < 1 || m.Columns < 0 || m.Columns > plan.MaxColumns+1 || len(m.Files) == 0 || len(m.Labels) > param.MaxLabels {
 		return param.Errorf(param.Invalid, "malformed manifest")
 	}
 	for _, l := range m.Labels {
@@ -92,14 +92,19 @@ func checkSize(p *plan.Plan) error {
 		return param.Errorf(param.Invalid, "%s: %w", p.Train.Files[0].Path, err)
 	}
 	switch m, columns := &p.Job.Model, p.Train.Columns; {
-	case int64(m.Topics)*columns > plan.MaxColumns:
+	case int64(m.Topics)*columns > plan.MaxDenseKeys:
 		return param.Errorf(param.Invalid, "%s: model.topics %d of %d columns would be %d parameters, but the limit is %d: use fewer columns (data.hash.bits, data.text.max_terms)",
-			p.Train.Files[0].Path, m.Topics, columns, int64(m.Topics)*columns, plan.MaxColumns)
+			p.Train.Files[0].Path, m.Topics, columns, int64(m.Topics)*columns, plan.MaxDenseKeys)
+	case p.Wide() && m.L2 > 0 && !p.Job.Method().FullBatch() && p.Job.Optimizer.Kind != "ftrl" && p.Job.Run.Consistency != "bsp":
+		return param.Errorf(param.Invalid, "%s: with run.consistency %s, model.l2 changes all of the model's %d parameters in each round: use bsp, or remove model.l2",
+			p.Train.Files[0].Path, p.Job.Run.Consistency, p.Keys)
 	case p.Layers != nil:
 		return checkLayers(p)
-	case m.Rank > 0 && p.Keys > plan.MaxColumns:
+	case m.Rank > 0 && p.Keys > p.MaxKeys():
 		return param.Errorf(param.Invalid, "%s: model.kind %s would have %d parameters, %d for each of %d columns, but the limit is %d: lower model.rank, or use fewer columns (data.hash.bits, data.text.max_terms)",
-			p.Train.Files[0].Path, m.Kind, p.Keys, p.Width, columns, plan.MaxColumns)
+			p.Train.Files[0].Path, m.Kind, p.Keys, p.Width, columns, p.MaxKeys())
+	case columns > int64(p.MaxKeys()):
+		return param.Errorf(param.Invalid, "%s: a job of an older client cannot have %d columns: submit it with this version of parley", p.Train.Files[0].Path, columns)
 	}
 	return nil
 }

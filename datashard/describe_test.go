@@ -208,7 +208,7 @@ func TestIndexBase(t *testing.T) {
 			return d.DescribeAs(t.Context(), &plan.Manifest{ZeroBased: true})
 		}, true, 6, 1},
 		{"1 1:1 5:1\n", func(d *Dataset) (*plan.Manifest, error) { return d.DescribeAs(t.Context(), &plan.Manifest{}) }, false, 5, 0},
-		{"1 268435455:1\n", func(d *Dataset) (*plan.Manifest, error) {
+		{"1 4294967294:1\n", func(d *Dataset) (*plan.Manifest, error) {
 			return d.DescribeAs(t.Context(), &plan.Manifest{ZeroBased: true})
 		}, true, plan.MaxColumns, plan.MaxColumns - 1},
 	} {

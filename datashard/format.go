@@ -12,6 +12,7 @@ import (
 	"parley/datashard/format/libsvm"
 	"parley/datashard/format/vw"
 	"parley/internal/feature"
+	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/table"
 )
@@ -107,9 +108,9 @@ func (d *Dataset) vwBits() int {
 func (d *Dataset) hashed() int64 {
 	switch {
 	case d.format.name == "vw":
-		return 1 << d.vwBits()
+		return param.HashedColumns(d.vwBits())
 	case d.format.name == "libsvm" && d.source.Spec.Hash != nil:
-		return 1 << d.source.Spec.Hash.Bits
+		return param.HashedColumns(d.source.Spec.Hash.Bits)
 	}
 	return 0
 }

@@ -16,7 +16,8 @@ import (
 	"parley/predict"
 )
 
-// Model is a trained model. It is entirely in memory, so it needs no closing, and its files may change.
+// Model is a trained model. It needs no closing, and its files may be renamed or deleted. A model of more than 2²⁴
+// parameters is mapped into memory: if its files are overwritten, predictions return an error.
 type Model struct{ m *predict.Model }
 
 // Open loads the model in dir, which is a job's output directory or its model subdirectory. It verifies the
@@ -131,9 +132,12 @@ func (m *Model) score(row Row, probabilities bool, use func(*predict.Scores)) er
 		return err
 	}
 	if probabilities {
-		m.m.ScoreProbabilities(&c.scores, features)
+		err = m.m.ScoreProbabilities(&c.scores, features)
 	} else {
-		m.m.Score(&c.scores, features, false)
+		err = m.m.Score(&c.scores, features, false)
+	}
+	if err != nil {
+		return err
 	}
 	if _, err := predict.CheckValues(m.m.Stored, features); err != nil {
 		return err

@@ -42,6 +42,7 @@ var allowed = map[string]string{
 	"/parley.v1.Control/Session":      "coordinator ps trainer",
 	"/parley.v1.Parameters/Read":      "coordinator ps trainer",
 	"/parley.v1.Handover/Adopt":       "ps",
+	"/parley.v1.Handover/WriteBlock":  "coordinator",
 	"/parley.v1.Exchange/Exchange":    "trainer ps",
 	"/parley.v1.Rows/Get":             "trainer",
 }

@@ -46,11 +46,12 @@ var methodRoles = map[string][]string{
 
 	parleyv1.Models_Fetch_FullMethodName: {Coordinator, Server, Trainer, admin, submit}, // trainers see those that mayFetch says
 
-	parleyv1.Control_Session_FullMethodName: {Coordinator, Server, Trainer},
-	parleyv1.Parameters_Read_FullMethodName: {Coordinator, Server, Trainer}, // the coordinator's node writes models
-	parleyv1.Handover_Adopt_FullMethodName:  {Server},
-	parleyv1.Rows_Get_FullMethodName:        {Trainer},
-	rpc.ExchangeMethod:                      {Trainer, Server}, // servers tell each other what changes copies
+	parleyv1.Control_Session_FullMethodName:     {Coordinator, Server, Trainer},
+	parleyv1.Parameters_Read_FullMethodName:     {Coordinator, Server, Trainer}, // the coordinator's node writes models
+	parleyv1.Handover_Adopt_FullMethodName:      {Server},
+	parleyv1.Handover_WriteBlock_FullMethodName: {Coordinator},
+	parleyv1.Rows_Get_FullMethodName:            {Trainer},
+	rpc.ExchangeMethod:                          {Trainer, Server}, // servers tell each other what changes copies
 }
 
 // guard checks each call against methodRoles; nil where there are no keys.

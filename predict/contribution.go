@@ -21,8 +21,13 @@ func (m *Model) Contributions(dst []Contribution, rows *batch.CSR, row, top int)
 	dst = dst[:0]
 	if m.Stored.IsLinear() && m.classifier == nil {
 		centered := m.centers.Apply(one)
-		for i, column := range centered.Columns {
-			dst = append(dst, Contribution{column, m.weights[column] * centered.Values[i]})
+		err := m.parameters.with(centered, func(placed *batch.CSR, weights []float32) {
+			for i, column := range centered.Columns {
+				dst = append(dst, Contribution{column, weights[placed.Columns[i]] * centered.Values[i]})
+			}
+		})
+		if err != nil {
+			return nil, err
 		}
 	} else {
 		_, _, effects, err := m.effects(one)

@@ -67,14 +67,18 @@ func (m *Model) effects(row *batch.CSR) (of string, value float32, effects []flo
 		return "", 0, nil, rowError(int(row.FirstRow), fmt.Sprintf("it has %d features, but at most %d can be explained: send a shorter row", len(columns), maxExplainedFeatures))
 	}
 	var scores Scores
-	m.Score(&scores, row, true)
+	if err := m.Score(&scores, row, true); err != nil {
+		return "", 0, nil, err
+	}
 	of, read := m.explained(&scores)
 	value = read()
 	rest := batch.CSR{Labels: row.Labels, Exposure: row.Exposure, Offsets: []uint32{0, uint32(len(columns) - 1)}}
 	for i := range columns {
 		rest.Columns = append(append(rest.Columns[:0], columns[:i]...), columns[i+1:]...)
 		rest.Values = append(append(rest.Values[:0], values[:i]...), values[i+1:]...)
-		m.Score(&scores, &rest, true)
+		if err := m.Score(&scores, &rest, true); err != nil {
+			return "", 0, nil, err
+		}
 		effects = append(effects, value-read())
 	}
 	return of, value, effects, nil

@@ -9,18 +9,23 @@ import (
 
 // Outcomes appends what evaluation finds in each labelled row to dst, by the code that evaluates a model after
 // training. A binary classifier predicts the positive class above the threshold: see artifact.Model.DecisionThreshold.
-// Predictions and labels are without the model's label offset.
-func (s *Scorer) Outcomes(dst []metric.Outcome, rows *batch.CSR, threshold float64) []metric.Outcome {
+// Predictions and labels are without the model's label offset. The error is that of Score.
+func (s *Scorer) Outcomes(dst []metric.Outcome, rows *batch.CSR, threshold float64) ([]metric.Outcome, error) {
 	before := len(dst)
 	rows, unseen := s.withKnownClasses(s.centers.Apply(rows))
-	s.model.Evaluate(rows, func(int) bool { return true }, s.weights, metric.NewRecorder(&dst))
+	err := s.parameters.with(rows, func(rows *batch.CSR, weights []float32) {
+		s.model.Evaluate(rows, func(int) bool { return true }, weights, metric.NewRecorder(&dst))
+	})
+	if err != nil {
+		return nil, err
+	}
 	for i := range dst[before:] {
 		dst[before+i].Decide(threshold)
 	}
 	for _, row := range unseen {
 		dst[before+row].MarkUnseen(len(s.Stored.Labels))
 	}
-	return dst
+	return dst, nil
 }
 
 // withKnownClasses returns the rows whose class the model lacks, and gives them its first class in a copy.

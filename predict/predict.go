@@ -18,7 +18,8 @@ import (
 	"parley/internal/param"
 )
 
-// Model predicts from raw rows. It is entirely in memory, so its files may change or be deleted.
+// Model predicts from raw rows. Its files may be renamed or deleted. They may be overwritten too, unless it is
+// large and so mapped: predictions fail then.
 type Model struct {
 	*Scorer
 	*Schema

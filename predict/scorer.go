@@ -37,12 +37,12 @@ type Scorer struct {
 	model       trainer.Model
 	classifier  models.Classifier  // nil unless each class has a probability
 	transformer models.Transformer // nil unless Output is Vector
-	weights     []float32
+	parameters  parameters
 	centers     *scaling.RowScaler
 	quoted      []string // Classes in JSON
 }
 
-// NewScorer reads the parameters of a model.
+// NewScorer reads the parameters of a model, or maps those of a large one.
 func NewScorer(stored *artifact.Model) (*Scorer, error) {
 	j, err := stored.MadeBy()
 	if err != nil {
@@ -52,7 +52,7 @@ func NewScorer(stored *artifact.Model) (*Scorer, error) {
 	if s.model, err = modelOf(stored, j); err != nil {
 		return nil, err
 	}
-	if s.weights, err = stored.Keys(); err != nil {
+	if s.parameters, err = openParameters(stored); err != nil {
 		return nil, err
 	}
 	if stored.TellsClasses() {
@@ -122,23 +122,26 @@ func CheckValues(m *artifact.Model, rows *batch.CSR) (row int, err error) {
 }
 
 // Score sets dst to the predictions for some rows. It adds the probabilities of all classes if they are asked for
-// and the model has them.
-func (s *Scorer) Score(dst *Scores, rows *batch.CSR, probabilities bool) {
+// and the model has them. It fails only for a large model whose files have been changed, with param.Corrupt.
+func (s *Scorer) Score(dst *Scores, rows *batch.CSR, probabilities bool) error {
 	s.reset(dst, rows)
-	rows = s.centers.Apply(rows)
+	return s.parameters.with(s.centers.Apply(rows), func(rows *batch.CSR, weights []float32) { s.score(dst, rows, weights, probabilities) })
+}
+
+func (s *Scorer) score(dst *Scores, rows *batch.CSR, weights []float32, probabilities bool) {
 	switch {
 	case s.Output == Vector:
-		dst.Vectors = s.transformer.Transform(dst.Vectors, rows, s.weights)
+		dst.Vectors = s.transformer.Transform(dst.Vectors, rows, weights)
 	case s.classifier != nil:
-		dst.Classes = s.classifier.PredictClasses(dst.Classes, rows, s.weights)
+		dst.Classes = s.classifier.PredictClasses(dst.Classes, rows, weights)
 		if probabilities {
-			dst.Probabilities = s.classifier.Probabilities(dst.Probabilities, rows, s.weights)
+			dst.Probabilities = s.classifier.Probabilities(dst.Probabilities, rows, weights)
 		}
 		if s.Output == Number { // the expected label
-			dst.Numbers = s.model.(models.Predictor).Predict(dst.Numbers, rows, s.weights)
+			dst.Numbers = s.model.(models.Predictor).Predict(dst.Numbers, rows, weights)
 		}
 	default:
-		dst.Numbers = s.model.(models.Predictor).Predict(dst.Numbers, rows, s.weights)
+		dst.Numbers = s.model.(models.Predictor).Predict(dst.Numbers, rows, weights)
 		if s.Output == Class {
 			dst.classify()
 		}
@@ -147,10 +150,11 @@ func (s *Scorer) Score(dst *Scores, rows *batch.CSR, probabilities bool) {
 
 // ScoreProbabilities sets dst to the probabilities of all classes, which the model must have. It saves the pass that
 // chooses each row's class, so AppendText is the only way to write them.
-func (s *Scorer) ScoreProbabilities(dst *Scores, rows *batch.CSR) {
+func (s *Scorer) ScoreProbabilities(dst *Scores, rows *batch.CSR) error {
 	s.reset(dst, rows)
-	rows = s.centers.Apply(rows)
-	dst.Probabilities = s.classifier.Probabilities(dst.Probabilities, rows, s.weights)
+	return s.parameters.with(s.centers.Apply(rows), func(rows *batch.CSR, weights []float32) {
+		dst.Probabilities = s.classifier.Probabilities(dst.Probabilities, rows, weights)
+	})
 }
 
 // reset empties dst for some rows, and keeps its memory.

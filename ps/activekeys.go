@@ -12,7 +12,7 @@ import (
 type activeKeys struct {
 	span      int      // keys that there could be
 	below     int      // of them subject to l2, from the first on
-	open      bool     // it is not known yet which are held: none is
+	open      bool     // it is not known yet which the data uses: only those with initial weights are held
 	keys      []uint32 // offsets, ascending; nil: all of the span
 	n         int      // how many
 	penalized int      // of them subject to l2, from the first on
@@ -44,6 +44,19 @@ func (h *activeKeys) until(place, end int) int {
 		place++
 	}
 	return place
+}
+
+// seek returns the first place from one on whose key is not below an offset, however far away that is.
+func (h *activeKeys) seek(place int, offset uint32) int {
+	if h.keys == nil {
+		return int(offset)
+	}
+	step := 1
+	for ; place+step < h.n && h.keys[place+step] < offset; step *= 2 {
+		place += step
+	}
+	at, _ := slices.BinarySearch(h.keys[place:min(h.n, place+step)], offset)
+	return place + at
 }
 
 // contains reports whether all offsets are held. If they are not ascending, it may say

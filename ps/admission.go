@@ -25,7 +25,7 @@ type admissionTracker struct {
 	AdmissionPolicy
 	width      int
 	initialize func(weights []float32, offset uint32) // what columns begin with
-	seen       *pagedStore                            // contributions up to MinCount, and the version that the last one led to, as bits of floats
+	seen       keyStore                               // contributions up to MinCount, and the version that the last one led to, as bits of floats
 	version    param.Version
 	state      []float32
 	evicted    []uint32
@@ -39,7 +39,7 @@ func newAdmissionTracker(spec Spec) *admissionTracker {
 	if !spec.Admission.bounded() {
 		return nil
 	}
-	return &admissionTracker{AdmissionPolicy: spec.Admission, width: spec.Width, initialize: spec.draw, seen: newPagedStore(spec.Columns(), 2, nil)}
+	return &admissionTracker{AdmissionPolicy: spec.Admission, width: spec.Width, initialize: spec.draw, seen: newKeyStore(spec, 2, nil)}
 }
 
 // expired reports whether a column has expired at a version. last is the version of its last update, as
@@ -115,13 +115,9 @@ const minSweepRounds = 64
 func (l *admissionTracker) advance(of rowStore) {
 	if l.TTL > 0 && (param.Round(l.version)+1)%(minSweepRounds+l.TTL/4) == 0 {
 		if s, ok := of.(*slabStore); ok {
-			s.each(func(offsets []uint32, _ []float32) { s.drop(l.expiredColumns(offsets)) })
+			s.eachColumn(func(offsets []uint32) { s.drop(l.expiredColumns(offsets)) })
 		}
-		var offsets []uint32
-		l.seen.each(func(first uint32, p *rowPage) {
-			offsets = p.offsets(offsets[:0], first)
-			l.seen.drop(l.expiredColumns(offsets))
-		})
+		l.seen.eachColumn(func(offsets []uint32) { l.seen.drop(l.expiredColumns(offsets)) })
 	}
 	l.version++
 }
@@ -140,7 +136,7 @@ func (l *admissionTracker) expiredColumns(offsets []uint32) []uint32 {
 
 // saveSeen copies what is known of columns to a snapshot: their offsets, and the two
 // slots.
-func saveSeen(s *Snapshot, seen *pagedStore) {
+func saveSeen(s *Snapshot, seen keyStore) {
 	x := Snapshot{}
 	seen.save(&x)
 	s.Seen = appendBits(append(s.Seen[:0], x.Offsets...), x.State)
@@ -156,7 +152,7 @@ func (l *admissionTracker) load(s *Snapshot) {
 // frozenAdmission is a copy-on-write view of rows together with their admission state.
 type frozenAdmission struct {
 	frozenRows
-	seen *pagedStore
+	seen keyStore
 }
 
 func (f frozenAdmission) save(s *Snapshot) {

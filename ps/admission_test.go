@@ -80,7 +80,7 @@ func testLives(t *testing.T, l AdmissionPolicy, large bool) {
 	}
 	enlarge := func(r *Range, s *Snapshot) {
 		if x := r.parameters.(*sparseParameters); large {
-			x.rowStore = newSlabStore(x.layout, 1, spec.draw)
+			x.rowStore = newPagedSlabStore(x.layout, 1, spec.draw)
 			if s != nil {
 				x.rowStore.load(s)
 			}
@@ -145,7 +145,7 @@ func testLives(t *testing.T, l AdmissionPolicy, large bool) {
 			most++
 		}
 	}
-	if x, ok := r.parameters.(*sparseParameters).rowStore.(*slabStore); ok && (x.index.keys > most || most == columns) {
-		t.Errorf("%d columns have rows, where %d of %d may", x.index.keys, most, columns)
+	if x, ok := r.parameters.(*sparseParameters).rowStore.(*slabStore); ok && (x.index.count() > most || most == columns) {
+		t.Errorf("%d columns have rows, where %d of %d may", x.index.count(), most, columns)
 	}
 }

@@ -133,7 +133,7 @@ func BenchmarkColumns(b *testing.B) {
 		for _, kind := range []struct {
 			name string
 			rows rowStore
-		}{{"flat", newFlatStore(l, 2)}, {"slabs", newSlabStore(l, 2, nil)}} {
+		}{{"flat", newFlatStore(l, 2)}, {"slabs", newPagedSlabStore(l, 2, nil)}} {
 			b.Run(fmt.Sprintf("%s/width=%d", kind.name, width), func(b *testing.B) {
 				g := rand.New(rand.NewPCG(1, 1))
 				for at := 0; at < columns; at += 1 << 14 {

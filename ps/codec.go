@@ -46,6 +46,7 @@ type snapshotHeader struct {
 	Tallies []tallyHeader `json:"tallies"`
 	Clocks  []param.Round `json:"clocks,omitempty"`
 	Window  int64         `json:"window,omitempty"`
+	L2Clock [2]float64    `json:"l2_clock,omitzero"`
 }
 
 // handoverHeader is what a handover has beside the sections of its snapshot, of its
@@ -76,7 +77,7 @@ func (s *Snapshot) Encode() (header []byte, sections []Section) {
 }
 
 func (s *Snapshot) header() snapshotHeader {
-	h := snapshotHeader{Version: s.Version, Since: s.Since, Applied: s.Applied, Total: headerOf(s.Total), Clocks: s.Clocks, Window: s.Window}
+	h := snapshotHeader{Version: s.Version, Since: s.Since, Applied: s.Applied, Total: headerOf(s.Total), Clocks: s.Clocks, Window: s.Window, L2Clock: s.L2Clock}
 	for _, t := range s.Tallies {
 		h.Tallies = append(h.Tallies, headerOf(t))
 	}
@@ -161,7 +162,7 @@ type sectionDecoder struct {
 }
 
 func (d *sectionDecoder) snapshot(h snapshotHeader) *Snapshot {
-	s := &Snapshot{Version: h.Version, Since: h.Since, Applied: h.Applied, Total: h.Total.tally(), Clocks: h.Clocks, Window: h.Window}
+	s := &Snapshot{Version: h.Version, Since: h.Since, Applied: h.Applied, Total: h.Total.tally(), Clocks: h.Clocks, Window: h.Window, L2Clock: h.L2Clock}
 	for _, t := range h.Tallies {
 		s.Tallies = append(s.Tallies, t.tally())
 	}

@@ -22,7 +22,10 @@ func (r *Range) Digest(offsets []uint32) uint32 {
 	}
 	n, all := len(offsets), len(offsets) == 0 // messages have no empty lists
 	if all {
-		n = r.spec.Columns()
+		if n = r.spec.Columns(); r.spec.Wide { // of which nearly all are empty
+			offsets = r.Stored()
+			n, all = len(offsets), false
+		}
 	}
 	some, values := make([]uint32, 0, min(n, digestColumns)), []float32(nil)
 	for at := 0; at < n; at += len(some) {

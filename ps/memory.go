@@ -14,7 +14,7 @@ func (s Spec) Bytes() int64 {
 		return 4*keys*(2*slots+int64(rule.Pushed())) + 4*int64(s.Columns())
 	case !rule.Lazy():
 		return 4 * keys * (slots + recentSlots + int64(rule.Pushed()) + 1)
-	case keys > flatKeys:
+	case !s.flat():
 		return 0
 	case s.Mode != BSP:
 		slots += recentSlots
@@ -47,12 +47,8 @@ func (r *Range) Bytes() int64 {
 
 // sparseBytes returns the memory of rows that grow with their keys, and 0 for others.
 func sparseBytes(r rowStore) int64 {
-	const head = 64 // of a page
-	switch t := r.(type) {
-	case *pagedStore:
-		return head*int64(len(t.pages)) + 4*int64(t.keys)*int64(t.slots)
-	case *slabStore:
-		return sparseBytes(t.index) + 4*int64(t.rows)*int64(t.stride)
+	if rows, ok := r.(listedRows); ok {
+		return rows.bytes()
 	}
 	return 0
 }
@@ -71,8 +67,8 @@ func (r *Range) PendingKeyBytes() int64 {
 func (r *Range) FreezeBytes() int64 {
 	switch t := r.parameters.(type) {
 	case *sparseParameters:
-		if sparseBytes(t.rowStore) > 0 {
-			return 0
+		if rows, ok := t.rowStore.(listedRows); ok {
+			return rows.freezeBytes()
 		}
 	case *asyncParameters:
 		return 4 * int64(t.size())

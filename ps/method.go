@@ -80,6 +80,11 @@ type SparseState interface {
 	Bytes() int64
 	// PendingKeyBytes implements Range.PendingKeyBytes.
 	PendingKeyBytes() int64
+	// Stored returns the offsets of the parameters that it holds, nil for all. ReadWeights is Weights and SetKeys
+	// is SetWeights for some parameters.
+	Stored() []uint32
+	ReadWeights(dst []float32, offsets []uint32)
+	SetKeys(offsets []uint32, w []float32)
 }
 
 // rule returns the method if it is an update rule, else nil.

@@ -74,6 +74,20 @@ func (t *optimizerState) allocate(keys []uint32) {
 	}
 }
 
+// admit has the range hold the keys of the first round, beside those that have initial weights.
+func (t *optimizerState) admit(offsets []uint32) {
+	if t.n == 0 {
+		t.allocate(append([]uint32{}, offsets...))
+		return
+	}
+	weights := t.state[:t.n]
+	keys, places := unionKeys(t.keys, offsets)
+	t.allocate(keys)
+	for i, at := range places[0] {
+		t.state[at], t.state[t.n+int(at)] = weights[i], weights[i]
+	}
+}
+
 // scalarsOf returns the number of scalars at the end of a push.
 func scalarsOf(p optim.FullBatchOptimizer, w param.Worker, round param.Round) int {
 	switch {
@@ -91,7 +105,7 @@ func (t *optimizerState) Apply(p *Push) {
 	scalars := linalg.FromWords(nil, p.Change[len(numbers):]) // loss and weight, or the totals
 	if p.Round%2 == 0 {
 		if t.open {
-			t.allocate(append([]uint32{}, p.Offsets...))
+			t.admit(p.Offsets)
 		}
 		copy(t.old, t.state) // which Gather leaves as it is: so it holds for the next round too
 		sums := t.expand(numbers, p.Offsets, t.optimizer.Task(t.memory).Pushed(t.span))
@@ -172,9 +186,6 @@ func (t *optimizerState) Read(dst []float32, offsets []uint32, previous bool) {
 
 // Weights are those of the point that was accepted last, in slot 1.
 func (t *optimizerState) Weights(dst []float32) []float32 {
-	if t.open {
-		return append(dst, make([]float32, t.span)...)
-	}
 	return append(dst, t.spread(t.state[t.n:2*t.n])...)
 }
 
@@ -182,6 +193,24 @@ func (t *optimizerState) SetWeights(w []float32) {
 	t.allocate(nil)
 	copy(t.state, w)
 	copy(t.state[t.n:], w)
+}
+
+func (t *optimizerState) SetKeys(offsets []uint32, w []float32) {
+	t.allocate(append([]uint32{}, offsets...))
+	copy(t.state, w)
+	copy(t.state[t.n:], w)
+	t.open = t.keys != nil
+}
+
+func (t *optimizerState) Stored() []uint32 { return t.keys }
+
+func (t *optimizerState) ReadWeights(dst []float32, offsets []uint32) {
+	weights, at := t.state[t.n:2*t.n], 0
+	for i, o := range offsets {
+		if at = t.seek(at, o); at < t.n && t.offset(at) == int(o) {
+			dst[i] = weights[at]
+		}
+	}
 }
 
 func (t *optimizerState) Save(s *Snapshot) {
@@ -192,11 +221,10 @@ func (t *optimizerState) Save(s *Snapshot) {
 }
 
 func (t *optimizerState) Load(s *Snapshot) {
-	if s.Version > 0 || s.Offsets == nil { // else nothing was held yet
-		t.allocate(slices.Clone(s.Offsets))
-		copy(t.state, s.State)
-		copy(t.old, t.state)
-	}
+	t.allocate(slices.Clone(s.Offsets))
+	copy(t.state, s.State)
+	copy(t.old, t.state)
+	t.open = s.Version == 0 && t.keys != nil
 	t.memory = linalg.FromWords(t.memory[:0], s.Memory)
 	t.tails[0] = t.tail(s.Version)
 }

@@ -286,6 +286,14 @@ func (t *pagedStore) each(visit func(first uint32, p *rowPage)) {
 	}
 }
 
+func (t *pagedStore) eachColumn(visit func(offsets []uint32)) {
+	var offsets []uint32
+	t.each(func(first uint32, p *rowPage) {
+		offsets = p.offsets(offsets[:0], first)
+		visit(offsets)
+	})
+}
+
 // offsets appends those of the page's keys.
 func (p *rowPage) offsets(dst []uint32, first uint32) []uint32 {
 	for w, word := range p.words {
@@ -346,7 +354,7 @@ func (t *pagedStore) writeNonDefault(values [][]float32) {
 // freeze returns a copy to be kept, which shares the rows.
 func (t *pagedStore) freeze() frozenRows { return t.frozen() }
 
-func (t *pagedStore) frozen() *pagedStore {
+func (t *pagedStore) frozen() keyStore {
 	t.generation++
 	return &pagedStore{n: t.n, slots: t.slots, keys: t.keys, pages: slices.Clone(t.pages)}
 }
@@ -354,6 +362,14 @@ func (t *pagedStore) frozen() *pagedStore {
 func (t *pagedStore) size() int { return t.keys * (1 + t.slots) }
 
 func (t *pagedStore) thaw() {}
+
+func (t *pagedStore) count() int { return t.keys }
+
+func (t *pagedStore) bytes() int64 { return t.freezeBytes() + 4*int64(t.keys)*int64(t.slots) }
+
+func (t *pagedStore) freezeBytes() int64 {
+	return int64(unsafe.Sizeof(rowPage{})) * int64(len(t.pages))
+}
 
 func (t *pagedStore) save(s *Snapshot) {
 	if s.Offsets == nil {

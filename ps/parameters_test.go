@@ -16,7 +16,7 @@ import (
 func kinds(l columnLayout, rule optim.Rule) map[string]roundParameters {
 	sparse := func() rowStore {
 		if l.width > 1 {
-			return newSlabStore(l, rule.Slots(), nil)
+			return newPagedSlabStore(l, rule.Slots(), nil)
 		}
 		return newPagedStore(l.n, rule.Slots(), nil)
 	}
@@ -26,6 +26,7 @@ func kinds(l columnLayout, rule optim.Rule) map[string]roundParameters {
 		"dense":   newDenseParameters(l, rule),
 		"flat":    newSparseParameters(l, newFlatStore(l, rule.Slots()), rule),
 		"sparse":  newSparseParameters(l, sparse(), rule),
+		"hashed":  newSparseParameters(l, hashedRows(l, rule.Slots()), rule),
 		"folding": folding,
 	}
 }

@@ -43,6 +43,7 @@ type Spec struct {
 	PerTally  param.Round // a LossTally is kept every so many rounds: one an epoch
 	Method    Method
 	Dense     bool            // rounds are of most keys
+	Wide      bool            // the model is too large for anything to be kept of each key
 	Initial   Initializer     // the weights that a rule begins with; nil: zeros
 	Admission AdmissionPolicy // of columns, in bsp, where the rule lets untouched ones be
 	Mode      ConsistencyMode
@@ -66,18 +67,23 @@ func (s Spec) draw(values []float32, offset uint32) {
 }
 
 // Bounds of a range, so that a malformed message takes no memory: the keys of the
-// largest model in one range, and the workers of the largest job.
+// largest dense model in one range, those of a range that holds only the keys in use, and the workers of the largest job.
 const (
-	MaxKeys    = 1<<28 + 1
-	MaxWorkers = 1 << 16
+	MaxKeys     = 1<<28 + 1
+	MaxWideKeys = 1 << 31
+	MaxWorkers  = 1 << 16
 )
 
 // Validate reports what NewRange would not survive. The error is Invalid.
 func (s Spec) Validate() error {
 	rule, fullBatch := s.rule(), s.FullBatch()
+	most := param.Key(MaxKeys)
+	if _, sparse := fullBatch.(OptimizerMethod); s.Wide && (sparse || rule != nil && rule.Lazy() && !s.Dense) {
+		most = MaxWideKeys
+	}
 	switch {
-	case s.Span.Lo >= s.Span.Hi || s.Span.Hi-s.Span.Lo > MaxKeys:
-		return param.Errorf(param.Invalid, "range %d: parameters %v: a range must have between 1 and %d", s.ID, s.Span, MaxKeys)
+	case s.Span.Lo >= s.Span.Hi || s.Span.Hi-s.Span.Lo > most:
+		return param.Errorf(param.Invalid, "range %d: parameters %v: a range must have between 1 and %d", s.ID, s.Span, most)
 	case s.Width < 1 || s.Width > 1 && (rule == nil || s.Span.Len()%s.Width != 0 || s.penalized()%s.Width != 0):
 		return param.Errorf(param.Invalid, "range %d: parameters %v, %d of them regularized, do not fit the column width %d: columns must be whole, and a full-batch method needs width 1", s.ID, s.Span, s.penalized(), s.Width)
 	case s.Workers < 1 || s.Workers > MaxWorkers:
@@ -285,17 +291,6 @@ func (r *Range) Missing() []param.Worker {
 // Weights appends the weights at the current version, one a key of the span.
 func (r *Range) Weights(dst []float32) []float32 {
 	return r.parameters.weights(dst)
-}
-
-// Values returns the weights of some columns at the current version, by their offsets,
-// which ascend. The error is Invalid.
-func (r *Range) Values(offsets []uint32) ([]float32, error) {
-	if !ascending(offsets, r.spec.Columns()) {
-		return nil, param.Errorf(param.Invalid, "range %d: columns are not ascending, or beyond the %d of %v", r.spec.ID, r.spec.Columns(), r.spec.Span)
-	}
-	values := make([]float32, len(offsets)*r.spec.Width)
-	r.parameters.read(values, offsets)
-	return values, nil
 }
 
 // Fence raises the term of a worker: from now on messages of older terms are

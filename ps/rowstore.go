@@ -15,6 +15,9 @@ type rowStore interface {
 // flatKeys is the span from which on memory for every key is not spent at once.
 const flatKeys = 1 << 22
 
+// flat reports whether a range of a lazy rule has memory for every key.
+func (s Spec) flat() bool { return s.Span.Len() <= flatKeys && !s.Wide }
+
 func newRowStore(spec Spec, slots int) rowStore {
 	l := spec.layout()
 	var draw func(weights []float32, offset uint32)
@@ -22,12 +25,12 @@ func newRowStore(spec Spec, slots int) rowStore {
 		draw = spec.draw
 	}
 	switch {
-	case l.n <= flatKeys:
+	case spec.flat():
 		return newInitializedStore(spec, slots)
 	case l.width > 1:
-		return newSlabStore(l, slots, draw)
+		return newSlabStore(l, slots, draw, newKeyStore(spec, 1, nil))
 	}
-	return newPagedStore(l.n, slots, draw)
+	return newKeyStore(spec, slots, draw)
 }
 
 // newInitializedStore returns flat rows with the initial weights.

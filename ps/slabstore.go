@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 )
 
-// slabStore is a sparse row store for columns of several parameters, such as embeddings. A pagedStore maps
+// slabStore is a sparse row store for columns of several parameters, such as embeddings. A keyStore maps
 // each written column to a row number, and rows of equal size are allocated from slabs. So a column costs its
 // row, its number and two bits, and writes never move other rows. A row has its slots one after the other.
 type slabStore struct {
@@ -15,8 +15,8 @@ type slabStore struct {
 	slots  int
 	stride int // floats of a row
 	draw   func(weights []float32, offset uint32)
-	index  *pagedStore // numbers of rows, as the bits of floats; 0: none
-	bits   int         // of the rows of a slab
+	index  keyStore // numbers of rows, as the bits of floats; 0: none
+	bits   int      // of the rows of a slab
 	slabs  []*rowSlab
 	rows   uint32   // numbers given out; 0 has zeros
 	free   []uint32 // given out, and not used any more
@@ -56,8 +56,8 @@ func newSlab(n, large int) *rowSlab {
 	return s
 }
 
-func newSlabStore(l columnLayout, slots int, draw func(weights []float32, offset uint32)) *slabStore {
-	t := &slabStore{columnLayout: l, slots: slots, stride: l.width * slots, draw: draw, index: newPagedStore(l.columns(), 1, nil), frozenCount: new(atomic.Int32)}
+func newSlabStore(l columnLayout, slots int, draw func(weights []float32, offset uint32), index keyStore) *slabStore {
+	t := &slabStore{columnLayout: l, slots: slots, stride: l.width * slots, draw: draw, index: index, frozenCount: new(atomic.Int32)}
 	for t.stride<<(t.bits+1) <= slabFloats {
 		t.bits++
 	}
@@ -194,12 +194,19 @@ func (t *slabStore) reclaim() {
 // each calls visit with the columns that have rows, some at a time, and the numbers of
 // these.
 func (t *slabStore) each(visit func(offsets []uint32, numbers []float32)) {
-	var offsets []uint32
-	t.index.each(func(first uint32, p *rowPage) {
-		offsets = p.offsets(offsets[:0], first)
-		visit(offsets, p.rows)
+	var numbers []float32
+	t.index.eachColumn(func(offsets []uint32) {
+		numbers = resize(numbers, len(offsets))
+		t.index.read(numbers, offsets)
+		visit(offsets, numbers)
 	})
 }
+
+func (t *slabStore) eachColumn(visit func(offsets []uint32)) { t.index.eachColumn(visit) }
+
+func (t *slabStore) bytes() int64 { return t.index.bytes() + 4*int64(t.rows)*int64(t.stride) }
+
+func (t *slabStore) freezeBytes() int64 { return t.index.freezeBytes() }
 
 func (t *slabStore) weights(dst []float32) []float32 {
 	n, w := len(dst), t.width
@@ -267,7 +274,7 @@ func (t *slabStore) freeze() frozenRows {
 	return f
 }
 
-func (t *slabStore) size() int { return t.index.keys * (1 + t.stride) }
+func (t *slabStore) size() int { return t.index.count() * (1 + t.stride) }
 
 func (t *frozenSlabStore) thaw() { t.frozenCount.Add(-1) }
 
@@ -275,8 +282,8 @@ func (t *slabStore) save(s *Snapshot) {
 	if s.Offsets == nil {
 		s.Offsets = []uint32{}
 	}
-	w, m := t.width, t.index.keys*t.width
-	s.Offsets, s.State = resize(s.Offsets, t.index.keys)[:0], resize(s.State, m*t.slots)
+	w, m := t.width, t.index.count()*t.width
+	s.Offsets, s.State = resize(s.Offsets, t.index.count())[:0], resize(s.State, m*t.slots)
 	t.each(func(offsets []uint32, numbers []float32) {
 		at := len(s.Offsets)
 		s.Offsets = append(s.Offsets, offsets...)

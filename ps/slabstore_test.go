@@ -16,26 +16,26 @@ func TestDrawnColumns(t *testing.T) {
 			values[i] = float32(offset) + float32(i) + 0.5
 		}
 	}
-	x, want := newSlabStore(l, 2, draw), make([]float32, l.n)
+	x, want := newPagedSlabStore(l, 2, draw), make([]float32, l.n)
 	draw(want, 0)
-	if !sameBits(x.weights(nil), want) || x.index.keys != 0 {
-		t.Errorf("%d rows, or other weights", x.index.keys)
+	if !sameBits(x.weights(nil), want) || x.index.count() != 0 {
+		t.Errorf("%d rows, or other weights", x.index.count())
 	}
 	want[7], want[l.n-1] = 0, -3
 	x.setWeights(want)
-	if x.index.keys != 2 {
-		t.Errorf("%d rows for 2 columns that differ", x.index.keys)
+	if x.index.count() != 2 {
+		t.Errorf("%d rows for 2 columns that differ", x.index.count())
 	}
 	x.write([]uint32{300, 700}, []float32{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12})
 	copy(want[900:], []float32{1, 2, 3})
 	copy(want[2100:], []float32{4, 5, 6})
 	s := &Snapshot{}
 	x.save(s)
-	again := newSlabStore(l, 2, draw)
+	again := newPagedSlabStore(l, 2, draw)
 	again.load(s)
 	for _, x := range []*slabStore{x, again} {
-		if !sameBits(x.weights(nil), want) || x.index.keys != 4 {
-			t.Errorf("%d rows for 4 columns, or other weights", x.index.keys)
+		if !sameBits(x.weights(nil), want) || x.index.count() != 4 {
+			t.Errorf("%d rows for 4 columns, or other weights", x.index.count())
 		}
 		got := make([]float32, 2*3*width)
 		x.read(got, []uint32{2, 3, 700})
@@ -49,7 +49,7 @@ func TestDrawnColumns(t *testing.T) {
 // so that checkpoints do not make slabs grow; and not before.
 func TestRowsComeBack(t *testing.T) {
 	const columns, width = 2000, 2
-	x := newSlabStore(columnLayout{columns * width, width}, 1, nil)
+	x := newPagedSlabStore(columnLayout{columns * width, width}, 1, nil)
 	write := func(v float32) {
 		values := make([]float32, columns*width)
 		for i := range values {
@@ -72,11 +72,15 @@ func TestRowsComeBack(t *testing.T) {
 			f.thaw()
 		}
 	}
-	if x.rows > 3*columns+1 || x.index.keys != columns {
-		t.Errorf("%d rows for %d columns and two copies", x.rows, x.index.keys)
+	if x.rows > 3*columns+1 || x.index.count() != columns {
+		t.Errorf("%d rows for %d columns and two copies", x.rows, x.index.count())
 	}
 	got := make([]float32, width)
 	if x.read(got, []uint32{5}); !cmp.Equal(got, []float32{19.25 + 10, 19.25 + 11}) {
 		t.Errorf("column 5 is %v", got)
 	}
+}
+
+func newPagedSlabStore(l columnLayout, slots int, draw func(weights []float32, offset uint32)) *slabStore {
+	return newSlabStore(l, slots, draw, newPagedStore(l.columns(), 1, nil))
 }

@@ -3,7 +3,6 @@ package ps
 import (
 	"slices"
 
-	"parley/internal/linalg"
 	"parley/internal/param"
 )
 
@@ -22,6 +21,7 @@ type Snapshot struct {
 	Memory  []float32     // of a full-batch method, in words; else nil
 	Seen    []uint32      // of Admission: columns, the contributions to each, and the version of the last one; else nil
 	Window  int64         // in ssp and asp, the rows of the window that is running
+	L2Clock [2]float64    // of optim.DeferredL2: at the version, and at the one before
 }
 
 // Snapshot returns a copy of the range at its current version.
@@ -45,6 +45,9 @@ func (r *Range) SnapshotInto(s *Snapshot) {
 func (r *Range) saveCounters(s *Snapshot) {
 	s.Version, s.Applied, s.Total = r.version, r.applied, r.total
 	s.Tallies = append(s.Tallies[:0], r.tallies...)
+	if t, ok := r.parameters.(*sparseParameters); ok {
+		s.L2Clock = t.clocks
+	}
 }
 
 // FrozenRange is a copy-on-write view of a range at a version, from which a snapshot is taken while training
@@ -233,13 +236,8 @@ func (r *Range) SetTerms(floor param.Term) {
 // version 0 that has taken no contribution; accumulators are zero. The error is
 // Invalid.
 func (r *Range) SetWeights(w []float32) error {
-	switch {
-	case r.applied > 0 || len(r.Missing()) < r.spec.Workers:
-		return param.Errorf(param.Invalid, "range %d: cannot set initial weights at version %d, after contributions have arrived", r.spec.ID, r.version)
-	case len(w) != r.spec.Span.Len():
-		return param.Errorf(param.Invalid, "range %d: %d initial weights for parameters %v", r.spec.ID, len(w), r.spec.Span)
-	case !linalg.Finite(w):
-		return param.Errorf(param.Invalid, "range %d: NaN or Inf in the initial weights", r.spec.ID)
+	if err := r.checkInitial(w, r.spec.Span.Len()); err != nil {
+		return err
 	}
 	r.parameters.setWeights(w)
 	return nil

@@ -3,6 +3,7 @@ package ps
 import (
 	"slices"
 
+	"parley/internal/param"
 	"parley/ps/optim"
 )
 
@@ -22,6 +23,9 @@ type sparseParameters struct {
 	recorded        *columnList       // takes the sum while it is applied; nil if nobody wants it
 	expectedColumns int               // how many columns the next such sum will probably have at most
 	admission       *admissionTracker // nil: columns live for ever
+	deferred        *optim.DeferredL2 // the rule, if it is one
+	clocks          [2]float64        // of deferred: at the current version, and at the previous one
+	whole           []float32         // all slots of columns of which only some are read
 	dirty           *dirtyColumns
 	last            columnList // the leading slots of the columns that the last round changed, before it
 	old             []float32
@@ -34,8 +38,12 @@ type sparseParameters struct {
 const pendingKeys = 1 << 20
 
 func newSparseParameters(l columnLayout, r rowStore, rule optim.Rule) *sparseParameters {
-	return &sparseParameters{rowStore: r, layout: l, rule: rule, adder: newSparseAdder(rule.Pushed(), l.width), limit: pendingKeys,
+	t := &sparseParameters{rowStore: r, layout: l, rule: rule, adder: newSparseAdder(rule.Pushed(), l.width), limit: pendingKeys,
 		now: newColumnList(rule.Pushed()), spare: newColumnList(rule.Pushed()), last: newColumnList(rule.Pulled())}
+	if deferred, ok := rule.(optim.DeferredL2); ok {
+		t.deferred = &deferred
+	}
+	return t
 }
 
 // columnList is a growing list of columns with their values.
@@ -113,6 +121,9 @@ func (t *sparseParameters) close() {
 
 func (t *sparseParameters) apply(round optim.RoundInfo, penalized int) {
 	t.last.reset()
+	if t.deferred != nil {
+		round.Clock = t.deferred.Tick(t.clocks[0], round)
+	}
 	t.adder.each(t.sumSources(), func(p *sumChunk) {
 		width := t.layout.width
 		if t.recorded != nil {
@@ -135,6 +146,7 @@ func (t *sparseParameters) apply(round optim.RoundInfo, penalized int) {
 	if t.admission != nil {
 		t.admission.advance(t.rowStore)
 	}
+	t.clocks = [2]float64{round.Clock, t.clocks[0]}
 	t.now.reset()
 	t.close()
 }
@@ -167,27 +179,45 @@ func countBelow(offsets []uint32, n int) int {
 }
 
 func (t *sparseParameters) read(dst []float32, offsets []uint32) {
-	t.rowStore.read(dst, offsets)
+	t.readAged(dst, offsets, 0)
+}
+
+// readAged reads rows, and changes them as the rounds that did not touch them have, up to so many versions ago.
+func (t *sparseParameters) readAged(dst []float32, offsets []uint32, ago int) {
+	switch m := len(offsets) * t.layout.width; {
+	case t.deferred == nil:
+		t.rowStore.read(dst, offsets)
+	case len(dst) == m*t.rule.Slots():
+		t.rowStore.read(dst, offsets)
+		t.deferred.CatchUp(dst, t.clocks[ago])
+	default:
+		t.readLeading(dst, offsets, t.clocks[ago])
+	}
 	if t.admission != nil {
-		t.admission.resetExpired(dst, offsets, t.admission.version)
+		t.admission.resetExpired(dst, offsets, t.admission.version-param.Version(ago))
+	}
+}
+
+// readLeading reads the leading slots under deferred, which needs all of them, in pieces that stay in the cache.
+func (t *sparseParameters) readLeading(dst []float32, offsets []uint32, clock float64) {
+	w, at := t.layout.width, 0
+	for some := range slices.Chunk(offsets, max(fetchColumns, readKeys/w)) {
+		m := len(some) * w
+		t.whole = resize(t.whole, m*t.rule.Slots())
+		t.rowStore.read(t.whole, some)
+		t.deferred.CatchUp(t.whole, clock)
+		for s := 0; s*len(offsets)*w < len(dst); s++ {
+			copy(dst[s*len(offsets)*w+at:][:m], t.whole[s*m:])
+		}
+		at += m
 	}
 }
 
 func (t *sparseParameters) weights(dst []float32) []float32 {
-	n := len(dst)
-	dst = t.rowStore.weights(dst)
-	if t.admission == nil {
-		return dst
+	if t.admission == nil && t.deferred == nil {
+		return t.rowStore.weights(dst)
 	}
-	w, columns := t.layout.width, t.layout.columns()
-	offsets := make([]uint32, 0, readKeys)
-	for o := range columns {
-		if offsets = append(offsets, uint32(o)); len(offsets) == readKeys || o+1 == columns {
-			t.admission.resetExpired(dst[n+(o+1-len(offsets))*w:n+(o+1)*w], offsets, t.admission.version)
-			offsets = offsets[:0]
-		}
-	}
-	return dst
+	return appendWeights(dst, t, t.layout)
 }
 
 func (t *sparseParameters) save(s *Snapshot) {
@@ -199,6 +229,7 @@ func (t *sparseParameters) save(s *Snapshot) {
 
 func (t *sparseParameters) load(s *Snapshot) {
 	t.rowStore.load(s)
+	t.clocks = s.L2Clock
 	if t.admission != nil {
 		t.admission.load(s)
 	}
@@ -217,10 +248,7 @@ func (t *sparseParameters) freeze() frozenRows {
 }
 
 func (t *sparseParameters) readPrevious(dst []float32, offsets []uint32) {
-	t.rowStore.read(dst, offsets)
-	if t.admission != nil {
-		t.admission.resetExpired(dst, offsets, t.admission.version-1)
-	}
+	t.readAged(dst, offsets, 1)
 	at, w := 0, t.layout.width
 	m := len(offsets) * w
 	for i, o := range offsets {

@@ -50,6 +50,7 @@ if [ -n "$checks" ]; then
 	"$venv/bin/mypy" experiments/splits || failed=1
 	"$venv/bin/mypy" experiments/sql || failed=1
 	MYPYPATH=experiments/sharding "$venv/bin/mypy" experiments/lda || failed=1
+	MYPYPATH=experiments/sharding "$venv/bin/mypy" experiments/large || failed=1
 	"$venv/bin/pip" install --quiet --no-build-isolation --no-deps --force-reinstall .
 	"$venv/bin/pip" check || failed=1
 fi

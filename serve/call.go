@@ -143,7 +143,9 @@ func (c *call) score(features *batch.CSR, err error) error {
 	if row, err := predict.CheckValues(c.version.Stored, features); err != nil {
 		return fmt.Errorf("row %d: %w", int(features.FirstRow)+row+1, err)
 	}
-	c.version.Score(&c.scores, features, c.hasOutput(probabilities))
+	if err := c.version.Score(&c.scores, features, c.hasOutput(probabilities)); err != nil {
+		return httpErrorf(http.StatusInternalServerError, "%v", err)
+	}
 	if row := c.scores.Overflow(); row >= 0 {
 		return overflow(features, row)
 	}

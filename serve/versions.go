@@ -184,7 +184,10 @@ func (w *reloadingModel) update(ctx context.Context) (swapped bool, err error) {
 func warmUp(m *predict.Model) error {
 	m.Rows().Release()
 	var scores predict.Scores
-	if m.Score(&scores, &batch.CSR{Labels: []float32{0}, Offsets: []uint32{0, 0}}, true); scores.Overflow() >= 0 {
+	if err := m.Score(&scores, &batch.CSR{Labels: []float32{0}, Offsets: []uint32{0, 0}}, true); err != nil {
+		return err
+	}
+	if scores.Overflow() >= 0 {
 		return param.Errorf(param.Corrupt, "%s: its prediction for an empty row is not finite: retrain it", m.Stored.Dir())
 	}
 	return nil

@@ -204,13 +204,7 @@ func (g *columnGroups) selections(ranges *Partitioner, columns []uint32, n uint3
 		lists[i] = append(lists[i], n)
 	}
 	for i, list := range lists {
-		keys := make([]uint32, 0, len(list)*width)
-		for _, c := range list {
-			for k := range width {
-				keys = append(keys, c*uint32(width)+uint32(k))
-			}
-		}
-		all[i].partition = ranges.Keys(keys)
+		all[i].partition = ranges.Keys(list, width)
 	}
 	return all
 }

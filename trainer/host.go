@@ -251,7 +251,7 @@ const maxWholeModelKeys = 1 << 24
 func (h *Host) readsPerShard() bool {
 	p := h.config.Plan
 	_, finishes := h.config.Model.(Finisher)
-	return p.Keys > maxWholeModelKeys && !finishes && !p.Whole && !p.Job.Method().FullBatch()
+	return p.Keys > maxWholeModelKeys && !finishes && !p.Whole && (!p.Job.Method().FullBatch() || p.MaySaveSparse())
 }
 
 // readBatchNonzeros is the number of nonzeros from which on the parameters of rows are read:

@@ -115,13 +115,7 @@ func (a *hostRowCache) partition() (keys *ColumnPartition, news bool) {
 	if a.places == nil {
 		return a.host.ranges.All(), true
 	}
-	list := make([]uint32, 0, (len(a.columns)+1)*p.Width)
-	for _, c := range append(a.columns, uint32(p.Train.Columns)) { // that of the bias
-		for k := range p.Width {
-			list = append(list, c*uint32(p.Width)+uint32(k))
-		}
-	}
-	return a.host.ranges.Keys(list), true
+	return a.host.ranges.Keys(append(a.columns, uint32(p.Train.Columns)), p.Width), true // with that of the bias
 }
 
 func (a *hostRowCache) of(w param.Worker) *workerRowCache {

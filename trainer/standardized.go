@@ -77,7 +77,7 @@ func (h *Host) observe(ctx context.Context, c *scaling.Conversion) error {
 		return nil
 	}
 	for _, span := range c.Needs() {
-		for first := span.First; first < span.End; first += readBatchNonzeros {
+		for first := span.First; first < span.End; first += min(readBatchNonzeros, span.End-first) {
 			columns := make([]uint32, min(readBatchNonzeros, span.End-first))
 			for i := range columns {
 				columns[i] = first + uint32(i)
@@ -95,7 +95,14 @@ func (h *Host) observe(ctx context.Context, c *scaling.Conversion) error {
 
 // values returns the parameters of some columns, and then the tail.
 func (h *Host) values(ctx context.Context, columns []uint32) ([]float32, error) {
-	needed := h.ranges.Partition(append(slices.Clone(columns), uint32(h.config.Plan.Train.Columns)))
+	p := h.config.Plan
+	columns = append(slices.Clone(columns), uint32(p.Train.Columns))
+	var needed *ColumnPartition
+	if p.Job.Method().FullBatch() {
+		needed = h.ranges.Keys(columns, p.Width)
+	} else {
+		needed = h.ranges.Partition(columns)
+	}
 	weights, err := h.config.Servers.Values(ctx, needed.offsets)
 	switch {
 	case err != nil:

@@ -78,22 +78,13 @@ func (r *Partitioner) All() *ColumnPartition { return r.Partition(nil) }
 
 // Partition splits ascending columns by range. A dense range always gets all of its columns.
 func (r *Partitioner) Partition(columns []uint32) *ColumnPartition {
-	return r.partition(columns, func(x plan.Range) bool { return x.Dense })
-}
-
-// Keys divides keys (ascending) of ranges whose columns have one.
-func (r *Partitioner) Keys(keys []uint32) *ColumnPartition {
-	return r.partition(keys, func(plan.Range) bool { return false })
-}
-
-func (r *Partitioner) partition(columns []uint32, whole func(plan.Range) bool) *ColumnPartition {
-	c := &ColumnPartition{at: make([]int, len(r.list)+1), offsets: make([][]uint32, len(r.list))}
+	c := r.None()
 	for i, x := range r.list {
-		if whole(x) {
+		if x.Dense {
 			c.offsets[i] = r.all[i]()
 		} else {
-			lo, hi := uint32(x.Lo)/uint32(x.Width), uint32(x.Hi/param.Key(x.Width))
-			n := sort.Search(len(columns), func(j int) bool { return columns[j] >= hi })
+			lo := uint32(x.Lo / param.Key(x.Width))
+			n := countBelow(columns, x.Hi/param.Key(x.Width))
 			c.offsets[i] = make([]uint32, n)
 			for j, k := range columns[:n] {
 				c.offsets[i][j] = k - lo
@@ -103,6 +94,28 @@ func (r *Partitioner) partition(columns []uint32, whole func(plan.Range) bool) *
 		c.at[i+1] = c.at[i] + len(c.offsets[i])*x.Width
 	}
 	return c
+}
+
+// Keys splits the keys of ascending columns of a width among ranges of single keys, as full-batch methods have them.
+func (r *Partitioner) Keys(columns []uint32, width int) *ColumnPartition {
+	c, w := r.None(), param.Key(width)
+	for i, x := range r.list {
+		columns = columns[countBelow(columns, x.Lo/w):]
+		some := columns[:countBelow(columns, (x.Hi+w-1)/w)]
+		offsets := make([]uint32, 0, len(some)*width)
+		for _, column := range some {
+			first := param.Key(column) * w
+			for key := max(first, x.Lo); key < min(first+w, x.Hi); key++ {
+				offsets = append(offsets, uint32(key-x.Lo))
+			}
+		}
+		c.offsets[i], c.at[i+1] = offsets, c.at[i]+len(offsets)
+	}
+	return c
+}
+
+func countBelow(columns []uint32, end param.Key) int {
+	return sort.Search(len(columns), func(j int) bool { return param.Key(columns[j]) >= end })
 }
 
 // None is the partition of a round that needs nothing.

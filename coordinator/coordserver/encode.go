@@ -126,7 +126,11 @@ func assignments(list []coordinator.Assignment) (out []*parleyv1.Assignment) {
 // create describes ranges to a server, which knows nothing of data or plans.
 func (r *jobRecord) create(o *coordinator.CreateRangesOrder) *parleyv1.Create {
 	p := r.machine.Plan()
-	c := &parleyv1.Create{Job: string(r.id), Spec: r.machine.Job().Canonical(), Era: uint64(o.Era), Floor: uint64(o.Floor), PerTally: uint64(p.PerEpoch), Penalized: uint64(p.Penalized()), Pass: r.pass}
+	c := &parleyv1.Create{Job: string(r.id), Spec: r.machine.Job().Canonical(), Era: uint64(o.Era), Floor: uint64(o.Floor), PerTally: uint64(p.PerEpoch), Penalized: uint64(p.Penalized()), Pass: r.pass, Wide: p.Wide(), Keys: uint64(p.Keys)}
+	if p.Hashed() {
+		used, _ := p.UsedKeys()
+		c.Used = uint64(used)
+	}
 	for _, n := range p.Layers {
 		c.Layers = append(c.Layers, uint64(n))
 	}

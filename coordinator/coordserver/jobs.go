@@ -296,8 +296,12 @@ func (s *Server) diskSpaceWarning(r *jobRecord) string {
 		return ""
 	}
 	const perKey = 4 // bytes of a parameter
-	if _, free, err := s.config.Disk(); err == nil && free < perKey*int64(p.Keys) {
-		return fmt.Sprintf("the model needs %.1f MB, but the data directory of the coordinator's node has only %.1f MB free: free some space, or the job will wait for it before saving", float64(perKey*int64(p.Keys))/1e6, float64(free)/1e6)
+	keys := int64(p.Keys)
+	if p.MaySaveSparse() {
+		keys, _ = p.UsedKeys()
+	}
+	if _, free, err := s.config.Disk(); err == nil && free < perKey*keys {
+		return fmt.Sprintf("the model needs %.1f MB, but the data directory of the coordinator's node has only %.1f MB free: free some space, or the job will wait for it before saving", float64(perKey*keys)/1e6, float64(free)/1e6)
 	}
 	return ""
 }

@@ -28,7 +28,7 @@ func Model(j *job.Job, machine *coordinator.Machine, version string, metrics map
 	if p.Scaling != nil {
 		m.Centers = p.Scaling.Kept
 	}
-	return artifact.ModelDescription{Model: m, Scaling: p.Scaling, Linear: linear}
+	return artifact.ModelDescription{Model: m, Scaling: p.Scaling, Linear: linear, Sparsely: p.SparseSave()}
 }
 
 // ModelFiles returns the other files of a model by name: the feature transform and the vocabulary.

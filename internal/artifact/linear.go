@@ -89,6 +89,19 @@ func (l *Linear) Each(visit func(column int64, weights []float32) error) error {
 	return nil
 }
 
+// EachStored is Each without the columns that a sparse model leaves out, whose weights are 0.
+func (l *Linear) EachStored(visit func(column int64, weights []float32) error) error {
+	if l.params.sparse == nil {
+		return l.Each(visit)
+	}
+	return l.params.sparse.Each(0, l.columns, func(columns []uint32, rows []float32) (err error) {
+		for i := 0; i < len(columns) && err == nil; i++ {
+			err = visit(int64(columns[i]), rows[i*len(l.Bias):][:len(l.Bias)])
+		}
+		return err
+	})
+}
+
 // Class returns what an output stands for: the name of its label, or its label, or
 // its number where model.json has no label for each output.
 func (m *Model) Class(output, outputs int) string {

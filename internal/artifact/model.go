@@ -24,6 +24,7 @@ import (
 	"parley/internal/dictionary"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/plan"
 	"parley/internal/scaling"
 )
 
@@ -46,9 +47,12 @@ const (
 
 // Format is the highest version of model.json. A model has the lowest version that can hold it, so
 // that older builds open all that they can predict with.
-const Format = 3
+const Format = 4
 
 func (m *Model) format() int {
+	if m.Sparse != nil {
+		return 4
+	}
 	if m.Threshold != nil {
 		return 3
 	}
@@ -65,6 +69,8 @@ type ModelDescription struct {
 	Scaling *scaling.Scaling `json:"scaling,omitempty"`
 	// Linear says that the servers have a linear model, of which the network is made (plan.Layers.Embed).
 	Linear bool `json:"linear,omitempty"`
+	// Sparsely is nil unless the model may be saved in the sparse format.
+	Sparsely *plan.SparseSave `json:"sparsely,omitempty"`
 }
 
 // maxModelJSON bounds model.json before it is read.
@@ -90,6 +96,7 @@ type Model struct {
 	Centers     []scaling.Center  `json:"centers,omitempty"`      // subtracted from their columns before predicting, ascending
 	Threshold   *float64          `json:"threshold,omitempty"`    // of a binary classifier: see DecisionThreshold
 	Tensors     []Tensor          `json:"tensors"`                // in the order of the parameter file
+	Sparse      *Sparse           `json:"sparse,omitempty"`       // set by SaveSparse
 	Metrics     Metrics           `json:"metrics"`                // final
 	Files       map[string]string `json:"files"`                  // SHA-256 by name of every other file; set by Save
 
@@ -111,8 +118,14 @@ func (m *Model) Bytes() (n int64, err error) {
 	return n, nil
 }
 
-// SHA256 returns the hash of the parameter file, the model_sha256 of reports.
-func (m *Model) SHA256() string { return m.Files[ParamsFile] }
+// SHA256 returns the hash of the parameters, the model_sha256 of reports. It does not depend on whether they
+// are stored densely.
+func (m *Model) SHA256() string {
+	if m.Sparse != nil && m.Sparse.DenseSHA256 != "" {
+		return m.Sparse.DenseSHA256
+	}
+	return m.Files[ParamsFile]
+}
 
 // Open reads the model.json of a finished model; path is the model's directory or
 // the output directory around it. It does not read the parameters (Params does)
@@ -202,8 +215,11 @@ func (m *Model) validate() error {
 			return fmt.Errorf("files: %.64q is not a valid model file name", name)
 		}
 	}
-	if m.SHA256() == "" {
+	if m.Files[ParamsFile] == "" {
 		return fmt.Errorf("files: %s is missing", ParamsFile)
+	}
+	if err := m.validateSparse(); err != nil {
+		return fmt.Errorf("sparse: %w", err)
 	}
 	return m.checkKind()
 }
@@ -226,9 +242,20 @@ func (m *Model) MadeBy() (*job.Job, error) {
 }
 
 // Params opens the parameter file and checks that it has the tensors of
-// model.json. The caller closes it.
+// model.json. A sparse model reads as if it were dense. The caller closes it.
 func (m *Model) Params() (*TensorFile, error) {
 	path := filepath.Join(m.dir, ParamsFile)
+	if m.Sparse != nil {
+		mapped, err := m.Map()
+		if err != nil {
+			return nil, err
+		}
+		f := &TensorFile{path: path, sparse: mapped}
+		for _, t := range m.Tensors {
+			f.entries = append(f.entries, tensorEntry{Tensor: t})
+		}
+		return f, nil
+	}
 	f, err := OpenTensors(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, param.Errorf(param.Corrupt, "%s is missing", path)
@@ -236,11 +263,25 @@ func (m *Model) Params() (*TensorFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	if got := f.Tensors(); !slices.EqualFunc(got, m.Tensors, Tensor.equal) {
+	if err := f.expect(m.Tensors); err != nil {
 		f.Close()
-		return nil, param.Errorf(param.Corrupt, "%s: it has the tensors %v, %s says %v", path, got, ModelFile, m.Tensors)
+		return nil, err
 	}
 	return f, nil
+}
+
+// WriteDense writes the parameters as a dense parameter file.
+func (m *Model) WriteDense(w io.Writer) error {
+	params, err := m.Params()
+	if err != nil {
+		return err
+	}
+	defer params.Close()
+	_, err = w.Write(header(m.Tensors))
+	for i := 0; i < len(m.Tensors) && err == nil; i++ {
+		err = params.CopyData(w, m.Tensors[i])
+	}
+	return err
 }
 
 // Read returns the content of a further file of the model, nil if it has none of

@@ -10,13 +10,15 @@ import (
 	"parley/internal/param"
 )
 
-// TensorFile is an open safetensors file. Its methods may be called from
-// several goroutines.
+// TensorFile is an open safetensors file, or the dense one that a sparse model stands for. Its methods may be
+// called from several goroutines.
 type TensorFile struct {
 	path    string
 	file    *os.File
+	info    os.FileInfo // when it was opened
 	entries []tensorEntry
-	data    int64 // where the data starts
+	data    int64   // where the data starts
+	sparse  *Mapped // in place of file
 }
 
 // OpenTensors opens a safetensors file and checks its header against the size
@@ -34,6 +36,7 @@ func OpenTensors(path string) (*TensorFile, error) {
 		err = param.Errorf(param.Invalid, "not a regular file")
 	}
 	if err == nil {
+		f.info = info
 		f.entries, f.data, err = parseHeader(file, info.Size())
 	}
 	if err != nil {
@@ -44,7 +47,12 @@ func OpenTensors(path string) (*TensorFile, error) {
 }
 
 // Close closes the file.
-func (f *TensorFile) Close() error { return f.file.Close() }
+func (f *TensorFile) Close() error {
+	if f.sparse != nil {
+		return f.sparse.Close()
+	}
+	return f.file.Close()
+}
 
 // Tensors returns the file's tensors in the order of their data.
 func (f *TensorFile) Tensors() []Tensor {
@@ -95,13 +103,46 @@ func (f *TensorFile) ReadFloat32(dst []float32, name string, from int64) error {
 	})
 }
 
+// uint32s returns n elements of a tensor of type U32, from the given one on.
+func (f *TensorFile) uint32s(name string, from int64, n int) ([]uint32, error) {
+	values := make([]uint32, n)
+	e, err := f.find(name, Uint32)
+	if err != nil {
+		return values, err
+	}
+	return values, f.read(e, from, int64(n), func(at int64, p []byte) {
+		for i := range len(p) / 4 {
+			values[at-from+int64(i)] = binary.LittleEndian.Uint32(p[4*i:])
+		}
+	})
+}
+
 // CopyData writes the data of a tensor as the file has it: little-endian, row-major.
 func (f *TensorFile) CopyData(w io.Writer, tensor Tensor) error {
 	e, err := f.find(tensor.Name, tensor.DType)
-	if err == nil {
-		_, err = io.Copy(w, io.NewSectionReader(f.file, f.data+e.begin, e.Bytes()))
+	buffer := make([]byte, min(e.Bytes(), 16*pieceBytes))
+	for at := int64(0); at < e.Bytes() && err == nil; at += int64(len(buffer)) {
+		p := buffer[:min(int64(len(buffer)), e.Bytes()-at)]
+		if err = f.readAt(p, e, at/e.DType.Size()); err == nil {
+			_, err = w.Write(p)
+		}
 	}
 	return err
+}
+
+// readAt fills p with the data of a tensor from an element on.
+func (f *TensorFile) readAt(p []byte, e tensorEntry, from int64) error {
+	if f.sparse != nil {
+		return f.sparse.readTensor(p, e.Name, from)
+	}
+	_, err := f.file.ReadAt(p, f.data+e.begin+from*e.DType.Size())
+	if err == io.EOF { // OpenTensors saw all of it
+		err = param.Errorf(param.Corrupt, "the file was truncated while it was open")
+	}
+	if err != nil {
+		return fmt.Errorf("%s: tensor %s: %w", f.path, e.Tensor, err)
+	}
+	return nil
 }
 
 func (f *TensorFile) find(name string, kind DType) (tensorEntry, error) {
@@ -127,12 +168,8 @@ func (f *TensorFile) read(e tensorEntry, from, n int64, decode func(at int64, p 
 	buffer := make([]byte, min(pieceBytes, n*size))
 	for at, end := from, from+n; at < end; {
 		p := buffer[:min(int64(len(buffer)), (end-at)*size)]
-		_, err := f.file.ReadAt(p, f.data+e.begin+at*size)
-		if err == io.EOF { // OpenTensors saw all of it
-			err = param.Errorf(param.Corrupt, "the file was truncated while it was open")
-		}
-		if err != nil {
-			return fmt.Errorf("%s: tensor %s: %w", f.path, e.Tensor, err)
+		if err := f.readAt(p, e, at); err != nil {
+			return err
 		}
 		decode(at, p)
 		at += int64(len(p)) / size

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"sync"
 
+	"golang.org/x/sync/errgroup"
+
 	"parley/internal/param"
 )
 
@@ -25,6 +27,17 @@ import (
 // A finished model in that place is rejected with param.Invalid, or with force
 // exchanged in one step. After an error the output directory is as it was.
 func Save(output string, m *Model, files map[string][]byte, fill func(*Writer) error, force bool) (*Model, error) {
+	return save(output, m, files, force, func(saved *Model, dir string) error {
+		sum, err := writeParams(filepath.Join(dir, ParamsFile), saved.Tensors, fill)
+		saved.Sparse, saved.Files = nil, map[string]string{ParamsFile: sum}
+		return err
+	})
+}
+
+// parameterFiles writes the parameters of a model to a directory, and sets its Files to their hashes.
+type parameterFiles func(saved *Model, dir string) error
+
+func save(output string, m *Model, files map[string][]byte, force bool, fill parameterFiles) (*Model, error) {
 	saved := *m
 	saved.dir = filepath.Join(output, ModelDir)
 	err := writeAtomically(output, force, func(dir string) error { return saved.write(dir, files, fill) })
@@ -76,12 +89,12 @@ func removeLeftovers(output string) {
 }
 
 // write fills the directory dir with the model's files, model.json last.
-func (m *Model) write(dir string, files map[string][]byte, fill func(*Writer) error) error {
+func (m *Model) write(dir string, files map[string][]byte, fill parameterFiles) error {
 	job, err := json.Marshal(m.Job)
 	if err != nil {
 		return param.Errorf(param.Invalid, "job: %w", err)
 	}
-	if m.Files, err = writeFiles(dir, files, m.Tensors, fill); err != nil {
+	if err := m.writeFiles(dir, files, fill); err != nil {
 		return err
 	}
 	m.Format, m.Job, m.JobSHA256 = m.format(), job, hexSHA256(job)
@@ -98,25 +111,24 @@ func (m *Model) write(dir string, files map[string][]byte, fill func(*Writer) er
 	return syncAll(dir, append(slices.Collect(maps.Keys(m.Files)), ModelFile))
 }
 
-// writeFiles writes the parameters and the further files, and returns their SHA-256 by name. The further
+// writeFiles writes the parameters and the further files, and sets Files to their SHA-256. The further
 // files are hashed meanwhile, which takes longer than writing them.
-func writeFiles(dir string, files map[string][]byte, tensors []Tensor, fill func(*Writer) error) (map[string]string, error) {
+func (m *Model) writeFiles(dir string, files map[string][]byte, fill parameterFiles) error {
 	names := slices.Collect(maps.Keys(files))
 	hashes := make([]string, len(names))
 	var hashing sync.WaitGroup
 	for i, name := range names {
 		hashing.Go(func() { hashes[i] = hexSHA256(files[name]) })
 	}
-	sum, err := writeParams(filepath.Join(dir, ParamsFile), tensors, fill)
+	err := fill(m, dir)
 	for i := 0; i < len(names) && err == nil; i++ {
 		err = writeNew(filepath.Join(dir, names[i]), files[names[i]])
 	}
 	hashing.Wait()
-	sums := map[string]string{ParamsFile: sum}
-	for i, name := range names {
-		sums[name] = hashes[i]
+	for i := 0; i < len(names) && err == nil; i++ {
+		m.Files[names[i]] = hashes[i]
 	}
-	return sums, err
+	return err
 }
 
 // writeParams writes the parameter file and returns its SHA-256.
@@ -150,17 +162,19 @@ func writeNew(path string, text []byte) error {
 	return errors.Join(err, file.Close())
 }
 
-// syncAll makes a directory and the named files in it durable. It syncs them all at once, so that they
+// syncAll makes a directory and the named files in it durable. It syncs many at once, so that they
 // share one commit of the file system's journal.
 func syncAll(dir string, names []string) error {
 	errs := make([]error, len(names))
-	var group sync.WaitGroup
+	var group errgroup.Group
+	group.SetLimit(32)
 	for i, name := range names {
-		group.Go(func() {
+		group.Go(func() error {
 			file, err := os.OpenFile(filepath.Join(dir, name), os.O_WRONLY, 0)
 			if errs[i] = err; err == nil {
 				errs[i] = errors.Join(file.Sync(), file.Close())
 			}
+			return nil
 		})
 	}
 	err := syncDir(dir)

@@ -15,13 +15,14 @@ type DType string
 const (
 	Float32 DType = "F32"
 	Float64 DType = "F64"
+	Uint32  DType = "U32"
 )
 
 // Size returns the bytes of one element, or 0 for a type that Parley does not
 // know.
 func (d DType) Size() int64 {
 	switch d {
-	case Float32:
+	case Float32, Uint32:
 		return 4
 	case Float64:
 		return 8
@@ -73,7 +74,7 @@ func (t Tensor) validate() error {
 		return fmt.Errorf("a tensor's name has %d bytes, want 1 to %d", len(t.Name), maxName)
 	}
 	if t.DType.Size() == 0 {
-		return fmt.Errorf("tensor %q: unknown type %.16q, want F32 or F64", t.Name, t.DType)
+		return fmt.Errorf("tensor %q: unknown type %.16q, want F32, F64 or U32", t.Name, t.DType)
 	}
 	if len(t.Shape) > maxRank {
 		return fmt.Errorf("tensor %q: %d dimensions, want at most %d", t.Name, len(t.Shape), maxRank)

@@ -11,7 +11,10 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"parley/internal/param"
 )
@@ -24,15 +27,12 @@ func Verify(path string) (*Model, error) {
 	if err != nil {
 		return nil, err
 	}
-	faults := []error{m.verifyJob()}
-	for _, name := range slices.Sorted(maps.Keys(m.Files)) {
-		faults = append(faults, verifyFile(filepath.Join(m.dir, name), m.Files[name]))
-	}
+	faults := []error{m.verifyJob(), m.verifyFiles(slices.Sorted(maps.Keys(m.Files)))}
 	params, err := m.Params()
 	if err == nil {
 		err = params.Close()
 	}
-	if _, missing := os.Stat(filepath.Join(m.dir, ParamsFile)); missing == nil { // else verifyFile said so
+	if _, missing := os.Stat(filepath.Join(m.dir, ParamsFile)); missing == nil && (m.Sparse == nil || faults[1] == nil) { // else verifyFiles said so
 		faults = append(faults, err)
 	}
 	if err := errors.Join(faults...); err != nil {
@@ -50,6 +50,30 @@ func (m *Model) verifyJob() error {
 		return fmt.Errorf("%s: %w", filepath.Join(m.dir, ModelFile), err)
 	}
 	return nil
+}
+
+// verifyFiles compares the SHA-256 of some files of the model, several at a time.
+func (m *Model) verifyFiles(names []string) error {
+	faults := make([]error, len(names))
+	var group errgroup.Group
+	group.SetLimit(runtime.GOMAXPROCS(0))
+	for i, name := range names {
+		group.Go(func() error {
+			faults[i] = verifyFile(filepath.Join(m.dir, name), m.Files[name])
+			return nil
+		})
+	}
+	group.Wait()
+	return errors.Join(faults...)
+}
+
+// parameterNames returns the names of the files that have parameters.
+func (m *Model) parameterNames() []string {
+	names := []string{ParamsFile}
+	for i := 0; m.Sparse != nil && i < m.Sparse.Parts; i++ {
+		names = append(names, PartFile(i))
+	}
+	return names
 }
 
 // verifyFile compares the SHA-256 of a file.

@@ -32,7 +32,7 @@ func (m *Model) Begin(to *Model, vocabulary []byte) (*WarmStart, error) {
 	if err := m.checkCompatible(to, vocabulary != nil); err != nil {
 		return nil, err
 	}
-	if err := verifyFile(filepath.Join(m.dir, ParamsFile), m.SHA256()); err != nil {
+	if err := m.verifyFiles(m.parameterNames()); err != nil {
 		return nil, param.Errorf(param.Corrupt, "%w", err)
 	}
 	b := &WarmStart{model: m, layout: to.Layout()}
@@ -212,6 +212,48 @@ func (b *WarmStart) named(dst []float32, from int64, in tensorRows) error {
 		}
 		for _, j := range columns {
 			copy(dst[j*width:(j+1)*width], piece[(int(sources[j])-at)*width:])
+		}
+	}
+	return nil
+}
+
+// IsSparse reports whether the earlier model is in the sparse format.
+func (b *WarmStart) IsSparse() bool { return b.model.Sparse != nil }
+
+// Each is Mapped.Each for the columns of the new model, of which those that the earlier one lacks are 0 or left out.
+func (b *WarmStart) Each(lo, hi int64, visit func(columns []uint32, rows []float32) error) error {
+	if b.sources != nil {
+		return b.eachNamed(lo, hi, visit)
+	}
+	mapped := b.params.sparse
+	if mapped == nil {
+		var err error
+		if mapped, err = b.model.Map(); err != nil {
+			return err
+		}
+		defer mapped.Close()
+	}
+	return mapped.Each(max(0, lo+b.shift), hi+b.shift, func(columns []uint32, rows []float32) error {
+		for i, c := range columns {
+			columns[i] = uint32(int64(c) - b.shift)
+		}
+		return visit(columns, rows)
+	})
+}
+
+func (b *WarmStart) eachNamed(lo, hi int64, visit func(columns []uint32, rows []float32) error) error {
+	width := int64(b.layout.Width)
+	for size := max(1, (1<<22)/width); lo < hi; lo += size {
+		columns := make([]uint32, min(size, hi-lo))
+		for i := range columns {
+			columns[i] = uint32(lo) + uint32(i)
+		}
+		rows := make([]float32, int64(len(columns))*width)
+		if err := b.columns(rows, param.Key(lo*width)); err != nil {
+			return err
+		}
+		if err := visit(columns, rows); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -85,6 +85,19 @@ func (w *Writer) Float32(values []float32) error {
 	return w.err
 }
 
+// uint32s is Float32 for tensors of type U32.
+func (w *Writer) uint32s(values []uint32) error {
+	for len(values) > 0 && w.err == nil {
+		n := w.reserve(len(values), Uint32)
+		for _, v := range values[:n] {
+			w.buffer = binary.LittleEndian.AppendUint32(w.buffer, v)
+		}
+		values = values[n:]
+		w.flush()
+	}
+	return w.err
+}
+
 // Float64 is Float32 for tensors of type F64.
 func (w *Writer) Float64(values []float64) error {
 	for len(values) > 0 && w.err == nil {

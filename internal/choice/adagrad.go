@@ -22,7 +22,7 @@ const (
 	softmaxRate, softmaxDamping = 20, 3
 	// A warm start with fewer than warmRows takes smaller steps.
 	warmRows = 20_000
-	// With a penalty every parameter takes part in every round, which bounds their number.
+	// With a penalty every parameter takes part in every round, which bounds their number, unless the model is wide.
 	maxPenalizedKeys = 1 << 20
 )
 
@@ -55,7 +55,7 @@ func adagrad(j *job.Job, open *job.AutoSettings, x *linearProblem, p *plan.Plan)
 	if open.Rate {
 		all = append(all, x.chooseRate(j, p.Train)...)
 	}
-	if l2 := x.overfitPenalty(j); open.L2 && l2 > 0 && j.Run.Epochs > 1 && p.Keys <= maxPenalizedKeys {
+	if l2 := x.overfitPenalty(j); open.L2 && l2 > 0 && j.Run.Epochs > 1 && (p.Keys <= maxPenalizedKeys || p.Wide() && j.Run.Consistency == "bsp") {
 		j.Model.L2 = l2
 		all = append(all, Decision{"model.l2", l2, fmt.Sprintf("%.0f parameters would overfit %.0f rows in several epochs (in standardized units)", x.keys, x.rows)})
 	}

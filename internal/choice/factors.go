@@ -12,6 +12,8 @@ const (
 	// A factorization machine goes over all rows hundreds of times, unless they are more than
 	// mostSampled, or at least largeRows with more than mostPairWork operations in a pass.
 	mostSampled, largeRows, mostPairWork = 10_000_000, 1_000_000, 2e9
+	// maxBatchKeys bounds the parameters of a wide model's batch, of which a trainer has several copies.
+	maxBatchKeys = 1 << 21
 	// Ratings have two categories with manyValues each, in rows of at most fewValues nonzeros.
 	manyValues, fewValues = 64, 16
 	// evenClasses is how many times as frequent as another a class code may be. Counts fall off faster.
@@ -124,7 +126,9 @@ func factors(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	case j.Stagewise():
 		return stagewise(j, p), nil
 	case rows > mostSampled, !j.Legacy() && x.rows >= largeRows && x.passWork() > mostPairWork:
-		return fewPasses(j, rows, p.Job.AutoWorkers)
+		return fewPasses(j, p, fmt.Sprintf("%d rows are too many for hundreds of passes", rows))
+	case tooWideForFullBatch(p) != "":
+		return fewPasses(j, p, tooWideForFullBatch(p))
 	case j.Legacy():
 	case j.Model.Loss == "squared" && j.Model.Init == "" && areRatings(j, p.Train):
 		j.Optimizer = job.Optimizer{Kind: "gibbs", Rate: 1}
@@ -154,17 +158,24 @@ func stagewise(j *job.Job, p *plan.Plan) *job.Job {
 	return j
 }
 
-// fewPasses is for data that is too large for full-batch methods. auto says that the job does not set run.workers.
-func fewPasses(j *job.Job, rows int64, auto bool) (*job.Job, []Decision) {
+// fewPasses is for data that is too large for full-batch methods.
+func fewPasses(j *job.Job, p *plan.Plan, why string) (*job.Job, []Decision) {
+	rows, auto := p.TrainRows, p.Job.AutoWorkers
 	j.Optimizer = job.Optimizer{Kind: "adagrad", Rate: 0.1}
-	all := []Decision{{"optimizer.kind", j.Optimizer.Kind, fmt.Sprintf("%d rows are too many for hundreds of passes", rows)}}
+	all := []Decision{{"optimizer.kind", j.Optimizer.Kind, why}}
 	if j.Model.Adapts() {
 		j.Optimizer.Rate, j.Run.Epochs, j.Run.Batch = job.AdaptiveRate, 1, 8192
+		for p.Wide() && j.Run.Batch > 256 && int64(j.Run.Batch)*p.RowValues()*int64(p.Width) > maxBatchKeys {
+			j.Run.Batch /= 2
+		}
 		return j, append(all, Decision{"run.epochs", 1, "further passes over so many rows gain little"})
 	}
 	if j.Legacy() || auto && j.Run.Workers < 8 {
 		j.Run.Workers = 8
 	}
-	j.Run.Epochs, j.Run.Batch, j.Model.L2 = 5, 1024, 10/float64(rows)
+	if j.Run.Epochs, j.Run.Batch = 5, 1024; p.Wide() && j.Run.Consistency != "bsp" { // which cannot have a penalty
+		return j, all
+	}
+	j.Model.L2 = 10 / float64(rows)
 	return j, append(all, Decision{"model.l2", j.Model.L2, "so many rows need hardly any regularization"})
 }

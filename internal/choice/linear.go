@@ -21,6 +21,9 @@ const (
 	freeBiasRows = 500
 	// maxExactKeys bounds the exact Hessian: each worker sends its square in every pass.
 	maxExactKeys = 2048
+	// maxFullBatchKeys bounds the parameters in use of a wide model: a trainer needs about 100 bytes for each.
+	// Without hashing all may be in one range, whose part of a gradient has to fit into a message.
+	maxFullBatchKeys, maxFullBatchRange = 1 << 25, 1 << 22
 	// thoroughKeys is up to where conjugate gradients solve each step to the last digits.
 	thoroughKeys = 256
 	// The tolerances of newton with the exact Hessian, where digits are cheap, and without it.
@@ -104,6 +107,9 @@ func linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 		return j, adagrad(j, open, x, p)
 	}
 	solver := x.solver(float64(p.Keys), open.L2)
+	if why := tooWideForFullBatch(p); why != "" && !open.Given {
+		return j, append([]Decision{{"optimizer.kind", "adagrad", why}}, adagrad(j, &job.AutoSettings{Batch: true, Rate: true, L2: open.L2}, x, p)...)
+	}
 	if !open.Given && !solver.Exact && j.Model.Init == "" {
 		if why := x.prefersAdaGrad(j, p.Train, solver); why != "" {
 			return j, append([]Decision{{"optimizer.kind", "adagrad", why}}, adagrad(j, &job.AutoSettings{Batch: true}, x, p)...)
@@ -130,6 +136,14 @@ func linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 		}
 	}
 	return j, []Decision{{"optimizer.kind", "newton", why + ", until the model has converged"}}
+}
+
+// tooWideForFullBatch says why a model is not trained by a method whose trainers hold all parameters in use, or returns "".
+func tooWideForFullBatch(p *plan.Plan) string {
+	if _, used := p.UsedKeys(); p.Wide() && (used > maxFullBatchKeys || !p.Hashed() && used > maxFullBatchRange) {
+		return fmt.Sprintf("the rows may use %d parameters, and a full-batch method has all of them on every trainer", used)
+	}
+	return ""
 }
 
 // converge sets the passes and the tolerance of a job that has a solver.

@@ -334,7 +334,9 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	keepEarlier(&final, f.plan.Earlier())
 	final.Warnings = slices.Concat(final.Warnings, f.total().Warnings())
 	if m.Sparse && isUntransformed(f.spec, m.Hashed) && !codes && offset == 0 {
-		final.Columns = max(final.Columns, summary.LargestColumn+1)
+		if final.Columns = max(final.Columns, summary.LargestColumn+1); final.Columns > plan.MaxColumns {
+			return nil, param.Errorf(param.Invalid, "%s: feature ids from 0 to %d are one more than a model can have: count from 1, or use feature hashing (data.hash.bits)", m.Files[0].Path, summary.LargestColumn)
+		}
 		return &final, nil
 	}
 	t, err := f.total().Finish()

@@ -47,7 +47,7 @@ func Heaviest(m *artifact.Model, top int) ([]OutputWeights, error) {
 			outputs[k].Class = m.Class(k, len(l.Bias))
 		}
 	}
-	if err := l.Each(func(column int64, weights []float32) error {
+	if err := l.EachStored(func(column int64, weights []float32) error {
 		for k, v := range weights {
 			outputs[k].add(Weight{Column: column, Weight: v}, top)
 		}

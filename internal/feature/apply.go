@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/murmur3"
 
 	"parley/internal/batch"
+	"parley/internal/param"
 	"parley/internal/table"
 	"parley/internal/text"
 )
@@ -62,17 +63,18 @@ func (a *Applier) prepare() {
 		a.tiles = newTileSorter(a.slots.slots, a.t.recipe.HashBits)
 	}
 	a.masks = 1<<a.t.recipe.HashBits - 1
+	column := func(name string) uint32 { return param.HashedColumn(murmur3.StringSum32(name) & a.masks) }
 	a.fixed = make([]precomputedHashes, len(a.t.blocks))
 	for i := range a.t.blocks {
 		b, f := &a.t.blocks[i], &a.t.recipe.Features[i]
 		h := &a.fixed[i]
 		h.prefix = []byte(f.name() + "=")
-		h.start, h.missing = newMurmurPrefix(h.prefix), murmur3.StringSum32(f.name()+"="+missing)&a.masks
-		h.number = murmur3.StringSum32(f.name()) & a.masks
-		h.indicator = murmur3.StringSum32(missingName(f.name())) & a.masks
+		h.start, h.missing = newMurmurPrefix(h.prefix), column(f.name()+"="+missing)
+		h.number = column(f.name())
+		h.indicator = column(missingName(f.name()))
 		if f.Kind == binned {
 			for bin := range b.bins() {
-				h.bins = append(h.bins, murmur3.StringSum32(f.name()+" "+b.binName(bin))&a.masks)
+				h.bins = append(h.bins, column(f.name()+" "+b.binName(bin)))
 			}
 		}
 	}

@@ -84,7 +84,7 @@ func TestDamagedTransformIsRefused(t *testing.T) {
 		{"version", `"version":1`, `"version":5`, "version 5 is unsupported"},
 		{"unknown key", `"version":1`, `"version":1,"more":2`, "unknown field"},
 		{"columns", `"columns":11`, `"columns":12`, "12 columns, but the features make 11"},
-		{"hash bits", `"scale":1},"blocks"`, `"hash_bits":29,"scale":1},"blocks"`, "the recipe is not complete"},
+		{"hash bits", `"scale":1},"blocks"`, `"hash_bits":33,"scale":1},"blocks"`, "the recipe is not complete"},
 		{"kind", `"kind":"numeric"`, `"kind":"number"`, `unknown kind "number"`},
 		{"deviation", `"deviation":1`, `"deviation":0`, "deviation 0"},
 		{"mean", `"mean":3`, `"mean":3e40`, "mean 3e+40"},

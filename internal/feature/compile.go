@@ -79,8 +79,8 @@ func (c *planCompiler) scale() {
 }
 
 func (c *planCompiler) hash(bits int, sparse bool) {
-	if bits < 1 || bits > 28 {
-		c.fault("data.hash.bits", "must be between 1 and 28, not %d", bits)
+	if bits < 1 || bits > param.MaxHashBits {
+		c.fault("data.hash.bits", "must be between 1 and %d, not %d", param.MaxHashBits, bits)
 		return
 	}
 	c.plan.recipe.HashBits = bits

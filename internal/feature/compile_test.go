@@ -48,7 +48,7 @@ func TestCompileNamesTheKeyOfAFault(t *testing.T) {
 		{"unknown exposure", Spec{Exposure: &job.Column{Column: "w"}}, `data.exposure.column: no column "w"`},
 		{"unknown text", Spec{Text: &job.Text{MaxDF: 1, Stop: "none", Weight: "count", IDF: "smooth"}}, `data.text.field: no column "text"`},
 		{"scale of columns", Spec{Scale: 2}, `data.scale: is only for sparse formats`},
-		{"no bits", Spec{Hash: &job.Hash{}}, `data.hash.bits: must be between 1 and 28, not 0`},
+		{"no bits", Spec{Hash: &job.Hash{}}, `data.hash.bits: must be between 1 and 32, not 0`},
 		{"unknown unique", Spec{Quality: &job.Quality{Unique: "id"}}, `data.quality.unique: no column "id"`},
 		{"unknown range", Spec{Quality: &job.Quality{Range: map[string][]float64{"distanc": {0, 1}}}}, `data.quality.range.distanc: no column "distanc"; did you mean distance?`},
 		{"range the wrong way", Spec{Quality: &job.Quality{Range: map[string][]float64{"distance": {2, 1}}}}, `data.quality.range.distance: must be the allowed minimum and maximum`},

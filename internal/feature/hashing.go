@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/murmur3"
 
+	"parley/internal/param"
 	"parley/internal/table"
 )
 
@@ -47,7 +48,7 @@ func (a *Applier) hashName(in *batchParser, i, row int) uint32 {
 		}
 		a.key = append(a.key, a.valueOf(in, i, j, row)...)
 	}
-	return murmur3.Sum32(a.key) & a.masks
+	return param.HashedColumn(murmur3.Sum32(a.key) & a.masks)
 }
 
 // murmurPrefix is the state of MurmurHash3 (x86, 32 bits) after a prefix.

@@ -139,7 +139,7 @@ func (t *Transform) check(version int) error {
 		return fmt.Errorf("version %d is unsupported", version)
 	case len(t.blocks) != len(r.Features):
 		return fmt.Errorf("%d blocks for %d features", len(t.blocks), len(r.Features))
-	case len(r.Auto) > 0 || r.HashBits < 0 || r.HashBits > 28:
+	case len(r.Auto) > 0 || r.HashBits < 0 || r.HashBits > param.MaxHashBits:
 		return fmt.Errorf("the recipe is not complete")
 	case t.sparse && (len(r.Features) > 0 || r.Label != nil || r.Weight+r.Exposure+r.Offset != "" || len(r.Text) > 0 || len(r.Ranges) > 0):
 		return fmt.Errorf("sparse rows have no named columns")
@@ -147,7 +147,7 @@ func (t *Transform) check(version int) error {
 		return fmt.Errorf("documents without terms, or terms without documents")
 	case t.terms != nil && (t.sparse && !t.terms.TakesBags() || !t.sparse && !t.terms.TakesDocuments()):
 		return fmt.Errorf("the vocabulary is for a different data format")
-	case !t.sparse && t.terms != nil && (t.terms.Vocabulary().Len() == 0) != (r.HashBits > 0), !t.sparse && t.terms != nil && r.HashBits > 0 && t.terms.Columns() != 1<<r.HashBits:
+	case !t.sparse && t.terms != nil && (t.terms.Vocabulary().Len() == 0) != (r.HashBits > 0), !t.sparse && t.terms != nil && r.HashBits > 0 && t.terms.Columns() != param.HashedColumns(r.HashBits):
 		return fmt.Errorf("the terms are not hashed as the features are")
 	case t.columns < 0 || t.columns > math.MaxUint32+1:
 		return fmt.Errorf("%d columns", t.columns)

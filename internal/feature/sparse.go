@@ -2,6 +2,7 @@ package feature
 
 import (
 	"parley/internal/batch"
+	"parley/internal/param"
 	"parley/internal/table"
 )
 
@@ -61,5 +62,5 @@ func hashed(id uint64, bits int) uint32 {
 	id ^= id >> 33
 	id *= 0xC4CEB9FE1A85EC53
 	id ^= id >> 33
-	return uint32(id >> (64 - bits))
+	return param.HashedColumn(uint32(id >> (64 - bits)))
 }

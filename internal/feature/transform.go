@@ -93,7 +93,7 @@ func (t *Transform) layOut(paths []string) error {
 	if t.sparse {
 		switch {
 		case t.recipe.HashBits > 0:
-			t.columns = 1 << t.recipe.HashBits
+			t.columns = param.HashedColumns(t.recipe.HashBits)
 		case t.terms != nil:
 			t.columns = t.terms.Columns()
 		}
@@ -128,7 +128,7 @@ func (t *Transform) layOut(paths []string) error {
 	}
 	switch {
 	case t.recipe.HashBits > 0:
-		total = 1 << t.recipe.HashBits
+		total = param.HashedColumns(t.recipe.HashBits)
 	case total == 0:
 		return param.Errorf(param.Invalid, "data.features: no columns are left: the features have no values")
 	case total > MaxColumns:

@@ -1,6 +1,10 @@
 package feature
 
-import "github.com/twmb/murmur3"
+import (
+	"github.com/twmb/murmur3"
+
+	"parley/internal/param"
+)
 
 // RawNumbers returns the columns of numeric features that are not standardized.
 func (t *Transform) RawNumbers() (columns []uint32) {
@@ -28,7 +32,7 @@ func (t *Transform) OneHot(visit func(first, end uint32)) {
 }
 
 func (t *Transform) hashedNumber(f *featureSpec) uint32 {
-	return murmur3.StringSum32(f.name()) & (1<<t.recipe.HashBits - 1)
+	return param.HashedColumn(murmur3.StringSum32(f.name()) & (1<<t.recipe.HashBits - 1))
 }
 
 // FeatureAt returns the name of the feature that a column belongs to, or "" if that is not known,

@@ -162,6 +162,12 @@ func (c *checker) layers(j *Job) {
 	}
 	_, embeds := m.About().Key("dim")
 	n := len(m.Layers)
+	const mostUnits = 1_000_000 // of layers other than the columns
+	for i, units := range m.Layers {
+		if key := itemOf("model.layers", i); units > mostUnits && (i > 0 || embeds) && !c.isBad(key) {
+			c.fault(key, "must be at most %d, not %d", mostUnits, units)
+		}
+	}
 	if n > 0 && len(m.Hidden) > 0 {
 		c.fault("model.hidden", "cannot be used together with model.layers, which has the hidden layers too; keep one of them")
 	}

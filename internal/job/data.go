@@ -105,7 +105,7 @@ type Source struct {
 type Hash struct {
 	// Bits is the logarithm of the number of columns. More make collisions rarer
 	// and the model larger.
-	Bits int `yaml:"bits" json:"bits" jsonschema:"required,minimum=1,maximum=28" jsonschema_description:"Hash size: there are 2^bits features."`
+	Bits int `yaml:"bits" json:"bits" jsonschema:"required,minimum=1,maximum=32" jsonschema_description:"Hash size: there are 2^bits features."`
 }
 
 // Label says which column is the label and how it is read. uci-bow and idx have no

@@ -82,7 +82,7 @@ var runValues = []string{
 // dataValues are keys of data that the schema and Parse must agree on.
 var dataValues = []string{
 	"cache: off", "cache: on", "missing: [NA, '?']", "missing: NA", "missing: []", "cache: 1", "quality: {max_bad_rows: 1}", "quality: {max_bad_rows: -1}", "quality: []",
-	"hash: {bits: 1}", "hash: {}", "hash: {bits: 29}", "hash: 3",
+	"hash: {bits: 1}", "hash: {}", "hash: {bits: 33}", "hash: 3",
 	"text: {}", "text: [a, b]", "text: a", "text: []", "text: {field: [a, b]}", "text: {field: []}", "text: {field: [a, '']}", "text: {field: 1}", "text: {analyzer: char}", "text: {analyzer: x}",
 	"text: {ngrams: [1, 2]}", "text: {ngrams: [1]}", "text: {ngrams: [1, 9]}", "text: {ngrams: []}", "text: {ngrams: [1, a]}", "text: {ngrams: 1}",
 	"text: {normalize: true}", "text: {normalize: 1}", "text: {min_df: -1}", "text: {max_df: 0}", "text: {stop: french}", "text: {field: ''}", "text: {max_terms: 1.5}",

@@ -39,7 +39,7 @@ type Model struct {
 	InitScale float64 `yaml:"init_scale" json:"init_scale,omitempty" jsonschema:"exclusiveMinimum=0,maximum=10" jsonschema_description:"Bound of the uniform initialization of fm factors and wide_deep embeddings; 0.03 by default for fm, 0.01 for wide_deep."`
 	// Layers are the units of mlp from the inputs, which are the columns, to the outputs:
 	// one for each class, or one. Of wide_deep they are those of the hidden layers alone.
-	Layers []int `yaml:"layers" json:"layers,omitempty" jsonschema:"minItems=1,maxItems=11,minimum=1,maximum=1000000" jsonschema_description:"Layer sizes. For mlp: the inputs, the hidden layers, and the outputs (the number of classes, or 1 for the losses logistic and mse); inferred from the data and model.hidden by default. For wide_deep: the hidden layers, [64, 32] by default."`
+	Layers []int `yaml:"layers" json:"layers,omitempty" jsonschema:"minItems=1,maxItems=11,minimum=1,maximum=4294967295" jsonschema_description:"Layer sizes. For mlp: the inputs, the hidden layers, and the outputs (the number of classes, or 1 for the losses logistic and mse); inferred from the data and model.hidden by default. For wide_deep: the hidden layers, [64, 32] by default."`
 	// Hidden are the units of the hidden layers of an mlp without Layers. Package choice makes
 	// Layers of them when the data is known.
 	Hidden []int `yaml:"hidden" json:"hidden,omitempty" jsonschema:"minItems=1,maxItems=9,minimum=1,maximum=1000000" jsonschema_description:"Hidden layer sizes of an mlp whose inputs and outputs are inferred from the data; [64] by default, smaller for very many features."`

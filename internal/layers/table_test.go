@@ -175,7 +175,7 @@ var dependencies = []dependency{
 	{"github.com/prometheus/client_golang", below("node/httpapi", "serve"), "metrics, and what the Go runtime and the process say of themselves"},
 	{"golang.org/x/time", below("serve"), "the limit on requests a second"},
 	{"golang.org/x/net", below("internal/duplex"), "http2/hpack, the heads of a gRPC call"},
-	{"golang.org/x/sync", not(below("proto", "internal")), "groups of goroutines that end together"},
+	{"golang.org/x/sync", not(but(below("proto", "internal"), below("internal/artifact"))), "groups of goroutines that end together"},
 	{"golang.org/x/sys", below("internal/artifact", "internal/batch", "internal/checksum", "internal/linalg", "internal/radix", "internal/scaling", "datashard/format/libsvm"), "renames that exchange, and what the processor can do"},
 }
 

@@ -18,7 +18,7 @@ type TreeSum struct {
 
 type partialSum struct {
 	level, index int
-	sum          []float64
+	sum          []float64 // nil: zeros
 }
 
 // NewTreeSum returns the empty sum of vectors of so many elements.
@@ -27,7 +27,9 @@ func NewTreeSum(width int) *TreeSum { return &TreeSum{width: width} }
 // Reset makes the sum empty, and one of vectors of so many elements.
 func (t *TreeSum) Reset(width int) {
 	for _, p := range t.parts {
-		t.spare = append(t.spare, p.sum)
+		if p.sum != nil {
+			t.spare = append(t.spare, p.sum)
+		}
 	}
 	t.width, t.parts = width, t.parts[:0]
 }
@@ -37,13 +39,12 @@ func (t *TreeSum) Add(index int, leaf []float64) { t.add(0, index, leaf) }
 
 // Skip adds leaves of zeros from an index up to another one, in the time of a few.
 func (t *TreeSum) Skip(from, to int) {
-	zeros := make([]float64, t.width)
 	for from < to {
 		level := bits.Len(uint(to-from)) - 1
 		if from > 0 {
 			level = min(level, bits.TrailingZeros(uint(from)))
 		}
-		t.add(level, from>>level, zeros)
+		t.add(level, from>>level, nil)
 		from += 1 << level
 	}
 }
@@ -51,9 +52,13 @@ func (t *TreeSum) Skip(from, to int) {
 func (t *TreeSum) add(level, index int, sum []float64) {
 	p, own := partialSum{level, index, sum}, false
 	for n := len(t.parts); n > 0; n-- {
-		left := t.parts[n-1]
+		left := &t.parts[n-1]
 		if left.level != p.level || left.index%2 != 0 || left.index+1 != p.index {
 			break
+		}
+		t.parts, p.level, p.index = t.parts[:n-1], p.level+1, p.index/2
+		if left.sum == nil {
+			continue
 		}
 		for i, x := range p.sum {
 			left.sum[i] += x
@@ -61,10 +66,9 @@ func (t *TreeSum) add(level, index int, sum []float64) {
 		if own {
 			t.spare = append(t.spare, p.sum)
 		}
-		t.parts = t.parts[:n-1]
-		p, own = partialSum{p.level + 1, p.index / 2, left.sum}, true
+		p.sum, own = left.sum, true
 	}
-	if !own {
+	if !own && sum != nil {
 		p.sum = t.room()
 		copy(p.sum, sum)
 	}
@@ -87,6 +91,7 @@ func (t *TreeSum) room() []float64 {
 func (t *TreeSum) Append(dst []float64) []float64 {
 	for _, p := range t.parts {
 		dst = append(append(dst, float64(p.level), float64(p.index)), p.sum...)
+		dst = append(dst, make([]float64, t.width-len(p.sum))...)
 	}
 	return dst
 }

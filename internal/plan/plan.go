@@ -10,16 +10,6 @@ import (
 	"parley/internal/scaling"
 )
 
-// MaxColumns bounds the dimension of a model with a dense parameter vector.
-const MaxColumns = 1 << 28
-
-// MaxKeys bounds the parameters of a model whose trainers hold but a part of them.
-const MaxKeys = 1<<32 - 1
-
-// rangeKeys bounds the keys of a range: of what a server copies at a time, for a
-// checkpoint or to another server.
-const rangeKeys = 1 << 23
-
 // Plan is the work of a job. It does not say which node does what.
 type Plan struct {
 	Job       *job.Job
@@ -102,14 +92,6 @@ func (p *Plan) Sizes() kind.ModelSizes {
 	return kind.ModelSizes{Columns: p.Train.Columns, Classes: max(1, len(p.Train.Labels)), Factors: m.Rank + m.Dim, Outputs: m.Outputs, Topics: m.Topics, Layers: p.Layers}
 }
 
-// MaxKeys returns how many parameters the model may have.
-func (p *Plan) MaxKeys() param.Key {
-	if p.Job.Model.Dim > 0 {
-		return MaxKeys
-	}
-	return MaxColumns
-}
-
 // Clip returns the least and the greatest label of training data whose labels are a
 // few numbers, such as ratings: predictions of fm with the squared loss are moved to
 // between them, and so are expected labels by their nature. It is nil where they are not.
@@ -167,7 +149,7 @@ func (p *Plan) isTraining(row int64) bool {
 func (p *Plan) cutKeys() []Range {
 	n, method := p.Job.Run.Ranges, p.Job.Method()
 	if method.Dense { // a contribution has two numbers a key, and is one message a range
-		n = max(n, leastRanges(2*p.Keys))
+		n = max(n, p.leastRanges(p.Keys, 2))
 	}
 	switch {
 	case p.Job.Run.Solver != nil && p.Job.Run.Solver.Exact:
@@ -179,13 +161,11 @@ func (p *Plan) cutKeys() []Range {
 	case p.Whole:
 		return cut(p.Keys, n, 1, Range{Width: 1, Dense: true})
 	case p.Layers != nil || method.OwnTail: // the tail has a range of its own
-		columns := cut(p.Bias(), max(1, n-1, leastRanges(p.Bias())), uint64(p.Width), Range{Width: p.Width})
+		columns := cut(p.Bias(), max(1, n-1, p.leastRanges(p.Bias(), 1)), uint64(p.Width), Range{Width: p.Width})
 		return append(columns, Range{Span: param.Span{Lo: p.Bias(), Hi: p.Keys}, Width: 1, Dense: true})
 	}
-	return cut(p.Keys, max(n, leastRanges(p.Keys)), uint64(p.Width), Range{Width: p.Width})
+	return cut(p.Keys, max(n, p.leastRanges(p.Keys, 1)), uint64(p.Width), Range{Width: p.Width})
 }
-
-func leastRanges(keys param.Key) int { return int((keys + rangeKeys - 1) / rangeKeys) }
 
 // cut divides keys 0..n-1 into contiguous ranges like one, at multiples of a number of
 // keys, even to within one of these. There are never more ranges than multiples.

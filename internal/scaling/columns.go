@@ -1,6 +1,7 @@
 package scaling
 
 import (
+	"iter"
 	"math"
 	"slices"
 
@@ -37,8 +38,8 @@ func (s *Statistics) measureColumns(sample *Sample) {
 	if sample.Raw {
 		s.Rest = typicalScale(all, total)
 	}
-	for i, column := range used {
-		if m := &all[i]; m.count > 0 && (sample.Raw || slices.Contains(sample.Numbers, column)) {
+	for i, m := range all {
+		if column := used[i]; m.count > 0 && (sample.Raw || slices.Contains(sample.Numbers, column)) {
 			if c := s.standardization(column, m, total); c.Center != 0 || c.Scale != s.Rest {
 				s.Columns = append(s.Columns, c)
 			}
@@ -46,28 +47,49 @@ func (s *Statistics) measureColumns(sample *Sample) {
 	}
 }
 
-// columnMoments returns those of the nonzeros of each column, and the weight of all rows.
-func columnMoments(rows *batch.CSR, places *batch.ColumnIndex, used int) (all []moments, total float64) {
-	all = make([]moments, used+1) // the last one is for columns beyond the model's
-	var index []uint32
+// momentColumns bounds the columns whose moments are in memory at a time. A sample of ids can have millions.
+const momentColumns = 1 << 20
+
+// columnMoments returns those of the nonzeros of each column by its place, and the weight of all rows.
+func columnMoments(rows *batch.CSR, places *batch.ColumnIndex, used int) (all iter.Seq2[int, *moments], total float64) {
 	for i := range rows.Rows() {
-		w, lo, hi := batch.Weight(rows.Weights, i), rows.Offsets[i], rows.Offsets[i+1]
-		total += w
-		index = places.Of(index[:0], rows.Columns[lo:hi])
-		for j, x := range rows.Values[lo:hi] {
-			if x != 0 {
-				all[index[j]].add(float64(x), w)
+		total += batch.Weight(rows.Weights, i)
+	}
+	index, some, have := places.Of(nil, rows.Columns), make([]moments, min(used, momentColumns)), -1
+	return func(yield func(int, *moments) bool) {
+		for first := 0; first < used; first += momentColumns {
+			some := some[:min(momentColumns, used-first)]
+			if have != first {
+				measureMoments(some, rows, index, uint32(first))
+				have = first
+			}
+			for i := range some {
+				if !yield(first+i, &some[i]) {
+					return
+				}
+			}
+		}
+	}, total
+}
+
+// measureMoments sets dst to the moments of the columns from a place on. index has the places of the rows' nonzeros.
+func measureMoments(dst []moments, rows *batch.CSR, index []uint32, first uint32) {
+	clear(dst)
+	for i := range rows.Rows() {
+		w := batch.Weight(rows.Weights, i)
+		for j := rows.Offsets[i]; j < rows.Offsets[i+1]; j++ {
+			if at := index[j] - first; at < uint32(len(dst)) && rows.Values[j] != 0 {
+				dst[at].add(float64(rows.Values[j]), w)
 			}
 		}
 	}
-	return all[:used], total
 }
 
 // typicalScale is the median scale of the sparse columns. Those that the sample lacks get it.
-func typicalScale(all []moments, total float64) float64 {
+func typicalScale(all iter.Seq2[int, *moments], total float64) float64 {
 	var scales []float64
-	for i := range all {
-		if m := &all[i]; m.count > 0 && m.weight < dense*total {
+	for _, m := range all {
+		if m.count > 0 && m.weight < dense*total {
 			scales = append(scales, m.rootMeanSquare())
 		}
 	}
@@ -107,10 +129,10 @@ func (s *Statistics) standardization(column uint32, m *moments, total float64) C
 }
 
 // mostlySparse reports whether sparse columns make most of the rows' squared norms.
-func mostlySparse(all []moments, total float64) bool {
+func mostlySparse(all iter.Seq2[int, *moments], total float64) bool {
 	balance := 0.0
-	for i := range all {
-		if m := &all[i]; m.count > 0 {
+	for _, m := range all {
+		if m.count > 0 {
 			size := m.rootMeanSquare()
 			balance += math.Copysign(float64(size*size)*m.weight, dense*total-m.weight)
 		}

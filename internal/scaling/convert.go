@@ -125,6 +125,22 @@ func (c *Conversion) Observe(first uint32, keys []float32) {
 	}
 }
 
+// Observed returns what Observe has found, from which Recall lets a conversion on another node go on.
+func (c *Conversion) Observed() (all []float64) {
+	for _, k := range c.constants {
+		all = append(all, k.parameters...)
+	}
+	return all
+}
+
+// Recall takes the result of Observed, and finishes.
+func (c *Conversion) Recall(observed []float64) {
+	for _, k := range c.constants {
+		observed = observed[copy(k.parameters, observed):]
+	}
+	c.Finish()
+}
+
 // Finish ends the observing.
 func (c *Conversion) Finish() {
 	c.total = make([]float64, c.shape.Width)
@@ -154,7 +170,9 @@ func (c *Conversion) rescale(first uint32, keys []float32) {
 	if len(c.columns)+len(c.constants) == 0 && c.rest == 1 && c.factor == 1 {
 		return
 	}
-	values, w := make([]float64, c.shape.Width), c.shape.Width
+	var few [32]float64 // single columns of sparse models take no allocation
+	w := c.shape.Width
+	values := slices.Grow(few[:0], w)[:w]
 	columns := c.columns[sort.Search(len(c.columns), func(i int) bool { return c.columns[i].Column >= first }):]
 	constants := c.constantsFrom(first)
 	for column := first; len(keys) > 0; column, keys = column+1, keys[w:] {

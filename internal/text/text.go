@@ -48,7 +48,7 @@ type Field struct {
 
 const (
 	maxWords    = 8
-	maxHashBits = 28
+	maxHashBits = param.MaxHashBits
 )
 
 // check returns what is wrong with the options. Sublinear has no effect on

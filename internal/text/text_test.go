@@ -27,8 +27,8 @@ func TestOptions(t *testing.T) {
 		{func(o *Options) { o.MaxTerms = -1 }, `max_terms -1: write a count, or 0 for all terms`},
 		{func(o *Options) { o.Weight = "bm25" }, `unknown weight "bm25": use count, binary or tfidf`},
 		{func(o *Options) { o.IDF = "none" }, `unknown idf "none": use smooth or plain`},
-		{func(o *Options) { o.HashBits = 29 }, `2^29 hashed columns: write 1 to 28 bits, or 0 for a dictionary`},
-		{func(o *Options) { o.HashBits = -1 }, `2^-1 hashed columns: write 1 to 28 bits, or 0 for a dictionary`},
+		{func(o *Options) { o.HashBits = 33 }, `2^33 hashed columns: write 1 to 32 bits, or 0 for a dictionary`},
+		{func(o *Options) { o.HashBits = -1 }, `2^-1 hashed columns: write 1 to 32 bits, or 0 for a dictionary`},
 	} {
 		o := plainOptions()
 		c.change(&o)

@@ -58,7 +58,7 @@ func (v *Vectorizer) Columns() int64 {
 	case v.source == documents:
 		return int64(v.terms.Len())
 	case v.source != bags && v.options.HashBits > 0:
-		return 1 << v.options.HashBits
+		return param.HashedColumns(v.options.HashBits)
 	case len(v.columns) == 0:
 		return 0
 	}

@@ -132,7 +132,7 @@ func (v *Vectorizer) plausible() bool {
 		return fits && v.options.HashBits == 0 && v.terms.Len() > 0 && len(v.columns) == 0 && v.unseen == 0
 	case hashed:
 		bits, n := v.options.HashBits, len(v.columns)
-		return fits && bits > 0 && v.terms.Len() == 0 && n > 0 && v.columns[n-1] < 1<<bits
+		return fits && bits > 0 && v.terms.Len() == 0 && n > 0 && int64(v.columns[n-1]) < param.HashedColumns(bits)
 	}
 	return fits && v.terms.Len() == 0 && len(v.columns) > 0
 }

@@ -164,7 +164,9 @@ func (a *Agent) queueRejection(r *parleyv1.Refused) {
 func (a *Agent) InSession() bool { return a.inSession.Load() }
 
 // Handovers returns the service that takes ranges in from other servers.
-func (a *Agent) Handovers() *HandoverService { return &HandoverService{ranges: a.config.Ranges} }
+func (a *Agent) Handovers() *HandoverService {
+	return &HandoverService{agent: a, ranges: a.config.Ranges}
+}
 
 // Models returns the service that hands out the models that this node keeps.
 func (a *Agent) Models() *ModelService { return a.models }

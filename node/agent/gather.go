@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"parley/internal/artifact"
+	"parley/internal/job"
 	"parley/internal/kind"
 	"parley/internal/linalg"
 	"parley/internal/param"
@@ -16,6 +17,9 @@ import (
 // parameterWriter gathers the parameters of a job from its servers and writes them to the parameter file.
 // They are streamed unless the file stores them in a different order.
 type parameterWriter struct {
+	job       *job.Job
+	described artifact.ModelDescription
+
 	client   *psclient.Client
 	ranges   int
 	layout   *kind.Layout
@@ -59,7 +63,7 @@ func (g *parameterWriter) write(ctx context.Context, to *artifact.Writer) error 
 // prepare goes over the columns once if the penalty or the conversion needs them, and converts
 // what is in memory.
 func (g *parameterWriter) prepare(ctx context.Context) error {
-	penalized := (g.l1 != 0 || g.l2 != 0) && g.network == nil
+	penalized := g.penalized()
 	if g.scaling != nil {
 		g.conversion = g.scaling.ToRaw()
 	}
@@ -77,20 +81,26 @@ func (g *parameterWriter) prepare(ctx context.Context) error {
 			return err
 		}
 	}
-	if penalized && g.penalizeBias {
-		g.norm.Add(g.tail)
-	} else if penalized {
-		g.norm.Add(g.tail[:g.layout.Weights])
-	}
-	if g.conversion == nil {
-		return nil
-	}
-	g.conversion.Finish()
-	if g.conversion.Tail(g.tail); g.all != nil {
+	if g.finishTail(); g.conversion != nil && g.all != nil {
 		g.conversion.Columns(0, g.all)
 		g.conversion = nil
 	}
 	return nil
+}
+
+func (g *parameterWriter) penalized() bool { return (g.l1 != 0 || g.l2 != 0) && g.network == nil }
+
+// finishTail adds the tail to the norm and converts it, when all columns have been observed.
+func (g *parameterWriter) finishTail() {
+	if g.penalized() && g.penalizeBias {
+		g.norm.Add(g.tail)
+	} else if g.penalized() {
+		g.norm.Add(g.tail[:g.layout.Weights])
+	}
+	if g.conversion != nil {
+		g.conversion.Finish()
+		g.conversion.Tail(g.tail)
+	}
 }
 
 func (g *parameterWriter) writeTensor(ctx context.Context, to *artifact.Writer, t *kind.Tensor) error {

@@ -20,13 +20,16 @@ func (w *jobRunner) ensureMemory(bytes int64) error {
 	return server.CheckMemory(w.id, bytes)
 }
 
-// reserveNew sets memory aside for ranges that begin without a checkpoint.
-func (w *jobRunner) reserveNew(specs []ps.Spec) (release func(), err error) {
-	bytes := int64(0)
+// reserveNew sets memory aside for ranges that begin without a checkpoint. It fails too if they could not grow to
+// the share of their keys that the data is known to use.
+func (w *jobRunner) reserveNew(specs []ps.Spec, used float64) (release func(), err error) {
+	bytes, grown := int64(0), int64(0)
 	for _, spec := range specs {
-		bytes += spec.Bytes()
+		if bytes += spec.Bytes(); spec.Admission.MinCount <= 1 && spec.Admission.TTL == 0 {
+			grown += int64(used * float64(spec.FullBytes()))
+		}
 	}
-	if err := w.ensureMemory(bytes); err != nil {
+	if err := w.ensureMemory(max(bytes, grown)); err != nil {
 		return nil, err
 	}
 	return w.agent.config.Ranges.Reserve(w.ctx, w.id, bytes)

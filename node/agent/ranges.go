@@ -8,10 +8,12 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/plan"
 	"parley/internal/rpc"
 	"parley/method"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
+	"parley/ps/optim"
 	"parley/ps/psserver"
 )
 
@@ -47,7 +49,7 @@ func (w *jobRunner) makeRanges(m *parleyv1.Create) error {
 			return err
 		}
 	} else {
-		release, err := w.reserveNew(specs)
+		release, err := w.reserveNew(specs, float64(m.GetUsed())/float64(max(1, m.GetKeys())))
 		if err != nil {
 			return err
 		}
@@ -81,11 +83,14 @@ func specsOf(m *parleyv1.Create) ([]ps.Spec, error) {
 	for _, r := range m.GetRanges() {
 		spec := ps.Spec{ID: param.RangeID(r.GetRange()), Span: param.Span{Lo: param.Key(r.GetLo()), Hi: param.Key(r.GetHi())}, Width: int(r.GetWidth()),
 			Workers: j.Run.Workers, Penalized: param.Key(m.GetPenalized()), PerTally: param.Round(m.GetPerTally()),
-			Dense: r.GetDense(), Initial: initial, Mode: modes[j.Run.Consistency], Staleness: param.Round(j.Run.Staleness)}
+			Dense: r.GetDense(), Wide: m.GetWide(), Initial: initial, Mode: modes[j.Run.Consistency], Staleness: param.Round(j.Run.Staleness)}
 		if !spec.Dense {
 			spec.Admission = ps.AdmissionPolicy{MinCount: uint32(j.Model.MinCount), TTL: param.Round(j.Model.TTL)}
 		}
 		spec.Method = training.Server(spec.Span)
+		if rule, ok := spec.Method.(optim.Rule); ok && !spec.Dense && plan.DefersL2(j, spec.Penalized) {
+			spec.Method = optim.DeferL2(rule)
+		}
 		if err := spec.Validate(); err != nil {
 			return nil, err
 		}
@@ -141,7 +146,7 @@ func (w *jobRunner) sendRange(stream grpc.ClientStreamingClient[parleyv1.AdoptPi
 		}
 	}
 	first.Header, first.Create = header, &parleyv1.Create{Job: string(w.id), Spec: job, Era: uint64(y.Era),
-		PerTally: uint64(y.Spec.PerTally), Penalized: uint64(y.Spec.Penalized), Layers: layers, Pass: y.Pass,
+		PerTally: uint64(y.Spec.PerTally), Penalized: uint64(y.Spec.Penalized), Layers: layers, Pass: y.Pass, Wide: y.Spec.Wide,
 		Ranges: []*parleyv1.Range{{Range: uint32(y.Spec.ID), Lo: uint64(y.Spec.Span.Lo), Hi: uint64(y.Spec.Span.Hi), Dense: y.Spec.Dense, Width: uint32(y.Spec.Width)}}}
 	if err := sendSections(stream, first, sections); err != nil && !errors.Is(err, io.EOF) { // of which the answer tells more
 		return rpc.FromError(err)
@@ -169,10 +174,11 @@ func sendSections(stream grpc.ClientStreamingClient[parleyv1.AdoptPiece, parleyv
 	return nil
 }
 
-// HandoverService receives ranges and replicas from other servers.
+// HandoverService receives ranges and replicas from other servers, and writes blocks of models.
 type HandoverService struct {
 	parleyv1.UnimplementedHandoverServer
 	ranges *psserver.Server
+	agent  *Agent
 }
 
 // Adopt takes in a range.

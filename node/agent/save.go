@@ -100,29 +100,47 @@ func (a *Agent) isDiskFull(err error) bool {
 
 // writeModel writes the model to output/model.
 func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save, output string) (*artifact.Model, *parameterWriter, error) {
-	model := &artifact.Model{}
-	described := artifact.ModelDescription{Model: model}
-	if err := rpc.Unpack(m.GetModel(), &described); err != nil {
-		return nil, nil, fmt.Errorf("model: %w", err)
+	g, err := w.agent.parametersOf(w.id, m, w.dial)
+	if err != nil {
+		return nil, nil, err
 	}
 	files, err := rpc.UnpackFiles(m.GetFiles())
 	if err != nil {
 		return nil, nil, fmt.Errorf("model: %w", err)
 	}
-	if len(m.GetRanges()) == 0 {
-		return nil, nil, param.Errorf(param.Invalid, "a model without ranges")
-	}
-	client := psclient.New(psclient.Config{Job: w.id, Pass: m.GetPass(), Servers: m.GetRanges(), Dial: w.dial, Logger: w.agent.config.Logger})
-	j, err := job.Decode(model.Job)
-	if err != nil {
-		return nil, nil, err
-	}
-	if j.Model.Inference {
-		if err := addInference(ctx, files, client, j, described); err != nil {
+	if g.job.Model.Inference {
+		if err := addInference(ctx, files, g.client, g.job, g.described); err != nil {
 			return nil, nil, err
 		}
 	}
-	g := &parameterWriter{client: client, ranges: len(m.GetRanges()), layout: model.Layout(), penalizeBias: j.Model.PenalizeBias, scaling: described.Scaling, finisher: models.FinisherOf(&j.Model)}
+	if g.described.Sparsely != nil {
+		sparse := &sparseSaver{parameterWriter: *g, plan: g.described.Sparsely, order: m, dial: w.dial}
+		if saved, err := sparse.save(ctx, output, g.described.Model, files); !errors.Is(err, errMostlyStored) {
+			return saved, &sparse.parameterWriter, err
+		}
+	}
+	model, err := artifact.Save(output, g.described.Model, files,
+		func(to *artifact.Writer) error { return g.write(ctx, to) }, true) // a coordinator that was restarted asks again
+	return model, g, err
+}
+
+// parametersOf returns what writes the parameters of an order's model.
+func (a *Agent) parametersOf(id param.JobID, m *parleyv1.Save, dial func(string) (grpc.ClientConnInterface, error)) (*parameterWriter, error) {
+	model := &artifact.Model{}
+	described := artifact.ModelDescription{Model: model}
+	if err := rpc.Unpack(m.GetModel(), &described); err != nil {
+		return nil, fmt.Errorf("model: %w", err)
+	}
+	if s := described.Sparsely; len(m.GetRanges()) == 0 || s != nil && len(s.Ends) != len(m.GetRanges()) {
+		return nil, param.Errorf(param.Invalid, "a model without ranges, or with others than the servers have")
+	}
+	client := psclient.New(psclient.Config{Job: id, Pass: m.GetPass(), Servers: m.GetRanges(), Dial: dial, Logger: a.config.Logger})
+	j, err := job.Decode(model.Job)
+	if err != nil {
+		return nil, err
+	}
+	g := &parameterWriter{job: j, described: described, client: client, ranges: len(m.GetRanges()), layout: model.Layout(),
+		penalizeBias: j.Model.PenalizeBias, scaling: described.Scaling, finisher: models.FinisherOf(&j.Model)}
 	if g.correction = plan.Correction(j); described.Linear {
 		g.network = &randomInitializer{job: j, layers: model.Sizes().Layers}
 	}
@@ -130,9 +148,7 @@ func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save, output str
 	if solver := j.Run.Solver; j.Optimizer.Kind != "ftrl" && (solver == nil || !solver.Prior) {
 		g.l1, g.l2 = j.Model.L1, j.Model.L2
 	}
-	model, err = artifact.Save(output, model, files,
-		func(to *artifact.Writer) error { return g.write(ctx, to) }, true) // a coordinator that was restarted asks again
-	return model, g, err
+	return g, nil
 }
 
 // ModelsDir is the directory, in that of a node's data, where it keeps the models that were written on

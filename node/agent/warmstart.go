@@ -52,6 +52,10 @@ func newWarmStart(b *artifact.WarmStart, to artifact.ModelDescription, finisher 
 // set sets a range to the earlier parameters. Those that the earlier model lacks are as drawn.
 func (w *warmStart) set(r *ps.Range, drawn ps.Initializer) error {
 	span, whole := r.Spec().Span, w.widened(r.Spec().Span)
+	linear := drawn == nil && len(w.layout.Tensors) == 2 // whose weights stay 0 without rows
+	if span.Lo < w.tailKey() && (r.Spec().Wide || linear && w.IsSparse()) {
+		return w.setSparse(r)
+	}
 	earlier := slices.Repeat([]float32{float32(math.NaN())}, whole.Len())
 	if err := w.Set(earlier, whole.Lo); err != nil {
 		return err
@@ -73,6 +77,43 @@ func (w *warmStart) set(r *ps.Range, drawn ps.Initializer) error {
 		}
 	}
 	return r.SetWeights(values)
+}
+
+// tailKey returns the first key behind those of the columns.
+func (w *warmStart) tailKey() param.Key { return param.Key(w.layout.Keys()) - param.Key(w.layout.Tail) }
+
+// setSparse is set for only the columns whose earlier parameters are not all 0.
+func (w *warmStart) setSparse(r *ps.Range) error {
+	spec, width := r.Spec(), param.Key(w.layout.Width)
+	whole := w.widened(spec.Span)
+	var offsets []uint32
+	var weights []float32
+	add := func(key param.Key, values []float32) {
+		for ; len(values) > 0; key, values = key+param.Key(spec.Width), values[spec.Width:] {
+			if spec.Span.Contains(key) {
+				offsets, weights = append(offsets, uint32((key-spec.Span.Lo)/param.Key(spec.Width))), append(weights, values[:spec.Width]...)
+			}
+		}
+	}
+	err := w.Each(int64(whole.Lo/width), int64(min(whole.Hi, w.tailKey())/width), func(columns []uint32, rows []float32) error {
+		for i, c := range columns {
+			if row := rows[i*int(width):][:width]; !artifact.IsZero(row) {
+				w.convert(row, param.Span{Lo: param.Key(c) * width, Hi: (param.Key(c) + 1) * width})
+				add(param.Key(c)*width, row)
+			}
+		}
+		return nil
+	})
+	if err == nil && whole.Hi > w.tailKey() {
+		tail := make([]float32, w.layout.Tail)
+		err = w.Set(tail, w.tailKey())
+		w.convert(tail, param.Span{Lo: w.tailKey(), Hi: whole.Hi})
+		add(w.tailKey(), tail)
+	}
+	if err != nil {
+		return err
+	}
+	return r.SetColumns(offsets, weights)
 }
 
 // widened returns the keys of whole columns, and of the whole tail, that cover a span.

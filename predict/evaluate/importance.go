@@ -61,7 +61,11 @@ func (e *Evaluator) addImportance(ctx context.Context, r *Result) error {
 	if len(columns) == 0 {
 		return nil
 	}
-	base, defined := m.measure(s.shuffled(0), identity(s.rows()))[name]
+	metrics, err := m.measure(s.shuffled(0), identity(s.rows()))
+	if err != nil {
+		return err
+	}
+	base, defined := metrics[name]
 	if !defined {
 		return param.Errorf(param.Invalid, "--importance: %s is undefined on these rows", name)
 	}
@@ -69,7 +73,11 @@ func (e *Evaluator) addImportance(ctx context.Context, r *Result) error {
 	err = offline.InOrder(ctx, len(columns), func(ctx context.Context, c int) (Importance, error) {
 		features, rises := s.shuffled(c), make([]float64, repeats)
 		for i, from := range orders {
-			x, defined := m.measure(features, from)[name]
+			metrics, err := m.measure(features, from)
+			if err != nil {
+				return Importance{}, err
+			}
+			x, defined := metrics[name]
 			if rises[i] = x - base; !defined {
 				return Importance{}, fmt.Errorf("--importance: %s is not finite when %s is shuffled", name, columns[c])
 			}
@@ -109,16 +117,18 @@ func (m *subject) readSample(ctx context.Context, warn func(string, ...any)) (s 
 }
 
 // measure returns the metrics of a sample, except those of ranks.
-func (m *subject) measure(features func(from []int32, first, end int) *batch.CSR, from []int32) map[string]float64 {
+func (m *subject) measure(features func(from []int32, first, end int) *batch.CSR, from []int32) (_ map[string]float64, err error) {
 	var sum metric.Summary
 	var outcomes []metric.Outcome
 	for first := 0; first < len(from); first += offline.BatchRows {
-		outcomes = m.Outcomes(outcomes[:0], features(from, first, min(first+offline.BatchRows, len(from))), m.threshold)
+		if outcomes, err = m.Outcomes(outcomes[:0], features(from, first, min(first+offline.BatchRows, len(from))), m.threshold); err != nil {
+			return nil, err
+		}
 		for i := range outcomes {
 			sum.Add(&outcomes[i])
 		}
 	}
-	return sum.Metrics()
+	return sum.Metrics(), nil
 }
 
 func identity(n int) []int32 {

@@ -89,9 +89,11 @@ func (r *unitReader) addBatch(ctx context.Context, b *offline.Batch) error {
 }
 
 // score sets the outcomes of a model.
-func (r *unitReader) score(model int, b *offline.Batch) error {
+func (r *unitReader) score(model int, b *offline.Batch) (err error) {
 	m, first := r.models[model], b.Features.FirstRow
-	r.outcomes[model] = m.Outcomes(r.outcomes[model][:0], &b.Features, m.threshold)
+	if r.outcomes[model], err = m.Outcomes(r.outcomes[model][:0], &b.Features, m.threshold); err != nil {
+		return err
+	}
 	for _, bad := range b.Bad {
 		r.skip[bad.Row-first] = true
 	}

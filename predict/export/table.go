@@ -13,7 +13,7 @@ import (
 
 // table writes csv (RFC 4180): a line of names, the bias, then a line a column in
 // their order. The weights, one an output, are the shortest decimals that read back
-// as the same float32.
+// as the same float32. A model that is too large to be dense has no lines for the columns that it leaves out.
 func table(w io.Writer, m *artifact.Model) error {
 	if !m.IsLinear() {
 		return param.Errorf(param.Invalid, "csv has one weight per column, and a %s model has more: choose npz or safetensors", m.Kind)
@@ -56,7 +56,11 @@ func table(w io.Writer, m *artifact.Model) error {
 	if err := out.Write(record); err != nil {
 		return err
 	}
-	err = l.Each(func(column int64, weights []float32) error { return row(m.FeatureName(names, column), weights) })
+	each := l.Each
+	if !m.FitsDense() {
+		each = l.EachStored
+	}
+	err = each(func(column int64, weights []float32) error { return row(m.FeatureName(names, column), weights) })
 	out.Flush()
 	if err != nil {
 		return err

@@ -86,7 +86,9 @@ func (r Reader) Vectors(ctx context.Context, s *predict.Scorer, corpus Input, f 
 func (d *Dataset) Vectors(ctx context.Context, s *predict.Scorer, f func(vectors []float64)) (Notes, error) {
 	return Scan(ctx, d, d.Units(BatchRows), func(vectors *[]float64, b *Batch) error {
 		var scores predict.Scores
-		s.Score(&scores, &b.Features, false)
+		if err := s.Score(&scores, &b.Features, false); err != nil {
+			return err
+		}
 		for i := range scores.Rows {
 			if columns, _, _ := b.Features.Known(i, int(s.Stored.Columns)); len(columns) == 0 {
 				clear(scores.Vector(i))

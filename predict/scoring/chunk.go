@@ -110,7 +110,9 @@ func (s *scorer) encode(ctx context.Context, guess evidence, u offline.Unit) (c 
 		if s.observe(&c.Seen, b); !s.sameColumns(guess, c.Seen) {
 			return nil
 		}
-		s.score(&scores, b)
+		if err := s.score(&scores, b); err != nil {
+			return err
+		}
 		if err := rows.fill(ctx, b, &scores); err != nil {
 			return err
 		}

@@ -20,7 +20,9 @@ func (s *scorer) encodeLines(ctx context.Context, u offline.Unit) (c *chunk, err
 	c = &chunk{data: make([]byte, 0, 12*u.Rows)}
 	var scores predict.Scores
 	c.Notes, err = s.data.Read(ctx, u, func(b *offline.Batch) error {
-		s.score(&scores, b)
+		if err := s.score(&scores, b); err != nil {
+			return err
+		}
 		for row, bad := 0, b.Bad; row < scores.Rows; row++ {
 			if len(bad) > 0 && bad[0].Row == b.Features.FirstRow+int64(row) {
 				c.data, bad = s.appendBadLine(c.data, bad[0]), bad[1:]

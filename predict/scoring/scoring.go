@@ -140,15 +140,17 @@ func (s *scorer) chunkRows() int64 {
 }
 
 // score sets dst to the predictions for a batch.
-func (s *scorer) score(dst *predict.Scores, b *offline.Batch) {
+func (s *scorer) score(dst *predict.Scores, b *offline.Batch) error {
 	if s.Format == Lines && s.Probabilities && !s.JSON {
-		s.model.ScoreProbabilities(dst, &b.Features)
-		return
+		return s.model.ScoreProbabilities(dst, &b.Features)
 	}
-	s.model.Score(dst, &b.Features, s.Probabilities)
+	if err := s.model.Score(dst, &b.Features, s.Probabilities); err != nil {
+		return err
+	}
 	for i := 0; s.Probabilities && !s.model.HasProbabilities() && i < dst.Rows; i++ { // a binary classifier
 		dst.Probabilities = append(dst.Probabilities, 1-dst.Numbers[i], dst.Numbers[i])
 	}
+	return nil
 }
 
 func (s *scorer) result(n offline.Notes) *Result {

@@ -69,8 +69,8 @@ func (c *Client) Values(ctx context.Context, offsets [][]uint32) ([]float32, err
 	for i, all := range offsets {
 		group.Go(func() error {
 			for some := range slices.Chunk(all, readColumns) {
-				r := rangeReader{client: c, id: param.RangeID(i), offsets: some, piece: func(piece []float32) error {
-					values[i] = append(values[i], piece...)
+				r := rangeReader{client: c, id: param.RangeID(i), offsets: some, piece: func(p Piece) error {
+					values[i] = append(values[i], p.Weights...)
 					return nil
 				}}
 				if err := r.readAll(ctx); err != nil {
@@ -91,14 +91,14 @@ const readColumns = 1 << 16
 // piece may keep what it is given. It goes on where it was when the server breaks off or
 // the range moves, until ctx ends; then the error is that of the last attempt.
 func (c *Client) Range(ctx context.Context, id param.RangeID, piece func([]float32) error) error {
-	r := rangeReader{client: c, id: id, piece: piece}
+	r := rangeReader{client: c, id: id, piece: func(p Piece) error { return piece(p.Weights) }}
 	return r.readAll(ctx)
 }
 
 // Result reads what the method of a range has found besides its weights (ps.ResultState). It waits as Range does.
 func (c *Client) Result(ctx context.Context, id param.RangeID) (words []float32, err error) {
-	r := rangeReader{client: c, id: id, result: true, piece: func(piece []float32) error {
-		words = append(words, piece...)
+	r := rangeReader{client: c, id: id, result: true, piece: func(p Piece) error {
+		words = append(words, p.Weights...)
 		return nil
 	}}
 	err = r.readAll(ctx)
@@ -141,6 +141,20 @@ func (c *Client) Ranges(ctx context.Context, from, until param.RangeID, piece fu
 	return group.Wait()
 }
 
+// Piece is a part of the weights of a range. Only Stored sets the other fields.
+type Piece struct {
+	Weights []float32
+	Offsets []uint32  // of their columns
+	Lo      param.Key // of the range
+	Width   int       // keys of its columns
+}
+
+// Stored is Range for only the columns that the range holds of some keys: see ps.Range.Stored.
+func (c *Client) Stored(ctx context.Context, id param.RangeID, keys param.Span, piece func(Piece) error) error {
+	r := rangeReader{client: c, id: id, stored: keys, piece: piece}
+	return r.readAll(ctx)
+}
+
 // readAll reads all that there is to be read.
 func (r *rangeReader) readAll(ctx context.Context) error {
 	var last error
@@ -167,10 +181,12 @@ func (r *rangeReader) readAll(ctx context.Context) error {
 type rangeReader struct {
 	client  *Client
 	id      param.RangeID
-	offsets []uint32 // of columns; empty: all
-	result  bool     // see Result
-	piece   func([]float32) error
-	read    int
+	offsets []uint32   // of columns; empty: all
+	result  bool       // see Result
+	stored  param.Span // in place of offsets, unless it is empty
+	piece   func(Piece) error
+	read    int    // weights
+	next    int64  // with stored: the offset behind the last that was read
 	version uint64 // of what was read
 	failed  bool   // piece has
 }
@@ -183,7 +199,7 @@ func (r *rangeReader) attempt(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithCancel(ctx) // ends the stream also when piece fails
 	defer cancel()
-	stream, err := parleyv1.NewParametersClient(conn).Read(ctx, &parleyv1.ReadRequest{Job: string(r.client.job), Range: uint32(r.id), Offsets: r.offsets, Result: r.result})
+	stream, err := parleyv1.NewParametersClient(conn).Read(ctx, &parleyv1.ReadRequest{Job: string(r.client.job), Range: uint32(r.id), Offsets: r.offsets, Result: r.result, Lo: uint64(r.stored.Lo), Hi: uint64(r.stored.Hi)})
 	switch {
 	case errors.Is(err, io.EOF) && ctx.Err() != nil: // it ended before the request was on its way
 		return rpc.FromError(status.FromContextError(ctx.Err()).Err())
@@ -205,19 +221,38 @@ func (r *rangeReader) attempt(ctx context.Context) error {
 			return param.Errorf(param.Stale, "range %d advanced from version %d to %d while it was read", r.id, r.version, m.GetVersion())
 		}
 		r.version = m.GetVersion()
-		n := min(skip, len(m.GetWeights()))
-		skip -= n
-		if err := r.deliver(m.GetWeights()[n:]); err != nil {
+		p := Piece{Weights: m.GetWeights(), Offsets: m.GetOffsets(), Lo: param.Key(m.GetLo()), Width: int(m.GetWidth())}
+		if r.stored.Hi == 0 {
+			n := min(skip, len(p.Weights))
+			skip, p.Weights = skip-n, p.Weights[n:]
+		} else if err := r.skipStored(&p); err != nil {
+			return err
+		}
+		if err := r.deliver(p); err != nil {
 			return err
 		}
 	}
 }
 
-func (r *rangeReader) deliver(weights []float32) error {
-	if err := r.piece(weights); err != nil {
+// skipStored takes the columns that were read before out of a piece.
+func (r *rangeReader) skipStored(p *Piece) error {
+	if p.Width < 1 || len(p.Weights) != len(p.Offsets)*p.Width {
+		return param.Errorf(param.Invalid, "range %d: %d weights for %d columns of width %d", r.id, len(p.Weights), len(p.Offsets), p.Width)
+	}
+	for len(p.Offsets) > 0 && int64(p.Offsets[0]) < r.next {
+		p.Offsets, p.Weights = p.Offsets[1:], p.Weights[p.Width:]
+	}
+	if n := len(p.Offsets); n > 0 {
+		r.next = int64(p.Offsets[n-1]) + 1
+	}
+	return nil
+}
+
+func (r *rangeReader) deliver(p Piece) error {
+	if err := r.piece(p); err != nil {
 		r.failed = true
 		return err
 	}
-	r.read += len(weights)
+	r.read += len(p.Weights)
 	return nil
 }

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
+	"sort"
 	"sync"
 
 	"google.golang.org/grpc"
@@ -252,6 +254,9 @@ func (s *Server) Read(r *parleyv1.ReadRequest, stream grpc.ServerStreamingServer
 	if err != nil {
 		return rpc.Error(err)
 	}
+	if r.GetHi() > 0 {
+		return h.sendStored(stream, param.Span{Lo: param.Key(r.GetLo()), Hi: param.Key(r.GetHi())})
+	}
 	columns := cmp.Or(int64(len(r.GetOffsets())), h.columns)
 	release, err := s.Reserve(stream.Context(), h.job, 4*columns*h.width)
 	if err != nil {
@@ -268,6 +273,27 @@ func (s *Server) Read(r *parleyv1.ReadRequest, stream grpc.ServerStreamingServer
 			return err
 		}
 		weights = weights[n:]
+	}
+	return nil
+}
+
+// sendStored streams the columns that the range holds of some keys. It copies only a piece at a time, and the client checks that
+// all are of one version.
+func (h *hostedRange) sendStored(stream grpc.ServerStreamingServer[parleyv1.ReadReply], keys param.Span) error {
+	h.mu.Lock()
+	stored, spec := h.mu.r.Stored(), h.mu.r.Spec()
+	h.mu.Unlock()
+	below := func(key param.Key) int {
+		return sort.Search(len(stored), func(i int) bool { return spec.Span.Lo+param.Key(stored[i])*param.Key(spec.Width) >= key })
+	}
+	for offsets := range slices.Chunk(stored[below(min(keys.Lo, keys.Hi)):below(keys.Hi)], max(1, readPiece/(1+spec.Width))) {
+		weights, version, err := h.read(offsets, false)
+		if err != nil {
+			return rpc.Error(err)
+		}
+		if err := stream.Send(&parleyv1.ReadReply{Version: uint64(version), Weights: weights, Offsets: offsets, Lo: uint64(spec.Span.Lo), Width: uint32(spec.Width)}); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ class Model:
     @property
     def sha256(self) -> str:
         """The hash of the parameters, which `parley train` prints."""
-        return str(self.info["files"]["params.safetensors"])
+        return str(self.info.get("sparse", {}).get("dense_sha256") or self.info["files"]["params.safetensors"])
 
     @property
     def classes(self) -> NDArray[Any]:

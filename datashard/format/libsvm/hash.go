@@ -5,19 +5,20 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/decimal"
+	"parley/internal/param"
 )
 
 // hashed parses the features at text[i] into hashed columns, and does what row
 // does with them.
 func (p *Parser) hashed(dst *batch.CSR, label float32, text []byte, i int) int {
-	first, least, shift := i, uint64(0), (64-p.HashBits)&63
+	first, least := i, uint64(0)
 	order, i := p.plainFeatures(p.order, text, i, least)
-	if next := lineEnd(text, skipBlanks(text, i)); next >= 0 && appendHashed(dst, order, p.HashBits) {
+	if next := lineEnd(text, skipBlanks(text, i)); next >= 0 && p.HashBits < param.MaxHashBits && appendHashed(dst, order, p.HashBits) {
 		dst.Labels, dst.Offsets = append(dst.Labels, label), append(dst.Offsets, uint32(len(dst.Columns)))
 		return next
 	}
 	for k, feature := range order {
-		least, order[k] = feature>>32+1, Hash(feature>>32)>>shift<<32|feature&math.MaxUint32
+		least, order[k] = feature>>32+1, p.hashedColumn(feature>>32)<<32|feature&math.MaxUint32
 	}
 	for {
 		if i = skipBlanks(text, i); text[i]-'0' > 9 {
@@ -43,7 +44,7 @@ func (p *Parser) hashed(dst *batch.CSR, label float32, text []byte, i int) int {
 		} else if value, i = decimal.Float32(text, i+1); i < 0 {
 			return -1
 		}
-		order = append(order, Hash(id)>>shift<<32|uint64(math.Float32bits(value)))
+		order = append(order, p.hashedColumn(id)<<32|uint64(math.Float32bits(value)))
 	}
 	p.order = order
 	next := lineEnd(text, i)
@@ -52,6 +53,10 @@ func (p *Parser) hashed(dst *batch.CSR, label float32, text []byte, i int) int {
 		dst.Labels, dst.Offsets = append(dst.Labels, label), append(dst.Offsets, uint32(len(dst.Columns)))
 	}
 	return next
+}
+
+func (p *Parser) hashedColumn(id uint64) uint64 {
+	return uint64(param.HashedColumn(uint32(Hash(id) >> ((64 - p.HashBits) & 63))))
 }
 
 // Hash mixes an id to 64 bits of which any are equally good: the finaliser of

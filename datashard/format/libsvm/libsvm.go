@@ -24,9 +24,8 @@ const (
 	OneBased
 )
 
-// MaxID is the largest feature id without hashing. It leaves room for the bias
-// after the last column, whichever base the ids have.
-const MaxID = plan.MaxColumns - 1
+// MaxID is the largest feature id without hashing. Data that has it cannot have the id 0 too.
+const MaxID = plan.MaxColumns
 
 // Parser parses libsvm text. Its fast path handles valid rows; explain finds the reason for an
 // invalid one.

@@ -45,7 +45,7 @@ func naiveRow(rows *batch.CSR, tokens []string, base Base) bool {
 		name, text, _ := strings.Cut(token, ":")
 		id, err := strconv.ParseInt(name, 10, 64)
 		value, valueErr := naiveNumber(text)
-		if err != nil || valueErr != nil || strings.ContainsAny(name, "+-") || id < shift || id >= 1<<28 {
+		if err != nil || valueErr != nil || strings.ContainsAny(name, "+-") || id < shift || id >= 1<<32 {
 			return false
 		}
 		if _, twice := values[uint32(id-shift)]; twice {
@@ -141,7 +141,7 @@ func checkAppend(t *testing.T, rows *batch.CSR, bad table.BadRows, base Base) {
 
 var rowCases = []string{
 	"1 1:1 2:0.5", "-1", "+1 7:-3e-2\r", "1\t3:1\t \t4:2  ", "  1 1:1", "\t", "", "\r", " \r", "# 1 1:1", "1 1:1 # 2:nan", "1 1:1#x",
-	"0.5 1:.5 2:5. 3:+1 4:-0 5:1E3 6:1e+05 7:001", "1 0000000000000000000000007:1", "1 0:1 1:1", "1 268435455:1", "1 268435456:1",
+	"0.5 1:.5 2:5. 3:+1 4:-0 5:1E3 6:1e+05 7:001", "1 0000000000000000000000007:1", "1 0:1 1:1", "1 4294967295:1", "1 4294967296:1",
 	"a 1:1", "1 1", "1 1:", "1 :1", "1 1:1 1:2", "1 2:1 1:1", "1 -1:1", "1 +1:1", "1 1:nan", "1 1:-Inf", "1 1:0x1", "1 1:1_0", "nan 1:1",
 	"1 9223372036854775807:1", "1 9223372036854775808:1", "1 18446744073709551617:1", "1 99999999999999999999999:1", "1:1 2:1", "1 qid:3 1:1",
 	"1 1:1e", "1 1:1e+", "1 1:.", "1 1:-", "1 1:1.2.3", "1 1:1-2", "1 1:1e999", "1 1:1e-999", "1 1:0e999", "1 1:1e99999999999999999999",

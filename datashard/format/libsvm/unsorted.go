@@ -64,7 +64,7 @@ func (p *Parser) unsorted(dst *batch.CSR, label float32, text []byte, i int) int
 	if p.HashBits > 0 {
 		order := p.order[:0]
 		for _, f := range all {
-			order = append(order, Hash(f.id)>>(64-p.HashBits)<<32|uint64(math.Float32bits(f.value)))
+			order = append(order, p.hashedColumn(f.id)<<32|uint64(math.Float32bits(f.value)))
 		}
 		p.order = order
 		p.sorter.Append(dst, order, p.HashBits)

@@ -5,6 +5,7 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/decimal"
+	"parley/internal/param"
 )
 
 // row parses the line whose first byte that is not blank is text[i] and returns
@@ -148,7 +149,7 @@ func (p *Parser) features(dst *batch.CSR, begin int, text []byte, i int, space u
 				return false, -1
 			}
 		}
-		column &= mask
+		column = param.HashedColumn(column & mask)
 		inOrder = inOrder && column >= least
 		least = column + 1
 		columns, values = append(columns, column), append(values, value)

@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/decimal"
+	"parley/internal/param"
 	"parley/internal/table"
 )
 
@@ -16,7 +17,7 @@ import (
 const DefaultBits = 18
 
 // MaxBits is the most bits that a column may have.
-const MaxBits = 28
+const MaxBits = param.MaxHashBits
 
 // Parser parses vw text. Its fast path handles valid rows; explain finds the reason for an invalid
 // one. The zero value is not usable.

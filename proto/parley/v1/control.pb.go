@@ -3595,6 +3595,9 @@ type Create struct {
 	Vocabulary    []byte   `protobuf:"bytes,11,opt,name=vocabulary,proto3" json:"vocabulary,omitempty"` // packed names of its columns, as in vocabulary.txt; empty: they have none
 	Layers        []uint64 `protobuf:"varint,12,rep,packed,name=layers,proto3" json:"layers,omitempty"` // units of a model's layers, with what embeds the columns first
 	Pass          string   `protobuf:"bytes,13,opt,name=pass,proto3" json:"pass,omitempty"`             // whoever asks for ranges of the job has to know it; empty: nobody has to
+	Wide          bool     `protobuf:"varint,14,opt,name=wide,proto3" json:"wide,omitempty"`            // nothing is kept for each parameter of the model: see plan.Plan.Wide
+	Used          uint64   `protobuf:"varint,15,opt,name=used,proto3" json:"used,omitempty"`            // parameters that training will certainly change, of all ranges
+	Keys          uint64   `protobuf:"varint,16,opt,name=keys,proto3" json:"keys,omitempty"`            // of the model
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3711,6 +3714,27 @@ func (x *Create) GetPass() string {
 		return x.Pass
 	}
 	return ""
+}
+
+func (x *Create) GetWide() bool {
+	if x != nil {
+		return x.Wide
+	}
+	return false
+}
+
+func (x *Create) GetUsed() uint64 {
+	if x != nil {
+		return x.Used
+	}
+	return 0
+}
+
+func (x *Create) GetKeys() uint64 {
+	if x != nil {
+		return x.Keys
+	}
+	return 0
 }
 
 // Probe asks a server whether it sees the location of checkpoints.
@@ -5360,7 +5384,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04test\x18\x04 \x01(\fR\x04test\x12\x16\n" +
 	"\x06ranges\x18\x05 \x03(\tR\x06ranges\x12\x12\n" +
 	"\x04pass\x18\x06 \x01(\tR\x04pass\x12\x1a\n" +
-	"\btrainers\x18\a \x03(\tR\btrainers\"\xd0\x02\n" +
+	"\btrainers\x18\a \x03(\tR\btrainers\"\x8c\x03\n" +
 	"\x06Create\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04spec\x18\x02 \x01(\fR\x04spec\x12\x10\n" +
@@ -5376,7 +5400,10 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"vocabulary\x18\v \x01(\fR\n" +
 	"vocabulary\x12\x16\n" +
 	"\x06layers\x18\f \x03(\x04R\x06layers\x12\x12\n" +
-	"\x04pass\x18\r \x01(\tR\x04pass\"q\n" +
+	"\x04pass\x18\r \x01(\tR\x04pass\x12\x12\n" +
+	"\x04wide\x18\x0e \x01(\bR\x04wide\x12\x12\n" +
+	"\x04used\x18\x0f \x01(\x04R\x04used\x12\x12\n" +
+	"\x04keys\x18\x10 \x01(\x04R\x04keys\"q\n" +
 	"\x05Probe\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04spec\x18\x02 \x01(\fR\x04spec\x12\x14\n" +

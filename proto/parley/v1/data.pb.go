@@ -163,11 +163,14 @@ func (x *Spent) GetPull() int64 {
 }
 
 type ReadRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	Range         uint32                 `protobuf:"varint,2,opt,name=range,proto3" json:"range,omitempty"`
-	Offsets       []uint32               `protobuf:"fixed32,3,rep,packed,name=offsets,proto3" json:"offsets,omitempty"` // keys minus the range's lowest, ascending; none: all
-	Result        bool                   `protobuf:"varint,4,opt,name=result,proto3" json:"result,omitempty"`           // in place of weights: what the training method has found besides (ps.ResultState)
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Job     string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Range   uint32                 `protobuf:"varint,2,opt,name=range,proto3" json:"range,omitempty"`
+	Offsets []uint32               `protobuf:"fixed32,3,rep,packed,name=offsets,proto3" json:"offsets,omitempty"` // keys minus the range's lowest, ascending; none: all
+	Result  bool                   `protobuf:"varint,4,opt,name=result,proto3" json:"result,omitempty"`           // in place of weights: what the training method has found besides (ps.ResultState)
+	// In place of offsets, if hi is not 0: the columns with the keys from lo up to hi that the range holds. All others are 0.
+	Lo            uint64 `protobuf:"varint,5,opt,name=lo,proto3" json:"lo,omitempty"`
+	Hi            uint64 `protobuf:"varint,6,opt,name=hi,proto3" json:"hi,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -230,10 +233,28 @@ func (x *ReadRequest) GetResult() bool {
 	return false
 }
 
+func (x *ReadRequest) GetLo() uint64 {
+	if x != nil {
+		return x.Lo
+	}
+	return 0
+}
+
+func (x *ReadRequest) GetHi() uint64 {
+	if x != nil {
+		return x.Hi
+	}
+	return 0
+}
+
 type ReadReply struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
-	Weights       []float32              `protobuf:"fixed32,2,rep,packed,name=weights,proto3" json:"weights,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Version uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
+	Weights []float32              `protobuf:"fixed32,2,rep,packed,name=weights,proto3" json:"weights,omitempty"`
+	// If the request has hi: the columns of the weights, and the range's lowest key and keys of a column.
+	Offsets       []uint32 `protobuf:"fixed32,3,rep,packed,name=offsets,proto3" json:"offsets,omitempty"`
+	Lo            uint64   `protobuf:"varint,4,opt,name=lo,proto3" json:"lo,omitempty"`
+	Width         uint32   `protobuf:"varint,5,opt,name=width,proto3" json:"width,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -280,6 +301,27 @@ func (x *ReadReply) GetWeights() []float32 {
 		return x.Weights
 	}
 	return nil
+}
+
+func (x *ReadReply) GetOffsets() []uint32 {
+	if x != nil {
+		return x.Offsets
+	}
+	return nil
+}
+
+func (x *ReadReply) GetLo() uint64 {
+	if x != nil {
+		return x.Lo
+	}
+	return 0
+}
+
+func (x *ReadReply) GetWidth() uint32 {
+	if x != nil {
+		return x.Width
+	}
+	return 0
 }
 
 // Claim is a file with a random name that a client has left in the output of a job. The node that
@@ -358,15 +400,20 @@ const file_parley_v1_data_proto_rawDesc = "" +
 	"\acompute\x18\x03 \x01(\x03R\acompute\x12\x12\n" +
 	"\x04push\x18\x04 \x01(\x03R\x04push\x12\x12\n" +
 	"\x04wait\x18\x05 \x01(\x03R\x04wait\x12\x12\n" +
-	"\x04pull\x18\x06 \x01(\x03R\x04pull\"g\n" +
+	"\x04pull\x18\x06 \x01(\x03R\x04pull\"\x87\x01\n" +
 	"\vReadRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05range\x18\x02 \x01(\rR\x05range\x12\x18\n" +
 	"\aoffsets\x18\x03 \x03(\aR\aoffsets\x12\x16\n" +
-	"\x06result\x18\x04 \x01(\bR\x06result\"?\n" +
+	"\x06result\x18\x04 \x01(\bR\x06result\x12\x0e\n" +
+	"\x02lo\x18\x05 \x01(\x04R\x02lo\x12\x0e\n" +
+	"\x02hi\x18\x06 \x01(\x04R\x02hi\"\x7f\n" +
 	"\tReadReply\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x18\n" +
-	"\aweights\x18\x02 \x03(\x02R\aweights\"G\n" +
+	"\aweights\x18\x02 \x03(\x02R\aweights\x12\x18\n" +
+	"\aoffsets\x18\x03 \x03(\aR\aoffsets\x12\x0e\n" +
+	"\x02lo\x18\x04 \x01(\x04R\x02lo\x12\x14\n" +
+	"\x05width\x18\x05 \x01(\rR\x05width\"G\n" +
 	"\x05Claim\x12\x12\n" +
 	"\x04file\x18\x01 \x01(\tR\x04file\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\x12\x14\n" +

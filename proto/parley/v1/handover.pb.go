@@ -145,6 +145,142 @@ func (*AdoptReply) Descriptor() ([]byte, []int) {
 	return file_parley_v1_handover_proto_rawDescGZIP(), []int{1}
 }
 
+type WriteBlockRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Save          *Save                  `protobuf:"bytes,1,opt,name=save,proto3" json:"save,omitempty"` // without its files
+	Dir           string                 `protobuf:"bytes,2,opt,name=dir,proto3" json:"dir,omitempty"`
+	Block         uint32                 `protobuf:"varint,3,opt,name=block,proto3" json:"block,omitempty"`
+	Observed      []float64              `protobuf:"fixed64,4,rep,packed,name=observed,proto3" json:"observed,omitempty"` // scaling.Conversion.Observed
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WriteBlockRequest) Reset() {
+	*x = WriteBlockRequest{}
+	mi := &file_parley_v1_handover_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WriteBlockRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WriteBlockRequest) ProtoMessage() {}
+
+func (x *WriteBlockRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_handover_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WriteBlockRequest.ProtoReflect.Descriptor instead.
+func (*WriteBlockRequest) Descriptor() ([]byte, []int) {
+	return file_parley_v1_handover_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *WriteBlockRequest) GetSave() *Save {
+	if x != nil {
+		return x.Save
+	}
+	return nil
+}
+
+func (x *WriteBlockRequest) GetDir() string {
+	if x != nil {
+		return x.Dir
+	}
+	return ""
+}
+
+func (x *WriteBlockRequest) GetBlock() uint32 {
+	if x != nil {
+		return x.Block
+	}
+	return 0
+}
+
+func (x *WriteBlockRequest) GetObserved() []float64 {
+	if x != nil {
+		return x.Observed
+	}
+	return nil
+}
+
+type WriteBlockReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Sha256        []string               `protobuf:"bytes,1,rep,name=sha256,proto3" json:"sha256,omitempty"`     // of each part
+	Columns       int64                  `protobuf:"varint,2,opt,name=columns,proto3" json:"columns,omitempty"`  // that are stored
+	Squares       float64                `protobuf:"fixed64,3,opt,name=squares,proto3" json:"squares,omitempty"` // the norms of their parameters, in the units of training
+	Absolutes     float64                `protobuf:"fixed64,4,opt,name=absolutes,proto3" json:"absolutes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WriteBlockReply) Reset() {
+	*x = WriteBlockReply{}
+	mi := &file_parley_v1_handover_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WriteBlockReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WriteBlockReply) ProtoMessage() {}
+
+func (x *WriteBlockReply) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_handover_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WriteBlockReply.ProtoReflect.Descriptor instead.
+func (*WriteBlockReply) Descriptor() ([]byte, []int) {
+	return file_parley_v1_handover_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *WriteBlockReply) GetSha256() []string {
+	if x != nil {
+		return x.Sha256
+	}
+	return nil
+}
+
+func (x *WriteBlockReply) GetColumns() int64 {
+	if x != nil {
+		return x.Columns
+	}
+	return 0
+}
+
+func (x *WriteBlockReply) GetSquares() float64 {
+	if x != nil {
+		return x.Squares
+	}
+	return 0
+}
+
+func (x *WriteBlockReply) GetAbsolutes() float64 {
+	if x != nil {
+		return x.Absolutes
+	}
+	return 0
+}
+
 var File_parley_v1_handover_proto protoreflect.FileDescriptor
 
 const file_parley_v1_handover_proto_rawDesc = "" +
@@ -159,9 +295,21 @@ const file_parley_v1_handover_proto_rawDesc = "" +
 	"\x04copy\x18\b \x01(\bR\x04copy\x12\x12\n" +
 	"\x04view\x18\t \x01(\rR\x04view\"\f\n" +
 	"\n" +
-	"AdoptReply2C\n" +
+	"AdoptReply\"|\n" +
+	"\x11WriteBlockRequest\x12#\n" +
+	"\x04save\x18\x01 \x01(\v2\x0f.parley.v1.SaveR\x04save\x12\x10\n" +
+	"\x03dir\x18\x02 \x01(\tR\x03dir\x12\x14\n" +
+	"\x05block\x18\x03 \x01(\rR\x05block\x12\x1a\n" +
+	"\bobserved\x18\x04 \x03(\x01R\bobserved\"{\n" +
+	"\x0fWriteBlockReply\x12\x16\n" +
+	"\x06sha256\x18\x01 \x03(\tR\x06sha256\x12\x18\n" +
+	"\acolumns\x18\x02 \x01(\x03R\acolumns\x12\x18\n" +
+	"\asquares\x18\x03 \x01(\x01R\asquares\x12\x1c\n" +
+	"\tabsolutes\x18\x04 \x01(\x01R\tabsolutes2\x8b\x01\n" +
 	"\bHandover\x127\n" +
-	"\x05Adopt\x12\x15.parley.v1.AdoptPiece\x1a\x15.parley.v1.AdoptReply(\x01B!Z\x1fparley/proto/parley/v1;parleyv1b\x06proto3"
+	"\x05Adopt\x12\x15.parley.v1.AdoptPiece\x1a\x15.parley.v1.AdoptReply(\x01\x12F\n" +
+	"\n" +
+	"WriteBlock\x12\x1c.parley.v1.WriteBlockRequest\x1a\x1a.parley.v1.WriteBlockReplyB!Z\x1fparley/proto/parley/v1;parleyv1b\x06proto3"
 
 var (
 	file_parley_v1_handover_proto_rawDescOnce sync.Once
@@ -175,21 +323,27 @@ func file_parley_v1_handover_proto_rawDescGZIP() []byte {
 	return file_parley_v1_handover_proto_rawDescData
 }
 
-var file_parley_v1_handover_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_parley_v1_handover_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
 var file_parley_v1_handover_proto_goTypes = []any{
-	(*AdoptPiece)(nil), // 0: parley.v1.AdoptPiece
-	(*AdoptReply)(nil), // 1: parley.v1.AdoptReply
-	(*Create)(nil),     // 2: parley.v1.Create
+	(*AdoptPiece)(nil),        // 0: parley.v1.AdoptPiece
+	(*AdoptReply)(nil),        // 1: parley.v1.AdoptReply
+	(*WriteBlockRequest)(nil), // 2: parley.v1.WriteBlockRequest
+	(*WriteBlockReply)(nil),   // 3: parley.v1.WriteBlockReply
+	(*Create)(nil),            // 4: parley.v1.Create
+	(*Save)(nil),              // 5: parley.v1.Save
 }
 var file_parley_v1_handover_proto_depIdxs = []int32{
-	2, // 0: parley.v1.AdoptPiece.create:type_name -> parley.v1.Create
-	0, // 1: parley.v1.Handover.Adopt:input_type -> parley.v1.AdoptPiece
-	1, // 2: parley.v1.Handover.Adopt:output_type -> parley.v1.AdoptReply
-	2, // [2:3] is the sub-list for method output_type
-	1, // [1:2] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	4, // 0: parley.v1.AdoptPiece.create:type_name -> parley.v1.Create
+	5, // 1: parley.v1.WriteBlockRequest.save:type_name -> parley.v1.Save
+	0, // 2: parley.v1.Handover.Adopt:input_type -> parley.v1.AdoptPiece
+	2, // 3: parley.v1.Handover.WriteBlock:input_type -> parley.v1.WriteBlockRequest
+	1, // 4: parley.v1.Handover.Adopt:output_type -> parley.v1.AdoptReply
+	3, // 5: parley.v1.Handover.WriteBlock:output_type -> parley.v1.WriteBlockReply
+	4, // [4:6] is the sub-list for method output_type
+	2, // [2:4] is the sub-list for method input_type
+	2, // [2:2] is the sub-list for extension type_name
+	2, // [2:2] is the sub-list for extension extendee
+	0, // [0:2] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_handover_proto_init() }
@@ -204,7 +358,7 @@ func file_parley_v1_handover_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_handover_proto_rawDesc), len(file_parley_v1_handover_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   2,
+			NumMessages:   4,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -21,7 +21,8 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Handover_Adopt_FullMethodName = "/parley.v1.Handover/Adopt"
+	Handover_Adopt_FullMethodName      = "/parley.v1.Handover/Adopt"
+	Handover_WriteBlock_FullMethodName = "/parley.v1.Handover/WriteBlock"
 )
 
 // HandoverClient is the client API for Handover service.
@@ -31,6 +32,8 @@ type HandoverClient interface {
 	// Adopt takes a range over, in the middle of a round. The sender has stopped to
 	// serve it; it goes on when the answer is an error.
 	Adopt(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[AdoptPiece, AdoptReply], error)
+	// WriteBlock writes some columns of a sparse model, if the server sees the directory in which it is being saved.
+	WriteBlock(ctx context.Context, in *WriteBlockRequest, opts ...grpc.CallOption) (*WriteBlockReply, error)
 }
 
 type handoverClient struct {
@@ -54,6 +57,16 @@ func (c *handoverClient) Adopt(ctx context.Context, opts ...grpc.CallOption) (gr
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Handover_AdoptClient = grpc.ClientStreamingClient[AdoptPiece, AdoptReply]
 
+func (c *handoverClient) WriteBlock(ctx context.Context, in *WriteBlockRequest, opts ...grpc.CallOption) (*WriteBlockReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(WriteBlockReply)
+	err := c.cc.Invoke(ctx, Handover_WriteBlock_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // HandoverServer is the server API for Handover service.
 // All implementations must embed UnimplementedHandoverServer
 // for forward compatibility.
@@ -61,6 +74,8 @@ type HandoverServer interface {
 	// Adopt takes a range over, in the middle of a round. The sender has stopped to
 	// serve it; it goes on when the answer is an error.
 	Adopt(grpc.ClientStreamingServer[AdoptPiece, AdoptReply]) error
+	// WriteBlock writes some columns of a sparse model, if the server sees the directory in which it is being saved.
+	WriteBlock(context.Context, *WriteBlockRequest) (*WriteBlockReply, error)
 	mustEmbedUnimplementedHandoverServer()
 }
 
@@ -73,6 +88,9 @@ type UnimplementedHandoverServer struct{}
 
 func (UnimplementedHandoverServer) Adopt(grpc.ClientStreamingServer[AdoptPiece, AdoptReply]) error {
 	return status.Error(codes.Unimplemented, "method Adopt not implemented")
+}
+func (UnimplementedHandoverServer) WriteBlock(context.Context, *WriteBlockRequest) (*WriteBlockReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method WriteBlock not implemented")
 }
 func (UnimplementedHandoverServer) mustEmbedUnimplementedHandoverServer() {}
 func (UnimplementedHandoverServer) testEmbeddedByValue()                  {}
@@ -102,13 +120,36 @@ func _Handover_Adopt_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Handover_AdoptServer = grpc.ClientStreamingServer[AdoptPiece, AdoptReply]
 
+func _Handover_WriteBlock_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(WriteBlockRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HandoverServer).WriteBlock(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Handover_WriteBlock_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HandoverServer).WriteBlock(ctx, req.(*WriteBlockRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Handover_ServiceDesc is the grpc.ServiceDesc for Handover service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
 var Handover_ServiceDesc = grpc.ServiceDesc{
 	ServiceName: "parley.v1.Handover",
 	HandlerType: (*HandoverServer)(nil),
-	Methods:     []grpc.MethodDesc{},
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "WriteBlock",
+			Handler:    _Handover_WriteBlock_Handler,
+		},
+	},
 	Streams: []grpc.StreamDesc{
 		{
 			StreamName:    "Adopt",

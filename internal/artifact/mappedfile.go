@@ -1,0 +1,114 @@
+package artifact
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"sync"
+
+	"parley/internal/param"
+)
+
+// mappedFile is a safetensors file that is mapped into memory. It may be renamed or deleted meanwhile.
+// Its memory is read only within catchFaults, and check says afterwards whether that was the model's content.
+type mappedFile struct {
+	*TensorFile
+	memory []byte
+	sha256 string
+	mu     struct {
+		sync.Mutex
+		modified int64 // the file's time when it was last compared
+		err      error // of that comparison
+	}
+	cleanup runtime.Cleanup
+}
+
+// mapFile maps a file of the model. It stays mapped until it is closed or collected.
+func (m *Model) mapFile(name string) (*mappedFile, error) {
+	path := filepath.Join(m.dir, name)
+	t, err := OpenTensors(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, param.Errorf(param.Corrupt, "%s is missing", path)
+	}
+	if err != nil {
+		return nil, err
+	}
+	f := &mappedFile{TensorFile: t, sha256: m.Files[name]}
+	f.mu.modified = t.info.ModTime().UnixNano()
+	if f.memory, err = mapMemory(t.file, t.info.Size()); err != nil {
+		t.Close()
+		return nil, fmt.Errorf("map %s: %w", path, err)
+	}
+	f.cleanup = runtime.AddCleanup(f, unmapMemory, f.memory)
+	return f, nil
+}
+
+func (f *mappedFile) close() error {
+	f.cleanup.Stop()
+	unmapMemory(f.memory)
+	return f.TensorFile.Close()
+}
+
+// expect returns an error unless the file has these tensors.
+func (f *TensorFile) expect(want []Tensor) error {
+	if got := f.Tensors(); !slices.EqualFunc(got, want, Tensor.equal) {
+		return param.Errorf(param.Corrupt, "%s: it has the tensors %v, %s says %v", f.path, got, ModelFile, want)
+	}
+	return nil
+}
+
+// bytes returns the data of a tensor that the file has.
+func (f *mappedFile) bytes(name string) []byte {
+	e := f.entries[slices.IndexFunc(f.entries, func(e tensorEntry) bool { return e.Name == name })]
+	return f.memory[f.data+e.begin : f.data+e.end]
+}
+
+// check returns an error if the file has been changed since it was mapped. One that has only a new time is
+// hashed again and passes, but what was read before may be of a moment in which it was being rewritten.
+func (f *mappedFile) check() (rewritten bool, err error) {
+	info, err := f.file.Stat()
+	if err != nil {
+		return false, err
+	}
+	if info.Size() != int64(len(f.memory)) {
+		return true, f.changed(fmt.Sprintf("it has %d bytes instead of %d", info.Size(), len(f.memory)))
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if modified := info.ModTime().UnixNano(); modified != f.mu.modified {
+		sum := sha256.New()
+		if _, err := io.Copy(sum, io.NewSectionReader(f.file, 0, info.Size())); err != nil {
+			return true, err
+		}
+		if f.mu.modified, f.mu.err = modified, nil; hex.EncodeToString(sum.Sum(nil)) != f.sha256 {
+			f.mu.err = f.changed("its SHA-256 is not that of " + ModelFile)
+		}
+		return true, f.mu.err
+	}
+	return false, f.mu.err
+}
+
+func (f *mappedFile) changed(how string) error {
+	return param.Errorf(param.Corrupt, "%s was changed while the model was in use: %s: load the model again, and replace models by renaming their directory, not by overwriting files", f.path, how)
+}
+
+// catchFaults calls read, and reports whether it has touched mapped memory that its file no longer has.
+func catchFaults(read func()) (fault bool) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if r := recover(); r != nil {
+			if _, fault = r.(interface{ Addr() uintptr }); !fault {
+				panic(r)
+			}
+		}
+	}()
+	read()
+	return false
+}

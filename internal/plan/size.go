@@ -1,0 +1,115 @@
+package plan
+
+import (
+	"math"
+
+	"parley/internal/job"
+	"parley/internal/param"
+)
+
+// The sizes of models. See docs/large-models.md.
+const (
+	// MaxColumns bounds the dimension of a row: the columns and the bias behind them are 32-bit numbers.
+	MaxColumns = param.MaxColumns
+	// MaxKeys bounds the parameters of the columns.
+	MaxKeys = 1 << 40
+	// MaxDenseKeys bounds the parameters of a model that needs memory for all of them, and of a dense file.
+	MaxDenseKeys = 1 << 28
+	// maxDenseEmbeddings is MaxDenseKeys of wide_deep, whose file is dense up to this size.
+	maxDenseEmbeddings = math.MaxUint32
+	// MaxSmallKeys is the size up to which a model's file is dense, and is read and not mapped.
+	MaxSmallKeys = 1 << 24
+)
+
+const (
+	// rangeKeys bounds the keys of a range: of what a server copies at a time, for a
+	// checkpoint or to another server. Of a wide model these are the keys in use.
+	rangeKeys = 1 << 23
+	// wideRangeKeys bounds the span of a wide model's range, and mostWideRanges their number: every round
+	// has two messages for each range and worker.
+	wideRangeKeys, mostWideRanges = 1 << 31, 2048
+)
+
+func (p *Plan) maxDenseKeys() param.Key {
+	if p.Job.Model.Dim > 0 {
+		return maxDenseEmbeddings
+	}
+	return MaxDenseKeys + 1 // and a bias
+}
+
+// MaxKeys returns how many parameters the model may have.
+func (p *Plan) MaxKeys() param.Key {
+	if p.Job.Legacy() {
+		return p.maxDenseKeys()
+	}
+	return MaxKeys + param.Key(p.Layout.Tail)
+}
+
+// Wide reports whether the model is too large for anything to be kept of each parameter. It is saved
+// in the sparse format, where columns that training has not changed are 0.
+func (p *Plan) Wide() bool { return p.Keys > p.maxDenseKeys() && p.Job.Model.Topics == 0 }
+
+// MaySaveSparse reports whether the model is saved in the sparse format if most of it is 0. That needs
+// parameters that begin at 0, unless it is wide.
+func (p *Plan) MaySaveSparse() bool {
+	m := &p.Job.Model
+	zeros := p.Layers == nil && m.Topics == 0 && (m.Rank == 0 || p.Job.Method().FullBatch())
+	return p.Wide() || zeros && !p.Job.Legacy() && p.Bias() > MaxSmallKeys
+}
+
+// SparseSave says how a model is saved in the sparse format.
+type SparseSave struct {
+	Wide bool // else it is saved so only if that halves its size
+	// Blocks is the number of equal runs of columns that are written independently. Files end where they do, so it
+	// follows from data and model alone.
+	Blocks int
+	Ends   []param.Key // of the ranges
+}
+
+// SparseSave returns nil unless MaySaveSparse.
+func (p *Plan) SparseSave() *SparseSave {
+	if !p.MaySaveSparse() {
+		return nil
+	}
+	const blockKeys, mostBlocks = 1 << 22, 4096
+	_, used := p.UsedKeys()
+	s := &SparseSave{Wide: p.Wide(), Blocks: int(min(mostBlocks, 1+used/blockKeys))}
+	for _, r := range p.Ranges {
+		s.Ends = append(s.Ends, r.Hi)
+	}
+	return s
+}
+
+// Hashed reports whether the columns are hashes, so that those in use are evenly spread over the ranges.
+func (p *Plan) Hashed() bool { return p.Train.Hashed || p.Job.Data.Hash != nil }
+
+// UsedKeys bounds the parameters of the columns that the training rows have, by the sample. At most, further
+// rows bring as many new columns as the sampled ones did.
+func (p *Plan) UsedKeys() (least, most int64) {
+	s, all := p.Train.Statistics, int64(p.Bias())
+	if s == nil || s.Rows == 0 {
+		return 0, int64(min(float64(all), float64(p.Train.Rows)*float64(p.RowValues())*float64(p.Width)))
+	}
+	least = s.Used * int64(p.Width)
+	return least, int64(min(float64(all), float64(least)*max(1, float64(p.Train.Rows)/float64(s.Rows))))
+}
+
+// leastRanges returns how many ranges the keys below an end need, if each key counts so many times.
+func (p *Plan) leastRanges(end param.Key, times int64) int {
+	if !p.Wide() {
+		return int((times*int64(end) + rangeKeys - 1) / rangeKeys)
+	}
+	_, used := p.UsedKeys()
+	bySpan := 1 + int64(end+end/64)/wideRangeKeys // with room for the alignment of the cuts
+	return int(max(bySpan, min(mostWideRanges, 1+times*used/rangeKeys)))
+}
+
+// DefersL2 reports whether the servers apply the L2 penalty of untouched parameters when these are next
+// read, for a mini-batch method whose penalty is on so many. Below these sizes most are touched in a round anyway.
+func DefersL2(j *job.Job, penalized param.Key) bool {
+	least := param.Key(1<<20 + 1)
+	if j.Model.IsNetwork() {
+		least = rangeKeys
+	}
+	return !j.Legacy() && j.Run.Consistency == "bsp" && penalized > least
+}

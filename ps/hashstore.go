@@ -1,0 +1,212 @@
+package ps
+
+import (
+	"math"
+	"runtime"
+	"slices"
+
+	"parley/internal/radix"
+)
+
+// keyStore is a sparse row store for single parameters: a pagedStore or a hashStore.
+type keyStore interface {
+	rowStore
+	frozenRows
+	listedRows
+	// count returns the number of keys that have rows.
+	count() int
+	// frozen returns a copy that later writes leave as it is.
+	frozen() keyStore
+}
+
+// listedRows is a store that has rows for only some columns.
+type listedRows interface {
+	// eachColumn calls visit with them, some at a time and in order. visit may drop them.
+	eachColumn(visit func(offsets []uint32))
+	// bytes returns the memory of the store, and freezeBytes what a frozen copy takes beside it.
+	bytes() int64
+	freezeBytes() int64
+}
+
+// maxPagedColumns is the size of a model up to which the heads of pages, two bits a column, are affordable.
+const maxPagedColumns = 1 << 28
+
+// newKeyStore returns a store with a key for each column of a range.
+func newKeyStore(spec Spec, slots int, draw func(weights []float32, offset uint32)) keyStore {
+	if spec.Wide && uint64(spec.Penalized)/uint64(spec.Width) > maxPagedColumns {
+		return newHashStore(spec.Columns(), slots, draw)
+	}
+	return newPagedStore(spec.Columns(), slots, draw)
+}
+
+// hashStore is a keyStore whose memory does not depend on the span: a hash table with linear probing.
+// An entry is the offset plus 1, as the bits of a float, and then the row. Empty entries are all zeros.
+type hashStore struct {
+	n, slots int
+	draw     func(weights []float32, offset uint32) // nil: weights begin at zero
+	keys     int
+	entries  int
+	table    []float32
+}
+
+func newHashStore(n, slots int, draw func(weights []float32, offset uint32)) *hashStore {
+	const first = 64
+	return &hashStore{n: n, slots: slots, draw: draw, entries: first, table: make([]float32, first*(1+slots))}
+}
+
+// home returns where the search for a key begins, as an index into the table. Homes are in the order of the
+// hashes, so growing the table writes it from end to end.
+func (t *hashStore) home(o uint32) int {
+	o *= 0x9E3779B1
+	return int(uint64((o^o>>15)*0x85EBCA6B)*uint64(t.entries)>>32) * (1 + t.slots)
+}
+
+func (t *hashStore) next(at int) int {
+	if at += 1 + t.slots; at == len(t.table) {
+		return 0
+	}
+	return at
+}
+
+// find returns the entry of a key, or the empty one that it would get.
+func (t *hashStore) find(o uint32) (at int, found bool) {
+	for at = t.home(o); ; at = t.next(at) {
+		if key := math.Float32bits(t.table[at]); key == o+1 || key == 0 {
+			return at, key != 0
+		}
+	}
+}
+
+// prefetch brings the homes of some keys to the cache, by loads that do not wait for one another.
+func (t *hashStore) prefetch(offsets []uint32) {
+	var sum uint32
+	for _, o := range offsets {
+		at := t.home(o)
+		sum += math.Float32bits(t.table[at]) + math.Float32bits(t.table[min(at+8, len(t.table)-1)])
+	}
+	runtime.KeepAlive(sum) // the compiler keeps the loads
+}
+
+func (t *hashStore) read(dst []float32, offsets []uint32) {
+	m := len(offsets)
+	for i, o := range offsets {
+		if i%readKeys == 0 {
+			t.prefetch(offsets[i:min(i+readKeys, m)])
+		}
+		at, found := t.find(o)
+		for s := i; s < len(dst); s += m {
+			at++
+			dst[s] = t.table[at]
+		}
+		if t.draw != nil && !found {
+			t.draw(dst[i:i+1], o)
+		}
+	}
+}
+
+func (t *hashStore) write(offsets []uint32, src []float32) {
+	m := len(offsets)
+	for i, o := range offsets {
+		if i%readKeys == 0 {
+			t.reserve(min(readKeys, m-i))
+			t.prefetch(offsets[i:min(i+readKeys, m)])
+		}
+		at, found := t.find(o)
+		if !found {
+			t.table[at] = math.Float32frombits(o + 1)
+			t.keys++
+		}
+		for s := i; s < len(src); s += m {
+			at++
+			t.table[at] = src[s]
+		}
+	}
+}
+
+// reserve makes room for more keys. The table is between 40% and 70% full.
+func (t *hashStore) reserve(more int) {
+	if 10*(t.keys+more) <= 7*t.entries {
+		return
+	}
+	old, stride := t.table, 1+t.slots
+	t.entries = (t.keys + more) * 5 / 2
+	t.table = make([]float32, t.entries*stride)
+	AdviseHugePages(t.table)
+	for ; len(old) > 0; old = old[stride:] {
+		if key := math.Float32bits(old[0]); key != 0 {
+			at, _ := t.find(key - 1)
+			copy(t.table[at:], old[:stride])
+		}
+	}
+}
+
+func (t *hashStore) drop(offsets []uint32) {
+	stride, size := 1+t.slots, len(t.table)
+	for _, o := range offsets {
+		hole, found := t.find(o)
+		if !found {
+			continue
+		}
+		// Later entries move up unless that would put them in front of their homes.
+		for at := t.next(hole); math.Float32bits(t.table[at]) != 0; at = t.next(at) {
+			if home := t.home(math.Float32bits(t.table[at]) - 1); (at-home+size)%size >= (at-hole+size)%size {
+				copy(t.table[hole:], t.table[at:at+stride])
+				hole = at
+			}
+		}
+		clear(t.table[hole : hole+stride])
+		t.keys--
+	}
+}
+
+func (t *hashStore) eachColumn(visit func(offsets []uint32)) {
+	keys := make([]uint64, 0, t.keys)
+	for at := 0; at < len(t.table); at += 1 + t.slots {
+		if key := math.Float32bits(t.table[at]); key != 0 {
+			keys = append(keys, uint64(key-1))
+		}
+	}
+	new(radix.Sorter).Sort(keys, 0, 32)
+	offsets := make([]uint32, readKeys)
+	for some := range slices.Chunk(keys, readKeys) {
+		for i, key := range some {
+			offsets[i] = uint32(key)
+		}
+		visit(offsets[:len(some)])
+	}
+}
+
+func (t *hashStore) weights(dst []float32) []float32 {
+	return appendWeights(dst, t, columnLayout{t.n, 1})
+}
+
+func (t *hashStore) setWeights(w []float32) {
+	t.load(&Snapshot{State: append(w[:len(w):len(w)], make([]float32, len(w)*(t.slots-1))...)})
+}
+
+func (t *hashStore) save(s *Snapshot) {
+	s.Offsets, s.State = listColumns(t), resize(s.State, t.keys*t.slots)
+	t.read(s.State, s.Offsets)
+}
+
+func (t *hashStore) load(s *Snapshot) {
+	offsets := s.Offsets
+	if offsets == nil {
+		offsets = sequence(nil, 0, t.n)
+	}
+	t.reserve(max(0, len(offsets)-t.keys))
+	t.write(offsets, s.State)
+}
+
+func (t *hashStore) frozen() keyStore {
+	f := *t
+	f.table = slices.Clone(t.table)
+	return &f
+}
+
+func (t *hashStore) freeze() frozenRows { return t.frozen() }
+func (t *hashStore) thaw()              {}
+func (t *hashStore) count() int         { return t.keys }
+func (t *hashStore) size() int          { return t.keys * (1 + t.slots) }
+func (t *hashStore) bytes() int64       { return 4 * int64(len(t.table)) }
+func (t *hashStore) freezeBytes() int64 { return t.bytes() }

@@ -1,0 +1,140 @@
+package optim
+
+import (
+	"math"
+
+	"parley/internal/linalg"
+)
+
+// DeferredL2 makes a rule with an L2 penalty lazy. In a round that does not touch a key, the penalty only
+// multiplies its weight by about 1 - amount/√a, where a is the key's accumulator, or 1 if the rule has none. The
+// accumulator stays as it is, so all such rounds together multiply it by
+//
+//	exp(-Σ amount / √a)
+//
+// The range keeps the sum of the amounts of all rounds, its clock. One more slot has the clock after
+// the last round that touched the key, and CatchUp applies the rest whenever the key is read. A key that no round has
+// touched is not penalized.
+//
+// For adam, a is the second moment. So the penalty has the learning rate that the gradients have, and
+// the two are in balance at the optimum.
+type DeferredL2 struct {
+	Rule
+	idle idleStep
+}
+
+// idleStep is what a rule does to keys that a round does not touch.
+type idleStep struct {
+	amount      func(RoundInfo) float64
+	weights     int // the leading slots, which shrink
+	accumulator int // its slot; 0 for none
+	epsilon     float64
+}
+
+// DeferL2 returns a lazy rule in place of one that is not. It is for synchronous rounds.
+func DeferL2(rule Rule) Rule {
+	if rule.Lazy() {
+		return rule
+	}
+	return DeferredL2{rule, idleStepOf(rule)}
+}
+
+func idleStepOf(rule Rule) idleStep {
+	switch r := rule.(type) {
+	case sgd:
+		return idleStep{func(n RoundInfo) float64 { return linalg.Log(1 + r.penalty.untouched(n)) }, 1, 0, 0}
+	case adagrad:
+		return idleStep{r.penalty.untouched, 1, 1, r.epsilon}
+	case dampedAdaGrad:
+		return idleStep{func(n RoundInfo) float64 { return r.atRound(n.Turn).penalty.untouched(n) }, 1, 1, r.epsilon}
+	case normalizedAdaGrad:
+		return idleStep{func(n RoundInfo) float64 { return r.penalty.untouched(n) / unitRoot * r.decay(float64(n.Turn)+0.5) }, 1, 1, adaptiveEpsilon}
+	case gradientSGD:
+		return idleStep{r.untouched, 1, 0, 0}
+	case gradientAdaGrad:
+		return idleStep{r.untouched, 1, 1, r.epsilon}
+	case momentum:
+		return idleStep{func(n RoundInfo) float64 { return r.untouched(n) / (1 - r.momentum) }, 1, 0, 0}
+	case adam:
+		return idleStep{func(n RoundInfo) float64 {
+			return r.untouched(n) * math.Sqrt(1-linalg.Exp(float64(n.Number+1)*linalg.Log(max(r.beta2, 1e-30))))
+		}, 1, 2, r.epsilon}
+	case serverMomentum:
+		return idleStepOf(r.Rule)
+	case endless: // the average and the distance from it shrink alike
+		s := idleStepOf(r.Rule)
+		if s.weights++; s.accumulator > 0 {
+			s.accumulator++
+		}
+		return s
+	}
+	panic("optim: a rule that is not lazy has no closed form of its penalty")
+}
+
+// untouched returns the amount of a round for a key that it does not touch.
+func (p l2Step) untouched(round RoundInfo) float64 {
+	return float64(float64(round.Steps*p.rate) * p.shares[0])
+}
+
+func (g gradientRule) untouched(round RoundInfo) float64 {
+	return float64(float64(g.rate*g.schedule.At(round.Number)) * g.l2)
+}
+
+// Slots implements Rule.
+func (r DeferredL2) Slots() int { return r.Rule.Slots() + 1 }
+
+// Lazy implements Rule.
+func (DeferredL2) Lazy() bool { return true }
+
+// Tick returns the clock after a round.
+func (r DeferredL2) Tick(clock float64, round RoundInfo) float64 {
+	return min(clock+float64(r.idle.amount(round)), maxSetting)
+}
+
+// Combine implements Rule. src must have been caught up, and round.Clock is the result of Tick.
+func (r DeferredL2) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
+	own := len(touched) * r.Rule.Slots()
+	r.Rule.Combine(dst[:own], src[:own], change, touched, round, penalized)
+	clocks := dst[own:][:len(touched)]
+	for i := range clocks[:penalized] {
+		clocks[i] = float32(round.Clock)
+	}
+	clear(clocks[penalized:])
+}
+
+// CatchUp applies the penalty of the rounds up to a clock to a state with all slots.
+func (r DeferredL2) CatchUp(state []float32, clock float64) {
+	n := len(state) / r.Slots()
+	clocks, now, epsilon := state[len(state)-n:], float32(clock), float32(r.idle.epsilon)
+	weights, squares := state[:n], state[r.idle.accumulator*n:][:n]
+	for i, then := range clocks {
+		if then == 0 || then >= now {
+			continue
+		}
+		z := now - then
+		if r.idle.accumulator > 0 {
+			if !(squares[i] > 0) {
+				continue
+			}
+			z /= float32(math.Sqrt(float64(squares[i]))) + epsilon
+		}
+		growth := exp32(z)
+		if weights[i] /= growth; r.idle.weights > 1 {
+			state[n+i] /= growth
+		}
+	}
+}
+
+// exp32 approximates e^z for z ≥ 0 by a series, so that 1/exp32(z) is off by less than 2e-5. It has the
+// same bits on all processors.
+func exp32(z float32) float32 {
+	if z < 1.0/16 {
+		return 1 + float32(z*(1+float32(z*(0.5+float32(z*(1.0/6))))))
+	}
+	y := min(z, 64) * (1.0 / 16)
+	m := float32(y * (1 + float32(y*(0.5+float32(y*(1.0/6)))))) // e^y - 1, whose digits 1 + m would lose
+	for range 4 {
+		m = float32(m * (m + 2))
+	}
+	return 1 + m
+}

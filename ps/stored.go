@@ -1,0 +1,130 @@
+package ps
+
+import (
+	"slices"
+
+	"parley/internal/linalg"
+	"parley/internal/param"
+)
+
+// This file reads and sets the weights of a range in time and memory that follow the columns in use.
+
+// Stored returns the offsets of some columns, ascending, such that Values is 0 for all others. That holds
+// only if the range is Wide or its weights begin at 0.
+func (r *Range) Stored() []uint32 {
+	if state, ok := stateOf(r.parameters).(SparseState); ok {
+		if keys := state.Stored(); keys != nil {
+			return slices.Clone(keys)
+		}
+	} else if rows, ok := rowsOf(r.parameters).(listedRows); ok {
+		return listColumns(rows)
+	}
+	return sequence(nil, 0, r.spec.Columns())
+}
+
+// Values returns the weights of some columns at the current version, by their offsets, which ascend. In a
+// Wide range, columns that are as they were drawn are 0. The error is Invalid.
+func (r *Range) Values(offsets []uint32) ([]float32, error) {
+	if !ascending(offsets, r.spec.Columns()) {
+		return nil, param.Errorf(param.Invalid, "range %d: columns are not ascending, or beyond the %d of %v", r.spec.ID, r.spec.Columns(), r.spec.Span)
+	}
+	w := r.spec.Width
+	values := make([]float32, len(offsets)*w)
+	if state, ok := stateOf(r.parameters).(SparseState); ok {
+		state.ReadWeights(values, offsets)
+		return values, nil
+	}
+	r.parameters.read(values, offsets)
+	if r.spec.Wide && r.spec.Initial != nil && !r.spec.Dense {
+		drawn := make([]float32, w)
+		for i, o := range offsets {
+			if r.spec.draw(drawn, o*uint32(w)); sameBits(drawn, values[i*w:(i+1)*w]) {
+				clear(values[i*w : (i+1)*w])
+			}
+		}
+	}
+	return values, nil
+}
+
+// SetColumns is SetWeights for some columns, by their ascending offsets. It is called once.
+func (r *Range) SetColumns(offsets []uint32, weights []float32) error {
+	if err := r.checkInitial(weights, len(offsets)*r.spec.Width); err != nil {
+		return err
+	}
+	state, sparse := stateOf(r.parameters).(SparseState)
+	rows := rowsOf(r.parameters)
+	switch {
+	case !ascending(offsets, r.spec.Columns()) || !sparse && rows == nil:
+		return param.Errorf(param.Invalid, "range %d: the initial weights of single columns do not fit it", r.spec.ID)
+	case sparse:
+		state.SetKeys(offsets, weights)
+		return nil
+	}
+	slots := r.spec.Slots()
+	if r.async != nil {
+		slots += recentSlots
+	}
+	var all []float32
+	for some := range slices.Chunk(offsets, readKeys) {
+		m := len(some) * r.spec.Width
+		all = resize(all, m*slots)
+		clear(all[copy(all, weights[:m]):])
+		rows.write(some, all)
+		weights = weights[m:]
+	}
+	return nil
+}
+
+// checkInitial reports why weights cannot be the n initial ones.
+func (r *Range) checkInitial(w []float32, n int) error {
+	switch {
+	case r.applied > 0 || len(r.Missing()) < r.spec.Workers:
+		return param.Errorf(param.Invalid, "range %d: cannot set initial weights at version %d, after contributions have arrived", r.spec.ID, r.version)
+	case len(w) != n:
+		return param.Errorf(param.Invalid, "range %d: %d initial weights for parameters %v", r.spec.ID, len(w), r.spec.Span)
+	case !linalg.Finite(w):
+		return param.Errorf(param.Invalid, "range %d: NaN or Inf in the initial weights", r.spec.ID)
+	}
+	return nil
+}
+
+// rowsOf returns the rows behind the parameters of an update rule, and nil for others.
+func rowsOf(p parameterStore) rowStore {
+	switch t := p.(type) {
+	case *sparseParameters:
+		return t.rowStore
+	case *asyncParameters:
+		return t.rowStore
+	case *denseParameters:
+		return &t.flatStore
+	}
+	return nil
+}
+
+// listColumns returns the offsets of the columns that have rows. It is never nil.
+func listColumns(rows listedRows) []uint32 {
+	all := []uint32{}
+	rows.eachColumn(func(offsets []uint32) { all = append(all, offsets...) })
+	return all
+}
+
+// sequence returns the offsets from lo up to hi in the memory of dst.
+func sequence(dst []uint32, lo, hi int) []uint32 {
+	dst = resize(dst, hi-lo)
+	for i := range dst {
+		dst[i] = uint32(lo + i)
+	}
+	return dst
+}
+
+// appendWeights implements parameterStore.weights by read.
+func appendWeights(dst []float32, p parameterStore, l columnLayout) []float32 {
+	n := len(dst)
+	dst = slices.Grow(dst, l.n)[:n+l.n]
+	var offsets []uint32
+	for lo := 0; lo < l.columns(); lo += readKeys {
+		offsets = sequence(offsets, lo, min(lo+readKeys, l.columns()))
+		p.read(dst[n+lo*l.width:][:len(offsets)*l.width], offsets)
+	}
+	return dst
+}
