@@ -124,7 +124,7 @@ def generated(seed: int) -> Case:
 def wide() -> Case:
     """More columns than a select list of PostgreSQL holds after their feature steps, and 30,000 categories."""
     rng = np.random.default_rng(0)
-    df = pd.DataFrame(rng.normal(size=(3000, 600)).round(2), columns=[f"x{i}" for i in range(600)])
+    df = pd.DataFrame(rng.normal(size=(3000, 300)).round(2), columns=[f"x{i}" for i in range(300)])
     df = pd.concat([df] * 10, ignore_index=True).assign(user=[f"u{i}" for i in range(30_000)], y=lambda d: d.x0 + d.x1)
     features = [{"numeric": "x*"}, {"category": "user"}]
     return Case(

@@ -90,7 +90,7 @@ func (r *Result) ConfusionTable() Table {
 		return t
 	}
 	if r.Threshold != nil {
-		t.Title += fmt.Sprintf(" at threshold %.6g", *r.Threshold)
+		t.Title += fmt.Sprintf(" at threshold %.6g, with %s as the positive class", *r.Threshold, r.Confusion.Labels[1])
 	}
 	t.Header = append([]string{`actual \ predicted`}, r.Confusion.Labels...)
 	for i, counts := range r.Confusion.Counts {
