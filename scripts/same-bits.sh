@@ -29,6 +29,10 @@ linear              | number | model.kind=linear optimizer.kind=adagrad
 linear newton       | number | model.kind=linear run.tolerance=1e-3 data.hash.bits=12
 poisson             | count  | model.kind=poisson optimizer.kind=adagrad
 poisson newton      | count  | model.kind=poisson run.tolerance=1e-3 data.hash.bits=12
+glm inference       | count  | model.kind=tweedie model.inference=true data.offset=a
+glm quantile        | number | model.kind=quantile model.quantile=0.8 data.offset=a
+glm gamma adagrad   | amount | model.kind=gamma optimizer.kind=adagrad
+glm fm poisson      | count  | model.kind=fm model.loss=poisson run.epochs=5
 softmax             | class  | model.kind=softmax optimizer.kind=adagrad
 softmax newton      | class  | model.kind=softmax model.l2=1e-4 run.tolerance=1e-3 data.hash.bits=12
 softmax ovr         | class  | model.kind=softmax model.multi_class=ovr optimizer.kind=adagrad
@@ -77,11 +81,11 @@ build() { CGO_ENABLED=0 GOOS=linux GOARCH=$2 GOAMD64=$3 go build -o "$1" ./cmd/p
 awk 'function draw(n) { seed = (seed * 16807) % 2147483647; return seed % n }
 BEGIN {
 	seed = 1
-	print "a,b,c,d,sign,number,count,class"
+	print "a,b,c,d,sign,number,count,class,amount"
 	for (i = 0; i < 20000; i++) {
 		a = draw(1000) / 1000; b = draw(7); c = draw(60); d = draw(25)
 		x = a - b / 4 + c % 5 / 3 + (c + d) % 2 - draw(1000) / 500
-		print a "," b ",c" c ",d" d "," (x > 0) "," x "," int(x > 0 ? 2 * x : 0) "," (c + d + draw(2)) % 4
+		print a "," b ",c" c ",d" d "," (x > 0) "," x "," int(x > 0 ? 2 * x : 0) "," (c + d + draw(2)) % 4 "," 4 + x
 	}
 }' >"$work/rows.csv"
 head -n 401 "$work/rows.csv" >"$work/few.csv" # for jobs that search, with hundreds of passes on slow trainers
@@ -95,8 +99,10 @@ run: {workers: 6}
 output: out
 YAML
 
-# hash NAME prints the hash of what was trained into a folder.
-hash() { sed -n 's/.*"model_sha256": *"\([0-9a-f]\{64\}\)".*/\1/p' "$work/$1/report.json"; }
+# hash NAME prints the hash of what was trained into a folder, and those of its standard errors.
+hash() {
+	sed -nE 's/.*"(model_sha256|inference.json|covariance.safetensors)": *"([0-9a-f]{64})".*/\2/p' "$work/$1/report.json" "$work/$1/model/model.json"
+}
 
 # train NAME COMMAND... runs the job, with its keys, into a folder.
 train() {

@@ -40,7 +40,7 @@ func TestFamilies(t *testing.T) {
 		want [3]float64
 	}{
 		{"model.kind=tweedie model.power=1.2", [3]float64{4, 12, 4}},
-		{"model.kind=gamma data.label=grown data.offset=shift data.hash=4", [3]float64{4, 12, 4 * math.E * math.E}},
+		{"model.kind=gamma data.label=grown data.offset=shift data.hash=30", [3]float64{4, 12, 4 * math.E * math.E}},
 		{"model.kind=quantile model.quantile=0.7 data.label=shifted data.offset=shift", [3]float64{4, 12, 6}},
 	} {
 		p.ok(append([]string{"train", "glm.yaml", "--force", "model.l2=0"}, strings.Fields(c.keys)...)...)

@@ -114,5 +114,8 @@ func exportModel(ctx context.Context, model string, format export.Format, out st
 	if format.Name == "liblinear" && m.ZeroBased {
 		display.Fprintln(os.Stderr, "parley: the feature IDs of the training data start at 0, but liblinear's start at 1: add 1 to the IDs in the data that you pass to liblinear")
 	}
+	if j, err := m.MadeBy(); err == nil && format.Name == "onnx" && j.Data.Exposure != nil {
+		display.Fprintf(os.Stderr, "parley: the graph predicts the rate for the exposure 1: multiply its output by the column %s\n", j.Data.Exposure.Column)
+	}
 	return f.commit()
 }

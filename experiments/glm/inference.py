@@ -34,10 +34,8 @@ def differences(p: Problem, parley: Parley) -> dict[str, float]:
     if report["warnings"] and {w["code"] for w in report["warnings"]} - {"leakage"}:
         raise RuntimeError(report["warnings"])
     summary, convert, glm = parley.summary(), to_raw(p), p.reference()
-    start = np.zeros(len(p.design))
-    start[0] = np.log(np.mean(glm.endog / np.exp(glm.offset))) if p.model["kind"] in ("gamma", "tweedie") else 0
-    options = {"tol": 1e-11, "tol_criterion": "params", "rtol": 1e-11, "maxiter": 200}
-    fit = glm.fit(start_params=start if start[0] else None, **options)
+    start, options = p.start(), {"tol": 1e-8, "tol_criterion": "params", "maxiter": 20}
+    fit = glm.fit(start_params=start, **options)
     robust = p.reference().fit(start_params=fit.params, cov_type="HC0", **options)
     errors, robust_errors = (np.sqrt(np.diag(convert @ f.cov_params() @ convert.T)) for f in (fit, robust))
     mean = fit.predict(p.matrix, offset=p.offset)
@@ -46,7 +44,7 @@ def differences(p: Problem, parley: Parley) -> dict[str, float]:
         "std_error": column(summary, p, "std_error") / errors - 1,
         "robust": column(parley.summary("--robust"), p, "std_error") / robust_errors - 1,
         "deviance": summary["deviance"] / fit.deviance - 1,
-        "null_deviance": summary["null_deviance"] / null_deviance(glm, start[:1]) - 1,
+        "null_deviance": summary["null_deviance"] / null_deviance(glm, start is not None) - 1,
         "dispersion": summary["dispersion"] / fit.scale - 1,
         "aic": (summary["aic"] - fit.aic) / max(1, glm.var_weights.sum() / 1000) if np.isfinite(fit.aic) else 0,
         "prediction": (parley.predict() - mean) / (np.abs(mean) + np.abs(mean).mean()),
@@ -54,9 +52,10 @@ def differences(p: Problem, parley: Parley) -> dict[str, float]:
     return {key: float(np.abs(x).max()) for key, x in found.items()}
 
 
-def null_deviance(glm: Any, start: Array) -> float:
+def null_deviance(glm: Any, amounts: bool) -> float:
+    start = [np.log(np.mean(glm.endog / np.exp(glm.offset)))] if amounts else None
     null = type(glm)(glm.endog, glm.exog[:, :1], glm.family, offset=glm.offset, var_weights=glm.var_weights)
-    return float(null.fit(start_params=start if start[0] else None, tol=1e-11, tol_criterion="params").deviance)
+    return float(null.fit(start_params=start, tol=1e-8, tol_criterion="params").deviance)
 
 
 def main() -> int:

@@ -11,6 +11,7 @@ import numpy as np
 import pandas as pd
 import statsmodels.api as sm
 from numpy.typing import NDArray
+from sklearn.linear_model import TweedieRegressor
 
 Array = NDArray[np.float64]
 FAMILIES = ("linear", "logistic", "poisson", "gamma", "tweedie")
@@ -50,6 +51,16 @@ class Problem:
             return f.Tweedie(log, var_power=self.model["power"])
         all_ = {"linear": f.Gaussian(), "logistic": f.Binomial(), "poisson": f.Poisson(), "gamma": f.Gamma(log)}
         return all_[self.model["kind"]]
+
+    def start(self) -> Array | None:
+        """Return scikit-learn's estimates for gamma and Tweedie, where statsmodels may diverge from its own start."""
+        if self.model["kind"] not in ("gamma", "tweedie"):
+            return None
+        power, offset = self.model.get("power", 2), self.offset - self.offset.mean()
+        rates, weights = self.table["y"] / self.unit / np.exp(offset), self.weights * np.exp((2 - power) * offset)
+        glm = TweedieRegressor(power=power, alpha=0, link="log", solver="newton-cholesky", tol=1e-10)
+        glm.fit(self.matrix[:, 1:], rates, weights)
+        return np.asarray(np.r_[glm.intercept_ + np.log(self.unit) - self.offset.mean(), glm.coef_])
 
     def reference(self) -> Any:
         """Return the GLM of statsmodels on the rows that have a weight."""

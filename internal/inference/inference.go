@@ -16,7 +16,6 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/feature"
 	"parley/internal/job"
-	"parley/internal/kind"
 	"parley/internal/linalg"
 	"parley/internal/param"
 )
@@ -145,16 +144,15 @@ func leftOut(names []string, estimated []int, roles string) (references, omitted
 	return references, omitted
 }
 
-// toData undoes the standardization of columns and labels, both that of training and that of the features.
+// toData undoes the centering of training, which has no scales, and the standardization of the features.
 func (f *Fit) toData(m artifact.ModelDescription, t *feature.Transform) {
 	s, n := m.Scaling, len(f.Estimates)
 	// The coefficient of column i is factors[i] times its estimate, and the bias is a combination of all.
 	factors, bias := make([]float64, n), make([]float64, n)
-	bias[0] = s.LabelScale
+	bias[0] = 1
 	for at, column := range f.Columns {
-		own, u := s.Of(uint32(column)), t.Unit(uint32(column))
-		factors[at+1] = s.LabelScale / float64(own.Scale*u.Scale)
-		bias[at+1] = float64(-factors[at+1] * (u.Center + float64(own.Center*u.Scale)))
+		u := t.Unit(uint32(column))
+		factors[at+1], bias[at+1] = 1/u.Scale, -u.Center/u.Scale-s.Of(uint32(column)).Center
 	}
 	f.Estimates[0] = linalg.Dot(bias, f.Estimates) + s.Intercept() + m.LabelOffset
 	for i := 1; i < n; i++ {
@@ -162,11 +160,6 @@ func (f *Fit) toData(m artifact.ModelDescription, t *feature.Transform) {
 	}
 	convert(f.Covariance, factors, bias)
 	convert(f.Robust, factors, bias)
-	if kind.Of(m.Kind).Loss("").Labels == kind.Numbers {
-		square := float64(s.LabelScale * s.LabelScale)
-		f.Deviance, f.NullDeviance, f.Dispersion = f.Deviance*square, f.NullDeviance*square, f.Dispersion*square
-		f.Likelihood -= float64(float64(f.Rows) * linalg.Log(s.LabelScale))
-	}
 }
 
 // convert applies the linear map of toData to a covariance matrix.

@@ -101,6 +101,9 @@ func (c *Conversion) Needs() (spans []ColumnSpan) {
 			spans = append(spans, k.ColumnSpan)
 		}
 	}
+	if f := c.fixed; f != nil { // the last column: no server need hold it, but a sparse model must have it
+		spans = append(spans, ColumnSpan{f.Column, f.Column + 1})
+	}
 	return spans
 }
 

@@ -70,6 +70,8 @@ func New(j *job.Job, stats *Statistics, shape Shape, labels []int64) *Scaling {
 	s := &Scaling{Rest: 1, LabelScale: 1, Weight: stats.MeanWeight, Shape: shape}
 	freeBias := !(m.RawPenalty && m.PenalizeBias)
 	switch {
+	case m.Inference: // its float64 solves need no scales, which would round the values once more
+		s.Columns = centersOnly(stats.Columns)
 	case !m.RawPenalty:
 		s.Columns, s.Rest = stats.Columns, stats.Rest
 	case freeBias && !shape.Pairs:
@@ -94,6 +96,8 @@ func New(j *job.Job, stats *Statistics, shape Shape, labels []int64) *Scaling {
 			s.LabelScale = stats.Spread
 		}
 		s.Smoothing = float64(m.Quantile*(1-m.Quantile)) / 2 * stats.Spread / s.LabelScale
+	case m.RowLoss().Labels == kind.Numbers && m.Inference:
+		s.LabelCenter = float64(float32(stats.LabelMean))
 	case m.RowLoss().Labels == kind.Numbers:
 		if freeBias {
 			s.LabelCenter = stats.LabelMean

@@ -8,6 +8,7 @@ package selfcheck
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"parley/internal/job"
 	"parley/internal/metric"
@@ -207,6 +208,9 @@ func savedWorse(r *Result, train *metric.Summary) *param.Warning {
 		return nil
 	}
 	if r.Plan.Train.AbsentClasses() != nil { // the training loss has left them out
+		return nil
+	}
+	if r.Plan.Job.Method().FullBatch() && slices.Max(r.Losses) > 1e9*null.loss { // a rejected step has swamped the running sum of losses
 		return nil
 	}
 	last := r.Losses[len(r.Losses)-1]

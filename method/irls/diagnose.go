@@ -63,10 +63,11 @@ func collinearity(p *plan.Plan, dependence []float64) error {
 	if len(names) == 1 {
 		what = fmt.Sprintf("the column %s is constant, and so collinear with the bias: its coefficient", names[0])
 	}
+	hint := ""
 	if p.TrainRows <= p.Train.Columns {
-		what += fmt.Sprintf(", with %d rows for %d columns,", p.TrainRows, p.Train.Columns)
+		hint = fmt.Sprintf("there are only %d rows for %d columns: add rows, ", p.TrainRows, p.Train.Columns)
 	}
-	return param.Errorf(param.Invalid, "model.inference: %s cannot be estimated; remove a feature from data.features, or set model.l2", what)
+	return param.Errorf(param.Invalid, "model.inference: %s cannot be estimated; %sremove a feature from data.features, or set model.l2", what, hint)
 }
 
 // separation returns the error for a direction in which the likelihood grows without end.

@@ -70,19 +70,7 @@ func TestBands(t *testing.T) {
 	for _, size := range []int{bandSize, 30} {
 		m := &Method{family: family{power: 2}, roles: strings.Repeat("a", columns), n: columns + 1}
 		m.cut(size)
-		s := m.NewState(ps.Spec{}).(*state)
-		for round := 0; round < 500 && s.head[task] <= scores; round++ {
-			p := pass{workers: &workers{Method: m, order: s.order, plan: &plan.Plan{Scaling: &scaling.Scaling{Weight: 1}}}, sums: m.sumsOf(make([]float64, m.sumsSize(s.order)))}
-			for i := range data.Rows() {
-				p.add(data, i)
-			}
-			s.take(p.sums)
-			var snapshot ps.Snapshot
-			s.Save(&snapshot)
-			s = m.NewState(ps.Spec{}).(*state)
-			s.Load(&snapshot)
-		}
-		f, err := m.Fit(s.memory)
+		f, err := m.Fit(solve(m, data).memory)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -91,4 +79,41 @@ func TestBands(t *testing.T) {
 	if !slices.Equal(results[0], results[1]) || math.Abs(results[0][0]-math.Log(0.01)) > 0.5 {
 		t.Errorf("estimates %v and %v", results[0][:columns], results[1][:columns])
 	}
+}
+
+// TestSeparation: one row on the wrong side makes a steep model finite.
+func TestSeparation(t *testing.T) {
+	for wrong, want := range map[int]float64{-1: separated, 201: converged} {
+		data := &batch.CSR{Offsets: []uint32{0}}
+		for i := range 400 {
+			label := float32(i / 200)
+			if i == wrong {
+				label = 0
+			}
+			data.Columns, data.Values = append(data.Columns, 0), append(data.Values, float32(i)-199.5)
+			data.Labels, data.Offsets = append(data.Labels, label), append(data.Offsets, uint32(i+1))
+		}
+		m := &Method{family: family{binary: true}, roles: "a", n: 2}
+		if m.cut(bandSize); solve(m, data).head[task] != want {
+			t.Errorf("wrong row %d: the outcome is not %v", wrong, want)
+		}
+	}
+}
+
+// solve runs the rounds of one worker, and restores the state from a snapshot after each.
+func solve(m *Method, data *batch.CSR) *state {
+	s := m.NewState(ps.Spec{}).(*state)
+	for round := 0; round < 500 && s.head[task] <= scores; round++ {
+		w := &workers{Method: m, order: s.order, plan: &plan.Plan{Scaling: &scaling.Scaling{Weight: 1}}}
+		p := pass{workers: w, sums: m.sumsOf(make([]float64, m.sumsSize(s.order))), positive: 1}
+		for i := range data.Rows() {
+			p.add(data, i)
+		}
+		s.take(p.sums)
+		var snapshot ps.Snapshot
+		s.Save(&snapshot)
+		s = m.NewState(ps.Spec{}).(*state)
+		s.Load(&snapshot)
+	}
+	return s
 }

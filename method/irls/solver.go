@@ -184,10 +184,13 @@ func (s *solver) advance(x sums) {
 		}
 	}
 	factor.forward(step)
+	before := p[decrement]
 	p[decrement] = linalg.Dot(step, step)
 	factor.backward(step)
 	running := s.separable() && s.l2 == 0 && x.totals[runaways] > 0
-	if running && (dependent != nil || p[decrement] <= separationTolerance*p[firstLoss]/x.totals[rows]) {
+	// Near a maximum the decrement falls quadratically, and under separation only by a constant factor.
+	endless := before <= separationTolerance*p[firstLoss]/x.totals[rows] && p[decrement] >= before/100
+	if running && (dependent != nil || endless) {
 		for at, i := range parameters {
 			step[at] = s.step[i]
 		}

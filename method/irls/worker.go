@@ -76,7 +76,7 @@ func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error
 			}
 		})
 	}
-	if out.Loss = s.RawLoss(p.reported / s.Weight); !(math.Abs(out.Loss) < overflow && p.totals[loss] < overflow) {
+	if out.Loss = p.reported / s.Weight; !(math.Abs(out.Loss) < overflow && p.totals[loss] < overflow) {
 		clear(scalars)
 		out.Loss, p.totals[loss] = overflow/(1<<20), overflow
 	}
