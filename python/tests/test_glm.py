@@ -39,6 +39,7 @@ def test_quantile(matrix):
     assert_allclose(*(mean_pinball_loss(y, m.fit(X, y).predict(X), alpha=0.9) for m in (ours, theirs)), rtol=1e-3)
 
 
+@pytest.mark.filterwarnings("ignore::parley.ParleyWarning")  # Ten epochs need not converge.
 @pytest.mark.parametrize("kind", ["fm", "mlp"])
 def test_exposure_selects_the_poisson_loss(claims, kind):
     X, y = claims
