@@ -7,6 +7,7 @@ import sys
 import delta_table
 import kafka_topic
 import kinesis_stream
+import one_pass
 import rig
 
 SCENARIOS = {
@@ -17,6 +18,7 @@ SCENARIOS = {
     "brokers": kafka_topic.brokers,
     "kinesis": kinesis_stream.resharding,
     "delta": delta_table.spark_query,
+    "onepass": one_pass.losses,
 }
 
 
