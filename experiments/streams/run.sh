@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Trains on real streams, with faults (README.md). Exit code 1 if a check fails.
 #
-#   experiments/streams/run.sh DIR [formats|secure|kills|speed|brokers|kinesis|delta]...     default: all
+#   experiments/streams/run.sh DIR [formats|secure|kills|speed|brokers|kinesis|delta|onepass]...     default: all
 #
 # It installs the servers and clients into DIR, and stops them at the end. PARLEY=FILE uses that binary. PORT=22000
 # is the first of 100 ports.
