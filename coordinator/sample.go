@@ -45,7 +45,7 @@ func (m *Machine) sampled(from *member, statistics []byte) {
 			return m.errorAt(from.Node, fmt.Errorf("data.train: statistics: %w", err))
 		}
 		train.Statistics, train.Warnings = found.Statistics, slices.Concat(train.Warnings, found.Warnings)
-		train.Baseline = found.Baseline
+		train.Baseline, train.Additive = found.Baseline, found.Additive
 		return nil
 	}, then: func() {
 		m.units.reset()

@@ -17,10 +17,15 @@ import (
 
 // A sample is complete with so many rows or nonzeros. Scales need not be exact: they change how
 // fast training converges and what the automatic penalty means, not what a model can be.
-const sampleRows, sampleNonzeros = 1 << 17, 1 << 23
+const SampleRows, sampleNonzeros = 1 << 17, 1 << 23
 
 // Sample returns some of the rows that a job trains on. The dataset must use its final manifest.
 func (d *Dataset) Sample(ctx context.Context, data *job.Data) (*scaling.Sample, error) {
+	return d.SampleOf(ctx, data, SampleRows)
+}
+
+// SampleOf is Sample for about so many rows.
+func (d *Dataset) SampleOf(ctx context.Context, data *job.Data, sampleRows int) (*scaling.Sample, error) {
 	v := d.usedView()
 	m := v.manifest
 	s := &scaling.Sample{Rows: &batch.CSR{Offsets: []uint32{0}}, Columns: m.Columns, Labels: m.LabelValues(), Raw: m.Sparse && data.Text == nil}
@@ -36,7 +41,7 @@ func (d *Dataset) Sample(ctx context.Context, data *job.Data) (*scaling.Sample, 
 			return nil, err
 		}
 		if cap(s.Rows.Values) == 0 { // growing by appending would take five times the memory
-			n := min(min(m.Rows, sampleRows)*int64(len(rows.Values))/int64(max(1, rows.Rows())), sampleNonzeros) * 9 / 8
+			n := min(min(m.Rows, int64(sampleRows))*int64(len(rows.Values))/int64(max(1, rows.Rows())), sampleNonzeros) * 9 / 8
 			s.Rows.Columns, s.Rows.Values = make([]uint32, 0, n), make([]float32, 0, n)
 		}
 		for i := range rows.Rows() {
@@ -98,6 +103,9 @@ func sampleRow(to, rows *batch.CSR, i int) (weighs int) {
 	}
 	if rows.Exposure != nil {
 		to.Exposure = append(to.Exposure, rows.Exposure[i])
+	}
+	if rows.Folds != nil {
+		to.Folds = append(to.Folds, rows.Folds[i])
 	}
 	if lo, hi := rows.Offsets[i], rows.Offsets[i+1]; batch.Weight(rows.Weights, i) > 0 {
 		to.Columns, to.Values, weighs = append(to.Columns, rows.Columns[lo:hi]...), append(to.Values, rows.Values[lo:hi]...), 1

@@ -12,6 +12,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/method/gam"
 	"parley/method/hals"
 	"parley/method/irls"
 	"parley/method/lanczos"
@@ -48,6 +49,7 @@ var constructors = map[string]func(Settings) (Method, error){
 	"gibbs":     newFullBatch,
 	"stagewise": newFullBatch,
 	"irls":      func(s Settings) (Method, error) { return irls.New(s.Job, int(s.Penalized)) },
+	"additive":  func(s Settings) (Method, error) { return gam.New(s.Job), nil },
 	"lanczos":   func(s Settings) (Method, error) { return lanczos.ForJob(s.Job) },
 	"online_em": func(s Settings) (Method, error) {
 		return onlineem.Method{Job: s.Job, PerEpoch: int64(s.PerEpoch), Tail: s.Penalized}, nil

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/batch"
+	"parley/trainer/additive"
 )
 
 // Contribution is the part that one column of the model has in a prediction.
@@ -15,11 +16,14 @@ type Contribution struct {
 
 // Contributions returns the top contributions to the prediction for a row, the largest in magnitude first, in the memory of
 // dst. Of a linear model with one output they are the terms of its margin, weight × value, so with the bias they add up to
-// it. Of other models they are the effects of [Model.Explain].
+// it. So do those of an additive one, which has one for each feature. Of other models they are the effects of [Model.Explain].
 func (m *Model) Contributions(dst []Contribution, rows *batch.CSR, row, top int) ([]Contribution, error) {
 	one := m.rowOf(rows, row)
 	dst = dst[:0]
-	if m.Stored.IsLinear() && m.classifier == nil {
+	if curved, ok := m.model.(*additive.Model); ok && m.classifier == nil {
+		centered := m.centers.Apply(one)
+		dst = additiveContributions(dst, curved.Locator, centered.Columns, centered.Values, m.parameters.all)
+	} else if m.Stored.IsLinear() && m.classifier == nil {
 		centered := m.centers.Apply(one)
 		err := m.parameters.with(centered, func(placed *batch.CSR, weights []float32) {
 			for i, column := range centered.Columns {

@@ -77,6 +77,9 @@ func modelOf(stored *artifact.Model, j *job.Job) (_ trainer.Model, err error) {
 	if stored.Kind != j.Model.Kind {
 		return nil, fmt.Errorf("%s: the model has kind %q, but its job has kind %q: copy the model again", stored.Dir(), stored.Kind, j.Model.Kind)
 	}
+	if b := j.Model.Basis; stored.Sizes().Effects != b.Effects() || b.HasTerms() && (b.Check() != nil || int64(b.Columns) != stored.Columns) {
+		return nil, param.Errorf(param.Corrupt, "%s: the curves and pairs of the model's job do not match its tensors: copy the model again", stored.Dir())
+	}
 	s := models.Settings{Model: j.Model, Layers: stored.Sizes().Layers, Labels: stored.Labels, Clip: stored.Clip}
 	s.Model.Topics = stored.Sizes().Topics
 	if j.Model.Dim > 0 {

@@ -49,6 +49,7 @@ if [ -n "$checks" ]; then
 	"$venv/bin/mypy" experiments/glm || failed=1
 	"$venv/bin/mypy" experiments/splits || failed=1
 	"$venv/bin/mypy" experiments/sql || failed=1
+	"$venv/bin/mypy" experiments/gam || failed=1
 	MYPYPATH=experiments/sharding "$venv/bin/mypy" experiments/lda || failed=1
 	MYPYPATH=experiments/sharding "$venv/bin/mypy" experiments/large || failed=1
 	"$venv/bin/pip" install --quiet --no-build-isolation --no-deps --force-reinstall .

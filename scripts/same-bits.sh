@@ -48,6 +48,8 @@ wide_deep           | sign   | model.kind=wide_deep model.dim=4 model.layers=[16
 mlp alone           | number | model.kind=mlp model.l2=0 model.hidden=[8]
 wide_deep alone     | class  | model.kind=wide_deep model.loss=softmax model.l2=0 model.layers=[8]
 mlp as linear       | sign   | model.kind=mlp
+gam alone           | number | model.kind=linear model.gam=true
+gam softmax alone   | class  | model.kind=softmax model.gam=true
 lsi                 |        | model.kind=lsi model.topics=20 data.hash.bits=12
 lda                 |        | model.kind=lda model.topics=10
 nmf                 |        | model.kind=nmf model.topics=10 model.l2=1e-5

@@ -122,6 +122,9 @@ func NewHost(config Config) *Host {
 // Plan returns the plan of the host's job.
 func (h *Host) Plan() *plan.Plan { return h.config.Plan }
 
+// Model returns the model of the host's job.
+func (h *Host) Model() Model { return h.config.Model }
+
 // Partitioner returns the partitioner for the job's ranges.
 func (h *Host) Partitioner() *Partitioner { return h.ranges }
 

@@ -14,24 +14,30 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/display"
+	"parley/internal/effectpage"
 	"parley/internal/explain"
 )
 
 func modelShowCommand() *cobra.Command {
 	var asJSON bool
 	var top int
+	var page string
 	c := &cobra.Command{Use: "show MODEL", Short: "Show a model's kind, metrics and largest weights", Args: exactArgs("MODEL"), ValidArgsFunction: completeArgs(directories),
 		Long: `Show prints the kind, tensor shapes, metrics and hashes of a model. For a linear model it also
 prints the largest weights (coefficients) with their feature names, or feature IDs if there are no
 names. Positive weights, which favor the class or a larger value, come first, then negative weights.
+For an additive model (model.gam) it ranks the features and pairs by importance instead. --html
+draws the effect of each feature and pair of a linear or additive model.
 MODEL is a job's output directory or its model subdirectory; either may be an s3:// URL.
 
 Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found.`,
 		Example: `  parley model show runs/a9a
   parley model show runs/a9a --top 50
+  parley model show runs/claims --html claims.html
   parley model show runs/a9a --json`}
 	c.Flags().IntVar(&top, "top", 10, "number of positive and of negative weights to show per class")
 	c.Flags().BoolVar(&asJSON, "json", false, "print model.json with the largest weights")
+	c.Flags().StringVar(&page, "html", "", "also write a self-contained page with a chart of each effect to this file")
 	c.RunE = runE(func(c *cobra.Command, args []string) error {
 		if top < 0 {
 			return exit(exitUsage, errors.New("--top must be at least 0"))
@@ -47,11 +53,17 @@ Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found
 				return err
 			}
 		}
+		if shown.Effects, err = showEffects(m, page, c.Flags().Changed("html")); err != nil {
+			return err
+		}
 		if asJSON {
 			return printJSON(os.Stdout, shown)
 		}
 		if err := printModel(m); err != nil || top == 0 {
 			return err
+		}
+		if m.IsAdditive() {
+			return printEffects(os.Stdout, shown.Effects[:min(len(shown.Effects), 2*top)])
 		}
 		return printHeaviest(os.Stdout, shown.Heaviest)
 	})
@@ -62,6 +74,7 @@ Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found
 type shownModel struct {
 	*artifact.Model
 	Heaviest []explain.OutputWeights `json:"heaviest,omitempty"` // of a linear model, in the order of its classes
+	Effects  []effectpage.Effect     `json:"effects,omitempty"`  // of an additive model, the most important first
 }
 
 func printModel(m *artifact.Model) error {

@@ -220,6 +220,11 @@ func (d *jobDraft) model() {
 	if d.survey.Sparse != nil {
 		d.line("# The labels: %s.", g.about)
 	}
+	if d.survey.Sparse == nil && len(d.texts) == 0 {
+		d.line("# gam gives numeric features curves, and finds pairs that interact. Without it the model is linear.")
+		d.line("model: {kind: %s, gam: true}   # %s", g.kind, g.why)
+		return
+	}
 	d.line("model: {kind: %s}   # %s; the optimizer is chosen from the data", g.kind, g.why)
 }
 

@@ -47,9 +47,12 @@ const (
 
 // Format is the highest version of model.json. A model has the lowest version that can hold it, so
 // that older builds open all that they can predict with.
-const Format = 4
+const Format = 5
 
 func (m *Model) format() int {
+	if m.IsAdditive() {
+		return 5
+	}
 	if m.Sparse != nil {
 		return 4
 	}

@@ -11,6 +11,9 @@ import (
 // Earlier describes the columns and labels of m for a warm start. The error is param.Corrupt for
 // files that were changed.
 func (m *Model) Earlier() (e *feature.WarmStartModel, err error) {
+	if err := m.RefuseAdditive("a warm start needs a model with one weight for each column", "remove model.init"); err != nil {
+		return nil, err
+	}
 	sizes := m.Sizes()
 	e = &feature.WarmStartModel{Columns: m.Columns, ZeroBased: m.ZeroBased, Labels: m.Labels, LabelNames: m.LabelNames, Clip: m.Clip,
 		FixedFields: sizes.Layers != nil && sizes.Factors > 0}

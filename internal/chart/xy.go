@@ -32,6 +32,8 @@ type XY struct {
 	Series []Series
 	// Reference is a dashed line to compare with, such as the diagonal. It extends the axes like a series.
 	Reference []Point
+	// Density is drawn under the lines, within their range of X.
+	Density []Bin
 }
 
 // The size of the drawing, and the edges of its plot area. The browser scales it.
@@ -56,6 +58,7 @@ func (c XY) HTML() HTML {
 	}
 	b.printf(`<text x="%d" y="%d" text-anchor="middle">%s</text>`+"\n", (left+right)/2, height-6, c.X.Label)
 	b.printf(`<text transform="translate(11 %d) rotate(-90)" text-anchor="middle">%s</text>`+"\n", (top+bottom)/2, c.Y.Label)
+	b.density(c.Density, x)
 	b.line("reference", Series{Points: c.Reference}, x, y)
 	var names []string
 	for i, s := range c.Series {

@@ -102,15 +102,40 @@ func (x *linearProblem) asymptotic() bool {
 
 // linear completes a job of a linear kind.
 func linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
+	if found := p.Train.Additive; found != nil {
+		return additive(j, p, found)
+	}
+	return plainLinear(j, p)
+}
+
+// additive completes the job of an additive model with what its search has found.
+func additive(j *job.Job, p *plan.Plan, found *plan.AdditiveSearch) (*job.Job, []Decision) {
+	j.Model.Basis = found.Basis
+	decisions := []Decision{{"model.gam", j.Model.GAM, found.Summary}}
+	if !j.Model.GAM {
+		decisions[0].Key, decisions[0].Value = "data.features", "spline"
+	}
+	if found.Basis.HasTerms() {
+		return j, decisions
+	}
+	j, more := plainLinear(j, p)
+	return j, append(decisions, more...)
+}
+
+// plainLinear completes a job without curves.
+func plainLinear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	open, x := p.Job.Open, newProblem(p)
 	if open.Given && j.Optimizer.Kind == "adagrad" {
 		return j, adagrad(j, open, x, p)
 	}
 	solver := x.solver(float64(p.Keys), open.L2)
 	if why := tooWideForFullBatch(p); why != "" && !open.Given {
+		if j.Additive() { // whose defaults were those of lbfgs
+			j.Optimizer, j.Run.Tolerance, j.Run.Epochs = job.Optimizer{Kind: "adagrad"}, 0, 5
+		}
 		return j, append([]Decision{{"optimizer.kind", "adagrad", why}}, adagrad(j, &job.AutoSettings{Batch: true, Rate: true, L2: open.L2}, x, p)...)
 	}
-	if !open.Given && !solver.Exact && j.Model.Init == "" {
+	if !open.Given && !solver.Exact && j.Model.Init == "" && !j.Additive() {
 		if why := x.prefersAdaGrad(j, p.Train, solver); why != "" {
 			return j, append([]Decision{{"optimizer.kind", "adagrad", why}}, adagrad(j, &job.AutoSettings{Batch: true}, x, p)...)
 		}

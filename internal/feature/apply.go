@@ -97,6 +97,7 @@ func (a *Applier) Apply(dst *batch.CSR, b *table.Batch) {
 	for i := range a.t.blocks {
 		a.fill(in, i)
 	}
+	a.fillSlopes()
 	a.appendFactors(dst, in)
 	a.restoreWeightless(dst, in)
 	a.assemble(dst, in)

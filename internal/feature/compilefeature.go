@@ -101,7 +101,7 @@ func (c *planCompiler) feature(path string, f job.Feature) {
 	case f.Time != "":
 		c.time(path, f)
 	default:
-		c.crosses = append(c.crosses, pendingCross{f.Cross, len(c.plan.recipe.Features)})
+		c.crosses = append(c.crosses, pendingCross{f.Cross, len(c.plan.recipe.Features), f.Slope})
 		c.add(path+".cross", featureSpec{Kind: category, MinCount: max(1, f.MinCount)})
 	}
 }
@@ -121,7 +121,7 @@ func (c *planCompiler) usable(path, name string) bool {
 }
 
 func (c *planCompiler) numeric(path string, f job.Feature) {
-	out := featureSpec{Kind: numeric, Column: f.Numeric, Scale: f.Scale, Bins: f.Bins, Refuse: f.Missing == "refuse"}
+	out := featureSpec{Kind: numeric, Column: f.Numeric, Scale: f.Scale, Bins: f.Bins, Refuse: f.Missing == "refuse", Spline: f.Spline, Monotone: f.Monotone}
 	if f.Scale == 0 {
 		out.Scale = 1
 	}
@@ -180,6 +180,7 @@ func (c *planCompiler) time(path string, f job.Feature) {
 type pendingCross struct {
 	names   []string
 	feature int
+	slope   bool
 }
 
 // crossed finds the parts of a crossed feature.
@@ -187,6 +188,10 @@ func (c *planCompiler) crossed(x pendingCross) {
 	names, path := x.names, c.plan.paths[x.feature]
 	if len(names) < 2 {
 		c.fault(path, "a crossed feature needs at least two columns")
+		return
+	}
+	if x.slope {
+		c.sloped(x)
 		return
 	}
 	var parts []categorySource

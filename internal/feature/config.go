@@ -76,6 +76,11 @@ type featureSpec struct {
 	Standardize bool     `json:"standardize,omitempty"`
 	Refuse      bool     `json:"refuse,omitempty"` // missing numbers are bad rows
 	Bins        int      `json:"bins,omitempty"`
+	// Spline and Monotone are those of the job, for the curve of a numeric feature.
+	Spline   int    `json:"spline,omitempty"`
+	Monotone string `json:"monotone,omitempty"`
+	// Slope is the column of a numeric feature, whose value a category has in place of 1.
+	Slope string `json:"slope,omitempty"`
 	// Trend says that the column has times, which are limited to those near the training data.
 	Trend bool `json:"trend,omitempty"`
 	// Parts and MinCount are of a category; more than one part are a crossed feature.
@@ -104,6 +109,9 @@ func (f *featureSpec) name() string {
 	names := make([]string, len(f.Parts))
 	for i, p := range f.Parts {
 		names[i] = p.Name
+	}
+	if f.Slope != "" {
+		return f.Slope + cross + strings.Join(names, cross)
 	}
 	return strings.Join(names, cross)
 }

@@ -105,7 +105,9 @@ func (f *featureStats) finish(b *fittedFeature, spec *featureSpec, path string, 
 		b.Edges = f.quantiles.edges(spec.Bins)
 		return nil
 	}
-	b.set(f.moments, spec.Standardize, rules)
+	if b.set(f.moments, spec.Standardize, rules); spec.Monotone != "" {
+		b.Far = 0 // the mean in place of an outlier would break the order
+	}
 	if rules > 3 && f.moments.cancels() {
 		spec.Standardize = true // with a deviation of 1 the unit stays, and the bias takes the offset
 	}

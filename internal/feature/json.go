@@ -240,6 +240,9 @@ func (f *featureSpec) checkParts(r *featureConfig) error {
 	if len(f.Parts) == 0 || f.Column != "" {
 		return fmt.Errorf("a category needs parts")
 	}
+	if f.Slope != "" && r.numberOf(f.Slope) < 0 {
+		return fmt.Errorf("its slopes are of %q, which is no numeric feature", f.Slope)
+	}
 	for _, p := range f.Parts {
 		switch {
 		case p.Name == "" || (p.Column == "") == (p.Bins == nil) || p.Time != "" && (timeParts[p.Time] == 0 || p.Column == ""):

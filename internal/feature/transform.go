@@ -116,7 +116,7 @@ func (t *Transform) layOut(paths []string) error {
 		}
 		if f.Kind == category {
 			b.index = dictionaryOf(b.Values, len(f.Parts))
-			if t.recipe.Rules > 1 && len(f.Parts) == 1 && f.Parts[0].Time == "" {
+			if t.recipe.Rules > 1 && len(f.Parts) == 1 && f.Parts[0].Time == "" && f.Slope == "" {
 				b.byCanonical = indexByCanonical(b.Values)
 			}
 			b.small = b.columnsOf(f)

@@ -10,6 +10,10 @@ import (
 func (t *Transform) RawNumbers() (columns []uint32) {
 	for i := range t.blocks {
 		switch f := &t.recipe.Features[i]; {
+		case f.Slope != "" && t.recipe.HashBits == 0 && !t.recipe.Features[t.recipe.numberOf(f.Slope)].Standardize:
+			for c := range uint32(t.blocks[i].width(f)) {
+				columns = append(columns, t.blocks[i].base+c)
+			}
 		case f.Kind != numeric || f.Standardize:
 		case t.recipe.HashBits > 0:
 			columns = append(columns, t.hashedNumber(f))
@@ -25,7 +29,7 @@ func (t *Transform) RawNumbers() (columns []uint32) {
 func (t *Transform) OneHot(visit func(first, end uint32)) {
 	for i := range t.blocks {
 		b, f := &t.blocks[i], &t.recipe.Features[i]
-		if n := uint32(b.width(f)); t.recipe.HashBits == 0 && f.Kind != numeric && !b.Other && n > 0 {
+		if n := uint32(b.width(f)); t.recipe.HashBits == 0 && f.Kind != numeric && f.Slope == "" && !b.Other && n > 0 {
 			visit(b.base, b.base+n)
 		}
 	}

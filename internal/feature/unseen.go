@@ -12,7 +12,9 @@ import (
 )
 
 // isPlain reports whether the feature is a categorical one of the cells of a single column.
-func (f *featureSpec) isPlain() bool { return len(f.Parts) == 1 && f.Parts[0].Time == "" }
+func (f *featureSpec) isPlain() bool {
+	return len(f.Parts) == 1 && f.Parts[0].Time == "" && f.Slope == ""
+}
 
 // UnseenCounter counts the values of categorical features that have no column of their own in a model:
 // the training data lacked them, or had them less than min_count times.

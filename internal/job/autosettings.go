@@ -37,7 +37,7 @@ func (d *decoder) autoSettings(j *Job) *AutoSettings {
 		return nil
 	}
 	switch key := d.methodKey(j); {
-	case key == "":
+	case key == "" || j.Additive():
 		return &AutoSettings{Rules: OpenRules, L2: !d.given("model.l2")}
 	case j.Optimizer.Kind == "newton":
 		open := &AutoSettings{Rules: OpenRules, Given: true}

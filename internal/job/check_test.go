@@ -43,7 +43,7 @@ func TestFaultsOfFeatures(t *testing.T) {
 		{"features: [{cross: [a, b, a]}]", `features[0].cross[2]: "a" is a duplicate of item [0]; keep one of them`},
 		{"features: [{cross: [a, '']}]", "features[0].cross[1]: must not be empty"},
 		{"features: [{cross: [a, ~]}]", "features[0].cross[1]: has no value; give it one, or remove it"},
-		{"features: [a, {numeric: 3}, ~]", "features[0]: must be a mapping of keys (numeric, transform, scale, bins, missing, category, min_count, reference, time, parts, cross, ignore), not \"a\"\n" +
+		{"features: [a, {numeric: 3}, ~]", "features[0]: must be a mapping of keys (numeric, transform, scale, bins, spline, monotone, missing, category, min_count, reference, time, parts, cross, slope, ignore), not \"a\"\n" +
 			"features[1].numeric: must be text, not 3; put it in quotes\nfeatures[2]: has no value; give it one, or remove it"},
 		{"features: [{numeric: a, tranform: log}]", "features[0].tranform: unknown key; did you mean data.features[0].transform?"},
 		{"features: [{numeric: a, transform: log}]", `features[0].transform: must be a list of text, not "log"; put it in brackets`},

@@ -21,6 +21,7 @@ func (c *checker) train(j *Job) {
 		c.threshold(j)
 		c.inference(j)
 		c.negativeRate(j)
+		c.additive(j)
 		c.ownMethod(j)
 		c.loss(j)
 		c.layers(j)

@@ -244,7 +244,7 @@ func TestFaultsOfDataOverrides(t *testing.T) {
 		{"data.features[0][1]=x", "data.features[0] is a mapping, not a list"},
 		{"data.features[0].min_count=x", `must be an integer, not "x"`},
 		{"data.features[0].bin=3", "unknown key; did you mean data.features[0].bins?"},
-		{"data.features[0]=3", "must be a mapping of keys (numeric, transform, scale, bins, missing, category, min_count, reference, time, parts, cross, ignore), not 3"},
+		{"data.features[0]=3", "must be a mapping of keys (numeric, transform, scale, bins, spline, monotone, missing, category, min_count, reference, time, parts, cross, slope, ignore), not 3"},
 		{"data[0]=3", "data is a mapping, not a list"},
 		{"data.features[0=3", "unknown key; did you mean data.features?"},
 		{"data.quality.labels.0=3", "data.quality.labels is a list, not a mapping of keys"},

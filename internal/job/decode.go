@@ -63,6 +63,10 @@ func (d *decoder) mapping(path string, n *yamlNode, v reflect.Value) {
 func (d *decoder) value(path string, n *yamlNode, v reflect.Value, r valueConstraints) {
 	switch v.Kind() {
 	case reflect.Pointer:
+		if r.auto && n.shape == scalar && n.text == auto {
+			delete(d.at, path)
+			return
+		}
 		made := reflect.New(v.Type().Elem())
 		setDefaults(made.Elem())
 		d.value(path, n, made.Elem(), r)

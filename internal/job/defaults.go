@@ -125,6 +125,9 @@ func (d *decoder) defaultOptimizer(j *Job) {
 			o.Kind = "lbfgs"
 		}
 	}
+	if k.IsConvex() && j.Additive() && !d.given("optimizer.kind") {
+		o.Kind = "lbfgs"
+	}
 	if !d.given("optimizer.rate") {
 		o.Rate = cmp.Or(k.Rates[o.Kind], defaultRates[o.Kind], 1) // a kind that is none is a fault of its own
 		if o.Kind == "adagrad" && j.Model.Adapts() {
@@ -152,7 +155,9 @@ func (d *decoder) defaultRun(j *Job) {
 		r.Epochs = cmp.Or(method.Epochs, r.Epochs)
 	}
 	if !d.given("run.tolerance") {
-		r.Tolerance = cmp.Or(method.Tolerance, r.Tolerance)
+		if r.Tolerance = cmp.Or(method.Tolerance, r.Tolerance); method.Optimizer && j.Additive() {
+			r.Tolerance = additiveTolerance
+		}
 	}
 	if !d.given("run.workers") {
 		r.Workers = cmp.Or(method.Workers, r.Workers)

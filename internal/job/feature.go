@@ -16,6 +16,9 @@ type Feature struct {
 	Scale float64 `yaml:"scale" json:"scale,omitempty" jsonschema:"default=1" jsonschema_description:"Factor applied to a numeric feature."`
 	// Bins makes a category of a numeric column: quantile bins.
 	Bins int `yaml:"bins" json:"bins,omitempty" jsonschema:"minimum=2,maximum=65536" jsonschema_description:"Number of quantile bins."`
+	// Spline is the number of knots of a curve, and Monotone its direction. Either gives the feature one.
+	Spline   int    `yaml:"spline" json:"spline,omitempty" jsonschema:"minimum=2,maximum=200" jsonschema_description:"Number of knots of a piecewise linear curve, for linear models."`
+	Monotone string `yaml:"monotone" json:"monotone,omitempty" jsonschema:"enum=increasing,enum=decreasing" jsonschema_description:"Gives the feature a curve that never falls (increasing) or never rises (decreasing), for linear models."`
 	// Missing says what a missing number is.
 	Missing  string `yaml:"missing" json:"missing,omitempty" jsonschema:"enum=mean,enum=refuse,default=mean" jsonschema_description:"Missing values: mean imputes the mean and adds an indicator column; refuse makes the row a bad row."`
 	Category string `yaml:"category" json:"category,omitempty" jsonschema:"minLength=1" jsonschema_description:"Categorical feature, one-hot encoded: a column, a pattern, or a list of either."`
@@ -27,6 +30,7 @@ type Feature struct {
 	Time      string   `yaml:"time" json:"time,omitempty" jsonschema:"minLength=1" jsonschema_description:"Datetime feature: a column, a pattern, or a list of either."`
 	Parts     []string `yaml:"parts" json:"parts,omitempty" jsonschema:"minItems=1,enum=hour,enum=weekday,enum=month,enum=day,enum=minute,enum=year,enum=trend" jsonschema_description:"Datetime components, named COLUMN.PART; trend is numeric, the others are categorical."`
 	Cross     []string `yaml:"cross" json:"cross,omitempty" jsonschema:"minItems=2,minLength=1" jsonschema_description:"Crossed feature: the interaction of categorical columns, bins or datetime components."`
+	Slope     bool     `yaml:"slope" json:"slope,omitempty" jsonschema_description:"Whether a crossed feature of a numeric column and categories has a slope for each category."`
 	Ignore    string   `yaml:"ignore" json:"ignore,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column to exclude from the inferred features: a column, a pattern, or a list of either."`
 	// More are the columns after the first, where Numeric, Category, Time or Ignore is written
 	// as a list. It is not a key of the job file.
@@ -47,6 +51,7 @@ var featureOptions = []struct {
 	{"transform", []string{"numeric"}}, {"scale", []string{"numeric"}}, {"bins", []string{"numeric"}},
 	{"missing", []string{"numeric"}}, {"min_count", []string{"category", "cross"}}, {"parts", []string{"time"}},
 	{"reference", []string{"category"}},
+	{"spline", []string{"numeric"}}, {"monotone", []string{"numeric"}}, {"slope", []string{"cross"}},
 }
 
 // feature checks what no tag of a feature can say.
@@ -85,6 +90,7 @@ func (c *checker) feature(path string, f *Feature) {
 func (c *checker) options(path string, f *Feature, kind string) {
 	switch kind {
 	case "numeric":
+		c.curveOptions(path, f)
 		if f.Scale == 0 {
 			c.fault(join(path, "scale"), "must not be 0")
 		}

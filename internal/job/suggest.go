@@ -64,7 +64,7 @@ func applies(k *kind.Kind, path string) bool {
 		return k.Loss("poisson").Labels == kind.Counts
 	case path == "data.offset":
 		return takesOffset(k)
-	case path == "run.tolerance" || path == "model.l1":
+	case path == "run.tolerance" || path == "model.l1" || path == "model.gam" || path == "model.interactions":
 		return k.IsConvex()
 	}
 	return len(k.Losses) > 0 || !slices.ContainsFunc(lossKeys, func(key string) bool { return strings.HasPrefix(path+".", key+".") })

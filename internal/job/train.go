@@ -3,6 +3,7 @@ package job
 import (
 	"slices"
 
+	"parley/internal/basis"
 	"parley/internal/kind"
 )
 
@@ -86,6 +87,12 @@ type Model struct {
 	// Threshold is the decision threshold of a binary classifier, nil for a probability of 0.5 or a margin
 	// of 0. It does not affect the parameters.
 	Threshold *Threshold `yaml:"threshold" json:"threshold,omitempty" jsonschema_description:"Decision threshold of a binary classifier: a number, f1, {precision: P} or {recall: R}."`
+	// GAM makes a linear kind an additive model, with a curve for each numeric feature and with pairs.
+	GAM bool `yaml:"gam" json:"gam,omitempty" jsonschema_description:"Whether a linear kind is a generalized additive model: a curve for each numeric feature, and pairwise interactions; false by default."`
+	// Interactions bounds the pairs of GAM; nil is auto.
+	Interactions *int `yaml:"interactions" json:"interactions,omitempty" jsonschema:"minimum=0,maximum=1000,auto" jsonschema_description:"Maximum number of pairwise interactions of model.gam; auto (the default) adds them while the validation loss falls."`
+	// Basis has the terms of an additive model. It is not a key of the job file, and is set when the data is known.
+	Basis *basis.Basis `yaml:"-" json:"basis,omitempty" jsonschema:"-"`
 	// L2 weighs the penalty l2/2 · ‖w‖² against the mean loss of a row. More
 	// keeps weights small and generalises from few rows; too much underfits.
 	L2 float64 `yaml:"l2" json:"l2" jsonschema:"minimum=0,default=0" jsonschema_description:"L2 regularization strength: l2/2 · ‖w‖² is added to the mean loss."`
@@ -205,6 +212,9 @@ func (j *Job) TakesGradients() bool {
 func (j *Job) Method() *kind.Method {
 	if j.Model.Inference && j.Optimizer.Kind == "newton" {
 		return j.Model.About().MethodFor("irls")
+	}
+	if j.Model.Basis.HasTerms() {
+		return j.Model.About().MethodFor("additive")
 	}
 	return j.Model.About().MethodFor(j.Optimizer.Kind)
 }

@@ -75,6 +75,7 @@ var methods = []Method{
 	// model.inference selects it, in place of newton. All its parameters are in one range.
 	{Name: "irls", Optimizer: true, Rounds: 1, Epochs: 500, Workers: 4, Tolerance: 1e-6, AlignKeys: 2 * MaxInferenceColumns, Loss: "training loss", LossMetric: "loss", check: checkInference},
 
+	{Name: "additive", Optimizer: true, Rounds: 1, Tolerance: 1e-3, AlignKeys: 1 << 30, Loss: "training loss", LossMetric: "loss"}, // it has one range
 	{Name: "lanczos", Rounds: 3, AlignColumns: 256, Loss: "largest residual", LossMetric: "residual", LossAtEnd: true, Spectrum: true, check: checkRank},
 	{Name: "online_em", OwnTail: true, Loss: "log perplexity", LossMetric: "progressive_loss", check: checkTerms},
 	{Name: "hals", Rounds: 1, AlignColumns: 64, Loss: "training loss", LossMetric: "loss", check: checkTerms},

@@ -12,6 +12,7 @@ type ModelSizes struct {
 	Factors int   // numbers that a column has beside its weight: model.rank or model.dim
 	Outputs int   // classes of a factorization machine with the softmax loss, else 0
 	Topics  int   // model.topics
+	Effects int   // of the curves and pairs of an additive model, for each output
 	Layers  []int // units from the inputs, which are the columns, to the outputs
 }
 
@@ -66,11 +67,20 @@ func behind(name string, shape ...int) Tensor {
 }
 
 func linearTensors(s ModelSizes) []Tensor {
-	return []Tensor{columnWeights("weights", s.Columns), behind("bias", 1)}
+	return s.withEffects(columnWeights("weights", s.Columns), 1)
 }
 
 func classTensors(s ModelSizes) []Tensor {
-	return []Tensor{across("weights", s.Classes, s.Columns), behind("bias", s.Classes)}
+	return s.withEffects(across("weights", s.Classes, s.Columns), s.Classes)
+}
+
+// withEffects returns the tensors of a linear kind. The keys of an additive model's effects are like those
+// of further columns.
+func (s ModelSizes) withEffects(weights Tensor, outputs int) []Tensor {
+	if s.Effects == 0 {
+		return []Tensor{weights, behind("bias", outputs)}
+	}
+	return []Tensor{weights, behind("effects", s.Effects, outputs), behind("bias", outputs)}
 }
 
 // factorTensors are those of a factorization machine. The bias is the weight of one more
@@ -137,6 +147,8 @@ func (s *ModelSizes) Read(name string, shape []int64) {
 	switch {
 	case len(shape) == 2 && (name == "factors" || name == "embeddings"):
 		s.Factors = int(shape[1])
+	case len(shape) == 2 && name == "effects":
+		s.Effects = int(shape[0])
 	case len(shape) == 3 && name == "factors":
 		s.Outputs, s.Factors = int(shape[1]), int(shape[2])
 	case len(shape) == 2 && (name == "components" || name == "topics"):

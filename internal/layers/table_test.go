@@ -23,7 +23,7 @@ var order = [][]string{
 	{"proto/parley/v1"},
 
 	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
-	{"internal/param", "internal/display", "internal/kind", "internal/checksum", "internal/decimal", "internal/radix", "internal/table", "internal/zone", "internal/search", "internal/linalg/parallel", "internal/fieldtest", "internal/fuzztest", "internal/eventqueue"},
+	{"internal/param", "internal/basis", "internal/display", "internal/kind", "internal/checksum", "internal/decimal", "internal/radix", "internal/table", "internal/zone", "internal/search", "internal/linalg/parallel", "internal/fieldtest", "internal/fuzztest", "internal/eventqueue"},
 	{"internal/datafile", "internal/require", "internal/chart", "internal/segment", "internal/dictionary", "internal/protocol"},
 	{"internal/linalg", "internal/batch", "internal/exchange", "internal/job", "internal/checkpoint", "internal/source", "internal/pki"},
 	{"internal/metric", "internal/wire"},
@@ -33,14 +33,14 @@ var order = [][]string{
 	{"internal/drift"},
 	{"internal/artifact", "internal/datastats", "internal/choice", "internal/selfcheck"},
 	{"internal/comparison", "internal/explain", "internal/inference", "internal/tune", "internal/warmstart", "internal/streamjob", "internal/versions"},
-	{"internal/topicpage"},
+	{"internal/topicpage", "internal/effectpage"},
 
 	// The wings: parameters, models, data, and the one who says what happens next.
 	{"ps/optim",
 		"trainer/linear", "trainer/softmax", "trainer/fm", "trainer/neural", "trainer/lsi", "trainer/lda", "trainer/nmf",
 		"datashard/format/libsvm", "datashard/format/vw", "datashard/format/csv", "datashard/format/jsonl", "datashard/format/bow", "datashard/format/idx",
 		"datashard/format/columnar", "datashard/format/npz", "datashard/format/gunzip", "datashard/shardcache", "datashard/lake/avro", "datashard/lake/condition"},
-	{"trainer/mlp", "datashard/lake", "datashard/store"},
+	{"trainer/mlp", "trainer/additive", "datashard/lake", "datashard/store"},
 	{"datashard/lake/delta", "datashard/lake/iceberg", "datashard/lake/laketest", "datashard/store/protobuf", "datashard/store/rest", "datashard/store/storetest", "datashard/store/postgres/postgrestest"},
 	{"datashard/store/postgres", "datashard/store/kudu", "datashard/store/hbase", "datashard/store/mongodb", "datashard/store/neo4j", "datashard/lake/catalog"},
 	{"ps", "trainer", "datashard", "coordinator"},
@@ -48,7 +48,7 @@ var order = [][]string{
 	{"ps/psbench", "datashard/feed", "coordinator/coordserver"},
 
 	// Training methods, which join code for servers and for trainers.
-	{"method/lanczos", "method/onlineem", "method/hals", "method/irls"},
+	{"method/lanczos", "method/onlineem", "method/hals", "method/irls", "method/gam"},
 	{"method"},
 
 	// What has trained models answer.

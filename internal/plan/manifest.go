@@ -90,6 +90,8 @@ type Manifest struct {
 	// the rows as they are.
 	Unsampled  bool                `json:",omitempty"`
 	Statistics *scaling.Statistics `json:",omitempty"`
+	// Additive is nil unless the job asks for an additive model.
+	Additive *AdditiveSearch `json:",omitempty"`
 	// Baseline is a drift.Baseline as JSON. The fit begins it, and the sample completes it.
 	Baseline json.RawMessage `json:",omitempty"`
 	// Fields are the features, by their columns, ascending; nil where nobody knows.

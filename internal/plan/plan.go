@@ -89,7 +89,7 @@ func newPlan(j *job.Job, train *Manifest, data *dataHash, kept []int64) *Plan {
 // Sizes returns the numbers that the shapes of the model's tensors follow from.
 func (p *Plan) Sizes() kind.ModelSizes {
 	m := &p.Job.Model
-	return kind.ModelSizes{Columns: p.Train.Columns, Classes: max(1, len(p.Train.Labels)), Factors: m.Rank + m.Dim, Outputs: m.Outputs, Topics: m.Topics, Layers: p.Layers}
+	return kind.ModelSizes{Columns: p.Train.Columns, Classes: max(1, len(p.Train.Labels)), Factors: m.Rank + m.Dim, Outputs: m.Outputs, Topics: m.Topics, Effects: m.Basis.Effects(), Layers: p.Layers}
 }
 
 // Clip returns the least and the greatest label of training data whose labels are a

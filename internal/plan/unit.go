@@ -84,6 +84,7 @@ func (p *Plan) Measured(u Unit, m *Manifest) []Shard {
 type SampleStatistics struct {
 	Statistics *scaling.Statistics
 	Warnings   []param.Warning
+	Additive   *AdditiveSearch `json:",omitempty"`
 	Baseline   json.RawMessage `json:",omitempty"` // replaces Manifest.Baseline
 }
 

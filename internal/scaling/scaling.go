@@ -10,9 +10,11 @@
 package scaling
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
+	"parley/internal/basis"
 	"parley/internal/job"
 	"parley/internal/kind"
 	"parley/internal/linalg"
@@ -81,6 +83,7 @@ func New(j *job.Job, stats *Statistics, shape Shape, labels []int64) *Scaling {
 		s.Kept = farCenters(stats.Columns, shape.Pairs)
 	}
 	s.Columns = withhold(s.Columns, stats.Withheld(m))
+	s.exemptCurves(m.Basis)
 	if freeBias && m.L1 == 0 && !(m.RawPenalty && shape.Pairs) && j.Optimizer.Kind != "ftrl" { // which keep zeros
 		s.Categories = stats.Categories
 	}
@@ -109,6 +112,21 @@ func New(j *job.Job, stats *Statistics, shape Shape, labels []int64) *Scaling {
 		s.Offsets = nullMargins(m, stats, labels)
 	}
 	return s
+}
+
+// exemptCurves leaves the columns of an additive model's curves as they are, since knots are in their units.
+func (s *Scaling) exemptCurves(b *basis.Basis) {
+	if !b.HasTerms() {
+		return
+	}
+	s.Kept = slices.DeleteFunc(s.Kept, func(c Center) bool { return b.HasCurve(c.Column) })
+	s.Columns = slices.DeleteFunc(slices.Clone(s.Columns), func(c Column) bool { return b.HasCurve(c.Column) })
+	for _, t := range b.Terms {
+		if len(t.Axes) == 1 && s.Rest != 1 {
+			s.Columns = append(s.Columns, Column{Column: b.Axes[t.Axes[0]].First, Scale: 1})
+		}
+	}
+	slices.SortFunc(s.Columns, func(a, b Column) int { return cmp.Compare(a.Column, b.Column) })
 }
 
 func centersOnly(columns []Column) (centered []Column) {

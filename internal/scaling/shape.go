@@ -18,6 +18,7 @@ type Shape struct {
 	OwnFactors      bool // each output has factors of its own, those of one after those of the other
 	// Units is the size of the first hidden layer, 0 without one. HiddenBias is the position of its
 	// biases. Second and Last are the weights of the layer above it and of the output layer.
+	// The effects of an additive model are Last too.
 	Units, HiddenBias int
 	Second, Last      ColumnSpan
 	// Fields divide the units of an embedding layer; nil if all columns feed all units.
@@ -31,6 +32,9 @@ func ShapeOf(l *kind.Layout, fields []batch.Field, pairs bool) Shape {
 	tensors := map[string]*kind.Tensor{}
 	for i := range l.Tensors {
 		tensors[l.Tensors[i].Name] = &l.Tensors[i]
+	}
+	if t := tensors["effects"]; t != nil {
+		s.Last = ColumnSpan{uint32(t.First), uint32(t.First + t.Elements())}
 	}
 	output := tensors["bias"]
 	for i := 0; tensors[fmt.Sprintf("layer%d.bias", i)] != nil; i++ {

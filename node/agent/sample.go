@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 
@@ -53,7 +54,10 @@ func (w *jobRunner) statistics(d *datashard.Dataset, j *job.Job, train *plan.Man
 		}
 		s.Optimum = selfcheck.Optimum(shaped, sample, s)
 	}
-	if err := background.Wait(); err != nil {
+	if found.Statistics != nil && j.Additive() {
+		found.Additive, err = w.searchAdditive(d, shaped, *train, sample, found.Statistics)
+	}
+	if err := cmp.Or(background.Wait(), err); err != nil {
 		return found, err
 	}
 	found.Baseline = baseline

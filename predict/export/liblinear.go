@@ -30,6 +30,9 @@ var solvers = map[string]string{
 // reads: a header, then a line of weights a feature, the bias last as the weight of
 // a feature that is always 1.
 func liblinear(w io.Writer, m *artifact.Model) error {
+	if err := m.RefuseAdditive("liblinear has one weight per column", "choose sql, npz or safetensors"); err != nil {
+		return err
+	}
 	solver := solvers[m.Kind]
 	switch {
 	case kind.Of(m.Kind).Loss("").Labels == kind.Counts:

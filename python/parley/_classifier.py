@@ -99,7 +99,13 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
         Linear models return their margins. The others return log-odds, or log-probabilities if multiclass.
         """
         model, rows = self.model_, self._rows(X)
-        if model.kind in LINEAR:
+        if model.kind == "hinge" and "effects" in model.arrays():
+            # All of a row's contributions add up to its margin.
+            parts = model.predict_table(rows, explain=len(model.arrays()["weights"]))
+            names = getattr(parts, "column_names", None) or parts.columns
+            columns = [np.asarray(parts[name], dtype=float) for name in names if name.startswith("contribution")]
+            scores = np.nansum(columns, axis=0, dtype=float)[:, None] + model.arrays()["bias"]
+        elif model.kind in LINEAR and "effects" not in model.arrays():
             arrays = model.arrays()
             scores = model.features(rows) @ np.atleast_2d(arrays["weights"]).T.astype(float) + arrays["bias"]
         else:

@@ -24,7 +24,10 @@ def coefficients(model: Model, columns: Sequence[str]) -> Coefficients:
 
     A non-linear model raises AttributeError, so that `hasattr(estimator, "coef_")` is false.
     """
-    if {tensor["name"] for tensor in model.info["tensors"]} != {"weights", "bias"}:
+    tensors = {tensor["name"] for tensor in model.info["tensors"]}
+    if "effects" in tensors:
+        raise AttributeError("an additive model has curves instead of coefficients: see model_.effects()")
+    if tensors != {"weights", "bias"}:
         raise AttributeError(f"a model of kind {model.kind} is not linear: see model_.arrays()")
     arrays = model.arrays()
     weights, bias = np.atleast_2d(arrays["weights"]).astype(float), arrays["bias"].astype(float)

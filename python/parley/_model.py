@@ -215,6 +215,16 @@ class Model:
         frame.attrs.update(summary)
         return frame
 
+    def effects(self, html: StrPath | None = None) -> list[dict[str, Any]]:
+        """Return the features and pairs of an additive model by importance, as `parley model show` does.
+
+        With `html`, also draw them into that file. A plain linear model is drawn too, but has no ranking.
+        """
+        flags = [] if html is None else [f"--html={Path(html).absolute()}"]
+        with self._on_disk() as scratch:
+            shown = json.loads(_command.run("model", "show", "--json", "--top=0", *flags, scratch, scratch=scratch))
+        return list(shown.get("effects", []))
+
     def arrays(self) -> dict[str, NDArray[Any]]:
         """Return the tensors, and the `names` of columns if they have any, as `parley model export` does."""
         with self._on_disk() as scratch:

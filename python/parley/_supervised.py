@@ -30,6 +30,8 @@ class Supervised(Estimator):
     split: Mapping[str, str] | None = None
     offset: str | None = None
     inference: bool = False
+    gam: bool = False
+    interactions: int | str | None = None
 
     def summary(self, *, robust: bool = False, confidence: float = 0.95) -> Any:
         """Return the coefficient table of a fit with `inference=True`. See `Model.summary`."""
@@ -89,6 +91,8 @@ class Supervised(Estimator):
             "data.split": self.split,
             "data.offset": self.offset,
             "model.kind": kind,
+            "model.gam": True if self.gam else None,
+            "model.interactions": self.interactions,
             "model.inference": True if self.inference else None,
             "model.loss": loss,
             "model.l2": self.l2,

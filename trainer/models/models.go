@@ -4,10 +4,12 @@
 package models
 
 import (
+	"parley/internal/basis"
 	"parley/internal/batch"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/trainer"
+	"parley/trainer/additive"
 	"parley/trainer/fm"
 	"parley/trainer/lda"
 	"parley/trainer/linear"
@@ -103,7 +105,14 @@ func New(s Settings) (trainer.Model, error) {
 	if of == nil {
 		return nil, param.Errorf(param.Invalid, "unknown model kind %q", s.Model.Kind)
 	}
-	return of(&s)
+	model, err := of(&s)
+	if err != nil || !s.Model.Basis.HasTerms() {
+		return model, err
+	}
+	curved := &additive.Model{Locator: basis.NewLocator(s.Model.Basis)}
+	curved.Single, _ = model.(*linear.Model)
+	curved.Classes, _ = model.(*softmax.Model)
+	return curved, nil
 }
 
 func newLinear(s *Settings) (trainer.Model, error) {

@@ -25,7 +25,17 @@ func (q *query) effect(f feature.Fitted, all []feature.Fitted) func(weights []fl
 			return product
 		}
 	}
-	var position term
+	position := q.position(f, all)
+	if f.Slope == "" {
+		return func(weights []float32) term { return q.weightAt(weights, position) }
+	}
+	of := all[slices.IndexFunc(all, func(g feature.Fitted) bool { return g.IsNumeric() && !g.Trend && g.Column == f.Slope })]
+	value := q.value(of, q.prepared(of))
+	return func(weights []float32) term { return sqlf("%s * %s", q.weightAt(weights, position), value) }
+}
+
+// position returns which of the columns of a categorical or binned feature a row has, from 1, or NULL.
+func (q *query) position(f feature.Fitted, all []feature.Fitted) (position term) {
 	if f.IsBinned() {
 		position = sqlf("%s + 1", q.bin(f))
 	} else {
@@ -34,8 +44,7 @@ func (q *query) effect(f feature.Fitted, all []feature.Fitted) func(weights []fl
 	if _, columns := f.Span(); f.Indicator || f.Other {
 		position = sqlf("COALESCE(%s, %d)", position, columns)
 	}
-	position = q.let(position)
-	return func(weights []float32) term { return q.weightAt(weights, position) }
+	return q.let(position)
 }
 
 // prepared returns the number of a numeric or binned feature after its scale and logarithms, NULL if it is missing.
@@ -92,15 +101,16 @@ func (q *query) value(f feature.Fitted, x term) term {
 // bin returns the bin of a binned feature, from 0, or NULL.
 func (q *query) bin(f feature.Fitted) term {
 	x := q.prepared(f)
-	var search func(first, last int) term
-	search = func(first, last int) term {
-		if first == last {
-			return sqlf("%d", first)
-		}
-		middle := (first + last + 1) / 2
-		return sqlf("CASE WHEN %s < %s THEN %s ELSE %s END", x, number(f.Edges[middle]), search(first, middle-1), search(middle, last))
+	return q.let(sqlf("CASE WHEN %s IS NOT NULL THEN %s END", x, search(x, f.Edges, 0, max(0, len(f.Edges)-2))))
+}
+
+// search returns the position of the last edge, from first to last, that x reaches; first if it reaches none.
+func search(x term, edges []float64, first, last int) term {
+	if first == last {
+		return sqlf("%d", first)
 	}
-	return q.let(sqlf("CASE WHEN %s IS NOT NULL THEN %s END", x, search(0, max(0, len(f.Edges)-2))))
+	middle := (first + last + 1) / 2
+	return sqlf("CASE WHEN %s < %s THEN %s ELSE %s END", x, number(edges[middle]), search(x, edges, first, middle-1), search(x, edges, middle, last))
 }
 
 // partSeparator stands between the parts of a crossed feature's value. It is ASCII's unit separator.
@@ -123,7 +133,7 @@ func (q *query) category(f feature.Fitted, all []feature.Fitted) term {
 			parts[i] = sqlf("CAST(%s AS TEXT)", q.bin(all[*p.Bins]))
 		case p.Time != "":
 			parts[i] = q.timePart(p.Column, p.Time)
-		case len(f.Parts) == 1:
+		case len(f.Parts) == 1 && f.Slope == "":
 			name := q.name(p.Column, known[i])
 			return q.respelled(q.lookUp(q.orMissing(name), entries), name, f.ByCanonical())
 		default:

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
+	"parley/internal/basis"
 	"parley/internal/feature"
 	"parley/internal/param"
 )
@@ -25,6 +26,9 @@ type Options struct {
 
 // maxClasses keeps the columns of the result below PostgreSQL's limit of 1,664.
 const maxClasses = 1000
+
+// maxPostgresColumns does the same for the intermediate columns of an additive model.
+const maxPostgresColumns = 1500
 
 // Write writes the statement for a model. A model that SQL cannot compute is rejected with param.Invalid
 // before anything is written.
@@ -45,14 +49,21 @@ func Write(w io.Writer, m *artifact.Model, o Options) error {
 		return err
 	}
 	q := &query{dialect: d, rules: t.CellRules(), known: map[string]term{}}
-	outputs := q.outputs(m, q.margins(t.Fitted(), weights, bias))
+	b, err := basisOf(m)
+	if err != nil {
+		return err
+	}
+	outputs := q.outputs(m, q.margins(t.Fitted(), b, weights, bias))
+	if d.postgres && m.IsAdditive() && len(q.names) > maxPostgresColumns {
+		return param.Errorf(param.Invalid, "the curves need %d intermediate columns, which is too many for PostgreSQL: train with fewer features, or choose the dialect duckdb", len(q.names))
+	}
 	_, err = io.WriteString(w, q.statement(tableName(o.Table), outputs))
 	return err
 }
 
 // transformOf returns the feature steps of a model that can be written as SQL.
 func transformOf(m *artifact.Model) (*feature.Transform, error) {
-	if !m.IsLinear() {
+	if !m.IsLinear() && !m.IsAdditive() {
 		return nil, param.Errorf(param.Invalid, "sql supports the linear kinds (linear, logistic, hinge, poisson, gamma, tweedie, quantile and softmax), not %s: score with parley predict", m.Kind)
 	}
 	if n := len(m.Labels); n > maxClasses {
@@ -95,6 +106,9 @@ func featureNames(features []feature.Fitted) string {
 
 // weightsOf returns the weights by output and column, and the bias of each output.
 func weightsOf(m *artifact.Model) (weights [][]float32, bias []float64, err error) {
+	if m.IsAdditive() {
+		return additiveWeights(m)
+	}
 	l, err := m.Linear()
 	if err != nil {
 		return nil, nil, err
@@ -110,10 +124,13 @@ func weightsOf(m *artifact.Model) (weights [][]float32, bias []float64, err erro
 }
 
 // margins returns the margin of each output.
-func (q *query) margins(features []feature.Fitted, weights [][]float32, bias []float64) []term {
+func (q *query) margins(features []feature.Fitted, b *basis.Basis, weights [][]float32, bias []float64) []term {
 	terms := make([][]term, len(bias))
-	for k, b := range bias {
-		terms[k] = []term{number(b)}
+	for k, x := range bias {
+		terms[k] = []term{number(x)}
+	}
+	if b.HasTerms() {
+		q.addTerms(terms, b, features, weights)
 	}
 	if !q.postgres || len(features) <= blockFeatures {
 		q.addEffects(terms, features, features, weights)

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"io"
+	"text/tabwriter"
+
+	"parley/internal/artifact"
+	"parley/internal/display"
+	"parley/internal/effectpage"
+)
+
+// showEffects returns the ranked effects of an additive model, and nil for others. With draw it writes the
+// page of a linear or additive model to a file.
+func showEffects(m *artifact.Model, file string, draw bool) ([]effectpage.Effect, error) {
+	if !draw && !m.IsAdditive() {
+		return nil, nil
+	}
+	effects, err := effectpage.Read(m)
+	if err == nil && draw {
+		err = writeEffects(m, effects, file)
+	}
+	if err != nil || !m.IsAdditive() {
+		return nil, err
+	}
+	return effects.Effects, nil
+}
+
+func writeEffects(m *artifact.Model, effects *effectpage.Model, file string) error {
+	j, err := m.MadeBy()
+	if err != nil {
+		return err
+	}
+	page, err := createPage(file)
+	if err != nil {
+		return err
+	}
+	defer page.Cleanup()
+	if _, err := page.WriteString(string(effects.Page("Effects of " + j.Name))); err != nil {
+		return err
+	}
+	return page.CloseAtomicallyReplace()
+}
+
+// printEffects prints features and pairs with their importance.
+func printEffects(w io.Writer, effects []effectpage.Effect) error {
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	display.Fprintf(table, "\nimportance (mean absolute effect)\n")
+	for _, e := range effects {
+		display.Fprintf(table, "  %.4g\t%s\t%s\n", e.Importance, e.Type, printable(e.Name))
+	}
+	return table.Flush()
+}

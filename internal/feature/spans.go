@@ -1,0 +1,103 @@
+package feature
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"parley/internal/linalg"
+)
+
+// Span describes the columns of one feature, from First up to End, for additive models.
+type Span struct {
+	Name       string
+	First, End uint32
+	// Numeric says that column First has a number. A second column marks those that are missing.
+	Numeric bool
+	// OneHot says that the feature is one column or one part of a time, whose categories have a column each.
+	OneHot bool
+	// Order lists the columns of categories that have one, counted from First: hours, or bins.
+	Order []uint32
+	// Spline and Trend are those of the job. Monotone is 1 if the effect must rise with the column, and -1 if it must fall.
+	Spline, Monotone int
+	Trend            bool
+	// Time says that the numbers are days since 1970.
+	Time bool
+
+	spec  *featureSpec
+	block *fittedFeature
+}
+
+// Spans returns those of the features that have columns, ascending. It is nil where columns are hashed or
+// raw. t may be nil.
+func (t *Transform) Spans() (spans []Span) {
+	if t == nil || t.sparse || t.recipe.HashBits > 0 {
+		return nil
+	}
+	for i := range t.blocks {
+		b, f := &t.blocks[i], &t.recipe.Features[i]
+		s := Span{Name: f.name(), First: b.base, End: b.base + uint32(b.width(f)), Numeric: f.Kind == numeric, Order: b.order(f),
+			OneHot: f.Kind == binned || len(f.Parts) == 1 && f.Slope == "", Spline: f.Spline, Trend: f.Trend,
+			Time: f.Trend || t.recipe.Read[f.Column].IsTime(), spec: f, block: b}
+		if s.Monotone = map[string]int{"increasing": 1, "decreasing": -1}[f.Monotone]; f.Scale < 0 {
+			s.Monotone = -s.Monotone
+		}
+		if s.End > s.First {
+			spans = append(spans, s)
+		}
+	}
+	return spans
+}
+
+// order returns Span.Order.
+func (b *fittedFeature) order(f *featureSpec) (columns []uint32) {
+	if f.Kind == binned {
+		for bin := range b.bins() {
+			columns = append(columns, uint32(bin))
+		}
+	}
+	if len(f.Parts) != 1 || f.Parts[0].Time == "" {
+		return columns
+	}
+	numbers := make([]int, len(b.Values))
+	for i, name := range b.Values {
+		if n, err := strconv.Atoi(name); err == nil {
+			columns, numbers[i] = append(columns, uint32(i)), n
+		}
+	}
+	slices.SortFunc(columns, func(a, b uint32) int { return cmp.Compare(numbers[a], numbers[b]) })
+	return columns
+}
+
+// Raw returns the number in the data from which a numeric feature gets a value.
+func (s *Span) Raw(value float32) float64 {
+	x := float64(value)
+	if s.spec == nil {
+		return x
+	}
+	if s.spec.Standardize {
+		x = float64(x*s.block.Deviation) + s.block.Mean
+	}
+	for _, step := range slices.Backward(s.spec.Logs) {
+		if x = linalg.Exp(x); step != "log" {
+			x--
+		}
+	}
+	return x / s.spec.Scale
+}
+
+// Value is the inverse of Raw.
+func (s *Span) Value(raw float64) float32 {
+	x := raw * s.spec.Scale
+	for _, step := range s.spec.Logs {
+		if step == "log" {
+			x = linalg.Log(x)
+		} else {
+			x = linalg.Log1p(x)
+		}
+	}
+	return float32(s.block.value(s.spec, x))
+}
+
+// Imputed returns the value of a numeric feature that is missing.
+func (s *Span) Imputed() float32 { return float32(s.block.mean(s.spec)) }

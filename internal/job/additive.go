@@ -1,0 +1,84 @@
+package job
+
+import (
+	"slices"
+	"strings"
+)
+
+// additiveTolerance is the default of run.tolerance of an additive model.
+const additiveTolerance = 1e-3
+
+// hasCurve reports whether the job file asks for a curve of the feature.
+func (f Feature) hasCurve() bool { return f.Spline != 0 || f.Monotone != "" }
+
+// Additive reports whether the job asks for curves, by model.gam or for some of its features.
+func (j *Job) Additive() bool { return j.additiveKey() != "" }
+
+// additiveKey returns a key that asks for curves, or "".
+func (j *Job) additiveKey() string {
+	i := slices.IndexFunc(j.Data.Features, Feature.hasCurve)
+	switch {
+	case j.Model.GAM:
+		return "model.gam"
+	case i < 0:
+		return ""
+	case j.Data.Features[i].Spline != 0:
+		return join(itemOf("data.features", i), "spline")
+	}
+	return join(itemOf("data.features", i), "monotone")
+}
+
+// additive rejects what an additive model cannot be combined with.
+func (c *checker) additive(j *Job) {
+	m, key := &j.Model, j.additiveKey()
+	if m.Interactions != nil && !m.GAM && !c.isBad("model.gam") {
+		c.fault("model.interactions", "does nothing without model.gam; remove it, or set model.gam to true")
+	}
+	if m.Basis != nil {
+		if err := m.Basis.Check(); err != nil {
+			c.fault("model.basis", "%v", err)
+		}
+	}
+	switch {
+	case key == "":
+		return
+	case !m.About().IsConvex():
+		c.fault(key, "is only for linear models, and model.kind is %s; remove it, or set another kind", m.Kind)
+		return
+	case j.IsStream():
+		c.fault(key, "is not for streams, since curves are fitted in several passes; remove it, and use bins and crosses")
+		return
+	case j.Data.Hash != nil || j.Data.Train.Format == "vw":
+		c.fault(key, "is not for hashed features (data.hash, or the format vw), whose columns mix features; remove it, or do not hash")
+	}
+	for _, other := range []struct {
+		path string
+		set  bool
+	}{{"model.l1", m.L1 != 0}, {"model.init", m.Init != ""}, {"model.inference", m.Inference}, {"model.penalize_bias", m.PenalizeBias && m.Basis == nil}} {
+		if other.set {
+			c.fault(other.path, "cannot be used together with %s; keep one of them", key)
+		}
+	}
+	if j.Optimizer.Kind != "lbfgs" && m.Basis == nil && !m.Inference {
+		c.fault("optimizer.kind", "must be lbfgs with %s, not %s; remove it", key, printable(j.Optimizer.Kind))
+	}
+	for i, f := range j.Data.Features {
+		if f.Monotone != "" && m.Kind == "softmax" {
+			c.fault(join(itemOf("data.features", i), "monotone"), "is not for model.kind softmax, which has a curve for each class; remove it")
+		}
+	}
+}
+
+// curveOptions checks the options of a numeric feature that has a curve.
+func (c *checker) curveOptions(path string, f *Feature) {
+	if f.Bins != 0 && f.hasCurve() {
+		var keys []string
+		if f.Spline != 0 {
+			keys = append(keys, "spline")
+		}
+		if f.Monotone != "" {
+			keys = append(keys, "monotone")
+		}
+		c.fault(join(path, "bins"), "cannot be used together with %s; keep one of them", strings.Join(keys, " and "))
+	}
+}

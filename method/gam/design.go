@@ -1,0 +1,65 @@
+package gam
+
+import (
+	"parley/internal/basis"
+	"parley/internal/batch"
+	"parley/trainer/linear"
+)
+
+// design has training rows in the form that the loops over them need.
+type design struct {
+	labels           []float32
+	weights, offsets []float64
+	places           [][]basis.Place // by axis
+	// plain has the nonzeros of the columns that have weights, which are those of no numeric axis.
+	plain batch.CSR
+}
+
+// add appends the rows for which keep holds and that have a weight. curved says which columns numeric axes read.
+func (d *design) add(l *basis.Locator, curved []bool, rows *batch.CSR, keep func(i int) bool) {
+	if d.places == nil {
+		d.places, d.plain.Offsets = make([][]basis.Place, len(l.Axes)), []uint32{0}
+	}
+	places := make([]basis.Place, len(l.Axes))
+	for i, label := range rows.Labels {
+		weight := batch.Weight(rows.Weights, i)
+		if weight == 0 || !keep(i) {
+			continue
+		}
+		columns, values, _ := rows.Known(i, int(l.Columns))
+		d.labels, d.weights, d.offsets = append(d.labels, label), append(d.weights, weight), append(d.offsets, linear.Offset(rows, i))
+		l.Locate(places, columns, values)
+		for a, p := range places {
+			if p == basis.Nowhere { // a category that data.split keeps out of the dictionary
+				p = basis.Place(l.Axes[a].Nodes()-1) << 24
+			}
+			d.places[a] = append(d.places[a], p)
+		}
+		for j, c := range columns {
+			if !curved[c] {
+				d.plain.Columns, d.plain.Values = append(d.plain.Columns, c), append(d.plain.Values, values[j])
+			}
+		}
+		d.plain.Offsets = append(d.plain.Offsets, uint32(len(d.plain.Columns)))
+	}
+}
+
+// reset empties d, and keeps its memory.
+func (d *design) reset() {
+	d.labels, d.weights, d.offsets = d.labels[:0], d.weights[:0], d.offsets[:0]
+	for a := range d.places {
+		d.places[a] = d.places[a][:0]
+	}
+	d.plain.Offsets, d.plain.Columns, d.plain.Values = d.plain.Offsets[:min(1, len(d.plain.Offsets))], d.plain.Columns[:0], d.plain.Values[:0]
+}
+
+func (d *design) rows() int { return len(d.labels) }
+
+// bytes is about the memory of the rows.
+func (d *design) bytes() int { return d.rows()*(24+4*len(d.places)) + 8*len(d.plain.Columns) }
+
+// row returns the plain nonzeros of a row.
+func (d *design) row(i int) ([]uint32, []float32) {
+	lo, hi := d.plain.Offsets[i], d.plain.Offsets[i+1]
+	return d.plain.Columns[lo:hi], d.plain.Values[lo:hi]
+}

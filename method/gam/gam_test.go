@@ -1,0 +1,167 @@
+package gam
+
+import (
+	"math"
+	"slices"
+	"testing"
+
+	"parley/internal/basis"
+	"parley/internal/batch"
+	"parley/internal/linalg"
+	"parley/internal/param"
+	"parley/ps"
+)
+
+// testLayout has a number with missing values, a plain number and three categories, with their curves and two pairs.
+func testLayout() *layout {
+	even := func(n int) []float32 { return slices.Repeat([]float32{1 / float32(n)}, n) }
+	one := []float32{1}
+	return newLayout(&basis.Basis{Columns: 6, Slopes: one, Unit: 1,
+		Axes: []basis.Axis{
+			{First: 0, End: 2, Knots: []float32{-1, -0.5, 0, 0.4, 1}, Shares: even(6)},
+			{First: 0, End: 2, Knots: []float32{-1, 0, 1}, Shares: even(4)},
+			{First: 2, End: 3, Knots: []float32{-0.8, 0.1, 0.3, 0.9}, Shares: even(4)},
+			{First: 3, End: 6, Levels: []uint32{2, 0}, Shares: even(3)}},
+		Terms:  []basis.Term{{Axes: []int{0}, Penalties: one}, {Axes: []int{2}, Penalties: one}, {Axes: []int{2, 1}, Penalties: one}, {Axes: []int{3, 2}, Penalties: one}},
+		Groups: []basis.Group{{First: 3, End: 6, Penalties: one}}}, 1, false)
+}
+
+// noise returns n numbers from -1 to 1.
+func noise(seed uint64, n int) (x []float64) {
+	for i := range uint64(n) {
+		x = append(x, float64(linalg.Mix(seed<<32+i)>>11)/(1<<52)-1)
+	}
+	return x
+}
+
+func testRows(l *layout) (*batch.CSR, *design) {
+	rows, d := &batch.CSR{Offsets: []uint32{0}}, new(design)
+	for i, x := range noise(1, 200) {
+		rows.Columns = append(rows.Columns, uint32(i%7/6), 2, uint32(3+i%3))
+		rows.Values = append(rows.Values, float32(1.2*x), float32(math.Sin(float64(i))), 1)
+		rows.Labels, rows.Offsets = append(rows.Labels, 0), append(rows.Offsets, uint32(len(rows.Columns)))
+	}
+	d.add(l.Locator, l.curved, rows, func(int) bool { return true })
+	return rows, d
+}
+
+// matrix returns the expanded rows as prediction makes them, by column.
+func matrix(l *layout, rows *batch.CSR) [][]float64 {
+	x, places := make([][]float64, l.each-1), make([]basis.Place, len(l.Axes))
+	for c := range x {
+		x[c] = make([]float64, rows.Rows())
+	}
+	for i := range rows.Rows() {
+		columns, values, _ := rows.Known(i, 6)
+		l.Locate(places, columns, values)
+		columns, values = l.Expand(nil, nil, columns, values, places)
+		for j, c := range columns {
+			x[c][i] = float64(values[j])
+		}
+	}
+	return x
+}
+
+func same(t *testing.T, what string, got, want []float64) {
+	t.Helper()
+	if !slices.EqualFunc(got, want, func(a, b float64) bool { return math.Abs(a-b) < 1e-5*(1+math.Abs(b)) }) {
+		t.Errorf("%s: %v, want %v", what, got, want)
+	}
+}
+
+// TestAlgebra compares the sums over cells and the band solver with dense matrices.
+func TestAlgebra(t *testing.T) {
+	l := testLayout()
+	rows, d := testRows(l)
+	all, g, h := matrix(l, rows), noise(2, 200), noise(3, 200)
+	linalg.AddScaled(h, slices.Repeat([]float64{1}, 200), 1)
+	for term, s := range l.shapes {
+		x, sums, moments := all[6+l.First(term):][:s.size], make([][4]float64, s.size), make([][9]float64, s.size)
+		s.sumSlopes(sums, d, g)
+		s.sumCurvatures(moments, d, h)
+		gradient, hessian, dense := make([]float64, s.size), s.toHessian(moments), gramOf(x, h)
+		s.toGradient(gradient, sums)
+		var f factor
+		f.factorize(s, hessian, s.prior, 2, nil)
+		trace := 0.0
+		for j := range s.size {
+			unit, column, prior := make([]float64, s.size), make([]float64, s.size), make([]float64, s.size)
+			unit[j] = 1
+			s.times(column, hessian, unit)
+			s.times(prior, s.prior, unit)
+			same(t, "gradient", gradient[j:j+1], []float64{linalg.Dot(x[j], g)})
+			same(t, "Hessian", column, dense[j*s.size:][:s.size])
+			linalg.AddScaled(column, prior, 2)
+			f.solve(column)
+			same(t, "solution", column, unit)
+			f.solve(prior)
+			trace += prior[j]
+		}
+		same(t, "trace", []float64{f.trace(s.prior)}, []float64{trace})
+	}
+}
+
+// TestFinish: the saved model has the margins of training, and a pair has no main effects.
+func TestFinish(t *testing.T) {
+	l := testLayout()
+	rows, d := testRows(l)
+	w := noise(4, l.each)
+	w[1] = 0
+	want := slices.Repeat(w[l.each-1:], 200)
+	for i := range want {
+		want[i] += w[3+i%3]
+	}
+	for term, s := range l.shapes {
+		effects, cells := slices.Clone(l.effects(w, term)), make([][4]float64, s.size)
+		if term < len(l.lines) {
+			linalg.AddScaled(effects, l.lines[term].values, w[l.axis(term).First])
+		}
+		s.toCells(cells, effects)
+		s.addTo(want, d, cells)
+	}
+	keys := linalg.Doubles(l.finish(w))
+	got := slices.Repeat(keys[l.each-1:], 200)
+	for c, x := range matrix(l, rows) {
+		linalg.AddScaled(got, x, keys[c])
+	}
+	same(t, "margins", got, want)
+	same(t, "means of a pair's rows", takeMeans(l.effects(keys, 2), 4, 1, l.Axes[1].Shares), make([]float64, 4))
+}
+
+func TestMakeMonotone(t *testing.T) {
+	w := []float64{3, 1, 2, 0, 9}
+	makeMonotone(&basis.Axis{Knots: []float32{1, 2, 3, 4}, Shares: []float32{0.1, 0.3, 0.1, 0.3, 0.2}, Monotone: -1}, w)
+	same(t, "the curve, and its value for missing numbers", w, []float64{3, 1.25, 1.25, 0, 9})
+}
+
+// TestResume: a state that is saved and loaded in every round takes the same steps, down to the optimum.
+func TestResume(t *testing.T) {
+	m := Method{testLayout(), 1e-9}
+	n, goal := m.parameters(), noise(5, m.parameters())
+	goal[1] = 0
+	push := func(s ps.State, round param.Round) {
+		point, change, loss := s.Tail(0, false)[0], make([]float32, m.floats(round)), 0.0
+		for i, x := range goal {
+			off := float64(point[i]) - x
+			if change[i], loss = float32(10*off), loss+5*off*off; round == 0 {
+				change[2*n+i] = 10
+			}
+		}
+		s.Apply(&ps.Push{Round: round, Change: linalg.AppendWords(change, []float64{loss, 1})})
+	}
+	steady, resumed := m.NewState(ps.Spec{}), m.NewState(ps.Spec{})
+	for round := param.Round(0); round < 200 && steady.Tail(0, false)[0][n] == 0; round++ {
+		var saved ps.Snapshot
+		push(steady, round)
+		push(resumed, round)
+		resumed.Save(&saved)
+		resumed = m.NewState(ps.Spec{})
+		resumed.Load(&saved)
+	}
+	if !slices.Equal(steady.Weights(nil), resumed.Weights(nil)) {
+		t.Error("the resumed state has other weights")
+	}
+	if g := steady.(*state).gradient; steady.Tail(0, false)[0][n] == 0 || linalg.Dot(g, g) > 1e-5 {
+		t.Errorf("no end at the optimum: the gradient is %v", g)
+	}
+}

@@ -1,0 +1,143 @@
+package gam
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+
+	"parley/internal/basis"
+	"parley/internal/linalg"
+	"parley/internal/plan"
+)
+
+// result returns the basis and the parameters of the fit to all rows.
+func (s *search) result() *plan.AdditiveSearch {
+	f := s.fits[0]
+	pairs := f.pairs()
+	b, axes := f.basisWith(pairs)
+	b.Unit, b.Smoothing = float64(rounded(s.unit())), f.smoothing/8 // the start is near, so the corner can be sharp
+	l := newLayout(b, len(f.outputs), s.plan.Job.Model.RawPenalty)
+	all := make([]float64, l.parameters())
+	for k, o := range f.outputs {
+		w := l.output(all, k)
+		copy(w, o.columns)
+		w[len(w)-1], b.Slopes = o.lines.w[0], append(b.Slopes, rounded(f.strength(&o.lines)))
+		for curve := range l.lines {
+			w[l.axis(curve).First] = o.lines.w[1+curve]
+		}
+		for g := range o.groups {
+			b.Groups[g].Penalties = append(b.Groups[g].Penalties, rounded(f.strength(&o.groups[g])))
+		}
+		for _, t := range o.terms {
+			index := t.curve
+			if t.pair != nil {
+				index = len(l.lines) + slices.Index(pairs, t.pair)
+			}
+			copy(l.effects(w, index), t.w)
+			b.Terms[index].Penalties[k] = rounded(f.strength(&t.part))
+		}
+	}
+	start, _ := binary.Append(nil, binary.LittleEndian, linalg.Singles(all)) // of float32s it never fails
+	rows := *f.design
+	rows.places = nil
+	for _, a := range axes {
+		rows.places = append(rows.places, f.places[a])
+	}
+	l.setImportance(all, &rows, s.plan.Scaling.LabelScale)
+	return &plan.AdditiveSearch{Basis: b, Start: start, Summary: s.summary(len(l.lines), len(pairs))}
+}
+
+func (s *search) summary(curves, pairs int) string {
+	text := fmt.Sprintf("%d curves and %d pairs, chosen on %d rows and validated on %d of them", curves, pairs, s.fits[0].rows(), s.validated)
+	if split := s.plan.Job.Data.Split; split != nil {
+		text += ", split by " + split.Column()
+	}
+	return text
+}
+
+// basisWith returns the basis of the curves and some pairs, and where its axes are among those of the search.
+// It keeps the categorical ones, whose shares describe the data.
+func (f *fit) basisWith(pairs []*pair) (b *basis.Basis, axes []int) {
+	var terms [][]int
+	for _, t := range f.Terms {
+		terms = append(terms, t.Axes)
+	}
+	for _, p := range pairs {
+		terms = append(terms, []int{p.a.axis, p.b.axis})
+	}
+	b = &basis.Basis{Columns: f.Columns, Groups: slices.Clone(f.Groups)}
+	for i, a := range f.Axes {
+		if !a.Numeric() || slices.ContainsFunc(terms, func(t []int) bool { return slices.Contains(t, i) }) {
+			b.Axes, axes = append(b.Axes, a), append(axes, i)
+		}
+	}
+	for _, from := range terms {
+		t := basis.Term{Penalties: make([]float32, len(f.outputs))}
+		for _, a := range from {
+			t.Axes = append(t.Axes, slices.Index(axes, a))
+		}
+		b.Terms = append(b.Terms, t)
+	}
+	return b, axes
+}
+
+// setImportance sets that of the terms and groups, from the first rows of a sample. unit is that of
+// the margins. It changes all.
+func (l *layout) setImportance(all []float64, d *design, unit float64) {
+	values := make([]float64, min(d.rows(), 1<<13))
+	terms, groups := make([]float64, len(l.Terms)), make([]float64, len(l.Groups))
+	for k := range l.outputs {
+		w := l.output(all, k)
+		l.finishOutput(w)
+		for i, s := range l.shapes {
+			effects, cells := l.effects(w, i), make([][4]float64, s.size)
+			if i < len(l.lines) { // of a trend
+				linalg.AddScaled(effects, l.lines[i].values, w[l.axis(i).First]*l.lines[i].scale)
+			}
+			clear(values)
+			s.toCells(cells, effects)
+			s.addTo(values, d, cells)
+			terms[i] += meanDeviation(values, d.weights)
+		}
+		for i, g := range l.Groups {
+			for row := range values {
+				columns, x := d.row(row)
+				first, _ := slices.BinarySearch(columns, g.First)
+				values[row] = 0
+				for j := first; j < len(columns) && columns[j] < g.End; j++ {
+					values[row] += float64(w[columns[j]] * float64(x[j]))
+				}
+			}
+			groups[i] += meanDeviation(values, d.weights)
+		}
+	}
+	for i, x := range terms {
+		l.Terms[i].Importance = rounded(x * unit / float64(l.outputs))
+	}
+	for i, x := range groups {
+		l.Groups[i].Importance = rounded(x * unit / float64(l.outputs))
+	}
+}
+
+// meanDeviation returns the weighted mean distance of values from their mean.
+func meanDeviation(values, weights []float64) (deviation float64) {
+	weights = weights[:len(values)]
+	total := sum(weights)
+	mean := linalg.Dot(values, weights) / total
+	for i, x := range values {
+		deviation += float64(math.Abs(x-mean) * weights[i])
+	}
+	return deviation / total
+}
+
+// rounded returns a number with four digits, which keeps a basis short. A positive one stays so, and
+// within the range of float32. Others become 0.
+func rounded(x float64) float32 {
+	if !(x > 0) {
+		return 0
+	}
+	y, _ := strconv.ParseFloat(strconv.FormatFloat(max(1e-36, min(x, 1e36)), 'e', 3, 64), 32)
+	return float32(y)
+}

@@ -1,0 +1,249 @@
+package gam
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"parley/internal/linalg"
+	"parley/internal/linalg/parallel"
+	"parley/internal/plan"
+)
+
+const (
+	// Gains in the mean loss, as shares of search.unit: below negligible, sweeps and tuning end, and below worthwhile
+	// no further pairs are sought.
+	negligible, worthwhile = 2e-3, 1e-2
+	// With fewer than fewRows, a gain is often chance, and the validation loss and the criterion must both show it.
+	fewRows = 400
+	// Each of up to maxRounds proposes so many pairs for each output. With model.interactions auto, the model has up to maxPairs.
+	maxRounds, proposed, maxPairs = 4, 12, 200
+)
+
+// search fits one model to all rows, and in the same steps one without each validation fold. The loss of the
+// rows that those leave out decides which steps are kept.
+type search struct {
+	ctx       context.Context
+	plan      *plan.Plan
+	fits      []*fit // the first has all rows
+	nullLoss  float64
+	validated int // rows
+}
+
+func newSearch(ctx context.Context, p *problem, of *plan.Plan) *search {
+	const enough = 400 // validation rows
+	s := &search{ctx: ctx, plan: of, fits: []*fit{p.newFit(0)}}
+	for fold := 1; fold <= of.Train.Folds.Validating() && (s.validated < enough || of.Train.Folds != nil && s.validated < 10*enough); fold++ {
+		if f := p.newFit(uint8(fold)); len(f.held) > 0 && len(f.held) < p.rows() {
+			s.fits, s.validated = append(s.fits, f), s.validated+len(f.held)
+		}
+	}
+	s.nullLoss = s.fits[0].meanLoss()
+	return s
+}
+
+// meanLoss returns that of all rows.
+func (f *fit) meanLoss() (loss float64) {
+	for i := range f.rows() {
+		loss += f.rowLoss(i)
+	}
+	return loss / float64(f.rows())
+}
+
+// unit returns the loss of a row that gains are measured by: what the model has gained over the null model, or
+// what it has left to gain, if that is less.
+func (s *search) unit() float64 {
+	f := s.fits[0]
+	loss := f.meanLoss()
+	f.derive(0)
+	left := f.outputs[0].dispersion / 2
+	if f.likelihood {
+		left = loss
+	}
+	return max(min(s.nullLoss-loss, left), 0.01*left)
+}
+
+// each calls do with every fit, on all cores.
+func each(fits []*fit, do func(i int, f *fit)) {
+	parallel.Do(len(fits), math.MaxInt32, func(i int) { do(i, fits[i]) })
+}
+
+func clones(fits []*fit) (all []*fit) {
+	for _, f := range fits {
+		all = append(all, f.clone())
+	}
+	return all
+}
+
+// sweeps has the fits take up to so many, until one gains little.
+func (s *search) sweeps(fits []*fit, most int, learn bool) {
+	little := negligible * s.unit() * float64(fits[0].rows())
+	each(fits, func(_ int, f *fit) {
+		for i := 0; i < most && s.ctx.Err() == nil; i++ {
+			if gain := f.sweep(learn); gain < little && i > 0 {
+				break
+			}
+		}
+	})
+}
+
+// heldOut returns the loss of each validation row.
+func heldOut(fits []*fit) (losses []float64) {
+	for _, f := range fits {
+		for _, i := range f.held {
+			losses = append(losses, f.rowLoss(i))
+		}
+	}
+	return losses
+}
+
+// advantage returns by how much the mean of some losses is below that of others, also in standard errors.
+func advantage(losses, others []float64) (mean, z float64) {
+	var squares float64
+	for i, x := range losses {
+		d := others[i] - x
+		mean, squares = mean+d, squares+float64(d*d)
+	}
+	return mean / float64(max(1, len(losses))), mean / math.Sqrt(squares+1e-300)
+}
+
+// run takes the steps of the search, and reports whether the result is clearly better than the linear model.
+func (s *search) run() (helps bool) {
+	s.sweeps(s.fits, 10, true)
+	s.sharpen()
+	s.tune(linearParts)
+	straight, before := heldOut(s.fits), s.criterion()
+	for _, f := range s.fits {
+		f.addCurves()
+	}
+	s.sweeps(s.fits, 4, true)
+	s.sharpen()
+	s.tune(curveParts)
+	s.addPairs()
+	_, z := advantage(heldOut(s.fits), straight)
+	gain := before - s.criterion()
+	if s.fits[0].rows() < fewRows {
+		return z > 2.3 && gain > 10
+	}
+	// A few outliers can hide a real gain from the validation loss. The criterion assumes independent rows.
+	return z > 2 || z > 0.5 && gain > 10 || z > -1 && gain > 40 && s.plan.Train.Folds == nil
+}
+
+// sharpen keeps the corner of the pinball loss narrow beside the residuals, as these shrink, and fits again.
+func (s *search) sharpen() {
+	f, q := s.fits[0], s.plan.Job.Model.Quantile
+	if f.smoothing == 0 {
+		return
+	}
+	sizes := make([]float64, f.rows())
+	for i, m := range f.outputs[0].margins {
+		sizes[i] = math.Abs(float64(f.labels[i]) - m)
+	}
+	slices.Sort(sizes)
+	f.smoothing = float64(rounded(max(f.smoothing/10, min(f.smoothing, float64(q*(1-q))/2*sizes[len(sizes)/2]))))
+	f.loss.Smooth(f.smoothing)
+	s.sweeps(s.fits, 3, true)
+}
+
+// criterion returns half of Akaike's information criterion of the fit to all rows, for its present dispersion.
+func (s *search) criterion() float64 {
+	f := s.fits[0]
+	n := float64(f.rows())
+	value := float64(n * f.meanLoss())
+	if f.derive(0); !f.likelihood {
+		value = float64(n / 2 * linalg.Log(f.outputs[0].dispersion))
+	}
+	for _, o := range f.outputs {
+		value += o.freedom()
+	}
+	return value
+}
+
+func (f *fit) addCurves() {
+	for _, o := range f.outputs {
+		for curve := range f.lines {
+			if s := f.shapes[curve]; s.size > 2 || s.monotone != 0 || f.axis(curve).Chain() < 2 { // else it is its line
+				o.terms = append(o.terms, &term{part: part{class: curveParts, w: make([]float64, s.size)}, shape: s, curve: curve})
+			}
+		}
+	}
+}
+
+// tune multiplies the penalties of a class by the power of a factor that has the least validation loss.
+func (s *search) tune(c class) {
+	const step, mostSteps = 3.0, 8
+	best, steps := s.fits[1:], 0
+	if len(best) == 0 {
+		return
+	}
+	for directions := []float64{1 / step, step}; steps < mostSteps; steps++ {
+		var trials []*fit
+		for _, by := range directions {
+			for _, f := range clones(best) {
+				f.factors[c] *= by
+				trials = append(trials, f)
+			}
+		}
+		s.sweeps(trials, 2, false)
+		if n := len(best); len(trials) > n && sum(heldOut(trials[n:])) < sum(heldOut(trials[:n])) {
+			trials, directions = trials[n:], directions[1:]
+		}
+		trials, directions = trials[:len(best)], directions[:1]
+		gain, z := advantage(heldOut(trials), heldOut(best))
+		if z < 1 || gain < negligible*s.unit() {
+			break
+		}
+		best = trials
+	}
+	if steps > 0 {
+		s.fits = append(clones(s.fits[:1]), best...)
+		s.fits[0].factors = best[0].factors
+		s.sweeps(s.fits[:1], 2*steps, false)
+	}
+}
+
+// addPairs adds pairs in rounds, while they lower the validation loss.
+func (s *search) addPairs() {
+	m, all := &s.plan.Job.Model, s.fits[0]
+	limit := min(maxPairs, maxPenalties/len(all.outputs)-len(all.lines))
+	if m.Interactions != nil {
+		limit = min(*m.Interactions, maxPenalties/len(all.outputs)-len(all.lines))
+	}
+	if !m.GAM || limit <= 0 {
+		return
+	}
+	pairs := all.allPairs()
+	for round := range maxRounds {
+		before, proposals := s.fits, make([][]proposal, len(s.fits))
+		s.fits = clones(before)
+		each(s.fits, func(i int, f *fit) { proposals[i] = f.screen(pairs, proposed) })
+		for i, f := range s.fits {
+			for _, x := range proposals[i] {
+				if p := pairs[x.pair]; p.shape == nil {
+					p.shape = newShape(f.Basis, []int{p.a.axis, p.b.axis})
+				}
+			}
+			f.propose(pairs, proposals[i], limit)
+		}
+		if len(proposals[0]) == 0 {
+			s.fits = before
+			break
+		}
+		s.sweeps(s.fits, 3, true)
+		s.sharpen()
+		gain, z := advantage(heldOut(s.fits), heldOut(before))
+		if gain < 0 && round == 0 {
+			s.tune(pairParts)
+			gain, z = advantage(heldOut(s.fits), heldOut(before))
+		}
+		if gain < 0 && (z < -1 || round == 0) {
+			s.fits = before
+		}
+		if gain < worthwhile*s.unit() {
+			break
+		}
+	}
+	if len(s.fits[0].pairs()) > 0 {
+		s.tune(pairParts)
+	}
+}

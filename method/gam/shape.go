@@ -1,0 +1,295 @@
+package gam
+
+import (
+	"math"
+	"slices"
+
+	"parley/internal/basis"
+	"parley/internal/linalg"
+)
+
+// shape is the geometry of a term, and its penalty. It is immutable.
+//
+// The penalty of a curve is the sum of its squared differences between neighbouring nodes, each divided by
+// their distance: the prior of a random walk. That of a pair is the Kronecker product of two such matrices.
+// So Hessian and penalty are band matrices of the same form.
+type shape struct {
+	outer, inner int // axes; a curve has the outer axis -1
+	size, width  int // nodes of the term, and of its inner axis
+	band         int // diagonals above the main one
+	prior        []stencil
+	// own is the prior without its anchors, and has this rank. It does not penalize what other parts can express
+	// too: the level of a curve, and the main effects in a pair. The strength of the penalty is estimated with it.
+	own      []stencil
+	rank     int
+	monotone int
+}
+
+// The variances of the prior at the median node of an axis, where a walk along all of it has 1. A pair is
+// small along its medians, which leaves main effects to the curves. A curve's level is nearly free.
+const pairAnchor, curveAnchor = 0.1, 100.0
+
+func newShape(b *basis.Basis, axes []int) *shape {
+	inner := &b.Axes[axes[len(axes)-1]]
+	s := &shape{outer: -1, inner: axes[len(axes)-1], width: inner.Nodes(), band: 1, monotone: inner.Monotone}
+	a, c, anchor := chain{diagonal: []float64{1}, next: []float64{0}, median: -1, rank: 1}, chainOf(inner), curveAnchor
+	if len(axes) == 2 {
+		if s.outer, a, anchor = axes[0], chainOf(&b.Axes[axes[0]]), pairAnchor; b.Axes[s.outer].Chain() > 1 {
+			s.band = s.width + 1
+		}
+	}
+	s.size, s.rank, s.own = len(a.diagonal)*s.width, a.rank*c.rank, kronecker(a, c)
+	for _, x := range []chain{a, c} {
+		if x.median >= 0 {
+			x.diagonal[x.median] += 1 / anchor
+		}
+	}
+	s.prior = kronecker(a, c)
+	return s
+}
+
+// chain is the tridiagonal penalty of one axis.
+type chain struct {
+	diagonal, next []float64
+	median, rank   int // the median is -1 if no nodes are neighbours
+}
+
+func chainOf(a *basis.Axis) chain {
+	n, linked := a.Nodes(), a.Chain()
+	c := chain{diagonal: make([]float64, n), next: make([]float64, n), median: -1, rank: n}
+	if linked > 0 {
+		c.median, c.rank = median(a), n-1
+	}
+	for j := range n {
+		if j+1 < linked {
+			weight := 1 / distance(a, j)
+			c.diagonal[j], c.diagonal[j+1], c.next[j] = c.diagonal[j]+weight, weight, -weight
+		} else if j >= linked {
+			c.diagonal[j] = 1
+		}
+	}
+	return c
+}
+
+func kronecker(outer, inner chain) []stencil {
+	product := make([]stencil, 0, len(outer.diagonal)*len(inner.diagonal))
+	for i, x := range outer.diagonal {
+		next, before := outer.next[i], 0.0
+		for j, y := range inner.diagonal {
+			product = append(product, stencil{x * y, x * inner.next[j], next * before, next * y, next * inner.next[j]})
+			before = inner.next[j]
+		}
+	}
+	return product
+}
+
+// distance returns that between the nodes j and j+1, where the whole axis has 1. Knots are near quantiles, so
+// it is mostly one of ranks, which no skew affects.
+func distance(a *basis.Axis, j int) float64 {
+	steps := float64(a.Chain() - 1)
+	switch {
+	case !a.Numeric():
+		return 1 / steps
+	case a.Trend && steps == 1: // a straight line, which is all in its slope
+		return 1e-6
+	}
+	gap := (float64(a.Knots[j+1]) - float64(a.Knots[j])) / (float64(a.Knots[len(a.Knots)-1]) - float64(a.Knots[0]))
+	return (1-rawShare)/steps + float64(rawShare*gap)
+}
+
+// median returns the node in the middle of the rows that are on a chain.
+func median(a *basis.Axis) int {
+	rest := 0.0
+	for _, x := range a.Shares[:a.Chain()] {
+		rest += float64(x)
+	}
+	rest /= 2
+	for j, x := range a.Shares[:a.Chain()] {
+		if rest -= float64(x); rest <= 0 {
+			return j
+		}
+	}
+	return 0
+}
+
+// offsets returns how many nodes later the entries of a stencil are.
+func (s *shape) offsets() [5]int { return [5]int{0, 1, s.width - 1, s.width, s.width + 1} }
+
+// times sets dst to the product of a matrix and x.
+func (s *shape) times(dst []float64, m []stencil, x []float64) {
+	for i := range dst {
+		dst[i] = m[i][0] * x[i]
+	}
+	offsets := s.offsets()
+	for e := 1; e < len(offsets) && (e == 1 || s.band > 1); e++ {
+		for i, j := 0, offsets[e]; j < len(dst); i, j = i+1, j+1 {
+			dst[i] += float64(m[i][e] * x[j])
+			dst[j] += float64(m[i][e] * x[i])
+		}
+	}
+}
+
+// roughness returns x·prior·x.
+func (s *shape) roughness(prior []stencil, x []float64) float64 {
+	product := make([]float64, len(x))
+	s.times(product, prior, x)
+	return linalg.Dot(product, x)
+}
+
+// factor is L·D·Lᵀ of a band matrix. Row i has element i of D, and then column i of L below its diagonal.
+type factor struct {
+	*shape
+	rows []float64
+}
+
+// factorize sets f to the factors of hessian + penalty·prior. Where tied holds of a node, a very large penalty
+// keeps the next one equal to it.
+func (f *factor) factorize(s *shape, hessian, prior []stencil, penalty float64, tied []bool) {
+	n, offsets := s.band+1, s.offsets()
+	f.shape, f.rows = s, slices.Grow(f.rows[:0], (s.size+n)*n)[:(s.size+n)*n]
+	clear(f.rows)
+	ridge, stiff := 0.0, 0.0
+	for i := range hessian {
+		ridge += float64(1e-10 * hessian[i][0]) // for nodes that neither rows nor the prior say anything of
+	}
+	for i := range hessian {
+		row := f.rows[i*n:][:n]
+		for e := 0; e < len(offsets) && (e < 2 || s.band > 1); e++ {
+			row[offsets[e]] += hessian[i][e] + float64(penalty*prior[i][e])
+		}
+		row[0] += ridge / float64(s.size)
+		stiff += float64(1e5 * row[0])
+	}
+	for i, is := range tied {
+		if is {
+			f.rows[i*n], f.rows[i*n+1], f.rows[(i+1)*n] = f.rows[i*n]+stiff, f.rows[i*n+1]-stiff, f.rows[(i+1)*n]+stiff
+		}
+	}
+	for i := range s.size {
+		row := f.rows[i*n:][:n]
+		row[0] = max(row[0], float64(1e-12*hessian[i][0])+1e-100) // which only rounding breaks
+		inverse := 1 / row[0]
+		for d := 1; d < n; d++ {
+			l, from := float64(row[d]*inverse), row[d:]
+			to := f.rows[(i+d)*n:][:len(from)]
+			for e, x := range from {
+				to[e] -= float64(l * x)
+			}
+			row[d] = l
+		}
+	}
+}
+
+// solve replaces x by the solution of the factorized system.
+func (f *factor) solve(x []float64) {
+	n := f.band + 1
+	for i := range x {
+		later := x[i+1 : min(len(x), i+n)]
+		for d, l := range f.rows[i*n+1:][:len(later)] {
+			later[d] -= float64(l * x[i])
+		}
+	}
+	for i := len(x) - 1; i >= 0; i-- {
+		later, sum := x[i+1:min(len(x), i+n)], x[i]/f.rows[i*n]
+		for d, l := range f.rows[i*n+1:][:len(later)] {
+			sum -= float64(l * later[d])
+		}
+		x[i] = sum
+	}
+}
+
+// logDeterminant returns that of the factorized matrix.
+func (f *factor) logDeterminant() (sum float64) {
+	for i := range f.size {
+		sum += linalg.Log(f.rows[i*(f.band+1)])
+	}
+	return sum
+}
+
+// trace returns that of the inverse times a matrix. It needs only the band of the inverse (Takahashi, Fagan and
+// Chen, 1973), which replaces the factors.
+func (f *factor) trace(m []stencil) (trace float64) {
+	n, offsets := f.band+1, f.offsets()
+	var space [2 * (basis.MaxNodes + 2)]float64
+	l, z := space[:n], space[n:2*n]
+	for i := f.size - 1; i >= 0; i-- {
+		row := f.rows[i*n:][:n]
+		copy(l, row)
+		clear(z)
+		for d := 1; d < n; d++ {
+			ls, zs := l[d:], z[d:]
+			known, own := f.rows[(i+d)*n:][:len(ls)], ls[0]
+			zs = zs[:len(ls)]
+			sum := float64(known[0] * own)
+			for e := 1; e < len(known); e++ {
+				sum += float64(known[e] * ls[e])
+				zs[e] -= float64(known[e] * own)
+			}
+			zs[0] -= sum
+		}
+		z[0] = 1/l[0] - linalg.Dot(l[1:], z[1:])
+		copy(row, z)
+		trace += float64(z[0] * m[i][0])
+		for e := 1; e < len(offsets) && (e == 1 || f.band > 1); e++ {
+			trace += float64(2 * z[offsets[e]] * m[i][e])
+		}
+	}
+	return trace
+}
+
+// ties says of each node of a monotone curve whether the next one fails to go on in its direction. It is nil for other terms.
+func (s *shape) ties(a *basis.Axis, w []float64) (tied []bool) {
+	for j := 0; s.monotone != 0 && j+1 < a.Chain(); j++ {
+		tied = append(tied, float64(s.monotone)*(w[j+1]-w[j]) <= 0)
+	}
+	return tied
+}
+
+// makeMonotone moves a curve to the nearest monotone one, by pooling adjacent violators.
+func makeMonotone(a *basis.Axis, w []float64) {
+	type pool struct {
+		mean, weight float64
+		first        int
+	}
+	var pools []pool
+	for j := 0; a.Monotone != 0 && j < a.Chain(); j++ {
+		p := pool{w[j], float64(a.Shares[j]) + 1e-9, j}
+		for n := len(pools); n > 0 && float64(a.Monotone)*(p.mean-pools[n-1].mean) < 0; n = len(pools) {
+			last := pools[n-1]
+			weight := last.weight + p.weight
+			p, pools = pool{(float64(last.mean*last.weight) + float64(p.mean*p.weight)) / weight, weight, last.first}, pools[:n-1]
+		}
+		pools = append(pools, p)
+		for i := p.first; i <= j; i++ {
+			w[i] = p.mean
+		}
+	}
+}
+
+// line is the straight part of a curve with the slope 1: its values at the nodes are (knot - center) / scale.
+// A monotone curve has none.
+type line struct {
+	values        []float64
+	center, scale float64
+}
+
+// lineOf returns the line of a numeric axis. Its slope is in standard deviations, unless raw is set.
+func lineOf(a *basis.Axis, raw bool) line {
+	l := line{values: make([]float64, a.Nodes()), scale: 1}
+	var total, squares float64
+	for j, x := range a.Knots {
+		total, l.center = total+float64(a.Shares[j]), l.center+float64(float64(a.Shares[j])*float64(x))
+	}
+	l.center /= total
+	for j, x := range a.Knots {
+		off := float64(x) - l.center
+		squares += float64(float64(float64(a.Shares[j])*off) * off)
+	}
+	if !raw && squares > 0 {
+		l.scale = math.Sqrt(squares / total)
+	}
+	for j := 0; a.Monotone == 0 && j < len(a.Knots); j++ {
+		l.values[j] = (float64(a.Knots[j]) - l.center) / l.scale
+	}
+	return l
+}

@@ -1,0 +1,255 @@
+package gam
+
+import (
+	"slices"
+
+	"parley/internal/linalg"
+)
+
+// solver takes the steps of one sweep over the parts of an output. Each minimizes the quadratic model of the
+// loss, so the loss itself is computed only before and after the sweep.
+//
+// A part's penalty is MacKay's update (1992) towards the maximum of the marginal likelihood, with the other
+// parts taken as known: freedom · dispersion / roughness.
+type solver struct {
+	*fit
+	*output
+	learn bool
+	total float64 // of the curvatures
+}
+
+// leastEvidence is the log of the Bayes factor from which on a pair is accepted.
+const leastEvidence = 0.5
+
+// tempering multiplies the dispersion in the marginal likelihood of each class. Taking the other parts as known
+// counts the freedom that parts share once for each, which would make the penalties too strong.
+var tempering = [classes]float64{1, 0.7, 0.6}
+
+// firstPenalty is the share of the total curvature that a penalty begins with.
+const firstPenalty = 1e-3
+
+// update sets the penalty of a part from its solution.
+func (s *solver) update(p *part, freedom, roughness float64) {
+	p.freedom = max(0, freedom)
+	next := float64(max(freedom, 1e-3)*s.dispersion*tempering[p.class]) / (roughness + 1e-100)
+	p.penalty = max(1e-10*s.total, p.penalty/30, min(next, 30*p.penalty, 10*s.total))
+}
+
+// updates returns how many times the penalty of a part is to be updated, and gives it a first one.
+func (s *solver) updates(p *part) int {
+	if p.penalty == 0 {
+		p.penalty = float64(firstPenalty * s.total)
+		return 3
+	}
+	if s.learn {
+		return 1
+	}
+	return 0
+}
+
+// move adds the step to the change of the margins, and updates the slopes.
+func (s *solver) move() {
+	change, slopes, curvatures := s.change[:len(s.step)], s.slopes[:len(s.step)], s.curvatures[:len(s.step)]
+	for i, x := range s.step {
+		change[i] += x
+		slopes[i] += float64(curvatures[i] * x)
+		s.step[i] = 0
+	}
+}
+
+// solveLines solves for the bias and all slopes together, since numeric features are often correlated.
+func (s *solver) solveLines() {
+	p, n := &s.output.lines, len(s.lineColumns)
+	if s.gram == nil {
+		s.gram = gramOf(s.lineColumns, s.curvatures)
+	}
+	target := make([]float64, n)
+	for j, column := range s.lineColumns {
+		target[j] = linalg.Dot(s.gram[j*n:][:n], p.w) - linalg.Dot(column, s.slopes)
+	}
+	for range s.updates(p) {
+		w, freedom := solveRidge(s.gram, target, p.penalty, true)
+		s.update(p, freedom, linalg.Dot(w[1:], w[1:]))
+	}
+	w, _ := solveRidge(s.gram, target, s.strength(p), false)
+	for j, column := range s.lineColumns {
+		linalg.AddScaled(s.step, column, w[j]-p.w[j])
+	}
+	copy(p.w, w)
+	s.move()
+}
+
+// gramOf returns the weighted products of columns. It takes some rows at a time, which stay in the cache.
+func gramOf(columns [][]float64, weights []float64) []float64 {
+	const together = 512
+	n := len(columns)
+	gram, weighted := make([]float64, n*n), make([]float64, together)
+	for first := 0; first < len(weights); first += together {
+		end := min(len(weights), first+together)
+		for i, a := range columns {
+			for row, x := range a[first:end] {
+				weighted[row] = x * weights[first+row]
+			}
+			for j, b := range columns[:i+1] {
+				gram[i*n+j] += linalg.Dot(weighted[:end-first], b[first:end])
+				gram[j*n+i] = gram[i*n+j]
+			}
+		}
+	}
+	return gram
+}
+
+// solveRidge solves a system with a penalty on all but the first element. If asked, it returns the degrees of
+// freedom of those.
+func solveRidge(gram, target []float64, penalty float64, withFreedom bool) (w []float64, freedom float64) {
+	n := len(target)
+	l, least := slices.Clone(gram), make([]float64, n)
+	for j := range n {
+		if least[j] = float64(1e-12*gram[j*n+j]) + 1e-100; j > 0 {
+			l[j*n+j] += penalty
+		}
+	}
+	linalg.Factor(l, n, least)
+	w = slices.Clone(target)
+	linalg.SolveFactor(l, w)
+	linalg.SolveTransposed(l, w)
+	for j := 1; j < n && withFreedom; j++ { // element j of the inverse's diagonal is the squared norm of L⁻¹·eⱼ
+		x := least[:n-j]
+		x[0] = 1 / l[j*n+j]
+		for i := 1; i < len(x); i++ {
+			x[i] = -linalg.Dot(l[(j+i)*n+j:][:i], x[:i]) / l[(j+i)*(n+1)]
+		}
+		freedom += 1 - float64(penalty*linalg.Dot(x, x))
+	}
+	return w, freedom
+}
+
+// solveGroup solves for the weights of a group, one column after the other. That is exact for categories.
+func (s *solver) solveGroup(index int) {
+	p, g := &s.groups[index], &s.Groups[index]
+	updates, strength := s.updates(p), s.strength(p)
+	var freedom, roughness float64
+	for c := g.First; c < g.End; c++ {
+		rows, values := s.byColumn.column(c)
+		if len(rows) == 0 {
+			continue
+		}
+		var slope, curvature float64
+		for j, row := range rows {
+			x := float64(values[j])
+			slope, curvature = slope+float64(x*s.slopes[row]), curvature+float64(float64(x*x)*s.curvatures[row])
+		}
+		target := float64(curvature*s.columns[c]) - slope
+		own := target / (curvature + p.penalty)
+		freedom, roughness = freedom+curvature/(curvature+p.penalty), roughness+float64(own*own)
+		step := target/(curvature+strength) - s.columns[c]
+		s.columns[c] += step
+		for j, row := range rows {
+			x := float64(step * float64(values[j]))
+			s.change[row] += x
+			s.slopes[row] += float64(x * s.curvatures[row])
+		}
+	}
+	if updates > 0 && freedom > 0 {
+		s.update(p, freedom, roughness)
+	}
+}
+
+// solveTerms solves for each term. New pairs come last, and stay only with enough evidence.
+func (s *solver) solveTerms() {
+	const mostRejected = 4 // in a row, after which the remaining ones promise too little
+	rejected := 0
+	s.terms = slices.DeleteFunc(s.terms, func(t *term) bool {
+		if rejected < mostRejected && s.solveTerm(t) {
+			rejected = 0
+			return false
+		}
+		rejected++
+		return true
+	})
+}
+
+// solveTerm solves for a term. It reports false for a new pair that is rejected.
+func (s *solver) solveTerm(t *term) bool {
+	if t.hessian == nil {
+		s.moments = zeros(s.moments, t.size)
+		t.sumCurvatures(s.moments, s.design, s.curvatures)
+		t.hessian = t.toHessian(s.moments)
+	}
+	s.cells = zeros(s.cells, t.size)
+	t.sumSlopes(s.cells, s.design, s.slopes)
+	target, w := make([]float64, t.size), make([]float64, t.size)
+	t.toGradient(w, s.cells)
+	t.times(target, t.hessian, t.w)
+	linalg.AddScaled(target, w, -1)
+	candidate := t.pair != nil && t.penalty == 0
+	for left := s.updates(&t.part); left > 0; left-- {
+		if candidate && left == 1 {
+			if without := s.evidence(w, t, target, 100*s.total); s.evidence(w, t, target, t.penalty)-without < leastEvidence {
+				return false
+			}
+		} else {
+			s.solveFor(w, t, t.own, target, t.penalty)
+		}
+		s.update(&t.part, float64(t.rank)-float64(t.penalty*s.factor.trace(t.own)), t.roughness(t.own, w))
+	}
+	s.solveFor(w, t, t.prior, target, s.strength(&t.part))
+	for j := range w {
+		w[j], t.w[j] = w[j]-t.w[j], w[j]
+	}
+	s.addTerm(s.step, t.shape, w)
+	if s.move(); t.pair == nil {
+		s.straighten(t)
+	}
+	return true
+}
+
+// evidence solves for a term, and returns the log of the marginal likelihood up to a constant.
+func (s *solver) evidence(w []float64, t *term, target []float64, penalty float64) float64 {
+	s.solveFor(w, t, t.own, target, penalty)
+	return (linalg.Dot(target, w)/(s.dispersion*tempering[t.class]) - s.factor.logDeterminant() + float64(float64(t.rank)*linalg.Log(penalty))) / 2
+}
+
+// solveFor sets w to the solution for a penalty. For a monotone curve it ties the nodes that are out of order,
+// and releases those that pull apart, until the ties stay the same.
+func (s *solver) solveFor(w []float64, t *term, prior []stencil, target []float64, penalty float64) {
+	const mostTries = 50
+	a := &s.Axes[t.inner]
+	var tied []bool
+	for range mostTries {
+		s.factor.factorize(t.shape, t.hessian, prior, penalty, tied)
+		copy(w, target)
+		s.factor.solve(w)
+		next := t.ties(a, w)
+		if slices.Equal(next, tied) {
+			break
+		}
+		tied = next
+	}
+	if t.monotone != 0 {
+		makeMonotone(a, w)
+	}
+}
+
+// straighten moves a curve's level to the bias, and as much of its line to the slope as makes their penalties
+// least. That changes no margin, and would take backfitting many sweeps.
+func (s *solver) straighten(t *term) {
+	lines, line := &s.output.lines, s.problem.lines[t.curve].values
+	center, along := median(&s.Axes[t.inner]), make([]float64, t.size)
+	if t.monotone == 0 {
+		direction := slices.Clone(line)
+		for j := range direction {
+			direction[j] -= line[center]
+		}
+		t.times(along, t.prior, direction)
+		own, ridge := s.strength(&t.part), s.strength(lines)
+		shift := (float64(own*linalg.Dot(along, t.w)) - float64(ridge*lines.w[1+t.curve])) / (float64(own*linalg.Dot(along, direction)) + ridge)
+		linalg.AddScaled(t.w, line, -shift)
+		lines.w[1+t.curve] += shift
+	}
+	level := t.w[center]
+	for j := range t.w {
+		t.w[j] -= level
+	}
+	lines.w[0] += level
+}

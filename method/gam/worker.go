@@ -1,0 +1,285 @@
+package gam
+
+import (
+	"encoding/binary"
+	"math"
+	"slices"
+	"sync"
+
+	"parley/internal/batch"
+	"parley/internal/linalg"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/trainer"
+	"parley/trainer/additive"
+	"parley/trainer/linear"
+	"parley/trainer/softmax"
+)
+
+const (
+	// cacheBytes is the memory in which a host keeps its workers' rows between passes.
+	cacheBytes = 256 << 20
+	// blockRows is about how many rows go through the loops together, which stay in the processor's cache.
+	blockRows = 2048
+	// overflowLoss stands for the loss at a point whose sums no float32 can hold. No step goes there.
+	overflowLoss = math.MaxFloat64 / (1 << 20)
+)
+
+// workers is the worker half, for all workers of a host. It implements trainer.FullBatch.
+type workers struct {
+	Method
+	plan    *plan.Plan
+	single  *linear.Model // the loss, unless classes is
+	classes *softmax.Model
+	none    *trainer.ColumnPartition
+	round   param.Round
+	point   []float32
+	cells   [][][4]float64 // of each output's terms at the point; nil for those that it lacks
+	caches  sync.Map       // of param.Worker to *rowCache
+}
+
+// rowCache has the first blocks of a worker's rows. The others are loaded in each pass.
+type rowCache struct {
+	blocks []block
+	shards int // that they have
+}
+
+// block is the rows of some shards. trained includes those of weight 0.
+type block struct {
+	*design
+	trained int64
+}
+
+func newWorkers(m Method, h *trainer.Host) *workers {
+	w := &workers{Method: m, plan: h.Plan(), classes: h.Model().(*additive.Model).Classes, none: h.Partitioner().None()}
+	if w.classes == nil {
+		w.single, _ = singleLoss(w.plan, m.Smoothing) // the host has made the same one
+	}
+	return w
+}
+
+// Prepare fills a worker's cache.
+func (w *workers) Prepare(a trainer.Assignment) error {
+	if _, ok := w.caches.Load(a.Worker()); ok {
+		return nil
+	}
+	cache, shards := new(rowCache), w.plan.Pass(a.Worker())
+	var spare batch.RowBuffer
+	for room := cacheBytes / w.plan.Job.Run.Workers; room > 0 && cache.shards < len(shards); {
+		b, n, err := w.load(a, new(design), shards[cache.shards:], &spare)
+		if err != nil {
+			return err
+		}
+		cache.blocks, cache.shards, room = append(cache.blocks, b), cache.shards+n, room-b.bytes()
+	}
+	w.caches.Store(a.Worker(), cache)
+	return nil
+}
+
+// load returns the block that begins with the first of some shards, in the memory of d, and how many it has.
+func (w *workers) load(a trainer.Assignment, d *design, shards []param.ShardID, spare *batch.RowBuffer) (b block, n int, err error) {
+	d.reset()
+	for b.design = d; n < len(shards) && d.rows() < blockRows; n++ {
+		rows, err := a.Load(shards[n], spare)
+		if err != nil {
+			return b, 0, err
+		}
+		trains := w.plan.Members(plan.SetTrain, rows.FirstRow, rows.Folds)
+		for i := range rows.Rows() {
+			if trains(i) {
+				b.trained++
+			}
+		}
+		d.add(w.Locator, w.curved, rows, trains)
+	}
+	return b, n, nil
+}
+
+func (w *workers) Keys(round param.Round) *trainer.ColumnPartition {
+	w.round = round
+	return w.none
+}
+
+// Read takes the point of the round. That of the first is the search's.
+func (w *workers) Read(front *trainer.Worker) (ended bool, err error) {
+	tail := front.Tail(0)
+	if len(tail) != w.parameters()+1 {
+		return false, param.Errorf(param.Invalid, "the response has %d values for %d parameters", len(tail)-1, w.parameters())
+	}
+	w.point, ended = append(w.point[:0], tail[:w.parameters()]...), tail[w.parameters()] != 0
+	if w.round == 0 {
+		if _, err := binary.Decode(w.plan.Train.Additive.Start, binary.LittleEndian, w.point); err != nil {
+			return false, param.Errorf(param.Invalid, "the starting point of the additive model: %w", err)
+		}
+	}
+	w.cells = w.cells[:0]
+	all := linalg.Doubles(w.point)
+	for k := range w.outputs {
+		own := w.output(all, k)
+		for term, s := range w.shapes {
+			var cells [][4]float64
+			if effects := w.effects(own, term); term < len(w.lines) || w.Terms[term].Penalties[k] > 0 {
+				if cells = make([][4]float64, s.size); term < len(w.lines) {
+					linalg.AddScaled(effects, w.lines[term].values, own[w.axis(term).First])
+				}
+				s.toCells(cells, effects)
+			}
+			w.cells = append(w.cells, cells)
+		}
+	}
+	return ended, nil
+}
+
+// pass is one worker's work in a round.
+type pass struct {
+	*workers
+	trained      int64
+	loss, weight float64
+	// gradient and diagonal are of the columns and the bias. slopes and moments are like cells.
+	gradient, diagonal  []float64
+	slopes              [][][4]float64
+	moments             [][][9]float64
+	margins, curvatures []float64 // of a block, by output; margins become derivatives
+}
+
+func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error) {
+	p := &pass{workers: w, gradient: make([]float64, w.parameters()), slopes: make([][][4]float64, len(w.cells))}
+	if w.round == 0 {
+		p.diagonal, p.moments = make([]float64, w.parameters()), make([][][9]float64, len(w.cells))
+	}
+	for i, cells := range w.cells {
+		if p.slopes[i] = make([][4]float64, len(cells)); w.round == 0 {
+			p.moments[i] = make([][9]float64, len(cells))
+		}
+	}
+	stored, _ := w.caches.Load(a.Worker())
+	cache := stored.(*rowCache)
+	for _, b := range cache.blocks {
+		a.Compute(func() { p.add(b) })
+	}
+	var spare batch.RowBuffer
+	for d, rest := new(design), w.plan.Pass(a.Worker())[cache.shards:]; len(rest) > 0; {
+		b, n, err := w.load(a, d, rest, &spare)
+		if err != nil {
+			return nil, err
+		}
+		a.Compute(func() { p.add(b) })
+		rest = rest[n:]
+	}
+	return p.contribution(a.Worker()), nil
+}
+
+// add adds the rows of a block to the sums.
+func (p *pass) add(b block) {
+	n := b.rows()
+	p.trained, p.margins, p.curvatures = p.trained+b.trained, zeros(p.margins, n*p.outputs), zeros(p.curvatures, n*p.outputs)
+	for k := range p.outputs {
+		p.setMargins(p.margins[k*n:][:n], b.design, k)
+	}
+	p.derive(b.design)
+	for k := range p.outputs {
+		g, h, gradient := p.margins[k*n:][:n], p.curvatures[k*n:][:n], p.output(p.gradient, k)
+		gradient[p.each-1] += sum(g)
+		for i := 0; i < n && len(b.plain.Columns) > 0; i++ {
+			columns, values := b.row(i)
+			if linalg.ScatterAxpy(gradient, columns, values, g[i]); p.round == 0 {
+				linalg.ScatterSquares(p.output(p.diagonal, k), columns, values, h[i])
+			}
+		}
+		if p.round == 0 {
+			p.output(p.diagonal, k)[p.each-1] += sum(h)
+		}
+		for term, s := range p.shapes {
+			if at := k*len(p.shapes) + term; p.cells[at] != nil {
+				if s.sumSlopes(p.slopes[at], b.design, g); p.round == 0 {
+					s.sumCurvatures(p.moments[at], b.design, h)
+				}
+			}
+		}
+	}
+}
+
+func (p *pass) setMargins(margins []float64, d *design, k int) {
+	weights := p.point[k*p.each:][:p.each]
+	bias := float64(weights[p.each-1])
+	if null := p.plan.Scaling.Offsets; null != nil {
+		bias += null[k]
+	}
+	for i := range margins {
+		if margins[i] = bias + d.offsets[i]; len(d.plain.Columns) > 0 {
+			columns, values := d.row(i)
+			margins[i] += linalg.GatherDot(columns, values, weights)
+		}
+	}
+	for term, s := range p.shapes {
+		if cells := p.cells[k*len(p.shapes)+term]; cells != nil {
+			s.addTo(margins, d, cells)
+		}
+	}
+}
+
+// derive adds the loss of a block, and sets its weighted derivatives.
+func (p *pass) derive(d *design) {
+	n, g, h := d.rows(), make([]float64, p.outputs), make([]float64, p.outputs)
+	for i, weight := range d.weights {
+		var loss float64
+		if p.single != nil {
+			loss, g[0], h[0] = p.single.At(p.margins[i], d.labels[i])
+		} else {
+			for k := range g {
+				g[k] = p.margins[k*n+i]
+			}
+			loss = p.classes.Derive(g, h, d.labels[i])
+		}
+		for k := range g {
+			p.margins[k*n+i], p.curvatures[k*n+i] = g[k]*weight, h[k]*weight
+		}
+		p.loss, p.weight = p.loss+float64(loss*weight), p.weight+weight
+	}
+}
+
+func (p *pass) contribution(worker param.Worker) *trainer.Contribution {
+	for k := range p.outputs {
+		gradient := p.output(p.gradient, k)
+		for term, s := range p.shapes {
+			if at := k*len(p.shapes) + term; p.cells[at] != nil {
+				if s.toGradient(p.effects(gradient, term), p.slopes[at]); term < len(p.lines) {
+					gradient[p.axis(term).First] = linalg.Dot(p.effects(gradient, term), p.lines[term].values)
+				}
+			}
+		}
+	}
+	part := linalg.Singles(p.gradient)
+	if p.round == 0 {
+		if part = append(part, p.point...); worker > 0 {
+			clear(part[p.parameters():])
+		}
+		part = p.appendHessians(part)
+	}
+	const largest = math.MaxFloat32 / (1 << 20)
+	if !(linalg.SumSquares(part) < largest*largest && math.Abs(p.loss) < overflowLoss) {
+		start := slices.Clone(part[p.parameters():min(len(part), 2*p.parameters())])
+		clear(part)
+		copy(part[p.parameters():], start)
+		p.loss = overflowLoss
+	}
+	part = linalg.AppendWords(part, []float64{p.loss, p.weight})
+	return &trainer.Contribution{Parts: [][]float32{part}, Scalars: scalars, Rows: p.trained, Loss: min(overflowLoss, p.plan.Scaling.RawLoss(p.loss))}
+}
+
+// appendHessians appends those of all outputs, as layout.hessians describes them.
+func (p *pass) appendHessians(part []float32) []float32 {
+	for k := range p.outputs {
+		diagonal, others := p.output(p.diagonal, k), make([]float64, 4*p.Effects())
+		for term, s := range p.shapes {
+			if at := k*len(p.shapes) + term; p.cells[at] != nil {
+				for node, row := range s.toHessian(p.moments[at]) {
+					p.effects(diagonal, term)[node] = row[0]
+					copy(others[4*(p.First(term)+node):], row[1:])
+				}
+			}
+		}
+		part = append(append(part, linalg.Singles(diagonal)...), linalg.Singles(others)...)
+	}
+	return part
+}

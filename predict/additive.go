@@ -1,0 +1,46 @@
+package predict
+
+import (
+	"slices"
+
+	"parley/internal/basis"
+)
+
+// additiveContributions appends the parts of a row's margin by feature, for an additive model with one output.
+// A numeric feature has its first column, and half of each pair goes to each of its features.
+func additiveContributions(dst []Contribution, l *basis.Locator, columns []uint32, values, weights []float32) []Contribution {
+	add := func(column uint32, x float32) {
+		if i := slices.IndexFunc(dst, func(c Contribution) bool { return c.Column == column }); i >= 0 {
+			dst[i].Value += x
+		} else {
+			dst = append(dst, Contribution{column, x})
+		}
+	}
+	for i, column := range columns {
+		if weights[column] != 0 || !l.HasCurve(column) {
+			dst = append(dst, Contribution{column, weights[column] * values[i]})
+		}
+	}
+	places := make([]basis.Place, len(l.Axes))
+	l.Locate(places, columns, values)
+	var effects []uint32
+	var shares []float32
+	for term, t := range l.Terms {
+		if effects, shares = l.AppendTerm(effects[:0], shares[:0], term, places); len(effects) == 0 {
+			continue
+		}
+		var sum float32
+		for i, effect := range effects {
+			sum += float32(weights[effect] * shares[i])
+		}
+		for _, axis := range t.Axes {
+			column := l.Axes[axis].First
+			if !l.Axes[axis].Numeric() {
+				at, _ := slices.BinarySearch(columns, column)
+				column = columns[at]
+			}
+			add(column, sum/float32(len(t.Axes)))
+		}
+	}
+	return dst
+}

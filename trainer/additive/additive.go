@@ -1,0 +1,79 @@
+// Package additive has the model of a job with curves and pairs. It expands rows by its basis.Basis, and
+// leaves the rest to the linear or softmax model, whose weights are those of the columns, then the effects,
+// and then the biases. Package method/gam trains it.
+//
+// A Model holds no parameters; any number of goroutines may use it at once.
+package additive
+
+import (
+	"sync"
+
+	"parley/internal/basis"
+	"parley/internal/batch"
+	"parley/internal/metric"
+	"parley/trainer/linear"
+	"parley/trainer/softmax"
+)
+
+// Model evaluates and predicts. One of Single and Classes is set, and only its methods may be called.
+type Model struct {
+	Single  *linear.Model
+	Classes *softmax.Model
+	Locator *basis.Locator
+	buffers sync.Pool // of *buffer
+}
+
+// buffer is the memory of some expanded rows.
+type buffer struct {
+	rows   batch.CSR
+	places []basis.Place
+}
+
+// expanded calls use with the expansion of some rows.
+func (m *Model) expanded(rows *batch.CSR, keep func(i int) bool, use func(*batch.CSR)) {
+	b, _ := m.buffers.Get().(*buffer)
+	if b == nil {
+		b = &buffer{places: make([]basis.Place, len(m.Locator.Axes))}
+	}
+	defer m.buffers.Put(b)
+	to := *rows
+	to.Offsets, to.Columns, to.Values = append(b.rows.Offsets[:0], 0), b.rows.Columns[:0], b.rows.Values[:0]
+	for i := range rows.Rows() {
+		if lo, hi := rows.Offsets[i], rows.Offsets[i+1]; keep == nil || keep(i) {
+			m.Locator.Locate(b.places, rows.Columns[lo:hi], rows.Values[lo:hi])
+			to.Columns, to.Values = m.Locator.Expand(to.Columns, to.Values, rows.Columns[lo:hi], rows.Values[lo:hi], b.places)
+		}
+		to.Offsets = append(to.Offsets, uint32(len(to.Columns)))
+	}
+	b.rows = to
+	use(&b.rows)
+}
+
+// Evaluate adds the rows for which keep holds to a summary.
+func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary) {
+	m.expanded(rows, keep, func(rows *batch.CSR) {
+		if m.Classes != nil {
+			m.Classes.Evaluate(rows, keep, weights, into)
+		} else {
+			m.Single.Evaluate(rows, keep, weights, into)
+		}
+	})
+}
+
+// Predict is that of linear.Model.
+func (m *Model) Predict(dst []float32, rows *batch.CSR, weights []float32) []float32 {
+	m.expanded(rows, nil, func(rows *batch.CSR) { dst = m.Single.Predict(dst, rows, weights) })
+	return dst
+}
+
+// PredictClasses is that of softmax.Model.
+func (m *Model) PredictClasses(dst []int, rows *batch.CSR, weights []float32) []int {
+	m.expanded(rows, nil, func(rows *batch.CSR) { dst = m.Classes.PredictClasses(dst, rows, weights) })
+	return dst
+}
+
+// Probabilities is that of softmax.Model.
+func (m *Model) Probabilities(dst []float32, rows *batch.CSR, weights []float32) []float32 {
+	m.expanded(rows, nil, func(rows *batch.CSR) { dst = m.Classes.Probabilities(dst, rows, weights) })
+	return dst
+}
