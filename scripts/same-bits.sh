@@ -223,7 +223,7 @@ printf '%-19s %-12s %9s %9s %9s %9s\n' '' '' '' '' killed killed
 while IFS='|' read -r job label given; do
 	[[ $job$given =~ ${1:-.} ]] && [ -n "$job" ] || continue
 	read -ra keys <<<"$given"
-	[[ $job$given =~ alone|stagewise|gibbs|newton|lbfgs|tolerance|lsi|lda|nmf ]] || keys=(run.batch=512 run.epochs=10 "${keys[@]}") # the others choose, or take all rows at a time
+	[[ $job$given =~ alone|inference|quantile|stagewise|gibbs|newton|lbfgs|tolerance|lsi|lda|nmf ]] || keys=(run.batch=512 run.epochs=10 "${keys[@]}") # the others choose, or take all rows at a time
 	[[ ! $job =~ alone|stagewise|gibbs ]] || [[ $job =~ poisson ]] || keys+=(data.train.path=few.csv)
 	[ -z "${label// /}" ] || keys+=("data.label.column=${label// /}")
 	more=()

@@ -1,6 +1,6 @@
 """Counts how often 95% intervals contain the true coefficient. Exits with 1 unless that is 93 to 97%.
 
-Each job has 25 independent columns, so a few dozen jobs give a thousand intervals. In the last two settings the
+Each job has 50 independent columns, so 20 jobs give a thousand intervals. In the last two settings the
 variance is not that of the family, and only robust intervals have to cover.
 """
 
@@ -12,7 +12,7 @@ import numpy as np
 import pandas as pd
 from problems import FAMILIES, Parley, arguments, labels
 
-ROWS, COLUMNS = 3000, 25
+ROWS, COLUMNS = 5000, 50
 SETTINGS = (*FAMILIES, "linear, heteroscedastic", "poisson, overdispersed")
 
 
@@ -20,9 +20,9 @@ def covered(parley: Parley, setting: str, seed: int) -> list[float]:
     """Return the shares of the classical and of the robust intervals that cover."""
     rng, kind = np.random.default_rng([seed, SETTINGS.index(setting)]), setting.split(",")[0]
     model = {"kind": kind, "inference": True} | ({"power": 1.5} if kind == "tweedie" else {})
-    x, truth = rng.normal(size=(ROWS, COLUMNS)), rng.normal(size=COLUMNS) / 10
+    x, truth = rng.normal(size=(ROWS, COLUMNS)), rng.normal(size=COLUMNS) / 15
     if setting.endswith("heteroscedastic"):
-        y = x @ truth + x.sum(axis=1) ** 2 * rng.normal(size=ROWS) / 25
+        y = x @ truth + x.sum(axis=1) ** 2 * rng.normal(size=ROWS) / COLUMNS
     else:
         noise = np.log(rng.gamma(1, size=ROWS)) if setting.endswith("overdispersed") else 0
         y = labels(rng, model, x @ truth + noise, 1)
@@ -32,7 +32,7 @@ def covered(parley: Parley, setting: str, seed: int) -> list[float]:
 
 
 def main() -> int:
-    args, failed = arguments(__doc__, 40), False
+    args, failed = arguments(__doc__, 20), False
     with tempfile.TemporaryDirectory() as directory:
         parley, seeds = Parley(args.parley, Path(directory)), range(args.first, args.first + args.count)
         for setting in SETTINGS:

@@ -109,7 +109,7 @@ def labels(rng: np.random.Generator, model: dict[str, Any], margin: Array, dispe
     n, mean = len(margin), np.exp(margin)
     match model["kind"]:
         case "linear":
-            return margin + np.sqrt(dispersion) * rng.normal(size=n)
+            return np.asarray(margin + np.sqrt(dispersion) * rng.normal(size=n))
         case "logistic":
             return np.asarray(rng.random(n) < mean / (1 + mean), dtype=float)
         case "poisson":
@@ -129,14 +129,15 @@ def _quantile_labels(rng: np.random.Generator, p: Problem, margin: Array) -> Arr
     n, noise = len(margin), str(rng.choice(["normal", "slight", "cauchy", "lognormal", "zeros", "integers"]))
     p.traits.append(noise)
     z = rng.normal(size=n)
-    return {
+    shapes: dict[str, Array] = {
         "normal": margin + z,
         "slight": margin + 1e-3 * z,
         "cauchy": margin + rng.standard_cauchy(n),
         "lognormal": np.exp(margin + 2 * z),
         "zeros": np.maximum(margin - np.quantile(margin + z, 0.6) + z, 0),
         "integers": np.round(2 * margin + z),
-    }[noise]
+    }
+    return shapes[noise]
 
 
 def draw(seed: int, kind: str, sizes: tuple[int, ...], inference: bool) -> Problem:
