@@ -70,7 +70,7 @@ def use(binary: Path, model: Path, work: Path) -> dict[str, Any]:
 
 def memory(o: argparse.Namespace, work: Path) -> dict[str, Any]:
     job = {"data": data(work, round(300_000 * o.scale), 25), "model": {"kind": "fm", "rank": 16}}
-    job["run"] = {"checkpoint": {"every": "5s", "keep": 1}}
+    job["run"] = {"checkpoint": {"keep": 1}}
     with Servers(o.binary, work) as cluster:
         cluster.start(6)
         return cluster.result(cluster.submit(job)) | use(o.binary, cluster.output, work)
@@ -83,9 +83,9 @@ def cpu_seconds() -> float:
 
 def logistic(o: argparse.Namespace, work: Path) -> dict[str, Any]:
     job = {"data": data(work, round(280_000 * o.scale), 32), "model": {"kind": "logistic", "l2": 0}}
-    job |= {"optimizer": {"kind": "adagrad"}, "run": {"epochs": 5, "checkpoint": "off"}}
+    job |= {"optimizer": {"kind": "adagrad"}, "run": {"epochs": 3, "checkpoint": "off"}}
     runs = []
-    for l2 in [0, 1e-5] * 2:
+    for l2 in [0, 1e-5]:
         before = cpu_seconds()
         command = train_command(o.binary, job, work, ["--force", f"model.l2={l2}"])
         with process(command, work / "log", {**os.environ, "XDG_CACHE_HOME": str(work)}) as child:
@@ -144,8 +144,8 @@ def disturb(cluster: Servers, job: dict[str, Any]) -> dict[str, Any]:
         command = [str(cluster.binary), "job", "stop", name, "--cluster", cluster.address]
         cluster.enter_context(process(command, cluster.directory / "stop.log", cluster.environment))
 
-    steps = [(0.3, lambda _: os.kill(cluster.nodes[3].pid, signal.SIGKILL)), (0.45, lambda _: cluster.add("ps"))]
-    steps.append((0.85, stop))
+    steps = [(0.2, lambda _: os.kill(cluster.nodes[3].pid, signal.SIGKILL)), (0.35, lambda _: cluster.add("ps"))]
+    steps.append((0.7, stop))
 
     def watch(status: dict[str, Any]) -> None:
         if steps and status["phase"] == "training" and status["round"] >= steps[0][0] * status["rounds"]:
