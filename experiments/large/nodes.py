@@ -36,7 +36,7 @@ def measure(command: list[str]) -> dict[str, float]:
 
 
 class Servers(Cluster):
-    """A coordinator, two trainers and several servers. A job fails when a server's own memory is seen above the limit."""
+    """A coordinator, two trainers and several servers. A job fails if a server is seen above the limit."""
 
     def __init__(self, binary: Path, work: Path, limit: float = math.inf) -> None:
         super().__init__(binary, work)

@@ -10,12 +10,14 @@ import signal
 import subprocess
 import tempfile
 import time
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import numpy as np
-from cluster import Failed, process, train_command
 from nodes import MB, Servers, measure
+
+from cluster import Failed, process, train_command
 
 FIELDS, DIGITS, COMMON = 39, 12, 3
 
@@ -144,8 +146,11 @@ def disturb(cluster: Servers, job: dict[str, Any]) -> dict[str, Any]:
         command = [str(cluster.binary), "job", "stop", name, "--cluster", cluster.address]
         cluster.enter_context(process(command, cluster.directory / "stop.log", cluster.environment))
 
-    steps = [(0.2, lambda _: os.kill(cluster.nodes[3].pid, signal.SIGKILL)), (0.35, lambda _: cluster.add("ps"))]
-    steps.append((0.7, stop))
+    steps: list[tuple[float, Callable[[str], object]]] = [
+        (0.2, lambda _: os.kill(cluster.nodes[3].pid, signal.SIGKILL)),
+        (0.35, lambda _: cluster.add("ps")),
+        (0.7, stop),
+    ]
 
     def watch(status: dict[str, Any]) -> None:
         if steps and status["phase"] == "training" and status["round"] >= steps[0][0] * status["rounds"]:
@@ -157,6 +162,7 @@ def disturb(cluster: Servers, job: dict[str, Any]) -> dict[str, Any]:
     parts = sum(f.stat().st_size for f in (cluster.output / "checkpoints").rglob("*.part"))
     copy = copy_seconds(cluster.output / "checkpoints", cluster.directory)
     first = {"events": events, "checkpoint_mb": round(parts / MB), "checkpoint_copy_seconds": copy}
+    first["checkpoint_seconds"] = [e.get("metrics", {}).get("seconds") for e in cluster.events("checkpoint")]
     print(json.dumps(first), flush=True)
     return first | cluster.result(cluster.follow([str(cluster.binary), "job", "resume", stopped[0]]))
 

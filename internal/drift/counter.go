@@ -13,14 +13,21 @@ type Counter struct {
 	baseline *Baseline
 	byName   map[string]int
 	features []int32          // the position in the baseline of each column of sparse rows, or -1
+	far      map[uint32]int32 // the same for columns from maxTabled on
 	bins     []map[string]int // of the categories of each column
 }
 
+// maxTabled bounds the table of features: ids have up to 32 bits.
+const maxTabled = 1 << 20
+
 // NewCounter returns a Counter. The model has so many columns.
 func NewCounter(b *Baseline, columns int64) *Counter {
-	c := &Counter{baseline: b, byName: map[string]int{}, bins: make([]map[string]int, len(b.Columns))}
+	c := &Counter{baseline: b, byName: map[string]int{}, far: map[uint32]int32{}, bins: make([]map[string]int, len(b.Columns))}
 	for i, column := range b.Columns {
-		if f := column.Feature; f != nil && int64(*f) < columns {
+		if f := column.Feature; f != nil && int64(*f) < columns && *f >= maxTabled {
+			c.far[*f] = int32(i)
+			continue
+		} else if f != nil && int64(*f) < columns {
 			c.features = append(c.features, slices.Repeat([]int32{-1}, max(0, int(*f)+1-len(c.features)))...)
 			c.features[*f] = int32(i)
 			continue
@@ -60,7 +67,7 @@ func (c *Counter) Add(dst *Counts, rows *batch.CSR, inputs []feature.InputValues
 		if skipped {
 			continue
 		}
-		if dst.Rows++; c.features != nil {
+		if dst.Rows++; len(c.features)+len(c.far) > 0 {
 			c.addSparse(dst, rows, row)
 		}
 	}
@@ -72,10 +79,15 @@ func (c *Counter) Add(dst *Counts, rows *batch.CSR, inputs []feature.InputValues
 }
 
 func (c *Counter) addSparse(dst *Counts, rows *batch.CSR, row int) {
-	columns, values, _ := rows.Known(row, len(c.features))
-	for i, column := range columns {
-		if at := c.features[column]; at >= 0 {
-			dst.Columns[at].Bins[c.baseline.Columns[at].binOf(float64(values[i]))]++
+	for i := rows.Offsets[row]; i < rows.Offsets[row+1]; i++ {
+		at, column := int32(-1), rows.Columns[i]
+		if int(column) < len(c.features) {
+			at = c.features[column]
+		} else if far, ok := c.far[column]; ok {
+			at = far
+		}
+		if at >= 0 {
+			dst.Columns[at].Bins[c.baseline.Columns[at].binOf(float64(rows.Values[i]))]++
 		}
 	}
 }

@@ -74,7 +74,9 @@ func columnMoments(rows *batch.CSR, places *batch.ColumnIndex, used int) (all it
 
 // measureMoments sets dst to the moments of the columns from a place on. index has the places of the rows' nonzeros.
 func measureMoments(dst []moments, rows *batch.CSR, index []uint32, first uint32) {
-	clear(dst)
+	for some := range slices.Chunk(dst, 1<<12) { // clear cannot be preempted, and would hold up heartbeats
+		clear(some)
+	}
 	for i := range rows.Rows() {
 		w := batch.Weight(rows.Weights, i)
 		for j := rows.Offsets[i]; j < rows.Offsets[i+1]; j++ {
