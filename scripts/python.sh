@@ -42,16 +42,13 @@ if [ -n "$checks" ]; then
 	"$venv/bin/ruff" check . || failed=1
 	"$venv/bin/ruff" format --check . || failed=1
 	"$venv/bin/mypy" || failed=1
-	"$venv/bin/mypy" experiments/text/compare.py || failed=1 # separately, because several scripts have this name
-	"$venv/bin/mypy" experiments/readers || failed=1
-	"$venv/bin/mypy" experiments/evaluation || failed=1
-	"$venv/bin/mypy" experiments/sharding || failed=1
-	"$venv/bin/mypy" experiments/glm || failed=1
-	"$venv/bin/mypy" experiments/splits || failed=1
-	"$venv/bin/mypy" experiments/sql || failed=1
-	"$venv/bin/mypy" experiments/gam || failed=1
-	MYPYPATH=experiments/sharding "$venv/bin/mypy" experiments/lda || failed=1
-	MYPYPATH=experiments/sharding "$venv/bin/mypy" experiments/large || failed=1
+	# One at a time, because their scripts have the same names.
+	for experiment in text/compare.py evaluation gam glm pipeline readers sharding splits sql streams; do
+		"$venv/bin/mypy" "experiments/$experiment" || failed=1
+	done
+	for experiment in large lda scoring; do
+		MYPYPATH=experiments/sharding "$venv/bin/mypy" "experiments/$experiment" || failed=1
+	done
 	"$venv/bin/pip" install --quiet --no-build-isolation --no-deps --force-reinstall .
 	"$venv/bin/pip" check || failed=1
 fi
