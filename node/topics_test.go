@@ -117,6 +117,14 @@ func TestTopicsSameHash(t *testing.T) {
 	}
 }
 
+// TestLargeLDA has so many parameters that servers would apply an L2 penalty lazily. Its rule has none.
+func TestLargeLDA(t *testing.T) {
+	path := writeRows(t, "0 1:3 2:1\n0 2:1 300000:5\n")
+	if r := embedded(t, 1, 1, path, "model={kind: lda, topics: 4, passes: 3}", "run={}"); r.Epochs != 3 || len(r.Topics) != 4 {
+		t.Errorf("%d passes, topics %+v", r.Epochs, r.Topics)
+	}
+}
+
 func TestTopicsOfOddData(t *testing.T) {
 	odd, negative := writeRows(t, "0\n0 2:1\n0 1:3 3:0.5\n0 1:0\n"), writeRows(t, "0 1:1\n0\n0 1:2 3:-4\n")
 	for _, kind := range []string{"lda", "nmf"} {

@@ -32,7 +32,7 @@ Options = argparse.Namespace
 PEERS = Path(__file__).with_name("peers.py")
 ITERATIONS = {"tomotopy": 200, "gensim": 10, "scikit-learn": 10}
 PARLEY_CURVE = [3, 6, 12, 25, 50]  # passes
-PEER_CURVE = [0.125, 0.25, 0.5, 1, 2]  # times a peer's iterations
+PEER_CURVE = [0.125, 0.25, 0.5, 1]  # times a peer's iterations
 NMF_ITERATIONS = 200  # scikit-learn's default
 
 # A small process starts each command, because Linux counts the memory of a parent in the peak of its child.

@@ -31,14 +31,16 @@ type idleStep struct {
 	epsilon     float64
 }
 
-// DeferL2 returns a lazy rule in place of one that is not. It is for synchronous rounds.
+// DeferL2 returns a lazy rule in place of an optimizer with an L2 penalty, and any other rule as it is. It is for
+// synchronous rounds.
 func DeferL2(rule Rule) Rule {
-	if rule.Lazy() {
-		return rule
+	if idle := idleStepOf(rule); !rule.Lazy() && idle.amount != nil {
+		return DeferredL2{rule, idle}
 	}
-	return DeferredL2{rule, idleStepOf(rule)}
+	return rule
 }
 
+// idleStepOf returns the zero value for a rule without a closed form, such as the moving average of LDA.
 func idleStepOf(rule Rule) idleStep {
 	switch r := rule.(type) {
 	case sgd:
@@ -68,7 +70,7 @@ func idleStepOf(rule Rule) idleStep {
 		}
 		return s
 	}
-	panic("optim: a rule that is not lazy has no closed form of its penalty")
+	return idleStep{}
 }
 
 // untouched returns the amount of a round for a key that it does not touch.
