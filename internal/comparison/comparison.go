@@ -203,7 +203,7 @@ func Table(runs []*Run) (rows []Row) {
 		rows = append(rows, row)
 	}
 	for _, set := range sets {
-		for _, name := range order {
+		for _, name := range artifact.MetricOrder {
 			if !slices.ContainsFunc(runs, func(r *Run) bool { return has(r.metrics(set), name) }) {
 				continue
 			}
@@ -236,9 +236,6 @@ var figures = []struct {
 
 func shortHash(sha string) string { return sha[:min(12, len(sha))] }
 
-// order is that in which metrics are shown: first what training makes smaller.
-var order = []string{"logloss", "hinge_loss", "accuracy", "auc", "precision", "recall", "f1", "ece", "poisson_deviance", "gamma_deviance", "tweedie_deviance", "pinball_loss", "coverage", "d2", "mse", "rmse", "mae", "r2", "perplexity", "explained"}
-
 // metrics are those of a set of rows.
 func (r *Run) metrics(set string) artifact.MetricValues { return metricsOf(&r.Report.Metrics, set) }
 
@@ -268,7 +265,7 @@ func Metrics(m *artifact.Metrics) (of []string, rows []Row) {
 			of = append(of, set)
 		}
 	}
-	for _, name := range order {
+	for _, name := range artifact.MetricOrder {
 		if !has(m.Train, name) {
 			continue
 		}

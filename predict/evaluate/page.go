@@ -3,6 +3,7 @@ package evaluate
 import (
 	"fmt"
 
+	"parley/internal/artifact"
 	"parley/internal/chart"
 	"parley/internal/drift"
 )
@@ -26,7 +27,7 @@ func (r *Result) Page(model, data string) chart.HTML {
 		parts = append(parts, chart.Note(chart.Caution, "Warning: "+w.Message))
 	}
 	var tiles []chart.Tile
-	for _, name := range Names(r.Metrics) {
+	for _, name := range artifact.MetricNames(r.Metrics) {
 		tiles = append(tiles, chart.Tile{Name: name, Value: Number(r.Metrics[name])})
 	}
 	var segments []chart.HTML

@@ -163,14 +163,3 @@ func (r *Result) Measures() map[string]float64 {
 	}
 	return all
 }
-
-// metricOrder is the order in which people read metrics.
-var metricOrder = strings.Fields(`logloss hinge_loss poisson_deviance gamma_deviance tweedie_deviance pinball_loss coverage d2 rmse mse mae r2 auc pr_auc accuracy precision recall f1 ece
-	weighted_auc weighted_pr_auc weighted_accuracy perplexity explained mean_prediction mean_label`)
-
-// Names returns the keys of a map of metrics in the order of reports.
-func Names[T any](metrics map[string]T) []string {
-	return slices.SortedFunc(maps.Keys(metrics), func(a, b string) int {
-		return cmp.Or(slices.Index(metricOrder, a)-slices.Index(metricOrder, b), strings.Compare(a, b))
-	})
-}

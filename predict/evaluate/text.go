@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"parley/internal/artifact"
 	"parley/internal/drift"
 )
 
@@ -50,7 +51,7 @@ func (r *Result) Tables() []Table {
 // MetricsTable lists the metrics of all rows.
 func (r *Result) MetricsTable() Table {
 	t := Table{Title: "Metrics", Rows: [][]string{{"rows", count(r.Rows)}}}
-	for _, name := range Names(r.Metrics) {
+	for _, name := range artifact.MetricNames(r.Metrics) {
 		t.Rows = append(t.Rows, []string{name, Number(r.Metrics[name])})
 	}
 	return t
@@ -62,7 +63,7 @@ func (r *Result) AgainstTable() Table {
 	if r.Against == nil {
 		return t
 	}
-	for _, name := range Names(r.Against.Differences) {
+	for _, name := range artifact.MetricNames(r.Against.Differences) {
 		d := r.Against.Differences[name]
 		t.Rows = append(t.Rows, []string{name, Number(r.Metrics[name]), Number(r.Against.Metrics[name]), Number(d.Difference), optional(d.Low), optional(d.High), d.winner(name)})
 	}
@@ -105,7 +106,7 @@ func (r *Result) ConfusionTable() Table {
 
 // SegmentTables returns a table for each column of Options.By.
 func (r *Result) SegmentTables() (all []Table) {
-	names := Names(r.Metrics)
+	names := artifact.MetricNames(r.Metrics)
 	for i, s := range r.Segments {
 		if i == 0 || s.Column != r.Segments[i-1].Column {
 			all = append(all, Table{Title: "Segments by " + s.Column, Header: append([]string{s.Column, "rows"}, names...)})
