@@ -25,7 +25,7 @@ func New(j *job.Job, x coordinator.Result, version string, nodes int) *artifact.
 		decisions = append(decisions, d.JSON())
 	}
 	return &artifact.Report{
-		Job: j.Name, Parley: version, ModelSHA256: x.SHA256, DataSHA256: x.DataSHA256, PlanSHA256: x.Plan.Hash(),
+		Job: j.Name, Parley: version, ModelSHA256: x.SHA256, DataSHA256: x.DataSHA256, TestSHA256: hashOf(x.Test), PlanSHA256: x.Plan.Hash(),
 		Reproducible: j.Run.Consistency == "bsp", Consistency: j.Run.Consistency, Kernels: linalg.Kernels(),
 		Tables: plan.TablesOf(x.Train, x.Test), Rows: rows, Columns: x.Train.Columns, Epochs: x.Epochs, Rounds: uint64(x.Rounds), Objective: x.Objective,
 		Metrics:    metricsOf(x.Metrics),
@@ -37,6 +37,14 @@ func New(j *job.Job, x coordinator.Result, version string, nodes int) *artifact.
 		Bytes:         artifact.Traffic{Pushed: x.Pushed, Pulled: x.Pulled}, Nodes: nodes, Restarts: x.Restarts, RoundsRepeated: uint64(x.Repeated),
 		UnknownFeatures: x.Unknown, QuarantinedRows: x.Quarantined, Stream: x.Stream, Decisions: decisions, Warnings: x.Warnings,
 	}
+}
+
+// hashOf returns the hash of a dataset's rows, "" if there is no such dataset.
+func hashOf(m *plan.Manifest) string {
+	if m == nil {
+		return ""
+	}
+	return m.SHA256
 }
 
 func splitOf(train *plan.Manifest) *plan.SplitSummary {

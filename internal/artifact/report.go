@@ -19,6 +19,7 @@ type Report struct {
 	Parley          string             `json:"parley"` // version
 	ModelSHA256     string             `json:"model_sha256"`
 	DataSHA256      string             `json:"data_sha256"`
+	TestSHA256      string             `json:"test_sha256,omitempty"` // of data.test, as DataSHA256 is of data.train
 	PlanSHA256      string             `json:"plan_sha256"`
 	Tables          plan.TableVersions `json:"tables,omitempty"` // the versions of tables that the data is
 	Reproducible    bool               `json:"reproducible"`     // true in bsp
