@@ -15,6 +15,7 @@ func (s *Server) addLocked(r *jobRecord) {
 	}
 	s.noteStartLocked(r)
 	r.machine.SetOtherLoad(s.otherLoadLocked(r))
+	s.announceLocked(r)
 }
 
 // Used is closed when the coordinator has a job for the first time.

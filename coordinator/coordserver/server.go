@@ -57,7 +57,10 @@ type Config struct {
 	// Vanished reports that no node is at an address any more. It returns within a second or two. nil: nobody
 	// can tell.
 	Vanished func(bind string) bool
-	Logger   *slog.Logger
+	// Observe, unless nil, is told of each job that is submitted or recovered. It is called under the Server's
+	// lock, so it must neither block nor read the log.
+	Observe func(JobLog)
+	Logger  *slog.Logger
 }
 
 // Leases of a cluster: heartbeats come four times a second.
