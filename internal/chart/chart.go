@@ -1,7 +1,7 @@
 // Package chart builds self-contained HTML pages of charts and tables. They need no script and no network, follow the
 // reader's light or dark theme, and fit narrow screens.
 //
-// Each component ([XY], [Bars], [Table], [Matrix], [Tiles]) renders itself as [HTML], and [Page] wraps them. All
+// Each component ([XY], [Bars], [Table], [Matrix], [Sheet], [Tiles]) renders itself as [HTML], and [Page] wraps them. All
 // strings are escaped, so names and labels from data stay text. All functions are pure.
 package chart
 
@@ -47,13 +47,16 @@ func join(parts []HTML) HTML {
 var style string
 
 // Page returns a whole document.
-func Page(title string, parts ...HTML) HTML {
+func Page(title string, parts ...HTML) HTML { return document(title, "", join(parts)) }
+
+// document returns a page whose content security policy has some further directives.
+func document(title string, policy, body HTML) HTML {
 	return sprintf(`<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
-<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'%s">
 <title>%s</title>
 <style>
 %s</style>
@@ -62,7 +65,7 @@ func Page(title string, parts ...HTML) HTML {
 <h1>%s</h1>
 %s</body>
 </html>
-`, title, HTML(style), title, join(parts))
+`, policy, title, HTML(style), title, body)
 }
 
 // Section returns a heading with its parts, or nothing if they are all empty.
@@ -118,7 +121,7 @@ func Tiles(tiles []Tile) HTML {
 }
 
 // seriesColors is how many colors the style sheet has for series.
-const seriesColors = 4
+const seriesColors = 6
 
 // legend names the series of a chart that has several.
 func (b *builder) legend(names []string) {

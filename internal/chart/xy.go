@@ -24,6 +24,7 @@ type Series struct {
 type Axis struct {
 	Label    string
 	Min, Max float64
+	Whole    bool // its values are counts, so it has no ticks between whole numbers
 }
 
 // XY is a line chart.
@@ -103,7 +104,18 @@ func (c XY) scales() (x, y scale, ok bool) {
 		return x, y, false
 	}
 	cover(c.Reference)
-	return newScale(xs[0], xs[1], left, right), newScale(ys[0], ys[1], bottom, top), true
+	return c.X.scale(xs, left, right), c.Y.scale(ys, bottom, top), true
+}
+
+func (a Axis) scale(extent [2]float64, from, to float64) scale {
+	s := newScale(extent[0], extent[1], from, to)
+	if a.Whole && s.step < 1 {
+		s.step, s.ticks = 1, nil
+		for tick := math.Floor(extent[0]); tick <= math.Ceil(extent[1]) || len(s.ticks) < 2; tick++ {
+			s.ticks = append(s.ticks, tick)
+		}
+	}
+	return s
 }
 
 func (a Axis) extent() [2]float64 {
