@@ -31,16 +31,16 @@ type Extent struct {
 }
 
 // PeerFunc gets rows from another trainer, preferably from the holder of their split. It returns nil if
-// this process should decode the split itself.
-type PeerFunc func(ctx context.Context, holder string, r ExtentRequest) (*Extent, error)
+// this process should decode the split itself. The rows may be in *buffer.
+type PeerFunc func(ctx context.Context, holder string, r ExtentRequest, buffer *[]byte) (*Extent, error)
 
-// Extent returns rows of a split that this process has decoded, for another trainer.
-func (d *Dataset) Extent(r ExtentRequest) (*Extent, error) {
+// Extent returns rows of a split that this process has decoded, for another trainer. They may be in *buffer.
+func (d *Dataset) Extent(r ExtentRequest, buffer *[]byte) (*Extent, error) {
 	s := d.splits.decoded(r.Split)
 	if s == nil {
 		return nil, param.Errorf(param.NotOwner, "%s: the split is not decoded on this node", d.source.Path)
 	}
-	e, err := d.readExtent(s, r, new([]byte))
+	e, err := d.readExtent(s, r, buffer)
 	if err != nil || s.table == nil || e.Rows >= blockRows {
 		return e, err
 	}
@@ -51,7 +51,7 @@ func (d *Dataset) Extent(r ExtentRequest) (*Extent, error) {
 func (d *Dataset) extent(ctx context.Context, split plan.Split, from, to int64, buffer *[]byte) (e *Extent, err error) {
 	r := ExtentRequest{Split: split.SplitID, From: from, To: to, Line: split.Line}
 	if split.Holder != "" && d.options.Peers != nil && !d.Decoded(split.SplitID) {
-		if e, err = d.options.Peers(ctx, split.Holder, r); err != nil {
+		if e, err = d.options.Peers(ctx, split.Holder, r, buffer); err != nil {
 			return nil, err
 		}
 	}

@@ -45,11 +45,11 @@ func newTrainers(t *testing.T, source Source, n int, splitBytes int64) *trainers
 	return c
 }
 
-func (c *trainers) fetch(_ context.Context, holder string, r ExtentRequest) (*Extent, error) {
+func (c *trainers) fetch(_ context.Context, holder string, r ExtentRequest, buffer *[]byte) (*Extent, error) {
 	if _, dead := c.dead.Load(holder); dead {
 		return nil, nil
 	}
-	e, err := c.all[holder[0]-'0'].Extent(r)
+	e, err := c.all[holder[0]-'0'].Extent(r, buffer)
 	if err == nil {
 		c.sent.Add(int64(len(e.Data)))
 	}

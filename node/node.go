@@ -291,7 +291,7 @@ func (n *Node) register(r grpc.ServiceRegistrar, ranges *psserver.Server) {
 		parleyv1.RegisterHandoverServer(r, n.agent.Handovers())
 	}
 	if n.hasRole(Trainer) {
-		parleyv1.RegisterRowsServer(r, n.agent.Rows())
+		rpc.RegisterRows(r, n.agent.Rows)
 	}
 	if n.hasRole(Server) || n.hasRole(Coordinator) {
 		parleyv1.RegisterModelsServer(r, &modelRelay{node: n})

@@ -172,7 +172,7 @@ func (l *tcpListener) engine(in interceptors) serverEngine {
 		grpc.UnaryInterceptor(in.unary), grpc.StreamInterceptor(in.stream),
 		grpc.StaticStreamWindowSize(dataWindow), grpc.StaticConnWindowSize(dataWindow),
 		grpc.ReadBufferSize(controlBuffer), grpc.WriteBufferSize(serverBuffer),
-		experimental.BufferPool(&wire.Buffers),
+		experimental.BufferPool(&wire.Buffers), grpc.ForceServerCodecV2(bufferedCodec),
 		grpc.MaxRecvMsgSize(MaxMessage), grpc.MaxSendMsgSize(MaxMessage),
 		grpc.WaitForHandlers(true),
 		grpc.ConnectionTimeout(connectTimeout),

@@ -106,14 +106,14 @@ func (p *peerSet) fail(address string, now time.Time) bool {
 // fetchRows returns the datashard.PeerFunc of one of the job's datasets. Whatever goes wrong on another
 // trainer, the rows are decoded elsewhere, in the end here, where a fault of the data shows too.
 func (w *jobRunner) fetchRows(test bool) datashard.PeerFunc {
-	return func(ctx context.Context, holder string, r datashard.ExtentRequest) (*datashard.Extent, error) {
+	return func(ctx context.Context, holder string, r datashard.ExtentRequest, buffer *[]byte) (*datashard.Extent, error) {
 		self := w.agent.config.Bind
 		for range w.peers.count() + 1 {
 			address := w.peers.choose(setSplit{test, r.Split}, holder, self, time.Now())
 			if address == self {
 				break
 			}
-			rows, err := w.askPeer(ctx, address, test, r)
+			rows, err := w.askPeer(ctx, address, test, r, buffer)
 			if err == nil || ctx.Err() != nil {
 				return rows, context.Cause(ctx)
 			}
@@ -126,7 +126,7 @@ func (w *jobRunner) fetchRows(test bool) datashard.PeerFunc {
 }
 
 // askPeer gets rows from a trainer. It waits as long as that one says that it is decoding them.
-func (w *jobRunner) askPeer(ctx context.Context, address string, test bool, r datashard.ExtentRequest) (*datashard.Extent, error) {
+func (w *jobRunner) askPeer(ctx context.Context, address string, test bool, r datashard.ExtentRequest, buffer *[]byte) (*datashard.Extent, error) {
 	conn, err := w.agent.dialer.dial(address, rpc.Data)
 	if err != nil {
 		return nil, err
@@ -135,7 +135,7 @@ func (w *jobRunner) askPeer(ctx context.Context, address string, test bool, r da
 		File: uint32(r.Split.File), Part: uint32(r.Split.Part), Parts: uint32(r.Split.Parts), Separator: uint32(r.Split.Separator)}
 	for {
 		attempt, cancel := context.WithTimeout(ctx, peerTimeout)
-		reply, err := parleyv1.NewRowsClient(conn).Get(attempt, request)
+		reply, err := rpc.GetRows(attempt, conn, request, buffer)
 		cancel()
 		if err != nil || reply.GetDecoding() {
 			w.decodeTicks.Add(1)
@@ -152,20 +152,11 @@ func (w *jobRunner) askPeer(ctx context.Context, address string, test bool, r da
 // decodingWait is how long a request waits for its split to be decoded, before the caller is told to ask again.
 const decodingWait = time.Second
 
-// RowService gives other trainers the rows that this one has decoded.
-type RowService struct {
-	parleyv1.UnimplementedRowsServer
-	agent *Agent
-}
-
-// Rows returns the service that gives decoded rows to other trainers.
-func (a *Agent) Rows() *RowService { return &RowService{agent: a} }
-
-// Get implements parleyv1.RowsServer.
-func (s *RowService) Get(ctx context.Context, m *parleyv1.GetRowsRequest) (*parleyv1.GetRowsReply, error) {
-	s.agent.mu.Lock()
-	w := s.agent.mu.jobs[param.JobID(m.GetJob())]
-	s.agent.mu.Unlock()
+// Rows gives other trainers the rows that this one has decoded. It is an rpc.RowsFunc.
+func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]byte) (*parleyv1.GetRowsReply, error) {
+	a.mu.Lock()
+	w := a.mu.jobs[param.JobID(m.GetJob())]
+	a.mu.Unlock()
 	if w == nil || !w.peers.accepts(m.GetPass()) || !w.enter() {
 		return nil, param.Errorf(param.NotOwner, "job %s does not run on this node", m.GetJob())
 	}
@@ -188,7 +179,7 @@ func (s *RowService) Get(ctx context.Context, m *parleyv1.GetRowsRequest) (*parl
 			return nil, task.err
 		}
 	}
-	e, err := data.Extent(datashard.ExtentRequest{Split: split, From: m.GetFrom(), To: m.GetTo(), Line: m.GetLine()})
+	e, err := data.Extent(datashard.ExtentRequest{Split: split, From: m.GetFrom(), To: m.GetTo(), Line: m.GetLine()}, buffer)
 	if err != nil {
 		return nil, err
 	}

@@ -45,7 +45,7 @@ func TestRowsNeedThePass(t *testing.T) {
 	a.ctx = t.Context()
 	a.runner("j").peers.update(nil, "secret")
 	for pass, want := range map[string]string{"": "job j does not run on this node", "other": "job j does not run on this node", "secret": "job j was not prepared on this node"} {
-		if _, err := a.Rows().Get(t.Context(), &parleyv1.GetRowsRequest{Job: "j", Pass: pass}); param.KindOf(err) != param.NotOwner || fmt.Sprint(err) != want {
+		if _, err := a.Rows(t.Context(), &parleyv1.GetRowsRequest{Job: "j", Pass: pass}, new([]byte)); param.KindOf(err) != param.NotOwner || fmt.Sprint(err) != want {
 			t.Errorf("pass %q: %v", pass, err)
 		}
 	}

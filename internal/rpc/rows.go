@@ -1,0 +1,125 @@
+package rpc
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/encoding"
+	protocodec "google.golang.org/grpc/encoding/proto"
+	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// Most of a dataset crosses the network in replies of Rows.Get. The generated code would allocate each of them on
+// both sides, and copy it three more times. The functions here send the same bytes from and into reused buffers.
+
+// RowsFunc serves Rows.Get. The reply's Data may be in *buffer, which it may replace with a larger one.
+type RowsFunc func(ctx context.Context, request *parleyv1.GetRowsRequest, buffer *[]byte) (*parleyv1.GetRowsReply, error)
+
+// RegisterRows registers the service Rows.
+func RegisterRows(r grpc.ServiceRegistrar, get RowsFunc) {
+	service := parleyv1.Rows_ServiceDesc
+	service.Methods = slices.Clone(service.Methods)
+	generated := service.Methods[0].Handler
+	service.Methods[0].Handler = func(_ any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
+		buffer := replyBuffers.Get().(*[]byte)
+		reply, err := generated(&rowsCall{get: get, buffer: buffer}, ctx, decode, intercept)
+		if err != nil {
+			replyBuffers.Put(buffer)
+			return nil, err
+		}
+		return &bufferedReply{reply.(*parleyv1.GetRowsReply), buffer}, nil
+	}
+	r.RegisterService(&service, &rowsCall{})
+}
+
+// GetRows calls Rows.Get. The reply's Data may be in *buffer, which it replaces if it is too small.
+func GetRows(ctx context.Context, conn Conn, request *parleyv1.GetRowsRequest, buffer *[]byte) (*parleyv1.GetRowsReply, error) {
+	reply := &bufferedReply{new(parleyv1.GetRowsReply), buffer}
+	if err := conn.Invoke(ctx, parleyv1.Rows_Get_FullMethodName, request, reply, grpc.ForceCodecV2(bufferedCodec)); err != nil {
+		return nil, err
+	}
+	return reply.GetRowsReply, nil
+}
+
+var replyBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// rowsCall is the server of one call.
+type rowsCall struct {
+	parleyv1.UnimplementedRowsServer
+	get    RowsFunc
+	buffer *[]byte
+}
+
+func (c *rowsCall) Get(ctx context.Context, request *parleyv1.GetRowsRequest) (*parleyv1.GetRowsReply, error) {
+	return c.get(ctx, request, c.buffer)
+}
+
+// bufferedReply is a reply with the buffer that holds its Data.
+type bufferedReply struct {
+	*parleyv1.GetRowsReply
+	buffer *[]byte
+}
+
+// sentBuffer is the mem.BufferPool of a reply's Data. It reuses the reply's buffer when gRPC has sent that.
+type sentBuffer struct {
+	mem.NopBufferPool
+	buffer *[]byte
+}
+
+func (s sentBuffer) Put(*[]byte) { replyBuffers.Put(s.buffer) }
+
+// rowsCodec is gRPC's codec for protobuf, except that it does not copy the Data of a bufferedReply.
+type rowsCodec struct{ encoding.CodecV2 }
+
+var bufferedCodec = rowsCodec{encoding.GetCodecV2(protocodec.Name)}
+
+const dataField protowire.Number = 2 // of GetRowsReply
+
+// Marshal puts Data last, since fields may come in any order.
+func (c rowsCodec) Marshal(v any) (mem.BufferSlice, error) {
+	reply, ok := v.(*bufferedReply)
+	if !ok {
+		return c.CodecV2.Marshal(v)
+	}
+	data := reply.Data
+	reply.Data = nil
+	head, err := proto.Marshal(reply.GetRowsReply)
+	if err != nil {
+		return nil, err
+	}
+	head = protowire.AppendVarint(protowire.AppendTag(head, dataField, protowire.BytesType), uint64(len(data)))
+	return mem.BufferSlice{mem.SliceBuffer(head), mem.NewBuffer(&data, sentBuffer{buffer: reply.buffer})}, nil
+}
+
+func (c rowsCodec) Unmarshal(message mem.BufferSlice, v any) error {
+	reply, ok := v.(*bufferedReply)
+	if !ok {
+		return c.CodecV2.Unmarshal(message, v)
+	}
+	fields := slices.Grow((*reply.buffer)[:0], message.Len())[:message.Len()]
+	message.CopyTo(fields)
+	*reply.buffer = fields
+	var data, others []byte
+	for len(fields) > 0 {
+		number, kind, size := protowire.ConsumeField(fields)
+		if size < 0 {
+			return protowire.ParseError(size)
+		}
+		if number == dataField && kind == protowire.BytesType {
+			_, _, tag := protowire.ConsumeTag(fields)
+			data, _ = protowire.ConsumeBytes(fields[tag:])
+		} else {
+			others = append(others, fields[:size]...)
+		}
+		fields = fields[size:]
+	}
+	err := proto.Unmarshal(others, reply.GetRowsReply)
+	reply.Data = slices.Clip(data)
+	return err
+}
