@@ -14,6 +14,8 @@ import (
 type memoryBudget struct {
 	left  atomic.Int64
 	spill spillFile
+	// exceeded is set by the first spill. Later spools would fill what is left only to spill it too.
+	exceeded atomic.Bool
 }
 
 func newMemoryBudget(n int64) *memoryBudget {
@@ -85,7 +87,7 @@ func (s *spool) Write(p []byte) (int, error) {
 	if s.full = s.full || s.size+int64(len(p)) > s.limit; s.full {
 		return 0, s.errTooLarge()
 	}
-	if s.disk == nil && !s.pages.reserve(s.size, len(p), s.memory) {
+	if s.disk == nil && (s.size == 0 && s.memory.exceeded.Load() || !s.pages.reserve(s.size, len(p), s.memory)) {
 		if err := s.toDisk(); err != nil {
 			return 0, &spoolError{path: s.path, err: err}
 		}
@@ -105,6 +107,7 @@ func (s *spool) Write(p []byte) (int, error) {
 
 // toDisk moves the bytes to the temporary file and returns the memory.
 func (s *spool) toDisk() (err error) {
+	s.memory.exceeded.Store(true)
 	if s.disk, err = s.memory.spill.add(s.tempDir); err != nil {
 		return err
 	}
