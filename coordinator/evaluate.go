@@ -34,18 +34,31 @@ func (m *Machine) startEvaluation() {
 	m.enter(Evaluating)
 	m.units.reset()
 	if !m.stopping.active() && !m.inTrial() {
-		m.units.add(plan.SetTrain, m.jobData.train)
+		m.addEvaluation(plan.SetTrain, m.jobData.train)
 	}
 	switch {
 	case m.inTrial():
-		m.units.add(plan.SetValidation, m.jobData.train)
+		m.addEvaluation(plan.SetValidation, m.jobData.train)
 	case m.jobData.test != nil:
-		m.units.add(plan.SetTest, m.jobData.test)
+		m.addEvaluation(plan.SetTest, m.jobData.test)
 	case m.jobData.plan.HeldOut > 0:
-		m.units.add(plan.SetHoldout, m.jobData.train)
+		m.addEvaluation(plan.SetHoldout, m.jobData.train)
 	}
 	for _, node := range m.ranges.nodes() {
 		m.send(node, Order{Poll: true})
+	}
+}
+
+// addEvaluation appends the units of a set. Those with the shards of a worker go to its trainer.
+func (m *Machine) addEvaluation(set plan.Set, data *plan.Manifest) {
+	p := m.jobData.plan
+	if _, byWorker := p.WorkerOf(plan.Unit{Set: set}); !byWorker {
+		m.units.add(set, data)
+		return
+	}
+	for i := range p.EvaluationUnits(set, data) {
+		w, _ := p.WorkerOf(plan.Unit{Set: set, Number: i})
+		m.units.push(set, i, 0).preferred = m.workers.find(w).node
 	}
 }
 

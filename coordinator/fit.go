@@ -17,6 +17,7 @@ type featureFit struct {
 	search              *datastats.FoldSearch // in their place while the boundaries of data.split are searched
 	trainScan, testScan *plan.Manifest        // the manifests of the scan, which say where the units are
 	concluding          bool                  // all units are read, and the final manifests are being made
+	sample              sampleResults
 }
 
 // BackgroundTask is work that is too slow for a step of the machine, such as merging data statistics. The
@@ -129,8 +130,8 @@ func (f FitResponse) apply(m *Machine, from *member) {
 		m.finishTaskUnit(u.Unit, from.Node, f.Fit)
 		return
 	}
-	if u.Set == plan.SetSample {
-		m.sampled(from, f.Fit)
+	if u.Set.IsSample() {
+		m.sampled(u.Set, from, f.Fit)
 		return
 	}
 	if u.Set == plan.SetSplit {

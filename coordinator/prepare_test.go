@@ -113,6 +113,22 @@ func TestHoldoutUnits(t *testing.T) {
 	f.done()
 }
 
+// TestEvaluationFollowsWorkers: training rows are evaluated by the trainer that has parsed them.
+func TestEvaluationFollowsWorkers(t *testing.T) {
+	f := newFixture(t, parse(t, "run.workers=5"), manifest(100_000, 1, 2))
+	f.join("s1", false, true)
+	for _, name := range []string{"t1", "t2", "t3"} {
+		f.join(name, true, false)
+	}
+	f.to(Evaluating)
+	for _, u := range f.units.list {
+		if want := f.workers.all[u.Number%5].node; u.node != want || want == "" {
+			t.Errorf("unit %d is on %q, and its worker on %q", u.Number, u.node, want)
+		}
+	}
+	f.done()
+}
+
 // TestNoLabels: data without labels is no training data of a classifier.
 func TestNoLabels(t *testing.T) {
 	m := manifest(100, -1, 1)

@@ -5,13 +5,15 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/internal/param"
 	"parley/internal/plan"
 )
 
-// startSampling has one trainer compute the statistics by which rows are standardized. It is the
-// last step of fitting, since it needs the final manifest.
+// startSampling has one trainer compute the statistics by which rows are standardized, and another the
+// baseline for drift. It is the last step of fitting, since it needs the final manifest.
 func (m *Machine) startSampling(train, test *plan.Manifest) {
 	m.conclude(train, test)
+	m.units.push(plan.SetBaseline, 0, 0)
 	m.units.push(plan.SetSample, 0, 0)
 	if len(train.Transform) < slowTransform {
 		return
@@ -36,16 +38,32 @@ func (m *Machine) conclude(train, test *plan.Manifest) {
 	}
 }
 
-// sampled begins the job with the statistics that a trainer has sent.
-func (m *Machine) sampled(from *member, statistics []byte) {
-	train, test := *m.fitting.trainScan, m.fitting.testScan
+// sampleResults are the responses to the units of startSampling.
+type sampleResults struct {
+	statistics, baseline []byte
+	sampler              param.NodeID // that sent the statistics
+}
+
+// sampled keeps the result of a unit of startSampling, and begins the job with the last one.
+func (m *Machine) sampled(set plan.Set, from *member, result []byte) {
+	if set == plan.SetBaseline {
+		m.fitting.sample.baseline = result
+	} else {
+		m.fitting.sample.statistics, m.fitting.sample.sampler = result, from.Node
+	}
+	if !m.units.allDone() {
+		return
+	}
+	train, test, sample := *m.fitting.trainScan, m.fitting.testScan, m.fitting.sample
 	m.tasks = append(m.tasks, BackgroundTask{machine: m, Do: func() error {
 		var found plan.SampleStatistics
-		if err := json.Unmarshal(statistics, &found); err != nil {
-			return m.errorAt(from.Node, fmt.Errorf("data.train: statistics: %w", err))
+		if err := json.Unmarshal(sample.statistics, &found); err != nil {
+			return m.errorAt(sample.sampler, fmt.Errorf("data.train: statistics: %w", err))
 		}
 		train.Statistics, train.Warnings = found.Statistics, slices.Concat(train.Warnings, found.Warnings)
-		train.Baseline, train.Additive = found.Baseline, found.Additive
+		if train.Baseline, train.Additive = nil, found.Additive; len(sample.baseline) > 0 {
+			train.Baseline = sample.baseline
+		}
 		return nil
 	}, then: func() {
 		m.units.reset()

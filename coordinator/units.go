@@ -20,6 +20,8 @@ type workUnit struct {
 	failures int
 	// weight is the size of a unit that should go to the same trainer as its neighbors, 0 for others.
 	weight int64
+	// preferred is the trainer that has the rows in its cache, if any.
+	preferred param.NodeID
 }
 
 // workUnitSet holds the work units of a phase and distributes them over the trainers. There may be 100,000
@@ -38,7 +40,7 @@ type workUnitSet struct {
 func (us *workUnitSet) reset() { *us = workUnitSet{jobContext: us.jobContext} }
 
 // push appends the next unit of a set.
-func (us *workUnitSet) push(set plan.Set, number int, weight int64) {
+func (us *workUnitSet) push(set plan.Set, number int, weight int64) *workUnit {
 	if us.list == nil {
 		us.first, us.reading, us.scores = map[plan.Set]int{}, map[param.NodeID]int{}, map[plan.Set][]metric.Histogram{}
 	}
@@ -47,6 +49,7 @@ func (us *workUnitSet) push(set plan.Set, number int, weight int64) {
 	}
 	us.list = append(us.list, &workUnit{Unit: plan.Unit{Set: set, Number: number}, weight: weight})
 	us.open++
+	return us.list[len(us.list)-1]
 }
 
 // add appends the units of a dataset.
@@ -62,8 +65,8 @@ func (us *workUnitSet) add(set plan.Set, m *plan.Manifest) {
 }
 
 // place returns a node for each of the units. Those of a set with weights are dealt in contiguous runs of
-// equal weight, in the order of the nodes. Scanning, fitting and evaluation then give a trainer nearly
-// the same rows, which it need not fetch.
+// equal weight, in the order of the nodes. Scanning, fitting and evaluating test data then give a trainer
+// nearly the same rows, which it need not fetch.
 func (us *workUnitSet) place(units []*workUnit, nodes []param.NodeID) []param.NodeID {
 	placed := Place(us.id, nodes, make([]param.NodeID, len(units)), us.otherWorkers)
 	total, before := map[plan.Set]int64{}, map[plan.Set]int64{}
@@ -76,6 +79,9 @@ func (us *workUnitSet) place(units []*workUnit, nodes []param.NodeID) []param.No
 			placed[i] = nodes[(before[u.Set]+u.weight/2)*int64(len(nodes))/total[u.Set]]
 			before[u.Set] += u.weight
 		}
+		if _, present := slices.BinarySearch(nodes, u.preferred); present && u.failures == 0 {
+			placed[i] = u.preferred
+		}
 	}
 	return placed
 }
@@ -84,7 +90,7 @@ func (us *workUnitSet) place(units []*workUnit, nodes []param.NodeID) []param.No
 // whether all have been read.
 func (us *workUnitSet) distribute(nodes []param.NodeID, order func([]plan.Unit) Order) (done bool) {
 	if us.open == 0 || len(nodes) == 0 {
-		return us.open == 0 && len(us.reading) == 0
+		return us.allDone()
 	}
 	open := slices.DeleteFunc(slices.Clone(us.list), func(u *workUnit) bool { return u.node != "" })
 	dealt := map[param.NodeID][]plan.Unit{}
@@ -102,6 +108,9 @@ func (us *workUnitSet) distribute(nodes []param.NodeID, order func([]plan.Unit) 
 	}
 	return false
 }
+
+// allDone reports whether all units have been read.
+func (us *workUnitSet) allDone() bool { return us.open == 0 && len(us.reading) == 0 }
 
 // reopen has all units read once more, under new terms.
 func (us *workUnitSet) reopen() {

@@ -45,9 +45,9 @@ func (d *Dataset) load(ctx context.Context, id param.ShardID, spare *batch.RowBu
 	}
 	n := int(id) / v.shardsPerBlock
 	if v.bypassCache && v.shardsPerBlock == 1 && spare != nil {
-		return d.loadBlock(ctx, v, n, spare)
+		return d.loadBlock(ctx, v, n, spare, true)
 	}
-	block, err := v.cache.get(ctx, n, func() (*batch.CSR, error) { return d.loadBlock(ctx, v, n, new(batch.RowBuffer)) })
+	block, err := v.cache.get(ctx, n, func() (*batch.CSR, error) { return d.loadBlock(ctx, v, n, new(batch.RowBuffer), true) })
 	if err != nil || v.shardsPerBlock == 1 {
 		return block, err
 	}
@@ -105,9 +105,9 @@ func (v *manifestView) runs(ctx context.Context, n int, buffer *[]byte, each fun
 // maxBlockBytes bounds the text of a block, so that its nonzeros can be counted in 32 bits.
 const maxBlockBytes = 8 << 30
 
-// loadBlock reads a block from disk, or else parses it and keeps it there. It is put
+// loadBlock reads a block from disk, or else parses it and, with keep, writes it there. It is put
 // into the memory of dst.
-func (d *Dataset) loadBlock(ctx context.Context, v *manifestView, n int, dst *batch.RowBuffer) (*batch.CSR, error) {
+func (d *Dataset) loadBlock(ctx context.Context, v *manifestView, n int, dst *batch.RowBuffer, keep bool) (*batch.CSR, error) {
 	first, rows := v.rows(n)
 	setAside := v.manifest.BadIn(first, rows)
 	if d.options.Blocks != nil {
@@ -124,7 +124,9 @@ func (d *Dataset) loadBlock(ctx context.Context, v *manifestView, n int, dst *ba
 			return nil, param.Errorf(param.Invalid, "%s", describe(b))
 		}
 	}
-	d.keepBlock(v, n, block, setAside)
+	if keep {
+		d.keepBlock(v, n, block, setAside)
+	}
 	return block, nil
 }
 

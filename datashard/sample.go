@@ -65,7 +65,7 @@ func isTraining(rows *batch.CSR, i int, data *job.Data) bool {
 }
 
 // loadEach yields the rows of shards in their order. It loads a few at a time, on several cores. The rows
-// are valid until the next ones. Those that are mostly for other trainers stay out of the cache in memory.
+// are valid until the next ones. Those that are mostly for other trainers are not cached.
 func (d *Dataset) loadEach(ctx context.Context, shards []plan.Shard) iter.Seq2[*batch.CSR, error] {
 	const mostAtOnce, rowWork = 8, 100
 	return func(yield func(*batch.CSR, error) bool) {
@@ -88,7 +88,7 @@ func (d *Dataset) loadOnce(ctx context.Context, id param.ShardID, spare *batch.R
 	if !v.shared || v.shardsPerBlock > 1 {
 		return d.Load(ctx, id, spare)
 	}
-	rows, err := d.loadBlock(ctx, v, int(id), spare)
+	rows, err := d.loadBlock(ctx, v, int(id), spare, false)
 	if err != nil {
 		return nil, err
 	}

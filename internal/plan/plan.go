@@ -215,12 +215,14 @@ func (p *Plan) Position(r param.Round) (epoch int, step int64) {
 // rows better, and every trainer can afford to parse them all.
 const redealtRows = 1 << 16
 
+func (p *Plan) redeals() bool { return p.Job.Legacy() || p.Train.Rows <= redealtRows }
+
 // shardsOf returns a worker's data shards in the order of an epoch. It has every w-th shard of a
 // permutation. It keeps those of the first epoch and only reorders them, so that its trainer fetches,
 // parses and caches no other rows.
 func (p *Plan) shardsOf(epoch int, w param.Worker) (own []param.ShardID) {
 	var order []param.ShardID
-	redealt := p.Job.Legacy() || p.Train.Rows <= redealtRows
+	redealt := p.redeals()
 	if redealt {
 		order = p.permutation(epoch)
 	} else {

@@ -241,28 +241,60 @@ func TestUnits(t *testing.T) {
 // TestMeasured: a sample has a data shard of every few, and not always the same one.
 func TestMeasured(t *testing.T) {
 	m := manifest(largeRows * 2)
-	p := &Plan{Job: newJob(2, 100, 0), TrainRows: m.Rows}
+	j := newJob(2, 100, 0)
+	j.Run.Rules = job.RunRules
+	p := New(j, m)
 	const share = largeRows * 2 / sampleRows
 	places := map[int]bool{}
-	for n := range Units(len(m.Shards)) {
-		u := Unit{Set: SetTrain, Number: n}
-		shards := p.Measured(u, m)
-		if len(shards) != UnitShards/share {
-			t.Fatalf("unit %d: %d shards", n, len(shards))
+	for n := range p.EvaluationUnits(SetTrain, m) {
+		shards, all := p.Measured(Unit{Set: SetTrain, Number: n}, m), p.Measured(Unit{Set: SetHoldout, Number: n}, m)
+		if len(shards) != UnitShards/share || len(all) != UnitShards {
+			t.Fatalf("unit %d: %d shards of %d", n, len(shards), len(all))
 		}
 		for i, s := range shards {
-			at := int(s.ID) - n*UnitShards - i*share
+			at := slices.IndexFunc(all, func(x Shard) bool { return x.ID == s.ID }) - i*share
 			if at < 0 || at >= share {
 				t.Errorf("unit %d: shard %d is number %d of the sample", n, s.ID, i)
 			}
 			places[at] = true
 		}
-		if u.Set = SetHoldout; len(p.Measured(u, m)) != UnitShards {
-			t.Errorf("unit %d: not all shards are measured of what is held out", n)
-		}
 	}
 	if len(places) != share {
 		t.Errorf("the sample is of places %v of %d", places, share)
+	}
+}
+
+// TestEvaluationUnits: every shard is in one unit, which belongs to the worker that trains on it.
+func TestEvaluationUnits(t *testing.T) {
+	for _, rows := range []int64{redealtRows, redealtRows + 1, 128 << 10, 300_000} {
+		for _, workers := range []int{1, 3, 16, 17, 1500} {
+			for _, method := range []string{"adagrad", "lbfgs"} {
+				j, m := newJob(workers, 100, 0), manifest(rows)
+				j.Optimizer.Kind, j.Run.Rules = method, job.RunRules
+				p := New(j, m)
+				seen := make([]int, len(m.Shards))
+				for n := range p.EvaluationUnits(SetHoldout, m) {
+					u := Unit{Set: SetHoldout, Number: n}
+					w, owned := p.WorkerOf(u)
+					own := p.Pass(w)
+					if method == "adagrad" && owned {
+						own = p.shardsOf(2, w)
+					}
+					shards := p.Measured(u, m)
+					for _, s := range shards {
+						if seen[s.ID]++; owned && !slices.Contains(own, s.ID) {
+							t.Fatalf("%d rows, %d workers, %s: worker %d does not train on shard %d", rows, workers, method, w, s.ID)
+						}
+					}
+					if len(shards) == 0 || owned != (rows > redealtRows) {
+						t.Fatalf("%d rows, %d workers, %s: unit %d has %d shards, owned %v", rows, workers, method, n, len(shards), owned)
+					}
+				}
+				if slices.Min(seen) != 1 || slices.Max(seen) != 1 {
+					t.Errorf("%d rows, %d workers, %s: shards are in %d to %d units", rows, workers, method, slices.Min(seen), slices.Max(seen))
+				}
+			}
+		}
 	}
 }
 

@@ -2,7 +2,6 @@ package plan
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
 
 	"parley/internal/param"
@@ -25,18 +24,25 @@ const (
 // SetSplit are the units of the training data while the boundaries of data.split are searched.
 const SetSplit Set = "split"
 
-// SetSample is the one unit that computes the statistics of the training data.
-const SetSample Set = "sample"
+// SetSample is the one unit that computes the statistics of the training data, and SetBaseline the one that
+// completes Manifest.Baseline. Each reads a sample, on a trainer of its own if there are two.
+const (
+	SetSample   Set = "sample"
+	SetBaseline Set = "baseline"
+)
+
+// IsSample reports whether the set is SetSample or SetBaseline.
+func (s Set) IsSample() bool { return s == SetSample || s == SetBaseline }
 
 // UnitShards is the number of data shards that are evaluated as one unit. It is
 // a constant, since sums are grouped by it.
 const UnitShards = 64
 
-// Unit is the evaluation of a fixed group of data shards, handed out under a
+// Unit is a fixed group of data shards to fit or to evaluate, handed out under a
 // term.
 type Unit struct {
 	Set    Set
-	Number int // shards Number*UnitShards and following
+	Number int // shards Number*UnitShards and following, but see Plan.Measured
 	Term   param.Term
 }
 
@@ -58,11 +64,47 @@ const (
 	largeRows  = 1 << 20
 )
 
+// evaluatesByWorker reports whether each unit of a set's evaluation has shards of one worker, whose trainer has
+// parsed them already. Otherwise units have consecutive shards.
+func (p *Plan) evaluatesByWorker(set Set) bool { return set != SetTest && !p.redeals() }
+
+// EvaluationUnits returns the number of units in which a set is evaluated. m is the manifest of its data.
+func (p *Plan) EvaluationUnits(set Set, m *Manifest) int {
+	if !p.evaluatesByWorker(set) {
+		return Units(len(m.Shards))
+	}
+	workers := p.Job.Run.Workers
+	return len(m.Shards)/(workers*UnitShards)*workers + min(workers, len(m.Shards)%(workers*UnitShards))
+}
+
+// WorkerOf returns the worker that trains on the shards of an evaluation unit, if there is only one.
+func (p *Plan) WorkerOf(u Unit) (w param.Worker, ok bool) {
+	return param.Worker(u.Number % p.Job.Run.Workers), p.evaluatesByWorker(u.Set)
+}
+
+// evaluationShards returns all data shards of an evaluation unit, by position.
+func (p *Plan) evaluationShards(u Unit, m *Manifest) (shards []Shard) {
+	w, ok := p.WorkerOf(u)
+	if !ok {
+		return u.Shards(m)
+	}
+	workers := p.Job.Run.Workers
+	for i := int(w) + u.Number/workers*workers*UnitShards; i < len(m.Shards) && len(shards) < UnitShards; i += workers {
+		if p.Job.Method().FullBatch() {
+			shards = append(shards, m.Shards[i])
+		} else {
+			shards = append(shards, m.Shards[p.firstPermutation()[i]])
+		}
+	}
+	slices.SortFunc(shards, func(a, b Shard) int { return cmp.Compare(a.ID, b.ID) })
+	return shards
+}
+
 // Measured returns the data shards of a unit that are evaluated: all, or one of every few
 // where a sample is enough. Which one is drawn: neighbours are often alike, and rows in the
 // order of time come round by the day.
 func (p *Plan) Measured(u Unit, m *Manifest) []Shard {
-	shards, share := u.Shards(m), 1
+	shards, share := p.evaluationShards(u, m), 1
 	few := p.Job.Model.About().MeasuredRows
 	if u.Set == SetTrain && (few > 0 || p.TrainRows >= largeRows && !p.Job.Method().FullBatch()) {
 		for p.TrainRows/int64(2*share) >= cmp.Or(few, sampleRows) && share < UnitShards {
@@ -72,10 +114,11 @@ func (p *Plan) Measured(u Unit, m *Manifest) []Shard {
 	if share == 1 {
 		return shards
 	}
-	var some []Shard
+	some := make([]Shard, (len(shards)+share-1)/share)
 	draw := newGenerator(forSamples, uint64(u.Number))
-	for few := range slices.Chunk(shards, share) {
-		some = append(some, few[draw.below(len(few))])
+	for i := range some {
+		stratum := shards[i*len(shards)/len(some) : (i+1)*len(shards)/len(some)]
+		some[i] = stratum[draw.below(len(stratum))]
 	}
 	return some
 }
@@ -85,7 +128,6 @@ type SampleStatistics struct {
 	Statistics *scaling.Statistics
 	Warnings   []param.Warning
 	Additive   *AdditiveSearch `json:",omitempty"`
-	Baseline   json.RawMessage `json:",omitempty"` // replaces Manifest.Baseline
 }
 
 // SampleOrder returns the data shards in the order in which they join a sample: at random, so that

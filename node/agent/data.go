@@ -193,8 +193,8 @@ func (w *jobRunner) fitUnits(m *parleyv1.Fit) error {
 	if err != nil {
 		return err
 	}
-	if len(units) == 1 && plan.Set(units[0].GetSet()) == plan.SetSample {
-		return w.sample(j, train, units[0])
+	if len(units) > 0 && plan.Set(units[0].GetSet()).IsSample() {
+		return w.eachUnit(units, func(ctx context.Context, u *parleyv1.Unit) error { return w.sample(ctx, j, train, u) })
 	}
 	if w.test != nil && len(units) > 0 { // an order without units only has the transform decoded ahead of training
 		if _, err := w.applyManifest(w.test, m.GetTest()); err != nil {

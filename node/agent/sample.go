@@ -1,11 +1,9 @@
 package agent
 
 import (
-	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
-
-	"golang.org/x/sync/errgroup"
 
 	"parley/datashard"
 	"parley/internal/choice"
@@ -18,14 +16,19 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// sample tells the statistics of the training data, and what is suspicious in it.
-func (w *jobRunner) sample(j *job.Job, train *plan.Manifest, u *parleyv1.Unit) error {
-	found, err := w.statistics(w.train, j, train)
+// sample sends the result of the unit plan.SetSample or plan.SetBaseline.
+func (w *jobRunner) sample(ctx context.Context, j *job.Job, train *plan.Manifest, u *parleyv1.Unit) (err error) {
+	var result []byte
+	var found plan.SampleStatistics
+	if plan.Set(u.GetSet()) == plan.SetBaseline {
+		result, err = w.train.Baseline(ctx)
+	} else if found, err = w.statistics(w.train, j, train); err == nil {
+		result, err = json.Marshal(found)
+	}
 	if err != nil {
 		return fmt.Errorf("data.train: %w", err)
 	}
-	text, err := json.Marshal(found)
-	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: &parleyv1.Fitted{Job: string(w.id), Unit: u, Fit: text, Bad: rpc.Pack(nil), Fault: rpc.Fault(err)}}})
+	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: &parleyv1.Fitted{Job: string(w.id), Unit: u, Fit: result, Bad: rpc.Pack(nil)}}})
 	return nil
 }
 
@@ -35,12 +38,6 @@ func (w *jobRunner) statistics(d *datashard.Dataset, j *job.Job, train *plan.Man
 	if err != nil {
 		return found, err
 	}
-	var baseline []byte
-	var background errgroup.Group // the rest takes one core
-	background.Go(func() (err error) {
-		baseline, err = d.Baseline(w.ctx)
-		return err
-	})
 	shaped, _ := choice.Shape(j, train)
 	labels := shaped.Model.RowLoss().Labels
 	if sample.Power, sample.Quantile = shaped.Model.VariancePower(), j.Model.Quantile; j.Data.Offset != nil {
@@ -57,9 +54,5 @@ func (w *jobRunner) statistics(d *datashard.Dataset, j *job.Job, train *plan.Man
 	if found.Statistics != nil && j.Additive() {
 		found.Additive, err = w.searchAdditive(d, shaped, *train, sample, found.Statistics)
 	}
-	if err := cmp.Or(background.Wait(), err); err != nil {
-		return found, err
-	}
-	found.Baseline = baseline
-	return found, nil
+	return found, err
 }

@@ -156,9 +156,13 @@ func (w *jobRunner) fitHead(spec []byte, order *streamjob.Fit) (streamjob.Report
 			return nil
 		}
 		found, err := w.statistics(d, j, m)
+		if err != nil {
+			return err
+		}
 		m.Statistics, m.Warnings = found.Statistics, append(m.Warnings, found.Warnings...)
-		if found.Baseline != nil {
-			m.Baseline = found.Baseline
+		baseline, err := d.Baseline(w.ctx)
+		if baseline != nil {
+			m.Baseline = baseline
 		}
 		return err
 	})
