@@ -130,7 +130,9 @@ func (b *builder) legend(names []string) {
 	}
 	b.printf(`<div class="legend">`)
 	for i, name := range names {
-		b.printf(`<span class="s%d"><i></i>%s</span>`, i%seriesColors, name)
+		if name != "" { // a series without a name only holds the place of a color
+			b.printf(`<span class="s%d"><i></i>%s</span>`, i%seriesColors, name)
+		}
 	}
 	b.printf("</div>\n")
 }

@@ -1,6 +1,7 @@
-// Package comparison compares finished runs. New builds a Run from a report. Table and Metrics return
-// table rows: the settings in which the runs differ, their metrics and their times. parley runs and a
-// node's web pages show them. The functions are pure.
+// Package comparison compares finished runs. New builds a Run from a job file and a report, and its History from
+// events. Table returns the rows that parley runs prints: the settings in which the runs differ, their metrics and
+// their times. Page renders the comparison for parley runs --html and for a node's web UI; it ranks runs only if they
+// were measured on the same rows. The functions are pure.
 package comparison
 
 import (
@@ -19,13 +20,15 @@ import (
 	"parley/internal/param"
 )
 
-// Run is a finished run.
+// Run is a job with its results.
 type Run struct {
 	Name     string
-	Report   *artifact.Report
+	Report   *artifact.Report           // nil if the job is not done; such a run cannot be compared
 	Settings map[string]json.RawMessage // by key, such as optimizer.rate
+	History  History                    // empty unless the caller fills it
 
-	standardized bool // whether model.l2 applies to the weights of standardized features
+	chosen       map[string]bool // the settings that Parley has chosen
+	standardized bool            // whether model.l2 applies to the weights of standardized features
 }
 
 // New returns a run by its job file, as JSON, and its report.
@@ -36,18 +39,26 @@ func New(name string, spec []byte, report *artifact.Report) (*Run, error) {
 	if err := d.Decode(&settings); err != nil {
 		return nil, param.Errorf(param.Corrupt, "%s: the job file: %w", name, err)
 	}
-	r := &Run{Name: name, Report: report, Settings: map[string]json.RawMessage{}}
+	r := &Run{Name: name, Report: report, Settings: map[string]json.RawMessage{}, chosen: map[string]bool{}}
 	flatten(r.Settings, "", settings)
-	delete(r.Settings, "data.earlier")      // long, and model.init_sha256 stands for it
-	for _, text := range report.Decisions { // the job file has a placeholder where Parley chose the value
-		var d choice.Decision
-		if json.Unmarshal(text, &d) == nil && strings.Contains(d.Key, ".") {
-			flatten(r.Settings, "", map[string]any{d.Key: d.Value})
-		}
+	delete(r.Settings, "data.earlier") // long, and model.init_sha256 stands for it
+	if report != nil {
+		r.applyDecisions()
 	}
 	var j job.Job
 	r.standardized = json.Unmarshal(spec, &j) == nil && !j.Legacy() && !j.Model.RawPenalty
 	return r, nil
+}
+
+// applyDecisions replaces the placeholders that the job file has where Parley chose the value.
+func (r *Run) applyDecisions() {
+	for _, text := range r.Report.Decisions {
+		var d choice.Decision
+		if json.Unmarshal(text, &d) == nil && strings.Contains(d.Key, ".") {
+			flatten(r.Settings, "", map[string]any{d.Key: d.Value})
+			r.chosen[d.Key] = true
+		}
+	}
 }
 
 // flatten sets the values of an object by their paths. Lists are values.

@@ -1,0 +1,95 @@
+package comparison
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/internal/chart"
+)
+
+// maxCurvePoints is about how many points of a curve are drawn.
+const maxCurvePoints = 120
+
+// overlay is a chart with the curves of several runs. Their values have the same unit.
+type overlay struct{ title, x, y string }
+
+// curves overlays the curves of the first runs. by is the metric that has ordered them, or "".
+func curves(runs []*Run, by string) chart.HTML {
+	shown, suffix := runs[:min(len(runs), sideBySide)], ""
+	if len(shown) < len(runs) && by == "" {
+		suffix = fmt.Sprintf(" of the first %d runs", len(shown))
+	} else if len(shown) < len(runs) {
+		suffix = fmt.Sprintf(" of the best %d runs by %s", len(shown), by)
+	}
+	var order []overlay
+	series := map[overlay][]chart.Series{}
+	for i, r := range shown {
+		for _, c := range r.drawn(by) {
+			if series[c.overlay] == nil {
+				order, series[c.overlay] = append(order, c.overlay), make([]chart.Series, len(shown)) // a run has one color in all charts
+			}
+			series[c.overlay][i] = seriesOf(r.Name, r.History.Curves[c.id])
+		}
+	}
+	var cards []chart.HTML
+	for _, o := range order {
+		cards = append(cards, chart.Card(o.title+suffix, chart.XY{X: chart.Axis{Label: o.x, Whole: true}, Y: chart.Axis{Label: o.y}, Series: series[o]}.HTML()))
+	}
+	return chart.Grid(cards...)
+}
+
+// drawnCurve says in which chart a curve is drawn.
+type drawnCurve struct {
+	overlay
+	id CurveID
+}
+
+// drawn returns the curves that a page shows of a run: its loss, and two of its validation metrics.
+func (r *Run) drawn(by string) (list []drawnCurve) {
+	add := func(id CurveID, o overlay) {
+		if len(r.History.Curves[id]) > 0 && !slices.Contains(list, drawnCurve{o, id}) {
+			list = append(list, drawnCurve{o, id})
+		}
+	}
+	add(CurveID{"", "residual"}, overlay{"Convergence", "epoch", "largest residual"})
+	for _, name := range []string{"loss", "progressive_loss"} {
+		add(CurveID{"", name}, overlay{"Training loss", "epoch", r.lossName()})
+	}
+	set := r.mainSet()
+	names := metricNames([]*Run{r}, set)
+	if i := slices.IndexFunc(rankedBy, func(name string) bool { return slices.Contains(names, name) }); by == "" && i >= 0 {
+		by = rankedBy[i]
+	}
+	for _, name := range append([]string{by}, names[:min(1, len(names))]...) {
+		add(CurveID{set, name}, overlay{"Validation " + name, "epoch", set + " " + name})
+		add(CurveID{Window, name}, overlay{"Progressive " + name, "rows", name})
+	}
+	return list
+}
+
+// lossName tells the losses apart that do not belong on one axis.
+func (r *Run) lossName() string {
+	switch names := metricNames([]*Run{r}, "train"); {
+	case r.Setting("model.multi_class") == "ovr":
+		return "one-vs-rest loss"
+	case slices.Contains(names, "logloss"):
+		return "log loss"
+	case slices.Contains(names, "mse"):
+		return "squared loss"
+	case slices.Contains(names, "perplexity"):
+		return "log perplexity"
+	}
+	return strings.TrimSpace(r.Setting("model.kind") + " loss " + r.Setting("model.power") + r.Setting("model.quantile"))
+}
+
+// seriesOf returns evenly spaced points of a curve, with its first and last one.
+func seriesOf(name string, points []Point) chart.Series {
+	s, stride := chart.Series{Name: name, Dots: len(points) <= 12}, len(points)/maxCurvePoints+1
+	for i, p := range points {
+		if i%stride == 0 || i == len(points)-1 {
+			s.Points = append(s.Points, chart.Point{X: float64(p.Step), Y: p.Value, Tip: name + ": " + number(p.Value)})
+		}
+	}
+	return s
+}
