@@ -17,7 +17,7 @@ import (
 
 const (
 	monitoring = "../../experiments/cluster/prometheus/"
-	dashboard  = "../../experiments/cluster/grafana/parley.json"
+	dashboard  = "../../deploy/grafana/parley.json"
 	operations = "../../docs/operations.md"
 )
 
@@ -75,19 +75,23 @@ func queries(t *testing.T) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var d struct {
-		Panels []struct {
-			ID          int
-			Type, Title string
-			Description string
-			Targets     []struct{ RefID, Expr string }
-		}
+	type panel struct {
+		ID          int
+		Type, Title string
+		Description string
+		Targets     []struct{ RefID, Expr string }
+		Panels      []panel // of the dashboard, and of a collapsed row
 	}
+	var d panel
 	if err := json.Unmarshal(text, &d); err != nil {
 		t.Fatalf("%s: %v", dashboard, err)
 	}
 	found, ids := map[string]string{}, map[int]bool{}
-	for _, p := range d.Panels {
+	panels := slices.Clone(d.Panels)
+	for _, row := range d.Panels {
+		panels = append(panels, row.Panels...)
+	}
+	for _, p := range panels {
 		if ids[p.ID] || p.Type != "row" && (len(p.Targets) == 0 || p.Description == "") {
 			t.Errorf("panel %q: an id of its own, a description and queries are wanted", p.Title)
 		}
@@ -143,6 +147,9 @@ func TestMonitoringKnowsTheMetrics(t *testing.T) {
 			told = append(told, name)
 		}
 	}
+	for _, d := range streamDescs { // that cluster has no stream job
+		told = append(told, strings.Split(d.String(), `"`)[1])
+	}
 	asked := queries(t)
 	for _, a := range alerts(t) {
 		asked[a.Alert] = a.Expr
@@ -153,7 +160,7 @@ func TestMonitoringKnowsTheMetrics(t *testing.T) {
 			t.Errorf("%s names no metric: %s", where, query)
 		}
 		for _, name := range names {
-			if !slices.Contains(told, name) {
+			if !slices.Contains(told, name) && !strings.HasPrefix(name, "parley_serve_") { // package serve checks its own
 				t.Errorf("%s asks for %s, which is not in docs/metrics.md and no node tells: %s", where, name, query)
 			}
 		}
