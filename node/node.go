@@ -30,6 +30,7 @@ import (
 	"parley/internal/protocol"
 	"parley/internal/rpc"
 	"parley/node/agent"
+	"parley/node/mlflow"
 	"parley/node/rafthost"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps/psserver"
@@ -88,6 +89,8 @@ type Config struct {
 	// Secrets are files with tokens and keys, beside those in DataDir. In a cluster with TLS, jobs touch
 	// none of them.
 	Secrets []string
+	// Tracker, unless nil, logs the jobs of a coordinator to MLflow. The node runs it.
+	Tracker *mlflow.Tracker
 	// Gossip finds the other nodes; without it Peer is the coordinator's address.
 	Gossip *Gossip
 	Peer   string
@@ -274,7 +277,7 @@ func (n *Node) assemble() {
 			vanished = tcp.Vanished
 		}
 		n.coord = coordserver.New(coordserver.Config{Node: n.name, Label: n.config.Label, Version: n.config.Version, Leader: n.members.Coordinator,
-			Lease: coordserver.DefaultLease, ServerLease: coordserver.DefaultServerLease, Limits: n.config.Limits, Room: n.config.Room, Keep: n.config.Keep, Disk: n.disk, Outputs: n.outputs(), Dir: n.config.JobsDir, Group: group, Vanished: vanished, Logger: logger})
+			Lease: coordserver.DefaultLease, ServerLease: coordserver.DefaultServerLease, Limits: n.config.Limits, Room: n.config.Room, Keep: n.config.Keep, Disk: n.disk, Outputs: n.outputs(), Dir: n.config.JobsDir, Group: group, Vanished: vanished, Observe: n.track, Logger: logger})
 	}
 	if n.raft != nil {
 		n.raft.Attach(n.coord, n.agent)
@@ -349,6 +352,9 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	if n.coord != nil {
 		group.Go(func() error { return n.coord.Run(ctx) })
+	}
+	if t := n.config.Tracker; t != nil {
+		group.Go(func() error { t.Run(ctx); return nil })
 	}
 	defer n.remote.Close()
 	return group.Wait()

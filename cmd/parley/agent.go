@@ -27,7 +27,7 @@ import (
 // agentOptions are the flags of parley agent.
 type agentOptions struct {
 	memberOptions
-	gossip             string
+	gossip, mlflow     string
 	chaos              []string
 	dataRoots, outputs []string
 	pprof, exec        bool
@@ -64,6 +64,10 @@ then exits, so no round is lost. Draining is usually quick and takes at most 30 
 exits immediately. A coordinator that is restarted within two minutes, with the same --bind and
 --data-dir, continues the jobs that were running.
 
+With --mlflow, a coordinator logs each training job to an MLflow tracking server while it runs. Jobs
+do not wait for that server, and do not fail with it.
+` + mlflowHelp + `
+
 Exit codes: 0 stopped by a signal; 2 usage error, address already in use, or the cluster to join has
 a different label.`,
 		Example: `  parley agent
@@ -88,6 +92,7 @@ a different label.`,
 	o.keepModels, o.keepFor = sizeValue(coordserver.DefaultRetention.Models), durationValue(coordserver.DefaultRetention.For)
 	f.Var(&o.keepModels, "keep-models", "total size of the models retained for parley job fetch; above it, the oldest jobs are removed")
 	f.Var(&o.keepFor, "keep-for", "retention period of a finished job and its model")
+	f.StringVar(&o.mlflow, "mlflow", "", "log jobs to the MLflow tracking server at this `URL`; give it to every coordinator")
 	f.BoolVar(&o.pprof, "pprof", false, "serve Go profiles of this process under /debug/pprof/ on the --http address")
 	f.StringVar(&o.label, "label", defaultLabel, "name of the cluster; nodes with a different label are rejected")
 	f.BoolVar(&o.exec, "allow-exec", false, "allow jobs whose data is exec:COMMAND. Anyone who can submit a job can then run any command as this user")
@@ -137,6 +142,10 @@ func runAgent(ctx context.Context, o agentOptions) error {
 	if err := o.check(); err != nil {
 		return exit(exitUsage, err)
 	}
+	tracker, err := o.tracker(logger)
+	if err != nil {
+		return err
+	}
 	if o.data.dir == "" {
 		dir, end, err := defaultDataDir(o.bind)
 		if err != nil {
@@ -163,7 +172,7 @@ func runAgent(ctx context.Context, o agentOptions) error {
 		identity = m.identity
 	}
 	n, err := node.New(node.Config{Network: rpc.TCP{}, Keys: identity, Bind: o.bind, Roles: o.roles, Label: o.label, DataDir: o.data.dir, JobsDir: filepath.Join(o.data.dir, node.CoordinatorDir), Coordinators: o.coordinators, Version: version, Blocks: o.data.blocks(true), Exec: o.exec, StageLimit: int64(o.stageLimit * (1 << 30)),
-		Limits: coordinator.DefaultLimits, Room: o.room, Keep: coordserver.RetentionPolicy{Models: int64(o.keepModels), For: time.Duration(o.keepFor)}, Insecure: o.insecure, HTTP: o.http, Pprof: o.pprof, DataRoots: o.dataRoots, Outputs: o.outputs, Secrets: secrets, Gossip: &node.Gossip{Bind: o.gossip, Advertise: o.advertise, Join: o.join}, Logger: logger})
+		Limits: coordinator.DefaultLimits, Room: o.room, Keep: coordserver.RetentionPolicy{Models: int64(o.keepModels), For: time.Duration(o.keepFor)}, Insecure: o.insecure, HTTP: o.http, Pprof: o.pprof, DataRoots: o.dataRoots, Outputs: o.outputs, Secrets: secrets, Tracker: tracker, Gossip: &node.Gossip{Bind: o.gossip, Advertise: o.advertise, Join: o.join}, Logger: logger})
 	if err != nil {
 		return err
 	}

@@ -117,6 +117,7 @@ func TestExitCodes(t *testing.T) {
 		{2, "takes no arguments", "version x"},
 		{3, "no response from", "status GONE"},
 		{0, "", "runs out"},
+		{1, "cannot log out to MLflow", "runs out --mlflow http://" + node.HTTP},
 		{2, "not a finished run", "runs none"},
 		{1, "damaged-out", "serve damaged-out --http 127.0.0.1:0"},
 		{2, "no finished model", "serve none --http 127.0.0.1:0"},

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -10,13 +11,21 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/artifact"
+	"parley/internal/chart"
 	"parley/internal/comparison"
 	"parley/internal/display"
 	"parley/internal/param"
+	"parley/node/mlflow"
 )
 
+// runsFlags are the flags of parley runs.
+type runsFlags struct {
+	json         bool
+	html, mlflow string
+}
+
 func runsCommand() *cobra.Command {
-	var asJSON bool
+	var f runsFlags
 	c := &cobra.Command{
 		Use:   "runs OUTPUT...",
 		Short: "Compare the settings, metrics and training time of finished runs",
@@ -25,28 +34,93 @@ that differ (except paths and names), the metrics, the time and the model's SHA-
 best value of each metric. Long lists are reduced to the items that differ and truncated to fit;
 --json shows them in full.
 
-Exit codes: 0 success; 2 usage error, or a directory has no finished run.`,
+--html also writes a page that groups the runs by their data, ranks each group and overlays the
+curves.
+
+--mlflow also logs each run to an MLflow tracking server, unless it is there already. It accepts
+jobs that have failed or were stopped too, and leaves them out of the comparison.
+` + mlflowHelp + `
+
+Exit codes: 0 success; 1 logging to MLflow failed; 2 usage error, or a directory has no finished run.`,
 		Example: `  parley runs runs/mnist runs/mnist-dropout
-  parley runs runs/* --json`,
+  parley runs runs/* --json
+  parley runs runs/* --html runs.html
+  parley runs runs/* --mlflow http://127.0.0.1:5000`,
 		Args:              atLeastOneArg("the output directories of one or more runs"),
 		ValidArgsFunction: directories,
 	}
-	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	c.RunE = runE(func(_ *cobra.Command, args []string) error {
+	c.Flags().BoolVar(&f.json, "json", false, "print JSON")
+	c.Flags().StringVar(&f.html, "html", "", "also write a self-contained page with rankings and curves to this file")
+	c.Flags().StringVar(&f.mlflow, "mlflow", "", "also log the runs to the MLflow tracking server at this `URL`")
+	c.RunE = runE(func(c *cobra.Command, args []string) error {
+		if c.Flags().Changed("mlflow") {
+			return f.compareAndLog(c, args)
+		}
 		var runs []*comparison.Run
 		for _, dir := range args {
 			r, err := readRun(dir)
 			if err != nil {
 				return err
 			}
+			if c.Flags().Changed("html") {
+				r.History = readHistory(dir)
+				r.History.AddWindows(r.Report.Stream)
+			}
 			runs = append(runs, r)
 		}
-		if asJSON {
-			return printRunsJSON(os.Stdout, runs)
-		}
-		return printRuns(os.Stdout, runs)
+		return f.compare(c, runs)
 	})
 	return c
+}
+
+// compareAndLog reads all directories before it logs the first one.
+func (f *runsFlags) compareAndLog(c *cobra.Command, dirs []string) error {
+	client, err := newMLflowClient(f.mlflow)
+	if err != nil {
+		return err
+	}
+	var records []*mlflow.Record
+	var done []*comparison.Run
+	for _, dir := range dirs {
+		r, err := readRecord(dir)
+		if err != nil {
+			return err
+		}
+		if records = append(records, r); r.Report != nil {
+			done = append(done, r.Run)
+		}
+	}
+	if err := f.compare(c, done); err != nil {
+		return err
+	}
+	return logRuns(c.Context(), client, records)
+}
+
+func (f *runsFlags) compare(c *cobra.Command, runs []*comparison.Run) error {
+	if c.Flags().Changed("html") {
+		if err := writeRunsPage(f.html, runs); err != nil {
+			return err
+		}
+	}
+	switch {
+	case f.json:
+		return printRunsJSON(os.Stdout, runs)
+	case len(runs) == 0:
+		return nil
+	}
+	return printRuns(os.Stdout, runs)
+}
+
+func writeRunsPage(name string, runs []*comparison.Run) error {
+	file, err := createPage(name)
+	if err != nil {
+		return err
+	}
+	defer file.Cleanup()
+	if _, err := file.WriteString(string(chart.SortablePage("Comparison of runs", comparison.Page{}.HTML(runs)))); err != nil {
+		return fmt.Errorf("--html %s: %w", name, withoutPath(err))
+	}
+	return file.CloseAtomicallyReplace()
 }
 
 // readRun reads a run from its output directory.
@@ -58,11 +132,24 @@ func readRun(dir string) (*comparison.Run, error) {
 	if err != nil {
 		return nil, err
 	}
+	return readSettings(dir, report)
+}
+
+// readSettings returns the run of a directory's job file and a report, which may be nil.
+func readSettings(dir string, report *artifact.Report) (*comparison.Run, error) {
 	text, err := os.ReadFile(filepath.Join(dir, artifact.JobFile))
 	if err != nil {
 		return nil, err
 	}
 	return comparison.New(dir, text, report)
+}
+
+// readHistory reads the events of an output directory. A run whose events were deleted has no curves.
+func readHistory(dir string) (h comparison.History) {
+	if err := artifact.EachEvent(dir, h.Add); err != nil && !os.IsNotExist(err) {
+		display.Fprintf(os.Stderr, "warning: %s has no curves: %v\n", dir, err)
+	}
+	return h
 }
 
 // maxCellWidth is the maximum width of a setting in a table, in characters.
@@ -100,7 +187,7 @@ type shownRun struct {
 
 func printRunsJSON(out io.Writer, runs []*comparison.Run) error {
 	keys := comparison.Differing(runs)
-	var shown []shownRun
+	shown := []shownRun{}
 	for _, r := range runs {
 		s := shownRun{Output: r.Name, Settings: map[string]json.RawMessage{}, Report: r.Report}
 		for _, key := range keys {

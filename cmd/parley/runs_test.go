@@ -48,6 +48,11 @@ func TestRuns(t *testing.T) {
 	if err := json.Unmarshal([]byte(p.ok("runs", "out", "other", "--json")), &shown); err != nil || len(shown) != 2 || shown[1].Settings["optimizer.rate"] != 0.001 || shown[0].Report.Hash != p.report("out").ModelSHA256 {
 		t.Errorf("%v: %+v", err, shown)
 	}
+	p.ok("runs", "out", "other", "--html", "runs.html")
+	if page := p.read("runs.html"); !strings.Contains(page, "optimizer.rate") || !strings.Contains(page, "Validation auc") || strings.Contains(page, "<mark") {
+		t.Errorf("runs with different validation rows: %s", page)
+	}
+	p.refused(exitUsage, "--html out: not a regular file: choose another file", "runs", "out", "--html", "out")
 	p.refused(exitUsage, "nowhere: not a finished run: report.json is missing", "runs", "out", "nowhere")
 	p.refused(exitUsage, "expected the output directories of one or more runs (see parley runs --help)", "runs")
 }

@@ -60,7 +60,7 @@ var order = [][]string{
 	{"serve/loader"},
 
 	// What puts nodes together, and simulated clusters.
-	{"node/gossip", "node/raftgroup", "node/client", "node/agent", "node/httpapi", "sim"},
+	{"node/gossip", "node/raftgroup", "node/client", "node/agent", "node/httpapi", "node/mlflow", "sim"},
 	{"node/rafthost"},
 	{"node"},
 	{"node/backup"},
