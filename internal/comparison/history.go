@@ -89,8 +89,11 @@ func (h *History) extend(set string, step int64, at time.Time, metrics artifact.
 		h.Curves = map[CurveID][]Point{}
 	}
 	for name, value := range metrics {
-		if name == "rows" {
+		if name == "rows" || name == "fold" {
 			continue
+		}
+		if name == "loss" && metrics["fold"] > 0 { // of cross-validation, on a part of the rows
+			name = "search_loss"
 		}
 		id := CurveID{set, name}
 		points := h.Curves[id]
