@@ -20,8 +20,7 @@ func (r RangeStatus) lastLoss() float64 {
 	if len(r.Tallies) == 0 {
 		return 0
 	}
-	_, loss := r.epoch(len(r.Tallies) - 1)
-	return loss
+	return r.acceptedLoss(len(r.Tallies) - 1)
 }
 
 // epoch returns the rows of an epoch that has ended, from 0, and their mean loss.

@@ -87,6 +87,8 @@ type Machine struct {
 	takeover    *coordinatorTakeover // what nodes tell a coordinator that was away; nil when that is over
 	finished    finishedJob
 
+	pace        pace
+	timeline    timelineRecorder
 	wait        waitReason
 	upgrading   bool      // the job has waited while there were nodes that needed an upgrade to run it
 	trainerless time.Time // since when there is no trainer; zero while there is one
@@ -143,6 +145,8 @@ func (m *Machine) Step(now time.Time, node param.NodeID, a Response) {
 func (m *Machine) Tick(now time.Time) {
 	m.now = now
 	if m.takeover == nil { // else it has a deadline of its own
+		m.measurePace()
+		m.recordTimeline()
 		for _, check := range deadlines {
 			if !m.over() {
 				check(m)

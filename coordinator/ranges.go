@@ -172,12 +172,17 @@ func (r *rangeSet) updateStatus(node param.NodeID, s RangeStatus) {
 // emitEpochs tells of the epochs that have ended, by what the first range has counted.
 func (r *rangeSet) emitEpochs(rounds param.Round) {
 	for first := r.status[0]; r.epochs < len(first.Tallies) && !r.inTrial(); {
-		rows, loss := first.epoch(r.epochs)
-		method := r.job.Method()
+		rows, _ := first.epoch(r.epochs)
+		method, loss := r.job.Method(), first.acceptedLoss(r.epochs)
+		metrics := map[string]float64{method.LossMetric: loss, "rows": float64(rows)}
+		if s := first.Tallies[r.epochs].Step; s != nil && s.Fold > 0 {
+			metrics["fold"] = float64(s.Fold)
+		} else if s != nil && s.Excess > 0 {
+			metrics["tolerance_ratio"] = s.Excess
+		}
 		r.epochs++
 		r.emit(Event{Kind: "epoch", Routine: true, Epoch: r.epochs, Round: rounds * param.Round(r.epochs),
-			Message: fmt.Sprintf("epoch %d: %d rows, %s %.5g", r.epochs, rows, method.Loss, loss),
-			Metrics: map[string]float64{method.LossMetric: loss, "rows": float64(rows)}})
+			Message: fmt.Sprintf("epoch %d: %d rows, %s %.5g", r.epochs, rows, method.Loss, loss), Metrics: metrics})
 	}
 }
 

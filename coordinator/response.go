@@ -167,4 +167,5 @@ type RangeStatus struct {
 type EpochTotals struct {
 	Rows int64
 	Loss float64
+	Step *Step // what a full-batch method has made of the epoch; nil if that is unknown
 }

@@ -111,10 +111,9 @@ func (m *Machine) ModelAt() string {
 // ReleaseData lets go of what the status of a job that is over does not need: after it
 // there are no Result and no manifests.
 func (m *Machine) ReleaseData() {
-	if m.stream != nil {
-		last := m.Status(m.now)
-		m.finished.status, m.stream = &last, nil
-	}
+	last := m.Status(m.now)
+	m.finished.slices, m.timeline = m.Timeline(m.now).Slices, timelineRecorder{}
+	m.finished.status, m.stream = &last, nil
 	m.jobData.forget()
 	m.trials, m.task = trialSearch{}, nil
 	m.units.reset()

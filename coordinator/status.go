@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"encoding/json"
+	"math"
 	"time"
 
 	"parley/internal/param"
@@ -9,6 +10,8 @@ import (
 
 // Status is the state and progress of a job, as shown to users.
 type Status struct {
+	Outlook
+	Method   string `json:",omitempty"` // the optimizer or training method, once it is chosen
 	Phase    Phase
 	Owner    string // the node or nodes that are waited for
 	Why      string
@@ -18,7 +21,7 @@ type Status struct {
 	Epoch    int // running, from 1; the last one when the job is over
 	Epochs   int
 	Rows     int64   // learned from so far
-	Loss     float64 `json:"-"` // progressive: mean of the rows of this epoch, each before its own step
+	Loss     float64 `json:"-"` // progressive: mean of the rows of this epoch, each before its own step; of a full-batch method, at its accepted point
 	Pushed   int64   // bytes of values so far
 	Pulled   int64
 	Elapsed  time.Duration // since it began, to its end
@@ -42,7 +45,7 @@ func (m *Machine) Status(now time.Time) Status {
 		now = m.times[m.phase]
 	}
 	m.updateWaitReason() // heartbeats have brought news since
-	s := Status{Phase: m.phase, Owner: m.wait.owner, Why: m.wait.why + m.members.busyStore(m.wait.owner), Since: elapsed(m.wait.since, now),
+	s := Status{Outlook: m.outlook(now), Phase: m.phase, Owner: m.wait.owner, Why: m.wait.why + m.members.busyStore(m.wait.owner), Since: elapsed(m.wait.since, now),
 		Epochs: m.job.Run.Epochs, Elapsed: elapsed(m.begun(), now), Restarts: m.recovery.restarts, Warning: m.warning(), Interval: m.job.Run.Checkpoint.Interval()}
 	if m.cause != nil {
 		s.Cause = m.cause.Error()
@@ -63,8 +66,13 @@ func (m *Machine) Status(now time.Time) Status {
 	}
 	first := m.ranges.status[0]
 	s.Rows, s.Loss = first.Rows, first.runningLoss()
-	if m.job.Method().LossAtEnd {
-		s.Loss = first.lastLoss()
+	if method := m.job.Method(); method.LossAtEnd || method.Optimizer { // the end of an epoch tells whether its point is accepted
+		if s.Loss = first.lastLoss(); len(first.Tallies) == 0 {
+			s.Loss = math.NaN()
+		}
+	}
+	if s.Method = m.job.Method().Name; s.Method == "minibatch" {
+		s.Method = m.job.Optimizer.Kind
 	}
 	s.Pushed, s.Pulled = m.ranges.transferred()
 	m.addStreamStatus(&s)

@@ -39,9 +39,10 @@ type PersistentState struct {
 	Stream             *StreamState  `json:",omitempty"`
 	// Times says when the phases of the job began.
 	Times  map[Phase]time.Time
-	Timing *Timing `json:",omitempty"` // where the time went, of a job that is over
-	Last   *Status `json:",omitempty"` // the status of a job that is over
-	Loss   uint64  `json:",omitempty"` // the bits of the loss in Last: it may be infinite, and JSON knows no such number
+	Timing *Timing     `json:",omitempty"` // where the time went, of a job that is over
+	Slices []TimeSlice `json:",omitempty"` // of the timeline of a job that is over
+	Last   *Status     `json:",omitempty"` // the status of a job that is over
+	Loss   uint64      `json:",omitempty"` // the bits of the loss in Last: it may be infinite, and JSON knows no such number
 }
 
 // RangeMoveState is the persisted form of a range move in progress.
@@ -55,6 +56,7 @@ type RangeMoveState struct {
 type finishedJob struct {
 	timing *Timing
 	status *Status
+	slices []TimeSlice
 }
 
 // NodeInventory lists the ranges and workers that a node still has from an earlier session. Nodes report it
@@ -78,6 +80,7 @@ func (m *Machine) State() PersistentState {
 	if m.over() { // while it runs they change all the time
 		timing, last := m.Timing(), m.Status(m.now)
 		s.Timing, s.Last, s.Loss = &timing, &last, math.Float64bits(last.Loss)
+		s.Slices = m.Timeline(m.now).Slices
 	}
 	return s
 }
@@ -184,7 +187,7 @@ func (m *Machine) Gone(now time.Time, node param.NodeID) {
 func Ended(id param.JobID, j *job.Job, limits Limits, s PersistentState) *Machine {
 	m := New(id, j, limits, s.Times[s.Phase])
 	m.enter(s.Phase)
-	m.times, m.recovery.restarts, m.finished = s.Times, s.Restarts, finishedJob{s.Timing, s.Last}
+	m.times, m.recovery.restarts, m.finished = s.Times, s.Restarts, finishedJob{s.Timing, s.Last, s.Slices}
 	if s.Last != nil {
 		s.Last.Loss = math.Float64frombits(s.Loss)
 	}

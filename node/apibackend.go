@@ -174,7 +174,7 @@ func (r *apiBackend) close() {
 
 func (r *apiBackend) fetchStatus(ctx context.Context, id string) (reply *parleyv1.StatusReply, err error) {
 	err = r.call(ctx, func(ctx context.Context, c parleyv1.JobsClient) (err error) {
-		reply, err = c.Status(ctx, &parleyv1.StatusRequest{Job: id})
+		reply, err = c.Status(ctx, &parleyv1.StatusRequest{Job: id, History: id != ""})
 		return err
 	})
 	return reply, err

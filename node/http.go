@@ -42,7 +42,7 @@ func (n *Node) HTTP() string {
 func (n *Node) serveHTTP(ctx context.Context) error {
 	r := &apiBackend{node: n}
 	defer r.close()
-	config := httpapi.Config{Reporter: r, Controller: r, Follower: r, Node: string(n.name), Version: n.config.Version, Pprof: n.config.Pprof,
+	config := httpapi.Config{Reporter: r, Controller: r, Follower: r, Models: r, TempDir: n.config.DataDir, Node: string(n.name), Version: n.config.Version, Pprof: n.config.Pprof,
 		Leads: func() bool { _, self := n.members.Coordinator(); return self }}
 	if _, _, err := n.disk(); !errors.Is(err, errors.ErrUnsupported) {
 		config.Disk = n.disk

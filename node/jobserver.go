@@ -21,14 +21,14 @@ type jobServer struct {
 	node *Node
 }
 
-// Status adds the size of the Raft group.
+// Status adds the Raft group.
 func (s jobServer) Status(ctx context.Context, r *parleyv1.StatusRequest) (*parleyv1.StatusReply, error) {
 	reply, err := s.Server.Status(ctx, r)
 	if h := s.node.raft; h != nil && err == nil {
-		voters := h.Voters()
-		reply.CoordinatorsExpected = uint32(max(len(voters), s.node.config.Coordinators))
-		for _, id := range voters {
-			if h.IsActive(id) {
+		reply.Coordinators = h.Members()
+		reply.CoordinatorsExpected = uint32(max(len(reply.Coordinators), s.node.config.Coordinators))
+		for _, c := range reply.Coordinators {
+			if c.GetAlive() {
 				reply.CoordinatorsActive++
 			}
 		}

@@ -16,6 +16,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -111,18 +112,19 @@ type Gossip struct {
 
 // Node is a node with all of its parts. New makes one, and Run makes it work.
 type Node struct {
-	config   Config
-	permit   *permit.Policy // what jobs may touch here
-	name     param.NodeID
-	address  string // others dial it
-	members  membership
-	listener rpc.Listener
-	server   *rpc.Server
-	agent    *agent.Agent
-	coord    *coordserver.Server // nil without the role
-	raft     *rafthost.Host      // nil unless it is one of several coordinators
-	http     net.Listener        // nil without the endpoint
-	remote   *Remote
+	config    Config
+	permit    *permit.Policy // what jobs may touch here
+	name      param.NodeID
+	address   string // others dial it
+	members   membership
+	listener  rpc.Listener
+	server    *rpc.Server
+	agent     *agent.Agent
+	coord     *coordserver.Server // nil without the role
+	raft      *rafthost.Host      // nil unless it is one of several coordinators
+	http      net.Listener        // nil without the endpoint
+	remote    *Remote
+	resources atomic.Pointer[parleyv1.Resources] // the latest measurements
 }
 
 // membership is a node's view of the other nodes.
@@ -269,7 +271,7 @@ func (n *Node) assemble() {
 		group, share = n.members.Group, n.raft.ReplicateModel
 	}
 	n.agent = agent.New(agent.Config{Certificate: certificate, Share: share, Node: n.name, Label: n.config.Label, Roles: n.config.Roles, Bind: n.address, Version: n.config.Version,
-		Blocks: n.config.Blocks, StageLimit: n.config.StageLimit, Exec: n.config.Exec, Permit: n.permit, Remote: n.remote, Store: busy.reason, Memory: memory, Checkpoints: n.remote.Checkpoints, Model: n.remote.Model, Deliver: n.deliver, DataDir: n.config.DataDir, Network: n.config.Network, Ranges: ranges, Library: library, Embedded: n.config.Library != nil, Logger: logger,
+		Blocks: n.config.Blocks, StageLimit: n.config.StageLimit, Exec: n.config.Exec, Permit: n.permit, Remote: n.remote, Store: busy.reason, Memory: memory, Resources: n.resources.Load, Checkpoints: n.remote.Checkpoints, Model: n.remote.Model, Deliver: n.deliver, DataDir: n.config.DataDir, Network: n.config.Network, Ranges: ranges, Library: library, Embedded: n.config.Library != nil, Logger: logger,
 		Replaced: n.members.Replaced, Coordinator: func() string { bind, _ := n.members.Coordinator(); return bind }})
 	if n.hasRole(Coordinator) {
 		var vanished func(string) bool
@@ -341,6 +343,9 @@ func (n *Node) Run(ctx context.Context) error {
 	group.Go(func() error { return n.server.Run(ctx) })
 	group.Go(func() error { return n.members.Run(ctx) })
 	group.Go(func() error { return n.agent.Run(ctx) })
+	if n.config.Gossip != nil || n.http != nil { // nobody looks at the nodes of an embedded cluster
+		group.Go(func() error { n.measureResources(ctx); return nil })
+	}
 	if n.http != nil {
 		group.Go(func() error { return n.serveHTTP(ctx) })
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/linalg"
 	"parley/node/httpapi"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -16,8 +17,13 @@ func StatusOf(m *parleyv1.StatusReply) *httpapi.Status {
 	s := &httpapi.Status{Coordinator: m.GetCoordinator(), Members: []httpapi.Member{}, Jobs: []httpapi.Job{},
 		CoordinatorsExpected: int(m.GetCoordinatorsExpected()), CoordinatorsActive: int(m.GetCoordinatorsActive())}
 	for _, x := range m.GetMembers() {
-		s.Members = append(s.Members, httpapi.Member{Node: x.GetNode(), Bind: x.GetBind(), Roles: x.GetRoles(), Silent: x.GetSilent(),
-			Workers: append([]string{}, x.GetWorkers()...), Ranges: append([]string{}, x.GetRanges()...), Copies: x.GetCopies(), CertificateEnds: x.GetCertificateEnds(), CertificateLate: x.GetCertificateLate()})
+		s.Members = append(s.Members, memberOf(x))
+	}
+	for _, x := range m.GetLost() {
+		s.Lost = append(s.Lost, memberOf(x))
+	}
+	for _, c := range m.GetCoordinators() {
+		s.Coordinators = append(s.Coordinators, httpapi.Coordinator{ID: c.GetId(), Address: c.GetAddress(), Leader: c.GetLeader(), Alive: c.GetAlive()})
 	}
 	for _, j := range m.GetJobs() {
 		s.Jobs = append(s.Jobs, *jobOfStatus(j))
@@ -25,11 +31,39 @@ func StatusOf(m *parleyv1.StatusReply) *httpapi.Status {
 	return s
 }
 
+func memberOf(x *parleyv1.MemberStatus) httpapi.Member {
+	r := x.GetResources()
+	m := httpapi.Member{Node: x.GetNode(), Bind: x.GetBind(), Roles: x.GetRoles(), Silent: x.GetSilent(),
+		Workers: append([]string{}, x.GetWorkers()...), Ranges: append([]string{}, x.GetRanges()...), Copies: x.GetCopies(),
+		CertificateEnds: x.GetCertificateEnds(), CertificateLate: x.GetCertificateLate(), Version: x.GetVersion(), Cause: x.GetCause(), Drained: x.GetDrained(),
+		Memory: usageOf(float64(x.GetMemory()), float64(x.GetMemoryLimit())), CPU: usageOf(r.GetCpu(), float64(r.GetCores())),
+		Disk: usageOf(float64(r.GetDisk()-r.GetDiskFree()), float64(r.GetDisk()))}
+	if r != nil && r.Sent != nil && linalg.FiniteScalar(r.GetSent()+r.GetReceived()) {
+		m.Network = &httpapi.Traffic{Sent: math.Round(r.GetSent()), Received: math.Round(r.GetReceived())}
+	}
+	return m
+}
+
+func usageOf(used, limit float64) *httpapi.Usage {
+	if limit <= 0 || !linalg.FiniteScalar(used) {
+		return nil
+	}
+	return &httpapi.Usage{Used: used, Limit: limit}
+}
+
 func jobOfStatus(m *parleyv1.JobStatus) *httpapi.Job {
 	j := &httpapi.Job{ID: m.GetJob(), Name: m.GetName(), Task: m.GetTask(), Phase: m.GetPhase(), Place: int(m.GetPlace()), Owner: m.GetOwner(), Why: m.GetWhy(), Since: m.GetSince(), Round: m.GetRound(), Rounds: m.GetRounds(),
 		Epoch: int(m.GetEpoch()), Epochs: int(m.GetEpochs()), Rows: m.GetRows(), Seconds: m.GetSeconds(), Pushed: m.GetPushed(), Pulled: m.GetPulled(),
 		Restarts: int(m.GetRestarts()), Cause: m.GetCause(), Warning: m.GetWarning(),
-		Unsaved: m.GetUnsaved(), Interval: m.GetInterval(), Quarantined: m.GetQuarantined(), User: m.GetUser(), Submitted: time.UnixMilli(m.GetSubmitted()).UTC(), Events: rawMessages(m.GetEvents()), Spec: m.GetSpec(), Report: m.GetReport(), Stream: m.GetStream()}
+		Unsaved: m.GetUnsaved(), Interval: m.GetInterval(), Quarantined: m.GetQuarantined(), User: m.GetUser(), Submitted: time.UnixMilli(m.GetSubmitted()).UTC(), Events: rawMessages(m.GetEvents()), Spec: m.GetSpec(), Report: m.GetReport(), Stream: m.GetStream(),
+		Left: m.GetLeft(), LeftAtMost: m.GetLeftAtMost(), Converges: m.GetConverges(), Stage: m.GetStage(),
+		Kind: m.GetKind(), Method: m.GetMethod(), Data: m.GetData(), History: m.GetHistory()}
+	if m != nil {
+		j.Progress = m.Progress
+	}
+	if s := m.GetScore(); s != nil {
+		j.Score = &httpapi.Score{Set: s.GetSet(), Metric: s.GetMetric(), Value: s.GetValue()}
+	}
 	if until := m.GetKeptUntil(); until != 0 {
 		j.KeptUntil = time.UnixMilli(until).UTC()
 	}

@@ -11,13 +11,23 @@ import (
 // coordinator tells.
 func TestStatusArrives(t *testing.T) {
 	m := fieldtest.Filled[parleyv1.StatusReply]()
+	renamed := map[string]string{"Jobs.Job": "Jobs.ID", "Coordinators.Id": "Coordinators.ID"}
+	for _, list := range []string{"Members.", "Lost."} {
+		for from, to := range map[string]string{"Memory": "Memory.Used", "MemoryLimit": "Memory.Limit", "Resources.Cpu": "CPU.Used", "Resources.Cores": "CPU.Limit",
+			"Resources.Disk": "Disk.Limit", "Resources.Sent": "Network.Sent", "Resources.Received": "Network.Received"} {
+			renamed[list+from] = list + to
+		}
+	}
 	fieldtest.Copy{
-		Renamed: map[string]string{"Jobs.Job": "Jobs.ID"},
+		Renamed: renamed,
 		Left: map[string]string{"Jobs.Timing": "parley job profile tells it, with what follows from it", "Jobs.Submitted": "it arrives as a time, see below",
 			"Jobs.KeptUntil": "it arrives as a time, see below", "Jobs.Delivering": "parley wait alone asks for it",
-			"Jobs.Undelivered": "the same", "Jobs.DeliveryFailed": "the same"},
-		Other: map[string]string{"Jobs.Submitted": "milliseconds since 1970", "Jobs.KeptUntil": "milliseconds since 1970"},
+			"Jobs.Undelivered": "the same", "Jobs.DeliveryFailed": "the same", "Members.Resources.DiskFree": "see below", "Lost.Resources.DiskFree": "the same"},
+		Other: map[string]string{"Jobs.Submitted": "milliseconds since 1970", "Jobs.KeptUntil": "milliseconds since 1970", "Members.Disk.Used": "see below", "Lost.Disk.Used": "the same"},
 	}.Check(t, m, StatusOf(m))
+	if got, want := StatusOf(m).Members[0].Disk.Free(), m.Members[0].Resources.DiskFree; got != float64(want) {
+		t.Errorf("%v bytes are free, want %d", got, want)
+	}
 	if got := StatusOf(m).Jobs[0].Submitted.UnixMilli(); got != m.Jobs[0].Submitted {
 		t.Errorf("submitted at %d, want %d", got, m.Jobs[0].Submitted)
 	}

@@ -226,6 +226,7 @@ type Range struct {
 	held             [][]heldPull // by worker; at most maxHeld each
 	total            LossTally
 	tallies          []LossTally
+	steps            []Step
 	lastFullSnapshot param.Version // at which it was last frozen as a whole
 	contacted        bool          // a worker has pulled or pushed since the range came to its server
 	replicating      bool          // what makes each version is noted, for a replica

@@ -293,11 +293,13 @@ func (r *Range) checkOffsets(w param.Worker, offsets []uint32) error {
 func (r *Range) apply() {
 	round := r.round.roundInfo()
 	round.Number, round.Turn, round.Seen = r.applied, r.applied, r.total.Rows+r.round.tally.Rows
+	before := r.progress()
 	r.round.parameters.apply(round, r.spec.penalized())
 	r.round.undo = true
 	r.applied++
 	r.total.add(r.round.tally)
 	r.advance()
+	r.recordStep(before)
 	r.round.reset()
 }
 

@@ -141,7 +141,7 @@ func (r *Range) ApplyDelta(s *Snapshot) error {
 		return err
 	}
 	r.version, r.applied, r.total = s.Version, s.Applied, s.Total
-	r.tallies = slices.Clone(s.Tallies)
+	r.tallies, r.steps = slices.Clone(s.Tallies), nil
 	r.parameters.load(s)
 	if r.async != nil {
 		r.async.load(s)

@@ -55,6 +55,7 @@ type modelInfo struct {
 type inputInfo struct {
 	feature.Input
 	Examples []string `json:"examples,omitempty"`
+	Typical  string   `json:"typical,omitempty"` // in the training data
 }
 
 // catalog lists the model names in KServe's format, plus their details.
@@ -73,8 +74,9 @@ func (w *reloadingModel) info() *modelInfo {
 	v := w.current.Load()
 	a := &modelInfo{Kind: v.Stored.Kind, Version: v.number, Since: v.since, SHA256: v.Stored.SHA256(), Answers: v.DescribeOutput(), Classes: v.Classes,
 		Order: v.Order(), Signatures: v.signatures(), Refused: w.rejected.Load()}
+	baseline := baselineOf(v.Stored)
 	for _, in := range v.Inputs {
-		a.Inputs = append(a.Inputs, inputInfo{in, in.Known[:min(examples, len(in.Known))]})
+		a.Inputs = append(a.Inputs, inputInfo{in, in.Known[:min(examples, len(in.Known))], typicalValue(in, baseline[in.Name])})
 	}
 	return a
 }

@@ -338,7 +338,7 @@ func (s *serverNode) status() (out []coordinator.RangeStatus) {
 		r := s.ranges[id]
 		x := coordinator.RangeStatus{Range: id, Era: s.era, Version: r.Version(), Missing: r.Missing(), Rows: r.Total().Rows, Loss: r.Total().Loss, Waited: s.followers[id].waited()}
 		for _, t := range r.Tallies() {
-			x.Tallies = append(x.Tallies, coordinator.EpochTotals(t))
+			x.Tallies = append(x.Tallies, coordinator.EpochTotals{Rows: t.Rows, Loss: t.Loss})
 		}
 		out = append(out, x)
 	}

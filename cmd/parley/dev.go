@@ -29,7 +29,7 @@ import (
 // devOptions are the flags of parley dev.
 type devOptions struct {
 	nodes, coordinators int
-	bind                string
+	bind, http          string
 	secure              bool
 }
 
@@ -40,12 +40,13 @@ func devCommand() *cobra.Command {
 		Short: "Run a local cluster of agent processes until Ctrl-C",
 		Long: `Dev starts a cluster of agent processes on this machine, prints how to use it, and stops it on
 Ctrl-C. It is meant for experiments: the agents' data is deleted on exit. The first agent serves the
-web UI on a free port.
+web UI, on a free port or at --http.
 
 Exit codes: 0 stopped by Ctrl-C; 1 all agents exited on their own; 2 usage error, or an agent failed
 to start.`,
 		Example: `  parley dev --nodes 3
   parley dev --nodes 5 --bind 127.0.0.1:0
+  parley dev --http 127.0.0.1:7780
   parley dev --coordinators 3
   parley dev --secure`,
 		Args:              exactArgs(),
@@ -54,6 +55,7 @@ to start.`,
 	c.Flags().IntVar(&o.nodes, "nodes", 3, "number of agent processes")
 	c.Flags().IntVar(&o.coordinators, "coordinators", 0, "size of the coordinators' Raft group, so that any one of them can be killed; an odd number, such as 3 (default: the first agent is the only coordinator)")
 	c.Flags().StringVar(&o.bind, "bind", defaultCluster, "address of the first agent; the others use free ports")
+	c.Flags().StringVar(&o.http, "http", "127.0.0.1:0", "address of the web UI and the HTTP API; port 0 picks a free one")
 	c.Flags().BoolVar(&o.secure, "secure", false, "enable TLS and authentication, as on a cluster of several machines")
 	c.RunE = runE(func(c *cobra.Command, _ []string) error {
 		if o.nodes < 1 || o.nodes > 64 {
@@ -68,6 +70,9 @@ to start.`,
 		if host, _, err := net.SplitHostPort(o.bind); err == nil && !rpc.IsLoopback(host) {
 			return exit(exitUsage, fmt.Errorf("--bind %s is not a loopback address, and parley dev runs all nodes on this machine: for a real cluster, start parley agent on each machine", o.bind))
 		}
+		if host, _, err := net.SplitHostPort(o.http); err != nil || !rpc.IsLoopback(host) {
+			return exit(exitUsage, fmt.Errorf("--http %q is not a loopback address with a port, such as 127.0.0.1:7780: to serve other machines, start parley agent", o.http))
+		}
 		return dev(c.Context(), o)
 	})
 	return c
@@ -77,7 +82,7 @@ to start.`,
 func (o *devOptions) agent(i int, join string) []string {
 	args := []string{"agent", "--bind", "127.0.0.1:0", "--join", join}
 	if i == 0 {
-		args = []string{"agent", "--bind", o.bind, "--http", "127.0.0.1:0"}
+		args = []string{"agent", "--bind", o.bind, "--http", o.http}
 	}
 	switch {
 	case i < o.coordinators:

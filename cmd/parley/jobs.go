@@ -29,8 +29,8 @@ func jobsCommand() *cobra.Command {
 		Use:   "jobs",
 		Short: "List the jobs of a cluster",
 		Long: `Jobs lists the running, queued and recently finished jobs of a cluster, newest first. LOSS is the
-mean training loss of the current epoch so far. WHY shows what the job is waiting for and for how
-long, or why it ended.
+mean training loss of the current epoch so far, or that of a full-batch method's last accepted step.
+WHY shows what the job is waiting for and the time that it has left, or why it ended.
 
 --json lists all jobs in submission order, unless other flags filter them.
 
@@ -100,7 +100,7 @@ func printJobs(out io.Writer, jobs []httpapi.Job) error {
 		if !j.KeptUntil.IsZero() {
 			kept = j.KeptUntil.Local().Format(time.DateOnly)
 		}
-		display.Fprintf(w, "%s\t%s\t%s\t%s\t%d/%d\t%s\t%s\t%d\t%s\t%s\n", j.ID, cmp.Or(j.User, "-"), j.Submitted.Local().Format("2006-01-02 15:04"), j.Phase, j.Epoch, j.Epochs, loss, took, j.Restarts, kept, formatWaitReason(j.Cause, j.Owner, j.Why, j.Since))
+		display.Fprintf(w, "%s\t%s\t%s\t%s\t%d/%d\t%s\t%s\t%d\t%s\t%s\n", j.ID, cmp.Or(j.User, "-"), j.Submitted.Local().Format("2006-01-02 15:04"), j.Phase, j.Epoch, j.Epochs, loss, took, j.Restarts, kept, formatWaitReason(j.Cause, j.Owner, j.Why, j.Since, timeLeft(j.Left, j.LeftAtMost)))
 	}
 	if err := w.Flush(); err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -32,10 +33,9 @@ type progress struct {
 	rows     int64
 	at       time.Time
 	rate     float64
-	waiting  string              // the last wait message
-	loss     string              // name of the loss in the status
-	first    *parleyv1.JobStatus // the baseline of the ETA: a resumed run did not compute earlier rounds
-	round    uint64              // of the last status
+	left     string // the time left, as of the last status
+	waiting  string // the last wait message
+	loss     string // name of the loss in the status
 }
 
 func newProgress(f *os.File) *progress {
@@ -85,7 +85,7 @@ func (p *progress) event(e artifact.Event) {
 			return
 		}
 		p.epoch = time.Now()
-		p.line("%s", e.Message)
+		p.line("%s", strings.TrimSuffix(e.Message+", "+p.left, ", "))
 	case artifact.EventFailure, artifact.EventRecovery, artifact.EventFenced, artifact.EventLeave, artifact.EventStop, artifact.EventPublish:
 		p.line("%s", e.Message)
 	case artifact.EventResume, artifact.EventQuarantine:
@@ -104,6 +104,7 @@ const longWait = 2.0
 
 func (p *progress) status(s *parleyv1.JobStatus) {
 	now := time.Now()
+	p.left = timeLeft(s.GetLeft(), s.GetLeftAtMost())
 	// Row counts arrive with the nodes' heartbeats. Keep the rate between heartbeats, and let it drop to zero only
 	// after a long pause.
 	switch dt, rows := now.Sub(p.at).Seconds(), s.GetRows()-p.rows; {
@@ -128,14 +129,15 @@ func (p *progress) status(s *parleyv1.JobStatus) {
 func (p *progress) draw(s *parleyv1.JobStatus, wait string) {
 	text := s.GetPhase()
 	if s.GetRounds() > 0 {
-		done := float64(s.GetRound()) / float64(s.GetRounds())
-		const size = 24
-		full := int(done * size)
-		text = fmt.Sprintf("[%s%s] epoch %d/%d  %s rows/s  %s %.4g", strings.Repeat("=", full), strings.Repeat(" ", size-full),
-			s.GetEpoch(), s.GetEpochs(), formatCount(p.rate), p.loss, s.GetLoss())
-		if left := p.remaining(s); left > 0 {
-			text += "  ETA " + left.Round(time.Second).String()
+		text = fmt.Sprintf("%s%s  %s rows/s", progressBar(s), epochOf(s), formatCount(p.rate))
+		if s.GetRows() > 0 && !math.IsNaN(s.GetLoss()) {
+			text += fmt.Sprintf("  %s %.4g", p.loss, s.GetLoss())
 		}
+	} else {
+		text = progressBar(s) + text
+	}
+	if p.left != "" {
+		text += "  " + p.left
 	}
 	if x := new(artifact.Stream); s.GetRows() > 0 && json.Unmarshal(s.GetStream(), x) == nil {
 		text = fmt.Sprintf("%s rows  %s rows/s  %s %.4g  lag %s %s", formatCount(float64(x.Rows)), formatCount(p.rate), p.loss, s.GetLoss(), formatCount(float64(x.Lag)), x.LagUnit)
@@ -150,17 +152,36 @@ func (p *progress) draw(s *parleyv1.JobStatus, wait string) {
 	p.drawn = true
 }
 
-// remaining estimates the remaining time, or returns 0 if that is not possible yet.
-func (p *progress) remaining(s *parleyv1.JobStatus) time.Duration {
-	if p.first == nil || s.GetRound() < p.round { // rollback
-		p.first = s
+// progressBar returns a bar and a space, or "" if the job's progress is unknown.
+func progressBar(s *parleyv1.JobStatus) string {
+	const size = 24
+	share := s.GetProgress()
+	if s.Progress == nil {
+		if s.GetRounds() == 0 || s.GetMethod() != "" {
+			return ""
+		}
+		share = float64(s.GetRound()) / float64(s.GetRounds()) // the coordinator is of an earlier release
 	}
-	p.round = s.GetRound()
-	took, rounds := s.GetSeconds()-p.first.GetSeconds(), float64(s.GetRound()-p.first.GetRound())
-	if took < 1 || rounds == 0 {
-		return 0
+	return fmt.Sprintf("[%-*s] ", size, strings.Repeat("=", int(share*size)))
+}
+
+func epochOf(s *parleyv1.JobStatus) string {
+	if s.GetConverges() {
+		return fmt.Sprintf("epoch %d (limit %d)", s.GetEpoch(), s.GetEpochs())
 	}
-	return time.Duration(took / rounds * float64(s.GetRounds()-s.GetRound()) * float64(time.Second))
+	return fmt.Sprintf("epoch %d/%d", s.GetEpoch(), s.GetEpochs())
+}
+
+// timeLeft describes the seconds that a job has left, or has at most. It returns "" if both are unknown.
+func timeLeft(left, atMost float64) string {
+	round := func(seconds float64) time.Duration { return time.Duration(math.Ceil(seconds)) * time.Second }
+	switch {
+	case left > 0:
+		return fmt.Sprintf("%v left", round(left))
+	case atMost > 0:
+		return fmt.Sprintf("at most %v left", round(atMost))
+	}
+	return ""
 }
 
 // formatCount formats a count with about three digits and an SI suffix.

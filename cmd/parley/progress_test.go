@@ -1,23 +1,23 @@
 package main
 
 import (
+	"strings"
 	"testing"
-	"time"
 
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// TestTimeLeft: what a job did before it was resumed, or before it went back, tells
-// nothing of its speed.
 func TestTimeLeft(t *testing.T) {
-	p := &progress{}
-	for i, c := range []struct {
-		seconds float64
-		round   uint64
-		want    time.Duration
-	}{{2, 500, 0}, {2.5, 510, 0}, {12, 600, 40 * time.Second}, {13, 550, 0}, {23, 650, 35 * time.Second}} {
-		if got := p.remaining(&parleyv1.JobStatus{Seconds: c.seconds, Round: c.round, Rounds: 1000}); got != c.want {
-			t.Errorf("status %d: %v, want %v", i, got, c.want)
+	for want, s := range map[string]*parleyv1.JobStatus{
+		"[======                  ] epoch 2/4  0 rows/s  loss 0.5  1m30s left": {Rounds: 8, Epoch: 2, Epochs: 4, Rows: 1, Loss: 0.5, Progress: new(0.25), Left: 89.2},
+		"epoch 2 (limit 500)  0 rows/s  at most 5s left":                       {Rounds: 8, Epoch: 2, Epochs: 500, Method: "lbfgs", Converges: true, LeftAtMost: 5},
+		"[============            ] epoch 1/1  0 rows/s":                       {Round: 4, Rounds: 8, Epoch: 1, Epochs: 1}, // from an earlier release
+		"[                        ] scoring  3s left":                          {Phase: "scoring", Progress: new(0.0), Left: 3},
+	} {
+		var out strings.Builder
+		(&progress{out: &out, live: true, loss: "loss"}).status(s)
+		if got := strings.TrimPrefix(out.String(), "\r\x1b[K"); got != want {
+			t.Errorf("%q, want %q", got, want)
 		}
 	}
 }

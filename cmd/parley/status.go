@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -30,7 +31,7 @@ func statusCommand() *cobra.Command {
   RANGES     the parameter ranges that the node holds, and its replicas (run.replicas: 2)
   ROUND      the rounds completed on all servers
   RESTARTS   how often the loss of a node or worker moved work or caused a rollback to a checkpoint
-  WHY        what the job is waiting for and for how long, or why it ended; see parley job why ID
+  WHY        what the job is waiting for and its time left, or why it ended; see parley job why ID
 
 Exit codes: 0 success; 2 usage error; 3 cluster unreachable.`,
 		Example: `  parley status --cluster 127.0.0.1:7700
@@ -151,15 +152,15 @@ func joinOrDash(items []string) string {
 
 // waitReason describes what a job is waiting for, or why it ended.
 func waitReason(j *parleyv1.JobStatus) string {
-	return formatWaitReason(j.GetCause(), j.GetOwner(), j.GetWhy(), j.GetSince())
+	return formatWaitReason(j.GetCause(), j.GetOwner(), j.GetWhy(), j.GetSince(), timeLeft(j.GetLeft(), j.GetLeftAtMost()))
 }
 
-func formatWaitReason(cause, owner, why string, since float64) string {
+func formatWaitReason(cause, owner, why string, since float64, left string) string {
 	switch {
 	case cause != "":
 		return cause
 	case owner == "":
-		return "-"
+		return cmp.Or(left, "-")
 	}
-	return fmt.Sprintf("%s: %s, for %.1f s", owner, why, since)
+	return strings.TrimSuffix(fmt.Sprintf("%s: %s, for %.1f s; %s", owner, why, since, left), "; ")
 }

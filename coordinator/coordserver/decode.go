@@ -110,7 +110,7 @@ func decodeRange(r *parleyv1.RangeStatus) coordinator.RangeStatus {
 		s.Missing = append(s.Missing, param.Worker(w))
 	}
 	for _, t := range r.GetTallies() {
-		s.Tallies = append(s.Tallies, coordinator.EpochTotals{Rows: t.GetRows(), Loss: t.GetLoss()})
+		s.Tallies = append(s.Tallies, coordinator.EpochTotals{Rows: t.GetRows(), Loss: t.GetLoss(), Step: decodeStep(t.GetStep())})
 	}
 	return s
 }
@@ -181,4 +181,11 @@ func decodeEvaluated(m *parleyv1.Evaluated) (coordinator.EvaluateResponse, error
 	var err error
 	e.Summary, err = rpc.FromSummary(m.GetSummary())
 	return e, err
+}
+
+func decodeStep(m *parleyv1.Step) *coordinator.Step {
+	if m == nil {
+		return nil
+	}
+	return &coordinator.Step{Accepted: m.GetAccepted(), Fold: int(m.GetFold()), Weight: m.GetWeight(), Excess: m.GetExcess(), Done: m.GetDone()}
 }

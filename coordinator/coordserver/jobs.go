@@ -222,41 +222,17 @@ func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1
 		if rec == nil {
 			return nil, s.unknownJob(r.GetJob())
 		}
-		reply.Jobs = append(reply.Jobs, s.statusLocked(rec, now, true))
+		if reply.Jobs = append(reply.Jobs, s.statusLocked(rec, now, true)); r.GetHistory() {
+			reply.Jobs[0].History = rec.history(now)
+		}
 	} else {
 		for _, id := range s.mu.order {
 			reply.Jobs = append(reply.Jobs, s.statusLocked(s.mu.jobs[id], now, false))
 		}
 	}
 	s.addQueuePositionsLocked(reply.GetJobs()...)
-	reply.Members = s.membersLocked(now)
+	reply.Members, reply.Lost = s.membersLocked(now), s.lostLocked(now)
 	return reply, nil
-}
-
-// membersLocked returns all nodes in the order of their names, with what they have of each job.
-func (s *Server) membersLocked(now time.Time) (list []*parleyv1.MemberStatus) {
-	members := map[param.NodeID]*parleyv1.MemberStatus{}
-	for _, x := range s.sessionsLocked(every) {
-		m := &parleyv1.MemberStatus{Node: string(x.member.Node), Bind: x.member.Bind, Roles: x.roles, Silent: now.Sub(x.heartbeat.last).Seconds(), CertificateEnds: x.ends, CertificateLate: x.late}
-		list, members[x.member.Node] = append(list, m), m
-	}
-	for _, r := range s.mu.active {
-		for node, h := range r.machine.Holdings() {
-			if m := members[node]; m != nil {
-				m.Workers = append(m.Workers, qualify(r.id, h.Workers)...)
-				m.Ranges = append(m.Ranges, qualify(r.id, h.Ranges)...)
-				m.Copies = append(m.Copies, qualify(r.id, h.Copies)...)
-			}
-		}
-	}
-	return list
-}
-
-func qualify[T param.Worker | param.RangeID](id param.JobID, numbers []T) (out []string) {
-	for _, n := range numbers {
-		out = append(out, fmt.Sprintf("%s/%d", id, n))
-	}
-	return out
 }
 
 func (s *Server) statusLocked(r *jobRecord, now time.Time, events bool) *parleyv1.JobStatus {
@@ -264,9 +240,11 @@ func (s *Server) statusLocked(r *jobRecord, now time.Time, events bool) *parleyv
 	m := &parleyv1.JobStatus{Job: string(r.id), Name: r.job.Name, Phase: string(x.Phase), Owner: x.Owner, Why: x.Why, Since: x.Since.Seconds(),
 		Round: uint64(x.Version), Rounds: uint64(x.Rounds), Epoch: uint32(x.Epoch), Epochs: uint32(x.Epochs), Rows: x.Rows, Loss: x.Loss,
 		Seconds: x.Elapsed.Seconds(), Restarts: uint32(x.Restarts), Cause: x.Cause, Warning: x.Warning, Pushed: x.Pushed, Pulled: x.Pulled,
-		Unsaved: x.Unsaved.Seconds(), Interval: x.Interval.Seconds(), Quarantined: x.Quarantined, User: r.user, Submitted: r.submitted.UnixMilli()}
+		Unsaved: x.Unsaved.Seconds(), Interval: x.Interval.Seconds(), Quarantined: x.Quarantined, User: r.user, Submitted: r.submitted.UnixMilli(),
+		Left: x.Left.Seconds(), LeftAtMost: x.LeftAtMost.Seconds(), Progress: x.Progress, Converges: x.Converges, Stage: x.Stage,
+		Kind: r.job.Model.Kind, Method: x.Method, Data: dataOf(r.job), Score: r.score}
 	if r.job.Task != nil {
-		m.Task = r.job.Task.Kind
+		m.Task, m.Kind = r.job.Task.Kind, ""
 	}
 	if m.Stream = x.Stream; events && x.Stream != nil {
 		m.Stream = r.machine.StreamDetails()

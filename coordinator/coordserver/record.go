@@ -43,8 +43,10 @@ type jobRecord struct {
 	tasks []coordinator.BackgroundTask // to be done, in order
 	busy  bool                         // somebody does them
 
-	events  [][]byte // JSON, lines of events.jsonl
-	recent  [][]byte // the last of those that not each epoch has, for Status
+	events  [][]byte           // JSON, lines of events.jsonl
+	recent  [][]byte           // the last of those that not each epoch has, for Status
+	digest  *report.Digest     // see eventDigest
+	score   *parleyv1.JobScore // of the outcome
 	changed chan struct{}
 	over    bool
 	outcome *parleyv1.Outcome
@@ -92,6 +94,7 @@ func (r *jobRecord) appendEvents(events []coordinator.Event) {
 	}
 	now := time.Now().UTC()
 	for _, e := range events {
+		r.eventDigest().Add(lineOf(now, e), e.Routine)
 		if e.Routine && len(r.events) >= keepEvents {
 			continue
 		}
@@ -118,7 +121,9 @@ func (r *jobRecord) wakeWatchers() {
 // notice tells what happens to the results of a job that is over. It is no event of the job, whose
 // last one is its end.
 func (r *jobRecord) notice(e coordinator.Event) {
-	r.recent = append(r.recent, encodeLine(time.Now().UTC(), e))
+	now := time.Now().UTC()
+	r.recent = append(r.recent, encodeLine(now, e))
+	r.eventDigest().Add(lineOf(now, e), false)
 }
 
 func encodeLine(now time.Time, e coordinator.Event) []byte {
@@ -168,17 +173,17 @@ func (r *jobRecord) finish(config Config) {
 	case phase == coordinator.Done && r.job.Task != nil:
 		r.outcome.Task, r.outcome.Report = true, r.machine.TaskResult()
 	case phase == coordinator.Done:
-		text, err := json.Marshal(report.New(r.job, r.machine.Result(), r.version, len(r.nodes)))
-		if err != nil {
-			panic("coordserver: report: " + err.Error())
+		result := r.machine.Result()
+		r.outcome.Report, r.outcome.Model = mustMarshal(report.New(r.job, result, r.version, len(r.nodes))), r.machine.ModelAt()
+		if scores := report.Scores(result); scores != nil {
+			r.outcome.Scores = mustMarshal(scores)
 		}
-		r.outcome.Report = text
-		r.outcome.Model = r.machine.ModelAt()
 	default:
 		r.outcome.Fault = &parleyv1.Fault{Kind: int32(param.KindOf(cause)), Message: cause.Error()}
 		r.outcome.Stopped = phase == coordinator.Stopped
 		r.outcome.Early = r.machine.FailedOnInput()
 	}
+	r.score = scoreOf(r.outcome)
 	r.machine.ReleaseData()
 	r.packed, r.manifests = nil, [2][]byte{}
 	config.Logger.Info("job ended", "job", r.id, "phase", phase, "cause", cause)

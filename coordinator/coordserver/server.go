@@ -89,6 +89,7 @@ type Server struct {
 		order    []param.JobID // of submission
 		active   []*jobRecord  // in that order
 		loads    *loadTracker  // of the active jobs
+		lost     []lostNode    // oldest first
 		leaving  []*session    // that drain
 		coming   []*session    // of which the jobs do not know yet
 		came     time.Time     // when they were told last
@@ -229,6 +230,7 @@ func (s *Server) endSessionLocked(x *session, cause error) {
 		cause = fmt.Errorf("%w; %w", cause, x.outOfMemory)
 		s.blameOutOfMemoryLocked(now, x.member.Node)
 	}
+	s.noteLostLocked(x, cause)
 	for _, r := range s.mu.active {
 		r.machine.Leave(now, x.member.Node, cause.Error())
 		s.markDirtyLocked(r)

@@ -34,12 +34,15 @@ type session struct {
 	out            *rpc.Queue[*parleyv1.CoordinatorMessage]
 	cancel         context.CancelCauseFunc
 
-	idle        bool  // it had no work when it was heard last
-	outOfMemory error // the memory that it had used then, if it was nearly all that it may use
-	ends        int64 // when its certificate does, and whether it is late, as in parleyv1.Heartbeat
-	late        bool
-	draining    bool                                      // it wants to leave
-	held        map[param.JobID]coordinator.NodeInventory // that it had when it came, of jobs that are taken over
+	idle                bool  // it had no work when it was heard last
+	outOfMemory         error // the memory that it had used then, if it was nearly all that it may use
+	ends                int64 // when its certificate does, and whether it is late, as in parleyv1.Heartbeat
+	late                bool
+	version             string // of Parley
+	memory, memoryLimit int64  // as in parleyv1.Heartbeat
+	resources           *parleyv1.Resources
+	draining            bool                                      // it wants to leave
+	held                map[param.JobID]coordinator.NodeInventory // that it had when it came, of jobs that are taken over
 }
 
 // Session serves one agent.
@@ -145,7 +148,7 @@ func sessionError(err error) error {
 // open makes a node a member. A node that has a session yet is back from where
 // we could not see it: the old session ends first.
 func (s *Server) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*session, error) {
-	x := &session{build: protocol.Of(hello), roles: hello.GetRoles(), cancel: cancel, out: rpc.NewQueue[*parleyv1.CoordinatorMessage]()}
+	x := &session{build: protocol.Of(hello), version: hello.GetVersion(), roles: hello.GetRoles(), cancel: cancel, out: rpc.NewQueue[*parleyv1.CoordinatorMessage]()}
 	x.member = coordinator.Member{Node: param.NodeID(hello.GetNode()), Bind: hello.GetBind(),
 		Trainer: slices.Contains(x.roles, "trainer"), Server: slices.Contains(x.roles, "ps"),
 		Home: hello.GetNode() == string(s.config.Node), Older: x.build.Version < protocol.Splits}
@@ -316,7 +319,8 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 		x.acknowledge(now, h.GetSequence())
 		x.idle, x.outOfMemory = h.GetIdle(), nil
 		x.ends, x.late = h.GetCertificateEnds(), h.GetCertificateLate()
-		if used, limit := h.GetMemory(), h.GetMemoryLimit(); limit > 0 && used > limit/10*9 {
+		x.memory, x.memoryLimit, x.resources = h.GetMemory(), h.GetMemoryLimit(), h.GetResources()
+		if used, limit := x.memory, x.memoryLimit; limit > 0 && used > limit/10*9 {
 			x.outOfMemory = fmt.Errorf("it had used %.1f of %.1f GB of memory, so the system has probably killed it", float64(used)/1e9, float64(limit)/1e9)
 		}
 		s.progressLocked(now, x, news, h.GetStore())

@@ -317,7 +317,7 @@ func (s *Server) loadJob(dir string) (f recoveredJob, err error) {
 		if r.ended, r.bytes = x.Ended, x.Bytes; r.ended.IsZero() { // versions up to 617e3c4 have not written it down
 			r.ended = time.Now()
 		}
-		r.machine = coordinator.Ended(x.ID, j, s.config.Limits, x.State)
+		r.machine, r.score = coordinator.Ended(x.ID, j, s.config.Limits, x.State), scoreOf(r.outcome)
 		return recoveredJob{r, func(time.Time) {}}, nil
 	}
 	train, test := r.loadManifest(dir, trainFile, 0), r.loadManifest(dir, testFile, 1)

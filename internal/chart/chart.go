@@ -1,7 +1,7 @@
 // Package chart builds self-contained HTML pages of charts and tables. They need no script and no network, follow the
 // reader's light or dark theme, and fit narrow screens.
 //
-// Each component ([XY], [Bars], [Table], [Matrix], [Sheet], [Tiles]) renders itself as [HTML], and [Page] wraps them. All
+// Each component ([XY], [Bars], [Lanes], [Table], [Matrix], [Sheet], [Tiles]) renders itself as [HTML], and [Page] wraps them. All
 // strings are escaped, so names and labels from data stay text. All functions are pure.
 package chart
 
@@ -45,6 +45,13 @@ func join(parts []HTML) HTML {
 
 //go:embed style.css
 var style string
+
+// Stylesheet returns the styles for charts within another page: the color variables, and the rules for what is
+// inside an element of the class report.
+func Stylesheet() string {
+	theme, rules, _ := strings.Cut(style, "* {")
+	return theme + ".report {\n* {" + rules + "}\n"
+}
 
 // Page returns a whole document.
 func Page(title string, parts ...HTML) HTML { return document(title, "", join(parts)) }

@@ -2,6 +2,7 @@ package chart
 
 import (
 	"math"
+	"slices"
 	"strconv"
 )
 
@@ -20,11 +21,12 @@ type Series struct {
 	Dots   bool // marks each point
 }
 
-// Axis is a linear axis. It covers the points, and also Min to Max if these differ.
+// Axis covers the points, and also Min to Max if these differ.
 type Axis struct {
 	Label    string
 	Min, Max float64
 	Whole    bool // its values are counts, so it has no ticks between whole numbers
+	Log      bool // of the Y axis: it is logarithmic, and leaves out values that are not positive
 }
 
 // XY is a line chart.
@@ -45,6 +47,9 @@ const (
 
 // HTML draws the chart as SVG, or returns nothing if no series has points.
 func (c XY) HTML() HTML {
+	if c.Y.Log {
+		c = c.logarithmic()
+	}
 	x, y, ok := c.scales()
 	if !ok {
 		return ""
@@ -55,7 +60,7 @@ func (c XY) HTML() HTML {
 		b.printf(`<path class="rule" d="M%.1f %dV%d"/><text x="%.1f" y="%d" text-anchor="middle">%s</text>`+"\n", x.at(t), top, bottom, x.at(t), bottom+16, x.label(t))
 	}
 	for _, t := range y.ticks {
-		b.printf(`<path class="rule" d="M%d %.1fH%d"/><text x="%d" y="%.1f" text-anchor="end">%s</text>`+"\n", left, y.at(t), right, left-6, y.at(t)+4, y.label(t))
+		b.printf(`<path class="rule" d="M%.0f %.1fH%d"/><text x="%.0f" y="%.1f" text-anchor="end">%s</text>`+"\n", x.from, y.at(t), right, x.from-6, y.at(t)+4, y.label(t))
 	}
 	b.printf(`<text x="%d" y="%d" text-anchor="middle">%s</text>`+"\n", (left+right)/2, height-6, c.X.Label)
 	b.printf(`<text transform="translate(11 %d) rotate(-90)" text-anchor="middle">%s</text>`+"\n", (top+bottom)/2, c.Y.Label)
@@ -104,17 +109,39 @@ func (c XY) scales() (x, y scale, ok bool) {
 		return x, y, false
 	}
 	cover(c.Reference)
-	return c.X.scale(xs, left, right), c.Y.scale(ys, bottom, top), true
+	y = c.Y.scale(ys, bottom, top)
+	margin := left
+	for _, t := range y.ticks {
+		margin = max(margin, 22+7*len(y.label(t))) // the name of the axis, and the label
+	}
+	return c.X.scale(xs, float64(margin), right), y, true
+}
+
+// logarithmic returns the chart of the logarithms of Y.
+func (c XY) logarithmic() XY {
+	log := func(points []Point) []Point {
+		points = slices.Clone(points)
+		for i := range points {
+			points[i].Y = math.Log10(points[i].Y)
+		}
+		return points
+	}
+	c.Series, c.Reference, c.Y.Min, c.Y.Max = slices.Clone(c.Series), log(c.Reference), 0, 0
+	for i := range c.Series {
+		c.Series[i].Points = log(c.Series[i].Points)
+	}
+	return c
 }
 
 func (a Axis) scale(extent [2]float64, from, to float64) scale {
 	s := newScale(extent[0], extent[1], from, to)
-	if a.Whole && s.step < 1 {
+	if (a.Whole || a.Log) && s.step < 1 {
 		s.step, s.ticks = 1, nil
-		for tick := math.Floor(extent[0]); tick <= math.Ceil(extent[1]) || len(s.ticks) < 2; tick++ {
-			s.ticks = append(s.ticks, tick)
+		for t := math.Floor(extent[0]); t < extent[1]+1 || len(s.ticks) < 2; t++ {
+			s.ticks = append(s.ticks, t+0)
 		}
 	}
+	s.log = a.Log
 	return s
 }
 
@@ -129,6 +156,7 @@ func (a Axis) extent() [2]float64 {
 type scale struct {
 	ticks          []float64
 	step, from, to float64
+	log            bool // ticks are powers of ten
 }
 
 // newScale covers low to high with about five steps of 1, 2 or 5 times a power of ten.
@@ -162,6 +190,10 @@ func (s scale) at(value float64) float64 {
 func (s scale) label(tick float64) string {
 	power := int(math.Floor(math.Log10(s.step) + 1e-9))
 	switch {
+	case s.log && math.Abs(tick) > 3:
+		return "1e" + strconv.Itoa(int(tick))
+	case s.log:
+		return strconv.FormatFloat(math.Pow10(int(tick)), 'f', -1, 64)
 	case tick == 0:
 		return "0"
 	case power < -5 || power > 13:

@@ -23,7 +23,10 @@ const (
 )
 
 // Page returns a self-contained document with the ranking, and a chart of each effect.
-func (m *Model) Page(title string) chart.HTML {
+func (m *Model) Page(title string) chart.HTML { return chart.Page(title, m.Parts()...) }
+
+// Parts returns the content of Page.
+func (m *Model) Parts() []chart.HTML {
 	var ranking chart.Bars
 	for _, e := range m.Effects[:min(len(m.Effects), maxRanked)] {
 		ranking.Rows = append(ranking.Rows, chart.Bar{Label: e.Name, Values: []float64{e.Importance}, Texts: []string{number(e.Importance)}})
@@ -46,7 +49,7 @@ func (m *Model) Page(title string) chart.HTML {
 	if len(m.Effects) > each {
 		parts = append(parts, chart.Text(fmt.Sprintf("The %d least important effects are not shown.", len(m.Effects)-each)))
 	}
-	return chart.Page(title, parts...)
+	return parts
 }
 
 // margin says what the effects add up to.

@@ -201,7 +201,15 @@ var (
 )
 
 // Write writes the page as HTML that loads nothing else.
-func (p *Page) Write(w io.Writer) error {
+func (p *Page) Write(w io.Writer) error { return p.write(w, "") }
+
+// WriteLinked writes the page for a server that allows no inline code. It loads [Assets] from url+".css" and url+".js".
+func (p *Page) WriteLinked(w io.Writer, url string) error { return p.write(w, url) }
+
+// Assets returns the style sheet and the script of the page.
+func Assets() (css, js string) { return pageCSS, pageJS }
+
+func (p *Page) write(w io.Writer, assets string) error {
 	data, err := json.Marshal(p) // escapes < and >, so no text can end the script element
 	if err != nil {
 		return err
@@ -210,5 +218,5 @@ func (p *Page) Write(w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	return layout.Execute(w, map[string]any{"Name": p.Name, "Style": template.CSS(pageCSS), "Script": template.JS(pageJS), "Data": template.JS(data)})
+	return layout.Execute(w, map[string]any{"Name": p.Name, "Assets": assets, "Style": template.CSS(pageCSS), "Script": template.JS(pageJS), "Data": template.JS(data)})
 }

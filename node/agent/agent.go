@@ -47,6 +47,8 @@ type Config struct {
 	// Memory returns how many bytes the node uses, and how many it may use, 0 for nobody knows. nil:
 	// nobody does.
 	Memory func() (used, limit int64)
+	// Resources returns the node's latest measurements at once, or nil. nil: there are none.
+	Resources func() *parleyv1.Resources
 	// Certificate tells when that of the node ends, and whether it should have been renewed by now. nil:
 	// the cluster has no TLS.
 	Certificate func() (ends time.Time, late bool)

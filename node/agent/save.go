@@ -221,12 +221,16 @@ func sendFile(stream grpc.ServerStreamingServer[parleyv1.FetchReply], path strin
 		return err
 	}
 	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
 	name := filepath.Base(path)
 	buffer := make([]byte, fetchPiece)
 	for {
 		n, err := f.Read(buffer)
 		if n > 0 {
-			if err := stream.Send(&parleyv1.FetchReply{Name: name, Data: buffer[:n]}); err != nil {
+			if err := stream.Send(&parleyv1.FetchReply{Name: name, Data: buffer[:n], Size: info.Size()}); err != nil {
 				return err
 			}
 		}

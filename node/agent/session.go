@@ -13,6 +13,7 @@ import (
 	"parley/internal/protocol"
 	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
+	"parley/ps"
 )
 
 // session is one registration with a coordinator.
@@ -176,6 +177,9 @@ func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 	if memory := s.agent.config.Memory; memory != nil {
 		h.Memory, h.MemoryLimit = memory()
 	}
+	if resources := s.agent.config.Resources; resources != nil {
+		h.Resources = resources()
+	}
 	if certificate := s.agent.config.Certificate; certificate != nil {
 		ends, late := certificate()
 		h.CertificateEnds, h.CertificateLate = ends.Unix(), late
@@ -193,8 +197,8 @@ func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 		if x.Range == 0 { // one range's tallies are as good as all
 			first := min(s.told[jobEra{x.Job, x.Era}], len(x.Tallies))
 			r.FirstTally = uint32(first)
-			for _, t := range x.Tallies[first:] {
-				r.Tallies = append(r.Tallies, &parleyv1.Tally{Rows: t.Rows, Loss: t.Loss})
+			for i := first; i < len(x.Tallies); i++ {
+				r.Tallies = append(r.Tallies, &parleyv1.Tally{Rows: x.Tallies[i].Rows, Loss: x.Tallies[i].Loss, Step: encodeStep(x.Steps, i)})
 			}
 			told[jobEra{x.Job, x.Era}] = len(x.Tallies)
 		}
@@ -207,6 +211,14 @@ func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 		}
 	}
 	return h
+}
+
+func encodeStep(steps []ps.Step, epoch int) *parleyv1.Step {
+	if epoch >= len(steps) || !steps[epoch].Known {
+		return nil
+	}
+	s := steps[epoch]
+	return &parleyv1.Step{Accepted: s.Accepted, Fold: uint32(s.Fold), Weight: s.Weight, Excess: s.Excess, Done: s.Done}
 }
 
 // receive handles the coordinator's orders until the session ends.

@@ -34,7 +34,7 @@ func (a *api) authorize(r route) http.HandlerFunc {
 	}
 	return func(w http.ResponseWriter, q *http.Request) {
 		token := bearer(q)
-		if token == "" && r.access == accessRead && strings.Contains(q.Header.Get("Accept"), "text/html") {
+		if token == "" && (r.access == accessRead || strings.HasPrefix(r.pattern, "GET /jobs/")) && strings.Contains(q.Header.Get("Accept"), "text/html") {
 			show(w, http.StatusOK, "enter.html", pageData{}) // a browser that opens a page cannot send a token
 			return
 		}

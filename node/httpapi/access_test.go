@@ -23,12 +23,22 @@ import (
 var routeCodes = []struct{ route, path, body, none, damaged, revoked, join, read, submit, admin string }{
 	{"GET /healthz", "/healthz", "", "200", "200", "200", "200", "200", "200", "200"},
 	{"GET /readyz", "/readyz", "", "200", "200", "200", "200", "200", "200", "200"},
-	{"GET /web/token.js", "/web/token.js", "", "200", "200", "200", "200", "200", "200", "200"},
-	{"GET /web/app.js", "/web/app.js", "", "200", "200", "200", "200", "200", "200", "200"},
+	{"GET /web/shared.js", "/web/shared.js", "", "200", "200", "200", "200", "200", "200", "200"},
+	{"GET /web/enter.js", "/web/enter.js", "", "200", "200", "200", "200", "200", "200", "200"},
+	{"GET /web/cluster.js", "/web/cluster.js", "", "200", "200", "200", "200", "200", "200", "200"},
+	{"GET /web/job.js", "/web/job.js", "", "200", "200", "200", "200", "200", "200", "200"},
+	{"GET /web/topics.js", "/web/topics.js", "", "200", "200", "200", "200", "200", "200", "200"},
+	{"GET /web/topics.css", "/web/topics.css", "", "200", "200", "200", "200", "200", "200", "200"},
+	{"GET /web/chart.css", "/web/chart.css", "", "200", "200", "200", "200", "200", "200", "200"},
 	{"GET /web/style.css", "/web/style.css", "", "200", "200", "200", "200", "200", "200", "200"},
 	{"GET /web/icon.svg", "/web/icon.svg", "", "200", "200", "200", "200", "200", "200", "200"},
 	{"GET /{$}", "/", "", "401", "401", "401", "401", "200", "200", "200"},
 	{"GET /jobs/{id}", "/jobs/j-1", "", "401", "401", "401", "401", "200", "200", "200"},
+	{"GET /nodes", "/nodes", "", "401", "401", "401", "401", "200", "200", "200"},
+	{"GET /jobs/{id}/file", "/jobs/j-1/file", "", "401", "401", "401", "401", "200", "200", "200"},
+	{"GET /jobs/{id}/clone", "/jobs/j-1/clone", "", "401", "401", "401", "401", "403", "200", "200"},
+	{"GET /jobs/{id}/model", "/jobs/j-1/model", "", "401", "401", "401", "401", "403", "200", "200"},
+	{"GET /v1/jobs/{id}/model", "/v1/jobs/j-1/model", "", "401", "401", "401", "401", "403", "409", "409"},
 	{"GET /runs", "/runs", "", "401", "401", "401", "401", "200", "200", "200"},
 	{"GET /metrics", "/metrics", "", "401", "401", "401", "401", "200", "200", "200"},
 	{"GET /v1/openapi.json", "/v1/openapi.json", "", "401", "401", "401", "401", "200", "200", "200"},
@@ -122,7 +132,7 @@ func TestRoutesAskForTokens(t *testing.T) {
 func TestBrowserIsAskedForToken(t *testing.T) {
 	h, tokens := secured(t, cluster())
 	const browser = "Accept: text/html,application/xhtml+xml,*/*;q=0.8"
-	for _, path := range []string{"/", "/jobs/j-1", "/v1/jobs", "/metrics"} {
+	for _, path := range []string{"/", "/jobs/j-1", "/jobs/j-1/clone", "/v1/jobs", "/metrics"} {
 		w := ask(h, "GET", path, "", browser)
 		if text := w.Body.String(); w.Code != 200 || !strings.Contains(text, `<form id="enter"`) || strings.Contains(text, "j-1") || inline.MatchString(text) {
 			t.Errorf("%s: %d %s", path, w.Code, text)
@@ -130,7 +140,7 @@ func TestBrowserIsAskedForToken(t *testing.T) {
 	}
 	checkProblem(t, ask(h, "GET", "/debug/pprof/", "", browser), 401, "token")
 	checkProblem(t, ask(h, "DELETE", "/v1/jobs/j-1", "", browser), 401, "token")
-	if text := ask(h, "GET", "/jobs/j-1", "", browser, "Authorization: bearer "+tokens["read"]).Body.String(); !strings.Contains(text, `the-read <button id="leave"`) || strings.Contains(text, `id="stop"`) {
+	if text := ask(h, "GET", "/jobs/j-1", "", browser, "Authorization: bearer "+tokens["read"]).Body.String(); !strings.Contains(text, `the-read <button id="leave"`) || strings.Contains(text, `id="stop"`) || strings.Contains(text, `id="clone"`) {
 		t.Errorf("the page of somebody who may read:\n%s", text)
 	}
 	if text := ask(h, "GET", "/jobs/j-1", "", browser, "Authorization: Bearer "+tokens["submit"]).Body.String(); !strings.Contains(text, `id="stop"`) {

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"net/http"
 	"net/url"
 	"slices"
@@ -67,9 +66,7 @@ func (a *api) jobs(w http.ResponseWriter, q *http.Request) {
 		writeError(w, err, http.StatusBadRequest)
 		return
 	}
-	ctx, cancel := context.WithTimeout(q.Context(), coordinatorTimeout)
-	defer cancel()
-	s, err := a.Reporter.Status(ctx)
+	s, err := a.status(q)
 	if err != nil {
 		writeError(w, err, http.StatusBadRequest)
 		return

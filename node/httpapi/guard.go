@@ -13,8 +13,8 @@ import (
 	"parley/internal/param"
 )
 
-// contentSecurityPolicy lets pages load what this node serves, and nothing else.
-const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+// contentSecurityPolicy lets pages load what this node serves, and nothing else. Charts size their bars by style attributes.
+const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; style-src-attr 'unsafe-inline'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
 // guard rejects requests that a page from elsewhere has made a browser send, and
 // keeps pages of this node from loading anything from there.

@@ -10,6 +10,7 @@ import (
 	"context"
 	"embed"
 	"encoding/json"
+	"io"
 	"net/http"
 	"net/http/pprof"
 	"regexp"
@@ -54,11 +55,20 @@ type JobFollower interface {
 	Follow(ctx context.Context, id string, tell func(JobUpdate) error) error
 }
 
+// ModelFetcher hands out the models that the cluster keeps.
+type ModelFetcher interface {
+	// FetchModel calls write with the pieces of the model's files, one file after the other. size is that of the whole
+	// file, or 0 if the node that keeps it is of an earlier release.
+	FetchModel(ctx context.Context, id string, write func(name string, size int64, piece []byte) error) error
+}
+
 // Config says for whom the endpoint speaks.
 type Config struct {
 	Reporter   StatusReporter
 	Controller JobController
 	Follower   JobFollower
+	Models     ModelFetcher
+	TempDir    string // for copies of models; empty for that of the system
 	// Leads reports whether the node is the coordinator that jobs go to. Metrics of
 	// the cluster are told by that one alone: sums over nodes count them once.
 	Leads   func() bool
@@ -83,9 +93,10 @@ const coordinatorTimeout = 3 * time.Second
 // api is what the handlers share.
 type api struct {
 	Config
-	metrics *metrics
-	streams chan struct{} // holds one token an event stream
-	feeds   feedRegistry
+	metrics    *metrics
+	streams    chan struct{} // holds one token an event stream
+	feeds      feedRegistry
+	modelViews modelViews
 }
 
 // route is a pattern of http.ServeMux, whom it answers and what does. Routes are written without
@@ -128,9 +139,13 @@ func file(name, kind string) http.HandlerFunc {
 	if err != nil {
 		panic("httpapi: no " + name)
 	}
+	return content(string(text), kind)
+}
+
+func content(text, kind string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", kind)
-		w.Write(text)
+		io.WriteString(w, text)
 	}
 }
 
@@ -141,7 +156,7 @@ func (a *api) routes() []route {
 		{"GET /readyz", accessPublic, a.ready},
 		{"GET /metrics", accessRead, a.metrics.handler().ServeHTTP},
 		{"GET /v1/openapi.json", accessRead, file("openapi.json", "application/json")},
-		{"GET /v1/members", accessRead, a.status("members", func(s *Status) any { return s.Members })},
+		{"GET /v1/members", accessRead, a.members},
 		{"GET /v1/jobs", accessRead, a.jobs},
 		{"POST /v1/jobs", accessSubmit, a.submit},
 		{"GET /v1/jobs/{id}", accessRead, a.job},
@@ -151,6 +166,7 @@ func (a *api) routes() []route {
 		{"POST /v1/jobs/{id}/scale", accessSubmit, a.scale},
 		{"GET /v1/jobs/{id}/events", accessRead, a.events},
 		{"GET /v1/jobs/{id}/result", accessRead, a.result},
+		{"GET /v1/jobs/{id}/model", accessSubmit, a.model},
 	}
 	if a.Pprof {
 		all = append(all, profiles...)
@@ -166,18 +182,25 @@ func (a *api) ready(w http.ResponseWriter, _ *http.Request) {
 	writeText(w, http.StatusOK, "ready")
 }
 
-// status answers with a part of what the coordinator knows, under its name.
-func (a *api) status(name string, part func(*Status) any) http.HandlerFunc {
-	return func(w http.ResponseWriter, q *http.Request) {
-		ctx, cancel := context.WithTimeout(q.Context(), coordinatorTimeout)
-		defer cancel()
-		s, err := a.Reporter.Status(ctx)
-		if err != nil {
-			writeError(w, err, http.StatusBadRequest)
-			return
-		}
-		writeJSON(w, http.StatusOK, map[string]any{"coordinator": s.Coordinator, name: part(s)})
+// status asks the coordinator for members and jobs.
+func (a *api) status(q *http.Request) (*Status, error) {
+	ctx, cancel := context.WithTimeout(q.Context(), coordinatorTimeout)
+	defer cancel()
+	return a.Reporter.Status(ctx)
+}
+
+func (a *api) members(w http.ResponseWriter, q *http.Request) {
+	s, err := a.status(q)
+	if err != nil {
+		writeError(w, err, http.StatusBadRequest)
+		return
 	}
+	writeJSON(w, http.StatusOK, struct {
+		Coordinator  string        `json:"coordinator"`
+		Members      []Member      `json:"members"`
+		Lost         []Member      `json:"lost,omitempty"`
+		Coordinators []Coordinator `json:"coordinators,omitempty"`
+	}{s.Coordinator, s.Members, s.Lost, s.Coordinators})
 }
 
 func (a *api) job(w http.ResponseWriter, q *http.Request) {

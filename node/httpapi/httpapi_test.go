@@ -30,6 +30,7 @@ type fakeNode struct {
 	job     Job
 	jobs    map[string]*Job // by id, if there are several
 	updates []JobUpdate
+	fetch   func(write func(name string, size int64, piece []byte) error) error // of any model
 
 	submitted []*job.Job
 	runs      []string
@@ -97,9 +98,13 @@ func (f *fakeNode) Follow(_ context.Context, id string, tell func(JobUpdate) err
 	return nil
 }
 
+func (f *fakeNode) FetchModel(_ context.Context, _ string, write func(string, int64, []byte) error) error {
+	return f.fetch(write)
+}
+
 // handler is the endpoint of the node.
 func (f *fakeNode) handler() http.Handler {
-	return New(Config{Reporter: f, Controller: f, Follower: f, Leads: func() bool { return true }, Node: "n1", Version: "1", Hosts: []string{"node1"},
+	return New(Config{Reporter: f, Controller: f, Follower: f, Models: f, Leads: func() bool { return true }, Node: "n1", Version: "1", Hosts: []string{"node1"},
 		Ends: func() time.Time { return time.Unix(1_800_000_000, 0) },
 		Disk: func() (size, free int64, err error) { return 1 << 30, 1 << 28, nil },
 		Cache: func() shardcache.Stats {
@@ -112,12 +117,16 @@ func cluster() *fakeNode {
 	loss := 0.25
 	f := &fakeNode{job: Job{ID: "j-1", Name: "j", Phase: "training", Owner: "n2", Why: "contributes to the round: worker 0", Since: 1.5, Round: 30, Rounds: 120, Epoch: 1, Epochs: 4,
 		Rows: 480, Loss: &loss, Seconds: 3, Pushed: 1 << 20, Pulled: 1 << 21, Restarts: 1, Warning: "a warning <b>",
-		Unsaved: 40, Interval: 30, Quarantined: 7}}
+		Left: 9, Progress: new(0.25), Kind: "logistic", Method: "adagrad", Data: "/data/clicks.csv", Unsaved: 40, Interval: 30, Quarantined: 7}}
 	failed := Job{ID: "k-2", Name: "k", Phase: "failed", Cause: "data.train.path: no such file: /<none>"}
 	queued := Job{ID: "l-3", Name: "l", Phase: "queued", Place: 1, Owner: "queue", Why: "waits for the running job to end"}
 	f.status = Status{Coordinator: "n1", CoordinatorsExpected: 3, CoordinatorsActive: 2, Jobs: []Job{failed, f.job, queued}, Members: []Member{
 		{Node: "n1", Bind: "127.0.0.1:7700", Roles: []string{"coordinator", "ps"}, Silent: 0.1, Workers: []string{}, Ranges: []string{"j-1/0", "j-1/1"}},
-		{Node: "n2", Bind: "127.0.0.1:7702", Roles: []string{"trainer"}, Silent: 4, Workers: []string{"j-1/0"}, Ranges: []string{}}}}
+		{Node: "n2", Bind: "127.0.0.1:7702", Roles: []string{"trainer"}, Silent: 4, Workers: []string{"j-1/0"}, Ranges: []string{}, Version: "1.2",
+			Memory: &Usage{19e8, 2e9}, CPU: &Usage{1.5, 4}, Disk: &Usage{1e9, 4e9}, Network: &Traffic{2000, 3000}}},
+		Coordinators: []Coordinator{{"a1", "127.0.0.1:7700", true, true}, {"b2", "127.0.0.1:7704", false, true}, {"c3", "", false, false}},
+		Lost: []Member{{Node: "n3", Roles: []string{"trainer"}, Workers: []string{}, Ranges: []string{}, Silent: 120, Cause: "its connection broke"},
+			{Node: "n4", Roles: []string{"ps"}, Workers: []string{}, Ranges: []string{}, Silent: 5, Drained: true}}}
 	f.job.Spec = json.RawMessage(`{"name":"j"}`)
 	f.job.Events = []json.RawMessage{json.RawMessage(`{"time":"2026-11-28T20:00:00Z","kind":"failure","message":"node n3 was lost","node":"n3"}`)}
 	return f

@@ -5,6 +5,7 @@ import (
 	"context"
 	"math"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -123,10 +124,11 @@ var jobMetrics = []jobMetric{
 	ofJob("rows", "Training rows processed.", prometheus.GaugeValue, func(j *Job) float64 { return float64(j.Rows) }),
 	ofJob("epoch", "Current epoch, starting at 1.", prometheus.GaugeValue, func(j *Job) float64 { return float64(j.Epoch) }),
 	ofJob("planned_epochs", "Total epochs planned.", prometheus.GaugeValue, func(j *Job) float64 { return float64(j.Epochs) }),
-	ofJob("loss", "Progressive training loss of the current epoch; NaN until there is one.", prometheus.GaugeValue, lossOf),
+	ofJob("loss", "Progressive loss of the current epoch, or the training loss of the last accepted step; NaN until there is one.", prometheus.GaugeValue, lossOf),
 	ofJob("pushed_bytes", "Bytes of values pushed by workers.", prometheus.GaugeValue, func(j *Job) float64 { return float64(j.Pushed) }),
 	ofJob("pulled_bytes", "Bytes of values pulled by workers.", prometheus.GaugeValue, func(j *Job) float64 { return float64(j.Pulled) }),
 	ofJob("running_seconds", "Run time of the job; for a queued job, the time since submission.", prometheus.GaugeValue, func(j *Job) float64 { return j.Seconds }),
+	ofJob("left_seconds", "Estimated time until training or scoring ends; NaN if it is unknown.", prometheus.GaugeValue, leftOf),
 	ofJob("waiting_seconds", "Time spent waiting for the same nodes for the same reason; 0 for a finished job.", prometheus.GaugeValue, waitOf),
 	ofJob("checkpoint_age_seconds", "Training time not covered by the last checkpoint; 0 if the job is not training or checkpoints are disabled.", prometheus.GaugeValue, func(j *Job) float64 { return j.Unsaved }),
 	ofJob("checkpoint_interval_seconds", "Time between checkpoints; 0 if they are disabled.", prometheus.GaugeValue, func(j *Job) float64 { return j.Interval }),
@@ -139,6 +141,13 @@ func lossOf(j *Job) float64 {
 		return math.NaN()
 	}
 	return *j.Loss
+}
+
+func leftOf(j *Job) float64 {
+	if j.Left == 0 && !j.Over() {
+		return math.NaN()
+	}
+	return j.Left
 }
 
 func waitOf(j *Job) float64 {
@@ -158,7 +167,7 @@ func (c clusterCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, m := range jobMetrics {
 		out <- m.desc
 	}
-	for _, desc := range streamDescs {
+	for _, desc := range slices.Concat(streamDescs, nodeDescs) {
 		out <- desc
 	}
 }
@@ -188,6 +197,7 @@ func (c clusterCollector) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(expectedDesc, prometheus.GaugeValue, float64(s.CoordinatorsExpected))
 		out <- prometheus.MustNewConstMetric(activeDesc, prometheus.GaugeValue, float64(s.CoordinatorsActive))
 	}
+	collectNodes(s, out)
 	c.collectJobs(s.Jobs, out)
 }
 

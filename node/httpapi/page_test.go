@@ -4,67 +4,133 @@ import (
 	"encoding/json"
 	"fmt"
 	"html"
+	"math"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"parley/coordinator"
+	"parley/coordinator/report"
+	"parley/internal/artifact"
 	"parley/internal/param"
 )
 
-func TestClusterPage(t *testing.T) {
-	w := ask(cluster().handler(), "GET", "/", "")
-	text := w.Body.String()
-	if w.Code != 200 || w.Header().Get("Content-Type") != "text/html; charset=utf-8" {
-		t.Errorf("%d %v", w.Code, w.Header())
-	}
-	for _, has := range []string{
-		`<b>2</b> <span>members</span>`, `<b>1</b> <span>running</span>`, `<b>1</b> <span>queued</span>`, `<span class="phase queued">queued</span>`, `Waiting for <strong>queue</strong> (0.0 s): waits for the running job to end`, `<div class="tile bad"><b>1</b> <span>failed</span>`,
-		`<a href="/jobs/j-1">j-1</a> <span class="phase training">training</span>`, `<progress value="30" max="120" aria-label="Rounds of j-1">`, `round 30 of 120`,
-		`<dd>1 of 4</dd>`, `<dd>0.25</dd>`, `<dd>480</dd>`, `<dd>1.05 MB</dd>`, `Waiting for <strong>n2</strong> (1.5 s): contributes to the round: worker 0`,
-		`<strong>Warning:</strong> a warning &lt;b&gt;`, `<p class="failure"><strong>Failed:</strong> data.train.path: no such file: /&lt;none&gt;</p>`,
-		`<tr data-node="n1" class="fresh">`, `<span class="chip leads">leader</span>`, `<tr data-node="n2" class="late">`, `4.0 s ago`, `<span class="chip range">j-1/1</span>`,
-	} {
-		if !strings.Contains(text, has) {
-			t.Errorf("no %s in\n%s", has, text)
+// checkText fails for each text that a page lacks, and for each one behind a ! that it has.
+func checkText(t *testing.T, page string, texts ...string) {
+	t.Helper()
+	for _, text := range texts {
+		if text, banned := strings.CutPrefix(text, "!"); strings.Contains(page, text) == banned {
+			t.Errorf("%s: found is %t in\n%s", text, banned, page)
 		}
 	}
 }
 
-// TestManyJobs: the first page lists the latest jobs, and all that are not over.
-func TestManyJobs(t *testing.T) {
+func TestClusterPage(t *testing.T) {
+	w := ask(cluster().handler(), "GET", "/", "")
+	if w.Code != 200 || w.Header().Get("Content-Type") != "text/html; charset=utf-8" {
+		t.Errorf("%d %v", w.Code, w.Header())
+	}
+	checkText(t, w.Body.String(), `<dd>1 <small>1 queued`, `<dd>2 <small class="red">1 lost in`, `<span class="phase queued">queued</span>`, `place 1 in the queue`, `failed <small>1<`,
+		`<a href="/jobs/j-1" title="j-1">j-1</a>`, `<progress value="0.250"`, `25% · 9 s left`, `logistic · adagrad`, `>clicks.csv</a>`,
+		`aria-label="Warning: a warning &lt;b&gt;"`, `>data.train.path: no such file: /&lt;none&gt;</div>`,
+		`Memory is nearly full on n2.`, `Only 2 of 3 coordinators`, `id="node-n1" class="live"`, `<b>leader</b>`, `id="node-n2" class="late"`, `silent for 4.0 s`, `workers 0 · ranges 2`)
+}
+
+func TestNodesPage(t *testing.T) {
+	text := ask(cluster().handler(), "GET", "/nodes?sort=memory", "").Body.String()
+	checkText(t, text, `1.9 GB <small>of 2 GB</small><i class="gauge full"`, `1.50 <small>of 4 cores`, `3 GB <small>free of 4 GB`, `3 kB/s <small>in`, `>1.2</div>`,
+		`Lost 2 min ago:</b> its connection broke`, `Left on request 5 s ago`, `>follower<`, `>unreachable<`, `none may fail`)
+	if got := listed(text, "node"); got != "n3 n4 n2 n1" {
+		t.Errorf("the order is %s", got)
+	}
+}
+
+// listed returns the jobs or nodes of a page's table.
+func listed(page, what string) string {
+	var names []string
+	for _, row := range regexp.MustCompile(`<tr id="`+what+`-([^"]+)"`).FindAllStringSubmatch(page, -1) {
+		names = append(names, row[1])
+	}
+	return strings.Join(names, " ")
+}
+
+// crowded is a cluster with 200 jobs, of which the oldest runs, and 50 nodes.
+func crowded() *fakeNode {
 	f := cluster()
-	running := f.status.Jobs[slices.IndexFunc(f.status.Jobs, func(j Job) bool { return !j.Over() })]
-	f.status.Jobs = []Job{running}
-	for i := range 200 {
-		f.status.Jobs = append(f.status.Jobs, Job{ID: fmt.Sprint("old-", i), Phase: "done"})
+	f.status.Jobs = []Job{f.job}
+	for i := 1; i < 200; i++ {
+		f.status.Jobs = append(f.status.Jobs, Job{ID: fmt.Sprint("old-", i), Phase: "done", User: []string{"Ann", "bob"}[i%2], Seconds: float64(i % 150),
+			Data: fmt.Sprint("/data/", i%50), Score: &Score{"test", []string{"auc", "rmse"}[i%2], float64(i % 130)}})
 	}
-	text := ask(f.handler(), "GET", "/", "").Body.String()
-	if n := strings.Count(text, "<article"); n != showJobs+1 || !strings.Contains(text, "/jobs/"+running.ID+`"`) || !strings.Contains(text, "/jobs/old-199\"") || !strings.Contains(text, "<b>201</b> <span>jobs") || !strings.Contains(text, "150 older jobs have finished") {
-		t.Errorf("%d jobs in\n%s", n, text)
+	for i := range 48 {
+		m := f.status.Members[1]
+		m.Node, m.Silent, m.Memory = fmt.Sprint("m", i), 0, &Usage{float64(i), 50}
+		f.status.Members = append(f.status.Members, m)
 	}
+	return f
+}
+
+func TestManyJobs(t *testing.T) {
+	h := crowded().handler()
+	for query, want := range map[string]string{
+		"": "j-1 old-199 old-198 ", "page=2": "old-180 old-179 ", "page=99": "old-20 ", "page=-1": "j-1 ", "page=x": "j-1 ",
+		"state=running": "j-1$", "state=failed": "$", "q=ANN+old-19": "old-198 old-196 old-194 old-192 old-190$", "sort=time": "old-149 old-148 ",
+		"data=/data/2&sort=score": "old-102 old-52 old-152 old-2$", "data=/data/1&sort=score": "old-1 old-151 old-51 old-101$", // by auc, and by rmse
+	} {
+		if got := listed(ask(h, "GET", "/?"+query, "").Body.String(), "job"); !regexp.MustCompile("^" + want).MatchString(got) {
+			t.Errorf("%s: %s, want %s", query, got, want)
+		}
+	}
+	text := ask(h, "GET", "/?q=old&page=2", "").Body.String()
+	checkText(t, text, "21–40 of 199", `href="/?page=3&amp;q=old" rel="next"`, `href="/?q=old&amp;state=done"`, "42 more nodes", `id="node-m47"`, `!id="node-m1"`)
+	if len(text) > 50_000 {
+		t.Errorf("the page has %d bytes", len(text))
+	}
+}
+
+// BenchmarkFirstPage renders the first page of a cluster with 200 jobs and 50 nodes.
+func BenchmarkFirstPage(b *testing.B) {
+	h, size := crowded().handler(), 0
+	for b.Loop() {
+		size = ask(h, "GET", "/", "").Body.Len()
+	}
+	b.ReportMetric(float64(size), "bytes/page")
 }
 
 func TestJobPage(t *testing.T) {
 	f := cluster()
+	f.job.Since = 2.5
 	f.job.Events = append(f.job.Events, json.RawMessage(`{"time":"2026-11-28T20:00:09Z","kind":"recovery","message":"rounds advance <again>"}`))
 	text := ask(f.handler(), "GET", "/jobs/j-1", "").Body.String()
-	for _, has := range []string{
-		`<title>j-1 · Parley</title>`, `<span aria-current="page">j-1</span>`, `<button id="stop" type="button" data-job="j-1">`, `id="charts" data-job="j-1"`,
-		`<code>n1</code>`, `<span class="chip range">range 1</span>`, `<code>n2</code>`, `<span class="chip worker">worker 0</span>`,
-		`<li class="failure"><time datetime="2026-11-28T20:00:00.000Z">20:00:00</time> <span class="kind">failure</span> <span>node n3 was lost</span></li>`,
-		`rounds advance &lt;again&gt;`, html.EscapeString("{\n  \"name\": \"j\"\n}"),
-	} {
-		if !strings.Contains(text, has) {
-			t.Errorf("no %s in\n%s", has, text)
-		}
-	}
-	if strings.Index(text, "rounds advance") > strings.Index(text, "was lost") {
+	checkText(t, text, `<title>j-1 · Parley</title>`, `<button id="stop"`, `!id="resume"`, `!id="download"`, `data-job="j-1" data-live`, `<dt>Time left</dt><dd>9 s`, `<dd>1 <small>of 4`, `>0.25 <small>this epoch`, `<dd>480`, `<dd>1.05 MB`,
+		`<bdi>n2</bdi></strong> (2.5 s): contributes to the round: worker 0`, `<bdi>a warning &lt;b&gt;</bdi>`, `Failure at 20:00:00:</strong> <bdi>node n3 was lost`,
+		`<code>n1</code></th><td class="number">0</td><td class="number">2</td>`, `<code>n2</code></th><td class="number">1</td>`, `rounds advance &lt;again&gt;`, `!<svg`)
+	if strings.Index(text, "rounds advance") > strings.LastIndex(text, "was lost") {
 		t.Error("the newest event is not the first")
 	}
-	f.job.Phase = "done"
-	if text := ask(f.handler(), "GET", "/jobs/j-1", "").Body.String(); !strings.Contains(text, `data-job="j-1" hidden>`) || strings.Contains(text, "Waiting for") {
-		t.Errorf("a job that is over can be stopped:\n%s", text)
+	f.job.Phase = "stopped"
+	checkText(t, ask(f.handler(), "GET", "/jobs/j-1", "").Body.String(), `!id="stop"`, `id="resume"`, "!Waiting for", "!Time left", "!data-live")
+}
+
+// TestJobCharts draws the history of a job whose second node is slow.
+func TestJobCharts(t *testing.T) {
+	f, h := cluster(), report.History{}
+	for i := 1; i <= 9; i++ {
+		h.Add(artifact.Event{Kind: "epoch", Epoch: &i, Metrics: artifact.MetricValues{"loss": 1 / float64(i), "tolerance_ratio": math.Pow10(9 - i)}}, true)
+		h.Add(artifact.Event{Kind: "checkpoint", Message: fmt.Sprint("checkpoint at round ", i)}, false)
+		at := time.Duration(i) * time.Second / 3
+		h.Timeline.Slices = append(h.Timeline.Slices, coordinator.TimeSlice{From: at - time.Second/3, To: at, Rows: 100, Nodes: map[param.NodeID]coordinator.Activity{"n1": {1: 1, 3: 9}, "n2": {1: 10}}})
+	}
+	h.Timeline.Phases = []coordinator.PhaseStart{{Phase: "profiling"}, {Phase: "training", At: time.Second}}
+	h.Timing.Workers = []coordinator.WorkerTiming{{Node: "n1", Spent: param.WorkerTime{Rounds: 9, Compute: time.Second, Wait: 9 * time.Second}},
+		{Worker: 1, Node: "n2", Spent: param.WorkerTime{Rounds: 9, Compute: 10 * time.Second}}}
+	f.job.History, _ = json.Marshal(h)
+	text := ask(f.handler(), "GET", "/jobs/j-1", "").Body.String()
+	checkText(t, text, "<figcaption>Training loss", "<figcaption>Convergence", ">1e8</text>", "last accepted step", "!Progressive loss", "300 per second", "<figcaption>Throughput",
+		"Worker 1 on node n2 is the straggler: the others spend 90% of each round waiting for it. Its extra time goes into computing", `Activity of n1`, `title="training: 2 s"`, "9 ×", "!round 1<", "!NaN")
+	if n := strings.Count(text, "<figure>"); n != 4 {
+		t.Errorf("%d charts", n)
 	}
 }
 
@@ -116,12 +182,8 @@ func TestRunsPage(t *testing.T) {
 }
 
 func TestResultOnPage(t *testing.T) {
-	text := ask(finished(t).handler(), "GET", "/jobs/b-1", "").Body.String()
-	for _, has := range []string{`<th scope="row">logloss</th><td>0.1250</td>`, `σ 3.5</span>`, `title="&#43;0.500">puck&lt;</span>`, `<span class="chip against" title="-0.250">−orbit</span>`} {
-		if !strings.Contains(text, has) {
-			t.Errorf("no %s in\n%s", has, text)
-		}
-	}
+	checkText(t, ask(finished(t).handler(), "GET", "/jobs/b-1", "").Body.String(), `>logloss</th>`, `<th scope="row">training</th><td class="number">0.1250</td>`, `σ 3.5</small>`,
+		`title="&#43;0.500">puck&lt;</bdi>`, `class="chip against" title="-0.250">−orbit</bdi>`, `id="download"`, "Topic browser")
 	if text := ask(cluster().handler(), "GET", "/jobs/j-1", "").Body.String(); strings.Contains(text, "Result") {
 		t.Error("a job that runs has a result")
 	}
@@ -134,9 +196,9 @@ func TestPageProblems(t *testing.T) {
 		code int
 		has  string
 	}{
-		{"/jobs/none", cluster(), 404, `<p class="failure">no job &#34;none&#34;</p>`},
+		{"/jobs/none", cluster(), 404, `<p id="problem" class="failure">no job &#34;none&#34;</p>`},
 		{"/jobs/%3Cb%3E", cluster(), 404, "&lt;b&gt;"},
-		{"/", &fakeNode{err: param.Errorf(param.Retryable, "no coordinator")}, 503, `<p class="failure">no coordinator</p>`},
+		{"/", &fakeNode{err: param.Errorf(param.Retryable, "no coordinator")}, 503, `<p id="problem" class="failure">no coordinator</p>`},
 	} {
 		if w := ask(c.node.handler(), "GET", c.path, ""); w.Code != c.code || !strings.Contains(w.Body.String(), c.has) || !strings.Contains(w.Body.String(), "</html>") {
 			t.Errorf("%s: %d %s", c.path, w.Code, w.Body)
@@ -150,32 +212,34 @@ func TestPageProblems(t *testing.T) {
 }
 
 // inline is what the policy of the pages does not let a browser run or load.
-var inline = regexp.MustCompile(`(?i)<script>|<style|\son\w+=|\sstyle=|(?:src|href)="(?:https?:)?//|javascript:`)
+var inline = regexp.MustCompile(`(?i)<script>|<style|\son\w+=|(?:src|href)="(?:https?:)?//|javascript:`)
 
 // TestPagesAreSelfContained: whatever a page loads is served by the node, and its
-// parts are where app.js looks for them.
+// parts are where the scripts look for them.
 func TestPagesAreSelfContained(t *testing.T) {
 	h := cluster().handler()
 	loads := regexp.MustCompile(`(?:src|href)="(/[^"]*)"`)
-	for _, path := range []string{"/", "/jobs/j-1"} {
+	for _, path := range []string{"/", "/nodes", "/jobs/j-1"} {
 		text := ask(h, "GET", path, "").Body.String()
 		if found := inline.FindString(text); found != "" {
 			t.Errorf("%s has %s", path, found)
 		}
 		for _, link := range loads.FindAllStringSubmatch(text, -1) {
-			if w := ask(h, "GET", link[1], ""); w.Code != 200 && link[1] != "/jobs/k-2" && link[1] != "/jobs/l-3" { // the fake knows one job
+			if w := ask(h, "GET", html.UnescapeString(link[1]), ""); w.Code != 200 && link[1] != "/jobs/k-2" && link[1] != "/jobs/l-3" { // the fake knows one job
 				t.Errorf("%s links to %s: %d", path, link[1], w.Code)
 			}
 		}
 	}
-	h, tokens := secured(t, cluster())
-	for script, page := range map[string]string{
-		"/web/app.js":   ask(h, "GET", "/jobs/j-1", "", "Authorization: Bearer "+tokens["admin"]).Body.String(),
-		"/web/token.js": ask(h, "GET", "/jobs/j-1", "", "Accept: text/html").Body.String(),
-	} {
-		for _, id := range regexp.MustCompile(`(?:\$|ById)\("([^"]+)"\)`).FindAllStringSubmatch(ask(h, "GET", script, "").Body.String(), -1) {
-			if !strings.Contains(page, `id="`+id[1]+`"`) {
-				t.Errorf("%s looks for %s, which its page does not have", script, id[1])
+	var markup strings.Builder
+	for _, page := range templates().Templates() {
+		if page.Tree != nil {
+			markup.WriteString(page.Tree.Root.String())
+		}
+	}
+	for _, script := range []string{"shared", "enter", "cluster", "job"} {
+		for _, id := range regexp.MustCompile(`(?:\$\(|ById\(|\bon\("\w+", )"([^"]+)"`).FindAllStringSubmatch(ask(h, "GET", "/web/"+script+".js", "").Body.String(), -1) {
+			if !strings.Contains(markup.String(), `id="`+id[1]+`"`) {
+				t.Errorf("%s.js looks for %s, which no page has", script, id[1])
 			}
 		}
 	}
@@ -184,7 +248,7 @@ func TestPagesAreSelfContained(t *testing.T) {
 func TestFigures(t *testing.T) {
 	for _, c := range []struct{ got, want string }{
 		{count(0), "0"}, {count(int64(999)), "999"}, {count(uint64(1000)), "1 k"}, {count(12345), "12.3 k"}, {count(int64(999999)), "1 M"}, {count(int64(2e15)), "2000 T"},
-		{byteCount(999), "999 B"}, {byteCount(1048576), "1.05 MB"}, {seconds(1.26), "1.3 s"}, {seconds(3723.4), "1h2m3s"}, {lossText(nil), "–"},
+		{byteCount(999), "999 B"}, {byteCount(1048576), "1.05 MB"}, {seconds(1.26), "1.3 s"}, {seconds(3723.4), "1 h 2 min"}, {lossText(nil), "–"},
 	} {
 		if c.got != c.want {
 			t.Errorf("%q, want %q", c.got, c.want)

@@ -15,8 +15,19 @@ type Status struct {
 	Jobs        []Job    `json:"jobs"`
 	// The coordinators that the Raft group should have, and its voters that the leader hears from. Both
 	// are 0 without a group.
-	CoordinatorsExpected int `json:"coordinators_expected,omitempty"`
-	CoordinatorsActive   int `json:"coordinators_active,omitempty"`
+	CoordinatorsExpected int           `json:"coordinators_expected,omitempty"`
+	CoordinatorsActive   int           `json:"coordinators_active,omitempty"`
+	Coordinators         []Coordinator `json:"coordinators,omitempty"`
+	// Lost are the nodes whose sessions have ended within the last hour, the latest first.
+	Lost []Member `json:"lost,omitempty"`
+}
+
+// Coordinator is a voter of the Raft group.
+type Coordinator struct {
+	ID      string `json:"id"`
+	Address string `json:"address"` // "" if it is unknown
+	Leader  bool   `json:"leader"`
+	Alive   bool   `json:"alive"`
 }
 
 // Member is a node that has a lease.
@@ -30,8 +41,36 @@ type Member struct {
 	Copies  []string `json:"copies,omitempty"` // of ranges, that could take over
 	// In a cluster with TLS, when the node's certificate ends, in seconds since 1970, and whether it should
 	// have been renewed by now.
-	CertificateEnds int64 `json:"certificate_ends,omitempty"`
-	CertificateLate bool  `json:"certificate_late,omitempty"`
+	CertificateEnds int64  `json:"certificate_ends,omitempty"`
+	CertificateLate bool   `json:"certificate_late,omitempty"`
+	Version         string `json:"version,omitempty"` // of Parley
+	// What a node cannot measure is nil. Nodes of earlier releases report only their memory.
+	Memory  *Usage   `json:"memory,omitempty"` // bytes of the process, and those that it could get
+	CPU     *Usage   `json:"cpu,omitempty"`    // cores of the process
+	Disk    *Usage   `json:"disk,omitempty"`   // bytes of the data directory's file system
+	Network *Traffic `json:"network,omitempty"`
+	// Of a lost node: why its session has ended, and whether it has left on request.
+	Cause   string `json:"cause,omitempty"`
+	Drained bool   `json:"drained,omitempty"`
+}
+
+// Usage is how much of a resource is used.
+type Usage struct {
+	Used  float64 `json:"used"`
+	Limit float64 `json:"limit"` // above 0
+}
+
+// Traffic is that of a node's network interface, in bytes per second.
+type Traffic struct {
+	Sent     float64 `json:"sent"`
+	Received float64 `json:"received"`
+}
+
+// Score is the main metric of a job.
+type Score struct {
+	Set    string  `json:"set"` // test, holdout or train
+	Metric string  `json:"metric"`
+	Value  float64 `json:"value"`
 }
 
 // Job is how a job stands.
@@ -48,7 +87,7 @@ type Job struct {
 	Epoch    int      `json:"epoch"`  // running, from 1
 	Epochs   int      `json:"epochs"`
 	Rows     int64    `json:"rows"`    // learned from so far
-	Loss     *float64 `json:"loss"`    // progressive, mean of the running epoch; nil while there is none, or not finite
+	Loss     *float64 `json:"loss"`    // as in coordinator.Status; nil while there is none, or not finite
 	Seconds  float64  `json:"seconds"` // since it began, to its end; while it is queued, since it was submitted
 	Pushed   int64    `json:"pushed"`  // bytes of values so far
 	Pulled   int64    `json:"pulled"`
@@ -63,7 +102,20 @@ type Job struct {
 	Task        string          `json:"task,omitempty"`   // the command of a job that applies a model instead of training one
 	User        string          `json:"user"`             // who has submitted it, "" if nobody knows
 	Stream      json.RawMessage `json:"stream,omitempty"` // artifact.Stream, of a stream job; only with its last window in a list of jobs
-	// Submitted is when that was.
+	// These are as in coordinator.Outlook, with times in seconds.
+	Left       float64  `json:"left,omitempty"`
+	LeftAtMost float64  `json:"left_at_most,omitempty"`
+	Progress   *float64 `json:"progress,omitempty"`
+	Converges  bool     `json:"converges,omitempty"`
+	Stage      string   `json:"stage,omitempty"`
+
+	Kind   string `json:"kind,omitempty"`   // of the model
+	Method string `json:"method,omitempty"` // the optimizer or training method, once it is chosen
+	Data   string `json:"data,omitempty"`   // where its rows are
+	Score  *Score `json:"score,omitempty"`  // of a job that is done
+	// History is report.History as JSON, where one job is asked for and the coordinator's release has it.
+	History json.RawMessage `json:"-"`
+	// Submitted is when it was submitted.
 	Submitted time.Time `json:"submitted"`
 	// KeptUntil is when the cluster forgets a job that is over and the model that it keeps of it.
 	KeptUntil time.Time `json:"kept_until,omitzero"`

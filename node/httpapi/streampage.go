@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"parley/internal/artifact"
+	"parley/internal/chart"
 	"parley/internal/drift"
 )
 
@@ -36,6 +37,24 @@ func (j *Job) StreamState() *artifact.Stream {
 		return report.Stream
 	}
 	return nil
+}
+
+// StreamCharts returns the main metrics of a stream job's latest windows.
+func (j *Job) StreamCharts() chart.HTML {
+	windows := j.StreamState().Windows
+	var cards []chart.HTML
+	for _, name := range j.Windows().Metrics {
+		var points []chart.Point
+		for _, w := range windows {
+			if y, has := w.Metrics[name]; has {
+				points = append(points, chart.Point{X: float64(w.FirstRow + w.Rows), Y: y})
+			}
+		}
+		if len(points) > 1 && len(cards) < 3 {
+			cards = append(cards, chart.Card(name+" by window", chart.XY{X: chart.Axis{Label: "rows", Whole: true}, Y: chart.Axis{Label: name}, Series: []chart.Series{line(name, points)}}.HTML()))
+		}
+	}
+	return chart.Grid(cards...)
 }
 
 // Windows returns the table of a stream job's page.

@@ -84,11 +84,15 @@ func (s *raftService) Coordinators(context.Context, *parleyv1.CoordinatorsReques
 	if err != nil {
 		return nil, err
 	}
-	reply := &parleyv1.CoordinatorsReply{}
+	return &parleyv1.CoordinatorsReply{Members: h.Members()}, nil
+}
+
+// Members returns the voters as the leader sees them.
+func (h *Host) Members() (list []*parleyv1.CoordinatorStatus) {
 	for _, id := range h.Voters() {
-		reply.Members = append(reply.Members, &parleyv1.CoordinatorStatus{Id: id.String(), Address: h.AddressOf(id), Leader: id == h.ID(), Alive: h.IsActive(id)})
+		list = append(list, &parleyv1.CoordinatorStatus{Id: id.String(), Address: h.AddressOf(id), Leader: id == h.ID(), Alive: h.IsActive(id)})
 	}
-	return reply, nil
+	return list
 }
 
 // Dismiss removes a member.

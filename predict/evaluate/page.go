@@ -13,6 +13,11 @@ const shownBars, shownHistograms, shownBins = 20, 6, 14
 
 // Page returns the HTML report. model and data are their names.
 func (r *Result) Page(model, data string) chart.HTML {
+	return chart.Page("Evaluation of "+model, r.Parts(data)...)
+}
+
+// Parts returns the content of Page.
+func (r *Result) Parts(data string) []chart.HTML {
 	parts := []chart.HTML{chart.Text(fmt.Sprintf("%s model %.12s, on %d rows of %s", r.Kind, r.ModelSHA256, r.Rows, data))}
 	for _, q := range r.Requirements {
 		if q.Passed {
@@ -34,13 +39,13 @@ func (r *Result) Page(model, data string) chart.HTML {
 	for _, t := range r.SegmentTables() {
 		segments = append(segments, t.card())
 	}
-	return chart.Page("Evaluation of "+model, append(parts,
+	return append(parts,
 		chart.Section("Metrics", chart.Tiles(tiles)),
 		chart.Section("Comparison", r.AgainstTable().card()),
 		chart.Section("Predictions", chart.Grid(r.curveCards()...), chart.Grid(r.confusionCard(), r.CalibrationTable().card()), r.LiftTable().card()),
 		chart.Section("Segments", segments...),
 		chart.Section("Importance", r.importanceCard()),
-		chart.Section("Drift", r.driftCards()...))...)
+		chart.Section("Drift", r.driftCards()...))
 }
 
 func (t Table) card() chart.HTML { return chart.Card(t.Title, chart.Table(t.Header, t.Rows)) }
@@ -63,11 +68,14 @@ func (r *Result) curveCards() []chart.HTML {
 			roc = append(roc, chart.Point{X: p.FalsePositiveRate, Y: p.Recall})
 			pr = append(pr, chart.Point{X: before, Y: p.Precision}, chart.Point{X: p.Recall, Y: p.Precision})
 		}
-		chance := r.Curve[len(r.Curve)-1].Precision
+		chance, title := r.Curve[len(r.Curve)-1].Precision, "Precision-recall curve"
+		if ap, ok := r.Metrics["pr_auc"]; ok {
+			title += ", AP " + Number(ap)
+		}
 		cards = append(cards,
 			chart.Card("ROC curve, AUC "+Number(r.Metrics["auc"]),
 				chart.XY{X: unit("false positive rate"), Y: unit("true positive rate"), Series: []chart.Series{{Points: roc}}, Reference: diagonal(0, 1)}.HTML()),
-			chart.Card("Precision-recall curve, AP "+Number(r.Metrics["pr_auc"]),
+			chart.Card(title,
 				chart.XY{X: unit("recall"), Y: unit("precision"), Series: []chart.Series{{Points: pr}}, Reference: []chart.Point{{Y: chance}, {X: 1, Y: chance}}}.HTML()))
 	}
 	if r.Calibration != nil {
@@ -90,7 +98,7 @@ func (r *Result) quantileChart(x, y string) chart.HTML {
 		low, high = min(low, g.MeanPrediction, g.MeanLabel), max(high, g.MeanPrediction, g.MeanLabel)
 	}
 	return chart.XY{X: chart.Axis{Label: x}, Y: chart.Axis{Label: y}, Series: []chart.Series{{Points: points, Dots: true}}, Reference: diagonal(low, high)}.HTML() +
-		chart.Text("Each dot is a quantile of the predictions. Dots above the dashed line are predicted too low.")
+		chart.Text("Each dot is a group of similar predictions. Dots above the dashed line are predicted too low.")
 }
 
 // gainCard is for labels that add up, such as counts and amounts.

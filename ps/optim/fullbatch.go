@@ -35,6 +35,8 @@ type FullBatchOptimizer interface {
 	Penalty(memory []float64) float64
 	// Loss returns the sum of the rows' losses at the last trial point.
 	Loss(memory []float64) float64
+	// Progress reports how far the optimizer has come. It does not affect training.
+	Progress(memory []float64) Progress
 	// Gather takes the sums over workers: of what the task has for n keys, slot-major, of
 	// the losses and of the rows' weights. Keys below penalized are subject to l2 and l1. What
 	// workers read stays as it is.

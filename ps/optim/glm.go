@@ -177,18 +177,24 @@ func (g glmNewton) converged(memory []float64, decrease, biases float64) bool {
 	if g.negligible > 0 {
 		return decrease <= g.negligible
 	}
+	if bound := g.Mean * max(leastBias, biasShare*g.tolerance); g.Part(memory) == 0 && bound > 0 && biases > bound*bound {
+		return false
+	}
+	return decrease <= g.threshold(memory)
+}
+
+// threshold returns the largest decrease of the objective that is negligible.
+func (g glmNewton) threshold(memory []float64) float64 {
 	tolerance := g.tolerance
 	if g.Part(memory) > 0 {
 		tolerance = max(tolerance, searchTolerance)
-	} else if bound := g.Mean * max(leastBias, biasShare*tolerance); bound > 0 && biases > bound*bound {
-		return false
 	}
 	value := memory[newtonValue]
 	gain := memory[newtonFirst] - value
 	if g.Dispersion == 0 { // a nearly perfect regression is measured by what is left
 		gain = min(gain, value)
 	}
-	return decrease <= max(float64(tolerance*tolerance)*max(gain, g.noise(value)), resolution*g.NullLoss)
+	return max(float64(tolerance*tolerance)*max(gain, g.noise(value)), resolution*g.NullLoss)
 }
 
 // noise returns what one more parameter gains by chance, for a model with a mean loss, times two.

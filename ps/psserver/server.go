@@ -272,6 +272,7 @@ type RangeStatus struct {
 	Missing        []param.Worker
 	Total          ps.LossTally
 	Tallies        []ps.LossTally
+	Steps          []ps.Step
 	Pushed, Pulled int64
 	L2             float64       // as in ps.Range
 	Waited         time.Duration // for how long a response has waited for the range's replica
@@ -322,7 +323,7 @@ func (h *hostedRange) status(job param.JobID, id param.RangeID, until time.Time)
 
 func (h *hostedRange) statusLocked(job param.JobID, id param.RangeID) RangeStatus {
 	r := h.mu.r
-	return RangeStatus{Job: job, Range: id, Era: h.era, Version: r.Version(), Missing: r.Missing(), Total: r.Total(), Tallies: r.Tallies(),
+	return RangeStatus{Job: job, Range: id, Era: h.era, Version: r.Version(), Missing: r.Missing(), Total: r.Total(), Tallies: r.Tallies(), Steps: r.Steps(),
 		Pushed: h.pushed.Load(), Pulled: h.pulled.Load(), L2: r.L2(), Waited: h.waitedLocked()}
 }
 

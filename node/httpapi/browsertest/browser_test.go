@@ -261,15 +261,13 @@ func (b *browser) eval(expression string) string {
 	return text
 }
 
-// show sets the size of the page and the scheme of its colours, and waits until the charts have
-// been drawn for it.
+// show sets the size of the page and the scheme of its colours.
 func (b *browser) show(width int64, scheme string) {
 	b.t.Helper()
 	b.do(patience, chromedp.EmulateViewport(width, 900), func(ctx context.Context, s *chromedp.Target) (chromedp.Void, error) {
 		_, err := cdp.Call(ctx, s, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
 		return chromedp.Void{}, err
 	})
-	b.until(`[...document.querySelectorAll("svg .grid")].every((line) => line.x2.baseVal.value < line.ownerSVGElement.clientWidth)`)
 }
 
 // looks checks a page in both schemes and at two widths, and takes its pictures.
@@ -314,8 +312,8 @@ const faults = `(() => {
   }
   for (const e of document.querySelectorAll("svg, progress")) if (!e.getAttribute("aria-label")) bad.push("no label: " + e.outerHTML.slice(0, 60));
   for (const e of document.querySelectorAll("svg text")) {
-    const [text, chart] = [e.getBoundingClientRect(), e.ownerSVGElement.getBoundingClientRect()];
-    if (text.left < chart.left || text.right > chart.right + 1) bad.push("cut off: " + e.textContent);
+    const [text, chart] = [e.getBoundingClientRect(), e.closest("figure").getBoundingClientRect()];
+    if (text.left < chart.left || text.right > chart.right) bad.push("cut off: " + e.textContent);
   }
   for (const e of document.querySelectorAll("a, button")) if (!e.textContent.trim()) bad.push("no name: " + e.outerHTML.slice(0, 60));
   for (const e of document.querySelectorAll("img")) if (!e.hasAttribute("alt")) bad.push("no alt: " + e.outerHTML.slice(0, 60));
@@ -326,63 +324,120 @@ const faults = `(() => {
   return [...new Set(bad)].join("; ");
 })()`
 
-// TestPages follows a job on its page while a node dies, and looks at the cluster.
+// press types on the keyboard, after it has put the focus on an element unless the selector is empty.
+func (b *browser) press(selector, keys string) {
+	b.t.Helper()
+	if selector != "" {
+		b.until(fmt.Sprintf(`document.readyState === "complete" && document.querySelector(%q)`, selector))
+		b.eval(fmt.Sprintf(`document.querySelector(%q).focus(), ""`, selector))
+	}
+	b.do(patience, chromedp.KeyEvent(keys))
+}
+
+// visit opens a page of the node.
+func (b *browser) visit(path string) {
+	b.t.Helper()
+	b.do(patience, chromedp.Navigate("http://"+b.host+path))
+}
+
+// hostile is a column and a class whose name must stay text.
+const hostile = "<script>alert('1')</script> \"\u202eשלום"
+
+// hostileJob returns a job whose file, column and class have hostile names.
+func hostileJob(t *testing.T) string {
+	t.Helper()
+	name := `"` + strings.ReplaceAll(hostile, `"`, `""`) + `"`
+	rows := name + ",label\n"
+	for i := range 300 {
+		rows += fmt.Sprintf("%d,%s\n", i%10+i%3, []string{name, "<img src=x onerror=alert(2)>"}[i%10/5])
+	}
+	path := filepath.Join(t.TempDir(), "<img src=x onerror=alert(3)>'שלום.csv")
+	if err := os.WriteFile(path, []byte(rows), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return fmt.Sprintf(`{"name": "hostile", "data": %q, "model": {"kind": "logistic", "l2": 0.01}, "output": "hostile"}`, path)
+}
+
+// TestPages uses the pages with the keyboard, while a node dies.
 func TestPages(t *testing.T) {
 	needBrowser(t)
 	binary := build(t)
 	first := start(t, binary, "coordinator,ps,trainer")
 	other := start(t, binary, "ps,trainer", first.Bind)
 	doomed := start(t, binary, "trainer", first.Bind)
-	id := submit(t, other, clicks(t, 100000, 0.5))
 	b := open(t, other.HTTP)
+	b.followJob(submit(t, other, clicks(t, 100000, 0.5)), doomed)
 
-	b.do(patience, chromedp.Navigate("http://"+other.HTTP+"/"))
-	b.until(`document.querySelectorAll("tr[data-node]").length === 3`)
-	b.until(`document.querySelector(".phase.training") && document.querySelector(".chip.worker")`)
-	if end := b.eval(`document.querySelector("article a").focus(), document.activeElement.getAttribute("href")`); end != "/jobs/"+id {
-		t.Errorf("the first job leads to %s", end)
-	}
-	before := b.eval(`document.querySelector("progress").value + ""`)
-	b.until(`document.querySelector("progress").value > ` + before)
-	if focus := b.eval(`document.activeElement.getAttribute("href") + ""`); focus != "/jobs/"+id {
-		t.Errorf("a refresh moved the focus to %s", focus)
-	}
-
-	b.do(patience, chromedp.Navigate("http://"+other.HTTP+"/jobs/"+id))
-	b.until(`document.querySelectorAll("#loss path").length === 2 && document.querySelector("#rate path")`)
-	curve := b.eval(`document.querySelector("#loss path").getAttribute("d")`)
-	b.until(`document.querySelector("#loss path").getAttribute("d") !== "` + curve + `"`)
-	b.until(`/holdout/.test(document.querySelector("#loss-legend").textContent) && /\d/.test(document.querySelector("#speed").textContent)`)
-	b.until(`[...document.querySelectorAll(".map code")].some((e) => e.textContent === "` + doomed.Node + `")`)
-	b.looks("job")
-
-	b.do(patience, chromedp.Navigate("http://"+other.HTTP+"/"))
-	b.until(`document.querySelectorAll("tr[data-node]").length === 3`)
-	doomed.end(syscall.SIGKILL)
-	b.until(`document.querySelector('tr.gone[data-node="` + doomed.Node + `"]')`)
-	b.looks("cluster")
-
-	b.do(patience, chromedp.Navigate("http://"+other.HTTP+"/jobs/"+id))
-	b.until(`[...document.querySelectorAll("#failure-list .failure")].some((e) => e.textContent.includes("` + doomed.Node + ` was lost"))`)
-	b.do(patience, func(ctx context.Context, s *chromedp.Target) (chromedp.Void, error) {
-		return chromedp.Evaluate[chromedp.Void](`window.confirm = () => true; document.getElementById("stop").click()`)(ctx, s)
-	})
-	b.until(`document.querySelector(".phase.stopped") && document.getElementById("stop").hidden`)
-	b.looks("stopped")
-
-	topics := submit(t, other, news(t))
+	topics, odd := submit(t, other, news(t)), submit(t, other, hostileJob(t))
 	slow, fast := submit(t, other, clicks(t, 2, 0.01)), submit(t, other, clicks(t, 3, 0.5))
-	b.do(patience, chromedp.Navigate("http://"+other.HTTP+"/jobs/"+topics))
-	b.until(`document.querySelector(".phase.done") && document.querySelectorAll(".topics li").length === 3`)
+	b.visit("/")
+	b.until(`document.querySelectorAll(".phase.done").length === 4`)
+	b.press("", "/")
+	b.press("", "\bhostile") // chromedp types the slash although the page has prevented that
+	b.until(`location.search === "?q=hostile" && document.querySelectorAll("#job-table tbody tr").length === 1 && document.activeElement.value === "hostile"`)
+	b.checkHostile(odd)
+
+	b.visit("/jobs/" + topics)
+	b.until(`document.querySelectorAll(".topics li").length === 3`)
 	b.looks("topics")
-	b.do(patience, chromedp.Navigate("http://"+other.HTTP+"/"))
-	b.until(`document.querySelectorAll(".phase.done").length === 3`)
-	b.do(patience, chromedp.Navigate("http://"+other.HTTP+"/runs?job="+slow+"&job="+fast))
-	b.until(`[...document.querySelectorAll("tbody th")].some((e) => e.textContent === "optimizer.rate") && document.querySelector(".best")`)
+	b.press("#model", "\r")
+	b.until(`document.querySelector("iframe")?.contentDocument.querySelectorAll("circle").length >= 3`)
+
+	b.visit("/")
+	b.press("#job-"+slow+" input", " ")
+	b.press("#job-"+fast+" input", " ")
+	b.press("#compare", "\r")
+	b.until(`location.pathname === "/runs" && [...document.querySelectorAll("tbody th")].some((e) => e.textContent === "optimizer.rate") && document.querySelector(".best")`)
 	b.looks("runs")
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if len(b.bad) > 0 {
 		t.Errorf("the pages did what they should not:\n%s", strings.Join(b.bad, "\n"))
 	}
+}
+
+// followJob watches a job that runs for long, kills a node, and stops and resumes the job.
+func (b *browser) followJob(id string, doomed *agent) {
+	b.visit("/")
+	b.until(`document.querySelectorAll("tr.live").length === 3 && document.querySelector(".phase.training")`)
+	b.press("#job-"+id+" a", "")
+	before := b.eval(`document.getElementById("job-table").textContent`)
+	b.until(fmt.Sprintf(`document.getElementById("job-table").textContent !== %q`, before))
+	b.press("", "\r") // the update has kept the focus
+	b.until(`document.querySelectorAll("#curves polyline").length > 2 && document.querySelector(".lanes svg") && /\d/.test(document.querySelector("#left").textContent)`)
+	b.until(`document.getElementById("placement").textContent.includes("` + doomed.Node + `")`)
+	b.press("#log summary", "\r")
+	curves := b.eval(`document.getElementById("curves").innerHTML`)
+	b.until(fmt.Sprintf(`document.getElementById("curves").innerHTML !== %q && document.querySelector("details[open]")`, curves))
+	b.looks("job")
+
+	doomed.end(syscall.SIGKILL)
+	b.until(`document.getElementById("log").textContent.includes("` + doomed.Node + ` was lost") && document.querySelector("#alerts .warning")`)
+	b.eval(`window.confirm = () => true, ""`)
+	b.press("#stop", "\r")
+	b.until(`document.querySelector("#phase .stopped") && !document.getElementById("stop")`)
+	b.press("#resume", "\r")
+	b.until(`document.getElementById("job").dataset.job !== "` + id + `" && document.readyState === "complete"`)
+	b.eval(`window.confirm = () => true, ""`)
+	b.press("#stop", "\r")
+	b.until(`document.querySelector("#phase .stopped")`)
+
+	b.visit("/nodes")
+	b.until(`document.getElementById("node-` + doomed.Node + `")?.className === "lost"`)
+	b.looks("nodes")
+}
+
+// checkHostile goes through the pages of hostileJob, and clones it.
+func (b *browser) checkHostile(id string) {
+	const harmless = ` && !document.querySelector("main :is(script, img)")`
+	b.until(`document.getElementById("job-table").textContent.includes("<img src=x onerror=alert(3)>'שלום.csv")` + harmless)
+	b.looks("cluster")
+	b.press("#job-"+id+" a", "\r")
+	b.until(fmt.Sprintf(`document.querySelector(".matrix")?.textContent.includes(%q) && document.body.textContent.includes("ROC curve")`, hostile) + harmless)
+	b.press("#model", "\r")
+	b.until(fmt.Sprintf(`document.querySelector(".bars")?.textContent.includes(%q)`, hostile) + harmless)
+	b.press("#clone", "\r")
+	b.until(`document.getElementById("text")?.value.includes("onerror=alert(3)>")` + harmless)
+	b.press("#text", "\t\r")
+	b.until(`document.getElementById("job").dataset.job !== "` + id + `" && document.querySelector("#phase .done") && document.getElementById("download")`)
 }

@@ -31,6 +31,8 @@ func TestServe(t *testing.T) {
 	b.do(patience, chromedp.Navigate("http://"+server.HTTP))
 	b.give(command(t, binary, "token", "create", "--role", "read", "--keys", filepath.Join(dir, "security")))
 
+	b.try("homes") // the example row
+	b.until(`!result.hidden && /\d/.test(answer.textContent)`)
 	b.try("homes", "100", "Oslo")
 	b.until(`answer.textContent === "430" && effects.textContent.includes("city=Oslo")`)
 	b.try("homes", "<b>big</b>")

@@ -48,14 +48,14 @@ func TestToken(t *testing.T) {
 	b.give(read[:30])
 	b.until(`document.getElementById("banner")?.textContent.includes("malformed")`)
 	b.give(read)
-	b.until(`document.querySelector("#loss path") && document.querySelector("#rate path")`)
+	b.until(`document.querySelector("#curves polyline") && document.querySelector(".lanes svg")`)
 	if b.eval(`String(document.getElementById("stop"))`) != "null" {
 		t.Error("somebody who may only read is offered to stop the job")
 	}
 	b.looks("reader")
 
 	b.do(patience, chromedp.Navigate(page+"/"))
-	b.until(`document.querySelectorAll("tr[data-node]").length === 2`)
+	b.until(`document.querySelectorAll("#node-list tbody tr").length === 2`)
 	if found := b.eval(`location.href + document.cookie + document.documentElement.outerHTML`); strings.Contains(found, read) {
 		t.Errorf("the token is in the page or its address:\n%s", found)
 	}
@@ -63,7 +63,7 @@ func TestToken(t *testing.T) {
 	b.until(`document.querySelector("pre")?.textContent.includes("parley_node_ready 1")`)
 
 	b.do(patience, chromedp.Navigate(page+"/"))
-	b.until(`document.querySelector("tr[data-node]")`)
+	b.until(`document.querySelector("#node-list tbody tr")`)
 	tab, end := b.tab()
 	tab.do(patience, chromedp.Navigate(page+"/jobs/"+id))
 	tab.until(`document.getElementById("leave")`) // it has the token from the first tab

@@ -596,7 +596,8 @@ type Outcome struct {
 	Early         bool                   `protobuf:"varint,5,opt,name=early,proto3" json:"early,omitempty"`           // the fault is of job or data and was found before training
 	Checkpoint    uint64                 `protobuf:"varint,6,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"` // round of the last complete one, where has_checkpoint
 	HasCheckpoint bool                   `protobuf:"varint,7,opt,name=has_checkpoint,json=hasCheckpoint,proto3" json:"has_checkpoint,omitempty"`
-	Task          bool                   `protobuf:"varint,8,opt,name=task,proto3" json:"task,omitempty"` // the job has no model, and report is the result of its task
+	Task          bool                   `protobuf:"varint,8,opt,name=task,proto3" json:"task,omitempty"`     // the job has no model, and report is the result of its task
+	Scores        []byte                 `protobuf:"bytes,50,opt,name=scores,proto3" json:"scores,omitempty"` // JSON of a coarse metric.Histogram of a binary classifier's scores, for charts
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -687,9 +688,17 @@ func (x *Outcome) GetTask() bool {
 	return false
 }
 
+func (x *Outcome) GetScores() []byte {
+	if x != nil {
+		return x.Scores
+	}
+	return nil
+}
+
 type StatusRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"` // empty for all
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`           // empty for all
+	History       bool                   `protobuf:"varint,50,opt,name=history,proto3" json:"history,omitempty"` // of that job
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -731,14 +740,23 @@ func (x *StatusRequest) GetJob() string {
 	return ""
 }
 
+func (x *StatusRequest) GetHistory() bool {
+	if x != nil {
+		return x.History
+	}
+	return false
+}
+
 type StatusReply struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Coordinator string                 `protobuf:"bytes,1,opt,name=coordinator,proto3" json:"coordinator,omitempty"` // node
 	Members     []*MemberStatus        `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
 	Jobs        []*JobStatus           `protobuf:"bytes,3,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	// The coordinators that the Raft group should have, and its voters that the leader hears from. Both are 0 without a group.
-	CoordinatorsExpected uint32 `protobuf:"varint,4,opt,name=coordinators_expected,json=coordinatorsExpected,proto3" json:"coordinators_expected,omitempty"`
-	CoordinatorsActive   uint32 `protobuf:"varint,5,opt,name=coordinators_active,json=coordinatorsActive,proto3" json:"coordinators_active,omitempty"`
+	CoordinatorsExpected uint32               `protobuf:"varint,4,opt,name=coordinators_expected,json=coordinatorsExpected,proto3" json:"coordinators_expected,omitempty"`
+	CoordinatorsActive   uint32               `protobuf:"varint,5,opt,name=coordinators_active,json=coordinatorsActive,proto3" json:"coordinators_active,omitempty"`
+	Lost                 []*MemberStatus      `protobuf:"bytes,50,rep,name=lost,proto3" json:"lost,omitempty"`                 // nodes whose sessions have ended recently, as they were last heard
+	Coordinators         []*CoordinatorStatus `protobuf:"bytes,51,rep,name=coordinators,proto3" json:"coordinators,omitempty"` // the voters of the Raft group
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -808,6 +826,20 @@ func (x *StatusReply) GetCoordinatorsActive() uint32 {
 	return 0
 }
 
+func (x *StatusReply) GetLost() []*MemberStatus {
+	if x != nil {
+		return x.Lost
+	}
+	return nil
+}
+
+func (x *StatusReply) GetCoordinators() []*CoordinatorStatus {
+	if x != nil {
+		return x.Coordinators
+	}
+	return nil
+}
+
 type MemberStatus struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Node            string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
@@ -819,6 +851,12 @@ type MemberStatus struct {
 	CertificateEnds int64                  `protobuf:"varint,7,opt,name=certificate_ends,json=certificateEnds,proto3" json:"certificate_ends,omitempty"` // as in Heartbeat
 	CertificateLate bool                   `protobuf:"varint,8,opt,name=certificate_late,json=certificateLate,proto3" json:"certificate_late,omitempty"`
 	Copies          []string               `protobuf:"bytes,9,rep,name=copies,proto3" json:"copies,omitempty"` // of ranges, that could take over: "job/range"
+	Version         string                 `protobuf:"bytes,50,opt,name=version,proto3" json:"version,omitempty"`
+	Memory          int64                  `protobuf:"varint,51,opt,name=memory,proto3" json:"memory,omitempty"` // as in Heartbeat
+	MemoryLimit     int64                  `protobuf:"varint,52,opt,name=memory_limit,json=memoryLimit,proto3" json:"memory_limit,omitempty"`
+	Resources       *Resources             `protobuf:"bytes,53,opt,name=resources,proto3" json:"resources,omitempty"`
+	Cause           string                 `protobuf:"bytes,54,opt,name=cause,proto3" json:"cause,omitempty"`      // why a lost node's session has ended
+	Drained         bool                   `protobuf:"varint,55,opt,name=drained,proto3" json:"drained,omitempty"` // it has left on request
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -916,6 +954,48 @@ func (x *MemberStatus) GetCopies() []string {
 	return nil
 }
 
+func (x *MemberStatus) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
+func (x *MemberStatus) GetMemory() int64 {
+	if x != nil {
+		return x.Memory
+	}
+	return 0
+}
+
+func (x *MemberStatus) GetMemoryLimit() int64 {
+	if x != nil {
+		return x.MemoryLimit
+	}
+	return 0
+}
+
+func (x *MemberStatus) GetResources() *Resources {
+	if x != nil {
+		return x.Resources
+	}
+	return nil
+}
+
+func (x *MemberStatus) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *MemberStatus) GetDrained() bool {
+	if x != nil {
+		return x.Drained
+	}
+	return false
+}
+
 type JobStatus struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Job            string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
@@ -952,8 +1032,19 @@ type JobStatus struct {
 	DeliveryFailed bool                   `protobuf:"varint,32,opt,name=delivery_failed,json=deliveryFailed,proto3" json:"delivery_failed,omitempty"` // a node has seen the output, and could not write them
 	Task           string                 `protobuf:"bytes,33,opt,name=task,proto3" json:"task,omitempty"`                                            // the kind of its task, empty for a job that trains
 	Stream         []byte                 `protobuf:"bytes,40,opt,name=stream,proto3" json:"stream,omitempty"`                                        // JSON of artifact.Stream, of a stream job
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// These are coordinator.Outlook. A time of 0 is unknown.
+	Left          float64   `protobuf:"fixed64,50,opt,name=left,proto3" json:"left,omitempty"` // seconds
+	LeftAtMost    float64   `protobuf:"fixed64,51,opt,name=left_at_most,json=leftAtMost,proto3" json:"left_at_most,omitempty"`
+	Progress      *float64  `protobuf:"fixed64,52,opt,name=progress,proto3,oneof" json:"progress,omitempty"`
+	Converges     bool      `protobuf:"varint,53,opt,name=converges,proto3" json:"converges,omitempty"`
+	Stage         string    `protobuf:"bytes,54,opt,name=stage,proto3" json:"stage,omitempty"`
+	Kind          string    `protobuf:"bytes,55,opt,name=kind,proto3" json:"kind,omitempty"`       // of the model
+	Method        string    `protobuf:"bytes,56,opt,name=method,proto3" json:"method,omitempty"`   // the optimizer or training method; empty until it is chosen
+	Data          string    `protobuf:"bytes,57,opt,name=data,proto3" json:"data,omitempty"`       // where its rows are, without secrets
+	Score         *JobScore `protobuf:"bytes,58,opt,name=score,proto3" json:"score,omitempty"`     // of a job that is done
+	History       []byte    `protobuf:"bytes,59,opt,name=history,proto3" json:"history,omitempty"` // JSON of report.History, if it was asked for
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobStatus) Reset() {
@@ -1224,6 +1315,137 @@ func (x *JobStatus) GetStream() []byte {
 	return nil
 }
 
+func (x *JobStatus) GetLeft() float64 {
+	if x != nil {
+		return x.Left
+	}
+	return 0
+}
+
+func (x *JobStatus) GetLeftAtMost() float64 {
+	if x != nil {
+		return x.LeftAtMost
+	}
+	return 0
+}
+
+func (x *JobStatus) GetProgress() float64 {
+	if x != nil && x.Progress != nil {
+		return *x.Progress
+	}
+	return 0
+}
+
+func (x *JobStatus) GetConverges() bool {
+	if x != nil {
+		return x.Converges
+	}
+	return false
+}
+
+func (x *JobStatus) GetStage() string {
+	if x != nil {
+		return x.Stage
+	}
+	return ""
+}
+
+func (x *JobStatus) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *JobStatus) GetMethod() string {
+	if x != nil {
+		return x.Method
+	}
+	return ""
+}
+
+func (x *JobStatus) GetData() string {
+	if x != nil {
+		return x.Data
+	}
+	return ""
+}
+
+func (x *JobStatus) GetScore() *JobScore {
+	if x != nil {
+		return x.Score
+	}
+	return nil
+}
+
+func (x *JobStatus) GetHistory() []byte {
+	if x != nil {
+		return x.History
+	}
+	return nil
+}
+
+// JobScore is the main metric of a job.
+type JobScore struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Set           string                 `protobuf:"bytes,1,opt,name=set,proto3" json:"set,omitempty"`
+	Metric        string                 `protobuf:"bytes,2,opt,name=metric,proto3" json:"metric,omitempty"`
+	Value         float64                `protobuf:"fixed64,3,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobScore) Reset() {
+	*x = JobScore{}
+	mi := &file_parley_v1_cluster_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobScore) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobScore) ProtoMessage() {}
+
+func (x *JobScore) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_cluster_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobScore.ProtoReflect.Descriptor instead.
+func (*JobScore) Descriptor() ([]byte, []int) {
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *JobScore) GetSet() string {
+	if x != nil {
+		return x.Set
+	}
+	return ""
+}
+
+func (x *JobScore) GetMetric() string {
+	if x != nil {
+		return x.Metric
+	}
+	return ""
+}
+
+func (x *JobScore) GetValue() float64 {
+	if x != nil {
+		return x.Value
+	}
+	return 0
+}
+
 // Timing is where the time of a job's workers goes.
 type Timing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1235,7 +1457,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[13]
+	mi := &file_parley_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1247,7 +1469,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[13]
+	mi := &file_parley_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1260,7 +1482,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Timing) GetPerEpoch() uint64 {
@@ -1288,7 +1510,7 @@ type WorkerTiming struct {
 
 func (x *WorkerTiming) Reset() {
 	*x = WorkerTiming{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[14]
+	mi := &file_parley_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1300,7 +1522,7 @@ func (x *WorkerTiming) String() string {
 func (*WorkerTiming) ProtoMessage() {}
 
 func (x *WorkerTiming) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[14]
+	mi := &file_parley_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1313,7 +1535,7 @@ func (x *WorkerTiming) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerTiming.ProtoReflect.Descriptor instead.
 func (*WorkerTiming) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *WorkerTiming) GetWorker() uint32 {
@@ -1347,7 +1569,7 @@ type StopRequest struct {
 
 func (x *StopRequest) Reset() {
 	*x = StopRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[15]
+	mi := &file_parley_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1359,7 +1581,7 @@ func (x *StopRequest) String() string {
 func (*StopRequest) ProtoMessage() {}
 
 func (x *StopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[15]
+	mi := &file_parley_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1372,7 +1594,7 @@ func (x *StopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopRequest.ProtoReflect.Descriptor instead.
 func (*StopRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *StopRequest) GetJob() string {
@@ -1397,7 +1619,7 @@ type StopReply struct {
 
 func (x *StopReply) Reset() {
 	*x = StopReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[16]
+	mi := &file_parley_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1409,7 +1631,7 @@ func (x *StopReply) String() string {
 func (*StopReply) ProtoMessage() {}
 
 func (x *StopReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[16]
+	mi := &file_parley_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1422,7 +1644,7 @@ func (x *StopReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopReply.ProtoReflect.Descriptor instead.
 func (*StopReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 type ScaleRequest struct {
@@ -1436,7 +1658,7 @@ type ScaleRequest struct {
 
 func (x *ScaleRequest) Reset() {
 	*x = ScaleRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[17]
+	mi := &file_parley_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1448,7 +1670,7 @@ func (x *ScaleRequest) String() string {
 func (*ScaleRequest) ProtoMessage() {}
 
 func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[17]
+	mi := &file_parley_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1461,7 +1683,7 @@ func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleRequest.ProtoReflect.Descriptor instead.
 func (*ScaleRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ScaleRequest) GetJob() string {
@@ -1493,7 +1715,7 @@ type ScaleReply struct {
 
 func (x *ScaleReply) Reset() {
 	*x = ScaleReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[18]
+	mi := &file_parley_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1505,7 +1727,7 @@ func (x *ScaleReply) String() string {
 func (*ScaleReply) ProtoMessage() {}
 
 func (x *ScaleReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[18]
+	mi := &file_parley_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1518,7 +1740,7 @@ func (x *ScaleReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleReply.ProtoReflect.Descriptor instead.
 func (*ScaleReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 type RemoveRequest struct {
@@ -1531,7 +1753,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[19]
+	mi := &file_parley_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1543,7 +1765,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[19]
+	mi := &file_parley_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1556,7 +1778,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RemoveRequest) GetJob() string {
@@ -1581,7 +1803,7 @@ type RemoveReply struct {
 
 func (x *RemoveReply) Reset() {
 	*x = RemoveReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[20]
+	mi := &file_parley_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1593,7 +1815,7 @@ func (x *RemoveReply) String() string {
 func (*RemoveReply) ProtoMessage() {}
 
 func (x *RemoveReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[20]
+	mi := &file_parley_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1606,7 +1828,7 @@ func (x *RemoveReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveReply.ProtoReflect.Descriptor instead.
 func (*RemoveReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 type FetchRequest struct {
@@ -1622,7 +1844,7 @@ type FetchRequest struct {
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[21]
+	mi := &file_parley_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1634,7 +1856,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[21]
+	mi := &file_parley_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1647,7 +1869,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *FetchRequest) GetJob() string {
@@ -1676,13 +1898,14 @@ type FetchReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Data          []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
+	Size          int64                  `protobuf:"varint,50,opt,name=size,proto3" json:"size,omitempty"` // of a model's whole file; 0: unknown
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FetchReply) Reset() {
 	*x = FetchReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[22]
+	mi := &file_parley_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1694,7 +1917,7 @@ func (x *FetchReply) String() string {
 func (*FetchReply) ProtoMessage() {}
 
 func (x *FetchReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[22]
+	mi := &file_parley_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1707,7 +1930,7 @@ func (x *FetchReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchReply.ProtoReflect.Descriptor instead.
 func (*FetchReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *FetchReply) GetName() string {
@@ -1724,6 +1947,13 @@ func (x *FetchReply) GetData() []byte {
 	return nil
 }
 
+func (x *FetchReply) GetSize() int64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
 type StepRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Messages      [][]byte               `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"` // of Raft, in order
@@ -1733,7 +1963,7 @@ type StepRequest struct {
 
 func (x *StepRequest) Reset() {
 	*x = StepRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[23]
+	mi := &file_parley_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1745,7 +1975,7 @@ func (x *StepRequest) String() string {
 func (*StepRequest) ProtoMessage() {}
 
 func (x *StepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[23]
+	mi := &file_parley_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1758,7 +1988,7 @@ func (x *StepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepRequest.ProtoReflect.Descriptor instead.
 func (*StepRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *StepRequest) GetMessages() [][]byte {
@@ -1776,7 +2006,7 @@ type StepReply struct {
 
 func (x *StepReply) Reset() {
 	*x = StepReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[24]
+	mi := &file_parley_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1788,7 +2018,7 @@ func (x *StepReply) String() string {
 func (*StepReply) ProtoMessage() {}
 
 func (x *StepReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[24]
+	mi := &file_parley_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1801,7 +2031,7 @@ func (x *StepReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepReply.ProtoReflect.Descriptor instead.
 func (*StepReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 type CopyRequest struct {
@@ -1813,7 +2043,7 @@ type CopyRequest struct {
 
 func (x *CopyRequest) Reset() {
 	*x = CopyRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[25]
+	mi := &file_parley_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1825,7 +2055,7 @@ func (x *CopyRequest) String() string {
 func (*CopyRequest) ProtoMessage() {}
 
 func (x *CopyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[25]
+	mi := &file_parley_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1838,7 +2068,7 @@ func (x *CopyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRequest.ProtoReflect.Descriptor instead.
 func (*CopyRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *CopyRequest) GetApplied() uint64 {
@@ -1859,7 +2089,7 @@ type KeepRequest struct {
 
 func (x *KeepRequest) Reset() {
 	*x = KeepRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[26]
+	mi := &file_parley_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1871,7 +2101,7 @@ func (x *KeepRequest) String() string {
 func (*KeepRequest) ProtoMessage() {}
 
 func (x *KeepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[26]
+	mi := &file_parley_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1884,7 +2114,7 @@ func (x *KeepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRequest.ProtoReflect.Descriptor instead.
 func (*KeepRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *KeepRequest) GetJob() string {
@@ -1916,7 +2146,7 @@ type KeepReply struct {
 
 func (x *KeepReply) Reset() {
 	*x = KeepReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[27]
+	mi := &file_parley_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1928,7 +2158,7 @@ func (x *KeepReply) String() string {
 func (*KeepReply) ProtoMessage() {}
 
 func (x *KeepReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[27]
+	mi := &file_parley_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1941,7 +2171,7 @@ func (x *KeepReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepReply.ProtoReflect.Descriptor instead.
 func (*KeepReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 type CoordinatorsRequest struct {
@@ -1952,7 +2182,7 @@ type CoordinatorsRequest struct {
 
 func (x *CoordinatorsRequest) Reset() {
 	*x = CoordinatorsRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[28]
+	mi := &file_parley_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1964,7 +2194,7 @@ func (x *CoordinatorsRequest) String() string {
 func (*CoordinatorsRequest) ProtoMessage() {}
 
 func (x *CoordinatorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[28]
+	mi := &file_parley_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1977,7 +2207,7 @@ func (x *CoordinatorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorsRequest.ProtoReflect.Descriptor instead.
 func (*CoordinatorsRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 type CoordinatorsReply struct {
@@ -1989,7 +2219,7 @@ type CoordinatorsReply struct {
 
 func (x *CoordinatorsReply) Reset() {
 	*x = CoordinatorsReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[29]
+	mi := &file_parley_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2001,7 +2231,7 @@ func (x *CoordinatorsReply) String() string {
 func (*CoordinatorsReply) ProtoMessage() {}
 
 func (x *CoordinatorsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[29]
+	mi := &file_parley_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2014,7 +2244,7 @@ func (x *CoordinatorsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorsReply.ProtoReflect.Descriptor instead.
 func (*CoordinatorsReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *CoordinatorsReply) GetMembers() []*CoordinatorStatus {
@@ -2036,7 +2266,7 @@ type CoordinatorStatus struct {
 
 func (x *CoordinatorStatus) Reset() {
 	*x = CoordinatorStatus{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[30]
+	mi := &file_parley_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2048,7 +2278,7 @@ func (x *CoordinatorStatus) String() string {
 func (*CoordinatorStatus) ProtoMessage() {}
 
 func (x *CoordinatorStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[30]
+	mi := &file_parley_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2061,7 +2291,7 @@ func (x *CoordinatorStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorStatus.ProtoReflect.Descriptor instead.
 func (*CoordinatorStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *CoordinatorStatus) GetId() string {
@@ -2102,7 +2332,7 @@ type DismissRequest struct {
 
 func (x *DismissRequest) Reset() {
 	*x = DismissRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[31]
+	mi := &file_parley_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2114,7 +2344,7 @@ func (x *DismissRequest) String() string {
 func (*DismissRequest) ProtoMessage() {}
 
 func (x *DismissRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[31]
+	mi := &file_parley_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2127,7 +2357,7 @@ func (x *DismissRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissRequest.ProtoReflect.Descriptor instead.
 func (*DismissRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *DismissRequest) GetId() string {
@@ -2152,7 +2382,7 @@ type DismissReply struct {
 
 func (x *DismissReply) Reset() {
 	*x = DismissReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[32]
+	mi := &file_parley_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2164,7 +2394,7 @@ func (x *DismissReply) String() string {
 func (*DismissReply) ProtoMessage() {}
 
 func (x *DismissReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[32]
+	mi := &file_parley_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2177,14 +2407,14 @@ func (x *DismissReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReply.ProtoReflect.Descriptor instead.
 func (*DismissReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 var File_parley_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x17parley/v1/cluster.proto\x12\tparley.v1\x1a\x14parley/v1/data.proto\"q\n" +
+	"\x17parley/v1/cluster.proto\x12\tparley.v1\x1a\x17parley/v1/control.proto\x1a\x14parley/v1/data.proto\"q\n" +
 	"\x0fDescribeRequest\x12\x14\n" +
 	"\x05label\x18\x01 \x01(\tR\x05label\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x18\n" +
@@ -2229,7 +2459,7 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x06events\x18\x01 \x03(\fR\x06events\x12,\n" +
 	"\x06status\x18\x02 \x01(\v2\x14.parley.v1.JobStatusR\x06status\x12,\n" +
 	"\aoutcome\x18\x03 \x01(\v2\x12.parley.v1.OutcomeR\aoutcome\x12\x14\n" +
-	"\x05group\x18\x04 \x03(\tR\x05group\"\xea\x01\n" +
+	"\x05group\x18\x04 \x03(\tR\x05group\"\x82\x02\n" +
 	"\aOutcome\x12&\n" +
 	"\x05fault\x18\x01 \x01(\v2\x10.parley.v1.FaultR\x05fault\x12\x18\n" +
 	"\astopped\x18\x02 \x01(\bR\astopped\x12\x16\n" +
@@ -2240,15 +2470,19 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"checkpoint\x18\x06 \x01(\x04R\n" +
 	"checkpoint\x12%\n" +
 	"\x0ehas_checkpoint\x18\a \x01(\bR\rhasCheckpoint\x12\x12\n" +
-	"\x04task\x18\b \x01(\bR\x04task\"!\n" +
+	"\x04task\x18\b \x01(\bR\x04task\x12\x16\n" +
+	"\x06scores\x182 \x01(\fR\x06scores\";\n" +
 	"\rStatusRequest\x12\x10\n" +
-	"\x03job\x18\x01 \x01(\tR\x03job\"\xf2\x01\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x18\n" +
+	"\ahistory\x182 \x01(\bR\ahistory\"\xe1\x02\n" +
 	"\vStatusReply\x12 \n" +
 	"\vcoordinator\x18\x01 \x01(\tR\vcoordinator\x121\n" +
 	"\amembers\x18\x02 \x03(\v2\x17.parley.v1.MemberStatusR\amembers\x12(\n" +
 	"\x04jobs\x18\x03 \x03(\v2\x14.parley.v1.JobStatusR\x04jobs\x123\n" +
 	"\x15coordinators_expected\x18\x04 \x01(\rR\x14coordinatorsExpected\x12/\n" +
-	"\x13coordinators_active\x18\x05 \x01(\rR\x12coordinatorsActive\"\x84\x02\n" +
+	"\x13coordinators_active\x18\x05 \x01(\rR\x12coordinatorsActive\x12+\n" +
+	"\x04lost\x182 \x03(\v2\x17.parley.v1.MemberStatusR\x04lost\x12@\n" +
+	"\fcoordinators\x183 \x03(\v2\x1c.parley.v1.CoordinatorStatusR\fcoordinators\"\xbd\x03\n" +
 	"\fMemberStatus\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04bind\x18\x02 \x01(\tR\x04bind\x12\x14\n" +
@@ -2258,7 +2492,13 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x06ranges\x18\x06 \x03(\tR\x06ranges\x12)\n" +
 	"\x10certificate_ends\x18\a \x01(\x03R\x0fcertificateEnds\x12)\n" +
 	"\x10certificate_late\x18\b \x01(\bR\x0fcertificateLate\x12\x16\n" +
-	"\x06copies\x18\t \x03(\tR\x06copies\"\xe4\x06\n" +
+	"\x06copies\x18\t \x03(\tR\x06copies\x12\x18\n" +
+	"\aversion\x182 \x01(\tR\aversion\x12\x16\n" +
+	"\x06memory\x183 \x01(\x03R\x06memory\x12!\n" +
+	"\fmemory_limit\x184 \x01(\x03R\vmemoryLimit\x122\n" +
+	"\tresources\x185 \x01(\v2\x14.parley.v1.ResourcesR\tresources\x12\x14\n" +
+	"\x05cause\x186 \x01(\tR\x05cause\x12\x18\n" +
+	"\adrained\x187 \x01(\bR\adrained\"\x81\t\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -2297,7 +2537,23 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\vundelivered\x18\x1f \x01(\tR\vundelivered\x12'\n" +
 	"\x0fdelivery_failed\x18  \x01(\bR\x0edeliveryFailed\x12\x12\n" +
 	"\x04task\x18! \x01(\tR\x04task\x12\x16\n" +
-	"\x06stream\x18( \x01(\fR\x06stream\"X\n" +
+	"\x06stream\x18( \x01(\fR\x06stream\x12\x12\n" +
+	"\x04left\x182 \x01(\x01R\x04left\x12 \n" +
+	"\fleft_at_most\x183 \x01(\x01R\n" +
+	"leftAtMost\x12\x1f\n" +
+	"\bprogress\x184 \x01(\x01H\x00R\bprogress\x88\x01\x01\x12\x1c\n" +
+	"\tconverges\x185 \x01(\bR\tconverges\x12\x14\n" +
+	"\x05stage\x186 \x01(\tR\x05stage\x12\x12\n" +
+	"\x04kind\x187 \x01(\tR\x04kind\x12\x16\n" +
+	"\x06method\x188 \x01(\tR\x06method\x12\x12\n" +
+	"\x04data\x189 \x01(\tR\x04data\x12)\n" +
+	"\x05score\x18: \x01(\v2\x13.parley.v1.JobScoreR\x05score\x12\x18\n" +
+	"\ahistory\x18; \x01(\fR\ahistoryB\v\n" +
+	"\t_progress\"J\n" +
+	"\bJobScore\x12\x10\n" +
+	"\x03set\x18\x01 \x01(\tR\x03set\x12\x16\n" +
+	"\x06metric\x18\x02 \x01(\tR\x06metric\x12\x14\n" +
+	"\x05value\x18\x03 \x01(\x01R\x05value\"X\n" +
 	"\x06Timing\x12\x1b\n" +
 	"\tper_epoch\x18\x01 \x01(\x04R\bperEpoch\x121\n" +
 	"\aworkers\x18\x02 \x03(\v2\x17.parley.v1.WorkerTimingR\aworkers\"b\n" +
@@ -2323,11 +2579,12 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\fFetchRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x12\n" +
-	"\x04pass\x18\x03 \x01(\tR\x04pass\"4\n" +
+	"\x04pass\x18\x03 \x01(\tR\x04pass\"H\n" +
 	"\n" +
 	"FetchReply\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
-	"\x04data\x18\x02 \x01(\fR\x04data\")\n" +
+	"\x04data\x18\x02 \x01(\fR\x04data\x12\x12\n" +
+	"\x04size\x182 \x01(\x03R\x04size\")\n" +
 	"\vStepRequest\x12\x1a\n" +
 	"\bmessages\x18\x01 \x03(\fR\bmessages\"\v\n" +
 	"\tStepReply\"'\n" +
@@ -2382,7 +2639,7 @@ func file_parley_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_parley_v1_cluster_proto_rawDescData
 }
 
-var file_parley_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
+var file_parley_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
 var file_parley_v1_cluster_proto_goTypes = []any{
 	(*DescribeRequest)(nil),     // 0: parley.v1.DescribeRequest
 	(*DescribeReply)(nil),       // 1: parley.v1.DescribeReply
@@ -2397,75 +2654,81 @@ var file_parley_v1_cluster_proto_goTypes = []any{
 	(*StatusReply)(nil),         // 10: parley.v1.StatusReply
 	(*MemberStatus)(nil),        // 11: parley.v1.MemberStatus
 	(*JobStatus)(nil),           // 12: parley.v1.JobStatus
-	(*Timing)(nil),              // 13: parley.v1.Timing
-	(*WorkerTiming)(nil),        // 14: parley.v1.WorkerTiming
-	(*StopRequest)(nil),         // 15: parley.v1.StopRequest
-	(*StopReply)(nil),           // 16: parley.v1.StopReply
-	(*ScaleRequest)(nil),        // 17: parley.v1.ScaleRequest
-	(*ScaleReply)(nil),          // 18: parley.v1.ScaleReply
-	(*RemoveRequest)(nil),       // 19: parley.v1.RemoveRequest
-	(*RemoveReply)(nil),         // 20: parley.v1.RemoveReply
-	(*FetchRequest)(nil),        // 21: parley.v1.FetchRequest
-	(*FetchReply)(nil),          // 22: parley.v1.FetchReply
-	(*StepRequest)(nil),         // 23: parley.v1.StepRequest
-	(*StepReply)(nil),           // 24: parley.v1.StepReply
-	(*CopyRequest)(nil),         // 25: parley.v1.CopyRequest
-	(*KeepRequest)(nil),         // 26: parley.v1.KeepRequest
-	(*KeepReply)(nil),           // 27: parley.v1.KeepReply
-	(*CoordinatorsRequest)(nil), // 28: parley.v1.CoordinatorsRequest
-	(*CoordinatorsReply)(nil),   // 29: parley.v1.CoordinatorsReply
-	(*CoordinatorStatus)(nil),   // 30: parley.v1.CoordinatorStatus
-	(*DismissRequest)(nil),      // 31: parley.v1.DismissRequest
-	(*DismissReply)(nil),        // 32: parley.v1.DismissReply
-	(*Claim)(nil),               // 33: parley.v1.Claim
-	(*Fault)(nil),               // 34: parley.v1.Fault
-	(*Spent)(nil),               // 35: parley.v1.Spent
+	(*JobScore)(nil),            // 13: parley.v1.JobScore
+	(*Timing)(nil),              // 14: parley.v1.Timing
+	(*WorkerTiming)(nil),        // 15: parley.v1.WorkerTiming
+	(*StopRequest)(nil),         // 16: parley.v1.StopRequest
+	(*StopReply)(nil),           // 17: parley.v1.StopReply
+	(*ScaleRequest)(nil),        // 18: parley.v1.ScaleRequest
+	(*ScaleReply)(nil),          // 19: parley.v1.ScaleReply
+	(*RemoveRequest)(nil),       // 20: parley.v1.RemoveRequest
+	(*RemoveReply)(nil),         // 21: parley.v1.RemoveReply
+	(*FetchRequest)(nil),        // 22: parley.v1.FetchRequest
+	(*FetchReply)(nil),          // 23: parley.v1.FetchReply
+	(*StepRequest)(nil),         // 24: parley.v1.StepRequest
+	(*StepReply)(nil),           // 25: parley.v1.StepReply
+	(*CopyRequest)(nil),         // 26: parley.v1.CopyRequest
+	(*KeepRequest)(nil),         // 27: parley.v1.KeepRequest
+	(*KeepReply)(nil),           // 28: parley.v1.KeepReply
+	(*CoordinatorsRequest)(nil), // 29: parley.v1.CoordinatorsRequest
+	(*CoordinatorsReply)(nil),   // 30: parley.v1.CoordinatorsReply
+	(*CoordinatorStatus)(nil),   // 31: parley.v1.CoordinatorStatus
+	(*DismissRequest)(nil),      // 32: parley.v1.DismissRequest
+	(*DismissReply)(nil),        // 33: parley.v1.DismissReply
+	(*Claim)(nil),               // 34: parley.v1.Claim
+	(*Fault)(nil),               // 35: parley.v1.Fault
+	(*Resources)(nil),           // 36: parley.v1.Resources
+	(*Spent)(nil),               // 37: parley.v1.Spent
 }
 var file_parley_v1_cluster_proto_depIdxs = []int32{
 	2,  // 0: parley.v1.DescribeReply.members:type_name -> parley.v1.Member
-	33, // 1: parley.v1.SubmitRequest.claim:type_name -> parley.v1.Claim
+	34, // 1: parley.v1.SubmitRequest.claim:type_name -> parley.v1.Claim
 	12, // 2: parley.v1.WatchReply.status:type_name -> parley.v1.JobStatus
 	8,  // 3: parley.v1.WatchReply.outcome:type_name -> parley.v1.Outcome
-	34, // 4: parley.v1.Outcome.fault:type_name -> parley.v1.Fault
+	35, // 4: parley.v1.Outcome.fault:type_name -> parley.v1.Fault
 	11, // 5: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
 	12, // 6: parley.v1.StatusReply.jobs:type_name -> parley.v1.JobStatus
-	13, // 7: parley.v1.JobStatus.timing:type_name -> parley.v1.Timing
-	14, // 8: parley.v1.Timing.workers:type_name -> parley.v1.WorkerTiming
-	35, // 9: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
-	30, // 10: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
-	0,  // 11: parley.v1.Cluster.Describe:input_type -> parley.v1.DescribeRequest
-	4,  // 12: parley.v1.Jobs.Submit:input_type -> parley.v1.SubmitRequest
-	6,  // 13: parley.v1.Jobs.Watch:input_type -> parley.v1.WatchRequest
-	9,  // 14: parley.v1.Jobs.Status:input_type -> parley.v1.StatusRequest
-	15, // 15: parley.v1.Jobs.Stop:input_type -> parley.v1.StopRequest
-	17, // 16: parley.v1.Jobs.Scale:input_type -> parley.v1.ScaleRequest
-	19, // 17: parley.v1.Jobs.Remove:input_type -> parley.v1.RemoveRequest
-	3,  // 18: parley.v1.Jobs.Backup:input_type -> parley.v1.BackupRequest
-	21, // 19: parley.v1.Models.Fetch:input_type -> parley.v1.FetchRequest
-	23, // 20: parley.v1.Council.Step:input_type -> parley.v1.StepRequest
-	25, // 21: parley.v1.Council.Copy:input_type -> parley.v1.CopyRequest
-	26, // 22: parley.v1.Council.Keep:input_type -> parley.v1.KeepRequest
-	28, // 23: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
-	31, // 24: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
-	1,  // 25: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
-	5,  // 26: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
-	7,  // 27: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
-	10, // 28: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
-	16, // 29: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
-	18, // 30: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
-	20, // 31: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
-	22, // 32: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
-	22, // 33: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
-	24, // 34: parley.v1.Council.Step:output_type -> parley.v1.StepReply
-	22, // 35: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
-	27, // 36: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
-	29, // 37: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
-	32, // 38: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
-	25, // [25:39] is the sub-list for method output_type
-	11, // [11:25] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	11, // 7: parley.v1.StatusReply.lost:type_name -> parley.v1.MemberStatus
+	31, // 8: parley.v1.StatusReply.coordinators:type_name -> parley.v1.CoordinatorStatus
+	36, // 9: parley.v1.MemberStatus.resources:type_name -> parley.v1.Resources
+	14, // 10: parley.v1.JobStatus.timing:type_name -> parley.v1.Timing
+	13, // 11: parley.v1.JobStatus.score:type_name -> parley.v1.JobScore
+	15, // 12: parley.v1.Timing.workers:type_name -> parley.v1.WorkerTiming
+	37, // 13: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
+	31, // 14: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
+	0,  // 15: parley.v1.Cluster.Describe:input_type -> parley.v1.DescribeRequest
+	4,  // 16: parley.v1.Jobs.Submit:input_type -> parley.v1.SubmitRequest
+	6,  // 17: parley.v1.Jobs.Watch:input_type -> parley.v1.WatchRequest
+	9,  // 18: parley.v1.Jobs.Status:input_type -> parley.v1.StatusRequest
+	16, // 19: parley.v1.Jobs.Stop:input_type -> parley.v1.StopRequest
+	18, // 20: parley.v1.Jobs.Scale:input_type -> parley.v1.ScaleRequest
+	20, // 21: parley.v1.Jobs.Remove:input_type -> parley.v1.RemoveRequest
+	3,  // 22: parley.v1.Jobs.Backup:input_type -> parley.v1.BackupRequest
+	22, // 23: parley.v1.Models.Fetch:input_type -> parley.v1.FetchRequest
+	24, // 24: parley.v1.Council.Step:input_type -> parley.v1.StepRequest
+	26, // 25: parley.v1.Council.Copy:input_type -> parley.v1.CopyRequest
+	27, // 26: parley.v1.Council.Keep:input_type -> parley.v1.KeepRequest
+	29, // 27: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
+	32, // 28: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
+	1,  // 29: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
+	5,  // 30: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
+	7,  // 31: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
+	10, // 32: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
+	17, // 33: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
+	19, // 34: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
+	21, // 35: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
+	23, // 36: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
+	23, // 37: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
+	25, // 38: parley.v1.Council.Step:output_type -> parley.v1.StepReply
+	23, // 39: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
+	28, // 40: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
+	30, // 41: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
+	33, // 42: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
+	29, // [29:43] is the sub-list for method output_type
+	15, // [15:29] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_cluster_proto_init() }
@@ -2473,14 +2736,16 @@ func file_parley_v1_cluster_proto_init() {
 	if File_parley_v1_cluster_proto != nil {
 		return
 	}
+	file_parley_v1_control_proto_init()
 	file_parley_v1_data_proto_init()
+	file_parley_v1_cluster_proto_msgTypes[12].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_cluster_proto_rawDesc), len(file_parley_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   33,
+			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   4,
 		},

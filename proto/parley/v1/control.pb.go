@@ -651,6 +651,7 @@ type Heartbeat struct {
 	MemoryLimit     int64                  `protobuf:"varint,7,opt,name=memory_limit,json=memoryLimit,proto3" json:"memory_limit,omitempty"`             // and that it may use; 0: nobody knows
 	CertificateEnds int64                  `protobuf:"varint,8,opt,name=certificate_ends,json=certificateEnds,proto3" json:"certificate_ends,omitempty"` // seconds since 1970; 0: the cluster has no keys
 	CertificateLate bool                   `protobuf:"varint,9,opt,name=certificate_late,json=certificateLate,proto3" json:"certificate_late,omitempty"` // it should have been renewed by now
+	Resources       *Resources             `protobuf:"bytes,50,opt,name=resources,proto3" json:"resources,omitempty"`                                    // unset until they are measured
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -748,6 +749,98 @@ func (x *Heartbeat) GetCertificateLate() bool {
 	return false
 }
 
+func (x *Heartbeat) GetResources() *Resources {
+	if x != nil {
+		return x.Resources
+	}
+	return nil
+}
+
+// Resources is what a node has used in the last seconds. A capacity of 0 is unknown, and so is its use.
+type Resources struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Cpu           float64                `protobuf:"fixed64,1,opt,name=cpu,proto3" json:"cpu,omitempty"`    // cores that the process keeps busy
+	Cores         uint32                 `protobuf:"varint,2,opt,name=cores,proto3" json:"cores,omitempty"` // that it may use
+	Disk          int64                  `protobuf:"varint,3,opt,name=disk,proto3" json:"disk,omitempty"`   // bytes of the data directory's file system
+	DiskFree      int64                  `protobuf:"varint,4,opt,name=disk_free,json=diskFree,proto3" json:"disk_free,omitempty"`
+	Sent          *float64               `protobuf:"fixed64,5,opt,name=sent,proto3,oneof" json:"sent,omitempty"` // bytes per second, of the node's network interface
+	Received      *float64               `protobuf:"fixed64,6,opt,name=received,proto3,oneof" json:"received,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Resources) Reset() {
+	*x = Resources{}
+	mi := &file_parley_v1_control_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Resources) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Resources) ProtoMessage() {}
+
+func (x *Resources) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_control_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Resources.ProtoReflect.Descriptor instead.
+func (*Resources) Descriptor() ([]byte, []int) {
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Resources) GetCpu() float64 {
+	if x != nil {
+		return x.Cpu
+	}
+	return 0
+}
+
+func (x *Resources) GetCores() uint32 {
+	if x != nil {
+		return x.Cores
+	}
+	return 0
+}
+
+func (x *Resources) GetDisk() int64 {
+	if x != nil {
+		return x.Disk
+	}
+	return 0
+}
+
+func (x *Resources) GetDiskFree() int64 {
+	if x != nil {
+		return x.DiskFree
+	}
+	return 0
+}
+
+func (x *Resources) GetSent() float64 {
+	if x != nil && x.Sent != nil {
+		return *x.Sent
+	}
+	return 0
+}
+
+func (x *Resources) GetReceived() float64 {
+	if x != nil && x.Received != nil {
+		return *x.Received
+	}
+	return 0
+}
+
 type WorkerStatus struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
@@ -763,7 +856,7 @@ type WorkerStatus struct {
 
 func (x *WorkerStatus) Reset() {
 	*x = WorkerStatus{}
-	mi := &file_parley_v1_control_proto_msgTypes[5]
+	mi := &file_parley_v1_control_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -775,7 +868,7 @@ func (x *WorkerStatus) String() string {
 func (*WorkerStatus) ProtoMessage() {}
 
 func (x *WorkerStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[5]
+	mi := &file_parley_v1_control_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -788,7 +881,7 @@ func (x *WorkerStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerStatus.ProtoReflect.Descriptor instead.
 func (*WorkerStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{5}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *WorkerStatus) GetJob() string {
@@ -861,7 +954,7 @@ type RangeStatus struct {
 
 func (x *RangeStatus) Reset() {
 	*x = RangeStatus{}
-	mi := &file_parley_v1_control_proto_msgTypes[6]
+	mi := &file_parley_v1_control_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -873,7 +966,7 @@ func (x *RangeStatus) String() string {
 func (*RangeStatus) ProtoMessage() {}
 
 func (x *RangeStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[6]
+	mi := &file_parley_v1_control_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -886,7 +979,7 @@ func (x *RangeStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RangeStatus.ProtoReflect.Descriptor instead.
 func (*RangeStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{6}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *RangeStatus) GetJob() string {
@@ -984,13 +1077,14 @@ type Tally struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Rows          int64                  `protobuf:"varint,1,opt,name=rows,proto3" json:"rows,omitempty"`
 	Loss          float64                `protobuf:"fixed64,2,opt,name=loss,proto3" json:"loss,omitempty"`
+	Step          *Step                  `protobuf:"bytes,50,opt,name=step,proto3" json:"step,omitempty"` // unset unless a full-batch method has reported it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_parley_v1_control_proto_msgTypes[7]
+	mi := &file_parley_v1_control_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1002,7 +1096,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[7]
+	mi := &file_parley_v1_control_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1015,7 +1109,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{7}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Tally) GetRows() int64 {
@@ -1028,6 +1122,90 @@ func (x *Tally) GetRows() int64 {
 func (x *Tally) GetLoss() float64 {
 	if x != nil {
 		return x.Loss
+	}
+	return 0
+}
+
+func (x *Tally) GetStep() *Step {
+	if x != nil {
+		return x.Step
+	}
+	return nil
+}
+
+// Step is ps.Step.
+type Step struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Accepted      bool                   `protobuf:"varint,1,opt,name=accepted,proto3" json:"accepted,omitempty"`
+	Fold          uint32                 `protobuf:"varint,2,opt,name=fold,proto3" json:"fold,omitempty"`
+	Weight        float64                `protobuf:"fixed64,3,opt,name=weight,proto3" json:"weight,omitempty"`
+	Excess        float64                `protobuf:"fixed64,4,opt,name=excess,proto3" json:"excess,omitempty"`
+	Done          float64                `protobuf:"fixed64,5,opt,name=done,proto3" json:"done,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Step) Reset() {
+	*x = Step{}
+	mi := &file_parley_v1_control_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Step) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Step) ProtoMessage() {}
+
+func (x *Step) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_control_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Step.ProtoReflect.Descriptor instead.
+func (*Step) Descriptor() ([]byte, []int) {
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *Step) GetAccepted() bool {
+	if x != nil {
+		return x.Accepted
+	}
+	return false
+}
+
+func (x *Step) GetFold() uint32 {
+	if x != nil {
+		return x.Fold
+	}
+	return 0
+}
+
+func (x *Step) GetWeight() float64 {
+	if x != nil {
+		return x.Weight
+	}
+	return 0
+}
+
+func (x *Step) GetExcess() float64 {
+	if x != nil {
+		return x.Excess
+	}
+	return 0
+}
+
+func (x *Step) GetDone() float64 {
+	if x != nil {
+		return x.Done
 	}
 	return 0
 }
@@ -1046,7 +1224,7 @@ type Scanned struct {
 
 func (x *Scanned) Reset() {
 	*x = Scanned{}
-	mi := &file_parley_v1_control_proto_msgTypes[8]
+	mi := &file_parley_v1_control_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1058,7 +1236,7 @@ func (x *Scanned) String() string {
 func (*Scanned) ProtoMessage() {}
 
 func (x *Scanned) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[8]
+	mi := &file_parley_v1_control_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1071,7 +1249,7 @@ func (x *Scanned) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scanned.ProtoReflect.Descriptor instead.
 func (*Scanned) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{8}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Scanned) GetJob() string {
@@ -1130,7 +1308,7 @@ type Fitted struct {
 
 func (x *Fitted) Reset() {
 	*x = Fitted{}
-	mi := &file_parley_v1_control_proto_msgTypes[9]
+	mi := &file_parley_v1_control_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1142,7 +1320,7 @@ func (x *Fitted) String() string {
 func (*Fitted) ProtoMessage() {}
 
 func (x *Fitted) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[9]
+	mi := &file_parley_v1_control_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1155,7 +1333,7 @@ func (x *Fitted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fitted.ProtoReflect.Descriptor instead.
 func (*Fitted) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{9}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Fitted) GetJob() string {
@@ -1203,7 +1381,7 @@ type Prepared struct {
 
 func (x *Prepared) Reset() {
 	*x = Prepared{}
-	mi := &file_parley_v1_control_proto_msgTypes[10]
+	mi := &file_parley_v1_control_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1215,7 +1393,7 @@ func (x *Prepared) String() string {
 func (*Prepared) ProtoMessage() {}
 
 func (x *Prepared) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[10]
+	mi := &file_parley_v1_control_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1228,7 +1406,7 @@ func (x *Prepared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prepared.ProtoReflect.Descriptor instead.
 func (*Prepared) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{10}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Prepared) GetJob() string {
@@ -1256,7 +1434,7 @@ type Created struct {
 
 func (x *Created) Reset() {
 	*x = Created{}
-	mi := &file_parley_v1_control_proto_msgTypes[11]
+	mi := &file_parley_v1_control_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1268,7 +1446,7 @@ func (x *Created) String() string {
 func (*Created) ProtoMessage() {}
 
 func (x *Created) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[11]
+	mi := &file_parley_v1_control_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1281,7 +1459,7 @@ func (x *Created) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Created.ProtoReflect.Descriptor instead.
 func (*Created) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{11}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Created) GetJob() string {
@@ -1318,7 +1496,7 @@ type Probed struct {
 
 func (x *Probed) Reset() {
 	*x = Probed{}
-	mi := &file_parley_v1_control_proto_msgTypes[12]
+	mi := &file_parley_v1_control_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1330,7 +1508,7 @@ func (x *Probed) String() string {
 func (*Probed) ProtoMessage() {}
 
 func (x *Probed) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[12]
+	mi := &file_parley_v1_control_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1343,7 +1521,7 @@ func (x *Probed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Probed.ProtoReflect.Descriptor instead.
 func (*Probed) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{12}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Probed) GetJob() string {
@@ -1387,7 +1565,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_parley_v1_control_proto_msgTypes[13]
+	mi := &file_parley_v1_control_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1399,7 +1577,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[13]
+	mi := &file_parley_v1_control_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1412,7 +1590,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{13}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Found) GetName() *CheckpointName {
@@ -1453,7 +1631,7 @@ type CheckpointName struct {
 
 func (x *CheckpointName) Reset() {
 	*x = CheckpointName{}
-	mi := &file_parley_v1_control_proto_msgTypes[14]
+	mi := &file_parley_v1_control_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1465,7 +1643,7 @@ func (x *CheckpointName) String() string {
 func (*CheckpointName) ProtoMessage() {}
 
 func (x *CheckpointName) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[14]
+	mi := &file_parley_v1_control_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1478,7 +1656,7 @@ func (x *CheckpointName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointName.ProtoReflect.Descriptor instead.
 func (*CheckpointName) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{14}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *CheckpointName) GetDir() string {
@@ -1507,7 +1685,7 @@ type Yielded struct {
 
 func (x *Yielded) Reset() {
 	*x = Yielded{}
-	mi := &file_parley_v1_control_proto_msgTypes[15]
+	mi := &file_parley_v1_control_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1519,7 +1697,7 @@ func (x *Yielded) String() string {
 func (*Yielded) ProtoMessage() {}
 
 func (x *Yielded) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[15]
+	mi := &file_parley_v1_control_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1532,7 +1710,7 @@ func (x *Yielded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Yielded.ProtoReflect.Descriptor instead.
 func (*Yielded) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{15}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Yielded) GetJob() string {
@@ -1569,7 +1747,7 @@ type Copied struct {
 
 func (x *Copied) Reset() {
 	*x = Copied{}
-	mi := &file_parley_v1_control_proto_msgTypes[16]
+	mi := &file_parley_v1_control_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1581,7 +1759,7 @@ func (x *Copied) String() string {
 func (*Copied) ProtoMessage() {}
 
 func (x *Copied) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[16]
+	mi := &file_parley_v1_control_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1594,7 +1772,7 @@ func (x *Copied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copied.ProtoReflect.Descriptor instead.
 func (*Copied) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{16}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Copied) GetJob() string {
@@ -1636,7 +1814,7 @@ type Promoted struct {
 
 func (x *Promoted) Reset() {
 	*x = Promoted{}
-	mi := &file_parley_v1_control_proto_msgTypes[17]
+	mi := &file_parley_v1_control_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1648,7 +1826,7 @@ func (x *Promoted) String() string {
 func (*Promoted) ProtoMessage() {}
 
 func (x *Promoted) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[17]
+	mi := &file_parley_v1_control_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1661,7 +1839,7 @@ func (x *Promoted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Promoted.ProtoReflect.Descriptor instead.
 func (*Promoted) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{17}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Promoted) GetJob() string {
@@ -1691,7 +1869,7 @@ type Snapped struct {
 
 func (x *Snapped) Reset() {
 	*x = Snapped{}
-	mi := &file_parley_v1_control_proto_msgTypes[18]
+	mi := &file_parley_v1_control_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1703,7 +1881,7 @@ func (x *Snapped) String() string {
 func (*Snapped) ProtoMessage() {}
 
 func (x *Snapped) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[18]
+	mi := &file_parley_v1_control_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1716,7 +1894,7 @@ func (x *Snapped) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapped.ProtoReflect.Descriptor instead.
 func (*Snapped) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{18}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Snapped) GetJob() string {
@@ -1766,7 +1944,7 @@ type Committed struct {
 
 func (x *Committed) Reset() {
 	*x = Committed{}
-	mi := &file_parley_v1_control_proto_msgTypes[19]
+	mi := &file_parley_v1_control_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1778,7 +1956,7 @@ func (x *Committed) String() string {
 func (*Committed) ProtoMessage() {}
 
 func (x *Committed) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[19]
+	mi := &file_parley_v1_control_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1791,7 +1969,7 @@ func (x *Committed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Committed.ProtoReflect.Descriptor instead.
 func (*Committed) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{19}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Committed) GetJob() string {
@@ -1834,7 +2012,7 @@ type Delivered struct {
 
 func (x *Delivered) Reset() {
 	*x = Delivered{}
-	mi := &file_parley_v1_control_proto_msgTypes[20]
+	mi := &file_parley_v1_control_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1846,7 +2024,7 @@ func (x *Delivered) String() string {
 func (*Delivered) ProtoMessage() {}
 
 func (x *Delivered) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[20]
+	mi := &file_parley_v1_control_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1859,7 +2037,7 @@ func (x *Delivered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivered.ProtoReflect.Descriptor instead.
 func (*Delivered) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{20}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Delivered) GetJob() string {
@@ -1893,7 +2071,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_parley_v1_control_proto_msgTypes[21]
+	mi := &file_parley_v1_control_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1905,7 +2083,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[21]
+	mi := &file_parley_v1_control_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1918,7 +2096,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{21}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{23}
 }
 
 type Fenced struct {
@@ -1932,7 +2110,7 @@ type Fenced struct {
 
 func (x *Fenced) Reset() {
 	*x = Fenced{}
-	mi := &file_parley_v1_control_proto_msgTypes[22]
+	mi := &file_parley_v1_control_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1944,7 +2122,7 @@ func (x *Fenced) String() string {
 func (*Fenced) ProtoMessage() {}
 
 func (x *Fenced) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[22]
+	mi := &file_parley_v1_control_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1957,7 +2135,7 @@ func (x *Fenced) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fenced.ProtoReflect.Descriptor instead.
 func (*Fenced) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{22}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Fenced) GetJob() string {
@@ -1992,7 +2170,7 @@ type Fence struct {
 
 func (x *Fence) Reset() {
 	*x = Fence{}
-	mi := &file_parley_v1_control_proto_msgTypes[23]
+	mi := &file_parley_v1_control_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2004,7 +2182,7 @@ func (x *Fence) String() string {
 func (*Fence) ProtoMessage() {}
 
 func (x *Fence) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[23]
+	mi := &file_parley_v1_control_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2017,7 +2195,7 @@ func (x *Fence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fence.ProtoReflect.Descriptor instead.
 func (*Fence) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{23}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Fence) GetWorker() uint32 {
@@ -2056,7 +2234,7 @@ type WorkerEnd struct {
 
 func (x *WorkerEnd) Reset() {
 	*x = WorkerEnd{}
-	mi := &file_parley_v1_control_proto_msgTypes[24]
+	mi := &file_parley_v1_control_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2068,7 +2246,7 @@ func (x *WorkerEnd) String() string {
 func (*WorkerEnd) ProtoMessage() {}
 
 func (x *WorkerEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[24]
+	mi := &file_parley_v1_control_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2081,7 +2259,7 @@ func (x *WorkerEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerEnd.ProtoReflect.Descriptor instead.
 func (*WorkerEnd) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{24}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *WorkerEnd) GetJob() string {
@@ -2144,7 +2322,7 @@ type Unit struct {
 
 func (x *Unit) Reset() {
 	*x = Unit{}
-	mi := &file_parley_v1_control_proto_msgTypes[25]
+	mi := &file_parley_v1_control_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2156,7 +2334,7 @@ func (x *Unit) String() string {
 func (*Unit) ProtoMessage() {}
 
 func (x *Unit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[25]
+	mi := &file_parley_v1_control_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2169,7 +2347,7 @@ func (x *Unit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unit.ProtoReflect.Descriptor instead.
 func (*Unit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{25}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Unit) GetSet() string {
@@ -2205,7 +2383,7 @@ type Evaluated struct {
 
 func (x *Evaluated) Reset() {
 	*x = Evaluated{}
-	mi := &file_parley_v1_control_proto_msgTypes[26]
+	mi := &file_parley_v1_control_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2217,7 +2395,7 @@ func (x *Evaluated) String() string {
 func (*Evaluated) ProtoMessage() {}
 
 func (x *Evaluated) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[26]
+	mi := &file_parley_v1_control_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2230,7 +2408,7 @@ func (x *Evaluated) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evaluated.ProtoReflect.Descriptor instead.
 func (*Evaluated) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{26}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Evaluated) GetJob() string {
@@ -2298,7 +2476,7 @@ type Summary struct {
 
 func (x *Summary) Reset() {
 	*x = Summary{}
-	mi := &file_parley_v1_control_proto_msgTypes[27]
+	mi := &file_parley_v1_control_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2310,7 +2488,7 @@ func (x *Summary) String() string {
 func (*Summary) ProtoMessage() {}
 
 func (x *Summary) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[27]
+	mi := &file_parley_v1_control_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2323,7 +2501,7 @@ func (x *Summary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Summary.ProtoReflect.Descriptor instead.
 func (*Summary) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{27}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Summary) GetKind() string {
@@ -2537,7 +2715,7 @@ type Saved struct {
 
 func (x *Saved) Reset() {
 	*x = Saved{}
-	mi := &file_parley_v1_control_proto_msgTypes[28]
+	mi := &file_parley_v1_control_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2549,7 +2727,7 @@ func (x *Saved) String() string {
 func (*Saved) ProtoMessage() {}
 
 func (x *Saved) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[28]
+	mi := &file_parley_v1_control_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2562,7 +2740,7 @@ func (x *Saved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Saved.ProtoReflect.Descriptor instead.
 func (*Saved) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{28}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Saved) GetJob() string {
@@ -2627,7 +2805,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_parley_v1_control_proto_msgTypes[29]
+	mi := &file_parley_v1_control_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2639,7 +2817,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[29]
+	mi := &file_parley_v1_control_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2652,7 +2830,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{29}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Refused) GetJob() string {
@@ -2720,7 +2898,7 @@ type CoordinatorMessage struct {
 
 func (x *CoordinatorMessage) Reset() {
 	*x = CoordinatorMessage{}
-	mi := &file_parley_v1_control_proto_msgTypes[30]
+	mi := &file_parley_v1_control_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2732,7 +2910,7 @@ func (x *CoordinatorMessage) String() string {
 func (*CoordinatorMessage) ProtoMessage() {}
 
 func (x *CoordinatorMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[30]
+	mi := &file_parley_v1_control_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2745,7 +2923,7 @@ func (x *CoordinatorMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorMessage.ProtoReflect.Descriptor instead.
 func (*CoordinatorMessage) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{30}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *CoordinatorMessage) GetBody() isCoordinatorMessage_Body {
@@ -3146,7 +3324,7 @@ type Welcome struct {
 
 func (x *Welcome) Reset() {
 	*x = Welcome{}
-	mi := &file_parley_v1_control_proto_msgTypes[31]
+	mi := &file_parley_v1_control_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3158,7 +3336,7 @@ func (x *Welcome) String() string {
 func (*Welcome) ProtoMessage() {}
 
 func (x *Welcome) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[31]
+	mi := &file_parley_v1_control_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3171,7 +3349,7 @@ func (x *Welcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Welcome.ProtoReflect.Descriptor instead.
 func (*Welcome) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{31}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Welcome) GetNode() string {
@@ -3211,7 +3389,7 @@ type HeartbeatAck struct {
 
 func (x *HeartbeatAck) Reset() {
 	*x = HeartbeatAck{}
-	mi := &file_parley_v1_control_proto_msgTypes[32]
+	mi := &file_parley_v1_control_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3223,7 +3401,7 @@ func (x *HeartbeatAck) String() string {
 func (*HeartbeatAck) ProtoMessage() {}
 
 func (x *HeartbeatAck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[32]
+	mi := &file_parley_v1_control_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3236,7 +3414,7 @@ func (x *HeartbeatAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatAck.ProtoReflect.Descriptor instead.
 func (*HeartbeatAck) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{32}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *HeartbeatAck) GetSequence() uint64 {
@@ -3261,7 +3439,7 @@ type Scan struct {
 
 func (x *Scan) Reset() {
 	*x = Scan{}
-	mi := &file_parley_v1_control_proto_msgTypes[33]
+	mi := &file_parley_v1_control_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3273,7 +3451,7 @@ func (x *Scan) String() string {
 func (*Scan) ProtoMessage() {}
 
 func (x *Scan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[33]
+	mi := &file_parley_v1_control_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3286,7 +3464,7 @@ func (x *Scan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scan.ProtoReflect.Descriptor instead.
 func (*Scan) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{33}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Scan) GetJob() string {
@@ -3335,7 +3513,7 @@ type SharedScan struct {
 
 func (x *SharedScan) Reset() {
 	*x = SharedScan{}
-	mi := &file_parley_v1_control_proto_msgTypes[34]
+	mi := &file_parley_v1_control_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3347,7 +3525,7 @@ func (x *SharedScan) String() string {
 func (*SharedScan) ProtoMessage() {}
 
 func (x *SharedScan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[34]
+	mi := &file_parley_v1_control_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3360,7 +3538,7 @@ func (x *SharedScan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedScan.ProtoReflect.Descriptor instead.
 func (*SharedScan) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{34}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SharedScan) GetListing() []byte {
@@ -3395,7 +3573,7 @@ type Fit struct {
 
 func (x *Fit) Reset() {
 	*x = Fit{}
-	mi := &file_parley_v1_control_proto_msgTypes[35]
+	mi := &file_parley_v1_control_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3407,7 +3585,7 @@ func (x *Fit) String() string {
 func (*Fit) ProtoMessage() {}
 
 func (x *Fit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[35]
+	mi := &file_parley_v1_control_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3420,7 +3598,7 @@ func (x *Fit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fit.ProtoReflect.Descriptor instead.
 func (*Fit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{35}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Fit) GetJob() string {
@@ -3502,7 +3680,7 @@ type Prepare struct {
 
 func (x *Prepare) Reset() {
 	*x = Prepare{}
-	mi := &file_parley_v1_control_proto_msgTypes[36]
+	mi := &file_parley_v1_control_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3514,7 +3692,7 @@ func (x *Prepare) String() string {
 func (*Prepare) ProtoMessage() {}
 
 func (x *Prepare) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[36]
+	mi := &file_parley_v1_control_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3527,7 +3705,7 @@ func (x *Prepare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prepare.ProtoReflect.Descriptor instead.
 func (*Prepare) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{36}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Prepare) GetJob() string {
@@ -3604,7 +3782,7 @@ type Create struct {
 
 func (x *Create) Reset() {
 	*x = Create{}
-	mi := &file_parley_v1_control_proto_msgTypes[37]
+	mi := &file_parley_v1_control_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3616,7 +3794,7 @@ func (x *Create) String() string {
 func (*Create) ProtoMessage() {}
 
 func (x *Create) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[37]
+	mi := &file_parley_v1_control_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3629,7 +3807,7 @@ func (x *Create) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Create.ProtoReflect.Descriptor instead.
 func (*Create) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{37}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Create) GetJob() string {
@@ -3751,7 +3929,7 @@ type Probe struct {
 
 func (x *Probe) Reset() {
 	*x = Probe{}
-	mi := &file_parley_v1_control_proto_msgTypes[38]
+	mi := &file_parley_v1_control_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3763,7 +3941,7 @@ func (x *Probe) String() string {
 func (*Probe) ProtoMessage() {}
 
 func (x *Probe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[38]
+	mi := &file_parley_v1_control_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3776,7 +3954,7 @@ func (x *Probe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Probe.ProtoReflect.Descriptor instead.
 func (*Probe) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{38}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Probe) GetJob() string {
@@ -3826,7 +4004,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_parley_v1_control_proto_msgTypes[39]
+	mi := &file_parley_v1_control_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3838,7 +4016,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[39]
+	mi := &file_parley_v1_control_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3851,7 +4029,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{39}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Route) GetJob() string {
@@ -3888,7 +4066,7 @@ type Yield struct {
 
 func (x *Yield) Reset() {
 	*x = Yield{}
-	mi := &file_parley_v1_control_proto_msgTypes[40]
+	mi := &file_parley_v1_control_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3900,7 +4078,7 @@ func (x *Yield) String() string {
 func (*Yield) ProtoMessage() {}
 
 func (x *Yield) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[40]
+	mi := &file_parley_v1_control_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3913,7 +4091,7 @@ func (x *Yield) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Yield.ProtoReflect.Descriptor instead.
 func (*Yield) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{40}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Yield) GetJob() string {
@@ -3962,7 +4140,7 @@ type CopyOrder struct {
 
 func (x *CopyOrder) Reset() {
 	*x = CopyOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[41]
+	mi := &file_parley_v1_control_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3974,7 +4152,7 @@ func (x *CopyOrder) String() string {
 func (*CopyOrder) ProtoMessage() {}
 
 func (x *CopyOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[41]
+	mi := &file_parley_v1_control_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3987,7 +4165,7 @@ func (x *CopyOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyOrder.ProtoReflect.Descriptor instead.
 func (*CopyOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{41}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *CopyOrder) GetJob() string {
@@ -4065,7 +4243,7 @@ type Promote struct {
 
 func (x *Promote) Reset() {
 	*x = Promote{}
-	mi := &file_parley_v1_control_proto_msgTypes[42]
+	mi := &file_parley_v1_control_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4077,7 +4255,7 @@ func (x *Promote) String() string {
 func (*Promote) ProtoMessage() {}
 
 func (x *Promote) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[42]
+	mi := &file_parley_v1_control_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4090,7 +4268,7 @@ func (x *Promote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Promote.ProtoReflect.Descriptor instead.
 func (*Promote) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{42}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Promote) GetJob() string {
@@ -4127,7 +4305,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_parley_v1_control_proto_msgTypes[43]
+	mi := &file_parley_v1_control_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4139,7 +4317,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[43]
+	mi := &file_parley_v1_control_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4152,7 +4330,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{43}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Snapshot) GetJob() string {
@@ -4196,7 +4374,7 @@ type Commit struct {
 
 func (x *Commit) Reset() {
 	*x = Commit{}
-	mi := &file_parley_v1_control_proto_msgTypes[44]
+	mi := &file_parley_v1_control_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4208,7 +4386,7 @@ func (x *Commit) String() string {
 func (*Commit) ProtoMessage() {}
 
 func (x *Commit) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[44]
+	mi := &file_parley_v1_control_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4221,7 +4399,7 @@ func (x *Commit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Commit.ProtoReflect.Descriptor instead.
 func (*Commit) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{44}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Commit) GetJob() string {
@@ -4261,7 +4439,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_parley_v1_control_proto_msgTypes[45]
+	mi := &file_parley_v1_control_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4273,7 +4451,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[45]
+	mi := &file_parley_v1_control_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4286,7 +4464,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{45}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{47}
 }
 
 type Range struct {
@@ -4302,7 +4480,7 @@ type Range struct {
 
 func (x *Range) Reset() {
 	*x = Range{}
-	mi := &file_parley_v1_control_proto_msgTypes[46]
+	mi := &file_parley_v1_control_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4314,7 +4492,7 @@ func (x *Range) String() string {
 func (*Range) ProtoMessage() {}
 
 func (x *Range) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[46]
+	mi := &file_parley_v1_control_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4327,7 +4505,7 @@ func (x *Range) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Range.ProtoReflect.Descriptor instead.
 func (*Range) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{46}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Range) GetRange() uint32 {
@@ -4376,7 +4554,7 @@ type FenceOrder struct {
 
 func (x *FenceOrder) Reset() {
 	*x = FenceOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[47]
+	mi := &file_parley_v1_control_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4388,7 +4566,7 @@ func (x *FenceOrder) String() string {
 func (*FenceOrder) ProtoMessage() {}
 
 func (x *FenceOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[47]
+	mi := &file_parley_v1_control_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4401,7 +4579,7 @@ func (x *FenceOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceOrder.ProtoReflect.Descriptor instead.
 func (*FenceOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{47}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *FenceOrder) GetJob() string {
@@ -4435,7 +4613,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_parley_v1_control_proto_msgTypes[48]
+	mi := &file_parley_v1_control_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4447,7 +4625,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[48]
+	mi := &file_parley_v1_control_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4460,7 +4638,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{48}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Assign) GetJob() string {
@@ -4489,7 +4667,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_parley_v1_control_proto_msgTypes[49]
+	mi := &file_parley_v1_control_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4501,7 +4679,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[49]
+	mi := &file_parley_v1_control_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4514,7 +4692,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{49}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Assignment) GetWorker() uint32 {
@@ -4555,7 +4733,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_parley_v1_control_proto_msgTypes[50]
+	mi := &file_parley_v1_control_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4567,7 +4745,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[50]
+	mi := &file_parley_v1_control_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4580,7 +4758,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{50}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Release) GetJob() string {
@@ -4607,7 +4785,7 @@ type Evaluate struct {
 
 func (x *Evaluate) Reset() {
 	*x = Evaluate{}
-	mi := &file_parley_v1_control_proto_msgTypes[51]
+	mi := &file_parley_v1_control_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4619,7 +4797,7 @@ func (x *Evaluate) String() string {
 func (*Evaluate) ProtoMessage() {}
 
 func (x *Evaluate) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[51]
+	mi := &file_parley_v1_control_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4632,7 +4810,7 @@ func (x *Evaluate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evaluate.ProtoReflect.Descriptor instead.
 func (*Evaluate) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{51}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Evaluate) GetJob() string {
@@ -4663,7 +4841,7 @@ type Save struct {
 
 func (x *Save) Reset() {
 	*x = Save{}
-	mi := &file_parley_v1_control_proto_msgTypes[52]
+	mi := &file_parley_v1_control_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4675,7 +4853,7 @@ func (x *Save) String() string {
 func (*Save) ProtoMessage() {}
 
 func (x *Save) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[52]
+	mi := &file_parley_v1_control_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4688,7 +4866,7 @@ func (x *Save) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Save.ProtoReflect.Descriptor instead.
 func (*Save) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{52}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Save) GetJob() string {
@@ -4735,7 +4913,7 @@ type Poll struct {
 
 func (x *Poll) Reset() {
 	*x = Poll{}
-	mi := &file_parley_v1_control_proto_msgTypes[53]
+	mi := &file_parley_v1_control_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4747,7 +4925,7 @@ func (x *Poll) String() string {
 func (*Poll) ProtoMessage() {}
 
 func (x *Poll) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[53]
+	mi := &file_parley_v1_control_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4760,7 +4938,7 @@ func (x *Poll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Poll.ProtoReflect.Descriptor instead.
 func (*Poll) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{53}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{55}
 }
 
 type End struct {
@@ -4776,7 +4954,7 @@ type End struct {
 
 func (x *End) Reset() {
 	*x = End{}
-	mi := &file_parley_v1_control_proto_msgTypes[54]
+	mi := &file_parley_v1_control_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4788,7 +4966,7 @@ func (x *End) String() string {
 func (*End) ProtoMessage() {}
 
 func (x *End) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[54]
+	mi := &file_parley_v1_control_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4801,7 +4979,7 @@ func (x *End) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use End.ProtoReflect.Descriptor instead.
 func (*End) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{54}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *End) GetJob() string {
@@ -4849,7 +5027,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_parley_v1_control_proto_msgTypes[55]
+	mi := &file_parley_v1_control_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4861,7 +5039,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[55]
+	mi := &file_parley_v1_control_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4874,7 +5052,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{55}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Forget) GetJob() string {
@@ -4900,7 +5078,7 @@ type Deliver struct {
 
 func (x *Deliver) Reset() {
 	*x = Deliver{}
-	mi := &file_parley_v1_control_proto_msgTypes[56]
+	mi := &file_parley_v1_control_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4912,7 +5090,7 @@ func (x *Deliver) String() string {
 func (*Deliver) ProtoMessage() {}
 
 func (x *Deliver) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[56]
+	mi := &file_parley_v1_control_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4925,7 +5103,7 @@ func (x *Deliver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deliver.ProtoReflect.Descriptor instead.
 func (*Deliver) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{56}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Deliver) GetJob() string {
@@ -4983,7 +5161,7 @@ type StreamOrder struct {
 
 func (x *StreamOrder) Reset() {
 	*x = StreamOrder{}
-	mi := &file_parley_v1_control_proto_msgTypes[57]
+	mi := &file_parley_v1_control_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4995,7 +5173,7 @@ func (x *StreamOrder) String() string {
 func (*StreamOrder) ProtoMessage() {}
 
 func (x *StreamOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[57]
+	mi := &file_parley_v1_control_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5008,7 +5186,7 @@ func (x *StreamOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamOrder.ProtoReflect.Descriptor instead.
 func (*StreamOrder) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{57}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *StreamOrder) GetJob() string {
@@ -5051,7 +5229,7 @@ type StreamReport struct {
 
 func (x *StreamReport) Reset() {
 	*x = StreamReport{}
-	mi := &file_parley_v1_control_proto_msgTypes[58]
+	mi := &file_parley_v1_control_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5063,7 +5241,7 @@ func (x *StreamReport) String() string {
 func (*StreamReport) ProtoMessage() {}
 
 func (x *StreamReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_control_proto_msgTypes[58]
+	mi := &file_parley_v1_control_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5076,7 +5254,7 @@ func (x *StreamReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamReport.ProtoReflect.Descriptor instead.
 func (*StreamReport) Descriptor() ([]byte, []int) {
-	return file_parley_v1_control_proto_rawDescGZIP(), []int{58}
+	return file_parley_v1_control_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *StreamReport) GetJob() string {
@@ -5147,7 +5325,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03era\x18\x02 \x01(\x04R\x03era\x12\x16\n" +
 	"\x06ranges\x18\x03 \x03(\rR\x06ranges\x12\x1a\n" +
 	"\bprepared\x18\x04 \x01(\bR\bprepared\x121\n" +
-	"\aworkers\x18\x05 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\"\xc5\x02\n" +
+	"\aworkers\x18\x05 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\"\xf9\x02\n" +
 	"\tHeartbeat\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x121\n" +
 	"\aworkers\x18\x02 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\x12.\n" +
@@ -5157,7 +5335,17 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x06memory\x18\x06 \x01(\x03R\x06memory\x12!\n" +
 	"\fmemory_limit\x18\a \x01(\x03R\vmemoryLimit\x12)\n" +
 	"\x10certificate_ends\x18\b \x01(\x03R\x0fcertificateEnds\x12)\n" +
-	"\x10certificate_late\x18\t \x01(\bR\x0fcertificateLate\"\xba\x01\n" +
+	"\x10certificate_late\x18\t \x01(\bR\x0fcertificateLate\x122\n" +
+	"\tresources\x182 \x01(\v2\x14.parley.v1.ResourcesR\tresources\"\xb4\x01\n" +
+	"\tResources\x12\x10\n" +
+	"\x03cpu\x18\x01 \x01(\x01R\x03cpu\x12\x14\n" +
+	"\x05cores\x18\x02 \x01(\rR\x05cores\x12\x12\n" +
+	"\x04disk\x18\x03 \x01(\x03R\x04disk\x12\x1b\n" +
+	"\tdisk_free\x18\x04 \x01(\x03R\bdiskFree\x12\x17\n" +
+	"\x04sent\x18\x05 \x01(\x01H\x00R\x04sent\x88\x01\x01\x12\x1f\n" +
+	"\breceived\x18\x06 \x01(\x01H\x01R\breceived\x88\x01\x01B\a\n" +
+	"\x05_sentB\v\n" +
+	"\t_received\"\xba\x01\n" +
 	"\fWorkerStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\rR\x06worker\x12\x12\n" +
@@ -5181,10 +5369,17 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	" \x01(\x03R\x06pulled\x12\x10\n" +
 	"\x03era\x18\v \x01(\x04R\x03era\x12\x0e\n" +
 	"\x02l2\x18\f \x01(\x01R\x02l2\x12\x16\n" +
-	"\x06waited\x18\r \x01(\x03R\x06waited\"/\n" +
+	"\x06waited\x18\r \x01(\x03R\x06waited\"T\n" +
 	"\x05Tally\x12\x12\n" +
 	"\x04rows\x18\x01 \x01(\x03R\x04rows\x12\x12\n" +
-	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\x97\x01\n" +
+	"\x04loss\x18\x02 \x01(\x01R\x04loss\x12#\n" +
+	"\x04step\x182 \x01(\v2\x0f.parley.v1.StepR\x04step\"z\n" +
+	"\x04Step\x12\x1a\n" +
+	"\baccepted\x18\x01 \x01(\bR\baccepted\x12\x12\n" +
+	"\x04fold\x18\x02 \x01(\rR\x04fold\x12\x16\n" +
+	"\x06weight\x18\x03 \x01(\x01R\x06weight\x12\x16\n" +
+	"\x06excess\x18\x04 \x01(\x01R\x06excess\x12\x12\n" +
+	"\x04done\x18\x05 \x01(\x01R\x04done\"\x97\x01\n" +
 	"\aScanned\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05train\x18\x02 \x01(\fR\x05train\x12\x12\n" +
@@ -5517,173 +5712,177 @@ func file_parley_v1_control_proto_rawDescGZIP() []byte {
 	return file_parley_v1_control_proto_rawDescData
 }
 
-var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
+var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
 var file_parley_v1_control_proto_goTypes = []any{
 	(*AgentMessage)(nil),       // 0: parley.v1.AgentMessage
 	(*Hello)(nil),              // 1: parley.v1.Hello
 	(*Piece)(nil),              // 2: parley.v1.Piece
 	(*Holding)(nil),            // 3: parley.v1.Holding
 	(*Heartbeat)(nil),          // 4: parley.v1.Heartbeat
-	(*WorkerStatus)(nil),       // 5: parley.v1.WorkerStatus
-	(*RangeStatus)(nil),        // 6: parley.v1.RangeStatus
-	(*Tally)(nil),              // 7: parley.v1.Tally
-	(*Scanned)(nil),            // 8: parley.v1.Scanned
-	(*Fitted)(nil),             // 9: parley.v1.Fitted
-	(*Prepared)(nil),           // 10: parley.v1.Prepared
-	(*Created)(nil),            // 11: parley.v1.Created
-	(*Probed)(nil),             // 12: parley.v1.Probed
-	(*Found)(nil),              // 13: parley.v1.Found
-	(*CheckpointName)(nil),     // 14: parley.v1.CheckpointName
-	(*Yielded)(nil),            // 15: parley.v1.Yielded
-	(*Copied)(nil),             // 16: parley.v1.Copied
-	(*Promoted)(nil),           // 17: parley.v1.Promoted
-	(*Snapped)(nil),            // 18: parley.v1.Snapped
-	(*Committed)(nil),          // 19: parley.v1.Committed
-	(*Delivered)(nil),          // 20: parley.v1.Delivered
-	(*Drain)(nil),              // 21: parley.v1.Drain
-	(*Fenced)(nil),             // 22: parley.v1.Fenced
-	(*Fence)(nil),              // 23: parley.v1.Fence
-	(*WorkerEnd)(nil),          // 24: parley.v1.WorkerEnd
-	(*Unit)(nil),               // 25: parley.v1.Unit
-	(*Evaluated)(nil),          // 26: parley.v1.Evaluated
-	(*Summary)(nil),            // 27: parley.v1.Summary
-	(*Saved)(nil),              // 28: parley.v1.Saved
-	(*Refused)(nil),            // 29: parley.v1.Refused
-	(*CoordinatorMessage)(nil), // 30: parley.v1.CoordinatorMessage
-	(*Welcome)(nil),            // 31: parley.v1.Welcome
-	(*HeartbeatAck)(nil),       // 32: parley.v1.HeartbeatAck
-	(*Scan)(nil),               // 33: parley.v1.Scan
-	(*SharedScan)(nil),         // 34: parley.v1.SharedScan
-	(*Fit)(nil),                // 35: parley.v1.Fit
-	(*Prepare)(nil),            // 36: parley.v1.Prepare
-	(*Create)(nil),             // 37: parley.v1.Create
-	(*Probe)(nil),              // 38: parley.v1.Probe
-	(*Route)(nil),              // 39: parley.v1.Route
-	(*Yield)(nil),              // 40: parley.v1.Yield
-	(*CopyOrder)(nil),          // 41: parley.v1.CopyOrder
-	(*Promote)(nil),            // 42: parley.v1.Promote
-	(*Snapshot)(nil),           // 43: parley.v1.Snapshot
-	(*Commit)(nil),             // 44: parley.v1.Commit
-	(*Drained)(nil),            // 45: parley.v1.Drained
-	(*Range)(nil),              // 46: parley.v1.Range
-	(*FenceOrder)(nil),         // 47: parley.v1.FenceOrder
-	(*Assign)(nil),             // 48: parley.v1.Assign
-	(*Assignment)(nil),         // 49: parley.v1.Assignment
-	(*Release)(nil),            // 50: parley.v1.Release
-	(*Evaluate)(nil),           // 51: parley.v1.Evaluate
-	(*Save)(nil),               // 52: parley.v1.Save
-	(*Poll)(nil),               // 53: parley.v1.Poll
-	(*End)(nil),                // 54: parley.v1.End
-	(*Forget)(nil),             // 55: parley.v1.Forget
-	(*Deliver)(nil),            // 56: parley.v1.Deliver
-	(*StreamOrder)(nil),        // 57: parley.v1.StreamOrder
-	(*StreamReport)(nil),       // 58: parley.v1.StreamReport
-	nil,                        // 59: parley.v1.Snapped.PartsEntry
-	nil,                        // 60: parley.v1.Summary.ConfusionEntry
-	(*Spent)(nil),              // 61: parley.v1.Spent
-	(*Fault)(nil),              // 62: parley.v1.Fault
-	(*Claim)(nil),              // 63: parley.v1.Claim
+	(*Resources)(nil),          // 5: parley.v1.Resources
+	(*WorkerStatus)(nil),       // 6: parley.v1.WorkerStatus
+	(*RangeStatus)(nil),        // 7: parley.v1.RangeStatus
+	(*Tally)(nil),              // 8: parley.v1.Tally
+	(*Step)(nil),               // 9: parley.v1.Step
+	(*Scanned)(nil),            // 10: parley.v1.Scanned
+	(*Fitted)(nil),             // 11: parley.v1.Fitted
+	(*Prepared)(nil),           // 12: parley.v1.Prepared
+	(*Created)(nil),            // 13: parley.v1.Created
+	(*Probed)(nil),             // 14: parley.v1.Probed
+	(*Found)(nil),              // 15: parley.v1.Found
+	(*CheckpointName)(nil),     // 16: parley.v1.CheckpointName
+	(*Yielded)(nil),            // 17: parley.v1.Yielded
+	(*Copied)(nil),             // 18: parley.v1.Copied
+	(*Promoted)(nil),           // 19: parley.v1.Promoted
+	(*Snapped)(nil),            // 20: parley.v1.Snapped
+	(*Committed)(nil),          // 21: parley.v1.Committed
+	(*Delivered)(nil),          // 22: parley.v1.Delivered
+	(*Drain)(nil),              // 23: parley.v1.Drain
+	(*Fenced)(nil),             // 24: parley.v1.Fenced
+	(*Fence)(nil),              // 25: parley.v1.Fence
+	(*WorkerEnd)(nil),          // 26: parley.v1.WorkerEnd
+	(*Unit)(nil),               // 27: parley.v1.Unit
+	(*Evaluated)(nil),          // 28: parley.v1.Evaluated
+	(*Summary)(nil),            // 29: parley.v1.Summary
+	(*Saved)(nil),              // 30: parley.v1.Saved
+	(*Refused)(nil),            // 31: parley.v1.Refused
+	(*CoordinatorMessage)(nil), // 32: parley.v1.CoordinatorMessage
+	(*Welcome)(nil),            // 33: parley.v1.Welcome
+	(*HeartbeatAck)(nil),       // 34: parley.v1.HeartbeatAck
+	(*Scan)(nil),               // 35: parley.v1.Scan
+	(*SharedScan)(nil),         // 36: parley.v1.SharedScan
+	(*Fit)(nil),                // 37: parley.v1.Fit
+	(*Prepare)(nil),            // 38: parley.v1.Prepare
+	(*Create)(nil),             // 39: parley.v1.Create
+	(*Probe)(nil),              // 40: parley.v1.Probe
+	(*Route)(nil),              // 41: parley.v1.Route
+	(*Yield)(nil),              // 42: parley.v1.Yield
+	(*CopyOrder)(nil),          // 43: parley.v1.CopyOrder
+	(*Promote)(nil),            // 44: parley.v1.Promote
+	(*Snapshot)(nil),           // 45: parley.v1.Snapshot
+	(*Commit)(nil),             // 46: parley.v1.Commit
+	(*Drained)(nil),            // 47: parley.v1.Drained
+	(*Range)(nil),              // 48: parley.v1.Range
+	(*FenceOrder)(nil),         // 49: parley.v1.FenceOrder
+	(*Assign)(nil),             // 50: parley.v1.Assign
+	(*Assignment)(nil),         // 51: parley.v1.Assignment
+	(*Release)(nil),            // 52: parley.v1.Release
+	(*Evaluate)(nil),           // 53: parley.v1.Evaluate
+	(*Save)(nil),               // 54: parley.v1.Save
+	(*Poll)(nil),               // 55: parley.v1.Poll
+	(*End)(nil),                // 56: parley.v1.End
+	(*Forget)(nil),             // 57: parley.v1.Forget
+	(*Deliver)(nil),            // 58: parley.v1.Deliver
+	(*StreamOrder)(nil),        // 59: parley.v1.StreamOrder
+	(*StreamReport)(nil),       // 60: parley.v1.StreamReport
+	nil,                        // 61: parley.v1.Snapped.PartsEntry
+	nil,                        // 62: parley.v1.Summary.ConfusionEntry
+	(*Spent)(nil),              // 63: parley.v1.Spent
+	(*Fault)(nil),              // 64: parley.v1.Fault
+	(*Claim)(nil),              // 65: parley.v1.Claim
 }
 var file_parley_v1_control_proto_depIdxs = []int32{
 	1,  // 0: parley.v1.AgentMessage.hello:type_name -> parley.v1.Hello
 	4,  // 1: parley.v1.AgentMessage.heartbeat:type_name -> parley.v1.Heartbeat
-	8,  // 2: parley.v1.AgentMessage.scanned:type_name -> parley.v1.Scanned
-	10, // 3: parley.v1.AgentMessage.prepared:type_name -> parley.v1.Prepared
-	11, // 4: parley.v1.AgentMessage.created:type_name -> parley.v1.Created
-	22, // 5: parley.v1.AgentMessage.fenced:type_name -> parley.v1.Fenced
-	24, // 6: parley.v1.AgentMessage.worker_end:type_name -> parley.v1.WorkerEnd
-	26, // 7: parley.v1.AgentMessage.evaluated:type_name -> parley.v1.Evaluated
-	28, // 8: parley.v1.AgentMessage.saved:type_name -> parley.v1.Saved
-	29, // 9: parley.v1.AgentMessage.refused:type_name -> parley.v1.Refused
-	9,  // 10: parley.v1.AgentMessage.fitted:type_name -> parley.v1.Fitted
-	12, // 11: parley.v1.AgentMessage.probed:type_name -> parley.v1.Probed
-	15, // 12: parley.v1.AgentMessage.yielded:type_name -> parley.v1.Yielded
-	18, // 13: parley.v1.AgentMessage.snapped:type_name -> parley.v1.Snapped
-	19, // 14: parley.v1.AgentMessage.committed:type_name -> parley.v1.Committed
-	21, // 15: parley.v1.AgentMessage.drain:type_name -> parley.v1.Drain
-	20, // 16: parley.v1.AgentMessage.delivered:type_name -> parley.v1.Delivered
-	16, // 17: parley.v1.AgentMessage.copied:type_name -> parley.v1.Copied
-	17, // 18: parley.v1.AgentMessage.promoted:type_name -> parley.v1.Promoted
+	10, // 2: parley.v1.AgentMessage.scanned:type_name -> parley.v1.Scanned
+	12, // 3: parley.v1.AgentMessage.prepared:type_name -> parley.v1.Prepared
+	13, // 4: parley.v1.AgentMessage.created:type_name -> parley.v1.Created
+	24, // 5: parley.v1.AgentMessage.fenced:type_name -> parley.v1.Fenced
+	26, // 6: parley.v1.AgentMessage.worker_end:type_name -> parley.v1.WorkerEnd
+	28, // 7: parley.v1.AgentMessage.evaluated:type_name -> parley.v1.Evaluated
+	30, // 8: parley.v1.AgentMessage.saved:type_name -> parley.v1.Saved
+	31, // 9: parley.v1.AgentMessage.refused:type_name -> parley.v1.Refused
+	11, // 10: parley.v1.AgentMessage.fitted:type_name -> parley.v1.Fitted
+	14, // 11: parley.v1.AgentMessage.probed:type_name -> parley.v1.Probed
+	17, // 12: parley.v1.AgentMessage.yielded:type_name -> parley.v1.Yielded
+	20, // 13: parley.v1.AgentMessage.snapped:type_name -> parley.v1.Snapped
+	21, // 14: parley.v1.AgentMessage.committed:type_name -> parley.v1.Committed
+	23, // 15: parley.v1.AgentMessage.drain:type_name -> parley.v1.Drain
+	22, // 16: parley.v1.AgentMessage.delivered:type_name -> parley.v1.Delivered
+	18, // 17: parley.v1.AgentMessage.copied:type_name -> parley.v1.Copied
+	19, // 18: parley.v1.AgentMessage.promoted:type_name -> parley.v1.Promoted
 	2,  // 19: parley.v1.AgentMessage.piece:type_name -> parley.v1.Piece
-	58, // 20: parley.v1.AgentMessage.stream:type_name -> parley.v1.StreamReport
+	60, // 20: parley.v1.AgentMessage.stream:type_name -> parley.v1.StreamReport
 	3,  // 21: parley.v1.Hello.holds:type_name -> parley.v1.Holding
-	5,  // 22: parley.v1.Holding.workers:type_name -> parley.v1.WorkerStatus
-	5,  // 23: parley.v1.Heartbeat.workers:type_name -> parley.v1.WorkerStatus
-	6,  // 24: parley.v1.Heartbeat.ranges:type_name -> parley.v1.RangeStatus
-	61, // 25: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
-	7,  // 26: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
-	62, // 27: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
-	25, // 28: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
-	62, // 29: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
-	62, // 30: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
-	62, // 31: parley.v1.Created.fault:type_name -> parley.v1.Fault
-	13, // 32: parley.v1.Probed.found:type_name -> parley.v1.Found
-	62, // 33: parley.v1.Probed.fault:type_name -> parley.v1.Fault
-	14, // 34: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
-	62, // 35: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
-	62, // 36: parley.v1.Copied.fault:type_name -> parley.v1.Fault
-	62, // 37: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
-	14, // 38: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
-	59, // 39: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
-	62, // 40: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
-	14, // 41: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
-	62, // 42: parley.v1.Committed.fault:type_name -> parley.v1.Fault
-	62, // 43: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
-	23, // 44: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
-	62, // 45: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
-	62, // 46: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
-	61, // 47: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
-	25, // 48: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
-	27, // 49: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
-	62, // 50: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
-	60, // 51: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
-	62, // 52: parley.v1.Saved.fault:type_name -> parley.v1.Fault
-	31, // 53: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
-	32, // 54: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
-	33, // 55: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
-	36, // 56: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
-	37, // 57: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
-	47, // 58: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
-	48, // 59: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
-	50, // 60: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
-	51, // 61: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
-	52, // 62: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
-	54, // 63: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
-	53, // 64: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
-	35, // 65: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
-	38, // 66: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
-	39, // 67: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
-	40, // 68: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
-	43, // 69: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
-	44, // 70: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
-	45, // 71: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
-	55, // 72: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
-	56, // 73: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
-	41, // 74: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
-	42, // 75: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
-	2,  // 76: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
-	57, // 77: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
-	34, // 78: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
-	34, // 79: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
-	25, // 80: parley.v1.Fit.units:type_name -> parley.v1.Unit
-	46, // 81: parley.v1.Create.ranges:type_name -> parley.v1.Range
-	14, // 82: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
-	14, // 83: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
-	14, // 84: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
-	23, // 85: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
-	49, // 86: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
-	49, // 87: parley.v1.Release.workers:type_name -> parley.v1.Assignment
-	25, // 88: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
-	63, // 89: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
-	52, // 90: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
-	62, // 91: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
-	0,  // 92: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
-	30, // 93: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
-	93, // [93:94] is the sub-list for method output_type
-	92, // [92:93] is the sub-list for method input_type
-	92, // [92:92] is the sub-list for extension type_name
-	92, // [92:92] is the sub-list for extension extendee
-	0,  // [0:92] is the sub-list for field type_name
+	6,  // 22: parley.v1.Holding.workers:type_name -> parley.v1.WorkerStatus
+	6,  // 23: parley.v1.Heartbeat.workers:type_name -> parley.v1.WorkerStatus
+	7,  // 24: parley.v1.Heartbeat.ranges:type_name -> parley.v1.RangeStatus
+	5,  // 25: parley.v1.Heartbeat.resources:type_name -> parley.v1.Resources
+	63, // 26: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
+	8,  // 27: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
+	9,  // 28: parley.v1.Tally.step:type_name -> parley.v1.Step
+	64, // 29: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
+	27, // 30: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
+	64, // 31: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
+	64, // 32: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
+	64, // 33: parley.v1.Created.fault:type_name -> parley.v1.Fault
+	15, // 34: parley.v1.Probed.found:type_name -> parley.v1.Found
+	64, // 35: parley.v1.Probed.fault:type_name -> parley.v1.Fault
+	16, // 36: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
+	64, // 37: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
+	64, // 38: parley.v1.Copied.fault:type_name -> parley.v1.Fault
+	64, // 39: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
+	16, // 40: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
+	61, // 41: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
+	64, // 42: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
+	16, // 43: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
+	64, // 44: parley.v1.Committed.fault:type_name -> parley.v1.Fault
+	64, // 45: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
+	25, // 46: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
+	64, // 47: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
+	64, // 48: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
+	63, // 49: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
+	27, // 50: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
+	29, // 51: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
+	64, // 52: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
+	62, // 53: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
+	64, // 54: parley.v1.Saved.fault:type_name -> parley.v1.Fault
+	33, // 55: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
+	34, // 56: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
+	35, // 57: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
+	38, // 58: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
+	39, // 59: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
+	49, // 60: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
+	50, // 61: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
+	52, // 62: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
+	53, // 63: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
+	54, // 64: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
+	56, // 65: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
+	55, // 66: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
+	37, // 67: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
+	40, // 68: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
+	41, // 69: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
+	42, // 70: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
+	45, // 71: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
+	46, // 72: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
+	47, // 73: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
+	57, // 74: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
+	58, // 75: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
+	43, // 76: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
+	44, // 77: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
+	2,  // 78: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
+	59, // 79: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
+	36, // 80: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
+	36, // 81: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
+	27, // 82: parley.v1.Fit.units:type_name -> parley.v1.Unit
+	48, // 83: parley.v1.Create.ranges:type_name -> parley.v1.Range
+	16, // 84: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
+	16, // 85: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
+	16, // 86: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
+	25, // 87: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
+	51, // 88: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
+	51, // 89: parley.v1.Release.workers:type_name -> parley.v1.Assignment
+	27, // 90: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
+	65, // 91: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
+	54, // 92: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
+	64, // 93: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
+	0,  // 94: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
+	32, // 95: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
+	95, // [95:96] is the sub-list for method output_type
+	94, // [94:95] is the sub-list for method input_type
+	94, // [94:94] is the sub-list for extension type_name
+	94, // [94:94] is the sub-list for extension extendee
+	0,  // [0:94] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_control_proto_init() }
@@ -5715,7 +5914,8 @@ func file_parley_v1_control_proto_init() {
 		(*AgentMessage_Piece)(nil),
 		(*AgentMessage_Stream)(nil),
 	}
-	file_parley_v1_control_proto_msgTypes[30].OneofWrappers = []any{
+	file_parley_v1_control_proto_msgTypes[5].OneofWrappers = []any{}
+	file_parley_v1_control_proto_msgTypes[32].OneofWrappers = []any{
 		(*CoordinatorMessage_Welcome)(nil),
 		(*CoordinatorMessage_Ack)(nil),
 		(*CoordinatorMessage_Scan)(nil),
@@ -5748,7 +5948,7 @@ func file_parley_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_control_proto_rawDesc), len(file_parley_v1_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   61,
+			NumMessages:   63,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,0 +1,67 @@
+package coordserver
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// membersLocked returns all nodes in the order of their names, with what they have of each job.
+func (s *Server) membersLocked(now time.Time) (list []*parleyv1.MemberStatus) {
+	members := map[param.NodeID]*parleyv1.MemberStatus{}
+	for _, x := range s.sessionsLocked(every) {
+		m := x.status(now)
+		list, members[x.member.Node] = append(list, m), m
+	}
+	for _, r := range s.mu.active {
+		for node, h := range r.machine.Holdings() {
+			if m := members[node]; m != nil {
+				m.Workers = append(m.Workers, qualify(r.id, h.Workers)...)
+				m.Ranges = append(m.Ranges, qualify(r.id, h.Ranges)...)
+				m.Copies = append(m.Copies, qualify(r.id, h.Copies)...)
+			}
+		}
+	}
+	return list
+}
+
+func qualify[T param.Worker | param.RangeID](id param.JobID, numbers []T) (out []string) {
+	for _, n := range numbers {
+		out = append(out, fmt.Sprintf("%s/%d", id, n))
+	}
+	return out
+}
+
+func (x *session) status(now time.Time) *parleyv1.MemberStatus {
+	return &parleyv1.MemberStatus{Node: string(x.member.Node), Bind: x.member.Bind, Roles: x.roles, Silent: now.Sub(x.heartbeat.last).Seconds(),
+		CertificateEnds: x.ends, CertificateLate: x.late, Version: x.version, Memory: x.memory, MemoryLimit: x.memoryLimit, Resources: x.resources}
+}
+
+// lostNode is a session that has ended.
+type lostNode struct {
+	*session
+	cause error
+}
+
+// Status lists up to maxLost lost nodes, each for lostFor.
+const maxLost, lostFor = 100, time.Hour
+
+func (s *Server) noteLostLocked(x *session, cause error) {
+	s.mu.lost = slices.DeleteFunc(s.mu.lost, func(l lostNode) bool { return l.member.Node == x.member.Node })
+	s.mu.lost = append(s.mu.lost[max(0, len(s.mu.lost)-maxLost+1):], lostNode{x, cause})
+}
+
+// lostLocked returns the nodes that were lost recently and have not come back, the latest first.
+func (s *Server) lostLocked(now time.Time) (list []*parleyv1.MemberStatus) {
+	for _, l := range slices.Backward(s.mu.lost) {
+		if s.mu.sessions[l.member.Node] == nil && now.Sub(l.heartbeat.last) < lostFor {
+			m := l.status(now)
+			m.Cause, m.Drained = l.cause.Error(), l.draining
+			list = append(list, m)
+		}
+	}
+	return list
+}

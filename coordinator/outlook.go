@@ -1,0 +1,156 @@
+package coordinator
+
+import (
+	"fmt"
+	"time"
+
+	"parley/internal/param"
+)
+
+// Outlook says how far a job has come, and how long its training or scoring will still take.
+type Outlook struct {
+	// Left is an estimate, if the amount of work is known. Otherwise LeftAtMost is the time up to the limit
+	// of epochs. Each is 0 while it is unknown.
+	Left, LeftAtMost time.Duration `json:"-"`
+	// Progress is from 0 to 1, and nil if it is unknown.
+	Progress *float64 `json:",omitempty"`
+	// Converges says that the job ends by convergence or early stopping, so its epochs are only a limit.
+	Converges bool   `json:",omitempty"`
+	Stage     string `json:"-"` // what it does within its phase, if that is not obvious
+}
+
+// pace measures how fast some work gets done, over the recent past.
+type pace struct {
+	began time.Time
+	marks []paceMark // the last one is the latest progress
+}
+
+type paceMark struct {
+	at   time.Time
+	done float64
+}
+
+const (
+	// The pace is measured over the second half of the time so far, within these bounds.
+	shortestWindow, longestWindow = 10 * time.Second, 3 * time.Minute
+	// There is no estimate from less than leastSpan, nor when progress is overdue by stallAfter and three usual steps.
+	leastSpan, stallAfter = time.Second, 5 * time.Second
+)
+
+// note takes the amount of work that is done. If that has fallen, the measurement starts anew.
+func (p *pace) note(now time.Time, done float64) {
+	n := len(p.marks)
+	switch {
+	case n > 0 && done == p.marks[n-1].done:
+		return
+	case n == 0 || done < p.marks[n-1].done:
+		p.began, p.marks = now, nil
+	case n > 1 && p.marks[n-1].at.Sub(p.marks[n-2].at) < leastSpan:
+		p.marks = p.marks[:n-1]
+	}
+	p.marks = append(p.marks, paceMark{now, done})
+	window := min(max(now.Sub(p.began)/2, shortestWindow), longestWindow)
+	for len(p.marks) > 2 && now.Sub(p.marks[1].at) >= window {
+		p.marks = p.marks[1:]
+	}
+}
+
+// until returns the time until an amount of work is done, or 0 if that is unknown.
+func (p *pace) until(now time.Time, total float64) time.Duration {
+	if len(p.marks) < 2 {
+		return 0
+	}
+	first, last := p.marks[0], p.marks[len(p.marks)-1]
+	span, since := last.at.Sub(first.at), now.Sub(last.at)
+	step := span / time.Duration(len(p.marks)-1)
+	if span < leastSpan || since > stallAfter+3*step || last.done >= total {
+		return 0
+	}
+	const century = 100 * 365 * 24 * float64(time.Hour) // a Duration holds three
+	left := time.Duration(min(century, float64(span)*(total-last.done)/(last.done-first.done)))
+	return max(left-min(since, step), left/10)
+}
+
+// work returns what is done and the whole, in any unit. limit says that the job may end before that. The whole is 0 if
+// it is unknown.
+func (m *Machine) work() (done, whole float64, limit bool) {
+	if t := m.task; t != nil && !t.planning {
+		return float64(t.pass.Units - t.left), float64(t.pass.Units), false
+	}
+	p := m.jobData.plan
+	if p == nil || m.stream != nil || m.inTrial() {
+		return 0, 0, false
+	}
+	if s := m.ranges.status[0].lastStep(); s != nil && s.Done > 0 && s.Done*float64(m.job.Run.Epochs) >= float64(len(m.ranges.status[0].Tallies)) {
+		return s.Done, 1, false
+	}
+	at, end, stop := param.Round(m.ranges.version()), p.Rounds, m.job.Run.Stop
+	if m.job.Method().FullBatch() { // the rounds of an epoch differ much
+		at -= at % p.PerEpoch
+	}
+	if stop != nil && m.stopping.over {
+		end = m.stopping.target()
+	}
+	return float64(at), float64(end), m.converges() && (stop == nil || !m.stopping.over && m.stopping.best+stop.Patience < m.job.Run.Epochs)
+}
+
+// converges reports whether the job may end before its last epoch.
+func (m *Machine) converges() bool {
+	j := m.job
+	return j.Run.Stop != nil || j.Method().FullBatch() || j.Model.Topics > 0 && j.Model.Tolerance > 0
+}
+
+// working reports whether the job is in the part that work measures.
+func (m *Machine) working() bool {
+	return m.phase == Training || m.phase == Scoring || m.phase == Evaluating && m.stopping.active()
+}
+
+// measurePace is called with each tick.
+func (m *Machine) measurePace() {
+	switch done, _, _ := m.work(); {
+	case !m.working():
+		m.pace = pace{}
+	case done > 0 || m.task != nil: // the first round of training includes its start-up
+		m.pace.note(m.now, done)
+	}
+}
+
+func (m *Machine) outlook(now time.Time) (o Outlook) {
+	o.Converges, o.Stage = m.jobData.plan != nil && m.stream == nil && m.converges(), m.stage()
+	done, whole, limit := m.work()
+	switch {
+	case m.phase == Done || m.phase == Saving || m.phase == Evaluating && !m.stopping.active() && !m.inTrial():
+		o.Progress = new(1.0)
+	case whole > 0 && !limit:
+		o.Progress = new(min(1, done/whole))
+	case whole > 0:
+		if share, ok := m.ranges.convergence(); ok {
+			o.Progress = new(min(1, max(share, done/whole)))
+		}
+	}
+	switch {
+	case !m.working():
+	case limit:
+		o.LeftAtMost = m.pace.until(now, whole)
+	default:
+		o.Left = m.pace.until(now, whole)
+	}
+	return o
+}
+
+func (m *Machine) stage() string {
+	switch {
+	case m.over() || m.jobData.plan == nil:
+		return ""
+	case m.inTrial():
+		return fmt.Sprintf("tuning hyperparameters: trial %d", len(m.trials.scores)+1)
+	case m.job.Run.Stop != nil && m.stopping.over && m.phase != Evaluating && m.phase != Saving:
+		return fmt.Sprintf("retraining up to the best epoch, %d", m.stopping.best)
+	case m.job.Run.Stop != nil && m.stopping.best > 0:
+		return fmt.Sprintf("early stopping: best %s after epoch %d, patience %d", m.job.Run.Stop.Metric, m.stopping.best, m.job.Run.Stop.Patience)
+	}
+	if s := m.ranges.status[0].lastStep(); s != nil && s.Fold > 0 {
+		return fmt.Sprintf("choosing the regularization: validation fold %d", s.Fold)
+	}
+	return ""
+}

@@ -1,0 +1,171 @@
+package report
+
+import (
+	"hash/fnv"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"parley/coordinator"
+	"parley/internal/artifact"
+	"parley/internal/metric"
+	"parley/internal/plan"
+)
+
+// History is the course of a job, for its web page. Its size is bounded, however long the job runs.
+type History struct {
+	Digest
+	Timeline coordinator.Timeline
+	Timing   coordinator.Timing
+	Scores   *metric.Histogram `json:",omitempty"` // see Scores
+}
+
+// Digest summarizes the events of a job. The zero value is that of none.
+type Digest struct {
+	// Curves are by epoch. They are named after the metrics of epoch events, such as loss, and those of
+	// evaluations, such as holdout.auc. The loss of epochs that hold out a fold is search_loss.
+	Curves map[string]*Curve `json:",omitempty"`
+	Groups []*EventGroup     `json:",omitempty"` // by the time of their latest events
+}
+
+// Curve is a metric by epoch. Of a long one it has every Stride-th point, and the last one.
+type Curve struct {
+	Points  [][2]float64
+	Stride  int `json:"-"`
+	skipped int // points since the last one that is kept for good
+}
+
+// EventGroup is events that differ only in their numbers and nodes.
+type EventGroup struct {
+	Key    uint64 // identifies the group: a hash of what its events have in common
+	Count  int
+	First  time.Time
+	Latest []artifact.Event // oldest first, with only time, kind and message
+}
+
+// Last returns the latest event.
+func (g *EventGroup) Last() artifact.Event { return g.Latest[len(g.Latest)-1] }
+
+// The bounds of a Digest.
+const maxPoints, maxGroups, maxLatest, maxMessage = 256, 60, 8, 1000
+
+// Add takes the next event. A routine one, which each epoch may have, only adds to the curves.
+func (d *Digest) Add(e artifact.Event, routine bool) {
+	if e.Epoch != nil && (e.Kind == artifact.EventEpoch || e.Kind == artifact.EventEvaluation && routine) {
+		for name, y := range e.Metrics {
+			if name == "loss" && e.Metrics["fold"] > 0 {
+				name = "search_loss"
+			}
+			if name != "rows" && name != "fold" && !math.IsNaN(y) && !math.IsInf(y, 0) {
+				d.curve(strings.TrimPrefix(e.Set+"."+name, ".")).add(float64(*e.Epoch), y)
+			}
+		}
+	}
+	if !routine {
+		d.fold(e)
+	}
+}
+
+// Replay is Add for an event that was stored, which does not say whether it is routine.
+func (d *Digest) Replay(e artifact.Event) {
+	d.Add(e, e.Kind == artifact.EventEpoch || e.Kind == artifact.EventEvaluation && strings.HasPrefix(e.Message, "epoch "))
+}
+
+func (d *Digest) curve(name string) *Curve {
+	if d.Curves == nil {
+		d.Curves = map[string]*Curve{}
+	}
+	if d.Curves[name] == nil {
+		d.Curves[name] = &Curve{Stride: 1}
+	}
+	return d.Curves[name]
+}
+
+func (c *Curve) add(x, y float64) {
+	if c.skipped > 0 {
+		c.Points = c.Points[:len(c.Points)-1]
+	}
+	for len(c.Points) > 0 && c.Points[len(c.Points)-1][0] >= x { // epochs are repeated after a rollback
+		c.Points = c.Points[:len(c.Points)-1]
+	}
+	c.Points, c.skipped = append(c.Points, [2]float64{x, y}), (c.skipped+1)%c.Stride
+	if len(c.Points) > maxPoints && c.skipped == 0 {
+		for i := range maxPoints/2 + 1 {
+			c.Points[i] = c.Points[2*i]
+		}
+		c.Points, c.Stride = c.Points[:maxPoints/2+1], 2*c.Stride
+	}
+}
+
+// figures matches numbers, hashes and node names, and lists of them, with the plural s before.
+var figures = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`s? ?(?:[\w.:\[\]-]*\d[\w.:µ\[\]-]*(?:,| and| to)? ?)+`)
+})
+
+func (d *Digest) fold(e artifact.Event) {
+	hash := fnv.New64a()
+	hash.Write([]byte(string(e.Kind) + " " + figures().ReplaceAllString(e.Message, "#")))
+	g := &EventGroup{Key: hash.Sum64(), First: e.Time}
+	if i := slices.IndexFunc(d.Groups, func(o *EventGroup) bool { return o.Key == g.Key }); i >= 0 {
+		g = d.Groups[i]
+		d.Groups = slices.Delete(d.Groups, i, i+1)
+	}
+	if len(e.Message) > maxMessage {
+		e.Message = strings.ToValidUTF8(e.Message[:maxMessage], "") + "…"
+	}
+	g.Count++
+	g.Latest = append(g.Latest[max(0, len(g.Latest)-maxLatest+1):], artifact.Event{Time: e.Time, Kind: e.Kind, Message: e.Message})
+	if d.Groups = append(d.Groups, g); len(d.Groups) > maxGroups { // the oldest goes, but failures go last
+		i := max(0, slices.IndexFunc(d.Groups[:maxGroups], func(o *EventGroup) bool { return o.Last().Kind != artifact.EventFailure }))
+		d.Groups = slices.Delete(d.Groups, i, i+1)
+	}
+}
+
+// maxScoreLevels is about how many levels Scores keeps of each class.
+const maxScoreLevels = 200
+
+// Scores returns a coarse histogram of a binary classifier's scores on the set of rows that MainSet names, from which
+// its ROC and precision-recall curves are drawn. It is nil for other models.
+func Scores(x coordinator.Result) *metric.Histogram {
+	m := metricsOf(x.Metrics)
+	set, _ := MainSet(&m)
+	sum := x.Summaries[set]
+	if sum == nil || len(sum.Scores.Images) == 0 || sum.NegativeRate > 0 { // precision would be that of the sample
+		return nil
+	}
+	all, coarse := &sum.Scores, &metric.Histogram{}
+	positives, negatives := (sum.TruePositive+sum.FalseNegative)/maxScoreLevels, (sum.TrueNegative+sum.FalsePositive)/maxScoreLevels
+	for i, image := range all.Images {
+		if n := len(coarse.Images) - 1; n >= 0 && coarse.Positives[n]+all.Positives[i] <= positives && coarse.Negatives[n]+all.Negatives[i] <= negatives {
+			coarse.Positives[n] += all.Positives[i]
+			coarse.Negatives[n] += all.Negatives[i]
+			continue
+		}
+		coarse.Images, coarse.Positives, coarse.Negatives = append(coarse.Images, image), append(coarse.Positives, all.Positives[i]), append(coarse.Negatives, all.Negatives[i])
+	}
+	return coarse
+}
+
+// MainSet returns the rows that say most about a model, with their metrics: test, else validation, else training rows.
+func MainSet(m *artifact.Metrics) (plan.Set, artifact.MetricValues) {
+	switch {
+	case len(m.Test) > 0:
+		return plan.SetTest, m.Test
+	case len(m.Holdout) > 0:
+		return plan.SetHoldout, m.Holdout
+	}
+	return plan.SetTrain, m.Train
+}
+
+// MainMetric returns the name of the metric by which models of a kind are usually compared, or "" if there is none.
+func MainMetric(metrics artifact.MetricValues) string {
+	for _, name := range strings.Fields("auc accuracy poisson_deviance gamma_deviance tweedie_deviance pinball_loss rmse perplexity explained") {
+		if x, ok := metrics[name]; ok && !math.IsNaN(x) && !math.IsInf(x, 0) {
+			return name
+		}
+	}
+	return ""
+}

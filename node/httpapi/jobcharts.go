@@ -1,0 +1,268 @@
+package httpapi
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/coordinator"
+	"parley/coordinator/report"
+	"parley/internal/artifact"
+	"parley/internal/chart"
+	"parley/internal/param"
+)
+
+// line returns a series, with dots if they are few.
+func line(name string, points []chart.Point) chart.Series {
+	for i, p := range points {
+		points[i].Tip = figure(p.Y)
+	}
+	return chart.Series{Name: name, Points: points, Dots: len(points) <= 30}
+}
+
+func (p *jobView) curve(name string) (points []chart.Point) {
+	if c := p.History.Curves[name]; c != nil {
+		for _, xy := range c.Points {
+			points = append(points, chart.Point{X: xy[0], Y: xy[1]})
+		}
+	}
+	return points
+}
+
+// FullBatch reports whether the job's method takes a step after each pass over all rows.
+func (p *jobView) FullBatch() bool {
+	return slices.ContainsFunc([]string{"loss", "search_loss", "residual"}, func(name string) bool { return p.History.Curves[name] != nil })
+}
+
+// LossName says what the job's loss is.
+func (p *jobView) LossName() string {
+	switch {
+	case p.Job.Kind == "lsi":
+		return "Largest residual"
+	case p.Job.Kind == "lda":
+		return "Log perplexity"
+	case p.FullBatch():
+		return "Training loss"
+	}
+	return "Progressive loss"
+}
+
+// Curves returns the charts of training that have enough points.
+func (p *jobView) Curves() chart.HTML {
+	var cards []chart.HTML
+	add := func(title, note string, y chart.Axis, goal float64, series ...chart.Series) {
+		series = slices.DeleteFunc(series, func(s chart.Series) bool { return len(s.Points) == 0 })
+		if !slices.ContainsFunc(series, func(s chart.Series) bool { return len(s.Points) > 1 }) {
+			return
+		}
+		c := chart.XY{X: chart.Axis{Label: "epoch", Whole: true}, Y: y, Series: series}
+		if points := series[0].Points; goal > 0 {
+			c.Reference = []chart.Point{{X: points[0].X, Y: goal}, {X: points[len(points)-1].X, Y: goal}}
+		}
+		cards = append(cards, chart.Card(title, c.HTML(), chart.Text(note)))
+	}
+	loss := chart.Axis{Label: strings.ToLower(p.LossName())}
+	if byEpoch, byTime := p.curve("progressive_loss"), p.lossByTime(); len(byEpoch) < fewEpochs && len(byTime) > max(len(byEpoch), 2) {
+		cards = append(cards, chart.Card(p.LossName(), chart.XY{X: p.timeAxis(), Y: loss, Series: []chart.Series{line("", byTime)}}.HTML(), chart.Text(progressive)))
+	} else {
+		add(p.LossName(), progressive, loss, 0, line("", byEpoch))
+	}
+	add(p.LossName(), "At the last accepted step, without the penalty.", loss, 0, line("all rows", p.curve("loss")), line("while choosing the regularization", p.curve("search_loss")))
+	add(p.LossName(), "Training ends when it reaches model.tolerance.", chart.Axis{Label: loss.Label, Log: true}, 0, line("", p.curve("residual")))
+	add("Convergence", "Training ends when this reaches the dashed line.", chart.Axis{Label: "stopping criterion ÷ tolerance", Log: true}, 1, line("", p.curve("tolerance_ratio")))
+	for _, name := range p.validationCurves() {
+		set, metric, _ := strings.Cut(name, ".")
+		add(fmt.Sprintf("%s on the %s rows", metric, rowNames[set]), "Measured after each epoch, for early stopping.", chart.Axis{Label: metric}, 0, line("", p.curve(name)))
+	}
+	return chart.Grid(append(cards, p.throughput())...)
+}
+
+// Below fewEpochs, the progressive loss is drawn by time.
+const fewEpochs, progressive = 5, "Each row is scored just before it is learned from."
+
+func (p *jobView) lossByTime() (points []chart.Point) {
+	_, size := p.timeUnit()
+	for _, s := range p.completeSlices() {
+		if s.Loss != 0 {
+			points = append(points, chart.Point{X: s.To.Seconds() / size, Y: s.Loss / float64(s.Rows)})
+		}
+	}
+	return points
+}
+
+func (p *jobView) timeAxis() chart.Axis {
+	unit, _ := p.timeUnit()
+	return chart.Axis{Label: "time (" + unit + ")"}
+}
+
+// validationCurves returns the curves of the metric of early stopping, and of the main metric.
+func (p *jobView) validationCurves() (names []string) {
+	var spec struct {
+		Run struct{ Stop struct{ Metric string } }
+	}
+	json.Unmarshal(p.Job.Spec, &spec) // without it there is the main metric alone
+	for _, set := range []string{"holdout.", "test."} {
+		metrics := artifact.MetricValues{}
+		for name := range p.History.Curves {
+			if metric, ok := strings.CutPrefix(name, set); ok {
+				metrics[metric] = 0
+			}
+		}
+		names = append(names, set+spec.Run.Stop.Metric, set+report.MainMetric(metrics))
+	}
+	return slices.Compact(names)
+}
+
+// timeUnit returns the unit in which the job's time is drawn.
+func (p *jobView) timeUnit() (name string, seconds float64) {
+	switch s := p.Job.Seconds; {
+	case s < 1:
+		return "ms", 1e-3
+	case s < 300:
+		return "s", 1
+	case s < 5*3600:
+		return "min", 60
+	}
+	return "h", 3600
+}
+
+// Timeline returns the chart of the job's phases, and of what its nodes have done.
+func (p *jobView) Timeline() chart.HTML {
+	unit, size := p.timeUnit()
+	t, at := p.History.Timeline, func(d time.Duration) float64 { return min(d.Seconds(), p.Job.Seconds) / size }
+	c := chart.Lanes{End: p.Job.Seconds / size, Unit: unit, Title: "phase", Kinds: coordinator.Activities[:]}
+	for i, phase := range t.Phases {
+		if c.Spans = append(c.Spans, chart.Span{From: at(phase.At), To: c.End, Name: string(phase.Phase)}); i > 0 {
+			c.Spans[i-1].To = c.Spans[i].From
+		}
+	}
+	lanes := map[param.NodeID][]chart.Slice{}
+	for _, s := range t.Slices {
+		for node, activity := range s.Nodes {
+			slice := chart.Slice{From: at(s.From), To: at(s.To)}
+			for _, x := range activity {
+				slice.Amounts = append(slice.Amounts, float64(x))
+			}
+			lanes[node] = append(lanes[node], slice)
+		}
+	}
+	for _, node := range slices.Sorted(maps.Keys(lanes)) {
+		c.Lanes = append(c.Lanes, chart.Lane{Name: string(node), Slices: lanes[node]})
+	}
+	if len(t.Slices) < 3 { // they would say nothing about when
+		c.Lanes = nil
+	}
+	var note chart.HTML
+	if len(c.Lanes) == coordinator.TimelineNodes {
+		note = chart.Text(fmt.Sprintf("The %d nodes that wait least.", len(c.Lanes)))
+	}
+	return chart.Card("Timeline", c.HTML(), note)
+}
+
+// completeSlices returns the slices of the timeline that are of training. The last one is left out, since
+// it may be shorter than the time between two heartbeats, or reach into the evaluation.
+func (p *jobView) completeSlices() []coordinator.TimeSlice {
+	all := p.History.Timeline.Slices
+	for p.Job.Over() && len(all) > 0 && all[len(all)-1].Rows == 0 {
+		all = all[:len(all)-1]
+	}
+	if first := slices.IndexFunc(all, func(s coordinator.TimeSlice) bool { return s.Rows > 0 }); first >= 0 {
+		return all[first : len(all)-1]
+	}
+	return nil
+}
+
+// Speed returns the rows per second: of all training if the job is done, and otherwise recent. It is 0 if unknown.
+func (p *jobView) Speed() float64 {
+	all := p.completeSlices()
+	switch {
+	case p.Result != nil:
+		return p.Result.RowsPerSecond
+	case len(all) == 0 || p.Job.Over():
+		return 0
+	}
+	rows, took := int64(0), time.Duration(0)
+	for _, s := range all[max(0, len(all)-4):] {
+		rows, took = rows+s.Rows, took+s.To-s.From
+	}
+	return float64(rows) / took.Seconds()
+}
+
+// throughput returns the chart of the rows per second.
+func (p *jobView) throughput() chart.HTML {
+	_, size := p.timeUnit()
+	var points []chart.Point
+	for _, s := range p.completeSlices() {
+		points = append(points, chart.Point{X: s.To.Seconds() / size, Y: float64(s.Rows) / (s.To - s.From).Seconds()})
+	}
+	if len(points) < 3 {
+		return ""
+	}
+	return chart.Card("Throughput", chart.XY{X: p.timeAxis(), Y: chart.Axis{Label: "rows per second", Max: 1}, Series: []chart.Series{{Points: points}}}.HTML())
+}
+
+// stepAdvice says why a step of a round takes long.
+var stepAdvice = map[string]string{
+	"read":    "reading rows: the data is remote or parsed again, or workers outnumber cores",
+	"compute": "computing: the model or batch is large, or the processor is slow or busy",
+	"push":    "pushing updates: the network or the servers are slow, or the batch is small",
+	"wait":    "waiting for other workers and for the servers: workers may outnumber cores",
+	"pull":    "pulling parameters: there are many, or the network is slow",
+}
+
+// Diagnosis says who is slow and why, or "" before the first round.
+func (p *jobView) Diagnosis() string {
+	if s := p.History.Timing.Straggler(); s != nil && s.Excess != "" {
+		return fmt.Sprintf("Worker %d on node %s is the straggler: the others spend %s of each round waiting for it. Its extra time goes into %s.", s.Worker, s.Node, percent(s.Share), stepAdvice[s.Excess])
+	}
+	var sum coordinator.Activity
+	for _, w := range p.History.Timing.Workers {
+		sum = sum.Plus(coordinator.ActivityOf(w.Spent))
+	}
+	if sum.Total() == 0 {
+		return ""
+	}
+	largest := slices.Index(sum[:], slices.Max(sum[:]))
+	return fmt.Sprintf("No worker holds up the others. %s of the time goes into %s.", percent(float64(sum[largest])/float64(sum.Total())), stepAdvice[coordinator.Activities[largest]])
+}
+
+// jobNode is a node that works on a job, or has.
+type jobNode struct {
+	Node            string
+	Workers, Ranges int
+	Shares          []float64 // of the steps of a round; nil without rounds
+	Straggler       bool
+}
+
+// nodesOf returns the nodes of a job, those that wait least first.
+func nodesOf(id string, timing coordinator.Timing, members []Member) (list []jobNode) {
+	nodes, sums := map[param.NodeID]jobNode{}, map[param.NodeID]coordinator.Activity{}
+	for _, w := range timing.Workers {
+		if w.Node != "" {
+			nodes[w.Node], sums[w.Node] = jobNode{Workers: nodes[w.Node].Workers + 1}, sums[w.Node].Plus(coordinator.ActivityOf(w.Spent))
+		}
+	}
+	ofJob := func(held []string) int {
+		return len(slices.DeleteFunc(slices.Clone(held), func(h string) bool { return !strings.HasPrefix(h, id+"/") }))
+	}
+	for _, m := range members {
+		node := param.NodeID(m.Node)
+		if n := (jobNode{Workers: cmp.Or(nodes[node].Workers, ofJob(m.Workers)), Ranges: ofJob(m.Ranges)}); n.Workers+n.Ranges > 0 {
+			nodes[node], sums[node] = n, sums[node]
+		}
+	}
+	straggler := timing.Straggler()
+	for _, node := range coordinator.ByWaiting(sums) {
+		n, sum := nodes[node], sums[node]
+		n.Node, n.Straggler = string(node), straggler != nil && straggler.Excess != "" && straggler.Node == node
+		for step := 0; step < len(stepAdvice) && sum.Total() > 0; step++ {
+			n.Shares = append(n.Shares, float64(sum[step])/float64(sum.Total()))
+		}
+		list = append(list, n)
+	}
+	return list
+}

@@ -1,0 +1,164 @@
+package httpapi
+
+import (
+	"crypto/rand"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+
+	"parley/coordinator"
+	"parley/coordinator/report"
+	"parley/internal/artifact"
+	"parley/internal/chart"
+	"parley/internal/job"
+	"parley/internal/plan"
+	"parley/predict/evaluate"
+	"parley/predict/scoring"
+)
+
+// jobView is the input of the pages of a job.
+type jobView struct {
+	pageData
+	Tab     string // overview, model, file or clone
+	Job     *Job
+	History report.History
+	Result  *jobResult // of a training job that is done
+
+	Nodes []jobNode
+	Model *modelView
+	File  *jobFile
+	Run   string // the Idempotency-Key of a clone
+}
+
+func (a *api) jobPageOf(q *http.Request, tab string) (*jobView, error) {
+	j, err := a.find(q)
+	if err != nil {
+		return nil, err
+	}
+	p := &jobView{pageData: a.page(q), Tab: tab, Job: j, Result: resultOf(j)}
+	if json.Unmarshal(j.History, &p.History) != nil { // the coordinator is of an earlier release
+		for _, line := range j.Events {
+			if e := (artifact.Event{}); json.Unmarshal(line, &e) == nil {
+				p.History.Replay(e)
+			}
+		}
+	}
+	slices.Reverse(p.History.Groups)
+	return p, nil
+}
+
+func (a *api) jobPage(w http.ResponseWriter, q *http.Request) {
+	p, err := a.jobPageOf(q, "overview")
+	s := new(Status)
+	if err == nil && !p.Job.Over() {
+		s, err = a.status(q)
+	}
+	if err != nil {
+		a.showProblem(w, q, "job.html", err)
+		return
+	}
+	p.Nodes = nodesOf(p.Job.ID, p.History.Timing, s.Members)
+	show(w, http.StatusOK, "job.html", p)
+}
+
+func (a *api) filePage(w http.ResponseWriter, q *http.Request)  { a.showFile(w, q, "file") }
+func (a *api) clonePage(w http.ResponseWriter, q *http.Request) { a.showFile(w, q, "clone") }
+
+// showFile shows the job file. A clone is that file with an output of its own, which the page submits like any other.
+func (a *api) showFile(w http.ResponseWriter, q *http.Request, tab string) {
+	p, err := a.jobPageOf(q, tab)
+	if err != nil {
+		a.showProblem(w, q, "job.html", err)
+		return
+	}
+	if j, err := job.Decode(p.Job.Spec); err == nil && j.Task == nil {
+		if p.File = newJobFile(j.WithoutEarlier().Canonical()); tab == "clone" {
+			p.Run = rand.Text()
+			p.File.redirect(j.Name + "-" + strings.ToLower(p.Run[:6]))
+		}
+	}
+	show(w, http.StatusOK, "job.html", p)
+}
+
+// MayStop reports whether the job runs, and the coordinator would let the one who looks stop it.
+func (p *jobView) MayStop() bool {
+	return !p.Job.Over() && p.MayChange() && (p.Caller == nil || p.Job.User == "" || p.Job.User == p.Caller.Name || p.Caller.May(allowedRoles[accessAdmin]...))
+}
+
+// MayResume reports whether the job can be resumed by the one who looks.
+func (p *jobView) MayResume() bool {
+	return p.MayChange() && p.Job.Over() && !p.Job.Done() && p.Job.Task == ""
+}
+
+// Warnings returns all that the user should know about the job and its model.
+func (p *jobView) Warnings() (all []string) {
+	if p.Job.Warning != "" {
+		all = append(all, p.Job.Warning)
+	}
+	if p.Result != nil {
+		for _, w := range p.Result.Warnings {
+			all = append(all, w.Message)
+		}
+	} else if p.Job.Quarantined > 0 {
+		all = append(all, count(p.Job.Quarantined)+" invalid rows were skipped")
+	}
+	if s := p.Scored(); s != nil {
+		all = append(all, s.Warnings...)
+	}
+	return all
+}
+
+// Failures returns the latest groups of failure events.
+func (p *jobView) Failures() []*report.EventGroup {
+	const most = 3
+	all := slices.DeleteFunc(slices.Clone(p.History.Groups), func(g *report.EventGroup) bool { return g.Last().Kind != artifact.EventFailure })
+	return all[:min(len(all), most)]
+}
+
+// longWait is from how many seconds on a wait is shown. During training a job always waits for somebody.
+const longWait = 2
+
+// Waits reports whether the page says whom the job waits for.
+func (j *Job) Waits() bool {
+	return j.Owner != "" && !j.Over() && (j.Since >= longWait || coordinator.Phase(j.Phase) != coordinator.Training)
+}
+
+// Scored returns the result of parley predict or transform, and nil for other jobs.
+func (p *jobView) Scored() *scoring.Result {
+	r := new(scoring.Result)
+	if p.Job.Task == "" || p.Job.Task == "evaluate" || json.Unmarshal(p.Job.Report, r) != nil {
+		return nil
+	}
+	return r
+}
+
+// Evaluation returns the report of parley evaluate, and nothing for other jobs.
+func (p *jobView) Evaluation() []chart.HTML {
+	r, err := evaluate.DecodeResult(p.Job.Report)
+	if p.Job.Task != "evaluate" || err != nil {
+		return nil
+	}
+	return r.Parts(p.Job.DataName())
+}
+
+// rowNames are what the pages call the sets of rows.
+var rowNames = map[string]string{"train": "training", "holdout": "validation", "test": "test"}
+
+// Rows names the rows that the score is of.
+func (s *Score) Rows() string { return rowNames[s.Set] }
+
+// Quality returns the charts of a classifier on the rows that say most about it.
+func (p *jobView) Quality() chart.HTML {
+	set, metrics := report.MainSet(&p.Result.Report.Metrics)
+	e := p.Result.Evaluation
+	return evaluate.TrainingCharts(metrics, map[plan.Set]*artifact.Evaluation{plan.SetTrain: e.Train, plan.SetTest: e.Test, plan.SetHoldout: e.Holdout}[set], p.History.Scores, p.Result.Threshold)
+}
+
+// firstTopics is how many topics the overview lists.
+const firstTopics = 10
+
+// Topics returns the first topics of a topic model.
+func (p *jobView) Topics() []artifact.Topic {
+	return p.Result.Topics[:min(len(p.Result.Topics), firstTopics)]
+}

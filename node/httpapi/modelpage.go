@@ -1,0 +1,146 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"parley/internal/artifact"
+	"parley/internal/chart"
+	"parley/internal/effectpage"
+	"parley/internal/explain"
+	"parley/internal/param"
+	"parley/internal/topicpage"
+)
+
+// modelView shows what a model has learned. One of its fields is set.
+type modelView struct {
+	Effects []chart.HTML // as in parley model show --html
+	Topics  string       // the document of parley topics --html
+	Lacking string       // why there is nothing to show
+}
+
+// modelViews caches the latest views, since each takes a copy of its model. The lock is held while one is made, so
+// that a node holds one copy at a time.
+type modelViews struct {
+	sync.Mutex
+	latest []cachedView
+}
+
+type cachedView struct {
+	job string
+	*modelView
+}
+
+const (
+	// A node does not draw models above maxViewedBytes, nor for longer than viewTimeout.
+	maxViewedBytes, viewTimeout = 256 << 20, time.Minute
+	cachedViews                 = 4
+	shownTerms                  = 10
+)
+
+var errTooLarge = errors.New("the model is too large to be drawn here: download it, and run parley model show or parley topics")
+
+// modelPage shows the effects or topics of a model. They reveal its parameters, so it needs the rights of a download.
+func (a *api) modelPage(w http.ResponseWriter, q *http.Request) {
+	p, err := a.jobPageOf(q, "model")
+	if err == nil {
+		allowTime(w, 2*viewTimeout)
+		p.Model, err = a.viewOf(q.Context(), p.Job)
+	}
+	if err != nil {
+		a.showProblem(w, q, "job.html", err)
+		return
+	}
+	show(w, http.StatusOK, "job.html", p)
+}
+
+func (a *api) viewOf(ctx context.Context, j *Job) (*modelView, error) {
+	if why := j.whyNoModel(); why != "" {
+		return &modelView{Lacking: why}, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, viewTimeout)
+	defer cancel()
+	cache := &a.modelViews
+	cache.Lock()
+	defer cache.Unlock()
+	if i := slices.IndexFunc(cache.latest, func(v cachedView) bool { return v.job == j.ID }); i >= 0 {
+		return cache.latest[i].modelView, nil
+	}
+	dir, err := os.MkdirTemp(a.TempDir, "view-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	view := new(modelView)
+	switch m, err := a.copyModel(ctx, j.ID, dir); {
+	case errors.Is(err, errTooLarge):
+		view.Lacking = errTooLarge.Error()
+	case err != nil:
+		return nil, err
+	default:
+		if err := view.draw(m); param.KindOf(err) == param.Invalid {
+			view.Lacking = err.Error()
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	cache.latest = append(cache.latest[max(0, len(cache.latest)-cachedViews+1):], cachedView{j.ID, view})
+	return view, nil
+}
+
+func (a *api) copyModel(ctx context.Context, id, dir string) (*artifact.Model, error) {
+	return artifact.Receive(dir, false, func(create func(string) (io.WriteCloser, error)) error {
+		files, total := map[string]io.WriteCloser{}, int64(0)
+		err := a.Models.FetchModel(ctx, id, func(name string, size int64, piece []byte) (err error) {
+			if total += int64(len(piece)); max(total, size) > maxViewedBytes {
+				return errTooLarge
+			}
+			if files[name] == nil {
+				f, err := create(name)
+				if err != nil {
+					return err
+				}
+				files[name] = f
+			}
+			_, err = files[name].Write(piece)
+			return err
+		})
+		for _, f := range files {
+			err = errors.Join(err, f.Close())
+		}
+		return err
+	})
+}
+
+func (v *modelView) draw(m *artifact.Model) error {
+	j, err := m.MadeBy()
+	if err != nil {
+		return err
+	}
+	if j.Model.Topics == 0 {
+		effects, err := effectpage.Read(m)
+		if err == nil {
+			v.Effects = effects.Parts()
+		}
+		return err
+	}
+	topics, err := explain.Topics(m, shownTerms)
+	if err != nil {
+		return err
+	}
+	page, err := topicpage.New(m, topics)
+	if err != nil {
+		return err
+	}
+	var text strings.Builder
+	err = page.WriteLinked(&text, "/web/topics")
+	v.Topics = text.String()
+	return err
+}

@@ -1,0 +1,48 @@
+package node
+
+import (
+	"context"
+	"runtime"
+	"time"
+
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// resourceInterval is how often a node measures its resources.
+const resourceInterval = 2 * time.Second
+
+// usage has the counters of a process and its network interface. Each is negative if it is unknown.
+type usage struct {
+	cpu            time.Duration
+	sent, received int64 // bytes
+}
+
+// measureResources keeps n.resources up to date until ctx ends. Heartbeats only read the result, since a
+// file system may take long to respond.
+func (n *Node) measureResources(ctx context.Context) {
+	device := interfaceOf(n.listener.Addr())
+	before, at := measureUsage(device), time.Now()
+	for wait := resourceInterval / 8; ; wait = resourceInterval {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(wait):
+		}
+		now := measureUsage(device)
+		r := now.ratesSince(before, time.Since(at))
+		before, at = now, time.Now()
+		r.Disk, r.DiskFree, _ = n.disk() // both are 0 if it is unknown
+		n.resources.Store(r)
+	}
+}
+
+func (u usage) ratesSince(before usage, d time.Duration) *parleyv1.Resources {
+	r := new(parleyv1.Resources)
+	if u.cpu >= 0 {
+		r.Cpu, r.Cores = (u.cpu-before.cpu).Seconds()/d.Seconds(), uint32(runtime.GOMAXPROCS(0))
+	}
+	if before.sent >= 0 && u.sent >= before.sent && u.received >= before.received {
+		r.Sent, r.Received = new(float64(u.sent-before.sent)/d.Seconds()), new(float64(u.received-before.received)/d.Seconds())
+	}
+	return r
+}

@@ -1,0 +1,8 @@
+//go:build !linux
+
+package node
+
+func interfaceOf(string) string { return "" }
+
+// measureUsage is implemented only on Linux.
+func measureUsage(string) usage { return usage{cpu: -1, sent: -1, received: -1} }

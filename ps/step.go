@@ -1,0 +1,55 @@
+package ps
+
+import (
+	"math"
+
+	"parley/internal/param"
+	"parley/ps/optim"
+)
+
+// ProgressReporter is a State that reports how far its method has come. rows are those of the current round.
+type ProgressReporter interface {
+	Progress(rows int64) optim.Progress
+}
+
+// Step is what a full-batch method has made of an epoch. It is only for display, so snapshots do not have it.
+type Step struct {
+	Known    bool // false for epochs from before the range was restored or moved
+	Accepted bool // the epoch's loss is that of a point which the method has accepted
+	// Fold, Weight and Done are as in optim.Progress.
+	Fold         int
+	Weight, Done float64
+	// Excess is the convergence measure of an accepted step over its threshold, or 0 if there is none.
+	Excess float64
+}
+
+// Steps returns a Step for each of the Tallies, or none unless the state is a ProgressReporter. The caller must
+// not change them.
+func (r *Range) Steps() []Step { return r.steps }
+
+// progress returns nil for a method that reports none.
+func (r *Range) progress() *optim.Progress {
+	if state, ok := stateOf(r.parameters).(ProgressReporter); ok {
+		return new(state.Progress(r.round.tally.Rows))
+	}
+	return nil
+}
+
+// recordStep records the epoch that a round has ended, if it has. before is the progress before that round.
+func (r *Range) recordStep(before *optim.Progress) {
+	if before == nil || param.Round(r.version)%r.spec.PerTally != 0 {
+		return
+	}
+	now := r.progress()
+	step := Step{Known: true, Accepted: !before.Auxiliary && now.Objective != before.Objective, Fold: before.Fold, Weight: before.Weight, Done: now.Done}
+	if now.Measure == 0 && before.Objective != 0 {
+		now.Measure = before.Objective - now.Objective
+	}
+	if excess := now.Measure / now.Threshold; step.Accepted && excess > 0 && excess <= math.MaxFloat64 {
+		step.Excess = excess
+	}
+	r.steps = append(append(r.steps, make([]Step, max(0, len(r.tallies)-1-len(r.steps)))...), step)
+}
+
+// Progress implements ProgressReporter.
+func (t *optimizerState) Progress(int64) optim.Progress { return t.optimizer.Progress(t.memory) }

@@ -1,0 +1,48 @@
+package serve
+
+import (
+	"math"
+	"slices"
+	"strconv"
+
+	"parley/internal/artifact"
+	"parley/internal/drift"
+	"parley/internal/feature"
+)
+
+// baselineOf returns the histograms of a model's training data by column. Earlier models have none.
+func baselineOf(m *artifact.Model) map[string]*drift.Column {
+	columns := map[string]*drift.Column{}
+	text, _ := m.Read(artifact.BaselineFile) // the page can do without
+	if b, err := drift.Decode(text); err == nil {
+		for i := range b.Columns {
+			columns[b.Columns[i].Name] = &b.Columns[i]
+		}
+	}
+	return columns
+}
+
+// typicalValue returns the most frequent category or about the median of a column, or "" if that is unknown.
+func typicalValue(in feature.Input, c *drift.Column) string {
+	switch {
+	case c == nil:
+		return ""
+	case in.Type == "category" && len(c.Values) > 0:
+		counts := c.Counts[:len(c.Values)]
+		return c.Values[slices.Index(counts, slices.Max(counts))]
+	case in.Type != "number" || len(c.Edges) == 0:
+		return ""
+	}
+	var total, below int64
+	for _, n := range c.Counts {
+		total += n
+	}
+	bin := 0
+	for ; bin < len(c.Edges)-1 && 2*(below+c.Counts[bin]) < total; bin++ {
+		below += c.Counts[bin]
+	}
+	if in.Written != "" { // a decimal point might be read as a thousands separator
+		return strconv.FormatFloat(math.Round(c.Edges[bin]), 'f', 0, 64)
+	}
+	return strconv.FormatFloat(c.Edges[bin], 'f', -1, 32)
+}

@@ -1,0 +1,22 @@
+package serve
+
+import (
+	"testing"
+
+	"parley/internal/drift"
+	"parley/internal/feature"
+)
+
+func TestTypicalValue(t *testing.T) {
+	numbers := &drift.Column{Edges: []float64{1, 2.5, 7}, Counts: []int64{2, 4, 1, 3}}
+	for want, got := range map[string]string{
+		"2.5":  typicalValue(feature.Input{Type: "number"}, numbers),
+		"3":    typicalValue(feature.Input{Type: "number", Written: "comma"}, numbers),
+		"Oslo": typicalValue(feature.Input{Type: "category"}, &drift.Column{Values: []string{"Bern", "Oslo"}, Counts: []int64{1, 5, 9}}),
+		"":     typicalValue(feature.Input{Type: "text"}, numbers) + typicalValue(feature.Input{Type: "number"}, nil),
+	} {
+		if got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
