@@ -121,6 +121,9 @@ func TestJSON(t *testing.T) {
 // that of errors of rounding.
 var varying = []string{"id", "created", "time", "submitted", "kept_until", "user", "seconds", "rows_per_second", "silent", "since", "bytes", "pushed", "pulled", "kernels", "residual", "terms", "p", "row", "commit", "modified", "go", "platform"}
 
+// measured matches the fields of a status that are there only once they have been measured.
+var measured = regexp.MustCompile(`,"(memory|cpu|disk|network)":\{"(used|sent)"[^}]*\}|,"(left|left_at_most|progress)":[\d.e+-]+`)
+
 // normal returns JSON with its keys in their order, without what differs between
 // runs and machines.
 func normal(t *testing.T, text string, lines bool) string {
@@ -134,6 +137,7 @@ func normal(t *testing.T, text string, lines bool) string {
 		if err == io.EOF {
 			return out.String()
 		}
+		b = *bytes.NewBuffer(measured.ReplaceAll(b.Bytes(), nil))
 		if err == nil && lines {
 			out.Write(b.Bytes())
 		} else if err == nil {

@@ -92,6 +92,16 @@ func (s *setting) yaml() (lines []string) {
 	return lines
 }
 
+// joinColumns restores a feature's list of columns, whose canonical form has all but the first in the key more.
+func (s *setting) joinColumns() {
+	more := slices.IndexFunc(s.children, func(c *setting) bool { return c.key == "more" && strings.HasPrefix(c.value, `["`) })
+	for _, c := range s.children {
+		if more >= 0 && len(c.value) > 2 && slices.Contains([]string{"numeric", "category", "time", "ignore"}, c.key) {
+			c.value = "[" + c.value + "," + s.children[more].value[1:]
+		}
+	}
+}
+
 // omit omits a setting with all that is below it.
 func (s *setting) omit() {
 	for _, c := range append(s.all(), s) {
@@ -116,7 +126,7 @@ const maxParses = 1000
 // Which keys a file leaves out matters, because Parley chooses those, and only the parser knows how. So this searches:
 // first from a file that says nothing about training, and if that fails from one that has all keys.
 func newJobFile(spec []byte) *jobFile {
-	f := searchFile(spec, "model", "optimizer", "run")
+	f := searchFile(spec, "model", "optimizer", "run", "data.text.")
 	if len(f.Differs) > 0 {
 		if other := searchFile(spec); len(other.Differs) < len(f.Differs) {
 			return other
@@ -125,13 +135,13 @@ func newJobFile(spec []byte) *jobFile {
 	return f
 }
 
-// searchFile begins without some sections. It adds each key that brings the parsed file closer to spec, and omits each that does not.
+// searchFile begins without the keys that have some prefixes. It adds each key that brings the parsed file closer to spec, and omits each that does not.
 func searchFile(spec []byte, without ...string) *jobFile {
 	f := &jobFile{root: readSetting("", "", spec)}
 	f.wanted = valuesOf(f.root)
 	for _, s := range f.root.all() {
-		section, _, _ := strings.Cut(s.path, ".")
-		s.omitted = slices.Contains(without, section) && s.path != "model.kind"
+		s.joinColumns()
+		s.omitted = slices.ContainsFunc(without, func(prefix string) bool { return strings.HasPrefix(s.path, prefix) }) && s.path != "model.kind"
 	}
 	f.omitRejected()
 	f.Differs, _ = f.differences()
