@@ -25,29 +25,6 @@ func Largest[T float32 | float64](x []T) (at int) {
 	return at
 }
 
-// MulRow sets dst to the product of a sparse row and a matrix whose rows are as wide as
-// dst, in float32, nonzero by nonzero:
-//
-//	dst[k] = 0
-//	dst[k] += values[j] * matrix[index[j]*K+k]
-func MulRow(dst []float32, index []uint32, values, matrix []float32) {
-	if len(index) != len(values) {
-		panic(badLength)
-	}
-	checkRows(index, len(dst), len(matrix))
-	done := wideMulRow(dst, index, values, matrix)
-	if done == len(dst) {
-		return
-	}
-	clear(dst[done:])
-	for j, i := range index {
-		x, row := values[j], rowOf(matrix, i, len(dst))
-		for k := done; k < len(dst); k++ {
-			dst[k] += float32(x * row[k])
-		}
-	}
-}
-
 // checkRows panics when a row of a matrix of n elements is beyond its end.
 func checkRows(index []uint32, width, n int) {
 	most := uint32(0)

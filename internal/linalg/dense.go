@@ -1,6 +1,9 @@
 package linalg
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // AddTo adds src to dst, which must be as long:
 //
@@ -58,6 +61,12 @@ func BeginSum(dst, x []float32) (finite bool) {
 		dst[k+i] = 0 + v // -0 becomes 0
 	}
 	return finite && Finite(x[k:])
+}
+
+// IsSum reports whether x is finite and has the bits that BeginSum would make of it: none of it is -0.
+func IsSum(x []float32) bool {
+	k, ok := wideIsSum(x)
+	return ok && Finite(x[k:]) && !slices.ContainsFunc(x[k:], func(v float32) bool { return math.Float32bits(v) == 1<<31 })
 }
 
 // Ascending reports whether each of x is above the one before, and all are below 2^30.

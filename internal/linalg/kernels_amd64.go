@@ -62,6 +62,11 @@ func subAVX2(dst *float32, a *float32, b *float32, n int)
 //go:noescape
 func finiteAVX2(x *float32, n int) (bad uint32)
 
+// isSumAVX2 returns 0 if, and only if, all of x are finite and none is -0.
+//
+//go:noescape
+func isSumAVX2(x *float32, n int) (bad uint32)
+
 // beginSumAVX2 is dst[i] = 0 + x[i], and returns 0 if, and only if, all of x are finite.
 //
 //go:noescape
@@ -206,21 +211,6 @@ func addRows16AVX512(sums *float64, matrix *float32, offsets *uint32, index *uin
 //
 //go:noescape
 func scatterRows16AVX512(sum *float64, row *float64, index *uint32, values *float32, stride int, n int)
-
-// mulRow64AVX2 is MulRows for a row of n nonzeros and 64 columns of a matrix.
-//
-//go:noescape
-func mulRow64AVX2(dst *float32, matrix *float32, index *uint32, values *float32, stride int, n int)
-
-// mulRow32AVX2 is MulRows for a row of n nonzeros and 32 columns of a matrix.
-//
-//go:noescape
-func mulRow32AVX2(dst *float32, matrix *float32, index *uint32, values *float32, stride int, n int)
-
-// mulRow8AVX2 is MulRows for a row of n nonzeros and 8 columns of a matrix.
-//
-//go:noescape
-func mulRow8AVX2(dst *float32, matrix *float32, index *uint32, values *float32, stride int, n int)
 
 // gatherDotAVX2 is GatherDot, if it has taken all nonzeros.
 //

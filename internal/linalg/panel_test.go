@@ -79,7 +79,7 @@ func near(t *testing.T, what string, got, want float64) {
 	}
 }
 
-// TestRowsTwins compares AddRows, ScatterRows and MulRow with the portable ones for
+// TestRowsTwins compares AddRows and ScatterRows with the portable ones for
 // each width.
 func TestRowsTwins(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 4))
@@ -90,14 +90,11 @@ func TestRowsTwins(t *testing.T) {
 		s1, s2, b1, b2 := slices.Clone(sums), slices.Clone(sums), slices.Clone(big), slices.Clone(big)
 		AddRows(s1, index, values, matrix)
 		ScatterRows(b1, index, values, row)
-		p1, p2 := Singles(row), Singles(sums)
-		MulRow(p1, index, values, matrix)
 		portably(func() {
 			AddRows(s2, index, values, matrix)
 			ScatterRows(b2, index, values, row)
-			MulRow(p2, index, values, matrix)
 		})
-		if !slices.Equal(s1, s2) || !slices.Equal(b1, b2) || !slices.Equal(p1, p2) {
+		if !slices.Equal(s1, s2) || !slices.Equal(b1, b2) {
 			t.Errorf("width %d: other bits than the portable kernels", width)
 		}
 	}

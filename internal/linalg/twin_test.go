@@ -93,6 +93,8 @@ var shares = []float64{4, 2.5, 1.7}
 var kernels = map[string]func(o operands){
 	"Add":                       func(o operands) { Add(o.f[0], o.f[1], o.f[2]) },
 	"AddTo":                     func(o operands) { AddTo(o.f[0], o.f[1]) },
+	"ReLU":                      func(o operands) { ReLU(o.f[0], o.f[1]) },
+	"ReLUSlope":                 func(o operands) { ReLUSlope(o.f[0], o.f[1], o.f[2]) },
 	"SubFrom":                   func(o operands) { SubFrom(o.f[0], o.f[1]) },
 	"AddMean":                   func(o operands) { AddMean(o.f[0], o.f[1], o.f[2], o.u) },
 	"Shrink":                    func(o operands) { Shrink(o.f[0], o.u, 0.3, shares) },
@@ -111,6 +113,11 @@ var kernels = map[string]func(o operands){
 	"FTRL penalized":            func(o operands) { ftrlOf(o, FTRLStep{1. / 7, 10, 1, 0.3, 0.2}) },
 	"Finite": func(o operands) {
 		if len(o.h) > 0 && Finite(o.f[0]) {
+			o.h[0] ^= 1
+		}
+	},
+	"IsSum": func(o operands) {
+		if len(o.h) > 0 && IsSum(o.f[0]) {
 			o.h[0] ^= 1
 		}
 	},

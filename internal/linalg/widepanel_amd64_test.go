@@ -11,5 +11,6 @@ func TestNarrow(t *testing.T) {
 	defer func() { wider = true }()
 	TestPanels(t)
 	TestRowsTwins(t)
+	TestMulRows(t)
 	TestBlocks(t)
 }

@@ -3,109 +3,194 @@ package main
 import (
 	"fmt"
 
-	"github.com/mmcloughlin/avo/attr"
 	"github.com/mmcloughlin/avo/build"
 	"github.com/mmcloughlin/avo/operand"
 	"github.com/mmcloughlin/avo/reg"
 )
 
-// A tile is the part of a product that a kernel keeps in registers: so many rows of
-// two registers each.
-type tile struct {
-	name string
-	rows int
-	wide bool // 512 bits instead of 256
-}
-
 // elementBytes is the size of a float32.
 const elementBytes = 4
 
-// tiles are as large as the registers allow: with 16 of them 12 are of the tile, two
-// are of B, one is an element of A in all lanes and one is a product; with 32, 24 are
-// of the tile.
-var tiles = []tile{
-	{name: "sgemmAVX2", rows: 6},
-	{name: "sgemmAVX512", rows: 12, wide: true},
-}
+// tileRows is gemm.tileRows. Without fused multiply-add, four independent sums keep the arithmetic units busy.
+const tileRows = 4
 
 // products writes the kernels of matrix products.
 func products(c *build.Context) {
-	for _, t := range tiles {
-		t.write(c)
+	for vectors := 1; vectors <= 2; vectors++ {
+		writeTile(c, vectors, false)
 	}
+	for vectors := 1; vectors <= 4; vectors++ {
+		writeTile(c, vectors, true)
+	}
+	transposeBlocks(c)
 }
 
-func (t tile) bytes() int {
-	if t.wide {
-		return 64
-	}
-	return 32
+// A tile is the part of a product that a kernel keeps in registers: tileRows rows of some vectors each. The
+// last vector of a row is masked.
+type tile struct {
+	*kernel
+	wide bool // 512 bits instead of 256
+	mask reg.Register
+	sums [tileRows][]reg.VecVirtual
 }
 
-func (t tile) register(c *build.Context) reg.VecVirtual {
-	if t.wide {
-		return c.ZMM()
-	}
-	return c.YMM()
-}
-
-func (t tile) write(c *build.Context) {
-	columns := 2 * t.bytes() / elementBytes
-	c.Function(t.name)
-	c.Attributes(attr.NOSPLIT)
-	c.SignatureExpr("func(k int, a, b, c *float32, stride int)")
-	c.Pragma("noescape")
-	c.Doc(fmt.Sprintf("%s adds the product of packed panels to a tile of %d×%d whose rows are", t.name, t.rows, columns),
-		fmt.Sprintf("stride elements apart: for p < k, c[i*stride+j] += a[p*%d+i] * b[p*%d+j].", t.rows, columns))
-	k, a, b := c.Load(c.Param("k"), c.GP64()), c.Load(c.Param("a"), c.GP64()), c.Load(c.Param("b"), c.GP64())
-	dst, stride := c.Load(c.Param("c"), c.GP64()), c.Load(c.Param("stride"), c.GP64())
-	c.SHLQ(shift(elementBytes), stride)
-
-	sums := make([][2]reg.VecVirtual, t.rows)
-	t.rowsOf(c, dst, stride, func(i int, row operand.Mem) {
-		for j := range sums[i] {
-			sums[i][j] = t.register(c)
-			c.VMOVUPS(row.Offset(j*t.bytes()), sums[i][j])
+func writeTile(c *build.Context, vectors int, wide bool) {
+	registers, _ := path(wide)
+	name := fmt.Sprintf("tiles%d%s", vectors, registers)
+	t := &tile{wide: wide, kernel: begin(c, name, "func(n, depth int, a *float32, aRow, aStep int, b *float32, bStep int, c *float32, cRow int, mask *int32, add bool)",
+		fmt.Sprintf("%s is a tileFunc for rows of %d vectors.", name, vectors))}
+	a, dst := t.pointer("a"), t.pointer("c")
+	aRow, cRow := t.byteStride("aRow"), t.byteStride("cRow")
+	aStep, bStep := t.byteStride("aStep"), t.byteStride("bStep")
+	t.loadMask()
+	for i := range t.sums {
+		for range vectors {
+			t.sums[i] = append(t.sums[i], t.vector(wide))
 		}
-	})
-	c.Label("loop")
-	t.step(c, a, b, sums)
-	c.ADDQ(operand.I32(int32(t.rows*elementBytes)), a)
-	c.ADDQ(operand.I32(int32(2*t.bytes())), b)
-	c.DECQ(k)
-	c.JNZ(operand.LabelRef("loop"))
-	t.rowsOf(c, dst, stride, func(i int, row operand.Mem) {
-		for j, sum := range sums[i] {
-			c.VMOVUPS(sum, row.Offset(j*t.bytes()))
-		}
-	})
-	c.VZEROUPPER()
-	c.RET()
+	}
+	t.Label("tile")
+	t.beginSums(dst, cRow)
+	upper, lower, b, depth := t.GP64(), t.GP64(), t.pointer("b"), t.pointer("depth")
+	t.MOVQ(a, upper)
+	t.LEAQ(operand.Mem{Base: a, Index: aRow, Scale: 2}, lower)
+	t.Label("step")
+	t.step([tileRows]operand.Mem{{Base: upper}, {Base: upper, Index: aRow, Scale: 1}, {Base: lower}, {Base: lower, Index: aRow, Scale: 1}}, b)
+	t.ADDQ(aStep, upper)
+	t.ADDQ(aStep, lower)
+	t.ADDQ(bStep, b)
+	t.DECQ(depth)
+	t.JNZ(operand.LabelRef("step"))
+	for _, row := range t.sums {
+		t.storeRow(operand.Mem{Base: dst}, row)
+		t.ADDQ(cRow, dst)
+	}
+	t.LEAQ(operand.Mem{Base: a, Index: aRow, Scale: tileRows}, a)
+	t.DECQ(t.count)
+	t.JNZ(operand.LabelRef("tile"))
+	t.VZEROUPPER()
+	t.RET()
 }
 
-// rowsOf calls each with the address of every row of the tile.
-func (t tile) rowsOf(c *build.Context, dst, stride reg.Register, each func(i int, row operand.Mem)) {
-	p := c.GP64()
-	c.MOVQ(dst, p)
-	for i := range t.rows {
-		each(i, operand.Mem{Base: p})
-		c.ADDQ(stride, p)
+// byteStride loads a parameter that counts float32s, as bytes.
+func (k *kernel) byteStride(name string) reg.Register {
+	r := k.pointer(name)
+	k.SHLQ(shift(elementBytes), r)
+	return r
+}
+
+// vector returns a register of 512 or 256 bits.
+func (k *kernel) vector(wide bool) reg.VecVirtual {
+	if wide {
+		return k.ZMM()
+	}
+	return k.YMM()
+}
+
+func (t *tile) loadMask() {
+	lanes := t.vector(t.wide)
+	t.VMOVUPS(operand.Mem{Base: t.pointer("mask")}, lanes)
+	if t.mask = lanes; t.wide {
+		t.mask = t.K()
+		t.VPTESTMD(lanes, lanes, t.mask)
+	}
+}
+
+// beginSums sets the sums to 0, or to what is in memory if the parameter add says so.
+func (t *tile) beginSums(dst, stride reg.Register) {
+	for _, row := range t.sums {
+		for _, sum := range row {
+			t.clear(sum, t.wide)
+		}
+	}
+	add, p := t.Load(t.Param("add"), t.GP8()), t.GP64()
+	t.TESTB(add, add)
+	t.JZ(operand.LabelRef("begun"))
+	t.MOVQ(dst, p)
+	for _, row := range t.sums {
+		t.loadRow(row, operand.Mem{Base: p})
+		t.ADDQ(stride, p)
+	}
+	t.Label("begun")
+}
+
+// clear sets a register to 0.
+func (k *kernel) clear(v reg.VecVirtual, wide bool) {
+	if wide {
+		k.VPXORQ(v, v, v)
+	} else {
+		k.VXORPS(v, v, v)
+	}
+}
+
+func (t *tile) loadRow(row []reg.VecVirtual, from operand.Mem) {
+	for j, v := range row {
+		switch at := from.Offset(j * int(v.Size())); {
+		case j < len(row)-1:
+			t.VMOVUPS(at, v)
+		case t.wide:
+			t.VMOVUPS_Z(at, t.mask, v)
+		default:
+			t.VMASKMOVPS(at, t.mask, v)
+		}
+	}
+}
+
+func (t *tile) storeRow(to operand.Mem, row []reg.VecVirtual) {
+	for j, v := range row {
+		switch at := to.Offset(j * int(v.Size())); {
+		case j < len(row)-1:
+			t.VMOVUPS(v, at)
+		case t.wide:
+			t.VMOVUPS(v, t.mask, at)
+		default:
+			t.VMASKMOVPS(v, t.mask, at)
+		}
 	}
 }
 
 // step adds the products of one column of A and one row of B.
-func (t tile) step(c *build.Context, a, b reg.Register, sums [][2]reg.VecVirtual) {
-	var row [2]reg.VecVirtual
-	for j := range row {
-		row[j] = t.register(c)
-		c.VMOVUPS(operand.Mem{Base: b, Disp: j * t.bytes()}, row[j])
+func (t *tile) step(a [tileRows]operand.Mem, b reg.Register) {
+	var row []reg.VecVirtual
+	for range t.sums[0] {
+		row = append(row, t.vector(t.wide))
 	}
-	for i, sum := range sums {
-		x, product := t.register(c), t.register(c)
-		c.VBROADCASTSS(operand.Mem{Base: a, Disp: i * elementBytes}, x)
-		c.VMULPS(x, row[0], product)
-		c.VADDPS(product, sum[0], sum[0])
-		c.VMULPS(x, row[1], x)
-		c.VADDPS(x, sum[1], sum[1])
+	t.loadRow(row, operand.Mem{Base: b})
+	for i, sums := range t.sums {
+		x := t.vector(t.wide)
+		t.VBROADCASTSS(a[i], x)
+		for j, sum := range sums {
+			product := t.vector(t.wide)
+			t.VMULPS(x, row[j], product)
+			t.VADDPS(product, sum, sum)
+		}
 	}
+}
+
+func transposeBlocks(c *build.Context) {
+	k := begin(c, "transposeAVX2", "func(dst *float32, dstRow int, src *float32, srcRow, n int)",
+		"transposeAVX2 transposes 8 rows of n elements, a multiple of 4.")
+	dst, dstRow, src, srcRow := k.pointer("dst"), k.byteStride("dstRow"), k.pointer("src"), k.byteStride("srcRow")
+	k.loop(4, func() {
+		var y, pairs [4]reg.VecVirtual
+		p := k.GP64()
+		k.LEAQ(k.at(src, elementBytes), p)
+		for i := range y { // rows i and i+4
+			y[i], pairs[i] = k.YMM(), k.YMM()
+			k.VMOVUPS(operand.Mem{Base: p}, y[i].AsX())
+			k.VINSERTF128(operand.U8(1), operand.Mem{Base: p, Index: srcRow, Scale: 4}, y[i], y[i])
+			k.ADDQ(srcRow, p)
+		}
+		for i := 0; i < 4; i += 2 {
+			k.VUNPCKLPS(y[i+1], y[i], pairs[i/2])
+			k.VUNPCKHPS(y[i+1], y[i], pairs[2+i/2])
+		}
+		for i := 0; i < 4; i += 2 {
+			k.VUNPCKLPD(pairs[i+1], pairs[i], y[i])
+			k.VUNPCKHPD(pairs[i+1], pairs[i], y[i+1])
+		}
+		for _, column := range y {
+			k.VMOVUPS(column, operand.Mem{Base: dst})
+			k.ADDQ(dstRow, dst)
+		}
+	}, nil)
 }

@@ -195,9 +195,6 @@ func sparseRows(c *build.Context) {
 	}
 	addRows(c, 16, true)
 	scatterRows(c, 16, true)
-	for _, columns := range []int{64, 32, 8} {
-		mulRow(c, columns)
-	}
 }
 
 // row is a kernel over the nonzeros of a sparse row.
@@ -262,30 +259,6 @@ func addRows(c *build.Context, columns int, wide bool) {
 	k.JNZ(operand.LabelRef("row"))
 	k.VZEROUPPER()
 	k.RET()
-}
-
-func mulRow(c *build.Context, columns int) {
-	name := fmt.Sprintf("mulRow%dAVX2", columns)
-	k := beginRow(c, name, "dst *float32, matrix *float32", 4, false, fmt.Sprintf("%s is MulRows for a row of n nonzeros and %d columns of a matrix.", name, columns))
-	dst, matrix := k.pointer("dst"), k.pointer("matrix")
-	var acc []reg.VecVirtual
-	for i := range columns / 8 {
-		acc = append(acc, k.YMM())
-		k.VXORPS(acc[i], acc[i], acc[i])
-	}
-	k.loop(1, func() {
-		x, from := k.YMM(), k.here(matrix)
-		k.VBROADCASTSS(k.at(k.values, 4), x)
-		for i := range acc {
-			y := k.YMM()
-			k.VMULPS(operand.Mem{Base: from, Disp: 32 * i}, x, y)
-			k.VADDPS(y, acc[i], acc[i])
-		}
-	}, func() {
-		for i := range acc {
-			k.VMOVUPS(acc[i], operand.Mem{Base: dst, Disp: 32 * i})
-		}
-	})
 }
 
 func scatterRows(c *build.Context, columns int, wide bool) {

@@ -11,6 +11,7 @@ func vectors(c *build.Context) {
 	elementwise(c, "addAVX2", "addAVX2 is Add: dst[i] = a[i] + b[i].", (*kernel).add)
 	elementwise(c, "subAVX2", "subAVX2 is dst[i] = a[i] - b[i].", (*kernel).sub)
 	finite(c)
+	isSum(c)
 	beginSum(c)
 	ascending(c)
 	sumSquares(c)
@@ -36,6 +37,25 @@ func finite(ctx *build.Context) {
 		y := k.YMM()
 		k.VPAND(k.at(x, 4), exponent, y)
 		k.VPADDD(carry, y, y)
+		k.VPOR(y, bad, bad)
+	}, func() {
+		r := k.GP32()
+		k.VMOVMSKPS(bad, r)
+		k.Store(r, k.Return("bad"))
+	})
+}
+
+func isSum(ctx *build.Context) {
+	k := begin(ctx, "isSumAVX2", "func(x *float32, n int) (bad uint32)",
+		"isSumAVX2 returns 0 if, and only if, all of x are finite and none is -0.")
+	x := k.pointer("x")
+	exponent, carry, sign, bad := k.all(0x7f800000), k.all(1<<23), k.all(1<<31), k.all(0)
+	k.loop(8, func() {
+		v, y := k.load(x), k.YMM()
+		k.VPAND(v, exponent, y)
+		k.VPADDD(carry, y, y)
+		k.VPCMPEQD(v, sign, v)
+		k.VPOR(v, y, y)
 		k.VPOR(y, bad, bad)
 	}, func() {
 		r := k.GP32()

@@ -1,13 +1,10 @@
 package neural
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 
 	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/linalg/parallel"
 )
 
 // Embedding is the first layer of wide_deep (Cheng et al., "Wide & deep learning for
@@ -28,12 +25,12 @@ type Embedding struct {
 	wide   int // K
 	pairs  bool
 	fields []batch.Field
-	ends   []int // of the fields' units
+	starts []int // of the fields' units, and their end
 }
 
 // newEmbedding returns that of the settings. The error says what cannot be.
 func newEmbedding(s *Settings) (*Embedding, error) {
-	e := &Embedding{dim: s.Dim, wide: s.Layers[s.Layers.Count()], pairs: s.Pairs, fields: s.Fields}
+	e := &Embedding{dim: s.Dim, wide: s.Layers[s.Layers.Count()], pairs: s.Pairs, fields: s.Fields, starts: []int{0}}
 	units := 0
 	for i, f := range s.Fields {
 		if i == 0 && f.First != 0 || i > 0 && f.First <= s.Fields[i-1].First {
@@ -42,7 +39,7 @@ func newEmbedding(s *Settings) (*Embedding, error) {
 		if units += s.Dim; f.Number {
 			units += 1 - s.Dim
 		}
-		e.ends = append(e.ends, units)
+		e.starts = append(e.starts, units)
 	}
 	if len(s.Fields) == 0 || s.Layers[1] != units {
 		return nil, fmt.Errorf("wide_deep has fields of %d units and a second layer of %d", units, s.Layers[1])
@@ -54,141 +51,123 @@ func newEmbedding(s *Settings) (*Embedding, error) {
 }
 
 // Outputs returns the number of units.
-func (e *Embedding) Outputs() int { return e.ends[len(e.ends)-1] }
+func (e *Embedding) Outputs() int { return e.starts[len(e.fields)] }
 
-// units returns those of a field, of a row of them all.
-func (e *Embedding) units(row []float32, field int) []float32 {
-	from := 0
-	if field > 0 {
-		from = e.ends[field-1]
-	}
-	return row[from:e.ends[field]]
-}
-
-// field returns the number of the field of a column.
-func (e *Embedding) field(column uint32) int {
-	i, found := slices.BinarySearchFunc(e.fields, column, func(f batch.Field, c uint32) int { return cmp.Compare(f.First, c) })
-	if !found {
-		i--
-	}
-	return i
-}
-
-// fieldBounds says where each field's nonzeros end in each row of a batch.
-type fieldBounds struct {
-	of   []int    // the field of each column of the batch
-	ends []uint32 // [rows, fields]
-}
-
-// build finds the fields of a batch, whose columns are called columns, or by their
-// place.
-func (p *fieldBounds) build(e *Embedding, rows *csrMatrix, columns []uint32) {
-	p.of = resize(p.of, rows.columns)
-	for i := range p.of {
-		c := uint32(i)
-		if columns != nil {
-			c = columns[i]
-		}
-		p.of[i] = e.field(c)
-	}
-	p.find(rows, len(e.fields), func(i uint32) int { return p.of[i] })
-}
-
-func (p *fieldBounds) find(rows *csrMatrix, fields int, of func(i uint32) int) {
-	p.ends = resize(p.ends, rows.rows()*fields)
-	for r := range rows.rows() {
-		at, end := rows.offsets[r], rows.offsets[r+1]
-		for f := range fields {
-			for at < end && of(rows.index[at]) <= f {
-				at++
-			}
-			p.ends[r*fields+f] = at
-		}
-	}
-}
+// The kernels take one field of embedRows rows at a time, or of embedColumns columns.
+const embedRows, embedColumns = 64, 1024
 
 // Forward sets x [rows, outputs] and wide [rows, K] for the embeddings [columns, K+dim].
 // sums, if not nil, become those of the rows' embeddings [rows, dim], with pairs.
 func (e *Embedding) Forward(x, wide, sums []float32, in *LayerInput, embeddings, bias []float32) {
-	rows, ends := &in.rows, in.fields.ends
-	n, fields, outputs := rows.rows(), len(e.fields), e.Outputs()
-	parallel.Do((n+rowPart-1)/rowPart, len(rows.values)*(4+e.dim/8)+n*fields*8, func(part int) {
-		sum, all, squares := make([]float32, e.wide+e.dim), make([]float32, e.dim), make([]float32, e.dim)
-		for r := part * rowPart; r < min(n, (part+1)*rowPart); r++ {
-			lo, totals := rows.offsets[r], wide[r*e.wide:(r+1)*e.wide]
-			clear(totals)
-			for f := range fields {
-				hi := ends[r*fields+f]
-				linalg.MulRow(sum, rows.index[lo:hi], rows.values[lo:hi], embeddings)
-				for k := range totals {
-					totals[k] += sum[k]
-				}
-				embedded := sum[e.wide:]
-				if e.fields[f].Number {
-					embedded[0] = 0
-					for _, v := range rows.values[lo:hi] {
-						embedded[0] += v
-					}
-				}
-				to := e.units(x[r*outputs:], f)
-				for k, b := range e.units(bias, f) {
-					to[k] = embedded[k] + b
-				}
-				lo = hi
+	table, units := linalg.Strided{Data: embeddings, Stride: e.wide + e.dim}, linalg.Strided{Data: x, Stride: e.Outputs()}
+	inParts(in.rows.rows(), embedRows, len(in.rows.values)*(1+e.dim/16), func(lo, hi int) {
+		totals := wide[lo*e.wide : hi*e.wide]
+		ofField := make([]float32, len(totals))
+		clear(totals)
+		for f, field := range e.fields {
+			rows, to := in.field(f, lo, hi), units.From(lo, e.starts[f])
+			linalg.MulRows(linalg.Strided{Data: ofField, Stride: e.wide}, rows, table, e.wide)
+			linalg.AddTo(totals, ofField)
+			if field.Number {
+				sumValues(to, rows)
+			} else {
+				linalg.MulRows(to, rows, table.From(0, e.wide), e.dim)
 			}
-			if e.pairs {
-				lo, hi := rows.offsets[r], rows.offsets[r+1]
-				linalg.FactorSums(all, squares, rows.index[lo:hi], rows.values[lo:hi], embeddings)
-				totals[0] += float32(linalg.Pairs(all, squares))
-				if sums != nil {
-					copy(sums[r*e.dim:], all)
-				}
-			}
+		}
+		addBias(x[lo*units.Stride:hi*units.Stride], bias)
+		if e.pairs {
+			e.addPairs(wide, sums, &in.rows, lo, hi, embeddings)
 		}
 	})
 }
 
+// sumValues sets the first column of dst to the sums of the rows' values.
+func sumValues(dst linalg.Strided, rows linalg.SparseRows) {
+	for r := range rows.N {
+		sum := float32(0)
+		for _, v := range rows.Values[rows.Bounds[r*rows.Step]:rows.Bounds[r*rows.Step+1]] {
+			sum += v
+		}
+		dst.Data[r*dst.Stride] = sum
+	}
+}
+
+// addPairs adds the pairwise interactions of rows lo to hi-1 to their only output.
+func (e *Embedding) addPairs(wide, sums []float32, rows *csrMatrix, lo, hi int, embeddings []float32) {
+	all, squares := make([]float32, e.dim), make([]float32, e.dim)
+	for r := lo; r < hi; r++ {
+		from, to := rows.offsets[r], rows.offsets[r+1]
+		linalg.FactorSums(all, squares, rows.index[from:to], rows.values[from:to], embeddings)
+		wide[r] += float32(linalg.Pairs(all, squares))
+		if sums != nil {
+			copy(sums[r*e.dim:], all)
+		}
+	}
+}
+
 // Gradient sets d [columns, K+dim], which has the embeddings at first, to the derivative for
-// that of x and of wide; sums are those of Forward. slopes is
-// room.
-func (e *Embedding) Gradient(d, dx, dwide, sums []float32, in *LayerInput, slopes []float32) []float32 {
-	turned, of := &in.transposed, in.fields.of
-	rows, width, outputs := len(dwide)/e.wide, e.wide+e.dim, e.Outputs()
-	slopes = resize(slopes, rows*width*len(e.fields)) // [fields, rows, K+dim]
-	for f := range e.fields {
-		for r := range rows {
-			to := slopes[(f*rows+r)*width:][:width]
-			copy(to[:e.wide], dwide[r*e.wide:])
-			if clear(to[e.wide:]); !e.fields[f].Number {
-				copy(to[e.wide:], e.units(dx[r*outputs:], f))
-			}
-			if e.pairs {
-				for k, s := range sums[r*e.dim : (r+1)*e.dim] {
-					to[1+k] += float32(dwide[r] * s)
+// that of x and of wide; sums are those of Forward. It returns scratch, which is memory for the next call.
+func (e *Embedding) Gradient(d, dx, dwide, sums []float32, in *LayerInput, scratch []float32) []float32 {
+	turned, table, slopes := &in.transposed, linalg.Strided{Data: d, Stride: e.wide + e.dim}, linalg.Strided{Data: dx, Stride: e.Outputs()}
+	if e.pairs {
+		slopes.Stride = len(e.fields) * e.dim
+		scratch = resize(scratch, len(d)+len(dwide)*slopes.Stride)
+		slopes.Data = scratch[copy(scratch, d):]
+		e.pairSlopes(slopes.Data, dx, dwide, sums)
+	}
+	inParts(turned.rows(), embedColumns, len(turned.values)*(1+e.dim/16), func(lo, hi int) {
+		linalg.MulRows(table.From(lo, 0), turned.part(lo, hi), linalg.Strided{Data: dwide, Stride: e.wide}, e.wide)
+		for f, field := range e.fields {
+			switch first, end := max(lo, int(in.fields.columns[f])), min(hi, int(in.fields.columns[f+1])); {
+			case first >= end:
+			case e.pairs:
+				linalg.MulRows(table.From(first, e.wide), turned.part(first, end), slopes.From(0, f*e.dim), e.dim)
+			case !field.Number:
+				linalg.MulRows(table.From(first, e.wide), turned.part(first, end), slopes.From(0, e.starts[f]), e.dim)
+			default:
+				for c := first; c < end; c++ {
+					clear(table.From(c, e.wide).Data[:e.dim])
 				}
+			}
+		}
+		if e.pairs {
+			e.subtractSelfPairs(d, scratch, dwide, turned, lo, hi)
+		}
+	})
+	return scratch
+}
+
+// pairSlopes sets slopes [rows, fields, dim] to the derivatives for the embeddings of each field, through the
+// layers and through the pairs.
+func (e *Embedding) pairSlopes(slopes, dx, dwide, sums []float32) {
+	ofPairs := make([]float32, e.dim)
+	for r, slope := range dwide {
+		for k, s := range sums[r*e.dim:][:e.dim] {
+			ofPairs[k] = slope * s
+		}
+		for f, field := range e.fields {
+			to := slopes[(r*len(e.fields)+f)*e.dim:][:e.dim]
+			if field.Number {
+				linalg.BeginSum(to, ofPairs)
+			} else {
+				linalg.Add(to, dx[r*e.Outputs()+e.starts[f]:][:e.dim], ofPairs)
 			}
 		}
 	}
-	n := turned.rows()
-	const part = 64
-	parallel.Do((n+part-1)/part, len(turned.values)*(4+e.dim/8)+n*8, func(i int) {
-		own := make([]float32, width)
-		for c := i * part; c < min(n, (i+1)*part); c++ {
-			lo, hi := turned.offsets[c], turned.offsets[c+1]
-			f, to := of[c], d[c*width:(c+1)*width]
-			copy(own, to)
-			linalg.MulRow(to, turned.index[lo:hi], turned.values[lo:hi], slopes[f*rows*width:(f+1)*rows*width])
-			if e.pairs { // a column is no pair with itself
-				var share float32
-				for q := lo; q < hi; q++ {
-					v := turned.values[q]
-					share += float32(dwide[turned.index[q]] * float32(v*v))
-				}
-				for k, w := range own[1:] {
-					to[1+k] -= float32(share * w)
-				}
-			}
+}
+
+// subtractSelfPairs corrects the derivatives of columns lo to hi-1, since a column is no pair with itself.
+func (e *Embedding) subtractSelfPairs(d, embeddings, dwide []float32, turned *csrMatrix, lo, hi int) {
+	for c := lo; c < hi; c++ {
+		var share float32
+		for q := turned.offsets[c]; q < turned.offsets[c+1]; q++ {
+			v := turned.values[q]
+			share += float32(dwide[turned.index[q]] * float32(v*v))
 		}
-	})
-	return slopes
+		at := c*(1+e.dim) + 1
+		to := d[at:][:e.dim]
+		for k, w := range embeddings[at:][:e.dim] {
+			to[k] -= float32(share * w)
+		}
+	}
 }

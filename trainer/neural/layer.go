@@ -24,7 +24,17 @@ func (s *csrMatrix) rows() int { return len(s.offsets) - 1 }
 func (s *csrMatrix) full() bool { return 2*len(s.values) > s.rows()*s.columns }
 
 // rowPart is how many rows of a sparse matrix are multiplied at a time.
-const rowPart = 8
+const rowPart = 32
+
+// part returns rows lo to hi-1.
+func (s *csrMatrix) part(lo, hi int) linalg.SparseRows {
+	return linalg.SparseRows{N: hi - lo, Step: 1, Bounds: s.offsets[lo:], Index: s.index, Values: s.values}
+}
+
+// inParts calls part with neighbouring stretches of n elements, in parallel if the work is worth it.
+func inParts(n, size, work int, part func(lo, hi int)) {
+	parallel.Do((n+size-1)/size, work, func(i int) { part(i*size, min(n, (i+1)*size)) })
+}
 
 // mul sets dst [rows, width] to the product with weights [columns, width]:
 //
@@ -32,12 +42,8 @@ const rowPart = 8
 //
 // over the nonzeros of row r, one after the other, each product and sum rounded.
 func (s *csrMatrix) mul(dst []float32, weights []float32, width int) {
-	rows := s.rows()
-	parallel.Do((rows+rowPart-1)/rowPart, len(s.values)*width/16, func(part int) {
-		for r := part * rowPart; r < min(rows, (part+1)*rowPart); r++ {
-			lo, hi := s.offsets[r], s.offsets[r+1]
-			linalg.MulRow(dst[r*width:(r+1)*width], s.index[lo:hi], s.values[lo:hi], weights)
-		}
+	inParts(s.rows(), rowPart, len(s.values)*width/64, func(lo, hi int) {
+		linalg.MulRows(linalg.Strided{Data: dst[lo*width:], Stride: width}, s.part(lo, hi), linalg.Strided{Data: weights, Stride: width}, width)
 	})
 }
 
@@ -61,22 +67,23 @@ func (s *csrMatrix) transpose(t *csrMatrix) {
 	t.columns = s.rows()
 	t.offsets = resize(t.offsets, s.columns+1)
 	t.index, t.values = resize(t.index, len(s.index)), resize(t.values, len(s.values))
+	next, index, values := t.offsets[1:], t.index, t.values
 	clear(t.offsets)
 	for _, c := range s.index {
-		t.offsets[c+1]++
+		next[c]++
 	}
-	for c := range s.columns {
-		t.offsets[c+1] += t.offsets[c]
+	begin := uint32(0)
+	for c, n := range next {
+		next[c], begin = begin, begin+n
 	}
-	for r := range s.rows() { // offsets[c] becomes the end of c, which is the start of c+1
-		for q := s.offsets[r]; q < s.offsets[r+1]; q++ {
-			at := t.offsets[s.index[q]]
-			t.index[at], t.values[at] = uint32(r), s.values[q]
-			t.offsets[s.index[q]]++
+	for r := range uint32(s.rows()) { // next[c] becomes the end of c, which is the start of c+1
+		lo, hi := s.offsets[r], s.offsets[r+1]
+		row := s.values[lo:hi]
+		for q, c := range s.index[lo:hi] {
+			at := next[c]
+			index[at], values[at], next[c] = r, row[q], at+1
 		}
 	}
-	copy(t.offsets[1:], t.offsets)
-	t.offsets[0] = 0
 }
 
 // resize returns n elements, of any values, in the memory of s if they fit.
@@ -125,7 +132,7 @@ func (in *LayerInput) prepare(gradient bool) {
 func (in *LayerInput) Forward(z, weights, bias []float32) {
 	n, width := in.rows.rows(), len(bias)
 	if in.rows.full() {
-		gemm.Float32(gemm.AsIs, gemm.AsIs, n, width, in.rows.columns, 1, in.x, in.rows.columns, weights, width, 0, z, width)
+		gemm.Float32(gemm.AsIs, gemm.AsIs, n, width, in.rows.columns, in.x, in.rows.columns, weights, width, z, width)
 	} else {
 		in.rows.mul(z, weights, width)
 	}
@@ -136,7 +143,7 @@ func (in *LayerInput) Forward(z, weights, bias []float32) {
 func (in *LayerInput) Gradient(dw, dz []float32, width int) {
 	n := in.rows.rows()
 	if in.rows.full() {
-		gemm.Float32(gemm.Transposed, gemm.AsIs, in.rows.columns, width, n, 1, in.x, in.rows.columns, dz, width, 0, dw, width)
+		gemm.Float32(gemm.Transposed, gemm.AsIs, in.rows.columns, width, n, in.x, in.rows.columns, dz, width, dw, width)
 		return
 	}
 	in.transposed.mul(dw, dz, width)
@@ -147,18 +154,18 @@ func Forward(z, x, weights, bias []float32) {
 	out := len(bias)
 	in := len(weights) / out
 	n := len(z) / out
-	gemm.Float32(gemm.AsIs, gemm.Transposed, n, out, in, 1, x, in, weights, in, 0, z, out)
+	gemm.Float32(gemm.AsIs, gemm.Transposed, n, out, in, x, in, weights, in, z, out)
 	addBias(z, bias)
 }
 
 // Backward sets dx [n, in] to dz·W.
 func Backward(dx, dz, weights []float32, in, out int) {
-	gemm.Float32(gemm.AsIs, gemm.AsIs, len(dz)/out, in, out, 1, dz, out, weights, in, 0, dx, in)
+	gemm.Float32(gemm.AsIs, gemm.AsIs, len(dz)/out, in, out, dz, out, weights, in, dx, in)
 }
 
 // WeightGradient sets dw [out, in] to dzᵀ·x.
 func WeightGradient(dw, dz, x []float32, in, out int) {
-	gemm.Float32(gemm.Transposed, gemm.AsIs, out, in, len(dz)/out, 1, dz, out, x, in, 0, dw, in)
+	gemm.Float32(gemm.Transposed, gemm.AsIs, out, in, len(dz)/out, dz, out, x, in, dw, in)
 }
 
 // BiasGradient sets db to the sum of the rows of dz, one after the other.
@@ -191,9 +198,7 @@ const elements = 4096
 
 // each calls part with neighbouring stretches of n elements, of which each takes
 // about so many operations.
-func each(n, operations int, part func(lo, hi int)) {
-	parallel.Do((n+elements-1)/elements, n*operations, func(i int) { part(i*elements, min(n, (i+1)*elements)) })
-}
+func each(n, operations int, part func(lo, hi int)) { inParts(n, elements, n*operations, part) }
 
 // Activate sets y to the activation of z.
 func (s *Settings) Activate(y, z []float32) {
@@ -210,22 +215,11 @@ func (s *Settings) ActivationGradient(dz, dy, z, y []float32) {
 // relu is max(0, z); its slope at 0 is 0.
 type relu struct{}
 
-func (relu) cost() int { return 1 }
+func (relu) cost() int { return 0 } // it is as fast as a copy to another core
 
-func (relu) value(y, z []float32) {
-	for i, x := range z {
-		y[i] = max(x, 0)
-	}
-}
+func (relu) value(y, z []float32) { linalg.ReLU(y, z) }
 
-// slope has no branch, which no processor would foresee: what is above 0 has bits that
-// are, as a whole number, above 0 too.
-func (relu) slope(dz, dy, _, y []float32) {
-	for i, v := range y {
-		above := uint32(-int32(math.Float32bits(v)) >> 31)
-		dz[i] = math.Float32frombits(math.Float32bits(dy[i]) & above)
-	}
-}
+func (relu) slope(dz, dy, _, y []float32) { linalg.ReLUSlope(dz, dy, y) }
 
 type tanh struct{}
 

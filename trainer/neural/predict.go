@@ -35,12 +35,7 @@ func (m *Model) outputs(rows *batch.CSR, keep func(i int) bool, parameters []flo
 				Forward(z, x, tail[lo:hi], tail[from:to])
 			case e != nil:
 				wide = resize(wide, len(numbers)*e.wide)
-				in.fields.find(&in.rows, len(e.fields), func(i uint32) int {
-					if rows.Names != nil {
-						i = rows.Names[i]
-					}
-					return e.field(i)
-				})
+				in.fields.build(e, &in.rows, rows.Names)
 				e.Forward(z, wide, nil, &in, parameters[:columns*width], tail[from:to])
 			default:
 				in.prepare(false)

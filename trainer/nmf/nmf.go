@@ -32,7 +32,7 @@ func AddGram(gram []float64, a []float32, k int) {
 	const rows = 1024 // that are summed in float32
 	product := make([]float32, k*k)
 	for some := range slices.Chunk(a, rows*k) {
-		gemm.Float32(gemm.Transposed, gemm.AsIs, k, k, len(some)/k, 1, some, k, some, k, 0, product, k)
+		gemm.Float32(gemm.Transposed, gemm.AsIs, k, k, len(some)/k, some, k, some, k, product, k)
 		for i, x := range product {
 			gram[i] += float64(x)
 		}

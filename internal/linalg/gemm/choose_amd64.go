@@ -13,11 +13,11 @@ import (
 var single = choose(os.Getenv("PARLEY_KERNELS"))
 
 var (
-	avx2Single   = kernel{6, 16, sgemmAVX2}
-	avx512Single = kernel{12, 32, sgemmAVX512}
+	avx2Single   = vectorKernel(8, tiles1AVX2, tiles2AVX2)
+	avx512Single = vectorKernel(16, tiles1AVX512, tiles2AVX512, tiles3AVX512, tiles4AVX512)
 )
 
-func choose(asked string) kernel {
+func choose(asked string) *kernel {
 	switch {
 	case linalg.Kernels() == "portable":
 		return portableSingle
@@ -25,4 +25,42 @@ func choose(asked string) kernel {
 		return avx512Single
 	}
 	return avx2Single
+}
+
+const tileRows = 4
+
+// tileFunc multiplies n tiles of tileRows rows, one below the other. mask has the lanes of a row's last vector.
+// The other arguments are as in block and kernel.multiply.
+type tileFunc func(n, depth int, a *float32, aRow, aStep int, b *float32, bStep int, c *float32, cRow int, mask *int32, add bool)
+
+// masks has the mask of n lanes at 16-n.
+var masks = [32]int32{-1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1}
+
+// vectorKernel returns the kernel whose tiles have rows of 1, 2, ... vectors of so many lanes.
+func vectorKernel(lanes int, tiles ...tileFunc) *kernel {
+	return &kernel{transpose: transposeVectors, multiply: func(b block, add bool) {
+		for j := 0; j < b.columns; j += lanes * len(tiles) {
+			columns := min(lanes*len(tiles), b.columns-j)
+			run, mask := tiles[(columns-1)/lanes], &masks[15-(columns-1)%lanes]
+			if b.rows >= tileRows {
+				run(b.rows/tileRows, b.depth, &b.a[0], b.aRow, b.aStep, &b.b[j], b.bStep, &b.c[j], b.cRow, mask, add)
+			}
+			for i := b.rows - b.rows%tileRows; i < b.rows; i++ { // as a tile whose rows are all this one
+				run(1, b.depth, &b.a[i*b.aRow], 0, b.aStep, &b.b[j], b.bStep, &b.c[i*b.cRow+j], 0, mask, add)
+			}
+		}
+	}}
+}
+
+func transposeVectors(dst, src []float32, stride, columns, depth int) {
+	wide, deep := columns&^7, depth&^3
+	for j := 0; j < wide && deep > 0; j += 8 {
+		transposeAVX2(&dst[j], taskColumns, &src[j*stride], stride, deep)
+	}
+	if deep < depth {
+		transpose(dst[deep*taskColumns:], src[deep:], stride, wide, depth-deep)
+	}
+	if wide < columns {
+		transpose(dst[wide:], src[wide*stride:], stride, columns-wide, depth)
+	}
 }

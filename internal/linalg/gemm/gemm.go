@@ -2,19 +2,18 @@
 // on every machine and with any number of cores. The element in row i and column j of the
 // product of op(A) [m, k] and op(B) [k, n] is
 //
-//	x = beta * c[i][j]
-//	for p < k { x += (alpha * a[i][p]) * b[p][j] }
+//	x = 0
+//	for p < k { x += a[i][p] * b[p][j] }
 //
 // where each product and each sum is rounded, one after the other. So it changes nothing
 // how a matrix is cut into blocks, and who multiplies which.
 //
-// Blocks of the factors are packed into panels, which the processor reads from begin to
-// end. A kernel keeps a tile of the product in registers. tools/kernelgen writes kernels
-// for AVX2 and AVX-512. The portable kernel is Go, and the tests compare them with ==.
+// A kernel keeps a tile of the product in registers, and reads both factors where they are. Only a transposed
+// B is copied first. tools/kernelgen writes kernels for AVX2 and AVX-512. The portable kernel is Go, and the
+// tests compare them with ==.
 //
-// The kernels have no fused multiply-add. In float32 only hardware has one, so the
-// portable kernel would have to emulate it. A fused one would be faster by a fifth or
-// more (BenchmarkSquare). Equal bits everywhere are worth that.
+// The kernels have no fused multiply-add. In float32 only hardware has one, so the portable kernel would have
+// to emulate it. Arithmetic therefore limits them, and not memory, so packing the factors would gain nothing.
 //
 // trainer/neural calls this package. The functions hold no state, and any goroutine may call
 // them. Each uses as many goroutines of its own as there are cores, and returns after the
@@ -37,30 +36,35 @@ const (
 
 const badLength = "gemm: a matrix is outside of its slice"
 
-// Float32 sets c [m, n] to alpha·op(a)·op(b) + beta·c; op(a) is [m, k] and op(b)
-// [k, n]. Rows of what is in memory are lda, ldb and ldc elements apart. With a beta
-// of 0 what c held is not looked at.
-func Float32(opA, opB Op, m, n, k int, alpha float32, a []float32, lda int, b []float32, ldb int, beta float32, c []float32, ldc int) {
-	multiply(&single, opA, opB, m, n, k, alpha, a, lda, b, ldb, beta, c, ldc)
+// Float32 sets c [m, n] to op(a)·op(b); op(a) is [m, k] and op(b) [k, n]. Rows of what is in memory are lda,
+// ldb and ldc elements apart.
+func Float32(opA, opB Op, m, n, k int, a []float32, lda int, b []float32, ldb int, c []float32, ldc int) {
+	multiply(single, opA, opB, m, n, k, a, lda, b, ldb, c, ldc)
 }
 
-// kernel is what adds the product of two packed panels to a tile.
+// kernel is the code for one instruction set.
 type kernel struct {
-	rows, columns int // of a tile
-	run           func(k int, a, b, c *float32, stride int)
+	// multiply sets a block of at most taskColumns columns to the product, or adds to it. No dimension is 0.
+	multiply func(b block, add bool)
+	// transpose sets dst[p*taskColumns+j] to src[j*stride+p], for j < columns and p < depth.
+	transpose func(dst, src []float32, stride, columns, depth int)
 }
 
-// The blocks of op(A) and op(B) that are packed at a time. rowBlock is a multiple of
-// the rows of every tile, and what one goroutine multiplies; small, so that there is
-// work for several in a batch of some hundred rows.
-const (
-	depthBlock  = 256
-	rowBlock    = 24
-	columnBlock = 2048
-)
+// block is a product of matrices that are parts of others: a[i*aRow+p*aStep], b[p*bStep+j] and c[i*cRow+j].
+type block struct {
+	rows, columns, depth     int
+	a, b, c                  []float32
+	aRow, aStep, bStep, cRow int
+}
 
-// tileSize is the size of the largest tile.
-const tileSize = 12 * 32
+const (
+	// A task, which one goroutine does, is so many rows and columns of the product.
+	taskRows, taskColumns = 64, 64
+	// depthBlock rows of a task's part of B stay in the first-level cache.
+	depthBlock = 96
+	// packedFloats bounds the part of a transposed B that is copied at a time, unless one task needs more.
+	packedFloats = 1 << 18
+)
 
 // pool keeps the memory of panels.
 type pool struct{ sync.Pool }
@@ -89,143 +93,55 @@ func check(op Op, rows, columns, stride, length int) {
 	}
 }
 
-// product holds the operands of a multiplication in progress.
-type product struct {
-	kernel   *kernel
-	opA, opB Op
-	m        int
-	alpha    float32
-	a, b, c  []float32
-	lda, ldb int
-	ldc      int
-}
-
-func multiply(kernel *kernel, opA, opB Op, m, n, k int, alpha float32, a []float32, lda int, b []float32, ldb int, beta float32, c []float32, ldc int) {
+func multiply(kernel *kernel, opA, opB Op, m, n, k int, a []float32, lda int, b []float32, ldb int, c []float32, ldc int) {
 	check(opA, m, k, lda, len(a))
 	check(opB, k, n, ldb, len(b))
 	check(AsIs, m, n, ldc, len(c))
-	if beta != 1 {
+	all := block{rows: m, columns: n, depth: k, a: a, b: b, c: c, aRow: lda, aStep: 1, bStep: ldb, cRow: ldc}
+	if opA == Transposed {
+		all.aRow, all.aStep = 1, lda
+	}
+	switch {
+	case m == 0 || n == 0:
+	case k == 0:
 		for i := range m {
-			scale(c[i*ldc:i*ldc+n], beta)
+			clear(c[i*ldc:][:n])
 		}
+	case opB == AsIs:
+		kernel.runTasks(all, taskColumns)
+	default:
+		kernel.multiplyTransposed(all)
 	}
-	if m == 0 || n == 0 || k == 0 {
-		return
-	}
-	p := &product{kernel: kernel, opA: opA, opB: opB, m: m, alpha: alpha, a: a, b: b, c: c, lda: lda, ldb: ldb, ldc: ldc}
-	packed := panelPool.get(roundUp(min(n, columnBlock), kernel.columns) * min(k, depthBlock))
+}
+
+// multiplyTransposed multiplies by a B whose rows in memory are the columns. It copies them to panels of
+// taskColumns columns.
+func (k *kernel) multiplyTransposed(all block) {
+	panel := taskColumns * all.depth
+	most := taskColumns * min(ceilDiv(all.columns, taskColumns), max(1, packedFloats/panel))
+	packed := panelPool.get(most * all.depth)
 	defer panelPool.Put(packed)
-	for from := 0; from < n; from += columnBlock {
-		for at := 0; at < k; at += depthBlock {
-			p.block(from, min(columnBlock, n-from), at, min(depthBlock, k-at), *packed)
+	for from := 0; from < all.columns; from += most {
+		some := all
+		some.columns, some.b, some.bStep, some.c = min(most, all.columns-from), *packed, taskColumns, all.c[from:]
+		for j := 0; j < some.columns; j += taskColumns {
+			k.transpose(some.b[j*all.depth:][:panel], all.b[(from+j)*all.bStep:], all.bStep, min(taskColumns, some.columns-j), all.depth)
 		}
+		k.runTasks(some, panel)
 	}
 }
 
-func scale(c []float32, beta float32) {
-	if beta == 0 {
-		clear(c)
-		return
-	}
-	for j := range c {
-		c[j] *= beta
-	}
-}
-
-func roundUp(n, to int) int { return (n + to - 1) / to * to }
-
-// block adds the products of some columns of op(A) and the same rows of op(B), of
-// which it takes some columns.
-func (p *product) block(from, columns, at, depth int, packed []float32) {
-	width := p.kernel.columns
-	panels := (columns + width - 1) / width
-	parallel.Do(panels, columns*depth, func(i int) {
-		panel := packed[i*width*depth : (i+1)*width*depth]
-		first := from + i*width
-		pack(panel, width, p.b, p.ldb, p.opB == AsIs, first, min(width, from+columns-first), at, depth, 1)
-	})
-	blocks := (p.m + rowBlock - 1) / rowBlock
-	parallel.Do(blocks, p.m*columns*depth/16, func(i int) {
-		p.rows(i*rowBlock, min(rowBlock, p.m-i*rowBlock), from, columns, at, depth, packed)
+// runTasks multiplies on all cores. The columns of B for neighbouring tasks begin panel elements apart.
+func (k *kernel) runTasks(all block, panel int) {
+	across := ceilDiv(all.columns, taskColumns)
+	parallel.Do(ceilDiv(all.rows, taskRows)*across, all.rows*all.columns*all.depth/128, func(task int) {
+		i, j, some := task/across*taskRows, task%across*taskColumns, all
+		some.rows, some.columns, some.c = min(taskRows, all.rows-i), min(taskColumns, all.columns-j), all.c[i*all.cRow+j:]
+		for p := 0; p < all.depth; p += depthBlock {
+			some.depth, some.a, some.b = min(depthBlock, all.depth-p), all.a[i*all.aRow+p*all.aStep:], all.b[task%across*panel+p*all.bStep:]
+			k.multiply(some, p > 0)
+		}
 	})
 }
 
-// rows is block for some rows of op(A).
-func (p *product) rows(first, rows, from, columns, at, depth int, packed []float32) {
-	height, width := p.kernel.rows, p.kernel.columns
-	memory := panelPool.get(rowBlock*depthBlock + tileSize)
-	defer panelPool.Put(memory)
-	panels, tile := (*memory)[:rowBlock*depth], (*memory)[rowBlock*depthBlock:]
-	for i := 0; i < rows; i += height {
-		pack(panels[i*depth:(i+height)*depth], height, p.a, p.lda, p.opA == Transposed, first+i, min(height, rows-i), at, depth, p.alpha)
-	}
-	for j := 0; j < columns; j += width {
-		b := packed[j*depth : (j+width)*depth]
-		for i := 0; i < rows; i += height {
-			a, c := panels[i*depth:(i+height)*depth], p.c[(first+i)*p.ldc+from+j:]
-			if h, w := min(height, rows-i), min(width, columns-j); h < height || w < width {
-				p.edge(tile, depth, a, b, c, h, w)
-			} else {
-				p.kernel.run(depth, &a[0], &b[0], &c[0], p.ldc)
-			}
-		}
-	}
-}
-
-// edge multiplies panels where less than a tile is left of the product.
-func (p *product) edge(tile []float32, depth int, a, b, c []float32, rows, columns int) {
-	width := p.kernel.columns
-	clear(tile)
-	for i := range rows {
-		copy(tile[i*width:i*width+columns], c[i*p.ldc:])
-	}
-	p.kernel.run(depth, &a[0], &b[0], &tile[0], width)
-	for i := range rows {
-		copy(c[i*p.ldc:i*p.ldc+columns], tile[i*width:])
-	}
-}
-
-// pack sets a panel of so many lanes to the lanes from first on of a matrix, lane by
-// lane for each step of the depth from at on:
-//
-//	panel[p*lanes+i] = alpha * x(first+i, at+p)
-//
-// where x(i, p) is m[p*stride+i] if lanes are neighbours in memory, and else
-// m[i*stride+p]. Lanes that there are not are 0.
-func pack(panel []float32, lanes int, m []float32, stride int, neighbours bool, first, have, at, depth int, alpha float32) {
-	if have < lanes {
-		clear(panel)
-	}
-	if neighbours {
-		for p := range depth {
-			copy(panel[p*lanes:p*lanes+have], m[(at+p)*stride+first:])
-		}
-	} else {
-		transpose(panel, lanes, m[first*stride+at:], stride, have, depth)
-	}
-	if alpha != 1 {
-		for i := range panel {
-			panel[i] *= alpha
-		}
-	}
-}
-
-// transpose sets panel[p*lanes+i] to m[i*stride+p] for i < have and p < depth, four
-// lanes at a time.
-func transpose(panel []float32, lanes int, m []float32, stride, have, depth int) {
-	i := 0
-	for ; i+4 <= have; i += 4 {
-		a, b := m[i*stride:][:depth], m[(i+1)*stride:][:depth]
-		c, d := m[(i+2)*stride:][:depth], m[(i+3)*stride:][:depth]
-		to := panel[i:]
-		for p := range depth {
-			t := to[p*lanes : p*lanes+4 : p*lanes+4]
-			t[0], t[1], t[2], t[3] = a[p], b[p], c[p], d[p]
-		}
-	}
-	for ; i < have; i++ {
-		for p, v := range m[i*stride:][:depth] {
-			panel[p*lanes+i] = v
-		}
-	}
-}
+func ceilDiv(n, by int) int { return (n + by - 1) / by }

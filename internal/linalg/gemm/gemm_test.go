@@ -9,7 +9,7 @@ import (
 )
 
 // naive is the loop of the package's comment.
-func naive(opA, opB Op, m, n, k int, alpha float32, a []float32, lda int, b []float32, ldb int, beta float32, c []float32, ldc int) {
+func naive(opA, opB Op, m, n, k int, a []float32, lda int, b []float32, ldb int, c []float32, ldc int) {
 	at := func(op Op, x []float32, stride, i, j int) float32 {
 		if op == Transposed {
 			i, j = j, i
@@ -19,11 +19,8 @@ func naive(opA, opB Op, m, n, k int, alpha float32, a []float32, lda int, b []fl
 	for i := range m {
 		for j := range n {
 			x := float32(0)
-			if beta != 0 {
-				x = c[i*ldc+j] * beta
-			}
 			for p := range k {
-				x += float32(float32(alpha*at(opA, a, lda, i, p)) * at(opB, b, ldb, p, j))
+				x += float32(at(opA, a, lda, i, p) * at(opB, b, ldb, p, j))
 			}
 			c[i*ldc+j] = x
 		}
@@ -74,15 +71,14 @@ func TestNaive(t *testing.T) {
 			if opB {
 				ldb = k + r.IntN(3)
 			}
-			alpha, beta := []float32{1, -1, 0.3}[r.IntN(3)], []float32{0, 1, -0.7}[r.IntN(3)]
 			wild := trial%3 == 0
 			a, b := numbers(r, max(m, k)*lda+lda, wild), numbers(r, max(n, k)*ldb+ldb, wild)
 			want := numbers(r, m*ldc+ldc, wild)
 			got := append([]float32(nil), want...)
-			naive(opA, opB, m, n, k, alpha, a, lda, b, ldb, beta, want, ldc)
-			multiply(&kernel, opA, opB, m, n, k, alpha, a, lda, b, ldb, beta, got, ldc)
+			naive(opA, opB, m, n, k, a, lda, b, ldb, want, ldc)
+			multiply(kernel, opA, opB, m, n, k, a, lda, b, ldb, got, ldc)
 			if !same(want, got) {
-				t.Fatalf("%s, trial %d: %v×%v, m=%d n=%d k=%d alpha=%v beta=%v differs from the naive loop", name, trial, opA, opB, m, n, k, alpha, beta)
+				t.Fatalf("%s, trial %d: %v×%v, m=%d n=%d k=%d differs from the naive loop", name, trial, opA, opB, m, n, k)
 			}
 		}
 	}
@@ -91,15 +87,19 @@ func TestNaive(t *testing.T) {
 // TestCores multiplies matrices of several blocks with one core and with more.
 func TestCores(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
-	m, n, k := 130, columnBlock+52, depthBlock+44
+	m, n, k := 70, packedFloats/300+52, 300
 	a, b := numbers(r, m*k, true), numbers(r, k*n, true)
 	var results [][]float32
 	for _, cores := range []int{1, 2, 5} {
 		before := runtime.GOMAXPROCS(cores)
 		c := make([]float32, m*n)
-		Float32(AsIs, AsIs, m, n, k, 1, a, k, b, n, 0, c, n)
+		Float32(AsIs, Transposed, m, n, k, a, k, b, k, c, n)
 		runtime.GOMAXPROCS(before)
 		results = append(results, c)
+	}
+	want := make([]float32, m*n)
+	if naive(AsIs, Transposed, m, n, k, a, k, b, k, want, n); !same(results[0], want) {
+		t.Error("the product differs from the naive loop")
 	}
 	if !same(results[0], results[1]) || !same(results[0], results[2]) {
 		t.Error("the product hangs on the number of cores")
@@ -109,7 +109,7 @@ func TestCores(t *testing.T) {
 // TestBetaZero looks for what c held in a product that must not.
 func TestBetaZero(t *testing.T) {
 	c := []float32{float32(math.NaN())}
-	Float32(AsIs, AsIs, 1, 1, 1, 1, []float32{2}, 1, []float32{3}, 1, 0, c, 1)
+	Float32(AsIs, AsIs, 1, 1, 1, []float32{2}, 1, []float32{3}, 1, c, 1)
 	if c[0] != 6 {
 		t.Error(c)
 	}
@@ -121,7 +121,7 @@ func TestOutside(t *testing.T) {
 			t.Error("a matrix that is larger than its slice passes")
 		}
 	}()
-	Float32(AsIs, AsIs, 2, 2, 2, 1, make([]float32, 3), 2, make([]float32, 4), 2, 0, make([]float32, 4), 2)
+	Float32(AsIs, AsIs, 2, 2, 2, make([]float32, 3), 2, make([]float32, 4), 2, make([]float32, 4), 2)
 }
 
 // BenchmarkSquare and BenchmarkLayer report what each kernel does, on as many cores
@@ -140,7 +140,7 @@ func BenchmarkLayer(b *testing.B) {
 	}
 }
 
-func benchmark(b *testing.B, name string, kernel kernel, opA, opB Op, m, n, k int) {
+func benchmark(b *testing.B, name string, kernel *kernel, opA, opB Op, m, n, k int) {
 	b.Run(name, func(b *testing.B) {
 		r := rand.New(rand.NewPCG(5, 6))
 		x, y, c := numbers(r, m*k, false), numbers(r, k*n, false), make([]float32, m*n)
@@ -152,7 +152,7 @@ func benchmark(b *testing.B, name string, kernel kernel, opA, opB Op, m, n, k in
 			ldb = k
 		}
 		for b.Loop() {
-			multiply(&kernel, opA, opB, m, n, k, 1, x, lda, y, ldb, 0, c, n)
+			multiply(kernel, opA, opB, m, n, k, x, lda, y, ldb, c, n)
 		}
 		b.ReportMetric(2*float64(m)*float64(n)*float64(k)*float64(b.N)/float64(b.Elapsed().Nanoseconds()), "GFLOP/s")
 	})

@@ -2,14 +2,37 @@
 
 package gemm
 
-// sgemmAVX2 adds the product of packed panels to a tile of 6×16 whose rows are
-// stride elements apart: for p < k, c[i*stride+j] += a[p*6+i] * b[p*16+j].
+// tiles1AVX2 is a tileFunc for rows of 1 vectors.
 //
 //go:noescape
-func sgemmAVX2(k int, a *float32, b *float32, c *float32, stride int)
+func tiles1AVX2(n int, depth int, a *float32, aRow int, aStep int, b *float32, bStep int, c *float32, cRow int, mask *int32, add bool)
 
-// sgemmAVX512 adds the product of packed panels to a tile of 12×32 whose rows are
-// stride elements apart: for p < k, c[i*stride+j] += a[p*12+i] * b[p*32+j].
+// tiles2AVX2 is a tileFunc for rows of 2 vectors.
 //
 //go:noescape
-func sgemmAVX512(k int, a *float32, b *float32, c *float32, stride int)
+func tiles2AVX2(n int, depth int, a *float32, aRow int, aStep int, b *float32, bStep int, c *float32, cRow int, mask *int32, add bool)
+
+// tiles1AVX512 is a tileFunc for rows of 1 vectors.
+//
+//go:noescape
+func tiles1AVX512(n int, depth int, a *float32, aRow int, aStep int, b *float32, bStep int, c *float32, cRow int, mask *int32, add bool)
+
+// tiles2AVX512 is a tileFunc for rows of 2 vectors.
+//
+//go:noescape
+func tiles2AVX512(n int, depth int, a *float32, aRow int, aStep int, b *float32, bStep int, c *float32, cRow int, mask *int32, add bool)
+
+// tiles3AVX512 is a tileFunc for rows of 3 vectors.
+//
+//go:noescape
+func tiles3AVX512(n int, depth int, a *float32, aRow int, aStep int, b *float32, bStep int, c *float32, cRow int, mask *int32, add bool)
+
+// tiles4AVX512 is a tileFunc for rows of 4 vectors.
+//
+//go:noescape
+func tiles4AVX512(n int, depth int, a *float32, aRow int, aStep int, b *float32, bStep int, c *float32, cRow int, mask *int32, add bool)
+
+// transposeAVX2 transposes 8 rows of n elements, a multiple of 4.
+//
+//go:noescape
+func transposeAVX2(dst *float32, dstRow int, src *float32, srcRow int, n int)

@@ -2,244 +2,645 @@
 
 #include "textflag.h"
 
-// func sgemmAVX2(k int, a *float32, b *float32, c *float32, stride int)
+// func tiles1AVX2(n int, depth int, a *float32, aRow int, aStep int, b *float32, bStep int, c *float32, cRow int, mask *int32, add bool)
 // Requires: AVX
-TEXT ·sgemmAVX2(SB), NOSPLIT, $0-40
-	MOVQ    k+0(FP), AX
-	MOVQ    a+8(FP), CX
-	MOVQ    b+16(FP), DX
-	MOVQ    c+24(FP), BX
-	MOVQ    stride+32(FP), SI
+TEXT ·tiles1AVX2(SB), NOSPLIT, $0-81
+	MOVQ    n+0(FP), AX
+	MOVQ    a+16(FP), CX
+	MOVQ    c+56(FP), DX
+	MOVQ    aRow+24(FP), BX
+	SHLQ    $0x02, BX
+	MOVQ    cRow+64(FP), SI
 	SHLQ    $0x02, SI
-	MOVQ    BX, DI
-	VMOVUPS (DI), Y0
-	VMOVUPS 32(DI), Y1
-	ADDQ    SI, DI
-	VMOVUPS (DI), Y2
-	VMOVUPS 32(DI), Y3
-	ADDQ    SI, DI
-	VMOVUPS (DI), Y4
-	VMOVUPS 32(DI), Y5
-	ADDQ    SI, DI
-	VMOVUPS (DI), Y6
-	VMOVUPS 32(DI), Y7
-	ADDQ    SI, DI
-	VMOVUPS (DI), Y8
-	VMOVUPS 32(DI), Y9
-	ADDQ    SI, DI
-	VMOVUPS (DI), Y10
-	VMOVUPS 32(DI), Y11
-	ADDQ    SI, DI
+	MOVQ    aStep+32(FP), DI
+	SHLQ    $0x02, DI
+	MOVQ    bStep+48(FP), R8
+	SHLQ    $0x02, R8
+	MOVQ    mask+72(FP), R9
+	VMOVUPS (R9), Y0
 
-loop:
-	VMOVUPS      (DX), Y12
-	VMOVUPS      32(DX), Y13
-	VBROADCASTSS (CX), Y14
-	VMULPS       Y14, Y12, Y15
-	VADDPS       Y15, Y0, Y0
-	VMULPS       Y14, Y13, Y14
-	VADDPS       Y14, Y1, Y1
-	VBROADCASTSS 4(CX), Y14
-	VMULPS       Y14, Y12, Y15
-	VADDPS       Y15, Y2, Y2
-	VMULPS       Y14, Y13, Y14
-	VADDPS       Y14, Y3, Y3
-	VBROADCASTSS 8(CX), Y14
-	VMULPS       Y14, Y12, Y15
-	VADDPS       Y15, Y4, Y4
-	VMULPS       Y14, Y13, Y14
-	VADDPS       Y14, Y5, Y5
-	VBROADCASTSS 12(CX), Y14
-	VMULPS       Y14, Y12, Y15
-	VADDPS       Y15, Y6, Y6
-	VMULPS       Y14, Y13, Y14
-	VADDPS       Y14, Y7, Y7
-	VBROADCASTSS 16(CX), Y14
-	VMULPS       Y14, Y12, Y15
-	VADDPS       Y15, Y8, Y8
-	VMULPS       Y14, Y13, Y14
-	VADDPS       Y14, Y9, Y9
-	VBROADCASTSS 20(CX), Y14
-	VMULPS       Y14, Y12, Y12
-	VADDPS       Y12, Y10, Y10
-	VMULPS       Y14, Y13, Y14
-	VADDPS       Y14, Y11, Y11
-	ADDQ         $+24, CX
-	ADDQ         $+64, DX
+tile:
+	VXORPS     Y1, Y1, Y1
+	VXORPS     Y2, Y2, Y2
+	VXORPS     Y3, Y3, Y3
+	VXORPS     Y4, Y4, Y4
+	MOVB       add+80(FP), R9
+	TESTB      R9, R9
+	JZ         begun
+	MOVQ       DX, R9
+	VMASKMOVPS (R9), Y0, Y1
+	ADDQ       SI, R9
+	VMASKMOVPS (R9), Y0, Y2
+	ADDQ       SI, R9
+	VMASKMOVPS (R9), Y0, Y3
+	ADDQ       SI, R9
+	VMASKMOVPS (R9), Y0, Y4
+	ADDQ       SI, R9
+
+begun:
+	MOVQ b+40(FP), R11
+	MOVQ depth+8(FP), R12
+	MOVQ CX, R9
+	LEAQ (CX)(BX*2), R10
+
+step:
+	VMASKMOVPS   (R11), Y0, Y5
+	VBROADCASTSS (R9), Y6
+	VMULPS       Y6, Y5, Y6
+	VADDPS       Y6, Y1, Y1
+	VBROADCASTSS (R9)(BX*1), Y6
+	VMULPS       Y6, Y5, Y6
+	VADDPS       Y6, Y2, Y2
+	VBROADCASTSS (R10), Y6
+	VMULPS       Y6, Y5, Y6
+	VADDPS       Y6, Y3, Y3
+	VBROADCASTSS (R10)(BX*1), Y6
+	VMULPS       Y6, Y5, Y5
+	VADDPS       Y5, Y4, Y4
+	ADDQ         DI, R9
+	ADDQ         DI, R10
+	ADDQ         R8, R11
+	DECQ         R12
+	JNZ          step
+	VMASKMOVPS   Y1, Y0, (DX)
+	ADDQ         SI, DX
+	VMASKMOVPS   Y2, Y0, (DX)
+	ADDQ         SI, DX
+	VMASKMOVPS   Y3, Y0, (DX)
+	ADDQ         SI, DX
+	VMASKMOVPS   Y4, Y0, (DX)
+	ADDQ         SI, DX
+	LEAQ         (CX)(BX*4), CX
 	DECQ         AX
-	JNZ          loop
-	MOVQ         BX, AX
-	VMOVUPS      Y0, (AX)
-	VMOVUPS      Y1, 32(AX)
-	ADDQ         SI, AX
-	VMOVUPS      Y2, (AX)
-	VMOVUPS      Y3, 32(AX)
-	ADDQ         SI, AX
-	VMOVUPS      Y4, (AX)
-	VMOVUPS      Y5, 32(AX)
-	ADDQ         SI, AX
-	VMOVUPS      Y6, (AX)
-	VMOVUPS      Y7, 32(AX)
-	ADDQ         SI, AX
-	VMOVUPS      Y8, (AX)
-	VMOVUPS      Y9, 32(AX)
-	ADDQ         SI, AX
-	VMOVUPS      Y10, (AX)
-	VMOVUPS      Y11, 32(AX)
-	ADDQ         SI, AX
+	JNZ          tile
 	VZEROUPPER
 	RET
 
-// func sgemmAVX512(k int, a *float32, b *float32, c *float32, stride int)
-// Requires: AVX, AVX512F
-TEXT ·sgemmAVX512(SB), NOSPLIT, $0-40
-	MOVQ    k+0(FP), AX
-	MOVQ    a+8(FP), CX
-	MOVQ    b+16(FP), DX
-	MOVQ    c+24(FP), BX
-	MOVQ    stride+32(FP), SI
+// func tiles2AVX2(n int, depth int, a *float32, aRow int, aStep int, b *float32, bStep int, c *float32, cRow int, mask *int32, add bool)
+// Requires: AVX
+TEXT ·tiles2AVX2(SB), NOSPLIT, $0-81
+	MOVQ    n+0(FP), AX
+	MOVQ    a+16(FP), CX
+	MOVQ    c+56(FP), DX
+	MOVQ    aRow+24(FP), BX
+	SHLQ    $0x02, BX
+	MOVQ    cRow+64(FP), SI
 	SHLQ    $0x02, SI
-	MOVQ    BX, DI
-	VMOVUPS (DI), Z0
-	VMOVUPS 64(DI), Z1
-	ADDQ    SI, DI
-	VMOVUPS (DI), Z2
-	VMOVUPS 64(DI), Z3
-	ADDQ    SI, DI
-	VMOVUPS (DI), Z4
-	VMOVUPS 64(DI), Z5
-	ADDQ    SI, DI
-	VMOVUPS (DI), Z6
-	VMOVUPS 64(DI), Z7
-	ADDQ    SI, DI
-	VMOVUPS (DI), Z8
-	VMOVUPS 64(DI), Z9
-	ADDQ    SI, DI
-	VMOVUPS (DI), Z10
-	VMOVUPS 64(DI), Z11
-	ADDQ    SI, DI
-	VMOVUPS (DI), Z12
-	VMOVUPS 64(DI), Z13
-	ADDQ    SI, DI
-	VMOVUPS (DI), Z14
-	VMOVUPS 64(DI), Z15
-	ADDQ    SI, DI
-	VMOVUPS (DI), Z16
-	VMOVUPS 64(DI), Z17
-	ADDQ    SI, DI
-	VMOVUPS (DI), Z18
-	VMOVUPS 64(DI), Z19
-	ADDQ    SI, DI
-	VMOVUPS (DI), Z20
-	VMOVUPS 64(DI), Z21
-	ADDQ    SI, DI
-	VMOVUPS (DI), Z22
-	VMOVUPS 64(DI), Z23
-	ADDQ    SI, DI
+	MOVQ    aStep+32(FP), DI
+	SHLQ    $0x02, DI
+	MOVQ    bStep+48(FP), R8
+	SHLQ    $0x02, R8
+	MOVQ    mask+72(FP), R9
+	VMOVUPS (R9), Y0
+
+tile:
+	VXORPS     Y1, Y1, Y1
+	VXORPS     Y2, Y2, Y2
+	VXORPS     Y3, Y3, Y3
+	VXORPS     Y4, Y4, Y4
+	VXORPS     Y5, Y5, Y5
+	VXORPS     Y6, Y6, Y6
+	VXORPS     Y7, Y7, Y7
+	VXORPS     Y8, Y8, Y8
+	MOVB       add+80(FP), R9
+	TESTB      R9, R9
+	JZ         begun
+	MOVQ       DX, R9
+	VMOVUPS    (R9), Y1
+	VMASKMOVPS 32(R9), Y0, Y2
+	ADDQ       SI, R9
+	VMOVUPS    (R9), Y3
+	VMASKMOVPS 32(R9), Y0, Y4
+	ADDQ       SI, R9
+	VMOVUPS    (R9), Y5
+	VMASKMOVPS 32(R9), Y0, Y6
+	ADDQ       SI, R9
+	VMOVUPS    (R9), Y7
+	VMASKMOVPS 32(R9), Y0, Y8
+	ADDQ       SI, R9
+
+begun:
+	MOVQ b+40(FP), R11
+	MOVQ depth+8(FP), R12
+	MOVQ CX, R9
+	LEAQ (CX)(BX*2), R10
+
+step:
+	VMOVUPS      (R11), Y9
+	VMASKMOVPS   32(R11), Y0, Y10
+	VBROADCASTSS (R9), Y11
+	VMULPS       Y11, Y9, Y12
+	VADDPS       Y12, Y1, Y1
+	VMULPS       Y11, Y10, Y11
+	VADDPS       Y11, Y2, Y2
+	VBROADCASTSS (R9)(BX*1), Y11
+	VMULPS       Y11, Y9, Y12
+	VADDPS       Y12, Y3, Y3
+	VMULPS       Y11, Y10, Y11
+	VADDPS       Y11, Y4, Y4
+	VBROADCASTSS (R10), Y11
+	VMULPS       Y11, Y9, Y12
+	VADDPS       Y12, Y5, Y5
+	VMULPS       Y11, Y10, Y11
+	VADDPS       Y11, Y6, Y6
+	VBROADCASTSS (R10)(BX*1), Y11
+	VMULPS       Y11, Y9, Y9
+	VADDPS       Y9, Y7, Y7
+	VMULPS       Y11, Y10, Y9
+	VADDPS       Y9, Y8, Y8
+	ADDQ         DI, R9
+	ADDQ         DI, R10
+	ADDQ         R8, R11
+	DECQ         R12
+	JNZ          step
+	VMOVUPS      Y1, (DX)
+	VMASKMOVPS   Y2, Y0, 32(DX)
+	ADDQ         SI, DX
+	VMOVUPS      Y3, (DX)
+	VMASKMOVPS   Y4, Y0, 32(DX)
+	ADDQ         SI, DX
+	VMOVUPS      Y5, (DX)
+	VMASKMOVPS   Y6, Y0, 32(DX)
+	ADDQ         SI, DX
+	VMOVUPS      Y7, (DX)
+	VMASKMOVPS   Y8, Y0, 32(DX)
+	ADDQ         SI, DX
+	LEAQ         (CX)(BX*4), CX
+	DECQ         AX
+	JNZ          tile
+	VZEROUPPER
+	RET
+
+// func tiles1AVX512(n int, depth int, a *float32, aRow int, aStep int, b *float32, bStep int, c *float32, cRow int, mask *int32, add bool)
+// Requires: AVX, AVX512F
+TEXT ·tiles1AVX512(SB), NOSPLIT, $0-81
+	MOVQ     n+0(FP), AX
+	MOVQ     a+16(FP), CX
+	MOVQ     c+56(FP), DX
+	MOVQ     aRow+24(FP), BX
+	SHLQ     $0x02, BX
+	MOVQ     cRow+64(FP), SI
+	SHLQ     $0x02, SI
+	MOVQ     aStep+32(FP), DI
+	SHLQ     $0x02, DI
+	MOVQ     bStep+48(FP), R8
+	SHLQ     $0x02, R8
+	MOVQ     mask+72(FP), R9
+	VMOVUPS  (R9), Z0
+	VPTESTMD Z0, Z0, K1
+
+tile:
+	VPXORQ    Z1, Z1, Z1
+	VPXORQ    Z2, Z2, Z2
+	VPXORQ    Z3, Z3, Z3
+	VPXORQ    Z4, Z4, Z4
+	MOVB      add+80(FP), R9
+	TESTB     R9, R9
+	JZ        begun
+	MOVQ      DX, R9
+	VMOVUPS.Z (R9), K1, Z1
+	ADDQ      SI, R9
+	VMOVUPS.Z (R9), K1, Z2
+	ADDQ      SI, R9
+	VMOVUPS.Z (R9), K1, Z3
+	ADDQ      SI, R9
+	VMOVUPS.Z (R9), K1, Z4
+	ADDQ      SI, R9
+
+begun:
+	MOVQ b+40(FP), R11
+	MOVQ depth+8(FP), R12
+	MOVQ CX, R9
+	LEAQ (CX)(BX*2), R10
+
+step:
+	VMOVUPS.Z    (R11), K1, Z0
+	VBROADCASTSS (R9), Z5
+	VMULPS       Z5, Z0, Z5
+	VADDPS       Z5, Z1, Z1
+	VBROADCASTSS (R9)(BX*1), Z5
+	VMULPS       Z5, Z0, Z5
+	VADDPS       Z5, Z2, Z2
+	VBROADCASTSS (R10), Z5
+	VMULPS       Z5, Z0, Z5
+	VADDPS       Z5, Z3, Z3
+	VBROADCASTSS (R10)(BX*1), Z5
+	VMULPS       Z5, Z0, Z0
+	VADDPS       Z0, Z4, Z4
+	ADDQ         DI, R9
+	ADDQ         DI, R10
+	ADDQ         R8, R11
+	DECQ         R12
+	JNZ          step
+	VMOVUPS      Z1, K1, (DX)
+	ADDQ         SI, DX
+	VMOVUPS      Z2, K1, (DX)
+	ADDQ         SI, DX
+	VMOVUPS      Z3, K1, (DX)
+	ADDQ         SI, DX
+	VMOVUPS      Z4, K1, (DX)
+	ADDQ         SI, DX
+	LEAQ         (CX)(BX*4), CX
+	DECQ         AX
+	JNZ          tile
+	VZEROUPPER
+	RET
+
+// func tiles2AVX512(n int, depth int, a *float32, aRow int, aStep int, b *float32, bStep int, c *float32, cRow int, mask *int32, add bool)
+// Requires: AVX, AVX512F
+TEXT ·tiles2AVX512(SB), NOSPLIT, $0-81
+	MOVQ     n+0(FP), AX
+	MOVQ     a+16(FP), CX
+	MOVQ     c+56(FP), DX
+	MOVQ     aRow+24(FP), BX
+	SHLQ     $0x02, BX
+	MOVQ     cRow+64(FP), SI
+	SHLQ     $0x02, SI
+	MOVQ     aStep+32(FP), DI
+	SHLQ     $0x02, DI
+	MOVQ     bStep+48(FP), R8
+	SHLQ     $0x02, R8
+	MOVQ     mask+72(FP), R9
+	VMOVUPS  (R9), Z0
+	VPTESTMD Z0, Z0, K1
+
+tile:
+	VPXORQ    Z1, Z1, Z1
+	VPXORQ    Z2, Z2, Z2
+	VPXORQ    Z3, Z3, Z3
+	VPXORQ    Z4, Z4, Z4
+	VPXORQ    Z5, Z5, Z5
+	VPXORQ    Z6, Z6, Z6
+	VPXORQ    Z7, Z7, Z7
+	VPXORQ    Z8, Z8, Z8
+	MOVB      add+80(FP), R9
+	TESTB     R9, R9
+	JZ        begun
+	MOVQ      DX, R9
+	VMOVUPS   (R9), Z1
+	VMOVUPS.Z 64(R9), K1, Z2
+	ADDQ      SI, R9
+	VMOVUPS   (R9), Z3
+	VMOVUPS.Z 64(R9), K1, Z4
+	ADDQ      SI, R9
+	VMOVUPS   (R9), Z5
+	VMOVUPS.Z 64(R9), K1, Z6
+	ADDQ      SI, R9
+	VMOVUPS   (R9), Z7
+	VMOVUPS.Z 64(R9), K1, Z8
+	ADDQ      SI, R9
+
+begun:
+	MOVQ b+40(FP), R11
+	MOVQ depth+8(FP), R12
+	MOVQ CX, R9
+	LEAQ (CX)(BX*2), R10
+
+step:
+	VMOVUPS      (R11), Z0
+	VMOVUPS.Z    64(R11), K1, Z9
+	VBROADCASTSS (R9), Z10
+	VMULPS       Z10, Z0, Z11
+	VADDPS       Z11, Z1, Z1
+	VMULPS       Z10, Z9, Z10
+	VADDPS       Z10, Z2, Z2
+	VBROADCASTSS (R9)(BX*1), Z10
+	VMULPS       Z10, Z0, Z11
+	VADDPS       Z11, Z3, Z3
+	VMULPS       Z10, Z9, Z10
+	VADDPS       Z10, Z4, Z4
+	VBROADCASTSS (R10), Z10
+	VMULPS       Z10, Z0, Z11
+	VADDPS       Z11, Z5, Z5
+	VMULPS       Z10, Z9, Z10
+	VADDPS       Z10, Z6, Z6
+	VBROADCASTSS (R10)(BX*1), Z10
+	VMULPS       Z10, Z0, Z0
+	VADDPS       Z0, Z7, Z7
+	VMULPS       Z10, Z9, Z0
+	VADDPS       Z0, Z8, Z8
+	ADDQ         DI, R9
+	ADDQ         DI, R10
+	ADDQ         R8, R11
+	DECQ         R12
+	JNZ          step
+	VMOVUPS      Z1, (DX)
+	VMOVUPS      Z2, K1, 64(DX)
+	ADDQ         SI, DX
+	VMOVUPS      Z3, (DX)
+	VMOVUPS      Z4, K1, 64(DX)
+	ADDQ         SI, DX
+	VMOVUPS      Z5, (DX)
+	VMOVUPS      Z6, K1, 64(DX)
+	ADDQ         SI, DX
+	VMOVUPS      Z7, (DX)
+	VMOVUPS      Z8, K1, 64(DX)
+	ADDQ         SI, DX
+	LEAQ         (CX)(BX*4), CX
+	DECQ         AX
+	JNZ          tile
+	VZEROUPPER
+	RET
+
+// func tiles3AVX512(n int, depth int, a *float32, aRow int, aStep int, b *float32, bStep int, c *float32, cRow int, mask *int32, add bool)
+// Requires: AVX, AVX512F
+TEXT ·tiles3AVX512(SB), NOSPLIT, $0-81
+	MOVQ     n+0(FP), AX
+	MOVQ     a+16(FP), CX
+	MOVQ     c+56(FP), DX
+	MOVQ     aRow+24(FP), BX
+	SHLQ     $0x02, BX
+	MOVQ     cRow+64(FP), SI
+	SHLQ     $0x02, SI
+	MOVQ     aStep+32(FP), DI
+	SHLQ     $0x02, DI
+	MOVQ     bStep+48(FP), R8
+	SHLQ     $0x02, R8
+	MOVQ     mask+72(FP), R9
+	VMOVUPS  (R9), Z0
+	VPTESTMD Z0, Z0, K1
+
+tile:
+	VPXORQ    Z1, Z1, Z1
+	VPXORQ    Z2, Z2, Z2
+	VPXORQ    Z3, Z3, Z3
+	VPXORQ    Z4, Z4, Z4
+	VPXORQ    Z5, Z5, Z5
+	VPXORQ    Z6, Z6, Z6
+	VPXORQ    Z7, Z7, Z7
+	VPXORQ    Z8, Z8, Z8
+	VPXORQ    Z9, Z9, Z9
+	VPXORQ    Z10, Z10, Z10
+	VPXORQ    Z11, Z11, Z11
+	VPXORQ    Z12, Z12, Z12
+	MOVB      add+80(FP), R9
+	TESTB     R9, R9
+	JZ        begun
+	MOVQ      DX, R9
+	VMOVUPS   (R9), Z1
+	VMOVUPS   64(R9), Z2
+	VMOVUPS.Z 128(R9), K1, Z3
+	ADDQ      SI, R9
+	VMOVUPS   (R9), Z4
+	VMOVUPS   64(R9), Z5
+	VMOVUPS.Z 128(R9), K1, Z6
+	ADDQ      SI, R9
+	VMOVUPS   (R9), Z7
+	VMOVUPS   64(R9), Z8
+	VMOVUPS.Z 128(R9), K1, Z9
+	ADDQ      SI, R9
+	VMOVUPS   (R9), Z10
+	VMOVUPS   64(R9), Z11
+	VMOVUPS.Z 128(R9), K1, Z12
+	ADDQ      SI, R9
+
+begun:
+	MOVQ b+40(FP), R11
+	MOVQ depth+8(FP), R12
+	MOVQ CX, R9
+	LEAQ (CX)(BX*2), R10
+
+step:
+	VMOVUPS      (R11), Z0
+	VMOVUPS      64(R11), Z13
+	VMOVUPS.Z    128(R11), K1, Z14
+	VBROADCASTSS (R9), Z15
+	VMULPS       Z15, Z0, Z16
+	VADDPS       Z16, Z1, Z1
+	VMULPS       Z15, Z13, Z16
+	VADDPS       Z16, Z2, Z2
+	VMULPS       Z15, Z14, Z15
+	VADDPS       Z15, Z3, Z3
+	VBROADCASTSS (R9)(BX*1), Z15
+	VMULPS       Z15, Z0, Z16
+	VADDPS       Z16, Z4, Z4
+	VMULPS       Z15, Z13, Z16
+	VADDPS       Z16, Z5, Z5
+	VMULPS       Z15, Z14, Z15
+	VADDPS       Z15, Z6, Z6
+	VBROADCASTSS (R10), Z15
+	VMULPS       Z15, Z0, Z16
+	VADDPS       Z16, Z7, Z7
+	VMULPS       Z15, Z13, Z16
+	VADDPS       Z16, Z8, Z8
+	VMULPS       Z15, Z14, Z15
+	VADDPS       Z15, Z9, Z9
+	VBROADCASTSS (R10)(BX*1), Z15
+	VMULPS       Z15, Z0, Z0
+	VADDPS       Z0, Z10, Z10
+	VMULPS       Z15, Z13, Z0
+	VADDPS       Z0, Z11, Z11
+	VMULPS       Z15, Z14, Z0
+	VADDPS       Z0, Z12, Z12
+	ADDQ         DI, R9
+	ADDQ         DI, R10
+	ADDQ         R8, R11
+	DECQ         R12
+	JNZ          step
+	VMOVUPS      Z1, (DX)
+	VMOVUPS      Z2, 64(DX)
+	VMOVUPS      Z3, K1, 128(DX)
+	ADDQ         SI, DX
+	VMOVUPS      Z4, (DX)
+	VMOVUPS      Z5, 64(DX)
+	VMOVUPS      Z6, K1, 128(DX)
+	ADDQ         SI, DX
+	VMOVUPS      Z7, (DX)
+	VMOVUPS      Z8, 64(DX)
+	VMOVUPS      Z9, K1, 128(DX)
+	ADDQ         SI, DX
+	VMOVUPS      Z10, (DX)
+	VMOVUPS      Z11, 64(DX)
+	VMOVUPS      Z12, K1, 128(DX)
+	ADDQ         SI, DX
+	LEAQ         (CX)(BX*4), CX
+	DECQ         AX
+	JNZ          tile
+	VZEROUPPER
+	RET
+
+// func tiles4AVX512(n int, depth int, a *float32, aRow int, aStep int, b *float32, bStep int, c *float32, cRow int, mask *int32, add bool)
+// Requires: AVX, AVX512F
+TEXT ·tiles4AVX512(SB), NOSPLIT, $0-81
+	MOVQ     n+0(FP), AX
+	MOVQ     a+16(FP), CX
+	MOVQ     c+56(FP), DX
+	MOVQ     aRow+24(FP), BX
+	SHLQ     $0x02, BX
+	MOVQ     cRow+64(FP), SI
+	SHLQ     $0x02, SI
+	MOVQ     aStep+32(FP), DI
+	SHLQ     $0x02, DI
+	MOVQ     bStep+48(FP), R8
+	SHLQ     $0x02, R8
+	MOVQ     mask+72(FP), R9
+	VMOVUPS  (R9), Z0
+	VPTESTMD Z0, Z0, K1
+
+tile:
+	VPXORQ    Z1, Z1, Z1
+	VPXORQ    Z2, Z2, Z2
+	VPXORQ    Z3, Z3, Z3
+	VPXORQ    Z4, Z4, Z4
+	VPXORQ    Z5, Z5, Z5
+	VPXORQ    Z6, Z6, Z6
+	VPXORQ    Z7, Z7, Z7
+	VPXORQ    Z8, Z8, Z8
+	VPXORQ    Z9, Z9, Z9
+	VPXORQ    Z10, Z10, Z10
+	VPXORQ    Z11, Z11, Z11
+	VPXORQ    Z12, Z12, Z12
+	VPXORQ    Z13, Z13, Z13
+	VPXORQ    Z14, Z14, Z14
+	VPXORQ    Z15, Z15, Z15
+	VPXORQ    Z16, Z16, Z16
+	MOVB      add+80(FP), R9
+	TESTB     R9, R9
+	JZ        begun
+	MOVQ      DX, R9
+	VMOVUPS   (R9), Z1
+	VMOVUPS   64(R9), Z2
+	VMOVUPS   128(R9), Z3
+	VMOVUPS.Z 192(R9), K1, Z4
+	ADDQ      SI, R9
+	VMOVUPS   (R9), Z5
+	VMOVUPS   64(R9), Z6
+	VMOVUPS   128(R9), Z7
+	VMOVUPS.Z 192(R9), K1, Z8
+	ADDQ      SI, R9
+	VMOVUPS   (R9), Z9
+	VMOVUPS   64(R9), Z10
+	VMOVUPS   128(R9), Z11
+	VMOVUPS.Z 192(R9), K1, Z12
+	ADDQ      SI, R9
+	VMOVUPS   (R9), Z13
+	VMOVUPS   64(R9), Z14
+	VMOVUPS   128(R9), Z15
+	VMOVUPS.Z 192(R9), K1, Z16
+	ADDQ      SI, R9
+
+begun:
+	MOVQ b+40(FP), R11
+	MOVQ depth+8(FP), R12
+	MOVQ CX, R9
+	LEAQ (CX)(BX*2), R10
+
+step:
+	VMOVUPS      (R11), Z0
+	VMOVUPS      64(R11), Z17
+	VMOVUPS      128(R11), Z18
+	VMOVUPS.Z    192(R11), K1, Z19
+	VBROADCASTSS (R9), Z20
+	VMULPS       Z20, Z0, Z21
+	VADDPS       Z21, Z1, Z1
+	VMULPS       Z20, Z17, Z21
+	VADDPS       Z21, Z2, Z2
+	VMULPS       Z20, Z18, Z21
+	VADDPS       Z21, Z3, Z3
+	VMULPS       Z20, Z19, Z20
+	VADDPS       Z20, Z4, Z4
+	VBROADCASTSS (R9)(BX*1), Z20
+	VMULPS       Z20, Z0, Z21
+	VADDPS       Z21, Z5, Z5
+	VMULPS       Z20, Z17, Z21
+	VADDPS       Z21, Z6, Z6
+	VMULPS       Z20, Z18, Z21
+	VADDPS       Z21, Z7, Z7
+	VMULPS       Z20, Z19, Z20
+	VADDPS       Z20, Z8, Z8
+	VBROADCASTSS (R10), Z20
+	VMULPS       Z20, Z0, Z21
+	VADDPS       Z21, Z9, Z9
+	VMULPS       Z20, Z17, Z21
+	VADDPS       Z21, Z10, Z10
+	VMULPS       Z20, Z18, Z21
+	VADDPS       Z21, Z11, Z11
+	VMULPS       Z20, Z19, Z20
+	VADDPS       Z20, Z12, Z12
+	VBROADCASTSS (R10)(BX*1), Z20
+	VMULPS       Z20, Z0, Z0
+	VADDPS       Z0, Z13, Z13
+	VMULPS       Z20, Z17, Z0
+	VADDPS       Z0, Z14, Z14
+	VMULPS       Z20, Z18, Z0
+	VADDPS       Z0, Z15, Z15
+	VMULPS       Z20, Z19, Z0
+	VADDPS       Z0, Z16, Z16
+	ADDQ         DI, R9
+	ADDQ         DI, R10
+	ADDQ         R8, R11
+	DECQ         R12
+	JNZ          step
+	VMOVUPS      Z1, (DX)
+	VMOVUPS      Z2, 64(DX)
+	VMOVUPS      Z3, 128(DX)
+	VMOVUPS      Z4, K1, 192(DX)
+	ADDQ         SI, DX
+	VMOVUPS      Z5, (DX)
+	VMOVUPS      Z6, 64(DX)
+	VMOVUPS      Z7, 128(DX)
+	VMOVUPS      Z8, K1, 192(DX)
+	ADDQ         SI, DX
+	VMOVUPS      Z9, (DX)
+	VMOVUPS      Z10, 64(DX)
+	VMOVUPS      Z11, 128(DX)
+	VMOVUPS      Z12, K1, 192(DX)
+	ADDQ         SI, DX
+	VMOVUPS      Z13, (DX)
+	VMOVUPS      Z14, 64(DX)
+	VMOVUPS      Z15, 128(DX)
+	VMOVUPS      Z16, K1, 192(DX)
+	ADDQ         SI, DX
+	LEAQ         (CX)(BX*4), CX
+	DECQ         AX
+	JNZ          tile
+	VZEROUPPER
+	RET
+
+// func transposeAVX2(dst *float32, dstRow int, src *float32, srcRow int, n int)
+// Requires: AVX
+TEXT ·transposeAVX2(SB), NOSPLIT, $0-40
+	MOVQ n+32(FP), CX
+	MOVQ dst+0(FP), DX
+	MOVQ dstRow+8(FP), BX
+	SHLQ $0x02, BX
+	MOVQ src+16(FP), SI
+	MOVQ srcRow+24(FP), DI
+	SHLQ $0x02, DI
+	XORQ AX, AX
 
 loop:
-	VMOVUPS      (DX), Z24
-	VMOVUPS      64(DX), Z25
-	VBROADCASTSS (CX), Z26
-	VMULPS       Z26, Z24, Z27
-	VADDPS       Z27, Z0, Z0
-	VMULPS       Z26, Z25, Z26
-	VADDPS       Z26, Z1, Z1
-	VBROADCASTSS 4(CX), Z26
-	VMULPS       Z26, Z24, Z27
-	VADDPS       Z27, Z2, Z2
-	VMULPS       Z26, Z25, Z26
-	VADDPS       Z26, Z3, Z3
-	VBROADCASTSS 8(CX), Z26
-	VMULPS       Z26, Z24, Z27
-	VADDPS       Z27, Z4, Z4
-	VMULPS       Z26, Z25, Z26
-	VADDPS       Z26, Z5, Z5
-	VBROADCASTSS 12(CX), Z26
-	VMULPS       Z26, Z24, Z27
-	VADDPS       Z27, Z6, Z6
-	VMULPS       Z26, Z25, Z26
-	VADDPS       Z26, Z7, Z7
-	VBROADCASTSS 16(CX), Z26
-	VMULPS       Z26, Z24, Z27
-	VADDPS       Z27, Z8, Z8
-	VMULPS       Z26, Z25, Z26
-	VADDPS       Z26, Z9, Z9
-	VBROADCASTSS 20(CX), Z26
-	VMULPS       Z26, Z24, Z27
-	VADDPS       Z27, Z10, Z10
-	VMULPS       Z26, Z25, Z26
-	VADDPS       Z26, Z11, Z11
-	VBROADCASTSS 24(CX), Z26
-	VMULPS       Z26, Z24, Z27
-	VADDPS       Z27, Z12, Z12
-	VMULPS       Z26, Z25, Z26
-	VADDPS       Z26, Z13, Z13
-	VBROADCASTSS 28(CX), Z26
-	VMULPS       Z26, Z24, Z27
-	VADDPS       Z27, Z14, Z14
-	VMULPS       Z26, Z25, Z26
-	VADDPS       Z26, Z15, Z15
-	VBROADCASTSS 32(CX), Z26
-	VMULPS       Z26, Z24, Z27
-	VADDPS       Z27, Z16, Z16
-	VMULPS       Z26, Z25, Z26
-	VADDPS       Z26, Z17, Z17
-	VBROADCASTSS 36(CX), Z26
-	VMULPS       Z26, Z24, Z27
-	VADDPS       Z27, Z18, Z18
-	VMULPS       Z26, Z25, Z26
-	VADDPS       Z26, Z19, Z19
-	VBROADCASTSS 40(CX), Z26
-	VMULPS       Z26, Z24, Z27
-	VADDPS       Z27, Z20, Z20
-	VMULPS       Z26, Z25, Z26
-	VADDPS       Z26, Z21, Z21
-	VBROADCASTSS 44(CX), Z26
-	VMULPS       Z26, Z24, Z24
-	VADDPS       Z24, Z22, Z22
-	VMULPS       Z26, Z25, Z26
-	VADDPS       Z26, Z23, Z23
-	ADDQ         $+48, CX
-	ADDQ         $+128, DX
-	DECQ         AX
-	JNZ          loop
-	MOVQ         BX, AX
-	VMOVUPS      Z0, (AX)
-	VMOVUPS      Z1, 64(AX)
-	ADDQ         SI, AX
-	VMOVUPS      Z2, (AX)
-	VMOVUPS      Z3, 64(AX)
-	ADDQ         SI, AX
-	VMOVUPS      Z4, (AX)
-	VMOVUPS      Z5, 64(AX)
-	ADDQ         SI, AX
-	VMOVUPS      Z6, (AX)
-	VMOVUPS      Z7, 64(AX)
-	ADDQ         SI, AX
-	VMOVUPS      Z8, (AX)
-	VMOVUPS      Z9, 64(AX)
-	ADDQ         SI, AX
-	VMOVUPS      Z10, (AX)
-	VMOVUPS      Z11, 64(AX)
-	ADDQ         SI, AX
-	VMOVUPS      Z12, (AX)
-	VMOVUPS      Z13, 64(AX)
-	ADDQ         SI, AX
-	VMOVUPS      Z14, (AX)
-	VMOVUPS      Z15, 64(AX)
-	ADDQ         SI, AX
-	VMOVUPS      Z16, (AX)
-	VMOVUPS      Z17, 64(AX)
-	ADDQ         SI, AX
-	VMOVUPS      Z18, (AX)
-	VMOVUPS      Z19, 64(AX)
-	ADDQ         SI, AX
-	VMOVUPS      Z20, (AX)
-	VMOVUPS      Z21, 64(AX)
-	ADDQ         SI, AX
-	VMOVUPS      Z22, (AX)
-	VMOVUPS      Z23, 64(AX)
-	ADDQ         SI, AX
+	LEAQ        (SI)(AX*4), R8
+	VMOVUPS     (R8), X0
+	VINSERTF128 $0x01, (R8)(DI*4), Y0, Y0
+	ADDQ        DI, R8
+	VMOVUPS     (R8), X2
+	VINSERTF128 $0x01, (R8)(DI*4), Y2, Y2
+	ADDQ        DI, R8
+	VMOVUPS     (R8), X3
+	VINSERTF128 $0x01, (R8)(DI*4), Y3, Y3
+	ADDQ        DI, R8
+	VMOVUPS     (R8), X5
+	VINSERTF128 $0x01, (R8)(DI*4), Y5, Y5
+	ADDQ        DI, R8
+	VUNPCKLPS   Y2, Y0, Y1
+	VUNPCKHPS   Y2, Y0, Y4
+	VUNPCKLPS   Y5, Y3, Y2
+	VUNPCKHPS   Y5, Y3, Y5
+	VUNPCKLPD   Y2, Y1, Y0
+	VUNPCKHPD   Y2, Y1, Y2
+	VUNPCKLPD   Y5, Y4, Y3
+	VUNPCKHPD   Y5, Y4, Y5
+	VMOVUPS     Y0, (DX)
+	ADDQ        BX, DX
+	VMOVUPS     Y2, (DX)
+	ADDQ        BX, DX
+	VMOVUPS     Y3, (DX)
+	ADDQ        BX, DX
+	VMOVUPS     Y5, (DX)
+	ADDQ        BX, DX
+	ADDQ        $0x04, AX
+	CMPQ        AX, CX
+	JLT         loop
 	VZEROUPPER
 	RET

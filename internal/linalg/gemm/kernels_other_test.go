@@ -2,6 +2,6 @@
 
 package gemm
 
-func singleKernels() map[string]kernel {
-	return map[string]kernel{"portable": portableSingle}
+func singleKernels() map[string]*kernel {
+	return map[string]*kernel{"portable": portableSingle}
 }

@@ -1,0 +1,13 @@
+//go:build !amd64
+
+package linalg
+
+var gatherRows, takeRows, putRows, addToRows rowKernel
+
+func wideMulRows(Strided, *SparseRows, Strided, int) bool { return false }
+
+func wideReLU(_, _ []float32) int { return 0 }
+
+func wideReLUSlope(_, _, _ []float32) int { return 0 }
+
+func wideIsSum([]float32) (int, bool) { return 0, true }
