@@ -66,6 +66,7 @@ type converter struct {
 	images, labels *fileReader                              // labels may be nil
 	number         func(dst, label []byte) ([]byte, string) // may be nil
 	columns        int64
+	ids            []shortText // " id:" for each id up to those seen, if images are bytes
 }
 
 func (c *converter) openLabels(labels io.Reader, name string) (*fileReader, error) {
@@ -92,16 +93,12 @@ func (c *converter) row(row int64) error {
 		if err != nil {
 			return err
 		}
-		kind := c.images.kind
-		for ; len(elements) > 0; elements = elements[kind.size:] {
-			if x := kind.value(elements); x != 0 {
-				c.out = strconv.AppendInt(append(c.out, ' '), id, 10)
-				if c.out, err = c.images.appendValue(append(c.out, ':'), x, row, id); err != nil {
-					return err
-				}
-			}
-			id++
+		if c.images.kind.code == unsigned8 && c.columns <= maxTabledID {
+			c.appendBytes(elements, id)
+		} else if err := c.appendElements(elements, row, id); err != nil {
+			return err
 		}
+		id += int64(len(elements) / c.images.kind.size)
 		if len(c.out) >= flushBytes {
 			if err := c.flush(); err != nil {
 				return err
@@ -110,6 +107,18 @@ func (c *converter) row(row int64) error {
 	}
 	c.out = append(c.out, '\n')
 	return nil
+}
+
+// appendElements appends the nonzeros among some elements of a row, of which the first has the id.
+func (c *converter) appendElements(elements []byte, row, id int64) (err error) {
+	kind := c.images.kind
+	for ; len(elements) > 0 && err == nil; elements, id = elements[kind.size:], id+1 {
+		if x := kind.value(elements); x != 0 {
+			c.out = strconv.AppendInt(append(c.out, ' '), id, 10)
+			c.out, err = c.images.appendValue(append(c.out, ':'), x, row, id)
+		}
+	}
+	return err
 }
 
 // label appends the label of a row.
