@@ -59,9 +59,9 @@ func newSparseAdder(floats, width int) sparseAdder {
 }
 
 // each calls visit with the sums, in the columns' order, some blocks at a time. The part
-// is the adder's. The sources' offsets are cut off as they are taken.
+// is the adder's. The sources are used up.
 func (a *sparseAdder) each(sources []sparseAddend, visit func(p *sumChunk)) {
-	if len(sources) == 1 && sources[0].counts != nil {
+	if sources = slices.DeleteFunc(sources, func(s sparseAddend) bool { return len(s.offsets) == 0 }); len(sources) == 1 {
 		a.visitChunks(sources[0], visit)
 		return
 	}
@@ -95,22 +95,26 @@ func (a *sparseAdder) each(sources []sparseAddend, visit func(p *sumChunk)) {
 	}
 }
 
-// visitChunks calls visit with a sum as it is, some columns at a time.
+// visitChunks calls visit with the sum of one addend, some columns at a time.
 func (a *sparseAdder) visitChunks(s sparseAddend, visit func(p *sumChunk)) {
 	if a.part.sums == nil {
 		a.part.sums = make([]float32, a.floats*a.room)
 	}
-	for len(s.offsets) > 0 {
-		m := min(max(1, chunkKeys/a.width), len(s.offsets))
-		p := sumChunk{offsets: s.offsets[:m], counts: s.counts[:m], values: a.part.sums[:0]}
-		for f := range s.values {
-			p.values = append(p.values, s.values[f][:m*a.width]...)
-			s.values[f] = s.values[f][m*a.width:]
+	for at, most := 0, max(1, chunkKeys/a.width); at < len(s.offsets); at += most {
+		m := min(most, len(s.offsets)-at)
+		p := sumChunk{offsets: s.offsets[at : at+m], counts: ones[:m], values: a.part.sums[:a.floats*m*a.width]}
+		if s.counts != nil {
+			p.counts = s.counts[at : at+m]
 		}
-		s.offsets, s.counts = s.offsets[m:], s.counts[m:]
+		for f, values := range s.values {
+			linalg.BeginSum(p.values[f*m*a.width:][:m*a.width], values[at*a.width:][:m*a.width])
+		}
 		visit(&p)
 	}
 }
+
+// ones are the counts of a single contribution.
+var ones = slices.Repeat([]uint32{1}, chunkKeys)
 
 // compactSlots puts the slots of the part one behind the other.
 func (a *sparseAdder) compactSlots() {
@@ -123,49 +127,72 @@ func (a *sparseAdder) compactSlots() {
 
 // addToBlock adds the part of an addend that lies in the numbered block.
 func (a *sparseAdder) addToBlock(s *sparseAddend, number uint32) {
-	b, mask := a.block, uint32(1)<<a.bits-1
 	if len(s.offsets) == 0 || s.offsets[0]>>a.bits != number {
 		return
 	}
-	m := 1 // a search would wait for memory that the next loop has on its way
-	for m < len(s.offsets) && s.offsets[m]>>a.bits == number {
-		m++
+	var m int
+	if a.width == 1 && a.floats <= 2 && s.counts == nil {
+		m = a.block.addKeys(s, number)
+	} else {
+		m = a.block.mark(s, number, a.bits)
+		for f, values := range s.values {
+			a.table(f, number).Add(s.offsets[:m], values[:m*a.width])
+		}
 	}
-	offsets := s.offsets[:m]
 	s.offsets = s.offsets[m:]
 	for f := range s.values {
-		a.add(b.values[f], offsets, s.values[f])
 		s.values[f] = s.values[f][m*a.width:]
 	}
 	if s.counts != nil {
-		for i, o := range offsets {
-			b.counts[o&mask] += s.counts[i]
-		}
 		s.counts = s.counts[m:]
-	} else {
-		for _, o := range offsets {
-			b.counts[o&mask]++
-		}
-	}
-	for _, o := range offsets {
-		b.words[o&mask/64] |= 1 << (o & mask % 64)
-		b.summary[o&mask/4096] |= 1 << (o & mask / 64 % 64)
 	}
 }
 
-// add adds the values of columns to their sums.
-func (a *sparseAdder) add(sum []float32, offsets []uint32, values []float32) {
-	if a.width == 1 {
-		sum, values := (*[blockKeys]float32)(sum), values[:len(offsets)]
-		for i, o := range offsets {
-			sum[o%blockKeys] += values[i]
+// table returns the sums of the numbered block, of one float of the contributions.
+func (a *sparseAdder) table(f int, number uint32) linalg.Table {
+	return linalg.Table{Data: a.block.values[f], Width: a.width, First: number << a.bits}
+}
+
+// touch counts contributions to a column of the block.
+func (b *sumBlock) touch(column, count uint32) {
+	column %= blockKeys
+	b.counts[column] += count
+	b.words[column/64] |= 1 << (column % 64)
+	b.summary[column/4096] |= 1 << (column / 64 % 64)
+}
+
+// mark touches the leading columns of an addend that lie in the numbered block of 1<<bits, and returns how many they are.
+func (b *sumBlock) mark(s *sparseAddend, number uint32, bits int) int {
+	first, size := number<<bits, uint32(1)<<bits
+	for i, o := range s.offsets {
+		switch {
+		case o-first >= size:
+			return i
+		case s.counts == nil:
+			b.touch(o-first, 1)
+		default:
+			b.touch(o-first, s.counts[i])
 		}
-		return
 	}
-	w, mask := a.width, uint32(1)<<a.bits-1
-	for i, o := range offsets {
-		linalg.AddTo(sum[int(o&mask)*w:][:w], values[i*w:(i+1)*w])
+	return len(s.offsets)
+}
+
+// addKeys is mark and the addition in one loop, for a contribution of one or two floats to columns of one key.
+// With many workers, each has only a few keys in a block, and the end of every loop is a mispredicted branch.
+func (b *sumBlock) addKeys(s *sparseAddend, number uint32) int {
+	last := len(s.values) - 1
+	x, y := s.values[0][:len(s.offsets)], s.values[last][:len(s.offsets)]
+	xSums, ySums := (*[blockKeys]float32)(b.values[0]), (*[blockKeys]float32)(b.values[last])
+	for i, o := range s.offsets {
+		if o>>blockBits != number {
+			return i
+		}
+		b.touch(o, 1)
+		if xSums[o%blockKeys] += x[i]; last > 0 {
+			ySums[o%blockKeys] += y[i]
+		}
 	}
+	return len(s.offsets)
 }
 
 // flushBlock moves the sums of the block to the end of the part, and leaves the block empty.
@@ -188,23 +215,18 @@ func (a *sparseAdder) flushBlock(number uint32) {
 		p.counts[at+i], b.counts[o&mask] = b.counts[o&mask], 0
 	}
 	for f := range b.values {
-		a.move(p.sums[f*a.room+at*a.width:][:len(some)*a.width], b.values[f], some)
+		takeSums(p.sums[f*a.room+at*a.width:][:len(some)*a.width], a.table(f, number), some)
 	}
 }
 
-// move sets dst to the sums of columns, and these to zero.
-func (a *sparseAdder) move(dst, sum []float32, offsets []uint32) {
-	if a.width == 1 {
-		sum, dst := (*[blockKeys]float32)(sum), dst[:len(offsets)]
-		for i, o := range offsets {
-			dst[i], sum[o%blockKeys] = sum[o%blockKeys], 0
-		}
+// takeSums sets dst to the sums of columns, and these to zero.
+func takeSums(dst []float32, sums linalg.Table, offsets []uint32) {
+	if sums.Width > 1 {
+		sums.Take(dst, offsets)
 		return
 	}
-	w, mask := a.width, uint32(1)<<a.bits-1
+	sum, dst := (*[blockKeys]float32)(sums.Data), dst[:len(offsets)]
 	for i, o := range offsets {
-		some := sum[int(o&mask)*w:][:w]
-		copy(dst[i*w:(i+1)*w], some)
-		clear(some)
+		dst[i], sum[o%blockKeys] = sum[o%blockKeys], 0
 	}
 }

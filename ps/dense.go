@@ -15,6 +15,7 @@ type denseParameters struct {
 	readers [2]*readerCount // of state and old, who have them by themselves
 	change  []float32       // the sum of contributions
 	empty   bool            // there are none: change has what is to be written over
+	first   *Push           // the only contribution so far, which stands in for change; or nil
 	begun   bool            // change has the one that is to be added next
 	touched []uint32        // how many contributions of some columns changed a column
 	counts  []uint32        // how many of any kind changed a key
@@ -29,31 +30,54 @@ func newDenseParameters(l columnLayout, rule optim.Rule) *denseParameters {
 }
 
 // finite reports whether a contribution is, which is added next if so. The first of a
-// round, if it is to all columns, becomes the sum on the way: its memory is walked once.
+// round, if it is to all columns, becomes the sum on the way: as it is, or by a copy if it has -0.
 func (t *denseParameters) finite(p *Push) bool {
 	if !t.empty || len(p.Offsets) != t.columns() {
 		return linalg.Finite(p.Change)
+	}
+	if linalg.IsSum(p.Change) {
+		t.first = p
+		return true
 	}
 	t.begun = linalg.BeginSum(t.change, p.Change)
 	return t.begun
 }
 
-// initSum makes change the sum of no contributions if there are none.
+// initSum makes change the sum so far.
 func (t *denseParameters) initSum() {
-	if t.empty {
+	if t.first != nil {
+		copy(t.change, t.first.Change)
+	} else if t.empty {
 		clear(t.change)
 	}
+	t.close()
 	t.empty = false
 }
 
+// sums returns the sum so far, to be read.
+func (t *denseParameters) sums() []float32 {
+	if t.first != nil {
+		return t.first.Change
+	}
+	t.initSum()
+	return t.change
+}
+
 func (t *denseParameters) add(p *Push) {
-	if t.begun {
+	t.touch(p.Offsets)
+	switch {
+	case t.first == p:
+		t.empty = false
+		return
+	case t.begun:
 		t.begun, t.empty = false, false
-	} else {
+	case t.first != nil && len(p.Offsets) == t.columns():
+		linalg.Add(t.change, t.first.Change, p.Change)
+		t.close()
+	default:
 		t.initSum()
 		t.scatterAdd(t.change, p.Offsets, p.Change)
 	}
-	t.touch(p.Offsets)
 	p.Release()
 }
 
@@ -105,12 +129,12 @@ func (t *denseParameters) apply(round optim.RoundInfo, penalized int) {
 		}
 		t.alike = t.whole
 	}
-	t.initSum()
 	t.counts = countsByKey(t.counts, t.touched, t.width)
 	if t.readers[1].open.Load() > 0 {
 		t.old, t.readers[1] = make([]float32, len(t.old)), newReaderCount()
 	}
-	t.rule.Combine(t.old, t.state, t.change, t.counts, round, penalized)
+	t.rule.Combine(t.old, t.state, t.sums(), t.counts, round, penalized)
+	t.close()
 	t.old, t.state = t.state, t.old
 	t.readers[0], t.readers[1] = t.readers[1], t.readers[0]
 	t.empty = true
@@ -139,7 +163,7 @@ func (t *denseParameters) sum() (s PartialSum) {
 	s.Offsets, s.Counts = s.Offsets[:n], s.Counts[:n]
 	values := n * t.width * t.rule.Pushed()
 	s.Values = make([]float32, values, values+n)
-	t.gather(s.Values, t.change, s.Offsets)
+	t.gather(s.Values, t.sums(), s.Offsets)
 	return s
 }
 
@@ -149,11 +173,12 @@ func (t *denseParameters) sumToAll() []float32 {
 	if t.partly || t.whole == 0 {
 		return nil
 	}
-	return append(append(make([]float32, 0, len(t.change)+1), t.change...), float32(t.whole))
+	return append(append(make([]float32, 0, len(t.change)+1), t.sums()...), float32(t.whole))
 }
 
 // resumeToAll takes up what sumToAll has returned.
 func (t *denseParameters) resumeToAll(sum []float32) {
+	t.close()
 	n := copy(t.change, sum)
 	t.empty, t.whole = false, uint32(sum[n])
 }
@@ -175,7 +200,12 @@ func (t *denseParameters) resume(sum *PartialSum, undo *UndoRecord) {
 	}
 }
 
-func (t *denseParameters) close() {}
+func (t *denseParameters) close() {
+	if t.first != nil {
+		t.first.Release()
+		t.first = nil
+	}
+}
 
 // lend returns the leading slots of all columns where they are, and what the reader calls
 // when it is done. The range goes on meanwhile.

@@ -28,14 +28,14 @@ type pagedStore struct {
 	zeros   []float32                              // the row of a key that has none, but for its weight
 	draw    func(weights []float32, offset uint32) // nil: they begin at zero
 	fresh   []uint32                               // of an insertion
-	fetched uint64
-	moved   float32
+	missing []uint32                               // keys of a write that have no writable row
+	places  []int                                  // of these among all
 	// generation counts the copies that share rows: a page of an earlier one has its rows
 	// copied before they change.
 	generation uint32
 }
 
-// rowPage has the rows of its keys, in key order. It is 64 bytes long.
+// rowPage has the rows of its keys, in key order. It is 64 bytes long, and tools/kernelgen knows its layout.
 type rowPage struct {
 	words      [pageWords]uint64 // one bit a key that has a row
 	ranks      [pageWords]uint8  // rows before those of each word
@@ -44,7 +44,9 @@ type rowPage struct {
 }
 
 func newPagedStore(n, slots int, draw func(weights []float32, offset uint32)) *pagedStore {
-	return &pagedStore{n: n, slots: slots, draw: draw, zeros: make([]float32, slots), pages: make([]rowPage, (n+pageKeys-1)>>pageBits)}
+	pages := make([]rowPage, (n+pageKeys-1)>>pageBits)
+	AdviseHugePages(unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(pages))), len(pages)*int(unsafe.Sizeof(rowPage{}))/4))
+	return &pagedStore{n: n, slots: slots, draw: draw, zeros: make([]float32, slots), pages: pages}
 }
 
 // rank returns the number of rows before that of the key, and whether it has one.
@@ -67,138 +69,11 @@ func inPage(offsets []uint32) int {
 	return k
 }
 
-// readKeys is the number of keys that are looked up at once: enough for their cache
-// misses to overlap, few enough for what they bring to stay in the cache.
-const readKeys = 512
-
-// prefetchPages brings the heads of the keys' pages to the cache, by loads that do
-// not wait for one another.
-func (t *pagedStore) prefetchPages(offsets []uint32) {
-	var sum uint64
-	for _, o := range offsets {
-		sum += t.pages[o>>pageBits].words[0]
-	}
-	t.fetched = sum // so that the compiler keeps the loads
-}
-
-// prefetchRows brings the rows that have to make way for those of keys that have
-// none.
-func (t *pagedStore) prefetchRows(offsets []uint32) {
-	var sum float32
-	for _, o := range offsets {
-		p := &t.pages[o>>pageBits]
-		if r, has := p.rank(o); !has && r*t.slots < len(p.rows) {
-			sum += p.rows[0] + p.rows[r*t.slots]
-		}
-	}
-	t.moved = sum
-}
-
-func (t *pagedStore) read(dst []float32, offsets []uint32) {
-	m := len(offsets)
-	for at := 0; at < m; at += readKeys {
-		t.readSome(dst, m, at, offsets[at:min(at+readKeys, m)])
-	}
-}
-
-// readSome fills places at, at+1, ... of the slots of dst, each m long. It does so
-// in passes, each of loads that do not wait for one another: the heads of pages,
-// the rows.
-func (t *pagedStore) readSome(dst []float32, m, at int, offsets []uint32) {
-	t.prefetchPages(offsets)
-	var rows [readKeys]*float32
-	for i, o := range offsets {
-		rows[i] = t.row(o)
-	}
-	if t.slots == 2 && len(dst) == 2*m { // the loop below, unrolled
-		first, second := dst[at:at+len(offsets)], dst[m+at:m+at+len(offsets)]
-		for i := range offsets {
-			row := (*[2]float32)(unsafe.Pointer(rows[i%readKeys]))
-			first[i], second[i] = row[0], row[1]
-		}
-	} else {
-		for s := 0; s*m < len(dst); s++ {
-			to := dst[s*m+at : s*m+at+len(offsets)]
-			for i := range to {
-				to[i] = unsafe.Slice(rows[i], t.slots)[s]
-			}
-		}
-	}
-	if t.draw != nil {
-		t.initMissing(dst[at:at+len(offsets)], offsets, rows[:])
-	}
-}
-
-// initMissing sets the weights of keys that have no rows to what they begin with.
-func (t *pagedStore) initMissing(weights []float32, offsets []uint32, rows []*float32) {
-	none := &t.zeros[0]
-	for i := 0; i < len(offsets); {
-		if rows[i] != none {
-			i++
-			continue
-		}
-		end := i + 1 // of a run of neighbours
-		for end < len(offsets) && offsets[end] == offsets[end-1]+1 && rows[end] == none {
-			end++
-		}
-		t.draw(weights[i:end], offsets[i])
-		i = end
-	}
-}
-
-// row returns the first value of the key's row, or of a row of zeros.
-func (t *pagedStore) row(o uint32) *float32 {
-	p := &t.pages[o>>pageBits]
-	if r, has := p.rank(o); has {
-		return &p.rows[r*t.slots]
-	}
-	return &t.zeros[0]
-}
-
-func (t *pagedStore) write(offsets []uint32, src []float32) {
-	m := len(offsets)
-	for at := 0; at < m; at += readKeys {
-		t.writeSome(src, m, at, offsets[at:min(at+readKeys, m)])
-	}
-}
-
-func (t *pagedStore) writeSome(src []float32, m, at int, offsets []uint32) {
-	t.prefetchPages(offsets)
-	t.prefetchRows(offsets)
-	for len(offsets) > 0 {
-		k := inPage(offsets)
-		p, some := &t.pages[offsets[0]>>pageBits], offsets[:k]
-		t.copyOnWrite(p)
-		if !p.write(src, m, at, some, t.slots) {
-			t.insert(p, some)
-			p.write(src, m, at, some, t.slots)
-		}
-		at, offsets = at+k, offsets[k:]
-	}
-}
-
 // copyOnWrite has a page whose rows a frozen copy shares get rows of its own, before they change.
 func (t *pagedStore) copyOnWrite(p *rowPage) {
 	if p.generation != t.generation {
 		p.rows, p.generation = slices.Clone(p.rows), t.generation
 	}
-}
-
-// write sets the rows of some keys to what stands at places at, at+1, ... of the
-// slots of src, each m long. It stops at a key that has no row, and reports false.
-func (p *rowPage) write(src []float32, m, at int, offsets []uint32, slots int) bool {
-	rows := p.rows
-	for i, o := range offsets {
-		r, has := p.rank(o)
-		if !has {
-			return false
-		}
-		row := rows[r*slots : (r+1)*slots]
-		for j, s := 0, at+i; j < len(row) && s < len(src); j, s = j+1, s+m {
-			row[j] = src[s]
-		}
-	}
-	return true
 }
 
 // insert gives rows to those of a page's keys that have none.
@@ -356,7 +231,7 @@ func (t *pagedStore) freeze() frozenRows { return t.frozen() }
 
 func (t *pagedStore) frozen() keyStore {
 	t.generation++
-	return &pagedStore{n: t.n, slots: t.slots, keys: t.keys, pages: slices.Clone(t.pages)}
+	return &pagedStore{n: t.n, slots: t.slots, keys: t.keys, zeros: t.zeros, pages: slices.Clone(t.pages)}
 }
 
 func (t *pagedStore) size() int { return t.keys * (1 + t.slots) }

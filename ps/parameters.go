@@ -2,7 +2,6 @@ package ps
 
 import (
 	"math"
-	"runtime"
 
 	"parley/internal/linalg"
 	"parley/ps/optim"
@@ -100,34 +99,13 @@ func (l columnLayout) gather(dst, state []float32, offsets []uint32) {
 				to[i] = from[o]
 			}
 		default:
-			for at := 0; at < len(offsets); at += fetchColumns {
-				some := offsets[at:min(at+fetchColumns, len(offsets))]
-				prefetchColumns(from, some, w)
-				for i, o := range some {
-					copy(to[(at+i)*w:(at+i+1)*w], from[int(o)*w:])
-				}
-			}
+			linalg.Table{Data: from, Width: w}.Gather(to, offsets)
 		}
 	}
 }
 
-// fetchColumns is the number of columns that are fetched at once: enough for their
-// cache misses to overlap, few enough for them to stay in the cache.
+// fetchColumns is the least number of columns that are worth fetching at once, so that their cache misses overlap.
 const fetchColumns = 64
-
-// prefetchColumns brings columns to the cache, by loads that do not wait for one another
-// as those of copies do.
-func prefetchColumns(from []float32, offsets []uint32, width int) {
-	var sum float32
-	for _, o := range offsets {
-		column := from[int(o)*width:][:width]
-		for at := 0; at < width; at += 16 {
-			sum += column[at]
-		}
-		sum += column[width-1]
-	}
-	runtime.KeepAlive(sum) // the compiler keeps the loads
-}
 
 // scatter sets the leading slots of the given columns of a span's state.
 func (l columnLayout) scatter(state []float32, offsets []uint32, src []float32) {
@@ -143,9 +121,7 @@ func (l columnLayout) scatter(state []float32, offsets []uint32, src []float32) 
 				to[o] = from[i]
 			}
 		default:
-			for i, o := range offsets {
-				copy(to[int(o)*w:], from[i*w:(i+1)*w])
-			}
+			linalg.Table{Data: to, Width: w}.Put(offsets, from)
 		}
 	}
 }
@@ -162,9 +138,7 @@ func (l columnLayout) scatterAdd(state []float32, offsets []uint32, change []flo
 		case w == 1:
 			linalg.ScatterAdd(to, offsets, from)
 		default:
-			for i, o := range offsets {
-				linalg.AddTo(to[int(o)*w:][:w], from[i*w:(i+1)*w])
-			}
+			linalg.Table{Data: to, Width: w}.Add(offsets, from)
 		}
 	}
 }

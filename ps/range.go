@@ -162,7 +162,7 @@ type Push struct {
 	Others  []param.Term // of the rest of the team
 	Round   param.Round
 	Offsets []uint32  // columns, as in Pull
-	Change  []float32 // slot-major, each slot by column and then by key of it; of a full-batch method with its scalars; the range may overwrite it
+	Change  []float32 // slot-major, each slot by column and then by key of it; of a full-batch method with its scalars; only such a method may overwrite it
 	Rows    int64     // rows that the worker learned from in the round
 	Loss    float64   // sum of their losses, each before its own step
 	Checked bool      // as in Pull

@@ -166,7 +166,7 @@ func (c *FullBatchGroup) Pulled(r *exchange.Request, values []float32) (complete
 // Contribution returns what a member may Add to the round that was pulled: change has
 // slot-major values of its keys, and scalars go to every range.
 func (c *FullBatchGroup) Contribution(change []float32, scalars []float64) *Contribution {
-	return &Contribution{Parts: c.front.partition.parts(change, scalars), Scalars: len(scalars)}
+	return &Contribution{Parts: c.front.partition.parts(nil, change, scalars), Scalars: len(scalars)}
 }
 
 // Add takes what a member that is present contributes to the round.

@@ -76,7 +76,7 @@ type Host struct {
 	data     atomic.Pointer[epochData] // of the current step of a stream, else nil
 	builders chan struct{}             // one for each batch that is being built
 	blocks   *blockPool
-	states   BufferPool[float32] // of what workers pull
+	states   BufferPool[float32] // of what workers pull and push
 	ranges   *Partitioner
 	unseen   bool // the test data has classes that the model has not
 	group    sync.WaitGroup
@@ -202,6 +202,7 @@ func (h *Host) Status() []WorkerStatus {
 func (h *Host) work(ctx context.Context, w param.Worker, r *activeWorker, batches *batchPrefetcher, start, until param.Round) {
 	s := &minibatchLoop{host: h, run: r, until: until, batches: batches,
 		worker: NewWorker(w, r.term, start, h.ranges, h.config.Pulled)}
+	s.worker.buffers = &h.states
 	// As many replies as a worker can have open: a push and a pull to each range.
 	s.replies = make(chan exchange.Reply, 2*len(h.config.Plan.Ranges))
 	r.clock.start()

@@ -119,9 +119,9 @@ func (p *optimizerWorkers) Contribute(a Assignment) (*Contribution, error) {
 	case p.gathers:
 		return p.learn(a)
 	case a.Worker() == 0: // the totals are everybody's: one worker brings them
-		return &Contribution{Parts: p.partition.parts(nil, p.totals), Scalars: len(p.totals)}, nil
+		return &Contribution{Parts: p.partition.parts(nil, nil, p.totals), Scalars: len(p.totals)}, nil
 	}
-	return &Contribution{Parts: p.partition.parts(nil, nil)}, nil
+	return &Contribution{Parts: p.partition.parts(nil, nil, nil)}, nil
 }
 
 const (

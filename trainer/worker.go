@@ -1,7 +1,6 @@
 package trainer
 
 import (
-	"slices"
 	"sort"
 	"sync"
 
@@ -19,10 +18,11 @@ import (
 // Requests may be sent any number of times until they are answered. The ranges count each
 // contribution once, and the worker ignores second responses.
 type Worker struct {
-	ID     param.Worker
-	Term   param.Term
-	ranges *Partitioner
-	pulled int // floats per parameter of pulls
+	ID      param.Worker
+	Term    param.Term
+	ranges  *Partitioner
+	pulled  int                  // floats per parameter of pulls
+	buffers *BufferPool[float32] // for pushes; nil: they are not reused
 
 	round     param.Round
 	partition *ColumnPartition // the round's columns
@@ -184,17 +184,18 @@ func (w *Worker) Tail(id param.RangeID) []float32 { return w.tails[id] }
 
 // parts divides a contribution among the ranges: change has slot-major values of the
 // keys of the columns, some floats per parameter, and scalars go to every range behind them
-// (linalg.AppendWords).
-func (c *ColumnPartition) parts(change []float32, scalars []float64) [][]float32 {
+// (linalg.AppendWords). The parts lie in memory, which has room for all of them, or in new memory if it is nil.
+func (c *ColumnPartition) parts(memory, change []float32, scalars []float64) [][]float32 {
 	parts, n := make([][]float32, len(c.offsets)), c.keys()
 	pushed := len(change) / max(1, n)
 	for i := range parts {
 		lo, hi := c.at[i], c.at[i+1]
-		if pushed == 1 && scalars == nil { // unlike make, Clone does not clear the memory first
-			parts[i] = slices.Clone(change[lo:hi])
-			continue
+		var part []float32
+		if size := (hi-lo)*pushed + 2*len(scalars); memory == nil {
+			part = make([]float32, 0, size)
+		} else {
+			part, memory = memory[:0:size], memory[size:]
 		}
-		part := make([]float32, 0, (hi-lo)*pushed+2*len(scalars))
 		for s := range pushed {
 			part = append(part, change[s*n+lo:s*n+hi]...)
 		}
@@ -222,8 +223,14 @@ func (c *ColumnPartition) roundedPart(i int, sums []float64, take func(n int) []
 // columns. It returns the pushes to be sent, one to each range; a range of which none
 // are among the round's is told so by an empty one. The worker is in the next round then.
 func (w *Worker) Push(change []float32, rows int64, loss float64) []*exchange.Request {
-	for i, part := range w.partition.parts(change, nil) {
-		w.pushes[i] = w.request(i, exchange.Request{Push: true, Offsets: w.partition.offsets[i], Change: part, Rows: rows, Loss: loss})
+	var memory []float32
+	var refs *exchange.Refs
+	if pool := w.buffers; pool != nil {
+		memory = pool.Get(len(change))
+		refs = exchange.NewRefs(len(w.pushes), func() { pool.Put(memory) })
+	}
+	for i, part := range w.partition.parts(memory, change, nil) {
+		w.pushes[i] = w.request(i, exchange.Request{Push: true, Offsets: w.partition.offsets[i], Change: part, Refs: refs, Rows: rows, Loss: loss})
 	}
 	w.round, w.partition = w.round+1, nil
 	return append([]*exchange.Request(nil), w.pushes...)
@@ -232,7 +239,9 @@ func (w *Worker) Push(change []float32, rows int64, loss float64) []*exchange.Re
 // Pushed takes a range's acknowledgement.
 func (w *Worker) Pushed(id param.RangeID, round param.Round) {
 	if p := w.pushes[id]; p != nil && p.Round == round {
-		w.pushes[id] = nil
+		if w.pushes[id] = nil; p.Refs != nil {
+			p.Refs.Release()
+		}
 	}
 }
 

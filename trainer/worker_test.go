@@ -90,6 +90,26 @@ func TestWorkerOwnsItsRequests(t *testing.T) {
 	}
 }
 
+// TestWorkerReusesPushes: the memory of a contribution goes back to the pool after the last acknowledgement and
+// the last sender.
+func TestWorkerReusesPushes(t *testing.T) {
+	w := NewWorker(0, 1, 0, ranges, 1)
+	w.buffers = new(BufferPool[float32])
+	w.Pull(ranges.Partition([]uint32{1, 3, 6, 9}))
+	pushes := w.Push([]float32{1, 2, 3, 4}, 1, 0)
+	sent := pushes[2].Refs.Retain()
+	for id := range param.RangeID(3) {
+		w.Pushed(id, 0)
+		w.Pushed(id, 0)
+	}
+	if clear(w.buffers.Get(4)); !slices.Equal(pushes[2].Change, []float32{3, 4}) {
+		t.Errorf("a push that is being sent has become %v", pushes[2].Change)
+	}
+	if sent(); &w.buffers.Get(4)[0] != &pushes[0].Change[0] {
+		t.Error("the memory is not reused")
+	}
+}
+
 // TestWorkerBarrier: without keys every range is asked all the same.
 func TestWorkerBarrier(t *testing.T) {
 	w := NewWorker(0, 1, 0, ranges, 2)

@@ -16,8 +16,11 @@ type Request struct {
 	Push    bool
 	Offsets []uint32 // columns, the first of the range is 0
 	Change  []float32
-	Rows    int64
-	Loss    float64
+	// Refs, unless it is nil, counts the users of Change, which is reused after the last. The sender holds a
+	// reference until the reply.
+	Refs *Refs
+	Rows int64
+	Loss float64
 }
 
 // From reports whether the request is a worker's own, or that of a team to which the

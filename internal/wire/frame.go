@@ -75,10 +75,9 @@ func (f *Frame) Release() {
 	f.body = nil
 }
 
-// CopyFrom makes the frame a copy of another of the same process (rpc.Copier).
-// The values of requests are copied, as the ranges may overwrite them; those of replies
-// change hands if they are owned. Values become what their
-// encoding would make of them, so a process is as precise as a cluster.
+// CopyFrom makes the frame a copy of another of the same process (rpc.Copier). Values that have an owner to go
+// back to change hands, and the others are copied. Values become what their encoding would make of them, so a
+// process is as precise as a cluster.
 func (f *Frame) CopyFrom(src any) error {
 	s, ok := src.(*Frame)
 	if !ok {
@@ -88,24 +87,19 @@ func (f *Frame) CopyFrom(src any) error {
 	for i := range f.Requests {
 		r := &f.Requests[i]
 		r.hold, r.keys, r.local = newHold(nil), packedKeys{}, true
-		if len(r.Values) > 0 {
-			r.hold.values = Floats(len(r.Values))
-			r.Encoding.Round(r.hold.values, r.Values)
-			r.Values = r.hold.values
-		}
+		r.Values, r.Done = r.hold.borrow(r.Values, r.Encoding, r.Done), nil
 		f.copied += 4 * (len(r.Offsets) + len(r.Values))
 	}
 	for i := range f.Replies {
-		r, values := &f.Replies[i], s.Replies[i].Values
-		if r.Home != &Buffers {
-			r.Values = Floats(len(values))
+		r := &f.Replies[i]
+		r.hold = newHold(nil)
+		if done, lent := r.home().(ReleaseFunc); lent {
+			r.Values = r.hold.borrow(r.Values, r.Encoding, done)
+		} else {
+			r.Encoding.Round(r.Values, r.Values)
+			r.hold.values = r.Values
 		}
-		r.Encoding.Round(r.Values, values)
-		if r.Home != &Buffers {
-			s.Replies[i].Free()
-		}
-		r.Home, r.hold = nil, newHold(nil)
-		r.hold.values = r.Values
+		r.Home = nil
 		f.copied += 4 * len(r.Values)
 	}
 	s.copied = f.copied

@@ -59,6 +59,10 @@ type ReleaseFunc func()
 func (l ReleaseFunc) Put(b *[]byte) {
 	*b = nil
 	headers.Put(b)
+	l.call()
+}
+
+func (l ReleaseFunc) call() {
 	if l != nil {
 		l()
 	}
@@ -116,7 +120,8 @@ func byteFloats(b []byte) []float32 {
 type BufferRef struct {
 	body     *Body
 	list     *keyList
-	values   []float32 // unpacked, of the pool
+	values   []float32   // unpacked, of the pool
+	lender   ReleaseFunc // of values that were not copied
 	released atomic.Bool
 	// Done is Release as a value, so that handing it on costs no memory.
 	Done func()
@@ -138,6 +143,19 @@ func newHold(b *Body) *BufferRef {
 	return h
 }
 
+// borrow returns values of this process as their encoding would deliver them, valid until Release. They are the
+// same memory if the encoding changes nothing and the lender wants to be told.
+func (h *BufferRef) borrow(values []float32, e Encoding, lender ReleaseFunc) []float32 {
+	if e == F32 && lender != nil {
+		h.lender = lender
+		return values
+	}
+	h.values = Floats(len(values))
+	e.Round(h.values, values)
+	lender.call()
+	return h.values
+}
+
 // Release gives the memory back: neither keys nor values may be used any more. It
 // must be called once at the most. A nil Hold has nothing.
 func (h *BufferRef) Release() {
@@ -147,6 +165,7 @@ func (h *BufferRef) Release() {
 	h.body.Release()
 	h.list.release()
 	FreeFloats(h.values)
-	h.body, h.list, h.values = nil, nil, nil
+	h.lender.call()
+	h.body, h.list, h.values, h.lender = nil, nil, nil, nil
 	holds.Put(h)
 }

@@ -196,9 +196,9 @@ func (v *Receiver) Keys(r *Request, limit int64) (unknown bool, err error) {
 	return false, nil
 }
 
-// Checked reports that Keys has found the offsets strictly ascending; those of a
-// request of this process are as its sender made them.
-func (r *Request) Checked() bool { return !r.local }
+// Checked reports that Keys has found the offsets strictly ascending. Those of a request of this process are as
+// its sender made them, and only a run is trusted, as it is between processes.
+func (r *Request) Checked() bool { return !r.local || isRun(r.Offsets) && r.Offsets[0] == 0 }
 
 func beyond(key, limit int64) error {
 	return param.Errorf(param.Invalid, "index %d of a list is beyond the %d parameters of the range", key, limit)

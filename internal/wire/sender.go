@@ -179,18 +179,23 @@ func (s *Sender) request(h []byte, r *Request) ([]byte, error) {
 			s.lists.add(named, nil)
 		}
 	}
-	return s.values(s.pad(h), r.Encoding, r.Values, ReleaseFunc(nil)), nil
+	return s.values(s.pad(h), r.Encoding, r.Values, r.Done), nil
 }
 
-// form chooses how the keys of a request travel. The ends of a strictly ascending
-// list tell whether it is a run.
+// isRun reports whether a strictly ascending list has no gaps, which its ends tell.
+func isRun(keys []uint32) bool {
+	n := len(keys)
+	return n > 0 && int(keys[n-1]-keys[0]) == n-1
+}
+
+// form chooses how the keys of a request travel.
 func (s *Sender) form(r *Request) (byte, keyListID) {
 	keys := r.Offsets
 	n := len(keys)
 	switch {
 	case n == 0:
 		return formNone, keyListID{}
-	case int(keys[n-1]-keys[0]) == n-1:
+	case isRun(keys):
 		named := keyListID{hash: uint64(keys[0]), count: uint32(n), run: true}
 		if _, known := s.lists.find(named); !known {
 			s.lists.add(named, nil)

@@ -43,6 +43,9 @@ type Request struct {
 	// copied. Of a received request they are set by Receiver.Keys.
 	Offsets []uint32
 	Values  []float32 // of a push, slot-major
+	// Done, unless it is nil, is called at most once, when Values are not read any more. Within a process they
+	// are then lent to the receiver, which must not change them.
+	Done ReleaseFunc
 	// Whole sends the list itself although the peer should know it.
 	Whole bool
 	// Failed is set by the Sender to what is wrong with a request that it has left

@@ -275,13 +275,34 @@ func TestHome(t *testing.T) {
 	reply := func(i, n int) Reply { return Reply{Values: floats(n), Home: ReleaseFunc(func() { back[i]++ })} }
 	pass(t, &Frame{Replies: []Reply{reply(0, 3), reply(1, apart)}, Sender: NewSender()}, 1<<20)
 	src, dst := &Frame{Replies: []Reply{reply(2, 5)}}, &Frame{}
-	if err := dst.CopyFrom(src); err != nil || &dst.Replies[0].Values[0] == &src.Replies[0].Values[0] {
-		t.Errorf("not copied, %v", err)
+	if err := dst.CopyFrom(src); err != nil || back[2] != 0 {
+		t.Errorf("given back while it is read, %v", err)
 	}
+	dst.Replies[0].Hold().Release()
 	left := reply(3, 5)
 	left.Free()
 	if back != [4]int{1, 1, 1, 1} {
 		t.Errorf("given back %v times", back)
+	}
+}
+
+// TestDone: the values of a push are released once, and not while the receiver refers to them.
+func TestDone(t *testing.T) {
+	for _, encoding := range []Encoding{F32, F16} {
+		for _, n := range []int{0, 3, apart} {
+			done := 0
+			src := &Frame{Sender: NewSender(), Requests: []Request{{Job: "j", Push: true, Encoding: encoding, Values: floats(n), Done: func() { done++ }}}}
+			if pass(t, src, 1<<20); done != 1 {
+				t.Errorf("%v, %d values sent: released %d times", encoding, n, done)
+			}
+			var dst Frame
+			if err := dst.CopyFrom(src); err != nil || (done == 1) != (encoding == F32) {
+				t.Errorf("%v, %d values in one process: released %d times in all, %v", encoding, n, done, err)
+			}
+			if dst.Requests[0].Hold().Release(); done != 2 {
+				t.Errorf("%v, %d values: released %d times in all", encoding, n, done)
+			}
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"parley/internal/linalg"
+	"parley/internal/linalg/parallel"
 )
 
 // gradientRule is the common part of the rules whose workers push the sum of their rows' gradients at the
@@ -53,11 +54,11 @@ func (g gradientRule) update(dst, src, change []float32, round RoundInfo, penali
 	}
 	mean := linalg.GradientScale{Scale: float32(g.clippedScale(change, 1/float64(round.Rows)))}
 	if g.l2 > 0 {
-		kernel(keySpan{0, penalized, weights, rate, linalg.GradientScale{Scale: mean.Scale, L2: float32(g.l2)}})
-		kernel(keySpan{penalized, n, weights, rate, mean})
+		keySpan{0, penalized, weights, rate, linalg.GradientScale{Scale: mean.Scale, L2: float32(g.l2)}}.run(kernel)
+		keySpan{penalized, n, weights, rate, mean}.run(kernel)
 		return
 	}
-	kernel(keySpan{0, n, weights, rate, mean})
+	keySpan{0, n, weights, rate, mean}.run(kernel)
 }
 
 // clippedScale returns what a sum of gradients is multiplied by to make their mean, or less
@@ -77,6 +78,21 @@ type keySpan struct {
 	weights []float32 // of all keys
 	rate    float64
 	mean    linalg.GradientScale
+}
+
+// taskKeys is how many parameters one goroutine updates at a time.
+const taskKeys = 1 << 14
+
+// run calls a kernel for the span. All workers wait for it, so a large span is divided among the cores.
+func (s keySpan) run(kernel func(s keySpan)) {
+	n := s.hi - s.lo
+	if n < 4*taskKeys {
+		kernel(s)
+		return
+	}
+	parallel.Do((n+taskKeys-1)/taskKeys, n, func(i int) {
+		kernel(keySpan{s.lo + i*taskKeys, min(s.hi, s.lo+(i+1)*taskKeys), s.weights, s.rate, s.mean})
+	})
 }
 
 // two returns the span's keys of weights and of the other slot of a state of n keys.

@@ -34,12 +34,12 @@ func newFrameSender(l *serverLink, s grpc.ClientStream) *frameSender {
 // are small.
 func (o *frameSender) send(ctx context.Context, ids []uint64) error {
 	for _, id := range ids {
-		p, whole := o.link.lookup(id)
+		p, whole, done := o.link.lookup(id)
 		if p == nil {
 			continue
 		}
 		r := o.encode(id, p.request)
-		r.Whole = whole
+		r.Whole, r.Done = whole, done
 		if r.Bound() > wire.MaxMessage-1<<10 {
 			o.link.fail(id, param.Errorf(param.Invalid, "a request of %d parameters and %d values exceeds the maximum message size", len(r.Offsets), len(r.Values)))
 			continue
@@ -89,13 +89,15 @@ func (o *frameSender) flush() error {
 	return err
 }
 
-// lookup returns a request that is still pending here, and whether its key list has
-// to be sent.
-func (l *serverLink) lookup(id uint64) (p *pendingRequest, whole bool) {
+// lookup returns a request that is still pending here, and whether its key list has to be sent. done releases a
+// reference to its values: the response to an earlier attempt may arrive while they are being sent.
+func (l *serverLink) lookup(id uint64) (p *pendingRequest, whole bool, done func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p = l.mu.pending[id]
-	return p, p != nil && p.sendKeys
+	if p = l.mu.pending[id]; p == nil {
+		return nil, false, nil
+	}
+	return p, p.sendKeys, p.request.Refs.Retain()
 }
 
 // reserve counts a push as under way, unless there is too much already.
