@@ -76,7 +76,7 @@ func (s *Sample) chooseAxes() *basis.Basis {
 	if s.Raw {
 		spans = c.frequentColumns(columns)
 	}
-	spans = c.limitCurves(spans)
+	spans = c.limitCurves(s, spans)
 	axes := make([][]basis.Axis, len(spans))
 	parallel.Do(len(spans), 100*len(c.values), func(i int) { axes[i] = c.axesOf(&spans[i]) })
 	b, end := &basis.Basis{Columns: columns}, uint32(0)
@@ -107,8 +107,8 @@ func (c *axisChooser) frequentColumns(columns uint32) (spans []feature.Span) {
 }
 
 // limitCurves returns the spans with no more numeric ones than may have an axis, and sets their knots. Those
-// that the job asks for come first, and then those with the most nonzeros.
-func (c *axisChooser) limitCurves(spans []feature.Span) []feature.Span {
+// that the job asks for come first, and then those that say most of the label.
+func (c *axisChooser) limitCurves(sample *Sample, spans []feature.Span) []feature.Span {
 	spans = slices.Clone(spans)
 	var optional []*feature.Span
 	for i := range spans {
@@ -116,8 +116,12 @@ func (c *axisChooser) limitCurves(spans []feature.Span) []feature.Span {
 			optional = append(optional, s)
 		}
 	}
-	slices.SortStableFunc(optional, func(a, b *feature.Span) int { return c.count(b.First) - c.count(a.First) })
 	most := min(maxCurves, len(optional), maxSampleValues/max(1, c.rows))
+	if most < len(optional) {
+		r, scores := sample.newRelevance(c.columnIndex), make([]float64, len(c.ends))
+		parallel.Do(len(optional), 10*len(c.values), func(i int) { scores[optional[i].First] = r.of(optional[i].First) })
+		slices.SortStableFunc(optional, func(a, b *feature.Span) int { return cmp.Compare(scores[b.First], scores[a.First]) })
+	}
 	for _, s := range optional[most:] {
 		s.Numeric = false
 	}
@@ -235,7 +239,7 @@ func spread(values []float32, ranks []float64, n int) (knots []float32, at []flo
 
 // categorical returns the axis of a feature's most frequent categories, or of those that have an order.
 func (c *axisChooser) categorical(s *feature.Span) basis.Axis {
-	a, most := basis.Axis{First: s.First, End: s.End}, min(max(8, c.rows/100), 128)
+	a, most := basis.Axis{First: s.First, End: s.End}, min(max(8, c.rows/30), basis.MaxNodes-1)
 	if len(s.Order) > 0 && len(s.Order) <= 64 {
 		a.Levels, a.Ordered = s.Order, len(s.Order)
 	} else {

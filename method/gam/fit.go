@@ -61,20 +61,24 @@ type fit struct {
 	factors [classes]float64
 	outputs []*output
 	exps    [][]float64 // of the margins of a multinomial model
+	// underdispersed lets a likelihood's dispersion fall below 1. Where classes are nearly separable, residuals
+	// are smaller than it expects, and would show no pair.
+	underdispersed bool
 	*scratch
 }
 
 // scratch is the memory of a sweep.
 type scratch struct {
 	// slopes are the derivatives of the quadratic model of the rows' losses, and change what the sweep has added to the margins.
-	slopes, fresh, change, step, rest []float64
-	cells                             [][4]float64
-	moments                           [][9]float64
-	factor                            factor
+	slopes, fresh, change, step []float64
+	rest, trial                 []float64 // of a multinomial model: see setRest and lossAt
+	cells                       [][4]float64
+	moments                     [][9]float64
+	factor                      factor
 }
 
 func newScratch(n int) *scratch {
-	return &scratch{slopes: make([]float64, n), fresh: make([]float64, n), change: make([]float64, n), step: make([]float64, n), rest: make([]float64, n)}
+	return &scratch{slopes: make([]float64, n), fresh: make([]float64, n), change: make([]float64, n), step: make([]float64, n), rest: make([]float64, n), trial: make([]float64, n)}
 }
 
 // newFit returns the null model of the rows that are not in a fold.
@@ -123,100 +127,6 @@ func (f *fit) clone() *fit {
 		c.outputs = append(c.outputs, &o)
 	}
 	return &c
-}
-
-func (f *fit) exponentiate(k int) {
-	if !f.multinomial {
-		return
-	}
-	for i, m := range f.outputs[k].margins {
-		f.exps[k][i] = linalg.Exp(max(-300, min(m, 300)))
-	}
-}
-
-// label returns that of a row for an output. With the others given, a class has a logistic loss.
-func (p *problem) label(i, k int) float32 {
-	switch {
-	case p.classLabels == nil:
-		return p.labels[i]
-	case p.labels[i] == p.classLabels[k]:
-		return 1
-	}
-	return 0
-}
-
-// setRest sets what an output's margin is measured against: the log of the other classes' sum, or 0.
-func (f *fit) setRest(k int) {
-	if !f.multinomial {
-		return
-	}
-	clear(f.rest)
-	for other, e := range f.exps {
-		if other != k {
-			linalg.AddScaled(f.rest, e, 1)
-		}
-	}
-	for i, x := range f.rest {
-		f.rest[i] = linalg.Log(x)
-	}
-}
-
-// derive sets the slopes, the fresh curvatures and the dispersion of an output, and returns the loss.
-func (f *fit) derive(k int) (loss float64) {
-	o := f.outputs[k]
-	f.setRest(k)
-	var variance, total, rows float64
-	for i, weight := range f.weights {
-		if weight == 0 {
-			f.slopes[i], f.fresh[i] = 0, 0
-			continue
-		}
-		l, g, h := f.loss.At(o.margins[i]-f.rest[i], f.label(i, k))
-		g, h = float64(g*weight), float64(h*weight)
-		f.slopes[i], f.fresh[i], loss, total, rows = g, h, loss+float64(l*weight), total+h, rows+1
-		if f.likelihood {
-			variance += float64(h * weight)
-		} else {
-			variance += float64(g * g)
-		}
-	}
-	if f.smoothing > 0 { // few rows are near the corner, and the others have next to no curvature
-		for i, weight := range f.weights {
-			f.fresh[i] = f.fresh[i]/4 + float64(weight*total)/rows
-		}
-	}
-	if o.dispersion = max(variance/(total+1e-100), f.leastDispersion); !f.likelihood {
-		o.dispersion *= rows / max(rows-o.freedom(), rows/4)
-	}
-	return loss
-}
-
-// lossAt returns the loss with a share of the sweep's change.
-func (f *fit) lossAt(k int, share float64) (loss float64) {
-	for i, m := range f.outputs[k].margins {
-		if weight := f.weights[i]; weight != 0 {
-			l, _, _ := f.loss.At(m+float64(share*f.change[i])-f.rest[i], f.label(i, k))
-			loss += float64(l * weight)
-		}
-	}
-	return loss
-}
-
-// rowLoss returns the weighted loss of a row, over all outputs.
-func (f *fit) rowLoss(i int) (loss float64) {
-	sum := 0.0
-	for k, o := range f.outputs {
-		if !f.multinomial {
-			l, _, _ := f.measure.At(o.margins[i], f.label(i, k))
-			loss += l
-		} else if sum += f.exps[k][i]; f.label(i, k) == 1 {
-			loss -= o.margins[i]
-		}
-	}
-	if f.multinomial {
-		loss += linalg.Log(sum)
-	}
-	return float64(loss * f.design.weights[i])
 }
 
 func (o *output) parts() []*part {
@@ -269,7 +179,6 @@ func (f *fit) penalty(o *output, old bool) (sum float64) {
 // much the objective has fallen.
 func (f *fit) sweep(learn bool) (gain float64) {
 	for k, o := range f.outputs {
-		f.prune(k)
 		loss := f.derive(k)
 		f.refresh(o)
 		clear(f.change)
@@ -310,7 +219,9 @@ func (f *fit) accept(k int, before float64) float64 {
 	for try := 0; try < halvings; try, share = try+1, share/2 {
 		if after := f.lossAt(k, share) + f.penalty(o, false); after <= before+float64(1e-12*math.Abs(before)) {
 			linalg.AddScaled(o.margins, f.change, share)
-			f.exponentiate(k)
+			if f.multinomial {
+				copy(f.exps[k], f.trial)
+			}
 			return (before - after) / share
 		}
 		for _, p := range o.parts() {

@@ -14,10 +14,10 @@ const (
 	// Gains in the mean loss, as shares of search.unit: below negligible, sweeps and tuning end, and below worthwhile
 	// no further pairs are sought.
 	negligible, worthwhile = 2e-3, 1e-2
-	// With fewer than fewRows, a gain is often chance, and the validation loss and the criterion must both show it.
+	// With fewer than fewRows, a gain is often chance, and the validation loss must show it very clearly, or with the criterion.
 	fewRows = 400
 	// Each of up to maxRounds proposes so many pairs for each output. With model.interactions auto, the model has up to maxPairs.
-	maxRounds, proposed, maxPairs = 4, 12, 200
+	maxRounds, proposed, maxPairs = 6, 12, 200
 )
 
 // search fits one model to all rows, and in the same steps one without each validation fold. The loss of the
@@ -31,9 +31,10 @@ type search struct {
 }
 
 func newSearch(ctx context.Context, p *problem, of *plan.Plan) *search {
-	const enough = 400 // validation rows
+	const enough = 700 // validation rows
 	s := &search{ctx: ctx, plan: of, fits: []*fit{p.newFit(0)}}
-	for fold := 1; fold <= of.Train.Folds.Validating() && (s.validated < enough || of.Train.Folds != nil && s.validated < 10*enough); fold++ {
+	// An even number of fits keeps two cores busy.
+	for fold := 1; fold <= of.Train.Folds.Validating() && (s.validated < enough || len(s.fits)%2 == 1 || of.Train.Folds != nil && s.validated < 10*enough); fold++ {
 		if f := p.newFit(uint8(fold)); len(f.held) > 0 && len(f.held) < p.rows() {
 			s.fits, s.validated = append(s.fits, f), s.validated+len(f.held)
 		}
@@ -45,7 +46,7 @@ func newSearch(ctx context.Context, p *problem, of *plan.Plan) *search {
 // meanLoss returns that of all rows.
 func (f *fit) meanLoss() (loss float64) {
 	for i := range f.rows() {
-		loss += f.rowLoss(i)
+		loss += f.rowLoss(f.measure, i)
 	}
 	return loss / float64(f.rows())
 }
@@ -78,20 +79,14 @@ func clones(fits []*fit) (all []*fit) {
 // sweeps has the fits take up to so many, until one gains little.
 func (s *search) sweeps(fits []*fit, most int, learn bool) {
 	little := negligible * s.unit() * float64(fits[0].rows())
-	each(fits, func(_ int, f *fit) {
-		for i := 0; i < most && s.ctx.Err() == nil; i++ {
-			if gain := f.sweep(learn); gain < little && i > 0 {
-				break
-			}
-		}
-	})
+	each(fits, func(_ int, f *fit) { f.converge(s.ctx, most, learn, little) })
 }
 
 // heldOut returns the loss of each validation row.
 func heldOut(fits []*fit) (losses []float64) {
 	for _, f := range fits {
 		for _, i := range f.held {
-			losses = append(losses, f.rowLoss(i))
+			losses = append(losses, f.rowLoss(f.measure, i))
 		}
 	}
 	return losses
@@ -109,21 +104,25 @@ func advantage(losses, others []float64) (mean, z float64) {
 
 // run takes the steps of the search, and reports whether the result is clearly better than the linear model.
 func (s *search) run() (helps bool) {
-	s.sweeps(s.fits, 10, true)
+	s.sweeps(s.fits, 3, true)
 	s.sharpen()
+	early := clones(s.fits) // converged slopes can separate classes, and leave the curves nothing to explain
+	s.sweeps(s.fits, 20, true)
 	s.tune(linearParts)
-	straight, before := heldOut(s.fits), s.criterion()
+	straight, before, factor := heldOut(s.fits), s.criterion(), s.fits[0].factors[linearParts]
+	s.fits = early
 	for _, f := range s.fits {
+		f.factors[linearParts] = max(1, factor)
 		f.addCurves()
 	}
-	s.sweeps(s.fits, 4, true)
+	s.sweeps(s.fits, 8, true)
 	s.sharpen()
 	s.tune(curveParts)
 	s.addPairs()
 	_, z := advantage(heldOut(s.fits), straight)
 	gain := before - s.criterion()
 	if s.fits[0].rows() < fewRows {
-		return z > 2.3 && gain > 10
+		return z > 3 || z > 2.3 && gain > 10
 	}
 	// A few outliers can hide a real gain from the validation loss. The criterion assumes independent rows.
 	return z > 2 || z > 0.5 && gain > 10 || z > -1 && gain > 40 && s.plan.Train.Folds == nil
@@ -169,7 +168,8 @@ func (f *fit) addCurves() {
 	}
 }
 
-// tune multiplies the penalties of a class by the power of a factor that has the least validation loss.
+// tune multiplies the penalties of a class by the power of a factor that has the least validation loss. Weaker
+// ones need more evidence. Those of the slopes fall with those of the curves, which keeps the two in balance.
 func (s *search) tune(c class) {
 	const step, mostSteps = 3.0, 8
 	best, steps := s.fits[1:], 0
@@ -180,7 +180,9 @@ func (s *search) tune(c class) {
 		var trials []*fit
 		for _, by := range directions {
 			for _, f := range clones(best) {
-				f.factors[c] *= by
+				if f.factors[c] *= by; c == curveParts && by < 1 {
+					f.factors[linearParts] *= by
+				}
 				trials = append(trials, f)
 			}
 		}
@@ -190,7 +192,7 @@ func (s *search) tune(c class) {
 		}
 		trials, directions = trials[:len(best)], directions[:1]
 		gain, z := advantage(heldOut(trials), heldOut(best))
-		if z < 1 || gain < negligible*s.unit() {
+		if z < 0.3 || z < 0.7 && directions[0] < 1 || gain < negligible*s.unit() {
 			break
 		}
 		best = trials
@@ -213,6 +215,9 @@ func (s *search) addPairs() {
 		return
 	}
 	pairs := all.allPairs()
+	for _, f := range s.fits {
+		f.underdispersed = true
+	}
 	for round := range maxRounds {
 		before, proposals := s.fits, make([][]proposal, len(s.fits))
 		s.fits = clones(before)

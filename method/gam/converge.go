@@ -1,0 +1,97 @@
+package gam
+
+import (
+	"context"
+	"slices"
+
+	"parley/internal/linalg"
+)
+
+// converge takes up to so many sweeps, until one gains less than little, and then prunes the pairs.
+//
+// Backfitting alone creeps where parts are correlated or classes are nearly separable, and the validation loss
+// would then judge a model far from the one that is trained in the end. So each sweep is followed by a step
+// along the last two (the method of parallel tangents).
+func (f *fit) converge(ctx context.Context, most int, learn bool, little float64) {
+	var earlier, last point
+	for i := 0; i < most && ctx.Err() == nil; i++ {
+		earlier, last = last, f.point()
+		if earlier == nil {
+			earlier = f.point()
+		}
+		gain := f.sweep(learn)
+		if gain > little/4 && !slices.ContainsFunc(f.shapes, func(s *shape) bool { return s.monotone != 0 }) {
+			gain += f.extrapolate(earlier)
+		}
+		if gain < little && i > 0 {
+			break
+		}
+	}
+	for k := range f.outputs {
+		f.prune(k)
+	}
+}
+
+// point has copies of the vectors of a fit, by the address of their first element.
+type point map[*float64][]float64
+
+// vectors returns the margins and the parameters of all outputs.
+func (f *fit) vectors() (all [][]float64) {
+	for _, o := range f.outputs {
+		all = append(all, o.margins)
+		for _, p := range o.parts() {
+			all = append(all, p.w)
+		}
+	}
+	return all
+}
+
+func (f *fit) point() point {
+	p := point{}
+	for _, x := range f.vectors() {
+		p[&x[0]] = slices.Clone(x)
+	}
+	return p
+}
+
+// extrapolate takes ever longer steps away from an earlier point while they lower the objective, and returns
+// by how much they do. It changes from.
+func (f *fit) extrapolate(from point) (gain float64) {
+	const first, longest = 0.3, 20
+	vectors := f.vectors()
+	for _, x := range vectors {
+		linalg.AddScaled(from[&x[0]], x, -1)
+	}
+	move := func(step float64) {
+		for _, x := range vectors {
+			linalg.AddScaled(x, from[&x[0]], -step)
+		}
+		for k := range f.outputs {
+			f.exponentiate(k)
+		}
+	}
+	before := f.objective()
+	for step := first; step < longest; step *= 2 {
+		move(step)
+		next := before - f.objective()
+		if !(next > gain) {
+			move(-step)
+			break
+		}
+		gain = next
+	}
+	return gain
+}
+
+// objective returns the loss of the fit's own rows, and the penalties.
+func (f *fit) objective() (sum float64) {
+	for i, weight := range f.weights {
+		if weight != 0 {
+			sum += f.rowLoss(f.loss, i)
+		}
+	}
+	for _, o := range f.outputs {
+		sum += f.penalty(o, false)
+	}
+	return sum
+}
