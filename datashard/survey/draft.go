@@ -220,10 +220,12 @@ func (d *jobDraft) model() {
 	if d.survey.Sparse != nil {
 		d.line("# The labels: %s.", g.about)
 	}
-	d.line("model: {kind: %s}   # %s; the optimizer is chosen from the data", g.kind, g.why)
-	if d.survey.Sparse == nil && len(d.texts) == 0 { // a comment, since gam excludes many overrides and exports
-		d.line("# model: {kind: %s, gam: true}   # use this instead for curves and interactions, which usually predict better", g.kind)
+	if d.survey.Sparse != nil || len(d.texts) > 0 {
+		d.line("model: {kind: %s}   # %s; the optimizer is chosen from the data", g.kind, g.why)
+		return
 	}
+	d.line("# gam adds curves and interactions where they predict better. Remove it for a plain linear model.")
+	d.line("model: {kind: %s, gam: true}   # %s", g.kind, g.why)
 }
 
 // learningTask is the model kind and the label options that are guessed for a dataset.

@@ -75,8 +75,8 @@ data:
     - {numeric: distance, transform: [standardize]}   # 100 to 189
     - {category: origin, min_count: 2}   # 7 distinct values
     - {category: destination, min_count: 2}   # 5 distinct values
-model: {kind: linear}   # regression: the label is numeric; the optimizer is chosen from the data
-# model: {kind: linear, gam: true}   # use this instead for curves and interactions, which usually predict better
+# gam adds curves and interactions where they predict better. Remove it for a plain linear model.
+model: {kind: linear, gam: true}   # regression: the label is numeric
 output: runs/flights
 `
 	if diff := cmp.Diff(want, text); diff != "" {
