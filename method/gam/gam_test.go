@@ -165,3 +165,15 @@ func TestResume(t *testing.T) {
 		t.Errorf("no end at the optimum: the gradient is %v", g)
 	}
 }
+
+// TestHugeMargin: a step that overshoots must not look like a gain.
+func TestHugeMargin(t *testing.T) {
+	p := &problem{design: &design{labels: []float32{0}, weights: []float64{1}}, classLabels: []float32{0, 1}, multinomial: true}
+	f := &fit{problem: p, weights: p.weights, outputs: []*output{{margins: []float64{0}}, {margins: []float64{0}}}, exps: [][]float64{{1}, {1}}, scratch: newScratch(1)}
+	f.setRest(0)
+	f.change[0] = 1000
+	same(t, "the change of the loss", []float64{f.lossAt(0, 1)}, []float64{-math.Ln2})
+	f.outputs[0].margins[0] = 1000
+	f.exponentiate(0)
+	same(t, "the loss", []float64{f.rowLoss(nil, 0)}, []float64{0})
+}

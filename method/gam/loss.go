@@ -11,11 +11,12 @@ func (f *fit) exponentiate(k int) {
 		return
 	}
 	for i, m := range f.outputs[k].margins {
-		f.exps[k][i] = boundedExp(m)
+		f.exps[k][i] = linalg.Exp(bounded(m))
 	}
 }
 
-func boundedExp(margin float64) float64 { return linalg.Exp(max(-300, min(margin, 300))) }
+// bounded keeps the exp of a margin finite. A loss must bound all its margins alike, or it would fall without end.
+func bounded(margin float64) float64 { return max(-300, min(margin, 300)) }
 
 // label returns that of a row for an output. With the others given, a class has a logistic loss.
 func (p *problem) label(i, k int) float32 {
@@ -89,12 +90,12 @@ func (f *fit) lossAt(k int, share float64) (loss float64) {
 	for i, m := range f.outputs[k].margins {
 		change := float64(share * f.change[i])
 		if f.multinomial {
-			f.trial[i] = boundedExp(m + change)
+			f.trial[i] = linalg.Exp(bounded(m + change))
 		}
 		switch weight := f.weights[i]; {
 		case weight == 0:
 		case f.multinomial:
-			l := linalg.Log((f.trial[i]+f.rest[i])/(f.exps[k][i]+f.rest[i])) - float64(change*float64(f.label(i, k)))
+			l := linalg.Log((f.trial[i]+f.rest[i])/(f.exps[k][i]+f.rest[i])) - float64((bounded(m+change)-bounded(m))*float64(f.label(i, k)))
 			loss += float64(l * weight)
 		default:
 			l, _, _ := f.loss.At(m+change, f.label(i, k))
@@ -112,7 +113,7 @@ func (f *fit) rowLoss(of *linear.Model, i int) (loss float64) {
 			l, _, _ := of.At(o.margins[i], f.label(i, k))
 			loss += l
 		} else if sum += f.exps[k][i]; f.label(i, k) == 1 {
-			loss -= o.margins[i]
+			loss -= bounded(o.margins[i])
 		}
 	}
 	if f.multinomial {
