@@ -101,7 +101,7 @@ func TestDrafts(t *testing.T) {
 		{"codes", "csv", rowsOf("zip", 60, func(i int) string { return fmt.Sprintf("%05d", 2138+i%5*10007) }), nil, []string{"{category: zip, min_count: 2}"}},
 		{"dates of two readings", "csv", "when,size,target\n" + strings.Join(repeat(11, "%[1]d/1/2024,%[2]d,%[1]d\n")[1:], ""), nil,
 			[]string{"# when is excluded: its dates are ambiguous between day first and month first"}},
-		{"two names", "csv", "x,answer\n1.5,yes\n2.5,no\n3.5,yes\n", nil, []string{`label: {column: answer, map: {"yes": 1, "no": 0}}`, "kind: logistic}   # binary classification: the label has two values; the optimizer is chosen"}},
+		{"two names", "csv", "x,answer\n1.5,yes\n2.5,no\n3.5,yes\n", nil, []string{`label: {column: answer, map: {"yes": 1, "no": 0}}`, "kind: logistic, gam: true}   # binary classification: the label has two values"}},
 		{"two names in German", "csv", "x,Antwort\n1.5,ja\n2.5,nein\n3.5,ja\n", nil, []string{`label: {column: Antwort, map: {"ja": 1, "nein": 0}}`}},
 		{"few numbers", "csv", "c,y\na,0\nb,1\na,2\nb,0\n", nil, []string{`label: {column: "y"}`, `# label: {column: "y", map: {"0": 1, "*": 0}}`, "kind: linear"}},
 		{"two numbers", "csv", "x,target\n1.5,0\n2.5,1\n3.5,1\n", nil, []string{"label: {column: target}", "kind: logistic"}},
