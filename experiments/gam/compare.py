@@ -17,9 +17,10 @@ import numpy as np
 import pandas as pd
 
 import tools
-from tables import LATER, TABLES, Table, claims, split
+from generated import GENERATED
+from tables import TABLES, Table, claims, split
 
-ALL = TABLES | LATER
+ALL = TABLES | GENERATED
 
 
 def line(*cells: object) -> None:

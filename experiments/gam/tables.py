@@ -8,6 +8,7 @@ from typing import Any
 
 import numpy as np
 import pandas as pd
+from sklearn import datasets
 
 DATA = os.environ.get("DATA", "data")
 
@@ -49,6 +50,14 @@ def keel(name: str) -> Callable[[], Any]:
     return load
 
 
+def bundled(name: str) -> Callable[[], Any]:
+    return lambda: labelled(getattr(datasets, f"load_{name}")(as_frame=True).frame, "target")
+
+
+def sampled(load: Callable[[], Any]) -> Callable[[], Any]:
+    return lambda: load().sample(12_000, random_state=1)
+
+
 def bikes() -> Any:
     return labelled(pd.read_csv(packaged("ISLP", "data/Bikeshare.csv")), "bikers", "casual", "registered")
 
@@ -84,10 +93,6 @@ TABLES = {
     "hpc": Table("softmax", r("modeldata", "hpc_data", "class")),
     "satimage": Table("softmax", keel("satimage")),
     "letter": Table("softmax", keel("letter")),
-}
-
-# These were not looked at while the method's constants were chosen.
-LATER = {
     "electricity": Table("linear", r("fpp2", "elecdemand", "Demand")),
     "check_times": Table("linear", r("modeldata", "check_times", "check_time", "package")),
     "boston": Table("linear", r("MASS", "Boston", "medv")),
@@ -100,6 +105,32 @@ LATER = {
     "ring": Table("logistic", keel("ring")),
     "penbased": Table("softmax", keel("penbased")),
     "segment": Table("softmax", keel("segment")),
+    "deliveries": Table("linear", r("modeldata", "deliveries", "time_to_delivery")),
+    "sacramento": Table("linear", r("modeldata", "Sacramento", "price")),
+    "txhousing": Table("linear", r("ggplot2", "txhousing", "sales", "volume", "date")),
+    "gapminder": Table("linear", r("dslabs", "gapminder", "life_expectancy")),
+    "storms": Table("linear", sampled(r("dplyr", "storms", "pressure", "wind", "category"))),
+    "weather": Table("linear", sampled(r("nycflights13", "weather", "visib", "time_hour", "year"))),
+    "college": Table("linear", r("ISLR", "College", "Outstate")),
+    "hitters": Table("linear", r("ISLR", "Hitters", "Salary")),
+    "quakes": Table("linear", r("datasets", "quakes", "depth")),
+    "airfare": Table("linear", r("wooldridge", "airfare", "fare", "lfare", "ldist", "ldistsq", "lpassen", "concen")),
+    "assets": Table("linear", r("wooldridge", "k401ksubs", "nettfa", "incsq", "agesq")),
+    "docvis": Table("poisson", sampled(r("COUNT", "rwm5yr", "docvis", "id"))),
+    "homeruns": Table("poisson", sampled(r("plyr", "baseball", "hr", "id"))),
+    "email": Table("logistic", r("openintro", "email", "spam", "time")),
+    "dengue": Table("logistic", r("DAAG", "dengue", "NoYes")),
+    "banana": Table("logistic", keel("banana")),
+    "chess": Table("logistic", keel("chess")),
+    "ionosphere": Table("logistic", keel("ionosphere")),
+    "tictactoe": Table("logistic", keel("tic-tac-toe")),
+    "vehicle": Table("softmax", keel("vehicle")),
+    "vowel": Table("softmax", keel("vowel")),
+    "contraceptive": Table("softmax", keel("contraceptive")),
+    "cancer": Table("logistic", bundled("breast_cancer")),
+    "diabetes": Table("linear", bundled("diabetes")),
+    "digits": Table("softmax", bundled("digits")),
+    "wine": Table("softmax", bundled("wine")),
 }
 
 
