@@ -122,6 +122,9 @@ func (t *sparseParameters) close() {
 func (t *sparseParameters) apply(round optim.RoundInfo, penalized int) {
 	t.last.reset()
 	if t.deferred != nil {
+		if round.Number > 0 && round.Number%optim.ClockRounds == 0 {
+			t.restartClock()
+		}
 		round.Clock = t.deferred.Tick(t.clocks[0], round)
 	}
 	t.adder.each(t.sumSources(), func(p *sumChunk) {
@@ -149,6 +152,18 @@ func (t *sparseParameters) apply(round optim.RoundInfo, penalized int) {
 	t.clocks = [2]float64{round.Clock, t.clocks[0]}
 	t.now.reset()
 	t.close()
+}
+
+// restartClock stores all columns as they are read at the current version, and restarts the clock of the deferred penalty.
+func (t *sparseParameters) restartClock() {
+	for some := range slices.Chunk(storedColumns(t.rowStore, t.layout.columns()), max(fetchColumns, readKeys/t.layout.width)) {
+		t.whole = resize(t.whole, len(some)*t.layout.width*t.rule.Slots())
+		if t.rowStore.read(t.whole, some); t.deferred.Restart(t.whole, t.clocks[0]) {
+			t.rowStore.write(some, t.whole)
+			t.dirty.add(some)
+		}
+	}
+	t.clocks[0] = optim.ClockStart
 }
 
 // sumDuring returns the sum of a round, as sum does. It notes the parts of it while a function applies them, which copies

@@ -16,10 +16,16 @@ func (r *Range) Stored() []uint32 {
 		if keys := state.Stored(); keys != nil {
 			return slices.Clone(keys)
 		}
-	} else if rows, ok := rowsOf(r.parameters).(listedRows); ok {
-		return listColumns(rows)
 	}
-	return sequence(nil, 0, r.spec.Columns())
+	return storedColumns(rowsOf(r.parameters), r.spec.Columns())
+}
+
+// storedColumns returns the offsets of the columns that have rows, or all of them if the store does not list them.
+func storedColumns(rows rowStore, columns int) []uint32 {
+	if listed, ok := rows.(listedRows); ok {
+		return listColumns(listed)
+	}
+	return sequence(nil, 0, columns)
 }
 
 // Values returns the weights of some columns at the current version, by their offsets, which ascend. In a

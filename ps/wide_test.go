@@ -124,6 +124,37 @@ func TestDeferredL2FindsTheOptimum(t *testing.T) {
 	}
 }
 
+// TestDeferredL2StaysExact: after 2³⁰ rounds' worth of penalty, a float32 clock cannot tell one round from the next. The
+// restart of the clock mends that, and changes no bit of the version before it.
+func TestDeferredL2StaysExact(t *testing.T) {
+	const l2, first = 1e-3, optim.ClockRounds
+	rule, err := optim.New(optim.Settings{Kind: "sgd", Rate: 1, L2: l2, Gradient: true, Workers: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, wide := range []bool{false, true} {
+		spec := Spec{Span: param.Span{Hi: 6}, Width: 2, Workers: 1, Penalized: 4, PerTally: 1 << 20, Wide: wide, Method: optim.DeferL2(rule)}
+		const clock = l2 * (1 << 30)
+		r, err := Restore(spec, &Snapshot{Version: first, Applied: first, L2Clock: [2]float64{clock + 1, clock},
+			Offsets: []uint32{0, 2}, State: []float32{1, 2, 3, 4, clock, clock, 0, 0}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		look := Pull{Term: 1, Round: first, Offsets: []uint32{0, 1, 2}}
+		before := r.Pull(look, 1)[0].Values
+		for i := range param.Round(20) {
+			mustPush(t, r, Push{Term: 1, Round: first + i, Offsets: []uint32{1}, Change: []float32{0, 0}, Rows: 1})
+			if i == 0 && !sameBits(r.Pull(look, 1)[0].Values, before) {
+				t.Errorf("wide %v: the restart has changed the previous version", wide)
+			}
+			got, want := r.Weights(nil), float64(before[0])*math.Pow(1+l2, -float64(i+1))
+			if math.Abs(float64(got[0])/want-1) > 1e-4 || got[4] != 3 {
+				t.Fatalf("wide %v: %v after %d rounds, want %v first, and no penalty on the bias", wide, got, i+1, want)
+			}
+		}
+	}
+}
+
 type constantInitializer float32
 
 func (c constantInitializer) Draw(values []float32, _ param.Key) {

@@ -16,12 +16,23 @@ import (
 // the last round that touched the key, and CatchUp applies the rest whenever the key is read. A key that no round has
 // touched is not penalized.
 //
+// A float32 clock that only grew would at last be too coarse for the amount of a round. So the range restarts it every
+// ClockRounds: it catches all keys up, and their clocks begin again at ClockStart.
+//
 // For adam, a is the second moment. So the penalty has the learning rate that the gradients have, and
 // the two are in balance at the optimum.
 type DeferredL2 struct {
 	Rule
 	idle idleStep
 }
+
+const (
+	// ClockRounds is the number of rounds between two restarts of the clock. A key's clock is then exact to 1/256 of a
+	// round's mean amount.
+	ClockRounds = 1 << 16
+	// ClockStart is the clock after a restart. It is negligible but not 0, which marks the keys that are not penalized.
+	ClockStart = 0x1p-100
+)
 
 // idleStep is what a rule does to keys that a round does not touch.
 type idleStep struct {
@@ -125,6 +136,19 @@ func (r DeferredL2) CatchUp(state []float32, clock float64) {
 			state[n+i] /= growth
 		}
 	}
+}
+
+// Restart catches a state with all slots up to a clock, and sets the clocks that run to ClockStart. It reports
+// whether there are any.
+func (r DeferredL2) Restart(state []float32, clock float64) (changed bool) {
+	r.CatchUp(state, clock)
+	clocks := state[len(state)-len(state)/r.Slots():]
+	for i, then := range clocks {
+		if then != 0 {
+			clocks[i], changed = ClockStart, true
+		}
+	}
+	return changed
 }
 
 // exp32 approximates e^z for z ≥ 0 by a series, so that 1/exp32(z) is off by less than 2e-5. It has the
