@@ -216,7 +216,6 @@ func (s *Server) Promote(job param.JobID, copies []param.RangeID, terms []param.
 		h.retire(param.Errorf(param.NotOwner, "a range of job %s was replaced by its promoted replica", job))
 	}
 	for _, h := range promoted {
-		h.isReplica.Store(false)
 		for w, term := range terms {
 			if _, err := h.fence(param.Worker(w), term); err != nil {
 				return err
@@ -239,6 +238,7 @@ func (s *Server) promote(job param.JobID, copies []param.RangeID) (promoted, rep
 		if old := ranges[id.Original()]; old != nil {
 			replaced = append(replaced, old)
 		}
+		ranges[id].isReplica.Store(false) // before a worker can find it: its push would be taken for a replicated update
 		promoted = append(promoted, ranges[id])
 		ranges[id.Original()] = ranges[id]
 		delete(ranges, id)
