@@ -134,9 +134,7 @@ func (t *Transform) layOut(paths []string) error {
 	case total > MaxColumns:
 		return param.Errorf(param.Invalid, "data.text: %d columns are more than %d: set max_terms or min_df, or data.hash", total, MaxColumns)
 	}
-	if t.columns = total + int64(bit(t.recipe.Offset != "")); t.columns > param.MaxColumns {
-		return param.Errorf(param.Invalid, "data.offset needs a column behind the hashed ones: set data.hash.bits to at most %d", param.MaxHashBits-1)
-	}
+	t.columns = min(total+int64(bit(t.recipe.Offset != "")), param.MaxColumns) // see appendOffset
 	return nil
 }
 

@@ -40,8 +40,6 @@ func (c *checker) exposureAndOffset(j *Job) {
 	case d.Offset == nil || c.isBad("model.kind"):
 	case !takesOffset(j.Model.About()):
 		c.fault("data.offset", "is only for model.kind %s, which have one linear predictor; remove it, or set the kind", orList(kind.Names(takesOffset)))
-	case d.Hash != nil && d.Hash.Bits == 32:
-		c.fault("data.offset", "needs a column beside the hashed ones, which data.hash.bits 32 does not leave; use 31 bits")
 	case d.Label != nil && d.Label.Column == d.Offset.Column:
 		c.fault("data.offset", "is the label column; choose another column")
 	case d.Exposure != nil && d.Exposure.Column == d.Offset.Column:
