@@ -15,8 +15,8 @@ const (
 	MaxKeys = 1 << 40
 	// MaxDenseKeys bounds the parameters of a model that needs memory for all of them, and of a dense file.
 	MaxDenseKeys = 1 << 28
-	// maxDenseEmbeddings is MaxDenseKeys of wide_deep, whose file is dense up to this size.
-	maxDenseEmbeddings = math.MaxUint32
+	// maxLegacyEmbeddings is MaxDenseKeys of a legacy wide_deep job.
+	maxLegacyEmbeddings = math.MaxUint32
 	// MaxSmallKeys is the size up to which a model's file is dense, and is read and not mapped.
 	MaxSmallKeys = 1 << 24
 )
@@ -31,8 +31,8 @@ const (
 )
 
 func (p *Plan) maxDenseKeys() param.Key {
-	if p.Job.Model.Dim > 0 {
-		return maxDenseEmbeddings
+	if p.Job.Model.Dim > 0 && p.Job.Legacy() {
+		return maxLegacyEmbeddings
 	}
 	return MaxDenseKeys + 1 // and a bias
 }
