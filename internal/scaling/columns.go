@@ -21,9 +21,7 @@ const (
 // 1. Sparse ones are divided by the root mean square of their nonzeros, which leaves one-hot
 // columns as they are. Documents of equal length are scaled as a whole.
 func (s *Statistics) measureColumns(sample *Sample) {
-	places := batch.NewColumnIndex(sample.Columns)
-	places.Mark(sample.Rows.Columns)
-	used := places.Number()
+	used, places := sample.Index()
 	s.Used = int64(len(used))
 	if !sample.Raw && len(sample.Numbers) == 0 {
 		return
@@ -36,7 +34,7 @@ func (s *Statistics) measureColumns(sample *Sample) {
 		}
 	}
 	if sample.Raw {
-		s.Rest = typicalScale(all, total)
+		s.Rest = typicalScale(all, len(used), total)
 	}
 	for i, m := range all {
 		if column := used[i]; m.count > 0 && (sample.Raw || slices.Contains(sample.Numbers, column)) {
@@ -48,14 +46,14 @@ func (s *Statistics) measureColumns(sample *Sample) {
 }
 
 // momentColumns bounds the columns whose moments are in memory at a time. A sample of ids can have millions.
-const momentColumns = 1 << 20
+const momentColumns, momentBytes = 1 << 20, 56
 
 // columnMoments returns those of the nonzeros of each column by its place, and the weight of all rows.
-func columnMoments(rows *batch.CSR, places *batch.ColumnIndex, used int) (all iter.Seq2[int, *moments], total float64) {
+func columnMoments(rows *batch.CSR, index []uint32, used int) (all iter.Seq2[int, *moments], total float64) {
 	for i := range rows.Rows() {
 		total += batch.Weight(rows.Weights, i)
 	}
-	index, some, have := places.Of(nil, rows.Columns), make([]moments, min(used, momentColumns)), -1
+	some, have := make([]moments, min(used, momentColumns)), -1
 	return func(yield func(int, *moments) bool) {
 		for first := 0; first < used; first += momentColumns {
 			some := some[:min(momentColumns, used-first)]
@@ -88,8 +86,8 @@ func measureMoments(dst []moments, rows *batch.CSR, index []uint32, first uint32
 }
 
 // typicalScale is the median scale of the sparse columns. Those that the sample lacks get it.
-func typicalScale(all iter.Seq2[int, *moments], total float64) float64 {
-	var scales []float64
+func typicalScale(all iter.Seq2[int, *moments], columns int, total float64) float64 {
+	scales := make([]float64, 0, columns)
 	for _, m := range all {
 		if m.count > 0 && m.weight < dense*total {
 			scales = append(scales, m.rootMeanSquare())

@@ -2,6 +2,7 @@ package scaling
 
 import (
 	"math"
+	"slices"
 
 	"parley/internal/batch"
 	"parley/internal/linalg"
@@ -68,6 +69,32 @@ type Sample struct {
 	// Power and Quantile are the variance power and the quantile of the job's model, or 0.
 	Power, Quantile float64
 	Offset          *RowOffset // see RemoveOffset
+
+	used, places []uint32 // see Index
+}
+
+// Index returns the distinct columns of the rows, ascending, and for each nonzero the place of its column among them.
+// That is len(used) for a column beyond the model's. The first call computes them, and must not be concurrent
+// with another. The rows must not change afterwards.
+func (s *Sample) Index() (used, places []uint32) {
+	if s.places == nil {
+		index := batch.NewColumnIndex(s.Columns)
+		for some := range slices.Chunk(s.Rows.Columns, 1<<20) { // a list has several copies of what it sorts at a time
+			index.Mark(some)
+		}
+		s.used = index.Number()
+		s.places = index.Of(make([]uint32, 0, len(s.Rows.Columns)), s.Rows.Columns)
+	}
+	return s.used, s.places
+}
+
+// MeasureBytes estimates the memory that Measure takes beside the Index.
+func (s *Sample) MeasureBytes() int64 {
+	if !s.Raw && len(s.Numbers) == 0 {
+		return 0
+	}
+	used, _ := s.Index()
+	return momentBytes*int64(min(len(used), momentColumns)) + 8*int64(len(used))
 }
 
 // Measure returns the statistics of a sample, or nil if its rows have no weight.

@@ -33,6 +33,7 @@ type Features interface {
 // OfSample returns the statistics of a sample of the training rows, as scaling.Measure does, and the warnings
 // that the sample calls for. Both take about equally long and training waits for them, so they run at once.
 func OfSample(sample *scaling.Sample, labels kind.LabelType, features Features) (stats *scaling.Statistics, all []param.Warning) {
+	sample.Index() // both need it
 	var measuring sync.WaitGroup
 	measuring.Go(func() { stats = scaling.Measure(sample) })
 	leaks := leaking(sample, labels)
@@ -50,6 +51,13 @@ func OfSample(sample *scaling.Sample, labels kind.LabelType, features Features) 
 		all = append(all, param.Warningf("leakage", "%s alone predicts the label almost perfectly, which suggests leakage: leave it out if it is not known at prediction time", listed(leaks, features)))
 	}
 	return stats, all
+}
+
+// SampleBytes estimates the memory that OfSample takes beside the sample's Index. The search for leaks counts the
+// values of each column, and has two copies of those whose columns repeat.
+func SampleBytes(sample *scaling.Sample) int64 {
+	used, places := sample.Index()
+	return sample.MeasureBytes() + 4*int64(len(used)) + 16*int64(len(places)-len(used))
 }
 
 // offsetUnit returns the size of the differences in an offset that matter.
@@ -164,42 +172,39 @@ func leaking(s *scaling.Sample, labels kind.LabelType) (leaks []uint32) {
 // suspects returns the columns of the sample that are categories or have at least so many values, and the
 // rows with only these, numbered in that order. A rarer column cannot predict the label alone.
 func suspects(s *scaling.Sample, least int) (columns []uint32, rows *batch.CSR) {
-	all := batch.NewColumnIndex(s.Columns)
-	all.Mark(s.Rows.Columns)
-	used := all.Number()
-	places := all.Of(make([]uint32, 0, len(s.Rows.Columns)), s.Rows.Columns)
+	used, places := s.Index()
 	numbers := make([]uint32, len(used)+1) // first the counts, then 1 + the suspect's number, or 0
 	for _, at := range places {
 		numbers[at]++
 	}
-	categories := s.Categories
+	categories, nonzeros := s.Categories, 0
 	for at, column := range used {
 		for len(categories) > 0 && categories[0].End <= column {
 			categories = categories[1:]
 		}
 		count := int(numbers[at])
 		if numbers[at] = 0; count >= least || len(categories) > 0 && categories[0].First <= column {
-			columns = append(columns, column)
+			columns, nonzeros = append(columns, column), nonzeros+count
 			numbers[at] = uint32(len(columns))
 		}
 	}
 	numbers[len(used)] = 0 // columns beyond the model's
-	return columns, renumbered(s.Rows, places, numbers)
+	return columns, renumbered(s.Rows, places, numbers, nonzeros)
 }
 
 // renumbered returns the rows with nonzero j in column numbers[places[j]] - 1, and without those whose number
-// is 0. It overwrites places.
-func renumbered(rows *batch.CSR, places, numbers []uint32) *batch.CSR {
-	offsets, values, n := make([]uint32, len(rows.Offsets)), make([]float32, len(places)), uint32(0)
+// is 0. So many nonzeros are left.
+func renumbered(rows *batch.CSR, places, numbers []uint32, nonzeros int) *batch.CSR {
+	offsets, columns, values, n := make([]uint32, len(rows.Offsets)), make([]uint32, nonzeros+1), make([]float32, nonzeros+1), uint32(0)
 	for i := range rows.Rows() {
 		for j := rows.Offsets[i]; j < rows.Offsets[i+1]; j++ {
 			number := numbers[places[j]]
-			places[n], values[n] = number-1, rows.Values[j]
+			columns[n], values[n] = number-1, rows.Values[j]
 			n += min(number, 1)
 		}
 		offsets[i+1] = n
 	}
-	return &batch.CSR{Labels: rows.Labels, Offsets: offsets, Columns: places[:n], Values: values[:n]}
+	return &batch.CSR{Labels: rows.Labels, Offsets: offsets, Columns: columns[:n], Values: values[:n]}
 }
 
 // byCategory returns the error that is left with a constant for each category. Those of a single
