@@ -171,10 +171,21 @@ func (m *Machine) Stop(now time.Time, reason string) {
 
 // checkStop bounds the wait for the last checkpoint of a job that is to stop.
 func (m *Machine) checkStop() {
-	if b := &m.checkpoints; b.stop != "" && m.now.Sub(b.asked) > m.limits.Checkpoint {
-		m.emit(Event{Kind: "failure", Message: fmt.Sprintf("the final checkpoint did not complete within %v", m.limits.Checkpoint)})
+	if b := &m.checkpoints; b.stop != "" && m.now.Sub(b.asked) > m.stopTimeout() {
+		m.emit(Event{Kind: "failure", Message: fmt.Sprintf("the final checkpoint did not complete within %v", m.stopTimeout())})
 		m.stop(b.stop)
 	}
+}
+
+// stopTimeout is how long the last checkpoint may take: a second more for each 4 million parameters in use of a wide
+// model, whose checkpoint has gigabytes.
+func (m *Machine) stopTimeout() time.Duration {
+	const keysPerSecond, mostSeconds = 4 << 20, 300
+	if p := m.jobData.plan; p != nil && p.Wide() {
+		_, used := p.UsedKeys()
+		return m.limits.Checkpoint + time.Duration(min(used/keysPerSecond, mostSeconds))*time.Second
+	}
+	return m.limits.Checkpoint
 }
 
 // Resume makes the job begin with the last checkpoint at its location that belongs to the
