@@ -135,6 +135,7 @@ type NodeProgress struct {
 	Workers []WorkerStatus
 	Ranges  []RangeStatus
 	Store   string // why the node waits for a store of data, "" if it does not
+	Err     error  // why the node has given up its work on the job, such as a lack of memory
 }
 
 // WorkerStatus is the status of a worker, as reported by its trainer.

@@ -81,6 +81,10 @@ func isTransient(err error) bool {
 // apply notes how the workers and ranges of a node stand, and tells what that means: epochs
 // that have ended, and rounds that go on after a loss.
 func (p NodeProgress) apply(m *Machine, from *member) {
+	if p.Err != nil {
+		m.fail(p.Err)
+		return
+	}
 	from.store = p.Store
 	for _, s := range p.Workers {
 		m.workers.updateStatus(from.Node, s)

@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"math"
 	"os"
 	"path"
 	"strconv"
@@ -13,54 +12,69 @@ import (
 // MemoryLimit returns how many bytes this process may use: what its container allows, or what the
 // machine has. 0 means that nobody can tell.
 func MemoryLimit() int64 {
-	var machine syscall.Sysinfo_t
-	if syscall.Sysinfo(&machine) != nil {
-		return 0
-	}
-	limit := int64(machine.Totalram) * int64(machine.Unit)
-	groups, err := os.ReadFile("/proc/self/cgroup")
-	if err != nil {
-		return limit
-	}
-	for line := range strings.Lines(string(groups)) { // NUMBER:CONTROLLERS:PATH
-		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
-		controllers, group, _ := strings.Cut(rest, ":")
-		switch controllers {
-		case "": // version 2
-			limit = min(limit, limitOf("/sys/fs/cgroup", group, "memory.max"))
-		case "memory": // version 1
-			limit = min(limit, limitOf("/sys/fs/cgroup/memory", group, "memory.limit_in_bytes"))
-		}
-	}
+	limit, _ := tightestGroup()
 	return limit
 }
 
-// limitOf returns the least limit of a group and of those above it. Within a container the groups have
-// other paths than outside, and the top is the container's own.
-func limitOf(mount, group, file string) int64 {
-	least := int64(math.MaxInt64)
-	for at := path.Clean("/" + group); ; at = path.Dir(at) {
-		if text, err := os.ReadFile(mount + at + "/" + file); err == nil {
-			if limit, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil { // not "max"
-				least = min(least, limit)
-			}
-		}
-		if at == "/" {
-			return least
-		}
+// tightestGroup returns MemoryLimit, and the directory of the cgroup that sets it, if one does.
+func tightestGroup() (limit int64, dir string) {
+	var machine syscall.Sysinfo_t
+	if syscall.Sysinfo(&machine) != nil {
+		return 0, ""
 	}
+	groups, _ := os.ReadFile("/proc/self/cgroup") // without it there are none
+	return leastLimit("/sys/fs/cgroup", string(groups), int64(machine.Totalram)*int64(machine.Unit))
 }
 
-// measureMemory returns how many bytes this process uses, and how many it may use now: no more than the
-// machine has left for it. The limit of a container may change while it runs.
+// leastLimit returns the least limit below most of some groups and of those above them, and its group's directory. Within a
+// container the groups have other paths than outside, and the top is the container's own.
+func leastLimit(root, groups string, most int64) (least int64, dir string) {
+	least = most
+	for line := range strings.Lines(groups) { // NUMBER:CONTROLLERS:PATH
+		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
+		controllers, group, _ := strings.Cut(rest, ":")
+		file, known := limitFiles[controllers]
+		for at := path.Clean("/" + group); known; at, known = path.Dir(at), at != "/" {
+			text, _ := os.ReadFile(path.Join(root, controllers, at, file))
+			if limit, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil && limit < least { // not "max"
+				least, dir = limit, path.Join(root, controllers, at)
+			}
+		}
+	}
+	return least, dir
+}
+
+// limitFiles are those of cgroup versions 2 and 1, by the controllers of a group.
+var limitFiles = map[string]string{"": "memory.max", "memory": "memory.limit_in_bytes"}
+
+// measureMemory returns how many bytes this process uses, and how many it may use now: no more than its
+// container and the machine have left for it. The limit of a container may change while it runs.
 func measureMemory() (used, limit int64) {
-	used, limit = memoryUsed(), MemoryLimit()
+	used = memoryUsed()
+	limit, group := tightestGroup()
+	if group != "" {
+		stat, _ := os.ReadFile(path.Join(group, "memory.stat"))
+		limit = max(1, limit-usedByOthers(string(stat), used))
+	}
 	if info, err := os.ReadFile("/proc/meminfo"); err == nil {
 		if available, known := availableIn(string(info)); known {
 			limit = min(limit, used+available)
 		}
 	}
 	return used, limit
+}
+
+// usedByOthers returns what other processes and files in memory take of a cgroup, by the text of its memory.stat. It
+// is rounded down, so that a process that is alone sees the limit as it was set.
+func usedByOthers(stat string, own int64) int64 {
+	const unit = 16 << 20
+	sizes := map[string]int64{}
+	for line := range strings.Lines(stat) { // NAME NUMBER
+		name, number, _ := strings.Cut(strings.TrimSpace(line), " ")
+		sizes[name], _ = strconv.ParseInt(number, 10, 64)
+	}
+	all := max(sizes["anon"]+sizes["shmem"], sizes["total_rss"]+sizes["total_shmem"]) // of versions 2 and 1
+	return max(0, all-own) / unit * unit
 }
 
 // availableIn returns the bytes of memory and swap that the text of /proc/meminfo calls available.

@@ -11,9 +11,8 @@ import (
 	"parley/internal/rpc"
 )
 
-// TestOutOfMemory: a job that outgrows its servers fails and is named. One that trains meanwhile notices nothing.
-func TestOutOfMemory(t *testing.T) {
-	skipIfShort(t)
+// distinctRows writes 4,000 rows of 30 features, no two of which are the same.
+func distinctRows(t *testing.T) string {
 	var rows strings.Builder
 	for i := range 4000 {
 		fmt.Fprint(&rows, i%2)
@@ -22,10 +21,38 @@ func TestOutOfMemory(t *testing.T) {
 		}
 		rows.WriteString("\n")
 	}
-	wide := filepath.Join(t.TempDir(), "wide.svm")
-	if err := os.WriteFile(wide, []byte(rows.String()), 0o644); err != nil {
+	path := filepath.Join(t.TempDir(), "wide.svm")
+	if err := os.WriteFile(path, []byte(rows.String()), 0o644); err != nil {
 		t.Fatal(err)
 	}
+	return path
+}
+
+// TestTrainerOutOfMemory: a job fails before its trainer allocates more than it has, and the same trainer runs one that fits.
+func TestTrainerOutOfMemory(t *testing.T) {
+	wide := distinctRows(t)
+	c := &testCluster{t: t, network: &gatedNetwork{Network: rpc.NewInProcess()}}
+	c.start("coordinator", "ps")
+	c.memory = func() (used, limit int64) { return 1e6, 6e6 }
+	c.add("small", "trainer")
+	const fm = "model={kind: fm, loss: logistic, rank: 7, l2: 0}"
+	for want, overrides := range map[string][]string{
+		"it needs 23 MB more for the 960008 parameters of a batch, and the node uses 1 MB of 6 MB": {fm, "optimizer=adagrad", "run.batch=4000"},
+		"that a full-batch method has on each trainer, and the node uses 1 MB of 6 MB":             {"model={kind: softmax}", "optimizer=lbfgs"},
+		"it needs 8 MB more for the model that it evaluates":                                       {fm, "optimizer=sgd", "run.batch=500"},
+	} {
+		o, _ := c.follow(jobOf(t, wide, append(overrides, "run.workers=1", "run.epochs=1")...), nil)
+		if fault := rpc.FromFault(o.GetFault()); param.KindOf(fault) != param.Full || !strings.Contains(fault.Error(), want) {
+			t.Errorf("%v ends with %v", overrides, fault)
+		}
+	}
+	c.report(jobOf(t, wide, "model={kind: logistic}", "optimizer=adagrad", "run.batch=500", "run.epochs=1"), nil)
+}
+
+// TestOutOfMemory: a job that outgrows its servers fails and is named. One that trains meanwhile notices nothing.
+func TestOutOfMemory(t *testing.T) {
+	skipIfShort(t)
+	wide := distinctRows(t)
 	c := &testCluster{t: t, network: &gatedNetwork{Network: rpc.NewInProcess()}, memory: func() (used, limit int64) { return 0, 12e6 }}
 	c.start("coordinator", "ps", "ps", "trainer")
 	g := c.network.(*gatedNetwork)

@@ -17,7 +17,7 @@ import (
 // A holder may wait for a version that needs the contribution of a worker without a block, as after a failover.
 // So a round that is earlier than those of all holders gets a block even beyond the limit.
 type blockPool struct {
-	limit int
+	limit int // guarded by mu
 	mu    struct {
 		sync.Mutex
 		free          []*batch.Block
@@ -54,6 +54,14 @@ func (p *blockPool) lease(round param.Round, w param.Worker) *blockLease {
 	p.mu.waiting = insertLease(p.mu.waiting, l)
 	p.grantLocked()
 	return l
+}
+
+// setLimit changes how many blocks are lent at a time.
+func (p *blockPool) setLimit(limit int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.limit = limit
+	p.grantLocked()
 }
 
 // release ends a lease.

@@ -31,7 +31,7 @@ func TestBlocksGoToTheEarliestRound(t *testing.T) {
 // an earlier round, which the holder's pull waits for, gets a block of its own.
 func TestWorkersShareOneBlock(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *hostFixture) {
-		b.host.blocks.limit = 1
+		b.host.blocks.limit, b.host.memory.limit = 1, 1
 		expect := func(w param.Worker, round param.Round) {
 			t.Helper()
 			synctest.Wait()

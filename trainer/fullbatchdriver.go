@@ -145,9 +145,19 @@ func (t *fullBatchDriver) pull(ctx context.Context) bool {
 		if last {
 			return t.host.ranges.None()
 		}
-		return t.method.Keys(round)
+		keys := t.method.Keys(round)
+		if t.host.admitFullBatch(int64(keys.keys())) != nil {
+			return t.host.ranges.None()
+		}
+		return keys
 	}))
 	present, _ := t.group.Present()
+	if err := t.host.memory.failure(); err != nil {
+		for _, m := range present {
+			t.end(m, Outcome{Err: err})
+		}
+		return false
+	}
 	for _, m := range present {
 		r := t.runs[m.ID]
 		r.round.Store(uint64(m.Round))

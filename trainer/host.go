@@ -32,6 +32,7 @@ type Config struct {
 	// parameter. It is nil if they are the same.
 	OwnState func(pulled []float32) ([]float32, int)
 	Servers  ServerClient
+	Memory   MemoryGuard // nil: there is no limit
 	// FullBatch returns the worker half of a full-batch method. Only such jobs need it.
 	FullBatch func(*Host) FullBatch
 	// Slow is called with everything that computes, which it must run: experiments
@@ -77,6 +78,7 @@ type Host struct {
 	builders chan struct{}             // one for each batch that is being built
 	blocks   *blockPool
 	states   BufferPool[float32] // of what workers pull and push
+	memory   memoryBudget
 	ranges   *Partitioner
 	unseen   bool // the test data has classes that the model has not
 	group    sync.WaitGroup
@@ -112,7 +114,10 @@ func NewHost(config Config) *Host {
 	}
 	// More builders than cores would only hold up the workers that can learn.
 	h := &Host{config: config, held: config.Train, builders: make(chan struct{}, runtime.GOMAXPROCS(0)), ranges: NewPartitioner(config.Plan.Ranges), scaler: config.Plan.Scaling.Rows()}
-	h.blocks = &blockPool{limit: blocksFor(config.Plan.Job.Run.Batch, cap(h.builders))}
+	if h.memory.guard = config.Memory; config.Memory != nil {
+		h.memory.limit = config.Memory.Limit()
+	}
+	h.blocks = &blockPool{limit: h.blockLimit(h.batchBytes(h.maxBatchKeys()))} // until a batch is known
 	h.raw, h.config.Train = h.forTraining(config.Train)
 	h.unseen = config.Plan.UnseenClasses(config.Held) != nil
 	h.mu.workers = map[param.Worker]*activeWorker{}

@@ -69,6 +69,9 @@ func (s *minibatchLoop) awaitBlock(ctx context.Context) error {
 // round learns from a block, unless the parameters say that training has stopped.
 func (s *minibatchLoop) round(ctx context.Context, block *batch.Block) (stopped bool, err error) {
 	columns := s.partitionOf(block)
+	if err := s.host.admitBatch(columns.keys()); err != nil {
+		return false, err
+	}
 	state := s.host.states.Get(columns.keys() * s.host.config.Pulled)
 	defer s.host.states.Put(state)
 	s.worker.state = state // until the push, which copies it

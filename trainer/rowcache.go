@@ -107,6 +107,13 @@ func (a *hostRowCache) partition() (keys *ColumnPartition, news bool) {
 			a.places, a.columns = nil, nil
 		}
 	}
+	used := int64(p.Keys)
+	if a.places != nil {
+		used = int64(len(a.columns)+1) * int64(p.Width)
+	}
+	if a.host.admitFullBatch(used) != nil { // the driver ends the workers
+		return a.host.ranges.None(), true
+	}
 	var group sync.WaitGroup
 	for _, o := range a.mu.workers {
 		group.Go(o.place)

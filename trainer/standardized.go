@@ -48,6 +48,9 @@ func (h *Host) readModelAs(ctx context.Context, perShard bool) (e evaluationMode
 	if perShard {
 		return e, h.observe(ctx, e.conversion)
 	}
+	if err := h.memory.require(2*4*int64(p.Keys), "the model that it evaluates", "make the model smaller"); err != nil { // in pieces, and as a whole
+		return e, err
+	}
 	if e.weights, err = h.config.Servers.Weights(ctx); err != nil {
 		return e, fmt.Errorf("read the model: %w", err)
 	}

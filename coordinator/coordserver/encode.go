@@ -127,7 +127,7 @@ func assignments(list []coordinator.Assignment) (out []*parleyv1.Assignment) {
 func (r *jobRecord) create(o *coordinator.CreateRangesOrder) *parleyv1.Create {
 	p := r.machine.Plan()
 	c := &parleyv1.Create{Job: string(r.id), Spec: r.machine.Job().Canonical(), Era: uint64(o.Era), Floor: uint64(o.Floor), PerTally: uint64(p.PerEpoch), Penalized: uint64(p.Penalized()), Pass: r.pass, Wide: p.Wide(), Keys: uint64(p.Keys)}
-	if p.Hashed() {
+	if p.Hashed() || len(o.Ranges) == len(p.Ranges) { // else the server cannot tell its share
 		used, _ := p.UsedKeys()
 		c.Used = uint64(used)
 	}

@@ -1,9 +1,11 @@
 package coordserver
 
 import (
+	"maps"
 	"slices"
 	"time"
 
+	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -41,10 +43,10 @@ func (s *Server) ackDelayedLocked(now time.Time) {
 	}
 }
 
-// leaseOf is how long a node may be silent. One without work is heard less often, and nothing
-// waits for it.
+// leaseOf is how long a node may be silent. One without work is heard less often, and nothing waits for it. No
+// round waits for a trainer without workers, and its loss would waste the data that it has decoded.
 func (s *Server) leaseOf(x *session) time.Duration {
-	if x.idle {
+	if x.idle || x.noWorkers && !x.member.Server {
 		return s.config.ServerLease
 	}
 	if !x.member.Server {
@@ -57,6 +59,36 @@ func (s *Server) leaseOf(x *session) time.Duration {
 // does not matter how regularly the server was heard.
 const replicatedLease = 2 * time.Second
 
+// expiredLeases counts how often each node has recently lost its lease. A node that comes back under the same name was
+// only slow, as on an overloaded machine, and with the same lease it would lose the same work again. So each expiry
+// doubles its lease (Chandra and Toueg, "Unreliable failure detectors for reliable distributed systems", 1996).
+type expiredLeases map[param.NodeID]leaseExpiries
+
+type leaseExpiries struct {
+	count int
+	last  time.Time
+}
+
+const (
+	// maxExtendedLease is below the time after which a worker counts as stalled.
+	maxExtendedLease = 15 * time.Second
+	// expiryMemory is how long after its last expiry a node has the usual lease again.
+	expiryMemory = 10 * time.Minute
+)
+
+func (e expiredLeases) add(now time.Time, node param.NodeID) {
+	e[node] = leaseExpiries{e[node].count + 1, now}
+}
+
+func (e expiredLeases) forget(now time.Time) {
+	maps.DeleteFunc(e, func(_ param.NodeID, x leaseExpiries) bool { return now.Sub(x.last) > expiryMemory })
+}
+
+// extend returns what a node has in place of the usual lease.
+func (e expiredLeases) extend(node param.NodeID, lease time.Duration) time.Duration {
+	return max(lease, min(lease<<min(e[node].count, 8), maxExtendedLease))
+}
+
 // leaseExpiredLocked reports whether a node has been silent for too long. A node whose message waits for the coordinator is not
 // silent. Otherwise the work that follows the loss of many nodes would make the coordinator give up the others too.
 func (s *Server) leaseExpiredLocked(now time.Time, x *session) bool {
@@ -64,10 +96,10 @@ func (s *Server) leaseExpiredLocked(now time.Time, x *session) bool {
 		return false
 	}
 	silent := now.Sub(x.heartbeat.last)
-	if silent > s.leaseOf(x) {
+	if silent > s.mu.expired.extend(x.member.Node, s.leaseOf(x)) {
 		return true
 	}
 	has := func(r *jobRecord) bool { return r.machine.Serves(x.member.Node) }
 	needs := func(r *jobRecord) bool { return !r.machine.CanFailOver(x.member.Node) }
-	return silent > replicatedLease && slices.ContainsFunc(s.mu.active, has) && !slices.ContainsFunc(s.mu.active, needs)
+	return silent > s.mu.expired.extend(x.member.Node, replicatedLease) && slices.ContainsFunc(s.mu.active, has) && !slices.ContainsFunc(s.mu.active, needs)
 }

@@ -104,6 +104,7 @@ type Server struct {
 		stopped   bool            // no tasks are begun any more
 		done      <-chan struct{} // of Run's context
 		clock     pausableClock
+		expired   expiredLeases
 		sought    map[param.NodeID]bool // nodes that are being asked after
 		started   map[string]time.Time  // when the latest job of each token started
 	}
@@ -114,7 +115,7 @@ func New(config Config) *Server {
 	config.Room, config.Keep = cmp.Or(config.Room, DefaultQueueLimits), cmp.Or(config.Keep, DefaultRetention)
 	s := &Server{config: config, store: jobStore{dir: config.Dir, wake: make(chan struct{}, 1)}, used: make(chan struct{}), large: make(chan struct{}, largeSends)}
 	s.mu.sessions, s.mu.jobs, s.mu.sought = map[param.NodeID]*session{}, map[param.JobID]*jobRecord{}, map[param.NodeID]bool{}
-	s.mu.loads, s.mu.rests, s.mu.started = newLoadTracker(), s.replicated(), map[string]time.Time{}
+	s.mu.loads, s.mu.rests, s.mu.started, s.mu.expired = newLoadTracker(), s.replicated(), map[string]time.Time{}, expiredLeases{}
 	if config.Dir != "" && !s.replicated() {
 		s.recoverJobsLocked(s.load())
 	}
@@ -162,6 +163,7 @@ func (s *Server) tick(at time.Time) {
 	silent := func(x *session) bool { return s.leaseExpiredLocked(now, x) }
 	for _, x := range s.sessionsLocked(silent) {
 		if silent(x) { // it may have taken over the ranges of the one before
+			s.mu.expired.add(now, x.member.Node)
 			s.endSessionLocked(x, param.Errorf(param.Stale, "lease expired: no heartbeat for %v", now.Sub(x.heartbeat.last).Round(10*time.Millisecond)))
 		}
 	}
@@ -179,6 +181,7 @@ func (s *Server) tick(at time.Time) {
 	if at.Sub(s.mu.looked) >= time.Minute {
 		s.mu.looked = at
 		s.expireJobsLocked(at)
+		s.mu.expired.forget(now)
 		for _, r := range s.mu.active { // which nodes it could use depends on other jobs too
 			s.markDirtyLocked(r)
 		}

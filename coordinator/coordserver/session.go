@@ -35,6 +35,7 @@ type session struct {
 	cancel         context.CancelCauseFunc
 
 	idle                bool  // it had no work when it was heard last
+	noWorkers           bool  // it had none then
 	outOfMemory         error // the memory that it had used then, if it was nearly all that it may use
 	ends                int64 // when its certificate does, and whether it is late, as in parleyv1.Heartbeat
 	late                bool
@@ -317,7 +318,7 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 	}
 	if h := m.GetHeartbeat(); h != nil {
 		x.acknowledge(now, h.GetSequence())
-		x.idle, x.outOfMemory = h.GetIdle(), nil
+		x.idle, x.noWorkers, x.outOfMemory = h.GetIdle(), len(h.GetWorkers()) == 0, nil
 		x.ends, x.late = h.GetCertificateEnds(), h.GetCertificateLate()
 		x.memory, x.memoryLimit, x.resources = h.GetMemory(), h.GetMemoryLimit(), h.GetResources()
 		if used, limit := x.memory, x.memoryLimit; limit > 0 && used > limit/10*9 {
@@ -357,7 +358,9 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 func (s *Server) progressLocked(now time.Time, x *session, news map[param.JobID]coordinator.NodeProgress, store string) {
 	if x.store+store != "" {
 		for _, r := range s.mu.active {
-			news[r.id] = coordinator.NodeProgress{Workers: news[r.id].Workers, Ranges: news[r.id].Ranges, Store: store}
+			p := news[r.id]
+			p.Store = store
+			news[r.id] = p
 		}
 	}
 	x.store = store

@@ -17,6 +17,31 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
+// TestLeaseOfSlowTrainer: a trainer without workers may be silent as long as a server, and one that comes back after
+// its lease has expired gets twice as long, for a while.
+func TestLeaseOfSlowTrainer(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		lasts := func(name string, lease time.Duration, workers ...*parleyv1.WorkerStatus) {
+			t.Helper()
+			a := w.connect(name, "trainer")
+			defer a.cancel()
+			a.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Heartbeat{Heartbeat: &parleyv1.Heartbeat{Workers: workers}}})
+			w.pass(lease - tickEvery)
+			before := w.members()
+			if w.pass(3 * tickEvery); len(before) != 1 || len(w.members()) != 0 {
+				t.Fatalf("%s: members %v before %v, and %v after", name, before, lease, w.members())
+			}
+		}
+		lasts("fits", DefaultServerLease)
+		worker := &parleyv1.WorkerStatus{Job: "j"}
+		for _, times := range []time.Duration{1, 2, 4, 8, 10, 10} {
+			lasts("trains", times*DefaultLease, worker)
+		}
+		w.pass(expiryMemory + time.Minute)
+		lasts("trains", DefaultLease, worker)
+	})
+}
+
 // TestLease: a trainer that is silent for its lease is out, a server that is as
 // silent for longer; who is heard stays, and every heartbeat is acknowledged.
 func TestLease(t *testing.T) {
@@ -53,7 +78,7 @@ func TestLease(t *testing.T) {
 			t.Errorf("%d acknowledgements in a minute", len(acks))
 		}
 		live.beats()
-		w.pass(2 * time.Second)
+		w.pass(DefaultServerLease + 500*time.Millisecond) // it has no workers
 		if live.end() == nil {
 			t.Error("the session of one that fell silent lasts")
 		}

@@ -102,9 +102,10 @@ type Agent struct {
 	drained    sync.Once
 	registered chan struct{} // closed with the first session
 	register   sync.Once
-	diskFull   atomic.Bool // to write a model
-	delivering sync.Mutex  // results to an output
-	inSession  atomic.Bool // a coordinator has welcomed this node and is there
+	diskFull   atomic.Bool  // to write a model
+	delivering sync.Mutex   // results to an output
+	freedBy    atomic.Int64 // when the memory of the last job that ran out of it should be free, in nanoseconds
+	inSession  atomic.Bool  // a coordinator has welcomed this node and is there
 
 	ctx   context.Context // of Run
 	group sync.WaitGroup  // of works that end

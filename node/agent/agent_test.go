@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -98,6 +99,7 @@ type world struct {
 	coord  *coordinator
 	agent  *Agent
 	ranges *psserver.Server
+	used   atomic.Int64 // the memory of the node, of 1 GiB
 }
 
 func inBubble(t *testing.T, f func(t *testing.T, w *world)) {
@@ -112,7 +114,7 @@ func inBubble(t *testing.T, f func(t *testing.T, w *world)) {
 		server := rpc.NewServer(rpc.ServerConfig{Listener: listener, Services: []func(grpc.ServiceRegistrar){
 			func(r grpc.ServiceRegistrar) { parleyv1.RegisterControlServer(r, w.coord) }}})
 		w.agent = New(Config{Node: "a", Label: "red", Roles: []string{"ps", "trainer"}, Bind: "a:1", DataDir: t.TempDir(), Network: network,
-			Ranges: w.ranges, Library: NewDatasetCache(), Memory: func() (used, limit int64) { return 1 << 20, 1 << 30 }, Coordinator: func() string { return "c:1" }, Logger: slog.New(slog.DiscardHandler)})
+			Ranges: w.ranges, Library: NewDatasetCache(), Memory: func() (used, limit int64) { return w.used.Load(), 1 << 30 }, Coordinator: func() string { return "c:1" }, Logger: slog.New(slog.DiscardHandler)})
 		ctx, cancel := context.WithCancel(context.Background())
 		var group sync.WaitGroup
 		group.Go(func() { server.Run(ctx) })

@@ -20,6 +20,7 @@ import (
 
 // open lists the data of a job, once.
 func (w *jobRunner) open(j *job.Job) error {
+	w.memory.watch()
 	w.opening.Lock()
 	defer w.opening.Unlock()
 	train, test := w.train, w.test

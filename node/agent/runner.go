@@ -43,6 +43,7 @@ type jobRunner struct {
 	test    *datashard.Dataset
 	tables  [2]*plan.TableVersion // what was found of the two when they were opened; nil for plain files
 
+	memory   trainerMemory
 	task     taskState
 	peers    peerSet
 	decoding sync.Map // of setSplit to *decodeTask
@@ -69,6 +70,7 @@ type jobRunner struct {
 func newJobRunner(ctx context.Context, a *Agent, id param.JobID) *jobRunner {
 	w := &jobRunner{agent: a, id: id, held: map[param.Worker]param.Term{}}
 	w.ctx, w.cancel = context.WithCancelCause(ctx)
+	w.memory.runner = w
 	return w
 }
 
@@ -151,7 +153,8 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 	if err != nil {
 		return err
 	}
-	config := trainer.Config{Report: w.report, Now: time.Now}
+	w.memory.watch()
+	config := trainer.Config{Report: w.report, Now: time.Now, Memory: &w.memory}
 	if slow := w.agent.slow; slow > 1 {
 		config.Slow = slowdown(w.ctx, slow)
 	} else if file := w.agent.throttleFile; file != "" {

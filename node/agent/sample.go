@@ -32,6 +32,15 @@ func (w *jobRunner) sample(ctx context.Context, j *job.Job, train *plan.Manifest
 	return nil
 }
 
+// requireForSample returns an error unless there is memory for the index of a sample, and then for its statistics.
+func (w *jobRunner) requireForSample(sample *scaling.Sample) error {
+	const purpose, advice, indexBytesPerValue = "the statistics of a sample of the rows", "use fewer features", 12
+	if err := w.memory.Require(indexBytesPerValue*int64(len(sample.Rows.Values)), purpose, advice); err != nil {
+		return err
+	}
+	return w.memory.Require(selfcheck.SampleBytes(sample), purpose, advice)
+}
+
 // statistics samples a dataset that uses the manifest train.
 func (w *jobRunner) statistics(d *datashard.Dataset, j *job.Job, train *plan.Manifest) (found plan.SampleStatistics, err error) {
 	sample, err := d.Sample(w.ctx, &j.Data)
@@ -42,6 +51,9 @@ func (w *jobRunner) statistics(d *datashard.Dataset, j *job.Job, train *plan.Man
 	labels := shaped.Model.RowLoss().Labels
 	if sample.Power, sample.Quantile = shaped.Model.VariancePower(), j.Model.Quantile; j.Data.Offset != nil {
 		sample.RemoveOffset(labels == kind.Numbers)
+	}
+	if err := w.requireForSample(sample); err != nil {
+		return found, cmp.Or(background.Wait(), err)
 	}
 	found.Statistics, found.Warnings = selfcheck.OfSample(sample, labels, d)
 	if s := found.Statistics; s != nil {

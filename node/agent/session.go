@@ -111,6 +111,14 @@ func (s *session) heartbeats(ctx context.Context, address string) error {
 	}
 }
 
+// beatNow has a heartbeat sent at once.
+func (s *session) beatNow() {
+	select {
+	case s.poll <- struct{}{}:
+	default:
+	}
+}
+
 // checkLease ends the session with a coordinator that is silent, or has been replaced, and one with a
 // coordinator that is not the cluster's any more, unless there is work from it.
 func (s *session) checkLease(now time.Time, passed time.Duration, address string) error {
@@ -205,7 +213,11 @@ func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 		h.Ranges = append(h.Ranges, r)
 	}
 	s.told = told
+	h.Failed = map[string]*parleyv1.Fault{}
 	for _, w := range s.agent.runners() {
+		if err := w.memory.failure.Load(); err != nil {
+			h.Failed[string(w.id)] = rpc.Fault(*err)
+		}
 		for _, x := range w.status() {
 			h.Workers = append(h.Workers, &parleyv1.WorkerStatus{Job: string(w.id), Worker: uint32(x.Worker), Term: uint64(x.Term), Round: uint64(x.Round), Waiting: x.Waiting, Ticks: x.Ticks, Spent: rpc.Spent(x.Spent)})
 		}
@@ -253,10 +265,7 @@ func (s *session) handle(m *parleyv1.CoordinatorMessage) {
 	case *parleyv1.CoordinatorMessage_Ack:
 		s.acknowledge(b.Ack.GetSequence())
 	case *parleyv1.CoordinatorMessage_Poll:
-		select {
-		case s.poll <- struct{}{}:
-		default:
-		}
+		s.beatNow()
 	case *parleyv1.CoordinatorMessage_End:
 		s.agent.drop(param.JobID(b.End.GetJob()), b.End.GetReason(), b.End)
 	case *parleyv1.CoordinatorMessage_Forget:

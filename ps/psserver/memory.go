@@ -58,52 +58,69 @@ func (s *Server) LimitMemory(node param.NodeID, measure func() (used, limit int6
 	s.memory.mu.released = make(chan struct{})
 }
 
-// memoryUsage is the memory of the server at one moment, in bytes.
-type memoryUsage struct {
-	used, limit int64
-	jobs        map[param.JobID]int64 // of their ranges and replicas
+// MemoryUsage is the memory of the server at one moment, in bytes.
+type MemoryUsage struct {
+	Used, Limit int64
+	Jobs        map[param.JobID]int64 // of their ranges and replicas
 }
 
-func (u memoryUsage) headroom() int64 { return min(u.limit/10, maxHeadroom) }
+func (u MemoryUsage) headroom() int64 { return min(u.Limit/10, maxHeadroom) }
 
-// free returns how much more may be used. It is negative within the headroom.
-func (u memoryUsage) free() int64 {
-	if u.limit <= 0 {
+// Free returns how much more may be used. It is negative within the headroom.
+func (u MemoryUsage) Free() int64 {
+	if u.Limit <= 0 {
 		return 1 << 62
 	}
-	return u.limit - u.headroom() - u.used
+	return u.Limit - u.headroom() - u.Used
 }
 
-func (u memoryUsage) parameters() (sum int64) {
-	for _, bytes := range u.jobs {
+// String is for messages.
+func (u MemoryUsage) String() string {
+	return fmt.Sprintf("the node uses %s of %s, of which %s must stay free", megabytes(u.Used), megabytes(u.Limit), megabytes(u.headroom()))
+}
+
+func (u MemoryUsage) parameters() (sum int64) {
+	for _, bytes := range u.Jobs {
 		sum += bytes
 	}
 	return sum
 }
 
-func (s *Server) usage() memoryUsage {
-	u := memoryUsage{jobs: map[param.JobID]int64{}}
+func (s *Server) usage() MemoryUsage {
+	u := MemoryUsage{Jobs: map[param.JobID]int64{}}
 	s.mu.Lock()
 	for job, ranges := range s.mu.jobs {
 		for _, h := range ranges {
-			u.jobs[job] += h.bytes.Load()
+			u.Jobs[job] += h.bytes.Load()
 		}
 	}
 	s.mu.Unlock()
-	u.used, u.limit = s.memory.measure()
-	u.used = max(u.used, u.parameters()) // the system counts pages only when they are written
+	u.Used, u.Limit = s.memory.measure()
+	u.Used = max(u.Used, u.parameters()) // the system counts pages only when they are written
 	return u
 }
 
+// UsageFor returns the memory of the process. If fewer than so many bytes are free, it collects the garbage first.
+func (s *Server) UsageFor(bytes int64) MemoryUsage {
+	if s.memory.measure == nil {
+		return MemoryUsage{}
+	}
+	if u := s.usage(); u.Free() >= bytes {
+		return u
+	}
+	reclaim()
+	return s.usage()
+}
+
 // outOfMemory is the error of a job for which memory is short. more is what it has asked for, or 0.
-func (s *Server) outOfMemory(u memoryUsage, job param.JobID, more int64) error {
-	has := fmt.Sprintf("its parameters there take %s", megabytes(u.jobs[job]))
+func (s *Server) outOfMemory(u MemoryUsage, job param.JobID, more int64) error {
+	has := fmt.Sprintf("its parameters there take %s", megabytes(u.Jobs[job]))
 	if more > 0 {
 		has += fmt.Sprintf(" and it needs %s more", megabytes(more))
 	}
-	return param.Errorf(param.Full, "job %s is out of memory on parameter server %s: %s; those of other jobs take %s, and the node uses %s of %s, of which %s must stay free: "+
+	return param.Errorf(param.Full, "job %s is out of memory on parameter server %s: %s; those of other jobs take %s, and %v: "+
 		"add parameter servers or give them more memory, or make the model smaller (data.hash.bits, model.rank, model.dim, model.min_count)",
-		job, s.memory.node, has, megabytes(u.parameters()-u.jobs[job]), megabytes(u.used), megabytes(u.limit), megabytes(u.headroom()))
+		job, s.memory.node, has, megabytes(u.parameters()-u.Jobs[job]), u)
 }
 
 func megabytes(bytes int64) string { return fmt.Sprintf("%.0f MB", float64(bytes)/1e6) }
@@ -120,11 +137,7 @@ func (s *Server) CheckMemory(job param.JobID, bytes int64) error {
 
 func (s *Server) checkMemoryLocked(job param.JobID, bytes, reserved int64) error {
 	s.memory.growth.Store(0)
-	if s.usage().free() >= bytes+reserved {
-		return nil
-	}
-	reclaim()
-	if u := s.usage(); u.free() < bytes+reserved {
+	if u := s.UsageFor(bytes + reserved); u.Free() < bytes+reserved {
 		return s.outOfMemory(u, job, bytes)
 	}
 	return nil
@@ -179,18 +192,18 @@ func (s *Server) noteGrowth(bytes int64) {
 		return
 	}
 	u := s.usage()
-	if u.free() >= 0 {
+	if u.Free() >= 0 {
 		g.mu.excused = 0
-	} else if u.used > g.mu.excused {
+	} else if u.Used > g.mu.excused {
 		u = s.relieveLocked(u)
 	}
-	g.mu.checked = u.jobs
-	g.growth.Store(min(max(u.free()/2, minGrowth), maxGrowth))
+	g.mu.checked = u.Jobs
+	g.growth.Store(min(max(u.Free()/2, minGrowth), maxGrowth))
 }
 
 // relieveLocked collects the garbage of a server that overflows, and evicts a job unless that frees a good part of
 // the headroom again. With less, collections would follow each other and hold up all jobs. It returns the usage then.
-func (s *Server) relieveLocked(full memoryUsage) memoryUsage {
+func (s *Server) relieveLocked(full MemoryUsage) MemoryUsage {
 	g := &s.memory
 	job := g.victimLocked(full)
 	if job == "" && g.mu.excused == 0 {
@@ -198,21 +211,21 @@ func (s *Server) relieveLocked(full memoryUsage) memoryUsage {
 	}
 	reclaim()
 	u := s.usage()
-	if g.mu.excused = 0; job != "" && u.free() < u.headroom()/2 {
+	if g.mu.excused = 0; job != "" && u.Free() < u.headroom()/2 {
 		s.evict(job, s.outOfMemory(full, job, 0))
-		g.mu.excused = max(u.used, full.used) + u.headroom()/2
+		g.mu.excused = max(u.Used, full.Used) + u.headroom()/2
 	}
 	return u
 }
 
 // victimLocked returns the largest job that has grown since the last check, or the largest one if none has.
 // It is "" if all are small.
-func (g *memoryGuard) victimLocked(u memoryUsage) (culprit param.JobID) {
+func (g *memoryGuard) victimLocked(u MemoryUsage) (culprit param.JobID) {
 	most, growing := int64(0), false
-	for _, job := range slices.Sorted(maps.Keys(u.jobs)) {
-		bytes := u.jobs[job]
+	for _, job := range slices.Sorted(maps.Keys(u.Jobs)) {
+		bytes := u.Jobs[job]
 		grows := bytes > g.mu.checked[job]
-		if bytes >= u.limit/leastShare && (grows && !growing || grows == growing && bytes > most) {
+		if bytes >= u.Limit/leastShare && (grows && !growing || grows == growing && bytes > most) {
 			culprit, most, growing = job, bytes, grows
 		}
 	}

@@ -645,13 +645,14 @@ type Heartbeat struct {
 	Sequence        uint64                 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"`
 	Workers         []*WorkerStatus        `protobuf:"bytes,2,rep,name=workers,proto3" json:"workers,omitempty"`
 	Ranges          []*RangeStatus         `protobuf:"bytes,3,rep,name=ranges,proto3" json:"ranges,omitempty"`
-	Store           string                 `protobuf:"bytes,4,opt,name=store,proto3" json:"store,omitempty"`                                             // why the node waits for an object store or the like; empty: it does not
-	Idle            bool                   `protobuf:"varint,5,opt,name=idle,proto3" json:"idle,omitempty"`                                              // the node has no work, and is heard less often
-	Memory          int64                  `protobuf:"varint,6,opt,name=memory,proto3" json:"memory,omitempty"`                                          // bytes that the node uses
-	MemoryLimit     int64                  `protobuf:"varint,7,opt,name=memory_limit,json=memoryLimit,proto3" json:"memory_limit,omitempty"`             // and that it may use; 0: nobody knows
-	CertificateEnds int64                  `protobuf:"varint,8,opt,name=certificate_ends,json=certificateEnds,proto3" json:"certificate_ends,omitempty"` // seconds since 1970; 0: the cluster has no keys
-	CertificateLate bool                   `protobuf:"varint,9,opt,name=certificate_late,json=certificateLate,proto3" json:"certificate_late,omitempty"` // it should have been renewed by now
-	Resources       *Resources             `protobuf:"bytes,50,opt,name=resources,proto3" json:"resources,omitempty"`                                    // unset until they are measured
+	Store           string                 `protobuf:"bytes,4,opt,name=store,proto3" json:"store,omitempty"`                                                                              // why the node waits for an object store or the like; empty: it does not
+	Idle            bool                   `protobuf:"varint,5,opt,name=idle,proto3" json:"idle,omitempty"`                                                                               // the node has no work, and is heard less often
+	Memory          int64                  `protobuf:"varint,6,opt,name=memory,proto3" json:"memory,omitempty"`                                                                           // bytes that the node uses
+	MemoryLimit     int64                  `protobuf:"varint,7,opt,name=memory_limit,json=memoryLimit,proto3" json:"memory_limit,omitempty"`                                              // and that it may use; 0: nobody knows
+	CertificateEnds int64                  `protobuf:"varint,8,opt,name=certificate_ends,json=certificateEnds,proto3" json:"certificate_ends,omitempty"`                                  // seconds since 1970; 0: the cluster has no keys
+	CertificateLate bool                   `protobuf:"varint,9,opt,name=certificate_late,json=certificateLate,proto3" json:"certificate_late,omitempty"`                                  // it should have been renewed by now
+	Failed          map[string]*Fault      `protobuf:"bytes,10,rep,name=failed,proto3" json:"failed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by job: why the node has given up its work on it
+	Resources       *Resources             `protobuf:"bytes,50,opt,name=resources,proto3" json:"resources,omitempty"`                                                                     // unset until they are measured
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -747,6 +748,13 @@ func (x *Heartbeat) GetCertificateLate() bool {
 		return x.CertificateLate
 	}
 	return false
+}
+
+func (x *Heartbeat) GetFailed() map[string]*Fault {
+	if x != nil {
+		return x.Failed
+	}
+	return nil
 }
 
 func (x *Heartbeat) GetResources() *Resources {
@@ -5325,7 +5333,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03era\x18\x02 \x01(\x04R\x03era\x12\x16\n" +
 	"\x06ranges\x18\x03 \x03(\rR\x06ranges\x12\x1a\n" +
 	"\bprepared\x18\x04 \x01(\bR\bprepared\x121\n" +
-	"\aworkers\x18\x05 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\"\xf9\x02\n" +
+	"\aworkers\x18\x05 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\"\x80\x04\n" +
 	"\tHeartbeat\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x121\n" +
 	"\aworkers\x18\x02 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\x12.\n" +
@@ -5335,8 +5343,13 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x06memory\x18\x06 \x01(\x03R\x06memory\x12!\n" +
 	"\fmemory_limit\x18\a \x01(\x03R\vmemoryLimit\x12)\n" +
 	"\x10certificate_ends\x18\b \x01(\x03R\x0fcertificateEnds\x12)\n" +
-	"\x10certificate_late\x18\t \x01(\bR\x0fcertificateLate\x122\n" +
-	"\tresources\x182 \x01(\v2\x14.parley.v1.ResourcesR\tresources\"\xb4\x01\n" +
+	"\x10certificate_late\x18\t \x01(\bR\x0fcertificateLate\x128\n" +
+	"\x06failed\x18\n" +
+	" \x03(\v2 .parley.v1.Heartbeat.FailedEntryR\x06failed\x122\n" +
+	"\tresources\x182 \x01(\v2\x14.parley.v1.ResourcesR\tresources\x1aK\n" +
+	"\vFailedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
+	"\x05value\x18\x02 \x01(\v2\x10.parley.v1.FaultR\x05value:\x028\x01\"\xb4\x01\n" +
 	"\tResources\x12\x10\n" +
 	"\x03cpu\x18\x01 \x01(\x01R\x03cpu\x12\x14\n" +
 	"\x05cores\x18\x02 \x01(\rR\x05cores\x12\x12\n" +
@@ -5712,7 +5725,7 @@ func file_parley_v1_control_proto_rawDescGZIP() []byte {
 	return file_parley_v1_control_proto_rawDescData
 }
 
-var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
+var file_parley_v1_control_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
 var file_parley_v1_control_proto_goTypes = []any{
 	(*AgentMessage)(nil),       // 0: parley.v1.AgentMessage
 	(*Hello)(nil),              // 1: parley.v1.Hello
@@ -5775,11 +5788,12 @@ var file_parley_v1_control_proto_goTypes = []any{
 	(*Deliver)(nil),            // 58: parley.v1.Deliver
 	(*StreamOrder)(nil),        // 59: parley.v1.StreamOrder
 	(*StreamReport)(nil),       // 60: parley.v1.StreamReport
-	nil,                        // 61: parley.v1.Snapped.PartsEntry
-	nil,                        // 62: parley.v1.Summary.ConfusionEntry
-	(*Spent)(nil),              // 63: parley.v1.Spent
-	(*Fault)(nil),              // 64: parley.v1.Fault
-	(*Claim)(nil),              // 65: parley.v1.Claim
+	nil,                        // 61: parley.v1.Heartbeat.FailedEntry
+	nil,                        // 62: parley.v1.Snapped.PartsEntry
+	nil,                        // 63: parley.v1.Summary.ConfusionEntry
+	(*Spent)(nil),              // 64: parley.v1.Spent
+	(*Fault)(nil),              // 65: parley.v1.Fault
+	(*Claim)(nil),              // 66: parley.v1.Claim
 }
 var file_parley_v1_control_proto_depIdxs = []int32{
 	1,  // 0: parley.v1.AgentMessage.hello:type_name -> parley.v1.Hello
@@ -5807,82 +5821,84 @@ var file_parley_v1_control_proto_depIdxs = []int32{
 	6,  // 22: parley.v1.Holding.workers:type_name -> parley.v1.WorkerStatus
 	6,  // 23: parley.v1.Heartbeat.workers:type_name -> parley.v1.WorkerStatus
 	7,  // 24: parley.v1.Heartbeat.ranges:type_name -> parley.v1.RangeStatus
-	5,  // 25: parley.v1.Heartbeat.resources:type_name -> parley.v1.Resources
-	63, // 26: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
-	8,  // 27: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
-	9,  // 28: parley.v1.Tally.step:type_name -> parley.v1.Step
-	64, // 29: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
-	27, // 30: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
-	64, // 31: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
-	64, // 32: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
-	64, // 33: parley.v1.Created.fault:type_name -> parley.v1.Fault
-	15, // 34: parley.v1.Probed.found:type_name -> parley.v1.Found
-	64, // 35: parley.v1.Probed.fault:type_name -> parley.v1.Fault
-	16, // 36: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
-	64, // 37: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
-	64, // 38: parley.v1.Copied.fault:type_name -> parley.v1.Fault
-	64, // 39: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
-	16, // 40: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
-	61, // 41: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
-	64, // 42: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
-	16, // 43: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
-	64, // 44: parley.v1.Committed.fault:type_name -> parley.v1.Fault
-	64, // 45: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
-	25, // 46: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
-	64, // 47: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
-	64, // 48: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
-	63, // 49: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
-	27, // 50: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
-	29, // 51: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
-	64, // 52: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
-	62, // 53: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
-	64, // 54: parley.v1.Saved.fault:type_name -> parley.v1.Fault
-	33, // 55: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
-	34, // 56: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
-	35, // 57: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
-	38, // 58: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
-	39, // 59: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
-	49, // 60: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
-	50, // 61: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
-	52, // 62: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
-	53, // 63: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
-	54, // 64: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
-	56, // 65: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
-	55, // 66: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
-	37, // 67: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
-	40, // 68: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
-	41, // 69: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
-	42, // 70: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
-	45, // 71: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
-	46, // 72: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
-	47, // 73: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
-	57, // 74: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
-	58, // 75: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
-	43, // 76: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
-	44, // 77: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
-	2,  // 78: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
-	59, // 79: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
-	36, // 80: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
-	36, // 81: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
-	27, // 82: parley.v1.Fit.units:type_name -> parley.v1.Unit
-	48, // 83: parley.v1.Create.ranges:type_name -> parley.v1.Range
-	16, // 84: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
-	16, // 85: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
-	16, // 86: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
-	25, // 87: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
-	51, // 88: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
-	51, // 89: parley.v1.Release.workers:type_name -> parley.v1.Assignment
-	27, // 90: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
-	65, // 91: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
-	54, // 92: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
-	64, // 93: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
-	0,  // 94: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
-	32, // 95: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
-	95, // [95:96] is the sub-list for method output_type
-	94, // [94:95] is the sub-list for method input_type
-	94, // [94:94] is the sub-list for extension type_name
-	94, // [94:94] is the sub-list for extension extendee
-	0,  // [0:94] is the sub-list for field type_name
+	61, // 25: parley.v1.Heartbeat.failed:type_name -> parley.v1.Heartbeat.FailedEntry
+	5,  // 26: parley.v1.Heartbeat.resources:type_name -> parley.v1.Resources
+	64, // 27: parley.v1.WorkerStatus.spent:type_name -> parley.v1.Spent
+	8,  // 28: parley.v1.RangeStatus.tallies:type_name -> parley.v1.Tally
+	9,  // 29: parley.v1.Tally.step:type_name -> parley.v1.Step
+	65, // 30: parley.v1.Scanned.fault:type_name -> parley.v1.Fault
+	27, // 31: parley.v1.Fitted.unit:type_name -> parley.v1.Unit
+	65, // 32: parley.v1.Fitted.fault:type_name -> parley.v1.Fault
+	65, // 33: parley.v1.Prepared.fault:type_name -> parley.v1.Fault
+	65, // 34: parley.v1.Created.fault:type_name -> parley.v1.Fault
+	15, // 35: parley.v1.Probed.found:type_name -> parley.v1.Found
+	65, // 36: parley.v1.Probed.fault:type_name -> parley.v1.Fault
+	16, // 37: parley.v1.Found.name:type_name -> parley.v1.CheckpointName
+	65, // 38: parley.v1.Yielded.fault:type_name -> parley.v1.Fault
+	65, // 39: parley.v1.Copied.fault:type_name -> parley.v1.Fault
+	65, // 40: parley.v1.Promoted.fault:type_name -> parley.v1.Fault
+	16, // 41: parley.v1.Snapped.name:type_name -> parley.v1.CheckpointName
+	62, // 42: parley.v1.Snapped.parts:type_name -> parley.v1.Snapped.PartsEntry
+	65, // 43: parley.v1.Snapped.fault:type_name -> parley.v1.Fault
+	16, // 44: parley.v1.Committed.name:type_name -> parley.v1.CheckpointName
+	65, // 45: parley.v1.Committed.fault:type_name -> parley.v1.Fault
+	65, // 46: parley.v1.Delivered.fault:type_name -> parley.v1.Fault
+	25, // 47: parley.v1.Fenced.fences:type_name -> parley.v1.Fence
+	65, // 48: parley.v1.Fenced.fault:type_name -> parley.v1.Fault
+	65, // 49: parley.v1.WorkerEnd.fault:type_name -> parley.v1.Fault
+	64, // 50: parley.v1.WorkerEnd.spent:type_name -> parley.v1.Spent
+	27, // 51: parley.v1.Evaluated.unit:type_name -> parley.v1.Unit
+	29, // 52: parley.v1.Evaluated.summary:type_name -> parley.v1.Summary
+	65, // 53: parley.v1.Evaluated.fault:type_name -> parley.v1.Fault
+	63, // 54: parley.v1.Summary.confusion:type_name -> parley.v1.Summary.ConfusionEntry
+	65, // 55: parley.v1.Saved.fault:type_name -> parley.v1.Fault
+	33, // 56: parley.v1.CoordinatorMessage.welcome:type_name -> parley.v1.Welcome
+	34, // 57: parley.v1.CoordinatorMessage.ack:type_name -> parley.v1.HeartbeatAck
+	35, // 58: parley.v1.CoordinatorMessage.scan:type_name -> parley.v1.Scan
+	38, // 59: parley.v1.CoordinatorMessage.prepare:type_name -> parley.v1.Prepare
+	39, // 60: parley.v1.CoordinatorMessage.create:type_name -> parley.v1.Create
+	49, // 61: parley.v1.CoordinatorMessage.fence:type_name -> parley.v1.FenceOrder
+	50, // 62: parley.v1.CoordinatorMessage.assign:type_name -> parley.v1.Assign
+	52, // 63: parley.v1.CoordinatorMessage.release:type_name -> parley.v1.Release
+	53, // 64: parley.v1.CoordinatorMessage.evaluate:type_name -> parley.v1.Evaluate
+	54, // 65: parley.v1.CoordinatorMessage.save:type_name -> parley.v1.Save
+	56, // 66: parley.v1.CoordinatorMessage.end:type_name -> parley.v1.End
+	55, // 67: parley.v1.CoordinatorMessage.poll:type_name -> parley.v1.Poll
+	37, // 68: parley.v1.CoordinatorMessage.fit:type_name -> parley.v1.Fit
+	40, // 69: parley.v1.CoordinatorMessage.probe:type_name -> parley.v1.Probe
+	41, // 70: parley.v1.CoordinatorMessage.route:type_name -> parley.v1.Route
+	42, // 71: parley.v1.CoordinatorMessage.yield:type_name -> parley.v1.Yield
+	45, // 72: parley.v1.CoordinatorMessage.snapshot:type_name -> parley.v1.Snapshot
+	46, // 73: parley.v1.CoordinatorMessage.commit:type_name -> parley.v1.Commit
+	47, // 74: parley.v1.CoordinatorMessage.drained:type_name -> parley.v1.Drained
+	57, // 75: parley.v1.CoordinatorMessage.forget:type_name -> parley.v1.Forget
+	58, // 76: parley.v1.CoordinatorMessage.deliver:type_name -> parley.v1.Deliver
+	43, // 77: parley.v1.CoordinatorMessage.copy:type_name -> parley.v1.CopyOrder
+	44, // 78: parley.v1.CoordinatorMessage.promote:type_name -> parley.v1.Promote
+	2,  // 79: parley.v1.CoordinatorMessage.piece:type_name -> parley.v1.Piece
+	59, // 80: parley.v1.CoordinatorMessage.stream:type_name -> parley.v1.StreamOrder
+	36, // 81: parley.v1.Scan.train:type_name -> parley.v1.SharedScan
+	36, // 82: parley.v1.Scan.test:type_name -> parley.v1.SharedScan
+	27, // 83: parley.v1.Fit.units:type_name -> parley.v1.Unit
+	48, // 84: parley.v1.Create.ranges:type_name -> parley.v1.Range
+	16, // 85: parley.v1.Create.from:type_name -> parley.v1.CheckpointName
+	16, // 86: parley.v1.Snapshot.name:type_name -> parley.v1.CheckpointName
+	16, // 87: parley.v1.Commit.name:type_name -> parley.v1.CheckpointName
+	25, // 88: parley.v1.FenceOrder.fences:type_name -> parley.v1.Fence
+	51, // 89: parley.v1.Assign.workers:type_name -> parley.v1.Assignment
+	51, // 90: parley.v1.Release.workers:type_name -> parley.v1.Assignment
+	27, // 91: parley.v1.Evaluate.units:type_name -> parley.v1.Unit
+	66, // 92: parley.v1.Deliver.claim:type_name -> parley.v1.Claim
+	54, // 93: parley.v1.StreamOrder.save:type_name -> parley.v1.Save
+	65, // 94: parley.v1.StreamReport.fault:type_name -> parley.v1.Fault
+	65, // 95: parley.v1.Heartbeat.FailedEntry.value:type_name -> parley.v1.Fault
+	0,  // 96: parley.v1.Control.Session:input_type -> parley.v1.AgentMessage
+	32, // 97: parley.v1.Control.Session:output_type -> parley.v1.CoordinatorMessage
+	97, // [97:98] is the sub-list for method output_type
+	96, // [96:97] is the sub-list for method input_type
+	96, // [96:96] is the sub-list for extension type_name
+	96, // [96:96] is the sub-list for extension extendee
+	0,  // [0:96] is the sub-list for field type_name
 }
 
 func init() { file_parley_v1_control_proto_init() }
@@ -5948,7 +5964,7 @@ func file_parley_v1_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_control_proto_rawDesc), len(file_parley_v1_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   63,
+			NumMessages:   64,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

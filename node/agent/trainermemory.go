@@ -1,0 +1,117 @@
+package agent
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"parley/internal/param"
+	"parley/ps/psserver"
+)
+
+// trainerMemory keeps a job's work on a trainer below the node's memory limit, since the system would otherwise kill
+// the node with all its jobs. Large allocations ask first (Require). What grows gradually, such as dictionaries, is
+// watched. It implements trainer.MemoryGuard, and is safe for concurrent use.
+type trainerMemory struct {
+	runner   *jobRunner
+	watching sync.Once
+	began    atomic.Int64          // when the watch did, in nanoseconds; 0 before
+	required atomic.Int64          // the largest allocation that has asked
+	failure  atomic.Pointer[error] // heartbeats tell it until the coordinator ends the job
+}
+
+const (
+	// negligibleBytes are not checked: a small job goes on beside whatever fills the node.
+	negligibleBytes = 1 << 20
+	// The memory is looked at before it can have filled up at fillRate bytes a second, within these bounds.
+	fillRate, minWatchInterval, maxWatchInterval = 4 << 30, 5 * time.Millisecond, time.Second
+	// freeingTime is how long the memory of a failed job may take to be freed. No other job fails for it meanwhile.
+	freeingTime = 3 * time.Second
+)
+
+// Limit implements trainer.MemoryGuard.
+func (m *trainerMemory) Limit() (limit int64) {
+	if measure := m.runner.agent.config.Memory; measure != nil {
+		_, limit = measure()
+	}
+	return limit
+}
+
+// Require implements trainer.MemoryGuard.
+func (m *trainerMemory) Require(bytes int64, purpose, advice string) error {
+	if bytes <= negligibleBytes {
+		return nil
+	}
+	m.required.Store(max(m.required.Load(), bytes))
+	if u := m.runner.agent.config.Ranges.UsageFor(bytes); u.Free() < bytes {
+		return m.fail(fmt.Sprintf("it needs %.0f MB more for %s, and %v", float64(bytes)/1e6, purpose, u), advice)
+	}
+	return nil
+}
+
+// watch starts to watch the node's memory until the job ends, unless that has begun.
+func (m *trainerMemory) watch() {
+	w := m.runner
+	if w.agent.config.Memory == nil {
+		return
+	}
+	m.watching.Do(func() {
+		m.began.Store(time.Now().UnixNano())
+		w.group.Go(func() {
+			for wait := minWatchInterval; ; wait = m.check() {
+				select {
+				case <-w.ctx.Done():
+					return
+				case <-time.After(wait):
+				}
+			}
+		})
+	})
+}
+
+// check fails the job if the node is full and the job is its largest. It returns when to check again.
+func (m *trainerMemory) check() time.Duration {
+	a := m.runner.agent
+	if time.Now().UnixNano() < a.freedBy.Load() {
+		return freeingTime / 10
+	}
+	u := a.config.Ranges.UsageFor(0)
+	if u.Free() < 0 && a.largestJob(u) == m.runner.id {
+		m.fail(u.String(), "lower run.batch, or make the model smaller (data.hash.bits, model.rank, model.dim, model.min_count, fewer categories and terms)")
+	}
+	return min(max(time.Duration(min(u.Free(), fillRate))*time.Second/fillRate, minWatchInterval), maxWatchInterval)
+}
+
+// largestJob returns the job with the most memory that is known of, in its ranges and on this trainer. Among equals it is
+// the one that began last.
+func (a *Agent) largestJob(u psserver.MemoryUsage) (largest param.JobID) {
+	var most, latest int64
+	for _, w := range a.runners() {
+		bytes, began := u.Jobs[w.id]+w.memory.required.Load(), w.memory.began.Load()
+		if largest == "" || bytes > most || bytes == most && began > latest {
+			largest, most, latest = w.id, bytes, began
+		}
+	}
+	return largest
+}
+
+// fail ends the job's work on this node, and has the coordinator told at once.
+func (m *trainerMemory) fail(what, advice string) error {
+	w, a := m.runner, m.runner.agent
+	where := "on trainer " + string(a.config.Node)
+	if a.config.Embedded { // whose servers use the same memory
+		where = "in this process"
+	}
+	err := param.Errorf(param.Full, "job %s is out of memory %s: %s: give the node more memory, or %s", w.id, where, what, advice)
+	if m.failure.CompareAndSwap(nil, &err) {
+		a.freedBy.Store(time.Now().Add(freeingTime).UnixNano())
+		w.cancel(err)
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		if a.mu.session != nil {
+			a.mu.session.beatNow()
+		}
+	}
+	return err
+}

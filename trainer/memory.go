@@ -1,0 +1,92 @@
+package trainer
+
+import (
+	"fmt"
+	"sync"
+)
+
+// MemoryGuard keeps a host within the memory of its node.
+type MemoryGuard interface {
+	// Limit returns how many bytes the node may use in all, or 0 if that is unknown.
+	Limit() int64
+	// Require returns an error unless so many more bytes are free, and has then failed the job. purpose
+	// and advice are for the message.
+	Require(bytes int64, purpose, advice string) error
+}
+
+// memoryBudget asks a host's MemoryGuard before the large allocations of its rounds. Their buffers are reused,
+// so it asks only for what exceeds the largest round so far. It is safe for concurrent use.
+type memoryBudget struct {
+	guard MemoryGuard // nil: there is no limit
+	limit int64       // of the guard when the job began, or 0
+	mu    sync.Mutex
+	round int64 // bytes of the largest round
+	err   error // of a round that did not fit
+}
+
+func (b *memoryBudget) require(bytes int64, purpose, advice string) error {
+	if b.guard == nil {
+		return nil
+	}
+	return b.guard.Require(bytes, purpose, advice)
+}
+
+// requireRound returns the bytes of the largest round, including this one.
+func (b *memoryBudget) requireRound(bytes, keys int64, purpose, advice string) (largest int64, err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.err == nil && bytes > b.round {
+		b.err, b.round = b.require(bytes-b.round, fmt.Sprintf(purpose, keys), advice), bytes
+	}
+	return b.round, b.err
+}
+
+// failure returns the error of a round that did not fit, if there was one.
+func (b *memoryBudget) failure() error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.err
+}
+
+const (
+	// batchCopies is how often a trainer has the floats of a batch: as they arrive, as the model's state, and as they are pushed.
+	batchCopies = 3
+	// batchBytesPerCore is what the batches of a core may take together.
+	batchBytesPerCore = 96 << 20
+)
+
+func (h *Host) batchBytes(keys int64) int64 { return batchCopies * 4 * keys * int64(h.config.Pulled) }
+
+// blockLimit returns how many batches of a size the host works on at a time. That is at least one for each core, unless
+// they would take more than a third of the node's memory.
+func (h *Host) blockLimit(batchBytes int64) int {
+	cores := cap(h.builders)
+	room := int64(cores) * max(batchBytes, batchBytesPerCore)
+	if h.memory.limit > 0 {
+		room = min(room, h.memory.limit/3)
+	}
+	return int(max(1, min(int64(blocksFor(h.config.Plan.Job.Run.Batch, cores)), room/max(1, batchBytes))))
+}
+
+// maxBatchKeys returns how many parameters a batch has if none of its rows share a column.
+func (h *Host) maxBatchKeys() int64 {
+	p := h.config.Plan
+	return min(int64(p.Keys), int64(p.Job.Run.Batch)*p.RowValues()*int64(p.Width))
+}
+
+// admitBatch checks the memory for a batch with so many parameters, and adapts the number of batches at a time to it.
+func (h *Host) admitBatch(keys int) error {
+	largest, err := h.memory.requireRound(h.batchBytes(int64(keys)), int64(keys), "the %d parameters of a batch", "lower run.batch")
+	if err == nil && largest > 0 {
+		h.blocks.setLimit(h.blockLimit(largest))
+	}
+	return err
+}
+
+// admitFullBatch checks the memory for a round of a full-batch method: each parameter has its offset, its floats as they arrive
+// and as the state, a float64 sum, and what is pushed of that.
+func (h *Host) admitFullBatch(keys int64) error {
+	_, err := h.memory.requireRound(keys*(4+2*4*int64(h.config.Pulled)+8+4), keys, "the %d parameters that a full-batch method has on each trainer",
+		"use a mini-batch optimizer such as adagrad where the model has one")
+	return err
+}
