@@ -1,7 +1,6 @@
 """A cluster of processes with several servers, and the peak memory of each process. Needs Linux."""
 
 import json
-import math
 import os
 import subprocess
 import time
@@ -9,7 +8,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from cluster import Cluster, Failed, Node, process, train_command, wait_for
+from cluster import Cluster, Failed, Node, docker, process, train_command, wait_for
 
 MB = 1e6
 
@@ -36,15 +35,31 @@ def measure(command: list[str]) -> dict[str, float]:
 
 
 class Servers(Cluster):
-    """A coordinator, two trainers and several servers. A job fails if a server is seen above the limit."""
+    """A coordinator, two trainers and several servers. A job fails if a server is seen above the limit.
 
-    def __init__(self, binary: Path, work: Path, limit: float = math.inf) -> None:
+    With enforce, each server is in a Docker container with that limit.
+    """
+
+    def __init__(self, binary: Path, work: Path, limit: int = 1 << 62, enforce: bool = False) -> None:
         super().__init__(binary, work)
-        self.limit = limit
+        self.limit, self.enforce, self.image = limit, enforce, f"parley-large-{os.getpid()}"
         self.address, self.output = f"127.0.0.1:{self.port}", self.directory / "out"
         self.peaks: dict[str, int] = {}  # by role
         self.peak_phases: dict[str, str] = {}
         self.phases: dict[str, float] = {}  # seconds, of the last command
+
+    def start_node(self, role: str, directory: Path) -> int:
+        if role != "ps" or not self.enforce:
+            return super().start_node(role, directory)
+        # In the host's process namespace the agent is not process 1, which would start a child.
+        options = ["--network", "host", "--pid", "host", "--user", f"{os.getuid()}:{os.getgid()}"]
+        options += [f"--memory={self.limit}", f"--memory-swap={self.limit}", "-e", f"TMPDIR={directory}"]
+        options += ["-v", f"{self.binary}:/parley:ro", "-v", f"{self.directory}:{self.directory}"]
+        agent = ["/parley", "agent", "--roles", role, "--data-dir", str(directory), "--join", self.address]
+        agent += ["--bind", "127.0.0.1:0", "--gossip", "127.0.0.1:0"]
+        container = docker("run", "--detach", *options, self.image, *agent)
+        self.callback(docker, "rm", "--force", container)
+        return int(docker("inspect", "--format", "{{.State.Pid}}", container))
 
     def add(self, role: str) -> Node:
         directory = self.directory / f"{role}-{len(self.nodes)}"
@@ -53,6 +68,9 @@ class Servers(Cluster):
         return self.nodes[-1]
 
     def start(self, servers: int) -> None:
+        if self.enforce:
+            docker("import", "-", self.image, stdin=bytes(1024))  # an empty tar archive
+            self.callback(docker, "rmi", self.image)
         self.add("coordinator")
         wait_for("the coordinator", lambda: self.get("members"))
         for role in ["ps"] * servers + ["trainer"] * 2:

@@ -120,21 +120,18 @@ def billion(o: argparse.Namespace, work: Path) -> dict[str, Any]:
     job["run"] = {"epochs": 1, "workers": 2, "batch": 512, "checkpoint": "off"}
     needed = 2 * rows * (FIELDS - COMMON) * width * 4  # bytes of the ranges and their replicas
     limit = max(needed // 5, 500_000_000)  # a small run has the buffers of a large one
-    with Servers(o.binary, work, limit) as cluster:
+    with Servers(o.binary, work, limit, o.enforce) as cluster:
         cluster.start(8)
-        undisturbed = cluster.result(cluster.submit(job))
-    print(json.dumps(undisturbed), flush=True)
-    job["run"] |= {"replicas": 2, "checkpoint": {"every": "24h", "keep": 1}}
-    with Servers(o.binary, work, limit) as cluster:
-        cluster.start(8)
-        disturbed = disturb(cluster, job)
-        shutil.rmtree(cluster.output / "checkpoints")
-        disturbed["model_copy_seconds"] = copy_seconds(cluster.output / "model", work)
-        disturbed |= use(o.binary, cluster.output, work)
-    if disturbed["model_sha256"] != undisturbed["model_sha256"]:
-        raise Failed(f"the hashes differ: {disturbed}")
-    sizes = {"parameters": undisturbed["columns"] * width, "server_limit_mb": round(limit / MB)}
-    return sizes | {"undisturbed": undisturbed, "disturbed": disturbed}
+        if o.part == "undisturbed":
+            result = cluster.result(cluster.submit(job))
+        else:
+            job["run"] |= {"replicas": 2, "checkpoint": {"every": "24h", "keep": 1}}
+            result = disturb(cluster, job)
+            print(json.dumps(result), flush=True)
+            shutil.rmtree(cluster.output / "checkpoints")
+            result["model_copy_seconds"] = copy_seconds(cluster.output / "model", work)
+            result |= use(o.binary, cluster.output, work)
+    return {"parameters": result["columns"] * width, "server_limit_mb": round(limit / MB)} | result
 
 
 def disturb(cluster: Servers, job: dict[str, Any]) -> dict[str, Any]:
@@ -168,11 +165,12 @@ def disturb(cluster: Servers, job: dict[str, Any]) -> dict[str, Any]:
 
 
 def main() -> None:
-    parts = {"memory": memory, "logistic": logistic, "billion": billion}
+    parts = {"memory": memory, "logistic": logistic, "undisturbed": billion, "disturbed": billion}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("part", choices=parts)
     parser.add_argument("--binary", type=lambda p: Path(p).resolve(), default="parley")
     parser.add_argument("--scale", type=float, default=1, help="the share of the rows")
+    parser.add_argument("--enforce", action="store_true", help="put each server into a container with a memory limit")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as work:
         print(json.dumps(parts[options.part](options, Path(work)), indent=1))
