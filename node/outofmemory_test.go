@@ -33,15 +33,15 @@ func TestTrainerOutOfMemory(t *testing.T) {
 	wide := distinctRows(t)
 	c := &testCluster{t: t, network: &gatedNetwork{Network: rpc.NewInProcess()}}
 	c.start("coordinator", "ps")
-	c.memory = func() (used, limit int64) { return 1e6, 6e6 }
+	c.memory = func() (used, limit int64) { return 1e6, 12e6 }
 	c.add("small", "trainer")
-	const fm = "model={kind: fm, loss: logistic, rank: 7, l2: 0}"
+	const fm = "model={kind: fm, loss: logistic, rank: 15, l2: 0}"
 	for want, overrides := range map[string][]string{
-		"it needs 23 MB more for the 960008 parameters of a batch, and the node uses 1 MB of 6 MB": {fm, "optimizer=adagrad", "run.batch=4000"},
-		"that a full-batch method has on each trainer, and the node uses 1 MB of 6 MB":             {"model={kind: softmax}", "optimizer=lbfgs"},
-		"it needs 8 MB more for the model that it evaluates":                                       {fm, "optimizer=sgd", "run.batch=500"},
+		"it needs 46 MB more for the 1920016 parameters of a batch, and the node uses 1 MB of 12 MB": {fm, "optimizer=adagrad", "run.batch=4000", "run.epochs=1"},
+		"that a full-batch method has on each trainer, and the node uses 1 MB of 12 MB":              {"model={kind: fm, loss: logistic, rank: 15}", "optimizer=stagewise", "run={}"},
+		"it needs 15 MB more for the model that it evaluates":                                        {fm, "optimizer=sgd", "run.batch=500", "run.epochs=1"},
 	} {
-		o, _ := c.follow(jobOf(t, wide, append(overrides, "run.workers=1", "run.epochs=1")...), nil)
+		o, _ := c.follow(jobOf(t, wide, append(overrides, "run.workers=1")...), nil)
 		if fault := rpc.FromFault(o.GetFault()); param.KindOf(fault) != param.Full || !strings.Contains(fault.Error(), want) {
 			t.Errorf("%v ends with %v", overrides, fault)
 		}

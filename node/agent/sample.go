@@ -53,7 +53,7 @@ func (w *jobRunner) statistics(d *datashard.Dataset, j *job.Job, train *plan.Man
 		sample.RemoveOffset(labels == kind.Numbers)
 	}
 	if err := w.requireForSample(sample); err != nil {
-		return found, cmp.Or(background.Wait(), err)
+		return found, err
 	}
 	found.Statistics, found.Warnings = selfcheck.OfSample(sample, labels, d)
 	if s := found.Statistics; s != nil {
