@@ -27,7 +27,7 @@ type Model struct {
 
 // New reads a model. It does not compare hashes.
 func New(stored *artifact.Model) (*Model, error) {
-	scorer, err := NewScorer(stored)
+	scorer, err := newScorer(stored)
 	if err != nil {
 		return nil, err
 	}

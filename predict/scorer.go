@@ -42,8 +42,17 @@ type Scorer struct {
 	quoted      []string // Classes in JSON
 }
 
-// NewScorer reads the parameters of a model, or maps those of a large one.
+// NewScorer reads the parameters of a model, or maps those of a large one after checking its hashes.
 func NewScorer(stored *artifact.Model) (*Scorer, error) {
+	if stored.IsLarge() {
+		if _, err := artifact.Verify(stored.Dir()); err != nil {
+			return nil, err
+		}
+	}
+	return newScorer(stored)
+}
+
+func newScorer(stored *artifact.Model) (*Scorer, error) {
 	j, err := stored.MadeBy()
 	if err != nil {
 		return nil, err
