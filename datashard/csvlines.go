@@ -14,6 +14,7 @@ import (
 type csvLines struct {
 	lines     [][]byte
 	formatted table.Column
+	legacy    bool // numbers are written by table.AppendLegacyNumber
 }
 
 // of returns the rows of a batch, each with some empty cells after its own, and a newline.
@@ -59,6 +60,8 @@ func (w *csvLines) format(c *table.Column) csvCells {
 	for row := range c.Len() {
 		if starts = append(starts, uint32(len(text))); c.Kind == table.Text && !c.IsMissing(row) {
 			text = csv.AppendCell(text, c.Cell(row), ',', false)
+		} else if w.legacy && c.Kind == table.Number && !c.IsMissing(row) {
+			text = table.AppendLegacyNumber(text, c.Numbers[row])
 		} else {
 			text = c.AppendText(text, row)
 		}

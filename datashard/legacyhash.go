@@ -155,7 +155,7 @@ type rowBatchFunc func() (rows int, line func(dst []byte, row int) []byte, err e
 
 func tableLines(c *columnar.File) rowBatchFunc {
 	var b table.Batch
-	var lines csvLines
+	lines := csvLines{legacy: true}
 	c.KeepCodes(blockRows)
 	want := firstColumns(len(c.Schema().Fields))
 	return func() (int, func([]byte, int) []byte, error) {

@@ -17,6 +17,8 @@ type Cell struct {
 	Missing bool
 	// Plain says that the text is a number as programs write them, whatever the training data was like.
 	Plain bool
+	// Binary says that Text is what table.AppendNumber makes of a binary number.
+	Binary bool
 	// Zone is that of a time of a typed file, as in table.Column. It is the same in all rows.
 	Zone string
 }
@@ -29,7 +31,7 @@ func Float(room []byte, x float64, bits int) Cell {
 	case bits == 32 && x != math.Trunc(x): // the shortest text is what somebody has meant: 0.1, not 0.10000000149
 		return Cell{Text: strconv.AppendFloat(room[:0], x, 'g', -1, 32), Plain: true}
 	}
-	return Cell{Text: table.AppendNumber(room[:0], x), Plain: true}
+	return Cell{Text: table.AppendNumber(room[:0], x), Plain: true, Binary: true}
 }
 
 // A batch is full with so many rows, or bytes of cells. It stays in the processor's cache.

@@ -2,6 +2,7 @@ package predict
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"parley/internal/feature"
@@ -49,6 +50,10 @@ func (r *RowEncoder) setInput(i int, c Cell) {
 // put sets the cell of an input in the current row.
 func (r *RowEncoder) put(i int, c Cell) {
 	column, row, start := &r.fields.cells[i], r.count-r.first, len(r.text)
+	if c.Binary && len(c.Text) >= 16 && r.schema.transform.HasLegacyNumbers() {
+		x, _ := strconv.ParseFloat(string(c.Text), 64)
+		c.Text = table.AppendLegacyNumber(nil, x)
+	}
 	r.appendText(c.Text)
 	column.Start, column.End = append(column.Start[:row], uint32(start)), append(column.End[:row], uint32(len(r.text)))
 	column.Missing, column.Plain = append(column.Missing[:row], c.Missing), append(column.Plain[:row], c.Plain)

@@ -54,6 +54,9 @@ type CellRules struct {
 	Units              []string // signs that a formatted number may have
 }
 
+// HasLegacyNumbers reports whether t knows binary numbers by the text of table.AppendLegacyNumber.
+func (t *Transform) HasLegacyNumbers() bool { return t.recipe.Rules < 4 }
+
 // CellRules returns how t reads cells.
 func (t *Transform) CellRules() CellRules {
 	r := &t.recipe

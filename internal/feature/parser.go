@@ -162,6 +162,8 @@ func (in *batchParser) cell(column, row int) []byte {
 		in.scratch = append(in.scratch[:0], missing...)
 	case c.Kind == table.Text:
 		return c.Cell(row)
+	case c.Kind == table.Number && in.binding.Rules < 4:
+		in.scratch = table.AppendLegacyNumber(in.scratch[:0], c.Numbers[row])
 	default:
 		in.scratch = c.AppendText(in.scratch[:0], row)
 	}

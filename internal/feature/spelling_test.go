@@ -3,7 +3,9 @@ package feature
 import (
 	"testing"
 
+	"parley/internal/batch"
 	"parley/internal/job"
+	"parley/internal/table"
 )
 
 // TestNamesSpeltOtherwise: the same name counts in a file that another program has written.
@@ -37,4 +39,25 @@ func TestHashedNamesSpeltOtherwise(t *testing.T) {
 	first, _ := a.apply(t, tr)
 	second, _ := b.apply(t, tr)
 	same(t, first, second)
+}
+
+// TestHashedLongIntegers: an id of 16 digits has one hash as text and as a number of a typed file. Earlier rules keep theirs.
+func TestHashedLongIntegers(t *testing.T) {
+	for rules, text := range map[int]string{Rules: "1000000001234567", 3: "1.000000001234567e+15"} {
+		a := parse("c", text)
+		tr, err := a.plan(t, Spec{Rules: rules, Hash: &job.Hash{Bits: 20}, Features: []job.Feature{{Category: "c"}}}).Unfitted()
+		if err != nil {
+			t.Fatal(err)
+		}
+		want, _ := a.apply(t, tr)
+		applier, err := tr.BindUnlabeled([]string{"c"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got batch.CSR
+		applier.Apply(&got, &table.Batch{Rows: 1, Columns: []table.Column{{Kind: table.Number, Numbers: []float64{1000000001234567}}}})
+		if len(got.Columns) != 1 || got.Columns[0] != want.Columns[0] {
+			t.Errorf("rules %d: columns %v, and %v of the text", rules, got.Columns, want.Columns)
+		}
+	}
 }

@@ -19,9 +19,9 @@ func (c *Column) AppendText(dst []byte, i int) []byte {
 }
 
 // AppendNumber appends a number as the shortest text that reads back as it, whole
-// numbers without a point or exponent.
+// numbers up to 2^53 without a point or exponent.
 func AppendNumber(dst []byte, x float64) []byte {
-	if -1e15 < x && x < 1e15 && x == float64(int64(x)) {
+	if -1<<53 <= x && x <= 1<<53 && x == float64(int64(x)) {
 		return strconv.AppendInt(dst, int64(x), 10)
 	}
 	if -1e6 < x && x < 1e6 { // most numbers have few digits, and strconv takes four times as long
@@ -30,6 +30,15 @@ func AppendNumber(dst []byte, x float64) []byte {
 		}
 	}
 	return strconv.AppendFloat(dst, x, 'g', -1, 64)
+}
+
+// AppendLegacyNumber is AppendNumber with an exponent from 10^15 on. Models and jobs with type inference rules before
+// version 4 have hashed that text.
+func AppendLegacyNumber(dst []byte, x float64) []byte {
+	if math.Abs(x) >= 1e15 {
+		return strconv.AppendFloat(dst, x, 'g', -1, 64)
+	}
+	return AppendNumber(dst, x)
 }
 
 // appendShort appends n / 10,000, which is not whole. No other text that reads back as the same

@@ -13,14 +13,14 @@ func TestAppendNumber(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	check := func(x float64) {
 		want := strconv.FormatFloat(x, 'g', -1, 64)
-		if math.Abs(x) < 1e15 && x == math.Trunc(x) {
+		if math.Abs(x) <= 1<<53 && x == math.Trunc(x) {
 			want = strconv.FormatInt(int64(x), 10)
 		}
 		if got := string(AppendNumber(nil, x)); got != want {
 			t.Fatalf("%s, not %s", got, want)
 		}
 	}
-	for _, x := range []float64{0, math.Copysign(0, -1), 0.5, -0.5, 1e-4, -1e-4, 9e-5, 1e-300, 999999.9999, 1e6 + 0.5, 1e15, 1e16, math.NaN(), math.Inf(1), math.Inf(-1), 0.1 + 0.2} {
+	for _, x := range []float64{0, math.Copysign(0, -1), 0.5, -0.5, 1e-4, -1e-4, 9e-5, 1e-300, 999999.9999, 1e6 + 0.5, 1e15, 1 << 53, -1 << 53, 1e16, math.NaN(), math.Inf(1), math.Inf(-1), 0.1 + 0.2} {
 		check(x)
 	}
 	tries := 50_000

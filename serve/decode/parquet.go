@@ -51,7 +51,8 @@ func (s *Sink) table(b *table.Batch, fields []columnar.Field, want []int) error 
 		for i, at := range want {
 			c, field := &b.Columns[i], &fields[at]
 			text = c.AppendText(text[:0], row)
-			s.Rows.Set([]byte(field.Name), predict.Cell{Text: text, Missing: c.IsMissing(row), Plain: field.IsNumber(), Zone: zones[i]})
+			s.Rows.Set([]byte(field.Name), predict.Cell{Text: text, Missing: c.IsMissing(row), Plain: field.IsNumber(), Zone: zones[i],
+				Binary: c.Kind == table.Number})
 		}
 		if err := s.End(); err != nil {
 			return err
