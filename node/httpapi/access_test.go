@@ -30,6 +30,8 @@ var routeCodes = []struct{ route, path, body, none, damaged, revoked, join, read
 	{"GET /web/topics.js", "/web/topics.js", "", "200", "200", "200", "200", "200", "200", "200"},
 	{"GET /web/topics.css", "/web/topics.css", "", "200", "200", "200", "200", "200", "200", "200"},
 	{"GET /web/chart.css", "/web/chart.css", "", "200", "200", "200", "200", "200", "200", "200"},
+	{"GET /web/runs.js", "/web/runs.js", "", "200", "200", "200", "200", "200", "200", "200"},
+	{"GET /web/sort.js", "/web/sort.js", "", "200", "200", "200", "200", "200", "200", "200"},
 	{"GET /web/style.css", "/web/style.css", "", "200", "200", "200", "200", "200", "200", "200"},
 	{"GET /web/icon.svg", "/web/icon.svg", "", "200", "200", "200", "200", "200", "200", "200"},
 	{"GET /{$}", "/", "", "401", "401", "401", "401", "200", "200", "200"},

@@ -93,6 +93,7 @@ const coordinatorTimeout = 3 * time.Second
 // api is what the handlers share.
 type api struct {
 	Config
+	runs       runCache
 	metrics    *metrics
 	streams    chan struct{} // holds one token an event stream
 	feeds      feedRegistry

@@ -8,7 +8,6 @@ import (
 	"sync"
 
 	"parley/internal/chart"
-	"parley/internal/comparison"
 	"parley/internal/param"
 	"parley/internal/pki"
 	"parley/internal/topicpage"
@@ -35,6 +34,8 @@ func (a *api) pages() []route {
 		{"GET /web/shared.js", accessPublic, file("shared.js", javaScript)},
 		{"GET /web/enter.js", accessPublic, file("enter.js", javaScript)},
 		{"GET /web/cluster.js", accessPublic, file("cluster.js", javaScript)},
+		{"GET /web/runs.js", accessPublic, file("runs.js", javaScript)},
+		{"GET /web/sort.js", accessPublic, content(chart.SortScript, javaScript)},
 		{"GET /web/job.js", accessPublic, file("job.js", javaScript)},
 		{"GET /web/topics.js", accessPublic, content(topicScript, javaScript)},
 		{"GET /web/topics.css", accessPublic, content(topicStyle, styleSheet)},
@@ -61,11 +62,6 @@ type pageData struct {
 	Node, Version string
 	Caller        *pki.Caller // who looks at it; nil in a cluster without TLS
 	Problem       string      // why there is nothing else to show
-
-	// Of the page that compares runs.
-	Choices []runOption
-	Runs    []*comparison.Run
-	Table   []comparison.Row
 }
 
 func (a *api) page(q *http.Request) pageData {

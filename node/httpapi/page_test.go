@@ -151,16 +151,13 @@ func finished(t *testing.T) *fakeNode {
 }
 
 func TestRunsPage(t *testing.T) {
-	const both, none = `<td>0.5</td><td>0.1</td>`, `<h2 id="table">`
 	for _, c := range []struct {
 		query      string
 		has, lacks []string
 	}{
-		{"", []string{`<th scope="row">optimizer.rate</th>` + both, `<td class="best">0.90000 <span class="hidden">(best)</span></td><td>0.80000</td>`,
-			`<td>0.25000</td><td class="best">0.12500`, `<td>0.50000</td><td>-</td>`, `<a href="/runs?job=b-1" aria-current="true">`, "0123456789ab<"}, []string{"c-1"}},
-		{"?job=b-1&job=b-1", []string{`<a href="/runs?job=b-1&amp;job=a-1">`, `<a href="/runs?job=" aria-current="true">`, `0.12500`}, []string{both, "best"}},
-		{"?job=", []string{`<a href="/runs?job=a-1">`}, []string{none}},
-		{"?job=c-1&job=%3Cx%3E", []string{`<a href="/runs?job=a-1">`}, []string{none, "x"}},
+		{"", []string{`<th scope="row">optimizer.rate</th><td>0.5</td><td>0.1</td>`, "0.90000</mark></td><td>0.80000</td>", `value="b-1"`, `<a href="/jobs/a-1">`, "0123456789ab<"}, []string{"c-1", "show all"}},
+		{"?job=b-1&job=b-1", []string{"0.12500", "1 of 2", "show all"}, []string{"/jobs/a-1", "<mark"}},
+		{"?job=c-1&job=%3Cx%3E", []string{"None of the selected jobs"}, []string{"<table", "x>", "x&gt;"}},
 	} {
 		w := ask(finished(t).handler(), "GET", "/runs"+c.query, "")
 		_, text, _ := strings.Cut(w.Body.String(), "<main")

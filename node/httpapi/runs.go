@@ -3,93 +3,142 @@ package httpapi
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"parley/coordinator"
+	"parley/coordinator/report"
 	"parley/internal/artifact"
+	"parley/internal/chart"
 	"parley/internal/comparison"
+	"parley/internal/param"
 )
 
-// Runs that are put side by side: as many as a screen has room for, and fewer when
-// nobody has chosen.
-const (
-	maxRuns     = 8
-	defaultRuns = 4
-)
+// maxRuns is how many of the latest runs the page compares.
+const maxRuns = 500
 
-// runOption is a completed job that can be added to the comparison page or removed from it.
-type runOption struct {
-	ID     string
-	Chosen bool
-	Link   string // to the page with the job, or without it if it is there
+// runsView is the input of runs.html.
+type runsView struct {
+	pageData
+	Shown, Done int // jobs
+	Selected    bool
+	Body        chart.HTML
 }
 
-// runsPage compares the finished jobs that the query names, or the last ones.
+// runsPage compares the finished jobs that the query names, or the latest ones.
 func (a *api) runsPage(w http.ResponseWriter, q *http.Request) {
-	ctx, cancel := context.WithTimeout(q.Context(), coordinatorTimeout)
-	defer cancel()
-	s, err := a.Reporter.Status(ctx)
+	s, err := a.status(q)
 	if err != nil {
 		a.showProblem(w, q, "runs.html", err)
 		return
 	}
-	p := a.page(q)
-	var done []string // in the order of their submission
-	for _, j := range s.Jobs {
-		if j.Done() {
-			done = append(done, j.ID)
+	wanted, selected := q.URL.Query()["job"]
+	p := runsView{pageData: a.page(q), Selected: selected}
+	var ids []string
+	for _, j := range slices.Backward(s.Jobs) {
+		if !j.Done() {
+			continue
+		}
+		if p.Done++; len(ids) < maxRuns && (!selected || slices.Contains(wanted, j.ID)) {
+			ids = append(ids, j.ID)
 		}
 	}
-	wanted, named := q.URL.Query()["job"]
-	if !named {
-		wanted = done[max(0, len(done)-defaultRuns):]
+	runs, err := a.runs.get(q.Context(), a.Reporter, ids)
+	if err != nil {
+		a.showProblem(w, q, "runs.html", err)
+		return
 	}
-	chosen := slices.DeleteFunc(slices.Clone(done), func(id string) bool { return !slices.Contains(wanted, id) })
-	chosen = chosen[max(0, len(chosen)-maxRuns):]
-	p.Choices = runOptions(done, chosen)
-	for _, id := range chosen {
-		run, err := a.run(ctx, id)
-		if err != nil {
-			a.showProblem(w, q, "runs.html", err)
-			return
-		}
-		p.Runs = append(p.Runs, run)
-	}
-	if len(p.Runs) > 0 {
-		p.Table = comparison.Table(p.Runs)
-	}
+	p.Shown, p.Body = len(runs), comparison.Page{Link: func(id string) string { return "/jobs/" + url.PathEscape(id) }}.HTML(runs)
 	show(w, http.StatusOK, "runs.html", p)
 }
 
-func runOptions(done, chosen []string) (list []runOption) {
-	for _, id := range slices.Backward(done) {
-		c := runOption{ID: id, Chosen: slices.Contains(chosen, id)}
-		next := slices.DeleteFunc(slices.Clone(chosen), func(other string) bool { return other == id })
-		if !c.Chosen {
-			next = append(next, id)
-		}
-		if len(next) == 0 {
-			next = []string{""} // nobody: not those that are shown at first
-		}
-		c.Link = "/runs?" + url.Values{"job": next}.Encode()
-		list = append(list, c)
-	}
-	return list
+// runCache keeps the runs that were compared, since a finished job does not change. The zero value is empty.
+type runCache struct {
+	mu   sync.Mutex
+	byID map[string]*comparison.Run
 }
 
-// run returns a finished job to compare.
-func (a *api) run(ctx context.Context, id string) (*comparison.Run, error) {
-	j, err := a.Reporter.Job(ctx, id)
+// get returns the runs of finished jobs, without those that were removed meanwhile.
+func (c *runCache) get(ctx context.Context, from StatusReporter, ids []string) ([]*comparison.Run, error) {
+	runs := make([]*comparison.Run, len(ids))
+	c.mu.Lock()
+	for i, id := range ids {
+		runs[i] = c.byID[id]
+	}
+	c.mu.Unlock()
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(4)
+	for i, id := range ids {
+		if runs[i] == nil {
+			group.Go(func() (err error) { runs[i], err = fetchRun(ctx, from, id); return err })
+		}
+	}
+	err := group.Wait()
+	runs = slices.DeleteFunc(runs, func(r *comparison.Run) bool { return r == nil })
+	c.put(runs)
+	return runs, err
+}
+
+// put adds runs, and drops the others if there are too many.
+func (c *runCache) put(runs []*comparison.Run) {
+	byID := map[string]*comparison.Run{}
+	for _, r := range runs {
+		byID[r.Name] = r
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.byID) <= maxRuns {
+		maps.Copy(byID, c.byID)
+	}
+	c.byID = byID
+}
+
+// fetchRun returns nil for a job that the coordinator does not know.
+func fetchRun(ctx context.Context, from StatusReporter, id string) (*comparison.Run, error) {
+	ctx, cancel := context.WithTimeout(ctx, coordinatorTimeout)
+	defer cancel()
+	j, err := from.Job(ctx, id)
+	if param.KindOf(err) == param.Invalid {
+		return nil, nil
+	}
+	result := &artifact.Report{}
+	if err == nil {
+		err = json.Unmarshal(j.Report, result)
+	}
 	if err != nil {
 		return nil, err
 	}
-	report := &artifact.Report{}
-	if err := json.Unmarshal(j.Report, report); err != nil {
+	run, err := comparison.New(id, j.Spec, result)
+	if err != nil {
 		return nil, err
 	}
-	return comparison.New(id, j.Spec, report)
+	run.History.Curves = curvesOf(j)
+	run.History.AddWindows(result.Stream)
+	result.Decisions, result.Stream, result.Evaluation = nil, nil, artifact.Evaluations{} // large, and not compared
+	return run, nil
+}
+
+// curvesOf returns the curves of a job. A coordinator of an earlier release sends none.
+func curvesOf(j *Job) map[comparison.CurveID][]comparison.Point {
+	var digest report.Digest
+	json.Unmarshal(j.History, &digest)
+	curves := map[comparison.CurveID][]comparison.Point{}
+	for name, c := range digest.Curves {
+		id := comparison.CurveID{Metric: name}
+		if set, metric, ok := strings.Cut(name, "."); ok {
+			id = comparison.CurveID{Set: set, Metric: metric}
+		}
+		for _, xy := range c.Points {
+			curves[id] = append(curves[id], comparison.Point{Step: int64(xy[0]), Value: xy[1]})
+		}
+	}
+	return curves
 }
 
 // Done reports whether the job has a model.

@@ -387,7 +387,7 @@ func TestPages(t *testing.T) {
 	b.press("#job-"+slow+" input", " ")
 	b.press("#job-"+fast+" input", " ")
 	b.press("#compare", "\r")
-	b.until(`location.pathname === "/runs" && [...document.querySelectorAll("tbody th")].some((e) => e.textContent === "optimizer.rate") && document.querySelector(".best")`)
+	b.until(`location.pathname === "/runs" && [...document.querySelectorAll("tbody th")].some((e) => e.textContent === "optimizer.rate") && document.querySelector("mark")`)
 	b.looks("runs")
 	b.mu.Lock()
 	defer b.mu.Unlock()
