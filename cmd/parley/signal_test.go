@@ -263,7 +263,7 @@ func testDev(t *testing.T, kill devKill, flags ...string) {
 			t.Errorf("with two of three coordinators: hash %s, want %s", got, want)
 		}
 	}
-	if page := getPage(t, devPage.FindString(b.out.String())); !strings.Contains(page, `<span class="phase done">done</span>`) || !strings.Contains(page, "<tr data-node=") {
+	if page := getPage(t, devPage.FindString(b.out.String())); !strings.Contains(page, `<span class="phase done">done</span>`) || !strings.Contains(page, `<tr id="node-`) {
 		t.Errorf("the page of the cluster:\n%s", page)
 	}
 	b.send(t, syscall.SIGINT)

@@ -50,7 +50,8 @@ type typedTable struct {
 	zone          string
 }
 
-func newTypedTable(r *rand.Rand) *typedTable {
+// newTypedTable writes numbers as a job with these rules knows them.
+func newTypedTable(r *rand.Rand, rules int) *typedTable {
 	t := &typedTable{zone: pick(r, "", table.WallClock, "Europe/Berlin", "+05:30")}
 	styles := []int{pick(r, 0, 0, r.IntN(7)), r.IntN(7), r.IntN(7), r.IntN(7), pick(r, 0, 2, r.IntN(7))}
 	for range 2 {
@@ -61,7 +62,12 @@ func newTypedTable(r *rand.Rand) *typedTable {
 		var text []byte
 		for row := range b.Rows {
 			for i := range b.Columns {
-				text = append(AppendCell(text, b.Columns[i].AppendText(nil, row), ',', b.Columns[i].IsMissing(row)), ',')
+				c := &b.Columns[i]
+				cell := c.AppendText(nil, row)
+				if rules < 4 && c.Kind == table.Number && !c.IsMissing(row) {
+					cell = table.AppendLegacyNumber(nil, c.Numbers[row])
+				}
+				text = append(AppendCell(text, cell, ',', c.IsMissing(row)), ',')
 			}
 			text = append(text, "end\n"...) // so that no line is blank
 		}
@@ -157,7 +163,8 @@ func TestTypedCellsMeanTheirText(t *testing.T) {
 	}
 	for seed := range jobs {
 		r := rand.New(rand.NewPCG(uint64(seed), 1))
-		s, train, test := randomSpec(r), newTypedTable(r), newTypedTable(r)
+		s := randomSpec(r)
+		train, test := newTypedTable(r, s.Rules), newTypedTable(r, s.Rules)
 		want, applied := outcome(s, train, test, false)
 		got, _ := outcome(s, train, test, true)
 		for i, line := range bytes.Split(want, newline) {
