@@ -64,6 +64,8 @@ type fit struct {
 	// underdispersed lets a likelihood's dispersion fall below 1. Where classes are nearly separable, residuals
 	// are smaller than it expects, and would show no pair.
 	underdispersed bool
+	// pooled leaves all curves of an output their first penalty, which only validation scales.
+	pooled bool
 	*scratch
 }
 

@@ -14,7 +14,7 @@ const (
 	// Gains in the mean loss, as shares of search.unit: below negligible, sweeps and tuning end, and below worthwhile
 	// no further pairs are sought.
 	negligible, worthwhile = 2e-3, 1e-2
-	// With fewer than fewRows, a gain is often chance, and the validation loss must show it very clearly, or with the criterion.
+	// With fewer than fewRows, a gain is often chance, and the validation loss and the criterion must both show it.
 	fewRows = 400
 	// Each of up to maxRounds proposes so many pairs for each output. With model.interactions auto, the model has up to maxPairs.
 	maxRounds, proposed, maxPairs = 6, 12, 200
@@ -109,23 +109,55 @@ func (s *search) run() (helps bool) {
 	early := clones(s.fits) // converged slopes can separate classes, and leave the curves nothing to explain
 	s.sweeps(s.fits, 20, true)
 	s.tune(linearParts)
-	straight, before, factor := heldOut(s.fits), s.criterion(), s.fits[0].factors[linearParts]
-	s.fits = early
+	straight, before := heldOut(s.fits), s.criterion()
+	for _, f := range early {
+		f.factors[linearParts] = max(1, s.fits[0].factors[linearParts])
+	}
+	s.fitCurves(clones(early), false)
+	s.addPairs()
+	return s.beats(straight, before) || s.tryPooled(early, straight)
+}
+
+// fitCurves goes on from some linear fits, and adds the curves to them.
+func (s *search) fitCurves(linear []*fit, pooled bool) {
+	s.fits = linear
 	for _, f := range s.fits {
-		f.factors[linearParts] = max(1, factor)
+		f.pooled = pooled
 		f.addCurves()
 	}
 	s.sweeps(s.fits, 8, true)
 	s.sharpen()
 	s.tune(curveParts)
-	s.addPairs()
-	_, z := advantage(heldOut(s.fits), straight)
-	gain := before - s.criterion()
+}
+
+// beats reports whether the fits are clearly better than those that had some validation losses and a criterion.
+func (s *search) beats(losses []float64, criterion float64) bool {
+	_, z := advantage(heldOut(s.fits), losses)
+	gain := criterion - s.criterion()
 	if s.fits[0].rows() < fewRows {
-		return z > 3 || z > 2.3 && gain > 10
+		return z > 2.3 && gain > 10
 	}
 	// A few outliers can hide a real gain from the validation loss. The criterion assumes independent rows.
 	return z > 2 || z > 0.5 && gain > 10 || z > -1 && gain > 40 && s.plan.Train.Folds == nil
+}
+
+// tryPooled fits the curves of a classifier again, with one penalty for all of an output. Where many features
+// each say a little, as pixels do, a penalty for each keeps a few curves by chance and flattens the others. It
+// keeps the new fits if their validation losses are far below straight. The criterion cannot judge them, since it
+// counts the freedom that curves share once for each.
+func (s *search) tryPooled(linear []*fit, straight []float64) (kept bool) {
+	const manyCurves, leastGain = 100, 0.1 // over all outputs, and as a share of the loss
+	own := s.fits
+	if f := own[0]; !f.likelihood || f.rows() < fewRows || len(f.lines)*len(f.outputs) < manyCurves {
+		return false
+	}
+	s.fitCurves(linear, true)
+	losses := heldOut(s.fits)
+	if _, z := advantage(losses, straight); z > 1 && sum(losses) < (1-leastGain)*sum(straight) {
+		return true
+	}
+	s.fits = own
+	return false
 }
 
 // sharpen keeps the corner of the pinball loss narrow beside the residuals, as these shrink, and fits again.

@@ -30,7 +30,9 @@ const firstPenalty = 1e-3
 
 // update sets the penalty of a part from its solution.
 func (s *solver) update(p *part, freedom, roughness float64) {
-	p.freedom = max(0, freedom)
+	if p.freedom = max(0, freedom); s.pooled && p.class == curveParts {
+		return
+	}
 	next := float64(max(freedom, 1e-3)*s.dispersion*tempering[p.class]) / (roughness + 1e-100)
 	p.penalty = max(1e-10*s.total, p.penalty/30, min(next, 30*p.penalty, 10*s.total))
 }
