@@ -39,7 +39,7 @@ func (f *textFile) view(buf *[]byte, from, to int64) ([]byte, error) {
 		return f.mem[from:to:to], nil
 	}
 	if int64(cap(*buf)) < to-from { // slices.Grow would copy what is dead
-		*buf = make([]byte, to-from, (to-from)*9/8) // the next view is likely to be about as long
+		*buf = make([]byte, to-from)
 	}
 	*buf = (*buf)[:to-from]
 	n, err := f.at.ReadAt(*buf, from)
