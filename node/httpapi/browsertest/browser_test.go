@@ -300,8 +300,8 @@ func (b *browser) looks(name string) {
 // stumble over: text of too little contrast, and things without a name.
 const faults = `(() => {
   const bad = [];
-  const parse = (c) => { const m = c.match(/[\d.]+/g).map(Number); return { rgb: m.slice(0, 3), a: m[3] ?? 1 }; };
-  const ground = (e) => { for (; e; e = e.parentElement) { const c = parse(getComputedStyle(e).backgroundColor); if (c.a > 0) return c.rgb; } return [255, 255, 255]; };
+  const parse = (c) => { const m = c.match(/[\d.]+/g).map(Number); return { rgb: m.slice(0, 3).map((v) => c.startsWith("color(") ? 255 * v : v), a: m[3] ?? 1 }; };
+  const ground = (e) => { if (!e) return [255, 255, 255]; const c = parse(getComputedStyle(e).backgroundColor); return c.a === 1 ? c.rgb : ground(e.parentElement).map((v, i) => c.a * c.rgb[i] + (1 - c.a) * v); };
   const light = (rgb) => { const [r, g, b] = rgb.map((v) => (v /= 255) <= 0.03928 ? v / 12.92 : ((v + 0.055) / 1.055) ** 2.4); return 0.2126 * r + 0.7152 * g + 0.0722 * b; };
   for (const e of document.querySelectorAll("body *")) {
     const text = [...e.childNodes].some((n) => n.nodeType === 3 && n.textContent.trim());
