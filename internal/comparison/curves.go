@@ -29,11 +29,14 @@ func curves(runs []*Run, by string) chart.HTML {
 			if series[c.overlay] == nil {
 				order, series[c.overlay] = append(order, c.overlay), make([]chart.Series, len(shown)) // a run has one color in all charts
 			}
-			series[c.overlay][i] = seriesOf(r.Name, r.History.Curves[c.id])
+			series[c.overlay][i] = seriesOf(r.Name, r.drawnPoints(c.id))
 		}
 	}
 	var cards []chart.HTML
 	for _, o := range order {
+		if !slices.ContainsFunc(series[o], func(s chart.Series) bool { return len(s.Points) > 1 }) {
+			continue
+		}
 		cards = append(cards, chart.Card(o.title+suffix, chart.XY{X: chart.Axis{Label: o.x, Whole: true}, Y: chart.Axis{Label: o.y}, Series: series[o]}.HTML()))
 	}
 	return chart.Grid(cards...)
@@ -54,7 +57,7 @@ func (r *Run) drawn(by string) (list []drawnCurve) {
 	}
 	add(CurveID{"", "residual"}, overlay{"Convergence", "epoch", "largest residual"})
 	for _, name := range []string{"loss", "progressive_loss"} {
-		add(CurveID{"", name}, overlay{"Training loss", "epoch", r.lossName()})
+		add(CurveID{"", name}, overlay{"Training loss", "epoch of the final fit", r.lossName()})
 	}
 	set := r.mainSet()
 	names := metricNames([]*Run{r}, set)
@@ -66,6 +69,25 @@ func (r *Run) drawn(by string) (list []drawnCurve) {
 		add(CurveID{Window, name}, overlay{"Progressive " + name, "rows", name})
 	}
 	return list
+}
+
+// drawnPoints returns the points of a curve. The epochs of the loss are counted from the end of the job's own tuning,
+// so that the final fits of all runs start together.
+func (r *Run) drawnPoints(id CurveID) []Point {
+	all, search := r.History.Curves[id], r.History.Curves[CurveID{"", "search_loss"}]
+	if id != (CurveID{"", "loss"}) || len(search) == 0 {
+		return all
+	}
+	var final []Point
+	for _, p := range all {
+		if p.Step -= search[len(search)-1].Step; p.Step > 0 {
+			final = append(final, p)
+		}
+	}
+	if final == nil {
+		return all
+	}
+	return final
 }
 
 // lossName tells the losses apart that do not belong on one axis.

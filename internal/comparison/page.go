@@ -18,6 +18,10 @@ const sideBySide = 6
 // maxChartedGroups bounds the groups whose curves a page draws.
 const maxChartedGroups = 10
 
+// fileStyle keeps keys and hashes whole on a narrow screen, where a table scrolls instead. The cluster's pages have
+// these rules in their style sheet.
+const fileStyle = "<style>.sheet:not(.sortable) :is(th, td) { overflow-wrap: break-word; } .sheet:not(.sortable) td { max-width: 22rem; }</style>\n"
+
 // Page compares runs in HTML, with a section for each group of runs on the same data.
 type Page struct {
 	// Link returns the address of a run's own page. With it the runs also get checkboxes. It may be nil.
@@ -39,6 +43,9 @@ func (p Page) HTML(runs []*Run) chart.HTML {
 		}
 	}
 	var body strings.Builder
+	if p.Link == nil {
+		body.WriteString(fileStyle)
+	}
 	body.WriteString(string(p.overview(groups, len(alone))))
 	for i, g := range groups {
 		body.WriteString(string(chart.Anchor(anchorOf(i)) + p.section(g, i < maxChartedGroups)))

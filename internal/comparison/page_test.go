@@ -109,6 +109,18 @@ func TestManyRuns(t *testing.T) {
 	}
 }
 
+func TestLossIsDrawnFromFinalFit(t *testing.T) {
+	r := scored(t, "a", `{}`, nil)
+	r.History.Curves = map[CurveID][]Point{{"", "loss"}: {{Step: 1}, {Step: 41, Value: 2}, {Step: 42, Value: 1}}, {"", "search_loss"}: {{Step: 2}, {Step: 40}}}
+	if diff := cmp.Diff([]Point{{Step: 1, Value: 2}, {Step: 2, Value: 1}}, r.drawnPoints(CurveID{"", "loss"})); diff != "" {
+		t.Error(diff)
+	}
+	r.History.Curves = map[CurveID][]Point{{"", "loss"}: {{Step: 1}}}
+	if drawn := curves([]*Run{r}, ""); drawn != "" {
+		t.Errorf("a single point has a chart: %s", drawn)
+	}
+}
+
 func TestPageKeepsTextAsText(t *testing.T) {
 	const evil = `<script>'"שלום`
 	spec := fmt.Sprintf(`{"data": {"label": {"column": %[1]q}, "train": {"path": %[1]q}, "read": {%[1]q: %[1]q}}, "model": {"kind": %[1]q}}`, evil)
@@ -117,7 +129,7 @@ func TestPageKeepsTextAsText(t *testing.T) {
 			runs := []*Run{scored(t, "plain", `{}`, values{"auc": 0.5})}
 			for i := range n {
 				r := scored(t, evil, spec, values{"auc": float64(i)})
-				r.Report.Warnings, r.History.Curves = []param.Warning{{Code: evil}}, map[CurveID][]Point{{"", "loss"}: {{Step: 1}}}
+				r.Report.Warnings, r.History.Curves = []param.Warning{{Code: evil}}, map[CurveID][]Point{{"", "loss"}: {{Step: 1}, {Step: 2}}}
 				if runs = append(runs, r); alone {
 					r.Report.DataSHA256 = fmt.Sprint(i)
 				}
