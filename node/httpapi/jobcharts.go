@@ -51,6 +51,48 @@ func (p *jobView) LossName() string {
 	return "Progressive loss"
 }
 
+// Loss returns the job's loss, or nil. That of lsi is taken from its curve, since its last pass reports 0.
+func (p *jobView) Loss() *float64 {
+	for _, point := range slices.Backward(p.curve("residual")) {
+		if point.Y > 0 {
+			return &point.Y
+		}
+	}
+	return p.Job.Loss
+}
+
+// Ending says why a job that is done has its number of epochs, or "" if it was simply given them.
+func (p *jobView) Ending() string {
+	epochs, tried := p.Result.Epochs, p.curve("progressive_loss")
+	switch {
+	case epochs >= p.Job.Epochs && p.Job.Converges:
+		return "reached the limit"
+	case epochs >= p.Job.Epochs:
+		return ""
+	case p.Job.Method == "gibbs":
+		return "chosen automatically"
+	case p.FullBatch():
+		return "converged"
+	case len(tried) > 0 && int(tried[len(tried)-1].X) > epochs:
+		return fmt.Sprintf("the best of %.0f", tried[len(tried)-1].X)
+	}
+	return "stopped early"
+}
+
+// lossCurves returns the loss of a full-batch method and a note on it. A fit that precedes the tuning is a series of
+// its own, so that no line crosses the epochs between.
+func (p *jobView) lossCurves() (note string, series []chart.Series) {
+	final, search, first := p.curve("loss"), p.curve("search_loss"), 0
+	for len(search) > 0 && first < len(final) && final[first].X < search[0].X {
+		first++
+	}
+	note = "At the last accepted step, without the penalty. It can rise when the regularization changes."
+	if p.Job.Method == "gibbs" {
+		note = "Each epoch draws new parameters, so the loss does not fall steadily."
+	}
+	return note, []chart.Series{line("final fit", final[first:]), line("tuning, on part of the rows", search), line("first fit", final[:first])}
+}
+
 // Curves returns the charts of training that have enough points.
 func (p *jobView) Curves() chart.HTML {
 	var cards []chart.HTML
@@ -71,9 +113,10 @@ func (p *jobView) Curves() chart.HTML {
 	} else {
 		add(p.LossName(), progressive, loss, 0, line("", byEpoch))
 	}
-	add(p.LossName(), "At the last accepted step, without the penalty.", loss, 0, line("all rows", p.curve("loss")), line("while choosing the regularization", p.curve("search_loss")))
+	note, series := p.lossCurves()
+	add(p.LossName(), note, loss, 0, series...)
 	add(p.LossName(), "Training ends when it reaches model.tolerance.", chart.Axis{Label: loss.Label, Log: true}, 0, line("", p.curve("residual")))
-	add("Convergence", "Training ends when this reaches the dashed line.", chart.Axis{Label: "stopping criterion ÷ tolerance", Log: true}, 1, line("", p.curve("tolerance_ratio")))
+	add("Convergence", "Training has converged when this stays below the dashed line.", chart.Axis{Label: "stopping criterion ÷ tolerance", Log: true}, 1, line("", p.curve("tolerance_ratio")))
 	for _, name := range p.validationCurves() {
 		set, metric, _ := strings.Cut(name, ".")
 		add(fmt.Sprintf("%s on the %s rows", metric, rowNames[set]), "Measured after each epoch, for early stopping.", chart.Axis{Label: metric}, 0, line("", p.curve(name)))
@@ -179,15 +222,18 @@ func (p *jobView) completeSlices() []coordinator.TimeSlice {
 // Speed returns the rows per second: of all training if the job is done, and otherwise recent. It is 0 if unknown.
 func (p *jobView) Speed() float64 {
 	all := p.completeSlices()
-	switch {
-	case p.Result != nil:
-		return p.Result.RowsPerSecond
-	case len(all) == 0 || p.Job.Over():
-		return 0
+	if !p.Job.Over() {
+		all = all[max(0, len(all)-4):]
 	}
 	rows, took := int64(0), time.Duration(0)
-	for _, s := range all[max(0, len(all)-4):] {
+	for _, s := range all {
 		rows, took = rows+s.Rows, took+s.To-s.From
+	}
+	switch {
+	case p.Result != nil && rows <= 2*p.Job.Rows: // with more, the report has the time of trials but not their rows
+		return p.Result.RowsPerSecond
+	case len(all) == 0 || p.Job.Over() && p.Result == nil:
+		return 0
 	}
 	return float64(rows) / took.Seconds()
 }
@@ -199,7 +245,7 @@ func (p *jobView) throughput() chart.HTML {
 	for _, s := range p.completeSlices() {
 		points = append(points, chart.Point{X: s.To.Seconds() / size, Y: float64(s.Rows) / (s.To - s.From).Seconds()})
 	}
-	if len(points) < 3 {
+	if len(points) < 3 || p.Job.Over() && len(points) < 6 { // those of a short job only show when heartbeats arrived
 		return ""
 	}
 	return chart.Card("Throughput", chart.XY{X: p.timeAxis(), Y: chart.Axis{Label: "rows per second", Max: 1}, Series: []chart.Series{{Points: points}}}.HTML())

@@ -133,6 +133,13 @@ func (p *jobView) Scored() *scoring.Result {
 	return r
 }
 
+// Output returns where the job writes its result.
+func (p *jobView) Output() string {
+	var spec struct{ Output string }
+	json.Unmarshal(p.Job.Spec, &spec) // without it the page names none
+	return spec.Output
+}
+
 // Evaluation returns the report of parley evaluate, and nothing for other jobs.
 func (p *jobView) Evaluation() []chart.HTML {
 	r, err := evaluate.DecodeResult(p.Job.Report)

@@ -6,6 +6,7 @@ import (
 	"html"
 	"math"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -44,6 +45,9 @@ func TestNodesPage(t *testing.T) {
 	if got := listed(text, "node"); got != "n3 n4 n2 n1" {
 		t.Errorf("the order is %s", got)
 	}
+	f := cluster()
+	f.status.Lost = nil // as a new leader has it
+	checkText(t, ask(f.handler(), "GET", "/nodes", "").Body.String(), "a coordinator is missing", "!none lost")
 }
 
 // listed returns the jobs or nodes of a page's table.
@@ -131,6 +135,29 @@ func TestJobCharts(t *testing.T) {
 		"Worker 1 on node n2 is the straggler: the others spend 90% of each round waiting for it. Its extra time goes into computing", `Activity of n1`, `title="training: 2 s"`, "9 ×", "!round 1<", "!NaN")
 	if n := strings.Count(text, "<figure>"); n != 4 {
 		t.Errorf("%d charts", n)
+	}
+}
+
+// TestFiguresByMethod checks the figures whose meaning depends on the method, on the page of a job that is done after 4 epochs.
+func TestFiguresByMethod(t *testing.T) {
+	for method, c := range map[string]struct{ curves, want []string }{
+		"newton":    {[]string{"loss", "loss"}, []string{"4 <small>converged", "last accepted step", "!first fit"}},
+		"gibbs":     {[]string{"loss", "loss"}, []string{"4 <small>chosen automatically", "!accepted step"}},
+		"stagewise": {[]string{"loss", "search_loss", "loss", "loss"}, []string{"first fit", "final fit"}},
+		"lanczos":   {[]string{"residual", "residual"}, []string{`id="loss">0.5 <`}},
+		"sgd":       {slices.Repeat([]string{"progressive_loss"}, 8), []string{"4 <small>the best of 8"}},
+	} {
+		f, h := cluster(), report.History{}
+		for i, name := range c.curves {
+			h.Add(artifact.Event{Kind: "epoch", Epoch: new(i + 1), Metrics: artifact.MetricValues{name: 1 / float64(i+1)}}, true)
+		}
+		if method == "lanczos" {
+			h.Add(artifact.Event{Kind: "epoch", Epoch: new(3), Metrics: artifact.MetricValues{"residual": 0}}, true)
+		}
+		h.Timeline.Slices = []coordinator.TimeSlice{{To: time.Second, Rows: 5000}, {From: time.Second, To: 2 * time.Second, Rows: 1}} // trials, mostly
+		f.job.Phase, f.job.Method, f.job.Epochs, f.job.Report = "done", method, 100, json.RawMessage(`{"epochs":4,"rows_per_second":3}`)
+		f.job.History, _ = json.Marshal(h)
+		checkText(t, ask(f.handler(), "GET", "/jobs/j-1", "").Body.String(), append(c.want, "5 k per second")...)
 	}
 }
 
