@@ -17,6 +17,20 @@ async function show(reply) {
   for (const script of scripts) await import(script);
 }
 
+// nextToken waits until the user has entered a token, or another tab has sent one, which a busy tab may do late.
+async function nextToken() {
+  const waiting = new AbortController();
+  await new Promise((given) => {
+    $("enter").addEventListener("submit", (event) => {
+      event.preventDefault();
+      setToken($("token").value.trim());
+      given();
+    }, { signal: waiting.signal });
+    tabs.addEventListener("message", ({ data }) => data.token && given(), { signal: waiting.signal }); // shared.js has stored it
+  });
+  waiting.abort();
+}
+
 async function enter() {
   if (!token()) {
     tabs.postMessage({ wanted: true });
@@ -30,8 +44,7 @@ async function enter() {
     }
     $("enter").hidden = false;
     $("token").focus();
-    await new Promise((given) => $("enter").addEventListener("submit", (event) => given(event.preventDefault()), { once: true }));
-    setToken($("token").value.trim());
+    await nextToken();
   }
 }
 
