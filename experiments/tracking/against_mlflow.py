@@ -149,8 +149,8 @@ def cluster(rig: Rig, url: str, server: int) -> None:
         c.binds[c.leader()],
     )
     wait_for("the trials", lambda: len(runs("params.name like 'tuned%' and status = 'FINISHED'")) >= 3)
-    tuned = len(runs("params.name like 'tuned%'"))
-    check("a restart duplicates no run, and the trials of parley tune are logged", len(runs()) == count + tuned)
+    others = [run for run in runs() if not run.data.params.get("name", "").startswith("tuned")]
+    check("a restart duplicates no run, and the trials of parley tune are logged", len(others) == count)
 
 
 def main() -> None:

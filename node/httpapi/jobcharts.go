@@ -298,7 +298,8 @@ func nodesOf(id string, timing coordinator.Timing, members []Member) (list []job
 	for _, m := range members {
 		node := param.NodeID(m.Node)
 		if n := (jobNode{Workers: cmp.Or(nodes[node].Workers, ofJob(m.Workers)), Ranges: ofJob(m.Ranges)}); n.Workers+n.Ranges > 0 {
-			nodes[node], sums[node] = n, sums[node]
+			sum := sums[node] // a node without timings is listed too
+			nodes[node], sums[node] = n, sum
 		}
 	}
 	straggler := timing.Straggler()
