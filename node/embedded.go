@@ -103,7 +103,12 @@ func (e *Embedded) Close() {
 func (e *Embedded) Run(ctx context.Context) error {
 	defer os.RemoveAll(e.dir)
 	group, ctx := errgroup.WithContext(ctx)
-	for _, n := range e.nodes {
+	group.Go(func() error { return e.nodes[0].Run(ctx) })
+	select { // or a short job could end before the coordinator's node is a member, and a server would write its model
+	case <-e.nodes[0].Registered():
+	case <-ctx.Done():
+	}
+	for _, n := range e.nodes[1:] {
 		group.Go(func() error { return n.Run(ctx) })
 	}
 	return group.Wait()
