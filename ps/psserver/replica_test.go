@@ -138,3 +138,24 @@ func TestReplaced(t *testing.T) {
 		}
 	})
 }
+
+// TestPushDuringPromotion: a worker can find a promoted replica before Promote has returned, and its push is then
+// that of a worker, not an update from the primary.
+func TestPushDuringPromotion(t *testing.T) {
+	everywhere(t, func(t *testing.T, s *Server, c *peer) {
+		if err := s.AdoptReplica("j", 1, 0, ps.NewRange(spec(t, 0, 1))); err != nil {
+			t.Fatal(err)
+		}
+		if _, _, err := s.promote("j", []param.RangeID{param.RangeID(0).Copy(1)}); err != nil {
+			t.Fatal(err)
+		}
+		worker := open(t, c)
+		worker.send(push(1, 0, 0))
+		worker.send(pull(2, 0, 1))
+		for range 2 {
+			if r := worker.next(); r.Refused != nil {
+				t.Errorf("reply %+v", r)
+			}
+		}
+	})
+}
