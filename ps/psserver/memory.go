@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"slices"
@@ -248,6 +249,7 @@ func (s *Server) evict(job param.JobID, err error) {
 // reclaim gives all garbage back to the system. Sparse ranges have memory outside of Go's heap, which
 // cleanups free after a collection, so it waits a moment for those.
 func reclaim() {
+	runtime.GC() // pooled replies can refer to ranges, and a pool keeps its objects for one collection
 	debug.FreeOSMemory()
 	cleanups := []metrics.Sample{{Name: "/gc/cleanups/queued:cleanups"}, {Name: "/gc/cleanups/executed:cleanups"}}
 	for range 1000 {
@@ -255,6 +257,15 @@ func reclaim() {
 			return
 		}
 		time.Sleep(time.Millisecond)
+	}
+}
+
+// reclaimSoon frees the memory of dropped ranges of so many bytes, once the work on them has ended. An idle server
+// would collect no garbage for minutes, and the next job's ranges would come on top.
+func reclaimSoon(bytes int64) {
+	const worthwhile, delay = 64 << 20, 500 * time.Millisecond
+	if bytes >= worthwhile {
+		time.AfterFunc(delay, reclaim)
 	}
 }
 

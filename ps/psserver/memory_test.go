@@ -2,9 +2,12 @@ package psserver
 
 import (
 	"context"
+	"runtime"
+	"runtime/debug"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"parley/internal/param"
 	"parley/internal/rpc"
@@ -164,4 +167,22 @@ func TestReserve(t *testing.T) {
 	release()
 	_, err = l.Reserve(t.Context(), "c", 19e6)
 	wantShortage(t, err, "job c")
+}
+
+// TestDropFreesMemory: a server that has nothing else to do frees the ranges of a large job that has ended.
+func TestDropFreesMemory(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	s, large, freed := New(), spec(t, 0, 1), make(chan struct{})
+	large.Span.Hi, large.Dense = 1<<23, true
+	r := ps.NewRange(large)
+	runtime.AddCleanup(r, func(c chan struct{}) { close(c) }, freed)
+	if err := s.Create("j", 0, []*ps.Range{r}); err != nil {
+		t.Fatal(err)
+	}
+	s.Drop("j", "done")
+	select {
+	case <-freed:
+	case <-time.After(30 * time.Second):
+		t.Error("the range is still in memory")
+	}
 }

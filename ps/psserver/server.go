@@ -147,9 +147,12 @@ func (s *Server) Drop(job param.JobID, reason string) {
 	delete(s.mu.passes, job)
 	delete(s.mu.evicted, job)
 	s.mu.Unlock()
+	bytes := int64(0)
 	for _, h := range ranges {
 		h.retire(param.Errorf(param.NotOwner, "job %s is over: %s", job, reason))
+		bytes += h.bytes.Load()
 	}
+	reclaimSoon(bytes)
 }
 
 // Jobs returns the jobs that have ranges here, in no particular order.
