@@ -3,6 +3,8 @@ package agent
 import (
 	"context"
 
+	"golang.org/x/sync/semaphore"
+
 	"parley/internal/param"
 	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
@@ -15,6 +17,8 @@ type replicaClients struct {
 	client  *psclient.Client // nil before there was one
 	servers []string         // that have them, by range
 	cancel  map[param.RangeID]context.CancelFunc
+
+	transfers *semaphore.Weighted
 }
 
 // replicate begins or ends the replica of a range.
@@ -70,8 +74,18 @@ func (w *jobRunner) cancelReplication(id param.RangeID) {
 	}
 }
 
+// replicaTransfers is how many new replicas a server sends at a time. Each takes a copy of its range here, and two
+// on the other server, so sending all at once would need several times the memory of the model.
+const replicaTransfers = 2
+
 // startReplication sends a range as it is to another server, and from then on what changes it.
 func (w *jobRunner) startReplication(ctx context.Context, m *parleyv1.CopyOrder, ready func(error)) error {
+	if !m.GetWhole() { // else the range is moving, which only one does at a time, and workers wait for it
+		if err := w.replicas.transfers.Acquire(ctx, 1); err != nil {
+			return err
+		}
+		defer w.replicas.transfers.Release(1)
+	}
 	conn, err := w.dial(m.GetTo())
 	if err != nil {
 		return err

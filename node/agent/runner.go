@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
 
 	"parley/datashard"
@@ -70,7 +71,7 @@ type jobRunner struct {
 func newJobRunner(ctx context.Context, a *Agent, id param.JobID) *jobRunner {
 	w := &jobRunner{agent: a, id: id, held: map[param.Worker]param.Term{}}
 	w.ctx, w.cancel = context.WithCancelCause(ctx)
-	w.memory.runner = w
+	w.memory.runner, w.replicas.transfers = w, semaphore.NewWeighted(replicaTransfers)
 	return w
 }
 
