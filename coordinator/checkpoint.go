@@ -154,7 +154,7 @@ func (m *Machine) CheckpointPending() bool {
 }
 
 // Stop ends the job on request. If the job trains, it first makes a last checkpoint, for
-// which it waits as long as limits.Checkpoint. A second call ends the job at once.
+// which it waits up to StopTimeout. A second call ends the job at once.
 func (m *Machine) Stop(now time.Time, reason string) {
 	m.now = now
 	if m.over() {
@@ -171,15 +171,15 @@ func (m *Machine) Stop(now time.Time, reason string) {
 
 // checkStop bounds the wait for the last checkpoint of a job that is to stop.
 func (m *Machine) checkStop() {
-	if b := &m.checkpoints; b.stop != "" && m.now.Sub(b.asked) > m.stopTimeout() {
-		m.emit(Event{Kind: "failure", Message: fmt.Sprintf("the final checkpoint did not complete within %v", m.stopTimeout())})
+	if b := &m.checkpoints; b.stop != "" && m.now.Sub(b.asked) > m.StopTimeout() {
+		m.emit(Event{Kind: "failure", Message: fmt.Sprintf("the final checkpoint did not complete within %v", m.StopTimeout())})
 		m.stop(b.stop)
 	}
 }
 
-// stopTimeout is how long the last checkpoint may take: a second more for each 4 million parameters in use of a wide
+// StopTimeout is how long the last checkpoint may take: a second more for each 4 million parameters in use of a wide
 // model, whose checkpoint has gigabytes.
-func (m *Machine) stopTimeout() time.Duration {
+func (m *Machine) StopTimeout() time.Duration {
 	const keysPerSecond, mostSeconds = 4 << 20, 300
 	if p := m.jobData.plan; p != nil && p.Wide() {
 		_, used := p.UsedKeys()

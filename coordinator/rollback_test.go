@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/internal/param"
+	"parley/internal/scaling"
 )
 
 // running is a job of two servers and two trainers in training.
@@ -375,6 +376,27 @@ func TestStopWithCheckpoint(t *testing.T) {
 	h.Stop(h.now, "at once")
 	if h.Phase() != Stopped {
 		t.Errorf("twice: phase %s", h.Phase())
+	}
+}
+
+// TestStopWideModel: the final checkpoint of a billion parameters may take minutes, but not for ever.
+func TestStopWideModel(t *testing.T) {
+	for _, c := range []struct {
+		writes time.Duration
+		saved  bool
+	}{{4 * time.Minute, true}, {6 * time.Minute, false}} {
+		f := running(t)
+		f.reach(4)
+		p := f.jobData.plan
+		p.Keys, p.Train.Columns, p.Train.Statistics = 1<<32, 1<<32-1, &scaling.Statistics{Rows: p.Train.Rows, Used: 1e9}
+		f.Stop(f.now, "enough")
+		f.pass(c.writes)
+		if f.Phase() != Stopped {
+			f.snapped(nil)
+		}
+		if f.Phase() != Stopped || (f.Newest() != nil) != c.saved {
+			t.Errorf("written in %v: phase %s, newest %+v", c.writes, f.Phase(), f.Newest())
+		}
 	}
 }
 

@@ -91,7 +91,7 @@ func TestSeveralJobs(t *testing.T) {
 			return training == 3 && j[ids[3]].GetPlace() == 1 && j[ids[4]].GetPlace() == 2
 		})
 		if err == nil {
-			err = cl.Stop(ctx, ids[2], "enough")
+			_, err = cl.Stop(ctx, ids[2], "enough")
 		}
 		if err != nil {
 			t.Error(err)

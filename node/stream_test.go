@@ -295,7 +295,7 @@ func TestStreamForever(t *testing.T) {
 			t.Errorf("grew from %+v to %+v", a, b)
 		}
 		checkExpired(t, l.output)
-		if err := cl.Stop(ctx, id, "enough"); err != nil {
+		if _, err := cl.Stop(ctx, id, "enough"); err != nil {
 			t.Fatal(err)
 		}
 		w := new(recordingWatcher)

@@ -43,16 +43,17 @@ func follow(ctx context.Context, cl *client.Client, o trainOptions, j *job.Job, 
 }
 
 // followOrStop follows a job until it ends. If ctx is cancelled, it calls stopping, stops the job, and keeps
-// following it for up to stopTimeout.
+// following it while it writes its final checkpoint.
 func followOrStop(ctx context.Context, cl *client.Client, id string, w client.Watcher, stopping func()) (*parleyv1.Outcome, error) {
 	watch, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() {
 		stopping()
-		if err := cl.Stop(watch, id, "interrupted"); err != nil {
+		timeout, err := cl.Stop(watch, id, "interrupted")
+		if err != nil {
 			cancel()
 		}
-		time.AfterFunc(stopTimeout, cancel)
+		time.AfterFunc(timeout, cancel)
 	})()
 	return cl.Follow(watch, id, w)
 }

@@ -41,8 +41,8 @@ Exit codes: 0 success; 2 usage error, or unknown job; 3 cluster unreachable.`, a
 		jobSubcommand("stop ID", "Stop a job after a final checkpoint, from which parley resume continues", `Stop stops a job after a final checkpoint, and waits until the job has ended. Running it a second
 time stops the job immediately. It has no effect on a job that has already ended.
 
-Exit codes: 0 the job has ended; 1 it did not end within 20 s; 2 usage error, or unknown job; 3
-cluster unreachable.`, isRunning, stopJob),
+Exit codes: 0 the job has ended; 1 it did not end within 20 s (up to 5 min more for a model above
+2^28 parameters); 2 usage error, or unknown job; 3 cluster unreachable.`, isRunning, stopJob),
 		jobResumeCommand(),
 		scaleCommand(),
 		fetchCommand(),
@@ -138,15 +138,16 @@ func stopJob(ctx context.Context, cl *client.Client, id string, asJSON bool) err
 		display.Printf("job %s was over before: it is %s\n", id, j.GetPhase())
 		return nil
 	}
-	if err := cl.Stop(ctx, id, "on request"); err != nil {
+	timeout, err := cl.Stop(ctx, id, "on request")
+	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	j, err := waitForEnd(ctx, cl, id)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		return exit(exitFailed, fmt.Errorf("job %s did not end within %v: run parley job stop again to stop it immediately", id, stopTimeout))
+		return exit(exitFailed, fmt.Errorf("job %s did not end within %v: run parley job stop again to stop it immediately", id, timeout))
 	case err != nil:
 		return err
 	case asJSON:

@@ -277,9 +277,6 @@ func removeEmpty(j *job.Job, fresh bool) {
 // cleanupTimeout is the timeout of best-effort cleanups.
 const cleanupTimeout = 10 * time.Second
 
-// stopTimeout bounds the wait for a job that was asked to stop.
-const stopTimeout = 20 * time.Second
-
 // applyWarmStart opens the model of model.init and applies it to the job. It returns nil for a job without one.
 func applyWarmStart(ctx context.Context, j *job.Job) (m *warmstart.Model, err error) {
 	if j.Model.Init == "" {

@@ -316,7 +316,9 @@ func (s *Server) Scale(ctx context.Context, r *parleyv1.ScaleRequest) (*parleyv1
 
 // Stop ends a job on request. To stop one that has ended is no error.
 func (s *Server) Stop(ctx context.Context, r *parleyv1.StopRequest) (*parleyv1.StopReply, error) {
-	return &parleyv1.StopReply{}, s.change(ctx, r.GetJob(), "stop", func(rec *jobRecord) error {
+	reply := new(parleyv1.StopReply)
+	return reply, s.change(ctx, r.GetJob(), "stop", func(rec *jobRecord) error {
+		reply.Timeout = rec.machine.StopTimeout().Seconds()
 		rec.machine.Stop(s.nowLocked(), display.Escape(r.GetReason())) // it becomes a part of messages of several lines
 		s.dispatchLocked(rec)
 		return nil

@@ -158,12 +158,15 @@ func (c *Client) Dismiss(ctx context.Context, id string) error {
 	})
 }
 
-// Stop ends a job.
-func (c *Client) Stop(ctx context.Context, id, reason string) error {
-	return c.callWithFailover(ctx, electionTimeout, func(ctx context.Context) error {
-		_, err := c.jobs().Stop(ctx, &parleyv1.StopRequest{Job: id, Reason: reason})
+// Stop asks a job to end, and returns how long that can take. The final checkpoint of a large model takes minutes.
+func (c *Client) Stop(ctx context.Context, id, reason string) (timeout time.Duration, err error) {
+	const least, margin = 20 * time.Second, 5 * time.Second
+	err = c.callWithFailover(ctx, electionTimeout, func(ctx context.Context) error {
+		reply, err := c.jobs().Stop(ctx, &parleyv1.StopRequest{Job: id, Reason: reason})
+		timeout = max(least, time.Duration(reply.GetTimeout())*time.Second+margin)
 		return err
 	})
+	return timeout, err
 }
 
 // Scale bounds how many servers and trainers a job uses; 0 leaves that as it is.

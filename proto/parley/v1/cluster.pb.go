@@ -1613,6 +1613,7 @@ func (x *StopRequest) GetReason() string {
 
 type StopReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Timeout       float64                `protobuf:"fixed64,1,opt,name=timeout,proto3" json:"timeout,omitempty"` // seconds for which the coordinator waits for the job's final checkpoint
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1645,6 +1646,13 @@ func (x *StopReply) ProtoReflect() protoreflect.Message {
 // Deprecated: Use StopReply.ProtoReflect.Descriptor instead.
 func (*StopReply) Descriptor() ([]byte, []int) {
 	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *StopReply) GetTimeout() float64 {
+	if x != nil {
+		return x.Timeout
+	}
+	return 0
 }
 
 type ScaleRequest struct {
@@ -2563,8 +2571,9 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x05spent\x18\x03 \x01(\v2\x10.parley.v1.SpentR\x05spent\"7\n" +
 	"\vStopRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"\v\n" +
-	"\tStopReply\"V\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"%\n" +
+	"\tStopReply\x12\x18\n" +
+	"\atimeout\x18\x01 \x01(\x01R\atimeout\"V\n" +
 	"\fScaleRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x18\n" +
 	"\aservers\x18\x02 \x01(\rR\aservers\x12\x1a\n" +
