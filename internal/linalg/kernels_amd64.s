@@ -2596,144 +2596,144 @@ TEXT ·scatterScaledAVX2(SB), NOSPLIT, $32-56
 	XORQ         AX, AX
 
 loop:
-	MOVQ         CX, DI
-	SUBQ         AX, DI
-	CMPQ         DI, $0x08
-	JLE          rest
-	VMOVUPS      (BX)(AX*4), Y4
-	VPMINUD      Y4, Y3, Y5
-	VPCMPEQD     Y4, Y5, Y5
-	VMOVMSKPS    Y5, DI
-	CMPL         DI, $0x000000ff
-	JNE          end
-	VMOVUPS      (SI)(AX*4), Y4
-	MOVL         (BX)(AX*4), DI
-	ADDQ         DI, DI
-	MOVL         4(BX)(AX*4), R8
-	ADDQ         R8, R8
-	MOVL         8(BX)(AX*4), R9
-	ADDQ         R9, R9
-	MOVL         12(BX)(AX*4), R10
-	ADDQ         R10, R10
-	MOVL         16(BX)(AX*4), R11
-	ADDQ         R11, R11
-	MOVL         20(BX)(AX*4), R12
-	ADDQ         R12, R12
-	MOVL         24(BX)(AX*4), R13
-	ADDQ         R13, R13
-	MOVL         28(BX)(AX*4), R14
-	ADDQ         R14, R14
-	VMOVUPS      (DX)(DI*8), X6
-	VINSERTF128  $0x01, (DX)(R11*8), Y6, Y6
-	VMOVUPS      (DX)(R8*8), X7
-	VINSERTF128  $0x01, (DX)(R12*8), Y7, Y7
-	VUNPCKLPS    Y7, Y6, Y5
-	VUNPCKHPS    Y7, Y6, Y14
-	VMOVUPS      (DX)(R9*8), X8
-	VINSERTF128  $0x01, (DX)(R13*8), Y8, Y8
-	VMOVUPS      (DX)(R10*8), X9
-	VINSERTF128  $0x01, (DX)(R14*8), Y9, Y9
-	VUNPCKLPS    Y9, Y8, Y15
-	VUNPCKHPS    Y9, Y8, Y16
-	VUNPCKLPD    Y15, Y5, Y17
-	VUNPCKHPD    Y15, Y5, Y5
-	VUNPCKLPD    Y16, Y14, Y14
-	VMULPS       Y0, Y4, Y4
-	VMULPS       Y4, Y4, Y15
-	VMULPS       Y14, Y15, Y15
-	VADDPS       Y15, Y5, Y5
-	VMULPS       Y1, Y4, Y4
-	VSQRTPS      Y5, Y15
-	VADDPS       Y2, Y15, Y15
-	VDIVPS       Y15, Y4, Y4
-	VSUBPS       Y4, Y17, Y17
-	VUNPCKLPS    Y5, Y17, Y15
-	VUNPCKHPS    Y5, Y17, Y4
-	VMOVLPS      X15, (DX)(DI*8)
-	VMOVHPS      X15, (DX)(R8*8)
-	VEXTRACTF128 $0x01, Y15, X5
-	VMOVLPS      X5, (DX)(R11*8)
-	VMOVHPS      X5, (DX)(R12*8)
-	VMOVLPS      X4, (DX)(R9*8)
-	VMOVHPS      X4, (DX)(R10*8)
-	VEXTRACTF128 $0x01, Y4, X4
-	VMOVLPS      X4, (DX)(R13*8)
-	VMOVHPS      X4, (DX)(R14*8)
-	ADDQ         $0x08, AX
-	JMP          loop
+	MOVQ           CX, DI
+	SUBQ           AX, DI
+	CMPQ           DI, $0x08
+	JLE            rest
+	VMOVUPS        (BX)(AX*4), Y4
+	VPMINUD        Y4, Y3, Y5
+	VPCMPEQD       Y4, Y5, Y5
+	VMOVMSKPS      Y5, DI
+	CMPL           DI, $0x000000ff
+	JNE            end
+	VMOVUPS        (SI)(AX*4), Y4
+	MOVL           (BX)(AX*4), DI
+	ADDQ           DI, DI
+	MOVL           4(BX)(AX*4), R8
+	ADDQ           R8, R8
+	MOVL           8(BX)(AX*4), R9
+	ADDQ           R9, R9
+	MOVL           12(BX)(AX*4), R10
+	ADDQ           R10, R10
+	MOVL           16(BX)(AX*4), R11
+	ADDQ           R11, R11
+	MOVL           20(BX)(AX*4), R12
+	ADDQ           R12, R12
+	MOVL           24(BX)(AX*4), R13
+	ADDQ           R13, R13
+	MOVL           28(BX)(AX*4), R14
+	ADDQ           R14, R14
+	VBROADCASTF128 (DX)(DI*8), Y5
+	VINSERTF128    $0x01, (DX)(R11*8), Y5, Y5
+	VBROADCASTF128 (DX)(R8*8), Y6
+	VINSERTF128    $0x01, (DX)(R12*8), Y6, Y6
+	VUNPCKLPS      Y6, Y5, Y7
+	VUNPCKHPS      Y6, Y5, Y5
+	VBROADCASTF128 (DX)(R9*8), Y6
+	VINSERTF128    $0x01, (DX)(R13*8), Y6, Y6
+	VBROADCASTF128 (DX)(R10*8), Y8
+	VINSERTF128    $0x01, (DX)(R14*8), Y8, Y8
+	VUNPCKLPS      Y8, Y6, Y9
+	VUNPCKHPS      Y8, Y6, Y6
+	VUNPCKLPD      Y9, Y7, Y8
+	VUNPCKHPD      Y9, Y7, Y7
+	VUNPCKLPD      Y6, Y5, Y5
+	VMULPS         Y0, Y4, Y4
+	VMULPS         Y4, Y4, Y6
+	VMULPS         Y5, Y6, Y6
+	VADDPS         Y6, Y7, Y7
+	VMULPS         Y1, Y4, Y4
+	VSQRTPS        Y7, Y6
+	VADDPS         Y2, Y6, Y6
+	VDIVPS         Y6, Y4, Y4
+	VSUBPS         Y4, Y8, Y8
+	VUNPCKLPS      Y7, Y8, Y6
+	VUNPCKHPS      Y7, Y8, Y4
+	VMOVLPS        X6, (DX)(DI*8)
+	VMOVHPS        X6, (DX)(R8*8)
+	VEXTRACTF128   $0x01, Y6, X5
+	VMOVLPS        X5, (DX)(R11*8)
+	VMOVHPS        X5, (DX)(R12*8)
+	VMOVLPS        X4, (DX)(R9*8)
+	VMOVHPS        X4, (DX)(R10*8)
+	VEXTRACTF128   $0x01, Y4, X4
+	VMOVLPS        X4, (DX)(R13*8)
+	VMOVHPS        X4, (DX)(R14*8)
+	ADDQ           $0x08, AX
+	JMP            loop
 
 rest:
-	MOVQ         $0x0706050403020100, R8
-	VMOVQ        R8, X5
-	VPMOVZXBD    X5, Y4
-	DECQ         DI
-	VMOVQ        DI, X5
-	VPBROADCASTD X5, Y5
-	VPMINUD      Y4, Y5, Y5
-	VPCMPEQD     Y4, Y5, Y4
-	VPMASKMOVD   (BX)(AX*4), Y4, Y6
-	VPERMD       Y6, Y5, Y6
-	VPMINUD      Y6, Y3, Y3
-	VPCMPEQD     Y6, Y3, Y3
-	VMOVMSKPS    Y3, BX
-	CMPL         BX, $0x000000ff
-	JNE          end
-	VMOVDQU      Y6, (SP)
-	VMASKMOVPS   (SI)(AX*4), Y4, Y3
-	VPERMPS      Y3, Y5, Y3
-	MOVL         (SP), AX
-	ADDQ         AX, AX
-	MOVL         4(SP), BX
-	ADDQ         BX, BX
-	MOVL         8(SP), SI
-	ADDQ         SI, SI
-	MOVL         12(SP), DI
-	ADDQ         DI, DI
-	MOVL         16(SP), R8
-	ADDQ         R8, R8
-	MOVL         20(SP), R9
-	ADDQ         R9, R9
-	MOVL         24(SP), R10
-	ADDQ         R10, R10
-	MOVL         28(SP), R11
-	ADDQ         R11, R11
-	VMOVUPS      (DX)(AX*8), X10
-	VINSERTF128  $0x01, (DX)(R8*8), Y10, Y10
-	VMOVUPS      (DX)(BX*8), X11
-	VINSERTF128  $0x01, (DX)(R9*8), Y11, Y11
-	VUNPCKLPS    Y11, Y10, Y4
-	VUNPCKHPS    Y11, Y10, Y5
-	VMOVUPS      (DX)(SI*8), X12
-	VINSERTF128  $0x01, (DX)(R10*8), Y12, Y12
-	VMOVUPS      (DX)(DI*8), X13
-	VINSERTF128  $0x01, (DX)(R11*8), Y13, Y13
-	VUNPCKLPS    Y13, Y12, Y6
-	VUNPCKHPS    Y13, Y12, Y7
-	VUNPCKLPD    Y6, Y4, Y8
-	VUNPCKHPD    Y6, Y4, Y4
-	VUNPCKLPD    Y7, Y5, Y5
-	VMULPS       Y0, Y3, Y3
-	VMULPS       Y3, Y3, Y0
-	VMULPS       Y5, Y0, Y0
-	VADDPS       Y0, Y4, Y4
-	VMULPS       Y1, Y3, Y3
-	VSQRTPS      Y4, Y0
-	VADDPS       Y2, Y0, Y0
-	VDIVPS       Y0, Y3, Y3
-	VSUBPS       Y3, Y8, Y8
-	VUNPCKLPS    Y4, Y8, Y0
-	VUNPCKHPS    Y4, Y8, Y3
-	VMOVLPS      X0, (DX)(AX*8)
-	VMOVHPS      X0, (DX)(BX*8)
-	VEXTRACTF128 $0x01, Y0, X0
-	VMOVLPS      X0, (DX)(R8*8)
-	VMOVHPS      X0, (DX)(R9*8)
-	VMOVLPS      X3, (DX)(SI*8)
-	VMOVHPS      X3, (DX)(DI*8)
-	VEXTRACTF128 $0x01, Y3, X0
-	VMOVLPS      X0, (DX)(R10*8)
-	VMOVHPS      X0, (DX)(R11*8)
-	MOVQ         CX, AX
+	MOVQ           $0x0706050403020100, R8
+	VMOVQ          R8, X4
+	VPMOVZXBD      X4, Y5
+	DECQ           DI
+	VMOVQ          DI, X4
+	VPBROADCASTD   X4, Y4
+	VPMINUD        Y5, Y4, Y4
+	VPCMPEQD       Y5, Y4, Y5
+	VPMASKMOVD     (BX)(AX*4), Y5, Y6
+	VPERMD         Y6, Y4, Y6
+	VPMINUD        Y6, Y3, Y3
+	VPCMPEQD       Y6, Y3, Y3
+	VMOVMSKPS      Y3, BX
+	CMPL           BX, $0x000000ff
+	JNE            end
+	VMOVDQU        Y6, (SP)
+	VMASKMOVPS     (SI)(AX*4), Y5, Y3
+	VPERMPS        Y3, Y4, Y3
+	MOVL           (SP), AX
+	ADDQ           AX, AX
+	MOVL           4(SP), BX
+	ADDQ           BX, BX
+	MOVL           8(SP), SI
+	ADDQ           SI, SI
+	MOVL           12(SP), DI
+	ADDQ           DI, DI
+	MOVL           16(SP), R8
+	ADDQ           R8, R8
+	MOVL           20(SP), R9
+	ADDQ           R9, R9
+	MOVL           24(SP), R10
+	ADDQ           R10, R10
+	MOVL           28(SP), R11
+	ADDQ           R11, R11
+	VBROADCASTF128 (DX)(AX*8), Y4
+	VINSERTF128    $0x01, (DX)(R8*8), Y4, Y4
+	VBROADCASTF128 (DX)(BX*8), Y5
+	VINSERTF128    $0x01, (DX)(R9*8), Y5, Y5
+	VUNPCKLPS      Y5, Y4, Y6
+	VUNPCKHPS      Y5, Y4, Y4
+	VBROADCASTF128 (DX)(SI*8), Y5
+	VINSERTF128    $0x01, (DX)(R10*8), Y5, Y5
+	VBROADCASTF128 (DX)(DI*8), Y7
+	VINSERTF128    $0x01, (DX)(R11*8), Y7, Y7
+	VUNPCKLPS      Y7, Y5, Y8
+	VUNPCKHPS      Y7, Y5, Y5
+	VUNPCKLPD      Y8, Y6, Y7
+	VUNPCKHPD      Y8, Y6, Y6
+	VUNPCKLPD      Y5, Y4, Y4
+	VMULPS         Y0, Y3, Y3
+	VMULPS         Y3, Y3, Y0
+	VMULPS         Y4, Y0, Y0
+	VADDPS         Y0, Y6, Y6
+	VMULPS         Y1, Y3, Y3
+	VSQRTPS        Y6, Y0
+	VADDPS         Y2, Y0, Y0
+	VDIVPS         Y0, Y3, Y3
+	VSUBPS         Y3, Y7, Y7
+	VUNPCKLPS      Y6, Y7, Y0
+	VUNPCKHPS      Y6, Y7, Y3
+	VMOVLPS        X0, (DX)(AX*8)
+	VMOVHPS        X0, (DX)(BX*8)
+	VEXTRACTF128   $0x01, Y0, X0
+	VMOVLPS        X0, (DX)(R8*8)
+	VMOVHPS        X0, (DX)(R9*8)
+	VMOVLPS        X3, (DX)(SI*8)
+	VMOVHPS        X3, (DX)(DI*8)
+	VEXTRACTF128   $0x01, Y3, X0
+	VMOVLPS        X0, (DX)(R10*8)
+	VMOVHPS        X0, (DX)(R11*8)
+	MOVQ           CX, AX
 
 end:
 	MOVQ AX, taken+48(FP)

@@ -17,7 +17,7 @@ const panelStrip = 8
 const wideTile = 12
 
 // wider says that these are used. It is set at start and by tests.
-var wider = wide && cpu.X86.HasAVX512F && os.Getenv("PARLEY_KERNELS") == ""
+var wider = wide && cpu.X86.HasAVX512F && cpu.X86.HasAVX512DQ && os.Getenv("PARLEY_KERNELS") == ""
 
 func wideMulTransposed[T float32 | float64](sum []float64, a []T, stride, m int, b []float64, n, rows int) int {
 	if !wide || rows == 0 {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -20,6 +21,32 @@ func TestNothingIsFused(t *testing.T) {
 				t.Errorf("%s has %s", f.name, fused)
 			}
 		}
+	}
+}
+
+// avo gives out the registers 16 to 31 when the others are taken, although only AVX-512 has them. Processors with
+// AVX-512 run such a kernel, and all others crash.
+func TestAVX2KernelsNeedNoAVX512(t *testing.T) {
+	files, err := generate()
+	if err != nil {
+		t.Fatal(err)
+	}
+	name := regexp.MustCompile(`^\w+`)
+	avx512 := regexp.MustCompile(`Requires:.*AVX512|\b([XY](1[6-9]|[23]\d)|Z\d+|K[0-7])\b`)
+	kernels := 0
+	for _, f := range files {
+		if !strings.HasSuffix(f.name, ".s") {
+			continue
+		}
+		for _, text := range strings.Split(string(f.text), "\n// func ")[1:] {
+			kernels++
+			if kernel, found := name.FindString(text), avx512.FindString(text); found != "" && !strings.HasSuffix(kernel, "AVX512") {
+				t.Errorf("%s: %s has %q", f.name, kernel, found)
+			}
+		}
+	}
+	if kernels == 0 {
+		t.Error("no kernels were found")
 	}
 }
 
