@@ -84,6 +84,32 @@ func TestGAMOfNoise(t *testing.T) {
 	}
 }
 
+// TestGAMOfManyWeakCurves: 400 labels say too little of each of 40 curves, which are found only by what they have in common.
+func TestGAMOfManyWeakCurves(t *testing.T) {
+	t.Parallel()
+	p, r := newPlace(t), rand.New(rand.NewPCG(1, 2))
+	for _, file := range []struct {
+		name string
+		rows int
+	}{{"train.svm", 400}, {"test.svm", 2000}} {
+		var text strings.Builder
+		for range file.rows {
+			margin, features := -4.3, ""
+			for column := range 40 {
+				x := r.NormFloat64()
+				margin, features = margin+0.8*math.Cos(2*x), features+fmt.Sprintf(" %d:%.3f", column+1, x)
+			}
+			fmt.Fprintf(&text, "%.0f%s\n", math.Floor(r.Float64()+1/(1+math.Exp(-margin))), features)
+		}
+		p.write(file.name, text.String())
+	}
+	p.write("job.yaml", "data: {train: train.svm, test: test.svm}\nmodel: {kind: logistic, gam: true}\nrun: {checkpoint: off}\noutput: out\n")
+	p.ok("train", "job.yaml")
+	if loss := p.report("out").Metrics.Test["logloss"]; loss > 0.58 {
+		t.Errorf("the log loss is %.3f, where a linear model has 0.693, and curves with independent penalties 0.601", loss)
+	}
+}
+
 func TestMonotoneAndSlopes(t *testing.T) {
 	t.Parallel()
 	p := gamPlace(t)

@@ -29,7 +29,8 @@ type part struct {
 	class   class
 	w, old  []float64 // now, and before the sweep
 	penalty float64   // that maximizes the marginal likelihood; 0 before it is known
-	freedom float64   // effective degrees of freedom
+	// The effective degrees of freedom of the solution for that penalty, and its roughness.
+	freedom, ownRoughness float64
 }
 
 // term is a curve or a pair of an output.
@@ -64,8 +65,6 @@ type fit struct {
 	// underdispersed lets a likelihood's dispersion fall below 1. Where classes are nearly separable, residuals
 	// are smaller than it expects, and would show no pair.
 	underdispersed bool
-	// pooled leaves all curves of an output their first penalty, which only validation scales.
-	pooled bool
 	*scratch
 }
 
@@ -199,13 +198,18 @@ func (f *fit) sweep(learn bool) (gain float64) {
 	return gain
 }
 
-// refresh takes over the fresh curvatures if they differ enough from those that the Hessians are of.
+// refresh takes over the fresh curvatures if they differ enough from those that the Hessians are of, or if the old
+// ones would give a row with a large residual far more than longestStep.
 func (f *fit) refresh(o *output) {
 	var off, total float64
+	overshoots := false
 	for i, h := range o.curvatures {
 		off, total = off+math.Abs(h-f.fresh[i]), total+f.fresh[i]
+		if slope := math.Abs(f.slopes[i]); f.flattens && slope > 3*longestStep*h && slope > 0.05*f.weights[i] {
+			overshoots = true
+		}
 	}
-	if o.curvatures != nil && off <= staleShare*total {
+	if o.curvatures != nil && off <= staleShare*total && !overshoots {
 		return
 	}
 	o.curvatures, o.gram = slices.Clone(f.fresh), nil

@@ -10,6 +10,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/ps"
+	"parley/trainer/linear"
 )
 
 // testLayout has a number with missing values, a plain number and three categories, with their curves and two pairs.
@@ -176,4 +177,22 @@ func TestHugeMargin(t *testing.T) {
 	f.outputs[0].margins[0] = 1000
 	f.exponentiate(0)
 	same(t, "the loss", []float64{f.rowLoss(nil, 0)}, []float64{0})
+}
+
+// TestRowFarOnTheWrongSide: its Newton step stays bounded, although it changes the total curvature too little for new Hessians.
+func TestRowFarOnTheWrongSide(t *testing.T) {
+	const rows = 100
+	loss, err := linear.New("logistic", 1, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := &problem{design: &design{labels: make([]float32, rows), weights: slices.Repeat([]float64{1}, rows)}, loss: loss, likelihood: true, flattens: true}
+	o := &output{margins: make([]float64, rows)}
+	f := &fit{problem: p, weights: p.weights, outputs: []*output{o}, scratch: newScratch(rows)}
+	for _, margin := range []float64{-20, 20} {
+		o.margins[0] = margin
+		f.derive(0)
+		f.refresh(o)
+	}
+	same(t, "the step", []float64{f.slopes[0] / o.curvatures[0]}, []float64{longestStep})
 }

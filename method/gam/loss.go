@@ -1,6 +1,8 @@
 package gam
 
 import (
+	"math"
+
 	"parley/internal/linalg"
 	"parley/trainer/linear"
 )
@@ -53,6 +55,11 @@ func (f *fit) at(i, k int) (loss, slope, curvature float64) {
 	return 0, p, float64(p * others)
 }
 
+// longestStep bounds the Newton step of a single row, as in LogitBoost (Friedman, Hastie and Tibshirani, 2000). A row
+// that is far on the wrong side has a slope but no curvature. Its step would be huge, would make its term look rough,
+// which weakens the penalty, and would have the whole sweep halved until nothing is left of it.
+const longestStep = 5
+
 // derive sets the slopes, the fresh curvatures and the dispersion of an output, and returns the loss.
 func (f *fit) derive(k int) (loss float64) {
 	o := f.outputs[k]
@@ -70,6 +77,11 @@ func (f *fit) derive(k int) (loss float64) {
 	}
 	if !f.likelihood {
 		variance = squares
+	}
+	if f.flattens {
+		for i, g := range f.slopes {
+			f.fresh[i] = max(f.fresh[i], math.Abs(g)/longestStep)
+		}
 	}
 	if f.smoothing > 0 { // few rows are near the corner, and the others have next to no curvature
 		for i, weight := range f.weights {

@@ -113,51 +113,39 @@ func (s *search) run() (helps bool) {
 	for _, f := range early {
 		f.factors[linearParts] = max(1, s.fits[0].factors[linearParts])
 	}
-	s.fitCurves(clones(early), false)
-	s.addPairs()
-	return s.beats(straight, before) || s.tryPooled(early, straight)
-}
-
-// fitCurves goes on from some linear fits, and adds the curves to them.
-func (s *search) fitCurves(linear []*fit, pooled bool) {
-	s.fits = linear
+	s.fits = early
 	for _, f := range s.fits {
-		f.pooled = pooled
 		f.addCurves()
 	}
 	s.sweeps(s.fits, 8, true)
 	s.sharpen()
 	s.tune(curveParts)
+	s.addPairs()
+	return s.beats(straight, before)
 }
 
 // beats reports whether the fits are clearly better than those that had some validation losses and a criterion.
 func (s *search) beats(losses []float64, criterion float64) bool {
-	_, z := advantage(heldOut(s.fits), losses)
-	gain := criterion - s.criterion()
-	if s.fits[0].rows() < fewRows {
-		return z > 2.3 && gain > 10
-	}
+	mean, z := advantage(heldOut(s.fits), losses)
+	rows, gain := s.fits[0].rows(), criterion-s.criterion()
 	// A few outliers can hide a real gain from the validation loss. The criterion assumes independent rows.
-	return z > 2 || z > 0.5 && gain > 10 || z > -1 && gain > 40 && s.plan.Train.Folds == nil
-}
-
-// tryPooled fits the curves of a classifier again, with one penalty for all of an output. Where many features
-// each say a little, as pixels do, a penalty for each keeps a few curves by chance and flattens the others. It
-// keeps the new fits if their validation losses are far below straight. The criterion cannot judge them, since it
-// counts the freedom that curves share once for each.
-func (s *search) tryPooled(linear []*fit, straight []float64) (kept bool) {
-	const manyCurves, leastGain = 100, 0.1 // over all outputs, and as a share of the loss
-	own := s.fits
-	if f := own[0]; !f.likelihood || f.rows() < fewRows || len(f.lines)*len(f.outputs) < manyCurves {
-		return false
-	}
-	s.fitCurves(linear, true)
-	losses := heldOut(s.fits)
-	if _, z := advantage(losses, straight); z > 1 && sum(losses) < (1-leastGain)*sum(straight) {
+	if rows >= fewRows && z > -1 && gain > 40 && s.plan.Train.Folds == nil {
 		return true
 	}
-	s.fits = own
-	return false
+	if s.fits[0].likelihood { // the criterion asks too much of pooled curves: it counts the freedom that they share once for each
+		return s.nats(mean) > 5 && (z > 2.6 || z > 1.1 && rows >= 200 || z > 0.5 && rows >= 1000)
+	}
+	if rows < fewRows {
+		return z > 2.3 && gain > 10
+	}
+	return z > 2 || z > 0.5 && gain > 10
+}
+
+// nats returns a mean gain in a classifier's validation loss as that of the log-likelihood of all validation rows.
+// Where classes are nearly separable, many tiny gains are significant, and still less than one unseen error would cost.
+func (s *search) nats(mean float64) float64 {
+	weights := s.fits[0].weights
+	return mean * float64(s.validated) * float64(len(weights)) / sum(weights)
 }
 
 // sharpen keeps the corner of the pinball loss narrow beside the residuals, as these shrink, and fits again.
@@ -224,7 +212,8 @@ func (s *search) tune(c class) {
 		}
 		trials, directions = trials[:len(best)], directions[:1]
 		gain, z := advantage(heldOut(trials), heldOut(best))
-		if z < 0.3 || z < 0.7 && directions[0] < 1 || gain < negligible*s.unit() {
+		weaker := directions[0] < 1
+		if z < 0.3 || weaker && (z < 0.7 || best[0].likelihood && s.nats(gain) < 2.5) || gain < negligible*s.unit() {
 			break
 		}
 		best = trials
@@ -246,7 +235,7 @@ func (s *search) addPairs() {
 	if !m.GAM || limit <= 0 {
 		return
 	}
-	pairs := all.allPairs()
+	pairs, without := all.allPairs(), s.fits
 	for _, f := range s.fits {
 		f.underdispersed = true
 	}
@@ -282,5 +271,8 @@ func (s *search) addPairs() {
 	}
 	if len(s.fits[0].pairs()) > 0 {
 		s.tune(pairParts)
+		if _, z := advantage(heldOut(s.fits), heldOut(without)); z < 0.5 {
+			s.fits = without
+		}
 	}
 }

@@ -28,10 +28,27 @@ var tempering = [classes]float64{1, 0.7, 0.6}
 // firstPenalty is the share of the total curvature that a penalty begins with.
 const firstPenalty = 1e-3
 
+// pooledFreedom is the weight, in degrees of freedom, of a hyperprior that pulls the penalties of a classifier's curves
+// towards their common one. Labels say little, so that each curve's own evidence would keep a few curves by chance and
+// flatten the others.
+const pooledFreedom = 0.7
+
+// usualRoughness returns that of a degree of freedom, over all curves of the output.
+func (s *solver) usualRoughness() float64 {
+	var freedom, roughness float64
+	for _, t := range s.terms {
+		if t.class == curveParts {
+			freedom, roughness = freedom+t.freedom, roughness+t.ownRoughness
+		}
+	}
+	return roughness / (freedom + 1e-3)
+}
+
 // update sets the penalty of a part from its solution.
 func (s *solver) update(p *part, freedom, roughness float64) {
-	if p.freedom = max(0, freedom); s.pooled && p.class == curveParts {
-		return
+	p.freedom, p.ownRoughness = max(0, freedom), roughness
+	if s.likelihood && p.class == curveParts {
+		freedom, roughness = freedom+pooledFreedom, roughness+float64(pooledFreedom*s.usualRoughness())
 	}
 	next := float64(max(freedom, 1e-3)*s.dispersion*tempering[p.class]) / (roughness + 1e-100)
 	p.penalty = max(1e-10*s.total, p.penalty/30, min(next, 30*p.penalty, 10*s.total))
