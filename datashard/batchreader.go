@@ -1,7 +1,9 @@
 package datashard
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"math"
 	"slices"
 
@@ -29,6 +31,9 @@ type Batch struct {
 	// Blank counts the rows of an unlabeled csv or tsv file that have no value in any input of the model.
 	Blank      int64
 	FirstBlank plan.BadRow
+	// Skipped counts the lines of such a file that have only separators, and are no rows. FirstSkipped is FILE:LINE.
+	Skipped      int64
+	FirstSkipped string
 	// Terms counts the terms that were looked up in the model's vocabulary, and Dropped those that it lacks.
 	Terms, Dropped int64
 
@@ -93,7 +98,7 @@ func (d *Dataset) keptColumns() (positions []int, err error) {
 func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, error) {
 	b, p := &r.batch, r.features
 	b.Features.Reset()
-	b.Cells.Rows, b.Bad, b.Blank = 0, b.Bad[:0], 0
+	b.Cells.Rows, b.Bad, b.Blank, b.Skipped, b.FirstSkipped = 0, b.Bad[:0], 0, 0, ""
 	b.Raw.Rows = 0
 	for i := range b.Inputs {
 		b.Inputs[i].Reset()
@@ -116,7 +121,7 @@ func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, erro
 	return b, err
 }
 
-// countBlank counts the rows without any value in the run that was parsed last. Only csv and tsv files have lines of units.
+// countBlank counts the rows and lines without any value in the run that was parsed last. Only csv and tsv files have lines of units.
 func (r *BatchReader) countBlank(run rowRun) {
 	p, b := r.features, &r.batch
 	if s := &p.d.source; !s.Unlabeled || s.Format != "csv" && s.Format != "tsv" {
@@ -127,6 +132,18 @@ func (r *BatchReader) countBlank(run rowRun) {
 		b.FirstBlank = run.badRow(&p.at, table.BadRow{Row: rows[0]})
 	}
 	b.Blank += int64(len(rows))
+	if run.typed() {
+		return
+	}
+	skipped := func(first, count int64) {
+		b.Skipped, b.FirstSkipped = b.Skipped+count, cmp.Or(b.FirstSkipped, fmt.Sprintf("%s:%d", run.file.path, first))
+	}
+	if next := run.layout.Lines + 1; run.top && run.line > next { // no run has the lines between the header and the first row
+		skipped(next, run.line-next)
+	}
+	if lines := p.csv.Skipped; len(lines) > 0 {
+		skipped(run.line+int64(lines[0])-1, int64(len(lines)))
+	}
 }
 
 // appendCells appends the kept columns of the run that was parsed last.

@@ -23,6 +23,7 @@ type rowRun struct {
 	line   int64 // number of its first line
 	first  int64 // position of its first row in the dataset
 	rows   int64
+	top    bool // it begins with the first row of the file
 }
 
 // rowLocator finds the rows of a manifest in its splits.
@@ -66,6 +67,7 @@ func (l *rowLocator) runs(ctx context.Context, first, rows int64, buffer *[]byte
 		}
 		file := l.splits[i].File
 		run := rowRun{file: &l.d.files[file], layout: l.d.layouts[file], index: file, text: e.Data, skip: e.Skip, offset: e.Offset, line: e.Line, first: first, rows: e.Rows}
+		run.top = first == l.first[i] && l.splits[i].Part == 0
 		if run.typed() {
 			err = eachBlock(run, each)
 		} else {

@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -19,10 +20,13 @@ type Notes struct {
 	Empty      int64       `json:",omitempty"` // other rows than bad ones that have no feature of the model
 	Unknown    int64       `json:",omitempty"` // values in columns beyond those of the model
 	Unseen     []int64     `json:",omitempty"` // unseen categories, as in feature.UnseenCounter
+
+	Skipped      int64  `json:",omitempty"` // lines with only separators
+	FirstSkipped string `json:",omitempty"`
 }
 
 func (d *Dataset) notesOf(b *Batch) Notes {
-	n := Notes{Bad: int64(len(b.Bad)), Blank: b.Blank, FirstBlank: b.FirstBlank}
+	n := Notes{Bad: int64(len(b.Bad)), Blank: b.Blank, FirstBlank: b.FirstBlank, Skipped: b.Skipped, FirstSkipped: b.FirstSkipped}
 	if n.Bad > 0 {
 		n.FirstBad = b.Bad[0]
 	}
@@ -54,6 +58,7 @@ func (d *Dataset) Merge(n *Notes, next Notes) error {
 		n.FirstBlank = next.FirstBlank
 	}
 	n.Bad, n.Blank, n.Empty, n.Unknown = n.Bad+next.Bad, n.Blank+next.Blank, n.Empty+next.Empty, n.Unknown+next.Unknown
+	n.Skipped, n.FirstSkipped = n.Skipped+next.Skipped, cmp.Or(n.FirstSkipped, next.FirstSkipped)
 	for i, count := range next.Unseen {
 		if i == len(n.Unseen) {
 			n.Unseen = append(n.Unseen, 0)
@@ -90,6 +95,10 @@ func (d *Dataset) Warnings(n Notes) (lines []string) {
 	if first := n.FirstBlank; n.Blank > 0 {
 		lines = append(lines, fmt.Sprintf("rows with no value in any input column of the model were predicted from missing values only: %d, the first at %s:%d (%s): delete any lines that hold units",
 			n.Blank, first.File, first.Line, table.Quote(strings.TrimSpace(first.Excerpt))))
+	}
+	if n.Skipped > 0 {
+		lines = append(lines, fmt.Sprintf("lines with only separators are not rows and have no line in the output: %d, the first at %s: "+
+			"if they are rows of missing values, add an id column, or write missing values as NA", n.Skipped, n.FirstSkipped))
 	}
 	if n.Unknown > 0 {
 		lines = append(lines, fmt.Sprintf("%d values in columns beyond the model's %d were ignored", n.Unknown, d.Model.Columns))

@@ -18,6 +18,8 @@ type Parser struct {
 	// Written says that the text was made of typed cells: NUL bytes are theirs, and rows
 	// may be empty.
 	Written bool
+	// Skipped lists the lines of the last text that have commas but nothing else, by their numbers from 1.
+	Skipped []int
 
 	// block has the ends of the cells of records without quotes that are not yet
 	// in the batch, column by column. To fill a column for many records is twice as fast as to fill a
@@ -64,9 +66,14 @@ func (p *Parser) Parse(dst *table.Batch, at *table.RowOffsets, text []byte) {
 	}
 	at.Reset()
 	line, quote := 1, p.text.quote
+	p.Skipped = p.Skipped[:0]
 	for i := 0; i < len(text); {
 		if first := text[i]; (first <= ' ' || first == p.Comma) && p.blank(text, i) {
-			i, line = find(text, i, '\n')+1, line+1
+			end := find(text, i, '\n')
+			if bytes.IndexByte(text[i:end], p.Comma) >= 0 {
+				p.Skipped = append(p.Skipped, line)
+			}
+			i, line = end+1, line+1
 			continue
 		}
 		at.Add(i, line)
