@@ -65,7 +65,7 @@ func (c *checker) inference(j *Job) {
 		why  string
 	}{
 		{"run.until", j.IsStream(), "which needs several passes over all rows"},
-		{"optimizer.kind", j.Optimizer.Kind != "newton", "which trains by newton"},
+		{"optimizer.kind", j.Optimizer.Kind != "newton" && !j.Additive(), "which trains by newton"},
 		{"run.tolerance", tolerance, "which converges to a small fraction of a standard error"},
 		{"model.l1", m.L1 != 0, "since selected coefficients have no valid standard errors"},
 		{"model.penalize_bias", m.PenalizeBias, "whose bias is never regularized"},

@@ -59,8 +59,8 @@ func (o *RowOffset) apply(rows *batch.CSR, labelCenter float64) *batch.CSR {
 }
 
 // RemoveOffset gives the sample the rows that training sees if the last column is an offset. inLabel says
-// that the link is the identity.
-func (s *Sample) RemoveOffset(inLabel bool) {
+// that the link is the identity. It returns the range of the offsets.
+func (s *Sample) RemoveOffset(inLabel bool) (least, greatest float64) {
 	o := &RowOffset{Column: uint32(s.Columns - 1), InLabel: inLabel}
 	var m moments
 	for i := range s.Rows.Rows() {
@@ -75,4 +75,5 @@ func (s *Sample) RemoveOffset(inLabel bool) {
 	size := float32(max(-m.least, m.greatest))
 	o.Resolution = float64(size - math.Nextafter32(size, 0))
 	s.Rows, s.Offset = o.apply(s.Rows, 0), o
+	return m.least, m.greatest
 }

@@ -9,6 +9,7 @@ import (
 	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/kind"
+	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rpc"
 	"parley/internal/scaling"
@@ -41,6 +42,9 @@ func (w *jobRunner) requireForSample(sample *scaling.Sample) error {
 	return w.memory.Require(selfcheck.SampleBytes(sample), purpose, advice)
 }
 
+// maxLogOffsetRange is about where the ratio of two means leaves the range of float32.
+const maxLogOffsetRange = 80
+
 // statistics samples a dataset that uses the manifest train.
 func (w *jobRunner) statistics(d *datashard.Dataset, j *job.Job, train *plan.Manifest) (found plan.SampleStatistics, err error) {
 	sample, err := d.Sample(w.ctx, &j.Data)
@@ -50,7 +54,10 @@ func (w *jobRunner) statistics(d *datashard.Dataset, j *job.Job, train *plan.Man
 	shaped, _ := choice.Shape(j, train)
 	labels := shaped.Model.RowLoss().Labels
 	if sample.Power, sample.Quantile = shaped.Model.VariancePower(), j.Model.Quantile; j.Data.Offset != nil {
-		sample.RemoveOffset(labels == kind.Numbers)
+		if least, greatest := sample.RemoveOffset(labels == kind.Numbers); labels == kind.Counts && greatest-least > maxLogOffsetRange {
+			return found, param.Errorf(param.Invalid, "the values of data.offset are from %g to %g, but with the log link they are logarithms, and would scale the mean by e^%.0f: "+
+				"take the logarithm, or use data.exposure for a duration or a size", least, greatest, greatest-least)
+		}
 	}
 	if err := w.requireForSample(sample); err != nil {
 		return found, err
