@@ -85,6 +85,21 @@ func TestSummary(t *testing.T) {
 	}
 }
 
+// TestLinesOfSeparators: pandas writes a row of missing values like that, and predictions would silently be out of line.
+func TestLinesOfSeparators(t *testing.T) {
+	t.Parallel()
+	p := glmPlace(t)
+	p.ok("train", "glm.yaml")
+	for rows, want := range map[string]string{"a,1\n,\nb,2\n": "1, the first at new.csv:3", ",\r\na,1\r\n\r\nb,2\r\n,\r\n": "2, the first at new.csv:2", "a,1\n\nb,2\n": ""} {
+		p.write("new.csv", "group,other\n"+rows)
+		o := p.run("predict", "out", "new.csv")
+		if o.code != exitDone || strings.Count(o.stdout, "\n") != 2 || strings.Contains(o.stderr, "only separators") != (want != "") ||
+			!strings.Contains(strings.ReplaceAll(o.stderr, p.path("new.csv"), "new.csv"), want) {
+			t.Errorf("%q: exit code %d, %q, want %q in %q", rows, o.code, o.stdout, want, o.stderr)
+		}
+	}
+}
+
 func TestGLMErrors(t *testing.T) {
 	t.Parallel()
 	p := glmPlace(t)
@@ -93,6 +108,7 @@ func TestGLMErrors(t *testing.T) {
 		"model.kind=tweedie model.power=2":                         "must be less than 2",
 		"model.kind=quantile model.quantile=0":                     "must be more than 0",
 		"model.kind=softmax data.offset=shift":                     "which have one linear predictor",
+		"data.label=amount data.offset=grown":                      "use data.exposure for a duration",
 		"data.features[0].reference=a":                             "does nothing without model.inference",
 		"model.inference=true data.hash=8":                         "cannot be used together with model.inference",
 		"model.inference=true data.features[0].reference=c":        `the reference level "c" is not a category of group`,
@@ -102,5 +118,17 @@ func TestGLMErrors(t *testing.T) {
 		if o := p.run(append([]string{"train", "glm.yaml", "--force"}, strings.Fields(keys)...)...); o.code == exitDone || !strings.Contains(o.stderr, want) {
 			t.Errorf("%s: exit code %d, want %q in\n%s", keys, o.code, want, o.stderr)
 		}
+	}
+}
+
+// TestShowDamagedModel: show prints no weights of an fm, and must notice their damage all the same.
+func TestShowDamagedModel(t *testing.T) {
+	t.Parallel()
+	p := glmPlace(t)
+	p.ok("train", "glm.yaml", "model.kind=fm", "model.loss=poisson", "run.epochs=1")
+	p.ok("model", "show", "out")
+	p.write("out/model/params.safetensors", p.read("out/model/params.safetensors")[:100])
+	if o := p.run("model", "show", "out"); o.code != exitFailed || !strings.Contains(o.stderr, "params.safetensors was changed") {
+		t.Errorf("exit code %d, %s", o.code, o.stderr)
 	}
 }

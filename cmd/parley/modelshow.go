@@ -49,9 +49,12 @@ Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found
 		defer done()
 		shown := shownModel{Model: m}
 		if m.IsLinear() {
-			if shown.Heaviest, err = explain.Heaviest(m, top); err != nil {
-				return err
-			}
+			shown.Heaviest, err = explain.Heaviest(m, top)
+		} else {
+			_, err = artifact.Verify(m.Dir()) // nothing else would read its parameters
+		}
+		if err != nil {
+			return err
 		}
 		if shown.Effects, err = showEffects(m, page, c.Flags().Changed("html")); err != nil {
 			return err
