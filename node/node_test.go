@@ -190,7 +190,7 @@ func (c *testCluster) stopAll() {
 		return
 	}
 	for _, j := range s.GetJobs() {
-		if err := cl.Stop(context.Background(), j.GetJob(), "enough"); err != nil {
+		if _, err := cl.Stop(context.Background(), j.GetJob(), "enough"); err != nil {
 			c.t.Error(err)
 		}
 	}
