@@ -199,13 +199,13 @@ func (f *fit) sweep(learn bool) (gain float64) {
 }
 
 // refresh takes over the fresh curvatures if they differ enough from those that the Hessians are of, or if the old
-// ones would give a row with a large residual far more than longestStep.
+// ones would give a row with a large residual far more than maxNewtonStep.
 func (f *fit) refresh(o *output) {
 	var off, total float64
 	overshoots := false
 	for i, h := range o.curvatures {
 		off, total = off+math.Abs(h-f.fresh[i]), total+f.fresh[i]
-		if slope := math.Abs(f.slopes[i]); f.flattens && slope > 3*longestStep*h && slope > 0.05*f.weights[i] {
+		if slope := math.Abs(f.slopes[i]); f.vanishingCurvature && slope > 3*maxNewtonStep*h && slope > 0.05*f.weights[i] {
 			overshoots = true
 		}
 	}

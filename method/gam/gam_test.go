@@ -186,7 +186,7 @@ func TestRowFarOnTheWrongSide(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &problem{design: &design{labels: make([]float32, rows), weights: slices.Repeat([]float64{1}, rows)}, loss: loss, likelihood: true, flattens: true}
+	p := &problem{design: &design{labels: make([]float32, rows), weights: slices.Repeat([]float64{1}, rows)}, loss: loss, likelihood: true, vanishingCurvature: true}
 	o := &output{margins: make([]float64, rows)}
 	f := &fit{problem: p, weights: p.weights, outputs: []*output{o}, scratch: newScratch(rows)}
 	for _, margin := range []float64{-20, 20} {
@@ -194,5 +194,5 @@ func TestRowFarOnTheWrongSide(t *testing.T) {
 		f.derive(0)
 		f.refresh(o)
 	}
-	same(t, "the step", []float64{f.slopes[0] / o.curvatures[0]}, []float64{longestStep})
+	same(t, "the step", []float64{f.slopes[0] / o.curvatures[0]}, []float64{maxNewtonStep})
 }

@@ -55,10 +55,10 @@ func (f *fit) at(i, k int) (loss, slope, curvature float64) {
 	return 0, p, float64(p * others)
 }
 
-// longestStep bounds the Newton step of a single row, as in LogitBoost (Friedman, Hastie and Tibshirani, 2000). A row
+// maxNewtonStep bounds the Newton step of a single row, as in LogitBoost (Friedman, Hastie and Tibshirani, 2000). A row
 // that is far on the wrong side has a slope but no curvature. Its step would be huge, would make its term look rough,
 // which weakens the penalty, and would have the whole sweep halved until nothing is left of it.
-const longestStep = 5
+const maxNewtonStep = 5
 
 // derive sets the slopes, the fresh curvatures and the dispersion of an output, and returns the loss.
 func (f *fit) derive(k int) (loss float64) {
@@ -78,9 +78,9 @@ func (f *fit) derive(k int) (loss float64) {
 	if !f.likelihood {
 		variance = squares
 	}
-	if f.flattens {
+	if f.vanishingCurvature {
 		for i, g := range f.slopes {
-			f.fresh[i] = max(f.fresh[i], math.Abs(g)/longestStep)
+			f.fresh[i] = max(f.fresh[i], math.Abs(g)/maxNewtonStep)
 		}
 	}
 	if f.smoothing > 0 { // few rows are near the corner, and the others have next to no curvature

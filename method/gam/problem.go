@@ -64,10 +64,10 @@ type problem struct {
 	multinomial bool
 	// likelihood says that the loss is a negative log-likelihood without a dispersion of its own.
 	likelihood bool
-	// flattens says that the loss has next to no curvature far from its minimum.
-	flattens        bool
-	leastDispersion float64
-	l2              float64 // the penalty of linearParts if the job gives one, else 0
+	// vanishingCurvature says that the loss has next to no curvature far from its minimum.
+	vanishingCurvature bool
+	leastDispersion    float64
+	l2                 float64 // the penalty of linearParts if the job gives one, else 0
 }
 
 // Search chooses the terms of an additive model and their penalties. If they predict held-out rows no better
@@ -113,7 +113,7 @@ func (s *Sample) problem() (*problem, error) {
 	scaling, loss := s.Plan.For(&j).Scaling, j.Model.RowLoss()
 	rows := scaling.Rows().Apply(s.weighted())
 	p := &problem{design: new(design), null: scaling.Offsets, leastDispersion: 1e-12, likelihood: !loss.Margins && (loss.Labels == kind.TwoClasses || loss.Labels == kind.Classes)}
-	p.flattens = p.likelihood || loss.Labels == kind.Counts
+	p.vanishingCurvature = p.likelihood || loss.Labels == kind.Counts
 	curved := make([]bool, b.Columns)
 	for _, t := range b.Terms {
 		a := &b.Axes[t.Axes[0]]

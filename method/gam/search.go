@@ -14,7 +14,7 @@ const (
 	// Gains in the mean loss, as shares of search.unit: below negligible, sweeps and tuning end, and below worthwhile
 	// no further pairs are sought.
 	negligible, worthwhile = 2e-3, 1e-2
-	// With fewer than fewRows, a gain is often chance, and the validation loss and the criterion must both show it.
+	// With fewer than fewRows, a gain is often chance, so the criterion alone is not enough.
 	fewRows = 400
 	// Each of up to maxRounds proposes so many pairs for each output. With model.interactions auto, the model has up to maxPairs.
 	maxRounds, proposed, maxPairs = 6, 12, 200
@@ -109,12 +109,10 @@ func (s *search) run() (helps bool) {
 	early := clones(s.fits) // converged slopes can separate classes, and leave the curves nothing to explain
 	s.sweeps(s.fits, 20, true)
 	s.tune(linearParts)
-	straight, before := heldOut(s.fits), s.criterion()
-	for _, f := range early {
-		f.factors[linearParts] = max(1, s.fits[0].factors[linearParts])
-	}
+	straight, before, factor := heldOut(s.fits), s.criterion(), s.fits[0].factors[linearParts]
 	s.fits = early
 	for _, f := range s.fits {
+		f.factors[linearParts] = max(1, factor)
 		f.addCurves()
 	}
 	s.sweeps(s.fits, 8, true)

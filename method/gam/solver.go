@@ -33,8 +33,8 @@ const firstPenalty = 1e-3
 // flatten the others.
 const pooledFreedom = 0.7
 
-// usualRoughness returns that of a degree of freedom, over all curves of the output.
-func (s *solver) usualRoughness() float64 {
+// meanRoughness returns the roughness per degree of freedom, over all curves of the output.
+func (s *solver) meanRoughness() float64 {
 	var freedom, roughness float64
 	for _, t := range s.terms {
 		if t.class == curveParts {
@@ -48,7 +48,7 @@ func (s *solver) usualRoughness() float64 {
 func (s *solver) update(p *part, freedom, roughness float64) {
 	p.freedom, p.ownRoughness = max(0, freedom), roughness
 	if s.likelihood && p.class == curveParts {
-		freedom, roughness = freedom+pooledFreedom, roughness+float64(pooledFreedom*s.usualRoughness())
+		freedom, roughness = freedom+pooledFreedom, roughness+float64(pooledFreedom*s.meanRoughness())
 	}
 	next := float64(max(freedom, 1e-3)*s.dispersion*tempering[p.class]) / (roughness + 1e-100)
 	p.penalty = max(1e-10*s.total, p.penalty/30, min(next, 30*p.penalty, 10*s.total))
