@@ -91,6 +91,18 @@ func (e *Embedded) Model(address, job string) (string, error) {
 	return "", param.Errorf(param.Invalid, "no node of this process is at %q", address)
 }
 
+// AwaitNodes waits until Run has registered all nodes, or ctx ends. A job that is submitted earlier learns
+// of the other nodes only at the coordinator's next tick, which is as long as a small job takes.
+func (e *Embedded) AwaitNodes(ctx context.Context) {
+	for _, n := range e.nodes {
+		select {
+		case <-n.Registered():
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
 // Close ends a cluster that was not run.
 func (e *Embedded) Close() {
 	for _, n := range e.nodes {

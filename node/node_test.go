@@ -42,6 +42,12 @@ func onEmbedded(t *testing.T, servers, trainers int, f func(c *testCluster)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- e.Run(ctx) }()
+	e.AwaitNodes(ctx)
+	for _, n := range e.nodes {
+		if !n.agent.InSession() {
+			t.Errorf("node %s is not registered yet", n.Address())
+		}
+	}
 	f(&testCluster{t: t, network: &gatedNetwork{Network: e.Network}, address: e.Address})
 	cancel()
 	if err := <-done; err != nil {

@@ -246,6 +246,9 @@ func (o trainOptions) embed(j *job.Job) (e *node.Embedded, stop func(), err erro
 			display.Fprintln(os.Stderr, "parley: embedded cluster:", err)
 		}
 	}()
+	starting, started := context.WithTimeout(ctx, time.Second) // the job waits for a node that is later
+	defer started()
+	e.AwaitNodes(starting)
 	return e, func() { cancel(); <-done }, nil
 }
 
