@@ -5,10 +5,11 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
+	"sort"
 	"unicode/utf8"
 
 	"parley/internal/batch"
+	"parley/internal/dictionary"
 	"parley/internal/feature"
 )
 
@@ -39,21 +40,32 @@ func categoryColumn(f feature.Frequencies) Column {
 type Builder struct {
 	counted map[string]Column // by OfFit
 	columns []sampledColumn
-	sparse  map[uint32][]float64 // the nonzeros of each column
-	rows    int64                // sparse ones
+	sparse  map[uint32]*sparseColumn
+	recent  [1024]*sparseColumn // by the low bits of the column; it saves most lookups in sparse
+	rows    int64               // sparse ones
 }
+
+// sparseColumn holds the nonzeros of a column of sparse rows. Most are 1, and these are only counted.
+type sparseColumn struct {
+	column uint32
+	ones   int
+	others []float64
+}
+
+func (c *sparseColumn) len() int { return c.ones + len(c.others) }
 
 type sampledColumn struct {
 	name, kind string
 	numbers    []float64
-	values     map[string]*int64
-	long       int64 // categories beyond maxValueBytes
+	values     dictionary.Dictionary
+	counts     []int64 // of the values
+	long       int64   // categories beyond maxValueBytes
 	missing    int64
 }
 
 // NewBuilder returns a Builder that completes the result of OfFit.
 func NewBuilder(counted *Baseline) *Builder {
-	b := &Builder{counted: map[string]Column{}, sparse: map[uint32][]float64{}}
+	b := &Builder{counted: map[string]Column{}, sparse: map[uint32]*sparseColumn{}}
 	for _, c := range counted.Columns {
 		b.counted[c.Name] = c
 	}
@@ -65,7 +77,7 @@ func (b *Builder) Add(inputs []feature.InputValues, rows []int) {
 	for i := range inputs {
 		in := &inputs[i]
 		if i == len(b.columns) {
-			b.columns = append(b.columns, sampledColumn{name: in.Name, kind: in.Type, values: map[string]*int64{}})
+			b.columns = append(b.columns, sampledColumn{name: in.Name, kind: in.Type})
 		}
 		if _, done := b.counted[in.Name]; !done {
 			b.columns[i].add(in, rows)
@@ -84,12 +96,11 @@ func (c *sampledColumn) add(in *feature.InputValues, rows []int) {
 		case len(in.Category(row)) > maxValueBytes:
 			c.long++
 		default:
-			n := c.values[string(in.Category(row))]
-			if n == nil {
-				n = new(int64)
-				c.values[string(in.Category(row))] = n
+			id := c.values.Add(in.Category(row))
+			if id == len(c.counts) {
+				c.counts = append(c.counts, 0)
 			}
-			*n++
+			c.counts[id]++
 		}
 	}
 }
@@ -98,10 +109,29 @@ func (c *sampledColumn) add(in *feature.InputValues, rows []int) {
 func (b *Builder) AddSparse(all *batch.CSR, rows []int) {
 	for _, row := range rows {
 		for at := all.Offsets[row]; at < all.Offsets[row+1]; at++ {
-			b.sparse[all.Columns[at]] = append(b.sparse[all.Columns[at]], float64(all.Values[at]))
+			column := all.Columns[at]
+			c := b.recent[column%uint32(len(b.recent))]
+			if c == nil || c.column != column {
+				c = b.sparseColumn(column)
+			}
+			if x := all.Values[at]; x == 1 {
+				c.ones++
+			} else {
+				c.others = append(c.others, float64(x))
+			}
 		}
 	}
 	b.rows += int64(len(rows))
+}
+
+func (b *Builder) sparseColumn(column uint32) *sparseColumn {
+	c := b.sparse[column]
+	if c == nil {
+		c = &sparseColumn{column: column}
+		b.sparse[column] = c
+	}
+	b.recent[column%uint32(len(b.recent))] = c
+	return c
 }
 
 // Baseline returns the histograms. whole says that the sample has all rows, and name names a column of sparse rows.
@@ -115,12 +145,17 @@ func (b *Builder) Baseline(whole bool, name func(column uint32) string) *Baselin
 		out.Columns = append(out.Columns, c)
 	}
 	features := slices.SortedFunc(maps.Keys(b.sparse), func(x, y uint32) int {
-		return cmp.Or(len(b.sparse[y])-len(b.sparse[x]), cmp.Compare(x, y))
+		return cmp.Or(b.sparse[y].len()-b.sparse[x].len(), cmp.Compare(x, y))
 	})
 	features = features[:min(len(features), maxFeatures)]
 	slices.Sort(features)
+	var numbers []float64
 	for _, column := range features {
-		c := numberColumn(b.sparse[column], b.rows-int64(len(b.sparse[column])))
+		numbers = append(numbers[:0], b.sparse[column].others...)
+		for range b.sparse[column].ones {
+			numbers = append(numbers, 1)
+		}
+		c := numberColumn(numbers, b.rows-int64(len(numbers)))
 		c.Name, c.Feature = name(column), &column
 		out.Columns = append(out.Columns, c)
 	}
@@ -135,6 +170,7 @@ func (s *sampledColumn) histogram(whole bool) (c Column) {
 		for hour := periodHours; hour < 7*24; hour += periodHours {
 			c.Edges = append(c.Edges, float64(hour-1))
 		}
+		slices.Sort(s.numbers)
 		c.count(s.numbers, 0)
 	default:
 		c = numberColumn(s.numbers, 0)
@@ -147,23 +183,21 @@ func (s *sampledColumn) histogram(whole bool) (c Column) {
 const periodHours = 6
 
 func (s *sampledColumn) categories(whole bool) Column {
-	type count struct {
-		value string
-		rows  int64
-	}
 	f := feature.Frequencies{Name: s.name, Rows: s.missing + s.long, Missing: s.missing}
-	var all []count
-	for value, n := range s.values {
-		all, f.Rows = append(all, count{value, *n}), f.Rows+*n
+	ids := s.values.Sorted()
+	order := make([]uint64, len(ids)) // the most frequent first, and equally frequent ones by name
+	for rank, id := range ids {
+		order[rank], f.Rows = uint64(^uint32(s.counts[id]))<<32|uint64(rank), f.Rows+s.counts[id]
 	}
-	slices.SortFunc(all, func(a, b count) int { return cmp.Or(cmp.Compare(b.rows, a.rows), strings.Compare(a.value, b.value)) })
-	for _, c := range all[:min(len(all), maxValues)] {
-		f.Values, f.Counts = append(f.Values, c.value), append(f.Counts, c.rows)
+	slices.Sort(order)
+	for _, entry := range order[:min(len(order), maxValues)] {
+		id := ids[uint32(entry)]
+		f.Values, f.Counts = append(f.Values, string(s.values.Key(int(id)))), append(f.Counts, s.counts[id])
 	}
 	c := categoryColumn(f)
 	// A sample in which no category is rare has most likely met them all (Good, 1953).
 	const rare = 5
-	c.Complete = c.Counts[len(c.Values)] == 0 && (whole || len(all) > 0 && all[len(all)-1].rows > rare)
+	c.Complete = c.Counts[len(c.Values)] == 0 && (whole || len(ids) > 0 && slices.Min(s.counts) > rare)
 	return c
 }
 
@@ -196,12 +230,14 @@ func numberColumn(numbers []float64, zeros int64) Column {
 	return c
 }
 
-func (c *Column) count(numbers []float64, zeros int64) {
+func (c *Column) count(sorted []float64, zeros int64) {
 	c.Counts = make([]int64, len(c.Edges)+1)
 	c.Counts[c.binOf(0)] = zeros
-	for _, x := range numbers {
-		c.Counts[c.binOf(x)]++
+	for bin, edge := range c.Edges {
+		n := sort.Search(len(sorted), func(i int) bool { return sorted[i] > edge })
+		c.Counts[bin], sorted = c.Counts[bin]+int64(n), sorted[n:]
 	}
+	c.Counts[len(c.Edges)] += int64(len(sorted))
 }
 
 // binOf returns the bin of a number. The few edges are all compared, which needs no branch.

@@ -4,9 +4,9 @@ import (
 	"math"
 	"math/big"
 	"math/bits"
-	"slices"
 
 	"parley/internal/param"
+	"parley/internal/radix"
 )
 
 // Histogram counts the rows of each class by score. A score is kept as the
@@ -37,8 +37,8 @@ func newHistogram(scores []float64, positive []bool, keep int) Histogram {
 			rows[i]++
 		}
 	}
-	slices.Sort(rows)
-	var h Histogram
+	new(radix.Sorter).Sort(rows, 0, keep+1)
+	h := Histogram{make([]uint32, 0, len(rows)), make([]int64, 0, len(rows)), make([]int64, 0, len(rows))}
 	for _, r := range rows {
 		h.add(uint32(r>>1), int64(r&1), 1-int64(r&1))
 	}

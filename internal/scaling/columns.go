@@ -21,12 +21,12 @@ const (
 // 1. Sparse ones are divided by the root mean square of their nonzeros, which leaves one-hot
 // columns as they are. Documents of equal length are scaled as a whole.
 func (s *Statistics) measureColumns(sample *Sample) {
-	used, places := sample.Index()
+	used := sample.Used()
 	s.Used = int64(len(used))
 	if !sample.Raw && len(sample.Numbers) == 0 {
 		return
 	}
-	all, total := columnMoments(sample.Rows, places, len(used))
+	all, total := columnMoments(sample.Rows, sample.Places(), len(used))
 	if sample.Raw && s.Nonzeros >= 4 && s.Nonzeros <= 0.1*float64(s.Used) && mostlySparse(all, total) {
 		if length := documentLength(sample.Rows); length > 0 {
 			s.Rest, s.Documents = length, true

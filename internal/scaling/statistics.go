@@ -70,31 +70,38 @@ type Sample struct {
 	Power, Quantile float64
 	Offset          *RowOffset // see RemoveOffset
 
-	used, places []uint32 // see Index
+	index        *batch.ColumnIndex
+	used, places []uint32
 }
 
-// Index returns the distinct columns of the rows, ascending, and for each nonzero the place of its column among them.
-// That is len(used) for a column beyond the model's. The first call computes them, and must not be concurrent
-// with another. The rows must not change afterwards.
-func (s *Sample) Index() (used, places []uint32) {
-	if s.places == nil {
-		index := batch.NewColumnIndex(s.Columns)
+// Used returns the distinct columns of the rows, ascending. The first call of Used or Places computes its result, and
+// must not be concurrent with another. The rows must not change afterwards.
+func (s *Sample) Used() []uint32 {
+	if s.index == nil {
+		s.index = batch.NewColumnIndex(s.Columns)
 		for some := range slices.Chunk(s.Rows.Columns, 1<<20) { // a list has several copies of what it sorts at a time
-			index.Mark(some)
+			s.index.Mark(some)
 		}
-		s.used = index.Number()
-		s.places = index.Of(make([]uint32, 0, len(s.Rows.Columns)), s.Rows.Columns)
+		s.used = s.index.Number()
 	}
-	return s.used, s.places
+	return s.used
 }
 
-// MeasureBytes estimates the memory that Measure takes beside the Index.
+// Places returns for each nonzero the place of its column in Used. That is len(Used()) for a column beyond the model's.
+func (s *Sample) Places() []uint32 {
+	if s.Used(); s.places == nil {
+		s.places = s.index.Of(make([]uint32, 0, len(s.Rows.Columns)), s.Rows.Columns)
+	}
+	return s.places
+}
+
+// MeasureBytes estimates the memory that Measure takes beside Used and Places.
 func (s *Sample) MeasureBytes() int64 {
 	if !s.Raw && len(s.Numbers) == 0 {
 		return 0
 	}
-	used, _ := s.Index()
-	return momentBytes*int64(min(len(used), momentColumns)) + 8*int64(len(used))
+	used := len(s.Used())
+	return momentBytes*int64(min(used, momentColumns)) + 8*int64(used)
 }
 
 // Measure returns the statistics of a sample, or nil if its rows have no weight.

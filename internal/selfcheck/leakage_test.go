@@ -1,0 +1,73 @@
+package selfcheck
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"parley/internal/batch"
+	"parley/internal/kind"
+	"parley/internal/scaling"
+)
+
+// leakySample has noise in column 0, a number in column 1 and a category from 2 on. One of the last two is the
+// label, except in a share of the rows that is around the limit for leakage.
+func leakySample(seed uint64) (*scaling.Sample, kind.LabelType) {
+	r := rand.New(rand.NewPCG(seed, 1))
+	labels := []kind.LabelType{kind.Numbers, kind.TwoClasses, kind.Classes}[seed%3]
+	levels, wrong, tail := []int{2, 600}[r.IntN(2)], []float64{0, 0.001, 0.003, 0.01, 1}[r.IntN(5)], []float64{0.1, 1, 4}[r.IntN(3)]
+	inCategory, weighted, sparse := r.IntN(2) == 0, r.IntN(3) == 0, r.IntN(2) == 0
+	draw := func() (x, y float64) {
+		switch x = math.Exp(tail * r.NormFloat64()); labels {
+		case kind.TwoClasses:
+			return x, min(1, math.Floor(x))
+		case kind.Classes:
+			y = float64(r.IntN(3))
+			return y, y
+		}
+		return x, math.Round(20 * x)
+	}
+	s := &scaling.Sample{Rows: &batch.CSR{Offsets: []uint32{0}}, Columns: 2 + 3*600, Categories: []scaling.ColumnSpan{{First: 2, End: 2 + 3*600}}}
+	add := func(column int, x float64) {
+		s.Rows.Columns, s.Rows.Values = append(s.Rows.Columns, uint32(column)), append(s.Rows.Values, float32(x))
+	}
+	for range 6000 {
+		x, y := draw()
+		category := 3*r.IntN(levels) + r.IntN(3)
+		if inCategory {
+			x, category = r.Float64(), category/3*3+int(min(y, 2))
+		}
+		if add(0, r.NormFloat64()); !sparse || y > 0 {
+			add(1, x)
+		}
+		if add(2+category, 1); r.Float64() < wrong {
+			_, y = draw()
+		}
+		if weighted {
+			s.Rows.Weights = append(s.Rows.Weights, float32(math.Exp(2*r.NormFloat64())))
+		}
+		s.Rows.Labels, s.Rows.Offsets = append(s.Rows.Labels, float32(y)), append(s.Rows.Offsets, uint32(len(s.Rows.Columns)))
+	}
+	s.Labels = slices.Compact(slices.Sorted(slices.Values(s.Rows.Labels)))
+	return s, labels
+}
+
+func TestScreeningMissesNoLeak(t *testing.T) {
+	leaks, screened := 0, 0
+	for seed := range uint64(300) {
+		s, labels := leakySample(seed)
+		all := newTarget(s, labels)
+		bound := leakError * all.error(all.all)
+		want := all.predictors(s, bound)
+		if got := leaking(s, labels); !slices.Equal(got, want) {
+			t.Errorf("seed %d: leaks %v, and %v without screening", seed, got, want)
+		}
+		if leaks += min(1, len(want)); !mayLeak(subsample(s, 8), labels, bound) {
+			screened++
+		}
+	}
+	if leaks < 80 || screened < 20 {
+		t.Errorf("%d samples leak and %d are screened out: too few to tell", leaks, screened)
+	}
+}
