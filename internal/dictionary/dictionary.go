@@ -35,7 +35,8 @@ func Of(keys []string) *Dictionary {
 // Reset removes all keys and keeps the memory.
 func (d *Dictionary) Reset() {
 	clear(d.slots)
-	d.indexed, d.ends, d.arena = 0, d.ends[:0], d.arena[:0]
+	d.List.Reset()
+	d.indexed = 0
 }
 
 // Find returns the id of a key, or -1. d may be nil.

@@ -46,6 +46,9 @@ func (l *List) Append(key []byte) {
 	l.ends = append(l.ends, uint64(len(l.arena)))
 }
 
+// Reset removes all strings and keeps the memory.
+func (l *List) Reset() { l.ends, l.arena = l.ends[:0], l.arena[:0] }
+
 // Strings returns all strings, in one allocation.
 func (l *List) Strings() []string {
 	if len(l.ends) == 0 {

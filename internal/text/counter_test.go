@@ -2,6 +2,7 @@ package text
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math/rand"
 	"strings"
@@ -101,6 +102,31 @@ func TestMergeGoesOn(t *testing.T) {
 	}
 }
 
+// The terms are prefixes of each other, and some share more than a run records.
+func TestMergeSimilarTerms(t *testing.T) {
+	rng := rand.New(rand.NewSource(4))
+	for range 200 {
+		one, sum := counter(t, plainOptions()), counter(t, plainOptions())
+		for range 5 {
+			part := counter(t, plainOptions())
+			for range rng.Intn(30) {
+				term := bytes.Repeat([]byte("a"), []int{2, mostShared - 2, mostShared + 3}[rng.Intn(3)])
+				for range rng.Intn(6) {
+					term = append(term, "ab"[rng.Intn(2)])
+				}
+				one.Add(term)
+				part.Add(term)
+			}
+			if err := errors.Join(part.UnmarshalBinary(marshal(t, part)), sum.Merge(part)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if !bytes.Equal(marshal(t, one), marshal(t, sum)) {
+			t.Fatal("the parts count otherwise than one")
+		}
+	}
+}
+
 func TestMergeErrors(t *testing.T) {
 	o := plainOptions()
 	other := o
@@ -130,6 +156,7 @@ func TestUnmarshalBinaryErrors(t *testing.T) {
 		{head + "\x07\x01\x00", "the kind of the counts does not fit the options"},
 		{head + "\x01\x01\x01\x01\x01a\x01\x01", "a term's shared prefix is longer than the previous term"},
 		{head + "\x01\x01\x02\x00\x01b\x01\x01\x00\x01a\x01\x01", "terms are not sorted"},
+		{head + "\x01\x01\x02\x00\x01a\x01\x01\x00\x02ab\x01\x01", "a term's shared prefix is shorter than it could be"},
 		{head + "\x01\x01\x01\x00\x00\x01\x01", "terms are not sorted"},
 		{head + "\x01\x01\x01\x00\x01\xff\x01\x01", "a term is not in UTF-8"},
 		{head + "\x01\x01\x01\x00\x01a\x02\x02", "a count is impossible"},

@@ -1,6 +1,7 @@
 package text
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"math"
@@ -68,8 +69,12 @@ func (r *countsReader) fail(why string) {
 }
 
 func (r *countsReader) number() uint64 {
+	if b := r.rest; len(b) > 0 && b[0] < 0x80 {
+		r.rest = b[1:]
+		return uint64(b[0])
+	}
 	n, size := binary.Uvarint(r.rest)
-	if size <= 0 {
+	if size <= 0 || r.rest[size-1] == 0 {
 		r.fail("a number is truncated or too long")
 		return 0
 	}
@@ -110,23 +115,36 @@ func (r *countsReader) counter() *Counter {
 }
 
 func (r *countsReader) counts(d *Counter, n uint64) {
-	var term []byte
+	if d.source == documents {
+		r.termCounts(d, n)
+		return
+	}
+	var key []byte
 	end := uint64(1 << 32) // of columns
 	if d.source == hashed {
 		end = 1 << d.options.HashBits
 	}
 	w := newRunWriter(len(r.rest))
 	for i := uint64(0); i < n && r.fault == ""; i++ {
-		if d.source == documents {
-			term = r.term(term)
-		} else {
-			term = r.column(term, end)
-		}
+		key = r.column(key, end)
 		if count := r.count(d); r.fault == "" {
-			w.add(term, count)
+			w.add(key, count)
 		}
 	}
 	d.addRun(w.sortedRun)
+}
+
+// termCounts checks the counts of terms, which are a run already.
+func (r *countsReader) termCounts(d *Counter, n uint64) {
+	var term []byte
+	all := r.rest
+	for i := uint64(0); i < n && r.fault == ""; i++ {
+		term = r.term(term)
+		r.count(d)
+	}
+	if r.fault == "" {
+		d.addRun(sortedRun{int(n), bytes.Clone(all[:len(all)-len(r.rest)])})
+	}
 }
 
 // term returns the term behind last. Both may be one memory.
@@ -141,6 +159,9 @@ func (r *countsReader) term(last []byte) []byte {
 		return nil
 	case string(suffix) <= string(last[shared:]):
 		r.fail("terms are not sorted")
+		return nil
+	case shared < uint64(min(len(last), mostShared)) && suffix[0] == last[shared]:
+		r.fail("a term's shared prefix is shorter than it could be")
 		return nil
 	}
 	term := append(last[:shared], suffix...)

@@ -15,9 +15,10 @@ type Encoder struct {
 	numbers *dictionary.Dictionary // of v
 	scanner *tokenizer
 	counts  documentCounts
-	logs    [64]float64 // ln of small counts
-	row     []float64   // weights of the row
-	entries []uint64    // of several fields: column<<32 | bits of the value
+	queued  dictionary.List // terms that are not looked up yet
+	logs    [64]float64     // ln of small counts
+	row     []float64       // weights of the row
+	entries []uint64        // of several fields: column<<32 | bits of the value
 	// Terms counts the terms of documents that were looked up in a vocabulary, and Dropped those that it lacks.
 	Terms, Dropped int64
 }
@@ -27,6 +28,8 @@ func (v *Vectorizer) NewEncoder() *Encoder {
 	e := &Encoder{v: v, numbers: v.numbers()}
 	emit := func([]byte) {}
 	switch {
+	case v.terms.Len() > cachedTerms:
+		emit = e.queueTerm
 	case v.source == documents:
 		emit = e.addTerm
 	case v.source != bags && v.options.HashBits > 0:
@@ -46,6 +49,24 @@ func (e *Encoder) addTerm(term []byte) {
 	} else {
 		e.Dropped++
 	}
+}
+
+// A vocabulary of more than cachedTerms does not fit the processor's cache, so up to queueLength terms are
+// looked up together, and their cache misses overlap.
+const cachedTerms, queueLength = 1 << 18, 64
+
+func (e *Encoder) queueTerm(term []byte) {
+	if e.queued.Append(term); e.queued.Len() == queueLength {
+		e.addQueued()
+	}
+}
+
+func (e *Encoder) addQueued() {
+	e.numbers.Prefetch(0, e.queued.Len(), e.queued.Key)
+	for i := range e.queued.Len() {
+		e.addTerm(e.queued.Key(i))
+	}
+	e.queued.Reset()
 }
 
 func (e *Encoder) addHash(term []byte) { e.counts.add(hash(term, e.v.options.HashBits)) }
@@ -93,7 +114,9 @@ func (e *Encoder) merge(columns []uint32, values []float32) ([]uint32, []float32
 
 func (e *Encoder) appendField(columns []uint32, values []float32, f Field) ([]uint32, []float32) {
 	e.counts.reset()
-	e.scanner.field(f)
+	if e.scanner.field(f); e.queued.Len() > 0 {
+		e.addQueued()
+	}
 	e.row = e.row[:0]
 	for _, touched := range e.counts.sorted() {
 		columns = e.add(columns, uint32(touched>>32), float64(e.counts.count(touched)))

@@ -1,7 +1,6 @@
 package text
 
 import (
-	"bytes"
 	"encoding/binary"
 	"slices"
 
@@ -22,15 +21,20 @@ type sortedRun struct {
 
 // each yields the terms and their counts. A term is valid until the next one.
 func (r sortedRun) each(yield func([]byte, termCount) bool) {
-	for c := (runCursor{rest: r.data}); c.next() && yield(c.term, c.count); {
+	var term []byte
+	for c := (runCursor{rest: r.data}); c.next(); {
+		if term = append(term[:c.shared], c.suffix...); !yield(term, c.count) {
+			return
+		}
 	}
 }
 
-// runCursor reads a run.
+// runCursor reads a run. Its term is suffix after the first shared bytes of the term before.
 type runCursor struct {
-	rest  []byte
-	term  []byte
-	count termCount
+	rest   []byte
+	shared int
+	suffix []byte
+	count  termCount
 }
 
 // next moves to the next term, and reports whether there is one.
@@ -41,11 +45,17 @@ func (c *runCursor) next() bool {
 	}
 	shared, at := uvarintAt(b, 0)
 	size, at := uvarintAt(b, at)
-	c.term = append(c.term[:shared], b[at:at+int(size)]...)
+	c.shared, c.suffix = int(shared), b[at:at+int(size)]
 	c.count.documents, at = uvarintAt(b, at+int(size))
 	c.count.total, at = uvarintAt(b, at)
 	c.rest = b[at:]
 	return true
+}
+
+// share moves up to n bytes of the suffix to the shared prefix.
+func (c *runCursor) share(n int) {
+	n = min(n, mostShared-c.shared)
+	c.shared, c.suffix = c.shared+n, c.suffix[n:]
 }
 
 // uvarintAt returns the number at b[at:], which is known to be valid, and where it ends.
@@ -73,45 +83,60 @@ func newRunWriter(size int) *runWriter {
 }
 
 func (w *runWriter) add(term []byte, count termCount) {
-	shared, most := 0, min(len(w.last), len(term), mostShared)
-	for shared < most && w.last[shared] == term[shared] {
-		shared++
+	shared := min(commonPrefix(w.last, term), mostShared)
+	w.put(&runCursor{shared: shared, suffix: term[shared:], count: count})
+	w.last = append(w.last[:shared], term[shared:]...)
+}
+
+// put appends the term of a cursor, whose shared prefix must be that with the last term of the run.
+func (r *sortedRun) put(c *runCursor) {
+	b := binary.AppendUvarint(dictionary.Grow(r.data, len(c.suffix)+mostNumbers), uint64(c.shared))
+	r.data = c.count.append(append(binary.AppendUvarint(b, uint64(len(c.suffix))), c.suffix...))
+	r.terms++
+}
+
+func commonPrefix(a, b []byte) (n int) {
+	for n < len(a) && n < len(b) && a[n] == b[n] {
+		n++
 	}
-	suffix := term[shared:]
-	b := binary.AppendUvarint(dictionary.Grow(w.data, len(suffix)+mostNumbers), uint64(shared))
-	w.data = count.append(append(binary.AppendUvarint(b, uint64(len(suffix))), suffix...))
-	w.last = append(w.last[:shared], suffix...)
-	w.terms++
+	return n
 }
 
 func (c termCount) append(b []byte) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(b, c.documents), c.total)
 }
 
-// mergeRuns returns the sum of two runs.
+// mergeRuns returns the sum of two runs. The prefixes of both cursors are kept relative to the term that was
+// written last, so the one that shares more comes first, and no term is put together (Ng and Kakehi, 2008).
 func mergeRuns(x, y sortedRun) sortedRun {
-	w := newRunWriter(len(x.data) + len(y.data))
-	a, b := runCursor{rest: x.data}, runCursor{rest: y.data}
-	for inA, inB := a.next(), b.next(); inA || inB; {
-		order := -1
-		if !inA {
-			order = 1
-		} else if inB {
-			order = bytes.Compare(a.term, b.term)
+	sum := newRunWriter(len(x.data) + len(y.data)).sortedRun
+	a, b := &runCursor{rest: x.data}, &runCursor{rest: y.data}
+	inA, inB := a.next(), b.next()
+	for inA && inB {
+		if a.shared < b.shared {
+			a, b = b, a
+		} else if a.shared == b.shared {
+			n := commonPrefix(a.suffix, b.suffix)
+			if n < len(a.suffix) && (n == len(b.suffix) || a.suffix[n] > b.suffix[n]) {
+				a, b = b, a
+			}
+			if n == len(b.suffix) { // the same term
+				a.count.add(&b.count)
+				inB = b.next()
+			} else {
+				b.share(n)
+			}
 		}
-		if order > 0 {
-			w.add(b.term, b.count)
-			inB = b.next()
-			continue
-		}
-		if order == 0 {
-			a.count.add(&b.count)
-			inB = b.next()
-		}
-		w.add(a.term, a.count)
+		sum.put(a)
 		inA = a.next()
 	}
-	return w.sortedRun
+	if inB {
+		a = b
+	}
+	for more := inA || inB; more; more = a.next() {
+		sum.put(a)
+	}
+	return sum
 }
 
 // addRun adds counts. It merges runs of similar length, so that a term is copied a logarithmic number of times.

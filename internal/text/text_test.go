@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -261,5 +262,32 @@ func TestIsWordLike(t *testing.T) {
 		if isWordLike([]byte(term)) != want {
 			t.Errorf("%q: want %t", term, want)
 		}
+	}
+}
+
+// A large vocabulary is looked up in groups of terms.
+func TestLargeVocabulary(t *testing.T) {
+	o := plainOptions()
+	o.Weight, o.Normalize = "count", false
+	c := counter(t, o)
+	for i := range cachedTerms + 1 {
+		c.Add(fmt.Appendf(nil, "t%06d", i))
+	}
+	v, err := c.Finish()
+	if err != nil {
+		t.Fatal(err)
+	}
+	e := v.NewEncoder()
+	for _, n := range []int{1, queueLength, 3*queueLength + 5} {
+		doc, want := []byte("unknown"), []uint32(nil)
+		for i := range n {
+			doc, want = fmt.Appendf(doc, " t%06d t%06[1]d", 1000*i), append(want, uint32(1000*i))
+		}
+		if columns, values := e.Append(nil, nil, doc); !slices.Equal(columns, want) || !slices.Equal(values, slices.Repeat([]float32{2}, n)) {
+			t.Errorf("%d terms: %v %v", n, columns, values)
+		}
+	}
+	if e.Dropped != 3 {
+		t.Errorf("%d unknown terms, want 3", e.Dropped)
 	}
 }
