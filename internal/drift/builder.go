@@ -86,6 +86,9 @@ func (b *Builder) Add(inputs []feature.InputValues, rows []int) {
 }
 
 func (c *sampledColumn) add(in *feature.InputValues, rows []int) {
+	if c.kind == "category" {
+		c.values.Prefetch(0, len(rows), func(i int) []byte { return in.Category(rows[i]) })
+	}
 	for _, row := range rows {
 		switch state := in.States[row]; {
 		case state == feature.IgnoredValue:

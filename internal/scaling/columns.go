@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/internal/batch"
+	"parley/internal/dictionary"
 )
 
 const (
@@ -46,23 +47,24 @@ func (s *Statistics) measureColumns(sample *Sample) {
 }
 
 // momentColumns bounds the columns whose moments are in memory at a time. A sample of ids can have millions.
-const momentColumns, momentBytes = 1 << 20, 56
+const momentColumns, momentBytes = 1 << 20, 16 + 56
 
-// columnMoments returns those of the nonzeros of each column by its place, and the weight of all rows.
+// columnMoments returns those of the nonzeros of each column by its place, and the weight of all rows. The
+// moments of a column are valid until the next ones.
 func columnMoments(rows *batch.CSR, index []uint32, used int) (all iter.Seq2[int, *moments], total float64) {
 	for i := range rows.Rows() {
 		total += batch.Weight(rows.Weights, i)
 	}
-	some, have := make([]moments, min(used, momentColumns)), -1
+	table, have := momentTable{columns: make([]constantMoments, min(used, momentColumns))}, -1
 	return func(yield func(int, *moments) bool) {
+		var m moments
 		for first := 0; first < used; first += momentColumns {
-			some := some[:min(momentColumns, used-first)]
 			if have != first {
-				measureMoments(some, rows, index, uint32(first))
+				table.measure(rows, index, uint32(first))
 				have = first
 			}
-			for i := range some {
-				if !yield(first+i, &some[i]) {
+			for i := range min(momentColumns, used-first) {
+				if m = table.of(table.columns[i]); !yield(first+i, &m) {
 					return
 				}
 			}
@@ -70,17 +72,52 @@ func columnMoments(rows *batch.CSR, index []uint32, used int) (all iter.Seq2[int
 	}, total
 }
 
-// measureMoments sets dst to the moments of the columns from a place on. index has the places of the rows' nonzeros.
-func measureMoments(dst []moments, rows *batch.CSR, index []uint32, first uint32) {
-	for some := range slices.Chunk(dst, 1<<12) { // clear cannot be preempted, and would hold up heartbeats
+// momentTable holds the moments of some columns. Most columns of wide data have a single value, and these take
+// less than a third of the memory, which saves cache misses.
+type momentTable struct {
+	columns []constantMoments
+	varying []moments
+}
+
+// constantMoments are those of count times one value. If count is negative, they are varying[^count].
+type constantMoments struct {
+	weight float64
+	value  float32
+	count  int32
+}
+
+func (t *momentTable) of(c constantMoments) moments {
+	if c.count < 0 {
+		return t.varying[^c.count]
+	}
+	x := float64(c.value)
+	return moments{count: int64(c.count), first: x, weight: c.weight, least: x, greatest: x}
+}
+
+// measure sets t to the moments of the columns from a place on. index has the places of the rows' nonzeros.
+func (t *momentTable) measure(rows *batch.CSR, index []uint32, first uint32) {
+	columns := t.columns
+	for some := range slices.Chunk(columns, 1<<14) { // clear cannot be preempted, and would hold up heartbeats
 		clear(some)
 	}
+	t.varying = t.varying[:0]
 	for i := range rows.Rows() {
-		w := batch.Weight(rows.Weights, i)
-		for j := rows.Offsets[i]; j < rows.Offsets[i+1]; j++ {
-			if at := index[j] - first; at < uint32(len(dst)) && rows.Values[j] != 0 {
-				dst[at].add(float64(rows.Values[j]), w)
+		w, lo, hi := batch.Weight(rows.Weights, i), rows.Offsets[i], rows.Offsets[i+1]
+		for j, x := range rows.Values[lo:hi] {
+			at := index[lo:hi][j] - first
+			if at >= uint32(len(columns)) || x == 0 {
+				continue
 			}
+			c := &columns[at]
+			if c.count == 0 || c.count > 0 && c.value == x {
+				c.weight, c.value, c.count = c.weight+w, x, c.count+1
+				continue
+			}
+			if c.count > 0 {
+				t.varying = append(dictionary.Grow(t.varying, 1), t.of(*c))
+				c.count = ^int32(len(t.varying) - 1)
+			}
+			t.varying[^c.count].add(float64(x), w)
 		}
 	}
 }

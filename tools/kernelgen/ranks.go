@@ -14,7 +14,13 @@ const rankedRegisters = 5
 func ranks(ctx *build.Context) {
 	k := begin(ctx, "ranksAVX2", "func(keys *[80]int32, ranks *[80]uint32, n int)",
 		"ranksAVX2 sets ranks to how many of the first n keys are less than each. What is in keys behind them does not matter.")
-	keys, ranks := k.pointer("keys"), k.pointer("ranks")
+	k.rankAll(k.pointer("keys"), k.pointer("ranks"))
+	k.VZEROUPPER()
+	k.RET()
+}
+
+// rankAll is the body of ranksAVX2.
+func (k *kernel) rankAll(keys, ranks reg.Register) {
 	var own, less [rankedRegisters]reg.VecVirtual
 	key, greater, other := k.YMM(), k.YMM(), k.GP64()
 	k.XORQ(k.index, k.index)
@@ -40,6 +46,68 @@ func ranks(ctx *build.Context) {
 	k.ADDQ(operand.U8(8*rankedRegisters), k.index)
 	k.CMPQ(k.index, k.count)
 	k.JLT(operand.LabelRef("loop"))
+}
+
+// hashedRowRanks writes the twin of hashedRowAVX512 for AVX2.
+func hashedRowRanks(ctx *build.Context) {
+	k := begin(ctx, "hashedRowAVX2", "func(features *uint64, n int, shift uint64, columns *uint32, values *float32) (twice int)",
+		"hashedRowAVX2 is hashedRowAVX512 for hashes of up to 31 bits. It reads up to 7 numbers behind the features.")
+	const room = 2 * 32 * rankedRegisters
+	features, hashed, ranks := k.pointer("features"), k.GP64(), k.GP64()
+	k.LEAQ(k.AllocLocal(room), hashed)
+	k.LEAQ(k.AllocLocal(room), ranks)
+	k.hashIDs(features, hashed)
+	k.rankAll(hashed, ranks)
+
+	// The ranks of distinct columns add up to n(n-1)/2, and equal ones share the lower rank.
+	columns, values, twice, rank, word := k.pointer("columns"), k.pointer("values"), k.GP64(), k.GP64(), k.GP32()
+	k.LEAQ(operand.Mem{Base: k.count, Disp: -1}, twice)
+	k.IMULQ(k.count, twice)
+	k.SHRQ(operand.U8(1), twice)
+	k.XORQ(k.index, k.index)
+	k.Label("scatter")
+	k.MOVL(k.at(ranks, 4), rank.As32())
+	k.MOVL(k.at(hashed, 4), word)
+	k.MOVL(word, operand.Mem{Base: columns, Index: rank, Scale: 4})
+	k.MOVL(k.at(features, 8), word)
+	k.MOVL(word, operand.Mem{Base: values, Index: rank, Scale: 4})
+	k.SUBQ(rank, twice)
+	k.INCQ(k.index)
+	k.CMPQ(k.index, k.count)
+	k.JLT(operand.LabelRef("scatter"))
+	k.Store(twice, k.ReturnIndex(0))
 	k.VZEROUPPER()
 	k.RET()
+}
+
+// hashIDs writes the columns of features. AVX2 multiplies only 32 bits by 32, so each product of libsvm.Hash is a sum
+// of partial ones. Its first and last shift change no bit that is used.
+func (k *kernel) hashIDs(features, hashed reg.Register) {
+	const first, second = 0xFF51AFD7ED558CCD, 0xC4CEB9FE1A85EC53
+	op := func(instruction func(...operand.Op), a, b operand.Op) reg.VecVirtual {
+		y := k.YMM()
+		instruction(a, b, y)
+		return y
+	}
+	firstLow, firstHigh, secondLow, secondHigh := k.all(first&0xFFFFFFFF), k.all(first>>32), k.all(second&0xFFFFFFFF), k.all(second>>32)
+	half, shift, r := operand.U8(32), k.XMM(), k.pointer("shift")
+	k.SUBQ(half, r)
+	k.VMOVQ(r, shift)
+	k.XORQ(k.index, k.index)
+	k.Label("hash")
+	var upper [2]reg.VecVirtual // the upper half of each hash, in the lower half of a lane
+	for i := range upper {
+		id := k.YMM()
+		k.VMOVDQU(k.at(features, 8).Offset(32*i), id)
+		k.VPSRLQ(half, id, id)
+		h := op(k.VPADDQ, op(k.VPMULUDQ, firstLow, id), op(k.VPSLLQ, half, op(k.VPMULUDQ, firstHigh, id)))
+		k.VPXOR(op(k.VPSRLQ, operand.U8(33), h), h, h)
+		crossed := op(k.VPADDQ, op(k.VPMULUDQ, secondHigh, h), op(k.VPMULUDQ, secondLow, op(k.VPSRLQ, half, h)))
+		upper[i] = op(k.VPADDQ, crossed, op(k.VPSRLQ, half, op(k.VPMULUDQ, secondLow, h)))
+	}
+	k.VSHUFPS(operand.U8(0b10_00_10_00), upper[1], upper[0], upper[0])
+	k.VMOVDQU(op(k.VPSRLD, shift, op(k.VPERMQ, operand.U8(0b11_01_10_00), upper[0])), k.at(hashed, 4))
+	k.ADDQ(operand.U8(8), k.index)
+	k.CMPQ(k.index, k.count)
+	k.JLT(operand.LabelRef("hash"))
 }

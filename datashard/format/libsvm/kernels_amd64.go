@@ -23,3 +23,8 @@ func featuresAVX512(text *byte, marks *uint32, n int, dst *uint64, least uint64,
 //
 //go:noescape
 func hashedRowAVX512(features *uint64, n int, shift uint64, columns *uint32, values *float32) (twice int)
+
+// hashedRowAVX2 is hashedRowAVX512 for hashes of up to 31 bits. It reads up to 7 numbers behind the features.
+//
+//go:noescape
+func hashedRowAVX2(features *uint64, n int, shift uint64, columns *uint32, values *float32) (twice int)

@@ -681,3 +681,124 @@ rank4:
 	MOVQ         DX, twice+40(FP)
 	VZEROUPPER
 	RET
+
+// func hashedRowAVX2(features *uint64, n int, shift uint64, columns *uint32, values *float32) (twice int)
+// Requires: AVX, AVX2
+TEXT ·hashedRowAVX2(SB), NOSPLIT, $640-48
+	MOVQ         n+8(FP), CX
+	MOVQ         features+0(FP), DX
+	LEAQ         (SP), BX
+	LEAQ         320(SP), SI
+	MOVL         $0xed558ccd, AX
+	VMOVD        AX, X0
+	VPBROADCASTD X0, Y0
+	MOVL         $0xff51afd7, AX
+	VMOVD        AX, X1
+	VPBROADCASTD X1, Y1
+	MOVL         $0x1a85ec53, AX
+	VMOVD        AX, X2
+	VPBROADCASTD X2, Y2
+	MOVL         $0xc4ceb9fe, AX
+	VMOVD        AX, X3
+	VPBROADCASTD X3, Y3
+	MOVQ         shift+16(FP), AX
+	SUBQ         $0x20, AX
+	VMOVQ        AX, X4
+	XORQ         AX, AX
+
+hash:
+	VMOVDQU  (DX)(AX*8), Y5
+	VPSRLQ   $0x20, Y5, Y5
+	VPMULUDQ Y0, Y5, Y6
+	VPMULUDQ Y1, Y5, Y5
+	VPSLLQ   $0x20, Y5, Y5
+	VPADDQ   Y6, Y5, Y5
+	VPSRLQ   $0x21, Y5, Y6
+	VPXOR    Y6, Y5, Y5
+	VPMULUDQ Y3, Y5, Y6
+	VPSRLQ   $0x20, Y5, Y7
+	VPMULUDQ Y2, Y7, Y7
+	VPADDQ   Y6, Y7, Y6
+	VPMULUDQ Y2, Y5, Y5
+	VPSRLQ   $0x20, Y5, Y5
+	VPADDQ   Y6, Y5, Y5
+	VMOVDQU  32(DX)(AX*8), Y6
+	VPSRLQ   $0x20, Y6, Y6
+	VPMULUDQ Y0, Y6, Y7
+	VPMULUDQ Y1, Y6, Y6
+	VPSLLQ   $0x20, Y6, Y6
+	VPADDQ   Y7, Y6, Y6
+	VPSRLQ   $0x21, Y6, Y7
+	VPXOR    Y7, Y6, Y6
+	VPMULUDQ Y3, Y6, Y7
+	VPSRLQ   $0x20, Y6, Y8
+	VPMULUDQ Y2, Y8, Y8
+	VPADDQ   Y7, Y8, Y7
+	VPMULUDQ Y2, Y6, Y6
+	VPSRLQ   $0x20, Y6, Y6
+	VPADDQ   Y7, Y6, Y6
+	VSHUFPS  $0x88, Y6, Y5, Y5
+	VPERMQ   $0xd8, Y5, Y5
+	VPSRLD   X4, Y5, Y5
+	VMOVDQU  Y5, (BX)(AX*4)
+	ADDQ     $0x08, AX
+	CMPQ     AX, CX
+	JLT      hash
+	XORQ     AX, AX
+
+loop:
+	VMOVDQU (BX)(AX*4), Y2
+	VPXOR   Y3, Y3, Y3
+	VMOVDQU 32(BX)(AX*4), Y4
+	VPXOR   Y5, Y5, Y5
+	VMOVDQU 64(BX)(AX*4), Y6
+	VPXOR   Y7, Y7, Y7
+	VMOVDQU 96(BX)(AX*4), Y8
+	VPXOR   Y9, Y9, Y9
+	VMOVDQU 128(BX)(AX*4), Y10
+	VPXOR   Y11, Y11, Y11
+	XORQ    DI, DI
+
+others:
+	VPBROADCASTD (BX)(DI*4), Y0
+	VPCMPGTD     Y0, Y2, Y1
+	VPSUBD       Y1, Y3, Y3
+	VPCMPGTD     Y0, Y4, Y1
+	VPSUBD       Y1, Y5, Y5
+	VPCMPGTD     Y0, Y6, Y1
+	VPSUBD       Y1, Y7, Y7
+	VPCMPGTD     Y0, Y8, Y1
+	VPSUBD       Y1, Y9, Y9
+	VPCMPGTD     Y0, Y10, Y1
+	VPSUBD       Y1, Y11, Y11
+	INCQ         DI
+	CMPQ         DI, CX
+	JLT          others
+	VMOVDQU      Y3, (SI)(AX*4)
+	VMOVDQU      Y5, 32(SI)(AX*4)
+	VMOVDQU      Y7, 64(SI)(AX*4)
+	VMOVDQU      Y9, 96(SI)(AX*4)
+	VMOVDQU      Y11, 128(SI)(AX*4)
+	ADDQ         $0x28, AX
+	CMPQ         AX, CX
+	JLT          loop
+	MOVQ         columns+24(FP), DI
+	MOVQ         values+32(FP), R8
+	LEAQ         -1(CX), R9
+	IMULQ        CX, R9
+	SHRQ         $0x01, R9
+	XORQ         AX, AX
+
+scatter:
+	MOVL (SI)(AX*4), R10
+	MOVL (BX)(AX*4), R11
+	MOVL R11, (DI)(R10*4)
+	MOVL (DX)(AX*8), R11
+	MOVL R11, (R8)(R10*4)
+	SUBQ R10, R9
+	INCQ AX
+	CMPQ AX, CX
+	JLT  scatter
+	MOVQ R9, twice+40(FP)
+	VZEROUPPER
+	RET

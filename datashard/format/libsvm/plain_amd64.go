@@ -73,14 +73,18 @@ func (p *Parser) markedFeatures(dst []uint64, text []byte, i int, least uint64) 
 const maxHashedRow = 64
 
 // appendHashed appends plain features to the last row of dst, in the order of their hashed columns. It does
-// nothing and returns false for a row that is long or has a column twice, and without AVX-512.
+// nothing and returns false for a row that is long or has a column twice, and without AVX2. bits is below 32.
 func appendHashed(dst *batch.CSR, features []uint64, bits int) bool {
 	n, have := len(features), len(dst.Columns)
-	if !wider || n == 0 || n > maxHashedRow {
+	if !wide || n == 0 || n > maxHashedRow || !wider && cap(features) < n+7 {
 		return false
 	}
 	columns, values := slices.Grow(dst.Columns, n)[:have+n], slices.Grow(dst.Values, n)[:have+n]
-	if hashedRowAVX512(&features[0], n, uint64(64-bits), &columns[have], &values[have]) != 0 {
+	kernel := hashedRowAVX2
+	if wider {
+		kernel = hashedRowAVX512
+	}
+	if kernel(&features[0], n, uint64(64-bits), &columns[have], &values[have]) != 0 {
 		return false
 	}
 	dst.Columns, dst.Values = columns, values

@@ -75,10 +75,30 @@ func TestMarkedFeaturesTakeTheUsualForms(t *testing.T) {
 	if len(got) != 300 || end != len(text) || got[1] != 333333<<32|0xBE800000 {
 		t.Fatalf("%d features up to byte %d of %d", len(got), end, len(text))
 	}
-	for n := 1; n <= maxHashedRow+1; n++ {
-		var rows batch.CSR
-		if taken := appendHashed(&rows, got[:n], 28); taken != (n <= maxHashedRow) || !slices.IsSorted(rows.Columns) {
-			t.Errorf("%d features: taken %v, columns %v", n, taken, rows.Columns)
+}
+
+func TestAppendHashed(t *testing.T) {
+	if !wide {
+		t.Skip("the processor lacks AVX2")
+	}
+	has512 := wider
+	defer func() { wider = has512 }()
+	r := rand.New(rand.NewPCG(3, 4))
+	for i := range 20_000 {
+		p, features := Parser{HashBits: 1 + r.IntN(31)}, make([]uint64, 1+r.IntN(maxHashedRow+1), maxHashedRow+8)
+		var want, got batch.CSR
+		var pairs []uint64
+		for k := range features {
+			features[k] = r.Uint64()>>r.IntN(16)&^math.MaxUint32 | uint64(math.Float32bits(r.Float32()))
+			pairs = append(pairs, p.hashedColumn(features[k]>>32)<<32|features[k]&math.MaxUint32)
+		}
+		p.sorter.Append(&want, pairs, p.HashBits)
+		wider = has512 && i%2 == 0
+		if len(features) > maxHashedRow || len(want.Columns) < len(features) {
+			want = batch.CSR{}
+		}
+		if taken := appendHashed(&got, features, p.HashBits); taken != (want.Columns != nil) || !reflect.DeepEqual(got, want) {
+			t.Fatalf("%d features, %d bits, AVX-512 %v: taken %v, %v, want %v", len(features), p.HashBits, wider, taken, got, want)
 		}
 	}
 }
