@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"parley/internal/batch"
-	"parley/internal/dictionary"
 )
 
 const (
@@ -47,7 +46,15 @@ func (s *Statistics) measureColumns(sample *Sample) {
 }
 
 // momentColumns bounds the columns whose moments are in memory at a time. A sample of ids can have millions.
-const momentColumns, momentBytes = 1 << 20, 16 + 56
+const momentColumns = 1 << 20
+
+const constantMomentBytes, varyingMomentBytes = 16, 56
+
+// momentTableSize returns the capacities of a momentTable. A column needs a second nonzero to vary.
+func momentTableSize(used, nonzeros int) (columns, varying int) {
+	columns = min(used, momentColumns)
+	return columns, min(columns, nonzeros-used)
+}
 
 // columnMoments returns those of the nonzeros of each column by its place, and the weight of all rows. The
 // moments of a column are valid until the next ones.
@@ -55,7 +62,8 @@ func columnMoments(rows *batch.CSR, index []uint32, used int) (all iter.Seq2[int
 	for i := range rows.Rows() {
 		total += batch.Weight(rows.Weights, i)
 	}
-	table, have := momentTable{columns: make([]constantMoments, min(used, momentColumns))}, -1
+	columns, varying := momentTableSize(used, len(index))
+	table, have := momentTable{columns: make([]constantMoments, columns), varying: make([]moments, 0, varying)}, -1
 	return func(yield func(int, *moments) bool) {
 		var m moments
 		for first := 0; first < used; first += momentColumns {
@@ -114,7 +122,7 @@ func (t *momentTable) measure(rows *batch.CSR, index []uint32, first uint32) {
 				continue
 			}
 			if c.count > 0 {
-				t.varying = append(dictionary.Grow(t.varying, 1), t.of(*c))
+				t.varying = append(t.varying, t.of(*c))
 				c.count = ^int32(len(t.varying) - 1)
 			}
 			t.varying[^c.count].add(float64(x), w)

@@ -3,6 +3,7 @@ package scaling
 import (
 	"math"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -133,5 +134,28 @@ func TestMomentsOfConstantAndVaryingColumns(t *testing.T) {
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("moments %v, want %v", got, want)
+	}
+}
+
+// TestMeasureBytes: an estimate that is too low lets a node run out of memory, and one that is too high refuses jobs that fit.
+func TestMeasureBytes(t *testing.T) {
+	const columns = 70000
+	for _, values := range [][]float32{{1}, {1, -1}} {
+		s := &Sample{Rows: &batch.CSR{Offsets: []uint32{0}}, Columns: columns, Raw: true}
+		for _, x := range values {
+			for c := range uint32(columns) {
+				s.Rows.Columns, s.Rows.Values = append(s.Rows.Columns, c), append(s.Rows.Values, x)
+			}
+			s.Rows.Labels, s.Rows.Offsets = append(s.Rows.Labels, x), append(s.Rows.Offsets, uint32(len(s.Rows.Values)))
+		}
+		s.Rows.Labels, s.Rows.Offsets = append(s.Rows.Labels, 0), append(s.Rows.Offsets, uint32(len(s.Rows.Values))) // no column is dense
+		s.Places()
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		Measure(s)
+		runtime.ReadMemStats(&after)
+		if got, estimate := float64(after.TotalAlloc-before.TotalAlloc), float64(s.MeasureBytes()); math.Abs(got/estimate-1) > 0.1 {
+			t.Errorf("columns with the values %v take %.0f bytes, but the estimate is %.0f", values, got, estimate)
+		}
 	}
 }

@@ -101,7 +101,8 @@ func (s *Sample) MeasureBytes() int64 {
 		return 0
 	}
 	used := len(s.Used())
-	return momentBytes*int64(min(used, momentColumns)) + 8*int64(used)
+	columns, varying := momentTableSize(used, len(s.Rows.Columns))
+	return constantMomentBytes*int64(columns) + varyingMomentBytes*int64(varying) + 8*int64(used)
 }
 
 // Measure returns the statistics of a sample, or nil if its rows have no weight.
