@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/artifact"
 	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/metric"
@@ -48,13 +49,23 @@ type publisher struct {
 	events   int
 	warned   []string // codes
 
-	test     *metric.Summary // of the model that was checked last
-	rows     int64           // of the model that is being installed
-	version  int
-	rowsOut  int64 // of that version
-	at       time.Time
-	withheld int64
-	refusal  string
+	test      *metric.Summary        // of the model that was checked last
+	rows      int64                  // of the model that is being installed
+	candidate artifact.StreamVersion // that model, without a number
+	versions  []artifact.StreamVersion
+	withheld  int64
+	refusal   string
+	// adapted counts the versions that are artifact.StreamVersion.Adapted, and adaptation is the warning of the last one.
+	adapted    int64
+	adaptation string
+}
+
+// newest returns the last published version, or zero.
+func (p *publisher) newest() artifact.StreamVersion {
+	if len(p.versions) == 0 {
+		return artifact.StreamVersion{}
+	}
+	return p.versions[len(p.versions)-1]
 }
 
 func (p *publisher) holdsTraining() bool { return p.stage != notPublishing && p.stage != installing }
@@ -95,7 +106,7 @@ func (m *Machine) publicationIsDue() bool {
 
 func (m *Machine) beginPublication() {
 	s, p := m.stream, &m.stream.publish
-	if s.at.Total.Rows == 0 { // only at the end
+	if s.rows() == 0 { // only at the end
 		m.endStream()
 		return
 	}
@@ -117,8 +128,13 @@ func (m *Machine) checkRequirements(scores *metric.Summary) {
 	}
 	before := p.refusal
 	p.stage, p.withhold, p.refusal = checkpointing, false, ""
-	err := m.job.Run.Publish.Requirements().Check(metricsOf(scores))
+	p.candidate = artifact.StreamVersion{Began: s.Lineage, Rows: s.rows(), Metrics: metricsOf(scores)}
+	err := m.job.Run.Publish.Requirements().Check(p.candidate.Metrics)
 	if err == nil {
+		if warning := m.adaptation(); warning != "" {
+			p.candidate.Adapted = true
+			p.adaptation = warning
+		}
 		return
 	}
 	if p.refusal = err.Error(); p.final && m.checkpoints.stop == "" && s.failure == nil {
@@ -128,20 +144,20 @@ func (m *Machine) checkRequirements(scores *metric.Summary) {
 		p.withheld++
 	}
 	if p.checked = s.at.Total.Rows; before == "" {
-		m.emitPublication(fmt.Sprintf("the model of %d rows is not published, nor are later ones until they pass: %s", p.checked, p.refusal), scores)
+		m.emitPublication(fmt.Sprintf("the model of %d rows is not published, nor are later ones until they pass: %s", s.rows(), p.refusal), p.candidate.Metrics)
 	}
 	if !p.final {
 		p.stage = notPublishing
 	}
 }
 
-func (m *Machine) emitPublication(text string, scores *metric.Summary) {
+func (m *Machine) emitPublication(text string, metrics map[string]float64) {
 	p := &m.stream.publish
 	if p.events++; p.events == maxPublishEvents {
 		text += "; further publications are shown only in the status"
 	}
 	if p.events <= maxPublishEvents {
-		m.emit(Event{Kind: "publish", Round: m.stream.at.Round, Message: text, Metrics: metricsOf(scores)})
+		m.emit(Event{Kind: "publish", Round: m.stream.at.Round, Message: text, Metrics: metrics})
 	}
 }
 
@@ -195,7 +211,10 @@ func (m *Machine) publicationAdvanced(from *member, r StreamResponse) {
 		m.checkRequirements(p.test)
 	case p.stage == staging:
 		result := m.Result()
-		p.stage, p.request = installing, m.ask(from.Node, StreamOrder{Order: streamjob.Order{Install: &streamjob.Install{}}, Result: &result})
+		p.candidate.Published = m.now.UTC().Round(time.Millisecond)
+		result.Stream.Versions = append(slices.Clip(p.versions), p.candidate)
+		install := &streamjob.Install{Checkpoint: m.checkpoints.newest().Dir}
+		p.stage, p.request = installing, m.ask(from.Node, StreamOrder{Order: streamjob.Order{Install: install}, Result: &result})
 	default:
 		m.published(r.Version)
 	}
@@ -204,14 +223,20 @@ func (m *Machine) publicationAdvanced(from *member, r StreamResponse) {
 func (m *Machine) published(version int) {
 	p := &m.stream.publish
 	p.stage, p.checked, p.failures, p.failed = notPublishing, p.rows, 0, ""
-	if version > 0 && version != p.version {
-		p.version, p.rowsOut, p.at = version, p.rows, m.now
-		scores, of := m.stream.at.recent(), "progressive"
+	if last := p.newest(); version > 0 && (version != last.Version || p.candidate.Rows != last.Rows) {
+		v := p.candidate
+		v.Version = version
+		p.versions = artifact.AddVersion(p.versions, v, m.job.Run.Publish.Keep)
+		of := "progressive"
 		if p.test != nil {
-			scores, of = p.test, "test"
+			of = "test"
 		}
 		name := m.job.Model.RowLoss().Metrics[0]
-		m.emitPublication(fmt.Sprintf("version %d is published: %d rows, %s %s %.4f", version, p.rows, of, name, metricsOf(scores)[name]), scores)
+		m.emitPublication(fmt.Sprintf("version %d is published: %d rows, %s %s %.4f", version, v.Rows, of, name, v.Metrics[name]), v.Metrics)
+		if v.Adapted {
+			p.adapted++
+			m.emit(Event{Kind: "publish", Round: m.stream.at.Round, Message: "warning: " + p.adaptation})
+		}
 	}
 	if p.final {
 		m.endStream()
@@ -243,7 +268,7 @@ func (m *Machine) endStream() {
 		m.stop(m.checkpoints.stop)
 	case s.failure != nil:
 		m.fail(s.failure)
-	case s.at.Total.Rows == 0:
+	case s.rows() == 0:
 		m.fail(param.Errorf(param.Invalid, "data.train: all %d rows of the stream are bad, so nothing was learned: see quarantine.jsonl in the output", s.at.Total.Bad))
 	default:
 		m.enter(Evaluating)

@@ -134,6 +134,9 @@ const unheard = -1
 // begin puts the ranges on servers and has them made: at a checkpoint, or new where that is
 // nil. What was counted of the epochs before stays known. told says who may have had ranges before, or gets some.
 func (r *rangeSet) begin(on []param.NodeID, from *Checkpoint, told func(*member) bool) {
+	if from != nil && from.Version == 0 { // see StreamCheckpoint.WarmStart
+		from = nil
+	}
 	r.servers, r.asked, r.made = Place(r.id, on, r.servers, r.otherRanges), true, map[param.NodeID]bool{}
 	for i, s := range r.status {
 		r.status[i] = RangeStatus{Range: param.RangeID(i), Era: unheard, Tallies: s.Tallies, Pushed: s.Pushed, Pulled: s.Pulled}

@@ -3,6 +3,7 @@ package coordinator
 import (
 	"time"
 
+	"parley/internal/artifact"
 	"parley/internal/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -27,9 +28,10 @@ type ScanResponse struct {
 
 // ProbeStorageResponse is the response to ProbeStorageOrder.
 type ProbeStorageResponse struct {
-	Found   []FoundCheckpoint // oldest first
-	Damaged []string          // what is wrong with checkpoints that cannot be used
-	Err     error
+	Found    []FoundCheckpoint        // oldest first
+	Damaged  []string                 // what is wrong with checkpoints that cannot be used
+	Versions []artifact.StreamVersion // in the output of a stream job
+	Err      error
 }
 
 // FoundCheckpoint is a complete checkpoint that a probe found in the checkpoint location.

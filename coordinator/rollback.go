@@ -90,6 +90,7 @@ func (m *Machine) startTraining() {
 // checkServers ends a job that no server has come to go on with.
 func (m *Machine) checkServers() {
 	needed := m.jobData.plan != nil && !m.ranges.asked && len(m.serverPool()) == 0
+	needed = needed && (!m.isEndless() || m.members.any(isServer))
 	if since(&m.serverless, needed, m.now) > m.limits.Trainer {
 		m.fail(fmt.Errorf("no parameter server has been available for %v", m.limits.Trainer))
 	}

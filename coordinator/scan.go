@@ -117,7 +117,8 @@ func (m *Machine) TrainerAddresses() (addresses []string) {
 	return addresses
 }
 
-// checkStart ends a job for which no server or no trainer has come. It waits longer while nodes are being upgraded.
+// checkStart ends a job for which no server or no trainer has come. It waits longer while nodes are being upgraded
+// or restarted.
 func (m *Machine) checkStart() {
 	if m.phase != Waiting {
 		return
@@ -126,7 +127,12 @@ func (m *Machine) checkStart() {
 		m.upgrading = true
 	}
 	limit := m.limits.Start
-	if m.upgrading {
+	_, begun := m.times[Scanning]
+	restarted := m.incarnation > 0
+	if m.isEndless() && (begun || restarted) {
+		return
+	}
+	if m.upgrading || restarted {
 		limit = m.limits.Trainer
 	}
 	if m.now.Sub(m.times[Waiting]) > limit {

@@ -18,6 +18,7 @@ type streamRun struct {
 	StreamState
 	submitted *job.Job       // before it was completed for the head
 	at        streamProgress // what the ranges have learned, but for the step in progress
+	history   streamHistory
 	// marks are the progress of each checkpoint, as JSON.
 	marks       map[param.Version][]byte
 	recalled    bool              // the checkpoints of earlier jobs or coordinators have been looked for
@@ -72,6 +73,10 @@ type streamStep struct {
 	trains bool                // all rows are scored
 	sum    streamjob.Scored
 }
+
+// isEndless reports whether the job runs until it is stopped. Once it has begun, it waits for nodes to come back for as
+// long as it waits for its source.
+func (m *Machine) isEndless() bool { return m.job.Run.Until == job.UntilForever }
 
 // ticket returns a number that no other order of the job has had, under any coordinator.
 func (m *Machine) ticket() uint64 {
@@ -260,7 +265,7 @@ func (m *Machine) rewindStream() {
 	if c := m.checkpoints.newest(); c != nil {
 		mark, _ = decodeMark(s.marks[c.Version]) // it was decoded or encoded before
 	} else if s.Saved {
-		m.fail(param.Errorf(param.Corrupt, "no checkpoint in %s is usable, so the stream cannot be continued: train with --force to start from scratch", m.job.Public().Run.Checkpoint.To))
+		m.fail(param.Errorf(param.Corrupt, "no checkpoint in %s is usable, %s", m.job.Public().Run.Checkpoint.To, cannotContinue))
 		return
 	} else {
 		mark.Progress.Position = *s.Start

@@ -152,6 +152,7 @@ type streamMark struct {
 	Lineage  time.Time
 	Settings map[string]string // job.Job.StreamSettings
 	Progress streamProgress
+	History  streamHistory `json:",omitzero"`
 }
 
 func decodeMark(text []byte) (mark streamMark, err error) {
@@ -190,7 +191,7 @@ func (m *Machine) checkpointStream(needed bool) (saved bool) {
 	if !due || b.running != nil || m.ranges.moving != nil || m.ranges.anyPromoting() || b.failed != "" && since < pollEvery {
 		return false
 	}
-	mark, err := json.Marshal(streamMark{Lineage: s.Lineage, Settings: s.settings, Progress: s.at})
+	mark, err := json.Marshal(streamMark{Lineage: s.Lineage, Settings: s.settings, Progress: s.at, History: s.history})
 	if err != nil { // sums of finite losses
 		m.fail(param.Errorf(param.Diverged, "the progressive loss is not finite: the model has diverged: lower optimizer.rate"))
 		return false

@@ -15,8 +15,14 @@ import (
 // streamStatus returns the state of a stream job.
 func (m *Machine) streamStatus() *artifact.Stream {
 	s, p, c := m.stream, &m.stream.publish, &m.stream.source
-	x := &artifact.Stream{Began: s.Lineage, Rows: s.at.Total.Rows, NewRows: max(0, s.at.Total.Rows-s.Continued), Segments: s.at.Segment, Lag: c.lag.Behind, LagUnit: c.lag.Unit,
-		Version: p.version, PublishedRows: p.rowsOut, Published: p.at, Withheld: p.withheld, Refusal: p.refusal, Windows: s.at.Windows, Quarantine: s.quarantine}
+	newest := p.newest()
+	x := &artifact.Stream{Began: s.Lineage, Rows: s.rows(), NewRows: max(0, s.at.Total.Rows-s.Continued), Segments: s.at.Segment, Lag: c.lag.Behind, LagUnit: c.lag.Unit,
+		Version: newest.Version, Published: newest.Published, Versions: p.versions, Adapted: p.adapted,
+		Offsets: s.at.Position.Numbers(), Rollbacks: s.history.Rollbacks,
+		Withheld: p.withheld, Refusal: p.refusal, Windows: s.at.Windows, Quarantine: s.quarantine}
+	if newest.Began.Equal(s.Lineage) {
+		x.PublishedRows = newest.Rows
+	}
 	if x.Windows == nil {
 		x.Windows = []artifact.StreamWindow{}
 	}
@@ -24,11 +30,8 @@ func (m *Machine) streamStatus() *artifact.Stream {
 		x.Pending += e.Rows
 	}
 	x.Pending = max(0, x.Pending-s.at.Begun)
-	if x.Offsets = map[string]int64{}; p.test != nil {
+	if p.test != nil {
 		x.Test = p.test.Metrics()
-	}
-	for partition, offset := range s.at.Position.Offsets {
-		x.Offsets[partition] = offset.At
 	}
 	if c.err != nil {
 		x.Unavailable = c.err.Error()
@@ -55,9 +58,10 @@ func (m *Machine) addStreamStatus(x *Status) {
 	}
 	brief := m.streamStatus()
 	brief.Windows, brief.Offsets, brief.Quarantine = brief.Windows[max(0, len(brief.Windows)-1):], nil, nil
+	brief.Rollbacks = nil
 	x.Stream, _ = json.Marshal(brief) // as in StreamDetails
 	x.Rounds, x.Epoch, x.Epochs, x.Quarantined = 0, 0, 0, s.at.Total.Bad
-	x.Rows, x.Version, x.Loss = s.at.Total.Rows, param.Version(s.at.Round), 0
+	x.Rows, x.Version, x.Loss = s.rows(), param.Version(s.at.Round), 0
 	if recent := s.at.recent(); s.at.Open.Rows >= minGateRows || recent.Rows == 0 && s.at.Open.Rows > 0 {
 		x.Loss = s.at.Open.Summary.MeanLoss()
 	} else {
@@ -71,6 +75,8 @@ func (m *Machine) addStreamStatus(x *Status) {
 		x.Warning = "the stream cannot be read: " + brief.Unavailable
 	case p.refusal != "":
 		x.Warning = "the last model was not published: " + p.refusal
+	case slices.ContainsFunc(p.versions, func(v artifact.StreamVersion) bool { return v.Adapted }):
+		x.Warning = p.adaptation
 	}
 }
 
@@ -78,7 +84,7 @@ func (m *Machine) addStreamStatus(x *Status) {
 func (m *Machine) addStreamResult(r *Result) {
 	s := m.stream
 	r.Stream, r.Epochs, r.Quarantined, r.Unknown = m.streamStatus(), 1, s.at.Total.Bad, s.at.Total.Unknown
-	r.Rows, r.Rounds, r.DataSHA256 = s.at.Total.Rows, s.at.Round, s.at.Hash
+	r.Rows, r.Rounds, r.DataSHA256 = s.rows(), s.at.Round, s.at.Hash
 	r.Trained = float64(r.Stream.NewRows) / float64(max(1, r.Rows))
 	if m.phase == Training {
 		r.TrainTime, r.Total = elapsed(m.times[Training], m.now), elapsed(m.times[Waiting], m.now)
@@ -101,7 +107,11 @@ func (m *Machine) streamWarnings() (all []param.Warning) {
 	if n := s.at.Skipped; n > 0 {
 		all = append(all, param.Warningf("stream_gaps", "the source had deleted rows before they were read, in %d places: run the job more often, or keep the rows longer", n))
 	}
-	if all = append(all, m.outgrownHead()...); s.publish.refusal != "" {
+	all = slices.Concat(all, m.outgrownHead(), m.historyWarnings())
+	if text := s.publish.adaptation; text != "" {
+		all = append(all, param.Warningf("stream_adapted", "%s", text))
+	}
+	if s.publish.refusal != "" {
 		all = append(all, param.Warningf("requirement_not_met", "the model is published because the job has reached its end, but it fails run.publish.require: %s", s.publish.refusal))
 	}
 	return all
@@ -143,7 +153,7 @@ func (m *Machine) outgrownHead() (all []param.Warning) {
 // announceWarnings emits each kind of warning once, since a job that goes on has no final report to show them.
 func (m *Machine) announceWarnings() {
 	p := &m.stream.publish
-	for _, w := range slices.Concat(m.jobData.train.Warnings, m.outgrownHead()) {
+	for _, w := range slices.Concat(m.jobData.train.Warnings, m.outgrownHead(), m.historyWarnings()) {
 		if !slices.Contains(p.warned, w.Code) {
 			p.warned = append(p.warned, w.Code)
 			m.emit(Event{Kind: "publish", Round: m.stream.at.Round, Message: "warning: " + w.Message})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"sort"
 	"strings"
 	"time"
 
@@ -51,12 +52,11 @@ func (c *sourceState) noteWaiting(now time.Time, node param.NodeID, err error) {
 
 func (c *sourceState) available() { c.err, c.waiter = nil, "" }
 
-// pending returns the segments that are not wholly learned from.
+// pending returns the segments that are not wholly learned from. That is all of a recovered log until its
+// checkpoint is found.
 func (s *streamRun) pending() []logEntry {
-	if len(s.Log) == 0 {
-		return nil
-	}
-	return s.Log[min(len(s.Log), int(s.at.Segment-s.Log[0].Number)):]
+	first := sort.Search(len(s.Log), func(i int) bool { return s.Log[i].Number >= s.at.Segment })
+	return s.Log[first:]
 }
 
 // cutAhead has the next segment cut while the one before it is learned from.

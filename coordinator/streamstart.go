@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -62,11 +63,16 @@ func (m *Machine) headFitted(from *member, r StreamResponse) {
 		c.headSeen = m.now
 	}
 	c.next = m.now.Add(pollEvery)
+	source := job.Shown(m.job.Data.Train.Path)
+	if start, _ := m.job.Data.Train.Start.Parse(); !start.IsEarliest() { // the job is valid
+		s.Start = r.Origin.Start // or latest would move on while the job waits for rows
+		source += ", from data.train.start on,"
+	}
 	switch head := r.Manifest; {
 	case head == nil && r.Entry.Segment.Last:
-		s.failure = param.Errorf(param.Invalid, "data.train: %s has no rows%s: wait until it has some, or use run.until forever", job.Shown(m.job.Data.Train.Path), rejectedHint(r))
+		s.failure = param.Errorf(param.Invalid, "data.train: %s has no rows%s: wait until it has some, or use run.until forever", source, rejectedHint(r))
 	case head == nil && r.Entry.Rejected >= enoughHeadRows:
-		s.failure = param.Errorf(param.Invalid, "data.train: %s begins with no usable rows%s: check data.train.format", job.Shown(m.job.Data.Train.Path), rejectedHint(r))
+		s.failure = param.Errorf(param.Invalid, "data.train: %s begins with no usable rows%s: check data.train.format", source, rejectedHint(r))
 	case head == nil:
 		c.headFault = fmt.Sprintf("has %d rows%s; training begins at %d, or %v after the first one", r.Entry.Rows, rejectedHint(r), enoughHeadRows, min(m.job.Run.Publish.Interval(), headPatience))
 	case m.lacksClass(head) && r.Entry.Segment.Lag.CaughtUp():
@@ -123,27 +129,53 @@ func (m *Machine) streamProbed(from *member, p ProbeStorageResponse) {
 	for _, d := range p.Damaged {
 		m.emit(Event{Kind: "failure", Message: "skipping a corrupt checkpoint: " + d})
 	}
-	mark, head := m.chooseLineage(p.Found)
+	s.publish.versions = p.Versions
+	newest := newestLineage(p)
 	switch {
-	case head == nil && s.Saved:
-		m.fail(param.Errorf(param.Corrupt, "the checkpoints in %s are gone, so the stream cannot be continued: restore them, or train with --force to start from scratch", m.job.Public().Run.Checkpoint.To))
-	case head == nil && s.Lineage.IsZero():
-		s.Lineage = m.now.UTC().Round(0)
+	case s.Lineage.IsZero() && (s.Restart || newest.IsZero()):
+		s.Lineage = NextLineage(m.now, newest)
+	case newest.After(s.Lineage): // also if the output was rolled back while the job had no coordinator
+		s.StreamState = StreamState{Saved: true}
+	}
+	mark, head := m.chooseCheckpointsOf(cmp.Or(s.Lineage, newest), p.Found)
+	switch {
 	case head != nil:
 		m.continueStream(from, mark, head)
+	case s.Saved:
+		m.fail(param.Errorf(param.Corrupt, "the checkpoints in %s are gone, %s", m.job.Public().Run.Checkpoint.To, cannotContinue))
+	default:
+		s.history.Start = m.job.Data.Train.Start
 	}
 }
 
-// chooseLineage keeps the checkpoints of the job's lineage, or of the newest one if it has none yet. It returns the
-// mark and the manifest of the last one.
-func (m *Machine) chooseLineage(found []FoundCheckpoint) (last streamMark, head *plan.Manifest) {
-	s, b := m.stream, &m.checkpoints
-	lineage := s.Lineage
-	for _, f := range found {
-		if mark, err := decodeMark(f.Stream); err == nil && s.Lineage.IsZero() && !s.Restart && mark.Lineage.After(lineage) {
-			lineage = mark.Lineage
-		}
+// cannotContinue ends the error of a stream job that has lost its checkpoints.
+const cannotContinue = "so the stream cannot be continued: restore them and run the job again, " +
+	"return to a version with parley model rollback, or train with --force to start from scratch"
+
+// NextLineage returns a lineage that follows another one, even if the clock is behind.
+func NextLineage(now, last time.Time) time.Time {
+	if !now.After(last) {
+		now = last.Add(time.Millisecond)
 	}
+	return now.UTC().Round(0)
+}
+
+// newestLineage returns the newest lineage that has a checkpoint or a version, or zero.
+func newestLineage(p ProbeStorageResponse) time.Time {
+	all := []time.Time{{}}
+	for _, f := range p.Found {
+		mark, _ := decodeMark(f.Stream) // one that cannot be read is skipped later
+		all = append(all, mark.Lineage)
+	}
+	if n := len(p.Versions); n > 0 {
+		all = append(all, p.Versions[n-1].Began)
+	}
+	return slices.MaxFunc(all, time.Time.Compare)
+}
+
+// chooseCheckpointsOf keeps the checkpoints of a lineage. It returns the mark and the manifest of the last one.
+func (m *Machine) chooseCheckpointsOf(lineage time.Time, found []FoundCheckpoint) (last streamMark, head *plan.Manifest) {
+	s, b := m.stream, &m.checkpoints
 	b.done = nil
 	for _, f := range found {
 		if mark, err := decodeMark(f.Stream); err == nil && f.Head != nil && mark.Lineage.Equal(lineage) {
@@ -158,7 +190,8 @@ func (m *Machine) chooseLineage(found []FoundCheckpoint) (last streamMark, head 
 func (m *Machine) continueStream(from *member, mark streamMark, head *plan.Manifest) {
 	s := m.stream
 	if key := changedSetting(mark.Settings, s.settings); key != "" {
-		m.fail(param.Errorf(param.Invalid, "%s is %s, but was %s when the stream in %s was begun: restore it to continue, choose another output, or train with --force to start from scratch",
+		m.fail(param.Errorf(param.Invalid, "%s is %s, but was %s when the stream in %s was begun: restore it to continue, choose another output, or train with --force to start from scratch. "+
+			"With model.init and data.train.start, a new job keeps the weights and skips the rows that they have learned",
 			key, orUnset(s.settings[key]), orUnset(mark.Settings[key]), job.Shown(m.job.Output)))
 		return
 	}
@@ -166,11 +199,12 @@ func (m *Machine) continueStream(from *member, mark streamMark, head *plan.Manif
 		s.Lineage, s.Continued, s.Reported = mark.Lineage, mark.Progress.Total.Rows, mark.Progress.Round
 	}
 	s.restore(mark)
+	m.applyHistory(mark.History)
 	s.Saved, s.Start, s.Head, s.publish.due, m.stopping.ended = true, nil, nil, m.now, s.at.Round
 	if m.job.Run.Until == job.UntilNow { // else the model of the checkpoint may have to wait long
 		s.publish.due = m.now.Add(m.job.Run.Publish.Interval())
 	}
-	m.emit(Event{Kind: "resume", Round: s.at.Round, Message: fmt.Sprintf("the job continues from the checkpoint of round %d, after %d rows of the stream", s.at.Round, s.at.Total.Rows)})
+	m.emit(Event{Kind: "resume", Round: s.at.Round, Message: fmt.Sprintf("the job continues from the checkpoint of round %d, after %d rows of the stream", s.at.Round, s.rows())})
 	m.planStream(from, head)
 }
 

@@ -132,7 +132,8 @@ func (m *Machine) checkTrainers() {
 	if m.phase == Fitting {
 		able = canFit
 	}
-	if since(&m.trainerless, needed && !m.members.any(able), m.now) > m.limits.Trainer {
+	if since(&m.trainerless, needed && !m.members.any(able), m.now) > m.limits.Trainer &&
+		(!m.isEndless() || m.members.any(isTrainer)) {
 		m.fail(fmt.Errorf("no trainer has been available for %v%s", m.limits.Trainer, m.upgradeHint()))
 	}
 }

@@ -135,6 +135,7 @@ func decodeScanned(m *parleyv1.Scanned) (p coordinator.ScanResponse, err error) 
 
 func decodeProbed(m *parleyv1.Probed) coordinator.ProbeStorageResponse {
 	p := coordinator.ProbeStorageResponse{Damaged: m.GetDamaged(), Err: rpc.FromFault(m.GetFault())}
+	_ = json.Unmarshal(m.GetVersions(), &p.Versions) // only a stream job has any
 	for _, f := range m.GetFound() {
 		var x checkpointExtra
 		json.Unmarshal(f.GetExtra(), &x) // a checkpoint may have none

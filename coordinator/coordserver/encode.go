@@ -10,6 +10,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rpc"
+	"parley/internal/streamjob"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -147,7 +148,7 @@ func (r *jobRecord) create(o *coordinator.CreateRangesOrder) *parleyv1.Create {
 // columns returns what describes the columns of the model to servers that begin with the
 // parameters of an earlier one. It is nil for others.
 func (r *jobRecord) columns(c *parleyv1.Create) (fill func()) {
-	if c.GetFrom() != nil || r.job.Model.Init == "" {
+	if c.GetFrom() != nil || r.machine.Job().Model.Init == "" {
 		return nil
 	}
 	model, packed := r.packModel(nil), r.final()
@@ -184,7 +185,7 @@ func (r *jobRecord) checkpoint(o *coordinator.CommitCheckpointOrder) func() []by
 	return func() []byte {
 		if m.PlanHash = p.Hash(); o.Stream != nil {
 			head, _ := packed.manifests()
-			m.Extra = mustMarshal(checkpointExtra{Stream: o.Stream, Head: head})
+			m.Extra = mustMarshal(streamjob.CheckpointExtra{Stream: o.Stream, Head: head})
 		}
 		return mustMarshal(m)
 	}
@@ -193,9 +194,7 @@ func (r *jobRecord) checkpoint(o *coordinator.CommitCheckpointOrder) func() []by
 // checkpointExtra is the coordinator's part of a checkpoint manifest.
 type checkpointExtra struct {
 	Scores []coordinator.Score `json:"scores,omitempty"` // of the epochs of run.stop, or of the trials of a search
-	// A stream job has its offsets and metrics, and the packed manifest of its head.
-	Stream json.RawMessage `json:"stream,omitempty"`
-	Head   []byte          `json:"head,omitempty"`
+	streamjob.CheckpointExtra
 }
 
 // mustMarshal is for plain values.

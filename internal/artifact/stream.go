@@ -3,6 +3,7 @@ package artifact
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -30,6 +31,12 @@ type Stream struct {
 	Version       int       `json:"version"`
 	PublishedRows int64     `json:"published_rows"`
 	Published     time.Time `json:"published,omitzero"`
+	// Versions are the newest published models that are kept, oldest first: at most RecentVersions.
+	Versions []StreamVersion `json:"versions,omitempty"`
+	// Adapted counts the versions of this job that are StreamVersion.Adapted.
+	Adapted int64 `json:"adapted,omitempty"`
+	// Rollbacks are those that the model descends from, oldest first.
+	Rollbacks []StreamRollback `json:"rollbacks,omitempty"`
 	// Withheld counts the models of this job that did not meet run.publish.require. Refusal is the reason, if
 	// the last model was one of them.
 	Withheld int64  `json:"withheld"`
@@ -39,6 +46,65 @@ type Stream struct {
 	Windows []StreamWindow `json:"windows"` // the latest ones, oldest first
 	// Quarantine has the latest bad rows of this job.
 	Quarantine []plan.BadRow `json:"quarantine,omitempty"`
+}
+
+// RecentVersions is how many versions a status lists, and how many keep their optimizer state for a rollback.
+const RecentVersions = 20
+
+// StreamVersion is a published model of a stream job.
+type StreamVersion struct {
+	Version   int       `json:"version"`
+	Published time.Time `json:"published"`
+	Began     time.Time `json:"began"` // as in Stream
+	Rows      int64     `json:"rows"`
+	// Metrics are those of data.test, or else the progressive ones of the latest rows.
+	Metrics MetricValues `json:"metrics,omitempty"`
+	// Adapted says that it passed run.publish.require only after adapting to rows that failed it.
+	Adapted bool `json:"adapted,omitempty"`
+	// RollbackOf is the version that it is a copy of, or 0.
+	RollbackOf int `json:"rollback_of,omitempty"`
+}
+
+// AddVersion returns a new list of at most keep versions that ends with v, or with the same version if it had that.
+func AddVersion(list []StreamVersion, v StreamVersion, keep int) []StreamVersion {
+	if n := len(list); n > 0 && list[n-1].Version == v.Version && list[n-1].Rows == v.Rows {
+		v = list[n-1]
+	}
+	list = slices.DeleteFunc(slices.Clone(list), func(x StreamVersion) bool { return x.Version >= v.Version })
+	list = append(list, v)
+	return list[max(0, len(list)-min(keep, RecentVersions)):]
+}
+
+// Newest describes the version whose report has s. Reports of release 0.2.0 list no versions.
+func (s *Stream) Newest() StreamVersion {
+	if n := len(s.Versions); n > 0 {
+		return s.Versions[n-1]
+	}
+	v := StreamVersion{Version: s.Version, Began: s.Began, Rows: s.PublishedRows}
+	if n := len(s.Windows); n > 0 { // a window ends with each publication
+		v.Published, v.Metrics = s.Windows[n-1].End, s.Windows[n-1].Metrics
+	}
+	if s.Test != nil {
+		v.Metrics = s.Test
+	}
+	return v
+}
+
+// StreamRollback records that version To was published again as Version, and where training went on.
+type StreamRollback struct {
+	Time    time.Time `json:"time"`
+	To      int       `json:"to"`
+	Version int       `json:"version"`
+	// DiscardedRows is how many more rows the abandoned model had learned from.
+	DiscardedRows int64 `json:"discarded_rows"`
+	// Start is latest or a time, or "" if training continued after the rows of version To.
+	Start string `json:"start,omitempty"`
+	// SkippedRows lie between FromOffsets and ToOffsets, and are in no later model. It is nil if they were not counted.
+	SkippedRows *int64           `json:"skipped_rows"`
+	FromOffsets map[string]int64 `json:"from_offsets,omitempty"`
+	ToOffsets   map[string]int64 `json:"to_offsets,omitempty"`
+	// OptimizerReset says that only the weights of version To were left, so training continued as a warm start.
+	OptimizerReset bool `json:"optimizer_reset,omitempty"`
 }
 
 // StreamWindow is the progressive validation of consecutive rows of a stream: each was scored before it was

@@ -28,7 +28,10 @@ type Owner struct {
 type jobSettings struct {
 	Name   string
 	Output string
-	Run    struct{ Checkpoint struct{ Every, To string } }
+	Run    struct {
+		Until      string
+		Checkpoint struct{ Every, To string }
+	}
 }
 
 func settingsOf(spec []byte) (s jobSettings) {
@@ -107,6 +110,36 @@ func Resumable(ctx context.Context, s Store, id param.JobID, owner Owner) (found
 		}
 	}
 	return found, damaged, nil
+}
+
+// OfStream returns the checkpoints of the stream jobs that had the owner's output, under any name, oldest first.
+func OfStream(ctx context.Context, s Store, owner Owner) ([]Entry, error) {
+	all, _, err := Complete(ctx, s)
+	return slices.DeleteFunc(all, func(e Entry) bool {
+		return !e.isStream() || !owner.InOutput() && strings.TrimRight(settingsOf(e.Manifest.Spec).Output, "/") != owner.output
+	}), err
+}
+
+func (e Entry) isStream() bool { return settingsOf(e.Manifest.Spec).Run.Until != "" }
+
+// CheckStopped returns an Invalid error if a job of the owner is running. In a store without locks, it takes the last
+// job to be running for as long as its probe file exists, since an idle stream writes no checkpoints.
+func CheckStopped(ctx context.Context, s Store, owner Owner) error {
+	c, err := listIdleStore(ctx, s, "", owner)
+	if err != nil {
+		return err
+	}
+	own := c.ownedBy(owner)
+	if len(own) == 0 {
+		return nil
+	}
+	last := own[len(own)-1].Manifest.Job
+	held, unknown := probeHeld(s, last)
+	if slices.Contains(c.probes, last) && (held || unknown != nil) {
+		return param.Errorf(param.Invalid, "job %s seems to be running with the same output: stop it. If it was killed, remove %s",
+			last, displayName(s, probePrefix+string(last)))
+	}
+	return nil
 }
 
 // The servers of a job that has just ended need a moment to release its probe file.

@@ -45,12 +45,14 @@ func Prune(ctx context.Context, s Store, id param.JobID, keep int, protect ...st
 
 // supersededBy returns the checkpoints of other jobs that nobody needs once newest exists, the oldest
 // first. They have the same owner, and their job does not run. Either it has finished, or it has the
-// same plan and has not come further, so that resuming it would start from newest.
+// same plan and has not come further, so that resuming it would start from newest. A stream always continues from
+// its newest checkpoint, whatever the plan.
 func (c *storeListing) supersededBy(s Store, newest Entry) []Entry {
 	n := newest.Manifest
 	return slices.DeleteFunc(c.ownedBy(c.owners[newest.Dir]), func(e Entry) bool {
 		m := e.Manifest
-		passed := m.PlanHash == n.PlanHash && m.Version <= n.Version
+		passed := m.PlanHash == n.PlanHash && m.Version <= n.Version ||
+			e.isStream() && newest.isStream() && m.Created.Before(n.Created)
 		return m.Job == n.Job || !passed && !c.finished(e) || c.mayRun(s, m.Job)
 	})
 }

@@ -98,6 +98,8 @@ type Source struct {
 	Order string `yaml:"order" json:"order,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column with unique values by which the rows of a database are ordered."`
 	// OnGap says what a stream job does when the source has deleted rows that it has not read; "" is fail.
 	OnGap string `yaml:"on_gap" json:"on_gap,omitempty" jsonschema:"enum=fail,enum=skip" jsonschema_description:"What a stream job does if the source has deleted unread rows: fail (the default), or skip them with a warning."`
+	// Start says where a new stream job begins. One that continues from checkpoints ignores it.
+	Start Start `yaml:"start" json:"start,omitempty" jsonschema:"minLength=1" jsonschema_description:"Where a new stream job begins: earliest (the default), latest, a time, or a mapping of partitions to offsets."`
 }
 
 // Hash holds the settings of feature hashing, which maps features to a fixed number of columns without

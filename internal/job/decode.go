@@ -173,7 +173,12 @@ func (d *decoder) names(path string, n *yamlNode, v reflect.Value, r valueConstr
 func (d *decoder) scalar(n *yamlNode, v reflect.Value, r valueConstraints) string {
 	switch v.Kind() {
 	case reflect.String:
-		if n.tag != "" && v.Type() == reflect.TypeFor[Level]() {
+		isStart := v.Type() == reflect.TypeFor[Start]()
+		if isStart && n.shape == mapping {
+			v.SetString(string(startAtOffsets(n)))
+			return ""
+		}
+		if n.tag != "" && (isStart || v.Type() == reflect.TypeFor[Level]()) {
 			v.SetString(n.text)
 			return ""
 		}

@@ -32,6 +32,8 @@ func Schema() []byte {
 		property(data, set).OneOf = []*jsonschema.Schema{{Required: []string{"path"}}, {Required: []string{"catalog", "table"}}}
 		version := property(property(data, set), "version")
 		version.AnyOf, version.Type = []*jsonschema.Schema{{Type: "integer"}, {Type: "string", MinLength: version.MinLength}}, ""
+		start := property(property(data, set), "start")
+		start.AnyOf, start.Type = []*jsonschema.Schema{{Type: "object"}, {Type: "string", MinLength: start.MinLength}}, ""
 	}
 	feature := property(data, "features").Items
 	for _, kind := range featureKinds {

@@ -141,6 +141,7 @@ var notForStreams = []struct{ path, why string }{
 // stream checks the keys of a stream job. It precedes the other checks, whose remedies may not apply.
 func (c *checker) stream(j *Job) {
 	r := &j.Run
+	c.streamStart(j)
 	if t := j.Data.Test; t != nil && t.OnGap != "" {
 		c.fault("data.test.on_gap", "is only for data.train; remove it")
 	}

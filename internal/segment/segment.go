@@ -26,6 +26,15 @@ type Position struct {
 	State json.RawMessage `json:"state,omitempty"`
 }
 
+// Numbers returns the offsets as reports show them.
+func (p Position) Numbers() map[string]int64 {
+	numbers := map[string]int64{}
+	for partition, offset := range p.Offsets {
+		numbers[partition] = offset.At
+	}
+	return numbers
+}
+
 // Range is the rows of one partition from an offset up to another.
 type Range struct {
 	Partition string `json:"partition"`

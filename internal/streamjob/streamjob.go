@@ -83,6 +83,14 @@ type Step struct {
 // Install asks the node that has staged a model to publish it.
 type Install struct {
 	Report json.RawMessage // report.json, but for what the node knows of the model
+	// Checkpoint is the directory of the checkpoint that has the same parameters.
+	Checkpoint string `json:",omitempty"`
+}
+
+// CheckpointExtra is what the coordinator stores in the manifest of a stream job's checkpoint.
+type CheckpointExtra struct {
+	Stream json.RawMessage `json:"stream,omitempty"` // offsets and metrics
+	Head   []byte          `json:"head,omitempty"`   // the packed manifest of the head
 }
 
 // Report is the response to an Order. The fields that the order does not ask for are zero.

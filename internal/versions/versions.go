@@ -1,7 +1,7 @@
 // Package versions publishes the models of a stream job. Each becomes the directory versions/N of the job's output,
 // with its report, and replaces the output's own model and report.
 //
-// The main type is [Output], which node/agent uses. One goroutine at a time may publish to an output.
+// The main type is [Output], which node/agent and node/rollback use. One goroutine at a time may publish to an output.
 package versions
 
 import (
@@ -31,10 +31,14 @@ const Dir = artifact.VersionsDir
 type Output struct {
 	path  string
 	store checkpoint.Store
+	open  func(path string) (checkpoint.Store, error)
 }
 
-// Open returns the output at a path, which store gives access to.
-func Open(path string, store checkpoint.Store) *Output { return &Output{path, store} }
+// Open returns the output at a path. open gives access to it, and to the directories in it.
+func Open(path string, open func(path string) (checkpoint.Store, error)) (*Output, error) {
+	store, err := open(path)
+	return &Output{path, store, open}, err
+}
 
 func (o *Output) local() bool { return !strings.Contains(o.path, "://") }
 
@@ -63,7 +67,7 @@ func (o *Output) CheckUnused(ctx context.Context, checkpoints string) error {
 		return fmt.Errorf("output: %w", err)
 	}
 	if shown := job.Shown(o.path); len(complete) > 0 {
-		return param.Errorf(param.Invalid, "%s has published versions, but %s has no checkpoint with their offsets and optimizer state: restore the checkpoints, or train with --force to start from scratch", shown, checkpoints)
+		return param.Errorf(param.Invalid, "%s has published versions, but %s has no checkpoint with their offsets and optimizer state: restore the checkpoints, return to a version with parley model rollback, or train with --force to start from scratch", shown, checkpoints)
 	} else if f, err := o.store.Open(ctx, artifact.ModelDir+"/"+artifact.ModelFile); err == nil {
 		_ = f.Close() // read only
 		return param.Errorf(param.Invalid, "%s already holds a finished model: choose another output, or replace it with --force", shown)
@@ -71,51 +75,116 @@ func (o *Output) CheckUnused(ctx context.Context, checkpoints string) error {
 	return nil
 }
 
-// Publish publishes a local model, completes its report, and deletes all versions but the newest keep ones. It returns
+// Publication is a model to publish.
+type Publication struct {
+	Model *artifact.Model // a local one
+	// Report lists the new version as the last of Stream.Versions. Publish gives it its number.
+	Report *artifact.Report
+	// Checkpoint is the directory in Checkpoints that has the model's optimizer state and offsets, or "".
+	Checkpoints checkpoint.Store
+	Checkpoint  string
+}
+
+// Publish publishes a model, completes its report, and deletes all versions but the newest keep ones. It returns
 // the number of the version. A model that is the newest version already keeps that number, and an older model
 // of the same lineage is not published, with the number 0.
-func (o *Output) Publish(ctx context.Context, model *artifact.Model, report *artifact.Report, keep int) (int, error) {
+func (o *Output) Publish(ctx context.Context, p Publication, keep int) (int, error) {
 	complete, files, err := o.list(ctx)
 	if err != nil {
 		return 0, err
 	}
-	s := report.Stream
-	s.Version, s.PublishedRows = 1, report.Rows
-	var newest *artifact.Report
-	if n := len(complete); n > 0 {
-		s.Version, newest = complete[n-1]+1, o.reportOf(ctx, complete[n-1])
+	version, err := o.numberOf(ctx, p.Report, complete)
+	if err != nil || version == 0 {
+		return 0, err
 	}
-	switch continues := newest != nil && newest.Stream.Began.Equal(s.Began); {
-	case continues && newest.Rows > report.Rows:
-		return 0, nil
-	case continues && newest.Rows == report.Rows && newest.ModelSHA256 == report.ModelSHA256:
-		s.Version--
-	default:
-		err, complete = o.writeVersion(ctx, s.Version, model, report), append(complete, s.Version)
+	s := p.Report.Stream
+	s.Version, s.PublishedRows = version, p.Report.Rows
+	if n := len(s.Versions); n > 0 { // an older coordinator lists none
+		s.Versions[n-1].Version = version
+		s.Versions = artifact.AddVersion(s.Versions[:n-1], s.Versions[n-1], keep)
+		s.Published = s.Versions[len(s.Versions)-1].Published
+	}
+	err = o.keepState(ctx, version, p)
+	if err == nil && !slices.Contains(complete, version) {
+		err = o.writeVersion(ctx, version, p.Model, p.Report)
+		complete = append(complete, version)
 	}
 	if err == nil {
-		err = o.replaceModel(ctx, model, report)
+		err = o.replaceModel(ctx, p.Model, p.Report)
 	}
+	kept := complete[max(0, len(complete)-keep):]
 	for n, names := range files {
-		if err == nil && n < complete[max(0, len(complete)-keep)] {
+		if err == nil && n < kept[0] {
 			err = o.remove(ctx, n, names)
 		}
 	}
-	return s.Version, err
+	if err != nil {
+		return 0, err
+	}
+	return version, o.removeStates(ctx, func(n int) bool { return n < kept[0] || n <= version-artifact.RecentVersions })
 }
 
-// reportOf returns the report of a version, or nil if it has none.
-func (o *Output) reportOf(ctx context.Context, version int) *artifact.Report {
-	f, err := o.store.Open(ctx, nameOf(version)+"/"+artifact.ReportFile)
-	if err != nil {
-		return nil
+// numberOf returns the result of Publish for a model.
+func (o *Output) numberOf(ctx context.Context, r *artifact.Report, complete []int) (int, error) {
+	if len(complete) == 0 {
+		return 1, nil
 	}
-	defer f.Close() // read only
+	last := complete[len(complete)-1]
+	newest, err := o.Report(ctx, last)
+	switch {
+	case param.KindOf(err) == param.Corrupt:
+	case err != nil:
+		return 0, err
+	case len(newest.Stream.Rollbacks) > 0 && newest.Stream.Began.After(r.Stream.Began):
+		return 0, param.Errorf(param.Denied, "%s was rolled back while this job was running: run the job again to continue from version %d",
+			job.Shown(o.path), last)
+	case !newest.Stream.Began.Equal(r.Stream.Began):
+	case newest.Rows > r.Rows:
+		return 0, nil
+	case newest.Rows == r.Rows && newest.ModelSHA256 == r.ModelSHA256:
+		return last, nil
+	}
+	return last + 1, nil
+}
+
+// Report returns the report of a version. The error is Corrupt if it has none that can be read.
+func (o *Output) Report(ctx context.Context, version int) (*artifact.Report, error) {
+	name := nameOf(version) + "/" + artifact.ReportFile
+	f, err := o.store.Open(ctx, name)
+	if param.IsUnavailable(err) && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
 	r := new(artifact.Report)
-	if json.NewDecoder(f).Decode(r) != nil || r.Stream == nil {
-		return nil
+	if err == nil {
+		defer f.Close() // read only
+		err = json.NewDecoder(f).Decode(r)
 	}
-	return r
+	if err != nil || r.Stream == nil {
+		return nil, param.Errorf(param.Corrupt, "%s/%s is missing or damaged", job.Shown(o.path), name)
+	}
+	return r, nil
+}
+
+// Numbers returns the numbers of all versions, ascending.
+func (o *Output) Numbers(ctx context.Context) ([]int, error) {
+	complete, _, err := o.list(ctx)
+	return complete, err
+}
+
+// Recent returns artifact.Stream.Versions as the output has them.
+func (o *Output) Recent(ctx context.Context) (all []artifact.StreamVersion, err error) {
+	complete, err := o.Numbers(ctx)
+	for _, n := range complete[max(0, len(complete)-artifact.RecentVersions):] {
+		switch r, err := o.Report(ctx, n); {
+		case err == nil:
+			all = append(all, r.Stream.Newest())
+		case param.KindOf(err) == param.Corrupt:
+			all = append(all, artifact.StreamVersion{Version: n})
+		default:
+			return nil, err
+		}
+	}
+	return all, err
 }
 
 // writeVersion makes a version appear all at once in a directory, and with model.json last in an object store.

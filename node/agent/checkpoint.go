@@ -131,7 +131,7 @@ func (w *jobRunner) probeStorage(ctx context.Context, m *parleyv1.Probe) (*parle
 		return nil, err
 	}
 	if j, err := job.Decode(m.GetSpec()); err == nil && j.IsStream() { // openStore has decoded it
-		if found, err = w.findStream(ctx, store, j, m.GetRestart()); err != nil {
+		if found, answer.Versions, err = w.findStream(ctx, store, j, m.GetRestart()); err != nil {
 			return nil, err
 		}
 	}

@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"path/filepath"
-	"slices"
-	"strings"
 
 	"parley/internal/artifact"
 	"parley/internal/checkpoint"
@@ -63,46 +61,48 @@ func (w *jobRunner) install(ctx context.Context, spec []byte, o *streamjob.Insta
 		return 0, param.Errorf(param.Invalid, "malformed report of a publication")
 	}
 	report.ModelSHA256 = model.SHA256()
-	return output.Publish(ctx, model, report, j.Run.Publish.Keep)
+	store, err := w.openStore(spec)
+	if err != nil {
+		return 0, err
+	}
+	p := versions.Publication{Model: model, Report: report, Checkpoints: store, Checkpoint: o.Checkpoint}
+	return output.Publish(ctx, p, j.Run.Publish.Keep)
 }
 
 func (w *jobRunner) openOutput(j *job.Job) (*versions.Output, error) {
-	for _, name := range []string{"", "/" + versions.Dir} {
+	for _, name := range []string{"", "/" + versions.Dir, "/" + versions.StateDir} {
 		if err := w.agent.config.Permit.Write(j.Output + name); err != nil {
 			return nil, fmt.Errorf("output: %w", err)
 		}
 	}
-	store, err := w.agent.config.Checkpoints(j.Output)
+	output, err := versions.Open(j.Output, w.agent.config.Checkpoints)
 	if err != nil {
 		return nil, fmt.Errorf("output: %w", err)
 	}
-	return versions.Open(j.Output, store), nil
+	return output, nil
 }
 
-// findStream returns the checkpoints that a stream job may continue from, oldest first. Unless the job starts from
-// scratch, it is an error if there are none and the output has a model, which the job would replace.
-func (w *jobRunner) findStream(ctx context.Context, store checkpoint.Store, j *job.Job, restart bool) (found []checkpoint.Candidate, err error) {
+// findStream returns the checkpoints that a stream job may continue from, oldest first, and its versions as JSON. Unless the
+// job starts from scratch, it is an error if there is no checkpoint and the output has a model, which the job would replace.
+func (w *jobRunner) findStream(ctx context.Context, store checkpoint.Store, j *job.Job, restart bool) (found []checkpoint.Candidate, published []byte, err error) {
 	output, err := w.openOutput(j)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	all, _, err := checkpoint.Complete(ctx, store)
+	all, err := checkpoint.OfStream(ctx, store, w.checkpoints.owner)
+	if err == nil && !restart && len(all) == 0 {
+		err = output.CheckUnused(ctx, j.Public().Run.Checkpoint.To)
+	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for _, e := range all {
-		var of struct {
-			Output string
-			Run    struct{ Until string }
-		}
-		_ = json.Unmarshal(e.Manifest.Spec, &of) // what cannot be read is of another job
-		if of.Run.Until != "" && (w.checkpoints.owner.InOutput() || strings.TrimRight(of.Output, "/") == strings.TrimRight(j.Output, "/")) {
-			found = append(found, checkpoint.Candidate{Entry: e})
-		}
+		found = append(found, checkpoint.Candidate{Entry: e})
 	}
-	slices.SortStableFunc(found, func(a, b checkpoint.Candidate) int { return a.Manifest.Created.Compare(b.Manifest.Created) })
-	if restart || len(found) > 0 {
-		return found, nil
+	recent, err := output.Recent(ctx)
+	if err != nil {
+		return nil, nil, fmt.Errorf("output: %w", err)
 	}
-	return nil, output.CheckUnused(ctx, j.Public().Run.Checkpoint.To)
+	published, err = json.Marshal(recent)
+	return found, published, err
 }

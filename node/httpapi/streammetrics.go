@@ -10,17 +10,20 @@ func streamDesc(name, help string, labels ...string) *prometheus.Desc {
 
 // The metrics of stream jobs. docs/streams.md lists them.
 var (
-	lagDesc         = streamDesc("lag", "Consumer lag: what the source has beyond the segments that are cut.", "unit")
-	pendingDesc     = streamDesc("pending_rows", "Rows of segments that are cut but not yet learned from.")
-	unavailableDesc = streamDesc("unavailable", "1 if the source or some of its partitions cannot be read, otherwise 0.")
-	versionDesc     = streamDesc("version", "Number of the newest published model; 0 for none.")
-	publishedDesc   = streamDesc("published_timestamp_seconds", "When the newest model was published, in Unix seconds.")
-	unpublishedDesc = streamDesc("unpublished_rows", "Rows learned from that are in no published model.")
-	withheldDesc    = streamDesc("withheld_total", "Models that did not meet run.publish.require.")
-	windowDesc      = streamDesc("window_metric", "Progressive validation metrics of the last window.", "metric")
-	driftDesc       = streamDesc("drift_psi", "Population stability index of the last window against the head of the stream, for the ten columns where it is largest.", "column")
+	lagDesc          = streamDesc("lag", "Consumer lag: what the source has beyond the segments that are cut.", "unit")
+	pendingDesc      = streamDesc("pending_rows", "Rows of segments that are cut but not yet learned from.")
+	unavailableDesc  = streamDesc("unavailable", "1 if the source or some of its partitions cannot be read, otherwise 0.")
+	versionDesc      = streamDesc("version", "Number of the newest published model; 0 for none.")
+	publishedDesc    = streamDesc("published_timestamp_seconds", "When the newest model was published, in Unix seconds.")
+	unpublishedDesc  = streamDesc("unpublished_rows", "Rows learned from that are in no published model.")
+	withheldDesc     = streamDesc("withheld_total", "Models that did not meet run.publish.require.")
+	adaptedDesc      = streamDesc("adapted", "1 if the newest model passed run.publish.require only after adapting to rows that failed it, otherwise 0.")
+	adaptedTotalDesc = streamDesc("adapted_total", "Models that passed run.publish.require only after adapting to rows that failed it.")
+	windowDesc       = streamDesc("window_metric", "Progressive validation metrics of the last window.", "metric")
+	driftDesc        = streamDesc("drift_psi", "Population stability index of the last window against the head of the stream, for the ten columns where it is largest.", "column")
 
-	streamDescs = []*prometheus.Desc{lagDesc, pendingDesc, unavailableDesc, versionDesc, publishedDesc, unpublishedDesc, withheldDesc, windowDesc, driftDesc}
+	streamDescs = []*prometheus.Desc{lagDesc, pendingDesc, unavailableDesc, versionDesc, publishedDesc, unpublishedDesc, withheldDesc,
+		adaptedDesc, adaptedTotalDesc, windowDesc, driftDesc}
 )
 
 // collectStream reports a stream job that runs.
@@ -45,6 +48,8 @@ func collectStream(j *Job, out chan<- prometheus.Metric) {
 		gauge(publishedDesc, float64(s.Published.Unix()))
 	}
 	out <- prometheus.MustNewConstMetric(withheldDesc, prometheus.CounterValue, float64(s.Withheld), j.ID)
+	gauge(adaptedDesc, boolValue(s.Newest().Adapted))
+	out <- prometheus.MustNewConstMetric(adaptedTotalDesc, prometheus.CounterValue, float64(s.Adapted), j.ID)
 	if len(s.Windows) == 0 {
 		return
 	}

@@ -1498,6 +1498,7 @@ type Probed struct {
 	Found         []*Found               `protobuf:"bytes,2,rep,name=found,proto3" json:"found,omitempty"`     // oldest first
 	Damaged       []string               `protobuf:"bytes,3,rep,name=damaged,proto3" json:"damaged,omitempty"` // what is wrong with others
 	Fault         *Fault                 `protobuf:"bytes,4,opt,name=fault,proto3" json:"fault,omitempty"`
+	Versions      []byte                 `protobuf:"bytes,5,opt,name=versions,proto3" json:"versions,omitempty"` // that a stream job has published, as JSON
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1556,6 +1557,13 @@ func (x *Probed) GetDamaged() []string {
 func (x *Probed) GetFault() *Fault {
 	if x != nil {
 		return x.Fault
+	}
+	return nil
+}
+
+func (x *Probed) GetVersions() []byte {
+	if x != nil {
+		return x.Versions
 	}
 	return nil
 }
@@ -5412,12 +5420,13 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\aCreated\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x05fault\x18\x02 \x01(\v2\x10.parley.v1.FaultR\x05fault\x12\x10\n" +
-	"\x03era\x18\x03 \x01(\x04R\x03era\"\x84\x01\n" +
+	"\x03era\x18\x03 \x01(\x04R\x03era\"\xa0\x01\n" +
 	"\x06Probed\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x05found\x18\x02 \x03(\v2\x10.parley.v1.FoundR\x05found\x12\x18\n" +
 	"\adamaged\x18\x03 \x03(\tR\adamaged\x12&\n" +
-	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"\x85\x01\n" +
+	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\x12\x1a\n" +
+	"\bversions\x18\x05 \x01(\fR\bversions\"\x85\x01\n" +
 	"\x05Found\x12-\n" +
 	"\x04name\x18\x01 \x01(\v2\x19.parley.v1.CheckpointNameR\x04name\x12\x1b\n" +
 	"\tplan_hash\x18\x02 \x01(\tR\bplanHash\x12\x14\n" +

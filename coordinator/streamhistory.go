@@ -1,0 +1,117 @@
+package coordinator
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/internal/artifact"
+	"parley/internal/job"
+	"parley/internal/param"
+	"parley/internal/segment"
+	"parley/internal/streamjob"
+)
+
+// streamHistory says how a lineage began. All its checkpoints have the same.
+type streamHistory struct {
+	Start     job.Start                 `json:",omitempty"` // data.train.start of the first job
+	Rollbacks []artifact.StreamRollback `json:",omitempty"`
+	// Init is set after a rollback to a version of which only the weights are left.
+	Init initialVersion `json:",omitzero"`
+}
+
+// initialVersion is a published model that a lineage is warm-started from.
+type initialVersion struct {
+	Version int
+	SHA256  string
+	Rows    int64 // that it has learned from, and that the ranges do not count
+}
+
+// rows returns the number of rows that the model has learned from.
+func (s *streamRun) rows() int64 { return s.history.Init.Rows + s.at.Total.Rows }
+
+// applyHistory takes over the history of the checkpoint that the job continues.
+func (m *Machine) applyHistory(h streamHistory) {
+	m.stream.history = h
+	if h.Init.Version > 0 {
+		j := *m.job
+		j.Model.Init = fmt.Sprintf("%s/%s/%d", j.Output, artifact.VersionsDir, h.Init.Version)
+		j.Model.InitSHA256 = h.Init.SHA256
+		m.job = &j
+	}
+}
+
+// historyWarnings returns the warnings about where the stream was read from.
+func (m *Machine) historyWarnings() (all []param.Warning) {
+	h := m.stream.history
+	if start := m.job.Data.Train.Start; start != "" && start != h.Start && (start != "earliest" || h.Start != "") {
+		all = append(all, param.Warningf("stream_start_ignored", "data.train.start %s has no effect, because the job "+
+			"continues from its checkpoints: to skip rows, use parley model rollback --start; to begin anew, "+
+			"choose another output or train with --force", start))
+	}
+	return all
+}
+
+// StreamCheckpoint is the coordinator's part of the checkpoint of a stream job. A rollback changes it while no job runs.
+type StreamCheckpoint struct {
+	mark streamMark
+	head []byte
+}
+
+// DecodeStreamCheckpoint decodes checkpoint.Manifest.Extra.
+func DecodeStreamCheckpoint(extra []byte) (*StreamCheckpoint, error) {
+	var x streamjob.CheckpointExtra
+	if err := json.Unmarshal(extra, &x); err != nil {
+		return nil, err
+	}
+	mark, err := decodeMark(x.Stream)
+	return &StreamCheckpoint{mark, x.Head}, err
+}
+
+// Encode returns checkpoint.Manifest.Extra for the first checkpoint of a new lineage.
+func (c *StreamCheckpoint) Encode(lineage time.Time, rollbacks []artifact.StreamRollback) ([]byte, error) {
+	mark := c.mark
+	mark.Lineage = lineage
+	mark.History.Rollbacks = slices.Clone(rollbacks)
+	text, err := json.Marshal(mark)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(streamjob.CheckpointExtra{Stream: text, Head: c.head})
+}
+
+// Lineage is as in StreamState.
+func (c *StreamCheckpoint) Lineage() time.Time { return c.mark.Lineage }
+
+// Head returns the packed manifest of the head of the stream.
+func (c *StreamCheckpoint) Head() []byte { return c.head }
+
+// Rows returns the number of rows that the model has learned from.
+func (c *StreamCheckpoint) Rows() int64 { return c.mark.History.Init.Rows + c.mark.Progress.Total.Rows }
+
+// Position returns the end of the last segment that was begun, and how many of its rows are not learned yet.
+func (c *StreamCheckpoint) Position() (end segment.Position, pending int64) {
+	p := &c.mark.Progress
+	if p.Entry == nil {
+		return p.Position, 0
+	}
+	return p.Position.After(p.Entry.Segment), p.Entry.Rows - p.Begun
+}
+
+// SkipTo makes training continue at a position, without the pending rows.
+func (c *StreamCheckpoint) SkipTo(position segment.Position) {
+	p := &c.mark.Progress
+	if p.Entry != nil {
+		p.streamCursor = p.after(*p.Entry)
+		p.Entry = nil
+		p.Shards, p.Begun = 0, 0
+	}
+	p.Position = position
+}
+
+// WarmStart makes c the checkpoint of round 0 of a job that starts from the weights of a version, at a position.
+func (c *StreamCheckpoint) WarmStart(version int, report *artifact.Report, position segment.Position) {
+	c.mark.History.Init = initialVersion{Version: version, SHA256: report.ModelSHA256, Rows: report.Rows}
+	c.mark.Progress = streamProgress{streamCursor: streamCursor{Position: position, Hash: report.DataSHA256}}
+}
