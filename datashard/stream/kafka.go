@@ -95,6 +95,14 @@ func (t *kafkaTopic) state() kafkaState {
 	return kafkaState{base64.RawURLEncoding.EncodeToString(t.id[:])}
 }
 
+func (t *kafkaTopic) partitions() []int32 {
+	all := make([]int32, len(t.leaders))
+	for p := range all {
+		all[p] = int32(p)
+	}
+	return all
+}
+
 // describe returns the topic, and checks that it is the one that a state is of.
 func (k *kafka) describe(ctx context.Context, state []byte) (*kafkaTopic, error) {
 	var known kafkaState
@@ -175,11 +183,7 @@ func (k *kafka) bounds(ctx context.Context, t *kafkaTopic) []kafkaBounds {
 	ctx, cancel := context.WithTimeout(ctx, k.Timeout/3)
 	defer cancel()
 	all := slices.Repeat([]kafkaBounds{{err: k.explain(kerr.LeaderNotAvailable)}}, len(t.leaders))
-	partitions := make([]int32, len(all))
-	for p := range partitions {
-		partitions[p] = int32(p)
-	}
-	k.eachLeader(t, partitions, func(b *kgo.Broker, led []int32) {
+	k.eachLeader(t, t.partitions(), func(b *kgo.Broker, led []int32) {
 		first, last := k.listOffsets(ctx, b, led, earliest), k.listOffsets(ctx, b, led, latest)
 		for _, p := range led {
 			all[p] = kafkaBounds{first[p].offset, last[p].offset, k.explain(cmp.Or(first[p].err, last[p].err))}
@@ -210,35 +214,12 @@ func (k *kafka) listOffsets(ctx context.Context, b *kgo.Broker, partitions []int
 	}
 	if err == nil && len(response.Topics) == 1 {
 		for _, p := range response.Topics[0].Partitions {
-			if p.ErrorCode != 0 || p.Offset >= 0 {
+			if p.ErrorCode != 0 || p.Offset >= 0 || timestamp >= 0 { // the offset of a time after all messages is -1
 				found[p.Partition] = listedOffset{p.Offset, kerr.ErrorForCode(p.ErrorCode)}
 			}
 		}
 	}
 	return found
-}
-
-func (k *kafka) Earliest(ctx context.Context) (Position, error) {
-	return k.position(ctx, func(b kafkaBounds) int64 { return b.earliest })
-}
-
-func (k *kafka) Latest(ctx context.Context) (Position, error) {
-	return k.position(ctx, func(b kafkaBounds) int64 { return max(b.earliest, b.stable) })
-}
-
-func (k *kafka) position(ctx context.Context, choose func(kafkaBounds) int64) (p Position, err error) {
-	err = retry(ctx, k.Timeout, func(ctx context.Context) error {
-		t, err := k.describe(ctx, nil)
-		if err != nil {
-			return err
-		}
-		p = Position{Offsets: map[string]Offset{}, State: encodeState(t.state())}
-		for partition, b := range k.bounds(ctx, t) {
-			p.Offsets[strconv.Itoa(partition)], err = Offset{At: choose(b)}, cmp.Or(err, b.err)
-		}
-		return err
-	})
-	return p, err
 }
 
 func (k *kafka) Cut(ctx context.Context, from Position, until *Position, limit Limit) (s Segment, err error) {
