@@ -9,6 +9,9 @@ import (
 // prepareServers has servers tell whether they see the location of checkpoints, and make
 // the ranges when all have.
 func (m *Machine) prepareServers() {
+	if m.backsOff() {
+		return
+	}
 	if m.checkpoints.off == "" {
 		m.checkpoints.renew()
 		m.checkpoints.probe(m.wantedServers())
@@ -32,7 +35,7 @@ func (m *Machine) serverPool() []param.NodeID {
 // prepareTrainers has the trainers open the data, as soon as they can be told where the
 // ranges are.
 func (m *Machine) prepareTrainers() {
-	if !m.ranges.asked {
+	if !m.ranges.asked || m.backsOff() {
 		return
 	}
 	ask := func(x *member) {
@@ -72,6 +75,10 @@ func (p PrepareResponse) apply(m *Machine, from *member) {
 	}
 	from.trainer = prepared
 	if p.Err == nil {
+		return
+	}
+	if param.IsUnavailable(p.Err) && m.retriesReopening(from.Node, p.Err) {
+		from.trainer = unasked
 		return
 	}
 	err := m.errorAt(from.Node, p.Err)

@@ -89,6 +89,8 @@ func (p ProbeStorageResponse) apply(m *Machine, from *member) {
 			b.reprobe()
 		}
 		from.storage = storageVisible
+	case len(m.serverPool()) == 0 && m.retriesReopening(from.Node, p.Err):
+		from.storage = storageUnknown
 	case b.probeFileInDoubt():
 		from.storage = storageInvisible
 	case writes && (b.resume || b.stale):

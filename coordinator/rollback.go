@@ -54,6 +54,7 @@ func (c CreateRangesResponse) apply(m *Machine, from *member) {
 	case checkpoint == nil, param.KindOf(c.Err) == param.Full: // an older checkpoint would not fit either
 		m.fail(m.errorAt(from.Node, fmt.Errorf("create the parameter ranges: %w", c.Err)))
 		return
+	case isTransient(c.Err) && m.retriesReopening(from.Node, c.Err):
 	case isTransient(c.Err) && m.checkpoints.retries < m.limits.Tries:
 		m.checkpoints.retries++
 		m.emit(Event{Kind: "failure", Node: from.Node, Message: fmt.Sprintf("checkpoint of round %d: %v; retrying", checkpoint.Version, m.errorAt(from.Node, c.Err))})
@@ -61,7 +62,7 @@ func (c CreateRangesResponse) apply(m *Machine, from *member) {
 		m.emit(Event{Kind: "failure", Node: from.Node, Message: fmt.Sprintf("the checkpoint of round %d cannot be used: %v; falling back to the previous one", checkpoint.Version, m.errorAt(from.Node, c.Err))})
 		m.checkpoints.drop(checkpoint.Version - 1)
 		m.checkpoints.retries = 0
-		if m.checkpoints.newest() == nil && m.recovery.outlived > 0 { // what the coordinator remembers may be old, if it is from a backup
+		if m.checkpoints.newest() == nil && m.recovery.outlived > 0 && m.stream == nil { // what the coordinator remembers may be old, if it is from a backup
 			m.fail(fmt.Errorf("the cluster was restarted, and its earlier checkpoints are missing: parley job resume %s looks for others", m.id))
 			return
 		}

@@ -28,6 +28,7 @@ type streamRun struct {
 	checkpoints int               // that this coordinator has completed
 	tickets     uint64
 
+	reopen  reopenRetry
 	source  sourceState
 	step    *streamStep // nil between two steps
 	retry   time.Time   // no step begins before
@@ -261,6 +262,7 @@ func (m *Machine) rewindStream() {
 	s := m.stream
 	s.step, s.source.request, s.source.last, s.failure = nil, streamRequest{}, false, nil
 	s.publish.abandon()
+	m.checkpoints.reprobe() // a server may have mounted the storage since
 	var mark streamMark
 	if c := m.checkpoints.newest(); c != nil {
 		mark, _ = decodeMark(s.marks[c.Version]) // it was decoded or encoded before

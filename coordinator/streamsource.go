@@ -196,6 +196,8 @@ func (m *Machine) waitsForStream() (owner, why string) {
 	s, c := m.stream, &m.stream.source
 	source := job.Shown(m.job.Data.Train.Path)
 	switch {
+	case m.phase != Training && m.backsOff():
+		return string(s.reopen.node), fmt.Sprintf("retries every %v: %v", pollEvery, s.reopen.err)
 	case m.phase == Scanning && !s.recalled:
 		return string(m.checkpoints.writer), "looks for checkpoints to continue from"
 	case m.phase != Scanning && (m.phase != Training || m.ranges.moving != nil):

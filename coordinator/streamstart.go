@@ -35,6 +35,7 @@ func (m *Machine) openStream() {
 	switch servers := m.wantedServers(); {
 	case s.failure != nil:
 		m.fail(s.failure)
+	case m.backsOff():
 	case !s.recalled && b.writer == "" && len(servers) > 0:
 		servers[0].storage, b.writer = storageProbing, servers[0].Node
 		m.send(b.writer, Order{Probe: &ProbeStorageOrder{Write: true, Find: true, Restart: s.Restart}})
@@ -121,6 +122,11 @@ func (m *Machine) planStream(from *member, head *plan.Manifest) {
 // streamProbed takes the response of the server that has looked for checkpoints.
 func (m *Machine) streamProbed(from *member, p ProbeStorageResponse) {
 	s, b := m.stream, &m.checkpoints
+	if p.Err != nil && isTransient(p.Err) && m.retriesReopening(from.Node, p.Err) {
+		from.storage = storageUnknown
+		b.writer = ""
+		return
+	}
 	if p.Err != nil {
 		m.fail(m.errorAt(from.Node, p.Err))
 		return

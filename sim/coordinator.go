@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/job"
 	"parley/internal/param"
 )
 
@@ -49,6 +50,9 @@ func (w *World) startCoordinator(member int) {
 	o := &coordinatorNode{world: w, member: member, open: true, sessions: map[param.NodeID]*session{}}
 	if w.written == nil {
 		o.machine = coordinator.New("job", w.config.Job, limits, w.clock())
+		if w.config.Force {
+			o.machine.RestartStream()
+		}
 	} else {
 		var s coordinator.PersistentState
 		if err := json.Unmarshal(w.written, &s); err != nil {
@@ -96,8 +100,11 @@ func (o *coordinatorNode) tick() {
 			o.machine.Gone(w.clock(), name)
 		}
 	}
+	if w.result != nil && w.config.Job.Run.Until == job.UntilForever && o.machine.State().Stop == "" {
+		o.machine.Stop(w.clock(), "all rows are published")
+	}
 	o.route()
-	w.After(100*time.Millisecond, o.tick)
+	w.After(w.period(100*time.Millisecond), o.tick)
 }
 
 // step gives the machine the answer of a node.
@@ -123,6 +130,9 @@ func (o *coordinatorNode) route() {
 	if w := o.world; w.planned == nil { // an order may arrive when a coordinator leads that has no plan yet
 		w.planned = o.machine.Plan()
 	}
+	if o.world.config.Observed {
+		o.observe()
+	}
 	orders, events := o.machine.TakeOutput()
 	if o.world.leader == o {
 		for _, e := range events {
@@ -138,9 +148,23 @@ func (o *coordinatorNode) route() {
 	}
 }
 
+// observe asks the machine all that the status routes ask.
+func (o *coordinatorNode) observe() {
+	m, now := o.machine, o.world.clock()
+	s := m.Status(now)
+	if over, _ := m.Ended(); !over && s.Why == "" {
+		panic("the status does not say what the job waits for in the phase " + s.Phase)
+	}
+	m.StreamDetails()
+	m.Holdings()
+	m.Timeline(now)
+	m.Timing()
+}
+
 // mustPersistFirst reports whether the orders wait until the state that led to them is persisted.
 func (o *coordinatorNode) mustPersistFirst() bool {
-	return o.world.config.successors() && (o.bound || slices.ContainsFunc(o.orders, coordinator.Order.Binding))
+	waits := func(x coordinator.Order) bool { return x.Binding() || x.Durable() }
+	return o.world.config.successors() && (o.bound || slices.ContainsFunc(o.orders, waits))
 }
 
 // write has the other coordinators remember what the machine has decided, and then sends the orders that wait for it.

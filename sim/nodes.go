@@ -39,6 +39,8 @@ type trainerNode struct {
 	workers map[param.Worker]*workerDriver
 	crew    *fullBatchDriver // of a full-batch method
 	routes  []string         // by range
+	step    *streamStep
+	engaged bool // it has had an order of the job
 }
 
 func (w *World) addTrainer() {
@@ -57,19 +59,20 @@ func (t *trainerNode) member() coordinator.Member {
 }
 
 func (t *trainerNode) holds() coordinator.NodeInventory {
-	return coordinator.NodeInventory{Any: t.routes != nil, Prepared: t.routes != nil, Workers: t.status()}
+	return coordinator.NodeInventory{Any: t.engaged, Prepared: t.routes != nil, Workers: t.status()}
 }
 
 func (t *trainerNode) disowned() {
 	clear(t.workers)
-	t.crew, t.routes = nil, nil
+	t.crew, t.routes, t.step = nil, nil, nil
+	t.engaged = false
 }
 
 // rejoin is what happens when a node hears that its lease is over: all of its
 // work is dropped, and it registers anew.
 func (t *trainerNode) rejoin() {
 	t.cut, t.session = false, nil
-	t.disowned()
+	t.endJob()
 	t.register()
 }
 
@@ -79,7 +82,7 @@ func (t *trainerNode) heartbeat() {
 		return
 	}
 	t.tell(coordinator.NodeProgress{Workers: t.status()})
-	t.world.After(250*time.Millisecond, t.heartbeat)
+	t.world.After(t.world.period(250*time.Millisecond), t.heartbeat)
 }
 
 func (t *trainerNode) status() (out []coordinator.WorkerStatus) {
@@ -100,13 +103,23 @@ func (t *trainerNode) status() (out []coordinator.WorkerStatus) {
 
 func (t *trainerNode) execute(o coordinator.Order) {
 	w := t.world
+	t.engaged = true
 	switch {
+	case o.Stream != nil:
+		t.streamOrder(o.Stream)
+	case o.Task != nil:
+		t.runTask(o.Fit, o.Task)
 	case o.Scan != nil:
 		t.tell(coordinator.ScanResponse{Train: w.config.Manifest})
+	case o.Prepare != nil && w.storageError() != nil:
+		t.tell(coordinator.PrepareResponse{Err: w.storageError()})
 	case o.Prepare != nil:
 		t.routes = o.Prepare.Servers
 		t.tell(coordinator.PrepareResponse{})
 	case o.Route != nil:
+		if t.routes == nil {
+			return
+		}
 		t.routes = o.Route.Servers
 		for id, h := range t.workers {
 			if h.worker.Term < o.Route.Floor {
@@ -125,7 +138,7 @@ func (t *trainerNode) execute(o coordinator.Order) {
 		t.crew.release(o.Release)
 	case o.Assign != nil:
 		for _, a := range o.Assign {
-			h := &workerDriver{node: t, until: a.Until, worker: trainer.NewWorker(a.Worker, a.Term, a.Round, trainer.NewPartitioner(w.planned.Ranges), w.rule().Pulled())}
+			h := &workerDriver{node: t, step: t.step, until: a.Until, worker: trainer.NewWorker(a.Worker, a.Term, a.Round, trainer.NewPartitioner(w.planned.Ranges), w.rule().Pulled())}
 			t.workers[a.Worker] = h
 			h.begin()
 		}

@@ -23,6 +23,9 @@ type serverNode struct {
 	wanted  []param.RangeID          // for it
 	parts   map[param.RangeID][]byte // of it
 
+	staged     stagedModel
+	publishing *coordinator.StreamOrder
+
 	still     time.Duration // until then it does nothing
 	followers map[param.RangeID]*replicaStream
 	copies    map[param.RangeID]*ps.Range // of ranges on other servers
@@ -63,7 +66,7 @@ func (s *serverNode) heartbeat() {
 	if s.world.Now() >= s.still {
 		s.tell(coordinator.NodeProgress{Ranges: s.status()})
 	}
-	s.world.After(250*time.Millisecond, s.heartbeat)
+	s.world.After(s.world.period(250*time.Millisecond), s.heartbeat)
 }
 
 // pickServer returns a random server that lives, nil when there is none.
@@ -137,7 +140,9 @@ func (s *serverNode) execute(o coordinator.Order) {
 	w := s.world
 	switch {
 	case o.Probe != nil:
-		s.tell(coordinator.ProbeStorageResponse{})
+		s.tell(w.probe(o.Probe))
+	case o.Stream != nil:
+		s.publish(o.Stream)
 	case o.Create != nil:
 		err := s.create(o.Create)
 		s.tell(coordinator.CreateRangesResponse{Era: o.Create.Era, Err: err})
@@ -152,8 +157,7 @@ func (s *serverNode) execute(o coordinator.Order) {
 	case o.Snapshot != nil:
 		s.snapshot(o.Snapshot.Checkpoint, o.Ranges)
 	case o.Commit != nil:
-		w.done[o.Commit.Dir] = true
-		s.tell(coordinator.CommitCheckpointResponse{Checkpoint: o.Commit.Checkpoint})
+		s.tell(coordinator.CommitCheckpointResponse{Checkpoint: o.Commit.Checkpoint, Err: w.commit(o.Commit)})
 	case o.Yield != nil:
 		s.yield(o.Yield)
 	case o.Copy != nil:
@@ -178,14 +182,12 @@ func (s *serverNode) create(o *coordinator.CreateRangesOrder) error {
 	for _, id := range o.Ranges {
 		r := ps.NewRange(w.spec(id))
 		if o.From != nil {
-			if w.Mishap(w.config.Damage, "damaged parts of checkpoints") {
-				return param.Errorf(param.Corrupt, "part %d of %s is damaged", id, o.From.Dir)
+			part, err := w.readPart(o.From.Dir, id)
+			if err != nil {
+				return err
 			}
-			if !w.done[o.From.Dir] || w.disk[o.From.Dir][id] == nil {
-				panic("a checkpoint that is not complete is to be read")
-			}
-			var err error
-			if r, err = ps.Restore(w.spec(id), w.disk[o.From.Dir][id]); err != nil {
+			r, err = ps.Restore(w.spec(id), part)
+			if err != nil {
 				panic(err)
 			}
 		}
@@ -248,11 +250,7 @@ func (s *serverNode) takeSnapshots() {
 			s.tell(coordinator.SnapshotResponse{Checkpoint: *c, Err: param.Errorf(param.Retryable, "no space left on device")})
 			return
 		}
-		if w.disk[c.Dir] == nil {
-			w.disk[c.Dir] = map[param.RangeID]*ps.Snapshot{}
-		}
-		w.disk[c.Dir][id] = s.ranges[id].Snapshot()
-		s.parts[id] = []byte{1}
+		s.parts[id] = w.writePart(id, s.ranges[id].Snapshot())
 	}
 	if len(s.parts) == len(s.wanted) {
 		done := coordinator.SnapshotResponse{Checkpoint: *c, Parts: s.parts}

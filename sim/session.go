@@ -15,6 +15,7 @@ type node struct {
 	cut     bool     // off from the coordinator
 	session *session // nil before the first
 	duty    nodeRole
+	ended   int // how often it has dropped its work
 }
 
 // nodeRole is the behavior of a simulated node as a trainer or a server.
@@ -63,7 +64,7 @@ func (s *session) begin(held coordinator.NodeInventory) {
 	o.sessions[n.name] = s
 	takingOver := o.machine.TakingOver()
 	if held.Any && !takingOver {
-		s.deliver(n.duty.disowned)
+		s.deliver(n.endJob)
 	}
 	o.machine.Join(o.world.clock(), n.duty.member())
 	if takingOver {
@@ -72,7 +73,29 @@ func (s *session) begin(held coordinator.NodeInventory) {
 	o.route()
 }
 
-func (s *session) order(o coordinator.Order) { s.deliver(func() { s.node.duty.execute(o) }) }
+func (s *session) order(o coordinator.Order) {
+	if o.End != nil {
+		s.deliver(s.node.endJob)
+		return
+	}
+	s.deliver(func() { s.node.duty.execute(o) })
+}
+
+func (n *node) endJob() {
+	n.ended++
+	n.duty.disowned()
+}
+
+// later finishes some work within a time, unless the node has dropped the job by then. The response may then go to
+// another coordinator.
+func (n *node) later(within time.Duration, finish func()) {
+	ended := n.ended
+	n.world.After(n.world.UpTo(within), func() {
+		if n.alive && n.ended == ended {
+			finish()
+		}
+	})
+}
 
 // deliver does something at the node, unless it hears this coordinator no more.
 func (s *session) deliver(do func()) {

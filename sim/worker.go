@@ -15,6 +15,7 @@ import (
 type workerDriver struct {
 	node    *trainerNode
 	worker  *trainer.Worker
+	step    *streamStep // nil unless the job trains on a stream
 	keys    []uint32
 	last    bool // the pull behind the last round
 	release bool
@@ -67,7 +68,8 @@ func (h *workerDriver) compute() {
 		}
 	}
 	h.ticks++
-	h.send(h.worker.Push(state, h.rows(), 0.5))
+	rows, loss := h.batch()
+	h.send(h.worker.Push(state, rows, loss))
 	h.begin()
 }
 
@@ -83,8 +85,11 @@ func (w *World) disowned(worker param.Worker, term param.Term) bool {
 	return true
 }
 
-// rows is what the plan gives the worker in its round.
-func (h *workerDriver) rows() int64 {
+// batch returns the rows that the plan gives the worker in its round, and their loss.
+func (h *workerDriver) batch() (rows int64, loss float64) {
+	if h.step != nil {
+		return h.step.batchOf(h.worker.ID, h.worker.Round())
+	}
 	p := h.node.world.planned
 	epoch, step := p.Position(h.worker.Round())
 	total := int64(0)
@@ -92,7 +97,7 @@ func (h *workerDriver) rows() int64 {
 		total += window.Rows
 	}
 	size := int64(p.Job.Run.Batch)
-	return max(0, min(size, total-step*size))
+	return max(0, min(size, total-step*size)), 0.5
 }
 
 // send sends requests to their ranges, each until it is answered.

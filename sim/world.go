@@ -10,6 +10,7 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -19,7 +20,6 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/ps"
 )
 
 // Config specifies the cluster and the faults to inject. The zero value injects none.
@@ -49,6 +49,14 @@ type Config struct {
 	// damaged when it is read.
 	Full, Damage float64
 	Span         time.Duration // the random moments lie in it
+	Stagger      time.Duration // the first nodes start within it
+	Outages      int           // in which all nodes of some roles are down for minutes
+	// Unmounts make the output and the checkpoints disappear for a while, and StorageErrors make them unreadable.
+	Unmounts, StorageErrors int
+	SourceErrors            float64  // the chance that a stream cannot be read
+	Storage                 *Storage // as an earlier run has left it; nil is an empty one
+	Force                   bool     // a stream job starts from scratch
+	Observed                bool     // the status is requested after every input of the coordinator
 	// Council makes several coordinators that agree by themselves, on the agenda of the run. nil: one at a time leads, and the
 	// next one knows what was persisted.
 	Council func(*World) CoordinatorGroup
@@ -63,7 +71,7 @@ func (c Config) coordinatorKills() int {
 }
 
 // successors reports whether there is more than one coordinator.
-func (c Config) successors() bool { return c.OfficeKills+c.Takeovers > 0 || c.Council != nil }
+func (c Config) successors() bool { return c.OfficeKills+c.Takeovers+c.Outages > 0 || c.Council != nil }
 
 // World is the simulated cluster of one run.
 type World struct {
@@ -78,21 +86,20 @@ type World struct {
 	names    []param.NodeID // of trainers, in order of birth
 	hosts    []param.NodeID // of servers, in order of birth
 	// terms is by range and worker the term that the range asks for.
-	terms map[param.RangeID]map[param.Worker]param.Term
-	// disk has the parts of checkpoints by their directory, and done those that are
-	// complete.
-	disk      map[string]map[param.RangeID]*ps.Snapshot
-	done      map[string]bool
-	result    []float32
-	replacing bool // another coordinator is about to lead
-	planned   *plan.Plan
-	manifest  *plan.Manifest         // that the coordinator has been told
-	copied    time.Duration          // from then on each range has a replica that is ready for failover; horizon while one has none
-	struck    bool                   // killCopied has ended a server
-	doomed    bool                   // the coordinator dies when it has replicas take over
-	closed    map[link]time.Duration // until when
-	ahead     time.Duration          // of the coordinator's clock
-	Faults    FaultCounts
+	terms      map[param.RangeID]map[param.Worker]param.Term
+	storage    *Storage      // that the nodes see
+	unreadable time.Duration // until then the storage fails
+	down       time.Duration // until then a role has no node
+	result     []float32
+	replacing  bool // another coordinator is about to lead
+	planned    *plan.Plan
+	manifest   *plan.Manifest         // that the coordinator has been told
+	copied     time.Duration          // from then on each range has a replica that is ready for failover; horizon while one has none
+	struck     bool                   // killCopied has ended a server
+	doomed     bool                   // the coordinator dies when it has replicas take over
+	closed     map[link]time.Duration // until when
+	ahead      time.Duration          // of the coordinator's clock
+	Faults     FaultCounts
 }
 
 // FaultCounts counts the injected faults and their effects, so that a test can check that they occurred.
@@ -105,6 +112,9 @@ type FaultCounts struct {
 	Checkpoints         int
 	Unwritten           int // parts of checkpoints
 	Stalls, Jumps       int
+	Outages, Unmounts   int
+	StorageErrors       int
+	Damaged             int // parts of checkpoints
 	Coordinators        int // that were replaced
 	Dropped, Repeated   int
 	Blocked             int // messages on a way that was closed
@@ -119,8 +129,10 @@ func (w *World) clock() time.Time { return w.steady().Add(w.ahead) }
 // steady is the virtual time on a clock that does not jump.
 func (w *World) steady() time.Time { return time.Unix(0, 0).Add(w.Now()) }
 
-// horizon is when a run is given up: no run of the tests needs a tenth of it.
-const horizon = 10 * time.Minute
+// horizon is when a run is given up: it is longer than an outage and the longest timeout together.
+const horizon = 12 * time.Minute
+
+var errHung = errors.New("hung")
 
 // limits are those of a cluster with shorter patience.
 var limits = coordinator.Limits{Start: 30 * time.Second, Trainer: 5 * time.Minute, Release: time.Second, Stall: 5 * time.Second, Tries: 4,
@@ -129,19 +141,23 @@ var limits = coordinator.Limits{Start: 30 * time.Second, Trainer: 5 * time.Minut
 // Run runs a job to its end on a new agenda, and returns the weights of all keys. The error says
 // how the job failed, or that it hung and for whom it waited.
 func Run(a *eventqueue.Queue, config Config) ([]float32, FaultCounts, error) {
+	config.Storage = cmp.Or(config.Storage, new(Storage))
 	w := &World{Queue: a, config: config, copied: horizon, servers: map[param.NodeID]*serverNode{},
 		trainers: map[param.NodeID]*trainerNode{}, terms: map[param.RangeID]map[param.Worker]param.Term{},
-		disk: map[string]map[param.RangeID]*ps.Snapshot{}, done: map[string]bool{}, closed: map[link]time.Duration{}}
+		storage: config.Storage, closed: map[link]time.Duration{}}
 	if config.Council != nil {
 		w.group = config.Council(w)
 	} else {
 		w.startCoordinator(0)
 	}
 	for range config.Servers {
-		w.addServer()
+		w.After(w.UpTo(config.Stagger), w.addServer)
 	}
 	for range config.Trainers {
-		w.addTrainer()
+		w.After(w.UpTo(config.Stagger), w.addTrainer)
+	}
+	for range config.Outages {
+		w.After(config.Stagger+time.Second, func() { w.Fault(config.Span, w.outage) })
 	}
 	w.scheduleFaults()
 	for w.Now() < horizon && w.Next() {
@@ -149,6 +165,9 @@ func Run(a *eventqueue.Queue, config Config) ([]float32, FaultCounts, error) {
 			continue
 		}
 		if over, err := w.leader.machine.Ended(); over {
+			if w.leader.machine.Phase() == coordinator.Stopped { // see tick
+				err = nil
+			}
 			return w.result, w.Faults, err
 		}
 	}
@@ -156,7 +175,8 @@ func Run(a *eventqueue.Queue, config Config) ([]float32, FaultCounts, error) {
 		return nil, w.Faults, errors.New("there was never a coordinator")
 	}
 	s := w.leader.machine.Status(w.clock())
-	return nil, w.Faults, fmt.Errorf("hung after %v in phase %s at version %d of %d: waits for %s: %s", w.Now(), s.Phase, s.Version, s.Rounds, s.Owner, s.Why)
+	return nil, w.Faults, fmt.Errorf("%w after %v in phase %s at version %d of %d: waits for %s: %s",
+		errHung, w.Now(), s.Phase, s.Version, s.Rounds, s.Owner, s.Why)
 }
 
 // scheduleFaults draws the moments of deaths, stops and births.
@@ -170,6 +190,7 @@ func (w *World) scheduleFaults() {
 		{c.ServerKills, w.killServer}, {c.ServerStops, w.cutServer},
 		{c.ServerJoins, func() { w.Faults.Servers++; w.Tell("a server joins"); w.addServer() }},
 		{c.Drains, w.drainServer}, {c.Cuts, w.cutLink}, {c.Stalls, w.stall}, {c.Jumps, w.jumpClock},
+		{c.Unmounts, w.unmount}, {c.StorageErrors, w.breakStorage},
 		{c.coordinatorKills(), func() { w.replaceCoordinator(true) }},
 		{c.Takeovers, func() { w.replaceCoordinator(false) }},
 		{c.Joins, func() { w.Faults.Joins++; w.Tell("a trainer joins"); w.addTrainer() }},

@@ -1,0 +1,108 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/coordinator"
+	"parley/internal/artifact"
+	"parley/internal/param"
+	"parley/ps"
+)
+
+// Storage is the shared file system with a job's output and checkpoints. The zero value is empty.
+type Storage struct {
+	parts    map[partKey]*ps.Snapshot
+	complete []coordinator.FoundCheckpoint // oldest first
+	versions []artifact.StreamVersion
+	probed   bool // it has the job's probe file
+}
+
+type partKey struct {
+	name string // of a file, or of the complete checkpoint that has it
+	id   param.RangeID
+}
+
+// writePart returns the name of a new file.
+func (w *World) writePart(id param.RangeID, part *ps.Snapshot) []byte {
+	s, name := w.storage, fmt.Sprint("part at ", w.Now())
+	if s.parts == nil {
+		s.parts = map[partKey]*ps.Snapshot{}
+	}
+	s.parts[partKey{name, id}] = part
+	return []byte(name)
+}
+
+// unmount puts an empty directory in the place of the storage for a while. What is written to it is lost.
+func (w *World) unmount() {
+	w.Faults.Unmounts++
+	w.Tell("the output is missing")
+	w.storage = new(Storage)
+	w.After(w.UpTo(10*time.Second), func() {
+		w.Tell("the output is back")
+		w.storage = w.config.Storage
+	})
+}
+
+// breakStorage makes all reads and writes fail for a while.
+func (w *World) breakStorage() {
+	w.Faults.StorageErrors++
+	w.unreadable = w.Now() + w.UpTo(10*time.Second)
+	w.Tell("the output is unreadable until %v", w.unreadable)
+}
+
+func (w *World) storageError() error {
+	if w.Now() < w.unreadable {
+		return param.Errorf(param.Retryable, "input/output error")
+	}
+	return nil
+}
+
+func (w *World) probe(o *coordinator.ProbeStorageOrder) (r coordinator.ProbeStorageResponse) {
+	s := w.storage
+	r.Err = w.storageError()
+	switch {
+	case r.Err != nil:
+	case o.Write:
+		s.probed = true
+	case !s.probed:
+		r.Err = param.Errorf(param.Invalid, "the probe file is missing")
+	}
+	if r.Err == nil && o.Find {
+		r.Found, r.Versions = slices.Clone(s.complete), s.versions
+	}
+	return r
+}
+
+func (w *World) commit(o *coordinator.CommitCheckpointOrder) error {
+	if err := w.storageError(); err != nil {
+		return err
+	}
+	s := w.storage
+	for id, name := range o.Parts {
+		if s.parts[partKey{string(name), param.RangeID(id)}] == nil {
+			return param.Errorf(param.Retryable, "part %d of %s is missing", id, o.Dir)
+		}
+	}
+	s.complete = slices.DeleteFunc(s.complete, func(f coordinator.FoundCheckpoint) bool { return f.Dir == o.Dir })
+	s.complete = append(s.complete, coordinator.FoundCheckpoint{Checkpoint: o.Checkpoint, Stream: o.Stream, Head: w.config.Manifest})
+	for id, name := range o.Parts { // a repeated round writes other files, which count only from now on
+		s.parts[partKey{o.Dir, param.RangeID(id)}] = s.parts[partKey{string(name), param.RangeID(id)}]
+	}
+	return nil
+}
+
+func (w *World) readPart(dir string, id param.RangeID) (*ps.Snapshot, error) {
+	complete := slices.ContainsFunc(w.storage.complete, func(f coordinator.FoundCheckpoint) bool { return f.Dir == dir })
+	switch {
+	case !complete && w.Faults.Unmounts == 0:
+		panic("a checkpoint that is not complete is to be read")
+	case !complete:
+		return nil, param.Errorf(param.Corrupt, "the checkpoint %s is missing", dir)
+	case w.Mishap(w.config.Damage, "damaged parts of checkpoints"):
+		w.Faults.Damaged++
+		return nil, param.Errorf(param.Corrupt, "part %d of %s is damaged", id, dir)
+	}
+	return w.storage.parts[partKey{dir, id}], w.storageError()
+}
