@@ -25,19 +25,16 @@ func (f *Feed) Head(ctx context.Context, j *job.Job, order *streamjob.Fit, sampl
 	if r.Origin, err = f.origin(ctx, j, order.Origin); err != nil {
 		return streamjob.Report{}, err
 	}
-	r.Entry = &streamjob.Entry{Segment: *r.Origin.Head}
-	data, err := f.source.Read(ctx, *r.Origin.Head)
-	if err != nil {
-		return r, err
-	}
+	data := new(stream.Data)
 	defer data.Close() // read only
-	if r.Entry.Rejected, r.Bad = int64(len(data.Rejected)), rejectedRows(data.Rejected); data.Empty() {
-		return r, nil
-	}
 	h := headFit{ctx: ctx, feed: f, data: data, source: lenient(sourceOf(j.Data.Train, j, true))}
 	defer h.close()
-	if r.Entry.Rows, err = h.count(); err != nil || r.Entry.Rows == 0 || r.Entry.Rows < order.MinRows && r.Origin.Head.Lag.CaughtUp() {
-		return r, data.Explain(err)
+	err = h.gather(&r)
+	if err != nil || r.Entry.Rows == 0 {
+		return r, err
+	}
+	if last := r.Entry.Segment; r.Entry.Rows < order.MinRows && (last.Empty() || last.Lag.CaughtUp()) {
+		return r, nil
 	}
 	m, err := h.fit(j)
 	if err == nil {
@@ -69,7 +66,7 @@ func emptyColumns(m *plan.Manifest, spec *feature.Spec) []param.Warning {
 		strings.Join(names[:min(len(names), 20)], ", "), names[0])}
 }
 
-// origin fills in what is not known yet.
+// origin fills in the start and the end, unless they are known.
 func (f *Feed) origin(ctx context.Context, j *job.Job, o streamjob.Origin) (_ streamjob.Origin, err error) {
 	if o.End, err = f.end(ctx, j, o.End); err != nil {
 		return o, err
@@ -79,11 +76,6 @@ func (f *Feed) origin(ctx context.Context, j *job.Job, o streamjob.Origin) (_ st
 		if o.Start = &start; err != nil {
 			return o, err
 		}
-	}
-	if o.Head == nil {
-		head, err := f.source.Cut(ctx, *o.Start, o.End, stream.Limit{Rows: HeadRows})
-		o.Head = &head
-		return o, err
 	}
 	return o, nil
 }
@@ -114,20 +106,21 @@ func (h *headFit) close() {
 	}
 }
 
-func (h *headFit) list(s datashard.Source) (err error) {
+func (h *headFit) list(data *stream.Data, s datashard.Source) (err error) {
 	h.close()
 	options := h.feed.options
 	options.CacheBytes = 0 // the sample reads the rows again
-	h.dataset, err = h.data.List(h.ctx, s, options)
+	h.dataset, err = data.List(h.ctx, s, options)
 	return err
 }
 
 // count returns the number of rows. It does not look at the job's columns, which the first few rows may lack.
-func (h *headFit) count() (int64, error) {
+func (h *headFit) count(data *stream.Data) (int64, error) {
+	defer h.close()
 	s := h.source
 	s.Like = new(plan.Manifest)
 	var m *plan.Manifest
-	err := h.list(s)
+	err := h.list(data, s)
 	if err == nil {
 		m, err = h.dataset.Scan(h.ctx)
 	}
@@ -141,7 +134,7 @@ func (h *headFit) count() (int64, error) {
 }
 
 func (h *headFit) describe(s datashard.Source) (*plan.Manifest, error) {
-	if err := h.list(s); err != nil {
+	if err := h.list(h.data, s); err != nil {
 		return nil, err
 	}
 	m, err := h.dataset.Describe(h.ctx)

@@ -3,11 +3,16 @@ package stream
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"path"
 	"regexp"
+	"slices"
 	"strconv"
+	"strings"
 
 	"parley/datashard"
+	"parley/datashard/lake"
 	"parley/internal/param"
 )
 
@@ -21,6 +26,48 @@ type Data struct {
 	files        datashard.Selection
 	places       map[string]func(line int64) Place // by the name of a file
 	closers      []io.Closer
+	size         Size
+}
+
+// Size is what a Data takes up.
+type Size struct {
+	Bytes  int64 // as stored
+	Memory int64 // those of the bytes that are in memory
+	Files  int   // that are open; a table counts as one
+}
+
+// Size returns what the rows take up.
+func (d *Data) Size() Size { return d.size }
+
+// Append takes over the rows of a later segment, without its rejected messages. It is not safe for concurrent use.
+func (d *Data) Append(more *Data) {
+	size := Size{d.size.Bytes + more.size.Bytes, d.size.Memory + more.size.Memory, d.size.Files + more.size.Files}
+	if d.Empty() {
+		*d = *more
+		d.Rejected = nil
+		return
+	}
+	d.closers = append(d.closers, more.closers...)
+	for _, file := range more.files.Objects {
+		name := file.Name()
+		place := more.places[name]
+		if place != nil { // an earlier part has the same name, and other lines
+			suffix := path.Ext(name)
+			name = fmt.Sprintf("%s (part %d)%s", strings.TrimSuffix(name, suffix), len(d.files.Objects)+1, suffix)
+			file = newSection(name, file, file.Size())
+		}
+		d.add(file, place)
+	}
+	if t := more.files.Table; t != nil {
+		earlier := d.files.Table
+		// Parts refer to columns by position. If those have moved, the later rows stand for all.
+		shared := t.Columns[:min(len(t.Columns), len(earlier.Columns))]
+		if slices.EqualFunc(shared, earlier.Columns, func(a, b lake.Column) bool { return a.Name == b.Name }) {
+			t.Parts = append(earlier.Parts, t.Parts...)
+		}
+		d.files.Table = t
+	}
+	d.size = size
 }
 
 // Rejected is a malformed message.
@@ -103,6 +150,11 @@ func (d *Data) Close() (err error) {
 // add appends a file. place is nil if its lines are those of the stream.
 func (d *Data) add(file datashard.Object, place func(line int64) Place) {
 	d.files.Objects = append(d.files.Objects, borrowed{file})
+	d.size.Files++
+	d.size.Bytes += file.Size()
+	if len(d.closers) == 0 { // no file is behind it
+		d.size.Memory += file.Size()
+	}
 	if place == nil {
 		return
 	}

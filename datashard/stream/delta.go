@@ -12,6 +12,7 @@ import (
 	"parley/datashard/lake"
 	"parley/datashard/lake/delta"
 	"parley/internal/param"
+	"parley/internal/segment"
 )
 
 // deltaTable is a Source for a Delta table: a snapshot of the version at which reading began, and then the
@@ -52,23 +53,11 @@ func (m deltaMark) offset() Offset {
 func (d *deltaTable) Close() error { return nil }
 
 func (d *deltaTable) Earliest(ctx context.Context) (Position, error) {
-	return d.position(ctx, deltaMark{snapshot: true})
+	return d.Seek(ctx, segment.Start{})
 }
 
 func (d *deltaTable) Latest(ctx context.Context) (Position, error) {
-	return d.position(ctx, deltaMark{files: allFiles})
-}
-
-func (d *deltaTable) position(ctx context.Context, m deltaMark) (p Position, err error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if _, m.version, err = d.log.Versions(ctx); err != nil {
-		return p, unreadable(err)
-	}
-	if m.commit, err = d.log.Fingerprint(ctx, m.version); err != nil {
-		return p, unreadable(err)
-	}
-	return Position{Offsets: map[string]Offset{deltaPartition: m.offset()}}, nil
+	return d.Seek(ctx, segment.Start{Latest: true})
 }
 
 // filesOf returns all files of a mark's version. If the log lacks it, errors.Is(err, fs.ErrNotExist).
@@ -239,7 +228,11 @@ func (d *deltaTable) Read(ctx context.Context, s Segment) (*Data, error) {
 	for m := from; m.version <= to.version && err == nil; m = (deltaMark{version: m.version + 1}) {
 		all, err = d.appendFiles(ctx, all, m, to)
 	}
+	for _, f := range all {
+		data.size.Bytes += f.Bytes
+	}
 	if err == nil && len(all) > 0 {
+		data.size.Files = 1
 		data.files.Table, err = d.log.Table(ctx, to.version, all)
 	}
 	if err != nil {

@@ -39,7 +39,7 @@ func (d *testTable) create() {
 
 func (d *testTable) commit(operation string, actions ...string) {
 	d.version++
-	info := fmt.Sprintf(`{"commitInfo":{"operation":%q,"txnId":%q}}`, operation, rand.Text())
+	info := fmt.Sprintf(`{"commitInfo":{"operation":%q,"txnId":%q,"timestamp":%d}}`, operation, rand.Text(), d.now.UnixMilli())
 	d.append(d.commitName(d.version), strings.Join(append([]string{info}, actions...), "\n"))
 }
 

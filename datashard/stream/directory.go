@@ -82,6 +82,11 @@ func (d *directory) Latest(ctx context.Context) (Position, error) {
 	if err != nil {
 		return Position{}, err
 	}
+	return d.positionAfter(ctx, files)
+}
+
+// positionAfter returns the position after the last bytes of some files.
+func (d *directory) positionAfter(ctx context.Context, files []listedFile) (Position, error) {
 	var old oldFiles
 	offsets := map[string]Offset{}
 	for i, f := range files {
@@ -90,8 +95,8 @@ func (d *directory) Latest(ctx context.Context) (Position, error) {
 			old.Newest = f.fileOrder
 			continue
 		}
-		m := fileMark{at: f.size, time: f.Time}
-		if m.crc, err = d.checksum(ctx, f.Name, f.size); err != nil {
+		m, err := d.sealed(ctx, f, fileMark{at: f.size, time: f.Time})
+		if err != nil {
 			return Position{}, err
 		}
 		offsets[f.Name] = m.offset()
@@ -99,17 +104,18 @@ func (d *directory) Latest(ctx context.Context) (Position, error) {
 	return Position{Offsets: offsets, State: encodeState(old)}, nil
 }
 
-// checksum is crcBefore of a file by its name.
-func (d *directory) checksum(ctx context.Context, name string, at int64) (uint32, error) {
+// sealed returns a mark with the checksum of its file.
+func (d *directory) sealed(ctx context.Context, f listedFile, m fileMark) (fileMark, error) {
 	if d.remote {
-		return 0, nil
+		return m, nil
 	}
-	f, err := d.open(ctx, name)
+	file, err := d.open(ctx, f.Name)
 	if err != nil {
-		return 0, unreadable(err)
+		return m, unreadable(err)
 	}
-	defer f.Close() // read only
-	return crcBefore(f, at)
+	defer file.Close() // read only
+	m.crc, err = crcBefore(file, m.at)
+	return m, err
 }
 
 // unreadable is the error of a file that was just listed.

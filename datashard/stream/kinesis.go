@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"parley/internal/param"
+	"parley/internal/segment"
 )
 
 // kinesis is a Source for a stream of Amazon Kinesis, whose partitions are its shards. Sequence numbers are
@@ -106,16 +107,14 @@ func (k *kinesis) shards(ctx context.Context) (all []shard, now time.Time, err e
 }
 
 func (k *kinesis) Earliest(ctx context.Context) (Position, error) {
-	return k.position(ctx, func(shard, time.Time) shardMark { return shardMark{} })
+	return k.Seek(ctx, segment.Start{})
 }
 
-// Latest is a time, since Kinesis does not name the last record of a shard.
 func (k *kinesis) Latest(ctx context.Context) (Position, error) {
-	return k.position(ctx, func(s shard, now time.Time) shardMark {
-		return shardMark{since: now.UnixMilli() + 1, seen: now.UnixMilli(), ended: s.closed()}
-	})
+	return k.Seek(ctx, segment.Start{Latest: true})
 }
 
+// position calls markOf with the lock held.
 func (k *kinesis) position(ctx context.Context, markOf func(s shard, now time.Time) shardMark) (Position, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

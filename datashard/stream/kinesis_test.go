@@ -41,7 +41,7 @@ type fakeRecord struct {
 }
 
 func newFakeKinesis(t *testing.T) *fakeKinesis {
-	k := &fakeKinesis{now: time.Now().Add(time.Hour), shards: []*fakeShard{{}, {}}, sequence: 90}
+	k := &fakeKinesis{now: time.Now().Add(time.Hour), created: int(time.Now().Unix()), shards: []*fakeShard{{}, {}}, sequence: 90}
 	server := httptest.NewServer(k)
 	t.Cleanup(server.Close)
 	k.url = server.URL

@@ -69,6 +69,10 @@ type streamSummary struct {
 	RetentionPeriodHours    int64
 }
 
+func (s streamSummary) retention() time.Duration {
+	return time.Duration(s.RetentionPeriodHours) * time.Hour
+}
+
 type shard struct {
 	ID                  string `json:"ShardId"`
 	Parent              string `json:"ParentShardId"`

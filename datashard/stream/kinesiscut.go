@@ -41,7 +41,7 @@ func (k *kinesis) Cut(ctx context.Context, from Position, until *Position, limit
 	}
 	cuts := k.readableLocked(&s, shards, from, until)
 	limit, n := limit.withDefaults(), int64(max(1, len(cuts)))
-	retention := time.Duration(k.mu.summary.RetentionPeriodHours) * time.Hour
+	retention := k.mu.summary.retention()
 	_ = eachShard(len(cuts), func(i int) error { // each keeps its error
 		if cuts[i].err = k.checkRetention(ctx, cuts[i], retention); cuts[i].err == nil {
 			cuts[i].err = k.cutShard(ctx, cuts[i], Limit{Rows: max(1, limit.Rows/n), Bytes: max(1, limit.Bytes/n)})
@@ -87,9 +87,10 @@ func (k *kinesis) readableLocked(s *Segment, shards []shard, from Position, unti
 		}
 		if unfinished[listed.Parent] || unfinished[listed.AdjacentParent] {
 			s.Last = false
+			s.Lag.Behind = 1 // at least
 			continue
 		}
-		if c.cursor = k.mu.cursors[c.id]; c.cursor == nil || c.cursor.at.last != c.from.last || c.cursor.at.since != c.from.since {
+		if c.cursor = k.mu.cursors[c.id]; c.cursor == nil || c.cursor.at.last != c.from.last || c.cursor.at.since != c.from.since || c.cursor.at.first != c.from.first {
 			c.cursor = &shardCursor{shard: listed.ID}
 		}
 		c.cursor.at = c.from
@@ -105,11 +106,8 @@ func (k *kinesis) checkRetention(ctx context.Context, c *shardCut, retention tim
 		return nil
 	}
 	oldest := &shardCursor{shard: c.id}
-	for caughtUp := false; oldest.at.last == "" && !caughtUp && !oldest.at.ended; {
-		var err error
-		if _, caughtUp, err = k.next(ctx, oldest, 1); err != nil {
-			return err
-		}
+	if err := k.skipTo(ctx, oldest, 1); err != nil {
+		return err
 	}
 	if oldest.at.last != "" && oldest.at.seen <= c.from.seen {
 		return nil
@@ -175,6 +173,7 @@ func (k *kinesis) collectLocked(s *Segment, cuts []*shardCut) error {
 		}
 		to := c.cursor.at
 		k.mu.cursors[c.id], s.Lag.Behind = c.cursor, max(s.Lag.Behind, c.cursor.behind)
+		s.Searching = s.Searching || !c.reached && c.cursor.behind > 0
 		if c.lost != nil {
 			s.Skipped = append(s.Skipped, *c.lost)
 		}

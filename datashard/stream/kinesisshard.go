@@ -17,7 +17,7 @@ const maxRecords = 10000
 type shardMark struct {
 	count int64  // of the records before it
 	last  string // the sequence number of the last of them
-	first string // the sequence number with which the range that ends here begins
+	first string // the sequence number with which the range that ends here begins; without last, the next one
 	since int64  // without last: records that arrived before this time are not read
 	seen  int64  // all records that arrived before this time were read; 0 if unknown
 	ended bool   // the shard is closed, and was read to its end
@@ -57,6 +57,8 @@ func (c *shardCursor) start(stream string) kinesisRequest {
 		in.ShardIteratorType, in.StartingSequenceNumber = "AT_SEQUENCE_NUMBER", c.first
 	case c.at.last != "":
 		in.ShardIteratorType, in.StartingSequenceNumber = "AFTER_SEQUENCE_NUMBER", c.at.last
+	case c.at.first != "":
+		in.ShardIteratorType, in.StartingSequenceNumber = "AT_SEQUENCE_NUMBER", c.at.first
 	case c.at.since != 0:
 		in.ShardIteratorType, in.Timestamp = "AT_TIMESTAMP", epochTime(c.at.since)/1000
 	}
@@ -92,6 +94,14 @@ func (k *kinesis) next(ctx context.Context, c *shardCursor, limit int64) (record
 		c.at.seen = asked.UnixMilli()
 	}
 	return out.Records, caughtUp, nil
+}
+
+// skipTo moves a cursor until it has passed a number of records, or all that there are.
+func (k *kinesis) skipTo(ctx context.Context, c *shardCursor, count int64) (err error) {
+	for caughtUp := false; err == nil && c.at.count < count && !caughtUp && !c.at.ended; {
+		_, caughtUp, err = k.next(ctx, c, count-c.at.count)
+	}
+	return err
 }
 
 // aggregateMagic begins a record in which the Kinesis Producer Library has put several messages.

@@ -56,6 +56,8 @@ type Segment struct {
 	Lag Lag `json:"lag,omitzero"`
 	// Last says that the segment, which may be empty, reaches the position until of Cut.
 	Last bool `json:"last,omitempty"`
+	// Searching says that the source is passing over a period without rows, and that the next Cut gets further.
+	Searching bool `json:"-"`
 }
 
 // Lag is how far a position is behind the end of its stream.

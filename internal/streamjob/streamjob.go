@@ -58,6 +58,8 @@ type Origin struct {
 	Start *segment.Position `json:",omitempty"`
 	End   *segment.Position `json:",omitempty"` // stays nil with run.until forever
 	Head  *segment.Segment  `json:",omitempty"` // the rows that features and scales are fitted to
+	// HeadRest are the further segments of the head, if the first one has too few rows.
+	HeadRest []segment.Segment `json:",omitempty"`
 }
 
 // Fit asks a trainer for the manifest of the head of the stream. It returns none for fewer than MinRows rows.

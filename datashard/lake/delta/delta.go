@@ -173,17 +173,21 @@ func (l *transactionLog) missing(version, commit int64) error {
 	}
 }
 
-// asOf returns the version that was the newest at a time in milliseconds since 1970. The times of
-// commits ascend.
-func (l *transactionLog) asOf(ctx context.Context, at int64) (int64, error) {
-	var failed error
-	n := sort.Search(len(l.commits), func(i int) bool {
+// commitsUntil counts the commits up to a time in milliseconds since 1970. The times of commits ascend.
+func (l *transactionLog) commitsUntil(ctx context.Context, at int64) (n int, failed error) {
+	n = sort.Search(len(l.commits), func(i int) bool {
 		t, err := l.time(ctx, l.commits[i])
 		failed = errors.Join(failed, err)
 		return t > at
 	})
-	if failed != nil {
-		return 0, failed
+	return n, failed
+}
+
+// asOf returns the version that was the newest at a time in milliseconds since 1970.
+func (l *transactionLog) asOf(ctx context.Context, at int64) (int64, error) {
+	n, err := l.commitsUntil(ctx, at)
+	if err != nil {
+		return 0, err
 	}
 	if n == 0 {
 		if len(l.commits) == 0 {

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+	"time"
 
 	"parley/datashard/lake"
 	"parley/internal/param"
@@ -55,6 +56,19 @@ func (f *Follower) Versions(ctx context.Context) (oldest, newest int64, err erro
 		return l.newest() + 1, l.newest(), nil
 	}
 	return l.commits[0], l.newest(), nil
+}
+
+// Before returns the last version that was committed before a time, or -1 if the log has none.
+func (f *Follower) Before(ctx context.Context, t time.Time) (int64, error) {
+	l, err := list(ctx, f.folder)
+	if err != nil {
+		return 0, err
+	}
+	n, err := l.commitsUntil(ctx, t.UnixMilli()-1)
+	if n == 0 {
+		return -1, err
+	}
+	return l.commits[n-1], err
 }
 
 // Fingerprint returns a checksum of the beginning of a commit, which has its time. It is 0 if there is no

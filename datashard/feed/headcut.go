@@ -1,0 +1,97 @@
+package feed
+
+import (
+	"context"
+	"time"
+
+	"parley/datashard/stream"
+	"parley/internal/streamjob"
+)
+
+// A segment may have few rows or none: in a compacted topic, in a closed shard, or because of a condition. The head
+// therefore consists of as many segments as it takes.
+const (
+	// The head is complete with half of HeadRows, or with minHeadRows that take up half of a segment's bytes.
+	minHeadRows, enoughHeadBytes = 1000, 16 << 20
+	// These bound the messages that are in memory, and the open files.
+	maxHeadMemory, maxHeadFiles = 128 << 20, 512
+)
+
+// gather reads the head that the report's origin names, or cuts one. It fills in the report's entry, whose segment
+// is the last one.
+func (h *headFit) gather(r *streamjob.Report) error {
+	o := &r.Origin
+	r.Entry = new(streamjob.Entry)
+	if o.Head == nil {
+		return h.cut(r)
+	}
+	for _, s := range append([]stream.Segment{*o.Head}, o.HeadRest...) {
+		if _, err := h.add(r, s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// cut cuts segments until the head is complete or the stream has no more. The origin gets those that have rows.
+func (h *headFit) cut(r *streamjob.Report) error {
+	o := &r.Origin
+	o.HeadRest = nil
+	for at := *o.Start; !h.complete(r.Entry); {
+		s, err := h.feed.source.Cut(h.ctx, at, o.End, stream.Limit{Rows: HeadRows - r.Entry.Rows})
+		if err != nil {
+			return err
+		}
+		rows, err := h.add(r, s)
+		switch {
+		case err != nil:
+			return err
+		case rows > 0 && o.Head == nil:
+			o.Head = &s
+		case rows > 0:
+			o.HeadRest = append(o.HeadRest, s)
+		}
+		if s.Last || s.Empty() && !s.Searching || o.End == nil && s.Lag.Behind == 0 {
+			return nil
+		}
+		if !s.Empty() {
+			at = at.After(s)
+			continue
+		}
+		select {
+		case <-time.After(200 * time.Millisecond):
+		case <-h.ctx.Done():
+			return context.Cause(h.ctx)
+		}
+	}
+	return nil
+}
+
+func (h *headFit) complete(e *streamjob.Entry) bool {
+	size := h.data.Size()
+	enough := e.Rows+e.Rejected >= HeadRows/2 || e.Rows >= minHeadRows && size.Bytes >= enoughHeadBytes
+	return enough || size.Memory >= maxHeadMemory || size.Files >= maxHeadFiles
+}
+
+// add reads a segment, and keeps it if it has rows.
+func (h *headFit) add(r *streamjob.Report, s stream.Segment) (rows int64, err error) {
+	r.Entry.Segment = s
+	data, err := h.feed.source.Read(h.ctx, s)
+	if err != nil {
+		return 0, err
+	}
+	r.Entry.Rejected += int64(len(data.Rejected))
+	if r.Bad == nil {
+		r.Bad = rejectedRows(data.Rejected)
+	}
+	if !data.Empty() {
+		rows, err = h.count(data)
+	}
+	if rows == 0 {
+		_ = data.Close() // read only
+		return 0, data.Explain(err)
+	}
+	r.Entry.Rows += rows
+	h.data.Append(data)
+	return rows, nil
+}
