@@ -213,6 +213,7 @@ func conform(t *testing.T, start func(*testing.T) fixture) {
 		tail.at = latest
 		wantIDs(t, tail.drain(nil), 20, 30)
 	})
+	t.Run("seek", func(t *testing.T) { conformSeek(t, start(t)) })
 	t.Run("deleted rows are an error", func(t *testing.T) {
 		f := start(t)
 		r := newReader(t, f.config)

@@ -1,7 +1,6 @@
 package stream
 
 import (
-	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -10,13 +9,9 @@ import (
 	"parley/internal/segment"
 )
 
-type seeker interface {
-	Seek(context.Context, segment.Start) (Position, error)
-}
-
 func (r *reader) startAt(start segment.Start) *reader {
 	r.t.Helper()
-	r.at = viaJSON(r.t, must(r.source.(seeker).Seek(r.t.Context(), start))(r.t))
+	r.at = viaJSON(r.t, must(r.source.Seek(r.t.Context(), start))(r.t))
 	return r
 }
 
@@ -37,7 +32,7 @@ func conformSeek(t *testing.T, f fixture) {
 	wantIDs(t, r.startAt(segment.Start{}).drain(nil), 0, 30)
 	for partition := range reported {
 		for _, bad := range []map[string]string{{"77": "0"}, {partition: "99999"}, {partition: "-3"}, {partition: "x"}} {
-			_, err := r.source.(seeker).Seek(t.Context(), segment.Start{Offsets: bad})
+			_, err := r.source.Seek(t.Context(), segment.Start{Offsets: bad})
 			wantError(t, err, param.Invalid, "data.train.start")
 		}
 	}
@@ -54,7 +49,7 @@ func TestSeekTime(t *testing.T) {
 		&local.now:  {config: Config{Path: local.path}, write: files(local)},
 		&remote.now: {config: bucket(remote.path).config(), write: files(remote)},
 	} {
-		conformSeek(t, f)
+		f.write(0, 30)
 		between := clock.Add(time.Millisecond)
 		f.write(30, 35)
 		f.write(35, 40)

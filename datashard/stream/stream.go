@@ -28,6 +28,7 @@ import (
 	"parley/datashard"
 	"parley/datashard/lake/delta"
 	"parley/internal/param"
+	"parley/internal/segment"
 )
 
 // Source is a stream of rows in partitions. Rows are ordered within a partition.
@@ -36,6 +37,9 @@ type Source interface {
 	Earliest(ctx context.Context) (Position, error)
 	// Latest returns the position after the newest row.
 	Latest(ctx context.Context) (Position, error)
+	// Seek returns the position at which a job with a start begins. A time after the newest row is the latest.
+	// The error is Invalid if the source has no such partition or offset.
+	Seek(ctx context.Context, start segment.Start) (Position, error)
 	// Cut returns the segment that follows a position, which is empty if nothing is new. The zero Position
 	// is the earliest. until is nil, or a result of Latest that no segment goes beyond.
 	Cut(ctx context.Context, from Position, until *Position, limit Limit) (Segment, error)
