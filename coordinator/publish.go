@@ -130,7 +130,7 @@ func (m *Machine) checkRequirements(scores *metric.Summary) {
 	p.stage, p.withhold, p.refusal = checkpointing, false, ""
 	p.candidate = artifact.StreamVersion{Began: s.Lineage, Rows: s.rows(), Metrics: metricsOf(scores)}
 	err := m.job.Run.Publish.Requirements().Check(p.candidate.Metrics)
-	if err == nil {
+	if err == nil || s.at.Total.Rows == 0 && p.test == nil { // the weights of a rollback, which no row has scored yet
 		if warning := m.adaptation(); warning != "" {
 			p.candidate.Adapted = true
 			p.adaptation = warning
@@ -169,7 +169,7 @@ func (m *Machine) checkpointAndStage() {
 		m.publicationFailed(fmt.Errorf("checkpoint: %s", b.failed))
 		return
 	}
-	if !saved || !m.settled() || m.ranges.anyPromoting() {
+	if !saved || m.ranges.moving != nil || s.at.Round > 0 && !m.settled() || m.ranges.anyPromoting() {
 		return
 	}
 	if i := slices.IndexFunc(m.ranges.status, func(r RangeStatus) bool { return r.Rows != s.at.Total.Rows }); i >= 0 {

@@ -84,9 +84,6 @@ func (c *StreamCheckpoint) Encode(lineage time.Time, rollbacks []artifact.Stream
 // Lineage is as in StreamState.
 func (c *StreamCheckpoint) Lineage() time.Time { return c.mark.Lineage }
 
-// Head returns the packed manifest of the head of the stream.
-func (c *StreamCheckpoint) Head() []byte { return c.head }
-
 // Rows returns the number of rows that the model has learned from.
 func (c *StreamCheckpoint) Rows() int64 { return c.mark.History.Init.Rows + c.mark.Progress.Total.Rows }
 

@@ -164,7 +164,8 @@ func launch(ctx context.Context, o trainOptions, j *job.Job, resume bool) error 
 		warnResumable(j)
 	}
 	if !resume { // on resume the checkpoint has the parameters, and the job their SHA-256
-		if _, err := applyWarmStart(ctx, j); err != nil {
+		_, err := applyWarmStart(ctx, j)
+		if err != nil && (!j.IsStream() || o.restart || !continueWarmStart(ctx, j)) {
 			return err
 		}
 	}
@@ -294,4 +295,14 @@ func applyWarmStart(ctx context.Context, j *job.Job) (m *warmstart.Model, err er
 		return nil, exit(exitUsage, fmt.Errorf("model.init: %w", err))
 	}
 	return m, m.Apply(j)
+}
+
+// continueWarmStart reports whether a stream job can do without its model.init, which may be a version that has been
+// pruned since. It can if it has published a model: that has the same features, and the checkpoints have the weights.
+func continueWarmStart(ctx context.Context, j *job.Job) bool {
+	initial := j.Model.Init
+	j.Model.Init = j.Output
+	_, err := applyWarmStart(ctx, j)
+	j.Model.Init = initial
+	return err == nil
 }

@@ -72,7 +72,8 @@ func (f *Feed) origin(ctx context.Context, j *job.Job, o streamjob.Origin) (_ st
 		return o, err
 	}
 	if o.Start == nil {
-		start, err := f.source.Earliest(ctx)
+		wanted, _ := j.Data.Train.Start.Parse() // the job is valid
+		start, err := f.source.Seek(ctx, wanted)
 		if o.Start = &start; err != nil {
 			return o, err
 		}

@@ -48,6 +48,9 @@ func wantsText(path, value string) bool {
 		}
 		t = kindOfKey(t, key)
 	}
+	if t == reflect.TypeFor[Start]() {
+		return false
+	}
 	return t != nil && t.Kind() == reflect.String || t == namesType && !strings.HasPrefix(strings.TrimSpace(value), "[")
 }
 

@@ -63,7 +63,7 @@ var order = [][]string{
 	{"node/gossip", "node/raftgroup", "node/client", "node/agent", "node/httpapi", "node/mlflow", "sim"},
 	{"node/rafthost"},
 	{"node"},
-	{"node/backup"},
+	{"node/backup", "node/rollback"},
 	{"cmd/parley"},
 }
 

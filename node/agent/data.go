@@ -258,6 +258,9 @@ func (w *jobRunner) fitted(u *parleyv1.Unit, part *datastats.UnitStats, err erro
 
 func (w *jobRunner) prepare(m *parleyv1.Prepare) {
 	w.peers.update(m.GetTrainers(), m.GetPass())
+	w.mu.Lock()
+	w.routed = nil // the order has a later route
+	w.mu.Unlock()
 	w.group.Go(func() {
 		err := w.setUp(m)
 		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Prepared{Prepared: &parleyv1.Prepared{Job: string(w.id), Fault: rpc.Fault(err)}}})

@@ -1,0 +1,81 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/internal/artifact"
+	"parley/internal/display"
+	"parley/node/rollback"
+)
+
+func modelRollbackCommand() *cobra.Command {
+	var r rollback.Request
+	var asJSON bool
+	c := &cobra.Command{
+		Use:   "rollback OUTPUT --to N",
+		Short: "Return a stopped stream to an earlier version",
+		Long: `Rollback publishes version N of a stream job again, under a new number, so that parley serve --watch
+loads it. The job must be stopped. When it runs again, it continues from the weights and the
+optimizer state of that version.
+
+Without --start, training continues after the rows of version N, and reads all later ones again.
+With --start it skips the rows up to the present end of the stream, or up to a time. The report
+records them in stream.rollbacks. This machine must then reach the source.
+
+Exit codes: 0 success; 1 the version is corrupt, or the source or the output is unavailable; 2 usage
+error, no such version, or the job is still running.`,
+		Example: `  parley model rollback runs/clicks --to 11 --start latest
+  parley model rollback runs/clicks --to 11 --start 2024-01-31T07:05:00Z
+  parley model rollback s3://bucket/runs/clicks --to 11`,
+		Args:              exactArgs("the output of a stream job"),
+		ValidArgsFunction: completeArgs(directories),
+	}
+	f := c.Flags()
+	f.IntVar(&r.To, "to", 0, "number of the version to return to (required)")
+	f.StringVar((*string)(&r.Start), "start", "", "where training continues: latest, or a time (UTC unless it has an offset)")
+	f.StringVar(&r.Source, "source", "", "path or URL of the stream, if it has moved or has a password")
+	f.BoolVar(&asJSON, "json", false, "print the result as JSON")
+	c.RunE = runE(func(c *cobra.Command, args []string) error {
+		start, _ := r.Start.Parse() // the error offers more than this flag takes
+		switch {
+		case r.To < 1:
+			return exit(exitUsage, errors.New("--to is required: give the number of a directory in OUTPUT/versions"))
+		case f.Changed("start") && !start.Latest && start.Time.IsZero():
+			return exit(exitUsage, fmt.Errorf("--start must be latest or a time such as 2024-01-31T07:05:00Z, not %q", r.Start))
+		}
+		r.Output = strings.TrimRight(sharedPath(args[0]), "/")
+		r.Remote = newRemote()
+		defer r.Remote.Close()
+		done, err := rollback.Run(c.Context(), r)
+		switch {
+		case err != nil:
+			return err
+		case asJSON:
+			return printJSON(os.Stdout, done)
+		}
+		printRollback(done)
+		return nil
+	})
+	return c
+}
+
+func printRollback(r *artifact.StreamRollback) {
+	display.Printf("version %d is published again as version %d, without the %d rows learned since\n", r.To, r.Version, r.DiscardedRows)
+	switch {
+	case r.Start == "":
+		display.Printf("run the job again: it continues after the rows of version %d, and skips none\n", r.To)
+	case r.SkippedRows == nil:
+		display.Printf("run the job again: it continues at %s; the skipped rows could not be counted\n", r.Start)
+	default:
+		display.Printf("run the job again: it continues at %s, and skips %d rows\n", r.Start, *r.SkippedRows)
+	}
+	if r.OptimizerReset {
+		display.Fprintln(os.Stderr, "warning: only the weights of that version were kept, so training continues as after model.init, "+
+			"and may repeat rows of its last segment unless --start is given")
+	}
+}

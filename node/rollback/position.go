@@ -1,0 +1,122 @@
+package rollback
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"parley/coordinator"
+	"parley/datashard"
+	"parley/datashard/feed"
+	"parley/datashard/stream"
+	"parley/internal/param"
+	"parley/internal/segment"
+)
+
+// countWithin bounds the counting of skipped rows, during which the bad model is still served.
+const countWithin = 30 * time.Second
+
+// reposition sets where training continues from a checkpoint. It contacts the source only if the checkpoint cannot tell.
+func (r *rollback) reposition(ctx context.Context, c *coordinator.StreamCheckpoint) error {
+	r.record.FromOffsets, r.record.ToOffsets = r.report.Stream.Offsets, r.report.Stream.Offsets
+	r.record.SkippedRows = new(int64)
+	if r.Start == "" && !r.record.OptimizerReset {
+		return nil
+	}
+	r.job.Data.Train.Path = cmp.Or(r.Source, r.job.Data.Train.Path)
+	config := feed.ConfigOf(r.job, datashard.Options{Remote: r.Remote})
+	source, err := stream.Open(ctx, config)
+	if err != nil {
+		return fmt.Errorf("data.train: %w", err)
+	}
+	defer source.Close() // it was only read
+	from, pending := c.Position()
+	var unknown error // why the offsets of the version cannot be found
+	if r.record.OptimizerReset {
+		pending = 0
+		from, unknown = source.Seek(ctx, startAt(r.record.FromOffsets))
+	}
+	to := from
+	switch {
+	case r.Start != "" && unknown != nil:
+		to, err = r.skip(ctx, source, nil, 0)
+	case r.Start != "":
+		to, err = r.skip(ctx, source, &from, pending)
+	case unknown != nil:
+		err = fmt.Errorf("training cannot continue after the rows of version %d, so give --start (%w)", r.To, unknown)
+	}
+	if r.record.OptimizerReset {
+		c.WarmStart(r.record.Version, r.report, to)
+	} else {
+		c.SkipTo(to)
+	}
+	return err
+}
+
+func startAt(offsets map[string]int64) segment.Start {
+	start := segment.Start{Offsets: map[string]string{}}
+	for partition, at := range offsets {
+		start.Offsets[partition] = strconv.FormatInt(at, 10)
+	}
+	return start
+}
+
+// skip returns the position of Start, and records the rows before it that the version lacks: those from a position on,
+// which is nil if it is unknown, and some pending ones.
+func (r *rollback) skip(ctx context.Context, source stream.Source, from *segment.Position, pending int64) (segment.Position, error) {
+	start, err := r.Start.Parse()
+	if err != nil {
+		return segment.Position{}, err
+	}
+	to, err := source.Seek(ctx, start)
+	if err != nil {
+		return to, fmt.Errorf("--start %s: %w", r.Start, err)
+	}
+	r.record.ToOffsets, r.record.SkippedRows = to.Numbers(), nil
+	published := r.report.Stream.Newest().Published
+	overlaps := start.Time.Before(published)
+	if from != nil {
+		rows, err := r.rowsBetween(ctx, source, *from, to)
+		if err == nil { // unreadable rows may be the very reason to skip
+			overlaps = rows < 0
+		}
+		if err == nil && !overlaps {
+			r.record.SkippedRows = new(rows + pending)
+		}
+	}
+	if overlaps && !start.Latest {
+		return to, param.Errorf(param.Invalid, "--start %s is before the last rows of version %d, which would be learned twice: "+
+			"give a time after %s, or omit --start", r.Start, r.To, published.Format(time.RFC3339Nano))
+	}
+	return to, context.Cause(ctx)
+}
+
+// rowsBetween counts the rows from one position to another. The count is negative if that is an earlier one.
+func (r *rollback) rowsBetween(ctx context.Context, source stream.Source, from, to segment.Position) (rows int64, err error) {
+	if strings.HasPrefix(r.job.Data.Train.Path, "kafka://") { // whose offsets count messages
+		for partition, offset := range to.Offsets {
+			n := offset.At - from.Offsets[partition].At
+			if n < 0 {
+				return n, nil
+			}
+			rows += n
+		}
+		return rows, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, countWithin)
+	defer cancel()
+	end, err := source.Latest(ctx) // the only kind of position that a cut can end at
+	if err != nil {
+		return 0, err
+	}
+	options := datashard.Options{Remote: r.Remote}
+	all, err := feed.Count(ctx, source, r.job, from, end, options)
+	if err != nil {
+		return 0, err
+	}
+	later, err := feed.Count(ctx, source, r.job, to, end, options)
+	return all - later, err
+}

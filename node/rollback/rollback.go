@@ -1,0 +1,246 @@
+// Package rollback returns the output of a stopped stream job to one of its published versions
+// (docs/adr/0041-streams.md).
+//
+// [Run] writes the version's checkpoint as the first one of a new lineage, which the next job continues, and then publishes
+// the version again. It deletes no version, so another rollback undoes it. The command line calls it.
+package rollback
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"parley/coordinator"
+	"parley/internal/artifact"
+	"parley/internal/checkpoint"
+	"parley/internal/job"
+	"parley/internal/param"
+	"parley/internal/versions"
+	"parley/node"
+)
+
+// Request describes a rollback.
+type Request struct {
+	Output string // an absolute path, or an s3:// URL
+	To     int
+	// Start is where training continues: latest, a time, or "" for after the rows of the version.
+	Start job.Start
+	// Source replaces data.train.path, which may have moved and is stored without its secrets.
+	Source string
+	Remote *node.Remote
+}
+
+// rollback is a call of Run.
+type rollback struct {
+	Request
+	output *versions.Output
+	record artifact.StreamRollback
+
+	model  *artifact.Model // of version To
+	report *artifact.Report
+	newest *artifact.Model // of the newest version, or model if that cannot be read
+
+	job         *job.Job
+	store       checkpoint.Store
+	checkpoints []storedCheckpoint // in store, oldest first
+}
+
+// storedCheckpoint is a complete checkpoint of a stream job.
+type storedCheckpoint struct {
+	checkpoint.Entry
+	*coordinator.StreamCheckpoint
+	store checkpoint.Store
+}
+
+// Run rolls an output back, and returns what the reports record of that. If it is interrupted, it can be repeated.
+func Run(ctx context.Context, request Request) (*artifact.StreamRollback, error) {
+	r := &rollback{Request: request}
+	r.record = artifact.StreamRollback{Time: time.Now().UTC().Round(time.Millisecond), To: r.To, Start: string(r.Start)}
+	if err := r.openOutput(ctx); err != nil {
+		return nil, err
+	}
+	model, release, err := r.openVersion(ctx, r.To)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	r.model, r.newest = model, model
+	if newest, release, err := r.openVersion(ctx, r.record.Version-1); err == nil {
+		release() // only its description is used
+		r.newest = newest
+	}
+	if err := r.openCheckpoints(ctx); err != nil {
+		return nil, err
+	}
+	from, err := r.chooseCheckpoint(ctx)
+	if err == nil {
+		err = r.reposition(ctx, from.StreamCheckpoint)
+	}
+	if err == nil {
+		err = r.commit(ctx, from)
+	}
+	return &r.record, err
+}
+
+func (r *rollback) openOutput(ctx context.Context) (err error) {
+	r.output, err = versions.Open(r.Output, r.Remote.Checkpoints)
+	if err != nil {
+		return err
+	}
+	kept, err := r.output.Numbers(ctx)
+	switch {
+	case err != nil:
+		return err
+	case len(kept) == 0:
+		return param.Errorf(param.Invalid, "%s has no published versions: give the output of a stream job", job.Shown(r.Output))
+	case !slices.Contains(kept, r.To):
+		return param.Errorf(param.Invalid, "%s has no version %d: choose one from %d to %d. run.publish.keep says how many are kept",
+			job.Shown(r.Output), r.To, kept[0], kept[len(kept)-1])
+	}
+	r.record.Version = kept[len(kept)-1] + 1
+	r.report, err = r.output.Report(ctx, r.To)
+	return err
+}
+
+func (r *rollback) openVersion(ctx context.Context, version int) (m *artifact.Model, release func(), err error) {
+	dir, release, err := r.Remote.Model(ctx, fmt.Sprintf("%s/%s/%d", r.Output, versions.Dir, version), "")
+	if err != nil {
+		return nil, nil, err
+	}
+	m, err = artifact.Verify(dir)
+	if err != nil {
+		release()
+	}
+	return m, release, err
+}
+
+// openCheckpoints finds the job and its checkpoints, and checks that it is stopped.
+func (r *rollback) openCheckpoints(ctx context.Context) (err error) {
+	err = json.Unmarshal(r.newest.Job, &r.job)
+	if err != nil {
+		return err
+	}
+	owner := checkpoint.OwnerOf(r.newest.Job)
+	location := r.job.Run.Checkpoint.To
+	if owner.InOutput() { // which may have been moved
+		location = job.DefaultCheckpoints(r.Output)
+	} else if r.job.Output != r.Output { // a copy must not change the checkpoints of the original
+		return param.Errorf(param.Invalid, "the checkpoints in %s belong to the output %s: give that path", location, r.job.Output)
+	}
+	r.store, err = r.Remote.Checkpoints(location)
+	if err != nil {
+		return err
+	}
+	r.checkpoints, err = listCheckpoints(ctx, r.store, owner)
+	if n := len(r.checkpoints); n > 0 {
+		last := r.checkpoints[n-1]
+		r.record.DiscardedRows = max(0, last.Rows()-r.report.Rows)
+		r.job, err = job.Decode(last.Manifest.Spec)
+	}
+	if err != nil {
+		return err
+	}
+	return r.checkStopped(ctx)
+}
+
+func (r *rollback) checkStopped(ctx context.Context) error {
+	return checkpoint.CheckStopped(ctx, r.store, checkpoint.OwnerOf(r.job.Public().Canonical()))
+}
+
+func listCheckpoints(ctx context.Context, store checkpoint.Store, owner checkpoint.Owner) (all []storedCheckpoint, err error) {
+	entries, err := checkpoint.OfStream(ctx, store, owner)
+	for _, e := range entries {
+		if c, err := coordinator.DecodeStreamCheckpoint(e.Manifest.Extra); err == nil { // a job skips the others too
+			all = append(all, storedCheckpoint{e, c, store})
+		}
+	}
+	return all, err
+}
+
+// chooseCheckpoint returns the checkpoint that the version was saved from. If that is gone, it returns the newest one,
+// for its features, and sets OptimizerReset.
+func (r *rollback) chooseCheckpoint(ctx context.Context) (storedCheckpoint, error) {
+	store, err := r.output.State(r.To)
+	if err != nil {
+		return storedCheckpoint{}, err
+	}
+	kept, err := listCheckpoints(ctx, store, checkpoint.Owner{})
+	if err != nil {
+		return storedCheckpoint{}, err
+	}
+	for _, c := range slices.Concat(kept, r.checkpoints) {
+		if c.Lineage().Equal(r.report.Stream.Began) && uint64(c.Manifest.Version) == r.report.Rounds && c.Rows() == r.report.Rows {
+			r.record.OptimizerReset = c.Manifest.Version == 0
+			return c, nil
+		}
+	}
+	a, b := r.model, r.newest
+	sameFeatures := a.Kind == b.Kind && a.Columns == b.Columns && a.Files[artifact.TransformFile] == b.Files[artifact.TransformFile]
+	if len(r.checkpoints) == 0 || !sameFeatures {
+		return storedCheckpoint{}, param.Errorf(param.Invalid, "no checkpoint with the features of version %d is left: "+
+			"train with --force, model.init=%s/%s/%d and data.train.start", r.To, job.Shown(r.Output), versions.Dir, r.To)
+	}
+	r.record.OptimizerReset = true
+	return r.checkpoints[len(r.checkpoints)-1], nil
+}
+
+// commit begins the new lineage. The checkpoint comes first: from then on no job continues the abandoned model.
+func (r *rollback) commit(ctx context.Context, from storedCheckpoint) error {
+	recent, err := r.output.Recent(ctx)
+	if err != nil {
+		return err
+	}
+	lineage := r.record.Time
+	for _, v := range recent {
+		lineage = coordinator.NextLineage(lineage, v.Began)
+	}
+	for _, c := range r.checkpoints {
+		lineage = coordinator.NextLineage(lineage, c.Lineage())
+	}
+	s := r.report.Stream
+	v := artifact.StreamVersion{Published: r.record.Time, Began: lineage, Rows: r.report.Rows, Metrics: s.Newest().Metrics, RollbackOf: r.To}
+	s.Began = lineage
+	s.NewRows = 0
+	s.Offsets = r.record.ToOffsets
+	s.Versions = append(recent, v)
+	s.Rollbacks = append(s.Rollbacks, r.record)
+	if err := r.checkStopped(ctx); err != nil { // counting rows takes a while
+		return err
+	}
+	dir, err := r.writeCheckpoint(ctx, from)
+	if err != nil {
+		return fmt.Errorf("the checkpoint of version %d: %w", r.To, err)
+	}
+	p := versions.Publication{Model: r.model, Report: r.report, Checkpoints: r.store, Checkpoint: dir}
+	_, err = r.output.Publish(ctx, p, math.MaxInt)
+	return err
+}
+
+func (r *rollback) writeCheckpoint(ctx context.Context, from storedCheckpoint) (dir string, err error) {
+	s, m := r.report.Stream, *from.Manifest
+	if n := len(r.checkpoints); n > 0 { // parley resume runs the job as it was last submitted
+		m.Spec = r.checkpoints[n-1].Manifest.Spec
+	}
+	m.Job = param.JobID(fmt.Sprintf("%s-%x", m.Name, s.Began.UnixMilli()))
+	m.Run = string(m.Job)
+	m.Created = s.Began
+	m.Extra, err = from.Encode(s.Began, s.Rollbacks)
+	if err != nil {
+		return "", err
+	}
+	if r.record.OptimizerReset { // no part of round 0 is read, but a manifest needs one
+		m.Version, r.report.Rounds = 0, 0
+		m.Parts = make([]checkpoint.Part, 1)
+		m.Parts[0], err = checkpoint.WritePart(ctx, r.store, checkpoint.Dir(m.Job, 0), 0, struct{}{}, nil)
+	} else {
+		m.Parts, err = checkpoint.CopyParts(ctx, r.store, from.store, from.Entry, m.Job)
+	}
+	if err != nil {
+		return "", err
+	}
+	dir = checkpoint.Dir(m.Job, m.Version)
+	return dir, checkpoint.Commit(ctx, r.store, dir, &m)
+}
