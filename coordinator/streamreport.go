@@ -16,7 +16,7 @@ import (
 func (m *Machine) streamStatus() *artifact.Stream {
 	s, p, c := m.stream, &m.stream.publish, &m.stream.source
 	newest := p.newest()
-	x := &artifact.Stream{Began: s.Lineage, Rows: s.rows(), NewRows: max(0, s.at.Total.Rows-s.Continued), Segments: s.at.Segment, Lag: c.lag.Behind, LagUnit: c.lag.Unit,
+	x := &artifact.Stream{Began: s.Lineage, Rows: s.rows(), NewRows: max(0, s.at.Total.Rows-s.Continued), Segments: s.at.Segment, Lag: c.lag.Total(), LagUnit: c.lag.Unit,
 		Version: newest.Version, Published: newest.Published, Versions: p.versions, Adapted: p.adapted,
 		Offsets: s.at.Position.Numbers(), Rollbacks: s.history.Rollbacks,
 		Withheld: p.withheld, Refusal: p.refusal, Windows: s.at.Windows, Quarantine: s.quarantine}

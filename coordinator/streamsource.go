@@ -220,8 +220,8 @@ func (m *Machine) waitsForStream() (owner, why string) {
 		return source, "has no new rows, but these partitions are unavailable: " + strings.Join(c.lag.Unavailable, ", ")
 	case c.lag.Behind > 0 && c.request.open() && m.now.Sub(c.grew) < pollEvery || !c.reached:
 		return string(c.request.node), "reads the next segment of the stream"
-	case c.lag.Behind > 0:
-		return source, fmt.Sprintf("has %d %s that cannot be read yet, such as an incomplete file or an open transaction", c.lag.Behind, c.lag.Unit)
+	case c.lag.Total() > 0:
+		return source, fmt.Sprintf("has %d %s that cannot be read yet, such as an incomplete file or an open transaction", c.lag.Total(), c.lag.Unit)
 	}
 	return source, "is idle: no partition has new rows"
 }

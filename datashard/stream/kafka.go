@@ -25,10 +25,11 @@ type kafka struct {
 	Config
 	kafkaURL
 	client       *kgo.Client
+	login        *saslChoice
 	codec        *messageCodec
 	decompressor kgo.Decompressor
-	// offsetBytes is about how many bytes a fetch returns per offset.
-	offsetBytes atomic.Int64
+	// offsetBytes is about how many bytes a fetch returns per offset, as the bits of a float64.
+	offsetBytes atomic.Uint64
 }
 
 // kafkaState is the State of a position.
@@ -46,7 +47,8 @@ func openKafka(c Config) (Source, error) {
 	if k.codec, err = newMessageCodec(c, u.name, u.options.Get("registry"), "partition %s, offset %s"); err != nil {
 		return nil, err
 	}
-	if k.client, err = k.newClient(c); err != nil {
+	err = k.newClient()
+	if err != nil {
 		return nil, err
 	}
 	return k, nil
@@ -138,7 +140,11 @@ func (k *kafka) metadata(ctx context.Context) (*kafkaTopic, error) {
 	defer cancel()
 	request := kmsg.NewPtrMetadataRequest()
 	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &k.topic}}
-	response, err := request.RequestWith(ctx, k.client)
+	var response *kmsg.MetadataResponse
+	err := k.login.negotiate(func() (err error) {
+		response, err = request.RequestWith(ctx, k.client)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -174,34 +180,88 @@ func (k *kafka) eachLeader(t *kafkaTopic, partitions []int32, do func(b *kgo.Bro
 type kafkaBounds struct {
 	earliest int64
 	stable   int64 // no transaction before it is open
-	err      error
+	high     int64 // the high watermark
+	epoch    int32 // of the leader; negative before Kafka 2.1
+	// truncated is where the log was cut off after a position had got further, or nil.
+	truncated *int64
+	err       error
 }
 
-// bounds returns the offsets of all partitions. It waits for a leader a third of the timeout.
-func (k *kafka) bounds(ctx context.Context, t *kafkaTopic) []kafkaBounds {
+// offset returns an offset of the present log. Its token is the leader epoch.
+func (b kafkaBounds) offset(at int64) Offset {
+	return Offset{At: at, Token: strconv.Itoa(int(b.epoch))}
+}
+
+// bounds returns the offsets of all partitions, and checks a position against them. It waits for a leader a third
+// of the timeout.
+func (k *kafka) bounds(ctx context.Context, t *kafkaTopic, at Position) []kafkaBounds {
 	const latest, earliest = -1, -2
 	ctx, cancel := context.WithTimeout(ctx, k.Timeout/3)
 	defer cancel()
 	all := slices.Repeat([]kafkaBounds{{err: k.explain(kerr.LeaderNotAvailable)}}, len(t.leaders))
 	k.eachLeader(t, t.partitions(), func(b *kgo.Broker, led []int32) {
-		first, last := k.listOffsets(ctx, b, led, earliest), k.listOffsets(ctx, b, led, latest)
+		first := k.listOffsets(ctx, b, led, earliest, readUncommitted)
+		high := k.listOffsets(ctx, b, led, latest, readUncommitted)
+		last := k.listOffsets(ctx, b, led, latest, readCommitted)
 		for _, p := range led {
-			all[p] = kafkaBounds{first[p].offset, last[p].offset, k.explain(cmp.Or(first[p].err, last[p].err))}
+			stable := max(first[p].offset, last[p].offset)
+			all[p] = kafkaBounds{earliest: first[p].offset, stable: stable, high: max(stable, high[p].offset),
+				epoch: high[p].epoch, err: k.explain(cmp.Or(first[p].err, high[p].err, last[p].err))}
 		}
+		k.findTruncations(ctx, b, led, at, all)
 	})
 	return all
 }
 
+// findTruncations asks a leader where the earlier epochs of a position end in its log (KIP-320). Offsets alone do
+// not show a truncation once the log has grown again.
+func (k *kafka) findTruncations(ctx context.Context, b *kgo.Broker, led []int32, at Position, all []kafkaBounds) {
+	topic := kmsg.OffsetForLeaderEpochRequestTopic{Topic: k.topic}
+	for _, p := range led {
+		epoch, err := strconv.ParseUint(at.Offsets[strconv.Itoa(int(p))].Token, 10, 31)
+		if err == nil && all[p].err == nil && int32(epoch) < all[p].epoch {
+			topic.Partitions = append(topic.Partitions,
+				kmsg.OffsetForLeaderEpochRequestTopicPartition{Partition: p, CurrentLeaderEpoch: -1, LeaderEpoch: int32(epoch)})
+		}
+	}
+	if topic.Partitions == nil {
+		return
+	}
+	request := kmsg.NewPtrOffsetForLeaderEpochRequest()
+	request.ReplicaID = -1
+	request.Topics = append(request.Topics, topic)
+	response, err := request.RequestWith(ctx, b)
+	if err != nil || len(response.Topics) != 1 {
+		for _, p := range topic.Partitions {
+			all[p.Partition].err = k.explain(cmp.Or(err, error(kerr.UnknownServerError)))
+		}
+		return
+	}
+	for _, p := range response.Topics[0].Partitions {
+		switch {
+		case !slices.Contains(led, p.Partition):
+		case p.ErrorCode == kerr.ClusterAuthorizationFailed.Code: // before Kafka 2.3, only brokers may ask
+		case p.ErrorCode != 0:
+			all[p.Partition].err = k.explain(kerr.ErrorForCode(p.ErrorCode))
+		case p.EndOffset >= 0 && p.EndOffset < at.Offsets[strconv.Itoa(int(p.Partition))].At:
+			all[p.Partition].truncated = &p.EndOffset
+		}
+	}
+}
+
 type listedOffset struct {
 	offset int64
+	epoch  int32
 	err    error
 }
 
-const readCommitted = 1
+// The isolation levels.
+const readUncommitted, readCommitted = 0, 1
 
-func (k *kafka) listOffsets(ctx context.Context, b *kgo.Broker, partitions []int32, timestamp int64) map[int32]listedOffset {
+func (k *kafka) listOffsets(ctx context.Context, b *kgo.Broker, partitions []int32, timestamp int64, isolation int8) map[int32]listedOffset {
 	request := kmsg.NewPtrListOffsetsRequest()
-	request.IsolationLevel, request.Topics = readCommitted, []kmsg.ListOffsetsRequestTopic{{Topic: k.topic}}
+	request.IsolationLevel = isolation
+	request.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: k.topic}}
 	for _, p := range partitions {
 		asked := kmsg.NewListOffsetsRequestTopicPartition()
 		asked.Partition, asked.Timestamp = p, timestamp
@@ -215,99 +275,9 @@ func (k *kafka) listOffsets(ctx context.Context, b *kgo.Broker, partitions []int
 	if err == nil && len(response.Topics) == 1 {
 		for _, p := range response.Topics[0].Partitions {
 			if p.ErrorCode != 0 || p.Offset >= 0 || timestamp >= 0 { // the offset of a time after all messages is -1
-				found[p.Partition] = listedOffset{p.Offset, kerr.ErrorForCode(p.ErrorCode)}
+				found[p.Partition] = listedOffset{p.Offset, p.LeaderEpoch, kerr.ErrorForCode(p.ErrorCode)}
 			}
 		}
 	}
 	return found
-}
-
-func (k *kafka) Cut(ctx context.Context, from Position, until *Position, limit Limit) (s Segment, err error) {
-	if from.State == nil && from.Offsets == nil {
-		return cutFromEarliest(ctx, k, until, limit)
-	}
-	err = retry(ctx, k.Timeout, func(ctx context.Context) error {
-		t, err := k.describe(ctx, from.State)
-		if err != nil {
-			return err
-		}
-		if s, err = k.backlog(k.bounds(ctx, t), from, until); err != nil {
-			return err
-		}
-		s.State = encodeState(t.state())
-		shorten(&s, k.rowsWithin(ctx, t, s, limit.withDefaults()))
-		return nil
-	})
-	return s, err
-}
-
-// backlog returns the segment of all that can be read.
-func (k *kafka) backlog(bounds []kafkaBounds, from Position, until *Position) (Segment, error) {
-	s := Segment{Lag: Lag{Unit: "messages"}, Last: until != nil}
-	if len(bounds) < len(from.Offsets) { // the metadata of a broker may be behind
-		return s, param.Errorf(param.Retryable, "%s: the topic has %d partitions, but had %d: if it was recreated, train into a new output", k.name, len(bounds), len(from.Offsets))
-	}
-	for p, b := range bounds {
-		name := strconv.Itoa(p)
-		at, end := from.Offsets[name].At, max(b.stable, b.earliest) // a partition that was added begins at 0
-		if until != nil && at >= until.Offsets[name].At {
-			s.Lag.Behind += max(0, end-at)
-			continue
-		}
-		switch {
-		case b.err != nil:
-			s.Lag.Unavailable, s.Last = append(s.Lag.Unavailable, name), false
-			if !param.IsUnavailable(b.err) || len(s.Lag.Unavailable) == len(bounds) {
-				return s, b.err
-			}
-			continue
-		case at > end:
-			return s, param.Errorf(param.Invalid, "%s: partition %d ends at offset %d, but was read up to offset %d, so it has lost messages or was recreated: train into a new output", k.name, p, end, at)
-		case at < b.earliest && !k.SkipGone:
-			return s, k.gone(name, at, b.earliest)
-		case at < b.earliest:
-			s.Skipped = append(s.Skipped, *k.gone(name, at, b.earliest))
-		}
-		first, last := max(at, b.earliest), end
-		if until != nil {
-			last = max(first, min(end, until.Offsets[name].At))
-		}
-		if s.Lag.Behind += end - last; last > at {
-			s.Ranges = append(s.Ranges, Range{Partition: name, From: Offset{At: first}, To: Offset{At: last}})
-		}
-	}
-	return s, nil
-}
-
-func (k *kafka) gone(partition string, offset, earliest int64) *GoneError {
-	return gone(k.name, partition, offset, earliest, "%s: partition %s no longer has offset %d, and its earliest offset is %d, so messages were deleted before they were learned: raise the topic's retention", k.name, partition, offset, earliest)
-}
-
-func countOffsets(s Segment) (n int64) {
-	for _, r := range s.Ranges {
-		n += r.To.At - r.From.At
-	}
-	return n
-}
-
-// shorten reduces a segment to a number of offsets. Each partition gets a share in proportion to its backlog,
-// so that all of them stay at about the same time.
-func shorten(s *Segment, offsets int64) {
-	total := countOffsets(*s)
-	if total <= offsets {
-		return
-	}
-	s.Lag.Behind, s.Last = s.Lag.Behind+total-offsets, false
-	for i := range s.Ranges {
-		r := &s.Ranges[i]
-		n := r.To.At - r.From.At
-		share := offsets
-		if n < total {
-			share = min(n, int64(float64(offsets)*float64(n)/float64(total)))
-		}
-		r.To.At, offsets, total = r.From.At+share, offsets-share, total-n
-	}
-	if s.Skipped == nil {
-		s.Ranges = slices.DeleteFunc(s.Ranges, func(r Range) bool { return r.From == r.To })
-	}
 }

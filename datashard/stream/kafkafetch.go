@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"strconv"
 	"sync"
@@ -20,30 +21,55 @@ const minPartitionFetch, maxPartitionFetch, maxFetch = 128 << 10, 8 << 20, 32 <<
 
 // partitionRead is a range of a partition that is being read.
 type partitionRead struct {
+	partition string
 	next, end int64
-	maxBytes  int32 // 0: by the offsets that are left
+	limit     Limit // unless it is zero, the range ends with the message that reaches it
 	messages  []message
+	size      int64 // of the messages
 	err       error // of the last fetch
 }
 
-func (k *kafka) Read(ctx context.Context, s Segment) (*Data, error) {
-	reads, order := map[int32]*partitionRead{}, make([]*partitionRead, len(s.Ranges))
-	for i, r := range s.Ranges {
-		p, err := strconv.ParseInt(r.Partition, 10, 32)
-		if err != nil || p < 0 {
-			return nil, param.Errorf(param.Corrupt, "%s: the segment is not one of a topic", k.name)
-		}
-		order[i] = &partitionRead{next: r.From.At, end: r.To.At}
-		reads[int32(p)] = order[i]
+func newPartitionRead(r Range) *partitionRead {
+	return &partitionRead{partition: r.Partition, next: r.From.At, end: r.To.At}
+}
+
+func newPartitionReads(s Segment) (all []*partitionRead) {
+	for _, r := range s.Ranges {
+		all = append(all, newPartitionRead(r))
 	}
-	var t *kafkaTopic
-	for slices.ContainsFunc(order, func(r *partitionRead) bool { return r.next < r.end }) {
-		err := retry(ctx, k.Timeout, func(ctx context.Context) (err error) {
+	return all
+}
+
+func (k *kafka) Read(ctx context.Context, s Segment) (*Data, error) {
+	reads := newPartitionReads(s)
+	err := k.fetchAll(ctx, nil, s.State, reads...)
+	if err != nil {
+		return nil, err
+	}
+	messages := make([][]message, len(reads))
+	for i, r := range reads {
+		messages[i] = r.messages
+	}
+	return k.codec.encode(ctx, s.Ranges, messages)
+}
+
+// fetchAll reads ranges of the topic with a state to their ends. t is nil if it is not described yet.
+func (k *kafka) fetchAll(ctx context.Context, t *kafkaTopic, state []byte, all ...*partitionRead) error {
+	reads := map[int32]*partitionRead{}
+	for _, r := range all {
+		p, err := strconv.ParseInt(r.partition, 10, 32)
+		if err != nil || p < 0 {
+			return param.Errorf(param.Corrupt, "%s: the segment is not one of a topic", k.name)
+		}
+		reads[int32(p)] = r
+	}
+	for slices.ContainsFunc(all, func(r *partitionRead) bool { return r.next < r.end }) {
+		err := retry(ctx, k.Timeout, func(bounded context.Context) (err error) {
 			if t == nil {
-				t, err = k.describe(ctx, s.State)
+				t, err = k.describe(bounded, state)
 			}
 			if err == nil {
-				err = k.fetch(ctx, t, reads)
+				err = k.fetch(ctx, t, reads) // for as long as bytes arrive: see idleConn
 			}
 			if err != nil {
 				t = nil // leaders may have moved
@@ -51,14 +77,10 @@ func (k *kafka) Read(ctx context.Context, s Segment) (*Data, error) {
 			return err
 		})
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
-	messages := make([][]message, len(order))
-	for i, r := range order {
-		messages[i] = r.messages
-	}
-	return k.codec.encode(ctx, s.Ranges, messages)
+	return nil
 }
 
 // fetch sends one request to each leader. It fails if no partition advances, or one never will.
@@ -70,14 +92,12 @@ func (k *kafka) fetch(ctx context.Context, t *kafkaTopic, reads map[int32]*parti
 		}
 	}
 	slices.Sort(partitions)
-	bounded, cancel := context.WithTimeout(ctx, k.Timeout*2/3)
-	defer cancel()
-	k.eachLeader(t, partitions, func(b *kgo.Broker, led []int32) { k.fetchFrom(bounded, b, t, led, reads) })
+	k.eachLeader(t, partitions, func(b *kgo.Broker, led []int32) { k.fetchFrom(ctx, b, t, led, reads) })
 	advanced := false
 	for _, p := range partitions {
 		err := k.explain(reads[p].err)
 		if errors.Is(err, kerr.OffsetOutOfRange) {
-			err = k.outOfRange(p, reads[p].next, k.bounds(ctx, t)[p])
+			err = k.outOfRange(p, reads[p].next, k.bounds(ctx, t, Position{})[p])
 		}
 		if err != nil && !param.IsUnavailable(err) {
 			return err
@@ -103,11 +123,18 @@ func (k *kafka) outOfRange(partition int32, offset int64, b kafkaBounds) error {
 func (k *kafka) fetchFrom(ctx context.Context, b *kgo.Broker, t *kafkaTopic, led []int32, reads map[int32]*partitionRead) {
 	request := kmsg.NewPtrFetchRequest()
 	request.IsolationLevel, request.MaxBytes, request.SessionEpoch = readCommitted, maxFetch, -1
+	// Without MinBytes, a broker waits only for tiered storage. Before Kafka 3.8, this is its timeout for that.
+	request.MaxWaitMillis = int32(k.Timeout.Milliseconds() / 3)
+	offsetBytes := cmp.Or(math.Float64frombits(k.offsetBytes.Load()), 64)
 	request.Topics = []kmsg.FetchRequestTopic{{Topic: k.topic, TopicID: t.id}}
 	for _, p := range led {
 		r, asked := reads[p], kmsg.NewFetchRequestTopicPartition()
-		expected := min((r.end-r.next)*cmp.Or(k.offsetBytes.Load(), 64)*9/8+minPartitionFetch, maxPartitionFetch)
-		asked.Partition, asked.FetchOffset, asked.PartitionMaxBytes = p, r.next, cmp.Or(r.maxBytes, int32(expected))
+		expected := float64(r.end-r.next)*offsetBytes*9/8 + minPartitionFetch
+		if r.limit.Rows > 0 {
+			expected = float64(r.limit.Rows*32 + minPartitionFetch/4)
+		}
+		asked.Partition, asked.FetchOffset = p, r.next
+		asked.PartitionMaxBytes = int32(min(expected, maxPartitionFetch))
 		request.Topics[0].Partitions = append(request.Topics[0].Partitions, asked)
 	}
 	response, err := request.RequestWith(ctx, b)
@@ -168,31 +195,18 @@ func (k *kafka) receive(r *partitionRead, response *kmsg.FetchResponseTopicParti
 	}
 	r.messages = slices.Grow(r.messages, len(fetched.Records))
 	for _, record := range fetched.Records {
-		if record.Offset < r.end && record.Value != nil {
-			r.messages = append(r.messages, message{value: record.Value, offset: record.Offset})
+		if record.Offset >= r.end || record.Value == nil {
+			continue
+		}
+		r.messages = append(r.messages, message{value: record.Value, offset: record.Offset})
+		r.size += int64(len(record.Value))
+		if r.limit.Rows > 0 && (int64(len(r.messages)) >= r.limit.Rows || r.size >= r.limit.Bytes) {
+			r.end = record.Offset + 1
 		}
 	}
-	if r.maxBytes == 0 {
-		k.offsetBytes.Store(int64(len(response.RecordBatches))/(next-r.next) + 1)
+	if r.limit.Rows == 0 {
+		k.offsetBytes.Store(math.Float64bits(float64(len(response.RecordBatches)) / float64(next-r.next)))
 	}
 	r.next = next
 	return nil
-}
-
-// rowsWithin returns how many offsets of a backlog fit into a limit, by the size of its first messages.
-func (k *kafka) rowsWithin(ctx context.Context, t *kafkaTopic, s Segment, limit Limit) int64 {
-	const largeMessage = 64 << 10
-	if min(countOffsets(s), limit.Rows)*largeMessage <= limit.Bytes {
-		return limit.Rows
-	}
-	r := slices.MaxFunc(s.Ranges, func(a, b Range) int { return cmp.Compare(a.To.At-a.From.At, b.To.At-b.From.At) })
-	p, _ := strconv.Atoi(r.Partition)
-	sample, size := &partitionRead{next: r.From.At, end: r.To.At, maxBytes: 1}, int64(1)
-	if k.fetch(ctx, t, map[int32]*partitionRead{int32(p): sample}) != nil || len(sample.messages) == 0 {
-		return limit.Rows // Read reports the error
-	}
-	for _, m := range sample.messages {
-		size += int64(len(m.value))
-	}
-	return min(limit.Rows, max(1, limit.Bytes*int64(len(sample.messages))/size))
 }

@@ -35,11 +35,11 @@ func (k *kafka) seek(ctx context.Context, start segment.Start) (Position, error)
 	if err != nil {
 		return Position{}, err
 	}
-	bounds := k.bounds(ctx, t) // before the search by time, so that no message arrives unseen between the two
+	bounds := k.bounds(ctx, t, Position{}) // before the search by time, or a message between the two would be missed
 	timed := slices.Repeat([]listedOffset{{offset: -1}}, len(bounds))
 	if !start.Time.IsZero() {
 		k.eachLeader(t, t.partitions(), func(b *kgo.Broker, led []int32) {
-			found := k.listOffsets(ctx, b, led, max(0, start.Time.UnixMilli()))
+			found := k.listOffsets(ctx, b, led, max(0, start.Time.UnixMilli()), readUncommitted)
 			for _, p := range led {
 				timed[p] = found[p]
 			}
@@ -53,10 +53,12 @@ func (k *kafka) seek(ctx context.Context, start segment.Start) (Position, error)
 			return Position{}, k.explain(cmp.Or(b.err, timed[p].err))
 		case timed[p].offset >= 0:
 			at = max(at, timed[p].offset)
-		case start.Latest || !start.Time.IsZero():
-			at = max(at, b.stable)
+		case !start.Time.IsZero():
+			at = b.high
+		case start.Latest:
+			at = b.stable
 		}
-		position.Offsets[strconv.Itoa(p)] = Offset{At: at}
+		position.Offsets[strconv.Itoa(p)] = b.offset(at)
 	}
 	for _, name := range slices.Sorted(maps.Keys(start.Offsets)) {
 		position.Offsets[name], err = k.parseStart(bounds, name, start.Offsets[name])
@@ -75,11 +77,10 @@ func (k *kafka) parseStart(bounds []kafkaBounds, partition, offset string) (Offs
 			k.name, partition, len(bounds)-1)
 	}
 	b := bounds[p]
-	end := max(b.earliest, b.stable)
 	at, err := strconv.ParseInt(offset, 10, 64)
-	if err != nil || at < b.earliest || at > end {
+	if err != nil || at < b.earliest || at > b.high {
 		return Offset{}, param.Errorf(param.Invalid,
-			"data.train.start: partition %d of %s has no offset %s: give one from %d to %d", p, k.name, offset, b.earliest, end)
+			"data.train.start: partition %d of %s has no offset %s: give one from %d to %d", p, k.name, offset, b.earliest, b.high)
 	}
-	return Offset{At: at}, nil
+	return b.offset(at), nil
 }

@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
@@ -81,17 +80,22 @@ func (u *kafkaURL) mechanisms(getenv func(string) string) ([]sasl.Mechanism, err
 	return all, nil
 }
 
+func (u *kafkaURL) hasTLSOption() bool {
+	return u.options.Get("tls") != "" || u.options.Has("ca") || u.options.Has("cert")
+}
+
 // tlsConfig returns nil without TLS.
 func (u *kafkaURL) tlsConfig(getenv func(string) string) (*tls.Config, error) {
-	on, err := strconv.ParseBool(cmp.Or(u.options.Get("tls"), strconv.FormatBool(u.options.Has("ca") || u.options.Has("cert"))))
+	file := func(option string) string {
+		return cmp.Or(u.options.Get(option), getenv("KAFKA_"+strings.ToUpper(option)+"_FILE"))
+	}
+	implied := u.hasTLSOption() || file("ca") != "" || file("cert") != ""
+	on, err := strconv.ParseBool(cmp.Or(u.options.Get("tls"), strconv.FormatBool(implied)))
 	if err != nil {
 		return nil, param.Errorf(param.Invalid, "%s: the option tls must be true or false", u.name)
 	}
 	if !on {
 		return nil, nil
-	}
-	file := func(option string) string {
-		return cmp.Or(u.options.Get(option), getenv("KAFKA_"+strings.ToUpper(option)+"_FILE"))
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if ca := file("ca"); ca != "" {
@@ -114,25 +118,4 @@ func (u *kafkaURL) tlsConfig(getenv func(string) string) (*tls.Config, error) {
 		config.GetClientCertificate = load
 	}
 	return config, nil
-}
-
-// newClient returns a client that does not retry, since its callers do.
-func (u *kafkaURL) newClient(c Config) (*kgo.Client, error) {
-	mechanisms, err := u.mechanisms(c.Getenv)
-	if err != nil {
-		return nil, err
-	}
-	config, err := u.tlsConfig(c.Getenv)
-	if err != nil {
-		return nil, err
-	}
-	options := []kgo.Opt{kgo.SeedBrokers(u.brokers...), kgo.ClientID("parley"), kgo.SASL(mechanisms...), kgo.RequestRetries(0), kgo.DisableClientMetrics()}
-	if config != nil {
-		options = append(options, kgo.DialTLSConfig(config))
-	}
-	client, err := kgo.NewClient(options...)
-	if err != nil {
-		return nil, param.Errorf(param.Invalid, "%s: %w", u.name, err)
-	}
-	return client, nil
 }

@@ -64,9 +64,14 @@ type Segment struct {
 type Lag struct {
 	Behind int64  `json:"behind"`
 	Unit   string `json:"unit"` // messages (Kafka), milliseconds (Kinesis), versions (Delta) or bytes (directory)
+	// Held is what waits for the end of a transaction. It is not a part of Behind.
+	Held int64 `json:"held,omitempty"`
 	// Unavailable are partitions that were left out, because their server did not respond.
 	Unavailable []string `json:"unavailable,omitempty"`
 }
+
+// Total returns the lag that users see.
+func (l Lag) Total() int64 { return l.Behind + l.Held }
 
 // CaughtUp reports whether nothing is left, or only as much as a line that is still being written.
 func (l Lag) CaughtUp() bool { return l.Behind == 0 || l.Unit == "bytes" && l.Behind < 64<<10 }
