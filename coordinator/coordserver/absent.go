@@ -35,7 +35,6 @@ func (s *Server) probeAbsent(node param.NodeID) {
 		return
 	}
 	for _, r := range s.mu.active {
-		r.machine.Gone(s.nowLocked(), node)
-		s.dispatchLocked(r)
+		s.stepLocked(r, func() { r.machine.Gone(s.nowLocked(), node) })
 	}
 }

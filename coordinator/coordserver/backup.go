@@ -79,6 +79,9 @@ func (s *Server) Stored(send func(*parleyv1.FetchReply) error) error {
 		return err
 	}
 	for _, job := range jobs {
+		if !job.IsDir() {
+			continue
+		}
 		files, err := readJobDir(filepath.Join(s.store.dir, job.Name()))
 		if err == nil {
 			err = sendFiles(job.Name(), files, send)

@@ -19,7 +19,12 @@ type StoreChange struct {
 	Job    string      `json:"job"`
 	Remove bool        `json:"remove,omitempty"` // the directory
 	Files  []FileWrite `json:"files,omitempty"`
+	// SetAside is the name that the job's directory first gets in the directory with BrokenSuffix.
+	SetAside string `json:"set_aside,omitempty"`
 }
+
+// BrokenSuffix names the directory, beside that of the jobs, with stored jobs that could not be loaded.
+const BrokenSuffix = ".broken"
 
 // FileWrite writes a file in a job's directory, or a piece of one.
 type FileWrite struct {
@@ -46,13 +51,21 @@ func (c StoreChange) split(size int) (all []StoreChange) {
 		}
 		rest.Files = append(rest.Files, f)
 	}
-	return append(all, rest)
+	all = append(all, rest)
+	all[0].SetAside = c.SetAside
+	return all
 }
 
 // Apply does to a directory of jobs what a change says.
 func (c StoreChange) Apply(dir string) error {
 	if c.Job == "" || filepath.Base(c.Job) != c.Job || c.Job == ".." {
 		return param.Errorf(param.Invalid, "invalid job ID %q", c.Job)
+	}
+	if c.SetAside != "" {
+		err := moveOnce(filepath.Join(dir, c.Job), filepath.Join(dir+BrokenSuffix, filepath.Base(c.SetAside)))
+		if err != nil {
+			return err
+		}
 	}
 	dir = filepath.Join(dir, c.Job)
 	if c.Remove {
@@ -67,6 +80,18 @@ func (c StoreChange) Apply(dir string) error {
 		}
 	}
 	return nil
+}
+
+// moveOnce moves a directory, unless it is missing or was moved before.
+func moveOnce(from, to string) error {
+	err := os.MkdirAll(filepath.Dir(to), 0o700)
+	if err == nil {
+		err = os.Rename(from, to)
+	}
+	if errors.Is(err, os.ErrExist) || errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	return err
 }
 
 func (f FileWrite) apply(dir string) error {

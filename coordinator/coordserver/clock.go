@@ -64,7 +64,7 @@ func (s *Server) resumeAfterPauseLocked(now time.Time) {
 	clear(s.mu.sessions)
 	for _, r := range s.mu.active {
 		if !r.over {
-			r.machine = r.machine.Restart(now)
+			s.guardLocked(r, func() { r.machine = r.machine.Restart(now) })
 			r.machine.SetOtherLoad(s.otherLoadLocked(r))
 			r.tasks = nil
 			s.markDirtyLocked(r)

@@ -76,9 +76,8 @@ func (s *Server) deliverLocked(now time.Time, r *jobRecord) {
 }
 
 // deliveredLocked takes a node's answer.
-func (s *Server) deliveredLocked(now time.Time, x *session, m *parleyv1.Delivered) {
-	r := s.mu.jobs[param.JobID(m.GetJob())]
-	if r == nil || r.delivery == nil || r.delivery.node != x.member.Node {
+func (s *Server) deliveredLocked(now time.Time, r *jobRecord, x *session, m *parleyv1.Delivered) {
+	if r.delivery == nil || r.delivery.node != x.member.Node {
 		return
 	}
 	d, err := r.delivery, rpc.FromFault(m.GetFault())

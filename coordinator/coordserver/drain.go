@@ -3,6 +3,7 @@ package coordserver
 import (
 	"slices"
 
+	"parley/coordinator"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -20,12 +21,12 @@ func (s *Server) drain(x *session) {
 	now := s.nowLocked()
 	x.heartbeat.beat(now)
 	for _, r := range s.mu.active {
-		r.machine.Drain(now, x.member.Node)
-		if s.endsWith(x) {
-			r.machine.RequestCheckpoint(now)
-		}
-		s.markDirtyLocked(r)
-		s.dispatchLocked(r)
+		s.stepLocked(r, func() {
+			r.machine.Drain(now, x.member.Node)
+			if s.endsWith(x) {
+				r.machine.RequestCheckpoint(now)
+			}
+		})
 	}
 	s.releaseLocked()
 }
@@ -51,11 +52,7 @@ func (s *Server) releaseLocked() {
 }
 
 func (s *Server) busyLocked(x *session) bool {
-	for _, r := range s.mu.active {
-		m := r.machine
-		if m.CheckpointPending() || !s.endsWith(x) && m.Busy(x.member.Node) {
-			return true
-		}
-	}
-	return false
+	return s.anyJobLocked(func(m *coordinator.Machine) bool {
+		return m.CheckpointPending() || !s.endsWith(x) && m.Busy(x.member.Node)
+	})
 }

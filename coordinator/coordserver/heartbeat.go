@@ -2,9 +2,9 @@ package coordserver
 
 import (
 	"maps"
-	"slices"
 	"time"
 
+	"parley/coordinator"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -99,7 +99,7 @@ func (s *Server) leaseExpiredLocked(now time.Time, x *session) bool {
 	if silent > s.mu.expired.extend(x.member.Node, s.leaseOf(x)) {
 		return true
 	}
-	has := func(r *jobRecord) bool { return r.machine.Serves(x.member.Node) }
-	needs := func(r *jobRecord) bool { return !r.machine.CanFailOver(x.member.Node) }
-	return silent > s.mu.expired.extend(x.member.Node, replicatedLease) && slices.ContainsFunc(s.mu.active, has) && !slices.ContainsFunc(s.mu.active, needs)
+	has := func(m *coordinator.Machine) bool { return m.Serves(x.member.Node) }
+	needs := func(m *coordinator.Machine) bool { return !m.CanFailOver(x.member.Node) }
+	return silent > s.mu.expired.extend(x.member.Node, replicatedLease) && s.anyJobLocked(has) && !s.anyJobLocked(needs)
 }

@@ -83,9 +83,7 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Cal
 		rec.machine.Enqueue()
 	}
 	s.addLocked(rec)
-	s.joinLocked(now, rec, s.sessionsLocked(every))
-	s.markDirtyLocked(rec)
-	s.dispatchLocked(rec)
+	s.stepLocked(rec, func() { s.joinLocked(now, rec, s.sessionsLocked(every)) })
 	s.expireJobsLocked(time.Now())
 	return &parleyv1.SubmitReply{Job: string(rec.id), Beside: string(beside)}, nil
 }
@@ -154,7 +152,8 @@ func (s *Server) nextWatchReply(job string, told int) (*parleyv1.WatchReply, <-c
 	if rec == nil {
 		return nil, nil, s.unknownJob(job)
 	}
-	reply, sure := &parleyv1.WatchReply{Status: s.statusLocked(rec, s.nowLocked(), false)}, committedState{len(rec.events), rec.over}
+	reply := &parleyv1.WatchReply{Status: s.statusLocked(rec, s.nowLocked(), false)}
+	sure := committedState{len(rec.events), rec.over}
 	s.addQueuePositionsLocked(reply.GetStatus())
 	if s.replicated() {
 		reply.Group, sure = s.config.Group(), rec.committed
@@ -223,7 +222,7 @@ func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1
 			return nil, s.unknownJob(r.GetJob())
 		}
 		if reply.Jobs = append(reply.Jobs, s.statusLocked(rec, now, true)); r.GetHistory() {
-			reply.Jobs[0].History = rec.history(now)
+			s.guardLocked(rec, func() { reply.Jobs[0].History = rec.history(now) })
 		}
 	} else {
 		for _, id := range s.mu.order {
@@ -235,7 +234,19 @@ func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1
 	return reply, nil
 }
 
+// statusLocked returns the status of a job, or that of its failure if asking for it panics.
 func (s *Server) statusLocked(r *jobRecord, now time.Time, events bool) *parleyv1.JobStatus {
+	m := &parleyv1.JobStatus{Job: string(r.id), Phase: string(coordinator.Failed)}
+	describe := func() { m = s.describeLocked(r, now, events) }
+	ok := s.guardLocked(r, describe)
+	if !ok {
+		m.Cause = r.outcome.GetFault().GetMessage()
+		_ = s.catch(r.id, describe) // the job is aborted already
+	}
+	return m
+}
+
+func (s *Server) describeLocked(r *jobRecord, now time.Time, events bool) *parleyv1.JobStatus {
 	x := r.machine.Status(now)
 	m := &parleyv1.JobStatus{Job: string(r.id), Name: r.job.Name, Phase: string(x.Phase), Owner: x.Owner, Why: x.Why, Since: x.Since.Seconds(),
 		Round: uint64(x.Version), Rounds: uint64(x.Rounds), Epoch: uint32(x.Epoch), Epochs: uint32(x.Epochs), Rows: x.Rows, Loss: x.Loss,
@@ -294,8 +305,8 @@ func (s *Server) change(ctx context.Context, id, what string, doLocked func(*job
 		if err != nil {
 			return err
 		}
-		s.markDirtyLocked(rec)
-		return doLocked(rec)
+		s.stepLocked(rec, func() { err = doLocked(rec) })
+		return err
 	})
 }
 
@@ -309,7 +320,6 @@ func (s *Server) Scale(ctx context.Context, r *parleyv1.ScaleRequest) (*parleyv1
 			return param.Errorf(param.Invalid, "job %s: specify the number of servers or trainers", rec.id)
 		}
 		rec.machine.Scale(s.nowLocked(), int(min(r.GetServers(), maxScale)), int(min(r.GetTrainers(), maxScale)))
-		s.dispatchLocked(rec)
 		return nil
 	})
 }
@@ -320,7 +330,6 @@ func (s *Server) Stop(ctx context.Context, r *parleyv1.StopRequest) (*parleyv1.S
 	return reply, s.change(ctx, r.GetJob(), "stop", func(rec *jobRecord) error {
 		reply.Timeout = rec.machine.StopTimeout().Seconds()
 		rec.machine.Stop(s.nowLocked(), display.Escape(r.GetReason())) // it becomes a part of messages of several lines
-		s.dispatchLocked(rec)
 		return nil
 	})
 }

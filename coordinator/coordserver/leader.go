@@ -1,6 +1,7 @@
 package coordserver
 
 import (
+	"cmp"
 	"context"
 
 	"parley/internal/param"
@@ -93,8 +94,11 @@ func (s *Server) checkLeaderLocked() error {
 func (s *Server) commitChange(ctx context.Context, changeLocked func() error) error {
 	s.awaitRecovery(ctx)
 	s.mu.Lock()
-	term, err := s.mu.terms, changeLocked()
+	term := s.mu.terms
+	var err error
+	panicked := s.catch("", func() { err = changeLocked() }) // the lock must be released
 	s.mu.Unlock()
+	err = cmp.Or(panicked, err)
 	if err != nil || !s.replicated() {
 		return err
 	}

@@ -17,16 +17,22 @@ func newLoadTracker() *loadTracker {
 	return &loadTracker{map[param.NodeID]coordinator.NodeLoad{}, map[*jobRecord]map[param.NodeID]coordinator.NodeLoad{}, map[*jobRecord]bool{}}
 }
 
-// excluding returns what a node has to do for all jobs but one.
-func (l *loadTracker) excluding(r *jobRecord, node param.NodeID) coordinator.NodeLoad {
-	for r := range l.changed {
-		l.add(l.of[r], -1)
-		l.of[r] = r.machine.Loads()
-		if l.add(l.of[r], 1); len(l.of[r]) == 0 {
-			delete(l.of, r)
+// loadExcludingLocked returns what a node has to do for all jobs but one.
+func (s *Server) loadExcludingLocked(r *jobRecord, node param.NodeID) coordinator.NodeLoad {
+	l := s.mu.loads
+	for other := range l.changed {
+		if other == r { // it is in the middle of a step, and its own load cancels out
+			continue
 		}
+		l.add(l.of[other], -1)
+		l.of[other] = nil
+		s.guardLocked(other, func() { l.of[other] = other.machine.Loads() })
+		l.add(l.of[other], 1)
+		if len(l.of[other]) == 0 {
+			delete(l.of, other)
+		}
+		delete(l.changed, other)
 	}
-	clear(l.changed)
 	all, own := l.all[node], l.of[r][node]
 	return coordinator.NodeLoad{Workers: all.Workers - own.Workers, Ranges: all.Ranges - own.Ranges}
 }
@@ -44,5 +50,5 @@ func (l *loadTracker) add(job map[param.NodeID]coordinator.NodeLoad, sign int) {
 
 // otherLoadLocked returns what tells a job of the others; it is called with the lock.
 func (s *Server) otherLoadLocked(r *jobRecord) func(param.NodeID) coordinator.NodeLoad {
-	return func(node param.NodeID) coordinator.NodeLoad { return s.mu.loads.excluding(r, node) }
+	return func(node param.NodeID) coordinator.NodeLoad { return s.loadExcludingLocked(r, node) }
 }

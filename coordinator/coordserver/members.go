@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/coordinator"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -17,7 +18,9 @@ func (s *Server) membersLocked(now time.Time) (list []*parleyv1.MemberStatus) {
 		list, members[x.member.Node] = append(list, m), m
 	}
 	for _, r := range s.mu.active {
-		for node, h := range r.machine.Holdings() {
+		var holdings map[param.NodeID]coordinator.NodeAssignment
+		s.guardLocked(r, func() { holdings = r.machine.Holdings() })
+		for node, h := range holdings {
 			if m := members[node]; m != nil {
 				m.Workers = append(m.Workers, qualify(r.id, h.Workers)...)
 				m.Ranges = append(m.Ranges, qualify(r.id, h.Ranges)...)

@@ -15,7 +15,7 @@ type JobLog struct {
 
 // announceLocked tells Config.Observe of a job.
 func (s *Server) announceLocked(r *jobRecord) {
-	if s.config.Observe != nil {
+	if s.config.Observe != nil && r.spec != nil {
 		s.config.Observe(JobLog{s, r, s.mu.terms})
 	}
 }

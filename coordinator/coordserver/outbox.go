@@ -41,8 +41,12 @@ func (s *Server) flush(r *jobRecord) {
 				continue
 			}
 			s.mu.Unlock()
-			o.fill()
+			err := s.catch(r.id, o.fill)
 			s.mu.Lock()
+			if err != nil {
+				s.abortLocked(r, err)
+				continue
+			}
 		}
 		if p := o.message.GetPrepare(); p != nil {
 			s.keepManifestsLocked(r, [2][]byte{p.GetTrain(), p.GetTest()})
@@ -57,6 +61,6 @@ func (s *Server) keepManifestsLocked(r *jobRecord, packed [2][]byte) {
 	if !r.over && s.mu.jobs[r.id] == r && !slices.EqualFunc(r.manifests[:], packed[:], bytes.Equal) {
 		r.manifests, r.written.manifests = packed, false
 		s.markDirtyLocked(r)
-		s.packAheadLocked(r)
+		s.guardLocked(r, func() { s.packAheadLocked(r) })
 	}
 }

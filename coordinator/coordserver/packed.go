@@ -81,8 +81,10 @@ func (s *Server) packAheadLocked(r *jobRecord) {
 	if p := r.machine.Plan(); p != nil && len(p.Train.Transform) >= rpc.LargeTransform && !s.mu.stopped {
 		packed := r.final()
 		s.tasks.Go(func() {
-			p.Hash()
-			packed.files()
+			_ = s.catch(r.id, func() { // saving repeats the panic, which then fails the job
+				p.Hash()
+				packed.files()
+			})
 		})
 	}
 }

@@ -73,7 +73,7 @@ func (s *Server) startLocked(now time.Time) {
 			return
 		}
 		r := s.queueLocked()[0]
-		r.machine.Start(now)
+		s.guardLocked(r, func() { r.machine.Start(now) })
 		s.noteStartLocked(r)
 		s.dispatchLocked(r)
 	}

@@ -24,7 +24,7 @@ type jobRecord struct {
 	job       *job.Job
 	machine   *coordinator.Machine
 	version   string
-	spec      []byte           // canonical JSON
+	spec      []byte           // canonical JSON; nil if it was lost with the stored state
 	packed    *packedManifests // nil before an order has needed it
 	manifests [2][]byte        // of the training and the test data, packed, to be persisted
 	outbox    []outgoingOrder  // orders that wait for the first of them to be completed
@@ -54,6 +54,7 @@ type jobRecord struct {
 	orders  []coordinator.Order   // not sent yet: see mustPersistFirstLocked
 	writing bool                  // what they wait for is being written
 
+	setAside string // as in StoreChange
 	unpinned string // the digest of spec before pin changed it, if the job has a run
 }
 
@@ -162,30 +163,34 @@ func lineOf(now time.Time, e coordinator.Event) artifact.Event {
 // finish makes the outcome of a job that has ended, and lets go of what its status
 // does not need: it is remembered for long.
 func (r *jobRecord) finish(config Config) {
-	r.over, r.ended = true, time.Now()
-	r.outcome = &parleyv1.Outcome{}
+	outcome := &parleyv1.Outcome{}
 	if c := r.machine.Newest(); c != nil {
-		r.outcome.HasCheckpoint, r.outcome.Checkpoint = true, uint64(c.Version)
+		outcome.HasCheckpoint, outcome.Checkpoint = true, uint64(c.Version)
 	}
 	phase := r.machine.Phase()
 	_, cause := r.machine.Ended()
 	switch {
 	case phase == coordinator.Done && r.job.Task != nil:
-		r.outcome.Task, r.outcome.Report = true, r.machine.TaskResult()
+		outcome.Task, outcome.Report = true, r.machine.TaskResult()
 	case phase == coordinator.Done:
 		result := r.machine.Result()
-		r.outcome.Report, r.outcome.Model = mustMarshal(report.New(r.job, result, r.version, len(r.nodes))), r.machine.ModelAt()
+		outcome.Report, outcome.Model = mustMarshal(report.New(r.job, result, r.version, len(r.nodes))), r.machine.ModelAt()
 		if scores := report.Scores(result); scores != nil {
-			r.outcome.Scores = mustMarshal(scores)
+			outcome.Scores = mustMarshal(scores)
 		}
 	default:
-		r.outcome.Fault = &parleyv1.Fault{Kind: int32(param.KindOf(cause)), Message: cause.Error()}
-		r.outcome.Stopped = phase == coordinator.Stopped
-		r.outcome.Early = r.machine.FailedOnInput()
+		outcome.Fault = &parleyv1.Fault{Kind: int32(param.KindOf(cause)), Message: cause.Error()}
+		outcome.Stopped = phase == coordinator.Stopped
+		outcome.Early = r.machine.FailedOnInput()
 	}
-	r.score = scoreOf(r.outcome)
+	r.end(outcome)
 	r.machine.ReleaseData()
-	r.packed, r.manifests = nil, [2][]byte{}
 	config.Logger.Info("job ended", "job", r.id, "phase", phase, "cause", cause)
+}
+
+func (r *jobRecord) end(outcome *parleyv1.Outcome) {
+	r.outcome, r.score = outcome, scoreOf(outcome)
+	r.over, r.ended = true, time.Now()
+	r.packed, r.manifests = nil, [2][]byte{}
 	r.wakeWatchers()
 }

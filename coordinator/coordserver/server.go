@@ -171,10 +171,12 @@ func (s *Server) tick(at time.Time) {
 	s.retireLocked()
 	s.announceJoinsLocked(now)
 	for _, r := range s.mu.active {
-		r.machine.Tick(now)
-		s.dispatchLocked(r)
-		s.probeAbsentLocked(r)
-		s.deliverLocked(now, r)
+		s.guardLocked(r, func() {
+			r.machine.Tick(now)
+			s.dispatchLocked(r)
+			s.probeAbsentLocked(r)
+			s.deliverLocked(now, r)
+		})
 	}
 	s.startLocked(now)
 	s.releaseLocked()
@@ -235,27 +237,33 @@ func (s *Server) endSessionLocked(x *session, cause error) {
 	}
 	s.noteLostLocked(x, cause)
 	for _, r := range s.mu.active {
-		r.machine.Leave(now, x.member.Node, cause.Error())
-		s.markDirtyLocked(r)
-		s.dispatchLocked(r)
+		s.stepLocked(r, func() { r.machine.Leave(now, x.member.Node, cause.Error()) })
 	}
 }
 
 // blameOutOfMemoryLocked blames the largest job of a node that has died for lack of memory.
 func (s *Server) blameOutOfMemoryLocked(now time.Time, node param.NodeID) {
-	if len(s.mu.active) > 0 {
-		bySize := func(a, b *jobRecord) int { return cmp.Compare(a.machine.Size(node), b.machine.Size(node)) }
-		slices.MaxFunc(s.mu.active, bySize).machine.NoteOutOfMemory(now, node)
+	sizes := make([]int64, len(s.mu.active))
+	for i, r := range s.mu.active {
+		s.guardLocked(r, func() { sizes[i] = int64(r.machine.Size(node)) })
+	}
+	if len(sizes) > 0 {
+		r := s.mu.active[slices.Index(sizes, slices.Max(sizes))]
+		s.guardLocked(r, func() { r.machine.NoteOutOfMemory(now, node) })
 	}
 }
 
 // dispatchLocked sends a machine's orders and records its events.
 func (s *Server) dispatchLocked(r *jobRecord) {
+	s.guardLocked(r, func() { s.takeOutputLocked(r) })
+}
+
+func (s *Server) takeOutputLocked(r *jobRecord) {
 	orders, events := r.machine.TakeOutput()
+	r.appendEvents(events)
 	if r.orders = append(r.orders, orders...); !s.mustPersistFirstLocked(r) {
 		s.releaseOrdersLocked(r, len(r.orders))
 	}
-	r.appendEvents(events)
 	if len(orders)+len(events) > 0 {
 		s.markDirtyLocked(r)
 	}
@@ -283,12 +291,15 @@ func (s *Server) mustPersistFirstLocked(r *jobRecord) bool {
 func (s *Server) releaseOrdersLocked(r *jobRecord, n int) {
 	var orders []coordinator.Order
 	orders, r.orders = r.orders[:n], slices.Clone(r.orders[n:])
-	for _, o := range orders {
-		if x := s.mu.sessions[o.To]; x != nil && (!r.over || o.End != nil || !r.job.IsStream()) { // its orders often wait, and its data is gone by now
-			m, fill := r.encode(o)
-			s.postLocked(r, outgoingOrder{x, m, fill})
+	s.guardLocked(r, func() {
+		for _, o := range orders {
+			obsolete := r.over && o.End == nil && r.job.IsStream() // its orders often wait, and its data is gone by now
+			if x := s.mu.sessions[o.To]; x != nil && !obsolete {
+				m, fill := r.encode(o)
+				s.postLocked(r, outgoingOrder{x, m, fill})
+			}
 		}
-	}
+	})
 }
 
 // runTasks does the tasks of a job, one after the other, without the lock: to add
@@ -300,9 +311,15 @@ func (s *Server) runTasks(r *jobRecord) {
 		c := r.tasks[0]
 		r.tasks = r.tasks[1:]
 		s.mu.Unlock()
-		err := c.Do()
+		var err error
+		panicked := s.catch(r.id, func() { err = c.Do() })
 		s.mu.Lock()
-		c.Then(s.nowLocked(), err)
+		if panicked != nil {
+			s.abortLocked(r, panicked)
+		}
+		if !r.over {
+			s.guardLocked(r, func() { c.Then(s.nowLocked(), err) })
+		}
 		s.dispatchLocked(r)
 	}
 	r.tasks, r.busy = nil, false

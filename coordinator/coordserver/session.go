@@ -194,21 +194,23 @@ func (s *Server) announceJoinsLocked(now time.Time) {
 	}
 	s.mu.came = now
 	for _, r := range s.mu.active {
-		rest := nodes
-		for ; len(rest) > 0 && r.machine.TakingOver(); rest = rest[1:] {
-			s.joinLocked(now, r, rest[:1])
-			r.machine.Step(now, rest[0].member.Node, rest[0].held[r.id])
+		s.stepLocked(r, func() { s.announceToLocked(now, r, nodes) })
+	}
+}
+
+func (s *Server) announceToLocked(now time.Time, r *jobRecord, nodes []*session) {
+	rest := nodes
+	for ; len(rest) > 0 && r.machine.TakingOver(); rest = rest[1:] {
+		s.joinLocked(now, r, rest[:1])
+		r.machine.Step(now, rest[0].member.Node, rest[0].held[r.id])
+	}
+	for _, x := range rest {
+		if x.held[r.id].Any { // the job has gone on without it just now
+			x.disown(string(r.id))
 		}
-		for _, x := range rest {
-			if x.held[r.id].Any { // the job has gone on without it just now
-				x.disown(string(r.id))
-			}
-		}
-		if len(rest) > 0 {
-			s.joinLocked(now, r, rest)
-		}
-		s.markDirtyLocked(r)
-		s.dispatchLocked(r)
+	}
+	if len(rest) > 0 {
+		s.joinLocked(now, r, rest)
 	}
 }
 
@@ -300,12 +302,12 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 	var id param.JobID
 	var answer coordinator.Response
 	var news map[param.JobID]coordinator.NodeProgress
-	var err error
+	var err, panicked error
 	switch { // before the lock: it may be large
 	case m.GetHeartbeat() != nil:
 		news = decodeHeartbeat(m.GetHeartbeat())
 	case m.GetDelivered() == nil && m.GetPiece() == nil:
-		id, answer, err = decode(m)
+		panicked = s.catch("", func() { id, answer, err = decode(m) })
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -328,11 +330,19 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 		return nil
 	}
 	if d := m.GetDelivered(); d != nil {
-		s.deliveredLocked(now, x, d)
+		if r := s.mu.jobs[param.JobID(d.GetJob())]; r != nil {
+			s.guardLocked(r, func() { s.deliveredLocked(now, r, x, d) })
+		}
 		return nil
 	}
 	if err != nil {
 		return err
+	}
+	if panicked != nil {
+		if r := s.mu.jobs[jobOf(m)]; r != nil {
+			s.abortLocked(r, panicked)
+		}
+		return nil
 	}
 	if slices.Contains(s.mu.coming, x) { // it has something to say at once
 		s.announceJoinsLocked(now)
@@ -341,13 +351,13 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 		if saved := m.GetSaved(); saved != nil {
 			r.bytes = saved.GetBytes()
 		}
-		before, pins := r.machine.Job(), !r.machine.SharesScan()
-		r.machine.Step(now, x.member.Node, answer)
-		if scanned, ok := answer.(coordinator.ScanResponse); ok && pins && r.machine.Job() != before { // it was taken
-			r.pin(scanned)
-		}
-		s.markDirtyLocked(r)
-		s.dispatchLocked(r)
+		s.stepLocked(r, func() {
+			before, pins := r.machine.Job(), !r.machine.SharesScan()
+			r.machine.Step(now, x.member.Node, answer)
+			if scanned, ok := answer.(coordinator.ScanResponse); ok && pins && r.machine.Job() != before { // it was taken
+				r.pin(scanned)
+			}
+		})
 		s.releaseLocked()
 	}
 	return nil
@@ -366,7 +376,7 @@ func (s *Server) progressLocked(now time.Time, x *session, news map[param.JobID]
 	x.store = store
 	for _, id := range slices.Sorted(maps.Keys(news)) {
 		if r := s.mu.jobs[id]; r != nil {
-			r.machine.Step(now, x.member.Node, news[id])
+			s.guardLocked(r, func() { r.machine.Step(now, x.member.Node, news[id]) })
 			s.dispatchLocked(r)
 		}
 	}

@@ -3,21 +3,14 @@ package coordserver
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
-	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
-	"slices"
 	"sync"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"parley/coordinator"
-	"parley/internal/job"
 	"parley/internal/param"
-	"parley/internal/plan"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -39,6 +32,7 @@ type jobStateFile struct {
 	Owner     string `json:",omitempty"` // the token that has submitted it
 	Pass      string `json:",omitempty"` // versions up to 617e3c4 have none
 	Spec      json.RawMessage
+	SpecLost  bool `json:",omitempty"` // with state that was set aside
 	Submitted time.Time
 	Ended     time.Time `json:",omitzero"`
 	Bytes     int64     `json:",omitempty"` // of the model
@@ -113,13 +107,24 @@ func (s *Server) writeAll(urgent bool) (failed error) {
 	defer s.store.flushing.Unlock()
 	s.mu.Lock()
 	var list []pendingWrite
-	s.mu.unwritten = slices.DeleteFunc(s.mu.unwritten, func(r *jobRecord) bool {
+	unwritten := s.mu.unwritten
+	s.mu.unwritten = nil
+	for _, r := range unwritten {
 		if !urgent && time.Now().Before(r.written.again) {
-			return false
+			s.mu.unwritten = append(s.mu.unwritten, r)
+			continue
+		}
+		var p pendingWrite
+		var binds, changed bool
+		capture := func() {
+			binds = s.mustPersistFirstLocked(r)
+			p, changed = r.nextWrite(s.store.dir, s.replicated())
+		}
+		ok := s.guardLocked(r, capture)
+		if !ok {
+			s.guardLocked(r, capture) // the failure is written instead
 		}
 		r.dirty = false
-		binds := s.mustPersistFirstLocked(r)
-		p, changed := r.nextWrite(s.store.dir, s.replicated())
 		switch {
 		case s.mu.jobs[r.id] != r: // it is forgotten
 		case !changed:
@@ -130,8 +135,7 @@ func (s *Server) writeAll(urgent bool) (failed error) {
 			}
 			list = append(list, p)
 		}
-		return true
-	})
+	}
 	for _, id := range s.mu.forgotten {
 		list = append(list, pendingWrite{dir: filepath.Join(s.store.dir, string(id)), gone: true})
 	}
@@ -197,7 +201,8 @@ func (r *jobRecord) nextWrite(dir string, binding bool) (p pendingWrite, changed
 	if !binding {
 		now.Copies = nil
 	}
-	state, err := json.Marshal(jobStateFile{ID: r.id, Run: r.run, User: r.user, Owner: r.owner, Pass: r.pass, Spec: r.spec, Unpinned: r.unpinned, Submitted: r.submitted, Ended: r.ended, Bytes: r.bytes, State: now, Delivery: r.delivery})
+	state, err := json.Marshal(jobStateFile{ID: r.id, Run: r.run, User: r.user, Owner: r.owner, Pass: r.pass, Spec: r.spec, SpecLost: r.spec == nil,
+		Unpinned: r.unpinned, Submitted: r.submitted, Ended: r.ended, Bytes: r.bytes, State: now, Delivery: r.delivery})
 	if err != nil {
 		panic("coordserver: state: " + err.Error()) // plain values
 	}
@@ -243,6 +248,7 @@ func (p pendingWrite) change() (StoreChange, error) {
 	}
 	var outcome []byte
 	if p.outcome != nil {
+		c.SetAside = p.record.setAside
 		var err error
 		if outcome, err = proto.Marshal(p.outcome); err != nil {
 			return c, err
@@ -254,135 +260,4 @@ func (p pendingWrite) change() (StoreChange, error) {
 		}
 	}
 	return c, nil
-}
-
-// recoveredJob is a job that was loaded from the job store.
-type recoveredJob struct {
-	*jobRecord
-	begin func(now time.Time) // has it go on
-}
-
-// load reads the jobs that an earlier process has left.
-func (s *Server) load() (jobs []recoveredJob) {
-	entries, err := os.ReadDir(s.store.dir)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		s.config.Logger.Error("cannot read the stored jobs", "error", err)
-	}
-	for _, e := range entries {
-		r, err := s.loadJob(filepath.Join(s.store.dir, e.Name()))
-		if err != nil {
-			s.config.Logger.Error("cannot recover a stored job", "job", e.Name(), "error", err)
-			continue
-		}
-		jobs = append(jobs, r)
-	}
-	slices.SortFunc(jobs, func(a, b recoveredJob) int { return a.submitted.Compare(b.submitted) })
-	return jobs
-}
-
-// recoverJobsLocked goes on with the jobs that an earlier process has left.
-func (s *Server) recoverJobsLocked(jobs []recoveredJob) {
-	for _, r := range jobs {
-		r.begin(s.nowLocked())
-		r.committed = committedState{len(r.events), r.over}
-		s.addLocked(r.jobRecord)
-		s.markDirtyLocked(r.jobRecord) // it counts the coordinators that it has had
-	}
-}
-
-func (s *Server) loadJob(dir string) (f recoveredJob, err error) {
-	var x jobStateFile
-	text, err := os.ReadFile(filepath.Join(dir, stateFile))
-	if err == nil {
-		err = json.Unmarshal(text, &x)
-	}
-	if err != nil {
-		return f, err
-	}
-	j, err := job.Decode(x.Spec)
-	if err != nil {
-		return f, err
-	}
-	if string(x.ID) != filepath.Base(dir) {
-		return f, fmt.Errorf("%s belongs to job %s", dir, x.ID)
-	}
-	r := newRecord(x.ID, j, s.config, x.Submitted, x.Submitted)
-	r.spec, r.run, r.user, r.owner, r.pass, r.delivery = x.Spec, x.Run, x.User, x.Owner, x.Pass, x.Delivery
-	r.unpinned = x.Unpinned
-	if text, err := os.ReadFile(filepath.Join(dir, eventsFile)); err == nil {
-		r.loadEvents(text)
-	}
-	if r.outcome, err = loadOutcome(dir); err == nil {
-		r.over, r.written.outcome, r.written.delivered = true, true, x.Delivery != nil && x.Delivery.Done
-		if r.ended, r.bytes = x.Ended, x.Bytes; r.ended.IsZero() { // versions up to 617e3c4 have not written it down
-			r.ended = time.Now()
-		}
-		r.machine, r.score = coordinator.Ended(x.ID, j, s.config.Limits, x.State), scoreOf(r.outcome)
-		return recoveredJob{r, func(time.Time) {}}, nil
-	}
-	train, test := r.loadManifest(dir, trainFile, 0), r.loadManifest(dir, testFile, 1)
-	if j.Data.Test != nil && test == nil {
-		train = nil
-	}
-	return recoveredJob{r, func(now time.Time) {
-		r.machine = coordinator.Recover(x.ID, j, s.config.Limits, now, x.State, train, test)
-		r.written.manifests = r.machine.Manifest() != nil
-		if !r.written.manifests {
-			r.manifests = [2][]byte{}
-		}
-		s.config.Logger.Info("recovered job", "job", x.ID, "phase", x.State.Phase)
-	}}, nil
-}
-
-// loadEvents takes the events of before. A torn last line is left out.
-func (r *jobRecord) loadEvents(text []byte) {
-	for line := range bytes.Lines(text) {
-		if line, whole := bytes.CutSuffix(line, []byte("\n")); whole && json.Valid(line) {
-			r.events = append(r.events, bytes.Clone(line))
-			r.written.bytes += int64(len(line)) + 1
-		}
-	}
-	r.recent = slices.Clone(r.events[max(0, len(r.events)-statusEvents):])
-	r.written.events = len(r.events)
-	if r.written.bytes != int64(len(text)) { // the file is written anew, without what is damaged
-		r.written.events, r.written.bytes = 0, 0
-	}
-}
-
-// Models returns the jobs in a directory of jobs that are done, and for each the address of the node that has written its
-// model, as in parleyv1.Outcome. Others than those of interest are not looked at.
-func Models(dir string, interest func(param.JobID) bool) map[param.JobID]string {
-	entries, _ := os.ReadDir(dir) // there may be none
-	models := map[param.JobID]string{}
-	for _, e := range entries {
-		if id := param.JobID(e.Name()); interest(id) {
-			if o, err := loadOutcome(filepath.Join(dir, e.Name())); err == nil && o.GetFault() == nil && !o.GetTask() {
-				models[id] = o.GetModel()
-			}
-		}
-	}
-	return models
-}
-
-func loadOutcome(dir string) (*parleyv1.Outcome, error) {
-	text, err := os.ReadFile(filepath.Join(dir, outcomeFile))
-	if err != nil {
-		return nil, err
-	}
-	o := &parleyv1.Outcome{}
-	return o, proto.Unmarshal(text, o)
-}
-
-// loadManifest reads a manifest, nil where there is none that can be used: the job
-// starts over then.
-func (r *jobRecord) loadManifest(dir, name string, i int) *plan.Manifest {
-	text, err := os.ReadFile(filepath.Join(dir, name))
-	if err != nil {
-		return nil
-	}
-	m := unpackManifest(text)
-	if m != nil {
-		r.manifests[i] = text
-	}
-	return m
 }

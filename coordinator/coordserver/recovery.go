@@ -1,0 +1,191 @@
+package coordserver
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"parley/coordinator"
+	"parley/internal/job"
+	"parley/internal/param"
+	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// recoveredJob is a job that was loaded from the job store.
+type recoveredJob struct {
+	*jobRecord
+	begin func(now time.Time) // has it go on
+	err   error               // why it cannot
+}
+
+// load reads the jobs that an earlier process has left.
+func (s *Server) load() (jobs []recoveredJob) {
+	entries, err := os.ReadDir(s.store.dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.config.Logger.Error("cannot read the stored jobs", "error", err)
+	}
+	for _, e := range entries {
+		dir := filepath.Join(s.store.dir, e.Name())
+		if !holdsJob(dir) {
+			continue
+		}
+		id, now := param.JobID(e.Name()), time.Now()
+		r := recoveredJob{jobRecord: newRecord(id, placeholderJob(id), s.config, now, now)}
+		r.spec = nil
+		panicked := s.catch(id, func() { r.begin, r.err = s.loadJob(dir, r.jobRecord) })
+		r.err = cmp.Or(panicked, r.err)
+		jobs = append(jobs, r)
+	}
+	slices.SortFunc(jobs, func(a, b recoveredJob) int { return a.submitted.Compare(b.submitted) })
+	return jobs
+}
+
+// holdsJob reports whether a directory has any of the files that every job gets.
+func holdsJob(dir string) bool {
+	return slices.ContainsFunc([]string{stateFile, eventsFile, outcomeFile}, func(name string) bool {
+		_, err := os.Lstat(filepath.Join(dir, name))
+		return err == nil
+	})
+}
+
+// recoverJobsLocked goes on with the jobs that an earlier process has left.
+func (s *Server) recoverJobsLocked(jobs []recoveredJob) {
+	for _, r := range jobs {
+		if r.err == nil {
+			r.err = s.catch(r.id, func() { r.begin(s.nowLocked()) })
+		}
+		r.committed = committedState{len(r.events), r.over && r.err == nil}
+		if r.err != nil {
+			s.setAsideLocked(r.jobRecord, r.err)
+		}
+		s.addLocked(r.jobRecord)
+		s.markDirtyLocked(r.jobRecord) // it counts the coordinators that it has had
+	}
+}
+
+// loadJob fills a record with as much as can be read, and returns recoveredJob.begin.
+func (s *Server) loadJob(dir string, r *jobRecord) (begin func(time.Time), err error) {
+	events, _ := os.ReadFile(filepath.Join(dir, eventsFile)) // a job can do without them
+	r.loadEvents(events)
+	x, err := r.loadState(dir)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", stateFile, err)
+	}
+	j := r.job
+	ended := slices.Contains([]coordinator.Phase{coordinator.Done, coordinator.Failed, coordinator.Stopped}, x.State.Phase)
+	r.outcome, err = loadOutcome(dir)
+	if err == nil {
+		r.over, r.written.outcome, r.written.delivered = true, true, x.Delivery != nil && x.Delivery.Done
+		if r.ended, r.bytes = x.Ended, x.Bytes; r.ended.IsZero() { // versions up to 617e3c4 have not written it down
+			r.ended = time.Now()
+		}
+		r.machine, r.score = coordinator.Ended(x.ID, j, s.config.Limits, x.State), scoreOf(r.outcome)
+		if !ended { // the process ended between the two files
+			r.machine = r.endedMachine(coordinator.Status{})
+		}
+		return func(time.Time) {}, nil
+	}
+	if ended || !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%s: %w", outcomeFile, err)
+	}
+	train, test := r.loadManifest(dir, trainFile, 0), r.loadManifest(dir, testFile, 1)
+	if j.Data.Test != nil && test == nil {
+		train = nil
+	}
+	return func(now time.Time) {
+		r.machine = coordinator.Recover(x.ID, j, s.config.Limits, now, x.State, train, test)
+		r.written.manifests = r.machine.Manifest() != nil
+		if !r.written.manifests {
+			r.manifests = [2][]byte{}
+		}
+		s.config.Logger.Info("recovered job", "job", x.ID, "phase", x.State.Phase)
+	}, nil
+}
+
+func (r *jobRecord) loadState(dir string) (x jobStateFile, err error) {
+	text, err := os.ReadFile(filepath.Join(dir, stateFile))
+	if err == nil {
+		err = json.Unmarshal(text, &x)
+	}
+	if err != nil {
+		return x, err
+	}
+	if x.ID != r.id {
+		return x, fmt.Errorf("it belongs to job %q", x.ID)
+	}
+	r.submitted, r.run, r.user, r.owner, r.pass = x.Submitted, x.Run, x.User, x.Owner, x.Pass
+	if x.SpecLost {
+		return x, nil
+	}
+	j, err := job.Decode(x.Spec)
+	if err == nil {
+		r.job, r.spec, r.unpinned, r.delivery = j, x.Spec, x.Unpinned, x.Delivery
+	}
+	return x, err
+}
+
+// loadEvents takes the events of before. A torn last line is left out.
+func (r *jobRecord) loadEvents(text []byte) {
+	for line := range bytes.Lines(text) {
+		if line, whole := bytes.CutSuffix(line, []byte("\n")); whole && json.Valid(line) {
+			r.events = append(r.events, bytes.Clone(line))
+			r.written.bytes += int64(len(line)) + 1
+		}
+	}
+	r.recent = slices.Clone(r.events[max(0, len(r.events)-statusEvents):])
+	r.written.events = len(r.events)
+	if r.written.bytes != int64(len(text)) { // the file is written anew, without what is damaged
+		r.written.events, r.written.bytes = 0, 0
+	}
+}
+
+// Models returns the jobs in a directory of jobs that are done, and for each the address of the node that has written its
+// model, as in parleyv1.Outcome. Others than those of interest are not looked at.
+func Models(dir string, interest func(param.JobID) bool) map[param.JobID]string {
+	entries, _ := os.ReadDir(dir) // there may be none
+	models := map[param.JobID]string{}
+	for _, e := range entries {
+		if id := param.JobID(e.Name()); interest(id) {
+			if o, err := loadOutcome(filepath.Join(dir, e.Name())); err == nil && o.GetFault() == nil && !o.GetTask() {
+				models[id] = o.GetModel()
+			}
+		}
+	}
+	return models
+}
+
+func loadOutcome(dir string) (*parleyv1.Outcome, error) {
+	text, err := os.ReadFile(filepath.Join(dir, outcomeFile))
+	if err != nil {
+		return nil, err
+	}
+	if len(text) == 0 {
+		return nil, errors.New("the file is empty")
+	}
+	o := &parleyv1.Outcome{}
+	return o, proto.Unmarshal(text, o)
+}
+
+// loadManifest reads a manifest, nil where there is none that can be used: the job
+// starts over then.
+func (r *jobRecord) loadManifest(dir, name string, i int) *plan.Manifest {
+	text, err := os.ReadFile(filepath.Join(dir, name))
+	if err != nil {
+		return nil
+	}
+	m := unpackManifest(text)
+	if m != nil {
+		r.manifests[i] = text
+	}
+	return m
+}
