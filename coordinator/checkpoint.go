@@ -181,7 +181,7 @@ func (m *Machine) checkStop() {
 // model, whose checkpoint has gigabytes.
 func (m *Machine) StopTimeout() time.Duration {
 	const keysPerSecond, mostSeconds = 4 << 20, 300
-	if p := m.jobData.plan; p != nil && p.Wide() {
+	if p := m.jobData.plan; p != nil && !m.over() && p.Wide() { // ReleaseData leaves only a stub of the plan
 		_, used := p.UsedKeys()
 		return m.limits.Checkpoint + time.Duration(min(used/keysPerSecond, mostSeconds))*time.Second
 	}
