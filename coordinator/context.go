@@ -27,7 +27,12 @@ type jobContext struct {
 	// same workers go to the same nodes, and no event needs to repeat that. After any other
 	// event told is empty.
 	reportedWorkers map[param.NodeID]string
+	computed        time.Time // when a node last reported a computation in progress
 }
+
+// idleFor reports whether no node has computed for the job for longer than limit. Timeouts within a round require
+// it, since a round may take any time. They still expire: whatever is stuck soon holds up all computation.
+func (d *jobContext) idleFor(limit time.Duration) bool { return d.now.Sub(d.computed) > limit }
 
 func (d *jobContext) send(to param.NodeID, o Order) {
 	o.To = to

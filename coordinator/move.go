@@ -54,7 +54,7 @@ func (r *rangeSet) moves() *RangeMoveState {
 // anywhere.
 func (m *Machine) checkMove() {
 	v := m.ranges.moving
-	if v == nil || m.now.Sub(v.began) <= m.limits.Move {
+	if v == nil || m.now.Sub(v.began) <= m.limits.Move || !m.idleFor(m.limits.Move) {
 		return
 	}
 	if why := fmt.Errorf("its replica did not reach node %s within %v", v.replica.node, m.limits.Move); v.there {

@@ -65,7 +65,8 @@ func (m *Machine) maintainReplicas() {
 	patience := m.replicaTimeout()
 	for _, id := range r.ids() {
 		moves := r.moving != nil && r.moving.id == id
-		if c := r.replicas[id]; c.node != "" && r.status[id].Waited > patience && !r.promoting(id) && !moves {
+		late := r.status[id].Waited > patience && m.idleFor(patience) // a replica repeats the computation of its range
+		if c := r.replicas[id]; c.node != "" && late && !r.promoting(id) && !moves {
 			r.abandonReplica(id, fmt.Sprintf("the replica on node %s is not keeping up", c.node))
 		}
 	}

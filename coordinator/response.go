@@ -138,6 +138,8 @@ type NodeProgress struct {
 	Ranges  []RangeStatus
 	Store   string // why the node waits for a store of data, "" if it does not
 	Err     error  // why the node has given up its work on the job, such as a lack of memory
+	// Computing says that a range, replica or worker is in a computation, which orders cannot interrupt.
+	Computing bool
 }
 
 // WorkerStatus is the status of a worker, as reported by its trainer.

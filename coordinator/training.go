@@ -86,6 +86,9 @@ func (p NodeProgress) apply(m *Machine, from *member) {
 		return
 	}
 	from.store = p.Store
+	if p.Computing {
+		m.computed = m.now
+	}
 	for _, s := range p.Workers {
 		m.workers.updateStatus(from.Node, s)
 	}

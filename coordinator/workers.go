@@ -211,16 +211,21 @@ func (c *workerSet) evictStalled(trainers []param.NodeID) int {
 	return len(fenced)
 }
 
-// overdue reports whether a node does not release a worker.
+// overdue reports whether a node does not release a worker. One that is draining has no time for a long round.
 func (c *workerSet) overdue(w *worker) bool {
-	return w.state == releasing && c.now.Sub(w.asked) > c.limits.Release
+	if w.state != releasing || c.now.Sub(w.asked) <= c.limits.Release {
+		return false
+	}
+	x := c.members.find(w.node)
+	return x == nil || x.draining || c.idleFor(c.limits.Release)
 }
 
 // stalled reports whether a worker holds others up although its node's lease holds. The
 // patience doubles each time: a batch that takes long everywhere gets done in the end.
 func (c *workerSet) stalled(w *worker) bool {
 	patience := c.limits.Stall << min(w.stalls, 16)
-	return w.state == assigned && !w.status.Waiting && c.now.Sub(w.moved) > patience
+	idle := c.idleFor(patience) || c.job.Run.Consistency == "asp" // in which a stuck worker holds nobody up
+	return w.state == assigned && !w.status.Waiting && c.now.Sub(w.moved) > patience && idle
 }
 
 // formatIDs returns "worker 3" or "workers 1, 2, 5".

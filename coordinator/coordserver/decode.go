@@ -95,6 +95,11 @@ func decodeHeartbeat(h *parleyv1.Heartbeat) map[param.JobID]coordinator.NodeProg
 		p.Ranges = append(p.Ranges, decodeRange(r))
 		news[param.JobID(r.GetJob())] = p
 	}
+	for _, job := range h.GetComputing() {
+		p := news[param.JobID(job)]
+		p.Computing = true
+		news[param.JobID(job)] = p
+	}
 	for job, fault := range h.GetFailed() {
 		news[param.JobID(job)] = coordinator.NodeProgress{Err: rpc.FromFault(fault)}
 	}

@@ -652,6 +652,7 @@ type Heartbeat struct {
 	CertificateEnds int64                  `protobuf:"varint,8,opt,name=certificate_ends,json=certificateEnds,proto3" json:"certificate_ends,omitempty"`                                  // seconds since 1970; 0: the cluster has no keys
 	CertificateLate bool                   `protobuf:"varint,9,opt,name=certificate_late,json=certificateLate,proto3" json:"certificate_late,omitempty"`                                  // it should have been renewed by now
 	Failed          map[string]*Fault      `protobuf:"bytes,10,rep,name=failed,proto3" json:"failed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by job: why the node has given up its work on it
+	Computing       []string               `protobuf:"bytes,11,rep,name=computing,proto3" json:"computing,omitempty"`                                                                     // jobs for which a range, replica or worker is computing now
 	Resources       *Resources             `protobuf:"bytes,50,opt,name=resources,proto3" json:"resources,omitempty"`                                                                     // unset until they are measured
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -753,6 +754,13 @@ func (x *Heartbeat) GetCertificateLate() bool {
 func (x *Heartbeat) GetFailed() map[string]*Fault {
 	if x != nil {
 		return x.Failed
+	}
+	return nil
+}
+
+func (x *Heartbeat) GetComputing() []string {
+	if x != nil {
+		return x.Computing
 	}
 	return nil
 }
@@ -5341,7 +5349,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03era\x18\x02 \x01(\x04R\x03era\x12\x16\n" +
 	"\x06ranges\x18\x03 \x03(\rR\x06ranges\x12\x1a\n" +
 	"\bprepared\x18\x04 \x01(\bR\bprepared\x121\n" +
-	"\aworkers\x18\x05 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\"\x80\x04\n" +
+	"\aworkers\x18\x05 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\"\x9e\x04\n" +
 	"\tHeartbeat\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x121\n" +
 	"\aworkers\x18\x02 \x03(\v2\x17.parley.v1.WorkerStatusR\aworkers\x12.\n" +
@@ -5353,7 +5361,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x10certificate_ends\x18\b \x01(\x03R\x0fcertificateEnds\x12)\n" +
 	"\x10certificate_late\x18\t \x01(\bR\x0fcertificateLate\x128\n" +
 	"\x06failed\x18\n" +
-	" \x03(\v2 .parley.v1.Heartbeat.FailedEntryR\x06failed\x122\n" +
+	" \x03(\v2 .parley.v1.Heartbeat.FailedEntryR\x06failed\x12\x1c\n" +
+	"\tcomputing\x18\v \x03(\tR\tcomputing\x122\n" +
 	"\tresources\x182 \x01(\v2\x14.parley.v1.ResourcesR\tresources\x1aK\n" +
 	"\vFailedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +

@@ -1,0 +1,44 @@
+package coordinator
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+// TestLongRoundPausesTimeouts: nothing times out while a node computes, and the timeouts run again afterwards.
+func TestLongRoundPausesTimeouts(t *testing.T) {
+	for name, begin := range map[string]func(*fixture){
+		"stall": func(f *fixture) { f.tell(0) },
+		"range move": func(f *fixture) {
+			f.Drain(f.now, "s2")
+			f.route()
+		},
+		"worker move": func(f *fixture) {
+			f.join("t3", true, false)
+			f.one("t3")
+		},
+		"replica": func(f *fixture) {
+			f.job.Run.Replicas = 2
+			f.ranges.replicas[0] = replica{node: f.ranges.placeReplica(0, f.serverPool()), ready: true}
+			f.ranges.status[0].Waited = time.Minute
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := at(t, Training)
+			f.tell(99) // all workers wait
+			begin(f)
+			for range 240 {
+				f.Step(f.now, "s2", NodeProgress{Computing: true})
+				f.pass(250 * time.Millisecond)
+			}
+			if slices.Contains(f.kinds(), "failure") {
+				t.Fatal(f.message("failure"))
+			}
+			f.pass(31 * time.Second)
+			if !slices.Contains(f.kinds(), "failure") {
+				t.Error("nothing times out after the computation")
+			}
+		})
+	}
+}
