@@ -54,6 +54,7 @@ simulated() {
 sim_rounds() { simulated ./sim TestSameBits "$@"; }
 sim_replicas() { simulated ./sim TestReplicas "$@"; }
 sim_coordinators() { simulated ./sim TestCoordinators "$@"; }
+sim_streams() { simulated ./sim TestStreams "$@"; }
 sim_raft() { simulated ./node/raftgroup TestSimulated "$@"; }
 
 transcript() {
@@ -79,6 +80,12 @@ sim_rounds "reads of the previous version" ps/pull.go 'r.round.parameters.readPr
 sim_rounds "fencing" ps/range.go 'if term < r.terms[w] {' 'if false {'
 sim_rounds "the duplicate check" ps/round.go 'if p.Round < r.next(p.Worker+param.Worker(i)) {' 'if i >= 0 && p.Round < param.Round(r.version) {'
 simulated ./sim TestSameBitsTogether "the check that no contribution of a team is a duplicate" ps/round.go 'if known > 0 && known < team.Size {' 'if false {'
+
+sim_streams "the search in a stream's recovered log" coordinator/streamsource.go 'return s.Log[first:]' 'if len(s.Log) > 0 { first = min(len(s.Log), int(s.at.Segment-s.Log[0].Number)) }; return s.Log[first:]'
+sim_streams "a stream's wait for restarted nodes" coordinator/scan.go 'restarted := m.incarnation > 0' 'restarted := false'
+sim_streams "the begun segment of a stream's checkpoint" coordinator/streamprogress.go 's.at = mark.Progress' 's.at = mark.Progress; s.at.Shards = 0'
+sim_streams "a stream's retries of its storage" coordinator/streamretry.go 'return m.now.Sub(r.first) < m.limits.Trainer' 'return false'
+simulated ./sim TestScoring "the reassignment of lost units, which streams and scoring share" coordinator/join.go 'units := m.units.lose(node)' 'units := 0'
 
 sim_replicas "a replica's previous version" ps/replica.go $'	r.apply()\n	return nil' $'	r.apply()\n	r.round.undo = false\n	return nil'
 sim_replicas "the wait for the replica" ps/gate.go 'if !g.closed || needs <= g.acked {' 'if true {'
