@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"maps"
+	"path/filepath"
 	"slices"
 
 	"google.golang.org/grpc"
@@ -36,8 +37,8 @@ func (s jobServer) Status(ctx context.Context, r *parleyv1.StatusRequest) (*parl
 	return reply, err
 }
 
-// Submit warns of a detached job whose results this node may not write. It is no error, because each
-// node has its own --outputs.
+// Submit warns of a detached job whose results this node may not write, or whose paths it does not see. It is no error,
+// because each node has its own --outputs and mounts.
 func (s jobServer) Submit(ctx context.Context, r *parleyv1.SubmitRequest) (*parleyv1.SubmitReply, error) {
 	reply, err := s.Server.Submit(ctx, r)
 	if err != nil || r.GetClaim().GetFile() == "" {
@@ -47,8 +48,23 @@ func (s jobServer) Submit(ctx context.Context, r *parleyv1.SubmitRequest) (*parl
 		if err := s.node.permit.Write(j.Output); err != nil {
 			reply.Unwritable = "node " + string(s.node.name) + ": " + err.Error()
 		}
+		reply.Unseen = s.unseenPaths(j, r.GetClaim().GetFile())
 	}
 	return reply, nil
+}
+
+// unseenPaths returns the inputs of a job that this node lacks, and its output if the client's claim file is not there.
+func (s jobServer) unseenPaths(j *job.Job, claim string) []string {
+	policy := s.node.permit.ForModels()
+	paths := []string{j.Data.Train.Path, j.Model.Init}
+	if j.Data.Test != nil {
+		paths = append(paths, j.Data.Test.Path)
+	}
+	paths = slices.DeleteFunc(paths, func(path string) bool { return !policy.Missing(path) })
+	if policy.Missing(filepath.Join(j.Output, claim)) {
+		paths = append(paths, j.Output)
+	}
+	return paths
 }
 
 // Backup sends the credentials of the cluster before the jobs, if they are asked for.

@@ -271,7 +271,8 @@ func TestBlindNode(t *testing.T) {
 	agent.Path = unshare
 	blind := startAgentCommand(t, agent)
 	o := p.run("train", "job.yaml", "data.train.path="+filepath.Join("data", "train.svm"), "--cluster", c.address())
-	want := "parley: node " + blind.Node + ": data.train: data/train.svm: no such file or directory: correct the path\n"
+	want := "parley: node " + blind.Node + ": data.train: data/train.svm: no such file or directory on this node: " +
+		"files are not uploaded, so give a URL, or a path on shared storage that all nodes see\n"
 	if o.code != exitUsage || !strings.HasSuffix(o.stderr, want) || p.exists("out") {
 		t.Errorf("exit code %d\n got %s\nwant %s", o.code, o.stderr, want)
 	}

@@ -133,6 +133,10 @@ func (f *evaluateFlags) run(c *cobra.Command, model string) error {
 }
 
 func (f *evaluateFlags) evaluate(c *cobra.Command, path string) (result *evaluate.Result, err error) {
+	path, release := f.task.pin(c.Context(), path)
+	defer release()
+	f.against, release = f.task.pin(c.Context(), f.against)
+	defer release()
 	model, done, err := openScorer(c.Context(), path)
 	if err != nil {
 		return nil, err

@@ -57,6 +57,8 @@ func (f *scoreFlags) run(c *cobra.Command, model, data string) error {
 	if err := cmp.Or(f.chooseFormat(), f.check(), checkNotInput("--out", f.out, data)); err != nil {
 		return exit(exitUsage, err)
 	}
+	model, release := f.task.pin(c.Context(), model)
+	defer release()
 	m, done, err := openModel(c.Context(), model)
 	if err != nil {
 		return err
@@ -166,9 +168,13 @@ func (f *scoreFlags) score(c *cobra.Command, remote *node.Remote, model string, 
 	if err != nil {
 		return nil, fmt.Errorf("--out: %w", err)
 	}
-	_, missing := os.Stat(f.out)
+	before, missing := os.Stat(f.out)
 	if f.task.cluster != "" {
-		result, err = f.scoreOnCluster(ctx, remote, c.Name(), model, scorer)
+		result, err = f.scoreOnCluster(ctx, remote, c.Name(), model, scorer, out)
+		if err == nil && f.Claim.Dir != "" && !wasWritten(f.out, before) {
+			printWarning("the trainers wrote " + sharedPath(f.out) + " on their file system, but this machine does not see it: " +
+				"read it there, or write to shared storage")
+		}
 	} else {
 		err = withInput(c, &f.rows.Path, &f.rows.store, func() error {
 			return f.rows.read(func(r offline.Reader, in offline.Input) (err error) {
@@ -188,8 +194,14 @@ func (f *scoreFlags) score(c *cobra.Command, remote *node.Remote, model string, 
 	return result, err
 }
 
+// wasWritten reports whether a path exists and has changed. before is nil if it did not exist.
+func wasWritten(path string, before fs.FileInfo) bool {
+	now, err := os.Stat(path)
+	return err == nil && (!os.SameFile(before, now) || !now.ModTime().Equal(before.ModTime()))
+}
+
 func (f *scoreFlags) scoreHere(ctx context.Context, r offline.Reader, in offline.Input, scorer *predict.Scorer, out *scoring.Output) (*scoring.Result, error) {
-	if f.Directory { // before the rows are read
+	if !f.isStream() { // before the rows are read
 		if err := out.Check(ctx); err != nil {
 			return nil, err
 		}
@@ -238,12 +250,15 @@ func (f *scoreFlags) writeStream(write func(io.Writer) error) (err error) {
 	return write(to)
 }
 
-func (f *scoreFlags) scoreOnCluster(ctx context.Context, remote *node.Remote, command, model string, scorer *predict.Scorer) (*scoring.Result, error) {
+func (f *scoreFlags) scoreOnCluster(ctx context.Context, remote *node.Remote, command, model string, scorer *predict.Scorer, out *scoring.Output) (*scoring.Result, error) {
 	if _, runs := job.Command(f.rows.Path); f.task.stage == "" && (runs || job.IsStore(f.rows.Path)) {
 		dir, name := path.Split(strings.TrimRight(sharedPath(f.out), "/"))
 		f.task.stage = dir + "." + name + ".stage"
 		defer removeStaged(ctx, remote, f.task.stage)
 	}
+	claim, release := out.Claim(f.Run)
+	defer release()
+	f.Claim = claim
 	options, _ := json.Marshal(f.Options) // Check has rejected a threshold that is not finite
 	j, err := f.task.job(job.Task{Kind: command, Models: []job.TaskModel{offline.TaskModel(scorer.Stored, model, f.rows.Input)}, Options: options}, f.rows, f.out)
 	if err != nil {

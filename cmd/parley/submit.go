@@ -29,6 +29,7 @@ func (o trainOptions) submit(ctx context.Context, cl *client.Client, j *job.Job,
 		return err
 	}
 	warnSharedOutput(reply, j)
+	warnUnseen(reply, j)
 	if why := reply.GetUnwritable(); why != "" {
 		display.Fprintf(os.Stderr, "parley: %s. Unless another node can write there, the results stay on the cluster; download them with parley job fetch %s DIR\n", why, reply.GetJob())
 	}
@@ -48,6 +49,19 @@ func (o trainOptions) submit(ctx context.Context, cl *client.Client, j *job.Job,
 func warnSharedOutput(reply *parleyv1.SubmitReply, j *job.Job) {
 	if other := reply.GetBeside(); other != "" {
 		display.Fprintf(os.Stderr, "parley: job %s also writes to %s: the model of the job that finishes first is kept, unless the other job uses --force\n", other, j.Output)
+	}
+}
+
+// warnUnseen warns of the paths of a detached job that the coordinator does not see.
+func warnUnseen(reply *parleyv1.SubmitReply, j *job.Job) {
+	for _, path := range reply.GetUnseen() {
+		effect := "the job fails: files are not uploaded, so use shared storage or a URL"
+		if path == j.Output && j.IsStream() {
+			effect = "models are published on a server's own disk: stop the job, and use shared storage or an s3:// URL"
+		} else if path == j.Output {
+			effect = "the results stay on the cluster: download them with parley job fetch " + reply.GetJob() + " DIR"
+		}
+		printWarning("the coordinator does not see " + path + " of this machine. Unless the other nodes do, " + effect)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/versions"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -55,6 +56,20 @@ func (o *taskFlags) job(t job.Task, rows predictRows, output string) (*job.Job, 
 		t.Models[i].Path = sharedPath(t.Models[i].Path)
 	}
 	return job.NewTask(t, source, sharedPath(o.stage), sharedPath(output)), nil
+}
+
+// pin returns the path by which a job reads a model. For the output of a stream that is its current version, which is
+// kept until release is called.
+func (o *taskFlags) pin(ctx context.Context, model string) (path string, release func()) {
+	if o.cluster == "" || model == "" {
+		return model, func() {}
+	}
+	remote := newRemote()
+	path, unpin := versions.Pin(ctx, sharedPath(model), remote.Checkpoints)
+	return path, func() {
+		unpin()
+		remote.Close()
+	}
 }
 
 // sharedPath returns a path as other nodes need it: absolute, unless it is empty or a URL.

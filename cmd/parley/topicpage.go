@@ -13,6 +13,7 @@ import (
 	"parley/internal/topicpage"
 	"parley/predict"
 	"parley/predict/offline"
+	"parley/predict/scoring"
 )
 
 // writeTopicPage writes the topic browser atomically to the file out. If there is a corpus, it also sets the
@@ -42,6 +43,9 @@ func writeTopicPage(ctx context.Context, out string, m *artifact.Model, topics [
 func createPage(out string) (*renameio.PendingFile, error) {
 	if info, err := os.Stat(out); out == "" || err == nil && !info.Mode().IsRegular() {
 		return nil, exit(exitUsage, fmt.Errorf("--html %s: not a regular file: choose another file", out))
+	}
+	if err := scoring.CheckFile(sharedPath(out)); err != nil {
+		return nil, fmt.Errorf("--html %w", err)
 	}
 	f, err := renameio.NewPendingFile(out, renameio.WithPermissions(0o644))
 	if err != nil {

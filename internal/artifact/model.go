@@ -158,6 +158,9 @@ func Open(path string) (*Model, error) {
 	return m, nil
 }
 
+// ErrNoModel is in the error of Open for a path without a model.
+var ErrNoModel = errors.New("there is no finished model here")
+
 // locate returns the directory with the model.json that path means.
 func locate(path string) (string, error) {
 	for _, dir := range []string{path, filepath.Join(path, ModelDir)} {
@@ -175,8 +178,8 @@ func locate(path string) (string, error) {
 	if dir := newestVersion(path); dir != "" && filepath.Base(path) == VersionsDir {
 		return dir, nil
 	}
-	return "", param.Errorf(param.Invalid, "%s: there is no finished model here: neither %s nor %s is in it",
-		path, ModelFile, filepath.Join(ModelDir, ModelFile))
+	return "", param.Errorf(param.Invalid, "%s: %w: neither %s nor %s is in it",
+		path, ErrNoModel, ModelFile, filepath.Join(ModelDir, ModelFile))
 }
 
 // readBounded returns the content of a file of at most limit bytes.

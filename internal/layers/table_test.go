@@ -69,7 +69,7 @@ var order = [][]string{
 
 // drivers own time, network and goroutines. All other packages are cores: they are
 // stepped or called, without sockets, clocks and chance.
-var drivers = below("internal/duplex", "internal/pki", "internal/permit", "internal/rpc", "internal/source", "internal/checkpoint",
+var drivers = below("internal/duplex", "internal/pki", "internal/permit", "internal/rpc", "internal/source", "internal/checkpoint", "internal/versions",
 	"ps/psserver", "ps/psclient", "ps/psbench", "coordinator/coordserver", "datashard/store", "datashard/stage", "datashard/stream", "datashard/lake/catalog", "node", "serve", "cmd")
 
 // wired are the packages that may know gRPC and its messages.

@@ -53,6 +53,24 @@ func (p *Policy) Also(root string) *Policy {
 	return &Policy{Reads: append(slices.Clip(p.Reads), root), Writes: p.Writes, Never: p.Never}
 }
 
+// ForModels returns the Policy for reading models, which may also be where jobs write them.
+func (p *Policy) ForModels() *Policy {
+	if p == nil || p.Reads == nil {
+		return p
+	}
+	return &Policy{Reads: append(slices.Clip(p.Reads), p.Writes...), Writes: p.Writes, Never: p.Never}
+}
+
+// Missing reports whether an absolute path, or the directory in which a glob begins, does not exist. It is false for
+// whatever jobs may not read, so that they learn nothing about it.
+func (p *Policy) Missing(path string) bool {
+	if at := strings.IndexAny(path, `*?[\`); at >= 0 {
+		path = filepath.Dir(path[:at])
+	}
+	_, err := os.Stat(path)
+	return filepath.IsAbs(path) && os.IsNotExist(err) && p.Read(path) == nil
+}
+
 // Open opens a file of this machine if jobs may read it. Links that are put into the path meanwhile
 // do not lead out of the allowed directories.
 func (p *Policy) Open(path string) (*os.File, error) {

@@ -115,7 +115,7 @@ func (o *Output) Publish(ctx context.Context, p Publication, keep int) (int, err
 	kept := complete[max(0, len(complete)-keep):]
 	for n, names := range files {
 		if err == nil && n < kept[0] {
-			err = o.remove(ctx, n, names)
+			err = o.removeUnpinned(ctx, n, names)
 		}
 	}
 	if err != nil {

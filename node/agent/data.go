@@ -76,6 +76,9 @@ func (w *jobRunner) openDataset(set string, source job.Source, j *job.Job, found
 		options.MemoryLimit = clusterDecodedBytes
 	}
 	return config.Library.acquire(w.cacheKey(set), func() (*datashard.Dataset, error) {
+		if err := w.checkPaths(j, source); err != nil {
+			return nil, err
+		}
 		table, err := w.resolveTable(source, data.Stage)
 		if err != nil {
 			return nil, err

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -60,10 +61,11 @@ func (a *Agent) model(w *jobRunner, name string) (dir string, end func(), err er
 	return a.config.Model(w.ctx, name, a.config.DataDir)
 }
 
-// mayRead rejects a model, or the output around it, if jobs may not read it or one of its files.
+// mayRead rejects a model, or the output around it, if it is missing, or jobs may not read it or one of its files.
 func (a *Agent) mayRead(model string) error {
-	if err := a.config.Permit.Read(model); err != nil {
-		return err
+	policy := a.config.Permit.ForModels()
+	if policy.Read(model) != nil {
+		return a.config.Permit.Read(model) // whose error lists only --data-roots
 	}
 	for _, folder := range []string{model, filepath.Join(model, artifact.ModelDir)} {
 		files, _ := os.ReadDir(folder) // a URL has none, and who opens the model says what is missing
@@ -71,10 +73,17 @@ func (a *Agent) mayRead(model string) error {
 			if f.IsDir() {
 				continue
 			}
-			if err := a.config.Permit.Read(filepath.Join(folder, f.Name())); err != nil {
+			if err := policy.Read(filepath.Join(folder, f.Name())); err != nil {
 				return err
 			}
 		}
+	}
+	if err := a.checkVisible(policy, model); err != nil {
+		return err
+	}
+	_, err := artifact.Open(model)
+	if errors.Is(err, artifact.ErrNoModel) && filepath.IsAbs(model) && !a.config.Embedded { // it may have only checkpoints
+		return param.Errorf(param.Invalid, "%s: has no model on this node: %s", model, sharedStorageHint)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -48,10 +49,11 @@ func (w *jobRunner) openFeed(j *job.Job) (*feed.Feed, error) {
 	}
 	options := datashard.Options{TempDir: config.DataDir, Remote: config.Remote, Permit: config.Permit, Progress: func() { w.decodeTicks.Add(1) }}
 	source, err := stream.Open(w.ctx, feed.ConfigOf(j, options))
-	if err == nil {
-		s.feed = feed.New(w.ctx, source, options)
+	if err != nil {
+		return nil, cmp.Or(w.checkPaths(j, j.Data.Train), err)
 	}
-	return s.feed, err
+	s.feed = feed.New(w.ctx, source, options)
+	return s.feed, nil
 }
 
 // openStream is openData for a stream job.

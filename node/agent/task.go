@@ -3,7 +3,11 @@ package agent
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
+	"path"
+	"strings"
 	"sync"
 
 	"parley/datashard"
@@ -12,6 +16,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rpc"
+	"parley/internal/versions"
 	"parley/predict"
 	"parley/predict/evaluate"
 	"parley/predict/offline"
@@ -28,15 +33,15 @@ type taskState struct {
 
 type taskModel struct {
 	*artifact.Model
-	input offline.Input
-	end   func() // removes its local copy
+	input    offline.Input
+	cleanups []func() // remove its local copy and its pin
 }
 
-// close removes the copies of the models.
+// close releases the models.
 func (t *taskState) close() {
 	for _, m := range t.models {
-		if m.end != nil {
-			m.end()
+		for _, cleanup := range m.cleanups {
+			cleanup()
 		}
 	}
 }
@@ -48,18 +53,29 @@ func (w *jobRunner) taskSource(j *job.Job, test bool, from job.Source) (s datash
 		m, want = &w.task.models[1], j.Task.Models[1]
 	}
 	if m.Model == nil {
-		dir, end, err := w.agent.model(w, want.Path)
-		if err != nil {
+		if err := w.openModel(m, want.Path); err != nil {
 			return s, fmt.Errorf("model: %w", err)
 		}
-		if m.Model, err = artifact.Open(dir); err != nil {
-			end()
-			return s, fmt.Errorf("model: %w", err)
-		}
-		m.end = end
 	}
 	m.input, s, err = offline.TaskInput(m.Model, want, from)
 	return s, err
+}
+
+// openModel opens a model of a task. It pins a version of a stream, since the client may lack the permission.
+func (w *jobRunner) openModel(m *taskModel, name string) error {
+	dir, end, err := w.agent.model(w, name)
+	if err == nil {
+		m.cleanups = append(m.cleanups, end)
+		m.Model, err = artifact.Open(dir)
+	}
+	switch isVersion := path.Base(path.Dir(name)) == versions.Dir; {
+	case isVersion && errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("%w. If the stream has deleted this version, run the command again, or raise run.publish.keep", err)
+	case isVersion && err == nil && w.agent.config.Permit.Write(strings.TrimSuffix(name, path.Base(name))) == nil:
+		_, release := versions.Pin(w.ctx, name, w.agent.config.Checkpoints)
+		m.cleanups = append(m.cleanups, release)
+	}
+	return err
 }
 
 // runTask runs units of a task, and sends their results.
@@ -144,22 +160,30 @@ func evaluationTask(j *job.Job, data []*offline.Dataset) (offline.Task, error) {
 }
 
 func (w *jobRunner) scoringTask(j *job.Job, data *offline.Dataset) (offline.Task, error) {
-	var o scoring.Options
-	if err := json.Unmarshal(j.Task.Options, &o); err != nil || j.Output == "" {
-		return nil, param.Errorf(param.Invalid, "the options of the task are malformed: submit it with the same version of Parley that the cluster runs")
-	}
-	out, err := scoring.NewOutput(j.Output, o.Directory, w.agent.config.Checkpoints)
+	o, out, err := w.scoringOutput(j)
 	if err != nil {
 		return nil, err
-	}
-	for _, place := range out.Places() {
-		if err := w.agent.config.Permit.Write(place); err != nil {
-			return nil, fmt.Errorf("--out: %w", err)
-		}
 	}
 	model, err := predict.NewScorer(data.Model)
 	if err != nil {
 		return nil, err
 	}
 	return scoring.NewTask(data, model, o, out)
+}
+
+// scoringOutput returns the options and the output of a scoring job, if this node may write there and the client sees it.
+func (w *jobRunner) scoringOutput(j *job.Job) (o scoring.Options, out *scoring.Output, err error) {
+	if err := json.Unmarshal(j.Task.Options, &o); err != nil || j.Output == "" {
+		return o, nil, param.Errorf(param.Invalid, "the options of the task are malformed: submit it with the same version of Parley that the cluster runs")
+	}
+	out, err = scoring.NewOutput(j.Output, o.Directory, w.agent.config.Checkpoints)
+	if err != nil {
+		return o, nil, err
+	}
+	for _, place := range out.Places() {
+		if err := w.agent.config.Permit.Write(place); err != nil {
+			return o, nil, fmt.Errorf("--out: %w", err)
+		}
+	}
+	return o, out, out.CheckClaim(o.Claim, o.Run)
 }

@@ -41,7 +41,7 @@ func (s *scorer) observe(e *evidence, b *offline.Batch) {
 func (s *scorer) guess(ctx context.Context) (e evidence, err error) {
 	e = evidence{Kept: make([]typeSet, len(s.kept)), Bad: s.MaxBadRows != nil && *s.MaxBadRows > 0}
 	if s.Format != Lines {
-		_, err = s.data.Read(ctx, offline.Unit{Rows: min(s.data.Rows, offline.BatchRows)}, func(b *offline.Batch) error {
+		_, err = s.data.Read(ctx, offline.Unit{Rows: min(s.chunks[0].Rows, offline.BatchRows)}, func(b *offline.Batch) error {
 			s.observe(&e, b)
 			return nil
 		})

@@ -1,6 +1,7 @@
 package scoring
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -32,11 +33,12 @@ type Output struct {
 	file    string           // the name of the file in store, or "" for a directory
 	staging string           // in store, with a slash
 	marker  string           // in store
+	open    func(dir string) (checkpoint.Store, error)
 }
 
 // NewOutput returns the output at a path or an s3:// URL. open opens a directory. Nothing is read or written yet.
 func NewOutput(name string, directory bool, open func(string) (checkpoint.Store, error)) (o *Output, err error) {
-	o = &Output{name: name, staging: "_temporary/", marker: datafile.Unfinished}
+	o = &Output{name: name, staging: "_temporary/", marker: datafile.Unfinished, open: open}
 	dir := strings.TrimRight(name, "/") + "/"
 	if !directory {
 		at := strings.LastIndexByte(name, '/') + 1
@@ -62,7 +64,9 @@ func (o *Output) Places() []string {
 
 // WriteFile writes a file in one piece, atomically.
 func (o *Output) WriteFile(ctx context.Context, write func(io.Writer) error) error {
-	return o.writeAs(ctx, o.file, write)
+	return o.writeAs(ctx, o.file, func(w io.Writer) error {
+		return cmp.Or(write(w), o.checkUnprotected(ctx)) // a job may have written there meanwhile
+	})
 }
 
 // writeAs writes a file of the store. Errors that are about the rows do not name it.
@@ -102,10 +106,11 @@ func (o *Output) staged(run string, attempt int, name string) string {
 
 var partName = regexp.MustCompile(`^part-\d+\.(parquet|arrow|(csv|tsv|jsonl)(\.gz|\.zst)?)$`)
 
-// Check rejects a directory that has anything but the output of an earlier run, complete or not.
+// Check rejects a protected path, and a directory that has anything but the output of an earlier run, complete or not.
 func (o *Output) Check(ctx context.Context) error {
-	if o.file != "" {
-		return nil
+	err := o.checkUnprotected(ctx)
+	if err != nil || o.file != "" {
+		return err
 	}
 	names, err := o.store.List(ctx, "")
 	if err != nil {
@@ -190,6 +195,9 @@ func (o *Output) commitFile(ctx context.Context, run string, attempt int, write 
 	}
 	const whole = "whole" // so that a node that is killed leaves nothing outside the staging directory
 	if err := o.write(ctx, run, attempt, whole, write); err != nil {
+		return err
+	}
+	if err := o.checkUnprotected(ctx); err != nil {
 		return err
 	}
 	return os.Rename(o.local+o.staged(run, attempt, whole), o.local+o.file)

@@ -47,7 +47,8 @@ type Options struct {
 	// for Lines, and defaultMaxBadRows for tables.
 	MaxBadRows *int64
 
-	Run string // a random name of this run, which tells its unfinished files from those of others
+	Run   string // a random name of this run, which tells its unfinished files from those of others
+	Claim Claim  `json:",omitzero"` // of a job on a cluster
 }
 
 // Result describes a complete output.
@@ -116,11 +117,14 @@ func newScorer(d *offline.Dataset, model *predict.Scorer, o Options) (s *scorer,
 	if s.kept, err = keptColumns(d, o.Format); err != nil {
 		return nil, err
 	}
-	s.chunks = d.Units(s.chunkRows())
+	s.chunks = s.units(s.chunkRows())
 	return s, s.checkNames()
 }
 
-// chunkRows returns the size of chunks, which are the row groups of Parquet. They hold about 16 MiB at most, and small
+// chunkBytes is about the most that a chunk holds.
+const chunkBytes = 16 << 20
+
+// chunkRows returns the size of chunks, which are the row groups of Parquet, for rows of average width. Small
 // datasets have several for the sake of parallelism.
 func (s *scorer) chunkRows() int64 {
 	width := int64(16 * len(s.outputFields(false)))
@@ -131,12 +135,38 @@ func (s *scorer) chunkRows() int64 {
 		}
 		width += text / s.data.Rows
 	}
-	most := min(128<<10, (16<<20)/width, max(8<<10, s.data.Rows/16))
-	rows := int64(offline.BatchRows)
+	most := min(128<<10, chunkBytes/width, max(8<<10, s.data.Rows/16))
+	rows := int64(1)
 	for 2*rows <= most {
 		rows *= 2
 	}
 	return rows
+}
+
+// units divides the rows into units of at most so many. They are smaller where kept cells could take too much memory.
+func (s *scorer) units(most int64) (units []offline.Unit) {
+	if len(s.kept) == 0 {
+		return s.data.Units(most)
+	}
+	const limit = chunkBytes * 3 / 2 // which only rows far wider than the average reach
+	m := s.data.Data().Manifest()
+	var u offline.Unit
+	var bytes int64
+	for _, split := range m.Splits {
+		width := 1 + m.Files[split.File].Bytes/max(1, int64(split.Parts)*split.Rows)
+		for left := split.Rows; left > 0; {
+			if u.Rows == most || bytes >= limit {
+				units = append(units, u)
+				u = offline.Unit{Number: len(units), First: u.First + u.Rows}
+				bytes = 0
+			}
+			rows := min(left, most-u.Rows, 1+(limit-bytes)/width)
+			u.Rows += rows
+			bytes += rows * width
+			left -= rows
+		}
+	}
+	return append(units, u)
 }
 
 // score sets dst to the predictions for a batch.

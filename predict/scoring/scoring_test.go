@@ -265,3 +265,17 @@ func TestRejected(t *testing.T) {
 		}
 	}
 }
+
+func TestChunksOfWideRowsAreSmall(t *testing.T) {
+	wide := "id,size,city\n" + strings.Repeat(strings.Repeat("x", 50_000)+",1,Oslo\n", 1000)
+	for _, narrow := range []int{0, 20_000} {
+		d, m := open(t, "homes", file(t, "wide.csv", wide+strings.Repeat("x,1,Oslo\n", narrow)), "id")
+		s, err := newScorer(d, m, Options{Format: "parquet"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if last := s.chunks[len(s.chunks)-1]; s.chunks[0].Rows > 600 || last.First+last.Rows != d.Rows {
+			t.Errorf("with %d narrow rows: %v", narrow, s.chunks)
+		}
+	}
+}

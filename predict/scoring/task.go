@@ -84,10 +84,13 @@ func (t *task) Next(ctx context.Context, last []byte, results [][]byte) (pass pl
 // finish makes the files of all units the output, unless they have to be written again.
 func (t *task) finish(ctx context.Context, state taskState, results [][]byte) (pass plan.Pass, err error) {
 	sum, files := summary{Seen: state.Guess}, []partInfo{}
-	for _, text := range results {
+	for i, text := range results {
 		var r unitResult
 		if err := json.Unmarshal(text, &r); err != nil {
 			return pass, err
+		}
+		if len(results) != len(t.units) || r.File.Rows != t.rowsOf(i) {
+			return pass, param.Errorf(param.Invalid, "the trainers divide the rows differently: run the same version of Parley on all")
 		}
 		if err := t.merge(&sum, r.Summary); err != nil {
 			return pass, err
@@ -133,9 +136,7 @@ func (t *task) Run(ctx context.Context, text []byte, unit int) ([]byte, error) {
 		return nil, param.Errorf(param.Invalid, "unit %d of the task is malformed", unit)
 	}
 	r := unitResult{File: partInfo{Name: fmt.Sprintf("part-%0*d.%s%s", max(5, len(fmt.Sprint(len(t.units)-1))), unit, t.Format, t.Compression)}}
-	for _, u := range t.units[unit] {
-		r.File.Rows += u.Rows
-	}
+	r.File.Rows = t.rowsOf(unit)
 	err := t.out.write(ctx, t.Options.Run, state.Attempt, r.File.Name, func(w io.Writer) (err error) {
 		hash, size := sha256.New(), new(byteCounter)
 		r.Summary, err = t.writeUnit(ctx, io.MultiWriter(w, hash, size), state.Guess, t.units[unit])
@@ -146,6 +147,13 @@ func (t *task) Run(ctx context.Context, text []byte, unit int) ([]byte, error) {
 		return nil, err
 	}
 	return json.Marshal(r)
+}
+
+func (t *task) rowsOf(unit int) (rows int64) {
+	for _, u := range t.units[unit] {
+		rows += u.Rows
+	}
+	return rows
 }
 
 func (t *task) writeUnit(ctx context.Context, w io.Writer, guess evidence, chunks []offline.Unit) (summary, error) {

@@ -155,7 +155,7 @@ func (s *scorer) keptFields(ctx context.Context) (fields []columnar.Field, err e
 	for i, k := range s.kept {
 		var all typeSet
 		if k.fits != nil {
-			_, err = offline.Scan(ctx, s.data, s.data.Units(offline.BatchRows), func(e *typeSet, b *offline.Batch) error {
+			_, err = offline.Scan(ctx, s.data, s.units(offline.BatchRows), func(e *typeSet, b *offline.Batch) error {
 				*e = k.observe(*e, &b.Cells.Columns[i], b.Cells.Rows)
 				return nil
 			}, func(e *typeSet) error {

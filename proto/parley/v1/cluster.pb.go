@@ -405,6 +405,7 @@ type SubmitReply struct {
 	Known         bool                   `protobuf:"varint,2,opt,name=known,proto3" json:"known,omitempty"`          // the run was submitted before
 	Beside        string                 `protobuf:"bytes,3,opt,name=beside,proto3" json:"beside,omitempty"`         // a job that is not over and has the same output; empty: there is none
 	Unwritable    string                 `protobuf:"bytes,4,opt,name=unwritable,proto3" json:"unwritable,omitempty"` // why the coordinator's node may not write the results of a job with a claim; empty: it may
+	Unseen        []string               `protobuf:"bytes,9,rep,name=unseen,proto3" json:"unseen,omitempty"`         // the inputs and the output of a job with a claim that the coordinator's node does not see
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -465,6 +466,13 @@ func (x *SubmitReply) GetUnwritable() string {
 		return x.Unwritable
 	}
 	return ""
+}
+
+func (x *SubmitReply) GetUnseen() []string {
+	if x != nil {
+		return x.Unseen
+	}
+	return nil
 }
 
 type WatchRequest struct {
@@ -2451,14 +2459,15 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\bconfined\x18\x04 \x01(\bR\bconfined\x12\x12\n" +
 	"\x04user\x18\x05 \x01(\tR\x04user\x12&\n" +
 	"\x05claim\x18\x06 \x01(\v2\x10.parley.v1.ClaimR\x05claim\x12\x18\n" +
-	"\arestart\x18\x14 \x01(\bR\arestart\"m\n" +
+	"\arestart\x18\x14 \x01(\bR\arestart\"\x85\x01\n" +
 	"\vSubmitReply\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05known\x18\x02 \x01(\bR\x05known\x12\x16\n" +
 	"\x06beside\x18\x03 \x01(\tR\x06beside\x12\x1e\n" +
 	"\n" +
 	"unwritable\x18\x04 \x01(\tR\n" +
-	"unwritable\"4\n" +
+	"unwritable\x12\x16\n" +
+	"\x06unseen\x18\t \x03(\tR\x06unseen\"4\n" +
 	"\fWatchRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04pace\x18\x02 \x01(\rR\x04pace\"\x96\x01\n" +
