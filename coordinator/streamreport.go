@@ -124,6 +124,15 @@ func (m *Machine) outgrownHead() (all []param.Warning) {
 	if names := at.Total.Changed.Added; len(names) > 0 {
 		all = append(all, param.Warningf("stream_new_columns", "these columns first appeared after the head of the stream, so the model does not use them: %s: give their types, as in data.read={%s: number}, and train with --force", strings.Join(names, ", "), names[0]))
 	}
+	if names := at.Total.Changed.Metadata; len(names) > 0 {
+		all = append(all, param.Warningf("stream_event_metadata", "the model uses these columns of Debezium's change events, "+
+			"which are not of the new row, and can leak the label: %s: ignore them in data.features, and train with --force", strings.Join(names, ", ")))
+	}
+	if names := at.Total.Changed.Encoded; len(names) > 0 {
+		all = append(all, param.Warningf("stream_encoded_decimals", "these columns look like Debezium's decimals in base64, and are not learned as numbers: %s: "+
+			"set decimal.handling.mode=double in the connector, and train with --force on the new messages; if they are no numbers, set data.read={%s: category}",
+			strings.Join(names, ", "), names[0]))
+	}
 	if names := at.Total.Changed.Lacking; len(names) > 0 {
 		all = append(all, param.Warningf("stream_missing_columns", "some files of the stream lack these columns of the model, so their values count as missing: %s", strings.Join(names, ", ")))
 	}

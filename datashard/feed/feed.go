@@ -90,7 +90,7 @@ func (f *Feed) Cut(ctx context.Context, c *streamjob.Cut) (r streamjob.Report, e
 		return streamjob.Report{}, err
 	}
 	r.Entry = &streamjob.Entry{Number: c.Number}
-	if r.Entry.Segment, err = f.source.Cut(ctx, c.From, r.Origin.End, stream.Limit{Rows: c.Rows, Bytes: c.Bytes}); err != nil || r.Entry.Segment.Empty() {
+	if r.Entry.Segment, err = f.cut(ctx, c.From, r.Origin.End, stream.Limit{Rows: c.Rows, Bytes: c.Bytes}); err != nil || r.Entry.Segment.Empty() {
 		return r, err
 	}
 	part, err := f.read(r.Entry.Segment)
@@ -127,6 +127,7 @@ func at(row plan.BadRow, place stream.Place) plan.BadRow {
 
 // read reads and scans a segment.
 func (f *Feed) read(s stream.Segment) (*Part, error) {
+	s.Layout = layoutOf(f.format.head)
 	data, err := f.source.Read(f.ctx, s)
 	if err != nil {
 		return nil, err

@@ -8,11 +8,13 @@ import (
 	"strings"
 
 	"parley/datashard"
+	"parley/datashard/lake/avro"
 	"parley/datashard/stream"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/segment"
 	"parley/internal/streamjob"
 )
 
@@ -27,7 +29,7 @@ func (f *Feed) Head(ctx context.Context, j *job.Job, order *streamjob.Fit, sampl
 	}
 	data := new(stream.Data)
 	defer data.Close() // read only
-	h := headFit{ctx: ctx, feed: f, data: data, source: lenient(sourceOf(j.Data.Train, j, true))}
+	h := headFit{ctx: ctx, feed: f, data: data, source: lenient(sourceOf(j.Data.Train, j, true)), layout: firstLayout(j)}
 	defer h.close()
 	err = h.gather(&r)
 	if err != nil || r.Entry.Rows == 0 {
@@ -36,8 +38,13 @@ func (f *Feed) Head(ctx context.Context, j *job.Job, order *streamjob.Fit, sampl
 	if last := r.Entry.Segment; r.Entry.Rows < order.MinRows && (last.Empty() || last.Lag.CaughtUp()) {
 		return r, nil
 	}
-	m, err := h.fit(j)
+	err = h.settleLayout(j, r.Origin)
+	if err != nil {
+		return r, err
+	}
+	m, err := h.fitRows(j)
 	if err == nil {
+		m.Layout = h.layout
 		err = sample(h.dataset, m)
 	}
 	if err != nil {
@@ -53,9 +60,10 @@ func (f *Feed) Head(ctx context.Context, j *job.Job, order *streamjob.Fit, sampl
 // emptyColumns warns of the columns that get no feature because the head has no value of theirs.
 func emptyColumns(m *plan.Manifest, spec *feature.Spec) []param.Warning {
 	var names []string
+	isMetadata := eventMetadata(m.Names)
 	for _, text := range m.Decisions {
 		var d feature.Decision
-		if json.Unmarshal(text, &d) == nil && d.As == feature.AsIgnored && d.Rows > 0 && d.Missing == d.Rows && spec.Automatic() && spec.Read[d.Column] == feature.Undecided {
+		if json.Unmarshal(text, &d) == nil && d.As == feature.AsIgnored && d.Rows > 0 && d.Missing == d.Rows && spec.Automatic() && spec.Read[d.Column] == feature.Undecided && !isMetadata(d.Column) {
 			names = append(names, d.Column)
 		}
 	}
@@ -98,6 +106,8 @@ type headFit struct {
 	data    *stream.Data
 	source  datashard.Source
 	dataset *datashard.Dataset // the one that was listed last
+	layout  segment.Layout
+	schemas []*avro.Schema // of the messages
 }
 
 func (h *headFit) close() {

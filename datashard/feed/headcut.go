@@ -38,7 +38,7 @@ func (h *headFit) cut(r *streamjob.Report) error {
 	o := &r.Origin
 	o.HeadRest = nil
 	for at := *o.Start; !h.complete(r.Entry); {
-		s, err := h.feed.source.Cut(h.ctx, at, o.End, stream.Limit{Rows: HeadRows - r.Entry.Rows})
+		s, err := h.feed.cut(h.ctx, at, o.End, stream.Limit{Rows: HeadRows - r.Entry.Rows})
 		if err != nil {
 			return err
 		}
@@ -76,6 +76,7 @@ func (h *headFit) complete(e *streamjob.Entry) bool {
 // add reads a segment, and keeps it if it has rows.
 func (h *headFit) add(r *streamjob.Report, s stream.Segment) (rows int64, err error) {
 	r.Entry.Segment = s
+	s.Layout = h.layout
 	data, err := h.feed.source.Read(h.ctx, s)
 	if err != nil {
 		return 0, err
@@ -92,6 +93,7 @@ func (h *headFit) add(r *streamjob.Report, s stream.Segment) (rows int64, err er
 		return 0, data.Explain(err)
 	}
 	r.Entry.Rows += rows
+	h.schemas = append(h.schemas, data.Schemas...)
 	h.data.Append(data)
 	return rows, nil
 }

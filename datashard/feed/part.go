@@ -115,6 +115,7 @@ func (p *Part) scan(ctx context.Context, open func(datashard.Source) (*datashard
 func (p *Part) changes() (c streamjob.Changes) {
 	if p.rows > 0 {
 		c.Added, c.Lacking = p.dataset.Unlike()
+		p.findMisread(&c)
 	}
 	return c.With(streamjob.Changes{})
 }

@@ -13,6 +13,7 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/lake"
+	"parley/datashard/lake/avro"
 	"parley/internal/param"
 )
 
@@ -21,6 +22,10 @@ type Data struct {
 	// Rejected are the messages that cannot be one row of their format, in order. They are not in the
 	// dataset, and count as its bad rows do.
 	Rejected []Rejected
+	// Schemas are those that Avro messages were written with, in the order of first sight.
+	Schemas []*avro.Schema
+	// Encoded are the columns of messages that look like decimals in base64.
+	Encoded []string
 
 	name, format string
 	files        datashard.Selection

@@ -47,6 +47,7 @@ func openKafka(c Config) (Source, error) {
 	if k.codec, err = newMessageCodec(c, u.name, u.options.Get("registry"), "partition %s, offset %s"); err != nil {
 		return nil, err
 	}
+	k.codec.subject = u.topic + "-value"
 	err = k.newClient()
 	if err != nil {
 		return nil, err

@@ -50,7 +50,7 @@ func (k *kafka) Read(ctx context.Context, s Segment) (*Data, error) {
 	for i, r := range reads {
 		messages[i] = r.messages
 	}
-	return k.codec.encode(ctx, s.Ranges, messages)
+	return k.codec.encode(ctx, s, messages)
 }
 
 // fetchAll reads ranges of the topic with a state to their ends. t is nil if it is not described yet.
@@ -198,7 +198,7 @@ func (k *kafka) receive(r *partitionRead, response *kmsg.FetchResponseTopicParti
 		if record.Offset >= r.end || record.Value == nil {
 			continue
 		}
-		r.messages = append(r.messages, message{value: record.Value, offset: record.Offset})
+		r.messages = append(r.messages, message{value: record.Value, offset: record.Offset, schemaID: schemaHeader(record)})
 		r.size += int64(len(record.Value))
 		if r.limit.Rows > 0 && (int64(len(r.messages)) >= r.limit.Rows || r.size >= r.limit.Bytes) {
 			r.end = record.Offset + 1
@@ -208,5 +208,15 @@ func (k *kafka) receive(r *partitionRead, response *kmsg.FetchResponseTopicParti
 		k.offsetBytes.Store(math.Float64bits(float64(len(response.RecordBatches)) / float64(next-r.next)))
 	}
 	r.next = next
+	return nil
+}
+
+// schemaHeader returns the header in which Confluent's serializers can put the ID of the schema, or nil.
+func schemaHeader(record *kgo.Record) *[]byte {
+	for _, header := range slices.Backward(record.Headers) {
+		if header.Key == "__value_schema_id" {
+			return new(header.Value)
+		}
+	}
 	return nil
 }

@@ -160,7 +160,7 @@ func (k *kinesis) Read(ctx context.Context, s Segment) (*Data, error) {
 	if err != nil {
 		return nil, err
 	}
-	return k.codec.encode(ctx, s.Ranges, messages)
+	return k.codec.encode(ctx, s, messages)
 }
 
 func (k *kinesis) readRange(ctx context.Context, r Range) (messages []message, err error) {

@@ -19,7 +19,8 @@ import (
 type message struct {
 	value    []byte
 	offset   int64
-	sequence string // of Kinesis, in place of the offset
+	sequence string  // of Kinesis, in place of the offset
+	schemaID *[]byte // from a header of Kafka; a pointer, since few messages have one
 }
 
 // messageFormats are the formats in which a message can be a row.
@@ -32,6 +33,7 @@ type messageCodec struct {
 	header   []byte // the row of column names, which some producers send with a file's rows
 	comma    byte   // of csv and tsv
 	registry *registry
+	subject  string // under which the registry has the schemas by default, if that is known
 	// describe is the format of a place, given its partition and offset.
 	describe string
 }
@@ -73,7 +75,7 @@ const interleaved = 64
 
 // encode returns the data of a segment, given the messages of each range. It interleaves the ranges, since
 // a producer may partition by something that predicts the label.
-func (m *messageCodec) encode(ctx context.Context, ranges []Range, messages [][]message) (*Data, error) {
+func (m *messageCodec) encode(ctx context.Context, s Segment, messages [][]message) (*Data, error) {
 	count, size := 0, 0
 	for _, some := range messages {
 		for _, one := range some {
@@ -81,7 +83,7 @@ func (m *messageCodec) encode(ctx context.Context, ranges []Range, messages [][]
 		}
 		count += len(some)
 	}
-	f := m.newFile(ranges, count, size)
+	f := m.newFile(s, count, size)
 	for turn, turns := 0, count/interleaved+1; turn < turns; turn++ {
 		for i, some := range messages {
 			for j := len(some) * turn / turns; j < len(some)*(turn+1)/turns; j++ {
@@ -94,17 +96,21 @@ func (m *messageCodec) encode(ctx context.Context, ranges []Range, messages [][]
 	if len(f.rows) > 0 {
 		f.data.add(newSection(m.name, bytes.NewReader(f.text), int64(len(f.text))), f.placeOf)
 	}
+	if f.data.format == "jsonl" {
+		f.data.Encoded = encodedColumns(f.text)
+	}
 	return f.data, nil
 }
 
 // messageFile is the text that messages are appended to.
 type messageFile struct {
 	*messageCodec
-	data  *Data
-	text  []byte
-	lines int64
+	data    *Data
+	text    []byte
+	lines   int64
+	segment Segment
+	schemas map[string]writerSchema // by ID, as messages have it
 	// These say where each row came from. Only Kinesis has sequences.
-	ranges    []Range
 	rows      []messageRow
 	sequences []string
 }
@@ -112,12 +118,13 @@ type messageFile struct {
 // messageRow has no pointers, since the garbage collector would scan them for as long as the segment is in use.
 type messageRow struct {
 	line, offset int64
-	from         int // in ranges
+	from         int // in the segment's ranges
 }
 
 // newFile begins the text so that datashard takes no message for a header or for the magic number of a file type.
-func (m *messageCodec) newFile(ranges []Range, count, size int) *messageFile {
-	f := &messageFile{messageCodec: m, ranges: ranges, data: &Data{name: m.name, format: m.format}, text: make([]byte, 0, size+64), rows: make([]messageRow, 0, count)}
+func (m *messageCodec) newFile(s Segment, count, size int) *messageFile {
+	f := &messageFile{messageCodec: m, segment: s, schemas: map[string]writerSchema{},
+		data: &Data{name: m.name, format: m.format}, text: make([]byte, 0, size+64), rows: make([]messageRow, 0, count)}
 	switch m.format {
 	case "csv", "tsv":
 		f.text, f.lines = fmt.Appendf(f.text, "sep=%c\n", m.comma), 1
@@ -138,7 +145,7 @@ func (f *messageFile) placeOf(line int64) Place {
 	if f.sequences != nil {
 		m.sequence = f.sequences[i]
 	}
-	return f.place(f.ranges[f.rows[i].from].Partition, &m)
+	return f.place(f.segment.Ranges[f.rows[i].from].Partition, &m)
 }
 
 // add appends a message as a row, or rejects it.
@@ -146,7 +153,8 @@ func (f *messageFile) add(ctx context.Context, from int, m *message) (err error)
 	value, reason := m.value, ""
 	if f.registry != nil {
 		var text []byte
-		if text, reason, err = f.registry.toJSON(ctx, value); err != nil {
+		text, reason, err = f.avroToJSON(ctx, m)
+		if err != nil {
 			return err
 		} else if reason == "" {
 			value = text
@@ -155,11 +163,18 @@ func (f *messageFile) add(ctx context.Context, from int, m *message) (err error)
 	if value = f.trim(value); f.header != nil && bytes.Equal(value, f.header) {
 		return nil
 	}
+	if reason == "" && f.segment.Rules > 0 && f.segment.Layout.Connect && f.data.format == "jsonl" {
+		var isRow bool
+		value, isRow = fromConnect(value)
+		if !isRow {
+			return nil
+		}
+	}
 	if reason == "" {
 		reason = f.check(value)
 	}
 	if reason != "" {
-		f.data.Rejected = append(f.data.Rejected, Rejected{Place: f.place(f.ranges[from].Partition, m), Reason: reason, Text: excerpt(value)})
+		f.data.Rejected = append(f.data.Rejected, Rejected{Place: f.place(f.segment.Ranges[from].Partition, m), Reason: reason, Text: excerpt(value)})
 		return nil
 	}
 	f.lines++

@@ -26,11 +26,14 @@ func encodeMessages(t *testing.T, c Config, registry string, values ...string) (
 		return nil, err
 	}
 	defer codec.close()
+	if codec.registry != nil {
+		codec.registry.timeout = 0 // no retries
+	}
 	var messages []message
 	for i, v := range values {
 		messages = append(messages, message{value: []byte(v), offset: 100 + int64(i)})
 	}
-	return codec.encode(t.Context(), []Range{{Partition: "7"}}, [][]message{messages})
+	return codec.encode(t.Context(), Segment{Ranges: []Range{{Partition: "7"}}}, [][]message{messages})
 }
 
 // outcomes returns OFFSET=CELL for each row, and OFFSET! for each rejected message.
@@ -120,9 +123,7 @@ func TestAvroMessages(t *testing.T) {
 	if diff := cmp.Diff([]string{"100=5", "101=6", "102!", "103!", "104!", "105!"}, outcomes(t, data, nil, "id")); diff != "" {
 		t.Error(diff)
 	}
-	_, err := encodeMessages(t, c, url, id+"\x04")
-	wantError(t, err, param.Invalid, "is a PROTOBUF schema")
-	_, err = encodeMessages(t, c, server.URL, id+"\x01")
+	_, err := encodeMessages(t, c, server.URL, id+"\x01")
 	wantError(t, err, param.Invalid, "denies access")
 	_, err = encodeMessages(t, c, url, id+"\x05")
 	wantError(t, err, param.Retryable, "the schema registry "+server.URL+" is unavailable")

@@ -18,6 +18,7 @@ import (
 	"parley/internal/batch"
 	"parley/internal/param"
 	"parley/internal/scaling"
+	"parley/internal/segment"
 )
 
 // Manifest describes a dataset, as it was found in its files. It does not depend on
@@ -96,6 +97,8 @@ type Manifest struct {
 	Baseline json.RawMessage `json:",omitempty"`
 	// Fields are the features, by their columns, ascending; nil where nobody knows.
 	Fields []batch.Field `json:",omitempty"`
+	// Layout is zero unless this is the head of a stream.
+	Layout segment.Layout `json:",omitzero"`
 	// Earlier is nil without a warm start.
 	Earlier *WarmStartInfo `json:",omitempty"`
 	// Bad are the positions of the rows that are quarantined, ascending: they keep

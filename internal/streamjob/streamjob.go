@@ -24,9 +24,11 @@ type Entry struct {
 
 // Changes are the columns by which some rows differ from the head of their stream.
 type Changes struct {
-	Added   []string `json:",omitempty"` // the model does not use them
-	Lacking []string `json:",omitempty"` // the model uses them
-	Clipped []string `json:",omitempty"` // they had no scale in the head, and have values beyond their limits
+	Added    []string `json:",omitempty"` // the model does not use them
+	Lacking  []string `json:",omitempty"` // the model uses them
+	Clipped  []string `json:",omitempty"` // they had no scale in the head, and have values beyond their limits
+	Metadata []string `json:",omitempty"` // the model uses them, but they describe change events
+	Encoded  []string `json:",omitempty"` // they look like decimals in base64
 }
 
 // With returns the union of both, sorted, with a bounded number of columns.
@@ -36,7 +38,8 @@ func (c Changes) With(more Changes) Changes {
 		all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 		return all[:min(len(all), most)]
 	}
-	return Changes{union(c.Added, more.Added), union(c.Lacking, more.Lacking), union(c.Clipped, more.Clipped)}
+	return Changes{union(c.Added, more.Added), union(c.Lacking, more.Lacking), union(c.Clipped, more.Clipped),
+		union(c.Metadata, more.Metadata), union(c.Encoded, more.Encoded)}
 }
 
 // Order asks a node for one thing. A Report with its Ticket is the response, except to Prefetch and Step.

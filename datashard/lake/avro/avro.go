@@ -123,13 +123,17 @@ type schema struct {
 	symbols  []string  // of an enum
 	logical  string    // the logical type, if any
 	scale    int       // of a decimal
+	typeName string    // without its namespace
+	constant []byte    // the JSON of a default, which takes no bytes
 }
 
 // field is a field of a record type.
 type field struct {
-	id   int
-	name string
-	keep bool
+	id       int
+	name     string
+	keep     bool
+	aliases  []string
+	fallback any // the default
 	*schema
 }
 
@@ -189,7 +193,8 @@ func (p *parser) schema(tree any, depth int) *schema {
 				f, _ := tree.(map[string]any)
 				id, ok := f["field-id"].(float64)
 				name, _ := f["name"].(string)
-				s.fields = append(s.fields, field{int(id), name, ok && p.want(int(id)), p.schema(f["type"], depth+1)})
+				s.fields = append(s.fields, field{id: int(id), name: name, keep: ok && p.want(int(id)),
+					aliases: stringsOf(f["aliases"]), fallback: f["default"], schema: p.schema(f["type"], depth+1)})
 			}
 		case "array":
 			s.items = p.schema(t["items"], depth+1)
@@ -220,6 +225,7 @@ func (p *parser) enter(s *schema, name string, namespace any) (leave func()) {
 		space = outer
 	}
 	name = p.fullName(name, space)
+	s.typeName = name[strings.LastIndexByte(name, '.')+1:]
 	p.space = name[:max(0, strings.LastIndexByte(name, '.'))]
 	return func() { p.named[name], p.space = s, outer }
 }
@@ -230,11 +236,16 @@ func (s *schema) annotate(t map[string]any) {
 	scale, _ := t["scale"].(float64)
 	s.size, s.scale = int(size), int(scale)
 	s.logical, _ = t["logicalType"].(string)
-	symbols, _ := t["symbols"].([]any)
-	for _, symbol := range symbols {
-		text, _ := symbol.(string)
-		s.symbols = append(s.symbols, text)
+	s.symbols = stringsOf(t["symbols"])
+}
+
+func stringsOf(list any) (all []string) {
+	items, _ := list.([]any)
+	for _, item := range items {
+		text, _ := item.(string)
+		all = append(all, text)
 	}
+	return all
 }
 
 // decoder reads values, zeros after the end of the data.

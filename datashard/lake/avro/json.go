@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
+	"fmt"
 	"math"
 	"math/big"
 	"strconv"
@@ -52,6 +53,8 @@ func (d *decoder) json(dst []byte, s *schema) []byte {
 		return dst
 	}
 	switch s.kind {
+	case "constant":
+		return append(dst, s.constant...)
 	case "boolean":
 		b := d.bytes(1)
 		d.short = d.short || b[0] > 1
@@ -146,16 +149,30 @@ func appendFloat(dst []byte, x float64, bits int) []byte {
 }
 
 func appendBytes(dst, b []byte, s *schema) []byte {
-	const longestDecimal = 64
-	if s.logical != "decimal" || len(b) > longestDecimal || s.scale < 0 || s.scale > 3*longestDecimal {
-		return append(base64.StdEncoding.AppendEncode(append(dst, '"'), b), '"')
+	if s.logical == "decimal" && s.scale >= 0 {
+		number, ok := AppendDecimal(dst, b, s.scale)
+		if ok {
+			return number
+		}
+	}
+	return append(base64.StdEncoding.AppendEncode(append(dst, '"'), b), '"')
+}
+
+// AppendDecimal appends the big-endian integer b times 10^-scale, unless it has hundreds of digits.
+func AppendDecimal(dst, b []byte, scale int) (_ []byte, ok bool) {
+	const longest = 64
+	if len(b) > longest || scale > 3*longest || scale < -3*longest {
+		return dst, false
 	}
 	n := new(big.Int).SetBytes(b)
 	if len(b) > 0 && b[0] >= 0x80 { // two's complement
 		n.Sub(n, new(big.Int).Lsh(big.NewInt(1), uint(8*len(b))))
 	}
-	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(s.scale)), nil)
-	return append(dst, new(big.Rat).SetFrac(n, unit).FloatString(s.scale)...)
+	if scale < 0 {
+		return fmt.Appendf(dst, "%de%d", n, -scale), true
+	}
+	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(scale)), nil)
+	return append(dst, new(big.Rat).SetFrac(n, unit).FloatString(scale)...), true
 }
 
 func appendString(dst, text []byte) []byte {

@@ -1,0 +1,155 @@
+package feed
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"strings"
+
+	"parley/datashard/lake/avro"
+	"parley/datashard/stream"
+	"parley/internal/datastats"
+	"parley/internal/feature"
+	"parley/internal/job"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/segment"
+	"parley/internal/streamjob"
+)
+
+// cut cuts a segment that is read with the layout of its stream.
+func (f *Feed) cut(ctx context.Context, from stream.Position, until *stream.Position, limit stream.Limit) (stream.Segment, error) {
+	s, err := f.source.Cut(ctx, from, until, limit)
+	s.Rules = 1
+	return s, err
+}
+
+// firstLayout returns the layout with which the head is read at first. A job that predicts the kind of a change
+// needs all events as they are.
+func firstLayout(j *job.Job) segment.Layout {
+	label := strings.TrimPrefix(labelOf(j), "payload.")
+	return segment.Layout{Connect: label != "op" && !strings.HasPrefix(label, "__") && !strings.HasPrefix(label, "before.")}
+}
+
+func labelOf(j *job.Job) string {
+	if j.Data.Label == nil {
+		return ""
+	}
+	return j.Data.Label.Column
+}
+
+// settleLayout merges the Avro schemas of the head, and reads the head again if that may change its rows.
+func (h *headFit) settleLayout(j *job.Job, origin streamjob.Origin) error {
+	h.layout.Connect = h.layout.Connect && origin.Head.Rules > 0
+	h.layout.Records = avro.Merge(h.schemas)
+	changes := false
+	for prefix, fields := range h.layout.Records {
+		for i := range fields {
+			f := &fields[i]
+			used := slices.IndexFunc(f.Aliases, func(alias string) bool { return namesColumn(j, prefix+alias) })
+			if used >= 0 && namesColumn(j, prefix+f.Name) {
+				f.Aliases = nil
+			} else if used >= 0 {
+				f.Name, f.Aliases[used] = f.Aliases[used], f.Name
+			}
+			if strings.HasPrefix(labelOf(j)+".", prefix+f.Name+".") { // a message without a label gets none
+				f.Default = nil
+			}
+			changes = changes || len(f.Aliases) > 0 || f.Default != nil && len(h.schemas) > 1
+		}
+	}
+	if !changes {
+		return nil
+	}
+	*h.data = stream.Data{} // messages have no files to close
+	return h.gather(&streamjob.Report{Origin: origin})
+}
+
+// namesColumn reports whether a job refers to a column in any way.
+func namesColumn(j *job.Job, name string) bool {
+	spec := datastats.SpecFor(j)
+	listed := slices.ContainsFunc(spec.Features, func(f job.Feature) bool { return slices.Contains(f.Columns(), name) })
+	inWhere := regexp.MustCompile(`\b` + regexp.QuoteMeta(name) + `\b`).MatchString(j.Data.Train.Where)
+	return listed || inWhere || spec.Mentions(name) || slices.Contains(j.Data.Train.Select, name)
+}
+
+// layoutOf returns the layout of a stream. One that 225cd29 has begun has its columns for a reader schema.
+func layoutOf(head *plan.Manifest) segment.Layout {
+	layout := head.Layout
+	if len(layout.Records) > 0 || head.Sparse {
+		return layout
+	}
+	layout.Records = map[string][]segment.Field{}
+	for _, column := range head.Names {
+		prefix := ""
+		for name := range strings.SplitSeq(column, ".") {
+			layout.Records[prefix] = append(layout.Records[prefix], segment.Field{Name: name})
+			prefix += name + "."
+		}
+	}
+	return layout
+}
+
+// eventMetadata returns the test for the columns of Debezium's events that are not of the changed row, given the
+// columns of the head. It is false for all columns of other streams.
+func eventMetadata(columns []string) func(column string) bool {
+	has := func(prefix string) bool {
+		return slices.ContainsFunc(columns, func(name string) bool { return strings.HasPrefix(name, prefix) })
+	}
+	for _, event := range []string{"", "payload."} {
+		switch {
+		case slices.Contains(columns, event+"op") && has(event+"after.") && (has(event+"source.") || has(event+"before")):
+			return func(column string) bool { return !strings.HasPrefix(column, event+"after.") }
+		case slices.Contains(columns, event+"__deleted") || slices.Contains(columns, event+"__op"):
+			return func(column string) bool {
+				return !strings.HasPrefix(column, event) || strings.HasPrefix(column, event+"__")
+			}
+		}
+	}
+	return func(string) bool { return false }
+}
+
+// fitRows is fit without the metadata of change events, unless the job asks for it. The row before an update has
+// the label, and new rows have none of these columns.
+func (h *headFit) fitRows(j *job.Job) (*plan.Manifest, error) {
+	m, err := h.fit(j)
+	spec := &h.source.Spec
+	if err != nil || !h.layout.Connect || !spec.Automatic() {
+		return m, err
+	}
+	isMetadata := eventMetadata(m.Names)
+	ignored := slices.DeleteFunc(slices.Clone(m.Names), func(name string) bool { return !isMetadata(name) || spec.Mentions(name) })
+	if len(ignored) == 0 || labelOf(j) != "" && isMetadata(labelOf(j)) {
+		return m, nil
+	}
+	spec.Features = append(slices.Clip(spec.Features), job.Feature{Ignore: ignored[0], More: ignored[1:]})
+	m, err = h.fit(j)
+	if err == nil {
+		m.Warnings = append(m.Warnings, param.Warningf("stream_change_events", "the stream has Debezium's change events: "+
+			"each insert and update is a row, deletes are not learned, and %d columns that are not of the new row are ignored, such as %s",
+			len(ignored), strings.Join(ignored[:min(len(ignored), 8)], ", ")))
+	}
+	return m, err
+}
+
+// findMisread notes the columns of change events that the model learns wrongly, unless the job has asked for that.
+func (p *Part) findMisread(c *streamjob.Changes) {
+	if p.format.head.Transform == nil {
+		return
+	}
+	spec := datastats.SpecFor(p.format.job)
+	isMetadata := eventMetadata(p.format.head.Names)
+	inputs := p.dataset.Transform().Inputs()
+	c.Added = slices.DeleteFunc(c.Added, isMetadata)
+	for _, in := range inputs {
+		if isMetadata(in.Name) && !spec.Mentions(in.Name) {
+			c.Metadata = append(c.Metadata, in.Name)
+		}
+	}
+	for _, name := range p.data.Encoded {
+		used := slices.ContainsFunc(inputs, func(in feature.Input) bool { return in.Name == name })
+		if (used || spec.Automatic() && !isMetadata(name)) && !namesColumn(p.format.job, name) {
+			c.Encoded = append(c.Encoded, name)
+		}
+	}
+}
