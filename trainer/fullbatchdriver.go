@@ -5,16 +5,15 @@ import (
 	"runtime"
 	"sync"
 
-	"golang.org/x/sync/errgroup"
-
 	"parley/internal/exchange"
+	"parley/internal/panics"
 	"parley/internal/param"
 )
 
 // fullBatchDriver drives the FullBatchGroup of a host until it has no members.
 type fullBatchDriver struct {
 	host    *Host
-	method  FullBatch
+	method  func() FullBatch // made on first use, without the host's lock, which Status needs
 	group   *FullBatchGroup
 	runs    map[param.Worker]*activeWorker // of the members
 	replies chan exchange.Reply
@@ -33,8 +32,9 @@ type pendingMember struct {
 func (h *Host) joinLocked(m GroupMember, r *activeWorker) {
 	t := h.mu.together
 	if t == nil {
-		t = &fullBatchDriver{host: h, method: h.config.FullBatch(h), group: NewFullBatchGroup(h.config.Plan.Job.Run.Workers, h.ranges, h.config.Pulled), runs: map[param.Worker]*activeWorker{},
+		t = &fullBatchDriver{host: h, group: NewFullBatchGroup(h.config.Plan.Job.Run.Workers, h.ranges, h.config.Pulled), runs: map[param.Worker]*activeWorker{},
 			replies: make(chan exchange.Reply, 2*len(h.config.Plan.Ranges)), wakeup: make(chan struct{}, 1)}
+		t.method = sync.OnceValue(func() FullBatch { return h.config.FullBatch(h) })
 		h.mu.together = t
 		ctx, cancel := context.WithCancel(context.WithoutCancel(r.ctx)) // members have their own
 		h.group.Go(func() { defer cancel(); t.work(ctx) })
@@ -43,7 +43,7 @@ func (h *Host) joinLocked(m GroupMember, r *activeWorker) {
 	t.joins = append(t.joins, j)
 	r.clock.start()
 	h.group.Go(func() {
-		err := t.method.Prepare(r)
+		err := h.group.Do(func() error { return t.method().Prepare(r) })
 		r.clock.lap(reading)
 		j.ready <- err // from here on the group has the run
 	})
@@ -67,7 +67,7 @@ func (t *fullBatchDriver) work(ctx context.Context) {
 		present, ended := t.group.Present()
 		over, err := ended, error(nil)
 		if !ended {
-			over, err = t.method.Read(t.group.Front())
+			t.host.compute(func() { over, err = t.method().Read(t.group.Front()) })
 		}
 		switch {
 		case err != nil:
@@ -145,7 +145,7 @@ func (t *fullBatchDriver) pull(ctx context.Context) bool {
 		if last {
 			return t.host.ranges.None()
 		}
-		keys := t.method.Keys(round)
+		keys := t.method().Keys(round)
 		if t.host.admitFullBatch(int64(keys.keys())) != nil {
 			return t.host.ranges.None()
 		}
@@ -220,7 +220,7 @@ func (t *fullBatchDriver) send(ctx context.Context, requests []*exchange.Request
 // cores, and pushes the sum. If one fails the others do the round again without it.
 func (t *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember) {
 	var sum sync.Mutex
-	var group errgroup.Group
+	group := panics.NewGroup()
 	group.SetLimit(runtime.GOMAXPROCS(0))
 	failures := make([]error, len(present))
 	runs := make([]*activeWorker, len(present))
@@ -229,7 +229,7 @@ func (t *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember
 	}
 	for i, m := range present {
 		group.Go(func() error {
-			x, err := t.method.Contribute(runs[i])
+			x, err := t.method().Contribute(runs[i])
 			for _, r := range runs { // those that wait for a core, or for the others, are not stalled
 				r.ticks.Add(1)
 			}

@@ -9,12 +9,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"parley/internal/batch"
 	"parley/internal/exchange"
 	"parley/internal/kind"
 	"parley/internal/metric"
+	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/scaling"
@@ -43,6 +42,8 @@ type Config struct {
 	// Report is told what became of workers and evaluations, from their
 	// goroutines. It must not block for long.
 	Report func(Outcome)
+	// OnPanic gets the panics of workers, and has to cancel all assignments. If it is nil, Close continues them.
+	OnPanic func(*panics.Panic)
 }
 
 // Outcome is what a Host reports: a worker whose assignment has ended, or a unit that was
@@ -80,8 +81,9 @@ type Host struct {
 	states   BufferPool[float32] // of what workers pull and push
 	memory   memoryBudget
 	ranges   *Partitioner
-	unseen   bool // the test data has classes that the model has not
-	group    sync.WaitGroup
+	unseen   bool         // the test data has classes that the model has not
+	busy     atomic.Int32 // computations in progress
+	group    panics.WaitGroup
 	mu       struct {
 		sync.Mutex
 		workers  map[param.Worker]*activeWorker
@@ -91,7 +93,7 @@ type Host struct {
 
 // activeWorker is the host's handle on a running worker. It implements Assignment.
 type activeWorker struct {
-	config  *Config
+	host    *Host
 	worker  param.Worker
 	ctx     context.Context // of the assignment
 	term    param.Term
@@ -120,6 +122,7 @@ func NewHost(config Config) *Host {
 	h.blocks = &blockPool{limit: h.blockLimit(h.batchBytes(h.maxBatchKeys()))} // until a batch is known
 	h.raw, h.config.Train = h.forTraining(config.Train)
 	h.unseen = config.Plan.UnseenClasses(config.Held) != nil
+	h.group.OnPanic = config.OnPanic
 	h.mu.workers = map[param.Worker]*activeWorker{}
 	return h
 }
@@ -146,7 +149,7 @@ func (h *Host) Assign(ctx context.Context, w param.Worker, term param.Term, star
 		old.cancel()
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	r := &activeWorker{config: &h.config, worker: w, ctx: ctx, term: term, cancel: cancel, clock: phaseTimer{now: h.config.Now}}
+	r := &activeWorker{host: h, worker: w, ctx: ctx, term: term, cancel: cancel, clock: phaseTimer{now: h.config.Now}}
 	r.round.Store(uint64(start))
 	h.mu.workers[w] = r
 	until = min(until, h.config.Plan.Rounds)
@@ -203,6 +206,16 @@ func (h *Host) Status() []WorkerStatus {
 	return out
 }
 
+// Computing reports whether a worker is in a computation now.
+func (h *Host) Computing() bool { return h.busy.Load() > 0 }
+
+// compute runs a computation that waits for no I/O. It is no stall, however long it takes.
+func (h *Host) compute(f func()) {
+	h.busy.Add(1)
+	defer h.busy.Add(-1)
+	f()
+}
+
 // work runs a worker to its end and reports it.
 func (h *Host) work(ctx context.Context, w param.Worker, r *activeWorker, batches *batchPrefetcher, start, until param.Round) {
 	s := &minibatchLoop{host: h, run: r, until: until, batches: batches,
@@ -210,10 +223,10 @@ func (h *Host) work(ctx context.Context, w param.Worker, r *activeWorker, batche
 	s.worker.buffers = &h.states
 	// As many replies as a worker can have open: a push and a pull to each range.
 	s.replies = make(chan exchange.Reply, 2*len(h.config.Plan.Ranges))
+	defer batches.close()
 	r.clock.start()
 	released, err := s.rounds(ctx)
 	h.finish(r, Outcome{Worker: w, Term: r.term, Round: s.worker.Round(), Released: released, Err: err})
-	s.batches.close()
 }
 
 // finish ends an assignment and reports what became of it, unless it was cancelled.
@@ -238,7 +251,7 @@ func (h *Host) Evaluate(ctx context.Context, units []plan.Unit) error {
 	if err != nil {
 		return err
 	}
-	group, ctx := errgroup.WithContext(ctx)
+	group, ctx := panics.WithContext(ctx)
 	group.SetLimit(runtime.GOMAXPROCS(0))
 	for _, u := range units {
 		group.Go(func() error {

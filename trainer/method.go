@@ -42,7 +42,7 @@ func (r *activeWorker) Worker() param.Worker { return r.worker }
 func (r *activeWorker) Context() context.Context { return r.ctx }
 
 func (r *activeWorker) Load(id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
-	rows, err := r.config.Train.Load(r.ctx, id, spare)
+	rows, err := r.host.config.Train.Load(r.ctx, id, spare)
 	if err != nil {
 		return nil, fmt.Errorf("load data shard %d: %w", id, err)
 	}
@@ -52,7 +52,7 @@ func (r *activeWorker) Load(id param.ShardID, spare *batch.RowBuffer) (*batch.CS
 }
 
 func (r *activeWorker) Compute(f func()) {
-	r.config.Slow(f)
+	r.host.config.Slow(func() { r.host.compute(f) })
 	r.clock.lap(computing)
 	r.ticks.Add(1)
 }

@@ -89,7 +89,9 @@ func (s *minibatchLoop) round(ctx context.Context, block *batch.Block) (stopped 
 	scaling.AddOffsets(state[:len(state)/slots])
 	var change []float32
 	var loss float64
-	s.host.config.Slow(func() { change, loss = s.host.config.Model.(Learner).Learn(block, state) })
+	s.host.config.Slow(func() {
+		s.host.compute(func() { change, loss = s.host.config.Model.(Learner).Learn(block, state) })
+	})
 	s.run.ticks.Add(1)
 	if p := s.host.config.Plan; !p.Layers.ClipsSums(p.Job) {
 		clip(change, block.Rows(), p.Job.Optimizer.ClipNorm)

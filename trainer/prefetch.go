@@ -36,7 +36,9 @@ func (b *batchPrefetcher) request(ctx context.Context, round param.Round) <-chan
 		lease := b.host.blocks.lease(round, b.feed.worker)
 		ctx, b.cancel = context.WithCancel(ctx)
 		b.ahead = lease
-		go func() { b.ended <- b.build(ctx, lease) }()
+		go func() {
+			b.ended <- b.host.group.Do(func() error { return b.build(ctx, lease) })
+		}()
 	}
 	return b.ahead.granted
 }

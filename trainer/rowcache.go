@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"parley/internal/batch"
+	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -114,7 +115,7 @@ func (a *hostRowCache) partition() (keys *ColumnPartition, news bool) {
 	if a.host.admitFullBatch(used) != nil { // the driver ends the workers
 		return a.host.ranges.None(), true
 	}
-	var group sync.WaitGroup
+	var group panics.WaitGroup
 	for _, o := range a.mu.workers {
 		group.Go(o.place)
 	}

@@ -195,7 +195,7 @@ func runAgent(ctx context.Context, o agentOptions) error {
 		if err := notifySystemd("STOPPING=1"); err != nil {
 			logger.Warn("cannot notify systemd that the node is draining", "error", err)
 		}
-		drain(n)
+		n.Drain(ctx) // a second signal exits without waiting for it
 		cancel()
 	})
 	defer drained()
@@ -206,16 +206,6 @@ func runAgent(ctx context.Context, o agentOptions) error {
 	}
 	group.Go(func() error { return announce(ctx, n, within) })
 	return group.Wait()
-}
-
-// drainTimeout bounds the time that an agent spends handing over its work before it exits.
-const drainTimeout = 30 * time.Second
-
-// drain hands the node's work over to the rest of the cluster. A second signal exits without waiting for it.
-func drain(n *node.Node) {
-	ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
-	defer cancel()
-	n.Drain(ctx)
 }
 
 // readyTimeout is how long an agent waits for a coordinator before it reports readiness without one.

@@ -23,6 +23,7 @@ var order = [][]string{
 	{"proto/parley/v1"},
 
 	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
+	{"internal/panics"},
 	{"internal/param", "internal/basis", "internal/display", "internal/kind", "internal/checksum", "internal/decimal", "internal/radix", "internal/table", "internal/zone", "internal/search", "internal/linalg/parallel", "internal/fieldtest", "internal/fuzztest", "internal/eventqueue"},
 	{"internal/datafile", "internal/require", "internal/chart", "internal/segment", "internal/dictionary", "internal/protocol"},
 	{"internal/linalg", "internal/batch", "internal/exchange", "internal/job", "internal/checkpoint", "internal/source", "internal/pki"},
@@ -175,7 +176,7 @@ var dependencies = []dependency{
 	{"github.com/prometheus/client_golang", below("node/httpapi", "serve"), "metrics, and what the Go runtime and the process say of themselves"},
 	{"golang.org/x/time", below("serve"), "the limit on requests a second"},
 	{"golang.org/x/net", below("internal/duplex"), "http2/hpack, the heads of a gRPC call"},
-	{"golang.org/x/sync", not(but(below("proto", "internal"), below("internal/artifact"))), "groups of goroutines that end together"},
+	{"golang.org/x/sync", not(but(below("proto", "internal"), below("internal/artifact", "internal/panics"))), "groups of goroutines that end together"},
 	{"golang.org/x/sys", below("internal/artifact", "internal/batch", "internal/checksum", "internal/linalg", "internal/radix", "internal/scaling", "datashard/format/libsvm"), "renames that exchange, and what the processor can do"},
 }
 

@@ -4,13 +4,14 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"runtime/debug"
 	"sync/atomic"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"parley/internal/panics"
 )
 
 // Authorizer decides whether a caller may use a method. PeerOf identifies the caller.
@@ -53,12 +54,12 @@ func (g *authorizedStream) Context() context.Context { return g.ctx }
 // recovered makes a panic of the method's handler its error. The stack goes to
 // the log and not over the wire.
 func recovered(log *slog.Logger, method string, err *error) {
-	p := recover()
+	p := panics.From(recover())
 	if p == nil {
 		return
 	}
-	log.Error("handler panicked", "method", method, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
-	*err = status.Errorf(codes.Internal, "panic in %s: %v (the stack is in the log of the node)", method, p)
+	log.Error("handler panicked", "method", method, "panic", fmt.Sprint(p.Value), "stack", p.Stack)
+	*err = status.Errorf(codes.Internal, "panic in %s: %v (the stack is in the log of the node)", method, p.Value)
 }
 
 // errorMappingConn adds the error mapping and the default deadline to a connection of either network.

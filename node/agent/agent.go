@@ -18,6 +18,7 @@ import (
 
 	"parley/datashard"
 	"parley/internal/checkpoint"
+	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/permit"
 	"parley/internal/protocol"
@@ -81,8 +82,9 @@ const (
 	idleEvery      = 900 * time.Millisecond // between two heartbeats of a node without work
 	coordinatorAge = 4 * time.Second        // without an acknowledgement the coordinator is lost
 	retryEvery     = 50 * time.Millisecond
-	refusedEvery   = 5 * time.Second // after a rejection, such as of a build that the coordinator does not work with
-	quietStart     = 2 * time.Second // to find a coordinator takes a moment, which is nothing to warn of
+	refusedEvery   = 5 * time.Second  // after a rejection, such as of a build that the coordinator does not work with
+	drainTimeout   = 30 * time.Second // without the time in which ranges compute, since they cannot move then
+	quietStart     = 2 * time.Second  // to find a coordinator takes a moment, which is nothing to warn of
 )
 
 // Agent registers a node with the coordinator, and does the work that it gets. New makes
@@ -107,8 +109,8 @@ type Agent struct {
 	freedBy    atomic.Int64 // when the memory of the last job that ran out of it should be free, in nanoseconds
 	inSession  atomic.Bool  // a coordinator has welcomed this node and is there
 
-	ctx   context.Context // of Run
-	group sync.WaitGroup  // of works that end
+	ctx   context.Context  // of Run
+	group panics.WaitGroup // of works that end
 	mu    struct {
 		sync.Mutex
 		jobs    map[param.JobID]*jobRunner
@@ -123,6 +125,8 @@ func New(config Config) *Agent {
 		refusals: make(chan *parleyv1.Refused, 64), // more are not worth telling
 		draining: make(chan struct{}, 1), released: make(chan struct{}), registered: make(chan struct{})}
 	a.mu.jobs = map[param.JobID]*jobRunner{}
+	a.group.OnPanic = func(p *panics.Panic) { _ = a.logPanic("", p) } // its job has ended
+	config.Ranges.OnPanic = a.rangePanicked
 	if config.Memory != nil {
 		config.Ranges.LimitMemory(config.Node, config.Memory)
 	}
@@ -133,7 +137,7 @@ func New(config Config) *Agent {
 func (a *Agent) Registered() <-chan struct{} { return a.registered }
 
 // Drain tells the coordinator that this node wants to leave, and returns when its
-// work has gone elsewhere, when there is no coordinator any more, or with ctx.
+// work has gone elsewhere, when there is no coordinator any more, after drainTimeout, or with ctx.
 func (a *Agent) Drain(ctx context.Context) {
 	if !a.inSession.Load() {
 		return
@@ -144,13 +148,16 @@ func (a *Agent) Drain(ctx context.Context) {
 	}
 	ticker := time.NewTicker(retryEvery)
 	defer ticker.Stop()
-	for a.inSession.Load() {
+	for left := drainTimeout; left > 0 && a.inSession.Load(); {
 		select {
 		case <-a.released:
 			return
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
+		}
+		if len(a.config.Ranges.Computing()) == 0 {
+			left -= retryEvery
 		}
 	}
 }

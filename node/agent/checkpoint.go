@@ -12,11 +12,11 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
 	"parley/internal/checkpoint"
 	"parley/internal/job"
+	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
@@ -174,6 +174,11 @@ func (w *jobRunner) snapshot(m *parleyv1.Snapshot) {
 	}
 	c.left = len(m.GetRanges())
 	passed, err := w.agent.config.Ranges.Snapshot(w.id, c.since(m.GetRanges()), param.Version(m.GetName().GetVersion()), func(id param.RangeID, f *ps.FrozenRange) {
+		if !w.enter() { // the job has ended during the round
+			f.Drop()
+			return
+		}
+		defer w.group.Done()
 		w.group.Go(func() { c.write(store, id, f) })
 	})
 	if err != nil || passed {
@@ -358,7 +363,7 @@ func (w *jobRunner) restore(store checkpoint.Store, from *parleyv1.CheckpointNam
 		return nil, err
 	}
 	ranges := make([]*ps.Range, len(specs))
-	group, ctx := errgroup.WithContext(w.ctx)
+	group, ctx := panics.WithContext(w.ctx)
 	group.SetLimit(restoreConcurrency)
 	for i, spec := range specs {
 		group.Go(func() (err error) {

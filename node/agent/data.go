@@ -4,14 +4,12 @@ import (
 	"context"
 	"fmt"
 	"runtime"
-	"sync"
-
-	"golang.org/x/sync/errgroup"
 
 	"parley/datashard"
 	"parley/datashard/stage"
 	"parley/internal/datastats"
 	"parley/internal/job"
+	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rpc"
@@ -25,7 +23,7 @@ func (w *jobRunner) open(j *job.Job) error {
 	defer w.opening.Unlock()
 	train, test := w.train, w.test
 	var trainErr, testErr error
-	var both sync.WaitGroup
+	var both panics.WaitGroup
 	if test == nil && j.Data.Test != nil {
 		both.Go(func() { test, testErr = w.openDataset("test", *j.Data.Test, j, &w.tables[1]) })
 	}
@@ -75,7 +73,8 @@ func (w *jobRunner) openDataset(set string, source job.Source, j *job.Job, found
 	if !config.Embedded {
 		options.MemoryLimit = clusterDecodedBytes
 	}
-	return config.Library.acquire(w.cacheKey(set), func() (*datashard.Dataset, error) {
+	return config.Library.acquire(w.cacheKey(set), func() (_ *datashard.Dataset, err error) {
+		defer w.agent.recoverCall(w.ctx, string(w.id), &err) // so that the cache entry is released
 		if err := w.checkPaths(j, source); err != nil {
 			return nil, err
 		}
@@ -211,7 +210,7 @@ func (w *jobRunner) fitUnits(m *parleyv1.Fit) error {
 
 // eachUnit calls do for units in parallel, up to the first error.
 func (w *jobRunner) eachUnit(units []*parleyv1.Unit, do func(context.Context, *parleyv1.Unit) error) error {
-	group, ctx := errgroup.WithContext(w.ctx)
+	group, ctx := panics.WithContext(w.ctx)
 	group.SetLimit(runtime.GOMAXPROCS(0))
 	for _, u := range units {
 		group.Go(func() error { return do(ctx, u) })

@@ -1,6 +1,8 @@
 package agent
 
 import (
+	"parley/internal/panics"
+	"parley/internal/param"
 	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -12,7 +14,13 @@ func (s *session) deliver(m *parleyv1.Deliver) {
 	a.group.Go(func() {
 		a.delivering.Lock() // two jobs may have the same output
 		defer a.delivering.Unlock()
-		found, err := a.config.Deliver(a.ctx, m)
+		var found bool
+		var err error
+		p := panics.Catch(func() { found, err = a.config.Deliver(a.ctx, m) })
+		if p != nil {
+			found = true
+			err = a.logPanic(param.JobID(m.GetJob()), p)
+		}
 		switch {
 		case a.ctx.Err() != nil:
 		case m.GetDone():

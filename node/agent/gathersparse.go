@@ -6,11 +6,11 @@ import (
 	"slices"
 	"sort"
 
-	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
 	"parley/internal/artifact"
 	"parley/internal/linalg"
+	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rpc"
@@ -116,7 +116,7 @@ func (s *sparseSaver) writeBlocks(ctx context.Context, newBlock func() (string, 
 		address := s.order.GetRanges()[s.rangeOf(param.Key(first)*param.Key(s.layout.Width))]
 		byServer[address] = append(byServer[address], i)
 	}
-	group, ctx := errgroup.WithContext(ctx)
+	group, ctx := panics.WithContext(ctx)
 	local := make(chan struct{}, localBlocks)
 	for address, own := range byServer {
 		group.Go(func() (err error) {
@@ -197,7 +197,8 @@ func (s *sparseSaver) writeBlock(ctx context.Context, block int, dir string) (*p
 }
 
 // WriteBlock writes a block of a model that another node saves.
-func (h *HandoverService) WriteBlock(ctx context.Context, q *parleyv1.WriteBlockRequest) (*parleyv1.WriteBlockReply, error) {
+func (h *HandoverService) WriteBlock(ctx context.Context, q *parleyv1.WriteBlockRequest) (_ *parleyv1.WriteBlockReply, err error) {
+	defer h.agent.recoverCall(ctx, q.GetSave().GetJob(), &err)
 	g, err := h.agent.parametersOf(param.JobID(q.GetSave().GetJob()), q.GetSave(), h.dial)
 	if err != nil {
 		return nil, err

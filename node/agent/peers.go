@@ -153,7 +153,7 @@ func (w *jobRunner) askPeer(ctx context.Context, address string, test bool, r da
 const decodingWait = time.Second
 
 // Rows gives other trainers the rows that this one has decoded. It is an rpc.RowsFunc.
-func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]byte) (*parleyv1.GetRowsReply, error) {
+func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]byte) (_ *parleyv1.GetRowsReply, err error) {
 	a.mu.Lock()
 	w := a.mu.jobs[param.JobID(m.GetJob())]
 	a.mu.Unlock()
@@ -161,6 +161,7 @@ func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]
 		return nil, param.Errorf(param.NotOwner, "job %s does not run on this node", m.GetJob())
 	}
 	defer w.group.Done()
+	defer a.recoverCall(w.ctx, m.GetJob(), &err)
 	data := w.dataset(m.GetTest())
 	if data == nil {
 		return nil, w.unprepared()
@@ -200,7 +201,7 @@ func (w *jobRunner) startDecoding(data *datashard.Dataset, split setSplit) *deco
 	}
 	w.group.Go(func() {
 		defer close(task.done)
-		task.err = data.Decode(w.ctx, split.SplitID)
+		task.err = w.group.Do(func() error { return data.Decode(w.ctx, split.SplitID) })
 	})
 	return task
 }

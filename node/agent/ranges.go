@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"errors"
 	"io"
 
@@ -64,6 +65,11 @@ func (w *jobRunner) makeRanges(m *parleyv1.Create) error {
 	for _, r := range ranges {
 		r.SetTerms(param.Term(m.GetFloor()))
 	}
+	w.mu.Lock() // against stop: nobody would drop the ranges of a job that has ended meanwhile
+	defer w.mu.Unlock()
+	if w.ctx.Err() != nil {
+		return context.Cause(w.ctx)
+	}
 	w.agent.config.Ranges.Protect(w.id, m.GetPass())
 	return w.agent.config.Ranges.Create(w.id, int(m.GetEra()), ranges)
 }
@@ -87,7 +93,7 @@ func specsOf(m *parleyv1.Create) ([]ps.Spec, error) {
 		if !spec.Dense {
 			spec.Admission = ps.AdmissionPolicy{MinCount: uint32(j.Model.MinCount), TTL: param.Round(j.Model.TTL)}
 		}
-		spec.Method = training.Server(spec.Span)
+		spec.Method = serverMethod(training, spec.Span)
 		if rule, ok := spec.Method.(optim.Rule); ok && !spec.Dense && plan.DefersL2(j, spec.Penalized) {
 			spec.Method = optim.DeferL2(rule)
 		}
@@ -182,11 +188,12 @@ type HandoverService struct {
 }
 
 // Adopt takes in a range.
-func (h *HandoverService) Adopt(stream grpc.ClientStreamingServer[parleyv1.AdoptPiece, parleyv1.AdoptReply]) error {
+func (h *HandoverService) Adopt(stream grpc.ClientStreamingServer[parleyv1.AdoptPiece, parleyv1.AdoptReply]) (err error) {
 	first, err := stream.Recv()
 	if err != nil {
 		return err
 	}
+	defer h.agent.recoverCall(stream.Context(), first.GetCreate().GetJob(), &err)
 	specs, err := specsOf(first.GetCreate())
 	if err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 	"parley/datashard"
 	"parley/internal/batch"
 	"parley/internal/job"
+	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rpc"
@@ -30,14 +31,17 @@ import (
 	"parley/trainer/neural"
 )
 
-// jobRunner is this node's work for one job. Orders arrive one at a time from the session's receiver; slow
-// ones run in goroutines of the group.
+// jobRunner is this node's work for one job. Its order loop executes the job's orders one at a time, and may wait
+// for a range that computes. Slow orders run in further goroutines of the group. A panic in the group fails the job.
 type jobRunner struct {
 	agent  *Agent
 	id     param.JobID
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	group  sync.WaitGroup
+	group  panics.WaitGroup
+	orders *rpc.Queue[func()] // few: the coordinator waits for the responses
+
+	failure atomic.Pointer[error] // heartbeats report it until the coordinator ends the job
 
 	opening sync.Mutex // held while data is opened, so that it is opened once
 	train   *datashard.Dataset
@@ -52,7 +56,7 @@ type jobRunner struct {
 	// that waits for that is not stuck.
 	decodeTicks atomic.Uint64
 
-	saving context.CancelFunc // ends the last save; the receiver's alone
+	saving context.CancelFunc // ends the last save; the order loop's alone
 
 	creating    sync.Mutex // held while ranges are made
 	era         uint64     // of those that were made last
@@ -69,10 +73,21 @@ type jobRunner struct {
 }
 
 func newJobRunner(ctx context.Context, a *Agent, id param.JobID) *jobRunner {
-	w := &jobRunner{agent: a, id: id, held: map[param.Worker]param.Term{}}
+	w := &jobRunner{agent: a, id: id, held: map[param.Worker]param.Term{}, orders: rpc.NewQueue[func()]()}
 	w.ctx, w.cancel = context.WithCancelCause(ctx)
 	w.memory.runner, w.replicas.transfers = w, semaphore.NewWeighted(replicaTransfers)
+	w.group.OnPanic = func(p *panics.Panic) { w.fail(a.logPanic(id, p)) }
+	w.group.Go(w.orderLoop)
 	return w
+}
+
+func (w *jobRunner) orderLoop() {
+	_ = w.orders.Drain(w.ctx, func(orders []func()) error {
+		for _, execute := range orders {
+			execute()
+		}
+		return nil
+	})
 }
 
 // stop begins the end: nothing of the work has an effect any more.
@@ -148,6 +163,12 @@ func (w *jobRunner) status() []trainer.WorkerStatus {
 	return all
 }
 
+// Tests replace these, to make a job slow or panic.
+var (
+	newHost      = trainer.NewHost
+	serverMethod = method.Method.Server
+)
+
 // setUp makes the host of the job's workers.
 func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 	j, err := job.Decode(m.GetSpec())
@@ -155,7 +176,7 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 		return err
 	}
 	w.memory.watch()
-	config := trainer.Config{Report: w.report, Now: time.Now, Memory: &w.memory}
+	config := trainer.Config{Report: w.report, Now: time.Now, Memory: &w.memory, OnPanic: w.group.OnPanic}
 	if slow := w.agent.slow; slow > 1 {
 		config.Slow = slowdown(w.ctx, slow)
 	} else if file := w.agent.throttleFile; file != "" {
@@ -183,6 +204,7 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 	}
 	client := psclient.New(psclient.Config{Job: w.id, Pass: m.GetPass(), Servers: m.GetRanges(), Encoding: encoding, Dial: w.dial, Logger: w.agent.config.Logger})
 	config.Servers = client
+	host := newHost(config)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.retire != nil { // the job has gone on to another trial
@@ -190,7 +212,6 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 	}
 	ctx, cancel := context.WithCancel(w.ctx)
 	w.group.Go(func() { client.Run(ctx) })
-	host := trainer.NewHost(config)
 	w.host, w.servers, w.retire = host, client, func() { host.Close(); cancel() }
 	if w.routed != nil { // it came while the data was opened
 		client.Route(w.routed.GetRanges())

@@ -23,6 +23,7 @@ type session struct {
 	out     *rpc.Queue[*parleyv1.AgentMessage]
 	poll    chan struct{} // capacity 1: a heartbeat is due now
 	group   sync.WaitGroup
+	closed  atomic.Bool
 	pieces  atomic.Bool // the coordinator understands them
 	older   bool        // the receiver's alone: the coordinator's release is before protocol.Splits
 	mu      sync.Mutex  // guards acked and news
@@ -52,6 +53,7 @@ func newSession(a *Agent, stream grpc.BidiStreamingClient[parleyv1.AgentMessage,
 // become of it.
 func (s *session) close(cancel context.CancelCauseFunc) {
 	cancel(nil)
+	s.closed.Store(true)
 	s.agent.orphan(s)
 	s.group.Wait()
 	s.requeueUnacked()
@@ -100,7 +102,7 @@ func (s *session) heartbeats(ctx context.Context, address string) error {
 			return err
 		}
 		last = now
-		idle := len(s.agent.runners()) == 0
+		idle := len(s.agent.runners()) == 0 && len(s.agent.config.Ranges.Jobs()) == 0 // replicas come without an order
 		if !asked && idle && now.Sub(told) < idleEvery {
 			continue
 		}
@@ -213,10 +215,17 @@ func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 		h.Ranges = append(h.Ranges, r)
 	}
 	s.told = told
+	for _, id := range s.agent.config.Ranges.Computing() {
+		h.Computing = append(h.Computing, string(id))
+	}
 	h.Failed = map[string]*parleyv1.Fault{}
 	for _, w := range s.agent.runners() {
-		if err := w.memory.failure.Load(); err != nil {
+		if err := w.failure.Load(); err != nil {
 			h.Failed[string(w.id)] = rpc.Fault(*err)
+		}
+		host := w.trainer()
+		if host != nil && host.Computing() {
+			h.Computing = append(h.Computing, string(w.id))
 		}
 		for _, x := range w.status() {
 			h.Workers = append(h.Workers, &parleyv1.WorkerStatus{Job: string(w.id), Worker: uint32(x.Worker), Term: uint64(x.Term), Round: uint64(x.Round), Waiting: x.Waiting, Ticks: x.Ticks, Spent: rpc.Spent(x.Spent)})
@@ -283,38 +292,50 @@ func (s *session) handle(m *parleyv1.CoordinatorMessage) {
 func (s *session) order(m *parleyv1.CoordinatorMessage) {
 	switch b := m.GetBody().(type) {
 	case *parleyv1.CoordinatorMessage_Scan:
-		s.agent.runner(b.Scan.GetJob()).scan(b.Scan)
+		enqueue(s, b.Scan, (*jobRunner).scan)
 	case *parleyv1.CoordinatorMessage_Fit:
-		s.agent.runner(b.Fit.GetJob()).fit(b.Fit, s.older)
+		older := s.older
+		enqueue(s, b.Fit, func(w *jobRunner, m *parleyv1.Fit) { w.fit(m, older) })
 	case *parleyv1.CoordinatorMessage_Prepare:
-		s.agent.runner(b.Prepare.GetJob()).prepare(b.Prepare)
+		enqueue(s, b.Prepare, (*jobRunner).prepare)
 	case *parleyv1.CoordinatorMessage_Create:
-		s.agent.runner(b.Create.GetJob()).create(b.Create)
+		enqueue(s, b.Create, (*jobRunner).create)
 	case *parleyv1.CoordinatorMessage_Probe:
-		s.agent.runner(b.Probe.GetJob()).probe(b.Probe)
+		enqueue(s, b.Probe, (*jobRunner).probe)
 	case *parleyv1.CoordinatorMessage_Route:
-		s.agent.runner(b.Route.GetJob()).route(b.Route)
+		enqueue(s, b.Route, (*jobRunner).route)
 	case *parleyv1.CoordinatorMessage_Yield:
-		s.agent.runner(b.Yield.GetJob()).yield(b.Yield)
+		enqueue(s, b.Yield, (*jobRunner).yield)
 	case *parleyv1.CoordinatorMessage_Copy:
-		s.agent.runner(b.Copy.GetJob()).replicate(b.Copy)
+		enqueue(s, b.Copy, (*jobRunner).replicate)
 	case *parleyv1.CoordinatorMessage_Promote:
-		s.agent.runner(b.Promote.GetJob()).promote(b.Promote)
+		enqueue(s, b.Promote, (*jobRunner).promote)
 	case *parleyv1.CoordinatorMessage_Snapshot:
-		s.agent.runner(b.Snapshot.GetJob()).snapshot(b.Snapshot)
+		enqueue(s, b.Snapshot, (*jobRunner).snapshot)
 	case *parleyv1.CoordinatorMessage_Commit:
-		s.agent.runner(b.Commit.GetJob()).commit(b.Commit)
+		enqueue(s, b.Commit, (*jobRunner).commit)
 	case *parleyv1.CoordinatorMessage_Fence:
-		s.agent.runner(b.Fence.GetJob()).fence(b.Fence)
+		enqueue(s, b.Fence, (*jobRunner).fence)
 	case *parleyv1.CoordinatorMessage_Assign:
-		s.agent.runner(b.Assign.GetJob()).assign(b.Assign)
+		enqueue(s, b.Assign, (*jobRunner).assign)
 	case *parleyv1.CoordinatorMessage_Release:
-		s.agent.runner(b.Release.GetJob()).release(b.Release)
+		enqueue(s, b.Release, (*jobRunner).release)
 	case *parleyv1.CoordinatorMessage_Evaluate:
-		s.agent.runner(b.Evaluate.GetJob()).evaluate(b.Evaluate)
+		enqueue(s, b.Evaluate, (*jobRunner).evaluate)
 	case *parleyv1.CoordinatorMessage_Stream:
-		s.agent.runner(b.Stream.GetJob()).streamOrder(b.Stream)
+		enqueue(s, b.Stream, (*jobRunner).streamOrder)
 	case *parleyv1.CoordinatorMessage_Save:
-		s.agent.runner(b.Save.GetJob()).save(b.Save)
+		enqueue(s, b.Save, (*jobRunner).save)
 	}
+}
+
+// enqueue passes an order to the order loop of its job, so that the session never waits for a job. An order that has not
+// begun when the session ends is dropped, like one still in transit: the next coordinator does not expect it.
+func enqueue[M interface{ GetJob() string }](s *session, m M, execute func(*jobRunner, M)) {
+	w := s.agent.runner(m.GetJob())
+	w.orders.Put(func() {
+		if w.ctx.Err() == nil && !s.closed.Load() {
+			execute(w, m)
+		}
+	})
 }

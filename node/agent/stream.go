@@ -24,8 +24,8 @@ type streamState struct {
 	opening sync.Mutex
 	feed    *feed.Feed // nil before the source is opened
 	test    *feed.Part // nil before data.test is read
-	step    *stepRows  // the current one; the receiver's alone
-	// publishing is held while a model is staged or installed. cancel, which is the receiver's alone, ends that.
+	step    *stepRows  // the current one; the order loop's alone
+	// publishing is held while a model is staged or installed. cancel, which is the order loop's alone, ends that.
 	publishing sync.Mutex
 	cancel     context.CancelFunc
 }

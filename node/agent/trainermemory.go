@@ -16,9 +16,8 @@ import (
 type trainerMemory struct {
 	runner   *jobRunner
 	watching sync.Once
-	began    atomic.Int64          // when the watch did, in nanoseconds; 0 before
-	required atomic.Int64          // the largest allocation that has asked
-	failure  atomic.Pointer[error] // heartbeats tell it until the coordinator ends the job
+	began    atomic.Int64 // when the watch did, in nanoseconds; 0 before
+	required atomic.Int64 // the largest allocation that has asked
 }
 
 const (
@@ -104,14 +103,7 @@ func (m *trainerMemory) fail(what, advice string) error {
 		where = "in this process"
 	}
 	err := param.Errorf(param.Full, "job %s is out of memory %s: %s: give the node more memory, or %s", w.id, where, what, advice)
-	if m.failure.CompareAndSwap(nil, &err) {
-		a.freedBy.Store(time.Now().Add(freeingTime).UnixNano())
-		w.cancel(err)
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		if a.mu.session != nil {
-			a.mu.session.beatNow()
-		}
-	}
+	a.freedBy.Store(time.Now().Add(freeingTime).UnixNano())
+	w.fail(err)
 	return err
 }

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"parley/internal/exchange"
+	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/wire"
 )
@@ -80,12 +81,16 @@ func (c *Client) linkLocked(address string) *serverLink {
 
 // Run keeps a stream to each server open until ctx ends.
 func (c *Client) Run(ctx context.Context) error {
-	var group sync.WaitGroup
+	group, ctx := panics.WithContext(ctx)
 	c.mu.Lock()
 	c.mu.start = func(l *serverLink) {
 		ctx, cancel := context.WithCancel(ctx)
 		l.cancel = cancel
-		group.Go(func() { defer cancel(); l.run(ctx) })
+		group.Go(func() error {
+			defer cancel()
+			l.run(ctx)
+			return nil
+		})
 	}
 	for _, l := range c.mu.links {
 		c.mu.start(l)
@@ -95,8 +100,7 @@ func (c *Client) Run(ctx context.Context) error {
 	c.mu.Lock()
 	c.mu.start = nil
 	c.mu.Unlock()
-	group.Wait()
-	return nil
+	return group.Wait()
 }
 
 // Send implements trainer.ServerClient. Requests may also address replicas, by their ids. A request that is

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"parley/internal/exchange"
+	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/rpc"
 	"parley/internal/wire"
@@ -153,10 +154,11 @@ func (l *serverLink) stream(ctx context.Context) error {
 	}
 	out := newFrameSender(l, s)
 	queue := l.requeue()
-	var sender sync.WaitGroup
+	var sender panics.WaitGroup
 	defer sender.Wait()
 	defer cancel(nil)
 	sender.Go(func() {
+		defer cancel(nil) // after a panic
 		cancel(queue.Drain(ctx, func(ids []uint64) error { return out.send(ctx, ids) }))
 	})
 	receiver := wire.NewReceiver()

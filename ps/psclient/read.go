@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc/status"
 
+	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
@@ -21,7 +20,7 @@ import (
 // ranges that are on their way, until ctx ends.
 func (c *Client) Weights(ctx context.Context) ([]float32, error) {
 	pieces := make([][][]float32, len(c.config.Servers))
-	group, ctx := errgroup.WithContext(ctx)
+	group, ctx := panics.WithContext(ctx)
 	for i := range pieces {
 		group.Go(func() error {
 			return c.Range(ctx, param.RangeID(i), func(piece []float32) error {
@@ -46,7 +45,7 @@ func concatPieces(pieces [][][]float32) []float32 {
 		}
 	}
 	dst, at := make([]float32, total), 0
-	var group sync.WaitGroup
+	var group panics.WaitGroup
 	for _, all := range pieces {
 		to := dst[at:]
 		group.Go(func() {
@@ -65,7 +64,7 @@ func concatPieces(pieces [][][]float32) []float32 {
 // Values implements trainer.ServerClient, and waits as Weights does.
 func (c *Client) Values(ctx context.Context, offsets [][]uint32) ([]float32, error) {
 	values := make([][]float32, len(offsets))
-	group, ctx := errgroup.WithContext(ctx)
+	group, ctx := panics.WithContext(ctx)
 	for i, all := range offsets {
 		group.Go(func() error {
 			for some := range slices.Chunk(all, readColumns) {
@@ -111,7 +110,7 @@ const aheadPieces = 32
 // Ranges is Range for those of from up to until, one after the other. It reads on while
 // piece works.
 func (c *Client) Ranges(ctx context.Context, from, until param.RangeID, piece func([]float32) error) error {
-	group, ctx := errgroup.WithContext(ctx)
+	group, ctx := panics.WithContext(ctx)
 	pieces := make(chan []float32, aheadPieces)
 	group.Go(func() error {
 		defer close(pieces)

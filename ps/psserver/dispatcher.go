@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"parley/internal/panics"
 	"parley/internal/param"
 )
 
@@ -20,12 +21,12 @@ type rangeDispatcher struct {
 	server *Server
 	out    *replyQueue
 	room   *semaphore.Weighted // in bytes
-	group  sync.WaitGroup
-	last   rangeName     // that was asked for
+	group  panics.WaitGroup
 	next   *rangeRequest // for the next request; the reader's until it is put
 	mu     struct {
 		sync.Mutex
 		waiting map[*hostedRange][]*rangeRequest // of each range that is being stepped
+		last    rangeName                        // that was asked for
 	}
 }
 
@@ -38,7 +39,15 @@ type rangeName struct {
 func newRangeDispatcher(s *Server, out *replyQueue) *rangeDispatcher {
 	l := &rangeDispatcher{server: s, out: out, room: semaphore.NewWeighted(maxQueuedBytes), next: new(rangeRequest)}
 	l.mu.waiting = map[*hostedRange][]*rangeRequest{}
+	l.group.OnPanic = func(p *panics.Panic) { s.OnPanic(l.job(), p) }
 	return l
+}
+
+// job returns the job that the stream serves, or "" before its first authorized request.
+func (l *rangeDispatcher) job() param.JobID {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.mu.last.job
 }
 
 // enqueue queues the next request for its range. It waits for room in the queue or the end of ctx, but not
@@ -92,10 +101,10 @@ func (x *rangeRequest) weight() int64 {
 // other range has work. Waking a goroutine takes time, and another core would have to fetch the data that
 // this one has just read.
 func (l *rangeDispatcher) runInline(small bool) bool {
-	of := rangeName{l.next.r.Job, l.next.r.Range}
-	alone := of == l.last
-	l.last = of
+	of := rangeName{l.next.h.job, l.next.r.Range}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	alone := of == l.mu.last
+	l.mu.last = of
 	return len(l.mu.waiting) == 0 && (small || alone)
 }

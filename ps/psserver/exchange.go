@@ -7,10 +7,10 @@ import (
 	"io"
 	"slices"
 	"sort"
-	"sync"
 
 	"google.golang.org/grpc"
 
+	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/rpc"
 	"parley/internal/wire"
@@ -28,16 +28,17 @@ func Register(r grpc.ServiceRegistrar, s *Server) {
 // in the order in which they become available: a pull is held until its version
 // exists. A request that cannot be served is rejected and the stream goes on; a
 // frame that is damaged ends it.
-func (s *Server) Exchange(stream grpc.ServerStream) error {
+func (s *Server) Exchange(stream grpc.ServerStream) (err error) {
 	out := newReplyQueue()
 	defer out.queue.Close()
+	lanes := newRangeDispatcher(s, out)
+	defer func() { err = cmp.Or(s.recovered(lanes.job(), recover()), err) }()
 	ctx, cancel := context.WithCancelCause(stream.Context())
-	var sender sync.WaitGroup
+	sender := panics.WaitGroup{OnPanic: lanes.group.OnPanic}
 	defer sender.Wait()
 	defer cancel(nil)
 	sender.Go(func() { cancel(out.drain(ctx, stream)) })
 
-	lanes := newRangeDispatcher(s, out)
 	defer lanes.group.Wait()
 	receiver := wire.NewReceiver()
 	defer receiver.Close()
@@ -57,6 +58,16 @@ func (s *Server) Exchange(stream grpc.ServerStream) error {
 		}
 		frame.Release()
 	}
+}
+
+// recovered takes the result of recover. If that is a panic, it fails the job, and returns an error on which clients wait
+// for the job's end.
+func (s *Server) recovered(job param.JobID, value any) error {
+	if value == nil {
+		return nil
+	}
+	s.OnPanic(job, panics.From(value))
+	return param.Errorf(param.NotOwner, "job %s has failed on this node", job)
 }
 
 // largeFrameBytes is the bytes of a frame from which on its requests are worth a goroutine for
@@ -137,6 +148,12 @@ func (s *Server) serveRequest(x *rangeRequest, out *replyQueue) (grown int64) {
 	h, r := x.h, &x.r
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	defer func() {
+		err := s.recovered(h.job, recover())
+		if err != nil { // before the lock is released: the range may be half updated
+			h.retireLocked(err)
+		}
+	}()
 	w := responseTarget{out: out, id: r.ID, encoding: r.Encoding, hold: r.Hold()}
 	switch {
 	case h.mu.away != nil:
@@ -167,6 +184,7 @@ func (h *hostedRange) serveReplicaLocked(r *wire.Request, w responseTarget) {
 	p := contributionOf(r)
 	h.pushed.Add(4 * int64(len(r.Values)))
 	w.out.put(wire.Reply{ID: r.ID, Refused: h.mu.r.ApplyReplicated(&p)})
+	h.publishProgressLocked()
 }
 
 // digestLocked tells the digest of some columns, in two numbers that are exact as floats.
@@ -191,6 +209,7 @@ func (h *hostedRange) pushLocked(r *wire.Request, out *replyQueue) {
 	h.pushed.Add(4 * int64(len(r.Values)))
 	id, round := r.ID, r.Round // r is used for the next request
 	answers, err := h.mu.r.Push(contributionOf(r))
+	h.publishProgressLocked()
 	h.replicateLocked()
 	if err != nil || h.mu.follower == nil || h.passPushLocked(round, id, out) {
 		out.put(wire.Reply{ID: id, Refused: err})
@@ -249,11 +268,12 @@ const largestReply = wire.MaxMessage - 1<<10
 const readPiece = 1 << 18
 
 // Read streams the weights of a range at its current version, or of some of its keys.
-func (s *Server) Read(r *parleyv1.ReadRequest, stream grpc.ServerStreamingServer[parleyv1.ReadReply]) error {
+func (s *Server) Read(r *parleyv1.ReadRequest, stream grpc.ServerStreamingServer[parleyv1.ReadReply]) (err error) {
 	h, err := s.authorizedRange(param.JobID(r.GetJob()), param.RangeID(r.GetRange()))
 	if err != nil {
 		return rpc.Error(err)
 	}
+	defer func() { err = cmp.Or(s.recovered(h.job, recover()), err) }()
 	if r.GetHi() > 0 {
 		return h.sendStored(stream, param.Span{Lo: param.Key(r.GetLo()), Hi: param.Key(r.GetHi())})
 	}
@@ -280,9 +300,9 @@ func (s *Server) Read(r *parleyv1.ReadRequest, stream grpc.ServerStreamingServer
 // sendStored streams the columns that the range holds of some keys. It copies only a piece at a time, and the client checks that
 // all are of one version.
 func (h *hostedRange) sendStored(stream grpc.ServerStreamingServer[parleyv1.ReadReply], keys param.Span) error {
-	h.mu.Lock()
-	stored, spec := h.mu.r.Stored(), h.mu.r.Spec()
-	h.mu.Unlock()
+	var stored []uint32
+	h.locked(func() { stored = h.mu.r.Stored() })
+	spec := h.mu.r.Spec() // which never changes
 	below := func(key param.Key) int {
 		return sort.Search(len(stored), func(i int) bool { return spec.Span.Lo+param.Key(stored[i])*param.Key(spec.Width) >= key })
 	}

@@ -147,9 +147,7 @@ func (h *hostedRange) compareLocked(f *replicaLink, offsets []uint32) {
 	id, applied, digest := r.Spec().ID, r.Applied(), r.Digest(offsets)
 	f.comparing, f.compare = true, time.Now().Add(max(compareEvery, compareShare*time.Since(began)))
 	f.client.Digest(offsets, applied, func(other uint32, err error) {
-		h.mu.Lock()
-		f.comparing = false
-		h.mu.Unlock()
+		h.locked(func() { f.comparing = false })
 		if err == nil && other != digest {
 			go f.ready(param.Errorf(param.Corrupt, "range %d and its replica differ after %d updates", id, applied))
 		}

@@ -4,7 +4,8 @@
 // moves, replicates and drops ranges on the coordinator's orders. The Server owns the ranges' locks, the
 // streams and the pending responses. It rejects jobs that do not fit in memory (memory.go).
 //
-// A Server is safe for concurrent use. Each range has its own lock, under which no I/O is done.
+// A Server is safe for concurrent use. Each range has its own lock, under which no I/O is done. Applying a round may
+// hold it for minutes, so methods that serve the whole node (Status, Holdings, Drop, eviction) never wait for it.
 package psserver
 
 import (
@@ -12,8 +13,8 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
+	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/wire"
 	parleyv1 "parley/proto/parley/v1"
@@ -23,6 +24,10 @@ import (
 // Server holds the ranges of this node. They may be of any number of jobs.
 type Server struct {
 	parleyv1.UnimplementedParametersServer
+	// OnPanic gets the panics of a job's requests, and has to fail the job. It may be called with the lock of a range.
+	// It is set before the server is used; the default panics again.
+	OnPanic func(param.JobID, *panics.Panic)
+
 	ticket atomic.Uint64
 	// hasFullBatch says that there is or was a range under a full-batch method, which small
 	// messages set long work going in.
@@ -39,7 +44,7 @@ type Server struct {
 
 // New returns a server without ranges.
 func New() *Server {
-	s := &Server{}
+	s := &Server{OnPanic: func(_ param.JobID, p *panics.Panic) { panic(p) }}
 	s.mu.jobs, s.mu.eras, s.mu.passes = map[param.JobID]map[param.RangeID]*hostedRange{}, map[param.JobID]int{}, map[param.JobID]string{}
 	s.mu.evicted = map[param.JobID]error{}
 	return s
@@ -52,11 +57,15 @@ type hostedRange struct {
 	columns, width int64        // of the span, and the keys of each
 	floats         int          // of a column that a pull brings
 	pushed, pulled atomic.Int64 // bytes of values
-	lastStatus     atomic.Pointer[RangeStatus]
-	moving         atomic.Bool // the range is on its way to another server
-	isReplica      atomic.Bool // the range is on another server, which tells this one what changes it
+	moving         atomic.Bool  // the range is on its way to another server
+	isReplica      atomic.Bool  // the range is on another server, which tells this one what changes it
 
 	bytes, pendingKeyBytes atomic.Int64 // as ps.Range has told them last
+
+	progress struct {
+		sync.Mutex
+		status RangeStatus // after the last push
+	}
 
 	mu struct {
 		sync.Mutex
@@ -133,8 +142,7 @@ func newHostedRange(job param.JobID, era int, r *ps.Range) *hostedRange {
 	h := &hostedRange{job: job, era: era, columns: int64(spec.Columns()), width: int64(spec.Width), floats: spec.Width * spec.Pulled()}
 	h.mu.r, h.mu.waiting = r, map[ps.PullTicket]responseTarget{}
 	h.accountLocked()
-	s := h.statusLocked(job, r.Spec().ID)
-	h.lastStatus.Store(&s)
+	h.publishProgressLocked()
 	return h
 }
 
@@ -162,12 +170,30 @@ func (s *Server) Jobs() []param.JobID {
 	return slices.Collect(maps.Keys(s.mu.jobs))
 }
 
-// retire rejects all pending and future requests with an error.
+// retire rejects all pending and future requests to a range that was removed from the server. If the range is
+// computing, that happens in the background afterwards.
 func (h *hostedRange) retire(err error) {
+	finish := func() {
+		defer h.mu.Unlock()
+		h.retireLocked(err)
+		h.mu.follower = nil
+	}
+	if h.mu.TryLock() {
+		finish()
+		return
+	}
+	go func() {
+		h.mu.Lock()
+		finish()
+		reclaimSoon(h.bytes.Load())
+	}()
+}
+
+// locked calls f with the range's lock, and releases it even if f panics.
+func (h *hostedRange) locked(f func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.retireLocked(err)
-	h.mu.follower = nil
+	f()
 }
 
 func (h *hostedRange) retireLocked(err error) {
@@ -264,70 +290,6 @@ func (s *Server) Holdings() map[param.JobID]JobRanges {
 		all[job] = x
 	}
 	return all
-}
-
-// RangeStatus is the progress of a range, as heartbeats report it.
-type RangeStatus struct {
-	Job            param.JobID
-	Range          param.RangeID
-	Era            int
-	Version        param.Version
-	Missing        []param.Worker
-	Total          ps.LossTally
-	Tallies        []ps.LossTally
-	Steps          []ps.Step
-	Pushed, Pulled int64
-	L2             float64       // as in ps.Range
-	Waited         time.Duration // for how long a response has waited for the range's replica
-}
-
-// Status returns where each range is, in no particular order.
-func (s *Server) Status() []RangeStatus {
-	type named struct {
-		job param.JobID
-		id  param.RangeID
-		h   *hostedRange
-	}
-	var all []named
-	s.mu.Lock()
-	for job, ranges := range s.mu.jobs {
-		for id, h := range ranges {
-			if !id.IsCopy() {
-				all = append(all, named{job, id, h})
-			}
-		}
-	}
-	s.mu.Unlock() // a range that applies a round must not hold up the others' requests
-	out := make([]RangeStatus, len(all))
-	until := time.Now().Add(statusTimeout)
-	for i, n := range all {
-		out[i] = n.h.status(n.job, n.id, until)
-	}
-	return out
-}
-
-// statusTimeout bounds the time that Status waits for ranges that are at work: a lease must
-// not be lost by it. A large one is copied for seconds.
-const statusTimeout = 200 * time.Millisecond
-
-// status returns how a range stands or, when it is at work for longer, stood.
-func (h *hostedRange) status(job param.JobID, id param.RangeID, until time.Time) RangeStatus {
-	for !h.mu.TryLock() {
-		if time.Now().After(until) {
-			return *h.lastStatus.Load()
-		}
-		time.Sleep(time.Millisecond)
-	}
-	defer h.mu.Unlock()
-	s := h.statusLocked(job, id)
-	h.lastStatus.Store(&s)
-	return s
-}
-
-func (h *hostedRange) statusLocked(job param.JobID, id param.RangeID) RangeStatus {
-	r := h.mu.r
-	return RangeStatus{Job: job, Range: id, Era: h.era, Version: r.Version(), Missing: r.Missing(), Total: r.Total(), Tallies: r.Tallies(), Steps: r.Steps(),
-		Pushed: h.pushed.Load(), Pulled: h.pulled.Load(), L2: r.L2(), Waited: h.waitedLocked()}
 }
 
 // authorizedRange returns the range that a request names, after checking the job's token.

@@ -26,22 +26,20 @@ func (s *Server) Snapshot(job param.JobID, since map[param.RangeID]param.Version
 	}
 	copies := int64(0)
 	for _, h := range all {
-		h.mu.Lock()
-		copies += h.mu.r.FreezeBytes()
-		h.mu.Unlock()
+		h.locked(func() { copies += h.mu.r.FreezeBytes() })
 	}
 	if err := s.CheckMemory(job, copies); err != nil {
 		return false, err
 	}
 	for id, h := range all {
-		h.mu.Lock()
-		if h.mu.r.Version() > version {
-			passed = true
-		} else {
-			h.mu.due = &scheduledSnapshot{version: version, since: since[id], deliver: func(x *ps.FrozenRange) { take(id, x) }}
-			h.takeSnapshotLocked()
-		}
-		h.mu.Unlock()
+		h.locked(func() {
+			if h.mu.r.Version() > version {
+				passed = true
+			} else {
+				h.mu.due = &scheduledSnapshot{version: version, since: since[id], deliver: func(x *ps.FrozenRange) { take(id, x) }}
+				h.takeSnapshotLocked()
+			}
+		})
 	}
 	return passed, nil
 }
@@ -99,9 +97,7 @@ func moved(job param.JobID, id param.RangeID) error {
 // CancelMove puts a yielded range back into service.
 func (s *Server) CancelMove(job param.JobID, id param.RangeID) {
 	if h, err := s.findRange(job, id); err == nil {
-		h.mu.Lock()
-		h.mu.away = nil
-		h.mu.Unlock()
+		h.locked(func() { h.mu.away = nil })
 		h.moving.Store(false)
 	}
 }

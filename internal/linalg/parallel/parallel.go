@@ -5,8 +5,9 @@ package parallel
 
 import (
 	"runtime"
-	"sync"
 	"sync/atomic"
+
+	"parley/internal/panics"
 )
 
 // worthwhile is the work, in nanoseconds or so, below which another goroutine costs
@@ -30,10 +31,10 @@ func Do(n, work int, part func(i int)) {
 			part(i)
 		}
 	}
-	var group sync.WaitGroup
+	var group panics.WaitGroup
+	defer group.Wait()
 	for range goroutines - 1 {
 		group.Go(take)
 	}
 	take()
-	group.Wait()
 }

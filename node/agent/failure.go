@@ -1,0 +1,53 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"parley/internal/panics"
+	"parley/internal/param"
+)
+
+// fail ends the job's work on this node, and has the coordinator told at once. Only the first error counts.
+func (w *jobRunner) fail(err error) {
+	w.failure.CompareAndSwap(nil, &err)
+	w.cancel(err)
+	a := w.agent
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.mu.session != nil {
+		a.mu.session.beatNow()
+	}
+}
+
+// logPanic logs a panic with its stack, and returns the error for its job.
+func (a *Agent) logPanic(id param.JobID, p *panics.Panic) error {
+	a.config.Logger.Error("panic in the work of a job", "job", id, "panic", fmt.Sprint(p.Value), "stack", p.Stack)
+	if a.config.Embedded { // which has no log
+		return fmt.Errorf("panic: %v: this is a bug in Parley: report it with this stack:\n%s", p.Value, p.Stack)
+	}
+	return fmt.Errorf("panic on node %s: %v: this is a bug in Parley: report it with the stack from that node's log",
+		a.config.Node, p.Value)
+}
+
+// rangePanicked fails a job whose range has panicked, unless the job has ended meanwhile.
+func (a *Agent) rangePanicked(id param.JobID, p *panics.Panic) {
+	err := a.logPanic(id, p)
+	if slices.Contains(a.config.Ranges.Jobs(), id) {
+		a.runner(string(id)).fail(err)
+	}
+}
+
+// recoverCall is deferred by a function that works for a job and has to return, such as an RPC handler. A panic becomes
+// its error, and fails the job unless ctx has ended.
+func (a *Agent) recoverCall(ctx context.Context, id string, err *error) {
+	p := panics.From(recover())
+	if p == nil {
+		return
+	}
+	*err = a.logPanic(param.JobID(id), p)
+	if ctx.Err() == nil {
+		a.runner(id).fail(*err)
+	}
+}
