@@ -9,8 +9,7 @@ import (
 	"runtime"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
+	"parley/internal/panics"
 	"parley/internal/param"
 )
 
@@ -181,7 +180,7 @@ func inParallel(ctx context.Context, n int, do func(ctx context.Context, i int) 
 		defer cancels[i]()
 	}
 	errs := make([]error, n)
-	var g errgroup.Group
+	g := panics.NewGroup()
 	g.SetLimit(runtime.GOMAXPROCS(0))
 	for i := range n {
 		g.Go(func() error {

@@ -9,11 +9,11 @@ import (
 	"runtime"
 
 	"github.com/zeebo/xxh3"
-	"golang.org/x/sync/errgroup"
 
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/libsvm"
 	"parley/internal/batch"
+	"parley/internal/panics"
 	"parley/internal/table"
 )
 
@@ -72,7 +72,7 @@ func HashParts(ctx context.Context, paths []string) (string, error) {
 		p.shared = min(p.rows, (hashRows-first%hashRows)%hashRows)
 		first += p.rows
 	}
-	group, inner := errgroup.WithContext(ctx)
+	group, inner := panics.WithContext(ctx)
 	group.SetLimit(runtime.GOMAXPROCS(0))
 	for i := range parts {
 		p := &parts[i]

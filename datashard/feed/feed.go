@@ -18,6 +18,7 @@ import (
 	"parley/datashard/stream"
 	"parley/internal/datastats"
 	"parley/internal/job"
+	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/streamjob"
@@ -29,7 +30,7 @@ type Feed struct {
 	source  stream.Source
 	options datashard.Options
 	format  *rowFormat // set by Use
-	group   sync.WaitGroup
+	group   panics.WaitGroup
 
 	mu    sync.Mutex
 	parts map[partKey]*lazyPart
@@ -42,9 +43,10 @@ type partKey struct {
 
 // lazyPart is a segment that is being read, or has been.
 type lazyPart struct {
-	ready chan struct{}
-	part  *Part
-	err   error
+	ready    chan struct{}
+	part     *Part
+	err      error
+	panicked *panics.Panic // Part continues it
 }
 
 // New returns the feed of a source, which it takes over. ctx ends with the job.
@@ -157,6 +159,7 @@ func (f *Feed) lazy(e streamjob.Entry) *lazyPart {
 	f.parts[key] = l
 	f.group.Go(func() {
 		defer close(l.ready)
+		defer func() { l.panicked = panics.From(recover()) }()
 		if l.part, l.err = f.read(e.Segment); l.err == nil && (l.part.rows != e.Rows || l.part.digest != e.Digest) {
 			l.part.Close()
 			l.part, l.err = nil, param.Errorf(param.Corrupt, "%s: segment %d has other rows than when it was cut: give all trainers the same stream, and do not rewrite it", job.Shown(f.format.job.Data.Train.Path), e.Number)
@@ -177,6 +180,9 @@ func (f *Feed) Part(ctx context.Context, e streamjob.Entry) (*Part, error) {
 	l := f.lazy(e)
 	select {
 	case <-l.ready:
+		if l.panicked != nil {
+			panic(l.panicked)
+		}
 		return l.part, l.err
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)

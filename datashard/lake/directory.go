@@ -7,8 +7,8 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
-	"sync"
 
+	"parley/internal/panics"
 	"parley/internal/param"
 )
 
@@ -63,7 +63,7 @@ func ReadAll(ctx context.Context, f Directory, paths []string, do func(path stri
 	for some := range slices.Chunk(paths, readConcurrency) {
 		data, names := make([][]byte, len(some)), make([]string, len(some))
 		errs := make([]error, len(some))
-		var all sync.WaitGroup
+		var all panics.WaitGroup
 		for i, path := range some {
 			all.Go(func() { data[i], names[i], errs[i] = Read(ctx, f, path) })
 		}

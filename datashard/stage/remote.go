@@ -12,10 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"parley/internal/checkpoint"
 	"parley/internal/datafile"
+	"parley/internal/panics"
 	"parley/internal/param"
 )
 
@@ -83,7 +82,7 @@ func (f *OutputDir) send(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	group, inner := errgroup.WithContext(ctx)
+	group, inner := panics.WithContext(ctx)
 	group.SetLimit(readConcurrency)
 	for _, part := range parts {
 		group.Go(func() error { return sendFile(inner, f.store, filepath.Base(part), part) })

@@ -15,12 +15,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"parley/datashard"
 	"parley/datashard/format/columnar"
 	"parley/datashard/store"
 	"parley/internal/checkpoint"
+	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/table"
 )
@@ -73,7 +72,7 @@ const readConcurrency = 4
 // number of rows.
 func Extract(ctx context.Context, t store.Table, dir string, tell Progress) (rows int64, err error) {
 	var written atomic.Int64
-	group, ctx := errgroup.WithContext(ctx)
+	group, ctx := panics.WithContext(ctx)
 	group.SetLimit(readConcurrency)
 	for part := range t.Parts() {
 		group.Go(func() error { return writePart(ctx, t, part, dir, &written) })

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"slices"
 	"strconv"
-	"sync"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"parley/datashard/store"
+	"parley/internal/panics"
 	"parley/internal/param"
 )
 
@@ -170,7 +170,7 @@ func (k *kafka) eachLeader(t *kafkaTopic, partitions []int32, do func(b *kgo.Bro
 			byLeader[t.leaders[p]] = append(byLeader[t.leaders[p]], p)
 		}
 	}
-	var all sync.WaitGroup
+	var all panics.WaitGroup
 	for leader, led := range byLeader {
 		all.Go(func() { do(k.client.Broker(int(leader)), led) })
 	}

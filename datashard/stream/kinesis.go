@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/segment"
 )
@@ -133,12 +134,12 @@ func (k *kinesis) position(ctx context.Context, markOf func(s shard, now time.Ti
 // eachShard calls do for 0..n-1, some at a time, and returns the first error.
 func eachShard(n int, do func(i int) error) error {
 	errs, slots := make([]error, n), make(chan struct{}, 16)
-	var all sync.WaitGroup
+	var all panics.WaitGroup
 	for i := range n {
 		slots <- struct{}{}
 		all.Go(func() {
+			defer func() { <-slots }()
 			errs[i] = do(i)
-			<-slots
 		})
 	}
 	all.Wait()
@@ -146,9 +147,12 @@ func eachShard(n int, do func(i int) error) error {
 }
 
 func (k *kinesis) Read(ctx context.Context, s Segment) (*Data, error) {
-	k.mu.Lock()
-	_, err := k.describeLocked(ctx, s.State)
-	k.mu.Unlock()
+	err := func() error {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		_, err := k.describeLocked(ctx, s.State)
+		return err
+	}()
 	if err != nil {
 		return nil, err
 	}

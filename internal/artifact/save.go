@@ -13,10 +13,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 
-	"golang.org/x/sync/errgroup"
-
+	"parley/internal/panics"
 	"parley/internal/param"
 )
 
@@ -116,7 +114,7 @@ func (m *Model) write(dir string, files map[string][]byte, fill parameterFiles) 
 func (m *Model) writeFiles(dir string, files map[string][]byte, fill parameterFiles) error {
 	names := slices.Collect(maps.Keys(files))
 	hashes := make([]string, len(names))
-	var hashing sync.WaitGroup
+	var hashing panics.WaitGroup
 	for i, name := range names {
 		hashing.Go(func() { hashes[i] = hexSHA256(files[name]) })
 	}
@@ -166,7 +164,7 @@ func writeNew(path string, text []byte) error {
 // share one commit of the file system's journal.
 func syncAll(dir string, names []string) error {
 	errs := make([]error, len(names))
-	var group errgroup.Group
+	group := panics.NewGroup()
 	group.SetLimit(32)
 	for i, name := range names {
 		group.Go(func() error {

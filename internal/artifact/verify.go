@@ -14,8 +14,7 @@ import (
 	"runtime"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
+	"parley/internal/panics"
 	"parley/internal/param"
 )
 
@@ -55,7 +54,7 @@ func (m *Model) verifyJob() error {
 // verifyFiles compares the SHA-256 of some files of the model, several at a time.
 func (m *Model) verifyFiles(names []string) error {
 	faults := make([]error, len(names))
-	var group errgroup.Group
+	group := panics.NewGroup()
 	group.SetLimit(runtime.GOMAXPROCS(0))
 	for i, name := range names {
 		group.Go(func() error {

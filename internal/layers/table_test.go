@@ -97,6 +97,8 @@ var bans = []ban{
 	{"net", not(drivers), "a core is stepped: its driver owns the network"},
 	{"os/signal", not(below("cmd")), "only the command line handles signals; everything else has a context"},
 	{"math/rand", but(not(drivers), below("sim", "internal/search", "internal/eventqueue")), "chance comes from (seed, purpose, position), as in internal/plan"},
+	{"golang.org/x/sync/errgroup", below("ps", "trainer", "datashard", "predict", "method", "internal/artifact", "node/agent"),
+		"a panic in its goroutines would end the node with all jobs: use internal/panics"},
 	{"C", everywhere, "the binary is static: no cgo"},
 
 	// The simulation drives cores under one event heap.
@@ -176,7 +178,7 @@ var dependencies = []dependency{
 	{"github.com/prometheus/client_golang", below("node/httpapi", "serve"), "metrics, and what the Go runtime and the process say of themselves"},
 	{"golang.org/x/time", below("serve"), "the limit on requests a second"},
 	{"golang.org/x/net", below("internal/duplex"), "http2/hpack, the heads of a gRPC call"},
-	{"golang.org/x/sync", not(but(below("proto", "internal"), below("internal/artifact", "internal/panics"))), "groups of goroutines that end together"},
+	{"golang.org/x/sync", not(but(below("proto", "internal"), below("internal/panics"))), "groups of goroutines that end together"},
 	{"golang.org/x/sys", below("internal/artifact", "internal/batch", "internal/checksum", "internal/linalg", "internal/radix", "internal/scaling", "datashard/format/libsvm"), "renames that exchange, and what the processor can do"},
 }
 

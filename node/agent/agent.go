@@ -126,7 +126,9 @@ func New(config Config) *Agent {
 		draining: make(chan struct{}, 1), released: make(chan struct{}), registered: make(chan struct{})}
 	a.mu.jobs = map[param.JobID]*jobRunner{}
 	a.group.OnPanic = func(p *panics.Panic) { _ = a.logPanic("", p) } // its job has ended
-	config.Ranges.OnPanic = a.rangePanicked
+	if config.Ranges != nil {
+		config.Ranges.OnPanic = a.rangePanicked
+	}
 	if config.Memory != nil {
 		config.Ranges.LimitMemory(config.Node, config.Memory)
 	}

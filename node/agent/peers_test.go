@@ -8,7 +8,6 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	parleyv1 "parley/proto/parley/v1"
-	"parley/ps/psserver"
 )
 
 // TestSubstitutes: trainers agree on who decodes the splits of a failed holder, share that work, and stay
@@ -42,7 +41,7 @@ func TestSubstitutes(t *testing.T) {
 
 // TestRowsNeedThePass: a trainer of another job gets no rows.
 func TestRowsNeedThePass(t *testing.T) {
-	a := New(Config{Ranges: psserver.New()})
+	a := New(Config{})
 	a.ctx = t.Context()
 	a.runner("j").peers.update(nil, "secret")
 	for pass, want := range map[string]string{"": "job j does not run on this node", "other": "job j does not run on this node", "secret": "job j was not prepared on this node"} {

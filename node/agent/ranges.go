@@ -36,7 +36,7 @@ func (w *jobRunner) makeRanges(m *parleyv1.Create) error {
 	if err := w.checkCheckpointPermission(m.GetSpec()); err != nil {
 		return err
 	}
-	specs, err := specsOf(m)
+	specs, err := rangeSpecs(m)
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func specsOf(m *parleyv1.Create) ([]ps.Spec, error) {
 		if !spec.Dense {
 			spec.Admission = ps.AdmissionPolicy{MinCount: uint32(j.Model.MinCount), TTL: param.Round(j.Model.TTL)}
 		}
-		spec.Method = serverMethod(training, spec.Span)
+		spec.Method = training.Server(spec.Span)
 		if rule, ok := spec.Method.(optim.Rule); ok && !spec.Dense && plan.DefersL2(j, spec.Penalized) {
 			spec.Method = optim.DeferL2(rule)
 		}
@@ -194,7 +194,7 @@ func (h *HandoverService) Adopt(stream grpc.ClientStreamingServer[parleyv1.Adopt
 		return err
 	}
 	defer h.agent.recoverCall(stream.Context(), first.GetCreate().GetJob(), &err)
-	specs, err := specsOf(first.GetCreate())
+	specs, err := rangeSpecs(first.GetCreate())
 	if err != nil {
 		return err
 	}

@@ -165,8 +165,8 @@ func (w *jobRunner) status() []trainer.WorkerStatus {
 
 // Tests replace these, to make a job slow or panic.
 var (
-	newHost      = trainer.NewHost
-	serverMethod = method.Method.Server
+	newHost    = trainer.NewHost
+	rangeSpecs = specsOf
 )
 
 // setUp makes the host of the job's workers.

@@ -8,11 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"parley/datashard/feed"
 	"parley/internal/batch"
 	"parley/internal/metric"
+	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/streamjob"
@@ -83,7 +82,7 @@ func (s *stepRows) score(host *trainer.Host, ticket uint64, units []plan.Unit) {
 	scorer := sync.OnceValues(func() (*trainer.Scorer, error) {
 		return host.NewScorer(s.ctx, s.plan.TrainRows*int64(len(units))/int64(s.plan.Job.Run.Workers))
 	})
-	var group errgroup.Group
+	group := panics.NewGroup()
 	group.SetLimit(runtime.GOMAXPROCS(0))
 	for _, u := range units {
 		group.Go(func() error {

@@ -3,7 +3,8 @@ package offline
 import (
 	"context"
 	"runtime"
-	"sync"
+
+	"parley/internal/panics"
 )
 
 // Scan reads units on all cores. Each unit starts with the zero value of T, and add is called with its batches in
@@ -38,7 +39,7 @@ func InOrder[T any](ctx context.Context, n int, work func(ctx context.Context, i
 	cores := min(n, runtime.GOMAXPROCS(0))
 	tasks := make(chan int, 2*cores)
 	results := make([]chan result, 2*cores) // result i is in channel i modulo their number
-	var workers sync.WaitGroup
+	var workers panics.WaitGroup
 	defer workers.Wait()
 	defer close(tasks)
 	defer cancel()
@@ -52,7 +53,10 @@ func InOrder[T any](ctx context.Context, n int, work func(ctx context.Context, i
 			for i := range tasks {
 				r := result{err: context.Cause(ctx)}
 				if r.err == nil {
-					r.value, r.err = work(ctx, i)
+					r.err = workers.Do(func() (err error) {
+						r.value, err = work(ctx, i)
+						return err
+					})
 				}
 				results[i%len(results)] <- r
 			}

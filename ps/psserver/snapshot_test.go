@@ -56,7 +56,7 @@ func TestSnapshot(t *testing.T) {
 	})
 }
 
-// TestBusy: a range that is at work for long is told of as it was.
+// TestBusy: a range that is at work for long reports its last version at once.
 func TestBusy(t *testing.T) {
 	everywhere(t, func(t *testing.T, s *Server, c *peer) {
 		begun, end := make(chan bool), make(chan bool)
@@ -75,7 +75,7 @@ func TestBusy(t *testing.T) {
 			}
 			return all
 		}
-		if got := versions(); got != [2]param.Version{} {
+		if got := versions(); got != [2]param.Version{1, 0} {
 			t.Errorf("versions %v while the first range is copied", got)
 		}
 		close(end)
