@@ -42,9 +42,10 @@ func (f *Feed) Head(ctx context.Context, j *job.Job, order *streamjob.Fit, sampl
 	if err != nil {
 		return r, err
 	}
-	m, err := h.fitRows(j)
+	m, err := h.fitRows(j, r.Origin)
 	if err == nil {
 		m.Layout = h.layout
+		m.Layout.Connect = h.layout.Connect && h.connect // other streams are spared the search
 		err = sample(h.dataset, m)
 	}
 	if err != nil {
@@ -108,6 +109,7 @@ type headFit struct {
 	dataset *datashard.Dataset // the one that was listed last
 	layout  segment.Layout
 	schemas []*avro.Schema // of the messages
+	connect bool           // as in stream.Data
 }
 
 func (h *headFit) close() {

@@ -93,6 +93,7 @@ func (h *headFit) add(r *streamjob.Report, s stream.Segment) (rows int64, err er
 		return 0, data.Explain(err)
 	}
 	r.Entry.Rows += rows
+	h.connect = h.connect || data.Connect
 	h.schemas = append(h.schemas, data.Schemas...)
 	h.data.Append(data)
 	return rows, nil

@@ -2,6 +2,7 @@ package feed
 
 import (
 	"context"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -61,7 +62,13 @@ func (h *headFit) settleLayout(j *job.Job, origin streamjob.Origin) error {
 	if !changes {
 		return nil
 	}
-	*h.data = stream.Data{} // messages have no files to close
+	return h.readAgain(origin)
+}
+
+func (h *headFit) readAgain(origin streamjob.Origin) error {
+	h.close()
+	_ = h.data.Close() // read only
+	*h.data = stream.Data{}
 	return h.gather(&streamjob.Report{Origin: origin})
 }
 
@@ -111,8 +118,19 @@ func eventMetadata(columns []string) func(column string) bool {
 
 // fitRows is fit without the metadata of change events, unless the job asks for it. The row before an update has
 // the label, and new rows have none of these columns.
-func (h *headFit) fitRows(j *job.Job) (*plan.Manifest, error) {
+func (h *headFit) fitRows(j *job.Job, origin streamjob.Origin) (*plan.Manifest, error) {
 	m, err := h.fit(j)
+	if err == nil && h.layout.Connect && hasFalseDecimals(m.Names) {
+		h.layout.Connect = false
+		err = h.readAgain(origin)
+		if err == nil {
+			m, err = h.fit(j)
+		}
+	}
+	if err != nil && len(h.data.Encoded) > 0 {
+		err = fmt.Errorf("%w\n%s looks like Debezium's decimals in base64: set decimal.handling.mode=double in the connector",
+			err, slices.Min(h.data.Encoded))
+	}
 	spec := &h.source.Spec
 	if err != nil || !h.layout.Connect || !spec.Automatic() {
 		return m, err
@@ -130,6 +148,15 @@ func (h *headFit) fitRows(j *job.Job) (*plan.Manifest, error) {
 			len(ignored), strings.Join(ignored[:min(len(ignored), 8)], ", ")))
 	}
 	return m, err
+}
+
+// hasFalseDecimals reports whether only some objects {scale, value} of a field became numbers. Their values were
+// then base64 by chance, like "1250".
+func hasFalseDecimals(columns []string) bool {
+	return slices.ContainsFunc(columns, func(column string) bool {
+		field, found := strings.CutSuffix(column, ".scale")
+		return found && slices.Contains(columns, field)
+	})
 }
 
 // findMisread notes the columns of change events that the model learns wrongly, unless the job has asked for that.

@@ -242,6 +242,7 @@ func TestDebeziumEventsAreLearnedAsTheirRows(t *testing.T) {
 		}
 		k.want(inputs, []string{c.prefix + "x number"})
 		k.want(values, want)
+		k.want(head.Layout.Connect, c.deleted != "")
 		k.want(e.Rows+e.Rejected, int64(40))
 		k.want(fmt.Sprint(e.Changed), fmt.Sprint(streamjob.Changes{}))
 		k.want(strings.Contains(fmt.Sprint(head.Warnings), "Debezium"), c.deleted != "")
@@ -250,11 +251,13 @@ func TestDebeziumEventsAreLearnedAsTheirRows(t *testing.T) {
 
 func TestDecimalsWithoutScaleAreReported(t *testing.T) {
 	k := newTopicJob(t, "jsonl", "label: y, read: {token: category}")
-	k.send(`{"x":"B64","token":"B64","code":"abX","op":"d","map":{"scale":2,"value":X},"y":Y}`)
+	k.send(`{"x":"B64","token":"B64","code":"abX","op":"d","map":{"scale":2,"value":"X00"},"y":Y}`)
 	k.begin(streamjob.Origin{})
 	e, inputs, _ := k.next(40)
 	k.want(e.Changed.Encoded, []string{"x"})
-	k.want(slices.Contains(inputs, "map.value number"), true)
+	if slices.Contains(inputs, "map number") {
+		t.Errorf("the inputs are %q", inputs)
+	}
 }
 
 // The entries are as 225cd29 logs them.

@@ -26,6 +26,8 @@ type Data struct {
 	Schemas []*avro.Schema
 	// Encoded are the columns of messages that look like decimals in base64.
 	Encoded []string
+	// Connect says that some messages may be of Kafka Connect.
+	Connect bool
 
 	name, format string
 	files        datashard.Selection

@@ -11,13 +11,16 @@ import (
 	"parley/datashard/lake/avro"
 )
 
+// mayBeConnect is a quick test for the messages that fromConnect may change.
+func mayBeConnect(text []byte) bool {
+	return contains(text, `scale"`) || contains(text, `"op"`) || contains(text, `__`)
+}
+
+func contains(text []byte, part string) bool { return bytes.Contains(text, []byte(part)) }
+
 // fromConnect returns a JSON message with the decimals of Kafka Connect and Debezium as numbers, and reports whether
 // it is a row. Other messages keep their values, and malformed ones are left to the parser.
 func fromConnect(text []byte) (row []byte, isRow bool) {
-	has := func(part string) bool { return bytes.Contains(text, []byte(part)) }
-	if !has(`scale"`) && !has(`op"`) && !has(`__`) {
-		return text, true
-	}
 	root, err := jsonl.Check(append(slices.Clip(text), '\n'), nil)
 	if err != nil {
 		return text, true
@@ -31,7 +34,7 @@ func fromConnect(text []byte) (row []byte, isRow bool) {
 	switch {
 	case isDelete(event):
 		return nil, false
-	case !has(`scale"`) && !has(unavailableValue):
+	case !contains(text, `scale"`) && !contains(text, unavailableValue):
 		return text, true
 	}
 	return appendConnect(make([]byte, 0, len(text)), root, func(key string) jsonl.Cursor {
@@ -100,7 +103,7 @@ func decimal(value, schema jsonl.Cursor) []byte {
 	switch {
 	case schema.Member("name").String() == "org.apache.kafka.connect.data.Decimal":
 		scale = schema.Member("parameters").Member("scale")
-	case exists(scale) && countMembers(value) == 2:
+	case exists(scale) && slices.Equal(keysOf(value), []string{"scale", "value"}):
 		value = value.Member("value")
 	default:
 		return nil
@@ -114,12 +117,11 @@ func decimal(value, schema jsonl.Cursor) []byte {
 	return number
 }
 
-func countMembers(object jsonl.Cursor) (n int) {
+func keysOf(object jsonl.Cursor) (keys []string) {
 	for object.Enter(); object.More(); object.Skip() {
-		object.Key()
-		n++
+		keys = append(keys, string(object.Key()))
 	}
-	return n
+	return keys
 }
 
 // unscaledBytes decodes a string in base64, and returns nil for any other value.
