@@ -17,7 +17,7 @@ import (
 // The simulated stream has one partition. Its rows are all there at once with run.until now, and otherwise arrive one
 // by one. A worker pushes the checksum of its rows as their loss, so each range can show which rows it has counted.
 const (
-	streamRows, segmentRows = 1500, 400
+	streamRows, segmentRows = 1600, 700 // a segment has several steps
 	rowEvery                = 4 * time.Millisecond
 	partition               = "0"
 )
