@@ -115,6 +115,7 @@ func New(id param.JobID, j *job.Job, limits Limits, now time.Time) *Machine {
 // least.
 func (m *Machine) partition(ranges, workers int, least param.Term) {
 	m.ranges = newRangeSet(m.jobContext, ranges)
+	m.ranges.view = param.ReplicaView(m.incarnation * viewsPerIncarnation) // an earlier coordinator's replicas may still be there
 	m.workers = newWorkerSet(m.jobContext, m.ranges, workers, least)
 	m.checkpoints.jobContext, m.checkpoints.ranges = m.jobContext, m.ranges
 }

@@ -100,3 +100,13 @@ func TestClearlyFails(t *testing.T) {
 		}
 	}
 }
+
+// A server that has not heard of the takeover yet still updates its replicas, which must not have the numbers of the new ones.
+func TestRecoveredStreamHasNewReplicaViews(t *testing.T) {
+	f := recoveredStream(t)
+	f.join("n", true, true)
+	f.Step(f.now, "n", ProbeStorageResponse{Found: []FoundCheckpoint{f.streamCheckpoint(testLineage, 900)}})
+	if f.Phase() != Preparing || f.ranges.view < viewsPerIncarnation {
+		t.Errorf("%s with the view %d", f.Phase(), f.ranges.view)
+	}
+}

@@ -130,7 +130,6 @@ func recoverWith(id param.JobID, j *job.Job, limits Limits, now time.Time, s Per
 	m.searchFrom(s.Scores)
 	m.partition(len(m.jobData.plan.Ranges), m.job.Run.Workers, param.Term(m.incarnation)<<termBits)
 	m.ranges.servers, m.ranges.era, m.ranges.epochs = s.Servers, s.Era, s.Epochs
-	m.ranges.view = param.ReplicaView(m.incarnation * viewsPerIncarnation) // replicas of before may still be there
 	if v := s.Moving; v != nil {
 		m.ranges.moving = &rangeMove{id: v.Range, from: s.Servers[v.Range], to: v.To, began: now, there: v.There}
 		m.takeover.nodes = append(m.takeover.nodes, v.To)
