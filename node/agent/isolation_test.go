@@ -1,0 +1,140 @@
+package agent_test
+
+import (
+	"context"
+	"net/http"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"parley/internal/linalg/parallel"
+)
+
+// submitHeld submits a job, and returns when a function is blocked in it, some rounds after the start.
+func (c *cluster) submitHeld(function string, overrides []string) (id string, release func()) {
+	held, release := context.WithCancel(c.ctx)
+	reached := make(chan struct{})
+	var calls atomic.Int64
+	id = c.submit(func() {
+		if !within(function) {
+			return
+		}
+		n := calls.Add(1)
+		if n == 12 {
+			close(reached)
+		}
+		if n >= 12 {
+			<-held.Done()
+		}
+	}, overrides...)
+	c.await(reached)
+	return id, release
+}
+
+// TestLongRound: during one round, checkpoints are due, a server leaves, others join, and further jobs run.
+// PARLEY_LONG_ROUND=60s makes the round outlast all timeouts.
+func TestLongRound(t *testing.T) {
+	length, err := time.ParseDuration(os.Getenv("PARLEY_LONG_ROUND"))
+	full := err == nil
+	if !full {
+		length = 1200 * time.Millisecond // a checkpoint is due
+	}
+	for _, test := range []struct{ name, function, replicas string }{
+		{"server", "hookedRule.Combine", "1"},
+		{"server with replicas", "hookedRule.Combine", "2"},
+		{"replica", "ApplyReplicated", "2"},
+		{"trainer", "hookedModel.Learn", "1"},
+		{"trainer with replicas", "hookedModel.Learn", "2"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			c := startCluster(t, "ps", "trainer", "trainer")
+			stop := c.add("ps")
+			leaving := c.nodes[4]
+			want := c.follow(c.submit(func() {}, minibatch()...))
+			id, release := c.submitHeld(test.function, minibatch("run.checkpoint.every=1s", "run.replicas="+test.replicas))
+			var draining sync.WaitGroup
+			for i := range 4 {
+				time.Sleep(length / 4)
+				c.undisturbed(c.follow(c.submit(func() {}, minibatch()...)), want)
+				_, err := c.client.Status(c.ctx, id)
+				c.check(err)
+				for _, n := range c.nodes[:4] {
+					response, err := http.Get("http://" + n.HTTP() + "/metrics")
+					c.check(err)
+					response.Body.Close()
+				}
+				if i == 0 {
+					c.add("ps")
+					c.add("trainer")
+					draining.Go(func() {
+						leaving.Drain(c.ctx)
+						stop()
+					})
+				}
+			}
+			release()
+			got := c.follow(id)
+			draining.Wait()
+			t.Log(got.events)
+			c.undisturbed(got, want)
+			if !strings.Contains(got.events, "moved from node") || full && strings.Contains(got.events, "failure:") {
+				t.Error("want a move and no failure")
+			}
+		})
+	}
+}
+
+// TestPanicFailsOneJob: jobs panic in each kind of work, on nodes where another job is in the middle of a round.
+func TestPanicFailsOneJob(t *testing.T) {
+	c := startCluster(t, "ps", "ps", "trainer", "trainer")
+	want := c.follow(c.submit(func() {}, minibatch()...))
+	bystander, release := c.submitHeld("hookedRule.Combine", minibatch())
+	replicated := minibatch("run.replicas=2", "run.epochs=1000")
+	fullBatch := []string{"optimizer.kind=lbfgs"}
+	stream := []string{"run.until=now", "data.hash=8"}
+	for function, overrides := range map[string][]string{
+		"makeRanges":               minibatch(),
+		"hookedRule.Combine":       minibatch(),
+		"(*Range).Pull":            minibatch(),
+		"(*Server).Snapshot":       stream,
+		"startReplication":         replicated,
+		"(*HandoverService).Adopt": replicated,
+		"ApplyReplicated":          replicated,
+		"(*cluster).Get":           minibatch(),
+		"eachUnit":                 minibatch(),
+		"setUp":                    minibatch(),
+		"(*serverLink).stream":     minibatch(),
+		"(*batchPrefetcher).build": minibatch(),
+		"hookedModel.Learn":        minibatch(),
+		"hookedFullBatch.Prepare":  fullBatch,
+		"hookedFullBatch.Read":     fullBatch,
+		"Contribute":               fullBatch,
+		"(*Host).evaluate":         minibatch(),
+		"scoreWorker":              stream,
+		"(*Client).Ranges":         minibatch(), // saving
+	} {
+		hook := func() {
+			if within(function) {
+				parallel.Do(2, 1<<30, func(int) { panic("injected in " + function) })
+			}
+		}
+		hooks.Store(c, hook)
+		got := c.follow(c.submit(hook, overrides...))
+		if !strings.Contains(got.fault, "panic on node 127.0.0.1:") || !strings.Contains(got.fault, "injected in "+function) {
+			t.Errorf("%s: the job ends with %q", function, got.fault)
+		}
+	}
+	hooks.Delete(c)
+	release()
+	c.undisturbed(c.follow(bystander), want)
+	c.undisturbed(c.follow(c.submit(func() {}, minibatch()...)), want)
+	log, err := os.ReadFile(c.log.Name())
+	c.check(err)
+	if !strings.Contains(string(log), "isolation_test.go") {
+		t.Error("the log has no stack")
+	}
+}
