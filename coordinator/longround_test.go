@@ -35,6 +35,9 @@ func TestLongRoundPausesTimeouts(t *testing.T) {
 			if slices.Contains(f.kinds(), "failure") {
 				t.Fatal(f.message("failure"))
 			}
+			if f.DrainDelayed("s2") != (name == "range move") {
+				t.Error("only a move delays the drain")
+			}
 			f.pass(31 * time.Second)
 			if !slices.Contains(f.kinds(), "failure") {
 				t.Error("nothing times out after the computation")

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"fmt"
+	"time"
 
 	"parley/internal/param"
 )
@@ -48,6 +49,12 @@ func (r *rangeSet) moves() *RangeMoveState {
 		return nil
 	}
 	return &RangeMoveState{Range: r.moving.id, To: r.moving.to, There: r.moving.there}
+}
+
+// DrainDelayed reports whether a node has work that cannot move yet, because a move or a fence waits for a computation.
+func (m *Machine) DrainDelayed(node param.NodeID) bool {
+	const heartbeats = 2 * time.Second // several of them
+	return m.Busy(node) && (m.ranges.moving != nil || m.workers.any(fencing)) && !m.idleFor(heartbeats)
 }
 
 // checkMove gives up a server that does not hand a range over: its state may be

@@ -44,6 +44,7 @@ func (s *Server) releaseLocked() {
 			return true
 		}
 		if s.busyLocked(x) {
+			x.drainDelayed = s.anyJobLocked(func(m *coordinator.Machine) bool { return m.DrainDelayed(x.member.Node) })
 			return false
 		}
 		x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Drained{Drained: &parleyv1.Drained{}}})

@@ -30,7 +30,8 @@ func (p *heartbeatTracker) beat(now time.Time) {
 // acknowledge answers a heartbeat. With the sequence 0 it only shows that the coordinator is there.
 func (x *session) acknowledge(now time.Time, sequence uint64) {
 	x.acked = now
-	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Ack{Ack: &parleyv1.HeartbeatAck{Sequence: sequence}}})
+	ack := &parleyv1.HeartbeatAck{Sequence: sequence, DrainDelayed: x.drainDelayed}
+	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Ack{Ack: ack}})
 }
 
 // ackDelayedLocked answers the nodes whose heartbeats are held up behind large messages of their own. They would

@@ -43,6 +43,7 @@ type session struct {
 	memory, memoryLimit int64  // as in parleyv1.Heartbeat
 	resources           *parleyv1.Resources
 	draining            bool                                      // it wants to leave
+	drainDelayed        bool                                      // as in parleyv1.HeartbeatAck
 	held                map[param.JobID]coordinator.NodeInventory // that it had when it came, of jobs that are taken over
 }
 

@@ -83,7 +83,7 @@ const (
 	coordinatorAge = 4 * time.Second        // without an acknowledgement the coordinator is lost
 	retryEvery     = 50 * time.Millisecond
 	refusedEvery   = 5 * time.Second  // after a rejection, such as of a build that the coordinator does not work with
-	drainTimeout   = 30 * time.Second // without the time in which ranges compute, since they cannot move then
+	drainTimeout   = 30 * time.Second // without the time in which a computation delays the moves
 	quietStart     = 2 * time.Second  // to find a coordinator takes a moment, which is nothing to warn of
 )
 
@@ -108,6 +108,8 @@ type Agent struct {
 	delivering sync.Mutex   // results to an output
 	freedBy    atomic.Int64 // when the memory of the last job that ran out of it should be free, in nanoseconds
 	inSession  atomic.Bool  // a coordinator has welcomed this node and is there
+
+	drainDelayed atomic.Bool // as in the last parleyv1.HeartbeatAck
 
 	ctx   context.Context  // of Run
 	group panics.WaitGroup // of works that end
@@ -158,7 +160,7 @@ func (a *Agent) Drain(ctx context.Context) {
 			return
 		case <-ticker.C:
 		}
-		if len(a.config.Ranges.Computing()) == 0 {
+		if !a.drainDelayed.Load() {
 			left -= retryEvery
 		}
 	}

@@ -4,11 +4,13 @@ import (
 	"context"
 	"net/http"
 	"os"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+	"weak"
 
 	"parley/internal/linalg/parallel"
 )
@@ -44,7 +46,7 @@ func TestLongRound(t *testing.T) {
 	}
 	for _, test := range []struct{ name, function, replicas string }{
 		{"server", "hookedRule.Combine", "1"},
-		{"server with replicas", "hookedRule.Combine", "2"},
+		{"server with replicas", "applyAsUpdate", "2"},
 		{"replica", "ApplyReplicated", "2"},
 		{"trainer", "hookedModel.Learn", "1"},
 		{"trainer with replicas", "hookedModel.Learn", "2"},
@@ -96,6 +98,7 @@ func TestPanicFailsOneJob(t *testing.T) {
 	replicated := minibatch("run.replicas=2", "run.epochs=1000")
 	fullBatch := []string{"optimizer.kind=lbfgs"}
 	stream := []string{"run.until=now", "data.hash=8"}
+	referenced := map[string]weak.Pointer[string]{} // by the ranges and the models of the failed jobs
 	for function, overrides := range map[string][]string{
 		"makeRanges":               minibatch(),
 		"hookedRule.Combine":       minibatch(),
@@ -105,6 +108,7 @@ func TestPanicFailsOneJob(t *testing.T) {
 		"(*HandoverService).Adopt": replicated,
 		"ApplyReplicated":          replicated,
 		"(*cluster).Get":           minibatch(),
+		"(*cluster).Recall":        minibatch(), // scanning
 		"eachUnit":                 minibatch(),
 		"setUp":                    minibatch(),
 		"(*serverLink).stream":     minibatch(),
@@ -117,21 +121,32 @@ func TestPanicFailsOneJob(t *testing.T) {
 		"scoreWorker":              stream,
 		"(*Client).Ranges":         minibatch(), // saving
 	} {
+		cause := new("injected in " + function)
+		referenced[function] = weak.Make(cause)
 		hook := func() {
 			if within(function) {
-				parallel.Do(2, 1<<30, func(int) { panic("injected in " + function) })
+				parallel.Do(2, 1<<30, func(int) { panic(*cause) })
 			}
 		}
 		hooks.Store(c, hook)
 		got := c.follow(c.submit(hook, overrides...))
-		if !strings.Contains(got.fault, "panic on node 127.0.0.1:") || !strings.Contains(got.fault, "injected in "+function) {
+		if !strings.Contains(got.fault, "panic on node 127.0.0.1:") || !strings.Contains(got.fault, *cause) {
 			t.Errorf("%s: the job ends with %q", function, got.fault)
 		}
 	}
-	hooks.Delete(c)
+	hooks.Clear()
 	release()
 	c.undisturbed(c.follow(bystander), want)
 	c.undisturbed(c.follow(c.submit(func() {}, minibatch()...)), want)
+	for function, p := range referenced {
+		for tries := 0; p.Value() != nil && tries < 1000; tries++ {
+			time.Sleep(10 * time.Millisecond)
+			runtime.GC()
+		}
+		if p.Value() != nil {
+			t.Errorf("%s: the failed job is still in memory", function)
+		}
+	}
 	log, err := os.ReadFile(c.log.Name())
 	c.check(err)
 	if !strings.Contains(string(log), "isolation_test.go") {

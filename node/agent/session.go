@@ -273,6 +273,7 @@ func (s *session) handle(m *parleyv1.CoordinatorMessage) {
 		s.agent.register.Do(func() { close(s.agent.registered) })
 	case *parleyv1.CoordinatorMessage_Ack:
 		s.acknowledge(b.Ack.GetSequence())
+		s.agent.drainDelayed.Store(b.Ack.GetDrainDelayed())
 	case *parleyv1.CoordinatorMessage_Poll:
 		s.beatNow()
 	case *parleyv1.CoordinatorMessage_End:

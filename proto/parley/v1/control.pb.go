@@ -3407,6 +3407,7 @@ func (x *Welcome) GetPieces() bool {
 type HeartbeatAck struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Sequence      uint64                 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	DrainDelayed  bool                   `protobuf:"varint,2,opt,name=drain_delayed,json=drainDelayed,proto3" json:"drain_delayed,omitempty"` // the node's work cannot move until a computation has ended
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3446,6 +3447,13 @@ func (x *HeartbeatAck) GetSequence() uint64 {
 		return x.Sequence
 	}
 	return 0
+}
+
+func (x *HeartbeatAck) GetDrainDelayed() bool {
+	if x != nil {
+		return x.DrainDelayed
+	}
+	return false
 }
 
 // Scan asks a trainer for the manifests of a job's data.
@@ -5580,9 +5588,10 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x1a\n" +
 	"\bprotocol\x18\x03 \x01(\rR\bprotocol\x12\x16\n" +
-	"\x06pieces\x18\x04 \x01(\bR\x06pieces\"*\n" +
+	"\x06pieces\x18\x04 \x01(\bR\x06pieces\"O\n" +
 	"\fHeartbeatAck\x12\x1a\n" +
-	"\bsequence\x18\x01 \x01(\x04R\bsequence\"\x98\x01\n" +
+	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12#\n" +
+	"\rdrain_delayed\x18\x02 \x01(\bR\fdrainDelayed\"\x98\x01\n" +
 	"\x04Scan\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04spec\x18\x02 \x01(\fR\x04spec\x12+\n" +
