@@ -57,7 +57,7 @@ func (c *Counter) Reports(counts *Counts) []Report {
 	return all
 }
 
-func sum(counts []int64) (n int64) {
+func sum[T int64 | float64](counts []T) (n T) {
 	for _, c := range counts {
 		n += c
 	}
@@ -71,9 +71,15 @@ func (c *Column) bins(found *ColumnCounts) (all []Bin) {
 	if trained == 0 || seen == 0 {
 		return nil
 	}
-	add := func(label string, before, now int64) {
-		if before+now > 0 {
-			all = append(all, Bin{label, float64(before) / float64(trained), float64(now) / float64(seen)})
+	least, most := c.expected()
+	counts := append(slices.Clone(found.Bins), found.Missing)
+	total := 0.0
+	add := func(label string, from, to int) {
+		share := float64(sum(counts[from:to])) / float64(seen)
+		before := min(max(float64(share*float64(trained)), sum(least[from:to])), sum(most[from:to]))
+		if sum(most[from:to])+share > 0 {
+			all = append(all, Bin{label, before, share})
+			total += before
 		}
 	}
 	enough, pooled := 0.0, len(c.Counts)
@@ -85,13 +91,51 @@ func (c *Column) bins(found *ColumnCounts) (all []Bin) {
 	}
 	for from, to := 0, 1; to <= pooled; to++ {
 		if before := sum(c.Counts[from:to]); float64(before) >= enough || to == pooled {
-			add(c.label(from, to-1), before, sum(found.Bins[from:to]))
+			add(c.label(from, to-1), from, to)
 			from = to
 		}
 	}
-	add("(other)", sum(c.Counts[pooled:]), sum(found.Bins[pooled:]))
-	add("(missing)", c.Missing, found.Missing)
+	add("(other)", pooled, len(c.Counts))
+	add("(missing)", len(c.Counts), len(counts))
+	for i := range all {
+		all[i].Training /= max(total, 1)
+	}
 	return all
+}
+
+// expected returns the range of rows that each bin, and then the missing values, can expect in another sample of the
+// training data. That is their count, but for rare categories: these were ranked by the same rows that they were
+// counted in, and the lucky ones come first. If N(r) categories have r rows, each expects (r+1)·N(r+1)/N(r) (Good, 1953).
+// What they lose goes to the categories that are not listed.
+func (c *Column) expected() (least, most []float64) {
+	const rare, many = 100, 10
+	for _, n := range c.Counts {
+		least = append(least, float64(n))
+	}
+	least = append(least, float64(c.Missing))
+	most = slices.Clone(least)
+	other := len(c.Values)
+	categories := map[int64]float64{}
+	for _, n := range c.Counts[:other] {
+		categories[n]++
+	}
+	for i, n := range c.Counts[:other] {
+		if n > rare || categories[n] < many {
+			continue
+		}
+		estimate := float64(n+1) * categories[n+1] / categories[n]
+		last, truncated := c.Counts[other-1], c.Counts[other] > 0
+		most[i] = max(most[i], estimate)
+		least[i] = min(least[i], estimate)
+		if truncated && n == last { // N(r) is larger by an unknown number
+			least[i] = 0
+		}
+		if n == 1 || truncated && n <= last+1 {
+			most[other] += float64(n)
+		}
+		least[i] = max(least[i], float64(n)-float64(3*math.Sqrt(float64(n)))) // luck explains no more
+	}
+	return least, most
 }
 
 // label describes the bins from first to last.
