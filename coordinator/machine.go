@@ -213,6 +213,7 @@ func (m *Machine) enter(p Phase) {
 // fail ends the job with a cause.
 func (m *Machine) fail(err error) {
 	if !m.over() {
+		err = m.withOffsets(err)
 		m.cause = err
 		m.end(Failed, err.Error())
 	}

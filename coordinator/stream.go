@@ -159,6 +159,7 @@ func (m *Machine) beginStep(e logEntry) {
 	step := p.NextStep(e.Number, e.Rows, s.at.Shards, s.at.Total.Rows, s.at.Round)
 	made, _ := p.ForStep(step)
 	s.step = &streamStep{order: streamjob.Step{Step: step, Entry: e.Entry}, ticket: m.ticket(), until: made.Rounds, rows: made.TrainRows, scored: make([]*streamjob.Report, len(m.workers.all))}
+	s.step.order.History = s.at.Values
 	m.units.reset()
 	for i := range s.step.scored {
 		m.units.push(plan.SetTrain, i, 0)

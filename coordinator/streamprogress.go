@@ -14,6 +14,7 @@ import (
 	"parley/internal/drift"
 	"parley/internal/job"
 	"parley/internal/metric"
+	"parley/internal/outlier"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/segment"
@@ -47,6 +48,8 @@ type streamProgress struct {
 	// minGateRows together, and those after them.
 	Recent, Rest streamjob.Scored
 	Windows      []artifact.StreamWindow
+	// Values are the recent ones of the columns that have had outliers.
+	Values outlier.History `json:",omitempty"`
 	// HeadTerms and HeadDropped are those of Total after the rows of the head.
 	HeadTerms, HeadDropped int64 `json:",omitempty"`
 }
@@ -64,6 +67,10 @@ func (p *streamProgress) add(step *streamStep, d *driftCounter) error {
 	if p.Begun += step.rows; step.order.Last {
 		p.streamCursor, p.Shards, p.Begun, p.Entry = p.after(step.order.Entry), 0, 0, nil
 	}
+	for _, r := range step.scored {
+		p.Values = p.Values.Plus(r.Scored.History)
+	}
+	p.Values = p.Values.Decayed()
 	err := cmp.Or(d.add(&p.Open, &step.sum), addScores(&p.Total, &step.sum))
 	if p.Total.Rows <= d.headRows {
 		p.HeadTerms, p.HeadDropped = p.Total.Terms, p.Total.Dropped
@@ -73,10 +80,11 @@ func (p *streamProgress) add(step *streamStep, d *driftCounter) error {
 
 func share(some, all int64) float64 { return float64(some) / float64(max(1, all)) }
 
-// addScores adds all but the drift counts.
+// addScores adds all but the drift counts and the history.
 func addScores(dst, src *streamjob.Scored) error {
 	dst.Rows, dst.Bad, dst.Unknown = dst.Rows+src.Rows, dst.Bad+src.Bad, dst.Unknown+src.Unknown
 	dst.Changed = dst.Changed.With(src.Changed)
+	dst.Outliers = dst.Outliers.With(src.Outliers)
 	if dst.Terms, dst.Dropped = dst.Terms+src.Terms, dst.Dropped+src.Dropped; dst.Summary == nil {
 		dst.Summary = streamjob.NewSummary()
 	}
@@ -100,7 +108,7 @@ func (p *streamProgress) closeWindow(now time.Time, d *driftCounter) {
 		metrics["dropped_terms"] = share(w.Dropped, w.Terms)
 	}
 	p.Windows = append(slices.Clone(p.Windows[max(0, len(p.Windows)-keptWindows+1):]), artifact.StreamWindow{End: now.UTC().Round(time.Millisecond),
-		FirstRow: p.Total.Rows - w.Rows, Rows: w.Rows, Quarantined: w.Bad, Metrics: metrics, Drift: d.largest(&w.Drift)})
+		FirstRow: p.Total.Rows - w.Rows, Rows: w.Rows, Quarantined: w.Bad, Clipped: w.Outliers.Rows, Metrics: metrics, Drift: d.largest(&w.Drift)})
 	_ = addScores(&p.Rest, w) // add has merged the same summaries
 	if *w = (streamjob.Scored{}); p.Rest.Rows >= minGateRows {
 		p.Recent, p.Rest = p.Rest, streamjob.Scored{}

@@ -23,6 +23,7 @@ func (m *Machine) streamStatus() *artifact.Stream {
 	if newest.Began.Equal(s.Lineage) {
 		x.PublishedRows = newest.Rows
 	}
+	x.Clipped = s.at.Total.Outliers.Rows
 	if x.Windows == nil {
 		x.Windows = []artifact.StreamWindow{}
 	}
@@ -121,6 +122,7 @@ func (m *Machine) streamWarnings() (all []param.Warning) {
 func (m *Machine) outgrownHead() (all []param.Warning) {
 	const moreDropped, manyUnseen, shifted = 0.01, 0.05, 0.1
 	at := &m.stream.at
+	all = at.outlierWarnings()
 	if names := at.Total.Changed.Added; len(names) > 0 {
 		all = append(all, param.Warningf("stream_new_columns", "these columns first appeared after the head of the stream, so the model does not use them: %s: give their types, as in data.read={%s: number}, and train with --force", strings.Join(names, ", "), names[0]))
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/kind"
 	"parley/internal/param"
@@ -102,6 +103,11 @@ func (m *Machine) lacksClass(head *plan.Manifest) bool {
 func (m *Machine) planStream(from *member, head *plan.Manifest) {
 	s := m.stream
 	err := checkManifest(head)
+	if err == nil {
+		own := *head
+		own.Transform, err = feature.WithQuality(head.Transform, m.job.Data.Quality, head.Names)
+		head = &own
+	}
 	if err == nil {
 		s.drift, err = newDriftCounter(m.job, head)
 	}

@@ -25,6 +25,9 @@ func (d *Dataset) DecodeTransform(text []byte) (*DecodedTransform, error) {
 	return t, nil
 }
 
+// Transform returns the transform, or nil.
+func (t *DecodedTransform) Transform() *feature.Transform { return t.transform }
+
 // DecodeTransform decodes the Transform of a manifest, which may be nil.
 func DecodeTransform(text []byte) (*DecodedTransform, error) {
 	if text == nil {

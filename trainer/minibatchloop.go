@@ -87,6 +87,7 @@ func (s *minibatchLoop) round(ctx context.Context, block *batch.Block) (stopped 
 		state, slots = own(state)
 	}
 	scaling.AddOffsets(state[:len(state)/slots])
+	block.Bounds = s.host.boundsOf(block)
 	var change []float32
 	var loss float64
 	s.host.config.Slow(func() {

@@ -2,23 +2,26 @@ package trainer
 
 import (
 	"context"
+	"slices"
 
 	"parley/internal/batch"
+	"parley/internal/linalg"
 	"parley/internal/metric"
 	"parley/internal/plan"
 )
 
 // epochData is the plan and the training rows that batches are built from: those of the job, or of one step of a stream.
 type epochData struct {
-	plan *plan.Plan
-	rows ShardLoader
+	plan   *plan.Plan
+	rows   ShardLoader
+	bounds linalg.MeanBounds
 }
 
 // SetStep gives the workers that are assigned from now on the plan and the rows of a step of a stream. A shard of
 // rows may be shorter than the plan says, because it lacks its bad rows.
-func (h *Host) SetStep(step *plan.Plan, rows ShardLoader) {
+func (h *Host) SetStep(step *plan.Plan, rows ShardLoader, bounds linalg.MeanBounds) {
 	_, standardized := h.forTraining(rows)
-	h.data.Store(&epochData{step, standardized})
+	h.data.Store(&epochData{step, standardized, bounds})
 }
 
 // forTraining returns rows with the weights of their classes, in their own units and standardized.
@@ -69,4 +72,15 @@ func (s *Scorer) Add(ctx context.Context, shards []*batch.CSR, into *metric.Summ
 		}
 	}
 	return nil
+}
+
+// boundsOf returns the bounds of the means of a block. They cover its labels, whose level may just have risen.
+func (h *Host) boundsOf(b *batch.Block) (bounds linalg.MeanBounds) {
+	step := h.data.Load()
+	if step == nil || step.bounds == bounds || b.Rows() == 0 {
+		return bounds
+	}
+	bounds = step.bounds
+	bounds.Most = max(bounds.Most, linalg.Log(float64(slices.Max(b.Labels))))
+	return bounds
 }

@@ -42,7 +42,7 @@ func (f *Feed) Head(ctx context.Context, j *job.Job, order *streamjob.Fit, sampl
 	if err != nil {
 		return r, err
 	}
-	m, err := h.fitRows(j, r.Origin)
+	m, err := h.fitWithoutOutliers(j, r.Origin)
 	if err == nil {
 		m.Layout = h.layout
 		m.Layout.Connect = h.layout.Connect && h.connect // other streams are spared the search

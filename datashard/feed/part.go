@@ -14,6 +14,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/kind"
+	"parley/internal/outlier"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/streamjob"
@@ -25,20 +26,22 @@ type rowFormat struct {
 	head      *plan.Manifest
 	transform *datashard.DecodedTransform
 	drift     *drift.Counter // nil without a baseline
+	clipper   *outlier.Clipper
 	loss      kind.LabelType
 	positive  bool      // labels must be above 0
-	labels    []float32 // that are allowed, ascending; nil for any
+	labels    []float32 // of the classes, ascending; nil for any
+	allowed   []float32 // by data.quality.labels; nil for any
 }
 
 func newRowFormat(j *job.Job, head *plan.Manifest) (*rowFormat, error) {
 	f := &rowFormat{job: j, head: head, loss: j.Model.RowLoss().Labels, positive: j.Model.RowLoss().Positive}
-	if q := j.Data.Quality; f.loss == kind.TwoClasses || f.loss == kind.Classes {
+	if f.loss == kind.TwoClasses || f.loss == kind.Classes {
 		f.labels = head.LabelValues()
-	} else if q != nil && head.Transform == nil { // a transform checks them itself
+	}
+	if q := j.Data.Quality; q != nil && head.Transform == nil { // a transform checks them itself
 		for _, label := range q.Labels {
-			f.labels = append(f.labels, float32(label))
+			f.allowed = append(f.allowed, float32(label))
 		}
-		slices.Sort(f.labels)
 	}
 	if head.Baseline != nil {
 		baseline, err := drift.Decode(head.Baseline)
@@ -49,7 +52,11 @@ func newRowFormat(j *job.Job, head *plan.Manifest) (*rowFormat, error) {
 	}
 	var err error
 	f.transform, err = datashard.DecodeTransform(head.Transform)
-	return f, err
+	if err != nil {
+		return nil, err
+	}
+	f.clipper = newClipper(j, head, f.transform.Transform())
+	return f, nil
 }
 
 // fault returns why the model cannot learn from row i, or "".
@@ -57,6 +64,9 @@ func (f *rowFormat) fault(rows *batch.CSR, i int) (code, reason string) {
 	label := rows.Labels[i]
 	if _, known := slices.BinarySearch(f.labels, label); f.labels != nil && !known && batch.Weight(rows.Weights, i) > 0 {
 		return "label", fmt.Sprintf("its label is not one of the %d that the stream began with", len(f.labels))
+	}
+	if f.allowed != nil && !slices.Contains(f.allowed, label) {
+		return "label", fmt.Sprintf("its label %g is not one of those that data.quality.labels allows", label)
 	}
 	if f.positive && label <= 0 {
 		return "label", fmt.Sprintf("its label is %g, but model.kind %s needs positive labels", label, f.job.Model.Kind)
@@ -138,14 +148,17 @@ func (p *Part) Close() {
 type Findings struct {
 	streamjob.Scored               // without a Summary
 	Examples         []plan.BadRow // the first bad rows
+	positions        []int64       // of the usable rows, in the segment
 }
+
+var errClosed = param.Errorf(param.Retryable, "the segment is no longer in use")
 
 // Read returns the usable rows of a shard, without the values of features that the model lacks, and adds to found.
 func (p *Part) Read(ctx context.Context, shard plan.Shard, found *Findings) (*batch.CSR, error) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	if p.dataset == nil {
-		return nil, param.Errorf(param.Retryable, "the segment is no longer in use")
+		return nil, errClosed
 	}
 	reader, ok := p.readers.Get().(*datashard.BatchReader)
 	if !ok {
@@ -217,6 +230,7 @@ func usable(rows *batch.CSR, skip []bool, columns int, found *Findings) *batch.C
 		if skipped {
 			continue
 		}
+		found.positions = append(found.positions, rows.FirstRow+int64(i))
 		known, values, unknown := rows.Known(i, columns)
 		found.Rows, found.Unknown = found.Rows+1, found.Unknown+int64(unknown)
 		out.Columns, out.Values = append(out.Columns, known...), append(out.Values, values...)

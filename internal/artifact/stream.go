@@ -18,6 +18,8 @@ type Stream struct {
 	Rows     int64     `json:"rows"`     // learned from
 	NewRows  int64     `json:"new_rows"` // those of this job
 	Segments int64     `json:"segments"`
+	// Clipped counts those of Rows that had an outlier.
+	Clipped int64 `json:"clipped_rows"`
 	// Offsets say, by partition, up to where all rows have been learned from.
 	Offsets map[string]int64 `json:"offsets,omitempty"`
 	// Lag is what the source had beyond the newest segment when it was last asked, in LagUnit: messages,
@@ -114,6 +116,7 @@ type StreamWindow struct {
 	FirstRow    int64        `json:"first_row"`
 	Rows        int64        `json:"rows"`
 	Quarantined int64        `json:"quarantined"`
+	Clipped     int64        `json:"clipped"`
 	Metrics     MetricValues `json:"metrics"`
 	// Drift has the columns that differ most from the head of the stream, by falling PSI.
 	Drift []ColumnDrift `json:"drift,omitempty"`

@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"slices"
 	"unsafe"
+
+	"parley/internal/linalg"
 )
 
 // Block is a batch of rows with a list of their columns. Row i has the nonzeros
@@ -23,6 +25,7 @@ type Block struct {
 	Offsets  []uint32  // rows + 1
 	Index    []uint32  // into Columns, ascending within a row
 	Values   []float32
+	Bounds   linalg.MeanBounds // of a stream
 	// Ready is what a model has made of the block before it learns from it; the next
 	// block in the same memory may use it again.
 	Ready any
@@ -30,6 +33,11 @@ type Block struct {
 
 // Rows returns the number of rows.
 func (b *Block) Rows() int { return len(b.Labels) }
+
+// Margin returns the margin at which the loss of row i is taken: with its exposure, and within the bounds.
+func (b *Block) Margin(i int, output float64) float64 {
+	return b.Bounds.Clip(linalg.WithExposure(output, b.Exposure, i), b.Labels[i])
+}
 
 // Reset empties the block, and keeps its memory.
 func (b *Block) Reset() {

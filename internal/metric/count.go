@@ -15,6 +15,7 @@ import "parley/internal/linalg"
 // which is scikit-learn's mean_poisson_deviance(y, μ, sample_weight=w), and d2 is its
 // d2_tweedie_score(y, μ, sample_weight=w, power=1).
 func (s *Summary) AddCounts(margins, means []float64, labels, weights, exposure []float32) {
+	s.bound(margins, means, labels, weights)
 	if s.Recorded != nil {
 		for i, mean := range means {
 			y := float64(labels[i])

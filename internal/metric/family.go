@@ -6,6 +6,7 @@ import "parley/internal/linalg"
 // of AddCounts. The loss of a row is half its deviance. The metrics gamma_deviance and tweedie_deviance are
 // scikit-learn's mean_tweedie_deviance(label, mean, sample_weight=weight).
 func (s *Summary) AddAmounts(power float64, margins, means []float64, labels, weights, exposure []float32) {
+	s.bound(margins, means, labels, weights)
 	for i, mean := range means {
 		y := float64(labels[i])
 		loss, _, _ := linalg.Tweedie(margins[i], y, power)
@@ -68,4 +69,18 @@ func (s *Summary) DevianceName() string {
 // IsNumeric reports whether rows of the kind have a number as their label and their prediction.
 func (k Kind) IsNumeric() bool {
 	return k == Regression || k == Counts || k == Amounts || k == Quantiles
+}
+
+// bound applies Bounds to predictions, in place.
+func (s *Summary) bound(margins, means []float64, labels, weights []float32) {
+	for i, margin := range margins {
+		margins[i] = s.Bounds.Clip(margin, labels[i])
+		if margins[i] == margin {
+			continue
+		}
+		means[i] = linalg.Exp(margins[i])
+		if weigh(1, weights, i) > 0 {
+			s.Bounded++
+		}
+	}
 }

@@ -45,6 +45,9 @@ type Summary struct {
 	Loss    float64 `json:"loss"`    // sum of the objective's row losses, each times its weight
 	// Excess is the weighted sum of the predicted means less the labels, which are 0 and 1 for two classes.
 	Excess float64 `json:"excess,omitempty"`
+	// Bounds clip the predicted counts and amounts that are added, and Bounded counts these rows. Neither is merged.
+	Bounds  linalg.MeanBounds `json:"-"`
+	Bounded int64             `json:"-"`
 
 	// Classification and Separation.
 	TruePositive  int64     `json:"true_positive,omitempty"` // at the threshold 0.5, margin above 0, until Decide

@@ -16,6 +16,7 @@ import (
 	"sort"
 
 	"parley/internal/batch"
+	"parley/internal/outlier"
 	"parley/internal/param"
 	"parley/internal/scaling"
 	"parley/internal/segment"
@@ -91,6 +92,8 @@ type Manifest struct {
 	// the rows as they are.
 	Unsampled  bool                `json:",omitempty"`
 	Statistics *scaling.Statistics `json:",omitempty"`
+	// Limits say which values of a stream are outliers.
+	Limits []outlier.Limit `json:",omitempty"`
 	// Additive is nil unless the job asks for an additive model.
 	Additive *AdditiveSearch `json:",omitempty"`
 	// Baseline is a drift.Baseline as JSON. The fit begins it, and the sample completes it.

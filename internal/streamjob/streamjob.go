@@ -3,11 +3,15 @@
 package streamjob
 
 import (
+	"cmp"
 	"encoding/json"
+	"fmt"
 	"slices"
+	"strings"
 
 	"parley/internal/drift"
 	"parley/internal/metric"
+	"parley/internal/outlier"
 	"parley/internal/plan"
 	"parley/internal/segment"
 )
@@ -22,6 +26,18 @@ type Entry struct {
 	Changed  Changes `json:",omitzero"`
 }
 
+// Offsets says where the segment is in the stream.
+func (e *Entry) Offsets() string {
+	var all []string
+	for _, r := range e.Segment.Ranges {
+		all = append(all, fmt.Sprintf("offsets %d to %d of partition %s", r.From.At, r.To.At, r.Partition))
+	}
+	if len(all) > maxNames {
+		all = append(all[:maxNames], "and others")
+	}
+	return strings.Join(all, ", ")
+}
+
 // Changes are the columns by which some rows differ from the head of their stream.
 type Changes struct {
 	Added    []string `json:",omitempty"` // the model does not use them
@@ -33,13 +49,28 @@ type Changes struct {
 
 // With returns the union of both, sorted, with a bounded number of columns.
 func (c Changes) With(more Changes) Changes {
-	const most = 20
-	union := func(a, b []string) []string {
-		all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
-		return all[:min(len(all), most)]
-	}
 	return Changes{union(c.Added, more.Added), union(c.Lacking, more.Lacking), union(c.Clipped, more.Clipped),
 		union(c.Metadata, more.Metadata), union(c.Encoded, more.Encoded)}
+}
+
+// maxNames bounds the columns or partitions that a message names.
+const maxNames = 20
+
+func union(a, b []string) []string {
+	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+	return all[:min(len(all), maxNames)]
+}
+
+// Outliers describes the rows that were clipped.
+type Outliers struct {
+	Rows    int64
+	Columns []string
+	Place   string // of a recent one
+}
+
+// With returns the sum of o and later ones.
+func (o Outliers) With(later Outliers) Outliers {
+	return Outliers{o.Rows + later.Rows, union(o.Columns, later.Columns), cmp.Or(later.Place, o.Place)}
 }
 
 // Order asks a node for one thing. A Report with its Ticket is the response, except to Prefetch and Step.
@@ -82,7 +113,8 @@ type Cut struct {
 // Step tells a trainer which rows the next units and assignments are about.
 type Step struct {
 	plan.Step
-	Entry Entry
+	Entry   Entry
+	History outlier.History `json:",omitempty"` // of the steps before
 }
 
 // Install asks the node that has staged a model to publish it.
@@ -127,6 +159,8 @@ type Scored struct {
 	Terms, Dropped int64           `json:",omitempty"`
 	Summary        *metric.Summary `json:",omitempty"`
 	Drift          drift.Counts    `json:",omitzero"`
+	Outliers       Outliers        `json:",omitzero"`
+	History        outlier.History `json:",omitempty"` // what the rows add to Step.History
 }
 
 // NewSummary returns an empty summary for scores of a stream. It keeps 16 bits of a score, so that its size is

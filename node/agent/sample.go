@@ -6,9 +6,11 @@ import (
 	"fmt"
 
 	"parley/datashard"
+	"parley/datashard/feed"
 	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/kind"
+	"parley/internal/outlier"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rpc"
@@ -52,6 +54,9 @@ func (w *jobRunner) statistics(d *datashard.Dataset, j *job.Job, train *plan.Man
 		return found, err
 	}
 	shaped, _ := choice.Shape(j, train)
+	if j.IsStream() {
+		train.Limits = outlier.Fit(feed.SchemaOf(shaped, train, d.Transform()), sample)
+	}
 	labels := shaped.Model.RowLoss().Labels
 	if sample.Power, sample.Quantile = shaped.Model.VariancePower(), j.Model.Quantile; j.Data.Offset != nil {
 		if least, greatest := sample.RemoveOffset(labels == kind.Numbers); labels == kind.Counts && greatest-least > maxLogOffsetRange {

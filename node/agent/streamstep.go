@@ -1,16 +1,20 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
 	"parley/datashard/feed"
 	"parley/internal/batch"
+	"parley/internal/linalg"
 	"parley/internal/metric"
+	"parley/internal/outlier"
 	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -20,26 +24,29 @@ import (
 
 // stepRows are the rows of a step of a stream job. It implements trainer.ShardLoader.
 type stepRows struct {
-	runner *jobRunner
-	ctx    context.Context // ends with the next step
-	cancel context.CancelFunc
-	entry  streamjob.Entry
-	first  bool // of the model
-	plan   *plan.Plan
-	places []plan.Shard // of the plan's shards, in the segment
-	parsed sync.Map     // of param.ShardID to the *batch.CSR that scoring has left for training
+	runner  *jobRunner
+	ctx     context.Context // ends with the next step
+	cancel  context.CancelFunc
+	entry   streamjob.Entry
+	first   bool // of the model
+	history outlier.History
+	bounds  linalg.MeanBounds
+	plan    *plan.Plan
+	places  []plan.Shard // of the plan's shards, in the segment
+	parsed  sync.Map     // of param.ShardID to the *batch.CSR that scoring has left for training
 }
 
 func (w *jobRunner) beginStep(host *trainer.Host, o *streamjob.Step) {
 	if last := w.stream.step; last != nil {
 		last.cancel()
 	}
-	s := &stepRows{runner: w, entry: o.Entry, first: o.Round == 0}
+	s := &stepRows{runner: w, entry: o.Entry, first: o.Round == 0, history: o.History}
+	s.bounds = w.stream.feed.MeanBounds(o.History)
 	s.ctx, s.cancel = context.WithCancel(w.ctx)
 	s.plan, s.places = host.Plan().ForStep(o.Step)
 	w.stream.step = s
 	w.stream.feed.Advance(o.Entry.Number)
-	host.SetStep(s.plan, s)
+	host.SetStep(s.plan, s, s.bounds)
 }
 
 // sourceRetry is the pause before a worker asks an unavailable source again.
@@ -48,11 +55,11 @@ const sourceRetry = time.Second
 // Load returns the usable rows of a shard. A worker that has moved here may have to wait for the source. Its
 // assignment owns that wait, and the coordinator is told of it.
 func (s *stepRows) Load(ctx context.Context, id param.ShardID, _ *batch.RowBuffer) (*batch.CSR, error) {
-	if rows, ok := s.parsed.LoadAndDelete(id); ok {
+	if rows, ok := s.parsed.Load(id); ok {
 		return rows.(*batch.CSR), nil
 	}
 	for waited := false; ; waited = true {
-		rows, err := s.read(ctx, id, new(feed.Findings))
+		rows, err := s.readShard(ctx, id)
 		if !param.IsUnavailable(err) {
 			if waited {
 				s.runner.streamReport(streamjob.Report{Waiting: true}, nil)
@@ -69,12 +76,38 @@ func (s *stepRows) Load(ctx context.Context, id param.ShardID, _ *batch.RowBuffe
 	}
 }
 
-func (s *stepRows) read(ctx context.Context, id param.ShardID, found *feed.Findings) (*batch.CSR, error) {
+// read returns all rows of a worker, which are clipped together, and leaves them for Load.
+func (s *stepRows) read(ctx context.Context, w param.Worker, found *feed.Findings) ([]*batch.CSR, error) {
+	ids := s.plan.ShardsOf(w)
+	if len(ids) == 0 {
+		return nil, nil
+	}
 	part, err := s.runner.stream.feed.Part(ctx, s.entry)
 	if err != nil {
 		return nil, err
 	}
-	return part.Read(ctx, s.places[id], found)
+	var places []plan.Shard
+	for _, id := range ids {
+		places = append(places, s.places[id])
+	}
+	shards, err := part.ReadClipped(ctx, places, s.history, found)
+	for i, rows := range shards {
+		s.parsed.Store(ids[i], rows)
+	}
+	return shards, err
+}
+
+// readShard returns a shard that was not scored on this trainer.
+func (s *stepRows) readShard(ctx context.Context, id param.ShardID) (*batch.CSR, error) {
+	var w param.Worker
+	for !slices.Contains(s.plan.ShardsOf(w), id) {
+		w++
+	}
+	shards, err := s.read(ctx, w, new(feed.Findings))
+	if err != nil {
+		return nil, err
+	}
+	return shards[slices.Index(s.plan.ShardsOf(w), id)], nil
 }
 
 // score scores the rows of some workers, and reports each.
@@ -103,16 +136,16 @@ func (s *stepRows) scoreWorker(w param.Worker, scorer func() (*trainer.Scorer, e
 	} else if n > 0 { // scoring a row takes longer than learning from it
 		sample = max(1, n/int64(s.plan.Job.Run.Workers))
 	}
+	all, err := s.read(s.ctx, w, &found)
+	if err != nil {
+		return found, err
+	}
 	var shards []*batch.CSR
-	for _, id := range s.plan.ShardsOf(w) {
-		before := found.Rows
-		rows, err := s.read(s.ctx, id, &found)
-		if err != nil {
-			return found, err
-		}
-		if s.parsed.Store(id, rows); before < sample {
+	for _, rows := range all {
+		if sample > 0 {
 			shards = append(shards, rows)
 		}
+		sample -= int64(rows.Rows())
 	}
 	if found.Summary = streamjob.NewSummary(); len(shards) == 0 {
 		return found, nil
@@ -121,7 +154,13 @@ func (s *stepRows) scoreWorker(w param.Worker, scorer func() (*trainer.Scorer, e
 	if err != nil {
 		return found, err
 	}
-	return found, model.Add(s.ctx, shards, found.Summary)
+	found.Summary.Bounds = s.bounds
+	err = model.Add(s.ctx, shards, found.Summary)
+	if n := found.Summary.Bounded; n > 0 {
+		place := cmp.Or(found.Outliers.Place, s.entry.Offsets())
+		found.Outliers = found.Outliers.With(streamjob.Outliers{Rows: n, Columns: []string{"the prediction"}, Place: place})
+	}
+	return found, err
 }
 
 // scoreTest scores all rows of data.test.

@@ -19,10 +19,11 @@ var (
 	withheldDesc     = streamDesc("withheld_total", "Models that did not meet run.publish.require.")
 	adaptedDesc      = streamDesc("adapted", "1 if the newest model passed run.publish.require only after adapting to rows that failed it, otherwise 0.")
 	adaptedTotalDesc = streamDesc("adapted_total", "Models that passed run.publish.require only after adapting to rows that failed it.")
+	clippedDesc      = streamDesc("clipped_rows_total", "Rows with an outlier that was clipped.")
 	windowDesc       = streamDesc("window_metric", "Progressive validation metrics of the last window.", "metric")
 	driftDesc        = streamDesc("drift_psi", "Population stability index of the last window against the head of the stream, for the ten columns where it is largest.", "column")
 
-	streamDescs = []*prometheus.Desc{lagDesc, pendingDesc, unavailableDesc, versionDesc, publishedDesc, unpublishedDesc, withheldDesc,
+	streamDescs = []*prometheus.Desc{lagDesc, pendingDesc, unavailableDesc, versionDesc, publishedDesc, unpublishedDesc, withheldDesc, clippedDesc,
 		adaptedDesc, adaptedTotalDesc, windowDesc, driftDesc}
 )
 
@@ -50,6 +51,7 @@ func collectStream(j *Job, out chan<- prometheus.Metric) {
 	out <- prometheus.MustNewConstMetric(withheldDesc, prometheus.CounterValue, float64(s.Withheld), j.ID)
 	gauge(adaptedDesc, boolValue(s.Newest().Adapted))
 	out <- prometheus.MustNewConstMetric(adaptedTotalDesc, prometheus.CounterValue, float64(s.Adapted), j.ID)
+	out <- prometheus.MustNewConstMetric(clippedDesc, prometheus.CounterValue, float64(s.Clipped), j.ID)
 	if len(s.Windows) == 0 {
 		return
 	}

@@ -193,7 +193,7 @@ func (m *Model) learn(b *batch.Block, i int, state []float32, n int, s *scratch,
 		parameters = state[:n]
 	}
 	margin := linalg.FactorSums(s.sums, s.squares, index, values, parameters) + float64(parameters[bias])
-	loss, slope := m.at(linalg.WithExposure(margin+linalg.Pairs(s.sums, s.squares), b.Exposure, i), b.Labels[i])
+	loss, slope := m.at(b.Margin(i, margin+linalg.Pairs(s.sums, s.squares)), b.Labels[i])
 	if b.Weights != nil {
 		w := float64(b.Weights[i])
 		loss, slope = float64(loss*w), float64(slope*w)

@@ -80,7 +80,7 @@ func row(b *batch.Block, i int) (index []uint32, values []float32) {
 // at returns the loss of row i at a margin and its derivative, times the row's
 // weight.
 func (m *Model) at(b *batch.Block, i int, margin float64) (loss float64, gradient float32) {
-	loss, slope := m.loss.at(linalg.WithExposure(margin, b.Exposure, i), b.Labels[i])
+	loss, slope := m.loss.at(b.Margin(i, margin), b.Labels[i])
 	if b.Weights != nil {
 		w := float64(b.Weights[i])
 		loss, slope = float64(loss*w), float64(slope*w)

@@ -333,9 +333,9 @@ func (g *graph) lossOf() *graphOp {
 	return &graphOp{name: "loss", inputs: []int{2}, output: 0, out: loss,
 		do: func(in [][]float32) {
 			dz := slope.resize(g.rows * out)
-			for r, label := range g.block.Labels {
+			for r := range g.block.Labels {
 				lo, hi := r*out, (r+1)*out
-				g.loss += g.settings.RowLoss(dz[lo:hi], in[0][lo:hi], g.p, label, batch.Weight(g.block.Weights, r), batch.Weight(g.block.Exposure, r))
+				g.loss += g.settings.RowLoss(dz[lo:hi], in[0][lo:hi], g.p, g.block, r)
 			}
 			loss.resize(1)[0] = float32(g.loss)
 		},

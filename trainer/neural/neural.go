@@ -145,10 +145,12 @@ func (s *Settings) classOf(label float32) int {
 	return k
 }
 
-// RowLoss sets slope to the derivative of the loss of a row with respect to its
+// RowLoss sets slope to the derivative of the loss of row i with respect to its
 // outputs, and returns the loss; both times the row's weight. p is room for as many
 // float64s as there are outputs.
-func (s *Settings) RowLoss(slope, outputs []float32, p []float64, label float32, weight, exposure float64) (loss float64) {
+func (s *Settings) RowLoss(slope, outputs []float32, p []float64, b *batch.Block, i int) (loss float64) {
+	label := b.Labels[i]
+	weight := batch.Weight(b.Weights, i)
 	switch s.Loss {
 	case "softmax":
 		for k, z := range outputs {
@@ -161,7 +163,7 @@ func (s *Settings) RowLoss(slope, outputs []float32, p []float64, label float32,
 	case "logistic":
 		loss, p[0] = linalg.Logistic(float64(outputs[0]), label == s.Positive)
 	case "poisson":
-		loss, p[0] = linalg.Poisson(float64(outputs[0])+linalg.Log(exposure), float64(label))
+		loss, p[0] = linalg.Poisson(b.Margin(i, float64(outputs[0])), float64(label))
 	default:
 		loss, p[0] = linalg.Squared(float64(outputs[0]), float64(label))
 	}

@@ -92,7 +92,7 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, parameters []fl
 	into.Unknown += m.outputs(rows, keep, parameters, func(numbers []int, outputs []float32) {
 		for k, i := range numbers {
 			z, label := outputs[k*n:(k+1)*n], rows.Labels[i]
-			seen.Losses = append(seen.Losses, s.RowLoss(slope, z, p, label, 1, 1))
+			seen.Losses = append(seen.Losses, s.RowLoss(slope, z, p, &batch.Block{Labels: rows.Labels}, i))
 			if rows.Weights != nil {
 				seen.Weights = append(seen.Weights, rows.Weights[i])
 			}
