@@ -106,7 +106,7 @@ func (m *Machine) streamWarnings() (all []param.Warning) {
 		all = append(all, param.Warningf("stream_unknown_features", "%d values of the stream were ignored, because their feature ids are larger than any in its head: set data.hash, and start from scratch", n))
 	}
 	if n := s.at.Skipped; n > 0 {
-		all = append(all, param.Warningf("stream_gaps", "the source had deleted rows before they were read, or had truncated its log, in %d places: run the job more often, or keep the rows longer", n))
+		all = append(all, param.Warningf("stream_gaps", "the source had deleted rows before they were read, or had truncated its log or rewritten rows, in %d places that the events name: run the job more often, or keep the rows longer and unchanged", n))
 	}
 	all = slices.Concat(all, m.outgrownHead(), m.historyWarnings())
 	if text := s.publish.adaptation; text != "" {

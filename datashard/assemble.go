@@ -147,6 +147,7 @@ func (d *Dataset) addColumns(ctx context.Context, m *plan.Manifest) error {
 
 // warnings tell of what the files have and the rows do not.
 func (d *Dataset) warnings() (all []param.Warning) {
+	all = append(all, d.unlisted...)
 	if d.sharedIDs {
 		all = append(all, param.Warning{Code: "shared_feature_ids", Message: d.source.Path + ": the fields of its libffm rows share feature ids, and fields are ignored, so such features are merged: give each field its own feature ids"})
 	}

@@ -33,6 +33,7 @@ import (
 	"parley/datashard/format/bow"
 	"parley/datashard/lake/condition"
 	"parley/internal/batch"
+	"parley/internal/datafile"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/param"
@@ -178,6 +179,7 @@ type Dataset struct {
 	sizes     sizeLimits
 	stored    *formatSpec // of the files
 	files     []fileLocation
+	unlisted  []param.Warning                          // of subdirectories whose files are left out
 	keyNames  []string                                 // of partition directories
 	lake      *lakeTable                               // nil where the data is files
 	where     *condition.Untyped                       // on the rows of files, or nil
@@ -228,6 +230,10 @@ func List(ctx context.Context, source Source, options Options) (*Dataset, error)
 		return nil, err
 	}
 	d := newDataset(ctx, source, options, found)
+	if folder == nil && !isURL.MatchString(source.Path) {
+		d.unlisted = datafile.SkippedWarning(datafile.Unlisted(source.Path), "are not named key=value",
+			"rename them, or give a glob of the files to read")
+	}
 	if err := d.prepare(ctx, folder); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}

@@ -35,10 +35,10 @@ func (t *lakeTable) planTable() *plan.TableVersion {
 	return &plan.TableVersion{Kind: t.Kind, Version: t.Version, Records: t.Records, Warnings: t.Warnings}
 }
 
-// TableWarnings returns warnings about ambiguous metadata of a Delta or Iceberg table.
+// TableWarnings returns warnings about ambiguous metadata of a Delta or Iceberg table, or about skipped subdirectories.
 func (d *Dataset) TableWarnings() []param.Warning {
 	if d.lake == nil {
-		return nil
+		return d.unlisted
 	}
 	return d.lake.Warnings
 }

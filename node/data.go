@@ -49,5 +49,6 @@ type remoteObject struct{ *source.File }
 func (o remoteObject) Name() string                             { return o.Object().Name }
 func (o remoteObject) Size() int64                              { return o.Object().Size }
 func (o remoteObject) Modified() time.Time                      { return o.Object().Modified }
+func (o remoteObject) Tag() string                              { return o.Object().Tag }
 func (o remoteObject) Sequential() bool                         { return o.Object().Sequential }
 func (o remoteObject) Stream(ctx context.Context) io.ReadCloser { return o.File.Stream(ctx) }

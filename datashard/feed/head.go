@@ -54,7 +54,8 @@ func (f *Feed) Head(ctx context.Context, j *job.Job, order *streamjob.Fit, sampl
 	for i, w := range m.Warnings {
 		m.Warnings[i].Message = data.Translate(w.Message)
 	}
-	m.Warnings, r.Manifest = append(m.Warnings, emptyColumns(m, &h.source.Spec)...), m
+	m.Warnings = slices.Concat(m.Warnings, data.Warnings, emptyColumns(m, &h.source.Spec))
+	r.Manifest = m
 	return r, nil
 }
 

@@ -1,9 +1,6 @@
 package feed
 
 import (
-	"context"
-	"time"
-
 	"parley/datashard/stream"
 	"parley/internal/streamjob"
 )
@@ -56,12 +53,6 @@ func (h *headFit) cut(r *streamjob.Report) error {
 		}
 		if !s.Empty() {
 			at = at.After(s)
-			continue
-		}
-		select {
-		case <-time.After(200 * time.Millisecond):
-		case <-h.ctx.Done():
-			return context.Cause(h.ctx)
 		}
 	}
 	return nil

@@ -12,3 +12,10 @@ func changeTime(info fs.FileInfo) int64 {
 	}
 	return 0
 }
+
+func inode(info fs.FileInfo) uint64 {
+	if s, ok := info.Sys().(*syscall.Stat_t); ok {
+		return s.Ino
+	}
+	return 0
+}

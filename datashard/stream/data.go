@@ -28,6 +28,8 @@ type Data struct {
 	Encoded []string
 	// Connect says that some messages may be of Kafka Connect.
 	Connect bool
+	// Warnings are about the source as a whole.
+	Warnings []param.Warning
 
 	name, format string
 	files        datashard.Selection
@@ -59,8 +61,7 @@ func (d *Data) Append(more *Data) {
 		name := file.Name()
 		place := more.places[name]
 		if place != nil { // an earlier part has the same name, and other lines
-			suffix := path.Ext(name)
-			name = fmt.Sprintf("%s (part %d)%s", strings.TrimSuffix(name, suffix), len(d.files.Objects)+1, suffix)
+			name = annotated(name, fmt.Sprint("part ", len(d.files.Objects)+1))
 			file = newSection(name, file, file.Size())
 		}
 		d.add(file, place)
@@ -75,6 +76,12 @@ func (d *Data) Append(more *Data) {
 		d.files.Table = t
 	}
 	d.size = size
+}
+
+// annotated returns another name for a file, with the suffix that tells its format.
+func annotated(name, note string) string {
+	suffix := path.Ext(name)
+	return fmt.Sprintf("%s (%s)%s", strings.TrimSuffix(name, suffix), note, suffix)
 }
 
 // Rejected is a malformed message.

@@ -155,6 +155,14 @@ func (c *deltaCut) full() bool {
 // take adds the files of a version from a mark on.
 func (c *deltaCut) take(ctx context.Context, m deltaMark) error {
 	files, err := c.filesOf(ctx, m)
+	if errors.Is(err, delta.ErrChangesRows) {
+		lost := gone(c.dir.Name(), deltaPartition, m.version, m.version+1, "%v", err)
+		if !c.SkipGone {
+			lost.Message += ": set data.train.on_gap to skip to pass over such commits, or train into a new output"
+		}
+		m.files = allFiles
+		return c.skip(lost, m)
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		lost, oldest, err := c.cleanedUp(ctx, m.version)
 		if err != nil {

@@ -124,7 +124,13 @@ func TestDeltaSnapshotThenAppends(t *testing.T) {
 	s := must(r.source.Cut(t.Context(), r.at, nil, r.limit))(t)
 	wantIDs(t, r.read(r.source, s), 12, 14)
 	r.at = r.at.After(s)
-	wantError(t, r.cutError(), param.Invalid, "version 9 (UPDATE) updates or deletes rows")
+	wantError(t, r.cutError(), param.Invalid, "version 9 (UPDATE) updates or deletes rows", "on_gap")
+	d.write(14, 16)
+	r.source = open(t, Config{Path: d.path, SkipGone: true})
+	wantIDs(t, r.drain(nil), 14, 16)
+	if last := r.segments[len(r.segments)-1]; len(last.Skipped) != 1 {
+		t.Errorf("the skipped commit is not reported: %+v", last)
+	}
 }
 
 func TestDeltaCleanedUpAndRecreated(t *testing.T) {

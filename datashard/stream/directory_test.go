@@ -165,7 +165,7 @@ func TestIncompleteAndHiddenFiles(t *testing.T) {
 	r := d.reader(Config{})
 	whole := zipped(jsonRows(0, 5))
 	d.append("a.jsonl.gz", whole[:len(whole)-3])
-	for _, name := range []string{".b.jsonl", "_temporary/b.jsonl", "b.jsonl.tmp", "b.jsonl._COPYING_", "sub/b.jsonl"} {
+	for _, name := range []string{".b.jsonl", "_temporary/b.jsonl", "b.jsonl.tmp", "b.jsonl._COPYING_", "sub/.b.jsonl"} {
 		d.append(name, jsonRows(90, 91))
 	}
 	d.append("c.jsonl", jsonRow(5))

@@ -4,16 +4,12 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
-	"compress/bzip2"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
 	"slices"
-
-	"github.com/klauspost/compress/gzip"
-	"github.com/klauspost/compress/zstd"
 
 	"parley/datashard"
 	"parley/internal/datafile"
@@ -24,18 +20,44 @@ import (
 type fileMark struct {
 	at    int64
 	time  int64  // when the file was modified, as in fileOrder
-	crc   uint32 // of the bytes just before at; 0 for remote files
+	crc   uint32 // of the bytes just before at; for remote files listedFile.tag
 	lines int64  // before at
+	// skip is how much of the text was read before the file was compressed. If it is set, at is 0, and crc and lines
+	// are those of the text.
+	skip int64
+	// copied says that a copy of the file was seen, so that it may be truncated.
+	copied bool
+}
+
+// end returns the offset that crc belongs to.
+func (m fileMark) end() int64 { return max(m.at, m.skip) }
+
+// describes reports whether the listing shows that a file has not changed since it got the mark.
+func (m fileMark) describes(f listedFile) bool {
+	return m.time == f.Time && (m.at == f.size || m.skip > 0)
+}
+
+// isIn reports whether a file has the bytes before the mark.
+func (m fileMark) isIn(file datashard.Object) (bool, error) {
+	if file.Size() < m.end() {
+		return false, nil
+	}
+	crc, err := crcBefore(file, m.end())
+	return err == nil && crc == m.crc, err
 }
 
 func markOf(o Offset) fileMark {
 	m := fileMark{at: o.At}
-	_, _ = fmt.Sscanf(o.Token, "%d:%x:%d", &m.time, &m.crc, &m.lines) // the beginning has no token
+	_, _ = fmt.Sscanf(o.Token, "%d:%x:%d:%d:%t", &m.time, &m.crc, &m.lines, &m.skip, &m.copied) // it may be shorter
 	return m
 }
 
 func (m fileMark) offset() Offset {
-	return Offset{At: m.at, Token: fmt.Sprintf("%d:%x:%d", m.time, m.crc, m.lines)}
+	token := fmt.Sprintf("%d:%x:%d", m.time, m.crc, m.lines)
+	if m.skip > 0 || m.copied {
+		token += fmt.Sprintf(":%d:%t", m.skip, m.copied)
+	}
+	return Offset{At: m.at, Token: token}
 }
 
 // bytesAt returns the bytes of a file in [from, to), or fewer at its end.
@@ -59,8 +81,7 @@ func crcBefore(f io.ReaderAt, at int64) (uint32, error) {
 func lineFormat(format, name string, head []byte) string {
 	format = cmp.Or(format, job.FormatOf(name), datafile.Guess(head), "libsvm")
 	utf16 := bytes.IndexByte(head, 0) >= 0 || bytes.HasPrefix(head, []byte("\xFF\xFE")) || bytes.HasPrefix(head, []byte("\xFE\xFF"))
-	packed := slices.ContainsFunc([]string{".gz", ".zst", ".bz2"}, func(s string) bool { return bytes.HasSuffix([]byte(name), []byte(s)) })
-	if utf16 || packed || datafile.TypeOf(head) != nil || !slices.Contains([]string{"csv", "tsv", "jsonl", "libsvm", "vw", "text"}, format) {
+	if utf16 || isCompressed(name) || datafile.TypeOf(head) != nil || !slices.Contains([]string{"csv", "tsv", "jsonl", "libsvm", "vw", "text"}, format) {
 		return ""
 	}
 	return format
@@ -178,7 +199,7 @@ func headerOf(f io.ReaderAt, end int64, named bool) (header []byte, err error) {
 // false for formats that have none.
 func looksComplete(f datashard.Object, head []byte) bool {
 	tail, _ := bytesAt(f, f.Size()-8, f.Size())
-	t, r := datafile.TypeOf(head), io.Reader(io.NewSectionReader(f, 0, f.Size()))
+	t := datafile.TypeOf(head)
 	switch {
 	case t == nil || f.Size() < 12:
 		return false
@@ -186,26 +207,11 @@ func looksComplete(f datashard.Object, head []byte) bool {
 		return bytes.HasSuffix(tail, []byte("PAR1"))
 	case t.Format == "arrow":
 		return bytes.HasSuffix(tail, []byte("ARROW1")) || string(tail) == "\xFF\xFF\xFF\xFF\x00\x00\x00\x00"
-	case t.Suffix == ".gz":
-		z, err := gzip.NewReader(r)
-		if err != nil {
-			return false
-		}
-		r = z
-	case t.Suffix == ".zst":
-		z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1))
-		if err != nil {
-			return false
-		}
-		defer z.Close()
-		r = z
-	case t.Suffix == ".bz2":
-		r = bzip2.NewReader(r)
-	default:
-		return true // the reader says what it is
+	case isCompressed(t.Suffix):
+		_, err := decompress(io.Discard, f, t.Suffix)
+		return err == nil
 	}
-	_, err := io.Copy(io.Discard, r)
-	return err == nil
+	return true // the reader says what it is
 }
 
 // prefixed reads some bytes, and then a file from an offset on.

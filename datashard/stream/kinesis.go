@@ -30,6 +30,8 @@ type kinesis struct {
 		// cursors are where the last Cut stopped, by shard. An iterator passes over periods without
 		// records, which a sequence number does not.
 		cursors map[string]*shardCursor
+		// fetched are the messages of the last Cut, until they are read.
+		fetched map[Range][]message
 	}
 }
 
@@ -39,20 +41,23 @@ type kinesisState struct {
 }
 
 func openKinesis(c Config) (Source, error) {
-	m := regexp.MustCompile(`^(kinesis://([\w.-]+))/?(?:\?(.*))?$`).FindStringSubmatch(c.Path)
+	m := regexp.MustCompile(`^(kinesis://((?:arn:[a-z-]+:kinesis:([a-z\d-]+):\d{12}:stream/)?[\w.-]+))/?(?:\?(.*))?$`).FindStringSubmatch(c.Path)
 	if m == nil {
-		return nil, param.Errorf(param.Invalid, "the Kinesis URL is malformed: write kinesis://STREAM, and give another endpoint in AWS_ENDPOINT_URL_KINESIS")
+		return nil, param.Errorf(param.Invalid, "the Kinesis URL is malformed: write kinesis://STREAM or kinesis://ARN, and give another endpoint in AWS_ENDPOINT_URL_KINESIS")
 	}
 	k, name := &kinesis{Config: c, stream: m[2], now: time.Now}, m[1]
-	options, err := parseOptions(name, m[3], "region", "registry")
+	options, err := parseOptions(name, m[4], "region", "registry")
 	if err != nil {
 		return nil, err
 	}
 	if k.codec, err = newMessageCodec(c, name, options.Get("registry"), "%s, sequence number %s"); err != nil {
 		return nil, err
 	}
-	if k.kinesisAPI, err = newKinesisAPI(c, name, options.Get("region")); err != nil {
+	if k.kinesisAPI, err = newKinesisAPI(c, name, cmp.Or(m[3], options.Get("region"))); err != nil {
 		return nil, err
+	}
+	if m[3] != "" {
+		k.arn = k.stream
 	}
 	return k, nil
 }
@@ -146,19 +151,28 @@ func eachShard(n int, do func(i int) error) error {
 	return cmp.Or(errs...)
 }
 
+// takeFetched checks that a segment is one of this stream, and returns the messages that Cut has kept of its ranges.
+func (k *kinesis) takeFetched(ctx context.Context, s Segment) ([][]message, error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	_, err := k.describeLocked(ctx, s.State)
+	messages := make([][]message, len(s.Ranges))
+	for i, r := range s.Ranges {
+		messages[i] = k.mu.fetched[r]
+		delete(k.mu.fetched, r)
+	}
+	return messages, err
+}
+
 func (k *kinesis) Read(ctx context.Context, s Segment) (*Data, error) {
-	err := func() error {
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		_, err := k.describeLocked(ctx, s.State)
-		return err
-	}()
+	messages, err := k.takeFetched(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-	messages := make([][]message, len(s.Ranges))
 	err = eachShard(len(s.Ranges), func(i int) (err error) {
-		messages[i], err = k.readRange(ctx, s.Ranges[i])
+		if messages[i] == nil {
+			messages[i], err = k.readRange(ctx, s.Ranges[i])
+		}
 		return err
 	})
 	if err != nil {

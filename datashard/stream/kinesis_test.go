@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/job"
 	"parley/internal/param"
 )
 
@@ -24,6 +25,8 @@ type fakeKinesis struct {
 	shards   []*fakeShard
 	throttle int // requests to reject
 	sequence int
+	served   int    // records
+	arn      string // which all requests must have
 }
 
 type fakeShard struct {
@@ -97,9 +100,9 @@ func (k *fakeKinesis) expire() {
 }
 
 type fakeRequest struct {
-	ShardId, ShardIteratorType, StartingSequenceNumber, ShardIterator string
-	Timestamp                                                         float64
-	Limit                                                             int
+	StreamARN, ShardId, ShardIteratorType, StartingSequenceNumber, ShardIterator string
+	Timestamp                                                                    float64
+	Limit                                                                        int
 }
 
 func (k *fakeKinesis) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -110,6 +113,8 @@ func (k *fakeKinesis) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewDecoder(r.Body).Decode(&in)
 	var out map[string]any
 	switch _, operation, _ := strings.Cut(r.Header.Get("X-Amz-Target"), "."); {
+	case in.StreamARN != k.arn:
+		w.WriteHeader(http.StatusBadRequest)
 	case k.throttle > 0:
 		k.throttle--
 		w.WriteHeader(http.StatusBadRequest)
@@ -166,6 +171,7 @@ func (k *fakeKinesis) records(in fakeRequest) map[string]any {
 			behind = 1000
 		}
 	}
+	k.served += len(records)
 	out := map[string]any{"Records": records, "MillisBehindLatest": behind}
 	if behind > 0 || !k.shards[shard].closed {
 		out["NextShardIterator"] = fmt.Sprint(shard, sequence, since, !ready)
@@ -242,4 +248,46 @@ func TestKinesisRetention(t *testing.T) {
 	k.change(func() { k.created++ })
 	pass(time.Minute)
 	wantError(t, r.cutError(), param.Invalid, "deleted and recreated")
+}
+
+func TestKinesisFetchesRecordsAboutOnce(t *testing.T) {
+	k := newFakeKinesis(t)
+	r := newReader(t, k.config(t))
+	r.limit.Bytes = 2000
+	k.write(0, 1000)
+	wantIDs(t, r.drain(nil), 0, 1000)
+	k.change(func() {
+		if k.served > 1100 {
+			t.Errorf("%d records were fetched", k.served)
+		}
+	})
+}
+
+func TestKinesisStartsAheadOfTheExpiry(t *testing.T) {
+	k := newFakeKinesis(t)
+	r := newReader(t, k.config(t))
+	k.write(0, 2)
+	now := k.now.Add(24 * time.Hour)
+	r.source.(*kinesis).now = func() time.Time { return now }
+	k.change(func() { k.now = now })
+	k.write(2, 6)
+	s := must(r.source.Cut(t.Context(), r.at, nil, Limit{}))(t)
+	k.change(func() { k.shards[0].records = k.shards[0].records[1:] })
+	wantIDs(t, r.read(open(t, r.config), s), 2, 6)
+	if len(s.Skipped) != 2 {
+		t.Errorf("skipped: %v", s.Skipped)
+	}
+}
+
+func TestKinesisByARN(t *testing.T) {
+	k := newFakeKinesis(t)
+	k.change(func() { k.arn = "arn:aws:kinesis:eu-west-1:123456789012:stream/rows" })
+	c := k.config(t)
+	c.Path = "kinesis://" + k.arn
+	r := newReader(t, c)
+	k.write(0, 4)
+	wantIDs(t, r.drain(nil), 0, 4)
+	if region := r.source.(*kinesis).region; region != "eu-west-1" || job.Shown(c.Path) != c.Path {
+		t.Errorf("%s is in the region %s", job.Shown(c.Path), region)
+	}
 }

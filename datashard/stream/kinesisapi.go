@@ -26,6 +26,7 @@ import (
 type kinesisAPI struct {
 	name             string // of the stream, as a URL without options
 	endpoint, region string
+	arn              string // if set, requests name the stream by it, as other accounts must
 	login            *source.AWSLogin
 	signer           *signer.Signer
 	http             http.Client
@@ -34,6 +35,7 @@ type kinesisAPI struct {
 // kinesisRequest has the parameters of all four operations.
 type kinesisRequest struct {
 	StreamName             string    `json:",omitempty"`
+	StreamARN              string    `json:",omitempty"`
 	NextToken              string    `json:",omitempty"`
 	ShardID                string    `json:"ShardId,omitempty"`
 	ShardIteratorType      string    `json:",omitempty"`
@@ -119,6 +121,9 @@ func (a *kinesisAPI) send(ctx context.Context, operation string, in kinesisReque
 	keys, err := a.login.Retrieve(ctx)
 	if err != nil {
 		return out, param.Errorf(param.Invalid, "%s: %w", a.name, err)
+	}
+	if a.arn != "" {
+		in.StreamName, in.StreamARN = "", a.arn
 	}
 	body, _ := json.Marshal(in) // plain values
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, a.endpoint, bytes.NewReader(body))

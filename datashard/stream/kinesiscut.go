@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -13,15 +14,20 @@ import (
 // quiet period longer than the retention could not be told from expired records.
 const idleProgress = time.Hour
 
+// expiryMargin is how long the first records that a job reads must remain, for all trainers to fetch them.
+const expiryMargin = time.Minute
+
 // shardCut is the part of one shard in a call of Cut.
 type shardCut struct {
-	id      string
-	from    shardMark
-	until   *shardMark // nil without an end
-	cursor  *shardCursor
-	reached bool // the end
-	lost    *GoneError
-	err     error
+	id       string
+	from     shardMark
+	until    *shardMark // nil without an end
+	cursor   *shardCursor
+	reached  bool // the end
+	budget   Limit
+	messages []message
+	lost     *GoneError
+	err      error
 }
 
 func (k *kinesis) Cut(ctx context.Context, from Position, until *Position, limit Limit) (Segment, error) {
@@ -44,11 +50,19 @@ func (k *kinesis) Cut(ctx context.Context, from Position, until *Position, limit
 	retention := k.mu.summary.retention()
 	_ = eachShard(len(cuts), func(i int) error { // each keeps its error
 		if cuts[i].err = k.checkRetention(ctx, cuts[i], retention); cuts[i].err == nil {
-			cuts[i].err = k.cutShard(ctx, cuts[i], Limit{Rows: max(1, limit.Rows/n), Bytes: max(1, limit.Bytes/n)})
+			cuts[i].budget = Limit{Rows: min(max(1, limit.Rows/n), maxRecords), Bytes: max(1, limit.Bytes/n)}
+			cuts[i].err = k.cutShard(ctx, cuts[i], k.now().Add(-retention))
 		}
 		return nil
 	})
-	return s, k.collectLocked(&s, cuts)
+	err = k.collectLocked(&s, cuts)
+	if s.Empty() && s.Searching { // the caller may ask again at once, and other consumers need calls too
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+		}
+	}
+	return s, err
 }
 
 // forgetExpired drops the shards from the position that Kinesis no longer lists.
@@ -120,50 +134,80 @@ func (k *kinesis) checkRetention(ctx context.Context, c *shardCut, retention tim
 	return nil
 }
 
-// cutShard advances the cursor by one response with records.
-func (k *kinesis) cutShard(ctx context.Context, c *shardCut, budget Limit) error {
+// cutShard advances the cursor until the budget is spent or the shard has no more. Records before horizon expire.
+func (k *kinesis) cutShard(ctx context.Context, c *shardCut, horizon time.Time) error {
 	const emptyResponses = 4 // a shard allows 5 calls per second
-	for range emptyResponses {
+	c.reached = c.endsBefore(c.cursor.nextArrival)
+	for empty := 0; empty < emptyResponses && !c.reached && c.budget.Rows > 0 && c.budget.Bytes > 0; empty++ {
 		m := c.cursor.at
-		records, caughtUp, err := k.next(ctx, c.cursor, budget.Rows)
+		asked := min(c.budget.Rows, c.cursor.recordsIn(min(c.budget.Bytes, responseBytes)))
+		records, caughtUp, err := k.next(ctx, c.cursor, asked)
 		if err != nil {
 			return err
 		}
 		if len(records) > 0 {
-			c.take(m, records, budget.Bytes)
-			return nil
+			empty = -1
+			if m.count == c.from.count && (m.seen == 0 || k.SkipGone) {
+				k.skipExpiring(c, &m, records[0], horizon)
+			}
+			c.take(m, records)
 		}
-		if c.reached = c.cursor.at.ended || caughtUp && c.until != nil && !c.until.ended; c.reached || caughtUp {
-			return nil
+		c.reached = c.reached || c.cursor.at.ended || caughtUp && c.until != nil && !c.until.ended
+		if caughtUp || c.until == nil && c.cursor.behind == 0 && int64(len(records)) < asked {
+			break
 		}
 	}
 	return nil
 }
 
-// take moves the cursor back to the last of the records after a mark that belongs to the segment.
-func (c *shardCut) take(m shardMark, records []kinesisRecord, bytes int64) {
-	first := records[0].SequenceNumber
-	for _, r := range records {
-		if c.reached = c.until != nil && c.until.precedes(r); c.reached || bytes <= 0 {
-			c.cursor.at, c.cursor.iterator = m, ""
-			break
-		}
-		m.pass(r)
-		bytes -= int64(len(r.Data))
+// skipExpiring moves a mark past the records that are about to expire, if the next one is among them.
+func (k *kinesis) skipExpiring(c *shardCut, m *shardMark, next kinesisRecord, horizon time.Time) {
+	left := time.UnixMilli(next.ApproximateArrivalTimestamp.millis()).Sub(horizon)
+	if left >= expiryMargin/2 || left < -time.Hour { // in the second case, the server does not delete on time
+		return
 	}
-	if c.cursor.at.count > c.from.count {
-		c.cursor.at.first = first
-	}
+	since := horizon.Add(expiryMargin).UnixMilli()
+	*m = shardMark{count: m.count, since: since, seen: since}
+	c.lost = cmp.Or(c.lost, gone(k.name, c.id, next.SequenceNumber, "",
+		"%s: the records of %s that expire within %v, from sequence number %s on", k.name, c.id, expiryMargin, next.SequenceNumber))
 }
 
-// precedes reports whether a record came after a mark of Latest.
-func (m *shardMark) precedes(r kinesisRecord) bool {
-	return !m.ended && r.ApproximateArrivalTimestamp.millis() >= m.since
+// take adds the records after a mark that belong to the segment, and moves the cursor back to the last of them.
+func (c *shardCut) take(m shardMark, records []kinesisRecord) {
+	m.ended = c.cursor.at.ended
+	c.cursor.nextArrival = 0
+	for _, r := range records {
+		arrival := r.ApproximateArrivalTimestamp.millis()
+		if m.last == "" && arrival < m.since {
+			continue
+		}
+		c.reached = c.endsBefore(arrival)
+		if c.reached || c.budget.Bytes <= 0 {
+			m.ended = false
+			c.cursor.iterator = ""
+			c.cursor.nextArrival = arrival
+			break
+		}
+		if m.count == c.from.count {
+			m.first = r.SequenceNumber
+		}
+		m.pass(r)
+		c.messages = appendRecord(c.messages, r)
+		c.budget.Rows--
+		c.budget.Bytes -= int64(len(r.Data))
+	}
+	c.cursor.at = m
+}
+
+// endsBefore reports whether a time of arrival is after the end of the job.
+func (c *shardCut) endsBefore(arrival int64) bool {
+	return c.until != nil && !c.until.ended && arrival >= c.until.since
 }
 
 // collectLocked puts the shards' parts into the segment.
 func (k *kinesis) collectLocked(s *Segment, cuts []*shardCut) error {
 	k.mu.cursors = map[string]*shardCursor{}
+	k.mu.fetched = map[Range][]message{}
 	for _, c := range cuts {
 		if s.Last = s.Last && c.reached && c.err == nil; c.err != nil {
 			if s.Lag.Unavailable = append(s.Lag.Unavailable, c.id); !param.IsUnavailable(c.err) || len(s.Lag.Unavailable) == len(cuts) {
@@ -179,7 +223,9 @@ func (k *kinesis) collectLocked(s *Segment, cuts []*shardCut) error {
 		}
 		idle := to.seen-c.from.seen >= idleProgress.Milliseconds()
 		if to.count > c.from.count || to.ended || idle || c.lost != nil {
-			s.Ranges = append(s.Ranges, Range{Partition: c.id, From: c.from.offset(), To: to.offset()})
+			r := Range{Partition: c.id, From: c.from.offset(), To: to.offset()}
+			s.Ranges = append(s.Ranges, r)
+			k.mu.fetched[r] = c.messages
 		}
 	}
 	return nil

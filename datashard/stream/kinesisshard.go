@@ -2,6 +2,7 @@ package stream
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/md5"
 	"encoding/binary"
@@ -10,8 +11,15 @@ import (
 	"strings"
 )
 
-// maxRecords is the most that GetRecords returns.
-const maxRecords = 10000
+const (
+	// maxRecords is the most that GetRecords returns.
+	maxRecords = 10000
+	// responseBytes is what a request aims at. A shard serves 2 MiB per second, and after a larger response it
+	// throttles all its consumers for longer.
+	responseBytes = 1 << 20
+	// assumedRecordBytes stands for the size of records until some were seen.
+	assumedRecordBytes = 32 << 10
+)
 
 // shardMark is an Offset in a shard. Times are in Unix milliseconds.
 type shardMark struct {
@@ -42,11 +50,18 @@ func (m *shardMark) pass(r kinesisRecord) {
 
 // shardCursor reads a shard from a mark on.
 type shardCursor struct {
-	shard    string
-	at       shardMark
-	first    string // if not empty, the next record has this sequence number
-	iterator string // empty: not yet requested
-	behind   int64  // milliseconds
+	shard       string
+	at          shardMark
+	first       string // if not empty, the next record has this sequence number
+	iterator    string // empty: not yet requested
+	behind      int64  // milliseconds
+	recordBytes int64  // the mean of the last response with records
+	nextArrival int64  // of the next record, if it was fetched and put back
+}
+
+// recordsIn returns how many records it probably takes to fill some bytes.
+func (c *shardCursor) recordsIn(bytes int64) int64 {
+	return bytes/cmp.Or(c.recordBytes, assumedRecordBytes) + 1
 }
 
 // start returns the request for the cursor's iterator.
@@ -70,6 +85,7 @@ func (c *shardCursor) start(stream string) kinesisRequest {
 func (k *kinesis) next(ctx context.Context, c *shardCursor, limit int64) (records []kinesisRecord, caughtUp bool, err error) {
 	var out kinesisResponse
 	asked := k.now()
+	limit = min(limit, maxRecords, c.recordsIn(responseBytes))
 	err = retry(ctx, k.Timeout, func(ctx context.Context) (err error) {
 		if c.iterator == "" {
 			if out, err = k.send(ctx, "GetShardIterator", c.start(k.stream)); err != nil {
@@ -77,7 +93,7 @@ func (k *kinesis) next(ctx context.Context, c *shardCursor, limit int64) (record
 			}
 			c.iterator = out.ShardIterator
 		}
-		if out, err = k.send(ctx, "GetRecords", kinesisRequest{ShardIterator: c.iterator, Limit: min(limit, maxRecords)}); out.Fault == expiredIterator {
+		if out, err = k.send(ctx, "GetRecords", kinesisRequest{ShardIterator: c.iterator, Limit: limit}); out.Fault == expiredIterator {
 			c.iterator = ""
 		}
 		return err
@@ -85,7 +101,10 @@ func (k *kinesis) next(ctx context.Context, c *shardCursor, limit int64) (record
 	if err != nil {
 		return nil, false, err
 	}
-	for _, r := range out.Records {
+	size := 0
+	for i, r := range out.Records {
+		size += len(r.Data)
+		c.recordBytes = int64(size/(i+1) + 1)
 		c.at.pass(r)
 		c.first = ""
 	}

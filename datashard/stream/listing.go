@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"hash/crc32"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -31,7 +32,11 @@ type listedFile struct {
 	fileOrder
 	size int64
 	// changed is when a local file was last written, linked or renamed, in nanoseconds; 0 if unknown.
-	changed int64
+	changed   int64
+	inode     uint64 // 0 if unknown
+	tag       uint32 // a checksum of the ETag of a remote file; 0 if unknown
+	nested    bool   // it is in a local subdirectory that is no partition
+	unmatched bool   // the glob matches only the name that it had before it was rotated
 }
 
 // temporarySuffixes end the names of files that are renamed when they are complete.
@@ -42,7 +47,7 @@ func (d *directory) list(ctx context.Context) (files []listedFile, err error) {
 	if d.remote {
 		files, err = d.listRemote(ctx)
 	} else {
-		files, err = d.listLocal()
+		files, d.skipped, err = d.listLocal()
 	}
 	if err != nil {
 		return nil, err
@@ -55,42 +60,67 @@ func (d *directory) list(ctx context.Context) (files []listedFile, err error) {
 	return files, err
 }
 
-func (d *directory) listLocal() (files []listedFile, err error) {
-	names, err := d.localNames()
-	if err != nil {
-		return nil, err
-	}
-	for _, name := range names {
-		info, err := os.Stat(name)
-		if errors.Is(err, fs.ErrNotExist) { // renamed meanwhile
-			continue
+// listLocal also returns the subdirectories that cannot be read as a part of the stream.
+func (d *directory) listLocal() (files []listedFile, skipped []string, err error) {
+	for range 10 {
+		files, skipped, err = d.listOnce()
+		if !errors.Is(err, fs.ErrNotExist) { // else a file was renamed during the listing
+			break
 		}
-		if err != nil {
-			return nil, param.Errorf(param.Retryable, "%w", err)
-		}
-		if below := strings.TrimPrefix(name, d.root); info.Mode().IsRegular() && !datafile.IsSidecar(below) {
-			files = append(files, listedFile{fileOrder{info.ModTime().UnixNano(), below}, info.Size(), changeTime(info)})
-		}
-	}
-	return files, nil
-}
-
-func (d *directory) localNames() ([]string, error) {
-	if !strings.HasSuffix(d.pattern, "/") {
-		names, err := filepath.Glob(d.pattern)
-		if err != nil {
-			return nil, param.Errorf(param.Invalid, "%s: malformed glob: %w", d.Path, err)
-		}
-		return names, datafile.CheckFolders(names)
-	}
-	names, err := datafile.List(d.pattern)
-	for try := 0; errors.Is(err, fs.ErrNotExist) && try < 10; try++ { // a file was renamed during the listing
-		names, err = datafile.List(d.pattern)
 	}
 	if err != nil && param.KindOf(err) == param.Unknown {
 		err = param.Errorf(param.Retryable, "%s: cannot be listed: %w", d.Path, err)
 	}
-	return names, err
+	return files, skipped, err
+}
+
+func (d *directory) listOnce() (files []listedFile, skipped []string, err error) {
+	var tree datafile.Tree
+	var rotated []string
+	if strings.HasSuffix(d.pattern, "/") {
+		tree, err = datafile.Walk(d.pattern, d.Exclude)
+	} else {
+		tree.Files, rotated, err = d.glob()
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	for i, name := range slices.Concat(tree.Files, tree.Nested, rotated) {
+		info, err := os.Stat(name)
+		if err != nil {
+			_, notLink := os.Readlink(name)
+			if notLink == nil && errors.Is(err, fs.ErrNotExist) {
+				continue
+			}
+			return nil, nil, err
+		}
+		f := listedFile{size: info.Size(), changed: changeTime(info), inode: inode(info)}
+		f.fileOrder = fileOrder{info.ModTime().UnixNano(), strings.TrimPrefix(name, d.root)}
+		f.unmatched = i >= len(tree.Files)+len(tree.Nested)
+		f.nested = i >= len(tree.Files) && !f.unmatched
+		if info.Mode().IsRegular() && !datafile.IsSidecar(f.Name) {
+			files = append(files, f)
+		}
+	}
+	return files, tree.Skipped, nil
+}
+
+// glob returns the files that match the pattern, and those that did before they were rotated.
+func (d *directory) glob() (names, rotated []string, err error) {
+	all, err := filepath.Glob(d.pattern + "*")
+	if err != nil {
+		return nil, nil, param.Errorf(param.Invalid, "%s: malformed glob: %w", d.Path, err)
+	}
+	for _, name := range all {
+		matches, _ := filepath.Match(d.pattern, name) // the pattern is valid
+		matched, _ := filepath.Match(d.pattern, rotationNumber.ReplaceAllString(plainName(name), "$1"))
+		if matches {
+			names = append(names, name)
+		} else if matched && rotationNumber.MatchString(plainName(name)) {
+			rotated = append(rotated, name)
+		}
+	}
+	return names, rotated, datafile.CheckFolders(names)
 }
 
 func (d *directory) listRemote(ctx context.Context) (files []listedFile, err error) {
@@ -99,6 +129,9 @@ func (d *directory) listRemote(ctx context.Context) (files []listedFile, err err
 		f := listedFile{fileOrder: fileOrder{Name: strings.TrimPrefix(o.Name(), d.root)}, size: o.Size()}
 		if dated, ok := o.(interface{ Modified() time.Time }); ok && !dated.Modified().IsZero() {
 			f.Time = dated.Modified().UnixNano()
+		}
+		if tagged, ok := o.(interface{ Tag() string }); ok {
+			f.tag = crc32.ChecksumIEEE([]byte(tagged.Tag()))
 		}
 		files = append(files, f)
 		_ = o.Close() // read only
@@ -140,6 +173,15 @@ func (d *directory) open(ctx context.Context, name string) (datashard.Object, er
 		return nil, errors.Join(err, f.Close())
 	}
 	return localFile{newSection(path, f, info.Size()), f}, nil
+}
+
+// openListed opens the bytes that a local file had when it was listed.
+func (d *directory) openListed(f listedFile) (datashard.Object, error) {
+	file, err := d.Options.Permit.Open(d.root + f.Name)
+	if err != nil {
+		return nil, err
+	}
+	return localFile{newSection(d.root+f.Name, file, f.size), file}, nil
 }
 
 type localFile struct {

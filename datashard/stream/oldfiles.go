@@ -3,6 +3,7 @@ package stream
 import (
 	"cmp"
 	"slices"
+	"sort"
 
 	"github.com/zeebo/xxh3"
 
@@ -20,6 +21,73 @@ type oldFiles struct {
 	Sum    uint64    `json:"sum,omitempty,string"` // of the hashes of their names
 	// Changed is the latest listedFile.changed among them.
 	Changed int64 `json:"changed,omitempty"`
+	// Nested says that the digest has the files of all local subdirectories, and not only those of partitions.
+	Nested bool `json:"nested,omitempty"`
+	// Filter is a Bloom filter of the remote files from FilterFrom on. They have no ctime, and the sum alone does
+	// not show a late file if others are deleted at the same time.
+	Filter     []byte    `json:"filter,omitempty"`
+	FilterFrom fileOrder `json:"filter_from,omitzero"`
+}
+
+// With these, the filter has at most 30 kB, and one false positive in 100,000.
+const filterFiles, filterBytesPerFile, filterHashes = 10_000, 3, 16
+
+// index completes the state, given a listing of which all files up to Newest were read.
+func (o *oldFiles) index(files []listedFile, remote bool) {
+	o.Nested = true
+	if !remote || o.Newest.Name == "" {
+		return
+	}
+	files = files[:sort.Search(len(files), func(i int) bool { return !o.covers(files[i]) })]
+	o.FilterFrom = fileOrder{}
+	if len(files) > filterFiles {
+		files = files[len(files)-filterFiles:]
+		o.FilterFrom = files[0].fileOrder
+	}
+	o.Filter = make([]byte, (len(files)+8)*filterBytesPerFile)
+	for _, f := range files {
+		for _, bit := range o.filterBits(f) {
+			o.Filter[bit/8] |= 1 << (bit % 8)
+		}
+	}
+}
+
+func (o *oldFiles) filterBits(f listedFile) (bits [filterHashes]uint64) {
+	for i := range bits {
+		bits[i] = xxh3.HashStringSeed(f.Name, uint64(f.tag)*filterHashes+uint64(i)) % uint64(8*len(o.Filter))
+	}
+	return bits
+}
+
+func (o *oldFiles) inFilter(f listedFile) bool {
+	bits := o.filterBits(f)
+	return !slices.ContainsFunc(bits[:], func(bit uint64) bool { return o.Filter[bit/8]&(1<<(bit%8)) == 0 })
+}
+
+// lacks reports whether a file was certainly not read, although it is not newer than Newest.
+func (o *oldFiles) lacks(f listedFile) bool {
+	return f.nested && !o.Nested || len(o.Filter) > 0 && f.compare(o.FilterFrom) >= 0 && !o.inFilter(f)
+}
+
+// takeUploadedAgain removes the files from the digest that have only got a new time, and returns them.
+func (o *oldFiles) takeUploadedAgain(covered, fresh []listedFile) []listedFile {
+	if len(o.Filter) == 0 {
+		return nil
+	}
+	again := slices.DeleteFunc(slices.Clone(fresh), func(f listedFile) bool { return !o.inFilter(f) })
+	if sumOfNames(covered)+sumOfNames(again) != o.Sum {
+		return nil
+	}
+	o.Sum -= sumOfNames(again)
+	o.Count -= len(again)
+	return again
+}
+
+func sumOfNames(files []listedFile) (sum uint64) {
+	for _, f := range files {
+		sum += xxh3.HashString(f.Name)
+	}
+	return sum
 }
 
 func (o *oldFiles) covers(f listedFile) bool {
@@ -33,10 +101,14 @@ func (o *oldFiles) add(f listedFile) {
 // reconcile compares the digest with the files that it covers now, and returns those among them that have
 // arrived late. fresh are the files that it does not cover and the position does not name.
 func (o *oldFiles) reconcile(root string, covered, fresh []listedFile) (late []listedFile, err error) {
-	now, unchanged := oldFiles{Newest: o.Newest}, oldFiles{Newest: o.Newest}
+	now := *o
+	now.Count, now.Sum, now.Changed = 0, 0, 0
+	var unchanged oldFiles
+	var uncompressed uint64 // the sum of the late files, had they only been compressed
 	for _, f := range covered {
 		if now.add(f); f.changed > o.Changed {
 			late = append(late, f)
+			uncompressed += xxh3.HashString(plainName(f.Name))
 		} else {
 			unchanged.add(f)
 		}
@@ -44,7 +116,7 @@ func (o *oldFiles) reconcile(root string, covered, fresh []listedFile) (late []l
 	hasHash := func(hash uint64) func(listedFile) bool {
 		return func(f listedFile) bool { return xxh3.HashString(f.Name) == hash }
 	}
-	if now.Sum == o.Sum {
+	if now.Sum == o.Sum || unchanged.Sum+uncompressed == o.Sum {
 		*o = now
 		return nil, nil
 	}

@@ -175,6 +175,7 @@ func (d *directory) seekOffsets(ctx context.Context, files []listedFile, offsets
 			return p, badStart(d.Path, "there is no data file %q: give its path below the directory, or leave it out", name)
 		}
 	}
+	old.index(files, d.remote)
 	p.State = encodeState(old)
 	return p, nil
 }

@@ -70,7 +70,9 @@ type Config struct {
 	// SkipGone makes Cut continue at the earliest offset where it would return a GoneError.
 	// Segment.Skipped reports that.
 	SkipGone bool
-	// Options give access to files and URLs: only Remote and Permit are used.
+	// Exclude are paths or globs that have no training rows, although they may be in a subdirectory of Path.
+	Exclude []string
+	// Options give access to files and URLs: only Remote, Permit and TempDir are used.
 	Options datashard.Options
 	// Timeout is how long a call waits for a server that makes no progress. 0 means 15 s.
 	Timeout time.Duration

@@ -95,41 +95,51 @@ func RefuseTable(path, kind string) error {
 // each directory's in the order of their names. Links are followed. Errors are those of the
 // file system, and RefuseTable.
 func List(folder string) ([]string, error) {
-	if kind, err := tableAt(folder); err != nil {
-		return nil, err
-	} else if kind != "" {
-		return nil, RefuseTable(folder, kind)
-	}
-	return list(folder)
+	files, _, err := listRoot(folder)
+	return files, err
 }
 
-func list(folder string) ([]string, error) {
+func listRoot(folder string) (files, others []string, err error) {
+	kind, err := tableAt(folder)
+	if err != nil {
+		return nil, nil, err
+	}
+	if kind != "" {
+		return nil, nil, RefuseTable(folder, kind)
+	}
+	return list(folder, false)
+}
+
+// list also returns the subdirectories that are no partitions. If it is lenient, it passes over broken links.
+func list(folder string, lenient bool) (files, others []string, err error) {
 	entries, err := os.ReadDir(folder)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	var names []string
 	for _, e := range entries {
 		if IsSidecar(e.Name()) {
 			continue
 		}
 		name := filepath.Join(folder, e.Name())
 		info, err := os.Stat(name)
-		if err != nil {
-			return nil, err
-		}
-		if info.IsDir() && strings.Contains(e.Name(), "=") {
-			below, err := list(name)
+		switch {
+		case lenient && os.IsNotExist(err) && e.Type()&os.ModeSymlink != 0:
+		case err != nil:
+			return nil, nil, err
+		case info.Mode().IsRegular():
+			files = append(files, name)
+		case info.IsDir() && strings.Contains(e.Name(), "="):
+			below, more, err := list(name, lenient)
 			if err != nil {
-				return nil, err
+				return nil, nil, err
 			}
-			names = append(names, below...)
-		}
-		if info.Mode().IsRegular() {
-			names = append(names, name)
+			files = append(files, below...)
+			others = append(others, more...)
+		case info.IsDir() && e.Name() != "lost+found":
+			others = append(others, name)
 		}
 	}
-	return names, nil
+	return files, others, nil
 }
 
 // TableIn returns the kind of table that a directory of this machine is, or "".

@@ -84,6 +84,10 @@ func formatAt(path string, formatOf func(head []byte) string) string {
 	}
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		files, _ = datafile.List(path) // who reads the directory says what is wrong
+		if len(files) == 0 {
+			tree, _ := datafile.Walk(path, nil)
+			files = tree.Nested
+		}
 	} else if err != nil {
 		files, _ = filepath.Glob(path)
 	}

@@ -13,8 +13,9 @@ const redacted = "***"
 
 var (
 	program = regexp.MustCompile(`^[\w./-]+$`)
-	// host is one host or several, with their ports.
-	host = regexp.MustCompile(`^[^:]*(:[0-9]*)?(,[^:]*(:[0-9]*)?)*$|^\[[0-9a-fA-F:.]*\](:[0-9]*)?$`)
+	// host is one host or several, with their ports, or the beginning of the ARN of a Kinesis stream.
+	host = regexp.MustCompile(`^[^:]*(:[0-9]*)?(,[^:]*(:[0-9]*)?)*$|^\[[0-9a-fA-F:.]*\](:[0-9]*)?$|` +
+		`^arn:aws[a-z-]*:kinesis:[a-z\d-]+:\d{12}:stream$`)
 )
 
 // Program returns the name of the program that a command starts, without its arguments, which may have

@@ -126,8 +126,11 @@ func (f *Follower) Snapshot(ctx context.Context, version int64) ([]File, error) 
 	return f.snapshot, nil
 }
 
+// ErrChangesRows marks the error of a commit that does not only append rows.
+var ErrChangesRows = errors.New("updates or deletes rows, and a stream can only learn appended rows")
+
 // Appended returns the files with new rows that a commit adds. Those of a compaction have none. The error is
-// Invalid if the commit updates or deletes rows. If there is no such commit, errors.Is(err, fs.ErrNotExist).
+// ErrChangesRows if the commit updates or deletes rows. If there is no such commit, errors.Is(err, fs.ErrNotExist).
 func (f *Follower) Appended(ctx context.Context, version int64) (files []File, err error) {
 	text, name, err := lake.Read(ctx, f.folder, commitPath(version))
 	if err != nil {
@@ -152,7 +155,7 @@ func (f *Follower) Appended(ctx context.Context, version int64) (files []File, e
 		return nil, err
 	}
 	if removes {
-		return nil, param.Errorf(param.Invalid, "%s: version %d%s updates or deletes rows, and a stream can only learn appended rows: train into a new output, which begins with the current version", f.folder.Name(), version, operation)
+		return nil, param.Errorf(param.Invalid, "%s: version %d%s %w", f.folder.Name(), version, operation, ErrChangesRows)
 	}
 	if f.snapshot = nil; f.schema != nil && f.schemaVersion == version-1 {
 		f.schema = &tableState{metaData: cmp.Or(changed.metaData, f.schema.metaData), protocol: cmp.Or(changed.protocol, f.schema.protocol)}

@@ -1,0 +1,80 @@
+package stream
+
+import (
+	"bufio"
+	"compress/bzip2"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path"
+	"strings"
+
+	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/zstd"
+
+	"parley/datashard"
+)
+
+// plainName returns the name that a file had before it was compressed.
+func plainName(name string) string {
+	switch suffix := path.Ext(name); suffix {
+	case ".gz", ".zst", ".bz2":
+		return strings.TrimSuffix(name, suffix)
+	}
+	return name
+}
+
+func isCompressed(name string) bool { return plainName(name) != name }
+
+// decompress copies the text of a file, given the suffix of its compression.
+func decompress(dst io.Writer, file datashard.Object, suffix string) (int64, error) {
+	r := bufio.NewReaderSize(io.NewSectionReader(file, 0, file.Size()), int(min(file.Size(), 4<<20))) // it may be remote
+	switch suffix {
+	case ".gz":
+		z, err := gzip.NewReader(r)
+		if err != nil {
+			return 0, err
+		}
+		return io.Copy(dst, z)
+	case ".zst":
+		z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1))
+		if err != nil {
+			return 0, err
+		}
+		defer z.Close()
+		return io.Copy(dst, z)
+	}
+	return io.Copy(dst, bzip2.NewReader(r))
+}
+
+// textOf returns the text of a file, which the caller closes. That of a compressed file is in a temporary file, and is
+// empty if the file is incomplete.
+func (d *directory) textOf(file datashard.Object) (datashard.Object, error) {
+	if !isCompressed(file.Name()) {
+		return borrowed{file}, nil
+	}
+	temp, err := os.CreateTemp(d.Options.TempDir, "parley-text-")
+	if err != nil {
+		return nil, err
+	}
+	_ = os.Remove(temp.Name()) // it lasts until it is closed
+	size, err := decompress(temp, file, path.Ext(file.Name()))
+	if failed := new(os.PathError); errors.As(err, &failed) {
+		return nil, errors.Join(err, temp.Close())
+	}
+	if err != nil {
+		size = 0
+	}
+	return localFile{newSection(file.Name(), temp, size), temp}, nil
+}
+
+// textSize returns the size of the text of a compressed file.
+func (d *directory) textSize(ctx context.Context, name string) (int64, error) {
+	file, err := d.open(ctx, name)
+	if err != nil {
+		return 0, err
+	}
+	defer file.Close() // read only
+	return decompress(io.Discard, file, path.Ext(name))
+}

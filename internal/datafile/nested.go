@@ -1,0 +1,88 @@
+package datafile
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"parley/internal/param"
+)
+
+// Tree is the data files of a directory at any depth.
+type Tree struct {
+	Files  []string // as List returns them
+	Nested []string // those of the other subdirectories
+	// Skipped are the subdirectories that are tables, unreadable, or links, which may repeat files.
+	Skipped []string
+}
+
+// Walk is List with all subdirectories, but for the outputs of jobs and what matches a glob of exclude.
+func Walk(folder string, exclude []string) (t Tree, err error) {
+	excluded := func(name string) bool {
+		return slices.ContainsFunc(exclude, func(glob string) bool { return matches(glob, name) })
+	}
+	var queue []string
+	t.Files, queue, err = listRoot(folder)
+	for ; len(queue) > 0; queue = queue[1:] {
+		dir := queue[0]
+		if excluded(dir) || isOutput(dir) {
+			continue
+		}
+		_, notLink := os.Readlink(dir)
+		files, others, err := list(dir, true)
+		switch {
+		case notLink == nil || TableIn(dir) != "" || errors.Is(err, fs.ErrPermission):
+			t.Skipped = append(t.Skipped, dir)
+		case err != nil:
+			return t, err
+		default:
+			t.Nested = append(t.Nested, slices.DeleteFunc(files, excluded)...)
+			queue = append(queue, others...)
+		}
+	}
+	return t, err
+}
+
+func matches(glob, name string) bool {
+	glob, _ = filepath.Abs(glob) // fails only without a working directory
+	name, _ = filepath.Abs(name)
+	found, _ := filepath.Match(glob, name)
+	return found || glob == name
+}
+
+// isOutput reports whether a directory is the output of a job.
+func isOutput(dir string) bool {
+	has := func(name string) bool {
+		_, err := os.Stat(filepath.Join(dir, name))
+		return err == nil
+	}
+	return has("model") && has("report.json") || has("checkpoints") && has("events.jsonl")
+}
+
+// Unlisted returns the subdirectories that have files which List leaves out.
+func Unlisted(folder string) []string {
+	_, others, _ := list(folder, true) // List reports the error
+	return slices.DeleteFunc(others, func(dir string) bool { return !hasFiles(dir, 8) })
+}
+
+// hasFiles assumes that a directory has files if it goes deeper than depth, as a cycle of links does.
+func hasFiles(dir string, depth int) bool {
+	if isOutput(dir) {
+		return false
+	}
+	files, others, err := list(dir, true)
+	return err != nil || len(files) > 0 || depth == 0 ||
+		slices.ContainsFunc(others, func(dir string) bool { return hasFiles(dir, depth-1) })
+}
+
+// SkippedWarning returns a warning if there are subdirectories that are not read.
+func SkippedWarning(dirs []string, reason, advice string) []param.Warning {
+	if len(dirs) == 0 {
+		return nil
+	}
+	return []param.Warning{param.Warningf("skipped_directories", "subdirectories that %s are not read (%d, such as %s): %s",
+		reason, len(dirs), strings.Join(dirs[:min(len(dirs), 3)], ", "), advice)}
+}
