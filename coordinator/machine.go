@@ -63,7 +63,8 @@ type Machine struct {
 	cause   error     // why the job has failed or was stopped
 	// times says when each phase began last. For Training it says when it began first, since
 	// a job continues to train after a recovery.
-	times map[Phase]time.Time
+	times   map[Phase]time.Time
+	started time.Time // when it first left the queue, under any coordinator
 
 	scanner    param.NodeID // the trainer that lists the data or assembles its manifests; empty while nobody does
 	sharedScan *ScanOrder   // the scan that all trainers share; nil before it and in other phases than Scanning
@@ -98,7 +99,7 @@ type Machine struct {
 // New returns the machine of a submitted job. Join tells it which nodes are there.
 func New(id param.JobID, j *job.Job, limits Limits, now time.Time) *Machine {
 	d := &jobContext{id: id, job: j, limits: limits, bounds: NodeLimits{j.Run.MaxServers, j.Run.MaxTrainers}, now: now, reportedWorkers: map[param.NodeID]string{}}
-	m := &Machine{jobContext: d, times: map[Phase]time.Time{}, units: workUnitSet{jobContext: d}, wait: waitReason{since: now}}
+	m := &Machine{jobContext: d, started: now, times: map[Phase]time.Time{}, units: workUnitSet{jobContext: d}, wait: waitReason{since: now}}
 	m.stopping.data = &m.jobData
 	if j.IsStream() {
 		m.stream = &streamRun{submitted: j, settings: j.Public().StreamSettings(), marks: map[param.Version][]byte{}}

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -9,6 +10,7 @@ import (
 // are, but sends them no orders. Enqueue is called before anything else.
 func (m *Machine) Enqueue() {
 	delete(m.times, Waiting)
+	m.started = time.Time{}
 	m.enter(Queued)
 }
 
@@ -18,19 +20,17 @@ func (m *Machine) Start(now time.Time) {
 	if m.phase != Queued {
 		return
 	}
+	m.started = now
 	m.enter(Waiting)
 	m.emit(Event{Kind: "start", Message: fmt.Sprintf("the job leaves the queue after %.1f s", now.Sub(m.times[Queued]).Seconds())})
 	m.advance()
 }
 
 // Started returns when the job started, and the zero time if it never left the queue.
-func (m *Machine) Started() time.Time { return m.times[Waiting] }
+func (m *Machine) Started() time.Time { return m.started }
 
 // begun returns when the job began. For a job that never left the queue this is when it was
 // submitted.
 func (m *Machine) begun() time.Time {
-	if began, ok := m.times[Waiting]; ok {
-		return began
-	}
-	return m.times[Queued]
+	return cmp.Or(m.started, m.times[Queued])
 }

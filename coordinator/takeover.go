@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -37,6 +38,7 @@ type PersistentState struct {
 	Again              int           `json:",omitempty"` // how often that was since there was a newer one
 	Rewinds, Takeovers RetryCounter  `json:",omitzero"`
 	Stream             *StreamState  `json:",omitempty"`
+	Started            time.Time     `json:",omitzero"` // as in Machine; release 0.2.0 has only Times
 	// Times says when the phases of the job began.
 	Times  map[Phase]time.Time
 	Timing *Timing     `json:",omitempty"` // where the time went, of a job that is over
@@ -73,6 +75,7 @@ type NodeInventory struct {
 func (m *Machine) State() PersistentState {
 	s := PersistentState{Phase: m.phase, Era: m.ranges.era, Servers: m.ranges.servers, Trainers: m.trainers(), Copies: m.ranges.replicaStates(), Moving: m.ranges.moves(), Checkpoints: m.checkpoints.done, Off: m.checkpoints.off, Stop: m.checkpoints.stop, Resume: m.checkpoints.resume, From: m.checkpoints.from,
 		Bounds: m.bounds, Epochs: m.ranges.epochs, Scores: m.scores(), Trial: m.inTrial(), Restarts: m.recovery.restarts, Repeated: m.recovery.repeated, Incarnation: m.incarnation, Outlived: m.recovery.outlived, Again: m.recovery.again, Rewinds: m.recovery.rollbacks, Takeovers: m.recovery.takeovers, Times: m.times}
+	s.Started = m.started
 	if m.stream != nil && !m.over() {
 		stream := m.stream.StreamState
 		s.Stream = &stream
@@ -101,6 +104,7 @@ func Recover(id param.JobID, j *job.Job, limits Limits, now time.Time, s Persist
 // recoverWith is Recover for data that may have a plan already.
 func recoverWith(id param.JobID, j *job.Job, limits Limits, now time.Time, s PersistentState, data jobData) *Machine {
 	m := New(id, j, limits, now)
+	m.started = cmp.Or(s.Started, s.Times[Waiting])
 	m.bounds, m.incarnation = s.Bounds, s.Incarnation+1
 	m.checkpoints.resume, m.checkpoints.from, m.checkpoints.stop, m.checkpoints.asked = s.Resume, s.From, s.Stop, now
 	m.recovery.restarts, m.recovery.repeated, m.recovery.outlived, m.recovery.again = s.Restarts, s.Repeated, s.Outlived, s.Again
@@ -187,6 +191,7 @@ func Ended(id param.JobID, j *job.Job, limits Limits, s PersistentState) *Machin
 	m := New(id, j, limits, s.Times[s.Phase])
 	m.enter(s.Phase)
 	m.times, m.recovery.restarts, m.finished = s.Times, s.Restarts, finishedJob{s.Timing, s.Last, s.Slices}
+	m.started = cmp.Or(s.Started, s.Times[Waiting])
 	if s.Last != nil {
 		s.Last.Loss = math.Float64frombits(s.Loss)
 	}

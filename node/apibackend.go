@@ -201,7 +201,7 @@ func (r *apiBackend) Job(ctx context.Context, id string) (*httpapi.Job, error) {
 // Submit implements httpapi.Controller. A job that is resumed writes where it did. One without a run gets one here,
 // so that the next leader takes it only if the one before has not.
 func (r *apiBackend) Submit(ctx context.Context, j *job.Job, resume bool, run string) (id string, known bool, err error) {
-	q := &parleyv1.SubmitRequest{Spec: j.Canonical(), Resume: resume, Run: cmp.Or(run, rand.Text()), Confined: !resume}
+	q := &parleyv1.SubmitRequest{Spec: j.Canonical(), Resume: resume, Run: cmp.Or(run, rand.Text()), Confined: !resume, Stays: true}
 	err = r.call(ctx, func(ctx context.Context, c parleyv1.JobsClient) error {
 		reply, err := c.Submit(ctx, q)
 		id, known = reply.GetJob(), reply.GetKnown() && run != ""
@@ -289,8 +289,9 @@ func watch(ctx context.Context, c parleyv1.JobsClient, id string, tell func(http
 	if err != nil {
 		return err
 	}
+	var m *parleyv1.WatchReply
 	for {
-		m, err := stream.Recv()
+		m, err = nextUpdate(ctx, c, stream, m)
 		if err != nil {
 			return cmp.Or(context.Cause(ctx), err)
 		}
@@ -301,4 +302,23 @@ func watch(ctx context.Context, c parleyv1.JobsClient, id string, tell func(http
 		}
 		silence.Reset(watchIdleTimeout)
 	}
+}
+
+// nextUpdate returns the message after last. Watch ends with the outcome, which is needed to write the results, so
+// the status is polled from then on.
+func nextUpdate(ctx context.Context, c parleyv1.JobsClient, stream parleyv1.Jobs_WatchClient, last *parleyv1.WatchReply) (*parleyv1.WatchReply, error) {
+	if last.GetOutcome() == nil {
+		return stream.Recv()
+	}
+	select {
+	case <-ctx.Done():
+	case <-time.After(watchIntervalMillis * time.Millisecond):
+	}
+	reply, err := c.Status(ctx, &parleyv1.StatusRequest{Job: last.GetStatus().GetJob()})
+	if err != nil {
+		return nil, err
+	}
+	status := reply.GetJobs()[0]
+	status.Events, status.Spec, status.Report = nil, nil, nil // as in Watch
+	return &parleyv1.WatchReply{Status: status, Outcome: last.GetOutcome()}, nil
 }

@@ -30,13 +30,14 @@ const (
 var methodRoles = map[string][]string{
 	parleyv1.Cluster_Describe_FullMethodName: {Coordinator, Server, Trainer, admin, submit, read},
 
-	parleyv1.Jobs_Status_FullMethodName: {Coordinator, Server, Trainer, admin, submit, read}, // nodes deliver results
-	parleyv1.Jobs_Watch_FullMethodName:  {Coordinator, Server, Trainer, admin, submit, read},
-	parleyv1.Jobs_Submit_FullMethodName: {admin, submit},
-	parleyv1.Jobs_Stop_FullMethodName:   {admin, submit},
-	parleyv1.Jobs_Scale_FullMethodName:  {admin, submit},
-	parleyv1.Jobs_Remove_FullMethodName: {admin, submit},
-	parleyv1.Jobs_Backup_FullMethodName: {admin, Coordinator}, // which may have missed much
+	parleyv1.Jobs_Status_FullMethodName:  {Coordinator, Server, Trainer, admin, submit, read}, // nodes deliver results
+	parleyv1.Jobs_Watch_FullMethodName:   {Coordinator, Server, Trainer, admin, submit, read},
+	parleyv1.Jobs_Submit_FullMethodName:  {admin, submit},
+	parleyv1.Jobs_Stop_FullMethodName:    {admin, submit},
+	parleyv1.Jobs_Scale_FullMethodName:   {admin, submit},
+	parleyv1.Jobs_Remove_FullMethodName:  {admin, submit},
+	parleyv1.Jobs_Copying_FullMethodName: {admin, submit},
+	parleyv1.Jobs_Backup_FullMethodName:  {admin, Coordinator}, // which may have missed much
 
 	parleyv1.Council_Step_FullMethodName:         {Coordinator},
 	parleyv1.Council_Copy_FullMethodName:         {Coordinator},

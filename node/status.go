@@ -54,7 +54,7 @@ func usageOf(used, limit float64) *httpapi.Usage {
 func jobOfStatus(m *parleyv1.JobStatus) *httpapi.Job {
 	j := &httpapi.Job{ID: m.GetJob(), Name: m.GetName(), Task: m.GetTask(), Phase: m.GetPhase(), Place: int(m.GetPlace()), Owner: m.GetOwner(), Why: m.GetWhy(), Since: m.GetSince(), Round: m.GetRound(), Rounds: m.GetRounds(),
 		Epoch: int(m.GetEpoch()), Epochs: int(m.GetEpochs()), Rows: m.GetRows(), Seconds: m.GetSeconds(), Pushed: m.GetPushed(), Pulled: m.GetPulled(),
-		Restarts: int(m.GetRestarts()), Cause: m.GetCause(), Warning: m.GetWarning(),
+		Restarts: int(m.GetRestarts()), Cause: m.GetCause(), Warning: m.GetWarning(), Undelivered: m.GetUndelivered(),
 		Unsaved: m.GetUnsaved(), Interval: m.GetInterval(), Quarantined: m.GetQuarantined(), User: m.GetUser(), Submitted: time.UnixMilli(m.GetSubmitted()).UTC(), Events: rawMessages(m.GetEvents()), Spec: m.GetSpec(), Report: m.GetReport(), Stream: m.GetStream(),
 		Left: m.GetLeft(), LeftAtMost: m.GetLeftAtMost(), Converges: m.GetConverges(), Stage: m.GetStage(),
 		Kind: m.GetKind(), Method: m.GetMethod(), Data: m.GetData(), History: m.GetHistory()}
@@ -83,10 +83,10 @@ func rawMessages(lines [][]byte) (out []json.RawMessage) {
 func outcomeOf(m *parleyv1.WatchReply) *httpapi.JobOutcome {
 	o := m.GetOutcome()
 	switch {
-	case o == nil:
+	case o == nil || o.GetFault() == nil && m.GetStatus().GetDelivering():
 		return nil
 	case o.GetFault() == nil:
-		return &httpapi.JobOutcome{Phase: string(coordinator.Done), Report: o.GetReport()}
+		return &httpapi.JobOutcome{Phase: string(coordinator.Done), Report: o.GetReport(), Undelivered: m.GetStatus().GetUndelivered()}
 	case o.GetStopped():
 		return &httpapi.JobOutcome{Phase: string(coordinator.Stopped), Cause: o.GetFault().GetMessage()}
 	}

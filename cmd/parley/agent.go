@@ -87,7 +87,8 @@ a different label.`,
 	f.StringSliceVar(&o.dataRoots, "data-roots", nil, "directories and URL prefixes that jobs may read on this node, such as /data,s3://bucket/rows,postgres://host/db (default: everything this user can read)")
 	f.StringSliceVar(&o.outputs, "outputs", nil, "directories and s3:// prefixes that jobs may write to on this node. Relative outputs of jobs submitted over HTTP go to the coordinator's first entry (default: everything this user can write; for jobs submitted over HTTP, the outputs subdirectory of --data-dir)")
 	f.IntVar(&o.coordinators, "coordinators", 0, "size of the coordinators' Raft group, for high availability: if the leader fails, another coordinator takes over. Give every coordinator the same odd number, such as 3, at its first start; it stays in its group from then on (default: a single coordinator)")
-	f.IntVar(&o.room.Jobs, "max-jobs", coordserver.DefaultQueueLimits.Jobs, "maximum number of concurrent jobs on a coordinator; further jobs are queued")
+	f.IntVar(&o.room.Jobs, "max-jobs", coordserver.DefaultQueueLimits.Jobs, "maximum number of concurrent jobs on a coordinator, without endless streams; further jobs are queued")
+	f.IntVar(&o.room.Streams, "max-streams", 0, "maximum number of concurrent jobs with run.until: forever (default: as --max-jobs)")
 	f.IntVar(&o.room.Queued, "max-queued", coordserver.DefaultQueueLimits.Queued, "maximum number of queued jobs per token; further jobs are rejected")
 	o.keepModels, o.keepFor = sizeValue(coordserver.DefaultRetention.Models), durationValue(coordserver.DefaultRetention.For)
 	f.Var(&o.keepModels, "keep-models", "total size of the models retained for parley job fetch; above it, the oldest jobs are removed")
@@ -127,6 +128,9 @@ func (o *agentOptions) check() error {
 	}
 	if o.room.Jobs < 1 {
 		return fmt.Errorf("--max-jobs is %d: it must be at least 1, or all jobs would stay queued", o.room.Jobs)
+	}
+	if o.room.Streams < 0 {
+		return fmt.Errorf("--max-streams is %d: it must be at least 1, or omitted", o.room.Streams)
 	}
 	if o.room.Queued < 0 {
 		return fmt.Errorf("--max-queued is %d: it must be 0 (no queue) or more", o.room.Queued)

@@ -200,14 +200,10 @@ func fetch(ctx context.Context, cl *client.Client, id, dir string, force, asJSON
 		return err
 	}
 	found := s.GetJobs()[0]
-	j, err := job.Decode(found.GetSpec())
-	if err == nil && j.IsStream() && !isDone(found.GetPhase()) {
-		return exit(exitFailed, fmt.Errorf("job %s is a stream, whose first parameter server publishes its models to %s: "+
-			"copy them from there. If that is not shared storage, they are on that server's own disk", id, job.Shown(j.Output)))
-	}
-	if !isDone(found.GetPhase()) {
+	if !isDone(found.GetPhase()) && found.GetReport() == nil { // it has one while its results are being written
 		return exit(exitFailed, fmt.Errorf("job %s is %s: only a job that has completed successfully has a model", id, found.GetPhase()))
 	}
+	j, err := job.Decode(found.GetSpec())
 	if err == nil {
 		err = j.CheckTrains()
 	}

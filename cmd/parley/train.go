@@ -53,7 +53,11 @@ func (o *trainOptions) addOutputFlags(c *cobra.Command, detach string) {
 	f := c.Flags()
 	f.BoolVar(&o.detach, "detach", false, detach)
 	f.BoolVar(&o.json, "json", false, "print only the report, as JSON, on standard output; with --detach, the job ID")
-	f.BoolVar(&o.force, "force", false, "overwrite an existing model in the output directory; a stream job then starts from scratch")
+	stream := "a stream job then starts from scratch"
+	if c.Name() == "resume" {
+		stream = "a stream job still continues (parley train --force starts it from scratch)"
+	}
+	f.BoolVar(&o.force, "force", false, "overwrite an existing model in the output directory; "+stream)
 }
 
 // needsJob validates the arguments of commands that take a job file followed by overrides.
@@ -149,6 +153,9 @@ func launch(ctx context.Context, o trainOptions, j *job.Job, resume bool) error 
 	var to *client.Output
 	_, err := os.Stat(j.Output)
 	fresh := errors.Is(err, fs.ErrNotExist)
+	if j.IsStream() && o.force && resume {
+		display.Fprintln(os.Stderr, "parley: the stream continues despite --force: parley train --force starts it from scratch")
+	}
 	o.restart = j.IsStream() && o.force && !resume
 	o.force = o.force || resume && client.Replaces(j.Output) // the first run had --force
 	if j.IsStream() {                                        // which replaces its own models, and rejects an output with that of another job
@@ -181,7 +188,7 @@ func launch(ctx context.Context, o trainOptions, j *job.Job, resume bool) error 
 	if o.once != "" {
 		reply, resume, err = submitOnce(ctx, cl, j, o.once, o.restart)
 	} else {
-		reply, err = cl.SubmitAs(ctx, j, &parleyv1.SubmitRequest{Resume: resume, Restart: o.restart})
+		reply, err = cl.SubmitAs(ctx, j, &parleyv1.SubmitRequest{Resume: resume, Restart: o.restart, Copies: o.cluster != ""})
 	}
 	if err != nil {
 		return err

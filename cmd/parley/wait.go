@@ -100,7 +100,7 @@ func waitAll(ctx context.Context, cl *client.Client, ids []string, timeout time.
 	return nil
 }
 
-// undelivered returns why the results of a detached job are missing from its output. It returns "" if they are
+// undelivered returns why the results of a job are missing from its output. It returns "" if they are
 // there, even if the cluster does not know that, as after parley job fetch.
 func undelivered(s *parleyv1.JobStatus) string {
 	var report artifact.Report
@@ -138,7 +138,7 @@ type jobOutcome struct {
 	Job   string `json:"job"`
 	Phase string `json:"phase"`           // done, failed or stopped
 	Cause string `json:"cause,omitempty"` // of a job that is not done
-	// Undelivered says why the results of a detached job that is done are not in its output.
+	// Undelivered says why the results of a job that is done are not in its output.
 	Undelivered string `json:"undelivered,omitempty"`
 }
 

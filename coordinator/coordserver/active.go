@@ -23,7 +23,7 @@ func (s *Server) Used() <-chan struct{} { return s.used }
 
 // active reports whether there is anything to do for a job: it is not over, or its results are to be delivered.
 func (r *jobRecord) active() bool {
-	return !r.over || r.delivery != nil && r.delivery.File != "" && !r.delivery.Done
+	return !r.over || r.delivery.pending() || r.delivery != nil && r.delivery.File != "" && !r.delivery.Done
 }
 
 // retireLocked leaves the jobs out that are not active any more.

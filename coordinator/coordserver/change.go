@@ -21,6 +21,8 @@ type StoreChange struct {
 	Files  []FileWrite `json:"files,omitempty"`
 	// SetAside is the name that the job's directory first gets in the directory with BrokenSuffix.
 	SetAside string `json:"set_aside,omitempty"`
+	// Roster replaces the list of nodes. Such a change has no job.
+	Roster json.RawMessage `json:"roster,omitempty"`
 }
 
 // BrokenSuffix names the directory, beside that of the jobs, with stored jobs that could not be loaded.
@@ -41,7 +43,7 @@ const pieceBytes = 1 << 20
 
 // split cuts files above a size into pieces, in changes that follow each other.
 func (c StoreChange) split(size int) (all []StoreChange) {
-	rest := StoreChange{Job: c.Job, Remove: c.Remove}
+	rest := StoreChange{Job: c.Job, Remove: c.Remove, Roster: c.Roster}
 	for _, f := range c.Files {
 		if f.Name != eventsFile && len(f.Data) > size {
 			f.Of = fmt.Sprintf("%016x", crc64.Checksum(f.Data, crc64.MakeTable(crc64.ECMA)))
@@ -58,6 +60,9 @@ func (c StoreChange) split(size int) (all []StoreChange) {
 
 // Apply does to a directory of jobs what a change says.
 func (c StoreChange) Apply(dir string) error {
+	if c.Roster != nil {
+		return renameio.WriteFile(dir+rosterSuffix, c.Roster, 0o600, renameio.WithTempDir(filepath.Dir(dir)))
+	}
 	if c.Job == "" || filepath.Base(c.Job) != c.Job || c.Job == ".." {
 		return param.Errorf(param.Invalid, "invalid job ID %q", c.Job)
 	}

@@ -1,10 +1,14 @@
 package coordserver
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/display"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
@@ -12,18 +16,31 @@ import (
 
 // resultDelivery copies the results of a detached job to its output directory, where the client has left a
 // claim file. The nodes are asked in turn, and the one that finds the claim writes the results.
+// The results of other jobs are written by their client, or by nobody.
 type resultDelivery struct {
-	File         string // name of the claim; empty: the client could not write to the output
-	Force, Fresh bool   // see parleyv1.Claim
-	Resume       bool   // the job has gone on from a checkpoint
-	Done         bool   // and known to be
+	File          string // name of the claim; empty: the client could not write to the output
+	Force, Fresh  bool   // see parleyv1.Claim
+	Resume        bool   // the job has gone on from a checkpoint
+	Client, Stays bool   `json:",omitempty"` // as copies and stays in parleyv1.SubmitRequest
+	deliveryResult
 
-	node  param.NodeID          // is asked now
+	node  *session              // is asked now, or has delivered and waits until that is persisted
 	asked map[param.NodeID]bool // have no such file
 	fault error                 // of the last attempt to write them
+	until time.Time             // how long the client is waited for, or the nodes after a restart
 	again time.Time             // when all are asked anew
 	pause time.Duration         // before that
 }
+
+// deliveryResult is zero until the first attempt has ended.
+type deliveryResult struct {
+	Done        bool
+	Undelivered string `json:",omitempty"` // why it is not
+	Failed      bool   `json:",omitempty"` // the output is there, but cannot be written
+}
+
+// clientLease is how long a client that copies results may be silent.
+const clientLease = 10 * time.Second
 
 // Nodes are asked anew after a while: a directory that they share may be mounted late, or have had no
 // room.
@@ -32,9 +49,14 @@ const (
 	deliverLast  = 10 * time.Minute
 )
 
-func deliveryOf(r *parleyv1.SubmitRequest) *resultDelivery {
+func deliveryOf(r *parleyv1.SubmitRequest, j *job.Job) *resultDelivery {
 	c := r.GetClaim()
-	if c == nil {
+	switch {
+	case r.GetCopies():
+		return &resultDelivery{Client: true}
+	case r.GetStays() && j.Task == nil && !j.IsStream(): // these write to their output as they run
+		return &resultDelivery{Stays: true}
+	case c == nil:
 		return nil
 	}
 	return &resultDelivery{File: c.GetFile(), Force: c.GetForce(), Fresh: c.GetFresh(), Resume: r.GetResume()}
@@ -48,7 +70,16 @@ func (d *resultDelivery) order(r *jobRecord, done bool) *parleyv1.CoordinatorMes
 // deliverLocked asks the next node whether it finds the claim of a job that is over.
 func (s *Server) deliverLocked(now time.Time, r *jobRecord) {
 	d := r.delivery
-	if d == nil || d.File == "" || d.Done || !r.over || s.mu.sessions[d.node] != nil {
+	if d == nil || d.Done || !r.over {
+		return
+	}
+	if d.Client && d.pending() {
+		d.until = cmp.Or(d.until, now.Add(clientLease))
+		if now.After(d.until) {
+			s.undeliveredLocked(r, "the command that submitted the job has not confirmed that the results are in "+r.job.Output)
+		}
+	}
+	if d.File == "" || d.node != nil && s.mu.sessions[d.node.member.Node] == d.node {
 		return
 	}
 	if !d.again.IsZero() {
@@ -63,25 +94,56 @@ func (s *Server) deliverLocked(now time.Time, r *jobRecord) {
 	home := s.mu.sessions[s.config.Node] // has the model
 	for _, x := range append([]*session{home}, s.sessionsLocked(every)...) {
 		if x != nil && !d.asked[x.member.Node] {
-			d.node = x.member.Node
+			d.node = x
 			x.out.Put(d.order(r, false))
 			return
 		}
 	}
-	d.node = ""
-	if len(s.mu.sessions) > 0 {
-		d.pause = min(max(2*d.pause, deliverFirst), deliverLast)
-		d.again = now.Add(d.pause)
+	d.node = nil
+	switch {
+	case len(s.mu.sessions) == 0 || now.Before(d.until):
+	case d.fault != nil:
+		d.Failed = true
+		s.undeliveredLocked(r, fmt.Sprintf("the results could not be written to %s: %v", r.job.Output, d.fault))
+	default: // a backup may predate the delivery, which removes the claim
+		d.Failed = false
+		s.undeliveredLocked(r, "no node sees the output "+r.job.Output+", or the job's claim file there is gone, as after a restore from backup")
 	}
+}
+
+// undeliveredLocked ends an attempt that has failed, and schedules the next one.
+func (s *Server) undeliveredLocked(r *jobRecord, why string) {
+	d := r.delivery
+	d.Undelivered = why
+	d.node = nil
+	d.pause = min(max(2*d.pause, deliverFirst), deliverLast)
+	d.again = s.nowLocked().Add(d.pause)
+	s.markDirtyLocked(r)
+}
+
+// Copying takes the report of a client that writes the results of its job.
+func (s *Server) Copying(ctx context.Context, q *parleyv1.CopyingRequest) (*parleyv1.CopyingReply, error) {
+	return &parleyv1.CopyingReply{}, s.change(ctx, q.GetJob(), "deliver", func(r *jobRecord) error {
+		switch d := r.delivery; {
+		case d == nil || !d.Client || !r.over:
+		case !q.GetEnded():
+			d.until = s.nowLocked().Add(clientLease)
+		case q.GetError() != "":
+			s.undeliveredLocked(r, fmt.Sprintf("the results could not be written to %s: %.1000s", r.job.Output, display.Escape(q.GetError())))
+		default:
+			d.deliveryResult = deliveryResult{Done: true}
+		}
+		return nil
+	})
 }
 
 // deliveredLocked takes a node's answer.
 func (s *Server) deliveredLocked(now time.Time, r *jobRecord, x *session, m *parleyv1.Delivered) {
-	if r.delivery == nil || r.delivery.node != x.member.Node {
+	if r.delivery == nil || r.delivery.node != x {
 		return
 	}
 	d, err := r.delivery, rpc.FromFault(m.GetFault())
-	d.node = ""
+	d.node = nil
 	d.asked[x.member.Node] = true
 	switch {
 	case !m.GetFound(): // the next one may
@@ -92,33 +154,61 @@ func (s *Server) deliveredLocked(now time.Time, r *jobRecord, x *session, m *par
 		}
 		d.fault = err
 	default:
-		d.Done = true
+		d.deliveryResult = deliveryResult{Done: true}
+		d.node = x
 		if r.machine.Phase() == coordinator.Done {
 			r.notice(coordinator.Event{Kind: "output", Node: x.member.Node, Message: "the results are in " + r.job.Output})
 		}
-		x.out.Put(d.order(r, true))
+		if s.store.dir == "" {
+			d.removeClaim(r)
+		}
 	}
 	s.markDirtyLocked(r)
 	s.deliverLocked(now, r)
 }
 
-// pending reports whether the results of a job may be in its output in a moment: not all nodes
-// have been asked yet.
-func (d *resultDelivery) pending() bool {
-	return d != nil && d.File != "" && !d.Done && d.pause == 0
+// removeClaim ends a delivery that is persisted. Until then, the next coordinator needs the claim to find the results.
+func (d *resultDelivery) removeClaim(r *jobRecord) {
+	if d.node != nil {
+		d.node.out.Put(d.order(r, true))
+		d.node = nil
+	}
 }
 
-// warning says what to do where a model has not come to its output; "" where there is nothing.
-func (d *resultDelivery) warning(r *jobRecord) string {
-	switch {
-	case d == nil || d.Done || r.machine.Phase() != coordinator.Done:
-		return ""
-	case d.fault != nil:
-		return fmt.Sprintf("the results could not be written to %s: %v: parley job fetch %s DIR copies them elsewhere", r.job.Output, d.fault, r.id)
-	case d.File == "":
-		return fmt.Sprintf("no node sees the output %s: parley job fetch %s DIR copies the results", r.job.Output, r.id)
-	case len(d.asked) > 0 && d.node == "": // a backup may predate the delivery, which removes the claim
-		return fmt.Sprintf("no node sees the output %s, or the job's claim file there is gone, as after a restore from backup: parley job fetch %s DIR copies the results", r.job.Output, r.id)
+func (d *resultDelivery) result() deliveryResult {
+	if d == nil {
+		return deliveryResult{}
 	}
-	return ""
+	return d.deliveryResult
+}
+
+// pending reports whether the results of a job that is over may be in its output in a moment.
+func (d *resultDelivery) pending() bool {
+	if d == nil || d.File == "" && !d.Client {
+		return false
+	}
+	return !d.Done && d.Undelivered == "" || d.Done && d.node != nil
+}
+
+// describe completes the status of a job that is over. It is done only when its results are in the output, or
+// when it can say why they are not.
+func (d *resultDelivery) describe(m *parleyv1.JobStatus, output string) {
+	m.Delivering = d.pending()
+	fetch := fmt.Sprintf(": parley job fetch %s DIR copies the results", m.GetJob())
+	switch {
+	case d == nil || m.GetPhase() != string(coordinator.Done):
+	case m.GetDelivering():
+		m.Phase, m.Owner, m.Why = string(coordinator.Saving), "cluster", "writes the results to "+output
+		if d.Client {
+			m.Owner = "the command that submitted it"
+		} else if d.node != nil {
+			m.Owner = string(d.node.member.Node)
+		}
+	case d.Stays:
+		m.Undelivered = "the model of a job that was submitted over HTTP stays on the cluster" + fetch
+	case !d.Done:
+		m.Undelivered = cmp.Or(d.Undelivered, "no node sees the output "+output) + fetch
+		m.Warning = m.GetUndelivered()
+		m.DeliveryFailed = d.Failed
+	}
 }

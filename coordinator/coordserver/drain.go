@@ -17,6 +17,7 @@ func (s *Server) drain(x *session) {
 	}
 	if !x.draining {
 		x.draining, s.mu.leaving = true, append(s.mu.leaving, x)
+		s.rosterChangedLocked(x)
 	}
 	now := s.nowLocked()
 	x.heartbeat.beat(now)

@@ -61,6 +61,10 @@ func (s *Server) abortLocked(r *jobRecord, cause error) {
 	})
 	if r.over {
 		last.Warning = cause.Error()
+		if r.delivery.pending() {
+			r.delivery.Failed = true
+			s.undeliveredLocked(r, cause.Error())
+		}
 	} else {
 		r.end(&parleyv1.Outcome{Fault: &parleyv1.Fault{Message: cause.Error()}})
 		r.appendEvents([]coordinator.Event{{Kind: "end", Message: cause.Error()}})

@@ -64,12 +64,12 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Cal
 	if err := s.checkResumeLocked(r, j); err != nil {
 		return nil, err
 	}
-	waits, err := s.admitLocked(owner)
+	waits, err := s.admitLocked(owner, poolOf(j))
 	if err != nil {
 		return nil, err
 	}
 	rec := newRecord(s.newIDLocked(j.Name), j, s.config, s.submissionLocked(), now)
-	rec.run, rec.delivery = r.GetRun(), deliveryOf(r)
+	rec.run, rec.delivery = r.GetRun(), deliveryOf(r, j)
 	rec.user, rec.owner = user, owner
 	beside := s.jobWithOutputLocked(j.Output)
 	s.config.Logger.Info("job submitted", "job", rec.id, "by", cmp.Or(rec.owner, rec.user))
@@ -230,7 +230,7 @@ func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1
 		}
 	}
 	s.addQueuePositionsLocked(reply.GetJobs()...)
-	reply.Members, reply.Lost = s.membersLocked(now), s.lostLocked(now)
+	reply.Members, reply.Lost = s.membersLocked(now), s.lostLocked()
 	return reply, nil
 }
 
@@ -261,15 +261,14 @@ func (s *Server) describeLocked(r *jobRecord, now time.Time, events bool) *parle
 		m.Stream = r.machine.StreamDetails()
 	}
 	if r.over {
-		m.Delivering, m.Undelivered = r.delivery.pending(), r.delivery.warning(r)
-		m.DeliveryFailed = m.Undelivered != "" && r.delivery.fault != nil
+		r.delivery.describe(m, job.Shown(r.job.Output))
 		m.KeptUntil = r.ended.Add(s.config.Keep.For).UnixMilli()
 	}
 	if s.replicated() && r.over && !r.committed.over { // the next leader might go on with it
 		m.Phase, m.Owner, m.Why = string(coordinator.Saving), "the coordinators", "commit the end of the job"
 	}
 	if m.Warning == "" {
-		m.Warning = cmp.Or(r.delivery.warning(r), s.diskSpaceWarning(r))
+		m.Warning = s.diskSpaceWarning(r)
 	}
 	if events {
 		m.Events, m.Spec, m.Timing, m.Report = r.recent, r.job.Public().Canonical(), encodeTiming(r.machine.Timing()), r.outcome.GetReport()

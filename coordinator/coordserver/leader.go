@@ -43,9 +43,12 @@ func (s *Server) Lead(commit CommitFunc) {
 // recoverJobs loads the stored jobs and continues them, if this coordinator is still the leader.
 func (s *Server) recoverJobs(term int) {
 	jobs := s.load()
+	roster := s.loadRoster()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.terms == term {
+		s.mu.lost = roster
+		s.mu.clock = pausableClock{} // its pauses as a follower are no part of any job
 		s.recoverJobsLocked(jobs)
 		s.mu.rests = false
 		s.signalRecoveredLocked()

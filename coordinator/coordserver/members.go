@@ -2,7 +2,6 @@ package coordserver
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"parley/coordinator"
@@ -41,30 +40,4 @@ func qualify[T param.Worker | param.RangeID](id param.JobID, numbers []T) (out [
 func (x *session) status(now time.Time) *parleyv1.MemberStatus {
 	return &parleyv1.MemberStatus{Node: string(x.member.Node), Bind: x.member.Bind, Roles: x.roles, Silent: now.Sub(x.heartbeat.last).Seconds(),
 		CertificateEnds: x.ends, CertificateLate: x.late, Version: x.version, Memory: x.memory, MemoryLimit: x.memoryLimit, Resources: x.resources}
-}
-
-// lostNode is a session that has ended.
-type lostNode struct {
-	*session
-	cause error
-}
-
-// Status lists up to maxLost lost nodes, each for lostFor.
-const maxLost, lostFor = 100, time.Hour
-
-func (s *Server) noteLostLocked(x *session, cause error) {
-	s.mu.lost = slices.DeleteFunc(s.mu.lost, func(l lostNode) bool { return l.member.Node == x.member.Node })
-	s.mu.lost = append(s.mu.lost[max(0, len(s.mu.lost)-maxLost+1):], lostNode{x, cause})
-}
-
-// lostLocked returns the nodes that were lost recently and have not come back, the latest first.
-func (s *Server) lostLocked(now time.Time) (list []*parleyv1.MemberStatus) {
-	for _, l := range slices.Backward(s.mu.lost) {
-		if s.mu.sessions[l.member.Node] == nil && now.Sub(l.heartbeat.last) < lostFor {
-			m := l.status(now)
-			m.Cause, m.Drained = l.cause.Error(), l.draining
-			list = append(list, m)
-		}
-	}
-	return list
 }

@@ -7,25 +7,53 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/job"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 )
 
 // QueueLimits caps the number of running and queued jobs.
 type QueueLimits struct {
-	Jobs   int // that run, at least 1: all share the nodes' cores and memory
-	Queued int // that each token may have waiting; what it submits beyond is rejected
+	Jobs    int // that run, at least 1: all share the nodes' cores and memory
+	Streams int // endless ones that run besides; 0: as many as Jobs
+	Queued  int // that each token may have waiting; what it submits beyond is rejected
 }
 
 // DefaultQueueLimits applies unless the agent's flags say otherwise.
 var DefaultQueueLimits = QueueLimits{Jobs: 4, Queued: 100}
 
+// pool is a class of jobs with a limit and a queue of its own. An endless stream never frees its slot, so it must not
+// take one that other jobs wait for.
+type pool int
+
+const (
+	finiteJobs pool = iota
+	endlessStreams
+	pools // their number
+)
+
+func poolOf(j *job.Job) pool {
+	if j.Run.Until == job.UntilForever {
+		return endlessStreams
+	}
+	return finiteJobs
+}
+
+// slots returns how many jobs of a pool may run, and the flag that sets this.
+func (l QueueLimits) slots(p pool) (n int, flag string) {
+	if p == endlessStreams {
+		return cmp.Or(l.Streams, l.Jobs), "--max-streams"
+	}
+	return l.Jobs, "--max-jobs"
+}
+
 func (r *jobRecord) queued() bool { return r.machine.Phase() == coordinator.Queued }
 
-// countLocked returns how many jobs run and how many wait in the queue.
-func (s *Server) countLocked() (running, queued int) {
+// countLocked returns how many jobs of a pool run and how many wait in the queue.
+func (s *Server) countLocked(p pool) (running, queued int) {
 	for _, r := range s.mu.active {
 		switch {
+		case poolOf(r.job) != p:
 		case r.queued():
 			queued++
 		case !r.over:
@@ -37,14 +65,15 @@ func (s *Server) countLocked() (running, queued int) {
 
 // admitLocked reports whether a job that a token submits now has to wait, and rejects it when the
 // token has no place left in the queue. owner is "" in a cluster without authentication.
-func (s *Server) admitLocked(owner string) (waits bool, err error) {
-	running, queued := s.countLocked()
-	if running < s.config.Room.Jobs && queued == 0 {
+func (s *Server) admitLocked(owner string, p pool) (waits bool, err error) {
+	running, queued := s.countLocked(p)
+	slots, flag := s.config.Room.slots(p)
+	if running < slots && queued == 0 {
 		return false, nil
 	}
 	own := 0
 	for _, r := range s.mu.active {
-		if r.queued() && r.owner == owner {
+		if r.queued() && r.owner == owner && poolOf(r.job) == p {
 			own++
 		}
 	}
@@ -55,8 +84,8 @@ func (s *Server) admitLocked(owner string) (waits bool, err error) {
 	if owner != "" {
 		full = fmt.Sprintf("%d queued for the token %s, which is the limit per token", own, owner)
 	}
-	return true, param.Errorf(param.Full, "the job queue is full: %s, and %s: submit the job again when one has ended, stop one (parley status lists them), or start the coordinator with larger --max-jobs or --max-queued",
-		describeRunning(running), full)
+	return true, param.Errorf(param.Full, "the job queue is full: %s, and %s: submit the job again when one has ended, stop one (parley status lists them), or start the coordinator with larger %s or --max-queued",
+		describeRunning(running), full, flag)
 }
 
 func describeRunning(n int) string {
@@ -68,11 +97,19 @@ func describeRunning(n int) string {
 
 // startLocked starts the first jobs of the queue, as many as there is room for.
 func (s *Server) startLocked(now time.Time) {
+	for p := range pools {
+		s.fillPoolLocked(now, p)
+	}
+}
+
+func (s *Server) fillPoolLocked(now time.Time, p pool) {
+	slots, _ := s.config.Room.slots(p)
 	for {
-		if running, queued := s.countLocked(); queued == 0 || running >= s.config.Room.Jobs {
+		running, queued := s.countLocked(p)
+		if queued == 0 || running >= slots {
 			return
 		}
-		r := s.queueLocked()[0]
+		r := s.queueLocked(p)[0]
 		s.guardLocked(r, func() { r.machine.Start(now) })
 		s.noteStartLocked(r)
 		s.dispatchLocked(r)
@@ -100,7 +137,7 @@ func compareShares(a, b *ownerShare) int {
 }
 
 // sharesLocked returns the shares of the tokens that have queued jobs.
-func (s *Server) sharesLocked() (waiting []*ownerShare) {
+func (s *Server) sharesLocked(p pool) (waiting []*ownerShare) {
 	byOwner := map[string]*ownerShare{}
 	for _, r := range s.mu.active {
 		x := byOwner[r.owner]
@@ -109,6 +146,7 @@ func (s *Server) sharesLocked() (waiting []*ownerShare) {
 			byOwner[r.owner] = x
 		}
 		switch {
+		case poolOf(r.job) != p:
 		case r.queued():
 			x.queued = append(x.queued, r)
 		case !r.over:
@@ -126,9 +164,9 @@ func (s *Server) sharesLocked() (waiting []*ownerShare) {
 
 // queueLocked returns the queued jobs in the order in which they would start if no running job
 // ended and none were submitted.
-func (s *Server) queueLocked() (queue []*jobRecord) {
+func (s *Server) queueLocked(p pool) (queue []*jobRecord) {
 	now := s.nowLocked()
-	for shares := s.sharesLocked(); len(shares) > 0; {
+	for shares := s.sharesLocked(p); len(shares) > 0; {
 		x := slices.MinFunc(shares, compareShares)
 		queue = append(queue, x.queued[0])
 		x.queued, x.running, x.started = x.queued[1:], x.running+1, now.Add(time.Duration(len(queue)))
@@ -142,23 +180,28 @@ func (s *Server) addQueuePositionsLocked(jobs ...*parleyv1.JobStatus) {
 	if !slices.ContainsFunc(jobs, func(m *parleyv1.JobStatus) bool { return m.GetPhase() == string(coordinator.Queued) }) {
 		return
 	}
-	places := map[param.JobID]int{}
-	for i, r := range s.queueLocked() {
-		places[r.id] = i + 1
-	}
-	running, _ := s.countLocked()
-	for _, m := range jobs {
-		if place := places[param.JobID(m.GetJob())]; place > 0 {
-			m.Place, m.Owner, m.Why, m.Since = uint32(place), "queue", describeQueue(running, place), m.GetSeconds()
+	for p := range pools {
+		places := map[param.JobID]int{}
+		for i, r := range s.queueLocked(p) {
+			places[r.id] = i + 1
+		}
+		running, _ := s.countLocked(p)
+		for _, m := range jobs {
+			if place := places[param.JobID(m.GetJob())]; place > 0 {
+				m.Place, m.Owner, m.Why, m.Since = uint32(place), "queue", describeQueue(p, running, place), m.GetSeconds()
+			}
 		}
 	}
 }
 
 // describeQueue says what the job at a place of the queue waits for.
-func describeQueue(running, place int) string {
+func describeQueue(p pool, running, place int) string {
 	why := fmt.Sprintf("waits for one of %d running jobs to end", running)
 	if running == 1 {
 		why = "waits for the running job to end"
+	}
+	if p == endlessStreams {
+		why = fmt.Sprintf("all slots for endless streams are taken (%d): stop one, or start the coordinator with a larger --max-streams", running)
 	}
 	switch before := place - 1; before {
 	case 0:

@@ -190,6 +190,9 @@ func (r *jobRecord) finish(config Config) {
 
 func (r *jobRecord) end(outcome *parleyv1.Outcome) {
 	r.outcome, r.score = outcome, scoreOf(outcome)
+	if r.delivery != nil && r.delivery.Client && outcome.GetFault() != nil { // there are no results to wait for
+		r.delivery = nil
+	}
 	r.over, r.ended = true, time.Now()
 	r.packed, r.manifests = nil, [2][]byte{}
 	r.wakeWatchers()

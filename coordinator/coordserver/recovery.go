@@ -68,6 +68,9 @@ func (s *Server) recoverJobsLocked(jobs []recoveredJob) {
 		if r.err != nil {
 			s.setAsideLocked(r.jobRecord, r.err)
 		}
+		if d := r.delivery; d != nil && !d.Client && r.over {
+			d.until = s.nowLocked().Add(s.config.Limits.Takeover)
+		}
 		s.addLocked(r.jobRecord)
 		s.markDirtyLocked(r.jobRecord) // it counts the coordinators that it has had
 	}
@@ -85,7 +88,7 @@ func (s *Server) loadJob(dir string, r *jobRecord) (begin func(time.Time), err e
 	ended := slices.Contains([]coordinator.Phase{coordinator.Done, coordinator.Failed, coordinator.Stopped}, x.State.Phase)
 	r.outcome, err = loadOutcome(dir)
 	if err == nil {
-		r.over, r.written.outcome, r.written.delivered = true, true, x.Delivery != nil && x.Delivery.Done
+		r.over, r.written.outcome, r.written.delivered = true, true, r.delivery.result()
 		if r.ended, r.bytes = x.Ended, x.Bytes; r.ended.IsZero() { // versions up to 617e3c4 have not written it down
 			r.ended = time.Now()
 		}

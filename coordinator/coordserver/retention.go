@@ -30,7 +30,7 @@ func (s *Server) expireJobsLocked(now time.Time) {
 	}
 	for _, id := range slices.Clone(s.mu.order) {
 		r := s.mu.jobs[id]
-		if !r.over || ended <= maxRetainedJobs && now.Sub(r.ended) < s.config.Keep.For && (r.bytes == 0 || bytes <= s.config.Keep.Models) {
+		if !r.over || r.delivery.pending() || ended <= maxRetainedJobs && now.Sub(r.ended) < s.config.Keep.For && (r.bytes == 0 || bytes <= s.config.Keep.Models) {
 			continue
 		}
 		ended, bytes = ended-1, bytes-r.bytes

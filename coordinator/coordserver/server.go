@@ -84,15 +84,16 @@ type Server struct {
 	large  chan struct{} // has an item for each large message that is being sent
 	mu     struct {
 		sync.Mutex
-		sessions map[param.NodeID]*session
-		jobs     map[param.JobID]*jobRecord
-		order    []param.JobID // of submission
-		active   []*jobRecord  // in that order
-		loads    *loadTracker  // of the active jobs
-		lost     []lostNode    // oldest first
-		leaving  []*session    // that drain
-		coming   []*session    // of which the jobs do not know yet
-		came     time.Time     // when they were told last
+		sessions    map[param.NodeID]*session
+		jobs        map[param.JobID]*jobRecord
+		order       []param.JobID // of submission
+		active      []*jobRecord  // in that order
+		loads       *loadTracker  // of the active jobs
+		lost        []lostNode    // oldest first
+		rosterDirty bool
+		leaving     []*session // that drain
+		coming      []*session // of which the jobs do not know yet
+		came        time.Time  // when they were told last
 		// jobs that have to be persisted, and those whose directories are to be removed
 		unwritten []*jobRecord
 		forgotten []param.JobID
@@ -117,6 +118,7 @@ func New(config Config) *Server {
 	s.mu.sessions, s.mu.jobs, s.mu.sought = map[param.NodeID]*session{}, map[param.JobID]*jobRecord{}, map[param.NodeID]bool{}
 	s.mu.loads, s.mu.rests, s.mu.started, s.mu.expired = newLoadTracker(), s.replicated(), map[string]time.Time{}, expiredLeases{}
 	if config.Dir != "" && !s.replicated() {
+		s.mu.lost = s.loadRoster()
 		s.recoverJobsLocked(s.load())
 	}
 	return s
@@ -235,7 +237,7 @@ func (s *Server) endSessionLocked(x *session, cause error) {
 		cause = fmt.Errorf("%w; %w", cause, x.outOfMemory)
 		s.blameOutOfMemoryLocked(now, x.member.Node)
 	}
-	s.noteLostLocked(x, cause)
+	s.noteLostLocked(now, x, cause)
 	for _, r := range s.mu.active {
 		s.stepLocked(r, func() { r.machine.Leave(now, x.member.Node, cause.Error()) })
 	}

@@ -176,6 +176,7 @@ func (s *Server) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*s
 		s.endSessionLocked(old, param.Errorf(param.Stale, "the node has reconnected"))
 	}
 	s.mu.sessions[x.member.Node] = x
+	s.rosterChangedLocked(x)
 	s.config.Logger.Info("node joined", "member", x.member.Node, "bind", x.member.Bind, "roles", x.roles)
 	x.held = s.reconcileHoldingsLocked(x, hello.GetHolds())
 	s.mu.coming = append(s.mu.coming, x)

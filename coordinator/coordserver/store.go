@@ -52,6 +52,7 @@ type pendingWrite struct {
 	committed   committedState // what watchers may be told then
 	orders      int            // how many of the job's orders may be sent then
 	record      *jobRecord
+	delivered   bool
 	gone        bool
 }
 
@@ -93,8 +94,10 @@ func (s *Server) runStore(done <-chan struct{}) {
 		select {
 		case <-s.store.wake:
 			s.writeAll(false)
+			s.writeRoster()
 		case <-done:
 			s.writeAll(true)
+			s.writeRoster()
 			return
 		}
 	}
@@ -185,6 +188,9 @@ func (s *Server) finishWrite(p pendingWrite, err error) {
 		s.markDirtyLocked(r)
 		time.AfterFunc(rewriteAfter, s.wake)
 	}
+	if p.delivered && (err == nil || !s.replicated()) {
+		r.delivery.removeClaim(r)
+	}
 	if err == nil || p.outcome != nil && !s.replicated() {
 		s.releaseOrdersLocked(r, p.orders)
 	}
@@ -192,7 +198,7 @@ func (s *Server) finishWrite(p pendingWrite, err error) {
 
 // nextWrite returns what is to be written, once. binding says that orders wait for it: see mustPersistFirstLocked.
 func (r *jobRecord) nextWrite(dir string, binding bool) (p pendingWrite, changed bool) {
-	delivered := r.delivery != nil && r.delivery.Done
+	delivered := r.delivery.result()
 	if r.written.outcome && delivered == r.written.delivered {
 		return p, false // it is over, and all is written
 	}
@@ -213,6 +219,7 @@ func (r *jobRecord) nextWrite(dir string, binding bool) (p pendingWrite, changed
 		p.train, p.test, r.written.manifests = r.manifests[0], r.manifests[1], true
 	}
 	r.written.delivered = delivered
+	p.delivered = delivered.Done
 	p.events, p.at = r.events[r.written.events:], r.written.bytes
 	for _, line := range p.events {
 		r.written.bytes += int64(len(line)) + 1
@@ -226,11 +233,12 @@ func (r *jobRecord) nextWrite(dir string, binding bool) (p pendingWrite, changed
 
 // writtenState is the part of a jobRecord that is on disk.
 type writtenState struct {
-	state                         []byte
-	manifests, outcome, delivered bool
-	events                        int
-	bytes                         int64     // of the events
-	again                         time.Time // when it is tried again, after a failure
+	state              []byte
+	manifests, outcome bool
+	delivered          deliveryResult
+	events             int
+	bytes              int64     // of the events
+	again              time.Time // when it is tried again, after a failure
 }
 
 // committedState is the part of a job's history that the Raft group has committed. Watchers see no more

@@ -63,10 +63,14 @@ func (p claimLocation) has(ctx context.Context, file string) (bool, error) {
 }
 
 // hasResults reports whether the results of a job are there already, by the model that its report names.
-func (p claimLocation) hasResults(ctx context.Context, report []byte) bool {
-	var want, got artifact.Report
+func (p claimLocation) hasResults(ctx context.Context, sha256 string) bool {
+	var got artifact.Report
 	text, err := p.read(ctx, artifact.ReportFile)
-	return err == nil && json.Unmarshal(report, &want) == nil && json.Unmarshal(text, &got) == nil && got.ModelSHA256 == want.ModelSHA256 && want.ModelSHA256 != ""
+	if err != nil || json.Unmarshal(text, &got) != nil || got.ModelSHA256 != sha256 || sha256 == "" {
+		return false
+	}
+	whole, _ := p.has(ctx, artifact.ModelDir+"/"+artifact.ModelFile) // an object store gets it after the report
+	return whole
 }
 
 func (p claimLocation) read(ctx context.Context, file string) ([]byte, error) {
@@ -153,10 +157,15 @@ func (c *Client) Deliver(ctx context.Context, m *parleyv1.Deliver, permit *permi
 	if err != nil {
 		return true, err
 	}
-	if p.hasResults(ctx, s.GetJobs()[0].GetReport()) { // the coordinator has not heard that it was done
+	var report artifact.Report
+	_ = json.Unmarshal(s.GetJobs()[0].GetReport(), &report) // a failed job has none
+	if p.hasResults(ctx, report.ModelSHA256) {              // the coordinator has not heard that it was done
 		return true, nil
 	}
-	to, err := OpenOutput(ctx, m.GetOutput(), claim.GetForce(), options)
+	there, err := artifact.Open(m.GetOutput())
+	interrupted := err == nil && there.SHA256() == report.ModelSHA256 // an earlier delivery ended before the report
+	force := claim.GetForce() || interrupted
+	to, err := OpenOutput(ctx, m.GetOutput(), force, options)
 	if err != nil {
 		return true, err
 	}
@@ -164,7 +173,7 @@ func (c *Client) Deliver(ctx context.Context, m *parleyv1.Deliver, permit *permi
 	log := NewEventWriter(to, j, m.GetResume())
 	defer log.Close()
 	_, err = artifact.Open(to.Dir)
-	log.Replaces = err == nil
+	log.Replaces = err == nil && !interrupted
 	outcome, err := c.Follow(ctx, m.GetJob(), log)
 	switch {
 	case err != nil:
@@ -172,6 +181,6 @@ func (c *Client) Deliver(ctx context.Context, m *parleyv1.Deliver, permit *permi
 	case outcome.GetFault() != nil:
 		return true, log.Err
 	}
-	_, err = c.Save(to, m.GetJob(), outcome, log, claim.GetForce())
+	_, err = c.Save(to, m.GetJob(), outcome, log, force)
 	return true, err
 }

@@ -47,6 +47,7 @@ type Client struct {
 	// job, so that Fetch need not copy it.
 	Kept        func(node, job string) (string, error)
 	pass        string // opens the model of a job to a node that delivers it
+	copies      string // the job that was submitted with SubmitRequest.Copies
 	network     rpc.Network
 	group       *leaderTracker
 	coordinator string   // where it is reached from here
@@ -77,6 +78,9 @@ func (c *Client) SubmitAs(ctx context.Context, j *job.Job, r *parleyv1.SubmitReq
 		err := c.callOnce(ctx, submit)
 		switch {
 		case err == nil:
+			if r.GetCopies() {
+				c.copies = reply.GetJob()
+			}
 			return reply, nil
 		case param.IsUnavailable(err) && c.group.replicated() && time.Since(began) >= electionTimeout:
 			return nil, c.group.noLeaderError()

@@ -130,13 +130,44 @@ func (c *Client) Save(to *Output, id string, outcome *parleyv1.Outcome, log *Eve
 		return nil, fmt.Errorf("report of job %s: %w", id, err)
 	}
 	output := cmp.Or(to.url, to.Dir)
-	if err := c.save(to, id, outcome.GetModel(), report, force); err != nil {
+	err := c.reportCopying(id, func() error { return c.save(to, id, outcome.GetModel(), report, force) })
+	if err != nil {
 		return nil, fmt.Errorf("job %s is done, but its %w to %s: %w", id, ErrUnsaved, output, err)
 	}
 	if log.Err != nil {
 		return nil, fmt.Errorf("job %s is done and its model is in %s, but its events there are incomplete: %w", id, output, log.Err)
 	}
 	return report, nil
+}
+
+// reportCopying calls save, and keeps the coordinator informed if the job waits for this client. A report that
+// does not arrive only gives the job a warning.
+func (c *Client) reportCopying(id string, save func() error) error {
+	if id != c.copies {
+		return save()
+	}
+	jobs := c.jobs() // save may reconnect
+	saved := make(chan error)
+	go func() { saved <- save() }()
+	request := &parleyv1.CopyingRequest{Job: id}
+	for {
+		select {
+		case <-time.After(2 * time.Second):
+			ctx, cancel := context.WithTimeout(context.Background(), connectTimeout)
+			_, _ = jobs.Copying(ctx, request)
+			cancel()
+		case err := <-saved:
+			request.Ended = true
+			if err != nil {
+				request.Error = strings.ToValidUTF8(err.Error(), "?")
+			}
+			_ = c.callWithFailover(context.Background(), connectTimeout, func(ctx context.Context) error {
+				_, err := c.jobs().Copying(ctx, request)
+				return err
+			})
+			return err
+		}
+	}
 }
 
 // ErrUnsaved is in the error of Save if the output lacks the model or the report.

@@ -94,6 +94,8 @@ type Job struct {
 	Restarts int      `json:"restarts"`
 	Cause    string   `json:"cause"` // of its failure
 	Warning  string   `json:"warning"`
+	// Undelivered says why the results of a job that is done are not in its output.
+	Undelivered string `json:"undelivered,omitempty"`
 	// Unsaved is for how many seconds the job has trained since what its last checkpoint
 	// holds, 0 while it does not train or is to have none.
 	Unsaved     float64         `json:"unsaved"`
@@ -138,9 +140,10 @@ func (j *Job) Over() bool {
 
 // JobOutcome is how a job has ended.
 type JobOutcome struct {
-	Phase  string          `json:"phase"`           // done, failed or stopped
-	Cause  string          `json:"cause,omitempty"` // of a job that is not done
-	Report json.RawMessage `json:"report,omitempty"`
+	Phase       string          `json:"phase"`                 // done, failed or stopped
+	Cause       string          `json:"cause,omitempty"`       // of a job that is not done
+	Undelivered string          `json:"undelivered,omitempty"` // as in Job
+	Report      json.RawMessage `json:"report,omitempty"`
 }
 
 // JobUpdate is one batch of news about a job.

@@ -259,6 +259,102 @@ func (x *Member) GetRoles() []string {
 	return nil
 }
 
+type CopyingRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Ended         bool                   `protobuf:"varint,2,opt,name=ended,proto3" json:"ended,omitempty"` // false: it is still at work
+	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CopyingRequest) Reset() {
+	*x = CopyingRequest{}
+	mi := &file_parley_v1_cluster_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CopyingRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CopyingRequest) ProtoMessage() {}
+
+func (x *CopyingRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_cluster_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CopyingRequest.ProtoReflect.Descriptor instead.
+func (*CopyingRequest) Descriptor() ([]byte, []int) {
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *CopyingRequest) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *CopyingRequest) GetEnded() bool {
+	if x != nil {
+		return x.Ended
+	}
+	return false
+}
+
+func (x *CopyingRequest) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+type CopyingReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CopyingReply) Reset() {
+	*x = CopyingReply{}
+	mi := &file_parley_v1_cluster_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CopyingReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CopyingReply) ProtoMessage() {}
+
+func (x *CopyingReply) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_v1_cluster_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CopyingReply.ProtoReflect.Descriptor instead.
+func (*CopyingReply) Descriptor() ([]byte, []int) {
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{4}
+}
+
 type BackupRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Credentials   bool                   `protobuf:"varint,1,opt,name=credentials,proto3" json:"credentials,omitempty"` // also send the files of the folder security, under that name
@@ -268,7 +364,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[3]
+	mi := &file_parley_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -280,7 +376,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[3]
+	mi := &file_parley_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -293,7 +389,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *BackupRequest) GetCredentials() bool {
@@ -316,13 +412,15 @@ type SubmitRequest struct {
 	User          string `protobuf:"bytes,5,opt,name=user,proto3" json:"user,omitempty"`         // who submits it, as the client's system says
 	Claim         *Claim `protobuf:"bytes,6,opt,name=claim,proto3" json:"claim,omitempty"`       // unset: the client writes the results itself, or nobody does
 	Restart       bool   `protobuf:"varint,20,opt,name=restart,proto3" json:"restart,omitempty"` // a stream job starts from scratch, and does not continue from the checkpoints of its output
+	Copies        bool   `protobuf:"varint,21,opt,name=copies,proto3" json:"copies,omitempty"`   // the client writes the results to the output, and calls Copying meanwhile
+	Stays         bool   `protobuf:"varint,22,opt,name=stays,proto3" json:"stays,omitempty"`     // nobody writes them: they stay on the cluster
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SubmitRequest) Reset() {
 	*x = SubmitRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[4]
+	mi := &file_parley_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -334,7 +432,7 @@ func (x *SubmitRequest) String() string {
 func (*SubmitRequest) ProtoMessage() {}
 
 func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[4]
+	mi := &file_parley_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -347,7 +445,7 @@ func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitRequest.ProtoReflect.Descriptor instead.
 func (*SubmitRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *SubmitRequest) GetSpec() []byte {
@@ -399,6 +497,20 @@ func (x *SubmitRequest) GetRestart() bool {
 	return false
 }
 
+func (x *SubmitRequest) GetCopies() bool {
+	if x != nil {
+		return x.Copies
+	}
+	return false
+}
+
+func (x *SubmitRequest) GetStays() bool {
+	if x != nil {
+		return x.Stays
+	}
+	return false
+}
+
 type SubmitReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
@@ -412,7 +524,7 @@ type SubmitReply struct {
 
 func (x *SubmitReply) Reset() {
 	*x = SubmitReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[5]
+	mi := &file_parley_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -424,7 +536,7 @@ func (x *SubmitReply) String() string {
 func (*SubmitReply) ProtoMessage() {}
 
 func (x *SubmitReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[5]
+	mi := &file_parley_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -437,7 +549,7 @@ func (x *SubmitReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitReply.ProtoReflect.Descriptor instead.
 func (*SubmitReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *SubmitReply) GetJob() string {
@@ -485,7 +597,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[6]
+	mi := &file_parley_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -497,7 +609,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[6]
+	mi := &file_parley_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -510,7 +622,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *WatchRequest) GetJob() string {
@@ -539,7 +651,7 @@ type WatchReply struct {
 
 func (x *WatchReply) Reset() {
 	*x = WatchReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[7]
+	mi := &file_parley_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -551,7 +663,7 @@ func (x *WatchReply) String() string {
 func (*WatchReply) ProtoMessage() {}
 
 func (x *WatchReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[7]
+	mi := &file_parley_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -564,7 +676,7 @@ func (x *WatchReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchReply.ProtoReflect.Descriptor instead.
 func (*WatchReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *WatchReply) GetEvents() [][]byte {
@@ -612,7 +724,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[8]
+	mi := &file_parley_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -624,7 +736,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[8]
+	mi := &file_parley_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -637,7 +749,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Outcome) GetFault() *Fault {
@@ -713,7 +825,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[9]
+	mi := &file_parley_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -725,7 +837,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[9]
+	mi := &file_parley_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -738,7 +850,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *StatusRequest) GetJob() string {
@@ -771,7 +883,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[10]
+	mi := &file_parley_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -783,7 +895,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[10]
+	mi := &file_parley_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -796,7 +908,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *StatusReply) GetCoordinator() string {
@@ -871,7 +983,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[11]
+	mi := &file_parley_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -883,7 +995,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[11]
+	mi := &file_parley_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -896,7 +1008,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *MemberStatus) GetNode() string {
@@ -1034,9 +1146,9 @@ type JobStatus struct {
 	Report         []byte                 `protobuf:"bytes,26,opt,name=report,proto3" json:"report,omitempty"`                                        // JSON of report.json, where one job is asked for that is done
 	User           string                 `protobuf:"bytes,27,opt,name=user,proto3" json:"user,omitempty"`                                            // who has submitted it; empty: nobody knows
 	Submitted      int64                  `protobuf:"varint,28,opt,name=submitted,proto3" json:"submitted,omitempty"`                                 // when, in milliseconds since 1970
-	Delivering     bool                   `protobuf:"varint,30,opt,name=delivering,proto3" json:"delivering,omitempty"`                               // it is over, and a node is about to write its results to the output
+	Delivering     bool                   `protobuf:"varint,30,opt,name=delivering,proto3" json:"delivering,omitempty"`                               // it is over, and a node or its client is about to write its results to the output
 	KeptUntil      int64                  `protobuf:"varint,29,opt,name=kept_until,json=keptUntil,proto3" json:"kept_until,omitempty"`                // when the cluster forgets the job and its model, in milliseconds since 1970; 0: not yet over
-	Undelivered    string                 `protobuf:"bytes,31,opt,name=undelivered,proto3" json:"undelivered,omitempty"`                              // why the results of a detached job that is done are not in its output
+	Undelivered    string                 `protobuf:"bytes,31,opt,name=undelivered,proto3" json:"undelivered,omitempty"`                              // why the results of a job that is done are not in its output
 	DeliveryFailed bool                   `protobuf:"varint,32,opt,name=delivery_failed,json=deliveryFailed,proto3" json:"delivery_failed,omitempty"` // a node has seen the output, and could not write them
 	Task           string                 `protobuf:"bytes,33,opt,name=task,proto3" json:"task,omitempty"`                                            // the kind of its task, empty for a job that trains
 	Stream         []byte                 `protobuf:"bytes,40,opt,name=stream,proto3" json:"stream,omitempty"`                                        // JSON of artifact.Stream, of a stream job
@@ -1057,7 +1169,7 @@ type JobStatus struct {
 
 func (x *JobStatus) Reset() {
 	*x = JobStatus{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[12]
+	mi := &file_parley_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1069,7 +1181,7 @@ func (x *JobStatus) String() string {
 func (*JobStatus) ProtoMessage() {}
 
 func (x *JobStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[12]
+	mi := &file_parley_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1082,7 +1194,7 @@ func (x *JobStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStatus.ProtoReflect.Descriptor instead.
 func (*JobStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *JobStatus) GetJob() string {
@@ -1405,7 +1517,7 @@ type JobScore struct {
 
 func (x *JobScore) Reset() {
 	*x = JobScore{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[13]
+	mi := &file_parley_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1417,7 +1529,7 @@ func (x *JobScore) String() string {
 func (*JobScore) ProtoMessage() {}
 
 func (x *JobScore) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[13]
+	mi := &file_parley_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1430,7 +1542,7 @@ func (x *JobScore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobScore.ProtoReflect.Descriptor instead.
 func (*JobScore) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *JobScore) GetSet() string {
@@ -1465,7 +1577,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[14]
+	mi := &file_parley_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1477,7 +1589,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[14]
+	mi := &file_parley_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1490,7 +1602,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Timing) GetPerEpoch() uint64 {
@@ -1518,7 +1630,7 @@ type WorkerTiming struct {
 
 func (x *WorkerTiming) Reset() {
 	*x = WorkerTiming{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[15]
+	mi := &file_parley_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1530,7 +1642,7 @@ func (x *WorkerTiming) String() string {
 func (*WorkerTiming) ProtoMessage() {}
 
 func (x *WorkerTiming) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[15]
+	mi := &file_parley_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1543,7 +1655,7 @@ func (x *WorkerTiming) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerTiming.ProtoReflect.Descriptor instead.
 func (*WorkerTiming) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *WorkerTiming) GetWorker() uint32 {
@@ -1577,7 +1689,7 @@ type StopRequest struct {
 
 func (x *StopRequest) Reset() {
 	*x = StopRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[16]
+	mi := &file_parley_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1589,7 +1701,7 @@ func (x *StopRequest) String() string {
 func (*StopRequest) ProtoMessage() {}
 
 func (x *StopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[16]
+	mi := &file_parley_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1602,7 +1714,7 @@ func (x *StopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopRequest.ProtoReflect.Descriptor instead.
 func (*StopRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *StopRequest) GetJob() string {
@@ -1628,7 +1740,7 @@ type StopReply struct {
 
 func (x *StopReply) Reset() {
 	*x = StopReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[17]
+	mi := &file_parley_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1640,7 +1752,7 @@ func (x *StopReply) String() string {
 func (*StopReply) ProtoMessage() {}
 
 func (x *StopReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[17]
+	mi := &file_parley_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1653,7 +1765,7 @@ func (x *StopReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopReply.ProtoReflect.Descriptor instead.
 func (*StopReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *StopReply) GetTimeout() float64 {
@@ -1674,7 +1786,7 @@ type ScaleRequest struct {
 
 func (x *ScaleRequest) Reset() {
 	*x = ScaleRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[18]
+	mi := &file_parley_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1686,7 +1798,7 @@ func (x *ScaleRequest) String() string {
 func (*ScaleRequest) ProtoMessage() {}
 
 func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[18]
+	mi := &file_parley_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1699,7 +1811,7 @@ func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleRequest.ProtoReflect.Descriptor instead.
 func (*ScaleRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ScaleRequest) GetJob() string {
@@ -1731,7 +1843,7 @@ type ScaleReply struct {
 
 func (x *ScaleReply) Reset() {
 	*x = ScaleReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[19]
+	mi := &file_parley_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1743,7 +1855,7 @@ func (x *ScaleReply) String() string {
 func (*ScaleReply) ProtoMessage() {}
 
 func (x *ScaleReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[19]
+	mi := &file_parley_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1756,7 +1868,7 @@ func (x *ScaleReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleReply.ProtoReflect.Descriptor instead.
 func (*ScaleReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 type RemoveRequest struct {
@@ -1769,7 +1881,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[20]
+	mi := &file_parley_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1781,7 +1893,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[20]
+	mi := &file_parley_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1794,7 +1906,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RemoveRequest) GetJob() string {
@@ -1819,7 +1931,7 @@ type RemoveReply struct {
 
 func (x *RemoveReply) Reset() {
 	*x = RemoveReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[21]
+	mi := &file_parley_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1831,7 +1943,7 @@ func (x *RemoveReply) String() string {
 func (*RemoveReply) ProtoMessage() {}
 
 func (x *RemoveReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[21]
+	mi := &file_parley_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1844,7 +1956,7 @@ func (x *RemoveReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveReply.ProtoReflect.Descriptor instead.
 func (*RemoveReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 type FetchRequest struct {
@@ -1860,7 +1972,7 @@ type FetchRequest struct {
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[22]
+	mi := &file_parley_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1872,7 +1984,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[22]
+	mi := &file_parley_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1885,7 +1997,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *FetchRequest) GetJob() string {
@@ -1921,7 +2033,7 @@ type FetchReply struct {
 
 func (x *FetchReply) Reset() {
 	*x = FetchReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[23]
+	mi := &file_parley_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1933,7 +2045,7 @@ func (x *FetchReply) String() string {
 func (*FetchReply) ProtoMessage() {}
 
 func (x *FetchReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[23]
+	mi := &file_parley_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1946,7 +2058,7 @@ func (x *FetchReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchReply.ProtoReflect.Descriptor instead.
 func (*FetchReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *FetchReply) GetName() string {
@@ -1979,7 +2091,7 @@ type StepRequest struct {
 
 func (x *StepRequest) Reset() {
 	*x = StepRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[24]
+	mi := &file_parley_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1991,7 +2103,7 @@ func (x *StepRequest) String() string {
 func (*StepRequest) ProtoMessage() {}
 
 func (x *StepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[24]
+	mi := &file_parley_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2004,7 +2116,7 @@ func (x *StepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepRequest.ProtoReflect.Descriptor instead.
 func (*StepRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *StepRequest) GetMessages() [][]byte {
@@ -2022,7 +2134,7 @@ type StepReply struct {
 
 func (x *StepReply) Reset() {
 	*x = StepReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[25]
+	mi := &file_parley_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2034,7 +2146,7 @@ func (x *StepReply) String() string {
 func (*StepReply) ProtoMessage() {}
 
 func (x *StepReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[25]
+	mi := &file_parley_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2047,7 +2159,7 @@ func (x *StepReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepReply.ProtoReflect.Descriptor instead.
 func (*StepReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 type CopyRequest struct {
@@ -2059,7 +2171,7 @@ type CopyRequest struct {
 
 func (x *CopyRequest) Reset() {
 	*x = CopyRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[26]
+	mi := &file_parley_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2071,7 +2183,7 @@ func (x *CopyRequest) String() string {
 func (*CopyRequest) ProtoMessage() {}
 
 func (x *CopyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[26]
+	mi := &file_parley_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2084,7 +2196,7 @@ func (x *CopyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRequest.ProtoReflect.Descriptor instead.
 func (*CopyRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *CopyRequest) GetApplied() uint64 {
@@ -2105,7 +2217,7 @@ type KeepRequest struct {
 
 func (x *KeepRequest) Reset() {
 	*x = KeepRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[27]
+	mi := &file_parley_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2117,7 +2229,7 @@ func (x *KeepRequest) String() string {
 func (*KeepRequest) ProtoMessage() {}
 
 func (x *KeepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[27]
+	mi := &file_parley_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2130,7 +2242,7 @@ func (x *KeepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRequest.ProtoReflect.Descriptor instead.
 func (*KeepRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *KeepRequest) GetJob() string {
@@ -2162,7 +2274,7 @@ type KeepReply struct {
 
 func (x *KeepReply) Reset() {
 	*x = KeepReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[28]
+	mi := &file_parley_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2174,7 +2286,7 @@ func (x *KeepReply) String() string {
 func (*KeepReply) ProtoMessage() {}
 
 func (x *KeepReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[28]
+	mi := &file_parley_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2187,7 +2299,7 @@ func (x *KeepReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepReply.ProtoReflect.Descriptor instead.
 func (*KeepReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 type CoordinatorsRequest struct {
@@ -2198,7 +2310,7 @@ type CoordinatorsRequest struct {
 
 func (x *CoordinatorsRequest) Reset() {
 	*x = CoordinatorsRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[29]
+	mi := &file_parley_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2210,7 +2322,7 @@ func (x *CoordinatorsRequest) String() string {
 func (*CoordinatorsRequest) ProtoMessage() {}
 
 func (x *CoordinatorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[29]
+	mi := &file_parley_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2223,7 +2335,7 @@ func (x *CoordinatorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorsRequest.ProtoReflect.Descriptor instead.
 func (*CoordinatorsRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 type CoordinatorsReply struct {
@@ -2235,7 +2347,7 @@ type CoordinatorsReply struct {
 
 func (x *CoordinatorsReply) Reset() {
 	*x = CoordinatorsReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[30]
+	mi := &file_parley_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2247,7 +2359,7 @@ func (x *CoordinatorsReply) String() string {
 func (*CoordinatorsReply) ProtoMessage() {}
 
 func (x *CoordinatorsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[30]
+	mi := &file_parley_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2260,7 +2372,7 @@ func (x *CoordinatorsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorsReply.ProtoReflect.Descriptor instead.
 func (*CoordinatorsReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *CoordinatorsReply) GetMembers() []*CoordinatorStatus {
@@ -2282,7 +2394,7 @@ type CoordinatorStatus struct {
 
 func (x *CoordinatorStatus) Reset() {
 	*x = CoordinatorStatus{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[31]
+	mi := &file_parley_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2294,7 +2406,7 @@ func (x *CoordinatorStatus) String() string {
 func (*CoordinatorStatus) ProtoMessage() {}
 
 func (x *CoordinatorStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[31]
+	mi := &file_parley_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2307,7 +2419,7 @@ func (x *CoordinatorStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoordinatorStatus.ProtoReflect.Descriptor instead.
 func (*CoordinatorStatus) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *CoordinatorStatus) GetId() string {
@@ -2348,7 +2460,7 @@ type DismissRequest struct {
 
 func (x *DismissRequest) Reset() {
 	*x = DismissRequest{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[32]
+	mi := &file_parley_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2360,7 +2472,7 @@ func (x *DismissRequest) String() string {
 func (*DismissRequest) ProtoMessage() {}
 
 func (x *DismissRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[32]
+	mi := &file_parley_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2373,7 +2485,7 @@ func (x *DismissRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissRequest.ProtoReflect.Descriptor instead.
 func (*DismissRequest) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *DismissRequest) GetId() string {
@@ -2398,7 +2510,7 @@ type DismissReply struct {
 
 func (x *DismissReply) Reset() {
 	*x = DismissReply{}
-	mi := &file_parley_v1_cluster_proto_msgTypes[33]
+	mi := &file_parley_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2410,7 +2522,7 @@ func (x *DismissReply) String() string {
 func (*DismissReply) ProtoMessage() {}
 
 func (x *DismissReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_v1_cluster_proto_msgTypes[33]
+	mi := &file_parley_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2423,7 +2535,7 @@ func (x *DismissReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReply.ProtoReflect.Descriptor instead.
 func (*DismissReply) Descriptor() ([]byte, []int) {
-	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_parley_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 var File_parley_v1_cluster_proto protoreflect.FileDescriptor
@@ -2449,9 +2561,14 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04bind\x18\x02 \x01(\tR\x04bind\x12\x14\n" +
-	"\x05roles\x18\x03 \x03(\tR\x05roles\"1\n" +
+	"\x05roles\x18\x03 \x03(\tR\x05roles\"N\n" +
+	"\x0eCopyingRequest\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
+	"\x05ended\x18\x02 \x01(\bR\x05ended\x12\x14\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error\"\x0e\n" +
+	"\fCopyingReply\"1\n" +
 	"\rBackupRequest\x12 \n" +
-	"\vcredentials\x18\x01 \x01(\bR\vcredentials\"\xbf\x01\n" +
+	"\vcredentials\x18\x01 \x01(\bR\vcredentials\"\xed\x01\n" +
 	"\rSubmitRequest\x12\x12\n" +
 	"\x04spec\x18\x01 \x01(\fR\x04spec\x12\x16\n" +
 	"\x06resume\x18\x02 \x01(\bR\x06resume\x12\x10\n" +
@@ -2459,7 +2576,9 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\bconfined\x18\x04 \x01(\bR\bconfined\x12\x12\n" +
 	"\x04user\x18\x05 \x01(\tR\x04user\x12&\n" +
 	"\x05claim\x18\x06 \x01(\v2\x10.parley.v1.ClaimR\x05claim\x12\x18\n" +
-	"\arestart\x18\x14 \x01(\bR\arestart\"\x85\x01\n" +
+	"\arestart\x18\x14 \x01(\bR\arestart\x12\x16\n" +
+	"\x06copies\x18\x15 \x01(\bR\x06copies\x12\x14\n" +
+	"\x05stays\x18\x16 \x01(\bR\x05stays\"\x85\x01\n" +
 	"\vSubmitReply\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05known\x18\x02 \x01(\bR\x05known\x12\x16\n" +
@@ -2627,14 +2746,15 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"missing_ok\x18\x02 \x01(\bR\tmissingOk\"\x0e\n" +
 	"\fDismissReply2K\n" +
 	"\aCluster\x12@\n" +
-	"\bDescribe\x12\x1a.parley.v1.DescribeRequest\x1a\x18.parley.v1.DescribeReply2\xa1\x03\n" +
+	"\bDescribe\x12\x1a.parley.v1.DescribeRequest\x1a\x18.parley.v1.DescribeReply2\xe0\x03\n" +
 	"\x04Jobs\x12:\n" +
 	"\x06Submit\x12\x18.parley.v1.SubmitRequest\x1a\x16.parley.v1.SubmitReply\x129\n" +
 	"\x05Watch\x12\x17.parley.v1.WatchRequest\x1a\x15.parley.v1.WatchReply0\x01\x12:\n" +
 	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply\x124\n" +
 	"\x04Stop\x12\x16.parley.v1.StopRequest\x1a\x14.parley.v1.StopReply\x127\n" +
 	"\x05Scale\x12\x17.parley.v1.ScaleRequest\x1a\x15.parley.v1.ScaleReply\x12:\n" +
-	"\x06Remove\x12\x18.parley.v1.RemoveRequest\x1a\x16.parley.v1.RemoveReply\x12;\n" +
+	"\x06Remove\x12\x18.parley.v1.RemoveRequest\x1a\x16.parley.v1.RemoveReply\x12=\n" +
+	"\aCopying\x12\x19.parley.v1.CopyingRequest\x1a\x17.parley.v1.CopyingReply\x12;\n" +
 	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.FetchReply0\x012C\n" +
 	"\x06Models\x129\n" +
 	"\x05Fetch\x12\x17.parley.v1.FetchRequest\x1a\x15.parley.v1.FetchReply0\x012\xbb\x02\n" +
@@ -2657,93 +2777,97 @@ func file_parley_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_parley_v1_cluster_proto_rawDescData
 }
 
-var file_parley_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_parley_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
 var file_parley_v1_cluster_proto_goTypes = []any{
 	(*DescribeRequest)(nil),     // 0: parley.v1.DescribeRequest
 	(*DescribeReply)(nil),       // 1: parley.v1.DescribeReply
 	(*Member)(nil),              // 2: parley.v1.Member
-	(*BackupRequest)(nil),       // 3: parley.v1.BackupRequest
-	(*SubmitRequest)(nil),       // 4: parley.v1.SubmitRequest
-	(*SubmitReply)(nil),         // 5: parley.v1.SubmitReply
-	(*WatchRequest)(nil),        // 6: parley.v1.WatchRequest
-	(*WatchReply)(nil),          // 7: parley.v1.WatchReply
-	(*Outcome)(nil),             // 8: parley.v1.Outcome
-	(*StatusRequest)(nil),       // 9: parley.v1.StatusRequest
-	(*StatusReply)(nil),         // 10: parley.v1.StatusReply
-	(*MemberStatus)(nil),        // 11: parley.v1.MemberStatus
-	(*JobStatus)(nil),           // 12: parley.v1.JobStatus
-	(*JobScore)(nil),            // 13: parley.v1.JobScore
-	(*Timing)(nil),              // 14: parley.v1.Timing
-	(*WorkerTiming)(nil),        // 15: parley.v1.WorkerTiming
-	(*StopRequest)(nil),         // 16: parley.v1.StopRequest
-	(*StopReply)(nil),           // 17: parley.v1.StopReply
-	(*ScaleRequest)(nil),        // 18: parley.v1.ScaleRequest
-	(*ScaleReply)(nil),          // 19: parley.v1.ScaleReply
-	(*RemoveRequest)(nil),       // 20: parley.v1.RemoveRequest
-	(*RemoveReply)(nil),         // 21: parley.v1.RemoveReply
-	(*FetchRequest)(nil),        // 22: parley.v1.FetchRequest
-	(*FetchReply)(nil),          // 23: parley.v1.FetchReply
-	(*StepRequest)(nil),         // 24: parley.v1.StepRequest
-	(*StepReply)(nil),           // 25: parley.v1.StepReply
-	(*CopyRequest)(nil),         // 26: parley.v1.CopyRequest
-	(*KeepRequest)(nil),         // 27: parley.v1.KeepRequest
-	(*KeepReply)(nil),           // 28: parley.v1.KeepReply
-	(*CoordinatorsRequest)(nil), // 29: parley.v1.CoordinatorsRequest
-	(*CoordinatorsReply)(nil),   // 30: parley.v1.CoordinatorsReply
-	(*CoordinatorStatus)(nil),   // 31: parley.v1.CoordinatorStatus
-	(*DismissRequest)(nil),      // 32: parley.v1.DismissRequest
-	(*DismissReply)(nil),        // 33: parley.v1.DismissReply
-	(*Claim)(nil),               // 34: parley.v1.Claim
-	(*Fault)(nil),               // 35: parley.v1.Fault
-	(*Resources)(nil),           // 36: parley.v1.Resources
-	(*Spent)(nil),               // 37: parley.v1.Spent
+	(*CopyingRequest)(nil),      // 3: parley.v1.CopyingRequest
+	(*CopyingReply)(nil),        // 4: parley.v1.CopyingReply
+	(*BackupRequest)(nil),       // 5: parley.v1.BackupRequest
+	(*SubmitRequest)(nil),       // 6: parley.v1.SubmitRequest
+	(*SubmitReply)(nil),         // 7: parley.v1.SubmitReply
+	(*WatchRequest)(nil),        // 8: parley.v1.WatchRequest
+	(*WatchReply)(nil),          // 9: parley.v1.WatchReply
+	(*Outcome)(nil),             // 10: parley.v1.Outcome
+	(*StatusRequest)(nil),       // 11: parley.v1.StatusRequest
+	(*StatusReply)(nil),         // 12: parley.v1.StatusReply
+	(*MemberStatus)(nil),        // 13: parley.v1.MemberStatus
+	(*JobStatus)(nil),           // 14: parley.v1.JobStatus
+	(*JobScore)(nil),            // 15: parley.v1.JobScore
+	(*Timing)(nil),              // 16: parley.v1.Timing
+	(*WorkerTiming)(nil),        // 17: parley.v1.WorkerTiming
+	(*StopRequest)(nil),         // 18: parley.v1.StopRequest
+	(*StopReply)(nil),           // 19: parley.v1.StopReply
+	(*ScaleRequest)(nil),        // 20: parley.v1.ScaleRequest
+	(*ScaleReply)(nil),          // 21: parley.v1.ScaleReply
+	(*RemoveRequest)(nil),       // 22: parley.v1.RemoveRequest
+	(*RemoveReply)(nil),         // 23: parley.v1.RemoveReply
+	(*FetchRequest)(nil),        // 24: parley.v1.FetchRequest
+	(*FetchReply)(nil),          // 25: parley.v1.FetchReply
+	(*StepRequest)(nil),         // 26: parley.v1.StepRequest
+	(*StepReply)(nil),           // 27: parley.v1.StepReply
+	(*CopyRequest)(nil),         // 28: parley.v1.CopyRequest
+	(*KeepRequest)(nil),         // 29: parley.v1.KeepRequest
+	(*KeepReply)(nil),           // 30: parley.v1.KeepReply
+	(*CoordinatorsRequest)(nil), // 31: parley.v1.CoordinatorsRequest
+	(*CoordinatorsReply)(nil),   // 32: parley.v1.CoordinatorsReply
+	(*CoordinatorStatus)(nil),   // 33: parley.v1.CoordinatorStatus
+	(*DismissRequest)(nil),      // 34: parley.v1.DismissRequest
+	(*DismissReply)(nil),        // 35: parley.v1.DismissReply
+	(*Claim)(nil),               // 36: parley.v1.Claim
+	(*Fault)(nil),               // 37: parley.v1.Fault
+	(*Resources)(nil),           // 38: parley.v1.Resources
+	(*Spent)(nil),               // 39: parley.v1.Spent
 }
 var file_parley_v1_cluster_proto_depIdxs = []int32{
 	2,  // 0: parley.v1.DescribeReply.members:type_name -> parley.v1.Member
-	34, // 1: parley.v1.SubmitRequest.claim:type_name -> parley.v1.Claim
-	12, // 2: parley.v1.WatchReply.status:type_name -> parley.v1.JobStatus
-	8,  // 3: parley.v1.WatchReply.outcome:type_name -> parley.v1.Outcome
-	35, // 4: parley.v1.Outcome.fault:type_name -> parley.v1.Fault
-	11, // 5: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	12, // 6: parley.v1.StatusReply.jobs:type_name -> parley.v1.JobStatus
-	11, // 7: parley.v1.StatusReply.lost:type_name -> parley.v1.MemberStatus
-	31, // 8: parley.v1.StatusReply.coordinators:type_name -> parley.v1.CoordinatorStatus
-	36, // 9: parley.v1.MemberStatus.resources:type_name -> parley.v1.Resources
-	14, // 10: parley.v1.JobStatus.timing:type_name -> parley.v1.Timing
-	13, // 11: parley.v1.JobStatus.score:type_name -> parley.v1.JobScore
-	15, // 12: parley.v1.Timing.workers:type_name -> parley.v1.WorkerTiming
-	37, // 13: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
-	31, // 14: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
+	36, // 1: parley.v1.SubmitRequest.claim:type_name -> parley.v1.Claim
+	14, // 2: parley.v1.WatchReply.status:type_name -> parley.v1.JobStatus
+	10, // 3: parley.v1.WatchReply.outcome:type_name -> parley.v1.Outcome
+	37, // 4: parley.v1.Outcome.fault:type_name -> parley.v1.Fault
+	13, // 5: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	14, // 6: parley.v1.StatusReply.jobs:type_name -> parley.v1.JobStatus
+	13, // 7: parley.v1.StatusReply.lost:type_name -> parley.v1.MemberStatus
+	33, // 8: parley.v1.StatusReply.coordinators:type_name -> parley.v1.CoordinatorStatus
+	38, // 9: parley.v1.MemberStatus.resources:type_name -> parley.v1.Resources
+	16, // 10: parley.v1.JobStatus.timing:type_name -> parley.v1.Timing
+	15, // 11: parley.v1.JobStatus.score:type_name -> parley.v1.JobScore
+	17, // 12: parley.v1.Timing.workers:type_name -> parley.v1.WorkerTiming
+	39, // 13: parley.v1.WorkerTiming.spent:type_name -> parley.v1.Spent
+	33, // 14: parley.v1.CoordinatorsReply.members:type_name -> parley.v1.CoordinatorStatus
 	0,  // 15: parley.v1.Cluster.Describe:input_type -> parley.v1.DescribeRequest
-	4,  // 16: parley.v1.Jobs.Submit:input_type -> parley.v1.SubmitRequest
-	6,  // 17: parley.v1.Jobs.Watch:input_type -> parley.v1.WatchRequest
-	9,  // 18: parley.v1.Jobs.Status:input_type -> parley.v1.StatusRequest
-	16, // 19: parley.v1.Jobs.Stop:input_type -> parley.v1.StopRequest
-	18, // 20: parley.v1.Jobs.Scale:input_type -> parley.v1.ScaleRequest
-	20, // 21: parley.v1.Jobs.Remove:input_type -> parley.v1.RemoveRequest
-	3,  // 22: parley.v1.Jobs.Backup:input_type -> parley.v1.BackupRequest
-	22, // 23: parley.v1.Models.Fetch:input_type -> parley.v1.FetchRequest
-	24, // 24: parley.v1.Council.Step:input_type -> parley.v1.StepRequest
-	26, // 25: parley.v1.Council.Copy:input_type -> parley.v1.CopyRequest
-	27, // 26: parley.v1.Council.Keep:input_type -> parley.v1.KeepRequest
-	29, // 27: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
-	32, // 28: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
-	1,  // 29: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
-	5,  // 30: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
-	7,  // 31: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
-	10, // 32: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
-	17, // 33: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
-	19, // 34: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
-	21, // 35: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
-	23, // 36: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
-	23, // 37: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
-	25, // 38: parley.v1.Council.Step:output_type -> parley.v1.StepReply
-	23, // 39: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
-	28, // 40: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
-	30, // 41: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
-	33, // 42: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
-	29, // [29:43] is the sub-list for method output_type
-	15, // [15:29] is the sub-list for method input_type
+	6,  // 16: parley.v1.Jobs.Submit:input_type -> parley.v1.SubmitRequest
+	8,  // 17: parley.v1.Jobs.Watch:input_type -> parley.v1.WatchRequest
+	11, // 18: parley.v1.Jobs.Status:input_type -> parley.v1.StatusRequest
+	18, // 19: parley.v1.Jobs.Stop:input_type -> parley.v1.StopRequest
+	20, // 20: parley.v1.Jobs.Scale:input_type -> parley.v1.ScaleRequest
+	22, // 21: parley.v1.Jobs.Remove:input_type -> parley.v1.RemoveRequest
+	3,  // 22: parley.v1.Jobs.Copying:input_type -> parley.v1.CopyingRequest
+	5,  // 23: parley.v1.Jobs.Backup:input_type -> parley.v1.BackupRequest
+	24, // 24: parley.v1.Models.Fetch:input_type -> parley.v1.FetchRequest
+	26, // 25: parley.v1.Council.Step:input_type -> parley.v1.StepRequest
+	28, // 26: parley.v1.Council.Copy:input_type -> parley.v1.CopyRequest
+	29, // 27: parley.v1.Council.Keep:input_type -> parley.v1.KeepRequest
+	31, // 28: parley.v1.Council.Coordinators:input_type -> parley.v1.CoordinatorsRequest
+	34, // 29: parley.v1.Council.Dismiss:input_type -> parley.v1.DismissRequest
+	1,  // 30: parley.v1.Cluster.Describe:output_type -> parley.v1.DescribeReply
+	7,  // 31: parley.v1.Jobs.Submit:output_type -> parley.v1.SubmitReply
+	9,  // 32: parley.v1.Jobs.Watch:output_type -> parley.v1.WatchReply
+	12, // 33: parley.v1.Jobs.Status:output_type -> parley.v1.StatusReply
+	19, // 34: parley.v1.Jobs.Stop:output_type -> parley.v1.StopReply
+	21, // 35: parley.v1.Jobs.Scale:output_type -> parley.v1.ScaleReply
+	23, // 36: parley.v1.Jobs.Remove:output_type -> parley.v1.RemoveReply
+	4,  // 37: parley.v1.Jobs.Copying:output_type -> parley.v1.CopyingReply
+	25, // 38: parley.v1.Jobs.Backup:output_type -> parley.v1.FetchReply
+	25, // 39: parley.v1.Models.Fetch:output_type -> parley.v1.FetchReply
+	27, // 40: parley.v1.Council.Step:output_type -> parley.v1.StepReply
+	25, // 41: parley.v1.Council.Copy:output_type -> parley.v1.FetchReply
+	30, // 42: parley.v1.Council.Keep:output_type -> parley.v1.KeepReply
+	32, // 43: parley.v1.Council.Coordinators:output_type -> parley.v1.CoordinatorsReply
+	35, // 44: parley.v1.Council.Dismiss:output_type -> parley.v1.DismissReply
+	30, // [30:45] is the sub-list for method output_type
+	15, // [15:30] is the sub-list for method input_type
 	15, // [15:15] is the sub-list for extension type_name
 	15, // [15:15] is the sub-list for extension extendee
 	0,  // [0:15] is the sub-list for field type_name
@@ -2756,14 +2880,14 @@ func file_parley_v1_cluster_proto_init() {
 	}
 	file_parley_v1_control_proto_init()
 	file_parley_v1_data_proto_init()
-	file_parley_v1_cluster_proto_msgTypes[12].OneofWrappers = []any{}
+	file_parley_v1_cluster_proto_msgTypes[14].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_v1_cluster_proto_rawDesc), len(file_parley_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   34,
+			NumMessages:   36,
 			NumExtensions: 0,
 			NumServices:   4,
 		},

@@ -125,13 +125,14 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
-	Jobs_Submit_FullMethodName = "/parley.v1.Jobs/Submit"
-	Jobs_Watch_FullMethodName  = "/parley.v1.Jobs/Watch"
-	Jobs_Status_FullMethodName = "/parley.v1.Jobs/Status"
-	Jobs_Stop_FullMethodName   = "/parley.v1.Jobs/Stop"
-	Jobs_Scale_FullMethodName  = "/parley.v1.Jobs/Scale"
-	Jobs_Remove_FullMethodName = "/parley.v1.Jobs/Remove"
-	Jobs_Backup_FullMethodName = "/parley.v1.Jobs/Backup"
+	Jobs_Submit_FullMethodName  = "/parley.v1.Jobs/Submit"
+	Jobs_Watch_FullMethodName   = "/parley.v1.Jobs/Watch"
+	Jobs_Status_FullMethodName  = "/parley.v1.Jobs/Status"
+	Jobs_Stop_FullMethodName    = "/parley.v1.Jobs/Stop"
+	Jobs_Scale_FullMethodName   = "/parley.v1.Jobs/Scale"
+	Jobs_Remove_FullMethodName  = "/parley.v1.Jobs/Remove"
+	Jobs_Copying_FullMethodName = "/parley.v1.Jobs/Copying"
+	Jobs_Backup_FullMethodName  = "/parley.v1.Jobs/Backup"
 )
 
 // JobsClient is the client API for Jobs service.
@@ -151,6 +152,8 @@ type JobsClient interface {
 	Scale(ctx context.Context, in *ScaleRequest, opts ...grpc.CallOption) (*ScaleReply, error)
 	// Remove forgets a job that is over, and the model that the cluster keeps of it.
 	Remove(ctx context.Context, in *RemoveRequest, opts ...grpc.CallOption) (*RemoveReply, error)
+	// Copying tells how far a client with SubmitRequest.copies has come with the results.
+	Copying(ctx context.Context, in *CopyingRequest, opts ...grpc.CallOption) (*CopyingReply, error)
 	// Backup hands out the files in which the coordinator has written its jobs down. Their names
 	// are JOB/FILE.
 	Backup(ctx context.Context, in *BackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[FetchReply], error)
@@ -233,6 +236,16 @@ func (c *jobsClient) Remove(ctx context.Context, in *RemoveRequest, opts ...grpc
 	return out, nil
 }
 
+func (c *jobsClient) Copying(ctx context.Context, in *CopyingRequest, opts ...grpc.CallOption) (*CopyingReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CopyingReply)
+	err := c.cc.Invoke(ctx, Jobs_Copying_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *jobsClient) Backup(ctx context.Context, in *BackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[FetchReply], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	stream, err := c.cc.NewStream(ctx, &Jobs_ServiceDesc.Streams[1], Jobs_Backup_FullMethodName, cOpts...)
@@ -269,6 +282,8 @@ type JobsServer interface {
 	Scale(context.Context, *ScaleRequest) (*ScaleReply, error)
 	// Remove forgets a job that is over, and the model that the cluster keeps of it.
 	Remove(context.Context, *RemoveRequest) (*RemoveReply, error)
+	// Copying tells how far a client with SubmitRequest.copies has come with the results.
+	Copying(context.Context, *CopyingRequest) (*CopyingReply, error)
 	// Backup hands out the files in which the coordinator has written its jobs down. Their names
 	// are JOB/FILE.
 	Backup(*BackupRequest, grpc.ServerStreamingServer[FetchReply]) error
@@ -299,6 +314,9 @@ func (UnimplementedJobsServer) Scale(context.Context, *ScaleRequest) (*ScaleRepl
 }
 func (UnimplementedJobsServer) Remove(context.Context, *RemoveRequest) (*RemoveReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Remove not implemented")
+}
+func (UnimplementedJobsServer) Copying(context.Context, *CopyingRequest) (*CopyingReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Copying not implemented")
 }
 func (UnimplementedJobsServer) Backup(*BackupRequest, grpc.ServerStreamingServer[FetchReply]) error {
 	return status.Error(codes.Unimplemented, "method Backup not implemented")
@@ -425,6 +443,24 @@ func _Jobs_Remove_Handler(srv interface{}, ctx context.Context, dec func(interfa
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Jobs_Copying_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CopyingRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(JobsServer).Copying(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Jobs_Copying_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(JobsServer).Copying(ctx, req.(*CopyingRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Jobs_Backup_Handler(srv interface{}, stream grpc.ServerStream) error {
 	m := new(BackupRequest)
 	if err := stream.RecvMsg(m); err != nil {
@@ -462,6 +498,10 @@ var Jobs_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Remove",
 			Handler:    _Jobs_Remove_Handler,
+		},
+		{
+			MethodName: "Copying",
+			Handler:    _Jobs_Copying_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{
