@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"strings"
 	"time"
 
 	"parley/internal/param"
@@ -44,6 +45,9 @@ func (r *apiBackend) FetchModel(ctx context.Context, id string, write func(name 
 
 // keeperOf returns the address of the node that has written the model of a job that is done, "" for the coordinator's.
 func (r *apiBackend) keeperOf(ctx context.Context, id string) (keeper string, err error) {
+	if strings.Contains(id, "/") { // a version of a stream, which the coordinator looks for
+		return "", nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, watchIdleTimeout)
 	defer cancel()
 	err = r.call(ctx, func(ctx context.Context, c parleyv1.JobsClient) error {

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc"
 
+	"parley/internal/artifact"
 	"parley/internal/param"
 	"parley/internal/pki"
 	"parley/internal/rpc"
@@ -30,6 +32,10 @@ func (r *modelRelay) Fetch(q *parleyv1.FetchRequest, stream grpc.ServerStreaming
 	n, from := r.node, q.GetFrom()
 	if err := n.mayFetch(pki.CallerOf(stream.Context()), q); err != nil {
 		return err
+	}
+	id, number, isVersion := strings.Cut(q.GetJob(), "/"+artifact.VersionsDir+"/")
+	if isVersion {
+		return r.fetchVersion(q, id, number, stream)
 	}
 	if from == n.address || n.agent.Models().Has(q.GetJob()) {
 		return n.agent.Models().Fetch(q, stream)

@@ -31,6 +31,7 @@ var allowed = map[string]string{
 	"/parley.v1.Jobs/Submit":          "admin submit",
 	"/parley.v1.Jobs/Stop":            "admin submit",
 	"/parley.v1.Jobs/Scale":           "admin submit",
+	"/parley.v1.Jobs/Copying":         "admin submit",
 	"/parley.v1.Jobs/Remove":          "admin submit",
 	"/parley.v1.Council/Step":         "coordinator",
 	"/parley.v1.Council/Copy":         "coordinator",

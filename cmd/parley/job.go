@@ -171,7 +171,10 @@ events.jsonl and job.json. The result is the same as the output directory of par
 cluster retains finished jobs only for a limited time: see --keep-for and --keep-models of parley
 agent.
 
-Exit codes: 0 success; 1 the job has not completed successfully, or the download failed; 2 usage
+For a stream job that is running, stopped or failed, it downloads the newest published version and
+its report. A server or coordinator must be able to read the job's output.
+
+Exit codes: 0 success; 1 the job has no model, or the download failed; 2 usage
 error, unknown job, or DIR already contains a model; 3 cluster unreachable.`,
 		Example: "  parley job fetch a9a-3f07c2 runs/a9a --cluster 127.0.0.1:7700"}
 	clusterFlag(c, &cluster)
@@ -200,6 +203,13 @@ func fetch(ctx context.Context, cl *client.Client, id, dir string, force, asJSON
 		return err
 	}
 	found := s.GetJobs()[0]
+	if found.GetStream() != nil && found.GetReport() == nil {
+		report, err := fetchNewestVersion(ctx, cl, s, dir, force)
+		if err != nil {
+			return exit(exitFailed, err)
+		}
+		return printFetched(report, dir, asJSON)
+	}
 	if !isDone(found.GetPhase()) && found.GetReport() == nil { // it has one while its results are being written
 		return exit(exitFailed, fmt.Errorf("job %s is %s: only a job that has completed successfully has a model", id, found.GetPhase()))
 	}
@@ -220,6 +230,28 @@ func fetch(ctx context.Context, cl *client.Client, id, dir string, force, asJSON
 	if err != nil {
 		return exit(exitFailed, err)
 	}
+	return printFetched(report, dir, asJSON)
+}
+
+// fetchNewestVersion copies the model that a stream job has published last, and its report.
+func fetchNewestVersion(ctx context.Context, cl *client.Client, s *parleyv1.StatusReply, dir string, force bool) (*artifact.Report, error) {
+	j := node.StatusOf(s).Jobs[0]
+	v, err := j.Version("")
+	if err != nil {
+		return nil, err
+	}
+	model, err := cl.Fetch(ctx, artifact.VersionPath(j.ID, v.Version), "", dir, force)
+	if err == nil {
+		err = os.Rename(filepath.Join(model.Dir(), artifact.ReportFile), filepath.Join(dir, artifact.ReportFile))
+	}
+	if err != nil {
+		return nil, err
+	}
+	display.Fprintf(os.Stderr, "parley: this is version %d of the stream, after %d rows\n", v.Version, v.Rows)
+	return artifact.ReadReport(dir)
+}
+
+func printFetched(report *artifact.Report, dir string, asJSON bool) error {
 	if asJSON {
 		return printJSON(os.Stdout, report)
 	}

@@ -93,6 +93,7 @@ services:
     ports: ["127.0.0.1:9090:9090"]
     volumes:
       - ./prometheus:/etc/prometheus:ro
+      - ../../deploy/prometheus:/deploy/prometheus:ro # where alerts.yml links to
       - coordinator:/coordinator:ro
 
 volumes:

@@ -58,7 +58,7 @@ def main() -> None:
         targets = {"parley": cluster.https, "parley-serve": [server]}
         config = {
             "global": {"scrape_interval": "2s"},
-            "rule_files": [str(ROOT / "experiments/cluster/prometheus/alerts.yml")],
+            "rule_files": [str(ROOT / "deploy/prometheus/alerts.yml")],
             "scrape_configs": [{"job_name": job, "static_configs": [{"targets": t}]} for job, t in targets.items()],
         }
         (rig.directory / "prometheus.yml").write_text(json.dumps(config))

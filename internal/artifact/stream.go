@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"parley/internal/plan"
@@ -132,6 +133,12 @@ type ColumnDrift struct {
 
 // VersionsDir is the directory, in the output of a stream job, that has a numbered directory for each published model.
 const VersionsDir = "versions"
+
+// VersionPath returns where a version is in an output. With a job's id for the output, it is the name under which
+// a cluster serves that version.
+func VersionPath(output string, version int) string {
+	return strings.TrimRight(output, "/") + "/" + VersionsDir + "/" + strconv.Itoa(version)
+}
 
 // VersionOf returns the number that a name in VersionsDir stands for, if any.
 func VersionOf(name string) (int, bool) {

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -158,6 +159,12 @@ func jobOrder(key string) func(a, b *Job) int {
 
 // Failed reports whether the job has failed.
 func (j *Job) Failed() bool { return coordinator.Phase(j.Phase) == coordinator.Failed }
+
+// causeNoise matches the node that a cause begins with, and the directories of its paths.
+var causeNoise = regexp.MustCompile(`^node \S+: +(?:/\S+/)?|(^| )/\S+/`)
+
+// ShortCause is the cause of a job's end, for the list.
+func (j *Job) ShortCause() string { return causeNoise.ReplaceAllString(j.Cause, "$1") }
 
 // Model names the kind of a job's model and its method, or what a task does.
 func (j *Job) Model() string {

@@ -128,7 +128,7 @@ func (p *jobView) Curves() chart.HTML {
 const fewEpochs, progressive = 5, "Each row is scored just before it is learned from."
 
 func (p *jobView) lossByTime() (points []chart.Point) {
-	_, size := p.timeUnit()
+	_, size := timeUnit(p.Job.Seconds)
 	for _, s := range p.completeSlices() {
 		if s.Loss != 0 {
 			points = append(points, chart.Point{X: s.To.Seconds() / size, Y: s.Loss / float64(s.Rows)})
@@ -138,7 +138,7 @@ func (p *jobView) lossByTime() (points []chart.Point) {
 }
 
 func (p *jobView) timeAxis() chart.Axis {
-	unit, _ := p.timeUnit()
+	unit, _ := timeUnit(p.Job.Seconds)
 	return chart.Axis{Label: "time (" + unit + ")"}
 }
 
@@ -160,9 +160,9 @@ func (p *jobView) validationCurves() (names []string) {
 	return slices.Compact(names)
 }
 
-// timeUnit returns the unit in which the job's time is drawn.
-func (p *jobView) timeUnit() (name string, seconds float64) {
-	switch s := p.Job.Seconds; {
+// timeUnit returns the unit in which a span of s seconds is drawn.
+func timeUnit(s float64) (name string, seconds float64) {
+	switch {
 	case s < 1:
 		return "ms", 1e-3
 	case s < 300:
@@ -175,7 +175,7 @@ func (p *jobView) timeUnit() (name string, seconds float64) {
 
 // Timeline returns the chart of the job's phases, and of what its nodes have done.
 func (p *jobView) Timeline() chart.HTML {
-	unit, size := p.timeUnit()
+	unit, size := timeUnit(p.Job.Seconds)
 	t, at := p.History.Timeline, func(d time.Duration) float64 { return min(d.Seconds(), p.Job.Seconds) / size }
 	c := chart.Lanes{End: p.Job.Seconds / size, Unit: unit, Title: "phase", Kinds: coordinator.Activities[:]}
 	for i, phase := range t.Phases {
@@ -240,7 +240,7 @@ func (p *jobView) Speed() float64 {
 
 // throughput returns the chart of the rows per second.
 func (p *jobView) throughput() chart.HTML {
-	_, size := p.timeUnit()
+	_, size := timeUnit(p.Job.Seconds)
 	var points []chart.Point
 	for _, s := range p.completeSlices() {
 		points = append(points, chart.Point{X: s.To.Seconds() / size, Y: float64(s.Rows) / (s.To - s.From).Seconds()})
@@ -262,6 +262,9 @@ var stepAdvice = map[string]string{
 
 // Diagnosis says who is slow and why, or "" before the first round.
 func (p *jobView) Diagnosis() string {
+	if p.keepsUp() {
+		return "Training is not the bottleneck: it has kept up with the rows that were read from the stream."
+	}
 	if s := p.History.Timing.Straggler(); s != nil && s.Excess != "" {
 		return fmt.Sprintf("Worker %d on node %s is the straggler: the others spend %s of each round waiting for it. Its extra time goes into %s.", s.Worker, s.Node, percent(s.Share), stepAdvice[s.Excess])
 	}
@@ -274,6 +277,20 @@ func (p *jobView) Diagnosis() string {
 	}
 	largest := slices.Index(sum[:], slices.Max(sum[:]))
 	return fmt.Sprintf("No worker holds up the others. %s of the time goes into %s.", percent(float64(sum[largest])/float64(sum.Total())), stepAdvice[coordinator.Activities[largest]])
+}
+
+// keepsUp reports whether a stream job is limited by its source, so that the shares of a round mean nothing.
+func (p *jobView) keepsUp() bool {
+	s := p.Job.StreamState()
+	if s == nil {
+		return false
+	}
+	var busiest time.Duration
+	for _, w := range p.History.Timing.Workers {
+		busiest = max(busiest, w.Spent.Total())
+	}
+	const backlog = 10_000 // rows; fewer are learned in a moment
+	return p.Job.isIdleStream() || s.Pending < backlog && busiest.Seconds() < p.Job.Seconds/10
 }
 
 // jobNode is a node that works on a job, or has.

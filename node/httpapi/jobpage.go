@@ -140,6 +140,16 @@ func (p *jobView) Output() string {
 	return spec.Output
 }
 
+// Applies returns the paths of the models that a scoring job reads.
+func (p *jobView) Applies() (paths []string) {
+	var spec struct{ Task job.Task }
+	json.Unmarshal(p.Job.Spec, &spec) // without it the page names none
+	for _, m := range spec.Task.Models {
+		paths = append(paths, job.Shown(m.Path))
+	}
+	return paths
+}
+
 // Evaluation returns the report of parley evaluate, and nothing for other jobs.
 func (p *jobView) Evaluation() []chart.HTML {
 	r, err := evaluate.DecodeResult(p.Job.Report)

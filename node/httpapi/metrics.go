@@ -129,7 +129,7 @@ var jobMetrics = []jobMetric{
 	ofJob("pulled_bytes", "Bytes of values pulled by workers.", prometheus.GaugeValue, func(j *Job) float64 { return float64(j.Pulled) }),
 	ofJob("running_seconds", "Run time of the job; for a queued job, the time since submission.", prometheus.GaugeValue, func(j *Job) float64 { return j.Seconds }),
 	ofJob("left_seconds", "Estimated time until training or scoring ends; NaN if it is unknown.", prometheus.GaugeValue, leftOf),
-	ofJob("waiting_seconds", "Time spent waiting for the same nodes for the same reason; 0 for a finished job.", prometheus.GaugeValue, waitOf),
+	ofJob("waiting_seconds", "Time spent waiting for the same nodes for the same reason; 0 for a finished job or an idle stream.", prometheus.GaugeValue, waitOf),
 	ofJob("checkpoint_age_seconds", "Training time not covered by the last checkpoint; 0 if the job is not training or checkpoints are disabled.", prometheus.GaugeValue, func(j *Job) float64 { return j.Unsaved }),
 	ofJob("checkpoint_interval_seconds", "Time between checkpoints; 0 if they are disabled.", prometheus.GaugeValue, func(j *Job) float64 { return j.Interval }),
 	ofJob("quarantined_rows", "Invalid rows that were quarantined.", prometheus.GaugeValue, func(j *Job) float64 { return float64(j.Quarantined) }),
@@ -151,7 +151,7 @@ func leftOf(j *Job) float64 {
 }
 
 func waitOf(j *Job) float64 {
-	if j.Over() {
+	if j.Over() || j.isIdleStream() {
 		return 0
 	}
 	return j.Since

@@ -37,15 +37,25 @@ func (a *api) model(w http.ResponseWriter, q *http.Request) {
 		writeError(w, err, http.StatusNotFound)
 		return
 	}
-	if why := j.whyNoModel(); why != "" {
+	model, file := j.ID, j.ID+".tar"
+	number := q.URL.Query().Get("version")
+	if number != "" || j.Stream != nil && !j.Done() {
+		v, err := j.Version(number)
+		if err != nil {
+			problem(w, http.StatusConflict, err.Error())
+			return
+		}
+		model = artifact.VersionPath(j.ID, v.Version)
+		file = fmt.Sprintf("%s-v%d.tar", j.ID, v.Version)
+	} else if why := j.whyNoModel(); why != "" {
 		problem(w, http.StatusConflict, why)
 		return
 	}
-	out := &download{w: w, name: j.ID + ".tar"}
+	out := &download{w: w, name: file}
 	allowTime(w, 2*downloadIdleTimeout)
 	archive := &modelArchive{tar: tar.NewWriter(out), tempDir: a.TempDir, time: j.Submitted.Truncate(time.Second)}
 	defer archive.dropSpool()
-	if err = a.Models.FetchModel(q.Context(), j.ID, archive.write); err == nil {
+	if err = a.Models.FetchModel(q.Context(), model, archive.write); err == nil {
 		err = archive.close()
 	}
 	switch {

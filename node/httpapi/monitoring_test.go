@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	monitoring = "../../experiments/cluster/prometheus/"
+	monitoring = "../../deploy/prometheus/"
 	dashboard  = "../../deploy/grafana/parley.json"
 	operations = "../../docs/operations.md"
 )
@@ -209,17 +209,27 @@ func TestPromtool(t *testing.T) {
 	var records bytes.Buffer
 	records.WriteString("groups:\n  - name: dashboard\n    rules:\n")
 	for _, query := range queries(t) {
-		fmt.Fprintf(&records, "      - {record: a, expr: %q}\n", query)
+		fmt.Fprintf(&records, "      - {record: a, expr: %q}\n", strings.ReplaceAll(query, "$__rate_interval", "4m"))
 	}
 	recorded := filepath.Join(t.TempDir(), "dashboard.yml")
 	if err := os.WriteFile(recorded, records.Bytes(), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	for _, args := range [][]string{{"check", "config", "--syntax-only", "prometheus.yml"}, {"check", "rules", "alerts.yml"}, {"test", "rules", "alerts_test.yml"}, {"check", "rules", "--lint=none", recorded}} {
+	for _, args := range [][]string{{"check", "config", "--syntax-only", "../../experiments/cluster/prometheus/prometheus.yml"}, {"check", "rules", "alerts.yml"}, {"test", "rules", "alerts_test.yml"}, {"check", "rules", "--lint=none", recorded}} {
 		c := exec.Command("promtool", args...)
 		c.Dir = monitoring
 		if out, err := c.CombinedOutput(); err != nil {
 			t.Errorf("promtool %s: %v\n%s", strings.Join(args, " "), err, out)
+		}
+	}
+}
+
+// TestDashboardFollowsScrapeInterval: a rate needs two samples, which a short fixed window may lack.
+func TestDashboardFollowsScrapeInterval(t *testing.T) {
+	short := regexp.MustCompile(`\[(\d+s|[123]m)]`)
+	for panel, query := range queries(t) {
+		if short.MatchString(query) {
+			t.Errorf("%s: use $__rate_interval in %s", panel, query)
 		}
 	}
 }

@@ -19,24 +19,29 @@ var (
 	withheldDesc     = streamDesc("withheld_total", "Models that did not meet run.publish.require.")
 	adaptedDesc      = streamDesc("adapted", "1 if the newest model passed run.publish.require only after adapting to rows that failed it, otherwise 0.")
 	adaptedTotalDesc = streamDesc("adapted_total", "Models that passed run.publish.require only after adapting to rows that failed it.")
+	failedDesc       = streamDesc("failed", "1 if the stream job has failed, otherwise 0.")
 	clippedDesc      = streamDesc("clipped_rows_total", "Rows with an outlier that was clipped.")
 	windowDesc       = streamDesc("window_metric", "Progressive validation metrics of the last window.", "metric")
 	driftDesc        = streamDesc("drift_psi", "Population stability index of the last window against the head of the stream, for the ten columns where it is largest.", "column")
 
 	streamDescs = []*prometheus.Desc{lagDesc, pendingDesc, unavailableDesc, versionDesc, publishedDesc, unpublishedDesc, withheldDesc, clippedDesc,
-		adaptedDesc, adaptedTotalDesc, windowDesc, driftDesc}
+		adaptedDesc, adaptedTotalDesc, failedDesc, windowDesc, driftDesc}
 )
 
-// collectStream reports a stream job that runs.
+// collectStream reports a stream job.
 func collectStream(j *Job, out chan<- prometheus.Metric) {
 	s := j.StreamState()
-	if s == nil || j.Over() {
+	if s == nil {
 		return
 	}
 	gauge := func(desc *prometheus.Desc, value float64, labels ...string) {
 		if m, err := prometheus.NewConstMetric(desc, prometheus.GaugeValue, value, append([]string{j.ID}, labels...)...); err == nil { // a label must be UTF-8
 			out <- m
 		}
+	}
+	gauge(failedDesc, boolValue(j.Failed()))
+	if j.Over() {
+		return
 	}
 	if s.LagUnit != "" {
 		gauge(lagDesc, float64(s.Lag), s.LagUnit)

@@ -35,8 +35,8 @@ on("submit", "submit", (event) => {
 });
 
 // A link cannot send a token, so with one the model passes through a blob.
-on("click", "download", async (event) => {
-  if (!token()) return;
+document.addEventListener("click", async (event) => {
+  if (!event.target.matches("a[download]") || !token()) return;
   event.preventDefault();
   const reply = await call(event.target.href);
   const blob = await reply?.blob().catch(() => say("The download was interrupted. For a large model use parley job fetch."));

@@ -149,3 +149,108 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: "ps-1:7780"}
             exp_annotations: {summary: "the certificate of ps-1:7780 expires in 23h 59m 50s, after which other nodes reject it"}
+  - name: ParleyStreamFailed
+    interval: 1m
+    input_series:
+      - {series: 'parley_stream_failed{parley_job="bad"}', values: '0x9 1x90'}
+      - {series: 'parley_stream_failed{parley_job="good"}', values: '0x99'}
+    alert_rule_test:
+      - {alertname: ParleyStreamFailed, eval_time: 5m}
+      - {alertname: ParleyStreamFailed, eval_time: 75m}
+      - alertname: ParleyStreamFailed
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, parley_job: bad}
+            exp_annotations: {summary: "bad has failed, so its model is no longer updated"}
+  - name: ParleyStreamUnavailable
+    interval: 1m
+    input_series:
+      - {series: 'parley_stream_unavailable{parley_job="bad"}', values: '1x20'}
+      - {series: 'parley_stream_unavailable{parley_job="good"}', values: '0 1 1 0x20'}
+    alert_rule_test:
+      - {alertname: ParleyStreamUnavailable, eval_time: 4m}
+      - alertname: ParleyStreamUnavailable
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, parley_job: bad}
+            exp_annotations: {summary: "bad cannot read its source, or some partitions of it"}
+  - name: ParleyStreamLagGrowing
+    interval: 1m
+    input_series:
+      - {series: 'parley_stream_lag{parley_job="bad"}', values: '0+100x60'}
+      - {series: 'parley_stream_lag{parley_job="good"}', values: '0x10 9000-100x50'}
+    alert_rule_test:
+      - {alertname: ParleyStreamLagGrowing, eval_time: 20m}
+      - alertname: ParleyStreamLagGrowing
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: {severity: warning, parley_job: bad}
+            exp_annotations: {summary: "bad is falling behind its source"}
+  - name: ParleyStreamModelStale
+    interval: 1m
+    input_series:
+      - {series: 'parley_stream_unpublished_rows{parley_job="bad"}', values: '50x90'}
+      - {series: 'parley_stream_unpublished_rows{parley_job="good"}', values: '50x90'}
+      - {series: 'parley_stream_unpublished_rows{parley_job="idle"}', values: '0x90'}
+      - {series: 'parley_stream_version{parley_job="bad"}', values: '3x90'}
+      - {series: 'parley_stream_version{parley_job="good"}', values: '3+1x90'}
+      - {series: 'parley_stream_version{parley_job="idle"}', values: '3x90'}
+    alert_rule_test:
+      - {alertname: ParleyStreamModelStale, eval_time: 40m}
+      - alertname: ParleyStreamModelStale
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, parley_job: bad}
+            exp_annotations: {summary: "bad has learned from rows, but publishes no model"}
+  - name: ParleyStreamModelWithheld
+    interval: 1m
+    input_series:
+      - {series: 'parley_stream_withheld_total{parley_job="bad"}', values: '0x9 1x60'}
+      - {series: 'parley_stream_withheld_total{parley_job="good"}', values: '2x70'}
+    alert_rule_test:
+      - {alertname: ParleyStreamModelWithheld, eval_time: 5m}
+      - {alertname: ParleyStreamModelWithheld, eval_time: 45m}
+      - alertname: ParleyStreamModelWithheld
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, parley_job: bad}
+            exp_annotations: {summary: "bad has withheld a model that failed run.publish.require"}
+  - name: ParleyStreamModelAdapted
+    interval: 1m
+    input_series:
+      - {series: 'parley_stream_adapted{parley_job="bad"}', values: '0x9 1x9 0x9'}
+      - {series: 'parley_stream_adapted{parley_job="good"}', values: '0x30'}
+    alert_rule_test:
+      - {alertname: ParleyStreamModelAdapted, eval_time: 5m}
+      - {alertname: ParleyStreamModelAdapted, eval_time: 25m}
+      - alertname: ParleyStreamModelAdapted
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, parley_job: bad}
+            exp_annotations: {summary: "bad has published a model that adapted to rows on which its predecessor failed"}
+  - name: ParleyStreamDrift
+    interval: 1m
+    input_series:
+      - {series: 'parley_stream_drift_psi{parley_job="bad",column="x"}', values: '0.4x40'}
+      - {series: 'parley_stream_drift_psi{parley_job="good",column="x"}', values: '0.2x40'}
+    alert_rule_test:
+      - {alertname: ParleyStreamDrift, eval_time: 29m}
+      - alertname: ParleyStreamDrift
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: info, parley_job: bad, column: x}
+            exp_annotations: {summary: "bad has major drift in the column x"}
+  - name: ParleyStreamClippedRows
+    interval: 1m
+    input_series:
+      - {series: 'parley_stream_clipped_rows_total{parley_job="bad"}', values: '0x9 0+100x30'}
+      - {series: 'parley_stream_clipped_rows_total{parley_job="good"}', values: '0+1x40'}
+      - {series: 'parley_job_rows{parley_job="bad"}', values: '0+1000x40'}
+      - {series: 'parley_job_rows{parley_job="good"}', values: '0+1000x40'}
+    alert_rule_test:
+      - {alertname: ParleyStreamClippedRows, eval_time: 5m}
+      - alertname: ParleyStreamClippedRows
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, parley_job: bad}
+            exp_annotations: {summary: "bad clips extreme values in more than 1% of its rows"}
