@@ -188,6 +188,8 @@ func jobOfID(ctx context.Context, cluster, id string) (*job.Job, error) {
 		return nil, exit(exitUsage, fmt.Errorf("job %s is done: there is nothing to resume", id))
 	case !hasEnded(found.GetPhase()):
 		return nil, exit(exitUsage, fmt.Errorf("job %s is %s: only a job that has failed or was stopped can be resumed", id, found.GetPhase()))
+	case found.GetSpec() == nil:
+		return nil, exit(exitUsage, fmt.Errorf("job %s cannot be resumed by its ID: %s", id, found.GetCause()))
 	default:
 		return job.Decode(found.GetSpec())
 	}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // says runs a command line, and checks its exit code and a part of its standard error.
@@ -91,6 +92,13 @@ func TestPathsThatOnlyTheClientSees(t *testing.T) {
 	p.says(t, exitDone, "this machine does not see it", "predict data/out data/new.csv --out laptop/own/p.csv"+at)
 	p.says(t, exitDone, "", "train job.yaml output=laptop/m"+at)
 	p.says(t, exitUsage, "shared storage", "evaluate laptop/m train.csv"+at)
-	id := p.says(t, exitDone, "a server's own disk", stream+"in --detach"+at).stdout
-	p.says(t, exitFailed, "publishes its models to", "job fetch "+id+" c"+at)
+	id := p.says(t, exitDone, "a server's own disk", stream+"in run.publish.every=1s --detach"+at).stdout
+	p.says(t, exitDone, "", "job stop "+id+at)
+	id = p.says(t, exitDone, "continues despite --force", "job resume --force --detach "+id+at).stdout
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
+		if strings.Contains(p.says(t, exitDone, "", "job show --json "+id+at).stdout, `"versions"`) {
+			break
+		}
+	}
+	p.says(t, exitDone, "version 1", "job fetch "+id+" c"+at)
 }

@@ -273,6 +273,9 @@ func (s *Server) describeLocked(r *jobRecord, now time.Time, events bool) *parle
 	if events {
 		m.Events, m.Spec, m.Timing, m.Report = r.recent, r.job.Public().Canonical(), encodeTiming(r.machine.Timing()), r.outcome.GetReport()
 	}
+	if r.spec == nil {
+		m.Spec = nil
+	}
 	return m
 }
 

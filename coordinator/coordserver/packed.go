@@ -81,10 +81,15 @@ func (s *Server) packAheadLocked(r *jobRecord) {
 	if p := r.machine.Plan(); p != nil && len(p.Train.Transform) >= rpc.LargeTransform && !s.mu.stopped {
 		packed := r.final()
 		s.tasks.Go(func() {
-			_ = s.catch(r.id, func() { // saving repeats the panic, which then fails the job
+			err := s.catch(r.id, func() {
 				p.Hash()
 				packed.files()
 			})
+			if err != nil {
+				s.mu.Lock()
+				defer s.mu.Unlock()
+				s.abortLocked(r, err)
+			}
 		})
 	}
 }

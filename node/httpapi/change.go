@@ -25,6 +25,9 @@ func (a *api) resume(w http.ResponseWriter, q *http.Request) {
 	case !found.Over():
 		problem(w, http.StatusConflict, fmt.Sprintf("job %s is %s: only a job that has failed or was stopped can be resumed", found.ID, found.Phase))
 		return
+	case found.Spec == nil && found.Failed():
+		problem(w, http.StatusConflict, fmt.Sprintf("job %s cannot be resumed by its ID: %s", found.ID, found.Cause))
+		return
 	case coordinator.Phase(found.Phase) == coordinator.Done:
 		problem(w, http.StatusConflict, fmt.Sprintf("job %s is done: there is nothing to resume", found.ID))
 		return
