@@ -44,7 +44,8 @@ func (s *Server) releaseLocked() {
 		if s.mu.sessions[x.member.Node] != x {
 			return true
 		}
-		if s.busyLocked(x) {
+		unstored := x.member.Node == s.config.Node && s.store.dir != "" && !x.drainStored // it would count as lost
+		if unstored || s.busyLocked(x) {
 			x.drainDelayed = s.anyJobLocked(func(m *coordinator.Machine) bool { return m.DrainDelayed(x.member.Node) })
 			return false
 		}

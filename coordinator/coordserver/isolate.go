@@ -3,11 +3,11 @@ package coordserver
 import (
 	"cmp"
 	"fmt"
-	"runtime/debug"
 	"time"
 
 	"parley/coordinator"
 	"parley/internal/job"
+	"parley/internal/panics"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -16,15 +16,13 @@ import (
 // So all work on a job, except for reading a field, runs inside guardLocked or catch.
 
 // catch returns a panic of f as an error, and logs its stack.
-func (s *Server) catch(id param.JobID, f func()) (err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			s.config.Logger.Error("panic in a job", "job", id, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
-			err = fmt.Errorf("internal error on coordinator %s: panic: %v (the stack is in its log)", s.config.Node, p)
-		}
-	}()
-	f()
-	return nil
+func (s *Server) catch(id param.JobID, f func()) error {
+	p := panics.Catch(f)
+	if p == nil {
+		return nil
+	}
+	s.config.Logger.Error("panic in a job", "job", id, "panic", fmt.Sprint(p.Value), "stack", p.Stack)
+	return fmt.Errorf("internal error on coordinator %s: panic: %v (the stack is in its log)", s.config.Node, p.Value)
 }
 
 // guardLocked calls f. If that panics, it aborts the job and returns false.

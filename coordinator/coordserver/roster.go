@@ -68,6 +68,7 @@ func (s *Server) writeRoster() {
 		roster = append(roster, lostNode{Status: m})
 	}
 	commit := s.mu.commit
+	leaving := slices.Clone(s.mu.leaving)
 	s.mu.Unlock()
 	text, err := json.Marshal(roster)
 	if err == nil {
@@ -76,6 +77,12 @@ func (s *Server) writeRoster() {
 	if err != nil {
 		s.config.Logger.Warn("cannot persist the list of nodes", "error", err)
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, x := range leaving {
+		x.drainStored = true
+	}
+	s.releaseLocked()
 }
 
 // loadRoster returns all nodes of the stored roster as lost. Its members have a moment to register.

@@ -44,6 +44,7 @@ type session struct {
 	resources           *parleyv1.Resources
 	draining            bool                                      // it wants to leave
 	drainDelayed        bool                                      // as in parleyv1.HeartbeatAck
+	drainStored         bool                                      // the roster says so, or cannot be written
 	held                map[param.JobID]coordinator.NodeInventory // that it had when it came, of jobs that are taken over
 }
 
