@@ -96,7 +96,9 @@ func newKinesisAPI(c Config, name, region string) (*kinesisAPI, error) {
 		return nil, err
 	}
 	a := &kinesisAPI{name: name, endpoint: login.Endpoint, region: cmp.Or(region, login.Region), login: login, signer: signer.NewSigner()}
-	a.http.Transport = source.NewIdleTimeoutTransport(c.Timeout)
+	transport := source.NewIdleTimeoutTransport(c.Timeout)
+	login.Trust(transport)
+	a.http.Transport = transport
 	a.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	switch {
 	case a.endpoint != "":
@@ -120,7 +122,7 @@ func (a *kinesisAPI) send(ctx context.Context, operation string, in kinesisReque
 	const maxResponse = 64 << 20 // 10 MiB of records, in base64
 	keys, err := a.login.Retrieve(ctx)
 	if err != nil {
-		return out, param.Errorf(param.Invalid, "%s: %w", a.name, err)
+		return out, param.Errorf(param.KindOf(err), "%s: %w", a.name, err)
 	}
 	if a.arn != "" {
 		in.StreamName, in.StreamARN = "", a.arn

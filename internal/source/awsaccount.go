@@ -27,15 +27,15 @@ type awsAccount struct {
 }
 
 // readAWSAccount reads the environment and the files that the tools of Amazon use. The
-// environment wins.
+// environment wins. With a Retryable error the account lacks only its keys.
 func readAWSAccount(getenv func(string) string, service string) (awsAccount, error) {
 	p, err := readProfile(getenv)
 	if err != nil {
 		return awsAccount{}, err
 	}
 	a := awsAccount{
-		region:   first(getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION"), p.config["region"]),
-		endpoint: first(getenv("AWS_ENDPOINT_URL_"+strings.ToUpper(service)), getenv("AWS_ENDPOINT_URL"), p.services[service+".endpoint_url"], p.config["endpoint_url"]),
+		region:   first(getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION"), p.setting("region")),
+		endpoint: first(getenv("AWS_ENDPOINT_URL_"+strings.ToUpper(service)), getenv("AWS_ENDPOINT_URL"), p.services[service+".endpoint_url"], p.setting("endpoint_url")),
 	}
 	switch payer := getenv("AWS_REQUEST_PAYER"); strings.ToLower(payer) {
 	case "", "requester":
@@ -85,9 +85,12 @@ func readProfile(getenv func(string) string) (*awsProfile, error) {
 	if p.config = sectionOf(config, "profile", p.name); p.config == nil && p.name == "default" {
 		p.config = config[p.name]
 	}
-	p.services = sectionOf(config, "services", p.config["services"])
+	p.services = sectionOf(config, "services", p.setting("services"))
 	return p, nil
 }
+
+// setting returns a value of the profile. The credentials file wins, as in the AWS CLI.
+func (p *awsProfile) setting(key string) string { return first(p.credentials[key], p.config[key]) }
 
 // configSection holds the settings of one section. Nested settings have dotted names.
 type configSection map[string]string
@@ -118,7 +121,8 @@ func readSections(name string) (map[string]configSection, error) {
 func parseSections(r io.Reader) (map[string]configSection, error) {
 	sections := map[string]configSection{}
 	var section configSection
-	var above string
+	var parent string // the last key, if it has no value
+	var parentIndent int
 	lines := bufio.NewScanner(r)
 	for lines.Scan() {
 		line := strings.TrimRight(lines.Text(), " \t\r")
@@ -131,16 +135,20 @@ func parseSections(r io.Reader) (map[string]configSection, error) {
 				section = configSection{}
 				sections[name] = section
 			}
+			parent = ""
 			continue
 		}
 		key, value, found := strings.Cut(text, "=")
 		if key = strings.ToLower(strings.TrimSpace(key)); !found || section == nil {
 			continue
 		}
-		if len(text) < len(line) {
-			key = above + "." + key
-		} else {
-			above = key
+		switch indent := len(line) - len(text); {
+		case parent != "" && indent > parentIndent:
+			key = parent + "." + key
+		case value == "":
+			parent, parentIndent = key, indent
+		default:
+			parent = ""
 		}
 		section[key] = strings.TrimSpace(value)
 	}

@@ -2,10 +2,15 @@ package source
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"os"
 	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
 	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
@@ -62,6 +67,13 @@ func chainError(err error) string {
 	return strings.Join(strings.Fields(text), " ")
 }
 
+// isOutage reports whether the chain has failed because a server was down, slow or throttling.
+func isOutage(err error) bool {
+	var untrusted *tls.CertificateVerificationError
+	return err != nil && !errors.As(err, &untrusted) &&
+		retry.IsErrorRetryables(retry.DefaultRetryables).IsErrorRetryable(err).Bool()
+}
+
 // use takes the credentials that the chain finds. Without any, requests are anonymous, unless the user has
 // named a profile.
 func (a *awsAccount) use(p *awsProfile, getenv func(string) string) error {
@@ -78,6 +90,9 @@ func (a *awsAccount) use(p *awsProfile, getenv func(string) string) error {
 		if c.CanExpire {
 			a.expires = c.Expires
 		}
+	case isOutage(err):
+		a.source, a.renewable = "an anonymous request", true
+		return param.Errorf(param.Retryable, "the service that issues AWS credentials is unavailable: %s", chainError(err))
 	case p.named && err != nil:
 		return param.Errorf(param.Invalid, "the profile %q of AWS_PROFILE gives no credentials: correct it, or log in with aws sso login (%s)", p.name, chainError(err))
 	case p.named:
@@ -93,20 +108,55 @@ func (a *awsAccount) use(p *awsProfile, getenv func(string) string) error {
 // AWSLogin is the region, the endpoint and the credentials of an AWS service, found as those of S3 are. It
 // is an aws.CredentialsProvider, and safe for concurrent use.
 type AWSLogin struct {
-	Region   string // empty if not given
-	Endpoint string // empty for Amazon
+	Region   string      // empty if not given
+	Endpoint string      // empty for Amazon
+	tls      *tls.Config // nil without a CA bundle
 	keys     *awsCredentials
 }
 
 // NewAWSLogin returns the login for a service, such as "kinesis". Errors are Invalid.
 func NewAWSLogin(getenv func(string) string, service string) (*AWSLogin, error) {
 	a, err := readAWSAccount(getenv, service)
-	return &AWSLogin{Region: a.region, Endpoint: a.endpoint, keys: newAWSCredentials(getenv, a)}, err
+	if err != nil && param.KindOf(err) != param.Retryable {
+		return nil, err
+	}
+	l := &AWSLogin{Region: a.region, Endpoint: a.endpoint, keys: newAWSCredentials(getenv, a)}
+	l.keys.mu.failure = err
+	l.tls, err = readCABundle(getenv)
+	return l, err
 }
 
-// Retrieve returns the current credentials. The error is Invalid if there are none.
+// Trust makes a transport that is not in use yet accept the certificates of the account's CA bundle.
+func (l *AWSLogin) Trust(t *IdleTimeoutTransport) { t.pool.TLSClientConfig = l.tls }
+
+// readCABundle returns a configuration that trusts the account's CA bundle besides the system's roots, or nil.
+func readCABundle(getenv func(string) string) (*tls.Config, error) {
+	p, err := readProfile(getenv)
+	if err != nil {
+		return nil, err
+	}
+	name := first(getenv("AWS_CA_BUNDLE"), p.setting("ca_bundle"))
+	if name == "" {
+		return nil, nil
+	}
+	roots, err := x509.SystemCertPool()
+	if err != nil {
+		roots = x509.NewCertPool()
+	}
+	text, err := os.ReadFile(name)
+	if err != nil || !roots.AppendCertsFromPEM(text) {
+		return nil, param.Errorf(param.Invalid, "%s is not a readable file of PEM certificates: correct AWS_CA_BUNDLE or ca_bundle", name)
+	}
+	return &tls.Config{RootCAs: roots}, nil
+}
+
+// Retrieve returns the current credentials. Without any, the error is Retryable during an outage, and else Invalid.
 func (l *AWSLogin) Retrieve(context.Context) (aws.Credentials, error) {
-	a := l.keys.current(l.keys.IsExpired())
+	l.keys.current(l.keys.IsExpired() || l.keys.failure() != nil)
+	if err := l.keys.failure(); err != nil {
+		return aws.Credentials{}, err
+	}
+	a := l.keys.current(false) // another call may have obtained them
 	if a.key == "" {
 		return aws.Credentials{}, param.Errorf(param.Invalid, "AWS does not accept %s: set AWS_PROFILE, or on EC2 AWS_EC2_METADATA_DISABLED=false", a.source)
 	}

@@ -118,7 +118,7 @@ func TestRetryAfterOfS3(t *testing.T) {
 		fail(w, 503, "SlowDown")
 	}))
 	defer s.Close()
-	store, err := newS3Store(env(t, nil, "AWS_ENDPOINT_URL", s.URL, "AWS_REGION", "r"), http.DefaultTransport)
+	store, err := newS3Store(env(t, nil, "AWS_ENDPOINT_URL", s.URL, "AWS_REGION", "r"), NewIdleTimeoutTransport(patient))
 	if err != nil {
 		t.Fatal(err)
 	}

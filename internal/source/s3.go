@@ -11,6 +11,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	"parley/internal/param"
 )
@@ -21,6 +22,9 @@ type s3Store struct {
 	host    string
 	login   *awsCredentials
 	payer   string // the value of x-amz-request-payer, or empty
+	writing minio.PutObjectOptions
+	// beganInOutage says that no credentials could be obtained at first.
+	beganInOutage bool
 	// elsewhere has the clients of buckets that are in another region than the one that
 	// they were first looked for in.
 	elsewhere struct {
@@ -31,18 +35,19 @@ type s3Store struct {
 }
 
 // newS3Store returns a client for the account that the environment describes.
-func newS3Store(getenv func(string) string, transport http.RoundTripper) (*s3Store, error) {
-	a, err := readAWSAccount(getenv, "s3")
+func newS3Store(getenv func(string) string, transport *IdleTimeoutTransport) (*s3Store, error) {
+	l, err := NewAWSLogin(getenv, "s3")
 	if err != nil {
 		return nil, err
 	}
+	l.Trust(transport)
+	a := l.keys.current(false)
 	host, secure, err := a.host()
 	if err != nil {
 		return nil, err
 	}
-	login := newAWSCredentials(getenv, a)
-	s := &s3Store{login: login, payer: a.payer, host: host, options: minio.Options{
-		Creds:      credentials.New(login),
+	s := &s3Store{login: l.keys, beganInOutage: l.keys.failure() != nil, payer: a.payer, host: host, options: minio.Options{
+		Creds:      credentials.New(l.keys),
 		Secure:     secure,
 		Transport:  &s3RetryTransport{transport},
 		Region:     a.region, // if empty, each bucket is asked for its own
@@ -51,7 +56,22 @@ func newS3Store(getenv func(string) string, transport http.RoundTripper) (*s3Sto
 	if s.client, err = minio.NewCore(host, &s.options); err != nil {
 		return nil, param.Errorf(param.Invalid, "the S3 endpoint %s is invalid: %w: correct AWS_ENDPOINT_URL", host, redact(err))
 	}
-	return s, nil
+	s.writing.ServerSideEncryption, err = encryptionOf(getenv)
+	return s, err
+}
+
+// encryptionOf returns the server-side encryption that uploads ask for, or nil for the bucket's default.
+func encryptionOf(getenv func(string) string) (encrypt.ServerSide, error) {
+	kind := getenv("AWS_SERVER_SIDE_ENCRYPTION")
+	switch key := getenv("AWS_SSE_KMS_KEY_ID"); {
+	case kind == "" && key == "":
+		return nil, nil
+	case kind == "AES256" && key == "":
+		return encrypt.NewSSE(), nil
+	case kind == "aws:kms" || kind == "":
+		return encrypt.NewSSEKMS(key, nil)
+	}
+	return nil, param.Errorf(param.Invalid, "AWS_SERVER_SIDE_ENCRYPTION is %q: set it to aws:kms, or to AES256 without AWS_SSE_KMS_KEY_ID", kind)
 }
 
 // host returns the host of the endpoint, and whether it speaks TLS.
@@ -88,6 +108,9 @@ func (s *s3Store) get(ctx context.Context, at location, tag string, from, to int
 const maxPage = 1000
 
 func (s *s3Store) pages(at location, prefix string, deep bool) listPager {
+	if strings.HasSuffix(at.bucket, "--x-s3") {
+		return s.directoryPages(at, prefix, deep)
+	}
 	last := ""
 	return func(ctx context.Context) (found []listEntry, more bool, err error) {
 		o := minio.ListObjectsOptions{Prefix: prefix, Recursive: deep, StartAfter: last}
@@ -105,6 +128,23 @@ func (s *s3Store) pages(at location, prefix string, deep bool) listPager {
 			}
 		}
 		return found, false, context.Cause(ctx) // which just ends the iterator
+	}
+}
+
+// directoryPages lists a directory bucket, which takes only prefixes that end with a slash. Its keys come in no
+// order, so a listing that fails starts over.
+func (s *s3Store) directoryPages(at location, prefix string, deep bool) listPager {
+	o := minio.ListObjectsOptions{Prefix: prefix[:strings.LastIndexByte(prefix, '/')+1], Recursive: deep}
+	return func(ctx context.Context) (found []listEntry, more bool, err error) {
+		for info := range s.of(at.bucket).ListObjectsIter(ctx, at.bucket, o) {
+			if info.Err != nil {
+				return nil, true, s.explain(at, info.Err)
+			}
+			if strings.HasPrefix(info.Key, prefix) && len(found) <= maxListed { // the caller rejects more
+				found = append(found, listEntry{key: info.Key, size: info.Size, tag: quoted(info.ETag), modified: info.LastModified})
+			}
+		}
+		return found, false, context.Cause(ctx)
 	}
 }
 
@@ -157,7 +197,7 @@ func (s *s3Store) explainStatus(at location, r minio.ErrorResponse) error {
 	case r.Region != "" && (r.StatusCode/100 == 3 || r.Code == minio.AuthorizationHeaderMalformed || r.Code == minio.InvalidRegion):
 		return s.moved(at, r.Region)
 	case r.StatusCode == http.StatusForbidden || r.StatusCode == http.StatusUnauthorized:
-		return s.denied(at, r)
+		return s.explainDenied(at, r)
 	}
 	return param.Errorf(param.Invalid, "%s: the server rejected the request (%d %s): %.200q", at.name, r.StatusCode, r.Code, r.Message)
 }

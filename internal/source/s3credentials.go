@@ -27,6 +27,7 @@ type awsCredentials struct {
 		sync.Mutex
 		account awsAccount
 		read    time.Time
+		failure error // why there have been no keys yet, if there should be
 	}
 }
 
@@ -44,6 +45,12 @@ func (l *awsCredentials) source() (name string, renewable bool) {
 	return l.mu.account.source, l.mu.account.renewable
 }
 
+func (l *awsCredentials) failure() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.mu.failure
+}
+
 // IsExpired reports whether the keys are to be read again.
 func (l *awsCredentials) IsExpired() bool {
 	l.mu.Lock()
@@ -57,13 +64,14 @@ func (l *awsCredentials) IsExpired() bool {
 // none: the file may be half written.
 func (l *awsCredentials) current(reload bool) awsAccount {
 	var a awsAccount
+	var err error
 	if reload {
-		a, _ = readAWSAccount(l.getenv, "s3") // the keys are those of all services
+		a, err = readAWSAccount(l.getenv, "s3") // the keys are those of all services
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if a.key != "" {
-		l.mu.account = a
+	if a.key != "" || reload && l.mu.failure != nil {
+		l.mu.account, l.mu.failure = a, err
 	}
 	if reload {
 		l.mu.read = time.Now()
@@ -96,6 +104,20 @@ func (s *s3Store) explainExpired(at location, r minio.ErrorResponse) error {
 		return &transientError{now: true, err: s.denied(at, r)}
 	case r.Code == expiredToken:
 		return param.Errorf(param.Invalid, "%s: the session of %s has expired (%d %s): log in and restart this process, or use a profile, which is reloaded", at.name, source, r.StatusCode, r.Code)
+	}
+	return s.denied(at, r)
+}
+
+// explainDenied waits for credentials if the request was anonymous because of an outage. Public data needs none.
+func (s *s3Store) explainDenied(at location, r minio.ErrorResponse) error {
+	switch err := s.login.failure(); {
+	case param.KindOf(err) == param.Retryable:
+		s.options.Creds.Expire()
+		return &transientError{busy: true, err: err}
+	case err != nil:
+		return err
+	case s.beganInOutage: // the keys may have come while the request was under way
+		return &transientError{now: true, err: s.denied(at, r)}
 	}
 	return s.denied(at, r)
 }

@@ -25,16 +25,16 @@ func init() { // the functions in it refer to it
 	buckets = map[string]*schemeInfo{
 		"s3": {"bucket", "bucket", "key", "S3 credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or from AWS_PROFILE", s3utils.CheckValidBucketName,
 			func(r *Remote) (listableStore, error) {
-				return asBucket(newS3Store(r.options.Getenv, r.watched(maxResponseBytes)))
+				return asBucket(newS3Store(r.options.Getenv, r.s3))
 			}},
 		"gs": {"bucket", "bucket", "key", "Google credentials come from GOOGLE_APPLICATION_CREDENTIALS or from gcloud", named(googleName),
 			func(r *Remote) (listableStore, error) {
-				return asBucket(newGoogleStore(r.options.Getenv, r.watched(0)))
+				return asBucket(newGoogleStore(r.options.Getenv, r.watched()))
 			}},
 		"az": {"container", "container", "path", "the account comes from AZURE_STORAGE_ACCOUNT, with AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN", named(azureName),
-			func(r *Remote) (listableStore, error) { return asBucket(newAzureStore(r.options.Getenv, r.watched(0))) }},
+			func(r *Remote) (listableStore, error) { return asBucket(newAzureStore(r.options.Getenv, r.watched())) }},
 		"webhdfs": {"namenode", "namenode:9870", "path", hdfsLogin, isHost,
-			func(r *Remote) (listableStore, error) { return newWebHDFS(r.options.Getenv, r.watched(0)), nil }},
+			func(r *Remote) (listableStore, error) { return newWebHDFS(r.options.Getenv, r.watched()), nil }},
 		"hdfs": {"namenode", "namenode:8020", "path", hdfsLogin, isHost,
 			func(r *Remote) (listableStore, error) {
 				return asBucket(newNativeHDFS(r.options.Getenv, r.options.Timeout))
@@ -42,10 +42,9 @@ func init() { // the functions in it refer to it
 	}
 }
 
-// watched returns the transport of a store, which bounds responses that are no data if the
-// limit is not 0.
-func (r *Remote) watched(limit int64) *stallTransport {
-	return &stallTransport{next: r.transport, patience: r.options.Timeout, limit: limit}
+// watched returns the transport of a store.
+func (r *Remote) watched() *stallTransport {
+	return &stallTransport{next: r.transport, patience: r.options.Timeout}
 }
 
 // asBucket makes sure that a store that could not be made is nil.

@@ -110,6 +110,7 @@ func (o Options) withDefaults() Options {
 type Remote struct {
 	options   Options
 	transport *http.Transport
+	s3        *IdleTimeoutTransport // apart, since only S3 trusts AWS_CA_BUNDLE
 	web       *webStore
 	readAhead readAheadCache
 	buckets   map[string]func() (listableStore, error) // by scheme; made when the first URL comes
@@ -118,7 +119,9 @@ type Remote struct {
 // New returns a Remote. It makes no request and reads no environment yet.
 func New(o Options) *Remote {
 	r := &Remote{options: o.withDefaults(), transport: newTransport(), buckets: map[string]func() (listableStore, error){}}
-	r.web = newWebStore(&stallTransport{next: r.transport, patience: r.options.Timeout})
+	r.web = newWebStore(r.watched())
+	r.s3 = NewIdleTimeoutTransport(r.options.Timeout)
+	r.s3.limit = maxResponseBytes
 	for scheme, kind := range buckets {
 		r.buckets[scheme] = sync.OnceValues(func() (listableStore, error) { return kind.make(r) })
 	}
@@ -126,7 +129,10 @@ func New(o Options) *Remote {
 }
 
 // Close ends idle connections. It does not wait for open files.
-func (r *Remote) Close() { r.transport.CloseIdleConnections() }
+func (r *Remote) Close() {
+	r.transport.CloseIdleConnections()
+	r.s3.CloseIdleConnections()
+}
 
 // store reads byte ranges from one kind of server.
 type store interface {

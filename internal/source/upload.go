@@ -109,7 +109,7 @@ func (u *Upload) send() error {
 	}
 	if u.id == "" {
 		if err := u.retry(func() (err error) {
-			u.id, err = u.store.of(u.at.bucket).NewMultipartUpload(u.ctx, u.at.bucket, u.at.key, minio.PutObjectOptions{})
+			u.id, err = u.store.of(u.at.bucket).NewMultipartUpload(u.ctx, u.at.bucket, u.at.key, u.store.writing)
 			return err
 		}); err != nil {
 			return err
@@ -172,7 +172,7 @@ func (u *Upload) Commit() error {
 func (u *Upload) whole() error {
 	sum := sum(u.part)
 	return u.retry(func() error {
-		_, err := u.store.of(u.at.bucket).PutObject(u.ctx, u.at.bucket, u.at.key, bytes.NewReader(u.part), int64(len(u.part)), sum, "", minio.PutObjectOptions{})
+		_, err := u.store.of(u.at.bucket).PutObject(u.ctx, u.at.bucket, u.at.key, bytes.NewReader(u.part), int64(len(u.part)), sum, "", u.store.writing)
 		return err
 	})
 }
