@@ -9,26 +9,31 @@ import (
 	"parley/internal/feature"
 )
 
-func source(column string) term { return term{text: "input." + identifier(column)} }
+func (q *query) source(column string) term {
+	if i := slices.Index(q.fields, column); i >= 0 {
+		return sqlf("input._parley_field%d", i)
+	}
+	return term{text: "input." + identifier(column)}
+}
 
 // isText reports whether a column of the table has a text type.
 func (q *query) isText(column string) term {
-	return q.let(sqlf(q.typeName+" IN (%s)", source(column), q.textTypes))
+	return q.let(sqlf(q.typeName+" IN (%s)", q.source(column), q.textTypes))
 }
 
 // isBoolean reports whether a column of the table has booleans.
 func (q *query) isBoolean(column string) term {
-	return q.let(sqlf("lower("+q.typeName+") = 'boolean'", source(column)))
+	return q.let(sqlf("lower("+q.typeName+") = 'boolean'", q.source(column)))
 }
 
 // isZoned reports whether a column of the table has timestamps with a time zone.
 func (q *query) isZoned(column string) term {
-	return q.let(sqlf(q.typeName+" = %s", source(column), q.zonedType))
+	return q.let(sqlf(q.typeName+" = %s", q.source(column), q.zonedType))
 }
 
 // text returns a column as text, NULL where it is missing or data.missing says so.
 func (q *query) text(column string) term {
-	text := q.let(sqlf("CAST(%s AS TEXT)", source(column)))
+	text := q.let(sqlf("CAST(%s AS TEXT)", q.source(column)))
 	if len(q.rules.Markers) == 0 {
 		return text
 	}
@@ -67,7 +72,8 @@ func (q *query) readNumber(column string, text term) term {
 	if r == feature.PointNumber {
 		formatted = sqlf("COALESCE(%s, %s)", formatted, plain)
 	}
-	return q.let(sqlf("CASE WHEN %s THEN %s ELSE %s END", q.isText(column), formatted, plain))
+	// Other types than text may be formatted too, such as PostgreSQL's money.
+	return q.let(sqlf("COALESCE(CASE WHEN NOT %s THEN %s END, %s)", q.isText(column), plain, formatted))
 }
 
 // parseNumber parses plain decimal digits. It is NULL for other text.

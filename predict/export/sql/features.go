@@ -154,7 +154,10 @@ func (q *query) name(column string, known []string) term {
 	if slices.ContainsFunc(known, isTypedTime) {
 		inUTC := sqlf("CASE WHEN %s THEN CAST(timezone('UTC', CAST(%s AS TIMESTAMPTZ)) AS TEXT) ELSE %[2]s END", q.isZoned(column), text)
 		written := q.replace(q.replace(inUTC, `^([0-9]{4}-[0-9-]{5})$`, `\1 00:00:00`), `^([0-9]{4}-[0-9-]{5}) ([0-9:.]+)$`, `\1T\2Z`)
-		text = q.let(sqlf("CASE WHEN %s THEN %s ELSE %s END", q.isText(column), text, written))
+		if !slices.Contains(q.fields, column) { // a nested time has become text
+			written = sqlf("CASE WHEN %s THEN %s ELSE %s END", q.isText(column), text, written)
+		}
+		text = q.let(written)
 	}
 	if q.rules.Version > 3 && slices.ContainsFunc(known, func(s string) bool { return utf8.RuneCountInString(s) != len(s) }) {
 		text = q.let(sqlf(q.normalize, text))

@@ -66,6 +66,7 @@ func number(x float64) term {
 type query struct {
 	*dialect
 	rules   feature.CellRules
+	fields  []string        // of DuckDB, the inputs that may be nested: see withFields
 	stages  [][]string      // items of select lists
 	names   []string        // of all intermediate columns
 	known   map[string]term // their names by their expressions
@@ -114,6 +115,9 @@ func (q *query) statement(table string, outputs []output) string {
 
 // nested makes each stage a subquery. These are projections, so DuckDB keeps the order of the rows.
 func (q *query) nested(table, outputs string) string {
+	if len(q.fields) > 0 {
+		table = q.withFields(table)
+	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "SELECT * EXCLUDE (%s),\n  %s\n", strings.Join(q.names, ", "), outputs)
 	for _, items := range slices.Backward(q.stages) {
@@ -153,7 +157,14 @@ func (q *query) joins() string {
 	for _, stage := range q.stages {
 		for items := range slices.Chunk(stage, mostColumns) {
 			n++
-			fmt.Fprintf(&b, "CROSS JOIN LATERAL (SELECT\n    %s\n  OFFSET 0) AS _parley_step%d\n", strings.Join(items, ",\n    "), n)
+			step := strings.Join(items, ",\n    ")
+			// PostgreSQL may memoize a step, by a key with a column for each reference to an earlier one, and then fails
+			// if these are too many. It does not if one of them is JSON, which it cannot hash.
+			if strings.Count(step, "_parley")+strings.Count(step, "input.") > mostColumns {
+				fmt.Fprintf(&b, "CROSS JOIN (SELECT CAST('0' AS JSON) AS _parley_json OFFSET 0) AS _parley_uncached%d\n", n)
+				step += fmt.Sprintf("\n  WHERE _parley_uncached%d._parley_json IS NOT NULL", n)
+			}
+			fmt.Fprintf(&b, "CROSS JOIN LATERAL (SELECT\n    %s\n  OFFSET 0) AS _parley_step%d\n", step, n)
 		}
 	}
 	return b.String()

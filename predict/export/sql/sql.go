@@ -49,6 +49,9 @@ func Write(w io.Writer, m *artifact.Model, o Options) error {
 		return err
 	}
 	q := &query{dialect: d, rules: t.CellRules(), known: map[string]term{}}
+	if !d.postgres {
+		q.fields = nestedFields(m, t.Inputs())
+	}
 	b, err := basisOf(m)
 	if err != nil {
 		return err
