@@ -39,7 +39,8 @@ func TestTrainerOutOfMemory(t *testing.T) {
 	for want, overrides := range map[string][]string{
 		"it needs 46 MB more for the 1920016 parameters of a batch, and the node uses 1 MB of 12 MB": {fm, "optimizer=adagrad", "run.batch=4000", "run.epochs=1"},
 		"that a full-batch method has on each trainer, and the node uses 1 MB of 12 MB":              {"model={kind: fm, loss: logistic, rank: 15}", "optimizer=stagewise", "run={}"},
-		"it needs 15 MB more for the model that it evaluates":                                        {fm, "optimizer=sgd", "run.batch=500", "run.epochs=1"},
+		"for its copies and sums of the":                      {"model={kind: nmf, topics: 8}", "optimizer=null", "run={}"},
+		"it needs 15 MB more for the model that it evaluates": {fm, "optimizer=sgd", "run.batch=500", "run.epochs=1"},
 	} {
 		o, _ := c.follow(jobOf(t, wide, append(overrides, "run.workers=1")...), nil)
 		if fault := rpc.FromFault(o.GetFault()); param.KindOf(fault) != param.Full || !strings.Contains(fault.Error(), want) {

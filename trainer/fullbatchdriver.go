@@ -146,7 +146,7 @@ func (t *fullBatchDriver) pull(ctx context.Context) bool {
 			return t.host.ranges.None()
 		}
 		keys := t.method().Keys(round)
-		if t.host.admitFullBatch(int64(keys.keys())) != nil {
+		if t.admitRound(keys.keys()) != nil {
 			return t.host.ranges.None()
 		}
 		return keys

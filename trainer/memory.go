@@ -2,6 +2,7 @@ package trainer
 
 import (
 	"fmt"
+	"runtime"
 	"sync"
 )
 
@@ -12,6 +13,12 @@ type MemoryGuard interface {
 	// Require returns an error unless so many more bytes are free, and has then failed the job. purpose
 	// and advice are for the message.
 	Require(bytes int64, purpose, advice string) error
+}
+
+// MemoryEstimator is a FullBatch whose memory does not follow from its Keys.
+type MemoryEstimator interface {
+	// RoundBytes returns the memory for a round of some workers, of which so many compute at a time.
+	RoundBytes(workers, concurrent int) int64
 }
 
 // memoryBudget asks a host's MemoryGuard before the large allocations of its rounds. Their buffers are reused,
@@ -88,5 +95,18 @@ func (h *Host) admitBatch(keys int) error {
 func (h *Host) admitFullBatch(keys int64) error {
 	_, err := h.memory.requireRound(keys*(4+2*4*int64(h.config.Pulled)+8+4), keys, "the %d parameters that a full-batch method has on each trainer",
 		"use a mini-batch optimizer such as adagrad where the model has one")
+	return err
+}
+
+// admitRound checks the memory for a round that pulls so many parameters by key.
+func (t *fullBatchDriver) admitRound(keys int) error {
+	method, ok := t.method().(MemoryEstimator)
+	if !ok {
+		return t.host.admitFullBatch(int64(keys))
+	}
+	present, _ := t.group.Present()
+	bytes := method.RoundBytes(len(present), min(len(present), runtime.GOMAXPROCS(0)))
+	_, err := t.host.memory.requireRound(bytes, int64(t.host.config.Plan.Keys), "its copies and sums of the %d parameters",
+		"lower run.workers, or make the model smaller (fewer topics or terms)")
 	return err
 }

@@ -2,6 +2,8 @@ package hals
 
 import (
 	"math"
+	"math/bits"
+	"slices"
 
 	"parley/internal/batch"
 	"parley/internal/linalg"
@@ -32,8 +34,15 @@ func (w *workers) Keys(round param.Round) *trainer.ColumnPartition {
 	return w.none
 }
 
+// RoundBytes implements trainer.MemoryEstimator. H is there in replies, by range and whole. Each worker that
+// computes has a table and its parts, and a partial sum waits on each level of the tree.
+func (w *workers) RoundBytes(workers, concurrent int) int64 {
+	sums := min(workers, concurrent+bits.Len(uint(workers-1)))
+	return 4 * int64(w.plan.Keys) * int64(3+concurrent+sums)
+}
+
 func (w *workers) Read(front *trainer.Worker) (ended bool, err error) {
-	w.h = w.h[:0]
+	w.h = slices.Grow(w.h[:0], int(w.plan.Keys)+topicmath.Padded(1))
 	for id, span := range w.plan.Ranges {
 		tail := front.Tail(param.RangeID(id))
 		if len(tail) != span.Len()+memoryWords {

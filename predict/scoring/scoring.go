@@ -121,8 +121,8 @@ func newScorer(d *offline.Dataset, model *predict.Scorer, o Options) (s *scorer,
 	return s, s.checkNames()
 }
 
-// chunkBytes is about the most that a chunk holds.
-const chunkBytes = 16 << 20
+// chunkBytes is about the most that a chunk holds. batchBytes bounds the rows that are encoded at once, in several copies.
+const chunkBytes, batchBytes = 16 << 20, 4 << 20
 
 // chunkRows returns the size of chunks, which are the row groups of Parquet, for rows of average width. Small
 // datasets have several for the sake of parallelism.
@@ -148,12 +148,15 @@ func (s *scorer) units(most int64) (units []offline.Unit) {
 	if len(s.kept) == 0 {
 		return s.data.Units(most)
 	}
-	const limit = chunkBytes * 3 / 2 // which only rows far wider than the average reach
 	m := s.data.Data().Manifest()
 	var u offline.Unit
 	var bytes int64
 	for _, split := range m.Splits {
 		width := 1 + m.Files[split.File].Bytes/max(1, int64(split.Parts)*split.Rows)
+		limit := int64(chunkBytes * 3 / 2) // which only rows far wider than the average reach
+		if width*offline.BatchRows > batchBytes {
+			limit = batchBytes
+		}
 		for left := split.Rows; left > 0; {
 			if u.Rows == most || bytes >= limit {
 				units = append(units, u)
