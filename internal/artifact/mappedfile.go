@@ -3,20 +3,23 @@ package artifact
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"slices"
 	"sync"
+	"syscall"
 
 	"parley/internal/param"
 )
 
-// mappedFile is a safetensors file that is mapped into memory. It may be renamed or deleted meanwhile.
+// mappedFile is a safetensors file that is mapped into memory. It may be renamed or deleted meanwhile, but not on NFS.
 // Its memory is read only within catchFaults, and check says afterwards whether that was the model's content.
 type mappedFile struct {
 	*TensorFile
@@ -40,6 +43,9 @@ func (m *Model) mapFile(name string) (*mappedFile, error) {
 	if err != nil {
 		return nil, err
 	}
+	if isOnNFS(path) && m.isOfStream() { // which will delete the file, perhaps from another machine
+		t.useLocalCopy()
+	}
 	f := &mappedFile{TensorFile: t, sha256: m.Files[name]}
 	f.mu.modified = t.info.ModTime().UnixNano()
 	if f.memory, err = mapMemory(t.file, t.info.Size()); err != nil {
@@ -48,6 +54,28 @@ func (m *Model) mapFile(name string) (*mappedFile, error) {
 	}
 	f.cleanup = runtime.AddCleanup(f, unmapMemory, f.memory)
 	return f, nil
+}
+
+func (m *Model) isOfStream() bool {
+	var j struct{ Run struct{ Until string } }
+	return json.Unmarshal(m.Job, &j) == nil && j.Run.Until != ""
+}
+
+// useLocalCopy switches to a temporary copy without a name. If there is no room for one, the original stays in use.
+func (f *TensorFile) useLocalCopy() {
+	local, err := os.CreateTemp("", "parley-model-*")
+	if err != nil {
+		return
+	}
+	os.Remove(local.Name())
+	_, copyErr := io.CopyN(local, io.NewSectionReader(f.file, 0, f.info.Size()), f.info.Size())
+	info, err := local.Stat()
+	if copyErr != nil || err != nil {
+		local.Close()
+		return
+	}
+	f.file.Close() // read only
+	f.file, f.info = local, info
 }
 
 func (f *mappedFile) close() error {
@@ -74,6 +102,10 @@ func (f *mappedFile) bytes(name string) []byte {
 // hashed again and passes, but what was read before may be of a moment in which it was being rewritten.
 func (f *mappedFile) check() (rewritten bool, err error) {
 	info, err := f.file.Stat()
+	if errors.Is(err, syscall.ESTALE) {
+		return true, param.Errorf(param.Corrupt, "%s was deleted on the NFS server while the model was in use: "+
+			"load the model again, or use a copy on a local disk", f.path)
+	}
 	if err != nil {
 		return false, err
 	}

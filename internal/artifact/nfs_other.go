@@ -1,0 +1,5 @@
+//go:build !linux
+
+package artifact
+
+var isOnNFS = func(string) bool { return false }
