@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"parley/internal/artifact"
@@ -30,7 +31,8 @@ func newMLflowClient(address string) (*mlflow.Client, error) {
 		return os.Getenv(name)
 	}
 	c, err := mlflow.New(mlflow.Config{URL: address, Experiment: os.Getenv("MLFLOW_EXPERIMENT_NAME"), ExperimentID: os.Getenv("MLFLOW_EXPERIMENT_ID"),
-		Token: take("MLFLOW_TRACKING_TOKEN"), Username: take("MLFLOW_TRACKING_USERNAME"), Password: take("MLFLOW_TRACKING_PASSWORD")})
+		Workspace: strings.TrimSpace(os.Getenv("MLFLOW_WORKSPACE")),
+		Token:     take("MLFLOW_TRACKING_TOKEN"), Username: take("MLFLOW_TRACKING_USERNAME"), Password: take("MLFLOW_TRACKING_PASSWORD")})
 	if err != nil {
 		return nil, exit(exitUsage, fmt.Errorf("--mlflow: %w", err))
 	}

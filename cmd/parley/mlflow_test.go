@@ -20,7 +20,7 @@ func acceptAll(t *testing.T) (url string, take func() string) {
 		body, _ := io.ReadAll(q.Body)
 		mu.Lock()
 		defer mu.Unlock()
-		requests.WriteString(q.RequestURI + " " + q.Header.Get("Authorization") + " " + string(body) + "\n")
+		requests.WriteString(q.RequestURI + " " + q.Header.Get("Authorization") + " " + q.Header.Get("X-MLflow-Workspace") + " " + string(body) + "\n")
 		io.WriteString(w, `{"experiment": {"experiment_id": "1"}, "run": {"info": {"run_id": "r", "status": "RUNNING"}}}`)
 	}))
 	t.Cleanup(server.Close)
@@ -38,11 +38,11 @@ func TestMLflow(t *testing.T) {
 	p := newPlace(t)
 	url, take := acceptAll(t)
 	agent := parley(t, "agent", "--bind", "127.0.0.1:0", "--data-dir", t.TempDir(), "--mlflow", url)
-	agent.Env = append(agent.Env, "MLFLOW_EXPERIMENT_NAME=shop", "MLFLOW_TRACKING_TOKEN=sesame")
+	agent.Env = append(agent.Env, "MLFLOW_EXPERIMENT_NAME=shop", "MLFLOW_TRACKING_TOKEN=sesame", "MLFLOW_WORKSPACE=team")
 	p.ok("train", "job.yaml", "--cluster", startAgentCommand(t, agent).Bind)
 	var live string
 	p.await("the end of the run", func() bool { live += take(); return strings.Contains(live, `"status":"FINISHED"`) })
-	if !strings.Contains(live, "experiment_name=shop Bearer sesame") {
+	if !strings.Contains(live, "experiment_name=shop Bearer sesame team") {
 		t.Errorf("the environment is ignored:\n%s", live)
 	}
 

@@ -57,11 +57,7 @@ func TestScoringPinsTheVersionOfAStream(t *testing.T) {
 	want := p.ok("predict", "live", "data/new.csv")
 	node := startNode(t, "--roles", "coordinator")
 	waiting := p.start("predict", "live", "data/new.csv", "--out", "p.txt", "--cluster", node.Bind)
-	for range 1000 {
-		if strings.Contains(p.ok("jobs", "--cluster", node.Bind), "predict-") {
-			break
-		}
-	}
+	p.await("the job", func() bool { return strings.Contains(p.ok("jobs", "--cluster", node.Bind), "predict-") })
 	publish("2")
 	startNode(t, "--roles", "trainer", "--join", node.Bind)
 	if o := p.end(waiting); o.code != exitDone || p.read("p.txt") != want {

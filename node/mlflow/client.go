@@ -30,6 +30,7 @@ type Config struct {
 	Experiment string // its name; it is created if need be. Empty means DefaultExperiment
 	// ExperimentID names an existing experiment, if Experiment is empty.
 	ExperimentID string
+	Workspace    string // empty for the server's default
 	// Username and Password take precedence over the bearer Token, as in MLflow's own client.
 	Username, Password, Token string
 	Transport                 http.RoundTripper // nil is http.DefaultTransport
@@ -120,6 +121,9 @@ func (c *Client) call(ctx context.Context, verb, method, query string, body []by
 	}
 	if body != nil {
 		q.Header.Set("Content-Type", "application/json")
+	}
+	if c.config.Workspace != "" {
+		q.Header.Set("X-MLflow-Workspace", c.config.Workspace)
 	}
 	if c.config.Username != "" {
 		q.SetBasicAuth(c.config.Username, c.config.Password)

@@ -15,10 +15,9 @@ import (
 	"github.com/klauspost/compress/gzip"
 )
 
-// Reader reads the concatenated members of a gzip file. Zeros may follow each: tapes and some writers
-// fill up their last block. The error for a truncated file is io.ErrUnexpectedEOF.
+// Reader reads the concatenated members of a gzip file. Zeros and line breaks may follow each: tapes fill up
+// their last block, and scripts append a newline. The error for a truncated file is io.ErrUnexpectedEOF.
 type Reader struct {
-	header   gzip.Reader // only parses headers
 	inflater inflater
 	crc      uint32 // of the member so far
 	size     uint32
@@ -36,7 +35,7 @@ func NewReader(r io.Reader) (*Reader, error) {
 func (z *Reader) beginMember() error {
 	z.crc, z.size = 0, 0
 	z.inflater.reset()
-	return z.header.Reset(z.inflater.in)
+	return skipHeader(z.inflater.in)
 }
 
 // Read implements io.Reader.
@@ -73,7 +72,7 @@ func (z *Reader) endMember() error {
 		if err != nil {
 			return err
 		}
-		if c != 0 {
+		if c != 0 && c != '\n' && c != '\r' {
 			_ = in.UnreadByte() // it follows a read
 			return z.beginMember()
 		}

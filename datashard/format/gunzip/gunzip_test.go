@@ -78,6 +78,17 @@ func TestTruncated(t *testing.T) {
 	}
 }
 
+func TestLongCommentAndFinalNewline(t *testing.T) {
+	plain := compress(6, []byte("rows"))
+	long := slices.Concat(plain[:15], bytes.Repeat([]byte("c"), 9000), []byte{0}, plain[15:])
+	long[3] |= 16
+	for _, file := range [][]byte{long, append(plain, "\r\n"...)} {
+		if got, err := readAll(bytes.NewReader(file)); err != nil || string(got) != "rows" {
+			t.Errorf("%q, %v", got, err)
+		}
+	}
+}
+
 func TestReadError(t *testing.T) {
 	file, failure := compress(6, sample(rand.New(rand.NewPCG(3, 2)), 5000)), errors.New("failure")
 	if _, err := readAll(io.MultiReader(bytes.NewReader(file[:len(file)/2]), iotest.ErrReader(failure))); err != failure {
@@ -93,6 +104,9 @@ func agrees(t *testing.T, file []byte) {
 	var want []byte
 	in := bufio.NewReader(bytes.NewReader(file))
 	z, wantErr := gzip.NewReader(in)
+	if wantErr == gzip.ErrHeader && len(file)-in.Buffered() > 512 { // it limits names
+		return
+	}
 	if wantErr == nil {
 		z.Multistream(false)
 		want, wantErr = io.ReadAll(z)
