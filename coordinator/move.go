@@ -13,7 +13,7 @@ import (
 // finds every range where it looks for it.
 func (m *Machine) moveRanges() {
 	committing := m.checkpoints.running != nil && m.checkpoints.running.committing
-	if m.ranges.moving != nil || m.ranges.anyPromoting() || m.workers.any(fencing) || committing || m.stream != nil && m.stream.publish.stage == staging || !m.ranges.ready() || m.now.Before(m.ranges.pausedUntil) {
+	if m.ranges.moving != nil || m.ranges.anyPromoting() || m.workers.any(fencing) || committing || m.stream != nil && m.stream.publish.holdsRanges() || !m.ranges.ready() || m.now.Before(m.ranges.pausedUntil) {
 		return
 	}
 	if pool := m.serverPool(); len(pool) > 0 && m.ranges.balance(pool) {

@@ -70,6 +70,9 @@ func (p *publisher) newest() artifact.StreamVersion {
 
 func (p *publisher) holdsTraining() bool { return p.stage != notPublishing && p.stage != installing }
 
+// holdsRanges reports whether ranges must not move, because a node reads them or will when the job saves its model.
+func (p *publisher) holdsRanges() bool { return p.stage == staging || p.stage == installing && p.final }
+
 // abandon gives up the publication in progress. It is still due.
 func (p *publisher) abandon() {
 	if p.stage != notPublishing {

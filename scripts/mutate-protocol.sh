@@ -84,6 +84,7 @@ simulated ./sim TestSameBitsTogether "the check that no contribution of a team i
 sim_streams "the search in a stream's recovered log" coordinator/streamsource.go 'return s.Log[first:]' 'if len(s.Log) > 0 { first = min(len(s.Log), int(s.at.Segment-s.Log[0].Number)) }; return s.Log[first:]'
 sim_streams "a stream's wait for restarted nodes" coordinator/scan.go 'restarted := m.incarnation > 0' 'restarted := false'
 sim_streams "the begun segment of a stream's checkpoint" coordinator/streamprogress.go 's.at = mark.Progress' 's.at = mark.Progress; s.at.Shards = 0'
+simulated ./sim TestStreamEndsWhileServersJoin "the pause of moves before a stream is saved" coordinator/publish.go ' || p.stage == installing && p.final' ''
 sim_streams "a stream's retries of its storage" coordinator/streamretry.go 'return m.now.Sub(r.first) < m.limits.Trainer' 'return false'
 simulated ./sim TestScoring "the reassignment of lost units, which streams and scoring share" coordinator/join.go 'units := m.units.lose(node)' 'units := 0'
 

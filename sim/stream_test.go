@@ -100,3 +100,13 @@ func TestScoring(t *testing.T) {
 		t.Errorf("some fault never happened: %+v", total)
 	}
 }
+
+// TestStreamEndsWhileServersJoin: no range moves between the last publication and the saving of the model.
+func TestStreamEndsWhileServersJoin(t *testing.T) {
+	t.Parallel()
+	j, m := small(t, "data.hash=4", "run={until: now, batch: 256, workers: 1, ranges: 8}")
+	eventqueue.Each(t, 200, func(a *eventqueue.Queue) error {
+		_, _, err := Run(a, Config{Job: j, Manifest: m, Servers: 1, Trainers: 1, ServerJoins: 7, Delay: 60 * time.Millisecond, Span: 8 * time.Second})
+		return err
+	})
+}

@@ -30,7 +30,7 @@ func (k *kafka) newClient() error {
 	if err != nil {
 		return err
 	}
-	d.optional.Store(!k.hasTLSOption() && mechanisms == nil)
+	d.optional.Store(!k.hasTLSOption())
 	options := []kgo.Opt{kgo.SeedBrokers(k.brokers...), kgo.ClientID("parley"), kgo.Dialer(d.dial),
 		kgo.RequestTimeoutOverhead(d.timeout), kgo.RequestRetries(0), kgo.DisableClientMetrics()}
 	k.login = &saslChoice{all: mechanisms}

@@ -88,12 +88,13 @@ func TestKafkaCAFileImpliesTLS(t *testing.T) {
 	ca := filepath.Join(t.TempDir(), "ca.pem")
 	must(0, os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw}), 0o600))(t)
 	t.Setenv("KAFKA_CA_FILE", ca)
-	start := func(option kfake.Opt) string {
-		return newFakeBroker(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "rows"), option).ListenAddrs()[0] + "/rows"
+	start := func(options ...kfake.Opt) string {
+		return newFakeBroker(t, append(options, kfake.NumBrokers(1), kfake.SeedTopics(1, "rows"))...).ListenAddrs()[0] + "/rows"
 	}
 	secure := start(kfake.TLS(web.TLS))
 	plain := start(kfake.ListenFn(new(strictListener).listen))
-	for url, connects := range map[string]bool{secure: true, plain: true, plain + "?tls=true": false, "ann:pw@" + plain: false} {
+	login := "ann:pw@" + start(kfake.ListenFn(new(strictListener).listen), kfake.EnableSASL(), kfake.Superuser("SCRAM-SHA-512", "ann", "pw"))
+	for url, connects := range map[string]bool{secure: true, plain: true, plain + "?tls=true": false, login: true, login + "?tls=true": false} {
 		k := open(t, Config{Path: "kafka://" + url, Format: "vw", Timeout: time.Minute}).(*kafka)
 		_, err := k.metadata(t.Context())
 		if !connects {
