@@ -42,7 +42,7 @@ func TestLongRound(t *testing.T) {
 	length, err := time.ParseDuration(os.Getenv("PARLEY_LONG_ROUND"))
 	full := err == nil
 	if !full {
-		length = 1200 * time.Millisecond // a checkpoint is due
+		length = 300 * time.Millisecond
 	}
 	for _, test := range []struct{ name, function, replicas string }{
 		{"server", "hookedRule.Combine", "1"},
@@ -59,8 +59,9 @@ func TestLongRound(t *testing.T) {
 			want := c.follow(c.submit(func() {}, minibatch()...))
 			id, release := c.submitHeld(test.function, minibatch("run.checkpoint.every=1s", "run.replicas="+test.replicas))
 			var draining sync.WaitGroup
-			for i := range 4 {
-				time.Sleep(length / 4)
+			time.Sleep(1200 * time.Millisecond) // a checkpoint is ordered first, since none begins during a move
+			for i := range 3 {
+				time.Sleep(length / 3)
 				c.undisturbed(c.follow(c.submit(func() {}, minibatch()...)), want)
 				_, err := c.client.Status(c.ctx, id)
 				c.check(err)
