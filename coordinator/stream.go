@@ -57,6 +57,12 @@ type StreamState struct {
 	Examples  int         `json:",omitempty"`
 }
 
+// markSaved notes that a checkpoint has the start and the head.
+func (s *StreamState) markSaved() {
+	s.Saved = true
+	s.Origin = streamjob.Origin{End: s.End}
+}
+
 // logEntry is a segment with the hash of all before it, which proves what it follows.
 type logEntry struct {
 	streamjob.Entry

@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 	"time"
 
@@ -36,7 +35,7 @@ func (m *Machine) applyHistory(h streamHistory) {
 	m.stream.history = h
 	if h.Init.Version > 0 {
 		j := *m.job
-		j.Model.Init = fmt.Sprintf("%s/%s/%d", j.Output, artifact.VersionsDir, h.Init.Version)
+		j.Model.Init = artifact.VersionPath(j.Output, h.Init.Version)
 		j.Model.InitSHA256 = h.Init.SHA256
 		m.job = &j
 	}

@@ -220,8 +220,7 @@ const maxCheckpointEvents = 20
 func (m *Machine) streamCheckpointed() bool {
 	s := m.stream
 	s.Log = slices.DeleteFunc(slices.Clone(s.Log), func(e logEntry) bool { return e.Number < s.saving })
-	s.Saved, s.Start, s.Head = true, nil, nil
-	s.HeadRest = nil
+	s.markSaved()
 	s.checkpoints++
 	return s.checkpoints <= maxCheckpointEvents
 }

@@ -212,8 +212,8 @@ func (m *Machine) continueStream(from *member, mark streamMark, head *plan.Manif
 	}
 	s.restore(mark)
 	m.applyHistory(mark.History)
-	s.Saved, s.Start, s.Head, s.publish.due, m.stopping.ended = true, nil, nil, m.now, s.at.Round
-	s.HeadRest = nil
+	s.markSaved()
+	s.publish.due, m.stopping.ended = m.now, s.at.Round
 	if m.job.Run.Until == job.UntilNow { // else the model of the checkpoint may have to wait long
 		s.publish.due = m.now.Add(m.job.Run.Publish.Interval())
 	}

@@ -38,7 +38,7 @@ type PersistentState struct {
 	Again              int           `json:",omitempty"` // how often that was since there was a newer one
 	Rewinds, Takeovers RetryCounter  `json:",omitzero"`
 	Stream             *StreamState  `json:",omitempty"`
-	Started            time.Time     `json:",omitzero"` // as in Machine; release 0.2.0 has only Times
+	Started            time.Time     `json:",omitzero"` // as in Machine; 225cd29 has only Times
 	// Times says when the phases of the job began.
 	Times  map[Phase]time.Time
 	Timing *Timing     `json:",omitempty"` // where the time went, of a job that is over

@@ -90,7 +90,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.parley_job }} has withheld a model that failed run.publish.require"}
       - alert: ParleyStreamModelAdapted
-        expr: parley_stream_adapted == 1
+        expr: parley_stream_adapted == 1 or increase(parley_stream_adapted_total[1h]) > 0
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.parley_job }} has published a model that adapted to rows on which its predecessor failed"}
       - alert: ParleyStreamDrift

@@ -228,6 +228,18 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, parley_job: bad}
             exp_annotations: {summary: "bad has published a model that adapted to rows on which its predecessor failed"}
+  - name: ParleyStreamModelAdapted, between two scrapes
+    interval: 1m
+    input_series:
+      - {series: 'parley_stream_adapted_total{parley_job="bad"}', values: '0x9 1x70'}
+    alert_rule_test:
+      - {alertname: ParleyStreamModelAdapted, eval_time: 75m}
+      - alertname: ParleyStreamModelAdapted
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, parley_job: bad}
+            exp_annotations: {summary: "bad has published a model that adapted to rows on which its predecessor failed"}
+
   - name: ParleyStreamDrift
     interval: 1m
     input_series:

@@ -16,10 +16,13 @@ import (
 	"parley/internal/checkpoint"
 )
 
+// PinDir is the directory of an output that has the pins. They are not in Dir, whose names are all numbers.
+const PinDir = ".pins"
+
 // A pin is an empty file that keeps a version from being deleted. Its name has the version, the Unix time at which it
 // expires in case its process was killed, and a random suffix.
 const (
-	pinPrefix   = Dir + "/.pin-"
+	pinPrefix   = PinDir + "/"
 	pinFormat   = pinPrefix + "%d-%d-"
 	pinLifetime = 7 * 24 * time.Hour
 )

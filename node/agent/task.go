@@ -71,7 +71,7 @@ func (w *jobRunner) openModel(m *taskModel, name string) error {
 	switch isVersion := path.Base(path.Dir(name)) == versions.Dir; {
 	case isVersion && errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("%w. If the stream has deleted this version, run the command again, or raise run.publish.keep", err)
-	case isVersion && err == nil && w.agent.config.Permit.Write(strings.TrimSuffix(name, path.Base(name))) == nil:
+	case isVersion && err == nil && w.agent.config.Permit.Write(strings.TrimSuffix(name, versions.Dir+"/"+path.Base(name))+versions.PinDir) == nil:
 		_, release := versions.Pin(w.ctx, name, w.agent.config.Checkpoints)
 		m.cleanups = append(m.cleanups, release)
 	}

@@ -106,7 +106,7 @@ func (r *rollback) openOutput(ctx context.Context) (err error) {
 }
 
 func (r *rollback) openVersion(ctx context.Context, version int) (m *artifact.Model, release func(), err error) {
-	dir, release, err := r.Remote.Model(ctx, fmt.Sprintf("%s/%s/%d", r.Output, versions.Dir, version), "")
+	dir, release, err := r.Remote.Model(ctx, artifact.VersionPath(r.Output, version), "")
 	if err != nil {
 		return nil, nil, err
 	}
@@ -183,12 +183,13 @@ func (r *rollback) chooseCheckpoint(ctx context.Context) (storedCheckpoint, erro
 	}
 	a, b := r.model, r.newest
 	sameFeatures := a.Kind == b.Kind && a.Columns == b.Columns && a.Files[artifact.TransformFile] == b.Files[artifact.TransformFile]
-	if len(r.checkpoints) == 0 || !sameFeatures {
+	n := len(r.checkpoints)
+	if n == 0 || !sameFeatures && !r.checkpoints[n-1].Lineage().Equal(r.report.Stream.Began) {
 		return storedCheckpoint{}, param.Errorf(param.Invalid, "no checkpoint with the features of version %d is left: "+
 			"train with --force, model.init=%s/%s/%d and data.train.start", r.To, job.Shown(r.Output), versions.Dir, r.To)
 	}
 	r.record.OptimizerReset = true
-	return r.checkpoints[len(r.checkpoints)-1], nil
+	return r.checkpoints[n-1], nil
 }
 
 // commit begins the new lineage. The checkpoint comes first: from then on no job continues the abandoned model.
