@@ -62,24 +62,23 @@ func TestStreamClipsOutliers(t *testing.T) {
 func TestStreamLimitsAreCheckpointed(t *testing.T) {
 	skipIfShort(t)
 	c := startCluster(t, rpc.NewInProcess(), "coordinator,ps", "trainer", "trainer")
-	l := newClickLog(t)
-	l.writeCounts(500, nil)
-	r, _ := c.report(l.job("model=poisson"), nil)
-	for range 4 {
-		l.writeCounts(5, func(_ int, row map[string]float64) { row["x"] *= 1000 })
-		r, _ = c.report(l.job("model=poisson"), nil)
+	train := func(during func()) *artifact.Report {
+		l := newClickLog(t)
+		l.writeCounts(500, nil)
+		r, _ := c.report(l.job("model=poisson"), nil)
+		for range 4 {
+			l.writeCounts(5, func(_ int, row map[string]float64) { row["x"] *= 1000 })
+			r, _ = c.report(l.job("model=poisson"), nil)
+		}
+		if w := r.Stream.Windows; w[len(w)-4].Clipped != 5 || !strings.Contains(fmt.Sprint(r.Warnings), "the prediction") {
+			t.Errorf("the new level has not reached the model: %+v, %v", w, r.Warnings)
+		}
+		l.writeCounts(3000, func(i int, row map[string]float64) { row["y"] += 1e4 * float64(i%500/499) })
+		r, _ = c.report(l.job("model=poisson"), during)
+		return r
 	}
-	if w := r.Stream.Windows; w[len(w)-4].Clipped != 5 || !strings.Contains(fmt.Sprint(r.Warnings), "the prediction") {
-		t.Errorf("the new level has not reached the model: %+v, %v", w, r.Warnings)
-	}
-	saved := filepath.Join(t.TempDir(), "output")
-	if err := os.CopyFS(saved, os.DirFS(l.output)); err != nil {
-		t.Fatal(err)
-	}
-	l.writeCounts(3000, func(i int, row map[string]float64) { row["y"] += 1e4 * float64(i%500/499) })
-	want, _ := c.report(l.job("model=poisson"), nil)
-	l.output = saved
-	got, _ := c.report(l.job("model=poisson"), func() { c.kill("2") })
+	want := train(nil)
+	got := train(func() { c.kill("2") })
 	if got.ModelSHA256 != want.ModelSHA256 || got.Stream.Clipped != want.Stream.Clipped {
 		t.Errorf("got %+v, want %+v", got.Stream, want.Stream)
 	}
@@ -108,5 +107,22 @@ func TestDivergedStreamNamesOffsets(t *testing.T) {
 	o, _ := startCluster(t, rpc.NewInProcess(), "coordinator,ps,trainer").follow(l.job("model=linear", "optimizer={kind: sgd, rate: 1000}"), nil)
 	if message := o.GetFault().GetMessage(); !strings.Contains(message, "offsets 0 to ") || !strings.Contains(message, "0000.jsonl") {
 		t.Error(message)
+	}
+}
+
+// A value near 0, of a feature that is new, must not give it a huge weight.
+func TestStreamOfSmallSparseValues(t *testing.T) {
+	l := newClickLog(t)
+	var text []byte
+	for range 2000 {
+		x := l.random.Float64()
+		text = fmt.Appendf(text, "%g 1:%g %d:%g\n", x, x, 2+l.random.IntN(200), math.Pow(l.random.Float64(), 3))
+	}
+	if err := os.WriteFile(filepath.Join(l.dir, "0.libsvm"), text, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	r, _ := startCluster(t, rpc.NewInProcess(), "coordinator,ps,trainer").report(l.job("model=linear", "data.train.format=libsvm"), nil)
+	if m := r.Stream.Windows[len(r.Stream.Windows)-1].Metrics; m["r2"] < 0.5 {
+		t.Error(m)
 	}
 }

@@ -134,3 +134,8 @@ func compatibleFormats(a, b string, text bool) bool {
 	}
 	return a == b || text && slices.Contains(textFormats, a) && slices.Contains(textFormats, b)
 }
+
+// HasSparseRows reports whether the training rows have terms, or are features already.
+func (d *Data) HasSparseRows() bool {
+	return d.Text != nil || !slices.Contains(columnFormats, d.Train.RowFormat())
+}

@@ -68,6 +68,9 @@ type Outliers struct {
 	Place   string // of a recent one
 }
 
+// Prediction stands among the columns of Outliers for a predicted mean beyond its bounds.
+const Prediction = "the prediction"
+
 // With returns the sum of o and later ones.
 func (o Outliers) With(later Outliers) Outliers {
 	return Outliers{o.Rows + later.Rows, union(o.Columns, later.Columns), cmp.Or(later.Place, o.Place)}

@@ -158,7 +158,7 @@ func (s *stepRows) scoreWorker(w param.Worker, scorer func() (*trainer.Scorer, e
 	err = model.Add(s.ctx, shards, found.Summary)
 	if n := found.Summary.Bounded; n > 0 {
 		place := cmp.Or(found.Outliers.Place, s.entry.Offsets())
-		found.Outliers = found.Outliers.With(streamjob.Outliers{Rows: n, Columns: []string{"the prediction"}, Place: place})
+		found.Outliers = found.Outliers.With(streamjob.Outliers{Rows: n, Columns: []string{streamjob.Prediction}, Place: place})
 	}
 	return found, err
 }

@@ -26,7 +26,8 @@ import (
 //     mean is better than any: more workers do not make the steps smaller.
 type normalizedAdaGrad struct {
 	adagrad
-	rounds float64 // of the run
+	rounds       float64 // of the run
+	sparseStream bool    // as in Settings
 }
 
 // adaptiveEpsilon keeps a feature whose values are all 0 from dividing by 0, and is less than the root
@@ -64,6 +65,9 @@ func (r normalizedAdaGrad) LearnRows(state []float32, offsets, index []uint32, v
 	s.keys, s.counts, s.largest = slices.Grow(s.keys[:0], n)[:n], slices.Grow(s.counts[:0], n)[:n], slices.Grow(s.largest[:0], n)[:n]
 	rare := s.findRare(offsets, index, values)
 	linalg.MaxMagnitudes(s.largest, index, values)
+	if r.sparseStream {
+		s.raiseSmallScales(values, rows)
+	}
 	s.setKeys(weights, squares, rare, float32(float64(len(index))/float64(max(1, rows))/unit), float32(usual))
 	keys := s.keys
 	for i := range rows {
@@ -73,6 +77,28 @@ func (r normalizedAdaGrad) LearnRows(state []float32, offsets, index []uint32, v
 	}
 	for j, k := range keys {
 		weights[j], squares[j] = k.Weight-weights[j], k.Squares-squares[j]
+	}
+}
+
+// raiseSmallScales is for the small batches of a stream, in which no column counts as rare. A single value that is small
+// by chance would give its key a huge weight. So the scale of a key with few values is at least the geometric mean of
+// all values, up to 1.
+func (s *learnScratch) raiseSmallScales(values []float32, rows int) {
+	const few = 4
+	if rows >= few*rareColumnRatio {
+		return
+	}
+	var sum, n uint64 // of the bits, as in findRare
+	for _, v := range values {
+		if v != 0 {
+			sum += uint64(math.Float32bits(min(max(v, -v), 1)))
+			n++
+		}
+	}
+	for j, count := range s.counts {
+		if count <= few {
+			s.largest[j] = max(s.largest[j], uint32(sum/max(n, 1)))
+		}
 	}
 }
 

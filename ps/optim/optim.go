@@ -136,7 +136,7 @@ func New(s Settings) (Rule, error) {
 			return dampedAdaGrad{rule, float64(max(1, s.Schedule.Rounds))}, nil
 		}
 		if s.Adaptive {
-			return normalizedAdaGrad{rule, float64(max(1, s.Schedule.Rounds))}, nil
+			return normalizedAdaGrad{rule, float64(max(1, s.Schedule.Rounds)), s.SparseStream}, nil
 		}
 		return rule, nil
 	case "momentum":

@@ -60,6 +60,8 @@ type Settings struct {
 	// Solver chooses the current newton. Without it, newton is that of legacy jobs.
 	Solver *param.NewtonSettings `json:"solver,omitempty"`
 	Beta   float64               `json:"beta,omitempty"` // β of ftrl, at least 0: the larger, the smaller the first steps
+	// SparseStream says that the job trains on a stream of sparse rows or documents.
+	SparseStream bool
 }
 
 // Default returns the settings of a kind that a job has where it does not say
