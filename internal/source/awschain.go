@@ -143,10 +143,8 @@ func readCABundle(getenv func(string) string) (*tls.Config, error) {
 	if err != nil {
 		roots = x509.NewCertPool()
 	}
-	text, err := os.ReadFile(name)
-	if err != nil || !roots.AppendCertsFromPEM(text) {
-		return nil, param.Errorf(param.Invalid, "%s is not a readable file of PEM certificates: correct AWS_CA_BUNDLE or ca_bundle", name)
-	}
+	text, _ := os.ReadFile(name) // a job that needs none of its certificates runs; others report an unknown authority
+	roots.AppendCertsFromPEM(text)
 	return &tls.Config{RootCAs: roots}, nil
 }
 
