@@ -91,7 +91,7 @@ func (w *jobRunner) startReplication(ctx context.Context, m *parleyv1.CopyOrder,
 		return err
 	}
 	id, held := param.RangeID(m.GetRange()), w.agent.config.Ranges
-	y, frozen, err := held.BeginReplica(w.id, id, psserver.ReplicaOptions{Whole: m.GetWhole()})
+	y, frozen, err := held.BeginReplica(ctx, w.id, id, psserver.ReplicaOptions{Whole: m.GetWhole()})
 	if err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (w *jobRunner) startReplication(ctx context.Context, m *parleyv1.CopyOrder,
 	if err := w.sendRange(stream, y, m.GetSpec(), &parleyv1.AdoptPiece{Copy: true, View: m.GetView()}); err != nil {
 		return err
 	}
-	return held.AttachReplica(w.id, id, psserver.NewReplicaClient(ctx, w.replicaClient(y.Pass), id.Copy(param.ReplicaView(m.GetView()))), ready)
+	return held.AttachReplica(ctx, w.id, id, psserver.NewReplicaClient(ctx, w.replicaClient(y.Pass), id.Copy(param.ReplicaView(m.GetView()))), ready)
 }
 
 // replicaClient returns the client of the servers with replicas.

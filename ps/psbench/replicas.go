@@ -34,12 +34,12 @@ func replicateAll(ctx context.Context, group *sync.WaitGroup, ranges *psserver.S
 			client := psclient.New(psclient.Config{Job: job, Servers: servers, Logger: slog.New(slog.DiscardHandler),
 				Dial: func(string) (grpc.ClientConnInterface, error) { return conn, nil }})
 			clients.Go(func() { _ = client.Run(ctx) })
-			_, frozen, err := ranges.BeginReplica(job, id, psserver.ReplicaOptions{})
+			_, frozen, err := ranges.BeginReplica(ctx, job, id, psserver.ReplicaOptions{})
 			if err != nil {
 				return err
 			}
 			frozen.Drop()
-			err = ranges.AttachReplica(job, id, psserver.NewReplicaClient(ctx, client, id.Copy(view)), func(err error) {
+			err = ranges.AttachReplica(ctx, job, id, psserver.NewReplicaClient(ctx, client, id.Copy(view)), func(err error) {
 				if err != nil {
 					fail(err)
 				}

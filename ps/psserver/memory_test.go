@@ -141,7 +141,7 @@ func TestCopiesAskFirst(t *testing.T) {
 	wantShortage(t, err, "needs 10 MB more")
 	_, err = l.Yield("j", 0)
 	wantShortage(t, err)
-	_, _, err = l.BeginReplica("j", 0, ReplicaOptions{})
+	_, _, err = l.BeginReplica(t.Context(), "j", 0, ReplicaOptions{})
 	wantShortage(t, err)
 	if err := l.push("j", 1, 1); err != nil {
 		t.Error(err)

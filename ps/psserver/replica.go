@@ -1,6 +1,7 @@
 package psserver
 
 import (
+	"context"
 	"time"
 
 	"parley/internal/param"
@@ -50,7 +51,10 @@ type ReplicaOptions struct {
 
 // BeginReplica returns the state of a range for a new replica on another server, and records all updates from
 // then on. The snapshot of the handover comes from the ps.FrozenRange, and is taken while training continues.
-func (s *Server) BeginReplica(job param.JobID, id param.RangeID, how ReplicaOptions) (*RangeTransfer, *ps.FrozenRange, error) {
+//
+// ctx has to end before the replica is detached or another one begins. A call that is late, as after waiting for a long
+// round, then leaves the range alone. The same holds for AttachReplica.
+func (s *Server) BeginReplica(ctx context.Context, job param.JobID, id param.RangeID, how ReplicaOptions) (*RangeTransfer, *ps.FrozenRange, error) {
 	h, err := s.copyable(job, id)
 	if err != nil {
 		return nil, nil, err
@@ -58,6 +62,9 @@ func (s *Server) BeginReplica(job param.JobID, id param.RangeID, how ReplicaOpti
 	pass := s.pass(job)
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if ctx.Err() != nil {
+		return nil, nil, context.Cause(ctx)
+	}
 	h.detachReplicaLocked()
 	if err := h.mu.r.CheckNoRequests(); how.Whole && err != nil {
 		return nil, nil, err
@@ -73,7 +80,7 @@ func (s *Server) BeginReplica(job param.JobID, id param.RangeID, how ReplicaOpti
 // AttachReplica starts sending updates to a replica that is now on its server. ready is called when the
 // replica can take over, or with an error when it cannot follow. It is called again, with a param.Corrupt
 // error, if the two diverge.
-func (s *Server) AttachReplica(job param.JobID, id param.RangeID, copier ReplicaClient, ready func(error)) error {
+func (s *Server) AttachReplica(ctx context.Context, job param.JobID, id param.RangeID, copier ReplicaClient, ready func(error)) error {
 	h, err := s.findRange(job, id)
 	if err != nil {
 		return err
@@ -81,7 +88,7 @@ func (s *Server) AttachReplica(job param.JobID, id param.RangeID, copier Replica
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	f := h.mu.follower
-	if f == nil {
+	if f == nil || ctx.Err() != nil {
 		return param.Errorf(param.Stale, "range %d of job %s no longer has a replica", id, job)
 	}
 	f.client, f.ready = copier, ready
@@ -248,9 +255,12 @@ func (s *Server) promote(job param.JobID, copies []param.RangeID) (promoted, rep
 func (s *Server) DropReplicas(job param.JobID, of param.RangeID, view param.ReplicaView) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for id := range s.mu.jobs[job] {
+	for id, h := range s.mu.jobs[job] {
 		if id.IsCopy() && id.Original() == of && (view == 0 || id == of.Copy(view)) {
 			delete(s.mu.jobs[job], id)
+			if h.busy() {
+				s.mu.dropped = append(s.mu.dropped, h)
+			}
 		}
 	}
 }

@@ -45,7 +45,7 @@ func TestCopyDiffers(t *testing.T) {
 			if err := s.Create("j", 0, ranges(spec(t, 0, 1))); err != nil {
 				t.Fatal(err)
 			}
-			y, frozen, err := s.BeginReplica("j", 0, ReplicaOptions{})
+			y, frozen, err := s.BeginReplica(t.Context(), "j", 0, ReplicaOptions{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -57,7 +57,7 @@ func TestCopyDiffers(t *testing.T) {
 				t.Fatal(err)
 			}
 			told := make(chan error, 8)
-			if err := s.AttachReplica("j", 0, &remoteReplica{stream: open(t, c), id: param.RangeID(0).Copy(1), differs: differs}, func(err error) { told <- err }); err != nil {
+			if err := s.AttachReplica(t.Context(), "j", 0, &remoteReplica{stream: open(t, c), id: param.RangeID(0).Copy(1), differs: differs}, func(err error) { told <- err }); err != nil {
 				t.Fatal(err)
 			}
 			pushes := open(t, c)
@@ -90,7 +90,7 @@ func TestWholeCopy(t *testing.T) {
 		if err := s.Create("j", 0, ranges(spec(t, 0, 2))); err != nil {
 			t.Fatal(err)
 		}
-		_, frozen, err := s.BeginReplica("j", 0, ReplicaOptions{Whole: true})
+		_, frozen, err := s.BeginReplica(t.Context(), "j", 0, ReplicaOptions{Whole: true})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -105,7 +105,7 @@ func TestWholeCopy(t *testing.T) {
 		if r := pushes.next(); r.Refused != nil {
 			t.Fatal(r.Refused)
 		}
-		if _, _, err := s.BeginReplica("j", 0, ReplicaOptions{Whole: true}); param.KindOf(err) != param.Retryable {
+		if _, _, err := s.BeginReplica(t.Context(), "j", 0, ReplicaOptions{Whole: true}); param.KindOf(err) != param.Retryable {
 			t.Errorf("a whole copy of a range that has acknowledged a push: %v", err)
 		}
 	})

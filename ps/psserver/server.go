@@ -39,6 +39,7 @@ type Server struct {
 		eras    map[param.JobID]int    // of the last Create
 		passes  map[param.JobID]string // see Protect
 		evicted map[param.JobID]error  // why jobs have lost their ranges here
+		dropped []*hostedRange         // replicas that still compute, and hold up the others on their stream
 	}
 }
 

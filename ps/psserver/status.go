@@ -37,14 +37,24 @@ func (s *Server) Status() (all []RangeStatus) {
 
 // Computing returns the jobs of which a range or a replica is busy now.
 func (s *Server) Computing() (jobs []param.JobID) {
-	for _, h := range s.hosted() {
-		if h.mu.TryLock() {
-			h.mu.Unlock()
-		} else if !slices.Contains(jobs, h.job) {
+	hosted := s.hosted()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.dropped = slices.DeleteFunc(s.mu.dropped, func(h *hostedRange) bool { return !h.busy() })
+	for _, h := range append(hosted, s.mu.dropped...) {
+		if h.busy() && !slices.Contains(jobs, h.job) {
 			jobs = append(jobs, h.job)
 		}
 	}
 	return jobs
+}
+
+func (h *hostedRange) busy() bool {
+	free := h.mu.TryLock()
+	if free {
+		h.mu.Unlock()
+	}
+	return !free
 }
 
 // hosted returns all ranges and replicas.
