@@ -19,7 +19,7 @@ import (
 func submitOnce(ctx context.Context, cl *client.Client, j *job.Job, name string, restart bool) (reply *parleyv1.SubmitReply, resumed bool, err error) {
 	for try, run := 1, name; ; run = fmt.Sprintf("%s.%d", name, try) {
 		resumed = try > 1
-		reply, err = cl.SubmitAs(ctx, j, &parleyv1.SubmitRequest{Run: run, Resume: resumed, Restart: restart && !resumed})
+		reply, err = cl.SubmitAs(ctx, j, &parleyv1.SubmitRequest{Run: run, Resume: resumed, Restart: restart && !resumed, Copies: true})
 		if err != nil || !reply.GetKnown() {
 			return reply, resumed, err
 		}

@@ -122,22 +122,20 @@ func OfStream(ctx context.Context, s Store, owner Owner) ([]Entry, error) {
 
 func (e Entry) isStream() bool { return settingsOf(e.Manifest.Spec).Run.Until != "" }
 
-// CheckStopped returns an Invalid error if a job of the owner is running. In a store without locks, it takes the last
+// CheckStopped returns an Invalid error if a job of the owner is running. In a store without locks, it takes a
 // job to be running for as long as its probe file exists, since an idle stream writes no checkpoints.
 func CheckStopped(ctx context.Context, s Store, owner Owner) error {
 	c, err := listIdleStore(ctx, s, "", owner)
 	if err != nil {
 		return err
 	}
-	own := c.ownedBy(owner)
-	if len(own) == 0 {
-		return nil
-	}
-	last := own[len(own)-1].Manifest.Job
-	held, unknown := probeHeld(s, last)
-	if slices.Contains(c.probes, last) && (held || unknown != nil) {
-		return param.Errorf(param.Invalid, "job %s seems to be running with the same output: stop it. If it was killed, remove %s",
-			last, displayName(s, probePrefix+string(last)))
+	for _, id := range c.probes {
+		own := owner.InOutput() || slices.ContainsFunc(c.ownedBy(owner), func(e Entry) bool { return e.Manifest.Job == id })
+		held, unknown := probeHeld(s, id)
+		if own && (held || unknown != nil) {
+			return param.Errorf(param.Invalid, "job %s seems to be running with the same output: stop it. If it was killed, remove %s",
+				id, displayName(s, probePrefix+string(id)))
+		}
 	}
 	return nil
 }
