@@ -134,10 +134,7 @@ func (m *Machine) checkRequirements(scores *metric.Summary) {
 	p.candidate = artifact.StreamVersion{Began: s.Lineage, Rows: s.rows(), Metrics: metricsOf(scores)}
 	err := m.job.Run.Publish.Requirements().Check(p.candidate.Metrics)
 	if err == nil || s.at.Total.Rows == 0 && p.test == nil { // the weights of a rollback, which no row has scored yet
-		if warning := m.adaptation(); warning != "" {
-			p.candidate.Adapted = true
-			p.adaptation = warning
-		}
+		m.checkAdaptation()
 		return
 	}
 	if p.refusal = err.Error(); p.final && m.checkpoints.stop == "" && s.failure == nil {
@@ -238,6 +235,8 @@ func (m *Machine) published(version int) {
 		m.emitPublication(fmt.Sprintf("version %d is published: %d rows, %s %s %.4f", version, v.Rows, of, name, v.Metrics[name]), v.Metrics)
 		if v.Adapted {
 			p.adapted++
+		}
+		if v.Adapted && !last.Adapted {
 			m.emit(Event{Kind: "publish", Round: m.stream.at.Round, Message: "warning: " + p.adaptation})
 		}
 	}

@@ -1,13 +1,44 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"parley/internal/artifact"
+	"parley/internal/job"
 	"parley/internal/require"
 )
+
+// checkAdaptation marks a model that passes the requirements if it has adapted. It also marks the successors of such a
+// model, while an earlier version is kept to roll back to.
+func (m *Machine) checkAdaptation() {
+	p := &m.stream.publish
+	if warning := m.adaptation(); warning != "" {
+		p.candidate.Adapted = true
+		p.adaptation = warning
+		return
+	}
+	last := p.newest()
+	if m.job.Data.Test != nil || !last.Adapted || !last.Began.Equal(m.stream.Lineage) {
+		return
+	}
+	for _, v := range slices.Backward(p.versions) {
+		if !v.Adapted {
+			p.candidate.Adapted = true
+			p.adaptation = cmp.Or(p.adaptation, m.adaptationWarning(v.Version, "see stream.windows"))
+			return
+		}
+	}
+}
+
+func (m *Machine) adaptationWarning(version int, evidence string) string {
+	return fmt.Sprintf("the model passes run.publish.require only by adapting to rows that failed it after version %d: %s. "+
+		"If these rows are wrong, stop the job and run parley model rollback %s --to %[1]d --start latest; "+
+		"data.test keeps such models from being published", version, evidence, job.Shown(m.job.Output))
+}
 
 // adaptation returns a warning if the model, which passes the requirements on the latest rows, has learned from rows that
 // failed them since the last publication. Each row was scored before it was learned from, so the first of these windows
@@ -22,10 +53,8 @@ func (m *Machine) adaptation() string {
 		first := s.history.Init.Rows + w.FirstRow
 		for _, r := range m.job.Run.Publish.Requirements() {
 			if first >= last.Rows && clearlyFails(r, w) {
-				return fmt.Sprintf("the model passes run.publish.require only after adapting to rows that failed it: "+
-					"after version %d, %s was %.4g on rows %d to %d. If these rows are wrong, stop the job and run "+
-					"parley model rollback OUTPUT --to %d --start latest; data.test keeps such models from being published",
-					last.Version, r.Metric, w.Metrics[r.Metric], first+1, first+w.Rows, last.Version)
+				evidence := fmt.Sprintf("%s was %.4g on rows %d to %d", r.Metric, w.Metrics[r.Metric], first+1, first+w.Rows)
+				return m.adaptationWarning(last.Version, evidence)
 			}
 		}
 	}

@@ -14,14 +14,14 @@ import (
 )
 
 func modelRollbackCommand() *cobra.Command {
-	var r rollback.Request
+	r := rollback.Request{Warn: printWarning}
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "rollback OUTPUT --to N",
 		Short: "Return a stopped stream to an earlier version",
 		Long: `Rollback publishes version N of a stream job again, under a new number, so that parley serve --watch
-loads it. The job must be stopped. When it runs again, it continues from the weights and the
-optimizer state of that version.
+loads it. Stop the job first, with Ctrl-C or parley job stop. When it runs again, it continues from
+the weights and the optimizer state of that version.
 
 Without --start, training continues after the rows of version N, and reads all later ones again.
 With --start it skips the rows up to the present end of the stream, or up to a time. The report
@@ -44,7 +44,7 @@ error, no such version, or the job is still running.`,
 		start, _ := r.Start.Parse() // the error offers more than this flag takes
 		switch {
 		case r.To < 1:
-			return exit(exitUsage, errors.New("--to is required: give the number of a directory in OUTPUT/versions"))
+			return exit(exitUsage, errors.New("--to must be the number of a directory in OUTPUT/versions"))
 		case f.Changed("start") && !start.Latest && start.Time.IsZero():
 			return exit(exitUsage, fmt.Errorf("--start must be latest or a time such as 2024-01-31T07:05:00Z, not %q", r.Start))
 		}
@@ -65,17 +65,13 @@ error, no such version, or the job is still running.`,
 }
 
 func printRollback(r *artifact.StreamRollback) {
-	display.Printf("version %d is published again as version %d, without the %d rows learned since\n", r.To, r.Version, r.DiscardedRows)
+	display.Printf("version %d is published again as version %d\n", r.To, r.Version)
 	switch {
 	case r.Start == "":
-		display.Printf("run the job again: it continues after the rows of version %d, and skips none\n", r.To)
+		display.Printf("run the job again: it learns all rows after those of version %d, bad ones too; --start skips them\n", r.To)
 	case r.SkippedRows == nil:
 		display.Printf("run the job again: it continues at %s; the skipped rows could not be counted\n", r.Start)
 	default:
 		display.Printf("run the job again: it continues at %s, and skips %d rows\n", r.Start, *r.SkippedRows)
-	}
-	if r.OptimizerReset {
-		display.Fprintln(os.Stderr, "warning: only the weights of that version were kept, so training continues as after model.init, "+
-			"and may repeat rows of its last segment unless --start is given")
 	}
 }

@@ -125,6 +125,23 @@ func TestRollback(t *testing.T) {
 	}
 }
 
+func TestSuccessorsOfAnAdaptedVersion(t *testing.T) {
+	t.Parallel()
+	s := newClickStream(t)
+	s.add(1, 500, 2)
+	s.train()
+	for i, adapted := range []bool{true, true, false} { // the third no longer has version 1 to return to
+		s.add(2+i, 5000, -2)
+		r := s.train("run.publish.keep=2")
+		if r.Stream.Newest().Adapted != adapted || warnsOf(r, "stream_adapted") != adapted {
+			t.Errorf("run %d: %+v, %v", i, r.Stream.Versions, r.Warnings)
+		}
+	}
+	if o := s.run("model", "rollback", "out", "--to", "3"); o.code != 0 || !strings.Contains(o.stderr, "version 3 had adapted") {
+		t.Errorf("got %+v", o)
+	}
+}
+
 func TestRollbackIsRefused(t *testing.T) {
 	t.Parallel()
 	s := newClickStream(t)
@@ -134,11 +151,13 @@ func TestRollbackIsRefused(t *testing.T) {
 		t.Helper()
 		s.refused(code, message, append([]string{"model", "rollback", "out"}, args...)...)
 	}
-	refused(2, "--to is required")
+	refused(2, "--to must be")
 	refused(2, "has no version 2", "--to", "2")
 	refused(2, "--start must be", "--to", "1", "--start", "earliest")
 	refused(2, "would be learned twice", "--to", "1", "--start", "2020-01-01")
-	refused(2, "nowhere", "--to", "1", "--start", "latest", "--source", "nowhere")
+	refused(2, "nowhere", "--to", "1", "--start", "latest", "--source", "nowhere/in")
+	refused(2, "another stream", "--to", "1", "--start", "latest", "--source", "out")
+	s.refused(2, "give the output", "model", "rollback", "job.yaml", "--to", "1")
 
 	store := checkpoint.Folder(s.path("out/checkpoints"))
 	found, _, err := checkpoint.Complete(t.Context(), store)

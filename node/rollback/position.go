@@ -12,6 +12,7 @@ import (
 	"parley/datashard"
 	"parley/datashard/feed"
 	"parley/datashard/stream"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/segment"
 )
@@ -26,7 +27,12 @@ func (r *rollback) reposition(ctx context.Context, c *coordinator.StreamCheckpoi
 	if r.Start == "" && !r.record.OptimizerReset {
 		return nil
 	}
+	const nameKey = "data.train.path"
+	name := r.job.StreamSettings()[nameKey]
 	r.job.Data.Train.Path = cmp.Or(r.Source, r.job.Data.Train.Path)
+	if r.job.StreamSettings()[nameKey] != name {
+		return param.Errorf(param.Invalid, "--source %s is another stream: give the new address of %s", job.Shown(r.Source), name)
+	}
 	config := feed.ConfigOf(r.job, datashard.Options{Remote: r.Remote})
 	source, err := stream.Open(ctx, config)
 	if err != nil {

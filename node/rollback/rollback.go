@@ -8,9 +8,11 @@ package rollback
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
+	"syscall"
 	"time"
 
 	"parley/coordinator"
@@ -31,6 +33,7 @@ type Request struct {
 	// Source replaces data.train.path, which may have moved and is stored without its secrets.
 	Source string
 	Remote *node.Remote
+	Warn   func(message string)
 }
 
 // rollback is a call of Run.
@@ -39,9 +42,10 @@ type rollback struct {
 	output *versions.Output
 	record artifact.StreamRollback
 
-	model  *artifact.Model // of version To
-	report *artifact.Report
-	newest *artifact.Model // of the newest version, or model if that cannot be read
+	model   *artifact.Model // of version To
+	report  *artifact.Report
+	adapted bool            // as in artifact.StreamVersion
+	newest  *artifact.Model // of the newest version, or model if that cannot be read
 
 	job         *job.Job
 	store       checkpoint.Store
@@ -68,6 +72,7 @@ func Run(ctx context.Context, request Request) (*artifact.StreamRollback, error)
 	}
 	defer release()
 	r.model, r.newest = model, model
+	r.adapted = r.report.Stream.Newest().Adapted
 	if newest, release, err := r.openVersion(ctx, r.record.Version-1); err == nil {
 		release() // only its description is used
 		r.newest = newest
@@ -82,7 +87,25 @@ func Run(ctx context.Context, request Request) (*artifact.StreamRollback, error)
 	if err == nil {
 		err = r.commit(ctx, from)
 	}
+	if err == nil {
+		r.warn()
+	}
 	return &r.record, err
+}
+
+func (r *rollback) warn() {
+	if r.adapted {
+		r.Warn(fmt.Sprintf("version %d had adapted to rows that failed run.publish.require: if they are wrong, choose an earlier one", r.To))
+	}
+	if start, _ := r.Start.Parse(); start.Time.After(time.Now()) { // skip has parsed it
+		r.Warn("--start is in the future, so it stands for latest: rows that arrive from now on are learned")
+	}
+	if r.record.OptimizerReset {
+		r.Warn("only the weights of that version were kept, so training continues as after model.init")
+	}
+	if r.record.OptimizerReset && r.Start == "" && r.report.Stream.Pending > 0 {
+		r.Warn("part of its last segment may be learned again, unless you give --start")
+	}
 }
 
 func (r *rollback) openOutput(ctx context.Context) (err error) {
@@ -92,7 +115,7 @@ func (r *rollback) openOutput(ctx context.Context) (err error) {
 	}
 	kept, err := r.output.Numbers(ctx)
 	switch {
-	case err != nil:
+	case err != nil && !errors.Is(err, syscall.ENOTDIR):
 		return err
 	case len(kept) == 0:
 		return param.Errorf(param.Invalid, "%s has no published versions: give the output of a stream job", job.Shown(r.Output))
