@@ -91,6 +91,8 @@ type Clipper struct {
 	trusted []Key
 	units   map[Key]unit
 	rest    unit // of the keys that units lacks
+	// listed has the low bits of the keys of units, which saves categories and terms a lookup.
+	listed [1 << 16]bool
 }
 
 // unit says how the distance of a value is measured, and which limit applies to it.
@@ -111,16 +113,23 @@ func NewClipper(s Schema, limits []Limit, stats *scaling.Statistics, trusted []K
 	for i, l := range limits {
 		c.units[l.Key] = unit{int32(i), l.Center, 1}
 	}
+	for key := range c.units {
+		c.listed[uint16(key)] = true
+	}
 	return c
 }
 
-func (c *Clipper) measure(x cell) (u unit, distance float32) {
-	u, ok := c.units[x.key]
-	if !ok {
-		u = c.rest
+func (c *Clipper) unitOf(key Key) unit {
+	if !c.listed[uint16(key)] {
+		return c.rest
 	}
-	return u, abs(*x.value-u.center) / u.scale
+	if u, ok := c.units[key]; ok {
+		return u
+	}
+	return c.rest
 }
+
+func (u unit) distance(x float32) float32 { return abs(x-u.center) / u.scale }
 
 func abs(x float32) float32 { return math.Float32frombits(math.Float32bits(x) &^ (1 << 31)) }
 
@@ -164,7 +173,8 @@ func (c *Clipper) scan(shards []*batch.CSR) (counts []Histogram, suspects []Row)
 			exceeds := false
 			cells = c.schema.cells(cells[:0], rows, i)
 			for _, x := range cells {
-				u, distance := c.measure(x)
+				u := c.unitOf(x.key)
+				distance := u.distance(*x.value)
 				exceeds = exceeds || distance > c.limits[u.limit].Most
 				if u.limit > 0 {
 					counts[u.limit].add(distance)
@@ -185,7 +195,8 @@ func (c *Clipper) scan(shards []*batch.CSR) (counts []Histogram, suspects []Row)
 // row loses weight too: all of it in a regression, where that error has no bound.
 func (c *Clipper) clipRow(rows *batch.CSR, i int, limits []Limit) (keys []Key) {
 	for _, x := range c.schema.cells(nil, rows, i) {
-		u, distance := c.measure(x)
+		u := c.unitOf(x.key)
+		distance := u.distance(*x.value)
 		if l := limits[u.limit]; distance > l.Most && !slices.Contains(c.trusted, x.key) {
 			*x.value = u.center + float32(math.Copysign(float64(l.Usual*u.scale), float64(*x.value-u.center)))
 			keys = append(keys, x.key)
