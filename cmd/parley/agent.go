@@ -60,7 +60,7 @@ The first node creates the cluster's credentials (CA and tokens) in the security
 existing credentials there uses them.
 
 On SIGTERM or Ctrl-C the node drains: it hands its workers and parameters over to other nodes and
-then exits, so no round is lost. Draining is usually quick and takes at most 30 s. A second signal
+then exits, so no round is lost. Draining takes at most 30 s beyond a long round. A second signal
 exits immediately. A coordinator that is restarted within two minutes, with the same --bind and
 --data-dir, continues the jobs that were running.
 
