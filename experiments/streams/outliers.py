@@ -16,11 +16,20 @@ import numpy as np
 
 HEAD, ROWS, TEST = 10_000, 40_000, 5_000
 LINEAR = ["linear", "logistic", "hinge", "poisson", "gamma", "tweedie", "quantile", "softmax"]
-MODELS = [(kind, kind) for kind in LINEAR + ["lda"]]
+MODELS = [(kind, kind) for kind in [*LINEAR, "lda"]]
 MODELS += [("fm", loss) for loss in ("squared", "logistic", "softmax", "poisson")]
 MODELS += [("wide_deep", loss) for loss in ("mse", "logistic", "softmax", "poisson")]
 CLASSES = ("logistic", "hinge", "softmax")
-METRICS = ("perplexity", "logloss", "hinge_loss", "pinball_loss", "poisson_deviance", "gamma_deviance", "tweedie_deviance", "mse")
+METRICS = (
+    "perplexity",
+    "logloss",
+    "hinge_loss",
+    "pinball_loss",
+    "poisson_deviance",
+    "gamma_deviance",
+    "tweedie_deviance",
+    "mse",
+)
 
 
 class Problem:
@@ -52,12 +61,24 @@ class Problem:
     def feature(self, n: int, heavy: bool) -> np.ndarray:
         rng = self.rng
         if heavy:
-            shapes = [rng.lognormal(0, rng.uniform(1, 2), n), rng.standard_t(3, n), rng.pareto(2, n),
-                      rng.lognormal(0, 1, n) * (rng.random(n) < 0.02), rng.random(n) < 0.002]
+            shapes = [
+                rng.lognormal(0, rng.uniform(1, 2), n),
+                rng.standard_t(3, n),
+                rng.pareto(2, n),
+                rng.lognormal(0, 1, n) * (rng.random(n) < 0.02),
+                rng.random(n) < 0.002,
+            ]
         else:
-            shapes = [rng.normal(0, 1, n), rng.normal(50, 5, n), rng.random(n), rng.lognormal(0, 0.6, n),
-                      rng.poisson(2, n), rng.exponential(1, n) * (rng.random(n) < 0.2), rng.random(n) < 0.7]
-        return shapes[rng.integers(len(shapes))] * 1.0
+            shapes = [
+                rng.normal(0, 1, n),
+                rng.normal(50, 5, n),
+                rng.random(n),
+                rng.lognormal(0, 0.6, n),
+                rng.poisson(2, n),
+                rng.exponential(1, n) * (rng.random(n) < 0.2),
+                rng.random(n) < 0.7,
+            ]
+        return np.asarray(shapes[rng.integers(len(shapes))], dtype=float)
 
     def label(self, margin: np.ndarray, heavy: bool) -> np.ndarray:
         rng = self.rng
@@ -66,17 +87,19 @@ class Problem:
         mean = np.exp(margin / 2)
         size = rng.lognormal(0, 1.7, n) if heavy else rng.gamma(2, 0.5, n)
         if self.loss == "softmax":
-            return (np.outer(margin, [-2, 0, 2]) + rng.gumbel(size=(n, 3))).argmax(1)
+            return np.asarray((np.outer(margin, [-2, 0, 2]) + rng.gumbel(size=(n, 3))).argmax(1))
         if self.loss in CLASSES:
-            return margin * rng.uniform(1, 5) + rng.logistic(size=n) > rng.uniform(0, 3)
+            return np.asarray(margin * rng.uniform(1, 5) + rng.logistic(size=n) > rng.uniform(0, 3))
         if self.loss == "poisson":
-            return rng.poisson(mean * self.columns.get("e", 1) * (0.005 * size if heavy else 10 ** rng.uniform(-1, 1)))
+            return np.asarray(
+                rng.poisson(mean * self.columns.get("e", 1) * (0.005 * size if heavy else 10 ** rng.uniform(-1, 1)))
+            )
         if self.loss == "gamma":
-            return unit * mean * size
+            return np.asarray(unit * mean * size)
         if self.loss == "tweedie":
-            return unit * rng.poisson(mean * (0.03 if heavy else 0.3)) * size
+            return np.asarray(unit * rng.poisson(mean * (0.03 if heavy else 0.3)) * size)
         noise = size if heavy else rng.normal(0, 10 ** rng.uniform(-1, 0), n)
-        return unit * (margin + noise + rng.choice([0, 20]))
+        return np.asarray(unit * (margin + noise + rng.choice([0, 20])))
 
     def changed(self, name: str, rows: slice, factor: float, shift: float = 0) -> "Problem":
         other = copy.copy(self)
@@ -92,24 +115,28 @@ class Problem:
         if self.format == "csv":
             line = ",".join(["%.7g"] * len(self.columns)) + "\n"
             return ",".join(self.columns) + "\n" + "".join(line % tuple(row) for row in table)
-        return "".join(f"{y:.7g} " + " ".join(f"{i}:{x:.7g}" for i, x in enumerate(row, 1) if x) + "\n" for *row, y in table)
+        return "".join(
+            f"{y:.7g} " + " ".join(f"{i}:{x:.7g}" for i, x in enumerate(row, 1) if x) + "\n" for *row, y in table
+        )
 
-    def job(self) -> dict:
-        data = {"train": {"path": "in", "format": self.format}, "test": "test." + self.format}
+    def job(self) -> dict[str, object]:
+        data: dict[str, object] = {"train": {"path": "in", "format": self.format}, "test": "test." + self.format}
         if self.format == "csv":
-            data |= {key: name for key, name in (("label", "y"), ("weight", "w"), ("exposure", "e")) if name in self.columns}
+            data |= {
+                key: name for key, name in (("label", "y"), ("weight", "w"), ("exposure", "e")) if name in self.columns
+            }
         elif self.kind != "lda":
             data["hash"] = 10
-        model = {"kind": self.kind}
+        model: dict[str, object] = {"kind": self.kind}
         if self.kind == "lda":
             model["topics"] = 4
         elif self.kind != self.loss:
             model["loss"] = self.loss
-        job = {"data": data, "model": model, "run": {"until": "now"}, "output": "out"}
+        job: dict[str, object] = {"data": data, "model": model, "run": {"until": "now"}, "output": "out"}
         return job | ({"optimizer": {"kind": self.optimizer}} if self.optimizer else {})
 
     def train(self, first: str, second: str) -> tuple[float, int]:
-        """Trains on the head with one binary, and continues with another. Returns the test loss and the clipped rows."""
+        """Trains on the head with one binary, and continues with another. Returns the test loss and clipped rows."""
         with tempfile.TemporaryDirectory() as name:
             work = Path(name)
             (work / "in").mkdir()
@@ -133,7 +160,7 @@ def outliers(p: Problem, first: str, parley: str) -> dict[str, tuple[float, int]
     results = {"clean": (1.0, clipped)}
     start = 0 if first == parley else HEAD
     for name in ("x0", "y", "w", "e"):
-        if name not in p.columns or name == "y" and p.kind == "lda":
+        if name not in p.columns or (name == "y" and p.kind == "lda"):
             continue
         one = p.rng.integers(start, 2 * HEAD)
         for how, rows in (("once", slice(one, ROWS, ROWS)), ("often", slice(start + one % 1000, ROWS, 1000))):
