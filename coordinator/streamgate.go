@@ -16,21 +16,23 @@ import (
 // model, while an earlier version is kept to roll back to.
 func (m *Machine) checkAdaptation() {
 	p := &m.stream.publish
-	if warning := m.adaptation(); warning != "" {
-		p.candidate.Adapted = true
-		p.adaptation = warning
-		return
-	}
 	last := p.newest()
-	if m.job.Data.Test != nil || !last.Adapted || !last.Began.Equal(m.stream.Lineage) {
+	if m.job.Data.Test != nil || !last.Began.Equal(m.stream.Lineage) {
 		return
 	}
+	target := last.Version // of a rollback
 	for _, v := range slices.Backward(p.versions) {
 		if !v.Adapted {
-			p.candidate.Adapted = true
-			p.adaptation = cmp.Or(p.adaptation, m.adaptationWarning(v.Version, "see stream.windows"))
-			return
+			target = v.Version
+			break
 		}
+	}
+	if evidence := m.failedWindowAfter(last.Rows); evidence != "" {
+		p.candidate.Adapted = true
+		p.adaptation = m.adaptationWarning(target, evidence)
+	} else if last.Adapted && target != last.Version {
+		p.candidate.Adapted = true
+		p.adaptation = cmp.Or(p.adaptation, m.adaptationWarning(target, "see stream.windows"))
 	}
 }
 
@@ -40,21 +42,15 @@ func (m *Machine) adaptationWarning(version int, evidence string) string {
 		"data.test keeps such models from being published", version, evidence, job.Shown(m.job.Output))
 }
 
-// adaptation returns a warning if the model, which passes the requirements on the latest rows, has learned from rows that
-// failed them since the last publication. Each row was scored before it was learned from, so the first of these windows
-// measures a model that was still like the published one.
-func (m *Machine) adaptation() string {
+// failedWindowAfter describes the first window after the rows of a published version that fails the requirements, if any.
+// Each row was scored before it was learned from, so that window measures a model that was still like the published one.
+func (m *Machine) failedWindowAfter(rows int64) string {
 	s := m.stream
-	last := s.publish.newest()
-	if m.job.Data.Test != nil || !last.Began.Equal(s.Lineage) {
-		return ""
-	}
 	for _, w := range s.at.Windows {
 		first := s.history.Init.Rows + w.FirstRow
 		for _, r := range m.job.Run.Publish.Requirements() {
-			if first >= last.Rows && clearlyFails(r, w) {
-				evidence := fmt.Sprintf("%s was %.4g on rows %d to %d", r.Metric, w.Metrics[r.Metric], first+1, first+w.Rows)
-				return m.adaptationWarning(last.Version, evidence)
+			if first >= rows && clearlyFails(r, w) {
+				return fmt.Sprintf("%s was %.4g on rows %d to %d", r.Metric, w.Metrics[r.Metric], first+1, first+w.Rows)
 			}
 		}
 	}

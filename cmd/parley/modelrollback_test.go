@@ -142,6 +142,20 @@ func TestSuccessorsOfAnAdaptedVersion(t *testing.T) {
 	}
 }
 
+func TestRollbackAdviceSkipsAdaptedVersions(t *testing.T) {
+	t.Parallel()
+	s := newClickStream(t)
+	s.add(1, 500, 2)
+	s.train()
+	s.add(2, 5000, -2)
+	s.train()
+	s.add(3, 20000, 2) // the inverted version 2 fails on these
+	warnings := fmt.Sprint(s.train().Warnings)
+	if !strings.Contains(warnings, "on rows 5501 to") || !strings.Contains(warnings, "--to 1 ") {
+		t.Errorf("got %s", warnings)
+	}
+}
+
 func TestRollbackIsRefused(t *testing.T) {
 	t.Parallel()
 	s := newClickStream(t)
