@@ -7,7 +7,6 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/choice"
-	"parley/internal/job"
 	"parley/internal/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -126,7 +125,7 @@ func (m *Machine) beginPublication() {
 // checkRequirements decides whether the model is published. A job that has reached its end always publishes.
 func (m *Machine) checkRequirements(scores *metric.Summary) {
 	s, p := m.stream, &m.stream.publish
-	if m.job.Run.Until == job.UntilForever {
+	if m.isEndless() {
 		m.announceWarnings()
 	}
 	before := p.refusal

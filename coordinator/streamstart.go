@@ -52,7 +52,7 @@ func (m *Machine) openStream() {
 // awaitsHead reports whether a small head is still worth waiting with.
 func (m *Machine) awaitsHead() bool {
 	seen := m.stream.source.headSeen
-	return m.job.Run.Until == job.UntilForever && (seen.IsZero() || m.now.Sub(seen) < min(m.job.Run.Publish.Interval(), headPatience))
+	return m.isEndless() && (seen.IsZero() || m.now.Sub(seen) < min(m.job.Run.Publish.Interval(), headPatience))
 }
 
 // headFitted begins the job with the manifest of the head, or waits for a better one.
@@ -96,7 +96,7 @@ func rejectedHint(r StreamResponse) string {
 
 // lacksClass reports whether a job without an end needs a second label, which may still come.
 func (m *Machine) lacksClass(head *plan.Manifest) bool {
-	return m.job.Run.Until == job.UntilForever && m.job.Model.RowLoss().Labels != kind.Ignored && len(head.Labels) == 1
+	return m.isEndless() && m.job.Model.RowLoss().Labels != kind.Ignored && len(head.Labels) == 1
 }
 
 // planStream completes the job for the head of its stream.
