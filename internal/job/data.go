@@ -61,7 +61,7 @@ type Data struct {
 
 // Rules is the version of the rules by which columns are read: Data.Rules of new jobs whose
 // rows have columns, and of vw, where they say what becomes of rows without a label.
-const Rules = 4
+const Rules = 5
 
 // Source is a dataset: a file, a directory, a glob or a URL.
 type Source struct {

@@ -79,7 +79,7 @@ type Run struct {
 }
 
 // RunRules is Run.Rules of new jobs.
-const RunRules = 2
+const RunRules = 3
 
 // Legacy reports whether the job began under version 1 of the training defaults: it starts from
 // zeros, trains on the rows as they are, and its solvers stop by the gradient norm.
