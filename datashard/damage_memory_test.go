@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"testing"
 
@@ -60,6 +61,7 @@ func TestHuge(t *testing.T) {
 	same := func(c string) string { return strings.Repeat(c, part) }
 	newlines := zstdded(same("\n"))
 	const long = "the line is longer than 67108864 bytes: split it, or correct its line endings"
+	defer debug.SetGCPercent(debug.SetGCPercent(10)) // the peak should be that of live memory, not of garbage
 	var before runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for _, h := range []hugeInput{
@@ -92,19 +94,23 @@ func TestHuge(t *testing.T) {
 	}
 }
 
-// check reads the file and compares what the process has taken of memory with
-// before, as it had less.
+// check reads the file, and compares the peak memory of the process with its value before the first input.
 func (h *hugeInput) check(t *testing.T, before uint64) {
 	dir := t.TempDir()
 	path := h.write(t, dir)
+	// Buffers of earlier inputs must not count. Those in a sync.Pool survive one collection.
+	runtime.GC()
+	runtime.GC()
 	err := readAll(t, Source{Path: path, Format: h.format, Spec: h.spec})
 	var after runtime.MemStats
 	runtime.ReadMemStats(&after)
 	if err == nil || strings.ReplaceAll(err.Error(), dir+"/", "") != h.want || param.KindOf(err) != param.Invalid {
 		t.Errorf("\n got %v\nwant %s", err, h.want)
 	}
-	if took := after.Sys - before; took > maxMemory { // Sys never falls, so it knows of the peak
-		t.Errorf("took %d MiB of memory", took>>20)
+	took := after.Sys - before // Sys never falls, so it is the peak
+	t.Logf("took %d MiB of memory", took>>20)
+	if took > maxMemory {
+		t.Errorf("want at most %d MiB", maxMemory>>20)
 	}
 }
 
