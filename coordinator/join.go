@@ -18,7 +18,7 @@ func (m *Machine) Join(now time.Time, nodes ...Member) {
 		if m.members.find(x.Node) != nil {
 			continue
 		}
-		if x.Older && !m.job.Legacy() {
+		if !x.knowsRules(m.job.Run.Rules) {
 			x.Trainer, x.Server = false, false
 		}
 		m.members.add(x)

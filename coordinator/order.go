@@ -26,7 +26,7 @@ type Member struct {
 	Trainer bool
 	Server  bool
 	Home    bool // this is the coordinator's own node
-	Older   bool // its release is before protocol.Splits: it runs only legacy jobs, and fits no features
+	Rules   int  // the newest version of the training rules that it knows; 0 stands for job.RunRules
 }
 
 // Order tells a node what to do. Exactly one of its fields is set, beside To and Ranges.

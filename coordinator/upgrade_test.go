@@ -10,10 +10,10 @@ import (
 )
 
 // joinOlder adds a server and trainer of an earlier release.
-func (f *fixture) joinOlder() {
+func (f *fixture) joinOlder(rules int) {
 	f.rules["old"] = &node{terms: map[param.Worker]param.Term{}, begun: map[param.Worker]param.Round{}}
 	f.names = append(f.names, "old")
-	f.Join(f.now, Member{Node: "old", Bind: "old:1", Trainer: true, Server: true, Older: true})
+	f.Join(f.now, Member{Node: "old", Bind: "old:1", Trainer: true, Server: true, Rules: rules})
 	f.route()
 }
 
@@ -28,7 +28,7 @@ func (f *fixture) wantUpgradeHint(phase Phase) {
 func TestNewJobOnOlderNodes(t *testing.T) {
 	for _, replaced := range []bool{false, true} {
 		f := start(t, parse(t), 0, 0)
-		f.joinOlder()
+		f.joinOlder(2)
 		f.pass(2 * testLimits.Start)
 		f.wantUpgradeHint(Waiting)
 		if replaced {
@@ -42,7 +42,7 @@ func TestNewJobOnOlderNodes(t *testing.T) {
 		}
 	}
 	f := start(t, parse(t), 0, 0)
-	f.joinOlder()
+	f.joinOlder(1)
 	f.pass(testLimits.Trainer + time.Second)
 	f.failed("gave up after 5m", "upgrade them")
 }
@@ -53,7 +53,7 @@ func TestLegacyJobOnOlderNodes(t *testing.T) {
 		j := parse(t)
 		j.Run.Rules = 0
 		f := start(t, j, 0, 0)
-		f.joinOlder()
+		f.joinOlder(1)
 		return f
 	}
 	begin().done()
@@ -74,4 +74,13 @@ func TestLegacyJobOnOlderNodes(t *testing.T) {
 	f = fitting()
 	f.pass(testLimits.Trainer)
 	f.failed("no trainer", "upgrade them")
+}
+
+// TestJobOf225cd29OnItsNodes: a job keeps the nodes of the release that submitted it.
+func TestJobOf225cd29OnItsNodes(t *testing.T) {
+	j := parse(t)
+	j.Run.Rules = 2
+	f := start(t, j, 0, 0)
+	f.joinOlder(2)
+	f.done()
 }

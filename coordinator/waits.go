@@ -55,7 +55,11 @@ func (m *Machine) waitsFor() (owner, why string) {
 
 // upgradeHint says that there are nodes whose release is too old for what the job has to do, or is "".
 func (m *Machine) upgradeHint() string {
-	if m.job.Legacy() && m.phase != Fitting || !m.members.any(isOlder) {
+	needed := m.job.Run.Rules
+	if m.phase == Fitting {
+		needed = max(needed, fitRules)
+	}
+	if !m.members.any(func(x *member) bool { return !x.knowsRules(needed) }) {
 		return ""
 	}
 	return "; nodes of an earlier release cannot run this job: upgrade them"

@@ -25,6 +25,7 @@ import (
 	"parley/coordinator"
 	"parley/coordinator/coordserver"
 	"parley/datashard"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/permit"
 	"parley/internal/pki"
@@ -391,7 +392,7 @@ func (d *clusterService) Describe(_ context.Context, r *parleyv1.DescribeRequest
 	}
 	bind, _ := n.members.Coordinator()
 	return &parleyv1.DescribeReply{Node: string(n.name), Label: n.config.Label, Gossip: n.members.Gossip(), Coordinator: bind,
-		Version: n.config.Version, Members: n.members.Members(), Protocol: protocol.Version, Waits: n.raft.WaitReason(), Group: n.members.Group()}, nil
+		Version: n.config.Version, Members: n.members.Members(), Protocol: protocol.Version, Rules: job.RunRules, Waits: n.raft.WaitReason(), Group: n.members.Group()}, nil
 }
 
 // staticMembership is the membership of a node without gossip, which is given the coordinator's address.

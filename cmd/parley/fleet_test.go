@@ -297,7 +297,7 @@ func (n *fleetNode) begins(out *rpc.Queue[*parleyv1.AgentMessage]) *parleyv1.Hel
 	defer n.mu.Unlock()
 	n.out = out
 	clear(n.beats)
-	h := &parleyv1.Hello{Node: n.name, Label: defaultLabel, Roles: []string{n.role}, Bind: n.bind, Version: version, Protocol: protocol.Version}
+	h := &parleyv1.Hello{Node: n.name, Label: defaultLabel, Roles: []string{n.role}, Bind: n.bind, Version: version, Protocol: protocol.Version, Rules: job.RunRules}
 	for id, w := range n.works {
 		w.told = 0
 		x := &parleyv1.Holding{Job: id, Era: w.era, Prepared: w.prepared, Ranges: slices.Sorted(maps.Keys(w.ranges))}

@@ -164,7 +164,7 @@ type agent struct {
 func (w *world) connect(name string, roles ...string) *agent {
 	w.t.Helper()
 	a := w.dial(name)
-	a.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{Node: name, Label: "red", Roles: roles, Bind: name + ":1", Protocol: protocol.Version}}})
+	a.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{Node: name, Label: "red", Roles: roles, Bind: name + ":1", Protocol: protocol.Version, Rules: job.RunRules}}})
 	synctest.Wait()
 	return a
 }

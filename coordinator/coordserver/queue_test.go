@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/protocol"
 	parleyv1 "parley/proto/parley/v1"
@@ -139,7 +140,7 @@ func TestQueueIsKept(t *testing.T) {
 // the coordinator died before, nobody would have anything of a job that it goes on with.
 func TestEndIsWrittenFirst(t *testing.T) {
 	s := New(Config{Node: "c", Leader: func() (string, bool) { return "", true }, Limits: coordinator.DefaultLimits, Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
-	x, _ := s.open(&parleyv1.Hello{Node: "n", Bind: "n:1", Roles: []string{"ps", "trainer"}, Protocol: protocol.Version}, func(error) {})
+	x, _ := s.open(&parleyv1.Hello{Node: "n", Bind: "n:1", Roles: []string{"ps", "trainer"}, Protocol: protocol.Version, Rules: job.RunRules}, func(error) {})
 	ended := func() (ended bool) {
 		last := &parleyv1.CoordinatorMessage{}
 		x.out.Put(last)

@@ -154,7 +154,7 @@ func (s *Server) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*s
 	x := &session{build: protocol.Of(hello), version: hello.GetVersion(), roles: hello.GetRoles(), cancel: cancel, out: rpc.NewQueue[*parleyv1.CoordinatorMessage]()}
 	x.member = coordinator.Member{Node: param.NodeID(hello.GetNode()), Bind: hello.GetBind(),
 		Trainer: slices.Contains(x.roles, "trainer"), Server: slices.Contains(x.roles, "ps"),
-		Home: hello.GetNode() == string(s.config.Node), Older: x.build.Version < protocol.Splits}
+		Home: hello.GetNode() == string(s.config.Node), Rules: protocol.RulesOf(hello)}
 	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Welcome{Welcome: &parleyv1.Welcome{Node: string(s.config.Node), Version: s.config.Version, Protocol: protocol.Version, Pieces: true}}})
 	s.mu.Lock()
 	defer s.mu.Unlock()

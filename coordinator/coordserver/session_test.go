@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/protocol"
 	"parley/internal/rpc"
@@ -213,7 +214,7 @@ func TestShutdownLosesNoNode(t *testing.T) {
 			t.Errorf("phase %s, %d restarts", s.GetPhase(), s.GetRestarts())
 		}
 		again := w.dial("s")
-		again.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{Node: "s", Label: "red", Bind: "s:1", Protocol: protocol.Version}}})
+		again.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{Node: "s", Label: "red", Bind: "s:1", Protocol: protocol.Version, Rules: job.RunRules}}})
 		if err := again.end(); param.KindOf(err) != param.Retryable {
 			t.Errorf("a new session: %v", err)
 		}

@@ -37,7 +37,8 @@ func NewTask(t Task, source Source, stage, output string) *Job {
 func (j *Job) validateTask() error {
 	t := j.Task
 	want := NewTask(*t, j.Data.Train, j.Data.Stage, j.Output)
-	if want.Data.Test != nil && j.Data.Test != nil { // its table may be pinned to another version
+	want.Data.Rules, want.Run.Rules = min(j.Data.Rules, Rules), min(j.Run.Rules, RunRules) // an earlier release may have submitted it
+	if want.Data.Test != nil && j.Data.Test != nil {                                       // its table may be pinned to another version
 		want.Data.Test = j.Data.Test
 	}
 	if t.Kind == "" || t.Kind != cleanName(t.Kind) || len(t.Models) < 1 || len(t.Models) > 2 || !bytes.Equal(want.Canonical(), j.Canonical()) {

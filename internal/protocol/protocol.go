@@ -60,3 +60,15 @@ func Check(node Build, others ...Build) error {
 func (b Build) String() string {
 	return fmt.Sprintf("%s runs Parley %s (protocol %d)", cmp.Or(b.Node, "a node"), cmp.Or(b.Release, "of a version before 0.2.0"), b.Version)
 }
+
+// RulesOf returns the newest version of the training rules (job.RunRules) that the sender of a message knows. A node
+// would train a job with newer rules incorrectly. Releases up to 225cd29 do not send the version.
+func RulesOf(m interface {
+	GetProtocol() uint32
+	GetRules() uint32
+}) int {
+	if m.GetProtocol() < Splits {
+		return 1
+	}
+	return max(2, int(m.GetRules()))
+}

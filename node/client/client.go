@@ -71,6 +71,9 @@ func (c *Client) SubmitAs(ctx context.Context, j *job.Job, r *parleyv1.SubmitReq
 	r.Spec, r.User, r.Run = j.Canonical(), userName(), cmp.Or(r.GetRun(), rand.Text())
 	var reply *parleyv1.SubmitReply
 	submit := func(ctx context.Context) (err error) {
+		if err := c.checkRules(ctx, j); err != nil {
+			return err
+		}
 		reply, err = c.jobs().Submit(ctx, r)
 		return err
 	}
@@ -92,6 +95,15 @@ func (c *Client) SubmitAs(ctx context.Context, j *job.Job, r *parleyv1.SubmitReq
 		case <-time.After(c.retryDelay()):
 		}
 	}
+}
+
+// checkRules rejects a job that is newer than the coordinator. One of 225cd29 would accept it, and apply its own rules.
+func (c *Client) checkRules(ctx context.Context, j *job.Job) error {
+	d, err := parleyv1.NewClusterClient(c.conn).Describe(ctx, &parleyv1.DescribeRequest{})
+	if err != nil || d.GetProtocol() < protocol.Splits || protocol.RulesOf(d) >= j.Run.Rules { // earlier ones reject it themselves
+		return err
+	}
+	return param.Errorf(param.Invalid, "the coordinator at %s runs an earlier release than this command: upgrade the cluster, or submit the job with the cluster's release", c.coordinator)
 }
 
 // retryDelay is the time between two tries to reach a coordinator that is away. One of several is replaced in a moment.

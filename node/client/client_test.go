@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"parley/internal/artifact"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
@@ -32,6 +33,7 @@ type fakeCoordinator struct {
 	group bool // it is one of several
 	away  int  // so often it says that another one leads
 	still bool // it is stopped, and goes on before it is asked again
+	older bool // it runs 225cd29
 	mu    sync.Mutex
 	calls int
 }
@@ -45,6 +47,9 @@ func (c *fakeCoordinator) Describe(context.Context, *parleyv1.DescribeRequest) (
 		return nil, param.Errorf(param.Retryable, "it does not answer")
 	}
 	r := &parleyv1.DescribeReply{Coordinator: c.name}
+	if c.older {
+		r.Protocol = 3
+	}
 	if c.group {
 		r.Group, r.Members = []string{c.name}, []*parleyv1.Member{{Bind: c.name, Roles: []string{"coordinator"}}}
 	}
@@ -352,4 +357,18 @@ func TestReceive(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestJobIsNewerThanCoordinator(t *testing.T) {
+	inBubble(t, &fakeCoordinator{name: "c:1", older: true}, func(t *testing.T, network rpc.Network) {
+		c := connect(t, network)
+		defer c.Close()
+		_, err := c.Submit(t.Context(), &job.Job{Run: job.Run{Rules: job.RunRules}}, false)
+		if param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), "upgrade the cluster") {
+			t.Errorf("a new job: %v", err)
+		}
+		if err := c.checkRules(t.Context(), &job.Job{Run: job.Run{Rules: 2}}); err != nil {
+			t.Errorf("a job of the coordinator's release: %v", err)
+		}
+	})
 }

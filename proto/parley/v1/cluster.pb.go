@@ -100,8 +100,9 @@ type DescribeReply struct {
 	Version       string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
 	Members       []*Member              `protobuf:"bytes,6,rep,name=members,proto3" json:"members,omitempty"`
 	Protocol      uint32                 `protobuf:"varint,7,opt,name=protocol,proto3" json:"protocol,omitempty"`
-	Waits         string                 `protobuf:"bytes,8,opt,name=waits,proto3" json:"waits,omitempty"` // what a coordinator of a group waits for, if it knows no leader
-	Group         []string               `protobuf:"bytes,9,rep,name=group,proto3" json:"group,omitempty"` // bind addresses of the coordinators that remember the jobs together, if there are such
+	Waits         string                 `protobuf:"bytes,8,opt,name=waits,proto3" json:"waits,omitempty"`   // what a coordinator of a group waits for, if it knows no leader
+	Group         []string               `protobuf:"bytes,9,rep,name=group,proto3" json:"group,omitempty"`   // bind addresses of the coordinators that remember the jobs together, if there are such
+	Rules         uint32                 `protobuf:"varint,10,opt,name=rules,proto3" json:"rules,omitempty"` // as in Hello
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -197,6 +198,13 @@ func (x *DescribeReply) GetGroup() []string {
 		return x.Group
 	}
 	return nil
+}
+
+func (x *DescribeReply) GetRules() uint32 {
+	if x != nil {
+		return x.Rules
+	}
+	return 0
 }
 
 type Member struct {
@@ -2547,7 +2555,7 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\x05label\x18\x01 \x01(\tR\x05label\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\tR\aversion\x12\x1a\n" +
-	"\bprotocol\x18\x04 \x01(\rR\bprotocol\"\x82\x02\n" +
+	"\bprotocol\x18\x04 \x01(\rR\bprotocol\"\x98\x02\n" +
 	"\rDescribeReply\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x16\n" +
@@ -2557,7 +2565,9 @@ const file_parley_v1_cluster_proto_rawDesc = "" +
 	"\amembers\x18\x06 \x03(\v2\x11.parley.v1.MemberR\amembers\x12\x1a\n" +
 	"\bprotocol\x18\a \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05waits\x18\b \x01(\tR\x05waits\x12\x14\n" +
-	"\x05group\x18\t \x03(\tR\x05group\"F\n" +
+	"\x05group\x18\t \x03(\tR\x05group\x12\x14\n" +
+	"\x05rules\x18\n" +
+	" \x01(\rR\x05rules\"F\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04bind\x18\x02 \x01(\tR\x04bind\x12\x14\n" +

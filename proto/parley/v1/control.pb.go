@@ -420,6 +420,7 @@ type Hello struct {
 	Holds         []*Holding             `protobuf:"bytes,6,rep,name=holds,proto3" json:"holds,omitempty"`        // work of an earlier session
 	Protocol      uint32                 `protobuf:"varint,7,opt,name=protocol,proto3" json:"protocol,omitempty"` // that the node speaks; 0: an old build
 	Pieces        bool                   `protobuf:"varint,8,opt,name=pieces,proto3" json:"pieces,omitempty"`     // it understands Piece
+	Rules         uint32                 `protobuf:"varint,9,opt,name=rules,proto3" json:"rules,omitempty"`       // the newest version of the training rules that it knows; 0: see protocol.RulesOf
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -508,6 +509,13 @@ func (x *Hello) GetPieces() bool {
 		return x.Pieces
 	}
 	return false
+}
+
+func (x *Hello) GetRules() uint32 {
+	if x != nil {
+		return x.Rules
+	}
+	return 0
 }
 
 // Piece is a part of the encoding of a large message. The pieces of a message follow each other.
@@ -5339,7 +5347,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\bpromoted\x18\x13 \x01(\v2\x13.parley.v1.PromotedH\x00R\bpromoted\x12(\n" +
 	"\x05piece\x18\x14 \x01(\v2\x10.parley.v1.PieceH\x00R\x05piece\x121\n" +
 	"\x06stream\x18( \x01(\v2\x17.parley.v1.StreamReportH\x00R\x06streamB\x06\n" +
-	"\x04body\"\xd3\x01\n" +
+	"\x04body\"\xe9\x01\n" +
 	"\x05Hello\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x14\n" +
@@ -5348,7 +5356,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\aversion\x18\x05 \x01(\tR\aversion\x12(\n" +
 	"\x05holds\x18\x06 \x03(\v2\x12.parley.v1.HoldingR\x05holds\x12\x1a\n" +
 	"\bprotocol\x18\a \x01(\rR\bprotocol\x12\x16\n" +
-	"\x06pieces\x18\b \x01(\bR\x06pieces\"/\n" +
+	"\x06pieces\x18\b \x01(\bR\x06pieces\x12\x14\n" +
+	"\x05rules\x18\t \x01(\rR\x05rules\"/\n" +
 	"\x05Piece\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\bR\x04last\"\x94\x01\n" +
