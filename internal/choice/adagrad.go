@@ -1,6 +1,7 @@
 package choice
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 
@@ -24,6 +25,8 @@ const (
 	warmRows = 20_000
 	// With a penalty every parameter takes part in every round, which bounds their number, unless the model is wide.
 	maxPenalizedKeys = 1 << 20
+	// sparsePrecision over the rows is the default penalty for sparse data. It suits weak signals, such as clicks.
+	sparsePrecision = 8
 )
 
 // adagrad chooses what a job of a linear kind leaves open of adagrad, and says which key selected it.
@@ -97,7 +100,7 @@ func (x *linearProblem) overfitPenalty(j *job.Job) float64 {
 	switch columns := float64(x.Used); {
 	case x.documents(j) || j.Data.Text != nil:
 	case x.sparse() && x.informative() < 20*columns:
-		return 8 * unit
+		return cmp.Or(x.Precision, sparsePrecision) * unit
 	case x.informative() < 5*columns:
 		return unit
 	}

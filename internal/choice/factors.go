@@ -123,6 +123,11 @@ func largeCategories(m *plan.Manifest) (n int) {
 func factors(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	rows, x := p.TrainRows, newProblem(p)
 	switch {
+	case p.Job.Open.Given && (x.Precision == 0 || p.Keys > maxPenalizedKeys):
+		return j, nil
+	case p.Job.Open.Given:
+		j.Model.L2 = x.Precision / (x.rows * x.Effective)
+		return j, []Decision{{"model.l2", j.Model.L2, "without it, the factors overfit a sample of the rows (in standardized units)"}}
 	case j.Stagewise():
 		return stagewise(j, p), nil
 	case rows > mostSampled, !j.Legacy() && x.rows >= largeRows && x.passWork() > mostPairWork:

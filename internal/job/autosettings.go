@@ -24,6 +24,9 @@ type AutoSettings struct {
 // OpenRules is the version of the rules by which new jobs are completed.
 const OpenRules = 1
 
+// FitsPilot reports whether the job leaves the penalty of adagrad to a pilot fit on a sample (choice.Precision).
+func (j *Job) FitsPilot() bool { return j.Run.Rules >= 3 && j.Open != nil && j.Open.Given && j.Open.L2 }
+
 // methodKeys are the keys with which a job says how it is trained.
 var methodKeys = []string{"optimizer", "run.epochs", "run.tolerance", "run.batch", "run.stop"}
 
@@ -32,6 +35,9 @@ var methodKeys = []string{"optimizer", "run.epochs", "run.tolerance", "run.batch
 func (d *decoder) autoSettings(j *Job) *AutoSettings {
 	if j.Stagewise() || j.Model.About().Samples && !d.setsOptimizerKeys() {
 		return &AutoSettings{Rules: OpenRules}
+	}
+	if j.Model.About().Samples && !d.givesOptimizer() && !slices.ContainsFunc(regularizationKeys, d.given) && j.Run.Consistency == "bsp" {
+		return &AutoSettings{Rules: OpenRules, Given: true, L2: true}
 	}
 	if !j.Model.About().Open {
 		return nil

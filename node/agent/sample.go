@@ -70,6 +70,7 @@ func (w *jobRunner) statistics(d *datashard.Dataset, j *job.Job, train *plan.Man
 	found.Statistics, found.Warnings = selfcheck.OfSample(sample, labels, d)
 	if s := found.Statistics; s != nil {
 		s.WeakTrends = scaling.WeakTrends(sample, train.Fields, labels == kind.Classes)
+		s.Precision = choice.Precision(shaped, sample, s, train.Rows)
 		if j.Model.Inference {
 			s.Roles = d.Transform().Roles(train.Columns)
 		}

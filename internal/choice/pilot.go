@@ -1,0 +1,184 @@
+package choice
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"parley/internal/batch"
+	"parley/internal/job"
+	"parley/internal/kind"
+	"parley/internal/linalg"
+	"parley/internal/param"
+	"parley/internal/scaling"
+)
+
+const (
+	// maxPilotWork bounds the parameter updates of one pilot fit, and maxPilotKeys its parameters.
+	maxPilotWork, maxPilotKeys = 30_000_000, maxPenalizedKeys
+	// A sample must have a third of the rows to tell whether factors overfit.
+	minFactorShare = 1.0 / 3
+	// The learning rates of a pilot fit.
+	pilotLinearRate, pilotFactorRate = 0.3, 0.1
+)
+
+// Precision returns model.l2 times the number of rows, in standardized units, for a job that runs several epochs of
+// adagrad and leaves the penalty open. Such a job has no passes for a search, so small models are fitted to the sample
+// instead. The result is 0 for other jobs, and where no candidate is clearly better than the default. rows are those of
+// the whole dataset.
+func Precision(j *job.Job, sample *scaling.Sample, stats *scaling.Statistics, rows int64) float64 {
+	candidates := pilotCandidates(j, sample, stats, rows)
+	width := 1 + j.Model.Rank
+	epochs := min(j.Run.Epochs, maxPilotWork/max(1, len(sample.Rows.Values)*width))
+	if candidates == nil || epochs < 2 || stats.Used*int64(width) > maxPilotKeys {
+		return 0
+	}
+	p := newPilot(j, sample, stats)
+	best, losses := 0.0, p.fit(candidates[0], epochs)
+	for _, precision := range candidates[1:] {
+		next := p.fit(precision, epochs)
+		if !clearlyLower(next, losses) {
+			break
+		}
+		best, losses = precision, next
+	}
+	return best
+}
+
+// pilotCandidates returns the precisions to try, the default first, or nil.
+func pilotCandidates(j *job.Job, sample *scaling.Sample, stats *scaling.Statistics, rows int64) []float64 {
+	m, loss := &j.Model, j.Model.RowLoss()
+	logistic := loss.Labels == kind.TwoClasses && !loss.Margins && len(sample.Labels) == 2
+	squared := loss.Labels == kind.Numbers && m.Quantile == 0
+	x := linearProblem{Statistics: stats}
+	switch {
+	case !j.FitsPilot() || m.Init != "" || j.Data.Offset != nil || j.Data.Text != nil || stats.Documents || !x.sparse():
+		return nil
+	case m.Rank == 0 && (logistic || squared):
+		return []float64{sparsePrecision, 2, 0.5, 0.125}
+	case squared && float64(stats.Rows) >= minFactorShare*float64(rows):
+		return []float64{0, 8, 24}
+	}
+	return nil
+}
+
+// clearlyLower reports whether the paired losses a are lower than b by more than a standard error.
+func clearlyLower(a, b []float64) bool {
+	var sum, squares float64
+	for i := range a {
+		d := b[i] - a[i]
+		sum += d
+		squares += float64(d * d)
+	}
+	return sum > math.Sqrt(squares)
+}
+
+// pilot is a factorization machine, possibly of rank 0, that adagrad fits to four fifths of a sample.
+type pilot struct {
+	rows              *batch.CSR // standardized
+	places            []uint32   // of the column of each value, among the columns in use
+	counts            []float64  // the training rows of each column
+	train, validation []int
+	loss              func(margin float64, label float32) (loss, slope float64)
+	width             int // the parameters of a column: its weight, then its factors
+	rate, initScale   float64
+	nullMargin        float64
+
+	// The last parameter is the bias. sums has Σ parameter·value of the current row.
+	parameters, accumulators, sums []float64
+}
+
+func newPilot(j *job.Job, sample *scaling.Sample, stats *scaling.Statistics) *pilot {
+	s := scaling.New(j, stats, scaling.Shape{}, nil)
+	p := &pilot{rows: s.Rows().Apply(sample.Rows), width: 1 + j.Model.Rank, rate: pilotLinearRate, initScale: j.Model.InitScale}
+	if j.Model.Rank > 0 {
+		p.rate = pilotFactorRate
+	}
+	p.loss = func(margin float64, label float32) (float64, float64) { return linalg.Squared(margin, float64(label)) }
+	if j.Model.RowLoss().Labels == kind.TwoClasses {
+		p.nullMargin = s.Intercept()
+		p.loss = func(margin float64, label float32) (float64, float64) {
+			return linalg.Logistic(margin, label == sample.Labels[1])
+		}
+	}
+	index := batch.NewColumnIndex(sample.Columns)
+	index.Mark(p.rows.Columns)
+	p.counts = make([]float64, len(index.Number())+1) // one is for columns beyond the model's
+	p.places = index.Of(nil, p.rows.Columns)
+
+	order := make([]int, p.rows.Rows())
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(linalg.Mix(uint64(a)), linalg.Mix(uint64(b))) })
+	p.validation, p.train = order[:len(order)/param.Parts], order[len(order)/param.Parts:]
+	for _, i := range p.train {
+		for _, place := range p.places[p.rows.Offsets[i]:p.rows.Offsets[i+1]] {
+			p.counts[place]++
+		}
+	}
+	return p
+}
+
+// fit trains from the start, and returns the loss of each validation row.
+func (p *pilot) fit(precision float64, epochs int) []float64 {
+	n := len(p.counts) * p.width
+	p.parameters, p.accumulators, p.sums = make([]float64, n+1), make([]float64, n+1), make([]float64, p.width)
+	for key := range n {
+		if key%p.width > 0 {
+			p.parameters[key] = math.Copysign(p.initScale, float64(int64(linalg.Mix(uint64(key)))))
+		}
+	}
+	p.parameters[n] = p.nullMargin
+	for range epochs {
+		for _, i := range p.train {
+			p.learn(i, precision)
+		}
+	}
+	losses := make([]float64, len(p.validation))
+	for k, i := range p.validation {
+		losses[k], _ = p.score(i)
+	}
+	return losses
+}
+
+// score returns the weighted loss of a row and its derivative, and sets p.sums.
+func (p *pilot) score(i int) (loss, slope float64) {
+	clear(p.sums)
+	pairs := 0.0
+	for at := p.rows.Offsets[i]; at < p.rows.Offsets[i+1]; at++ {
+		for k, parameter := range p.parameters[int(p.places[at])*p.width:][:p.width] {
+			term := float64(parameter * float64(p.rows.Values[at]))
+			if k > 0 {
+				pairs += float64(term * p.sums[k])
+			}
+			p.sums[k] += term
+		}
+	}
+	loss, slope = p.loss(p.parameters[len(p.parameters)-1]+p.sums[0]+pairs, p.rows.Labels[i])
+	weight := batch.Weight(p.rows.Weights, i)
+	return float64(loss * weight), float64(slope * weight)
+}
+
+// learn takes the step of a row. The penalty of a column is spread over its rows.
+func (p *pilot) learn(i int, precision float64) {
+	_, slope := p.score(i)
+	p.step(len(p.parameters)-1, slope, 0)
+	for at := p.rows.Offsets[i]; at < p.rows.Offsets[i+1]; at++ {
+		x, first, l2 := float64(p.rows.Values[at]), int(p.places[at])*p.width, precision/p.counts[p.places[at]]
+		gradient := float64(slope * x)
+		p.step(first, gradient, l2)
+		for k := 1; k < p.width; k++ {
+			others := p.sums[k] - float64(p.parameters[first+k]*x)
+			p.step(first+k, float64(gradient*others), l2)
+		}
+	}
+}
+
+// step is one of adagrad, with an implicit step for the penalty.
+func (p *pilot) step(key int, gradient, l2 float64) {
+	const epsilon = 0.01
+	p.accumulators[key] += float64(gradient * gradient)
+	root := math.Sqrt(p.accumulators[key] + epsilon)
+	p.parameters[key] = (float64(p.parameters[key]*root) - float64(p.rate*gradient)) / (root + float64(p.rate*l2))
+}
