@@ -218,10 +218,10 @@ func Table(runs []*Run) (rows []Row) {
 			if !slices.ContainsFunc(runs, func(r *Run) bool { return has(r.metrics(set), name) }) {
 				continue
 			}
-			best, several := bestOf(runs, set, name)
+			winners := (&group{runs: runs, set: set}).winners(name)
+			differ := slices.ContainsFunc(runs, func(r *Run) bool { return has(r.metrics(set), name) && !slices.Contains(winners, r) })
 			add(set+" "+name, func(r *Run) Cell {
-				v, ok := r.metrics(set)[name]
-				return Cell{Text: value(r.metrics(set), name, 5), Best: ok && several && v == best}
+				return Cell{Text: value(r.metrics(set), name, 5), Best: differ && slices.Contains(winners, r)}
 			})
 		}
 	}
@@ -287,25 +287,4 @@ func Metrics(m *artifact.Metrics) (of []string, rows []Row) {
 		rows = append(rows, row)
 	}
 	return of, rows
-}
-
-// bestOf returns the best value of a metric, and whether runs differ in it.
-func bestOf(runs []*Run, set, name string) (best float64, several bool) {
-	first := true
-	for _, r := range runs {
-		v, ok := r.metrics(set)[name]
-		if !ok {
-			continue
-		}
-		better := v < best
-		if job.HigherIsBetter(name) {
-			better = v > best
-		}
-		several = several || !first && v != best
-		if first || better {
-			best = v
-		}
-		first = false
-	}
-	return best, several
 }

@@ -103,6 +103,7 @@ type dependency struct {
 
 var dependencies = []dependency{
 	{"tweedie_deviance d2", false, "the distribution (model.kind and model.power)", func(r *Run, _ string) any { return r.settingsWith("model.kind", "model.power") }},
+	{"pinball_loss", false, "model.quantile", func(r *Run, _ string) any { return r.Setting("model.quantile") }},
 	{"precision recall f1", false, "whether they are of the positive class or averaged over all classes", func(r *Run, set string) any { return has(r.metrics(set), "auc") }},
 	{"perplexity explained", false, "the vocabulary and the term weights", func(r *Run, _ string) any {
 		return []any{r.Report.Columns, r.settingsWith("data.text.", "data.hash.", "data.features", "data.scale")}

@@ -72,7 +72,7 @@ func (r *run) evaluate(ctx context.Context, values []string) (*Trial, error) {
 			trial.Error, sum = err.Error(), math.NaN()
 		default:
 			r.completeDefaults(report)
-			sum += report.Metrics.Holdout[r.metric]
+			sum += r.score(j, report)
 		}
 	}
 	trial.Seconds = r.config.Now().Sub(began).Seconds()
@@ -81,16 +81,10 @@ func (r *run) evaluate(ctx context.Context, values []string) (*Trial, error) {
 	return trial, nil
 }
 
-// foldJob returns the job that trains a trial and validates it on one fold. It drops the keys that have no
-// effect from the trial.
+// foldJob returns the job that trains a trial and validates it on one fold.
 func (r *run) foldJob(trial *Trial, fold int) (*job.Job, error) {
-	for {
-		j, err := r.load(append(trial.overrides(r.keys), "data.test=null", fmt.Sprintf("data.holdout=%v", r.fraction),
-			fmt.Sprintf("data.fold=%d", fold), "run.checkpoint=off", "output="+r.output)...)
-		if !trial.drop(job.Idle(err), r.keys) {
-			return j, err
-		}
-	}
+	return r.loadTrial(trial, "data.test=null", fmt.Sprintf("data.holdout=%v", r.fraction),
+		fmt.Sprintf("data.fold=%d", fold), "run.checkpoint=off", "output="+r.output)
 }
 
 // duplicateOf returns the earlier trial with the same values, or nil.
@@ -113,11 +107,8 @@ func (t *Tuner) completeDefaults(r *artifact.Report) {
 			t.folds = min(5, int(1/t.fraction+1e-9))
 		}
 	}
-	if t.metric == "" { // a network whose loss follows from its labels
-		t.metric = "logloss"
-		if _, regression := r.Metrics.Train["rmse"]; regression {
-			t.metric = "rmse"
-		}
+	if t.metric == "" {
+		t.metric = t.commonMetric(&r.Metrics)
 	}
 }
 
@@ -126,7 +117,7 @@ func (t *Tuner) record(trial *Trial, mean float64) {
 	if !math.IsNaN(mean) && !math.IsInf(mean, 0) {
 		trial.Value = &mean
 	} else if trial.Error == "" {
-		trial.Error = t.metric + " is undefined on the validation rows"
+		trial.Error = t.metric + " is undefined for this model, or on the validation rows"
 	}
 	trial.Settings = trial.settings(t.keys)
 	t.trials = append(t.trials, trial)

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"parley/internal/job"
@@ -24,7 +23,7 @@ type Config struct {
 	Args   []string
 	Trials int    // number of trials after the baseline
 	Folds  int    // cross-validation folds; 1 is a single validation split, and 0 decides by the number of rows
-	Metric string // empty for the metric of the job's loss
+	Metric string // empty for the metric of the job's loss, or one that all trials share
 	Seed   uint64
 
 	DetectFormat func(url string) string // as for job.Load; may be nil
@@ -37,9 +36,10 @@ type Tuner struct {
 	fixed      []string // overrides of all trials
 	keys       []string // the tuned job keys
 	dimensions []search.Dimension
-	job        *job.Job // the baseline
+	job        *job.Job   // the baseline
+	variants   []*job.Job // the baseline with each listed value, and each end of a range
 
-	metric   string  // empty until the first report, if the loss depends on the labels
+	metric   string  // empty until the first report, unless Config has it
 	fraction float64 // of the rows in a validation set
 	folds    int     // 0 until the number of rows is known
 	trials   []*Trial
@@ -49,6 +49,9 @@ type Tuner struct {
 // defaultFraction is the size of the validation set if the job has no data.holdout.
 const defaultFraction = 0.2
 
+var errStream = errors.New("run.until: a stream has no validation rows to tune on: train it with each setting, " +
+	"with run.until=now and an output of its own, and compare the progressive metrics with parley runs")
+
 // New validates the job, the metric and the search space. It trains nothing.
 func New(config Config) (*Tuner, error) {
 	t := &Tuner{config: config, metric: config.Metric, folds: config.Folds, fraction: defaultFraction}
@@ -56,11 +59,14 @@ func New(config Config) (*Tuner, error) {
 	if err == nil {
 		t.job, err = t.load()
 	}
-	if err == nil {
-		err = t.chooseMetric()
+	if err == nil && t.job.IsStream() {
+		err = errStream
 	}
 	if err == nil {
-		err = t.checkValues()
+		err = t.loadVariants()
+	}
+	if err == nil {
+		err = t.checkMetric()
 	}
 	if err != nil {
 		return nil, err
@@ -106,29 +112,30 @@ func (t *Tuner) load(overrides ...string) (*job.Job, error) {
 	return job.Load(t.config.Path, all, t.config.DetectFormat)
 }
 
-func (t *Tuner) chooseMetric() error {
-	metrics := t.job.Model.RowLoss().Metrics
-	switch {
-	case t.job.AutoLoss != "": // the first report shows which metrics there are
-	case len(metrics) == 0:
-		return fmt.Errorf("model.kind %s has no validation metric to compare trials by", t.job.Model.Kind)
-	case t.metric == "":
-		t.metric = metrics[0]
-	case !slices.Contains(metrics, t.metric):
-		return fmt.Errorf("--metric %s: model.kind %s supports %s", t.metric, t.job.Model.Kind, strings.Join(metrics, ", "))
+// loadTrial reads the job of a trial with further overrides. It drops the keys that have no effect from the trial.
+func (t *Tuner) loadTrial(trial *Trial, overrides ...string) (*job.Job, error) {
+	for {
+		j, err := t.load(append(trial.overrides(t.keys), overrides...)...)
+		if !trial.drop(job.Idle(err), t.keys) {
+			return j, err
+		}
 	}
-	return nil
 }
 
-// checkValues rejects values that are invalid on their own. Invalid combinations only fail their trials.
-func (t *Tuner) checkValues() error {
-	for _, d := range t.dimensions {
+// loadVariants rejects values that are invalid on their own. Invalid combinations only fail their trials.
+func (t *Tuner) loadVariants() error {
+	for i, d := range t.dimensions {
 		values := d.Values
 		if values == nil {
 			values = []string{fmt.Sprint(d.From), fmt.Sprint(d.To)}
 		}
 		for _, value := range values {
-			if _, err := t.load(d.Key + "=" + value); err != nil && job.Idle(err) == nil {
+			trial := &Trial{Values: make([]string, len(t.keys))}
+			trial.Values[i] = value
+			j, err := t.loadTrial(trial)
+			if err == nil {
+				t.variants = append(t.variants, j)
+			} else if job.Idle(err) == nil {
 				return err
 			}
 		}

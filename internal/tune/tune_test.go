@@ -131,10 +131,41 @@ func TestInvalidConfig(t *testing.T) {
 		"nothing to tune":         {Args: []string{"run.epochs=1"}},
 		"model.l2 is given twice": {Args: []string{"model.l2=0,1", "model.l2=2,3"}},
 		"model.l2=-1":             {Args: []string{"model.l2=-1..1"}},
+		"not the same measure":    {Args: []string{"model.kind=tweedie", "model.power=1.1..1.9"}, Metric: "d2"},
+		"run.until: a stream":     {Args: []string{"run.until=now", "model.l2=0,1"}},
 		"--metric rmse":           {Args: []string{"model.l2=0,1"}, Metric: "rmse"},
 	} {
 		if _, err := newTuner(t, config); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func TestTrialsShareTheirMetric(t *testing.T) {
+	train := func(_ context.Context, j *job.Job) (*artifact.Report, error) {
+		values := map[string]float64{}
+		for _, name := range j.Model.RowLoss().Metrics {
+			values[name] = 1
+		}
+		return &artifact.Report{Metrics: artifact.Metrics{Holdout: values}}, nil
+	}
+	for args, want := range map[string]string{
+		"model.kind=logistic,hinge":                              "auc",
+		"model.kind=logistic,fm":                                 "logloss",
+		"model.kind=logistic,linear":                             "logloss",
+		"model=linear model.kind=linear,poisson":                 "mae",
+		"model=tweedie model.power=1.2,1.8":                      "mae",
+		"model=tweedie model.power=1.2 model.kind=tweedie,gamma": "mae",
+		"model=tweedie model.l2=1,2":                             "tweedie_deviance",
+		"model=quantile model.quantile=0.5,0.99":                 "mae",
+	} {
+		tuner, err := newTuner(t, Config{Args: strings.Fields(args), Folds: 1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = tuner.Run(t.Context(), train, func(*Trial) {})
+		if err != nil || tuner.Metric() != want || *tuner.Best().Value != 1 {
+			t.Errorf("%s: the best %s is %v: %v", args, tuner.Metric(), *tuner.Best().Value, err)
 		}
 	}
 }
