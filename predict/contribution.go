@@ -18,31 +18,31 @@ type Contribution struct {
 // dst. Of a linear model with one output they are the terms of its margin, weight × value, so with the bias they add up to
 // it. So do those of an additive one, which has one for each feature. Of other models they are the effects of [Model.Explain].
 func (m *Model) Contributions(dst []Contribution, rows *batch.CSR, row, top int) ([]Contribution, error) {
-	one := m.rowOf(rows, row)
-	dst = dst[:0]
-	if curved, ok := m.model.(*additive.Model); ok && m.classifier == nil {
+	all, err := m.contributions(dst[:0], m.rowOf(rows, row), nil)
+	return largest(all, top), err
+}
+
+// contributions appends all those of a single row. effects are those of its features, or nil if they are not known yet.
+func (m *Model) contributions(dst []Contribution, one *batch.CSR, effects []float32) (_ []Contribution, err error) {
+	switch curved, isAdditive := m.model.(*additive.Model); {
+	case isAdditive && m.classifier == nil:
 		centered := m.centers.Apply(one)
-		dst = additiveContributions(dst, curved.Locator, centered.Columns, centered.Values, m.parameters.all)
-	} else if m.Stored.IsLinear() && m.classifier == nil {
+		return additiveContributions(dst, curved.Locator, centered.Columns, centered.Values, m.parameters.all), nil
+	case m.Stored.IsLinear() && m.classifier == nil:
 		centered := m.centers.Apply(one)
-		err := m.parameters.with(centered, func(placed *batch.CSR, weights []float32) {
+		err = m.parameters.with(centered, func(placed *batch.CSR, weights []float32) {
 			for i, column := range centered.Columns {
 				dst = append(dst, Contribution{column, weights[placed.Columns[i]] * centered.Values[i]})
 			}
 		})
-		if err != nil {
-			return nil, err
-		}
-	} else {
-		_, _, effects, err := m.effects(one)
-		if err != nil {
-			return nil, err
-		}
-		for i, column := range one.Columns {
-			dst = append(dst, Contribution{column, effects[i]})
-		}
+		return dst, err
+	case effects == nil:
+		_, _, effects, err = m.effects(one)
 	}
-	return largest(dst, top), nil
+	for i, effect := range effects {
+		dst = append(dst, Contribution{one.Columns[i], effect})
+	}
+	return dst, err
 }
 
 // largest moves the top contributions to the front, in order, and returns them. Equal ones keep their order.

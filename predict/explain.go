@@ -22,6 +22,8 @@ type FeatureEffect struct {
 	Feature string  `json:"feature"`
 	Value   float32 `json:"value"`  // as the model sees it, after the transform
 	Effect  float32 `json:"effect"` // the explained number, less what it is without the feature
+	// Contribution is that of [Model.Contributions], which parley predict --explain writes.
+	Contribution float32 `json:"contribution"`
 }
 
 // maxExplainedFeatures bounds the features of a row that is explained: the work grows with their square.
@@ -35,15 +37,28 @@ func (m *Model) Explain(r *RowEncoder, row, top int) (Explanation, error) {
 	if err != nil {
 		return Explanation{}, err
 	}
-	e := Explanation{Of: of, Value: value, Features: []FeatureEffect{}}
-	for i, column := range one.Columns {
-		name := m.FeatureName(column, func() string {
+	contributions, err := m.contributions(nil, one, effects)
+	if err != nil {
+		return Explanation{}, err
+	}
+	name := func(column uint32) string {
+		return m.FeatureName(column, func() string {
 			if r.applier == nil {
 				return ""
 			}
 			return r.applier.FeatureOf(row, column)
 		})
-		e.Features = append(e.Features, FeatureEffect{name, one.Values[i], effects[i]})
+	}
+	e := Explanation{Of: of, Value: value, Features: []FeatureEffect{}}
+	for i, column := range one.Columns {
+		e.Features = append(e.Features, FeatureEffect{Feature: name(column), Value: one.Values[i], Effect: effects[i]})
+	}
+	for _, c := range contributions {
+		if i := slices.Index(one.Columns, c.Column); i >= 0 {
+			e.Features[i].Contribution = c.Value
+		} else { // a curve or a centered feature contributes at the value 0 too
+			e.Features = append(e.Features, FeatureEffect{Feature: name(c.Column), Contribution: c.Value})
+		}
 	}
 	slices.SortStableFunc(e.Features, func(a, b FeatureEffect) int { return cmp.Compare(max(b.Effect, -b.Effect), max(a.Effect, -a.Effect)) })
 	e.Features = e.Features[:min(top, len(e.Features))]

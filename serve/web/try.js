@@ -108,8 +108,8 @@ async function predict() {
   describe(model);
   await showMore(model, prediction, answerOf);
   say("answer", Array.isArray(prediction) ? model.answers : String(prediction));
-  say("explained", features.length ? `The effect is what a feature adds to ${of}, compared with the same row without it.` : "The row has no feature that the model knows.");
-  fill("effects", ["feature", "value", "effect"], features.map((f) => [f.feature, f.value, f.effect]));
+  say("explained", features.length ? `The effect is what a feature adds to ${of}, compared with the same row without it. The contribution is that of parley predict --explain.` : "The row has no feature that the model knows.");
+  fill("effects", ["feature", "value", "effect", "contribution"], features.map((f) => [f.feature, f.value, f.effect, f.contribution]));
   const token = $("token").value ? ` -H "Authorization: Bearer $TOKEN"` : "";
   say("command", `curl ${new URL(path, location)}${token} -d '${JSON.stringify({ instances }).replaceAll("'", "'\\''")}'`);
   $("result").hidden = false;
