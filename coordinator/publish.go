@@ -118,7 +118,7 @@ func (m *Machine) beginPublication() {
 		m.send(node, Order{Poll: true})
 	}
 	if m.job.Data.Test == nil {
-		m.checkRequirements(decided(m.job, s.at.recent()))
+		m.checkRequirements(decided(m.job, plan.SetTrain, s.at.recent()))
 	}
 }
 
@@ -206,7 +206,7 @@ func (m *Machine) publicationAdvanced(from *member, r StreamResponse) {
 	case r.Err != nil:
 		m.publicationFailed(m.errorAt(from.Node, r.Err))
 	case p.stage == testingModel:
-		p.test = decided(m.job, r.Scored.Summary)
+		p.test = decided(m.job, plan.SetTest, r.Scored.Summary)
 		m.checkRequirements(p.test)
 	case p.stage == staging:
 		result := m.Result()

@@ -103,7 +103,7 @@ func (p *streamProgress) closeWindow(now time.Time, d *driftCounter) {
 	if w.Rows+w.Bad == 0 {
 		return
 	}
-	metrics := windowMetrics(decided(d.job, w.Summary), d.labelOffset)
+	metrics := windowMetrics(decided(d.job, plan.SetTrain, w.Summary), d.labelOffset)
 	if w.Terms > 0 {
 		metrics["dropped_terms"] = share(w.Dropped, w.Terms)
 	}
@@ -122,13 +122,13 @@ func (p *streamProgress) recent() *metric.Summary {
 	return sum.Summary
 }
 
-// decided returns a summary, which may be nil, with its classes predicted by model.threshold.
-func decided(j *job.Job, s *metric.Summary) *metric.Summary {
-	if s == nil || j.Model.Threshold == nil {
+// decided returns a summary, which may be nil, with the classes that the published model predicts.
+func decided(j *job.Job, set plan.Set, s *metric.Summary) *metric.Summary {
+	if s == nil {
 		return s
 	}
 	own := *s
-	choice.ApplyThreshold(j, map[plan.Set]*metric.Summary{plan.SetTrain: &own})
+	choice.ApplyThreshold(j, map[plan.Set]*metric.Summary{set: &own})
 	return &own
 }
 
@@ -257,9 +257,10 @@ func (d *driftCounter) largest(counts *drift.Counts) (all []artifact.ColumnDrift
 	if d.counter == nil || counts.Rows == 0 {
 		return nil
 	}
-	for _, r := range d.counter.Reports(counts) {
-		all = append(all, artifact.ColumnDrift{Column: r.Column, PSI: r.PSI, Unseen: r.Unseen, Missing: r.Missing})
+	reports := d.counter.Reports(counts)
+	slices.SortStableFunc(reports, func(a, b drift.Report) int { return cmp.Compare(b.Shift(), a.Shift()) })
+	for _, r := range reports[:min(len(reports), driftColumns)] {
+		all = append(all, artifact.ColumnDrift{Column: r.Column, PSI: r.PSI, Chance: r.Chance, Unseen: r.Unseen, Missing: r.Missing})
 	}
-	slices.SortStableFunc(all, func(a, b artifact.ColumnDrift) int { return cmp.Compare(b.PSI, a.PSI) })
-	return slices.Clone(all[:min(len(all), driftColumns)])
+	return all
 }

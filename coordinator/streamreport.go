@@ -150,7 +150,7 @@ func (m *Machine) outgrownHead() (all []param.Warning) {
 	}
 	drifted := ""
 	for _, c := range last.Drift {
-		if c.PSI <= shifted || last.Rows < minGateRows {
+		if c.PSI <= shifted || c.Chance || last.Rows < minGateRows {
 			break
 		}
 		if drifted = cmp.Or(drifted, c.Column); len(m.jobData.train.Fields) > 0 && c.Unseen != nil && float64(*c.Unseen) > manyUnseen*float64(last.Rows) {

@@ -39,17 +39,24 @@ func (h *Host) forTraining(rows ShardLoader) (raw, standardized ShardLoader) {
 // Scorer measures the model that the servers have on rows of a stream. No round may run while it is used. It
 // is safe for concurrent use.
 type Scorer struct {
-	host  *Host
-	model evaluationModel
+	host       *Host
+	model      evaluationModel
+	correction float32 // of the bias, for the weights that Add reads
 }
 
-// NewScorer returns a Scorer for about so many rows. For a few rows it reads only the parameters that they need.
-func (h *Host) NewScorer(ctx context.Context, rows int64) (*Scorer, error) {
+// NewScorer returns a Scorer for about so many rows of a set. For a few rows it reads only the parameters that they need.
+func (h *Host) NewScorer(ctx context.Context, set plan.Set, rows int64) (*Scorer, error) {
 	p := h.config.Plan
 	_, finishes := h.config.Model.(Finisher)
 	few := !finishes && 4*rows*p.RowValues()*int64(p.Width) < int64(p.Keys)
 	model, err := h.readModelAs(ctx, few || h.readsPerShard())
-	return &Scorer{h, model}, err
+	if err != nil || set != plan.SetTest {
+		return &Scorer{host: h, model: model}, err
+	}
+	if model.weights != nil {
+		model.weights = model.corrected()
+	}
+	return &Scorer{h, model, plan.Correction(p.Job)}, nil
 }
 
 // Add adds the rows of some shards to a summary.
@@ -65,6 +72,7 @@ func (s *Scorer) Add(ctx context.Context, shards []*batch.CSR, into *metric.Summ
 			if weights, err = s.host.readUsedWeights(ctx, own, s.model.conversion); err != nil {
 				return err
 			}
+			plan.Correct(weights, s.host.config.Plan.Layout, s.correction)
 			rows, own = own, new(batch.CSR)
 		}
 		if rows.Rows() > 0 {

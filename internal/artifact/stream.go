@@ -119,7 +119,7 @@ type StreamWindow struct {
 	Quarantined int64        `json:"quarantined"`
 	Clipped     int64        `json:"clipped"`
 	Metrics     MetricValues `json:"metrics"`
-	// Drift has the columns that differ most from the head of the stream, by falling PSI.
+	// Drift has the columns that differ most from the head of the stream, by falling drift.Score.Shift.
 	Drift []ColumnDrift `json:"drift,omitempty"`
 }
 
@@ -127,6 +127,7 @@ type StreamWindow struct {
 type ColumnDrift struct {
 	Column  string  `json:"column"`
 	PSI     float64 `json:"psi"`
+	Chance  bool    `json:"chance,omitempty"`
 	Unseen  *int64  `json:"unseen"`
 	Missing int64   `json:"missing"`
 }

@@ -48,6 +48,15 @@ type Column struct {
 
 func (c *Column) categorical() bool { return c.Type == "category" }
 
+// Categories returns the listed categories of each column, the most frequent first.
+func (b *Baseline) Categories() map[string][]string {
+	all := map[string][]string{}
+	for _, c := range b.Columns {
+		all[c.Name] = c.Values
+	}
+	return all
+}
+
 // Encode returns the JSON of a baseline, or nil if it has no columns.
 func (b *Baseline) Encode() []byte {
 	if len(b.Columns) == 0 {

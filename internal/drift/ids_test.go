@@ -7,7 +7,7 @@ import (
 )
 
 // psiOfIDs compares two samples of ids.
-func psiOfIDs(rows int, before, now func() int) float64 {
+func psiOfIDs(rows int, before, now func() int) Score {
 	s := sampledColumn{kind: "category"}
 	for range rows {
 		id := s.values.Add(fmt.Append(nil, before()))
@@ -26,7 +26,7 @@ func psiOfIDs(rows int, before, now func() int) float64 {
 		}
 		bins[bin]++
 	}
-	return c.Reports(&Counts{Rows: int64(rows), Columns: []ColumnCounts{{Bins: bins}}})[0].PSI
+	return c.Reports(&Counts{Rows: int64(rows), Columns: []ColumnCounts{{Bins: bins}}})[0].Score
 }
 
 func TestIDsDriftOnlyIfTheyChange(t *testing.T) {
@@ -35,14 +35,14 @@ func TestIDsDriftOnlyIfTheyChange(t *testing.T) {
 		for _, ids := range []int{300, 1000, 2000, 10_000, 200_000, 1 << 30} {
 			zipf := rand.NewZipf(random, 1.1, 5, uint64(ids))
 			for shape, draw := range []func() int{func() int { return random.IntN(ids) }, func() int { return int(zipf.Uint64()) }} {
-				if psi := psiOfIDs(rows, draw, draw); psi >= Moderate {
+				if psi := psiOfIDs(rows, draw, draw).PSI; psi >= Moderate {
 					t.Errorf("%d rows, %d ids, shape %d: PSI %.2f without a shift", rows, ids, shape, psi)
 				}
 				if shape == 0 && ids > min(rows, 2000) { // the listed ids have too few of the rows
 					continue
 				}
-				replaced := psiOfIDs(rows, draw, func() int { return -1 - draw() })
-				narrowed := psiOfIDs(rows, draw, func() int { return draw() % 10 })
+				replaced := psiOfIDs(rows, draw, func() int { return -1 - draw() }).Shift()
+				narrowed := psiOfIDs(rows, draw, func() int { return draw() % 10 }).Shift()
 				if min(replaced, narrowed) < Major {
 					t.Errorf("%d rows, %d ids, shape %d: PSI %.2f with new ids, %.2f with few", rows, ids, shape, replaced, narrowed)
 				}

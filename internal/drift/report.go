@@ -15,8 +15,7 @@ const Moderate, Major = 0.1, 0.25
 // Report is the drift of one column.
 type Report struct {
 	Column string `json:"column"`
-	// PSI is the population stability index, Σ (new − training) · ln(new / training) over the shares of the bins.
-	PSI float64 `json:"psi"`
+	Score
 	// Unseen counts the rows with a category that the training data lacks. It is nil if that cannot be told.
 	Unseen  *int64 `json:"unseen"`
 	Missing int64  `json:"missing"`
@@ -51,6 +50,8 @@ func (c *Counter) Reports(counts *Counts) []Report {
 			r.PSI += float64((q - p) * linalg.Log(q/p))
 		}
 		if r.Bins != nil {
+			trained, seen := sum(column.Counts)+column.Missing, sum(found.Bins)+found.Missing
+			r.Chance = r.PSI >= Moderate && column.pValue(r.Bins, float64(trained), float64(seen)) > falseAlarms/float64(len(counts.Columns))
 			all = append(all, r)
 		}
 	}
@@ -120,7 +121,7 @@ func (c *Column) expected() (least, most []float64) {
 		categories[n]++
 	}
 	for i, n := range c.Counts[:other] {
-		if n > rare || categories[n] < many {
+		if n > rare || n > 1 && categories[n] < many {
 			continue
 		}
 		estimate := float64(n+1) * categories[n+1] / categories[n]

@@ -123,7 +123,6 @@ func (d *decoder) defaultStreamHash(j *Job) {
 // notForStreams are the keys that a stream job rejects, with the reason and the remedy.
 var notForStreams = []struct{ path, why string }{
 	{"data.holdout", "every row is scored before it is learned from; remove it, or use data.test"},
-	{"data.negative_rate", "progressive metrics are not corrected for it; remove it, and give the negative rows a sample weight"},
 	{"data.split", "every row is scored before it is learned from; remove it"},
 	{"data.train.version", "a stream reads all versions as they appear; remove it"},
 	{"data.train.as_of", "a stream reads all versions as they appear; remove it"},

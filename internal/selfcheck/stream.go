@@ -27,6 +27,9 @@ func OfStream(p *plan.Plan, recent, test *metric.Summary, drifted string) (all [
 			all = append(all, param.Warningf("stream_label_scale", "the latest labels are typically %.3g from the mean of the head of the stream, where the standard deviation was %.3g, so the model learns too slowly: start from scratch on recent rows", distance, s.LabelDeviation))
 		}
 	}
+	if w := downsampledTest(&Result{Plan: p, Summaries: map[plan.Set]*metric.Summary{plan.SetTest: test}}, recent); w != nil {
+		return append(all, *w)
+	}
 	advice := "the rows have changed abruptly, the features do not predict the label, or optimizer.rate is too high"
 	if drifted != "" {
 		advice = drifted + " has drifted most since the head of the stream: if its unit has changed, start from scratch on recent rows"

@@ -113,7 +113,7 @@ func (s *stepRows) readShard(ctx context.Context, id param.ShardID) (*batch.CSR,
 // score scores the rows of some workers, and reports each.
 func (s *stepRows) score(host *trainer.Host, ticket uint64, units []plan.Unit) {
 	scorer := sync.OnceValues(func() (*trainer.Scorer, error) {
-		return host.NewScorer(s.ctx, s.plan.TrainRows*int64(len(units))/int64(s.plan.Job.Run.Workers))
+		return host.NewScorer(s.ctx, plan.SetTrain, s.plan.TrainRows*int64(len(units))/int64(s.plan.Job.Run.Workers))
 	})
 	group := panics.NewGroup()
 	group.SetLimit(runtime.GOMAXPROCS(0))
@@ -167,7 +167,7 @@ func (s *stepRows) scoreWorker(w param.Worker, scorer func() (*trainer.Scorer, e
 func (w *jobRunner) scoreTest(host *trainer.Host) (r streamjob.Report, err error) {
 	const shardRows = 8192
 	test := w.stream.test
-	scorer, err := host.NewScorer(w.ctx, test.Rows())
+	scorer, err := host.NewScorer(w.ctx, plan.SetTest, test.Rows())
 	r.Scored.Summary = metric.NewSummary(test.Rows())
 	var scores []metric.Histogram
 	for first := int64(0); first < test.Rows() && err == nil; first += shardRows {

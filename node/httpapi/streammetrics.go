@@ -2,6 +2,8 @@ package httpapi
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
+
+	"parley/internal/drift"
 )
 
 func streamDesc(name, help string, labels ...string) *prometheus.Desc {
@@ -67,7 +69,7 @@ func collectStream(j *Job, out chan<- prometheus.Metric) {
 	for _, d := range last.Drift {
 		if !seen[d.Column] { // a repeated series would fail the scrape
 			seen[d.Column] = true
-			gauge(driftDesc, d.PSI, d.Column)
+			gauge(driftDesc, drift.Score{PSI: d.PSI, Chance: d.Chance}.Shift(), d.Column)
 		}
 	}
 }

@@ -128,7 +128,7 @@ func (j *Job) Windows() (t windowTable) {
 		}
 		var drifted []string
 		for _, d := range w.Drift[:min(len(w.Drift), 3)] {
-			if d.PSI >= drift.Moderate {
+			if d.PSI >= drift.Moderate && !d.Chance {
 				drifted = append(drifted, fmt.Sprintf("%s %.2f", d.Column, d.PSI))
 			}
 		}

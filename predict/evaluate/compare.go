@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/internal/linalg"
+	"parley/internal/metric"
 )
 
 // Comparison is a paired comparison with another model on the same rows.
@@ -28,6 +29,35 @@ type Difference struct {
 // depends on the model and the number of rows, so no interval around it would keep its promise.
 var notCompared = []string{"mean_label", "ece"}
 
+// sharesLoss reports whether the loss of one model is defined on the means that another predicts.
+func sharesLoss(own, other metric.Kind) bool {
+	return (other == metric.Counts || other == metric.Amounts) && own.IsNumeric() && own != metric.Quantiles
+}
+
+// rescore gives the other model's outcome the loss and the exposure of the model's own, where sharesLoss holds.
+// Deviances of different powers have different units.
+func rescore(other, own *metric.Outcome) {
+	if !sharesLoss(own.Kind, other.Kind) {
+		return
+	}
+	other.Kind, other.Shape, other.Exposure = own.Kind, own.Shape, own.Exposure
+	if own.Kind == metric.Amounts { // the metrics of the other kinds do not use Loss
+		other.Loss, _, _ = linalg.Tweedie(other.Margin, other.Label, own.Shape)
+	}
+}
+
+// unlikeMetrics returns the metrics that both models have by name, but that measure different things.
+func (a *Accumulator) unlikeMetrics() []string {
+	own, other := &a.All.Groups[""].Summary, &a.Other.Groups[""].Summary
+	switch {
+	case own.Kind == metric.Quantiles && other.Kind == own.Kind && own.Shape != other.Shape:
+		return []string{"pinball_loss"}
+	case isBinary(own.Kind) && other.Kind == metric.Multiclass, own.Kind == metric.Multiclass && isBinary(other.Kind):
+		return []string{"precision", "recall", "f1"}
+	}
+	return nil
+}
+
 // foldOf assigns a row to one of 256 folds at random. Their number makes the width of an interval exact to about 4%.
 func foldOf(row int64) byte { return byte(linalg.Mix(uint64(row)+0x9E3779B97F4A7C15) >> 56) }
 
@@ -39,9 +69,14 @@ const jackknifeLevels = 1 << 13
 func (e *Evaluator) compare(a *Accumulator, own map[string]float64) *Comparison {
 	other := e.models[1].Stored
 	c := &Comparison{ModelSHA256: other.SHA256(), Metrics: a.Other.Groups[""].metrics(other.LabelOffset), Confidence: 0.95, Differences: map[string]Difference{}}
+	s, o := &a.All.Groups[""].Summary, &a.Other.Groups[""].Summary
+	if sharesLoss(s.Kind, o.Kind) && (s.Kind != o.Kind || s.Shape != o.Shape || s.Exposure != o.Exposure) {
+		maps.Copy(c.Metrics, new(jackknife).union(foldsOf(&a.Folds[1])...).metrics(other.LabelOffset))
+	}
+	skipped := append(a.unlikeMetrics(), notCompared...)
 	replicates := [2][]map[string]float64{replicatesOf(&a.Folds[0]), replicatesOf(&a.Folds[1])}
 	for name, x := range own {
-		if y, ok := c.Metrics[name]; ok && !slices.Contains(notCompared, name) {
+		if y, ok := c.Metrics[name]; ok && !slices.Contains(skipped, name) {
 			c.Differences[name] = interval(name, x-y, replicates)
 		}
 	}

@@ -147,9 +147,9 @@ func (r *Result) driftCards() []chart.HTML {
 	bars := chart.Bars{Scale: drift.Major}
 	for _, d := range columns[:min(len(columns), shownBars)] {
 		bar := chart.Bar{Label: d.Column, Values: []float64{d.PSI}, Texts: []string{fmt.Sprintf("%.4f", d.PSI)}}
-		if d.PSI >= drift.Major {
+		if d.Shift() >= drift.Major {
 			bar.Tone = chart.Bad
-		} else if d.PSI >= drift.Moderate {
+		} else if d.Shift() >= drift.Moderate {
 			bar.Tone = chart.Caution
 		}
 		bars.Rows = append(bars.Rows, bar)
@@ -158,7 +158,7 @@ func (r *Result) driftCards() []chart.HTML {
 	for _, d := range columns[:min(len(columns), shownHistograms)] {
 		histograms = append(histograms, chart.Card(fmt.Sprintf("%s, PSI %.4f", d.Column, d.PSI), histogram(d.Bins)))
 	}
-	legend := chart.Text(fmt.Sprintf("A shift is moderate from %v on, and major from %v on.", drift.Moderate, drift.Major))
+	legend := chart.Text(fmt.Sprintf("A shift is moderate from %v on, and major from %v on, unless the rows are too few to tell it from chance.", drift.Moderate, drift.Major))
 	return []chart.HTML{chart.Grid(chart.Card("Population stability index", bars.HTML(), legend), r.DriftTable().card()), chart.Grid(histograms...)}
 }
 

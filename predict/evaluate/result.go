@@ -139,6 +139,10 @@ func (e *Evaluator) warningsOf(a *Accumulator) []param.Warning {
 	if s.Weight == 0 && s.Kind != metric.Completion {
 		add("no_weight", "all rows have sample weight 0, so weighted metrics are undefined")
 	}
+	if e.options.Against != nil && a.unlikeMetrics() != nil {
+		add("unlike_metrics", "the two models define %s differently, so no difference is given: compare them by another metric",
+			strings.Join(a.unlikeMetrics(), ", "))
+	}
 	if other := e.options.Against; other != nil && m.Topics > 0 && !sameTerms(m.Stored, other.Stored) {
 		add("other_vocabulary", "the two topic models have different vocabularies or term weights, so their metrics are not comparable")
 	}
@@ -146,12 +150,12 @@ func (e *Evaluator) warningsOf(a *Accumulator) []param.Warning {
 }
 
 // Measures returns all that a requirement can name: the metrics, rows, bad_rows, psi (the largest), psi.COLUMN,
-// and difference.METRIC with its .low and .high.
+// and difference.METRIC with its .low and .high. A PSI is that of drift.Score.Shift.
 func (r *Result) Measures() map[string]float64 {
 	all := maps.Clone(r.Metrics)
 	all["rows"], all["bad_rows"] = float64(r.Rows), float64(r.BadRows)
 	for _, d := range r.Drift {
-		all["psi"], all["psi."+d.Column] = max(all["psi"], d.PSI), d.PSI
+		all["psi"], all["psi."+d.Column] = max(all["psi"], d.Shift()), d.Shift()
 	}
 	if r.Against == nil {
 		return all

@@ -161,9 +161,9 @@ func (r *Result) ImportanceTable() Table {
 	return t
 }
 
-// DriftByPSI returns Drift with the largest first.
+// DriftByPSI returns Drift with the largest shift first.
 func (r *Result) DriftByPSI() []drift.Report {
-	return slices.SortedStableFunc(slices.Values(r.Drift), func(a, b drift.Report) int { return cmp.Compare(b.PSI, a.PSI) })
+	return slices.SortedStableFunc(slices.Values(r.Drift), func(a, b drift.Report) int { return cmp.Compare(b.Shift(), a.Shift()) })
 }
 
 // DriftTable lists the columns, the one with the largest drift first.
@@ -174,7 +174,9 @@ func (r *Result) DriftTable() Table {
 		if d.Unseen != nil {
 			unseen = count(*d.Unseen)
 		}
-		if d.PSI >= drift.Major {
+		if d.Chance {
+			shift = "too few rows"
+		} else if d.PSI >= drift.Major {
 			shift = "major"
 		} else if d.PSI >= drift.Moderate {
 			shift = "moderate"

@@ -148,6 +148,7 @@ func (r *unitReader) addRow(b *offline.Batch, i int) {
 	if len(r.models) > 1 {
 		other := newRow(&r.outcomes[1][i])
 		sum.Other.add(nil, &other, false)
+		rescore(other.Outcome, own.Outcome)
 		r.key = append(r.key[:0], foldOf(b.Features.FirstRow+int64(i)))
 		sum.Folds[0].add(r.key, &own, false)
 		sum.Folds[1].add(r.key, &other, false)
