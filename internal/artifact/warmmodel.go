@@ -11,7 +11,7 @@ import (
 // Earlier describes the columns and labels of m for a warm start. The error is param.Corrupt for
 // files that were changed.
 func (m *Model) Earlier() (e *feature.WarmStartModel, err error) {
-	if err := m.RefuseAdditive("a warm start needs a model with one weight for each column", "remove model.init"); err != nil {
+	if err := m.RefuseAdditive("a warm start needs a model with one weight for each column", "train the initial model with gam: false and without spline and monotone, or remove model.init"); err != nil {
 		return nil, err
 	}
 	sizes := m.Sizes()

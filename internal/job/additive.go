@@ -28,11 +28,26 @@ func (j *Job) additiveKey() string {
 	return join(itemOf("data.features", i), "monotone")
 }
 
+// withoutCurves is the advice that makes the job's model a plain linear one.
+func (j *Job) withoutCurves() string {
+	var steps []string
+	if j.Model.GAM {
+		steps = append(steps, "set gam: false in model")
+	}
+	if j.Model.Interactions != nil {
+		steps = append(steps, "remove model.interactions")
+	}
+	if slices.ContainsFunc(j.Data.Features, Feature.hasCurve) {
+		steps = append(steps, "remove spline and monotone from data.features")
+	}
+	return strings.Join(steps, " and ")
+}
+
 // additive rejects what an additive model cannot be combined with.
 func (c *checker) additive(j *Job) {
 	m, key := &j.Model, j.additiveKey()
 	if m.Interactions != nil && !m.GAM && !c.isBad("model.gam") {
-		c.fault("model.interactions", "does nothing without model.gam; remove it, or set model.gam to true")
+		c.faultOr(setting("model.gam", "true"), "model.interactions", "does nothing without model.gam; remove it, or set model.gam to true")
 	}
 	if m.Basis != nil {
 		if err := m.Basis.Check(); err != nil {
@@ -43,24 +58,26 @@ func (c *checker) additive(j *Job) {
 	case key == "":
 		return
 	case !m.About().IsConvex():
-		c.fault(key, "is only for linear models, and model.kind is %s; remove it, or set another kind", m.Kind)
+		c.fault(key, "is only for linear models, and model.kind is %s; %s", m.Kind, j.withoutCurves())
 		return
 	case j.IsStream():
-		c.fault(key, "is not for streams, since curves are fitted in several passes; remove it, and use bins and crosses")
+		c.fault(key, "is not for streams, since curves are fitted in several passes; %s, and use bins and crosses", j.withoutCurves())
 		return
 	case j.Data.Hash != nil || j.Data.Train.Format == "vw":
-		c.fault(key, "is not for hashed features (data.hash, or the format vw), whose columns mix features; remove it, or do not hash")
+		c.fault(key, "is not for hashed features (data.hash, or the format vw), whose columns mix features; %s", j.withoutCurves())
 	}
 	for _, other := range []struct {
 		path string
 		set  bool
 	}{{"model.l1", m.L1 != 0}, {"model.init", m.Init != ""}, {"model.inference", m.Inference}, {"model.penalize_bias", m.PenalizeBias && m.Basis == nil}} {
-		if other.set {
-			c.fault(other.path, "cannot be used together with %s; keep one of them", key)
+		if other.set && other.path == "model.init" {
+			c.fault(other.path, "cannot be used together with %s; %s, also for the initial model, or remove it", key, j.withoutCurves())
+		} else if other.set {
+			c.fault(other.path, "cannot be used together with %s; %s, or remove it", key, j.withoutCurves())
 		}
 	}
 	if j.Optimizer.Kind != "lbfgs" && m.Basis == nil && !m.Inference {
-		c.fault("optimizer.kind", "must be lbfgs with %s, not %s; remove it", key, printable(j.Optimizer.Kind))
+		c.fault("optimizer.kind", "must be lbfgs with %s, not %s; %s, or remove it", key, printable(j.Optimizer.Kind), j.withoutCurves())
 	}
 	for i, f := range j.Data.Features {
 		if f.Monotone != "" && m.Kind == "softmax" {

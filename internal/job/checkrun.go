@@ -31,7 +31,7 @@ func (c *checker) train(j *Job) {
 		}
 	}
 	if rule := j.Optimizer.Kind; !c.isBad("optimizer.kind") {
-		c.optimizerKeys(&j.Optimizer)
+		c.optimizerKeys(j)
 		c.schedule(j)
 		if j.Model.L1 != 0 && rule != "ftrl" && rule != "lbfgs" && !slices.Contains(j.Model.About().Shares, "model.l1") {
 			c.fault("model.l1", "is not supported by the optimizer %s; set optimizer.kind to lbfgs (exact) or ftrl (one pass)", printable(rule))
@@ -77,7 +77,7 @@ func (c *checker) modelKeys(j *Job) {
 		path := join("model", f.key)
 		switch fallback, has := m.About().Key(f.key); {
 		case !has && c.uses("model", v, f.key):
-			c.fault(path, "does nothing for model.kind %s, only for %s; remove it, or set the kind", m.Kind, orList(kinds))
+			c.faultOr(setting("model.kind", kinds...), path, "does nothing for model.kind %s, only for %s; remove it, or set the kind", m.Kind, orList(kinds))
 		case has && fallback != kind.Optional && isEmpty(v.Field(f.index)):
 			c.fault(path, "is required for model.kind %s; add it", m.Kind)
 		}
@@ -87,7 +87,7 @@ func (c *checker) modelKeys(j *Job) {
 // classWeight rejects balanced classes where the loss is of numbers.
 func (c *checker) classWeight(m *Model) {
 	if m.ClassWeight != "" && m.OpenLoss == nil && (m.RowLoss().Labels == kind.Numbers || m.Loss == "poisson") {
-		c.fault("model.class_weight", "does nothing for model.loss %s, which has no classes; remove it, or set the loss", m.Loss)
+		c.faultOr(setting("model.loss", "logistic"), "model.class_weight", "does nothing for model.loss %s, which has no classes; remove it, or set the loss", m.Loss)
 	}
 }
 
@@ -190,7 +190,7 @@ func (c *checker) admission(j *Job) {
 	}{{"min_count", m.MinCount > 1}, {"ttl", m.TTL > 0}} {
 		switch {
 		case k.used && m.L2 != 0:
-			c.fault(join("model", k.key), "cannot be used together with model.l2, which updates every feature in every round; remove one of them, or use model.weight_decay")
+			c.fault(join("model", k.key), "cannot be used together with model.l2, which updates every feature in every round; remove one of them, or use model.weight_decay in a network")
 		case k.used && j.Run.Consistency != "bsp" && !c.isBad("run.consistency"):
 			c.fault(join("model", k.key), "is for run.consistency bsp, not %s; remove one of them", j.Run.Consistency)
 		}
@@ -208,14 +208,14 @@ func (c *checker) schedule(j *Job) {
 		why  string
 	}{{"schedule", changes, "whose learning rate is constant"}, {"warmup", o.Warmup != 0, "whose learning rate is constant"}, {"clip_norm", o.ClipNorm != 0, "whose updates are not plain gradient steps"}} {
 		if k.used && !j.TakesGradients() {
-			c.fault(join("optimizer", k.key), "does nothing for optimizer.kind %s of model.kind %s, %s; remove it, or use momentum or adam", o.Kind, printable(j.Model.Kind), k.why)
+			c.faultOr(setting("optimizer.kind", "adam"), join("optimizer", k.key), "does nothing for %s, %s; remove it, or use momentum or adam", c.optimizerName(j), k.why)
 		}
 	}
 	v := reflect.ValueOf(o).Elem()
 	for _, key := range []string{"step_every", "step_factor"} {
 		switch path := join("optimizer", key); {
 		case o.Schedule != "step" && c.uses("optimizer", v, key):
-			c.fault(path, "does nothing without optimizer.schedule step; remove it, or set the schedule")
+			c.faultOr(setting("optimizer.schedule", "step"), path, "does nothing without optimizer.schedule step; remove it, or set the schedule")
 		case o.Schedule == "step" && fieldOf(v, key).IsZero():
 			c.fault(path, "is required for optimizer.schedule step; add it")
 		}
@@ -231,13 +231,14 @@ func (c *checker) outputPath(path, text string) {
 
 // optimizerKeys reports keys that belong to another optimizer, and zeros that the optimizer does not
 // allow.
-func (c *checker) optimizerKeys(o *Optimizer) {
+func (c *checker) optimizerKeys(j *Job) {
+	o := &j.Optimizer
 	v := reflect.ValueOf(o).Elem()
 	for _, k := range optimizerKeys {
 		path := join("optimizer", k.key)
 		switch used := c.uses("optimizer", v, k.key); {
 		case used && k.kind != o.Kind:
-			c.fault(path, "does nothing for optimizer.kind %s, only for %s; remove it, or set the kind", o.Kind, k.kind)
+			c.faultOr(setting("optimizer.kind", k.kind), path, "does nothing for %s, only for %s; remove it, or set the kind", c.optimizerName(j), k.kind)
 		case k.positive && k.kind == o.Kind && fieldOf(v, k.key).IsZero():
 			c.fault(path, "must be more than 0, not 0")
 		}
@@ -253,26 +254,26 @@ func (c *checker) fullBatch(j *Job) {
 	about := j.Method()
 	if !about.Optimizer {
 		if j.Run.Tolerance != 0 {
-			c.fault("run.tolerance", "does nothing for optimizer.kind %s, only for newton and lbfgs; remove it, or set the kind", j.Optimizer.Kind)
+			c.faultOr(setting("optimizer.kind", "lbfgs"), "run.tolerance", "does nothing for %s, only for newton and lbfgs; remove it, or set the kind", c.optimizerName(j))
 		}
 		return
 	}
-	method := j.Optimizer.Kind
+	method := c.optimizerName(j)
 	if about.SelfTuning {
 		c.selfTuningMethod(j)
 	}
 	if j.Optimizer.Rate != 1 {
-		c.fault("optimizer.rate", "does nothing for optimizer.kind %s, which chooses its own step size; remove it", method)
+		c.fault("optimizer.rate", "does nothing for %s, which chooses its own step size; remove it", method)
 	}
 	if _, given := c.at["run.batch"]; given {
-		c.fault("run.batch", "does nothing for optimizer.kind %s, which is a full-batch method; remove it", method)
+		c.fault("run.batch", "does nothing for %s, which is a full-batch method; remove it", method)
 	}
 	if j.Run.Tolerance == 0 && about.Tolerance > 0 {
 		c.fault("run.tolerance", "must be more than 0, not 0")
 	}
-	c.requireExactSums(&j.Run, "optimizer.kind "+method)
+	c.requireExactSums(&j.Run, method)
 	if j.Run.Stop != nil && !about.SelfTuning {
-		c.fault("run.stop", "is not for optimizer.kind %s, which stops at run.tolerance; remove it, or set another kind", method)
+		c.faultOr(setting("optimizer.kind", "adagrad"), "run.stop", "is not for %s, which stops at run.tolerance; remove it, or set another kind", method)
 	}
 }
 
@@ -281,25 +282,27 @@ func (c *checker) fullBatch(j *Job) {
 func (c *checker) selfTuningMethod(j *Job) {
 	method := j.Optimizer.Kind
 	if !j.Model.About().Samples && !c.isBad("model.kind") {
-		c.fault("optimizer.kind", "%s is only for model.kind %s, and this is %s; remove it, or set the kind", method, orList(kind.Names(func(k *kind.Kind) bool { return k.Samples })), j.Model.Kind)
+		c.faultOr(setting("model.kind", "fm"), "optimizer.kind", "%s is only for model.kind %s, and this is %s; remove it, or set the kind", method, orList(kind.Names(func(k *kind.Kind) bool { return k.Samples })), j.Model.Kind)
 		return
 	}
 	for _, path := range regularizationKeys {
 		if _, given := c.at[path]; given {
-			c.fault(path, "does nothing for optimizer.kind %s, which chooses the regularization and when to stop; remove it, or set another kind", method)
+			c.faultOr(setting("optimizer.kind", "adagrad"), path, "does nothing for optimizer.kind %s, which chooses the regularization and when to stop; remove it, or set another kind", method)
 		}
 	}
 	if j.Stagewise() {
 		if _, given := c.at["run.epochs"]; given {
-			c.fault("run.epochs", "does nothing for optimizer.kind %s, which chooses the regularization and when to stop; remove it, or set another kind", method)
+			c.faultOr(setting("optimizer.kind", "adagrad"), "run.epochs", "does nothing for optimizer.kind %s, which chooses the regularization and when to stop; remove it, or set another kind", method)
 		}
 		return
 	}
-	if loss := j.Model.Loss; loss == "softmax" || loss == "poisson" {
+	if loss := j.Model.Loss; loss == "poisson" && c.isDefault("model.loss") {
+		c.fault("optimizer.kind", "%s is not for counts; remove it, or set it to stagewise", method)
+	} else if loss == "softmax" || loss == "poisson" {
 		c.fault("model.loss", "%s is not for optimizer.kind %s; remove optimizer.kind, or set it to stagewise", loss, method)
 	}
 	if j.Model.Init != "" {
-		c.fault("model.init", "is not for optimizer.kind %s, which does not support a warm start; remove it, or set another kind", method)
+		c.faultOr(setting("optimizer.kind", "adagrad"), "model.init", "is not for optimizer.kind %s, which does not support a warm start; remove it, or set another kind", method)
 	}
 }
 
@@ -309,7 +312,7 @@ func (c *checker) staleness(r *Run) {
 	case r.Consistency == "ssp" && r.Staleness == 0:
 		c.fault("run.staleness", "must be at least 1 for run.consistency ssp, not 0; a staleness of 0 is bsp")
 	case r.Consistency != "ssp" && r.Staleness != 0:
-		c.fault("run.staleness", "does nothing for run.consistency %s, only for ssp; remove it, or set the consistency", r.Consistency)
+		c.faultOr(setting("run.consistency", "ssp"), "run.staleness", "does nothing for run.consistency %s, only for ssp; remove it, or set the consistency", r.Consistency)
 	}
 }
 

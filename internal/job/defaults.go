@@ -117,7 +117,7 @@ func (d *decoder) defaultOptimizer(j *Job) {
 	if k.Optimizer != "" && !d.given("optimizer.kind") {
 		o.Kind = k.Optimizer
 	}
-	if j.Model.Inference && !d.given("optimizer.kind") {
+	if j.Model.Inference && k.IsConvex() && !d.given("optimizer.kind") {
 		o.Kind = "newton"
 	} else if k.IsConvex() && d.given("run.tolerance") && !d.given("optimizer.kind") { // who says how near wants the optimum
 		o.Kind = "newton"
@@ -127,6 +127,9 @@ func (d *decoder) defaultOptimizer(j *Job) {
 	}
 	if k.IsConvex() && j.Additive() && !d.given("optimizer.kind") {
 		o.Kind = "lbfgs"
+	}
+	if j.IsStream() && !d.given("optimizer.kind") && (o.Kind == "newton" || o.Kind == "lbfgs") {
+		o.Kind = "adagrad" // the error is about the key that needs several passes
 	}
 	if !d.given("optimizer.rate") {
 		o.Rate = cmp.Or(k.Rates[o.Kind], defaultRates[o.Kind], 1) // a kind that is none is a fault of its own

@@ -34,12 +34,12 @@ func (c *checker) exposureAndOffset(j *Job) {
 	d := &j.Data
 	if d.Exposure != nil && j.Model.RowLoss().Labels != kind.Counts {
 		counting := kind.Names(func(k *kind.Kind) bool { return k.Loss("").Labels == kind.Counts })
-		c.fault("data.exposure", "is only for model.kind %s, and for model.loss poisson; remove it, or set the kind", orList(counting))
+		c.faultOr(setting("model.kind", counting...), "data.exposure", "is only for model.kind %s, and for model.loss poisson; remove it, or set the kind", orList(counting))
 	}
 	switch {
 	case d.Offset == nil || c.isBad("model.kind"):
 	case !takesOffset(j.Model.About()):
-		c.fault("data.offset", "is only for model.kind %s, which have one linear predictor; remove it, or set the kind", orList(kind.Names(takesOffset)))
+		c.faultOr(setting("model.kind", kind.Names(takesOffset)...), "data.offset", "is only for model.kind %s, which have one linear predictor; remove it, or set the kind", orList(kind.Names(takesOffset)))
 	case d.Label != nil && d.Label.Column == d.Offset.Column:
 		c.fault("data.offset", "is the label column; choose another column")
 	case d.Exposure != nil && d.Exposure.Column == d.Offset.Column:
@@ -52,7 +52,7 @@ func (c *checker) inference(j *Job) {
 	m := &j.Model
 	for i, f := range j.Data.Features {
 		if f.Reference != "" && !m.Inference {
-			c.fault(join(itemOf("data.features", i), "reference"), "does nothing without model.inference; remove it, or set model.inference to true")
+			c.faultOr(setting("model.inference", "true"), join(itemOf("data.features", i), "reference"), "does nothing without model.inference; remove it, or set model.inference to true")
 		}
 	}
 	if !m.Inference || c.isBad("model.inference") {
@@ -74,7 +74,7 @@ func (c *checker) inference(j *Job) {
 		{"data.negative_rate", j.Data.NegativeRate != 0, "whose estimates are those of the rows as they are"},
 		{"data.hash", j.Data.Hash != nil, "which needs a column for each coefficient"},
 	} {
-		if k.used {
+		if k.used && !c.isDefault(k.path) {
 			c.fault(k.path, "cannot be used together with model.inference, %s; remove one of them", k.why)
 		}
 	}

@@ -70,14 +70,29 @@ func Parse(name string, text []byte, overrides []string) (*Job, error) {
 }
 
 func parse(file, name string, text []byte, overrides []string, look ...func(url string) string) (*Job, error) {
+	j, c := parseAndCheck(file, name, text, overrides, look)
+	c.pruneAdvice(func(override string) *checker {
+		_, again := parseAndCheck(file, name, text, append(slices.Clip(overrides), override), look)
+		return again
+	})
+	if err := c.err(); err != nil {
+		return nil, err
+	}
+	defaultPaths(j)
+	return j, nil
+}
+
+// parseAndCheck returns a job, which may be nil, and the checker that has its faults.
+func parseAndCheck(file, name string, text []byte, overrides []string, look []func(url string) string) (*Job, *checker) {
 	r := newReport(textSource{name: file, overrides: normalizeOverrides(overrides)})
+	c := &checker{faultCollector: r}
 	if len(text) > maxBytes {
 		r.add(textPosition{}, "", "is larger than 1 MiB, so it is not a job file; give the YAML file that names the data")
-		return nil, r.err()
+		return nil, c
 	}
 	tree := r.parse(text)
 	if tree == nil {
-		return nil, r.err()
+		return nil, c
 	}
 	r.override(tree)
 	j := &Job{Name: name}
@@ -85,13 +100,9 @@ func parse(file, name string, text []byte, overrides []string, look ...func(url 
 	d := decoder{faultCollector: r, kind: modelKindOf(tree), at: map[string]textPosition{"": tree.at}, look: look}
 	d.mapping("", tree, reflect.ValueOf(j).Elem())
 	d.applyDefaults(j)
-	c := checker{faultCollector: r, at: d.at}
+	c.at = d.at
 	c.job(j)
-	if err := r.err(); err != nil {
-		return nil, err
-	}
-	defaultPaths(j)
-	return j, nil
+	return j, c
 }
 
 // defaultName returns the name of a job that gives none: that of the file

@@ -25,7 +25,8 @@ func (j *Job) Validate() error {
 // checker validates a Job: the constraints of each key, and the rules that involve several keys.
 type checker struct {
 	*faultCollector
-	at map[string]textPosition // of every key that was given; nil when nobody knows
+	at           map[string]textPosition // of every key that was given; nil when nobody knows
+	alternatives []alternative
 }
 
 // outputScheme begins the URLs that results can be written to.

@@ -1,0 +1,69 @@
+package job
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// alternative is the advice at the end of a fault, after ", or ": to set another key.
+type alternative struct {
+	fault     int      // its position among the faults
+	path      string   // of the fault's key
+	overrides []string // each is one way to follow the advice
+}
+
+// setting returns an override for each value of a key.
+func setting(key string, values ...string) (overrides []string) {
+	for _, value := range values {
+		overrides = append(overrides, key+"="+value)
+	}
+	return overrides
+}
+
+// faultOr is fault for a text that ends with an alternative.
+func (c *checker) faultOr(overrides []string, path, format string, args ...any) {
+	if !c.isBad(path) && !c.full() {
+		c.alternatives = append(c.alternatives, alternative{len(c.faults), path, overrides})
+	}
+	c.fault(path, format, args...)
+}
+
+// pruneAdvice removes the alternatives that would leave their fault, or cause a new one. retry checks the job with one
+// more override.
+func (c *checker) pruneAdvice(retry func(override string) *checker) {
+	for _, a := range c.alternatives {
+		works := func(override string) bool {
+			bad := slices.Collect(maps.Keys(retry(override).bad))
+			return !slices.ContainsFunc(bad, func(key string) bool { return key == a.path || !c.isBad(key) })
+		}
+		if f := &c.faults[a.fault].fault; !slices.ContainsFunc(a.overrides, works) {
+			f.Text = f.Text[:strings.LastIndex(f.Text, ", or ")]
+		}
+	}
+}
+
+// isDefault reports whether a key is known not to be set, so that no message may blame it.
+func (c *checker) isDefault(path string) bool {
+	_, given := c.at[path]
+	return c.at != nil && !given
+}
+
+// optimizerName names the optimizer in a message, by the key that has selected it.
+func (c *checker) optimizerName(j *Job) string {
+	switch name := j.Optimizer.Kind; {
+	case !c.isDefault("optimizer.kind"):
+		return "optimizer.kind " + name
+	case j.Model.About().Method != "":
+		return "model.kind " + j.Model.Kind
+	case !j.Method().Optimizer:
+		return "the default optimizer"
+	case j.Additive():
+		return "the optimizer of " + j.additiveKey()
+	case j.Model.Inference:
+		return "the optimizer of model.inference"
+	case !c.isDefault("run.tolerance"):
+		return "the optimizer of run.tolerance"
+	}
+	return "the default optimizer"
+}
