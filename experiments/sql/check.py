@@ -1,6 +1,6 @@
 """Compares the statements of parley model export --to sql with parley predict, in DuckDB and PostgreSQL.
 
-    python experiments/sql/check.py PARLEY POSTGRES_URL [--cases N] [--data DIRECTORY]
+    python experiments/sql/check.py PARLEY POSTGRES_URL [--cases N] [--data DIRECTORY] [--hash BITS]
 
 Each table is scored twice in each database: with typed columns, and with all columns as text.
 The script exits with 1 if a prediction differs by more than 1e-5, relative to itself where it is above 1.
@@ -130,8 +130,11 @@ def main() -> None:
     parser.add_argument("postgres")
     parser.add_argument("--cases", type=int, default=20, help="number of generated tables")
     parser.add_argument("--data", type=Path, help="directory with flights and freMTPL2")
+    parser.add_argument("--hash", type=int, help="hash the features into so many bits")
     args = parser.parse_args()
     cases = [*map(generated, range(args.cases)), wide(), *(real(args.data) if args.data else [])]
+    for case in cases if args.hash else []:
+        case.data["hash"] = args.hash
     with tempfile.TemporaryDirectory() as directory:
         passed = [check(case, args.parley, args.postgres, Path(directory)) for case in cases]
     print(f"{sum(passed)} of {len(passed)} tables agree")

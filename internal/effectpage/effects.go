@@ -13,6 +13,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/basis"
 	"parley/internal/drift"
+	"parley/internal/explain"
 	"parley/internal/feature"
 	"parley/internal/param"
 )
@@ -28,6 +29,8 @@ type Model struct {
 	names   [][]byte
 	spans   []feature.Span
 	drift   *drift.Baseline
+	// heaviest are the largest weights of a linear model that has columns without an Effect, such as terms.
+	heaviest []explain.OutputWeights
 }
 
 // Effect is a feature, or a pair of features.
@@ -57,27 +60,48 @@ func Read(stored *artifact.Model) (*Model, error) {
 		return nil, err
 	}
 	m := &Model{stored: stored, basis: basis.NewLocator(cmp.Or(j.Model.Basis, new(basis.Basis))), outputs: stored.Layout().Width, spans: t.Spans()}
-	switch {
+	switch large := stored.Layout().Keys() > maxKeys; {
 	case !stored.IsLinear() && !stored.IsAdditive():
 		return nil, param.Errorf(param.Invalid, "only linear and additive models have effects to draw, and this is a %s model: see parley evaluate --importance", stored.Kind)
-	case m.spans == nil && len(m.basis.Axes) == 0, stored.Layout().Keys() > maxKeys:
-		return nil, param.Errorf(param.Invalid, "the model has hashed, text or sparse features, or too many, to draw their effects: use --top to list its largest weights")
+	case large && stored.IsAdditive():
+		return nil, param.Errorf(param.Invalid, "the model has too many parameters to draw its effects: see parley evaluate --importance")
+	case stored.IsLinear() && (large || m.spans == nil || j.Data.Text != nil):
+		m.heaviest, err = explain.Heaviest(stored, maxCategories/2)
+		if err != nil || large {
+			return m, err
+		}
 	}
-	if m.keys, err = stored.Keys(); err != nil {
-		return nil, err
+	return m, m.readEffects(t)
+}
+
+func (m *Model) readEffects(t *feature.Transform) (err error) {
+	if m.keys, err = m.stored.Keys(); err != nil {
+		return err
 	}
-	if m.names, err = stored.ColumnNames(); err != nil {
-		return nil, err
+	if m.names, err = m.stored.ColumnNames(); err != nil {
+		return err
 	}
-	baseline, err := stored.Read(artifact.BaselineFile)
-	if err != nil {
-		return nil, err
+	if m.drift, err = explain.Baseline(m.stored); err != nil {
+		return err
 	}
-	if m.drift, err = drift.Decode(baseline); err != nil {
-		return nil, param.Errorf(param.Corrupt, "%s: %w", artifact.BaselineFile, err)
+	if t.HashesNames() {
+		m.unhash(t)
 	}
 	m.list()
-	return m, nil
+	return nil
+}
+
+// unhash replaces the hashed columns by those of the known features.
+func (m *Model) unhash(t *feature.Transform) {
+	hashed := m.keys
+	weights := func(column uint32) []float32 { return hashed[int(column)*m.outputs:][:m.outputs] }
+	plain, columns := t.Unhashed(m.drift.Categories(), func(column uint32) bool {
+		return slices.ContainsFunc(weights(column), func(w float32) bool { return w != 0 })
+	})
+	m.spans, m.keys = plain.Spans(), nil
+	for i, name := range plain.Names() {
+		m.names, m.keys = append(m.names, []byte(name)), append(m.keys, weights(columns[i])...)
+	}
 }
 
 // list sets Effects.

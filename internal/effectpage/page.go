@@ -26,7 +26,30 @@ const (
 func (m *Model) Page(title string) chart.HTML { return chart.Page(title, m.Parts()...) }
 
 // Parts returns the content of Page.
-func (m *Model) Parts() []chart.HTML {
+func (m *Model) Parts() []chart.HTML { return append(m.effectParts(), m.weightParts()...) }
+
+// weightParts draws the largest weights of each output.
+func (m *Model) weightParts() []chart.HTML {
+	var cards []chart.HTML
+	for _, o := range m.heaviest[:min(len(m.heaviest), maxCards)] {
+		var bars []chart.SignedBar
+		for _, w := range slices.Concat(o.Positive, o.Negative) {
+			bars = append(bars, chart.SignedBar{Label: w.Feature, Value: float64(w.Weight), Text: signed(float64(w.Weight))})
+		}
+		slices.SortStableFunc(bars, func(a, b chart.SignedBar) int { return cmp.Compare(b.Value, a.Value) })
+		cards = append(cards, chart.Card(cmp.Or(o.Class, "Weights"), chart.Signed(bars)))
+	}
+	if cards == nil {
+		return nil
+	}
+	about := chart.Text("A weight is what one unit of a feature adds to " + m.margin() + ". A feature without a known name has its id.")
+	return []chart.HTML{chart.Section("Largest weights", about, chart.Grid(cards...))}
+}
+
+func (m *Model) effectParts() []chart.HTML {
+	if len(m.Effects) == 0 {
+		return nil
+	}
 	var ranking chart.Bars
 	for _, e := range m.Effects[:min(len(m.Effects), maxRanked)] {
 		ranking.Rows = append(ranking.Rows, chart.Bar{Label: e.Name, Values: []float64{e.Importance}, Texts: []string{number(e.Importance)}})

@@ -55,14 +55,19 @@ func Heaviest(m *artifact.Model, top int) ([]OutputWeights, error) {
 	}); err != nil {
 		return nil, err
 	}
+	byColumn := map[int64][]*Weight{}
 	for _, o := range outputs {
 		for _, list := range [][]Weight{o.Positive, o.Negative} {
 			for i := range list {
 				list[i].Feature = m.FeatureName(names, list[i].Column)
+				byColumn[list[i].Column] = append(byColumn[list[i].Column], &list[i])
 			}
 		}
 	}
-	return outputs, nil
+	if names == nil {
+		err = nameHashed(m, byColumn)
+	}
+	return outputs, err
 }
 
 func (o *OutputWeights) add(w Weight, top int) {

@@ -40,8 +40,8 @@ const MissingCategory = missing
 
 // CellRules are the settings by which a Transform reads cells. Its fields must not be changed.
 type CellRules struct {
-	Version  int // of the rules
-	Hashed   bool
+	Version  int      // of the rules
+	HashBits int      // 0 without hashing
 	Text     []string // the columns of documents
 	Exposure string
 	Offset   string
@@ -60,7 +60,7 @@ func (t *Transform) HasLegacyNumbers() bool { return t.recipe.Rules < 4 }
 // CellRules returns how t reads cells.
 func (t *Transform) CellRules() CellRules {
 	r := &t.recipe
-	rules := CellRules{Version: r.Rules, Hashed: r.HashBits > 0, Text: r.Text, Exposure: r.Exposure, Offset: r.Offset, Markers: r.Missing,
+	rules := CellRules{Version: r.Rules, HashBits: r.HashBits, Text: r.Text, Exposure: r.Exposure, Offset: r.Offset, Markers: r.Missing,
 		Codes: r.missingNumbers(), Read: r.Read, Zones: r.Zones, Units: slices.Clone(signs[percent:])}
 	if r.Rules > 1 {
 		rules.Spellings = usualMissing

@@ -66,7 +66,8 @@ func Find(name string) (Format, error) {
 // Write writes m to w. A model that the format has no place for is rejected with
 // param.Invalid before anything is written; damage is param.Corrupt.
 func (f Format) Write(w io.Writer, m *artifact.Model) error {
-	if !m.FitsDense() && (f.Name != "csv" || !m.IsLinear()) {
+	storedOnly := m.IsLinear() && (f.Name == "csv" || f.Name == "sql") // sql has only hashed columns in such numbers
+	if !m.FitsDense() && !storedOnly {
 		return param.Errorf(param.Invalid, "%s would have all %d parameters, but only the %d columns that were trained are stored: choose csv for a linear model, or read the model's own safetensors files (docs/formats/model.md)",
 			f.Name, m.Layout().Keys(), m.Sparse.Columns)
 	}

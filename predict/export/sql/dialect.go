@@ -21,7 +21,9 @@ type dialect struct {
 	name     string
 	postgres bool
 	// Formats of expressions.
-	match, normalize, typeName string
+	match, normalize, typeName, xor, hex, parseHex string
+	// transform maps the elements _parley_x of an array. reduce takes so many steps _parley_i from _parley_h = 0.
+	transform, reduce string
 	// The names of types, as typeName gives them.
 	textTypes, zonedType string
 }
@@ -30,9 +32,16 @@ func dialectOf(name string) (*dialect, error) {
 	switch name {
 	case "", "duckdb":
 		return &dialect{name: "DuckDB", match: "regexp_matches(%s, %s)", normalize: "nfc_normalize(%s)", typeName: "typeof(%s)",
+			xor: "xor(%s, %s)", hex: "hex(encode(%s))", parseHex: "CAST('0x' || %s AS BIGINT)",
+			transform: "list_transform(%s, lambda _parley_x: %s)",
+			reduce:    "list_reduce(list_prepend(0, range(%s)), lambda _parley_h, _parley_i: %s)",
 			textTypes: "'VARCHAR'", zonedType: "'TIMESTAMP WITH TIME ZONE'"}, nil
 	case "postgres":
 		return &dialect{name: "PostgreSQL", postgres: true, match: "%s ~ %s", normalize: "normalize(%s, NFC)", typeName: "CAST(pg_typeof(%s) AS TEXT)",
+			xor: "(%s # %s)", hex: "encode(convert_to(%s, 'UTF8'), 'hex')", parseHex: "CAST(CAST('x' || %s AS BIT(32)) AS BIGINT)",
+			transform: "ARRAY(SELECT %[2]s FROM unnest(%[1]s) AS _parley_x)",
+			reduce: "(WITH RECURSIVE steps(_parley_i, _parley_h) AS (SELECT 0, CAST(0 AS BIGINT) UNION ALL " +
+				"SELECT _parley_i + 1, %[2]s FROM steps WHERE _parley_i < %[1]s) SELECT _parley_h FROM steps WHERE _parley_i = %[1]s)",
 			textTypes: "'text', 'character varying', 'character'", zonedType: "'timestamp with time zone'"}, nil
 	}
 	return nil, param.Errorf(param.Invalid, "unknown dialect %q: choose one of %s", name, strings.Join(Dialects, ", "))

@@ -29,9 +29,14 @@ func (q *query) effect(f feature.Fitted, all []feature.Fitted) func(weights []fl
 	if f.Slope == "" {
 		return func(weights []float32) term { return q.weightAt(weights, position) }
 	}
-	of := all[slices.IndexFunc(all, func(g feature.Fitted) bool { return g.IsNumeric() && !g.Trend && g.Column == f.Slope })]
-	value := q.value(of, q.prepared(of))
+	value := q.slope(f, all)
 	return func(weights []float32) term { return sqlf("%s * %s", q.weightAt(weights, position), value) }
+}
+
+// slope returns the number that the categories of a feature with slopes are multiplied by.
+func (q *query) slope(f feature.Fitted, all []feature.Fitted) term {
+	of := all[slices.IndexFunc(all, func(g feature.Fitted) bool { return g.IsNumeric() && !g.Trend && g.Column == f.Slope })]
+	return q.value(of, q.prepared(of))
 }
 
 // position returns which of the columns of a categorical or binned feature a row has, from 1, or NULL.
@@ -126,6 +131,15 @@ func (q *query) category(f feature.Fitted, all []feature.Fitted) term {
 		}
 		entries = append(entries, entry{strings.Join(values, partSeparator), len(entries) + 1})
 	}
+	if p := f.Parts[0]; len(f.Parts) == 1 && f.Slope == "" && p.Bins == nil && p.Time == "" {
+		name := q.name(p.Column, known[0])
+		return q.respelled(q.lookUp(q.orMissing(name), entries), name, f.ByCanonical())
+	}
+	return q.lookUp(list(" || chr(31) || ", q.parts(f, all, func(i int) []string { return known[i] })), entries)
+}
+
+// parts returns the texts that a crossed or hashed category is made of. known returns the known values of a part.
+func (q *query) parts(f feature.Fitted, all []feature.Fitted, known func(part int) []string) []term {
 	parts := make([]term, len(f.Parts))
 	for i, p := range f.Parts {
 		switch {
@@ -133,15 +147,12 @@ func (q *query) category(f feature.Fitted, all []feature.Fitted) term {
 			parts[i] = sqlf("CAST(%s AS TEXT)", q.bin(all[*p.Bins]))
 		case p.Time != "":
 			parts[i] = q.timePart(p.Column, p.Time)
-		case len(f.Parts) == 1 && f.Slope == "":
-			name := q.name(p.Column, known[i])
-			return q.respelled(q.lookUp(q.orMissing(name), entries), name, f.ByCanonical())
 		default:
-			parts[i] = q.usualName(q.name(p.Column, known[i]))
+			parts[i] = q.usualName(q.name(p.Column, known(i)))
 		}
 		parts[i] = q.orMissing(parts[i])
 	}
-	return q.lookUp(list(" || chr(31) || ", parts), entries)
+	return parts
 }
 
 func (q *query) orMissing(name term) term {
@@ -159,7 +170,7 @@ func (q *query) name(column string, known []string) term {
 		}
 		text = q.let(written)
 	}
-	if q.rules.Version > 3 && slices.ContainsFunc(known, func(s string) bool { return utf8.RuneCountInString(s) != len(s) }) {
+	if q.rules.Version > 3 && (q.hashed != nil || slices.ContainsFunc(known, func(s string) bool { return utf8.RuneCountInString(s) != len(s) })) {
 		text = q.let(sqlf(q.normalize, text))
 	}
 	return text

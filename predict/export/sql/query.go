@@ -66,6 +66,7 @@ func number(x float64) term {
 type query struct {
 	*dialect
 	rules   feature.CellRules
+	hashed  *hashedWeights  // nil without hashing
 	fields  []string        // of DuckDB, the inputs that may be nested: see withFields
 	stages  [][]string      // items of select lists
 	names   []string        // of all intermediate columns

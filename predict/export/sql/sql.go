@@ -44,11 +44,17 @@ func Write(w io.Writer, m *artifact.Model, o Options) error {
 	if err := d.checkColumns(t.Inputs()); err != nil {
 		return err
 	}
-	weights, bias, err := weightsOf(m)
+	q := &query{dialect: d, rules: t.CellRules(), known: map[string]term{}}
+	var weights [][]float32
+	var bias []float64
+	if t.HashesNames() {
+		t, weights, bias, err = q.unhash(m, t)
+	} else {
+		weights, bias, err = weightsOf(m)
+	}
 	if err != nil {
 		return err
 	}
-	q := &query{dialect: d, rules: t.CellRules(), known: map[string]term{}}
 	if !d.postgres {
 		q.fields = nestedFields(m, t.Inputs())
 	}
@@ -87,24 +93,10 @@ func transformOf(m *artifact.Model) (*feature.Transform, error) {
 		return nil, param.Errorf(param.Invalid, "sql needs a model of named columns, but this one was trained on sparse rows, such as libsvm: train it on csv, jsonl, Arrow or Parquet, or export it to csv")
 	case len(rules.Text) > 0:
 		return nil, param.Errorf(param.Invalid, "sql cannot compute the text features of %s (data.text): train without them, or score with parley predict", strings.Join(rules.Text, ", "))
-	case rules.Hashed:
-		return nil, param.Errorf(param.Invalid, "sql cannot compute the hashed features %s (data.hash): train without hashing, or score with parley predict", featureNames(t.Fitted()))
 	case t.Columns() != m.Columns:
 		return nil, param.Errorf(param.Corrupt, "%s has %d columns, but the model has %d", artifact.TransformFile, t.Columns(), m.Columns)
 	}
 	return t, nil
-}
-
-func featureNames(features []feature.Fitted) string {
-	const shown = 50
-	var names []string
-	for _, f := range features[:min(len(features), shown)] {
-		names = append(names, f.Name())
-	}
-	if len(features) > shown {
-		names = append(names, fmt.Sprintf("and %d more", len(features)-shown))
-	}
-	return strings.Join(names, ", ")
 }
 
 // weightsOf returns the weights by output and column, and the bias of each output.
@@ -139,7 +131,7 @@ func (q *query) margins(features []feature.Fitted, b *basis.Basis, weights [][]f
 		q.addEffects(terms, features, features, weights)
 	} else {
 		for some := range slices.Chunk(features, blockFeatures) {
-			inner, own := &query{dialect: q.dialect, rules: q.rules, known: map[string]term{}}, make([][]term, len(terms))
+			inner, own := &query{dialect: q.dialect, rules: q.rules, hashed: q.hashed, known: map[string]term{}}, make([][]term, len(terms))
 			inner.addEffects(own, some, features, weights)
 			for k, sum := range q.addBlock(inner, own) {
 				terms[k] = append(terms[k], sum)
@@ -165,6 +157,9 @@ func (q *query) margins(features []feature.Fitted, b *basis.Basis, weights [][]f
 
 // addEffects appends what some of the features add to each output.
 func (q *query) addEffects(terms [][]term, some, all []feature.Fitted, weights [][]float32) {
+	if q.hashed != nil {
+		q.addHashed(terms, some, all)
+	}
 	for _, f := range some {
 		first, columns := f.Span()
 		if columns == 0 {

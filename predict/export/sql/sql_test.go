@@ -63,12 +63,23 @@ func TestStatements(t *testing.T) {
 		{Numeric: `a"b`, Scale: 1, Transform: []string{"log", "standardize"}}, {Numeric: `a"b`, Scale: 1, Bins: 2},
 		{Category: "city"}, {Time: "at", Parts: []string{"weekday"}}, {Cross: []string{"city", "at.weekday"}}}},
 		[]string{`a"b`, "city", "at"}, []string{"1", "O'Hare", "2024-01-01"}, []string{"2.5", `c\d`, "2024-01-02 07:05"}, []string{"", "7", ""})
+	checkStatements(t, m, "")
+}
+
+func TestHashedStatements(t *testing.T) {
+	features := []job.Feature{{Numeric: "x", Scale: 1}, {Category: "a"}, {Cross: []string{"a", "b"}}}
+	m := fitted(t, feature.Spec{Features: features, Hash: &job.Hash{Bits: 3}}, []string{"x", "a", "b"}, []string{"1", "p", "q"}, []string{"2", "r", "s"})
+	checkStatements(t, m, "hashed-")
+}
+
+func checkStatements(t *testing.T, m *artifact.Model, prefix string) {
+	t.Helper()
 	for _, dialect := range Dialects {
 		var got strings.Builder
 		if err := Write(&got, m, Options{Table: "shop.order", Dialect: dialect}); err != nil {
 			t.Fatal(err)
 		}
-		path := "testdata/" + dialect + ".sql"
+		path := "testdata/" + prefix + dialect + ".sql"
 		if *update {
 			if err := os.WriteFile(path, []byte(got.String()), 0o644); err != nil {
 				t.Fatal(err)
@@ -106,7 +117,6 @@ func TestRefusals(t *testing.T) {
 		spec          feature.Spec
 		dialect, want string
 	}{
-		{feature.Spec{Features: categories("a", "A"), Hash: &job.Hash{Bits: 2}}, "", "the hashed features a, A"},
 		{feature.Spec{Text: &job.Text{Field: []string{"a"}, Stop: "none", Weight: "count", IDF: "smooth", MinDF: 1, MaxDF: 1}}, "", "the text features of a"},
 		{feature.Spec{Features: categories("a", "A")}, "duckdb", `cannot tell the columns "a" and "A" apart`},
 		{feature.Spec{Features: categories(long+"1", long+"2")}, "postgres", "only 63 bytes"},

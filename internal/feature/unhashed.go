@@ -1,0 +1,75 @@
+package feature
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/murmur3"
+
+	"parley/internal/param"
+)
+
+// maxCombinations bounds the categories that Unhashed tries for a crossed feature.
+const maxCombinations = 1 << 14
+
+// clockRanges has the first and the last value of each part of a time.
+var clockRanges = map[string][2]int{"minute": {0, 59}, "hour": {0, 23}, "weekday": {0, 6}, "day": {1, 31}, "month": {1, 12}, "year": {1970, 2100}}
+
+// HashesNames reports whether t hashes the features of named columns. t may be nil.
+func (t *Transform) HashesNames() bool { return t != nil && !t.sparse && t.recipe.HashBits > 0 }
+
+// Unhashed lays the features of t out as if they were not hashed, without terms, and returns the hashed column of each
+// column. The result only describes features, and cannot be applied. Its categories are made of the known ones of
+// each input column, and are those whose hashed column is kept.
+func (t *Transform) Unhashed(known map[string][]string, keep func(column uint32) bool) (*Transform, []uint32) {
+	u := &Transform{recipe: t.recipe, blocks: slices.Clone(t.blocks)}
+	u.recipe.HashBits, u.recipe.Offset = 0, ""
+	hash := func(name string) uint32 {
+		return param.HashedColumn(murmur3.StringSum32(name) & (1<<t.recipe.HashBits - 1))
+	}
+	var columns []uint32
+	for i := range u.blocks {
+		b, f := &u.blocks[i], &u.recipe.Features[i]
+		b.base = uint32(len(columns))
+		if f.Kind != category {
+			for _, name := range b.appendNames(nil, u.recipe.Features, i, u.blocks) {
+				columns = append(columns, hash(name))
+			}
+			continue
+		}
+		for _, values := range t.combinations(f.Parts, known) {
+			if column := hash(f.name() + "=" + strings.Join(values, cross)); keep(column) {
+				b.Values, columns = append(b.Values, values...), append(columns, column)
+			}
+		}
+	}
+	return u, columns
+}
+
+// combinations returns the values that some parts may have together.
+func (t *Transform) combinations(parts []categorySource, known map[string][]string) (all [][]string) {
+	if len(parts) == 0 {
+		return [][]string{nil}
+	}
+	rest := t.combinations(parts[1:], known)
+	for _, value := range append(t.possibleValues(parts[0], known), missing) {
+		for _, others := range rest[:min(len(rest), maxCombinations-len(all))] {
+			all = append(all, append([]string{value}, others...))
+		}
+	}
+	return all
+}
+
+func (t *Transform) possibleValues(p categorySource, known map[string][]string) (values []string) {
+	bounds := clockRanges[p.Time]
+	if p.Bins != nil {
+		bounds[1] = t.blocks[*p.Bins].bins() - 1
+	} else if p.Time == "" {
+		return slices.Clip(known[p.Column])
+	}
+	for n := bounds[0]; n <= bounds[1]; n++ {
+		values = append(values, strconv.Itoa(n))
+	}
+	return values
+}
