@@ -41,7 +41,7 @@ REFUSALS = [
     ),
     ("meaningless", "tune of lsi", r"lsi has no validation metric"),
     ("gap", "onnx of linear kinds, additive models and fm", r"onnx is for mlp and wide_deep"),
-    ("gap", "sql with text or hashing", r"^\S*(text|hash)\S* sql: .*sql cannot compute"),
+    ("gap", "sql with text", r"^\S*text\S* sql: .*sql cannot compute"),
     ("gap", "inference with gam or spline", r"model.inference: cannot be used together with"),
     ("gap", "inference for softmax and quantile", r"model.inference: does nothing"),
     ("gap", "inference with negative_rate", r"negative_rate: cannot be used together with model.inference"),
@@ -61,7 +61,7 @@ REFUSALS = [
     (
         "meaningless",
         "an optimizer or stopping rule of another method",
-        r"must be lbfgs with|lbfgs requires a convex|run.stop: is not for optimizer",
+        r"must be lbfgs with|lbfgs requires a convex|run.stop: is not for (the )?optimizer",
     ),
 ]
 
