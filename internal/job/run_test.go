@@ -132,11 +132,11 @@ func TestLoadMovesPlaces(t *testing.T) {
 func TestFaultsOfTraining(t *testing.T) {
 	const other = "; remove it, or set the kind"
 	for _, c := range []struct{ override, key, want string }{
-		{"optimizer.momentum=0.5", "", "does nothing for optimizer.kind ftrl, only for momentum" + other},
-		{"optimizer.nesterov=false", "", "does nothing for optimizer.kind ftrl, only for momentum" + other},
-		{"optimizer.beta1=0.9", "", "does nothing for optimizer.kind ftrl, only for adam" + other},
-		{"optimizer.beta2=0.9", "", "does nothing for optimizer.kind ftrl, only for adam" + other},
-		{"optimizer.epsilon=1", "", "does nothing for optimizer.kind ftrl, only for adam" + other},
+		{"optimizer.momentum=0.5", "", "does nothing for optimizer.kind ftrl, only for momentum; remove it"},
+		{"optimizer.nesterov=false", "", "does nothing for optimizer.kind ftrl, only for momentum; remove it"},
+		{"optimizer.beta1=0.9", "", "does nothing for optimizer.kind ftrl, only for adam; remove it"},
+		{"optimizer.beta2=0.9", "", "does nothing for optimizer.kind ftrl, only for adam; remove it"},
+		{"optimizer.epsilon=1", "", "does nothing for optimizer.kind ftrl, only for adam; remove it"},
 		{"optimizer.beta=0", "", "must be more than 0, not 0"},
 		{"optimizer={kind: momentum, momentum: 1}", "optimizer.momentum", "must be less than 1, not 1"},
 		{"optimizer={kind: adam, beta: 1}", "optimizer.beta", "does nothing for optimizer.kind adam, only for ftrl" + other},
