@@ -89,7 +89,7 @@ type EvaluateResponse struct {
 type SaveModelResponse struct {
 	SHA256   string    // of the parameter file
 	Penalty  float64   // of the objective
-	Measured []float64 // the shares of the topics; of lsi, the singular values and then the residuals
+	Measured []float64 // the shares of the topics; of lsi, the singular values and then the residuals; of model.inference, any overdispersion
 	Terms    []byte    // the heaviest terms of the topics, as JSON that the coordinator does not read
 	Err      error
 }

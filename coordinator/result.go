@@ -72,6 +72,11 @@ func (m *Machine) Result() Result {
 	r.Warnings = append(r.Warnings, selfcheck.OfResult(m.selfCheckInput())...)
 	r.Warnings = append(r.Warnings, m.jobData.unseenClasses(m.result.sums[plan.SetHoldout])...)
 	r.Warnings = append(r.Warnings, m.result.threshold.Warnings...)
+	if m.job.Model.Inference && len(r.Measured) > 0 {
+		r.Warnings = append(r.Warnings, param.Warningf("overdispersion",
+			"the counts are overdispersed: their variance is %.3g times that of a Poisson model, so standard errors and p-values are too small: use parley model summary --robust", r.Measured[0]))
+		r.Measured = nil
+	}
 	return r
 }
 

@@ -95,6 +95,9 @@ func printFitStatistics(out io.Writer, s *inference.Summary) error {
 	display.Fprintf(w, "kind\t%s\nrows\t%d\n", s.Kind, s.Rows)
 	display.Fprintf(w, "deviance\t%.8g on %d degrees of freedom\nnull deviance\t%.8g on %d\n", s.Deviance, s.Freedom, s.NullDeviance, s.Rows-1)
 	display.Fprintf(w, "dispersion\t%.6g\nAIC\t%s\n", s.Dispersion, digits(s.AIC, 8))
+	if s.Overdispersion > 0 && !s.Robust {
+		display.Fprintf(w, "overdispersion\t%.3g times the Poisson variance: standard errors and p-values are too small; use --robust\n", s.Overdispersion)
+	}
 	if len(s.References) > 0 {
 		display.Fprintf(w, "reference levels\t%s\n", someNames(s.References))
 	}

@@ -274,6 +274,7 @@ func (c *columnAccumulator) decide() feature.CategoryStats {
 	names.Distinct, _ = c.tally.distinct()
 	names.Counts = c.counts(c.looked.Numbers) && c.looked.Values() == c.looked.Numbers
 	names.Key = feature.IsIDName(c.name, feature.Rules)
+	names.Code = feature.IsCodeName(c.name)
 	c.looked.Missing = c.missing
 	c.reading = c.looked.Decide(c.kindOf, names)
 	if !c.reading.IsNumber() && !c.reading.IsTime() || c.reading == feature.AsNumber {

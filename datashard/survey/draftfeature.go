@@ -95,8 +95,8 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 	return fmt.Sprintf("{category: %s, min_count: %d}", scalar(c.Name), feature.AutoMinCount), note
 }
 
-// isID reports whether a column only tells the rows apart. Where some have none, it tells more.
-func (c *Column) isID() bool { return c.Type == ID && c.Missing == 0 }
+// isID reports whether a column only tells the rows apart. Where several have none, it tells more.
+func (c *Column) isID() bool { return c.Type == ID && c.Missing <= max(1, c.Values/1000) }
 
 // number makes a feature of numbers: of their logarithm, or of bins, where that predicts better.
 func (d *jobDraft) number(c *Column) (feature, note string) {

@@ -28,16 +28,16 @@ const fewRows = 20
 // kind decides what a column is, given how training would read it. That is the same
 // decision, made by feature.Look. all are the cells that are what the reading says.
 func (c *columnAccumulator) kind(all *cellStats, distinct int64, names feature.CategoryStats) Type {
-	unique := distinct == all.rows && all.rows >= fewRows
+	unique := distinct >= all.rows && all.rows >= fewRows // distinct counts stray cells too, such as a unit
+	whole := all.integers == all.rows || c.reading == feature.AsNumber && c.looked.Parts == 0
 	switch {
 	case all.rows == 0:
 		return Empty
 	case c.reading.IsTime(), all.times == all.rows && all.numbers == all.rows && namesTime(c.name):
 		return Time
+	case c.reading.IsNumber() && whole && unique && (c.counts(all.rows) || names.Key):
+		return ID
 	case c.reading.IsNumber() && all.integers == all.rows:
-		if unique && (c.counts(all.rows) || feature.IsIDName(c.name, feature.Rules)) {
-			return ID
-		}
 		return Integer
 	case c.reading.IsNumber():
 		return Number

@@ -13,7 +13,7 @@ import (
 // warnings about categories.
 func (f *Collector) account(m *plan.Manifest, t *feature.Transform) (err error) {
 	f.made = t
-	m.Warnings = slices.Concat(m.Warnings, f.total().Dropped(), t.Reused())
+	m.Warnings = slices.Concat(m.Warnings, f.total().Dropped(), t.Reused(), f.total().CategoryWarnings(t))
 	if f.spec.Holdout > 0 {
 		m.Warnings = append(m.Warnings, f.total().UnseenIn(t, f.others)...)
 	}

@@ -93,7 +93,8 @@ func (a *Applier) appendRow(dst *batch.CSR, in *batchParser, row int, tiled bool
 			dst.Columns[i] += a.t.first
 		}
 	}
-	if a.fixed != nil && !sorted {
+	averaged := a.t.averaged != nil && a.appendAverages(dst, in, row)
+	if averaged || a.fixed != nil && !sorted {
 		n, _ = a.sorter.Sort(dst.Columns[begin:], dst.Values[begin:])
 		dst.Columns, dst.Values = dst.Columns[:begin+n], dst.Values[:begin+n]
 	}

@@ -40,6 +40,9 @@ type featureConfig struct {
 	Rules int `json:"-"`
 }
 
+// hasRules5 reports whether the rules have centered slopes, Averages, columns of codes, and booleans that equal 0 and 1.
+func (r *featureConfig) hasRules5() bool { return r.Rules >= 5 }
+
 // labelRule says how labels are read.
 type labelRule struct {
 	Column string             `json:"column"`

@@ -24,6 +24,7 @@ type CategoryStats struct {
 	// Counts says that the column counts the rows, from 0 or 1 on, and Key that it is called as
 	// ids are (see IsIDName).
 	Counts, Key bool
+	Code        bool // see IsCodeName
 }
 
 // fewNames is the number of values up to which nobody can tell names from ids.
@@ -48,6 +49,8 @@ func (l *ColumnProfile) Decide(kind Reading, names CategoryStats) Reading {
 		return AsIgnored
 	case kind == AsCategory && !l.legacy:
 		return l.ofStrings()
+	case kind != AsTime && l.hasCodes(names):
+		return AsCategory
 	case kind != Undecided:
 		return kind
 	}
@@ -70,6 +73,11 @@ func (l *ColumnProfile) Decide(kind Reading, names CategoryStats) Reading {
 		return AsNumber
 	}
 	return AsCategory
+}
+
+// hasCodes reports whether a column is named like a code, and has mostly integers.
+func (l *ColumnProfile) hasCodes(names CategoryStats) bool {
+	return names.Code && !names.Counts && l.Parts == 0 && l.Numbers >= fewNames && l.Numbers > l.Others
 }
 
 // numberFormat returns the format of a column's numbers, or Undecided if they are plain digits.
@@ -191,6 +199,8 @@ func (l *ColumnProfile) why(column string, kind, r Reading, names CategoryStats)
 		return fmt.Sprintf("its type in the file is string or categorical, although all values are numbers: if it is numeric, set %s", set(AsNumber))
 	case names.Key && l.Numbers == values && l.Padded == 0:
 		return fmt.Sprintf("its name suggests an id, so its numbers are categories: if it is numeric, set %s", set(AsNumber))
+	case l.hasCodes(names) && l.Padded == 0:
+		return fmt.Sprintf("its name suggests a code, so its numbers are categories: if it is numeric, set %s", set(AsNumber))
 	case l.Padded > 0 && l.Numbers == values:
 		return fmt.Sprintf("numbers with leading zeros are treated as codes: if it is numeric, set %s", set(AsNumber))
 	case IsText(names, values):

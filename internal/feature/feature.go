@@ -155,6 +155,9 @@ func (p *Plan) NeedsFit() bool {
 	if r.Rules > 3 && slices.ContainsFunc(r.Features, func(f featureSpec) bool { return f.readsTimes() || r.Read[f.Column].IsTime() }) {
 		return true // for their zone
 	}
+	if r.hasRules5() && slices.ContainsFunc(r.Features, func(f featureSpec) bool { return f.Slope != "" || f.MinCount > 1 }) {
+		return true // for centers and warnings
+	}
 	return len(r.Auto) > 0 || r.Label != nil && r.Label.named() || slices.ContainsFunc(r.Features, func(f featureSpec) bool { return f.needsFit(r.HashBits > 0) })
 }
 

@@ -86,6 +86,9 @@ func (f *Fit) finishFeatures(t *Transform) error {
 		}
 	}
 	for i := range f.features {
+		if t.recipe.hasRules5() && t.recipe.Features[i].Slope != "" {
+			f.centerSlopes(t, i)
+		}
 		if spec := &t.recipe.Features[i]; spec.Kind == category && t.recipe.HashBits == 0 {
 			if err := f.finishNames(t, i); err != nil {
 				return err

@@ -195,7 +195,7 @@ func (f *Fit) countNumbers(in *batchParser) {
 func (f *Fit) addFeature(in *batchParser, i int) {
 	fit, spec := &f.features[i], &f.binding.Features[i]
 	if spec.Kind == category {
-		if f.binding.HashBits == 0 {
+		if f.binding.HashBits == 0 || f.plan.stream && f.binding.hasRules5() { // for the warnings about its head
 			f.addNames(in, i)
 		}
 		return
@@ -204,7 +204,7 @@ func (f *Fit) addFeature(in *batchParser, i int) {
 	fit.moments.missing += missing
 	for _, v := range values {
 		if spec.Kind != binned {
-			fit.moments.add(v.value, v.rows, spec.Standardize)
+			fit.moments.add(v.value, v.rows, spec.Standardize || f.binding.HashBits > 0 && f.binding.hasRules5()) // see centerSlopes
 			continue
 		}
 		fit.moments.present += v.rows
@@ -220,7 +220,7 @@ func (f *Fit) addNames(in *batchParser, i int) {
 		f.addClock(in, i)
 		return
 	}
-	if len(parts) == 1 && parts[0].Time == "" && parts[0].Bins == nil {
+	if len(parts) == 1 && parts[0].Time == "" && parts[0].Bins == nil && (f.binding.Features[i].Slope == "" || !f.binding.hasRules5()) {
 		d.addColumn(in, f.binding.parts[i][0], false)
 		return
 	}

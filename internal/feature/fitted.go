@@ -35,6 +35,14 @@ func (f Fitted) Span() (first, columns int) { return int(f.base), int(f.width(f.
 // keys are true, false and numbers.
 func (f Fitted) ByCanonical() map[string]uint32 { return f.byCanonical }
 
+// Averages returns those of the feature, which may be empty.
+func (f Fitted) Averages() *Averages {
+	if f.averages == nil {
+		return new(Averages)
+	}
+	return f.averages()
+}
+
 // MissingCategory is the category of a missing value.
 const MissingCategory = missing
 

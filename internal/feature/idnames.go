@@ -1,6 +1,7 @@
 package feature
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -45,3 +46,19 @@ func IsIDName(name string, rules int) bool {
 }
 
 func isThing(word string) bool { return slices.Contains(entityNames, strings.ToLower(word)) }
+
+var (
+	// wordBreaks matches what separates the words of a name: punctuation, or the start of a capitalized word.
+	wordBreaks = regexp.MustCompile(`[-_ ./]+|([a-z])([A-Z])`)
+	// codeName matches the last words of the name of a code, and measureName words that make it one of a quantity.
+	codeName = regexp.MustCompile(`\b(code|(zip|post|postal|pin|area|bar)code|zip|zcta|postal|plz|postleitzahl|cep|fips|geoid|tract|` +
+		`naics|nace|mcc|icd|drg|sku|upc|ean|gtin|isbn|region|district|county|department|dept|` +
+		`(user|item|customer|product|store|shop|branch|account|route|flight) (no|nr|nbr|number)) ?\d*$`)
+	measureName = regexp.MustCompile(`\b(of|per|by|in|to|is|has|same|n|num|count|total|sum|mean|avg|median|lines|pop|population)\b`)
+)
+
+// IsCodeName reports whether a column is named like a code, such as zip or productCode, but not lines_of_code.
+func IsCodeName(name string) bool {
+	words := strings.ToLower(wordBreaks.ReplaceAllString(name, "$1 $2"))
+	return codeName.MatchString(words) && !measureName.MatchString(words)
+}

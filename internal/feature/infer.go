@@ -109,6 +109,7 @@ func (f *Fit) namesOf(column, auto int) CategoryStats {
 	n := f.auto[auto].asNames()
 	n.Counts = f.profiles[column].Parts+f.profiles[column].Others == 0 && f.columns[column].counts()
 	n.Key = f.plan.recipe.Rules > 2 && IsIDName(f.plan.names[column], f.plan.recipe.Rules)
+	n.Code = f.plan.recipe.hasRules5() && IsCodeName(f.plan.names[column])
 	return n
 }
 

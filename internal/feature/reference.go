@@ -3,8 +3,10 @@ package feature
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"parley/internal/param"
 )
@@ -20,6 +22,10 @@ func (m *momentStats) offCenter() bool {
 func (t *Transform) setReferences(paths []string) error {
 	for i := range t.blocks {
 		b, f := &t.blocks[i], &t.recipe.Features[i]
+		if at := t.recipe.mainEffect(f); at >= 0 && t.recipe.hasRules5() && t.recipe.Features[at].ReferenceLevel != "" {
+			level := usualName([]byte(t.recipe.Features[at].ReferenceLevel)) // slopes share it
+			b.frequent = cmp.Or(b.index.Find(level)+1, b.frequent)
+		}
 		if b.Reference = b.frequent; f.ReferenceLevel == "" {
 			continue
 		}
@@ -98,31 +104,76 @@ func (t *Transform) cellRoles(roles []byte, i int) {
 	}
 }
 
-// ColumnUnit says how a column follows from a number x of the data: it is (f(x) - Center) / Scale.
+// ColumnUnit says how a column follows from a quantity x of the data: it is (x - Center) / Scale, plus its Terms.
 type ColumnUnit struct {
 	Center, Scale float64
-	Steps         []string // of f, in order: log or log1p
-	Factor        float64  // of x, before the steps
+	Terms         []ColumnTerm
+	Of            string // x, such as log(density); empty for categories
 }
 
-// Unit returns that of a column. t may be nil.
-func (t *Transform) Unit(column uint32) ColumnUnit {
-	u := ColumnUnit{Scale: 1, Factor: 1}
+// ColumnTerm is a multiple of another column.
+type ColumnTerm struct {
+	Column uint32
+	Factor float64
+}
+
+// Units returns those of the columns that have these names. t may be nil.
+func (t *Transform) Units(names []string) []ColumnUnit {
 	if t == nil {
-		return u
+		return slices.Repeat([]ColumnUnit{{Scale: 1}}, len(names))
 	}
-	if t.sparse {
-		u.Scale /= t.recipe.Scale
-	}
+	units := slices.Repeat([]ColumnUnit{{Scale: 1 / t.recipe.Scale}}, len(names))
 	for i := range t.blocks {
-		if b, f := &t.blocks[i], &t.recipe.Features[i]; f.Kind == numeric && b.base == column {
-			if u.Steps, u.Factor = f.Logs, f.Scale; f.Standardize {
-				u.Center, u.Scale = b.Mean, b.Deviation
+		if b, f := &t.blocks[i], &t.recipe.Features[i]; f.Kind == numeric {
+			units[b.base] = t.numberUnit(i)
+		} else if f.Slope != "" {
+			t.slopeUnits(units, names, i)
+		}
+	}
+	return units
+}
+
+func (t *Transform) numberUnit(i int) ColumnUnit {
+	b, f := &t.blocks[i], &t.recipe.Features[i]
+	u := ColumnUnit{Scale: 1, Of: f.name()}
+	if f.Standardize {
+		u.Center, u.Scale = b.Mean, b.Deviation
+	}
+	if len(f.Logs) == 0 {
+		return ColumnUnit{Center: u.Center / f.Scale, Scale: u.Scale / f.Scale, Of: u.Of}
+	}
+	if f.Scale != 1 {
+		u.Of = fmt.Sprintf("%g·%s", f.Scale, u.Of)
+	}
+	for _, step := range f.Logs {
+		u.Of = fmt.Sprintf("%s(%s)", step, u.Of)
+	}
+	return u
+}
+
+// slopeUnits sets those of feature i, which has slopes. Centering its number has added multiples of its main effect.
+// Where it has none, the center is a part of the model, and so of x.
+func (t *Transform) slopeUnits(units []ColumnUnit, names []string, i int) {
+	b, f := &t.blocks[i], &t.recipe.Features[i]
+	u, parts := t.numberUnit(t.recipe.numberOf(f.Slope)), len(f.Parts)
+	shift := -u.Center/u.Scale - b.Mean
+	if at := t.recipe.mainEffect(f); at >= 0 {
+		main := &t.blocks[at]
+		for k := range int(main.width(f)) {
+			key := other
+			if k < main.index.Len() {
+				key = string(usualName(main.index.Key(k)))
+			}
+			if column := b.column(key, parts); column != noColumn && (key != other || t.recipe.Features[at].MinCount <= f.MinCount) {
+				units[column].Terms = append(units[column].Terms, ColumnTerm{main.base + uint32(k), shift})
 			}
 		}
 	}
-	if len(u.Steps) == 0 {
-		u.Center, u.Scale, u.Factor = u.Center/u.Factor, u.Scale/u.Factor, 1
+	for column := b.base; column < b.base+uint32(b.width(f)); column++ {
+		of := u.Of
+		if units[column].Terms == nil && shift != 0 {
+			of = fmt.Sprintf("(%s%+.7g)", of, shift*u.Scale)
+		}
+		units[column].Scale, units[column].Of = u.Scale, of+strings.TrimPrefix(names[column], f.Slope)
 	}
-	return u
 }

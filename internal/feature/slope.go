@@ -1,7 +1,9 @@
 package feature
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"slices"
 )
 
@@ -49,6 +51,31 @@ func (c *planCompiler) sloped(x pendingCross) {
 	r.Features[x.feature].Parts, r.Features[x.feature].Slope = parts, x.names[at]
 }
 
+// mainEffect returns the position of the categorical feature by whose categories f has slopes, or -1.
+func (r *featureConfig) mainEffect(f *featureSpec) int {
+	return slices.IndexFunc(r.Features, func(g featureSpec) bool { return f.Slope != "" && g.Slope == "" && slices.Equal(g.Parts, f.Parts) })
+}
+
+// centerSlopes sets the mean and the deviation of feature i, which has slopes. Far from 0, its number would make its
+// columns nearly collinear with its main effect. So it is centered if the job has that, which leaves the possible
+// models the same. Training scales the columns, unless they are hashed.
+func (f *Fit) centerSlopes(t *Transform, i int) {
+	r, b := &t.recipe, &t.blocks[i]
+	at := r.numberOf(r.Features[i].Slope)
+	if w := &f.plan.warm; w.continues(i) {
+		b.Mean, b.Deviation = w.blocks[i].Mean, w.blocks[i].Deviation
+	} else if m := f.features[at].moments; m.present > 0 && !r.Features[at].Standardize {
+		var number fittedFeature
+		number.set(m, true, r.Rules)
+		if r.mainEffect(&r.Features[i]) >= 0 {
+			b.Mean = number.Mean
+		}
+		if r.HashBits > 0 {
+			b.Deviation = max(number.Deviation, math.Abs(number.Mean-b.Mean))
+		}
+	}
+}
+
 // fillSlopes gives the categories of features with slopes the value of their number.
 func (a *Applier) fillSlopes() {
 	for i := range a.t.recipe.Features {
@@ -58,7 +85,9 @@ func (a *Applier) fillSlopes() {
 		}
 		columns, values := a.slots.slot(a.slots.first[i])
 		_, numbers := a.slots.slot(a.slots.first[a.t.recipe.numberOf(f.Slope)])
-		for row, x := range numbers {
+		mean, deviation := a.t.blocks[i].Mean, cmp.Or(a.t.blocks[i].Deviation, 1)
+		for row, number := range numbers {
+			x := float32(min(max((float64(number)-mean)/deviation, -math.MaxFloat32), math.MaxFloat32))
 			columns[row], values[row] = columnIf(x != 0, columns[row]), x
 		}
 	}

@@ -45,6 +45,20 @@ func isASCII(cell []byte) bool {
 
 var booleans = [][]byte{[]byte("true"), []byte("false")}
 
+// booleanAliases has the other spelling of each boolean.
+var booleanAliases = map[string]string{"true": "1", "1": "true", "false": "0", "0": "false"}
+
+// aliasBooleans lets a feature with a dictionary find booleans in the spelling that the training data lacks. Crosses
+// cannot, so in a model that has some they stay unseen, and are reported.
+func (b *fittedFeature) aliasBooleans(crossed bool) {
+	for name, alias := range booleanAliases {
+		_, known := b.byCanonical[name]
+		if at, ok := b.byCanonical[alias]; ok && !known && !crossed {
+			b.byCanonical[name] = at
+		}
+	}
+}
+
 // usualName is wholeName from rules 4 on: it also spells booleans in lower case, and takes any
 // number of zeros off an integer.
 func usualName(cell []byte) []byte {

@@ -20,12 +20,14 @@ type Transform struct {
 	classes []string // nil: labels are numbers
 	columns int64    // of sparse rows that stay as they are: 0 is unknown
 	first   uint32   // column of the first term
+
+	averaged []int // the features that have Averages
 }
 
 // fittedFeature holds the fitted state of a feature: mean and deviation, bin edges or categories.
 type fittedFeature struct {
 	// Mean and Deviation are of numbers: what a missing one is, and, of a standardized
-	// feature, what it is measured by.
+	// feature, what it is measured by. For slopes, see centerSlopes.
 	Mean      float64 `json:"mean,omitempty"`
 	Deviation float64 `json:"deviation,omitempty"`
 	// Far is from which distance on numbers count as the mean, since a few in the training
@@ -52,6 +54,7 @@ type fittedFeature struct {
 	index       *dictionary.Dictionary
 	byCanonical map[string]uint32 // positions of names that programs write in several ways
 	small       []uint32          // of a part of a time, its column by its value
+	averages    func() *Averages  // computes them once; nil if the feature has none
 }
 
 // bins returns the number of bins.
@@ -100,6 +103,7 @@ func (t *Transform) layOut(paths []string) error {
 		return nil
 	}
 	total := int64(0)
+	crossed := slices.ContainsFunc(t.recipe.Features, func(f featureSpec) bool { return len(f.Parts) > 1 || f.Slope != "" })
 	for i := range t.blocks {
 		b, f := &t.blocks[i], &t.recipe.Features[i]
 		if t.recipe.HashBits > 0 {
@@ -120,6 +124,10 @@ func (t *Transform) layOut(paths []string) error {
 				b.byCanonical = indexByCanonical(b.Values)
 			}
 			b.small = b.columnsOf(f)
+			if t.recipe.hasRules5() {
+				b.aliasBooleans(crossed)
+				t.prepareAverages(i)
+			}
 		}
 	}
 	t.first = uint32(total)

@@ -8,9 +8,8 @@ package inference
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"math"
-	"strconv"
+	"slices"
 	"strings"
 
 	"parley/internal/artifact"
@@ -33,8 +32,10 @@ type Fit struct {
 	Covariance, Robust []float64 // of Estimates, square
 	Rows               int64
 	// Parameters is the number of Estimates, or the effective degrees of freedom under a penalty.
-	Parameters                                     float64
-	Deviance, NullDeviance, Dispersion, Likelihood float64
+	Parameters                                              float64
+	Deviance, NullDeviance, Dispersion, Likelihood, Pearson float64
+	// Combination returns a column without an estimate as a linear combination of those of Estimates.
+	Combination func(column int) []float64
 }
 
 // Table is inference.json.
@@ -59,6 +60,8 @@ type Statistics struct {
 	Deviance     float64 `json:"deviance"`
 	NullDeviance float64 `json:"null_deviance"`
 	Dispersion   float64 `json:"dispersion"`
+	// Overdispersion is Pearson's estimate for a Poisson model, if it is clearly above 1.
+	Overdispersion float64 `json:"overdispersion,omitempty"`
 	// AIC and Likelihood are nil for a perfect fit whose likelihood is infinite.
 	AIC        *float64 `json:"aic"`
 	Likelihood *float64 `json:"log_likelihood"`
@@ -80,8 +83,9 @@ func finite(x float64) *float64 {
 
 // AddFiles adds the table and the covariances to the files of a model. t is its transform, or nil. It changes f.
 func AddFiles(files map[string][]byte, f *Fit, j *job.Job, m artifact.ModelDescription, t *feature.Transform) (err error) {
-	f.toData(m, t)
 	names := columnNames(m.Model, files[artifact.VocabularyFile])
+	units := t.Units(names)
+	f.toData(m, units)
 	n := len(f.Estimates)
 	table := Table{Format: 1, Statistics: Statistics{Deviance: f.Deviance, NullDeviance: f.NullDeviance, Dispersion: f.Dispersion,
 		AIC: finite(2 * (f.Parameters - f.Likelihood)), Likelihood: finite(f.Likelihood), Rows: f.Rows, Freedom: f.Rows - int64(n), L2: j.Model.L2}}
@@ -89,9 +93,14 @@ func AddFiles(files map[string][]byte, f *Fit, j *job.Job, m artifact.ModelDescr
 		e := Estimate{Name: "bias", Estimate: x, StdError: math.Sqrt(max(0, f.Covariance[i*n+i])), RobustStdError: math.Sqrt(max(0, f.Robust[i*n+i]))}
 		if i > 0 {
 			e.Name = names[f.Columns[i-1]]
-			e.Of = expression(e.Name, t.Unit(uint32(f.Columns[i-1])))
+			if of := units[f.Columns[i-1]].Of; of != e.Name {
+				e.Of = of
+			}
 		}
 		table.Estimates = append(table.Estimates, e)
+	}
+	if m.Kind == "poisson" {
+		table.Overdispersion = table.overdispersion(f.Pearson)
 	}
 	if j.Data.Offset != nil {
 		names = names[:len(names)-1]
@@ -104,6 +113,18 @@ func AddFiles(files map[string][]byte, f *Fit, j *job.Job, m artifact.ModelDescr
 	return err
 }
 
+// overdispersion returns Statistics.Overdispersion from Pearson's χ². With rare events that statistic is often large by
+// chance, so the robust standard error of some coefficient must confirm it.
+func (t *Table) overdispersion(pearson float64) float64 {
+	freedom := float64(max(1, t.Freedom))
+	dispersion := pearson / freedom
+	confirmed := slices.ContainsFunc(t.Estimates, func(e Estimate) bool { return e.RobustStdError > 1.1*e.StdError })
+	if confirmed && finite(dispersion) != nil && dispersion > max(1.25, 1+math.Sqrt(32/freedom)) { // 4 standard deviations
+		return dispersion
+	}
+	return 0
+}
+
 func columnNames(m *artifact.Model, vocabulary []byte) []string {
 	if vocabulary != nil {
 		return strings.Split(strings.TrimSuffix(string(vocabulary), "\n"), "\n")
@@ -113,20 +134,6 @@ func columnNames(m *artifact.Model, vocabulary []byte) []string {
 		names[i] = m.FeatureName(nil, int64(i))
 	}
 	return names
-}
-
-// expression returns Estimate.Of.
-func expression(name string, u feature.ColumnUnit) string {
-	if len(u.Steps) == 0 {
-		return ""
-	}
-	if u.Factor != 1 {
-		name = strconv.FormatFloat(u.Factor, 'g', -1, 64) + "·" + name
-	}
-	for _, step := range u.Steps {
-		name = fmt.Sprintf("%s(%s)", step, name)
-	}
-	return name
 }
 
 func leftOut(names []string, estimated []int, roles string) (references, omitted []string) {
@@ -145,35 +152,45 @@ func leftOut(names []string, estimated []int, roles string) (references, omitted
 }
 
 // toData undoes the centering of training, which has no scales, and the standardization of the features.
-func (f *Fit) toData(m artifact.ModelDescription, t *feature.Transform) {
-	s, n := m.Scaling, len(f.Estimates)
-	// The coefficient of column i is factors[i] times its estimate, and the bias is a combination of all.
-	factors, bias := make([]float64, n), make([]float64, n)
-	bias[0] = 1
+func (f *Fit) toData(m artifact.ModelDescription, units []feature.ColumnUnit) {
 	for at, column := range f.Columns {
-		u := t.Unit(uint32(column))
-		factors[at+1], bias[at+1] = 1/u.Scale, -u.Center/u.Scale-s.Of(uint32(column)).Center
+		for _, term := range units[column].Terms {
+			f.moveTerm(at+1, term)
+			f.combine(0, 1, at+1, float64(term.Factor*m.Scaling.Of(term.Column).Center))
+		}
 	}
-	f.Estimates[0] = linalg.Dot(bias, f.Estimates) + s.Intercept() + m.LabelOffset
-	for i := 1; i < n; i++ {
-		f.Estimates[i] *= factors[i]
+	for at, column := range f.Columns {
+		u := units[column]
+		f.combine(0, 1, at+1, -u.Center/u.Scale-m.Scaling.Of(uint32(column)).Center)
+		f.combine(at+1, 1/u.Scale, 0, 0)
 	}
-	convert(f.Covariance, factors, bias)
-	convert(f.Robust, factors, bias)
+	f.Estimates[0] += m.Scaling.Intercept() + m.LabelOffset
 }
 
-// convert applies the linear map of toData to a covariance matrix.
-func convert(c, factors, bias []float64) {
-	n := len(bias)
-	with := make([]float64, n) // the covariance of each estimate with the new bias
-	for i := range with {
-		with[i] = linalg.Dot(c[i*n:][:n], bias)
+// moveTerm moves what a term of the column of an estimate contributes to the estimates of the term's own column.
+func (f *Fit) moveTerm(from int, term feature.ColumnTerm) {
+	if at, ok := slices.BinarySearch(f.Columns, int(term.Column)); ok {
+		f.combine(at+1, 1, from, term.Factor)
+		return
 	}
-	c[0] = linalg.Dot(with, bias)
-	for i := 1; i < n; i++ {
-		c[i], c[i*n] = with[i]*factors[i], with[i]*factors[i]
-		for j := 1; j < n; j++ {
-			c[i*n+j] *= float64(factors[i] * factors[j])
+	for to, x := range f.Combination(int(term.Column)) {
+		if math.Abs(x) > 1e-9 { // the others are rounding errors
+			f.combine(to, 1, from, float64(x*term.Factor))
+		}
+	}
+}
+
+// combine replaces estimate i by a times itself plus b times estimate j, and updates the covariances.
+func (f *Fit) combine(i int, a float64, j int, b float64) {
+	n := len(f.Estimates)
+	apply := func(x []float64, stride int) { x[i*stride] = float64(a*x[i*stride]) + float64(b*x[j*stride]) }
+	apply(f.Estimates, 1)
+	for _, c := range [][]float64{f.Covariance, f.Robust} {
+		for k := range n {
+			apply(c[k:], n)
+		}
+		for k := range n {
+			apply(c[k*n:], 1)
 		}
 	}
 }

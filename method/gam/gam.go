@@ -30,7 +30,9 @@ type Method struct {
 // New returns the method of a job.
 func New(j *job.Job) Method {
 	b := j.Model.Basis
-	return Method{newLayout(b, len(b.Slopes), j.Model.RawPenalty), j.Run.Tolerance}
+	l := newLayout(b, len(b.Slopes), j.Model.RawPenalty)
+	l.evenLevels = j.Run.Rules >= 3
+	return Method{l, j.Run.Tolerance}
 }
 
 // singleLoss returns the loss of a kind with one output. smoothing is for the pinball loss.

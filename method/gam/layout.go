@@ -1,6 +1,8 @@
 package gam
 
 import (
+	"slices"
+
 	"parley/internal/basis"
 	"parley/internal/linalg"
 )
@@ -10,11 +12,12 @@ import (
 // slope of its curve's line, and the curve's effects are what it adds to that line. A layout is immutable.
 type layout struct {
 	*basis.Locator
-	outputs int
-	each    int // parameters of an output
-	shapes  []*shape
-	lines   []line // of the curves, which are the first terms
-	curved  []bool // by column: a numeric axis reads it
+	outputs    int
+	each       int // parameters of an output
+	shapes     []*shape
+	lines      []line // of the curves, which are the first terms
+	curved     []bool // by column: a numeric axis reads it
+	evenLevels bool   // see pairShares
 }
 
 // newLayout returns that of a basis. raw says that slopes are in the units of their columns.
@@ -61,8 +64,8 @@ func (l *layout) finish(all []float64) []float32 {
 func (l *layout) finishOutput(w []float64) {
 	for term := len(l.lines); term < len(l.shapes); term++ {
 		s, effects := l.shapes[term], l.effects(w, term)
-		l.addToFeature(w, s.outer, takeMeans(effects, s.width, 1, l.Axes[s.inner].Shares))
-		l.addToFeature(w, s.inner, takeMeans(effects, 1, s.width, l.Axes[s.outer].Shares))
+		l.addToFeature(w, s.outer, takeMeans(effects, s.width, 1, l.pairShares(s.inner)))
+		l.addToFeature(w, s.inner, takeMeans(effects, 1, s.width, l.pairShares(s.outer)))
 	}
 	bias := &w[len(w)-1]
 	for curve, line := range l.lines {
@@ -77,6 +80,18 @@ func (l *layout) finishOutput(w []float64) {
 		makeMonotone(a, effects)
 		*bias += takeMeans(effects, len(effects), 1, a.Shares)[0]
 	}
+}
+
+// pairShares returns the weights of an axis's nodes under which a pair gets the mean 0. With evenLevels all categories
+// count alike, as in their main effect. An unseen one, which gets nothing from pairs, is then their average.
+func (l *layout) pairShares(axis int) []float32 {
+	a := &l.Axes[axis]
+	if a.Numeric() || !l.evenLevels {
+		return a.Shares
+	}
+	shares := slices.Repeat([]float32{1 / float32(a.End-a.First)}, a.Nodes())
+	shares[a.Nodes()-1] *= float32(int(a.End-a.First) - a.Nodes() + 1) // the last node has all other categories
+	return shares
 }
 
 // takeMeans subtracts from each line of a table its mean, and returns the means. Element j of line i is at

@@ -1,6 +1,8 @@
 package irls
 
 import (
+	"sync"
+
 	"parley/internal/inference"
 	"parley/internal/linalg"
 	"parley/internal/param"
@@ -21,7 +23,7 @@ func (m *Method) Fit(result []float64) (*inference.Fit, error) {
 		return nil, param.Errorf(param.Invalid, "model.inference: %.0f rows leave no degrees of freedom to estimate the dispersion of %d coefficients: add rows, or use fewer features", t[rows], n)
 	}
 	f := &inference.Fit{Columns: parameters[1:], Rows: int64(t[rows]), Deviance: 2 * t[loss], NullDeviance: 2 * t[nullLoss],
-		Dispersion: s.dispersion(n), Likelihood: t[likelihood], Parameters: float64(n)}
+		Dispersion: s.dispersion(n), Likelihood: t[likelihood], Parameters: float64(n), Pearson: t[pearson], Combination: s.combination(parameters)}
 	if m.normal() { // at the maximum likelihood estimate of the variance
 		f.Likelihood -= float64(t[rows] / 2 * (linalg.LogTwoPi + 1 + linalg.Log(f.Deviance/t[rows])))
 	}
@@ -29,6 +31,23 @@ func (m *Method) Fit(result []float64) (*inference.Fit, error) {
 		f.Estimates = append(f.Estimates, s.accepted[i])
 	}
 	return f, s.covariances(f, parameters)
+}
+
+// combination returns Fit.Combination. It regresses a column on those of the parameters.
+func (s *solver) combination(parameters []int) func(column int) []float64 {
+	factor := sync.OnceValue(func() triangle {
+		t := s.matrices[hessian].pick(parameters)
+		t.factor(len(parameters), singularShare)
+		return t
+	})
+	return func(column int) (x []float64) {
+		for _, i := range parameters {
+			x = append(x, s.matrices[hessian].at(i, column))
+		}
+		factor().forward(x)
+		factor().backward(x)
+		return x
+	}
 }
 
 // covariances sets both of a fit. The bread of the sandwich is the Hessian, which is right whatever the

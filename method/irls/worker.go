@@ -104,7 +104,7 @@ func (p *pass) add(data *batch.CSR, i int) {
 	if p.reported += float64(w * l); p.power == 1 && y > 0 {
 		p.reported -= float64(float64(w*y) * (linalg.Log(y) - 1))
 	}
-	if !p.fixedDispersion() {
+	if !p.fixedDispersion() || !p.binary && expected > 0 {
 		t[pearson] += float64(w*slope) * slope / expected
 	}
 	if y == 0 && moved < -runaway || p.binary && y == 1 && moved > runaway {

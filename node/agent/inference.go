@@ -36,3 +36,12 @@ func addInference(ctx context.Context, files map[string][]byte, client *psclient
 	}
 	return inference.AddFiles(files, fit, j, model, t)
 }
+
+// overdispersionOf returns what coordinator.SaveModelResponse has of a model with a coefficient table.
+func overdispersionOf(m *artifact.Model) ([]float64, error) {
+	table, err := inference.Read(m)
+	if err != nil || table.Overdispersion == 0 {
+		return nil, err
+	}
+	return []float64{table.Overdispersion}, nil
+}

@@ -58,6 +58,9 @@ func (w *jobRunner) save(m *parleyv1.Save) {
 		if err == nil && model.Sizes().Topics > 0 {
 			saved.Measured, saved.Terms, err = topicsOf(model)
 		}
+		if err == nil && g.job.Model.Inference {
+			saved.Measured, err = overdispersionOf(model)
+		}
 		saved.Fault = rpc.Fault(err)
 		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Saved{Saved: saved}})
 	})

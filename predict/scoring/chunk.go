@@ -14,8 +14,8 @@ import (
 	"parley/predict/offline"
 )
 
-// evidence is what some rows say about the columns of a table. That of more rows is the union. If each chunk gives the
-// same columns as the first rows, so do all together. Otherwise the evidence of all rows is known after one pass.
+// evidence is what some rows say about the columns of a table. That of more rows is the union. If all rows give other
+// columns than the first ones, their evidence is known after one pass.
 type evidence struct {
 	Kept []typeSet // for each kept column
 	Bad  bool      // some row is bad

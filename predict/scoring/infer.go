@@ -44,11 +44,41 @@ func inferredColumn(name, format string) keptColumn {
 			return 0
 		}
 		cell := c.Cell(row)
-		if fits := literalTypes(cell, json); fits != 0 || format == "jsonl" {
+		fits := literalTypes(cell, json)
+		if fits&(1<<asFloat) != 0 && !json {
+			fits |= decimalsOf(cell)
+		}
+		if fits != 0 || format == "jsonl" {
 			return fits
 		}
 		return timeTypes(cell, c, row)
 	}}
+}
+
+// Codes such as 501.1 and 501.10 would be one double. So a typeSet also records the decimals that numbers have, from the
+// bit writtenDecimals on, and those that they would have with fewer trailing zeros, from shortenedDecimals on.
+const (
+	trackedDecimals   = 4
+	writtenDecimals   = asString + 1
+	shortenedDecimals = writtenDecimals + trackedDecimals
+	allDecimals       = hasValues - 1<<writtenDecimals
+)
+
+// decimalsOf returns these bits of a number.
+func decimalsOf(cell []byte) (set typeSet) {
+	if bytes.ContainsAny(cell, "eE") {
+		return 0
+	}
+	_, fraction, _ := bytes.Cut(cell, []byte{'.'})
+	for n := len(bytes.TrimRight(fraction, "0")); n < min(len(fraction), trackedDecimals); n++ {
+		set |= 1 << (shortenedDecimals + n)
+	}
+	return set | only(writtenDecimals+len(fraction), len(fraction) < trackedDecimals)
+}
+
+// mayMerge reports whether two cells may differ by trailing zeros alone.
+func (e typeSet) mayMerge() bool {
+	return (e>>writtenDecimals)&((e&allDecimals)>>shortenedDecimals) != 0
 }
 
 // labelType returns the type of a column of class labels. Their cells are text, so it is not one of floats.
@@ -58,7 +88,7 @@ func labelType(labels []string) columnar.Type {
 		fits &= literalTypes([]byte(label), false)
 	}
 	k := keptColumn{types: inferredTypes}
-	return k.typeFor(^fits | hasValues)
+	return k.typeFor(^fits&^allDecimals | hasValues)
 }
 
 func only(i int, is bool) typeSet {

@@ -33,6 +33,7 @@ func (k *keptColumn) typeFor(e typeSet) columnar.Type {
 	if e&hasValues == 0 {
 		return k.empty
 	}
+	e |= only(asFloat, e.mayMerge())
 	return k.types[min(bits.TrailingZeros16(uint16(^e)), len(k.types)-1)]
 }
 
@@ -41,7 +42,8 @@ func (k *keptColumn) observe(e typeSet, c *table.Column, rows int) typeSet {
 	others := typeSet(1)<<(len(k.types)-1) - 1
 	for row := 0; row < rows && e&others != others; row++ {
 		if !c.IsMissing(row) {
-			e |= hasValues | others&^k.fits(c, row)
+			fits := k.fits(c, row)
+			e |= hasValues | others&^fits | fits&allDecimals
 		}
 	}
 	return e

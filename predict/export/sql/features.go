@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -26,17 +27,31 @@ func (q *query) effect(f feature.Fitted, all []feature.Fitted) func(weights []fl
 		}
 	}
 	position := q.position(f, all)
+	weight := func(weights []float32) term { return q.weightAt(withAverages(weights, f.Averages()), position) }
 	if f.Slope == "" {
-		return func(weights []float32) term { return q.weightAt(weights, position) }
+		return weight
 	}
 	value := q.slope(f, all)
-	return func(weights []float32) term { return sqlf("%s * %s", q.weightAt(weights, position), value) }
+	return func(weights []float32) term { return sqlf("%s * %s", weight(weights), value) }
 }
 
 // slope returns the number that the categories of a feature with slopes are multiplied by.
 func (q *query) slope(f feature.Fitted, all []feature.Fitted) term {
 	of := all[slices.IndexFunc(all, func(g feature.Fitted) bool { return g.IsNumeric() && !g.Trend && g.Column == f.Slope })]
-	return q.value(of, q.prepared(of))
+	return sqlf("((%s - %s) / %s)", q.value(of, q.prepared(of)), number(f.Mean), number(cmp.Or(f.Deviation, 1)))
+}
+
+// withAverages returns the weights of a feature, followed by one for each pattern of unseen values.
+func withAverages(weights []float32, averages *feature.Averages) []float32 {
+	weights = slices.Clip(weights)
+	for _, pattern := range slices.Sorted(maps.Keys(averages.Cells)) {
+		sum := 0.0
+		for _, cell := range averages.Cells[pattern] {
+			sum += float64(weights[cell])
+		}
+		weights = append(weights, float32(sum)*averages.Share(pattern))
+	}
+	return weights
 }
 
 // position returns which of the columns of a categorical or binned feature a row has, from 1, or NULL.
@@ -118,9 +133,6 @@ func search(x term, edges []float64, first, last int) term {
 	return sqlf("CASE WHEN %s < %s THEN %s ELSE %s END", x, number(edges[middle]), search(x, edges, first, middle-1), search(x, edges, middle, last))
 }
 
-// partSeparator stands between the parts of a crossed feature's value. It is ASCII's unit separator.
-const partSeparator = "\x1f"
-
 // category returns the position of a row's category among those of a feature, from 1, or NULL.
 func (q *query) category(f feature.Fitted, all []feature.Fitted) term {
 	var entries []entry
@@ -129,7 +141,10 @@ func (q *query) category(f feature.Fitted, all []feature.Fitted) term {
 		for i, value := range values {
 			known[i] = append(known[i], value)
 		}
-		entries = append(entries, entry{strings.Join(values, partSeparator), len(entries) + 1})
+		entries = append(entries, entry{strings.Join(values, feature.PartSeparator), len(entries) + 1})
+	}
+	for _, pattern := range slices.Sorted(maps.Keys(f.Averages().Cells)) {
+		entries = append(entries, entry{pattern, len(entries) + 1})
 	}
 	if p := f.Parts[0]; len(f.Parts) == 1 && f.Slope == "" && p.Bins == nil && p.Time == "" {
 		name := q.name(p.Column, known[0])
@@ -151,6 +166,10 @@ func (q *query) parts(f feature.Fitted, all []feature.Fitted, known func(part in
 			parts[i] = q.usualName(q.name(p.Column, known(i)))
 		}
 		parts[i] = q.orMissing(parts[i])
+		if averages := f.Averages(); averages.Known != nil {
+			isKnown := q.oneOf(parts[i], slices.Sorted(maps.Keys(averages.Known[i])))
+			parts[i] = sqlf("CASE WHEN %s THEN %s ELSE %s END", isKnown, parts[i], q.quote(feature.AnyValue))
+		}
 	}
 	return parts
 }

@@ -9,10 +9,10 @@ FROM (SELECT *,
       + COALESCE(CAST((CAST('[0.5,0.75,1]' AS REAL[]))[_parley8] AS FLOAT8), 0)
       + COALESCE(CAST((CAST('[1.25,1.5,1.75]' AS REAL[]))[_parley12] AS FLOAT8), 0)
       + COALESCE(CAST((CAST('[2,2.25,2.5]' AS REAL[]))[_parley34] AS FLOAT8), 0)
-      + COALESCE(CAST((CAST('[2.75,3,3.25]' AS REAL[]))[_parley36] AS FLOAT8), 0) AS _parley37
+      + COALESCE(CAST((CAST('[2.75,3,3.25,0.9166667,1,1.0833334,0.9166667,1,1.0833334]' AS REAL[]))[_parley36] AS FLOAT8), 0) AS _parley37
 FROM (SELECT *,
     CAST(enum_code(TRY_CAST(COALESCE(CAST(CAST(extract(isodow FROM _parley33) - 1 AS INTEGER) AS TEXT), '(missing)') AS ENUM('(missing)', '0', '1'))) AS INTEGER) + 1 AS _parley34,
-    CAST(enum_code(TRY_CAST(COALESCE(_parley35, '(missing)') || chr(31) || COALESCE(CAST(CAST(extract(isodow FROM _parley33) - 1 AS INTEGER) AS TEXT), '(missing)') AS ENUM('7(missing)', 'O''Hare0', 'c\d1'))) AS INTEGER) + 1 AS _parley36
+    CAST(enum_code(TRY_CAST(CASE WHEN COALESCE(_parley35, '(missing)') IN ('7', 'O''Hare', 'c\d') THEN COALESCE(_parley35, '(missing)') ELSE '' END || chr(31) || CASE WHEN COALESCE(CAST(CAST(extract(isodow FROM _parley33) - 1 AS INTEGER) AS TEXT), '(missing)') IN ('(missing)', '0', '1') THEN COALESCE(CAST(CAST(extract(isodow FROM _parley33) - 1 AS INTEGER) AS TEXT), '(missing)') ELSE '' END AS ENUM('7(missing)', 'O''Hare0', 'c\d1', '(missing)', '0', '1', '7', 'O''Hare', 'c\d'))) AS INTEGER) + 1 AS _parley36
 FROM (SELECT *,
     CASE WHEN _parley32 THEN _parley31 ELSE _parley27 END AS _parley33
 FROM (SELECT *,

@@ -68,7 +68,7 @@ CROSS JOIN LATERAL (SELECT
   OFFSET 0) AS _parley_step10
 CROSS JOIN LATERAL (SELECT
     CAST(CAST('{"(missing)":1,"0":2,"1":3}' AS JSONB) ->> (COALESCE(CAST(CAST(extract(isodow FROM _parley33) - 1 AS INTEGER) AS TEXT), '(missing)')) AS INTEGER) AS _parley34,
-    CAST(CAST(E'{"7\\u001f(missing)":1,"O''Hare\\u001f0":2,"c\\\\d\\u001f1":3}' AS JSONB) ->> (COALESCE(_parley35, '(missing)') || chr(31) || COALESCE(CAST(CAST(extract(isodow FROM _parley33) - 1 AS INTEGER) AS TEXT), '(missing)')) AS INTEGER) AS _parley36
+    CAST(CAST(E'{"\\u001e\\u001f(missing)":4,"\\u001e\\u001f0":5,"\\u001e\\u001f1":6,"7\\u001f\\u001e":7,"7\\u001f(missing)":1,"O''Hare\\u001f\\u001e":8,"O''Hare\\u001f0":2,"c\\\\d\\u001f\\u001e":9,"c\\\\d\\u001f1":3}' AS JSONB) ->> (CASE WHEN COALESCE(_parley35, '(missing)') IN ('7', 'O''Hare', E'c\\d') THEN COALESCE(_parley35, '(missing)') ELSE '' END || chr(31) || CASE WHEN COALESCE(CAST(CAST(extract(isodow FROM _parley33) - 1 AS INTEGER) AS TEXT), '(missing)') IN ('(missing)', '0', '1') THEN COALESCE(CAST(CAST(extract(isodow FROM _parley33) - 1 AS INTEGER) AS TEXT), '(missing)') ELSE '' END) AS INTEGER) AS _parley36
   OFFSET 0) AS _parley_step11
 CROSS JOIN LATERAL (SELECT
     -1
@@ -76,7 +76,7 @@ CROSS JOIN LATERAL (SELECT
       + COALESCE(CAST((CAST('{0.5,0.75,1}' AS REAL[]))[_parley8] AS FLOAT8), 0)
       + COALESCE(CAST((CAST('{1.25,1.5,1.75}' AS REAL[]))[_parley12] AS FLOAT8), 0)
       + COALESCE(CAST((CAST('{2,2.25,2.5}' AS REAL[]))[_parley34] AS FLOAT8), 0)
-      + COALESCE(CAST((CAST('{2.75,3,3.25}' AS REAL[]))[_parley36] AS FLOAT8), 0) AS _parley37
+      + COALESCE(CAST((CAST('{2.75,3,3.25,0.9166667,1,1.0833334,0.9166667,1,1.0833334}' AS REAL[]))[_parley36] AS FLOAT8), 0) AS _parley37
   OFFSET 0) AS _parley_step12
 CROSS JOIN LATERAL (SELECT
     1 / (1 + exp(least(greatest(-_parley37, -300), 300))) AS _parley38
