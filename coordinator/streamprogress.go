@@ -159,9 +159,13 @@ func metricsOf(s *metric.Summary) map[string]float64 {
 type streamMark struct {
 	Lineage  time.Time
 	Settings map[string]string // job.Job.StreamSettings
+	Rules    int               `json:",omitempty"` // job.Run.Rules; 0 stands for firstStreamRules
 	Progress streamProgress
 	History  streamHistory `json:",omitzero"`
 }
+
+// firstStreamRules is the version of the training rules of the streams whose checkpoints name none.
+const firstStreamRules = 2
 
 func decodeMark(text []byte) (mark streamMark, err error) {
 	err = json.Unmarshal(text, &mark)
@@ -199,7 +203,7 @@ func (m *Machine) checkpointStream(needed bool) (saved bool) {
 	if !due || b.running != nil || m.ranges.moving != nil || m.ranges.anyPromoting() || b.failed != "" && since < pollEvery {
 		return false
 	}
-	mark, err := json.Marshal(streamMark{Lineage: s.Lineage, Settings: s.settings, Progress: s.at, History: s.history})
+	mark, err := json.Marshal(streamMark{Lineage: s.Lineage, Settings: s.settings, Rules: m.job.Run.Rules, Progress: s.at, History: s.history})
 	if err != nil { // sums of finite losses
 		m.fail(param.Errorf(param.Diverged, "the progressive loss is not finite: the model has diverged: lower optimizer.rate"))
 		return false

@@ -201,6 +201,9 @@ func (m *Machine) chooseCheckpointsOf(lineage time.Time, found []FoundCheckpoint
 // continueStream begins the job at a checkpoint.
 func (m *Machine) continueStream(from *member, mark streamMark, head *plan.Manifest) {
 	s := m.stream
+	began := *s.submitted // the rules decide the units of the checkpoint's parameters
+	began.Run.Rules = cmp.Or(mark.Rules, firstStreamRules)
+	m.job, s.settings = &began, began.Public().StreamSettings()
 	if key := changedSetting(mark.Settings, s.settings); key != "" {
 		m.fail(param.Errorf(param.Invalid, "%s is %s, but was %s when the stream in %s was begun: restore it to continue, choose another output, or train with --force to start from scratch. "+
 			"With model.init and data.train.start, a new job keeps the weights and skips the rows that they have learned",

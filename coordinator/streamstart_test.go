@@ -110,3 +110,13 @@ func TestRecoveredStreamHasNewReplicaViews(t *testing.T) {
 		t.Errorf("%s with the view %d", f.Phase(), f.ranges.view)
 	}
 }
+
+func TestStreamContinuesUnderItsRules(t *testing.T) {
+	f := recoveredStream(t)
+	found := f.streamCheckpoint(time.Time{}, 100) // it names no rules
+	mark, _ := decodeMark(found.Stream)
+	f.continueStream(&member{}, mark, found.Head)
+	if got := f.Plan().Job.Run.Rules; got != firstStreamRules {
+		t.Errorf("the stream continues under version %d of the rules", got)
+	}
+}

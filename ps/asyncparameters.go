@@ -20,6 +20,7 @@ type asyncParameters struct {
 	layout    columnLayout
 	rule      optim.Rule
 	penalized int
+	factors   factorLookup
 	old       []float32
 	fresh     []float32
 	change    []float32
@@ -31,17 +32,18 @@ type asyncParameters struct {
 type denseUpdate struct {
 	change  []float32
 	touched []uint32
+	factors optim.PenaltyFactors
 }
 
 func newAsyncParameters(spec Spec) *asyncParameters {
 	l, rule := spec.layout(), spec.rule()
-	t := &asyncParameters{layout: l, rule: rule, penalized: spec.penalized()}
+	t := &asyncParameters{layout: l, rule: rule, penalized: spec.penalized(), factors: spec.factors()}
 	if rule.Lazy() {
 		t.rowStore = newRowStore(spec, rule.Slots()+recentSlots)
 		return t
 	}
 	t.rowStore = newInitializedStore(spec, rule.Slots()+recentSlots)
-	t.all = &denseUpdate{change: make([]float32, l.n*rule.Pushed()), touched: make([]uint32, l.n)}
+	t.all = &denseUpdate{change: make([]float32, l.n*rule.Pushed()), touched: make([]uint32, l.n), factors: t.factors.all()}
 	return t
 }
 
@@ -76,6 +78,7 @@ func (t *asyncParameters) applyPart(offsets []uint32, round optim.RoundInfo, win
 	penalized := 0 // of a rule that sees all keys: its penalty comes once a window
 	if t.all == nil {
 		penalized = countBelow(offsets, t.penalized/t.layout.width) * t.layout.width
+		round.Factors = t.factors.of(offsets)
 	}
 	t.rule.Combine(t.fresh[:slots*m], t.old[:slots*m], t.change, t.counts, round, penalized)
 	copy(t.fresh[slots*m:], t.old[slots*m:])
@@ -101,6 +104,7 @@ func (t *asyncParameters) applyAll(p *Push, round optim.RoundInfo, window uint32
 		}
 	}
 	t.layout.scatter(all.change, p.Offsets, p.Change)
+	round.Factors = all.factors
 	t.rule.Combine(f.state[:slots*n], f.state[:slots*n], all.change, all.touched, round, t.penalized)
 	clear(all.change)
 	clear(all.touched)

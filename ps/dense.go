@@ -11,6 +11,7 @@ import (
 type denseParameters struct {
 	flatStore
 	rule    optim.Rule
+	factors optim.PenaltyFactors
 	old     []float32       // the previous version
 	readers [2]*readerCount // of state and old, who have them by themselves
 	change  []float32       // the sum of contributions
@@ -133,6 +134,7 @@ func (t *denseParameters) apply(round optim.RoundInfo, penalized int) {
 	if t.readers[1].open.Load() > 0 {
 		t.old, t.readers[1] = make([]float32, len(t.old)), newReaderCount()
 	}
+	round.Factors = t.factors
 	t.rule.Combine(t.old, t.state, t.sums(), t.counts, round, penalized)
 	t.close()
 	t.old, t.state = t.state, t.old

@@ -70,3 +70,11 @@ func TestFTRLAloneIsAlikeInAllModes(t *testing.T) {
 		}
 	}
 }
+
+func TestFTRLContinuesFromWeights(t *testing.T) {
+	state := []float32{2, -3, 0, 0, 0, 0}
+	ftrlOf(t, 1, 0).Combine(state, state, []float32{0, 0}, []uint32{1, 1}, optim.RoundInfo{Rows: 1}, 1)
+	if state[0] != 1.5 || state[1] != -3 {
+		t.Errorf("the weights are %v, want 2 shrunk by l1·α/β, and the bias -3", state[:2])
+	}
+}

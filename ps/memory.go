@@ -9,11 +9,15 @@ func (s Spec) Bytes() int64 {
 		return method.Bytes(s)
 	}
 	keys, slots, rule := int64(s.Span.Len()), int64(s.Slots()), s.rule()
+	once := int64(rule.Pushed()) // floats of a key that are not kept for each version
+	if s.Penalty != nil {
+		once++
+	}
 	switch {
 	case s.Mode == BSP && (s.Dense || !rule.Lazy()): // two versions, the sum, and counts
-		return 4*keys*(2*slots+int64(rule.Pushed())) + 4*int64(s.Columns())
+		return 4*keys*(2*slots+once) + 4*int64(s.Columns())
 	case !rule.Lazy():
-		return 4 * keys * (slots + recentSlots + int64(rule.Pushed()) + 1)
+		return 4 * keys * (slots + recentSlots + once + 1)
 	case !s.flat():
 		return 0
 	case s.Mode != BSP:

@@ -49,6 +49,7 @@ func (OptimizerMethod) CheckSnapshot(*Snapshot) error { return nil }
 type optimizerState struct {
 	activeKeys
 	optimizer optim.FullBatchOptimizer
+	factors   factorLookup
 	lowest    param.Key // of the span
 	memory    []float64
 	state     []float32    // slot-major
@@ -59,7 +60,7 @@ type optimizerState struct {
 // NewState implements FullBatch.
 func (p OptimizerMethod) NewState(spec Spec) State {
 	t := &optimizerState{activeKeys: activeKeys{span: spec.Span.Len(), below: spec.penalized(), open: true, keys: []uint32{}},
-		optimizer: p.FullBatchOptimizer, lowest: spec.Span.Lo, memory: make([]float64, p.FullBatchOptimizer.Memory())}
+		optimizer: p.FullBatchOptimizer, factors: spec.factors(), lowest: spec.Span.Lo, memory: make([]float64, p.FullBatchOptimizer.Memory())}
 	t.tails[0] = t.tail(0)
 	return t
 }
@@ -69,6 +70,11 @@ func (t *optimizerState) allocate(keys []uint32) {
 	t.activate(keys)
 	t.state, t.old = make([]float32, t.n*t.optimizer.Slots()), make([]float32, t.n*t.optimizer.Pulled())
 	AdviseHugePages(t.state)
+	if p, ok := t.optimizer.(optim.Factored); ok && t.keys == nil {
+		t.optimizer = p.WithFactors(t.factors.all())
+	} else if ok {
+		t.optimizer = p.WithFactors(t.factors.of(t.keys))
+	}
 	if p, ok := t.optimizer.(optim.KeyInitializer); ok {
 		p.Begin(t.state, t.n, func(place int) uint32 { return uint32(t.lowest) + uint32(t.offset(place)) })
 	}

@@ -55,11 +55,12 @@ func newRoundParameters(spec Spec) roundParameters {
 	rule := spec.rule()
 	if !rule.Lazy() || spec.Dense {
 		t := newDenseParameters(spec.layout(), rule)
+		t.factors = spec.factors().all()
 		spec.draw(t.state[:t.n], 0)
 		return t
 	}
 	t := newSparseParameters(spec.layout(), newRowStore(spec, rule.Slots()), rule)
-	t.admission = newAdmissionTracker(spec)
+	t.admission, t.factors = newAdmissionTracker(spec), spec.factors()
 	return t
 }
 

@@ -16,7 +16,10 @@
 // Range is not safe for concurrent use.
 package ps
 
-import "parley/internal/param"
+import (
+	"parley/internal/param"
+	"parley/internal/scaling"
+)
 
 // ConsistencyMode says how stale the parameters may be that a worker computes with.
 type ConsistencyMode int
@@ -37,10 +40,11 @@ const (
 type Spec struct {
 	ID        param.RangeID
 	Span      param.Span
-	Width     int         // keys of a column, which go together: messages name columns
-	Workers   int         // each contributes once a round
-	Penalized param.Key   // keys below this one, whole columns, are subject to l2
-	PerTally  param.Round // a LossTally is kept every so many rounds: one an epoch
+	Width     int              // keys of a column, which go together: messages name columns
+	Workers   int              // each contributes once a round
+	Penalized param.Key        // keys below this one, whole columns, are subject to l2
+	Penalty   *scaling.Penalty // the factors of l2 and l1; nil for none
+	PerTally  param.Round      // a LossTally is kept every so many rounds: one an epoch
 	Method    Method
 	Dense     bool            // rounds are of most keys
 	Wide      bool            // the model is too large for anything to be kept of each key

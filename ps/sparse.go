@@ -13,6 +13,7 @@ type sparseParameters struct {
 	rowStore
 	layout          columnLayout
 	rule            optim.Rule
+	factors         factorLookup
 	adder           sparseAdder
 	pending         []*Push // not added up yet, in worker order
 	keys            int     // in pending
@@ -136,6 +137,7 @@ func (t *sparseParameters) apply(round optim.RoundInfo, penalized int) {
 		t.old, t.fresh, t.counts = resize(t.old, size), resize(t.fresh, size), countsByKey(t.counts, p.counts, width)
 		t.read(t.old, p.offsets)
 		t.last.append(p.offsets, nil, t.old, width)
+		round.Factors = t.factors.of(p.offsets)
 		t.rule.Combine(t.fresh, t.old, p.values, t.counts, round, countBelow(p.offsets, penalized/width)*width)
 		t.dirty.add(p.offsets)
 		if t.admission == nil {
@@ -158,7 +160,7 @@ func (t *sparseParameters) apply(round optim.RoundInfo, penalized int) {
 func (t *sparseParameters) restartClock() {
 	for some := range slices.Chunk(storedColumns(t.rowStore, t.layout.columns()), max(fetchColumns, readKeys/t.layout.width)) {
 		t.whole = resize(t.whole, len(some)*t.layout.width*t.rule.Slots())
-		if t.rowStore.read(t.whole, some); t.deferred.Restart(t.whole, t.clocks[0]) {
+		if t.rowStore.read(t.whole, some); t.deferred.Restart(t.whole, t.clocks[0], t.factors.of(some)) {
 			t.rowStore.write(some, t.whole)
 			t.dirty.add(some)
 		}
@@ -204,7 +206,7 @@ func (t *sparseParameters) readAged(dst []float32, offsets []uint32, ago int) {
 		t.rowStore.read(dst, offsets)
 	case len(dst) == m*t.rule.Slots():
 		t.rowStore.read(dst, offsets)
-		t.deferred.CatchUp(dst, t.clocks[ago])
+		t.deferred.CatchUp(dst, t.clocks[ago], t.factors.of(offsets))
 	default:
 		t.readLeading(dst, offsets, t.clocks[ago])
 	}
@@ -220,7 +222,7 @@ func (t *sparseParameters) readLeading(dst []float32, offsets []uint32, clock fl
 		m := len(some) * w
 		t.whole = resize(t.whole, m*t.rule.Slots())
 		t.rowStore.read(t.whole, some)
-		t.deferred.CatchUp(t.whole, clock)
+		t.deferred.CatchUp(t.whole, clock, t.factors.of(some))
 		for s := 0; s*len(offsets)*w < len(dst); s++ {
 			copy(dst[s*len(offsets)*w+at:][:m], t.whole[s*m:])
 		}

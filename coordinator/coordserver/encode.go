@@ -38,7 +38,7 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		m.Body, fill = &parleyv1.CoordinatorMessage_Prepare{Prepare: p}, func() { p.Train, p.Test = packed.manifests() }
 	case o.Create != nil:
 		c := r.create(o.Create)
-		m.Body, fill = &parleyv1.CoordinatorMessage_Create{Create: c}, r.columns(c)
+		m.Body, fill = &parleyv1.CoordinatorMessage_Create{Create: c}, r.fillCreate(c)
 	case o.Probe != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Probe{Probe: &parleyv1.Probe{Job: id, Spec: r.machine.Job().Canonical(), Write: o.Probe.Write, Find: o.Probe.Find, Restart: o.Probe.Restart}}
 		if p := r.machine.Plan(); o.Probe.Find && p != nil {
@@ -143,6 +143,22 @@ func (r *jobRecord) create(o *coordinator.CreateRangesOrder) *parleyv1.Create {
 		c.Ranges = append(c.Ranges, &parleyv1.Range{Range: uint32(id), Lo: uint64(r.Lo), Hi: uint64(r.Hi), Dense: r.Dense, Width: uint32(r.Width)})
 	}
 	return c
+}
+
+// fillCreate returns what packs the large fields of an order without the lock, or nil.
+func (r *jobRecord) fillCreate(c *parleyv1.Create) func() {
+	p, columns := r.machine.Plan(), r.columns(c)
+	if !p.Job.HasPenaltyFactors() {
+		return columns
+	}
+	return func() {
+		if penalty := p.Scaling.Penalty(p.Keys); penalty != nil {
+			c.Penalty = rpc.Pack(penalty)
+		}
+		if columns != nil {
+			columns()
+		}
+	}
 }
 
 // columns returns what describes the columns of the model to servers that begin with the

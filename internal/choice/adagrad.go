@@ -75,7 +75,7 @@ func (x *linearProblem) chooseRate(j *job.Job, train *plan.Manifest) []Decision 
 		o.Rate = 1
 		return []Decision{{"optimizer.rate", o.Rate, "it suits normalized documents"}}
 	case x.loss.Labels == kind.Classes:
-		if j.Model.RawPenalty && train.Sparse || j.Data.Text != nil { // of unknown norm
+		if j.Model.RawPenalty && !j.HasPenaltyFactors() && train.Sparse || j.Data.Text != nil { // of unknown norm
 			return nil
 		}
 		o.Rate, o.Damping = min(softmaxRate/(x.Nonzeros+1), softmaxRate/4), softmaxDamping

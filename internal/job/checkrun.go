@@ -30,12 +30,10 @@ func (c *checker) train(j *Job) {
 			c.fault("optimizer.kind", "%s %s", j.Optimizer.Kind, why)
 		}
 	}
-	if rule := j.Optimizer.Kind; !c.isBad("optimizer.kind") {
+	if !c.isBad("optimizer.kind") {
 		c.optimizerKeys(j)
 		c.schedule(j)
-		if j.Model.L1 != 0 && rule != "ftrl" && rule != "lbfgs" && !slices.Contains(j.Model.About().Shares, "model.l1") {
-			c.fault("model.l1", "is not supported by the optimizer %s; set optimizer.kind to lbfgs (exact) or ftrl (one pass)", printable(rule))
-		}
+		c.l1(j)
 	}
 	c.staleness(&j.Run)
 	c.fullBatch(j)
@@ -50,15 +48,23 @@ func (c *checker) train(j *Job) {
 	}
 }
 
+// l1 rejects model.l1 for the models and optimizers that lack it. ownMethod checks the topic models.
+func (c *checker) l1(j *Job) {
+	switch m, rule := &j.Model, j.Optimizer.Kind; {
+	case m.L1 == 0 || m.About().Method != "" || c.isBad("model.kind"):
+	case !m.About().IsConvex():
+		c.fault("model.l1", "is only for linear models and nmf, and model.kind is %s; use model.l2 instead", m.Kind)
+	case rule != "ftrl" && rule != "lbfgs":
+		c.fault("model.l1", "is not supported by the optimizer %s; remove optimizer.kind, so that lbfgs or ftrl is chosen", printable(rule))
+	}
+}
+
 var hexSHA256 = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
 // init checks what the parameters begin with.
 func (c *checker) init(j *Job) {
 	m := &j.Model
 	c.outputPath("model.init", m.Init)
-	if m.Init != "" && j.Optimizer.Kind == "ftrl" && !c.isBad("optimizer.kind") {
-		c.fault("model.init", "cannot be used with optimizer.kind ftrl, which derives its weights from accumulators that a saved model lacks; set another kind, or remove it")
-	}
 	if m.InitSHA256 != "" && (m.Init == "" || !hexSHA256.MatchString(m.InitSHA256)) {
 		c.fault("model.init_sha256", "must be the SHA-256 of model.init, not %q", shorten(m.InitSHA256))
 	}

@@ -18,6 +18,7 @@ func (d *decoder) applyDefaults(j *Job) {
 	d.defaultPoissonLoss(j)
 	d.defaultFMLoss(j)
 	d.defaultOptimizer(j)
+	d.defaultChosenFTRL(j)
 	j.Open = d.autoSettings(j)
 	d.defaultNetwork(j)
 	d.defaultRun(j)
@@ -119,11 +120,10 @@ func (d *decoder) defaultOptimizer(j *Job) {
 	}
 	if j.Model.Inference && k.IsConvex() && !d.given("optimizer.kind") {
 		o.Kind = "newton"
+	} else if k.IsConvex() && j.Model.L1 != 0 && !d.given("optimizer.kind") {
+		o.Kind = d.optimizerForL1(j)
 	} else if k.IsConvex() && d.given("run.tolerance") && !d.given("optimizer.kind") { // who says how near wants the optimum
 		o.Kind = "newton"
-		if j.Model.L1 != 0 { // with which the objective has corners
-			o.Kind = "lbfgs"
-		}
 	}
 	if k.IsConvex() && j.Additive() && !d.given("optimizer.kind") {
 		o.Kind = "lbfgs"
@@ -147,6 +147,33 @@ func (d *decoder) defaultOptimizer(j *Job) {
 		if k.kind == o.Kind && k.fallback != 0 && !d.given(join("optimizer", k.key)) {
 			fieldOf(reflect.ValueOf(o).Elem(), k.key).SetFloat(k.fallback)
 		}
+	}
+}
+
+// optimizerForL1 returns lbfgs, which finds the optimum, unless the job needs a mini-batch optimizer.
+func (d *decoder) optimizerForL1(j *Job) string {
+	miniBatch := j.IsStream() || j.Run.Consistency != "bsp" || j.Run.Wire != "f32" ||
+		slices.ContainsFunc([]string{"optimizer.rate", "optimizer.beta", "run.batch", "run.stop"}, d.given)
+	if miniBatch && !d.given("run.tolerance") {
+		return "ftrl"
+	}
+	return "lbfgs"
+}
+
+// defaultChosenFTRL gives an ftrl that model.l1 has selected small batches and little damping, with which it learns
+// about as fast as adagrad. A warm start keeps the small steps, which do not overwrite its weights.
+func (d *decoder) defaultChosenFTRL(j *Job) {
+	if j.Optimizer.Kind != "ftrl" || d.given("optimizer.kind") {
+		return
+	}
+	if !d.given("run.batch") {
+		j.Run.Batch = 32
+	}
+	if !d.given("optimizer.rate") {
+		j.Optimizer.Rate = 0.3
+	}
+	if !d.given("optimizer.beta") && j.Model.Init == "" {
+		j.Optimizer.Beta = 0.02
 	}
 }
 

@@ -85,6 +85,16 @@ const RunRules = 3
 // zeros, trains on the rows as they are, and its solvers stop by the gradient norm.
 func (j *Job) Legacy() bool { return j.Run.Rules < 2 }
 
+// PoolsCurvature reports whether the preconditioner of the job is the same for all classes.
+func (j *Job) PoolsCurvature() bool { return j.Run.Rules >= 3 && j.Method().Name == "lbfgs" }
+
+// HasPenaltyFactors reports whether the job's explicit penalty is solved in standardized units, with a factor for
+// each parameter. Before version 3 of the training rules such jobs trained on unscaled rows, as the solvers of
+// inference and additive models do.
+func (j *Job) HasPenaltyFactors() bool {
+	return j.Model.RawPenalty && j.Run.Rules >= 3 && !j.Model.Inference && !j.Additive()
+}
+
 // TakesLocalSteps reports whether workers take a step for each row, and servers average their changes.
 func (j *Job) TakesLocalSteps() bool {
 	return !j.Model.About().Gradients && (j.Optimizer.Kind == "sgd" || j.Optimizer.Kind == "adagrad")

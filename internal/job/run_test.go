@@ -142,7 +142,6 @@ func TestFaultsOfTraining(t *testing.T) {
 		{"optimizer={kind: adam, beta: 1}", "optimizer.beta", "does nothing for optimizer.kind adam, only for ftrl" + other},
 		{"model.l1=-1", "", "must be at least 0, not -1"},
 		{"model.init=''", "", "must not be empty"},
-		{"model.init=/old", "", "cannot be used with optimizer.kind ftrl, which derives its weights from accumulators that a saved model lacks; set another kind, or remove it"},
 		{"model={kind: logistic, init: https://x/y}", "model.init", `must be a directory or an s3:// URL, not "https://x/y"`},
 		{"run.staleness=0", "", "must be at least 1 for run.consistency ssp, not 0; a staleness of 0 is bsp"},
 		{"run.staleness=-1", "", "must be at least 0, not -1"},
@@ -178,7 +177,7 @@ func TestFaultsOfTraining(t *testing.T) {
 		}
 	}
 	checkFaults(t, []faultCase{
-		{name: "l1", text: with("") + "optimizer: {kind: sgd}\n", overrides: []string{"model.l1=1"}, want: "override model.l1=1: is not supported by the optimizer sgd; set optimizer.kind to lbfgs (exact) or ftrl (one pass)"},
+		{name: "l1", text: with("") + "optimizer: {kind: sgd}\n", overrides: []string{"model.l1=1"}, want: "override model.l1=1: is not supported by the optimizer sgd; remove optimizer.kind, so that lbfgs or ftrl is chosen"},
 		{name: "nothing to measure on", text: with("run: {stop: {patience: 3}}\n"), want: "j.yaml:7: run.stop: early stopping needs validation data; add data.test or data.holdout"},
 	})
 }
@@ -191,7 +190,7 @@ func TestValidateOfTraining(t *testing.T) {
 	const want = `run.wire: must not be empty; use f32, f16, bf16 or int8
 optimizer.momentum: does nothing for optimizer.kind adam, only for momentum; remove it, or set the kind
 optimizer.epsilon: must be more than 0, not 0
-model.l1: is not supported by the optimizer adam; set optimizer.kind to lbfgs (exact) or ftrl (one pass)
+model.l1: is not supported by the optimizer adam; remove optimizer.kind, so that lbfgs or ftrl is chosen
 run.checkpoint.every: must be a duration with a unit, such as 30s, 5m or 1h30m, or off, not "x"
 run.checkpoint.to: must not be empty
 run.stop.metric: the model logistic has no metric r2; use logloss, accuracy, auc, precision, recall, f1 or ece`

@@ -242,6 +242,9 @@ func (j *Job) StreamSettings() map[string]string {
 	d.Train, d.Test, d.Quality, d.Rules, d.Earlier, d.Cache, d.Stage = Source{}, nil, nil, 0, "", "", ""
 	m.Init, m.InitSHA256, m.Threshold, m.OpenLoss, o.Rate = "", "", nil, nil, 0
 	all := map[string]string{"model.init": fmt.Sprint(j.Model.Init != "")}
+	if j.HasPenaltyFactors() { // so that releases without them do not continue the stream
+		all["model.penalty_factors"] = "true"
+	}
 	for section, values := range map[string]any{
 		"data": d, "model": m, "optimizer": o,
 		"data.train": Source{Path: path.Base(name), Format: s.Format, Columns: s.Columns, Select: s.Select, Where: s.Where},

@@ -10,6 +10,7 @@ package linalg
 type GradientScale struct {
 	Scale float32 // 1 over the number of rows
 	L2    float32 // of the penalty L2/2 · w², at least 0
+	All   bool    // all keys step, even without L2
 }
 
 // of returns the gradient of a weight.
@@ -18,7 +19,7 @@ func (m GradientScale) of(sum, w float32) float32 {
 }
 
 // rests reports that a key which that many parts touched does not step.
-func (m GradientScale) rests(touched uint32) bool { return touched == 0 && !(m.L2 > 0) }
+func (m GradientScale) rests(touched uint32) bool { return touched == 0 && !(m.L2 > 0) && !m.All }
 
 // GradientDescent takes a step of gradient descent. dst may be src; all slices
 // are as long as one another. In float32, g as in Mean:

@@ -222,14 +222,19 @@ func (c *Conversion) column(keys []float32, values []float64, scale float64, own
 		}
 	}
 	for j, x := range values {
-		switch {
-		case j < s.Direct:
-			x *= c.factor
-		case s.Pairs:
-			x *= c.root
-		}
-		keys[j] = float32(x)
+		keys[j] = float32(x * c.labelFactor(j))
 	}
+}
+
+// labelFactor returns what the label's scale multiplies key j of a column by.
+func (c *Conversion) labelFactor(j int) float64 {
+	switch {
+	case j < c.shape.Direct:
+		return c.factor
+	case c.shape.Pairs:
+		return c.root
+	}
+	return 1
 }
 
 // addPairs adds to each output a multiple of what the factors of two columns give together.

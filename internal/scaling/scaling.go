@@ -57,24 +57,29 @@ type Scaling struct {
 	// unseen category is predicted as the average of the known ones.
 	Categories []ColumnSpan
 	Shape      Shape
+	// RawPenalty says that the job's penalty is in raw units, and needs the factors of Penalty.
+	RawPenalty bool `json:",omitempty"`
+	// Balanced says that the layers of a network share the label's scale in these factors.
+	Balanced bool `json:",omitempty"`
 }
 
 // New returns the scaling of a job, or nil without statistics. labels are the rows of each class
 // in the whole dataset, where they were counted.
 //
-// An explicit penalty applies to the parameters for raw rows. Whatever would change that
-// objective is left out.
+// An explicit penalty applies to the parameters for raw rows. For a job without penalty factors, whatever
+// would change that objective is left out.
 func New(j *job.Job, stats *Statistics, shape Shape, labels []int64) *Scaling {
 	if stats == nil {
 		return nil
 	}
 	m := &j.Model
-	s := &Scaling{Rest: 1, LabelScale: 1, Weight: stats.MeanWeight, Shape: shape}
-	freeBias := !(m.RawPenalty && m.PenalizeBias)
+	s := &Scaling{Rest: 1, LabelScale: 1, Weight: stats.MeanWeight, Shape: shape, RawPenalty: j.HasPenaltyFactors()}
+	freeBias := !(m.RawPenalty && m.PenalizeBias) || s.RawPenalty && centersDespitePenalty(j, stats)
+	unscaled := m.RawPenalty && !s.RawPenalty
 	switch {
 	case m.Inference: // its float64 solves need no scales, which would round the values once more
 		s.Columns = centersOnly(stats.Columns)
-	case !m.RawPenalty:
+	case !unscaled:
 		s.Columns, s.Rest = stats.Columns, stats.Rest
 	case freeBias && !shape.Pairs:
 		s.Columns = centersOnly(stats.Columns)
@@ -84,18 +89,29 @@ func New(j *job.Job, stats *Statistics, shape Shape, labels []int64) *Scaling {
 	}
 	s.Columns = withhold(s.Columns, stats.Withheld(m))
 	s.exemptCurves(m.Basis)
-	if freeBias && m.L1 == 0 && !(m.RawPenalty && shape.Pairs) && j.Optimizer.Kind != "ftrl" { // which keep zeros
+	if freeBias && m.L1 == 0 && !(unscaled && shape.Pairs) && j.Optimizer.Kind != "ftrl" { // which keep zeros
 		s.Categories = stats.Categories
 	}
 	if s.Offset = stats.Offset; s.Offset != nil && !freeBias {
 		s.Offset = &RowOffset{Column: s.Offset.Column, InLabel: s.Offset.InLabel}
 	}
+	s.scaleLabel(j, stats, labels, freeBias)
+	if s.RawPenalty {
+		s.adaptToPenalty(m, freeBias)
+	}
+	return s
+}
+
+// scaleLabel standardizes a numeric label, or sets the null model's margins. freeBias says that the bias may be shifted.
+func (s *Scaling) scaleLabel(j *job.Job, stats *Statistics, labels []int64, freeBias bool) {
+	m := &j.Model
+	unscaled := m.RawPenalty && !s.RawPenalty
 	switch {
 	case m.Quantile > 0:
 		if freeBias {
 			s.LabelCenter = stats.LabelQuantile
 		}
-		if stats.Spread > 0 && !(m.RawPenalty && (m.L2 > 0 || j.Optimizer.Kind == "ftrl")) { // l1 has the unit of the loss
+		if stats.Spread > 0 && !(unscaled && (m.L2 > 0 || j.Optimizer.Kind == "ftrl")) { // l1 has the unit of the loss
 			s.LabelScale = stats.Spread
 		}
 		s.Smoothing = float64(m.Quantile*(1-m.Quantile)) / 2 * stats.Spread / s.LabelScale
@@ -105,13 +121,12 @@ func New(j *job.Job, stats *Statistics, shape Shape, labels []int64) *Scaling {
 		if freeBias {
 			s.LabelCenter = stats.LabelMean
 		}
-		if stats.LabelDeviation > 0 && (!m.RawPenalty || m.L1 == 0 && j.Optimizer.Kind != "ftrl" && m.About().IsConvex()) {
+		if stats.LabelDeviation > 0 && (!unscaled || m.L1 == 0 && j.Optimizer.Kind != "ftrl" && m.About().IsConvex()) {
 			s.LabelScale = stats.LabelDeviation
 		}
 	case freeBias && m.Init == "" && m.ClassWeight == "":
 		s.Offsets = nullMargins(m, stats, labels)
 	}
-	return s
 }
 
 // exemptCurves leaves the columns of an additive model's curves as they are, since knots are in their units.

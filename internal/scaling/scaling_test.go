@@ -86,7 +86,7 @@ func TestDocuments(t *testing.T) {
 	}
 }
 
-// TestExplicitPenalty: nothing is standardized that would change the objective of a job's penalty.
+// TestExplicitPenalty: under version 2 of the rules, nothing is standardized that would change the objective of a job's penalty.
 func TestExplicitPenalty(t *testing.T) {
 	stats := Measure(generate(func(r *rand.Rand, _ int) []float64 { return []float64{50 + 5*r.NormFloat64()} }))
 	for model, want := range map[string][4]bool{ // columns centered and scaled, label centered and scaled
@@ -99,6 +99,7 @@ func TestExplicitPenalty(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		j.Run.Rules = 2
 		s := New(j, stats, Shape{Pairs: j.Model.Rank > 0}, nil)
 		c := find(s.Columns, s.Rest, 0)
 		if got := [4]bool{c.Center != 0, c.Scale != 1, s.LabelCenter != 0, s.LabelScale != 1}; got != want {

@@ -21,6 +21,8 @@ type Shape struct {
 	// The effects of an additive model are Last too.
 	Units, HiddenBias int
 	Second, Last      ColumnSpan
+	// Layers counts those of a network, with the embeddings and the output layer.
+	Layers int `json:",omitempty"`
 	// Fields divide the units of an embedding layer; nil if all columns feed all units.
 	Fields []batch.Field
 }
@@ -39,6 +41,7 @@ func ShapeOf(l *kind.Layout, fields []batch.Field, pairs bool) Shape {
 	output := tensors["bias"]
 	for i := 0; tensors[fmt.Sprintf("layer%d.bias", i)] != nil; i++ {
 		output = tensors[fmt.Sprintf("layer%d.bias", i)]
+		s.Layers++
 		if i == 0 {
 			continue
 		}

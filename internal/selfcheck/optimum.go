@@ -22,12 +22,16 @@ const (
 // leaves, for a job that trains for a given number of epochs. Stochastic gradient methods are slow on
 // correlated features, and their loss then looks converged when it is not, so only a fit by Newton's method
 // tells. It returns 0 for other jobs, for several classes, and for samples that are too wide or too small.
+//
+// The bound includes an explicit penalty, since the optimum's loss is at most the objective of any model.
 func Optimum(j *job.Job, sample *scaling.Sample, stats *scaling.Statistics) float64 {
 	m, loss := &j.Model, j.Model.RowLoss()
 	switch {
 	case stats.Used > fitColumns || loss.Labels == kind.Ignored || loss.Labels == kind.Classes || loss.Margins || m.Quantile > 0:
 		return 0
-	case j.Method().FullBatch() || j.Search != nil || j.Open != nil && !j.Open.Given || m.RawPenalty || m.ClassWeight != "" || m.Init != "":
+	case j.Method().FullBatch() || j.Search != nil || j.Open != nil && !j.Open.Given || m.ClassWeight != "" || m.Init != "":
+		return 0
+	case m.RawPenalty && !j.HasPenaltyFactors():
 		return 0
 	case loss.Labels == kind.TwoClasses && len(sample.Labels) != 2:
 		return 0
@@ -41,6 +45,9 @@ func Optimum(j *job.Job, sample *scaling.Sample, stats *scaling.Statistics) floa
 		return 0
 	}
 	null := f.minimize(1)
+	if m.RawPenalty {
+		f.penalize(m, s)
+	}
 	return f.bound(f.minimize(f.n), null)
 }
 
@@ -50,7 +57,9 @@ type sampleGLM struct {
 	power   float64 // of the variance of counts
 	n       int
 	rows    []glmRow
-	sampled float64 // the share of the sample's rows that are here
+	sampled float64   // the share of the sample's rows that are here
+	columns []uint32  // of the parameters from 1 on
+	l1, l2  []float64 // by parameter, against the sum of the losses; nil without a penalty
 }
 
 type glmRow struct {
@@ -63,7 +72,8 @@ func newFit(sample *scaling.Sample, s *scaling.Scaling, labels kind.LabelType) *
 	stride := (sample.Rows.Rows() + fitRows - 1) / fitRows
 	rows, places := s.Rows().Apply(sample.Rows), batch.NewColumnIndex(sample.Columns)
 	places.Mark(rows.Columns)
-	f := &sampleGLM{labels: labels, power: sample.Power, n: len(places.Number()) + 2, sampled: 1 / float64(stride)} // one is for columns beyond the model's
+	columns := places.Number()
+	f := &sampleGLM{labels: labels, power: sample.Power, columns: columns, n: len(columns) + 2, sampled: 1 / float64(stride)} // one is for columns beyond the model's
 	for i := range rows.Rows() {
 		if linalg.Mix(uint64(i))%uint64(stride) != 0 {
 			continue
@@ -85,6 +95,31 @@ func newFit(sample *scaling.Sample, s *scaling.Scaling, labels kind.LabelType) *
 		}
 	}
 	return f
+}
+
+// penalize adds the explicit penalty of a model to the objective.
+func (f *sampleGLM) penalize(m *job.Model, s *scaling.Scaling) {
+	weight := 0.0
+	for _, r := range f.rows {
+		weight += r.weight / s.RawLoss(1)
+	}
+	f.l1, f.l2 = make([]float64, f.n), make([]float64, f.n)
+	set := func(i int, unit float64) { f.l1[i], f.l2[i] = weight*m.L1*unit, weight*m.L2*unit*unit }
+	if m.PenalizeBias {
+		set(0, s.LabelScale)
+	}
+	for i, column := range f.columns {
+		set(i+1, s.LabelScale/s.Of(column).Scale)
+	}
+}
+
+// objective returns the sum of the losses and the penalty.
+func (f *sampleGLM) objective(w []float64) float64 {
+	sum := f.total(w)
+	for i, l2 := range f.l2 {
+		sum += float64(l2/2*w[i]*w[i]) + float64(f.l1[i]*math.Abs(w[i]))
+	}
+	return sum
 }
 
 // informative returns the effective number of rows, or of those in the minority class or with a count.
@@ -147,7 +182,7 @@ func (f *sampleGLM) minimize(n int) []float64 {
 		for length := 1.0; length > 1e-3 && loss == before; length /= 2 {
 			next := slices.Clone(w)
 			linalg.AddScaled(next[:n], step, -length)
-			if l := f.total(next); l < loss {
+			if l := f.objective(next); l < loss {
 				w, loss = next, l
 			}
 		}
@@ -177,6 +212,10 @@ func (f *sampleGLM) step(w []float64, n int) []float64 {
 	for i := range n {
 		h[i*n+i] += ridge
 	}
+	for i, l2 := range f.l2 {
+		g[i] += float64(l2 * w[i])
+		h[i*n+i] += l2
+	}
 	_, s, _ := linalg.Cholesky(h, n, 0) // H⁻¹ = S·Sᵀ
 	half, step := make([]float64, n), make([]float64, n)
 	for i := range n {
@@ -192,7 +231,7 @@ func (f *sampleGLM) step(w []float64, n int) []float64 {
 // rows, plus three standard errors if they are only a part of the sample.
 func (f *sampleGLM) bound(w, null []float64) float64 {
 	base := f.total(null)
-	share, squares := f.total(w)/base, 0.0
+	share, squares := f.objective(w)/base, 0.0
 	for i := range f.rows {
 		model, _, _ := f.loss(&f.rows[i], w)
 		constant, _, _ := f.loss(&f.rows[i], null)

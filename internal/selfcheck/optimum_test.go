@@ -76,9 +76,19 @@ func TestOptimumBoundsTheTrueModel(t *testing.T) {
 		}
 	}
 	s, _ := collinear("linear", 2000)
-	for _, keys := range []string{"", "run.tolerance=0.01", "run.epochs=10 model.l2=1"} {
+	for _, keys := range []string{"", "run.tolerance=0.01"} {
 		if got := Optimum(parsed(t, keys), s, scaling.Measure(s)); got != 0 {
 			t.Errorf("%q needs no reference, and has %v", keys, got)
+		}
+	}
+}
+
+func TestOptimumIncludesThePenalty(t *testing.T) {
+	s, want := collinear("linear", 2000)
+	bound := func(keys string) float64 { return Optimum(parsed(t, "run.batch=8 "+keys), s, scaling.Measure(s)) }
+	for _, key := range []string{"model.l1", "model.l2"} {
+		if tiny, huge := bound(key+"=1e-9"), bound(key+"=1e6"); math.Abs(tiny-want) > 0.07 || huge < 0.99 {
+			t.Errorf("%s: the bounds are %v and %v, want about %v and 1", key, tiny, huge, want)
 		}
 	}
 }

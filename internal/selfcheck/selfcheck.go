@@ -79,8 +79,12 @@ func notConverged(r *Result, train *metric.Summary) *param.Warning {
 	null, ok := nullOf(r.Plan, plan.SetTrain, train)
 	if s := r.Plan.Train.Statistics; ok && s != nil && s.Optimum > 0 {
 		if best := s.Optimum; underfits(null.model/null.loss, best) {
-			return warning("not_converged", "the training %s is %.4g, and a converged linear model reaches %.3g or less, so this model underfits: raise run.epochs, or leave it and the other keys of the optimizer out",
-				null.metric, null.model*null.shown, best*null.loss*null.shown)
+			penalty := ""
+			if j.Model.RawPenalty {
+				penalty = ", or weaken the regularization"
+			}
+			return warning("not_converged", "the training %s is %.4g, and a converged linear model reaches %.3g or less, so this model underfits: raise run.epochs, or leave it and the other keys of the optimizer out%s",
+				null.metric, null.model*null.shown, best*null.loss*null.shown, penalty)
 		}
 	}
 	if !ok || n < 3 { // the first epoch's loss is mostly that of the start
@@ -152,7 +156,7 @@ func trainingAdvice(j *job.Job) string {
 	case j.Method().Optimizer:
 		return "look for extreme values with parley data profile"
 	case j.Model.RawPenalty:
-		return "lower optimizer.rate or raise run.epochs; with explicit regularization, features and label are not scaled internally, so scale them or leave model.l2 out"
+		return "lower optimizer.rate, raise run.epochs, or weaken the regularization"
 	}
 	return "lower optimizer.rate or raise run.epochs"
 }

@@ -3,9 +3,11 @@ package selfcheck
 import (
 	"math"
 
+	"parley/internal/linalg"
 	"parley/internal/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/scaling"
 )
 
 const (
@@ -22,10 +24,8 @@ func OfStream(p *plan.Plan, recent, test *metric.Summary, drifted string) (all [
 	if p.Job.Model.Topics > 0 || recent.Weight == 0 {
 		return nil
 	}
-	if s := p.Train.Statistics; s != nil && recent.Kind == metric.Regression {
-		if distance := math.Hypot(math.Sqrt(recent.M2/recent.Weight), recent.Mean-s.LabelMean); distance > farLabels*s.LabelDeviation+1e-6*math.Abs(s.LabelMean) {
-			all = append(all, param.Warningf("stream_label_scale", "the latest labels are typically %.3g from the mean of the head of the stream, where the standard deviation was %.3g, so the model learns too slowly: start from scratch on recent rows", distance, s.LabelDeviation))
-		}
+	if w := labelScale(p.Train.Statistics, recent); w != nil {
+		all = append(all, *w)
 	}
 	if w := downsampledTest(&Result{Plan: p, Summaries: map[plan.Set]*metric.Summary{plan.SetTest: test}}, recent); w != nil {
 		return append(all, *w)
@@ -38,8 +38,49 @@ func OfStream(p *plan.Plan, recent, test *metric.Summary, drifted string) (all [
 	if test == nil {
 		name, s = "recent progressive", recent
 	}
-	if null, ok := nullOf(p, plan.SetTest, s); ok && recent.Rows >= minStreamRows && -null.gain() > max(streamAboveNull*null.loss, null.noise) {
+	if null, ok := streamNull(p, s); ok && recent.Rows >= minStreamRows && -null.gain() > max(streamAboveNull*null.loss, null.noise) {
 		all = append(all, param.Warningf("worse_than_null", "the %s %s is %.4g, worse than the null model, a constant prediction, which has %.4g: %s", name, null.metric, null.model*null.shown, null.loss*null.shown, advice))
 	}
 	return all
+}
+
+// labelScale warns of numeric labels that have left the range of the head of the stream.
+func labelScale(head *scaling.Statistics, recent *metric.Summary) *param.Warning {
+	if head == nil || recent.Kind != metric.Regression {
+		return nil
+	}
+	distance := math.Hypot(math.Sqrt(recent.M2/recent.Weight), recent.Mean-head.LabelMean)
+	from, rounding := "the mean of the head of the stream, where the standard deviation", 1e-6*math.Abs(head.LabelMean)
+	if head.Offset != nil { // the statistics are of label minus offset, and of the summary only the errors are
+		distance, rounding = math.Sqrt(2*recent.MeanLoss()), rounding+head.Offset.Resolution
+		from = "their predictions, and in the head of the stream the standard deviation of label minus offset"
+	}
+	if !(distance > farLabels*head.LabelDeviation+rounding) {
+		return nil
+	}
+	return warning("stream_label_scale", "the latest labels are typically %.3g from %s was %.3g, so the model learns too slowly: start from scratch on recent rows", distance, from, head.LabelDeviation)
+}
+
+// streamNull is nullOf for rows of a stream, which are scored without class weights. The null model of a job with
+// class weights is the constant that it would learn from the head without features.
+func streamNull(p *plan.Plan, s *metric.Summary) (nullComparison, bool) {
+	c, ok := nullOf(p, plan.SetTest, s)
+	weights, rows := p.ClassWeights(), p.Train.LabelRows()
+	switch {
+	case p.Job.Model.ClassWeight == "":
+		return c, ok
+	case s.Kind == metric.Separation: // the most that a constant between the margins loses
+		c.loss = 2
+	case weights == nil: // each class against the rest
+		c.loss = linalg.Log(float64(len(rows)))
+	default:
+		var all, weighted, logs float64
+		for k, n := range rows {
+			if w := float64(n) * float64(weights[k]); w > 0 {
+				all, weighted, logs = all+float64(n), weighted+w, logs+float64(n)*linalg.Log(w)
+			}
+		}
+		c.loss = linalg.Log(weighted) - logs/all
+	}
+	return c, c.loss > 0
 }

@@ -36,6 +36,7 @@ type parameterWriter struct {
 
 	norm         linalg.Norms // of the values that the penalty is on, in the order of the keys
 	l1, l2       float64
+	factors      *scaling.Penalty
 	penalizeBias bool
 }
 
@@ -70,7 +71,7 @@ func (g *parameterWriter) prepare(ctx context.Context) error {
 	if penalized || g.conversion != nil && len(g.conversion.Needs()) > 0 {
 		err := g.columns(ctx, func(first uint32, columns []float32) error {
 			if penalized {
-				g.norm.Add(columns)
+				g.norm.Add(g.factored(first, columns))
 			}
 			if g.conversion != nil {
 				g.conversion.Observe(first, columns)
@@ -90,12 +91,25 @@ func (g *parameterWriter) prepare(ctx context.Context) error {
 
 func (g *parameterWriter) penalized() bool { return (g.l1 != 0 || g.l2 != 0) && g.network == nil }
 
+// factored returns the parameters from a column on, times their penalty factors.
+func (g *parameterWriter) factored(column uint32, values []float32) []float32 {
+	if g.factors == nil {
+		return values
+	}
+	products := g.factors.AppendFactors(nil, param.Key(column)*param.Key(g.layout.Width), len(values))
+	for i, x := range values {
+		products[i] *= x
+	}
+	return products
+}
+
 // finishTail adds the tail to the norm and converts it, when all columns have been observed.
 func (g *parameterWriter) finishTail() {
+	end := uint32((g.layout.Keys() - uint64(g.layout.Tail)) / uint64(g.layout.Width))
 	if g.penalized() && g.penalizeBias {
-		g.norm.Add(g.tail)
+		g.norm.Add(g.factored(end, g.tail))
 	} else if g.penalized() {
-		g.norm.Add(g.tail[:g.layout.Weights])
+		g.norm.Add(g.factored(end, g.tail[:g.layout.Weights]))
 	}
 	if g.conversion != nil {
 		g.conversion.Finish()

@@ -170,7 +170,7 @@ func (s *sparseSaver) writeBlock(ctx context.Context, block int, dir string) (*p
 	var norm linalg.Norms
 	a := s.assembler(func(column uint32, row []float32) error {
 		if s.penalized() {
-			norm.Add(row)
+			norm.Add(s.factored(column, row))
 		}
 		if s.conversion != nil {
 			s.conversion.Columns(column, row)

@@ -11,6 +11,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rpc"
+	"parley/internal/scaling"
 	"parley/method"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
@@ -80,6 +81,13 @@ func specsOf(m *parleyv1.Create) ([]ps.Spec, error) {
 	if err != nil {
 		return nil, err
 	}
+	var penalty *scaling.Penalty
+	if len(m.GetPenalty()) > 0 {
+		if err := rpc.Unpack(m.GetPenalty(), &penalty); err != nil {
+			return nil, err
+		}
+	}
+	j.Model.L1 = penalty.L1(j.Model.L1)
 	training, err := method.New(method.Settings{Job: j, Layers: layersOf(m), PerEpoch: param.Round(m.GetPerTally()), Penalized: param.Key(m.GetPenalized())})
 	if err != nil {
 		return nil, err
@@ -88,7 +96,7 @@ func specsOf(m *parleyv1.Create) ([]ps.Spec, error) {
 	initial := initializerOf(j, m)
 	for _, r := range m.GetRanges() {
 		spec := ps.Spec{ID: param.RangeID(r.GetRange()), Span: param.Span{Lo: param.Key(r.GetLo()), Hi: param.Key(r.GetHi())}, Width: int(r.GetWidth()),
-			Workers: j.Run.Workers, Penalized: param.Key(m.GetPenalized()), PerTally: param.Round(m.GetPerTally()),
+			Workers: j.Run.Workers, Penalized: param.Key(m.GetPenalized()), Penalty: penalty, PerTally: param.Round(m.GetPerTally()),
 			Dense: r.GetDense(), Wide: m.GetWide(), Initial: initial, Mode: modes[j.Run.Consistency], Staleness: param.Round(j.Run.Staleness)}
 		if !spec.Dense {
 			spec.Admission = ps.AdmissionPolicy{MinCount: uint32(j.Model.MinCount), TTL: param.Round(j.Model.TTL)}
@@ -154,6 +162,9 @@ func (w *jobRunner) sendRange(stream grpc.ClientStreamingClient[parleyv1.AdoptPi
 	first.Header, first.Create = header, &parleyv1.Create{Job: string(w.id), Spec: job, Era: uint64(y.Era),
 		PerTally: uint64(y.Spec.PerTally), Penalized: uint64(y.Spec.Penalized), Layers: layers, Pass: y.Pass, Wide: y.Spec.Wide,
 		Ranges: []*parleyv1.Range{{Range: uint32(y.Spec.ID), Lo: uint64(y.Spec.Span.Lo), Hi: uint64(y.Spec.Span.Hi), Dense: y.Spec.Dense, Width: uint32(y.Spec.Width)}}}
+	if y.Spec.Penalty != nil {
+		first.Create.Penalty = rpc.Pack(y.Spec.Penalty)
+	}
 	if err := sendSections(stream, first, sections); err != nil && !errors.Is(err, io.EOF) { // of which the answer tells more
 		return rpc.FromError(err)
 	}

@@ -29,6 +29,7 @@ import (
 	"parley/trainer/mlp"
 	"parley/trainer/models"
 	"parley/trainer/neural"
+	"parley/trainer/softmax"
 )
 
 // jobRunner is this node's work for one job. Its order loop executes the job's orders one at a time, and may wait
@@ -263,6 +264,9 @@ func modelOf(p *plan.Plan, rule optim.Rule) (trainer.Model, error) {
 		Absent: train.AbsentClasses(), Shares: plan.ClassShares(m, train), Clip: plan.Clip(m, train), Rule: rule})
 	if l, ok := model.(*linear.Model); ok && err == nil && p.Job.Run.Solver != nil {
 		l.Sharpen()
+	}
+	if s, ok := model.(*softmax.Model); ok && err == nil && p.Job.PoolsCurvature() {
+		s.PoolDiagonal()
 	}
 	if _, ok := model.(*lda.Model); ok {
 		return lda.NewLearner(p.Job, p.TrainRows, train.Columns, int64(p.PerEpoch)), err

@@ -149,7 +149,8 @@ func (a *Agent) parametersOf(id param.JobID, m *parleyv1.Save, dial func(string)
 	}
 	// The penalties of ftrl are not on the scale of a mean loss, and a prior is not on the servers any more.
 	if solver := j.Run.Solver; j.Optimizer.Kind != "ftrl" && (solver == nil || !solver.Prior) {
-		g.l1, g.l2 = j.Model.L1, j.Model.L2
+		g.factors = g.scaling.Penalty(param.Key(g.layout.Keys()))
+		g.l1, g.l2 = g.factors.L1(j.Model.L1), j.Model.L2
 	}
 	return g, nil
 }

@@ -200,10 +200,6 @@ func (r *rollback) chooseCheckpoint(ctx context.Context) (storedCheckpoint, erro
 			return c, nil
 		}
 	}
-	if r.job.Optimizer.Kind == "ftrl" {
-		return storedCheckpoint{}, param.Errorf(param.Invalid, "the checkpoint of version %d is gone, and ftrl cannot continue "+
-			"from weights alone: serve that version by its path, and train with --force and data.train.start", r.To)
-	}
 	a, b := r.model, r.newest
 	sameFeatures := a.Kind == b.Kind && a.Columns == b.Columns && a.Files[artifact.TransformFile] == b.Files[artifact.TransformFile]
 	n := len(r.checkpoints)

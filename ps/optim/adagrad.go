@@ -49,7 +49,9 @@ func (r adagrad) Combine(dst, src, change []float32, touched []uint32, round Rou
 	linalg.AddMean(dst[:n], src[:n], change[:n], touched)
 	linalg.Add(dst[n:2*n], src[n:2*n], change[n:2*n])
 	if p := r.penalty; p.rate > 0 {
-		linalg.ShrinkAdaGrad(dst[:penalized], dst[n:n+penalized], touched[:penalized], round.Steps*p.rate, r.epsilon, p.shares)
+		round.Factors.eachRun(penalized, func(lo, hi int) {
+			linalg.ShrinkAdaGrad(dst[lo:hi], dst[n+lo:n+hi], touched[lo:hi], round.Factors.squareTimes(lo, round.Steps*p.rate), r.epsilon, p.shares)
+		})
 	}
 }
 
@@ -90,7 +92,7 @@ func (gradientAdaGrad) Slots() int { return 2 }
 func (r gradientAdaGrad) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	n := len(touched)
 	r.update(dst, src, change, round, penalized, func(s keySpan) {
-		linalg.AdaGrad(s.two(dst, dst, n), s.two(s.weights, src, n), change[s.lo:s.hi], touched[s.lo:s.hi],
+		linalg.AdaGrad(s.two(dst, dst, n), s.two(s.weights, src, n), s.sums, touched[s.lo:s.hi],
 			linalg.AdaGradStep{GradientScale: s.mean, Rate: float32(s.rate), Epsilon: float32(r.epsilon)})
 	})
 }

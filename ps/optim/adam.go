@@ -18,7 +18,7 @@ func (adam) Slots() int { return 3 }
 func (r adam) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	n := len(touched)
 	r.update(dst, src, change, round, penalized, func(s keySpan) {
-		linalg.Adam(s.three(dst, dst, n), s.three(s.weights, src, n), change[s.lo:s.hi], touched[s.lo:s.hi],
+		linalg.Adam(s.three(dst, dst, n), s.three(s.weights, src, n), s.sums, touched[s.lo:s.hi],
 			linalg.NewAdamStep(s.mean, s.rate, r.beta1, r.beta2, r.epsilon, round.Number+1))
 	})
 }

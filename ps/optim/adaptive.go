@@ -196,6 +196,8 @@ func (r normalizedAdaGrad) Combine(dst, src, change []float32, touched []uint32,
 	linalg.AddMean(dst[n:2*n], src[n:2*n], change[n:2*n], touched)
 	if p := r.penalty; p.rate > 0 {
 		amount := round.Steps * p.rate / unitRoot * r.decay(float64(round.Turn)+0.5)
-		linalg.ShrinkAdaGrad(dst[:penalized], dst[n:n+penalized], touched[:penalized], amount, adaptiveEpsilon, p.shares)
+		round.Factors.eachRun(penalized, func(lo, hi int) {
+			linalg.ShrinkAdaGrad(dst[lo:hi], dst[n+lo:n+hi], touched[lo:hi], round.Factors.squareTimes(lo, amount), adaptiveEpsilon, p.shares)
+		})
 	}
 }

@@ -116,7 +116,7 @@ func (r DeferredL2) Combine(dst, src, change []float32, touched []uint32, round 
 }
 
 // CatchUp applies the penalty of the rounds up to a clock to a state with all slots.
-func (r DeferredL2) CatchUp(state []float32, clock float64) {
+func (r DeferredL2) CatchUp(state []float32, clock float64, factors PenaltyFactors) {
 	n := len(state) / r.Slots()
 	clocks, now, epsilon := state[len(state)-n:], float32(clock), float32(r.idle.epsilon)
 	weights, squares := state[:n], state[r.idle.accumulator*n:][:n]
@@ -124,7 +124,7 @@ func (r DeferredL2) CatchUp(state []float32, clock float64) {
 		if then == 0 || then >= now {
 			continue
 		}
-		z := now - then
+		z := float32(factors.squareTimes(i, float64(now-then)))
 		if r.idle.accumulator > 0 {
 			if !(squares[i] > 0) {
 				continue
@@ -140,8 +140,8 @@ func (r DeferredL2) CatchUp(state []float32, clock float64) {
 
 // Restart catches a state with all slots up to a clock, and sets the clocks that run to ClockStart. It reports
 // whether there are any.
-func (r DeferredL2) Restart(state []float32, clock float64) (changed bool) {
-	r.CatchUp(state, clock)
+func (r DeferredL2) Restart(state []float32, clock float64, factors PenaltyFactors) (changed bool) {
+	r.CatchUp(state, clock, factors)
 	clocks := state[len(state)-len(state)/r.Slots():]
 	for i, then := range clocks {
 		if then != 0 {

@@ -15,15 +15,17 @@ const hessianJitter = 1.0 / (1 << 22)
 func (g glmNewton) gatherExact(state []float32, n int, memory []float64, sums []float32, loss, weight float64, penalized int) {
 	memory[newtonLoss], memory[newtonWeight] = loss, max(weight, math.SmallestNonzeroFloat64)
 	scale := 1 / memory[newtonWeight]
-	meanGradient(slot(state, n, slotProduct), nil, sums, scale, 0, 0)
-	meanGradient(state[slotExact*n:], nil, sums[n:], scale, 0, 0)
-	linalg.Round(slot(state, n, slotResidual), penalizedGradient(state, n, g.l2, penalized))
+	meanGradient(slot(state, n, slotProduct), nil, sums, scale, 0, nil, 0)
+	meanGradient(state[slotExact*n:], nil, sums[n:], scale, 0, nil, 0)
+	linalg.Round(slot(state, n, slotResidual), g.penalizedGradient(state, n, g.l2, penalized))
 }
 
 // penalizedGradient returns the gradient of the objective at the trial point.
-func penalizedGradient(state []float32, n int, l2 float64, penalized int) []float64 {
+func (g glmNewton) penalizedGradient(state []float32, n int, l2 float64, penalized int) []float64 {
 	gradient := linalg.Doubles(slot(state, n, slotProduct))
-	linalg.AddScaled(gradient[:penalized], fromPrior(state, n, penalized), l2)
+	for i, distance := range fromPrior(state, n, penalized) {
+		gradient[i] += float64(g.factors.squareTimes(i, l2) * distance)
+	}
 	return gradient
 }
 
@@ -45,10 +47,10 @@ func hessianOf(state []float32, n int, margin float64) []float64 {
 
 // stepExactly goes on from the point that was just accepted.
 func (g glmNewton) stepExactly(state []float32, n int, memory, totals []float64, penalized int) {
-	decrease := solve(state, n, g.Penalty(memory), penalized)
+	decrease := g.solve(state, n, g.Penalty(memory), penalized)
 	near := g.converged(memory, decrease, totals[termBiases])
 	if g.shouldSelectPenalty(memory, decrease) && g.selectPenalty(state, n, memory, totals, penalized) {
-		decrease, near = solve(state, n, g.Penalty(memory), penalized), false
+		decrease, near = g.solve(state, n, g.Penalty(memory), penalized), false
 	}
 	if memory[newtonModel] = -decrease; near {
 		g.end(state, n, memory)
@@ -58,7 +60,7 @@ func (g glmNewton) stepExactly(state []float32, n int, memory, totals []float64,
 }
 
 // solve sets slotStep to the Newton step, and returns the decrease that it predicts.
-func solve(state []float32, n int, l2 float64, penalized int) float64 {
+func (g glmNewton) solve(state []float32, n int, l2 float64, penalized int) float64 {
 	var factor []float64
 	for margin := hessianJitter; factor == nil; margin *= 8 {
 		if margin > 1e6 { // the Hessian has no numbers
@@ -67,14 +69,14 @@ func solve(state []float32, n int, l2 float64, penalized int) float64 {
 		factor = hessianOf(state, n, margin)
 		for i := range n {
 			if at := &factor[i*n+i]; i < penalized && l2 > 0 {
-				*at += l2
+				*at += g.factors.squareTimes(i, l2)
 			} else if *at == 0 { // a column without values, which never moves
 				*at = 1
 			}
 		}
 		factor = cholesky(factor, n)
 	}
-	step := penalizedGradient(state, n, l2, penalized)
+	step := g.penalizedGradient(state, n, l2, penalized)
 	linalg.SolveFactor(factor, step)
 	decrease := linalg.Dot(step, step) / 2
 	linalg.SolveTransposed(factor, step)

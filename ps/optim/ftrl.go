@@ -5,7 +5,8 @@ import "parley/internal/linalg"
 // ftrl is FTRL-Proximal with rates per coordinate (McMahan et al., KDD 2013,
 // algorithm 1), a round's mean gradient in place of a row's: slot 0 is the weight,
 // slot 1 z, slot 2 the sum of squared gradients n. The weight follows from z and
-// n; it is kept so that a pull need not compute it. A state starts at zeros.
+// n; it is kept so that a pull need not compute it. A state starts at zeros, or with
+// weights alone: z = -w·β/α then centers the first proximal term on them.
 //
 // Its penalties are the paper's: λ1 and λ2 stand once beside the sum of all
 // gradients so far and do not grow with it, so a longer run has a weaker penalty.
@@ -29,8 +30,19 @@ func (r ftrl) Combine(dst, src, change []float32, touched []uint32, round RoundI
 	}
 	n := len(touched)
 	step := linalg.FTRLStep{Scale: float32(1 / float64(round.Rows)), PerAlpha: float32(1 / r.rate), Beta: float32(r.beta)}
-	other, those := keySpan{lo: penalized, hi: n}, keySpan{lo: 0, hi: penalized}
-	linalg.FTRL(other.three(dst, dst, n), other.three(src, src, n), change[penalized:n], touched[penalized:], step)
-	step.L1, step.L2 = float32(r.l1), float32(r.l2)
-	linalg.FTRL(those.three(dst, dst, n), those.three(src, src, n), change[:penalized], touched[:penalized], step)
+	copy(dst[:3*n], src)
+	for i, squares := range dst[2*n : 3*n] {
+		if squares == 0 && dst[i] != 0 && dst[n+i] == 0 && touched[i] > 0 { // a warm start
+			dst[n+i] = -dst[i] * step.Beta * step.PerAlpha
+		}
+	}
+	update := func(lo, hi int) {
+		state := keySpan{lo: lo, hi: hi}.three(dst, dst, n)
+		linalg.FTRL(state, state, change[lo:hi], touched[lo:hi], step)
+	}
+	update(penalized, n)
+	round.Factors.eachRun(penalized, func(lo, hi int) {
+		step.L1, step.L2 = float32(round.Factors.times(lo, r.l1)), float32(round.Factors.squareTimes(lo, r.l2))
+		update(lo, hi)
+	})
 }

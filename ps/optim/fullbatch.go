@@ -68,12 +68,12 @@ func parallelSpans(n int, part func(lo, hi int)) {
 }
 
 // meanGradient sets dst to sums·scale, with l2·x of the regularized keys.
-func meanGradient(dst, x, sums []float32, scale, l2 float64, penalized int) {
+func meanGradient(dst, x, sums []float32, scale, l2 float64, factors PenaltyFactors, penalized int) {
 	parallelSpans(len(dst), func(lo, hi int) {
 		for i := lo; i < hi; i++ {
 			v := float64(float64(sums[i]) * scale)
 			if i < penalized {
-				v += float64(l2 * float64(x[i]))
+				v += float64(factors.squareTimes(i, l2) * float64(x[i]))
 			}
 			dst[i] = float32(v)
 		}

@@ -98,7 +98,7 @@ func (g glmNewton) Gather(state []float32, n int, memory []float64, sums []float
 		g.newton.Gather(state, n, memory, sums, loss, weight, penalized)
 		if task != param.Product && g.Prior {
 			gradient := slot(state, n, slotResidual)
-			meanGradient(gradient, slot(state, n, slotStart), gradient, 1, -g.l2, penalized)
+			meanGradient(gradient, slot(state, n, slotStart), gradient, 1, -g.l2, g.factors, penalized)
 		}
 	}
 }
@@ -111,7 +111,7 @@ func (g glmNewton) Sum(dst []float64, state []float32, n, lo, hi int, memory []f
 	dst[termDistance] = 0
 	for i := lo; i < hi; i++ {
 		if d, r := float64(x[i])-float64(start[i]), float64(gradient[i]); i < penalized {
-			dst[termDistance] += float64(d * d)
+			dst[termDistance] += g.factors.squareTimes(i, float64(d*d))
 		} else {
 			dst[termBiases] += float64(r * r)
 		}

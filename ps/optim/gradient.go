@@ -2,6 +2,7 @@ package optim
 
 import (
 	"math"
+	"sync"
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
@@ -53,12 +54,41 @@ func (g gradientRule) update(dst, src, change []float32, round RoundInfo, penali
 		linalg.Scale(weights[:penalized], float32(1-rate*g.decay))
 	}
 	mean := linalg.GradientScale{Scale: float32(g.clippedScale(change, 1/float64(round.Rows)))}
-	if g.l2 > 0 {
-		keySpan{0, penalized, weights, rate, linalg.GradientScale{Scale: mean.Scale, L2: float32(g.l2)}}.run(kernel)
-		keySpan{penalized, n, weights, rate, mean}.run(kernel)
+	all := keySpan{0, n, weights, change, rate, mean}
+	if g.l2 == 0 {
+		all.run(kernel)
 		return
 	}
-	keySpan{0, n, weights, rate, mean}.run(kernel)
+	all.part(penalized, n).run(kernel)
+	if len(round.Factors) > 0 {
+		kernel = g.withPenalty(kernel, round.Factors)
+	}
+	all.mean.L2 = float32(g.l2)
+	all.part(0, penalized).run(kernel)
+}
+
+var penalizedGradients = sync.Pool{New: func() any { return new([taskKeys]float32) }}
+
+// withPenalty returns a kernel for keys with L2 strengths λ of their own. Their gradient g + λ·w is divided
+// by rate·λ where that exceeds 1, which keeps the optimum, and makes the step stable however large λ is.
+func (g gradientRule) withPenalty(kernel func(keySpan), factors PenaltyFactors) func(keySpan) {
+	return func(all keySpan) {
+		gradients := penalizedGradients.Get().(*[taskKeys]float32)
+		defer penalizedGradients.Put(gradients)
+		most := float32(1 / g.rate)
+		for lo := all.lo; lo < all.hi; lo += taskKeys {
+			s := all.part(lo, min(lo+taskKeys, all.hi))
+			for i, f := range factors[s.lo:s.hi] {
+				scale, l2 := s.mean.Scale, s.mean.L2*f*f
+				if l2 > most {
+					scale, l2 = scale*(most/l2), most
+				}
+				gradients[i] = float32(s.sums[i]*scale) + float32(l2*s.weights[lo+i])
+			}
+			s.sums, s.mean = gradients[:len(s.sums)], linalg.GradientScale{Scale: 1, All: true}
+			kernel(s)
+		}
+	}
 }
 
 // clippedScale returns what a sum of gradients is multiplied by to make their mean, or less
@@ -76,8 +106,14 @@ func (g gradientRule) clippedScale(change []float32, mean float64) float64 {
 type keySpan struct {
 	lo, hi  int
 	weights []float32 // of all keys
+	sums    []float32 // of the gradients of the span's keys
 	rate    float64
 	mean    linalg.GradientScale
+}
+
+// part returns the span of the keys lo to hi-1.
+func (s keySpan) part(lo, hi int) keySpan {
+	return keySpan{lo, hi, s.weights, s.sums[lo-s.lo : hi-s.lo], s.rate, s.mean}
 }
 
 // taskKeys is how many parameters one goroutine updates at a time.
@@ -91,7 +127,7 @@ func (s keySpan) run(kernel func(s keySpan)) {
 		return
 	}
 	parallel.Do((n+taskKeys-1)/taskKeys, n, func(i int) {
-		kernel(keySpan{s.lo + i*taskKeys, min(s.hi, s.lo+(i+1)*taskKeys), s.weights, s.rate, s.mean})
+		kernel(s.part(s.lo+i*taskKeys, min(s.hi, s.lo+(i+1)*taskKeys)))
 	})
 }
 

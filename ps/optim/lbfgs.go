@@ -22,7 +22,10 @@ import (
 //
 // With l1 it is OWL-QN (see orthant.go): gradients are pseudo-gradients, but for those of
 // the pairs.
-type lbfgs struct{ l1, l2, tolerance float64 }
+type lbfgs struct {
+	l1, l2, tolerance float64
+	factors           PenaltyFactors
+}
 
 // historySize is how many changes of the point (s) and of the gradient (y) are kept.
 const historySize = 10
@@ -116,7 +119,7 @@ func (lbfgs) Loss(memory []float64) float64 { return memory[memLoss] }
 func (l lbfgs) Gather(state []float32, n int, memory []float64, sums []float32, loss, weight float64, penalized int) {
 	memory[memLoss], memory[memWeight] = loss, weight
 	scale := 1 / max(weight, math.SmallestNonzeroFloat64)
-	meanGradient(slot(state, n, slotTrialGradient), slot(state, n, slotTrialPoint), sums, scale, l.l2, penalized)
+	meanGradient(slot(state, n, slotTrialGradient), slot(state, n, slotTrialPoint), sums, scale, l.l2, l.factors, penalized)
 	if memory[memPoints] > 0 {
 		return
 	}
@@ -124,7 +127,7 @@ func (l lbfgs) Gather(state []float32, n int, memory []float64, sums []float32, 
 	for i, sum := range sums[n:] {
 		v := float64(float64(sum) * scale)
 		if i < penalized {
-			v += l.l2
+			v += l.factors.squareTimes(i, l.l2)
 		}
 		p[i] = 1 // of a column without values, which never moves
 		if v > 0 {
@@ -146,14 +149,14 @@ func (l lbfgs) Sum(dst []float64, state []float32, n, lo, hi int, memory []float
 		xi, gi := float64(x[i]), float64(g[i])
 		si, yi := float64(x[i]-point[i]), float64(g[i]-before[i])
 		if lo+i < penalized {
-			dst[termXX] += float64(xi * xi)
+			dst[termXX] += l.factors.squareTimes(lo+i, float64(xi*xi))
 			if l.l1 > 0 {
-				dst[termX1] += math.Abs(xi)
-				gi = l.pseudoGradient(gi, xi)
+				dst[termX1] += l.factors.times(lo+i, math.Abs(xi))
+				gi = l.pseudoGradient(gi, xi, lo+i, penalized)
 			}
 		}
 		if l.l1 > 0 {
-			dst[termGain] += float64(l.slope(float64(before[i]), float64(point[i]), lo+i < penalized) * si)
+			dst[termGain] += float64(l.pseudoGradient(float64(before[i]), float64(point[i]), lo+i, penalized) * si)
 		}
 		pg, py := float64(float64(scale[i])*gi), float64(float64(scale[i])*yi)
 		dst[termNorm] += float64(gi * gi)
@@ -330,7 +333,7 @@ func (l lbfgs) combine(state []float32, n int, weights *[basisSize]float64, pena
 		for i := lo; i < hi; i++ {
 			slope := float64(g[i])
 			if l.l1 > 0 {
-				slope = l.slope(slope, float64(point[i]), i < penalized)
+				slope = l.pseudoGradient(slope, float64(point[i]), i, penalized)
 			}
 			steps, gradients := 0.0, float64(weights[basisSize-1]*slope)
 			for j := range historySize {

@@ -18,7 +18,7 @@ func (momentum) Slots() int { return 2 }
 func (r momentum) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	n := len(touched)
 	r.update(dst, src, change, round, penalized, func(s keySpan) {
-		linalg.Momentum(s.two(dst, dst, n), s.two(s.weights, src, n), change[s.lo:s.hi], touched[s.lo:s.hi],
+		linalg.Momentum(s.two(dst, dst, n), s.two(s.weights, src, n), s.sums, touched[s.lo:s.hi],
 			linalg.MomentumStep{GradientScale: s.mean, Rate: float32(s.rate), Momentum: float32(r.momentum), Nesterov: r.nesterov})
 	})
 }

@@ -24,7 +24,8 @@ import (
 // its conjugate gradients and its line search.
 type newton struct {
 	l2, tolerance float64
-	hessianKeys   int // keys, where the range has all of them and H is held; else 0
+	hessianKeys   int            // keys, where the range has all of them and H is held; else 0
+	factors       PenaltyFactors // only of glmNewton
 }
 
 // ExactHessianKeys is what the first range of newton has at least, unless it has all keys: then
@@ -109,12 +110,12 @@ func (newton) Loss(memory []float64) float64 { return memory[newtonLoss] }
 // Gather takes the gradient of a trial point with the diagonal of H, or a product.
 func (m newton) Gather(state []float32, n int, memory []float64, sums []float32, loss, weight float64, penalized int) {
 	if m.Task(memory) == param.Product {
-		meanGradient(slot(state, n, slotProduct), slot(state, n, slotTrialPoint), sums, 1/memory[newtonWeight], m.l2, penalized)
+		meanGradient(slot(state, n, slotProduct), slot(state, n, slotTrialPoint), sums, 1/memory[newtonWeight], m.l2, m.factors, penalized)
 		return
 	}
 	memory[newtonLoss], memory[newtonWeight] = loss, max(weight, math.SmallestNonzeroFloat64)
 	scale := 1 / memory[newtonWeight]
-	meanGradient(slot(state, n, slotResidual), slot(state, n, slotTrialPoint), sums, scale, m.l2, penalized)
+	meanGradient(slot(state, n, slotResidual), slot(state, n, slotTrialPoint), sums, scale, m.l2, m.factors, penalized)
 	inverse := slot(state, n, slotInverse)
 	parallelSpans(n, func(lo, hi int) {
 		for i := lo; i < hi; i++ {
@@ -124,7 +125,7 @@ func (m newton) Gather(state []float32, n int, memory []float64, sums []float32,
 			}
 			v := float64(float64(sums[at]) * scale)
 			if i < penalized {
-				v += m.l2
+				v += m.factors.squareTimes(i, m.l2)
 			}
 			inverse[i] = precondition(v)
 		}

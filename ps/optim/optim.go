@@ -108,6 +108,8 @@ type RoundInfo struct {
 	Seen   int64   // rows of all rounds so far, including this one; 0 in ssp and asp
 	Steps  float64 // mean number of rows of a worker, all workers counted
 	Clock  float64 // of DeferredL2, after the round
+
+	Factors PenaltyFactors // of the keys that Combine is given
 }
 
 // New returns the rule that the settings ask for. Its errors are Invalid and name

@@ -14,24 +14,18 @@ package optim
 //
 // The pairs are of gradients without the l1 penalty, which has no curvature.
 
-// pseudoGradient returns the pseudo-gradient of a regularized weight x with the derivative g of the
-// smooth part of the objective.
-func (l lbfgs) pseudoGradient(g, x float64) float64 {
-	switch {
-	case x > 0 || x == 0 && g < -l.l1:
-		return g + l.l1
-	case x < 0 || g > l.l1:
-		return g - l.l1
+// pseudoGradient returns that of key i, with the weight x and the derivative g of the smooth part of
+// the objective.
+func (l lbfgs) pseudoGradient(g, x float64, i, penalized int) float64 {
+	switch l1 := l.factors.times(i, l.l1); {
+	case i >= penalized:
+		return g
+	case x > 0 || x == 0 && g < -l1:
+		return g + l1
+	case x < 0 || g > l1:
+		return g - l1
 	}
 	return 0
-}
-
-// slope is pseudo of a weight that may not be regularized.
-func (l lbfgs) slope(g, x float64, penalized bool) float64 {
-	if penalized {
-		return l.pseudoGradient(g, x)
-	}
-	return g
 }
 
 // leavesOrthant reports whether a step along a direction from a weight to x leaves its orthant,

@@ -64,7 +64,7 @@ func (m stagewiseFM) gatherPairs(state []float32, n int, memory []float64, sums 
 	scale := 1 / max(memory[stagedWeight], math.SmallestNonzeroFloat32)
 	trial, kept := slot(state, n, slotTrial), slot(state, n, slotKept)
 	if memory[stagedStage] == stageProbe {
-		meanGradient(trial, nil, sums, scale, 0, 0)
+		meanGradient(trial, nil, sums, scale, 0, nil, 0)
 		if memory[stagedPasses] == 1 {
 			copy(kept, trial)
 		}

@@ -36,7 +36,9 @@ func (r sgd) StepFactors(state []float32, n int, index []uint32, values, sums []
 func (r sgd) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	linalg.AddMean(dst, src, change, touched)
 	if p := r.penalty; p.rate > 0 {
-		linalg.Shrink(dst[:penalized], touched[:penalized], round.Steps*p.rate, p.shares)
+		round.Factors.eachRun(penalized, func(lo, hi int) {
+			linalg.Shrink(dst[lo:hi], touched[lo:hi], round.Factors.squareTimes(lo, round.Steps*p.rate), p.shares)
+		})
 	}
 }
 
@@ -48,6 +50,6 @@ func (gradientSGD) Slots() int { return 1 }
 // Combine: w -= rate · g.
 func (r gradientSGD) Combine(dst, src, change []float32, touched []uint32, round RoundInfo, penalized int) {
 	r.update(dst, src, change, round, penalized, func(s keySpan) {
-		linalg.GradientDescent(dst[s.lo:s.hi], s.weights[s.lo:s.hi], change[s.lo:s.hi], touched[s.lo:s.hi], s.mean, float32(s.rate))
+		linalg.GradientDescent(dst[s.lo:s.hi], s.weights[s.lo:s.hi], s.sums, touched[s.lo:s.hi], s.mean, float32(s.rate))
 	})
 }

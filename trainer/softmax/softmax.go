@@ -56,7 +56,13 @@ type Model struct {
 	loss    multiclassLoss
 	step    Stepper   // nil where contributions are gradients
 	scratch sync.Pool // of *scratch
+	pooled  bool      // see PoolDiagonal
 }
+
+// PoolDiagonal makes Accumulate give all classes their mean curvature, for a preconditioner that is never
+// updated. At the null model a rare class has hardly any, and far more once its rows are fitted. Call it before
+// the model is used.
+func (m *Model) PoolDiagonal() { m.pooled = true }
 
 // scratch is the reusable memory of one call.
 type scratch struct {
@@ -241,5 +247,15 @@ func (m *Model) curve(derivatives []float64, label float32, weight float64) {
 	m.loss.hessianDiagonal(derivatives, m.class(label))
 	for k := range derivatives {
 		derivatives[k] *= weight
+	}
+	if !m.pooled {
+		return
+	}
+	mean := 0.0
+	for _, c := range derivatives {
+		mean += c / float64(len(derivatives))
+	}
+	for k := range derivatives {
+		derivatives[k] = mean
 	}
 }

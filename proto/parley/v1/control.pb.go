@@ -3816,6 +3816,7 @@ type Create struct {
 	Wide          bool     `protobuf:"varint,14,opt,name=wide,proto3" json:"wide,omitempty"`            // nothing is kept for each parameter of the model: see plan.Plan.Wide
 	Used          uint64   `protobuf:"varint,15,opt,name=used,proto3" json:"used,omitempty"`            // parameters that training will certainly change, of all ranges
 	Keys          uint64   `protobuf:"varint,16,opt,name=keys,proto3" json:"keys,omitempty"`            // of the model
+	Penalty       []byte   `protobuf:"bytes,17,opt,name=penalty,proto3" json:"penalty,omitempty"`       // packed scaling.Penalty; empty for none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3953,6 +3954,13 @@ func (x *Create) GetKeys() uint64 {
 		return x.Keys
 	}
 	return 0
+}
+
+func (x *Create) GetPenalty() []byte {
+	if x != nil {
+		return x.Penalty
+	}
+	return nil
 }
 
 // Probe asks a server whether it sees the location of checkpoints.
@@ -5628,7 +5636,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04test\x18\x04 \x01(\fR\x04test\x12\x16\n" +
 	"\x06ranges\x18\x05 \x03(\tR\x06ranges\x12\x12\n" +
 	"\x04pass\x18\x06 \x01(\tR\x04pass\x12\x1a\n" +
-	"\btrainers\x18\a \x03(\tR\btrainers\"\x8c\x03\n" +
+	"\btrainers\x18\a \x03(\tR\btrainers\"\xa6\x03\n" +
 	"\x06Create\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04spec\x18\x02 \x01(\fR\x04spec\x12\x10\n" +
@@ -5647,7 +5655,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x04pass\x18\r \x01(\tR\x04pass\x12\x12\n" +
 	"\x04wide\x18\x0e \x01(\bR\x04wide\x12\x12\n" +
 	"\x04used\x18\x0f \x01(\x04R\x04used\x12\x12\n" +
-	"\x04keys\x18\x10 \x01(\x04R\x04keys\"q\n" +
+	"\x04keys\x18\x10 \x01(\x04R\x04keys\x12\x18\n" +
+	"\apenalty\x18\x11 \x01(\fR\apenalty\"q\n" +
 	"\x05Probe\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04spec\x18\x02 \x01(\fR\x04spec\x12\x14\n" +

@@ -1,0 +1,51 @@
+package optim
+
+// PenaltyFactors has a factor f for each key of a state. The key's L1 penalty is multiplied by f, and its
+// L2 penalty by f² (see scaling.Penalty). Without elements, all factors are 1.
+type PenaltyFactors []float32
+
+// Factored is a FullBatchOptimizer that supports penalty factors.
+type Factored interface {
+	// WithFactors returns the optimizer for a state whose keys have these factors.
+	WithFactors(PenaltyFactors) FullBatchOptimizer
+}
+
+func (l lbfgs) WithFactors(f PenaltyFactors) FullBatchOptimizer {
+	l.factors = f
+	return l
+}
+
+func (g glmNewton) WithFactors(f PenaltyFactors) FullBatchOptimizer {
+	g.factors = f
+	return g
+}
+
+func (q quantileNewton) WithFactors(f PenaltyFactors) FullBatchOptimizer {
+	q.factors = f
+	return q
+}
+
+// times returns x times the factor of key i.
+func (f PenaltyFactors) times(i int, x float64) float64 {
+	if len(f) == 0 {
+		return x
+	}
+	return float64(float64(f[i]) * x)
+}
+
+// squareTimes returns x times the squared factor of key i.
+func (f PenaltyFactors) squareTimes(i int, x float64) float64 { return f.times(i, f.times(i, x)) }
+
+// eachRun divides the first n keys into runs with equal factors, and visits the keys lo to hi-1 of each.
+func (f PenaltyFactors) eachRun(n int, visit func(lo, hi int)) {
+	if len(f) == 0 {
+		visit(0, n)
+		return
+	}
+	for lo, hi := 0, 1; lo < n; hi++ {
+		if hi == n || f[hi] != f[lo] {
+			visit(lo, hi)
+			lo = hi
+		}
+	}
+}
