@@ -15,7 +15,9 @@ func (m *Machine) Job() *job.Job { return m.job }
 // the data can be checked against. like is nil, or a plan over the same manifest, whose row counts save time.
 func (m *Machine) shape(train *plan.Manifest, like *plan.Plan) *plan.Plan {
 	m.job, m.chosen = choice.Shape(m.job, train)
-	if m.chosen = append(choice.Split(train.Folds), m.chosen...); like != nil {
+	var counts []choice.Decision
+	m.job, counts = choice.Counts(m.job, train)
+	if m.chosen = slices.Concat(counts, choice.Split(train.Folds), m.chosen); like != nil {
 		return like.For(m.job)
 	}
 	return plan.New(m.job, train)

@@ -69,7 +69,13 @@ func checkData(p *plan.Plan, test *plan.Manifest) error {
 	if err := checkSize(p); err != nil {
 		return err
 	}
-	return checkLabels(p, test)
+	if err := checkLabels(p, test); err != nil {
+		return err
+	}
+	if _, err := p.GivenClassWeights(); err != nil {
+		return param.Errorf(param.Invalid, "%w: name only its classes, of which there are %s", err, describeLabels(train))
+	}
+	return nil
 }
 
 // checkBinary rejects the keys of binary classifiers where the labels have selected another loss.

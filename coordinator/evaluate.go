@@ -34,15 +34,15 @@ func (m *Machine) startEvaluation() {
 	m.enter(Evaluating)
 	m.units.reset()
 	if !m.stopping.active() && !m.inTrial() {
-		m.addEvaluation(plan.SetTrain, m.jobData.train)
+		m.addEvaluation(plan.SetTrain, m.jobData.plan.Train)
 	}
 	switch {
 	case m.inTrial():
-		m.addEvaluation(plan.SetValidation, m.jobData.train)
+		m.addEvaluation(plan.SetValidation, m.jobData.plan.Train)
 	case m.jobData.test != nil:
 		m.addEvaluation(plan.SetTest, m.jobData.test)
 	case m.jobData.plan.HeldOut > 0:
-		m.addEvaluation(plan.SetHoldout, m.jobData.train)
+		m.addEvaluation(plan.SetHoldout, m.jobData.plan.Train)
 	}
 	for _, node := range m.ranges.nodes() {
 		m.send(node, Order{Poll: true})

@@ -51,6 +51,9 @@ func (m *Machine) Result() Result {
 		EvaluateTime: m.between(Evaluating, Saving), Total: m.between(Waiting, Done)}
 	r.Trained = max(0, float64(r.Epochs)-float64(m.checkpoints.from)/float64(m.jobData.plan.PerEpoch))
 	r.Rows, r.Rounds, r.DataSHA256, r.Quarantined = r.Plan.TrainRows, r.Plan.PerEpoch*param.Round(r.Epochs), r.Train.SHA256, m.jobData.quarantined()
+	if e := r.Train.Expansion; e != nil {
+		r.Rows = e.TrainRows
+	}
 	for set, sum := range m.result.sums {
 		r.Metrics[set] = sum.Metrics()
 		r.Unknown += sum.Unknown

@@ -61,6 +61,7 @@ func (m *Machine) sampled(set plan.Set, from *member, result []byte) {
 			return m.errorAt(sample.sampler, fmt.Errorf("data.train: statistics: %w", err))
 		}
 		train.Statistics, train.Warnings = found.Statistics, slices.Concat(train.Warnings, found.Warnings)
+		train.Expansion = found.Expansion
 		if train.Baseline, train.Additive = nil, found.Additive; len(sample.baseline) > 0 {
 			train.Baseline = sample.baseline
 		}

@@ -199,7 +199,7 @@ func (us *workUnitSet) merge(d *jobData) (map[plan.Set]*metric.Summary, error) {
 	sums := map[plan.Set]*metric.Summary{}
 	for _, u := range us.list {
 		if sums[u.Set] == nil {
-			rows := d.train.Rows
+			rows := d.train.Expanded().Rows
 			if u.Set == plan.SetTest {
 				rows = d.test.Rows
 			}

@@ -19,13 +19,9 @@ import (
 // fast training converges and what the automatic penalty means, not what a model can be.
 const SampleRows, sampleNonzeros = 1 << 17, 1 << 23
 
-// Sample returns some of the rows that a job trains on. The dataset must use its final manifest.
-func (d *Dataset) Sample(ctx context.Context, data *job.Data) (*scaling.Sample, error) {
-	return d.SampleOf(ctx, data, SampleRows)
-}
-
-// SampleOf is Sample for about so many rows.
-func (d *Dataset) SampleOf(ctx context.Context, data *job.Data, sampleRows int) (*scaling.Sample, error) {
+// SampleOf returns about so many of the rows that a job trains on. e is nil unless their weights are counts. The
+// dataset must use its final manifest.
+func (d *Dataset) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion, sampleRows int) (*scaling.Sample, error) {
 	v := d.usedView()
 	m := v.manifest
 	s := &scaling.Sample{Rows: &batch.CSR{Offsets: []uint32{0}}, Columns: m.Columns, Labels: m.LabelValues(), Raw: m.Sparse && data.Text == nil}
@@ -34,6 +30,9 @@ func (d *Dataset) SampleOf(ctx context.Context, data *job.Data, sampleRows int) 
 		t.OneHot(func(first, end uint32) {
 			s.Categories = append(s.Categories, scaling.ColumnSpan{First: first, End: end})
 		})
+	}
+	if s.Expanded = e != nil; s.Expanded {
+		return s, d.sampleExpanded(ctx, s.Rows, e, sampleRows)
 	}
 	weighing := 0
 	for rows, err := range d.loadEach(ctx, plan.SampleOrder(m)) {

@@ -62,6 +62,7 @@ type jobDraft struct {
 	text   strings.Builder
 
 	exposure, weight *Column   // nil for none
+	counted          bool      // the weights are counts
 	texts            []*Column // the longest first
 	inputs           []*Column // all columns without another role
 	compressed       []*Column // inputs whose logarithm or bin is the feature
@@ -112,7 +113,9 @@ func (d *jobDraft) factors() {
 	if c := d.exposure; c != nil {
 		d.line("  exposure: {column: %s}   # guessed from its name; the expected count is proportional to it, so it is not a feature", scalar(c.Name))
 	}
-	if c := d.weight; c != nil {
+	if c := d.weight; d.counted {
+		d.line("  weight: {column: %s, counts: true}   # the rows look like the result of GROUP BY, and each stands for so many", scalar(c.Name))
+	} else if c != nil {
 		d.line("  weight: {column: %s}   # guessed from its name; it is the sample weight, so it is not a feature", scalar(c.Name))
 	}
 }

@@ -57,7 +57,9 @@ func (s *Survey) likelyLabel() (c *Column, why string) {
 		return amount, byName
 	}
 	first, last := able[0], able[len(able)-1]
-	switch {
+	switch before := able[max(0, len(able)-2)]; {
+	case before != last && before.Distinct == 2 && !before.isTrait() && s.countsRows(last, before):
+		return before, "it has two values, and the last column counts the rows"
 	case amount != nil && (amount == first || last.Distinct > 2 || last.Values < fewRows || last.isTrait()), amount == last:
 		return amount, byName
 	case amount != nil:

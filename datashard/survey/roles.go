@@ -74,6 +74,8 @@ func (d *jobDraft) assign() {
 		case c == s.Label.Values:
 		case d.exposure == nil && c.namedExposure() && c.isFactor() && c.Numbers.Min > 0 && s.Label.Values.isCount(true):
 			d.exposure = c
+		case d.weight == nil && s.countsRows(c, s.Label.Values):
+			d.weight, d.counted = c, true
 		case d.weight == nil && c.namedWeight() && c.isFactor():
 			d.weight = c
 		case c.Type == Text && checkColumnName(c.Name) == "":

@@ -28,7 +28,7 @@ class Result:
 
 
 def options(description: str | None) -> argparse.ArgumentParser:
-    """Return a parser with the flags that both tests have."""
+    """Return a parser with the flags that all tests have."""
     parser = argparse.ArgumentParser(description=description)
     parser.add_argument("--parley", default=shutil.which("parley") or "bin/parley", help="the binary to test")
     parser.add_argument("--all", action="store_true", help="run all cases, not the quick subset")

@@ -10,7 +10,7 @@ import (
 // MetricOrder lists the metrics of models in the order in which tables show them, losses first.
 var MetricOrder = strings.Fields(`logloss hinge_loss accuracy auc pr_auc precision recall f1 ece
 	poisson_deviance gamma_deviance tweedie_deviance pinball_loss coverage d2 mse rmse mae r2
-	weighted_auc weighted_pr_auc weighted_accuracy perplexity explained mean_prediction mean_label`)
+	weighted_auc weighted_pr_auc weighted_accuracy weighted_ece perplexity explained mean_prediction mean_label`)
 
 // MetricNames returns the keys of a map of metrics in MetricOrder. Other keys come first.
 func MetricNames[T any](metrics map[string]T) []string {

@@ -27,10 +27,14 @@ type SearchStep struct {
 // is not there. So the scores are all that a checkpoint has to keep.
 func Search(p *plan.Plan, scores []float64) SearchStep {
 	s := &networkSearch{job: *p.Job, open: *p.Job.Search, rows: p.TrainRows, keys: p.Keys, split: p.Train.Folds, scores: scores}
-	s.job.Search = nil
+	s.job.Search, s.fixedFolds = nil, p.Train.HasFolds()
 	decisions := s.setSteps()
 	best := s.first()
-	if s.rows < leastSearched || s.rows > mostSearched {
+	if s.singleRows = s.rows; p.Train.Expansion != nil { // train as long as for an epoch of the single rows, up to a bound
+		s.singleRows = p.Train.Expansion.TrainRows
+		best.epochs = max(best.epochs, int((min(s.singleRows, mostSearched)+s.rows/2)/s.rows))
+	}
+	if s.rows < leastSearched || s.singleRows > mostSearched {
 		if s.job.Model.Init != "" {
 			best.epochs = 1
 		}
@@ -89,6 +93,9 @@ type networkSearch struct {
 	scores []float64   // that have not been used yet
 	next   *job.Job    // the first trial without a score
 	tried  []string
+
+	fixedFolds bool  // the rows come with their folds
+	singleRows int64 // that the rows stand for
 }
 
 // candidate is what trials differ in.
@@ -178,7 +185,7 @@ func (s *networkSearch) folds() (folds, scored int) {
 	if s.rows <= crossValidatedRows && s.keys <= crossValidatedKeys {
 		return param.Parts, s.split.Validating()
 	}
-	if s.split != nil {
+	if s.fixedFolds {
 		return param.Parts, 1
 	}
 	return int(min(max(s.rows/10_000, 5), 20)), 1
@@ -298,8 +305,8 @@ func (s *networkSearch) found(c candidate) []Decision {
 // untried tells what was chosen without a search.
 func (s *networkSearch) untried(c candidate) []Decision {
 	why := fmt.Sprintf("%d rows are too few for a validation split", s.rows)
-	if s.rows > mostSearched {
-		why = fmt.Sprintf("further passes over %d rows gain little", s.rows)
+	if s.singleRows > mostSearched {
+		why = fmt.Sprintf("further passes over %d rows gain little", s.singleRows)
 	}
 	all := []Decision{{"run.epochs", c.epochs, why}}
 	if s.open.L2 {

@@ -81,7 +81,7 @@ func labelKind(train *plan.Manifest) (kind.LabelType, string) {
 		return kind.Classes, "all rows have the same label"
 	case n == 0 || slices.ContainsFunc(labels, func(l plan.Label) bool { return l.Value != float32(int64(l.Value)) }):
 		return kind.Numbers, "the labels are numbers"
-	case n > 3 && train.Rows < int64(rowsPerClass*n) || n > fewClasses && !(isNumbered(labels) && isEven(labels, evenCounts)):
+	case n > 3 && !train.Counted && train.Rows < int64(rowsPerClass*n) || n > fewClasses && !(isNumbered(labels) && isEven(labels, evenCounts)):
 		return kind.Numbers, fmt.Sprintf("the labels are %d distinct integers%s", n, forNumbers)
 	case n > 4 && hasOnePeak(labels) && !isEven(labels, evenCounts):
 		return kind.Numbers, "the labels are integers that are distributed like ratings or counts" + forNumbers

@@ -33,7 +33,11 @@ type UnitStats struct {
 
 // SpecOf returns what a job asks of the rows of its data.
 func SpecOf(d *job.Data) feature.Spec {
-	return feature.Spec{Label: d.Label, Weight: d.Weight, Exposure: d.Exposure, Offset: d.Offset, Features: d.Features, Text: d.Text, Hash: d.Hash, Scale: d.Scale, Missing: d.Missing, Quality: d.Quality,
+	var weight *job.Column
+	if d.Weight != nil {
+		weight = &job.Column{Column: d.Weight.Column}
+	}
+	return feature.Spec{Label: d.Label, Weight: weight, Exposure: d.Exposure, Offset: d.Offset, Features: d.Features, Text: d.Text, Hash: d.Hash, Scale: d.Scale, Missing: d.Missing, Quality: d.Quality,
 		Rules: d.Rules, Read: readings(d.Read), Earlier: d.Earlier, JSON: d.Train.RowFormat() == "jsonl", Holdout: d.Holdout, Fold: d.Fold, Split: d.Split}
 }
 
@@ -98,7 +102,7 @@ func CompileFor(s feature.Spec, m *plan.Manifest) (*feature.Plan, error) {
 	if m.Sparse || s.Rules < 2 {
 		return Compile(s, m.Names, m.Sparse, m.Hashed)
 	}
-	s.Kinds, s.Commas = readings(m.Kinds), m.Commas
+	s.Kinds, s.Commas, s.Counted = readings(m.Kinds), m.Commas, m.Counted
 	if m.Read != nil {
 		s.Read = readings(m.Read)
 		columns := table.NewIndex(m.Names)
@@ -350,7 +354,7 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	if err := f.account(&final, t); err != nil {
 		return nil, err
 	}
-	if m.Unsampled { // the sample completes it
+	if m.Unsampled && !m.Counted { // the sample completes it; drift ignores counts
 		final.Baseline = drift.OfFit(f.total(), t).Encode()
 	}
 	return &final, setTransform(&final, t)

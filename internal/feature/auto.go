@@ -69,7 +69,7 @@ func (a *inferredColumnStats) add(in *batchParser, column int, names bool) {
 		a.times.add(in, column)
 		return
 	}
-	counts := in.count(column)
+	counts := in.countSingle(column)
 	a.moments.missing += counts.absent
 	a.names, a.described = a.names || counts.wrong > 0, nil
 	others := counts.absent + counts.wrong

@@ -57,7 +57,10 @@ func (d *categoryCounts) addColumn(in *batchParser, column int, skipNumbers bool
 	if d.full {
 		return
 	}
-	cells, rows := in.frequenciesOf(column)
+	cells, rows := in, in.counts
+	if rows == nil {
+		cells, rows = in.frequenciesOf(column)
+	}
 	ids := d.idsOf(cells, column, rows, skipNumbers)
 	if d.full {
 		return

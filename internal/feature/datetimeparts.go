@@ -24,17 +24,17 @@ type datetimePartCounts struct {
 func (c *datetimePartCounts) add(in *batchParser, column int) {
 	t := in.time(column)
 	for row, state := range t.states {
-		switch {
+		switch n := in.counts.of(row); {
 		case in.bad[row]:
 		case state != present:
-			c.without++
+			c.without += n
 		default:
 			m := t.values[row]
 			c.see(m.seconds(), m.seconds())
-			c.present++
-			c.days.add(days(m.seconds()), 1, true)
+			c.present += n
+			c.days.add(days(m.seconds()), n, true)
 			for i, p := range clockParts {
-				c.counts[i][m.part(p.part)]++
+				c.counts[i][m.part(p.part)] += n
 			}
 		}
 	}

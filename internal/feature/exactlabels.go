@@ -61,7 +61,7 @@ func (f *Fit) addExact(x float64, cell []byte, weighs bool, first BatchOrigin, r
 	e.fractions = e.fractions || x != math.Trunc(x)
 	if t := f.plan.target; isCode(x) && (t == ForClasses || t == ForAny) {
 		f.code = appendCode(f.code[:0], x, cell)
-		e.codes.name(f.code, first, row)
+		e.codes.name(f.code, f.in.counts.of(row), first, row)
 	}
 }
 

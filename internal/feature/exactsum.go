@@ -50,6 +50,10 @@ func (s *exactSum) addTimes(x float64, n int64) {
 		s.add(x)
 		return
 	}
+	if n > mostTimes && math.Abs(x) < 1e290 { // the product with a power of two is exact
+		s.addTimes(x*mostTimes, n/mostTimes)
+		n %= mostTimes
+	}
 	low, high, i := split(x)
 	for ; n > 0; n -= mostTimes {
 		times := min(n, mostTimes)

@@ -53,6 +53,8 @@ type Spec struct {
 	Kinds map[string]Reading
 	// Commas says that commas stand between the cells of the files.
 	Commas bool
+	// Counted says that the weights are counts.
+	Counted bool `json:",omitempty"`
 	// Target says what the model takes its labels for.
 	Target LabelUse
 	// Inference asks for the reference levels of categories, and for numbers that lose no digits.
@@ -95,6 +97,7 @@ type Plan struct {
 	json             bool
 
 	inference bool
+	counted   bool
 	ignored   []string // columns, by data.features
 	whyRest   string   // why other columns are not used
 	holdout   float64
@@ -114,6 +117,7 @@ type missingLimit struct {
 func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
 	c := newCompiler(s, columns, &Plan{sparse: sparse, stream: s.Stream, anyScale: s.AnyScale, kinds: s.Kinds, commas: s.Commas, json: s.JSON, holdout: s.Holdout, fold: s.Fold, split: s.Split, target: s.Target, inference: s.Inference})
 	c.plan.recipe.Rules = max(1, s.Rules)
+	c.plan.counted = s.Counted
 	c.scale()
 	c.quality()
 	c.text(sparse)

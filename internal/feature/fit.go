@@ -132,6 +132,7 @@ func (f *Fit) Add(b *table.Batch, first BatchOrigin) {
 	in := &f.in
 	in.begin(b, &f.binding)
 	f.findHeldOut(in, first)
+	f.findCounts(in)
 	f.addWeightless(in, first)
 	f.profile(in)
 	f.countMissing(in)
@@ -200,7 +201,7 @@ func (f *Fit) addFeature(in *batchParser, i int) {
 		}
 		return
 	}
-	values, missing := in.countPrepared(f.binding.prepared[i])
+	values, missing := in.countSinglePrepared(f.binding.prepared[i])
 	fit.moments.missing += missing
 	for _, v := range values {
 		if spec.Kind != binned {
@@ -228,7 +229,7 @@ func (f *Fit) addNames(in *batchParser, i int) {
 	for row, bad := range in.bad {
 		if !bad {
 			key = f.binding.rawKey(key[:0], in, i, row, f.features[i].coarse)
-			d.add(key, 1)
+			d.add(key, in.counts.of(row))
 		}
 	}
 	if !f.features[i].coarse && f.binding.withBins(i) && len(d.counts) > maxFine {
@@ -246,9 +247,9 @@ func (f *Fit) addClock(in *batchParser, i int) {
 		switch {
 		case in.bad[row]:
 		case state != present:
-			without++
+			without += in.counts.of(row)
 		default:
-			counts[t.values[row].part(part)]++
+			counts[t.values[row].part(part)] += in.counts.of(row)
 		}
 	}
 	for v, n := range counts {

@@ -107,6 +107,9 @@ func (f *Fit) reading(name string) Reading {
 // namesOf returns what the cells of a column are like as names, for one whose type is inferred.
 func (f *Fit) namesOf(column, auto int) CategoryStats {
 	n := f.auto[auto].asNames()
+	if f.plan.counted { // these are sums over the single rows, which the profile does not count
+		n.Bytes, n.Words = 0, 0
+	}
 	n.Counts = f.profiles[column].Parts+f.profiles[column].Others == 0 && f.columns[column].counts()
 	n.Key = f.plan.recipe.Rules > 2 && IsIDName(f.plan.names[column], f.plan.recipe.Rules)
 	n.Code = f.plan.recipe.hasRules5() && IsCodeName(f.plan.names[column])

@@ -97,16 +97,16 @@ func (l *labelStats) insert(value float32, c labelCount) {
 	}
 }
 
-// name counts a label that is not a number.
-func (l *labelStats) name(cell []byte, first BatchOrigin, row int) {
+// name counts n labels that are not a number.
+func (l *labelStats) name(cell []byte, n int64, first BatchOrigin, row int) {
 	if at := first.Row + int64(row); l.name1.text == "" || at < l.name1.at.row {
 		l.name1 = labelExample{table.Quote(cell), first.of(row)}
 	}
 	if c := l.names[string(cell)]; c != nil {
-		c.add(1, first, row)
+		c.add(n, first, row)
 		return
 	}
-	l.insertName(string(cell), labelCount{1, first.of(row)})
+	l.insertName(string(cell), labelCount{n, first.of(row)})
 }
 
 func (l *labelStats) insertName(name string, c labelCount) {
@@ -249,9 +249,9 @@ func (f *Fit) countLabel(in *batchParser, first BatchOrigin, row int) {
 	switch {
 	case in.bad[row]:
 	case f.numeric[row]:
-		f.labels.number(f.values[row], 1, first, row)
+		f.labels.number(f.values[row], in.counts.of(row), first, row)
 		f.countExact(in, first, row)
 	default:
-		f.labels.name(in.cell(f.binding.label, row), first, row)
+		f.labels.name(in.cell(f.binding.label, row), in.counts.of(row), first, row)
 	}
 }

@@ -51,6 +51,7 @@ type batchParser struct {
 	held       []bool // by row, in a Fit: whether it is held out
 	normal     []byte // a cell in its normal form
 
+	counts frequencies   // by row, in a Fit whose weights are counts; else nil
 	coded  []columnCodes // by column
 	values *batchParser  // see valuesOf
 }

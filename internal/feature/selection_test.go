@@ -32,7 +32,7 @@ func shopSpec(t *testing.T, keys string) Spec {
 		t.Fatal(err)
 	}
 	d := &j.Data
-	return Spec{Rules: Rules, Label: d.Label, Weight: d.Weight, Features: d.Features, Text: d.Text, Hash: d.Hash}
+	return Spec{Rules: Rules, Label: d.Label, Weight: &job.Column{Column: d.Weight.Column}, Features: d.Features, Text: d.Text, Hash: d.Hash}
 }
 
 func TestListsAndPatterns(t *testing.T) {

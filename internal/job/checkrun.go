@@ -18,6 +18,7 @@ func (c *checker) train(j *Job) {
 	if !c.isBad("model.kind") {
 		c.modelKeys(j)
 		c.classWeight(&j.Model)
+		c.weightCounts(j)
 		c.threshold(j)
 		c.inference(j)
 		c.negativeRate(j)

@@ -29,7 +29,7 @@ type Data struct {
 	// the column that the data calls label, target or y.
 	Label *Label `yaml:"label" json:"label,omitempty" jsonschema_description:"Label (target) column; defaults to the column named label, target or y."`
 	// Weight is the column with the weight of the row, nil for 1.
-	Weight *Column `yaml:"weight" json:"weight,omitempty" jsonschema_description:"Column with the sample weights."`
+	Weight *Weight `yaml:"weight" json:"weight,omitempty" jsonschema_description:"Column with the sample weights."`
 	// Exposure is the column with the exposure of a row, nil for 1: only for the log link.
 	Exposure *Column `yaml:"exposure" json:"exposure,omitempty" jsonschema_description:"Column with the exposure, to which the prediction is proportional: for poisson, gamma, tweedie and model.loss poisson."`
 	// Offset is the column that is added to the margin of a linear model, nil for none.

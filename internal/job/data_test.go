@@ -53,7 +53,7 @@ func TestColumnsReachTheJob(t *testing.T) {
 		Test:   &Source{Path: "b", Format: "csv", Columns: []string{"a"}},
 		Hash:   &Hash{Bits: 22},
 		Label:  &Label{Column: "delay", Above: &zero},
-		Weight: &Column{Column: "w"},
+		Weight: &Weight{Column: "w"},
 		Features: []Feature{
 			{Numeric: "distance", Transform: []string{"log1p", "standardize"}, Scale: 1, Missing: "refuse"},
 			{Numeric: "age", Bins: 10, Scale: -0.5, Missing: "mean"},

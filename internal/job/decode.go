@@ -92,6 +92,8 @@ func (d *decoder) value(path string, n *yamlNode, v reflect.Value, r valueConstr
 	default:
 		if r.auto && n.shape == scalar && n.text == auto {
 			delete(d.at, path)
+		} else if n.shape == mapping && v.Type() == reflect.TypeFor[ClassWeight]() {
+			d.classWeights(path, n, v)
 		} else if fault := d.scalar(n, v, r); fault != "" {
 			d.reject(n.at, path, "%s", fault)
 		}

@@ -38,7 +38,7 @@ var foreignKeys = []foreignKey{
 	{"hidden_layer_sizes hidden_units hidden_size hidden_dim nn", "model.hidden", ""},
 	{"hidden_layer_sizes hidden_units hidden_size hidden_dim nn", "model.layers", ""},
 	{"initStd", "model.init_scale", "it bounds a uniform distribution: init_scale = √3·initStd"},
-	{"class_weight class_weights is_unbalance scale_pos_weight pos_weight", "model.class_weight", "its only value is balanced; for other weights use a column, data.weight"},
+	{"class_weight class_weights is_unbalance scale_pos_weight pos_weight", "model.class_weight", "it is balanced, or a weight for each class as in {0: 1, 1: 5}"},
 	{"oaa", "model.multi_class", "set it to ovr"},
 	{"warm_start init_model initial_regressor", "model.init", "it takes the directory of the earlier model"},
 	{"num_class num_classes n_classes", "", "the number of classes is inferred from the labels, so remove it"},

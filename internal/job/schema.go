@@ -46,6 +46,10 @@ func Schema() []byte {
 	}
 	threshold := property(property(s, "model"), "threshold")
 	threshold.AnyOf, threshold.Type = []*jsonschema.Schema{{Type: threshold.Type}, {Type: "number"}, {Const: "f1"}}, ""
+	classWeight := property(property(s, "model"), "class_weight")
+	weight := &jsonschema.Schema{Type: "number", Minimum: json.Number(classWeightBounds.min), Maximum: json.Number(classWeightBounds.max)}
+	classWeight.AnyOf = []*jsonschema.Schema{{Const: Balanced}, {Type: "object", AdditionalProperties: weight}}
+	classWeight.Type, classWeight.Enum = "", nil
 	checkpoint := property(property(s, "run"), "checkpoint")
 	checkpoint.AnyOf = []*jsonschema.Schema{{Type: checkpoint.Type}, {Const: off}}
 	checkpoint.Type = ""

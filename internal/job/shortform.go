@@ -12,6 +12,7 @@ var shortForms = map[reflect.Type]string{
 	reflect.TypeFor[Source]():    "path",
 	reflect.TypeFor[Label]():     "column",
 	reflect.TypeFor[Column]():    "column",
+	reflect.TypeFor[Weight]():    "column",
 	reflect.TypeFor[Text]():      "field",
 	reflect.TypeFor[Hash]():      "bits",
 	reflect.TypeFor[Model]():     "kind",
@@ -48,7 +49,7 @@ func wantsText(path, value string) bool {
 		}
 		t = kindOfKey(t, key)
 	}
-	if t == reflect.TypeFor[Start]() {
+	if t == reflect.TypeFor[Start]() || t == reflect.TypeFor[ClassWeight]() {
 		return false
 	}
 	return t != nil && t.Kind() == reflect.String || t == namesType && !strings.HasPrefix(strings.TrimSpace(value), "[")

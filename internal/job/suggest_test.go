@@ -40,7 +40,7 @@ func TestKeysOfOtherTools(t *testing.T) {
 		{"mlp", "objective", "did you mean model.loss?"},
 		{"linear", "objective", "did you mean model.kind?"},
 		{"mlp", "batch_size", "did you mean run.batch? (it counts the rows of one worker"},
-		{"logistic", "scale_pos_weight", "did you mean model.class_weight? (its only value is balanced"},
+		{"logistic", "scale_pos_weight", "did you mean model.class_weight? (it is balanced, or"},
 		{"logistic", "random_state", "did you mean run.seed?"},
 		{"logistic", "solver", "did you mean optimizer.kind?"},
 		{"logistic", "target", "did you mean data.label?"},

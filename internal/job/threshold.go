@@ -47,7 +47,7 @@ func (c *checker) negativeRate(j *Job) {
 	case !j.mayBeBinary() || m.RowLoss().Margins:
 		c.fault(path, "is only for models that predict the probability of one of two classes (logistic, and fm and networks with the logistic loss); remove it")
 	case m.ClassWeight != "":
-		c.fault(path, "cannot be used together with model.class_weight, whose probabilities are those of balanced classes; keep one of them")
+		c.fault(path, "cannot be used together with model.class_weight, whose probabilities are those of reweighted classes; keep one of them")
 	}
 }
 

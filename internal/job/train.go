@@ -81,9 +81,8 @@ type Model struct {
 	// MultiClass says how softmax learns its classes: multinomial by one loss over all of
 	// them, ovr each against the rest, by a logistic loss of its own; "" is multinomial.
 	MultiClass string `yaml:"multi_class" json:"multi_class,omitempty" jsonschema:"enum=multinomial,enum=ovr" jsonschema_description:"Multiclass strategy of softmax: multinomial (the default) or ovr (one-vs-rest logistic regression)."`
-	// ClassWeight is balanced for rows that weigh in inverse proportion to the number of
-	// rows of their class; "" leaves them as they are.
-	ClassWeight string `yaml:"class_weight" json:"class_weight,omitempty" jsonschema:"enum=balanced" jsonschema_description:"Corrects class imbalance, for classifiers: balanced weights rows in inverse proportion to their class frequency; none by default."`
+	// ClassWeight multiplies the sample weights of the training rows.
+	ClassWeight ClassWeight `yaml:"class_weight" json:"class_weight,omitempty" jsonschema:"enum=balanced" jsonschema_description:"Corrects class imbalance, for classifiers: balanced weights rows in inverse proportion to their class frequency, and a mapping such as {0: 1, 1: 5} gives each class its weight; none by default."`
 	// Threshold is the decision threshold of a binary classifier, nil for a probability of 0.5 or a margin
 	// of 0. It does not affect the parameters.
 	Threshold *Threshold `yaml:"threshold" json:"threshold,omitempty" jsonschema_description:"Decision threshold of a binary classifier: a number, f1, {precision: P} or {recall: R}."`

@@ -99,6 +99,10 @@ func (c *checker) value(path string, v reflect.Value, r valueConstraints) {
 	case reflect.Map:
 		c.names(path, v, r)
 	case reflect.String:
+		if w, ok := v.Interface().(ClassWeight); ok && w.ByClass() != nil {
+			c.names(path, reflect.ValueOf(w.ByClass()), classWeightBounds)
+			break
+		}
 		text = checkText(path, v.String(), r)
 	case reflect.Float64:
 		text = checkFloat(v.Float(), r)

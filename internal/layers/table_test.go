@@ -157,7 +157,7 @@ var dependencies = []dependency{
 	{"github.com/invopop/jsonschema", below("internal/job"), "the schema of the job file from its types"},
 	{"github.com/klauspost/compress", below("datashard", "internal/rpc", "internal/checkpoint", "internal/source"), "zstd, and a faster gzip"},
 	{"github.com/google/renameio", below("internal/artifact", "internal/checkpoint", "coordinator/coordserver", "cmd/parley"), "files that are replaced in one step"},
-	{"github.com/zeebo/xxh3", below("datashard", "internal/wire", "internal/feature"), "hashes rows and key lists at memory speed"},
+	{"github.com/zeebo/xxh3", below("datashard", "internal/wire", "internal/feature", "internal/datastats"), "hashes rows and key lists at memory speed"},
 	{"golang.org/x/text", below("internal/text", "internal/feature"), "Unicode normalization"},
 	{"github.com/twmb/murmur3", below("internal/text", "internal/feature", "datashard"), "the hash of features that scikit-learn and Vowpal Wabbit use"},
 	{"github.com/apache/arrow-go/v18", below("datashard/format/columnar", "datashard/shardcache"), "Arrow IPC files"},

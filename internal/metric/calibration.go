@@ -18,11 +18,11 @@ func (s *Summary) calibrate(margins []float64, positive []bool, weights []float3
 	part := make([]CalibrationBin, Bins)
 	for i, m := range margins {
 		p := linalg.Sigmoid(m)
-		b := &part[binOf(p)]
-		b.Rows++
-		b.Sum += p
+		b, n := &part[BinOf(p)], s.times(weights, i)
+		b.Rows += n
+		b.Sum += float64(float64(n) * p)
 		if positive[i] {
-			b.Positives++
+			b.Positives += n
 			p--
 		}
 		s.Excess += weigh(p, weights, i)
@@ -33,8 +33,8 @@ func (s *Summary) calibrate(margins []float64, positive []bool, weights []float3
 // edges are between the bins.
 var edges = [Bins - 1]float64{0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9}
 
-// binOf returns the bin of a probability, the first one for NaN.
-func binOf(p float64) int {
+// BinOf returns the bin of a probability, the first one for NaN.
+func BinOf(p float64) int {
 	bin := 0
 	for bin < len(edges) && p > edges[bin] {
 		bin++

@@ -40,7 +40,7 @@ func TestCalibrationAgainstScikitLearn(t *testing.T) {
 
 func TestBinsHoldTheirUpperEnds(t *testing.T) {
 	for p, want := range map[float64]int{0: 0, 0.1: 0, 0.1000001: 1, 0.5: 4, 0.9: 8, 0.95: 9, 1: 9} {
-		if got := binOf(p); got != want {
+		if got := BinOf(p); got != want {
 			t.Errorf("%v is in bin %d, want %d", p, got, want)
 		}
 	}

@@ -55,9 +55,10 @@ func (s *Summary) AddClasses(rows MulticlassRows) {
 	for i, loss := range rows.Losses {
 		s.Loss += weigh(loss, rows.Weights, i)
 		s.Deviance += weigh(2*logs[i], rows.Weights, i)
-		s.Confusion[pair(rows.Actual[i], rows.Predicted[i])]++
+		n := s.times(rows.Weights, i)
+		s.Confusion[pair(rows.Actual[i], rows.Predicted[i])] += n
+		s.Rows += n
 	}
-	s.Rows += int64(len(rows.Losses))
 	s.Weight += sumOf(rows.Weights, len(rows.Losses))
 }
 

@@ -4,7 +4,9 @@ import (
 	"math"
 	"math/big"
 	"math/bits"
+	"slices"
 
+	"parley/internal/batch"
 	"parley/internal/param"
 	"parley/internal/radix"
 )
@@ -43,6 +45,18 @@ func newHistogram(scores []float64, positive []bool, keep int) Histogram {
 		h.add(uint32(r>>1), int64(r&1), 1-int64(r&1))
 	}
 	return h
+}
+
+// recount makes each row of a new histogram count as often as its weight says.
+func (h *Histogram) recount(scores []float64, positive []bool, weights []float32, keep int) {
+	for i, w := range weights {
+		rows := h.Negatives
+		if positive[i] {
+			rows = h.Positives
+		}
+		at, _ := slices.BinarySearch(h.Images, orderedBits(scores[i], keep))
+		rows[at] += batch.Count(float64(w)) - 1
+	}
 }
 
 // add counts rows whose image is not below the last one.

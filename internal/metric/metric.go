@@ -7,6 +7,7 @@
 package metric
 
 import (
+	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/param"
 )
@@ -48,6 +49,8 @@ type Summary struct {
 	// Bounds clip the predicted counts and amounts that are added, and Bounded counts these rows. Neither is merged.
 	Bounds  linalg.MeanBounds `json:"-"`
 	Bounded int64             `json:"-"`
+	// ByCount says that the weights that are added are counts: a classifier's row counts as so many, also in Rows.
+	ByCount bool `json:"-"`
 
 	// Classification and Separation.
 	TruePositive  int64     `json:"true_positive,omitempty"` // at the threshold 0.5, margin above 0, until Decide
@@ -136,26 +139,38 @@ func (s *Summary) AddSeparated(margins, losses []float64, positive []bool, weigh
 func (s *Summary) separate(margins, losses []float64, positive []bool, weights []float32) {
 	for i, m := range margins {
 		s.Loss += weigh(losses[i], weights, i)
-		if s.count(m > 0, positive[i]); positive[i] {
+		n := s.times(weights, i)
+		s.Rows += n
+		if s.count(m > 0, positive[i], n); positive[i] {
 			s.Counted += weigh(1, weights, i)
 		}
 	}
-	s.Rows += int64(len(margins))
 	s.Weight += sumOf(weights, len(margins))
 	h := newHistogram(margins, positive, s.Bits)
+	if s.ByCount {
+		h.recount(margins, positive, weights, s.Bits)
+	}
 	s.Scores.merge(&h)
 }
 
-func (s *Summary) count(predicted, actual bool) {
+// times returns as how many rows row i counts.
+func (s *Summary) times(weights []float32, i int) int64 {
+	if !s.ByCount {
+		return 1
+	}
+	return batch.Count(batch.Weight(weights, i))
+}
+
+func (s *Summary) count(predicted, actual bool, n int64) {
 	switch {
 	case predicted && actual:
-		s.TruePositive++
+		s.TruePositive += n
 	case predicted:
-		s.FalsePositive++
+		s.FalsePositive += n
 	case actual:
-		s.FalseNegative++
+		s.FalseNegative += n
 	default:
-		s.TrueNegative++
+		s.TrueNegative += n
 	}
 }
 

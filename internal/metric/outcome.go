@@ -6,6 +6,8 @@ import "parley/internal/linalg"
 type Outcome struct {
 	Kind   Kind
 	Weight float64
+	// Repeats is the number of further rows that it stands for, if Weight is a count. It is -1 for the count 0.
+	Repeats int64
 	// Loss is the objective's loss, and LogLoss that of the probability of the row's class, of several classes.
 	Loss, LogLoss float64
 	// Margin is that of two classes, or the logarithm of a predicted count.
@@ -60,7 +62,7 @@ func (o *Outcome) MarkUnseen(classes int) {
 // Add adds one row, but not to Scores: Metrics then has no auc.
 func (s *Summary) Add(o *Outcome) {
 	s.become(o.Kind)
-	s.Rows, s.Shape = s.Rows+1, o.Shape
+	s.Rows, s.Shape = s.Rows+1+o.Repeats, o.Shape
 	w := o.Weight
 	if o.Kind == Completion {
 		s.Weight += float64(w * o.Size)
@@ -76,7 +78,7 @@ func (s *Summary) Add(o *Outcome) {
 			s.Confusion = Confusion{}
 		}
 		s.Deviance += float64(w * (2 * o.LogLoss))
-		s.Confusion[pair(int(o.Actual), int(o.Predicted))]++
+		s.Confusion[pair(int(o.Actual), int(o.Predicted))] += 1 + o.Repeats
 	case Counts:
 		s.addCount(o)
 	case Amounts:
@@ -95,7 +97,8 @@ func (s *Summary) Add(o *Outcome) {
 }
 
 func (s *Summary) addTwoClasses(o *Outcome) {
-	s.count(o.Predicted == 1, o.Actual == 1)
+	n := 1 + o.Repeats
+	s.count(o.Predicted == 1, o.Actual == 1, n)
 	if o.Unseen {
 		return
 	}
@@ -108,8 +111,8 @@ func (s *Summary) addTwoClasses(o *Outcome) {
 		s.Calibration = make([]CalibrationBin, Bins)
 	}
 	p := o.Probability()
-	b := &s.Calibration[binOf(p)]
-	b.Rows, b.Positives, b.Sum = b.Rows+1, b.Positives+int64(o.Actual), b.Sum+p
+	b := &s.Calibration[BinOf(p)]
+	b.Rows, b.Positives, b.Sum = b.Rows+n, b.Positives+n*int64(o.Actual), b.Sum+float64(float64(n)*p)
 	s.Excess += float64(o.Weight * (p - y))
 }
 

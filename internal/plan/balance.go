@@ -1,16 +1,20 @@
 package plan
 
 import (
+	"maps"
 	"slices"
+	"strconv"
+	"strings"
 
 	"parley/internal/job"
 	"parley/internal/kind"
 	"parley/internal/linalg"
+	"parley/internal/param"
 )
 
 // ClassWeights returns what the weights of rows are multiplied by in training, by class in
-// the order of the labels, nil for a job that does not balance them so. Of n rows, n_k of
-// class k of K,
+// the order of the labels, or nil. Given weights are scaled to the mean 1. Balanced ones are, of n rows,
+// n_k of class k of K,
 //
 //	n / (K · n_k)
 //
@@ -19,7 +23,10 @@ import (
 // nobody has counted the others alone.
 func (p *Plan) ClassWeights() []float32 {
 	m := &p.Job.Model
-	if m.ClassWeight == "" || m.OneAgainstRest() {
+	if given, _ := p.GivenClassWeights(); given != nil { // the coordinator has checked them
+		return p.withMeanOne(given)
+	}
+	if m.ClassWeight != job.Balanced || m.OneAgainstRest() {
 		return nil
 	}
 	var weights []float32
@@ -29,11 +36,61 @@ func (p *Plan) ClassWeights() []float32 {
 	return weights
 }
 
+// GivenClassWeights returns the weights of a mapping in model.class_weight in the order of the labels, or nil.
+// A class that it lacks has weight 1. The error is Invalid: it names a class that the data lacks.
+func (p *Plan) GivenClassWeights() ([]float64, error) {
+	given := p.Job.Model.ClassWeight.ByClass()
+	if given == nil {
+		return nil, nil
+	}
+	weights := slices.Repeat([]float64{1}, len(p.Train.Labels))
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		k := p.classNamed(name)
+		if k < 0 {
+			return nil, param.Errorf(param.Invalid, "model.class_weight: the training data has no class %q", name)
+		}
+		weights[k] = given[name]
+	}
+	return weights, nil
+}
+
+// classNamed returns the index of a class by its name, its number or a key of data.label.map, or -1.
+// The numbers of false and true are 0 and 1.
+func (p *Plan) classNamed(name string) int {
+	labels := p.Train.Labels
+	if k := slices.IndexFunc(labels, func(l Label) bool { return l.Text() == name }); k >= 0 {
+		return k
+	}
+	x, err := strconv.ParseFloat(name, 64)
+	known := err == nil
+	if l := p.Job.Data.Label; !known && l != nil {
+		x, known = l.Map[name]
+	}
+	if known && (x == 0 || x == 1) {
+		name = strconv.FormatBool(x == 1)
+	}
+	return slices.IndexFunc(labels, func(l Label) bool {
+		return known && l.Name == "" && l.Value == float32(x) || strings.EqualFold(l.Text(), name)
+	})
+}
+
+func (p *Plan) withMeanOne(given []float64) (weights []float32) {
+	shares := sharesOf(p.Train)
+	if s := p.Train.Statistics; s != nil && len(s.Classes) == len(shares) {
+		shares = s.Shares(p.Train.LabelRows())
+	}
+	mean := linalg.Dot(shares, given)
+	for _, w := range given {
+		weights = append(weights, float32(w/mean))
+	}
+	return weights
+}
+
 // ClassShares returns the shares of the classes among the rows, by which those of a model
 // are balanced that learns each against the rest, in a problem of two classes of its own;
 // nil where they are not.
 func ClassShares(m *job.Model, train *Manifest) []float64 {
-	if m.ClassWeight == "" || !m.OneAgainstRest() {
+	if m.ClassWeight != job.Balanced || !m.OneAgainstRest() {
 		return nil
 	}
 	return sharesOf(train)

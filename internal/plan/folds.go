@@ -96,8 +96,8 @@ func AppendFoldCounts(dst []byte, folds []uint8) []byte {
 }
 
 // rowsWithout returns the training rows of a shard that are not in a fold, which may be 0 for none.
-func (f *Folds) rowsWithout(id param.ShardID, fold int) (rows int64) {
-	entry := f.Counts[int(id)*FoldCountBytes:]
+func rowsWithout(counts []byte, id param.ShardID, fold int) (rows int64) {
+	entry := counts[int(id)*FoldCountBytes:]
 	for i := range param.Parts {
 		if i+1 != fold {
 			rows += int64(binary.LittleEndian.Uint16(entry[2*i:]))
@@ -112,7 +112,7 @@ func (p *Plan) Members(set Set, first int64, folds []uint8) func(i int) bool {
 	heldOut := func(i int) bool { return HeldOut(first+int64(i), p.Job.Data.Holdout, p.Job.Data.Fold) }
 	training := func(i int) bool { return !heldOut(i) }
 	validates := func(i int) bool { return p.inFold(first + int64(i)) }
-	if p.Train.Folds != nil {
+	if p.Train.HasFolds() {
 		heldOut = func(i int) bool { return folds[i] == FoldHeldOut }
 		training = func(i int) bool { return folds[i] < FoldHeldOut }
 		validates = func(i int) bool { return int(folds[i]) == p.trialFold() }
@@ -123,7 +123,7 @@ func (p *Plan) Members(set Set, first int64, folds []uint8) func(i int) bool {
 	case SetValidation:
 		return func(i int) bool { return training(i) && validates(i) && !p.Train.IsBad(first+int64(i)) }
 	}
-	if p.Train.Folds == nil {
+	if !p.Train.HasFolds() {
 		return func(i int) bool { return p.Trains(first + int64(i)) }
 	}
 	return func(i int) bool { return training(i) && !validates(i) && !p.Train.IsBad(first+int64(i)) }

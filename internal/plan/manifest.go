@@ -109,6 +109,11 @@ type Manifest struct {
 	Bad []int64 `json:",omitempty"`
 	// Folds is nil unless this is the training data of a job with data.split.
 	Folds *Folds `json:",omitempty"`
+	// Counted says that the weights are counts, and WhyCounted explains it if the data has decided that.
+	// The sample adds the Expansion of such rows.
+	Counted    bool       `json:",omitempty"`
+	WhyCounted string     `json:",omitempty"`
+	Expansion  *Expansion `json:",omitempty"`
 }
 
 // WarmStartInfo is what a warm start keeps of the initial model, besides its columns and classes.

@@ -13,7 +13,7 @@ import (
 // Plan is the work of a job. It does not say which node does what.
 type Plan struct {
 	Job       *job.Job
-	Train     *Manifest
+	Train     *Manifest        // expanded, if the weights are counts
 	Ranges    []Range          // of the key space, in order
 	Layers    Layers           // of mlp and wide_deep, else nil
 	Whole     bool             // each round is of all parameters
@@ -44,7 +44,7 @@ type Range struct {
 func (r Range) Columns() int { return r.Len() / r.Width }
 
 // New makes the plan of a job over a dataset.
-func New(j *job.Job, train *Manifest) *Plan { return newPlan(j, train, new(dataHash), nil) }
+func New(j *job.Job, train *Manifest) *Plan { return newPlan(j, train.Expanded(), new(dataHash), nil) }
 
 // For makes the plan of another job over the same dataset. Once one of the two plans has been hashed,
 // the other one's Hash takes no time. Rows are not counted again if both jobs hold out the same ones.
@@ -75,7 +75,7 @@ func newPlan(j *job.Job, train *Manifest, data *dataHash, kept []int64) *Plan {
 		p.TrainRows += rows
 	}
 	p.HeldOut = train.Rows - int64(len(train.Bad)) - p.TrainRows
-	if train.Folds != nil {
+	if train.Folds != nil && train.Expansion == nil {
 		p.HeldOut -= train.Folds.UnusedRows
 	}
 	p.PerEpoch = p.perEpoch()
@@ -122,8 +122,11 @@ func (p *Plan) Penalized() param.Key {
 }
 
 func (p *Plan) keptRows(s Shard) int64 {
+	if e := p.Train.Expansion; e != nil {
+		return rowsWithout(e.FoldCounts, s.ID, p.trialFold())
+	}
 	if f := p.Train.Folds; f != nil {
-		return f.rowsWithout(s.ID, p.trialFold())
+		return rowsWithout(f.Counts, s.ID, p.trialFold())
 	}
 	if p.Job.Data.Holdout <= 0 && p.Job.Run.Validation == nil && len(p.Train.BadIn(s.FirstRow, s.Rows)) == 0 {
 		return s.Rows

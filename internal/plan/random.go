@@ -87,7 +87,7 @@ func HeldOut(row int64, fraction float64, fold int) bool {
 // Part returns the part of the training data, from 1 to param.Parts, that row i of a shard
 // belongs to where parts are held out.
 func (p *Plan) Part(rows *batch.CSR, i int) int {
-	if p.Train.Folds != nil {
+	if p.Train.HasFolds() {
 		return int(rows.Folds[i])
 	}
 	return randomPart(p.Job.Run.Seed, rows.FirstRow+int64(i))

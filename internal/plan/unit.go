@@ -127,6 +127,7 @@ func (p *Plan) Measured(u Unit, m *Manifest) []Shard {
 type SampleStatistics struct {
 	Statistics *scaling.Statistics
 	Warnings   []param.Warning
+	Expansion  *Expansion      `json:",omitempty"`
 	Additive   *AdditiveSearch `json:",omitempty"`
 }
 

@@ -101,7 +101,7 @@ func (p *Plan) Order(epoch int, w param.Worker, n int, window ShuffleWindow, loa
 	for part, id := range window.Shards {
 		s := p.Train.Shards[id]
 		var folds []uint8
-		if p.Train.Folds != nil {
+		if p.Train.HasFolds() {
 			folds = loaded[part].Folds
 		}
 		trains := p.Members(SetTrain, s.FirstRow, folds)

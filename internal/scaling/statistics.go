@@ -11,7 +11,8 @@ import (
 // Statistics describe a sample of the training rows. Means are weighted, so rows of weight 0
 // count for nothing.
 type Statistics struct {
-	// Rows is the size of the sample. Effective is Kish's effective sample size as a share of it.
+	// Rows is the size of the sample. Effective is Kish's effective sample size as a share of it,
+	// which is above 1 if a training row stands for several.
 	Rows       int64
 	Effective  float64
 	MeanWeight float64
@@ -71,6 +72,8 @@ type Sample struct {
 	// Power and Quantile are the variance power and the quantile of the job's model, or 0.
 	Power, Quantile float64
 	Offset          *RowOffset // see RemoveOffset
+	// Expanded says that the rows are single rows of counted data. Their weight is how many of these a training row stands for.
+	Expanded bool
 
 	index        *batch.ColumnIndex
 	used, places []uint32
@@ -112,6 +115,9 @@ func Measure(sample *Sample) *Statistics {
 	s := &Statistics{Rows: int64(sample.Rows.Rows()), Weighted: sample.Rows.Weights != nil, Rest: 1, Categories: sample.Categories, Offset: sample.Offset}
 	if !s.measureRows(sample.Rows) {
 		return nil
+	}
+	if sample.Expanded {
+		s.Effective, s.Weighted = s.MeanWeight, false
 	}
 	s.measureLabels(sample.Rows, sample.Labels)
 	if sample.Power > 1 {

@@ -61,6 +61,11 @@ func nullOf(p *plan.Plan, set plan.Set, s *metric.Summary) (c nullComparison, ok
 func classShares(p *plan.Plan, set plan.Set, s *metric.Summary) []float64 {
 	shares, stats := make([]float64, len(p.Train.Labels)), p.Train.Statistics
 	switch {
+	case p.Job.Model.ClassWeight.ByClass() != nil && stats != nil:
+		shares = stats.Shares(p.Train.LabelRows())
+		for k, w := range p.ClassWeights() {
+			shares[k] *= float64(w)
+		}
 	case p.Job.Model.ClassWeight != "":
 		for k := range shares {
 			shares[k] = 1 / float64(len(shares))

@@ -104,7 +104,7 @@ func TestSeparation(t *testing.T) {
 func solve(m *Method, data *batch.CSR) *state {
 	s := m.NewState(ps.Spec{}).(*state)
 	for round := 0; round < 500 && s.head[task] <= scores; round++ {
-		w := &workers{Method: m, order: s.order, plan: &plan.Plan{Scaling: &scaling.Scaling{Weight: 1}}}
+		w := &workers{Method: m, order: s.order, plan: &plan.Plan{Train: new(plan.Manifest), Scaling: &scaling.Scaling{Weight: 1}}}
 		p := pass{workers: w, sums: m.sumsOf(make([]float64, m.sumsSize(s.order))), positive: 1}
 		for i := range data.Rows() {
 			p.add(data, i)

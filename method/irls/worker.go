@@ -90,6 +90,11 @@ func (p *pass) add(data *batch.CSR, i int) {
 	if w == 0 {
 		return
 	}
+	n, each := 1.0, w // the row stands for n rows of this weight
+	if p.plan.Train.Counted {
+		w = math.Round(w)
+		n, each = w, 1
+	}
 	y, base := float64(data.Labels[i]), linalg.WithExposure(p.start, data.Exposure, i)
 	if p.binary {
 		if y = 0; data.Labels[i] == p.positive {
@@ -100,7 +105,7 @@ func (p *pass) add(data *batch.CSR, i int) {
 	margin += base
 	l, slope, curvature := p.at(margin, y)
 	expected, t := p.information(margin), p.totals
-	t[loss], t[weight], t[rows] = t[loss]+float64(w*l), t[weight]+w, t[rows]+1
+	t[loss], t[weight], t[rows] = t[loss]+float64(w*l), t[weight]+w, t[rows]+n
 	if p.reported += float64(w * l); p.power == 1 && y > 0 {
 		p.reported -= float64(float64(w*y) * (linalg.Log(y) - 1))
 	}
@@ -115,8 +120,8 @@ func (p *pass) add(data *batch.CSR, i int) {
 	case information:
 		curvature = expected
 	case scores:
-		curvature = float64(w*slope) * slope
-		t[likelihood] += p.likelihood(margin, y, w, p.order.head[dispersion])
+		curvature = float64(each*slope) * slope
+		t[likelihood] += float64(n * p.likelihood(margin, y, each, p.order.head[dispersion]))
 	}
 	p.scatter(float64(w*slope), float64(w*curvature))
 }

@@ -21,7 +21,7 @@ func (w *jobRunner) searchAdditive(d *datashard.Dataset, j *job.Job, train plan.
 	p := plan.New(&open, &train)
 	if rows := gam.SampleRows(p); sample.Offset != nil || rows != datashard.SampleRows && min(rows, datashard.SampleRows) < int(p.TrainRows) {
 		var err error
-		if sample, err = d.SampleOf(w.ctx, &j.Data, rows); err != nil {
+		if sample, err = d.SampleOf(w.ctx, &j.Data, train.Expansion, rows); err != nil {
 			return nil, err
 		}
 	}

@@ -231,7 +231,10 @@ func (w *jobRunner) openData(j *job.Job, m *parleyv1.Prepare, config *trainer.Co
 	if train, err = w.applyManifest(w.train, m.GetTrain()); err != nil {
 		return nil, fmt.Errorf("data.train: %w", err)
 	}
-	if config.Train = w.train; w.test != nil {
+	if config.Train = w.train; train.Expansion != nil {
+		config.Train = w.train.Expanded()
+	}
+	if w.test != nil {
 		if config.Held, err = w.applyManifest(w.test, m.GetTest()); err != nil {
 			return nil, fmt.Errorf("data.test: %w", err)
 		}

@@ -8,6 +8,7 @@ import (
 	"parley/datashard"
 	"parley/datashard/feed"
 	"parley/internal/choice"
+	"parley/internal/datastats"
 	"parley/internal/job"
 	"parley/internal/kind"
 	"parley/internal/outlier"
@@ -49,7 +50,14 @@ const maxLogOffsetRange = 80
 
 // statistics samples a dataset that uses the manifest train.
 func (w *jobRunner) statistics(d *datashard.Dataset, j *job.Job, train *plan.Manifest) (found plan.SampleStatistics, err error) {
-	sample, err := d.Sample(w.ctx, &j.Data)
+	if train.Counted {
+		expanded := *train
+		if expanded.Expansion, err = d.Expand(w.ctx); err != nil {
+			return found, err
+		}
+		train, found.Expansion = &expanded, expanded.Expansion
+	}
+	sample, err := d.SampleOf(w.ctx, &j.Data, train.Expansion, datashard.SampleRows)
 	if err != nil {
 		return found, err
 	}
@@ -68,9 +76,12 @@ func (w *jobRunner) statistics(d *datashard.Dataset, j *job.Job, train *plan.Man
 		return found, err
 	}
 	found.Statistics, found.Warnings = selfcheck.OfSample(sample, labels, d)
+	if train.Sparse && !j.Model.RawPenalty && !j.IsStream() {
+		found.Warnings = append(found.Warnings, datastats.WarnOfCounts(sample.Rows)...)
+	}
 	if s := found.Statistics; s != nil {
 		s.WeakTrends = scaling.WeakTrends(sample, train.Fields, labels == kind.Classes)
-		s.Precision = choice.Precision(shaped, sample, s, train.Rows)
+		s.Precision = choice.Precision(shaped, sample, s, train.Expanded().Rows)
 		if j.Model.Inference {
 			s.Roles = d.Transform().Roles(train.Columns)
 		}

@@ -39,6 +39,9 @@ func (w *jobRunner) scanned(m *parleyv1.Scan) (*parleyv1.Scanned, error) {
 		return w.listings()
 	}
 	train, err := w.manifest(w.train, m.GetTrain(), w.tables[0])
+	if err == nil && j.MayHaveCounts() {
+		err = w.train.DetectCounts(w.ctx, train, j.Data.Weight)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("data.train: %w", err)
 	}

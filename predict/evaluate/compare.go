@@ -27,7 +27,7 @@ type Difference struct {
 
 // notCompared are the metrics without a difference. The labels are the same, and ece is biased by an amount that
 // depends on the model and the number of rows, so no interval around it would keep its promise.
-var notCompared = []string{"mean_label", "ece"}
+var notCompared = []string{"mean_label", "ece", "weighted_ece"}
 
 // sharesLoss reports whether the loss of one model is defined on the means that another predicts.
 func sharesLoss(own, other metric.Kind) bool {

@@ -36,6 +36,8 @@ type Result struct {
 	Requirements []require.Result   `json:"requirements,omitempty"`
 	Warnings     []param.Warning    `json:"warnings"`
 
+	// Unweighted says that the rows have weights, which the confusion matrix and the calibration table ignore.
+	Unweighted bool `json:"-"`
 	// Curve and Percentiles are for charts. Percentiles is Lift with more groups.
 	Curve       []CurvePoint `json:"-"`
 	Percentiles []LiftGroup  `json:"-"`
@@ -58,11 +60,11 @@ func (e *Evaluator) Result(ctx context.Context, a *Accumulator) (*Result, error)
 	if all == nil {
 		return nil, param.Errorf(param.Invalid, "no row can be evaluated: %s", strings.Join(m.data.Warnings(a.Notes[0]), "; "))
 	}
-	if int64(a.UnseenClasses) == all.Summary.Rows && !e.options.Unlabeled {
+	if int64(a.UnseenClasses) == all.rows() && !e.options.Unlabeled {
 		return nil, param.Errorf(param.Invalid, "no row has a label that is one of the model's classes (%.200s): write the labels as in the training data", strings.Join(m.Classes, ", "))
 	}
 	a.compact(allLevels)
-	r := &Result{Kind: m.Stored.Kind, ModelSHA256: m.Stored.SHA256(), Rows: all.Summary.Rows, BadRows: m.data.Rows - all.Summary.Rows,
+	r := &Result{Kind: m.Stored.Kind, ModelSHA256: m.Stored.SHA256(), Rows: all.rows(), BadRows: m.data.Rows - all.rows(),
 		Metrics: e.metricsOf(all), ErrorBounds: all.errorBounds(a.All.Dropped),
 		Segments: e.segments(a), Drift: e.drift.Reports(&a.Drift), Warnings: e.warningsOf(a)}
 	if !e.options.Unlabeled {
@@ -94,7 +96,7 @@ func (e *Evaluator) segments(a *Accumulator) []Segment {
 	for i, p := range a.Segments {
 		for _, key := range slices.SortedFunc(maps.Keys(p.Groups), compareSegments) {
 			t := p.Groups[key]
-			s := Segment{Column: e.options.By[i], Rows: t.Summary.Rows, Metrics: e.metricsOf(t), ErrorBounds: t.errorBounds(p.Dropped)}
+			s := Segment{Column: e.options.By[i], Rows: t.rows(), Metrics: e.metricsOf(t), ErrorBounds: t.errorBounds(p.Dropped)}
 			if value, present := strings.CutPrefix(key, "="); present {
 				s.Value = &value
 			}
@@ -131,7 +133,7 @@ func (e *Evaluator) warningsOf(a *Accumulator) []param.Warning {
 	s := &a.All.Groups[""].Summary
 	if a.UnseenClasses > 0 {
 		add("unseen_classes", "%d of %d rows have a label that is not one of the model's classes (%.200s), and count as errors: check how the labels are written",
-			a.UnseenClasses, s.Rows, strings.Join(m.Classes, ", "))
+			a.UnseenClasses, a.All.Groups[""].rows(), strings.Join(m.Classes, ", "))
 	}
 	if _, _, ok := a.All.Groups[""].Ranking.areas(false); isBinary(s.Kind) && !ok && !e.options.Unlabeled {
 		add("one_class", "the rows do not have both classes, so auc and pr_auc are undefined")

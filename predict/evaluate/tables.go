@@ -40,6 +40,7 @@ type LiftGroup struct {
 
 func (r *Result) addTables(m *subject, all *Tally) {
 	s := &all.Summary
+	r.Unweighted = all.Weighted && all.Repeats == 0
 	switch {
 	case isBinary(s.Kind):
 		r.Threshold, r.Curve = &m.threshold, all.Ranking.curve()

@@ -14,7 +14,14 @@ type Tally struct {
 	Prediction, Label, Correct float64
 	// Weighted says that some sample weight is not 1, and Expected that classes are predicted as a number.
 	Weighted, Expected bool
+	// Repeats is the sum of those of the outcomes.
+	Repeats int64
+	// Miscalibration is the weighted sum of the probabilities less the labels, by calibration bin.
+	Miscalibration [metric.Bins]float64
 }
+
+// rows returns the number of rows as the data has them.
+func (t *Tally) rows() int64 { return t.Summary.Rows - t.Repeats }
 
 // row is an outcome with what all tallies derive from it.
 type row struct {
@@ -23,14 +30,14 @@ type row struct {
 }
 
 func newRow(o *metric.Outcome) row {
-	l := Level{Rows: 1, Weight: o.Weight, Label: float64(o.Weight * o.Label), Prediction: float64(o.Weight * o.Prediction)}
+	l := Level{Rows: 1 + o.Repeats, Weight: o.Weight, Label: float64(o.Weight * o.Label), Prediction: float64(o.Weight * o.Prediction)}
 	switch {
 	case isBinary(o.Kind):
 		score := o.Margin
 		if o.Kind == metric.Classification {
 			score = o.Probability()
 		}
-		l.Key, l.Positives = keyOf(o.Margin), int64(o.Actual)
+		l.Key, l.Positives = keyOf(o.Margin), l.Rows*int64(o.Actual)
 		l.Label, l.Prediction = float64(o.Weight*float64(o.Actual)), float64(o.Weight*score)
 	case o.Kind == metric.Counts || o.Kind == metric.Amounts: // ranked by rate
 		l.Key, l.Weight = keyOf(o.Prediction/o.Exposure), float64(o.Weight*o.Exposure)
@@ -46,6 +53,10 @@ func isBinary(k metric.Kind) bool { return k == metric.Classification || k == me
 func (t *Tally) add(r *row) {
 	t.Summary.Add(r.Outcome)
 	t.Weighted, t.Expected = t.Weighted || r.Weight != 1, r.Expected
+	t.Repeats += r.Repeats
+	if r.Kind == metric.Classification && !r.Unseen && r.Weight > 0 {
+		t.Miscalibration[metric.BinOf(r.level.Prediction/r.Weight)] += r.level.Prediction - r.level.Label
+	}
 	if r.Actual == r.Predicted {
 		t.Correct += r.Weight
 	}
@@ -65,6 +76,8 @@ func (t *Tally) merge(o *Tally) error {
 		return err
 	}
 	t.Ranking = append(t.Ranking, o.Ranking...)
+	t.Repeats += o.Repeats
+	linalg.AddScaled(t.Miscalibration[:], o.Miscalibration[:], 1)
 	t.Prediction, t.Label, t.Correct = t.Prediction+o.Prediction, t.Label+o.Label, t.Correct+o.Correct
 	t.Weighted, t.Expected = t.Weighted || o.Weighted, t.Expected || o.Expected
 	return nil
@@ -89,6 +102,9 @@ func (t *Tally) metrics(labelOffset float64) map[string]float64 {
 	if t.Weighted && (binary || s.Kind == metric.Multiclass) {
 		put("weighted_accuracy", t.Correct/s.Weight)
 	}
+	if t.Weighted && s.Kind == metric.Classification {
+		put("weighted_ece", t.calibrationError()/s.Weight)
+	}
 	if !binary {
 		return m
 	}
@@ -103,6 +119,13 @@ func (t *Tally) metrics(labelOffset float64) map[string]float64 {
 		put("weighted_pr_auc", precision)
 	}
 	return m
+}
+
+func (t *Tally) calibrationError() (sum float64) {
+	for _, d := range t.Miscalibration {
+		sum += max(d, -d)
+	}
+	return sum
 }
 
 // errorBounds returns by how much auc and pr_auc can be off if keys have dropped bits, and else nil.

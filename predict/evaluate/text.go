@@ -86,7 +86,7 @@ func (d Difference) winner(metric string) string {
 
 // ConfusionTable has a row for each class, and a column for each predicted one.
 func (r *Result) ConfusionTable() Table {
-	t := Table{Title: "Confusion matrix"}
+	t := Table{Title: r.titleByRows("Confusion matrix")}
 	if r.Confusion == nil {
 		return t
 	}
@@ -140,9 +140,17 @@ func (r *Result) LiftTable() Table {
 	return t
 }
 
+// titleByRows returns the title of a table that counts rows whatever their weights.
+func (r *Result) titleByRows(title string) string {
+	if r.Unweighted {
+		return title + " (without sample weights)"
+	}
+	return title
+}
+
 // CalibrationTable lists the bins of the probability that have rows.
 func (r *Result) CalibrationTable() Table {
-	t := Table{Title: "Calibration", Header: []string{"probability", "rows", "mean probability", "share of positives"}}
+	t := Table{Title: r.titleByRows("Calibration"), Header: []string{"probability", "rows", "mean probability", "share of positives"}}
 	for _, b := range r.Calibration {
 		if b.Rows > 0 {
 			t.Rows = append(t.Rows, []string{fmt.Sprintf("%.1f to %.1f", b.From, b.To), count(b.Rows), Number(b.MeanProbability), Number(float64(b.Positives) / float64(b.Rows))})

@@ -9,6 +9,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/metric"
 	"parley/internal/param"
+	"parley/internal/plan"
 	"parley/predict/offline"
 )
 
@@ -136,6 +137,11 @@ func (r *unitReader) sameLabel(own, other *metric.Outcome) bool {
 }
 
 func (r *unitReader) addRow(b *offline.Batch, i int) {
+	if r.models[0].Job.Data.Weight.AreCounts() {
+		for m := range r.models {
+			r.outcomes[m][i].Repeats = batch.Count(r.outcomes[m][i].Weight) - 1
+		}
+	}
 	own, sum := newRow(&r.outcomes[0][i]), r.sum
 	sum.All.add(nil, &own, true)
 	if own.Unseen {
@@ -149,8 +155,28 @@ func (r *unitReader) addRow(b *offline.Batch, i int) {
 		other := newRow(&r.outcomes[1][i])
 		sum.Other.add(nil, &other, false)
 		rescore(other.Outcome, own.Outcome)
-		r.key = append(r.key[:0], foldOf(b.Features.FirstRow+int64(i)))
-		sum.Folds[0].add(r.key, &own, false)
-		sum.Folds[1].add(r.key, &other, false)
+		r.addToFolds(&sum.Folds[0], &own, b.Features.FirstRow+int64(i))
+		r.addToFolds(&sum.Folds[1], &other, b.Features.FirstRow+int64(i))
+	}
+}
+
+// addToFolds adds the row at a position to its fold of the jackknife. A count is divided as its single rows would be.
+func (r *unitReader) addToFolds(folds *Partition, whole *row, position int64) {
+	if whole.Repeats <= 0 {
+		r.key = append(r.key[:0], foldOf(position))
+		folds.add(r.key, whole, false)
+		return
+	}
+	if folds.Levels > 2*maxLevels {
+		folds.compact(maxLevels, new(sorter))
+	}
+	var shares [256]int64
+	plan.Deal(shares[:], 1+whole.Repeats, position)
+	part := *whole.Outcome
+	for fold, n := range shares {
+		if n > 0 {
+			part.Weight, part.Repeats = float64(n), n-1
+			folds.add([]byte{byte(fold)}, new(newRow(&part)), false)
+		}
 	}
 }

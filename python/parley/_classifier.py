@@ -55,7 +55,7 @@ class Classifier(ClassifierMixin, Supervised):  # type: ignore[misc]
             raise InputError("Only binary classification is supported. Use OneVsRestClassifier with kind hinge")
         kind = "softmax" if self.kind == "logistic" and len(classes) > 2 else self.kind
         labels = _labels(classes, names=not isinstance(keys["data.train"], Matrix))
-        self._fit(keys, labels[codes], kind, self._loss(many=len(classes) > 2))
+        self._fit(keys, labels[codes], kind, self._loss(many=len(classes) > 2), dict(zip(classes, labels, strict=True)))
         if (learned := self.model_.classes.tolist()) != labels.tolist():
             del self.run_
             raise ParleyError(f"the model has the classes {learned}, not {labels.tolist()}: some rows were skipped")

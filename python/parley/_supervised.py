@@ -82,7 +82,10 @@ class Supervised(Estimator):
             _attach(keys, "weight", weight)
         return keys, y
 
-    def _fit(self, keys: dict[str, Any], labels: Any, kind: str, loss: str | None) -> None:
+    def _fit(
+        self, keys: dict[str, Any], labels: Any, kind: str, loss: str | None, classes: dict[Any, Any] | None = None
+    ) -> None:
+        """Train. `classes` maps those of y to the labels that the model gets."""
         if labels is not None:
             _attach(keys, "label", labels)
         own = {
@@ -102,6 +105,10 @@ class Supervised(Estimator):
             "run.tolerance": self.tolerance,
         }
         keys = self._job(keys | own, optimizer=self.optimizer)
+        if classes and isinstance(weights := keys.get("model.class_weight"), dict):
+            if unknown := [name for name in weights if name not in classes]:
+                raise InputError(f"class_weight: y has no class {unknown[0]!r}")
+            keys["model.class_weight"] = {str(classes[name]): weight for name, weight in weights.items()}
         self._keep_columns_beside_text(keys)
         self._train(keys)
 

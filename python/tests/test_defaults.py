@@ -16,3 +16,7 @@ def test_defaults_match_the_references(pytestconfig, binary):
 
 def test_defaults_do_not_depend_on_units(pytestconfig, binary):
     run(pytestconfig, "invariance.py", "--parley", binary)
+
+
+def test_aggregated_and_penalized_problems(pytestconfig, binary):
+    run(pytestconfig, "situations.py", "--parley", binary)

@@ -20,6 +20,7 @@ def binary(name: str, margin: Any, y: Any, w: Any) -> dict[str, Any]:
         "recall": sk.recall_score(y, p > 0.3, zero_division=np.nan),
         "f1": sk.f1_score(y, p > 0.3, zero_division=np.nan),
         "ece": np.abs(np.bincount(np.searchsorted(np.arange(1, 10) / 10, p), y - p)).sum() / ROWS,
+        "weighted_ece": np.abs(np.bincount(np.searchsorted(np.arange(1, 10) / 10, p), w * (y - p))).sum() / w.sum(),
         "weighted_accuracy": sk.accuracy_score(y, p > 0.3, sample_weight=w),
         "mean_prediction": np.average(p, weights=w),
         "mean_label": np.average(y, weights=w),

@@ -1,0 +1,81 @@
+package datashard
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"parley/internal/datastats"
+	"parley/internal/job"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// Counts are detected in a sample of countsSampleRows. More than maxDetectedRows are not expanded unasked, since
+// one trainer reads them all for that.
+const countsSampleRows, maxDetectedRows = 1 << 18, 1 << 22
+
+// indexNames are those of columns that number the rows of a table.
+var indexNames = []string{"", "id", "index", "unnamed: 0"}
+
+// DetectCounts sets Counted and WhyCounted in the manifest of a scan.
+func (d *Dataset) DetectCounts(ctx context.Context, m *plan.Manifest, w *job.Weight) error {
+	if w.Counts != nil && !*w.Counts {
+		return nil
+	}
+	g, err := d.grouping(ctx, m, w.Column)
+	switch {
+	case err != nil:
+		return err
+	case w.AreCounts() && g.Invalid != "":
+		return param.Errorf(param.Invalid, "%s: the weight %s is no count (a whole number up to 1e12): correct it, or remove data.weight.counts", d.source.Path, g.Invalid)
+	case w.AreCounts():
+		m.Counted = true
+	case g.Aggregated() && m.Rows <= maxDetectedRows:
+		m.Counted = true
+		m.WhyCounted = "the weights are whole numbers, and equal features have different labels, as after GROUP BY, " +
+			"so a row stands for that many rows; set it to false for other weights"
+	case g.Whole():
+		m.WhyCounted = "only the ratios of the weights matter; set it to true if a row stands for that many equal rows"
+	}
+	return nil
+}
+
+// grouping compares a sample of the rows by the columns that the job reads.
+func (d *Dataset) grouping(ctx context.Context, m *plan.Manifest, weight string) (*datastats.Grouping, error) {
+	rows, err := d.locate(m)
+	if err != nil {
+		return nil, err
+	}
+	want, label := d.plan.Want(), d.plan.LabelColumn()
+	g, r := datastats.NewGrouping(), d.newRowParser()
+	r.manifest = m
+	add := func(run rowRun) error {
+		if err := r.cells(run, want); err != nil {
+			return err
+		}
+		r.table.Expand()
+		for row := range r.table.Rows {
+			var cells datastats.GroupedRow
+			for i, column := range want {
+				switch c, name := &r.table.Columns[i], d.names[column]; {
+				case r.table.Bad.Has(row) || c.IsMissing(row):
+				case name == weight:
+					cells.Weight = c.AppendText(nil, row)
+				case name == label:
+					cells.Label = c.AppendText(nil, row)
+				case !slices.Contains(indexNames, strings.ToLower(name)):
+					cells.Features = c.AppendText(cells.Features, row)
+				}
+				cells.Features = append(cells.Features, 0)
+			}
+			g.Add(cells)
+		}
+		return nil
+	}
+	shards := plan.SampleOrder(m)
+	for i := 0; i < len(shards) && g.Rows < countsSampleRows && g.Invalid == "" && err == nil; i++ {
+		err = rows.runs(ctx, shards[i].FirstRow, shards[i].Rows, &r.buffer, add)
+	}
+	return g, err
+}

@@ -1,0 +1,147 @@
+package datashard
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+
+	"parley/internal/batch"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+const (
+	// Counts are expanded to at least minCopies rows, and copiesPerRow for each row of the data, if they total that much.
+	minCopies, copiesPerRow = 1 << 18, 4
+	// Data of up to so many rows and nonzeros is one group. Of larger data each shard is one.
+	groupRows, groupNonzeros = 1 << 18, 1 << 23
+)
+
+// Expand reads all rows, whose weights are counts, and returns their expansion. It is nil if all counts are 0.
+// The dataset must use its final manifest.
+func (d *Dataset) Expand(ctx context.Context) (*plan.Expansion, error) {
+	m := d.Manifest()
+	var total, nonzeros int64
+	for rows, err := range d.loadEach(ctx, m.Shards) {
+		if err != nil {
+			return nil, err
+		}
+		nonzeros += int64(len(rows.Values))
+		for _, w := range rows.Weights {
+			total += batch.Count(float64(w))
+		}
+	}
+	if total == 0 {
+		return nil, nil
+	}
+	e := &plan.Expansion{Holdout: d.source.Spec.Holdout, Fold: d.source.Spec.Fold, GroupShards: 1}
+	e.MaxWeight = max(1, total/max(minCopies, copiesPerRow*m.Rows))
+	if e.ShardRows = plan.ShardRows(total / e.MaxWeight); m.Rows <= groupRows && nonzeros <= groupNonzeros {
+		e.GroupShards = len(m.Shards)
+	}
+	for n := range len(m.Shards) / e.GroupShards {
+		g, err := d.expandGroup(ctx, e, n)
+		if err != nil {
+			return nil, err
+		}
+		g.countInto(e)
+	}
+	return e, nil
+}
+
+// expandedGroup is a group of an expansion.
+type expandedGroup struct {
+	number int
+	rows   batch.CSR
+	copies []plan.Copy
+}
+
+func (d *Dataset) expandGroup(ctx context.Context, e *plan.Expansion, number int) (*expandedGroup, error) {
+	g := &expandedGroup{number: number}
+	for i := range e.GroupShards {
+		rows, err := d.Load(ctx, param.ShardID(number*e.GroupShards+i), nil)
+		if err != nil {
+			return nil, err
+		}
+		g.rows.Add(rows, func(int) bool { return true })
+	}
+	g.copies = e.Copies(d.Manifest(), &g.rows)
+	return g, nil
+}
+
+func (g *expandedGroup) countInto(e *plan.Expansion) {
+	e.Groups = append(e.Groups, int64(len(g.copies)))
+	for shard := range slices.Chunk(g.copies, int(e.ShardRows)) {
+		folds := make([]uint8, len(shard))
+		for i, c := range shard {
+			if folds[i] = c.Fold; c.Fold != plan.FoldHeldOut {
+				e.TrainCopies, e.TrainRows = e.TrainCopies+1, e.TrainRows+c.Weight
+				e.TrainNonzeros += float64(c.Weight * int64(g.rows.Offsets[c.Row+1]-g.rows.Offsets[c.Row]))
+			}
+		}
+		e.FoldCounts = plan.AppendFoldCounts(e.FoldCounts, folds)
+	}
+}
+
+// appendCopies appends copies of some rows to dst, with their weights times a factor.
+func appendCopies(dst, rows *batch.CSR, copies []plan.Copy, factor float64) {
+	for _, c := range copies {
+		last := dst.Rows()
+		sampleRow(dst, rows, int(c.Row))
+		dst.Weights[last], dst.Folds = float32(float64(c.Weight)*factor), append(dst.Folds[:last], c.Fold)
+	}
+}
+
+// sampleExpanded appends about so many single training rows to dst, in random order. Each has the mean weight of a copy.
+func (d *Dataset) sampleExpanded(ctx context.Context, dst *batch.CSR, e *plan.Expansion, size int) error {
+	m, drawn := d.Manifest(), &batch.CSR{Offsets: []uint32{0}}
+	share := min(1, float64(size)/float64(e.TrainRows), sampleNonzeros/e.TrainNonzeros)
+	for rows, err := range d.loadEach(ctx, m.Shards) {
+		if err != nil {
+			return err
+		}
+		appendCopies(drawn, rows, e.Sample(m, rows, share), 1)
+	}
+	order := make([]plan.Copy, drawn.Rows())
+	for i, fold := range drawn.Folds {
+		order[i] = plan.Copy{Row: int32(i), Fold: fold, Weight: 1}
+	}
+	plan.Shuffle(order, 0)
+	appendCopies(dst, drawn, order, e.MeanWeight())
+	return nil
+}
+
+// ExpandedRows loads the shards of an expansion. It is safe for concurrent use.
+type ExpandedRows struct {
+	data     *Dataset
+	manifest *plan.Manifest // expanded
+	starts   []int64        // the first row of each group
+	cache    *shardCache
+	recent   atomic.Pointer[expandedGroup]
+}
+
+// Expanded returns the rows of the manifest's Expansion.
+func (d *Dataset) Expanded() *ExpandedRows {
+	x := &ExpandedRows{data: d, manifest: d.Manifest().Expanded(), starts: []int64{0}, cache: newShardCache(d.options.CacheBytes)}
+	for i, copies := range x.manifest.Expansion.Groups {
+		x.starts = append(x.starts, x.starts[i]+copies)
+	}
+	return x
+}
+
+// Load is like Dataset.Load, for a shard of the expanded manifest.
+func (x *ExpandedRows) Load(ctx context.Context, id param.ShardID, _ *batch.RowBuffer) (*batch.CSR, error) {
+	return x.cache.get(ctx, int(id), func() (_ *batch.CSR, err error) {
+		s, g := x.manifest.Shards[id], x.recent.Load()
+		next, _ := slices.BinarySearch(x.starts, s.FirstRow+1)
+		if g == nil || g.number != next-1 {
+			if g, err = x.data.expandGroup(ctx, x.manifest.Expansion, next-1); err != nil {
+				return nil, err
+			}
+			x.recent.Store(g)
+		}
+		rows := &batch.CSR{FirstRow: s.FirstRow, Offsets: []uint32{0}}
+		appendCopies(rows, &g.rows, g.copies[s.FirstRow-x.starts[g.number]:][:s.Rows], 1)
+		return rows, nil
+	})
+}

@@ -1,0 +1,56 @@
+package feature
+
+import "parley/internal/batch"
+
+// findCounts sets how many rows each row of a batch stands for, if the weights are counts. Labels, dictionaries,
+// means and bins are then those of the single rows.
+func (f *Fit) findCounts(in *batchParser) {
+	if !f.plan.counted || in.binding.weight < 0 {
+		return
+	}
+	clear(in.held) // a row is held out only in part
+	in.counts = resized(in.counts, in.b.Rows)
+	for row, w := range in.number(in.binding.weight).values[:in.b.Rows] {
+		in.counts[row] = max(1, batch.Count(w))
+	}
+}
+
+// countSingle is count for the single rows that the rows stand for.
+func (in *batchParser) countSingle(column int) *valueCounts {
+	if in.counts == nil {
+		return in.count(column)
+	}
+	in.counter.good.setWeighted(in.number(column), in.goodCounts())
+	return &in.counter.good
+}
+
+// goodCounts returns the counts, with 0 for bad rows.
+func (in *batchParser) goodCounts() frequencies {
+	for row, bad := range in.bad {
+		in.counts[row] *= int64(1 - bit(bad))
+	}
+	return in.counts
+}
+
+// countSinglePrepared is countPrepared for the single rows.
+func (in *batchParser) countSinglePrepared(prepared []float64) (values []valueCount, missing int64) {
+	if in.counts == nil {
+		return in.countPrepared(prepared)
+	}
+	for row, n := range in.goodCounts() {
+		if x := prepared[row]; x != x {
+			missing += n
+		} else if n > 0 {
+			values = append(values, valueCount{x, n})
+		}
+	}
+	return values, missing
+}
+
+// LabelColumn returns the name of the column with the label, or "".
+func (p *Plan) LabelColumn() string {
+	if p.recipe.Label == nil {
+		return ""
+	}
+	return p.recipe.Label.Column
+}

@@ -1,0 +1,71 @@
+package job
+
+import (
+	"encoding/json"
+	"reflect"
+)
+
+// Weight names the column with the sample weights.
+type Weight struct {
+	Column string `yaml:"column" json:"column" jsonschema:"required,minLength=1" jsonschema_description:"Column name."`
+	// Counts is nil if the data decides.
+	Counts *bool `yaml:"counts" json:"counts,omitempty" jsonschema_description:"Whether a row stands for so many equal rows, as after GROUP BY (frequency weights); detected by default."`
+}
+
+// AreCounts reports whether the weights are known to be counts. w may be nil.
+func (w *Weight) AreCounts() bool { return w != nil && w.Counts != nil && *w.Counts }
+
+// MayHaveCounts reports whether the job has weights, and could treat them as counts.
+func (j *Job) MayHaveCounts() bool {
+	return j.Data.Weight != nil && j.Run.Rules >= 3 && j.Task == nil && !j.IsStream() && len(j.Model.About().Losses) > 0
+}
+
+func (c *checker) weightCounts(j *Job) {
+	if j.Data.Weight.AreCounts() && !j.MayHaveCounts() {
+		c.fault("data.weight.counts", "is not for streams and topic models, whose weights only multiply the loss; remove it")
+	}
+}
+
+// ClassWeight is "" for none, Balanced, or a JSON object with the weights of some classes.
+type ClassWeight string
+
+// Balanced weights rows in inverse proportion to the frequency of their class.
+const Balanced ClassWeight = "balanced"
+
+// ByClass returns the weights of a mapping, and nil for other values.
+func (w ClassWeight) ByClass() (weights map[string]float64) {
+	if json.Unmarshal([]byte(w), &weights) != nil {
+		return nil
+	}
+	return weights
+}
+
+// MarshalJSON writes a mapping as an object.
+func (w ClassWeight) MarshalJSON() ([]byte, error) {
+	if weights := w.ByClass(); weights != nil {
+		return json.Marshal(weights)
+	}
+	return json.Marshal(string(w))
+}
+
+// UnmarshalJSON reads what MarshalJSON writes.
+func (w *ClassWeight) UnmarshalJSON(text []byte) error {
+	if text[0] == '{' {
+		*w = ClassWeight(text)
+		return nil
+	}
+	return json.Unmarshal(text, (*string)(w))
+}
+
+// classWeightBounds keep the products with sample weights within the range of float32.
+var classWeightBounds = valueConstraints{min: "1e-9", max: "1e9"}
+
+// classWeights decodes a mapping into the ClassWeight v.
+func (d *decoder) classWeights(path string, n *yamlNode, v reflect.Value) {
+	var weights map[string]float64
+	if d.names(path, n, reflect.ValueOf(&weights).Elem(), classWeightBounds); weights == nil {
+		d.reject(n.at, path, "must have the weight of some class, as in {0: 1, 1: 5}")
+	}
+	text, _ := json.Marshal(weights) // finite numbers
+	v.SetString(string(text))
+}
