@@ -4,7 +4,9 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync/atomic"
 
+	"parley/internal/batch"
 	"parley/internal/datastats"
 	"parley/internal/job"
 	"parley/internal/param"
@@ -78,4 +80,29 @@ func (d *Dataset) grouping(ctx context.Context, m *plan.Manifest, weight string)
 		err = rows.runs(ctx, shards[i].FirstRow, shards[i].Rows, &r.buffer, add)
 	}
 	return g, err
+}
+
+// singleRowShare returns the share of its single rows that keeps a ReadSample within its size.
+func (d *Dataset) singleRowShare(ctx context.Context, size int64) (float64, error) {
+	if !d.Manifest().Counted {
+		return 1, nil
+	}
+	var total atomic.Int64
+	err := d.ReadSample(ctx, size, false, func(_ int, b *Batch, good []int) {
+		for _, row := range good {
+			total.Add(batch.Count(batch.Weight(b.Features.Weights, row)))
+		}
+	})
+	return min(1, float64(size)/float64(total.Load())), err
+}
+
+// singleRows repeats each of some rows for a share of its count, by systematic sampling.
+func singleRows(b *Batch, rows []int, share float64) (repeated []int) {
+	due := 0.5
+	for _, row := range rows {
+		for due += float64(share * float64(batch.Count(batch.Weight(b.Features.Weights, row)))); due >= 1; due-- {
+			repeated = append(repeated, row)
+		}
+	}
+	return repeated
 }

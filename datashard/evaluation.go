@@ -134,9 +134,16 @@ func (d *Dataset) Baseline(ctx context.Context) ([]byte, error) {
 		return nil, err
 	}
 	rows := min(max(baselineValues/width, baselineLeastRows), baselineMostRows)
+	share, err := d.singleRowShare(ctx, rows)
+	if err != nil {
+		return nil, err
+	}
 	var adding sync.Mutex // the order of the rows does not matter
 	builder := drift.NewBuilder(counted)
 	err = d.ReadSample(ctx, rows, false, func(_ int, b *Batch, good []int) {
+		if m.Counted {
+			good = singleRows(b, good, share)
+		}
 		adding.Lock()
 		defer adding.Unlock()
 		if builder.Add(b.Inputs, good); m.Sparse {
@@ -146,7 +153,7 @@ func (d *Dataset) Baseline(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return builder.Baseline(rows >= m.Rows, func(column uint32) string {
+	return builder.Baseline(rows >= m.Rows && share == 1, func(column uint32) string {
 		switch {
 		case int(column) < len(m.Names):
 			return m.Names[column]

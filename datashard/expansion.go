@@ -3,6 +3,7 @@ package datashard
 import (
 	"context"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"parley/internal/batch"
@@ -14,7 +15,7 @@ const (
 	// Counts are expanded to at least minCopies rows, and copiesPerRow for each row of the data, if they total that much.
 	minCopies, copiesPerRow = 1 << 18, 4
 	// Data of up to so many rows and nonzeros is one group. Of larger data each shard is one.
-	groupRows, groupNonzeros = 1 << 18, 1 << 23
+	groupRows, groupNonzeros = 1 << 20, 1 << 23
 )
 
 // Expand reads all rows, whose weights are counts, and returns their expansion. It is nil if all counts are 0.
@@ -118,6 +119,7 @@ type ExpandedRows struct {
 	starts   []int64        // the first row of each group
 	cache    *shardCache
 	recent   atomic.Pointer[expandedGroup]
+	first    sync.Once
 }
 
 // Expanded returns the rows of the manifest's Expansion.
@@ -131,6 +133,10 @@ func (d *Dataset) Expanded() *ExpandedRows {
 
 // Load is like Dataset.Load, for a shard of the expanded manifest.
 func (x *ExpandedRows) Load(ctx context.Context, id param.ShardID, _ *batch.RowBuffer) (*batch.CSR, error) {
+	x.first.Do(func() { // or all workers would expand a large group at once; an error recurs below
+		g, _ := x.data.expandGroup(ctx, x.manifest.Expansion, 0)
+		x.recent.Store(g)
+	})
 	return x.cache.get(ctx, int(id), func() (_ *batch.CSR, err error) {
 		s, g := x.manifest.Shards[id], x.recent.Load()
 		next, _ := slices.BinarySearch(x.starts, s.FirstRow+1)

@@ -354,7 +354,7 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	if err := f.account(&final, t); err != nil {
 		return nil, err
 	}
-	if m.Unsampled && !m.Counted { // the sample completes it; drift ignores counts
+	if m.Unsampled { // the sample completes it
 		final.Baseline = drift.OfFit(f.total(), t).Encode()
 	}
 	return &final, setTransform(&final, t)

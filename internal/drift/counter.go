@@ -10,6 +10,9 @@ import (
 
 // Counter counts new rows into the bins of a Baseline.
 type Counter struct {
+	// ByCount says that the weights of a table's rows are counts.
+	ByCount bool
+
 	baseline *Baseline
 	byName   map[string]int
 	features []int32          // the position in the baseline of each column of sparse rows, or -1
@@ -73,7 +76,7 @@ func (c *Counter) Add(dst *Counts, rows *batch.CSR, inputs []feature.InputValues
 	}
 	for i := range inputs {
 		if at, ok := c.byName[inputs[i].Name]; ok && c.baseline.Columns[at].Type == inputs[i].Type {
-			c.addColumn(&dst.Columns[at], at, &inputs[i], skip)
+			c.addColumn(&dst.Columns[at], at, &inputs[i], skip, rows)
 		}
 	}
 }
@@ -92,25 +95,29 @@ func (c *Counter) addSparse(dst *Counts, rows *batch.CSR, row int) {
 	}
 }
 
-func (c *Counter) addColumn(dst *ColumnCounts, at int, in *feature.InputValues, skip []bool) {
+func (c *Counter) addColumn(dst *ColumnCounts, at int, in *feature.InputValues, skip []bool, rows *batch.CSR) {
 	column, categorical := &c.baseline.Columns[at], in.Type == "category"
 	dst.Unlisted = categorical && !in.Dictionary && !column.Complete
 	for row, state := range in.States {
+		n := int64(1)
+		if c.ByCount {
+			n = batch.Count(batch.Weight(rows.Weights, row))
+		}
 		switch {
 		case skip[row]:
 		case state == feature.MissingValue:
-			dst.Missing++
+			dst.Missing += n
 		case !categorical:
-			dst.Bins[column.binOf(in.Numbers[row])]++
+			dst.Bins[column.binOf(in.Numbers[row])] += n
 		default:
 			bin, listed := c.bins[at][string(in.Category(row))]
 			if !listed {
 				bin = len(column.Values)
 				if state == feature.UnknownValue {
-					dst.Unseen++
+					dst.Unseen += n
 				}
 			}
-			dst.Bins[bin]++
+			dst.Bins[bin] += n
 		}
 	}
 }

@@ -181,6 +181,7 @@ func (e *Evaluator) readBaseline(m *artifact.Model) error {
 		e.warn(NoBaseline, "drift is not measured: the model has no statistics of its training data, because an older version of Parley trained it or its sparse features are hashed")
 	}
 	e.drift = drift.NewCounter(baseline, m.Columns)
+	e.drift.ByCount = e.models[0].Job.Data.Weight.AreCounts()
 	return nil
 }
 
