@@ -91,6 +91,8 @@ def check_warnings(job):
     )
     if job.notes.get("gain", 1) < 0.5 or job.notes.get("off", 0) > 0.015:
         fair |= {"mean_prediction", "saved_model_worse"}
+    if job.has("weights"):  # inference takes them for precisions, which these are not
+        fair.add("overdispersion")
     for w in job.report["warnings"]:
         require(w["code"] in fair or job.notes.get("gain", 1) < 0.5, "false warning " + w["code"], w["message"])
 
