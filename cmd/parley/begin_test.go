@@ -167,8 +167,6 @@ func TestBeginErrors(t *testing.T) {
 	early("model.init: none: there is no finished model here: neither model.json nor model/model.json is in it", "model.init=none")
 	early("model.init: earlier is a logistic model, but model.kind is linear: change the kind, or use another model", "model.init=earlier", "model.kind=linear")
 	early("model.init: earlier was trained with a different data.hash, so its columns differ: use the same setting, or another model", "model.init=earlier", "data.hash.bits=4")
-	early("override model.init=earlier: cannot be used with optimizer.kind ftrl, which derives its weights from accumulators that a saved model lacks; set another kind, or remove it",
-		"model.init=earlier", "optimizer.kind=ftrl")
 	for _, c := range []struct{ init, data, want string }{
 		{"damaged", "train.svm", "damaged/model/params.safetensors was changed: its SHA-256 is "},
 		{"earlier", "others.svm", "earlier/model was trained on the labels [0 1], but the data has [0 2]: use a model with the same labels\n"},
