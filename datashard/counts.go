@@ -14,8 +14,8 @@ import (
 )
 
 // Counts are detected in a sample of countsSampleRows. More than maxDetectedRows are not expanded unasked, since
-// one trainer reads them all for that.
-const countsSampleRows, maxDetectedRows = 1 << 18, 1 << 22
+// their copies would not be shuffled as a whole.
+const countsSampleRows, maxDetectedRows = 1 << 18, groupRows
 
 // indexNames are those of columns that number the rows of a table.
 var indexNames = []string{"", "id", "index", "unnamed: 0"}

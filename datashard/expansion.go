@@ -15,7 +15,7 @@ const (
 	// Counts are expanded to at least minCopies rows, and copiesPerRow for each row of the data, if they total that much.
 	minCopies, copiesPerRow = 1 << 18, 4
 	// Data of up to so many rows and nonzeros is one group. Of larger data each shard is one.
-	groupRows, groupNonzeros = 1 << 20, 1 << 23
+	groupRows, groupNonzeros = 1 << 20, 1 << 24
 )
 
 // Expand reads all rows, whose weights are counts, and returns their expansion. It is nil if all counts are 0.

@@ -132,7 +132,7 @@ def dated(runner: Runner, series: str, seed: int) -> tuple[bool, str]:
 def penalized(runner: Runner, learner: str, seed: int) -> tuple[bool, str]:
     """Compare an explicit l2 with scikit-learn, or a tiny one with none, on columns and labels with units."""
     (model, family), random = LEARNERS[learner], np.random.default_rng([seed, 5])
-    rows, l2 = 3000, 10.0 ** random.integers(-6, 0)
+    rows, l2 = 3000, 10.0 ** int(random.integers(-6, 0))
     causes = random.normal(size=(3 * rows, 4))
     y = labels(random, family, causes @ [0.7, -0.5, 0.4, 0])
     if family in ("linear", "quantile"):

@@ -183,6 +183,7 @@ func (x *linearProblem) converge(j *job.Job) {
 func (x *linearProblem) prefersAdaGrad(j *job.Job, train *plan.Manifest, solver *param.NewtonSettings) string {
 	switch {
 	case solver.Thorough:
+	case train.Expansion != nil && len(train.Expansion.Groups) > 1: // the copies are nearly as sorted as the table
 	case x.loss.Labels == kind.TwoClasses && x.rows >= onePassRows && x.informative() >= onePassMinority:
 		j.Run.Epochs = 1
 		return fmt.Sprintf("one pass over %.0f rows comes close to the optimum; set run.tolerance for the exact optimum", x.rows)

@@ -37,7 +37,7 @@ type Result struct {
 	Warnings     []param.Warning    `json:"warnings"`
 
 	// Unweighted says that the rows have weights, which the confusion matrix and the calibration table ignore.
-	Unweighted bool `json:"-"`
+	Unweighted bool `json:"unweighted_tables,omitempty"`
 	// Curve and Percentiles are for charts. Percentiles is Lift with more groups.
 	Curve       []CurvePoint `json:"-"`
 	Percentiles []LiftGroup  `json:"-"`
