@@ -52,7 +52,7 @@ var (
 	wordBreaks = regexp.MustCompile(`[-_ ./]+|([a-z])([A-Z])`)
 	// codeName matches the last words of the name of a code, and measureName words that make it one of a quantity.
 	codeName = regexp.MustCompile(`\b(code|(zip|post|postal|pin|area|bar)code|zip|zcta|postal|plz|postleitzahl|cep|fips|geoid|tract|` +
-		`naics|nace|mcc|icd|drg|sku|upc|ean|gtin|isbn|region|district|county|department|dept|` +
+		`naics|nace|mcc|icd|drg|sku|upc|ean|gtin|isbn|region|` +
 		`(user|item|customer|product|store|shop|branch|account|route|flight) (no|nr|nbr|number)) ?\d*$`)
 	measureName = regexp.MustCompile(`\b(of|per|by|in|to|is|has|same|n|num|count|total|sum|mean|avg|median|lines|pop|population)\b`)
 )
