@@ -21,7 +21,7 @@ var linearKinds = map[string]string{"squared": "linear", "mse": "linear", "logis
 // of a validation fold if there is one.
 func baseline(network *plan.Plan, v *job.TrialFold) (*job.Job, []Decision) {
 	j, m := *network.Job, &network.Job.Model
-	j.Model = job.Model{Kind: linearKinds[m.Loss], ClassWeight: m.ClassWeight}
+	j.Model = job.Model{Kind: linearKinds[m.Loss], ClassWeight: m.ClassWeight, Threshold: m.Threshold}
 	j.Search, j.Open, j.Run.Validation = nil, &job.AutoSettings{Rules: job.OpenRules, L2: true}, v
 	return Of(network.For(&j))
 }

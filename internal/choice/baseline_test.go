@@ -65,3 +65,12 @@ func TestAsNetworkHasTwoUnitsForEachClass(t *testing.T) {
 		t.Errorf("the layers are %v: %v", j.Model.Layers, j.Validate())
 	}
 }
+
+func TestBaselineKeepsThreshold(t *testing.T) {
+	m := labelled(0, 1000, 1000)
+	m.Statistics = &scaling.Statistics{Rows: m.Rows, Effective: 1, MeanWeight: 1, Classes: []float64{1, 1}, Used: 7, Nonzeros: 7, Squares: 49, Rest: 1}
+	j := lastJob(t, plan.New(shaped(t, m, "model.threshold=f1"), m), 1100, 1000)
+	if j.Model.Kind != "logistic" || j.Model.Threshold == nil {
+		t.Errorf("the model is %s with the threshold %v", j.Model.Kind, j.Model.Threshold)
+	}
+}

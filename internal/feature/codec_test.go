@@ -81,7 +81,7 @@ func TestDamagedTransformIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	tests := []struct{ name, old, new, want string }{
-		{"version", `"version":1`, `"version":5`, "version 5 is unsupported"},
+		{"version", `"version":1`, `"version":99`, "version 99 is unsupported"},
 		{"unknown key", `"version":1`, `"version":1,"more":2`, "unknown field"},
 		{"columns", `"columns":11`, `"columns":12`, "12 columns, but the features make 11"},
 		{"hash bits", `"scale":1},"blocks"`, `"hash_bits":33,"scale":1},"blocks"`, "the recipe is not complete"},
