@@ -177,7 +177,7 @@ func rowError(row int, reason string) error {
 // Count returns how many rows have ended.
 func (r *RowEncoder) Count() int { return r.count }
 
-// Unseen counts the unseen categories of the batches that were taken. It is valid until Release.
+// Unseen counts the unseen values of the batches that were taken. It is valid until Release.
 func (r *RowEncoder) Unseen() *feature.UnseenCounter { return r.unseen }
 
 // Full reports whether it is time to take a Batch.
@@ -195,7 +195,9 @@ func (r *RowEncoder) Batch() (*batch.CSR, error) {
 	if len(bad) > 0 {
 		return nil, rowError(r.first+bad[0].Row, bad[0].Reason)
 	}
-	r.unseen.Add(&r.encoded)
+	for row := range r.encoded.Rows() {
+		r.unseen.Add(&r.encoded, row)
+	}
 	r.encoded.FirstRow = int64(r.first)
 	r.first, r.begin, r.text = r.count, 0, r.text[:0]
 	return &r.encoded, nil

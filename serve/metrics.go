@@ -16,7 +16,7 @@ type metrics struct {
 	connections                              prometheus.Gauge
 	displaced                                prometheus.Counter
 	rows, refusals, refused, skipped, failed *prometheus.CounterVec
-	unseen, unmet                            *prometheus.CounterVec
+	unseen, outOfRange, unmet                *prometheus.CounterVec
 	version, stale                           *prometheus.GaugeVec
 	seconds, difference                      *prometheus.HistogramVec
 }
@@ -43,6 +43,7 @@ func newMetrics(memory *memoryBudget) *metrics {
 		displaced:   counter("displaced_connections_total", "Idle connections evicted to admit new ones.").WithLabelValues(),
 		rows:        counter("rows_total", "Rows predicted.", "model"),
 		unseen:      counter("unseen_categories_total", "Categories that were absent or too rare in the training data.", "model", "column"),
+		outOfRange:  counter("out_of_range_values_total", "Numbers and datetimes far outside the range of the training data.", "model", "column"),
 		refusals:    counter("refusals_total", "Rejected requests, by HTTP status.", "code"),
 		refused:     counter("refused_versions_total", "New model versions that were rejected.", "model", "role"),
 		unmet:       counter("failed_requirements_total", "New model versions that were rejected because they failed --require.", "model", "role"),
@@ -58,20 +59,24 @@ func newMetrics(memory *memoryBudget) *metrics {
 }
 
 type modelMetrics struct {
-	rows    prometheus.Counter
-	seconds prometheus.Observer
-	unseen  *prometheus.CounterVec // by column
-	shadow  shadowMetrics
+	rows               prometheus.Counter
+	seconds            prometheus.Observer
+	unseen, outOfRange *prometheus.CounterVec // by column
+	shadow             shadowMetrics
 }
 
 func (m *metrics) ofModel(name string) modelMetrics {
-	return modelMetrics{rows: m.rows.WithLabelValues(name), seconds: m.seconds.WithLabelValues(name), unseen: m.unseen.MustCurryWith(prometheus.Labels{"model": name})}
+	model := prometheus.Labels{"model": name}
+	return modelMetrics{rows: m.rows.WithLabelValues(name), seconds: m.seconds.WithLabelValues(name),
+		unseen: m.unseen.MustCurryWith(model), outOfRange: m.outOfRange.MustCurryWith(model)}
 }
 
 func (m *modelMetrics) countUnseen(u *feature.UnseenCounter) {
 	for i, n := range u.Counts {
-		if n > 0 {
-			m.unseen.WithLabelValues(strings.ToValidUTF8(u.Columns[i], "?")).Add(float64(n))
+		if c := &u.Columns[i]; n > 0 && c.Numeric {
+			m.outOfRange.WithLabelValues(strings.ToValidUTF8(c.Name, "?")).Add(float64(n))
+		} else if n > 0 {
+			m.unseen.WithLabelValues(strings.ToValidUTF8(c.Name, "?")).Add(float64(n))
 		}
 	}
 }

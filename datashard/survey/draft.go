@@ -83,6 +83,7 @@ func (d *jobDraft) write() {
 	d.line("  train: %s", d.source())
 	if s.Rows >= 200 {
 		d.line("  holdout: 0.1   # fraction of the rows held out for validation; alternatively: test: {path: ...}")
+		d.split()
 	}
 	if bad := s.BadRows + d.unlabelled() + d.countMismatches(); bad > 0 {
 		d.line("  # Bad and unlabeled rows are skipped; the job fails if there are more than this.")
@@ -106,6 +107,23 @@ func (d *jobDraft) write() {
 	}
 	d.model()
 	d.line("output: runs/%s", name)
+}
+
+// split writes data.split, if a column dates the rows.
+func (d *jobDraft) split() {
+	if i := slices.IndexFunc(d.inputs, (*Column).datesRows); i >= 0 {
+		d.line("  # The latest rows are held out, as for a forecast. Remove split to hold out random rows instead.")
+		d.line("  # For a final model that learns from the latest rows too: parley train job.yaml --force data.holdout=null")
+		d.line("  split: {time: %s}", scalar(d.inputs[i].Name))
+	}
+}
+
+// datesRows reports whether nearly all rows have a datetime in the column, and these spread over its range.
+func (c *Column) datesRows() bool {
+	if c.Type != Time || c.hasWord(birthWords) || checkColumnName(c.Name) != "" {
+		return false
+	}
+	return c.Distinct >= 10 && 20*c.Missing <= c.Values && c.Numbers.Quartiles[0] < c.Numbers.Quartiles[2] && c.Numbers.Quartiles[2] < c.Numbers.Max
 }
 
 // factors writes data.exposure and data.weight.

@@ -66,6 +66,9 @@ data:
   # A relative path is resolved from the directory of this file.
   train: {path: flights.csv.gz, format: csv}
   holdout: 0.1   # fraction of the rows held out for validation; alternatively: test: {path: ...}
+  # The latest rows are held out, as for a forecast. Remove split to hold out random rows instead.
+  # For a final model that learns from the latest rows too: parley train job.yaml --force data.holdout=null
+  split: {time: date}
   # The label is a guess: a common name for a label.
   # To predict another column, draft again with --label COLUMN.
   label: {column: delay}   # -10 to 29, interquartile range -1 to 19

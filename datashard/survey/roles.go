@@ -13,6 +13,7 @@ var (
 	// weight alone is more often that of a car or a patient.
 	weightNames = strings.Fields("sampleweight sampleweights samplingweight rowweight caseweight instanceweight exampleweight obsweight surveyweight")
 	countWords  = strings.Fields("count counts cnt nb num n claims numclaims claimnb visits events cases incidents accidents deaths defects goals orders clicks calls")
+	birthWords  = strings.Fields("birth birthday birthdate dateofbirth born dob")
 	amountWords = strings.Fields("price cost amount income salary revenue age year rating score stars quality grade class category level delay")
 )
 

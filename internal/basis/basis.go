@@ -22,7 +22,7 @@ type Basis struct {
 	Columns uint32 `json:"columns"`
 	// Axes ascend by their first column. The first axis of a numeric feature is that of its curve.
 	Axes []Axis `json:"axes,omitempty"`
-	// Terms are the curves, and then the pairs. Without any the model is a plain linear one.
+	// Terms are the curves, the pairs, and then the forecasts. Without any the model is a plain linear one.
 	Terms []Term `json:"terms,omitempty"`
 	// Groups are the features whose columns have plain weights, ascending.
 	Groups []Group `json:"groups,omitempty"`
@@ -54,7 +54,9 @@ type Axis struct {
 	// Monotone is 1 for a curve that never falls as the column rises, and -1 for one that never rises.
 	Monotone int `json:"monotone,omitempty"`
 	// Trend says that the straight part of the curve continues beyond the knots, as the weight of column First.
-	Trend bool `json:"trend,omitempty"`
+	Trend    bool `json:"trend,omitempty"`
+	Bounded  bool `json:"bounded,omitempty"`  // a value beyond the knots has no effect
+	Forecast bool `json:"forecast,omitempty"` // its term is 0 within the training range of a time
 }
 
 // Term is a curve or a pair. The effect of the nodes i and j of a pair is at i·(nodes of the second axis) + j.
@@ -72,6 +74,7 @@ type Group struct {
 	End        uint32    `json:"end"`
 	Penalties  []float32 `json:"penalties"`
 	Importance float32   `json:"importance"`
+	Fixed      bool      `json:"fixed,omitempty"` // training keeps the weights of the search, on which a forecast builds
 }
 
 // Numeric reports whether the axis is that of a numeric feature.

@@ -6,7 +6,7 @@ import "math"
 // node, in units of 2⁻²⁴. So both shares are exact float32s, and add up to 1.
 type Place uint32
 
-// Nowhere is the place of a row with an unseen category.
+// Nowhere is the place of a row with an unseen category, or beyond the knots of a bounded axis.
 const Nowhere = Place(math.MaxUint32)
 
 // Node returns the node at or before the place.
@@ -18,6 +18,9 @@ func (p Place) Next() float64 { return float64(float64(int32(p&(1<<24-1))) * 0x1
 // PlaceOf returns the place of a value on a numeric axis.
 func (a *Axis) PlaceOf(x float32) Place {
 	knots := a.Knots
+	if a.Bounded && (x < knots[0] || x > knots[len(knots)-1]) {
+		return Nowhere
+	}
 	if !(x > knots[0]) {
 		return 0
 	}

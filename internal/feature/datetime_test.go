@@ -114,3 +114,19 @@ func TestZonesOfTexts(t *testing.T) {
 		}
 	}
 }
+
+func TestBasicISO(t *testing.T) {
+	for basic, extended := range map[string]string{
+		"20240131": "2024-01-31", "20240131T0705": "2024-01-31T07:05", "20240131T070509.25Z": "2024-01-31T07:05:09Z",
+		"20240131t070509-0330": "2024-01-31T07:05:09-03:30", "20240230": "", "20240131T2505": "", "20240131T07050": "",
+	} {
+		want, valid := parseTime([]byte(extended))
+		if got, ok := readTime([]byte(basic), AsTime); ok != valid || ok && got != want {
+			t.Errorf("%s is read as %v, %v", basic, got, ok)
+		}
+	}
+	old := ColumnProfile{extendedOnly: true}
+	if old.Add([]byte("20240131T070509"), 1); old.Times != 0 {
+		t.Error("earlier rules take the basic format for a time")
+	}
+}

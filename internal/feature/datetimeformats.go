@@ -2,6 +2,8 @@ package feature
 
 import (
 	"bytes"
+	"fmt"
+	"regexp"
 	"slices"
 )
 
@@ -13,7 +15,7 @@ func readTime(cell []byte, r Reading) (localTime, bool) {
 	if m, ok := parseTime(cell); ok {
 		return m, true
 	}
-	s := timeScanner{rest: cell}
+	s := timeScanner{rest: extendedISO(cell)}
 	m, ok := s.date(r)
 	if !ok || len(s.rest) == 0 {
 		return m, ok
@@ -23,6 +25,20 @@ func readTime(cell []byte, r Reading) (localTime, bool) {
 	}
 	ok = s.clock(&m) && s.zone(&m)
 	return m, ok
+}
+
+// readsBasicISO reports whether some rules take the basic format of ISO 8601 for times.
+func readsBasicISO(rules int) bool { return rules >= 5 }
+
+// basicISO matches that format: 20240131, 20240131T0705 or 20240131T070509Z.
+var basicISO = regexp.MustCompile(`^(\d{4})(\d\d)(\d\d)(?:[Tt](\d\d)(\d\d)(\d\d)?(\D.*)?)?$`)
+
+// extendedISO returns a cell in the basic format with its separators, and any other as it is.
+func extendedISO(cell []byte) []byte {
+	if m := basicISO.FindSubmatch(cell); m != nil {
+		return fmt.Appendf(nil, "%s-%s-%sT%02s:%02s:%02s%s", m[1], m[2], m[3], m[4], m[5], m[6], m[7])
+	}
+	return cell
 }
 
 // dateFits reports whether a cell is a date with two numbers in front of the year, and which

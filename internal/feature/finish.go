@@ -49,6 +49,9 @@ func (f *Fit) Finish() (*Transform, error) {
 	}
 	t.recipe.Read = formatsOf(f.Readings(), t.recipe.needs())
 	f.finishTimes(t)
+	for i := 0; p.stream && i < len(t.blocks); i++ { // it learns from rows beyond the range of its head
+		t.blocks[i].Range = nil
+	}
 	t.recipe.Rare = f.rare(t.recipe.needs())
 	p.warm.keepReadings(t)
 	if err := t.layOut(p.paths); err != nil || !p.inference {

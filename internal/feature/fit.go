@@ -118,6 +118,7 @@ func (p *Plan) NewFit() *Fit {
 	for i := range f.columns {
 		f.columns[i].least, f.columns[i].most = math.Inf(1), math.Inf(-1)
 		f.profiles[i].legacy = p.recipe.Rules < 4
+		f.profiles[i].extendedOnly = !readsBasicISO(p.recipe.Rules)
 	}
 	if p.terms != nil {
 		f.terms, _ = text.NewCounter(*p.terms) // Compile has checked the options

@@ -225,6 +225,8 @@ func (b *fittedFeature) checkNumeric(f *featureSpec) error {
 		return fmt.Errorf("mean %v and deviation %v", b.Mean, b.Deviation)
 	case b.Limits != nil && (len(b.Limits) != 2 || b.Limits[0] > b.Limits[1]):
 		return fmt.Errorf("limits %v", b.Limits)
+	case b.Range != nil && (len(b.Range) != 2 || b.Range[0] > b.Range[1]):
+		return fmt.Errorf("range %v", b.Range)
 	case len(b.Edges) > f.Bins+1 || f.Kind == numeric && len(b.Edges) > 0 || f.Kind == binned && len(b.Edges) == 0:
 		return fmt.Errorf("%d edges of %d bins", len(b.Edges), f.Bins)
 	}

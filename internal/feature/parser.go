@@ -138,7 +138,7 @@ func (in *batchParser) time(column int) *datetimeCells {
 		}
 		var ok bool
 		cell := in.cell(column, i)
-		if t.values[i], ok = parseTime(cell); !ok && in.binding.Rules > 1 {
+		if t.values[i], ok = parseTime(cell); !ok && in.binding.Rules > 1 && (readsBasicISO(in.binding.Rules) || !basicISO.Match(cell)) {
 			if t.values[i], ok = readTime(cell, in.binding.readings[column]); !ok && spelledMissing(cell) >= 0 {
 				continue
 			}

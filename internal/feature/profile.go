@@ -37,8 +37,9 @@ type ColumnProfile struct {
 	// commas put others there, so 1,234 is above a thousand then.
 	Commas bool
 
-	tails  tailCounts // of the numbers
-	legacy bool       // the cells are read by rules before version 4
+	tails        tailCounts // of the numbers
+	legacy       bool       // the cells are read by rules before version 4
+	extendedOnly bool       // the basic format of ISO 8601 is no time
 }
 
 // Values returns how many cells have a value, if usualMissing have none.
@@ -155,7 +156,7 @@ func (l *ColumnProfile) addOther(cell []byte, n int64) {
 			l.MonthFirst += n
 		}
 	default:
-		if _, ok := readTime(cell, AsTime); ok {
+		if _, ok := readTime(cell, AsTime); ok && !(l.extendedOnly && basicISO.Match(cell)) {
 			l.Times += n
 		}
 	}

@@ -147,8 +147,10 @@ func TestUnseenCategories(t *testing.T) {
 		}
 		rows, _ := test.test.apply(t, tr)
 		unseen := tr.NewUnseen()
-		unseen.Add(rows)
-		same(t, unseen.String(), test.counted)
+		for row := range rows.Rows() {
+			unseen.Add(rows, row)
+		}
+		same(t, unseen.List(false), test.counted)
 	}
 
 	s.Holdout = 0.25

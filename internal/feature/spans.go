@@ -2,6 +2,7 @@ package feature
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strconv"
 
@@ -10,8 +11,8 @@ import (
 
 // Span describes the columns of one feature, from First up to End, for additive models.
 type Span struct {
-	Name       string
-	First, End uint32
+	Name, Column string
+	First, End   uint32
 	// Numeric says that column First has a number. A second column marks those that are missing.
 	Numeric bool
 	// OneHot says that the feature is one column or one part of a time, whose categories have a column each.
@@ -22,7 +23,8 @@ type Span struct {
 	Spline, Monotone int
 	Trend            bool
 	// Time says that the numbers are days since 1970.
-	Time bool
+	Time   bool
+	Months []uint32 // of a time, the column of each month, if these are a feature
 
 	spec  *featureSpec
 	block *fittedFeature
@@ -36,11 +38,16 @@ func (t *Transform) Spans() (spans []Span) {
 	}
 	for i := range t.blocks {
 		b, f := &t.blocks[i], &t.recipe.Features[i]
-		s := Span{Name: f.name(), First: b.base, End: b.base + uint32(b.width(f)), Numeric: f.Kind == numeric, Order: b.order(f),
+		s := Span{Name: f.name(), Column: f.Column, First: b.base, End: b.base + uint32(b.width(f)), Numeric: f.Kind == numeric, Order: b.order(f),
 			OneHot: f.Kind == binned || len(f.Parts) == 1 && f.Slope == "", Spline: f.Spline, Trend: f.Trend,
 			Time: f.Trend || t.recipe.Read[f.Column].IsTime(), spec: f, block: b}
 		if s.Monotone = map[string]int{"increasing": 1, "decreasing": -1}[f.Monotone]; f.Scale < 0 {
 			s.Monotone = -s.Monotone
+		}
+		for j := 0; s.Time && j < len(t.blocks); j++ {
+			if g := &t.recipe.Features[j]; g.isClock() && g.Slope == "" && g.Parts[0].Column == f.Column && g.Parts[0].Time == "month" {
+				s.Months = t.blocks[j].small[1:13]
+			}
 		}
 		if s.End > s.First {
 			spans = append(spans, s)
@@ -101,3 +108,30 @@ func (s *Span) Value(raw float64) float32 {
 
 // Imputed returns the value of a numeric feature that is missing.
 func (s *Span) Imputed() float32 { return float32(s.block.mean(s.spec)) }
+
+var timeNames = regexp.MustCompile(`(?i)^(t|time|timestamp|date|day|week|month|quarter|year|yr|period)_?(no|num|number|idx|index)?$`)
+
+// IsTimeline reports whether a numeric feature has a known range and is time: a datetime, the column of a split by
+// time, one that is named like time, or years.
+func (s *Span) IsTimeline(splitColumn string) bool {
+	if s.block == nil || s.block.Range == nil || s.spec.Scale < 0 || len(s.spec.Logs) > 0 {
+		return false
+	}
+	return s.Time || s.Column == splitColumn || timeNames.MatchString(s.Name) || s.block.Range[0] > 1800 && s.block.Range[1] < 2100
+}
+
+// Range returns the least and the greatest value of a timeline in the training data.
+func (s *Span) Range() (least, most float32) { return s.block.bounds(s.spec, 0) }
+
+// Month returns that of a datetime's value, from 0. The addition keeps a rounded midnight on its day.
+func (s *Span) Month(value float32) int {
+	return int(ofDay(int64(max(-1e6, min(s.Raw(value)+0.01, 1e6)))).month) - 1
+}
+
+// MonthWeight returns the weight of that month among those of all columns, or 0 if it has none.
+func (s *Span) MonthWeight(weights []float64, value float32) float64 {
+	if month := s.Month(value); s.Months != nil && s.Months[month] != noColumn {
+		return weights[s.Months[month]]
+	}
+	return 0
+}

@@ -102,6 +102,9 @@ func (k *SplitKeys) key(c *table.Column, row int) (key uint64, ok bool) {
 	case isNumber && !k.reading.IsTime() && (k.folds.ByTime() || math.Abs(x) < 1<<53): // longer ids keep all their digits
 		return k.ofNumber(x)
 	}
+	if k.folds.ByTime() {
+		cell = extendedISO(cell)
+	}
 	if at, isTime := k.reading.Instant(cell); isTime {
 		return k.ofTime(at)
 	}
@@ -171,7 +174,7 @@ func (r Reading) Instant(cell []byte) (time.Time, bool) {
 		cell = append(cell[:7:7], "-01"...)
 	}
 	m, ok := readTime(cell, r)
-	if !ok {
+	if !ok || basicISO.Match(cell) { // which may as well be a code
 		return time.Time{}, false
 	}
 	var nanos int64

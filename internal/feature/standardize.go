@@ -3,6 +3,7 @@ package feature
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 )
 
@@ -57,6 +58,7 @@ func (b *fittedFeature) set(m momentStats, standardize bool, rules int) {
 			b.Far = d
 		}
 	}
+	b.cover(&m, rules)
 }
 
 // mayVaryLater reports whether the head of a stream has no number, or only one that is repeated exactly.
@@ -99,4 +101,22 @@ func (m *momentStats) whyFar(rules int) string {
 
 func whyMean(n int64, example float64) string {
 	return fmt.Sprintf("%d of its values %s extremely far from all others, such as %g, and the mean is imputed for %s: correct %s", n, verb(n), example, them(n), them(n))
+}
+
+// recordsRanges reports whether some rules store the range of a numeric feature, which forecasts need too.
+func recordsRanges(rules int) bool { return rules >= 5 }
+
+// cover widens Range to the numbers of some rows, except for outliers.
+func (b *fittedFeature) cover(m *momentStats, rules int) {
+	all := slices.Concat(b.Range, m.extremes.low, m.extremes.high)
+	all = slices.DeleteFunc(all, func(x float64) bool { return !b.usesValue(x, rules) })
+	if recordsRanges(rules) && len(all) > 0 {
+		b.Range = []float64{slices.Min(all), slices.Max(all)}
+	}
+}
+
+// bounds returns the values of the feature at the ends of Range, widened by a share of it.
+func (b *fittedFeature) bounds(f *featureSpec, share float64) (low, high float32) {
+	margin := float64(share * (b.Range[1] - b.Range[0]))
+	return float32(b.value(f, b.Range[0]-margin)), float32(b.value(f, b.Range[1]+margin))
 }

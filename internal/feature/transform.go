@@ -38,6 +38,8 @@ type fittedFeature struct {
 	Constant bool `json:"constant,omitempty"`
 	// Limits are the minimum and maximum number of a trend, or of a column without a scale (see setOpen); others count as the nearer one.
 	Limits []float64 `json:"limits,omitempty"`
+	// Range is the minimum and maximum number of the training data, without outliers. A stream has none.
+	Range []float64 `json:"range,omitempty"`
 	// Indicator says that a column marks missing numbers.
 	Indicator bool `json:"indicator,omitempty"`
 	// Edges are the bounds of bins, ascending.

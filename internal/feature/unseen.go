@@ -16,13 +16,19 @@ func (f *featureSpec) isPlain() bool {
 	return len(f.Parts) == 1 && f.Parts[0].Time == "" && f.Slope == ""
 }
 
-// UnseenCounter counts the values of categorical features that have no column of their own in a model:
-// the training data lacked them, or had them less than min_count times.
+// UnseenCounter counts the values that a model was not trained on: categories that the training data lacked or had
+// less than min_count times, and numbers and datetimes far outside its range.
 type UnseenCounter struct {
-	// Columns are those of the data, and Counts has a number for each.
-	Columns []string
-	Counts  []int64
-	spans   [][2]uint32 // of the model's columns that the known values have
+	Columns []CountedColumn
+	Counts  []int64 // for each column
+}
+
+// CountedColumn is a column of the data that an UnseenCounter watches.
+type CountedColumn struct {
+	Name       string
+	Numeric    bool
+	first, end uint32  // the model's columns of the number, or of the known categories
+	low, high  float32 // the values from which on a number is counted
 }
 
 // NewUnseen returns counts of 0. Hashed features know no values, and ids of which none was
@@ -34,34 +40,40 @@ func (t *Transform) NewUnseen() *UnseenCounter {
 	}
 	for i := range t.blocks {
 		if b, f := &t.blocks[i], &t.recipe.Features[i]; f.isPlain() && len(b.Values) > 0 {
-			u.Columns, u.spans = append(u.Columns, f.name()), append(u.spans, [2]uint32{b.base, b.base + uint32(len(b.Values))})
+			u.Columns = append(u.Columns, CountedColumn{Name: f.name(), first: b.base, end: b.base + uint32(len(b.Values))})
+		} else if b.Range != nil && t.recipe.HashBits == 0 {
+			const far = 0.2
+			low, high := b.bounds(f, far)
+			u.Columns = append(u.Columns, CountedColumn{f.Column, true, b.base, b.base + 1, low, high})
 		}
 	}
 	u.Counts = make([]int64, len(u.Columns))
 	return u
 }
 
-// Add counts the values of rows that the Transform has made.
-func (u *UnseenCounter) Add(rows *batch.CSR) {
-	for row := range rows.Rows() {
-		columns := rows.Columns[rows.Offsets[row]:rows.Offsets[row+1]]
-		for i, span := range u.spans {
-			for len(columns) > 0 && columns[0] < span[0] {
-				columns = columns[1:]
-			}
-			if len(columns) == 0 || columns[0] >= span[1] {
-				u.Counts[i]++
-			}
+// Add counts the values of a row that the Transform has made.
+func (u *UnseenCounter) Add(rows *batch.CSR, row int) {
+	at, end := rows.Offsets[row], rows.Offsets[row+1]
+	for i, c := range u.Columns {
+		for at < end && rows.Columns[at] < c.first {
+			at++
+		}
+		var x float32
+		if at < end && rows.Columns[at] < c.end {
+			x = rows.Values[at]
+		}
+		if c.Numeric && (x <= c.low || x >= c.high) || !c.Numeric && x == 0 {
+			u.Counts[i]++
 		}
 	}
 }
 
-// String lists the counts that are not 0, as in "12 of city, 1 of shop".
-func (u *UnseenCounter) String() string {
+// List returns the counts of the numeric or of the other columns that are not 0, as in "12 of city, 1 of shop".
+func (u *UnseenCounter) List(numeric bool) string {
 	var parts []string
 	for i, n := range u.Counts {
-		if n > 0 {
-			parts = append(parts, fmt.Sprintf("%d of %s", n, u.Columns[i]))
+		if n > 0 && u.Columns[i].Numeric == numeric {
+			parts = append(parts, fmt.Sprintf("%d of %s", n, u.Columns[i].Name))
 		}
 	}
 	return listOf(parts)

@@ -178,6 +178,9 @@ func (f *Fit) continueNumbers(i int) fittedFeature {
 	if m := f.features[i].moments; b.Constant && m.present > 0 && !(m.constant() && isConstant(min(b.Mean, m.extremes.low[0]), max(b.Mean, m.extremes.high[0]))) {
 		b.set(m, f.plan.recipe.Features[i].Standardize, f.plan.recipe.Rules) // nothing was learned in its old units
 	}
+	if b.Range != nil {
+		b.cover(&f.features[i].moments, f.plan.recipe.Rules)
+	}
 	b.Indicator = b.Indicator || f.features[i].moments.missing > 0 && !w.FixedFields
 	return b
 }

@@ -137,7 +137,7 @@ func (s *Scaling) exemptCurves(b *basis.Basis) {
 	s.Kept = slices.DeleteFunc(s.Kept, func(c Center) bool { return b.HasCurve(c.Column) })
 	s.Columns = slices.DeleteFunc(slices.Clone(s.Columns), func(c Column) bool { return b.HasCurve(c.Column) })
 	for _, t := range b.Terms {
-		if len(t.Axes) == 1 && s.Rest != 1 {
+		if len(t.Axes) == 1 && !b.Axes[t.Axes[0]].Forecast && s.Rest != 1 {
 			s.Columns = append(s.Columns, Column{Column: b.Axes[t.Axes[0]].First, Scale: 1})
 		}
 	}

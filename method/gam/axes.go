@@ -8,6 +8,7 @@ import (
 	"parley/internal/basis"
 	"parley/internal/batch"
 	"parley/internal/feature"
+	"parley/internal/job"
 	"parley/internal/linalg/parallel"
 )
 
@@ -61,17 +62,19 @@ func (x *columnIndex) count(c uint32) int {
 // axisChooser makes the axes of a sample's features.
 type axisChooser struct {
 	*columnIndex
-	rows  int
-	gam   bool // all numeric features get a curve
-	pairs bool
-	knots int // of a curve
+	rows        int
+	gam         bool // all numeric features get a curve
+	pairs       bool
+	knots       int    // of a curve
+	splitColumn string // of data.split.time
 }
 
 // chooseAxes returns a basis with all axes that the search may use, a curve for each numeric feature, and
-// groups for the other columns. Shares and penalties are still to be set.
-func (s *Sample) chooseAxes() *basis.Basis {
+// groups for the other columns. Shares and penalties are still to be set. times have a forecast, datetimes first.
+func (s *Sample) chooseAxes() (b *basis.Basis, times []*feature.Span) {
 	m, columns := &s.Plan.Job.Model, uint32(s.Plan.Train.Columns)
 	c := &axisChooser{columnIndex: indexColumns(s.Rows, int(columns)), rows: s.Rows.Rows(), gam: m.GAM, pairs: m.GAM && (m.Interactions == nil || *m.Interactions > 0)}
+	c.splitColumn = cmp.Or(s.Plan.Job.Data.Split, new(job.Split)).Time
 	spans := s.Spans
 	if s.Raw {
 		spans = c.frequentColumns(columns)
@@ -86,6 +89,11 @@ func (s *Sample) chooseAxes() *basis.Basis {
 		} else if !s.Raw {
 			b.Groups = append(b.Groups, basis.Group{First: span.First, End: span.End})
 		}
+		if timed := len(axes[i]) > 1 && axes[i][1].Forecast; timed && span.Time {
+			times = slices.Insert(times, 0, &span)
+		} else if timed {
+			times = append(times, &span)
+		}
 		if b.Axes = append(b.Axes, axes[i]...); !s.Raw {
 			end = span.End
 		}
@@ -93,7 +101,7 @@ func (s *Sample) chooseAxes() *basis.Basis {
 	if end < columns {
 		b.Groups = append(b.Groups, basis.Group{First: end, End: columns})
 	}
-	return b
+	return b, times
 }
 
 // frequentColumns returns as numeric features those columns of sparse data that enough rows have.
@@ -155,6 +163,9 @@ func (c *axisChooser) axesOf(s *feature.Span) []basis.Axis {
 				axes = append(axes, basis.Axis{First: s.First, End: s.End, Knots: knots})
 			}
 		}
+	}
+	if len(values) > 3 && s.Monotone == 0 && s.IsTimeline(c.splitColumn) {
+		axes = c.timeAxes(s, axes)
 	}
 	for i := range axes {
 		axes[i].Shares = make([]float32, len(axes[i].Knots)+int(s.End-s.First)-1)

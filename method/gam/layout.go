@@ -25,7 +25,7 @@ func newLayout(b *basis.Basis, outputs int, raw bool) *layout {
 	l := &layout{Locator: basis.NewLocator(b), outputs: outputs, each: int(b.Columns) + b.Effects() + 1, curved: make([]bool, b.Columns)}
 	for _, t := range b.Terms {
 		l.shapes = append(l.shapes, newShape(b, t.Axes))
-		if a := &b.Axes[t.Axes[0]]; len(t.Axes) == 1 {
+		if a := &b.Axes[t.Axes[0]]; len(t.Axes) == 1 && !a.Forecast {
 			l.lines = append(l.lines, lineOf(a, raw))
 			l.curved[a.First], l.curved[a.End-1] = true, true
 		}
@@ -62,7 +62,7 @@ func (l *layout) finish(all []float64) []float32 {
 // finishOutput makes the terms readable without changing the margins. A pair keeps only what its two features
 // do not explain alone, and each curve gets its line, and the mean 0.
 func (l *layout) finishOutput(w []float64) {
-	for term := len(l.lines); term < len(l.shapes); term++ {
+	for term := len(l.lines); term < len(l.shapes) && !l.axis(term).Forecast; term++ {
 		s, effects := l.shapes[term], l.effects(w, term)
 		l.addToFeature(w, s.outer, takeMeans(effects, s.width, 1, l.pairShares(s.inner)))
 		l.addToFeature(w, s.inner, takeMeans(effects, 1, s.width, l.pairShares(s.outer)))
@@ -119,19 +119,15 @@ func (l *layout) addToFeature(w []float64, axis int, values []float64) {
 		}
 		return
 	}
-	for curve := range l.lines {
-		fine, effects := l.axis(curve), l.effects(w, curve)
-		if fine.First != a.First {
-			continue
+	curve := slices.IndexFunc(l.shapes, func(s *shape) bool { return l.Axes[s.inner].First == a.First })
+	fine, effects := l.axis(curve), l.effects(w, curve)
+	for j, x := range fine.Knots {
+		p := a.PlaceOf(x)
+		if effects[j] += values[p.Node()]; p.Next() > 0 {
+			effects[j] += float64(p.Next() * (values[p.Node()+1] - values[p.Node()]))
 		}
-		for j, x := range fine.Knots {
-			p := a.PlaceOf(x)
-			if effects[j] += values[p.Node()]; p.Next() > 0 {
-				effects[j] += float64(p.Next() * (values[p.Node()+1] - values[p.Node()]))
-			}
-		}
-		if fine.Nodes() > len(fine.Knots) {
-			effects[len(fine.Knots)] += values[len(a.Knots)]
-		}
+	}
+	if fine.Nodes() > len(fine.Knots) {
+		effects[len(fine.Knots)] += values[len(a.Knots)]
 	}
 }

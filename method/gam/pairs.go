@@ -67,11 +67,24 @@ func (f *fit) allPairs() (pairs []*pair) {
 	for _, axis := range axes {
 		b := newPairFeature(&f.Axes[axis], axis, f.places[axis])
 		for _, a := range features {
-			pairs = append(pairs, &pair{a: a, b: b})
+			if x, y := f.beside(a, b), f.beside(b, a); x != nil && y != nil {
+				pairs = append(pairs, &pair{a: x, b: y})
+			}
 		}
 		features = append(features, b)
 	}
 	return pairs
+}
+
+// beside returns a feature as it is in a pair with another. With a time, each category keeps its last level. Ordered
+// features such as months and temperatures fit passing events instead, so a coarse time has no pair with them (nil).
+func (f *fit) beside(p, other *pairFeature) *pairFeature {
+	if timed := p.axis > 1 && f.Axes[p.axis-2].Forecast; timed && other.ordered <= 2 {
+		return &pairFeature{p.axis - 1, p.bins, p.count, p.ordered}
+	} else if timed && f.Axes[p.axis].Chain() == 3 {
+		return nil
+	}
+	return p
 }
 
 // effectSizes returns about the variance of each feature's effects, by its first column.

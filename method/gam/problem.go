@@ -56,6 +56,7 @@ type problem struct {
 	byColumn    *columnIndex
 	lineColumns [][]float64 // ones, and the line of each curve at the rows
 	folds       []uint8
+	times       []*feature.Span // that get a forecast
 	loss        *linear.Model
 	measure     *linear.Model // the same without smoothing
 	smoothing   float64       // of loss; only the search changes it, between its steps
@@ -71,8 +72,8 @@ type problem struct {
 }
 
 // Search chooses the terms of an additive model and their penalties. If they predict held-out rows no better
-// than a linear model, and the job asks for none by name, the basis has no terms. The error is that of ctx, or
-// param.Invalid.
+// than a linear model, and the job asks for none by name, and no datetime needs a forecast, the basis has no terms.
+// The error is that of ctx, or param.Invalid.
 func Search(ctx context.Context, s *Sample) (*plan.AdditiveSearch, error) {
 	byName := slices.ContainsFunc(s.Spans, func(x feature.Span) bool { return x.Spline != 0 || x.Monotone != 0 })
 	plain := &plan.AdditiveSearch{Basis: &basis.Basis{Columns: uint32(s.Plan.Train.Columns)}}
@@ -95,7 +96,7 @@ func Search(ctx context.Context, s *Sample) (*plan.AdditiveSearch, error) {
 		return nil, err
 	}
 	found := c.result()
-	if found.Basis.HasTerms() && (helps || byName) {
+	if found.Basis.HasTerms() && (helps || byName || len(p.times) > 0 && p.times[0].Time) {
 		return found, nil
 	}
 	plain.Basis.Axes = found.Basis.Axes // for their shares
@@ -105,21 +106,18 @@ func Search(ctx context.Context, s *Sample) (*plan.AdditiveSearch, error) {
 
 // problem returns nil if there is nothing to search.
 func (s *Sample) problem() (*problem, error) {
-	j, b := *s.Plan.Job, s.chooseAxes()
+	j := *s.Plan.Job
+	b, times := s.chooseAxes()
 	if len(b.Terms) == 0 && len(b.Axes) < 2 {
 		return nil, nil
 	}
 	j.Model.Basis = b
 	scaling, loss := s.Plan.For(&j).Scaling, j.Model.RowLoss()
 	rows := scaling.Rows().Apply(s.weighted())
-	p := &problem{design: new(design), null: scaling.Offsets, leastDispersion: 1e-12, likelihood: !loss.Margins && (loss.Labels == kind.TwoClasses || loss.Labels == kind.Classes)}
+	p := &problem{design: new(design), times: times, null: scaling.Offsets, leastDispersion: 1e-12, likelihood: !loss.Margins && (loss.Labels == kind.TwoClasses || loss.Labels == kind.Classes)}
 	p.vanishingCurvature = p.likelihood || loss.Labels == kind.Counts
-	curved := make([]bool, b.Columns)
-	for _, t := range b.Terms {
-		a := &b.Axes[t.Axes[0]]
-		curved[a.First], curved[a.End-1] = true, true
-	}
-	p.add(basis.NewLocator(b), curved, rows, func(int) bool { return true })
+	draft := newLayout(b, s.Plan.Width, false) // its lines and shapes lack the shares
+	p.add(draft.Locator, draft.curved, rows, func(int) bool { return true })
 	setShares(b, p.design)
 	p.layout, p.byColumn, p.folds = newLayout(b, s.Plan.Width, j.Model.RawPenalty), indexColumns(&p.plain, int(b.Columns)), s.folds(rows)
 	if len(p.null) != p.outputs {

@@ -19,6 +19,7 @@ func (s *search) result() *plan.AdditiveSearch {
 	b, axes := f.basisWith(pairs)
 	b.Unit, b.Smoothing = float64(rounded(s.unit())), f.smoothing/8 // the start is near, so the corner can be sharp
 	l := newLayout(b, len(f.outputs), s.plan.Job.Model.RawPenalty)
+	l.evenLevels = s.plan.Job.Run.Rules >= 3 // as in training: forecasts build on the finished terms
 	all := make([]float64, l.parameters())
 	for k, o := range f.outputs {
 		w := l.output(all, k)
@@ -39,25 +40,27 @@ func (s *search) result() *plan.AdditiveSearch {
 			b.Terms[index].Penalties[k] = rounded(f.strength(&t.part))
 		}
 	}
-	start, _ := binary.Append(nil, binary.LittleEndian, linalg.Singles(all)) // of float32s it never fails
-	rows := *f.design
-	rows.places = nil
-	for _, a := range axes {
-		rows.places = append(rows.places, f.places[a])
+	for i, a := range axes { // the search is over, so the rows take the axes of the result
+		f.places[i] = f.places[a]
 	}
-	l.setImportance(all, &rows, s.plan.Scaling.LabelScale)
-	return &plan.AdditiveSearch{Basis: b, Start: start, Summary: s.summary(len(l.lines), len(pairs))}
+	finished := slices.Clone(all)
+	l.setImportance(finished, f.design, s.plan.Scaling.LabelScale)
+	summary := s.summary(len(l.lines), len(pairs)) + f.setForecasts(l, all, finished)
+	start, _ := binary.Append(nil, binary.LittleEndian, linalg.Singles(all)) // of float32s it never fails
+	return &plan.AdditiveSearch{Basis: b, Start: start, Summary: summary}
 }
 
 func (s *search) summary(curves, pairs int) string {
 	text := fmt.Sprintf("%d curves and %d pairs, chosen on %d rows and validated on %d of them", curves, pairs, s.fits[0].rows(), s.validated)
 	if split := s.plan.Job.Data.Split; split != nil {
 		text += ", split by " + split.Column()
+	} else if times := s.fits[0].times; len(times) > 0 && times[0].Time {
+		text += " at random (to predict later dates, set data.split.time)"
 	}
 	return text
 }
 
-// basisWith returns the basis of the curves and some pairs, and where its axes are among those of the search.
+// basisWith returns the basis of the curves, some pairs and the forecasts, and where its axes are among those of the search.
 // It keeps the categorical ones, whose shares describe the data.
 func (f *fit) basisWith(pairs []*pair) (b *basis.Basis, axes []int) {
 	var terms [][]int
@@ -69,6 +72,9 @@ func (f *fit) basisWith(pairs []*pair) (b *basis.Basis, axes []int) {
 	}
 	b = &basis.Basis{Columns: f.Columns, Groups: slices.Clone(f.Groups)}
 	for i, a := range f.Axes {
+		if a.Forecast {
+			terms = append(terms, []int{i})
+		}
 		if !a.Numeric() || slices.ContainsFunc(terms, func(t []int) bool { return slices.Contains(t, i) }) {
 			b.Axes, axes = append(b.Axes, a), append(axes, i)
 		}
@@ -84,7 +90,7 @@ func (f *fit) basisWith(pairs []*pair) (b *basis.Basis, axes []int) {
 }
 
 // setImportance sets that of the terms and groups, from the first rows of a sample. unit is that of
-// the margins. It changes all.
+// the margins. It finishes all.
 func (l *layout) setImportance(all []float64, d *design, unit float64) {
 	values := make([]float64, min(d.rows(), 1<<13))
 	terms, groups := make([]float64, len(l.Terms)), make([]float64, len(l.Groups))

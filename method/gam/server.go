@@ -174,7 +174,7 @@ func (l *layout) eachWeight(k int, visit func(column uint32, penalty float64)) {
 }
 
 // penalize returns the penalty of a point, and adds its gradient. It clears the gradient of the terms that
-// an output lacks.
+// an output lacks, and of fixed groups.
 func (l *layout) penalize(gradient, point []float64) (penalty float64) {
 	for k := range l.outputs {
 		g, w := l.output(gradient, k), l.output(point, k)
@@ -182,6 +182,11 @@ func (l *layout) penalize(gradient, point []float64) (penalty float64) {
 			pull := float64(strength * w[c])
 			g[c], penalty = g[c]+pull, penalty+float64(pull*w[c])
 		})
+		for _, group := range l.Groups {
+			if group.Fixed {
+				clear(g[group.First:group.End])
+			}
+		}
 		for term, s := range l.shapes {
 			strength := float64(l.Terms[term].Penalties[k])
 			if strength == 0 {

@@ -19,7 +19,7 @@ type Notes struct {
 	FirstBlank plan.BadRow `json:",omitzero"`
 	Empty      int64       `json:",omitempty"` // other rows than bad ones that have no feature of the model
 	Unknown    int64       `json:",omitempty"` // values in columns beyond those of the model
-	Unseen     []int64     `json:",omitempty"` // unseen categories, as in feature.UnseenCounter
+	Unseen     []int64     `json:",omitempty"` // as in feature.UnseenCounter
 
 	Skipped      int64  `json:",omitempty"` // lines with only separators
 	FirstSkipped string `json:",omitempty"`
@@ -31,21 +31,19 @@ func (d *Dataset) notesOf(b *Batch) Notes {
 		n.FirstBad = b.Bad[0]
 	}
 	rows, bad := &b.Features, b.Bad
+	unseen := d.set.Transform().NewUnseen()
 	for row := range rows.Rows() {
 		if len(bad) > 0 && bad[0].Row == rows.FirstRow+int64(row) {
 			bad = bad[1:]
 			continue
 		}
+		unseen.Add(rows, row)
 		known, _, unknown := rows.Known(row, int(d.Model.Columns))
 		if n.Unknown += int64(unknown); len(known) == 0 {
 			n.Empty++
 		}
 	}
-	unseen := d.set.Transform().NewUnseen()
-	unseen.Add(rows)
-	for _, count := range unseen.Counts {
-		n.Unseen = append(n.Unseen, max(0, count-n.Bad)) // bad rows have no category at all
-	}
+	n.Unseen = unseen.Counts
 	return n
 }
 
@@ -105,8 +103,11 @@ func (d *Dataset) Warnings(n Notes) (lines []string) {
 	}
 	unseen := d.set.Transform().NewUnseen()
 	copy(unseen.Counts, n.Unseen)
-	if counts := unseen.String(); counts != "" {
+	if counts := unseen.List(false); counts != "" {
 		lines = append(lines, "unseen categories, absent or too rare in the training data: "+counts)
+	}
+	if counts := unseen.List(true); counts != "" {
+		lines = append(lines, "values far outside the training range, whose predictions are extrapolated: "+counts)
 	}
 	return lines
 }

@@ -41,7 +41,7 @@ func additiveWeights(m *artifact.Model) (weights [][]float32, bias []float64, er
 	return weights, bias, nil
 }
 
-// neighbour is a node of an axis, from 0, and a row's share of it. The node is NULL for an unseen category.
+// neighbour is a node of an axis, from 0, and a row's share of it. The node is NULL for basis.Nowhere.
 type neighbour struct{ node, share term }
 
 // neighbours returns the nodes of an axis that a row is between.
@@ -67,7 +67,11 @@ func (q *query) neighbours(a *basis.Axis, all []feature.Fitted) []neighbour {
 		knots = append(knots, strconv.FormatFloat(float64(knot), 'g', -1, 64))
 	}
 	last := len(knots) - 1
-	node := q.let(sqlf("CASE WHEN %s THEN %d ELSE %s END", missing, last+1, search(v, linalg.Doubles(a.Knots), 0, last)))
+	found := search(v, linalg.Doubles(a.Knots), 0, last)
+	if a.Bounded {
+		found = sqlf("CASE WHEN %s BETWEEN %s AND %s THEN %s END", v, number(float64(a.Knots[0])), number(float64(a.Knots[last])), found)
+	}
+	node := q.let(sqlf("CASE WHEN %s THEN %d ELSE %s END", missing, last+1, found))
 	share := q.let(sqlf("CASE WHEN %s < %d THEN greatest(0, (%s - %s[%[1]s + 1]) / (%[4]s[%[1]s + 2] - %[4]s[%[1]s + 1])) ELSE 0 END", node, last, v, q.array(knots, "FLOAT8")))
 	return []neighbour{{node, sqlf("(1 - %s)", share)}, {sqlf("(%s + 1)", node), share}}
 }

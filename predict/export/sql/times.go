@@ -16,6 +16,7 @@ const (
 	year      = `([0-9]{4}|[0-9]{2})`
 	numbered  = `^([0-9]{1,2})[-/. ]([0-9]{1,2})[-/. ]` + year
 	plainISO  = `^[0-9]{4}-[0-9]{2}-[0-9]{2}(?:[ t][0-9]{2}:[0-9]{2}(?::[0-9]{2}(?:[.][0-9]+)?)?)?$`
+	basicISO  = `^([0-9]{4})([0-9]{2})([0-9]{2})(?:t([0-9]{2})([0-9]{2})(?:([0-9]{2})(?:[.,][0-9]+)?)?(z|[+-][0-9]{2}(?::?[0-9]{2})?)?)?$`
 	epoch     = `^[0-9]{10}(?:[0-9]{3})?(?:[.]0)?$`
 )
 
@@ -80,6 +81,7 @@ func (q *query) parseTime(text term, r feature.Reading) (written, offset term) {
 	for _, f := range dateFormats(r) {
 		cases = append(cases, sqlf("WHEN %s THEN %s", q.matches(text, f.pattern+clock), q.replace(text, f.pattern+clock, f.order+`|\4|\5|\6|\7|\8`)))
 	}
+	cases = append(cases, sqlf("WHEN %s THEN %s", q.matches(text, basicISO), q.replace(text, basicISO, `\1|\2|\3|\4|\5|\6||\7`)))
 	fields := q.let(sqlf("CASE %s END", list("\n      ", cases)))
 	field := func(n int) term { return sqlf("split_part(%s, '|', %d)", fields, n) }
 	integer := func(n int) term { return q.let(sqlf("CAST('0' || %s AS INTEGER)", field(n))) }
