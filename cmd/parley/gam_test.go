@@ -125,13 +125,12 @@ func TestMonotoneAndSlopes(t *testing.T) {
 		t.Errorf("the slopes give %v", got)
 	}
 	for keys, want := range map[string]string{
-		"model.kind=fm":                        "is only for linear models",
-		"model.gam=false model.interactions=3": "does nothing without model.gam",
-		"optimizer.kind=adagrad":               "must be lbfgs",
-		"data.hash=8":                          "is not for hashed features",
-		"data.features[3].cross=[a,b] data.features[3].slope=true": "are both numeric",
-		"data.features[0].bins=3 data.features[0].spline=5":        "cannot be used together with spline",
-		"model.kind=softmax data.features[0].monotone=increasing":  "is not for model.kind softmax",
+		"model.kind=fm":                                           "is only for linear models",
+		"model.gam=false model.interactions=3":                    "does nothing without model.gam",
+		"optimizer.kind=adagrad":                                  "must be lbfgs",
+		"data.hash=8":                                             "is not for hashed features",
+		"data.features[0].bins=3 data.features[0].spline=5":       "cannot be used together with spline",
+		"model.kind=softmax data.features[0].monotone=increasing": "is not for model.kind softmax",
 	} {
 		if o := p.run(append([]string{"train", "gam.yaml", "--force"}, strings.Fields(keys)...)...); o.code == exitDone || !strings.Contains(o.stderr, want) {
 			t.Errorf("%s: exit code %d, want %q in\n%s", keys, o.code, want, o.stderr)

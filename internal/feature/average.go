@@ -31,7 +31,7 @@ type Averages struct {
 // prepareAverages gives categorical feature i its Averages, if it has any.
 func (t *Transform) prepareAverages(i int) {
 	b, f := &t.blocks[i], &t.recipe.Features[i]
-	if parts := len(f.Parts); (parts > 1 || f.Slope != "") && !b.Other && len(b.Values)/parts <= maxPatterns>>parts {
+	if f.isCross() && !b.Other && b.categories(f) <= maxPatterns>>len(f.Parts) {
 		b.averages = sync.OnceValue(func() *Averages { return newAverages(b, f) })
 		t.averaged = append(t.averaged, i)
 	}

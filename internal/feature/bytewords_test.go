@@ -67,7 +67,7 @@ func TestShortCellsAreHashedAsOthers(t *testing.T) {
 		var out batch.CSR
 		a.Apply(&out, d.batch(a.Want(), d.all()))
 		for row, got := range out.Columns {
-			if want := murmur3.StringSum32(name+"="+string(usualName(a.in.category(0, row)))) % (1 << 24); got != want {
+			if want := murmur3.StringSum32(name+"="+string(booleanDigit(usualName(a.in.category(0, row))))) % (1 << 24); got != want {
 				t.Fatalf("%s=%q has the hash %d, want %d", name, d.rows[row][0], got, want)
 			}
 		}

@@ -19,13 +19,14 @@ func (f *Fit) CategoryWarnings(t *Transform) (all []param.Warning) {
 				similar = append(similar, spec.name()+" has "+strings.Join(pair, " and "))
 			}
 		}
-		if i >= len(f.features) || f.plan.paths[i] == "model.init" {
+		if i >= len(f.features) || f.plan.paths[i] == initPath {
 			continue
 		}
-		if len(spec.Parts) > 1 && !t.recipe.withBins(i) && f.features[i].dictionary.manyUnique(spec.MinCount) {
+		d := f.countsOf(t, i)
+		if len(spec.Parts) > 1 && d.manyUnique(spec.MinCount) {
 			unique = append(unique, spec.name())
 		}
-		if spec.MinCount > 1 && t.recipe.HashBits > 0 {
+		if spec.MinCount > 1 && (t.recipe.HashBits > 0 || spec.isProduct()) {
 			unmerged = append(unmerged, spec.name())
 		}
 	}
@@ -35,8 +36,8 @@ func (f *Fit) CategoryWarnings(t *Transform) (all []param.Warning) {
 		}
 	}
 	warn(similar, "similar_categories", "some categories differ only in case or spelling, and are learned separately: %s: if they mean the same, spell them alike")
-	warn(unique, "sparse_cross", "many rows have a combination of their own in the cross %s, which does not generalize: give its numeric columns bins, set slope: true for one number by categories, or cross fewer columns")
-	warn(unmerged, "min_count_unused", "min_count of %s has no effect, since hashed features (data.hash, the default of streams) have no dictionary of categories: remove it")
+	warn(unique, "sparse_cross", "many rows have a combination of their own in the cross %s, which does not generalize: list its numeric columns as numeric features, and set slope: true for their product or give them bins; otherwise cross fewer columns")
+	warn(unmerged, "min_count_unused", "min_count of %s has no effect, since hashed features (data.hash, the default of streams) and products have no dictionary of categories: remove it")
 	return all
 }
 

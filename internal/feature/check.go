@@ -28,6 +28,7 @@ type columnBinding struct {
 	prepared                [][]float64        // by feature: numbers after scale and logarithms; NaN is missing
 	preparedValues          [][]float64        // the same for the values of a dictionary-encoded column, or empty
 	zones                   [][]*time.Location // of the columns, in the training data
+	binary                  map[string]bool    // the columns of Binary features
 	codes                   []float64          // numbers that mark a missing value
 }
 
@@ -54,6 +55,9 @@ func (r *featureConfig) bind(names []string) columnBinding {
 			parts, clocks = append(parts, at(p.Column)), append(clocks, timeParts[p.Time])
 		}
 		b.clocks = append(b.clocks, clocks)
+		if r.Features[i].Binary {
+			b.binary = with(b.binary, r.Features[i].Column, true)
+		}
 		b.features, b.parts = append(b.features, at(r.Features[i].Column)), append(b.parts, parts)
 	}
 	for _, name := range r.Auto {

@@ -84,6 +84,8 @@ func (b *fittedFeature) appendNames(names []string, features []featureSpec, i in
 	switch {
 	case b.Indicator:
 		names = append(names, missingName(name))
+	case f.isProduct():
+		names = append(names, name)
 	case b.Other:
 		names = append(names, name+"="+other)
 	}

@@ -190,6 +190,9 @@ func (c *planCompiler) crossed(x pendingCross) {
 		c.fault(path, "a crossed feature needs at least two columns")
 		return
 	}
+	for _, name := range names {
+		c.plan.crossed = with(c.plan.crossed, name, c.plan.recipe.hasRules5())
+	}
 	if x.slope {
 		c.sloped(x)
 		return

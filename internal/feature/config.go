@@ -40,7 +40,7 @@ type featureConfig struct {
 	Rules int `json:"-"`
 }
 
-// hasRules5 reports whether the rules have centered slopes, Averages, columns of codes, and booleans that equal 0 and 1.
+// hasRules5 reports whether the rules have products, centered slopes, Averages, and booleans that equal 0 and 1.
 func (r *featureConfig) hasRules5() bool { return r.Rules >= 5 }
 
 // labelRule says how labels are read.
@@ -84,6 +84,10 @@ type featureSpec struct {
 	Monotone string `json:"monotone,omitempty"`
 	// Slope is the column of a numeric feature, whose value a category has in place of 1.
 	Slope string `json:"slope,omitempty"`
+	// Factors are the columns of more numeric features, which that value is multiplied by.
+	Factors []string `json:"factors,omitempty"`
+	// Binary says that the numbers of the training data were 0 and 1, so false and true are read as these.
+	Binary bool `json:"binary,omitempty"`
 	// Trend says that the column has times, which are limited to those near the training data.
 	Trend bool `json:"trend,omitempty"`
 	// Parts and MinCount are of a category; more than one part are a crossed feature.
@@ -109,12 +113,9 @@ func (f *featureSpec) name() string {
 	if f.Kind != category {
 		return f.Column
 	}
-	names := make([]string, len(f.Parts))
-	for i, p := range f.Parts {
-		names[i] = p.Name
-	}
-	if f.Slope != "" {
-		return f.Slope + cross + strings.Join(names, cross)
+	names := f.Numbers()
+	for _, p := range f.Parts {
+		names = append(names, p.Name)
 	}
 	return strings.Join(names, cross)
 }

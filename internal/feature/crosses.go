@@ -52,6 +52,9 @@ func cutPart(key []byte) (value, rest []byte, ok bool) {
 // call. Bins are not among them.
 func (b *columnBinding) partValue(in *batchParser, i, j, row int) []byte {
 	clock, column := b.clocks[i][j], b.parts[i][j]
+	if clock == 0 && b.HashBits > 0 && b.hasRules5() {
+		return booleanDigit(usualName(in.category(column, row)))
+	}
 	if clock == 0 && b.Rules > 3 {
 		return usualName(in.category(column, row))
 	}

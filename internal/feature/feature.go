@@ -96,6 +96,7 @@ type Plan struct {
 	warm             warmStart
 	json             bool
 
+	crossed   map[string]bool // the names in crosses, from rules 5 on
 	inference bool
 	counted   bool
 	ignored   []string // columns, by data.features
@@ -159,8 +160,10 @@ func (p *Plan) NeedsFit() bool {
 	if r.Rules > 3 && slices.ContainsFunc(r.Features, func(f featureSpec) bool { return f.readsTimes() || r.Read[f.Column].IsTime() }) {
 		return true // for their zone
 	}
-	if r.hasRules5() && slices.ContainsFunc(r.Features, func(f featureSpec) bool { return f.Slope != "" || f.MinCount > 1 }) {
-		return true // for centers and warnings
+	if r.hasRules5() && slices.ContainsFunc(r.Features, func(f featureSpec) bool {
+		return f.Slope != "" || f.MinCount > 1 || slices.ContainsFunc(f.Parts, r.mayMultiply)
+	}) {
+		return true // for centers, products and warnings
 	}
 	return len(r.Auto) > 0 || r.Label != nil && r.Label.named() || slices.ContainsFunc(r.Features, func(f featureSpec) bool { return f.needsFit(r.HashBits > 0) })
 }

@@ -97,6 +97,16 @@ func (a *Applier) fillBins(in *batchParser, i int, columns []uint32) {
 // fillNames looks names up, or hashes them.
 func (a *Applier) fillNames(in *batchParser, i int, columns []uint32) {
 	f, b := &a.binding.Features[i], &a.t.blocks[i]
+	if f.isProduct() {
+		column := b.base
+		if a.fixed != nil {
+			column = a.fixed[i].number
+		}
+		for row := range columns {
+			columns[row] = column
+		}
+		return
+	}
 	if b.small != nil {
 		a.fillClock(in, i, columns)
 		return
@@ -174,7 +184,7 @@ func (a *Applier) fillClock(in *batchParser, i int, columns []uint32) {
 func (a *Applier) keyOf(in *batchParser, i, row int) []byte {
 	parts := a.binding.Features[i].Parts
 	if len(parts) == 1 {
-		return a.binding.partValue(in, i, 0, row)
+		return a.valueOf(in, i, 0, row)
 	}
 	a.key = a.key[:0]
 	for j := range parts {
@@ -187,7 +197,12 @@ func (a *Applier) keyOf(in *batchParser, i, row int) []byte {
 func (a *Applier) valueOf(in *batchParser, i, j, row int) []byte {
 	bins := a.binding.Features[i].Parts[j].Bins
 	if bins == nil {
-		return a.binding.partValue(in, i, j, row)
+		value := a.binding.partValue(in, i, j, row)
+		if aliases := a.t.blocks[i].aliases; aliases != nil && aliases[j][string(value)] {
+			in.scratch = append(in.scratch[:0], booleanAliases[string(value)]...)
+			return in.scratch
+		}
+		return value
 	}
 	x := a.binding.prepared[*bins][row]
 	if x != x {

@@ -52,6 +52,7 @@ func (f *Fit) Finish() (*Transform, error) {
 	for i := 0; p.stream && i < len(t.blocks); i++ { // it learns from rows beyond the range of its head
 		t.blocks[i].Range = nil
 	}
+	f.markBinary(t)
 	t.recipe.Rare = f.rare(t.recipe.needs())
 	p.warm.keepReadings(t)
 	if err := t.layOut(p.paths); err != nil || !p.inference {
@@ -89,10 +90,15 @@ func (f *Fit) finishFeatures(t *Transform) error {
 		}
 	}
 	for i := range f.features {
-		if t.recipe.hasRules5() && t.recipe.Features[i].Slope != "" {
+		if t.recipe.hasRules5() {
+			f.findProduct(t, i)
+		}
+		spec := &t.recipe.Features[i]
+		if t.recipe.hasRules5() && spec.Slope != "" {
 			f.centerSlopes(t, i)
 		}
-		if spec := &t.recipe.Features[i]; spec.Kind == category && t.recipe.HashBits == 0 {
+		t.blocks[i].Other = spec.isProduct()
+		if len(spec.Parts) > 0 && t.recipe.HashBits == 0 {
 			if err := f.finishNames(t, i); err != nil {
 				return err
 			}
@@ -122,17 +128,12 @@ func (f *featureStats) finish(b *fittedFeature, spec *featureSpec, path string, 
 
 // finishNames makes the block of a category or combination.
 func (f *Fit) finishNames(t *Transform, i int) error {
-	fit, spec, path := &f.features[i], &t.recipe.Features[i], f.plan.paths[i]
-	d := &fit.dictionary
+	d, spec, path := f.countsOf(t, i), &t.recipe.Features[i], f.plan.paths[i]
 	if d.full {
 		return param.Errorf(param.Invalid, "%s: %s has more than %d distinct values: set data.hash, or remove the feature", path, spec.name(), maxNames)
 	}
-	if len(spec.Parts) == 1 && !f.plan.warm.continues(i) && (len(d.counts) == 0 || len(d.counts) == 1 && string(d.names.Key(0)) == missing) {
+	if len(f.plan.recipe.Features[i].Parts) == 1 && !f.plan.warm.continues(i) && (len(d.counts) == 0 || len(d.counts) == 1 && string(d.names.Key(0)) == missing) {
 		return param.Errorf(param.Invalid, "%s: column %s has only missing values: remove the feature", path, spec.Parts[0].Column)
-	}
-	if t.recipe.withBins(i) {
-		binned := f.toBins(t, i)
-		d = &binned
 	}
 	if f.plan.warm.continues(i) {
 		f.continueNames(t, i, d)

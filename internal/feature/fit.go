@@ -111,6 +111,9 @@ func (p *Plan) NewFit() *Fit {
 	f.profileModes = f.binding.profileModes()
 	for i := range f.features {
 		f.features[i].dictionary, f.features[i].quantiles.relative = newDictionary(maxNames), p.recipe.Rules > 3
+		if p.countsHashed(i) {
+			f.features[i].dictionary.limit = maxHashedNames
+		}
 	}
 	for i := range f.auto {
 		f.auto[i].values, f.auto[i].reading = newAutoDictionary(p.recipe.Rules), p.recipe.Read[p.recipe.Auto[i]]
@@ -197,7 +200,7 @@ func (f *Fit) countNumbers(in *batchParser) {
 func (f *Fit) addFeature(in *batchParser, i int) {
 	fit, spec := &f.features[i], &f.binding.Features[i]
 	if spec.Kind == category {
-		if f.binding.HashBits == 0 || f.plan.stream && f.binding.hasRules5() { // for the warnings about its head
+		if f.binding.HashBits == 0 || f.plan.countsHashed(i) {
 			f.addNames(in, i)
 		}
 		return
@@ -206,7 +209,7 @@ func (f *Fit) addFeature(in *batchParser, i int) {
 	fit.moments.missing += missing
 	for _, v := range values {
 		if spec.Kind != binned {
-			fit.moments.add(v.value, v.rows, spec.Standardize || f.binding.HashBits > 0 && f.binding.hasRules5()) // see centerSlopes
+			fit.moments.add(v.value, v.rows, spec.Standardize || f.binding.HashBits > 0 && f.plan.crossed[spec.Column])
 			continue
 		}
 		fit.moments.present += v.rows
@@ -222,7 +225,8 @@ func (f *Fit) addNames(in *batchParser, i int) {
 		f.addClock(in, i)
 		return
 	}
-	if len(parts) == 1 && parts[0].Time == "" && parts[0].Bins == nil && (f.binding.Features[i].Slope == "" || !f.binding.hasRules5()) {
+	respelled := f.binding.hasRules5() && (f.binding.Features[i].Slope != "" || f.binding.HashBits > 0) // by partValue
+	if len(parts) == 1 && parts[0].Time == "" && parts[0].Bins == nil && !respelled {
 		d.addColumn(in, f.binding.parts[i][0], false)
 		return
 	}

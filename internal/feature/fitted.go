@@ -35,6 +35,16 @@ func (f Fitted) Span() (first, columns int) { return int(f.base), int(f.width(f.
 // keys are true, false and numbers.
 func (f Fitted) ByCanonical() map[string]uint32 { return f.byCanonical }
 
+// Aliases returns the booleans that a part of a cross knows only in their other spelling, each with that spelling.
+func (f Fitted) Aliases(part int) (pairs [][2]string) {
+	for _, name := range sortedKeys(booleanAliases) {
+		if f.aliases != nil && f.aliases[part][name] {
+			pairs = append(pairs, [2]string{name, booleanAliases[name]})
+		}
+	}
+	return pairs
+}
+
 // Averages returns those of the feature, which may be empty.
 func (f Fitted) Averages() *Averages {
 	if f.averages == nil {

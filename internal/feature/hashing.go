@@ -3,6 +3,7 @@ package feature
 import (
 	"encoding/binary"
 	"math/bits"
+	"slices"
 
 	"github.com/twmb/murmur3"
 
@@ -37,6 +38,18 @@ func (a *Applier) fillHashes(in *batchParser, i int, columns []uint32) {
 			columns[row] = a.hashName(in, i, row)
 		}
 	}
+}
+
+// maxHashedNames bounds the categories that are counted under hashing, which is meant to save memory.
+const maxHashedNames = 1 << 16
+
+// countsHashed reports whether a Fit counts the categories of feature i although they are hashed: for findProduct,
+// or for the warnings about the head of a stream.
+func (p *Plan) countsHashed(i int) bool {
+	r := &p.recipe
+	parts := r.Features[i].Parts
+	isNumber := func(part categorySource) bool { return r.numberOf(part.Name) >= 0 }
+	return r.HashBits > 0 && r.hasRules5() && (p.stream || len(parts) > 1 && slices.ContainsFunc(parts, isNumber))
 }
 
 // hashName returns the hashed column of "name=value".

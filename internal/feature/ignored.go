@@ -21,6 +21,8 @@ const (
 	whyConstant   = "constant in the training data, apart from rounding, so its values are ignored"
 )
 
+const whyProduct = "the cross multiplies by its continuous columns, whose values are too rare to be categories: give them bins to cross their ranges"
+
 // MarshalJSON adds "ignored": true to the decision about a column that is not used.
 func (d Decision) MarshalJSON() ([]byte, error) {
 	type fields Decision
@@ -116,6 +118,11 @@ func (f *Fit) Revised(t *Transform) []Decision {
 		}
 		if d.Why != plainWhy || d.Missing > 0 {
 			all = append(all, d)
+		}
+	}
+	for i, listed := range f.plan.recipe.Features {
+		if spec := &t.recipe.Features[i]; spec.Slope != listed.Slope {
+			all = append(all, Decision{Column: spec.name(), As: AsNumber, Rows: f.rows, Why: whyProduct})
 		}
 	}
 	return all

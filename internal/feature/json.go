@@ -209,7 +209,7 @@ func (b *fittedFeature) check(r *featureConfig, i int) error {
 func (f *featureSpec) checkNumeric() error {
 	bad := func(step string) bool { return step != "log" && step != "log1p" }
 	switch {
-	case f.Column == "" || len(f.Parts) > 0 || slices.ContainsFunc(f.Logs, bad):
+	case f.Column == "" || len(f.Parts) > 0 || f.Slope != "" || slices.ContainsFunc(f.Logs, bad):
 		return fmt.Errorf("a numeric feature needs a column and known transformations")
 	case (f.Kind == binned) != (f.Bins >= 2) || f.Bins > 65536 || f.Kind == binned && f.Standardize:
 		return fmt.Errorf("%d bins", f.Bins)
@@ -239,11 +239,13 @@ func (b *fittedFeature) checkNumeric(f *featureSpec) error {
 }
 
 func (f *featureSpec) checkParts(r *featureConfig) error {
-	if len(f.Parts) == 0 || f.Column != "" {
+	if len(f.Parts) == 0 && !f.isProduct() || f.Column != "" {
 		return fmt.Errorf("a category needs parts")
 	}
-	if f.Slope != "" && r.numberOf(f.Slope) < 0 {
-		return fmt.Errorf("its slopes are of %q, which is no numeric feature", f.Slope)
+	for _, column := range f.Numbers() {
+		if r.numberOf(column) < 0 {
+			return fmt.Errorf("its slopes are of %q, which is no numeric feature", column)
+		}
 	}
 	for _, p := range f.Parts {
 		switch {
@@ -257,15 +259,19 @@ func (f *featureSpec) checkParts(r *featureConfig) error {
 }
 
 func (b *fittedFeature) checkValues(f *featureSpec, hashed bool) error {
-	n := len(f.Parts)
+	n := max(1, len(f.Parts))
 	switch {
+	case (b.Centers != nil || f.Factors != nil) && (len(b.Centers) != len(f.Factors)+1 || !(b.Deviation > 0)):
+		return fmt.Errorf("centers %v and deviation %v", b.Centers, b.Deviation)
+	case f.isProduct() && (len(b.Values) > 0 || !b.Other):
+		return fmt.Errorf("a product has one column")
 	case len(b.Edges) > 0 || b.Indicator:
 		return fmt.Errorf("a categorical feature has bins or an indicator")
 	case len(b.Values)%n != 0:
 		return fmt.Errorf("%d categories of %d parts each", len(b.Values), n)
 	case b.Reference < 0 || b.Reference > len(b.Values)/n:
 		return fmt.Errorf("there is no category %d for the reference level", b.Reference)
-	case hashed && (len(b.Values) > 0 || b.Other):
+	case hashed && (len(b.Values) > 0 || b.Other) && !f.isProduct():
 		return fmt.Errorf("a hashed feature has categories")
 	}
 	for i := n; i < len(b.Values); i += n {

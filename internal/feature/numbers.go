@@ -56,6 +56,9 @@ func (in *batchParser) parseNumbers(column int) *numericCells {
 			n.unusual = append(n.unusual, int32(row))
 		}
 	}
+	if in.binding.binary[in.binding.names[column]] {
+		n.readBooleans(in, column)
+	}
 	return n
 }
 

@@ -153,6 +153,8 @@ func (a *Applier) observeCategories(v *InputValues) {
 		switch {
 		case bad || c.IsMissing(row):
 			state = MissingValue
+		case a.fixed != nil && a.binding.hasRules5():
+			v.text = append(v.text, booleanDigit(usualName(a.in.category(v.column, row)))...)
 		case b == nil:
 			v.text = append(v.text, usualName(a.in.category(v.column, row))...)
 		case int64(columns[row]-b.base) < int64(len(b.Values)):

@@ -22,10 +22,6 @@ func (m *momentStats) offCenter() bool {
 func (t *Transform) setReferences(paths []string) error {
 	for i := range t.blocks {
 		b, f := &t.blocks[i], &t.recipe.Features[i]
-		if at := t.recipe.mainEffect(f); at >= 0 && t.recipe.hasRules5() && t.recipe.Features[at].ReferenceLevel != "" {
-			level := usualName([]byte(t.recipe.Features[at].ReferenceLevel)) // slopes share it
-			b.frequent = cmp.Or(b.index.Find(level)+1, b.frequent)
-		}
 		if b.Reference = b.frequent; f.ReferenceLevel == "" {
 			continue
 		}
@@ -34,6 +30,14 @@ func (t *Transform) setReferences(paths []string) error {
 			return param.Errorf(param.Invalid, "%s: the reference level %q is not a category of %s, or is rarer than min_count: use one of %s", paths[i], f.ReferenceLevel, f.name(), listOf(b.Values))
 		}
 		b.Reference = int(column-b.base) + 1
+	}
+	for i := range t.blocks { // slopes have the reference level of their main effect
+		b := &t.blocks[i]
+		t.eachMainEffect(i, func(main *fittedFeature, category, slope int) {
+			if t.recipe.hasRules5() && category == main.Reference-1 && slope < b.categories(&t.recipe.Features[i]) {
+				b.Reference = slope + 1
+			}
+		})
 	}
 	return nil
 }
@@ -55,6 +59,7 @@ func (t *Transform) Roles(columns int64) string {
 			own[len(own)-1] = param.Optional
 		}
 		switch {
+		case f.isProduct(): // it has no reference level
 		case f.Kind == binned:
 			own[0] = param.Reference
 		case f.Kind == category && len(f.Parts) > 1:
@@ -87,6 +92,9 @@ func (t *Transform) cellRoles(roles []byte, i int) {
 				levels[j] = "0"
 			} else if len(f.Parts) == 1 && f.Parts[0].Name == p.Name && p.Bins == nil && main.Reference > 0 {
 				levels[j] = main.Values[main.Reference-1]
+				if t.recipe.hasRules5() {
+					levels[j] = string(usualName([]byte(levels[j])))
+				}
 			}
 		}
 	}
@@ -101,6 +109,29 @@ func (t *Transform) cellRoles(roles []byte, i int) {
 		if slices.Equal(values, levels) {
 			roles[cell] = param.Reference
 		}
+	}
+}
+
+// eachMainEffect calls visit with the categories of the feature that has the parts of feature i without its slopes, each
+// with the slope that all its rows have. Both are positions in their blocks.
+func (t *Transform) eachMainEffect(i int, visit func(main *fittedFeature, category, slope int)) {
+	b, f := &t.blocks[i], &t.recipe.Features[i]
+	if f.Slope == "" || len(f.Factors) > 0 || t.recipe.categoryOf(f.Parts) < 0 {
+		return
+	}
+	at, parts := t.recipe.categoryOf(f.Parts), len(f.Parts)
+	main, spec := &t.blocks[at], &t.recipe.Features[at]
+	for category := range main.categories(spec) {
+		key := f.keyFrom(spec, main.Values[category*parts:][:parts])
+		if parts == 1 {
+			key = string(usualName([]byte(key)))
+		}
+		if column := b.column(key, parts); column != noColumn {
+			visit(main, category, int(column-b.base))
+		}
+	}
+	if main.Other && b.Other && spec.MinCount <= f.MinCount {
+		visit(main, main.categories(spec), b.categories(f))
 	}
 }
 
@@ -127,7 +158,7 @@ func (t *Transform) Units(names []string) []ColumnUnit {
 		if b, f := &t.blocks[i], &t.recipe.Features[i]; f.Kind == numeric {
 			units[b.base] = t.numberUnit(i)
 		} else if f.Slope != "" {
-			t.slopeUnits(units, names, i)
+			t.slopeUnits(units[b.base:][:b.width(f)], names[b.base:], i)
 		}
 	}
 	return units
@@ -151,29 +182,37 @@ func (t *Transform) numberUnit(i int) ColumnUnit {
 	return u
 }
 
-// slopeUnits sets those of feature i, which has slopes. Centering its number has added multiples of its main effect.
+// slopeUnits sets those of feature i, which has slopes. Centering its numbers has added multiples of its main effects.
 // Where it has none, the center is a part of the model, and so of x.
 func (t *Transform) slopeUnits(units []ColumnUnit, names []string, i int) {
 	b, f := &t.blocks[i], &t.recipe.Features[i]
-	u, parts := t.numberUnit(t.recipe.numberOf(f.Slope)), len(f.Parts)
-	shift := -u.Center/u.Scale - b.Mean
-	if at := t.recipe.mainEffect(f); at >= 0 {
-		main := &t.blocks[at]
-		for k := range int(main.width(f)) {
-			key := other
-			if k < main.index.Len() {
-				key = string(usualName(main.index.Key(k)))
-			}
-			if column := b.column(key, parts); column != noColumn && (key != other || t.recipe.Features[at].MinCount <= f.MinCount) {
-				units[column].Terms = append(units[column].Terms, ColumnTerm{main.base + uint32(k), shift})
-			}
+	var of []string
+	var shifts []ColumnTerm // the column of each number, and its centered value where the data has 0
+	scale := 1.0
+	for k, column := range f.Numbers() {
+		at := t.recipe.numberOf(column)
+		u := t.numberUnit(at)
+		shift := ColumnTerm{t.blocks[at].base, -u.Center / u.Scale}
+		if b.Centers != nil {
+			shift.Factor -= b.Centers[k]
 		}
+		of, shifts = append(of, u.Of), append(shifts, shift)
+		scale *= u.Scale
 	}
-	for column := b.base; column < b.base+uint32(b.width(f)); column++ {
-		of := u.Of
-		if units[column].Terms == nil && shift != 0 {
-			of = fmt.Sprintf("(%s%+.7g)", of, shift*u.Scale)
+	t.eachMainEffect(i, func(main *fittedFeature, category, slope int) {
+		units[slope].Terms = append(units[slope].Terms, ColumnTerm{main.base + uint32(category), shifts[0].Factor})
+	})
+	if f.isProduct() && len(shifts) == 2 {
+		x, y := shifts[0], shifts[1]
+		units[0].Terms = []ColumnTerm{{x.Column, y.Factor}, {y.Column, x.Factor}}
+		units[0].Center = scale * (float64(x.Factor*y.Factor) + float64(y.Factor*b.Centers[0]) + float64(x.Factor*b.Centers[1]))
+	}
+	for k := range units {
+		product := strings.Join(of, cross)
+		if len(shifts) == 1 && units[k].Terms == nil && shifts[0].Factor != 0 {
+			product = fmt.Sprintf("(%s%+.7g)", product, shifts[0].Factor*scale)
 		}
-		units[column].Scale, units[column].Of = u.Scale, of+strings.TrimPrefix(names[column], f.Slope)
+		units[k].Scale = scale
+		units[k].Of = product + strings.TrimPrefix(names[k], strings.Join(f.Numbers(), cross))
 	}
 }

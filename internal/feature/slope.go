@@ -1,7 +1,6 @@
 package feature
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -42,8 +41,12 @@ func (c *planCompiler) sloped(x pendingCross) {
 		if !ok {
 			return
 		}
+		if r.hasRules5() && r.mayMultiply(p) {
+			r.Features[x.feature].Factors = append(r.Features[x.feature].Factors, name)
+			continue
+		}
 		if p.Bins != nil || r.numberOf(name) >= 0 {
-			c.fault(path, "%s and %s are both numeric, but slopes are of one number by categories: remove slope, or set model.gam", x.names[at], name)
+			c.fault(path, "the slope of %s cannot depend on %s, which is numeric too: remove slope, or set model.gam", x.names[at], name)
 			return
 		}
 		parts = append(parts, p)
@@ -51,44 +54,159 @@ func (c *planCompiler) sloped(x pendingCross) {
 	r.Features[x.feature].Parts, r.Features[x.feature].Slope = parts, x.names[at]
 }
 
-// mainEffect returns the position of the categorical feature by whose categories f has slopes, or -1.
-func (r *featureConfig) mainEffect(f *featureSpec) int {
-	return slices.IndexFunc(r.Features, func(g featureSpec) bool { return f.Slope != "" && g.Slope == "" && slices.Equal(g.Parts, f.Parts) })
+// isCross reports whether the feature has combinations or slopes.
+func (f *featureSpec) isCross() bool { return len(f.Parts) > 1 || f.Slope != "" }
+
+// isProduct reports whether the feature is a product of numbers alone. It has one column, as if for (other).
+func (f *featureSpec) isProduct() bool { return f.Slope != "" && len(f.Parts) == 0 }
+
+// Numbers returns the columns of the numeric features whose product a category has in place of 1.
+func (f *featureSpec) Numbers() []string {
+	if f.Slope == "" {
+		return nil
+	}
+	return append([]string{f.Slope}, f.Factors...)
 }
 
-// centerSlopes sets the mean and the deviation of feature i, which has slopes. Far from 0, its number would make its
-// columns nearly collinear with its main effect. So it is centered if the job has that, which leaves the possible
+// withNumbers returns a crossed feature in which some parts are numbers instead of categories.
+func (f featureSpec) withNumbers(columns []string) featureSpec {
+	f.Parts = slices.DeleteFunc(slices.Clone(f.Parts), func(p categorySource) bool { return slices.Contains(columns, p.Name) })
+	f.Slope, f.Factors = columns[0], columns[1:]
+	return f
+}
+
+// mayMultiply reports whether a part of a cross is a feature only as a number, and free to have slopes.
+func (r *featureConfig) mayMultiply(p categorySource) bool {
+	at := r.numberOf(p.Name)
+	return at >= 0 && p.Bins == nil && r.Features[at].Monotone == "" && r.categoryOf([]categorySource{p}) < 0
+}
+
+// categoryOf returns the position of the feature without slopes that has these parts in any order, or -1.
+func (r *featureConfig) categoryOf(parts []categorySource) int {
+	return slices.IndexFunc(r.Features, func(f featureSpec) bool {
+		lacks := func(p categorySource) bool { return f.partAt(p.Name) < 0 }
+		return f.Kind == category && f.Slope == "" && len(f.Parts) == len(parts) && !slices.ContainsFunc(parts, lacks)
+	})
+}
+
+func (f *featureSpec) partAt(name string) int {
+	return slices.IndexFunc(f.Parts, func(p categorySource) bool { return p.Name == name })
+}
+
+// A cross multiplies its continuous parts if it has fewer than denseCross rows for each combination. Integers
+// within discreteRange, such as hours or days, are not continuous.
+const denseCross, discreteRange = 10, 31
+
+// findProduct makes numbers of the continuous parts of cross i of t.
+func (f *Fit) findProduct(t *Transform, i int) {
+	r, spec, d := &t.recipe, t.recipe.Features[i], &f.features[i].dictionary
+	var rows int64
+	for _, n := range d.counts {
+		rows += n
+	}
+	if len(spec.Parts) < 2 || spec.Slope != "" || f.plan.warm.continues(i) || !d.full && rows >= denseCross*int64(len(d.counts)) {
+		return
+	}
+	var numbers []string
+	for _, p := range spec.Parts {
+		at := f.plan.index.Of(p.Name)
+		if r.mayMultiply(p) && (f.profiles[at].Parts > 0 || f.columns[at].most-f.columns[at].least > discreteRange) {
+			numbers = append(numbers, p.Name)
+		}
+	}
+	if numbers == nil || r.withBins(i) {
+		return
+	}
+	product := spec.withNumbers(numbers)
+	if !slices.ContainsFunc(r.Features, func(g featureSpec) bool { return g.identity() == product.identity() }) {
+		r.Features[i] = product
+	}
+}
+
+// countsOf returns the counts of the categories of feature i of t: by bins, and without the parts that findProduct has removed.
+func (f *Fit) countsOf(t *Transform, i int) *categoryCounts {
+	from, to, d := &f.plan.recipe.Features[i], &t.recipe.Features[i], &f.features[i].dictionary
+	if t.recipe.withBins(i) && !d.full {
+		binned := f.toBins(t, i)
+		return &binned
+	}
+	if len(from.Parts) == len(to.Parts) || d.full {
+		return d
+	}
+	out := newDictionary(maxNames)
+	for id, n := range d.counts {
+		out.add([]byte(to.keyFrom(from, cutName(d.names.Key(id), len(from.Parts)))), n)
+	}
+	return &out
+}
+
+// keyFrom returns the key of the category of f that a combination of another feature, with all its parts, belongs to.
+func (f *featureSpec) keyFrom(other *featureSpec, combination []string) string {
+	if len(f.Parts) == 1 {
+		return combination[other.partAt(f.Parts[0].Name)]
+	}
+	var key []byte
+	for _, p := range f.Parts {
+		key = appendPart(key, []byte(combination[other.partAt(p.Name)]))
+	}
+	return string(key)
+}
+
+// centerSlopes sets the centers and the deviation of feature i, which has slopes. Far from 0, a number would make its
+// columns nearly collinear with their main effects. So it is centered if the job has those, which leaves the possible
 // models the same. Training scales the columns, unless they are hashed.
 func (f *Fit) centerSlopes(t *Transform, i int) {
-	r, b := &t.recipe, &t.blocks[i]
-	at := r.numberOf(r.Features[i].Slope)
+	r, spec, b := &t.recipe, &t.recipe.Features[i], &t.blocks[i]
 	if w := &f.plan.warm; w.continues(i) {
-		b.Mean, b.Deviation = w.blocks[i].Mean, w.blocks[i].Deviation
-	} else if m := f.features[at].moments; m.present > 0 && !r.Features[at].Standardize {
-		var number fittedFeature
-		number.set(m, true, r.Rules)
-		if r.mainEffect(&r.Features[i]) >= 0 {
-			b.Mean = number.Mean
+		b.Centers, b.Deviation = w.blocks[i].Centers, w.blocks[i].Deviation
+		return
+	}
+	b.Deviation = 1
+	for _, column := range spec.Numbers() {
+		at := r.numberOf(column)
+		own := fittedFeature{Deviation: 1}
+		if m := f.features[at].moments; m.present > 0 {
+			own.set(m, true, r.Rules)
 		}
+		zero, unit := t.blocks[at].units(&r.Features[at])
+		mean, deviation, center := zero+own.Mean/unit, own.Deviation/unit, 0.0
+		if spec.isProduct() && len(spec.Factors) == 1 || len(spec.Factors) == 0 && r.categoryOf(spec.Parts) >= 0 {
+			center = mean
+		} else if len(spec.Factors) > 0 {
+			center = zero
+		}
+		b.Centers = append(b.Centers, center)
 		if r.HashBits > 0 {
-			b.Deviation = max(number.Deviation, math.Abs(number.Mean-b.Mean))
+			b.Deviation *= max(deviation, math.Abs(mean-center))
 		}
 	}
 }
 
-// fillSlopes gives the categories of features with slopes the value of their number.
+// units returns those of a numeric feature: after scale and logarithms, the number x has the value zero + x/unit.
+func (b *fittedFeature) units(f *featureSpec) (zero, unit float64) {
+	if !f.Standardize {
+		return 0, 1
+	}
+	return -b.Mean / b.Deviation, b.Deviation
+}
+
+// fillSlopes gives the categories of features with slopes the product of their numbers.
 func (a *Applier) fillSlopes() {
-	for i := range a.t.recipe.Features {
-		f := &a.t.recipe.Features[i]
-		if f.Slope == "" {
-			continue
-		}
+	for i := range a.t.blocks {
+		b := &a.t.blocks[i]
 		columns, values := a.slots.slot(a.slots.first[i])
-		_, numbers := a.slots.slot(a.slots.first[a.t.recipe.numberOf(f.Slope)])
-		mean, deviation := a.t.blocks[i].Mean, cmp.Or(a.t.blocks[i].Deviation, 1)
-		for row, number := range numbers {
-			x := float32(min(max((float64(number)-mean)/deviation, -math.MaxFloat32), math.MaxFloat32))
-			columns[row], values[row] = columnIf(x != 0, columns[row]), x
+		for k, column := range a.t.recipe.Features[i].Numbers() {
+			_, numbers := a.slots.slot(a.slots.first[a.t.recipe.numberOf(column)])
+			for row, number := range numbers {
+				x := float64(number)
+				if k > 0 {
+					x = (x - b.Centers[k]) * float64(values[row])
+				} else if b.Centers != nil {
+					x = (x - b.Centers[0]) / b.Deviation
+				}
+				values[row] = float32(min(max(x, -math.MaxFloat32), math.MaxFloat32))
+				columns[row] = columnIf(values[row] != 0, columns[row])
+			}
 		}
 	}
 }

@@ -42,8 +42,15 @@ func TestUnseenInCross(t *testing.T) {
 
 func TestBooleansAsDigits(t *testing.T) {
 	train, rows := parse("c,d", "1,False", "0,True"), parse("c,d", "true,0", "FALSE,1.0")
-	s := Spec{Rules: Rules, Features: []job.Feature{{Category: "c"}, {Category: "d"}}}
-	same(t, encoded(t, s, train, rows), encoded(t, s, train, train))
+	for _, s := range []Spec{
+		{Features: []job.Feature{{Category: "c"}, {Category: "d"}}},
+		{Features: []job.Feature{{Cross: []string{"c", "d"}}}},
+		{Features: []job.Feature{{Category: "c"}, {Cross: []string{"c", "d"}}}, Hash: &job.Hash{Bits: 20}},
+		{Features: []job.Feature{{Numeric: "c"}}},
+	} {
+		s.Rules = Rules
+		same(t, encoded(t, s, train, rows), encoded(t, s, train, train))
+	}
 }
 
 // sizes has distinct numbers x and z, a category c, and its other spelling in one row of d.
@@ -85,4 +92,15 @@ func TestCodeNames(t *testing.T) {
 	}
 	same(t, sizes().fit(t, Spec{Rules: Rules}).Readings()["zip"], AsCategory)
 	same(t, sizes().fit(t, Spec{Rules: 4}).Readings()["zip"], AsNumber)
+}
+
+func TestProducts(t *testing.T) {
+	for want, features := range map[string][]job.Feature{
+		"x:52 z:103 x×z:6":          {{Numeric: "x"}, {Numeric: "z"}, {Cross: []string{"x", "z"}}},
+		"x:52 c=a:1 x×c=a:2":        {{Numeric: "x"}, {Category: "c"}, {Cross: []string{"c", "x"}}},
+		"x:52 z:103 x×z×c=a:5356":   {{Numeric: "x"}, {Numeric: "z"}, {Cross: []string{"x", "z", "c"}, Slope: true}},
+		"zip:10115 zip×c=10115×a:1": {{Numeric: "zip"}, {Cross: []string{"zip", "c"}}},
+	} {
+		same(t, encoded(t, Spec{Rules: Rules, Features: features}, sizes(), parse("x,z,c,zip", "52,103,a,10115")), []string{want})
+	}
 }

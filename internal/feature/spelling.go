@@ -48,13 +48,60 @@ var booleans = [][]byte{[]byte("true"), []byte("false")}
 // booleanAliases has the other spelling of each boolean.
 var booleanAliases = map[string]string{"true": "1", "1": "true", "false": "0", "0": "false"}
 
-// aliasBooleans lets a feature with a dictionary find booleans in the spelling that the training data lacks. Crosses
-// cannot, so in a model that has some they stay unseen, and are reported.
-func (b *fittedFeature) aliasBooleans(crossed bool) {
+var digitOne, digitZero = []byte("1"), []byte("0")
+
+// booleanDigit returns 1 for true, 0 for false, and other names as they are.
+func booleanDigit(name []byte) []byte {
+	switch string(name) {
+	case "true":
+		return digitOne
+	case "false":
+		return digitZero
+	}
+	return name
+}
+
+// aliasBooleans lets a feature with a dictionary find booleans in the spelling that the training data lacks.
+func (b *fittedFeature) aliasBooleans(f *featureSpec) {
 	for name, alias := range booleanAliases {
 		_, known := b.byCanonical[name]
-		if at, ok := b.byCanonical[alias]; ok && !known && !crossed {
+		if at, ok := b.byCanonical[alias]; ok && !known {
 			b.byCanonical[name] = at
+		}
+	}
+	if !f.isCross() {
+		return
+	}
+	b.aliases = make([]map[string]bool, len(f.Parts))
+	for i, value := range b.Values {
+		j := i % len(f.Parts)
+		if alias, ok := booleanAliases[value]; ok {
+			b.aliases[j] = with(b.aliases[j], value, false)
+			if _, known := b.aliases[j][alias]; !known {
+				b.aliases[j][alias] = true
+			}
+		}
+	}
+}
+
+// readBooleans reads false and true as 0 and 1, in a column whose numbers are parsed.
+func (n *numericCells) readBooleans(in *batchParser, column int) {
+	for row, state := range n.states {
+		if state != wrong {
+			continue
+		}
+		if x, ok := decimal.Float64(booleanDigit(usualName(in.cell(column, row)))); ok {
+			n.values[row], n.states[row] = x, present
+		}
+	}
+}
+
+// markBinary sets Binary of the numeric features of t.
+func (f *Fit) markBinary(t *Transform) {
+	for i := range t.recipe.Features {
+		spec := &t.recipe.Features[i]
+		if at := f.plan.index.Of(spec.Column); at >= 0 && f.columns[at].least == 0 && f.columns[at].most == 1 {
+			spec.Binary = t.recipe.hasRules5() && f.profiles[at].Parts+f.profiles[at].Others == 0
 		}
 	}
 }

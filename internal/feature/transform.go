@@ -27,7 +27,7 @@ type Transform struct {
 // fittedFeature holds the fitted state of a feature: mean and deviation, bin edges or categories.
 type fittedFeature struct {
 	// Mean and Deviation are of numbers: what a missing one is, and, of a standardized
-	// feature, what it is measured by. For slopes, see centerSlopes.
+	// feature, what it is measured by.
 	Mean      float64 `json:"mean,omitempty"`
 	Deviation float64 `json:"deviation,omitempty"`
 	// Far is from which distance on numbers count as the mean, since a few in the training
@@ -40,6 +40,9 @@ type fittedFeature struct {
 	Limits []float64 `json:"limits,omitempty"`
 	// Range is the minimum and maximum number of the training data, without outliers. A stream has none.
 	Range []float64 `json:"range,omitempty"`
+	// Centers are subtracted from the numbers of a feature with slopes, and their product is divided by Deviation. Up to
+	// rules 4 there are none.
+	Centers []float64 `json:"centers,omitempty"`
 	// Indicator says that a column marks missing numbers.
 	Indicator bool `json:"indicator,omitempty"`
 	// Edges are the bounds of bins, ascending.
@@ -56,6 +59,7 @@ type fittedFeature struct {
 	index       *dictionary.Dictionary
 	byCanonical map[string]uint32 // positions of names that programs write in several ways
 	small       []uint32          // of a part of a time, its column by its value
+	aliases     []map[string]bool // for each part of a cross, the booleans that it knows only by their booleanAliases
 	averages    func() *Averages  // computes them once; nil if the feature has none
 }
 
@@ -75,6 +79,9 @@ func (b *fittedFeature) binOf(x float64) int {
 	return low + int(bit(inner[low] <= x))
 }
 
+// categories returns the number of those that have a column of their own.
+func (b *fittedFeature) categories(f *featureSpec) int { return len(b.Values) / max(1, len(f.Parts)) }
+
 // width returns the number of columns.
 func (b *fittedFeature) width(f *featureSpec) int64 {
 	n := int64(0)
@@ -84,7 +91,7 @@ func (b *fittedFeature) width(f *featureSpec) int64 {
 	case binned:
 		n = int64(b.bins())
 	case category:
-		n = int64(len(b.Values) / len(f.Parts))
+		n = int64(b.categories(f))
 	}
 	if b.Indicator || b.Other {
 		n++
@@ -105,7 +112,6 @@ func (t *Transform) layOut(paths []string) error {
 		return nil
 	}
 	total := int64(0)
-	crossed := slices.ContainsFunc(t.recipe.Features, func(f featureSpec) bool { return len(f.Parts) > 1 || f.Slope != "" })
 	for i := range t.blocks {
 		b, f := &t.blocks[i], &t.recipe.Features[i]
 		if t.recipe.HashBits > 0 {
@@ -120,16 +126,8 @@ func (t *Transform) layOut(paths []string) error {
 			}
 			return param.Errorf(param.Invalid, "%s: more than %d columns so far: raise min_count, or set data.hash", where, MaxColumns)
 		}
-		if f.Kind == category {
-			b.index = dictionaryOf(b.Values, len(f.Parts))
-			if t.recipe.Rules > 1 && len(f.Parts) == 1 && f.Parts[0].Time == "" && f.Slope == "" {
-				b.byCanonical = indexByCanonical(b.Values)
-			}
-			b.small = b.columnsOf(f)
-			if t.recipe.hasRules5() {
-				b.aliasBooleans(crossed)
-				t.prepareAverages(i)
-			}
+		if len(f.Parts) > 0 {
+			t.indexCategories(i)
 		}
 	}
 	t.first = uint32(total)
@@ -146,6 +144,20 @@ func (t *Transform) layOut(paths []string) error {
 	}
 	t.columns = min(total+int64(bit(t.recipe.Offset != "")), param.MaxColumns) // see appendOffset
 	return nil
+}
+
+// indexCategories builds what the categories of feature i are looked up in.
+func (t *Transform) indexCategories(i int) {
+	b, f := &t.blocks[i], &t.recipe.Features[i]
+	b.index = dictionaryOf(b.Values, len(f.Parts))
+	if t.recipe.Rules > 1 && f.isPlain() {
+		b.byCanonical = indexByCanonical(b.Values)
+	}
+	b.small = b.columnsOf(f)
+	if t.recipe.hasRules5() {
+		b.aliasBooleans(f)
+		t.prepareAverages(i)
+	}
 }
 
 // dictionaryOf returns the positions of distinct names of a number of parts.

@@ -32,7 +32,7 @@ func (t *Transform) Unhashed(known map[string][]string, keep func(column uint32)
 	for i := range u.blocks {
 		b, f := &u.blocks[i], &u.recipe.Features[i]
 		b.base = uint32(len(columns))
-		if f.Kind != category {
+		if len(f.Parts) == 0 {
 			for _, name := range b.appendNames(nil, u.recipe.Features, i, u.blocks) {
 				columns = append(columns, hash(name))
 			}

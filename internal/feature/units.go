@@ -10,7 +10,7 @@ import (
 func (t *Transform) RawNumbers() (columns []uint32) {
 	for i := range t.blocks {
 		switch f := &t.recipe.Features[i]; {
-		case f.Slope != "" && t.recipe.HashBits == 0 && !t.recipe.Features[t.recipe.numberOf(f.Slope)].Standardize:
+		case f.Slope != "" && t.recipe.HashBits == 0 && (len(f.Factors) > 0 || !t.recipe.Features[t.recipe.numberOf(f.Slope)].Standardize):
 			for c := range uint32(t.blocks[i].width(f)) {
 				columns = append(columns, t.blocks[i].base+c)
 			}

@@ -8,6 +8,9 @@ import (
 	"parley/internal/text"
 )
 
+// initPath is the key path of the features that only the earlier model lists.
+const initPath = "model.init"
+
 // warmStart is what a Plan takes over from an earlier model. Its zero value takes nothing.
 type warmStart struct {
 	*WarmStartModel
@@ -35,6 +38,7 @@ func (c *planCompiler) warmStart() {
 	r.Features, c.plan.paths = nil, nil
 	unused := make(map[string]int, len(listed))
 	for i := range listed {
+		listed[i] = e.Transform.recipe.asMultiplied(listed[i])
 		unused[listed[i].identity()] = i
 	}
 	free := c.freeColumns()
@@ -43,7 +47,7 @@ func (c *planCompiler) warmStart() {
 			delete(unused, was.identity())
 			c.add(paths[i], c.continued(paths[i], listed[i], &was))
 		} else if was.readsOnly(free, e.Transform.recipe.Read) {
-			c.add("model.init", was)
+			c.add(initPath, was)
 		} else {
 			w.dropped = append(w.dropped, was.name())
 			continue
@@ -60,6 +64,21 @@ func (c *planCompiler) warmStart() {
 	r.Read, r.Zones = c.withStyles(e.Transform.recipe.Read), c.earlierZones(&e.Transform.recipe)
 }
 
+// asMultiplied returns a cross of a job with the numbers that findProduct has given it in r, if it has.
+func (r *featureConfig) asMultiplied(f featureSpec) featureSpec {
+	if !r.hasRules5() || len(f.Parts) < 2 || f.Slope != "" || r.categoryOf(f.Parts) >= 0 {
+		return f
+	}
+	for _, was := range r.Features {
+		if numbers := was.Numbers(); numbers != nil && len(numbers)+len(was.Parts) == len(f.Parts) {
+			if product := f.withNumbers(numbers); product.identity() == was.identity() {
+				return product
+			}
+		}
+	}
+	return f
+}
+
 // identity is the same for features whose columns have the same names.
 func (f *featureSpec) identity() string {
 	id := string(f.Kind) + "\x00" + f.name()
@@ -73,6 +92,9 @@ func (f *featureSpec) identity() string {
 
 // columns returns those of the data that a feature is made of.
 func (f *featureSpec) columns() []string {
+	if f.isProduct() {
+		return f.Numbers()
+	}
 	if len(f.Parts) == 0 {
 		return []string{f.Column}
 	}

@@ -55,8 +55,10 @@ func (q *query) cell(column string) term {
 }
 
 // number returns a column as a number, NULL if it is missing.
-func (q *query) number(column string) term {
-	cell := q.cell(column)
+func (q *query) number(column string) term { return q.numberIn(column, q.cell(column)) }
+
+// numberIn is number for a given text of the column.
+func (q *query) numberIn(column string, cell term) term {
 	x := q.readNumber(column, cell)
 	q.reject(sqlf("%s IS NULL AND %s IS NOT NULL", x, cell))
 	return x

@@ -1,7 +1,6 @@
 package sql
 
 import (
-	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -37,8 +36,16 @@ func (q *query) effect(f feature.Fitted, all []feature.Fitted) func(weights []fl
 
 // slope returns the number that the categories of a feature with slopes are multiplied by.
 func (q *query) slope(f feature.Fitted, all []feature.Fitted) term {
-	of := all[slices.IndexFunc(all, func(g feature.Fitted) bool { return g.IsNumeric() && !g.Trend && g.Column == f.Slope })]
-	return sqlf("((%s - %s) / %s)", q.value(of, q.prepared(of)), number(f.Mean), number(cmp.Or(f.Deviation, 1)))
+	var factors []term
+	for k, column := range f.Numbers() {
+		of := all[slices.IndexFunc(all, func(g feature.Fitted) bool { return g.IsNumeric() && !g.Trend && g.Column == column })]
+		value := q.value(of, q.prepared(of))
+		if f.Centers == nil {
+			return value
+		}
+		factors = append(factors, sqlf("(%s - %s)", value, number(f.Centers[k])))
+	}
+	return sqlf("(%s / %s)", list(" * ", factors), number(f.Deviation))
 }
 
 // withAverages returns the weights of a feature, followed by one for each pattern of unseen values.
@@ -58,6 +65,8 @@ func withAverages(weights []float32, averages *feature.Averages) []float32 {
 func (q *query) position(f feature.Fitted, all []feature.Fitted) (position term) {
 	if f.IsBinned() {
 		position = sqlf("%s + 1", q.bin(f))
+	} else if len(f.Parts) == 0 {
+		return term{text: "1"}
 	} else {
 		position = q.category(f, all)
 	}
@@ -71,6 +80,8 @@ func (q *query) position(f feature.Fitted, all []feature.Fitted) (position term)
 func (q *query) prepared(f feature.Fitted) (x term) {
 	if f.Trend || q.rules.Read[f.Column].IsTime() {
 		x = q.let(sqlf("CAST(extract(epoch FROM %s) AS FLOAT8) / 86400", q.time(f.Column)))
+	} else if f.Binary {
+		x = q.numberIn(f.Column, q.booleanDigit(q.cell(f.Column)))
 	} else {
 		x = q.number(f.Column)
 	}
@@ -164,6 +175,12 @@ func (q *query) parts(f feature.Fitted, all []feature.Fitted, known func(part in
 			parts[i] = q.timePart(p.Column, p.Time)
 		default:
 			parts[i] = q.usualName(q.name(p.Column, known(i)))
+			if q.hashed != nil && q.rules.Version >= 5 {
+				parts[i] = q.booleanDigit(parts[i])
+			}
+			for _, alias := range f.Aliases(i) {
+				parts[i] = q.let(sqlf("CASE WHEN %s = %s THEN %s ELSE %[1]s END", parts[i], q.quote(alias[0]), q.quote(alias[1])))
+			}
 		}
 		parts[i] = q.orMissing(parts[i])
 		if averages := f.Averages(); averages.Known != nil {
@@ -172,6 +189,11 @@ func (q *query) parts(f feature.Fitted, all []feature.Fitted, known func(part in
 		}
 	}
 	return parts
+}
+
+// booleanDigit writes true and false as 1 and 0.
+func (q *query) booleanDigit(text term) term {
+	return q.let(sqlf("CASE lower(%s) WHEN 'true' THEN '1' WHEN 'false' THEN '0' ELSE %[1]s END", text))
 }
 
 func (q *query) orMissing(name term) term {
