@@ -83,3 +83,23 @@ func TestLaterYears(t *testing.T) {
 		t.Errorf("serve does not count them:\n%s", text)
 	}
 }
+
+// TestShiftInValidationRows: a feature keeps its effect if the latest fifth of the rows has another level.
+func TestShiftInValidationRows(t *testing.T) {
+	t.Parallel()
+	p, rows := newPlace(t), "a,b,y\n"
+	for month := range 200 {
+		b, level := month*7%5-2, float64(month)/10+2*math.Sin(float64(month)/12)
+		if month >= 160 {
+			level = 4
+		}
+		rows += fmt.Sprintf("%d-%02d-01,%d,%.2f\n", 1995+month/12, 1+month%12, b, level+float64(b+month%3))
+	}
+	p.write("rows.csv", rows)
+	p.write("job.yaml", "{data: {train: rows.csv, split: {time: a}}, model: {kind: linear, gam: true}, output: out}")
+	p.ok("train", "job.yaml")
+	got := predictNumbers(p, "2012-01-01,0,\n2012-01-01,1,\n")
+	if math.Abs(got[0]-4) > 1 || math.Abs(got[1]-got[0]-1) > 0.1 {
+		t.Errorf("the predictions are %v, want 4 and 5", got)
+	}
+}

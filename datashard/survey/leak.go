@@ -26,7 +26,8 @@ func (s *Survey) findLeaks() {
 	}
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		if c != label && !c.isID() && c.Type != Text && c.Type != Unread && t.explainedBy(&c.sample) >= leakShare {
+		trend := c.datesRows() && label.isNumeric() && label.Distinct > 2
+		if c != label && !trend && !c.isID() && c.Type != Text && c.Type != Unread && t.explainedBy(&c.sample) >= leakShare {
 			s.Label.Leaks = append(s.Label.Leaks, c.Name)
 		}
 	}

@@ -103,7 +103,7 @@ def main() -> None:
     parser.add_argument("--pm25", help="the csv file of UCI's Beijing PM2.5 data")
     parser.add_argument("--cuts", type=float, nargs="+", default=[0.5, 0.6, 0.7, 0.8], help="its training shares")
     parser.add_argument("--series", type=int, default=100)
-    parser.add_argument("--seed", type=int, default=2000, help="that of the first series")
+    parser.add_argument("--seed", type=int, default=3000, help="that of the first series")
     parser.add_argument("--set", nargs="*", default=[], help="overrides of the drafted job")
     args = parser.parse_args()
     if args.pm25:

@@ -38,6 +38,7 @@ type timeline struct {
 	values     []float32 // of the rows
 	index      []int     // of each row's period; len(periods) if it has none
 	periods    []period  // without their values
+	latest     int       // the periods that validate a slope: a fifth of the whole range, of which periods may be only the end
 	unit, year float64   // a period in the unit of the data, and a year in periods or 0
 }
 
@@ -56,13 +57,14 @@ func newTimeline(s *feature.Span, a *basis.Axis, places []basis.Place, weights [
 		if node := p.Node(); node <= end {
 			t.values[i] = a.Knots[node] + float32(p.Next()*float64(a.Knots[min(node+1, end)]-a.Knots[node]))
 			time := t.at(t.values[i]).time
-			key = int(math.Floor(time))
+			key = t.periodOf(t.values[i])
 			sums[key] = period{time: sums[key].time + float64(time*weights[i]), weight: sums[key].weight + weights[i]}
 		}
 		t.index = append(t.index, key)
 	}
 	keys, fromEnd := slices.Sorted(maps.Keys(sums)), map[int]int{}
 	meanWeight := sum(weights) / float64(len(keys))
+	t.latest = min((len(keys)+4)/5, most/2)
 	keys = keys[max(0, len(keys)-most):]
 	for i, key := range keys {
 		p := t.at(s.Value(sums[key].time / sums[key].weight * t.unit))
@@ -76,6 +78,32 @@ func newTimeline(s *feature.Span, a *basis.Axis, places []basis.Place, weights [
 }
 
 func (t *timeline) at(x float32) period { return period{time: t.Raw(x) / t.unit, month: t.Month(x)} }
+
+// periodOf numbers the period of a value. Periods stay within calendar months, whose lengths differ from the mean.
+func (t *timeline) periodOf(x float32) int {
+	p := t.at(x)
+	number, parts := int(math.Floor(p.time)), int(t.year)/12
+	if parts == 0 {
+		return number
+	}
+	year := int(math.Round(p.time/t.year - float64(p.month)/12))
+	first := (12*year + p.month) * parts
+	return max(first, min(number, first+parts-1))
+}
+
+// atValidationLevel returns a copy of the fit whose biases suit its validation rows. A forecast will supply the level
+// of later rows, so a shift of it must not count against the other terms, whose penalties would rise to hide it.
+func (f *fit) atValidationLevel() *fit {
+	c := f.clone()
+	c.weights = make([]float64, f.rows())
+	for _, i := range f.held {
+		c.weights[i] = f.design.weights[i]
+	}
+	for k := range c.outputs {
+		c.fitOffsets(k, make([]int, f.rows()), 1)
+	}
+	return c
+}
 
 // forecast sets the effects of a forecast among all parameters, for an output whose finished parameters are w. It
 // puts the forecast into the margins in place of the bounded terms, so that one of another time does not repeat it.
@@ -95,7 +123,7 @@ func (f *fit) forecast(l *layout, t *timeline, term, k int, all, w []float64) (c
 	for p := range t.periods {
 		t.periods[p].value = sums[p] / weights[p]
 	}
-	model := fitSeries(t.periods, t.year, true)
+	model := fitSeries(t.periods, t.year, t.latest)
 	shift := f.replace(k, t, effects, *model)
 	first, last := t.Range()
 	for j, x := range l.axis(term).Knots {

@@ -63,6 +63,8 @@ type problem struct {
 	null        []float64     // margins of the null model
 	classLabels []float32     // nil for one output
 	multinomial bool
+	// forecastsSplit says that the validation rows are the latest of a datetime that gets a forecast.
+	forecastsSplit bool
 	// likelihood says that the loss is a negative log-likelihood without a dispersion of its own.
 	likelihood bool
 	// vanishingCurvature says that the loss has next to no curvature far from its minimum.
@@ -115,6 +117,9 @@ func (s *Sample) problem() (*problem, error) {
 	scaling, loss := s.Plan.For(&j).Scaling, j.Model.RowLoss()
 	rows := scaling.Rows().Apply(s.weighted())
 	p := &problem{design: new(design), times: times, null: scaling.Offsets, leastDispersion: 1e-12, likelihood: !loss.Margins && (loss.Labels == kind.TwoClasses || loss.Labels == kind.Classes)}
+	if split := j.Data.Split; split != nil {
+		p.forecastsSplit = slices.ContainsFunc(times, func(t *feature.Span) bool { return t.Time && t.Column == split.Time })
+	}
 	p.vanishingCurvature = p.likelihood || loss.Labels == kind.Counts
 	draft := newLayout(b, s.Plan.Width, false) // its lines and shapes lack the shares
 	p.add(draft.Locator, draft.curved, rows, func(int) bool { return true })

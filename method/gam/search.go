@@ -85,6 +85,9 @@ func (s *search) sweeps(fits []*fit, most int, learn bool) {
 // heldOut returns the loss of each validation row.
 func heldOut(fits []*fit) (losses []float64) {
 	for _, f := range fits {
+		if f.forecastsSplit && f.held != nil {
+			f = f.atValidationLevel()
+		}
 		for _, i := range f.held {
 			losses = append(losses, f.rowLoss(f.measure, i))
 		}

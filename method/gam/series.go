@@ -30,8 +30,9 @@ type series struct {
 	dual                 []float64 // the inverse covariance times the values
 }
 
-// fitSeries returns the most probable model of some periods. sloped allows a slope that continues, if it holds.
-func fitSeries(periods []period, year float64, sloped bool) (best *series) {
+// fitSeries returns the most probable model of some periods. It may have a slope that continues, if so many of the
+// latest periods bear it out. With latest 0 it has none.
+func fitSeries(periods []period, year float64, latest int) (best *series) {
 	seasons, least := [][2]float64{{0, 0}, {0.7, 0}, {5, 0}, {100, 0}, {0.2, 0.7}, {2, 4}, {20, 50}}, 0.0
 	if year == 0 {
 		seasons = seasons[:1]
@@ -40,7 +41,7 @@ func fitSeries(periods []period, year float64, sloped bool) (best *series) {
 		for _, season := range seasons {
 			for _, walk := range []float64{0, 0.3, 10} {
 				s := &series{periods: periods, year: year, spells: noise[0], memory: noise[1], season: season[0], months: season[1], walk: walk}
-				if cost := s.chooseRamps(sloped); best == nil || cost < least {
+				if cost := s.chooseRamps(latest > 0); best == nil || cost < least {
 					best, least = s, cost
 				}
 			}
@@ -48,8 +49,8 @@ func fitSeries(periods []period, year float64, sloped bool) (best *series) {
 	}
 	best.solve()
 	best.continues = slices.ContainsFunc(best.ramps, func(r ramp) bool { return math.IsInf(r.to, 1) })
-	if best.continues && !best.slopeHolds() {
-		return fitSeries(periods, year, false)
+	if best.continues && !best.slopeHolds(latest) {
+		return fitSeries(periods, year, 0)
 	}
 	return best
 }
@@ -146,16 +147,20 @@ func (s *series) chooseRamps(sloped bool) float64 {
 	}
 }
 
-// slopeHolds validates the slope by time: fitted without the latest fifth of the periods, it must not predict them
+// slopeHolds validates the slope by time: fitted without so many of the latest periods, it must not predict them
 // clearly worse than the level at which it then stood. Season and shifts are taken as known.
-func (s *series) slopeHolds() bool {
+func (s *series) slopeHolds(latest int) bool {
 	early, periods := *s, slices.Clone(s.periods)
 	early.season, early.months = 0, 0
 	early.ramps = slices.DeleteFunc(slices.Clone(s.ramps), func(r ramp) bool { return !math.IsInf(r.to-r.from, 1) })
 	for i, p := range periods {
 		periods[i].value -= s.at(p) - early.at(p)
 	}
-	early.periods = periods[:len(periods)*4/5]
+	early.periods = periods[:len(periods)-latest]
+	end := early.periods[len(early.periods)-1].time
+	if slices.ContainsFunc(early.ramps, func(r ramp) bool { return r.from >= end }) { // the slope is too recent for that
+		return latest > 1 && s.slopeHolds(latest/2)
+	}
 	early.solve()
 	var squares [2]float64
 	for i := range squares {
