@@ -21,6 +21,17 @@ type replicaClients struct {
 	transfers *semaphore.Weighted
 }
 
+// reset ends all replication, and makes room for so many ranges. A client has a fixed number of them.
+func (c *replicaClients) reset(ranges int) {
+	for _, cancel := range c.cancel {
+		cancel()
+	}
+	if c.client != nil {
+		c.client.Route(make([]string, len(c.servers))) // closes its links
+	}
+	c.client, c.servers, c.cancel = nil, make([]string, ranges), map[param.RangeID]context.CancelFunc{}
+}
+
 // replicate begins or ends the replica of a range.
 func (w *jobRunner) replicate(m *parleyv1.CopyOrder) {
 	id := param.RangeID(m.GetRange())
@@ -50,8 +61,8 @@ func (w *jobRunner) routeReplica(id param.RangeID, to string, ranges int) contex
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	c := &w.replicas
-	if c.cancel == nil {
-		c.cancel, c.servers = map[param.RangeID]context.CancelFunc{}, make([]string, ranges)
+	if ranges > len(c.servers) { // the first order, or one of a trial with more ranges than the earlier ones
+		c.reset(ranges)
 	}
 	if cancel := c.cancel[id]; cancel != nil {
 		cancel()

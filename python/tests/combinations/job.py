@@ -41,7 +41,7 @@ class Job(Problem):
         require(
             not re.search(r"panic|goroutine \d+|fatal error", err),
             "crash",
-            " ".join(err[max(0, err.find("panic")) :].split())[:500],
+            " ".join(err[max(0, err.find("panic")) :].split())[:2000],
         )
         message = " ".join(err[max(0, err.find("parley: ")) :].split())[:3000]
         if p.returncode == 2:
