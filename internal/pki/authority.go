@@ -104,7 +104,7 @@ func (a *Authority) issueCertificate(s Subject, public []byte, now time.Time) (*
 	}
 	g := &issuedCertificate{Chain: a.ring.chain(), Roots: a.ring.roots(now)}
 	if s.Node != "" {
-		g.Ring = &a.signed
+		g.Ring = new(a.signed) // a copy, since it is read without the lock
 	}
 	g.Certificate, err = x509.CreateCertificate(rand.Reader, s.template(now, a.ring.Life), certificate, key, a.key)
 	return g, err
