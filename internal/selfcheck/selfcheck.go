@@ -90,8 +90,12 @@ func notConverged(r *Result, train *metric.Summary) *param.Warning {
 	if !ok || n < 3 { // the first epoch's loss is mostly that of the start
 		return nil
 	}
+	isLarge := func(fall float64) bool { return fall > stillFalling*null.gain() && fall > aboveNull*null.loss }
+	if stop := j.Run.Stop; stop != nil && isLarge(r.Losses[max(1, n-1-stop.Patience)]-r.Losses[n-1]) {
+		return warning("not_converged", "the validation %s was best in the last of the %d epochs, and the training loss was still falling: raise run.epochs, so that run.stop ends the training", stop.Metric, n)
+	}
 	fall := r.Losses[n-2] - r.Losses[n-1]
-	if !(fall > stillFalling*null.gain() && fall > aboveNull*null.loss) || overfits(r, train, fall) {
+	if !isLarge(fall) || overfits(r, train, fall) {
 		return nil
 	}
 	return warning("not_converged", "the training loss was still falling in the last epoch, from %.4g to %.4g, so the model has not converged: raise run.epochs, or leave it out", r.Losses[n-2], r.Losses[n-1])

@@ -63,6 +63,7 @@ func TestOfResult(t *testing.T) {
 		{"", "", regression(0.8, 0.01), regression(0.7, 0.2), []float64{0.3, 0.021, 0.02}},
 		{"not_converged", "", regression(0.5, 0), nil, []float64{0.4, 0.3, 0.15}},
 		{"", "", regression(0.9, 0), regression(0.2, 0), []float64{0.4, 0.1, 0.01}}, // more epochs would only overfit
+		{"not_converged", "data.holdout=0.2 run.stop.patience=2", regression(0.5, 0), regression(0.2, 0), []float64{0.4, 0.16, 0.145, 0.13}},
 		{"not_converged", "optimizer.kind=newton", regression(0.8, 0), nil, nil},
 		{"worse_than_null", "", regression(-0.1, 0), nil, nil},
 		{"worse_than_null", "", regression(0.8, 0), regression(0.8, 2), nil},
