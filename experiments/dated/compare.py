@@ -6,7 +6,7 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-import lightgbm
+import lightgbm  # type: ignore[import-not-found,unused-ignore]
 import numpy as np
 import pandas as pd
 
