@@ -16,10 +16,14 @@ import (
 
 var releases = flag.String("releases", "", "comma-separated binaries named parley-RELEASE, whose best losses TestQuality records")
 
-// qualityTable has a line for each job: dataset, the job's other sections, metric, best test loss, and its release.
+// qualityTable has a line for each job: dataset, the job's other sections, metric, best test loss, its release,
+// and the beginning of today's model hash.
 const qualityTable = "testdata/quality.tsv"
 
-// TestQuality fails if the test loss of a job is more than 1% above the best of the released versions.
+var reportedHash = regexp.MustCompile(`"model_sha256": ?"(\w{12})`)
+
+// TestQuality fails if the test loss of a job is more than 1% above the best of the released versions, or if
+// its model has changed. After an intended change of training, -update records the new hashes.
 func TestQuality(t *testing.T) {
 	if testing.Short() {
 		t.Skip("trains dozens of models")
@@ -33,20 +37,27 @@ func TestQuality(t *testing.T) {
 		set, sections, metric := cells[0], cells[1], cells[2]
 		p.write("job.yaml", fmt.Sprintf("{data: {%s}, %s, output: out%d}", sets[set], sections, i))
 		if *releases != "" {
-			cells = append(cells[:3], bestOfReleases(p, metric)...)
-			lines[i+1] = strings.Join(cells, "\t")
+			copy(cells[3:], bestOfReleases(p, metric))
 		}
 		best, err := strconv.ParseFloat(cells[3], 64)
 		if err != nil {
 			t.Fatal(err)
 		}
-		loss := reportedTestLoss([]byte(p.ok("train", "job.yaml", "--json")), metric)
+		report := p.ok("train", "job.yaml", "--json")
+		loss := reportedTestLoss([]byte(report), metric)
 		t.Logf("%.3f\t%s\t%s", loss/best, set, sections)
 		if !(loss <= 1.01*best) {
 			t.Errorf("%s, %s: the loss (%s) is %.6g, and was %.6g in %s", set, sections, metric, loss, best, cells[4])
 		}
+		hash := reportedHash.FindStringSubmatch(report)[1]
+		if *update {
+			cells[5] = hash
+		} else if hash != cells[5] {
+			t.Errorf("%s, %s: the model hash is %s, want %s", set, sections, hash, cells[5])
+		}
+		lines[i+1] = strings.Join(cells, "\t")
 	}
-	if *releases != "" {
+	if *releases != "" || *update {
 		if err := os.WriteFile(qualityTable, []byte(strings.Join(lines, "\n")+"\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}
