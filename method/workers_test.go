@@ -9,8 +9,8 @@ import (
 	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/method/linear"
 	"parley/ps/optim"
-	"parley/trainer/linear"
 )
 
 func parse(t *testing.T, overrides ...string) *job.Job {

@@ -16,7 +16,7 @@ import (
 // and those for test.
 func rareDigits(t *testing.T, rows int) (train, test string) {
 	t.Helper()
-	f, err := os.Open("../trainer/softmax/testdata/digits.svm.gz")
+	f, err := os.Open("../method/softmax/testdata/digits.svm.gz")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +52,7 @@ func rareDigits(t *testing.T, rows int) (train, test string) {
 func TestClassesOptimum(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	text, err := os.ReadFile("../trainer/softmax/testdata/balance.json")
+	text, err := os.ReadFile("../method/softmax/testdata/balance.json")
 	if err != nil {
 		t.Fatal(err)
 	}

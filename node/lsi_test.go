@@ -77,14 +77,14 @@ func TestLSIOracle(t *testing.T) {
 		Values    []float64 `json:"singular_values"`
 		Frobenius float64   `json:"frobenius"`
 	}
-	text, err := os.ReadFile("../trainer/lsi/testdata/digits.json")
+	text, err := os.ReadFile("../method/lsi/testdata/digits.json")
 	if err == nil {
 		err = json.Unmarshal(text, &want)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	path, err := filepath.Abs("../trainer/softmax/testdata/digits.svm.gz")
+	path, err := filepath.Abs("../method/softmax/testdata/digits.svm.gz")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/batch"
-	"parley/trainer/additive"
+	"parley/method/additive"
 )
 
 // Contribution is the part that one column of the model has in a prediction.

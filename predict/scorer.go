@@ -10,8 +10,8 @@ import (
 	"parley/internal/kind"
 	"parley/internal/param"
 	"parley/internal/scaling"
+	"parley/method/models"
 	"parley/trainer"
-	"parley/trainer/models"
 )
 
 // OutputKind is the type of a model's predictions.

@@ -1,6 +1,6 @@
 package predict
 
-import "parley/trainer/lsi"
+import "parley/method/lsi"
 
 // Neighbour is a document of a corpus, and how near it is to another one.
 type Neighbour struct {

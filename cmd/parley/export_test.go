@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/explain"
+	"parley/internal/report/explain"
 )
 
 // TestExportLiblinear: liblinear's own program predicts as parley does, on the

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"parley/internal/artifact"
-	"parley/internal/comparison"
 	"parley/internal/display"
 	"parley/internal/param"
+	"parley/internal/report/comparison"
 	"parley/node"
 	"parley/node/mlflow"
 )

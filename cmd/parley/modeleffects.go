@@ -6,16 +6,16 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/display"
-	"parley/internal/effectpage"
+	"parley/internal/report/effects"
 )
 
 // showEffects returns the ranked effects of an additive model, and nil for others. With draw it writes the
 // page of a linear or additive model to a file.
-func showEffects(m *artifact.Model, file string, draw bool) ([]effectpage.Effect, error) {
+func showEffects(m *artifact.Model, file string, draw bool) ([]effects.Effect, error) {
 	if !draw && !m.IsAdditive() {
 		return nil, nil
 	}
-	effects, err := effectpage.Read(m)
+	effects, err := effects.Read(m)
 	if err == nil && draw {
 		err = writeEffects(m, effects, file)
 	}
@@ -25,7 +25,7 @@ func showEffects(m *artifact.Model, file string, draw bool) ([]effectpage.Effect
 	return effects.Effects, nil
 }
 
-func writeEffects(m *artifact.Model, effects *effectpage.Model, file string) error {
+func writeEffects(m *artifact.Model, effects *effects.Model, file string) error {
 	j, err := m.MadeBy()
 	if err != nil {
 		return err
@@ -42,7 +42,7 @@ func writeEffects(m *artifact.Model, effects *effectpage.Model, file string) err
 }
 
 // printEffects prints features and pairs with their importance.
-func printEffects(w io.Writer, effects []effectpage.Effect) error {
+func printEffects(w io.Writer, effects []effects.Effect) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	display.Fprintf(table, "\nimportance (mean absolute effect)\n")
 	for _, e := range effects {

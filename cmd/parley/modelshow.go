@@ -14,8 +14,8 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/display"
-	"parley/internal/effectpage"
-	"parley/internal/explain"
+	"parley/internal/report/effects"
+	"parley/internal/report/explain"
 )
 
 func modelShowCommand() *cobra.Command {
@@ -77,7 +77,7 @@ Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found
 type shownModel struct {
 	*artifact.Model
 	Heaviest []explain.OutputWeights `json:"heaviest,omitempty"` // of a linear model, in the order of its classes
-	Effects  []effectpage.Effect     `json:"effects,omitempty"`  // of an additive model, the most important first
+	Effects  []effects.Effect        `json:"effects,omitempty"`  // of an additive model, the most important first
 }
 
 func printModel(m *artifact.Model) error {

@@ -15,9 +15,9 @@ import (
 	"golang.org/x/term"
 
 	"parley/internal/artifact"
-	"parley/internal/comparison"
 	"parley/internal/display"
 	"parley/internal/job"
+	"parley/internal/report/comparison"
 	parleyv1 "parley/proto/parley/v1"
 )
 

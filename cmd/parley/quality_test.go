@@ -95,7 +95,7 @@ func writeQualitySets(p *place) map[string]string {
 	}
 	sets := map[string]string{
 		"a9a":    fmt.Sprintf("train: {path: %q}, test: {path: %q}", root+"/experiments/a9a/a9a.svm.zst", root+"/experiments/a9a/a9a.t.svm.zst"),
-		"digits": fmt.Sprintf("train: {path: %q}, holdout: 0.4", root+"/trainer/softmax/testdata/digits.svm.gz"),
+		"digits": fmt.Sprintf("train: {path: %q}, holdout: 0.4", root+"/method/softmax/testdata/digits.svm.gz"),
 		"churn":  fmt.Sprintf("train: {path: %q}, holdout: 0.4, label: {column: churned}", root+"/examples/churn/customers.csv"),
 	}
 	for name, set := range generatedSets {

@@ -12,9 +12,9 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/chart"
-	"parley/internal/comparison"
 	"parley/internal/display"
 	"parley/internal/param"
+	"parley/internal/report/comparison"
 	"parley/node/mlflow"
 )
 

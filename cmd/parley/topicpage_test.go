@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/topicpage"
+	"parley/internal/report/topics"
 )
 
 func TestTopicPage(t *testing.T) {
@@ -14,7 +14,7 @@ func TestTopicPage(t *testing.T) {
 	p := newPlace(t)
 	newsFile(p)
 	p.ok("train", "news.yaml")
-	read := func() (page topicpage.Page) {
+	read := func() (page topics.Page) {
 		_, text, _ := strings.Cut(readFile(t, filepath.Join(p.dir, "t.html")), `type="application/json">`)
 		if err := json.NewDecoder(strings.NewReader(text)).Decode(&page); err != nil {
 			t.Fatal(err)

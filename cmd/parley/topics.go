@@ -13,7 +13,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/batch"
 	"parley/internal/display"
-	"parley/internal/explain"
+	"parley/internal/report/explain"
 	"parley/predict/offline"
 	"parley/predict/scoring"
 )

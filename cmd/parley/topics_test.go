@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/explain"
+	"parley/internal/report/explain"
 	"parley/predict"
 )
 

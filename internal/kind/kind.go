@@ -3,7 +3,7 @@
 // files its tensors.
 //
 // A new kind needs an entry in kinds.go, a package below trainer that trains and predicts, and a line in
-// trainer/models that constructs it. Package method explains how to add a training method. The tables are
+// method/models that constructs it. Package method explains how to add a training method. The tables are
 // read-only and safe for concurrent use.
 package kind
 

@@ -42,7 +42,7 @@ func TestCheckFinds(t *testing.T) {
 		"unknown folder":   {imports("trainer", "parley/util"), "runs upwards"},
 		"unknown import":   {imports("trainer", "parley/internal/util"), "imports internal/util, which is not in the order"},
 		"trainer to ps":    {imports("trainer", "parley/ps"), "do not know each other"},
-		"mlp to optim":     {imports("trainer/mlp", "parley/ps/optim"), "do not know each other"},
+		"trainer to optim": {imports("trainer", "parley/ps/optim"), "do not know each other"},
 		"convert to ps":    {imports("datashard/convert", "parley/ps"), "do not know each other"},
 		"driver to wing":   {imports("ps/psclient", "parley/trainer"), "do not know each other"},
 		"node in sim":      {imports("sim", "parley/node"), "do not know each other"},

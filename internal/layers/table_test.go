@@ -11,7 +11,8 @@ var floors = [][]string{
 	{"proto"},
 	{"internal"},
 	{"ps", "trainer", "datashard", "coordinator"},
-	{"predict", "predict/export", "method"},
+	{"method"},
+	{"predict"},
 	{"node", "sim", "serve", "model"},
 	{"cmd"},
 }
@@ -24,7 +25,7 @@ var order = [][]string{
 
 	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
 	{"internal/panics"},
-	{"internal/param", "internal/basis", "internal/display", "internal/kind", "internal/checksum", "internal/decimal", "internal/radix", "internal/table", "internal/zone", "internal/search", "internal/linalg/parallel", "internal/fieldtest", "internal/fuzztest", "internal/eventqueue"},
+	{"internal/param", "internal/basis", "internal/display", "internal/kind", "internal/checksum", "internal/decimal", "internal/radix", "internal/table", "internal/zone", "internal/tune/search", "internal/linalg/parallel", "internal/fieldtest", "internal/fuzztest", "internal/eventqueue"},
 	{"internal/datafile", "internal/require", "internal/chart", "internal/segment", "internal/dictionary", "internal/protocol"},
 	{"internal/linalg"},
 	{"internal/batch", "internal/exchange", "internal/job", "internal/checkpoint", "internal/source", "internal/pki"},
@@ -35,22 +36,24 @@ var order = [][]string{
 	{"internal/feature", "internal/rpc"},
 	{"internal/drift"},
 	{"internal/artifact", "internal/datastats", "internal/choice", "internal/selfcheck"},
-	{"internal/comparison", "internal/explain", "internal/inference", "internal/tune", "internal/warmstart", "internal/streamjob", "internal/versions"},
-	{"internal/topicpage", "internal/effectpage"},
+	{"internal/report/comparison", "internal/report/explain", "internal/inference", "internal/tune", "internal/warmstart", "internal/streamjob", "internal/versions"},
+	{"internal/report/topics", "internal/report/effects"},
 
 	// The wings: parameters, models, data, and the one who says what happens next.
 	{"ps/optim",
-		"trainer/linear", "trainer/softmax", "trainer/fm", "trainer/neural", "trainer/lsi", "trainer/lda", "trainer/nmf",
 		"datashard/format/libsvm", "datashard/format/vw", "datashard/format/csv", "datashard/format/jsonl", "datashard/format/bow", "datashard/format/idx",
 		"datashard/format/columnar", "datashard/format/npz", "datashard/format/gunzip", "datashard/shardcache", "datashard/lake/avro", "datashard/lake/condition"},
-	{"trainer/mlp", "trainer/additive", "datashard/lake", "datashard/store"},
+	{"datashard/lake", "datashard/store"},
 	{"datashard/lake/delta", "datashard/lake/iceberg", "datashard/lake/laketest", "datashard/store/protobuf", "datashard/store/rest", "datashard/store/storetest", "datashard/store/postgres/postgrestest"},
 	{"datashard/store/postgres", "datashard/store/kudu", "datashard/store/hbase", "datashard/store/mongodb", "datashard/store/neo4j", "datashard/lake/catalog"},
 	{"ps", "trainer", "datashard", "coordinator"},
-	{"ps/psserver", "ps/psclient", "trainer/models", "datashard/convert", "datashard/survey", "datashard/parsebench", "datashard/stage", "datashard/stream", "coordinator/report"},
+	{"ps/psserver", "ps/psclient", "datashard/convert", "datashard/survey", "datashard/parsebench", "datashard/stage", "datashard/stream", "coordinator/report"},
 	{"ps/psbench", "datashard/feed", "coordinator/coordserver"},
 
-	// Training methods, which join code for servers and for trainers.
+	// Model kinds and training methods, which join code for servers and for trainers.
+	{"method/linear", "method/softmax", "method/fm", "method/neural", "method/lsi", "method/lda", "method/nmf"},
+	{"method/mlp", "method/additive"},
+	{"method/models"},
 	{"method/lanczos", "method/onlineem", "method/hals", "method/irls", "method/gam"},
 	{"method"},
 
@@ -98,7 +101,7 @@ var bans = []ban{
 	{"google.golang.org/protobuf", not(messaged), "protobuf belongs to drivers and to internal/rpc"},
 	{"net", not(drivers), "a core is stepped: its driver owns the network"},
 	{"os/signal", not(below("cmd")), "only the command line handles signals; everything else has a context"},
-	{"math/rand", but(not(drivers), below("sim", "internal/search", "internal/eventqueue")), "chance comes from (seed, purpose, position), as in internal/plan"},
+	{"math/rand", but(not(drivers), below("sim", "internal/tune/search", "internal/eventqueue")), "chance comes from (seed, purpose, position), as in internal/plan"},
 	{"golang.org/x/sync/errgroup", below("ps", "trainer", "datashard", "predict", "method", "internal/artifact", "node/agent"),
 		"a panic in its goroutines would end the node with all jobs: use internal/panics"},
 	{"C", everywhere, "the binary is static: no cgo"},
@@ -173,10 +176,10 @@ var dependencies = []dependency{
 	{"github.com/aws/smithy-go", below("internal/source"), "the logger of the AWS SDK"},
 	{"github.com/colinmarc/hdfs/v2", below("internal/source"), "files in HDFS, by its own protocol"},
 	{"golang.org/x/oauth2", below("internal/source"), "logs in to Google as its own clients do"},
-	{"gorgonia.org/gorgonia", below("trainer/mlp"), "differentiates the expression of a network"},
-	{"gorgonia.org/tensor", below("trainer/mlp"), "shapes and types of gorgonia's values"},
-	{"github.com/chewxy/hm", below("trainer/mlp"), "types of gorgonia's operations"},
-	{"gonum.org/v1/gonum", below("internal/search"), "factors of covariances"},
+	{"gorgonia.org/gorgonia", below("method/mlp"), "differentiates the expression of a network"},
+	{"gorgonia.org/tensor", below("method/mlp"), "shapes and types of gorgonia's values"},
+	{"github.com/chewxy/hm", below("method/mlp"), "types of gorgonia's operations"},
+	{"gonum.org/v1/gonum", below("internal/tune/search"), "factors of covariances"},
 	{"github.com/prometheus/client_golang", below("node/httpapi", "serve"), "metrics, and what the Go runtime and the process say of themselves"},
 	{"golang.org/x/time", below("serve"), "the limit on requests a second"},
 	{"golang.org/x/net", below("internal/duplex"), "http2/hpack, the heads of a gRPC call"},

@@ -10,7 +10,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/job"
-	"parley/internal/search"
+	"parley/internal/tune/search"
 )
 
 // TrainFunc trains one fold of a trial and returns its report. It may modify the job.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"parley/internal/job"
-	"parley/internal/search"
+	"parley/internal/tune/search"
 )
 
 // Config describes a search.

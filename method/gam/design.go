@@ -3,7 +3,7 @@ package gam
 import (
 	"parley/internal/basis"
 	"parley/internal/batch"
-	"parley/trainer/linear"
+	"parley/method/linear"
 )
 
 // design has training rows in the form that the loops over them need.

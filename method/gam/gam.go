@@ -15,10 +15,10 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/method/linear"
+	"parley/method/models"
 	"parley/ps"
 	"parley/trainer"
-	"parley/trainer/linear"
-	"parley/trainer/models"
 )
 
 // Method is the training method of a job whose basis has terms.

@@ -9,8 +9,8 @@ import (
 	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/method/linear"
 	"parley/ps"
-	"parley/trainer/linear"
 )
 
 // testLayout has a number with missing values, a plain number and three categories, with their curves and two pairs.

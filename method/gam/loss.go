@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"parley/internal/linalg"
-	"parley/trainer/linear"
+	"parley/method/linear"
 )
 
 // exponentiate updates the exps of an output, if the model has them.

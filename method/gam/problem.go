@@ -12,7 +12,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/trainer/linear"
+	"parley/method/linear"
 )
 
 const (

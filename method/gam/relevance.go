@@ -6,7 +6,7 @@ import (
 	"parley/internal/batch"
 	"parley/internal/kind"
 	"parley/internal/linalg"
-	"parley/trainer/linear"
+	"parley/method/linear"
 )
 
 // relevance measures how much single columns say of the label, whatever the shape of their effect.

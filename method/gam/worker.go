@@ -10,10 +10,10 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/method/additive"
+	"parley/method/linear"
+	"parley/method/softmax"
 	"parley/trainer"
-	"parley/trainer/additive"
-	"parley/trainer/linear"
-	"parley/trainer/softmax"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"parley/internal/linalg/topicmath"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/method/nmf"
 	"parley/trainer"
-	"parley/trainer/nmf"
 )
 
 // workers is the worker half, for all workers of a host. It implements trainer.FullBatch.

@@ -11,10 +11,10 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/linalg/topicmath"
 	"parley/internal/param"
+	"parley/method/lda"
 	"parley/ps"
 	"parley/ps/optim"
 	"parley/trainer"
-	"parley/trainer/lda"
 )
 
 // Method has the settings of a job.

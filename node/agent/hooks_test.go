@@ -21,6 +21,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/metric"
 	"parley/internal/rpc"
+	"parley/method/linear"
 	"parley/node"
 	"parley/node/agent"
 	"parley/node/client"
@@ -28,7 +29,6 @@ import (
 	"parley/ps"
 	"parley/ps/optim"
 	"parley/trainer"
-	"parley/trainer/linear"
 )
 
 // hooks maps the output of a job to a func() that its work calls in many places. The hook uses within to choose one.

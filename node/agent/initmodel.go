@@ -11,9 +11,9 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rpc"
+	"parley/method/models"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
-	"parley/trainer/models"
 )
 
 // applyWarmStart sets the parameters of new ranges to those of the job's model.init, if it

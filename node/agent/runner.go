@@ -20,16 +20,16 @@ import (
 	"parley/internal/rpc"
 	"parley/internal/wire"
 	"parley/method"
+	"parley/method/lda"
+	"parley/method/linear"
+	"parley/method/mlp"
+	"parley/method/models"
+	"parley/method/neural"
+	"parley/method/softmax"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps/optim"
 	"parley/ps/psclient"
 	"parley/trainer"
-	"parley/trainer/lda"
-	"parley/trainer/linear"
-	"parley/trainer/mlp"
-	"parley/trainer/models"
-	"parley/trainer/neural"
-	"parley/trainer/softmax"
 )
 
 // jobRunner is this node's work for one job. Its order loop executes the job's orders one at a time, and may wait

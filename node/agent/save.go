@@ -16,14 +16,14 @@ import (
 	"google.golang.org/grpc"
 
 	"parley/internal/artifact"
-	"parley/internal/explain"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/report/explain"
 	"parley/internal/rpc"
+	"parley/method/models"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps/psclient"
-	"parley/trainer/models"
 )
 
 // save gathers the ranges of a job from all servers and writes the model into

@@ -13,10 +13,10 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/chart"
-	"parley/internal/effectpage"
-	"parley/internal/explain"
 	"parley/internal/param"
-	"parley/internal/topicpage"
+	"parley/internal/report/effects"
+	"parley/internal/report/explain"
+	"parley/internal/report/topics"
 )
 
 // modelView shows what a model has learned. One of its fields is set.
@@ -125,17 +125,17 @@ func (v *modelView) draw(m *artifact.Model) error {
 		return err
 	}
 	if j.Model.Topics == 0 {
-		effects, err := effectpage.Read(m)
+		effects, err := effects.Read(m)
 		if err == nil {
 			v.Effects = effects.Parts()
 		}
 		return err
 	}
-	topics, err := explain.Topics(m, shownTerms)
+	list, err := explain.Topics(m, shownTerms)
 	if err != nil {
 		return err
 	}
-	page, err := topicpage.New(m, topics)
+	page, err := topics.New(m, list)
 	if err != nil {
 		return err
 	}

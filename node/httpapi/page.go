@@ -10,7 +10,7 @@ import (
 	"parley/internal/chart"
 	"parley/internal/param"
 	"parley/internal/pki"
-	"parley/internal/topicpage"
+	"parley/internal/report/topics"
 )
 
 // The content types of the pages' files.
@@ -22,7 +22,7 @@ const (
 // pages lists what people look at. All of a page is rendered here, its charts too. To keep it up to date, its script
 // requests it again and applies the differences: see web/shared.js.
 func (a *api) pages() []route {
-	topicStyle, topicScript := topicpage.Assets()
+	topicStyle, topicScript := topics.Assets()
 	return []route{
 		{"GET /{$}", accessRead, a.clusterPage},
 		{"GET /nodes", accessRead, a.nodesPage},

@@ -16,8 +16,8 @@ import (
 	"parley/coordinator/report"
 	"parley/internal/artifact"
 	"parley/internal/chart"
-	"parley/internal/comparison"
 	"parley/internal/param"
+	"parley/internal/report/comparison"
 )
 
 // maxRuns is how many of the latest runs the page compares.

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/internal/artifact"
-	"parley/internal/comparison"
+	"parley/internal/report/comparison"
 )
 
 var start = time.Unix(1_800_000_000, 0)

@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode"
 
-	"parley/internal/comparison"
+	"parley/internal/report/comparison"
 )
 
 // Record is a job to be logged.

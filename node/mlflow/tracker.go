@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"parley/internal/artifact"
-	"parley/internal/comparison"
 	"parley/internal/param"
+	"parley/internal/report/comparison"
 	parleyv1 "parley/proto/parley/v1"
 )
 

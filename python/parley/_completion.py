@@ -1,4 +1,4 @@
-"""Document completion for a fitted LDA. It follows Evaluate of trainer/lda, which only runs as part of a job."""
+"""Document completion for a fitted LDA. It follows Evaluate of method/lda, which only runs as part of a job."""
 
 import itertools
 from typing import Any

@@ -15,7 +15,7 @@
 // The kernels have no fused multiply-add. In float32 only hardware has one, so the portable kernel would have
 // to emulate it. Arithmetic therefore limits them, and not memory, so packing the factors would gain nothing.
 //
-// trainer/neural calls this package. The functions hold no state, and any goroutine may call
+// method/neural calls this package. The functions hold no state, and any goroutine may call
 // them. Each uses as many goroutines of its own as there are cores, and returns after the
 // last one.
 package gemm

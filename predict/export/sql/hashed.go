@@ -5,9 +5,9 @@ import (
 	"strconv"
 
 	"parley/internal/artifact"
-	"parley/internal/explain"
 	"parley/internal/feature"
 	"parley/internal/param"
+	"parley/internal/report/explain"
 )
 
 // hashedWeights has the columns of a hashed model whose weights are not all 0.

@@ -14,8 +14,8 @@ import (
 	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/metric"
+	"parley/method/linear"
 	"parley/ps/optim"
-	"parley/trainer/linear"
 )
 
 // problem is a dataset with rare columns and the optimum of each objective on

@@ -1,8 +1,8 @@
-// Package effectpage shows what each feature and each pair adds to the margin of a linear or additive model.
+// Package effects shows what each feature and each pair adds to the margin of a linear or additive model.
 // parley model show calls Read, and prints the ranking or writes the page, which package chart draws.
 //
 // It has no state. A Model is immutable.
-package effectpage
+package effects
 
 import (
 	"cmp"
@@ -13,9 +13,9 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/basis"
 	"parley/internal/drift"
-	"parley/internal/explain"
 	"parley/internal/feature"
 	"parley/internal/param"
+	"parley/internal/report/explain"
 )
 
 // Model has the effects of a saved model.

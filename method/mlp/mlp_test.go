@@ -14,7 +14,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/metric"
 	"parley/internal/plan"
-	"parley/trainer/neural"
+	"parley/method/neural"
 )
 
 // draw returns rows of a share of nonzeros in some columns, with labels below

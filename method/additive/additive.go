@@ -11,8 +11,8 @@ import (
 	"parley/internal/basis"
 	"parley/internal/batch"
 	"parley/internal/metric"
-	"parley/trainer/linear"
-	"parley/trainer/softmax"
+	"parley/method/linear"
+	"parley/method/softmax"
 )
 
 // Model evaluates and predicts. One of Single and Classes is set, and only its methods may be called.

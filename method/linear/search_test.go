@@ -9,8 +9,8 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/metric"
 	"parley/internal/param"
+	"parley/method/linear"
 	"parley/ps/optim"
-	"parley/trainer/linear"
 )
 
 // noisy returns rows of random numbers, and labels that hang on a few of them and on chance.

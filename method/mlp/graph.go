@@ -11,7 +11,7 @@ import (
 	"gorgonia.org/tensor"
 
 	"parley/internal/batch"
-	"parley/trainer/neural"
+	"parley/method/neural"
 )
 
 // graph is the loss of a batch as an expression of the parameters, which gorgonia has

@@ -1,4 +1,4 @@
-package effectpage
+package effects
 
 import (
 	"cmp"

@@ -6,10 +6,10 @@ import (
 	"parley/internal/job"
 	"parley/internal/kind"
 	"parley/internal/param"
+	"parley/method/lda"
+	"parley/method/mlp"
+	"parley/method/neural"
 	"parley/trainer"
-	"parley/trainer/lda"
-	"parley/trainer/mlp"
-	"parley/trainer/neural"
 )
 
 // TestEveryKind: each kind has a model for each of its losses, which can do what the

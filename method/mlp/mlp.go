@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"parley/internal/batch"
-	"parley/trainer/neural"
+	"parley/method/neural"
 )
 
 // Model is a network that learns. It holds no parameters; any number of goroutines may use

@@ -1,4 +1,4 @@
-package topicpage
+package topics
 
 import (
 	"cmp"

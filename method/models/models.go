@@ -8,15 +8,15 @@ import (
 	"parley/internal/batch"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/method/additive"
+	"parley/method/fm"
+	"parley/method/lda"
+	"parley/method/linear"
+	"parley/method/lsi"
+	"parley/method/neural"
+	"parley/method/nmf"
+	"parley/method/softmax"
 	"parley/trainer"
-	"parley/trainer/additive"
-	"parley/trainer/fm"
-	"parley/trainer/lda"
-	"parley/trainer/linear"
-	"parley/trainer/lsi"
-	"parley/trainer/neural"
-	"parley/trainer/nmf"
-	"parley/trainer/softmax"
 )
 
 // Predictor is a model with one number for each row.

@@ -1,4 +1,4 @@
-// Package topicpage builds the topic browser: one self-contained HTML file that shows an lda, nmf or lsi
+// Package topics builds the topic browser: one self-contained HTML file that shows an lda, nmf or lsi
 // model in the manner of LDAvis (Sievert and Shirley, 2014). The command topics calls it.
 //
 // The main type is [Page]. [New] computes it from a saved model, [Page.AddDocuments] and [Page.SetTexts] add
@@ -8,7 +8,7 @@
 // Every kind of model is reduced to a distribution p(term|topic) and a share p(topic). For lda and nmf the
 // distribution is proportional to the weights. For lsi it is their squares, which sum to 1, and the share is
 // proportional to the squared singular value.
-package topicpage
+package topics
 
 import (
 	_ "embed"
@@ -19,7 +19,7 @@ import (
 	"strconv"
 
 	"parley/internal/artifact"
-	"parley/internal/explain"
+	"parley/internal/report/explain"
 )
 
 // Page is the content of a topic browser. Its script reads it as JSON.

@@ -12,8 +12,8 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/metric"
 	"parley/internal/param"
+	"parley/method/linear"
 	"parley/ps/optim"
-	"parley/trainer/linear"
 )
 
 func every(int) bool { return true }
