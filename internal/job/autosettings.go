@@ -33,13 +33,13 @@ var methodKeys = []string{"optimizer", "run.epochs", "run.tolerance", "run.batch
 // autoSettings returns the settings that are chosen from the data, or nil. Asynchronous rounds select
 // a stochastic optimizer.
 func (d *decoder) autoSettings(j *Job) *AutoSettings {
-	if j.Stagewise() || j.Model.About().Samples && !d.setsOptimizerKeys() {
+	if j.Stagewise() || j.Model.About().SupportsGibbs && !d.setsOptimizerKeys() {
 		return &AutoSettings{Rules: OpenRules}
 	}
-	if j.Model.About().Samples && !d.givesOptimizer() && !slices.ContainsFunc(regularizationKeys, d.given) && j.Run.Consistency == "bsp" {
+	if j.Model.About().SupportsGibbs && !d.givesOptimizer() && !slices.ContainsFunc(regularizationKeys, d.given) && j.Run.Consistency == "bsp" {
 		return &AutoSettings{Rules: OpenRules, Given: true, L2: true}
 	}
-	if !j.Model.About().Open {
+	if !j.Model.About().AutoTraining {
 		return nil
 	}
 	switch key := d.methodKey(j); {

@@ -104,7 +104,7 @@ func (c *checker) ownMethod(j *Job) {
 	if m.About().Method == "" {
 		return
 	}
-	lacks := func(path string) bool { return !slices.Contains(m.About().Shares, path) }
+	lacks := func(path string) bool { return !slices.Contains(m.About().TrainingKeys, path) }
 	for _, path := range []string{"optimizer.kind", "optimizer.rate", "run.batch", "run.tolerance", "model.penalize_bias"} {
 		if _, given := c.at[path]; given && lacks(path) {
 			c.fault(path, "does nothing for model.kind %s; remove it", m.Kind)
@@ -288,8 +288,8 @@ func (c *checker) fullBatch(j *Job) {
 // stop.
 func (c *checker) selfTuningMethod(j *Job) {
 	method := j.Optimizer.Kind
-	if !j.Model.About().Samples && !c.isBad("model.kind") {
-		c.faultOr(setting("model.kind", "fm"), "optimizer.kind", "%s is only for model.kind %s, and this is %s; remove it, or set the kind", method, orList(kind.Names(func(k *kind.Kind) bool { return k.Samples })), j.Model.Kind)
+	if !j.Model.About().SupportsGibbs && !c.isBad("model.kind") {
+		c.faultOr(setting("model.kind", "fm"), "optimizer.kind", "%s is only for model.kind %s, and this is %s; remove it, or set the kind", method, orList(kind.Names(func(k *kind.Kind) bool { return k.SupportsGibbs })), j.Model.Kind)
 		return
 	}
 	for _, path := range regularizationKeys {

@@ -39,7 +39,7 @@ type AutoLossOptions struct {
 // job sets it or one of its metrics.
 func (d *decoder) defaultFMLoss(j *Job) {
 	m := &j.Model
-	if m.About().Samples && !d.given("model.loss") && m.Loss != "poisson" && (!d.given("run.stop.metric") || m.Init != "") {
+	if m.About().SupportsGibbs && !d.given("model.loss") && m.Loss != "poisson" && (!d.given("run.stop.metric") || m.Init != "") {
 		relies := d.givesOptimizer() && !j.Stagewise() || slices.ContainsFunc(regularizationKeys, d.given)
 		m.OpenLoss = &AutoLossOptions{Squared: relies, Rate: !d.given("optimizer.rate")}
 	}

@@ -71,7 +71,7 @@ func (d *decoder) defaultStream(j *Job) {
 	if j.Open, j.Search, j.AutoWorkers = nil, nil, false; !d.given("run.epochs") {
 		r.Epochs = 1
 	}
-	if m.About().Open && j.Optimizer.Kind == "adagrad" {
+	if m.About().AutoTraining && j.Optimizer.Kind == "adagrad" {
 		j.Open = &AutoSettings{Rules: OpenRules, Given: true, Rate: !d.given("optimizer.rate")}
 	}
 	if !d.given("optimizer.rate") && m.IsNetwork() && j.Optimizer.Kind == "adam" {

@@ -55,7 +55,7 @@ var lossKeys = []string{"optimizer", "model.l1", "model.l2", "model.penalize_bia
 // applies reports whether the key at path applies to a model kind. All keys apply to an unknown kind.
 func applies(k *kind.Kind, path string) bool {
 	switch key, inModel := strings.CutPrefix(path, "model."); {
-	case k.Name == "", slices.ContainsFunc(k.Shares, func(key string) bool { return strings.HasPrefix(path+".", key+".") }):
+	case k.Name == "", slices.ContainsFunc(k.TrainingKeys, func(key string) bool { return strings.HasPrefix(path+".", key+".") }):
 		return true
 	case inModel && kind.With(key) != nil:
 		_, has := k.Key(key)

@@ -45,17 +45,17 @@ type Kind struct {
 	// Gradients reports that workers always contribute gradients, and never steps that they
 	// took themselves.
 	Gradients bool
-	// Open reports that how a model is trained is chosen from the data, where a job does not
-	// say it.
-	Open bool
+	// AutoTraining reports that the optimizer and the regularization are chosen from the data, unless
+	// the job sets them.
+	AutoTraining bool
 	// Streams reports that the model can be trained on a stream, in one pass that has no end.
 	Streams bool
 	// Method names the training method of a kind that has its own. With "", optimizer.kind
 	// selects it (see MethodFor).
 	Method string
 
-	// Shares lists the keys of kinds with a loss, such as model.init, that a kind without one has too.
-	Shares []string
+	// TrainingKeys lists the keys of kinds with a loss, such as model.init, that a kind without one has too.
+	TrainingKeys []string
 	// Metrics are those of a kind without a loss, as in Loss.
 	Metrics []string
 	// Values says what the values of the rows must be.
@@ -64,9 +64,8 @@ type Kind struct {
 	// times as much as training on them. 0 leaves it to the plan.
 	MeasuredRows int64
 
-	// Samples reports that the parameters of each column can be drawn given all others
-	// (optim's gibbs), which needs no tuning: it is what jobs have that do not tune.
-	Samples bool
+	// SupportsGibbs reports that the model can be trained by Gibbs sampling, which needs no tuning.
+	SupportsGibbs bool
 
 	// tensors returns what the parameters are, in the order of their keys: first the
 	// tensors that have keys of every column, then those behind the last column. With nil

@@ -10,31 +10,31 @@ var deepRates = map[string]float64{"adagrad": 0.01, "sgd": 0.1, "momentum": 0.01
 
 // kinds has an entry for each value of model.kind, in the order in which messages name them.
 var kinds = []Kind{
-	{Name: "logistic", For: "binary classification", Streams: true, Open: true, Losses: []string{"logistic"}, Adapts: []string{"logistic"},
+	{Name: "logistic", For: "binary classification", Streams: true, AutoTraining: true, Losses: []string{"logistic"}, Adapts: []string{"logistic"},
 		Keys: map[string]string{"class_weight": Optional, "threshold": Optional, "inference": Optional}},
 
-	{Name: "softmax", For: "multiclass classification", Streams: true, Open: true, Losses: []string{"softmax"}, tensors: classTensors,
+	{Name: "softmax", For: "multiclass classification", Streams: true, AutoTraining: true, Losses: []string{"softmax"}, tensors: classTensors,
 		Keys: map[string]string{"class_weight": Optional, "multi_class": Optional}},
 
-	{Name: "linear", For: "regression", Streams: true, Open: true, Losses: []string{"squared"}, Adapts: []string{"squared"},
+	{Name: "linear", For: "regression", Streams: true, AutoTraining: true, Losses: []string{"squared"}, Adapts: []string{"squared"},
 		Keys: map[string]string{"inference": Optional}},
 
-	{Name: "hinge", For: "binary classification", Streams: true, Open: true, Losses: []string{"hinge"}, Adapts: []string{"hinge"},
+	{Name: "hinge", For: "binary classification", Streams: true, AutoTraining: true, Losses: []string{"hinge"}, Adapts: []string{"hinge"},
 		Keys: map[string]string{"class_weight": Optional, "threshold": Optional}},
 
-	{Name: "poisson", For: "counts", Streams: true, Open: true, Losses: []string{"poisson"}, Adapts: []string{"poisson"},
+	{Name: "poisson", For: "counts", Streams: true, AutoTraining: true, Losses: []string{"poisson"}, Adapts: []string{"poisson"},
 		Keys: map[string]string{"inference": Optional}},
 
-	{Name: "gamma", For: "positive amounts", Streams: true, Open: true, Losses: []string{"gamma"}, Adapts: []string{"gamma"},
+	{Name: "gamma", For: "positive amounts", Streams: true, AutoTraining: true, Losses: []string{"gamma"}, Adapts: []string{"gamma"},
 		Keys: map[string]string{"inference": Optional}},
 
-	{Name: "tweedie", For: "amounts with zeros", Streams: true, Open: true, Losses: []string{"tweedie"}, Adapts: []string{"tweedie"},
+	{Name: "tweedie", For: "amounts with zeros", Streams: true, AutoTraining: true, Losses: []string{"tweedie"}, Adapts: []string{"tweedie"},
 		Keys: map[string]string{"power": "1.5", "inference": Optional}},
 
-	{Name: "quantile", For: "quantile regression", Streams: true, Open: true, Losses: []string{"pinball"}, Adapts: []string{"pinball"},
+	{Name: "quantile", For: "quantile regression", Streams: true, AutoTraining: true, Losses: []string{"pinball"}, Adapts: []string{"pinball"},
 		Keys: map[string]string{"quantile": "0.5"}},
 
-	{Name: "fm", For: "feature interactions", Streams: true, Losses: []string{"squared", "logistic", "softmax", "poisson"}, Adapts: []string{"logistic"}, tensors: factorTensors, Samples: true,
+	{Name: "fm", For: "feature interactions", Streams: true, Losses: []string{"squared", "logistic", "softmax", "poisson"}, Adapts: []string{"logistic"}, tensors: factorTensors, SupportsGibbs: true,
 		Keys:    map[string]string{"rank": "8", "init_scale": "0.03", "class_weight": Optional, "threshold": Optional},
 		Rates:   map[string]float64{"adagrad": 0.1},
 		Refuses: notConvex("fm", "the factors would start at 0 and stay there", "adagrad")},
@@ -55,12 +55,12 @@ var kinds = []Kind{
 		Workers: 4}, // each sends a panel a pass
 
 	{Name: "lda", For: "topics", Streams: true, Method: "online_em", tensors: dirichletTensors, Values: TermCounts, Metrics: []string{"perplexity"}, MeasuredRows: 512,
-		Keys:   map[string]string{"topics": "100", "alpha": Optional, "eta": Optional, "tolerance": Optional, "passes": "100"},
-		Shares: []string{"model.init", "run.batch", "run.stop"}, Workers: 4},
+		Keys:         map[string]string{"topics": "100", "alpha": Optional, "eta": Optional, "tolerance": Optional, "passes": "100"},
+		TrainingKeys: []string{"model.init", "run.batch", "run.stop"}, Workers: 4},
 
 	{Name: "nmf", For: "topics", Method: "hals", tensors: factorizationTensors, Values: Nonnegative, Metrics: []string{"explained"},
-		Keys:   map[string]string{"topics": "100", "tolerance": "1e-5", "passes": "500"},
-		Shares: []string{"model.init", "model.l1", "model.l2"}, Workers: 4},
+		Keys:         map[string]string{"topics": "100", "tolerance": "1e-5", "passes": "500"},
+		TrainingKeys: []string{"model.init", "model.l1", "model.l2"}, Workers: 4},
 }
 
 // methods has an entry for each training method. The first is the default: mini-batch rounds
