@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"parley/internal/compat"
 	"parley/internal/param"
 )
 
@@ -76,10 +77,10 @@ func isServer(x *member) bool  { return x.Server }
 func isTrainer(x *member) bool { return x.Trainer }
 
 // knowsRules reports whether the node's release has a version of the training rules.
-func (x Member) knowsRules(version int) bool { return x.Rules == 0 || x.Rules >= version }
+func (x Member) knowsRules(version compat.RunRules) bool { return x.Rules == 0 || x.Rules >= version }
 
 // fitRules is the first version of the training rules whose releases encode data statistics as this one does.
-const fitRules = 2
+const fitRules = compat.RunRules(compat.SplitScan)
 
 // canFit says that a node is a trainer whose data statistics this coordinator can decode.
 func canFit(x *member) bool { return x.Trainer && x.knowsRules(fitRules) }

@@ -14,6 +14,7 @@
 package coordinator
 
 import (
+	"parley/internal/compat"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/streamjob"
@@ -25,8 +26,8 @@ type Member struct {
 	Bind    string
 	Trainer bool
 	Server  bool
-	Home    bool // this is the coordinator's own node
-	Rules   int  // the newest version of the training rules that it knows; 0 stands for job.RunRules
+	Home    bool            // this is the coordinator's own node
+	Rules   compat.RunRules // the newest version of the training rules that it knows; 0 stands for job.RunRules
 }
 
 // Order tells a node what to do. Exactly one of its fields is set, beside To and Ranges.

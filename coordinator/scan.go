@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"parley/internal/choice"
+	"parley/internal/compat"
 	"parley/internal/datastats"
 	"parley/internal/feature"
 	"parley/internal/param"
@@ -193,7 +194,7 @@ func (m *Machine) pin(train, test *plan.Manifest) {
 
 // planJob plans the job over its final manifests.
 func (m *Machine) planJob(train, test *plan.Manifest) {
-	if err := checkTransform(train, m.job.Legacy()); err != nil {
+	if err := checkTransform(train, !m.job.Has(compat.SplitScan)); err != nil {
 		m.fail(err)
 		return
 	}

@@ -11,6 +11,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/choice"
+	"parley/internal/compat"
 	"parley/internal/drift"
 	"parley/internal/job"
 	"parley/internal/metric"
@@ -159,7 +160,7 @@ func metricsOf(s *metric.Summary) map[string]float64 {
 type streamMark struct {
 	Lineage  time.Time
 	Settings map[string]string // job.Job.StreamSettings
-	Rules    int               `json:",omitempty"` // job.Run.Rules; 0 stands for firstStreamRules
+	Rules    compat.RunRules   `json:",omitempty"` // job.Run.Rules; 0 stands for firstStreamRules
 	Progress streamProgress
 	History  streamHistory `json:",omitzero"`
 }

@@ -6,11 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/compat"
 	"parley/internal/param"
 )
 
 // joinOlder adds a server and trainer of an earlier release.
-func (f *fixture) joinOlder(rules int) {
+func (f *fixture) joinOlder(rules compat.RunRules) {
 	f.rules["old"] = &node{terms: map[param.Worker]param.Term{}, begun: map[param.Worker]param.Round{}}
 	f.names = append(f.names, "old")
 	f.Join(f.now, Member{Node: "old", Bind: "old:1", Trainer: true, Server: true, Rules: rules})

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"parley/internal/compat"
 	"parley/internal/datastats"
 	"parley/internal/feature"
 	"parley/internal/param"
@@ -119,7 +120,7 @@ func (d *Dataset) checkRows(m *plan.Manifest) error {
 func (d *Dataset) addColumns(ctx context.Context, m *plan.Manifest) error {
 	m.ZeroBased, m.FFM, m.Names = m.ZeroBased || d.unpacked.ZeroBased || d.ffm, d.ffm, d.names
 	m.Sparse, m.Hashed, m.Columns, m.Pixels = d.format.sparse, d.hashed() > 0, max(d.hashed(), d.unpacked.Columns), d.unpacked.Pixels
-	if !m.Sparse && d.source.Spec.Rules > 1 && d.source.Fitted == nil {
+	if !m.Sparse && d.source.Spec.Rules.Has(compat.TypeInference) && d.source.Fitted == nil {
 		m.Commas = d.Commas()
 		m.Rules, m.Kinds, m.Label = d.source.Spec.Rules, d.allKinds(), datastats.UsualLabel(d.source.Spec, d.names)
 	}

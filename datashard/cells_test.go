@@ -15,6 +15,7 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/internal/batch"
+	"parley/internal/compat"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/plan"
@@ -81,12 +82,12 @@ func TestLateFields(t *testing.T) {
 		}
 		return fmt.Sprintf(`{"x":1,"y":1,"late":{"coupon":%d}}`, i%3)
 	}))
-	for rules, want := range map[int][]string{3: {"x"}, feature.Rules: {"x", "late.coupon", "late.coupon missing"}} {
+	for rules, want := range map[compat.DataRules][]string{3: {"x"}, feature.Rules: {"x", "late.coupon", "late.coupon missing"}} {
 		m := manifestOf(t, openAs(t, Source{Path: dir, Spec: feature.Spec{Rules: rules, JSON: true}}, Options{}))
 		if diff := cmp.Diff(want, namesOf(t, m)); diff != "" {
 			t.Errorf("rules %d: %s", rules, diff)
 		}
-		if got := predicted(t, m, "p.jsonl", `{"x":2}`).Columns; rules > 3 && !slices.Equal(got, []uint32{0, 2}) {
+		if got := predicted(t, m, "p.jsonl", `{"x":2}`).Columns; rules.Has(compat.AllJSONFields) && !slices.Equal(got, []uint32{0, 2}) {
 			t.Errorf("a file without the rare field has the columns %v", got)
 		}
 	}
@@ -166,7 +167,10 @@ func TestTrend(t *testing.T) {
 			t.Errorf("the trend of %d days goes on for %v, want %d", c.days, got, c.horizon)
 		}
 	}
-	for _, c := range []struct{ days, rules int }{{366, feature.Rules}, {8, feature.Rules}, {500, 3}} {
+	for _, c := range []struct {
+		days  int
+		rules compat.DataRules
+	}{{366, feature.Rules}, {8, feature.Rules}, {500, 3}} {
 		if _, m := trainedOn(t, "a.csv", daily(c.days), feature.Spec{Rules: c.rules}); slices.Contains(namesOf(t, m), "date.trend") {
 			t.Errorf("%d days have a trend under rules %d", c.days, c.rules)
 		}
@@ -183,7 +187,7 @@ func TestMissingByValue(t *testing.T) {
 	if !slices.Equal(warningCodes(m), []string{"missing_value_code"}) || !strings.Contains(m.Warnings[0].Message, `data.missing=["-999"]`) {
 		t.Errorf("the warnings are %v", m.Warnings)
 	}
-	for rules, want := range map[int][]string{3: {"x"}, feature.Rules: {"x", "x missing"}} {
+	for rules, want := range map[compat.DataRules][]string{3: {"x"}, feature.Rules: {"x", "x missing"}} {
 		if _, m := trainedOn(t, "a.csv", text, feature.Spec{Rules: rules, Missing: []string{"-999"}}); !slices.Equal(namesOf(t, m), want) || m.Warnings != nil {
 			t.Errorf("rules %d: columns %q, warnings %v", rules, namesOf(t, m), m.Warnings)
 		}

@@ -13,6 +13,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/libsvm"
 	"parley/internal/batch"
+	"parley/internal/compat"
 	"parley/internal/datastats"
 	"parley/internal/feature"
 	"parley/internal/job"
@@ -91,7 +92,7 @@ func (d *Dataset) describeColumns(schema columnar.Schema) unpackedInfo {
 		if u.Kinds[f.Name] = string(kindOf(f)); cells.Has(f.Name) {
 			u.Kinds[f.Name] = string(feature.Undecided)
 		}
-		if f.Categorical && kindOf(f) == feature.AsNumber && d.rules() > 3 {
+		if f.Categorical && kindOf(f) == feature.AsNumber && d.rules().Has(compat.TypedCategories) {
 			u.Kinds[f.Name] = string(feature.AsCategory)
 		}
 		if f.Categorical {
@@ -258,8 +259,8 @@ func (d *Dataset) isOptIn(f columnar.Field) bool {
 	s := d.source.Spec
 	named := d.source.Fitted != nil || len(d.source.Select) > 0 || s.Text != nil || slices.ContainsFunc(s.Features, func(f job.Feature) bool { return f.Ignore == "" }) ||
 		s.Label != nil && s.Label.Column == f.Name || s.Weight != nil && s.Weight.Column == f.Name || s.Exposure != nil && s.Exposure.Column == f.Name
-	if s.Rules > 3 { // no pattern matches them either
+	if s.Rules.Has(compat.ColumnSelection) { // no pattern matches them either
 		named = d.source.Fitted != nil || len(d.source.Select) > 0 || s.Mentions(f.Name)
 	}
-	return !named && (f.Bytes || f.Index && s.Rules > 1 || f.Vector && s.Rules < 2)
+	return !named && (f.Bytes || f.Index && s.Rules.Has(compat.SkipsIndexColumns) || f.Vector && !s.Rules.Has(compat.VectorColumns))
 }

@@ -33,6 +33,7 @@ import (
 	"parley/datashard/format/bow"
 	"parley/datashard/lake/condition"
 	"parley/internal/batch"
+	"parley/internal/compat"
 	"parley/internal/datafile"
 	"parley/internal/feature"
 	"parley/internal/job"
@@ -173,8 +174,8 @@ const (
 type Dataset struct {
 	ctx       context.Context // of List: Use reads the vocabulary file within it
 	source    Source
-	sourceKey func() (string, error) // identifies the source in the cache
-	rules     func() int             // Source.rules, which may have to parse a large transform
+	sourceKey func() (string, error)  // identifies the source in the cache
+	rules     func() compat.DataRules // Source.rules, which may have to parse a large transform
 	options   Options
 	sizes     sizeLimits
 	stored    *formatSpec // of the files

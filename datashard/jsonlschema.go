@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"parley/datashard/format/jsonl"
+	"parley/internal/compat"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/plan"
@@ -16,11 +17,11 @@ import (
 
 // rules returns the version of the rules by which columns are read: that of the job or the model,
 // and 0 where there is neither.
-func (s Source) rules() int {
+func (s Source) rules() compat.DataRules {
 	if s.Fitted == nil {
 		return s.Spec.Rules
 	}
-	saved := struct{ Version int }{job.Rules}
+	saved := struct{ Version compat.DataRules }{job.Rules}
 	_ = json.Unmarshal(s.Fitted.Transform, &saved) // Use rejects what is no transform
 	return saved.Version
 }
@@ -39,7 +40,9 @@ type jsonFields struct {
 
 // infersFields reports whether the columns are the fields of all lines of jsonl files, with the
 // elements of arrays. Under older rules they are the fields in the beginnings of the files.
-func (d *Dataset) infersFields() bool { return d.source.Format == "jsonl" && d.rules() > 3 }
+func (d *Dataset) infersFields() bool {
+	return d.source.Format == "jsonl" && d.rules().Has(compat.AllJSONFields)
+}
 
 // mergeFields sets the columns of jsonl files. fields is nil if their lines have not been read yet. That
 // is left out if a model finds all that it reads in the beginnings of the files.

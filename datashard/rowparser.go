@@ -9,6 +9,7 @@ import (
 	"parley/datashard/format/libsvm"
 	"parley/datashard/format/vw"
 	"parley/internal/batch"
+	"parley/internal/compat"
 	"parley/internal/feature"
 	"parley/internal/plan"
 	"parley/internal/table"
@@ -46,7 +47,7 @@ func (d *Dataset) newRowParser() *rowParser {
 }
 
 func (d *Dataset) newVWParser() vw.Parser {
-	return vw.Parser{Bits: d.vwBits(), Unlabeled: d.source.Unlabeled, Skips: !d.source.Unlabeled && d.source.Spec.Rules > 1}
+	return vw.Parser{Bits: d.vwBits(), Unlabeled: d.source.Unlabeled, Skips: !d.source.Unlabeled && d.source.Spec.Rules.Has(compat.SkipsUnlabeled)}
 }
 
 func (d *Dataset) newCSVParser(u *unpackedInfo) csv.Parser {

@@ -1,6 +1,7 @@
 package method
 
 import (
+	"parley/internal/compat"
 	"parley/internal/kind"
 	"parley/internal/param"
 	"parley/ps"
@@ -28,7 +29,7 @@ func newMinibatch(s Settings) (Method, error) {
 func (s Settings) needsServerMomentum() bool {
 	const fewWorkers, largeRows = 8, 500_000
 	r := &s.Job.Run
-	if s.Job.Legacy() || s.Job.IsStream() || r.Consistency != "bsp" || r.Workers <= optim.PlainMeanWorkers {
+	if !s.Job.Has(compat.ScaledWorkers) || s.Job.IsStream() || r.Consistency != "bsp" || r.Workers <= optim.PlainMeanWorkers {
 		return false
 	}
 	return r.Workers > fewWorkers || int64(s.PerEpoch)*int64(r.Batch)*int64(r.Workers) >= largeRows
@@ -76,7 +77,7 @@ func (s Settings) optim() optim.Settings {
 	j, o, each := s.Job, s.Job.Optimizer, int64(s.PerEpoch)
 	width, _ := j.Model.FactorWidth()
 	schedule := optim.Schedule{Kind: o.Schedule, Warmup: o.Warmup * float64(each), Rounds: each * int64(j.Run.Epochs), Every: each * int64(o.StepEvery), Factor: o.StepFactor}
-	settings := optim.Settings{Kind: o.Kind, Rate: o.Rate, L2: j.Model.L2, L1: j.Model.L1, Block: width, Outputs: j.Model.Outputs, Unpaired: j.Model.Unpaired, Refit: !j.Legacy(), Seed: j.Run.Seed,
+	settings := optim.Settings{Kind: o.Kind, Rate: o.Rate, L2: j.Model.L2, L1: j.Model.L1, Block: width, Outputs: j.Model.Outputs, Unpaired: j.Model.Unpaired, Refit: j.Has(compat.RevisedSolvers), Seed: j.Run.Seed,
 		Classes: j.Model.RowLoss().Labels != kind.Numbers, Workers: j.Run.Workers, Tolerance: j.Run.Tolerance, Parts: j.Run.Parts, Solver: j.Run.Solver, Damping: o.Damping, Passes: j.Run.Epochs,
 		Gradient: j.Model.About().Gradients, Adaptive: j.Model.Adapts(), Decay: j.Model.WeightDecay, Schedule: schedule, Momentum: o.Momentum, Nesterov: o.Nesterov, Beta1: o.Beta1, Beta2: o.Beta2, Epsilon: o.Epsilon, Beta: o.Beta}
 	settings.SparseStream = j.IsStream() && j.Data.HasSparseRows()

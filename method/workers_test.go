@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"parley/internal/batch"
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/param"
@@ -24,9 +25,10 @@ func parse(t *testing.T, overrides ...string) *job.Job {
 
 func TestWhoHasServerMomentum(t *testing.T) {
 	for _, c := range []struct {
-		overrides       []string
-		perEpoch, rules int
-		want            bool
+		overrides []string
+		perEpoch  int
+		rules     compat.RunRules
+		want      bool
 	}{
 		{[]string{"run.workers=4"}, 1000, job.RunRules, false},
 		{[]string{"run.workers=8"}, 4, job.RunRules, false},

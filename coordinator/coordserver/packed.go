@@ -6,6 +6,7 @@ import (
 
 	"parley/coordinator/report"
 	"parley/internal/artifact"
+	"parley/internal/compat"
 	"parley/internal/plan"
 	"parley/internal/rpc"
 )
@@ -28,7 +29,7 @@ func (r *jobRecord) packedOf(train, test *plan.Manifest) *packedManifests {
 	if r.packed != nil && r.packed.of == train {
 		return r.packed
 	}
-	transform, legacy := r.compressedTransform(train), r.job.Legacy()
+	transform, legacy := r.compressedTransform(train), !r.job.Has(compat.SplitScan)
 	r.packed = &packedManifests{of: train, transform: transform,
 		manifests: sync.OnceValues(func() ([]byte, []byte) {
 			switch packed := rpc.PackManifest(train, transform()); {

@@ -41,7 +41,7 @@ func labelOf(j *job.Job) string {
 
 // settleLayout merges the Avro schemas of the head, and reads the head again if that may change its rows.
 func (h *headFit) settleLayout(j *job.Job, origin streamjob.Origin) error {
-	h.layout.Connect = h.layout.Connect && origin.Head.Rules > 0
+	h.layout.Connect = h.layout.Connect && origin.Head.UsesLayout()
 	h.layout.Records = avro.Merge(h.schemas)
 	changes := false
 	for prefix, fields := range h.layout.Records {

@@ -163,7 +163,7 @@ func (f *messageFile) add(ctx context.Context, from int, m *message) (err error)
 	if value = f.trim(value); f.header != nil && bytes.Equal(value, f.header) {
 		return nil
 	}
-	if reason == "" && f.segment.Rules > 0 && f.segment.Layout.Connect && f.data.format == "jsonl" && mayBeConnect(value) {
+	if reason == "" && f.segment.UsesLayout() && f.segment.Layout.Connect && f.data.format == "jsonl" && mayBeConnect(value) {
 		f.data.Connect = true
 		var isRow bool
 		value, isRow = fromConnect(value)

@@ -64,7 +64,7 @@ type writerSchema struct {
 func (f *messageFile) avroToJSON(ctx context.Context, m *message) (text []byte, reason string, err error) {
 	id := m.value[:min(len(m.value), 5)]
 	record := m.value[len(id):]
-	if m.schemaID != nil && f.segment.Rules > 0 {
+	if m.schemaID != nil && f.segment.UsesLayout() {
 		id, record = *m.schemaID, m.value
 	}
 	schema, known := f.schemas[string(id)]
@@ -89,7 +89,7 @@ func (f *messageFile) findSchema(ctx context.Context, id []byte) (s writerSchema
 	case len(id) == 5 && id[0] == 0:
 		s.name = fmt.Sprint(binary.BigEndian.Uint32(id[1:]))
 		path = "/schemas/ids/"
-		if f.segment.Rules > 0 {
+		if f.segment.UsesLayout() {
 			subject = f.subject
 		}
 	case len(id) == 17 && id[0] == 1:
@@ -105,7 +105,7 @@ func (f *messageFile) findSchema(ctx context.Context, id []byte) (s writerSchema
 		s.reason = fmt.Sprintf("schema %s of the registry %s %s", s.name, f.registry.name, unusable)
 		return s, nil
 	}
-	if err == nil && f.segment.Rules > 0 {
+	if err == nil && f.segment.UsesLayout() {
 		f.data.Schemas = append(f.data.Schemas, s.Schema)
 		s.Schema = s.Resolve(f.segment.Layout.Records)
 	}

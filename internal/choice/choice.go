@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/plan"
 )
@@ -66,7 +67,7 @@ func chooseMethod(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 		return inference(j, p)
 	case j.Model.Rank > 0:
 		return factors(j, p)
-	case j.Legacy():
+	case !j.Has(compat.RevisedSolvers):
 		return legacy(j, p)
 	}
 	return linear(j, p)

@@ -4,12 +4,13 @@ import (
 	"slices"
 	"testing"
 
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/plan"
 )
 
 // of returns what a version of the rules chooses for rows of so many columns and values.
-func of(t *testing.T, rules int, rows, columns, nonzeros int64, overrides ...string) (*job.Job, []string) {
+func of(t *testing.T, rules compat.RunRules, rows, columns, nonzeros int64, overrides ...string) (*job.Job, []string) {
 	t.Helper()
 	j, err := job.Parse("a.yaml", []byte("{data: a.svm, model: logistic, output: out}"), overrides)
 	if err != nil {

@@ -3,6 +3,7 @@ package choice
 import (
 	"fmt"
 
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -130,11 +131,11 @@ func factors(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 		return j, []Decision{{"model.l2", j.Model.L2, "without it, the factors overfit a sample of the rows (in standardized units)"}}
 	case j.Stagewise():
 		return stagewise(j, p), nil
-	case rows > mostSampled, !j.Legacy() && x.rows >= largeRows && x.passWork() > mostPairWork:
+	case rows > mostSampled, j.Has(compat.RevisedSolvers) && x.rows >= largeRows && x.passWork() > mostPairWork:
 		return fewPasses(j, p, fmt.Sprintf("%d rows are too many for hundreds of passes", rows))
 	case tooWideForFullBatch(p) != "":
 		return fewPasses(j, p, tooWideForFullBatch(p))
-	case j.Legacy():
+	case !j.Has(compat.RevisedSolvers):
 	case j.Model.Loss == "squared" && j.Model.Init == "" && areRatings(j, p.Train):
 		j.Optimizer = job.Optimizer{Kind: "gibbs", Rate: 1}
 		j.Run.Epochs = j.Method().Epochs
@@ -175,7 +176,7 @@ func fewPasses(j *job.Job, p *plan.Plan, why string) (*job.Job, []Decision) {
 		}
 		return j, append(all, Decision{"run.epochs", 1, "further passes over so many rows gain little"})
 	}
-	if j.Legacy() || auto && j.Run.Workers < 8 {
+	if !j.Has(compat.ScaledWorkers) || auto && j.Run.Workers < 8 {
 		j.Run.Workers = 8
 	}
 	if j.Run.Epochs, j.Run.Batch = 5, 1024; p.Wide() && j.Run.Consistency != "bsp" { // which cannot have a penalty

@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/compat"
 	"parley/internal/drift"
 	"parley/internal/feature"
 	"parley/internal/job"
@@ -82,7 +83,7 @@ func UsualLabel(s feature.Spec, names []string) string {
 			return name
 		}
 	}
-	if s.Rules < 2 {
+	if !s.Rules.Has(compat.AnyCaseLabel) {
 		return ""
 	}
 	for _, usual := range usualLabels { // databases write LABEL
@@ -99,7 +100,7 @@ func CompileFor(s feature.Spec, m *plan.Manifest) (*feature.Plan, error) {
 	if m.Sparse {
 		s.Words, s.ZeroBased = m.Names, m.ZeroBased
 	}
-	if m.Sparse || s.Rules < 2 {
+	if m.Sparse || !s.Rules.Has(compat.TypeInference) {
 		return Compile(s, m.Names, m.Sparse, m.Hashed)
 	}
 	s.Kinds, s.Commas, s.Counted = readings(m.Kinds), m.Commas, m.Counted
@@ -273,7 +274,7 @@ func skippedBy(s feature.Spec, m *plan.Manifest) (all []feature.Decision) {
 		return []feature.Decision{{Column: "label", As: feature.AsNumber, Missing: m.Unlabelled, Rows: m.Rows + m.Unlabelled,
 			Why: "rows without a label are left out"}}
 	}
-	if m.Sparse || s.Rules < 2 || !s.Automatic() {
+	if m.Sparse || !s.Rules.Has(compat.TypeInference) || !s.Automatic() {
 		return nil
 	}
 	columns := table.NewIndex(m.Names)

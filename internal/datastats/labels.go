@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"parley/internal/compat"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/kind"
@@ -20,7 +21,7 @@ func SpecFor(j *job.Job) feature.Spec {
 
 func targetOf(j *job.Job) feature.LabelUse {
 	switch labels := j.Model.RowLoss().Labels; {
-	case j.Legacy() || labels == kind.Ignored:
+	case !j.Has(compat.LabelInference) || labels == kind.Ignored:
 		return feature.NoTarget
 	case j.AutoLoss == job.AnyLoss:
 		return feature.ForAny

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/internal/compat"
 	"parley/internal/decimal"
 	"parley/internal/param"
 	"parley/internal/text"
@@ -19,8 +20,8 @@ const (
 	AutoMinCount = 2
 )
 
-func newAutoDictionary(rules int) categoryCounts {
-	if rules < 4 {
+func newAutoDictionary(rules compat.DataRules) categoryCounts {
+	if !rules.Has(compat.LargeDictionaries) {
 		return newDictionary(oldAutoNames)
 	}
 	d := newDictionary(maxAutoNames)
@@ -82,7 +83,7 @@ func (a *inferredColumnStats) add(in *batchParser, column int, names bool) {
 	}
 	switch {
 	case !names || a.reading.IsNumber():
-	case a.reading == AsCategory || in.binding.Rules < 2:
+	case a.reading == AsCategory || !in.binding.Rules.Has(compat.TypeInference):
 		a.values.addColumn(in, column, false)
 	case others > 0:
 		a.values.addColumn(in, column, true)
@@ -100,7 +101,7 @@ func (f *Fit) finishAuto(t *Transform) error {
 		a, name := &f.auto[i], f.plan.recipe.Auto[i]
 		r := AsCategory
 		switch {
-		case t.recipe.Rules > 1:
+		case t.recipe.Rules.Has(compat.TypeInference):
 			r = f.reading(name)
 		case !a.names && a.moments.present == 0:
 			r = AsIgnored
@@ -132,11 +133,11 @@ func (a *inferredColumnStats) finish(t *Transform, name string, r Reading, p *Pl
 			b.set(a.moments, true, t.recipe.Rules)
 		}
 		t.recipe.Features = append(t.recipe.Features, featureSpec{Kind: numeric, Column: name, Scale: 1, Standardize: true})
-	case t.recipe.HashBits == 0 && a.values.full && t.recipe.Rules > 2 && IsIDName(name, t.recipe.Rules):
+	case t.recipe.HashBits == 0 && a.values.full && t.recipe.Rules.Has(compat.IDNames) && IsIDName(name, t.recipe.Rules):
 		return nil // see Dropped
 	case t.recipe.HashBits == 0 && a.values.full:
 		bound := fmt.Sprintf("%d distinct categories", a.values.limit)
-		if t.recipe.Rules > 3 {
+		if t.recipe.Rules.Has(compat.LargeDictionaries) {
 			bound += fmt.Sprintf(", or %d MiB of them", maxAutoBytes>>20)
 		}
 		return param.Errorf(param.Invalid, "data.features: column %s has more than %s: set data.hash, or leave it out with {ignore: %s}", name, bound, name)

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/internal/batch"
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/table"
 )
@@ -72,7 +73,7 @@ func untidyData(r *rand.Rand, rows int) *data {
 }
 
 func randomSpec(r *rand.Rand) Spec {
-	s := Spec{Rules: 1 + r.IntN(4), Label: &job.Label{Column: "y"}}
+	s := Spec{Rules: compat.DataRules(1 + r.IntN(4)), Label: &job.Label{Column: "y"}}
 	s.Features = [][]job.Feature{
 		nil,
 		{{Numeric: "x"}, {Category: "c"}, {Time: "when", Parts: []string{"hour"}}},

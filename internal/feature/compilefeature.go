@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/table"
 )
@@ -70,7 +71,7 @@ func (c *planCompiler) readings() {
 		if c.plan.split.ByTime() && c.plan.split.Time == name && (reading == AsTime || reading == AsNumber) && !auto.Has(name) && !r.isNumeric(name) {
 			continue // it is only for the split
 		}
-		if !reading.hasFormat() && !auto.Has(name) && !(label && reading == AsNumber) && !(reading == AsTime && r.Rules > 3 && r.isNumeric(name)) {
+		if !reading.hasFormat() && !auto.Has(name) && !(label && reading == AsNumber) && !(reading == AsTime && r.Rules.Has(compat.NumericTimes) && r.isNumeric(name)) {
 			c.fault(path, "%s is only for columns whose type is inferred, not for those listed in the job: remove it, or change the feature", reading)
 			continue
 		}
@@ -191,7 +192,7 @@ func (c *planCompiler) crossed(x pendingCross) {
 		return
 	}
 	for _, name := range names {
-		c.plan.crossed = with(c.plan.crossed, name, c.plan.recipe.hasRules5())
+		c.plan.crossed = with(c.plan.crossed, name, c.plan.recipe.Rules.Has(compat.Products))
 	}
 	if x.slope {
 		c.sloped(x)

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strings"
 
+	"parley/internal/compat"
 	"parley/internal/job"
 )
 
@@ -37,11 +38,8 @@ type featureConfig struct {
 	Zones map[string][]string `json:"zones,omitempty"`
 	// Rules is the version of the rules for the rest: 1 or Rules. It is the version of a
 	// Transform.
-	Rules int `json:"-"`
+	Rules compat.DataRules `json:"-"`
 }
-
-// hasRules5 reports whether the rules have products, centered slopes, Averages, and booleans that equal 0 and 1.
-func (r *featureConfig) hasRules5() bool { return r.Rules >= 5 }
 
 // labelRule says how labels are read.
 type labelRule struct {

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 	"strconv"
+
+	"parley/internal/compat"
 )
 
 // maxFine is the number of combinations with a number among them up to which the
@@ -52,13 +54,13 @@ func cutPart(key []byte) (value, rest []byte, ok bool) {
 // call. Bins are not among them.
 func (b *columnBinding) partValue(in *batchParser, i, j, row int) []byte {
 	clock, column := b.clocks[i][j], b.parts[i][j]
-	if clock == 0 && b.HashBits > 0 && b.hasRules5() {
+	if clock == 0 && b.HashBits > 0 && b.Rules.Has(compat.BooleanDigits) {
 		return booleanDigit(usualName(in.category(column, row)))
 	}
-	if clock == 0 && b.Rules > 3 {
+	if clock == 0 && b.Rules.Has(compat.LowerCaseBooleans) {
 		return usualName(in.category(column, row))
 	}
-	if clock == 0 && b.Rules > 1 {
+	if clock == 0 && b.Rules.Has(compat.CanonicalCategories) {
 		return wholeName(in.cell(column, row))
 	}
 	if clock == 0 {

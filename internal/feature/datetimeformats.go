@@ -27,9 +27,6 @@ func readTime(cell []byte, r Reading) (localTime, bool) {
 	return m, ok
 }
 
-// readsBasicISO reports whether some rules take the basic format of ISO 8601 for times.
-func readsBasicISO(rules int) bool { return rules >= 5 }
-
 // basicISO matches that format: 20240131, 20240131T0705 or 20240131T070509Z.
 var basicISO = regexp.MustCompile(`^(\d{4})(\d\d)(\d\d)(?:[Tt](\d\d)(\d\d)(\d\d)?(\D.*)?)?$`)
 

@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"strconv"
+
+	"parley/internal/compat"
 )
 
 // clockParts are the parts of a time that tell something of other times.
@@ -94,7 +96,7 @@ func (c *datetimePartCounts) finish(t *Transform, name string, stream bool) {
 	for _, part := range parts {
 		if part != TrendPart {
 			t.addClock(c, name, part)
-		} else if t.recipe.Rules > 3 {
+		} else if t.recipe.Rules.Has(compat.NumericTimes) {
 			b := fittedFeature{Indicator: c.without > 0}
 			b.set(c.days, true, t.recipe.Rules)
 			t.recipe.Features, t.blocks = append(t.recipe.Features, trendOf(name)), append(t.blocks, b)

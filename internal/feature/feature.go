@@ -21,6 +21,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/table"
@@ -44,7 +45,7 @@ type Spec struct {
 	Missing          []string // cells that mark a missing value
 	Quality          *job.Quality
 	// Rules is the version of the rules by which columns are read; 0 is 1.
-	Rules int
+	Rules compat.DataRules
 	// Read says how columns are read, by name, as far as the job or an earlier look at the
 	// rows has settled it.
 	Read map[string]Reading
@@ -157,10 +158,10 @@ func (p *Plan) NeedsFit() bool {
 	if p.terms != nil && (p.sparse && p.terms.CountsNeedFit() || !p.sparse && p.terms.NeedsFit()) {
 		return true
 	}
-	if r.Rules > 3 && slices.ContainsFunc(r.Features, func(f featureSpec) bool { return f.readsTimes() || r.Read[f.Column].IsTime() }) {
+	if r.Rules.Has(compat.TimeZones) && slices.ContainsFunc(r.Features, func(f featureSpec) bool { return f.readsTimes() || r.Read[f.Column].IsTime() }) {
 		return true // for their zone
 	}
-	if r.hasRules5() && slices.ContainsFunc(r.Features, func(f featureSpec) bool {
+	if r.Rules.Has(compat.Products) && slices.ContainsFunc(r.Features, func(f featureSpec) bool {
 		return f.Slope != "" || f.MinCount > 1 || slices.ContainsFunc(f.Parts, r.mayMultiply)
 	}) {
 		return true // for centers, products and warnings

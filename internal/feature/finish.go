@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"parley/internal/compat"
 	"parley/internal/param"
 )
 
@@ -90,11 +91,11 @@ func (f *Fit) finishFeatures(t *Transform) error {
 		}
 	}
 	for i := range f.features {
-		if t.recipe.hasRules5() {
+		if t.recipe.Rules.Has(compat.Products) {
 			f.findProduct(t, i)
 		}
 		spec := &t.recipe.Features[i]
-		if t.recipe.hasRules5() && spec.Slope != "" {
+		if t.recipe.Rules.Has(compat.CenteredSlopes) && spec.Slope != "" {
 			f.centerSlopes(t, i)
 		}
 		t.blocks[i].Other = spec.isProduct()
@@ -108,7 +109,7 @@ func (f *Fit) finishFeatures(t *Transform) error {
 }
 
 // finish makes the block of numbers or bins.
-func (f *featureStats) finish(b *fittedFeature, spec *featureSpec, path string, rules int) error {
+func (f *featureStats) finish(b *fittedFeature, spec *featureSpec, path string, rules compat.DataRules) error {
 	if f.moments.present == 0 {
 		return param.Errorf(param.Invalid, "%s: column %s has no numbers: remove the feature", path, spec.Column)
 	}
@@ -120,7 +121,7 @@ func (f *featureStats) finish(b *fittedFeature, spec *featureSpec, path string, 
 	if b.set(f.moments, spec.Standardize, rules); spec.Monotone != "" {
 		b.Far = 0 // the mean in place of an outlier would break the order
 	}
-	if rules > 3 && f.moments.cancels() {
+	if rules.Has(compat.LargeOffsets) && f.moments.cancels() {
 		spec.Standardize = true // with a deviation of 1 the unit stays, and the bias takes the offset
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"parley/internal/batch"
+	"parley/internal/compat"
 	"parley/internal/table"
 	"parley/internal/text"
 )
@@ -110,7 +111,7 @@ func (p *Plan) NewFit() *Fit {
 	}
 	f.profileModes = f.binding.profileModes()
 	for i := range f.features {
-		f.features[i].dictionary, f.features[i].quantiles.relative = newDictionary(maxNames), p.recipe.Rules > 3
+		f.features[i].dictionary, f.features[i].quantiles.relative = newDictionary(maxNames), p.recipe.Rules.Has(compat.LargeOffsets)
 		if p.countsHashed(i) {
 			f.features[i].dictionary.limit = maxHashedNames
 		}
@@ -120,8 +121,8 @@ func (p *Plan) NewFit() *Fit {
 	}
 	for i := range f.columns {
 		f.columns[i].least, f.columns[i].most = math.Inf(1), math.Inf(-1)
-		f.profiles[i].legacy = p.recipe.Rules < 4
-		f.profiles[i].extendedOnly = !readsBasicISO(p.recipe.Rules)
+		f.profiles[i].legacy = !p.recipe.Rules.Has(compat.MoreNotations)
+		f.profiles[i].extendedOnly = !p.recipe.Rules.Has(compat.BasicISOTimes)
 	}
 	if p.terms != nil {
 		f.terms, _ = text.NewCounter(*p.terms) // Compile has checked the options
@@ -225,7 +226,7 @@ func (f *Fit) addNames(in *batchParser, i int) {
 		f.addClock(in, i)
 		return
 	}
-	respelled := f.binding.hasRules5() && (f.binding.Features[i].Slope != "" || f.binding.HashBits > 0) // by partValue
+	respelled := f.binding.Rules.Has(compat.BooleanDigits) && (f.binding.Features[i].Slope != "" || f.binding.HashBits > 0) // by partValue
 	if len(parts) == 1 && parts[0].Time == "" && parts[0].Bins == nil && !respelled {
 		d.addColumn(in, f.binding.parts[i][0], false)
 		return

@@ -1,6 +1,10 @@
 package feature
 
-import "slices"
+import (
+	"slices"
+
+	"parley/internal/compat"
+)
 
 // Fitted describes a feature of a Transform, for code that computes it in another language. Its fields are
 // those of transform.json, and must not be changed.
@@ -58,9 +62,9 @@ const MissingCategory = missing
 
 // CellRules are the settings by which a Transform reads cells. Its fields must not be changed.
 type CellRules struct {
-	Version  int      // of the rules
-	HashBits int      // 0 without hashing
-	Text     []string // the columns of documents
+	Version  compat.DataRules // of the rules
+	HashBits int              // 0 without hashing
+	Text     []string         // the columns of documents
 	Exposure string
 	Offset   string
 	// Markers and Codes are the texts and the numbers of data.missing. Spellings mark a missing value among
@@ -73,14 +77,14 @@ type CellRules struct {
 }
 
 // HasLegacyNumbers reports whether t knows binary numbers by the text of table.AppendLegacyNumber.
-func (t *Transform) HasLegacyNumbers() bool { return t.recipe.Rules < 4 }
+func (t *Transform) HasLegacyNumbers() bool { return !t.recipe.Rules.Has(compat.PlainLongNumbers) }
 
 // CellRules returns how t reads cells.
 func (t *Transform) CellRules() CellRules {
 	r := &t.recipe
 	rules := CellRules{Version: r.Rules, HashBits: r.HashBits, Text: r.Text, Exposure: r.Exposure, Offset: r.Offset, Markers: r.Missing,
 		Codes: r.missingNumbers(), Read: r.Read, Zones: r.Zones, Units: slices.Clone(signs[percent:])}
-	if r.Rules > 1 {
+	if r.Rules.Has(compat.TypeInference) {
 		rules.Spellings = usualMissing
 	}
 	return rules

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/murmur3"
 
+	"parley/internal/compat"
 	"parley/internal/param"
 	"parley/internal/table"
 )
@@ -49,7 +50,7 @@ func (p *Plan) countsHashed(i int) bool {
 	r := &p.recipe
 	parts := r.Features[i].Parts
 	isNumber := func(part categorySource) bool { return r.numberOf(part.Name) >= 0 }
-	return r.HashBits > 0 && r.hasRules5() && (p.stream || len(parts) > 1 && slices.ContainsFunc(parts, isNumber))
+	return r.HashBits > 0 && r.Rules.Has(compat.Products) && (p.stream || len(parts) > 1 && slices.ContainsFunc(parts, isNumber))
 }
 
 // hashName returns the hashed column of "name=value".

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"parley/internal/compat"
 )
 
 // entityNames are what a number in a column of this name can only name.
@@ -18,13 +20,13 @@ var notIDs = []string{
 // IsIDName reports whether a column is called as those are that name something by a number, such as
 // user_id. The size of such numbers says nothing. From rules 4 on, measures such as price_index,
 // row_count and AMOUNT_PAID are no keys.
-func IsIDName(name string, rules int) bool {
+func IsIDName(name string, rules compat.DataRules) bool {
 	words := strings.FieldsFunc(name, func(r rune) bool { return r == '_' || r == '-' || r == ' ' || r == '.' })
 	if len(words) == 0 {
 		return name == ""
 	}
 	first, last := words[0], words[len(words)-1]
-	byChance := func(word string) bool { return rules > 3 && slices.Contains(notIDs, word) }
+	byChance := func(word string) bool { return rules.Has(compat.StrictIDNames) && slices.Contains(notIDs, word) }
 	if isThing(name) || strings.HasSuffix(name, "Id") || strings.HasSuffix(name, "ID") && !byChance(last) || strings.HasPrefix(name, "ID") && !byChance(first) {
 		return true
 	}
@@ -33,11 +35,11 @@ func IsIDName(name string, rules int) bool {
 		case "id", "uid", "uuid", "guid":
 			return true
 		case "key":
-			if rules < 4 || i == len(words)-1 {
+			if !rules.Has(compat.StrictIDNames) || i == len(words)-1 {
 				return true
 			}
 		case "index", "row":
-			if rules < 4 || len(words) == 1 || i > 0 && (isThing(words[i-1]) || strings.EqualFold(words[i-1], "row")) {
+			if !rules.Has(compat.StrictIDNames) || len(words) == 1 || i > 0 && (isThing(words[i-1]) || strings.EqualFold(words[i-1], "row")) {
 				return true
 			}
 		}

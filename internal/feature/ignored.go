@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/internal/compat"
 	"parley/internal/param"
 )
 
@@ -99,7 +100,7 @@ func (f *Fit) Revised(t *Transform) []Decision {
 	}
 	notes := map[string]*fittedFeature{}
 	for i, spec := range t.recipe.Features {
-		if spec.Kind == numeric && t.recipe.Rules > 3 {
+		if spec.Kind == numeric && t.recipe.Rules.Has(compat.ConstantColumns) {
 			notes[spec.Column] = &t.blocks[i]
 		}
 	}
@@ -161,7 +162,7 @@ func (d *Decision) revise(b *fittedFeature, m *momentStats, l *ColumnProfile, al
 // tooMany returns the columns that are left to the fit, and have more categories than it counts.
 func (f *Fit) tooMany() (columns []string) {
 	for i, name := range f.plan.recipe.Auto {
-		if f.auto[i].values.full && f.plan.recipe.Rules > 1 && f.reading(name) == AsCategory {
+		if f.auto[i].values.full && f.plan.recipe.Rules.Has(compat.TypeInference) && f.reading(name) == AsCategory {
 			columns = append(columns, name)
 		}
 	}

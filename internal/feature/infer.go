@@ -1,5 +1,7 @@
 package feature
 
+import "parley/internal/compat"
+
 // profileMode says whether a Fit profiles a column, and whether as numbers or as datetimes.
 type profileMode uint8
 
@@ -12,7 +14,7 @@ const (
 // profileModes returns the profileMode of each column. Rules 1 profile none.
 func (b *columnBinding) profileModes() []profileMode {
 	out := make([]profileMode, len(b.names))
-	if b.Rules < 2 {
+	if !b.Rules.Has(compat.TypeInference) {
 		return out
 	}
 	mark := func(l profileMode, columns ...int) {
@@ -96,7 +98,7 @@ func (f *Fit) reading(name string) Reading {
 	switch {
 	case r.hasFormat() && (f.profileModes[i] == profileTimes) == r.IsTime():
 		return r
-	case r.IsTime() && f.plan.recipe.Rules > 3 && f.plan.recipe.isNumeric(name):
+	case r.IsTime() && f.plan.recipe.Rules.Has(compat.NumericTimes) && f.plan.recipe.isNumeric(name):
 		return r
 	case r == AsNumber && i == f.binding.label && f.profiles[i].Numbers > 0 && f.profiles[i].nonNumeric() > 0:
 		return r
@@ -111,8 +113,8 @@ func (f *Fit) namesOf(column, auto int) CategoryStats {
 		n.Bytes, n.Words = 0, 0
 	}
 	n.Counts = f.profiles[column].Parts+f.profiles[column].Others == 0 && f.columns[column].counts()
-	n.Key = f.plan.recipe.Rules > 2 && IsIDName(f.plan.names[column], f.plan.recipe.Rules)
-	n.Code = f.plan.recipe.hasRules5() && IsCodeName(f.plan.names[column])
+	n.Key = f.plan.recipe.Rules.Has(compat.IDNames) && IsIDName(f.plan.names[column], f.plan.recipe.Rules)
+	n.Code = f.plan.recipe.Rules.Has(compat.CodeNames) && IsCodeName(f.plan.names[column])
 	return n
 }
 
@@ -121,7 +123,7 @@ func (l *ColumnProfile) nonNumeric() int64 { return l.Others + l.Lost() }
 
 // Readings returns how the columns are read, as far as that is settled by now.
 func (f *Fit) Readings() map[string]Reading {
-	if f.plan.sparse || f.plan.recipe.Rules < 2 {
+	if f.plan.sparse || !f.plan.recipe.Rules.Has(compat.TypeInference) {
 		return nil
 	}
 	out := map[string]Reading{}

@@ -3,6 +3,7 @@ package feature
 import (
 	"slices"
 
+	"parley/internal/compat"
 	"parley/internal/table"
 )
 
@@ -84,7 +85,7 @@ func (a *Applier) FeatureOf(row int, column uint32) string {
 
 // rare returns those of some columns that are fields of JSON, and missing in most rows.
 func (f *Fit) rare(columns []string) (names []string) {
-	if !f.plan.json || f.plan.recipe.Rules < 4 {
+	if !f.plan.json || !f.plan.recipe.Rules.Has(compat.AllJSONFields) {
 		return nil
 	}
 	wanted := table.NewIndex(columns)

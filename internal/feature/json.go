@@ -9,6 +9,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"parley/internal/compat"
 	"parley/internal/dictionary"
 	"parley/internal/param"
 	"parley/internal/text"
@@ -16,7 +17,7 @@ import (
 
 // transformHead is the beginning of the saved form of a Transform.
 type transformHead struct {
-	Version int               `json:"version"` // of the rules
+	Version compat.DataRules  `json:"version"` // of the rules
 	Sparse  bool              `json:"sparse,omitempty"`
 	Recipe  featureConfig     `json:"recipe"`
 	Blocks  []fittedFeature   `json:"blocks,omitempty"`
@@ -132,10 +133,10 @@ func (t *Transform) UnmarshalJSON(data []byte) error {
 }
 
 // check reports what no fit could have made.
-func (t *Transform) check(version int) error {
+func (t *Transform) check(version compat.DataRules) error {
 	r := &t.recipe
 	switch {
-	case version < 1 || version > Rules || version == 1 && len(r.Read) > 0:
+	case version < 1 || version > Rules || !version.Has(compat.TypeInference) && len(r.Read) > 0:
 		return fmt.Errorf("version %d is unsupported", version)
 	case len(t.blocks) != len(r.Features):
 		return fmt.Errorf("%d blocks for %d features", len(t.blocks), len(r.Features))

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"parley/internal/compat"
 	"parley/internal/decimal"
 	"parley/internal/param"
 	"parley/internal/table"
@@ -18,7 +19,7 @@ import (
 func (r *featureConfig) missingNumbers() (all []float64) {
 	for _, text := range r.Missing {
 		x, ok := decimal.Float64([]byte(text))
-		if !ok || isPadded([]byte(text)) || r.Rules < 4 {
+		if !ok || isPadded([]byte(text)) || !r.Rules.Has(compat.MissingByValue) {
 			continue
 		}
 		if all = append(all, x); x != math.Trunc(x) || math.Abs(x) >= 1e15 {

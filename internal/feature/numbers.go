@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 
+	"parley/internal/compat"
 	"parley/internal/decimal"
 	"parley/internal/table"
 )
@@ -35,7 +36,7 @@ func (in *batchParser) parseNumbers(column int) *numericCells {
 	n, r := &in.numbers[column], in.binding.readings[column]
 	n.values, n.states, n.unusual = resized(n.values, in.b.Rows), resized(n.states, in.b.Rows), n.unusual[:0]
 	n.fresh, n.typed = true, false
-	if r.IsTime() && in.binding.Rules > 3 {
+	if r.IsTime() && in.binding.Rules.Has(compat.NumericTimes) {
 		return in.timeNumbers(n, column)
 	}
 	if values, codes := in.valuesOf(column); codes != nil {
@@ -140,14 +141,14 @@ func (in *batchParser) parseNumber(column, row int) (float64, cellState) {
 	var ok bool
 	cell, formatted := in.cell(column, row), r.isFormattedNumber()
 	if formatted && (c.Plain == nil || !c.Plain[row]) {
-		x, ok = r.number(cell, in.binding.Rules < 4)
+		x, ok = r.number(cell, !in.binding.Rules.Has(compat.MoreNotations))
 	} else {
 		x, ok = decimal.Float64(cell)
 	}
 	switch {
 	case ok:
 		return x, present
-	case (formatted || in.binding.Rules > 1) && spelledMissing(cell) >= 0:
+	case (formatted || in.binding.Rules.Has(compat.TypeInference)) && spelledMissing(cell) >= 0:
 		return 0, absent
 	}
 	return 0, wrong

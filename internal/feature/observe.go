@@ -3,6 +3,8 @@ package feature
 import (
 	"cmp"
 	"slices"
+
+	"parley/internal/compat"
 )
 
 // ForEvaluation tells the Applier that its rows measure a trained model. Labels are read as in ForTraining, and rows
@@ -153,7 +155,7 @@ func (a *Applier) observeCategories(v *InputValues) {
 		switch {
 		case bad || c.IsMissing(row):
 			state = MissingValue
-		case a.fixed != nil && a.binding.hasRules5():
+		case a.fixed != nil && a.binding.Rules.Has(compat.BooleanDigits):
 			v.text = append(v.text, booleanDigit(usualName(a.in.category(v.column, row)))...)
 		case b == nil:
 			v.text = append(v.text, usualName(a.in.category(v.column, row))...)

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"parley/internal/compat"
 )
 
 const (
@@ -89,11 +91,11 @@ func (e *extremeValues) outliersFromZero(n int64) (apart []float64) {
 }
 
 // outliers returns the numbers that some rules leave out of mean and deviation.
-func (m *momentStats) outliers(rules int) []float64 {
+func (m *momentStats) outliers(rules compat.DataRules) []float64 {
 	switch {
-	case rules > 3:
+	case rules.Has(compat.OutliersFromMean):
 		return m.extremes.outliers(m.present)
-	case rules == 3:
+	case rules.Has(compat.Outliers):
 		return m.extremes.outliersFromZero(m.present)
 	}
 	return nil
@@ -110,8 +112,8 @@ func (m momentStats) without(outliers []float64) momentStats {
 }
 
 // distance returns what Far bounds: how far a number is from the mean, or up to rules 3 from 0.
-func (b *fittedFeature) distance(x float64, rules int) float64 {
-	if rules > 3 {
+func (b *fittedFeature) distance(x float64, rules compat.DataRules) float64 {
+	if rules.Has(compat.OutliersFromMean) {
 		x -= b.Mean
 	}
 	return math.Abs(x)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"parley/internal/compat"
 	"parley/internal/dictionary"
 	"parley/internal/table"
 )
@@ -138,7 +139,7 @@ func (in *batchParser) time(column int) *datetimeCells {
 		}
 		var ok bool
 		cell := in.cell(column, i)
-		if t.values[i], ok = parseTime(cell); !ok && in.binding.Rules > 1 && (readsBasicISO(in.binding.Rules) || !basicISO.Match(cell)) {
+		if t.values[i], ok = parseTime(cell); !ok && in.binding.Rules.Has(compat.TypeInference) && (in.binding.Rules.Has(compat.BasicISOTimes) || !basicISO.Match(cell)) {
 			if t.values[i], ok = readTime(cell, in.binding.readings[column]); !ok && spelledMissing(cell) >= 0 {
 				continue
 			}
@@ -148,7 +149,7 @@ func (in *batchParser) time(column int) *datetimeCells {
 			t.states[i] = present
 		}
 	}
-	if zones := in.binding.zones[column]; in.binding.Rules > 3 && (c.Zone != "" || zones != nil) {
+	if zones := in.binding.zones[column]; in.binding.Rules.Has(compat.TimeZones) && (c.Zone != "" || zones != nil) {
 		t.localize(c, zones)
 	}
 	return t
@@ -163,7 +164,7 @@ func (in *batchParser) cell(column, row int) []byte {
 		in.scratch = append(in.scratch[:0], missing...)
 	case c.Kind == table.Text:
 		return c.Cell(row)
-	case c.Kind == table.Number && in.binding.Rules < 4:
+	case c.Kind == table.Number && !in.binding.Rules.Has(compat.PlainLongNumbers):
 		in.scratch = table.AppendLegacyNumber(in.scratch[:0], c.Numbers[row])
 	default:
 		in.scratch = c.AppendText(in.scratch[:0], row)
@@ -201,7 +202,7 @@ func (in *batchParser) notNumber(name string, column, row int) string {
 	if _, err := strconv.ParseFloat(string(cell), 64); errors.Is(err, strconv.ErrRange) && !bytes.ContainsAny(cell, "xX_") {
 		return fmt.Sprintf("%s %s is beyond the range of 64-bit floats: correct it, or remove the row", name, table.Quote(cell))
 	}
-	if in.binding.Rules > 1 {
+	if in.binding.Rules.Has(compat.TypeInference) {
 		return fmt.Sprintf("%s %s is not a number%s", name, table.Quote(cell), in.numberAdvice(column, cell))
 	}
 	if spelledMissing(cell) >= 0 {
@@ -219,7 +220,7 @@ func (in *batchParser) numberAdvice(column int, cell []byte) string {
 	switch {
 	case r.isFormattedNumber():
 		return fmt.Sprintf(" in the format of its column, such as %s: correct it", examples[r])
-	case isTime && in.binding.Rules > 3:
+	case isTime && in.binding.Rules.Has(compat.NumericTimes):
 		return fmt.Sprintf(" but a datetime: correct it, or set data.read={%s: %s} for a datetime column", name, AsTime)
 	case point && comma:
 		return fmt.Sprintf(" in plain decimal digits, and the separators of the column are ambiguous: set data.read={%s: %s} or %s", name, PointNumber, CommaNumber)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/compat"
 	"parley/internal/param"
 )
 
@@ -34,7 +35,7 @@ func (t *Transform) setReferences(paths []string) error {
 	for i := range t.blocks { // slopes have the reference level of their main effect
 		b := &t.blocks[i]
 		t.eachMainEffect(i, func(main *fittedFeature, category, slope int) {
-			if t.recipe.hasRules5() && category == main.Reference-1 && slope < b.categories(&t.recipe.Features[i]) {
+			if t.recipe.Rules.Has(compat.CenteredSlopes) && category == main.Reference-1 && slope < b.categories(&t.recipe.Features[i]) {
 				b.Reference = slope + 1
 			}
 		})
@@ -92,7 +93,7 @@ func (t *Transform) cellRoles(roles []byte, i int) {
 				levels[j] = "0"
 			} else if len(f.Parts) == 1 && f.Parts[0].Name == p.Name && p.Bins == nil && main.Reference > 0 {
 				levels[j] = main.Values[main.Reference-1]
-				if t.recipe.hasRules5() {
+				if t.recipe.Rules.Has(compat.CenteredSlopes) {
 					levels[j] = string(usualName([]byte(levels[j])))
 				}
 			}

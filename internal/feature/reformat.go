@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 
+	"parley/internal/compat"
 	"parley/internal/table"
 )
 
@@ -11,7 +12,7 @@ import (
 // training recognizes. Rules 1 know plain digits alone, so there are none under them.
 func (t *Transform) NumericInputs() (names []string) {
 	for _, in := range t.Inputs() {
-		if in.Type == "number" && t.recipe.Rules > 1 {
+		if in.Type == "number" && t.recipe.Rules.Has(compat.TypeInference) {
 			names = append(names, in.Name)
 		}
 	}
@@ -27,7 +28,7 @@ func (t *Transform) Restyled(sample *table.Batch, names []string, commas bool) (
 	maps.Copy(restyled.recipe.Read, t.recipe.Read)
 	var cell []byte
 	for i, name := range names {
-		l, c := ColumnProfile{Commas: commas, legacy: t.recipe.Rules < 4}, &sample.Columns[i]
+		l, c := ColumnProfile{Commas: commas, legacy: !t.recipe.Rules.Has(compat.MoreNotations)}, &sample.Columns[i]
 		for row, bad := 0, sample.Bad; row < sample.Rows; row++ {
 			if len(bad) > 0 && bad[0].Row == row {
 				bad = bad[1:]

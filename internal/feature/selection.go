@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/compat"
 	"parley/internal/job"
 )
 
@@ -20,7 +21,7 @@ func (s *Spec) Automatic() bool {
 	if slices.ContainsFunc(s.Features, func(f job.Feature) bool { return f.Ignore == "" }) {
 		return false
 	}
-	return s.Text == nil || len(s.Features) > 0 && s.Rules > 3
+	return s.Text == nil || len(s.Features) > 0 && s.Rules.Has(compat.ColumnSelection)
 }
 
 // Mentions reports whether the job asks for a column by its name.

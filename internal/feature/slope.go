@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
+
+	"parley/internal/compat"
 )
 
 // numberOf returns the position of the numeric feature of a column, or -1.
@@ -41,7 +43,7 @@ func (c *planCompiler) sloped(x pendingCross) {
 		if !ok {
 			return
 		}
-		if r.hasRules5() && r.mayMultiply(p) {
+		if r.Rules.Has(compat.Products) && r.mayMultiply(p) {
 			r.Features[x.feature].Factors = append(r.Features[x.feature].Factors, name)
 			continue
 		}

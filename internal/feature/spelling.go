@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
+	"parley/internal/compat"
 	"parley/internal/decimal"
 	"parley/internal/table"
 )
@@ -14,7 +15,7 @@ import (
 // call. From rules 4 on it is in Unicode's normal form C: ü is the same as u and a combining mark.
 func (in *batchParser) category(column, row int) []byte {
 	cell := in.cell(column, row)
-	if in.binding.Rules < 4 || isASCII(cell) || norm.NFC.QuickSpan(cell) == len(cell) {
+	if !in.binding.Rules.Has(compat.UnicodeNFC) || isASCII(cell) || norm.NFC.QuickSpan(cell) == len(cell) {
 		return cell
 	}
 	in.normal = norm.NFC.Append(in.normal[:0], cell...)
@@ -26,7 +27,7 @@ func (in *batchParser) category(column, row int) []byte {
 func (in *batchParser) verbatim(column int) *table.Column {
 	const shortCell = 64
 	c := in.column(column)
-	if c.Kind == table.Text && (in.binding.Rules < 4 || len(c.Text) <= shortCell*in.b.Rows && isASCII(c.Text)) {
+	if c.Kind == table.Text && (!in.binding.Rules.Has(compat.UnicodeNFC) || len(c.Text) <= shortCell*in.b.Rows && isASCII(c.Text)) {
 		return c
 	}
 	return nil
@@ -101,7 +102,7 @@ func (f *Fit) markBinary(t *Transform) {
 	for i := range t.recipe.Features {
 		spec := &t.recipe.Features[i]
 		if at := f.plan.index.Of(spec.Column); at >= 0 && f.columns[at].least == 0 && f.columns[at].most == 1 {
-			spec.Binary = t.recipe.hasRules5() && f.profiles[at].Parts+f.profiles[at].Others == 0
+			spec.Binary = t.recipe.Rules.Has(compat.BooleanDigits) && f.profiles[at].Parts+f.profiles[at].Others == 0
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"parley/internal/batch"
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/table"
 )
@@ -43,7 +44,7 @@ func TestHashedNamesSpeltOtherwise(t *testing.T) {
 
 // TestHashedLongIntegers: an id of 16 digits has one hash as text and as a number of a typed file. Earlier rules keep theirs.
 func TestHashedLongIntegers(t *testing.T) {
-	for rules, text := range map[int]string{Rules: "1000000001234567", 3: "1.000000001234567e+15"} {
+	for rules, text := range map[compat.DataRules]string{Rules: "1000000001234567", 3: "1.000000001234567e+15"} {
 		a := parse("c", text)
 		tr, err := a.plan(t, Spec{Rules: rules, Hash: &job.Hash{Bits: 20}, Features: []job.Feature{{Category: "c"}}}).Unfitted()
 		if err != nil {

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"strconv"
+
+	"parley/internal/compat"
 )
 
 // Ranges of numbers, relative to their size.
@@ -43,8 +45,8 @@ func (m *momentStats) cancels() bool {
 }
 
 // set finds mean, deviation and the bound of outliers.
-func (b *fittedFeature) set(m momentStats, standardize bool, rules int) {
-	b.Constant = rules > 3 && m.constant()
+func (b *fittedFeature) set(m momentStats, standardize bool, rules compat.DataRules) {
+	b.Constant = rules.Has(compat.ConstantColumns) && m.constant()
 	outliers := m.outliers(rules)
 	if m = m.without(outliers); !standardize || b.Constant {
 		m.squares = exactSum{}
@@ -80,12 +82,12 @@ func (b *fittedFeature) setOpen(m *momentStats, anyScale bool) {
 }
 
 // usesValue reports whether a number is taken as it is. If not, the mean stands for it.
-func (b *fittedFeature) usesValue(x float64, rules int) bool {
+func (b *fittedFeature) usesValue(x float64, rules compat.DataRules) bool {
 	return x == x && !b.Constant && !(b.Far > 0 && b.distance(x, rules) >= b.Far)
 }
 
 // whyFar describes the outliers for which the mean stands, if there are some.
-func (m *momentStats) whyFar(rules int) string {
+func (m *momentStats) whyFar(rules compat.DataRules) string {
 	outliers := m.outliers(rules)
 	if len(outliers) == 0 {
 		return ""
@@ -103,14 +105,11 @@ func whyMean(n int64, example float64) string {
 	return fmt.Sprintf("%d of its values %s extremely far from all others, such as %g, and the mean is imputed for %s: correct %s", n, verb(n), example, them(n), them(n))
 }
 
-// recordsRanges reports whether some rules store the range of a numeric feature, which forecasts need too.
-func recordsRanges(rules int) bool { return rules >= 5 }
-
 // cover widens Range to the numbers of some rows, except for outliers.
-func (b *fittedFeature) cover(m *momentStats, rules int) {
+func (b *fittedFeature) cover(m *momentStats, rules compat.DataRules) {
 	all := slices.Concat(b.Range, m.extremes.low, m.extremes.high)
 	all = slices.DeleteFunc(all, func(x float64) bool { return !b.usesValue(x, rules) })
-	if recordsRanges(rules) && len(all) > 0 {
+	if rules.Has(compat.FeatureRanges) && len(all) > 0 {
 		b.Range = []float64{slices.Min(all), slices.Max(all)}
 	}
 }

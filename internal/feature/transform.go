@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"parley/internal/compat"
 	"parley/internal/dictionary"
 	"parley/internal/param"
 	"parley/internal/text"
@@ -150,12 +151,14 @@ func (t *Transform) layOut(paths []string) error {
 func (t *Transform) indexCategories(i int) {
 	b, f := &t.blocks[i], &t.recipe.Features[i]
 	b.index = dictionaryOf(b.Values, len(f.Parts))
-	if t.recipe.Rules > 1 && f.isPlain() {
+	if t.recipe.Rules.Has(compat.CanonicalCategories) && f.isPlain() {
 		b.byCanonical = indexByCanonical(b.Values)
 	}
 	b.small = b.columnsOf(f)
-	if t.recipe.hasRules5() {
+	if t.recipe.Rules.Has(compat.BooleanDigits) {
 		b.aliasBooleans(f)
+	}
+	if t.recipe.Rules.Has(compat.AveragedUnseen) {
 		t.prepareAverages(i)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"parley/internal/compat"
 	"parley/internal/param"
 	"parley/internal/text"
 )
@@ -66,7 +67,7 @@ func (c *planCompiler) warmStart() {
 
 // asMultiplied returns a cross of a job with the numbers that findProduct has given it in r, if it has.
 func (r *featureConfig) asMultiplied(f featureSpec) featureSpec {
-	if !r.hasRules5() || len(f.Parts) < 2 || f.Slope != "" || r.categoryOf(f.Parts) >= 0 {
+	if !r.Rules.Has(compat.Products) || len(f.Parts) < 2 || f.Slope != "" || r.categoryOf(f.Parts) >= 0 {
 		return f
 	}
 	for _, was := range r.Features {

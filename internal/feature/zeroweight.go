@@ -1,6 +1,9 @@
 package feature
 
-import "parley/internal/batch"
+import (
+	"parley/internal/batch"
+	"parley/internal/compat"
+)
 
 // Rows of weight 0 count for nothing from rules 4 on. Their labels are read, since the rows keep
 // their place among those of the model. Their other cells are not: they set no mean, bin or
@@ -8,7 +11,7 @@ import "parley/internal/batch"
 
 // findWeightless lists the good rows of weight 0 in in.weightless.
 func (in *batchParser) findWeightless() {
-	if in.binding.weight < 0 || in.binding.Rules < 4 {
+	if in.binding.weight < 0 || !in.binding.Rules.Has(compat.SkipsZeroWeights) {
 		return
 	}
 	n := in.number(in.binding.weight)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/compat"
 	"parley/internal/table"
 	"parley/internal/zone"
 )
@@ -191,7 +192,7 @@ func (f *timeRangeStats) decode(r *statsDecoder) {
 // countTimes notes what the columns hold that were read as times.
 func (f *Fit) countTimes(in *batchParser) {
 	for i := range f.columns {
-		if in.times[i].fresh && f.binding.Rules > 3 {
+		if in.times[i].fresh && f.binding.Rules.Has(compat.TimeZones) {
 			f.columns[i].times.add(in, i)
 		}
 	}
@@ -203,7 +204,7 @@ func (c *planCompiler) earlierZones(earlier *featureConfig) (zones map[string][]
 	for _, name := range earlier.needs() {
 		if known := earlier.Zones[name]; known != nil {
 			zones = with(zones, name, known)
-		} else if earlier.Rules < 4 && c.spec.Kinds[name] == AsTime {
+		} else if !earlier.Rules.Has(compat.TimeZones) && c.spec.Kinds[name] == AsTime {
 			zones = with(zones, name, []string{zone.Fixed(0)})
 		}
 	}

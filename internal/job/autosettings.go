@@ -1,6 +1,10 @@
 package job
 
-import "slices"
+import (
+	"slices"
+
+	"parley/internal/compat"
+)
 
 // AutoSettings says which settings are chosen from the data: at least the optimizer and run.epochs. It
 // is not a key of the job file, and is nil if the job sets them itself. Package choice fills them in
@@ -25,7 +29,9 @@ type AutoSettings struct {
 const OpenRules = 1
 
 // FitsPilot reports whether the job leaves the penalty of adagrad to a pilot fit on a sample (choice.Precision).
-func (j *Job) FitsPilot() bool { return j.Run.Rules >= 3 && j.Open != nil && j.Open.Given && j.Open.L2 }
+func (j *Job) FitsPilot() bool {
+	return j.Has(compat.PilotFit) && j.Open != nil && j.Open.Given && j.Open.L2
+}
 
 // methodKeys are the keys with which a job says how it is trained.
 var methodKeys = []string{"optimizer", "run.epochs", "run.tolerance", "run.batch", "run.stop"}

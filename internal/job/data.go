@@ -1,5 +1,7 @@
 package job
 
+import "parley/internal/compat"
+
 // Data holds the training and test data, and how features are built from them.
 type Data struct {
 	// Train is the dataset that the model learns from.
@@ -44,7 +46,7 @@ type Data struct {
 	Read map[string]string `yaml:"read" json:"read,omitempty" jsonschema:"enum=number,enum=category,enum=time,enum=ignore,enum=point,enum=comma,enum=point%,enum=comma%,enum=d/m/y,enum=m/d/y" jsonschema_description:"Column types and formats by column name; overrides type inference."`
 	// Rules is the version of the rules by which columns are read, 0 for version 1. It is
 	// no key of the job file: a job keeps the rules under which it was begun.
-	Rules int `yaml:"-" json:"rules,omitempty" jsonschema:"-"`
+	Rules compat.DataRules `yaml:"-" json:"rules,omitempty" jsonschema:"-"`
 	// Earlier describes the columns and labels of model.init: a packed feature.Earlier. It is no key
 	// of the job file: the command that submits the job sets it.
 	Earlier string `yaml:"-" json:"earlier,omitempty" jsonschema:"-"`

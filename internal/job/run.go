@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/compat"
 	"parley/internal/param"
 )
 
@@ -26,7 +27,7 @@ type Run struct {
 	Solver *param.NewtonSettings `yaml:"-" json:"solver,omitempty" jsonschema:"-"`
 	// Rules is the version of the training defaults, 0 for version 1. It is not a key of the job
 	// file: an interrupted job resumes under the rules that it began with.
-	Rules int `yaml:"-" json:"rules,omitempty" jsonschema:"-"`
+	Rules compat.RunRules `yaml:"-" json:"rules,omitempty" jsonschema:"-"`
 	// Batch is the number of rows in a worker's contribution. Larger ones mean
 	// fewer rounds and less traffic, smaller ones learn more from an epoch.
 	Batch int `yaml:"batch" json:"batch" jsonschema:"minimum=1,maximum=1048576,default=1024" jsonschema_description:"Batch size: rows per worker and round. The default is 8192 for adagrad with linear models and binary fm, 32 for mlp and 128 for wide_deep; for lda it follows the data."`
@@ -81,18 +82,19 @@ type Run struct {
 // RunRules is Run.Rules of new jobs.
 const RunRules = 3
 
-// Legacy reports whether the job began under version 1 of the training defaults: it starts from
-// zeros, trains on the rows as they are, and its solvers stop by the gradient norm.
-func (j *Job) Legacy() bool { return j.Run.Rules < 2 }
+// Has reports whether the job's version of the training rules has a behavior.
+func (j *Job) Has(b compat.RunBehavior) bool { return j.Run.Rules.Has(b) }
 
 // PoolsCurvature reports whether the preconditioner of the job is the same for all classes.
-func (j *Job) PoolsCurvature() bool { return j.Run.Rules >= 3 && j.Method().Name == "lbfgs" }
+func (j *Job) PoolsCurvature() bool {
+	return j.Has(compat.PooledCurvature) && j.Method().Name == "lbfgs"
+}
 
 // HasPenaltyFactors reports whether the job's explicit penalty is solved in standardized units, with a factor for
 // each parameter. Before version 3 of the training rules such jobs trained on unscaled rows, as the solvers of
 // inference and additive models do.
 func (j *Job) HasPenaltyFactors() bool {
-	return j.Model.RawPenalty && j.Run.Rules >= 3 && !j.Model.Inference && !j.Additive()
+	return j.Model.RawPenalty && j.Has(compat.PenaltyFactors) && !j.Model.Inference && !j.Additive()
 }
 
 // TakesLocalSteps reports whether workers take a step for each row, and servers average their changes.

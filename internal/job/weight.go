@@ -3,6 +3,8 @@ package job
 import (
 	"encoding/json"
 	"reflect"
+
+	"parley/internal/compat"
 )
 
 // Weight names the column with the sample weights.
@@ -17,7 +19,7 @@ func (w *Weight) AreCounts() bool { return w != nil && w.Counts != nil && *w.Cou
 
 // MayHaveCounts reports whether the job has weights, and could treat them as counts.
 func (j *Job) MayHaveCounts() bool {
-	return j.Data.Weight != nil && j.Run.Rules >= 3 && j.Task == nil && !j.IsStream() && len(j.Model.About().Losses) > 0
+	return j.Data.Weight != nil && j.Has(compat.WeightsAsCounts) && j.Task == nil && !j.IsStream() && len(j.Model.About().Losses) > 0
 }
 
 func (c *checker) weightCounts(j *Job) {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"unicode/utf8"
 
+	"parley/internal/compat"
 	"parley/internal/job"
 )
 
@@ -99,9 +100,9 @@ func (p *Plan) hashedSettings() []byte {
 		Stop         *job.EarlyStopping `json:",omitempty"`
 		ShardRows    int64
 		Window       int
-		Rules        int        `json:",omitempty"`
-		Split        *job.Split `json:",omitempty"`
-		NegativeRate float64    `json:",omitempty"`
+		Rules        compat.RunRules `json:",omitempty"`
+		Split        *job.Split      `json:",omitempty"`
+		NegativeRate float64         `json:",omitempty"`
 	}{
 		p.Job.Data.Holdout, p.Job.Data.Fold, model, p.Job.Optimizer,
 		p.Job.Run.Epochs, p.Job.Run.Batch, p.Job.Run.Workers, p.Job.Run.Seed, p.Job.Run.Consistency,

@@ -16,6 +16,7 @@ import (
 	"sort"
 
 	"parley/internal/batch"
+	"parley/internal/compat"
 	"parley/internal/outlier"
 	"parley/internal/param"
 	"parley/internal/scaling"
@@ -71,7 +72,7 @@ type Manifest struct {
 	// Transform has their names.
 	Classes []string `json:",omitempty"`
 	// Rules is the version of the rules by which columns are read, 0 for version 1.
-	Rules int `json:",omitempty"`
+	Rules compat.DataRules `json:",omitempty"`
 	// Label is the column that was taken for the label, as it is called as labels are; ""
 	// where the job names it, or there is none.
 	Label string `json:",omitempty"`

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/kind"
 	"parley/internal/param"
@@ -218,7 +219,7 @@ func (p *Plan) Position(r param.Round) (epoch int, step int64) {
 // rows better, and every trainer can afford to parse them all.
 const redealtRows = 1 << 16
 
-func (p *Plan) redeals() bool { return p.Job.Legacy() || p.Train.Rows <= redealtRows }
+func (p *Plan) redeals() bool { return !p.Job.Has(compat.StableShards) || p.Train.Rows <= redealtRows }
 
 // shardsOf returns a worker's data shards in the order of an epoch. It has every w-th shard of a
 // permutation. It keeps those of the first epoch and only reorders them, so that its trainer fetches,

@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/internal/batch"
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/param"
 )
@@ -303,7 +304,7 @@ func TestEvaluationUnits(t *testing.T) {
 func TestWorkersKeepShards(t *testing.T) {
 	for _, c := range []struct {
 		rows  int64
-		rules int
+		rules compat.RunRules
 		keeps bool
 	}{{redealtRows + 1, job.RunRules, true}, {redealtRows, job.RunRules, false}, {redealtRows + 1, 0, false}} {
 		j := newJob(5, 100, 0)

@@ -3,6 +3,7 @@ package plan
 import (
 	"math"
 
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/param"
 )
@@ -31,7 +32,7 @@ const (
 )
 
 func (p *Plan) maxDenseKeys() param.Key {
-	if p.Job.Model.Dim > 0 && p.Job.Legacy() {
+	if p.Job.Model.Dim > 0 && !p.Job.Has(compat.WideModels) {
 		return maxLegacyEmbeddings
 	}
 	return MaxDenseKeys + 1 // and a bias
@@ -39,7 +40,7 @@ func (p *Plan) maxDenseKeys() param.Key {
 
 // MaxKeys returns how many parameters the model may have.
 func (p *Plan) MaxKeys() param.Key {
-	if p.Job.Legacy() {
+	if !p.Job.Has(compat.WideModels) {
 		return p.maxDenseKeys()
 	}
 	return MaxKeys + param.Key(p.Layout.Tail)
@@ -54,7 +55,7 @@ func (p *Plan) Wide() bool { return p.Keys > p.maxDenseKeys() && p.Job.Model.Top
 func (p *Plan) MaySaveSparse() bool {
 	m := &p.Job.Model
 	zeros := p.Layers == nil && m.Topics == 0 && (m.Rank == 0 || p.Job.Method().FullBatch())
-	return p.Wide() || zeros && !p.Job.Legacy() && p.Bias() > MaxSmallKeys
+	return p.Wide() || zeros && p.Job.Has(compat.WideModels) && p.Bias() > MaxSmallKeys
 }
 
 // SparseSave says how a model is saved in the sparse format.
@@ -111,5 +112,5 @@ func DefersL2(j *job.Job, penalized param.Key) bool {
 	if j.Model.IsNetwork() {
 		least = rangeKeys
 	}
-	return !j.Legacy() && j.Run.Consistency == "bsp" && penalized > least
+	return j.Has(compat.WideModels) && j.Run.Consistency == "bsp" && penalized > least
 }

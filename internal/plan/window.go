@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/batch"
+	"parley/internal/compat"
 	"parley/internal/kind"
 	"parley/internal/param"
 )
@@ -37,7 +38,7 @@ type ShuffleWindow struct {
 // classes of a sorted dataset, so multiclass models keep larger windows.
 func (p *Plan) WindowIsBatch() bool {
 	run := &p.Job.Run
-	return !p.Job.Legacy() && !p.Job.Method().FullBatch() && run.Batch >= minWindowRows && run.Workers >= manyWorkers &&
+	return p.Job.Has(compat.StratifiedWindows) && !p.Job.Method().FullBatch() && run.Batch >= minWindowRows && run.Workers >= manyWorkers &&
 		p.Train.Rows > fewRows && p.Job.Model.RowLoss().Labels != kind.Classes
 }
 
@@ -46,7 +47,7 @@ func (p *Plan) windowSize() int {
 	switch {
 	case p.WindowIsBatch():
 		return 0
-	case p.Job.Legacy() || p.Job.Method().FullBatch() || p.Train.Rows <= allWindowRows:
+	case !p.Job.Has(compat.StratifiedWindows) || p.Job.Method().FullBatch() || p.Train.Rows <= allWindowRows:
 		return windowRows
 	}
 	return min(windowRows, max(minWindowRows, allWindowRows/p.Job.Run.Workers))
@@ -67,7 +68,7 @@ func (p *Plan) Stream(epoch int, w param.Worker) []ShuffleWindow {
 		windows[n].Shards = append(windows[n].Shards, id)
 		windows[n].Rows += p.kept[id]
 	}
-	if size < windowRows || count > 1 && !p.Job.Legacy() {
+	if size < windowRows || count > 1 && p.Job.Has(compat.StratifiedWindows) {
 		stratify(own, count, newGenerator(p.Job.Run.Seed, forWindows, uint64(epoch), uint64(w)), add)
 		return windows
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/param"
 )
@@ -14,10 +15,11 @@ import (
 func TestWindowsOfManyWorkers(t *testing.T) {
 	const rows = 3_000_000
 	for _, c := range []struct {
-		kind                  string
-		rules, workers, batch int
-		isBatch               bool
-		shards                int // of a window, or up to a quarter more or less
+		kind           string
+		rules          compat.RunRules
+		workers, batch int
+		isBatch        bool
+		shards         int // of a window, or up to a quarter more or less
 	}{
 		{"logistic", job.RunRules, 8, 8192, false, 32},
 		{"logistic", job.RunRules, 16, 8192, true, 8},

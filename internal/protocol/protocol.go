@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"parley/internal/compat"
 	"parley/internal/param"
 )
 
@@ -66,9 +67,9 @@ func (b Build) String() string {
 func RulesOf(m interface {
 	GetProtocol() uint32
 	GetRules() uint32
-}) int {
+}) compat.RunRules {
 	if m.GetProtocol() < Splits {
 		return 1
 	}
-	return max(2, int(m.GetRules()))
+	return max(2, compat.RunRules(m.GetRules()))
 }

@@ -64,6 +64,9 @@ type Segment struct {
 	Searching bool `json:"-"`
 }
 
+// UsesLayout reports whether the segment's messages are decoded with their headers, subjects and Layout.
+func (s Segment) UsesLayout() bool { return s.Rules > 0 }
+
 // Lag is how far a position is behind the end of its stream.
 type Lag struct {
 	Behind int64  `json:"behind"`

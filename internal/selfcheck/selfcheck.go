@@ -10,6 +10,7 @@ import (
 	"math"
 	"slices"
 
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/metric"
 	"parley/internal/param"
@@ -212,7 +213,7 @@ func wrongCoverage(r *Result, s *metric.Summary) *param.Warning {
 
 func savedWorse(r *Result, train *metric.Summary) *param.Warning {
 	null, ok := nullOf(r.Plan, plan.SetTrain, train)
-	if !ok || len(r.Losses) == 0 || r.Plan.Job.Legacy() && r.Plan.Job.Data.Weight != nil { // whose logged losses are not means
+	if !ok || len(r.Losses) == 0 || !r.Plan.Job.Has(compat.Standardization) && r.Plan.Job.Data.Weight != nil { // whose logged losses are not means
 		return nil
 	}
 	if r.Plan.Train.AbsentClasses() != nil { // the training loss has left them out

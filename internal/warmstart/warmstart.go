@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"parley/internal/artifact"
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/param"
 )
@@ -98,7 +99,7 @@ func adopt(m *artifact.Model, j *job.Job) error {
 			return param.Errorf(param.Invalid, "%s was trained with a different %s, so its columns differ: use the same setting, or another model", name, x.key)
 		}
 	}
-	if len(is.Read) == 0 || was.Rules > 1 { // version 1 has no data.read
+	if len(is.Read) == 0 || was.Rules.Has(compat.TypeInference) { // version 1 has no data.read
 		is.Rules = was.Rules // other rules would give different columns
 	}
 	return checkFeatures(name, was.Features, is.Features)

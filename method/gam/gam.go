@@ -12,6 +12,7 @@ package gam
 import (
 	"fmt"
 
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -31,7 +32,7 @@ type Method struct {
 func New(j *job.Job) Method {
 	b := j.Model.Basis
 	l := newLayout(b, len(b.Slopes), j.Model.RawPenalty)
-	l.evenLevels = j.Run.Rules >= 3
+	l.evenLevels = j.Has(compat.EvenPairLevels)
 	return Method{l, j.Run.Tolerance}
 }
 

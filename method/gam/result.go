@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"parley/internal/basis"
+	"parley/internal/compat"
 	"parley/internal/linalg"
 	"parley/internal/plan"
 )
@@ -19,7 +20,7 @@ func (s *search) result() *plan.AdditiveSearch {
 	b, axes := f.basisWith(pairs)
 	b.Unit, b.Smoothing = float64(rounded(s.unit())), f.smoothing/8 // the start is near, so the corner can be sharp
 	l := newLayout(b, len(f.outputs), s.plan.Job.Model.RawPenalty)
-	l.evenLevels = s.plan.Job.Run.Rules >= 3 // as in training: forecasts build on the finished terms
+	l.evenLevels = s.plan.Job.Has(compat.EvenPairLevels) // as in training: forecasts build on the finished terms
 	all := make([]float64, l.parameters())
 	for k, o := range f.outputs {
 		w := l.output(all, k)

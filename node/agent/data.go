@@ -7,6 +7,7 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/stage"
+	"parley/internal/compat"
 	"parley/internal/datastats"
 	"parley/internal/job"
 	"parley/internal/panics"
@@ -96,7 +97,7 @@ func (w *jobRunner) openDataset(set string, source job.Source, j *job.Job, found
 			return datashard.List(w.ctx, s, options)
 		}
 		s := stage.DatasetSource(source, data)
-		if s.Spec, s.Legacy = datastats.SpecFor(j), j.Legacy(); s.Legacy {
+		if s.Spec, s.Legacy = datastats.SpecFor(j), !j.Has(compat.SplitScan); s.Legacy {
 			return datashard.Open(w.ctx, s, options)
 		}
 		return datashard.List(w.ctx, s, options)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"parley/internal/batch"
+	"parley/internal/compat"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/table"
@@ -51,7 +52,7 @@ type typedTable struct {
 }
 
 // newTypedTable writes numbers as a job with these rules knows them.
-func newTypedTable(r *rand.Rand, rules int) *typedTable {
+func newTypedTable(r *rand.Rand, rules compat.DataRules) *typedTable {
 	t := &typedTable{zone: pick(r, "", table.WallClock, "Europe/Berlin", "+05:30")}
 	styles := []int{pick(r, 0, 0, r.IntN(7)), r.IntN(7), r.IntN(7), r.IntN(7), pick(r, 0, 2, r.IntN(7))}
 	for range 2 {
@@ -64,7 +65,7 @@ func newTypedTable(r *rand.Rand, rules int) *typedTable {
 			for i := range b.Columns {
 				c := &b.Columns[i]
 				cell := c.AppendText(nil, row)
-				if rules < 4 && c.Kind == table.Number && !c.IsMissing(row) {
+				if !rules.Has(compat.PlainLongNumbers) && c.Kind == table.Number && !c.IsMissing(row) {
 					cell = table.AppendLegacyNumber(nil, c.Numbers[row])
 				}
 				text = append(AppendCell(text, cell, ',', c.IsMissing(row)), ',')
@@ -92,7 +93,7 @@ func (t *typedTable) batch(i int, want []int, typed bool) *table.Batch {
 
 func randomSpec(r *rand.Rand) feature.Spec {
 	above := 0.5
-	s := feature.Spec{Rules: pick(r, 1+r.IntN(feature.Rules), feature.Rules), Holdout: pick(r, 0, 0.3), Read: map[string]feature.Reading{},
+	s := feature.Spec{Rules: pick(r, compat.DataRules(1+r.IntN(feature.Rules)), feature.Rules), Holdout: pick(r, 0, 0.3), Read: map[string]feature.Reading{},
 		Label:   pick(r, &job.Label{Column: "y"}, &job.Label{Column: "y", Above: &above}, &job.Label{Column: "y", Map: map[string]float64{"1": 1, "1e+15": 2, "*": 0}}),
 		Target:  pick(r, feature.NoTarget, feature.ForClasses, feature.ForNumbers),
 		Hash:    pick(r, nil, &job.Hash{Bits: pick(r, 3, 22)}),
@@ -102,7 +103,7 @@ func randomSpec(r *rand.Rand) feature.Spec {
 		Text:    pick(r, nil, nil, nil, &job.Text{Field: job.ColumnNames{"c"}, MinDF: 1, MaxDF: 1, Stop: "none", NGrams: []int{1, 1}, Weight: "count", IDF: "smooth"}),
 	}
 	for _, name := range typedNames {
-		if r.IntN(8) == 0 && s.Rules > 1 {
+		if r.IntN(8) == 0 && s.Rules.Has(compat.TypeInference) {
 			s.Read[name] = pick(r, typedReadings...)
 		}
 	}

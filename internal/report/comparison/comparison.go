@@ -16,6 +16,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/choice"
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/param"
 )
@@ -46,7 +47,7 @@ func New(name string, spec []byte, report *artifact.Report) (*Run, error) {
 		r.applyDecisions()
 	}
 	var j job.Job
-	r.standardized = json.Unmarshal(spec, &j) == nil && !j.Legacy() && !j.Model.RawPenalty
+	r.standardized = json.Unmarshal(spec, &j) == nil && j.Has(compat.Standardization) && !j.Model.RawPenalty
 	return r, nil
 }
 

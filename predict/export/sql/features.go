@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"parley/internal/compat"
 	"parley/internal/feature"
 )
 
@@ -118,7 +119,7 @@ func (q *query) value(f feature.Fitted, x term) term {
 	switch {
 	case f.Constant:
 		imputed = term{text: "true"}
-	case f.Far > 0 && q.rules.Version > 3:
+	case f.Far > 0 && q.rules.Version.Has(compat.OutliersFromMean):
 		imputed = sqlf("%s OR abs(%s - %s) >= %s", imputed, x, number(f.Mean), number(f.Far))
 	case f.Far > 0:
 		imputed = sqlf("%s OR abs(%s) >= %s", imputed, x, number(f.Far))
@@ -175,7 +176,7 @@ func (q *query) parts(f feature.Fitted, all []feature.Fitted, known func(part in
 			parts[i] = q.timePart(p.Column, p.Time)
 		default:
 			parts[i] = q.usualName(q.name(p.Column, known(i)))
-			if q.hashed != nil && q.rules.Version >= 5 {
+			if q.hashed != nil && q.rules.Version.Has(compat.BooleanDigits) {
 				parts[i] = q.booleanDigit(parts[i])
 			}
 			for _, alias := range f.Aliases(i) {
@@ -211,7 +212,7 @@ func (q *query) name(column string, known []string) term {
 		}
 		text = q.let(written)
 	}
-	if q.rules.Version > 3 && (q.hashed != nil || slices.ContainsFunc(known, func(s string) bool { return utf8.RuneCountInString(s) != len(s) })) {
+	if q.rules.Version.Has(compat.UnicodeNFC) && (q.hashed != nil || slices.ContainsFunc(known, func(s string) bool { return utf8.RuneCountInString(s) != len(s) })) {
 		text = q.let(sqlf(q.normalize, text))
 	}
 	return text
@@ -252,9 +253,9 @@ func isTypedTime(name string) bool {
 // usualName spells booleans and whole numbers as the parts of a crossed feature have them.
 func (q *query) usualName(name term) term {
 	switch {
-	case q.rules.Version > 3:
+	case q.rules.Version.Has(compat.LowerCaseBooleans):
 		return q.let(sqlf("CASE WHEN lower(%s) IN ('true', 'false') THEN lower(%[1]s) ELSE %s END", name, q.replace(name, `^(-?[0-9]+)[.]0+$`, `\1`)))
-	case q.rules.Version > 1:
+	case q.rules.Version.Has(compat.CanonicalCategories):
 		return q.replace(name, `^(-?[0-9]+)[.]0$`, `\1`)
 	}
 	return name

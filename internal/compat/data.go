@@ -1,0 +1,52 @@
+// Package compat names the behaviors that differ between the versions of data.rules and of run.rules. Saved models
+// and interrupted jobs keep the versions that they began with, so code asks rules.Has(behavior), and never compares
+// a version with a number. To change a behavior, raise job.Rules or job.RunRules, and add a constant with that value.
+package compat
+
+// DataRules is a version of the rules by which columns become features: data.rules of a job, and the version of its
+// transform.json. 0 stands for version 1, in which a column is categorical unless all its cells are plain numbers.
+type DataRules int
+
+// DataBehavior is a behavior of the data rules. Its value is the version that introduced it.
+type DataBehavior int
+
+// Has reports whether the rules have a behavior.
+func (r DataRules) Has(b DataBehavior) bool { return int(r) >= int(b) }
+
+// The behaviors of the data rules. docs/formats/model.md says which release wrote which version.
+const (
+	TypeInference       DataBehavior = 2 // types, notations and missing values are inferred, or set by data.read
+	AnyCaseLabel        DataBehavior = 2 // the default label column may be named in any case
+	CanonicalCategories DataBehavior = 2 // 1.0 and 1 are the same category
+	SkipsUnlabeled      DataBehavior = 2 // vw rows without a label are left out
+	SkipsIndexColumns   DataBehavior = 2 // a pandas index is a feature only if the job names it
+	VectorColumns       DataBehavior = 2 // vector columns are features by default
+
+	IDNames  DataBehavior = 3 // integer columns named like ids are categorical, or ignored if they have too many values
+	Outliers DataBehavior = 3 // extreme values count as the mean
+
+	OutliersFromMean  DataBehavior = 4 // outliers are measured from the mean, not from 0
+	ConstantColumns   DataBehavior = 4 // all values of a constant column count as its mean
+	LargeOffsets      DataBehavior = 4 // centering and bins keep the precision of numbers that are far from 0
+	StrictIDNames     DataBehavior = 4 // names such as price_index are not those of ids
+	LargeDictionaries DataBehavior = 4 // inferred features may have more categories, within a limit of bytes
+	UnicodeNFC        DataBehavior = 4 // categories are in Unicode normal form C
+	LowerCaseBooleans DataBehavior = 4 // in hashed and crossed features, True is true and 1.00 is 1
+	PlainLongNumbers  DataBehavior = 4 // the text of a typed number has no exponent at 10^15
+	MoreNotations     DataBehavior = 4 // more currency signs and spellings of amounts are numbers
+	MissingByValue    DataBehavior = 4 // the numbers in data.missing match by value, not only as text
+	NumericTimes      DataBehavior = 4 // a datetime column has a trend, and may be a numeric feature
+	TimeZones         DataBehavior = 4 // datetimes are converted to the time zone of the training data
+	SkipsZeroWeights  DataBehavior = 4 // rows of weight 0 have no features, and no part in the statistics
+	AllJSONFields     DataBehavior = 4 // the columns of jsonl come from all lines, and rare ones may be absent
+	TypedCategories   DataBehavior = 4 // numbers that a typed file marks as categorical are categories
+	ColumnSelection   DataBehavior = 4 // ignore works beside data.text, and no pattern matches binary or index columns
+
+	Products       DataBehavior = 5 // the numeric features of a cross are multiplied
+	CenteredSlopes DataBehavior = 5 // slopes are centered, and have the reference level of their main effect
+	AveragedUnseen DataBehavior = 5 // unseen values in a cross get the average of the known ones
+	BooleanDigits  DataBehavior = 5 // false and true match 0 and 1
+	CodeNames      DataBehavior = 5 // integer columns named like codes, such as zip, are categorical
+	BasicISOTimes  DataBehavior = 5 // datetimes may have the basic format of ISO 8601
+	FeatureRanges  DataBehavior = 5 // the range of each numeric feature is stored
+)

@@ -1,0 +1,29 @@
+package compat
+
+// RunRules is a version of the training rules: run.rules of a job. 0 stands for version 1. Earlier versions only
+// serve to resume the jobs of earlier releases; predictions do not depend on them.
+type RunRules int
+
+// RunBehavior is a behavior of the training rules. Its value is the version that introduced it.
+type RunBehavior int
+
+// Has reports whether the rules have a behavior.
+func (r RunRules) Has(b RunBehavior) bool { return int(r) >= int(b) }
+
+// The behaviors of the training rules.
+const (
+	SplitScan         RunBehavior = 2 // all trainers scan the data in splits, and manifests are sent compressed
+	Standardization   RunBehavior = 2 // training standardizes rows and weights, and starts from the null model
+	LabelInference    RunBehavior = 2 // the loss decides how labels are read
+	RevisedSolvers    RunBehavior = 2 // newton stops by the Newton decrement, and fm defaults to stagewise or gibbs
+	ScaledWorkers     RunBehavior = 2 // run.workers grows with the data, and servers add momentum for many workers
+	StableShards      RunBehavior = 2 // on large data a worker keeps its shards in all epochs
+	StratifiedWindows RunBehavior = 2 // shuffle windows span the dataset, and shrink as workers are added
+	WideModels        RunBehavior = 2 // large models are sparse, and are regularized lazily
+
+	PenaltyFactors  RunBehavior = 3 // jobs with an explicit penalty are standardized too
+	PooledCurvature RunBehavior = 3 // lbfgs has one preconditioner for all classes
+	PilotFit        RunBehavior = 3 // a fit on a sample chooses the penalty of adagrad
+	WeightsAsCounts RunBehavior = 3 // sample weights may be frequency weights
+	EvenPairLevels  RunBehavior = 3 // the pairs of an additive model are centered with equal weights for all categories
+)
