@@ -9,6 +9,7 @@ import (
 	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/linalg"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/method/linear"
 	"parley/ps/optim"
@@ -84,7 +85,7 @@ func TestManyWorkersLearnAsMuchAsFew(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		model, _ := linear.New("logistic", 1, Rule(m))
+		model := linear.New(objective.Of("logistic").New(objective.Settings{PositiveLabel: 1}), Rule(m))
 		server := m.Server(param.Span{Hi: keys}).(optim.Rule)
 		state := make([]float32, keys*server.Slots())
 		for round := range rounds {

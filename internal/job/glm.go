@@ -1,22 +1,25 @@
 package job
 
 import (
+	"cmp"
 	"slices"
 
 	"parley/internal/kind"
+	"parley/internal/objective"
 )
+
+// Objective returns the loss with the model's settings. labels are those of the classes, ascending, or nil.
+func (m *Model) Objective(labels []float32) *objective.Objective {
+	s := objective.Settings{Power: m.Power, Quantile: m.Quantile}
+	if len(labels) > 0 {
+		s.PositiveLabel = labels[len(labels)-1]
+	}
+	return m.RowLoss().New(s)
+}
 
 // VariancePower returns p of a model with the log link, whose variance is proportional to its mean to
 // the power p. It is 0 for other models.
-func (m *Model) VariancePower() float64 {
-	switch loss := m.RowLoss(); {
-	case loss.Labels != kind.Counts:
-		return 0
-	case loss.Positive:
-		return 2
-	}
-	return max(1, m.Power)
-}
+func (m *Model) VariancePower() float64 { return cmp.Or(m.RowLoss().Power, m.Power) }
 
 // defaultPoissonLoss gives fm and the networks the Poisson loss where other keys ask for it.
 func (d *decoder) defaultPoissonLoss(j *Job) {

@@ -25,11 +25,14 @@ var order = [][]string{
 
 	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
 	{"internal/panics", "internal/compat"},
-	{"internal/param", "internal/basis", "internal/display", "internal/kind", "internal/checksum", "internal/decimal", "internal/radix", "internal/table", "internal/zone", "internal/tune/search", "internal/linalg/parallel", "internal/fieldtest", "internal/fuzztest", "internal/eventqueue"},
+	{"internal/param", "internal/basis", "internal/display", "internal/checksum", "internal/decimal", "internal/radix", "internal/table", "internal/zone", "internal/tune/search", "internal/linalg/parallel", "internal/fieldtest", "internal/fuzztest", "internal/eventqueue"},
 	{"internal/datafile", "internal/require", "internal/chart", "internal/segment", "internal/dictionary", "internal/protocol"},
 	{"internal/linalg"},
-	{"internal/batch", "internal/exchange", "internal/job", "internal/checkpoint", "internal/source", "internal/pki"},
+	{"internal/batch", "internal/exchange", "internal/checkpoint", "internal/source", "internal/pki"},
 	{"internal/metric", "internal/wire"},
+	{"internal/objective"},
+	{"internal/kind"},
+	{"internal/job"},
 	{"internal/scaling"},
 	{"internal/outlier"},
 	{"internal/linalg/gemm", "internal/linalg/topicmath", "internal/permit", "internal/plan", "internal/text", "internal/duplex"},

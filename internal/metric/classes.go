@@ -1,6 +1,9 @@
 package metric
 
-import "parley/internal/param"
+import (
+	"parley/internal/batch"
+	"parley/internal/param"
+)
 
 // Multiclass is several classes, of which the one with the largest margin is predicted.
 const Multiclass Kind = "multiclass"
@@ -33,6 +36,15 @@ type MulticlassRows struct {
 	Losses, Logs      []float64
 	Actual, Predicted []int
 	Weights           []float32
+}
+
+// Add appends row i of rows.
+func (r *MulticlassRows) Add(rows *batch.CSR, i, actual, predicted int, loss float64) {
+	r.Actual, r.Predicted = append(r.Actual, actual), append(r.Predicted, predicted)
+	r.Losses = append(r.Losses, loss)
+	if rows.Weights != nil {
+		r.Weights = append(r.Weights, rows.Weights[i])
+	}
 }
 
 // AddClasses adds rows whose classes are below MaxClasses. Losses count by weight;

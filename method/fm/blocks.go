@@ -5,6 +5,7 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/linalg"
+	"parley/internal/objective"
 	"parley/internal/param"
 )
 
@@ -28,13 +29,15 @@ func (m *Model) AccumulateBlocks(rows *batch.CSR, keep func(i int) bool, point [
 	stride := len(sums) / param.Blocks(width).Pushed(0)
 	twice := make([]float64, 2*m.settings.Rank)
 	bias := places[d]
+	bounded := m.smooth.(objective.Bounded)
 	for i, label := range rows.Labels {
 		if !keep(i) {
 			continue
 		}
 		n++
 		margin, unknown := m.margin(s, rows, i, point)
-		l, slope, curve := m.quadraticBound(margin, label)
+		l, gradient := m.smooth.Gradient(margin, label)
+		slope, curve := -gradient, bounded.HessianBound(margin)
 		if rows.Weights != nil {
 			w := float64(rows.Weights[i])
 			l, slope, curve = float64(l*w), float64(slope*w), float64(curve*w)
@@ -76,17 +79,4 @@ func (m *Model) AccumulateBlocks(rows *batch.CSR, keep func(i int) bool, point [
 		}
 	}
 	return n, loss
-}
-
-// quadraticBound returns the loss of a row, its derivative towards a smaller one, and the curvature of
-// a quadratic bound.
-func (m *Model) quadraticBound(margin float64, label float32) (loss, slope, curve float64) {
-	loss, slope = m.at(margin, label)
-	if m.settings.Loss == "squared" {
-		return loss, -slope, 1
-	}
-	if math.Abs(margin) < 1e-4 {
-		return loss, -slope, 0.25
-	}
-	return loss, -slope, (linalg.Sigmoid(margin) - 0.5) / margin
 }

@@ -28,7 +28,7 @@ func BenchmarkAccumulateBlocks(b *testing.B) {
 	data := ratings(rows, users, items)
 	for _, rank := range []int{8, 16} {
 		b.Run(fmt.Sprintf("rank%d", rank), func(b *testing.B) {
-			m, err := New(Settings{Loss: "squared", Rank: rank}, nil)
+			m, err := New(Settings{Loss: lossOf("squared"), Rank: rank}, nil)
 			if err != nil {
 				b.Fatal(err)
 			}

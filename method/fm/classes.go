@@ -6,6 +6,7 @@ import (
 	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/metric"
+	"parley/internal/objective"
 )
 
 // This file has what differs for the softmax loss, where each class has a factorization machine
@@ -42,12 +43,6 @@ func (m *Model) ofOutput(sums []float32, c int) []float32 {
 func (m *Model) class(label float32) int {
 	c, _ := slices.BinarySearch(m.settings.Labels, label)
 	return min(c, m.outputs-1)
-}
-
-// softmax replaces margins by probabilities, and returns the loss of a row of class y.
-func softmax(margins []float64, y int) float64 {
-	margin := margins[y]
-	return linalg.Softmax(margins, margins) - margin
 }
 
 // learnClasses is learn for several classes.
@@ -95,15 +90,12 @@ func (m *Model) evaluateClasses(s *scratch, rows *batch.CSR, keep func(i int) bo
 		}
 		_, _, unknown := m.margins(s, rows, i, parameters)
 		into.Unknown += int64(unknown)
-		y := m.class(label)
-		seen.Actual, seen.Predicted = append(seen.Actual, y), append(seen.Predicted, linalg.Largest(s.margins))
-		seen.Losses = append(seen.Losses, softmax(s.margins, y))
+		y, best := m.class(label), linalg.Largest(s.margins)
+		seen.Add(rows, i, y, best, objective.CrossEntropy(s.margins, y))
 		expected, labels = append(expected, m.expected(s.margins)), append(labels, label)
-		if rows.Weights != nil {
-			seen.Weights = append(seen.Weights, rows.Weights[i])
-		}
 	}
-	if into.AddClasses(seen); m.settings.Clip != nil {
+	into.AddClasses(seen)
+	if m.settings.Clip != nil {
 		into.AddExpected(expected, labels, seen.Weights)
 	}
 }

@@ -4,9 +4,8 @@
 //
 //	bias + Σ w_j·x_j + Σ over pairs i < j of ⟨v_i, v_j⟩·x_i·x_j
 //
-// which takes k·n operations for n nonzeros (linalg.Pairs). The loss is squared,
-// poisson or logistic, as in package linear, or softmax over a margin for each class.
-// The objective is the mean of the row losses +
+// which takes k·n operations for n nonzeros (linalg.Pairs). With the softmax loss there is
+// a margin for each class. The objective is the mean of the row losses +
 // l2/2·(‖w‖² + ‖V‖²). It is not convex, so the result depends on the first values of the
 // factors, which the servers draw.
 //
@@ -25,6 +24,7 @@ import (
 	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/metric"
+	"parley/internal/objective"
 	"parley/internal/param"
 )
 
@@ -56,9 +56,8 @@ const initialSquaredGradient = 1
 
 // Settings are the hyperparameters and labels of a factorization machine.
 type Settings struct {
-	Loss     string  // squared, logistic, softmax or poisson
-	Rank     int     // k
-	Positive float32 // label of the positive class, for logistic; every other is negative
+	Loss *objective.Objective
+	Rank int // k
 	// Labels are those of the classes, ascending, for softmax.
 	Labels []float32
 	// Absent are the classes that no training row has: a warm start leaves them out of softmax's loss.
@@ -72,11 +71,13 @@ type Settings struct {
 // Model learns and predicts. It holds no parameters; any number of goroutines
 // may use it at once.
 type Model struct {
-	settings Settings
-	outputs  int       // margins of a row
-	width    int       // keys of a column
-	step     Stepper   // nil where contributions are gradients
-	scratch  sync.Pool // of *scratch
+	settings  Settings
+	smooth    objective.Function  // the loss in sums over all rows
+	canonical objective.Canonical // nil for other losses
+	outputs   int                 // margins of a row
+	width     int                 // keys of a column
+	step      Stepper             // nil where contributions are gradients
+	scratch   sync.Pool           // of *scratch
 }
 
 // scratch is the reusable memory of one call.
@@ -92,27 +93,24 @@ type scratch struct {
 // none, or with nil, it computes gradients. The error is Invalid.
 func New(s Settings, rule Stepper) (*Model, error) {
 	switch {
-	case s.Loss != "squared" && s.Loss != "logistic" && s.Loss != "softmax" && s.Loss != "poisson":
-		return nil, param.Errorf(param.Invalid, "model fm does not support the loss %q: use squared, logistic, softmax or poisson", s.Loss)
-	case s.Loss == "softmax" && len(s.Labels) < 2:
+	case s.Loss.Labels == objective.Classes && len(s.Labels) < 2:
 		return nil, param.Errorf(param.Invalid, "model fm with the softmax loss needs two classes or more, not %d", len(s.Labels))
 	case s.Rank < 1:
 		return nil, param.Errorf(param.Invalid, "model fm needs a rank of 1 or more, not %d", s.Rank)
 	case len(s.Clip) != 0 && len(s.Clip) != 2:
-		return nil, param.Errorf(param.Invalid, "predictions of model fm with the %s loss cannot be clipped to %v", s.Loss, s.Clip)
+		return nil, param.Errorf(param.Invalid, "predictions of model fm with the %s loss cannot be clipped to %v", s.Loss.Name, s.Clip)
 	}
 	if len(s.Clip) == 0 {
 		s.Clip = nil
 	}
-	m := &Model{settings: s, outputs: 1}
-	if s.Loss == "softmax" {
+	m := &Model{settings: s, smooth: s.Loss.Function, outputs: 1}
+	m.canonical, _ = s.Loss.Function.(objective.Canonical)
+	if s.Loss.Labels == objective.Classes {
 		m.outputs = len(s.Labels)
 	}
 	m.width = m.outputs * (1 + s.Rank)
 	if rule != nil && rule.Local() {
 		m.step = rule
-	} else if rule != nil && rule.Pulled() != 1 {
-		return nil, param.Errorf(param.Invalid, "a gradient update rule must pull 1 float per parameter, not %d", rule.Pulled())
 	}
 	m.scratch.New = func() any {
 		return &scratch{sums: make([]float32, m.width-1), squares: make([]float32, m.width-1),
@@ -193,24 +191,13 @@ func (m *Model) learn(b *batch.Block, i int, state []float32, n int, s *scratch,
 		parameters = state[:n]
 	}
 	margin := linalg.FactorSums(s.sums, s.squares, index, values, parameters) + float64(parameters[bias])
-	loss, slope := m.at(b.Margin(i, margin+linalg.Pairs(s.sums, s.squares)), b.Labels[i])
+	loss, slope := m.settings.Loss.Gradient(b.Margin(i, margin+linalg.Pairs(s.sums, s.squares)), b.Labels[i])
 	if b.Weights != nil {
 		w := float64(b.Weights[i])
 		loss, slope = float64(loss*w), float64(slope*w)
 	}
 	take(i, s.sums, float32(slope))
 	return loss
-}
-
-// at returns a row's loss and its derivative with respect to the margin.
-func (m *Model) at(margin float64, label float32) (loss, slope float64) {
-	switch m.settings.Loss {
-	case "logistic":
-		return linalg.Logistic(margin, label == m.settings.Positive)
-	case "poisson":
-		return linalg.Poisson(margin, float64(label))
-	}
-	return linalg.Squared(margin, float64(label))
 }
 
 // Evaluate adds the rows for which keep holds to a summary. Parameters are of all
@@ -223,37 +210,23 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, parameters []fl
 		m.evaluateClasses(s, rows, keep, parameters, into)
 		return
 	}
-	var margins, means, losses []float64
-	var labels, weights, exposure []float32
-	var positive []bool
-	for i, label := range rows.Labels {
-		if !keep(i) {
-			continue
-		}
-		margin, unknown := m.margin(s, rows, i, parameters)
-		into.Unknown += int64(unknown)
-		if m.settings.Loss == "logistic" {
-			loss, _ := m.at(margin, label)
-			losses, positive = append(losses, loss), append(positive, label == m.settings.Positive)
-		}
-		margins, means, labels = append(margins, margin), append(means, m.mean(margin)), append(labels, label)
-		if rows.Weights != nil {
-			weights = append(weights, rows.Weights[i])
-		}
-		if rows.Exposure != nil {
-			exposure = append(exposure, rows.Exposure[i])
+	scored := objective.NewScored(rows.Rows())
+	for i := range rows.Labels {
+		if keep(i) {
+			margin, unknown := m.margin(s, rows, i, parameters)
+			into.Unknown += int64(unknown)
+			scored.Add(rows, i, margin)
 		}
 	}
-	if m.settings.Loss == "poisson" {
-		into.AddCounts(margins, means, labels, weights, exposure)
-		return
-	}
-	if m.settings.Loss == "squared" {
-		into.AddMeans(means, labels, weights)
-		return
-	}
-	if into.AddClassified(margins, losses, positive, weights); m.settings.Clip != nil {
-		into.AddExpected(means, labels, weights)
+	switch loss := m.settings.Loss; {
+	case m.settings.Clip == nil:
+		loss.Observe(into, scored)
+	case loss.Labels.AreClasses():
+		loss.Observe(into, scored)
+		into.AddExpected(scored.Predictions(m.prediction), scored.Labels, scored.Weights)
+	default:
+		scored.Margins = scored.Predictions(m.prediction)
+		loss.Observe(into, scored)
 	}
 }
 
@@ -268,26 +241,23 @@ func (m *Model) Predict(dst []float32, rows *batch.CSR, parameters []float32) []
 			linalg.Softmax(s.margins, s.margins)
 			dst = append(dst, float32(m.expected(s.margins)))
 		} else {
-			dst = append(dst, float32(m.mean(s.margins[0])))
+			dst = append(dst, float32(m.prediction(s.margins[0])))
 		}
 	}
 	return dst
 }
 
-// mean returns the prediction of a model with one output.
-func (m *Model) mean(margin float64) float64 {
-	c, logistic := m.settings.Clip, m.settings.Loss == "logistic"
-	switch {
-	case logistic && c != nil:
-		return float64(c[0]) + float64(linalg.Sigmoid(margin)*(float64(c[1])-float64(c[0])))
-	case logistic:
-		return linalg.Sigmoid(margin)
-	case m.settings.Loss == "poisson":
-		return linalg.FiniteExp(margin)
-	case c != nil:
-		return min(max(margin, float64(c[0])), float64(c[1]))
+// prediction returns that of a model with one output.
+func (m *Model) prediction(margin float64) float64 {
+	mean := m.settings.Loss.Link.Inverse(margin)
+	if m.settings.Clip == nil {
+		return mean
 	}
-	return margin
+	least, greatest := float64(m.settings.Clip[0]), float64(m.settings.Clip[1])
+	if m.settings.Loss.Labels.AreClasses() {
+		return least + float64(mean*(greatest-least))
+	}
+	return min(max(mean, least), greatest)
 }
 
 // margin returns the margin of a model with one output for a row, and the number of its unknown

@@ -8,6 +8,7 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/metric"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/ps/optim"
 )
@@ -60,7 +61,7 @@ func allRows(data *batch.CSR) (order []batch.Row) {
 
 func newModel(t *testing.T, loss string, rule Stepper) *Model {
 	t.Helper()
-	m, err := New(Settings{Loss: loss, Rank: rank, Positive: 1}, rule)
+	m, err := New(Settings{Loss: lossOf(loss), Rank: rank}, rule)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +102,7 @@ func wide(p []float32) []float64 {
 }
 
 func TestNewRefuses(t *testing.T) {
-	for _, s := range []Settings{{Loss: "hinge", Rank: 2}, {Loss: "squared"}, {Loss: "squared", Rank: -1}, {Loss: "softmax", Rank: 2, Labels: []float32{0}}, {Loss: "squared", Rank: 2, Clip: []float32{1}}} {
+	for _, s := range []Settings{{Loss: lossOf("squared")}, {Loss: lossOf("squared"), Rank: -1}, {Loss: lossOf("softmax"), Rank: 2, Labels: []float32{0}}, {Loss: lossOf("squared"), Rank: 2, Clip: []float32{1}}} {
 		if _, err := New(s, nil); param.KindOf(err) != param.Invalid {
 			t.Errorf("%+v: %v", s, err)
 		}
@@ -131,7 +132,7 @@ func TestMargins(t *testing.T) {
 			t.Errorf("%s: loss %v, want %v", loss, sum.Loss, want)
 		}
 	}
-	m, err := New(Settings{Loss: "squared", Rank: rank, Clip: []float32{-0.1, 0.1}}, nil)
+	m, err := New(Settings{Loss: lossOf("squared"), Rank: rank, Clip: []float32{-0.1, 0.1}}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -271,4 +272,8 @@ func TestAdaptiveSteps(t *testing.T) {
 			t.Errorf("key %d: the sum of squares is %v, want %v", i, got[n+i], want)
 		}
 	}
+}
+
+func lossOf(name string) *objective.Objective {
+	return objective.Of(name).New(objective.Settings{PositiveLabel: 1, Power: 1.5, Quantile: 0.8})
 }

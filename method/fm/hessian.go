@@ -5,29 +5,35 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/linalg"
+	"parley/internal/objective"
 )
 
 // This file has the sums over all rows that the optimizer stagewise asks for. Gradients are of all
 // parameters. Products with the Hessian are of the weights and biases, with the factors fixed.
+
+// Smooth implements trainer.Smoother.
+func (m *Model) Smooth(width float64) {
+	m.smooth = m.settings.Loss.Smoothed(objective.Smoothing{Width: width})
+}
 
 // derive sets s.slopes and s.curves to the first and second derivatives of a row's loss with respect to
 // s.margins, and returns the loss. All are times the row's weight. It replaces s.margins by what
 // Product needs: the probabilities of several classes, or the second derivative.
 func (m *Model) derive(s *scratch, label float32, weight float64) (loss float64) {
 	if m.outputs == 1 {
-		loss, slope := m.at(s.margins[0], label)
-		if s.margins[0] = 1; m.settings.Loss == "logistic" {
-			p := max(slope, -slope)
-			s.margins[0] = float64(p * (1 - p))
-		} else if m.settings.Loss == "poisson" {
-			s.margins[0] = slope + float64(label)
+		var slope float64
+		if m.canonical != nil {
+			loss, slope = m.smooth.Gradient(s.margins[0], label)
+			s.margins[0] = m.canonical.HessianFromGradient(slope, label)
+		} else {
+			loss, slope, s.margins[0] = m.smooth.Derivatives(s.margins[0], label)
 		}
 		s.slopes[0], s.curves[0] = float64(weight*slope), float64(weight*s.margins[0])
 		return float64(weight * loss)
 	}
 	y := m.class(label)
 	linalg.Exclude(s.margins, m.settings.Absent)
-	loss = softmax(s.margins, y)
+	loss = objective.CrossEntropy(s.margins, y)
 	for c, p := range s.margins {
 		s.slopes[c], s.curves[c] = float64(weight*p), float64(weight*float64(p*(1-p)))
 	}

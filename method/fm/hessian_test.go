@@ -17,7 +17,7 @@ func everyRow(int) bool { return true }
 func ofLoss(t *testing.T, loss string, rule Stepper) (*Model, *batch.CSR, []float32) {
 	t.Helper()
 	data, rng := drawn(40, columns), rand.New(rand.NewPCG(5, 6))
-	m, err := New(Settings{Loss: loss, Rank: rank, Positive: 1, Labels: []float32{0, 1, 2}}, rule)
+	m, err := New(Settings{Loss: lossOf(loss), Rank: rank, Labels: []float32{0, 1, 2}}, rule)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,7 +113,7 @@ func TestExpectedLabel(t *testing.T) {
 	for i, y := range data.Labels {
 		data.Labels[i] = 2*y - 1
 	}
-	m, err := New(Settings{Loss: "logistic", Rank: rank, Positive: 1, Clip: []float32{-1, 1}}, nil)
+	m, err := New(Settings{Loss: lossOf("logistic"), Rank: rank, Clip: []float32{-1, 1}}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

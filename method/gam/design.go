@@ -3,7 +3,7 @@ package gam
 import (
 	"parley/internal/basis"
 	"parley/internal/batch"
-	"parley/method/linear"
+	"parley/internal/linalg"
 )
 
 // design has training rows in the form that the loops over them need.
@@ -27,7 +27,7 @@ func (d *design) add(l *basis.Locator, curved []bool, rows *batch.CSR, keep func
 			continue
 		}
 		columns, values, _ := rows.Known(i, int(l.Columns))
-		d.labels, d.weights, d.offsets = append(d.labels, label), append(d.weights, weight), append(d.offsets, linear.Offset(rows, i))
+		d.labels, d.weights, d.offsets = append(d.labels, label), append(d.weights, weight), append(d.offsets, linalg.WithExposure(0, rows.Exposure, i))
 		l.Locate(places, columns, values)
 		for a, p := range places {
 			if p == basis.Nowhere { // a category that data.split keeps out of the dictionary

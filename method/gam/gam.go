@@ -15,9 +15,6 @@ import (
 	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/param"
-	"parley/internal/plan"
-	"parley/method/linear"
-	"parley/method/models"
 	"parley/ps"
 	"parley/trainer"
 )
@@ -34,19 +31,6 @@ func New(j *job.Job) Method {
 	l := newLayout(b, len(b.Slopes), j.Model.RawPenalty)
 	l.evenLevels = j.Has(compat.EvenPairLevels)
 	return Method{l, j.Run.Tolerance}
-}
-
-// singleLoss returns the loss of a kind with one output. smoothing is for the pinball loss.
-func singleLoss(p *plan.Plan, smoothing float64) (*linear.Model, error) {
-	s := models.Settings{Model: p.Job.Model, Labels: p.Train.LabelValues()}
-	s.Model.Basis = nil
-	model, err := models.New(s)
-	if err != nil {
-		return nil, err
-	}
-	loss := model.(*linear.Model)
-	loss.Smooth(smoothing)
-	return loss, nil
 }
 
 // A contribution has the gradient, and then the loss and the weight of the rows as words. In the first round

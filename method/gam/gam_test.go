@@ -8,8 +8,8 @@ import (
 	"parley/internal/basis"
 	"parley/internal/batch"
 	"parley/internal/linalg"
+	"parley/internal/objective"
 	"parley/internal/param"
-	"parley/method/linear"
 	"parley/ps"
 )
 
@@ -182,10 +182,7 @@ func TestHugeMargin(t *testing.T) {
 // TestRowFarOnTheWrongSide: its Newton step stays bounded, although it changes the total curvature too little for new Hessians.
 func TestRowFarOnTheWrongSide(t *testing.T) {
 	const rows = 100
-	loss, err := linear.New("logistic", 1, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	loss := objective.Of("logistic").New(objective.Settings{PositiveLabel: 1})
 	p := &problem{design: &design{labels: make([]float32, rows), weights: slices.Repeat([]float64{1}, rows)}, loss: loss, likelihood: true, vanishingCurvature: true}
 	o := &output{margins: make([]float64, rows)}
 	f := &fit{problem: p, weights: p.weights, outputs: []*output{o}, scratch: newScratch(rows)}

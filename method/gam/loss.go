@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"parley/internal/linalg"
-	"parley/method/linear"
+	"parley/internal/objective"
 )
 
 // exponentiate updates the exps of an output, if the model has them.
@@ -43,9 +43,9 @@ func (f *fit) setRest(k int) {
 
 // at returns the loss of a row and its derivatives by an output's margin. In a multinomial model the loss is
 // counted from its present value, which saves the logarithms.
-func (f *fit) at(i, k int) (loss, slope, curvature float64) {
+func (f *fit) at(i, k int) (loss, gradient, hessian float64) {
 	if !f.multinomial {
-		return f.loss.At(f.outputs[k].margins[i], f.label(i, k))
+		return f.loss.Derivatives(f.outputs[k].margins[i], f.label(i, k))
 	}
 	inverse := 1 / (f.exps[k][i] + f.rest[i])
 	p, others := float64(f.exps[k][i]*inverse), float64(f.rest[i]*inverse)
@@ -56,7 +56,7 @@ func (f *fit) at(i, k int) (loss, slope, curvature float64) {
 }
 
 // maxNewtonStep bounds the Newton step of a single row, as in LogitBoost (Friedman, Hastie and Tibshirani, 2000). A row
-// that is far on the wrong side has a slope but no curvature. Its step would be huge, would make its term look rough,
+// that is far on the wrong side has a gradient but no Hessian. Its step would be huge, would make its term look rough,
 // which weakens the penalty, and would have the whole sweep halved until nothing is left of it.
 const maxNewtonStep = 5
 
@@ -110,7 +110,7 @@ func (f *fit) lossAt(k int, share float64) (loss float64) {
 			l := linalg.Log((f.trial[i]+f.rest[i])/(f.exps[k][i]+f.rest[i])) - float64((bounded(m+change)-bounded(m))*float64(f.label(i, k)))
 			loss += float64(l * weight)
 		default:
-			l, _, _ := f.loss.At(m+change, f.label(i, k))
+			l, _ := f.loss.Gradient(m+change, f.label(i, k))
 			loss += float64(l * weight)
 		}
 	}
@@ -118,11 +118,11 @@ func (f *fit) lossAt(k int, share float64) (loss float64) {
 }
 
 // rowLoss returns the weighted loss of a row, over all outputs.
-func (f *fit) rowLoss(of *linear.Model, i int) (loss float64) {
+func (f *fit) rowLoss(of objective.Function, i int) (loss float64) {
 	sum := 0.0
 	for k, o := range f.outputs {
 		if !f.multinomial {
-			l, _, _ := of.At(o.margins[i], f.label(i, k))
+			l, _ := of.Gradient(o.margins[i], f.label(i, k))
 			loss += l
 		} else if sum += f.exps[k][i]; f.label(i, k) == 1 {
 			loss -= bounded(o.margins[i])

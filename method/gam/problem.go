@@ -10,9 +10,9 @@ import (
 	"parley/internal/feature"
 	"parley/internal/kind"
 	"parley/internal/linalg"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/method/linear"
 )
 
 const (
@@ -57,11 +57,11 @@ type problem struct {
 	lineColumns [][]float64 // ones, and the line of each curve at the rows
 	folds       []uint8
 	times       []*feature.Span // that get a forecast
-	loss        *linear.Model
-	measure     *linear.Model // the same without smoothing
-	smoothing   float64       // of loss; only the search changes it, between its steps
-	null        []float64     // margins of the null model
-	classLabels []float32     // nil for one output
+	loss        objective.Function
+	measure     objective.Function // the same without smoothing
+	smoothing   float64            // of loss; only the search changes it, between its steps
+	null        []float64          // margins of the null model
+	classLabels []float32          // nil for one output
 	multinomial bool
 	// forecastsSplit says that the validation rows are the latest of a datetime that gets a forecast.
 	forecastsSplit bool
@@ -87,10 +87,10 @@ func Search(ctx context.Context, s *Sample) (*plan.AdditiveSearch, error) {
 		plain.Summary = "the model is linear, since " + why
 		return plain, nil
 	}
-	p, err := s.problem()
+	p := s.problem()
 	if p == nil {
 		plain.Summary = "the model is linear, since no feature can have a curve or be in a pair"
-		return plain, err
+		return plain, nil
 	}
 	c := newSearch(ctx, p, s.Plan)
 	helps := c.run()
@@ -107,11 +107,11 @@ func Search(ctx context.Context, s *Sample) (*plan.AdditiveSearch, error) {
 }
 
 // problem returns nil if there is nothing to search.
-func (s *Sample) problem() (*problem, error) {
+func (s *Sample) problem() *problem {
 	j := *s.Plan.Job
 	b, times := s.chooseAxes()
 	if len(b.Terms) == 0 && len(b.Axes) < 2 {
-		return nil, nil
+		return nil
 	}
 	j.Model.Basis = b
 	scaling, loss := s.Plan.For(&j).Scaling, j.Model.RowLoss()
@@ -132,7 +132,8 @@ func (s *Sample) problem() (*problem, error) {
 		p.l2 = max(j.Model.L2, 1e-12) * float64(s.Plan.TrainRows)
 	}
 	p.setLineColumns()
-	return p, p.setLoss(s.Plan)
+	p.setLoss(s.Plan)
+	return p
 }
 
 // weighted returns the rows with the weights of their classes.
@@ -175,20 +176,17 @@ func (p *problem) setLineColumns() {
 	}
 }
 
-func (p *problem) setLoss(of *plan.Plan) (err error) {
-	m, labels := &of.Job.Model, of.Train.LabelValues()
-	if m.RowLoss().Labels == kind.Classes {
-		p.classLabels, p.multinomial = labels, !m.OneAgainstRest()
-		p.loss, err = linear.New("logistic", 1, nil)
-		p.measure = p.loss
-		return err
+func (p *problem) setLoss(of *plan.Plan) {
+	labels := of.Train.LabelValues()
+	loss := of.Job.Model.Objective(labels)
+	if loss.Labels == objective.Classes {
+		p.classLabels, p.multinomial = labels, !of.Job.Model.OneAgainstRest()
+		loss = objective.Of("logistic").New(objective.Settings{PositiveLabel: 1})
 	}
-	if m.RowLoss().Margins {
-		p.leastDispersion = 0.1 // rows beyond the margin have no slope
+	if loss.Margins {
+		p.leastDispersion = 0.1 // rows beyond the margin have no gradient
 	}
 	p.smoothing = of.Scaling.Smoothing
-	if p.measure, err = singleLoss(of, 0); err == nil {
-		p.loss, err = singleLoss(of, p.smoothing)
-	}
-	return err
+	p.measure = loss.Smoothed(objective.Smoothing{})
+	p.loss = loss.Smoothed(objective.Smoothing{Width: p.smoothing})
 }

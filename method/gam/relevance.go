@@ -6,7 +6,6 @@ import (
 	"parley/internal/batch"
 	"parley/internal/kind"
 	"parley/internal/linalg"
-	"parley/method/linear"
 )
 
 // relevance measures how much single columns say of the label, whatever the shape of their effect.
@@ -26,7 +25,7 @@ func (s *Sample) newRelevance(columns *columnIndex) *relevance {
 			label = 1
 		}
 		value := float64(weight * float64(label))
-		weight = float64(weight * linalg.Exp(linear.Offset(s.Rows, i))) // the exposure
+		weight = float64(weight * linalg.Exp(linalg.WithExposure(0, s.Rows.Exposure, i))) // the exposure
 		r.outputs, r.weights, r.values = append(r.outputs, uint8(k)), append(r.weights, weight), append(r.values, value)
 		r.totals[k] += value
 		r.totals[s.Plan.Width] += weight

@@ -7,6 +7,7 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
+	"parley/internal/objective"
 	"parley/internal/plan"
 )
 
@@ -161,7 +162,7 @@ func (s *search) sharpen() {
 	}
 	slices.Sort(sizes)
 	f.smoothing = float64(rounded(max(f.smoothing/10, min(f.smoothing, float64(q*(1-q))/2*sizes[len(sizes)/2]))))
-	f.loss.Smooth(f.smoothing)
+	f.loss = s.plan.Job.Model.Objective(nil).Smoothed(objective.Smoothing{Width: f.smoothing})
 	s.sweeps(s.fits, 3, true)
 }
 

@@ -8,10 +8,10 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/linalg"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/method/additive"
-	"parley/method/linear"
 	"parley/method/softmax"
 	"parley/trainer"
 )
@@ -29,7 +29,7 @@ const (
 type workers struct {
 	Method
 	plan    *plan.Plan
-	single  *linear.Model // the loss, unless classes is
+	single  objective.Function // the loss, unless classes is
 	classes *softmax.Model
 	none    *trainer.ColumnPartition
 	round   param.Round
@@ -53,7 +53,7 @@ type block struct {
 func newWorkers(m Method, h *trainer.Host) *workers {
 	w := &workers{Method: m, plan: h.Plan(), classes: h.Model().(*additive.Model).Classes, none: h.Partitioner().None()}
 	if w.classes == nil {
-		w.single, _ = singleLoss(w.plan, m.Smoothing) // the host has made the same one
+		w.single = w.plan.Job.Model.Objective(w.plan.Train.LabelValues()).Smoothed(objective.Smoothing{Width: m.Smoothing})
 	}
 	return w
 }
@@ -224,7 +224,7 @@ func (p *pass) derive(d *design) {
 	for i, weight := range d.weights {
 		var loss float64
 		if p.single != nil {
-			loss, g[0], h[0] = p.single.At(p.margins[i], d.labels[i])
+			loss, g[0], h[0] = p.single.Derivatives(p.margins[i], d.labels[i])
 		} else {
 			for k := range g {
 				g[k] = p.margins[k*n+i]

@@ -28,7 +28,7 @@ func TestFullBatchOptimum(t *testing.T) {
 		labels []float32
 		want   float64
 	}{{"logistic", p.Classes, p.Logistic}, {"linear", p.Numbers, p.Linear}} {
-		model, data := must(linear.New(c.model, 1, nil)), p.csr(c.labels)
+		model, data := modelOf(c.model, nil), p.csr(c.labels)
 		for _, m := range []struct {
 			name, kind string
 			lo, most   int // of the range that the program takes its keys for, and passes
@@ -63,7 +63,7 @@ func TestSparseOptimum(t *testing.T) {
 	}
 	for _, c := range optima {
 		labels := map[string][]float32{"logistic": p.Classes, "linear": p.Numbers}[c.Model]
-		model, data := must(linear.New(c.Model, 1, nil)), p.csr(labels)
+		model, data := modelOf(c.Model, nil), p.csr(labels)
 		program := must(optim.NewFullBatch(optim.Settings{Kind: "lbfgs", L1: c.L1, L2: c.L2, Tolerance: 1e-5}))
 		point, passes := solve(program, model, data, p.Columns)
 		s := metric.NewSummary(int64(data.Rows()))
@@ -142,7 +142,7 @@ func TestAccumulate(t *testing.T) {
 	}
 	keep := func(i int) bool { return i%5 != 0 }
 	for _, kind := range []string{"logistic", "linear", "poisson"} {
-		model := must(linear.New(kind, 1, nil))
+		model := modelOf(kind, nil)
 		weights := make([]float32, columns+1)
 		for i := range weights {
 			weights[i] = float32(rng.NormFloat64() / 2)

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"parley/internal/batch"
-	"parley/internal/param"
 )
 
 // gradientStepper is a Stepper whose steps are the servers', and which reads so much.
@@ -18,12 +17,6 @@ func (s gradientStepper) Pulled() int { return s.pulled }
 
 func (gradientStepper) Step([]float32, int, []uint32, []float32, float32) {
 	panic("a local step of a rule that has none")
-}
-
-func TestNewRefusesGradientsAtMoreThanWeights(t *testing.T) {
-	if _, err := New("linear", 1, gradientStepper{2}); param.KindOf(err) != param.Invalid {
-		t.Error(err)
-	}
 }
 
 // drawn is a block of random rows over so many columns, the last the bias.
@@ -88,7 +81,7 @@ func naive(kind string, b *batch.Block, weights []float32) (gradient []float64, 
 func TestGradientEqualsNaive(t *testing.T) {
 	for _, kind := range []string{"logistic", "linear", "hinge", "poisson"} {
 		for _, rule := range []Stepper{nil, gradientStepper{1}} {
-			m := newModel(t, kind, 1, rule)
+			m := newModel(kind, 1, rule)
 			rng := rand.New(rand.NewPCG(1, 2))
 			for k := range 50 {
 				b := drawn(rng, 1+rng.IntN(300), 1+rng.IntN(40))
@@ -126,7 +119,7 @@ func TestGradientEqualsNaive(t *testing.T) {
 
 // TestGradientIsExact: values that float32 holds exactly, by hand.
 func TestGradientIsExact(t *testing.T) {
-	m := newModel(t, "linear", 0, gradientStepper{1})
+	m := newModel("linear", 0, gradientStepper{1})
 	b := block()
 	b.Weights = []float32{2, 1}
 	// Row 0: margin 1.5, loss 1/8, gradient -1/2, twice; row 1: margin 0.5, loss 1/8, gradient -1/2.
@@ -152,7 +145,7 @@ func TestGradientRounds(t *testing.T) {
 		b.Weights, b.Exposure = nil, nil
 		blocks, rows = append(blocks, b), rows+float64(b.Rows())
 	}
-	m := newModel(t, "logistic", 1, gradientStepper{1})
+	m := newModel("logistic", 1, gradientStepper{1})
 	weights, velocity := make([]float32, columns+1), make([]float64, columns+1)
 	first, last := 0.0, 0.0
 	for range 500 {

@@ -28,7 +28,7 @@ func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, 
 		panic("linear: the state does not fit the block")
 	}
 	if a, ok := m.step.(AdaptiveStepper); ok {
-		a.LearnRows(state, b.Offsets, b.Index, b.Values, b.Round, m.loss.usual(), func(i int, margin float64) float32 {
+		a.LearnRows(state, b.Offsets, b.Index, b.Values, b.Round, m.loss.TypicalSquaredGradient(), func(i int, margin float64) float32 {
 			l, gradient := m.at(b, i, margin)
 			loss += l
 			return gradient
@@ -80,10 +80,10 @@ func row(b *batch.Block, i int) (index []uint32, values []float32) {
 // at returns the loss of row i at a margin and its derivative, times the row's
 // weight.
 func (m *Model) at(b *batch.Block, i int, margin float64) (loss float64, gradient float32) {
-	loss, slope := m.loss.at(b.Margin(i, margin), b.Labels[i])
+	loss, g := m.loss.Gradient(b.Margin(i, margin), b.Labels[i])
 	if b.Weights != nil {
 		w := float64(b.Weights[i])
-		loss, slope = float64(loss*w), float64(slope*w)
+		loss, g = float64(loss*w), float64(g*w)
 	}
-	return loss, float32(slope)
+	return loss, float32(g)
 }

@@ -1,17 +1,5 @@
 // Package linear has the linear models. The margin of a row is the dot product of its
-// values and the weights, plus the bias. The kinds are:
-//
-//   - logistic: the loss is log(1 + exp(-y·margin)) in nats, where y is 1 for the
-//     positive label and -1 for any other. The margin is a log-odds.
-//   - hinge: the loss is max(0, 1 - y·margin), with the same y. The sign of the margin is
-//     the class. The margin gives no probability.
-//   - poisson: the loss is exp(η) - label·η, with η = margin + log(exposure of the row).
-//     exp(margin) is the rate of what labels count, and exp(η) is the mean of the row.
-//     (This is half the Poisson deviance, up to terms that depend only on the label.)
-//   - gamma and tweedie: the loss is half the deviance (linalg.Tweedie), with the same η.
-//   - quantile: the loss is the pinball loss, and the margin is the predicted quantile.
-//   - linear: the loss is (margin - label)²/2, and the margin is the predicted mean. (So
-//     the objective is half the metric mse, plus the penalty.)
+// values and the weights, plus the bias. The kinds differ only in their loss (package objective).
 //
 // The objective is the mean of the row losses + l2/2·‖w‖² + l1·‖w‖₁. Servers apply the
 // penalties. Package trainer gives a Model blocks to learn from, and data shards to
@@ -22,7 +10,7 @@ package linear
 import (
 	"sync"
 
-	"parley/internal/param"
+	"parley/internal/objective"
 )
 
 // Stepper is an update rule as a model sees it. State is slot-major, slot s of
@@ -49,43 +37,25 @@ type AdaptiveStepper interface {
 // Model learns and predicts. It holds no parameters; any number of goroutines
 // may use it at once.
 type Model struct {
-	loss    marginLoss
-	smooth  marginLoss // the same for methods that use its curvature
-	step    Stepper    // nil where contributions are gradients
-	scratch sync.Pool  // of *[]float32: the state as it was pulled
+	loss    *objective.Objective
+	smooth  objective.Function // the loss in sums over all rows
+	step    Stepper            // nil where contributions are gradients
+	scratch sync.Pool          // of *[]float32: the state as it was pulled
 }
 
-// New returns a model of the kind "logistic", "hinge", "poisson" or "linear".
-// positive is the label of the positive class of logistic and hinge; every other label is negative. Learn takes the
-// rule's local steps; with a rule that has none, or with nil, it computes
-// gradients. The error is Invalid.
-func New(kind string, positive float32, rule Stepper) (*Model, error) {
-	loss := map[string]marginLoss{"logistic": logistic{positive}, "hinge": hinge{positive}, "poisson": poisson{}, "linear": squared{}}[kind]
-	if loss == nil {
-		return nil, param.Errorf(param.Invalid, "model %q is not a linear model: use logistic, hinge, poisson or linear", kind)
-	}
-	return withLoss(loss, rule)
-}
-
-func withLoss(loss marginLoss, rule Stepper) (*Model, error) {
-	m := &Model{loss: loss}
+// New returns a model with a loss of one margin. Learn takes the rule's local steps; with a rule that has none,
+// or with nil, it computes gradients.
+func New(loss *objective.Objective, rule Stepper) *Model {
+	m := &Model{loss: loss, smooth: loss.Smoothed(objective.Smoothing{})}
 	if rule != nil && rule.Local() {
 		m.step = rule
-	} else if rule != nil && rule.Pulled() != 1 {
-		return nil, param.Errorf(param.Invalid, "a gradient update rule must pull 1 float per parameter, not %d", rule.Pulled())
 	}
 	m.scratch.New = func() any { return new([]float32) }
-	m.smooth = m.loss
-	if h, ok := m.loss.(hinge); ok {
-		m.smooth = smoothedHinge{h, 1}
-	}
-	return m, nil
+	return m
 }
 
-// Sharpen makes the curvature of hinge nearly the true one, where New has an upper bound. Newton
-// steps then converge in far fewer passes, but rely on a line search. It is called before any use.
-func (m *Model) Sharpen() {
-	if r, ok := m.smooth.(smoothedHinge); ok {
-		m.smooth = smoothedHinge{r.hinge, 0.05}
-	}
-}
+// Sharpen selects objective.Smoothing.Sharp for sums over all rows. Call it before the model is used.
+func (m *Model) Sharpen() { m.smooth = m.loss.Smoothed(objective.Smoothing{Sharp: true}) }
+
+// Smooth implements trainer.Smoother.
+func (m *Model) Smooth(width float64) { m.smooth = m.loss.Smoothed(objective.Smoothing{Width: width}) }

@@ -9,8 +9,9 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"parley/internal/batch"
+	"parley/internal/kind"
 	"parley/internal/metric"
-	"parley/internal/param"
+	"parley/internal/objective"
 )
 
 // plainStepper is a Stepper with a second slot, so that a test sees what Learn asks of it.
@@ -27,12 +28,8 @@ func (p plainStepper) Step(state []float32, n int, index []uint32, values []floa
 	}
 }
 
-func newModel(t *testing.T, kind string, positive float32, step Stepper) *Model {
-	m, err := New(kind, positive, step)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return m
+func newModel(name string, positive float32, step Stepper) *Model {
+	return New(kind.Of(name).Loss("").New(objective.Settings{PositiveLabel: positive}), step)
 }
 
 // block is two rows over columns 3, 5 and the bias 9.
@@ -44,7 +41,7 @@ func block() *batch.Block {
 }
 
 func TestLearnLinear(t *testing.T) {
-	m := newModel(t, "linear", 0, plainStepper{0.5})
+	m := newModel("linear", 0, plainStepper{0.5})
 	state := []float32{1, 0, 0.5, 10, 20, 30}
 	// Row 0: margin 1.5, loss 1/8, gradient -1/2: weights 1.25, 0.5, 0.75.
 	// Row 1: margin 2.75, loss 49/32, gradient 7/4: weights -, -3, -0.125.
@@ -57,7 +54,7 @@ func TestLearnLinear(t *testing.T) {
 }
 
 func TestLearnLogistic(t *testing.T) {
-	m := newModel(t, "logistic", 2, plainStepper{1})
+	m := newModel("logistic", 2, plainStepper{1})
 	state := make([]float32, 6)
 	_, loss := m.Learn(block(), state)
 	// The first row's gradient is -1/2, which makes the second one's margin 4.5.
@@ -71,19 +68,13 @@ func TestLearnLogistic(t *testing.T) {
 	}
 }
 
-func TestNewRefusesOtherKinds(t *testing.T) {
-	if _, err := New("softmax", 1, plainStepper{}); param.KindOf(err) != param.Invalid {
-		t.Error(err)
-	}
-}
-
 func TestLearnRefusesAnotherBlocksState(t *testing.T) {
 	defer func() {
 		if recover() == nil {
 			t.Error("a state of the wrong size was taken")
 		}
 	}()
-	newModel(t, "linear", 0, plainStepper{}).Learn(block(), make([]float32, 3))
+	newModel("linear", 0, plainStepper{}).Learn(block(), make([]float32, 3))
 }
 
 // rows has columns 0..4; column 3 and beyond are unknown to three weights.
@@ -96,7 +87,7 @@ func rows() *batch.CSR {
 
 func TestEvaluateAndPredict(t *testing.T) {
 	weights := []float32{1, 100, -0.5, 0.25} // and the bias
-	logistic, squared := newModel(t, "logistic", 7, plainStepper{}), newModel(t, "linear", 7, plainStepper{})
+	logistic, squared := newModel("logistic", 7, plainStepper{}), newModel("linear", 7, plainStepper{})
 	all, s := func(int) bool { return true }, metric.NewSummary(3)
 	logistic.Evaluate(rows(), all, weights, s)
 	margin := 0.25 // of all three rows
@@ -110,7 +101,7 @@ func TestEvaluateAndPredict(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 	s = metric.NewSummary(3)
-	newModel(t, "hinge", 7, plainStepper{}).Evaluate(rows(), all, weights, s)
+	newModel("hinge", 7, plainStepper{}).Evaluate(rows(), all, weights, s)
 	if m := s.Metrics(); m["hinge_loss"] != (2*(1-margin)+1+margin)/3 || m["recall"] != 1 {
 		t.Errorf("%+v", s)
 	}
@@ -126,7 +117,7 @@ func TestEvaluateAndPredict(t *testing.T) {
 // TestExposure: a row that was watched twice as long has a mean of twice as much,
 // and its rate is what the margin says.
 func TestExposure(t *testing.T) {
-	m, data, weights := newModel(t, "poisson", 0, plainStepper{}), rows(), []float32{0, 0, 0, float32(math.Log(3))}
+	m, data, weights := newModel("poisson", 0, plainStepper{}), rows(), []float32{0, 0, 0, float32(math.Log(3))}
 	data.Exposure = []float32{1, 2, 0.5}
 	if diff := cmp.Diff([]float32{3, 6, 1.5}, m.Predict(nil, data, weights), cmpopts.EquateApprox(1e-6, 0)); diff != "" {
 		t.Error(diff)
@@ -141,7 +132,7 @@ func TestExposure(t *testing.T) {
 // TestFarMeansStayFinite: a row that is nothing like those of training does not
 // make metrics and predictions infinite.
 func TestFarMeansStayFinite(t *testing.T) {
-	m, weights := newModel(t, "poisson", 0, plainStepper{}), []float32{1000, 0, 0, 0}
+	m, weights := newModel("poisson", 0, plainStepper{}), []float32{1000, 0, 0, 0}
 	s := metric.NewSummary(3)
 	m.Evaluate(rows(), func(int) bool { return true }, weights, s)
 	if d := s.Metrics()["poisson_deviance"]; d < 1e38 {
@@ -153,7 +144,7 @@ func TestFarMeansStayFinite(t *testing.T) {
 }
 
 func TestManyGoroutinesShareAModel(t *testing.T) {
-	m := newModel(t, "logistic", 2, plainStepper{1})
+	m := newModel("logistic", 2, plainStepper{1})
 	want := make([]float32, 6)
 	m.Learn(block(), want)
 	var group sync.WaitGroup
@@ -174,7 +165,7 @@ func TestManyGoroutinesShareAModel(t *testing.T) {
 
 // TestLearnWeights: a weight scales loss and gradient.
 func TestLearnWeights(t *testing.T) {
-	m := newModel(t, "linear", 0, plainStepper{0.5})
+	m := newModel("linear", 0, plainStepper{0.5})
 	b := block()
 	b.Weights = []float32{2, 0}
 	state := []float32{1, 0, 0.5, 10, 20, 30}

@@ -12,8 +12,10 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"parley/internal/batch"
+	"parley/internal/kind"
 	"parley/internal/linalg"
 	"parley/internal/metric"
+	"parley/internal/objective"
 	"parley/method/linear"
 	"parley/ps/optim"
 )
@@ -77,10 +79,7 @@ func newRun(t *testing.T, data *batch.CSR, columns int, kind string, s optim.Set
 	if err != nil {
 		t.Fatal(err)
 	}
-	model, err := linear.New(kind, 1, rule)
-	if err != nil {
-		t.Fatal(err)
-	}
+	model := modelOf(kind, rule)
 	return &simulatedJob{data: data, columns: columns, model: model, rule: rule, workers: workers, batch: size,
 		state: make([]float32, (columns+1)*rule.Slots())}
 }
@@ -174,7 +173,7 @@ func TestScales(t *testing.T) {
 		b := &batch.Block{Columns: []uint32{0, 1, 2}, Labels: []float32{1, 0, 1}, Offsets: []uint32{0, 3, 5, 7}, Round: 1,
 			Index: []uint32{0, 1, 2, 1, 2, 0, 2}, Values: []float32{3 * unit, 1, 1, 2, 1, -unit, 1}}
 		state := make([]float32, 2*len(b.Columns))
-		must(linear.New("logistic", 1, rule)).Learn(b, state)
+		modelOf("logistic", rule).Learn(b, state)
 		return state[:len(b.Columns)]
 	}
 	want := learn(1)
@@ -201,7 +200,7 @@ func TestRareScales(t *testing.T) {
 	b.Columns = append(b.Columns, rows)
 	b.Values[0] = 0.01
 	state := make([]float32, 2*len(b.Columns))
-	must(linear.New("logistic", 1, rule)).Learn(b, state)
+	modelOf("logistic", rule).Learn(b, state)
 	if small, large := state[0], state[1]; small <= 0 || small > large/4 {
 		t.Errorf("of the value 0.01 the weight is %v, of 0.1 it is %v", small, large)
 	}
@@ -225,10 +224,10 @@ func must[T any](value T, err error) T {
 
 func benchmarkLearn(b *testing.B, kind string) {
 	rng := rand.New(rand.NewPCG(1, 2))
-	model, pulled := must(linear.New("logistic", 1, nil)), 1
+	model, pulled := modelOf("logistic", nil), 1
 	if kind != "gradient" {
 		rule := must(optim.New(optim.Settings{Kind: kind, Rate: 0.1}))
-		model, pulled = must(linear.New("logistic", 1, rule)), rule.Pulled()
+		model, pulled = modelOf("logistic", rule), rule.Pulled()
 	}
 	data := &batch.CSR{Offsets: []uint32{0}}
 	rows := make([]batch.Row, 1024)
@@ -250,4 +249,8 @@ func benchmarkLearn(b *testing.B, kind string) {
 		model.Learn(&block, state)
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/1024, "ns/row")
+}
+
+func modelOf(name string, rule linear.Stepper) *linear.Model {
+	return linear.New(kind.Of(name).Loss("").New(objective.Settings{PositiveLabel: 1}), rule)
 }

@@ -4,31 +4,22 @@ import (
 	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/metric"
+	"parley/internal/objective"
 )
 
 // Evaluate adds the rows for which keep holds to a summary. weights are those of
 // d columns, then the bias; nonzeros in columns beyond d are ignored, and
 // counted as Unknown.
 func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary) {
-	margins := make([]float64, 0, rows.Rows())
-	labels := make([]float32, 0, rows.Rows())
-	var importance, exposure []float32 // of the kept rows, nil for ones
-	for i, label := range rows.Labels {
-		if !keep(i) {
-			continue
-		}
-		margin, unknown := marginOf(rows, i, weights)
-		margin = linalg.WithExposure(margin, rows.Exposure, i)
-		into.Unknown += int64(unknown)
-		margins, labels = append(margins, margin), append(labels, label)
-		if rows.Weights != nil {
-			importance = append(importance, rows.Weights[i])
-		}
-		if rows.Exposure != nil {
-			exposure = append(exposure, rows.Exposure[i])
+	scored := objective.NewScored(rows.Rows())
+	for i := range rows.Labels {
+		if keep(i) {
+			margin, unknown := marginOf(rows, i, weights)
+			into.Unknown += int64(unknown)
+			scored.Add(rows, i, margin)
 		}
 	}
-	m.loss.observe(into, margins, labels, importance, exposure)
+	m.loss.Observe(into, scored)
 }
 
 // Accumulate adds the gradient of the sum of the losses of the rows for which keep
@@ -57,28 +48,21 @@ func (m *Model) Accumulate(rows *batch.CSR, keep func(i int) bool, weights []flo
 // accumulate is Accumulate that hands each row over with its curvature.
 func (m *Model) accumulate(rows *batch.CSR, keep func(i int) bool, weights []float32, gradient []float64, bend func(i int, columns []uint32, values []float32, curvature float64)) (n int64, loss float64) {
 	d := len(weights) - 1
-	fused, _ := m.smooth.(curvedLoss)
 	for i, label := range rows.Labels {
 		if !keep(i) {
 			continue
 		}
 		margin, unknown := marginOf(rows, i, weights)
-		margin = linalg.WithExposure(margin, rows.Exposure, i)
-		var l, slope, curvature float64
-		if fused != nil {
-			l, slope, curvature = fused.curved(margin, label)
-		} else if l, slope = m.smooth.at(margin, label); bend != nil {
-			curvature = m.smooth.curvature(margin, label)
-		}
+		l, g, curvature := m.smooth.Derivatives(margin, label)
 		weight := 1.0
 		if rows.Weights != nil {
 			weight = float64(rows.Weights[i])
-			l, slope = float64(l*weight), float64(slope*weight)
+			l, g = float64(l*weight), float64(g*weight)
 		}
 		n, loss = n+1, loss+l
 		lo, hi := rows.Offsets[i], rows.Offsets[i+1]-uint32(unknown)
-		linalg.ScatterAxpy(gradient, rows.Columns[lo:hi], rows.Values[lo:hi], slope)
-		gradient[d] += slope
+		linalg.ScatterAxpy(gradient, rows.Columns[lo:hi], rows.Values[lo:hi], g)
+		gradient[d] += g
 		if bend != nil {
 			bend(i, rows.Columns[lo:hi], rows.Values[lo:hi], float64(curvature*weight))
 		}
@@ -93,7 +77,7 @@ func (m *Model) Curves() int { return 1 }
 func (m *Model) Curve(curves []float64, rows *batch.CSR, point []float32) {
 	for i := range rows.Labels {
 		margin, _ := marginOf(rows, i, point)
-		curves[i] = m.curvature(rows, i, margin)
+		curves[i] = m.smooth.Hessian(margin, rows.Labels[i]) * batch.Weight(rows.Weights, i)
 	}
 }
 
@@ -115,16 +99,6 @@ func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, curves []float64
 	return n
 }
 
-// curvature returns the second derivative of row i's loss at a margin, times the row's
-// weight.
-func (m *Model) curvature(rows *batch.CSR, i int, margin float64) float64 {
-	c := m.smooth.curvature(linalg.WithExposure(margin, rows.Exposure, i), rows.Labels[i])
-	if rows.Weights != nil {
-		c = float64(c * float64(rows.Weights[i]))
-	}
-	return c
-}
-
 // Hessian is Accumulate with the Hessian in place of its diagonal, column by column, from
 // the diagonal on.
 func (m *Model) Hessian(rows *batch.CSR, keep func(i int) bool, point []float32, gradient, hessian []float64) (n int64, loss float64) {
@@ -143,7 +117,7 @@ func (m *Model) Hessian(rows *batch.CSR, keep func(i int) bool, point []float32,
 func (m *Model) Predict(dst []float32, rows *batch.CSR, weights []float32) []float32 {
 	for i := range rows.Rows() {
 		margin, _ := marginOf(rows, i, weights)
-		dst = append(dst, float32(m.loss.mean(linalg.WithExposure(margin, rows.Exposure, i))))
+		dst = append(dst, float32(m.loss.Link.Inverse(margin)))
 	}
 	return dst
 }
@@ -153,5 +127,6 @@ func (m *Model) Predict(dst []float32, rows *batch.CSR, weights []float32) []flo
 func marginOf(rows *batch.CSR, i int, weights []float32) (margin float64, unknown int) {
 	d := len(weights) - 1
 	index, values, unknown := rows.Known(i, d)
-	return linalg.GatherDot(index, values, weights) + float64(weights[d]), unknown
+	margin = linalg.GatherDot(index, values, weights) + float64(weights[d])
+	return linalg.WithExposure(margin, rows.Exposure, i), unknown
 }

@@ -39,7 +39,7 @@ func TestSearch(t *testing.T) {
 	const columns = 100
 	rng := rand.New(rand.NewPCG(5, 6))
 	data, others := noisy(rng, 300, columns), noisy(rng, 5000, columns)
-	model := must(linear.New("logistic", 1, nil))
+	model := modelOf("logistic", nil)
 	measure := func(s optim.Settings, lo int) (loss, l2 float64) {
 		program := must(optim.NewFullBatch(s)).On(lo, columns+1)
 		point, memory := searched(program, model, data)

@@ -13,6 +13,7 @@ import (
 	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/metric"
+	"parley/internal/objective"
 	"parley/internal/plan"
 	"parley/method/neural"
 )
@@ -62,16 +63,16 @@ func parameters(rng *rand.Rand, s neural.Settings) []float32 {
 func settings() (all []neural.Settings) {
 	for _, activation := range []string{"relu", "tanh", "gelu"} {
 		all = append(all,
-			neural.Settings{Layers: plan.Layers{7, 5, 3}, Activation: activation, Loss: "softmax", Labels: []float32{0, 1, 2}},
-			neural.Settings{Layers: plan.Layers{7, 6, 5, 1}, Activation: activation, Loss: "logistic", Positive: 1},
-			neural.Settings{Layers: plan.Layers{7, 4, 1}, Activation: activation, Loss: "mse"},
-			neural.Settings{Layers: plan.Layers{7, 6, 5, 3}, Activation: activation, Loss: "softmax", Labels: []float32{0, 1, 2}, Dropout: 0.4},
-			neural.Settings{Layers: plan.Layers{7, 5, 5, 1}, Activation: activation, Loss: "logistic", Positive: 1, Dim: 2, Fields: []batch.Field{{}, {First: 3}, {First: 6, Number: true}}},
-			neural.Settings{Layers: plan.Layers{7, 5, 5, 3}, Activation: activation, Loss: "softmax", Labels: []float32{0, 1, 2}, Dim: 2, Fields: []batch.Field{{}, {First: 3}, {First: 6, Number: true}}},
-			neural.Settings{Layers: plan.Layers{7, 9, 8, 4, 1}, Activation: activation, Loss: "mse", Dim: 9, Fields: []batch.Field{{}}, Dropout: 0.3},
-			neural.Settings{Layers: plan.Layers{7, 7, 4, 1}, Activation: activation, Loss: "logistic", Positive: 1, Dim: 3, Pairs: true, Fields: []batch.Field{{}, {First: 2, Number: true}, {First: 3}}})
+			neural.Settings{Layers: plan.Layers{7, 5, 3}, Activation: activation, Loss: lossOf("softmax"), Labels: []float32{0, 1, 2}},
+			neural.Settings{Layers: plan.Layers{7, 6, 5, 1}, Activation: activation, Loss: lossOf("logistic")},
+			neural.Settings{Layers: plan.Layers{7, 4, 1}, Activation: activation, Loss: lossOf("mse")},
+			neural.Settings{Layers: plan.Layers{7, 6, 5, 3}, Activation: activation, Loss: lossOf("softmax"), Labels: []float32{0, 1, 2}, Dropout: 0.4},
+			neural.Settings{Layers: plan.Layers{7, 5, 5, 1}, Activation: activation, Loss: lossOf("logistic"), Dim: 2, Fields: []batch.Field{{}, {First: 3}, {First: 6, Number: true}}},
+			neural.Settings{Layers: plan.Layers{7, 5, 5, 3}, Activation: activation, Loss: lossOf("softmax"), Labels: []float32{0, 1, 2}, Dim: 2, Fields: []batch.Field{{}, {First: 3}, {First: 6, Number: true}}},
+			neural.Settings{Layers: plan.Layers{7, 9, 8, 4, 1}, Activation: activation, Loss: lossOf("mse"), Dim: 9, Fields: []batch.Field{{}}, Dropout: 0.3},
+			neural.Settings{Layers: plan.Layers{7, 7, 4, 1}, Activation: activation, Loss: lossOf("logistic"), Dim: 3, Pairs: true, Fields: []batch.Field{{}, {First: 2, Number: true}, {First: 3}}})
 	}
-	return append(all, neural.Settings{Layers: plan.Layers{7, 3}, Activation: "relu", Loss: "softmax", Labels: []float32{0, 1, 2}})
+	return append(all, neural.Settings{Layers: plan.Layers{7, 3}, Activation: "relu", Loss: lossOf("softmax"), Labels: []float32{0, 1, 2}})
 }
 
 // learn prepares and learns.
@@ -175,7 +176,7 @@ func naiveEmbedded(s neural.Settings, x, table, bias []float64) (y, wide []float
 }
 
 func naiveRow(s neural.Settings, z []float64, label float32) float64 {
-	switch s.Loss {
+	switch s.Loss.Name {
 	case "softmax":
 		total := 0.0
 		for _, v := range z {
@@ -183,7 +184,7 @@ func naiveRow(s neural.Settings, z []float64, label float32) float64 {
 		}
 		return math.Log(total) - z[int(label)]
 	case "logistic":
-		if label != s.Positive {
+		if label != 1 {
 			return math.Log1p(math.Exp(z[0]))
 		}
 		return math.Log1p(math.Exp(-z[0]))
@@ -324,7 +325,7 @@ func TestEvaluateEqualsLearn(t *testing.T) {
 			t.Errorf("%+v: loss %v over the %d columns of two rows, want %v", s, own.Loss, len(of.Names), whole.Loss)
 		}
 		want := 700
-		if s.Loss == "softmax" {
+		if s.Loss.Name == "softmax" {
 			want *= 3
 			if n := len(m.PredictClasses(nil, rows, p)); n != 700 {
 				t.Errorf("%d classes", n)
@@ -339,7 +340,7 @@ func TestEvaluateEqualsLearn(t *testing.T) {
 }
 
 func TestLocate(t *testing.T) {
-	s := neural.Settings{Layers: plan.Layers{2, 3, 4, 1}, Activation: "relu", Loss: "mse"}
+	s := neural.Settings{Layers: plan.Layers{2, 3, 4, 1}, Activation: "relu", Loss: lossOf("mse")}
 	m := newModel(t, s)
 	g := make([]float32, 2*3+s.Layers.Tail())
 	if got := m.Locate(g); got != "" {
@@ -365,7 +366,7 @@ func BenchmarkLearn(b *testing.B) {
 	}{{128, 128, 0.19}, {256, 256, 0.19}, {256, 256, 1}} {
 		layers := plan.Layers{784, c.hidden, 10}
 		b.Run(fmt.Sprintf("%dx784-%d-10/share=%g", c.rows, c.hidden, c.share), func(b *testing.B) {
-			m := newModel(b, neural.Settings{Layers: layers, Activation: "relu", Loss: "softmax", Labels: []float32{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}})
+			m := newModel(b, neural.Settings{Layers: layers, Activation: "relu", Loss: lossOf("softmax"), Labels: []float32{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}})
 			_, block := draw(rng, c.rows, 784, 10, c.share, false)
 			p := parameters(rng, *m.Settings())
 			state := make([]float32, len(p))
@@ -378,4 +379,8 @@ func BenchmarkLearn(b *testing.B) {
 			b.ReportMetric(float64(flops)*float64(b.N)/b.Elapsed().Seconds()/1e9, "GFLOP/s")
 		})
 	}
+}
+
+func lossOf(name string) *objective.Objective {
+	return objective.Of(name).New(objective.Settings{PositiveLabel: 1, Power: 1.5, Quantile: 0.8})
 }

@@ -72,23 +72,15 @@ type Settings struct {
 	Rule Rule
 }
 
-// positive returns the label of the positive class, which is the larger one.
-func (s *Settings) positive() float32 {
-	if len(s.Labels) == 0 {
-		return 0
-	}
-	return s.Labels[len(s.Labels)-1]
-}
-
 // constructors has what makes the models of each kind.
 var constructors = map[string]func(s *Settings) (trainer.Model, error){
 	"logistic":  newLinear,
 	"linear":    newLinear,
 	"hinge":     newLinear,
 	"poisson":   newLinear,
-	"gamma":     newTweedie,
-	"tweedie":   newTweedie,
-	"quantile":  func(s *Settings) (trainer.Model, error) { return linear.NewQuantile(s.Model.Quantile, s.Rule) },
+	"gamma":     newLinear,
+	"tweedie":   newLinear,
+	"quantile":  newLinear,
 	"softmax":   newSoftmax,
 	"fm":        newFM,
 	"mlp":       newNetwork,
@@ -116,11 +108,7 @@ func New(s Settings) (trainer.Model, error) {
 }
 
 func newLinear(s *Settings) (trainer.Model, error) {
-	return linear.New(s.Model.Kind, s.positive(), s.Rule)
-}
-
-func newTweedie(s *Settings) (trainer.Model, error) {
-	return linear.NewTweedie(s.Model.VariancePower(), s.Rule)
+	return linear.New(s.Model.Objective(s.Labels), s.Rule), nil
 }
 
 func newSoftmax(s *Settings) (trainer.Model, error) {
@@ -128,11 +116,11 @@ func newSoftmax(s *Settings) (trainer.Model, error) {
 }
 
 func newFM(s *Settings) (trainer.Model, error) {
-	return fm.New(fm.Settings{Loss: s.Model.Loss, Rank: s.Model.Rank, Positive: s.positive(), Labels: s.Labels, Absent: s.Absent, Clip: s.Clip}, s.Rule)
+	return fm.New(fm.Settings{Loss: s.Model.Objective(s.Labels), Rank: s.Model.Rank, Labels: s.Labels, Absent: s.Absent, Clip: s.Clip}, s.Rule)
 }
 
 func newNetwork(s *Settings) (trainer.Model, error) {
 	m := &s.Model
-	return neural.New(neural.Settings{Layers: s.Layers, Activation: m.Activation, Loss: m.Loss, Dropout: m.Dropout,
-		Labels: s.Labels, Absent: s.Absent, Positive: s.positive(), Dim: m.Dim, Fields: s.Fields, Pairs: m.FM})
+	return neural.New(neural.Settings{Layers: s.Layers, Activation: m.Activation, Loss: m.Objective(s.Labels), Dropout: m.Dropout,
+		Labels: s.Labels, Absent: s.Absent, Dim: m.Dim, Fields: s.Fields, Pairs: m.FM})
 }

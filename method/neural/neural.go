@@ -3,10 +3,8 @@
 //
 //	z_i = x_i·W_iᵀ + b_i        x_{i+1} = activation(z_i)
 //
-// The loss depends on the outputs of the last layer. It is softmax (cross entropy over
-// classes), logistic (two classes, one output), mse (half the squared error of a number, one
-// output) or poisson (counts, one output: the logarithm of their rate). The objective is the mean of the row losses. With embeddings in
-// front, the model is wide_deep (embed.go).
+// The outputs of the last layer are the margins of the loss (package objective): one, or one for each
+// class. With embeddings in front, the model is wide_deep (embed.go).
 //
 // layer.go has what a layer computes: in float32, with sums in one order. So the bits are
 // the same on every machine and with any number of cores. Package mlp finds the gradients.
@@ -24,6 +22,7 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/linalg"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -32,11 +31,10 @@ import (
 type Settings struct {
 	Layers     plan.Layers // units from the inputs to the outputs
 	Activation string      // relu, tanh or gelu
-	Loss       string      // softmax, logistic, mse or poisson
-	Dropout    float64     // share of the hidden units that a row of a batch goes without, in [0, 1)
-	Labels     []float32   // of softmax's classes, ascending
-	Absent     []int       // softmax's classes that no training row has: a warm start leaves them out of its loss
-	Positive   float32     // label of the positive class, for logistic; every other is negative
+	Loss       *objective.Objective
+	Dropout    float64   // share of the hidden units that a row of a batch goes without, in [0, 1)
+	Labels     []float32 // of softmax's classes, ascending
+	Absent     []int     // softmax's classes that no training row has: a warm start leaves them out of its loss
 	// Dim is the length of the columns' embeddings of wide_deep, 0 of mlp, and Fields are what
 	// is summed up to one embedding each, or is a number. The layers begin with the columns
 	// and then Dim units a field, one a number. Pairs adds those of a factorization machine.
@@ -62,16 +60,14 @@ type Model struct {
 // New returns a model. The error is Invalid.
 func New(s Settings) (*Model, error) {
 	outputs := 1
-	if s.Loss == "softmax" {
+	if s.Loss.Labels == objective.Classes {
 		outputs = len(s.Labels)
 	}
 	switch {
 	case len(s.Layers) < 2 || slices.Min(s.Layers) < 1:
 		return nil, param.Errorf(param.Invalid, "model mlp: invalid layers %v: there must be at least two, each with at least one unit", s.Layers)
-	case s.Loss != "softmax" && s.Loss != "logistic" && s.Loss != "mse" && s.Loss != "poisson":
-		return nil, param.Errorf(param.Invalid, "model mlp does not support the loss %q: use softmax, logistic, mse or poisson", s.Loss)
 	case s.Layers[len(s.Layers)-1] != outputs:
-		return nil, param.Errorf(param.Invalid, "model mlp has %d output units, but the loss %s needs %d", s.Layers[len(s.Layers)-1], s.Loss, outputs)
+		return nil, param.Errorf(param.Invalid, "model mlp has %d output units, but the loss %s needs %d", s.Layers[len(s.Layers)-1], s.Loss.Name, outputs)
 	case activations[s.Activation] == nil:
 		return nil, param.Errorf(param.Invalid, "model mlp does not support the activation %q: use relu, tanh or gelu", s.Activation)
 	case !(s.Dropout >= 0 && s.Dropout < 1):
@@ -145,30 +141,35 @@ func (s *Settings) classOf(label float32) int {
 	return k
 }
 
-// RowLoss sets slope to the derivative of the loss of row i with respect to its
+// RowLoss sets gradient to the derivative of the loss of row i with respect to its
 // outputs, and returns the loss; both times the row's weight. p is room for as many
 // float64s as there are outputs.
-func (s *Settings) RowLoss(slope, outputs []float32, p []float64, b *batch.Block, i int) (loss float64) {
+func (s *Settings) RowLoss(gradient, outputs []float32, p []float64, b *batch.Block, i int) (loss float64) {
 	label := b.Labels[i]
 	weight := batch.Weight(b.Weights, i)
-	switch s.Loss {
-	case "softmax":
-		for k, z := range outputs {
-			p[k] = float64(z)
-		}
+	if s.Loss.Labels == objective.Classes {
+		widen(p, outputs)
 		linalg.Exclude(p, s.Absent)
 		y := s.classOf(label)
-		loss = linalg.Softmax(p, p) - float64(outputs[y])
+		loss = objective.CrossEntropy(p, y)
 		p[y]--
-	case "logistic":
-		loss, p[0] = linalg.Logistic(float64(outputs[0]), label == s.Positive)
-	case "poisson":
-		loss, p[0] = linalg.Poisson(b.Margin(i, float64(outputs[0])), float64(label))
-	default:
-		loss, p[0] = linalg.Squared(float64(outputs[0]), float64(label))
+	} else if s.usesExposure() {
+		loss, p[0] = s.Loss.Gradient(b.Margin(i, float64(outputs[0])), label)
+	} else {
+		loss, p[0] = s.Loss.Gradient(float64(outputs[0]), label)
 	}
 	for k, g := range p {
-		slope[k] = float32(g * weight)
+		gradient[k] = float32(g * weight)
 	}
 	return float64(loss * weight)
+}
+
+// usesExposure reports whether the logarithm of a row's exposure is part of its margin.
+func (s *Settings) usesExposure() bool { return s.Loss.Link == objective.Log }
+
+// widen copies src to dst.
+func widen(dst []float64, src []float32) {
+	for i, x := range src {
+		dst[i] = float64(x)
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"parley/internal/objective"
 	"parley/internal/plan"
 )
 
@@ -44,15 +45,14 @@ func TestFullRows(t *testing.T) {
 }
 
 func TestRefused(t *testing.T) {
-	good := Settings{Layers: plan.Layers{2, 3, 1}, Activation: "relu", Loss: "mse"}
+	good := Settings{Layers: plan.Layers{2, 3, 1}, Activation: "relu", Loss: lossOf("mse")}
 	for i, change := range []func(s *Settings){
 		func(s *Settings) { s.Layers = plan.Layers{2} },
 		func(s *Settings) { s.Layers = plan.Layers{2, 0, 1} },
 		func(s *Settings) { s.Layers = plan.Layers{2, 3, 2} },
 		func(s *Settings) { s.Activation = "sine" },
-		func(s *Settings) { s.Loss = "hinge" },
 		func(s *Settings) { s.Dropout = 1 },
-		func(s *Settings) { s.Loss, s.Labels = "softmax", []float32{0, 1} },
+		func(s *Settings) { s.Loss, s.Labels = lossOf("softmax"), []float32{0, 1} },
 	} {
 		s := good
 		change(&s)
@@ -63,4 +63,8 @@ func TestRefused(t *testing.T) {
 	if _, err := New(good); err != nil {
 		t.Error(err)
 	}
+}
+
+func lossOf(name string) *objective.Objective {
+	return objective.Of(name).New(objective.Settings{PositiveLabel: 1, Power: 1.5, Quantile: 0.8})
 }

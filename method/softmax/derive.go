@@ -4,8 +4,8 @@ package softmax
 // curvatures to the diagonal of the second derivatives.
 func (m *Model) Derive(margins, curvatures []float64, label float32) (loss float64) {
 	class := m.class(label)
-	loss = m.loss.derive(margins, class)
+	loss = m.loss.Gradient(margins, class)
 	copy(curvatures, margins)
-	m.loss.hessianDiagonal(curvatures, class)
+	m.loss.HessianDiagonal(curvatures, class)
 	return loss
 }

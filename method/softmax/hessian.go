@@ -7,7 +7,7 @@ import (
 	"parley/internal/linalg"
 )
 
-// Curves is the number of classes: of a row there is a number of each (loss.prepareHessian).
+// Curves is the number of classes: of a row there is a number of each (loss.PrepareHessian).
 func (m *Model) Curves() int { return len(m.labels) }
 
 // Curve sets these of all rows at a point.
@@ -16,13 +16,13 @@ func (m *Model) Curve(curves []float64, rows *batch.CSR, point []float32) {
 		p := curves[i*len(m.labels):][:len(m.labels)]
 		m.margins(p, rows, i, point)
 		y, _ := slices.BinarySearch(m.labels, rows.Labels[i]) // rows that nobody keeps may have any
-		m.loss.prepareHessian(p, y)
+		m.loss.PrepareHessian(p, y)
 	}
 }
 
 // Product adds the Hessian of the sum of the row losses at the point that the curves are of,
 // times a direction: with q a row's products with the direction, the derivatives of its
-// margins change by what loss.hessianProduct says. It returns how many rows there were.
+// margins change by what loss.HessianProduct says. It returns how many rows there were.
 func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, curves []float64, direction []float32, product []float64) (n int64) {
 	classes := len(m.labels)
 	q, bias := make([]float64, classes), len(product)-classes
@@ -32,7 +32,7 @@ func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, curves []float64
 		}
 		n++
 		index, values, _ := m.margins(q, rows, i, direction)
-		m.loss.hessianProduct(q, curves[i*classes:][:classes], batch.Weight(rows.Weights, i))
+		m.loss.HessianProduct(q, curves[i*classes:][:classes], batch.Weight(rows.Weights, i))
 		linalg.ScatterRows(product, index, values, q)
 		for k, c := range q {
 			product[bias+k] += c
@@ -54,13 +54,13 @@ func (m *Model) Hessian(rows *batch.CSR, keep func(i int) bool, point []float32,
 			continue
 		}
 		index, x, _ := m.margins(p, rows, i, point)
-		m.loss.prepareHessian(p, m.class(rows.Labels[i]))
+		m.loss.PrepareHessian(p, m.class(rows.Labels[i]))
 		columns, values = append(columns[:0], index...), append(values[:0], x...)
 		columns, values = append(columns, uint32(len(point)/classes-1)), append(values, 1) // the bias
 		for k := range classes {
 			clear(q)
 			q[k] = 1
-			m.loss.hessianProduct(q, p, batch.Weight(rows.Weights, i))
+			m.loss.HessianProduct(q, p, batch.Weight(rows.Weights, i))
 			for j, column := range columns {
 				key := int(column)*classes + k
 				for l, c := range q {

@@ -20,12 +20,9 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float
 		_, _, unknown := m.margins(s.margins, rows, i, weights)
 		into.Unknown += int64(unknown)
 		y, best := m.class(label), linalg.Largest(s.margins)
-		loss, log := m.loss.measure(s.margins, y)
-		seen.Losses, seen.Logs = append(seen.Losses, loss), append(seen.Logs, log)
-		seen.Actual, seen.Predicted = append(seen.Actual, y), append(seen.Predicted, best)
-		if rows.Weights != nil {
-			seen.Weights = append(seen.Weights, rows.Weights[i])
-		}
+		loss, log := m.loss.Measure(s.margins, y)
+		seen.Add(rows, i, y, best, loss)
+		seen.Logs = append(seen.Logs, log)
 	}
 	into.AddClasses(seen)
 }
@@ -51,7 +48,7 @@ func (m *Model) Probabilities(dst []float32, rows *batch.CSR, weights []float32)
 	margins := s.margins
 	for i := range rows.Rows() {
 		m.margins(margins, rows, i, weights)
-		m.loss.probabilities(margins)
+		m.loss.Probabilities(margins)
 		for _, p := range margins {
 			dst = append(dst, float32(p))
 		}

@@ -28,6 +28,7 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/linalg"
+	"parley/internal/objective"
 	"parley/internal/param"
 )
 
@@ -53,7 +54,7 @@ type ScheduledStepper interface {
 // may use it at once.
 type Model struct {
 	labels  []float32 // of the classes, ascending
-	loss    multiclassLoss
+	loss    objective.Multiclass
 	step    Stepper   // nil where contributions are gradients
 	scratch sync.Pool // of *scratch
 	pooled  bool      // see PoolDiagonal
@@ -94,17 +95,12 @@ func New(s Settings, rule Stepper) (*Model, error) {
 			return nil, param.Errorf(param.Invalid, "the class labels of softmax are not ascending: %g after %g", l, labels[i])
 		}
 	}
-	m := &Model{labels: slices.Clone(labels), loss: multinomial{}}
+	m := &Model{labels: slices.Clone(labels), loss: objective.Multinomial(s.Absent)}
 	if s.OneAgainstRest {
-		m.loss = oneVsRest{s.Shares}
-	}
-	if len(s.Absent) > 0 {
-		m.loss = presentClassesLoss{m.loss, s.Absent}
+		m.loss = objective.OneVsRest(s.Shares, s.Absent)
 	}
 	if rule != nil && rule.Local() {
 		m.step = rule
-	} else if rule != nil && rule.Pulled() != 1 {
-		return nil, param.Errorf(param.Invalid, "a gradient update rule must pull 1 float per parameter, not %d", rule.Pulled())
 	}
 	m.scratch.New = func() any {
 		return &scratch{margins: make([]float64, len(labels)), gradients: make([]float32, len(labels))}
@@ -172,7 +168,7 @@ func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, 
 // derive makes the derivatives of a row's loss of its margins, and returns the loss; both
 // times the row's weight.
 func (m *Model) derive(s *scratch, label float32, weight float64) (loss float64) {
-	loss = m.loss.derive(s.margins, m.class(label))
+	loss = m.loss.Gradient(s.margins, m.class(label))
 	for k, g := range s.margins {
 		s.margins[k] = float64(g * weight)
 		s.gradients[k] = float32(s.margins[k])
@@ -203,7 +199,7 @@ func (m *Model) Accumulate(rows *batch.CSR, keep func(i int) bool, weights []flo
 		if curves != nil {
 			p := curves[i*len(m.labels):][:len(m.labels)]
 			copy(p, s.margins)
-			m.loss.prepareHessian(p, m.class(label))
+			m.loss.PrepareHessian(p, m.class(label))
 		}
 		weight := batch.Weight(rows.Weights, i)
 		loss += m.derive(s, label, weight)
@@ -244,7 +240,7 @@ func (m *Model) curve(derivatives []float64, label float32, weight float64) {
 	for k := range derivatives {
 		derivatives[k] /= weight
 	}
-	m.loss.hessianDiagonal(derivatives, m.class(label))
+	m.loss.HessianDiagonal(derivatives, m.class(label))
 	for k := range derivatives {
 		derivatives[k] *= weight
 	}
