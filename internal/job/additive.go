@@ -3,7 +3,19 @@ package job
 import (
 	"slices"
 	"strings"
+
+	"parley/internal/basis"
+	"parley/internal/kind"
 )
+
+// AdditiveOptions holds the keys that make a linear kind an additive model.
+type AdditiveOptions struct {
+	GAM bool `json:"gam,omitempty" jsonschema_description:"Whether a linear kind is a generalized additive model: a curve for each numeric feature, and pairwise interactions; false by default."`
+	// Interactions is nil for auto.
+	Interactions *int `json:"interactions,omitempty" jsonschema:"minimum=0,maximum=1000,auto" jsonschema_description:"Maximum number of pairwise interactions of model.gam; auto (the default) adds them while the validation loss falls."`
+	// Basis has the terms of the model, once the data is known.
+	Basis *basis.Basis `json:"basis,omitempty" jsonschema:"-"`
+}
 
 // additiveTolerance is the default of run.tolerance of an additive model.
 const additiveTolerance = 1e-3
@@ -80,7 +92,7 @@ func (c *checker) additive(j *Job) {
 		c.fault("optimizer.kind", "must be lbfgs with %s, not %s; %s, or remove it", key, printable(j.Optimizer.Kind), j.withoutCurves())
 	}
 	for i, f := range j.Data.Features {
-		if f.Monotone != "" && m.Kind == "softmax" {
+		if f.Monotone != "" && m.RowLoss().Labels == kind.Classes {
 			c.fault(join(itemOf("data.features", i), "monotone"), "is not for model.kind softmax, which has a curve for each class; remove it")
 		}
 	}

@@ -198,7 +198,7 @@ func (c *checker) uses(path string, v reflect.Value, key string) bool {
 	}
 	plain := reflect.New(v.Type()).Elem()
 	setDefaults(plain)
-	return !reflect.DeepEqual(value.Interface(), plain.Field(f.index).Interface())
+	return !reflect.DeepEqual(value.Interface(), plain.FieldByIndex(f.index).Interface())
 }
 
 // distinct reports the texts of a list that come twice.

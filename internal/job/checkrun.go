@@ -25,7 +25,9 @@ func (c *checker) train(j *Job) {
 		c.additive(j)
 		c.ownMethod(j)
 		c.loss(j)
-		c.layers(j)
+		if options, ok := j.Model.options().(validator); ok {
+			options.check(c, j)
+		}
 		c.admission(j)
 		if why := j.Model.About().Refuses[j.Optimizer.Kind]; why != "" {
 			c.fault("optimizer.kind", "%s %s", j.Optimizer.Kind, why)
@@ -85,7 +87,7 @@ func (c *checker) modelKeys(j *Job) {
 		switch fallback, has := m.About().Key(f.key); {
 		case !has && c.uses("model", v, f.key):
 			c.faultOr(setting("model.kind", kinds...), path, "does nothing for model.kind %s, only for %s; remove it, or set the kind", m.Kind, orList(kinds))
-		case has && fallback != kind.Optional && isEmpty(v.Field(f.index)):
+		case has && fallback != kind.Optional && isEmpty(v.FieldByIndex(f.index)):
 			c.fault(path, "is required for model.kind %s; add it", m.Kind)
 		}
 	}
@@ -106,18 +108,13 @@ func (c *checker) ownMethod(j *Job) {
 	}
 	lacks := func(path string) bool { return !slices.Contains(m.About().TrainingKeys, path) }
 	for _, path := range []string{"optimizer.kind", "optimizer.rate", "run.batch", "run.tolerance", "model.penalize_bias"} {
-		if _, given := c.at[path]; given && lacks(path) {
+		if c.given(path) && lacks(path) {
 			c.fault(path, "does nothing for model.kind %s; remove it", m.Kind)
 		}
 	}
 	_, hasPasses := m.About().Key("passes")
-	if _, given := c.at["run.epochs"]; given && hasPasses && j.Run.Epochs != m.Passes {
+	if c.given("run.epochs") && hasPasses && j.Run.Epochs != m.Passes {
 		c.fault("run.epochs", "does nothing for model.kind %s; set model.passes", m.Kind)
-	}
-	if _, has := m.About().Key("block"); has && !c.isBad("model.passes") && !c.isBad("model.topics") && !c.isBad("model.block") { // of a job that was not parsed all may be 0
-		if least := m.LeastPasses(); m.Passes < least {
-			c.fault("model.passes", "%d are too few for %d topics with model.block %d: set it to %d or more", m.Passes, m.Topics, m.Panel(), least)
-		}
 	}
 	for _, path := range []string{"model.l1", "model.l2"} {
 		if fieldOf(reflect.ValueOf(m).Elem(), lastOf(path)).Float() != 0 && lacks(path) {
@@ -162,32 +159,6 @@ func (c *checker) loss(j *Job) {
 	}
 }
 
-// layers checks those of a network.
-func (c *checker) layers(j *Job) {
-	m := &j.Model
-	if _, has := m.About().Key("layers"); !has || c.isBad("optimizer.kind") {
-		return
-	}
-	_, embeds := m.About().Key("dim")
-	n := len(m.Layers)
-	const mostUnits = 1_000_000 // of layers other than the columns
-	for i, units := range m.Layers {
-		if key := itemOf("model.layers", i); units > mostUnits && (i > 0 || embeds) && !c.isBad(key) {
-			c.fault(key, "must be at most %d, not %d", mostUnits, units)
-		}
-	}
-	if n > 0 && len(m.Hidden) > 0 {
-		c.fault("model.hidden", "cannot be used together with model.layers, which has the hidden layers too; keep one of them")
-	}
-	if n == 1 && !embeds && !c.isBad("model.layers") {
-		c.fault("model.layers", "must have at least 2 items for model.kind %s, the columns and the outputs, not 1", m.Kind)
-	} else if n > 8 && embeds { // with what embeds and the output 10: the names of their tensors ascend
-		c.fault("model.layers", "must have at most 8 items for model.kind %s, the hidden layers, not %d", m.Kind, n)
-	} else if n > 0 && !embeds && !c.isBad("model.layers") && m.Loss != "softmax" && m.Layers[n-1] != 1 && !c.isBad(itemOf("model.layers", n-1)) {
-		c.fault("model.layers", "must end with 1 for model.loss %s, which has one output, not with %d", m.Loss, m.Layers[n-1])
-	}
-}
-
 // admission checks the keys that bound the features of a model.
 func (c *checker) admission(j *Job) {
 	m := &j.Model
@@ -204,112 +175,10 @@ func (c *checker) admission(j *Job) {
 	}
 }
 
-// schedule checks the keys of a rate that changes, and what else only rules with
-// gradients have.
-func (c *checker) schedule(j *Job) {
-	o := &j.Optimizer
-	changes := o.Schedule != "" && o.Schedule != "constant"
-	for _, k := range []struct {
-		key  string
-		used bool
-		why  string
-	}{{"schedule", changes, "whose learning rate is constant"}, {"warmup", o.Warmup != 0, "whose learning rate is constant"}, {"clip_norm", o.ClipNorm != 0, "whose updates are not plain gradient steps"}} {
-		if k.used && !j.TakesGradients() {
-			c.faultOr(setting("optimizer.kind", "adam"), join("optimizer", k.key), "does nothing for %s, %s; remove it, or use momentum or adam", c.optimizerName(j), k.why)
-		}
-	}
-	v := reflect.ValueOf(o).Elem()
-	for _, key := range []string{"step_every", "step_factor"} {
-		switch path := join("optimizer", key); {
-		case o.Schedule != "step" && c.uses("optimizer", v, key):
-			c.faultOr(setting("optimizer.schedule", "step"), path, "does nothing without optimizer.schedule step; remove it, or set the schedule")
-		case o.Schedule == "step" && fieldOf(v, key).IsZero():
-			c.fault(path, "is required for optimizer.schedule step; add it")
-		}
-	}
-}
-
 // outputPath checks a value that must be a directory or an s3:// URL.
 func (c *checker) outputPath(path, text string) {
 	if scheme.MatchString(text) && !strings.HasPrefix(text, outputScheme) {
 		c.fault(path, "must be a directory or an s3:// URL, not %q", shorten(text))
-	}
-}
-
-// optimizerKeys reports keys that belong to another optimizer, and zeros that the optimizer does not
-// allow.
-func (c *checker) optimizerKeys(j *Job) {
-	o := &j.Optimizer
-	v := reflect.ValueOf(o).Elem()
-	for _, k := range optimizerKeys {
-		path := join("optimizer", k.key)
-		switch used := c.uses("optimizer", v, k.key); {
-		case used && k.kind != o.Kind:
-			c.faultOr(setting("optimizer.kind", k.kind), path, "does nothing for %s, only for %s; remove it, or set the kind", c.optimizerName(j), k.kind)
-		case k.positive && k.kind == o.Kind && fieldOf(v, k.key).IsZero():
-			c.fault(path, "must be more than 0, not 0")
-		}
-	}
-}
-
-// fullBatch checks what goes with a method whose steps are of all rows, and what
-// only such a method has.
-func (c *checker) fullBatch(j *Job) {
-	if c.isBad("optimizer.kind") {
-		return
-	}
-	about := j.Method()
-	if !about.Optimizer {
-		if j.Run.Tolerance != 0 {
-			c.faultOr(setting("optimizer.kind", "lbfgs"), "run.tolerance", "does nothing for %s, only for newton and lbfgs; remove it, or set the kind", c.optimizerName(j))
-		}
-		return
-	}
-	method := c.optimizerName(j)
-	if about.SelfTuning {
-		c.selfTuningMethod(j)
-	}
-	if j.Optimizer.Rate != 1 {
-		c.fault("optimizer.rate", "does nothing for %s, which chooses its own step size; remove it", method)
-	}
-	if _, given := c.at["run.batch"]; given {
-		c.fault("run.batch", "does nothing for %s, which is a full-batch method; remove it", method)
-	}
-	if j.Run.Tolerance == 0 && about.Tolerance > 0 {
-		c.fault("run.tolerance", "must be more than 0, not 0")
-	}
-	c.requireExactSums(&j.Run, method)
-	if j.Run.Stop != nil && !about.SelfTuning {
-		c.faultOr(setting("optimizer.kind", "adagrad"), "run.stop", "is not for %s, which stops at run.tolerance; remove it, or set another kind", method)
-	}
-}
-
-// selfTuningMethod checks the keys of gibbs and stagewise, which choose the regularization and when to
-// stop.
-func (c *checker) selfTuningMethod(j *Job) {
-	method := j.Optimizer.Kind
-	if !j.Model.About().SupportsGibbs && !c.isBad("model.kind") {
-		c.faultOr(setting("model.kind", "fm"), "optimizer.kind", "%s is only for model.kind %s, and this is %s; remove it, or set the kind", method, orList(kind.Names(func(k *kind.Kind) bool { return k.SupportsGibbs })), j.Model.Kind)
-		return
-	}
-	for _, path := range regularizationKeys {
-		if _, given := c.at[path]; given {
-			c.faultOr(setting("optimizer.kind", "adagrad"), path, "does nothing for optimizer.kind %s, which chooses the regularization and when to stop; remove it, or set another kind", method)
-		}
-	}
-	if j.Stagewise() {
-		if _, given := c.at["run.epochs"]; given {
-			c.faultOr(setting("optimizer.kind", "adagrad"), "run.epochs", "does nothing for optimizer.kind %s, which chooses the regularization and when to stop; remove it, or set another kind", method)
-		}
-		return
-	}
-	if loss := j.Model.Loss; loss == "poisson" && c.isDefault("model.loss") {
-		c.fault("optimizer.kind", "%s is not for counts; remove it, or set it to stagewise", method)
-	} else if loss == "softmax" || loss == "poisson" {
-		c.fault("model.loss", "%s is not for optimizer.kind %s; remove optimizer.kind, or set it to stagewise", loss, method)
-	}
-	if j.Model.Init != "" {
-		c.faultOr(setting("optimizer.kind", "adagrad"), "model.init", "is not for optimizer.kind %s, which does not support a warm start; remove it, or set another kind", method)
 	}
 }
 
@@ -332,7 +201,7 @@ func (c *checker) checkpoint(p *Checkpoint) {
 		c.fault("run.checkpoint.to", "must not be empty")
 	}
 	for _, path := range []string{"run.checkpoint.keep", "run.checkpoint.to"} {
-		if _, given := c.at[path]; given && p.Every == off {
+		if c.given(path) && p.Every == off {
 			c.fault(path, "does nothing when run.checkpoint.every is off; remove it, or set an interval")
 		}
 	}

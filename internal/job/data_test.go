@@ -62,7 +62,7 @@ func TestColumnsReachTheJob(t *testing.T) {
 			{Cross: []string{"origin", "date.hour"}, MinCount: 1},
 			{Ignore: "id"},
 		},
-		Rules: Rules, Scale: 1, Cache: "off",
+		ResolvedData: ResolvedData{Rules: Rules}, Scale: 1, Cache: "off",
 		Quality: &Quality{
 			MaxBadRows: 3, MinRows: 100, MaxMissing: map[string]float64{"age": 0.5, "a.b": 1},
 			Range: map[string][]float64{"distance": {0, 5000}}, Labels: []float64{0, 1}, Unique: "id",
@@ -81,8 +81,8 @@ func TestDocumentsReachTheJob(t *testing.T) {
 			Field: ColumnNames{"body"}, Analyzer: "word", Label: "stars", MinDF: 2, MaxDF: 0.5, MaxTerms: 100, Stop: "english", NGrams: []int{1, 2},
 			Weight: "tfidf", IDF: "plain", Sublinear: true, Normalize: &normalize,
 		},
-		Label: &Label{Column: "stars", Map: map[string]float64{"1": 0, "normal.": 1, "*": -1.5}},
-		Rules: Rules, Scale: 1, Cache: "on",
+		Label:        &Label{Column: "stars", Map: map[string]float64{"1": 0, "normal.": 1, "*": -1.5}},
+		ResolvedData: ResolvedData{Rules: Rules}, Scale: 1, Cache: "on",
 	}
 	if diff := cmp.Diff(want, parsed(t, documents).Data); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
@@ -99,13 +99,13 @@ func TestDefaultsOfData(t *testing.T) {
 		want Data
 	}{
 		{"{train: {path: a.txt, format: text}}", Data{Train: source("a.txt", "text"), Text: text()}},
-		{"{train: {path: a.csv}, text: {}}", Data{Train: source("a.csv", "csv"), Text: text("text"), Rules: Rules}},
+		{"{train: {path: a.csv}, text: {}}", Data{Train: source("a.csv", "csv"), Text: text("text"), ResolvedData: ResolvedData{Rules: Rules}}},
 		{"{train: {path: docword.a.txt}, text: {}}", Data{Train: source("docword.a.txt", "uci-bow"), Text: text()}},
 		{"{train: {path: docword.a.txt}}", Data{Train: source("docword.a.txt", "uci-bow")}},
-		{"{train: {path: a.vw}}", Data{Train: source("a.vw", "vw"), Rules: Rules}},
+		{"{train: {path: a.vw}}", Data{Train: source("a.vw", "vw"), ResolvedData: ResolvedData{Rules: Rules}}},
 		{"{train: {path: a.csv}, quality: {}, features: [], train: {path: a.csv, columns: []}}", Data{}},
 		{"{train: {path: a.csv, columns: []}, quality: {range: {}, labels: []}, features: []}",
-			Data{Train: source("a.csv", "csv"), Quality: &Quality{}, Rules: Rules}},
+			Data{Train: source("a.csv", "csv"), Quality: &Quality{}, ResolvedData: ResolvedData{Rules: Rules}}},
 	} {
 		j, err := Parse("j.yaml", []byte("{data: "+c.data+", model: {kind: linear}, output: o}"), nil)
 		if c.want.Train.Path == "" {

@@ -5,7 +5,6 @@ import (
 	"math"
 	"reflect"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -16,20 +15,7 @@ import (
 type decoder struct {
 	*faultCollector
 	kind *kind.Kind                // of the model, for suggestions
-	at   map[string]textPosition   // of every key that was given
 	look []func(url string) string // as Load has it
-}
-
-// isDerived reports whether a key of the canonical form follows from the others. A job that names
-// its method can be submitted again in that form, and these keys are then derived anew.
-func isDerived(path string, value *yamlNode) bool {
-	if path == "open" {
-		return slices.ContainsFunc(value.entries, func(e mappingEntry) bool { return e.key == "given" })
-	}
-	if path == "run.solver" { // solver: lbfgs is scikit-learn's parameter, and gets a suggestion
-		return value.shape == mapping
-	}
-	return slices.Contains([]string{"auto_workers", "auto_topics", "data.text.limits_from", "run.rules", "model.raw_penalty", "optimizer.damping"}, path)
 }
 
 // mapping decodes the entries of n, the mapping at path, into the struct v.
@@ -49,11 +35,11 @@ func (d *decoder) mapping(path string, n *yamlNode, v reflect.Value) {
 			d.reject(e.at, p, "has no value; give it one, or remove the key")
 		case f.kind == reflect.TypeFor[*Checkpoint]() && e.value.shape == scalar && e.value.text == off:
 			every := mappingEntry{"every", e.at, e.value} // checkpoint: off is short for {every: off}
-			d.value(p, &yamlNode{at: e.value.at, shape: mapping, entries: []mappingEntry{every}}, v.Field(f.index), f.rule)
+			d.value(p, &yamlNode{at: e.value.at, shape: mapping, entries: []mappingEntry{every}}, v.FieldByIndex(f.index), f.rule)
 		case e.value.shape == list && takesColumnList(p):
-			d.columnList(p, e.value, v.Field(f.index), v.Addr().Interface().(*Feature))
+			d.columnList(p, e.value, v.FieldByIndex(f.index), v.Addr().Interface().(*Feature))
 		default:
-			d.value(p, e.value, v.Field(f.index), f.rule)
+			d.value(p, e.value, v.FieldByIndex(f.index), f.rule)
 		}
 	}
 }

@@ -13,15 +13,21 @@ import (
 
 // applyDefaults applies the defaults that depend on other keys, after all keys are decoded.
 func (d *decoder) applyDefaults(j *Job) {
-	j.Run.Rules, j.Model.RawPenalty = RunRules, j.Model.L1 != 0 || j.Model.L2 != 0
+	j.Run.Rules = RunRules
+	j.Model.RawPenalty = j.Model.L1 != 0 || j.Model.L2 != 0
+	d.defaultData(j)
 	d.defaultModel(j)
 	d.defaultPoissonLoss(j)
-	d.defaultFMLoss(j)
 	d.defaultOptimizer(j)
-	d.defaultChosenFTRL(j)
-	j.Open = d.autoSettings(j)
-	d.defaultNetwork(j)
+	if options, ok := j.Model.options().(defaulter); ok {
+		options.applyDefaults(d, j)
+	}
 	d.defaultRun(j)
+	d.defaultStream(j)
+}
+
+// defaultData detects the formats, and applies the defaults that depend on them.
+func (d *decoder) defaultData(j *Job) {
 	train, test := &j.Data.Train, j.Data.Test
 	if !d.given("data.train.format") {
 		if train.Format = d.guess(train); train.Format == "" {
@@ -38,7 +44,6 @@ func (d *decoder) applyDefaults(j *Job) {
 		test.Columns = slices.Clone(train.Columns)
 	}
 	d.defaultText(&j.Data)
-	d.defaultLDA(j)
 	if train.Format == "vw" || slices.Contains(columnFormats, train.RowFormat()) {
 		j.Data.Rules = Rules
 	}
@@ -48,7 +53,6 @@ func (d *decoder) applyDefaults(j *Job) {
 	for i := range j.Data.Features {
 		d.defaultFeature(itemOf("data.features", i), &j.Data.Features[i])
 	}
-	d.defaultStream(j)
 }
 
 // formatAt is FormatAt for a dataset of the job file.
@@ -82,23 +86,13 @@ func (d *decoder) resolve(path string) string {
 	return resolvePath(filepath.Dir(d.textSource.name), path)
 }
 
-func (d *decoder) given(path string) bool {
-	_, ok := d.at[path]
-	return ok
-}
-
 // defaultModel applies the defaults of the model kind.
 func (d *decoder) defaultModel(j *Job) {
 	m, r, k := &j.Model, &j.Run, j.Model.About()
 	v := reflect.ValueOf(m).Elem()
 	for _, f := range fieldsOf(v.Type()) {
 		if text, _ := k.Key(f.key); text != "" && text != kind.Optional && !d.given(join("model", f.key)) {
-			setText(v.Field(f.index), text)
-		}
-	}
-	if _, has := k.Key("initial"); has && !d.given("model.initial") {
-		if m.Initial = "he"; m.Activation == "tanh" {
-			m.Initial = "xavier"
+			setText(v.FieldByIndex(f.index), text)
 		}
 	}
 	if k.Batch > 0 && !d.given("run.batch") {
@@ -109,71 +103,6 @@ func (d *decoder) defaultModel(j *Job) {
 	}
 	if _, has := k.Key("passes"); has && !d.given("run.epochs") {
 		r.Epochs = m.Passes
-	}
-}
-
-// defaultOptimizer applies the default optimizer, learning rate and optimizer parameters.
-func (d *decoder) defaultOptimizer(j *Job) {
-	o, k := &j.Optimizer, j.Model.About()
-	if k.Optimizer != "" && !d.given("optimizer.kind") {
-		o.Kind = k.Optimizer
-	}
-	if j.Model.Inference && k.IsConvex() && !d.given("optimizer.kind") {
-		o.Kind = "newton"
-	} else if k.IsConvex() && j.Model.L1 != 0 && !d.given("optimizer.kind") {
-		o.Kind = d.optimizerForL1(j)
-	} else if k.IsConvex() && d.given("run.tolerance") && !d.given("optimizer.kind") { // who says how near wants the optimum
-		o.Kind = "newton"
-	}
-	if k.IsConvex() && j.Additive() && !d.given("optimizer.kind") {
-		o.Kind = "lbfgs"
-	}
-	if j.IsStream() && !d.given("optimizer.kind") && (o.Kind == "newton" || o.Kind == "lbfgs") {
-		o.Kind = "adagrad" // the error is about the key that needs several passes
-	}
-	if !d.given("optimizer.rate") {
-		o.Rate = cmp.Or(k.Rates[o.Kind], defaultRates[o.Kind], 1) // a kind that is none is a fault of its own
-		if o.Kind == "adagrad" && j.Model.Adapts() {
-			o.Rate = AdaptiveRate
-		}
-	}
-	if o.Schedule == "step" && !d.given("optimizer.step_every") {
-		o.StepEvery = 10
-	}
-	if o.Schedule == "step" && !d.given("optimizer.step_factor") {
-		o.StepFactor = 0.1
-	}
-	for _, k := range optimizerKeys {
-		if k.kind == o.Kind && k.fallback != 0 && !d.given(join("optimizer", k.key)) {
-			fieldOf(reflect.ValueOf(o).Elem(), k.key).SetFloat(k.fallback)
-		}
-	}
-}
-
-// optimizerForL1 returns lbfgs, which finds the optimum, unless the job needs a mini-batch optimizer.
-func (d *decoder) optimizerForL1(j *Job) string {
-	miniBatch := j.IsStream() || j.Run.Consistency != "bsp" || j.Run.Wire != "f32" ||
-		slices.ContainsFunc([]string{"optimizer.rate", "optimizer.beta", "run.batch", "run.stop"}, d.given)
-	if miniBatch && !d.given("run.tolerance") {
-		return "ftrl"
-	}
-	return "lbfgs"
-}
-
-// defaultChosenFTRL gives an ftrl that model.l1 has selected small batches and little damping, with which it learns
-// about as fast as adagrad. A warm start keeps the small steps, which do not overwrite its weights.
-func (d *decoder) defaultChosenFTRL(j *Job) {
-	if j.Optimizer.Kind != "ftrl" || d.given("optimizer.kind") {
-		return
-	}
-	if !d.given("run.batch") {
-		j.Run.Batch = 32
-	}
-	if !d.given("optimizer.rate") {
-		j.Optimizer.Rate = 0.3
-	}
-	if !d.given("optimizer.beta") && j.Model.Init == "" {
-		j.Optimizer.Beta = 0.02
 	}
 }
 
@@ -269,5 +198,5 @@ func fieldOf(v reflect.Value, key string) reflect.Value {
 	if !ok {
 		panic("job: no such key: " + key)
 	}
-	return v.Field(f.index)
+	return v.FieldByIndex(f.index)
 }

@@ -106,6 +106,7 @@ func (s textSource) where(p textPosition) string {
 // faultCollector collects the faults found while one job is parsed or validated.
 type faultCollector struct {
 	textSource
+	at     map[string]textPosition // the keys that were given; nil for a job that was not parsed
 	faults []positionedFault
 	more   int             // faults beyond maxFaults
 	bad    map[string]bool // keys whose value is unusable: no more is said about them
@@ -120,6 +121,14 @@ type positionedFault struct {
 func newReport(s textSource) *faultCollector {
 	return &faultCollector{textSource: s, bad: map[string]bool{}}
 }
+
+// given reports whether the job file or an override sets a key.
+func (r *faultCollector) given(path string) bool {
+	_, ok := r.at[path]
+	return ok
+}
+
+func (r *faultCollector) givenAny(paths ...string) bool { return slices.ContainsFunc(paths, r.given) }
 
 func (r *faultCollector) full() bool { return len(r.faults) >= maxFaults }
 

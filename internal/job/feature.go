@@ -9,32 +9,24 @@ import (
 // Feature is an item of data.features. Exactly one of Numeric, Category, Time, Cross and Ignore is
 // set. A column may be a glob pattern.
 type Feature struct {
-	Numeric string `yaml:"numeric" json:"numeric,omitempty" jsonschema:"minLength=1" jsonschema_description:"Numeric feature: a column, a pattern, or a list of either."`
-	// Transform is applied to a numeric column in this order.
-	Transform []string `yaml:"transform" json:"transform,omitempty" jsonschema:"enum=log,enum=log1p,enum=standardize" jsonschema_description:"Transformations of a numeric feature, applied in order."`
-	// Scale multiplies a numeric column, before Transform.
-	Scale float64 `yaml:"scale" json:"scale,omitempty" jsonschema:"default=1" jsonschema_description:"Factor applied to a numeric feature."`
-	// Bins makes a category of a numeric column: quantile bins.
-	Bins int `yaml:"bins" json:"bins,omitempty" jsonschema:"minimum=2,maximum=65536" jsonschema_description:"Number of quantile bins."`
-	// Spline is the number of knots of a curve, and Monotone its direction. Either gives the feature one.
-	Spline   int    `yaml:"spline" json:"spline,omitempty" jsonschema:"minimum=2,maximum=200" jsonschema_description:"Number of knots of a piecewise linear curve, for linear models."`
-	Monotone string `yaml:"monotone" json:"monotone,omitempty" jsonschema:"enum=increasing,enum=decreasing" jsonschema_description:"Gives the feature a curve that never falls (increasing) or never rises (decreasing), for linear models."`
-	// Missing says what a missing number is.
-	Missing  string `yaml:"missing" json:"missing,omitempty" jsonschema:"enum=mean,enum=refuse,default=mean" jsonschema_description:"Missing values: mean imputes the mean and adds an indicator column; refuse makes the row a bad row."`
-	Category string `yaml:"category" json:"category,omitempty" jsonschema:"minLength=1" jsonschema_description:"Categorical feature, one-hot encoded: a column, a pattern, or a list of either."`
-	// MinCount is how often a name must occur to have a column of its own; rarer
-	// ones share one.
-	MinCount int64 `yaml:"min_count" json:"min_count,omitempty" jsonschema:"minimum=1,default=1" jsonschema_description:"Minimum number of rows for a category to get its own column; rarer categories share one."`
-	// Reference is the category that the others are compared with, under model.inference.
-	Reference Level    `yaml:"reference" json:"reference,omitempty" jsonschema:"minLength=1" jsonschema_description:"Reference level of a categorical feature, for model.inference; the most frequent category by default."`
-	Time      string   `yaml:"time" json:"time,omitempty" jsonschema:"minLength=1" jsonschema_description:"Datetime feature: a column, a pattern, or a list of either."`
-	Parts     []string `yaml:"parts" json:"parts,omitempty" jsonschema:"minItems=1,enum=hour,enum=weekday,enum=month,enum=day,enum=minute,enum=year,enum=trend" jsonschema_description:"Datetime components, named COLUMN.PART; trend is numeric, the others are categorical."`
-	Cross     []string `yaml:"cross" json:"cross,omitempty" jsonschema:"minItems=2,minLength=1" jsonschema_description:"Crossed feature: the interaction of categorical columns, bins or datetime components."`
-	Slope     bool     `yaml:"slope" json:"slope,omitempty" jsonschema_description:"Whether a crossed feature of a numeric column and categories has a slope for each category."`
-	Ignore    string   `yaml:"ignore" json:"ignore,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column to exclude from the inferred features: a column, a pattern, or a list of either."`
-	// More are the columns after the first, where Numeric, Category, Time or Ignore is written
-	// as a list. It is not a key of the job file.
-	More []string `yaml:"-" json:"more,omitempty" jsonschema:"-"`
+	Numeric   string   `json:"numeric,omitempty" jsonschema:"minLength=1" jsonschema_description:"Numeric feature: a column, a pattern, or a list of either."`
+	Transform []string `json:"transform,omitempty" jsonschema:"enum=log,enum=log1p,enum=standardize" jsonschema_description:"Transformations of a numeric feature, applied in order."`
+	// Scale is applied before Transform.
+	Scale     float64  `json:"scale,omitempty" jsonschema:"default=1" jsonschema_description:"Factor applied to a numeric feature."`
+	Bins      int      `json:"bins,omitempty" jsonschema:"minimum=2,maximum=65536" jsonschema_description:"Number of quantile bins."`
+	Spline    int      `json:"spline,omitempty" jsonschema:"minimum=2,maximum=200" jsonschema_description:"Number of knots of a piecewise linear curve, for linear models."`
+	Monotone  string   `json:"monotone,omitempty" jsonschema:"enum=increasing,enum=decreasing" jsonschema_description:"Gives the feature a curve that never falls (increasing) or never rises (decreasing), for linear models."`
+	Missing   string   `json:"missing,omitempty" jsonschema:"enum=mean,enum=refuse,default=mean" jsonschema_description:"Missing values: mean imputes the mean and adds an indicator column; refuse makes the row a bad row."`
+	Category  string   `json:"category,omitempty" jsonschema:"minLength=1" jsonschema_description:"Categorical feature, one-hot encoded: a column, a pattern, or a list of either."`
+	MinCount  int64    `json:"min_count,omitempty" jsonschema:"minimum=1,default=1" jsonschema_description:"Minimum number of rows for a category to get its own column; rarer categories share one."`
+	Reference Level    `json:"reference,omitempty" jsonschema:"minLength=1" jsonschema_description:"Reference level of a categorical feature, for model.inference; the most frequent category by default."`
+	Time      string   `json:"time,omitempty" jsonschema:"minLength=1" jsonschema_description:"Datetime feature: a column, a pattern, or a list of either."`
+	Parts     []string `json:"parts,omitempty" jsonschema:"minItems=1,enum=hour,enum=weekday,enum=month,enum=day,enum=minute,enum=year,enum=trend" jsonschema_description:"Datetime components, named COLUMN.PART; trend is numeric, the others are categorical."`
+	Cross     []string `json:"cross,omitempty" jsonschema:"minItems=2,minLength=1" jsonschema_description:"Crossed feature: the interaction of categorical columns, bins or datetime components."`
+	Slope     bool     `json:"slope,omitempty" jsonschema_description:"Whether a crossed feature of a numeric column and categories has a slope for each category."`
+	Ignore    string   `json:"ignore,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column to exclude from the inferred features: a column, a pattern, or a list of either."`
+	// More are the columns after the first, if Numeric, Category, Time or Ignore is written as a list.
+	More []string `json:"more,omitempty" jsonschema:"-"`
 }
 
 // Level is a category. A job file may write it as a number or a boolean.

@@ -26,11 +26,9 @@ func TestDefaults(t *testing.T) {
 		Data:      Data{Train: Source{Path: "a.svm", Format: "libsvm"}, Scale: 1, Cache: "on"},
 		Model:     Model{Kind: "logistic"},
 		Optimizer: Optimizer{Kind: "adagrad", Rate: 0.7},
-		Run:       Run{Rules: RunRules, Epochs: 5, Batch: 8192, Workers: 4, Ranges: 4, Seed: 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: &Checkpoint{"30s", 3, "runs/a/checkpoints"}},
+		Run:       Run{ResolvedRun: ResolvedRun{Rules: RunRules}, Epochs: 5, Batch: 8192, Workers: 4, Ranges: 4, Seed: 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: &Checkpoint{"30s", 3, "runs/a/checkpoints"}},
 		Output:    "runs/a",
-		Open:      &AutoSettings{Rules: OpenRules, L2: true},
-
-		AutoWorkers: true,
+		Resolved:  Resolved{Open: &AutoSettings{Rules: OpenRules, L2: true}, AutoWorkers: true},
 	}
 	if diff := cmp.Diff(want, parsed(t, minimal)); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
@@ -67,7 +65,7 @@ func TestEveryKeyReachesTheJob(t *testing.T) {
 		},
 		Model:     Model{Kind: "linear", L2: 1e-5, RawPenalty: true, PenalizeBias: true, Init: "../old"},
 		Optimizer: Optimizer{Kind: "sgd", Rate: 2},
-		Run:       Run{Rules: RunRules, Epochs: 1, Batch: 2, Workers: 3, Ranges: 40, MaxServers: 2, MaxTrainers: 3, Seed: 1<<64 - 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: &Checkpoint{"30s", 3, "runs: a/checkpoints"}},
+		Run:       Run{ResolvedRun: ResolvedRun{Rules: RunRules}, Epochs: 1, Batch: 2, Workers: 3, Ranges: 40, MaxServers: 2, MaxTrainers: 3, Seed: 1<<64 - 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: &Checkpoint{"30s", 3, "runs: a/checkpoints"}},
 		Output:    "runs: a",
 	}
 	if diff := cmp.Diff(want, parsed(t, full)); diff != "" {
@@ -86,11 +84,11 @@ func TestOverrides(t *testing.T) {
 		{[]string{"run.epochs=7"}, func(j *Job) { j.Run.Epochs = 7 }},
 		{[]string{"run.epochs=7", "run.epochs=8"}, func(j *Job) { j.Run.Epochs = 8 }},
 		{[]string{"run={epochs: 2}"}, func(j *Job) {
-			j.Run = Run{Rules: RunRules, Epochs: 2, Batch: 1024, Workers: 8, Ranges: 4, Seed: 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: j.Run.Checkpoint}
+			j.Run = Run{ResolvedRun: ResolvedRun{Rules: RunRules}, Epochs: 2, Batch: 1024, Workers: 8, Ranges: 4, Seed: 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: j.Run.Checkpoint}
 			j.AutoWorkers = true
 		}},
 		{[]string{"run.epochs=null", "run=~"}, func(j *Job) {
-			j.Run = Run{Rules: RunRules, Epochs: 5, Batch: 1024, Workers: 8, Ranges: 4, Seed: 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: j.Run.Checkpoint}
+			j.Run = Run{ResolvedRun: ResolvedRun{Rules: RunRules}, Epochs: 5, Batch: 1024, Workers: 8, Ranges: 4, Seed: 1, Consistency: "bsp", Replicas: 1, Wire: "f32", Checkpoint: j.Run.Checkpoint}
 			j.AutoWorkers = true
 		}},
 		{[]string{"data.test=null", "data.holdout=0.5"}, func(j *Job) { j.Data.Test, j.Data.Holdout = nil, 0.5 }},

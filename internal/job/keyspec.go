@@ -14,7 +14,7 @@ import (
 type keySpec struct {
 	key      string
 	kind     reflect.Type
-	index    int // in the struct
+	index    []int // for reflect.Value.FieldByIndex
 	optional bool
 	rule     valueConstraints
 }
@@ -41,14 +41,13 @@ var fieldsByType = sync.OnceValue(func() map[reflect.Type][]keySpec {
 
 func parseFields(known map[reflect.Type][]keySpec, t reflect.Type) map[reflect.Type][]keySpec {
 	var fields []keySpec
-	for i := range t.NumField() {
-		f := t.Field(i)
-		if f.Tag.Get("yaml") == "-" { // part of the canonical job, not of the file
+	for _, f := range reflect.VisibleFields(t) {
+		if f.Anonymous || f.Tag.Get("jsonschema") == "-" {
 			continue
 		}
 		key, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		fields = append(fields, keySpec{
-			key: key, kind: f.Type, index: i,
+			key: key, kind: f.Type, index: f.Index,
 			optional: options == "omitempty",
 			rule:     parseRule(f.Tag.Get("jsonschema")),
 		})
@@ -111,7 +110,7 @@ func setDefaults(v reflect.Value) {
 		return
 	}
 	for _, f := range fieldsOf(v.Type()) {
-		target := v.Field(f.index)
+		target := v.FieldByIndex(f.index)
 		if f.rule.fallback != "" {
 			setText(target, f.rule.fallback)
 		} else {

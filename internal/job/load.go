@@ -97,10 +97,10 @@ func parseAndCheck(file, name string, text []byte, overrides []string, look []fu
 	r.override(tree)
 	j := &Job{Name: name}
 	setDefaults(reflect.ValueOf(j).Elem())
-	d := decoder{faultCollector: r, kind: modelKindOf(tree), at: map[string]textPosition{"": tree.at}, look: look}
+	r.at = map[string]textPosition{"": tree.at}
+	d := decoder{faultCollector: r, kind: modelKindOf(tree), look: look}
 	d.mapping("", tree, reflect.ValueOf(j).Elem())
 	d.applyDefaults(j)
-	c.at = d.at
 	c.job(j)
 	return j, c
 }

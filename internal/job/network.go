@@ -6,32 +6,27 @@ import (
 	"parley/internal/kind"
 )
 
+// NetworkOptions holds the keys of mlp and wide_deep. Streams of other kinds take MinCount and TTL too.
+type NetworkOptions struct {
+	Layers []int `json:"layers,omitempty" jsonschema:"minItems=1,maxItems=11,minimum=1,maximum=4294967295" jsonschema_description:"Layer sizes. For mlp: the inputs, the hidden layers, and the outputs (the number of classes, or 1 for the losses logistic and mse); inferred from the data and model.hidden by default. For wide_deep: the hidden layers, [64, 32] by default."`
+	// Package choice turns Hidden into Layers once the data is known.
+	Hidden     []int   `json:"hidden,omitempty" jsonschema:"minItems=1,maxItems=9,minimum=1,maximum=1000000" jsonschema_description:"Hidden layer sizes of an mlp whose inputs and outputs are inferred from the data; [64] by default, smaller for very many features."`
+	Dim        int     `json:"dim,omitempty" jsonschema:"minimum=1,maximum=256" jsonschema_description:"Embedding dimension, for wide_deep; 8 by default."`
+	FM         bool    `json:"fm,omitempty" jsonschema_description:"Whether wide_deep adds the pairwise interactions of a factorization machine (DeepFM); false by default."`
+	MinCount   int     `json:"min_count,omitempty" jsonschema:"minimum=1,maximum=1000000" jsonschema_description:"Number of batches that a feature must occur in before it is trained and takes memory, for wide_deep and for streams; 1 by default."`
+	TTL        int     `json:"ttl,omitempty" jsonschema:"minimum=1,maximum=1000000000" jsonschema_description:"Number of rounds after which an unused feature is evicted, for wide_deep and for streams; never by default."`
+	Activation string  `json:"activation,omitempty" jsonschema:"enum=relu,enum=tanh,enum=gelu" jsonschema_description:"Activation function of the hidden layers, for mlp and wide_deep; relu by default."`
+	Dropout    float64 `json:"dropout,omitempty" jsonschema:"minimum=0,exclusiveMaximum=1" jsonschema_description:"Dropout rate of the hidden units, for mlp and wide_deep; 0 by default."`
+	// WeightDecay shrinks each weight, but no bias, by the fraction rate · weight_decay in every round.
+	WeightDecay float64 `json:"weight_decay,omitempty" jsonschema:"minimum=0,maximum=1e6" jsonschema_description:"Decoupled weight decay, as in AdamW, for mlp and wide_deep; 0 by default."`
+	Initial     string  `json:"initial,omitempty" jsonschema:"enum=he,enum=xavier" jsonschema_description:"Uniform weight initialization of mlp and wide_deep: he, ±√(6/in), or xavier, ±√(6/(in+out)); by default he for relu and gelu, xavier for tanh."`
+}
+
 // The values of Job.AutoLoss.
 const (
 	AnyLoss   = "any"     // the labels may be classes or numbers
 	ClassLoss = "classes" // other keys of the job say that they are classes
 )
-
-// Search says that run.epochs is tuned by trials on a validation split of the training rows, and which
-// other hyperparameters are tuned with it. It is not a key of the job file. Package choice runs the
-// search.
-type Search struct {
-	L2       bool `json:"l2,omitempty"`
-	Batch    bool `json:"batch,omitempty"`
-	Workers  bool `json:"workers,omitempty"`
-	Rate     bool `json:"rate,omitempty"`
-	Schedule bool `json:"schedule,omitempty"`
-	// Baseline says that the linear model is a candidate too: the job says nothing about the network
-	// or its training.
-	Baseline bool `json:"baseline,omitempty"`
-}
-
-// TrialFold names the training rows that a trial is scored on and does not learn from: the rows are
-// divided into Folds parts, and these are those of part Fold, from 0.
-type TrialFold struct {
-	Folds int `json:"folds"`
-	Fold  int `json:"fold"`
-}
 
 // stoppedEpochs is the default of run.epochs for networks with run.stop, which is to end them.
 const stoppedEpochs = 1000
@@ -42,15 +37,27 @@ func (m *Model) IsNetwork() bool {
 	return has
 }
 
-// defaultNetwork records which settings of a neural network are chosen from the data.
-func (d *decoder) defaultNetwork(j *Job) {
-	if !j.Model.IsNetwork() {
-		return
+// streamNetworkRate is the default rate of adam on a stream: there is one pass, and the average of the weights removes the noise.
+const streamNetworkRate = 0.01
+
+func (o *NetworkOptions) applyDefaults(d *decoder, j *Job) {
+	if !d.given("model.initial") {
+		o.Initial = "he"
+		if o.Activation == "tanh" {
+			o.Initial = "xavier"
+		}
 	}
 	d.defaultNetworkLoss(j)
-	if d.given("run.epochs") {
-		return
+	switch {
+	case j.IsStream() && j.Optimizer.Kind == "adam" && !d.given("optimizer.rate"):
+		j.Optimizer.Rate = streamNetworkRate
+	case !j.IsStream() && !d.given("run.epochs"):
+		d.defaultNetworkEpochs(j)
 	}
+}
+
+// defaultNetworkEpochs leaves the number of epochs to early stopping, or else to a Search.
+func (d *decoder) defaultNetworkEpochs(j *Job) {
 	if j.Run.Stop != nil {
 		if j.Optimizer.Schedule != "cosine" { // whose rates depend on the last epoch
 			j.Run.Epochs = stoppedEpochs
@@ -64,7 +71,7 @@ func (d *decoder) defaultNetwork(j *Job) {
 		Workers:  !d.given("run.workers"),
 		Rate:     !d.given("optimizer.rate") && j.Optimizer.Kind == "adam",
 		Schedule: !d.given("optimizer.schedule"),
-		Baseline: d.methodKey(j) == "" && !slices.ContainsFunc(networkKeys, d.given),
+		Baseline: d.methodKey(j) == "" && !d.givenAny(networkKeys...),
 	}
 }
 
@@ -114,5 +121,31 @@ func (j *Job) ContinueNetwork(earlier *Model) {
 	}
 	if m, n := &j.Model, len(earlier.Layers); m.Layers == nil && m.Hidden == nil && n > 2 {
 		m.Hidden = slices.Clone(earlier.Layers[1 : n-1])
+	}
+}
+
+func (o *NetworkOptions) check(c *checker, j *Job) {
+	if c.isBad("optimizer.kind") {
+		return
+	}
+	m, n := &j.Model, len(o.Layers)
+	_, embeds := m.About().Key("dim")
+	const maxUnits = 1_000_000 // except in the input layer
+	for i, units := range o.Layers {
+		if units > maxUnits && (i > 0 || embeds) {
+			c.fault(itemOf("model.layers", i), "must be at most %d, not %d", maxUnits, units)
+		}
+	}
+	if n > 0 && len(o.Hidden) > 0 {
+		c.fault("model.hidden", "cannot be used together with model.layers, which has the hidden layers too; keep one of them")
+	}
+	switch {
+	case embeds && n > 8: // with the embedding and the output there are 10 layers, whose one-digit names sort in order
+		c.fault("model.layers", "must have at most 8 items for model.kind %s, the hidden layers, not %d", m.Kind, n)
+	case embeds || n == 0:
+	case n == 1:
+		c.fault("model.layers", "must have at least 2 items for model.kind %s, the columns and the outputs, not 1", m.Kind)
+	case m.Loss != "softmax" && o.Layers[n-1] != 1 && !c.isBad(itemOf("model.layers", n-1)):
+		c.fault("model.layers", "must end with 1 for model.loss %s, which has one output, not with %d", m.Loss, o.Layers[n-1])
 	}
 }

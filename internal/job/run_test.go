@@ -29,7 +29,7 @@ func TestEveryKeyOfTrainingReachesTheJob(t *testing.T) {
 	if diff := cmp.Diff(Model{Kind: "logistic", L1: 1e-4, RawPenalty: true}, j.Model); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
 	}
-	want := Run{Rules: RunRules, Epochs: 5, Batch: 1024, Workers: 8, Ranges: 4, Seed: 1, Consistency: "ssp", Staleness: 3, Replicas: 1, Wire: "bf16",
+	want := Run{ResolvedRun: ResolvedRun{Rules: RunRules}, Epochs: 5, Batch: 1024, Workers: 8, Ranges: 4, Seed: 1, Consistency: "ssp", Staleness: 3, Replicas: 1, Wire: "bf16",
 		Checkpoint: &Checkpoint{Every: "1h30m", Keep: 1, To: "saved"}, Stop: &EarlyStopping{Metric: "auc", Patience: 5, MinDelta: 0.01}}
 	if diff := cmp.Diff(want, j.Run); diff != "" {
 		t.Errorf("-want +got\n%s", diff)

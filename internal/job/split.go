@@ -4,8 +4,8 @@ import "cmp"
 
 // Split says how rows are divided into training and validation rows. Exactly one of its fields is set.
 type Split struct {
-	Time  string `yaml:"time" json:"time,omitempty" jsonschema:"minLength=1" jsonschema_description:"Datetime or numeric column: the latest rows are held out."`
-	Group string `yaml:"group" json:"group,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column whose rows with the same value stay on one side."`
+	Time  string `json:"time,omitempty" jsonschema:"minLength=1" jsonschema_description:"Datetime or numeric column: the latest rows are held out."`
+	Group string `json:"group,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column whose rows with the same value stay on one side."`
 }
 
 // Column returns the column that decides.

@@ -16,12 +16,9 @@ import (
 
 // Publish says when a stream job publishes its model.
 type Publish struct {
-	// Every is the time between publications, a duration from 1s to 24h. Interval reads it.
-	Every string `yaml:"every" json:"every" jsonschema:"default=5m" jsonschema_description:"Publication interval, such as 30s or 5m, from 1s to 24h."`
-	// Require has the requirements that a model must meet to be published, as package require parses them.
-	Require string `yaml:"require" json:"require,omitempty" jsonschema:"minLength=1" jsonschema_description:"Requirements that a model must meet to be published, such as auc>=0.7; separate several with commas."`
-	// Keep is how many versions are kept; older ones are deleted.
-	Keep int `yaml:"keep" json:"keep" jsonschema:"minimum=1,maximum=1000,default=5" jsonschema_description:"Number of published versions to keep."`
+	Every   string `json:"every" jsonschema:"default=5m" jsonschema_description:"Publication interval, such as 30s or 5m, from 1s to 24h."`
+	Require string `json:"require,omitempty" jsonschema:"minLength=1" jsonschema_description:"Requirements that a model must meet to be published, such as auc>=0.7; separate several with commas."`
+	Keep    int    `json:"keep" jsonschema:"minimum=1,maximum=1000,default=5" jsonschema_description:"Number of published versions to keep."`
 }
 
 // Interval returns the time between publications. The job must be valid.
@@ -48,19 +45,13 @@ func (j *Job) IsStream() bool { return j.Run.Until != "" }
 // The default hash sizes of streams: for models with one parameter for each column, and with several.
 const narrowStreamBits, wideStreamBits = 20, 18
 
-// streamNetworkRate is the default rate of adam on a stream: there is one pass, and the average of the weights removes the noise.
-const streamNetworkRate = 0.01
-
-// streamTopicBatch is the default of run.batch for lda on a stream.
-const streamTopicBatch = 256
-
 // defaultStream replaces the defaults that need all rows, or several passes over them. It follows all
 // other defaults.
 func (d *decoder) defaultStream(j *Job) {
 	if !j.IsStream() {
 		return
 	}
-	r, m := &j.Run, &j.Model
+	r := &j.Run
 	if r.Publish == nil {
 		r.Publish = new(Publish)
 		setDefaults(reflect.ValueOf(r.Publish).Elem())
@@ -68,24 +59,13 @@ func (d *decoder) defaultStream(j *Job) {
 	if every, err := time.ParseDuration(r.Publish.Every); err == nil && everyFault(r.Publish.Every) == "" {
 		r.Publish.Every = formatDuration(every)
 	}
-	if j.Open, j.Search, j.AutoWorkers = nil, nil, false; !d.given("run.epochs") {
+	if !d.given("run.epochs") {
 		r.Epochs = 1
-	}
-	if m.About().AutoTraining && j.Optimizer.Kind == "adagrad" {
-		j.Open = &AutoSettings{Rules: OpenRules, Given: true, Rate: !d.given("optimizer.rate")}
-	}
-	if !d.given("optimizer.rate") && m.IsNetwork() && j.Optimizer.Kind == "adam" {
-		j.Optimizer.Rate = streamNetworkRate
 	}
 	if !d.given("run.workers") {
 		r.Workers = 4
 	}
-	if j.AutoTopics != nil {
-		m.Passes, m.Tolerance, j.AutoTopics = 1, 0, nil
-		if !d.given("run.batch") {
-			r.Batch = streamTopicBatch
-		}
-	}
+	j.AutoWorkers = false
 	d.defaultStreamHash(j)
 }
 
@@ -157,7 +137,7 @@ func (c *checker) stream(j *Job) {
 		return
 	}
 	for _, key := range notForStreams {
-		if _, given := c.at[key.path]; given {
+		if c.given(key.path) {
 			c.fault(key.path, "cannot be used with run.until: %s", key.why)
 		}
 	}

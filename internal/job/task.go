@@ -25,8 +25,8 @@ type TaskModel struct {
 
 // NewTask returns the job of a task. Databases and commands are staged in the directory stage. The output may be empty.
 func NewTask(t Task, source Source, stage, output string) *Job {
-	j := &Job{Name: t.Kind, Task: &t, Output: output, Data: Data{Train: source, Stage: stage, Rules: Rules, Cache: off},
-		Run: Run{Rules: RunRules, Checkpoint: &Checkpoint{Every: off}}}
+	j := &Job{Name: t.Kind, Resolved: Resolved{Task: &t}, Output: output, Data: Data{Train: source, Stage: stage, ResolvedData: ResolvedData{Rules: Rules}, Cache: off},
+		Run: Run{ResolvedRun: ResolvedRun{Rules: RunRules}, Checkpoint: &Checkpoint{Every: off}}}
 	if len(t.Models) > 1 {
 		j.Data.Test = &source
 	}

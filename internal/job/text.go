@@ -7,44 +7,24 @@ import (
 
 // Text holds the settings of text features.
 type Text struct {
-	// Field is the column with the document, or several columns, each with terms of its
-	// own. Format text has no columns: a line is the document.
-	Field ColumnNames `yaml:"field" json:"field,omitempty" jsonschema:"minLength=1,minItems=1,default=text" jsonschema_description:"Text column, or a list of text columns."`
-	// Label is the column with the label, as data.label.column.
-	Label string `yaml:"label" json:"label,omitempty" jsonschema:"minLength=1" jsonschema_description:"Label column; the same as data.label.column."`
-	// MinDF is the least number of documents that a term must be in: a fraction
-	// of the documents if below 1, else a count.
-	MinDF float64 `yaml:"min_df" json:"min_df" jsonschema:"minimum=0,default=1" jsonschema_description:"Minimum document frequency of a term: a count, or a fraction if below 1."`
-	// MaxDF is the largest number of documents that a term may be in: a fraction
-	// up to 1, a count above it.
-	MaxDF float64 `yaml:"max_df" json:"max_df" jsonschema:"exclusiveMinimum=0,default=1" jsonschema_description:"Maximum document frequency of a term: a fraction up to 1, a count above 1."`
-	// LimitsFrom is the number of documents from which MinDF and MaxDF apply, where they are the defaults of the
-	// model kind. It is not a key of the job file.
-	LimitsFrom int `yaml:"-" json:"limits_from,omitempty" jsonschema:"-"`
-	// MaxTerms bounds the vocabulary to the terms that occur most; 0 is no bound.
-	MaxTerms int `yaml:"max_terms" json:"max_terms,omitempty" jsonschema:"minimum=0,default=0" jsonschema_description:"Maximum vocabulary size; the most frequent terms are kept. 0 is unlimited."`
-	// WordsOnly keeps terms out of the vocabulary that nobody would read as words.
-	WordsOnly bool `yaml:"words_only" json:"words_only,omitempty" jsonschema_description:"Whether single characters, and terms with punctuation or symbols, are left out of the vocabulary; true by default only for lda."`
-	// Stop names the list of words to leave out: none or english (scikit-learn's).
-	Stop string `yaml:"stop" json:"stop" jsonschema:"enum=none,enum=english,default=none" jsonschema_description:"Stop word list."`
-	// Lowercase folds letters before words are cut.
-	Lowercase bool `yaml:"lowercase" json:"lowercase" jsonschema:"default=true" jsonschema_description:"Whether text is converted to lower case."`
-	// Analyzer says what terms are made of: word or char. It is empty in the canonical
-	// form of jobs that began without this key, which keep scikit-learn's word pattern
-	// for all scripts.
-	Analyzer string `yaml:"analyzer" json:"analyzer,omitempty" jsonschema:"enum=word,enum=char,default=word" jsonschema_description:"Whether terms are word or character n-grams."`
-	// NGrams are the minimum and maximum number of words, or characters, in a term.
-	NGrams []int `yaml:"ngrams" json:"ngrams" jsonschema:"minItems=2,maxItems=2,minimum=1,maximum=8,default=1 1" jsonschema_description:"Minimum and maximum n-gram length; [1, 3] by default for analyzer char."`
-	// Weight is what a term of a document weighs.
-	Weight string `yaml:"weight" json:"weight" jsonschema:"enum=count,enum=binary,enum=tfidf,default=tfidf" jsonschema_description:"Term weighting."`
-	// IDF is the inverse document frequency: smooth is ln((1+N)/(1+df))+1
-	// (scikit-learn), plain is ln(N/df) (gensim, in another base).
-	IDF string `yaml:"idf" json:"idf" jsonschema:"enum=smooth,enum=plain,default=smooth" jsonschema_description:"Variant of the inverse document frequency, for tfidf."`
-	// Sublinear takes 1+ln(tf) for tf.
-	Sublinear bool `yaml:"sublinear" json:"sublinear,omitempty" jsonschema:"default=false" jsonschema_description:"Whether the term frequency tf is replaced by 1+ln(tf)."`
-	// Normalize scales documents to L2 norm 1. The default is true for tfidf and
-	// false for count and binary.
-	Normalize *bool `yaml:"normalize" json:"normalize,omitempty" jsonschema_description:"Whether documents are scaled to unit L2 norm; true by default only for tfidf."`
+	Field ColumnNames `json:"field,omitempty" jsonschema:"minLength=1,minItems=1,default=text" jsonschema_description:"Text column, or a list of text columns."`
+	Label string      `json:"label,omitempty" jsonschema:"minLength=1" jsonschema_description:"Label column; the same as data.label.column."`
+	MinDF float64     `json:"min_df" jsonschema:"minimum=0,default=1" jsonschema_description:"Minimum document frequency of a term: a count, or a fraction if below 1."`
+	MaxDF float64     `json:"max_df" jsonschema:"exclusiveMinimum=0,default=1" jsonschema_description:"Maximum document frequency of a term: a fraction up to 1, a count above 1."`
+	// LimitsFrom is the number of documents from which MinDF and MaxDF apply, if they are defaults of the model kind.
+	LimitsFrom int    `json:"limits_from,omitempty" jsonschema:"-"`
+	MaxTerms   int    `json:"max_terms,omitempty" jsonschema:"minimum=0,default=0" jsonschema_description:"Maximum vocabulary size; the most frequent terms are kept. 0 is unlimited."`
+	WordsOnly  bool   `json:"words_only,omitempty" jsonschema_description:"Whether single characters, and terms with punctuation or symbols, are left out of the vocabulary; true by default only for lda."`
+	Stop       string `json:"stop" jsonschema:"enum=none,enum=english,default=none" jsonschema_description:"Stop word list."`
+	Lowercase  bool   `json:"lowercase" jsonschema:"default=true" jsonschema_description:"Whether text is converted to lower case."`
+	// Analyzer is empty in jobs that began before this key existed. They use scikit-learn's word pattern for all scripts.
+	Analyzer string `json:"analyzer,omitempty" jsonschema:"enum=word,enum=char,default=word" jsonschema_description:"Whether terms are word or character n-grams."`
+	NGrams   []int  `json:"ngrams" jsonschema:"minItems=2,maxItems=2,minimum=1,maximum=8,default=1 1" jsonschema_description:"Minimum and maximum n-gram length; [1, 3] by default for analyzer char."`
+	Weight   string `json:"weight" jsonschema:"enum=count,enum=binary,enum=tfidf,default=tfidf" jsonschema_description:"Term weighting."`
+	// IDF is ln((1+N)/(1+df))+1 for smooth, as in scikit-learn, and ln(N/df) for plain, as in gensim.
+	IDF       string `json:"idf" jsonschema:"enum=smooth,enum=plain,default=smooth" jsonschema_description:"Variant of the inverse document frequency, for tfidf."`
+	Sublinear bool   `json:"sublinear,omitempty" jsonschema:"default=false" jsonschema_description:"Whether the term frequency tf is replaced by 1+ln(tf)."`
+	Normalize *bool  `json:"normalize,omitempty" jsonschema_description:"Whether documents are scaled to unit L2 norm; true by default only for tfidf."`
 }
 
 // text checks what no tag of data.text can say.

@@ -9,10 +9,10 @@ import (
 // Threshold says how the decision threshold of a binary classifier is chosen. Exactly one of its fields
 // is set. A job file may give Value or Maximize alone, in place of the mapping.
 type Threshold struct {
-	Value     *float64 `yaml:"value" json:"value,omitempty" jsonschema_description:"The threshold: a probability, or a margin for hinge."`
-	Maximize  string   `yaml:"maximize" json:"maximize,omitempty" jsonschema:"enum=f1" jsonschema_description:"Metric that the threshold maximizes."`
-	Precision float64  `yaml:"precision" json:"precision,omitempty" jsonschema:"exclusiveMinimum=0,maximum=1" jsonschema_description:"Minimum precision, at which recall is maximized."`
-	Recall    float64  `yaml:"recall" json:"recall,omitempty" jsonschema:"exclusiveMinimum=0,maximum=1" jsonschema_description:"Minimum recall, which the highest possible threshold reaches."`
+	Value     *float64 `json:"value,omitempty" jsonschema_description:"The threshold: a probability, or a margin for hinge."`
+	Maximize  string   `json:"maximize,omitempty" jsonschema:"enum=f1" jsonschema_description:"Metric that the threshold maximizes."`
+	Precision float64  `json:"precision,omitempty" jsonschema:"exclusiveMinimum=0,maximum=1" jsonschema_description:"Minimum precision, at which recall is maximized."`
+	Recall    float64  `json:"recall,omitempty" jsonschema:"exclusiveMinimum=0,maximum=1" jsonschema_description:"Minimum recall, which the highest possible threshold reaches."`
 }
 
 // thresholdKey returns the key that a scalar in place of a Threshold stands for.

@@ -25,7 +25,6 @@ func (j *Job) Validate() error {
 // checker validates a Job: the constraints of each key, and the rules that involve several keys.
 type checker struct {
 	*faultCollector
-	at           map[string]textPosition // of every key that was given; nil when nobody knows
 	alternatives []alternative
 }
 
@@ -59,7 +58,7 @@ func (c *checker) fields(path string, v reflect.Value) {
 	for _, f := range fieldsOf(v.Type()) {
 		p := join(path, f.key)
 		_, given := c.at[p]
-		value := v.Field(f.index)
+		value := v.FieldByIndex(f.index)
 		if f.optional && isEmpty(value) && !given {
 			continue
 		}

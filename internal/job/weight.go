@@ -3,24 +3,16 @@ package job
 import (
 	"encoding/json"
 	"reflect"
-
-	"parley/internal/compat"
 )
 
 // Weight names the column with the sample weights.
 type Weight struct {
-	Column string `yaml:"column" json:"column" jsonschema:"required,minLength=1" jsonschema_description:"Column name."`
-	// Counts is nil if the data decides.
-	Counts *bool `yaml:"counts" json:"counts,omitempty" jsonschema_description:"Whether a row stands for so many equal rows, as after GROUP BY (frequency weights); detected by default."`
+	Column string `json:"column" jsonschema:"required,minLength=1" jsonschema_description:"Column name."`
+	Counts *bool  `json:"counts,omitempty" jsonschema_description:"Whether a row stands for so many equal rows, as after GROUP BY (frequency weights); detected by default."`
 }
 
 // AreCounts reports whether the weights are known to be counts. w may be nil.
 func (w *Weight) AreCounts() bool { return w != nil && w.Counts != nil && *w.Counts }
-
-// MayHaveCounts reports whether the job has weights, and could treat them as counts.
-func (j *Job) MayHaveCounts() bool {
-	return j.Data.Weight != nil && j.Has(compat.WeightsAsCounts) && j.Task == nil && !j.IsStream() && len(j.Model.About().Losses) > 0
-}
 
 func (c *checker) weightCounts(j *Job) {
 	if j.Data.Weight.AreCounts() && !j.MayHaveCounts() {

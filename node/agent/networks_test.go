@@ -46,7 +46,7 @@ func TestNetworkSteps(t *testing.T) {
 	labels := &plan.Manifest{Labels: []plan.Label{{Value: 0}, {Value: 1}, {Value: 2}}}
 	for _, c := range want.Cases {
 		j := new(job.Job)
-		j.Model = job.Model{Kind: "mlp", Layers: want.Layers, Activation: c.Activation, Loss: "softmax", WeightDecay: c.Optimizer.WeightDecay}
+		j.Model = job.Model{Kind: "mlp", Loss: "softmax", NetworkOptions: job.NetworkOptions{Layers: want.Layers, Activation: c.Activation, WeightDecay: c.Optimizer.WeightDecay}}
 		j.Optimizer = job.Optimizer{Kind: c.Optimizer.Kind, Rate: c.Optimizer.Rate, Momentum: c.Optimizer.Momentum, Nesterov: c.Optimizer.Nesterov, Beta1: 0.9, Beta2: 0.999, Epsilon: 1e-8}
 		training, err := method.New(method.Settings{Job: j, PerEpoch: 10})
 		if err != nil {

@@ -363,11 +363,11 @@ func TestJobIsNewerThanCoordinator(t *testing.T) {
 	inBubble(t, &fakeCoordinator{name: "c:1", older: true}, func(t *testing.T, network rpc.Network) {
 		c := connect(t, network)
 		defer c.Close()
-		_, err := c.Submit(t.Context(), &job.Job{Run: job.Run{Rules: job.RunRules}}, false)
+		_, err := c.Submit(t.Context(), &job.Job{Run: job.Run{ResolvedRun: job.ResolvedRun{Rules: job.RunRules}}}, false)
 		if param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), "upgrade the cluster") {
 			t.Errorf("a new job: %v", err)
 		}
-		if err := c.checkRules(t.Context(), &job.Job{Run: job.Run{Rules: 2}}); err != nil {
+		if err := c.checkRules(t.Context(), &job.Job{Run: job.Run{ResolvedRun: job.ResolvedRun{Rules: 2}}}); err != nil {
 			t.Errorf("a job of the coordinator's release: %v", err)
 		}
 	})

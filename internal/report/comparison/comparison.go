@@ -92,7 +92,7 @@ func isInternal(key string) bool {
 		if !ok {
 			return false
 		}
-		if field.Tag.Get("yaml") == "-" {
+		if field.Tag.Get("jsonschema") == "-" {
 			return key != "model.init_sha256"
 		}
 		t = field.Type

@@ -1,6 +1,11 @@
 package job
 
-import "parley/internal/kind"
+// LDAOptions holds the keys of lda.
+type LDAOptions struct {
+	// Alpha and Eta are 0 for auto.
+	Alpha float64 `json:"alpha,omitempty" jsonschema:"minimum=1e-6,maximum=1e6,auto" jsonschema_description:"Dirichlet prior of each topic in a document, for lda; auto (the default) learns it."`
+	Eta   float64 `json:"eta,omitempty" jsonschema:"minimum=1e-6,maximum=1e6,auto" jsonschema_description:"Dirichlet prior of each term in a topic, for lda; auto (the default) learns it."`
+}
 
 // AutoTopics says which settings of a topic model have their defaults, so that the job can report them. It
 // is not a key of the job file. Package choice clears it once the data is known.
@@ -14,19 +19,31 @@ type AutoTopics struct {
 // ldaTolerance is the default of model.tolerance for lda: the share by which a pass must lower the perplexity.
 const ldaTolerance = 0.001
 
-// defaultLDA applies the defaults of a model of term counts. It follows defaultText.
-func (d *decoder) defaultLDA(j *Job) {
-	if j.Model.About().Values != kind.TermCounts {
-		return
-	}
+// streamTopicBatch is the default of run.batch for lda on a stream.
+const streamTopicBatch = 256
+
+func (*LDAOptions) applyDefaults(d *decoder, j *Job) {
+	m := &j.Model
 	auto := &AutoTopics{Batch: !d.given("run.batch"), Passes: !d.given("model.passes") && j.Run.Stop == nil}
-	if j.AutoTopics = auto; auto.Passes && !d.given("model.tolerance") {
-		j.Model.Tolerance = ldaTolerance
+	if j.Data.Text != nil {
+		d.defaultLDAText(j, auto)
 	}
-	t := j.Data.Text
-	if t == nil {
+	if j.IsStream() {
+		m.Passes, m.Tolerance = 1, 0
+		if auto.Batch {
+			j.Run.Batch = streamTopicBatch
+		}
 		return
 	}
+	j.AutoTopics = auto
+	if auto.Passes && !d.given("model.tolerance") {
+		m.Tolerance = ldaTolerance
+	}
+}
+
+// defaultLDAText selects term counts and a pruned vocabulary, and lists the keys that it sets in auto.
+func (d *decoder) defaultLDAText(j *Job, auto *AutoTopics) {
+	t := j.Data.Text
 	isOpen := func(key string) bool {
 		if d.given(join("data.text", key)) {
 			return false

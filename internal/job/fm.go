@@ -1,0 +1,124 @@
+package job
+
+import (
+	"slices"
+	"strings"
+
+	"parley/internal/kind"
+)
+
+// FMOptions holds the keys of a factorization machine.
+type FMOptions struct {
+	Rank int `json:"rank,omitempty" jsonschema:"minimum=1,maximum=256" jsonschema_description:"Number of latent factors per feature, for fm; 8 by default."`
+}
+
+// ResolvedFM holds the derived settings of a factorization machine.
+type ResolvedFM struct {
+	// OpenLoss is set until the loss has been inferred from the labels.
+	OpenLoss *AutoLossOptions `json:"open_loss,omitempty" jsonschema:"-"`
+	// ExpectedLabel says that numeric labels are learned as classes, and that the prediction is their expected value,
+	// so that it is on the labels' scale. Only an inferred loss has it.
+	ExpectedLabel bool `json:"expected_label,omitempty" jsonschema:"-"`
+	// Outputs is the number of classes under the softmax loss, and otherwise 0.
+	Outputs int `json:"outputs,omitempty" jsonschema:"-"`
+	// Unpaired are the columns whose factors stagewise does not train.
+	Unpaired []uint32 `json:"unpaired,omitempty" jsonschema:"-"`
+}
+
+// regularizationKeys are the regularization and stopping keys, which gibbs and stagewise reject
+// because they choose both.
+var regularizationKeys = []string{"model.l2", "model.init_scale", "model.penalize_bias", "run.tolerance", "run.stop"}
+
+// stepKeys say how long, or in what kind of rounds, an optimizer is to learn.
+var stepKeys = []string{"model.l1", "run.epochs", "run.batch", "run.consistency", "run.staleness", "run.wire"}
+
+func (d *decoder) givesOptimizer() bool {
+	for path := range d.at {
+		if strings.HasPrefix(path, "optimizer.") {
+			return true
+		}
+	}
+	return false
+}
+
+// AutoLossOptions constrains the loss that is inferred for a factorization machine.
+type AutoLossOptions struct {
+	// Squared says that numeric labels keep the squared loss: the job has a rate, a penalty or a
+	// metric in its units.
+	Squared bool `json:"squared,omitempty"`
+	// Rate says that optimizer.rate is the default.
+	Rate bool `json:"rate,omitempty"`
+}
+
+// applyDefaults leaves the loss to the labels, unless the job sets it or one of its metrics, and leaves the training
+// settings to the data, unless the job tunes them.
+func (*FMOptions) applyDefaults(d *decoder, j *Job) {
+	m, regularized := &j.Model, d.givenAny(regularizationKeys...)
+	if !d.given("model.loss") && m.Loss != "poisson" && (!d.given("run.stop.metric") || m.Init != "") {
+		m.OpenLoss = &AutoLossOptions{Squared: regularized || d.givesOptimizer() && !j.Stagewise(), Rate: !d.given("optimizer.rate")}
+	}
+	switch tuned := regularized || d.givesOptimizer(); {
+	case j.IsStream():
+	case j.Stagewise() || !tuned && !d.givenAny(stepKeys...):
+		j.Open = &AutoSettings{Rules: OpenRules}
+	case !tuned && j.Run.Consistency == "bsp":
+		j.Open = &AutoSettings{Rules: OpenRules, Given: true, L2: true}
+	}
+}
+
+// FactorWidth returns the parameters that a column of a factorization machine has, and how many of
+// them are weights.
+func (m *Model) FactorWidth() (width, weights int) {
+	weights = max(1, m.Outputs)
+	return weights * (1 + m.Rank), weights
+}
+
+// SetLoss settles the loss of a job that has left it to its labels.
+func (j *Job) SetLoss(loss string, expectedLabel bool) {
+	m := &j.Model
+	m.Loss, m.ExpectedLabel = loss, expectedLabel
+	if m.OpenLoss.Rate && m.Adapts() && j.Optimizer.Kind == "adagrad" {
+		j.Optimizer.Rate = AdaptiveRate
+	}
+	m.OpenLoss = nil
+	if metrics := m.RowLoss().Metrics; j.Run.Stop != nil && !slices.Contains(metrics, j.Run.Stop.Metric) {
+		stop := *j.Run.Stop
+		stop.Metric, j.Run.Stop = metrics[0], &stop
+	}
+}
+
+// Samples reports whether the model is the mean of its distribution given the rows.
+func (j *Job) Samples() bool { return j.Optimizer.Kind == "gibbs" }
+
+// Stagewise reports whether a factorization machine is trained as a linear model first, and gets
+// pairs only if they help on validation rows.
+func (j *Job) Stagewise() bool { return j.Optimizer.Kind == "stagewise" }
+
+// selfTuningMethod checks the keys of gibbs and stagewise, which choose the regularization and when to
+// stop.
+func (c *checker) selfTuningMethod(j *Job) {
+	method := j.Optimizer.Kind
+	if !j.Model.About().SupportsGibbs && !c.isBad("model.kind") {
+		c.faultOr(setting("model.kind", "fm"), "optimizer.kind", "%s is only for model.kind %s, and this is %s; remove it, or set the kind", method, orList(kind.Names(func(k *kind.Kind) bool { return k.SupportsGibbs })), j.Model.Kind)
+		return
+	}
+	for _, path := range regularizationKeys {
+		if c.given(path) {
+			c.faultOr(setting("optimizer.kind", "adagrad"), path, "does nothing for optimizer.kind %s, which chooses the regularization and when to stop; remove it, or set another kind", method)
+		}
+	}
+	if j.Stagewise() {
+		if c.given("run.epochs") {
+			c.faultOr(setting("optimizer.kind", "adagrad"), "run.epochs", "does nothing for optimizer.kind %s, which chooses the regularization and when to stop; remove it, or set another kind", method)
+		}
+		return
+	}
+	if loss := j.Model.Loss; loss == "poisson" && c.isDefault("model.loss") {
+		c.fault("optimizer.kind", "%s is not for counts; remove it, or set it to stagewise", method)
+	} else if loss == "softmax" || loss == "poisson" {
+		c.fault("model.loss", "%s is not for optimizer.kind %s; remove optimizer.kind, or set it to stagewise", loss, method)
+	}
+	if j.Model.Init != "" {
+		c.faultOr(setting("optimizer.kind", "adagrad"), "model.init", "is not for optimizer.kind %s, which does not support a warm start; remove it, or set another kind", method)
+	}
+}

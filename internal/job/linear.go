@@ -1,0 +1,97 @@
+package job
+
+// LinearOptions holds the keys of the linear kinds. Other kinds take Power and Quantile if their loss does.
+type LinearOptions struct {
+	Power     float64 `json:"power,omitempty" jsonschema:"exclusiveMinimum=1,exclusiveMaximum=2" jsonschema_description:"Variance power of tweedie, between 1 (poisson) and 2 (gamma); 1.5 by default."`
+	Quantile  float64 `json:"quantile,omitempty" jsonschema:"exclusiveMinimum=0,exclusiveMaximum=1" jsonschema_description:"Quantile to predict, for model.kind quantile; 0.5 (the median) by default."`
+	Inference bool    `json:"inference,omitempty" jsonschema_description:"Whether standard errors are computed, for parley model summary; the model is then not regularized unless model.l2 is set."`
+}
+
+// optimizer returns the optimizer that other keys select, or "".
+func (o *LinearOptions) optimizer(d *decoder, j *Job) string {
+	var fullBatch string
+	switch {
+	case j.Additive():
+		fullBatch = "lbfgs"
+	case o.Inference:
+		fullBatch = "newton"
+	case j.Model.L1 != 0 && d.needsMiniBatches(j):
+		return "ftrl"
+	case j.Model.L1 != 0:
+		fullBatch = "lbfgs"
+	case d.given("run.tolerance"):
+		fullBatch = "newton"
+	}
+	if j.IsStream() { // the error is then about the key that needs several passes
+		return ""
+	}
+	return fullBatch
+}
+
+// needsMiniBatches reports whether the job has settings that a full-batch optimizer rejects, and no run.tolerance.
+func (d *decoder) needsMiniBatches(j *Job) bool {
+	return !d.given("run.tolerance") && (j.IsStream() || j.Run.Consistency != "bsp" || j.Run.Wire != "f32" ||
+		d.givenAny("optimizer.rate", "optimizer.beta", "run.batch", "run.stop"))
+}
+
+func (*LinearOptions) applyDefaults(d *decoder, j *Job) {
+	d.defaultChosenFTRL(j)
+	j.Open = d.autoSettings(j)
+}
+
+// defaultChosenFTRL gives an ftrl that model.l1 has selected small batches and little damping, with which it learns
+// about as fast as adagrad. A warm start keeps the small steps, which do not overwrite its weights.
+func (d *decoder) defaultChosenFTRL(j *Job) {
+	if j.Optimizer.Kind != "ftrl" || d.given("optimizer.kind") {
+		return
+	}
+	if !d.given("run.batch") {
+		j.Run.Batch = 32
+	}
+	if !d.given("optimizer.rate") {
+		j.Optimizer.Rate = 0.3
+	}
+	if !d.given("optimizer.beta") && j.Model.Init == "" {
+		j.Optimizer.Beta = 0.02
+	}
+}
+
+// autoSettings returns the settings of a linear model that are chosen from the data, or nil.
+func (d *decoder) autoSettings(j *Job) *AutoSettings {
+	open := &AutoSettings{Rules: OpenRules, Given: true}
+	switch key := d.methodKey(j); {
+	case j.IsStream() && j.Optimizer.Kind == "adagrad":
+		open.Rate = !d.given("optimizer.rate")
+	case j.IsStream():
+		return nil
+	case key == "" || j.Additive():
+		return &AutoSettings{Rules: OpenRules, L2: !d.given("model.l2")}
+	case j.Optimizer.Kind == "newton":
+		if !d.givenAny("optimizer.kind", "model.l2") {
+			open.SelectedBy = "run.tolerance"
+		}
+	case j.Optimizer.Kind == "adagrad":
+		open.Batch, open.Rate = !d.given("run.batch"), !d.given("optimizer.rate")
+		if !d.given("optimizer.kind") {
+			open.SelectedBy = key
+			open.L2, open.Workers = !d.given("model.l2"), !d.given("run.workers")
+		}
+	default:
+		return nil
+	}
+	return open
+}
+
+// OneAgainstRest reports whether each class has a loss of its own.
+func (m *Model) OneAgainstRest() bool { return m.MultiClass == "ovr" }
+
+// linearMethod returns the training method that replaces the optimizer of a linear kind, or "".
+func (j *Job) linearMethod() string {
+	switch {
+	case j.Model.Inference && j.Optimizer.Kind == "newton":
+		return "irls"
+	case j.Model.Basis.HasTerms():
+		return "additive"
+	}
+	return ""
+}

@@ -1,0 +1,192 @@
+package job
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+
+	"parley/internal/kind"
+)
+
+// Optimizer says how the parameters are updated. The knobs below Rate belong to
+// one rule each (see knobs); those of other rules are 0. After Parse those of the
+// rule are set.
+type Optimizer struct {
+	Kind string  `json:"kind" jsonschema:"enum=adagrad,enum=sgd,enum=momentum,enum=adam,enum=ftrl,enum=lbfgs,enum=newton,enum=gibbs,enum=stagewise,default=adagrad" jsonschema_description:"Optimization algorithm."`
+	Rate float64 `json:"rate" jsonschema:"exclusiveMinimum=0,maximum=1e9" jsonschema_description:"Learning rate; the default is 0.7 for adagrad (0.5 for softmax, 0.1 for fm regression), 0.5 for ftrl, 0.05 for sgd, 0.1 for momentum and 0.03 for adam; for mlp and wide_deep 0.001 for adam, 0.01 for momentum and adagrad, 0.1 for sgd."`
+	// Damping is added to the denominator of adagrad for softmax, whose rate then decays to 0. Package choice sets it.
+	Damping    float64 `json:"damping,omitempty" jsonschema:"-"`
+	ClipNorm   float64 `json:"clip_norm,omitempty" jsonschema:"minimum=0,maximum=1e9" jsonschema_description:"Gradient clipping: maximum norm of a round's mean gradient, or of each worker's gradient where no server has all of it; none by default."`
+	Schedule   string  `json:"schedule,omitempty" jsonschema:"enum=constant,enum=cosine,enum=step" jsonschema_description:"Learning rate schedule: constant (the default), cosine (decays to 0 at the last round) or step."`
+	Warmup     float64 `json:"warmup,omitempty" jsonschema:"minimum=0,maximum=1000000" jsonschema_description:"Epochs of linear learning rate warmup, which may be fractional; 0 by default."`
+	StepEvery  int     `json:"step_every,omitempty" jsonschema:"minimum=1,maximum=1000000" jsonschema_description:"Epochs between learning rate drops, for schedule step; 10 by default."`
+	StepFactor float64 `json:"step_factor,omitempty" jsonschema:"exclusiveMinimum=0,maximum=1" jsonschema_description:"Factor of each learning rate drop, for schedule step; 0.1 by default."`
+	Momentum   float64 `json:"momentum,omitempty" jsonschema:"minimum=0,exclusiveMaximum=1" jsonschema_description:"Momentum coefficient, for momentum; 0.9 by default."`
+	Nesterov   bool    `json:"nesterov,omitempty" jsonschema_description:"Whether Nesterov momentum is used; false by default."`
+	Beta1      float64 `json:"beta1,omitempty" jsonschema:"minimum=0,exclusiveMaximum=1" jsonschema_description:"Decay rate of the first moment estimate, for adam; 0.9 by default."`
+	Beta2      float64 `json:"beta2,omitempty" jsonschema:"minimum=0,exclusiveMaximum=1" jsonschema_description:"Decay rate of the second moment estimate, for adam; 0.999 by default."`
+	Epsilon    float64 `json:"epsilon,omitempty" jsonschema:"exclusiveMinimum=0,maximum=1" jsonschema_description:"Constant added to the denominator for numerical stability, for adam; 1e-8 by default."`
+	// With Beta, a parameter's first step is rate/(beta + |g|).
+	Beta float64 `json:"beta,omitempty" jsonschema:"exclusiveMinimum=0,maximum=1e9" jsonschema_description:"Smoothing term of the per-parameter learning rates, for ftrl; 1 by default."`
+}
+
+// defaultRates are the learning rates of the optimizers if neither the job nor its model kind sets
+// one. Adaptive optimizers start with larger steps. Those of momentum, adam and ftrl work well on a9a
+// for both large and small batches. Full-batch methods choose their own step size.
+var defaultRates = map[string]float64{"adagrad": 0.5, "sgd": 0.05, "momentum": 0.1, "adam": 0.03, "ftrl": 0.5, "lbfgs": 1, "newton": 1, "gibbs": 1, "stagewise": 1}
+
+// optimizerKeys are the keys that belong to one optimizer each, with their defaults. positive marks
+// those that must not be 0: in a job that was not parsed, 0 cannot be told from an absent key.
+var optimizerKeys = []struct {
+	key, kind string
+	fallback  float64
+	positive  bool
+}{
+	{key: "momentum", kind: "momentum", fallback: 0.9}, {key: "nesterov", kind: "momentum"},
+	{key: "beta1", kind: "adam", fallback: 0.9}, {key: "beta2", kind: "adam", fallback: 0.999},
+	{key: "epsilon", kind: "adam", fallback: 1e-8, positive: true}, {key: "beta", kind: "ftrl", fallback: 1, positive: true},
+}
+
+// AdaptiveRate is the default rate of adagrad where its steps adapt to the rows.
+const AdaptiveRate = 0.7
+
+// TakesGradients reports whether the servers step with the gradients of rounds, at a
+// rate that may change: neither with what local steps have changed, nor by ftrl's sums.
+func (j *Job) TakesGradients() bool {
+	switch j.Optimizer.Kind {
+	case "momentum", "adam":
+		return true
+	case "sgd", "adagrad":
+		return j.Model.About().Gradients
+	}
+	return false
+}
+
+// TakesLocalSteps reports whether workers take a step for each row, and servers average their changes.
+func (j *Job) TakesLocalSteps() bool {
+	return !j.Model.About().Gradients && (j.Optimizer.Kind == "sgd" || j.Optimizer.Kind == "adagrad")
+}
+
+// Method returns the job's training method.
+func (j *Job) Method() *kind.Method {
+	return j.Model.About().MethodFor(cmp.Or(j.linearMethod(), j.Optimizer.Kind))
+}
+
+// methodKeys are the keys with which a job says how it is trained.
+var methodKeys = []string{"optimizer", "run.epochs", "run.tolerance", "run.batch", "run.stop"}
+
+// methodKey returns a key with which a job says how it is trained, or "".
+func (d *decoder) methodKey(j *Job) string {
+	switch i := slices.IndexFunc(methodKeys, d.given); {
+	case i >= 0:
+		return methodKeys[i]
+	case j.Model.L1 != 0:
+		return "model.l1"
+	case j.Run.Consistency != "bsp":
+		return "run.consistency"
+	case j.Run.Wire != "f32":
+		return "run.wire"
+	}
+	return ""
+}
+
+// defaultOptimizer applies the default optimizer, learning rate and optimizer parameters.
+func (d *decoder) defaultOptimizer(j *Job) {
+	o, k := &j.Optimizer, j.Model.About()
+	if !d.given("optimizer.kind") {
+		o.Kind = cmp.Or(k.Optimizer, o.Kind)
+		if options, ok := j.Model.options().(optimizerChooser); ok {
+			o.Kind = cmp.Or(options.optimizer(d, j), o.Kind)
+		}
+	}
+	if !d.given("optimizer.rate") {
+		o.Rate = cmp.Or(k.Rates[o.Kind], defaultRates[o.Kind], 1) // a kind that is none is a fault of its own
+		if o.Kind == "adagrad" && j.Model.Adapts() {
+			o.Rate = AdaptiveRate
+		}
+	}
+	if o.Schedule == "step" && !d.given("optimizer.step_every") {
+		o.StepEvery = 10
+	}
+	if o.Schedule == "step" && !d.given("optimizer.step_factor") {
+		o.StepFactor = 0.1
+	}
+	for _, k := range optimizerKeys {
+		if k.kind == o.Kind && k.fallback != 0 && !d.given(join("optimizer", k.key)) {
+			fieldOf(reflect.ValueOf(o).Elem(), k.key).SetFloat(k.fallback)
+		}
+	}
+}
+
+// optimizerKeys reports keys that belong to another optimizer, and zeros that the optimizer does not
+// allow.
+func (c *checker) optimizerKeys(j *Job) {
+	o := &j.Optimizer
+	v := reflect.ValueOf(o).Elem()
+	for _, k := range optimizerKeys {
+		path := join("optimizer", k.key)
+		switch used := c.uses("optimizer", v, k.key); {
+		case used && k.kind != o.Kind:
+			c.faultOr(setting("optimizer.kind", k.kind), path, "does nothing for %s, only for %s; remove it, or set the kind", c.optimizerName(j), k.kind)
+		case k.positive && k.kind == o.Kind && fieldOf(v, k.key).IsZero():
+			c.fault(path, "must be more than 0, not 0")
+		}
+	}
+}
+
+// schedule checks the keys of a rate that changes, and what else only rules with
+// gradients have.
+func (c *checker) schedule(j *Job) {
+	o := &j.Optimizer
+	changes := o.Schedule != "" && o.Schedule != "constant"
+	for _, k := range []struct {
+		key  string
+		used bool
+		why  string
+	}{{"schedule", changes, "whose learning rate is constant"}, {"warmup", o.Warmup != 0, "whose learning rate is constant"}, {"clip_norm", o.ClipNorm != 0, "whose updates are not plain gradient steps"}} {
+		if k.used && !j.TakesGradients() {
+			c.faultOr(setting("optimizer.kind", "adam"), join("optimizer", k.key), "does nothing for %s, %s; remove it, or use momentum or adam", c.optimizerName(j), k.why)
+		}
+	}
+	v := reflect.ValueOf(o).Elem()
+	for _, key := range []string{"step_every", "step_factor"} {
+		switch path := join("optimizer", key); {
+		case o.Schedule != "step" && c.uses("optimizer", v, key):
+			c.faultOr(setting("optimizer.schedule", "step"), path, "does nothing without optimizer.schedule step; remove it, or set the schedule")
+		case o.Schedule == "step" && fieldOf(v, key).IsZero():
+			c.fault(path, "is required for optimizer.schedule step; add it")
+		}
+	}
+}
+
+// fullBatch checks what goes with a method whose steps are of all rows, and what
+// only such a method has.
+func (c *checker) fullBatch(j *Job) {
+	if c.isBad("optimizer.kind") {
+		return
+	}
+	about := j.Method()
+	if !about.Optimizer {
+		if j.Run.Tolerance != 0 {
+			c.faultOr(setting("optimizer.kind", "lbfgs"), "run.tolerance", "does nothing for %s, only for newton and lbfgs; remove it, or set the kind", c.optimizerName(j))
+		}
+		return
+	}
+	method := c.optimizerName(j)
+	if about.SelfTuning {
+		c.selfTuningMethod(j)
+	}
+	if j.Optimizer.Rate != 1 {
+		c.fault("optimizer.rate", "does nothing for %s, which chooses its own step size; remove it", method)
+	}
+	if c.given("run.batch") {
+		c.fault("run.batch", "does nothing for %s, which is a full-batch method; remove it", method)
+	}
+	if j.Run.Tolerance == 0 && about.Tolerance > 0 {
+		c.fault("run.tolerance", "must be more than 0, not 0")
+	}
+	c.requireExactSums(&j.Run, method)
+	if j.Run.Stop != nil && !about.SelfTuning {
+		c.faultOr(setting("optimizer.kind", "adagrad"), "run.stop", "is not for %s, which stops at run.tolerance; remove it, or set another kind", method)
+	}
+}

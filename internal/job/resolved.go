@@ -1,0 +1,100 @@
+package job
+
+import (
+	"slices"
+
+	"parley/internal/compat"
+	"parley/internal/param"
+)
+
+// Resolved holds the settings that are not keys of the job file. The parser derives them from which keys are given,
+// and package choice from the data. They are part of the canonical JSON, whose layout the hashes of jobs depend on,
+// so each section embeds its own: see also ResolvedData, ResolvedRun and ResolvedFM.
+type Resolved struct {
+	// Open says which training settings are chosen from the data. It is nil for none.
+	Open *AutoSettings `json:"open,omitempty" jsonschema:"-"`
+	// AutoLoss is AnyLoss or ClassLoss while model.loss of a network is a placeholder until the labels are known.
+	AutoLoss string `json:"auto_loss,omitempty" jsonschema:"-"`
+	// AutoWorkers says that run.workers is the default for small data, and grows with larger data.
+	AutoWorkers bool        `json:"auto_workers,omitempty" jsonschema:"-"`
+	AutoTopics  *AutoTopics `json:"auto_topics,omitempty" jsonschema:"-"`
+	// Task is what the job does instead of training, nil for a job that trains.
+	Task *Task `json:"task,omitempty" jsonschema:"-"`
+	// AutoHash says that data.hash is the default of a stream. It is dropped if all features are numeric.
+	AutoHash bool    `json:"auto_hash,omitempty" jsonschema:"-"`
+	Search   *Search `json:"search,omitempty" jsonschema:"-"`
+}
+
+// ResolvedData holds the derived settings of Data.
+type ResolvedData struct {
+	// Rules is the version of the data rules that the job began with.
+	Rules compat.DataRules `json:"rules,omitempty" jsonschema:"-"`
+	// Earlier has the columns and labels of model.init, as a packed feature.Earlier. The submitting command sets it.
+	Earlier string `json:"earlier,omitempty" jsonschema:"-"`
+}
+
+// ResolvedRun holds the derived settings of Run.
+type ResolvedRun struct {
+	// Parts is the number of cross-validation folds on which newton chooses the L2 strength, starting from model.l2.
+	// With 0 it keeps model.l2.
+	Parts int `json:"parts,omitempty" jsonschema:"-"`
+	// Validation makes the job a trial of a Search.
+	Validation *TrialFold `json:"validation,omitempty" jsonschema:"-"`
+	// Solver configures newton, from compat.RevisedSolvers on.
+	Solver *param.NewtonSettings `json:"solver,omitempty" jsonschema:"-"`
+	// Rules is the version of the training rules that the job began with, and resumes with.
+	Rules compat.RunRules `json:"rules,omitempty" jsonschema:"-"`
+}
+
+// The versions of the rules that new jobs have. Package compat names what they change.
+const (
+	Rules     = 5 // Data.Rules, for vw and the formats with columns
+	RunRules  = 3 // Run.Rules
+	OpenRules = 1 // AutoSettings.Rules
+)
+
+// AutoSettings says which settings package choice chooses from the data. Unless Given is set, they include the
+// optimizer and run.epochs.
+type AutoSettings struct {
+	Rules int  `json:"rules"`
+	L2    bool `json:"l2,omitempty"`
+	// Given says that the job names its optimizer, or has a key that selects one. Only newton's solver is then
+	// chosen, or those of L2, Batch, Rate and Workers that are true.
+	Given   bool `json:"given,omitempty"`
+	Batch   bool `json:"batch,omitempty"`
+	Rate    bool `json:"rate,omitempty"`
+	Workers bool `json:"workers,omitempty"`
+	// SelectedBy is the key that selected adagrad, or unregularized newton, in a job that names no optimizer.
+	SelectedBy string `json:"selected_by,omitempty"`
+}
+
+// Search says that run.epochs is tuned by trials on a validation split of the training rows, and which
+// other hyperparameters are tuned with it. Package choice runs the search.
+type Search struct {
+	L2       bool `json:"l2,omitempty"`
+	Batch    bool `json:"batch,omitempty"`
+	Workers  bool `json:"workers,omitempty"`
+	Rate     bool `json:"rate,omitempty"`
+	Schedule bool `json:"schedule,omitempty"`
+	// Baseline says that the linear model is a candidate too: the job says nothing about the network
+	// or its training.
+	Baseline bool `json:"baseline,omitempty"`
+}
+
+// TrialFold is the cross-validation fold, from 0 to Folds-1, on which a trial is validated.
+type TrialFold struct {
+	Folds int `json:"folds"`
+	Fold  int `json:"fold"`
+}
+
+// isDerived reports whether a key of the canonical form follows from the others. A job that names
+// its method can be submitted again in that form, and these keys are then derived anew.
+func isDerived(path string, value *yamlNode) bool {
+	if path == "open" {
+		return slices.ContainsFunc(value.entries, func(e mappingEntry) bool { return e.key == "given" })
+	}
+	if path == "run.solver" { // solver: lbfgs is scikit-learn's parameter, and gets a suggestion
+		return value.shape == mapping
+	}
+	return slices.Contains([]string{"auto_workers", "auto_topics", "data.text.limits_from", "run.rules", "model.raw_penalty", "optimizer.damping"}, path)
+}
