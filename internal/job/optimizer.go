@@ -17,7 +17,7 @@ type Optimizer struct {
 	// Damping is added to the denominator of adagrad for softmax, whose rate then decays to 0. Package choice sets it.
 	Damping    float64 `json:"damping,omitempty" jsonschema:"-"`
 	ClipNorm   float64 `json:"clip_norm,omitempty" jsonschema:"minimum=0,maximum=1e9" jsonschema_description:"Gradient clipping: maximum norm of a round's mean gradient, or of each worker's gradient where no server has all of it; none by default."`
-	Schedule   string  `json:"schedule,omitempty" jsonschema:"enum=constant,enum=cosine,enum=step" jsonschema_description:"Learning rate schedule: constant (the default), cosine (decays to 0 at the last round) or step."`
+	Schedule   string  `json:"schedule,omitempty" jsonschema:"enum=constant,enum=cooldown,enum=cosine,enum=step" jsonschema_description:"Learning rate schedule: constant (the usual default), cooldown (decays to 0 in the last third), cosine (decays to 0 at the last round) or step."`
 	Warmup     float64 `json:"warmup,omitempty" jsonschema:"minimum=0,maximum=1000000" jsonschema_description:"Epochs of linear learning rate warmup, which may be fractional; 0 by default."`
 	StepEvery  int     `json:"step_every,omitempty" jsonschema:"minimum=1,maximum=1000000" jsonschema_description:"Epochs between learning rate drops, for schedule step; 10 by default."`
 	StepFactor float64 `json:"step_factor,omitempty" jsonschema:"exclusiveMinimum=0,maximum=1" jsonschema_description:"Factor of each learning rate drop, for schedule step; 0.1 by default."`
@@ -105,6 +105,9 @@ func (d *decoder) defaultOptimizer(j *Job) {
 			o.Rate = AdaptiveRate
 		}
 	}
+	if d.needsCooldown(j) {
+		o.Schedule = "cooldown"
+	}
 	if o.Schedule == "step" && !d.given("optimizer.step_every") {
 		o.StepEvery = 10
 	}
@@ -116,6 +119,17 @@ func (d *decoder) defaultOptimizer(j *Job) {
 			fieldOf(reflect.ValueOf(o).Elem(), k.key).SetFloat(k.fallback)
 		}
 	}
+}
+
+// needsCooldown reports whether a non-convex model is trained by an adaptive optimizer other than its usual one, at
+// the default learning rate. The parameters then oscillate, so that the last step would bias the predictions.
+func (d *decoder) needsCooldown(j *Job) bool {
+	optimizer, k := j.Optimizer.Kind, j.Model.About()
+	if d.given("optimizer.rate") || d.given("optimizer.schedule") || j.IsStream() || !j.TakesGradients() {
+		return false
+	}
+	adaptive := optimizer == "adagrad" || optimizer == "adam"
+	return adaptive && optimizer != k.Optimizer && !k.IsConvex()
 }
 
 // optimizerKeys reports keys that belong to another optimizer, and zeros that the optimizer does not
