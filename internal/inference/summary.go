@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"math"
 
+	"gonum.org/v1/gonum/stat/distuv"
+
 	"parley/internal/artifact"
 	"parley/internal/kind"
 	"parley/internal/param"
@@ -65,7 +67,7 @@ func Read(m *artifact.Model) (*Table, error) {
 // between 0 and 1, and robust selects the sandwich estimator.
 func (t *Table) Summary(modelKind string, confidence float64, robust bool) *Summary {
 	s := &Summary{Kind: modelKind, Robust: robust, Confidence: confidence, Statistics: t.Statistics}
-	width := math.Sqrt2 * math.Erfinv(confidence)
+	width := distuv.UnitNormal.Quantile((1 + confidence) / 2)
 	for _, e := range t.Estimates {
 		c := Coefficient{Name: e.Name, Of: e.Of, Estimate: e.Estimate, StdError: e.StdError}
 		if robust {
@@ -73,7 +75,7 @@ func (t *Table) Summary(modelKind string, confidence float64, robust bool) *Summ
 		}
 		c.Low, c.High = c.Estimate-float64(width*c.StdError), c.Estimate+float64(width*c.StdError)
 		if c.Z = finite(c.Estimate / c.StdError); c.Z != nil {
-			c.P = finite(math.Erfc(math.Abs(*c.Z) / math.Sqrt2))
+			c.P = finite(2 * distuv.UnitNormal.CDF(-math.Abs(*c.Z)))
 		}
 		if s.RatioName() != "" {
 			c.Ratio, c.RatioLow, c.RatioHigh = finite(math.Exp(c.Estimate)), finite(math.Exp(c.Low)), finite(math.Exp(c.High))

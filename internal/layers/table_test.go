@@ -87,7 +87,7 @@ var wired = but(below("proto", "internal/rpc", "ps/psserver", "ps/psclient", "ps
 
 // messaged are the packages that may use the module of protobuf. datashard/store/protobuf takes its
 // encoding alone.
-var messaged = not(but(not(wired), below("datashard/store/protobuf", "datashard/store/kudu")))
+var messaged = not(but(not(wired), below("datashard/store/protobuf", "datashard/store/kudu", "predict/export")))
 
 // A ban keeps imports out of packages although floors and order would allow them.
 // Paths of this module are written without its name. Each path, of what is imported
@@ -182,7 +182,8 @@ var dependencies = []dependency{
 	{"gorgonia.org/gorgonia", below("method/mlp"), "differentiates the expression of a network"},
 	{"gorgonia.org/tensor", below("method/mlp"), "shapes and types of gorgonia's values"},
 	{"github.com/chewxy/hm", below("method/mlp"), "types of gorgonia's operations"},
-	{"gonum.org/v1/gonum", below("internal/tune/search"), "factors of covariances"},
+	{"gonum.org/v1/gonum", below("internal/tune", "internal/inference", "internal/selfcheck", "internal/drift", "internal/datastats",
+		"datashard/survey", "predict/evaluate"), "statistics and linear algebra on which no model hash depends"},
 	{"github.com/prometheus/client_golang", below("node/httpapi", "serve"), "metrics, and what the Go runtime and the process say of themselves"},
 	{"golang.org/x/time", below("serve"), "the limit on requests a second"},
 	{"golang.org/x/net", below("internal/duplex"), "http2/hpack, the heads of a gRPC call"},

@@ -5,6 +5,9 @@ import (
 	"math"
 	"slices"
 
+	"gonum.org/v1/gonum/stat"
+	"gonum.org/v1/gonum/stat/distuv"
+
 	"parley/internal/linalg"
 	"parley/internal/metric"
 )
@@ -68,7 +71,7 @@ const jackknifeLevels = 1 << 13
 // jackknife", 2001): from how it changes when one fold after the other is left out of both models' rows.
 func (e *Evaluator) compare(a *Accumulator, own map[string]float64) *Comparison {
 	other := e.models[1].Stored
-	c := &Comparison{ModelSHA256: other.SHA256(), Metrics: a.Other.Groups[""].metrics(other.LabelOffset), Confidence: 0.95, Differences: map[string]Difference{}}
+	c := &Comparison{ModelSHA256: other.SHA256(), Metrics: a.Other.Groups[""].metrics(other.LabelOffset), Confidence: confidence, Differences: map[string]Difference{}}
 	s, o := &a.All.Groups[""].Summary, &a.Other.Groups[""].Summary
 	if sharesLoss(s.Kind, o.Kind) && (s.Kind != o.Kind || s.Shape != o.Shape || s.Exposure != o.Exposure) {
 		maps.Copy(c.Metrics, new(jackknife).union(foldsOf(&a.Folds[1])...).metrics(other.LabelOffset))
@@ -138,8 +141,10 @@ func (j *jackknife) extended(t *Tally, folds []*Tally) *Tally {
 	return sum
 }
 
-// leastFolds is the fewest folds with rows that give an interval.
-const leastFolds = 10
+const (
+	confidence = 0.95
+	leastFolds = 10 // the fewest folds with rows that give an interval
+)
 
 func interval(name string, difference float64, replicates [2][]map[string]float64) Difference {
 	d := Difference{Difference: difference}
@@ -153,28 +158,13 @@ func interval(name string, difference float64, replicates [2][]map[string]float6
 		values = append(values, x-y)
 	}
 	n := float64(len(values))
-	_, squares := meanAndSquares(values)
-	half := float64(studentQuantile(n-1) * math.Sqrt(squares*(n-1)/n))
-	if low, high := difference-half, difference+half; n >= leastFolds && linalg.FiniteScalar(half) {
-		d.Low, d.High = &low, &high
+	if n < leastFolds {
+		return d
+	}
+	quantile := distuv.StudentsT{Sigma: 1, Nu: n - 1}.Quantile((1 + confidence) / 2)
+	half := float64(quantile * math.Sqrt((n-1)*stat.PopVariance(values, nil)))
+	if linalg.FiniteScalar(half) {
+		d.Low, d.High = new(difference-half), new(difference+half)
 	}
 	return d
-}
-
-// meanAndSquares returns the mean of some values, and the sum of their squared distances from it.
-func meanAndSquares(values []float64) (mean, squares float64) {
-	for _, x := range values {
-		mean += x
-	}
-	mean /= float64(len(values))
-	for _, x := range values {
-		squares += float64((x - mean) * (x - mean))
-	}
-	return mean, squares
-}
-
-// studentQuantile returns the 97.5% quantile of Student's t distribution, within 0.001 from 9 degrees of freedom on
-// (Abramowitz and Stegun, 26.7.5).
-func studentQuantile(degrees float64) float64 {
-	return 1.959964 + (2.372272+(2.822499+2.555850/degrees)/degrees)/degrees
 }

@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"slices"
+
+	"gonum.org/v1/gonum/stat"
 
 	"parley/datashard"
 	"parley/internal/batch"
@@ -82,8 +83,9 @@ func (e *Evaluator) addImportance(ctx context.Context, r *Result) error {
 				return Importance{}, fmt.Errorf("--importance: %s is not finite when %s is shuffled", name, columns[c])
 			}
 		}
-		mean, squares := meanAndSquares(rises)
-		return Importance{columns[c], name, mean, math.Sqrt(squares / float64(repeats-1))}, nil
+		// Without weights, the order of gonum's sum would depend on the address of the slice.
+		mean, deviation := stat.MeanStdDev(rises, slices.Repeat([]float64{1}, repeats))
+		return Importance{columns[c], name, mean, deviation}, nil
 	}, func(i Importance) error {
 		r.Importance = append(r.Importance, i)
 		return nil

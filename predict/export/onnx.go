@@ -7,6 +7,8 @@ import (
 	"math"
 	"strings"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"parley/internal/artifact"
 	"parley/internal/batch"
 	"parley/internal/job"
@@ -323,13 +325,12 @@ func matrixInfo(name string, columns int64) protoMessage {
 // protoMessage is a Protocol Buffers message that is being encoded.
 type protoMessage []byte
 
-func (m *protoMessage) number(field int, v uint64) {
-	*m = binary.AppendUvarint(binary.AppendUvarint(*m, uint64(field)<<3), v)
+func (m *protoMessage) number(field protowire.Number, v uint64) {
+	*m = protowire.AppendVarint(protowire.AppendTag(*m, field, protowire.VarintType), v)
 }
 
-func (m *protoMessage) field(field int, content []byte) {
-	*m = binary.AppendUvarint(binary.AppendUvarint(*m, uint64(field)<<3|2), uint64(len(content)))
-	*m = append(*m, content...)
+func (m *protoMessage) field(field protowire.Number, content []byte) {
+	*m = protowire.AppendBytes(protowire.AppendTag(*m, field, protowire.BytesType), content)
 }
 
-func (m *protoMessage) text(field int, s string) { m.field(field, []byte(s)) }
+func (m *protoMessage) text(field protowire.Number, s string) { m.field(field, []byte(s)) }

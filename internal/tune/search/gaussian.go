@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"gonum.org/v1/gonum/mat"
+	"gonum.org/v1/gonum/stat/distuv"
 )
 
 // gaussianProcess is a Gaussian process fitted to the trials.
@@ -152,5 +153,5 @@ func (p *gaussianProcess) expectedImprovement(at []float64) float64 {
 		return 0
 	}
 	z := (p.best - mean) / deviation
-	return (p.best-mean)*(1+math.Erf(z/math.Sqrt2))/2 + deviation*math.Exp(-z*z/2)/math.Sqrt(2*math.Pi)
+	return (p.best-mean)*distuv.UnitNormal.CDF(z) + deviation*distuv.UnitNormal.Prob(z)
 }
