@@ -25,20 +25,13 @@ func checkClasses(p *plan.Plan, test *plan.Manifest) error {
 	case train.MoreLabels:
 		return param.Errorf(param.Invalid, "%s: model.kind %s supports at most %d classes (%d if the labels are not all integers), but the data has more distinct labels: use %s for regression", train.Files[0].Path, name, param.MaxLabels, param.FewLabels, regressionSetting(p.Job.Model.About()))
 	case n < 2:
-		return param.Errorf(param.Invalid, "%s: model.kind %s needs at least two classes, but all rows have the label %s: %s", train.Files[0].Path, name, describeLabel(train.Labels[0]), singleClassHint(p.Job.Data.Train))
+		return param.Errorf(param.Invalid, "%s: model.kind %s needs at least two classes, but all rows have the label %s: %s", train.Files[0].Path, name, train.Labels[0].Quoted(), singleClassHint(p.Job.Data.Train))
 	}
-	if p.Keys > p.MaxKeys() { // checkLayers has rejected such networks
+	if p.Keys > p.MaxKeys() {
 		return param.Errorf(param.Invalid, "%s: model.kind %s would have %d parameters, for %d columns and %d classes, but the limit is %d: use fewer columns (data.hash.bits, data.text.max_terms), or fewer classes (data.label.map)",
 			train.Files[0].Path, name, p.Keys, train.Columns, p.Width, p.MaxKeys())
 	}
-	if err := checkTestLabels(train, test); err != nil || p.Layers == nil {
-		return err
-	}
-	layers, have := p.Layers, len(train.Labels)
-	if last := layers[layers.Count()]; have != last {
-		return param.Errorf(param.Invalid, "%s: model.layers %v end with %d units, but the data has %d classes, %s: end with %d", train.Files[0].Path, []int(layers), last, have, describeLabels(train), have)
-	}
-	return nil
+	return checkTestLabels(train, test)
 }
 
 // checkTestLabels rejects test labels that are no classes.
@@ -76,5 +69,5 @@ func unseenWarning(key string, m *plan.Manifest, labels []plan.Label, remedy str
 		rows += l.Rows
 	}
 	listed := &plan.Manifest{Files: m.Files, Labels: labels}
-	return []param.Warning{param.Warningf("unseen_classes", "%s: %d of %d rows count as errors in the metrics, because no training row has their class. Unseen classes: %s: %s", key, rows, m.Rows, describeLabels(listed), remedy)}
+	return []param.Warning{param.Warningf("unseen_classes", "%s: %d of %d rows count as errors in the metrics, because no training row has their class. Unseen classes: %s: %s", key, rows, m.Rows, listed.DescribeLabels(), remedy)}
 }

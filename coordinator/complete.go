@@ -14,7 +14,7 @@ func (m *Machine) Job() *job.Job { return m.job }
 // shape settles the loss and the sizes that the job leaves to its data, and returns a plan that
 // the data can be checked against. like is nil, or a plan over the same manifest, whose row counts save time.
 func (m *Machine) shape(train *plan.Manifest, like *plan.Plan) *plan.Plan {
-	m.job, m.chosen = choice.Shape(m.job, train)
+	m.job, m.chosen = choice.Shape(m.hooks, m.job, train)
 	var counts []choice.Decision
 	m.job, counts = choice.Counts(m.job, train)
 	if m.chosen = slices.Concat(counts, choice.Split(train.Folds), m.chosen); like != nil {
@@ -25,12 +25,12 @@ func (m *Machine) shape(train *plan.Manifest, like *plan.Plan) *plan.Plan {
 
 // complete settles how the job is trained, where it leaves that open, and returns the plan for it.
 func (m *Machine) complete(p *plan.Plan) *plan.Plan {
-	j, chosen := choice.Of(p)
+	j, chosen := choice.Of(m.hooks, p)
 	if m.chosen = append(m.chosen, chosen...); j != p.Job {
 		m.job, p = j, p.For(j)
 	}
 	if m.trials = (trialSearch{}); j.Search != nil {
-		m.trials.open = p
+		m.trials = trialSearch{open: p, searcher: m.hooks.(choice.Searcher)}
 	}
 	return p
 }

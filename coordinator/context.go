@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/internal/job"
+	"parley/internal/kind"
 	"parley/internal/param"
 )
 
@@ -14,6 +15,7 @@ import (
 type jobContext struct {
 	id        param.JobID
 	job       *job.Job
+	hooks     kind.Hooks // of the job's model kind
 	limits    Limits
 	bounds    NodeLimits                  // how many nodes the job uses at most
 	otherLoad func(param.NodeID) NodeLoad // tells what other jobs have on a node; may be nil

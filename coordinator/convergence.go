@@ -34,7 +34,7 @@ func (r RangeStatus) lastStep() *Step {
 // excess returns an epoch's convergence measure over its threshold, or 0 if it has none.
 func (r *rangeSet) excess(epoch int) float64 {
 	first := r.status[0]
-	if r.job.Method().Spectrum && r.job.Model.Tolerance > 0 {
+	if r.job.Method().LossIsResidual && r.job.Model.Tolerance > 0 {
 		_, residual := first.epoch(epoch)
 		return residual / r.job.Model.Tolerance
 	}

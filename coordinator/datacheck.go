@@ -52,7 +52,7 @@ func checkManifest(m *plan.Manifest) error {
 }
 
 // checkData holds what was found in the data against what the model needs.
-func checkData(p *plan.Plan, test *plan.Manifest) error {
+func checkData(hooks kind.Hooks, p *plan.Plan, test *plan.Manifest) error {
 	train := p.Train
 	if p.TrainRows == 0 {
 		return param.Errorf(param.Invalid, "data.holdout: all %d rows are held out: nothing is left to train on", train.Rows)
@@ -66,14 +66,14 @@ func checkData(p *plan.Plan, test *plan.Manifest) error {
 	if err := checkBinary(p.Job); err != nil {
 		return err
 	}
-	if err := checkSize(p); err != nil {
+	if err := checkSize(hooks, p); err != nil {
 		return err
 	}
 	if err := checkLabels(p, test); err != nil {
 		return err
 	}
 	if _, err := p.GivenClassWeights(); err != nil {
-		return param.Errorf(param.Invalid, "%w: name only its classes, of which there are %s", err, describeLabels(train))
+		return param.Errorf(param.Invalid, "%w: name only its classes, of which there are %s", err, train.DescribeLabels())
 	}
 	return nil
 }
@@ -92,40 +92,28 @@ func checkBinary(j *job.Job) error {
 	return param.Errorf(param.Invalid, "%s is only for binary classifiers, but the labels have selected model.loss %s: remove it, or make the labels two classes and set model.loss to logistic", key, j.Model.Loss)
 }
 
+// Checker is the hook of a kind that cannot be trained on all data.
+type Checker interface {
+	// Check rejects a plan before its labels are checked. The error says what to change.
+	Check(*plan.Plan) error
+}
+
 // checkSize rejects a model that does not fit the data's columns, or is too large.
-func checkSize(p *plan.Plan) error {
-	if err := p.Job.Method().Check(p.Sizes(), p.TrainRows); err != nil {
-		return param.Errorf(param.Invalid, "%s: %w", p.Train.Files[0].Path, err)
+func checkSize(hooks kind.Hooks, p *plan.Plan) error {
+	if h, ok := hooks.(Checker); ok {
+		if err := h.Check(p); err != nil {
+			return param.Errorf(param.Invalid, "%s: %w", p.Train.Files[0].Path, err)
+		}
 	}
 	switch m, columns := &p.Job.Model, p.Train.Columns; {
-	case int64(m.Topics)*columns > plan.MaxDenseKeys:
-		return param.Errorf(param.Invalid, "%s: model.topics %d of %d columns would be %d parameters, but the limit is %d: use fewer columns (data.hash.bits, data.text.max_terms)",
-			p.Train.Files[0].Path, m.Topics, columns, int64(m.Topics)*columns, plan.MaxDenseKeys)
+	case m.About().Dense && p.Bias() > plan.MaxDenseKeys:
+		return param.Errorf(param.Invalid, "%s: model.%ss %d of %d columns would be %d parameters, but the limit is %d: use fewer columns (data.hash.bits, data.text.max_terms)",
+			p.Train.Files[0].Path, m.About().Component, p.Width, columns, p.Bias(), plan.MaxDenseKeys)
 	case p.Wide() && m.L2 > 0 && !p.Job.Method().FullBatch() && p.Job.Optimizer.Kind != "ftrl" && p.Job.Run.Consistency != "bsp":
 		return param.Errorf(param.Invalid, "%s: with run.consistency %s, model.l2 changes all of the model's %d parameters in each round: use bsp, or remove model.l2",
 			p.Train.Files[0].Path, p.Job.Run.Consistency, p.Keys)
-	case p.Layers != nil:
-		return checkLayers(p)
-	case m.Rank > 0 && p.Keys > p.MaxKeys():
-		return param.Errorf(param.Invalid, "%s: model.kind %s would have %d parameters, %d for each of %d columns, but the limit is %d: lower model.rank, or use fewer columns (data.hash.bits, data.text.max_terms)",
-			p.Train.Files[0].Path, m.Kind, p.Keys, p.Width, columns, p.MaxKeys())
 	case columns > int64(p.MaxKeys()):
 		return param.Errorf(param.Invalid, "%s: a job of an older client cannot have %d columns: submit it with this version of parley", p.Train.Files[0].Path, columns)
-	}
-	return nil
-}
-
-// checkLayers holds columns and size against the layers of a network.
-func checkLayers(p *plan.Plan) error {
-	file, layers := p.Train.Files[0].Path, p.Layers
-	if columns := p.Train.Columns; int64(layers[0]) != columns {
-		return param.Errorf(param.Invalid, "%s: model.layers %v begin with %d units, but the data has %d columns: begin with %d", file, []int(layers), layers[0], columns, columns)
-	}
-	if m := &p.Job.Model; m.FM && m.Loss == "softmax" {
-		return param.Errorf(param.Invalid, "%s: model.fm adds the same value to all outputs, which has no effect with model.loss softmax: remove it, or set another loss", file)
-	}
-	if p.Keys > p.MaxKeys() {
-		return param.Errorf(param.Invalid, "%s: model.layers %v would have %d parameters, but the limit is %d: use smaller layers (model.layers, model.dim) or fewer columns (data.hash.bits, data.text.max_terms)", file, []int(layers), p.Keys, p.MaxKeys())
 	}
 	return nil
 }
@@ -162,7 +150,7 @@ func checkNumbers(m *job.Model, train *plan.Manifest) error {
 	default:
 		what += " with the loss " + m.Loss
 	}
-	return param.Errorf(param.Invalid, "%s: model.kind %s needs numeric labels, but the labels are categorical, %s: choose another column (data.label.column), or map them to numbers (data.label.map)", train.Files[0].Path, what, describeLabels(train))
+	return param.Errorf(param.Invalid, "%s: model.kind %s needs numeric labels, but the labels are categorical, %s: choose another column (data.label.column), or map them to numbers (data.label.map)", train.Files[0].Path, what, train.DescribeLabels())
 }
 
 // checkCounts rejects labels that count nothing.
@@ -180,9 +168,9 @@ func checkCounts(p *plan.Plan, test *plan.Manifest) error {
 		switch {
 		case m == nil || m.Least == nil:
 		case p.Job.Model.RowLoss().Positive && m.Least.Value <= 0:
-			return param.Errorf(param.Invalid, "%s: model.kind %s needs positive labels, but found %s: correct it, leave such rows out with where, or use model.kind tweedie for labels with zeros", labelLocation(m, m.Least), name, describeLabel(*m.Least))
+			return param.Errorf(param.Invalid, "%s: model.kind %s needs positive labels, but found %s: correct it, leave such rows out with where, or use model.kind tweedie for labels with zeros", labelLocation(m, m.Least), name, m.Least.Quoted())
 		case m.Least.Value < 0:
-			return param.Errorf(param.Invalid, "%s: model.kind %s needs non-negative %s as labels, but found %s: correct it, or use model.kind linear", labelLocation(m, m.Least), name, what, describeLabel(*m.Least))
+			return param.Errorf(param.Invalid, "%s: model.kind %s needs non-negative %s as labels, but found %s: correct it, or use model.kind linear", labelLocation(m, m.Least), name, what, m.Least.Quoted())
 		}
 	}
 	return checkNumbers(&p.Job.Model, train)
@@ -201,9 +189,9 @@ func checkBinaryLabels(p *plan.Plan, test *plan.Manifest) error {
 	train, name := p.Train, p.Job.Model.Kind
 	switch n := len(train.Labels); {
 	case train.MoreLabels || n > 2:
-		return param.Errorf(param.Invalid, "%s: model.kind %s needs two classes, but the data has %s: use model.kind softmax for multiclass classification or linear for regression", train.Files[0].Path, name, describeLabels(train))
+		return param.Errorf(param.Invalid, "%s: model.kind %s needs two classes, but the data has %s: use model.kind softmax for multiclass classification or linear for regression", train.Files[0].Path, name, train.DescribeLabels())
 	case n < 2:
-		return param.Errorf(param.Invalid, "%s: model.kind %s needs two classes, but all rows have the label %s: %s", train.Files[0].Path, name, describeLabel(train.Labels[0]), singleClassHint(p.Job.Data.Train))
+		return param.Errorf(param.Invalid, "%s: model.kind %s needs two classes, but all rows have the label %s: %s", train.Files[0].Path, name, train.Labels[0].Quoted(), singleClassHint(p.Job.Data.Train))
 	}
 	return checkTestLabels(train, test)
 }
@@ -225,30 +213,4 @@ func singleClassHint(rows job.Source) string {
 		return "that is the default without a label file; set data.train.labels"
 	}
 	return "add rows of another class"
-}
-
-func describeLabel(l plan.Label) string {
-	if l.Name != "" {
-		return fmt.Sprintf("%q", l.Name)
-	}
-	return l.Text()
-}
-
-func describeLabels(m *plan.Manifest) string {
-	if m.MoreLabels {
-		return fmt.Sprintf("more than %d", param.FewLabels)
-	}
-	text := fmt.Sprintf("%d (", len(m.Labels))
-	for i, l := range m.Labels {
-		if i > 0 {
-			text += ", "
-		}
-		if text += describeLabel(l); l.Line > 0 { // else nobody has seen it yet
-			text += fmt.Sprintf(" first at %s:%d", m.Files[l.File].Path, l.Line)
-		}
-		if i == 4 && len(m.Labels) > 5 {
-			return text + ", ...)"
-		}
-	}
-	return text + ")"
 }

@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/choice"
 	"parley/internal/job"
+	"parley/internal/kind"
 	"parley/internal/param"
 )
 
@@ -97,8 +98,8 @@ type Machine struct {
 }
 
 // New returns the machine of a submitted job. Join tells it which nodes are there.
-func New(id param.JobID, j *job.Job, limits Limits, now time.Time) *Machine {
-	d := &jobContext{id: id, job: j, limits: limits, bounds: NodeLimits{j.Run.MaxServers, j.Run.MaxTrainers}, now: now, reportedWorkers: map[param.NodeID]string{}}
+func New(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.Time) *Machine {
+	d := &jobContext{id: id, job: j, hooks: hooks, limits: limits, bounds: NodeLimits{j.Run.MaxServers, j.Run.MaxTrainers}, now: now, reportedWorkers: map[param.NodeID]string{}}
 	m := &Machine{jobContext: d, started: now, times: map[Phase]time.Time{}, units: workUnitSet{jobContext: d}, wait: waitReason{since: now}}
 	m.stopping.data = &m.jobData
 	if j.IsStream() {

@@ -14,6 +14,7 @@ import (
 	"parley/internal/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/method"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -80,7 +81,7 @@ type node struct {
 
 func newFixture(t testing.TB, j *job.Job, m *plan.Manifest) *fixture {
 	f := &fixture{t: t, now: time.Unix(1e9, 0), manifest: m, rules: map[param.NodeID]*node{}}
-	f.Machine = New("job", j, testLimits, f.now)
+	f.Machine = New("job", j, method.HooksOf(j), testLimits, f.now)
 	return f
 }
 

@@ -97,7 +97,7 @@ func (m *Machine) work() (done, whole float64, limit bool) {
 // converges reports whether the job may end before its last epoch.
 func (m *Machine) converges() bool {
 	j := m.job
-	return j.Run.Stop != nil || j.Method().FullBatch() || j.Model.Topics > 0 && j.Model.Tolerance > 0
+	return j.Run.Stop != nil || j.Method().FullBatch() || j.Model.Tolerance > 0
 }
 
 // working reports whether the job is in the part that work measures.

@@ -10,7 +10,7 @@ import (
 // also over a restart of the coordinator; what it waits for first counts from its start.
 func TestQueue(t *testing.T) {
 	now := time.Unix(100, 0)
-	m := New("j", parse(t), DefaultLimits, now)
+	m := New("j", parse(t), nil, DefaultLimits, now)
 	m.Enqueue()
 	m.Join(now, Member{Node: "t", Trainer: true})
 	submitted := now
@@ -20,7 +20,7 @@ func TestQueue(t *testing.T) {
 		t.Fatalf("phase %s, orders %v, events %v, status %+v", m.Phase(), orders, events, m.Status(now))
 	}
 
-	m = Recover("j", parse(t), DefaultLimits, now, m.State(), nil, nil)
+	m = Recover("j", parse(t), nil, DefaultLimits, now, m.State(), nil, nil)
 	m.Join(now, Member{Node: "t", Trainer: true})
 	now = now.Add(time.Hour)
 	m.Tick(now)
@@ -50,7 +50,7 @@ func TestQueue(t *testing.T) {
 // TestStopQueued: a job that never began ends at once.
 func TestStopQueued(t *testing.T) {
 	now := time.Unix(100, 0)
-	m := New("j", parse(t), DefaultLimits, now)
+	m := New("j", parse(t), nil, DefaultLimits, now)
 	m.Enqueue()
 	m.Stop(now.Add(time.Minute), "enough")
 	if over, _ := m.Ended(); !over || m.Phase() != Stopped || m.Status(now.Add(time.Hour)).Elapsed != time.Minute {

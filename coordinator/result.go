@@ -26,8 +26,8 @@ type Result struct {
 	Metrics      map[plan.Set]map[string]float64
 	Summaries    map[plan.Set]*metric.Summary // what the metrics follow from
 	Objective    float64                      // mean loss of the training rows + l2/2 · ‖w‖² + l1 · ‖w‖₁
-	Measured     []float64                    // of topic models: see SaveModelResponse
-	Terms        []byte                       // of topic models: see SaveModelResponse
+	Measured     []float64                    // see SaveModelResponse
+	Terms        []byte                       // see SaveModelResponse
 	Quarantined  int64                        // rows that were quarantined
 	Unknown      int64                        // nonzeros of the test data whose column the model lacks
 	Pushed       int64                        // bytes of values
@@ -75,11 +75,6 @@ func (m *Machine) Result() Result {
 	r.Warnings = append(r.Warnings, selfcheck.OfResult(m.selfCheckInput())...)
 	r.Warnings = append(r.Warnings, m.jobData.unseenClasses(m.result.sums[plan.SetHoldout])...)
 	r.Warnings = append(r.Warnings, m.result.threshold.Warnings...)
-	if m.job.Model.Inference && len(r.Measured) > 0 {
-		r.Warnings = append(r.Warnings, param.Warningf("overdispersion",
-			"the counts are overdispersed: their variance is %.3g times that of a Poisson model, so standard errors and p-values are too small: use parley model summary --robust", r.Measured[0]))
-		r.Measured = nil
-	}
 	return r
 }
 
@@ -98,8 +93,9 @@ func elapsed(from, to time.Time) time.Duration { return max(0, to.Sub(from)) }
 // selfCheckInput returns what the self-checks look at.
 func (m *Machine) selfCheckInput() *selfcheck.Result {
 	j, epochs, first := m.job, m.stopping.epochs(), m.ranges.status[0]
-	r := &selfcheck.Result{Plan: m.jobData.plan, Summaries: m.result.sums, Exhausted: j.Method().Optimizer && epochs >= j.Run.Epochs,
-		Fixed: m.trials.open == nil && epochs == j.Run.Epochs, UnseenClasses: m.jobData.plan.UnseenClasses(m.jobData.test) != nil}
+	r := &selfcheck.Result{Plan: m.jobData.plan, Summaries: m.result.sums, Hooks: m.hooks, Measured: m.result.saved.Measured,
+		Exhausted: j.Method().Optimizer && epochs >= j.Run.Epochs,
+		Fixed:     m.trials.open == nil && epochs == j.Run.Epochs, UnseenClasses: m.jobData.plan.UnseenClasses(m.jobData.test) != nil}
 	for i := range min(epochs, len(first.Tallies)) {
 		_, loss := first.epoch(i)
 		r.Losses = append(r.Losses, loss)

@@ -216,7 +216,7 @@ const quickPlanRows = 1 << 24
 // planInBackground has the first plan of a large dataset made by a task, as the last step of fitting.
 func (m *Machine) planInBackground(train, test *plan.Manifest) {
 	m.conclude(train, test)
-	shaped, _ := choice.Shape(m.job, train)
+	shaped, _ := choice.Shape(m.hooks, m.job, train)
 	var first *plan.Plan
 	m.tasks = append(m.tasks, BackgroundTask{machine: m, Do: func() error {
 		first = plan.New(shaped, train)
@@ -230,7 +230,7 @@ func (m *Machine) planInBackground(train, test *plan.Manifest) {
 // startPreparing completes the job and its plan. like is as for shape.
 func (m *Machine) startPreparing(train, test *plan.Manifest, like *plan.Plan) {
 	made := m.shape(train, like)
-	if err := checkData(made, test); err != nil {
+	if err := checkData(m.hooks, made, test); err != nil {
 		m.fail(err)
 		return
 	}

@@ -71,9 +71,7 @@ func (m *Machine) Status(now time.Time) Status {
 			s.Loss = math.NaN()
 		}
 	}
-	if s.Method = m.job.Method().Name; s.Method == "minibatch" {
-		s.Method = m.job.Optimizer.Kind
-	}
+	s.Method = m.job.Method().Title(m.job.Optimizer.Kind)
 	s.Pushed, s.Pulled = m.ranges.transferred()
 	m.addStreamStatus(&s)
 	return s

@@ -20,7 +20,7 @@ func recoveredStream(t *testing.T) *fixture {
 	j := parse(t, "run={until: forever}", "data.hash=4")
 	f := newFixture(t, j, manifest(200, 1, 2))
 	state := &StreamState{Lineage: testLineage, Saved: true, Log: []logEntry{{Entry: streamjob.Entry{Number: 2, Rows: 100}}}}
-	f.Machine = Recover("job", j, testLimits, f.now, PersistentState{Phase: Training, Stream: state}, nil, nil)
+	f.Machine = Recover("job", j, nil, testLimits, f.now, PersistentState{Phase: Training, Stream: state}, nil, nil)
 	f.pass(2 * testLimits.Trainer)
 	return f
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parley/internal/job"
+	"parley/internal/kind"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -97,13 +98,13 @@ const termBits = 32
 // for the nodes to tell what they have of the job, and continues with that. If training
 // had not begun, or was that of a trial, the job starts over. If no node has anything of it, the whole cluster
 // was restarted, and the job goes back to its last checkpoint. A job in the queue stays there.
-func Recover(id param.JobID, j *job.Job, limits Limits, now time.Time, s PersistentState, train, test *plan.Manifest) *Machine {
-	return recoverWith(id, j, limits, now, s, jobData{train: train, test: test})
+func Recover(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.Time, s PersistentState, train, test *plan.Manifest) *Machine {
+	return recoverWith(id, j, hooks, limits, now, s, jobData{train: train, test: test})
 }
 
 // recoverWith is Recover for data that may have a plan already.
-func recoverWith(id param.JobID, j *job.Job, limits Limits, now time.Time, s PersistentState, data jobData) *Machine {
-	m := New(id, j, limits, now)
+func recoverWith(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.Time, s PersistentState, data jobData) *Machine {
+	m := New(id, j, hooks, limits, now)
 	m.started = cmp.Or(s.Started, s.Times[Waiting])
 	m.bounds, m.incarnation = s.Bounds, s.Incarnation+1
 	m.checkpoints.resume, m.checkpoints.from, m.checkpoints.stop, m.checkpoints.asked = s.Resume, s.From, s.Stop, now
@@ -157,7 +158,7 @@ func (m *Machine) Restart(now time.Time) *Machine {
 	if m.stream != nil {
 		j = m.stream.submitted
 	}
-	next := recoverWith(m.id, j, m.limits, now, m.State(), m.jobData)
+	next := recoverWith(m.id, j, m.hooks, m.limits, now, m.State(), m.jobData)
 	next.chosen = m.chosen
 	if t := m.takeover; t != nil && next.countTakeover(t, next.recovery.takeovers.Version) { // the last one never ended
 		next.takeover = nil
@@ -188,7 +189,7 @@ func (m *Machine) Gone(now time.Time, node param.NodeID) {
 // Ended returns the machine of a job that was over when the coordinator was
 // restarted. It is for its status alone.
 func Ended(id param.JobID, j *job.Job, limits Limits, s PersistentState) *Machine {
-	m := New(id, j, limits, s.Times[s.Phase])
+	m := New(id, j, nil, limits, s.Times[s.Phase])
 	m.enter(s.Phase)
 	m.times, m.recovery.restarts, m.finished = s.Times, s.Restarts, finishedJob{s.Timing, s.Last, s.Slices}
 	m.started = cmp.Or(s.Started, s.Times[Waiting])

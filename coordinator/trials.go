@@ -10,14 +10,15 @@ import (
 )
 
 // trialSearch is the hyperparameter search of a job that does not set run.epochs (job.Search). Each trial
-// is a separate training run that ends with its validation loss. Package choice picks the next trial. After
+// is a separate training run that ends with its validation loss. The model kind picks the next trial. After
 // the last one the model is trained on all rows.
 //
 // Trials have no checkpoints. Those of the final run store the scores, which determine its settings.
 type trialSearch struct {
-	open   *plan.Plan // of the job with its search; nil if it has none
-	scores []Score
-	told   int // candidates that there were events for
+	open     *plan.Plan // of the job with its search; nil if it has none
+	searcher choice.Searcher
+	scores   []Score
+	told     int // candidates that there were events for
 }
 
 // step returns where a search with the given scores stands.
@@ -26,7 +27,7 @@ func (t *trialSearch) step(scores []Score) choice.SearchStep {
 	for i, x := range scores {
 		values[i] = float64(x)
 	}
-	return choice.Search(t.open, values)
+	return t.searcher.Search(t.open, values)
 }
 
 // inTrial reports whether the training that runs is a trial.
@@ -75,12 +76,12 @@ func (m *Machine) searchFrom(scores []Score) (news []Event) {
 // SavedPlan returns the plan that describes the saved model. That is Plan, unless the search of a
 // network has chosen the linear model: linear then says that this is what the servers have.
 func (m *Machine) SavedPlan() (p *plan.Plan, linear bool) {
-	if m.trials.open == nil || m.job.Model.IsNetwork() {
+	if m.trials.open == nil || m.job.Model.Kind == m.trials.open.Job.Model.Kind {
 		p := *m.jobData.plan
 		p.Job = m.job // with the penalty that was found
 		return &p, false
 	}
-	p = m.jobData.plan.For(choice.AsNetwork(m.trials.open, m.job))
+	p = m.jobData.plan.For(m.trials.searcher.SavedAs(m.trials.open, m.job))
 	if trained := m.jobData.plan.Scaling; trained != nil {
 		s := *trained
 		s.Shape, p.Scaling = p.Scaling.Shape, &s

@@ -5,18 +5,24 @@
 // A new method is such a package, an entry in the table of internal/kind, and a line in constructors.
 // docs/adr/0036-training-methods.md has the steps.
 //
-// node/agent calls New for the ranges and the trainer of a job. A Method is immutable.
+// node/agent calls New for the ranges and the trainer of a job. Nodes pass the result of HooksOf to the
+// packages that call hooks. Methods and hooks are immutable.
 package method
 
 import (
 	"parley/internal/job"
+	"parley/internal/kind"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/method/fm"
 	"parley/method/gam"
 	"parley/method/hals"
 	"parley/method/irls"
 	"parley/method/lanczos"
+	"parley/method/linear"
+	"parley/method/mlp"
 	"parley/method/onlineem"
+	"parley/method/topic"
 	"parley/ps"
 	"parley/trainer"
 )
@@ -59,3 +65,26 @@ var constructors = map[string]func(Settings) (Method, error){
 
 // New returns the training method of a job. The error is param.Invalid.
 func New(s Settings) (Method, error) { return constructors[s.Job.Method().Name](s) }
+
+// hooks has a line for each kind with hooks.
+var hooks = map[string]kind.Hooks{
+	"logistic":  linear.Hooks{},
+	"linear":    linear.Hooks{},
+	"fm":        fm.Hooks{},
+	"mlp":       mlp.Hooks{},
+	"wide_deep": mlp.Hooks{},
+	"lsi":       lanczos.Hooks{},
+	"lda":       onlineem.Hooks{},
+	"nmf":       topic.Hooks{},
+}
+
+// HooksOf returns the hooks of a job's model, or nil.
+func HooksOf(j *job.Job) kind.Hooks {
+	switch {
+	case j.Model.Inference:
+		return irls.Hooks{}
+	case j.Additive():
+		return gam.Hooks{}
+	}
+	return hooks[j.Model.Kind]
+}

@@ -31,6 +31,7 @@ import (
 	"parley/internal/pki"
 	"parley/internal/protocol"
 	"parley/internal/rpc"
+	"parley/method"
 	"parley/node/agent"
 	"parley/node/mlflow"
 	"parley/node/rafthost"
@@ -280,6 +281,7 @@ func (n *Node) assemble() {
 			vanished = tcp.Vanished
 		}
 		n.coord = coordserver.New(coordserver.Config{Node: n.name, Label: n.config.Label, Version: n.config.Version, Leader: n.members.Coordinator,
+			Hooks: method.HooksOf,
 			Lease: coordserver.DefaultLease, ServerLease: coordserver.DefaultServerLease, Limits: n.config.Limits, Room: n.config.Room, Keep: n.config.Keep, Disk: n.disk, Outputs: n.outputs(), Dir: n.config.JobsDir, Group: group, Vanished: vanished, Observe: n.track, Logger: logger})
 	}
 	if n.raft != nil {

@@ -5,42 +5,35 @@ import (
 	"slices"
 
 	"parley/internal/batch"
-	"parley/method/additive"
+	"parley/method/models"
 )
 
 // Contribution is the part that one column of the model has in a prediction.
-type Contribution struct {
-	Column uint32
-	Value  float32
-}
+type Contribution = batch.Contribution
 
 // Contributions returns the top contributions to the prediction for a row, the largest in magnitude first, in the memory of
-// dst. Of a linear model with one output they are the terms of its margin, weight × value, so with the bias they add up to
-// it. So do those of an additive one, which has one for each feature. Of other models they are the effects of [Model.Explain].
+// dst. Those of a models.Explainer add up to the margin, with the bias. For other models they are the effects of [Model.Explain].
 func (m *Model) Contributions(dst []Contribution, rows *batch.CSR, row, top int) ([]Contribution, error) {
 	all, err := m.contributions(dst[:0], m.rowOf(rows, row), nil)
 	return largest(all, top), err
 }
 
-// contributions appends all those of a single row. effects are those of its features, or nil if they are not known yet.
+// contributions returns all those of a single row in dst, which is empty. effects are those of its features, or nil if they are not known yet.
 func (m *Model) contributions(dst []Contribution, one *batch.CSR, effects []float32) (_ []Contribution, err error) {
-	switch curved, isAdditive := m.model.(*additive.Model); {
-	case isAdditive && m.classifier == nil:
-		centered := m.centers.Apply(one)
-		return additiveContributions(dst, curved.Locator, centered.Columns, centered.Values, m.parameters.all), nil
-	case m.Stored.IsLinear() && m.classifier == nil:
-		centered := m.centers.Apply(one)
-		err = m.parameters.with(centered, func(placed *batch.CSR, weights []float32) {
-			for i, column := range centered.Columns {
-				dst = append(dst, Contribution{column, weights[placed.Columns[i]] * centered.Values[i]})
+	if explainer, ok := m.model.(models.Explainer); ok && m.classifier == nil {
+		err = m.parameters.with(m.centers.Apply(one), func(row *batch.CSR, weights []float32) {
+			dst = explainer.Explain(dst, row.Columns, row.Values, weights)
+			for i := 0; row.Names != nil && i < len(dst); i++ { // the row of a mapped model has its own column numbers
+				dst[i].Column = row.Names[dst[i].Column]
 			}
 		})
 		return dst, err
-	case effects == nil:
+	}
+	if effects == nil {
 		_, _, effects, err = m.effects(one)
 	}
 	for i, effect := range effects {
-		dst = append(dst, Contribution{one.Columns[i], effect})
+		dst = append(dst, Contribution{Column: one.Columns[i], Value: effect})
 	}
 	return dst, err
 }

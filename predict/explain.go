@@ -104,7 +104,7 @@ func (m *Model) explained(s *Scores) (of string, read func() float32) {
 	switch {
 	case m.Output == Vector:
 		k := slices.Index(s.Vectors, slices.MaxFunc(s.Vectors, func(a, b float64) int { return cmp.Compare(math.Abs(a), math.Abs(b)) }))
-		return fmt.Sprintf("the strongest topic, number %d", k), func() float32 { return float32(s.Vectors[k]) }
+		return fmt.Sprintf("the strongest %s, number %d", m.Component, k), func() float32 { return float32(s.Vectors[k]) }
 	case m.HasProbabilities() && m.Output == Class:
 		k := s.Classes[0]
 		return "the probability of the class " + m.quoted[k], func() float32 { return s.Probabilities[k] }

@@ -21,16 +21,17 @@ type OutputKind int
 const (
 	Number OutputKind = iota // a probability or a mean
 	Class
-	Vector // a number for each topic
+	Vector // a number for each component, such as a topic
 )
 
 // Scorer computes predictions from feature rows.
 type Scorer struct {
-	Stored  *artifact.Model
-	Job     *job.Job
-	Output  OutputKind
-	Classes []string // the labels of the classes, as people write them
-	Topics  int
+	Stored    *artifact.Model
+	Job       *job.Job
+	Output    OutputKind
+	Classes   []string // the labels of the classes, as people write them
+	Dim       int      // the length of a Vector
+	Component string   // what each of its elements is, such as "topic"
 	// Threshold is that of a binary classifier, nil unless the model has one. See artifact.Model.DecisionThreshold.
 	Threshold *float64
 
@@ -58,7 +59,7 @@ func newScorer(stored *artifact.Model) (*Scorer, error) {
 		return nil, err
 	}
 	s := &Scorer{Stored: stored, Job: j, Classes: stored.Classes(), Threshold: stored.Threshold, centers: scaling.Centering(stored.Centers)}
-	if s.model, err = modelOf(stored, j); err != nil {
+	if s.model, err = models.Open(stored, j); err != nil {
 		return nil, err
 	}
 	if s.parameters, err = openParameters(stored); err != nil {
@@ -70,7 +71,8 @@ func newScorer(stored *artifact.Model) (*Scorer, error) {
 	s.transformer, _ = s.model.(models.Transformer)
 	switch {
 	case s.transformer != nil:
-		s.Output, s.Topics = Vector, s.transformer.Dim()
+		s.Output = Vector
+		s.Dim, s.Component = s.transformer.Dim(), j.Model.About().Component
 	case s.classifier != nil && !j.Model.ExpectedLabel, kind.Of(stored.Kind).Loss("").Margins:
 		s.Output = Class
 	}
@@ -81,24 +83,6 @@ func newScorer(stored *artifact.Model) (*Scorer, error) {
 	return s, nil
 }
 
-// modelOf returns what predicts with the parameters of a model.
-func modelOf(stored *artifact.Model, j *job.Job) (_ trainer.Model, err error) {
-	if stored.Kind != j.Model.Kind {
-		return nil, fmt.Errorf("%s: the model has kind %q, but its job has kind %q: copy the model again", stored.Dir(), stored.Kind, j.Model.Kind)
-	}
-	if b := j.Model.Basis; stored.Sizes().Effects != b.Effects() || b.HasTerms() && (b.Check() != nil || int64(b.Columns) != stored.Columns) {
-		return nil, param.Errorf(param.Corrupt, "%s: the curves and pairs of the model's job do not match its tensors: copy the model again", stored.Dir())
-	}
-	s := models.Settings{Model: j.Model, Layers: stored.Sizes().Layers, Labels: stored.Labels, Clip: stored.Clip}
-	s.Model.Topics = stored.Sizes().Topics
-	if j.Model.Dim > 0 {
-		if s.Fields, err = stored.Fields(); err != nil {
-			return nil, err
-		}
-	}
-	return models.New(s)
-}
-
 // HasProbabilities reports whether the model gives a probability for each class.
 func (s *Scorer) HasProbabilities() bool { return s.classifier != nil }
 
@@ -106,7 +90,7 @@ func (s *Scorer) HasProbabilities() bool { return s.classifier != nil }
 func (s *Scorer) DescribeOutput() string {
 	switch {
 	case s.Output == Vector:
-		return fmt.Sprintf("a vector of %d topics", s.Topics)
+		return fmt.Sprintf("a vector of %d %ss", s.Dim, s.Component)
 	case s.Job.Model.ExpectedLabel:
 		return "a number"
 	case s.HasProbabilities():

@@ -12,7 +12,7 @@ type Scores struct {
 	Numbers       []float32 // one for each row, without the label offset (see Number); those of a hinge model are margins
 	Classes       []int     // one for each row
 	Probabilities []float32 // [rows, classes]
-	Vectors       []float64 // [rows, topics]
+	Vectors       []float64 // [rows, Scorer.Dim]
 
 	output        OutputKind
 	threshold     *float64 // as in Scorer
@@ -57,7 +57,7 @@ func (s *Scores) Class(row int) string {
 	return s.names[s.Classes[row]]
 }
 
-// Vector returns a row's numbers for the topics.
+// Vector returns a row's vector.
 func (s *Scores) Vector(row int) []float64 { return part(s.Vectors, row, s.Rows) }
 
 func part[T any](all []T, i, parts int) []T {

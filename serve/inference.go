@@ -113,7 +113,7 @@ func (v *version) outputTensor(s signature) tensor {
 	case s != prediction || v.Output == predict.Class:
 		return tensor{string(s), "BYTES", []int{-1}}
 	case v.Output == predict.Vector:
-		return tensor{string(s), "FP64", []int{-1, v.Topics}}
+		return tensor{string(s), "FP64", []int{-1, v.Dim}}
 	}
 	return tensor{string(s), "FP64", []int{-1}}
 }

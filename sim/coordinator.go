@@ -49,7 +49,7 @@ func (w *World) Lead(member int, leads bool, state []byte) {
 func (w *World) startCoordinator(member int) {
 	o := &coordinatorNode{world: w, member: member, open: true, sessions: map[param.NodeID]*session{}}
 	if w.written == nil {
-		o.machine = coordinator.New("job", w.config.Job, limits, w.clock())
+		o.machine = coordinator.New("job", w.config.Job, nil, limits, w.clock())
 		if w.config.Force {
 			o.machine.RestartStream()
 		}
@@ -58,7 +58,7 @@ func (w *World) startCoordinator(member int) {
 		if err := json.Unmarshal(w.written, &s); err != nil {
 			panic(err)
 		}
-		o.machine = coordinator.Recover("job", w.config.Job, limits, w.clock(), s, w.manifest, nil)
+		o.machine = coordinator.Recover("job", w.config.Job, nil, limits, w.clock(), s, w.manifest, nil)
 	}
 	w.leader = o
 	for _, n := range w.nodes {

@@ -222,7 +222,7 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool) er
 	if j.Model.Topics > 0 {
 		use, show = "transform", "topics"
 	}
-	if j.Method().Spectrum {
+	if j.Method().LossIsResidual {
 		printAccuracy(out, j, r)
 	}
 	display.Fprintf(out, "\nmodel   %s  (SHA-256 %s)\nreport  %s\n\nnext: parley %s %s %s\n      parley %s %s\n", output+"/"+artifact.ModelDir, r.ModelSHA256,

@@ -101,7 +101,7 @@ func (r *jobRecord) streamOrder(s *parleyv1.StreamOrder, o *coordinator.StreamOr
 		s.Spec = r.spec
 	}
 	if o.Install != nil {
-		o.Install.Report = mustMarshal(report.New(r.job, *o.Result, r.version, len(r.nodes)))
+		o.Install.Report = mustMarshal(report.New(r.job, r.hooks, *o.Result, r.version, len(r.nodes)))
 	}
 	if s.Order = mustMarshal(o.Order); o.Save == nil {
 		return nil
@@ -173,7 +173,7 @@ func (r *jobRecord) columns(c *parleyv1.Create) (fill func()) {
 
 // packModel returns what packs model.json, without the lock.
 func (r *jobRecord) packModel(metrics map[plan.Set]map[string]float64) func() []byte {
-	model, p := report.Model(r.job, r.machine, r.version, metrics), r.machine.Plan()
+	model, p := report.Model(r.job, r.hooks, r.machine, r.version, metrics), r.machine.Plan()
 	return func() []byte {
 		model.PlanSHA256 = p.Hash()
 		return rpc.Pack(model)

@@ -12,6 +12,7 @@ import (
 	"parley/coordinator/report"
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/kind"
 	"parley/internal/param"
 	"parley/internal/plan"
 	parleyv1 "parley/proto/parley/v1"
@@ -22,6 +23,7 @@ type jobRecord struct {
 	id        param.JobID
 	run       string // the client's name of it, may be empty
 	job       *job.Job
+	hooks     kind.Hooks
 	machine   *coordinator.Machine
 	version   string
 	spec      []byte           // canonical JSON; nil if it was lost with the stored state
@@ -84,7 +86,12 @@ const keepEvents = 20000
 const keepStreamEvents = 5000
 
 func newRecord(id param.JobID, j *job.Job, config Config, submitted, now time.Time) *jobRecord {
-	return &jobRecord{id: id, job: j, machine: coordinator.New(id, j, config.Limits, now), version: config.Version, submitted: submitted, pass: rand.Text(),
+	var hooks kind.Hooks
+	if config.Hooks != nil {
+		hooks = config.Hooks(j)
+	}
+	return &jobRecord{id: id, job: j, hooks: hooks, machine: coordinator.New(id, j, hooks, config.Limits, now),
+		version: config.Version, submitted: submitted, pass: rand.Text(),
 		spec: j.Canonical(), changed: make(chan struct{}), nodes: map[param.NodeID]bool{}}
 }
 
@@ -174,7 +181,7 @@ func (r *jobRecord) finish(config Config) {
 		outcome.Task, outcome.Report = true, r.machine.TaskResult()
 	case phase == coordinator.Done:
 		result := r.machine.Result()
-		outcome.Report, outcome.Model = mustMarshal(report.New(r.job, result, r.version, len(r.nodes))), r.machine.ModelAt()
+		outcome.Report, outcome.Model = mustMarshal(report.New(r.job, r.hooks, result, r.version, len(r.nodes))), r.machine.ModelAt()
 		if scores := report.Scores(result); scores != nil {
 			outcome.Scores = mustMarshal(scores)
 		}

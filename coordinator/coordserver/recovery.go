@@ -106,7 +106,7 @@ func (s *Server) loadJob(dir string, r *jobRecord) (begin func(time.Time), err e
 		train = nil
 	}
 	return func(now time.Time) {
-		r.machine = coordinator.Recover(x.ID, j, s.config.Limits, now, x.State, train, test)
+		r.machine = coordinator.Recover(x.ID, j, r.hooks, s.config.Limits, now, x.State, train, test)
 		r.written.manifests = r.machine.Manifest() != nil
 		if !r.written.manifests {
 			r.manifests = [2][]byte{}

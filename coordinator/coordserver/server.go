@@ -20,6 +20,8 @@ import (
 	"time"
 
 	"parley/coordinator"
+	"parley/internal/job"
+	"parley/internal/kind"
 	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -38,6 +40,8 @@ type Config struct {
 	// ServerLease is how long a parameter server may be silent at most. Its end rolls jobs back.
 	ServerLease time.Duration
 	Limits      coordinator.Limits
+	// Hooks returns those of a job's model kind. With nil no kind has any.
+	Hooks func(*job.Job) kind.Hooks
 	// Room is how many jobs there may be; the zero value is DefaultQueueLimits.
 	Room QueueLimits
 	// Disk returns the size of the file system for models, and what is free of it; nil where nobody

@@ -13,20 +13,28 @@ import (
 	"parley/internal/plan"
 )
 
+// Describer is the hook of a kind with keys of its own in model.json.
+type Describer interface {
+	Describe(*artifact.Model, *plan.Plan)
+}
+
 // Model returns model.json as far as the coordinator knows it. j is the job as it was submitted,
 // and version that of Parley. The caller adds the hash of the plan, which is slow to compute.
-func Model(j *job.Job, machine *coordinator.Machine, version string, metrics map[plan.Set]map[string]float64) artifact.ModelDescription {
+func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version string, metrics map[plan.Set]map[string]float64) artifact.ModelDescription {
 	p, linear := machine.SavedPlan()
 	train := p.Train
 	m := &artifact.Model{Kind: j.Model.Kind, Parley: version, Job: p.Job.Public().WithoutEarlier().Canonical(), DataSHA256: train.SHA256,
 		Kernels: linalg.Kernels(), Columns: train.Columns, ZeroBased: train.ZeroBased,
 		Metrics: metricsOf(metrics), Threshold: machine.Threshold(),
-		LabelOffset: train.LabelOffset, MultiClass: j.Model.MultiClass, Clip: plan.Clip(&p.Job.Model, train), Tensors: artifact.TensorsOf(p.Layout)}
+		LabelOffset: train.LabelOffset, MultiClass: j.Model.MultiClass, Tensors: artifact.TensorsOf(p.Layout)}
 	if l := machine.Job().Model.RowLoss().Labels; l == kind.TwoClasses || l == kind.Classes {
 		m.Labels, m.LabelNames = train.LabelValues(), train.LabelNames()
 	}
 	if p.Scaling != nil {
 		m.Centers = p.Scaling.Kept
+	}
+	if h, ok := hooks.(Describer); ok {
+		h.Describe(m, p)
 	}
 	return artifact.ModelDescription{Model: m, Scaling: p.Scaling, Linear: linear, Sparsely: p.SparseSave()}
 }

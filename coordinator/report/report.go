@@ -10,21 +10,28 @@ import (
 	"parley/coordinator"
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/kind"
 	"parley/internal/linalg"
 	"parley/internal/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
 
+// Reporter is the hook of a kind with a section of its own in the report.
+type Reporter interface {
+	// Report adds what the kind's Measure hook has found in the saved model.
+	Report(r *artifact.Report, measured []float64, text []byte)
+}
+
 // New returns the report of a job that is done. j is the job as it was submitted, version that of
 // Parley, and nodes the number of nodes that have worked on it.
-func New(j *job.Job, x coordinator.Result, version string, nodes int) *artifact.Report {
+func New(j *job.Job, hooks kind.Hooks, x coordinator.Result, version string, nodes int) *artifact.Report {
 	rows := x.Rows
 	decisions := append([]json.RawMessage{}, x.Train.Decisions...)
 	for _, d := range x.Chosen {
 		decisions = append(decisions, d.JSON())
 	}
-	return &artifact.Report{
+	r := &artifact.Report{
 		Job: j.Name, Parley: version, ModelSHA256: x.SHA256, DataSHA256: x.DataSHA256, TestSHA256: hashOf(x.Test), PlanSHA256: x.Plan.Hash(),
 		Reproducible: j.Run.Consistency == "bsp", Consistency: j.Run.Consistency, Kernels: linalg.Kernels(),
 		Tables: plan.TablesOf(x.Train, x.Test), Rows: rows, Columns: x.Train.Columns, Epochs: x.Epochs, Rounds: uint64(x.Rounds), Objective: x.Objective,
@@ -32,11 +39,14 @@ func New(j *job.Job, x coordinator.Result, version string, nodes int) *artifact.
 		Seconds:    artifact.Timings{Total: x.Total.Seconds(), Profile: x.ReadTime.Seconds(), Train: x.TrainTime.Seconds(), Evaluate: x.EvaluateTime.Seconds()},
 		Evaluation: artifact.Evaluations{Train: evaluation(x, plan.SetTrain), Test: evaluation(x, plan.SetTest), Holdout: evaluation(x, plan.SetHoldout)},
 		Split:      splitOf(x.Train), Threshold: x.Threshold, FilteredRows: filteredRows(x),
-		Topics:        topics(x, j.Method().Spectrum),
 		RowsPerSecond: perSecond(float64(rows)*x.Trained, x.TrainTime),
 		Bytes:         artifact.Traffic{Pushed: x.Pushed, Pulled: x.Pulled}, Nodes: nodes, Restarts: x.Restarts, RoundsRepeated: uint64(x.Repeated),
 		UnknownFeatures: x.Unknown, QuarantinedRows: x.Quarantined, Stream: x.Stream, Decisions: decisions, Warnings: x.Warnings,
 	}
+	if h, ok := hooks.(Reporter); ok {
+		h.Report(r, x.Measured, x.Terms)
+	}
+	return r
 }
 
 // hashOf returns the hash of a dataset's rows, "" if there is no such dataset.
@@ -70,26 +80,6 @@ func filteredRows(x coordinator.Result) (rows map[plan.Set]int64) {
 
 func metricsOf(m map[plan.Set]map[string]float64) artifact.Metrics {
 	return artifact.Metrics{Train: artifact.MetricValues(m[plan.SetTrain]), Test: artifact.MetricValues(m[plan.SetTest]), Holdout: artifact.MetricValues(m[plan.SetHoldout])}
-}
-
-// topics returns the heaviest terms of a topic model, with the shares or the singular values of its topics.
-func topics(x coordinator.Result, spectrum bool) []artifact.Topic {
-	topics := make([]artifact.Topic, len(x.Measured))
-	if spectrum {
-		topics = topics[:len(topics)/2]
-	}
-	var terms [][]artifact.Term
-	if json.Unmarshal(x.Terms, &terms) != nil || len(terms) != len(topics) { // of a node of another version
-		terms = make([][]artifact.Term, len(topics))
-	}
-	for i := range topics {
-		if topics[i].Terms = terms[i]; spectrum {
-			topics[i].Triplet = &artifact.Triplet{SingularValue: x.Measured[i], Residual: x.Measured[len(topics)+i]}
-		} else {
-			topics[i].Share = &x.Measured[i]
-		}
-	}
-	return topics
 }
 
 // perSecond returns a rate, or 0 if no time was measured.

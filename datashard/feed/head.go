@@ -12,6 +12,7 @@ import (
 	"parley/datashard/stream"
 	"parley/internal/feature"
 	"parley/internal/job"
+	"parley/internal/kind"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/segment"
@@ -23,7 +24,8 @@ const HeadRows = 1 << 17
 
 // Head cuts the head of the stream, unless the order has one, and fits the job's features to it. sample completes the
 // manifest of a dataset that uses it. The report has no manifest if the head has too few rows.
-func (f *Feed) Head(ctx context.Context, j *job.Job, order *streamjob.Fit, sample func(*datashard.Dataset, *plan.Manifest) error) (r streamjob.Report, err error) {
+func (f *Feed) Head(ctx context.Context, j *job.Job, hooks kind.Hooks, order *streamjob.Fit,
+	sample func(*datashard.Dataset, *plan.Manifest) error) (r streamjob.Report, err error) {
 	if r.Origin, err = f.origin(ctx, j, order.Origin); err != nil {
 		return streamjob.Report{}, err
 	}
@@ -42,7 +44,7 @@ func (f *Feed) Head(ctx context.Context, j *job.Job, order *streamjob.Fit, sampl
 	if err != nil {
 		return r, err
 	}
-	m, err := h.fitWithoutOutliers(j, r.Origin)
+	m, err := h.fitWithoutOutliers(j, hooks, r.Origin)
 	if err == nil {
 		m.Layout = h.layout
 		m.Layout.Connect = h.layout.Connect && h.connect // other streams are spared the search

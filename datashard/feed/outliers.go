@@ -108,7 +108,7 @@ var keyNames = map[outlier.Key]string{
 
 // fitWithoutOutliers is fitRows. If the head has outliers, it fits again under quality checks that exclude their rows, so
 // that they do not decide the means, deviations and classes. The coordinator replaces these checks by the job's.
-func (h *headFit) fitWithoutOutliers(j *job.Job, o streamjob.Origin) (*plan.Manifest, error) {
+func (h *headFit) fitWithoutOutliers(j *job.Job, hooks kind.Hooks, o streamjob.Origin) (*plan.Manifest, error) {
 	spec := h.source.Spec
 	first, err := h.fitRows(j, o)
 	if err != nil {
@@ -132,7 +132,7 @@ func (h *headFit) fitWithoutOutliers(j *job.Job, o streamjob.Origin) (*plan.Mani
 	h.source.Spec = spec
 	h.source.Spec.Quality = &strict
 	second, err := h.fitRows(j, o)
-	shaped, _ := choice.Shape(j, first)
+	shaped, _ := choice.Shape(hooks, j, first)
 	labels = shaped.Model.RowLoss().Labels
 	if err == nil && (labels != kind.TwoClasses && labels != kind.Classes || keepsClasses(first, second)) {
 		return second, nil

@@ -13,7 +13,7 @@ import (
 // its parameters, whatever ranges they are asked for in, and each value of the file is
 // one of them.
 func TestKeys(t *testing.T) {
-	sizes := kind.ModelSizes{Columns: 5, Classes: 2, Factors: 3, Topics: 4, Layers: []int{5, 6, 2}}
+	sizes := kind.ModelSizes{Columns: 5, Classes: 2, Factors: 3, Components: 4, Layers: []int{5, 6, 2}}
 	for _, name := range kind.Names(kind.All) {
 		layout := kind.Of(name).Layout(sizes)
 		m := &Model{Kind: name, Columns: 5, Job: json.RawMessage("{}"), Labels: []float32{0, 1}, Tensors: TensorsOf(layout)}

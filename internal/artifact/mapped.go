@@ -36,7 +36,7 @@ func (p *mappedPart) id(i int) uint32 { return binary.LittleEndian.Uint32(p.ids[
 // IsLarge reports whether predictions are made from the mapped files, and not from parameters in memory.
 func (m *Model) IsLarge() bool {
 	l := m.Layout()
-	return m.Sparse != nil || l.Keys()-uint64(l.Tail) > plan.MaxSmallKeys && m.Sizes().Topics == 0
+	return m.Sparse != nil || l.Keys()-uint64(l.Tail) > plan.MaxSmallKeys && !kind.Of(m.Kind).Dense
 }
 
 // Map maps the parameter files. They are released by Close, or when the result is collected.

@@ -68,8 +68,8 @@ func (m *Model) checkCompatible(to *Model, named bool) error {
 	if was.Factors != is.Factors {
 		return param.Errorf(param.Invalid, "%s has %d factors per feature, but the job's model.rank is %d: use a model of the same rank", m.dir, was.Factors, is.Factors)
 	}
-	if was.Topics != is.Topics {
-		return param.Errorf(param.Invalid, "%s has %d topics, but the job's model.topics is %d: set it to %[2]d", m.dir, was.Topics, is.Topics)
+	if was.Components != is.Components {
+		return param.Errorf(param.Invalid, "%s has %d topics, but the job's model.topics is %d: set it to %[2]d", m.dir, was.Components, is.Components)
 	}
 	if has := m.Files[VocabularyFile] != ""; has != named {
 		with, without := "the columns of "+m.dir+" have names", "those of the data have none"

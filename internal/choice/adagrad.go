@@ -23,52 +23,54 @@ const (
 	softmaxRate, softmaxDamping = 20, 3
 	// A warm start with fewer than warmRows takes smaller steps.
 	warmRows = 20_000
-	// With a penalty every parameter takes part in every round, which bounds their number, unless the model is wide.
-	maxPenalizedKeys = 1 << 20
+	// MaxPenalizedKeys bounds a penalized model that is not wide, since every parameter takes part in every round.
+	MaxPenalizedKeys = 1 << 20
+	// From largeRows on, many workers need fewer rounds.
+	largeRows = 1_000_000
 	// sparsePrecision over the rows is the default penalty for sparse data. It suits weak signals, such as clicks.
 	sparsePrecision = 8
 )
 
 // adagrad chooses what a job of a linear kind leaves open of adagrad, and says which key selected it.
-func adagrad(j *job.Job, open *job.AutoSettings, x *linearProblem, p *plan.Plan) (all []Decision) {
+func adagrad(j *job.Job, open *job.AutoSettings, x *Problem, p *plan.Plan) (all []Decision) {
 	if open.SelectedBy != "" {
 		all = append(all, Decision{"optimizer.kind", "adagrad", fmt.Sprintf("%s selects it; without that key, newton trains until the model has converged", open.SelectedBy)})
 	}
 	if open.Workers && open.Batch && x.weightedRows() <= oneWorkerRows && j.Run.Consistency == "bsp" {
 		j.Run.Workers = 1
-		all = append(all, Decision{"run.workers", 1, fmt.Sprintf("%.0f rows are too few for several workers", x.rows)})
+		all = append(all, Decision{"run.workers", 1, fmt.Sprintf("%.0f rows are too few for several workers", x.TrainRows)})
 	}
 	rounds := wantedRounds
-	if j.Run.Workers > 4 && x.rows >= largeRows { // with server momentum fewer do as well, and larger batches are faster
+	if j.Run.Workers > 4 && x.TrainRows >= largeRows { // with server momentum fewer do as well, and larger batches are faster
 		rounds /= 2
 	}
-	batch := max(smallestBatch, int(x.rows)*j.Run.Epochs/(j.Run.Workers*rounds))
+	batch := max(smallestBatch, int(x.TrainRows)*j.Run.Epochs/(j.Run.Workers*rounds))
 	if open.Batch && 2*batch <= j.Run.Batch {
 		j.Run.Batch = batch
-		all = append(all, Decision{"run.batch", batch, fmt.Sprintf("so that %.0f rows give enough updates", x.rows)})
+		all = append(all, Decision{"run.batch", batch, fmt.Sprintf("so that %.0f rows give enough updates", x.TrainRows)})
 	}
 	if j.Model.Init != "" { // large steps, or a penalty, would make it forget
 		if open.Rate && x.weightedRows() < warmRows {
 			root := math.Sqrt(x.weightedRows() / warmRows)
 			j.Optimizer.Rate *= float64(root * math.Sqrt(root))
-			all = append(all, Decision{"optimizer.rate", j.Optimizer.Rate, fmt.Sprintf("a small learning rate keeps %.0f rows from overwriting model.init", x.rows)})
+			all = append(all, Decision{"optimizer.rate", j.Optimizer.Rate, fmt.Sprintf("a small learning rate keeps %.0f rows from overwriting model.init", x.TrainRows)})
 		}
 		return all
 	}
 	if open.Rate {
 		all = append(all, x.chooseRate(j, p.Train)...)
 	}
-	if l2 := x.overfitPenalty(j); open.L2 && l2 > 0 && j.Run.Epochs > 1 && (p.Keys <= maxPenalizedKeys || p.Wide() && j.Run.Consistency == "bsp") {
+	if l2 := x.overfitPenalty(j); open.L2 && l2 > 0 && j.Run.Epochs > 1 && (p.Keys <= MaxPenalizedKeys || p.Wide() && j.Run.Consistency == "bsp") {
 		j.Model.L2 = l2
-		all = append(all, Decision{"model.l2", l2, fmt.Sprintf("%.0f parameters would overfit %.0f rows in several epochs (in standardized units)", x.keys, x.rows)})
+		all = append(all, Decision{"model.l2", l2, fmt.Sprintf("%.0f parameters would overfit %.0f rows in several epochs (in standardized units)", x.keys, x.TrainRows)})
 	}
 	return all
 }
 
 // weightedRows returns the number of training rows whose weight is not 0.
-func (x *linearProblem) weightedRows() float64 { return float64(x.rows * (1 - x.Weightless)) }
+func (x *Problem) weightedRows() float64 { return float64(x.TrainRows * (1 - x.Weightless)) }
 
-func (x *linearProblem) chooseRate(j *job.Job, train *plan.Manifest) []Decision {
+func (x *Problem) chooseRate(j *job.Job, train *plan.Manifest) []Decision {
 	o := &j.Optimizer
 	switch steps := x.weightedRows() * float64(j.Run.Epochs); {
 	case x.loss.Labels == kind.Classes && x.documents(j): // damping would stall their small, rare gradients
@@ -92,8 +94,8 @@ func (x *linearProblem) chooseRate(j *job.Job, train *plan.Manifest) []Decision 
 
 // overfitPenalty returns a typical penalty for data with few rows for each parameter, and 0 for
 // other data. Terms of normalized documents are small, so stopping is regularization enough.
-func (x *linearProblem) overfitPenalty(j *job.Job) float64 {
-	unit := 1 / (x.rows * x.Effective)
+func (x *Problem) overfitPenalty(j *job.Job) float64 {
+	unit := 1 / (x.TrainRows * x.Effective)
 	if x.loss.Labels == kind.Counts {
 		unit *= x.Dispersion
 	}

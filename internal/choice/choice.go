@@ -1,6 +1,7 @@
 // Package choice picks the hyperparameters that a job leaves unset (job.Open): optimizer, epochs,
 // regularization, loss, layers and the number of workers. Of takes the plan of such a job, and returns a
-// complete job with the decisions and their reasons. The coordinator calls it once the data is known.
+// complete job with the decisions and their reasons. The coordinator calls it once the data is known. This
+// package has the rules for linear models and those that all kinds share; other kinds add theirs by hooks.
 //
 // The choice follows from job and data alone, so it is the same on any number of nodes, and
 // when the job is restarted.
@@ -10,8 +11,8 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/kind"
 	"parley/internal/plan"
 )
 
@@ -22,6 +23,9 @@ type Decision struct {
 	Value any    `json:"value"`
 	Why   string `json:"why"`
 }
+
+// Decide returns a Decision.
+func Decide(key string, value any, why string) Decision { return Decision{key, value, why} }
 
 // String formats the decision as one line.
 func (d Decision) String() string {
@@ -42,7 +46,7 @@ func (d Decision) JSON() json.RawMessage {
 
 // Of returns a plan's job with its unset hyperparameters filled in, and the reasons. A job that has
 // none is returned as it is.
-func Of(p *plan.Plan) (*job.Job, []Decision) {
+func Of(hooks kind.Hooks, p *plan.Plan) (*job.Job, []Decision) {
 	if p.Job.IsStream() {
 		return stream(p)
 	}
@@ -52,23 +56,14 @@ func Of(p *plan.Plan) (*job.Job, []Decision) {
 	j := *p.Job
 	workers := chooseWorkers(&j, p)
 	j.Open, j.AutoWorkers = nil, false
-	complete, method := chooseMethod(&j, p)
+	complete, method := chooseMethod(hooks, &j, p)
 	return complete, append(method, workers...)
 }
 
-// chooseMethod fills in what the plan's job leaves open of the optimizer.
-func chooseMethod(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
-	switch {
-	case j.AutoTopics != nil:
-		return topics(j, p)
-	case p.Job.Open == nil:
-		return j, nil
-	case j.Model.Inference:
-		return inference(j, p)
-	case j.Model.Rank > 0:
-		return factors(j, p)
-	case !j.Has(compat.RevisedSolvers):
-		return legacy(j, p)
+// chooseMethod fills in the optimizer settings that the plan's job leaves unset.
+func chooseMethod(hooks kind.Hooks, j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
+	if h, ok := hooks.(Defaulter); ok {
+		return h.Defaults(j, p)
 	}
-	return linear(j, p)
+	return Linear(j, p)
 }

@@ -18,11 +18,11 @@ func of(t *testing.T, rules compat.RunRules, rows, columns, nonzeros int64, over
 	}
 	j.Run.Rules = rules
 	m := &plan.Manifest{Rows: rows, Columns: columns, Nonzeros: nonzeros, Labels: []plan.Label{{Value: 0}, {Value: 1}}, Shards: plan.Shards{{Rows: rows}}}
-	chosen, decisions := Of(plan.New(j, m))
+	chosen, decisions := Of(nil, plan.New(j, m))
 	if err := chosen.Validate(); err != nil {
 		t.Errorf("%v: %v", overrides, err)
 	}
-	if again, more := Of(plan.New(chosen, m)); again != chosen || more != nil {
+	if again, more := Of(nil, plan.New(chosen, m)); again != chosen || more != nil {
 		t.Errorf("%v: what was chosen leaves more open: %+v", overrides, more)
 	}
 	var keys []string

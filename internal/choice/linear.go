@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/kind"
 	"parley/internal/linalg"
@@ -32,20 +33,21 @@ const (
 	totalWork, minPasses, maxPasses = 2e11, 200, 10_000
 )
 
-// linearProblem is what the choices for a linear kind follow from.
-type linearProblem struct {
+// Problem has the sizes and statistics of a plan from which defaults are chosen.
+type Problem struct {
 	*scaling.Statistics
-	loss    kind.Loss
-	shares  []float64 // of the classes
-	rows    float64   // trained on
-	keys    float64   // of the columns that the data has, and the biases
-	width   float64
-	folds   *plan.Folds // of data.split, or nil
-	scaling *scaling.Scaling
+	loss      kind.Loss
+	shares    []float64 // of the classes
+	TrainRows float64
+	keys      float64 // of the columns that the data has, and the biases
+	width     float64
+	folds     *plan.Folds // of data.split, or nil
+	scaling   *scaling.Scaling
 }
 
-func newProblem(p *plan.Plan) *linearProblem {
-	x := &linearProblem{Statistics: p.Train.Statistics, loss: p.Job.Model.RowLoss(), rows: float64(p.TrainRows), width: float64(p.Width), folds: p.Train.Folds, scaling: p.Scaling}
+// NewProblem describes a plan.
+func NewProblem(p *plan.Plan) *Problem {
+	x := &Problem{Statistics: p.Train.Statistics, loss: p.Job.Model.RowLoss(), TrainRows: float64(p.TrainRows), width: float64(p.Width), folds: p.Train.Folds, scaling: p.Scaling}
 	if x.Statistics == nil { // no row has a weight, which fails the job later
 		x.Statistics = &scaling.Statistics{Effective: 1, Rate: 1, Dispersion: 1, LabelMean: 1, Used: p.Train.Columns, Classes: make([]float64, len(p.Train.Labels))}
 	}
@@ -56,29 +58,29 @@ func newProblem(p *plan.Plan) *linearProblem {
 }
 
 // sparse reports whether a row has few of the columns.
-func (x *linearProblem) sparse() bool { return x.Nonzeros < 0.1*float64(x.Used) }
+func (x *Problem) sparse() bool { return x.Nonzeros < 0.1*float64(x.Used) }
 
 // documents reports whether the rows are documents of norm 1.
-func (x *linearProblem) documents(j *job.Job) bool { return x.Documents || normalizes(j.Data.Text) }
+func (x *Problem) documents(j *job.Job) bool { return x.Documents || normalizes(j.Data.Text) }
 
 func normalizes(t *job.Text) bool {
 	return t != nil && (t.Normalize == nil && t.Weight == "tfidf" || t.Normalize != nil && *t.Normalize)
 }
 
-// passWork is about the number of operations of a pass for a gradient or a Hessian product.
-func (x *linearProblem) passWork() float64 {
+// PassWork is about the number of operations of a pass for a gradient or a Hessian product.
+func (x *Problem) PassWork() float64 {
 	const row, round = 20, 2e5
-	return float64(x.rows*(float64(2*x.Nonzeros*x.width)+row)) + float64(50*x.keys) + round
+	return float64(x.TrainRows*(float64(2*x.Nonzeros*x.width)+row)) + float64(50*x.keys) + round
 }
 
 // exactWork is the same for a pass that sends the Hessian of so many keys, and for its factorization.
-func (x *linearProblem) exactWork(keys float64) float64 {
-	return float64(x.rows*x.Squares*x.width*x.width/2) + float64(keys*keys*(keys/16+20))
+func (x *Problem) exactWork(keys float64) float64 {
+	return float64(x.TrainRows*x.Squares*x.width*x.width/2) + float64(keys*keys*(keys/16+20))
 }
 
 // informative returns how many rows tell something: for rare labels, those that have one.
-func (x *linearProblem) informative() float64 {
-	rows := x.rows * x.Effective
+func (x *Problem) informative() float64 {
+	rows := x.TrainRows * x.Effective
 	switch {
 	case x.shares != nil:
 		return rows * (1 - slices.Max(x.shares))
@@ -90,52 +92,38 @@ func (x *linearProblem) informative() float64 {
 
 // asymptotic reports whether there are enough rows for an information criterion to hold. It assumes
 // independent rows, which data.split says that they are not.
-func (x *linearProblem) asymptotic() bool {
+func (x *Problem) asymptotic() bool {
 	if x.folds != nil {
 		return false
 	}
 	if x.loss.Labels == kind.Numbers {
-		return x.rows*x.Effective >= 5*x.keys+20
+		return x.TrainRows*x.Effective >= 5*x.keys+20
 	}
-	return !x.loss.Margins && x.rows*x.Effective >= 50*x.keys && x.informative() >= 5*x.keys
+	return !x.loss.Margins && x.TrainRows*x.Effective >= 50*x.keys && x.informative() >= 5*x.keys
 }
 
-// linear completes a job of a linear kind.
-func linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
-	if found := p.Train.Additive; found != nil {
-		return additive(j, p, found)
+// Linear chooses the optimizer and the penalty of a linear model. It changes j, which is a copy of the plan's job.
+func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
+	open := p.Job.Open
+	if open == nil {
+		return j, nil
 	}
-	return plainLinear(j, p)
-}
-
-// additive completes the job of an additive model with what its search has found.
-func additive(j *job.Job, p *plan.Plan, found *plan.AdditiveSearch) (*job.Job, []Decision) {
-	j.Model.Basis = found.Basis
-	decisions := []Decision{{"model.gam", j.Model.GAM, found.Summary}}
-	if !j.Model.GAM {
-		decisions[0].Key, decisions[0].Value = "data.features", "spline"
+	if !j.Has(compat.RevisedSolvers) {
+		return legacy(j, p)
 	}
-	if found.Basis.HasTerms() {
-		return j, decisions
-	}
-	j, more := plainLinear(j, p)
-	return j, append(decisions, more...)
-}
-
-// plainLinear completes a job without curves.
-func plainLinear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
-	open, x := p.Job.Open, newProblem(p)
+	x := NewProblem(p)
 	if open.Given && j.Optimizer.Kind == "adagrad" {
 		return j, adagrad(j, open, x, p)
 	}
+	fullBatch := j.Method().FullBatch() // other keys of the job have selected such an optimizer, with its defaults
 	solver := x.solver(float64(p.Keys), open.L2)
-	if why := tooWideForFullBatch(p); why != "" && !open.Given {
-		if j.Additive() { // whose defaults were those of lbfgs
+	if why := TooWideForFullBatch(p); why != "" && !open.Given {
+		if fullBatch {
 			j.Optimizer, j.Run.Tolerance, j.Run.Epochs = job.Optimizer{Kind: "adagrad"}, 0, 5
 		}
 		return j, append([]Decision{{"optimizer.kind", "adagrad", why}}, adagrad(j, &job.AutoSettings{Batch: true, Rate: true, L2: open.L2}, x, p)...)
 	}
-	if !open.Given && !solver.Exact && j.Model.Init == "" && !j.Additive() {
+	if !open.Given && !solver.Exact && j.Model.Init == "" && !fullBatch {
 		if why := x.prefersAdaGrad(j, p.Train, solver); why != "" {
 			return j, append([]Decision{{"optimizer.kind", "adagrad", why}}, adagrad(j, &job.AutoSettings{Batch: true}, x, p)...)
 		}
@@ -163,8 +151,8 @@ func plainLinear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	return j, []Decision{{"optimizer.kind", "newton", why + ", until the model has converged"}}
 }
 
-// tooWideForFullBatch says why a model is not trained by a method whose trainers hold all parameters in use, or returns "".
-func tooWideForFullBatch(p *plan.Plan) string {
+// TooWideForFullBatch says why a model is not trained by a method whose trainers hold all parameters in use, or returns "".
+func TooWideForFullBatch(p *plan.Plan) string {
 	if _, used := p.UsedKeys(); p.Wide() && (used > maxFullBatchKeys || !p.Hashed() && used > maxFullBatchRange) {
 		return fmt.Sprintf("the rows may use %d parameters, and a full-batch method has all of them on every trainer", used)
 	}
@@ -172,21 +160,21 @@ func tooWideForFullBatch(p *plan.Plan) string {
 }
 
 // converge sets the passes and the tolerance of a job that has a solver.
-func (x *linearProblem) converge(j *job.Job) {
-	j.Run.Epochs, j.Run.Tolerance = int(max(minPasses, min(maxPasses, totalWork/x.passWork()))), iterativeTolerance
+func (x *Problem) converge(j *job.Job) {
+	j.Run.Epochs, j.Run.Tolerance = int(max(minPasses, min(maxPasses, totalWork/x.PassWork()))), iterativeTolerance
 	if j.Run.Solver.Exact {
 		j.Run.Tolerance = exactTolerance
 	}
 }
 
 // prefersAdaGrad says why adagrad suits the data better than newton, or returns "".
-func (x *linearProblem) prefersAdaGrad(j *job.Job, train *plan.Manifest, solver *param.NewtonSettings) string {
+func (x *Problem) prefersAdaGrad(j *job.Job, train *plan.Manifest, solver *param.NewtonSettings) string {
 	switch {
 	case solver.Thorough:
 	case train.Expansion != nil && len(train.Expansion.Groups) > 1: // the copies are nearly as sorted as the table
-	case x.loss.Labels == kind.TwoClasses && x.rows >= onePassRows && x.informative() >= onePassMinority:
+	case x.loss.Labels == kind.TwoClasses && x.TrainRows >= onePassRows && x.informative() >= onePassMinority:
 		j.Run.Epochs = 1
-		return fmt.Sprintf("one pass over %.0f rows comes close to the optimum; set run.tolerance for the exact optimum", x.rows)
+		return fmt.Sprintf("one pass over %.0f rows comes close to the optimum; set run.tolerance for the exact optimum", x.TrainRows)
 	case x.loss.Margins && (train.Sparse || j.Data.Text != nil) && x.sparse():
 		return "on sparse rows, hinge generalizes better with early stopping than at the optimum"
 	}
@@ -194,13 +182,13 @@ func (x *linearProblem) prefersAdaGrad(j *job.Job, train *plan.Manifest, solver 
 }
 
 // solver returns how newton works on a model with so many keys. searches says that the penalty is open.
-func (x *linearProblem) solver(keys float64, searches bool) *param.NewtonSettings {
+func (x *Problem) solver(keys float64, searches bool) *param.NewtonSettings {
 	passes := 30.0 // of conjugate gradients that one Hessian is worth
 	if !searches || x.asymptotic() || keys <= thoroughKeys {
 		passes = 100
 	}
-	s := &param.NewtonSettings{Rows: max(1, x.rows*x.Effective), Dispersion: 1, NullLoss: 0.5, Mean: 1}
-	s.Exact = keys <= maxExactKeys && x.exactWork(keys) <= passes*x.passWork()
+	s := &param.NewtonSettings{Rows: max(1, x.TrainRows*x.Effective), Dispersion: 1, NullLoss: 0.5, Mean: 1}
+	s.Exact = keys <= maxExactKeys && x.exactWork(keys) <= passes*x.PassWork()
 	s.Thorough = s.Exact || x.keys <= thoroughKeys
 	switch {
 	case x.Spread > 0: // the dispersion of the pinball loss is about twice its mean
@@ -226,7 +214,7 @@ func (x *linearProblem) solver(keys float64, searches bool) *param.NewtonSetting
 
 // searchPenalty has newton choose model.l2, and sets the one that it begins with. The natural unit
 // of the penalty is dispersion/rows: that of a standard normal prior on standardized weights.
-func (x *linearProblem) searchPenalty(j *job.Job) {
+func (x *Problem) searchPenalty(j *job.Job) {
 	s := j.Run.Solver
 	unit := 1 / s.Rows
 	if s.Dispersion > 0 {
@@ -246,7 +234,7 @@ func (x *linearProblem) searchPenalty(j *job.Job) {
 		first = 1000 * unit
 	}
 	j.Model.L2, s.Levels, s.MinLevels = first, min(param.MaxLevels, levels(first, min(1e-4*unit, 1e-8*s.NullLoss))), levels(first, usual)
-	if j.Run.Parts = 1; x.passWork() <= 3e6 || x.informative() < 1000 && x.passWork() <= 5e7 {
+	if j.Run.Parts = 1; x.PassWork() <= 3e6 || x.informative() < 1000 && x.PassWork() <= 5e7 {
 		j.Run.Parts = x.folds.Validating()
 	}
 }
@@ -274,4 +262,17 @@ func Penalty(j *job.Job, l2 float64) Decision {
 		return Decision{"model.l2", l2, why + " (towards the initial weights, in standardized units)"}
 	}
 	return Decision{"model.l2", l2, why + " (in standardized units)"}
+}
+
+// LinearKind returns the linear kind that has a loss of an fm or a network.
+func LinearKind(loss string) string {
+	return map[string]string{"squared": "linear", "mse": "linear", "logistic": "logistic", "softmax": "softmax", "poisson": "poisson"}[loss]
+}
+
+// SetNewton gives a job the settings with which newton fits the linear model of a plan, and searches for its penalty.
+func SetNewton(j *job.Job, linear *plan.Plan) {
+	x := NewProblem(linear)
+	j.Run.Solver = x.solver(float64(linear.Keys), true)
+	x.converge(j)
+	x.searchPenalty(j)
 }

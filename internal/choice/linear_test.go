@@ -55,12 +55,12 @@ func TestLinear(t *testing.T) {
 		}
 		m := &plan.Manifest{Rows: c.rows, Columns: c.columns, Shards: plan.Shards{{Rows: c.rows}}, Labels: []plan.Label{{Rows: c.rows - c.positives}, {Value: 1, Rows: c.positives}},
 			Statistics: &scaling.Statistics{Rows: c.rows, Effective: 1, MeanWeight: 1, Rest: 1, Classes: []float64{1, 1}, Used: c.columns, Nonzeros: float64(c.nonzeros), Squares: float64(c.nonzeros * c.nonzeros)}}
-		chosen, decisions := Of(plan.New(j, m))
+		chosen, decisions := Of(nil, plan.New(j, m))
 		if got := method(chosen); got != c.want || chosen.Validate() != nil {
 			t.Errorf("%+v: %s (%v)", c, got, chosen.Validate())
 		}
 		p := plan.New(chosen, m)
-		if again, more := Of(p); again != chosen || more != nil || strings.HasPrefix(c.want, "exact") && len(p.Ranges) != 1 {
+		if again, more := Of(nil, p); again != chosen || more != nil || strings.HasPrefix(c.want, "exact") && len(p.Ranges) != 1 {
 			t.Errorf("%+v: %d ranges, and still open: %v", c, len(p.Ranges), more)
 		}
 		if c.keys == "run.epochs=10" && !strings.HasPrefix(decisions[0].String(), "optimizer.kind: adagrad: run.epochs selects it") {

@@ -13,29 +13,35 @@ import (
 	"parley/internal/scaling"
 )
 
-const (
-	// maxPilotWork bounds the parameter updates of one pilot fit, and maxPilotKeys its parameters.
-	maxPilotWork, maxPilotKeys = 30_000_000, maxPenalizedKeys
-	// A sample must have a third of the rows to tell whether factors overfit.
-	minFactorShare = 1.0 / 3
-	// The learning rates of a pilot fit.
-	pilotLinearRate, pilotFactorRate = 0.3, 0.1
-)
+// maxPilotWork bounds the parameter updates of one pilot fit, and maxPilotKeys its parameters.
+const maxPilotWork, maxPilotKeys = 30_000_000, MaxPenalizedKeys
 
-// Precision returns model.l2 times the number of rows, in standardized units, for a job that runs several epochs of
-// adagrad and leaves the penalty open. Such a job has no passes for a search, so small models are fitted to the sample
-// instead. The result is 0 for other jobs, and where no candidate is clearly better than the default. rows are those of
-// the whole dataset.
-func Precision(j *job.Job, sample *scaling.Sample, stats *scaling.Statistics, rows int64) float64 {
-	candidates := pilotCandidates(j, sample, stats, rows)
-	width := 1 + j.Model.Rank
-	epochs := min(j.Run.Epochs, maxPilotWork/max(1, len(sample.Rows.Values)*width))
-	if candidates == nil || epochs < 2 || stats.Used*int64(width) > maxPilotKeys {
+// Pilot chooses the penalty of a job that runs several epochs of adagrad. Such a job has no passes for a search, so
+// small models are fitted to the sample instead.
+type Pilot struct {
+	Rank int     // the factors of a column, 0 for a linear model
+	Rate float64 // the learning rate
+	// Candidates are values of model.l2 times the number of rows, in standardized units. The default is first.
+	Candidates []float64
+}
+
+// LinearPilot is the Pilot of logistic and linear regression.
+var LinearPilot = Pilot{Rate: 0.3, Candidates: []float64{sparsePrecision, 2, 0.5, 0.125}}
+
+// Precision returns the best candidate. It is 0 if the job needs no pilot, or none is clearly better than the default.
+func (c Pilot) Precision(j *job.Job, sample *scaling.Sample, stats *scaling.Statistics) float64 {
+	x := Problem{Statistics: stats}
+	if !j.FitsPilot() || j.Model.Init != "" || j.Data.Offset != nil || j.Data.Text != nil || stats.Documents || !x.sparse() {
 		return 0
 	}
-	p := newPilot(j, sample, stats)
-	best, losses := 0.0, p.fit(candidates[0], epochs)
-	for _, precision := range candidates[1:] {
+	width := 1 + c.Rank
+	epochs := min(j.Run.Epochs, maxPilotWork/max(1, len(sample.Rows.Values)*width))
+	if epochs < 2 || stats.Used*int64(width) > maxPilotKeys {
+		return 0
+	}
+	p := newPilot(c, j, sample, stats)
+	best, losses := 0.0, p.fit(c.Candidates[0], epochs)
+	for _, precision := range c.Candidates[1:] {
 		next := p.fit(precision, epochs)
 		if !clearlyLower(next, losses) {
 			break
@@ -43,23 +49,6 @@ func Precision(j *job.Job, sample *scaling.Sample, stats *scaling.Statistics, ro
 		best, losses = precision, next
 	}
 	return best
-}
-
-// pilotCandidates returns the precisions to try, the default first, or nil.
-func pilotCandidates(j *job.Job, sample *scaling.Sample, stats *scaling.Statistics, rows int64) []float64 {
-	m, loss := &j.Model, j.Model.RowLoss()
-	logistic := loss.Labels == kind.TwoClasses && !loss.Margins && len(sample.Labels) == 2
-	squared := loss.Labels == kind.Numbers && m.Quantile == 0
-	x := linearProblem{Statistics: stats}
-	switch {
-	case !j.FitsPilot() || m.Init != "" || j.Data.Offset != nil || j.Data.Text != nil || stats.Documents || !x.sparse():
-		return nil
-	case m.Rank == 0 && (logistic || squared):
-		return []float64{sparsePrecision, 2, 0.5, 0.125}
-	case squared && float64(stats.Rows) >= minFactorShare*float64(rows):
-		return []float64{0, 8, 24}
-	}
-	return nil
 }
 
 // clearlyLower reports whether the paired losses a are lower than b by more than a standard error.
@@ -88,12 +77,9 @@ type pilot struct {
 	parameters, accumulators, sums []float64
 }
 
-func newPilot(j *job.Job, sample *scaling.Sample, stats *scaling.Statistics) *pilot {
+func newPilot(c Pilot, j *job.Job, sample *scaling.Sample, stats *scaling.Statistics) *pilot {
 	s := scaling.New(j, stats, scaling.Shape{}, nil)
-	p := &pilot{rows: s.Rows().Apply(sample.Rows), width: 1 + j.Model.Rank, rate: pilotLinearRate, initScale: j.Model.InitScale}
-	if j.Model.Rank > 0 {
-		p.rate = pilotFactorRate
-	}
+	p := &pilot{rows: s.Rows().Apply(sample.Rows), width: 1 + c.Rank, rate: c.Rate, initScale: j.Model.InitScale}
 	p.loss = func(margin float64, label float32) (float64, float64) { return linalg.Squared(margin, float64(label)) }
 	if j.Model.RowLoss().Labels == kind.TwoClasses {
 		p.nullMargin = s.Intercept()

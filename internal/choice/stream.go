@@ -19,7 +19,7 @@ func stream(p *plan.Plan) (*job.Job, []Decision) {
 	} else if j.AutoHash {
 		all = append(all, Decision{"data.hash.bits", j.Data.Hash.Bits, "feature hashing lets the model learn categories, terms and feature ids that first occur later in the stream"})
 	}
-	switch x := newProblem(p); {
+	switch x := NewProblem(p); {
 	case j.Open == nil || !j.Open.Rate:
 	case x.loss.Labels == kind.Classes:
 		for _, d := range x.chooseRate(&j, p.Train) {

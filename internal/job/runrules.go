@@ -17,7 +17,7 @@ func (j *Job) HasPenaltyFactors() bool {
 	return j.Model.RawPenalty && j.Has(compat.PenaltyFactors) && !j.Model.Inference && !j.Additive()
 }
 
-// FitsPilot reports whether the job leaves the penalty of adagrad to a pilot fit on a sample (choice.Precision).
+// FitsPilot reports whether the job leaves the penalty of adagrad to a pilot fit on a sample (choice.Pilot).
 func (j *Job) FitsPilot() bool {
 	return j.Has(compat.PilotFit) && j.Open != nil && j.Open.Given && j.Open.L2
 }

@@ -36,6 +36,8 @@ type Kind struct {
 	// Batch and Workers are the defaults of run.batch and run.workers; 0 leaves those that
 	// all jobs have.
 	Batch, Workers int
+	// FewRows is the number of rows up to which run.workers is not raised automatically.
+	FewRows int64
 	// Adapts names the losses with which the steps of adagrad suit themselves to how
 	// frequent and how large the features of the rows are.
 	Adapts []string
@@ -67,11 +69,27 @@ type Kind struct {
 	// SupportsGibbs reports that the model can be trained by Gibbs sampling, which needs no tuning.
 	SupportsGibbs bool
 
+	// Component names the parts of a model that consists of several alike, such as "topic". Its first tensor
+	// has a row for each, and its vectors have an element for each.
+	Component string
+	// Dense says that the model is used as a whole, so it is never stored sparsely or mapped.
+	Dense bool
+	// RandomInit says that a mini-batch method starts from random parameters, so that unused ones are not 0.
+	RandomInit bool
+	// OwnTail says that the parameters behind the last column have a range of their own, which every
+	// round of a mini-batch method pulls and pushes.
+	OwnTail bool
+
 	// tensors returns what the parameters are, in the order of their keys: first the
 	// tensors that have keys of every column, then those behind the last column. With nil
 	// they are those of a linear model.
 	tensors func(ModelSizes) []Tensor
 }
+
+// Hooks is the code with which a kind takes part in the life cycle of a job: a value with any of the methods that
+// docs/adr/0036-training-methods.md lists, or nil. Each package that calls a hook declares an interface for it.
+// method.HooksOf returns the hooks of a job.
+type Hooks any
 
 // ValueType is the type of feature values that a model kind requires.
 type ValueType int
@@ -129,6 +147,9 @@ func With(key string) []string {
 	slices.Sort(names)
 	return names
 }
+
+// Supervised reports whether the kind learns from labels.
+func (k *Kind) Supervised() bool { return len(k.Losses) > 0 }
 
 // IsConvex reports whether the methods that find the optimum to many digits can train the
 // model: its loss is convex in the parameters. (Trainers round the corner of hinge for them.)

@@ -1,12 +1,12 @@
 package kind
 
-import (
-	"errors"
-	"fmt"
-)
+import "fmt"
 
 // deepRates are the rates of networks: those that other tools have as defaults.
 var deepRates = map[string]float64{"adagrad": 0.01, "sgd": 0.1, "momentum": 0.01, "adam": 0.001}
+
+// FewNetworkRows is the size of the data up to which a network is regularized, and is trained by few workers.
+const FewNetworkRows = 200_000
 
 // kinds has an entry for each value of model.kind, in the order in which messages name them.
 var kinds = []Kind{
@@ -34,31 +34,33 @@ var kinds = []Kind{
 	{Name: "quantile", For: "quantile regression", Streams: true, AutoTraining: true, Losses: []string{"pinball"}, Adapts: []string{"pinball"},
 		Keys: map[string]string{"quantile": "0.5"}},
 
-	{Name: "fm", For: "feature interactions", Streams: true, Losses: []string{"squared", "logistic", "softmax", "poisson"}, Adapts: []string{"logistic"}, tensors: factorTensors, SupportsGibbs: true,
+	{Name: "fm", For: "feature interactions", Streams: true, Losses: []string{"squared", "logistic", "softmax", "poisson"}, Adapts: []string{"logistic"}, tensors: factorTensors, SupportsGibbs: true, RandomInit: true,
 		Keys:    map[string]string{"rank": "8", "init_scale": "0.03", "class_weight": Optional, "threshold": Optional},
 		Rates:   map[string]float64{"adagrad": 0.1},
 		Refuses: notConvex("fm", "the factors would start at 0 and stay there", "adagrad")},
 
 	{Name: "mlp", For: "neural networks", Losses: []string{"softmax", "logistic", "mse", "poisson"}, tensors: layerTensors,
-		Keys:      map[string]string{"layers": Optional, "hidden": Optional, "activation": "relu", "initial": "", "dropout": Optional, "weight_decay": Optional, "class_weight": Optional, "threshold": Optional},
+		Keys:       map[string]string{"layers": Optional, "hidden": Optional, "activation": "relu", "initial": "", "dropout": Optional, "weight_decay": Optional, "class_weight": Optional, "threshold": Optional},
+		RandomInit: true, OwnTail: true, FewRows: FewNetworkRows,
 		Optimizer: "adam", Rates: deepRates, Gradients: true, Batch: 32, Workers: 4, // a round is a step, of the batches of all workers
 		Refuses: notConvex("mlp", "all weights would start at 0 and stay identical", "adam")},
 
 	{Name: "wide_deep", For: "networks on embeddings", Streams: true, Losses: []string{"logistic", "softmax", "mse", "poisson"}, tensors: embeddedTensors,
 		Keys: map[string]string{"layers": "64 32", "activation": "relu", "initial": "", "dropout": Optional, "weight_decay": Optional, "class_weight": Optional, "threshold": Optional,
 			"dim": "8", "init_scale": "0.01", "fm": Optional, "min_count": Optional, "ttl": Optional},
+		RandomInit: true, OwnTail: true, FewRows: FewNetworkRows,
 		Optimizer: "adam", Rates: deepRates, Gradients: true, Batch: 128, Workers: 4, // rows have few nonzeros: more of them make a round worth its messages
 		Refuses: notConvex("wide_deep", "all weights would start at 0 and stay identical", "adam")},
 
-	{Name: "lsi", For: "topics", Method: "lanczos", tensors: topicTensors,
+	{Name: "lsi", For: "topics", Component: "topic", Dense: true, Method: "lanczos", tensors: topicTensors,
 		Keys:    map[string]string{"topics": "100", "tolerance": "1e-6", "block": "16", "passes": "200"},
 		Workers: 4}, // each sends a panel a pass
 
-	{Name: "lda", For: "topics", Streams: true, Method: "online_em", tensors: dirichletTensors, Values: TermCounts, Metrics: []string{"perplexity"}, MeasuredRows: 512,
+	{Name: "lda", For: "topics", Component: "topic", Dense: true, Streams: true, Method: "online_em", tensors: dirichletTensors, Values: TermCounts, Metrics: []string{"perplexity"}, MeasuredRows: 512, OwnTail: true,
 		Keys:         map[string]string{"topics": "100", "alpha": Optional, "eta": Optional, "tolerance": Optional, "passes": "100"},
 		TrainingKeys: []string{"model.init", "run.batch", "run.stop"}, Workers: 4},
 
-	{Name: "nmf", For: "topics", Method: "hals", tensors: factorizationTensors, Values: Nonnegative, Metrics: []string{"explained"},
+	{Name: "nmf", For: "topics", Component: "topic", Dense: true, Method: "hals", tensors: factorizationTensors, Values: Nonnegative, Metrics: []string{"explained"},
 		Keys:         map[string]string{"topics": "100", "tolerance": "1e-5", "passes": "500"},
 		TrainingKeys: []string{"model.init", "model.l1", "model.l2"}, Workers: 4},
 }
@@ -71,14 +73,14 @@ var methods = []Method{
 	optimizer(Method{Name: "lbfgs", Epochs: 500, Tolerance: 1e-6, AlignKeys: 16}),
 	optimizer(Method{Name: "newton", Epochs: 500, Tolerance: 1e-6, AlignKeys: 256}),      // a model of optim.ExactHessianKeys parameters has one range
 	optimizer(Method{Name: "gibbs", Epochs: 10_000, SelfTuning: true, AlignColumns: 16}), // a sweep takes a pass for each group of columns
-	optimizer(Method{Name: "stagewise", Epochs: 500, Tolerance: 1e-6, SelfTuning: true, ZeroInit: true, AlignColumns: 16}),
+	optimizer(Method{Name: "stagewise", Epochs: 500, Tolerance: 1e-6, SelfTuning: true, AlignColumns: 16}),
 	// model.inference selects it, in place of newton. All its parameters are in one range.
-	{Name: "irls", Optimizer: true, Rounds: 1, Epochs: 500, Workers: 4, Tolerance: 1e-6, AlignKeys: 2 * MaxInferenceColumns, Loss: "training loss", LossMetric: "loss", check: checkInference},
+	{Name: "irls", Optimizer: true, Rounds: 1, Epochs: 500, Workers: 4, Tolerance: 1e-6, AlignKeys: 2 * MaxInferenceColumns, Loss: "training loss", LossMetric: "loss"},
 
 	{Name: "additive", Optimizer: true, Rounds: 1, Tolerance: 1e-3, AlignKeys: 1 << 30, Loss: "training loss", LossMetric: "loss"}, // it has one range
-	{Name: "lanczos", Rounds: 3, AlignColumns: 256, Loss: "largest residual", LossMetric: "residual", LossAtEnd: true, Spectrum: true, check: checkRank},
-	{Name: "online_em", OwnTail: true, Loss: "log perplexity", LossMetric: "progressive_loss", check: checkTerms},
-	{Name: "hals", Rounds: 1, AlignColumns: 64, Loss: "training loss", LossMetric: "loss", check: checkTerms},
+	{Name: "lanczos", Rounds: 3, AlignColumns: 256, Loss: "largest residual", LossMetric: "residual", LossAtEnd: true, LossIsResidual: true},
+	{Name: "online_em", Loss: "log perplexity", LossMetric: "progressive_loss"},
+	{Name: "hals", Rounds: 1, AlignColumns: 64, Loss: "training loss", LossMetric: "loss"},
 }
 
 // optimizer completes the entry of a full-batch optimizer. Its epochs have one round for the
@@ -88,31 +90,8 @@ func optimizer(m Method) Method {
 	return m
 }
 
-// checkRank rejects more topics than the matrix of the rows has singular values.
-func checkRank(s ModelSizes, rows int64) error {
-	if most := min(rows, s.Columns); int64(s.Topics) > most {
-		return fmt.Errorf("model.topics %d: a matrix of %d rows and %d columns has no more than %d singular values: set it to that or less", s.Topics, rows, s.Columns, most)
-	}
-	return nil
-}
-
 // MaxInferenceColumns bounds the columns of a model with a covariance matrix.
 const MaxInferenceColumns = 5000
-
-func checkInference(s ModelSizes, _ int64) error {
-	if s.Columns > MaxInferenceColumns {
-		return fmt.Errorf("model.inference supports up to %d columns, but the features make %d: use fewer features, merge rare categories with min_count, or remove model.inference", MaxInferenceColumns, s.Columns)
-	}
-	return nil
-}
-
-// checkTerms rejects data without features.
-func checkTerms(s ModelSizes, _ int64) error {
-	if s.Columns == 0 {
-		return errors.New("the documents have no terms: check data.text, whose vocabulary limits may leave none")
-	}
-	return nil
-}
 
 // notConvex is what a kind rejects whose loss is not convex in the parameters: methods
 // that find the optimum, and ftrl, with which parameters begin at 0. The text zeros says

@@ -44,7 +44,7 @@ func TestMethodFor(t *testing.T) {
 }
 
 // some are sizes that have no number twice, so that none can stand for another.
-var some = ModelSizes{Columns: 11, Classes: 3, Factors: 4, Topics: 6, Layers: []int{11, 7, 5, 2}}
+var some = ModelSizes{Columns: 11, Classes: 3, Factors: 4, Components: 6, Layers: []int{11, 7, 5, 2}}
 
 // TestLayouts: every key belongs to one tensor, and the shapes say how many there are.
 func TestLayouts(t *testing.T) {

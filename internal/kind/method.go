@@ -13,9 +13,6 @@ type Method struct {
 	Optimizer bool
 	// SelfTuning marks an Optimizer that chooses the regularization strength itself.
 	SelfTuning bool
-	// ZeroInit says that all parameters start at 0, even those that the model kind initializes
-	// randomly.
-	ZeroInit bool
 
 	// Epochs, Workers and Tolerance are the defaults of these keys below run. 0 leaves the
 	// default that all jobs have. Only methods with a Tolerance use run.tolerance.
@@ -29,21 +26,14 @@ type Method struct {
 	// Dense says that a round of a full-batch method pulls and pushes all parameters by their
 	// indices, with up to two floats each.
 	Dense bool
-	// OwnTail says that the parameters behind the last column have a range of their own, which every
-	// round of a mini-batch method pulls and pushes.
-	OwnTail bool
 
 	// Loss is what the log calls the number that workers report with their contributions, and
 	// LossMetric is its name among the metrics of an event.
 	Loss, LossMetric string
 	// LossAtEnd says that this number is known only at the end of an epoch.
 	LossAtEnd bool
-	// Spectrum says that the parameters behind the last column are singular values and their
-	// residuals, which the report lists.
-	Spectrum bool
-
-	// check is the method's part of Check, or nil.
-	check func(s ModelSizes, rows int64) error
+	// LossIsResidual says that training ends when this number is below model.tolerance.
+	LossIsResidual bool
 }
 
 // MethodFor returns the training method of a job with this model kind and an optimizer.kind.
@@ -74,10 +64,10 @@ func (m *Method) Alignment(width int) uint64 {
 	return uint64(max(1, m.AlignKeys, m.AlignColumns*width))
 }
 
-// Check reports why the method cannot train a model of these sizes on so many rows.
-func (m *Method) Check(s ModelSizes, rows int64) error {
-	if m.check == nil {
-		return nil
+// Title returns the name that users know the method by: the default method goes by its update rule.
+func (m *Method) Title(optimizer string) string {
+	if m == &methods[0] {
+		return optimizer
 	}
-	return m.check(s, rows)
+	return m.Name
 }

@@ -7,13 +7,13 @@ import (
 
 // ModelSizes are the dimensions that determine the shapes of a model's tensors.
 type ModelSizes struct {
-	Columns int64 // of the rows
-	Classes int   // different labels of the rows
-	Factors int   // numbers that a column has beside its weight: model.rank or model.dim
-	Outputs int   // classes of a factorization machine with the softmax loss, else 0
-	Topics  int   // model.topics
-	Effects int   // of the curves and pairs of an additive model, for each output
-	Layers  []int // units from the inputs, which are the columns, to the outputs
+	Columns    int64 // of the rows
+	Classes    int   // different labels of the rows
+	Factors    int   // numbers that a column has beside its weight: model.rank or model.dim
+	Outputs    int   // classes of a factorization machine with the softmax loss, else 0
+	Components int   // model.topics
+	Effects    int   // of the curves and pairs of an additive model, for each output
+	Layers     []int // units from the inputs, which are the columns, to the outputs
 }
 
 // Tensor is a tensor of a model's parameter file, and says which keys its values have on
@@ -95,18 +95,18 @@ func factorTensors(s ModelSizes) []Tensor {
 }
 
 func topicTensors(s ModelSizes) []Tensor {
-	return []Tensor{across("components", s.Topics, s.Columns), behind("singular_values", s.Topics), behind("residuals", s.Topics)}
+	return []Tensor{across("components", s.Components, s.Columns), behind("singular_values", s.Components), behind("residuals", s.Components)}
 }
 
 // TrainingState is the number of parameters in which lda keeps its progress on the servers.
 const TrainingState = 8
 
 func dirichletTensors(s ModelSizes) []Tensor {
-	return []Tensor{across("topics", s.Topics, s.Columns), behind("alpha", s.Topics), behind("topic_totals", s.Topics), behind("eta", 1), behind("", TrainingState)}
+	return []Tensor{across("topics", s.Components, s.Columns), behind("alpha", s.Components), behind("topic_totals", s.Components), behind("eta", 1), behind("", TrainingState)}
 }
 
 func factorizationTensors(s ModelSizes) []Tensor {
-	return []Tensor{across("topics", s.Topics, s.Columns), behind("topic_totals", s.Topics)}
+	return []Tensor{across("topics", s.Components, s.Columns), behind("topic_totals", s.Components)}
 }
 
 // layerTensors are those of fully connected layers. The weights of the first one are kept
@@ -152,7 +152,7 @@ func (s *ModelSizes) Read(name string, shape []int64) {
 	case len(shape) == 3 && name == "factors":
 		s.Outputs, s.Factors = int(shape[1]), int(shape[2])
 	case len(shape) == 2 && (name == "components" || name == "topics"):
-		s.Topics = int(shape[0])
+		s.Components = int(shape[0])
 	case len(shape) == 1 && strings.HasPrefix(name, "layer"):
 		s.Layers = append(s.Layers, int(shape[0]))
 	}

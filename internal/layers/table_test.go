@@ -54,7 +54,7 @@ var order = [][]string{
 	{"ps/psbench", "datashard/feed", "coordinator/coordserver"},
 
 	// Model kinds and training methods, which join code for servers and for trainers.
-	{"method/linear", "method/softmax", "method/fm", "method/neural", "method/lsi", "method/lda", "method/nmf"},
+	{"method/linear", "method/softmax", "method/fm", "method/neural", "method/lsi", "method/lda", "method/nmf", "method/topic"},
 	{"method/mlp", "method/additive"},
 	{"method/models"},
 	{"method/lanczos", "method/onlineem", "method/hals", "method/irls", "method/gam"},

@@ -1,11 +1,8 @@
 package plan
 
 import (
-	"math"
-
 	"parley/internal/batch"
 	"parley/internal/job"
-	"parley/internal/param"
 )
 
 // Layers are the numbers of units of a multilayer perceptron, from its inputs to its
@@ -105,77 +102,4 @@ func (l Layers) TailWeights() (n int) {
 func (l Layers) Tail() int {
 	_, n := l.Biases(l.Count() - 1)
 	return n
-}
-
-// Draw sets values to what the parameters of the keys from lo on begin with: weights
-// evenly drawn between -b and b by the seed and their keys alone, for
-//
-//	he      b = √(6/in)          (He et al., ICCV 2015)
-//	xavier  b = √(6/(in+out))    (Glorot, Bengio, AISTATS 2010)
-//
-// and biases of 0.
-func (l Layers) Draw(values []float32, lo param.Key, initial string, seed uint64) {
-	l.draw(values, lo, param.Key(l[0]*l.Width(0)), l.bound(0, initial), initial, seed)
-}
-
-// draw is Draw for a first layer of so many keys, with a bound of its own.
-func (l Layers) draw(values []float32, lo, first param.Key, bound float64, initial string, seed uint64) {
-	weights := first + param.Key(l.TailWeights())
-	layer, end, drawn := 0, first, NewFactorInitializer(seed)
-	for i := range values {
-		key := lo + param.Key(i)
-		for key >= end && layer+1 < l.Count() {
-			layer++
-			_, to := l.Weights(layer)
-			end, bound = first+param.Key(to), l.bound(layer, initial)
-		}
-		values[i] = 0
-		if key < weights {
-			values[i] = drawn.At(key, bound)
-		}
-	}
-}
-
-func (l Layers) bound(i int, initial string) float64 {
-	if initial == "xavier" {
-		return math.Sqrt(6 / float64(l[i]+l[i+1]))
-	}
-	return math.Sqrt(6 / float64(l[i]))
-}
-
-// DrawEmbedded is Draw for the layers of wide_deep, whose columns have a weight for each
-// output, which begins at 0, and an embedding, which begins between -scale and scale.
-func (l Layers) DrawEmbedded(values []float32, lo param.Key, dim int, scale float64, initial string, seed uint64) {
-	width := param.Key(l.Width(dim))
-	first := param.Key(l[0]) * width
-	l.draw(values, lo, first, scale, initial, seed)
-	for i := range values {
-		if key := lo + param.Key(i); key < first && key%width < width-param.Key(dim) {
-			values[i] = 0
-		}
-	}
-}
-
-// Embed changes the drawn parameters of a network so that it computes a linear model, whose keys are the
-// weights of each column and then the biases. wide_deep has it as its wide part. An mlp, which must have
-// one hidden layer with relu, has each output z as relu(z) - relu(-z). All other units keep their drawn
-// weights and are not connected to the outputs, so that a warm start can still learn them.
-func (l Layers) Embed(keys, linear []float32, dim int) {
-	last, width := l.Count()-1, l.Width(dim)
-	outputs, tail := l[last+1], keys[l[0]*width:]
-	from, to := l.Weights(last)
-	clear(tail[from:to])
-	copy(tail[len(tail)-outputs:], linear[l[0]*outputs:])
-	for k := range outputs {
-		for c := range l[0] {
-			if w := linear[c*outputs+k]; dim > 0 {
-				keys[c*width+k] = w
-			} else {
-				keys[c*width+2*k], keys[c*width+2*k+1] = w, -w
-			}
-		}
-		if dim == 0 {
-			tail[from+k*width+2*k], tail[from+k*width+2*k+1] = 1, -1
-		}
-	}
 }

@@ -90,28 +90,7 @@ func newPlan(j *job.Job, train *Manifest, data *dataHash, kept []int64) *Plan {
 // Sizes returns the numbers that the shapes of the model's tensors follow from.
 func (p *Plan) Sizes() kind.ModelSizes {
 	m := &p.Job.Model
-	return kind.ModelSizes{Columns: p.Train.Columns, Classes: max(1, len(p.Train.Labels)), Factors: m.Rank + m.Dim, Outputs: m.Outputs, Topics: m.Topics, Effects: m.Basis.Effects(), Layers: p.Layers}
-}
-
-// Clip returns the least and the greatest label of training data whose labels are a
-// few numbers, such as ratings: predictions of fm with the squared loss are moved to
-// between them, and so are expected labels by their nature. It is nil where they are not.
-func Clip(m *job.Model, train *Manifest) []float32 {
-	labels := train.LabelValues()
-	if m.ExpectedLabel && len(labels) > 0 {
-		return []float32{labels[0], labels[len(labels)-1]}
-	}
-	if m.Rank == 0 || m.Loss != "squared" || len(labels) == 0 || len(labels) > param.FewLabels {
-		return nil
-	}
-	clip := []float32{labels[0], labels[len(labels)-1]}
-	if e := train.Earlier; e != nil { // a few new rows need not have all labels
-		if len(e.Clip) != 2 {
-			return nil
-		}
-		clip = []float32{min(clip[0], e.Clip[0]), max(clip[1], e.Clip[1])}
-	}
-	return clip
+	return kind.ModelSizes{Columns: p.Train.Columns, Classes: max(1, len(p.Train.Labels)), Factors: m.Rank + m.Dim, Outputs: m.Outputs, Components: m.Topics, Effects: m.Basis.Effects(), Layers: p.Layers}
 }
 
 // Penalized returns the end of the keys that l2 is for.
@@ -164,7 +143,7 @@ func (p *Plan) cutKeys() []Range {
 		return cut(p.Keys, 1, 1, Range{Width: 1, Dense: true})
 	case p.Whole:
 		return cut(p.Keys, n, 1, Range{Width: 1, Dense: true})
-	case p.Layers != nil || method.OwnTail: // the tail has a range of its own
+	case p.Job.Model.About().OwnTail:
 		columns := cut(p.Bias(), max(1, n-1, p.leastRanges(p.Bias(), 1)), uint64(p.Width), Range{Width: p.Width})
 		return append(columns, Range{Span: param.Span{Lo: p.Bias(), Hi: p.Keys}, Width: 1, Dense: true})
 	}

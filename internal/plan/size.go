@@ -48,13 +48,13 @@ func (p *Plan) MaxKeys() param.Key {
 
 // Wide reports whether the model is too large for anything to be kept of each parameter. It is saved
 // in the sparse format, where columns that training has not changed are 0.
-func (p *Plan) Wide() bool { return p.Keys > p.maxDenseKeys() && p.Job.Model.Topics == 0 }
+func (p *Plan) Wide() bool { return p.Keys > p.maxDenseKeys() && !p.Job.Model.About().Dense }
 
 // MaySaveSparse reports whether the model is saved in the sparse format if most of it is 0. That needs
 // parameters that begin at 0, unless it is wide.
 func (p *Plan) MaySaveSparse() bool {
-	m := &p.Job.Model
-	zeros := p.Layers == nil && m.Topics == 0 && (m.Rank == 0 || p.Job.Method().FullBatch())
+	k := p.Job.Model.About()
+	zeros := !k.Dense && (!k.RandomInit || p.Job.Method().FullBatch())
 	return p.Wide() || zeros && p.Job.Has(compat.WideModels) && p.Bias() > MaxSmallKeys
 }
 

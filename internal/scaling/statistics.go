@@ -51,7 +51,7 @@ type Statistics struct {
 	Categories []ColumnSpan `json:",omitempty"`
 	// WeakTrends is the result of the function of that name.
 	WeakTrends []uint32 `json:",omitempty"`
-	// Precision is the result of choice.Precision.
+	// Precision is the result of choice.Pilot.
 	Precision float64 `json:",omitempty"`
 	// Optimum bounds the share of the null model's loss that a converged linear model leaves; 0 if it
 	// is not known. Package selfcheck sets it.

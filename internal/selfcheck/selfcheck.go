@@ -12,6 +12,7 @@ import (
 
 	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/kind"
 	"parley/internal/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -21,6 +22,8 @@ import (
 type Result struct {
 	Plan      *plan.Plan
 	Summaries map[plan.Set]*metric.Summary
+	Hooks     kind.Hooks
+	Measured  []float64 // what the kind's Measure hook has found in the saved model
 	// Losses are the mean training losses of the model's epochs, as they were logged.
 	Losses []float64
 	// Exhausted says that a method that ends by itself has used all of run.epochs.
@@ -44,20 +47,28 @@ const (
 // check returns a warning about a result with this summary of the training rows, or nil.
 type check func(*Result, *metric.Summary) *param.Warning
 
-// OfResult returns the warnings about a trained model.
+// Warner is the hook of a kind with warnings of its own.
+type Warner interface {
+	// Warnings gets a result that has a summary of the training rows.
+	Warnings(*Result) []param.Warning
+}
+
+// OfResult returns the warnings about a trained model: those of all supervised models, and then those of its kind.
 func OfResult(r *Result) (all []param.Warning) {
 	train := r.Summaries[plan.SetTrain]
-	if train == nil || r.Plan.Job.Method().Spectrum {
+	if train == nil {
 		return nil
 	}
-	checks := []check{notConverged, constantLabel, downsampledTest, worseThanNull, miscalibrated, savedWorse, unknownFeatures}
-	if r.Plan.Job.Model.Topics > 0 {
-		checks = []check{passesUsedUp, noTopics, worseThanUniform, weightedTerms, unknownFeatures}
-	}
-	for _, check := range checks {
-		if w := check(r, train); w != nil {
-			all = append(all, *w)
+	if r.Plan.Job.Model.About().Supervised() {
+		for _, check := range []check{notConverged, constantLabel, downsampledTest, worseThanNull, miscalibrated, savedWorse} {
+			if w := check(r, train); w != nil {
+				all = append(all, *w)
+			}
 		}
+		all = append(all, UnknownFeatures(r)...)
+	}
+	if h, ok := r.Hooks.(Warner); ok {
+		all = append(all, h.Warnings(r)...)
 	}
 	return all
 }
@@ -237,9 +248,11 @@ func savedAdvice(j *job.Job) string {
 	return fmt.Sprintf("the last updates were too large; lower optimizer.rate from %g", j.Optimizer.Rate)
 }
 
-func unknownFeatures(r *Result, _ *metric.Summary) *param.Warning {
+// UnknownFeatures warns of test values in columns that the model lacks.
+func UnknownFeatures(r *Result) []param.Warning {
 	if s := r.Summaries[plan.SetTest]; s != nil && s.Unknown > 0 {
-		return warning("unknown_features", "%d values of the test data are in columns that the training data lacks: they were ignored", s.Unknown)
+		return []param.Warning{param.Warningf("unknown_features",
+			"%d values of the test data are in columns that the training data lacks: they were ignored", s.Unknown)}
 	}
 	return nil
 }

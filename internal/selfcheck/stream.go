@@ -21,7 +21,7 @@ const (
 // OfStream returns the warnings about a model of a stream. recent are the progressive scores of its latest rows, and
 // test is nil without data.test. drifted is the column that has changed most since the head, or "".
 func OfStream(p *plan.Plan, recent, test *metric.Summary, drifted string) (all []param.Warning) {
-	if p.Job.Model.Topics > 0 || recent.Weight == 0 {
+	if !p.Job.Model.About().Supervised() || recent.Weight == 0 {
 		return nil
 	}
 	if w := labelScale(p.Train.Statistics, recent); w != nil {

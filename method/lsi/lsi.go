@@ -2,8 +2,7 @@
 // al., "Indexing by latent semantic analysis", 1990). It is the truncated singular value
 // decomposition A ≈ U·Σ·Vᵀ of the matrix A of all rows, with a row for each document and
 // a column for each term. Package method/lanczos finds V and Σ.
-// This package uses the result: it finds
-// the topics of documents, and documents that are similar.
+// This package uses the result: it finds the topics of documents.
 //
 // The weights of a model are V, with the K topics of a column next to each other. Behind
 // the last column come the K singular values and the K residuals. In topic space a

@@ -9,7 +9,9 @@ import (
 	"sync"
 
 	"parley/internal/batch"
+	"parley/internal/plan"
 	"parley/method/neural"
+	"parley/trainer"
 )
 
 // Model is a network that learns. It holds no parameters; any number of goroutines may use
@@ -57,3 +59,11 @@ func (m *Model) releaseGraph(g *graph) {
 
 // resize returns n elements, of any values, in the memory of s if they fit.
 func resize(s []float32, n int) []float32 { return slices.Grow(s[:0], n)[:n] }
+
+// Hooks are the kind.Hooks of mlp and wide_deep.
+type Hooks struct{ neural.Hooks }
+
+// Learner adds backpropagation to a network.
+func (Hooks) Learner(_ *plan.Plan, network trainer.Model) trainer.Model {
+	return New(network.(*neural.Model))
+}

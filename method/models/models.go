@@ -34,7 +34,7 @@ type Classifier interface {
 	Probabilities(dst []float32, rows *batch.CSR, weights []float32) []float32
 }
 
-// Transformer is a model that maps each row to a vector, such as its topics.
+// Transformer is a model that maps each row to a vector. kind.Kind.Component says what its elements are.
 type Transformer interface {
 	// Dim returns the length of the vectors.
 	Dim() int
@@ -42,13 +42,11 @@ type Transformer interface {
 	Transform(dst []float64, rows *batch.CSR, weights []float32) []float64
 }
 
-// FinisherOf returns the conversion between a model's parameters on the servers and in its file, or nil if
-// they are the same.
-func FinisherOf(m *job.Model) trainer.Finisher {
-	if m.Kind != "lda" {
-		return nil
-	}
-	return lda.New(m.Topics)
+// Explainer is a model whose margin is a bias plus a contribution of each feature. Other models, and those with
+// several outputs, are explained by removing features.
+type Explainer interface {
+	// Explain appends the contributions of one row to dst.
+	Explain(dst []batch.Contribution, columns []uint32, values, weights []float32) []batch.Contribution
 }
 
 // Rule is an update rule as the models of all kinds see it.

@@ -11,6 +11,7 @@ import (
 	"parley/internal/kind"
 	"parley/internal/plan"
 	"parley/internal/scaling"
+	"parley/method/neural"
 )
 
 // unitRows has a year, a tiny sparse number, a latitude far from 0, and one of three categories.
@@ -112,16 +113,11 @@ func TestEmbeddedLinearModel(t *testing.T) {
 		}
 		from, to, r := planOf(linear), planOf(network), rand.New(rand.NewPCG(1, 2))
 		m.Fields = batch.FieldsOrOne(nil)
-		rows, weights, keys := unitRows(r), make([]float32, from.Keys), make([]float32, to.Keys)
+		rows, weights := unitRows(r), make([]float32, from.Keys)
 		for i := range weights {
 			weights[i] = float32(1e-3 * r.NormFloat64())
 		}
-		if dim := to.Job.Model.Dim; dim > 0 {
-			to.Layers.DrawEmbedded(keys, 0, dim, 0.1, "he", 1)
-		} else {
-			to.Layers.Draw(keys, 0, "he", 1)
-		}
-		to.Layers.Embed(keys, weights, to.Job.Model.Dim)
+		keys := neural.Hooks{}.FromLinear(to.Job, to.Layers, weights)
 		want := predictions(t, from, rows, weights)
 		if got := predictions(t, to, rows, keys); !slices.EqualFunc(got, want, func(a, b float32) bool { return math.Abs(float64(a-b)) < 1e-5 }) {
 			t.Errorf("%s: %v, want %v", network, got, want)

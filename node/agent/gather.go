@@ -10,6 +10,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/scaling"
+	"parley/method"
 	"parley/ps/psclient"
 	"parley/trainer"
 )
@@ -28,8 +29,6 @@ type parameterWriter struct {
 	finisher trainer.Finisher // nil for most kinds
 
 	correction float32 // of the output bias: see plan.Correction
-
-	network *randomInitializer // that is made of the linear model on the servers; nil where they have the model itself
 
 	scaling    *scaling.Scaling    // of the parameters on the servers; nil for none
 	conversion *scaling.Conversion // to raw units; nil where none is left to do
@@ -89,7 +88,7 @@ func (g *parameterWriter) prepare(ctx context.Context) error {
 	return nil
 }
 
-func (g *parameterWriter) penalized() bool { return (g.l1 != 0 || g.l2 != 0) && g.network == nil }
+func (g *parameterWriter) penalized() bool { return (g.l1 != 0 || g.l2 != 0) && !g.described.Linear }
 
 // factored returns the parameters from a column on, times their penalty factors.
 func (g *parameterWriter) factored(column uint32, values []float32) []float32 {
@@ -142,7 +141,7 @@ func (g *parameterWriter) writeTensor(ctx context.Context, to *artifact.Writer, 
 
 // read reads the tail, and the columns if all of them are needed at a time.
 func (g *parameterWriter) read(ctx context.Context) error {
-	if g.network != nil {
+	if g.described.Linear {
 		return g.readLinear(ctx)
 	}
 	for _, t := range g.layout.Tensors {
@@ -172,15 +171,13 @@ func (g *parameterWriter) readLinear(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	layers := g.network.layers
+	layers := plan.Layers(g.described.Sizes().Layers)
 	outputs := layers[layers.Count()]
 	if len(linear) != (layers[0]+1)*outputs {
 		return g.sizeMismatch(len(linear))
 	}
 	g.norm.Add(linear[:len(linear)-outputs])
-	all := make([]float32, g.layout.Keys())
-	g.network.Draw(all, 0)
-	layers.Embed(all, linear, g.network.job.Model.Dim)
+	all := method.HooksOf(g.job).(linearEmbedder).FromLinear(g.job, layers, linear)
 	end := len(all) - g.layout.Tail
 	g.all, g.tail = all[:end:end], all[end:]
 	return nil

@@ -11,7 +11,6 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rpc"
-	"parley/method/models"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
 )
@@ -112,7 +111,7 @@ func openWarmStart(dir string, j *job.Job, m *parleyv1.Create) (*warmStart, erro
 	if err != nil {
 		return nil, err
 	}
-	w, err := newWarmStart(b, to, models.FinisherOf(&j.Model))
+	w, err := newWarmStart(b, to, conversionOf(j))
 	if err == nil {
 		w.correction = plan.Correction(j)
 	}

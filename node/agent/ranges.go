@@ -153,14 +153,9 @@ func (w *jobRunner) handOver(m *parleyv1.Yield) error {
 // sendRange sends all that a range is to another server. The first piece says what for.
 func (w *jobRunner) sendRange(stream grpc.ClientStreamingClient[parleyv1.AdoptPiece, parleyv1.AdoptReply], y *psserver.RangeTransfer, job []byte, first *parleyv1.AdoptPiece) error {
 	header, sections := y.Handover.Encode()
-	var layers []uint64
-	if d, ok := y.Spec.Initial.(randomInitializer); ok {
-		for _, n := range d.layers {
-			layers = append(layers, uint64(n))
-		}
-	}
+	initial, _ := y.Spec.Initial.(randomInitializer)
 	first.Header, first.Create = header, &parleyv1.Create{Job: string(w.id), Spec: job, Era: uint64(y.Era),
-		PerTally: uint64(y.Spec.PerTally), Penalized: uint64(y.Spec.Penalized), Layers: layers, Pass: y.Pass, Wide: y.Spec.Wide,
+		PerTally: uint64(y.Spec.PerTally), Penalized: uint64(y.Spec.Penalized), Layers: initial.layers, Pass: y.Pass, Wide: y.Spec.Wide,
 		Ranges: []*parleyv1.Range{{Range: uint32(y.Spec.ID), Lo: uint64(y.Spec.Span.Lo), Hi: uint64(y.Spec.Span.Hi), Dense: y.Spec.Dense, Width: uint32(y.Spec.Width)}}}
 	if y.Spec.Penalty != nil {
 		first.Create.Penalty = rpc.Pack(y.Spec.Penalty)

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/grpc"
 
 	"parley/datashard"
-	"parley/internal/batch"
 	"parley/internal/job"
 	"parley/internal/panics"
 	"parley/internal/param"
@@ -20,14 +19,7 @@ import (
 	"parley/internal/rpc"
 	"parley/internal/wire"
 	"parley/method"
-	"parley/method/lda"
-	"parley/method/linear"
-	"parley/method/mlp"
-	"parley/method/models"
-	"parley/method/neural"
-	"parley/method/softmax"
 	parleyv1 "parley/proto/parley/v1"
-	"parley/ps/optim"
 	"parley/ps/psclient"
 	"parley/trainer"
 )
@@ -258,26 +250,6 @@ func (w *jobRunner) route(m *parleyv1.Route) {
 
 func (w *jobRunner) dial(address string) (grpc.ClientConnInterface, error) {
 	return w.agent.dialer.dial(address, rpc.Data)
-}
-
-// modelOf returns what learns and evaluates; rule is nil for a full-batch method.
-func modelOf(p *plan.Plan, rule optim.Rule) (trainer.Model, error) {
-	m, train := &p.Job.Model, p.Train
-	model, err := models.New(models.Settings{Model: *m, Layers: p.Layers, Fields: batch.FieldsOrOne(train.Fields), Labels: train.LabelValues(),
-		Absent: train.AbsentClasses(), Shares: plan.ClassShares(m, train), Clip: plan.Clip(m, train), Rule: rule})
-	if l, ok := model.(*linear.Model); ok && err == nil && p.Job.Run.Solver != nil {
-		l.Sharpen()
-	}
-	if s, ok := model.(*softmax.Model); ok && err == nil && p.Job.PoolsCurvature() {
-		s.PoolDiagonal()
-	}
-	if _, ok := model.(*lda.Model); ok {
-		return lda.NewLearner(p.Job, p.TrainRows, train.Columns, int64(p.PerEpoch)), err
-	}
-	if network, ok := model.(*neural.Model); ok {
-		return mlp.New(network), err
-	}
-	return model, err
 }
 
 func (w *jobRunner) fence(m *parleyv1.FenceOrder) {

@@ -17,6 +17,7 @@ import (
 	"parley/internal/rpc"
 	"parley/internal/scaling"
 	"parley/internal/selfcheck"
+	"parley/method"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -57,11 +58,13 @@ func (w *jobRunner) statistics(d *datashard.Dataset, j *job.Job, train *plan.Man
 		}
 		train, found.Expansion = &expanded, expanded.Expansion
 	}
-	sample, err := d.SampleOf(w.ctx, &j.Data, train.Expansion, datashard.SampleRows)
+	draw := func(rows int) (*scaling.Sample, error) { return d.SampleOf(w.ctx, &j.Data, train.Expansion, rows) }
+	sample, err := draw(datashard.SampleRows)
 	if err != nil {
 		return found, err
 	}
-	shaped, _ := choice.Shape(j, train)
+	hooks := method.HooksOf(j)
+	shaped, _ := choice.Shape(hooks, j, train)
 	if j.IsStream() {
 		train.Limits = outlier.Fit(feed.SchemaOf(shaped, train, d.Transform()), sample)
 	}
@@ -79,16 +82,15 @@ func (w *jobRunner) statistics(d *datashard.Dataset, j *job.Job, train *plan.Man
 	if train.Sparse && !j.Model.RawPenalty && !j.IsStream() {
 		found.Warnings = append(found.Warnings, datastats.WarnOfCounts(sample.Rows)...)
 	}
-	if s := found.Statistics; s != nil {
-		s.WeakTrends = scaling.WeakTrends(sample, train.Fields, labels == kind.Classes)
-		s.Precision = choice.Precision(shaped, sample, s, train.Expanded().Rows)
-		if j.Model.Inference {
-			s.Roles = d.Transform().Roles(train.Columns)
-		}
-		s.Optimum = selfcheck.Optimum(shaped, sample, s)
+	s := found.Statistics
+	if s == nil {
+		return found, nil
 	}
-	if found.Statistics != nil && j.Additive() {
-		found.Additive, err = w.searchAdditive(d, shaped, *train, sample, found.Statistics)
+	s.WeakTrends = scaling.WeakTrends(sample, train.Fields, labels == kind.Classes)
+	s.Optimum = selfcheck.Optimum(shaped, sample, s)
+	if h, ok := hooks.(preparer); ok {
+		err = h.Prepare(w.ctx, &choice.Sample{Sample: sample, Job: shaped, Train: train, Transform: d.Transform(),
+			MaxRows: datashard.SampleRows, Resample: draw}, &found)
 	}
 	return found, err
 }

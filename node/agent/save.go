@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -19,9 +18,8 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/report/explain"
 	"parley/internal/rpc"
-	"parley/method/models"
+	"parley/method"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps/psclient"
 )
@@ -52,42 +50,22 @@ func (w *jobRunner) save(m *parleyv1.Save) {
 			return
 		}
 		if err == nil {
-			saved.Sha256, saved.Penalty = model.SHA256(), g.penalty()
-			saved.Bytes, err = model.Bytes()
-		}
-		if err == nil && model.Sizes().Topics > 0 {
-			saved.Measured, saved.Terms, err = topicsOf(model)
-		}
-		if err == nil && g.job.Model.Inference {
-			saved.Measured, err = overdispersionOf(model)
+			err = g.summarize(saved, model)
 		}
 		saved.Fault = rpc.Fault(err)
 		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Saved{Saved: saved}})
 	})
 }
 
-// reportedTerms is how many terms of a topic the report has.
-const reportedTerms = 10
-
-// topicsOf returns what coordinator.SaveModelResponse has of a topic model.
-func topicsOf(m *artifact.Model) (measured []float64, text []byte, err error) {
-	topics, err := explain.Topics(m, reportedTerms)
-	if err != nil {
-		return nil, nil, err
+// summarize completes the response about a model that was written.
+func (g *parameterWriter) summarize(saved *parleyv1.Saved, model *artifact.Model) (err error) {
+	saved.Sha256 = model.SHA256()
+	saved.Penalty = g.penalty()
+	saved.Bytes, err = model.Bytes()
+	if h, ok := method.HooksOf(g.job).(measurer); ok && err == nil {
+		saved.Measured, saved.Terms, err = h.Measure(model)
 	}
-	terms, residuals := make([][]artifact.Term, len(topics)), []float64(nil)
-	for i, t := range topics {
-		for _, w := range t.Terms {
-			terms[i] = append(terms[i], artifact.Term{Term: w.Feature, Weight: w.Weight})
-		}
-		if t.Triplet != nil {
-			measured, residuals = append(measured, float64(t.SingularValue)), append(residuals, float64(t.Residual))
-		} else {
-			measured = append(measured, *t.Share)
-		}
-	}
-	text, err = json.Marshal(terms)
-	return append(measured, residuals...), text, err
+	return err
 }
 
 // diskFullRetry is the time between two tries to write a model to a full disk.
@@ -111,8 +89,9 @@ func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save, output str
 	if err != nil {
 		return nil, nil, fmt.Errorf("model: %w", err)
 	}
-	if g.job.Model.Inference {
-		if err := addInference(ctx, files, g.client, g.job, g.described); err != nil {
+	if h, ok := method.HooksOf(g.job).(finisher); ok {
+		result := func(id param.RangeID) ([]float32, error) { return g.client.Result(ctx, id) }
+		if err := h.Finish(files, g.job, g.described, result); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -143,10 +122,7 @@ func (a *Agent) parametersOf(id param.JobID, m *parleyv1.Save, dial func(string)
 		return nil, err
 	}
 	g := &parameterWriter{job: j, described: described, client: client, ranges: len(m.GetRanges()), layout: model.Layout(),
-		penalizeBias: j.Model.PenalizeBias, scaling: described.Scaling, finisher: models.FinisherOf(&j.Model)}
-	if g.correction = plan.Correction(j); described.Linear {
-		g.network = &randomInitializer{job: j, layers: model.Sizes().Layers}
-	}
+		penalizeBias: j.Model.PenalizeBias, scaling: described.Scaling, finisher: conversionOf(j), correction: plan.Correction(j)}
 	// The penalties of ftrl are not on the scale of a mean loss, and a prior is not on the servers any more.
 	if solver := j.Run.Solver; j.Optimizer.Kind != "ftrl" && (solver == nil || !solver.Prior) {
 		g.factors = g.scaling.Penalty(param.Key(g.layout.Keys()))

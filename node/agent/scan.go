@@ -46,7 +46,7 @@ func (w *jobRunner) scanned(m *parleyv1.Scan) (*parleyv1.Scanned, error) {
 	if err != nil {
 		return nil, fmt.Errorf("data.train: %w", err)
 	}
-	train.Unsampled = j.Has(compat.Standardization) && len(j.Model.About().Losses) > 0
+	train.Unsampled = j.Has(compat.Standardization) && j.Model.About().Supervised()
 	response := &parleyv1.Scanned{Train: rpc.Pack(train), Fit: w.train.NeedsFit(train)}
 	if w.test == nil {
 		return response, nil

@@ -16,6 +16,7 @@ import (
 	"parley/internal/plan"
 	"parley/internal/rpc"
 	"parley/internal/streamjob"
+	"parley/method"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -153,8 +154,8 @@ func (w *jobRunner) fitHead(spec []byte, order *streamjob.Fit) (streamjob.Report
 	if err != nil {
 		return streamjob.Report{}, err
 	}
-	return f.Head(w.ctx, j, order, func(d *datashard.Dataset, m *plan.Manifest) error {
-		if len(j.Model.About().Losses) == 0 {
+	return f.Head(w.ctx, j, method.HooksOf(j), order, func(d *datashard.Dataset, m *plan.Manifest) error {
+		if !j.Model.About().Supervised() {
 			return nil
 		}
 		found, err := w.statistics(d, j, m)

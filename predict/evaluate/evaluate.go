@@ -175,7 +175,7 @@ func (e *Evaluator) readBaseline(m *artifact.Model) error {
 	}
 	switch {
 	case text != nil:
-	case m.Sizes().Topics > 0:
+	case m.Sizes().Components > 0:
 		e.warn(NoBaseline, "drift is not measured: topic models store no statistics of their training data")
 	default:
 		e.warn(NoBaseline, "drift is not measured: the model has no statistics of its training data, because an older version of Parley trained it or its sparse features are hashed")

@@ -145,7 +145,7 @@ func (e *Evaluator) warningsOf(a *Accumulator) []param.Warning {
 		add("unlike_metrics", "the two models define %s differently, so no difference is given: compare them by another metric",
 			strings.Join(a.unlikeMetrics(), ", "))
 	}
-	if other := e.options.Against; other != nil && m.Topics > 0 && !sameTerms(m.Stored, other.Stored) {
+	if other := e.options.Against; other != nil && m.Dim > 0 && !sameTerms(m.Stored, other.Stored) {
 		add("other_vocabulary", "the two topic models have different vocabularies or term weights, so their metrics are not comparable")
 	}
 	return all

@@ -104,7 +104,7 @@ func (d *Dataset) Vectors(ctx context.Context, s *predict.Scorer, f func(vectors
 
 // RequireTopics returns an Invalid error unless m is a topic model.
 func RequireTopics(m *artifact.Model) error {
-	if m.Sizes().Topics == 0 {
+	if m.Sizes().Components == 0 {
 		return param.Errorf(param.Invalid, "%s is a %s model, which has no topics: use one of kind lsi, lda or nmf", m.Dir(), m.Kind)
 	}
 	return nil

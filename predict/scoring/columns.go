@@ -38,8 +38,8 @@ func (s *scorer) outputFields(errors bool) (all []columnar.Field) {
 	}
 	switch {
 	case s.Vectors:
-		for k := range s.model.Topics {
-			all = append(all, field(fmt.Sprint("topic_", k), float32Type))
+		for k := range s.model.Dim {
+			all = append(all, field(fmt.Sprint(s.model.Component, "_", k), float32Type))
 		}
 	case s.model.Output == predict.Class:
 		all = append(all, field("prediction", labelType(s.model.Classes)))

@@ -38,7 +38,7 @@ type Options struct {
 	Directory   bool   // the output is a directory of parts
 	JSON        bool   // Lines are JSON
 
-	Vectors       bool // the model must be a topic model; otherwise it must not
+	Vectors       bool // the model must make vectors; otherwise it must not
 	Probabilities bool // of all classes
 	Explain       int  // the number of contributions for each row
 	// Threshold replaces the decision threshold of a binary classifier. Lines of plain text then have the class.
@@ -70,6 +70,8 @@ func (o *Options) Check(s *predict.Scorer) error {
 		return param.Errorf(param.Invalid, "unsupported output format %q", o.Format)
 	case o.Explain < 0 || o.Explain > maxExplain:
 		return param.Errorf(param.Invalid, "--explain must be from 0 to %d", maxExplain)
+	case o.Vectors && s.Output == predict.Vector:
+		return nil
 	case o.Vectors:
 		return offline.RequireTopics(m)
 	case s.Output == predict.Vector:

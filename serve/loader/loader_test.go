@@ -42,8 +42,8 @@ func TestCorpus(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(m.Corpus) != 3*m.Topics || m.Topics == 0 || store.open != 0 {
-		t.Errorf("%d values for %d topics, %d downloads remain", len(m.Corpus), m.Topics, store.open)
+	if len(m.Corpus) != 3*m.Dim || m.Dim == 0 || store.open != 0 {
+		t.Errorf("%d values for %d topics, %d downloads remain", len(m.Corpus), m.Dim, store.open)
 	}
 	store.dir = testdata + "homes"
 	if _, err := l.Load(t.Context()); param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), "--corpus") {

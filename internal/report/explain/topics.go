@@ -50,7 +50,7 @@ func Topics(m *artifact.Model, top int) ([]Topic, error) {
 		return nil, err
 	}
 	defer file.Close()
-	topics, row := make([]Topic, m.Sizes().Topics), make([]float32, m.Columns)
+	topics, row := make([]Topic, m.Sizes().Components), make([]float32, m.Columns)
 	sums, tensor := make([]float64, len(topics)), m.Layout().Tensors[0].Name
 	for k := range topics {
 		if err := file.ReadFloat32(row, tensor, int64(k)*m.Columns); err != nil {
@@ -67,7 +67,7 @@ func Topics(m *artifact.Model, top int) ([]Topic, error) {
 		}
 		topics[k] = t
 	}
-	if kind.Of(m.Kind).MethodFor("").Spectrum {
+	if kind.Of(m.Kind).MethodFor("").LossIsResidual {
 		return topics, setTriplets(topics, file)
 	}
 	return topics, setShares(topics, sums, file)

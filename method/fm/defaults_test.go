@@ -1,10 +1,11 @@
-package choice
+package fm
 
 import (
 	"slices"
 	"testing"
 
 	"parley/internal/batch"
+	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/scaling"
@@ -19,12 +20,12 @@ func completed(t *testing.T, m *plan.Manifest, overrides ...string) *job.Job {
 	}
 	m.Shards = plan.Shards{{Rows: m.Rows}}
 	m.Statistics = &scaling.Statistics{Effective: 1, MeanWeight: 1, Rest: 1, Used: m.Columns, Nonzeros: float64(m.Nonzeros / m.Rows), Classes: make([]float64, len(m.Labels))}
-	j, _ = Shape(j, m)
-	j, _ = Of(plan.New(j, m))
+	j, _ = choice.Shape(Hooks{}, j, m)
+	j, _ = choice.Of(Hooks{}, plan.New(j, m))
 	if _, err := job.Decode(j.Canonical()); err != nil {
 		t.Errorf("%v: %v", overrides, err)
 	}
-	if again, more := Shape(j, m); string(again.Canonical()) != string(j.Canonical()) || more != nil {
+	if again, more := choice.Shape(Hooks{}, j, m); string(again.Canonical()) != string(j.Canonical()) || more != nil {
 		t.Errorf("%v: what was chosen leaves more open: %+v", overrides, more)
 	}
 	return j

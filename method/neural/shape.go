@@ -1,31 +1,20 @@
-package choice
+package neural
 
 import (
 	"fmt"
 	"slices"
 
+	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/kind"
 	"parley/internal/plan"
 )
 
-// Shape returns the job with what it leaves open of the model itself: the loss, which follows
-// from the labels, and the sizes of layers. It comes before the labels are checked and before Of,
-// since both need a plan. It does not change j, and returns j where nothing is open.
-func Shape(j *job.Job, train *plan.Manifest) (*job.Job, []Decision) {
-	if j.Model.IsNetwork() {
-		return shapeNetwork(j, train)
-	}
-	if j.Model.Rank > 0 {
-		return shapeFactors(j, train)
-	}
-	return j, nil
-}
-
-func shapeNetwork(given *job.Job, train *plan.Manifest) (*job.Job, []Decision) {
-	var all []Decision
+// Shape sets the loss and the layer sizes that a job leaves to its data.
+func (Hooks) Shape(given *job.Job, train *plan.Manifest) (*job.Job, []choice.Decision) {
+	var all []choice.Decision
 	if len(train.Statistics.Withheld(&given.Model)) > 0 {
-		all = append(all, Decision{"trend", "unused", "the trend of a datetime feature hardly correlates with the label, and hidden layers would overfit one-off events with it; make the column a numeric feature to use it anyway"})
+		all = append(all, choice.Decide("trend", "unused", "the trend of a datetime feature hardly correlates with the label, and hidden layers would overfit one-off events with it; make the column a numeric feature to use it anyway"))
 	}
 	sized := given.Model.Layers != nil
 	if given.AutoLoss == "" && sized {
@@ -42,7 +31,7 @@ func shapeNetwork(given *job.Job, train *plan.Manifest) (*job.Job, []Decision) {
 }
 
 // networkLoss sets the loss that suits the labels.
-func networkLoss(j *job.Job, train *plan.Manifest) Decision {
+func networkLoss(j *job.Job, train *plan.Manifest) choice.Decision {
 	m := &j.Model
 	labels, why := labelKind(train)
 	oneOutput := m.Dim == 0 && m.Layers != nil || m.FM
@@ -58,7 +47,7 @@ func networkLoss(j *job.Job, train *plan.Manifest) Decision {
 		loss, why = "mse", "the labels are numbers, and the model has one output"
 	}
 	j.SetNetworkLoss(loss)
-	return Decision{"model.loss", loss, why}
+	return choice.Decide("model.loss", loss, why)
 }
 
 // labelKind tells whether the labels of a dataset are two classes, several classes or numbers, and
@@ -81,9 +70,9 @@ func labelKind(train *plan.Manifest) (kind.LabelType, string) {
 		return kind.Classes, "all rows have the same label"
 	case n == 0 || slices.ContainsFunc(labels, func(l plan.Label) bool { return l.Value != float32(int64(l.Value)) }):
 		return kind.Numbers, "the labels are numbers"
-	case n > 3 && !train.Counted && train.Rows < int64(rowsPerClass*n) || n > fewClasses && !(isNumbered(labels) && isEven(labels, evenCounts)):
+	case n > 3 && !train.Counted && train.Rows < int64(rowsPerClass*n) || n > fewClasses && !(isNumbered(labels) && plan.Balanced(labels, evenCounts)):
 		return kind.Numbers, fmt.Sprintf("the labels are %d distinct integers%s", n, forNumbers)
-	case n > 4 && hasOnePeak(labels) && !isEven(labels, evenCounts):
+	case n > 4 && hasOnePeak(labels) && !plan.Balanced(labels, evenCounts):
 		return kind.Numbers, "the labels are integers that are distributed like ratings or counts" + forNumbers
 	}
 	return kind.Classes, fmt.Sprintf("the labels are %d integers that look like class codes; set model.loss if they are a regression target", n)
@@ -93,15 +82,6 @@ func labelKind(train *plan.Manifest) (kind.LabelType, string) {
 func isNumbered(labels []plan.Label) bool {
 	first, last := labels[0].Value, labels[len(labels)-1].Value
 	return (first == 0 || first == 1) && int(last-first) == len(labels)-1
-}
-
-// isEven reports whether no label is more than so many times as frequent as another.
-func isEven(labels []plan.Label, times int64) bool {
-	least, most := labels[0].Rows, labels[0].Rows
-	for _, l := range labels {
-		least, most = min(least, l.Rows), max(most, l.Rows)
-	}
-	return most <= times*least
 }
 
 // hasOnePeak reports whether the frequencies of labels fall on both sides of the most frequent one, up to
@@ -127,7 +107,7 @@ func hasOnePeak(labels []plan.Label) bool {
 
 // networkLayers sets the layers of an mlp. The default hidden layer is narrower where columns are many,
 // since each of its units has a weight for every column.
-func networkLayers(m *job.Model, train *plan.Manifest) Decision {
+func networkLayers(m *job.Model, train *plan.Manifest) choice.Decision {
 	const widest, narrowest, firstWeights = 64, 16, 1 << 18
 	outputs := plan.Outputs(m, train)
 	hidden, source := m.Hidden, "model.hidden"
@@ -139,5 +119,5 @@ func networkLayers(m *job.Model, train *plan.Manifest) Decision {
 		hidden, source = []int{units}, "one hidden layer (set model.hidden for others)"
 	}
 	m.Layers, m.Hidden = slices.Concat([]int{int(train.Columns)}, hidden, []int{outputs}), nil
-	return Decision{"model.layers", m.Layers, fmt.Sprintf("the columns of the data, %s, and the outputs of the loss", source)}
+	return choice.Decide("model.layers", m.Layers, fmt.Sprintf("the columns of the data, %s, and the outputs of the loss", source))
 }

@@ -1,4 +1,4 @@
-package choice
+package neural
 
 import (
 	"slices"
@@ -13,7 +13,7 @@ import (
 func lastJob(t *testing.T, p *plan.Plan, network, linear float64) *job.Job {
 	t.Helper()
 	for scores := []float64{}; len(scores) < 100; {
-		j := Search(p, scores).Job
+		j := (Hooks{}).Search(p, scores).Job
 		if err := j.Validate(); err != nil {
 			t.Fatalf("%+v: %v", j, err)
 		}
@@ -61,7 +61,7 @@ func TestAsNetworkHasTwoUnitsForEachClass(t *testing.T) {
 	m := labelled(0, slices.Repeat([]int64{100}, 40)...)
 	p := plan.New(shaped(t, m), m)
 	linear, _ := baseline(p, nil)
-	if j := AsNetwork(p, linear); j.Validate() != nil || !slices.Equal(j.Model.Layers, []int{7, 80, 40}) {
+	if j := (Hooks{}).SavedAs(p, linear); j.Validate() != nil || !slices.Equal(j.Model.Layers, []int{7, 80, 40}) {
 		t.Errorf("the layers are %v: %v", j.Model.Layers, j.Validate())
 	}
 }

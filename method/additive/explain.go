@@ -1,24 +1,26 @@
-package predict
+package additive
 
 import (
 	"slices"
 
 	"parley/internal/basis"
+	"parley/internal/batch"
 )
 
-// additiveContributions appends the parts of a row's margin by feature, for an additive model with one output.
+// Explain appends the parts of a row's margin by feature, for a model with one output.
 // A numeric feature has its first column, and half of each pair goes to each of its features.
-func additiveContributions(dst []Contribution, l *basis.Locator, columns []uint32, values, weights []float32) []Contribution {
+func (m *Model) Explain(dst []batch.Contribution, columns []uint32, values, weights []float32) []batch.Contribution {
+	l := m.Locator
 	add := func(column uint32, x float32) {
-		if i := slices.IndexFunc(dst, func(c Contribution) bool { return c.Column == column }); i >= 0 {
+		if i := slices.IndexFunc(dst, func(c batch.Contribution) bool { return c.Column == column }); i >= 0 {
 			dst[i].Value += x
 		} else {
-			dst = append(dst, Contribution{column, x})
+			dst = append(dst, batch.Contribution{Column: column, Value: x})
 		}
 	}
 	for i, column := range columns {
 		if weights[column] != 0 || !l.HasCurve(column) {
-			dst = append(dst, Contribution{column, weights[column] * values[i]})
+			dst = append(dst, batch.Contribution{Column: column, Value: weights[column] * values[i]})
 		}
 	}
 	places := make([]basis.Place, len(l.Axes))

@@ -1,4 +1,4 @@
-package choice
+package neural
 
 import (
 	"math"
@@ -23,7 +23,7 @@ func shaped(t *testing.T, m *plan.Manifest, overrides ...string) *job.Job {
 	t.Helper()
 	j, err := job.Parse("a.yaml", []byte("{data: {train: a.svm}, model: {kind: mlp}, output: out}"), overrides)
 	if err == nil {
-		j, _ = Shape(j, m)
+		j, _ = (Hooks{}).Shape(j, m)
 		err = j.Validate()
 	}
 	if err != nil {
@@ -75,7 +75,7 @@ func searched(t *testing.T, loss func(penalty, epochs float64) float64, override
 	m := labelled(0, 10_000, 10_000)
 	p := plan.New(shaped(t, m, overrides...), m)
 	for scores := []float64{}; len(scores) < 30; {
-		j := Search(p, scores).Job
+		j := (Hooks{}).Search(p, scores).Job
 		if err := j.Validate(); err != nil || j.Search != nil {
 			t.Fatalf("%+v: %v", j, err)
 		}

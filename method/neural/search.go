@@ -1,9 +1,10 @@
-package choice
+package neural
 
 import (
 	"fmt"
 	"math"
 
+	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/kind"
 	"parley/internal/linalg"
@@ -11,21 +12,9 @@ import (
 	"parley/internal/plan"
 )
 
-// SearchStep is how far the search of a job has come (job.Search).
-type SearchStep struct {
-	// Job is what to train next. With Run.Validation it is a trial, whose score is the summed loss of
-	// its validation rows. Without, the search is over, and it is the job that trains on all rows.
-	Job *job.Job
-	// Tried describes each candidate whose trials are complete, with its loss.
-	Tried []string
-	// Decisions are those of a search that is over.
-	Decisions []Decision
-}
-
-// Search returns the next step of the search of a plan's job, given the scores of its trials so far. It
-// keeps no state: it goes through the search from its beginning each time, until it needs a score that
-// is not there. So the scores are all that a checkpoint has to keep.
-func Search(p *plan.Plan, scores []float64) SearchStep {
+// Search implements choice.Searcher. It goes through the search from its beginning each time, until it needs a
+// score that is not there.
+func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 	s := &networkSearch{job: *p.Job, open: *p.Job.Search, rows: p.TrainRows, keys: p.Keys, split: p.Train.Folds, scores: scores}
 	s.job.Search, s.fixedFolds = nil, p.Train.HasFolds()
 	decisions := s.setSteps()
@@ -38,7 +27,7 @@ func Search(p *plan.Plan, scores []float64) SearchStep {
 		if s.job.Model.Init != "" {
 			best.epochs = 1
 		}
-		return SearchStep{Job: s.with(best), Decisions: append(decisions, s.untried(best)...)}
+		return choice.SearchStep{Job: s.with(best), Decisions: append(decisions, s.untried(best)...)}
 	}
 	best = s.try(best)
 	if s.open.L2 {
@@ -53,11 +42,11 @@ func Search(p *plan.Plan, scores []float64) SearchStep {
 	linear, why := s.againstBaseline(p, best)
 	switch {
 	case s.next != nil:
-		return SearchStep{Job: s.next, Tried: s.tried}
+		return choice.SearchStep{Job: s.next, Tried: s.tried}
 	case linear != nil:
-		return SearchStep{Job: linear, Tried: s.tried, Decisions: why}
+		return choice.SearchStep{Job: linear, Tried: s.tried, Decisions: why}
 	}
-	return SearchStep{Job: s.with(best), Tried: s.tried, Decisions: append(decisions, s.found(best)...)}
+	return choice.SearchStep{Job: s.with(best), Tried: s.tried, Decisions: append(decisions, s.found(best)...)}
 }
 
 const (
@@ -68,7 +57,7 @@ const (
 	crossValidatedRows, crossValidatedKeys = 2000, 1 << 17
 	// With a penalty every parameter takes part in every round, which bounds their number. More than
 	// mostPenalizedRows need no other regularization than few epochs.
-	mostPenalizedKeys, mostPenalizedRows = 1 << 23, 200_000
+	mostPenalizedKeys, mostPenalizedRows = 1 << 23, kind.FewNetworkRows
 	// A network that is made of a linear model is in one node's memory while it is saved.
 	mostBaselineKeys = 1 << 26
 	// firstSteps is how many updates a penalized model gets at first, and mostSteps how many any may
@@ -106,11 +95,11 @@ type candidate struct {
 }
 
 // setSteps sets the size of a round and of its step.
-func (s *networkSearch) setSteps() (all []Decision) {
+func (s *networkSearch) setSteps() (all []choice.Decision) {
 	j := &s.job
 	if s.open.Workers && s.open.Batch && s.rows <= mostPenalizedRows {
 		j.Run.Workers = 1
-		all = append(all, Decision{"run.workers", 1, "more workers would spend most of their time on communication"})
+		all = append(all, choice.Decide("run.workers", 1, "more workers would spend most of their time on communication"))
 		if s.keys <= 1<<16 {
 			j.Run.Ranges = 1
 		}
@@ -122,7 +111,7 @@ func (s *networkSearch) setSteps() (all []Decision) {
 		}
 		j.Run.Batch = max(1, int(round)/j.Run.Workers)
 		j.Run.Batch = s.evenBatch(s.rows)
-		all = append(all, Decision{"run.batch", j.Run.Batch, fmt.Sprintf("rounds of %d rows suit %d training rows", j.Run.Batch*j.Run.Workers, s.rows)})
+		all = append(all, choice.Decide("run.batch", j.Run.Batch, fmt.Sprintf("rounds of %d rows suit %d training rows", j.Run.Batch*j.Run.Workers, s.rows)))
 	}
 	if s.open.Rate {
 		rate, why := 0.02, "it suits standardized features and a short training"
@@ -130,11 +119,11 @@ func (s *networkSearch) setSteps() (all []Decision) {
 			rate, why = 0.001, "a small learning rate preserves what model.init has learned"
 		}
 		j.Optimizer.Rate = rate
-		all = append(all, Decision{"optimizer.rate", rate, why})
+		all = append(all, choice.Decide("optimizer.rate", rate, why))
 	}
 	if s.open.Schedule {
 		j.Optimizer.Schedule = "cosine"
-		all = append(all, Decision{"optimizer.schedule", "cosine", "a learning rate that decays to 0 removes the noise of the last batches"})
+		all = append(all, choice.Decide("optimizer.schedule", "cosine", "a learning rate that decays to 0 removes the noise of the last batches"))
 	}
 	return all
 }
@@ -294,23 +283,23 @@ func (s *networkSearch) mostSteps() int {
 }
 
 // found tells the result of a search.
-func (s *networkSearch) found(c candidate) []Decision {
-	all := []Decision{{"run.epochs", c.epochs, "early stopping: further epochs gain nothing on a validation split of the training rows"}}
+func (s *networkSearch) found(c candidate) []choice.Decision {
+	all := []choice.Decision{choice.Decide("run.epochs", c.epochs, "early stopping: further epochs gain nothing on a validation split of the training rows")}
 	if s.open.L2 {
-		all = append(all, Decision{"model.l2", s.with(c).Model.L2, "no other value that was tried has a clearly lower validation loss"})
+		all = append(all, choice.Decide("model.l2", s.with(c).Model.L2, "no other value that was tried has a clearly lower validation loss"))
 	}
 	return all
 }
 
 // untried tells what was chosen without a search.
-func (s *networkSearch) untried(c candidate) []Decision {
+func (s *networkSearch) untried(c candidate) []choice.Decision {
 	why := fmt.Sprintf("%d rows are too few for a validation split", s.rows)
 	if s.singleRows > mostSearched {
 		why = fmt.Sprintf("further passes over %d rows gain little", s.singleRows)
 	}
-	all := []Decision{{"run.epochs", c.epochs, why}}
+	all := []choice.Decision{choice.Decide("run.epochs", c.epochs, why)}
 	if s.open.L2 {
-		all = append(all, Decision{"model.l2", s.with(c).Model.L2, why})
+		all = append(all, choice.Decide("model.l2", s.with(c).Model.L2, why))
 	}
 	return all
 }

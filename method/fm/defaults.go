@@ -1,8 +1,9 @@
-package choice
+package fm
 
 import (
 	"fmt"
 
+	"parley/internal/choice"
 	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/param"
@@ -21,16 +22,16 @@ const (
 	evenClasses = 10
 )
 
-// shapeFactors settles the loss and the outputs of a factorization machine by its labels.
-func shapeFactors(open *job.Job, train *plan.Manifest) (*job.Job, []Decision) {
+// Shape settles the loss and the outputs of a factorization machine by its labels.
+func (Hooks) Shape(open *job.Job, train *plan.Manifest) (*job.Job, []choice.Decision) {
 	j := *open
-	var all []Decision
+	var all []choice.Decision
 	if j.Model.OpenLoss != nil {
 		loss, why := factorLoss(&j, train)
 		// Numeric labels had the squared loss before any was inferred, so predictions stay on their scale.
 		j.SetLoss(loss, loss != "squared" && !areStrings(train.Labels) && !namesClasses(&j))
 		if why != "" {
-			all = []Decision{{"model.loss", loss, why + expectedLabel(&j.Model, train.Labels)}}
+			all = []choice.Decision{choice.Decide("model.loss", loss, why+expectedLabel(&j.Model, train.Labels))}
 		}
 	}
 	if j.Model.Loss == "softmax" {
@@ -86,7 +87,7 @@ func areClassCodes(labels []plan.Label) bool {
 			return false
 		}
 	}
-	return isEven(labels, evenClasses)
+	return plan.Balanced(labels, evenClasses)
 }
 
 // areRatings reports whether rows are pairs of categories with many values, such as a user and an
@@ -120,41 +121,37 @@ func largeCategories(m *plan.Manifest) (n int) {
 	return n
 }
 
-// factors chooses how a factorization machine is trained.
-func factors(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
-	rows, x := p.TrainRows, newProblem(p)
+// Defaults chooses how a factorization machine is trained.
+func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
+	rows, x := p.TrainRows, choice.NewProblem(p)
 	switch {
-	case p.Job.Open.Given && (x.Precision == 0 || p.Keys > maxPenalizedKeys):
+	case p.Job.Open == nil, p.Job.Open.Given && (x.Precision == 0 || p.Keys > choice.MaxPenalizedKeys):
 		return j, nil
 	case p.Job.Open.Given:
-		j.Model.L2 = x.Precision / (x.rows * x.Effective)
-		return j, []Decision{{"model.l2", j.Model.L2, "without it, the factors overfit a sample of the rows (in standardized units)"}}
+		j.Model.L2 = x.Precision / (x.TrainRows * x.Effective)
+		return j, []choice.Decision{choice.Decide("model.l2", j.Model.L2, "without it, the factors overfit a sample of the rows (in standardized units)")}
 	case j.Stagewise():
 		return stagewise(j, p), nil
-	case rows > mostSampled, j.Has(compat.RevisedSolvers) && x.rows >= largeRows && x.passWork() > mostPairWork:
+	case rows > mostSampled, j.Has(compat.RevisedSolvers) && x.TrainRows >= largeRows && x.PassWork() > mostPairWork:
 		return fewPasses(j, p, fmt.Sprintf("%d rows are too many for hundreds of passes", rows))
-	case tooWideForFullBatch(p) != "":
-		return fewPasses(j, p, tooWideForFullBatch(p))
+	case choice.TooWideForFullBatch(p) != "":
+		return fewPasses(j, p, choice.TooWideForFullBatch(p))
 	case !j.Has(compat.RevisedSolvers):
 	case j.Model.Loss == "squared" && j.Model.Init == "" && areRatings(j, p.Train):
 		j.Optimizer = job.Optimizer{Kind: "gibbs", Rate: 1}
 		j.Run.Epochs = j.Method().Epochs
 	default:
 		j = stagewise(j, p)
-		return j, []Decision{{"optimizer.kind", j.Optimizer.Kind, "it fits a linear model, and adds pairwise interactions if they lower the validation loss"}}
+		return j, []choice.Decision{choice.Decide("optimizer.kind", j.Optimizer.Kind, "it fits a linear model, and adds pairwise interactions if they lower the validation loss")}
 	}
-	return j, []Decision{{"optimizer.kind", j.Optimizer.Kind, "it chooses the regularization and the number of epochs automatically"}}
+	return j, []choice.Decision{choice.Decide("optimizer.kind", j.Optimizer.Kind, "it chooses the regularization and the number of epochs automatically")}
 }
 
 // stagewise gives its runs of newton the settings that a linear model of the same data has.
 func stagewise(j *job.Job, p *plan.Plan) *job.Job {
 	twin := *j
-	twin.Model.Kind, twin.Model.Loss, twin.Model.Rank, twin.Model.Outputs = linearKinds[j.Model.Loss], "", 0, 0
-	of := p.For(&twin)
-	x := newProblem(of)
-	j.Run.Solver = x.solver(float64(of.Keys), true)
-	x.converge(j)
-	x.searchPenalty(j)
+	twin.Model.Kind, twin.Model.Loss, twin.Model.Rank, twin.Model.Outputs = choice.LinearKind(j.Model.Loss), "", 0, 0
+	choice.SetNewton(j, p.For(&twin))
 	for _, f := range p.Train.Fields {
 		if f.Trend { // its pairs fit passing events, which validation rows share and later rows do not
 			j.Model.Unpaired = append(j.Model.Unpaired, f.First)
@@ -165,16 +162,16 @@ func stagewise(j *job.Job, p *plan.Plan) *job.Job {
 }
 
 // fewPasses is for data that is too large for full-batch methods.
-func fewPasses(j *job.Job, p *plan.Plan, why string) (*job.Job, []Decision) {
+func fewPasses(j *job.Job, p *plan.Plan, why string) (*job.Job, []choice.Decision) {
 	rows, auto := p.TrainRows, p.Job.AutoWorkers
 	j.Optimizer = job.Optimizer{Kind: "adagrad", Rate: 0.1}
-	all := []Decision{{"optimizer.kind", j.Optimizer.Kind, why}}
+	all := []choice.Decision{choice.Decide("optimizer.kind", j.Optimizer.Kind, why)}
 	if j.Model.Adapts() {
 		j.Optimizer.Rate, j.Run.Epochs, j.Run.Batch = job.AdaptiveRate, 1, 8192
 		for p.Wide() && j.Run.Batch > 256 && int64(j.Run.Batch)*p.RowValues()*int64(p.Width) > maxBatchKeys {
 			j.Run.Batch /= 2
 		}
-		return j, append(all, Decision{"run.epochs", 1, "further passes over so many rows gain little"})
+		return j, append(all, choice.Decide("run.epochs", 1, "further passes over so many rows gain little"))
 	}
 	if !j.Has(compat.ScaledWorkers) || auto && j.Run.Workers < 8 {
 		j.Run.Workers = 8
@@ -183,5 +180,5 @@ func fewPasses(j *job.Job, p *plan.Plan, why string) (*job.Job, []Decision) {
 		return j, all
 	}
 	j.Model.L2 = 10 / float64(rows)
-	return j, append(all, Decision{"model.l2", j.Model.L2, "so many rows need hardly any regularization"})
+	return j, append(all, choice.Decide("model.l2", j.Model.L2, "so many rows need hardly any regularization"))
 }

@@ -1,12 +1,14 @@
-package choice
+package method
 
 import (
 	"slices"
 	"testing"
 
+	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/plan"
 	"parley/internal/scaling"
+	"parley/method/neural"
 )
 
 func TestWorkersFollowTheData(t *testing.T) {
@@ -37,8 +39,8 @@ func TestWorkersFollowTheData(t *testing.T) {
 		{20_000_000, 39, []string{"run.workers=3", "model.kind=fm", "model.loss=squared"}, 3, false},
 		{20_000_000, 39, []string{"optimizer.kind=adam", "run.batch=100"}, 8, false}, // the job says what a step is
 	} {
-		j, decisions := Of(planOf(t, c.rows, c.nonzeros, c.overrides...))
-		decided := slices.ContainsFunc(decisions, func(d Decision) bool { return d.Key == "run.workers" && d.Value == c.workers })
+		j, decisions := complete(planOf(t, c.rows, c.nonzeros, c.overrides...))
+		decided := slices.ContainsFunc(decisions, func(d choice.Decision) bool { return d.Key == "run.workers" && d.Value == c.workers })
 		if j.Run.Workers != c.workers || decided != c.decided || j.AutoWorkers {
 			t.Errorf("%+v: %d workers, decisions %v", c, j.Run.Workers, decisions)
 		}
@@ -46,12 +48,12 @@ func TestWorkersFollowTheData(t *testing.T) {
 }
 
 func TestManyWorkersKeepLargeBatches(t *testing.T) {
-	if j, _ := Of(planOf(t, 2_000_000, 39, "run.epochs=1")); j.Run.Batch != 8192 {
+	if j, _ := complete(planOf(t, 2_000_000, 39, "run.epochs=1")); j.Run.Batch != 8192 {
 		t.Errorf("adagrad: a batch of %d", j.Run.Batch)
 	}
 	p := planOf(t, 20_000_000, 39, "model.kind=wide_deep")
-	j, _ := Of(p)
-	if r := Search(p.For(j), nil).Job.Run; r.Workers != 32 || r.Batch != workerBatch {
+	j, _ := complete(p)
+	if r := (neural.Hooks{}).Search(p.For(j), nil).Job.Run; r.Workers != 32 || r.Batch != 256 {
 		t.Errorf("wide_deep: %d workers with a batch of %d", r.Workers, r.Batch)
 	}
 }
@@ -67,6 +69,8 @@ func planOf(t *testing.T, rows int64, nonzeros float64, overrides ...string) *pl
 	if nonzeros > 0 {
 		m.Statistics = &scaling.Statistics{Rows: 1000, Effective: 1, MeanWeight: 1, LabelDeviation: 1, Rest: 1, Classes: []float64{500, 500}, Used: m.Columns, Nonzeros: nonzeros, Squares: nonzeros * nonzeros}
 	}
-	j, _ = Shape(j, m)
+	j, _ = choice.Shape(HooksOf(j), j, m)
 	return plan.New(j, m)
 }
+
+func complete(p *plan.Plan) (*job.Job, []choice.Decision) { return choice.Of(HooksOf(p.Job), p) }

@@ -1,9 +1,10 @@
-package choice
+package neural
 
 import (
 	"fmt"
 	"math"
 
+	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/kind"
 	"parley/internal/linalg"
@@ -14,21 +15,18 @@ import (
 // validation rows, or has at most clearShare of its loss: a few dozen rows never reach that ratio.
 const clearRatio, clearShare = 10, 0.5
 
-// linearKinds are the linear kinds, by the loss of an fm or a network.
-var linearKinds = map[string]string{"squared": "linear", "mse": "linear", "logistic": "logistic", "softmax": "softmax", "poisson": "poisson"}
-
 // baseline returns the default job of the linear kind on the rows of a network's plan, without those
 // of a validation fold if there is one.
-func baseline(network *plan.Plan, v *job.TrialFold) (*job.Job, []Decision) {
+func baseline(network *plan.Plan, v *job.TrialFold) (*job.Job, []choice.Decision) {
 	j, m := *network.Job, &network.Job.Model
-	j.Model = job.Model{Kind: linearKinds[m.Loss], ClassWeight: m.ClassWeight, Threshold: m.Threshold}
+	j.Model = job.Model{Kind: choice.LinearKind(m.Loss), ClassWeight: m.ClassWeight, Threshold: m.Threshold}
 	j.Search, j.Open, j.Run.Validation = nil, &job.AutoSettings{Rules: job.OpenRules, L2: true}, v
-	return Of(network.For(&j))
+	return choice.Of(nil, network.For(&j))
 }
 
 // againstBaseline tries the linear model, and returns its job if the best network is not clearly better.
 // On large data that is worth its passes only with the exact Hessian.
-func (s *networkSearch) againstBaseline(p *plan.Plan, best candidate) (*job.Job, []Decision) {
+func (s *networkSearch) againstBaseline(p *plan.Plan, best candidate) (*job.Job, []choice.Decision) {
 	if !s.open.Baseline || s.keys > mostBaselineKeys {
 		return nil, nil
 	}
@@ -40,11 +38,11 @@ func (s *networkSearch) againstBaseline(p *plan.Plan, best candidate) (*job.Job,
 		trial, _ := baseline(p, v)
 		return trial
 	})
-	if math.IsInf(loss, 1) || best.loss <= clearShare*loss || s.likelihoodRatio(newProblem(p), best.loss, loss) >= clearRatio {
+	if math.IsInf(loss, 1) || best.loss <= clearShare*loss || s.likelihoodRatio(choice.NewProblem(p), best.loss, loss) >= clearRatio {
 		return nil, nil
 	}
 	why := fmt.Sprintf("no network is clearly better on a validation split, so the saved network computes the linear model; set %s to train the hidden layers anyway", hiddenKey(&p.Job.Model))
-	return j, append([]Decision{{"model", "linear", why}}, decisions...)
+	return j, append([]choice.Decision{choice.Decide("model", "linear", why)}, decisions...)
 }
 
 func hiddenKey(m *job.Model) string {
@@ -56,20 +54,21 @@ func hiddenKey(m *job.Model) string {
 
 // likelihoodRatio returns the log likelihood ratio of two models with the given validation losses. It
 // does not depend on the units of labels and weights.
-func (s *networkSearch) likelihoodRatio(x *linearProblem, loss, other float64) float64 {
-	if x.loss.Labels == kind.Counts && x.Deviance > 0 { // the dispersion falls with the deviance, as in newton
+func (s *networkSearch) likelihoodRatio(x *choice.Problem, loss, other float64) float64 {
+	labels := s.job.Model.RowLoss().Labels
+	if labels == kind.Counts && x.Deviance > 0 { // the dispersion falls with the deviance, as in newton
 		left := loss / float64(x.MeanWeight*s.validationRows()) / x.Deviance
 		return float64((other-loss)/x.MeanWeight) * x.Effective / float64(x.Dispersion*min(1, left))
 	}
-	if x.loss.Labels != kind.Numbers {
+	if labels != kind.Numbers {
 		return float64((other-loss)/x.MeanWeight) * x.Effective
 	}
 	return float64(s.validationRows()*x.Effective) / 2 * linalg.Log(other/loss)
 }
 
-// AsNetwork returns the job that describes a linear model which is saved as the network of a plan
-// (plan.Layers.Embed). An mlp needs two hidden units for each output.
-func AsNetwork(network *plan.Plan, linear *job.Job) *job.Job {
+// SavedAs returns the job that describes a linear model which is saved as the network of a plan
+// (FromLinear). An mlp needs two hidden units for each output.
+func (Hooks) SavedAs(network *plan.Plan, linear *job.Job) *job.Job {
 	j := *network.Job
 	j.Search, j.Data, j.Model.L2 = nil, linear.Data, linear.Model.L2
 	if l := j.Model.Layers; j.Model.Dim == 0 {

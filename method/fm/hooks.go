@@ -1,0 +1,84 @@
+package fm
+
+import (
+	"context"
+	"fmt"
+
+	"parley/internal/artifact"
+	"parley/internal/choice"
+	"parley/internal/job"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// Hooks are the kind.Hooks of fm.
+type Hooks struct{}
+
+// Prepare chooses the penalty of a regression by a pilot fit.
+func (Hooks) Prepare(_ context.Context, s *choice.Sample, found *plan.SampleStatistics) error {
+	const minShare = 1.0 / 3 // of the rows: a smaller sample cannot tell whether factors overfit
+	m, stats := &s.Job.Model, found.Statistics
+	if m.Loss == "squared" && float64(stats.Rows) >= minShare*float64(s.Train.Expanded().Rows) {
+		pilot := choice.Pilot{Rank: m.Rank, Rate: 0.1, Candidates: []float64{0, 8, 24}}
+		stats.Precision = pilot.Precision(s.Job, s.Sample, stats)
+	}
+	return nil
+}
+
+// Check rejects a model that is too large.
+func (Hooks) Check(p *plan.Plan) error {
+	if p.Keys > p.MaxKeys() {
+		return fmt.Errorf("model.kind fm would have %d parameters, %d for each of %d columns, but the limit is %d: lower model.rank, or use fewer columns (data.hash.bits, data.text.max_terms)",
+			p.Keys, p.Width, p.Train.Columns, p.MaxKeys())
+	}
+	return nil
+}
+
+// Init draws the factors, and leaves the weights and the bias 0. With stagewise all parameters start at 0.
+func (Hooks) Init(j *job.Job, _ plan.Layers, penalized param.Key) func(values []float32, lo param.Key) {
+	if j.Stagewise() {
+		return nil
+	}
+	width, weights := j.Model.FactorWidth()
+	bias := penalized
+	if j.Model.PenalizeBias {
+		bias -= param.Key(width)
+	}
+	drawn := plan.NewFactorInitializer(j.Run.Seed)
+	return func(values []float32, lo param.Key) {
+		at := int(lo % param.Key(width)) // in its column, whose weights come first
+		for i := range values {
+			values[i] = 0
+			if key := lo + param.Key(i); key < bias && at >= weights {
+				values[i] = drawn.At(key, j.Model.InitScale)
+			}
+			at++
+			if at == width {
+				at = 0
+			}
+		}
+	}
+}
+
+// Describe adds the bounds of the predictions to model.json.
+func (Hooks) Describe(m *artifact.Model, p *plan.Plan) { m.Clip = Clip(&p.Job.Model, p.Train) }
+
+// Clip returns the least and the greatest label if the labels are a few numbers, such as ratings, and else nil.
+// Predictions with the squared loss are clipped to them. Expected labels are between them anyway.
+func Clip(m *job.Model, train *plan.Manifest) []float32 {
+	labels := train.LabelValues()
+	if m.ExpectedLabel && len(labels) > 0 {
+		return []float32{labels[0], labels[len(labels)-1]}
+	}
+	if m.Loss != "squared" || len(labels) == 0 || len(labels) > param.FewLabels {
+		return nil
+	}
+	clip := []float32{labels[0], labels[len(labels)-1]}
+	if e := train.Earlier; e != nil { // a few new rows need not have all labels
+		if len(e.Clip) != 2 {
+			return nil
+		}
+		clip = []float32{min(clip[0], e.Clip[0]), max(clip[1], e.Clip[1])}
+	}
+	return clip
+}

@@ -1,0 +1,51 @@
+package gam
+
+import (
+	"context"
+
+	"parley/internal/choice"
+	"parley/internal/job"
+	"parley/internal/kind"
+	"parley/internal/plan"
+)
+
+// Hooks are the kind.Hooks of a linear kind with curves.
+type Hooks struct{}
+
+// Prepare chooses the terms, unless the labels do not suit the job, which the coordinator then rejects.
+func (Hooks) Prepare(ctx context.Context, s *choice.Sample, found *plan.SampleStatistics) (err error) {
+	j, train := *s.Job, *s.Train
+	switch loss, classes, least := j.Model.RowLoss(), len(train.Labels), train.Least; {
+	case loss.Labels == kind.TwoClasses && classes != 2, loss.Labels == kind.Classes && classes < 2,
+		loss.Labels == kind.Counts && least != nil && (least.Value < 0 || least.Value == 0 && loss.Positive):
+		return nil
+	}
+	j.Model.Basis = nil // a job that is resumed from its checkpoints alone has the basis, but not the starting point
+	train.Statistics = found.Statistics
+	p, sample := plan.New(&j, &train), s.Sample
+	if rows := SampleRows(p); sample.Offset != nil || rows != s.MaxRows && min(rows, s.MaxRows) < int(p.TrainRows) {
+		if sample, err = s.Resample(rows); err != nil {
+			return err
+		}
+	}
+	found.Additive, err = Search(ctx, &Sample{Plan: p, Rows: sample.Rows, Spans: s.Transform.Spans(), Raw: sample.Raw})
+	return err
+}
+
+// Defaults completes a job with the terms that Prepare has found. Without any, the model is a linear one.
+func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
+	found := p.Train.Additive
+	if p.Job.Open == nil || found == nil {
+		return choice.Linear(j, p)
+	}
+	j.Model.Basis = found.Basis
+	decisions := []choice.Decision{choice.Decide("model.gam", true, found.Summary)}
+	if !j.Model.GAM {
+		decisions[0] = choice.Decide("data.features", "spline", found.Summary)
+	}
+	if found.Basis.HasTerms() {
+		return j, decisions
+	}
+	j, more := choice.Linear(j, p)
+	return j, append(decisions, more...)
+}

@@ -1,0 +1,89 @@
+package irls
+
+import (
+	"context"
+	"fmt"
+
+	"parley/internal/artifact"
+	"parley/internal/choice"
+	"parley/internal/feature"
+	"parley/internal/inference"
+	"parley/internal/job"
+	"parley/internal/kind"
+	"parley/internal/linalg"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/selfcheck"
+)
+
+// Hooks are the kind.Hooks of a linear kind with model.inference.
+type Hooks struct{}
+
+// Prepare finds the columns that are reference levels.
+func (Hooks) Prepare(_ context.Context, s *choice.Sample, found *plan.SampleStatistics) error {
+	found.Statistics.Roles = s.Transform.Roles(s.Train.Columns)
+	return nil
+}
+
+// Check rejects a model whose covariance matrix would be too large.
+func (Hooks) Check(p *plan.Plan) error {
+	if p.Train.Columns > kind.MaxInferenceColumns {
+		return fmt.Errorf("model.inference supports up to %d columns, but the features make %d: use fewer features, merge rare categories with min_count, or remove model.inference",
+			kind.MaxInferenceColumns, p.Train.Columns)
+	}
+	return nil
+}
+
+// Defaults puts the reference levels into the job, from which servers learn them.
+func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
+	if p.Job.Open == nil {
+		return j, nil
+	}
+	j.Run.Solver = &param.NewtonSettings{Rows: float64(p.TrainRows), Roles: choice.NewProblem(p).Roles}
+	if j.Model.L2 > 0 {
+		return j, nil
+	}
+	return j, []choice.Decision{choice.Decide("model.l2", 0.0, "model.inference fits by maximum likelihood, without regularization")}
+}
+
+// Finish adds the coefficient table and the covariance to a model's files.
+func (Hooks) Finish(files map[string][]byte, j *job.Job, model artifact.ModelDescription, result func(param.RangeID) ([]float32, error)) error {
+	method, err := New(j, int(model.Columns))
+	if err != nil {
+		return err
+	}
+	words, err := result(0)
+	if err != nil {
+		return err
+	}
+	var t *feature.Transform
+	if text := files[artifact.TransformFile]; text != nil {
+		t = new(feature.Transform)
+		if err := t.UnmarshalJSON(text); err != nil {
+			return fmt.Errorf("%s: %w", artifact.TransformFile, err)
+		}
+	}
+	fit, err := method.Fit(linalg.FromWords(nil, words))
+	if err != nil {
+		return err
+	}
+	return inference.AddFiles(files, fit, j, model, t)
+}
+
+// Measure returns the overdispersion of a saved model, if it has any.
+func (Hooks) Measure(m *artifact.Model) (measured []float64, text []byte, err error) {
+	table, err := inference.Read(m)
+	if err != nil || table.Overdispersion == 0 {
+		return nil, nil, err
+	}
+	return []float64{table.Overdispersion}, nil, nil
+}
+
+// Warnings warns of overdispersion.
+func (Hooks) Warnings(r *selfcheck.Result) []param.Warning {
+	if len(r.Measured) == 0 {
+		return nil
+	}
+	return []param.Warning{param.Warningf("overdispersion",
+		"the counts are overdispersed: their variance is %.3g times that of a Poisson model, so standard errors and p-values are too small: use parley model summary --robust", r.Measured[0])}
+}

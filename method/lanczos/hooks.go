@@ -1,0 +1,35 @@
+package lanczos
+
+import (
+	"fmt"
+
+	"parley/internal/artifact"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/selfcheck"
+	"parley/method/topic"
+)
+
+// Hooks are the kind.Hooks of lsi.
+type Hooks struct{ topic.Hooks }
+
+// Check rejects more topics than the matrix of the rows has singular values.
+func (Hooks) Check(p *plan.Plan) error {
+	if topics, most := p.Job.Model.Topics, min(p.TrainRows, p.Train.Columns); int64(topics) > most {
+		return fmt.Errorf("model.topics %d: a matrix of %d rows and %d columns has no more than %d singular values: set it to that or less",
+			topics, p.TrainRows, p.Train.Columns, most)
+	}
+	return nil
+}
+
+// Report lists the topics with their singular values and residuals in place of shares.
+func (h Hooks) Report(r *artifact.Report, measured []float64, terms []byte) {
+	values, residuals := measured[:len(measured)/2], measured[len(measured)/2:]
+	h.Hooks.Report(r, values, terms)
+	for i, t := range r.Topics {
+		r.Topics[i] = artifact.Topic{Triplet: &artifact.Triplet{SingularValue: values[i], Residual: residuals[i]}, Terms: t.Terms}
+	}
+}
+
+// Warnings returns none: the residuals in the report say how accurate the model is.
+func (Hooks) Warnings(*selfcheck.Result) []param.Warning { return nil }

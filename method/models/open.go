@@ -1,0 +1,47 @@
+package models
+
+import (
+	"fmt"
+
+	"parley/internal/artifact"
+	"parley/internal/batch"
+	"parley/internal/job"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/method/fm"
+	"parley/method/linear"
+	"parley/method/softmax"
+	"parley/trainer"
+)
+
+// ForPlan returns the model that a plan trains. rule is nil for a full-batch method. The error is param.Invalid.
+func ForPlan(p *plan.Plan, rule Rule) (trainer.Model, error) {
+	m, train := &p.Job.Model, p.Train
+	model, err := New(Settings{Model: *m, Layers: p.Layers, Fields: batch.FieldsOrOne(train.Fields), Labels: train.LabelValues(),
+		Absent: train.AbsentClasses(), Shares: plan.ClassShares(m, train), Clip: fm.Clip(m, train), Rule: rule})
+	if l, ok := model.(*linear.Model); ok && err == nil && p.Job.Run.Solver != nil {
+		l.Sharpen()
+	}
+	if s, ok := model.(*softmax.Model); ok && err == nil && p.Job.PoolsCurvature() {
+		s.PoolDiagonal()
+	}
+	return model, err
+}
+
+// Open returns the model that predicts with the parameters of a saved one, which job j has trained.
+func Open(stored *artifact.Model, j *job.Job) (_ trainer.Model, err error) {
+	if stored.Kind != j.Model.Kind {
+		return nil, fmt.Errorf("%s: the model has kind %q, but its job has kind %q: copy the model again", stored.Dir(), stored.Kind, j.Model.Kind)
+	}
+	if b := j.Model.Basis; stored.Sizes().Effects != b.Effects() || b.HasTerms() && (b.Check() != nil || int64(b.Columns) != stored.Columns) {
+		return nil, param.Errorf(param.Corrupt, "%s: the curves and pairs of the model's job do not match its tensors: copy the model again", stored.Dir())
+	}
+	s := Settings{Model: j.Model, Layers: stored.Sizes().Layers, Labels: stored.Labels, Clip: stored.Clip}
+	s.Model.Topics = stored.Sizes().Components
+	if j.Model.Dim > 0 {
+		if s.Fields, err = stored.Fields(); err != nil {
+			return nil, err
+		}
+	}
+	return New(s)
+}

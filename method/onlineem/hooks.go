@@ -1,0 +1,82 @@
+package onlineem
+
+import (
+	"fmt"
+	"strings"
+
+	"parley/internal/choice"
+	"parley/internal/job"
+	"parley/internal/plan"
+	"parley/method/lda"
+	"parley/method/topic"
+	"parley/trainer"
+)
+
+// Hooks are the kind.Hooks of lda.
+type Hooks struct{ topic.Hooks }
+
+// Learner returns the model that computes the expected counts of mini-batches.
+func (Hooks) Learner(p *plan.Plan, _ trainer.Model) trainer.Model {
+	return lda.NewLearner(p.Job, p.TrainRows, p.Train.Columns, int64(p.PerEpoch))
+}
+
+// Conversion returns the conversion between the counts on the servers and the probabilities of a saved model.
+func (Hooks) Conversion(j *job.Job) trainer.Finisher { return lda.New(j.Model.Topics) }
+
+// A pass of lda has topicRounds rounds, unless these would have fewer or more rows than the bounds. A
+// worker's batch may be larger, since its cost on the wire grows only with its distinct terms.
+const (
+	topicRounds        = 16
+	leastRoundRows     = 128
+	mostTopicBatchRows = 512
+)
+
+// Defaults sets the batch size of lda, and reports its defaults.
+func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
+	auto, m, workers := j.AutoTopics, &j.Model, int64(j.Run.Workers)
+	if auto == nil {
+		return j, nil
+	}
+	j.AutoTopics = nil
+	chosen := textDefaults(auto.Text, j.Data.Text, p.TrainRows)
+	if auto.Batch {
+		shard := plan.ShardRows(p.Train.Rows)
+		shards := (int64(len(p.Train.Shards)) + workers - 1) / workers
+		rows := max(1, min(shards*shard, p.Train.Rows)*p.TrainRows/p.Train.Rows) // of the worker with the most
+		rounds := max(1, min(topicRounds, p.TrainRows/leastRoundRows), (rows+mostTopicBatchRows-1)/mostTopicBatchRows)
+		j.Run.Batch = int((rows + rounds - 1) / rounds)
+		chosen = append(chosen, choice.Decide("run.batch", j.Run.Batch, fmt.Sprintf("a pass over %d rows updates the topics about %d times", p.TrainRows, rounds)))
+	}
+	const learned = "learned from held-out documents during training"
+	if m.Alpha == 0 && j.Run.Stop == nil {
+		chosen = append(chosen, choice.Decide("model.alpha", "auto", learned))
+	}
+	if m.Eta == 0 && j.Run.Stop == nil {
+		chosen = append(chosen, choice.Decide("model.eta", "auto", learned))
+	}
+	if auto.Passes {
+		chosen = append(chosen, choice.Decide("model.passes", m.Passes,
+			fmt.Sprintf("at most; early stopping ends training when a pass lowers the held-out perplexity by less than %g%%", 100*m.Tolerance)))
+	}
+	return j, chosen
+}
+
+// textDefaults gives the reasons for the defaults of some keys below data.text.
+func textDefaults(keys []string, t *job.Text, rows int64) (chosen []choice.Decision) {
+	for _, key := range keys {
+		if strings.HasSuffix(key, "_df") && rows < int64(t.LimitsFrom) {
+			continue
+		}
+		d := map[string]choice.Decision{
+			"weight":     {Value: t.Weight, Why: "lda models term counts"},
+			"stop":       {Value: t.Stop, Why: "stop words would lead every topic"},
+			"words_only": {Value: t.WordsOnly, Why: "single characters and punctuation make topics hard to read"},
+			"min_df":     {Value: t.MinDF, Why: "a term of one document says nothing about topics"},
+			"max_df":     {Value: t.MaxDF, Why: "terms of most documents would lead every topic"},
+			"max_terms":  {Value: t.MaxTerms, Why: "bounds the size of the model"},
+		}[key]
+		d.Key = "data.text." + key
+		chosen = append(chosen, d)
+	}
+	return chosen
+}

@@ -1,0 +1,85 @@
+package agent
+
+import (
+	"context"
+
+	"parley/internal/artifact"
+	"parley/internal/choice"
+	"parley/internal/job"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/method"
+	"parley/method/models"
+	parleyv1 "parley/proto/parley/v1"
+	"parley/ps"
+	"parley/ps/optim"
+	"parley/trainer"
+)
+
+// The hooks of a model kind that a node calls (kind.Hooks), in the order of a job's life cycle.
+type (
+	preparer interface {
+		// Prepare adds to what was found in the sample of a supervised job. The coordinator puts that into the manifest.
+		Prepare(ctx context.Context, sample *choice.Sample, found *plan.SampleStatistics) error
+	}
+	initializer interface {
+		// Init returns a function that sets the initial parameters from the key lo on, or nil for zeros.
+		// Each depends only on the job and its key. layers and penalized are those of the plan.
+		Init(j *job.Job, layers plan.Layers, penalized param.Key) func(values []float32, lo param.Key)
+	}
+	learnerMaker interface {
+		// Learner returns the model that workers train with, given the one that predicts.
+		Learner(*plan.Plan, trainer.Model) trainer.Model
+	}
+	converter interface {
+		// Conversion is for a kind whose saved parameters are not those on the servers.
+		Conversion(*job.Job) trainer.Finisher
+	}
+	linearEmbedder interface {
+		// FromLinear returns parameters that compute a linear model, which the kind's search has preferred.
+		FromLinear(j *job.Job, layers plan.Layers, linear []float32) []float32
+	}
+	finisher interface {
+		// Finish adds files to a model before it is written. result fetches what a range holds beside its parameters.
+		Finish(files map[string][]byte, j *job.Job, m artifact.ModelDescription, result func(param.RangeID) ([]float32, error)) error
+	}
+	measurer interface {
+		// Measure reads from the saved model what the kind's Report and Warnings need on the coordinator.
+		Measure(*artifact.Model) (measured []float64, text []byte, err error)
+	}
+)
+
+// randomInitializer implements ps.Initializer.
+type randomInitializer struct {
+	draw   func(values []float32, lo param.Key)
+	layers []uint64 // from which a server that receives the range makes the same initializer
+}
+
+func (r randomInitializer) Draw(values []float32, lo param.Key) { r.draw(values, lo) }
+
+// initializerOf returns the initializer of an order's model, or nil if its parameters start at 0.
+func initializerOf(j *job.Job, m *parleyv1.Create) ps.Initializer {
+	if h, ok := method.HooksOf(j).(initializer); ok {
+		if draw := h.Init(j, layersOf(m), param.Key(m.GetPenalized())); draw != nil {
+			return randomInitializer{draw, m.GetLayers()}
+		}
+	}
+	return nil
+}
+
+// modelOf returns the model that learns and evaluates. rule is nil for a full-batch method.
+func modelOf(p *plan.Plan, rule optim.Rule) (trainer.Model, error) {
+	model, err := models.ForPlan(p, rule)
+	if h, ok := method.HooksOf(p.Job).(learnerMaker); ok && err == nil {
+		model = h.Learner(p, model)
+	}
+	return model, err
+}
+
+// conversionOf returns nil if a job's model is saved with the parameters that the servers have.
+func conversionOf(j *job.Job) trainer.Finisher {
+	if h, ok := method.HooksOf(j).(converter); ok {
+		return h.Conversion(j)
+	}
+	return nil
+}
