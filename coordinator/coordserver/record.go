@@ -86,10 +86,7 @@ const keepEvents = 20000
 const keepStreamEvents = 5000
 
 func newRecord(id param.JobID, j *job.Job, config Config, submitted, now time.Time) *jobRecord {
-	var hooks kind.Hooks
-	if config.Hooks != nil {
-		hooks = config.Hooks(j)
-	}
+	hooks := config.hooksOf(j)
 	return &jobRecord{id: id, job: j, hooks: hooks, machine: coordinator.New(id, j, hooks, config.Limits, now),
 		version: config.Version, submitted: submitted, pass: rand.Text(),
 		spec: j.Canonical(), changed: make(chan struct{}), nodes: map[param.NodeID]bool{}}
@@ -203,4 +200,11 @@ func (r *jobRecord) end(outcome *parleyv1.Outcome) {
 	r.over, r.ended = true, time.Now()
 	r.packed, r.manifests = nil, [2][]byte{}
 	r.wakeWatchers()
+}
+
+func (c *Config) hooksOf(j *job.Job) kind.Hooks {
+	if c.Hooks == nil {
+		return nil
+	}
+	return c.Hooks(j)
 }

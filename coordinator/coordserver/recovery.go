@@ -85,6 +85,7 @@ func (s *Server) loadJob(dir string, r *jobRecord) (begin func(time.Time), err e
 		return nil, fmt.Errorf("%s: %w", stateFile, err)
 	}
 	j := r.job
+	r.hooks = s.config.hooksOf(j)
 	ended := slices.Contains([]coordinator.Phase{coordinator.Done, coordinator.Failed, coordinator.Stopped}, x.State.Phase)
 	r.outcome, err = loadOutcome(dir)
 	if err == nil {
