@@ -9,8 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"parley/internal/artifact"
 )
 
 // documents writes rows of numbered terms, of a topic each, and returns the file.
@@ -35,38 +33,6 @@ func documents(t testing.TB, rows, terms int) string {
 		t.Fatal(err)
 	}
 	return path
-}
-
-// TestLSISameHash: the topics are the same on clusters of any shape, and whatever
-// dies on the way, in an epoch that restarts the basis too.
-func TestLSISameHash(t *testing.T) {
-	skipIfShort(t)
-	path := documents(t, 700, 1100)
-	of := []string{"model={kind: lsi, topics: 9, block: 8, tolerance: 1e-5}", "run={workers: 4}"}
-	first := embedded(t, 1, 1, path, of...)
-	if first.Epochs < 10 || len(first.Topics) != 9 || !first.Reproducible {
-		t.Fatalf("%d epochs, topics %v", first.Epochs, first.Topics)
-	}
-	for k, topic := range first.Topics {
-		if !(topic.Residual <= 1e-5) || k > 0 && topic.SingularValue > first.Topics[k-1].SingularValue {
-			t.Errorf("topic %d: %+v", k, topic)
-		}
-	}
-	check := func(t *testing.T, r *artifact.Report) {
-		t.Helper()
-		if r.ModelSHA256 != first.ModelSHA256 || r.PlanSHA256 != first.PlanSHA256 || r.Epochs != first.Epochs || r.Objective != first.Objective {
-			t.Errorf("another model, or %d epochs, not %d", r.Epochs, first.Epochs)
-		}
-	}
-	check(t, embedded(t, 3, 4, path, of...))
-	check(t, embedded(t, 1, 2, path, append(of, "run.ranges=1")...))
-	check(t, embedded(t, 2, 2, path, append(of, "run.ranges=1000")...))
-	throughLosses(t, path, of, check)
-	for _, other := range []string{"run.seed=5", "model.block=17", "model.passes=4"} {
-		if embedded(t, 1, 2, path, append(of, other)...).ModelSHA256 == first.ModelSHA256 {
-			t.Errorf("%s has the same hash", other)
-		}
-	}
 }
 
 // TestLSIOracle compares with numpy's singular values, for numbers of

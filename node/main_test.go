@@ -315,3 +315,29 @@ func (c *testCluster) report(j *job.Job, do func()) (*artifact.Report, *recordin
 	}
 	return r, d
 }
+
+// classes writes rows of csv whose label, one of four names, follows from their
+// columns, and returns the file.
+func classes(t testing.TB, rows int) string {
+	t.Helper()
+	g := rand.New(rand.NewPCG(3, 9))
+	names := []string{"north", "east", "south", "west"}
+	b := new(strings.Builder)
+	b.WriteString("label,a,b,town\n")
+	for range rows {
+		a, c := g.NormFloat64(), g.NormFloat64()
+		k := 0
+		if a > 0 {
+			k++
+		}
+		if c > 0.3 {
+			k += 2
+		}
+		fmt.Fprintf(b, "%s,%.3f,%.3f,t%d\n", names[k], a, c, g.IntN(9))
+	}
+	path := filepath.Join(t.TempDir(), "train.csv")
+	if err := os.WriteFile(path, []byte(b.String()), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}

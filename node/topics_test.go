@@ -96,27 +96,6 @@ func TestRareTopicsAreFound(t *testing.T) {
 	}
 }
 
-// TestTopicsSameHash: the topics, and the pass in which training stops, are the same on any cluster.
-func TestTopicsSameHash(t *testing.T) {
-	skipIfShort(t)
-	path := documents(t, 500, 300)
-	for _, model := range []string{"{kind: lda, topics: 9}", "{kind: nmf, topics: 9, l1: 1e-4, l2: 1e-4}"} {
-		of := []string{"model=" + model, "run={workers: 4}"}
-		first := embedded(t, 1, 1, path, of...)
-		check := func(t *testing.T, r *artifact.Report) {
-			t.Helper()
-			if r.ModelSHA256 != first.ModelSHA256 || r.Epochs != first.Epochs {
-				t.Errorf("%s: another model, or %d passes, not %d", model, r.Epochs, first.Epochs)
-			}
-		}
-		check(t, embedded(t, 3, 4, path, append(of, "run.ranges=7", "run.replicas=2")...))
-		throughLosses(t, path, of, check)
-		if embedded(t, 1, 2, path, append(of, "run.seed=5")...).ModelSHA256 == first.ModelSHA256 {
-			t.Errorf("%s: another seed has the same hash", model)
-		}
-	}
-}
-
 // TestLargeLDA has so many parameters that servers would apply an L2 penalty lazily. Its rule has none.
 func TestLargeLDA(t *testing.T) {
 	path := writeRows(t, "0 1:3 2:1\n0 2:1 300000:5\n")

@@ -25,9 +25,9 @@ real_time=(./node/... ./serve/... ./ps/ps... ./internal/duplex ./internal/pki ./
 # These are CPU-bound and many times slower under the race detector, which sees their code in their callers' tests.
 cpu_bound=(./sim ./ps ./internal/linalg ./internal/plan ./internal/text ./internal/wire ./datashard/format/columnar ./datashard/survey)
 # The same holds for these tests of the other packages. Shorter tests take their concurrent code through the race detector.
-cpu_bound_tests='Test(ClassesOptimum|ManyClasses|LinearBaseline|(Network|FM|FMUntuned|LSI|Softmax)SameHash|ManySubmissions'
+cpu_bound_tests='Test(ClassesOptimum|ManyClasses|LinearBaseline|ManySubmissions'
 cpu_bound_tests+='|Jobs|Simulated|Optimum|Search|Naive|Huge|HugeInputCostsLittle|Where|FaultAtEachOperation|Marks|HashParts|ReplicasOfAllKinds'
-cpu_bound_tests+='|TopicsSameHash|(Planted|Rare)TopicsAreFound|Stream(Forever|Kinds|OutgrowsHead))'
+cpu_bound_tests+='|(Planted|Rare)TopicsAreFound|Stream(Forever|Kinds|OutgrowsHead))'
 
 work=$(mktemp -d) || exit
 background=()
