@@ -42,7 +42,7 @@ type Batch struct {
 
 // BatchReader reads rows by position, without a cache. Only one goroutine at a time may use it.
 type BatchReader struct {
-	view     *manifestView
+	loader   *Loader
 	features *rowParser
 	cells    *rowParser // a second one, since feature extraction modifies the cells that it reads
 	keep     []int
@@ -52,41 +52,40 @@ type BatchReader struct {
 
 // NewBatchReader returns a reader of a dataset that has its manifest. The error is Invalid if the rows do not fit the
 // model, or if a column of Source.Keep does not exist.
-func (d *Dataset) NewBatchReader() (*BatchReader, error) {
-	v := d.usedView()
-	if err := d.checkTransform(v); err != nil {
+func (l *Loader) NewBatchReader() (*BatchReader, error) {
+	if err := l.checkTransform(); err != nil {
 		return nil, err
 	}
-	keep, err := d.keptColumns()
+	keep, err := l.schema.keptColumns()
 	if err != nil {
 		return nil, err
 	}
-	r := &BatchReader{view: v, features: v.readers.Get().(*rowParser), cells: d.newRowParser(), keep: keep}
-	r.cells.manifest, r.batch.Cells.Columns = v.manifest, make([]table.Column, len(keep))
-	r.batch.namer.view = v
-	if d.source.Evaluation || d.source.Like != nil {
+	r := &BatchReader{loader: l, features: l.readers.Get().(*rowParser), cells: l.schema.newRowParser(l.manifest), keep: keep}
+	r.batch.Cells.Columns = make([]table.Column, len(keep))
+	r.batch.namer.loader = l
+	if l.source.Evaluation || l.source.Like != nil {
 		r.observeInputs()
 	}
 	return r, nil
 }
 
 // keptColumns returns the positions of the columns Source.Keep.
-func (d *Dataset) keptColumns() (positions []int, err error) {
-	for i, name := range d.source.Keep {
-		at, quoted := slices.Index(d.names, name), table.Quote(name)
+func (s *Schema) keptColumns() (positions []int, err error) {
+	for i, name := range s.source.Keep {
+		at, quoted := slices.Index(s.names, name), table.Quote(name)
 		switch {
-		case d.format.sparse:
-			return nil, param.Errorf(param.Invalid, "%s: has no column %s, because %s rows have no named columns: identify the rows by their order", d.source.Path, quoted, d.source.Format)
-		case slices.Contains(d.source.Keep[:i], name):
-			return nil, param.Errorf(param.Invalid, "%s: the column %s is named twice: remove one", d.source.Path, quoted)
-		case at < 0 && slices.Contains(d.unpacked.Schema, name):
-			return nil, param.Errorf(param.Invalid, "%s: the column %s cannot be read%s", d.source.Path, quoted, d.unpacked.hint())
+		case s.format.sparse:
+			return nil, param.Errorf(param.Invalid, "%s: has no column %s, because %s rows have no named columns: identify the rows by their order", s.source.Path, quoted, s.source.Format)
+		case slices.Contains(s.source.Keep[:i], name):
+			return nil, param.Errorf(param.Invalid, "%s: the column %s is named twice: remove one", s.source.Path, quoted)
+		case at < 0 && slices.Contains(s.unpacked.Schema, name):
+			return nil, param.Errorf(param.Invalid, "%s: the column %s cannot be read%s", s.source.Path, quoted, s.unpacked.hint())
 		case at < 0:
-			names := d.names
-			if len(d.unpacked.Schema) > 0 {
-				names = slices.Concat(d.unpacked.Schema, d.keyNames)
+			names := s.names
+			if len(s.unpacked.Schema) > 0 {
+				names = slices.Concat(s.unpacked.Schema, s.listing.keyNames)
 			}
-			return nil, param.Errorf(param.Invalid, "%s: has no column %s (the columns are %s)%s", d.source.Path, quoted, nameList(names), d.unreadHint())
+			return nil, param.Errorf(param.Invalid, "%s: has no column %s (the columns are %s)%s", s.source.Path, quoted, nameList(names), s.unreadHint())
 		}
 		positions = append(positions, at)
 	}
@@ -104,7 +103,7 @@ func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, erro
 		b.Inputs[i].Reset()
 	}
 	var size int64
-	err := r.view.locator.runs(ctx, first, rows, &p.buffer, func(run rowRun) (err error) {
+	err := r.loader.locator.runs(ctx, first, rows, &p.buffer, func(run rowRun) (err error) {
 		if size += int64(len(run.text)); size > math.MaxUint32 {
 			return param.Errorf(param.Invalid, "%s:%d: the %d rows around this one have more than 4 GiB: shorten them", run.file.path, run.line, rows)
 		}
@@ -124,7 +123,7 @@ func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, erro
 // countBlank counts the rows and lines without any value in the run that was parsed last. Only csv and tsv files have lines of units.
 func (r *BatchReader) countBlank(run rowRun) {
 	p, b := r.features, &r.batch
-	if s := &p.d.source; !s.Unlabeled || s.Format != "csv" && s.Format != "tsv" {
+	if s := p.schema.source; !s.Unlabeled || s.Format != "csv" && s.Format != "tsv" {
 		return
 	}
 	rows := p.applier.Blank()

@@ -75,7 +75,7 @@ func BenchmarkLoad(b *testing.B) {
 	b.Run("6digits/rows=512/features=30", func(b *testing.B) {
 		b.SetBytes(int64(len(text)) / int64(len(m.Shards)))
 		for i := 0; b.Loop(); i++ {
-			if _, err := d.Load(context.Background(), m.Shards[i%len(m.Shards)].ID, nil); err != nil {
+			if _, err := d.last.Load(context.Background(), m.Shards[i%len(m.Shards)].ID, nil); err != nil {
 				b.Fatal(err)
 			}
 		}

@@ -37,7 +37,7 @@ func TestBlocksOfBadRows(t *testing.T) {
 	spec.Quality = nil
 	refuses := openAs(t, Source{Path: path, Spec: spec}, options)
 	m := manifestOf(t, refuses)
-	if _, err := refuses.Load(t.Context(), m.ShardOf(100), nil); err == nil || !strings.Contains(err.Error(), `:101: value "nan" is not finite`) {
+	if _, err := refuses.last.Load(t.Context(), m.ShardOf(100), nil); err == nil || !strings.Contains(err.Error(), `:101: value "nan" is not finite`) {
 		t.Errorf("a row that is not set aside: %v", err)
 	}
 }
@@ -103,7 +103,7 @@ func TestUseOfDamage(t *testing.T) {
 				m.Shards = append(m.Shards, s)
 			}
 			damage(&m)
-			if err := d.Use(&m); param.KindOf(err) != param.Invalid {
+			if err := use(d, &m); param.KindOf(err) != param.Invalid {
 				t.Errorf("%v", err)
 			}
 		})
@@ -117,18 +117,10 @@ func TestLoadUnfitted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := d.Use(m); err != nil {
+	if err := use(d, m.Manifest); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := d.Load(t.Context(), 0, nil); param.KindOf(err) != param.Invalid {
-		t.Errorf("%v", err)
-	}
-}
-
-// TestFitUnused: there is nothing to fit by yet.
-func TestFitUnused(t *testing.T) {
-	d := open(t, write(t, "x", "1 1:1\n"), Options{})
-	if _, err := d.Fit(t.Context(), plan.Unit{}, 5); param.KindOf(err) != param.Invalid {
+	if _, err := d.last.Load(t.Context(), 0, nil); param.KindOf(err) != param.Invalid {
 		t.Errorf("%v", err)
 	}
 }

@@ -13,7 +13,7 @@ import (
 //	pd.DataFrame({"zone": pd.Categorical([10, 20, 30] * 8), "size": range(24), "label": [0.0, 1.0, 0.0] * 8}).to_parquet(…)
 func TestPandasCategorical(t *testing.T) {
 	for rules, want := range map[compat.DataRules]feature.Reading{3: feature.AsNumber, feature.Rules: feature.AsCategory} {
-		kinds := openAs(t, Source{Path: "testdata/categorical.parquet", Format: "parquet", Spec: feature.Spec{Rules: rules}}, Options{}).allKinds()
+		kinds := openAs(t, Source{Path: "testdata/categorical.parquet", Format: "parquet", Spec: feature.Spec{Rules: rules}}, Options{}).schema.allKinds()
 		if feature.Reading(kinds["zone"]) != want || feature.Reading(kinds["size"]) != feature.AsNumber {
 			t.Errorf("rules %d: %v, want zone as %s and size as a number", rules, kinds, want)
 		}

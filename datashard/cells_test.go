@@ -34,7 +34,7 @@ func linesOf(header string, n int, line func(i int) string) string {
 }
 
 // trainedOn opens and describes a file, under the newest rules unless the spec has others.
-func trainedOn(t *testing.T, name, content string, spec feature.Spec) (*Dataset, *plan.Manifest) {
+func trainedOn(t *testing.T, name, content string, spec feature.Spec) (*Scanner, *plan.Manifest) {
 	t.Helper()
 	if spec.Rules == 0 {
 		spec.Rules = feature.Rules

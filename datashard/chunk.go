@@ -48,8 +48,8 @@ type scanChunk struct {
 	buffer, copied []byte
 }
 
-func (d *Dataset) newScanChunk(s *decodedSplit) *scanChunk {
-	c := &scanChunk{format: d.formatOfRows(&s.header.Unpacked), vw: d.newVWParser(), csv: d.newCSVParser(&s.header.Unpacked)}
+func (st *SplitStore) newScanChunk(s *decodedSplit) *scanChunk {
+	c := &scanChunk{format: st.listing.formatOfRows(&s.header.Unpacked), vw: st.listing.source.newVWParser(), csv: st.listing.source.newCSVParser(&s.header.Unpacked)}
 	c.csv.Dialect, c.csv.Columns = s.header.Dialect, s.header.Cells
 	c.csv.Quotes = s.scan.Quotes
 	return c

@@ -16,7 +16,7 @@ import (
 // numberLabel returns a function that converts a label from a separate label file to a number, or
 // says why it cannot; nil if the labels are numeric already. Classes are numbered from 0 in the
 // order of d.classes, which is that of the training data.
-func (d *Dataset) numberLabel(ctx context.Context) (func(dst, label []byte) ([]byte, string), error) {
+func (d *decoder) numberLabel(ctx context.Context) (func(dst, label []byte) ([]byte, string), error) {
 	if rule := d.source.Spec.Label; rule != nil {
 		return func(dst, label []byte) ([]byte, string) {
 			value, ok := rule.Map[string(label)]
@@ -28,14 +28,14 @@ func (d *Dataset) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 			if !ok {
 				return dst, fmt.Sprintf("label %s is not in data.label.map: add it, or add * for all other labels", table.Quote(label))
 			}
-			return strconv.AppendFloat(dst, value, 'g', -1, d.labelBits()), ""
+			return strconv.AppendFloat(dst, value, 'g', -1, d.source.labelBits()), ""
 		}, nil
 	}
 	path := d.source.Classes
 	if path == "" {
 		path = d.source.Labels
 	}
-	if d.stored.name != "uci-bow" || path == "" {
+	if d.listing.stored.name != "uci-bow" || path == "" {
 		return nil, nil
 	}
 	err := d.openSidecar(ctx, path, func(r io.Reader, name string) (err error) {
@@ -65,17 +65,8 @@ func (d *Dataset) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 	}, nil
 }
 
-// labelBits is the precision with which labels are written as libsvm text. The text is part of the data's
-// hash, so jobs that do not keep labels exact write it as they did.
-func (d *Dataset) labelBits() int {
-	if d.source.Spec.Target == feature.NoTarget && !d.source.Evaluation {
-		return 32
-	}
-	return 64
-}
-
 // unmatchedKeys returns the keys of data.label.map that no line of the file of labels has.
-func (d *Dataset) unmatchedKeys() []string {
+func (d *decoder) unmatchedKeys() []string {
 	rule := d.source.Spec.Label
 	if rule == nil || d.source.Labels == "" {
 		return nil

@@ -53,7 +53,7 @@ func TestLabelsOfAFile(t *testing.T) {
 				return
 			}
 			defer d.Close()
-			m, err := d.Describe(t.Context())
+			m, err := described(d.Describe(t.Context()))
 			if err != nil {
 				t.Fatal(err)
 			}

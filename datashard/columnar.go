@@ -23,8 +23,8 @@ import (
 )
 
 // openColumnar decodes a split of an Arrow or Parquet file. Sparse rows become libsvm text.
-func (d *Dataset) openColumnar(ctx context.Context, f *textFile, id plan.SplitID) (*openSplit, error) {
-	c, err := d.stored.columnar(f.random(), f.size, f.path)
+func (d *decoder) openColumnar(ctx context.Context, f *textFile, id plan.SplitID) (*openSplit, error) {
+	c, err := d.listing.stored.columnar(f.random(), f.size, f.path)
 	if err != nil {
 		return nil, err
 	}
@@ -32,13 +32,13 @@ func (d *Dataset) openColumnar(ctx context.Context, f *textFile, id plan.SplitID
 	if id.Parts > 1 && (c.Schema().Sparse || !c.Restrict(id.Part, id.Parts)) {
 		return nil, errUndivided
 	}
-	if c.Schema().Sparse && d.where != nil {
+	if c.Schema().Sparse && d.listing.where != nil {
 		return nil, noColumnsToFilter(f.path)
 	}
 	if c.Schema().Sparse {
 		return d.convertToText(ctx, f.path, f.size, func(w io.Writer) (unpackedInfo, error) { return d.unpackSparse(ctx, c, f.path, w) })
 	}
-	s, err := d.openFiltered(ctx, c, &d.files[id.File], f.size)
+	s, err := d.openFiltered(ctx, c, &d.listing.files[id.File], f.size)
 	if err == nil && id.Part > 0 { // the first split has counted the header
 		s.table.scan.Bytes -= int64(len(csvHeader(s.header.Names)))
 	}
@@ -46,7 +46,7 @@ func (d *Dataset) openColumnar(ctx context.Context, f *textFile, id plan.SplitID
 }
 
 // openTable decodes the columns that are needed of a table that is stored in size bytes.
-func (d *Dataset) openTable(ctx context.Context, c columnSource, path string, size int64) (*openSplit, error) {
+func (d *decoder) openTable(ctx context.Context, c columnSource, path string, size int64) (*openSplit, error) {
 	if d.source.ShowTypes {
 		c.ShowTypes()
 	}
@@ -60,7 +60,7 @@ func (d *Dataset) openTable(ctx context.Context, c columnSource, path string, si
 		return d.convertToText(ctx, path, size, func(w io.Writer) (unpackedInfo, error) { return u, writeCSV(ctx, c, names, want, w) })
 	}
 	s := &openSplit{header: &fileHeader{Names: names, Cells: len(want), Unpacked: u}}
-	s.data, err = d.spool(path, size, func(w *bufio.Writer) (err error) {
+	s.data, err = d.spooler.spool(path, size, func(w *bufio.Writer) (err error) {
 		s.table, err = decodeTable(ctx, c, s.header, want, w)
 		return err
 	})
@@ -80,7 +80,7 @@ type columnSource interface {
 }
 
 // describeColumns returns what a schema says about the columns of a table.
-func (d *Dataset) describeColumns(schema columnar.Schema) unpackedInfo {
+func (d *decoder) describeColumns(schema columnar.Schema) unpackedInfo {
 	u := unpackedInfo{Format: typedFormat.name, Kinds: map[string]string{}, Types: map[string]string{}, Zones: map[string]string{}}
 	cells := table.NewIndex(schema.Cells)
 	for _, f := range schema.Fields {
@@ -92,7 +92,7 @@ func (d *Dataset) describeColumns(schema columnar.Schema) unpackedInfo {
 		if u.Kinds[f.Name] = string(kindOf(f)); cells.Has(f.Name) {
 			u.Kinds[f.Name] = string(feature.Undecided)
 		}
-		if f.Categorical && kindOf(f) == feature.AsNumber && d.rules().Has(compat.TypedCategories) {
+		if f.Categorical && kindOf(f) == feature.AsNumber && d.listing.rules().Has(compat.TypedCategories) {
 			u.Kinds[f.Name] = string(feature.AsCategory)
 		}
 		if f.Categorical {
@@ -134,7 +134,7 @@ func (u *unpackedInfo) hint() string {
 
 // unpackSparse writes libsvm text, with weights after the labels if the file has
 // some.
-func (d *Dataset) unpackSparse(ctx context.Context, c *columnar.File, path string, to io.Writer) (unpackedInfo, error) {
+func (d *decoder) unpackSparse(ctx context.Context, c *columnar.File, path string, to io.Writer) (unpackedInfo, error) {
 	s := c.Schema()
 	u := unpackedInfo{Format: "libsvm", ZeroBased: s.ZeroBased, Columns: s.Columns}
 	if slices.ContainsFunc(s.Fields, func(f columnar.Field) bool { return f.Name == "exposure" }) {
@@ -157,7 +157,7 @@ func (d *Dataset) unpackSparse(ctx context.Context, c *columnar.File, path strin
 		}
 		for i := range rows.Rows() {
 			line = libsvm.AppendWeighted(line[:0], &rows, i, base, u.Weighted)
-			if x, ok := c.ExactLabel(i); ok && d.labelBits() == 64 {
+			if x, ok := c.ExactLabel(i); ok && d.source.labelBits() == 64 {
 				line = slices.Replace(line, 0, bytes.IndexAny(line, " \n"), table.AppendNumber(nil, x)...)
 			}
 			if _, err := to.Write(line); err != nil {
@@ -178,17 +178,17 @@ func sparseText(s columnar.Schema) (base libsvm.Base, weighted bool) {
 
 // chooseColumns returns the names of the columns that the dataset has of a table, and the positions of
 // those that are read, which come first. The others are ignored by the job: they have no values.
-func (d *Dataset) chooseColumns(fields []columnar.Field, path string, u *unpackedInfo) (chosen []string, want []int, err error) {
+func (d *decoder) chooseColumns(fields []columnar.Field, path string, u *unpackedInfo) (chosen []string, want []int, err error) {
 	var all []int
 	var names, ignored []string
 	unused := table.NewIndex(d.ignoredOf(fields))
 	for i, f := range fields {
-		if !d.selects(f.Name) {
+		if !d.source.selects(f.Name) {
 			continue
 		}
 		if unused.Has(f.Name) {
 			ignored = append(ignored, f.Name)
-		} else if (!f.Unsupported || d.source.ShowTypes) && !d.isOptIn(f) {
+		} else if (!f.Unsupported || d.source.ShowTypes) && !d.source.isOptIn(f) {
 			all, names = append(all, i), append(names, f.Name)
 		}
 	}
@@ -206,8 +206,8 @@ func (d *Dataset) chooseColumns(fields []columnar.Field, path string, u *unpacke
 
 // needed returns the positions of the columns that rows are made of; all of them
 // where that is not to be told, as of a job that names a column which is not there.
-func (d *Dataset) needed(names, ignored []string) []int {
-	known := slices.Concat(names, ignored, d.keyNames)
+func (d *decoder) needed(names, ignored []string) []int {
+	known := slices.Concat(names, ignored, d.listing.keyNames)
 	var want []int
 	if f := d.source.Fitted; f != nil {
 		t := new(feature.Transform)
@@ -233,34 +233,17 @@ func (d *Dataset) needed(names, ignored []string) []int {
 	return positions
 }
 
-// ignores reports whether the job names a column to say that it is no feature.
-func (d *Dataset) ignores(name string) bool {
-	return d.source.Fitted == nil && slices.ContainsFunc(d.source.Spec.Features, func(f job.Feature) bool { return f.Ignore != "" && slices.Contains(f.Columns(), name) })
-}
-
 // ignoredOf returns the columns that the job ignores, by name or by a pattern, and has no other use for.
-func (d *Dataset) ignoredOf(fields []columnar.Field) []string {
+func (d *decoder) ignoredOf(fields []columnar.Field) []string {
 	if d.source.Fitted != nil || !slices.ContainsFunc(d.source.Spec.Features, func(f job.Feature) bool { return f.Ignore != "" }) {
 		return nil
 	}
-	names := slices.Clone(d.keyNames)
+	names := slices.Clone(d.listing.keyNames)
 	for _, f := range fields {
 		names = append(names, f.Name)
 	}
 	if p, err := datastats.Compile(d.source.Spec, names, false, false); err == nil {
 		return p.Ignored()
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return !d.ignores(name) })
-}
-
-// isOptIn reports whether a column is a feature only if the job names it: binary columns, and
-// pandas index columns. Jobs under older rules include index columns, and exclude vectors.
-func (d *Dataset) isOptIn(f columnar.Field) bool {
-	s := d.source.Spec
-	named := d.source.Fitted != nil || len(d.source.Select) > 0 || s.Text != nil || slices.ContainsFunc(s.Features, func(f job.Feature) bool { return f.Ignore == "" }) ||
-		s.Label != nil && s.Label.Column == f.Name || s.Weight != nil && s.Weight.Column == f.Name || s.Exposure != nil && s.Exposure.Column == f.Name
-	if s.Rules.Has(compat.ColumnSelection) { // no pattern matches them either
-		named = d.source.Fitted != nil || len(d.source.Select) > 0 || s.Mentions(f.Name)
-	}
-	return !named && (f.Bytes || f.Index && s.Rules.Has(compat.SkipsIndexColumns) || f.Vector && !s.Rules.Has(compat.VectorColumns))
+	return slices.DeleteFunc(names, func(name string) bool { return !d.source.ignores(name) })
 }

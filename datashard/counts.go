@@ -21,16 +21,17 @@ const countsSampleRows, maxDetectedRows = 1 << 18, groupRows
 var indexNames = []string{"", "id", "index", "unnamed: 0"}
 
 // DetectCounts sets Counted and WhyCounted in the manifest of a scan.
-func (d *Dataset) DetectCounts(ctx context.Context, m *plan.Manifest, w *job.Weight) error {
+func (s *ScanResult) DetectCounts(ctx context.Context, w *job.Weight) error {
+	m := s.Manifest
 	if w.Counts != nil && !*w.Counts {
 		return nil
 	}
-	g, err := d.grouping(ctx, m, w.Column)
+	g, err := s.grouping(ctx, w.Column)
 	switch {
 	case err != nil:
 		return err
 	case w.AreCounts() && g.Invalid != "":
-		return param.Errorf(param.Invalid, "%s: the weight %s is no count (a whole number up to 1e12): correct it, or remove data.weight.counts", d.source.Path, g.Invalid)
+		return param.Errorf(param.Invalid, "%s: the weight %s is no count (a whole number up to 1e12): correct it, or remove data.weight.counts", s.source.Path, g.Invalid)
 	case w.AreCounts():
 		m.Counted = true
 	case g.Aggregated() && m.Rows <= maxDetectedRows:
@@ -44,14 +45,10 @@ func (d *Dataset) DetectCounts(ctx context.Context, m *plan.Manifest, w *job.Wei
 }
 
 // grouping compares a sample of the rows by the columns that the job reads.
-func (d *Dataset) grouping(ctx context.Context, m *plan.Manifest, weight string) (*datastats.Grouping, error) {
-	rows, err := d.locate(m)
-	if err != nil {
-		return nil, err
-	}
-	want, label := d.plan.Want(), d.plan.LabelColumn()
-	g, r := datastats.NewGrouping(), d.newRowParser()
-	r.manifest = m
+func (s *ScanResult) grouping(ctx context.Context, weight string) (*datastats.Grouping, error) {
+	m := s.Manifest
+	want, label := s.schema.plan.Want(), s.schema.plan.LabelColumn()
+	g, r := datastats.NewGrouping(), s.schema.newRowParser(m)
 	add := func(run rowRun) error {
 		if err := r.cells(run, want); err != nil {
 			return err
@@ -60,7 +57,7 @@ func (d *Dataset) grouping(ctx context.Context, m *plan.Manifest, weight string)
 		for row := range r.table.Rows {
 			var cells datastats.GroupedRow
 			for i, column := range want {
-				switch c, name := &r.table.Columns[i], d.names[column]; {
+				switch c, name := &r.table.Columns[i], s.schema.names[column]; {
 				case r.table.Bad.Has(row) || c.IsMissing(row):
 				case name == weight:
 					cells.Weight = c.AppendText(nil, row)
@@ -75,20 +72,24 @@ func (d *Dataset) grouping(ctx context.Context, m *plan.Manifest, weight string)
 		}
 		return nil
 	}
-	shards := plan.SampleOrder(m)
-	for i := 0; i < len(shards) && g.Rows < countsSampleRows && g.Invalid == "" && err == nil; i++ {
-		err = rows.runs(ctx, shards[i].FirstRow, shards[i].Rows, &r.buffer, add)
+	for _, shard := range plan.SampleOrder(m) {
+		if g.Rows >= countsSampleRows || g.Invalid != "" {
+			break
+		}
+		if err := s.locator.runs(ctx, shard.FirstRow, shard.Rows, &r.buffer, add); err != nil {
+			return nil, err
+		}
 	}
-	return g, err
+	return g, nil
 }
 
 // singleRowShare returns the share of its single rows that keeps a ReadSample within its size.
-func (d *Dataset) singleRowShare(ctx context.Context, size int64) (float64, error) {
-	if !d.Manifest().Counted {
+func (l *Loader) singleRowShare(ctx context.Context, size int64) (float64, error) {
+	if !l.manifest.Counted {
 		return 1, nil
 	}
 	var total atomic.Int64
-	err := d.ReadSample(ctx, size, false, func(_ int, b *Batch, good []int) {
+	err := l.ReadSample(ctx, size, false, func(_ int, b *Batch, good []int) {
 		for _, row := range good {
 			total.Add(batch.Count(batch.Weight(b.Features.Weights, row)))
 		}

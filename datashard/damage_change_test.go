@@ -78,7 +78,7 @@ func TestChanged(t *testing.T) {
 func checkChange(t *testing.T, name, content, after string, change func(path, text string) error, want string) {
 	path := filepath.Join(write(t, name, content), name)
 	d := openAs(t, Source{Path: path, Format: "csv", Spec: label(numberX)}, Options{CacheBytes: -1})
-	d.sizes.block = 1
+	d.listing.sizes.block = 1
 	err := steps(t, d, func(step string) {
 		if step != after {
 			return
@@ -96,13 +96,15 @@ func checkChange(t *testing.T, name, content, after string, change func(path, te
 }
 
 // steps does what a job does with its data, and calls done after each step.
-func steps(t *testing.T, d *Dataset, done func(step string)) error {
+func steps(t *testing.T, d *Scanner, done func(step string)) error {
 	done("open")
-	m, err := d.Scan(t.Context())
+	scan, err := d.Scan(t.Context())
 	if err != nil {
 		return err
 	}
-	if err := d.Use(m); err != nil {
+	m := scan.Manifest
+	fitter, err := d.Fitter(t.Context(), m)
+	if err != nil {
 		return err
 	}
 	done("scan")
@@ -111,7 +113,7 @@ func steps(t *testing.T, d *Dataset, done func(step string)) error {
 		return err
 	}
 	for n := range plan.Units(len(m.Shards)) {
-		part, err := d.Fit(t.Context(), plan.Unit{Number: n}, 5)
+		part, err := fitter.Fit(t.Context(), plan.Unit{Number: n}, 5)
 		if err != nil {
 			return err
 		}
@@ -123,11 +125,11 @@ func steps(t *testing.T, d *Dataset, done func(step string)) error {
 	if m, err = findings.Train(m); err != nil {
 		return err
 	}
-	if err := d.Use(m); err != nil {
+	if err := use(d, m); err != nil {
 		return err
 	}
 	for _, s := range m.Shards {
-		if _, err := d.Load(t.Context(), s.ID, nil); err != nil {
+		if _, err := d.last.Load(t.Context(), s.ID, nil); err != nil {
 			return err
 		}
 	}
@@ -147,18 +149,18 @@ func TestOtherColumns(t *testing.T) {
 		{a, "y,z,x\n0,4,6\n", "DIR/b: the header differs from that on the node where it was scanned: give all nodes the same files"},
 	} {
 		d := openAs(t, source("a", c.a, "b", c.b), Options{})
-		err := d.Use(m)
+		err := use(d, m)
 		if got := strings.ReplaceAll(fmt.Sprint(err), d.source.Path, "DIR"); got != cmp.Or(c.want, "<nil>") || err != nil && param.KindOf(err) != param.Corrupt {
 			t.Errorf("got %s, want %s", got, c.want)
 		}
 	}
-	words := func(vocab string) *Dataset {
+	words := func(vocab string) *Scanner {
 		dir := write(t, "x", docword, "vocab", vocab)
 		return openAs(t, Source{Path: filepath.Join(dir, "x"), Format: "uci-bow", Vocab: filepath.Join(dir, "vocab")}, Options{})
 	}
 	m, d := manifestOf(t, words("a\nb\nc\n")), words("a\nc\nb\n")
 	want := d.source.Path + ": the columns are a, c, b, but a, b, c where it was scanned: give all nodes the same files"
-	if err := d.Use(m); err == nil || err.Error() != want || param.KindOf(err) != param.Corrupt {
+	if err := use(d, m); err == nil || err.Error() != want || param.KindOf(err) != param.Corrupt {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }

@@ -67,12 +67,12 @@ func readAll(t *testing.T, source Source) error {
 		return err
 	}
 	defer d.Close()
-	m, err := d.Describe(t.Context())
+	m, err := described(d.Describe(t.Context()))
 	if err != nil {
 		return err
 	}
 	for _, s := range m.Shards {
-		if _, err := d.Load(t.Context(), s.ID, nil); err != nil {
+		if _, err := d.last.Load(t.Context(), s.ID, nil); err != nil {
 			return err
 		}
 	}

@@ -57,14 +57,14 @@ func TestLayoutsAgree(t *testing.T) {
 			for _, options := range []Options{{}, {MemoryLimit: 1000, CacheBytes: -1, TempDir: t.TempDir()}} {
 				for legacy, sum := range map[bool]string{false: hashOf(text), true: legacyHashOf(text)} {
 					d := openAs(t, Source{Path: dir, Format: "libsvm", Legacy: legacy}, options)
-					d.sizes.chunk = chunk
+					d.listing.sizes.chunk = chunk
 					m := manifestOf(t, d)
 					if m.SHA256 != sum || m.Rows != 200 || m.Nonzeros != int64(len(want.Columns)) {
 						t.Fatalf("%s: %d rows, %d nonzeros, SHA-256 %s", name, m.Rows, m.Nonzeros, m.SHA256)
 					}
 					checkPieces(t, d, m)
 					checkRows(t, want, loadAll(t, d))
-					d.mu.view.cache = newShardCache(-1) // parse again
+					d.last.cache = newShardCache(-1) // parse again
 					checkRows(t, want, loadAll(t, d))
 				}
 			}
@@ -118,12 +118,12 @@ func checkRows(t *testing.T, want *batch.CSR, shards []*batch.CSR) {
 }
 
 // dataOf returns the text of a file that is one split.
-func dataOf(d *Dataset, file int) *textFile {
+func dataOf(d *Scanner, file int) *textFile {
 	return d.splits.state(plan.SplitID{File: file, Parts: 1}).opened.data
 }
 
 // checkPieces checks the shards' sizes, and the pieces against their bytes.
-func checkPieces(t *testing.T, d *Dataset, m *plan.Manifest) {
+func checkPieces(t *testing.T, d *Scanner, m *plan.Manifest) {
 	t.Helper()
 	row := int64(0)
 	for i, s := range m.Shards {
@@ -161,7 +161,7 @@ func TestSameOnAnyCores(t *testing.T) {
 	for _, cores := range []int{1, 2, 5} {
 		runtime.GOMAXPROCS(cores)
 		d := open(t, dir, Options{})
-		d.sizes.chunk = 1000
+		d.listing.sizes.chunk = 1000
 		m := manifestOf(t, d)
 		if first == nil {
 			first = m
@@ -187,7 +187,7 @@ func TestLegacyManifest(t *testing.T) {
 	want.Sparse, want.SHA256 = true, legacyHashOf("2 3:1 7:2\n-1\n0 1:1 # x\n-0 2:2\n2 5:1\n")
 	for _, chunk := range []int64{1, 5, defaultLimits.chunk} {
 		d := openLegacy(t, dir, Options{})
-		d.sizes.chunk = chunk
+		d.listing.sizes.chunk = chunk
 		if diff := cmp.Diff(want, manifestOf(t, d), cmpopts.IgnoreFields(plan.ShardPiece{}, "CRC32C")); diff != "" {
 			t.Errorf("chunks of %d bytes: (-want +got)\n%s", chunk, diff)
 		}
@@ -197,19 +197,21 @@ func TestLegacyManifest(t *testing.T) {
 func TestIndexBase(t *testing.T) {
 	for _, c := range []struct {
 		text    string
-		as      func(*Dataset) (*plan.Manifest, error)
+		as      func(*Scanner) (*plan.Manifest, error)
 		zero    bool
 		columns int64
 		first   uint32
 	}{
-		{"1 1:1 5:1\n", func(d *Dataset) (*plan.Manifest, error) { return d.Describe(t.Context()) }, false, 5, 0},
-		{"1 1:1 5:1\n1 0:1\n", func(d *Dataset) (*plan.Manifest, error) { return d.Describe(t.Context()) }, true, 6, 1},
-		{"1 1:1 5:1\n", func(d *Dataset) (*plan.Manifest, error) {
-			return d.DescribeAs(t.Context(), &plan.Manifest{ZeroBased: true})
+		{"1 1:1 5:1\n", func(d *Scanner) (*plan.Manifest, error) { return described(d.Describe(t.Context())) }, false, 5, 0},
+		{"1 1:1 5:1\n1 0:1\n", func(d *Scanner) (*plan.Manifest, error) { return described(d.Describe(t.Context())) }, true, 6, 1},
+		{"1 1:1 5:1\n", func(d *Scanner) (*plan.Manifest, error) {
+			return described(d.DescribeAs(t.Context(), &plan.Manifest{ZeroBased: true}))
 		}, true, 6, 1},
-		{"1 1:1 5:1\n", func(d *Dataset) (*plan.Manifest, error) { return d.DescribeAs(t.Context(), &plan.Manifest{}) }, false, 5, 0},
-		{"1 4294967294:1\n", func(d *Dataset) (*plan.Manifest, error) {
-			return d.DescribeAs(t.Context(), &plan.Manifest{ZeroBased: true})
+		{"1 1:1 5:1\n", func(d *Scanner) (*plan.Manifest, error) {
+			return described(d.DescribeAs(t.Context(), &plan.Manifest{}))
+		}, false, 5, 0},
+		{"1 4294967294:1\n", func(d *Scanner) (*plan.Manifest, error) {
+			return described(d.DescribeAs(t.Context(), &plan.Manifest{ZeroBased: true}))
 		}, true, plan.MaxColumns, plan.MaxColumns - 1},
 	} {
 		d := open(t, write(t, "x", c.text), Options{})
@@ -221,7 +223,7 @@ func TestIndexBase(t *testing.T) {
 			if got := loadAll(t, d)[0].Columns[0]; got != c.first {
 				t.Errorf("%q: the first column is %d, want %d", c.text, got, c.first)
 			}
-			d.mu.view.cache = newShardCache(-1)
+			d.last.cache = newShardCache(-1)
 		}
 	}
 }
@@ -244,7 +246,7 @@ func TestManyLabels(t *testing.T) {
 		first := slices.Index(firstOf(strings.Split(b.String(), "\n")), "0.5")
 		for _, chunk := range []int64{30, defaultLimits.chunk} {
 			d := open(t, write(t, "x", b.String()), Options{})
-			d.sizes.chunk = chunk
+			d.listing.sizes.chunk = chunk
 			m := manifestOf(t, d)
 			if m.MoreLabels != (n > param.FewLabels) || !m.MoreLabels && len(m.Labels) != n || m.MoreLabels && len(m.Labels) != 0 {
 				t.Errorf("%d labels: %t, %d listed", n, m.MoreLabels, len(m.Labels))
@@ -253,7 +255,7 @@ func TestManyLabels(t *testing.T) {
 				t.Errorf("%d labels, chunks of %d: %s", n, chunk, diff)
 			}
 			d = open(t, write(t, "x", strings.ReplaceAll(b.String(), ".5", "")), Options{})
-			d.sizes.chunk = chunk
+			d.listing.sizes.chunk = chunk
 			if m := manifestOf(t, d); m.MoreLabels || len(m.Labels) != n || m.Labels[n-1].Value != float32(n-1) || m.Labels[n-1].Rows != 3 {
 				t.Errorf("%d whole numbers: %t, %d listed", n, m.MoreLabels, len(m.Labels))
 			}
@@ -285,8 +287,8 @@ func TestBzip2AndSpool(t *testing.T) {
 	if left, err := os.ReadDir(temp); err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
-	_, err := Open(context.Background(), Source{Path: d.files[0].path}, Options{MemoryLimit: -1, TempDir: filepath.Join(temp, "gone")})
-	if err == nil || !strings.HasPrefix(err.Error(), d.files[0].path+": decompress into a temporary file: open ") {
+	_, err := Open(context.Background(), Source{Path: d.listing.files[0].path}, Options{MemoryLimit: -1, TempDir: filepath.Join(temp, "gone")})
+	if err == nil || !strings.HasPrefix(err.Error(), d.listing.files[0].path+": decompress into a temporary file: open ") {
 		t.Errorf("no place for temporary files: %v", err)
 	}
 }

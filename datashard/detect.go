@@ -121,19 +121,3 @@ func (f *textFile) isPacked(p fileLocation) (*compressionCodec, error) {
 	head, err := f.view(&buffer, 0, min(f.size, datafile.HeadBytes))
 	return codecInside(head), err
 }
-
-// checkType rejects a file whose first bytes say that it is of another format, or of a type
-// that cannot be read.
-func (d *Dataset) checkType(f *textFile, head []byte) error {
-	return datafile.TypeOf(head[:min(len(head), datafile.HeadBytes)]).Check(f.path, d.stored.name)
-}
-
-// checkStored is checkType for a file that is not text.
-func (d *Dataset) checkStored(f *textFile) error {
-	var buffer []byte
-	head, err := f.view(&buffer, 0, min(f.size, datafile.HeadBytes))
-	if err != nil {
-		return err
-	}
-	return d.checkType(f, head)
-}

@@ -149,9 +149,9 @@ func TestLineTooLong(t *testing.T) {
 	} {
 		for _, chunk := range []int64{5000, longest} {
 			d := open(t, write(t, "x", "1 1:1\n1 #"+strings.Repeat(" ", c.comment)+"\n1 1:1\n"), Options{})
-			d.sizes = sizeLimits{chunk: chunk, line: longest}
-			m, err := d.Describe(context.Background())
-			if c.want == "" && (err != nil || m.Rows != 3) || c.want != "" && (err == nil || err.Error() != d.files[0].path+c.want) {
+			d.listing.sizes = sizeLimits{chunk: chunk, line: longest}
+			m, err := described(d.Describe(context.Background()))
+			if c.want == "" && (err != nil || m.Rows != 3) || c.want != "" && (err == nil || err.Error() != d.listing.files[0].path+c.want) {
 				t.Errorf("%d bytes: %v", c.comment+3, err)
 			}
 		}
@@ -169,7 +169,7 @@ func TestFirstErrors(t *testing.T) {
 	dir := write(t, "a", text, "b", bad, "c", "x\n", "d.gz", gzipped("y\n"))
 	for range 20 {
 		d := open(t, dir, Options{})
-		d.sizes.chunk = 100
+		d.listing.sizes.chunk = 100
 		_, err := d.Describe(context.Background())
 		want := `DIR/a: 203 of 1103 rows are bad (label 203), and data.quality.max_bad_rows is 0: correct them, or allow more
   DIR/b:301: label "first" is not a number: write it in plain decimal digits
@@ -198,7 +198,7 @@ func TestFirstFileError(t *testing.T) {
 func TestOneBasedTest(t *testing.T) {
 	d := open(t, write(t, "x", "1 1:1\n1 0:1 1:1\n"), Options{})
 	_, err := d.DescribeAs(context.Background(), &plan.Manifest{})
-	want := d.files[0].path + `:2: feature id 0 in "0:1", but the training data is one-based: number the features the same way`
+	want := d.listing.files[0].path + `:2: feature id 0 in "0:1", but the training data is one-based: number the features the same way`
 	if err == nil || err.Error() != want || param.KindOf(err) != param.Invalid {
 		t.Errorf("got %v, want %s", err, want)
 	}
@@ -208,14 +208,14 @@ func TestCancel(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	stopped := errors.New("stopped")
 	d := open(t, write(t, "x", generate(5000, 1)), Options{})
-	d.sizes.chunk = 64
+	d.listing.sizes.chunk = 64
 	cancel(stopped)
 	if _, err := d.Describe(ctx); !errors.Is(err, stopped) {
 		t.Errorf("Describe: %v", err)
 	}
 	manifestOf(t, d)
-	d.mu.view.cache = newShardCache(0)
-	if _, err := d.Load(ctx, 0, nil); !errors.Is(err, stopped) {
+	d.last.cache = newShardCache(0)
+	if _, err := d.last.Load(ctx, 0, nil); !errors.Is(err, stopped) {
 		t.Errorf("Load: %v", err)
 	}
 	if _, err := Open(ctx, Source{Path: filepath.Join(write(t, "x.gz", gzipped("1 1:1\n")), "x.gz")}, Options{}); !errors.Is(err, context.Canceled) && !errors.Is(err, stopped) {

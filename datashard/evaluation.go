@@ -12,18 +12,13 @@ import (
 	"parley/internal/param"
 )
 
-// LacksLabelFile reports whether the format has its labels in a separate file, and the source names none.
-func (d *Dataset) LacksLabelFile() bool {
-	return d.source.Labels == "" && (d.stored.name == "uci-bow" || d.stored.name == "idx")
-}
-
 // observeInputs makes the reader fill Batch.Inputs. A model that is evaluated reads its labels as it did in training.
 func (r *BatchReader) observeInputs() {
 	a := r.features.applier
 	if a == nil {
 		return
 	}
-	if r.features.d.source.Evaluation {
+	if r.features.schema.source.Evaluation {
 		a.ForEvaluation()
 	}
 	r.batch.Inputs = a.NewInputValues()
@@ -46,9 +41,9 @@ func (r *BatchReader) appendInputs(run rowRun) {
 }
 
 // NewApplier returns what makes features of Batch.Raw, or nil if rows are sparse.
-func (d *Dataset) NewApplier() *feature.Applier {
-	r, err := d.NewBatchReader()
-	if err != nil || d.format.sparse {
+func (l *Loader) NewApplier() *feature.Applier {
+	r, err := l.NewBatchReader()
+	if err != nil || l.schema.format.sparse {
 		return nil
 	}
 	return r.features.applier
@@ -60,8 +55,8 @@ const SamplePieces = 256
 // ReadSample reads about so many rows, or all if they are not more, on all cores. It takes a run of rows from a random
 // position in each of SamplePieces equal parts, so that sorted data is represented. each gets the number of the part, the
 // batch with its Inputs, and Raw if raw is set, and the rows of it that are not bad. It is called concurrently.
-func (d *Dataset) ReadSample(ctx context.Context, rows int64, raw bool, each func(piece int, b *Batch, good []int)) error {
-	m := d.Manifest()
+func (l *Loader) ReadSample(ctx context.Context, rows int64, raw bool, each func(piece int, b *Batch, good []int)) error {
+	m := l.manifest
 	pieces := min(SamplePieces, (m.Rows+1023)/1024)
 	if rows < m.Rows {
 		pieces = min(SamplePieces, rows)
@@ -70,7 +65,7 @@ func (d *Dataset) ReadSample(ctx context.Context, rows int64, raw bool, each fun
 	return inParallel(ctx, int(pieces), func(ctx context.Context, i int) (err error) {
 		r, _ := readers.Get().(*BatchReader)
 		if r == nil {
-			if r, err = d.NewBatchReader(); err != nil {
+			if r, err = l.NewBatchReader(); err != nil {
 				return err
 			}
 			r.keep, r.batch.Cells.Columns, r.raw = nil, nil, raw
@@ -98,18 +93,18 @@ func (d *Dataset) ReadSample(ctx context.Context, rows int64, raw bool, each fun
 }
 
 // RowWidth returns about how many values a row has, judging by the first rows. It is at least 1.
-func (d *Dataset) RowWidth(ctx context.Context) (int64, error) {
-	r, err := d.NewBatchReader()
+func (l *Loader) RowWidth(ctx context.Context) (int64, error) {
+	r, err := l.NewBatchReader()
 	if err != nil {
 		return 0, err
 	}
-	n := min(256, d.Manifest().Rows)
+	n := min(256, l.manifest.Rows)
 	b, err := r.Read(ctx, 0, n)
 	if err != nil {
 		return 0, err
 	}
 	width := int64(len(b.Features.Values)) / n
-	if t := d.Transform(); t != nil {
+	if t := l.Transform(); t != nil {
 		width = max(width, int64(t.Features()))
 	}
 	return max(width, 1), nil
@@ -120,27 +115,27 @@ const baselineValues, baselineLeastRows, baselineMostRows = 1 << 20, 1 << 12, 1 
 
 // Baseline returns the histograms of the training data, as the JSON of a drift.Baseline. It is nil for hashed sparse
 // rows, whose features have no names. The dataset must use its final manifest.
-func (d *Dataset) Baseline(ctx context.Context) ([]byte, error) {
-	m := d.Manifest()
-	if m.Sparse && (m.Hashed || d.source.Spec.Hash != nil) {
+func (l *Loader) Baseline(ctx context.Context) ([]byte, error) {
+	m := l.manifest
+	if m.Sparse && (m.Hashed || l.source.Spec.Hash != nil) {
 		return nil, nil
 	}
 	counted, err := drift.Decode(m.Baseline)
 	if err != nil {
-		return nil, param.Errorf(param.Invalid, "%s: the manifest's baseline: %w", d.source.Path, err)
+		return nil, param.Errorf(param.Invalid, "%s: the manifest's baseline: %w", l.source.Path, err)
 	}
-	width, err := d.RowWidth(ctx)
+	width, err := l.RowWidth(ctx)
 	if err != nil {
 		return nil, err
 	}
 	rows := min(max(baselineValues/width, baselineLeastRows), baselineMostRows)
-	share, err := d.singleRowShare(ctx, rows)
+	share, err := l.singleRowShare(ctx, rows)
 	if err != nil {
 		return nil, err
 	}
 	var adding sync.Mutex // the order of the rows does not matter
 	builder := drift.NewBuilder(counted)
-	err = d.ReadSample(ctx, rows, false, func(_ int, b *Batch, good []int) {
+	err = l.ReadSample(ctx, rows, false, func(_ int, b *Batch, good []int) {
 		if m.Counted {
 			good = singleRows(b, good, share)
 		}

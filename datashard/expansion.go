@@ -20,10 +20,10 @@ const (
 
 // Expand reads all rows, whose weights are counts, and returns their expansion. It is nil if all counts are 0.
 // The dataset must use its final manifest.
-func (d *Dataset) Expand(ctx context.Context) (*plan.Expansion, error) {
-	m := d.Manifest()
+func (l *Loader) Expand(ctx context.Context) (*plan.Expansion, error) {
+	m := l.manifest
 	var total, nonzeros int64
-	for rows, err := range d.loadEach(ctx, m.Shards) {
+	for rows, err := range l.loadEach(ctx, m.Shards) {
 		if err != nil {
 			return nil, err
 		}
@@ -35,13 +35,13 @@ func (d *Dataset) Expand(ctx context.Context) (*plan.Expansion, error) {
 	if total == 0 {
 		return nil, nil
 	}
-	e := &plan.Expansion{Holdout: d.source.Spec.Holdout, Fold: d.source.Spec.Fold, GroupShards: 1}
+	e := &plan.Expansion{Holdout: l.source.Spec.Holdout, Fold: l.source.Spec.Fold, GroupShards: 1}
 	e.MaxWeight = max(1, total/max(minCopies, copiesPerRow*m.Rows))
 	if e.ShardRows = plan.ShardRows(total / e.MaxWeight); m.Rows <= groupRows && nonzeros <= groupNonzeros {
 		e.GroupShards = len(m.Shards)
 	}
 	for n := range len(m.Shards) / e.GroupShards {
-		g, err := d.expandGroup(ctx, e, n)
+		g, err := l.expandGroup(ctx, e, n)
 		if err != nil {
 			return nil, err
 		}
@@ -57,16 +57,16 @@ type expandedGroup struct {
 	copies []plan.Copy
 }
 
-func (d *Dataset) expandGroup(ctx context.Context, e *plan.Expansion, number int) (*expandedGroup, error) {
+func (l *Loader) expandGroup(ctx context.Context, e *plan.Expansion, number int) (*expandedGroup, error) {
 	g := &expandedGroup{number: number}
 	for i := range e.GroupShards {
-		rows, err := d.Load(ctx, param.ShardID(number*e.GroupShards+i), nil)
+		rows, err := l.Load(ctx, param.ShardID(number*e.GroupShards+i), nil)
 		if err != nil {
 			return nil, err
 		}
 		g.rows.Add(rows, func(int) bool { return true })
 	}
-	g.copies = e.Copies(d.Manifest(), &g.rows)
+	g.copies = e.Copies(l.manifest, &g.rows)
 	return g, nil
 }
 
@@ -94,10 +94,10 @@ func appendCopies(dst, rows *batch.CSR, copies []plan.Copy, factor float64) {
 }
 
 // sampleExpanded appends about so many single training rows to dst, in random order. Each has the mean weight of a copy.
-func (d *Dataset) sampleExpanded(ctx context.Context, dst *batch.CSR, e *plan.Expansion, size int) error {
-	m, drawn := d.Manifest(), &batch.CSR{Offsets: []uint32{0}}
+func (l *Loader) sampleExpanded(ctx context.Context, dst *batch.CSR, e *plan.Expansion, size int) error {
+	m, drawn := l.manifest, &batch.CSR{Offsets: []uint32{0}}
 	share := min(1, float64(size)/float64(e.TrainRows), sampleNonzeros/e.TrainNonzeros)
-	for rows, err := range d.loadEach(ctx, m.Shards) {
+	for rows, err := range l.loadEach(ctx, m.Shards) {
 		if err != nil {
 			return err
 		}
@@ -114,7 +114,7 @@ func (d *Dataset) sampleExpanded(ctx context.Context, dst *batch.CSR, e *plan.Ex
 
 // ExpandedRows loads the shards of an expansion. It is safe for concurrent use.
 type ExpandedRows struct {
-	data     *Dataset
+	data     *Loader
 	manifest *plan.Manifest // expanded
 	starts   []int64        // the first row of each group
 	cache    *shardCache
@@ -123,15 +123,15 @@ type ExpandedRows struct {
 }
 
 // Expanded returns the rows of the manifest's Expansion.
-func (d *Dataset) Expanded() *ExpandedRows {
-	x := &ExpandedRows{data: d, manifest: d.Manifest().Expanded(), starts: []int64{0}, cache: newShardCache(d.options.CacheBytes)}
+func (l *Loader) Expanded() *ExpandedRows {
+	x := &ExpandedRows{data: l, manifest: l.manifest.Expanded(), starts: []int64{0}, cache: newShardCache(l.options.CacheBytes)}
 	for i, copies := range x.manifest.Expansion.Groups {
 		x.starts = append(x.starts, x.starts[i]+copies)
 	}
 	return x
 }
 
-// Load is like Dataset.Load, for a shard of the expanded manifest.
+// Load is like Loader.Load, for a shard of the expanded manifest.
 func (x *ExpandedRows) Load(ctx context.Context, id param.ShardID, _ *batch.RowBuffer) (*batch.CSR, error) {
 	x.first.Do(func() { // or all workers would expand a large group at once; an error recurs below
 		g, _ := x.data.expandGroup(ctx, x.manifest.Expansion, 0)

@@ -35,41 +35,41 @@ type Extent struct {
 type PeerFunc func(ctx context.Context, holder string, r ExtentRequest, buffer *[]byte) (*Extent, error)
 
 // Extent returns rows of a split that this process has decoded, for another trainer. They may be in *buffer.
-func (d *Dataset) Extent(r ExtentRequest, buffer *[]byte) (*Extent, error) {
-	s := d.splits.decoded(r.Split)
+func (st *SplitStore) Extent(r ExtentRequest, buffer *[]byte) (*Extent, error) {
+	s := st.decoded(r.Split)
 	if s == nil {
-		return nil, param.Errorf(param.NotOwner, "%s: the split is not decoded on this node", d.source.Path)
+		return nil, param.Errorf(param.NotOwner, "%s: the split is not decoded on this node", st.listing.source.Path)
 	}
-	e, err := d.readExtent(s, r, buffer)
+	e, err := st.readExtent(s, r, buffer)
 	if err != nil || s.table == nil || e.Rows >= blockRows {
 		return e, err
 	}
-	return e, trimBlocks(e, rowRun{file: &d.files[r.Split.File], text: e.Data, skip: e.Skip, rows: e.Rows, line: e.Line}, s.header.Cells)
+	return e, trimBlocks(e, rowRun{file: &st.listing.files[r.Split.File], text: e.Data, skip: e.Skip, rows: e.Rows, line: e.Line}, s.header.Cells)
 }
 
 // extent returns rows of a split of a manifest, from wherever it was decoded. They may be in *buffer.
-func (d *Dataset) extent(ctx context.Context, split plan.Split, from, to int64, buffer *[]byte) (e *Extent, err error) {
+func (st *SplitStore) extent(ctx context.Context, split plan.Split, from, to int64, buffer *[]byte) (e *Extent, err error) {
 	r := ExtentRequest{Split: split.SplitID, From: from, To: to, Line: split.Line}
-	if split.Holder != "" && d.options.Peers != nil && !d.Decoded(split.SplitID) {
-		if e, err = d.options.Peers(ctx, split.Holder, r, buffer); err != nil {
+	if split.Holder != "" && st.listing.options.Peers != nil && !st.Decoded(split.SplitID) {
+		if e, err = st.listing.options.Peers(ctx, split.Holder, r, buffer); err != nil {
 			return nil, err
 		}
 	}
 	if e != nil && e.Digest == split.Digest && 0 < e.Rows && e.Rows <= to-from && e.Skip >= 0 {
 		return e, nil
 	}
-	s, err := d.decode(ctx, split.SplitID)
+	s, err := st.decode(ctx, split.SplitID)
 	if err != nil && err != errUndivided {
 		return nil, err
 	}
 	if s == nil || s.digest != split.Digest {
-		return nil, param.Errorf(param.Corrupt, "%s: the file has changed since it was scanned, or differs between nodes: give all nodes the same files, do not modify them while a job reads them, and restart the job", d.files[split.File].path)
+		return nil, param.Errorf(param.Corrupt, "%s: the file has changed since it was scanned, or differs between nodes: give all nodes the same files, do not modify them while a job reads them, and restart the job", st.listing.files[split.File].path)
 	}
-	return d.readExtent(s, r, buffer)
+	return st.readExtent(s, r, buffer)
 }
 
 // readExtent reads the segments that hold the requested rows, and checks that they are what was scanned.
-func (d *Dataset) readExtent(s *decodedSplit, r ExtentRequest, buffer *[]byte) (*Extent, error) {
+func (st *SplitStore) readExtent(s *decodedSplit, r ExtentRequest, buffer *[]byte) (*Extent, error) {
 	if r.From < 0 || r.From >= r.To || r.To > s.scan.Rows {
 		return nil, param.Errorf(param.Invalid, "%s: the split has %d rows, and not the rows from %d to %d", s.data.path, s.scan.Rows, r.From, r.To)
 	}
@@ -93,7 +93,7 @@ func (d *Dataset) readExtent(s *decodedSplit, r ExtentRequest, buffer *[]byte) (
 		e.Line, e.Offset = e.Line+e.Skip, 0
 		return e, nil
 	}
-	return e, d.trim(s, e, marks)
+	return e, st.trim(s, e, marks)
 }
 
 // segment returns segment i of data that begins at the first of the marks.
@@ -102,11 +102,11 @@ func segment(data []byte, marks []rowMark, i int) []byte {
 }
 
 // trim removes the text of the rows that were not requested, from the first and the last segment.
-func (d *Dataset) trim(s *decodedSplit, e *Extent, marks []rowMark) error {
+func (st *SplitStore) trim(s *decodedSplit, e *Extent, marks []rowMark) error {
 	data, c := e.Data, (*scanChunk)(nil)
 	locate := func(i int, row int64) (offset, line int64, ok bool) {
 		if c == nil {
-			c = d.newScanChunk(s)
+			c = st.newScanChunk(s)
 		}
 		c.lines.text = endLine(segment(data, marks, i))
 		if c.findRows(); int64(len(c.at.Starts)) != marks[i+1].row-marks[i].row {

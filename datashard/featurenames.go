@@ -10,7 +10,7 @@ import (
 // featureNamer tells which features have made the hashed columns of a batch's rows. Only feature extraction knows that, and
 // only of its last run, so runs are parsed again on demand.
 type featureNamer struct {
-	view       *manifestView
+	loader     *Loader
 	parser     *rowParser
 	rows       batch.CSR
 	first, end int64 // the rows that parser has parsed last
@@ -23,14 +23,14 @@ var errFirstRunOnly = errors.New("datashard: stop after the first run")
 func (b *Batch) FeatureOf(ctx context.Context, row int, column uint32) (string, error) {
 	n, at := &b.namer, b.Features.FirstRow+int64(row)
 	if n.parser == nil {
-		n.parser = n.view.readers.Get().(*rowParser)
+		n.parser = n.loader.readers.Get().(*rowParser)
 	}
-	if n.parser.d.format.sparse {
+	if n.parser.schema.format.sparse {
 		return "", nil
 	}
 	if at < n.first || at >= n.end {
 		n.end = 0
-		err := n.view.locator.runs(ctx, at, int64(b.Features.Rows()-row), &n.parser.buffer, func(run rowRun) error {
+		err := n.loader.locator.runs(ctx, at, int64(b.Features.Rows()-row), &n.parser.buffer, func(run rowRun) error {
 			n.rows.Reset()
 			if err := n.parser.appendModelRows(&n.rows, run, nil); err != nil {
 				return err

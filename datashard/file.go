@@ -1,6 +1,7 @@
 package datashard
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -132,31 +133,6 @@ func endLine(text []byte) []byte {
 	return text
 }
 
-// openPlain opens a file and decompresses it if its suffix or its first bytes say so.
-func (d *Dataset) openPlain(ctx context.Context, p fileLocation) (*textFile, error) {
-	f, codec, err := openPacked(p, &d.options)
-	if err != nil {
-		return nil, err
-	}
-	sequential := p.object != nil && p.object.Sequential()
-	if codec == nil && !sequential {
-		if codec, err = f.isPacked(p); codec == nil || err != nil {
-			return f, err
-		}
-	}
-	defer f.close() // read only: nothing is lost
-	if codec == nil {
-		codec = plainCopy
-	}
-	size := f.size
-	if sequential {
-		size = -1 // not known
-	}
-	stored, end := f.stream(ctx, p)
-	defer end()
-	return decompress(ctx, codec, stored, d.newSpool(p.path, size))
-}
-
 func (f *textFile) openLocal(options *Options) error {
 	disk, err := options.open(f.path)
 	if err != nil {
@@ -206,3 +182,19 @@ func inParallel(ctx context.Context, n int, do func(ctx context.Context, i int) 
 
 // base returns a file's name without its directory, which may differ by node.
 func base(path string) string { return filepath.Base(path) }
+
+// reader returns the whole text of a file in order.
+func (f *textFile) reader(ctx context.Context) io.Reader {
+	if f.at == nil {
+		return bytes.NewReader(f.mem)
+	}
+	return bufio.NewReaderSize(&contextReader{ctx: ctx, r: io.NewSectionReader(f.at, 0, f.size)}, 1<<20)
+}
+
+// random returns random access to a file.
+func (f *textFile) random() io.ReaderAt {
+	if f.at == nil {
+		return bytes.NewReader(f.mem)
+	}
+	return f.at
+}

@@ -14,14 +14,13 @@ import (
 
 // CountKeys reads the column of data.split in one unit, for a pass of a datastats.FoldSearch. The dataset
 // must use the manifest of that pass.
-func (d *Dataset) CountKeys(ctx context.Context, unit plan.Unit) ([]byte, error) {
-	v := d.usedView()
-	if v == nil || v.manifest.Folds == nil {
-		return nil, param.Errorf(param.Invalid, "%s: unit %d: the manifest has no split", d.source.Path, unit.Number)
+func (f *Fitter) CountKeys(ctx context.Context, unit plan.Unit) ([]byte, error) {
+	if f.rows.manifest.Folds == nil {
+		return nil, param.Errorf(param.Invalid, "%s: unit %d: the manifest has no split", f.rows.source.Path, unit.Number)
 	}
 	var all []uint64
-	keys := feature.NewSplitKeys(&d.source.Spec, v.manifest.Folds)
-	err := d.eachKeys(ctx, v, unit.Shards(v.manifest), keys, func(r *rowParser, _ int64) {
+	keys := feature.NewSplitKeys(&f.rows.source.Spec, f.rows.manifest.Folds)
+	err := f.rows.eachKeys(ctx, unit.Shards(f.rows.manifest), keys, func(r *rowParser, _ int64) {
 		for row, key := range keys.Keys {
 			if !r.table.Bad.Has(row) {
 				all = append(all, key)
@@ -31,20 +30,20 @@ func (d *Dataset) CountKeys(ctx context.Context, unit plan.Unit) ([]byte, error)
 	if err != nil {
 		return nil, err
 	}
-	return datastats.CountKeys(all, keys.Kinds, v.manifest.Folds.Pending)
+	return datastats.CountKeys(all, keys.Kinds, f.rows.manifest.Folds.Pending)
 }
 
 // eachKeys reads the sort keys of consecutive shards, and calls each after every run of rows with the
 // position of its first one.
-func (d *Dataset) eachKeys(ctx context.Context, v *manifestView, shards []plan.Shard, keys *feature.SplitKeys, each func(r *rowParser, first int64)) error {
+func (l *Loader) eachKeys(ctx context.Context, shards []plan.Shard, keys *feature.SplitKeys, each func(r *rowParser, first int64)) error {
 	if len(shards) == 0 {
 		return nil
 	}
-	r := v.readers.Get().(*rowParser)
-	defer v.readers.Put(r)
-	want := []int{slices.Index(d.names, v.manifest.Folds.Column)}
+	r := l.readers.Get().(*rowParser)
+	defer l.readers.Put(r)
+	want := []int{slices.Index(l.schema.names, l.manifest.Folds.Column)}
 	first, last := shards[0].FirstRow, shards[len(shards)-1]
-	return v.locator.runs(ctx, first, last.FirstRow+last.Rows-first, &r.buffer, func(run rowRun) error {
+	return l.locator.runs(ctx, first, last.FirstRow+last.Rows-first, &r.buffer, func(run rowRun) error {
 		if err := r.cells(run, want); err != nil {
 			return err
 		}
@@ -54,53 +53,23 @@ func (d *Dataset) eachKeys(ctx context.Context, v *manifestView, shards []plan.S
 	})
 }
 
-// findFolds runs a whole search in this process, and returns the manifest with its result.
-func (d *Dataset) findFolds(ctx context.Context, m *plan.Manifest) (*plan.Manifest, error) {
-	search, err := datastats.NewFoldSearch(d.source.Spec, m)
-	if err != nil {
-		return nil, err
-	}
-	for !search.Done() {
-		if err := d.Use(search.Manifest(m)); err != nil {
-			return nil, err
-		}
-		var adding sync.Mutex
-		err := inParallel(ctx, plan.Units(len(m.Shards)), func(ctx context.Context, i int) error {
-			counts, err := d.CountKeys(ctx, plan.Unit{Number: i})
-			if err != nil {
-				return err
-			}
-			adding.Lock()
-			defer adding.Unlock()
-			return search.Add(counts)
-		})
-		if err == nil {
-			err = search.EndPass()
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	return search.Manifest(m), nil
-}
-
 // splitFit fits the rows of a unit under data.split.
 type splitFit struct {
-	view  *manifestView
-	part  *datastats.UnitStats
-	keys  *feature.SplitKeys
-	folds []uint8 // of the unit's rows so far; 0 for bad ones
+	fitter *Fitter
+	part   *datastats.UnitStats
+	keys   *feature.SplitKeys
+	folds  []uint8 // of the unit's rows so far; 0 for bad ones
 }
 
-func (d *Dataset) newSplitFit(v *manifestView, unit plan.Unit, part *datastats.UnitStats) *splitFit {
-	part.Split = &datastats.SplitStats{Others: v.plan.NewFit(), Unit: unit.Number}
-	return &splitFit{view: v, part: part, keys: feature.NewSplitKeys(&d.source.Spec, v.manifest.Folds)}
+func (f *Fitter) newSplitFit(unit plan.Unit, part *datastats.UnitStats) *splitFit {
+	part.Split = &datastats.SplitStats{Others: f.plan.NewFit(), Unit: unit.Number}
+	return &splitFit{fitter: f, part: part, keys: feature.NewSplitKeys(&f.rows.source.Spec, f.rows.manifest.Folds)}
 }
 
 // add adds the next rows of the unit.
 func (s *splitFit) add(r *rowParser, run rowRun) {
-	s.keys.Read(&r.table, s.view.plan.SplitColumn())
-	s.folds = appendFolds(s.folds, s.view.manifest.Folds, s.keys.Keys, run.first)
+	s.keys.Read(&r.table, s.fitter.plan.SplitColumn())
+	s.folds = appendFolds(s.folds, s.fitter.rows.manifest.Folds, s.keys.Keys, run.first)
 	folds, origin := s.folds[len(s.folds)-r.table.Rows:], r.locateRows(run)
 	s.part.Fit.AddOnly(&r.table, origin, func(row int) bool { return folds[row] < plan.FoldHeldOut })
 	s.part.Split.Others.AddOnly(&r.table, origin, func(row int) bool { return folds[row] >= plan.FoldHeldOut })
@@ -152,21 +121,21 @@ func (c *foldCache) put(id param.ShardID, folds []uint8) {
 }
 
 // withFolds returns the rows of a shard with their folds, if the manifest has a split.
-func (d *Dataset) withFolds(ctx context.Context, v *manifestView, id param.ShardID, rows *batch.CSR) (*batch.CSR, error) {
-	f := v.manifest.Folds
+func (l *Loader) withFolds(ctx context.Context, id param.ShardID, rows *batch.CSR) (*batch.CSR, error) {
+	f := l.manifest.Folds
 	if f == nil {
 		return rows, nil
 	}
 	with := *rows
-	if with.Folds = v.folds.get(id); with.Folds != nil {
+	if with.Folds = l.folds.get(id); with.Folds != nil {
 		return &with, nil
 	}
 	with.Folds = make([]uint8, 0, rows.Rows())
-	keys := feature.NewSplitKeys(&d.source.Spec, f)
-	err := d.eachKeys(ctx, v, v.manifest.Shards[id:id+1], keys, func(_ *rowParser, first int64) { with.Folds = appendFolds(with.Folds, f, keys.Keys, first) })
+	keys := feature.NewSplitKeys(&l.source.Spec, f)
+	err := l.eachKeys(ctx, l.manifest.Shards[id:id+1], keys, func(_ *rowParser, first int64) { with.Folds = appendFolds(with.Folds, f, keys.Keys, first) })
 	if err != nil {
 		return nil, err
 	}
-	v.folds.put(id, with.Folds)
+	l.folds.put(id, with.Folds)
 	return &with, nil
 }

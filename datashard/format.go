@@ -11,9 +11,6 @@ import (
 	"parley/datashard/format/jsonl"
 	"parley/datashard/format/libsvm"
 	"parley/datashard/format/vw"
-	"parley/internal/feature"
-	"parley/internal/param"
-	"parley/internal/plan"
 	"parley/internal/table"
 )
 
@@ -52,11 +49,11 @@ var formats = map[string]*formatSpec{
 var typedFormat = &formatSpec{name: "typed"}
 
 // formatOfRows returns the format of a file's data once it is opened.
-func (d *Dataset) formatOfRows(u *unpackedInfo) *formatSpec {
+func (l *Listing) formatOfRows(u *unpackedInfo) *formatSpec {
 	if u.Format == typedFormat.name {
 		return typedFormat
 	}
-	return cmp.Or(formats[u.Format], d.stored)
+	return cmp.Or(formats[u.Format], l.stored)
 }
 
 // detectsSeparator reports whether the first file says what separates cells.
@@ -96,53 +93,9 @@ func lineRows(at *table.RowOffsets, text []byte) {
 	}
 }
 
-func (d *Dataset) vwBits() int {
-	if h := d.source.Spec.Hash; h != nil {
+func (s *Source) vwBits() int {
+	if h := s.Spec.Hash; h != nil {
 		return h.Bits
 	}
 	return vw.DefaultBits
-}
-
-// hashed returns the number of columns of a format whose reader hashes, 0 if it
-// does not.
-func (d *Dataset) hashed() int64 {
-	switch {
-	case d.format.name == "vw":
-		return param.HashedColumns(d.vwBits())
-	case d.format.name == "libsvm" && d.source.Spec.Hash != nil:
-		return param.HashedColumns(d.source.Spec.Hash.Bits)
-	}
-	return 0
-}
-
-// NeedsFit reports whether statistics of all rows are needed before the rows can be used. Then all
-// rows are parsed before training, which also finds malformed rows early. data.quality requires
-// that as well. m is the manifest of the scan.
-func (d *Dataset) NeedsFit(m *plan.Manifest) bool {
-	s := d.source.Spec
-	if d.source.Fitted != nil {
-		return false
-	}
-	if s.Quality != nil || s.Split != nil || s.Earlier != "" || d.plan.NeedsFit() {
-		return true
-	}
-	if s.Target != feature.NoTarget && (s.Label == nil || s.Label.Above == nil) && !d.plainLabels(m) { // labels may need recoding
-		return true
-	}
-	if d.format.sparse {
-		return d.hashed() == 0 // how many columns there are
-	}
-	return s.Label == nil || s.Label.Above == nil && s.Label.Map == nil // which labels there are
-}
-
-// plainLabels reports whether the scan has seen all labels of rows that are used as they are, and
-// they are small and far enough apart for float32.
-func (d *Dataset) plainLabels(m *plan.Manifest) bool {
-	const largest = 1 << 10
-	s, n := d.source.Spec, len(m.Labels)
-	if !d.format.sparse || s.Scale != 0 && s.Scale != 1 || n < 2 {
-		return false
-	}
-	least, most := m.Labels[0].Value, m.Labels[n-1].Value
-	return least >= -largest && most <= largest && most-least >= 1
 }

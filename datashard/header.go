@@ -81,13 +81,13 @@ type headerError struct{ error }
 func (e headerError) Unwrap() error { return e.error }
 
 // mayNeedSeparator reports whether a csv file that failed may be readable with the separator of the files before it.
-func (d *Dataset) mayNeedSeparator(id plan.SplitID, err error) bool {
-	return d.stored.detectsSeparator() && id.File > 0 && id.Separator == 0 && errors.As(err, new(headerError))
+func (l *Listing) mayNeedSeparator(id plan.SplitID, err error) bool {
+	return l.stored.detectsSeparator() && id.File > 0 && id.Separator == 0 && errors.As(err, new(headerError))
 }
 
 // openText reads the header of a text file, which it takes over. unpacked says what the text was
 // converted from, if anything.
-func (d *Dataset) openText(ctx context.Context, f *textFile, unpacked unpackedInfo, separator byte) (*openSplit, error) {
+func (d *decoder) openText(ctx context.Context, f *textFile, unpacked unpackedInfo, separator byte) (*openSplit, error) {
 	h := &fileHeader{Unpacked: unpacked}
 	f, head, err := d.recode(ctx, f, h)
 	if err != nil {
@@ -97,7 +97,7 @@ func (d *Dataset) openText(ctx context.Context, f *textFile, unpacked unpackedIn
 		f.begin = int64(len(byteOrderMark))
 		head = head[f.begin:]
 	}
-	if len(d.files) > 1 && d.formatOfRows(&unpacked).quotes && len(bytes.TrimLeft(head, "\r\n ")) == 0 {
+	if len(d.listing.files) > 1 && d.listing.formatOfRows(&unpacked).quotes && len(bytes.TrimLeft(head, "\r\n ")) == 0 {
 		f.begin, h.Blank = f.size, true // programs that write in parts leave empty ones
 	} else if err := d.readColumns(f, h, head, separator); err != nil {
 		_ = f.close() // read only
@@ -116,8 +116,8 @@ func (h *fileHeader) position(path string, head []byte) string {
 }
 
 // readColumns finds the columns of a file; head is its beginning.
-func (d *Dataset) readColumns(f *textFile, h *fileHeader, head []byte, separator byte) (err error) {
-	switch format := d.formatOfRows(&h.Unpacked); {
+func (d *decoder) readColumns(f *textFile, h *fileHeader, head []byte, separator byte) (err error) {
+	switch format := d.listing.formatOfRows(&h.Unpacked); {
 	case format.name == "text":
 		h.Names = []string{"text"}
 	case format.name == "jsonl":
@@ -134,7 +134,7 @@ func (d *Dataset) readColumns(f *textFile, h *fileHeader, head []byte, separator
 }
 
 // readFirstFields finds the fields in the beginning of a jsonl file.
-func (d *Dataset) readFirstFields(f *textFile, h *fileHeader, head []byte) error {
+func (d *decoder) readFirstFields(f *textFile, h *fileHeader, head []byte) error {
 	if int64(len(head)) < f.size { // the last line may be cut
 		head = head[:bytes.LastIndexByte(head, '\n')+1]
 	}
@@ -142,14 +142,14 @@ func (d *Dataset) readFirstFields(f *textFile, h *fileHeader, head []byte) error
 	if jsonl.ByColumns(head, names) {
 		return param.Errorf(param.Invalid, "has a single object keyed by column, as pandas writes by default: write one object per row, with orient=\"records\" and lines=True")
 	}
-	if !d.infersFields() || d.source.Unlabeled || d.source.Spec.Stream && d.source.Like != nil {
-		h.Fields = slices.DeleteFunc(names, func(name string) bool { return !d.selects(name) })
+	if !d.listing.infersFields() || d.source.Unlabeled || d.source.Spec.Stream && d.source.Like != nil {
+		h.Fields = slices.DeleteFunc(names, func(name string) bool { return !d.source.selects(name) })
 	}
 	return nil
 }
 
 // readLayout reads the header of a csv or tsv file.
-func (d *Dataset) readLayout(f *textFile, h *fileHeader, head []byte, separator byte) error {
+func (d *decoder) readLayout(f *textFile, h *fileHeader, head []byte, separator byte) error {
 	l, err := csv.DetectLayout(endLine(head), int64(len(head)) < f.size-f.begin, separator, d.source.Columns)
 	if err != nil && h.Colons {
 		return fmt.Errorf(`%w; its cells are separated by "::", and such MovieLens files have no header: for ratings.dat, set columns: [user, item, rating, timestamp]`, err)
@@ -158,7 +158,7 @@ func (d *Dataset) readLayout(f *textFile, h *fileHeader, head []byte, separator 
 		return err
 	}
 	h.all = l
-	h.Dropped = d.dropColumns(&l)
+	h.Dropped = d.source.dropColumns(&l)
 	h.Names, h.Dialect, h.Cells, h.Positions = l.Names, l.Dialect, l.Columns, l.Cells
 	h.Blanks = int64(bytes.Count(head[:len(head)-len(bytes.TrimLeft(head, "\r\n"))], []byte{'\n'}))
 	if next := min(l.Next, len(head)); next > 0 {
@@ -170,16 +170,16 @@ func (d *Dataset) readLayout(f *textFile, h *fileHeader, head []byte, separator 
 
 // dropColumns leaves out columns that are not selected, and those that pandas made of the names of
 // rows, unless the job names them. It returns their kinds.
-func (d *Dataset) dropColumns(l *csv.Layout) map[string]string {
+func (s *Source) dropColumns(l *csv.Layout) map[string]string {
 	var names []string
 	var cells []int
 	dropped := map[string]string{}
 	for i, name := range l.Names {
-		if !d.selects(name) {
+		if !s.selects(name) {
 			dropped[name] = string(feature.Undecided)
 			continue
 		}
-		if slices.Contains(l.Index, name) && d.isOptIn(columnar.Field{Name: name, Index: true}) && !d.ignores(name) {
+		if slices.Contains(l.Index, name) && s.isOptIn(columnar.Field{Name: name, Index: true}) && !s.ignores(name) {
 			dropped[name] = string(feature.OfIndex)
 			continue
 		}

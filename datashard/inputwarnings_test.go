@@ -12,7 +12,7 @@ import (
 )
 
 // forModel opens a csv text for the predictions of a model that was trained on another one.
-func forModel(t *testing.T, trained, text string) *Dataset {
+func forModel(t *testing.T, trained, text string) *Scanner {
 	t.Helper()
 	m := manifestOf(t, openAs(t, labeledByY(write(t, "train.csv", trained), "csv"), Options{}))
 	d := openAs(t, Source{Path: write(t, "new.csv", text), Format: "csv", Unlabeled: true, Fitted: &FittedInput{Transform: m.Transform, Columns: m.Columns}}, Options{})
@@ -49,13 +49,13 @@ func TestNotationOfNewRows(t *testing.T) {
 	} {
 		d := forModel(t, sizeTable(c.trained), sizeTable(c.cells))
 		got, want := all(t, d), all(t, forModel(t, sizeTable(c.trained), sizeTable(c.same)))
-		if diff := cmp.Diff(want.Values, got.Values); diff != "" || len(d.Manifest().Warnings) != c.remarks {
-			t.Errorf("%s after %s: remarks %q\n%s", c.cells, c.trained, d.Manifest().Warnings, diff)
+		if diff := cmp.Diff(want.Values, got.Values); diff != "" || len(d.last.Manifest().Warnings) != c.remarks {
+			t.Errorf("%s after %s: remarks %q\n%s", c.cells, c.trained, d.last.Manifest().Warnings, diff)
 		}
 	}
 	for _, cells := range []string{"40,5 40.5 3", "40,5% 3%"} {
 		d := forModel(t, sizeTable(points), sizeTable(cells))
-		if _, err := d.Load(t.Context(), 0, nil); err == nil || !strings.Contains(err.Error(), "new.csv:2: size") {
+		if _, err := d.last.Load(t.Context(), 0, nil); err == nil || !strings.Contains(err.Error(), "new.csv:2: size") {
 			t.Errorf("%s: %v", cells, err)
 		}
 	}
@@ -63,7 +63,7 @@ func TestNotationOfNewRows(t *testing.T) {
 
 func TestRowsWithoutValuesAreCounted(t *testing.T) {
 	d := forModel(t, "city,size,age,y\nOslo,1,2,0\nNone,3,4,1\n", "city,size,age,y\n,-,-,\nOslo,1,2,\nNone,NA,,\n,,3,\n-,,,1\n")
-	r, err := d.NewBatchReader()
+	r, err := d.last.NewBatchReader()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,10 +12,10 @@ import (
 
 // head reads the beginning of a file: headBytes, or of jsonl a first line that is
 // longer.
-func (d *Dataset) head(f *textFile, buffer *[]byte) ([]byte, error) {
+func (l *Listing) head(f *textFile, buffer *[]byte) ([]byte, error) {
 	for n := int64(headBytes); ; n *= 2 {
 		head, err := f.view(buffer, 0, min(f.size, n))
-		if err != nil || n >= min(f.size, d.sizes.line) || d.stored.name != "jsonl" || bytes.IndexByte(head, '\n') >= 0 {
+		if err != nil || n >= min(f.size, l.sizes.line) || l.stored.name != "jsonl" || bytes.IndexByte(head, '\n') >= 0 {
 			return head, err
 		}
 	}
@@ -23,15 +23,15 @@ func (d *Dataset) head(f *textFile, buffer *[]byte) ([]byte, error) {
 
 // noFields says why the files have no fields: they begin with something else than
 // objects, with a line that is too long, or not at all.
-func (d *Dataset) noFields(ctx context.Context) error {
+func (sc *Scanner) noFields(ctx context.Context) error {
 	var buffer []byte
-	for i := range d.files {
-		s, err := d.open(ctx, plan.SplitID{File: i, Parts: 1})
+	for i := range sc.listing.files {
+		s, err := sc.splits.open(ctx, plan.SplitID{File: i, Parts: 1})
 		if err != nil {
 			return err
 		}
 		f := s.data
-		head, err := d.head(f, &buffer)
+		head, err := sc.listing.head(f, &buffer)
 		if err != nil {
 			return err
 		}
@@ -47,12 +47,12 @@ func (d *Dataset) noFields(ctx context.Context) error {
 			bad := rows.Bad[0]
 			return param.Errorf(param.Invalid, "%s:%d: %s%s", f.path, at.Lines[bad.Row], bad.Reason, compressionHint(head))
 		case len(whole) == 0 && int64(len(head)) < f.size:
-			return param.Errorf(param.Invalid, "%s:1: the line is longer than %d bytes: write one JSON object per line", f.path, d.sizes.line)
+			return param.Errorf(param.Invalid, "%s:1: the line is longer than %d bytes: write one JSON object per line", f.path, sc.listing.sizes.line)
 		case rows.Rows > 0:
 			return param.Errorf(param.Invalid, "%s:%d: the lines have no string or numeric fields: add at least one", f.path, at.Lines[0])
 		}
 	}
-	return noRows(d.source.Path)
+	return noRows(sc.source.Path)
 }
 
 // compressionHint names the compression of a file that lacks the matching suffix.

@@ -48,7 +48,7 @@ func TestManifestWithEmptyFiles(t *testing.T) {
 	dir := folder(t, "_SUCCESS", "", "part-0.svm", "1 1:2\n", "part-1.svm", "", "part-2.svm", "0 1:3\n")
 	d := openLegacy(t, dir, Options{})
 	manifestOf(t, d)
-	want, old := all(t, d), *d.Manifest()
+	want, old := all(t, d), *d.last.Manifest()
 	old.Files = []plan.File{{Path: "_SUCCESS"}, old.Files[0], {Path: "part-1.svm"}, old.Files[1]}
 	old.Shards = append(plan.Shards(nil), old.Shards...)
 	for i := range old.Shards {
@@ -59,7 +59,7 @@ func TestManifestWithEmptyFiles(t *testing.T) {
 		old.Shards[i].Pieces = pieces
 	}
 	again := openLegacy(t, dir, Options{})
-	if err := again.Use(&old); err != nil {
+	if err := use(again, &old); err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(want, all(t, again)); diff != "" {

@@ -30,17 +30,20 @@ type lakeTable struct {
 	folder lake.Directory
 }
 
-// planTable tells other packages of the table.
+// planTable describes the table for the manifest. t may be nil.
 func (t *lakeTable) planTable() *plan.TableVersion {
+	if t == nil {
+		return nil
+	}
 	return &plan.TableVersion{Kind: t.Kind, Version: t.Version, Records: t.Records, Warnings: t.Warnings}
 }
 
 // TableWarnings returns warnings about ambiguous metadata of a Delta or Iceberg table, or about skipped subdirectories.
-func (d *Dataset) TableWarnings() []param.Warning {
-	if d.lake == nil {
-		return d.unlisted
+func (l *Listing) TableWarnings() []param.Warning {
+	if l.lake == nil {
+		return l.unlisted
 	}
-	return d.lake.Warnings
+	return l.lake.Warnings
 }
 
 // readers read the records of tables, by their kinds.
@@ -129,17 +132,17 @@ func checkPart(ctx context.Context, url string, options *Options) error {
 }
 
 // openLake reads the records of a table, and returns the places of its parts.
-func (d *Dataset) openLake(ctx context.Context, folder *lakeDir) ([]fileLocation, error) {
-	want := lake.VersionSelector{Records: folder.records, Known: d.source.Where != ""}
-	if n, ok := d.source.Version.Number(); ok {
+func (l *Listing) openLake(ctx context.Context, folder *lakeDir) ([]fileLocation, error) {
+	want := lake.VersionSelector{Records: folder.records, Known: l.source.Where != ""}
+	if n, ok := l.source.Version.Number(); ok {
 		want.Version = &n
 	} else {
-		want.Name = string(d.source.Version)
+		want.Name = string(l.source.Version)
 	}
-	if d.source.AsOf != "" {
-		at, err := table.ParseTime(d.source.AsOf)
+	if l.source.AsOf != "" {
+		at, err := table.ParseTime(l.source.AsOf)
 		if err != nil {
-			return nil, param.Errorf(param.Invalid, "%s: %s is not a valid time: write it as 2024-01-31 or 2024-01-31T07:05:00Z", d.source.Path, table.Quote(d.source.AsOf))
+			return nil, param.Errorf(param.Invalid, "%s: %s is not a valid time: write it as 2024-01-31 or 2024-01-31T07:05:00Z", l.source.Path, table.Quote(l.source.AsOf))
 		}
 		ms := at.UnixMilli()
 		want.AsOf = &ms
@@ -148,17 +151,17 @@ func (d *Dataset) openLake(ctx context.Context, folder *lakeDir) ([]fileLocation
 	if err != nil {
 		return nil, err
 	}
-	return d.useLake(t, folder)
+	return l.useLake(t, folder)
 }
 
 // useLake makes a table that of the dataset, and returns the places of its parts.
-func (d *Dataset) useLake(t *lake.Table, folder lake.Directory) ([]fileLocation, error) {
-	if d.source.Where != "" {
-		if err := t.Where(d.source.Where); err != nil {
-			return nil, param.Errorf(param.Invalid, "%s: %w", d.source.Path, err)
+func (l *Listing) useLake(t *lake.Table, folder lake.Directory) ([]fileLocation, error) {
+	if l.source.Where != "" {
+		if err := t.Where(l.source.Where); err != nil {
+			return nil, param.Errorf(param.Invalid, "%s: %w", l.source.Path, err)
 		}
 	}
-	d.lake = &lakeTable{t, folder}
+	l.lake = &lakeTable{t, folder}
 	if len(t.Parts) == 0 { // then there are columns at least
 		return []fileLocation{{path: folder.Name(), part: new(lake.DataFile)}}, nil
 	}
@@ -172,15 +175,4 @@ func (d *Dataset) useLake(t *lake.Table, folder lake.Directory) ([]fileLocation,
 		all[i] = fileLocation{path: path, part: p}
 	}
 	return all, nil
-}
-
-// checkVersion rejects choices that the data does not have.
-func (s *Source) checkVersion(isTable bool) error {
-	switch {
-	case s.Version != "" && s.AsOf != "":
-		return param.Errorf(param.Invalid, "%s: both a version and a time were given: keep one of them", s.Path)
-	case !isTable && (s.Version != "" || s.AsOf != ""):
-		return param.Errorf(param.Invalid, "%s: is not a Delta or Iceberg table, so it has no versions: remove version and as_of", s.Path)
-	}
-	return nil
 }

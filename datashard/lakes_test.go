@@ -27,14 +27,14 @@ const lakes = "testdata/lakes"
 
 // lakeCells returns the columns of a dataset, and its rows in the order of their first cells. A
 // cell that is missing is nil.
-func lakeCells(t *testing.T, d *Dataset) (columns []string, rows [][]*string) {
+func lakeCells(t *testing.T, d *Scanner) (columns []string, rows [][]*string) {
 	t.Helper()
 	manifestOf(t, d)
-	want := make([]int, len(d.Columns()))
+	want := make([]int, len(d.Schema().Columns()))
 	for i := range want {
 		want[i] = i
 	}
-	if err := d.Cells(t.Context(), want, func(b *table.Batch, _ int64) error {
+	if err := d.last.Cells(t.Context(), want, func(b *table.Batch, _ int64) error {
 		for row := range b.Rows {
 			cells := make([]*string, len(want))
 			for i := range b.Columns {
@@ -54,7 +54,7 @@ func lakeCells(t *testing.T, d *Dataset) (columns []string, rows [][]*string) {
 		second, _ := strconv.Atoi(*b[0])
 		return first - second
 	})
-	return d.Columns(), rows
+	return d.Schema().Columns(), rows
 }
 
 // read is what Spark reads from a version of a table.
@@ -275,7 +275,7 @@ func TestWhere(t *testing.T) {
 				}
 				tried[*row[i]] = true
 				literal := "'" + *row[i] + "'"
-				switch kind := all.unpacked.Types[column]; {
+				switch kind := all.schema.unpacked.Types[column]; {
 				case kind == "date":
 					literal = literal[:len("'2024-01-31")] + "'"
 				case strings.HasSuffix(kind, "int32"), strings.HasSuffix(kind, "int64"), kind == "float", kind == "double", strings.HasPrefix(kind, "decimal"):
@@ -290,7 +290,7 @@ func TestWhere(t *testing.T) {
 					}
 					where := fmt.Sprintf("`%s` %s %s", column, sign, literal)
 					d := openAs(t, Source{Path: path, Where: where, Fitted: &FittedInput{}}, Options{})
-					if len(d.files) < len(all.files) {
+					if len(d.listing.files) < len(all.listing.files) {
 						fewer++
 					}
 					var got [][]*string
@@ -303,7 +303,7 @@ func TestWhere(t *testing.T) {
 				}
 			}
 		}
-		if fewer == 0 && len(all.files) > 1 {
+		if fewer == 0 && len(all.listing.files) > 1 {
 			t.Errorf("%s: all files are always opened", name)
 		}
 		refused(t, Source{Path: path, Where: "nix = 1"}, path+`: where: character 1, "nix = 1": there is no such column`)

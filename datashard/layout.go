@@ -2,13 +2,12 @@ package datashard
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	"parley/internal/datastats"
+	"parley/internal/feature"
 	"parley/internal/param"
 	"parley/internal/table"
 )
@@ -34,86 +33,49 @@ func (l *fileLayout) cell(column int) int {
 	return column
 }
 
-// adopt determines the dataset's columns from the header of each file, and checks them against the
-// job. Equal headers are one value. fields is nil unless all lines of jsonl files were read. Only the
-// first call has an effect.
-func (d *Dataset) adopt(ctx context.Context, headers []*fileHeader, fields *jsonFields) error {
-	d.adopted.Do(func() {
-		var distinct []*fileLayout
-		byHeader := map[*fileHeader]*fileLayout{}
-		for i, h := range headers {
-			if byHeader[h] == nil {
-				byHeader[h] = &fileLayout{fileHeader: h, path: d.files[i].path, order: h.Positions}
-				distinct = append(distinct, byHeader[h])
-			}
-			d.layouts = append(d.layouts, byHeader[h])
+// newSchema merges the headers of all files. Scanner.readSchema completes the result.
+func newSchema(listing *Listing, headers []*fileHeader) (*Schema, error) {
+	s := &Schema{source: listing.source, listing: listing}
+	byHeader := map[*fileHeader]*fileLayout{}
+	for i, h := range headers {
+		if byHeader[h] == nil {
+			byHeader[h] = &fileLayout{fileHeader: h, path: listing.files[i].path, order: h.Positions}
+			s.distinct = append(s.distinct, byHeader[h])
 		}
-		if d.adopted.err = d.findColumns(ctx, distinct, fields); d.adopted.err == nil {
-			d.adopted.err = d.compile(ctx, distinct)
-		}
-	})
-	return d.adopted.err
+		s.layouts = append(s.layouts, byHeader[h])
+	}
+	if err := s.checkUnpacked(); err != nil {
+		return nil, err
+	}
+	return s, s.findColumns()
 }
 
-// findColumns sets the names of the dataset's columns. Partition keys come last.
-func (d *Dataset) findColumns(ctx context.Context, layouts []*fileLayout, fields *jsonFields) error {
-	if err := d.checkUnpacked(layouts); err != nil {
-		return err
-	}
-	for _, l := range layouts {
-		d.ffm, d.sharedIDs = d.ffm || l.FFM, d.sharedIDs || l.SharedIDs
-		if len(l.Dropped) > 0 && d.dropped == nil {
-			d.dropped = map[string]string{}
-		}
-		maps.Copy(d.dropped, l.Dropped)
-	}
-	layouts = slices.DeleteFunc(slices.Clone(layouts), func(l *fileLayout) bool { return l.Blank })
-	var err error
+// findColumns sets the names of the columns that the headers have.
+func (s *Schema) findColumns() error {
+	layouts := slices.DeleteFunc(slices.Clone(s.distinct), func(l *fileLayout) bool { return l.Blank })
 	switch {
 	case len(layouts) == 0:
-		return noRows(d.files[0].path)
-	case d.format.sparse:
-		return nil
-	case d.format.name == "jsonl":
-		err = d.mergeFields(ctx, layouts, fields)
-		d.addNames(d.expectedNames())
-	case d.unitesColumns(layouts):
-		d.uniteColumns(layouts)
-	case d.unpacked.Format != "":
-		err = d.mergeColumns(layouts)
-	default:
-		err = d.matchColumns(layouts)
-	}
-	if err != nil {
-		return err
-	}
-	return d.addKeys()
-}
-
-// compile checks the columns against what the job asks for.
-func (d *Dataset) compile(ctx context.Context, layouts []*fileLayout) (err error) {
-	if err := d.checkSelected(layouts); err != nil {
-		return err
-	}
-	if d.source.Vocab != "" {
-		if err := d.readVocabulary(ctx); err != nil {
-			return err
+		return noRows(s.listing.files[0].path)
+	case s.format.sparse:
+	case s.format.name == "jsonl":
+		for _, l := range layouts {
+			s.addNames(l.Fields)
 		}
-	}
-	if d.source.Fitted != nil || d.source.Like != nil {
-		return nil
-	}
-	if d.plan, err = datastats.Compile(d.source.Spec, d.names, d.format.sparse, d.hashed() > 0); err != nil {
-		return param.Errorf(param.Invalid, "%s: %w%s", d.source.Path, err, d.unpacked.hint()+d.unreadHint())
+	case s.unitesColumns(layouts):
+		s.uniteColumns(layouts)
+	case s.unpacked.Format != "":
+		return s.mergeColumns(layouts)
+	default:
+		return s.matchColumns(layouts)
 	}
 	return nil
 }
 
 // matchColumns checks that text files have the columns of the first one, in any order.
-func (d *Dataset) matchColumns(layouts []*fileLayout) error {
-	d.names, d.separator = slices.Clip(layouts[0].Names), cmp.Or(d.stored.comma, layouts[0].Dialect.Comma)
+func (s *Schema) matchColumns(layouts []*fileLayout) error {
+	s.names, s.separator = slices.Clip(layouts[0].Names), cmp.Or(s.listing.stored.comma, layouts[0].Dialect.Comma)
 	for _, l := range layouts[1:] {
-		order, err := orderOf(l.Names, d.names, layouts[0].path)
+		order, err := orderOf(l.Names, s.names, layouts[0].path)
 		if err != nil {
 			return param.Errorf(param.Invalid, "%s:%d: %w", l.path, l.Blanks+1, err)
 		}
@@ -131,7 +93,7 @@ func (d *Dataset) matchColumns(layouts []*fileLayout) error {
 // mergeColumns makes one table of typed files. A file may lack columns that another has, as parts do
 // that were written before a column was added: it has no values there. But one file must have all
 // columns, so that a renamed column is not taken for two.
-func (d *Dataset) mergeColumns(layouts []*fileLayout) error {
+func (s *Schema) mergeColumns(layouts []*fileLayout) error {
 	widest := widestOf(layouts)
 	all := table.NewIndex(widest.Unpacked.Schema)
 	for _, l := range layouts {
@@ -140,15 +102,15 @@ func (d *Dataset) mergeColumns(layouts []*fileLayout) error {
 				return param.Errorf(param.Invalid, "%s: %w", l.path, err)
 			}
 		}
-		d.addNames(l.Names)
+		s.addNames(l.Names)
 	}
 	for _, l := range layouts {
-		if slices.Equal(l.Names, d.names) {
+		if slices.Equal(l.Names, s.names) {
 			continue
 		}
-		l.order = make([]int, len(d.names))
+		l.order = make([]int, len(s.names))
 		own := table.NewIndex(l.Names)
-		for k, name := range d.names {
+		for k, name := range s.names {
 			l.order[k] = own.Of(name) // absent if it is not there
 		}
 	}
@@ -161,24 +123,27 @@ func widestOf(layouts []*fileLayout) *fileLayout {
 }
 
 // addNames adds names that are new.
-func (d *Dataset) addNames(names []string) {
-	known := table.NewIndex(d.names)
+func (s *Schema) addNames(names []string) {
+	known := table.NewIndex(s.names)
 	for _, name := range names {
 		if !known.Has(name) {
-			known[name], d.names = len(d.names), append(d.names, name)
+			known[name], s.names = len(s.names), append(s.names, name)
 		}
 	}
 }
 
 // addKeys makes columns of the partition directories.
-func (d *Dataset) addKeys() error {
-	keys := d.keyNames
+func (s *Schema) addKeys() error {
+	if s.format.sparse {
+		return nil
+	}
+	keys := s.listing.keyNames
 	for _, key := range keys {
-		if slices.Contains(d.names, key) {
-			return param.Errorf(param.Invalid, "%s: the partition key %s is also the name of a column: rename one of them", d.files[0].path, table.Quote(key))
+		if slices.Contains(s.names, key) {
+			return param.Errorf(param.Invalid, "%s: the partition key %s is also the name of a column: rename one of them", s.listing.files[0].path, table.Quote(key))
 		}
 	}
-	d.names, d.keys = append(d.names, keys...), len(keys)
+	s.names, s.keys = append(s.names, keys...), len(keys)
 	return nil
 }
 
@@ -213,4 +178,40 @@ func nameList(names []string) string {
 // noCells is a column without values.
 func noCells(rows int) table.Column {
 	return table.Column{Start: make([]uint32, rows), End: make([]uint32, rows), Missing: slices.Repeat([]bool{true}, rows)}
+}
+
+// checkUnpacked checks that decoded and converted files agree with each other, and sets the format of
+// the dataset's rows.
+func (s *Schema) checkUnpacked() error {
+	s.unpacked = s.distinct[0].Unpacked
+	s.unpacked.Types = maps.Clone(s.unpacked.Types)
+	for _, l := range s.distinct {
+		u := l.Unpacked
+		if u.Format != s.unpacked.Format || u.ZeroBased != s.unpacked.ZeroBased || u.Weighted != s.unpacked.Weighted || u.Pixels != s.unpacked.Pixels {
+			return param.Errorf(param.Invalid, "%s: has a different kind of rows than %s: all files must have the same columns", l.path, s.distinct[0].path)
+		}
+		s.unpacked.Columns = max(s.unpacked.Columns, u.Columns)
+		s.ffm = s.ffm || l.FFM
+		s.addKinds(u.Kinds)
+		for name, t := range s.unpacked.Types {
+			if u.Types[name] != t {
+				s.unpacked.Types[name] = ""
+			}
+		}
+	}
+	s.format = s.listing.formatOfRows(&s.unpacked)
+	return nil
+}
+
+// addKinds takes over what the schema of a file says of its columns. Where two files say
+// different things, the cells tell.
+func (s *Schema) addKinds(kinds map[string]string) {
+	if s.kinds == nil {
+		s.kinds = maps.Clone(kinds)
+	}
+	for name, kind := range kinds {
+		if s.kinds[name] != kind {
+			s.kinds[name] = string(feature.Undecided)
+		}
+	}
 }

@@ -53,8 +53,8 @@ func TestAppendedColumn(t *testing.T) {
 		if diff := cmp.Diff([]float32{5, 3, 1, 6, 3, 1, 7, 3, 8, 3}, rows.Values); diff != "" && name == "named" {
 			t.Errorf("%s: %s", name, diff)
 		}
-		if rows.Rows() != 4 || !cmp.Equal(d.Columns(), []string{"y", "x", "new"}) {
-			t.Errorf("%s: %d rows of %q", name, rows.Rows(), d.Columns())
+		if rows.Rows() != 4 || !cmp.Equal(d.Schema().Columns(), []string{"y", "x", "new"}) {
+			t.Errorf("%s: %d rows of %q", name, rows.Rows(), d.Schema().Columns())
 		}
 	}
 }

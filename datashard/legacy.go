@@ -19,25 +19,22 @@ import (
 // the pieces of text that hold its rows. Every trainer decodes all files.
 
 // toLegacy replaces the splits of a manifest by pieces, and its hash by that of earlier releases.
-func (d *Dataset) toLegacy(ctx context.Context, m *plan.Manifest) error {
-	rows, err := d.locate(m)
-	if err != nil {
-		return err
-	}
+func (s *ScanResult) toLegacy(ctx context.Context) error {
+	m := s.Manifest
 	hash := newLegacyHash()
 	var buffer []byte
 	var chunk *scanChunk
 	for i := range m.Shards {
-		s := &m.Shards[i]
-		err := rows.runs(ctx, s.FirstRow, s.Rows, &buffer, func(run rowRun) error {
-			if run.first == rows.first[run.index] { // a split is a file
-				chunk = d.newScanChunk(d.splits.decoded(m.Splits[run.index].SplitID))
+		shard := &m.Shards[i]
+		err := s.locator.runs(ctx, shard.FirstRow, shard.Rows, &buffer, func(run rowRun) error {
+			if run.first == s.locator.first[run.index] { // a split is a file
+				chunk = s.locator.store.newScanChunk(s.locator.store.decoded(m.Splits[run.index].SplitID))
 			}
 			chunk.lines.text = run.text
 			chunk.findRows()
 			chunk.canonicalize()
 			hash.add(chunk.canonical, chunk.ends)
-			addPiece(s, run, m.Files[run.index].Bytes)
+			addPiece(shard, run, m.Files[run.index].Bytes)
 			return nil
 		})
 		if err != nil {
@@ -60,13 +57,12 @@ func addPiece(s *plan.Shard, run rowRun, fileBytes int64) {
 	p.Bytes, p.Rows, p.CRC32C = p.Bytes+int64(len(text)), p.Rows+run.rows, crc32.Update(p.CRC32C, castagnoli, text)
 }
 
-// locatePieces returns the locator of a manifest with pieces. Each file is a split, and each piece a segment.
-func (d *Dataset) locatePieces(m *plan.Manifest) (*rowLocator, error) {
-	l := &rowLocator{d: d}
-	for i, listed := range d.listed {
-		opened, want := d.splits.state(listed.SplitID).opened, m.Files[i]
+// locatePieces fills the locator of a manifest with pieces. Each file is a split, and each piece a segment.
+func (sc *Scanner) locatePieces(l *rowLocator, m *plan.Manifest) error {
+	for i, listed := range sc.listed {
+		opened, want := sc.splits.state(listed.SplitID).opened, m.Files[i]
 		if want.Bytes != opened.data.size || base(want.Path) != base(opened.data.path) {
-			return nil, otherFile(opened.data.path, opened.data.size, want.Path, want.Bytes)
+			return otherFile(opened.data.path, opened.data.size, want.Path, want.Bytes)
 		}
 		l.indexed = append(l.indexed, &decodedSplit{openSplit: opened, scan: splitScan{Quotes: csv.Quotes(want.Quotes)}})
 	}
@@ -74,21 +70,21 @@ func (d *Dataset) locatePieces(m *plan.Manifest) (*rowLocator, error) {
 		rows := int64(0)
 		for _, p := range s.Pieces {
 			if p.File < 0 || p.File >= len(l.indexed) || p.Offset < 0 || p.Bytes < 0 || p.Rows < 1 || p.Offset > m.Files[p.File].Bytes-p.Bytes {
-				return nil, param.Errorf(param.Invalid, "%s: the manifest's data shard %d is outside the files", d.source.Path, i)
+				return param.Errorf(param.Invalid, "%s: the manifest's data shard %d is outside the files", sc.source.Path, i)
 			}
 			if !l.indexed[p.File].addSegment(p) {
-				return nil, d.malformedShard(i)
+				return sc.source.malformedShard(i)
 			}
 			rows += p.Rows
 		}
 		if rows != s.Rows {
-			return nil, d.malformedShard(i)
+			return sc.source.malformedShard(i)
 		}
 	}
 	for i, s := range l.indexed {
-		l.add(plan.Split{SplitID: d.listed[i].SplitID, Rows: s.scan.Rows})
+		l.add(plan.Split{SplitID: sc.listed[i].SplitID, Rows: s.scan.Rows})
 	}
-	return l, nil
+	return nil
 }
 
 // addSegment appends a piece to the marks, and reports whether it continues the one before.

@@ -10,31 +10,31 @@ import (
 )
 
 // likeFields returns the fields of jsonl rows that are read like those of Source.Like, whichever they have.
-func (d *Dataset) likeFields() *jsonFields {
-	like := d.source.Like
-	if !d.infersFields() {
+func (l *Listing) likeFields() *jsonFields {
+	like := l.source.Like
+	if !l.infersFields() {
 		return nil
 	}
-	return &jsonFields{Names: like.Names[:max(0, len(like.Names)-len(d.keyNames))], Kinds: like.Kinds}
+	return &jsonFields{Names: like.Names[:max(0, len(like.Names)-len(l.keyNames))], Kinds: like.Kinds}
 }
 
 // expectedNames returns the columns that a part of a stream has even if its files lack them: those of the head, and
 // in the head those of data.read.
-func (d *Dataset) expectedNames() (names []string) {
-	switch s := &d.source; {
+func (l *Listing) expectedNames() (names []string) {
+	switch s := l.source; {
 	case !s.Spec.Stream:
 	case s.Like != nil:
 		names = slices.Clone(s.Like.Names)
 	default:
 		names = slices.Sorted(maps.Keys(s.Spec.Read))
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(d.keyNames, name) || !d.selects(name) })
+	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(l.keyNames, name) || !l.source.selects(name) })
 }
 
 // unitesColumns reports whether some files of a stream lack columns, which is allowed since producers add and remove
 // them over time. In the head one file must have those of all others, so that a file without a header adds no features.
-func (d *Dataset) unitesColumns(layouts []*fileLayout) bool {
-	if !d.source.Spec.Stream {
+func (s *Schema) unitesColumns(layouts []*fileLayout) bool {
+	if !s.source.Spec.Stream {
 		return false
 	}
 	widest := slices.MaxFunc(layouts, func(a, b *fileLayout) int { return len(a.Names) - len(b.Names) }).Names
@@ -43,23 +43,23 @@ func (d *Dataset) unitesColumns(layouts []*fileLayout) bool {
 		return slices.ContainsFunc(wanted, func(name string) bool { return !own.Has(name) })
 	}
 	if slices.ContainsFunc(layouts, func(l *fileLayout) bool { return lacks(widest, l.Names) }) {
-		return d.source.Like != nil
+		return s.source.Like != nil
 	}
-	return lacks(widest, d.expectedNames()) || slices.ContainsFunc(layouts, func(l *fileLayout) bool { return lacks(l.Names, widest) })
+	return lacks(widest, s.listing.expectedNames()) || slices.ContainsFunc(layouts, func(l *fileLayout) bool { return lacks(l.Names, widest) })
 }
 
 // uniteColumns makes one table of such files. A file has no values in the columns that it lacks.
-func (d *Dataset) uniteColumns(layouts []*fileLayout) {
-	if d.unpacked.Format == "" {
-		d.separator = cmp.Or(d.stored.comma, layouts[0].Dialect.Comma)
+func (s *Schema) uniteColumns(layouts []*fileLayout) {
+	if s.unpacked.Format == "" {
+		s.separator = cmp.Or(s.listing.stored.comma, layouts[0].Dialect.Comma)
 	}
 	for _, l := range layouts {
-		d.addNames(l.Names)
+		s.addNames(l.Names)
 	}
-	d.addNames(d.expectedNames())
+	s.addNames(s.listing.expectedNames())
 	for _, l := range layouts {
-		own, order := table.NewIndex(l.Names), make([]int, len(d.names))
-		for k, name := range d.names {
+		own, order := table.NewIndex(l.Names), make([]int, len(s.names))
+		for k, name := range s.names {
 			if order[k] = own.Of(name); order[k] != absent {
 				order[k] = l.cell(order[k])
 			}
@@ -68,27 +68,27 @@ func (d *Dataset) uniteColumns(layouts []*fileLayout) {
 	}
 }
 
-// Unlike compares the files of a stream's segment with its head, after UseDecoded. It returns the columns that are new
+// Unlike compares the files of a stream's segment with its head, whose transform is t. It returns the columns that are new
 // and that the job would have used, and the inputs of the model that some file lacks. New fields of jsonl are
 // found only in the beginnings of files.
-func (d *Dataset) Unlike() (added, lacking []string) {
-	like, spec, t := d.source.Like, &d.source.Spec, d.Transform()
-	if d.format.sparse || t == nil {
+func (s *Schema) Unlike(t *feature.Transform) (added, lacking []string) {
+	like, spec := s.source.Like, &s.source.Spec
+	if s.format.sparse || t == nil {
 		return nil, nil
 	}
 	known, inputs := table.NewIndex(like.Names), t.Inputs()
-	for i, l := range d.layouts {
-		if l.Blank || i > 0 && l == d.layouts[i-1] {
+	for i, l := range s.layouts {
+		if l.Blank || i > 0 && l == s.layouts[i-1] {
 			continue
 		}
 		for _, name := range slices.Concat(l.Names, l.Fields) {
-			if _, unread := like.Kinds[name]; spec.Automatic() && name != "" && !known.Has(name) && !unread && !d.ignores(name) {
+			if _, unread := like.Kinds[name]; spec.Automatic() && name != "" && !known.Has(name) && !unread && !s.source.ignores(name) {
 				added = append(added, name)
 			}
 		}
-		own := table.NewIndex(slices.Concat(l.Names, d.keyNames))
+		own := table.NewIndex(slices.Concat(l.Names, s.listing.keyNames))
 		for _, in := range inputs {
-			if d.format.name != "jsonl" && !own.Has(in.Name) && spec.Read[in.Name] == feature.Undecided {
+			if s.format.name != "jsonl" && !own.Has(in.Name) && spec.Read[in.Name] == feature.Undecided {
 				lacking = append(lacking, in.Name)
 			}
 		}

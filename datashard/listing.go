@@ -1,106 +1,117 @@
 package datashard
 
 import (
-	"bytes"
 	"context"
 	"slices"
+	"strings"
+	"sync"
 
-	"parley/datashard/format/columnar"
+	"parley/datashard/lake/condition"
+	"parley/internal/compat"
+	"parley/internal/datafile"
+	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/table"
 )
 
-const (
-	// maxSplits bounds the splits that files are divided into: larger datasets have larger splits.
-	maxSplits = 1024
-	// Only a file with more than this share of the dataset is divided, since that takes a look at it.
-	dividedShare = 256
-	// smallBytes is the stored size below which every trainer decodes a dataset itself. That is faster
-	// than the messages that it takes to share the work.
-	smallBytes = 2 << 20
-)
-
-// Listing returns the files of the dataset and their splits. It reads at most the beginnings or the
-// footers of some large files.
-func (d *Dataset) Listing(ctx context.Context) (*plan.Manifest, error) {
-	total := d.storedBytes()
-	size := max(d.sizes.split, total/maxSplits)
-	parts := slices.Repeat([]int{1}, len(d.files))
-	var large []int
-	for i, f := range d.files {
-		if f.stored > max(size, total/dividedShare) && !d.source.Legacy {
-			large = append(large, i)
-		}
-	}
-	err := inParallel(ctx, len(large), func(_ context.Context, i int) error {
-		if f := &d.files[large[i]]; d.divisible(f) {
-			parts[large[i]] = int((f.stored + size - 1) / size)
-		}
-		return nil
-	})
-	m := &plan.Manifest{}
-	for i, f := range d.files {
-		m.Files = append(m.Files, plan.File{Path: f.path, Stored: f.stored})
-		for part := range parts[i] {
-			m.Splits = append(m.Splits, plan.Split{SplitID: plan.SplitID{File: i, Part: part, Parts: parts[i]}})
-		}
-	}
-	if d.lake != nil {
-		m.Table = d.lake.planTable()
-	}
-	return m, err
+// Listing holds the files of a source and their format. It is immutable. NewScanner takes ownership of its files.
+type Listing struct {
+	source   *Source                 // with the detected format
+	rules    func() compat.DataRules // caches Source.rules, which may have to parse a large transform
+	options  Options
+	sizes    sizeLimits
+	stored   *formatSpec // the format of the files, before decoding
+	files    []fileLocation
+	unlisted []param.Warning    // about skipped subdirectories
+	keyNames []string           // the selected partition keys
+	lake     *lakeTable         // nil unless the source is a Delta or Iceberg table
+	where    *condition.Untyped // Source.Where for plain files, or nil; a table filters its own rows
 }
 
-// storedBytes is the size of all files whose size is known.
-func (d *Dataset) storedBytes() (n int64) {
-	for _, f := range d.files {
-		n += f.stored
+func newListing(source Source, options Options) (*Listing, error) {
+	if formats[source.Format] == nil && source.Format != "" {
+		return nil, param.Errorf(param.Invalid, "%s: unknown format %s: the formats are %s",
+			source.Path, table.Quote(source.Format), strings.Join(Formats(), ", "))
 	}
-	return n
+	return &Listing{source: &source, rules: sync.OnceValue(source.rules), options: options.withDefaults(), sizes: defaultLimits}, nil
 }
 
-// WorthSharing reports whether several trainers should share the scan.
-func (d *Dataset) WorthSharing() bool {
-	if d.source.Legacy || d.source.Labels != "" { // a file of labels is read as a whole
-		return false
-	}
-	return d.storedBytes() >= smallBytes || slices.ContainsFunc(d.files, func(f fileLocation) bool { return f.stored == 0 && !f.empty })
-}
-
-// divisible reports whether parts of a file can be read independently. A file that cannot be opened is
-// not: the scan reports its error.
-func (d *Dataset) divisible(p *fileLocation) bool {
-	f, codec, err := openPacked(*p, &d.options)
+// List finds the files of a source, without reading their rows. The errors are Invalid and name the path.
+func List(ctx context.Context, source Source, options Options) (*Listing, error) {
+	l, err := newListing(source, options)
 	if err != nil {
-		return false
+		return nil, err
 	}
-	defer f.close() // read only
-	if codec == nil {
-		codec, err = f.isPacked(*p)
+	found, folder, err := locate(ctx, source.Path, &l.options)
+	if err != nil {
+		return nil, err
+	}
+	l.files = found
+	if folder == nil && !isURL.MatchString(source.Path) {
+		l.unlisted = datafile.SkippedWarning(datafile.Unlisted(source.Path), "are not named key=value",
+			"rename them, or give a glob of the files to read")
+	}
+	if err := l.prepare(ctx, folder); err != nil {
+		closeLocations(l.files)
+		return nil, err
+	}
+	return l, nil
+}
+
+// prepare finds the format, the partition keys and the files of a table.
+func (l *Listing) prepare(ctx context.Context, folder *lakeDir) (err error) {
+	s := l.source
+	if err := s.checkVersion(folder != nil); err != nil {
+		return err
 	}
 	switch {
-	case codec != nil || err != nil:
-		return false
-	case d.stored.name == "parquet":
-		c, err := columnar.OpenPart(f.random(), f.size, f.path)
-		return err == nil && !c.Schema().Sparse && c.Close() == nil
-	case d.stored.rows == nil || d.stored.unpack != nil || d.where != nil: // filtered text is rewritten
-		return false
+	case folder != nil:
+		s.Format = "parquet"
+		l.files, err = l.openLake(ctx, folder)
+	case s.Format == "", s.FormatByName && slices.ContainsFunc(l.files, func(f fileLocation) bool { return job.FormatOf(f.path) != "" }):
+		s.Format, err = formatOf(ctx, s.Path, l.files, &l.options)
 	}
-	head, err := d.head(f, new([]byte))
-	return err == nil && d.recoder(head, new(fileHeader)) == nil && !(d.stored.quotes && bytes.IndexByte(head, '"') >= 0)
+	if err != nil {
+		return err
+	}
+	l.stored = formats[s.Format]
+	if s.Where != "" && folder == nil {
+		if l.where, err = l.parseWhere(); err != nil {
+			return err
+		}
+	}
+	l.selectKeys()
+	return nil
+}
+
+// selectKeys notes the keys of the directories that files are in, and leaves out those that are not
+// selected.
+func (l *Listing) selectKeys() {
+	for i := range l.files {
+		p := &l.files[i]
+		p.allKeys, p.allValues = p.keys, p.values
+		var keys, values []string
+		for k, key := range p.keys {
+			if l.source.selects(key) {
+				keys, values = append(keys, key), append(values, p.values[k])
+			}
+		}
+		p.keys, p.values = keys, values
+	}
+	l.keyNames = l.files[0].keys
 }
 
 // checkFiles checks that this node sees the files of a listing or a manifest.
-func (d *Dataset) checkFiles(m *plan.Manifest) error {
-	if len(m.Files) != len(d.files) {
-		return param.Errorf(param.Corrupt, "%s: there are %d files, but %d where it was scanned: give all nodes the same files", d.source.Path, len(d.files), len(m.Files))
+func (l *Listing) checkFiles(m *plan.Manifest) error {
+	if len(m.Files) != len(l.files) {
+		return param.Errorf(param.Corrupt, "%s: there are %d files, but %d where it was scanned: give all nodes the same files", l.source.Path, len(l.files), len(m.Files))
 	}
 	if !m.ValidSplits() {
-		return param.Errorf(param.Invalid, "%s: the manifest has a split outside the files", d.source.Path)
+		return param.Errorf(param.Invalid, "%s: the manifest has a split outside the files", l.source.Path)
 	}
-	for i, f := range d.files {
-		if want := m.Files[i]; !d.source.Legacy && (want.Stored != f.stored || base(want.Path) != base(f.path)) {
+	for i, f := range l.files {
+		if want := m.Files[i]; !l.source.Legacy && (want.Stored != f.stored || base(want.Path) != base(f.path)) {
 			return otherFile(f.path, f.stored, want.Path, want.Stored)
 		}
 	}
@@ -109,29 +120,4 @@ func (d *Dataset) checkFiles(m *plan.Manifest) error {
 
 func otherFile(path string, size int64, scanned string, scannedSize int64) error {
 	return param.Errorf(param.Corrupt, "%s has %d bytes, but %s has %d where it was scanned: give all nodes the same files", path, size, base(scanned), scannedSize)
-}
-
-// undivide returns the final splits, given the header of each, which is nil if it could not be read. The
-// separator of csv files is that of the first header. A file with another one, or with a split that has no
-// header, becomes one split that is read with this separator.
-func (d *Dataset) undivide(splits []plan.Split, headerOf func(plan.SplitID) *fileHeader) (all []plan.Split) {
-	var separator byte
-	for _, s := range splits {
-		if h := headerOf(s.SplitID); h != nil && separator == 0 && d.stored.detectsSeparator() {
-			separator = h.Dialect.Comma
-		}
-	}
-	for len(splits) > 0 {
-		n := 1
-		for n < len(splits) && splits[n].File == splits[0].File {
-			n++
-		}
-		if slices.ContainsFunc(splits[:n], func(s plan.Split) bool { return !headerOf(s.SplitID).fits(separator) }) {
-			all = append(all, plan.Split{SplitID: plan.SplitID{File: splits[0].File, Parts: 1, Separator: separator}})
-		} else {
-			all = append(all, splits[:n]...)
-		}
-		splits = splits[n:]
-	}
-	return all
 }

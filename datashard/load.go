@@ -23,46 +23,41 @@ import (
 // no such shard or no manifest yet. Callers who ask for one shard at the same time
 // share one parse and its error, but for a cancellation, which is its caller's
 // alone.
-func (d *Dataset) Load(ctx context.Context, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
-	rows, err := d.load(ctx, id, spare)
+func (l *Loader) Load(ctx context.Context, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
+	rows, err := l.load(ctx, id, spare)
 	if err != nil {
 		return nil, err
 	}
-	v := d.usedView()
-	return d.withFolds(ctx, v, id, withoutOutliers(rows, v.manifest))
+	return l.withFolds(ctx, id, withoutOutliers(rows, l.manifest))
 }
 
-func (d *Dataset) load(ctx context.Context, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
-	v := d.usedView()
-	if v == nil {
-		return nil, param.Errorf(param.Invalid, "%s: load data shard %d: not described yet", d.source.Path, id)
-	}
-	if err := d.checkTransform(v); err != nil {
+func (l *Loader) load(ctx context.Context, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
+	if err := l.checkTransform(); err != nil {
 		return nil, err
 	}
-	if int64(id) >= int64(len(v.manifest.Shards)) {
-		return nil, param.Errorf(param.Invalid, "%s: load data shard %d: there are %d", d.source.Path, id, len(v.manifest.Shards))
+	if int64(id) >= int64(len(l.manifest.Shards)) {
+		return nil, param.Errorf(param.Invalid, "%s: load data shard %d: there are %d", l.source.Path, id, len(l.manifest.Shards))
 	}
-	n := int(id) / v.shardsPerBlock
-	if v.bypassCache && v.shardsPerBlock == 1 && spare != nil {
-		return d.loadBlock(ctx, v, n, spare, true)
+	n := int(id) / l.shardsPerBlock
+	if l.bypassCache && l.shardsPerBlock == 1 && spare != nil {
+		return l.loadBlock(ctx, n, spare, true)
 	}
-	block, err := v.cache.get(ctx, n, func() (*batch.CSR, error) { return d.loadBlock(ctx, v, n, new(batch.RowBuffer), true) })
-	if err != nil || v.shardsPerBlock == 1 {
+	block, err := l.cache.get(ctx, n, func() (*batch.CSR, error) { return l.loadBlock(ctx, n, new(batch.RowBuffer), true) })
+	if err != nil || l.shardsPerBlock == 1 {
 		return block, err
 	}
-	s := v.manifest.Shards[id]
+	s := l.manifest.Shards[id]
 	rows := slice(block, int(s.FirstRow-block.FirstRow), int(s.Rows))
-	if v.bypassCache { // the block is about to go, and would stay for the sake of a part
+	if l.bypassCache { // the block is about to go, and would stay for the sake of a part
 		rows = spare.Copy(rows)
 	}
 	return rows, nil
 }
 
 // checkTransform rejects data with columns for a model that has no transform.
-func (d *Dataset) checkTransform(v *manifestView) error {
-	if v.transform == nil && !d.format.sparse {
-		return param.Errorf(param.Invalid, "%s: is %s, but the model was trained on sparse rows and has no transform for it: use the format of the training data", d.source.Path, d.format.name)
+func (l *Loader) checkTransform() error {
+	if l.transform == nil && !l.schema.format.sparse {
+		return param.Errorf(param.Invalid, "%s: is %s, but the model was trained on sparse rows and has no transform for it: use the format of the training data", l.source.Path, l.schema.format.name)
 	}
 	return nil
 }
@@ -85,21 +80,21 @@ func slice(block *batch.CSR, first, rows int) *batch.CSR {
 }
 
 // shards returns the shards of a block.
-func (v *manifestView) shards(n int) []plan.Shard {
-	return v.manifest.Shards[n*v.shardsPerBlock : min((n+1)*v.shardsPerBlock, len(v.manifest.Shards))]
+func (l *Loader) shards(n int) []plan.Shard {
+	return l.manifest.Shards[n*l.shardsPerBlock : min((n+1)*l.shardsPerBlock, len(l.manifest.Shards))]
 }
 
 // rows returns the first row of a block, and how many there are.
-func (v *manifestView) rows(n int) (first, rows int64) {
-	shards := v.shards(n)
+func (l *Loader) rows(n int) (first, rows int64) {
+	shards := l.shards(n)
 	last := shards[len(shards)-1]
 	return shards[0].FirstRow, last.FirstRow + last.Rows - shards[0].FirstRow
 }
 
 // runs calls each with the rows of a block.
-func (v *manifestView) runs(ctx context.Context, n int, buffer *[]byte, each func(rowRun) error) error {
-	first, rows := v.rows(n)
-	return v.locator.runs(ctx, first, rows, buffer, each)
+func (l *Loader) runs(ctx context.Context, n int, buffer *[]byte, each func(rowRun) error) error {
+	first, rows := l.rows(n)
+	return l.locator.runs(ctx, first, rows, buffer, each)
 }
 
 // maxBlockBytes bounds the text of a block, so that its nonzeros can be counted in 32 bits.
@@ -107,42 +102,42 @@ const maxBlockBytes = 8 << 30
 
 // loadBlock reads a block from disk, or else parses it and, with keep, writes it there. It is put
 // into the memory of dst.
-func (d *Dataset) loadBlock(ctx context.Context, v *manifestView, n int, dst *batch.RowBuffer, keep bool) (*batch.CSR, error) {
-	first, rows := v.rows(n)
-	setAside := v.manifest.BadIn(first, rows)
-	if d.options.Blocks != nil {
-		if block, err := d.options.Blocks.Get(v.blockName(setAside), uint64(n), first, rows, dst); err == nil && block != nil {
+func (l *Loader) loadBlock(ctx context.Context, n int, dst *batch.RowBuffer, keep bool) (*batch.CSR, error) {
+	first, rows := l.rows(n)
+	setAside := l.manifest.BadIn(first, rows)
+	if l.options.Blocks != nil {
+		if block, err := l.options.Blocks.Get(l.blockName(setAside), uint64(n), first, rows, dst); err == nil && block != nil {
 			return block, nil // a cache that fails is as good as none
 		}
 	}
-	block, bad, err := d.parseBlock(ctx, v, n, nil, &dst.Rows)
+	block, bad, err := l.parseBlock(ctx, n, nil, &dst.Rows)
 	if err != nil {
 		return nil, err
 	}
 	for _, b := range bad {
-		if !v.manifest.IsBad(b.Row) {
+		if !l.manifest.IsBad(b.Row) {
 			return nil, param.Errorf(param.Invalid, "%s", describe(b))
 		}
 	}
 	if keep {
-		d.keepBlock(v, n, block, setAside)
+		l.keepBlock(n, block, setAside)
 	}
 	return block, nil
 }
 
 // keepBlock writes a block to disk, of which some rows are bad. If it cannot be, it
 // is parsed again next time.
-func (d *Dataset) keepBlock(v *manifestView, n int, block *batch.CSR, bad []int64) {
-	if d.options.Blocks != nil {
-		_ = d.options.Blocks.Put(v.blockName(bad), uint64(n), block) // the cache counts its failures
+func (l *Loader) keepBlock(n int, block *batch.CSR, bad []int64) {
+	if l.options.Blocks != nil {
+		_ = l.options.Blocks.Put(l.blockName(bad), uint64(n), block) // the cache counts its failures
 	}
 }
 
 // parseBlock parses a block into model rows, in the memory of dst, and describes its bad
 // ones. fit, if not nil, sees the rows before features are made of them.
-func (d *Dataset) parseBlock(ctx context.Context, v *manifestView, n int, fit *feature.Fit, dst *batch.CSR) (*batch.CSR, []plan.BadRow, error) {
-	r := v.readers.Get().(*rowParser)
-	defer v.readers.Put(r)
+func (l *Loader) parseBlock(ctx context.Context, n int, fit *feature.Fit, dst *batch.CSR) (*batch.CSR, []plan.BadRow, error) {
+	r := l.readers.Get().(*rowParser)
+	defer l.readers.Put(r)
 	block := dst
 	if cap(dst.Columns) == 0 { // copying the rows once is cheaper than growing new slices
 		block = &r.block
@@ -150,7 +145,7 @@ func (d *Dataset) parseBlock(ctx context.Context, v *manifestView, n int, fit *f
 	block.Reset()
 	var size int64
 	var all []plan.BadRow
-	err := v.runs(ctx, n, &r.buffer, func(run rowRun) (err error) {
+	err := l.runs(ctx, n, &r.buffer, func(run rowRun) (err error) {
 		if size += int64(len(run.text)); size > maxBlockBytes {
 			return param.Errorf(param.Invalid, "%s:%d: the data shard with this row has more than the limit of %d bytes", run.file.path, run.line, int64(maxBlockBytes))
 		}
@@ -160,7 +155,7 @@ func (d *Dataset) parseBlock(ctx context.Context, v *manifestView, n int, fit *f
 	if err != nil {
 		return nil, nil, err
 	}
-	if block.FirstRow, _ = v.rows(n); block != dst {
+	if block.FirstRow, _ = l.rows(n); block != dst {
 		*dst = *new(batch.RowBuffer).Copy(block)
 	}
 	return dst, all, nil
@@ -184,10 +179,10 @@ func (r *rowParser) appendRun(block *batch.CSR, bad []plan.BadRow, run rowRun, f
 // appendModelRows appends the model rows of a run to a block. r.bad has those of the run that are bad.
 func (r *rowParser) appendModelRows(block *batch.CSR, run rowRun, fit *feature.Fit) error {
 	switch {
-	case r.d.format.sparse && block.Rows() == 0:
+	case r.schema.format.sparse && block.Rows() == 0:
 		r.sparseRows(block, run, fit)
 		return nil
-	case r.d.format.sparse:
+	case r.schema.format.sparse:
 		r.sparseRows(&r.more, run, fit)
 		appendRows(block, &r.more)
 		return nil
@@ -213,7 +208,7 @@ func (r *rowParser) sparseRows(rows *batch.CSR, run rowRun, fit *feature.Fit) {
 	if r.applier != nil {
 		r.applier.ApplySparse(rows, &r.bad)
 	}
-	if r.applier != nil && !r.d.source.Unlabeled {
+	if r.applier != nil && !r.schema.source.Unlabeled {
 		r.applier.RecodeSparse(rows, &r.bad, r.labelTexts(run.text))
 	}
 }

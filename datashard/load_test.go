@@ -30,15 +30,12 @@ func TestUseElsewhere(t *testing.T) {
 		t.Fatal(err)
 	}
 	d := open(t, write(t, files...), Options{})
-	if _, err := d.Load(t.Context(), 0, nil); param.KindOf(err) != param.Invalid {
-		t.Errorf("Load before Use: %v", err)
-	}
-	if err := d.Use(m); err != nil {
+	if err := use(d, m); err != nil {
 		t.Fatal(err)
 	}
 	want := rowsOfText(generate(500, 2))
 	checkRows(t, want, loadAll(t, d))
-	if _, err := d.Load(t.Context(), param.ShardID(len(m.Shards)), nil); param.KindOf(err) != param.Invalid {
+	if _, err := d.last.Load(t.Context(), param.ShardID(len(m.Shards)), nil); param.KindOf(err) != param.Invalid {
 		t.Errorf("Load of a shard that is not there: %v", err)
 	}
 }
@@ -47,7 +44,7 @@ func TestUseEqualKeepsRows(t *testing.T) {
 	d := open(t, write(t, "x", generate(100, 2)), Options{})
 	m := *manifestOf(t, d)
 	before := &loadAll(t, d)[0].Labels[0]
-	if err := d.Use(&m); err != nil {
+	if err := use(d, &m); err != nil {
 		t.Fatal(err)
 	}
 	if &loadAll(t, d)[0].Labels[0] != before {
@@ -66,7 +63,7 @@ func TestUseDifferent(t *testing.T) {
 		{[]string{"a", "1 1:1\n", "b", "1 1:11\n"}, "DIR/b has 7 bytes, but b has 6 where it was scanned: give all nodes the same files"},
 	} {
 		dir := write(t, c.files...)
-		err := open(t, dir, Options{}).Use(m)
+		err := use(open(t, dir, Options{}), m)
 		if err == nil || strings.ReplaceAll(err.Error(), dir, "DIR") != c.want || param.KindOf(err) != param.Corrupt {
 			t.Errorf("got %v, want %s", err, c.want)
 		}
@@ -89,7 +86,7 @@ func TestUseMalformed(t *testing.T) {
 		s.Pieces = []plan.ShardPiece{s.Pieces[0]}
 		harm(&s)
 		bad.Shards = []plan.Shard{s}
-		if err := d.Use(&bad); param.KindOf(err) != param.Invalid {
+		if err := use(d, &bad); param.KindOf(err) != param.Invalid {
 			t.Errorf("harm %d: %v", i, err)
 		}
 	}
@@ -99,7 +96,7 @@ func TestLoadChanged(t *testing.T) {
 	text := generate(100, 4)
 	dir := write(t, "a", text)
 	d := openLegacy(t, dir, Options{CacheBytes: -1})
-	d.sizes.block = 1 // a block is a shard
+	d.listing.sizes.block = 1 // a block is a shard
 	m := manifestOf(t, d)
 	path := filepath.Join(dir, "a")
 	overwrite := func(text string) {
@@ -109,15 +106,15 @@ func TestLoadChanged(t *testing.T) {
 	}
 	at := m.Shards[2].Pieces[0]
 	overwrite(text[:at.Offset+1] + "7" + text[at.Offset+2:])
-	if _, err := d.Load(t.Context(), 1, nil); err != nil {
+	if _, err := d.last.Load(t.Context(), 1, nil); err != nil {
 		t.Error(err)
 	}
-	_, err := d.Load(t.Context(), 2, nil)
+	_, err := d.last.Load(t.Context(), 2, nil)
 	if want := path + ":33: the file has changed since it was scanned, in the 16 rows from here on: do not modify it while a job reads it, and restart the job"; err == nil || err.Error() != want || param.KindOf(err) != param.Corrupt {
 		t.Errorf("got %v, want %s", err, want)
 	}
 	overwrite(text[:at.Offset])
-	_, err = d.Load(t.Context(), 2, nil)
+	_, err = d.last.Load(t.Context(), 2, nil)
 	if want := path + ": was truncated after it was opened: do not modify it while a job reads it, and restart the job"; err == nil || err.Error() != want || param.KindOf(err) != param.Corrupt {
 		t.Errorf("got %v, want %s", err, want)
 	}
@@ -129,14 +126,14 @@ func TestLoadConcurrently(t *testing.T) {
 	text := generate(2000, 5)
 	want := rowsOfText(text)
 	d := open(t, write(t, "a", text), Options{CacheBytes: 20 << 10})
-	d.sizes.block = 1
+	d.listing.sizes.block = 1
 	m := manifestOf(t, d)
 	var wait sync.WaitGroup
 	for g := range 8 {
 		wait.Go(func() {
 			for i := range 3 * len(m.Shards) {
 				s := m.Shards[(i*(g+1))%len(m.Shards)]
-				rows, err := d.Load(context.Background(), s.ID, nil)
+				rows, err := d.last.Load(context.Background(), s.ID, nil)
 				if err != nil || rows.FirstRow != s.FirstRow || int64(rows.Rows()) != s.Rows || rows.Labels[3] != want.Labels[s.FirstRow+3] {
 					t.Errorf("shard %d: %v", s.ID, err)
 					return
@@ -145,7 +142,7 @@ func TestLoadConcurrently(t *testing.T) {
 		})
 	}
 	wait.Wait()
-	checkCache(t, d.mu.view.cache)
+	checkCache(t, d.last.cache)
 }
 
 // checkCache checks the bound and the account.

@@ -35,7 +35,7 @@ func write(t testing.TB, files ...string) (dir string) {
 }
 
 // open opens a dataset for the duration of the test.
-func open(t testing.TB, path string, options Options) *Dataset {
+func open(t testing.TB, path string, options Options) *Scanner {
 	t.Helper()
 	d, err := Open(context.Background(), Source{Path: path, Format: "libsvm"}, options)
 	if err != nil {
@@ -50,14 +50,14 @@ func open(t testing.TB, path string, options Options) *Dataset {
 }
 
 // openLegacy is open for a legacy job, whose manifest has pieces.
-func openLegacy(t testing.TB, path string, options Options) *Dataset {
+func openLegacy(t testing.TB, path string, options Options) *Scanner {
 	t.Helper()
 	return openAs(t, Source{Path: path, Format: "libsvm", Legacy: true}, options)
 }
 
-func manifestOf(t testing.TB, d *Dataset) *plan.Manifest {
+func manifestOf(t testing.TB, d *Scanner) *plan.Manifest {
 	t.Helper()
-	m, err := d.Describe(context.Background())
+	m, err := described(d.Describe(context.Background()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,11 +65,11 @@ func manifestOf(t testing.TB, d *Dataset) *plan.Manifest {
 }
 
 // loadAll loads the shards in order.
-func loadAll(t testing.TB, d *Dataset) []*batch.CSR {
+func loadAll(t testing.TB, d *Scanner) []*batch.CSR {
 	t.Helper()
 	var all []*batch.CSR
-	for _, s := range d.Manifest().Shards {
-		rows, err := d.Load(context.Background(), s.ID, nil)
+	for _, s := range d.last.Manifest().Shards {
+		rows, err := d.last.Load(context.Background(), s.ID, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -122,4 +122,18 @@ func unbase64(s string) string {
 		panic(err)
 	}
 	return string(b)
+}
+
+// use makes d.last a loader of a manifest.
+func use(d *Scanner, m *plan.Manifest) error {
+	_, err := d.Loader(context.Background(), m, nil)
+	return err
+}
+
+// described returns the manifest of the result of Describe.
+func described(l *Loader, err error) (*plan.Manifest, error) {
+	if err != nil {
+		return nil, err
+	}
+	return l.Manifest(), nil
 }

@@ -12,13 +12,13 @@ func TestSkippedDirectoriesAreReported(t *testing.T) {
 	if err := os.CopyFS(dir, fstest.MapFS{"a.svm": rows, "2026/07/b.svm": rows, "empty/_SUCCESS": rows}); err != nil {
 		t.Fatal(err)
 	}
-	d, err := List(t.Context(), Source{Path: dir}, Options{})
+	d, err := Start(t.Context(), Source{Path: dir}, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer d.Close()
 	m, err := d.Scan(t.Context())
-	if err != nil || m.Rows != 1 || len(m.Warnings) != 1 || !strings.Contains(m.Warnings[0].Message, "(1, such as "+dir+"/2026)") {
+	if err != nil || m.Manifest.Rows != 1 || len(m.Manifest.Warnings) != 1 || !strings.Contains(m.Manifest.Warnings[0].Message, "(1, such as "+dir+"/2026)") {
 		t.Errorf("got %+v and %v", m, err)
 	}
 }

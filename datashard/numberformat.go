@@ -6,7 +6,6 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/param"
-	"parley/internal/plan"
 	"parley/internal/table"
 )
 
@@ -16,14 +15,15 @@ const NumberFormatWarning = "number_format"
 // detectNumberFormat makes the manifest's Transform read numbers as a csv or tsv file writes them, such as with
 // decimal commas. It decides by the first data shard, so that predictions need no second pass.
 // Later cells in another notation are rejected.
-func (d *Dataset) detectNumberFormat(ctx context.Context, m *plan.Manifest) error {
+func (s *ScanResult) detectNumberFormat(ctx context.Context) error {
+	m := s.Manifest
 	t := new(feature.Transform)
-	if !d.format.quotes || d.unpacked.Format != "" || len(m.Shards) == 0 || json.Unmarshal(m.Transform, t) != nil {
+	if !s.schema.format.quotes || s.schema.unpacked.Format != "" || len(m.Shards) == 0 || json.Unmarshal(m.Transform, t) != nil {
 		return nil // Use rejects what is no transform
 	}
 	var names []string
 	var want []int
-	columns := table.NewIndex(d.names)
+	columns := table.NewIndex(s.schema.names)
 	for _, name := range t.NumericInputs() {
 		if columns.Has(name) {
 			names, want = append(names, name), append(want, columns.Of(name))
@@ -32,20 +32,15 @@ func (d *Dataset) detectNumberFormat(ctx context.Context, m *plan.Manifest) erro
 	if len(want) == 0 {
 		return nil
 	}
-	rows, err := d.locate(m)
-	if err != nil {
-		return err
-	}
-	r := d.newRowParser()
-	r.manifest = m
+	r := s.schema.newRowParser(m)
 	var notes []string
-	err = rows.runs(ctx, 0, m.Shards[0].Rows, &r.buffer, func(run rowRun) error {
+	err := s.locator.runs(ctx, 0, m.Shards[0].Rows, &r.buffer, func(run rowRun) error {
 		if run.first > 0 {
 			return nil
 		}
 		err := r.cells(run, want)
 		r.table.Expand()
-		t, notes = t.Restyled(&r.table, names, d.Commas())
+		t, notes = t.Restyled(&r.table, names, s.schema.Commas())
 		return err
 	})
 	if err != nil || len(notes) == 0 {

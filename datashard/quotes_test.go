@@ -17,15 +17,15 @@ import (
 func cellsOf(t *testing.T, source Source, s sizeLimits) (all []string) {
 	t.Helper()
 	first, second := openAs(t, source, Options{}), openAs(t, source, Options{})
-	first.sizes, second.sizes = s, s
+	first.listing.sizes, second.listing.sizes = s, s
 	m, err := first.Scan(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := second.Use(m); err != nil {
+	if err := use(second, m.Manifest); err != nil {
 		t.Fatal(err)
 	}
-	err = second.Cells(context.Background(), []int{0}, func(b *table.Batch, _ int64) error {
+	err = second.last.Cells(context.Background(), []int{0}, func(b *table.Batch, _ int64) error {
 		if len(b.Bad) > 0 {
 			t.Errorf("bad row: %s", b.Bad[0].Reason)
 		}
@@ -101,12 +101,12 @@ func TestIndexOfPandas(t *testing.T) {
 		{feature.Spec{Rules: 2, Features: []job.Feature{{Numeric: "__index_level_0__", Scale: 1}}}, []string{"Unnamed: 0", "a", "label", "__index_level_0__"}},
 	} {
 		d := openAs(t, Source{Path: path, Format: "csv", Spec: c.spec}, Options{})
-		if got := d.Columns(); !slices.Equal(got, c.want) {
+		if got := d.Schema().Columns(); !slices.Equal(got, c.want) {
 			t.Errorf("%+v: %q", c.spec, got)
 		}
 	}
 	path = write(t, "a.csv", "Unnamed: 0,a,label\nx,5,1\nx,6,0\n")
-	if got := openAs(t, Source{Path: path, Format: "csv", Spec: feature.Spec{Rules: 2}}, Options{}).Columns(); len(got) != 3 {
+	if got := openAs(t, Source{Path: path, Format: "csv", Spec: feature.Spec{Rules: 2}}, Options{}).Schema().Columns(); len(got) != 3 {
 		t.Errorf("names that repeat are no names of rows: %q", got)
 	}
 }

@@ -63,7 +63,7 @@ func TestDataThatGoesWithOther(t *testing.T) {
 	dir := write(t, "train.csv", written(strings.Fields("1.200,5 1.300 400 5,5 6,5 7,5 8,5 9,5")...), "test.csv", written("1.200", "NA"),
 		"bare.csv", "x;Label\n1;0\n", "stray.csv", written("5,5", "?!"))
 	spec := feature.Spec{Rules: feature.Rules}
-	as := func(name string) *Dataset {
+	as := func(name string) *Scanner {
 		return openAs(t, Source{Path: dir + "/" + name, Format: "csv", Spec: spec}, Options{})
 	}
 	train := manifestOf(t, as("train.csv"))

@@ -18,19 +18,19 @@ import (
 // recoder returns the function that rewrites a text file as UTF-8 with \n at the end of lines, if its
 // beginning shows that it is UTF-16, has other line ends, has JSON objects that are not one a line, is of
 // libffm, or has "::" between its cells. It notes the last two in h. It is nil for ordinary text.
-func (d *Dataset) recoder(head []byte, h *fileHeader) func(to *bufio.Writer, from *bufio.Reader) error {
+func (l *Listing) recoder(head []byte, h *fileHeader) func(to *bufio.Writer, from *bufio.Reader) error {
 	order, text := utf16ByteOrder(head), bytes.TrimPrefix(head, byteOrderMark)
 	switch {
 	case order != nil:
 		return func(to *bufio.Writer, from *bufio.Reader) error { return fromUTF16(to, from, order) }
-	case d.stored.name == "jsonl" && jsonl.IsMultiline(text):
+	case l.stored.name == "jsonl" && jsonl.IsMultiline(text):
 		return jsonl.Lines
-	case oddLineEnds(head, d.stored.quotes):
+	case oddLineEnds(head, l.stored.quotes):
 		return endLines
-	case d.stored.name == "libsvm" && libsvm.IsFFM(text):
+	case l.stored.name == "libsvm" && libsvm.IsFFM(text):
 		h.FFM, h.SharedIDs = true, libsvm.SharesIDs(text)
 		return libsvm.WithoutFields
-	case d.stored.name == "csv" && csv.HasColons(text, len(d.source.Columns)):
+	case l.stored.name == "csv" && csv.HasColons(text, len(l.source.Columns)):
 		h.Colons = true
 		return csv.FromColons
 	}
@@ -39,9 +39,9 @@ func (d *Dataset) recoder(head []byte, h *fileHeader) func(to *bufio.Writer, fro
 
 // recode returns a file as ordinary text, and the beginning of that. It takes the file over: one that
 // is replaced is closed, also after an error.
-func (d *Dataset) recode(ctx context.Context, f *textFile, h *fileHeader) (*textFile, []byte, error) {
+func (d *decoder) recode(ctx context.Context, f *textFile, h *fileHeader) (*textFile, []byte, error) {
 	converted := h.Unpacked.Format != ""
-	head, err := d.head(f, new([]byte))
+	head, err := d.listing.head(f, new([]byte))
 	if err == nil && !converted {
 		err = d.checkType(f, head)
 	}
@@ -52,12 +52,12 @@ func (d *Dataset) recode(ctx context.Context, f *textFile, h *fileHeader) (*text
 	if converted {
 		return f, head, nil
 	}
-	change := d.recoder(head, h)
+	change := d.listing.recoder(head, h)
 	if change == nil {
 		return f, head, nil
 	}
 	defer f.close() // read only
-	text, err := d.spool(f.path, f.size, func(to *bufio.Writer) error { return change(to, bufio.NewReaderSize(f.reader(ctx), 128<<10)) })
+	text, err := d.spooler.spool(f.path, f.size, func(to *bufio.Writer) error { return change(to, bufio.NewReaderSize(f.reader(ctx), 128<<10)) })
 	if err != nil {
 		return nil, nil, err
 	}

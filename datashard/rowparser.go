@@ -17,7 +17,7 @@ import (
 
 // rowParser parses the text of a dataset. Only one goroutine at a time may use it.
 type rowParser struct {
-	d        *Dataset
+	schema   *Schema
 	manifest *plan.Manifest
 	names    []string // of the dataset's columns, then of those that a model reads and it lacks
 	libsvm   libsvm.Parser
@@ -34,48 +34,47 @@ type rowParser struct {
 }
 
 // newRowParser returns a reader. What it parses into model rows needs bind too.
-func (d *Dataset) newRowParser() *rowParser {
-	r := &rowParser{d: d, names: d.names}
-	r.libsvm = libsvm.Parser{Unlabeled: d.source.Unlabeled, Weighted: d.unpacked.Weighted}
-	if d.format.name == "libsvm" && d.source.Spec.Hash != nil {
-		r.libsvm.HashBits = d.source.Spec.Hash.Bits
+func (s *Schema) newRowParser(m *plan.Manifest) *rowParser {
+	r := &rowParser{schema: s, manifest: m, names: s.names}
+	r.libsvm = libsvm.Parser{Unlabeled: s.source.Unlabeled, Weighted: s.unpacked.Weighted}
+	if s.format.name == "libsvm" && s.source.Spec.Hash != nil {
+		r.libsvm.HashBits = s.source.Spec.Hash.Bits
 	}
-	r.vw, r.csv = d.newVWParser(), d.newCSVParser(&d.unpacked)
-	r.jsonl.Arrays = d.infersFields()
-	r.jsonl.MarksPlain = d.source.Fitted != nil // the model may know a column with decimal commas
+	r.vw, r.csv = s.source.newVWParser(), s.source.newCSVParser(&s.unpacked)
+	r.jsonl.Arrays = s.listing.infersFields()
+	r.jsonl.MarksPlain = s.source.Fitted != nil // the model may know a column with decimal commas
 	return r
 }
 
-func (d *Dataset) newVWParser() vw.Parser {
-	return vw.Parser{Bits: d.vwBits(), Unlabeled: d.source.Unlabeled, Skips: !d.source.Unlabeled && d.source.Spec.Rules.Has(compat.SkipsUnlabeled)}
+func (s *Source) newVWParser() vw.Parser {
+	return vw.Parser{Bits: s.vwBits(), Unlabeled: s.Unlabeled, Skips: !s.Unlabeled && s.Spec.Rules.Has(compat.SkipsUnlabeled)}
 }
 
-func (d *Dataset) newCSVParser(u *unpackedInfo) csv.Parser {
-	return csv.Parser{Named: len(d.source.Columns) > 0, Written: u.Format == "csv"}
+func (s *Source) newCSVParser(u *unpackedInfo) csv.Parser {
+	return csv.Parser{Named: len(s.Columns) > 0, Written: u.Format == "csv"}
 }
 
 // bind makes the reader one of a view.
-func (r *rowParser) bind(v *manifestView) error {
-	r.manifest = v.manifest
+func (r *rowParser) bind(t *feature.Transform) error {
 	r.libsvm.Base = libsvm.OneBased
-	if v.manifest.ZeroBased {
+	if r.manifest.ZeroBased {
 		r.libsvm.Base = libsvm.ZeroBased
 	}
-	if v.transform == nil {
+	if t == nil {
 		return nil
 	}
-	r.names = r.d.withRare(v.transform)
+	r.names = r.schema.withRare(t)
 	names := r.names
-	if r.d.format.sparse {
+	if r.schema.format.sparse {
 		names = nil
 	}
 	var err error
-	if r.applier, err = v.transform.Bind(names); r.d.source.Unlabeled {
-		r.applier, err = v.transform.BindUnlabeled(names)
+	if r.applier, err = t.Bind(names); r.schema.source.Unlabeled {
+		r.applier, err = t.BindUnlabeled(names)
 	}
 	if err == nil {
-		r.applier.Typed(r.d.kinds)
-		if r.d.source.Fitted == nil {
+		r.applier.Typed(r.schema.kinds)
+		if r.schema.source.Fitted == nil {
 			r.applier.ForTraining()
 		}
 	}
@@ -85,7 +84,7 @@ func (r *rowParser) bind(v *manifestView) error {
 // sparse appends the rows of a sparse format's text to dst. r.bad has the bad
 // ones of dst, r.at their places.
 func (r *rowParser) sparse(dst *batch.CSR, text []byte) {
-	if r.d.format.name == "vw" {
+	if r.schema.format.name == "vw" {
 		r.vw.Parse(dst, &r.at, &r.bad, text)
 		return
 	}
@@ -104,7 +103,7 @@ func (r *rowParser) labelTexts(text []byte) feature.SparseLabels {
 // places.
 func (r *rowParser) cells(run rowRun, want []int) error {
 	r.at.Reset()
-	switch r.d.format.name {
+	switch r.schema.format.name {
 	case "text":
 		_, keys := r.split(want)
 		documents(&r.table, &r.at, run.text)
@@ -165,7 +164,7 @@ func numberRows(p *csv.Parser, at *table.RowOffsets) {
 // keys of directories.
 func (r *rowParser) split(want []int) (own []int, keys bool) {
 	for _, i := range want {
-		if i < len(r.d.names)-r.d.keys || i >= len(r.d.names) {
+		if i < len(r.schema.names)-r.schema.keys || i >= len(r.schema.names) {
 			own = append(own, i)
 		} else {
 			keys = true
@@ -180,14 +179,14 @@ func (r *rowParser) addKeys(run rowRun, want []int, keys bool) {
 	if !keys {
 		return
 	}
-	own, fromFile := r.table.Columns, len(r.d.names)-r.d.keys
+	own, fromFile := r.table.Columns, len(r.schema.names)-r.schema.keys
 	columns := make([]table.Column, 0, len(want))
 	for _, i := range want {
 		if i < fromFile && run.layout.cell(i) == absent {
 			columns = append(columns, noCells(r.table.Rows))
 			continue
 		}
-		if i < fromFile || i >= len(r.d.names) {
+		if i < fromFile || i >= len(r.schema.names) {
 			columns, own = append(columns, own[0]), own[1:]
 			continue
 		}

@@ -28,7 +28,9 @@ type rowRun struct {
 
 // rowLocator finds the rows of a manifest in its splits.
 type rowLocator struct {
-	d       *Dataset
+	store   *SplitStore
+	files   []fileLocation
+	layouts []*fileLayout
 	splits  []plan.Split
 	first   []int64 // position of each split's first row
 	rows    int64
@@ -36,16 +38,16 @@ type rowLocator struct {
 }
 
 // locate returns the locator of a manifest.
-func (d *Dataset) locate(m *plan.Manifest) (*rowLocator, error) {
-	if d.source.Legacy && m.Splits == nil {
-		return d.locatePieces(m)
+func (sc *Scanner) locate(m *plan.Manifest) (*rowLocator, error) {
+	l := &rowLocator{store: sc.splits, files: sc.listing.files, layouts: sc.schema.layouts}
+	if sc.source.Legacy && m.Splits == nil {
+		return l, sc.locatePieces(l, m)
 	}
-	l := &rowLocator{d: d}
 	for _, s := range m.Splits {
 		l.add(s)
 	}
 	if l.rows != m.Rows {
-		return nil, param.Errorf(param.Invalid, "%s: the manifest has %d rows, but its splits have %d", d.source.Path, m.Rows, l.rows)
+		return nil, param.Errorf(param.Invalid, "%s: the manifest has %d rows, but its splits have %d", sc.source.Path, m.Rows, l.rows)
 	}
 	return l, nil
 }
@@ -66,7 +68,7 @@ func (l *rowLocator) runs(ctx context.Context, first, rows int64, buffer *[]byte
 			return err
 		}
 		file := l.splits[i].File
-		run := rowRun{file: &l.d.files[file], layout: l.d.layouts[file], index: file, text: e.Data, skip: e.Skip, offset: e.Offset, line: e.Line, first: first, rows: e.Rows}
+		run := rowRun{file: &l.files[file], layout: l.layouts[file], index: file, text: e.Data, skip: e.Skip, offset: e.Offset, line: e.Line, first: first, rows: e.Rows}
 		run.top = first == l.first[i] && l.splits[i].Part == 0
 		if run.typed() {
 			err = eachBlock(run, each)
@@ -84,9 +86,9 @@ func (l *rowLocator) runs(ctx context.Context, first, rows int64, buffer *[]byte
 
 func (l *rowLocator) extent(ctx context.Context, split int, from, to int64, buffer *[]byte) (*Extent, error) {
 	if l.indexed != nil {
-		return l.d.readExtent(l.indexed[split], ExtentRequest{From: from, To: to}, buffer)
+		return l.store.readExtent(l.indexed[split], ExtentRequest{From: from, To: to}, buffer)
 	}
-	return l.d.extent(ctx, l.splits[split], from, to, buffer)
+	return l.store.extent(ctx, l.splits[split], from, to, buffer)
 }
 
 func (r *rowRun) typed() bool { return r.layout.Unpacked.Format == typedFormat.name }

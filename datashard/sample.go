@@ -21,21 +21,20 @@ const SampleRows, sampleNonzeros = 1 << 17, 1 << 23
 
 // SampleOf returns about so many of the rows that a job trains on. e is nil unless their weights are counts. The
 // dataset must use its final manifest.
-func (d *Dataset) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion, sampleRows int) (*scaling.Sample, error) {
-	v := d.usedView()
-	m := v.manifest
+func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion, sampleRows int) (*scaling.Sample, error) {
+	m := l.manifest
 	s := &scaling.Sample{Rows: &batch.CSR{Offsets: []uint32{0}}, Columns: m.Columns, Labels: m.LabelValues(), Raw: m.Sparse && data.Text == nil}
-	if t := v.transform; t != nil {
+	if t := l.transform; t != nil {
 		s.Numbers = t.RawNumbers()
 		t.OneHot(func(first, end uint32) {
 			s.Categories = append(s.Categories, scaling.ColumnSpan{First: first, End: end})
 		})
 	}
 	if s.Expanded = e != nil; s.Expanded {
-		return s, d.sampleExpanded(ctx, s.Rows, e, sampleRows)
+		return s, l.sampleExpanded(ctx, s.Rows, e, sampleRows)
 	}
 	weighing := 0
-	for rows, err := range d.loadEach(ctx, plan.SampleOrder(m)) {
+	for rows, err := range l.loadEach(ctx, plan.SampleOrder(m)) {
 		if err != nil {
 			return nil, err
 		}
@@ -65,14 +64,14 @@ func isTraining(rows *batch.CSR, i int, data *job.Data) bool {
 
 // loadEach yields the rows of shards in their order. It loads a few at a time, on several cores. The rows
 // are valid until the next ones. Those that are mostly for other trainers are not cached.
-func (d *Dataset) loadEach(ctx context.Context, shards []plan.Shard) iter.Seq2[*batch.CSR, error] {
+func (l *Loader) loadEach(ctx context.Context, shards []plan.Shard) iter.Seq2[*batch.CSR, error] {
 	const mostAtOnce, rowWork = 8, 100
 	return func(yield func(*batch.CSR, error) bool) {
 		var rows [mostAtOnce]*batch.CSR
 		var spare [mostAtOnce]batch.RowBuffer
 		var errs [mostAtOnce]error
 		for some := range slices.Chunk(shards, min(mostAtOnce, 2*runtime.GOMAXPROCS(0))) {
-			parallel.Do(len(some), len(some)*int(some[0].Rows)*rowWork, func(i int) { rows[i], errs[i] = d.loadOnce(ctx, some[i].ID, &spare[i]) })
+			parallel.Do(len(some), len(some)*int(some[0].Rows)*rowWork, func(i int) { rows[i], errs[i] = l.loadOnce(ctx, some[i].ID, &spare[i]) })
 			for i := range some {
 				if !yield(rows[i], errs[i]) {
 					return
@@ -82,16 +81,15 @@ func (d *Dataset) loadEach(ctx context.Context, shards []plan.Shard) iter.Seq2[*
 	}
 }
 
-func (d *Dataset) loadOnce(ctx context.Context, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
-	v := d.usedView()
-	if !v.shared || v.shardsPerBlock > 1 {
-		return d.Load(ctx, id, spare)
+func (l *Loader) loadOnce(ctx context.Context, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
+	if !l.shared || l.shardsPerBlock > 1 {
+		return l.Load(ctx, id, spare)
 	}
-	rows, err := d.loadBlock(ctx, v, int(id), spare, false)
+	rows, err := l.loadBlock(ctx, int(id), spare, false)
 	if err != nil {
 		return nil, err
 	}
-	return d.withFolds(ctx, v, id, withoutOutliers(rows, v.manifest))
+	return l.withFolds(ctx, id, withoutOutliers(rows, l.manifest))
 }
 
 // sampleRow appends row i, without its values if its weight is 0. It returns 1 if it has a weight.
@@ -121,30 +119,23 @@ func padded(weights []float32, n int) []float32 {
 	return weights
 }
 
-func (d *Dataset) usedView() *manifestView {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.mu.view
-}
-
 // IsTime reports whether a column is derived from a datetime.
-func (d *Dataset) IsTime(column uint32) (time bool) {
-	if t := d.usedView().transform; t != nil {
+func (l *Loader) IsTime(column uint32) (time bool) {
+	if t := l.transform; t != nil {
 		_, time = t.FeatureAt(column)
 	}
 	return time
 }
 
 // FeatureName returns what the feature of a column is called in messages.
-func (d *Dataset) FeatureName(column uint32) string {
-	v := d.usedView()
-	if v.transform != nil {
-		if name, _ := v.transform.FeatureAt(column); name != "" {
+func (l *Loader) FeatureName(column uint32) string {
+	if l.transform != nil {
+		if name, _ := l.transform.FeatureAt(column); name != "" {
 			return "column " + name
 		}
 	}
-	switch m := v.manifest; {
-	case m.Hashed || d.source.Spec.Hash != nil:
+	switch m := l.manifest; {
+	case m.Hashed || l.source.Spec.Hash != nil:
 		return fmt.Sprintf("hashed column %d", column)
 	case m.ZeroBased:
 		return fmt.Sprintf("feature %d", column)

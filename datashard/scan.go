@@ -55,33 +55,32 @@ var ErrNoRows = errors.New("no rows: give data with at least one")
 func noRows(path string) error { return param.Errorf(param.Invalid, "%s: %w", path, ErrNoRows) }
 
 // Scan finds the rows of the whole dataset in this process, cuts them into data shards and hashes them.
-// The manifest is not complete: internal/datastats adds what Fit has found.
 //
 // Errors are Invalid and name file and line, or say that there are no rows; they are Corrupt when a file
 // changed meanwhile.
-func (d *Dataset) Scan(ctx context.Context) (*plan.Manifest, error) {
-	splits := d.listed
+func (sc *Scanner) Scan(ctx context.Context) (*ScanResult, error) {
+	splits := sc.listed
 	if splits == nil {
-		listing, err := d.Listing(ctx)
+		listing, err := sc.listing.Divide(ctx)
 		if err != nil {
 			return nil, err
 		}
 		splits = listing.Splits
 	}
-	all, err := d.scanSplits(ctx, splits)
+	all, err := sc.scanSplits(ctx, splits)
 	if err != nil {
 		return nil, err
 	}
-	return d.assemble(ctx, splits, all, "")
+	return sc.assemble(ctx, splits, all, "")
 }
 
 // ScanUnit scans one unit of a listing, and returns its result for Assemble. holder is the address at
 // which other trainers can ask this process for the rows.
-func (d *Dataset) ScanUnit(ctx context.Context, listing *plan.Manifest, number int, holder string) ([]byte, error) {
-	if err := d.checkFiles(listing); err != nil {
+func (sc *Scanner) ScanUnit(ctx context.Context, listing *plan.Manifest, number int, holder string) ([]byte, error) {
+	if err := sc.listing.checkFiles(listing); err != nil {
 		return nil, err
 	}
-	u, err := d.scanSplits(ctx, listing.ScanUnit(number))
+	u, err := sc.scanSplits(ctx, listing.ScanUnit(number))
 	if err != nil {
 		return nil, err
 	}
@@ -91,22 +90,22 @@ func (d *Dataset) ScanUnit(ctx context.Context, listing *plan.Manifest, number i
 
 // Assemble returns the manifest that Scan would, given the results of all units of a listing. If a file
 // has to be scanned again, this process does that, and holder is its address.
-func (d *Dataset) Assemble(ctx context.Context, listing *plan.Manifest, results [][]byte, holder string) (*plan.Manifest, error) {
-	if err := d.checkFiles(listing); err != nil {
+func (sc *Scanner) Assemble(ctx context.Context, listing *plan.Manifest, results [][]byte, holder string) (*ScanResult, error) {
+	if err := sc.listing.checkFiles(listing); err != nil {
 		return nil, err
 	}
 	all := new(unitScan)
 	for i, text := range results {
 		u, err := decodeUnitScan(text, len(listing.ScanUnit(i)))
 		if err != nil {
-			return nil, param.Errorf(param.Invalid, "%s: the result of scan unit %d is malformed: %w", d.source.Path, i, err)
+			return nil, param.Errorf(param.Invalid, "%s: the result of scan unit %d is malformed: %w", sc.source.Path, i, err)
 		}
 		all.append(u)
 	}
 	if len(all.Splits) != len(listing.Splits) {
-		return nil, param.Errorf(param.Invalid, "%s: %d of its %d splits were scanned", d.source.Path, len(all.Splits), len(listing.Splits))
+		return nil, param.Errorf(param.Invalid, "%s: %d of its %d splits were scanned", sc.source.Path, len(all.Splits), len(listing.Splits))
 	}
-	return d.assemble(ctx, listing.Splits, all, holder)
+	return sc.assemble(ctx, listing.Splits, all, holder)
 }
 
 func decodeUnitScan(text []byte, splits int) (*unitScan, error) {
@@ -141,10 +140,10 @@ func (u *unitScan) append(next *unitScan) {
 }
 
 // scanSplits scans splits in parallel. If some fail, the error is that of the first of them.
-func (d *Dataset) scanSplits(ctx context.Context, splits []plan.Split) (*unitScan, error) {
+func (sc *Scanner) scanSplits(ctx context.Context, splits []plan.Split) (*unitScan, error) {
 	each := make([]*unitScan, len(splits))
 	err := inParallel(ctx, len(splits), func(ctx context.Context, i int) (err error) {
-		each[i], err = d.scanOnce(ctx, splits[i].SplitID)
+		each[i], err = sc.scanOnce(ctx, splits[i].SplitID)
 		return err
 	})
 	if err != nil {
@@ -162,17 +161,17 @@ func (d *Dataset) scanSplits(ctx context.Context, splits []plan.Split) (*unitSca
 }
 
 // scanSplit scans one split.
-func (d *Dataset) scanSplit(ctx context.Context, id plan.SplitID) (*unitScan, error) {
-	s, err := d.decode(ctx, id)
-	if errors.Is(err, errUndivided) || d.mayNeedSeparator(id, err) {
+func (sc *Scanner) scanSplit(ctx context.Context, id plan.SplitID) (*unitScan, error) {
+	s, err := sc.splits.decode(ctx, id)
+	if errors.Is(err, errUndivided) || sc.listing.mayNeedSeparator(id, err) {
 		return &unitScan{Splits: []splitScan{{Again: true}}}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
 	u := &unitScan{Headers: []*fileHeader{s.header}, Splits: []splitScan{s.scan}, Labels: s.scan.Labels}
-	if d.infersFields() && d.listed == nil && d.source.Like == nil {
-		u.Fields, err = d.readSchema(ctx, s.data, id)
+	if sc.listing.infersFields() && sc.listed == nil && sc.source.Like == nil {
+		u.Fields, err = sc.readSplitFields(ctx, s.data, id)
 	}
 	return u, err
 }

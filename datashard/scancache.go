@@ -18,12 +18,12 @@ type fileStamp struct {
 
 // scanOnce returns the cached scan of a split if its file is unchanged since then, and scans it
 // otherwise. After a cached scan, the split is decoded only if rows are missing from the cache too.
-func (d *Dataset) scanOnce(ctx context.Context, id plan.SplitID) (*unitScan, error) {
-	text, keep := d.recall(id)
+func (sc *Scanner) scanOnce(ctx context.Context, id plan.SplitID) (*unitScan, error) {
+	text, keep := sc.recall(id)
 	if u, err := decodeUnitScan(text, 1); err == nil {
 		return u, nil
 	}
-	u, err := d.scanSplit(ctx, id)
+	u, err := sc.scanSplit(ctx, id)
 	if err != nil || keep == nil {
 		return u, err
 	}
@@ -38,19 +38,19 @@ const fewFiles, tinyBytes = 16, 256 << 10
 
 // recall returns the cached scan of a split, as BlockCache.Recall does. Only local files without a
 // separate file of labels or words have one.
-func (d *Dataset) recall(id plan.SplitID) (text []byte, keep func(text []byte)) {
-	f := &d.files[id.File]
-	if len(d.files) > fewFiles && f.stored < tinyBytes {
+func (sc *Scanner) recall(id plan.SplitID) (text []byte, keep func(text []byte)) {
+	f := &sc.listing.files[id.File]
+	if len(sc.listing.files) > fewFiles && f.stored < tinyBytes {
 		return nil, nil
 	}
 	path, err := filepath.Abs(f.path)
-	if d.options.Blocks == nil || err != nil || f.stamp == (fileStamp{}) || d.source.Labels != "" || d.source.Vocab != "" {
+	if sc.listing.options.Blocks == nil || err != nil || f.stamp == (fileStamp{}) || sc.source.Labels != "" || sc.source.Vocab != "" {
 		return nil, nil
 	}
-	source, err := d.sourceKey()
+	source, err := sc.sourceKey()
 	if err != nil { // of a transform that is no JSON, which Use rejects
 		return nil, nil
 	}
-	key, _ := keyOf([]any{generation, source, d.keyNames, len(d.files) > 1, d.listed != nil, path, f.stamp, id.Part, id.Parts, id.Separator}) // plain values
-	return d.options.Blocks.Recall(key, time.Unix(0, f.stamp.Changed))
+	key, _ := keyOf([]any{generation, source, sc.listing.keyNames, len(sc.listing.files) > 1, sc.listed != nil, path, f.stamp, id.Part, id.Parts, id.Separator}) // plain values
+	return sc.listing.options.Blocks.Recall(key, time.Unix(0, f.stamp.Changed))
 }

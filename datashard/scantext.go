@@ -27,37 +27,37 @@ var (
 
 // textScan finds, hashes and indexes the rows of a split of text, chunk by chunk.
 type textScan struct {
-	d      *Dataset
-	id     plan.SplitID
-	split  *decodedSplit
-	chunk  *scanChunk
-	hash   rowsHash
-	offset int64 // up to which the CRC of the last mark is computed
+	longest int64 // the longest row allowed
+	id      plan.SplitID
+	split   *decodedSplit
+	chunk   *scanChunk
+	hash    rowsHash
+	offset  int64 // up to which the CRC of the last mark is computed
 }
 
 // scanText scans a split of text. It finds the rows without parsing more than where they begin, and
 // the labels and first ids of libsvm and vw.
-func (d *Dataset) scanText(ctx context.Context, id plan.SplitID, opened *openSplit) (*decodedSplit, error) {
-	s, err := d.scanTextAs(ctx, id, opened, opened.header.Dialect.Quotes, nil)
+func (st *SplitStore) scanText(ctx context.Context, id plan.SplitID, opened *openSplit) (*decodedSplit, error) {
+	s, err := st.scanTextAs(ctx, id, opened, opened.header.Dialect.Quotes, nil)
 	if !errors.Is(err, errQuotes) {
 		return s, err
 	}
 	if id.Parts > 1 {
 		return nil, errUndivided
 	}
-	quotes, cuts, err := opened.cutQuoted(ctx, d.sizes, csv.Doubled, opened.header.Unpacked.Format == "")
+	quotes, cuts, err := opened.cutQuoted(ctx, st.listing.sizes, csv.Doubled, opened.header.Unpacked.Format == "")
 	if err != nil {
 		return nil, err
 	}
-	return d.scanTextAs(ctx, id, opened, quotes, cuts)
+	return st.scanTextAs(ctx, id, opened, quotes, cuts)
 }
 
 // scanTextAs scans with one meaning of quotes. cuts are the boundaries of the chunks of a file with
 // quotes, nil where any newline ends a row.
-func (d *Dataset) scanTextAs(ctx context.Context, id plan.SplitID, opened *openSplit, quotes csv.Quotes, cuts []int64) (*decodedSplit, error) {
+func (st *SplitStore) scanTextAs(ctx context.Context, id plan.SplitID, opened *openSplit, quotes csv.Quotes, cuts []int64) (*decodedSplit, error) {
 	f := opened.data
 	s := &decodedSplit{openSplit: opened, scan: splitScan{header: opened.header, Quotes: quotes}}
-	t := &textScan{d: d, id: id, split: s, chunk: d.newScanChunk(s)}
+	t := &textScan{longest: st.listing.sizes.line, id: id, split: s, chunk: st.newScanChunk(s)}
 	if id.Part == 0 {
 		s.scan.Bytes = f.size
 	}
@@ -66,18 +66,18 @@ func (d *Dataset) scanTextAs(ctx context.Context, id plan.SplitID, opened *openS
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		hi, read := min(lo+d.sizes.chunk, end), t.chunk.lines.read
+		hi, read := min(lo+st.listing.sizes.chunk, end), t.chunk.lines.read
 		if cuts != nil {
 			hi, read = cuts[n], t.chunk.lines.whole
 		}
-		if err := read(f, &t.chunk.buffer, lo, hi, d.sizes.line); err != nil {
+		if err := read(f, &t.chunk.buffer, lo, hi, st.listing.sizes.line); err != nil {
 			return nil, err
 		}
 		if err := t.add(cuts != nil); err != nil {
 			return nil, err
 		}
 		lo = hi
-		d.options.Progress()
+		st.listing.options.Progress()
 	}
 	if s.marks != nil {
 		s.marks = append(s.marks, rowMark{row: s.scan.Rows, offset: t.offset})
@@ -148,5 +148,5 @@ func (t *textScan) tooLong(quoted bool) error {
 		what, remedy = "row that begins here", "close its quotes, or split it"
 	}
 	line := t.split.header.Lines + t.split.scan.Lines + int64(t.chunk.at.Total) + 1
-	return param.Errorf(param.Invalid, "%s:%d: the %s is longer than %d bytes: %s", t.split.data.path, line, what, t.d.sizes.line, remedy)
+	return param.Errorf(param.Invalid, "%s:%d: the %s is longer than %d bytes: %s", t.split.data.path, line, what, t.longest, remedy)
 }

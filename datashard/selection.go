@@ -2,7 +2,6 @@ package datashard
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
@@ -22,38 +21,38 @@ type Selection struct {
 }
 
 // ListSelection is List for given files. The source's path only names the dataset in messages.
-func ListSelection(ctx context.Context, source Source, options Options, files Selection) (*Dataset, error) {
-	if err := source.checkFormat(); err != nil {
+func ListSelection(ctx context.Context, source Source, options Options, files Selection) (*Listing, error) {
+	l, err := newListing(source, options)
+	if err != nil {
 		return nil, err
 	}
-	var found []fileLocation
 	for _, o := range files.Objects {
-		found = append(found, locationOf(o, files.Root))
+		l.files = append(l.files, locationOf(o, files.Root))
 	}
-	d := newDataset(ctx, source, options.withDefaults(), found)
-	if err := d.prepareSelection(ctx, files); err != nil {
-		return nil, errors.Join(err, d.Close())
+	if err := l.prepareSelection(ctx, files); err != nil {
+		closeLocations(l.files)
+		return nil, err
 	}
-	return d, nil
+	return l, nil
 }
 
-func (d *Dataset) prepareSelection(ctx context.Context, files Selection) (err error) {
+func (l *Listing) prepareSelection(ctx context.Context, files Selection) (err error) {
 	if files.Table != nil {
-		d.source.Format, d.stored = "parquet", formats["parquet"]
+		l.source.Format, l.stored = "parquet", formats["parquet"]
 		t := *files.Table // a condition changes it
 		t.Parts = slices.Clone(t.Parts)
-		d.files, err = d.useLake(&t, files.Directory)
+		l.files, err = l.useLake(&t, files.Directory)
 		return err
 	}
-	if len(d.files) == 0 {
-		return noRows(d.source.Path)
+	if len(l.files) == 0 {
+		return noRows(l.source.Path)
 	}
-	found, err := sameKeys(d.files)
+	found, err := sameKeys(l.files)
 	if err != nil {
 		return err
 	}
-	d.files = found
-	return d.prepare(ctx, nil)
+	l.files = found
+	return l.prepare(ctx, nil)
 }
 
 // locationOf returns the location of an object, with the partition keys of the directories below root.

@@ -26,7 +26,7 @@ import (
 // trainers are datasets of one source that get rows from each other. Their addresses are "0", "1", ….
 type trainers struct {
 	t    *testing.T
-	all  []*Dataset
+	all  []*Scanner
 	dead sync.Map     // of addresses
 	sent atomic.Int64 // bytes of rows
 }
@@ -34,11 +34,11 @@ type trainers struct {
 func newTrainers(t *testing.T, source Source, n int, splitBytes int64) *trainers {
 	c := &trainers{t: t}
 	for range n {
-		d, err := List(t.Context(), source, Options{Peers: c.fetch, Trainers: func() int { return n }, CacheBytes: -1, MemoryLimit: 20_000, TempDir: t.TempDir()})
+		d, err := Start(t.Context(), source, Options{Peers: c.fetch, Trainers: func() int { return n }, CacheBytes: -1, MemoryLimit: 20_000, TempDir: t.TempDir()})
 		if err != nil {
 			t.Fatal(err)
 		}
-		d.sizes.split, d.sizes.chunk = splitBytes, 3000
+		d.listing.sizes.split, d.listing.sizes.chunk = splitBytes, 3000
 		t.Cleanup(func() { _ = d.Close() })
 		c.all = append(c.all, d)
 	}
@@ -49,7 +49,7 @@ func (c *trainers) fetch(_ context.Context, holder string, r ExtentRequest, buff
 	if _, dead := c.dead.Load(holder); dead {
 		return nil, nil
 	}
-	e, err := c.all[holder[0]-'0'].Extent(r, buffer)
+	e, err := c.all[holder[0]-'0'].splits.Extent(r, buffer)
 	if err == nil {
 		c.sent.Add(int64(len(e.Data)))
 	}
@@ -57,9 +57,9 @@ func (c *trainers) fetch(_ context.Context, holder string, r ExtentRequest, buff
 }
 
 // scan deals the units in turn, and has the first trainer assemble them.
-func (c *trainers) scan() (*plan.Manifest, error) {
+func (c *trainers) scan() (*ScanResult, error) {
 	ctx := c.t.Context()
-	listing, err := c.all[0].Listing(ctx)
+	listing, err := c.all[0].listing.Divide(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +75,7 @@ func (c *trainers) scan() (*plan.Manifest, error) {
 
 func (c *trainers) use(m *plan.Manifest) {
 	for _, d := range c.all {
-		if err := d.Use(m); err != nil {
+		if err := use(d, m); err != nil {
 			c.t.Fatal(err)
 		}
 	}
@@ -84,17 +84,23 @@ func (c *trainers) use(m *plan.Manifest) {
 // describe scans and fits, each unit on another trainer.
 func (c *trainers) describe() *plan.Manifest {
 	c.t.Helper()
-	m, err := c.scan()
+	scan, err := c.scan()
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	if c.use(m); !c.all[0].NeedsFit(m) {
+	m := scan.Manifest
+	if !scan.NeedsFit() {
+		c.use(m)
 		return m
 	}
 	findings, err := datastats.New("", c.all[0].source.Spec, m)
 	for i := 0; err == nil && i < plan.Units(len(m.Shards)); i++ {
+		fitter, failed := c.all[i%len(c.all)].Fitter(c.t.Context(), m)
+		if failed != nil {
+			c.t.Fatal(failed)
+		}
 		var part *datastats.UnitStats
-		if part, err = c.all[i%len(c.all)].Fit(c.t.Context(), plan.Unit{Number: i}, 100); err == nil {
+		if part, err = fitter.Fit(c.t.Context(), plan.Unit{Number: i}, 100); err == nil {
 			err = findings.Add(part)
 		}
 	}
@@ -111,7 +117,7 @@ func (c *trainers) describe() *plan.Manifest {
 // decoders returns how many trainers have decoded a split.
 func (c *trainers) decoders(s plan.Split) (n int) {
 	for _, d := range c.all {
-		if d.Decoded(s.SplitID) {
+		if d.splits.Decoded(s.SplitID) {
 			n++
 		}
 	}
@@ -215,14 +221,14 @@ func TestSharedScan(t *testing.T) {
 }
 
 // checkSameRows compares all rows of two datasets, and the lines of some.
-func checkSameRows(t *testing.T, want, got *Dataset) {
+func checkSameRows(t *testing.T, want, got *Scanner) {
 	t.Helper()
 	if diff := cmp.Diff(all(t, want), all(t, got)); diff != "" {
 		t.Errorf("rows: (-want +got)\n%.2000s", diff)
 	}
-	for row := int64(0); row < want.Manifest().Rows; row += 271 {
-		wantFile, wantLine, _ := want.Place(t.Context(), row)
-		if file, line, err := got.Place(t.Context(), row); file != wantFile || line != wantLine || err != nil {
+	for row := int64(0); row < want.last.Manifest().Rows; row += 271 {
+		wantFile, wantLine, _ := want.last.Place(t.Context(), row)
+		if file, line, err := got.last.Place(t.Context(), row); file != wantFile || line != wantLine || err != nil {
 			t.Errorf("row %d is at %s:%d, not %s:%d (%v)", row, file, line, wantFile, wantLine, err)
 		}
 	}
@@ -273,7 +279,7 @@ func TestSplitErrors(t *testing.T) {
 	text := generate(3000, 6)
 	long := newTrainers(t, Source{Path: write(t, "x.svm", text+"1"+strings.Repeat(" 1:1", 2000)+"\n")}, 2, 7001)
 	for _, d := range long.all {
-		d.sizes.line = 4000
+		d.listing.sizes.line = 4000
 	}
 	if _, err := long.scan(); err == nil || !strings.Contains(err.Error(), "x.svm:3001: the line is longer than 4000 bytes") {
 		t.Errorf("a long line: %v", err)
@@ -286,7 +292,7 @@ func TestSplitErrors(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"x.svm:1: the file has changed since it was scanned", "x.svm: the file has changed since it was scanned, or differs between nodes"} {
-		if _, err := cluster.all[0].Load(t.Context(), 0, nil); param.KindOf(err) != param.Corrupt || !strings.Contains(err.Error(), want) {
+		if _, err := cluster.all[0].last.Load(t.Context(), 0, nil); param.KindOf(err) != param.Corrupt || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 		cluster.dead.Store(m.Splits[0].Holder, true)

@@ -1,6 +1,7 @@
 package datashard
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"math"
@@ -10,37 +11,38 @@ import (
 	"parley/internal/param"
 )
 
-// memoryBudget is the memory that several spools share, and the file to which they spill beyond it.
-type memoryBudget struct {
-	left  atomic.Int64
-	spill spillFile
+// spooler creates spools. They share its memory budget, and the file to which they spill beyond it.
+type spooler struct {
+	tempDir  string
+	progress func()
+	bomb     int64        // as in sizeLimits
+	left     atomic.Int64 // bytes of the budget
+	spill    spillFile
 	// exceeded is set by the first spill. Later spools would fill what is left only to spill it too.
 	exceeded atomic.Bool
 }
 
-func newMemoryBudget(n int64) *memoryBudget {
-	b := new(memoryBudget)
-	b.left.Store(n)
-	return b
+func newSpooler(o Options, bomb int64) *spooler {
+	p := &spooler{tempDir: o.TempDir, progress: o.Progress, bomb: bomb}
+	p.left.Store(o.MemoryLimit)
+	return p
 }
 
 // tryReserve reserves n bytes, or reserves nothing and returns false.
-func (b *memoryBudget) tryReserve(n int64) bool {
-	if b.left.Add(-n) >= 0 {
+func (p *spooler) tryReserve(n int64) bool {
+	if p.left.Add(-n) >= 0 {
 		return true
 	}
-	b.left.Add(n)
+	p.left.Add(n)
 	return false
 }
 
 // spool collects decompressed bytes: in memory while the budget lasts, then in the budget's spill
 // file. Memory is charged by capacity.
 type spool struct {
-	path     string // of the compressed file
-	tempDir  string
-	memory   *memoryBudget
-	limit    int64 // of size
-	progress func()
+	path   string // of the compressed file
+	shared *spooler
+	limit  int64 // the largest size allowed
 
 	size  int64
 	full  bool // beyond the limit
@@ -69,10 +71,10 @@ const bombRatio = 1024
 
 // newSpool returns the spool of a file of so many bytes, negative if that is not
 // known.
-func (d *Dataset) newSpool(path string, size int64) *spool {
-	s := &spool{path: path, tempDir: d.options.TempDir, memory: d.memory, progress: d.options.Progress, limit: math.MaxInt64}
+func (p *spooler) newSpool(path string, size int64) *spool {
+	s := &spool{path: path, shared: p, limit: math.MaxInt64}
 	if size >= 0 && size < math.MaxInt64/(2*bombRatio) {
-		s.limit = d.sizes.bomb + bombRatio*size
+		s.limit = p.bomb + bombRatio*size
 	}
 	return s
 }
@@ -87,13 +89,13 @@ func (s *spool) Write(p []byte) (int, error) {
 	if s.full = s.full || s.size+int64(len(p)) > s.limit; s.full {
 		return 0, s.errTooLarge()
 	}
-	if s.disk == nil && (s.size == 0 && s.memory.exceeded.Load() || !s.pages.reserve(s.size, len(p), s.memory)) {
+	if s.disk == nil && (s.size == 0 && s.shared.exceeded.Load() || !s.pages.reserve(s.size, len(p), s.shared)) {
 		if err := s.toDisk(); err != nil {
 			return 0, &spoolError{path: s.path, err: err}
 		}
 	}
 	s.size += int64(len(p))
-	s.progress()
+	s.shared.progress()
 	if s.disk == nil {
 		s.pages.append(s.size-int64(len(p)), p)
 		return len(p), nil
@@ -107,8 +109,8 @@ func (s *spool) Write(p []byte) (int, error) {
 
 // toDisk moves the bytes to the temporary file and returns the memory.
 func (s *spool) toDisk() (err error) {
-	s.memory.exceeded.Store(true)
-	if s.disk, err = s.memory.spill.add(s.tempDir); err != nil {
+	s.shared.exceeded.Store(true)
+	if s.disk, err = s.shared.spill.add(s.shared.tempDir); err != nil {
 		return err
 	}
 	for _, page := range s.pages {
@@ -122,7 +124,7 @@ func (s *spool) toDisk() (err error) {
 
 // release returns the memory to the budget.
 func (s *spool) release() {
-	s.memory.left.Add(s.pages.capacity())
+	s.shared.left.Add(s.pages.capacity())
 	s.pages = nil
 }
 
@@ -146,4 +148,22 @@ func (s *spool) discard() {
 	if s.disk != nil {
 		_ = s.disk.Close() // unlinked already: nothing to save
 	}
+}
+
+// spool returns the bytes that write makes of a file of some size.
+func (p *spooler) spool(path string, size int64, write func(w *bufio.Writer) error) (*textFile, error) {
+	s := p.newSpool(path, size)
+	w := bufio.NewWriterSize(s, 128<<10)
+	err := write(w)
+	if err == nil {
+		err = w.Flush()
+	}
+	if s.full {
+		err = s.errTooLarge()
+	}
+	if err != nil {
+		s.discard()
+		return nil, err
+	}
+	return s.finish(), nil
 }

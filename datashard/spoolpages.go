@@ -11,7 +11,7 @@ type pagedBytes [][]byte
 
 // reserve makes room for n more bytes after the size that are there, if the budget allows it. The first
 // page starts small, since there may be thousands of small files.
-func (p *pagedBytes) reserve(size int64, n int, budget *memoryBudget) bool {
+func (p *pagedBytes) reserve(size int64, n int, budget *spooler) bool {
 	have, need := p.capacity(), size+int64(n)
 	if need <= have {
 		return true

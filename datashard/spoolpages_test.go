@@ -13,7 +13,7 @@ func TestSpoolPages(t *testing.T) {
 	_, _ = rand.NewChaCha8([32]byte{}).Read(data)
 	for _, size := range []int{0, 100, pageBytes, pageBytes + 1, len(data)} {
 		for _, budget := range []int64{50, 2 * pageBytes, 3 * pageBytes} {
-			d := &Dataset{memory: newMemoryBudget(budget), options: Options{TempDir: t.TempDir()}.withDefaults()}
+			d := newSpooler(Options{MemoryLimit: budget, TempDir: t.TempDir(), Progress: func() {}}, 0)
 			s := d.newSpool("x", -1)
 			for rest := data[:size]; len(rest) > 0; {
 				n, err := s.Write(rest[:min(len(rest), r.IntN(1<<r.IntN(21)))])
@@ -22,7 +22,7 @@ func TestSpoolPages(t *testing.T) {
 				}
 				rest = rest[n:]
 			}
-			if left := d.memory.left.Load(); (s.disk != nil) != (int64(size) > budget) || left < 0 || left != budget-s.pages.capacity() {
+			if left := d.left.Load(); (s.disk != nil) != (int64(size) > budget) || left < 0 || left != budget-s.pages.capacity() {
 				t.Errorf("%d bytes, budget %d: %d are left, on disk: %t", size, budget, left, s.disk != nil)
 			}
 			f, from := s.finish(), r.IntN(size+1)

@@ -56,7 +56,7 @@ func rowsOfTable(n int, quoted bool) []string {
 
 const header = "y,x,c,d,w\n"
 
-func openAs(t testing.TB, source Source, options Options) *Dataset {
+func openAs(t testing.TB, source Source, options Options) *Scanner {
 	t.Helper()
 	d, err := Open(context.Background(), source, options)
 	if err != nil {
@@ -71,7 +71,7 @@ func openAs(t testing.TB, source Source, options Options) *Dataset {
 }
 
 // all joins the shards.
-func all(t testing.TB, d *Dataset) *batch.CSR {
+func all(t testing.TB, d *Scanner) *batch.CSR {
 	t.Helper()
 	var rows *batch.CSR
 	for _, s := range loadAll(t, d) {
@@ -107,7 +107,7 @@ func TestTablesAgree(t *testing.T) {
 			}
 			for _, chunk := range []int64{50, 999, defaultLimits.chunk} {
 				d := openAs(t, Source{Path: write(t, files...), Format: "csv", Spec: fields()}, Options{})
-				d.sizes = sizeLimits{chunk: chunk, line: defaultLimits.line, block: 1}
+				d.listing.sizes = sizeLimits{chunk: chunk, line: defaultLimits.line, block: 1}
 				m := manifestOf(t, d)
 				if manifest == nil {
 					want, manifest = all(t, d), m
@@ -142,14 +142,14 @@ func TestFitAnywhere(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	findings, err := datastats.New(plan.SetTrain, source.Spec, scan)
+	findings, err := datastats.New(plan.SetTrain, source.Spec, scan.Manifest)
 	if err != nil {
 		t.Fatal(err)
 	}
-	trainers := []*Dataset{openAs(t, source, Options{}), openAs(t, source, Options{})}
-	for n := plan.Units(len(scan.Shards)) - 1; n >= 0; n-- {
-		d := trainers[n%2]
-		if err := d.Use(scan); err != nil {
+	trainers := []*Scanner{openAs(t, source, Options{}), openAs(t, source, Options{})}
+	for n := plan.Units(len(scan.Manifest.Shards)) - 1; n >= 0; n-- {
+		d, err := trainers[n%2].Fitter(t.Context(), scan.Manifest)
+		if err != nil {
 			t.Fatal(err)
 		}
 		part, err := d.Fit(t.Context(), plan.Unit{Number: n}, 5)
@@ -164,7 +164,7 @@ func TestFitAnywhere(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	got, err := findings.Train(scan)
+	got, err := findings.Train(scan.Manifest)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -242,7 +242,7 @@ func TestFast(t *testing.T) {
 	if m.Columns != 1024 || m.Rows != 2 || len(m.Labels) != 2 || m.Nonzeros != 0 {
 		t.Errorf("%+v", m)
 	}
-	if _, err := d.Load(t.Context(), 0, nil); err == nil || err.Error() != path+`:2: value "nan" is not finite: remove the row or the feature` {
+	if _, err := d.last.Load(t.Context(), 0, nil); err == nil || err.Error() != path+`:2: value "nan" is not finite: remove the row or the feature` {
 		t.Error(err)
 	}
 	spec.Quality = &job.Quality{}

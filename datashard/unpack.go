@@ -5,12 +5,10 @@ import (
 	"bytes"
 	"context"
 	"io"
-	"maps"
 	"strconv"
 
 	"parley/datashard/format/bow"
 	"parley/datashard/format/idx"
-	"parley/internal/feature"
 	"parley/internal/param"
 )
 
@@ -31,12 +29,12 @@ type unpackedInfo struct {
 }
 
 // unpacker converts a binary file to text in one streaming pass.
-type unpacker func(ctx context.Context, d *Dataset, f *textFile, to io.Writer) (unpackedInfo, error)
+type unpacker func(ctx context.Context, d *decoder, f *textFile, to io.Writer) (unpackedInfo, error)
 
 // convertToText opens the text that write makes of a file of some bytes.
-func (d *Dataset) convertToText(ctx context.Context, path string, size int64, write func(w io.Writer) (unpackedInfo, error)) (*openSplit, error) {
+func (d *decoder) convertToText(ctx context.Context, path string, size int64, write func(w io.Writer) (unpackedInfo, error)) (*openSplit, error) {
 	var what unpackedInfo
-	text, err := d.spool(path, size, func(w *bufio.Writer) (err error) {
+	text, err := d.spooler.spool(path, size, func(w *bufio.Writer) (err error) {
 		what, err = write(w)
 		return err
 	})
@@ -46,97 +44,7 @@ func (d *Dataset) convertToText(ctx context.Context, path string, size int64, wr
 	return d.openText(ctx, text, what, 0)
 }
 
-// spool returns the bytes that write makes of a file of some size.
-func (d *Dataset) spool(path string, size int64, write func(w *bufio.Writer) error) (*textFile, error) {
-	s := d.newSpool(path, size)
-	w := bufio.NewWriterSize(s, 128<<10)
-	err := write(w)
-	if err == nil {
-		err = w.Flush()
-	}
-	if s.full {
-		err = s.errTooLarge()
-	}
-	if err != nil {
-		s.discard()
-		return nil, err
-	}
-	return s.finish(), nil
-}
-
-// checkUnpacked checks that decoded and converted files agree with each other, and sets the format of
-// the dataset's rows.
-func (d *Dataset) checkUnpacked(layouts []*fileLayout) error {
-	d.unpacked = layouts[0].Unpacked
-	d.unpacked.Types = maps.Clone(d.unpacked.Types)
-	for _, l := range layouts {
-		u := l.Unpacked
-		if u.Format != d.unpacked.Format || u.ZeroBased != d.unpacked.ZeroBased || u.Weighted != d.unpacked.Weighted || u.Pixels != d.unpacked.Pixels {
-			return param.Errorf(param.Invalid, "%s: has a different kind of rows than %s: all files must have the same columns", l.path, layouts[0].path)
-		}
-		d.unpacked.Columns = max(d.unpacked.Columns, u.Columns)
-		d.addKinds(u.Kinds)
-		for name, t := range d.unpacked.Types {
-			if u.Types[name] != t {
-				d.unpacked.Types[name] = ""
-			}
-		}
-	}
-	d.format = d.formatOfRows(&d.unpacked)
-	return nil
-}
-
-// addKinds takes over what the schema of a file says of its columns. Where two files say
-// different things, the cells tell.
-func (d *Dataset) addKinds(kinds map[string]string) {
-	if d.kinds == nil {
-		d.kinds = maps.Clone(kinds)
-	}
-	for name, kind := range kinds {
-		if d.kinds[name] != kind {
-			d.kinds[name] = string(feature.Undecided)
-		}
-	}
-}
-
-// reader returns the whole text of a file in order.
-func (f *textFile) reader(ctx context.Context) io.Reader {
-	if f.at == nil {
-		return bytes.NewReader(f.mem)
-	}
-	return bufio.NewReaderSize(&contextReader{ctx: ctx, r: io.NewSectionReader(f.at, 0, f.size)}, 1<<20)
-}
-
-// random returns random access to a file.
-func (f *textFile) random() io.ReaderAt {
-	if f.at == nil {
-		return bytes.NewReader(f.mem)
-	}
-	return f.at
-}
-
-// openSidecar opens a label or vocabulary file of the source, if there is one.
-func (d *Dataset) openSidecar(ctx context.Context, path string, do func(r io.Reader, name string) error) error {
-	if path == "" {
-		return do(nil, "")
-	}
-	found, err := resolve(ctx, path, &d.options)
-	if err != nil {
-		return err
-	}
-	defer closeLocations(found)
-	if len(found) != 1 {
-		return param.Errorf(param.Invalid, "%s: matches %d files: give exactly one", path, len(found))
-	}
-	f, err := d.openPlain(ctx, found[0])
-	if err != nil {
-		return err
-	}
-	defer f.close() // read only
-	return do(f.reader(ctx), f.path)
-}
-
-func unpackBow(ctx context.Context, d *Dataset, f *textFile, to io.Writer) (u unpackedInfo, err error) {
+func unpackBow(ctx context.Context, d *decoder, f *textFile, to io.Writer) (u unpackedInfo, err error) {
 	u.Format = "libsvm"
 	head := bufio.NewScanner(f.reader(ctx))
 	for n := 0; n < 2 && head.Scan(); n++ {
@@ -154,18 +62,14 @@ func unpackBow(ctx context.Context, d *Dataset, f *textFile, to io.Writer) (u un
 
 // numberWords returns the numbers that the words of a file have in the bags of words that
 // a model learned from, nil where they are the same.
-func (d *Dataset) numberWords(ctx context.Context, path string, words int64) (numbers []uint64, err error) {
+func (d *decoder) numberWords(ctx context.Context, path string, words int64) (numbers []uint64, err error) {
 	m := d.source.Fitted
 	switch {
 	case m == nil || !m.Bags || words <= 0:
 		return nil, nil
 	case d.source.Vocab != "" && m.Words != nil:
-		err = d.openSidecar(ctx, d.source.Vocab, func(r io.Reader, name string) error {
-			own, err := bow.ReadVocabulary(r, name, words)
-			numbers = bow.Numbers(own, m.Words)
-			return err
-		})
-		return numbers, err
+		own, err := d.readVocabulary(ctx, words)
+		return bow.Numbers(own, m.Words), err
 	case words == m.Columns:
 		return nil, nil
 	case m.Words == nil:
@@ -174,7 +78,7 @@ func (d *Dataset) numberWords(ctx context.Context, path string, words int64) (nu
 	return nil, param.Errorf(param.Invalid, "%s: has %d words, but the model was trained on %d: give its vocabulary file (--vocab), so that the words can be matched", path, words, m.Columns)
 }
 
-func unpackIdx(ctx context.Context, d *Dataset, f *textFile, to io.Writer) (u unpackedInfo, err error) {
+func unpackIdx(ctx context.Context, d *decoder, f *textFile, to io.Writer) (u unpackedInfo, err error) {
 	u.Format = "libsvm"
 	err = d.openSidecar(ctx, d.source.Labels, func(labels io.Reader, name string) (err error) {
 		u.Columns, err = idx.Convert(to, f.reader(ctx), f.path, labels, name, d.number)

@@ -26,13 +26,13 @@ type filterCounts struct {
 	Has      []bool `json:",omitempty"` // whether the file has each column of the condition
 }
 
-func (d *Dataset) parseWhere() (*condition.Untyped, error) {
-	if f := d.stored; f.sparse || f.name == "text" {
-		return nil, noColumnsToFilter(d.source.Path)
+func (l *Listing) parseWhere() (*condition.Untyped, error) {
+	if f := l.stored; f.sparse || f.name == "text" {
+		return nil, noColumnsToFilter(l.source.Path)
 	}
-	where, err := condition.ParseUntyped(d.source.Where)
+	where, err := condition.ParseUntyped(l.source.Where)
 	if err != nil {
-		return nil, param.Errorf(param.Invalid, "%s: where: %w", d.source.Path, err)
+		return nil, param.Errorf(param.Invalid, "%s: where: %w", l.source.Path, err)
 	}
 	return where, nil
 }
@@ -42,16 +42,16 @@ func noColumnsToFilter(path string) error {
 }
 
 // checkFiltered rejects a condition with a column that no file has, or that no row meets.
-func (d *Dataset) checkFiltered(m *plan.Manifest, scans []splitScan) error {
-	if d.where == nil || m.Rows+m.Filtered == 0 {
+func (l *Listing) checkFiltered(m *plan.Manifest, scans []splitScan) error {
+	if l.where == nil || m.Rows+m.Filtered == 0 {
 		return nil
 	}
-	for i, name := range d.where.Names {
+	for i, name := range l.where.Names {
 		if !slices.ContainsFunc(scans, func(s splitScan) bool { return i < len(s.Filter.Has) && s.Filter.Has[i] }) {
-			return noSuchColumn(d.source.Path, name, scans[0].header.Unpacked.Schema)
+			return noSuchColumn(l.source.Path, name, scans[0].header.Unpacked.Schema)
 		}
 	}
-	return d.checkRows(m)
+	return l.source.checkRows(m)
 }
 
 func noSuchColumn(path, name string, columns []string) error {
@@ -74,9 +74,9 @@ type rowFilter struct {
 
 // newRowFilter finds the columns of the condition among those of a file and its partition keys. Case is
 // ignored if no name matches exactly.
-func (d *Dataset) newRowFilter(file *fileLocation, columns []string) *rowFilter {
+func (d *decoder) newRowFilter(file *fileLocation, columns []string) *rowFilter {
 	f, all := new(rowFilter), slices.Concat(columns, file.allKeys)
-	names := slices.Clone(d.where.Names)
+	names := slices.Clone(d.listing.where.Names)
 	for i, name := range names {
 		at := slices.Index(all, name)
 		if at < 0 {
@@ -91,7 +91,7 @@ func (d *Dataset) newRowFilter(file *fileLocation, columns []string) *rowFilter 
 		}
 		f.Has, f.fixed = append(f.Has, at >= 0), append(f.fixed, value)
 	}
-	f.Matcher = d.where.Matcher(names, condition.Notation{Missing: d.source.Spec.Missing, Read: d.source.Spec.Read, NoNull: d.stored.quotes})
+	f.Matcher = d.listing.where.Matcher(names, condition.Notation{Missing: d.source.Spec.Missing, Read: d.source.Spec.Read, NoNull: d.listing.stored.quotes})
 	return f
 }
 
@@ -131,8 +131,8 @@ type filteredTable struct {
 }
 
 // openFiltered is openTable for the rows of a file that match.
-func (d *Dataset) openFiltered(ctx context.Context, c *columnar.File, file *fileLocation, size int64) (*openSplit, error) {
-	if d.where == nil {
+func (d *decoder) openFiltered(ctx context.Context, c *columnar.File, file *fileLocation, size int64) (*openSplit, error) {
+	if d.listing.where == nil {
 		return d.openTable(ctx, c, file.path, size)
 	}
 	var names []string
@@ -171,7 +171,7 @@ func (t *filteredTable) NextTable(dst *table.Batch, want []int) error {
 // keep their line numbers.
 type textFilter struct {
 	*rowFilter
-	d     *Dataset
+	d     *decoder
 	from  *openSplit
 	csv   *csv.Parser // nil for jsonl
 	jsonl jsonl.Parser
@@ -181,13 +181,13 @@ type textFilter struct {
 }
 
 // filterText returns a split with the rows of s that match. It takes over s.
-func (d *Dataset) filterText(ctx context.Context, s *openSplit, file *fileLocation) (_ *openSplit, err error) {
+func (d *decoder) filterText(ctx context.Context, s *openSplit, file *fileLocation) (_ *openSplit, err error) {
 	if s.header.Blank {
 		return s, nil
 	}
 	defer s.data.close() // read only
 	t, cuts := &textFilter{d: d, from: s, lines: s.header.Lines}, []int64(nil)
-	if d.stored.quotes {
+	if d.listing.stored.quotes {
 		cuts, err = t.prepareCSV(ctx, file)
 	} else {
 		t.prepareJSON(file)
@@ -195,7 +195,7 @@ func (d *Dataset) filterText(ctx context.Context, s *openSplit, file *fileLocati
 	if err != nil {
 		return nil, err
 	}
-	data, err := d.spool(s.data.path, s.data.size, func(w *bufio.Writer) error { return t.copy(ctx, w, cuts) })
+	data, err := d.spooler.spool(s.data.path, s.data.size, func(w *bufio.Writer) error { return t.copy(ctx, w, cuts) })
 	if err != nil {
 		return nil, err
 	}
@@ -207,7 +207,7 @@ func (t *textFilter) prepareCSV(ctx context.Context, file *fileLocation) (cuts [
 	h := t.from.header
 	t.rowFilter = t.d.newRowFilter(file, h.all.Names)
 	if i := slices.Index(t.Has, false); i >= 0 {
-		return nil, noSuchColumn(file.path, t.d.where.Names[i], h.all.Names)
+		return nil, noSuchColumn(file.path, t.d.listing.where.Names[i], h.all.Names)
 	}
 	t.csv = &csv.Parser{Dialect: h.Dialect, Columns: h.Cells, Want: slices.Clone(t.want)}
 	for i, column := range t.want {
@@ -215,13 +215,13 @@ func (t *textFilter) prepareCSV(ctx context.Context, file *fileLocation) (cuts [
 			t.csv.Want[i] = h.all.Cells[column]
 		}
 	}
-	t.csv.Quotes, cuts, err = t.from.cutQuoted(ctx, t.d.sizes, h.Dialect.Quotes, true)
+	t.csv.Quotes, cuts, err = t.from.cutQuoted(ctx, t.d.listing.sizes, h.Dialect.Quotes, true)
 	return cuts, err
 }
 
 // prepareJSON takes each name that is no partition key for a field, which any line may have.
 func (t *textFilter) prepareJSON(file *fileLocation) {
-	fields := slices.DeleteFunc(slices.Clone(t.d.where.Names), func(name string) bool { return slices.Contains(file.allKeys, name) })
+	fields := slices.DeleteFunc(slices.Clone(t.d.listing.where.Names), func(name string) bool { return slices.Contains(file.allKeys, name) })
 	t.rowFilter, t.jsonl = t.d.newRowFilter(file, fields), jsonl.Parser{Want: fields, Arrays: true}
 	for i, value := range t.fixed {
 		t.Has[i] = value != nil
@@ -231,7 +231,7 @@ func (t *textFilter) prepareJSON(file *fileLocation) {
 func (t *textFilter) copy(ctx context.Context, w *bufio.Writer, cuts []int64) error {
 	var chunk lineRange
 	var buffer []byte
-	f, sizes := t.from.data, t.d.sizes
+	f, sizes := t.from.data, t.d.listing.sizes
 	for n, lo := 1, f.begin; lo < f.size; n++ {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -250,7 +250,7 @@ func (t *textFilter) copy(ctx context.Context, w *bufio.Writer, cuts []int64) er
 			return param.Errorf(param.Invalid, "%s:%d: the row that begins here is longer than %d bytes: close its quotes, or split it", f.path, t.lines+1, sizes.line)
 		}
 		lo = hi
-		t.d.options.Progress()
+		t.d.listing.options.Progress()
 	}
 	return nil
 }
@@ -286,7 +286,7 @@ func (t *textFilter) copyChunk(w *bufio.Writer, text []byte) error {
 func (t *textFilter) noteFields(text []byte) {
 	for i, has := range t.Has {
 		if !has {
-			t.Has[i] = t.cells[i].CountMissing() < int64(t.batch.Rows) || bytes.Contains(text, []byte(`"`+t.d.where.Names[i]+`":`))
+			t.Has[i] = t.cells[i].CountMissing() < int64(t.batch.Rows) || bytes.Contains(text, []byte(`"`+t.d.listing.where.Names[i]+`":`))
 		}
 	}
 }

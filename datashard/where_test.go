@@ -20,7 +20,7 @@ func filtered(t *testing.T, source Source) (string, error) {
 		return "", err
 	}
 	defer d.Close()
-	m, err := d.Describe(context.Background())
+	m, err := described(d.Describe(context.Background()))
 	if err != nil {
 		return "", err
 	}

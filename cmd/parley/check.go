@@ -176,15 +176,19 @@ func (c *dataCheck) checkSet(ctx context.Context, set plan.Set, s job.Source, li
 
 // findings reads all rows in parallel. For a quarantine file it reads them again, in order, because which rows are
 // bad depends on the inferred column types.
-func (c *dataCheck) findings(ctx context.Context, d *datashard.Dataset, set plan.Set, like *plan.Manifest) (*plan.Manifest, *datastats.Collector, error) {
+func (c *dataCheck) findings(ctx context.Context, d *datashard.Scanner, set plan.Set, like *plan.Manifest) (*plan.Manifest, *datastats.Collector, error) {
 	m, found, err := d.Findings(ctx, like)
 	if err != nil || c.bad == nil {
 		return m, found, err
 	}
+	fitter, err := d.Fitter(ctx, m)
+	if err != nil {
+		return nil, nil, err
+	}
 	found, err = datastats.New(set, datastats.SpecOf(&c.data), m)
 	for i := 0; err == nil && i < plan.Units(len(m.Shards)); i++ {
 		var part *datastats.UnitStats
-		if part, err = d.Fit(ctx, plan.Unit{Number: i}, math.MaxInt64); err != nil {
+		if part, err = fitter.Fit(ctx, plan.Unit{Number: i}, math.MaxInt64); err != nil {
 			break
 		}
 		for _, b := range part.Bad {

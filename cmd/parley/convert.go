@@ -165,7 +165,7 @@ func convertData(ctx context.Context, o convertOptions, from, to string) error {
 		return err
 	}
 	defer set.Close()
-	printWarnings(set.TableWarnings())
+	printWarnings(set.Listing().TableWarnings())
 	var result *convert.Result
 	if err := out.write("", func(w io.Writer) (err error) {
 		result, err = convert.Run(ctx, set, target, w, convert.Options{Features: o.job != "" || o.model != "", Amounts: labels == kind.Numbers || labels == kind.Counts})

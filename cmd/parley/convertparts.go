@@ -69,7 +69,7 @@ func (o *convertOptions) splitFiles(ctx context.Context, from, to string) error 
 		return err
 	}
 	defer d.Close()
-	printWarnings(d.TableWarnings())
+	printWarnings(d.Listing().TableWarnings())
 	f, err := o.createDirectory(ctx, remote, to)
 	if err != nil {
 		return err

@@ -18,15 +18,16 @@ type cellWriter interface {
 
 // cells converts columns of cells.
 func (c *conversion) cells(ctx context.Context) error {
-	m, err := c.d.Scan(ctx)
+	scan, err := c.scanner.Scan(ctx)
 	if err != nil {
 		return err
 	}
-	if err := c.d.Use(m); err != nil {
+	rows, err := c.scanner.Loader(ctx, scan.Manifest, nil)
+	if err != nil {
 		return err
 	}
-	c.begin(m)
-	c.result.Columns = int64(len(m.Names))
+	c.begin(rows)
+	c.result.Columns = int64(len(c.manifest.Names))
 	var columns []outputColumn
 	if c.to.isTyped() || c.to.Format == "jsonl" {
 		if columns, err = c.columns(ctx); err != nil {
@@ -57,7 +58,7 @@ func (c *conversion) eachCells(ctx context.Context, do func(b *table.Batch) erro
 	for i := range want {
 		want[i] = i
 	}
-	return c.d.Cells(ctx, want, func(b *table.Batch, first int64) error {
+	return c.rows.Cells(ctx, want, func(b *table.Batch, first int64) error {
 		row, reason := c.unwritable(b)
 		if len(b.Bad) > 0 && (row < 0 || b.Bad[0].Row < row) {
 			row, reason = b.Bad[0].Row, b.Bad[0].Reason
@@ -65,7 +66,7 @@ func (c *conversion) eachCells(ctx context.Context, do func(b *table.Batch) erro
 		if row < 0 {
 			return do(b)
 		}
-		file, line, err := c.d.Place(ctx, first+int64(row))
+		file, line, err := c.rows.Place(ctx, first+int64(row))
 		if err != nil {
 			return err
 		}

@@ -132,7 +132,7 @@ func TestCategoricalStaysCategorical(t *testing.T) {
 	path := "../testdata/categorical.parquet"
 	for _, target := range []string{"x.arrow", "x.parquet"} {
 		_, path = convert(t, datashard.Source{Path: path}, target, Options{})
-		kinds := open(t, datashard.Source{Path: path, Spec: feature.Spec{Rules: feature.Rules}}).Kinds()
+		kinds := open(t, datashard.Source{Path: path, Spec: feature.Spec{Rules: feature.Rules}}).Schema().Kinds()
 		if kinds["zone"] != string(feature.AsCategory) || kinds["size"] != string(feature.AsNumber) {
 			t.Errorf("%s: %v, want zone categorical and size numeric", target, kinds)
 		}

@@ -13,7 +13,8 @@ import (
 // columns decides what all columns are to be. That takes a pass over the cells, and another
 // one if there are times: only all of them tell what they have.
 func (c *conversion) columns(ctx context.Context) ([]outputColumn, error) {
-	names := c.manifest.Names
+	schema := c.rows.Schema()
+	names := schema.Columns()
 	all, columns := make([]columnStats, len(names)), make([]outputColumn, len(names))
 	for i := range all {
 		all[i].known = map[string]*int64{}
@@ -28,9 +29,9 @@ func (c *conversion) columns(ctx context.Context) ([]outputColumn, error) {
 	}
 	for i, name := range names {
 		all[i].finish()
-		columns[i] = all[i].decide(name, feature.Reading(c.d.Kinds()[name]), c.d.Types()[name])
-		columns[i].field.Categorical = c.d.IsCategorical(name) && columns[i].field.IsNumber()
-		if zone := c.d.Zone(name); isLocal(zone) {
+		columns[i] = all[i].decide(name, feature.Reading(schema.Kinds()[name]), schema.Types()[name])
+		columns[i].field.Categorical = schema.IsCategorical(name) && columns[i].field.IsNumber()
+		if zone := schema.Zone(name); isLocal(zone) {
 			columns[i].zone = zone
 		}
 	}

@@ -1,5 +1,5 @@
 // Package convert writes the rows of a dataset in another format. The main function is Run. parley
-// data convert calls it with an open datashard.Dataset and a Target, which is inferred from the
+// data convert calls it with an open datashard.Scanner and a Target, which is inferred from the
 // name of the output file.
 //
 // Run streams the rows in order, a few thousand at a time, so memory does not grow with the data.
@@ -69,9 +69,9 @@ const bufferBytes = 1 << 20
 // Errors are Invalid if the target cannot hold such rows, if a row or cell is not
 // what it should be (then they name file and line), or those of datashard's Describe
 // and Load. What was written until then is of no use.
-func Run(ctx context.Context, d *datashard.Dataset, to Target, w io.Writer, o Options) (*Result, error) {
-	c := &conversion{d: d, to: to, options: o}
-	cells := !d.Sparse() && !o.Features
+func Run(ctx context.Context, d *datashard.Scanner, to Target, w io.Writer, o Options) (*Result, error) {
+	c := &conversion{scanner: d, to: to, options: o}
+	cells := !d.Schema().Sparse() && !o.Features
 	if cells && !to.holdsCells() {
 		return nil, param.Errorf(param.Invalid, "%s: %s files hold features, but the data has raw columns: pass --job or --model to define the features", to.Name, to.Format)
 	}
@@ -95,17 +95,18 @@ func Run(ctx context.Context, d *datashard.Dataset, to Target, w io.Writer, o Op
 // RunParts writes the rows of a dataset with columns of cells to Parquet files, one after the
 // other, with about as many rows each. name is that of the dataset, for messages. create makes the
 // file of a part.
-func RunParts(ctx context.Context, d *datashard.Dataset, name string, parts int, create func(part int) (io.WriteCloser, error)) (*Result, error) {
-	if d.Sparse() {
+func RunParts(ctx context.Context, d *datashard.Scanner, name string, parts int, create func(part int) (io.WriteCloser, error)) (*Result, error) {
+	if d.Schema().Sparse() {
 		return nil, param.Errorf(param.Invalid, "%s: only data with named columns can be split into parts: convert sparse rows to a single file", name)
 	}
-	c := &conversion{d: d, to: Target{Name: name, Format: "parquet"}, parts: parts, create: create}
+	c := &conversion{scanner: d, to: Target{Name: name, Format: "parquet"}, parts: parts, create: create}
 	return &c.result, c.cells(ctx)
 }
 
 // conversion is the state of one call of Run or RunParts.
 type conversion struct {
-	d        *datashard.Dataset
+	scanner  *datashard.Scanner
+	rows     *datashard.Loader // set by begin
 	to       Target
 	w        io.Writer
 	options  Options
@@ -116,10 +117,11 @@ type conversion struct {
 	create func(part int) (io.WriteCloser, error)
 }
 
-// begin takes up the manifest of the rows.
-func (c *conversion) begin(m *plan.Manifest) {
-	c.manifest, c.result.Unread = m, c.d.Unread(m.Rows)
-	for _, f := range m.Files {
+// begin sets the loader of the rows.
+func (c *conversion) begin(rows *datashard.Loader) {
+	c.rows, c.manifest = rows, rows.Manifest()
+	c.result.Unread = rows.Schema().Unread(c.manifest.Rows)
+	for _, f := range c.manifest.Files {
 		c.result.Bytes += f.Bytes
 	}
 }

@@ -18,12 +18,12 @@ type rowWriter interface {
 
 // features converts rows that are features, or that features are made of.
 func (c *conversion) features(ctx context.Context) error {
-	m, err := c.d.Describe(ctx)
+	rows, err := c.scanner.Describe(ctx)
 	if err != nil {
 		return err
 	}
-	c.begin(m)
-	c.result.Columns, c.result.Left = m.Columns, int64(len(m.Bad))
+	c.begin(rows)
+	c.result.Columns, c.result.Left = c.manifest.Columns, int64(len(c.manifest.Bad))
 	if err := c.names(); err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (c *conversion) names() error {
 func (c *conversion) eachRows(ctx context.Context, do func(rows *batch.CSR) (bool, error)) error {
 	c.result.Unknown = 0
 	for _, s := range c.manifest.Shards {
-		rows, err := c.d.Load(ctx, s.ID, nil)
+		rows, err := c.rows.Load(ctx, s.ID, nil)
 		if err != nil {
 			return err
 		}

@@ -32,7 +32,7 @@ func put(t testing.TB, name, text string) string {
 
 // open opens a source for the duration of the test; an empty format is that of the
 // name.
-func open(t testing.TB, s datashard.Source) *datashard.Dataset {
+func open(t testing.TB, s datashard.Source) *datashard.Scanner {
 	t.Helper()
 	if s.Format == "" {
 		s.Format = job.FormatOf(s.Path)
@@ -79,13 +79,14 @@ func convert(t testing.TB, s datashard.Source, name string, o Options) (*Result,
 func rowsOf(t testing.TB, s datashard.Source) (*plan.Manifest, *batch.CSR) {
 	t.Helper()
 	d := open(t, s)
-	m, err := d.Describe(context.Background())
+	loader, err := d.Describe(context.Background())
 	if err != nil {
 		t.Fatalf("%s: %v", filepath.Base(s.Path), err)
 	}
+	m := loader.Manifest()
 	all := &batch.CSR{Offsets: []uint32{0}}
 	for _, shard := range m.Shards {
-		rows, err := d.Load(context.Background(), shard.ID, nil)
+		rows, err := loader.Load(context.Background(), shard.ID, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -123,18 +124,20 @@ const missing = "\x00"
 func cellsOf(t testing.TB, s datashard.Source) (names []string, rows [][]string) {
 	t.Helper()
 	d := open(t, s)
-	m, err := d.Scan(context.Background())
+	scan, err := d.Scan(context.Background())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := d.Use(m); err != nil {
+	m := scan.Manifest
+	loader, err := d.Loader(context.Background(), m, nil)
+	if err != nil {
 		t.Fatal(err)
 	}
 	want := make([]int, len(m.Names))
 	for i := range want {
 		want[i] = i
 	}
-	if err := d.Cells(context.Background(), want, func(b *table.Batch, _ int64) error {
+	if err := loader.Cells(context.Background(), want, func(b *table.Batch, _ int64) error {
 		if len(b.Bad) > 0 {
 			t.Errorf("%s: row %d: %s", filepath.Base(s.Path), b.Bad[0].Row, b.Bad[0].Reason)
 		}

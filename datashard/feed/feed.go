@@ -136,7 +136,7 @@ func (f *Feed) read(s stream.Segment) (*Part, error) {
 	}
 	p := &Part{format: f.format, data: data}
 	if !data.Empty() {
-		err = p.scan(f.ctx, func(s datashard.Source) (*datashard.Dataset, error) { return data.List(f.ctx, s, f.options) }, sourceOf(f.format.job.Data.Train, f.format.job, true))
+		err = p.scan(f.ctx, func(s datashard.Source) (*datashard.Scanner, error) { return data.Start(f.ctx, s, f.options) }, sourceOf(f.format.job.Data.Train, f.format.job, true))
 	}
 	if err != nil && !errors.Is(err, datashard.ErrNoRows) {
 		p.Close()
@@ -213,7 +213,7 @@ func (f *Feed) keep(needed func(number int64) bool) {
 // Test returns the rows of a dataset that is no stream, read like those of the stream. The caller closes them.
 func (f *Feed) Test(ctx context.Context, test job.Source, options datashard.Options) (*Part, error) {
 	p := &Part{format: f.format, data: new(stream.Data)}
-	if err := p.scan(ctx, func(s datashard.Source) (*datashard.Dataset, error) { return datashard.List(ctx, s, options) }, sourceOf(test, f.format.job, false)); err != nil {
+	if err := p.scan(ctx, func(s datashard.Source) (*datashard.Scanner, error) { return datashard.Start(ctx, s, options) }, sourceOf(test, f.format.job, false)); err != nil {
 		p.Close()
 		return nil, err
 	}

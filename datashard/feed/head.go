@@ -25,7 +25,7 @@ const HeadRows = 1 << 17
 // Head cuts the head of the stream, unless the order has one, and fits the job's features to it. sample completes the
 // manifest of a dataset that uses it. The report has no manifest if the head has too few rows.
 func (f *Feed) Head(ctx context.Context, j *job.Job, hooks kind.Hooks, order *streamjob.Fit,
-	sample func(*datashard.Dataset, *plan.Manifest) error) (r streamjob.Report, err error) {
+	sample func(*datashard.Loader, *plan.Manifest) error) (r streamjob.Report, err error) {
 	if r.Origin, err = f.origin(ctx, j, order.Origin); err != nil {
 		return streamjob.Report{}, err
 	}
@@ -48,7 +48,7 @@ func (f *Feed) Head(ctx context.Context, j *job.Job, hooks kind.Hooks, order *st
 	if err == nil {
 		m.Layout = h.layout
 		m.Layout.Connect = h.layout.Connect && h.connect // other streams are spared the search
-		err = sample(h.dataset, m)
+		err = sample(h.loader, m)
 	}
 	if err != nil {
 		return r, data.Explain(err)
@@ -109,16 +109,17 @@ type headFit struct {
 	feed    *Feed
 	data    *stream.Data
 	source  datashard.Source
-	dataset *datashard.Dataset // the one that was listed last
+	scanner *datashard.Scanner // of the last call of list
+	loader  *datashard.Loader  // of the last call of describe
 	layout  segment.Layout
 	schemas []*avro.Schema // of the messages
 	connect bool           // as in stream.Data
 }
 
 func (h *headFit) close() {
-	if h.dataset != nil {
-		_ = h.dataset.Close() // temporary files of our own
-		h.dataset = nil
+	if h.scanner != nil {
+		_ = h.scanner.Close() // temporary files of our own
+		h.scanner, h.loader = nil, nil
 	}
 }
 
@@ -126,7 +127,7 @@ func (h *headFit) list(data *stream.Data, s datashard.Source) (err error) {
 	h.close()
 	options := h.feed.options
 	options.CacheBytes = 0 // the sample reads the rows again
-	h.dataset, err = data.List(h.ctx, s, options)
+	h.scanner, err = data.Start(h.ctx, s, options)
 	return err
 }
 
@@ -135,10 +136,10 @@ func (h *headFit) count(data *stream.Data) (int64, error) {
 	defer h.close()
 	s := h.source
 	s.Like = new(plan.Manifest)
-	var m *plan.Manifest
+	var scan *datashard.ScanResult
 	err := h.list(data, s)
 	if err == nil {
-		m, err = h.dataset.Scan(h.ctx)
+		scan, err = h.scanner.Scan(h.ctx)
 	}
 	switch {
 	case errors.Is(err, datashard.ErrNoRows):
@@ -146,26 +147,27 @@ func (h *headFit) count(data *stream.Data) (int64, error) {
 	case err != nil:
 		return 0, err
 	}
-	return m.Rows, nil
+	return scan.Manifest.Rows, nil
 }
 
 func (h *headFit) describe(s datashard.Source) (*plan.Manifest, error) {
 	if err := h.list(h.data, s); err != nil {
 		return nil, err
 	}
-	m, err := h.dataset.Describe(h.ctx)
+	loader, err := h.scanner.Describe(h.ctx)
 	if err != nil {
 		return nil, err
 	}
-	own := *m
-	own.Warnings, own.Table = slices.Clone(m.Warnings), nil // the job is not pinned to a version of a table
+	h.loader = loader
+	own := *loader.Manifest()
+	own.Warnings, own.Table = slices.Clone(own.Warnings), nil // the job is not pinned to a version of a table
 	return &own, nil
 }
 
 // fit returns the manifest of the head. Hashing that is only a default is left out if no feature can get new values.
 func (h *headFit) fit(j *job.Job) (*plan.Manifest, error) {
 	m, err := h.describe(h.source)
-	if err != nil || !j.AutoHash || m.Sparse || h.dataset.Transform().HasOpenValues() {
+	if err != nil || !j.AutoHash || m.Sparse || h.loader.Transform().HasOpenValues() {
 		return m, err
 	}
 	plain := h.source

@@ -35,7 +35,7 @@ func TestHeadSpansSegmentsWithFewRows(t *testing.T) {
 		t.Cleanup(f.Close)
 		order := new(streamjob.Fit)
 		for range 2 { // the second time from the stored origin
-			r, err := f.Head(t.Context(), j, nil, order, func(*datashard.Dataset, *plan.Manifest) error { return nil })
+			r, err := f.Head(t.Context(), j, nil, order, func(*datashard.Loader, *plan.Manifest) error { return nil })
 			if err != nil || r.Manifest == nil || r.Manifest.Rows != int64(100+early) {
 				t.Fatalf("until %s: got %+v and %v, want %d rows", until, r.Entry, err, 100+early)
 			}

@@ -166,7 +166,7 @@ func (p *Part) findMisread(c *streamjob.Changes) {
 	}
 	spec := datastats.SpecFor(p.format.job)
 	isMetadata := eventMetadata(p.format.head.Names)
-	inputs := p.dataset.Transform().Inputs()
+	inputs := p.loader.Transform().Inputs()
 	c.Added = slices.DeleteFunc(c.Added, isMetadata)
 	for _, in := range inputs {
 		if isMetadata(in.Name) && !spec.Mentions(in.Name) {

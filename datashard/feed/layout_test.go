@@ -80,7 +80,7 @@ func (k *topicJob) send(template string, headers ...kgo.RecordHeader) {
 // begin fits the head, and uses its manifest as a checkpoint stores it.
 func (k *topicJob) begin(origin streamjob.Origin) (head *plan.Manifest) {
 	k.t.Helper()
-	r, err := k.feed.Head(k.t.Context(), k.job, nil, &streamjob.Fit{Origin: origin}, func(*datashard.Dataset, *plan.Manifest) error { return nil })
+	r, err := k.feed.Head(k.t.Context(), k.job, nil, &streamjob.Fit{Origin: origin}, func(*datashard.Loader, *plan.Manifest) error { return nil })
 	k.check(err)
 	text, err := json.Marshal(r.Manifest)
 	k.check(err)
@@ -101,7 +101,7 @@ func (k *topicJob) next(messages int64) (e *streamjob.Entry, inputs []string, va
 	}
 	part, err := k.feed.Part(k.t.Context(), *r.Entry)
 	k.check(err)
-	for _, in := range part.dataset.Transform().Inputs() {
+	for _, in := range part.loader.Transform().Inputs() {
 		inputs = append(inputs, in.Name+" "+in.Type)
 	}
 	rows, err := part.Read(k.t.Context(), plan.Shard{Rows: part.Rows()}, new(Findings))

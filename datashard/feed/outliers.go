@@ -85,17 +85,17 @@ func (p *Part) ReadClipped(ctx context.Context, shards []plan.Shard, history out
 	}
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	if p.dataset == nil {
+	if p.loader == nil {
 		return nil, errClosed
 	}
-	file, line, err := p.dataset.Place(ctx, found.positions[starts[clipped[0].Shard]+clipped[0].Row])
+	file, line, err := p.loader.Place(ctx, found.positions[starts[clipped[0].Shard]+clipped[0].Row])
 	if err != nil {
 		return nil, p.data.Explain(err)
 	}
 	outliers := streamjob.Outliers{Rows: int64(len(clipped)), Place: p.data.Place(file, line).Name}
 	for _, row := range clipped {
 		for _, key := range row.Keys {
-			outliers.Columns = append(outliers.Columns, cmp.Or(keyNames[key], p.dataset.FeatureName(uint32(key))))
+			outliers.Columns = append(outliers.Columns, cmp.Or(keyNames[key], p.loader.FeatureName(uint32(key))))
 		}
 	}
 	found.Outliers = found.Outliers.With(outliers)
@@ -156,7 +156,7 @@ func keepsClasses(before, after *plan.Manifest) bool {
 // findRanges adds the range of each numeric column that has outliers.
 func (h *headFit) findRanges(ranges map[string][]float64) error {
 	var pieces [datashard.SamplePieces]map[string][]float32
-	err := h.dataset.ReadSample(h.ctx, h.dataset.Manifest().Rows, false, func(piece int, b *datashard.Batch, good []int) {
+	err := h.loader.ReadSample(h.ctx, h.loader.Manifest().Rows, false, func(piece int, b *datashard.Batch, good []int) {
 		pieces[piece] = map[string][]float32{}
 		for _, in := range b.Inputs {
 			var values []float32

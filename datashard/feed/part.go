@@ -101,22 +101,25 @@ type Part struct {
 	clipped map[string][]float64 // the limits of some numeric columns
 	readers sync.Pool            // of *datashard.BatchReader
 
-	mu      sync.RWMutex       // is held for writing by Close alone
-	dataset *datashard.Dataset // nil without rows, and after Close
+	mu      sync.RWMutex // is held for writing by Close alone
+	scanner *datashard.Scanner
+	loader  *datashard.Loader // nil without rows, and after Close
 }
 
-func (p *Part) scan(ctx context.Context, open func(datashard.Source) (*datashard.Dataset, error), source datashard.Source) (err error) {
+func (p *Part) scan(ctx context.Context, open func(datashard.Source) (*datashard.Scanner, error), source datashard.Source) (err error) {
 	source.Like, source.Spec.Earlier = p.format.head, ""
-	if p.dataset, err = open(source); err != nil {
+	if p.scanner, err = open(source); err != nil {
 		return err
 	}
-	m, err := p.dataset.Scan(ctx)
+	scan, err := p.scanner.Scan(ctx)
 	if err != nil {
 		return err
 	}
+	m := scan.Manifest
 	p.rows, p.digest = m.Rows, m.SHA256
-	if err = p.dataset.UseDecoded(m, p.format.transform); err == nil && p.format.head.Transform != nil {
-		p.clipped = p.dataset.Transform().Clipped()
+	p.loader, err = p.scanner.Loader(ctx, m, p.format.transform)
+	if err == nil && p.format.head.Transform != nil {
+		p.clipped = p.loader.Transform().Clipped()
 	}
 	return err
 }
@@ -124,7 +127,7 @@ func (p *Part) scan(ctx context.Context, open func(datashard.Source) (*datashard
 // changes compares the columns with those of the head.
 func (p *Part) changes() (c streamjob.Changes) {
 	if p.rows > 0 {
-		c.Added, c.Lacking = p.dataset.Unlike()
+		c.Added, c.Lacking = p.loader.Schema().Unlike(p.loader.Transform())
 		p.findMisread(&c)
 	}
 	return c.With(streamjob.Changes{})
@@ -137,9 +140,9 @@ func (p *Part) Rows() int64 { return p.rows }
 func (p *Part) Close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.dataset != nil {
-		_ = p.dataset.Close() // temporary files of our own
-		p.dataset = nil
+	if p.scanner != nil {
+		_ = p.scanner.Close() // temporary files of our own
+		p.scanner, p.loader = nil, nil
 	}
 	_ = p.data.Close() // read only
 }
@@ -157,13 +160,13 @@ var errClosed = param.Errorf(param.Retryable, "the segment is no longer in use")
 func (p *Part) Read(ctx context.Context, shard plan.Shard, found *Findings) (*batch.CSR, error) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	if p.dataset == nil {
+	if p.loader == nil {
 		return nil, errClosed
 	}
 	reader, ok := p.readers.Get().(*datashard.BatchReader)
 	if !ok {
 		var err error
-		if reader, err = p.dataset.NewBatchReader(); err != nil {
+		if reader, err = p.loader.NewBatchReader(); err != nil {
 			return nil, err
 		}
 	}
@@ -213,7 +216,7 @@ func (p *Part) findBad(ctx context.Context, b *datashard.Batch, found *Findings)
 			continue
 		}
 		if bad.File == "" {
-			if bad.File, bad.Line, err = p.dataset.Place(ctx, rows.FirstRow+int64(i)); err != nil {
+			if bad.File, bad.Line, err = p.loader.Place(ctx, rows.FirstRow+int64(i)); err != nil {
 				return nil, err
 			}
 		}

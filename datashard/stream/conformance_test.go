@@ -65,7 +65,7 @@ func decode(ctx context.Context, data *Data, columns []string, column string) (r
 	if data.Empty() {
 		return nil, nil
 	}
-	d, err := data.List(ctx, datashard.Source{Columns: columns, Unlabeled: true, Spec: feature.Spec{Rules: 4}}, datashard.Options{})
+	d, err := data.Start(ctx, datashard.Source{Columns: columns, Unlabeled: true, Spec: feature.Spec{Rules: 4}}, datashard.Options{})
 	if err != nil {
 		return nil, err
 	}
@@ -74,15 +74,16 @@ func decode(ctx context.Context, data *Data, columns []string, column string) (r
 	if errors.Is(err, datashard.ErrNoRows) {
 		return nil, nil
 	}
+	var loader *datashard.Loader
 	if err == nil {
-		err = d.Use(m)
+		loader, err = d.Loader(ctx, m.Manifest, nil)
 	}
 	if err != nil {
 		return nil, data.Explain(err)
 	}
-	return rows, d.Cells(ctx, []int{slices.Index(d.Columns(), column)}, func(b *table.Batch, first int64) error {
+	return rows, loader.Cells(ctx, []int{slices.Index(d.Schema().Columns(), column)}, func(b *table.Batch, first int64) error {
 		for i := range b.Rows {
-			file, line, err := d.Place(ctx, first+int64(i))
+			file, line, err := loader.Place(ctx, first+int64(i))
 			if err != nil {
 				return err
 			}

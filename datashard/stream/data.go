@@ -111,11 +111,15 @@ func (d *Data) Empty() bool {
 	return len(d.files.Objects) == 0 && (d.files.Table == nil || len(d.files.Table.Parts) == 0)
 }
 
-// List is datashard.List for these rows. It sets the source's path and format. The caller closes the
-// dataset before the data.
-func (d *Data) List(ctx context.Context, source datashard.Source, options datashard.Options) (*datashard.Dataset, error) {
+// Start is datashard.Start for these rows. It sets the source's path and format. The caller closes the
+// scanner before the data.
+func (d *Data) Start(ctx context.Context, source datashard.Source, options datashard.Options) (*datashard.Scanner, error) {
 	source.Path, source.Format = d.name, d.format
-	return datashard.ListSelection(ctx, source, options, d.files)
+	listing, err := datashard.ListSelection(ctx, source, options, d.files)
+	if err != nil {
+		return nil, err
+	}
+	return datashard.NewScanner(ctx, listing)
 }
 
 // Place returns the place of a row, given the file and the line that the dataset reports.

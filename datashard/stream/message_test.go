@@ -79,10 +79,10 @@ func TestMessageIsOneRow(t *testing.T) {
 func TestErrorsNameTheOffset(t *testing.T) {
 	for format, row := range map[string]string{"libsvm": "1 3:1", "vw": "1 | a"} {
 		data := must(encodeMessages(t, Config{Format: format}, "", row+"\n", row+"\n"+row, "# comment", "-"+row, "x:y:z"+row))(t)
-		d := must(data.List(t.Context(), datashard.Source{Spec: feature.Spec{Rules: 4}}, datashard.Options{}))(t)
-		_, err := d.Describe(t.Context())
+		d := must(data.Start(t.Context(), datashard.Source{Spec: feature.Spec{Rules: 4}}, datashard.Options{}))(t)
+		loader, err := d.Describe(t.Context())
 		if err == nil {
-			_, err = d.Load(t.Context(), 0, nil)
+			_, err = loader.Load(t.Context(), 0, nil)
 		}
 		wantError(t, data.Explain(err), param.Invalid, "kafka://b/t, partition 7, offset 104")
 		if _ = d.Close(); len(data.Rejected) != 2 {

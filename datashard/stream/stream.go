@@ -7,7 +7,7 @@
 //	segment, err := source.Cut(ctx, position, nil, limit) // on one node
 //	position = position.After(segment)
 //	data, err := source.Read(ctx, segment)                // on any node
-//	dataset, err := data.List(ctx, spec, options)         // a datashard.Dataset
+//	scanner, err := data.Start(ctx, spec, options)        // a datashard.Scanner
 //
 // Positions and segments are plain values that encode as JSON. A Source is safe for concurrent use. No
 // call waits for new rows, or longer than Config.Timeout for a server.

@@ -40,14 +40,19 @@ type sparseAccumulator struct {
 
 // profileSparse reads the rows unit by unit: first what is bad among them, then the
 // others, which Fit has kept where there is room.
-func (s *Survey) profileSparse(ctx context.Context, d *datashard.Dataset, m *plan.Manifest) error {
+func (s *Survey) profileSparse(ctx context.Context, d *datashard.Scanner, loader *datashard.Loader) error {
+	m := loader.Manifest()
+	fitter, err := d.Fitter(ctx, m)
+	if err != nil {
+		return err
+	}
 	room := newBudget()
 	sums := sparseAccumulator{labels: newColumnAccumulator("label", room), perRow: newColumnAccumulator("nonzeros", room)}
 	sums.out.Least, sums.out.Most = math.Inf(1), math.Inf(-1)
 	bad := badRows{reasons: map[string]int64{}}
 	for n := range plan.Units(len(m.Shards)) {
 		unit := plan.Unit{Number: n}
-		part, err := d.Fit(ctx, unit, math.MaxInt64)
+		part, err := fitter.Fit(ctx, unit, math.MaxInt64)
 		if err != nil {
 			return err
 		}
@@ -57,13 +62,14 @@ func (s *Survey) profileSparse(ctx context.Context, d *datashard.Dataset, m *pla
 				bad.add(b)
 				with.Bad = append(with.Bad, b.Row)
 			}
-			if err := d.Use(&with); err != nil {
+			loader, err = d.Loader(ctx, &with, nil)
+			if err != nil {
 				return err
 			}
 			m = &with
 		}
 		for _, shard := range unit.Shards(m) {
-			rows, err := d.Load(ctx, shard.ID, nil)
+			rows, err := loader.Load(ctx, shard.ID, nil)
 			if err != nil {
 				return err
 			}

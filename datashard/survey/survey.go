@@ -2,7 +2,7 @@
 // distribution and missing values, the bad rows, and the probable label column. It renders the
 // profile as text for a terminal or as an HTML page, and drafts a job that trains on the data.
 //
-// The main function is Profile. parley data profile calls it. It reads all rows of a datashard.Dataset
+// The main function is Profile. parley data profile calls it. It reads all rows of a datashard.Scanner
 // once, in order, and returns a Survey. A Survey is plain data, and its JSON is an interface for
 // other programs. The result is deterministic.
 //
@@ -102,14 +102,16 @@ func Profile(ctx context.Context, source datashard.Source, options datashard.Opt
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
-	m, err := d.Scan(ctx)
-	if errors.Is(err, datashard.ErrNoRows) && len(d.Kinds()) > 0 {
+	scan, err := d.Scan(ctx)
+	if errors.Is(err, datashard.ErrNoRows) && len(d.Schema().Kinds()) > 0 {
 		return withoutRows(&source, d), nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	if err := d.Use(m); err != nil {
+	m := scan.Manifest
+	rows, err := d.Loader(ctx, m, nil)
+	if err != nil {
 		return nil, err
 	}
 	s = &Survey{Path: source.Path, Format: source.Format, Files: len(m.Files), Rows: m.Rows, SHA256: m.SHA256, Table: m.Table, source: source,
@@ -117,13 +119,13 @@ func Profile(ctx context.Context, source datashard.Source, options datashard.Opt
 	for _, f := range m.Files {
 		s.Bytes += f.Bytes
 	}
-	if d.Sparse() {
+	if d.Schema().Sparse() {
 		if m.FFM {
 			s.Decisions = append(s.Decisions, feature.WithoutFields(m.Rows))
 		}
-		err = s.profileSparse(ctx, d, m)
+		err = s.profileSparse(ctx, d, rows)
 	} else {
-		err = s.profileColumns(ctx, d)
+		err = s.profileColumns(ctx, rows)
 	}
 	if err != nil {
 		return nil, err
@@ -133,10 +135,10 @@ func Profile(ctx context.Context, source datashard.Source, options datashard.Opt
 }
 
 // withoutRows is the survey of a file that has no rows, and says which columns they would have.
-func withoutRows(source *datashard.Source, d *datashard.Dataset) *Survey {
+func withoutRows(source *datashard.Source, d *datashard.Scanner) *Survey {
 	s := &Survey{Path: source.Path, Format: source.Format, Files: 1, source: *source,
 		Reasons: []BadRowCount{}, Places: []BadRow{}, Columns: []Column{}, Decisions: []feature.Decision{}}
-	for _, name := range d.Columns() {
+	for _, name := range d.Schema().Columns() {
 		s.Columns = append(s.Columns, Column{Name: name, Type: Empty, Top: []ValueCount{}})
 	}
 	return s
@@ -144,7 +146,7 @@ func withoutRows(source *datashard.Source, d *datashard.Dataset) *Survey {
 
 // open opens a dataset so that nothing is asked of its columns. Rows of sparse
 // formats are read under an empty spec instead, which is always met.
-func open(ctx context.Context, source datashard.Source, options datashard.Options) (*datashard.Dataset, error) {
+func open(ctx context.Context, source datashard.Source, options datashard.Options) (*datashard.Scanner, error) {
 	bare := datashard.Source{Path: source.Path, Format: source.Format, Version: source.Version, AsOf: source.AsOf, Where: source.Where, Select: source.Select, Columns: source.Columns, Labels: source.Labels, Vocab: source.Vocab}
 	asTable := bare
 	asTable.Fitted, asTable.ShowTypes = &datashard.FittedInput{}, true
@@ -153,7 +155,7 @@ func open(ctx context.Context, source datashard.Source, options datashard.Option
 		return datashard.Open(ctx, bare, options)
 	}
 	d, err := datashard.Open(ctx, asTable, options)
-	if err != nil || !d.Sparse() {
+	if err != nil || !d.Schema().Sparse() {
 		return d, err
 	}
 	if err := d.Close(); err != nil { // arrow and parquet files may hold sparse rows
@@ -163,12 +165,12 @@ func open(ctx context.Context, source datashard.Source, options datashard.Option
 }
 
 // profileColumns reads the cells of all columns.
-func (s *Survey) profileColumns(ctx context.Context, d *datashard.Dataset) error {
-	names, kinds := d.Columns(), d.Kinds()
+func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader) error {
+	names, kinds := d.Schema().Columns(), d.Schema().Kinds()
 	want, columns, room := make([]int, len(names)), make([]*columnAccumulator, len(names)), newBudget()
 	for i, name := range names {
 		want[i], columns[i] = i, newColumnAccumulator(name, room)
-		columns[i].kindOf, columns[i].looked.Commas = feature.Reading(kinds[name]), d.Commas()
+		columns[i].kindOf, columns[i].looked.Commas = feature.Reading(kinds[name]), d.Schema().Commas()
 	}
 	bad := badRows{reasons: map[string]int64{}}
 	var skip []bool
@@ -203,8 +205,8 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Dataset) error
 			s.Decisions = append(s.Decisions, *d)
 		}
 	}
-	s.Decisions = append(s.Decisions, d.Unread(s.Rows)...)
-	s.folders = d.FolderKeys()
+	s.Decisions = append(s.Decisions, d.Schema().Unread(s.Rows)...)
+	s.folders = d.Schema().FolderKeys()
 	return nil
 }
 

@@ -19,7 +19,7 @@ import (
 )
 
 // open opens a csv file of some text.
-func open(t *testing.T, text string, spec feature.Spec) *datashard.Dataset {
+func open(t *testing.T, text string, spec feature.Spec) *datashard.Scanner {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "a.csv")
 	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
@@ -46,7 +46,7 @@ func TestTestLabels(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
-		like *plan.Manifest
+		like *datashard.Loader
 		text string
 		want []float32
 		err  string
@@ -59,7 +59,7 @@ func TestTestLabels(t *testing.T) {
 		{numbers, "x,label\n1,ham\n", nil, `a.csv:2: label "ham" is a string, but the training labels are numbers: correct the labels`},
 	} {
 		d := open(t, c.text, spec)
-		m, err := d.DescribeAs(t.Context(), c.like)
+		m, err := d.DescribeAs(t.Context(), c.like.Manifest())
 		if c.err != "" {
 			if err == nil || filepath.Base(err.Error()) != c.err || param.KindOf(err) != param.Invalid {
 				t.Errorf("%q: %v", c.text, err)
@@ -71,7 +71,7 @@ func TestTestLabels(t *testing.T) {
 			continue
 		}
 		var got []float32
-		for _, l := range m.Labels {
+		for _, l := range m.Manifest().Labels {
 			got = append(got, l.Value)
 		}
 		if diff := cmp.Diff(c.want, got); diff != "" {
@@ -96,12 +96,12 @@ func TestRuleLabels(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := open(t, "x,label\n1,a\n", feature.Spec{Label: &c.label, Features: []job.Feature{{Category: "x"}}, Hash: &job.Hash{Bits: 4}})
-			m, err := d.Describe(t.Context())
+			m, err := d.Scan(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(c.want, m.Labels); diff != "" || m.MoreLabels != c.more || d.NeedsFit(m) {
-				t.Error(diff, m.MoreLabels)
+			if diff := cmp.Diff(c.want, m.Manifest.Labels); diff != "" || m.Manifest.MoreLabels != c.more || m.NeedsFit() {
+				t.Error(diff, m.Manifest.MoreLabels)
 			}
 		})
 	}
@@ -139,7 +139,8 @@ func TestPartsAddUp(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := d.Use(m); err != nil {
+	fitter, err := d.Fitter(t.Context(), m.Manifest)
+	if err != nil {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct {
@@ -155,12 +156,12 @@ func TestPartsAddUp(t *testing.T) {
 		"negative":      {1, func(p *datastats.UnitStats) { p.Bad[0].Row = -1 }, false},
 		"too many":      {1, func(p *datastats.UnitStats) { p.Bad = append(p.Bad, p.Bad[0]) }, false},
 	} {
-		findings, err := datastats.New(plan.SetTrain, spec, m)
+		findings, err := datastats.New(plan.SetTrain, spec, m.Manifest)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for range c.times {
-			part, err := d.Fit(t.Context(), plan.Unit{}, datastats.Limit(spec))
+			part, err := fitter.Fit(t.Context(), plan.Unit{}, datastats.Limit(spec))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -169,7 +170,7 @@ func TestPartsAddUp(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if _, err := findings.Train(m); (err == nil) != c.ok {
+		if _, err := findings.Train(m.Manifest); (err == nil) != c.ok {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -178,7 +179,7 @@ func TestPartsAddUp(t *testing.T) {
 // TestVocabulary: numbers of bags of words mean the same in both data.
 func TestVocabulary(t *testing.T) {
 	spec := feature.Spec{}
-	words := func(list string) *datashard.Dataset {
+	words := func(list string) *datashard.Scanner {
 		dir := t.TempDir()
 		source := datashard.Source{Path: filepath.Join(dir, "docword.txt"), Format: "uci-bow", Vocab: filepath.Join(dir, "vocab.txt"), Spec: spec}
 		for path, text := range map[string]string{source.Path: "1\n2\n1\n1 2 3\n", source.Vocab: list} {
@@ -197,10 +198,10 @@ func TestVocabulary(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := words("a\nb\n").DescribeAs(t.Context(), train); err != nil {
+	if _, err := words("a\nb\n").DescribeAs(t.Context(), train.Manifest()); err != nil {
 		t.Error(err)
 	}
-	if _, err := words("b\na\n").DescribeAs(t.Context(), train); param.KindOf(err) != param.Invalid {
+	if _, err := words("b\na\n").DescribeAs(t.Context(), train.Manifest()); param.KindOf(err) != param.Invalid {
 		t.Errorf("another order: %v", err)
 	}
 }

@@ -43,11 +43,13 @@ func describe(t *testing.T, format, text string, spec feature.Spec, like *descri
 	if like == nil {
 		like = new(described)
 	}
-	if out.Manifest, err = d.DescribeAs(t.Context(), like.Manifest); err != nil {
+	loader, err := d.DescribeAs(t.Context(), like.Manifest)
+	if err != nil {
 		t.Fatal(err)
 	}
+	out.Manifest = loader.Manifest()
 	for _, s := range out.Shards {
-		rows, err := d.Load(t.Context(), s.ID, nil)
+		rows, err := loader.Load(t.Context(), s.ID, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

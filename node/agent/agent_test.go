@@ -474,15 +474,15 @@ func TestLibrary(t *testing.T) {
 	path := writeRows(t)
 	l := NewDatasetCache()
 	opened := 0
-	open := func() (*datashard.Dataset, error) {
+	open := func() (*datashard.Scanner, error) {
 		opened++
 		return datashard.Open(context.Background(), datashard.Source{Path: path, Format: "libsvm"}, datashard.Options{})
 	}
 	broke := errors.New("disk")
-	if _, err := l.acquire("x", func() (*datashard.Dataset, error) { return nil, broke }); !errors.Is(err, broke) || len(l.mu.entries) != 0 {
+	if _, err := l.acquire("x", func() (*datashard.Scanner, error) { return nil, broke }); !errors.Is(err, broke) || len(l.mu.entries) != 0 {
 		t.Errorf("got %v, %d entries", err, len(l.mu.entries))
 	}
-	var first *datashard.Dataset
+	var first *datashard.Scanner
 	for range 3 {
 		d, err := l.acquire("x", open)
 		if err != nil || first != nil && d != first {

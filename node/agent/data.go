@@ -50,7 +50,7 @@ func (w *jobRunner) open(j *job.Job) error {
 }
 
 // dataset returns the training or the test data, nil if it is not open yet.
-func (w *jobRunner) dataset(test bool) *datashard.Dataset {
+func (w *jobRunner) dataset(test bool) *datashard.Scanner {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if test {
@@ -64,7 +64,7 @@ func (w *jobRunner) dataset(test bool) *datashard.Dataset {
 const clusterDecodedBytes = 16 << 20
 
 // openDataset opens a dataset. It notes the table that a store or a catalog has for it.
-func (w *jobRunner) openDataset(set string, source job.Source, j *job.Job, found **plan.TableVersion) (*datashard.Dataset, error) {
+func (w *jobRunner) openDataset(set string, source job.Source, j *job.Job, found **plan.TableVersion) (*datashard.Scanner, error) {
 	config, data := &w.agent.config, &j.Data
 	options := datashard.Options{TempDir: config.DataDir, Remote: config.Remote, Permit: config.Permit,
 		Peers: w.fetchRows(set == "test"), Trainers: w.peers.count, Progress: func() { w.decodeTicks.Add(1) }}
@@ -74,7 +74,7 @@ func (w *jobRunner) openDataset(set string, source job.Source, j *job.Job, found
 	if !config.Embedded {
 		options.MemoryLimit = clusterDecodedBytes
 	}
-	return config.Library.acquire(w.cacheKey(set), func() (_ *datashard.Dataset, err error) {
+	return config.Library.acquire(w.cacheKey(set), func() (_ *datashard.Scanner, err error) {
 		defer w.agent.recoverCall(w.ctx, string(w.id), &err) // so that the cache entry is released
 		if err := w.checkPaths(j, source); err != nil {
 			return nil, err
@@ -94,13 +94,13 @@ func (w *jobRunner) openDataset(set string, source job.Source, j *job.Job, found
 			if err != nil {
 				return nil, err
 			}
-			return datashard.List(w.ctx, s, options)
+			return datashard.Start(w.ctx, s, options)
 		}
 		s := stage.DatasetSource(source, data)
 		if s.Spec, s.Legacy = datastats.SpecFor(j), !j.Has(compat.SplitScan); s.Legacy {
 			return datashard.Open(w.ctx, s, options)
 		}
-		return datashard.List(w.ctx, s, options)
+		return datashard.Start(w.ctx, s, options)
 	})
 }
 
@@ -193,20 +193,23 @@ func (w *jobRunner) fitUnits(m *parleyv1.Fit) error {
 	if j.Task != nil {
 		return w.runTask(j, m)
 	}
-	train, err := w.applyManifest(w.train, m.GetTrain())
+	if len(units) == 0 || plan.Set(units[0].GetSet()).IsSample() { // an order without units only has the transform decoded ahead of training
+		rows, train, err := w.loader(w.train, m.GetTrain())
+		if err != nil {
+			return err
+		}
+		return w.eachUnit(units, func(ctx context.Context, u *parleyv1.Unit) error { return w.sample(ctx, j, rows, train, u) })
+	}
+	train, err := w.fitter(w.train, m.GetTrain())
 	if err != nil {
 		return err
 	}
-	if len(units) > 0 && plan.Set(units[0].GetSet()).IsSample() {
-		return w.eachUnit(units, func(ctx context.Context, u *parleyv1.Unit) error { return w.sample(ctx, j, train, u) })
-	}
-	if w.test != nil && len(units) > 0 { // an order without units only has the transform decoded ahead of training
-		if _, err := w.applyManifest(w.test, m.GetTest()); err != nil {
-			return err
-		}
+	test, err := w.fitter(w.test, m.GetTest())
+	if err != nil {
+		return err
 	}
 	limit := datastats.Limit(datastats.SpecOf(&j.Data))
-	return w.eachUnit(units, func(ctx context.Context, u *parleyv1.Unit) error { return w.fitUnit(ctx, u, limit) })
+	return w.eachUnit(units, func(ctx context.Context, u *parleyv1.Unit) error { return w.fitUnit(ctx, train, test, u, limit) })
 }
 
 // eachUnit calls do for units in parallel, up to the first error.
@@ -219,16 +222,16 @@ func (w *jobRunner) eachUnit(units []*parleyv1.Unit, do func(context.Context, *p
 	return group.Wait()
 }
 
-func (w *jobRunner) fitUnit(ctx context.Context, u *parleyv1.Unit, limit int64) error {
-	data := w.train
+func (w *jobRunner) fitUnit(ctx context.Context, train, test *datashard.Fitter, u *parleyv1.Unit, limit int64) error {
+	data := train
 	if plan.Set(u.GetSet()) == plan.SetTest {
-		data = w.test
+		data = test
 	}
 	if data == nil {
 		return param.Errorf(param.Invalid, "there is no unit %d of %s data", u.GetNumber(), u.GetSet())
 	}
 	if plan.Set(u.GetSet()) == plan.SetSplit {
-		return w.countKeys(ctx, u)
+		return w.countKeys(ctx, train, u)
 	}
 	part, err := data.Fit(ctx, plan.Unit{Number: int(u.GetNumber())}, limit)
 	if err != nil {
@@ -239,8 +242,8 @@ func (w *jobRunner) fitUnit(ctx context.Context, u *parleyv1.Unit, limit int64) 
 }
 
 // countKeys sends what a pass of the search for the boundaries of data.split needs of a unit.
-func (w *jobRunner) countKeys(ctx context.Context, u *parleyv1.Unit) error {
-	counts, err := w.train.CountKeys(ctx, plan.Unit{Number: int(u.GetNumber())})
+func (w *jobRunner) countKeys(ctx context.Context, train *datashard.Fitter, u *parleyv1.Unit) error {
+	counts, err := train.CountKeys(ctx, plan.Unit{Number: int(u.GetNumber())})
 	if err != nil {
 		return fmt.Errorf("data.train: %w", err)
 	}
@@ -270,18 +273,28 @@ func (w *jobRunner) prepare(m *parleyv1.Prepare) {
 	})
 }
 
-// applyManifest gives a dataset its manifest. The result lacks a large transform.
-func (w *jobRunner) applyManifest(d *datashard.Dataset, packed []byte) (*plan.Manifest, error) {
+// loader returns the loader of a packed manifest, and that manifest, which lacks a large transform.
+func (w *jobRunner) loader(d *datashard.Scanner, packed []byte) (*datashard.Loader, *plan.Manifest, error) {
 	m, compressed, err := rpc.UnpackManifest(packed)
+	var t *datashard.DecodedTransform
+	if err == nil && compressed != nil {
+		t, err = w.agent.config.Library.decode(compressed)
+	}
 	if err != nil {
+		return nil, nil, fmt.Errorf("manifest: %w", err)
+	}
+	rows, err := d.Loader(w.ctx, m, t)
+	return rows, m, err
+}
+
+// fitter returns the fitter of a packed manifest, or nil if the job has no such dataset.
+func (w *jobRunner) fitter(d *datashard.Scanner, packed []byte) (*datashard.Fitter, error) {
+	if d == nil {
+		return nil, nil
+	}
+	m := new(plan.Manifest)
+	if err := rpc.Unpack(packed, m); err != nil {
 		return nil, fmt.Errorf("manifest: %w", err)
 	}
-	if compressed == nil {
-		return m, d.Use(m)
-	}
-	t, err := w.agent.config.Library.decode(d, compressed)
-	if err != nil {
-		return nil, err
-	}
-	return m, d.UseDecoded(m, t)
+	return d.Fitter(w.ctx, m)
 }

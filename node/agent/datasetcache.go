@@ -29,7 +29,7 @@ type DatasetCache struct {
 type cachedDataset struct {
 	users   int // guarded by the cache
 	opening sync.Mutex
-	dataset *datashard.Dataset // nil before it was opened
+	dataset *datashard.Scanner // nil before it was opened
 }
 
 // NewDatasetCache returns an empty cache.
@@ -40,7 +40,7 @@ func NewDatasetCache() *DatasetCache {
 }
 
 // acquire returns the dataset of a name, and opens it on first use. The caller must release it.
-func (l *DatasetCache) acquire(name string, open func() (*datashard.Dataset, error)) (*datashard.Dataset, error) {
+func (l *DatasetCache) acquire(name string, open func() (*datashard.Scanner, error)) (*datashard.Scanner, error) {
 	l.mu.Lock()
 	b := l.mu.entries[name]
 	if b == nil {
@@ -63,8 +63,8 @@ func (l *DatasetCache) acquire(name string, open func() (*datashard.Dataset, err
 	return d, nil
 }
 
-// decode returns a transform for a dataset, given its compressed JSON.
-func (l *DatasetCache) decode(d *datashard.Dataset, compressed []byte) (*datashard.DecodedTransform, error) {
+// decode returns a transform, given its compressed JSON.
+func (l *DatasetCache) decode(compressed []byte) (*datashard.DecodedTransform, error) {
 	digest := sha256.Sum256(compressed)
 	l.last.Lock()
 	defer l.last.Unlock()
@@ -75,7 +75,7 @@ func (l *DatasetCache) decode(d *datashard.Dataset, compressed []byte) (*datasha
 	if err != nil {
 		return nil, err
 	}
-	t, err := d.DecodeTransform(text)
+	t, err := datashard.DecodeTransform(text)
 	l.last.digest, l.last.transform = digest, weak.Make(t)
 	return t, err
 }

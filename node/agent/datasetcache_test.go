@@ -13,7 +13,7 @@ func TestDecodeOnce(t *testing.T) {
 	cache := NewDatasetCache()
 	decode := func(columns int) *datashard.DecodedTransform {
 		text := fmt.Appendf(nil, `{"version":1,"sparse":true,"recipe":{},"columns":%d}`, columns)
-		decoded, err := cache.decode(new(datashard.Dataset), rpc.Compress(text))
+		decoded, err := cache.decode(rpc.Compress(text))
 		if err != nil {
 			t.Fatal(err)
 		}

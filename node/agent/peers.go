@@ -167,7 +167,7 @@ func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]
 		return nil, w.unprepared()
 	}
 	split := plan.SplitID{File: int(m.GetFile()), Part: int(m.GetPart()), Parts: int(m.GetParts()), Separator: byte(m.GetSeparator())}
-	if !data.Decoded(split) {
+	if !data.Splits().Decoded(split) {
 		task := w.startDecoding(data, setSplit{m.GetTest(), split})
 		select {
 		case <-task.done:
@@ -180,7 +180,7 @@ func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]
 			return nil, task.err
 		}
 	}
-	e, err := data.Extent(datashard.ExtentRequest{Split: split, From: m.GetFrom(), To: m.GetTo(), Line: m.GetLine()}, buffer)
+	e, err := data.Splits().Extent(datashard.ExtentRequest{Split: split, From: m.GetFrom(), To: m.GetTo(), Line: m.GetLine()}, buffer)
 	if err != nil {
 		return nil, err
 	}
@@ -194,14 +194,14 @@ type decodeTask struct {
 }
 
 // startDecoding returns the task that decodes a split, and starts it on the first call.
-func (w *jobRunner) startDecoding(data *datashard.Dataset, split setSplit) *decodeTask {
+func (w *jobRunner) startDecoding(data *datashard.Scanner, split setSplit) *decodeTask {
 	task := &decodeTask{done: make(chan struct{})}
 	if started, ok := w.decoding.LoadOrStore(split, task); ok {
 		return started.(*decodeTask)
 	}
 	w.group.Go(func() {
 		defer close(task.done)
-		task.err = w.group.Do(func() error { return data.Decode(w.ctx, split.SplitID) })
+		task.err = w.group.Do(func() error { return data.Splits().Decode(w.ctx, split.SplitID) })
 	})
 	return task
 }

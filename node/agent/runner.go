@@ -37,8 +37,8 @@ type jobRunner struct {
 	failure atomic.Pointer[error] // heartbeats report it until the coordinator ends the job
 
 	opening sync.Mutex // held while data is opened, so that it is opened once
-	train   *datashard.Dataset
-	test    *datashard.Dataset
+	train   *datashard.Scanner
+	test    *datashard.Scanner
 	tables  [2]*plan.TableVersion // what was found of the two when they were opened; nil for plain files
 
 	memory   trainerMemory
@@ -220,17 +220,19 @@ func (w *jobRunner) openData(j *job.Job, m *parleyv1.Prepare, config *trainer.Co
 	if err := w.open(j); err != nil {
 		return nil, err
 	}
-	if train, err = w.applyManifest(w.train, m.GetTrain()); err != nil {
+	rows, train, err := w.loader(w.train, m.GetTrain())
+	if err != nil {
 		return nil, fmt.Errorf("data.train: %w", err)
 	}
-	if config.Train = w.train; train.Expansion != nil {
-		config.Train = w.train.Expanded()
+	config.Train = rows
+	if train.Expansion != nil {
+		config.Train = rows.Expanded()
 	}
 	if w.test != nil {
-		if config.Held, err = w.applyManifest(w.test, m.GetTest()); err != nil {
+		config.Test, config.Held, err = w.loader(w.test, m.GetTest())
+		if err != nil {
 			return nil, fmt.Errorf("data.test: %w", err)
 		}
-		config.Test = w.test
 	}
 	return train, nil
 }

@@ -22,12 +22,12 @@ import (
 )
 
 // sample sends the result of the unit plan.SetSample or plan.SetBaseline.
-func (w *jobRunner) sample(ctx context.Context, j *job.Job, train *plan.Manifest, u *parleyv1.Unit) (err error) {
+func (w *jobRunner) sample(ctx context.Context, j *job.Job, rows *datashard.Loader, train *plan.Manifest, u *parleyv1.Unit) (err error) {
 	var result []byte
 	var found plan.SampleStatistics
 	if plan.Set(u.GetSet()) == plan.SetBaseline {
-		result, err = w.train.Baseline(ctx)
-	} else if found, err = w.statistics(w.train, j, train); err == nil {
+		result, err = rows.Baseline(ctx)
+	} else if found, err = w.statistics(rows, j, train); err == nil {
 		result, err = json.Marshal(found)
 	}
 	if err != nil {
@@ -50,7 +50,7 @@ func (w *jobRunner) requireForSample(sample *scaling.Sample) error {
 const maxLogOffsetRange = 80
 
 // statistics samples a dataset that uses the manifest train.
-func (w *jobRunner) statistics(d *datashard.Dataset, j *job.Job, train *plan.Manifest) (found plan.SampleStatistics, err error) {
+func (w *jobRunner) statistics(d *datashard.Loader, j *job.Job, train *plan.Manifest) (found plan.SampleStatistics, err error) {
 	if train.Counted {
 		expanded := *train
 		if expanded.Expansion, err = d.Expand(w.ctx); err != nil {

@@ -36,35 +36,35 @@ func (w *jobRunner) scanned(m *parleyv1.Scan) (*parleyv1.Scanned, error) {
 	if err := w.open(j); err != nil {
 		return nil, err
 	}
-	if m.GetTrain() == nil && !w.agent.config.Embedded && w.train.WorthSharing() {
+	if m.GetTrain() == nil && !w.agent.config.Embedded && w.train.Listing().WorthSharing() {
 		return w.listings()
 	}
 	train, err := w.manifest(w.train, m.GetTrain(), w.tables[0])
 	if err == nil && j.MayHaveCounts() {
-		err = w.train.DetectCounts(w.ctx, train, j.Data.Weight)
+		err = train.DetectCounts(w.ctx, j.Data.Weight)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("data.train: %w", err)
 	}
-	train.Unsampled = j.Has(compat.Standardization) && j.Model.About().Supervised()
-	response := &parleyv1.Scanned{Train: rpc.Pack(train), Fit: w.train.NeedsFit(train)}
+	train.Manifest.Unsampled = j.Has(compat.Standardization) && j.Model.About().Supervised()
+	response := &parleyv1.Scanned{Train: rpc.Pack(train.Manifest), Fit: train.NeedsFit()}
 	if w.test == nil {
 		return response, nil
 	}
 	test, err := w.manifest(w.test, m.GetTest(), w.tables[1])
 	if err == nil && j.Task == nil { // a task has a model for each
-		err = w.test.ReadLike(test, train)
+		err = test.ReadLike(train.Manifest)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("data.test: %w", err)
 	}
-	response.Test = rpc.Pack(test)
+	response.Test = rpc.Pack(test.Manifest)
 	return response, nil
 }
 
 // listings returns the listings of the datasets, with the versions of tables that all trainers must read.
 func (w *jobRunner) listings() (*parleyv1.Scanned, error) {
-	train, err := w.train.Listing(w.ctx)
+	train, err := w.train.Listing().Divide(w.ctx)
 	if err != nil {
 		return nil, fmt.Errorf("data.train: %w", err)
 	}
@@ -73,12 +73,12 @@ func (w *jobRunner) listings() (*parleyv1.Scanned, error) {
 	if w.test == nil {
 		return response, nil
 	}
-	test, err := w.test.Listing(w.ctx)
+	test, err := w.test.Listing().Divide(w.ctx)
 	if err != nil {
 		return nil, fmt.Errorf("data.test: %w", err)
 	}
 	test.SetTable(w.tables[1])
-	if !w.test.WorthSharing() {
+	if !w.test.Listing().WorthSharing() {
 		test.Splits = nil // no units: the trainer that assembles scans it
 	}
 	response.Test = rpc.Pack(test)
@@ -86,7 +86,7 @@ func (w *jobRunner) listings() (*parleyv1.Scanned, error) {
 }
 
 // manifest assembles the manifest of a dataset from the results of its units, or scans it if there are none.
-func (w *jobRunner) manifest(d *datashard.Dataset, shared *parleyv1.SharedScan, table *plan.TableVersion) (m *plan.Manifest, err error) {
+func (w *jobRunner) manifest(d *datashard.Scanner, shared *parleyv1.SharedScan, table *plan.TableVersion) (scan *datashard.ScanResult, err error) {
 	listing := &plan.Manifest{Table: table}
 	if shared != nil {
 		if err := rpc.Unpack(shared.GetListing(), listing); err != nil {
@@ -94,18 +94,18 @@ func (w *jobRunner) manifest(d *datashard.Dataset, shared *parleyv1.SharedScan, 
 		}
 	}
 	if listing.Splits == nil {
-		m, err = d.Scan(w.ctx)
+		scan, err = d.Scan(w.ctx)
 	} else {
-		m, err = d.Assemble(w.ctx, listing, shared.GetResults(), w.agent.config.Bind)
+		scan, err = d.Assemble(w.ctx, listing, shared.GetResults(), w.agent.config.Bind)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if shared != nil { // this node may have opened the pinned job, which says less of its table
-		m.Table = nil
+		scan.Manifest.Table = nil
 	}
-	m.SetTable(listing.Table)
-	return m, nil
+	scan.Manifest.SetTable(listing.Table)
+	return scan, nil
 }
 
 // scanUnits scans the units of an order, whose manifests are listings.

@@ -154,7 +154,7 @@ func (w *jobRunner) fitHead(spec []byte, order *streamjob.Fit) (streamjob.Report
 	if err != nil {
 		return streamjob.Report{}, err
 	}
-	return f.Head(w.ctx, j, method.HooksOf(j), order, func(d *datashard.Dataset, m *plan.Manifest) error {
+	return f.Head(w.ctx, j, method.HooksOf(j), order, func(d *datashard.Loader, m *plan.Manifest) error {
 		if !j.Model.About().Supervised() {
 			return nil
 		}

@@ -116,8 +116,8 @@ func (w *jobRunner) openTask(j *job.Job, m *parleyv1.Fit) (offline.Task, error) 
 	}
 	var data []*offline.Dataset
 	for i, manifest := range [][]byte{m.GetTrain(), m.GetTest()}[:len(j.Task.Models)] {
-		set := w.dataset(i == 1)
-		if _, err := w.applyManifest(set, manifest); err != nil {
+		set, _, err := w.loader(w.dataset(i == 1), manifest)
+		if err != nil {
 			return nil, err
 		}
 		d, err := offline.Adopt(t.models[i].Model, t.models[i].input, set)

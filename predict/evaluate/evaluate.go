@@ -192,14 +192,14 @@ func (e *Evaluator) checkData(m *subject) error {
 	if rows := e.models[0].data.Rows; m.data.Rows != rows {
 		return param.Errorf(param.Invalid, "has %d rows for one model and %d for the other: give --format and --columns", rows, m.data.Rows)
 	}
-	if supervised && set.LacksLabelFile() {
+	if supervised && set.Schema().LacksLabelFile() {
 		return param.Errorf(param.Invalid, "its labels are in a separate file: give that with --labels")
 	}
-	if set.Sparse() {
+	if set.Schema().Sparse() {
 		return nil
 	}
 	label, weight, exposure := set.Transform().Targets()
-	lacks := func(name string) bool { return name != "" && !slices.Contains(set.Columns(), name) }
+	lacks := func(name string) bool { return name != "" && !slices.Contains(set.Schema().Columns(), name) }
 	if supervised && lacks(label) {
 		return param.Errorf(param.Invalid, "has no column %s, which is the label in the training data: add it, or use --unlabeled to measure only drift", table.Quote(label))
 	}

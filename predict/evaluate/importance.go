@@ -102,7 +102,7 @@ func (m *subject) readSample(ctx context.Context, warn func(string, ...any)) (s 
 		return nil, 0, err
 	}
 	columns := min(m.Stored.Columns, maxSparseFeatures)
-	if !set.Sparse() {
+	if !set.Schema().Sparse() {
 		columns = int64(len(set.Transform().Inputs()))
 	}
 	budget = min(importanceValues/(width*max(columns, 1)), importanceRows)
@@ -110,7 +110,7 @@ func (m *subject) readSample(ctx context.Context, warn func(string, ...any)) (s 
 	if rows < m.data.Rows {
 		warn("importance is measured on a sample of about %d rows", rows)
 	}
-	if set.Sparse() {
+	if set.Schema().Sparse() {
 		s, err = readSparseSample(ctx, m, rows, warn)
 	} else {
 		s, err = readTableSample(ctx, set, rows)
@@ -155,7 +155,7 @@ func permutations(n, count int) (all [][]int32) {
 }
 
 // readPieces returns what keep makes of each batch of a sample, in order.
-func readPieces[T any](ctx context.Context, set *datashard.Dataset, rows int64, keep func(b *offline.Batch, good []int) *T) ([]*T, error) {
+func readPieces[T any](ctx context.Context, set *datashard.Loader, rows int64, keep func(b *offline.Batch, good []int) *T) ([]*T, error) {
 	pieces := make([]*T, datashard.SamplePieces)
 	err := set.ReadSample(ctx, rows, true, func(piece int, b *offline.Batch, good []int) { pieces[piece] = keep(b, good) })
 	return slices.DeleteFunc(pieces, func(p *T) bool { return p == nil }), err

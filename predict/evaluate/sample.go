@@ -15,13 +15,13 @@ import (
 
 // tableSample has the raw cells of rows with named columns. Shuffling one changes all features that are made of it.
 type tableSample struct {
-	set    *datashard.Dataset
+	set    *datashard.Loader
 	cells  table.Batch // as text
 	inputs []string
 	at     []int // of the inputs in cells
 }
 
-func readTableSample(ctx context.Context, set *datashard.Dataset, rows int64) (sample, error) {
+func readTableSample(ctx context.Context, set *datashard.Loader, rows int64) (sample, error) {
 	pieces, err := readPieces(ctx, set, rows, func(b *offline.Batch, good []int) *table.Batch {
 		piece := new(table.Batch)
 		appendCells(piece, &b.Raw, good)

@@ -26,8 +26,9 @@ type Dataset struct {
 	MaxBadRows int64
 
 	input   Input
-	set     *datashard.Dataset
-	readers sync.Pool // of *datashard.BatchReader
+	set     *datashard.Loader
+	scanner *datashard.Scanner // nil after Adopt, whose caller owns the files
+	readers sync.Pool          // of *datashard.BatchReader
 }
 
 // Unit is consecutive rows of a dataset. Units depend on the number of rows alone, and not on files, cores or nodes.
@@ -43,15 +44,16 @@ func (r Reader) Open(ctx context.Context, m *artifact.Model, in Input) (*Dataset
 	if err != nil {
 		return nil, err
 	}
-	set, err := datashard.Open(ctx, source, datashard.Options{Remote: r.Remote})
+	scanner, err := datashard.Open(ctx, source, datashard.Options{Remote: r.Remote})
 	if err != nil {
 		return nil, err
 	}
-	for _, w := range set.TableWarnings() {
+	for _, w := range scanner.Listing().TableWarnings() {
 		r.Warn(w.Message)
 	}
-	d := &Dataset{Model: m, input: in, set: set}
-	if _, err = set.Describe(ctx); err == nil {
+	d := &Dataset{Model: m, input: in, scanner: scanner}
+	d.set, err = scanner.Describe(ctx)
+	if err == nil {
 		err = d.prepare()
 	}
 	if err != nil {
@@ -84,14 +86,14 @@ func (d *Dataset) prepare() error {
 	return nil
 }
 
-// Close releases the files.
-func (d *Dataset) Close() { _ = d.set.Close() } // they were only read
+// Close releases the files of a dataset from Open.
+func (d *Dataset) Close() { _ = d.scanner.Close() } // they were only read
 
 // Keep returns the names of the columns in Batch.Cells.
 func (d *Dataset) Keep() []string { return d.input.Keep }
 
 // Data returns the underlying dataset, for its columns and their types.
-func (d *Dataset) Data() *datashard.Dataset { return d.set }
+func (d *Dataset) Data() *datashard.Loader { return d.set }
 
 // Units divides the dataset into units of so many rows. The last one may have fewer.
 func (d *Dataset) Units(rows int64) (units []Unit) {

@@ -68,8 +68,8 @@ func TaskInput(m *artifact.Model, t job.TaskModel, from job.Source) (in Input, s
 	return in, s, err
 }
 
-// Adopt returns the Dataset of a source from TaskInput, which the trainers have scanned together. set has its manifest.
-func Adopt(m *artifact.Model, in Input, set *datashard.Dataset) (*Dataset, error) {
+// Adopt returns the Dataset of a source from TaskInput, which the trainers have scanned together.
+func Adopt(m *artifact.Model, in Input, set *datashard.Loader) (*Dataset, error) {
 	d := &Dataset{Model: m, input: in, set: set}
 	return d, d.prepare()
 }

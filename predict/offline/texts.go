@@ -26,15 +26,16 @@ func (r Reader) Texts(ctx context.Context, m *artifact.Model, in Input, rows []i
 	if err != nil {
 		return err
 	}
-	set, err := datashard.Open(ctx, source, datashard.Options{Remote: r.Remote})
+	scanner, err := datashard.Open(ctx, source, datashard.Options{Remote: r.Remote})
 	if err != nil {
 		return err
 	}
-	defer set.Close()
-	if _, err := set.Describe(ctx); err != nil {
+	defer scanner.Close()
+	set, err := scanner.Describe(ctx)
+	if err != nil {
 		return err
 	}
-	column := slices.Index(set.Columns(), inputs[text].Name)
+	column := slices.Index(set.Schema().Columns(), inputs[text].Name)
 	if column < 0 {
 		return nil
 	}

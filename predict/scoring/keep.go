@@ -56,7 +56,7 @@ func fixedColumn(name string, t columnar.Type) keptColumn {
 // keptColumns returns how the kept columns of a dataset are written to a format.
 func keptColumns(d *offline.Dataset, format string) (all []keptColumn, err error) {
 	for _, name := range d.Keep() {
-		k, known, err := declaredColumn(name, d.Data().ColumnTypes(name))
+		k, known, err := declaredColumn(name, d.Data().Schema().ColumnTypes(name))
 		if err != nil {
 			return nil, err
 		}

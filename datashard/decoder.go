@@ -1,0 +1,140 @@
+package datashard
+
+import (
+	"context"
+	"io"
+	"sync"
+
+	"parley/datashard/format/bow"
+	"parley/internal/datafile"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// decoder opens splits. It decompresses, transcodes and filters their files, so that the rest of the package sees only
+// UTF-8 lines or blocks of typed rows.
+type decoder struct {
+	source  *Source
+	listing *Listing
+	spooler *spooler
+
+	// These describe a separate label file (Source.Labels).
+	number  func(dst, label []byte) ([]byte, string) // see numberLabel
+	classes []string                                 // nil if the labels are numeric
+	matched sync.Map                                 // the keys of data.label.map that occur in it
+}
+
+func newDecoder(ctx context.Context, l *Listing) (d *decoder, err error) {
+	d = &decoder{source: l.source, listing: l, spooler: newSpooler(l.options, l.sizes.bomb)}
+	if l.source.Labels != "" {
+		d.number, err = d.numberLabel(ctx)
+	}
+	return d, err
+}
+
+// openSplit opens the file of a split. It decompresses and converts it if necessary.
+func (d *decoder) openSplit(ctx context.Context, id plan.SplitID) (*openSplit, error) {
+	p := d.listing.files[id.File]
+	if p.part != nil {
+		rows, err := d.listing.lake.Open(ctx, d.listing.lake.folder, p.part)
+		if err != nil {
+			return nil, err
+		}
+		defer rows.Close() // read only
+		return d.openTable(ctx, rows, p.path, rows.Size())
+	}
+	f, err := d.openPlain(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	if id.Parts > 1 && f.size != p.stored { // its splits would overlap, or leave rows out
+		_ = f.close() // read only
+		return nil, param.Errorf(param.Corrupt, "%s: has changed from %d to %d bytes since it was listed: do not modify it while a job reads it, and restart the job", p.path, p.stored, f.size)
+	}
+	if d.listing.stored.unpack == nil && d.listing.stored.columnar == nil {
+		s, err := d.openText(ctx, f, unpackedInfo{}, id.Separator)
+		if err != nil || d.listing.where == nil {
+			return s, err
+		}
+		return d.filterText(ctx, s, &d.listing.files[id.File])
+	}
+	defer f.close() // read only: nothing is lost
+	if err := d.checkStored(f); err != nil {
+		return nil, err
+	}
+	if d.listing.stored.columnar != nil {
+		return d.openColumnar(ctx, f, id)
+	}
+	return d.convertToText(ctx, f.path, f.size, func(w io.Writer) (unpackedInfo, error) { return d.listing.stored.unpack(ctx, d, f, w) })
+}
+
+// openPlain opens a file and decompresses it if its suffix or its first bytes say so.
+func (d *decoder) openPlain(ctx context.Context, p fileLocation) (*textFile, error) {
+	f, codec, err := openPacked(p, &d.listing.options)
+	if err != nil {
+		return nil, err
+	}
+	sequential := p.object != nil && p.object.Sequential()
+	if codec == nil && !sequential {
+		if codec, err = f.isPacked(p); codec == nil || err != nil {
+			return f, err
+		}
+	}
+	defer f.close() // read only: nothing is lost
+	if codec == nil {
+		codec = plainCopy
+	}
+	size := f.size
+	if sequential {
+		size = -1 // not known
+	}
+	stored, end := f.stream(ctx, p)
+	defer end()
+	return decompress(ctx, codec, stored, d.spooler.newSpool(p.path, size))
+}
+
+// checkType rejects a file whose first bytes say that it is of another format, or of a type
+// that cannot be read.
+func (d *decoder) checkType(f *textFile, head []byte) error {
+	return datafile.TypeOf(head[:min(len(head), datafile.HeadBytes)]).Check(f.path, d.listing.stored.name)
+}
+
+// checkStored is checkType for a file that is not text.
+func (d *decoder) checkStored(f *textFile) error {
+	var buffer []byte
+	head, err := f.view(&buffer, 0, min(f.size, datafile.HeadBytes))
+	if err != nil {
+		return err
+	}
+	return d.checkType(f, head)
+}
+
+// openSidecar opens a label or vocabulary file of the source, if there is one.
+func (d *decoder) openSidecar(ctx context.Context, path string, do func(r io.Reader, name string) error) error {
+	if path == "" {
+		return do(nil, "")
+	}
+	found, err := resolve(ctx, path, &d.listing.options)
+	if err != nil {
+		return err
+	}
+	defer closeLocations(found)
+	if len(found) != 1 {
+		return param.Errorf(param.Invalid, "%s: matches %d files: give exactly one", path, len(found))
+	}
+	f, err := d.openPlain(ctx, found[0])
+	if err != nil {
+		return err
+	}
+	defer f.close() // read only
+	return do(f.reader(ctx), f.path)
+}
+
+// readVocabulary reads Source.Vocab, which names the columns of a bag of words.
+func (d *decoder) readVocabulary(ctx context.Context, columns int64) (words []string, err error) {
+	err = d.openSidecar(ctx, d.source.Vocab, func(r io.Reader, name string) (err error) {
+		words, err = bow.ReadVocabulary(r, name, columns)
+		return err
+	})
+	return words, err
+}

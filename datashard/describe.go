@@ -1,0 +1,106 @@
+package datashard
+
+import (
+	"context"
+	"sync"
+
+	"parley/internal/datastats"
+	"parley/internal/plan"
+)
+
+// Describe scans and fits the dataset in this process, and returns the loader of the final manifest. The errors are
+// those of Scan, and *datastats.QualityError if the data violates data.quality.
+func (sc *Scanner) Describe(ctx context.Context) (*Loader, error) { return sc.DescribeAs(ctx, nil) }
+
+// DescribeAs is Describe for test data, whose rows are transformed like those of the training manifest.
+func (sc *Scanner) DescribeAs(ctx context.Context, like *plan.Manifest) (*Loader, error) {
+	m, findings, err := sc.Findings(ctx, like)
+	switch {
+	case err != nil:
+		return nil, err
+	case findings != nil && like != nil:
+		m, err = findings.Test(m, like)
+	case findings != nil:
+		m, err = findings.Train(m)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return sc.Loader(ctx, m, nil)
+}
+
+// Findings returns the manifest of a scan and the statistics of all rows, which are nil if no fit is needed. like is the
+// training manifest, or nil. If the rows show that columns must be parsed differently, they are read again.
+func (sc *Scanner) Findings(ctx context.Context, like *plan.Manifest) (*plan.Manifest, *datastats.Collector, error) {
+	scan, err := sc.Scan(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	m := scan.Manifest
+	if like != nil {
+		err = scan.ReadLike(like)
+	} else if scan.NeedsFit() && sc.source.Spec.Split != nil {
+		m, err = sc.findFolds(ctx, m)
+	}
+	if err != nil || !scan.NeedsFit() {
+		return m, nil, err
+	}
+	findings, err := sc.fitAll(ctx, m)
+	if err != nil || m.Read != nil {
+		return m, findings, err
+	}
+	if read, fits := findings.Readings(); !fits {
+		m.Read = read
+		findings, err = sc.fitAll(ctx, m)
+	}
+	return m, findings, err
+}
+
+func (sc *Scanner) fitAll(ctx context.Context, m *plan.Manifest) (*datastats.Collector, error) {
+	f, err := sc.Fitter(ctx, m)
+	if err != nil {
+		return nil, err
+	}
+	findings, err := datastats.New("", sc.source.Spec, m)
+	if err != nil {
+		return nil, err
+	}
+	return findings, mergeUnits(ctx, m, findings.Add, func(ctx context.Context, u plan.Unit) (*datastats.UnitStats, error) {
+		return f.Fit(ctx, u, datastats.Limit(sc.source.Spec))
+	})
+}
+
+// findFolds searches for the boundaries of data.split, and returns the manifest with them.
+func (sc *Scanner) findFolds(ctx context.Context, m *plan.Manifest) (*plan.Manifest, error) {
+	search, err := datastats.NewFoldSearch(sc.source.Spec, m)
+	if err != nil {
+		return nil, err
+	}
+	for !search.Done() {
+		f, err := sc.Fitter(ctx, search.Manifest(m))
+		if err != nil {
+			return nil, err
+		}
+		if err := mergeUnits(ctx, m, search.Add, f.CountKeys); err != nil {
+			return nil, err
+		}
+		if err := search.EndPass(); err != nil {
+			return nil, err
+		}
+	}
+	return search.Manifest(m), nil
+}
+
+// mergeUnits reads all units in parallel. It merges their results as they arrive, so that few are in memory.
+func mergeUnits[T any](ctx context.Context, m *plan.Manifest, merge func(T) error, read func(context.Context, plan.Unit) (T, error)) error {
+	var merging sync.Mutex
+	return inParallel(ctx, plan.Units(len(m.Shards)), func(ctx context.Context, i int) error {
+		result, err := read(ctx, plan.Unit{Number: i})
+		if err != nil {
+			return err
+		}
+		merging.Lock()
+		defer merging.Unlock()
+		return merge(result)
+	})
+}

@@ -1,0 +1,113 @@
+package datashard
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"parley/datashard/format/columnar"
+	"parley/internal/plan"
+)
+
+const (
+	// maxSplits bounds the splits that files are divided into: larger datasets have larger splits.
+	maxSplits = 1024
+	// Only a file with more than this share of the dataset is divided, since that takes a look at it.
+	dividedShare = 256
+	// smallBytes is the stored size below which every trainer decodes a dataset itself. That is faster
+	// than the messages that it takes to share the work.
+	smallBytes = 2 << 20
+)
+
+// Divide returns a manifest with only the files and their splits. It reads at most the beginnings or the
+// footers of some large files.
+func (l *Listing) Divide(ctx context.Context) (*plan.Manifest, error) {
+	total := l.storedBytes()
+	size := max(l.sizes.split, total/maxSplits)
+	parts := slices.Repeat([]int{1}, len(l.files))
+	var large []int
+	for i, f := range l.files {
+		if f.stored > max(size, total/dividedShare) && !l.source.Legacy {
+			large = append(large, i)
+		}
+	}
+	err := inParallel(ctx, len(large), func(_ context.Context, i int) error {
+		if f := &l.files[large[i]]; l.divisible(f) {
+			parts[large[i]] = int((f.stored + size - 1) / size)
+		}
+		return nil
+	})
+	m := &plan.Manifest{Table: l.lake.planTable()}
+	for i, f := range l.files {
+		m.Files = append(m.Files, plan.File{Path: f.path, Stored: f.stored})
+		for part := range parts[i] {
+			m.Splits = append(m.Splits, plan.Split{SplitID: plan.SplitID{File: i, Part: part, Parts: parts[i]}})
+		}
+	}
+	return m, err
+}
+
+// storedBytes is the size of all files whose size is known.
+func (l *Listing) storedBytes() (n int64) {
+	for _, f := range l.files {
+		n += f.stored
+	}
+	return n
+}
+
+// WorthSharing reports whether several trainers should share the scan.
+func (l *Listing) WorthSharing() bool {
+	if l.source.Legacy || l.source.Labels != "" { // a file of labels is read as a whole
+		return false
+	}
+	return l.storedBytes() >= smallBytes || slices.ContainsFunc(l.files, func(f fileLocation) bool { return f.stored == 0 && !f.empty })
+}
+
+// divisible reports whether parts of a file can be read independently. A file that cannot be opened is
+// not: the scan reports its error.
+func (l *Listing) divisible(p *fileLocation) bool {
+	f, codec, err := openPacked(*p, &l.options)
+	if err != nil {
+		return false
+	}
+	defer f.close() // read only
+	if codec == nil {
+		codec, err = f.isPacked(*p)
+	}
+	switch {
+	case codec != nil || err != nil:
+		return false
+	case l.stored.name == "parquet":
+		c, err := columnar.OpenPart(f.random(), f.size, f.path)
+		return err == nil && !c.Schema().Sparse && c.Close() == nil
+	case l.stored.rows == nil || l.stored.unpack != nil || l.where != nil: // filtered text is rewritten
+		return false
+	}
+	head, err := l.head(f, new([]byte))
+	return err == nil && l.recoder(head, new(fileHeader)) == nil && !(l.stored.quotes && bytes.IndexByte(head, '"') >= 0)
+}
+
+// undivide returns the final splits, given the header of each, which is nil if it could not be read. The
+// separator of csv files is that of the first header. A file with another one, or with a split that has no
+// header, becomes one split that is read with this separator.
+func (l *Listing) undivide(splits []plan.Split, headerOf func(plan.SplitID) *fileHeader) (all []plan.Split) {
+	var separator byte
+	for _, s := range splits {
+		if h := headerOf(s.SplitID); h != nil && separator == 0 && l.stored.detectsSeparator() {
+			separator = h.Dialect.Comma
+		}
+	}
+	for len(splits) > 0 {
+		n := 1
+		for n < len(splits) && splits[n].File == splits[0].File {
+			n++
+		}
+		if slices.ContainsFunc(splits[:n], func(s plan.Split) bool { return !headerOf(s.SplitID).fits(separator) }) {
+			all = append(all, plan.Split{SplitID: plan.SplitID{File: splits[0].File, Parts: 1, Separator: separator}})
+		} else {
+			all = append(all, splits[:n]...)
+		}
+		splits = splits[n:]
+	}
+	return all
+}

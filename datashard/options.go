@@ -1,0 +1,109 @@
+package datashard
+
+import (
+	"context"
+	"io"
+	"os"
+	"time"
+
+	"parley/internal/batch"
+	"parley/internal/param"
+	"parley/internal/permit"
+)
+
+// Options limit the memory of a dataset, and connect it to caches and URLs. The zero
+// value is usable.
+type Options struct {
+	// TempDir is the directory of temporary files, for decompressed files that are
+	// too large for MemoryLimit. Their names are removed at once, so that nothing
+	// is left behind by a process that is killed. Empty means os.TempDir().
+	TempDir string
+	// MemoryLimit is the number of decompressed bytes that the whole dataset may
+	// keep in memory; what goes beyond is spooled to TempDir. More memory saves
+	// disk traffic alone. 0 means 64 MiB, negative none.
+	MemoryLimit int64
+	// CacheBytes bounds the parsed rows that are kept in memory for the next Load. A
+	// dataset that fits is parsed once. 0 means 256 MiB, or 32 MiB with Blocks, from which rows come
+	// nearly as fast. Negative means none.
+	CacheBytes int64
+	// Blocks keeps parsed rows on disk, nil for none.
+	Blocks BlockCache
+	// Remote opens URLs, nil where there are none.
+	Remote Remote
+	// Permit says which files and URLs may be read, nil for all.
+	Permit *permit.Policy
+	// Peers gets rows from other trainers, nil if this process decodes all that it reads.
+	Peers PeerFunc
+	// Trainers returns how many trainers the job has. It may be nil.
+	Trainers func() int
+	// Progress is called often while a split is decoded. It may be nil.
+	Progress func()
+}
+
+// BlockCache is a cache of parsed rows that outlives the dataset.
+type BlockCache interface {
+	// Get returns the rows of a block, or nil if it has none. It may put them into the
+	// memory of dst.
+	Get(key string, block uint64, firstRow, rows int64, dst *batch.RowBuffer) (*batch.CSR, error)
+	// Put keeps the rows of a block.
+	Put(key string, block uint64, rows *batch.CSR) error
+	// Recall returns the text that is kept under a key, or nil and, unless none may be kept,
+	// what keeps one. It is made of files of which the last was changed at a time that is in
+	// the key.
+	Recall(key string, changed time.Time) (text []byte, keep func(text []byte))
+}
+
+// Remote lists the objects behind URLs.
+type Remote interface {
+	// List returns the objects that a URL stands for, sorted by name.
+	List(ctx context.Context, url string) ([]Object, error)
+}
+
+// Object is a remote file. Reading a version other than the listed one is a Corrupt error.
+type Object interface {
+	io.ReaderAt
+	io.Closer
+	// Name is the URL, as people may see it.
+	Name() string
+	// Size in bytes.
+	Size() int64
+	// Sequential says that it can be read from its beginning alone, with Stream.
+	Sequential() bool
+	// Stream reads the object from its beginning.
+	Stream(ctx context.Context) io.ReadCloser
+}
+
+const (
+	defaultMemoryLimit = 64 << 20
+	defaultCacheBytes  = 256 << 20
+)
+
+func (o Options) withDefaults() Options {
+	if o.MemoryLimit == 0 {
+		o.MemoryLimit = defaultMemoryLimit
+	}
+	if o.CacheBytes == 0 {
+		o.CacheBytes = defaultCacheBytes
+		if o.Blocks != nil {
+			o.CacheBytes /= 8
+		}
+	}
+	if o.Progress == nil {
+		o.Progress = func() {}
+	}
+	return o
+}
+
+// open opens a file on this machine, if it may be read. Datasets open all their files here.
+func (o *Options) open(path string) (*os.File, error) { return o.Permit.Open(path) }
+
+// list returns the objects that a URL stands for, if it may be read. Datasets open all URLs here.
+func (o *Options) list(ctx context.Context, url string) ([]Object, error) {
+	if o.Remote == nil {
+		return nil, param.Errorf(param.Invalid, "%s: URLs cannot be read here: give a file", url)
+	}
+	if err := o.Permit.Read(url); err != nil {
+		return nil, err
+	}
+	return o.Remote.List(ctx, url)
+}

@@ -1,0 +1,168 @@
+package datashard
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"sync"
+
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// Scanner finds the rows and columns of a listing, and creates the Fitters and Loaders that read them.
+type Scanner struct {
+	source    *Source
+	sourceKey func() (string, error) // identifies the source in the scan cache
+	listing   *Listing
+	decoder   *decoder
+	splits    *SplitStore
+	listed    []plan.Split // the final splits, set by Open only
+
+	schemaOnce sync.Once
+	schema     *Schema
+	schemaErr  error
+
+	mu   sync.Mutex
+	last *Loader // the newest one, whose caches the next one may share
+}
+
+// NewScanner returns a scanner that owns the files of a listing. The caller closes it.
+func NewScanner(ctx context.Context, l *Listing) (*Scanner, error) {
+	d, err := newDecoder(ctx, l)
+	if err != nil {
+		closeLocations(l.files)
+		return nil, err
+	}
+	key := sync.OnceValues(func() (string, error) { return keyOf(l.source) })
+	return &Scanner{source: l.source, sourceKey: key, listing: l, decoder: d, splits: newSplitStore(d)}, nil
+}
+
+// Start is List followed by NewScanner. It opens no data file, so that trainers can share that work.
+func Start(ctx context.Context, source Source, options Options) (*Scanner, error) {
+	l, err := List(ctx, source, options)
+	if err != nil {
+		return nil, err
+	}
+	return NewScanner(ctx, l)
+}
+
+// Open is Start for a single process. It also opens all files in parallel, so that the Schema is known. The errors are
+// Invalid, and name the unreadable file or the job key that does not match the columns.
+func Open(ctx context.Context, source Source, options Options) (*Scanner, error) {
+	sc, err := Start(ctx, source, options)
+	if err != nil {
+		return nil, err
+	}
+	if err := sc.openAll(ctx); err != nil {
+		return nil, errors.Join(err, sc.Close())
+	}
+	return sc, nil
+}
+
+// Close releases all files, including temporary ones. Rows that were loaded stay valid.
+func (sc *Scanner) Close() error {
+	closeLocations(sc.listing.files)
+	return sc.splits.close()
+}
+
+// Listing returns the files that are scanned.
+func (sc *Scanner) Listing() *Listing { return sc.listing }
+
+// Splits returns the splits that this process has decoded.
+func (sc *Scanner) Splits() *SplitStore { return sc.splits }
+
+// Schema returns the columns of a scanner from Open. For other scanners use Loader.Schema.
+func (sc *Scanner) Schema() *Schema { return sc.schema }
+
+func (sc *Scanner) openAll(ctx context.Context) error {
+	listing, err := sc.listing.Divide(ctx)
+	if err != nil {
+		return err
+	}
+	headers, err := sc.openHeaders(ctx, listing.Splits, true)
+	if err != nil {
+		return err
+	}
+	sc.listed = sc.listing.undivide(listing.Splits, func(id plan.SplitID) *fileHeader { return headers[id.File] })
+	if headers, err = sc.openHeaders(ctx, sc.listed, false); err != nil {
+		return err
+	}
+	distinct := headerSet{}
+	for i, h := range headers {
+		n := distinct.add(h)
+		headers[i] = distinct.list[n]
+	}
+	return sc.adopt(ctx, headers, nil)
+}
+
+// openHeaders returns the header of each file. If lenient, that of a csv file is nil if it may be readable
+// with another separator.
+func (sc *Scanner) openHeaders(ctx context.Context, splits []plan.Split, lenient bool) ([]*fileHeader, error) {
+	headers := make([]*fileHeader, len(sc.listing.files))
+	return headers, inParallel(ctx, len(splits), func(ctx context.Context, i int) error {
+		id := splits[i].SplitID
+		if id.Part > 0 {
+			return nil
+		}
+		s, err := sc.splits.open(ctx, id)
+		if err == nil {
+			headers[id.File] = s.header
+		} else if lenient && sc.listing.mayNeedSeparator(id, err) {
+			return nil
+		}
+		return err
+	})
+}
+
+// adoptManifest learns the columns from a manifest that another process has assembled.
+func (sc *Scanner) adoptManifest(ctx context.Context, m *plan.Manifest) error {
+	var distinct []*fileHeader
+	if err := json.Unmarshal(m.Headers, &distinct); err != nil || slices.Contains(distinct, nil) {
+		return param.Errorf(param.Invalid, "%s: the manifest has no valid headers: submit the job again", sc.source.Path)
+	}
+	headers := make([]*fileHeader, len(m.Files))
+	for i, f := range m.Files {
+		if f.Header < 0 || f.Header >= len(distinct) {
+			return param.Errorf(param.Invalid, "%s: the manifest has no header of %s", sc.source.Path, f.Path)
+		}
+		headers[i] = distinct[f.Header]
+	}
+	var fields *jsonFields
+	if sc.listing.infersFields() {
+		fields = &jsonFields{Names: m.Names[:max(0, len(m.Names)-len(sc.listing.keyNames))], Kinds: m.Kinds}
+	}
+	return sc.adopt(ctx, headers, fields)
+}
+
+// adopt sets the schema from the header of each file. Equal headers must be the same pointer. fields is nil unless all
+// lines of jsonl files were read. Only the first call has an effect.
+func (sc *Scanner) adopt(ctx context.Context, headers []*fileHeader, fields *jsonFields) error {
+	sc.schemaOnce.Do(func() { sc.schema, sc.schemaErr = sc.readSchema(ctx, headers, fields) })
+	return sc.schemaErr
+}
+
+// readSchema determines the columns, and checks them against the job.
+func (sc *Scanner) readSchema(ctx context.Context, headers []*fileHeader, fields *jsonFields) (*Schema, error) {
+	s, err := newSchema(sc.listing, headers)
+	if err == nil && s.format.name == "jsonl" {
+		err = sc.mergeFields(ctx, s, fields)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := s.addKeys(); err != nil {
+		return nil, err
+	}
+	if err := s.checkSelected(); err != nil {
+		return nil, err
+	}
+	if sc.source.Vocab != "" {
+		s.names, err = sc.decoder.readVocabulary(ctx, s.unpacked.Columns)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return s, s.compile()
+}

@@ -1,0 +1,93 @@
+package datashard
+
+import (
+	"context"
+	"slices"
+
+	"parley/internal/compat"
+	"parley/internal/datastats"
+	"parley/internal/feature"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/table"
+)
+
+// ScanResult is a dataset whose rows are counted, hashed and cut into shards.
+type ScanResult struct {
+	// Manifest is final unless NeedsFit: then internal/datastats completes it from the results of a Fitter.
+	Manifest *plan.Manifest
+
+	source  *Source
+	schema  *Schema
+	locator *rowLocator
+}
+
+// addColumns adds what the headers and the job say about the columns.
+func (s *ScanResult) addColumns(ctx context.Context) error {
+	m := s.Manifest
+	m.ZeroBased, m.FFM, m.Names = m.ZeroBased || s.schema.unpacked.ZeroBased || s.schema.ffm, s.schema.ffm, s.schema.names
+	m.Sparse, m.Hashed, m.Columns, m.Pixels = s.schema.format.sparse, s.schema.hashed() > 0, max(s.schema.hashed(), s.schema.unpacked.Columns), s.schema.unpacked.Pixels
+	if !m.Sparse && s.source.Spec.Rules.Has(compat.TypeInference) && s.source.Fitted == nil {
+		m.Commas = s.schema.Commas()
+		m.Rules, m.Kinds, m.Label = s.source.Spec.Rules, s.schema.allKinds(), datastats.UsualLabel(s.source.Spec, s.schema.names)
+	}
+	if s.schema.plan != nil && s.schema.plan.Earlier() != nil { // new rows may lack the id 0, and hashes are of ids as they are
+		m.ZeroBased = s.schema.plan.Earlier().ZeroBased || m.ZeroBased && !m.Hashed
+	}
+	m.NameLabels()
+	if like := s.source.Like; like != nil {
+		m.Transform, m.ZeroBased, m.Columns = like.Transform, like.ZeroBased, like.Columns
+		return nil
+	}
+	if fitted := s.source.Fitted; fitted != nil {
+		m.Transform, m.ZeroBased, m.Columns = fitted.Transform, fitted.ZeroBased, fitted.Columns
+		return s.detectNumberFormat(ctx)
+	}
+	if s.NeedsFit() {
+		return nil
+	}
+	return datastats.Unfitted(s.source.Spec, s.schema.plan, m)
+}
+
+// NeedsFit reports whether statistics of all rows are needed before the rows can be used. Then all
+// rows are parsed before training, which also finds malformed rows early. data.quality requires
+// that as well.
+func (s *ScanResult) NeedsFit() bool {
+	spec := s.source.Spec
+	if s.source.Fitted != nil {
+		return false
+	}
+	if spec.Quality != nil || spec.Split != nil || spec.Earlier != "" || s.schema.plan.NeedsFit() {
+		return true
+	}
+	if spec.Target != feature.NoTarget && (spec.Label == nil || spec.Label.Above == nil) && !s.plainLabels() { // labels may need recoding
+		return true
+	}
+	if s.schema.format.sparse {
+		return s.schema.hashed() == 0 // how many columns there are
+	}
+	return spec.Label == nil || spec.Label.Above == nil && spec.Label.Map == nil // which labels there are
+}
+
+// plainLabels reports whether the scan has seen all labels of rows that are used as they are, and
+// they are small and far enough apart for float32.
+func (s *ScanResult) plainLabels() bool {
+	m := s.Manifest
+	const largest = 1 << 10
+	spec, n := s.source.Spec, len(m.Labels)
+	if !s.schema.format.sparse || spec.Scale != 0 && spec.Scale != 1 || n < 2 {
+		return false
+	}
+	least, most := m.Labels[0].Value, m.Labels[n-1].Value
+	return least >= -largest && most <= largest && most-least >= 1
+}
+
+// ReadLike makes the manifest of a scan read its rows like those of the training data.
+func (s *ScanResult) ReadLike(like *plan.Manifest) error {
+	m := s.Manifest
+	m.ZeroBased, m.Label, m.Read = like.ZeroBased, like.Label, like.Read
+	if m.Label != "" && !slices.Contains(s.schema.names, m.Label) {
+		return param.Errorf(param.Invalid, "%s: has no column %s, which is the label in the training data: evaluation needs labeled rows (the columns are %s)", s.source.Path, table.Quote(m.Label), nameList(s.schema.names))
+	}
+	return nil
+}

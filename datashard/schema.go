@@ -1,0 +1,150 @@
+package datashard
+
+import (
+	"maps"
+	"slices"
+
+	"parley/internal/datastats"
+	"parley/internal/feature"
+	"parley/internal/param"
+	"parley/internal/table"
+)
+
+// Schema describes the columns of a dataset, merged from the headers of all its files. It is immutable.
+type Schema struct {
+	source    *Source
+	listing   *Listing
+	format    *formatSpec       // the format of the decoded rows
+	layouts   []*fileLayout     // by file
+	distinct  []*fileLayout     // layouts without repetitions
+	names     []string          // the raw columns or the vocabulary; nil for other sparse rows
+	keys      int               // how many of the last names are partition keys
+	plan      *feature.Plan     // nil if the features are fitted already
+	unpacked  unpackedInfo      // merged from all binary files
+	kinds     map[string]string // the declared kinds of columns, as in plan.Manifest
+	separator byte              // between the cells of csv and tsv
+	ffm       bool              // some files are in libffm format
+}
+
+// Columns returns the names of the raw data's columns, nil for formats without.
+func (s *Schema) Columns() []string { return s.names }
+
+// Kinds returns what the schema of typed files says of the columns, by name, as in
+// plan.Manifest. The caller must not change it.
+func (s *Schema) Kinds() map[string]string { return s.kinds }
+
+// allKinds returns the kinds of columns for the manifest, including csv columns that are not read.
+func (s *Schema) allKinds() map[string]string {
+	all := map[string]string{}
+	for _, l := range s.distinct {
+		maps.Copy(all, l.Dropped)
+	}
+	if len(all) == 0 {
+		return s.kinds
+	}
+	maps.Copy(all, s.kinds)
+	return all
+}
+
+// Commas reports whether the cells of the files are separated by commas.
+func (s *Schema) Commas() bool { return s.separator == ',' }
+
+// FolderKeys returns how many of the columns, the last ones, are partition keys.
+func (s *Schema) FolderKeys() int { return s.keys }
+
+// Sparse reports whether the rows are sparse features, rather than raw columns.
+func (s *Schema) Sparse() bool { return s.format.sparse }
+
+// LacksLabelFile reports whether the format has its labels in a separate file, and the source names none.
+func (s *Schema) LacksLabelFile() bool {
+	return s.source.Labels == "" && (s.listing.stored.name == "uci-bow" || s.listing.stored.name == "idx")
+}
+
+// Types returns the Arrow or Parquet type of each column by name, for data in these formats. A type
+// is empty if it differs between files.
+func (s *Schema) Types() map[string]string { return s.unpacked.Types }
+
+// ColumnType is the type that the schema of a file gives a column, as in columnar.Field.
+type ColumnType struct{ Name, Zone, File string }
+
+// ColumnTypes returns the types of a column in the Arrow or Parquet files that have it. It is nil for other data.
+func (s *Schema) ColumnTypes(column string) (all []ColumnType) {
+	for _, l := range s.distinct {
+		if name, has := l.Unpacked.Types[column]; has {
+			all = append(all, ColumnType{name, l.Unpacked.Zones[column], l.path})
+		}
+	}
+	return all
+}
+
+// Zone returns the time zone of a column of typed files, as table.Column has it. It is empty where
+// the files have different ones.
+func (s *Schema) Zone(column string) string {
+	zone := s.unpacked.Zones[column]
+	if slices.ContainsFunc(s.layouts, func(l *fileLayout) bool { return l.Unpacked.Zones[column] != zone }) {
+		return ""
+	}
+	return zone
+}
+
+// IsCategorical reports whether a column had pandas' categorical dtype in all files.
+func (s *Schema) IsCategorical(column string) bool {
+	return !slices.ContainsFunc(s.layouts, func(l *fileLayout) bool { return !slices.Contains(l.Unpacked.Categorical, column) })
+}
+
+// hashed returns the number of columns of a format whose reader hashes, 0 if it
+// does not.
+func (s *Schema) hashed() int64 {
+	switch {
+	case s.format.name == "vw":
+		return param.HashedColumns(s.source.vwBits())
+	case s.format.name == "libsvm" && s.source.Spec.Hash != nil:
+		return param.HashedColumns(s.source.Spec.Hash.Bits)
+	}
+	return 0
+}
+
+// warnings tell of what the files have and the rows do not.
+func (s *Schema) warnings() (all []param.Warning) {
+	all = append(all, s.listing.unlisted...)
+	if slices.ContainsFunc(s.distinct, func(l *fileLayout) bool { return l.SharedIDs }) {
+		all = append(all, param.Warning{Code: "shared_feature_ids", Message: s.source.Path + ": the fields of its libffm rows share feature ids, and fields are ignored, so such features are merged: give each field its own feature ids"})
+	}
+	return append(all, feature.Unread(s.source.Path, s.kinds)...)
+}
+
+// compile checks the columns against what the job asks for.
+func (s *Schema) compile() (err error) {
+	if s.source.Fitted != nil || s.source.Like != nil {
+		return nil
+	}
+	if s.plan, err = datastats.Compile(s.source.Spec, s.names, s.format.sparse, s.hashed() > 0); err != nil {
+		return param.Errorf(param.Invalid, "%s: %w%s", s.source.Path, err, s.unpacked.hint()+s.unreadHint())
+	}
+	return nil
+}
+
+// checkSelected rejects selected columns that are not there.
+func (s *Schema) checkSelected() error {
+	if len(s.source.Select) > 0 && s.format.sparse {
+		return param.Errorf(param.Invalid, "%s: has sparse rows, which have no named columns to select: remove select", s.source.Path)
+	}
+	for _, name := range s.source.Select {
+		if !slices.Contains(s.names, name) {
+			return widestOf(s.distinct).Unpacked.lacks(s.source.Path, name)
+		}
+	}
+	return nil
+}
+
+// lacks is the error of a column that is selected, and is not there or cannot be read.
+func (u *unpackedInfo) lacks(path, name string) error {
+	if slices.Contains(u.Schema, name) {
+		return param.Errorf(param.Invalid, "%s: the selected column %s cannot be read%s", path, table.Quote(name), u.hint())
+	}
+	hint := ""
+	if len(u.Schema) > 0 {
+		hint = " (the columns are " + nameList(u.Schema) + ")"
+	}
+	return param.Errorf(param.Invalid, "%s: the selected column %s does not exist%s: correct select", path, table.Quote(name), hint)
+}
