@@ -9,14 +9,23 @@ import (
 	"parley/internal/param"
 )
 
+// takeoverMode says how a new coordinator continues a job.
+type takeoverMode int
+
+const (
+	adoptWork takeoverMode = iota // workers and ranges stay where they are
+	startOver                     // the job has nothing worth keeping
+	replayLog                     // the job starts from its checkpoints, and repeats its logged input
+)
+
 // coordinatorTakeover is the state of a restarted or newly elected coordinator while it waits for the nodes
 // to reconnect.
 type coordinatorTakeover struct {
 	until time.Time
 	soon  time.Time      // until then it waits even for nodes that others can replace
 	nodes []param.NodeID // the nodes that are waited for
-	early bool           // training had not begun
-	phase Phase          // in which the coordinator went away
+	mode  takeoverMode
+	phase Phase // in which the coordinator went away
 	held  map[param.NodeID]NodeInventory
 	// deferred take what nodes have told since they came back, when it is clear who has what.
 	deferred []func()
@@ -53,21 +62,21 @@ func (t *coordinatorTakeover) absent() (nodes []param.NodeID) {
 // reconcile goes on when all nodes have come back, or the time is over.
 func (m *Machine) reconcile() {
 	t := m.takeover
-	waits := len(t.absent()) > 0 || t.early && !t.known()
-	if waits && m.now.Before(t.until) && !(m.now.After(t.soon) && m.canFailOverAbsent(t)) {
+	waits := len(t.absent()) > 0 || t.mode != adoptWork && !t.known()
+	if waits && m.now.Before(t.until) && !(m.now.After(t.soon) && m.ranges.canFailOverAbsent(t)) {
 		return
 	}
 	m.takeover = nil
 	switch {
-	case !t.known() && m.checkpoints.stop != "": // there is nothing left to save
-		m.stop(m.checkpoints.stop)
+	case !t.known() && m.checkpoints.stopReason != "": // there is nothing left to save
+		m.stop(m.checkpoints.stopReason)
 	case !t.known() && m.job.Run.Resume == "never":
 		m.fail(fmt.Errorf("the cluster was restarted, and run.resume is never: continue with parley job resume %s", m.id))
-	case !t.known() && !m.survivesRestart():
+	case !t.known() && !m.recovery.survivesRestart():
 		m.fail(fmt.Errorf("the cluster was restarted %d times, and the job has written no new checkpoint since: unless the job itself crashes its nodes, continue with parley job resume %s", m.recovery.again, m.id))
-	case m.countTakeover(t, m.reached(t)):
-	case t.early:
-		m.startOver()
+	case m.recovery.countTakeover(t, m.reached(t)):
+	case t.mode != adoptWork:
+		m.startOver(t.mode)
 	default:
 		m.adopt(t)
 	}
@@ -78,12 +87,12 @@ func (m *Machine) reconcile() {
 
 // canFailOverAbsent reports whether the nodes that have reconnected can replace the absent ones without a
 // rollback.
-func (m *Machine) canFailOverAbsent(t *coordinatorTakeover) bool {
-	if t.early || !t.known() {
+func (r *rangeSet) canFailOverAbsent(t *coordinatorTakeover) bool {
+	if t.mode != adoptWork || !t.known() {
 		return false
 	}
-	for i, node := range m.ranges.servers {
-		if _, back := t.held[node]; !back && !t.hasReplica(param.RangeID(i), m.ranges.replicas[i]) {
+	for i, node := range r.servers {
+		if _, back := t.held[node]; !back && !t.hasReplica(param.RangeID(i), r.replicas[i]) {
 			return false
 		}
 	}
@@ -105,12 +114,12 @@ const maxClusterRestarts = 3
 // survivesRestart reports whether the job goes on by itself although the whole cluster was restarted.
 // It does so a few times for each new checkpoint: a job that kills its nodes would otherwise do
 // so for ever.
-func (m *Machine) survivesRestart() bool {
-	if c := m.checkpoints.newest(); c != nil && c.Version > m.recovery.outlived {
-		m.recovery.outlived, m.recovery.again = c.Version, 0
+func (c *recovery) survivesRestart() bool {
+	if last := c.checkpoints.newest(); last != nil && last.Version > c.outlived {
+		c.outlived, c.again = last.Version, 0
 	}
-	m.recovery.again++
-	return m.recovery.again <= maxClusterRestarts
+	c.again++
+	return c.again <= maxClusterRestarts
 }
 
 // adopt goes on with what the nodes have: workers and ranges stay where they are. Where a
@@ -145,14 +154,14 @@ func (m *Machine) adopt(t *coordinatorTakeover) {
 	const why = "it was missing or had different ranges when the coordinator returned"
 	lose := func(node param.NodeID) {
 		m.recovery.from = m.reached(t)
-		m.loseServer(node, why)
+		m.recovery.loseServer(node, why)
 	}
 	if m.phase == Recovering {
 		lose(r.servers[0])
 		return
 	}
 	for _, node := range slices.Sorted(maps.Keys(missing)) {
-		if !m.promoteReplicas(node, missing[node], why) {
+		if !m.recovery.promoteReplicas(node, missing[node], why) {
 			lose(node)
 			return
 		}
@@ -164,10 +173,10 @@ func (m *Machine) adopt(t *coordinatorTakeover) {
 // reached returns the version that the job has come to, before any server has told it to this coordinator. Workers know it
 // to the round. Without them it is the end of the last epoch that was told.
 func (m *Machine) reached(t *coordinatorTakeover) param.Version {
-	if c := m.checkpoints.newest(); c != nil && m.stream != nil {
-		return c.Version
-	}
-	if t.early {
+	if t.mode != adoptWork {
+		if c := m.checkpoints.newest(); c != nil {
+			return c.Version
+		}
 		return 0
 	}
 	var rounds []param.Round
@@ -177,15 +186,15 @@ func (m *Machine) reached(t *coordinatorTakeover) param.Version {
 		}
 	}
 	if len(rounds) == 0 {
-		return param.Version(m.jobData.plan.PerEpoch) * param.Version(m.ranges.epochs)
+		return param.Version(m.data.plan.PerEpoch) * param.Version(m.ranges.epochs)
 	}
 	return param.Version(slices.Min(rounds))
 }
 
 // startOver begins a job anew on the nodes that there are.
-func (m *Machine) startOver() {
+func (m *Machine) startOver(mode takeoverMode) {
 	text := "the coordinator was away before training had begun: the job starts over"
-	if m.stream != nil {
+	if mode == replayLog {
 		text = "the coordinator was away: the job repeats its segments since the last checkpoint"
 		m.recovery.restarts++
 	}

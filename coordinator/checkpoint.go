@@ -8,21 +8,17 @@ import (
 	"parley/internal/param"
 )
 
-// checkpoint begins a checkpoint when one is due, and ends a job that only waited for its
-// last one.
-func (m *Machine) checkpoint() {
-	b := &m.checkpoints
-	if m.stream != nil { // see checkpointStream
-		return
-	}
-	if m.ranges.moving == nil && b.running == nil && !b.ends {
-		due := m.phase == Training && (m.now.Sub(b.last) >= m.job.Run.Checkpoint.Interval() || b.urgent())
-		if b.off == "" && !m.inTrial() && (b.stop != "" || due) {
-			b.begin(param.Version(m.stopping.target()))
+// takePeriodic begins a checkpoint when one is due, at the round target at the latest. It stops a job that has only
+// waited for its last checkpoint.
+func (b *checkpointer) takePeriodic(target param.Round) {
+	if b.ranges.moving == nil && b.running == nil && !b.ends {
+		due := b.phase == Training && (b.now.Sub(b.last) >= b.job.Run.Checkpoint.Interval() || b.urgent())
+		if b.off == "" && !b.inTrial() && (b.stopReason != "" || due) {
+			b.begin(param.Version(target))
 		}
 	}
 	if b.ends {
-		m.stop(b.stop)
+		b.stop(b.stopReason)
 	}
 }
 
@@ -77,7 +73,7 @@ func (b *checkpointer) abort(err error) {
 
 // apply keeps a server's parts of a checkpoint, and has it completed when all are there.
 func (s SnapshotResponse) apply(m *Machine, from *member) {
-	b, running := &m.checkpoints, m.checkpoints.running
+	b, running := m.checkpoints, m.checkpoints.running
 	if running == nil || running.Checkpoint != s.Checkpoint || running.committing || !slices.Contains(running.awaited, from.Node) {
 		return
 	}
@@ -96,14 +92,14 @@ func (s SnapshotResponse) apply(m *Machine, from *member) {
 		}
 		if len(running.awaited) == 0 {
 			running.committing = true
-			m.send(m.ranges.servers[0], Order{Commit: &CommitCheckpointOrder{Checkpoint: s.Checkpoint, Parts: running.parts, Scores: m.scores(), Stream: running.stream}})
+			m.send(m.ranges.servers[0], Order{Commit: &CommitCheckpointOrder{Checkpoint: s.Checkpoint, Parts: running.parts, Scores: m.flow.progress().scores, Stream: running.stream}})
 		}
 	}
 }
 
 // apply notes that a checkpoint is complete.
 func (c CommitCheckpointResponse) apply(m *Machine, from *member) {
-	b, s := &m.checkpoints, m.checkpoints.running
+	b, s := m.checkpoints, m.checkpoints.running
 	if s == nil || !s.committing || s.Checkpoint != c.Checkpoint || m.ranges.servers[0] != from.Node {
 		return
 	}
@@ -116,10 +112,7 @@ func (c CommitCheckpointResponse) apply(m *Machine, from *member) {
 		b.done = slices.DeleteFunc(b.done, func(x Checkpoint) bool { return !slices.Contains(c.Kept, x.Dir) })
 	}
 	b.last, b.kept, b.margin, b.failed = m.now, s.began, 0, ""
-	if m.stream == nil || m.streamCheckpointed() {
-		m.emit(Event{Kind: "checkpoint", Node: from.Node, Round: param.Round(s.Version), Message: fmt.Sprintf("checkpoint of round %d", s.Version),
-			Metrics: map[string]float64{"seconds": m.now.Sub(s.began).Seconds()}})
-	}
+	m.flow.handle(from, c)
 	b.settled()
 }
 
@@ -127,14 +120,14 @@ func (c CommitCheckpointResponse) apply(m *Machine, from *member) {
 // that stops waits for its last one.
 const writeFactor = 20
 
-// checkCheckpoint gives up a checkpoint whose parts, or manifest, take too long.
-func (m *Machine) checkCheckpoint() {
-	s := m.checkpoints.running
-	if s == nil || m.ranges.version() < s.Version {
+// checkWrite gives up a checkpoint whose parts, or manifest, take too long.
+func (b *checkpointer) checkWrite() {
+	s := b.running
+	if s == nil || b.ranges.version() < s.Version {
 		return
 	}
-	if long := writeFactor * m.limits.Checkpoint; since(&s.reached, true, m.now) > long {
-		m.checkpoints.abort(fmt.Errorf("it was not written within %v", long))
+	if long := writeFactor * b.limits.Checkpoint; since(&s.reached, true, b.now) > long {
+		b.abort(fmt.Errorf("it was not written within %v", long))
 	}
 }
 
@@ -149,9 +142,7 @@ func (m *Machine) RequestCheckpoint(now time.Time) {
 }
 
 // CheckpointPending reports whether a requested checkpoint is still outstanding.
-func (m *Machine) CheckpointPending() bool {
-	return m.phase == Training && !m.inTrial() && m.checkpoints.urgent()
-}
+func (m *Machine) CheckpointPending() bool { return m.checkpoints.pending() }
 
 // Stop ends the job on request. If the job trains, it first makes a last checkpoint, for
 // which it waits up to StopTimeout. A second call ends the job at once.
@@ -160,9 +151,9 @@ func (m *Machine) Stop(now time.Time, reason string) {
 	if m.over() {
 		return
 	}
-	b := &m.checkpoints
-	if b.stop == "" && b.off == "" && !m.inTrial() && m.takeover == nil && (m.phase == Training || m.phase == Evaluating) {
-		b.stop, b.asked = reason, now
+	b := m.checkpoints
+	if b.stopReason == "" && b.off == "" && !m.inTrial() && m.takeover == nil && (m.phase == Training || m.phase == Evaluating) {
+		b.stopReason, b.asked = reason, now
 	} else {
 		m.stop(reason)
 	}
@@ -170,23 +161,15 @@ func (m *Machine) Stop(now time.Time, reason string) {
 }
 
 // checkStop bounds the wait for the last checkpoint of a job that is to stop.
-func (m *Machine) checkStop() {
-	if b := &m.checkpoints; b.stop != "" && m.now.Sub(b.asked) > m.StopTimeout() {
-		m.emit(Event{Kind: "failure", Message: fmt.Sprintf("the final checkpoint did not complete within %v", m.StopTimeout())})
-		m.stop(b.stop)
+func (b *checkpointer) checkStop() {
+	if b.stopReason != "" && b.now.Sub(b.asked) > b.stopTimeout() {
+		b.emit(Event{Kind: "failure", Message: fmt.Sprintf("the final checkpoint did not complete within %v", b.stopTimeout())})
+		b.stop(b.stopReason)
 	}
 }
 
-// StopTimeout is how long the last checkpoint may take: a second more for each 4 million parameters in use of a wide
-// model, whose checkpoint has gigabytes.
-func (m *Machine) StopTimeout() time.Duration {
-	const keysPerSecond, mostSeconds = 4 << 20, 300
-	if p := m.jobData.plan; p != nil && !m.over() && p.Wide() { // ReleaseData leaves only a stub of the plan
-		_, used := p.UsedKeys()
-		return m.limits.Checkpoint + time.Duration(min(used/keysPerSecond, mostSeconds))*time.Second
-	}
-	return m.limits.Checkpoint
-}
+// StopTimeout is how long Stop waits for the last checkpoint.
+func (m *Machine) StopTimeout() time.Duration { return m.checkpoints.stopTimeout() }
 
 // Resume makes the job begin with the last checkpoint at its location that belongs to the
 // same plan. It is called before anything else.
@@ -194,3 +177,14 @@ func (m *Machine) Resume() { m.checkpoints.resume = true }
 
 // Newest returns the last complete checkpoint, nil for none.
 func (m *Machine) Newest() *Checkpoint { return m.checkpoints.newest() }
+
+// stopTimeout is how long the last checkpoint may take: a second more for each 4 million parameters in use of a wide
+// model, whose checkpoint has gigabytes.
+func (b *checkpointer) stopTimeout() time.Duration {
+	const keysPerSecond, mostSeconds = 4 << 20, 300
+	if p := b.data.plan; p != nil && !b.over() && p.Wide() { // ReleaseData leaves only a stub of the plan
+		_, used := p.UsedKeys()
+		return b.limits.Checkpoint + time.Duration(min(used/keysPerSecond, mostSeconds))*time.Second
+	}
+	return b.limits.Checkpoint
+}

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"fmt"
 	"time"
 
 	"parley/internal/param"
@@ -17,8 +18,9 @@ type checkpointer struct {
 	*jobContext
 	ranges *rangeSet
 
-	off    string // why the job has no checkpoints; empty if it has
-	resume bool   // the job begins with the last checkpoint at the location
+	off      string // why the job has no checkpoints; empty if it has
+	required bool   // the job cannot start over, so it cannot run without checkpoints
+	resume   bool   // the job begins with the last checkpoint at the location
 
 	probeWritten bool         // the probe file is written, by which the servers see whether they have the same location
 	writer       param.NodeID // the server that writes the probe file
@@ -37,9 +39,9 @@ type checkpointer struct {
 
 	requested time.Time // when the nodes began to leave: the next checkpoint is due at once; zero while they stay
 
-	stop  string    // why the job ends with the next checkpoint; empty while it goes on
-	asked time.Time // when the job was asked to stop
-	ends  bool      // the job can stop now: its last checkpoint is complete, or has failed
+	stopReason string    // why the job ends with the next checkpoint; empty while it goes on
+	asked      time.Time // when the job was asked to stop
+	ends       bool      // the job can stop now: its last checkpoint is complete, or has failed
 }
 
 // pendingCheckpoint is a checkpoint that is being written.
@@ -75,7 +77,7 @@ func (b *checkpointer) start() {
 
 // settled notes that no checkpoint is being made any more. If the job is to stop, it stops
 // now.
-func (b *checkpointer) settled() { b.running, b.ends = nil, b.stop != "" }
+func (b *checkpointer) settled() { b.running, b.ends = nil, b.stopReason != "" }
 
 // urgent reports whether nodes wait for a checkpoint before they leave.
 func (b *checkpointer) urgent() bool {
@@ -95,4 +97,14 @@ func (b *checkpointer) drop(v param.Version) {
 	for len(b.done) > 0 && b.newest().Version > v {
 		b.done = b.done[:len(b.done)-1]
 	}
+}
+
+// pending reports whether a requested checkpoint is still outstanding.
+func (b *checkpointer) pending() bool { return b.phase == Training && !b.inTrial() && b.urgent() }
+
+// announce logs the checkpoint that a node has just committed.
+func (b *checkpointer) announce(by param.NodeID) {
+	c := b.running
+	b.emit(Event{Kind: "checkpoint", Node: by, Round: param.Round(c.Version), Message: fmt.Sprintf("checkpoint of round %d", c.Version),
+		Metrics: map[string]float64{"seconds": b.now.Sub(c.began).Seconds()}})
 }

@@ -10,26 +10,29 @@ import (
 	"parley/internal/param"
 )
 
-// jobContext is the state that all parts of a Machine share: the job, its member nodes, the current time
+// jobContext is what all parts of a Machine share: the job and its data, its phase, its member nodes, the current time
 // and the pending output.
 type jobContext struct {
-	id        param.JobID
-	job       *job.Job
-	hooks     kind.Hooks // of the job's model kind
-	limits    Limits
-	bounds    NodeLimits                  // how many nodes the job uses at most
-	otherLoad func(param.NodeID) NodeLoad // tells what other jobs have on a node; may be nil
+	id          param.JobID
+	job         *job.Job
+	restartJob  *job.Job   // what Restart begins with, if job has settings that must be derived again; else nil
+	hooks       kind.Hooks // those of the model kind
+	data        jobData
+	limits      Limits
+	otherLoad   func(param.NodeID) NodeLoad // the load of other jobs on a node; may be nil
+	incarnation int                         // the number of coordinators that the job has had before this one
+	lifecycle
 
-	now     time.Time // of the input that is being taken
-	members memberList
-	orders  []Order          // since the last TakeOutput
-	events  []Event          // since the last TakeOutput
-	tasks   []BackgroundTask // since the last TakeTasks
-	// reportedWorkers has the workers of each node as the last event told them. After an evaluation the
-	// same workers go to the same nodes, and no event needs to repeat that. After any other
-	// event told is empty.
+	now      time.Time // the time of the current input
+	members  memberList
+	computed time.Time // when a node last reported a computation in progress
+
+	orders []Order          // since the last TakeOutput
+	events []Event          // since the last TakeOutput
+	tasks  []BackgroundTask // since the last TakeTasks
+	// reportedWorkers has each node's workers as of its last assignment event, so that the same assignment is not
+	// logged again after each evaluation. Any event that is not routine clears it.
 	reportedWorkers map[param.NodeID]string
-	computed        time.Time // when a node last reported a computation in progress
 }
 
 // idleFor reports whether no node has computed for the job for longer than limit. Timeouts within a round require
@@ -41,10 +44,12 @@ func (d *jobContext) send(to param.NodeID, o Order) {
 	d.orders = append(d.orders, o)
 }
 
-func (d *jobContext) emit(e Event) {
-	d.events = append(d.events, e)
-	if !slices.Contains([]string{"assignment", "epoch", "evaluation", "checkpoint", "publish", "quarantine"}, e.Kind) {
-		clear(d.reportedWorkers)
+func (d *jobContext) emit(events ...Event) {
+	d.events = append(d.events, events...)
+	for _, e := range events {
+		if !slices.Contains([]string{"assignment", "epoch", "evaluation", "checkpoint", "publish", "quarantine"}, e.Kind) {
+			clear(d.reportedWorkers)
+		}
 	}
 }
 
@@ -53,13 +58,6 @@ func (d *jobContext) TakeOutput() ([]Order, []Event) {
 	orders, events := d.orders, d.events
 	d.orders, d.events = nil, nil
 	return orders, events
-}
-
-// TakeTasks returns and clears the pending background tasks.
-func (d *jobContext) TakeTasks() []BackgroundTask {
-	chores := d.tasks
-	d.tasks = nil
-	return chores
 }
 
 // errorAt names the node where an error came up.
@@ -87,3 +85,10 @@ func (d *jobContext) otherRanges(node param.NodeID) int {
 	}
 	return d.otherLoad(node).Ranges
 }
+
+// isEndless reports whether the job runs until it is stopped. Once it has begun, it waits for nodes to come back for as
+// long as it waits for its source.
+func (d *jobContext) isEndless() bool { return d.job.Run.Until == job.UntilForever }
+
+// Job returns the job, with all that it leaves open once the data is known.
+func (d *jobContext) Job() *job.Job { return d.job }

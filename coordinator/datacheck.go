@@ -214,3 +214,20 @@ func singleClassHint(rows job.Source) string {
 	}
 	return "add rows of another class"
 }
+
+// maxTransform bounds the bytes of a job's dictionaries. Every trainer gets them in one order, and the
+// order to save the model has their names twice: for legacy jobs, in base64.
+const maxTransform, maxLegacyTransform = 500_000_000, 300_000_000
+
+// checkTransform rejects dictionaries before training that could not be saved after it.
+func checkTransform(train *plan.Manifest, legacy bool) error {
+	limit := maxTransform
+	if legacy {
+		limit = maxLegacyTransform
+	}
+	if len(train.Transform) <= limit {
+		return nil
+	}
+	return param.Errorf(param.Invalid, "%s: the dictionaries of categories and terms take %d MB for %d columns, and the limit is %d MB: hash the features (data.hash.bits), or keep fewer of them (data.features[].min_count, data.text.max_terms)",
+		train.Files[0].Path, len(train.Transform)/1e6, train.Columns, limit/1_000_000)
+}

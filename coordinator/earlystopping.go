@@ -69,14 +69,14 @@ func (j *earlyStopping) set() plan.Set {
 }
 
 // scoreEpoch records the validation score of an epoch, then starts the next epoch or keeps the best one.
-func (m *Machine) scoreEpoch() {
-	sums, err := m.units.merge(&m.jobData)
+func (t *trainingWorkflow) scoreEpoch() {
+	sums, err := t.units.merge(&t.data)
 	if err != nil {
-		m.fail(err)
+		t.fail(err)
 		return
 	}
-	j, stop := &m.stopping, m.job.Run.Stop
-	choice.ApplyThreshold(m.job, sums)
+	j, stop := &t.stopping, t.job.Run.Stop
+	choice.ApplyThreshold(t.job, sums)
 	metrics := sums[j.set()].Metrics()
 	x, ok := metrics[stop.Metric]
 	if !ok { // it is left out where it is no number
@@ -84,44 +84,42 @@ func (m *Machine) scoreEpoch() {
 	}
 	j.score(stop, Score(x))
 	n := len(j.scores)
-	m.emit(Event{Kind: "evaluation", Routine: true, Epoch: n, Set: j.set(), Metrics: metrics, Message: fmt.Sprintf("epoch %d, %s", n, describeMetrics(j.set(), metrics))})
-	m.units.reset()
-	if n < m.job.Run.Epochs && n-j.best < stop.Patience {
-		m.workers.unassignAll() // the next epoch begins on the ranges as they are
-		m.enter(Training)
+	t.emit(Event{Kind: "evaluation", Routine: true, Epoch: n, Set: j.set(), Metrics: metrics, Message: fmt.Sprintf("epoch %d, %s", n, describeMetrics(j.set(), metrics))})
+	t.units.reset()
+	if n < t.job.Run.Epochs && n-j.best < stop.Patience {
+		t.workers.unassignAll() // the next epoch begins on the ranges as they are
+		t.enter(Training)
 		return
 	}
-	m.keepBest(fmt.Sprintf("%s was best after epoch %d, of %d: its model is kept", stop.Metric, j.best, n))
+	t.keepBest(fmt.Sprintf("%s was best after epoch %d, of %d: its model is kept", stop.Metric, j.best, n))
 }
 
 // keepBest ends early stopping, and rolls back to the best epoch unless it is the last one.
-func (m *Machine) keepBest(why string) {
-	j := &m.stopping
+func (t *trainingWorkflow) keepBest(why string) {
+	j := &t.stopping
 	j.over = true
-	m.emit(Event{Kind: "stop", Epoch: j.best, Message: why})
-	if j.best == len(j.scores) && m.phase == Evaluating {
-		m.startEvaluation()
+	t.emit(Event{Kind: "stop", Epoch: j.best, Message: why})
+	if j.best == len(j.scores) && t.phase == Evaluating {
+		t.startEvaluation()
 		return
 	}
-	m.checkpoints.drop(param.Version(m.stopping.target()))
-	m.rollback()
-	m.recovery.until = 0 // the rounds do not return to where they were
+	t.checkpoints.drop(param.Version(t.stopping.target()))
+	t.recovery.rollback()
+	t.recovery.until = 0 // the rounds do not return to where they were
 }
 
 // diverged handles NaN or Inf in the model. If an earlier epoch has a finite validation score, the job ends
 // with the best epoch. Otherwise it fails and reports the last loss.
-func (m *Machine) diverged(err error) {
-	if m.failTrial() {
+func (t *trainingWorkflow) diverged(err error) {
+	if t.inTrial() && len(t.trials.scores) > 0 { // if the first trial diverges, so would the others
+		t.nextTrial(Score(math.Inf(1)))
 		return
 	}
-	if j := &m.stopping; m.stopping.active() && j.best > 0 && linalg.FiniteScalar(float64(j.scores[j.best-1])) {
-		m.keepBest(fmt.Sprintf("%v; %s was best after epoch %d: its model is kept", err, m.job.Run.Stop.Metric, j.best))
+	if j := &t.stopping; t.stopping.active() && j.best > 0 && linalg.FiniteScalar(float64(j.scores[j.best-1])) {
+		t.keepBest(fmt.Sprintf("%v; %s was best after epoch %d: its model is kept", err, t.job.Run.Stop.Metric, j.best))
 		return
 	}
-	if first := m.ranges.status[0]; len(first.Tallies) > 0 {
-		err = fmt.Errorf("%w; the loss of epoch %d was %.5g", err, len(first.Tallies), first.lastLoss())
-	}
-	m.fail(err)
+	t.ranges.failDiverged(err)
 }
 
 // score notes the metric of an epoch.

@@ -18,7 +18,7 @@ func judged(t *testing.T, errors []float64, do func(f *fixture, epoch int), over
 	t.Helper()
 	f := start(t, parse(t, append([]string{"run.stop={metric: mse, patience: 2}", "data.holdout=0.2", "run.epochs=8"}, overrides...)...), 2, 2)
 	f.scoreOf = func(version param.Version) float64 {
-		return errors[int(param.Round(version)/f.jobData.plan.PerEpoch)-1]
+		return errors[int(param.Round(version)/f.data.plan.PerEpoch)-1]
 	}
 	f.run(Training)
 	for epoch := 1; ; epoch++ {
@@ -52,7 +52,7 @@ func TestEarlyStop(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := judged(t, c.errors, nil, "run.stop.min_delta=0.2")
-			if got := f.Result().Epochs; got != c.want || f.ranges.version() != param.Version(f.jobData.plan.PerEpoch)*param.Version(c.want) {
+			if got := f.Result().Epochs; got != c.want || f.ranges.version() != param.Version(f.data.plan.PerEpoch)*param.Version(c.want) {
 				t.Errorf("%d epochs at version %d, want %d", got, f.ranges.version(), c.want)
 			}
 		})
@@ -105,9 +105,9 @@ func TestScores(t *testing.T) {
 func TestResumeJudged(t *testing.T) {
 	f := start(t, parse(t, "run.stop={metric: mse}", "data.holdout=0.2"), 1, 1)
 	f.run(Training)
-	f.stopping.restore([]Score{3, 2, 9}, param.Version(2*f.jobData.plan.PerEpoch))
-	if len(f.stopping.scores) != 2 || f.stopping.best != 2 || f.stopping.target() != 3*f.jobData.plan.PerEpoch {
-		t.Errorf("judge %+v, target %d", f.stopping, f.stopping.target())
+	f.training().stopping.restore([]Score{3, 2, 9}, param.Version(2*f.data.plan.PerEpoch))
+	if len(f.training().stopping.scores) != 2 || f.training().stopping.best != 2 || f.training().stopping.target() != 3*f.data.plan.PerEpoch {
+		t.Errorf("judge %+v, target %d", f.training().stopping, f.training().stopping.target())
 	}
 }
 
@@ -116,4 +116,14 @@ func summary(u plan.Unit, squared float64) *metric.Summary {
 	s := metric.NewSummary(1)
 	s.Kind, s.Rows, s.Weight, s.SquaredError = metric.Regression, 1, 1, squared
 	return s
+}
+
+// TestTickAfterRelease: a job that has stopped early is still ticked while its results are delivered.
+func TestTickAfterRelease(t *testing.T) {
+	f := judged(t, []float64{1, 2, 3}, nil)
+	f.ReleaseData()
+	f.Tick(f.now.Add(time.Second))
+	if s := f.Status(f.now); s.Phase != Done {
+		t.Errorf("phase %s", s.Phase)
+	}
 }

@@ -3,12 +3,56 @@ package coordinator
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"parley/internal/datastats"
 	"parley/internal/job"
 	"parley/internal/plan"
 )
+
+// fitter turns the manifests of a scan into final ones. As far as the job needs it, trainers search the boundaries of
+// data.split, read all rows to fit the features, and compute the statistics of a sample.
+type fitter struct {
+	*jobContext
+	units     *workUnitSet
+	placement *Placement
+	fitting   *featureFit // the current pass; nil in other phases than Fitting
+	// done takes the final manifests. like is as for planner.shape.
+	done func(train, test *plan.Manifest, like *plan.Plan)
+}
+
+// start begins with the first step that the data needs.
+func (x *fitter) start(s ScanResponse) {
+	switch {
+	case x.job.Data.Split != nil:
+		x.startSplitting(s.Train, s.Test)
+	case s.Fit:
+		x.startFitting(s.Train, s.Test)
+	default:
+		x.planJob(s.Train, s.Test)
+	}
+}
+
+// add merges the result of a unit.
+func (x *fitter) add(from *member, r FitResponse) {
+	merge := func(key string, add func() error) {
+		x.background(func() error {
+			if err := add(); err != nil {
+				return x.errorAt(from.Node, fmt.Errorf("%s: %w", key, err))
+			}
+			return nil
+		}, func() {})
+	}
+	switch f, set := x.fitting, r.Unit.Set; {
+	case set.IsSample():
+		x.sampled(set, from, r.Fit)
+	case set == plan.SetSplit:
+		merge("data.train", func() error { return f.search.Add(r.Fit) })
+	case set == plan.SetTest:
+		merge("data.test", func() error { return f.test.Decode(r.Fit, r.Bad) })
+	default:
+		merge("data.train", func() error { return f.train.Decode(r.Fit, r.Bad) })
+	}
+}
 
 // featureFit holds the data statistics that are collected while the trainers read all rows to fit the
 // features.
@@ -20,44 +64,20 @@ type featureFit struct {
 	sample              sampleResults
 }
 
-// BackgroundTask is work that is too slow for a step of the machine, such as merging data statistics. The
-// driver calls Do without holding its locks, one task at a time and in order. It then calls Then like any
-// other input of the machine. The tasks of a job that has ended may be skipped.
-type BackgroundTask struct {
-	Do      func() error
-	machine *Machine
-	then    func() // for a task that went well; an error ends the job
-}
-
-// Then tells the machine how the task went.
-func (c BackgroundTask) Then(now time.Time, err error) {
-	m := c.machine
-	m.now = now
-	switch {
-	case m.over():
-		return
-	case err != nil:
-		m.fail(err)
-	default:
-		c.then()
-	}
-	m.advance()
-}
-
 // startFitting has all rows read, where something must be known of them before
 // training: the units of both datasets are spread over the trainers.
-func (m *Machine) startFitting(train, test *plan.Manifest) {
-	f, err := newFitting(m.job, train, test)
+func (x *fitter) startFitting(train, test *plan.Manifest) {
+	f, err := newFitting(x.job, train, test)
 	if err != nil {
-		m.fail(err)
+		x.fail(err)
 		return
 	}
-	m.units.add(plan.SetTrain, train)
+	x.units.add(plan.SetTrain, train)
 	if test != nil {
-		m.units.add(plan.SetTest, test)
+		x.units.add(plan.SetTest, test)
 	}
-	if m.fitting = f; m.phase != Fitting {
-		m.enter(Fitting)
+	if x.fitting = f; x.phase != Fitting {
+		x.enter(Fitting)
 	}
 }
 
@@ -94,86 +114,46 @@ func (f *featureFit) again(j *job.Job) (*featureFit, error) {
 	return newFitting(j, &train, &test)
 }
 
-// fit hands out the units that nobody reads, and has the final manifests made when all
+// advance hands out the units that nobody reads, and has the final manifests made when all
 // are read.
-func (m *Machine) fit() {
-	read := m.units.distribute(m.readers(), fitOrder)
-	if !read || m.fitting.concluding {
+func (x *fitter) advance() {
+	read := x.units.distribute(x.placement.readers(), fitOrder)
+	if !read || x.fitting.concluding {
 		return
 	}
-	if m.fitting.concluding = true; m.fitting.search != nil {
-		m.finishSplitPass(m.fitting)
+	if x.fitting.concluding = true; x.fitting.search != nil {
+		x.finishSplitPass(x.fitting)
 	} else {
-		m.finishFitting(m.fitting)
+		x.finishFitting(x.fitting)
 	}
 }
 
 func fitOrder(list []plan.Unit) Order { return Order{Fit: list} }
 
-// apply adds up what was found in a unit.
-func (f FitResponse) apply(m *Machine, from *member) {
-	u := m.units.held(f.Unit, from.Node)
-	if u == nil || m.phase != Fitting && m.phase != Scoring && !u.Set.IsScan() {
-		return
-	}
-	if f.Err != nil { // the error names the dataset
-		if err := m.units.failed(u, f.Err); err != nil {
-			m.fail(err)
-		}
-		return
-	}
-	if m.units.finish(u); u.Set.IsScan() {
-		m.keepScanResult(u.Unit, f.Fit)
-		return
-	}
-	if m.phase == Scoring {
-		m.finishTaskUnit(u.Unit, from.Node, f.Fit)
-		return
-	}
-	if u.Set.IsSample() {
-		m.sampled(u.Set, from, f.Fit)
-		return
-	}
-	if u.Set == plan.SetSplit {
-		m.addKeyCounts(from, f.Fit)
-		return
-	}
-	findings, key := m.fitting.train, "data.train"
-	if u.Set == plan.SetTest {
-		findings, key = m.fitting.test, "data.test"
-	}
-	m.tasks = append(m.tasks, BackgroundTask{machine: m, then: func() {}, Do: func() error {
-		if err := findings.Decode(f.Fit, f.Bad); err != nil {
-			return m.errorAt(from.Node, fmt.Errorf("%s: %w", key, err))
-		}
-		return nil
-	}})
-}
-
 // finishFitting has the final manifests made of what was found, and begins then. It has the units
 // read once more if columns are to be read in another way.
-func (m *Machine) finishFitting(f *featureFit) {
+func (x *fitter) finishFitting(f *featureFit) {
 	var train, test *plan.Manifest
 	var again *featureFit
-	m.tasks = append(m.tasks, BackgroundTask{machine: m, Do: func() (err error) {
-		if again, err = f.again(m.job); again == nil && err == nil {
+	x.background(func() (err error) {
+		if again, err = f.again(x.job); again == nil && err == nil {
 			train, test, err = f.manifests()
 		}
 		return err
-	}, then: func() {
+	}, func() {
 		if again != nil {
-			m.fitting = again
-			m.units.reopen()
+			x.fitting = again
+			x.units.reopen()
 			return
 		}
-		m.units.reset()
-		m.fitting = nil
-		m.quarantine(f.train)
+		x.units.reset()
+		x.fitting = nil
+		x.quarantine(f.train)
 		if f.test != nil {
-			m.quarantine(f.test)
+			x.quarantine(f.test)
 		}
-		m.planJob(train, test)
-	}})
+		x.planJob(train, test)
+	})
 }
 
 func (f *featureFit) manifests() (train, test *plan.Manifest, err error) {
@@ -194,7 +174,7 @@ func (f *featureFit) manifests() (train, test *plan.Manifest, err error) {
 const quarantineRows = 4096
 
 // quarantine tells of the rows that are quarantined.
-func (m *Machine) quarantine(f *datastats.Collector) {
+func (x *fitter) quarantine(f *datastats.Collector) {
 	all := f.Bad()
 	for at := 0; at < len(all); at += quarantineRows {
 		rows := all[at:min(at+quarantineRows, len(all))]
@@ -202,22 +182,33 @@ func (m *Machine) quarantine(f *datastats.Collector) {
 		if len(rows) < len(all) {
 			text += fmt.Sprintf(": %d to %d of them", at+1, at+len(rows))
 		}
-		m.emit(Event{Kind: "quarantine", Set: rows[0].Set, Rows: rows, Message: text})
+		x.emit(Event{Kind: "quarantine", Set: rows[0].Set, Rows: rows, Message: text})
 	}
 }
 
-// Scans returns the manifests to read the units by, while the job is scanning, fitting or scoring.
-func (m *Machine) Scans() (train, test *plan.Manifest) {
-	if s := m.sharedScan; s != nil && s.Test != nil {
-		return s.Train.Listing, s.Test.Listing
-	} else if s != nil {
-		return s.Train.Listing, nil
+// startSplitting has the trainers find the boundaries of data.split. It is the first step of fitting, since
+// features are fitted to the training rows alone.
+func (x *fitter) startSplitting(train, test *plan.Manifest) {
+	search, err := datastats.NewFoldSearch(datastats.SpecFor(x.job), train)
+	if err != nil {
+		x.fail(err)
+		return
 	}
-	if m.task != nil {
-		return m.task.train, m.task.test
-	}
-	if m.fitting == nil {
-		return nil, nil
-	}
-	return m.fitting.trainScan, m.fitting.testScan
+	x.units.add(plan.SetSplit, train)
+	x.fitting = &featureFit{search: search, trainScan: search.Manifest(train), testScan: test}
+	x.enter(Fitting)
+}
+
+// finishSplitPass has the units read once more, or goes on to fit the features.
+func (x *fitter) finishSplitPass(f *featureFit) {
+	x.background(f.search.EndPass, func() {
+		train := f.search.Manifest(f.trainScan)
+		if f.search.Done() {
+			x.units.reset()
+			x.startFitting(train, f.testScan)
+			return
+		}
+		x.fitting = &featureFit{search: f.search, trainScan: train, testScan: f.testScan}
+		x.units.reopen()
+	})
 }

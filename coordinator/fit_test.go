@@ -20,7 +20,7 @@ func atFitting(t *testing.T) *fixture {
 	f := start(t, parse(t), 1, 2)
 	m := manifest(5000, 1, 2) // several units
 	m.Sparse = true
-	f.Step(f.now, f.scanner, ScanResponse{Train: m, Fit: true})
+	f.Step(f.now, f.scan.scanner, ScanResponse{Train: m, Fit: true})
 	f.route()
 	if f.Phase() != Fitting || len(f.units.list) < 2 {
 		_, err := f.Ended()
@@ -71,8 +71,9 @@ func TestStopFitting(t *testing.T) {
 	f := atFitting(t)
 	f.Stop(f.now, "enough")
 	f.fitAll()
-	if f.Phase() != Stopped || f.fitting != nil {
-		t.Errorf("phase %s, fitting %v", f.Phase(), f.fitting)
+	f.ReleaseData()
+	if f.Phase() != Stopped || f.training().fitter.fitting != nil {
+		t.Errorf("phase %s, fitting %v", f.Phase(), f.training().fitter.fitting)
 	}
 }
 
@@ -82,7 +83,7 @@ func TestMalformedBadRows(t *testing.T) {
 		f := start(t, parse(t), 1, 1)
 		m := manifest(200, 1, 2)
 		m.Bad = bad
-		f.Step(f.now, f.scanner, ScanResponse{Train: m})
+		f.Step(f.now, f.scan.scanner, ScanResponse{Train: m})
 		f.failed("malformed manifest", "bad row")
 	}
 }
@@ -110,7 +111,7 @@ func TestManyBadRows(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.Machine.TakeOutput()
-	f.quarantine(findings)
+	f.training().fitter.quarantine(findings)
 	_, events := f.Machine.TakeOutput()
 	next := int64(0)
 	for _, e := range events {

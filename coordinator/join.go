@@ -37,12 +37,12 @@ func (m *Machine) Leave(now time.Time, node param.NodeID, reason string) {
 		return
 	}
 	m.members.remove(node)
-	if b := &m.checkpoints; b.writer == node && !b.probeWritten {
+	if b := m.checkpoints; b.writer == node && !b.probeWritten {
 		b.writer = ""
 	}
 	if m.takeover != nil {
 		delete(m.takeover.held, node)
-	} else if !m.countInterruption(x, reason) {
+	} else if !m.recovery.countInterruption(node, m.placement.stepOf(x, m.model.saver.Node), reason) {
 		m.handleNodeLoss(node, reason)
 	}
 	if m.phase != Training || x.trainer != unasked || x.storage != storageUnknown || len(m.orders)+len(m.events) > 0 { // else it never had anything to do
@@ -53,20 +53,12 @@ func (m *Machine) Leave(now time.Time, node param.NodeID, reason string) {
 // maxOutOfMemory is how many nodes may die of a job.
 const maxOutOfMemory = 2
 
-// Size returns how many parameters the job has if a node works for it, and else 0.
-func (m *Machine) Size(node param.NodeID) param.Key {
-	if h := m.Holdings()[node]; len(h.Workers)+len(h.Ranges) == 0 {
-		return 0
-	}
-	return m.jobData.plan.Keys
-}
-
 // NoteOutOfMemory records that a node ran out of memory while this job was its largest. Call it before
 // Leave. A job that has exhausted the memory of several nodes fails, so that it does not take down the
 // others.
 func (m *Machine) NoteOutOfMemory(now time.Time, node param.NodeID) {
 	m.now = now
-	if m.Size(node) == 0 {
+	if m.placement.Size(node) == 0 {
 		return
 	}
 	if m.recovery.outOfMemory++; m.recovery.outOfMemory == maxOutOfMemory {
@@ -76,46 +68,23 @@ func (m *Machine) NoteOutOfMemory(now time.Time, node param.NodeID) {
 
 // handleNodeLoss reassigns the work of a lost node.
 func (m *Machine) handleNodeLoss(node param.NodeID, reason string) {
-	if m.phase == Scanning && m.scanner == node {
-		m.scanner = ""
+	if m.scan.active() == node {
+		m.scan.scanner = ""
 		m.emit(Event{Kind: "failure", Node: node, Message: fmt.Sprintf("node %s was lost (%s) while reading the data", node, reason)})
 		m.recovery.restarts++
 	}
-	if m.stream != nil {
-		m.loseStreamNode(node)
-	}
-	m.loseReplicas(node)
-	replaced := m.failOver(node, reason)
-	worked := m.reassign(node, reason)
+	m.flow.lose(node)
+	m.ranges.loseReplicas(node)
+	replaced := m.recovery.failOver(node, reason)
+	worked := m.recovery.reassign(node, reason)
 	if m.ranges.asked && slices.Contains(m.ranges.servers, node) {
-		m.loseServer(node, reason)
+		m.recovery.loseServer(node, reason)
 	} else if worked && !replaced {
 		m.recovery.restarts++ // once for a node, whatever it did
 	}
-	if m.phase == Saving && m.result.saver.Node == node {
-		m.askToSave()
+	if m.phase == Saving && m.model.saver.Node == node {
+		m.model.askToSave()
 	}
-}
-
-// reassign takes all work from a trainer that is lost, and tells whether it had any.
-func (m *Machine) reassign(node param.NodeID, reason string) bool {
-	workers := m.workers.lose(node)
-	units := m.units.lose(node)
-	if len(workers) == 0 && units == 0 {
-		return false
-	}
-	if m.sharedScan != nil || m.phase == Fitting || m.phase == Scoring {
-		m.emit(Event{Kind: "failure", Node: node, Message: fmt.Sprintf("node %s was lost (%s): its %d units of data are reassigned", node, reason, units)})
-		return true
-	}
-	what := fmt.Sprintf("%d evaluations", units)
-	if len(workers) > 0 {
-		what = formatIDs("worker", workers)
-	}
-	m.recovery.lose(m.now)
-	m.emit(Event{Kind: "failure", Node: node, Workers: workers, Round: param.Round(m.ranges.version()),
-		Message: fmt.Sprintf("node %s was lost (%s), and with it %s", node, reason, what)})
-	return true
 }
 
 // Drain says that a node wants to leave. Its work goes to other nodes, and Busy tells
@@ -129,29 +98,9 @@ func (m *Machine) Drain(now time.Time, node param.NodeID) {
 	x.draining = true
 	if !m.over() {
 		m.emit(Event{Kind: "leave", Node: node, Message: fmt.Sprintf("node %s is draining: its work moves to other nodes", node)})
-		if m.phase == Training && (len(m.serverPool()) == 0 || len(m.trainers()) == 0) { // nobody could take it
+		if m.phase == Training && (len(m.placement.serverPool()) == 0 || len(m.placement.trainers()) == 0) { // nobody could take it
 			m.checkpoints.requested = now
 		}
 		m.advance()
 	}
-}
-
-// Busy reports whether a node still has work of this job that others can take, or that
-// will end soon.
-func (m *Machine) Busy(node param.NodeID) bool {
-	if m.over() {
-		return false
-	}
-	if v := m.ranges.moving; v != nil && (v.from == node || v.to == node) || m.phase == Scanning && m.scanner == node {
-		return true
-	}
-	if m.CheckpointPending() {
-		return true
-	}
-	starting := m.members.any(func(x *member) bool { return !x.draining && (x.trainer == asked || x.storage == storageProbing) })
-	if m.jobData.plan == nil || !starting && (len(m.serverPool()) == 0 || len(m.trainers()) == 0) {
-		return false // nobody could take it
-	}
-	works := slices.ContainsFunc(m.workers.all, func(w *worker) bool { return w.node == node && w.state != finished })
-	return works || len(m.ranges.of(node)) > 0 || m.units.on(node) > 0
 }

@@ -20,7 +20,7 @@ func TestLongRoundPausesTimeouts(t *testing.T) {
 		},
 		"replica": func(f *fixture) {
 			f.job.Run.Replicas = 2
-			f.ranges.replicas[0] = replica{node: f.ranges.placeReplica(0, f.serverPool()), ready: true}
+			f.ranges.replicas[0] = replica{node: f.ranges.placeReplica(0, f.placement.serverPool()), ready: true}
 			f.ranges.status[0].Waited = time.Minute
 		},
 	} {
@@ -35,7 +35,7 @@ func TestLongRoundPausesTimeouts(t *testing.T) {
 			if slices.Contains(f.kinds(), "failure") {
 				t.Fatal(f.message("failure"))
 			}
-			if f.DrainDelayed("s2") != (name == "range move") {
+			if f.Placement().DrainDelayed("s2") != (name == "range move") {
 				t.Error("only a move delays the drain")
 			}
 			f.pass(31 * time.Second)

@@ -369,7 +369,7 @@ func TestFenceFirst(t *testing.T) {
 	}
 	fence("s2", term+1, 2)
 	inbox := f.rules[survivor].inbox
-	want := Assignment{Worker: 0, Term: term + 1, Round: 2, Until: f.stopping.target()}
+	want := Assignment{Worker: 0, Term: term + 1, Round: 2, Until: f.training().stopping.target()}
 	if len(inbox) != 1 || len(inbox[0].Assign) != 1 || inbox[0].Assign[0] != want {
 		t.Fatalf("orders %+v, want %+v", inbox, want)
 	}
@@ -650,7 +650,7 @@ func TestMalformed(t *testing.T) {
 			f.Leave(f.now, "nobody", "")
 			f.Tick(f.now)
 			f.Status(f.now)
-			f.Holdings()
+			f.Placement().Holdings()
 		}
 		if f.Phase() != p {
 			t.Errorf("phase %s became %s", p, f.Phase())

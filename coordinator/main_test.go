@@ -98,6 +98,8 @@ func start(t testing.TB, j *job.Job, servers, trainers int) *fixture {
 	return f
 }
 
+func (f *fixture) training() *trainingWorkflow { return f.flow.(*trainingWorkflow) }
+
 func (f *fixture) join(name string, trainer, server bool) {
 	id := param.NodeID(name)
 	f.rules[id] = &node{terms: map[param.Worker]param.Term{}, begun: map[param.Worker]param.Round{}}
@@ -188,7 +190,7 @@ func (f *fixture) one(id param.NodeID) bool {
 		for _, u := range o.Evaluate {
 			s := metric.NewSummary(1)
 			if f.scoreOf != nil && u.Number == 0 {
-				s = summary(u, f.scoreOf(param.Version(f.stopping.target())))
+				s = summary(u, f.scoreOf(param.Version(f.training().stopping.target())))
 			}
 			f.Step(f.now, id, EvaluateResponse{Unit: u, Summary: s})
 		}
@@ -244,7 +246,7 @@ func (f *fixture) finish() {
 		if n := f.rules[id]; n != nil {
 			for w := range param.Worker(len(f.workers.all)) {
 				if n.terms[w] > 0 {
-					f.ended(id, w, WorkerEnded{Round: f.stopping.target()})
+					f.ended(id, w, WorkerEnded{Round: f.training().stopping.target()})
 				}
 			}
 		}
@@ -255,7 +257,7 @@ func (f *fixture) finish() {
 func (f *fixture) complete(id param.NodeID) {
 	var ranges []RangeStatus
 	for _, r := range f.ranges.of(id) {
-		ranges = append(ranges, RangeStatus{Range: r, Era: f.ranges.era, Version: param.Version(f.stopping.target()), Rows: f.Plan().TrainRows * int64(f.stopping.epochs())})
+		ranges = append(ranges, RangeStatus{Range: r, Era: f.ranges.era, Version: param.Version(f.training().stopping.target()), Rows: f.Plan().TrainRows * int64(f.training().stopping.epochs())})
 	}
 	f.Step(f.now, id, NodeProgress{Ranges: ranges})
 }

@@ -13,10 +13,11 @@ import (
 // finds every range where it looks for it.
 func (m *Machine) moveRanges() {
 	committing := m.checkpoints.running != nil && m.checkpoints.running.committing
-	if m.ranges.moving != nil || m.ranges.anyPromoting() || m.workers.any(fencing) || committing || m.stream != nil && m.stream.publish.holdsRanges() || !m.ranges.ready() || m.now.Before(m.ranges.pausedUntil) {
+	busy := m.ranges.moving != nil || m.ranges.anyPromoting() || m.workers.any(fencing) || committing
+	if busy || m.flow.progress().holdsRanges || !m.ranges.ready() || m.now.Before(m.ranges.pausedUntil) {
 		return
 	}
-	if pool := m.serverPool(); len(pool) > 0 && m.ranges.balance(pool) {
+	if pool := m.placement.serverPool(); len(pool) > 0 && m.ranges.balance(pool) {
 		m.checkpoints.running = nil // it is due again at once
 	}
 }
@@ -27,19 +28,19 @@ func (y MoveRangeResponse) apply(m *Machine, from *member) {
 	switch {
 	case v == nil || v.there || v.from != from.Node || v.id != y.Range:
 		if y.Err == nil && int(y.Range) < len(m.ranges.servers) && m.ranges.servers[y.Range] == from.Node {
-			m.loseServer(from.Node, "it handed over a range at the request of an earlier coordinator")
+			m.recovery.loseServer(from.Node, "it handed over a range at the request of an earlier coordinator")
 		}
 	case param.KindOf(y.Err) == param.NotOwner:
-		m.loseServer(v.from, y.Err.Error())
+		m.recovery.loseServer(v.from, y.Err.Error())
 	case y.Err != nil:
 		m.ranges.abortMove(v, y.Err)
 	case m.members.find(v.to) == nil: // it has taken the range with it
 		m.ranges.moving = nil
-		if why := "it had just received a range"; !m.promoteReplicas(v.to, []param.RangeID{v.id}, why) {
-			m.loseServer(v.to, why)
+		if why := "it had just received a range"; !m.recovery.promoteReplicas(v.to, []param.RangeID{v.id}, why) {
+			m.recovery.loseServer(v.to, why)
 		}
 	default:
-		m.ranges.arrived(v, m.serverPool())
+		m.ranges.arrived(v, m.placement.serverPool())
 	}
 }
 
@@ -49,12 +50,6 @@ func (r *rangeSet) moves() *RangeMoveState {
 		return nil
 	}
 	return &RangeMoveState{Range: r.moving.id, To: r.moving.to, There: r.moving.there}
-}
-
-// DrainDelayed reports whether a node has work that cannot move yet, because a move or a fence waits for a computation.
-func (m *Machine) DrainDelayed(node param.NodeID) bool {
-	const heartbeats = 2 * time.Second // several of them
-	return m.Busy(node) && (m.ranges.moving != nil || m.workers.any(fencing)) && !m.idleFor(heartbeats)
 }
 
 // checkMove gives up a server that does not hand a range over: its state may be
@@ -67,6 +62,77 @@ func (m *Machine) checkMove() {
 	if why := fmt.Errorf("its replica did not reach node %s within %v", v.replica.node, m.limits.Move); v.there {
 		m.ranges.finish(v, why)
 	} else {
-		m.loseServer(v.from, fmt.Sprintf("range %d did not reach node %s within %v", v.id, v.to, m.limits.Move))
+		m.recovery.loseServer(v.from, fmt.Sprintf("range %d did not reach node %s within %v", v.id, v.to, m.limits.Move))
 	}
+}
+
+// rangeMove is a range that is being moved from one server to another.
+type rangeMove struct {
+	id       param.RangeID
+	from, to param.NodeID
+	began    time.Time
+	there    bool    // the range is on its new server, and gets a replica before anybody hears of that
+	replica  replica // this one; the replica of before counts until then
+}
+
+// balance has a range move, if that evens ranges out over the servers, and reports whether
+// it does. Servers that are not among them are emptied.
+func (r *rangeSet) balance(over []param.NodeID) bool {
+	for i, to := range Place(r.id, over, r.servers, r.otherRanges) {
+		if from := r.servers[i]; to != from {
+			id := param.RangeID(i)
+			if r.replicas[id].node != "" && !r.replicas[id].ready {
+				r.stopReplication(id)
+			}
+			r.moving = &rangeMove{id: id, from: from, to: to, began: r.now}
+			r.send(from, Order{Yield: &MoveRangeOrder{Range: id, To: r.members.find(to).Bind}})
+			return true
+		}
+	}
+	return false
+}
+
+// moveBackoff is the pause after a move that failed.
+const moveBackoff = time.Second
+
+// abortMove ends a move that failed: the range is where it was.
+func (r *rangeSet) abortMove(v *rangeMove, why error) {
+	r.moving, r.pausedUntil = nil, r.now.Add(moveBackoff)
+	r.emit(Event{Kind: "failure", Node: v.to, Message: fmt.Sprintf("range %d stays on node %s: %v", v.id, v.from, why)})
+}
+
+// arrived takes note that a range is on its new server. If it had a replica, it gets another one there before workers hear of
+// the move. So it has one all the time.
+func (r *rangeSet) arrived(v *rangeMove, pool []param.NodeID) {
+	v.there, r.servers[v.id], r.made[v.to] = true, v.to, true
+	if !r.replicas[v.id].ready {
+		r.moved(v)
+		return
+	}
+	if to := r.placeReplica(v.id, pool); to != "" {
+		v.replica = r.replicateTo(v.id, to, true)
+		return
+	}
+	r.dropReplica(v.id)
+	r.moved(v)
+}
+
+// finish ends a move when the range has a replica, or cannot have one.
+func (r *rangeSet) finish(v *rangeMove, err error) {
+	if err != nil {
+		r.stopReplication(v.id)
+	} else {
+		r.dropReplica(v.id)
+		r.replicas[v.id] = v.replica
+		r.replicas[v.id].ready = true
+	}
+	r.moved(v)
+}
+
+// moved ends a move: workers hear where the range is.
+func (r *rangeSet) moved(v *rangeMove) {
+	r.moving = nil
+	r.emit(Event{Kind: "assignment", Node: v.to, Round: param.Round(r.version()), Message: fmt.Sprintf("range %d moved from node %s to node %s in %.0f ms",
+		v.id, v.from, v.to, float64(r.now.Sub(v.began).Microseconds())/1000)})
+	r.route()
 }

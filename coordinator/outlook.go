@@ -73,83 +73,70 @@ func (p *pace) until(now time.Time, total float64) time.Duration {
 
 // work returns what is done and the whole, in any unit. limit says that the job may end before that. The whole is 0 if
 // it is unknown.
-func (m *Machine) work() (done, whole float64, limit bool) {
-	if t := m.task; t != nil && !t.planning {
-		return float64(t.pass.Units - t.left), float64(t.pass.Units), false
-	}
-	p := m.jobData.plan
-	if p == nil || m.stream != nil || m.inTrial() {
+func (t *trainingWorkflow) work() (done, whole float64, limit bool) {
+	p := t.data.plan
+	if p == nil || t.inTrial() {
 		return 0, 0, false
 	}
-	if s := m.ranges.status[0].lastStep(); s != nil && s.Done > 0 && s.Done*float64(m.job.Run.Epochs) >= float64(len(m.ranges.status[0].Tallies)) {
+	if s := t.ranges.status[0].lastStep(); s != nil && s.Done > 0 && s.Done*float64(t.job.Run.Epochs) >= float64(len(t.ranges.status[0].Tallies)) {
 		return s.Done, 1, false
 	}
-	at, end, stop := param.Round(m.ranges.version()), p.Rounds, m.job.Run.Stop
-	if m.job.Method().FullBatch() { // the rounds of an epoch differ much
+	at, end, stop := param.Round(t.ranges.version()), p.Rounds, t.job.Run.Stop
+	if t.job.Method().FullBatch() { // the rounds of an epoch differ much
 		at -= at % p.PerEpoch
 	}
-	if stop != nil && m.stopping.over {
-		end = m.stopping.target()
+	if stop != nil && t.stopping.over {
+		end = t.stopping.target()
 	}
-	return float64(at), float64(end), m.converges() && (stop == nil || !m.stopping.over && m.stopping.best+stop.Patience < m.job.Run.Epochs)
+	return float64(at), float64(end), t.converges() && (stop == nil || !t.stopping.over && t.stopping.best+stop.Patience < t.job.Run.Epochs)
 }
 
 // converges reports whether the job may end before its last epoch.
-func (m *Machine) converges() bool {
-	j := m.job
+func (t *trainingWorkflow) converges() bool {
+	j := t.job
 	return j.Run.Stop != nil || j.Method().FullBatch() || j.Model.Tolerance > 0
 }
 
 // working reports whether the job is in the part that work measures.
-func (m *Machine) working() bool {
-	return m.phase == Training || m.phase == Scoring || m.phase == Evaluating && m.stopping.active()
+func (t *trainingWorkflow) working() bool {
+	return t.phase == Training || t.phase == Evaluating && t.stopping.active()
 }
 
-// measurePace is called with each tick.
-func (m *Machine) measurePace() {
-	switch done, _, _ := m.work(); {
-	case !m.working():
-		m.pace = pace{}
-	case done > 0 || m.task != nil: // the first round of training includes its start-up
-		m.pace.note(m.now, done)
-	}
-}
-
-func (m *Machine) outlook(now time.Time) (o Outlook) {
-	o.Converges, o.Stage = m.jobData.plan != nil && m.stream == nil && m.converges(), m.stage()
-	done, whole, limit := m.work()
+func (t *trainingWorkflow) describe(o *Status, now time.Time) {
+	o.Converges = t.data.plan != nil && t.converges()
+	o.Stage = t.stage()
+	done, whole, limit := t.work()
 	switch {
-	case m.phase == Done || m.phase == Saving || m.phase == Evaluating && !m.stopping.active() && !m.inTrial():
+	case t.phase == Evaluating && !t.stopping.active() && !t.inTrial():
 		o.Progress = new(1.0)
 	case whole > 0 && !limit:
 		o.Progress = new(min(1, done/whole))
 	case whole > 0:
-		if share, ok := m.ranges.convergence(); ok {
+		if share, ok := t.ranges.convergence(); ok {
 			o.Progress = new(min(1, max(share, done/whole)))
 		}
 	}
 	switch {
-	case !m.working():
+	case !t.working():
 	case limit:
-		o.LeftAtMost = m.pace.until(now, whole)
+		o.LeftAtMost = t.pace.until(now, whole)
 	default:
-		o.Left = m.pace.until(now, whole)
+		o.Left = t.pace.until(now, whole)
 	}
-	return o
 }
 
-func (m *Machine) stage() string {
+func (t *trainingWorkflow) stage() string {
 	switch {
-	case m.over() || m.jobData.plan == nil:
+	case t.over() || t.data.plan == nil:
 		return ""
-	case m.inTrial():
-		return fmt.Sprintf("tuning hyperparameters: trial %d", len(m.trials.scores)+1)
-	case m.job.Run.Stop != nil && m.stopping.over && m.phase != Evaluating && m.phase != Saving:
-		return fmt.Sprintf("retraining up to the best epoch, %d", m.stopping.best)
-	case m.job.Run.Stop != nil && m.stopping.best > 0:
-		return fmt.Sprintf("early stopping: best %s after epoch %d, patience %d", m.job.Run.Stop.Metric, m.stopping.best, m.job.Run.Stop.Patience)
+	case t.inTrial():
+		return fmt.Sprintf("tuning hyperparameters: trial %d", len(t.trials.scores)+1)
+	case t.job.Run.Stop != nil && t.stopping.over && t.phase != Evaluating && t.phase != Saving:
+		return fmt.Sprintf("retraining up to the best epoch, %d", t.stopping.best)
+	case t.job.Run.Stop != nil && t.stopping.best > 0:
+		return fmt.Sprintf("early stopping: best %s after epoch %d, patience %d", t.job.Run.Stop.Metric, t.stopping.best, t.job.Run.Stop.Patience)
 	}
-	if s := m.ranges.status[0].lastStep(); s != nil && s.Fold > 0 {
+	if s := t.ranges.status[0].lastStep(); s != nil && s.Fold > 0 {
 		return fmt.Sprintf("choosing the regularization: validation fold %d", s.Fold)
 	}
 	return ""

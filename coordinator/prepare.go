@@ -9,33 +9,25 @@ import (
 // prepareServers has servers tell whether they see the location of checkpoints, and make
 // the ranges when all have.
 func (m *Machine) prepareServers() {
-	if m.backsOff() {
+	if m.reopen.backsOff() {
 		return
 	}
 	if m.checkpoints.off == "" {
 		m.checkpoints.renew()
-		m.checkpoints.probe(m.wantedServers())
+		m.checkpoints.probe(m.placement.wantedServers())
 	}
 	if m.ranges.asked || !m.checkpoints.probesDone() {
 		return
 	}
-	if nodes := m.serverPool(); len(nodes) > 0 { // else checkServers has the deadline
+	if nodes := m.placement.serverPool(); len(nodes) > 0 { // else checkServers has the deadline
 		m.ranges.begin(nodes, m.checkpoints.newest(), func(x *member) bool { return m.checkpoints.off != "" || x.storage != storageUnknown || x.held })
 	}
-}
-
-// serverPool returns the nodes that may hold ranges.
-func (m *Machine) serverPool() []param.NodeID {
-	nodes := m.members.filter(func(x *member) bool {
-		return x.Server && !x.draining && (m.checkpoints.off != "" || x.storage == storageVisible)
-	})
-	return limitNodes(m.bounds.Servers, nodes, count(m.ranges.servers), m.otherRanges)
 }
 
 // prepareTrainers has the trainers open the data, as soon as they can be told where the
 // ranges are.
 func (m *Machine) prepareTrainers() {
-	if !m.ranges.asked || m.backsOff() {
+	if !m.ranges.asked || m.reopen.backsOff() {
 		return
 	}
 	ask := func(x *member) {
@@ -47,7 +39,7 @@ func (m *Machine) prepareTrainers() {
 			ask(x)
 		}
 	}
-	for _, x := range m.wantedTrainers() {
+	for _, x := range m.placement.wantedTrainers() {
 		ask(x)
 	}
 }
@@ -55,8 +47,8 @@ func (m *Machine) prepareTrainers() {
 // train begins the rounds when the ranges exist and every trainer that was asked has answered.
 func (m *Machine) train() {
 	waits := m.members.any(func(x *member) bool { return x.trainer == asked })
-	if m.ranges.ready() && !waits && len(m.trainers()) > 0 {
-		if m.lacksServers() {
+	if m.ranges.ready() && !waits && len(m.placement.trainers()) > 0 {
+		if m.placement.lacksServers() {
 			m.emit(Event{Kind: "checkpoint", Message: noReplicasWarning})
 		}
 		m.startTraining()
@@ -77,7 +69,7 @@ func (p PrepareResponse) apply(m *Machine, from *member) {
 	if p.Err == nil {
 		return
 	}
-	if param.IsUnavailable(p.Err) && m.retriesReopening(from.Node, p.Err) {
+	if param.IsUnavailable(p.Err) && m.reopen.retries(from.Node, p.Err) {
 		from.trainer = unasked
 		return
 	}
@@ -90,12 +82,26 @@ func (p PrepareResponse) apply(m *Machine, from *member) {
 	m.emit(Event{Kind: "failure", Node: from.Node, Message: fmt.Sprintf("%v; it gets no workers", err)})
 }
 
-// trainers returns the nodes that can host workers now. When all want to leave, they work until
-// there is a last checkpoint.
-func (m *Machine) trainers() []param.NodeID {
-	nodes := m.members.filter(func(x *member) bool { return x.trainer == prepared && !x.draining })
-	if len(nodes) == 0 && m.CheckpointPending() {
-		nodes = m.members.filter(func(x *member) bool { return x.trainer == prepared })
+// checkStart ends a job for which no server or no trainer has come. It waits longer while nodes are being upgraded
+// or restarted.
+func (m *Machine) checkStart() {
+	if m.phase != Waiting {
+		return
 	}
-	return limitNodes(m.bounds.Trainers, nodes, m.loads(), m.otherWorkers)
+	if m.placement.upgradeHint() != "" {
+		m.upgrading = true
+	}
+	limit := m.limits.Start
+	_, begun := m.times[Scanning]
+	restarted := m.incarnation > 0
+	if m.isEndless() && (begun || restarted) {
+		return
+	}
+	if m.upgrading || restarted {
+		limit = m.limits.Trainer
+	}
+	if m.now.Sub(m.times[Waiting]) > limit {
+		_, why := m.waitsFor()
+		m.fail(fmt.Errorf("gave up after %v: %s", limit, why))
+	}
 }

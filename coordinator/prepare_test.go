@@ -102,7 +102,7 @@ func TestHoldoutUnits(t *testing.T) {
 	f.join("s1", false, true)
 	f.join("t1", true, false)
 	f.to(Evaluating)
-	n := plan.Units(len(f.jobData.train.Shards))
+	n := plan.Units(len(f.data.train.Shards))
 	count := map[plan.Set]int{}
 	for _, u := range f.units.list {
 		count[u.Set]++

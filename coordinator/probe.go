@@ -1,10 +1,6 @@
 package coordinator
 
-import (
-	"fmt"
-
-	"parley/internal/param"
-)
+import "fmt"
 
 // storageAccess says whether a parameter server can access the checkpoint location.
 type storageAccess int
@@ -63,78 +59,38 @@ func (b *checkpointer) probesDone() bool {
 	return b.off != "" || !b.members.any(func(x *member) bool { return x.storage == storageProbing })
 }
 
-// disable turns checkpoints off for this job.
-func (b *checkpointer) disable(why string) {
-	b.off, b.running = why, nil
-	b.emit(Event{Kind: "checkpoint", Message: fmt.Sprintf("there are no checkpoints: %s: if a parameter server fails, the job restarts from the beginning", why)})
-}
-
 // apply notes whether a server sees the location of checkpoints, and what is there.
 func (p ProbeStorageResponse) apply(m *Machine, from *member) {
 	if from.storage != storageProbing {
 		return
 	}
-	b := &m.checkpoints
-	writes := b.writer == from.Node && !b.probeWritten
+	b := m.checkpoints
 	switch {
-	case m.stream != nil && writes:
-		m.streamProbed(from, p)
-	case p.Err == nil && writes:
-		from.storage, b.probeWritten = storageVisible, true
-		if b.searchesCheckpoints() {
-			m.chooseCheckpoints(p)
-		}
+	case b.writer == from.Node && !b.probeWritten:
+		m.flow.handle(from, p)
 	case p.Err == nil:
 		if b.probeFileInDoubt() { // the file is there, so the others are at fault, and an event has to say so
 			b.reprobe()
 		}
 		from.storage = storageVisible
-	case len(m.serverPool()) == 0 && m.retriesReopening(from.Node, p.Err):
+	case len(m.placement.serverPool()) == 0 && m.reopen.retries(from.Node, p.Err):
 		from.storage = storageUnknown
 	case b.probeFileInDoubt():
 		from.storage = storageInvisible
-	case writes && (b.resume || b.stale):
-		m.fail(m.errorAt(from.Node, fmt.Errorf("run.checkpoint.to: %w", p.Err)))
-	case m.phase == Preparing && m.stream == nil: // a stream needs its checkpoints
-		from.storage = storageInvisible
-		b.disable(m.errorAt(from.Node, p.Err).Error())
-	default: // it came later
-		from.storage = storageInvisible
-		m.emit(Event{Kind: "failure", Node: from.Node, Message: fmt.Sprintf("%v; it gets no ranges, since it could not restore them", m.errorAt(from.Node, p.Err))})
+	default:
+		b.exclude(from, p.Err)
 	}
 }
 
-// chooseCheckpoints takes the checkpoints that a job is resumed from: those of the same plan.
-func (m *Machine) chooseCheckpoints(p ProbeStorageResponse) {
-	for _, d := range p.Damaged {
-		m.emit(Event{Kind: "failure", Message: "skipping a corrupt checkpoint: " + d})
-	}
-	b, others := &m.checkpoints, 0
-	for _, f := range p.Found {
-		if at := m.planAfter(f.Scores); f.PlanHash != at.Hash() || at.Job.Run.Validation != nil {
-			if !f.Optional {
-				others++
-			}
-			continue
-		}
-		m.emitAll(m.searchFrom(f.Scores))
-		b.done = append(b.done, f.Checkpoint)
-		m.stopping.restore(f.Scores, f.Version)
-		m.ranges.epochs, _ = m.jobData.plan.Position(param.Round(f.Version)) // those before have been told
-	}
-	switch {
-	case len(b.done) > 0:
-	case others > 0:
-		m.fail(param.Errorf(param.Invalid, "no checkpoint to resume from in %s: the %d found belong to a different plan, because the data or settings have changed; use parley train to start from scratch", m.job.Run.Checkpoint.To, others))
-		return
-	case len(p.Damaged) > 0:
-		m.fail(param.Errorf(param.Invalid, "no checkpoint to resume from in %s: all are corrupt; use parley train to start from scratch", m.job.Run.Checkpoint.To))
-		return
-	default:
-		m.emit(Event{Kind: "resume", Message: "there is no checkpoint yet: the job starts from scratch"})
+// exclude handles a server that cannot access the checkpoint location. Before training, that turns checkpoints off
+// if the job can do without them. Otherwise the server gets no ranges.
+func (b *checkpointer) exclude(x *member, err error) {
+	x.storage = storageInvisible
+	err = b.errorAt(x.Node, err)
+	if b.phase != Preparing || b.required {
+		b.emit(Event{Kind: "failure", Node: x.Node, Message: fmt.Sprintf("%v; it gets no ranges, since it could not restore them", err)})
 		return
 	}
-	b.from = b.newest().Version
-	at := param.Round(b.from)
-	m.emit(Event{Kind: "resume", Round: at, Message: fmt.Sprintf("the job resumes from the checkpoint of round %d", at)})
+	b.off, b.running = err.Error(), nil
+	b.emit(Event{Kind: "checkpoint", Message: fmt.Sprintf("there are no checkpoints: %v: if a parameter server fails, the job restarts from the beginning", err)})
 }

@@ -24,8 +24,8 @@ func TestRestoredJobWritesProbeAgain(t *testing.T) {
 		t.Fatalf("no server is to write the file again, and to do only that: %+v", f.Status(f.now))
 	}
 	f.blind = nil
-	if f.run(Training); f.ranges.version() != 3 || len(f.serverPool()) != 2 {
-		t.Errorf("round %d on %v", f.ranges.version(), f.serverPool())
+	if f.run(Training); f.ranges.version() != 3 || len(f.placement.serverPool()) != 2 {
+		t.Errorf("round %d on %v", f.ranges.version(), f.placement.serverPool())
 	}
 	if slices.ContainsFunc(f.events, func(e Event) bool { return strings.Contains(e.Message, errNoProbe.Error()) }) {
 		t.Errorf("the shared folder is blamed: %+v", f.events)
@@ -38,8 +38,8 @@ func TestRestartWithOneBlindServer(t *testing.T) {
 	f.blind = map[param.NodeID]error{"s1'": errNoProbe}
 	f.everybodyAnew()
 	f.run(Training)
-	if m := f.message("failure"); !strings.Contains(m, errNoProbe.Error()) || !slices.Equal(f.serverPool(), []param.NodeID{"s2'"}) {
-		t.Errorf("servers %v, event %q", f.serverPool(), m)
+	if m := f.message("failure"); !strings.Contains(m, errNoProbe.Error()) || !slices.Equal(f.placement.serverPool(), []param.NodeID{"s2'"}) {
+		t.Errorf("servers %v, event %q", f.placement.serverPool(), m)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"parley/internal/artifact"
-	"parley/internal/choice"
 	"parley/internal/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -34,6 +33,9 @@ const maxPublishEvents = 100
 
 // publisher decides which models of a stream job are published.
 type publisher struct {
+	jobParts
+	run *streamRun
+
 	stage   publishStage
 	request streamRequest
 	due     time.Time // of the next publication
@@ -45,7 +47,7 @@ type publisher struct {
 	withhold bool // it ends with its checkpoint
 	failures int  // in a row
 	failed   string
-	events   int
+	logged   int      // events about publications
 	warned   []string // codes
 
 	test      *metric.Summary        // of the model that was checked last
@@ -79,207 +81,193 @@ func (p *publisher) abandon() {
 	}
 }
 
-// advancePublication does what a publication needs next, between two steps.
-func (m *Machine) advancePublication() {
-	p := &m.stream.publish
-	if p.stage == notPublishing && !m.now.Before(p.retry) {
-		if p.final = m.streamEnds(); p.final || m.publicationIsDue() {
-			m.beginPublication()
+// advance does what a publication needs next, between two steps. final says that no step follows.
+func (p *publisher) advance(final bool) {
+	if p.stage == notPublishing && !p.now.Before(p.retry) {
+		p.final = final
+		if final || p.isDue() {
+			p.begin()
 		}
 	}
 	if p.stage == testingModel && !p.request.open() {
-		if trainers := m.trainers(); len(trainers) > 0 {
-			p.request = m.ask(trainers[0], StreamOrder{Order: streamjob.Order{Test: true}})
+		if trainers := p.placement.trainers(); len(trainers) > 0 {
+			p.request = p.run.ask(trainers[0], StreamOrder{Order: streamjob.Order{Test: true}})
 		}
 	}
 	if p.stage == checkpointing {
-		m.checkpointAndStage()
+		p.checkpointAndStage()
 	}
 }
 
 // maxPublishDelay is how long a publication that is due waits for the job to catch up with its segments.
 const maxPublishDelay = 2 * time.Second
 
-func (m *Machine) publicationIsDue() bool {
-	s := m.stream
-	late := m.now.Sub(s.publish.due)
-	return s.at.Total.Rows > s.publish.checked && late >= 0 && (len(s.pending()) == 0 || late >= min(maxPublishDelay, m.job.Run.Publish.Interval()/2))
+func (p *publisher) isDue() bool {
+	s := p.run
+	late := p.now.Sub(p.due)
+	return s.at.Total.Rows > p.checked && late >= 0 && (len(s.pending()) == 0 || late >= min(maxPublishDelay, p.job.Run.Publish.Interval()/2))
 }
 
-func (m *Machine) beginPublication() {
-	s, p := m.stream, &m.stream.publish
+func (p *publisher) begin() {
+	s := p.run
 	if s.rows() == 0 { // only at the end
-		m.endStream()
+		p.endStream()
 		return
 	}
-	s.at.closeWindow(m.now, &s.drift)
-	p.began, p.due, p.stage = m.now, m.now.Add(m.job.Run.Publish.Interval()), testingModel
-	for _, node := range m.ranges.nodes() {
-		m.send(node, Order{Poll: true})
-	}
-	if m.job.Data.Test == nil {
-		m.checkRequirements(decided(m.job, plan.SetTrain, s.at.recent()))
+	s.at.closeWindow(p.now, &s.drift)
+	p.began, p.due, p.stage = p.now, p.now.Add(p.job.Run.Publish.Interval()), testingModel
+	p.ranges.poll()
+	if p.job.Data.Test == nil {
+		p.checkRequirements(decided(p.job, plan.SetTrain, s.at.recent()))
 	}
 }
 
 // checkRequirements decides whether the model is published. A job that has reached its end always publishes.
-func (m *Machine) checkRequirements(scores *metric.Summary) {
-	s, p := m.stream, &m.stream.publish
-	if m.isEndless() {
-		m.announceWarnings()
+func (p *publisher) checkRequirements(scores *metric.Summary) {
+	s := p.run
+	if p.isEndless() {
+		p.announceWarnings()
 	}
 	before := p.refusal
 	p.stage, p.withhold, p.refusal = checkpointing, false, ""
 	p.candidate = artifact.StreamVersion{Began: s.Lineage, Rows: s.rows(), Metrics: metricsOf(scores)}
-	err := m.job.Run.Publish.Requirements().Check(p.candidate.Metrics)
+	err := p.job.Run.Publish.Requirements().Check(p.candidate.Metrics)
 	if err == nil || s.at.Total.Rows == 0 && p.test == nil { // the weights of a rollback, which no row has scored yet
-		m.checkAdaptation()
+		p.checkAdaptation()
 		return
 	}
-	if p.refusal = err.Error(); p.final && m.checkpoints.stop == "" && s.failure == nil {
+	if p.refusal = err.Error(); p.final && p.checkpoints.stopReason == "" && s.failure == nil {
 		return
 	}
 	if p.withhold = true; s.at.Total.Rows > p.checked {
 		p.withheld++
 	}
 	if p.checked = s.at.Total.Rows; before == "" {
-		m.emitPublication(fmt.Sprintf("the model of %d rows is not published, nor are later ones until they pass: %s", s.rows(), p.refusal), p.candidate.Metrics)
+		p.emitPublication(fmt.Sprintf("the model of %d rows is not published, nor are later ones until they pass: %s", s.rows(), p.refusal), p.candidate.Metrics)
 	}
 	if !p.final {
 		p.stage = notPublishing
 	}
 }
 
-func (m *Machine) emitPublication(text string, metrics map[string]float64) {
-	p := &m.stream.publish
-	if p.events++; p.events == maxPublishEvents {
+func (p *publisher) emitPublication(text string, metrics map[string]float64) {
+	if p.logged++; p.logged == maxPublishEvents {
 		text += "; further publications are shown only in the status"
 	}
-	if p.events <= maxPublishEvents {
-		m.emit(Event{Kind: "publish", Round: m.stream.at.Round, Message: text, Metrics: metrics})
+	if p.logged <= maxPublishEvents {
+		p.emit(Event{Kind: "publish", Round: p.run.at.Round, Message: text, Metrics: metrics})
 	}
 }
 
 // checkpointAndStage has the model written when a checkpoint has it, and every range has counted each row once.
-func (m *Machine) checkpointAndStage() {
-	s, p, b := m.stream, &m.stream.publish, &m.checkpoints
-	saved := m.checkpointStream(true)
+func (p *publisher) checkpointAndStage() {
+	s, b := p.run, p.checkpoints
+	saved := p.run.checkpoint(true)
 	if !saved && b.failed != "" && b.running == nil && b.last.After(p.began) {
-		m.publicationFailed(fmt.Errorf("checkpoint: %s", b.failed))
+		p.retryLater(fmt.Errorf("checkpoint: %s", b.failed))
 		return
 	}
-	if !saved || m.ranges.moving != nil || s.at.Round > 0 && !m.settled() || m.ranges.anyPromoting() {
+	if !saved || p.ranges.moving != nil || s.at.Round > 0 && !p.ranges.settledAt(s.until) || p.ranges.anyPromoting() {
 		return
 	}
-	if i := slices.IndexFunc(m.ranges.status, func(r RangeStatus) bool { return r.Rows != s.at.Total.Rows }); i >= 0 {
-		m.fail(fmt.Errorf("range %d counted %d rows instead of %d: this is a bug in Parley", i, m.ranges.status[i].Rows, s.at.Total.Rows))
+	if !p.ranges.verifyRows(s.at.Total.Rows) {
 		return
 	}
 	if p.withhold {
 		p.stage = notPublishing
-		m.endStream()
+		p.endStream()
 		return
 	}
-	m.result.sums = m.streamSummaries()
-	m.result.threshold = choice.ApplyThreshold(m.job, m.result.sums)
+	p.model.record(p.summaries())
 	p.stage, p.rows = staging, s.at.Total.Rows
-	p.request = m.ask(m.ranges.servers[0], StreamOrder{Order: streamjob.Order{Stage: true}, Save: &SaveModelOrder{Servers: m.ranges.addresses(), Metrics: m.result.metrics()}})
+	p.request = p.run.ask(p.ranges.servers[0], StreamOrder{Order: streamjob.Order{Stage: true}, Save: &SaveModelOrder{Servers: p.ranges.addresses(), Metrics: p.model.metrics()}})
 }
 
-// streamSummaries returns the progressive scores of all rows as those of the training data, and those of data.test.
-func (m *Machine) streamSummaries() map[plan.Set]*metric.Summary {
+// summaries returns the progressive scores of all rows as those of the training data, and those of data.test.
+func (p *publisher) summaries() map[plan.Set]*metric.Summary {
 	var total streamjob.Scored
-	_ = addScores(&total, &m.stream.at.Total) // a copy
+	_ = addScores(&total, &p.run.at.Total) // a copy
 	sums := map[plan.Set]*metric.Summary{plan.SetTrain: total.Summary}
-	if test := m.stream.publish.test; test != nil {
+	if test := p.test; test != nil {
 		sums[plan.SetTest] = test
 	}
 	return sums
 }
 
-// publicationAdvanced takes the response to the order of a stage.
-func (m *Machine) publicationAdvanced(from *member, r StreamResponse) {
-	p := &m.stream.publish
+// handle takes the response to the order of a stage.
+func (p *publisher) handle(from *member, r StreamResponse, current func() Result) {
 	switch {
 	case r.Err != nil && p.stage == testingModel && !isTransient(r.Err):
-		m.fail(m.errorAt(from.Node, r.Err))
+		p.fail(p.errorAt(from.Node, r.Err))
 	case r.Err != nil:
-		m.publicationFailed(m.errorAt(from.Node, r.Err))
+		p.retryLater(p.errorAt(from.Node, r.Err))
 	case p.stage == testingModel:
-		p.test = decided(m.job, plan.SetTest, r.Scored.Summary)
-		m.checkRequirements(p.test)
+		p.test = decided(p.job, plan.SetTest, r.Scored.Summary)
+		p.checkRequirements(p.test)
 	case p.stage == staging:
-		result := m.Result()
-		p.candidate.Published = m.now.UTC().Round(time.Millisecond)
+		result := current()
+		p.candidate.Published = p.now.UTC().Round(time.Millisecond)
 		result.Stream.Versions = append(slices.Clip(p.versions), p.candidate)
-		install := &streamjob.Install{Checkpoint: m.checkpoints.newest().Dir}
-		p.stage, p.request = installing, m.ask(from.Node, StreamOrder{Order: streamjob.Order{Install: install}, Result: &result})
+		install := &streamjob.Install{Checkpoint: p.checkpoints.newest().Dir}
+		p.stage, p.request = installing, p.run.ask(from.Node, StreamOrder{Order: streamjob.Order{Install: install}, Result: &result})
 	default:
-		m.published(r.Version)
+		p.published(r.Version)
 	}
 }
 
-func (m *Machine) published(version int) {
-	p := &m.stream.publish
+func (p *publisher) published(version int) {
 	p.stage, p.checked, p.failures, p.failed = notPublishing, p.rows, 0, ""
 	if last := p.newest(); version > 0 && (version != last.Version || p.candidate.Rows != last.Rows) {
 		v := p.candidate
 		v.Version = version
-		p.versions = artifact.AddVersion(p.versions, v, m.job.Run.Publish.Keep)
+		p.versions = artifact.AddVersion(p.versions, v, p.job.Run.Publish.Keep)
 		of := "progressive"
 		if p.test != nil {
 			of = "test"
 		}
-		name := m.job.Model.RowLoss().Metrics[0]
-		m.emitPublication(fmt.Sprintf("version %d is published: %d rows, %s %s %.4f", version, v.Rows, of, name, v.Metrics[name]), v.Metrics)
+		name := p.job.Model.RowLoss().Metrics[0]
+		p.emitPublication(fmt.Sprintf("version %d is published: %d rows, %s %s %.4f", version, v.Rows, of, name, v.Metrics[name]), v.Metrics)
 		if v.Adapted {
 			p.adapted++
 		}
 		if v.Adapted && !last.Adapted {
-			m.emit(Event{Kind: "publish", Round: m.stream.at.Round, Message: "warning: " + p.adaptation})
+			p.emit(Event{Kind: "publish", Round: p.run.at.Round, Message: "warning: " + p.adaptation})
 		}
 	}
 	if p.final {
-		m.endStream()
+		p.endStream()
 	}
 }
 
-// publicationFailed has the publication tried again, while training goes on. A job that ends gives up after a few tries.
-func (m *Machine) publicationFailed(err error) {
-	p := &m.stream.publish
+// retryLater has the publication tried again, while training goes on. A job that ends gives up after a few tries.
+func (p *publisher) retryLater(err error) {
 	err = fmt.Errorf("publish the model: %w", err)
-	if p.failures++; p.final && p.failures >= m.limits.Tries || param.KindOf(err) == param.Denied {
-		m.fail(err)
+	if p.failures++; p.final && p.failures >= p.limits.Tries || param.KindOf(err) == param.Denied {
+		p.fail(err)
 		return
 	}
 	if p.failed == "" {
-		m.emit(Event{Kind: "failure", Message: fmt.Sprintf("%v; the job continues, and will retry", err)})
+		p.emit(Event{Kind: "failure", Message: fmt.Sprintf("%v; the job continues, and will retry", err)})
 	}
 	p.abandon()
-	p.failed, p.retry = err.Error(), m.now.Add(min(pollEvery<<min(p.failures-1, 8), m.job.Run.Publish.Interval()))
+	p.failed, p.retry = err.Error(), p.now.Add(min(pollEvery<<min(p.failures-1, 8), p.job.Run.Publish.Interval()))
 	if p.final {
-		p.retry = m.now.Add(pollEvery)
+		p.retry = p.now.Add(pollEvery)
 	}
 }
 
 // endStream ends a job whose checkpoint and last publication are done.
-func (m *Machine) endStream() {
-	switch s := m.stream; {
-	case m.checkpoints.stop != "":
-		m.stop(m.checkpoints.stop)
+func (p *publisher) endStream() {
+	switch s := p.run; {
+	case p.checkpoints.stopReason != "":
+		p.stop(p.checkpoints.stopReason)
 	case s.failure != nil:
-		m.fail(s.failure)
+		p.fail(s.failure)
 	case s.rows() == 0:
-		m.fail(param.Errorf(param.Invalid, "data.train: all %d rows of the stream are bad, so nothing was learned: see quarantine.jsonl in the output", s.at.Total.Bad))
+		p.fail(param.Errorf(param.Invalid, "data.train: all %d rows of the stream are bad, so nothing was learned: see quarantine.jsonl in the output", s.at.Total.Bad))
 	default:
-		m.enter(Evaluating)
-		m.enter(Saving)
-		metrics := m.result.metrics()
-		for _, set := range []plan.Set{plan.SetTrain, plan.SetTest} {
-			if metrics[set] != nil {
-				m.emit(Event{Kind: "evaluation", Epoch: 1, Set: set, Metrics: metrics[set], Message: describeMetrics(set, metrics[set])})
-			}
-		}
-		m.askToSave()
+		p.enter(Evaluating)
+		p.enter(Saving)
+		p.model.save(1)
 	}
 }

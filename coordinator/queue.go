@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"cmp"
 	"fmt"
 	"time"
 )
@@ -24,13 +23,4 @@ func (m *Machine) Start(now time.Time) {
 	m.enter(Waiting)
 	m.emit(Event{Kind: "start", Message: fmt.Sprintf("the job leaves the queue after %.1f s", now.Sub(m.times[Queued]).Seconds())})
 	m.advance()
-}
-
-// Started returns when the job started, and the zero time if it never left the queue.
-func (m *Machine) Started() time.Time { return m.started }
-
-// begun returns when the job began. For a job that never left the queue this is when it was
-// submitted.
-func (m *Machine) begun() time.Time {
-	return cmp.Or(m.started, m.times[Queued])
 }

@@ -25,15 +25,6 @@ type rangeSet struct {
 	view        param.ReplicaView     // of the last replica
 }
 
-// rangeMove is a range that is being moved from one server to another.
-type rangeMove struct {
-	id       param.RangeID
-	from, to param.NodeID
-	began    time.Time
-	there    bool    // the range is on its new server, and gets a replica before anybody hears of that
-	replica  replica // this one; the replica of before counts until then
-}
-
 func newRangeSet(d *jobContext, n int) *rangeSet {
 	return &rangeSet{jobContext: d, servers: make([]param.NodeID, n), status: make([]RangeStatus, n), replicas: make([]replica, n)}
 }
@@ -189,64 +180,34 @@ func (r *rangeSet) emitEpochs(rounds param.Round) {
 	}
 }
 
-// balance has a range move, if that evens ranges out over the servers, and reports whether
-// it does. Servers that are not among them are emptied.
-func (r *rangeSet) balance(over []param.NodeID) bool {
-	for i, to := range Place(r.id, over, r.servers, r.otherRanges) {
-		if from := r.servers[i]; to != from {
-			id := param.RangeID(i)
-			if r.replicas[id].node != "" && !r.replicas[id].ready {
-				r.stopReplication(id)
-			}
-			r.moving = &rangeMove{id: id, from: from, to: to, began: r.now}
-			r.send(from, Order{Yield: &MoveRangeOrder{Range: id, To: r.members.find(to).Bind}})
-			return true
-		}
-	}
-	return false
+// settledAt reports whether all ranges are known to be where they have to be. None may be
+// moving, since who writes the model is told once where they are; and the last status of
+// each, for which startEvaluation has asked, must have come.
+func (r *rangeSet) settledAt(target param.Round) bool {
+	unknown := slices.ContainsFunc(r.status, func(s RangeStatus) bool { return s.Era == unheard })
+	return r.moving == nil && !unknown && r.version() >= param.Version(target)
 }
 
-// moveBackoff is the pause after a move that failed.
-const moveBackoff = time.Second
-
-// abortMove ends a move that failed: the range is where it was.
-func (r *rangeSet) abortMove(v *rangeMove, why error) {
-	r.moving, r.pausedUntil = nil, r.now.Add(moveBackoff)
-	r.emit(Event{Kind: "failure", Node: v.to, Message: fmt.Sprintf("range %d stays on node %s: %v", v.id, v.from, why)})
+// poll asks the servers for the status of their ranges.
+func (r *rangeSet) poll() {
+	for _, node := range r.nodes() {
+		r.send(node, Order{Poll: true})
+	}
 }
 
-// arrived takes note that a range is on its new server. If it had a replica, it gets another one there before workers hear of
-// the move. So it has one all the time.
-func (r *rangeSet) arrived(v *rangeMove, pool []param.NodeID) {
-	v.there, r.servers[v.id], r.made[v.to] = true, v.to, true
-	if !r.replicas[v.id].ready {
-		r.moved(v)
-		return
+// verifyRows reports whether every range has counted the given number of rows, and fails the job if not.
+func (r *rangeSet) verifyRows(want int64) bool {
+	i := slices.IndexFunc(r.status, func(s RangeStatus) bool { return s.Rows != want })
+	if i >= 0 {
+		r.fail(fmt.Errorf("range %d counted %d rows instead of %d: this is a bug in Parley", i, r.status[i].Rows, want))
 	}
-	if to := r.placeReplica(v.id, pool); to != "" {
-		v.replica = r.replicateTo(v.id, to, true)
-		return
-	}
-	r.dropReplica(v.id)
-	r.moved(v)
+	return i < 0
 }
 
-// finish ends a move when the range has a replica, or cannot have one.
-func (r *rangeSet) finish(v *rangeMove, err error) {
-	if err != nil {
-		r.stopReplication(v.id)
-	} else {
-		r.dropReplica(v.id)
-		r.replicas[v.id] = v.replica
-		r.replicas[v.id].ready = true
+// failDiverged fails a job whose model has diverged, with the loss of its last epoch.
+func (r *rangeSet) failDiverged(err error) {
+	if first := r.status[0]; len(first.Tallies) > 0 {
+		err = fmt.Errorf("%w; the loss of epoch %d was %.5g", err, len(first.Tallies), first.lastLoss())
 	}
-	r.moved(v)
-}
-
-// moved ends a move: workers hear where the range is.
-func (r *rangeSet) moved(v *rangeMove) {
-	r.moving = nil
-	r.emit(Event{Kind: "assignment", Node: v.to, Round: param.Round(r.version()), Message: fmt.Sprintf("range %d moved from node %s to node %s in %.0f ms",
-		v.id, v.from, v.to, float64(r.now.Sub(v.began).Microseconds())/1000)})
-	r.route()
+	r.fail(err)
 }

@@ -1,10 +1,24 @@
 package coordinator
 
 import (
+	"fmt"
+	"slices"
 	"time"
 
 	"parley/internal/param"
 )
+
+// recovery replaces lost nodes: it reassigns their work, promotes replicas, or rolls the job back. It fails a job that
+// keeps losing the same step.
+type recovery struct {
+	*jobContext
+	recoveryStats
+	ranges      *rangeSet
+	workers     *workerSet
+	units       *workUnitSet
+	checkpoints *checkpointer
+	flow        workflow
+}
 
 // recoveryStats counts a job's failures and repeated rounds, and measures how long training stalls after a
 // failure.
@@ -53,4 +67,71 @@ func (r *recoveryStats) ends(now time.Time, version, last param.Version) (took t
 // are not the reason.
 func (r *recoveryStats) forgive() {
 	r.again, r.outOfMemory, r.rollbacks, r.takeovers, r.steps = 0, 0, RetryCounter{}, RetryCounter{}, nil
+}
+
+// reassign takes all work from a trainer that is lost, and tells whether it had any.
+func (c *recovery) reassign(node param.NodeID, reason string) bool {
+	workers := c.workers.lose(node)
+	units := c.units.lose(node)
+	if len(workers) == 0 && units == 0 {
+		return false
+	}
+	if c.data.plan == nil {
+		c.emit(Event{Kind: "failure", Node: node, Message: fmt.Sprintf("node %s was lost (%s): its %d units of data are reassigned", node, reason, units)})
+		return true
+	}
+	what := fmt.Sprintf("%d evaluations", units)
+	if len(workers) > 0 {
+		what = formatIDs("worker", workers)
+	}
+	c.lose(c.now)
+	c.emit(Event{Kind: "failure", Node: node, Workers: workers, Round: param.Round(c.ranges.version()),
+		Message: fmt.Sprintf("node %s was lost (%s), and with it %s", node, reason, what)})
+	return true
+}
+
+// failOver promotes the replicas of a lost server's ranges, and reports whether that was possible. No round
+// is repeated: workers resend their unacknowledged requests to the replicas.
+func (c *recovery) failOver(node param.NodeID, reason string) bool {
+	r := c.ranges
+	ids := r.of(node)
+	if !r.ready() || !c.promoteReplicas(node, ids, reason) {
+		return false
+	}
+	if v := r.moving; v != nil && slices.Contains(ids, v.id) { // the replica has taken its place
+		r.moving = nil
+	}
+	return true
+}
+
+// promoteReplicas promotes the replicas of the given ranges. It does nothing and returns false unless each
+// of them has a ready replica.
+func (c *recovery) promoteReplicas(node param.NodeID, ids []param.RangeID, reason string) bool {
+	r := c.ranges
+	if len(ids) == 0 || slices.ContainsFunc(ids, func(id param.RangeID) bool { return !r.replicas[id].ready }) {
+		return false
+	}
+	terms := make([]param.Term, len(c.workers.all))
+	for i, w := range c.workers.all {
+		terms[i] = w.term
+	}
+	with, copies := map[param.NodeID][]param.RangeID{}, map[param.NodeID][]param.RangeID{}
+	for _, id := range ids {
+		to := r.replicas[id].node
+		with[to], copies[to] = append(with[to], id), append(copies[to], id.Copy(r.replicas[id].view))
+		r.servers[id], r.made[to] = to, true
+	}
+	for _, to := range slices.Compact(slices.Sorted(slices.Values(r.servers))) {
+		if len(with[to]) > 0 {
+			c.send(to, Order{Promote: &PromoteReplicaOrder{Copies: copies[to], Terms: terms}})
+			c.emit(Event{Kind: "failure", Node: node, Round: param.Round(r.version()),
+				Message: fmt.Sprintf("parameter server %s was lost (%s): failover to node %s, which has the replicas of %s", node, reason, to, formatRanges(with[to]))})
+		}
+	}
+	c.restarts++
+	c.lose(c.now)
+	c.needs(r.version() + 1)
+	c.checkpoints.running = nil // a part of it is lost
+	c.workers.fenceAgain()
+	return true
 }

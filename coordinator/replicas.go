@@ -70,7 +70,7 @@ func (m *Machine) maintainReplicas() {
 			r.abandonReplica(id, fmt.Sprintf("the replica on node %s is not keeping up", c.node))
 		}
 	}
-	pool := m.serverPool()
+	pool := m.placement.serverPool()
 	if v := r.moving; v != nil && v.there && v.replica.node == "" {
 		r.arrived(v, pool)
 	}
@@ -90,9 +90,6 @@ func (m *Machine) maintainReplicas() {
 
 // noReplicasWarning is the warning for a job that lacksServers.
 const noReplicasWarning = "run.replicas is 2, but there is only one parameter server: if it fails, the job rolls back to its last checkpoint"
-
-// lacksServers reports whether the ranges are to have replicas, and there is no second server for them.
-func (m *Machine) lacksServers() bool { return m.job.Run.Replicas > 1 && len(m.serverPool()) < 2 }
 
 // replicateTo has the server of a range copy it to a node. whole says that no worker has heard anything yet of the range as it is
 // there.
@@ -176,8 +173,7 @@ func (c ReplicateResponse) apply(m *Machine, from *member) {
 }
 
 // loseReplicas forgets the replicas that a lost node had. The ranges go on without.
-func (m *Machine) loseReplicas(node param.NodeID) {
-	r := m.ranges
+func (r *rangeSet) loseReplicas(node param.NodeID) {
 	moved := r.moving
 	if moved != nil && !moved.there {
 		moved = nil
@@ -196,63 +192,6 @@ func (m *Machine) loseReplicas(node param.NodeID) {
 	}
 }
 
-// Serves reports whether a node has a range of the job, and the job is not over.
-func (m *Machine) Serves(node param.NodeID) bool {
-	return !m.over() && slices.Contains(m.ranges.servers, node)
-}
-
-// CanFailOver reports whether the job could lose a node without a rollback.
-func (m *Machine) CanFailOver(node param.NodeID) bool {
-	r := m.ranges
-	return m.over() || !slices.ContainsFunc(r.of(node), func(id param.RangeID) bool { return !r.ready() || !r.replicas[id].ready || r.promoting(id) })
-}
-
-// failOver promotes the replicas of a lost server's ranges, and reports whether that was possible. No round
-// is repeated: workers resend their unacknowledged requests to the replicas.
-func (m *Machine) failOver(node param.NodeID, reason string) bool {
-	r := m.ranges
-	ids := r.of(node)
-	if !r.ready() || !m.promoteReplicas(node, ids, reason) {
-		return false
-	}
-	if v := r.moving; v != nil && slices.Contains(ids, v.id) { // the replica has taken its place
-		r.moving = nil
-	}
-	return true
-}
-
-// promoteReplicas promotes the replicas of the given ranges. It does nothing and returns false unless each
-// of them has a ready replica.
-func (m *Machine) promoteReplicas(node param.NodeID, ids []param.RangeID, reason string) bool {
-	r := m.ranges
-	if len(ids) == 0 || slices.ContainsFunc(ids, func(id param.RangeID) bool { return !r.replicas[id].ready }) {
-		return false
-	}
-	terms := make([]param.Term, len(m.workers.all))
-	for i, w := range m.workers.all {
-		terms[i] = w.term
-	}
-	with, copies := map[param.NodeID][]param.RangeID{}, map[param.NodeID][]param.RangeID{}
-	for _, id := range ids {
-		to := r.replicas[id].node
-		with[to], copies[to] = append(with[to], id), append(copies[to], id.Copy(r.replicas[id].view))
-		r.servers[id], r.made[to] = to, true
-	}
-	for _, to := range slices.Compact(slices.Sorted(slices.Values(r.servers))) {
-		if len(with[to]) > 0 {
-			m.send(to, Order{Promote: &PromoteReplicaOrder{Copies: copies[to], Terms: terms}})
-			m.emit(Event{Kind: "failure", Node: node, Round: param.Round(r.version()),
-				Message: fmt.Sprintf("parameter server %s was lost (%s): failover to node %s, which has the replicas of %s", node, reason, to, formatRanges(with[to]))})
-		}
-	}
-	m.recovery.restarts++
-	m.recovery.lose(m.now)
-	m.recovery.needs(r.version() + 1)
-	m.checkpoints.running = nil // a part of it is lost
-	m.workers.fenceAgain()
-	return true
-}
-
 // formatRanges returns "range 3" or "ranges 1, 2, 5".
 func formatRanges(ids []param.RangeID) string {
 	numbers := make([]param.Worker, len(ids))
@@ -269,7 +208,7 @@ func (p PromoteReplicaResponse) apply(m *Machine, from *member) {
 		return
 	}
 	if p.Err != nil {
-		m.loseServer(from.Node, p.Err.Error())
+		m.recovery.loseServer(from.Node, p.Err.Error())
 		return
 	}
 	for _, id := range replaced {
@@ -277,6 +216,6 @@ func (p PromoteReplicaResponse) apply(m *Machine, from *member) {
 	}
 	m.ranges.route()
 	if m.phase == Saving {
-		m.askToSave()
+		m.model.askToSave()
 	}
 }

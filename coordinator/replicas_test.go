@@ -97,14 +97,14 @@ func TestCopies(t *testing.T) {
 
 // TestSpares: a job can do without a server while each of its ranges has a replica on another one.
 func TestSpares(t *testing.T) {
-	if f := running(t, "run.replicas=2"); f.CanFailOver("s1") || len(f.Holdings()["s2"].Copies) > 0 {
+	if f := running(t, "run.replicas=2"); f.Placement().CanFailOver("s1") || len(f.Placement().Holdings()["s2"].Copies) > 0 {
 		t.Error("copies count that are not ready")
 	}
 	f := copiedJob(t)
-	if !f.CanFailOver("s1") || !f.CanFailOver("s2") || !slices.Equal(f.Holdings()["s2"].Copies, f.ranges.of("s1")) {
-		t.Errorf("s2 has copies of %v", f.Holdings()["s2"].Copies)
+	if !f.Placement().CanFailOver("s1") || !f.Placement().CanFailOver("s2") || !slices.Equal(f.Placement().Holdings()["s2"].Copies, f.ranges.of("s1")) {
+		t.Errorf("s2 has copies of %v", f.Placement().Holdings()["s2"].Copies)
 	}
-	if f.leave("s1"); f.CanFailOver("s2") || len(f.Holdings()["s2"].Copies) > 0 {
+	if f.leave("s1"); f.Placement().CanFailOver("s2") || len(f.Placement().Holdings()["s2"].Copies) > 0 {
 		t.Error("the last server can be spared")
 	}
 }
@@ -120,7 +120,7 @@ func TestCopyIsCancelled(t *testing.T) {
 	if !slices.ContainsFunc(f.sent[before:], func(o Order) bool { return o.To == primary && o.Copy != nil && o.Copy.To == "" }) {
 		t.Errorf("the range is not told that it has no copy: %+v", f.sent[before:])
 	}
-	if f.Step(f.now, primary, ReplicateResponse{View: c.view}); f.CanFailOver(primary) {
+	if f.Step(f.now, primary, ReplicateResponse{View: c.view}); f.Placement().CanFailOver(primary) {
 		t.Error("a copy on a server that is lost counts")
 	}
 }

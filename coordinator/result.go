@@ -43,59 +43,64 @@ type Result struct {
 	Total        time.Duration
 }
 
-// Result returns the outcome of a job that is done.
-func (m *Machine) Result() Result {
-	r := Result{Train: m.jobData.train, Test: m.jobData.test, Plan: m.jobData.plan, Epochs: m.stopping.epochs(), SHA256: m.result.saved.SHA256, Measured: m.result.saved.Measured, Terms: m.result.saved.Terms,
-		Metrics: map[plan.Set]map[string]float64{}, Summaries: m.result.sums, Restarts: m.recovery.restarts, Repeated: m.recovery.repeated, Chosen: slices.Concat(m.chosen, m.result.threshold.Decisions), Threshold: m.Threshold(),
-		ReadTime: m.between(Scanning, Preparing), TrainTime: m.between(Training, Evaluating),
-		EvaluateTime: m.between(Evaluating, Saving), Total: m.between(Waiting, Done)}
-	r.Trained = max(0, float64(r.Epochs)-float64(m.checkpoints.from)/float64(m.jobData.plan.PerEpoch))
-	r.Rows, r.Rounds, r.DataSHA256, r.Quarantined = r.Plan.TrainRows, r.Plan.PerEpoch*param.Round(r.Epochs), r.Train.SHA256, m.jobData.quarantined()
-	if e := r.Train.Expansion; e != nil {
-		r.Rows = e.TrainRows
-	}
-	for set, sum := range m.result.sums {
-		r.Metrics[set] = sum.Metrics()
-		r.Unknown += sum.Unknown
-		if set == plan.SetTrain {
-			r.Objective = sum.MeanLoss() + m.result.saved.Penalty
-			if sum.Rows < m.jobData.plan.TrainRows && m.stream == nil { // a sample
-				r.Metrics[set]["rows"] = float64(sum.Rows)
-			}
-		}
-	}
-	r.Warnings = append([]param.Warning{}, m.jobData.train.Warnings...)
-	if m.jobData.test != nil {
-		r.Warnings = append(r.Warnings, m.jobData.test.Warnings...)
-	}
-	if r.Pushed, r.Pulled = m.ranges.transferred(); m.stream != nil {
-		m.addStreamResult(&r)
-		return r
-	}
-	r.Warnings = append(r.Warnings, selfcheck.OfResult(m.selfCheckInput())...)
-	r.Warnings = append(r.Warnings, m.jobData.unseenClasses(m.result.sums[plan.SetHoldout])...)
-	r.Warnings = append(r.Warnings, m.result.threshold.Warnings...)
-	return r
-}
-
-// Threshold returns the decision threshold of the model from Saving on, nil without model.threshold.
-func (m *Machine) Threshold() *float64 { return m.result.threshold.Value }
-
-// between returns the time from the start of one phase to that of a later one.
-func (m *Machine) between(first, later Phase) time.Duration {
-	return elapsed(m.times[first], m.times[later])
-}
+// Result returns the outcome of a training or stream job that is done.
+func (m *Machine) Result() Result { return m.flow.(modelProducer).result() }
 
 // elapsed returns the time between two moments. It is never negative, although the first may be by
 // the clock of an earlier coordinator that was ahead.
 func elapsed(from, to time.Time) time.Duration { return max(0, to.Sub(from)) }
 
+// modelResult returns the part of a Result that does not depend on how the rows were read.
+func (p *jobParts) modelResult() Result {
+	between := func(first, later Phase) time.Duration { return elapsed(p.times[first], p.times[later]) }
+	saved, threshold := p.model.saved, p.model.threshold
+	r := Result{
+		Train: p.data.train, Test: p.data.test, Plan: p.data.plan,
+		SHA256: saved.SHA256, Measured: saved.Measured, Terms: saved.Terms,
+		Metrics: p.model.metrics(), Summaries: p.model.sums, Restarts: p.recovery.restarts, Repeated: p.recovery.repeated,
+		Chosen: slices.Concat(p.planner.chosen, threshold.Decisions), Threshold: threshold.Value,
+		ReadTime: between(Scanning, Preparing), TrainTime: between(Training, Evaluating),
+		EvaluateTime: between(Evaluating, Saving), Total: between(Waiting, Done),
+	}
+	if sum := r.Summaries[plan.SetTrain]; sum != nil {
+		r.Objective = sum.MeanLoss() + saved.Penalty
+	}
+	r.Warnings = append([]param.Warning{}, r.Train.Warnings...)
+	if r.Test != nil {
+		r.Warnings = append(r.Warnings, r.Test.Warnings...)
+	}
+	r.Pushed, r.Pulled = p.ranges.transferred()
+	return r
+}
+
+func (t *trainingWorkflow) result() Result {
+	r := t.modelResult()
+	r.Epochs = t.stopping.epochs()
+	r.Rounds = r.Plan.PerEpoch * param.Round(r.Epochs)
+	r.Trained = max(0, float64(r.Epochs)-float64(t.checkpoints.from)/float64(r.Plan.PerEpoch))
+	r.DataSHA256 = r.Train.SHA256
+	r.Rows, r.Quarantined = r.Plan.TrainRows, t.data.quarantined()
+	if e := r.Train.Expansion; e != nil {
+		r.Rows = e.TrainRows
+	}
+	for set, sum := range r.Summaries {
+		r.Unknown += sum.Unknown
+		if set == plan.SetTrain && sum.Rows < r.Plan.TrainRows { // a sample
+			r.Metrics[set]["rows"] = float64(sum.Rows)
+		}
+	}
+	r.Warnings = append(r.Warnings, selfcheck.OfResult(t.selfCheckInput())...)
+	r.Warnings = append(r.Warnings, t.data.unseenClasses(t.model.sums[plan.SetHoldout])...)
+	r.Warnings = append(r.Warnings, t.model.threshold.Warnings...)
+	return r
+}
+
 // selfCheckInput returns what the self-checks look at.
-func (m *Machine) selfCheckInput() *selfcheck.Result {
-	j, epochs, first := m.job, m.stopping.epochs(), m.ranges.status[0]
-	r := &selfcheck.Result{Plan: m.jobData.plan, Summaries: m.result.sums, Hooks: m.hooks, Measured: m.result.saved.Measured,
+func (t *trainingWorkflow) selfCheckInput() *selfcheck.Result {
+	j, epochs, first := t.job, t.stopping.epochs(), t.ranges.status[0]
+	r := &selfcheck.Result{Plan: t.data.plan, Summaries: t.model.sums, Hooks: t.hooks, Measured: t.model.saved.Measured,
 		Exhausted: j.Method().Optimizer && epochs >= j.Run.Epochs,
-		Fixed:     m.trials.open == nil && epochs == j.Run.Epochs, UnseenClasses: m.jobData.plan.UnseenClasses(m.jobData.test) != nil}
+		Fixed:     t.trials.open == nil && epochs == j.Run.Epochs, UnseenClasses: t.data.plan.UnseenClasses(t.data.test) != nil}
 	for i := range min(epochs, len(first.Tallies)) {
 		_, loss := first.epoch(i)
 		r.Losses = append(r.Losses, loss)
@@ -103,23 +108,15 @@ func (m *Machine) selfCheckInput() *selfcheck.Result {
 	return r
 }
 
-// ModelAt returns the address of the node that has written the model, empty when that
-// is the coordinator's own.
-func (m *Machine) ModelAt() string {
-	if m.result.saver.Home {
-		return ""
-	}
-	return m.result.saver.Bind
-}
-
 // ReleaseData lets go of what the status of a job that is over does not need: after it
 // there are no Result and no manifests.
 func (m *Machine) ReleaseData() {
 	last := m.Status(m.now)
-	m.finished.slices, m.timeline = m.Timeline(m.now).Slices, timelineRecorder{}
-	m.finished.status, m.stream = &last, nil
-	m.jobData.forget()
-	m.trials, m.task = trialSearch{}, nil
+	m.finished.slices = m.Timeline(m.now).Slices
+	m.finished.status = &last
+	m.timeline = timelineRecorder{}
+	m.data.forget()
+	m.flow.release()
 	m.units.reset()
-	m.result.sums = nil
+	m.model.sums = nil
 }

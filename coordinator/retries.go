@@ -25,76 +25,77 @@ type RetryCounter struct {
 }
 
 // countRetry counts a loss of a step at a version, and reports whether the job has failed for it.
-func (m *Machine) countRetry(r *RetryCounter, version param.Version, step, cause string) (failed bool) {
-	if scores := len(m.scores()); r.Scores != scores || r.Version != version {
+func (c *recovery) countRetry(r *RetryCounter, version param.Version, step, cause string) (failed bool) {
+	if scores := len(c.flow.progress().scores); r.Scores != scores || r.Version != version {
 		*r = RetryCounter{Scores: scores, Version: version}
 	}
-	if m.now.Sub(r.Last).Abs() >= repeatGap {
-		r.Count, r.Last = r.Count+1, m.now
+	if c.now.Sub(r.Last).Abs() >= repeatGap {
+		r.Count, r.Last = r.Count+1, c.now
 	}
 	if r.Count < maxRetries {
 		return false
 	}
-	m.fail(fmt.Errorf("gave up because %s %d times without progress. The last time, %s. "+
-		"Check the logs of the nodes and their memory, processors and network; then continue with parley job resume %s", step, r.Count, cause, m.id))
+	c.fail(fmt.Errorf("gave up because %s %d times without progress. The last time, %s. "+
+		"Check the logs of the nodes and their memory, processors and network; then continue with parley job resume %s", step, r.Count, cause, c.id))
 	return true
 }
 
 // countInterruption counts that a lost node's work is done again, and reports whether the job has failed for it.
-func (m *Machine) countInterruption(x *member, reason string) (failed bool) {
-	step := m.stepOf(x)
+func (c *recovery) countInterruption(node param.NodeID, step, reason string) (failed bool) {
 	if step == "" {
 		return false
 	}
-	r := &m.recovery
-	if r.steps == nil {
-		r.steps = map[string]RetryCounter{}
+	if c.steps == nil {
+		c.steps = map[string]RetryCounter{}
 	}
-	repeats := r.steps[step]
-	failed = m.countRetry(&repeats, m.ranges.version(), step+" was interrupted", fmt.Sprintf("node %s was lost (%s)", x.Node, reason))
-	r.steps[step] = repeats
+	repeats := c.steps[step]
+	failed = c.countRetry(&repeats, c.ranges.version(), step+" was interrupted", fmt.Sprintf("node %s was lost (%s)", node, reason))
+	c.steps[step] = repeats
 	return failed
-}
-
-// stepOf names the first step that a node is working on, or returns "". Workers and units count each
-// for itself, since a large cluster may lose many nodes in one long round.
-func (m *Machine) stepOf(x *member) string {
-	switch {
-	case m.phase == Scanning && m.scanner == x.Node:
-		return "reading the data"
-	case m.phase == Saving && m.result.saver.Node == x.Node:
-		return "writing the model"
-	case x.trainer == asked && (m.phase == Preparing || len(m.trainers()) == 0):
-		return "opening the data"
-	}
-	for _, u := range m.units.list {
-		if u.node == x.Node && !u.done && u.Set.IsScan() {
-			return fmt.Sprintf("reading unit %d of the data (%s)", u.Number, u.Set)
-		}
-		if u.node == x.Node && !u.done {
-			return fmt.Sprintf("%s unit %d of the %s data", m.phase, u.Number, u.Set)
-		}
-	}
-	for _, w := range m.workers.all {
-		if w.node == x.Node && w.hosted() {
-			return fmt.Sprintf("worker %d", w.id)
-		}
-	}
-	return ""
 }
 
 // countRollback counts that the job goes back to its newest checkpoint, and reports whether it has failed
 // for that.
-func (m *Machine) countRollback(to, cause string) (failed bool) {
+func (c *recovery) countRollback(to, cause string) (failed bool) {
 	version := param.Version(0)
-	if c := m.checkpoints.newest(); c != nil {
-		version = c.Version
+	if last := c.checkpoints.newest(); last != nil {
+		version = last.Version
 	}
-	return m.countRetry(&m.recovery.rollbacks, version, "the job had to roll back to "+to, cause)
+	return c.countRetry(&c.rollbacks, version, "the job had to roll back to "+to, cause)
 }
 
 // countTakeover counts a takeover at a version, and reports whether the job has failed for it.
-func (m *Machine) countTakeover(t *coordinatorTakeover, version param.Version) (failed bool) {
-	return m.countRetry(&m.recovery.takeovers, version, "the job was taken over",
+func (c *recovery) countTakeover(t *coordinatorTakeover, version param.Version) (failed bool) {
+	return c.countRetry(&c.takeovers, version, "the job was taken over",
 		fmt.Sprintf("the coordinator was paused, was restarted or lost leadership in the phase %s", t.phase))
 }
+
+// reopenRetry waits out errors in reopening the checkpoints or the data after a failure.
+type reopenRetry struct {
+	*jobContext
+	patience    time.Duration // how long errors are retried; 0 means not at all
+	first, last time.Time     // of the current series of errors
+	node        param.NodeID
+	err         error
+}
+
+// retryGap is the time without errors after which the next one begins a new series.
+const retryGap = time.Minute
+
+// retries reports whether an error is waited out, and notes it if so. A stream that has run for months must
+// not end because its storage was away during a failover. A new job reports the same error at once.
+func (r *reopenRetry) retries(node param.NodeID, err error) bool {
+	_, trained := r.times[Training]
+	if r.patience == 0 || !trained && r.incarnation == 0 {
+		return false
+	}
+	if r.now.Sub(r.last) > retryGap {
+		r.first = r.now
+		r.emit(Event{Kind: "failure", Node: node, Message: fmt.Sprintf("%v; retrying for up to %v", r.errorAt(node, err), r.patience)})
+	}
+	r.last, r.node, r.err = r.now, node, err
+	return r.now.Sub(r.first) < r.patience
+}
+
+// backsOff reports whether it is too early for the next attempt.
+func (r *reopenRetry) backsOff() bool { return r.now.Sub(r.last) < pollEvery }

@@ -2,41 +2,37 @@ package coordinator
 
 import (
 	"fmt"
-	"time"
 
 	"parley/internal/param"
 )
 
 // loseServer handles the loss of a server whose ranges cannot fail over.
-func (m *Machine) loseServer(node param.NodeID, reason string) {
-	m.recovery.restarts++
-	m.recovery.lose(m.now)
+func (c *recovery) loseServer(node param.NodeID, reason string) {
+	c.restarts++
+	c.lose(c.now)
 	to := "the start"
-	if c := m.checkpoints.newest(); c != nil {
-		to = fmt.Sprintf("the checkpoint of round %d", c.Version)
+	if last := c.checkpoints.newest(); last != nil {
+		to = fmt.Sprintf("the checkpoint of round %d", last.Version)
 	}
 	cause := fmt.Sprintf("parameter server %s was lost (%s)", node, reason)
-	if m.countRollback(to, cause) {
+	if c.countRollback(to, cause) {
 		return
 	}
-	m.emit(Event{Kind: "failure", Node: node, Round: param.Round(m.ranges.version()), Message: cause + ": the job rolls back to " + to})
-	m.rollback()
+	c.emit(Event{Kind: "failure", Node: node, Round: param.Round(c.ranges.version()), Message: cause + ": the job rolls back to " + to})
+	c.rollback()
 }
 
 // rollback restores every range from the last complete checkpoint, or from the start, on the remaining
 // servers. All workers restart under terms above all earlier ones, so that older messages are rejected.
-func (m *Machine) rollback() {
-	m.recovery.needs(m.ranges.version() + 1)
-	m.recovery.from = max(m.recovery.from, m.ranges.version())
-	m.ranges.newEra(m.workers.restart())
-	m.checkpoints.running = nil
-	m.units.reset()
-	m.result.sums = nil
-	if m.stream != nil {
-		m.rewindStream()
-	}
-	if m.phase != Preparing && !m.over() {
-		m.enter(Recovering)
+func (c *recovery) rollback() {
+	c.needs(c.ranges.version() + 1)
+	c.from = max(c.from, c.ranges.version())
+	c.ranges.newEra(c.workers.restart())
+	c.checkpoints.running = nil
+	c.units.reset()
+	c.flow.rewind()
+	if c.phase != Preparing && !c.over() {
+		c.enter(Recovering)
 	}
 }
 
@@ -54,7 +50,7 @@ func (c CreateRangesResponse) apply(m *Machine, from *member) {
 	case checkpoint == nil, param.KindOf(c.Err) == param.Full: // an older checkpoint would not fit either
 		m.fail(m.errorAt(from.Node, fmt.Errorf("create the parameter ranges: %w", c.Err)))
 		return
-	case isTransient(c.Err) && m.retriesReopening(from.Node, c.Err):
+	case isTransient(c.Err) && m.reopen.retries(from.Node, c.Err):
 	case isTransient(c.Err) && m.checkpoints.retries < m.limits.Tries:
 		m.checkpoints.retries++
 		m.emit(Event{Kind: "failure", Node: from.Node, Message: fmt.Sprintf("checkpoint of round %d: %v; retrying", checkpoint.Version, m.errorAt(from.Node, c.Err))})
@@ -62,12 +58,12 @@ func (c CreateRangesResponse) apply(m *Machine, from *member) {
 		m.emit(Event{Kind: "failure", Node: from.Node, Message: fmt.Sprintf("the checkpoint of round %d cannot be used: %v; falling back to the previous one", checkpoint.Version, m.errorAt(from.Node, c.Err))})
 		m.checkpoints.drop(checkpoint.Version - 1)
 		m.checkpoints.retries = 0
-		if m.checkpoints.newest() == nil && m.recovery.outlived > 0 && m.stream == nil { // what the coordinator remembers may be old, if it is from a backup
+		if m.checkpoints.newest() == nil && m.recovery.outlived > 0 && !m.checkpoints.required { // what the coordinator remembers may be old, if it is from a backup
 			m.fail(fmt.Errorf("the cluster was restarted, and its earlier checkpoints are missing: parley job resume %s looks for others", m.id))
 			return
 		}
 	}
-	m.rollback()
+	m.recovery.rollback()
 }
 
 // restored goes on to training when all ranges are there again.
@@ -86,26 +82,4 @@ func (m *Machine) startTraining() {
 	if m.ranges.era > 0 {
 		m.ranges.route()
 	}
-}
-
-// checkServers ends a job that no server has come to go on with.
-func (m *Machine) checkServers() {
-	needed := m.jobData.plan != nil && !m.ranges.asked && len(m.serverPool()) == 0
-	needed = needed && (!m.isEndless() || m.members.any(isServer))
-	if since(&m.serverless, needed, m.now) > m.limits.Trainer {
-		m.fail(fmt.Errorf("no parameter server has been available for %v", m.limits.Trainer))
-	}
-}
-
-// since returns for how long something has lasted that is told each time whether it still
-// does, and keeps in began when that was.
-func since(began *time.Time, lasts bool, now time.Time) time.Duration {
-	switch {
-	case !lasts:
-		*began = time.Time{}
-		return 0
-	case began.IsZero():
-		*began = now
-	}
-	return now.Sub(*began)
 }

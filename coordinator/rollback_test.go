@@ -100,7 +100,7 @@ func TestCheckpoint(t *testing.T) {
 // ranges have counted, however fast trainers measure the model.
 func TestBackToTheEnd(t *testing.T) {
 	f := running(t)
-	f.reach(param.Version(f.stopping.target()))
+	f.reach(param.Version(f.training().stopping.target()))
 	f.pass(10 * time.Second)
 	f.snapped(nil)
 	f.leave("s2")
@@ -340,7 +340,7 @@ func TestResume(t *testing.T) {
 		t.Errorf("no event says so: %v", f.events)
 	}
 	f.done()
-	if got, want := f.Result().Trained, 2-5/float64(f.jobData.plan.PerEpoch); got != want {
+	if got, want := f.Result().Trained, 2-5/float64(f.data.plan.PerEpoch); got != want {
 		t.Errorf("this run is said to have trained %g epochs, not %g", got, want)
 	}
 	g := newFixture(t, j, manifest(200, 1, 2))
@@ -387,7 +387,7 @@ func TestStopWideModel(t *testing.T) {
 	}{{4 * time.Minute, true}, {6 * time.Minute, false}} {
 		f := running(t)
 		f.reach(4)
-		p := f.jobData.plan
+		p := f.data.plan
 		p.Keys, p.Train.Columns, p.Train.Statistics = 1<<32, 1<<32-1, &scaling.Statistics{Rows: p.Train.Rows, Used: 1e9}
 		f.Stop(f.now, "enough")
 		f.pass(c.writes)
@@ -421,12 +421,12 @@ func TestServerJoins(t *testing.T) {
 func TestServerDrains(t *testing.T) {
 	f := running(t)
 	f.Drain(f.now, "s2")
-	if !f.Busy("s2") {
+	if !f.Placement().Busy("s2") {
 		t.Error("s2 is not busy although it has ranges")
 	}
 	f.route()
 	f.settle()
-	if f.Busy("s2") || len(f.ranges.of("s2")) > 0 {
+	if f.Placement().Busy("s2") || len(f.ranges.of("s2")) > 0 {
 		t.Errorf("s2 has %v", f.ranges.of("s2"))
 	}
 	f.leave("s2")
@@ -443,7 +443,7 @@ func TestTrainerDrains(t *testing.T) {
 	f.Drain(f.now, "t1")
 	f.route()
 	f.settle()
-	if f.Busy("t1") || len(f.hosts("t1")) > 0 || len(f.hosts("t2")) != 4 {
+	if f.Placement().Busy("t1") || len(f.hosts("t1")) > 0 || len(f.hosts("t2")) != 4 {
 		t.Errorf("t1 hosts %v, t2 %v", f.hosts("t1"), f.hosts("t2"))
 	}
 	f.leave("t1")
@@ -460,13 +460,13 @@ func TestDrainWaitsForNewTrainer(t *testing.T) {
 	f.Drain(f.now, "t1")
 	f.Drain(f.now, "t2")
 	f.checkpoints.requested = time.Time{} // as if the last checkpoint were written
-	if !f.Busy("t1") || !f.Busy("t2") {
+	if !f.Placement().Busy("t1") || !f.Placement().Busy("t2") {
 		t.Error("a trainer may leave with its workers")
 	}
 	f.rules["t3"].inbox = held
 	f.route()
 	f.settle()
-	if f.Busy("t1") || f.Busy("t2") || len(f.hosts("t3")) != 4 {
+	if f.Placement().Busy("t1") || f.Placement().Busy("t2") || len(f.hosts("t3")) != 4 {
 		t.Errorf("t3 hosts %v", f.hosts("t3"))
 	}
 }
@@ -484,7 +484,7 @@ func TestMoveFails(t *testing.T) {
 	f.stuck = nil
 	f.pass(2 * time.Second)
 	f.settle()
-	if f.Busy("s2") {
+	if f.Placement().Busy("s2") {
 		t.Error("s2 is still busy")
 	}
 }

@@ -5,24 +5,26 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/internal/choice"
+	"parley/internal/compat"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
 
 // startSampling has one trainer compute the statistics by which rows are standardized, and another the
 // baseline for drift. It is the last step of fitting, since it needs the final manifest.
-func (m *Machine) startSampling(train, test *plan.Manifest) {
-	m.conclude(train, test)
-	m.units.push(plan.SetBaseline, 0, 0)
-	m.units.push(plan.SetSample, 0, 0)
+func (x *fitter) startSampling(train, test *plan.Manifest) {
+	x.conclude(train, test)
+	x.units.push(plan.SetBaseline, 0, 0)
+	x.units.push(plan.SetSample, 0, 0)
 	if len(train.Transform) < slowTransform {
 		return
 	}
-	readers := m.readers()
-	m.units.distribute(readers, fitOrder)
+	readers := x.placement.readers()
+	x.units.distribute(readers, fitOrder)
 	for _, node := range readers {
-		if m.units.on(node) == 0 {
-			m.send(node, fitOrder([]plan.Unit{}))
+		if x.units.on(node) == 0 {
+			x.send(node, fitOrder([]plan.Unit{}))
 		}
 	}
 }
@@ -31,10 +33,10 @@ func (m *Machine) startSampling(train, test *plan.Manifest) {
 const slowTransform = 4 << 20
 
 // conclude has the job in Fitting for a step that needs the final manifests.
-func (m *Machine) conclude(train, test *plan.Manifest) {
-	m.fitting = &featureFit{trainScan: train, testScan: test, concluding: true}
-	if m.phase != Fitting {
-		m.enter(Fitting)
+func (x *fitter) conclude(train, test *plan.Manifest) {
+	x.fitting = &featureFit{trainScan: train, testScan: test, concluding: true}
+	if x.phase != Fitting {
+		x.enter(Fitting)
 	}
 }
 
@@ -45,20 +47,20 @@ type sampleResults struct {
 }
 
 // sampled keeps the result of a unit of startSampling, and begins the job with the last one.
-func (m *Machine) sampled(set plan.Set, from *member, result []byte) {
+func (x *fitter) sampled(set plan.Set, from *member, result []byte) {
 	if set == plan.SetBaseline {
-		m.fitting.sample.baseline = result
+		x.fitting.sample.baseline = result
 	} else {
-		m.fitting.sample.statistics, m.fitting.sample.sampler = result, from.Node
+		x.fitting.sample.statistics, x.fitting.sample.sampler = result, from.Node
 	}
-	if !m.units.allDone() {
+	if !x.units.allDone() {
 		return
 	}
-	train, test, sample := *m.fitting.trainScan, m.fitting.testScan, m.fitting.sample
-	m.tasks = append(m.tasks, BackgroundTask{machine: m, Do: func() error {
+	train, test, sample := *x.fitting.trainScan, x.fitting.testScan, x.fitting.sample
+	x.background(func() error {
 		var found plan.SampleStatistics
 		if err := json.Unmarshal(sample.statistics, &found); err != nil {
-			return m.errorAt(sample.sampler, fmt.Errorf("data.train: statistics: %w", err))
+			return x.errorAt(sample.sampler, fmt.Errorf("data.train: statistics: %w", err))
 		}
 		train.Statistics, train.Warnings = found.Statistics, slices.Concat(train.Warnings, found.Warnings)
 		train.Expansion = found.Expansion
@@ -66,9 +68,44 @@ func (m *Machine) sampled(set plan.Set, from *member, result []byte) {
 			train.Baseline = sample.baseline
 		}
 		return nil
-	}, then: func() {
-		m.units.reset()
-		m.fitting, train.Unsampled = nil, false
-		m.planJob(&train, test)
-	}})
+	}, func() {
+		x.units.reset()
+		x.fitting, train.Unsampled = nil, false
+		x.planJob(&train, test)
+	})
+}
+
+// planJob plans the job over its final manifests.
+func (x *fitter) planJob(train, test *plan.Manifest) {
+	if err := checkTransform(train, !x.job.Has(compat.SplitScan)); err != nil {
+		x.fail(err)
+		return
+	}
+	if train.Unsampled {
+		x.startSampling(train, test)
+		return
+	}
+	if train.Rows > quickPlanRows {
+		x.planInBackground(train, test)
+		return
+	}
+	x.done(train, test, nil)
+}
+
+// quickPlanRows is the size of the data up to which a plan is made in one step of the machine. Counting the
+// rows that are held out takes a few nanoseconds for each.
+const quickPlanRows = 1 << 24
+
+// planInBackground has the first plan of a large dataset made by a task, as the last step of fitting.
+func (x *fitter) planInBackground(train, test *plan.Manifest) {
+	x.conclude(train, test)
+	shaped, _ := choice.Shape(x.hooks, x.job, train)
+	var first *plan.Plan
+	x.background(func() error {
+		first = plan.New(shaped, train)
+		return nil
+	}, func() {
+		x.fitting = nil
+		x.done(train, test, first)
+	})
 }

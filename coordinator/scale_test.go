@@ -157,8 +157,8 @@ func TestScaleOfWhatIsOver(t *testing.T) {
 	f.finish()
 	f.done()
 	f.scale(1, 1)
-	if f.bounds != (NodeLimits{9, 9}) {
-		t.Errorf("bounds %+v", f.bounds)
+	if f.placement.bounds != (NodeLimits{9, 9}) {
+		t.Errorf("bounds %+v", f.placement.bounds)
 	}
 }
 
@@ -221,12 +221,12 @@ func TestBounds(t *testing.T) {
 	if diff := cmp.Diff(want, f.spread()); diff != "" {
 		t.Errorf("others have moved: -want +got\n%s", diff)
 	}
-	if got := f.Loads()["s3"]; got != (NodeLoad{Ranges: 3}) {
+	if got := f.Placement().Loads()["s3"]; got != (NodeLoad{Ranges: 3}) {
 		t.Errorf("load %+v", got)
 	}
 	f.Stop(f.now, "enough")
 	f.Stop(f.now, "enough")
-	if got := f.Loads()["s3"]; got != (NodeLoad{}) {
+	if got := f.Placement().Loads()["s3"]; got != (NodeLoad{}) {
 		t.Errorf("load of a job that is over: %+v", got)
 	}
 }

@@ -37,7 +37,7 @@ func (f *fixture) scanAll(node param.NodeID) (numbers []int) {
 // results go to one trainer in order, again if that one is lost.
 func TestSharedScan(t *testing.T) {
 	f := start(t, parse(t), 1, 3)
-	f.Step(f.now, f.scanner, ScanResponse{Train: listing(300, 100, 100, 100, 150, 150), Listed: true})
+	f.Step(f.now, f.scan.scanner, ScanResponse{Train: listing(300, 100, 100, 100, 150, 150), Listed: true})
 	f.route()
 	if got := f.scanAll("t1"); !slices.Equal(got, []int{0}) {
 		t.Errorf("t1 scans %v", got)
@@ -46,9 +46,9 @@ func TestSharedScan(t *testing.T) {
 	if got := slices.Concat(f.scanAll("t1"), f.scanAll("t2")); !slices.Equal(got, []int{4, 1, 2, 3, 5}) {
 		t.Errorf("t1 and t2 scan %v", got)
 	}
-	f.leave(string(f.scanner))
+	f.leave(string(f.scan.scanner))
 	order := f.sent[len(f.sent)-1]
-	if order.Scan == nil || order.Scan.Train == nil || order.To != f.scanner || f.Phase() != Scanning {
+	if order.Scan == nil || order.Scan.Train == nil || order.To != f.scan.scanner || f.Phase() != Scanning {
 		t.Fatalf("phase %s, order %+v", f.Phase(), order)
 	}
 	if got, want := fmt.Sprintf("%s", order.Scan.Train.Results), "[0 by t1 1 by t2 2 by t2 3 by t2 4 by t1 5 by t2]"; got != want {
@@ -63,6 +63,6 @@ func TestSharedScan(t *testing.T) {
 func TestMalformedListing(t *testing.T) {
 	f, m := start(t, parse(t), 1, 1), listing(1, 1)
 	m.Splits[1].File = 2
-	f.Step(f.now, f.scanner, ScanResponse{Train: m, Listed: true})
+	f.Step(f.now, f.scan.scanner, ScanResponse{Train: m, Listed: true})
 	f.failed("malformed listing")
 }

@@ -11,12 +11,12 @@ import (
 // look whether they see the location of checkpoints. A job that is bound to some nodes asks no more than those. When it
 // trains it asks one more, which can step in at once when another is lost. Of the fresh nodes, which it has not asked,
 // it takes those first that have the least of other jobs.
-func (m *Machine) selectNodes(bound int, fresh, engaged func(*member) bool, others func(param.NodeID) int) (list []*member) {
+func (p *Placement) selectNodes(bound int, fresh, engaged func(*member) bool, others func(param.NodeID) int) (list []*member) {
 	missing := bound
-	if m.phase != Preparing {
+	if p.phase != Preparing {
 		missing++
 	}
-	for _, x := range m.members {
+	for _, x := range p.members {
 		if !x.draining && engaged(x) {
 			missing--
 		}
@@ -24,7 +24,7 @@ func (m *Machine) selectNodes(bound int, fresh, engaged func(*member) bool, othe
 	if bound > 0 && missing <= 0 {
 		return nil
 	}
-	for _, x := range m.members {
+	for _, x := range p.members {
 		if !x.draining && fresh(x) {
 			list = append(list, x)
 		}
@@ -37,7 +37,7 @@ func (m *Machine) selectNodes(bound int, fresh, engaged func(*member) bool, othe
 		load[x] = others(x.Node)
 	}
 	slices.SortFunc(list, func(a, b *member) int {
-		return cmp.Or(cmp.Compare(load[a], load[b]), cmp.Compare(rendezvousWeight(m.id, a.Node), rendezvousWeight(m.id, b.Node)), cmp.Compare(a.Node, b.Node))
+		return cmp.Or(cmp.Compare(load[a], load[b]), cmp.Compare(rendezvousWeight(p.id, a.Node), rendezvousWeight(p.id, b.Node)), cmp.Compare(a.Node, b.Node))
 	})
 	return list[:missing]
 }
@@ -49,11 +49,11 @@ func probedForStorage(x *member) bool {
 func askedToPrepare(x *member) bool { return x.trainer == asked || x.trainer == prepared }
 
 // wantedServers are those that are to look for the location of checkpoints.
-func (m *Machine) wantedServers() []*member {
-	return m.selectNodes(m.bounds.Servers, func(x *member) bool { return x.Server && x.storage == storageUnknown }, probedForStorage, m.otherRanges)
+func (p *Placement) wantedServers() []*member {
+	return p.selectNodes(p.bounds.Servers, func(x *member) bool { return x.Server && x.storage == storageUnknown }, probedForStorage, p.otherRanges)
 }
 
 // wantedTrainers are those that are to open the data.
-func (m *Machine) wantedTrainers() []*member {
-	return m.selectNodes(m.bounds.Trainers, func(x *member) bool { return x.Trainer && x.trainer == unasked }, askedToPrepare, m.otherWorkers)
+func (p *Placement) wantedTrainers() []*member {
+	return p.selectNodes(p.bounds.Trainers, func(x *member) bool { return x.Trainer && x.trainer == unasked }, askedToPrepare, p.otherWorkers)
 }

@@ -45,20 +45,28 @@ func (m *Machine) Status(now time.Time) Status {
 		now = m.times[m.phase]
 	}
 	m.updateWaitReason() // heartbeats have brought news since
-	s := Status{Outlook: m.outlook(now), Phase: m.phase, Owner: m.wait.owner, Why: m.wait.why + m.members.busyStore(m.wait.owner), Since: elapsed(m.wait.since, now),
+	s := Status{Phase: m.phase, Owner: m.wait.owner, Why: m.wait.why + m.members.busyStore(m.wait.owner), Since: elapsed(m.wait.since, now),
 		Epochs: m.job.Run.Epochs, Elapsed: elapsed(m.begun(), now), Restarts: m.recovery.restarts, Warning: m.warning(), Interval: m.job.Run.Checkpoint.Interval()}
 	if m.cause != nil {
 		s.Cause = m.cause.Error()
 	}
-	p := m.jobData.plan
-	if p == nil {
-		m.addStreamStatus(&s)
-		return s
+	if m.data.plan != nil {
+		m.describeRounds(&s, now)
 	}
+	m.flow.describe(&s, now)
+	if m.phase == Done || m.phase == Saving {
+		s.Progress = new(1.0)
+	}
+	return s
+}
+
+// describeRounds adds what the ranges have reported to the status of a job that has a plan.
+func (m *Machine) describeRounds(s *Status, now time.Time) {
+	p := m.data.plan
 	if m.phase == Training && s.Interval > 0 {
 		s.Unsaved = now.Sub(m.checkpoints.kept)
 	}
-	s.Quarantined = m.jobData.quarantined()
+	s.Quarantined = m.data.quarantined()
 	s.Version, s.Rounds = m.ranges.version(), p.Rounds
 	s.Epoch = min(int(param.Round(s.Version)/p.PerEpoch)+1, s.Epochs)
 	if m.over() && param.Round(s.Version)%p.PerEpoch == 0 { // none runs
@@ -73,57 +81,22 @@ func (m *Machine) Status(now time.Time) Status {
 	}
 	s.Method = m.job.Method().Title(m.job.Optimizer.Kind)
 	s.Pushed, s.Pulled = m.ranges.transferred()
-	m.addStreamStatus(&s)
-	return s
 }
 
 // warning says what the user should know while the job runs, empty for nothing.
 func (m *Machine) warning() string {
-	b := &m.checkpoints
+	b := m.checkpoints
 	switch {
-	case m.over() || m.jobData.plan == nil:
+	case m.over() || m.data.plan == nil:
 		return ""
 	case b.off != "":
 		return "no checkpoints: " + b.off
 	case b.failed != "":
 		return "the last checkpoint failed: " + b.failed
-	case m.phase == Training && m.lacksServers():
+	case m.phase == Training && m.placement.lacksServers():
 		return noReplicasWarning
 	}
 	return ""
-}
-
-// NodeAssignment lists the workers, ranges and replicas of a job that are on one node.
-type NodeAssignment struct {
-	Workers []param.Worker
-	Ranges  []param.RangeID
-	Copies  []param.RangeID // of ranges of other nodes, and ready to take over
-}
-
-// Holdings returns what each node has of the job. It leaves out nodes that have nothing, and all when the job is over.
-func (m *Machine) Holdings() map[param.NodeID]NodeAssignment {
-	all := map[param.NodeID]NodeAssignment{}
-	if m.over() {
-		return all
-	}
-	for _, w := range m.workers.all {
-		if h := all[w.node]; w.hosted() {
-			h.Workers = append(h.Workers, w.id)
-			all[w.node] = h
-		}
-	}
-	r := m.ranges
-	for _, id := range r.ids() {
-		if h := all[r.servers[id]]; r.servers[id] != "" {
-			h.Ranges = append(h.Ranges, id)
-			all[r.servers[id]] = h
-		}
-		if h := all[r.replicas[id].node]; r.replicas[id].ready && !r.promoting(id) {
-			h.Copies = append(h.Copies, id)
-			all[r.replicas[id].node] = h
-		}
-	}
-	return all
 }
 
 // FailedOnInput reports whether the job failed for its job file or data before

@@ -14,10 +14,9 @@ import (
 
 // checkAdaptation marks a model that passes the requirements if it has adapted. It also marks the successors of such a
 // model, while an earlier version is kept to roll back to.
-func (m *Machine) checkAdaptation() {
-	p := &m.stream.publish
+func (p *publisher) checkAdaptation() {
 	last := p.newest()
-	if m.job.Data.Test != nil || !last.Began.Equal(m.stream.Lineage) {
+	if p.job.Data.Test != nil || !last.Began.Equal(p.run.Lineage) {
 		return
 	}
 	target := last.Version // of a rollback
@@ -27,28 +26,28 @@ func (m *Machine) checkAdaptation() {
 			break
 		}
 	}
-	if evidence := m.failedWindowAfter(last.Rows); evidence != "" {
+	if evidence := p.failedWindowAfter(last.Rows); evidence != "" {
 		p.candidate.Adapted = true
-		p.adaptation = m.adaptationWarning(target, evidence)
+		p.adaptation = p.adaptationWarning(target, evidence)
 	} else if last.Adapted && target != last.Version {
 		p.candidate.Adapted = true
-		p.adaptation = cmp.Or(p.adaptation, m.adaptationWarning(target, "see stream.windows"))
+		p.adaptation = cmp.Or(p.adaptation, p.adaptationWarning(target, "see stream.windows"))
 	}
 }
 
-func (m *Machine) adaptationWarning(version int, evidence string) string {
+func (p *publisher) adaptationWarning(version int, evidence string) string {
 	return fmt.Sprintf("the model passes run.publish.require only by adapting to rows that failed it after version %d: %s. "+
 		"If these rows are wrong, stop the job and run parley model rollback %s --to %[1]d --start latest; "+
-		"data.test keeps such models from being published", version, evidence, job.Shown(m.job.Output))
+		"data.test keeps such models from being published", version, evidence, job.Shown(p.job.Output))
 }
 
 // failedWindowAfter describes the first window after the rows of a published version that fails the requirements, if any.
 // Each row was scored before it was learned from, so that window measures a model that was still like the published one.
-func (m *Machine) failedWindowAfter(rows int64) string {
-	s := m.stream
+func (p *publisher) failedWindowAfter(rows int64) string {
+	s := p.run
 	for _, w := range s.at.Windows {
 		first := s.history.Init.Rows + w.FirstRow
-		for _, r := range m.job.Run.Publish.Requirements() {
+		for _, r := range p.job.Run.Publish.Requirements() {
 			if first >= rows && clearlyFails(r, w) {
 				return fmt.Sprintf("%s was %.4g on rows %d to %d", r.Metric, w.Metrics[r.Metric], first+1, first+w.Rows)
 			}

@@ -27,24 +27,21 @@ type initialVersion struct {
 	Rows    int64 // that it has learned from, and that the ranges do not count
 }
 
-// rows returns the number of rows that the model has learned from.
-func (s *streamRun) rows() int64 { return s.history.Init.Rows + s.at.Total.Rows }
-
 // applyHistory takes over the history of the checkpoint that the job continues.
-func (m *Machine) applyHistory(h streamHistory) {
-	m.stream.history = h
+func (s *streamRun) applyHistory(h streamHistory) {
+	s.history = h
 	if h.Init.Version > 0 {
-		j := *m.job
+		j := *s.job
 		j.Model.Init = artifact.VersionPath(j.Output, h.Init.Version)
 		j.Model.InitSHA256 = h.Init.SHA256
-		m.job = &j
+		s.job = &j
 	}
 }
 
 // historyWarnings returns the warnings about where the stream was read from.
-func (m *Machine) historyWarnings() (all []param.Warning) {
-	h := m.stream.history
-	if start := m.job.Data.Train.Start; start != "" && start != h.Start && (start != "earliest" || h.Start != "") {
+func (s *streamRun) historyWarnings() (all []param.Warning) {
+	h := s.history
+	if start := s.job.Data.Train.Start; start != "" && start != h.Start && (start != "earliest" || h.Start != "") {
 		all = append(all, param.Warningf("stream_start_ignored", "data.train.start %s has no effect, because the job "+
 			"continues from its checkpoints: to skip rows, use parley model rollback --start; to begin anew, "+
 			"choose another output or train with --force", start))

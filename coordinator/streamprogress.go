@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -171,63 +170,6 @@ const firstStreamRules = 2
 func decodeMark(text []byte) (mark streamMark, err error) {
 	err = json.Unmarshal(text, &mark)
 	return mark, err
-}
-
-// restore sets the progress, and keeps as much of the log as follows it.
-func (s *streamRun) restore(mark streamMark) {
-	s.at = mark.Progress
-	at := slices.IndexFunc(s.Log, func(e logEntry) bool { return e.Number == s.at.Segment && e.Follows == s.at.Hash })
-	switch e := s.at.Entry; {
-	case at >= 0 && (e == nil || e.Digest == s.Log[at].Digest):
-		s.Log = s.Log[at:]
-	case e != nil:
-		s.Log = []logEntry{{Entry: *e, Follows: s.at.Hash}}
-	default:
-		s.Log = nil
-	}
-}
-
-// checkpointStream begins a checkpoint between two steps, if one is due or needed. It reports whether the newest
-// checkpoint has all that was learned.
-func (m *Machine) checkpointStream(needed bool) (saved bool) {
-	s, b := m.stream, &m.checkpoints
-	version := param.Version(s.at.Round)
-	if c := b.newest(); version == 0 || c != nil && c.Version == version {
-		b.kept = m.now
-		if b.urgent() {
-			b.last = m.now
-		}
-		return true
-	}
-	since := m.now.Sub(b.last)
-	due := needed || b.urgent() || since >= m.job.Run.Checkpoint.Interval() || len(s.Log) >= logForCheckpoint
-	if !due || b.running != nil || m.ranges.moving != nil || m.ranges.anyPromoting() || b.failed != "" && since < pollEvery {
-		return false
-	}
-	mark, err := json.Marshal(streamMark{Lineage: s.Lineage, Settings: s.settings, Rules: m.job.Run.Rules, Progress: s.at, History: s.history})
-	if err != nil { // sums of finite losses
-		m.fail(param.Errorf(param.Diverged, "the progressive loss is not finite: the model has diverged: lower optimizer.rate"))
-		return false
-	}
-	maps.DeleteFunc(s.marks, func(v param.Version, _ []byte) bool {
-		return !slices.ContainsFunc(b.done, func(c Checkpoint) bool { return c.Version == v })
-	})
-	s.marks[version], s.saving = mark, s.at.Segment
-	b.beginAt(version)
-	b.running.stream = mark
-	return false
-}
-
-// maxCheckpointEvents is how many checkpoints of a stream job have an event.
-const maxCheckpointEvents = 20
-
-// streamCheckpointed drops the segments that a new checkpoint has, and reports whether it gets an event.
-func (m *Machine) streamCheckpointed() bool {
-	s := m.stream
-	s.Log = slices.DeleteFunc(slices.Clone(s.Log), func(e logEntry) bool { return e.Number < s.saving })
-	s.markSaved()
-	s.checkpoints++
-	return s.checkpoints <= maxCheckpointEvents
 }
 
 // driftCounter compares windows with the head of the stream.

@@ -6,15 +6,18 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"parley/internal/artifact"
+	"parley/internal/metric"
 	"parley/internal/param"
 	"parley/internal/selfcheck"
+	"parley/internal/streamjob"
 )
 
-// streamStatus returns the state of a stream job.
-func (m *Machine) streamStatus() *artifact.Stream {
-	s, p, c := m.stream, &m.stream.publish, &m.stream.source
+// status returns the state of a stream job.
+func (s *streamWorkflow) status() *artifact.Stream {
+	p, c := &s.publish, &s.source
 	newest := p.newest()
 	x := &artifact.Stream{Began: s.Lineage, Rows: s.rows(), NewRows: max(0, s.at.Total.Rows-s.Continued), Segments: s.at.Segment, Lag: c.lag.Total(), LagUnit: c.lag.Unit,
 		Version: newest.Version, Published: newest.Published, Versions: p.versions, Adapted: p.adapted,
@@ -44,20 +47,17 @@ func (m *Machine) streamStatus() *artifact.Stream {
 
 // StreamDetails returns Status.Stream with all that it leaves out, as long as the job runs.
 func (m *Machine) StreamDetails() json.RawMessage {
-	if m.stream == nil {
+	s, ok := m.flow.(*streamWorkflow)
+	if !ok || m.finished.status != nil {
 		return m.Status(m.now).Stream
 	}
-	text, _ := json.Marshal(m.streamStatus()) // metrics write NaN as null, and a PSI is finite
+	text, _ := json.Marshal(s.status()) // metrics write NaN as null, and a PSI is finite
 	return text
 }
 
-// addStreamStatus replaces what a status says of epochs and rounds, of which a stream job has no fixed number.
-func (m *Machine) addStreamStatus(x *Status) {
-	s := m.stream
-	if s == nil {
-		return
-	}
-	brief := m.streamStatus()
+// describe replaces what a status says of epochs and rounds, of which a stream job has no fixed number.
+func (s *streamWorkflow) describe(x *Status, _ time.Time) {
+	brief := s.status()
 	brief.Windows, brief.Offsets, brief.Quarantine = brief.Windows[max(0, len(brief.Windows)-1):], nil, nil
 	brief.Rollbacks = nil
 	x.Stream, _ = json.Marshal(brief) // as in StreamDetails
@@ -69,7 +69,7 @@ func (m *Machine) addStreamStatus(x *Status) {
 		x.Loss = recent.MeanLoss()
 	}
 	switch p := &s.publish; {
-	case x.Warning != "" || m.over():
+	case x.Warning != "" || s.over():
 	case p.failed != "":
 		x.Warning = "the last publication failed: " + p.failed
 	case brief.Unavailable != "":
@@ -81,20 +81,20 @@ func (m *Machine) addStreamStatus(x *Status) {
 	}
 }
 
-// addStreamResult replaces what a result says of the head of the stream by what it says of all rows.
-func (m *Machine) addStreamResult(r *Result) {
-	s := m.stream
-	r.Stream, r.Epochs, r.Quarantined, r.Unknown = m.streamStatus(), 1, s.at.Total.Bad, s.at.Total.Unknown
+// result replaces what a result says of the head of the stream by what it says of all rows.
+func (s *streamWorkflow) result() Result {
+	r := s.modelResult()
+	r.Stream, r.Epochs, r.Quarantined, r.Unknown = s.status(), 1, s.at.Total.Bad, s.at.Total.Unknown
 	r.Rows, r.Rounds, r.DataSHA256 = s.rows(), s.at.Round, s.at.Hash
 	r.Trained = float64(r.Stream.NewRows) / float64(max(1, r.Rows))
-	if m.phase == Training {
-		r.TrainTime, r.Total = elapsed(m.times[Training], m.now), elapsed(m.times[Waiting], m.now)
+	if s.phase == Training {
+		r.TrainTime, r.Total = elapsed(s.times[Training], s.now), elapsed(s.times[Waiting], s.now)
 	}
-	r.Warnings = append(r.Warnings, m.streamWarnings()...)
+	r.Warnings = append(r.Warnings, s.warnings()...)
+	return r
 }
 
-func (m *Machine) streamWarnings() (all []param.Warning) {
-	s := m.stream
+func (s *streamWorkflow) warnings() (all []param.Warning) {
 	if total := s.at.Total; total.Bad > 0 {
 		example := ""
 		if n := len(s.quarantine); n > 0 {
@@ -108,7 +108,7 @@ func (m *Machine) streamWarnings() (all []param.Warning) {
 	if n := s.at.Skipped; n > 0 {
 		all = append(all, param.Warningf("stream_gaps", "the source had deleted rows before they were read, or had truncated its log or rewritten rows, in %d places that the events name: run the job more often, or keep the rows longer and unchanged", n))
 	}
-	all = slices.Concat(all, m.outgrownHead(), m.historyWarnings())
+	all = slices.Concat(all, s.outgrownHead(s.publish.test), s.historyWarnings())
 	if text := s.publish.adaptation; text != "" {
 		all = append(all, param.Warningf("stream_adapted", "%s", text))
 	}
@@ -119,9 +119,9 @@ func (m *Machine) streamWarnings() (all []param.Warning) {
 }
 
 // outgrownHead returns the warnings about rows that no longer suit the features and scales of the head.
-func (m *Machine) outgrownHead() (all []param.Warning) {
+func (s *streamRun) outgrownHead(test *metric.Summary) (all []param.Warning) {
 	const moreDropped, manyUnseen, shifted = 0.01, 0.05, 0.1
-	at := &m.stream.at
+	at := &s.at
 	all = at.outlierWarnings()
 	if names := at.Total.Changed.Added; len(names) > 0 {
 		all = append(all, param.Warningf("stream_new_columns", "these columns first appeared after the head of the stream, so the model does not use them: %s: give their types, as in data.read={%s: number}, and train with --force", strings.Join(names, ", "), names[0]))
@@ -153,21 +153,34 @@ func (m *Machine) outgrownHead() (all []param.Warning) {
 		if c.PSI <= shifted || c.Chance || last.Rows < minGateRows {
 			break
 		}
-		if drifted = cmp.Or(drifted, c.Column); len(m.jobData.train.Fields) > 0 && c.Unseen != nil && float64(*c.Unseen) > manyUnseen*float64(last.Rows) {
+		if drifted = cmp.Or(drifted, c.Column); len(s.data.train.Fields) > 0 && c.Unseen != nil && float64(*c.Unseen) > manyUnseen*float64(last.Rows) {
 			all = append(all, param.Warningf("stream_unseen_categories", "%d of the latest %d rows have a category of %s that the fixed dictionary lacks, so it is not learned: start from scratch with data.hash, also in the model of model.init", *c.Unseen, last.Rows, c.Column))
 			break
 		}
 	}
-	return append(all, selfcheck.OfStream(m.jobData.plan, at.recent(), m.stream.publish.test, drifted)...)
+	return append(all, selfcheck.OfStream(s.data.plan, at.recent(), test, drifted)...)
 }
 
 // announceWarnings emits each kind of warning once, since a job that goes on has no final report to show them.
-func (m *Machine) announceWarnings() {
-	p := &m.stream.publish
-	for _, w := range slices.Concat(m.jobData.train.Warnings, m.outgrownHead(), m.historyWarnings()) {
+func (p *publisher) announceWarnings() {
+	for _, w := range slices.Concat(p.data.train.Warnings, p.run.outgrownHead(p.test), p.run.historyWarnings()) {
 		if !slices.Contains(p.warned, w.Code) {
 			p.warned = append(p.warned, w.Code)
-			m.emit(Event{Kind: "publish", Round: m.stream.at.Round, Message: "warning: " + w.Message})
+			p.emit(Event{Kind: "publish", Round: p.run.at.Round, Message: "warning: " + w.Message})
 		}
 	}
+}
+
+// outlierWarnings returns the warning about clipped rows, if there are some.
+func (p *streamProgress) outlierWarnings() []param.Warning {
+	o := p.Total.Outliers
+	if o.Rows == 0 {
+		return nil
+	}
+	advice := "correct the source, or give the valid values in data.quality.range"
+	if slices.Contains(o.Columns, streamjob.Prediction) {
+		advice += "; if many predictions are clipped, the model has diverged: lower optimizer.rate, or take the logarithm of skewed features"
+	}
+	return []param.Warning{param.Warningf("stream_outliers", "%d of %d rows of the stream were clipped, because of outliers in %s, "+
+		"such as at %s: %s", o.Rows, p.Total.Rows, strings.Join(o.Columns, ", "), o.Place, advice)}
 }

@@ -27,7 +27,7 @@ func recoveredStream(t *testing.T) *fixture {
 
 func (f *fixture) streamCheckpoint(lineage time.Time, rows int64) FoundCheckpoint {
 	progress := streamProgress{streamCursor: streamCursor{Segment: 2}, Round: param.Round(rows), Total: streamjob.Scored{Rows: rows}}
-	mark, _ := json.Marshal(streamMark{Lineage: lineage, Settings: f.stream.settings, Progress: progress})
+	mark, _ := json.Marshal(streamMark{Lineage: lineage, Settings: f.flow.(*streamWorkflow).settings, Progress: progress})
 	return FoundCheckpoint{Checkpoint: Checkpoint{Version: param.Version(rows)}, Stream: mark, Head: f.manifest}
 }
 
@@ -63,7 +63,7 @@ func TestRecoveredStreamFindsItsLineage(t *testing.T) {
 			probed.Found = append(probed.Found, f.streamCheckpoint(later, 500))
 		}
 		f.Step(f.now, "n", probed)
-		s := f.streamStatus()
+		s := f.flow.(*streamWorkflow).status()
 		if f.Phase() != c.phase || s.Rows != c.rows || s.Pending != c.pending || s.Version != 13 || !s.Published.Equal(later) {
 			t.Errorf("%s: %s, %+v", name, f.Phase(), s)
 		}
@@ -75,7 +75,7 @@ func TestLatestStaysWhileTheHeadIsAwaited(t *testing.T) {
 	f.join("n", true, true)
 	f.Step(f.now, "n", ProbeStorageResponse{})
 	first := &segment.Position{Offsets: map[string]segment.Offset{"0": {At: 7}}}
-	empty := streamjob.Report{Ticket: f.stream.source.request.ticket, Origin: streamjob.Origin{Start: first}, Entry: new(streamjob.Entry)}
+	empty := streamjob.Report{Ticket: f.flow.(*streamWorkflow).source.request.ticket, Origin: streamjob.Origin{Start: first}, Entry: new(streamjob.Entry)}
 	f.Step(f.now, "n", StreamResponse{Report: empty})
 	f.pass(2 * pollEvery)
 	if got := f.sent[len(f.sent)-1].Stream.Fit.Start; got != first {
@@ -115,7 +115,7 @@ func TestStreamContinuesUnderItsRules(t *testing.T) {
 	f := recoveredStream(t)
 	found := f.streamCheckpoint(time.Time{}, 100) // it names no rules
 	mark, _ := decodeMark(found.Stream)
-	f.continueStream(&member{}, mark, found.Head)
+	f.flow.(*streamWorkflow).resume(&member{}, mark, found.Head)
 	if got := f.Plan().Job.Run.Rules; got != firstStreamRules {
 		t.Errorf("the stream continues under version %d of the rules", got)
 	}

@@ -74,13 +74,15 @@ type NodeInventory struct {
 
 // State returns the state to persist.
 func (m *Machine) State() PersistentState {
-	s := PersistentState{Phase: m.phase, Era: m.ranges.era, Servers: m.ranges.servers, Trainers: m.trainers(), Copies: m.ranges.replicaStates(), Moving: m.ranges.moves(), Checkpoints: m.checkpoints.done, Off: m.checkpoints.off, Stop: m.checkpoints.stop, Resume: m.checkpoints.resume, From: m.checkpoints.from,
-		Bounds: m.bounds, Epochs: m.ranges.epochs, Scores: m.scores(), Trial: m.inTrial(), Restarts: m.recovery.restarts, Repeated: m.recovery.repeated, Incarnation: m.incarnation, Outlived: m.recovery.outlived, Again: m.recovery.again, Rewinds: m.recovery.rollbacks, Takeovers: m.recovery.takeovers, Times: m.times}
-	s.Started = m.started
-	if m.stream != nil && !m.over() {
-		stream := m.stream.StreamState
-		s.Stream = &stream
+	r, b, c := m.ranges, m.checkpoints, m.recovery
+	s := PersistentState{
+		Phase: m.phase, Incarnation: m.incarnation, Started: m.started, Times: m.times,
+		Trainers: m.placement.trainers(), Bounds: m.placement.bounds,
+		Era: r.era, Servers: r.servers, Copies: r.replicaStates(), Moving: r.moves(), Epochs: r.epochs,
+		Checkpoints: b.done, Off: b.off, Stop: b.stopReason, Resume: b.resume, From: b.from,
+		Restarts: c.restarts, Repeated: c.repeated, Outlived: c.outlived, Again: c.again, Rewinds: c.rollbacks, Takeovers: c.takeovers,
 	}
+	m.flow.persist(&s)
 	if m.over() { // while it runs they change all the time
 		timing, last := m.Timing(), m.Status(m.now)
 		s.Timing, s.Last, s.Loss = &timing, &last, math.Float64bits(last.Loss)
@@ -106,61 +108,40 @@ func Recover(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now ti
 func recoverWith(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.Time, s PersistentState, data jobData) *Machine {
 	m := New(id, j, hooks, limits, now)
 	m.started = cmp.Or(s.Started, s.Times[Waiting])
-	m.bounds, m.incarnation = s.Bounds, s.Incarnation+1
-	m.checkpoints.resume, m.checkpoints.from, m.checkpoints.stop, m.checkpoints.asked = s.Resume, s.From, s.Stop, now
-	m.recovery.restarts, m.recovery.repeated, m.recovery.outlived, m.recovery.again = s.Restarts, s.Repeated, s.Outlived, s.Again
-	m.recovery.rollbacks, m.recovery.takeovers = s.Rewinds, s.Takeovers
-	if m.stream != nil {
-		m.recoverStream(s)
-	}
-	if s.Phase == Queued { // nobody has anything of it
+	m.placement.bounds = s.Bounds
+	m.incarnation = s.Incarnation + 1
+	b := m.checkpoints
+	b.resume, b.from = s.Resume, s.From
+	b.stopReason, b.asked = s.Stop, now
+	m.recovery.recoveryStats = recoveryStats{restarts: s.Restarts, repeated: s.Repeated, outlived: s.Outlived, again: s.Again,
+		rollbacks: s.Rewinds, takeovers: s.Takeovers}
+	mode := m.flow.reload(s, data)
+	if s.Phase == Queued { // no node has any of its state
 		m.enter(Queued)
 		m.times = s.Times
 		return m
 	}
-	m.takeover = &coordinatorTakeover{until: now.Add(limits.Takeover), soon: now.Add(limits.Return), phase: s.Phase, held: map[param.NodeID]NodeInventory{}}
-	if data.train == nil || m.stream != nil || s.Trial || !slices.Contains([]Phase{Training, Recovering, Evaluating, Saving}, s.Phase) {
-		m.takeover.early = true
+	m.takeover = &coordinatorTakeover{mode: mode, until: now.Add(limits.Takeover), soon: now.Add(limits.Return), phase: s.Phase,
+		held: map[param.NodeID]NodeInventory{}}
+	if mode != adoptWork {
 		return m
-	}
-	m.takeover.nodes = slices.Concat(s.Servers, s.Trainers)
-	for _, c := range s.Copies {
-		if c.Node != "" {
-			m.takeover.nodes = append(m.takeover.nodes, c.Node)
-		}
 	}
 	m.enter(s.Phase)
 	m.times = s.Times
-	m.jobData = jobData{train: data.train, test: data.test, plan: m.complete(m.shape(data.train, data.plan))}
-	m.searchFrom(s.Scores)
-	m.partition(len(m.jobData.plan.Ranges), m.job.Run.Workers, param.Term(m.incarnation)<<termBits)
-	m.ranges.servers, m.ranges.era, m.ranges.epochs = s.Servers, s.Era, s.Epochs
-	if v := s.Moving; v != nil {
-		m.ranges.moving = &rangeMove{id: v.Range, from: s.Servers[v.Range], to: v.To, began: now, there: v.There}
-		m.takeover.nodes = append(m.takeover.nodes, v.To)
-	}
-	for i, c := range s.Copies {
-		m.ranges.replicas[i] = replica{node: c.Node, view: c.View, ready: c.Node != ""}
-	}
-	m.checkpoints.done, m.checkpoints.off, m.checkpoints.probeWritten, m.checkpoints.kept = s.Checkpoints, s.Off, true, now
-	m.checkpoints.stale = true
-	m.stopping.restore(s.Scores, param.Version(m.jobData.plan.Rounds))
+	m.planner.partition(param.Term(m.incarnation) << termBits)
+	others := m.ranges.reload(s)
+	m.takeover.nodes = slices.Concat(s.Servers, s.Trainers, others)
+	b.done, b.off, b.kept = s.Checkpoints, s.Off, now
+	b.probeWritten, b.stale = true, true
 	m.recovery.lose(now)
 	return m
 }
 
 // Restart returns a new machine for the same job, as if the coordinator had been restarted.
 func (m *Machine) Restart(now time.Time) *Machine {
-	j := m.job
-	if m.trials.open != nil {
-		j = m.trials.open.Job
-	}
-	if m.stream != nil {
-		j = m.stream.submitted
-	}
-	next := recoverWith(m.id, j, m.hooks, m.limits, now, m.State(), m.jobData)
-	next.chosen = m.chosen
-	if t := m.takeover; t != nil && next.countTakeover(t, next.recovery.takeovers.Version) { // the last one never ended
+	next := recoverWith(m.id, cmp.Or(m.restartJob, m.job), m.hooks, m.limits, now, m.State(), m.data)
+	next.planner.chosen = m.planner.chosen
+	if t := m.takeover; t != nil && next.recovery.countTakeover(t, next.recovery.takeovers.Version) { // the last one never ended
 		next.takeover = nil
 	}
 	return next
@@ -197,4 +178,20 @@ func Ended(id param.JobID, j *job.Job, limits Limits, s PersistentState) *Machin
 		s.Last.Loss = math.Float64frombits(s.Loss)
 	}
 	return m
+}
+
+// reload restores the stored placement, and returns the nodes that have replicas or are receiving a range.
+func (r *rangeSet) reload(s PersistentState) (others []param.NodeID) {
+	r.servers, r.era, r.epochs = s.Servers, s.Era, s.Epochs
+	for i, c := range s.Copies {
+		r.replicas[i] = replica{node: c.Node, view: c.View, ready: c.Node != ""}
+		if c.Node != "" {
+			others = append(others, c.Node)
+		}
+	}
+	if v := s.Moving; v != nil {
+		r.moving = &rangeMove{id: v.Range, from: s.Servers[v.Range], to: v.To, began: r.now, there: v.There}
+		others = append(others, v.To)
+	}
+	return others
 }

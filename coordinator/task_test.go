@@ -14,7 +14,7 @@ import (
 // scoring returns a task with three trainers and no server, whose data is scanned.
 func scoring(t *testing.T) *fixture {
 	f := start(t, job.NewTask(job.Task{Kind: "predict", Models: make([]job.TaskModel, 1)}, job.Source{Path: "/none"}, "", "/out"), 0, 3)
-	f.Step(f.now, f.scanner, ScanResponse{Train: f.manifest})
+	f.Step(f.now, f.scan.scanner, ScanResponse{Train: f.manifest})
 	f.route()
 	return f
 }

@@ -69,31 +69,35 @@ const (
 
 // timelineRecorder cuts the running time of a job into slices.
 type timelineRecorder struct {
+	*jobContext
+	workers *workerSet
+	units   *workUnitSet
+	scan    *dataScan
+
 	slices  []TimeSlice
 	merges  int
 	from    time.Duration // of the open slice
 	ticked  time.Duration
-	begun   bool
 	learned EpochTotals               // at from
-	workers map[param.Worker]Activity // at from
-	scanned map[param.NodeID]Activity // since from
+	spent   map[param.Worker]Activity // at from
+	scanned map[param.NodeID]Activity // since from; nil before the first tick
 }
 
-// recordTimeline is called with each tick.
-func (m *Machine) recordTimeline() {
-	if m.over() || m.phase == Queued {
+// record is called with each tick.
+func (r *timelineRecorder) record(p progress) {
+	if r.phase == Queued {
 		return
 	}
-	r, at := &m.timeline, elapsed(m.begun(), m.now)
-	if !r.begun {
-		if r.begun = true; m.incarnation > 0 {
+	at := elapsed(r.begun(), r.now)
+	if r.scanned == nil {
+		if r.incarnation > 0 {
 			r.from, r.ticked = at, at
 		}
 		r.scanned = map[param.NodeID]Activity{}
 	}
-	readers := m.units.readers()
-	if m.scanner != "" && m.phase == Scanning && len(readers) == 0 {
-		readers = append(readers, m.scanner)
+	readers := r.units.readers()
+	if r.scan.active() != "" && len(readers) == 0 {
+		readers = append(readers, r.scan.scanner)
 	}
 	for _, node := range readers {
 		r.scanned[node] = r.scanned[node].Plus(Activity{scanning: (at - r.ticked).Milliseconds()})
@@ -101,41 +105,29 @@ func (m *Machine) recordTimeline() {
 	if r.ticked = at; at-r.from < firstSlice<<r.merges {
 		return
 	}
-	r.slices = append(r.slices, m.openSlice(at))
-	r.from, r.learned, r.workers, r.scanned = at, m.learned(), map[param.Worker]Activity{}, map[param.NodeID]Activity{}
-	for _, w := range m.workers.all {
-		r.workers[w.id] = ActivityOf(w.total())
+	r.slices = append(r.slices, r.openSlice(at, p))
+	r.from, r.learned, r.spent, r.scanned = at, p.learned, map[param.Worker]Activity{}, map[param.NodeID]Activity{}
+	for _, w := range r.workers.all {
+		r.spent[w.id] = ActivityOf(w.total())
 	}
 	if len(r.slices) == maxSlices {
 		r.merge()
 	}
 }
 
-// learned returns the rows that were learned from so far, and the sum of their losses.
-func (m *Machine) learned() EpochTotals {
-	switch {
-	case m.stream != nil:
-		return EpochTotals{Rows: m.stream.at.Total.Rows}
-	case len(m.ranges.status) > 0:
-		return EpochTotals{Rows: m.ranges.status[0].Rows, Loss: m.ranges.status[0].Loss}
-	}
-	return EpochTotals{}
-}
-
 // openSlice returns the slice that would end now. Counts that have gone back, by a rollback or a new trial, add nothing.
-func (m *Machine) openSlice(at time.Duration) TimeSlice {
-	r := &m.timeline
+func (r *timelineRecorder) openSlice(at time.Duration, p progress) TimeSlice {
 	s := TimeSlice{From: r.from, To: at, Nodes: map[param.NodeID]Activity{}}
-	fresh := m.incarnation == 0 && m.checkpoints.from == 0 && m.stream == nil // else the first count includes earlier runs
-	if now := m.learned(); now.Rows > r.learned.Rows && (fresh || r.learned.Rows > 0) {
+	fresh := r.incarnation == 0 && !p.continued // else the first count includes earlier runs
+	if now := p.learned; now.Rows > r.learned.Rows && (fresh || r.learned.Rows > 0) {
 		s.Rows = now.Rows - r.learned.Rows
-		if loss := now.Loss - r.learned.Loss; math.Abs(loss) < 1e300 && !m.inTrial() && !m.job.Method().FullBatch() { // sums stay finite, for JSON
+		if loss := now.Loss - r.learned.Loss; math.Abs(loss) < 1e300 && !r.inTrial() && !r.job.Method().FullBatch() { // sums stay finite, for JSON
 			s.Loss = loss
 		}
 	}
 	maps.Copy(s.Nodes, r.scanned)
-	for _, w := range m.workers.all {
-		a, before := ActivityOf(w.total()), r.workers[w.id]
+	for _, w := range r.workers.all {
+		a, before := ActivityOf(w.total()), r.spent[w.id]
 		for i := range a {
 			a[i] = max(0, a[i]-before[i])
 		}
@@ -171,7 +163,7 @@ func (m *Machine) Timeline(now time.Time) (t Timeline) {
 	}
 	slices.SortStableFunc(t.Phases, func(a, b PhaseStart) int { return cmp.Compare(a.At, b.At) })
 	if t.Slices = m.finished.slices; m.finished.status == nil && t.Slices == nil && m.phase != Queued {
-		t.Slices = busiest(append(slices.Clone(m.timeline.slices), m.openSlice(elapsed(m.begun(), now))))
+		t.Slices = busiest(append(slices.Clone(m.timeline.slices), m.timeline.openSlice(elapsed(m.begun(), now), m.flow.progress())))
 	}
 	return t
 }

@@ -26,8 +26,8 @@ func (m *Machine) Timing() Timing {
 		return *m.finished.timing
 	}
 	t := Timing{}
-	if m.jobData.plan != nil {
-		t.PerEpoch = m.jobData.plan.PerEpoch
+	if m.data.plan != nil {
+		t.PerEpoch = m.data.plan.PerEpoch
 	}
 	for _, w := range m.workers.all {
 		t.Workers = append(t.Workers, WorkerTiming{w.id, w.host, w.total()})

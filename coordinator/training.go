@@ -5,138 +5,173 @@ import (
 	"slices"
 
 	"parley/internal/param"
+	"parley/internal/plan"
 )
 
-// placeWorkers has trainers do the rounds, up to the target of all workers.
-func (m *Machine) placeWorkers() {
-	if m.stream != nil {
-		m.trainStream()
-		return
-	}
-	if m.workers.finished() {
-		m.startEvaluation()
-		return
-	}
-	// Without a trainer, and while a range moves, the waits have owners and deadlines: see
-	// checkTrainers and checkMove.
-	if trainers := m.trainers(); len(trainers) > 0 && m.ranges.moving == nil {
-		m.workers.place(trainers)
-	}
+// trainingWorkflow trains a model on a dataset: it scans the data, fits the features, runs the trials of a search and
+// then the epochs, evaluates the model and saves it.
+type trainingWorkflow struct {
+	jobParts
+	fitter   fitter
+	stopping earlyStopping
+	trials   trialSearch
+	pace     pace
 }
 
-// apply assigns the workers whose terms all servers have raised.
-func (f FenceResponse) apply(m *Machine, from *member) {
-	if f.Err != nil {
-		if m.recovery.refusals++; m.recovery.refusals >= m.limits.Tries || param.KindOf(f.Err) == param.Full {
-			m.fail(fmt.Errorf("parameter server %s: %w", from.Node, f.Err))
-		} else if m.workers.any(fencing) { // else it is of ranges of before
-			m.loseServer(from.Node, f.Err.Error())
-		}
-		return
-	}
-	if m.jobData.plan == nil {
-		return
-	}
-	for _, a := range m.workers.fenced(from.Node, f.Fences, m.stopping.target()) {
-		m.recovery.needs(param.Version(a.Round) + 1) // which cannot exist without this worker
-	}
+func newTrainingWorkflow(p jobParts) *trainingWorkflow {
+	t := &trainingWorkflow{jobParts: p, stopping: earlyStopping{data: &p.data}}
+	t.fitter = fitter{jobContext: p.jobContext, units: p.units, placement: p.placement, done: t.prepare}
+	return t
 }
 
-// apply notes that an assignment has ended: the worker was released at a round boundary, has
-// finished, or has failed.
-func (e WorkerEnded) apply(m *Machine, from *member) {
-	w := m.workers.findHosted(from.Node, e.Worker, e.Term)
-	if w == nil {
-		return
-	}
-	w.status.Spent = e.Spent
-	switch {
-	case param.KindOf(e.Err) == param.Diverged: // the error names the round, which is an earlier one
-		m.diverged(m.errorAt(from.Node, fmt.Errorf("worker %d: %w", w.id, e.Err)))
-	case e.Err != nil:
-		if err := m.workers.failed(w, e.Round, e.Err); err != nil {
-			m.fail(err)
+func (t *trainingWorkflow) advance() {
+	switch t.phase {
+	case Waiting, Scanning:
+		if t.scan.await(isTrainer, isServer) {
+			t.scan.advance(t.placement)
 		}
-	case e.Released:
-		m.workers.fence(w)
-		m.workers.sendFences([]*worker{w})
+	case Fitting:
+		t.fitter.advance()
 	default:
-		w.state, w.target = finished, ""
-		if e.Round < m.stopping.target() { // the method has come to its end, for all workers alike
-			m.stopping.ended = e.Round
+		t.checkpoints.takePeriodic(t.stopping.target())
+		switch { // the job may have stopped
+		case t.phase == Training && t.workers.finished():
+			t.startEvaluation()
+		case t.phase == Training:
+			t.placement.placeWorkers()
+		case t.phase == Evaluating:
+			t.placeUnits()
 		}
 	}
 }
 
-// isTransient tells errors that another try may not meet from those of data,
-// model or a server's memory, which would come back.
-func isTransient(err error) bool {
-	switch param.KindOf(err) {
-	case param.Invalid, param.Corrupt, param.Diverged, param.Full:
-		return false
-	}
-	return true
-}
+func (t *trainingWorkflow) whileIdle() { t.checkpoints.takePeriodic(t.stopping.target()) }
 
-// apply notes how the workers and ranges of a node stand, and tells what that means: epochs
-// that have ended, and rounds that go on after a loss.
-func (p NodeProgress) apply(m *Machine, from *member) {
-	if p.Err != nil {
-		m.fail(p.Err)
-		return
-	}
-	from.store = p.Store
-	if p.Computing {
-		m.computed = m.now
-	}
-	for _, s := range p.Workers {
-		m.workers.updateStatus(from.Node, s)
-	}
-	for _, s := range p.Ranges {
-		m.ranges.updateStatus(from.Node, s)
-		m.idle = m.idle && s.Waited <= minReplicaWait
-	}
-	if m.jobData.plan == nil {
-		return
-	}
-	m.ranges.emitEpochs(m.jobData.plan.PerEpoch)
-	if m.workers.any(unassigned) || m.workers.any(fencing) {
-		return
-	}
-	version := m.ranges.version()
-	if took, ended := m.recovery.ends(m.now, version, param.Version(m.stopping.target())); ended {
-		m.emit(Event{Kind: "recovery", Round: param.Round(version), Message: fmt.Sprintf("training resumed %.2f s after the failure", took.Seconds()),
-			Metrics: map[string]float64{"seconds": took.Seconds()}})
+func (t *trainingWorkflow) tick() {
+	if !t.working() {
+		t.pace = pace{}
+	} else if done, _, _ := t.work(); done > 0 { // the first round includes the start-up
+		t.pace.note(t.now, done)
 	}
 }
 
-// apply tells that a server rejected a worker by its term: that is fencing at work.
-func (r WorkerRejected) apply(m *Machine, from *member) {
-	m.emit(Event{Kind: "fenced", Node: from.Node, Workers: []param.Worker{r.Worker}, Message: fmt.Sprintf("worker %d on node %s was rejected because its term %d is stale: %s", r.Worker, from.Node, r.Term, r.Message)})
-}
-
-// checkWorkers takes workers from nodes that hold them up.
-func (m *Machine) checkWorkers() {
-	if m.phase != Training || !slices.ContainsFunc(m.workers.all, func(w *worker) bool { return m.workers.overdue(w) || m.workers.stalled(w) }) {
-		return
-	}
-	if trainers := m.trainers(); len(trainers) > 0 {
-		if n := m.workers.evictStalled(trainers); n > 0 {
-			m.recovery.restarts += n
-			m.recovery.lose(m.now)
+func (t *trainingWorkflow) handle(from *member, r Response) {
+	switch r := r.(type) {
+	case ScanResponse:
+		t.fitter.start(r)
+	case FitResponse:
+		t.fitter.add(from, r)
+	case ProbeStorageResponse:
+		t.probed(from, r)
+	case CommitCheckpointResponse:
+		t.checkpoints.announce(from.Node)
+	case WorkerEnded:
+		if r.Err != nil {
+			t.diverged(r.Err)
+		} else if r.Round < t.stopping.target() { // the method has converged, for all workers alike
+			t.stopping.ended = r.Round
 		}
 	}
 }
 
-// checkTrainers ends a job that nobody has come to go on with.
-func (m *Machine) checkTrainers() {
-	needed := m.phase == Fitting || m.phase == Scoring || m.phase == Preparing || m.phase == Training || m.phase == Evaluating
-	able := couldTrain
-	if m.phase == Fitting {
-		able = canFit
+func (t *trainingWorkflow) progress() progress {
+	p := progress{scores: t.scores(), continued: t.checkpoints.from > 0}
+	if len(t.ranges.status) > 0 {
+		p.target = t.stopping.target()
+		p.learned = EpochTotals{Rows: t.ranges.status[0].Rows, Loss: t.ranges.status[0].Loss}
 	}
-	if since(&m.trainerless, needed && !m.members.any(able), m.now) > m.limits.Trainer &&
-		(!m.isEndless() || m.members.any(isTrainer)) {
-		m.fail(fmt.Errorf("no trainer has been available for %v%s", m.limits.Trainer, m.upgradeHint()))
+	return p
+}
+
+func (t *trainingWorkflow) lose(param.NodeID)          {}
+func (t *trainingWorkflow) rewind()                    { t.model.sums = nil }
+func (t *trainingWorkflow) persist(s *PersistentState) { s.Scores, s.Trial = t.scores(), t.inTrial() }
+func (t *trainingWorkflow) release()                   { t.trials, t.fitter.fitting = trialSearch{}, nil }
+
+func (t *trainingWorkflow) reload(s PersistentState, data jobData) takeoverMode {
+	if data.train == nil || s.Trial || !slices.Contains([]Phase{Training, Recovering, Evaluating, Saving}, s.Phase) {
+		return startOver
 	}
+	t.data = jobData{train: data.train, test: data.test, plan: t.planner.complete(t.planner.shape(data.train, data.plan))}
+	t.openSearch(s.Scores) // the last coordinator has logged its decisions
+	t.stopping.restore(s.Scores, param.Version(t.data.plan.Rounds))
+	return adoptWork
+}
+
+func (t *trainingWorkflow) waitsFor() (owner, why string) {
+	switch {
+	case t.phase == Fitting && t.fitter.fitting.concluding:
+		return "coordinator", "builds the features from the data statistics"
+	case t.phase == Fitting:
+		return orTrainer(t.units.readers(), "reads all rows: fits features, checks quality")
+	case t.phase == Evaluating:
+		return orTrainer(t.units.readers(), "evaluates the model")
+	}
+	return "", ""
+}
+
+func (t *trainingWorkflow) manifests() (train, test *plan.Manifest) {
+	if t.phase != Fitting {
+		return nil, nil
+	}
+	return t.fitter.fitting.trainScan, t.fitter.fitting.testScan
+}
+
+// prepare plans the job over its final manifests, and enters Preparing.
+func (t *trainingWorkflow) prepare(train, test *plan.Manifest, like *plan.Plan) {
+	if t.planner.planFor(train, test, like, profileEvent(t.scan.scanner, train, test)) {
+		t.emit(t.openSearch(nil)...)
+		t.planner.partition(t.workers.minTerm)
+		t.enter(Preparing)
+	}
+}
+
+// probed takes the response of the server that has written the probe file.
+func (t *trainingWorkflow) probed(from *member, p ProbeStorageResponse) {
+	switch b := t.checkpoints; {
+	case p.Err == nil:
+		from.storage, b.probeWritten = storageVisible, true
+		if b.searchesCheckpoints() {
+			t.chooseCheckpoints(p)
+		}
+	case b.resume || b.stale:
+		t.fail(t.errorAt(from.Node, fmt.Errorf("run.checkpoint.to: %w", p.Err)))
+	default:
+		b.exclude(from, p.Err)
+	}
+}
+
+// chooseCheckpoints takes the checkpoints that a job is resumed from: those of the same plan.
+func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
+	for _, d := range p.Damaged {
+		t.emit(Event{Kind: "failure", Message: "skipping a corrupt checkpoint: " + d})
+	}
+	b, others := t.checkpoints, 0
+	for _, f := range p.Found {
+		if at := t.planAfter(f.Scores); f.PlanHash != at.Hash() || at.Job.Run.Validation != nil {
+			if !f.Optional {
+				others++
+			}
+			continue
+		}
+		t.emit(t.searchFrom(f.Scores)...)
+		b.done = append(b.done, f.Checkpoint)
+		t.stopping.restore(f.Scores, f.Version)
+		t.ranges.epochs, _ = t.data.plan.Position(param.Round(f.Version)) // those before have been told
+	}
+	switch {
+	case len(b.done) > 0:
+	case others > 0:
+		t.fail(param.Errorf(param.Invalid, "no checkpoint to resume from in %s: the %d found belong to a different plan, because the data or settings have changed; use parley train to start from scratch", t.job.Run.Checkpoint.To, others))
+		return
+	case len(p.Damaged) > 0:
+		t.fail(param.Errorf(param.Invalid, "no checkpoint to resume from in %s: all are corrupt; use parley train to start from scratch", t.job.Run.Checkpoint.To))
+		return
+	default:
+		t.emit(Event{Kind: "resume", Message: "there is no checkpoint yet: the job starts from scratch"})
+		return
+	}
+	b.from = b.newest().Version
+	at := param.Round(b.from)
+	t.emit(Event{Kind: "resume", Round: at, Message: fmt.Sprintf("the job resumes from the checkpoint of round %d", at)})
 }

@@ -65,7 +65,7 @@ func (s *story) start(t *testing.T, d *datadriven.TestData) string {
 	s.phase, s.sent, s.events = s.Phase(), len(s.fixture.sent), len(s.fixture.events)
 	var text strings.Builder
 	for _, id := range s.names {
-		h := s.Holdings()[id]
+		h := s.Placement().Holdings()[id]
 		fmt.Fprintf(&text, "%s has workers %v and ranges %v\n", id, h.Workers, h.Ranges)
 	}
 	return text.String()

@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"math"
 	"slices"
 
 	"parley/internal/choice"
@@ -35,40 +34,40 @@ func (d *jobContext) inTrial() bool { return d.job.Run.Validation != nil }
 
 // scores returns what a checkpoint or another coordinator needs to decide as this one did. A job has
 // run.stop or a search, never both.
-func (m *Machine) scores() []Score {
-	if m.trials.open != nil {
-		return m.trials.scores
+func (t *trainingWorkflow) scores() []Score {
+	if t.trials.open != nil {
+		return t.trials.scores
 	}
-	return m.stopping.scores
+	return t.stopping.scores
 }
 
 // planAfter returns the plan of the job that has come so far as to have the given scores.
-func (m *Machine) planAfter(scores []Score) *plan.Plan {
-	if m.trials.open == nil {
-		return m.jobData.plan
+func (t *trainingWorkflow) planAfter(scores []Score) *plan.Plan {
+	if t.trials.open == nil {
+		return t.data.plan
 	}
-	return m.jobData.plan.For(m.trials.step(scores).Job)
+	return t.data.plan.For(t.trials.step(scores).Job)
 }
 
 // searchFrom makes the job the one that follows the scores, and returns what there is to tell of it.
-func (m *Machine) searchFrom(scores []Score) (news []Event) {
-	t := &m.trials
-	if t.open == nil || len(t.scores) > 0 && !m.inTrial() {
+func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
+	search := &t.trials
+	if search.open == nil || len(search.scores) > 0 && !t.inTrial() {
 		return nil
 	}
-	step := t.step(scores)
-	m.job, m.jobData.plan = step.Job, m.jobData.plan.For(step.Job)
-	m.ranges.resize(len(m.jobData.plan.Ranges))
-	m.workers.resize(m.job.Run.Workers)
-	for _, text := range step.Tried[t.told:] {
+	step := search.step(scores)
+	t.job, t.data.plan = step.Job, t.data.plan.For(step.Job)
+	t.ranges.resize(len(t.data.plan.Ranges))
+	t.workers.resize(t.job.Run.Workers)
+	for _, text := range step.Tried[search.told:] {
 		news = append(news, Event{Kind: "decision", Message: "tried " + text})
 	}
 	for _, d := range step.Decisions {
 		news = append(news, Event{Kind: "decision", Message: d.String()})
 	}
-	t.scores, t.told = scores, len(step.Tried)
-	if m.chosen = append(slices.Clip(m.chosen), step.Decisions...); len(scores) == 0 && !m.inTrial() {
-		t.open = nil // it needs no trials
+	search.scores, search.told = scores, len(step.Tried)
+	if t.planner.chosen = append(slices.Clip(t.planner.chosen), step.Decisions...); len(scores) == 0 && !t.inTrial() {
+		search.open, t.restartJob = nil, nil // it needs no trials
 	}
 	return news
 }
@@ -76,61 +75,47 @@ func (m *Machine) searchFrom(scores []Score) (news []Event) {
 // SavedPlan returns the plan that describes the saved model. That is Plan, unless the search of a
 // network has chosen the linear model: linear then says that this is what the servers have.
 func (m *Machine) SavedPlan() (p *plan.Plan, linear bool) {
-	if m.trials.open == nil || m.job.Model.Kind == m.trials.open.Job.Model.Kind {
-		p := *m.jobData.plan
+	t, ok := m.flow.(*trainingWorkflow)
+	if !ok || t.trials.open == nil || m.job.Model.Kind == t.trials.open.Job.Model.Kind {
+		p := *m.data.plan
 		p.Job = m.job // with the penalty that was found
 		return &p, false
 	}
-	p = m.jobData.plan.For(m.trials.searcher.SavedAs(m.trials.open, m.job))
-	if trained := m.jobData.plan.Scaling; trained != nil {
+	p = m.data.plan.For(t.trials.searcher.SavedAs(t.trials.open, m.job))
+	if trained := m.data.plan.Scaling; trained != nil {
 		s := *trained
 		s.Shape, p.Scaling = p.Scaling.Shape, &s
 	}
 	return p, true
 }
 
-// emitAll notes events.
-func (m *Machine) emitAll(events []Event) {
-	for _, e := range events {
-		m.emit(e)
-	}
-}
-
 // scoreTrial ends a trial whose validation rows have been evaluated.
-func (m *Machine) scoreTrial() {
-	sums, err := m.units.merge(&m.jobData)
+func (t *trainingWorkflow) scoreTrial() {
+	sums, err := t.units.merge(&t.data)
 	if err != nil {
-		m.fail(err)
+		t.fail(err)
 		return
 	}
 	s := sums[plan.SetValidation]
 	if s.Kind == metric.Counts { // the search compares ratios of losses, so a perfect model must have 0
-		m.nextTrial(Score(s.Deviance / 2))
+		t.nextTrial(Score(s.Deviance / 2))
 		return
 	}
-	m.nextTrial(Score(s.Loss))
-}
-
-// failTrial ends a trial that has diverged. If the first one does, so would the others.
-func (m *Machine) failTrial() (goesOn bool) {
-	if goesOn = m.inTrial() && len(m.trials.scores) > 0; goesOn {
-		m.nextTrial(Score(math.Inf(1)))
-	}
-	return goesOn
+	t.nextTrial(Score(s.Loss))
 }
 
 // nextTrial takes the score of a trial, and begins the training after it: servers make their ranges
 // anew, and trainers get the new job.
-func (m *Machine) nextTrial(score Score) {
-	m.ranges.newEra(m.workers.restart())
-	m.emitAll(m.searchFrom(append(slices.Clip(m.trials.scores), score)))
-	m.units.reset()
-	m.ranges.epochs, m.stopping.ended = 0, 0
-	for i := range m.ranges.status {
-		m.ranges.status[i].Tallies, m.ranges.status[i].Version = nil, 0
+func (t *trainingWorkflow) nextTrial(score Score) {
+	t.ranges.newEra(t.workers.restart())
+	t.emit(t.searchFrom(append(slices.Clip(t.trials.scores), score))...)
+	t.units.reset()
+	t.ranges.epochs, t.stopping.ended = 0, 0
+	for i := range t.ranges.status {
+		t.ranges.status[i].Tallies, t.ranges.status[i].Version = nil, 0
 	}
-	m.recovery.until, m.recovery.from = 0, 0
-	for _, x := range m.members {
+	t.recovery.until, t.recovery.from = 0, 0
+	for _, x := range t.members {
 		switch x.trainer {
 		case asked:
 			x.outdated = true
@@ -138,7 +123,16 @@ func (m *Machine) nextTrial(score Score) {
 			x.trainer, x.outdated = unasked, true
 		}
 	}
-	first := m.times[Preparing]
-	m.enter(Preparing)
-	m.times[Preparing] = first // reading the data has ended then
+	first := t.times[Preparing]
+	t.enter(Preparing)
+	t.times[Preparing] = first // reading the data has ended then
+}
+
+// openSearch begins the search of a newly planned job, if it has one. The rest is as for searchFrom.
+func (t *trainingWorkflow) openSearch(scores []Score) []Event {
+	if t.job.Search != nil {
+		t.trials = trialSearch{open: t.data.plan, searcher: t.hooks.(choice.Searcher)}
+		t.restartJob = t.job
+	}
+	return t.searchFrom(scores)
 }

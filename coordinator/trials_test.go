@@ -54,7 +54,7 @@ func TestTrials(t *testing.T) {
 			t.Errorf("a trial has the order %+v", o)
 		}
 	}
-	if n := len(f.trials.scores); n == 0 || prepares != n+1 || f.ranges.era != n {
+	if n := len(f.training().trials.scores); n == 0 || prepares != n+1 || f.ranges.era != n {
 		t.Errorf("%d trials, %d Prepare orders, era %d", n, prepares, f.ranges.era)
 	}
 	f.done()
@@ -107,10 +107,10 @@ func TestSearchDisturbed(t *testing.T) {
 	}
 	f := newFixture(t, parse(t, "model.kind=mlp", "run.epochs=null"), manifest(200, 1, 2))
 	f.Resume()
-	f.found = []FoundCheckpoint{{Checkpoint{"a", 3}, want, calm.scores(), false, nil, nil}, {Checkpoint{"b", 5}, want, calm.scores(), false, nil, nil}}
+	f.found = []FoundCheckpoint{{Checkpoint{"a", 3}, want, calm.training().scores(), false, nil, nil}, {Checkpoint{"b", 5}, want, calm.training().scores(), false, nil, nil}}
 	f.join("s1", false, true)
 	f.join("t1", true, false)
-	if f.run(Training); f.Plan().Hash() != want || f.ranges.version() != 5 || len(f.chosen) != len(calm.chosen) {
-		t.Errorf("resumed at version %d with %v", f.ranges.version(), f.chosen)
+	if f.run(Training); f.Plan().Hash() != want || f.ranges.version() != 5 || len(f.planner.chosen) != len(calm.planner.chosen) {
+		t.Errorf("resumed at version %d with %v", f.ranges.version(), f.planner.chosen)
 	}
 }

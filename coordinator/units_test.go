@@ -68,14 +68,14 @@ func TestScoresOfUnits(t *testing.T) {
 // TestLargePlan: the plan of a large dataset is made by a task, and the job then runs as any other.
 func TestLargePlan(t *testing.T) {
 	f := start(t, parse(t), 1, 1)
-	f.Step(f.now, f.scanner, ScanResponse{Train: manifest(quickPlanRows+1, 1, 2)})
+	f.Step(f.now, f.scan.scanner, ScanResponse{Train: manifest(quickPlanRows+1, 1, 2)})
 	if f.Phase() != Fitting || f.Plan() != nil {
 		t.Fatalf("phase %s before the task has run", f.Phase())
 	}
 	f.route()
 	f.run(Training)
-	if p := f.Plan(); p.TrainRows != quickPlanRows+1 || f.fitting != nil {
-		t.Errorf("a plan of %d rows, and fitting %v", p.TrainRows, f.fitting)
+	if p := f.Plan(); p.TrainRows != quickPlanRows+1 || f.training().fitter.fitting != nil {
+		t.Errorf("a plan of %d rows, and fitting %v", p.TrainRows, f.training().fitter.fitting)
 	}
 }
 
@@ -95,7 +95,7 @@ func BenchmarkManyShards(b *testing.B) {
 			step()
 			longest = max(longest, time.Since(began))
 		}
-		timed(func() { f.Step(f.now, f.scanner, ScanResponse{Train: train}) })
+		timed(func() { f.Step(f.now, f.scan.scanner, ScanResponse{Train: train}) })
 		for _, task := range f.TakeTasks() {
 			err := task.Do()
 			timed(func() { task.Then(f.now, err) })

@@ -48,18 +48,18 @@ const (
 // waitsFor returns who the job waits for, and what for.
 func (m *Machine) waitsFor() (owner, why string) {
 	if owner, why = m.waitsForInPhase(); owner == cluster && m.takeover == nil {
-		why += m.upgradeHint()
+		why += m.placement.upgradeHint()
 	}
 	return owner, why
 }
 
 // upgradeHint says that there are nodes whose release is too old for what the job has to do, or is "".
-func (m *Machine) upgradeHint() string {
-	needed := m.job.Run.Rules
-	if m.phase == Fitting {
+func (p *Placement) upgradeHint() string {
+	needed := p.job.Run.Rules
+	if p.phase == Fitting {
 		needed = max(needed, fitRules)
 	}
-	if !m.members.any(func(x *member) bool { return !x.knowsRules(needed) }) {
+	if !p.members.any(func(x *member) bool { return !x.knowsRules(needed) }) {
 		return ""
 	}
 	return "; nodes of an earlier release cannot run this job: upgrade them"
@@ -69,50 +69,36 @@ func (m *Machine) waitsForInPhase() (owner, why string) {
 	switch {
 	case m.over():
 		return "", ""
-	case !m.trainerless.IsZero():
+	case !m.placement.trainerless.IsZero():
 		return cluster, needsTrainer
 	case m.takeover != nil:
 		return cmp.Or(joined(m.takeover.absent()), cluster), "registers with the coordinator, which was away"
 	}
-	if m.stream != nil {
-		if owner, why = m.waitsForStream(); why != "" {
-			return owner, why
-		}
+	if owner, why = m.flow.waitsFor(); why != "" {
+		return owner, why
 	}
 	switch m.phase {
-	case Scoring:
-		return m.taskWait()
 	case Waiting:
-		if m.job.Task != nil {
-			return cluster, needsTrainer
-		}
 		return cluster, "waits for " + absentRoles(m.members)
 	case Scanning:
-		if m.scanner == "" {
+		if m.scan.scanner == "" {
 			return orTrainer(m.units.readers(), "reads the data")
 		}
-		return string(m.scanner), "reads the data"
-	case Fitting:
-		if m.fitting.concluding {
-			return "coordinator", "builds the features from the data statistics"
-		}
-		return orTrainer(m.units.readers(), "reads all rows: fits features, checks quality")
+		return string(m.scan.scanner), "reads the data"
 	case Preparing:
-		return m.preparing()
+		return m.placement.preparing()
 	case Recovering:
 		if nodes := m.ranges.unprepared(); m.ranges.asked && len(nodes) > 0 {
 			return joined(nodes), fmt.Sprintf("restores the parameter ranges of round %d", m.ranges.version())
 		}
-		return m.awaitedServers()
+		return m.placement.awaitedServers()
 	case Training:
 		if v := m.ranges.moving; v != nil {
 			return string(v.from), fmt.Sprintf("hands range %d over to node %s", v.id, v.to)
 		}
 		return m.workers.slowest()
-	case Evaluating:
-		return orTrainer(m.units.readers(), "evaluates the model")
 	case Saving:
-		return string(m.result.saver.Node), "writes the model"
+		return string(m.model.saver.Node), "writes the model"
 	}
 	return "", string(m.phase)
 }
@@ -156,20 +142,20 @@ func absentRoles(ms memberList) string {
 
 // preparing says who still checks access to the checkpoint location, opens the data or makes
 // ranges.
-func (m *Machine) preparing() (owner, why string) {
-	if !m.ranges.asked {
-		return m.awaitedServers()
+func (p *Placement) preparing() (owner, why string) {
+	if !p.ranges.asked {
+		return p.awaitedServers()
 	}
-	return orTrainer(m.ranges.unprepared(), "opens the data and creates the parameter ranges")
+	return orTrainer(p.ranges.unprepared(), "opens the data and creates the parameter ranges")
 }
 
 // awaitedServers says why no server has been asked to make the ranges.
-func (m *Machine) awaitedServers() (owner, why string) {
-	if looking := m.members.filter(func(x *member) bool { return x.storage == storageProbing }); len(looking) > 0 {
+func (p *Placement) awaitedServers() (owner, why string) {
+	if looking := p.members.filter(func(x *member) bool { return x.storage == storageProbing }); len(looking) > 0 {
 		return joined(looking), "checks access to the checkpoint location"
 	}
-	if m.checkpoints.off == "" && m.members.any(func(x *member) bool { return x.storage == storageInvisible }) {
-		return cluster, needsServer + " that can access the checkpoints in " + m.job.Public().Run.Checkpoint.To
+	if p.checkpoints.off == "" && p.members.any(func(x *member) bool { return x.storage == storageInvisible }) {
+		return cluster, needsServer + " that can access the checkpoints in " + p.job.Public().Run.Checkpoint.To
 	}
 	return cluster, needsServer
 }

@@ -156,7 +156,7 @@ func (o *coordinatorNode) observe() {
 		panic("the status does not say what the job waits for in the phase " + s.Phase)
 	}
 	m.StreamDetails()
-	m.Holdings()
+	m.Placement().Holdings()
 	m.Timeline(now)
 	m.Timing()
 }

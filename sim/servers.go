@@ -125,7 +125,7 @@ func (w *World) drainServer() {
 		if x := s.session; x != nil && x.office.sessions[s.name] == x { // it says so to each coordinator
 			x.office.machine.Drain(w.clock(), s.name)
 			x.office.route()
-			if !x.office.machine.Busy(s.name) {
+			if !x.office.machine.Placement().Busy(s.name) {
 				s.alive = false
 				x.office.leave(s.node, "drained")
 				return

@@ -46,7 +46,7 @@ func (s *Server) releaseLocked() {
 		}
 		unstored := x.member.Node == s.config.Node && s.store.dir != "" && !x.drainStored // it would count as lost
 		if unstored || s.busyLocked(x) {
-			x.drainDelayed = s.anyJobLocked(func(m *coordinator.Machine) bool { return m.DrainDelayed(x.member.Node) })
+			x.drainDelayed = s.anyJobLocked(func(m *coordinator.Machine) bool { return m.Placement().DrainDelayed(x.member.Node) })
 			return false
 		}
 		x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Drained{Drained: &parleyv1.Drained{}}})
@@ -56,6 +56,6 @@ func (s *Server) releaseLocked() {
 
 func (s *Server) busyLocked(x *session) bool {
 	return s.anyJobLocked(func(m *coordinator.Machine) bool {
-		return m.CheckpointPending() || !s.endsWith(x) && m.Busy(x.member.Node)
+		return m.CheckpointPending() || !s.endsWith(x) && m.Placement().Busy(x.member.Node)
 	})
 }

@@ -26,14 +26,14 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		s := &parleyv1.Scan{Job: id, Spec: r.machine.Job().Canonical(), Pass: r.pass}
 		m.Body, fill = &parleyv1.CoordinatorMessage_Scan{Scan: s}, func() { s.Train, s.Test = sharedScan(o.Scan.Train), sharedScan(o.Scan.Test) }
 	case o.Fit != nil:
-		f := &parleyv1.Fit{Job: id, Spec: r.machine.Job().Canonical(), Units: units(o.Fit), Pass: r.pass, Trainers: r.machine.TrainerAddresses()}
+		f := &parleyv1.Fit{Job: id, Spec: r.machine.Job().Canonical(), Units: units(o.Fit), Pass: r.pass, Trainers: r.machine.Placement().TrainerAddresses()}
 		if o.Task != nil {
 			f.State, f.Results = o.Task.State, o.Task.Results
 		}
 		packed := r.packedOf(r.machine.Scans())
 		m.Body, fill = &parleyv1.CoordinatorMessage_Fit{Fit: f}, func() { f.Train, f.Test = packed.manifests() }
 	case o.Prepare != nil:
-		p := &parleyv1.Prepare{Job: id, Spec: r.machine.Job().Canonical(), Ranges: o.Prepare.Servers, Pass: r.pass, Trainers: r.machine.TrainerAddresses()}
+		p := &parleyv1.Prepare{Job: id, Spec: r.machine.Job().Canonical(), Ranges: o.Prepare.Servers, Pass: r.pass, Trainers: r.machine.Placement().TrainerAddresses()}
 		packed := r.final()
 		m.Body, fill = &parleyv1.CoordinatorMessage_Prepare{Prepare: p}, func() { p.Train, p.Test = packed.manifests() }
 	case o.Create != nil:

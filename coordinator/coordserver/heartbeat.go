@@ -100,7 +100,7 @@ func (s *Server) leaseExpiredLocked(now time.Time, x *session) bool {
 	if silent > s.mu.expired.extend(x.member.Node, s.leaseOf(x)) {
 		return true
 	}
-	has := func(m *coordinator.Machine) bool { return m.Serves(x.member.Node) }
-	needs := func(m *coordinator.Machine) bool { return !m.CanFailOver(x.member.Node) }
+	has := func(m *coordinator.Machine) bool { return m.Placement().Serves(x.member.Node) }
+	needs := func(m *coordinator.Machine) bool { return !m.Placement().CanFailOver(x.member.Node) }
 	return silent > s.mu.expired.extend(x.member.Node, replicatedLease) && s.anyJobLocked(has) && !s.anyJobLocked(needs)
 }

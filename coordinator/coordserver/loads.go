@@ -26,7 +26,7 @@ func (s *Server) loadExcludingLocked(r *jobRecord, node param.NodeID) coordinato
 		}
 		l.add(l.of[other], -1)
 		l.of[other] = nil
-		s.guardLocked(other, func() { l.of[other] = other.machine.Loads() })
+		s.guardLocked(other, func() { l.of[other] = other.machine.Placement().Loads() })
 		l.add(l.of[other], 1)
 		if len(l.of[other]) == 0 {
 			delete(l.of, other)

@@ -18,7 +18,7 @@ func (s *Server) membersLocked(now time.Time) (list []*parleyv1.MemberStatus) {
 	}
 	for _, r := range s.mu.active {
 		var holdings map[param.NodeID]coordinator.NodeAssignment
-		s.guardLocked(r, func() { holdings = r.machine.Holdings() })
+		s.guardLocked(r, func() { holdings = r.machine.Placement().Holdings() })
 		for node, h := range holdings {
 			if m := members[node]; m != nil {
 				m.Workers = append(m.Workers, qualify(r.id, h.Workers)...)

@@ -251,7 +251,7 @@ func (s *Server) endSessionLocked(x *session, cause error) {
 func (s *Server) blameOutOfMemoryLocked(now time.Time, node param.NodeID) {
 	sizes := make([]int64, len(s.mu.active))
 	for i, r := range s.mu.active {
-		s.guardLocked(r, func() { sizes[i] = int64(r.machine.Size(node)) })
+		s.guardLocked(r, func() { sizes[i] = int64(r.machine.Placement().Size(node)) })
 	}
 	if len(sizes) > 0 {
 		r := s.mu.active[slices.Index(sizes, slices.Max(sizes))]

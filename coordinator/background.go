@@ -1,0 +1,42 @@
+package coordinator
+
+import "time"
+
+// BackgroundTask is work that is too slow for a step of the machine, such as merging data statistics. The
+// driver calls Do without holding its locks, one task at a time and in order. It then calls Then like any
+// other input of the machine. The tasks of a job that has ended may be skipped.
+type BackgroundTask struct {
+	Do      func() error
+	machine *Machine
+	then    func() // for a task that went well; an error ends the job
+}
+
+// Then tells the machine how the task went.
+func (c BackgroundTask) Then(now time.Time, err error) {
+	m := c.machine
+	m.now = now
+	switch {
+	case m.over():
+		return
+	case err != nil:
+		m.fail(err)
+	default:
+		c.then()
+	}
+	m.advance()
+}
+
+// background queues a BackgroundTask. then is called if do succeeds.
+func (d *jobContext) background(do func() error, then func()) {
+	d.tasks = append(d.tasks, BackgroundTask{Do: do, then: then})
+}
+
+// TakeTasks returns and clears the pending background tasks.
+func (m *Machine) TakeTasks() []BackgroundTask {
+	tasks := m.tasks
+	m.tasks = nil
+	for i := range tasks {
+		tasks[i].machine = m
+	}
+	return tasks
+}

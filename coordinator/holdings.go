@@ -1,0 +1,164 @@
+package coordinator
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/internal/param"
+)
+
+// NodeAssignment lists the workers, ranges and replicas of a job that are on one node.
+type NodeAssignment struct {
+	Workers []param.Worker
+	Ranges  []param.RangeID
+	Copies  []param.RangeID // of ranges of other nodes, and ready to take over
+}
+
+// Holdings returns what each node has of the job. It leaves out nodes that have nothing, and all when the job is over.
+func (p *Placement) Holdings() map[param.NodeID]NodeAssignment {
+	all := map[param.NodeID]NodeAssignment{}
+	if p.over() {
+		return all
+	}
+	for _, w := range p.workers.all {
+		if h := all[w.node]; w.hosted() {
+			h.Workers = append(h.Workers, w.id)
+			all[w.node] = h
+		}
+	}
+	r := p.ranges
+	for _, id := range r.ids() {
+		if h := all[r.servers[id]]; r.servers[id] != "" {
+			h.Ranges = append(h.Ranges, id)
+			all[r.servers[id]] = h
+		}
+		if h := all[r.replicas[id].node]; r.replicas[id].ready && !r.promoting(id) {
+			h.Copies = append(h.Copies, id)
+			all[r.replicas[id].node] = h
+		}
+	}
+	return all
+}
+
+// Size returns how many parameters the job has if a node works for it, and else 0.
+func (p *Placement) Size(node param.NodeID) param.Key {
+	if h := p.Holdings()[node]; len(h.Workers)+len(h.Ranges) == 0 {
+		return 0
+	}
+	return p.data.plan.Keys
+}
+
+// Serves reports whether a node has a range of the job, and the job is not over.
+func (p *Placement) Serves(node param.NodeID) bool {
+	return !p.over() && slices.Contains(p.ranges.servers, node)
+}
+
+// CanFailOver reports whether the job could lose a node without a rollback.
+func (p *Placement) CanFailOver(node param.NodeID) bool {
+	r := p.ranges
+	return p.over() || !slices.ContainsFunc(r.of(node), func(id param.RangeID) bool { return !r.ready() || !r.replicas[id].ready || r.promoting(id) })
+}
+
+// Busy reports whether a node still has work of this job that others can take, or that
+// will end soon.
+func (p *Placement) Busy(node param.NodeID) bool {
+	if p.over() {
+		return false
+	}
+	if v := p.ranges.moving; v != nil && (v.from == node || v.to == node) || p.scan.active() == node {
+		return true
+	}
+	if p.checkpoints.pending() {
+		return true
+	}
+	starting := p.members.any(func(x *member) bool { return !x.draining && (x.trainer == asked || x.storage == storageProbing) })
+	if p.data.plan == nil || !starting && (len(p.serverPool()) == 0 || len(p.trainers()) == 0) {
+		return false // nobody could take it
+	}
+	works := slices.ContainsFunc(p.workers.all, func(w *worker) bool { return w.node == node && w.state != finished })
+	return works || len(p.ranges.of(node)) > 0 || p.units.on(node) > 0
+}
+
+// DrainDelayed reports whether a node has work that cannot move yet, because a move or a fence waits for a computation.
+func (p *Placement) DrainDelayed(node param.NodeID) bool {
+	const heartbeats = 2 * time.Second // several of them
+	return p.Busy(node) && (p.ranges.moving != nil || p.workers.any(fencing)) && !p.idleFor(heartbeats)
+}
+
+// NodeLoad is the amount of work on a node.
+type NodeLoad struct{ Workers, Ranges int } // workers: and units
+
+// Loads returns what each node has to do for the job. It leaves out nodes that have nothing.
+func (p *Placement) Loads() map[param.NodeID]NodeLoad {
+	loads := map[param.NodeID]NodeLoad{}
+	if p.over() {
+		return loads
+	}
+	for node, n := range p.loads() {
+		loads[node] = NodeLoad{Workers: n}
+	}
+	if p.scan.active() != "" {
+		loads[p.scan.scanner] = NodeLoad{Workers: loads[p.scan.scanner].Workers + 1}
+	}
+	for node, n := range count(p.ranges.servers) {
+		loads[node] = NodeLoad{Workers: loads[node].Workers, Ranges: n}
+	}
+	if p.phase != Preparing || p.bounds == (NodeLimits{}) {
+		return loads
+	}
+	for _, x := range p.members {
+		if probedForStorage(x) || askedToPrepare(x) { // it gets some in a moment
+			l := loads[x.Node]
+			loads[x.Node] = NodeLoad{Workers: max(l.Workers, 1), Ranges: max(l.Ranges, 1)}
+		}
+	}
+	return loads
+}
+
+// loads returns how many workers and units are on each trainer, or on their way there.
+func (p *Placement) loads() map[param.NodeID]int {
+	loads := count(p.workers.homes())
+	for node, n := range p.units.reading {
+		loads[node] += n
+	}
+	return loads
+}
+
+// stepOf names the first step that a node is working on, or returns "". Workers and units count each
+// for itself, since a large cluster may lose many nodes in one long round.
+func (p *Placement) stepOf(x *member, saver param.NodeID) string {
+	switch {
+	case p.scan.active() == x.Node:
+		return "reading the data"
+	case p.phase == Saving && saver == x.Node:
+		return "writing the model"
+	case x.trainer == asked && (p.phase == Preparing || len(p.trainers()) == 0):
+		return "opening the data"
+	}
+	for _, u := range p.units.list {
+		if u.node == x.Node && !u.done && u.Set.IsScan() {
+			return fmt.Sprintf("reading unit %d of the data (%s)", u.Number, u.Set)
+		}
+		if u.node == x.Node && !u.done {
+			return fmt.Sprintf("%s unit %d of the %s data", p.phase, u.Number, u.Set)
+		}
+	}
+	for _, w := range p.workers.all {
+		if w.node == x.Node && w.hosted() {
+			return fmt.Sprintf("worker %d", w.id)
+		}
+	}
+	return ""
+}
+
+// count returns how often each node is in a list. It leaves out units that are nowhere.
+func count(nodes []param.NodeID) map[param.NodeID]int {
+	n := map[param.NodeID]int{}
+	for _, node := range nodes {
+		if node != "" {
+			n[node]++
+		}
+	}
+	return n
+}

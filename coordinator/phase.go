@@ -1,0 +1,97 @@
+package coordinator
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"parley/internal/param"
+)
+
+// Phase says how far a job has come.
+type Phase string
+
+// The phases of a job, in order. Done, Failed and Stopped are ends.
+const (
+	Queued     Phase = "queued"    // waits until other jobs have ended
+	Waiting    Phase = "waiting"   // waits for a server and a trainer
+	Scanning   Phase = "profiling" // trainers find the rows; people see "profiling"
+	Fitting    Phase = "fitting"   // all trainers read all rows, if more must be known of them
+	Preparing  Phase = "preparing" // servers make the ranges, trainers open the data
+	Training   Phase = "training"
+	Recovering Phase = "recovering" // the ranges go back to a checkpoint; after that comes Training again
+	Evaluating Phase = "evaluating"
+	Scoring    Phase = "scoring" // trainers apply models to the rows; a task has no other phase after Scanning
+	Saving     Phase = "saving"
+	Done       Phase = "done"
+	Failed     Phase = "failed"
+	Stopped    Phase = "stopped"
+)
+
+// lifecycle is the phase of a job and its history.
+type lifecycle struct {
+	phase   Phase
+	entered bool  // the phase has just begun, and none of its steps has run
+	cause   error // why the job has failed or was stopped
+	// times has the latest start of each phase. For Training it is the first, since a job goes on after a recovery.
+	times    map[Phase]time.Time
+	started  time.Time         // when the job first left the queue, under any coordinator
+	annotate func(error) error // adds the workflow's position to the cause of a failure; may be nil
+}
+
+// enter begins a phase. Nothing else changes the phase.
+func (d *jobContext) enter(p Phase) {
+	d.phase, d.entered = p, true
+	if _, again := d.times[p]; !again || p != Training {
+		d.times[p] = d.now
+	}
+}
+
+// fail ends the job with a cause.
+func (d *jobContext) fail(err error) {
+	if d.over() {
+		return
+	}
+	if d.annotate != nil {
+		err = d.annotate(err)
+	}
+	d.cause = err
+	d.end(Failed, err.Error(), "")
+}
+
+// stop ends the job on request.
+func (d *jobContext) stop(reason string) {
+	d.cause = fmt.Errorf("stopped: %s", reason)
+	d.end(Stopped, d.cause.Error(), "")
+}
+
+// end enters a final phase and tells all members. The node marker, if any, marks the checkpoints as finished.
+func (d *jobContext) end(p Phase, reason string, marker param.NodeID) {
+	d.enter(p)
+	for _, x := range d.members {
+		end := &EndJobOrder{Reason: reason}
+		if x.Node == marker {
+			end.DonePlan = d.data.plan.Hash()
+		}
+		d.send(x.Node, Order{End: end})
+	}
+	d.emit(Event{Kind: "end", Message: reason})
+}
+
+func (d *jobContext) over() bool { return d.phase == Done || d.phase == Failed || d.phase == Stopped }
+
+// Phase returns how far the job has come.
+func (d *jobContext) Phase() Phase { return d.phase }
+
+// Ended reports whether the job is over. The error says why it was stopped or has failed, and
+// is nil if it was done.
+func (d *jobContext) Ended() (bool, error) { return d.over(), d.cause }
+
+// Started returns when the job started, and the zero time if it never left the queue.
+func (d *jobContext) Started() time.Time { return d.started }
+
+// begun returns when the job began. For a job that never left the queue this is when it was
+// submitted.
+func (d *jobContext) begun() time.Time {
+	return cmp.Or(d.started, d.times[Queued])
+}

@@ -1,0 +1,132 @@
+package coordinator
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/internal/param"
+)
+
+// Placement decides which members may work for a job, and tells the driver what is on each of them.
+type Placement struct {
+	*jobContext
+	ranges      *rangeSet
+	workers     *workerSet
+	units       *workUnitSet
+	checkpoints *checkpointer
+	scan        *dataScan
+
+	bounds                  NodeLimits
+	trainerless, serverless time.Time // since when the job has lacked a node of that role; zero if it does not
+}
+
+// Placement returns the placement of the job.
+func (m *Machine) Placement() *Placement { return m.placement }
+
+// pick returns the trainer for a single piece of work.
+func (p *Placement) pick(trainers []param.NodeID) param.NodeID {
+	return Place(p.id, trainers, make([]param.NodeID, 1), p.otherWorkers)[0]
+}
+
+// placeWorkers spreads the workers over the trainers. If it cannot, checkTrainers or checkMove has the deadline.
+func (p *Placement) placeWorkers() {
+	if trainers := p.trainers(); len(trainers) > 0 && p.ranges.moving == nil {
+		p.workers.place(trainers)
+	}
+}
+
+// serverPool returns the nodes that may hold ranges.
+func (p *Placement) serverPool() []param.NodeID {
+	nodes := p.members.filter(func(x *member) bool {
+		return x.Server && !x.draining && (p.checkpoints.off != "" || x.storage == storageVisible)
+	})
+	return limitNodes(p.bounds.Servers, nodes, count(p.ranges.servers), p.otherRanges)
+}
+
+// trainers returns the nodes that can host workers now. When all want to leave, they work until
+// there is a last checkpoint.
+func (p *Placement) trainers() []param.NodeID {
+	nodes := p.members.filter(func(x *member) bool { return x.trainer == prepared && !x.draining })
+	if len(nodes) == 0 && p.checkpoints.pending() {
+		nodes = p.members.filter(func(x *member) bool { return x.trainer == prepared })
+	}
+	return limitNodes(p.bounds.Trainers, nodes, p.loads(), p.otherWorkers)
+}
+
+// readers returns the trainers that scan and fit.
+func (p *Placement) readers() []param.NodeID {
+	return limitNodes(p.bounds.Trainers, p.members.filter(canFit), p.loads(), p.otherWorkers)
+}
+
+// TrainerAddresses returns where the trainers are that may be asked for rows.
+func (p *Placement) TrainerAddresses() (addresses []string) {
+	for _, node := range p.readers() {
+		addresses = append(addresses, p.members.find(node).Bind)
+	}
+	return addresses
+}
+
+// lacksServers reports whether the ranges are to have replicas, and there is no second server for them.
+func (p *Placement) lacksServers() bool { return p.job.Run.Replicas > 1 && len(p.serverPool()) < 2 }
+
+// checkTrainers ends a job that nobody has come to go on with.
+func (p *Placement) checkTrainers() {
+	needed := p.phase == Fitting || p.phase == Scoring || p.phase == Preparing || p.phase == Training || p.phase == Evaluating
+	able := couldTrain
+	if p.phase == Fitting {
+		able = canFit
+	}
+	if since(&p.trainerless, needed && !p.members.any(able), p.now) > p.limits.Trainer &&
+		(!p.isEndless() || p.members.any(isTrainer)) {
+		p.fail(fmt.Errorf("no trainer has been available for %v%s", p.limits.Trainer, p.upgradeHint()))
+	}
+}
+
+// checkServers ends a job that no server has come to go on with.
+func (p *Placement) checkServers() {
+	needed := p.data.plan != nil && !p.ranges.asked && len(p.serverPool()) == 0
+	needed = needed && (!p.isEndless() || p.members.any(isServer))
+	if since(&p.serverless, needed, p.now) > p.limits.Trainer {
+		p.fail(fmt.Errorf("no parameter server has been available for %v", p.limits.Trainer))
+	}
+}
+
+// since returns for how long something has lasted that is told each time whether it still
+// does, and keeps in began when that was.
+func since(began *time.Time, lasts bool, now time.Time) time.Duration {
+	switch {
+	case !lasts:
+		*began = time.Time{}
+		return 0
+	case began.IsZero():
+		*began = now
+	}
+	return now.Sub(*began)
+}
+
+// limitNodes returns those of some nodes that a bound leaves: those that hold the most
+// now, so that little moves, of equal ones those that have the least of other jobs,
+// and then the first by name. The order stays as it was.
+func limitNodes(bound int, nodes []param.NodeID, held map[param.NodeID]int, others func(param.NodeID) int) []param.NodeID {
+	if bound == 0 || len(nodes) <= bound {
+		return nodes
+	}
+	kept := slices.DeleteFunc(slices.Clone(nodes), func(n param.NodeID) bool { return held[n] == 0 })
+	if len(kept) == bound {
+		return kept
+	}
+	if len(kept) < bound {
+		kept = slices.Clone(nodes)
+	}
+	beside := make(map[param.NodeID]int, len(kept))
+	for _, n := range kept {
+		beside[n] = others(n)
+	}
+	slices.SortFunc(kept, func(a, b param.NodeID) int {
+		return cmp.Or(cmp.Compare(held[b], held[a]), cmp.Compare(beside[a], beside[b]), cmp.Compare(a, b))
+	})
+	stays := count(kept[:bound])
+	return slices.DeleteFunc(nodes, func(n param.NodeID) bool { return stays[n] == 0 })
+}

@@ -1,0 +1,111 @@
+package coordinator
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/internal/param"
+)
+
+// apply assigns the workers whose terms all servers have raised.
+func (f FenceResponse) apply(m *Machine, from *member) {
+	if f.Err != nil {
+		if m.recovery.refusals++; m.recovery.refusals >= m.limits.Tries || param.KindOf(f.Err) == param.Full {
+			m.fail(fmt.Errorf("parameter server %s: %w", from.Node, f.Err))
+		} else if m.workers.any(fencing) { // else it is of ranges of before
+			m.recovery.loseServer(from.Node, f.Err.Error())
+		}
+		return
+	}
+	if m.data.plan == nil {
+		return
+	}
+	for _, a := range m.workers.fenced(from.Node, f.Fences, m.flow.progress().target) {
+		m.recovery.needs(param.Version(a.Round) + 1) // which cannot exist without this worker
+	}
+}
+
+// apply notes that an assignment has ended: the worker was released at a round boundary, has
+// finished, or has failed.
+func (e WorkerEnded) apply(m *Machine, from *member) {
+	w := m.workers.findHosted(from.Node, e.Worker, e.Term)
+	if w == nil {
+		return
+	}
+	w.status.Spent = e.Spent
+	switch {
+	case param.KindOf(e.Err) == param.Diverged: // the error names the round, which is an earlier one
+		e.Err = m.errorAt(from.Node, fmt.Errorf("worker %d: %w", w.id, e.Err))
+		m.flow.handle(from, e)
+	case e.Err != nil:
+		if err := m.workers.failed(w, e.Round, e.Err); err != nil {
+			m.fail(err)
+		}
+	case e.Released:
+		m.workers.fence(w)
+		m.workers.sendFences([]*worker{w})
+	default:
+		w.state, w.target = finished, ""
+		m.flow.handle(from, e)
+	}
+}
+
+// isTransient tells errors that another try may not meet from those of data,
+// model or a server's memory, which would come back.
+func isTransient(err error) bool {
+	switch param.KindOf(err) {
+	case param.Invalid, param.Corrupt, param.Diverged, param.Full:
+		return false
+	}
+	return true
+}
+
+// apply notes how the workers and ranges of a node stand, and tells what that means: epochs
+// that have ended, and rounds that go on after a loss.
+func (p NodeProgress) apply(m *Machine, from *member) {
+	if p.Err != nil {
+		m.fail(p.Err)
+		return
+	}
+	from.store = p.Store
+	if p.Computing {
+		m.computed = m.now
+	}
+	for _, s := range p.Workers {
+		m.workers.updateStatus(from.Node, s)
+	}
+	for _, s := range p.Ranges {
+		m.ranges.updateStatus(from.Node, s)
+		m.idle = m.idle && s.Waited <= minReplicaWait
+	}
+	if m.data.plan == nil {
+		return
+	}
+	m.ranges.emitEpochs(m.data.plan.PerEpoch)
+	if m.workers.any(unassigned) || m.workers.any(fencing) {
+		return
+	}
+	version := m.ranges.version()
+	if took, ended := m.recovery.ends(m.now, version, param.Version(m.flow.progress().target)); ended {
+		m.emit(Event{Kind: "recovery", Round: param.Round(version), Message: fmt.Sprintf("training resumed %.2f s after the failure", took.Seconds()),
+			Metrics: map[string]float64{"seconds": took.Seconds()}})
+	}
+}
+
+// apply tells that a server rejected a worker by its term: that is fencing at work.
+func (r WorkerRejected) apply(m *Machine, from *member) {
+	m.emit(Event{Kind: "fenced", Node: from.Node, Workers: []param.Worker{r.Worker}, Message: fmt.Sprintf("worker %d on node %s was rejected because its term %d is stale: %s", r.Worker, from.Node, r.Term, r.Message)})
+}
+
+// checkWorkers takes workers from nodes that hold them up.
+func (m *Machine) checkWorkers() {
+	if m.phase != Training || !slices.ContainsFunc(m.workers.all, func(w *worker) bool { return m.workers.overdue(w) || m.workers.stalled(w) }) {
+		return
+	}
+	if trainers := m.placement.trainers(); len(trainers) > 0 {
+		if n := m.workers.evictStalled(trainers); n > 0 {
+			m.recovery.restarts += n
+			m.recovery.lose(m.now)
+		}
+	}
+}

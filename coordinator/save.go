@@ -1,0 +1,96 @@
+package coordinator
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"parley/internal/choice"
+	"parley/internal/metric"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// modelSaver holds the final evaluation, and has the model written.
+type modelSaver struct {
+	*jobContext
+	ranges    *rangeSet
+	sums      map[plan.Set]*metric.Summary
+	threshold choice.Threshold
+	saver     Member // the node that writes the model
+	saved     SaveModelResponse
+}
+
+// record keeps an evaluation, and chooses the decision threshold from it.
+func (o *modelSaver) record(sums map[plan.Set]*metric.Summary) {
+	o.sums, o.threshold = sums, choice.ApplyThreshold(o.job, sums)
+}
+
+// save logs the metrics after the given number of epochs, and has the model written.
+func (o *modelSaver) save(epochs int) {
+	metrics := o.metrics()
+	for _, set := range []plan.Set{plan.SetTrain, plan.SetTest, plan.SetHoldout} {
+		if metrics[set] != nil {
+			o.emit(Event{Kind: "evaluation", Epoch: epochs, Set: set, Metrics: metrics[set], Message: describeMetrics(set, metrics[set])})
+		}
+	}
+	o.askToSave()
+}
+
+// metrics returns the metrics of each set of rows.
+func (o *modelSaver) metrics() map[plan.Set]map[string]float64 {
+	metrics := map[plan.Set]map[string]float64{}
+	for set, sum := range o.sums {
+		metrics[set] = sum.Metrics()
+	}
+	return metrics
+}
+
+// askToSave has the coordinator's own node write the model. So the model is there as long
+// as somebody knows that the job is done, whichever servers leave. If that node is not a
+// member at the moment, the server of the first range writes the model.
+func (o *modelSaver) askToSave() {
+	saver := o.members.find(o.ranges.servers[0])
+	if home := slices.IndexFunc(o.members, func(x *member) bool { return x.Home }); home >= 0 {
+		saver = o.members[home]
+	}
+	o.saver = saver.Member
+	o.send(saver.Node, Order{Save: &SaveModelOrder{Servers: o.ranges.addresses(), Metrics: o.metrics()}})
+}
+
+func describeMetrics(set plan.Set, metrics map[string]float64) string {
+	text := string(set) + " data:"
+	for _, name := range slices.Sorted(maps.Keys(metrics)) {
+		text += fmt.Sprintf(" %s %.4f", name, metrics[name])
+	}
+	return text
+}
+
+// apply ends the job: the model is written.
+func (s SaveModelResponse) apply(m *Machine, from *member) {
+	switch {
+	case m.phase != Saving || from.Node != m.model.saver.Node:
+	case s.Err != nil:
+		m.fail(m.errorAt(from.Node, fmt.Errorf("write the model: %w", s.Err)))
+	default:
+		m.model.saved = s
+		m.emit(Event{Kind: "saved", Node: from.Node, Message: "model " + s.SHA256})
+		var marker param.NodeID
+		if m.checkpoints.off == "" {
+			marker = m.ranges.servers[0]
+		}
+		m.end(Done, "done", marker)
+	}
+}
+
+// Threshold returns the decision threshold of the model from Saving on, nil without model.threshold.
+func (m *Machine) Threshold() *float64 { return m.model.threshold.Value }
+
+// ModelAt returns the address of the node that has written the model, empty when that
+// is the coordinator's own.
+func (m *Machine) ModelAt() string {
+	if m.model.saver.Home {
+		return ""
+	}
+	return m.model.saver.Bind
+}

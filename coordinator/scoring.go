@@ -1,0 +1,133 @@
+package coordinator
+
+import (
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// scoringWorkflow applies models to a dataset (job.Task). After the scan, one trainer plans a pass,
+// all trainers run its units, one trainer gets their results and plans the next pass, and so on. The machine only
+// relays states and results. Nothing of it is persisted: after a restart of the coordinator the job starts over.
+type scoringWorkflow struct {
+	jobParts
+	pace        pace
+	train, test *plan.Manifest
+	pass        plan.Pass
+	results     [][]byte // of the units of pass
+	left        int      // how many of them are not done
+	planning    bool     // the next pass is being planned
+}
+
+// TaskInput is what the units of a task are given.
+type TaskInput struct {
+	State   []byte
+	Results [][]byte // only for planning the next pass
+}
+
+// maxPassUnits bounds what a trainer may ask the coordinator to keep track of.
+const maxPassUnits = 1 << 22
+
+func (t *scoringWorkflow) handle(from *member, r Response) {
+	switch r := r.(type) {
+	case ScanResponse:
+		t.emit(profileEvent(from.Node, r.Train, r.Test))
+		t.train, t.test = r.Train, r.Test
+		t.enter(Scoring)
+	case FitResponse:
+		t.finishUnit(r.Unit, from.Node, r.Fit)
+	}
+}
+
+// advance hands out the units that nobody has, and has the next pass planned when all are done.
+func (t *scoringWorkflow) advance() {
+	if t.phase != Scoring {
+		if t.scan.await(isTrainer) {
+			t.scan.advance(t.placement)
+		}
+		return
+	}
+	if t.left == 0 && !t.planning {
+		t.planning = true
+		t.units.reset()
+		t.units.push(plan.SetNextPass, 0, 0)
+	}
+	input := &TaskInput{State: t.pass.State}
+	if t.planning {
+		input.Results = t.results
+	}
+	t.units.distribute(t.placement.readers(), func(list []plan.Unit) Order { return Order{Fit: list, Task: input} })
+}
+
+// finishUnit takes the result of a unit.
+func (t *scoringWorkflow) finishUnit(u plan.Unit, from param.NodeID, result []byte) {
+	if !t.planning {
+		t.results[u.Number], t.left = result, t.left-1
+		return
+	}
+	var next plan.Pass
+	if err := json.Unmarshal(result, &next); err != nil || next.Units < 0 || next.Units > maxPassUnits || next.Done && !json.Valid(next.State) {
+		t.fail(t.errorAt(from, param.Errorf(param.Invalid, "malformed pass of a task")))
+		return
+	}
+	t.pass, t.results, t.left, t.planning = next, make([][]byte, next.Units), next.Units, false
+	if next.Done {
+		t.end(Done, "done", "")
+		return
+	}
+	t.units.reset()
+	for i := range next.Units {
+		t.units.push(plan.SetPass, i, 1)
+	}
+}
+
+// waitsFor says whom a task waits for.
+func (t *scoringWorkflow) waitsFor() (owner, why string) {
+	switch {
+	case t.phase == Waiting:
+		return cluster, needsTrainer
+	case t.phase != Scoring:
+		return "", ""
+	case !t.planning:
+		why = fmt.Sprintf("%s (%d of %d units done)", t.pass.Doing, t.pass.Units-t.left, t.pass.Units)
+	case t.pass.State == nil:
+		why = "opens the model"
+	default:
+		why = "combines the results"
+	}
+	return orTrainer(t.units.readers(), why)
+}
+
+// TaskResult returns the result of a task that is done, as JSON.
+func (m *Machine) TaskResult() []byte { return m.flow.(*scoringWorkflow).pass.State }
+
+func (t *scoringWorkflow) tick() {
+	if t.planning {
+		t.pace.note(t.now, 0)
+	} else if t.phase == Scoring {
+		t.pace.note(t.now, float64(t.pass.Units-t.left))
+	}
+}
+
+func (t *scoringWorkflow) describe(s *Status, now time.Time) {
+	if t.planning || t.pass.Units == 0 {
+		return
+	}
+	s.Progress = new(float64(t.pass.Units-t.left) / float64(t.pass.Units))
+	if !t.over() {
+		s.Left = t.pace.until(now, float64(t.pass.Units))
+	}
+}
+
+func (t *scoringWorkflow) manifests() (train, test *plan.Manifest) { return t.train, t.test }
+func (t *scoringWorkflow) release()                                { *t = scoringWorkflow{jobParts: t.jobParts} }
+
+// A task has no rounds, and no state that outlives its coordinator.
+func (*scoringWorkflow) progress() progress                           { return progress{} }
+func (*scoringWorkflow) lose(param.NodeID)                            {}
+func (*scoringWorkflow) rewind()                                      {}
+func (*scoringWorkflow) persist(*PersistentState)                     {}
+func (*scoringWorkflow) reload(PersistentState, jobData) takeoverMode { return startOver }

@@ -1,0 +1,174 @@
+package coordinator
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"sort"
+	"time"
+
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/streamjob"
+)
+
+// streamRun is the position of a stream job: the logged segments, what was learned from them, and what the checkpoints
+// have of that. The workflow shares it with its source and its publisher.
+type streamRun struct {
+	jobParts
+	StreamState
+	at      streamProgress // what the ranges have learned before the current step
+	step    *streamStep    // nil between two steps
+	until   param.Round    // the end of the rounds that have been started
+	failure error          // ends the job, once what was learned is saved
+	history streamHistory
+	drift   driftCounter
+	tickets uint64
+
+	settings  map[string]string        // job.Job.StreamSettings
+	marks     map[param.Version][]byte // the streamMark of each checkpoint, as JSON
+	saving    int64                    // the segment in which the last checkpoint was begun
+	committed int                      // the checkpoints that this coordinator has completed
+}
+
+// StreamState is what a coordinator persists of a stream job. The checkpoints have the rest.
+type StreamState struct {
+	// Lineage is when the first job of this model began. Checkpoints with another one are not continued.
+	Lineage time.Time `json:",omitzero"`
+	// Restart says that the job ignores the checkpoints of earlier jobs.
+	Restart bool `json:",omitempty"`
+	streamjob.Origin
+	// Saved says that the lineage has had a checkpoint. Start and Head are nil then.
+	Saved bool `json:",omitempty"`
+	// Log has the segments that were cut, from that of the newest checkpoint on.
+	Log []logEntry `json:",omitempty"`
+	// Continued is the number of rows learned before this job, and Reported the round up to which bad rows and
+	// skipped offsets have had their events. Examples counts these rows.
+	Continued int64       `json:",omitempty"`
+	Reported  param.Round `json:",omitempty"`
+	Examples  int         `json:",omitempty"`
+}
+
+// markSaved notes that a checkpoint has the start and the head.
+func (s *StreamState) markSaved() {
+	s.Saved = true
+	s.Origin = streamjob.Origin{End: s.End}
+}
+
+// logEntry is a segment with the hash of all before it, which proves what it follows.
+type logEntry struct {
+	streamjob.Entry
+	Follows string
+	bad     []plan.BadRow // its first rejected messages
+}
+
+// pending returns the segments that are not wholly learned from. That is all of a recovered log until its
+// checkpoint is found.
+func (s *streamRun) pending() []logEntry {
+	first := sort.Search(len(s.Log), func(i int) bool { return s.Log[i].Number >= s.at.Segment })
+	return s.Log[first:]
+}
+
+// tip returns the cursor after the last segment of the log.
+func (s *streamRun) tip() streamCursor {
+	tip := s.at.streamCursor
+	for _, e := range s.pending() {
+		tip = tip.after(e.Entry)
+	}
+	return tip
+}
+
+// restore sets the progress, and keeps as much of the log as follows it.
+func (s *streamRun) restore(mark streamMark) {
+	s.at = mark.Progress
+	at := slices.IndexFunc(s.Log, func(e logEntry) bool { return e.Number == s.at.Segment && e.Follows == s.at.Hash })
+	switch e := s.at.Entry; {
+	case at >= 0 && (e == nil || e.Digest == s.Log[at].Digest):
+		s.Log = s.Log[at:]
+	case e != nil:
+		s.Log = []logEntry{{Entry: *e, Follows: s.at.Hash}}
+	default:
+		s.Log = nil
+	}
+}
+
+// rows returns the number of rows that the model has learned from.
+func (s *streamRun) rows() int64 { return s.history.Init.Rows + s.at.Total.Rows }
+
+// streamRequest is an order whose response is awaited. Its zero value is none.
+type streamRequest struct {
+	node   param.NodeID
+	ticket uint64
+}
+
+func (q streamRequest) open() bool { return q.node != "" }
+
+func (q streamRequest) answeredBy(from *member, r StreamResponse) bool {
+	return q.node == from.Node && q.ticket == r.Ticket
+}
+
+// ticket returns a number that no other order of the job has had, under any coordinator.
+func (s *streamRun) ticket() uint64 {
+	s.tickets++
+	return uint64(s.incarnation)<<termBits | s.tickets
+}
+
+func (s *streamRun) ask(node param.NodeID, o StreamOrder) streamRequest {
+	o.Ticket = s.ticket()
+	s.send(node, Order{Stream: &o})
+	return streamRequest{node, o.Ticket}
+}
+
+// checkpoint begins a checkpoint between two steps, if one is due or needed. It reports whether the newest
+// checkpoint has all that was learned.
+func (s *streamRun) checkpoint(needed bool) (saved bool) {
+	b := s.checkpoints
+	version := param.Version(s.at.Round)
+	if c := b.newest(); version == 0 || c != nil && c.Version == version {
+		b.kept = s.now
+		if b.urgent() {
+			b.last = s.now
+		}
+		return true
+	}
+	since := s.now.Sub(b.last)
+	due := needed || b.urgent() || since >= s.job.Run.Checkpoint.Interval() || len(s.Log) >= logForCheckpoint
+	if !due || b.running != nil || s.ranges.moving != nil || s.ranges.anyPromoting() || b.failed != "" && since < pollEvery {
+		return false
+	}
+	mark, err := json.Marshal(streamMark{Lineage: s.Lineage, Settings: s.settings, Rules: s.job.Run.Rules, Progress: s.at, History: s.history})
+	if err != nil { // sums of finite losses
+		s.fail(param.Errorf(param.Diverged, "the progressive loss is not finite: the model has diverged: lower optimizer.rate"))
+		return false
+	}
+	maps.DeleteFunc(s.marks, func(v param.Version, _ []byte) bool {
+		return !slices.ContainsFunc(b.done, func(c Checkpoint) bool { return c.Version == v })
+	})
+	s.marks[version], s.saving = mark, s.at.Segment
+	b.beginAt(version)
+	b.running.stream = mark
+	return false
+}
+
+// maxCheckpointEvents is how many checkpoints of a stream job have an event.
+const maxCheckpointEvents = 20
+
+// checkpointed drops the segments that a new checkpoint has.
+func (s *streamRun) checkpointed(by param.NodeID) {
+	s.Log = slices.DeleteFunc(slices.Clone(s.Log), func(e logEntry) bool { return e.Number < s.saving })
+	s.markSaved()
+	s.committed++
+	if s.committed <= maxCheckpointEvents {
+		s.checkpoints.announce(by)
+	}
+}
+
+// withOffsets adds the rows of the current step to the error of a stream job that has diverged.
+func (s *streamRun) withOffsets(err error) error {
+	if s.step == nil || param.KindOf(err) != param.Diverged {
+		return err
+	}
+	return fmt.Errorf("%w; the stream was at %s: exclude wrong values with data.quality.range, "+
+		"or skip these rows with parley model rollback --start", err, s.step.order.Entry.Offsets())
+}

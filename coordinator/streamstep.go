@@ -1,0 +1,166 @@
+package coordinator
+
+import (
+	"fmt"
+	"math"
+
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/streamjob"
+)
+
+// streamStep is the step in progress.
+type streamStep struct {
+	order  streamjob.Step
+	ticket uint64
+	until  param.Round
+	rows   int64               // including bad ones
+	scored []*streamjob.Report // by worker
+	trains bool                // all rows are scored
+	sum    streamjob.Scored
+}
+
+func (s *streamWorkflow) beginStep(e logEntry) {
+	p := s.data.plan
+	step := p.NextStep(e.Number, e.Rows, s.at.Shards, s.at.Total.Rows, s.at.Round)
+	made, _ := p.ForStep(step)
+	s.step = &streamStep{order: streamjob.Step{Step: step, Entry: e.Entry}, ticket: s.ticket(), until: made.Rounds, rows: made.TrainRows, scored: make([]*streamjob.Report, len(s.workers.all))}
+	s.step.order.History = s.at.Values
+	s.units.reset()
+	for i := range s.step.scored {
+		s.units.push(plan.SetTrain, i, 0)
+	}
+}
+
+// runStep has the rows of the step scored, and then learned from.
+func (s *streamWorkflow) runStep() {
+	step := s.step
+	for _, x := range s.members {
+		if x.trainer == prepared && x.step != step.ticket {
+			x.step = step.ticket
+			s.send(x.Node, Order{Stream: &StreamOrder{Order: streamjob.Order{Ticket: step.ticket, Step: &step.order}}})
+		}
+	}
+	if !step.trains {
+		score := func(units []plan.Unit) Order {
+			return Order{Stream: &StreamOrder{Order: streamjob.Order{Ticket: step.ticket, Score: units}}}
+		}
+		if !s.units.distribute(s.placement.trainers(), score) || !s.beginRounds(step) {
+			return
+		}
+	}
+	if s.workers.finished() {
+		s.finishStep(step)
+	} else {
+		s.placement.placeWorkers()
+	}
+}
+
+// stepScored keeps the scores of a worker's rows. Nothing has been learned from the step yet, so it can be given up.
+func (s *streamWorkflow) stepScored(from *member, r StreamResponse) {
+	u := s.units.held(*r.Unit, from.Node)
+	if s.step == nil || s.step.ticket != r.Ticket || u == nil {
+		return
+	}
+	switch {
+	case r.Err == nil:
+		s.units.finish(u)
+		s.step.scored[u.Number] = &r.Report
+		return
+	case param.IsUnavailable(r.Err):
+		s.source.noteWaiting(s.now, from.Node, r.Err)
+		s.retry = s.now.Add(pollEvery)
+	case param.KindOf(r.Err) == param.Diverged:
+		s.fail(s.errorAt(from.Node, r.Err))
+	case s.units.failed(u, r.Err) == nil:
+		return
+	default:
+		s.failure, s.Log = s.errorAt(from.Node, fmt.Errorf("data.train: %w", r.Err)), s.Log[:len(s.Log)-len(s.pending())]
+	}
+	s.step = nil
+	s.units.reset()
+}
+
+// beginRounds adds up the scores, in the order of the workers, and reports whether the job goes on.
+func (s *streamWorkflow) beginRounds(step *streamStep) bool {
+	var bad []plan.BadRow
+	for _, r := range step.scored {
+		if err := s.drift.add(&step.sum, &r.Scored); err != nil {
+			s.fail(err)
+			return false
+		}
+		bad = append(bad, r.Bad...)
+	}
+	if e := s.pending()[0]; step.order.First == 0 {
+		step.sum.Bad, bad = step.sum.Bad+e.Rejected, append(e.bad[:len(e.bad):len(e.bad)], bad...)
+		step.sum.Changed = step.sum.Changed.With(e.Changed)
+	}
+	s.reportStep(step, bad)
+	if s.at.Total.Bad+step.sum.Bad > s.maxBadRows() {
+		s.failure, s.step = s.tooManyBadRows(s.at.Total.Bad+step.sum.Bad, bad), nil
+		s.Log = s.Log[:len(s.Log)-len(s.pending())]
+		s.units.reset()
+		return false
+	}
+	s.source.available()
+	step.trains, s.until = true, step.until
+	s.units.reset()
+	s.workers.unassignAll()
+	return true
+}
+
+// finishStep counts a step whose rounds are all applied.
+func (s *streamWorkflow) finishStep(step *streamStep) {
+	if err := s.at.add(step, &s.drift); err != nil {
+		s.fail(err)
+		return
+	}
+	if s.step = nil; s.at.windowIsFull() {
+		s.at.closeWindow(s.now, &s.drift)
+	}
+	s.source.cutAhead()
+}
+
+// reportStep emits the events of a step's bad rows and skipped offsets, unless it is being repeated.
+func (s *streamWorkflow) reportStep(step *streamStep, bad []plan.BadRow) {
+	if step.until <= s.Reported {
+		return
+	}
+	if step.order.First == 0 {
+		for _, gone := range step.order.Entry.Segment.Skipped {
+			s.Reported = step.until
+			s.emit(Event{Kind: "quarantine", Message: "skipped: " + gone.Message})
+		}
+	}
+	s.quarantine = append(s.quarantine, bad...)
+	s.quarantine = append([]plan.BadRow(nil), s.quarantine[max(0, len(s.quarantine)-statusBadRows):]...)
+	if bad = bad[:min(len(bad), maxReportedRows-s.Examples)]; len(bad) == 0 {
+		return
+	}
+	s.Reported, s.Examples = step.until, s.Examples+len(bad)
+	text := fmt.Sprintf("%d bad rows of the stream are quarantined, such as %s", step.sum.Bad, describeBadRow(bad[0]))
+	if s.Examples == maxReportedRows {
+		text += "; further ones are only counted"
+	}
+	s.emit(Event{Kind: "quarantine", Set: plan.SetTrain, Rows: bad, Message: text, Routine: s.Examples > len(bad)})
+}
+
+// maxBadRows returns data.quality.max_bad_rows. There is no limit if it is only the default of 0, which it is taken to be
+// if something else explains why the job has data.quality.
+func (s *streamWorkflow) maxBadRows() int64 {
+	q := s.job.Data.Quality
+	if q == nil || q.MaxBadRows == 0 && (len(q.Range)+len(q.Labels) > 0 || s.job.Model.ClassWeight != "") {
+		return math.MaxInt64
+	}
+	return q.MaxBadRows
+}
+
+func (s *streamWorkflow) tooManyBadRows(n int64, bad []plan.BadRow) error {
+	example := ""
+	if len(bad) > 0 {
+		example = ", such as " + describeBadRow(bad[0])
+	}
+	return param.Errorf(param.Invalid, "data.train: %d rows are bad%s, but data.quality.max_bad_rows is %d: raise or remove it, and run the job again to continue", n, example, s.job.Data.Quality.MaxBadRows)
+}
+
+func describeBadRow(b plan.BadRow) string { return b.Place + ": " + b.Reason }

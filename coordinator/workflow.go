@@ -1,0 +1,95 @@
+package coordinator
+
+import (
+	"time"
+
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// workflow is what a job does with its nodes: it trains on a dataset, trains on a stream, or scores rows. The Machine
+// keeps the nodes, ranges and workers available, and calls the workflow. A workflow never calls the Machine.
+type workflow interface {
+	// advance does whatever is possible in the current phase. tick is called with each Tick.
+	advance()
+	tick()
+	// handle takes a response of a member, after the Machine has done its own part. It ignores unknown types.
+	handle(from *member, r Response)
+	progress() progress
+
+	// lose withdraws the requests to a lost node. rewind follows the ranges back to the newest checkpoint.
+	lose(param.NodeID)
+	rewind()
+	// persist adds the workflow's state for the next coordinator, which passes it to reload with the stored manifests.
+	persist(*PersistentState)
+	reload(PersistentState, jobData) takeoverMode
+
+	// waitsFor says whom the workflow waits for and why, or returns "" if the Machine knows as much.
+	waitsFor() (owner, why string)
+	// describe completes a status.
+	describe(s *Status, now time.Time)
+	// release frees the memory of a job that has ended.
+	release()
+}
+
+// idler is a workflow whose rounds run without the coordinator. While nothing happens to such a job, whileIdle
+// replaces all steps.
+type idler interface{ whileIdle() }
+
+// dataReader is a workflow that has trainers read units of the data before there is a plan.
+type dataReader interface {
+	manifests() (train, test *plan.Manifest)
+}
+
+// modelProducer is a workflow that ends with a saved model.
+type modelProducer interface{ result() Result }
+
+// progress is how far a workflow has come.
+type progress struct {
+	target      param.Round // workers stop before this round
+	scores      []Score     // the validation scores that later decisions depend on
+	learned     EpochTotals // the rows learned from so far
+	continued   bool        // learned may include the rows of earlier runs
+	holdsRanges bool        // ranges must not move now
+}
+
+// jobParts are the components that the Machine and its workflow both work with. Each owns its state.
+type jobParts struct {
+	*jobContext
+	ranges      *rangeSet
+	workers     *workerSet
+	units       *workUnitSet
+	checkpoints *checkpointer
+	scan        *dataScan
+	placement   *Placement
+	planner     *planner
+	model       *modelSaver
+	recovery    *recovery
+	reopen      *reopenRetry
+}
+
+func newJobParts(d *jobContext) jobParts {
+	ranges := newRangeSet(d, 0)
+	workers := newWorkerSet(d, ranges, 0, 0)
+	units := &workUnitSet{jobContext: d}
+	checkpoints := &checkpointer{jobContext: d, ranges: ranges}
+	scan := &dataScan{jobContext: d, units: units}
+	return jobParts{
+		jobContext: d, ranges: ranges, workers: workers, units: units, checkpoints: checkpoints, scan: scan,
+		placement: &Placement{jobContext: d, ranges: ranges, workers: workers, units: units, checkpoints: checkpoints, scan: scan},
+		planner:   &planner{jobContext: d, ranges: ranges, workers: workers},
+		model:     &modelSaver{jobContext: d, ranges: ranges},
+		recovery:  &recovery{jobContext: d, ranges: ranges, workers: workers, units: units, checkpoints: checkpoints},
+		reopen:    &reopenRetry{jobContext: d},
+	}
+}
+
+func newWorkflow(p jobParts) workflow {
+	switch {
+	case p.job.IsStream():
+		return newStreamWorkflow(p)
+	case p.job.Task != nil:
+		return &scoringWorkflow{jobParts: p}
+	}
+	return newTrainingWorkflow(p)
+}
