@@ -26,25 +26,55 @@ type Applier struct {
 	encoder *text.Encoder
 	key     []byte
 	sorter  batch.RowSorter
-	tiles   *tileSorter // nil if each row is sorted by itself, or not at all
-	masks   uint32
-	fixed   []precomputedHashes
+	tiles   *tileSorter         // nil if each row is sorted by itself, or not at all
+	fixed   []precomputedHashes // by feature; nil without hashing
 
 	training        bool // see ForTraining
 	keepsWeightless bool // see ForEvaluation
 }
 
-// precomputedHashes holds the hashed columns of a feature that do not depend on the row (value,
-// missing indicator, bins), and the prefix of its categories.
+// precomputedHashes holds the hashed columns of a feature that do not depend on the row. A category is hashed as
+// "feature=value", and a combination as "a×b=x×y".
 type precomputedHashes struct {
-	prefix            []byte
+	prefix            []byte // "feature="
 	start             murmurPrefix
+	mask              uint32
 	missing           uint32 // the category of a missing cell
 	number, indicator uint32
 	bins              []uint32
 }
 
-// prepare builds what depends on the binding alone.
+// hashesOf returns the hashes of feature i.
+func (t *Transform) hashesOf(i int) precomputedHashes {
+	b, f := &t.blocks[i], &t.recipe.Features[i]
+	name := f.name()
+	h := precomputedHashes{prefix: []byte(name + "="), mask: 1<<t.recipe.HashBits - 1}
+	h.start = newMurmurPrefix(h.prefix)
+	h.missing = h.column(h.appendValue(nil, 0, []byte(missing)))
+	h.number = h.column([]byte(name))
+	h.indicator = h.column([]byte(missingName(name)))
+	if f.Kind == binned {
+		for bin := range b.bins() {
+			h.bins = append(h.bins, h.column([]byte(name+" "+b.binName(bin))))
+		}
+	}
+	return h
+}
+
+// appendValue appends the value of a part to the name of a category. Part 0 begins a new name.
+func (h *precomputedHashes) appendValue(name []byte, part int, value []byte) []byte {
+	if part == 0 {
+		return append(append(name[:0], h.prefix...), value...)
+	}
+	return append(append(name, cross...), value...)
+}
+
+// column returns the column that a name is hashed to.
+func (h *precomputedHashes) column(name []byte) uint32 {
+	return param.HashedColumn(murmur3.Sum32(name) & h.mask)
+}
+
+// prepare builds the lookup tables that all batches share.
 func (a *Applier) prepare() {
 	a.slots.layOut(a.t.blocks)
 	if a.t.terms != nil {
@@ -62,21 +92,8 @@ func (a *Applier) prepare() {
 	if a.encoder == nil {
 		a.tiles = newTileSorter(a.slots.slots, a.t.recipe.HashBits)
 	}
-	a.masks = 1<<a.t.recipe.HashBits - 1
-	column := func(name string) uint32 { return param.HashedColumn(murmur3.StringSum32(name) & a.masks) }
-	a.fixed = make([]precomputedHashes, len(a.t.blocks))
 	for i := range a.t.blocks {
-		b, f := &a.t.blocks[i], &a.t.recipe.Features[i]
-		h := &a.fixed[i]
-		h.prefix = []byte(f.name() + "=")
-		h.start, h.missing = newMurmurPrefix(h.prefix), column(f.name()+"="+missing)
-		h.number = column(f.name())
-		h.indicator = column(missingName(f.name()))
-		if f.Kind == binned {
-			for bin := range b.bins() {
-				h.bins = append(h.bins, column(f.name()+" "+b.binName(bin)))
-			}
-		}
+		a.fixed = append(a.fixed, a.t.hashesOf(i))
 	}
 }
 
@@ -84,9 +101,8 @@ func (a *Applier) prepare() {
 // in which batches must give them. The caller must not change it.
 func (a *Applier) Want() []int { return a.want }
 
-// Apply appends a row to dst for each of b, with columns that ascend strictly. A
-// row that is bad, or that it marks as bad in b.Bad, is empty and has the label
-// 0 and the weight and exposure 1. A row of weight 0 is empty too.
+// Apply appends a model row with strictly ascending columns to dst for each row of b, and adds unusable rows to b.Bad.
+// A bad row is empty, with label 0, weight 1 and exposure 1. A row of weight 0 is empty too.
 func (a *Applier) Apply(dst *batch.CSR, b *table.Batch) {
 	in := &a.in
 	in.begin(b, &a.binding)
@@ -103,7 +119,7 @@ func (a *Applier) Apply(dst *batch.CSR, b *table.Batch) {
 	a.assemble(dst, in)
 }
 
-// readLabels fills labels, and marks rows that have none.
+// readLabels fills a.labels, and marks rows without a valid label as bad.
 func (a *Applier) readLabels(in *batchParser) {
 	a.labels = resized(a.labels, in.b.Rows)
 	clear(a.labels)
@@ -117,7 +133,7 @@ func (a *Applier) readLabels(in *batchParser) {
 	}
 }
 
-// label returns the label of a row, or marks it.
+// label returns the label of a row, or marks the row as bad.
 func (a *Applier) label(in *batchParser, row int) float32 {
 	b := &a.binding
 	if a.classes != nil && !b.LabelCodes {
@@ -138,7 +154,7 @@ func (a *Applier) label(in *batchParser, row int) float32 {
 	return value
 }
 
-// class returns the class of a row whose label is a name.
+// class returns the class of a row whose label is a string.
 func (a *Applier) class(in *batchParser, row int) float32 {
 	if in.column(a.binding.label).IsMissing(row) {
 		in.mark(row, badLabel, fmt.Sprintf("label %s is missing", a.binding.Label.Column))

@@ -15,7 +15,7 @@ type slotMatrix struct {
 	first        []int // slot of each feature
 	slots        int
 	rows, stride int
-	columns      []uint32  // of slot s and a row at s*stride+row
+	columns      []uint32  // indexed by slot*stride + row
 	values       []float32 // likewise; 1 unless a feature sets them
 }
 

@@ -11,12 +11,12 @@ import (
 )
 
 const (
-	// maxAutoNames and maxAutoBytes bound the dictionary of a column whose type is inferred, so that
-	// ids and documents do not fill the memory. oldAutoNames is the bound up to rules 3.
+	// maxAutoNames and maxAutoBytes bound the dictionary of a column whose type is inferred, so that ids and documents
+	// do not fill the memory. oldAutoNames is the bound without compat.LargeDictionaries.
 	maxAutoNames = 5_000_000
 	maxAutoBytes = 256 << 20
 	oldAutoNames = 100_000
-	// AutoMinCount is min_count of such a column.
+	// AutoMinCount is the min_count of a column whose type is inferred.
 	AutoMinCount = 2
 )
 
@@ -32,23 +32,22 @@ func newAutoDictionary(rules compat.DataRules) categoryCounts {
 // inferredColumnStats holds the statistics of a column whose type is inferred, for each type that it
 // may turn out to have.
 type inferredColumnStats struct {
-	reading Reading // once it is settled
+	reading Reading // Undecided in the first pass, unless data.read sets it
 	moments momentStats
 	names   bool // some cell is not a number
 	values  categoryCounts
 	times   datetimePartCounts
 
-	described *CategoryStats // of values, if they have not changed since asNames
+	described *CategoryStats // caches asNames; nil after values has changed
 }
 
-// checkAuto marks the rows with a cell that is not what its column is, of the columns that
-// nobody mentions and whose type is settled.
+// checkAuto marks rows as bad whose cell does not match the inferred type of its column.
 func (f *Fit) checkAuto(in *batchParser) {
 	for i, column := range f.binding.auto {
 		r := f.binding.readings[column]
 		switch {
 		case r.IsTime():
-			(&categorySource{Column: f.binding.Auto[i]}).check(in, column)
+			in.checkTimes(column)
 			continue
 		case !r.IsNumber():
 			continue
@@ -62,10 +61,10 @@ func (f *Fit) checkAuto(in *batchParser) {
 	}
 }
 
-// add counts the cells of a column, and their names if those may be needed. Of a column that
-// is not settled, numbers are not counted as names: that would take most of the time, and few
-// columns of numbers are names in the end. Their rows are read once more (see Fits).
-func (a *inferredColumnStats) add(in *batchParser, column int, names bool) {
+// add counts the cells of a column, as categories too if categories is set. While the type is undecided, numbers are
+// not counted as categories: that would take most of the time, and few numeric columns turn out to be categorical.
+// These need a second pass (see Fit.Fits).
+func (a *inferredColumnStats) add(in *batchParser, column int, categories bool) {
 	if a.reading.IsTime() {
 		a.times.add(in, column)
 		return
@@ -82,7 +81,7 @@ func (a *inferredColumnStats) add(in *batchParser, column int, names bool) {
 		}
 	}
 	switch {
-	case !names || a.reading.IsNumber():
+	case !categories || a.reading.IsNumber():
 	case a.reading == AsCategory || !in.binding.Rules.Has(compat.TypeInference):
 		a.values.addColumn(in, column, false)
 	case others > 0:
@@ -90,8 +89,7 @@ func (a *inferredColumnStats) add(in *batchParser, column int, names bool) {
 	}
 }
 
-// finishAuto decides what the columns are that nobody mentioned. A column without
-// any value gives no feature.
+// finishAuto adds the features of the columns whose type is inferred. A column without values gives none.
 func (f *Fit) finishAuto(t *Transform) error {
 	if len(f.auto) == 0 {
 		return nil
@@ -122,11 +120,11 @@ func (a *inferredColumnStats) finish(t *Transform, name string, r Reading, p *Pl
 	case r == AsIgnored:
 		return nil
 	case r.IsTime():
-		a.times.finish(t, name, p.stream)
+		a.times.finish(t, name, p.spec.Stream)
 		return nil
 	case r.IsNumber():
-		if b.Indicator = a.moments.missing > 0; p.stream && a.moments.mayVaryLater() {
-			b.setOpen(&a.moments, p.anyScale)
+		if b.Indicator = a.moments.missing > 0; p.spec.Stream && a.moments.mayVaryLater() {
+			b.setOpen(&a.moments, p.spec.AnyScale)
 		} else if a.moments.present == 0 {
 			return nil
 		} else {
@@ -145,7 +143,7 @@ func (a *inferredColumnStats) finish(t *Transform, name string, r Reading, p *Pl
 		if t.recipe.HashBits == 0 {
 			b.choose(&a.values, 1, AutoMinCount)
 		}
-		t.recipe.Features = append(t.recipe.Features, featureSpec{Kind: category, Parts: []categorySource{{Name: name, Column: name}}, MinCount: AutoMinCount})
+		t.recipe.Features = append(t.recipe.Features, categorySpec(name, "", AutoMinCount))
 	}
 	t.blocks = append(t.blocks, b)
 	return nil
@@ -158,25 +156,16 @@ func (a *inferredColumnStats) merge(b *inferredColumnStats) {
 	a.times.merge(&b.times)
 }
 
-func (a *inferredColumnStats) encode(w *statsEncoder) {
-	a.moments.encode(w)
-	w.flag(a.names)
-	a.values.encode(w)
+func (a *inferredColumnStats) code(c *Codec) {
+	a.moments.Code(c)
+	a.names = c.Flag(a.names)
+	a.values.code(c)
 	if a.reading.IsTime() {
-		a.times.encode(w)
+		a.times.code(c)
 	}
 }
 
-func (a *inferredColumnStats) decode(r *statsDecoder) {
-	a.moments.decode(r)
-	a.names = r.flag()
-	a.values.decode(r)
-	if a.reading.IsTime() {
-		a.times.decode(r)
-	}
-}
-
-// asNames returns what the cells are like as names, as far as that is known.
+// asNames describes the cells that were counted as categories.
 func (a *inferredColumnStats) asNames() CategoryStats {
 	if a.described == nil {
 		a.described = new(CategoryStats)
@@ -188,7 +177,7 @@ func (a *inferredColumnStats) asNames() CategoryStats {
 	return *a.described
 }
 
-// Add counts a name that some rows have. The cell may be cut, size is its length.
+// Add counts a distinct value that occurs in a number of rows. The text may be truncated; size is its full length.
 func (n *CategoryStats) Add(cell []byte, size, rows int64) {
 	n.Distinct++
 	n.Bytes += size * rows
@@ -206,7 +195,7 @@ func isName(cell []byte) bool {
 	return spelledMissing(cell) < 0
 }
 
-// Words counts what is between blanks. In scripts without blanks, two characters are about a word.
+// Words counts the whitespace-separated words of a text. In scripts without spaces, two characters count as one.
 func Words(cell []byte) (n int64) {
 	blank := true
 	for _, b := range cell {

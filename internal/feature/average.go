@@ -61,7 +61,8 @@ func newAverages(b *fittedFeature, f *featureSpec) *Averages {
 	return v
 }
 
-// Share returns that of each of a pattern's Cells. Combinations that the training data lacks count too, with the effect 0.
+// Share returns the weight of each of a pattern's Cells in their mean. Combinations that the training data lacks count
+// too, with the effect 0.
 func (v *Averages) Share(pattern string) float32 {
 	n := 1.0
 	for j, value := range strings.SplitN(pattern, PartSeparator, len(v.Known)) {

@@ -45,9 +45,9 @@ func TestShortCellsAreProfiledAsOthers(t *testing.T) {
 				want.Add(cell, 1)
 			}
 		}
-		var a, b statsEncoder
-		want.encode(&a)
-		if f.profiles[0].encode(&b); !bytes.Equal(a.bytes, b.bytes) {
+		var a, b Codec
+		want.Code(&a)
+		if f.profiles[0].Code(&b); !bytes.Equal(a.Encoded(), b.Encoded()) {
 			t.Fatalf("%q:\n%+v, want\n%+v", d.rows, f.profiles[0], want)
 		}
 	}

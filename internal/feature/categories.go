@@ -8,8 +8,8 @@ import (
 	"parley/internal/table"
 )
 
-// categoryCounts counts how often each category occurs. Beyond a limit of distinct values or of bytes
-// it is full and drops them all, whatever their order.
+// categoryCounts counts how often each category occurs. Once it exceeds its limit of distinct values or of bytes, it is
+// full and drops all counts, so that the result does not depend on the order of the rows.
 type categoryCounts struct {
 	limit  int
 	room   int64 // bytes that are left
@@ -23,7 +23,7 @@ func newDictionary(limit int) categoryCounts {
 	return categoryCounts{limit: limit, room: math.MaxInt64}
 }
 
-// add counts n more of a name.
+// add counts n occurrences of a category.
 func (d *categoryCounts) add(name []byte, n int64) {
 	if d.full {
 		return

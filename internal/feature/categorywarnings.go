@@ -8,7 +8,7 @@ import (
 	"parley/internal/table"
 )
 
-// CategoryWarnings returns those about the categorical features of t, the result of Finish.
+// CategoryWarnings warns of doubtful categorical features in t, the result of Finish.
 func (f *Fit) CategoryWarnings(t *Transform) (all []param.Warning) {
 	var similar, unique, unmerged []string
 	counts := f.dictionaries()

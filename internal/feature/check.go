@@ -10,8 +10,7 @@ import (
 	"parley/internal/table"
 )
 
-// columnBinding is a featureConfig together with the positions of its columns in a batch; -1 is
-// absent.
+// columnBinding is a featureConfig with the positions of its columns in a batch. Absent columns have -1.
 type columnBinding struct {
 	*featureConfig
 	label, weight, exposure int
@@ -19,12 +18,11 @@ type columnBinding struct {
 	text                    textColumns
 	ranges                  []int
 	features                []int        // column of each feature
-	parts                   [][]int      // columns of its parts
-	clocks                  [][]timePart // parts of times that they are
+	parts                   [][]int      // by feature: the columns of its parts
+	clocks                  [][]timePart // by feature: the datetime component of each part, or 0
 	auto                    []int
-	width                   int                // columns of a batch
-	names                   []string           // of these
-	readings                []Reading          // of these, as far as they are settled
+	names                   []string           // by column
+	readings                []Reading          // by column; Undecided before type inference
 	prepared                [][]float64        // by feature: numbers after scale and logarithms; NaN is missing
 	preparedValues          [][]float64        // the same for the values of a dictionary-encoded column, or empty
 	zones                   [][]*time.Location // of the columns, in the training data
@@ -32,7 +30,7 @@ type columnBinding struct {
 	codes                   []float64          // numbers that mark a missing value
 }
 
-// bind finds the columns of a recipe among names.
+// bind finds the columns of r among the column names of a batch.
 func (r *featureConfig) bind(names []string) columnBinding {
 	index := table.NewIndex(names)
 	at := func(name string) int {
@@ -41,10 +39,8 @@ func (r *featureConfig) bind(names []string) columnBinding {
 		}
 		return index.Of(name)
 	}
-	b := columnBinding{featureConfig: r, label: -1, weight: at(r.Weight), exposure: at(r.Exposure), offset: at(r.Offset), text: bindDocuments(r.Text, names), width: len(names), names: names}
-	if r.Label != nil {
-		b.label = at(r.Label.Column)
-	}
+	b := columnBinding{featureConfig: r, names: names, text: bindDocuments(r.Text, names),
+		label: at(r.labelColumn()), weight: at(r.Weight), exposure: at(r.Exposure), offset: at(r.Offset)}
 	for _, rule := range r.Ranges {
 		b.ranges = append(b.ranges, at(rule.Column))
 	}
@@ -67,24 +63,17 @@ func (r *featureConfig) bind(names []string) columnBinding {
 		b.readings = append(b.readings, r.Read[name])
 		b.zones = append(b.zones, loadZones(r.Zones[name]))
 	}
-	b.codes = r.missingNumbers()
+	b.codes = MissingNumbers(r.Missing, r.Rules)
 	b.prepared, b.preparedValues = make([][]float64, len(r.Features)), make([][]float64, len(r.Features))
 	return b
 }
 
-// check marks the rows of a batch that cannot be used, except by their label, and
-// prepares the numbers of the others. Fits and appliers both call it, so that
-// the same rows are bad for the same reason in either.
+// check validates all cells but the label, marks unusable rows as bad, and fills b.prepared. Fit and Applier both call
+// it, so that they reject the same rows for the same reasons.
 func (b *columnBinding) check(in *batchParser) {
-	if b.weight >= 0 {
-		b.factor(in, b.weight, b.Weight, "weight", false)
-	}
-	if b.exposure >= 0 {
-		b.factor(in, b.exposure, b.Exposure, "exposure", true)
-	}
-	if b.offset >= 0 {
-		b.checkOffset(in)
-	}
+	in.checkRequired(b.weight, "weight", nonNegative)
+	in.checkRequired(b.exposure, "exposure", positive)
+	in.checkRequired(b.offset, "offset", anySign)
 	for i, column := range b.ranges {
 		if column >= 0 {
 			b.Ranges[i].check(in, column)
@@ -98,7 +87,7 @@ func (b *columnBinding) check(in *batchParser) {
 		}
 		for j := range f.Parts {
 			if f.Parts[j].Time != "" {
-				f.Parts[j].check(in, b.parts[i][j])
+				in.checkTimes(b.parts[i][j])
 			}
 		}
 	}
@@ -114,27 +103,28 @@ func (b *columnBinding) prepare(in *batchParser, i int) {
 	b.prepared[i] = f.prepare(in, column, resized(b.prepared[i], in.b.Rows))
 }
 
-// factor marks the rows whose weight or exposure is missing, no number, negative
-// or, if it must be positive, 0.
-func (b *columnBinding) factor(in *batchParser, column int, name, code string, positive bool) {
-	n := in.number(column)
+// signRule restricts the sign of a number, in the words of error messages.
+type signRule string
+
+const anySign, nonNegative, positive signRule = "", "at least 0", "above 0"
+
+// checkRequired marks rows as bad that lack a valid number in the column of a role. The column may be -1.
+func (in *batchParser) checkRequired(column int, role string, sign signRule) {
+	if column < 0 {
+		return
+	}
+	n, name := in.number(column), in.binding.names[column]
 	for row, state := range n.states {
-		if in.bad[row] {
-			continue
-		}
 		switch x := n.values[row]; {
+		case in.bad[row]:
 		case state == absent:
-			in.mark(row, code, fmt.Sprintf("%s %s is missing", code, name))
+			in.mark(row, role, fmt.Sprintf("%s %s is missing", role, name))
 		case state == wrong:
-			in.mark(row, code, in.notNumber(name, column, row))
-		case x < 0 || positive && float32(x) == 0:
-			need := "at least 0"
-			if positive {
-				need = "above 0"
-			}
-			in.mark(row, code, fmt.Sprintf("%s %s is %s: it must be %s", code, name, in.cell(column, row), need))
-		case x > math.MaxFloat32:
-			in.mark(row, code, fmt.Sprintf("%s %s is beyond the range of 32-bit floats", name, in.cell(column, row)))
+			in.mark(row, role, in.notNumber(name, column, row))
+		case sign != anySign && x < 0 || sign == positive && float32(x) == 0:
+			in.mark(row, role, fmt.Sprintf("%s %s is %s: it must be %s", role, name, in.cell(column, row), sign))
+		case tooLarge(x):
+			in.mark(row, role, fmt.Sprintf("%s %s is beyond the range of 32-bit floats", name, in.cell(column, row)))
 		}
 	}
 }
@@ -142,25 +132,22 @@ func (b *columnBinding) factor(in *batchParser, column int, name, code string, p
 func (r *rangeRule) check(in *batchParser, column int) {
 	n := in.number(column)
 	for row, state := range n.states {
-		if in.bad[row] || state == absent {
-			continue
-		}
-		if state == wrong {
+		switch x := n.values[row]; {
+		case in.bad[row] || state == absent:
+		case state == wrong:
 			in.mark(row, "number", in.notNumber(r.Column, column, row))
-			continue
-		}
-		if x := n.values[row]; x < r.Least || x > r.Most {
+		case x < r.Least || x > r.Most:
 			in.mark(row, "range", fmt.Sprintf("%s %s is not between %v and %v, as data.quality.range requires", r.Column, in.cell(column, row), r.Least, r.Most))
 		}
 	}
 }
 
-// prepare fills out with the numbers of a column after scale and logarithms, NaN
-// where they are missing, and marks the rows where it cannot.
+// prepare fills out with the numbers of a column after scale and logarithms, and with NaN for missing ones. It marks
+// rows with an invalid number as bad.
 func (f *featureSpec) prepare(in *batchParser, column int, out []float64) []float64 {
 	var n *numericCells
 	if f.Trend {
-		(&categorySource{Column: f.Column}).check(in, column)
+		in.checkTimes(column)
 		n = in.timeNumbers(&in.trend, column)
 	} else {
 		n = in.number(column)
@@ -201,7 +188,7 @@ func (n *numericCells) scaled(out []float64, factor float64) bool {
 	return largest>>1 <= math.Float64bits(math.MaxFloat32) && bytes.IndexByte(states, wrong) < 0
 }
 
-// logarithm returns NaN or -Inf where there is none.
+// logarithm applies log or log1p. The result is NaN or -Inf outside their domain.
 func logarithm(step string, x float64) float64 {
 	if step == "log" {
 		return linalg.Log(x)
@@ -209,7 +196,7 @@ func logarithm(step string, x float64) float64 {
 	return linalg.Log1p(x)
 }
 
-// reject marks a row whose number is missing or unusable, if it is bad.
+// reject marks a row without a usable number as bad, unless the number is missing and may be imputed.
 func (f *featureSpec) reject(in *batchParser, column, row int, state cellState) {
 	switch {
 	case state == absent && f.Refuse:
@@ -238,11 +225,11 @@ func (f *featureSpec) unusable(in *batchParser, column, row int) string {
 	return fmt.Sprintf("%s %s is beyond the range of 32-bit floats", f.Column, cell)
 }
 
-// check marks the rows whose cell should be a time and is none.
-func (p *categorySource) check(in *batchParser, column int) {
+// checkTimes marks rows as bad whose cell is neither missing nor a datetime.
+func (in *batchParser) checkTimes(column int) {
 	for row, state := range in.time(column).states {
 		if state == wrong && !in.bad[row] {
-			in.mark(row, "time", in.notTime(p.Column, column, row))
+			in.mark(row, "time", in.notTime(in.binding.names[column], column, row))
 		}
 	}
 }

@@ -2,6 +2,7 @@ package feature
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -25,8 +26,8 @@ func TestFitComesBack(t *testing.T) {
 	for name, s := range specs() {
 		f := randomData(r, 100).fit(t, s)
 		data := fitBytes(t, f)
-		g := f.plan.NewFit()
-		if err := g.UnmarshalBinary(data); err != nil {
+		g, err := f.plan.DecodeFit(data)
+		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		if !bytes.Equal(fitBytes(t, g), data) {
@@ -46,14 +47,14 @@ func TestDamagedFitIsRefused(t *testing.T) {
 	for i := 0; i < len(data); i += stride {
 		changed := bytes.Clone(data)
 		changed[i] ^= 1 << r.IntN(8)
-		if err := f.plan.NewFit().UnmarshalBinary(changed); param.KindOf(err) != param.Corrupt {
+		if _, err := f.plan.DecodeFit(changed); param.KindOf(err) != param.Corrupt {
 			t.Fatalf("byte %d changed: %v", i, err)
 		}
-		if err := f.plan.NewFit().UnmarshalBinary(data[:i]); param.KindOf(err) != param.Corrupt {
+		if _, err := f.plan.DecodeFit(data[:i]); param.KindOf(err) != param.Corrupt {
 			t.Fatalf("cut to %d bytes: %v", i, err)
 		}
 		if body := data[:i]; i > len(fitMagic)+8 && i < len(data)-4 {
-			if err := f.plan.NewFit().UnmarshalBinary(sealed(bytes.Clone(body))); param.KindOf(err) != param.Corrupt {
+			if _, err := f.plan.DecodeFit(sealed(bytes.Clone(body))); param.KindOf(err) != param.Corrupt {
 				t.Fatalf("cut to %d bytes and sealed: %v", i, err)
 			}
 		}
@@ -67,7 +68,7 @@ func TestFitOfAnotherPlanIsRefused(t *testing.T) {
 	if err := f.Merge(g); param.KindOf(err) != param.Invalid {
 		t.Error(err)
 	}
-	if err := f.UnmarshalBinary(fitBytes(t, g)); param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), "a different plan") {
+	if _, err := f.plan.DecodeFit(fitBytes(t, g)); param.KindOf(err) != param.Invalid || !strings.Contains(err.Error(), "a different plan") {
 		t.Error(err)
 	}
 }
@@ -142,16 +143,16 @@ func FuzzFitUnmarshal(f *testing.F) {
 		p := plans[uint(plan)%uint(len(plans))]
 		data := binary.LittleEndian.AppendUint64([]byte(fitMagic), p.fingerprint())
 		data = sealed(append(data, body...))
-		fit := p.NewFit()
-		if err := fit.UnmarshalBinary(data); err != nil {
+		fit, err := p.DecodeFit(data)
+		if err != nil {
 			return
 		}
 		again, err := fit.MarshalBinary()
 		if err != nil {
 			t.Fatal(err)
 		}
-		back := p.NewFit()
-		if err := back.UnmarshalBinary(again); err != nil {
+		back, err := p.DecodeFit(again)
+		if err != nil {
 			t.Fatal(err)
 		}
 		fit.Summary()
@@ -236,4 +237,38 @@ func places(bad table.BadRows) (rows []int) {
 		rows = append(rows, b.Row)
 	}
 	return rows
+}
+
+// TestFitEncodingIsStable pins the bytes of a Fit, which nodes of different releases exchange.
+func TestFitEncodingIsStable(t *testing.T) {
+	d := &data{columns: []string{"y", "x", "c", "at", "price", "id", "w"}}
+	for i := range 300 {
+		d.rows = append(d.rows, []string{
+			[]string{"1", "2.5", "43211503", "cat", ""}[i%5],
+			[]string{fmt.Sprint(float64(i-200) / 8), "NA", "007", "-9999"}[i%4],
+			fmt.Sprint("c", i%7),
+			fmt.Sprintf("2024-%02d-%02dT%02d:00+0%d:00", 1+i%12, 1+i%28, i%24, 1+i%2),
+			[]string{"$1,234", "1.234,5 €", "3/4/2024", "20240131T0705", "1e39", "12%"}[i%6],
+			fmt.Sprint(123456789000 + i%290),
+			fmt.Sprint(i % 11),
+		})
+	}
+	listed := []job.Feature{{Numeric: "x", Bins: 4}, {Cross: []string{"x", "c"}}, {Time: "at", Parts: []string{"hour", "trend"}}}
+	sum := sha256.New()
+	for _, s := range []Spec{
+		{Label: &job.Label{Column: "y"}, Read: map[string]Reading{"at": AsTime}, Quality: &job.Quality{Unique: "id"}, Holdout: 0.2},
+		{Label: &job.Label{Column: "y", Map: map[string]float64{"cat": 1, "*": 0}}, Features: listed, Weight: &job.Column{Column: "w"}},
+	} {
+		s.Target = ForAny
+		for s.Rules = 1; s.Rules <= 5; s.Rules++ {
+			f := d.fit(t, s)
+			encoded := fitBytes(t, f)
+			back, err := f.plan.DecodeFit(encoded)
+			if err != nil || !bytes.Equal(fitBytes(t, back), encoded) {
+				t.Fatalf("rules %d: the round trip fails: %v", s.Rules, err)
+			}
+			sum.Write(encoded)
+		}
+	}
+	same(t, fmt.Sprintf("%.8x", sum.Sum(nil)), "1f539391b791e0d0")
 }

@@ -1,133 +1,165 @@
 package feature
 
 import (
+	"cmp"
 	"encoding/binary"
+	"maps"
 	"math"
-	"math/big"
+	"slices"
 )
 
-// statsEncoder appends the values of a Fit to its binary form.
-type statsEncoder struct{ bytes []byte }
+// Codec encodes or decodes statistics, so that one method describes a type's binary form in both directions:
+//
+//	s.rows = c.Count(s.rows)
+//
+// An encoder writes the argument and returns it. A decoder ignores the argument, and returns what it reads, or zero
+// once it has met invalid data. Statistics must be empty before they are decoded.
+type Codec struct {
+	data             []byte // written so far, or left to read
+	decoding, failed bool
+}
 
-func (w *statsEncoder) count(n int64) { w.bytes = binary.AppendUvarint(w.bytes, uint64(n)) }
+// NewEncoder returns a Codec that appends to dst.
+func NewEncoder(dst []byte) *Codec { return &Codec{data: dst} }
 
-func (w *statsEncoder) flag(b bool) {
-	if b {
-		w.count(1)
-	} else {
-		w.count(0)
+// NewDecoder returns a Codec that reads data.
+func NewDecoder(data []byte) *Codec { return &Codec{data: data, decoding: true} }
+
+// Decoding reports whether c is a decoder.
+func (c *Codec) Decoding() bool { return c.decoding }
+
+// Encoded returns the output of an encoder.
+func (c *Codec) Encoded() []byte { return c.data }
+
+// Failed reports whether a decoder has met invalid data.
+func (c *Codec) Failed() bool { return c.failed }
+
+// Complete reports whether a decoder has read all its data, and found it valid.
+func (c *Codec) Complete() bool { return !c.failed && len(c.data) == 0 }
+
+// Require makes a decoder fail unless valid is true. An encoder ignores it.
+func (c *Codec) Require(valid bool) {
+	if !valid && c.decoding {
+		c.failed, c.data = true, nil
 	}
 }
 
-func (w *statsEncoder) text(s string) {
-	w.count(int64(len(s)))
-	w.bytes = append(w.bytes, s...)
-}
-
-func (w *statsEncoder) data(b []byte) {
-	w.count(int64(len(b)))
-	w.bytes = append(w.bytes, b...)
-}
-
-func (w *statsEncoder) float(x float64) {
-	w.bytes = binary.LittleEndian.AppendUint64(w.bytes, math.Float64bits(x))
-}
-
-func (w *statsEncoder) label(c *labelCount) {
-	w.count(c.rows)
-	c.first.encode(w)
-}
-
-func (w *statsEncoder) sum(s *exactSum) {
-	units := s.units()
-	w.flag(units.Sign() < 0)
-	w.data(units.Bytes())
-}
-
-// statsDecoder reads the binary form of a Fit. After the first invalid value, failed is set and all
-// further values are 0.
-type statsDecoder struct {
-	rest   []byte
-	failed bool
-}
-
-func (r *statsDecoder) uvarint() uint64 {
-	v, n := binary.Uvarint(r.rest)
-	if n <= 0 || n > 1 && r.rest[n-1] == 0 { // one form alone
-		r.failed = true
+// Uvarint codes an integer as a uvarint. Only the shortest form is valid.
+func (c *Codec) Uvarint(v uint64) uint64 {
+	if !c.decoding {
+		c.data = binary.AppendUvarint(c.data, v)
+		return v
 	}
-	if r.failed {
+	v, n := binary.Uvarint(c.data)
+	c.Require(n == 1 || n > 1 && c.data[n-1] != 0)
+	if c.failed {
 		return 0
 	}
-	r.rest = r.rest[n:]
+	c.data = c.data[n:]
 	return v
 }
 
-func (r *statsDecoder) count() int64 {
-	v := r.uvarint()
-	if v > math.MaxInt64>>1 {
-		r.failed = true
+// Count codes a non-negative integer below 2^62.
+func (c *Codec) Count(n int64) int64 {
+	v := c.Uvarint(uint64(n))
+	c.Require(v < 1<<62)
+	if c.failed {
 		return 0
 	}
 	return int64(v)
 }
 
-// length returns a number of elements of at least so many bytes each.
-func (r *statsDecoder) length(bytes int) int {
-	n := r.count()
-	if n > int64(len(r.rest)) || n*int64(bytes) > int64(len(r.rest)) {
-		r.failed = true
-		return 0
-	}
-	return int(n)
+// Positive codes a count that is not 0.
+func (c *Codec) Positive(n int64) int64 {
+	n = c.Count(n)
+	c.Require(n > 0)
+	return n
 }
 
-func (r *statsDecoder) flag() bool {
-	v := r.uvarint()
-	r.failed = r.failed || v > 1
+// Counts codes several counts in place.
+func (c *Codec) Counts(counts ...*int64) {
+	for _, n := range counts {
+		*n = c.Count(*n)
+	}
+}
+
+// Len codes the length of a list whose elements take at least minBytes each. A decoder checks that the data is long
+// enough, so the caller may allocate the list.
+func (c *Codec) Len(n, minBytes int) int {
+	v := c.Uvarint(uint64(n))
+	c.Require(v <= uint64(len(c.data)) && int(v)*minBytes <= len(c.data))
+	if c.failed {
+		return 0
+	}
+	return int(v)
+}
+
+// Flag codes a boolean as 0 or 1.
+func (c *Codec) Flag(b bool) bool {
+	var v uint64
+	if b {
+		v = 1
+	}
+	v = c.Uvarint(v)
+	c.Require(v <= 1)
 	return v == 1
 }
 
-func (r *statsDecoder) cut(n int) []byte {
-	if r.failed || n > len(r.rest) {
-		r.failed = true
-		return nil
+// Float codes a float64 in little-endian order.
+func (c *Codec) Float(x float64) float64 {
+	if !c.decoding {
+		c.data = binary.LittleEndian.AppendUint64(c.data, math.Float64bits(x))
+		return x
 	}
-	out := r.rest[:n]
-	r.rest = r.rest[n:]
-	return out
+	c.Require(len(c.data) >= 8)
+	if c.failed {
+		return 0
+	}
+	x = math.Float64frombits(binary.LittleEndian.Uint64(c.data))
+	c.data = c.data[8:]
+	return x
 }
 
-// data returns bytes that are part of the encoded Fit.
-func (r *statsDecoder) data() []byte { return r.cut(r.length(1)) }
-
-func (r *statsDecoder) text() string { return string(r.data()) }
-
-func (r *statsDecoder) fixed64() uint64 {
-	if b := r.cut(8); b != nil {
-		return binary.LittleEndian.Uint64(b)
-	}
-	return 0
+// Bounded is Float for a number whose magnitude is at most limit.
+func (c *Codec) Bounded(x, limit float64) float64 {
+	x = c.Float(x)
+	c.Require(math.Abs(x) <= limit)
+	return x
 }
 
-func (r *statsDecoder) float() float64 { return math.Float64frombits(r.fixed64()) }
-
-func (r *statsDecoder) label() *labelCount {
-	c := &labelCount{rows: r.count()}
-	c.first.decode(r)
-	return c
+// Bytes codes a length and that many bytes. A decoder returns a slice of its data.
+func (c *Codec) Bytes(b []byte) []byte {
+	n := c.Len(len(b), 1)
+	if c.decoding {
+		b, c.data = c.data[:n], c.data[n:]
+	} else {
+		c.data = append(c.data, b...)
+	}
+	return b
 }
 
-func (r *statsDecoder) sum(s *exactSum) {
-	negative, units := r.flag(), r.data()
-	total := new(big.Int).SetBytes(units)
-	if len(units) > 0 && units[0] == 0 || negative && len(units) == 0 {
-		r.failed = true
+// Text is Bytes for a string.
+func (c *Codec) Text(s string) string { return string(c.Bytes([]byte(s))) }
+
+// CodeMap codes the entries of m in the order of their keys, with one function for keys and one for values.
+func CodeMap[K cmp.Ordered, V any](c *Codec, m map[K]V, key func(K) K, value func(V) V) {
+	n := c.Len(len(m), 1)
+	keys := slices.Sorted(maps.Keys(m))
+	for i := 0; i < n && !c.failed; i++ {
+		var k K
+		if !c.decoding {
+			k = keys[i]
+		}
+		k = key(k)
+		m[k] = value(m[k])
 	}
-	if negative {
-		total.Neg(total)
+}
+
+func codeValueCounts(c *Codec, values []valueCount) []valueCount {
+	n := c.Len(len(values), 9)
+	values = slices.Grow(values[:0], n)[:n]
+	for i, v := range values {
+		values[i] = valueCount{c.Bounded(v.value, math.MaxFloat32), c.Count(v.rows)}
 	}
-	if !s.setUnits(total) {
-		r.failed = true
-	}
+	return values
 }

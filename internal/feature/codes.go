@@ -45,9 +45,9 @@ func (in *batchParser) column(i int) *table.Column {
 	return c
 }
 
-// valuesOf returns a parser whose rows are the values of a dictionary-encoded column, and the codes.
-// It serves that column until the next call, and must neither parse times nor mark rows. For a plain
-// column the results are in itself and nil.
+// valuesOf returns a parser whose rows are the values of a dictionary-encoded column, and the codes. That parser is
+// valid until the next call, and must neither parse datetimes nor mark rows. For a plain column it returns the receiver
+// and nil.
 func (in *batchParser) valuesOf(column int) (values *batchParser, codes []byte) {
 	if in.coded == nil || in.coded[column].codes == nil {
 		return in, nil

@@ -8,15 +8,14 @@ import (
 	"parley/internal/dictionary"
 )
 
-// TakesSparse reports whether rows are sparse before features are made of them.
+// TakesSparse reports whether the input rows are sparse, as in libsvm, rather than a table.
 func (t *Transform) TakesSparse() bool { return t.sparse }
 
 // KeepsColumns reports whether rows are sparse and keep their columns.
 func (t *Transform) KeepsColumns() bool { return t.sparse && t.recipe.HashBits == 0 }
 
-// Fields returns those of the features, and of the terms, ascending. A number has one
-// for its column, and one for that which says that it is missing. It is nil where columns
-// are hashed or raw, so that nobody knows whose they are.
+// Fields returns the fields of the features and of the terms, in ascending order. A numeric feature and its missing
+// indicator are separate fields. The result is nil for hashed or sparse input, whose fields are unknown.
 func (t *Transform) Fields() (fields []batch.Field) {
 	if t.sparse || t.recipe.HashBits > 0 {
 		return nil

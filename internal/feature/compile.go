@@ -1,12 +1,15 @@
 package feature
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 
 	"parley/internal/display"
 	"parley/internal/job"
+	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/table"
 	"parley/internal/text"
@@ -34,15 +37,14 @@ func newCompiler(s Spec, columns []string, p *Plan) *planCompiler {
 	return c
 }
 
-// mostLacking is how many columns that are not found get a fault of their own. Each has a
-// suggestion, which takes a look at all columns.
+// mostLacking limits the unknown columns that are reported one by one: each suggestion scans all columns.
 const mostLacking = 20
 
 func (c *planCompiler) fault(path, format string, args ...any) {
 	c.faults = append(c.faults, path+": "+fmt.Sprintf(format, args...))
 }
 
-// has reports whether the data has a column, once.
+// has reports whether the data has exactly one column of this name, and records a fault otherwise.
 func (c *planCompiler) has(path, name string) bool {
 	switch {
 	case !c.index.Has(name):
@@ -57,7 +59,7 @@ func (c *planCompiler) has(path, name string) bool {
 	return false
 }
 
-// single checks a key that names a column, if it is there.
+// single returns the column that an optional key names, or "".
 func (c *planCompiler) single(path string, column *job.Column) string {
 	if column == nil || !c.has(path, column.Column) {
 		return ""
@@ -66,12 +68,9 @@ func (c *planCompiler) single(path string, column *job.Column) string {
 }
 
 func (c *planCompiler) scale() {
-	c.plan.recipe.Scale = c.spec.Scale
-	if c.spec.Scale == 0 {
-		c.plan.recipe.Scale = 1
-	}
+	c.plan.recipe.Scale = cmp.Or(c.spec.Scale, 1)
 	switch scale := c.plan.recipe.Scale; {
-	case !finite(scale):
+	case !linalg.FiniteScalar(scale):
 		c.fault("data.scale", "must be finite")
 	case scale != 1 && !c.plan.sparse:
 		c.fault("data.scale", "is only for sparse formats such as libsvm: set scale on a numeric feature instead")
@@ -126,7 +125,7 @@ func (c *planCompiler) label() {
 	switch {
 	case l.Above != nil && l.Map != nil:
 		c.fault("data.label", "above and map are mutually exclusive: remove one of them")
-	case l.Above != nil && !finite(*l.Above):
+	case l.Above != nil && !linalg.FiniteScalar(*l.Above):
 		c.fault("data.label.above", "must be finite")
 	case l.Map != nil && len(l.Map) == 0:
 		c.fault("data.label.map", "is empty: map each value to a label, with * for all others")
@@ -158,7 +157,7 @@ func (c *planCompiler) quality() {
 		path, ends := "data.quality.range."+name, q.Range[name]
 		switch {
 		case !c.has(path, name):
-		case len(ends) != 2 || !(ends[0] <= ends[1]) || !finite(ends[0]) || !finite(ends[1]):
+		case len(ends) != 2 || !(ends[0] <= ends[1]) || !linalg.FiniteScalar(ends[0]) || !linalg.FiniteScalar(ends[1]):
 			c.fault(path, "must be the allowed minimum and maximum, such as [0, 100]")
 		default:
 			c.plan.recipe.Ranges = append(c.plan.recipe.Ranges, rangeRule{name, ends[0], ends[1]})
@@ -169,7 +168,7 @@ func (c *planCompiler) quality() {
 	}
 }
 
-// text takes over the options of documents.
+// text compiles data.text.
 func (c *planCompiler) text(sparse bool) {
 	t := c.spec.Text
 	if t == nil {
@@ -179,7 +178,7 @@ func (c *planCompiler) text(sparse bool) {
 		Lowercase: t.Lowercase, Stop: t.Stop, NGramMin: 1, NGramMax: 1, MinDF: t.MinDF, MaxDF: t.MaxDF, MaxTerms: t.MaxTerms, LimitsFrom: t.LimitsFrom, WordsOnly: t.WordsOnly,
 		Weight: t.Weight, IDF: t.IDF, Sublinear: t.Sublinear, Normalize: t.Weight == "tfidf",
 	}
-	if !sparse { // bags of words are cut already
+	if !sparse { // bags of words are already tokenized
 		o.Analyzer = t.Analyzer
 	}
 	if len(t.NGrams) == 2 {
@@ -216,8 +215,8 @@ func (c *planCompiler) wanted() {
 	for _, l := range c.plan.limits {
 		need = append(need, l.Column)
 	}
-	if need = append(need, c.plan.unique); c.plan.split != nil {
-		need = append(need, c.plan.split.Column())
+	if need = append(need, c.plan.unique); c.plan.spec.Split != nil {
+		need = append(need, c.plan.spec.Split.Column())
 	}
 	c.plan.want, c.plan.names = c.find(need)
 	c.plan.index, c.plan.auto = table.NewIndex(c.plan.names), table.NewIndex(c.plan.recipe.Auto)
@@ -234,13 +233,9 @@ func (c *planCompiler) find(names []string) (positions []int, found []string) {
 	return positions, found
 }
 
-// needs returns the names of the columns that a recipe reads, some more than
-// once, and "" for those that it has not.
+// needs returns the names of the columns that r reads. The list may contain duplicates and empty names.
 func (r *featureConfig) needs() []string {
-	need := append([]string{r.Weight, r.Exposure, r.Offset}, r.Text...)
-	if r.Label != nil {
-		need = append(need, r.Label.Column)
-	}
+	need := r.reserved()
 	for i := range r.Features {
 		need = append(need, r.Features[i].Column)
 		for _, p := range r.Features[i].Parts {
@@ -253,23 +248,16 @@ func (r *featureConfig) needs() []string {
 	return append(need, r.Auto...)
 }
 
-func sortedKeys[V any](m map[string]V) []string {
-	keys := make([]string, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return keys
-}
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
-// needs checks that the data has a column that a feature is made of.
+// needs records a fault if the data lacks an input column of a feature.
 func (c *planCompiler) needs(feature, column string) {
 	if column != "" {
 		c.has("feature "+feature, column)
 	}
 }
 
-// err returns the faults, one a line, or nil.
+// err returns the faults, one per line, or nil.
 func (c *planCompiler) err() error {
 	if len(c.faults) == 0 {
 		return nil

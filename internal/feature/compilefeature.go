@@ -1,6 +1,7 @@
 package feature
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,11 +9,11 @@ import (
 
 	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/linalg"
 	"parley/internal/table"
 )
 
-// features takes over the list of features, or lists the columns for the fit to
-// decide about where there is no list.
+// features compiles data.features. If that lists no features, the remaining columns are left to type inference.
 func (c *planCompiler) features() {
 	ignored, listed, patterns := c.entries()
 	for _, e := range ignored {
@@ -33,13 +34,13 @@ func (c *planCompiler) features() {
 			c.feature(e.path, e.Feature)
 		}
 		for _, x := range c.crosses {
-			c.crossed(x) // knows the bins by now
+			c.crossed(x) // after all features, since it may refer to their bins
 		}
 		c.repeated()
 	}
 }
 
-// automatic lists the columns that have no other purpose.
+// automatic leaves all columns without another role to type inference.
 func (c *planCompiler) automatic() {
 	r := &c.plan.recipe
 	taken := table.NewIndex(append(r.reserved(), c.plan.ignored...))
@@ -57,8 +58,7 @@ func (c *planCompiler) automatic() {
 	}
 }
 
-// readings takes over how columns are read. What the features say of their columns stands:
-// only how these are written may be said too.
+// readings compiles data.read. For a column that a feature names, it may set the notation but not the type.
 func (c *planCompiler) readings() {
 	r := &c.plan.recipe
 	auto := table.NewIndex(r.Auto)
@@ -67,29 +67,22 @@ func (c *planCompiler) readings() {
 		if !c.has(path, name) {
 			continue
 		}
-		label := r.Label != nil && r.Label.Column == name
-		if c.plan.split.ByTime() && c.plan.split.Time == name && (reading == AsTime || reading == AsNumber) && !auto.Has(name) && !r.isNumeric(name) {
+		if c.plan.spec.Split.ByTime() && c.plan.spec.Split.Time == name && (reading == AsTime || reading == AsNumber) && !auto.Has(name) && !r.isNumeric(name) {
 			continue // it is only for the split
 		}
-		if !reading.hasFormat() && !auto.Has(name) && !(label && reading == AsNumber) && !(reading == AsTime && r.Rules.Has(compat.NumericTimes) && r.isNumeric(name)) {
+		numericLabel := reading == AsNumber && r.Label != nil && r.Label.Column == name
+		numericTime := reading == AsTime && r.Rules.Has(compat.NumericTimes) && r.isNumeric(name)
+		if !reading.hasFormat() && !auto.Has(name) && !numericLabel && !numericTime {
 			c.fault(path, "%s is only for columns whose type is inferred, not for those listed in the job: remove it, or change the feature", reading)
 			continue
 		}
-		if r.Read == nil {
-			r.Read = map[string]Reading{}
-		}
-		r.Read[name] = reading
+		r.Read = with(r.Read, name, reading)
 	}
 }
 
-// feature compiles a feature, but leaves the parts of a crossed feature open.
+// feature compiles one feature. The parts of a cross are resolved later.
 func (c *planCompiler) feature(path string, f job.Feature) {
-	given := 0
-	for _, is := range []bool{f.Numeric != "", f.Category != "", f.Time != "", f.Cross != nil} {
-		if is {
-			given++
-		}
-	}
+	given := bit(f.Numeric != "") + bit(f.Category != "") + bit(f.Time != "") + bit(f.Cross != nil)
 	switch {
 	case given != 1:
 		c.fault(path, "give exactly one of numeric, category, time and cross")
@@ -97,7 +90,9 @@ func (c *planCompiler) feature(path string, f job.Feature) {
 		c.numeric(path, f)
 	case f.Category != "":
 		if c.usable(path+".category", f.Category) {
-			c.add(path+".category", featureSpec{Kind: category, Parts: []categorySource{{Name: f.Category, Column: f.Category}}, MinCount: max(1, f.MinCount), ReferenceLevel: string(f.Reference)})
+			spec := categorySpec(f.Category, "", f.MinCount)
+			spec.ReferenceLevel = string(f.Reference)
+			c.add(path+".category", spec)
 		}
 	case f.Time != "":
 		c.time(path, f)
@@ -122,17 +117,15 @@ func (c *planCompiler) usable(path, name string) bool {
 }
 
 func (c *planCompiler) numeric(path string, f job.Feature) {
-	out := featureSpec{Kind: numeric, Column: f.Numeric, Scale: f.Scale, Bins: f.Bins, Refuse: f.Missing == "refuse", Spline: f.Spline, Monotone: f.Monotone}
-	if f.Scale == 0 {
-		out.Scale = 1
-	}
+	out := featureSpec{Kind: numeric, Column: f.Numeric, Scale: cmp.Or(f.Scale, 1), Bins: f.Bins,
+		Refuse: f.Missing == "refuse", Spline: f.Spline, Monotone: f.Monotone}
 	if f.Bins != 0 {
 		out.Kind = binned
 	}
 	switch {
 	case f.Bins != 0 && (f.Bins < 2 || f.Bins > 65536):
 		c.fault(path+".bins", "must be between 2 and 65536, not %d", f.Bins)
-	case !finite(out.Scale):
+	case !linalg.FiniteScalar(out.Scale):
 		c.fault(path+".scale", "must be finite")
 	case f.Missing != "" && f.Missing != "mean" && f.Missing != "refuse":
 		c.fault(path+".missing", "unknown value %q; use mean or refuse", f.Missing)
@@ -173,7 +166,7 @@ func (c *planCompiler) time(path string, f job.Feature) {
 			c.fault(fmt.Sprintf("%s.parts[%d]", path, j), "unknown value %q; use %s, %s", name, strings.Join(sortedKeys(timeParts), ", "), TrendPart)
 			continue
 		}
-		c.add(path+".time", featureSpec{Kind: category, Parts: []categorySource{{Name: f.Time + "." + name, Column: f.Time, Time: name}}, MinCount: max(1, f.MinCount)})
+		c.add(path+".time", categorySpec(f.Time, name, f.MinCount))
 	}
 }
 
@@ -207,13 +200,13 @@ func (c *planCompiler) crossed(x pendingCross) {
 			parts = append(parts, p)
 		}
 	}
-	if len(parts) == len(names) { // else what is left may look like another feature
+	if len(parts) == len(names) { // an incomplete cross could be reported as a duplicate feature
 		c.plan.recipe.Features[x.feature].Parts = parts
 	}
 }
 
-// part finds what a name in a crossed feature means: bins or a part of a time that
-// are features too, a column, or a part of a time that is not a feature.
+// part resolves a name in a cross. In order of precedence it means a binned feature or a datetime part that the job
+// lists, a column, or any other datetime part.
 func (c *planCompiler) part(path, name string) (categorySource, bool) {
 	for i, f := range c.plan.recipe.Features {
 		switch {
@@ -231,7 +224,7 @@ func (c *planCompiler) part(path, name string) (categorySource, bool) {
 	return categorySource{Name: name, Column: name}, ok
 }
 
-// repeated reports features that are there twice.
+// repeated records a fault for each duplicate feature.
 func (c *planCompiler) repeated() {
 	seen := map[string]bool{}
 	for i, f := range c.plan.recipe.Features {

@@ -1,7 +1,7 @@
 package feature
 
 import (
-	"math"
+	"slices"
 	"strings"
 
 	"parley/internal/compat"
@@ -16,10 +16,10 @@ type featureConfig struct {
 	Exposure string          `json:"exposure,omitempty"`
 	Offset   string          `json:"offset,omitempty"` // it is the last column of the rows
 	Features []featureSpec   `json:"features,omitempty"`
-	Auto     []string        `json:"auto,omitempty"` // columns of which the fit decides what they are; none in a Transform
+	Auto     []string        `json:"auto,omitempty"` // columns whose type is inferred; none in a Transform
 	Text     job.ColumnNames `json:"text,omitempty"` // columns of documents
 	HashBits int             `json:"hash_bits,omitempty"`
-	Scale    float64         `json:"scale"` // of values that are features already
+	Scale    float64         `json:"scale"` // the factor for the values of sparse input
 	Ranges   []rangeRule     `json:"ranges,omitempty"`
 	Labels   []float64       `json:"labels,omitempty"`  // the labels allowed; none: all
 	Missing  []string        `json:"missing,omitempty"` // cells that mark a missing value
@@ -27,18 +27,23 @@ type featureConfig struct {
 	// subtracted from labels. A fit sets both where float32 would lose too much.
 	LabelCodes  bool    `json:"label_codes,omitempty"`
 	LabelOffset float64 `json:"label_offset,omitempty"`
-	// Read says how columns are read, as far as that is settled. A Transform has the columns
-	// alone whose cells are written in a way of their own.
+	// Read has the known types and notations of columns. A Transform keeps only those that parsing needs.
 	Read map[string]Reading `json:"read,omitempty"`
-	// Rare are the fields of JSON that most training rows have no value of, sorted. Other data may
-	// lack them in all rows.
+	// Rare lists, sorted, the JSON fields that most training rows lack. Other data may lack them altogether.
 	Rare []string `json:"rare,omitempty"`
 	// Zones are, by column, the time zones that the times of the training data agree with. A time
 	// that agrees with none of them is converted to the first.
 	Zones map[string][]string `json:"zones,omitempty"`
-	// Rules is the version of the rules for the rest: 1 or Rules. It is the version of a
-	// Transform.
+	// Rules is data.rules. It is saved as the version of the Transform.
 	Rules compat.DataRules `json:"-"`
+}
+
+// labelColumn returns the name of the label column, or "".
+func (r *featureConfig) labelColumn() string {
+	if r.Label == nil {
+		return ""
+	}
+	return r.Label.Column
 }
 
 // labelRule says how labels are read.
@@ -48,7 +53,7 @@ type labelRule struct {
 	Map    map[string]float64 `json:"map,omitempty"`
 }
 
-// named reports whether labels may be names, which the fit finds out.
+// named reports whether the labels may be class names. Only a fit can tell whether they are.
 func (l *labelRule) named() bool { return l.Above == nil && l.Map == nil }
 
 // rangeRule says which numbers are allowed.
@@ -70,14 +75,14 @@ const (
 // featureSpec describes one feature, which occupies consecutive columns of the model.
 type featureSpec struct {
 	Kind featureKind `json:"kind"`
-	// Column, Scale, Logs, Standardize, Refuse and Bins are of numeric and bins.
+	// Column, Scale, Logs, Standardize, Refuse and Bins apply to numeric and binned features.
 	Column      string   `json:"column,omitempty"`
 	Scale       float64  `json:"scale,omitempty"`
 	Logs        []string `json:"logs,omitempty"` // log or log1p, in this order
 	Standardize bool     `json:"standardize,omitempty"`
 	Refuse      bool     `json:"refuse,omitempty"` // missing numbers are bad rows
 	Bins        int      `json:"bins,omitempty"`
-	// Spline and Monotone are those of the job, for the curve of a numeric feature.
+	// Spline and Monotone constrain the curve of a numeric feature in an additive model.
 	Spline   int    `json:"spline,omitempty"`
 	Monotone string `json:"monotone,omitempty"`
 	// Slope is the column of a numeric feature, whose value a category has in place of 1.
@@ -86,12 +91,12 @@ type featureSpec struct {
 	Factors []string `json:"factors,omitempty"`
 	// Binary says that the numbers of the training data were 0 and 1, so false and true are read as these.
 	Binary bool `json:"binary,omitempty"`
-	// Trend says that the column has times, which are limited to those near the training data.
+	// Trend says that the column has datetimes, which are clamped to a range around the training data.
 	Trend bool `json:"trend,omitempty"`
-	// Parts and MinCount are of a category; more than one part are a crossed feature.
+	// Parts and MinCount apply to categorical features. A cross has several parts.
 	Parts    []categorySource `json:"parts,omitempty"`
 	MinCount int64            `json:"min_count,omitempty"`
-	// ReferenceLevel is the one that the job names.
+	// ReferenceLevel is the reference category, if the job names one.
 	ReferenceLevel string `json:"reference,omitempty"`
 }
 
@@ -100,8 +105,17 @@ type featureSpec struct {
 type categorySource struct {
 	Name   string `json:"name"`
 	Column string `json:"column,omitempty"`
-	Time   string `json:"time,omitempty"` // name of the part of a time
-	Bins   *int   `json:"bins,omitempty"` // which feature
+	Time   string `json:"time,omitempty"` // the datetime part, such as hour
+	Bins   *int   `json:"bins,omitempty"` // the index of the binned feature
+}
+
+// categorySpec returns the categorical feature of a column, or of its datetime part unless that is empty.
+func categorySpec(column, part string, minCount int64) featureSpec {
+	source := categorySource{Name: column, Column: column, Time: part}
+	if part != "" {
+		source.Name += "." + part
+	}
+	return featureSpec{Kind: category, Parts: []categorySource{source}, MinCount: max(1, minCount)}
 }
 
 func (f *featureSpec) name() string {
@@ -121,31 +135,29 @@ func (f *featureSpec) name() string {
 // cross joins the parts of a crossed feature in names.
 const cross = "×"
 
-// missing is the name of a value that is not there, other that of values which
-// were too rare in the fit.
+// The categories of missing values, and of values that are rarer than min_count.
 const (
 	missing = "(missing)"
 	other   = "(other)"
 )
 
-// needsFit reports whether the feature depends on the data.
-func (f *featureSpec) needsFit(hashed bool) bool {
-	switch f.Kind {
-	case numeric:
+// needsFit reports whether a feature depends on the data.
+func (r *featureConfig) needsFit(f featureSpec) bool {
+	switch {
+	case r.Rules.Has(compat.TimeZones) && (f.readsTimes() || r.Read[f.Column].IsTime()):
+		return true // for the time zone
+	case r.Rules.Has(compat.Products) && (f.Slope != "" || f.MinCount > 1 || slices.ContainsFunc(f.Parts, r.mayMultiply)):
+		return true // for centers, products and warnings
+	case f.Kind == numeric:
 		return f.Standardize || !f.Refuse
-	case binned:
-		return true
 	}
-	return !hashed
+	return f.Kind == binned || r.HashBits == 0
 }
 
-// maxClock is above the values of all parts of a time but the year.
+// maxClock exceeds the values of all datetime parts except the year.
 const maxClock = 60
 
-// isClock reports whether the feature is one part of a time with few values.
+// isClock reports whether the feature is a single datetime part other than the year.
 func (f *featureSpec) isClock() bool {
 	return len(f.Parts) == 1 && f.Parts[0].Time != "" && f.Parts[0].Time != "year"
 }
-
-// finite reports whether x is neither infinite nor NaN.
-func finite(x float64) bool { return math.Abs(x) <= math.MaxFloat64 }

@@ -5,7 +5,7 @@ import "parley/internal/batch"
 // findCounts sets how many rows each row of a batch stands for, if the weights are counts. Labels, dictionaries,
 // means and bins are then those of the single rows.
 func (f *Fit) findCounts(in *batchParser) {
-	if !f.plan.counted || in.binding.weight < 0 {
+	if !f.plan.spec.Counted || in.binding.weight < 0 {
 		return
 	}
 	clear(in.held) // a row is held out only in part
@@ -15,7 +15,7 @@ func (f *Fit) findCounts(in *batchParser) {
 	}
 }
 
-// countSingle is count for the single rows that the rows stand for.
+// countSingle is count with each row weighted by in.counts.
 func (in *batchParser) countSingle(column int) *valueCounts {
 	if in.counts == nil {
 		return in.count(column)
@@ -32,7 +32,7 @@ func (in *batchParser) goodCounts() frequencies {
 	return in.counts
 }
 
-// countSinglePrepared is countPrepared for the single rows.
+// countSinglePrepared is countPrepared with each row weighted by in.counts.
 func (in *batchParser) countSinglePrepared(prepared []float64) (values []valueCount, missing int64) {
 	if in.counts == nil {
 		return in.countPrepared(prepared)
@@ -48,9 +48,4 @@ func (in *batchParser) countSinglePrepared(prepared []float64) (values []valueCo
 }
 
 // LabelColumn returns the name of the column with the label, or "".
-func (p *Plan) LabelColumn() string {
-	if p.recipe.Label == nil {
-		return ""
-	}
-	return p.recipe.Label.Column
-}
+func (p *Plan) LabelColumn() string { return p.recipe.labelColumn() }

@@ -3,55 +3,37 @@ package feature
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 	"strconv"
 
 	"parley/internal/compat"
 )
 
-// maxFine is the number of combinations with a number among them up to which the
-// numbers are kept as they are; beyond, they are rounded to the grid of quantiles.
+// maxFine is the number of combinations up to which a cross with bins counts exact numbers. Beyond it, they are rounded
+// to the grid of the quantile sketch.
 const maxFine = 1 << 20
 
-// withBins reports whether a category has bins among its parts. Where the bins end
-// is known after the fit alone, so a fit counts combinations with the number in
-// their place.
+// withBins reports whether feature i is a cross with a binned part. Bin edges are only known after the fit, which
+// therefore counts combinations by the number itself.
 func (r *featureConfig) withBins(i int) bool {
-	for _, p := range r.Features[i].Parts {
-		if p.Bins != nil {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.Features[i].Parts, func(p categorySource) bool { return p.Bins != nil })
 }
 
-// appendPart appends a part of a combination: its length and its bytes, so that
-// no two combinations look alike.
+// appendPart appends a value to the key of a combination. Its length prefix keeps keys unambiguous.
 func appendPart(key, value []byte) []byte {
 	return append(binary.AppendUvarint(key, uint64(len(value))), value...)
 }
 
-// cutPart cuts the first part off a combination. It is false for what is none.
+// cutPart splits the first value off the key of a combination. ok is false for a malformed key.
 func cutPart(key []byte) (value, rest []byte, ok bool) {
-	length, n := uint64(0), 0
-	for shift := uint(0); ; shift += 7 {
-		if n == len(key) || shift > 63 {
-			return nil, nil, false
-		}
-		c := key[n]
-		n++
-		length |= uint64(c&0x7F) << shift
-		if c < 0x80 {
-			break
-		}
-	}
-	if length > uint64(len(key)-n) {
+	length, n := binary.Uvarint(key)
+	if n <= 0 || length > uint64(len(key)-n) {
 		return nil, nil, false
 	}
 	return key[n : n+int(length)], key[n+int(length):], true
 }
 
-// partValue returns what a row has for a part of a category: valid until the next
-// call. Bins are not among them.
+// partValue returns a row's value of part j of feature i, which must not be binned. It is valid until the next call.
 func (b *columnBinding) partValue(in *batchParser, i, j, row int) []byte {
 	clock, column := b.clocks[i][j], b.parts[i][j]
 	if clock == 0 && b.HashBits > 0 && b.Rules.Has(compat.BooleanDigits) {
@@ -74,9 +56,8 @@ func (b *columnBinding) partValue(in *batchParser, i, j, row int) []byte {
 	return in.scratch
 }
 
-// wholeName takes the fraction off integers: programs write 3 in one file and 3.0 in the
-// next. It is for names that are hashed or in combinations, which cannot be looked up in
-// several ways.
+// wholeName strips ".0" from an integer, since programs write 3 in one file and 3.0 in the next. Hashed and crossed
+// categories need it, because they cannot be looked up under several spellings.
 func wholeName(cell []byte) []byte {
 	if n := len(cell) - 2; n > 0 && cell[n] == '.' && cell[n+1] == '0' {
 		for i, c := range cell[:n] {
@@ -89,8 +70,7 @@ func wholeName(cell []byte) []byte {
 	return cell
 }
 
-// rawKey appends the name under which a fit counts a category that is more than
-// the cells of a column.
+// rawKey appends the key under which a fit counts a row's category of feature i.
 func (b *columnBinding) rawKey(key []byte, in *batchParser, i, row int, coarse bool) []byte {
 	parts := b.Features[i].Parts
 	for j := range parts {
@@ -114,30 +94,34 @@ func (b *columnBinding) rawKey(key []byte, in *batchParser, i, row int, coarse b
 	return key
 }
 
-// coarsen rounds the numbers in the names of combinations to the grid.
+// coarsen rounds the numbers in the keys of a cross with bins to the grid.
 func (f *featureStats) coarsen(parts []categorySource) {
 	if f.coarse {
 		return
 	}
-	fine := f.dictionary
-	f.coarse, f.dictionary = true, newDictionary(fine.limit)
-	if fine.full {
-		f.dictionary.forget()
-	}
-	var key []byte
-	for i, n := range fine.counts {
-		name := fine.names.Key(i)
+	f.coarse = true
+	f.dictionary = f.dictionary.mapBinned(parts, func(_ int, bits uint64) []byte {
+		return binary.LittleEndian.AppendUint64(nil, onGrid(bits))
+	})
+}
+
+// mapBinned returns the counts of a cross after replacing the number in each binned part of its keys. replace gets the
+// index of the binned feature, and the bits of the number.
+func (d *categoryCounts) mapBinned(parts []categorySource, replace func(feature int, bits uint64) []byte) categoryCounts {
+	out := newDictionary(d.limit)
+	out.full = d.full
+	var key, value []byte
+	for id, n := range d.counts {
+		rest := d.names.Key(id)
 		key = key[:0]
-		for j := range parts {
-			var value []byte
-			value, name, _ = cutPart(name)
-			if parts[j].Bins != nil && len(value) == 8 {
-				bits := onGrid(binary.LittleEndian.Uint64(value))
-				key = appendPart(key, binary.LittleEndian.AppendUint64(nil, bits))
-				continue
+		for _, part := range parts {
+			value, rest, _ = cutPart(rest)
+			if part.Bins != nil && len(value) == 8 {
+				value = replace(*part.Bins, binary.LittleEndian.Uint64(value))
 			}
 			key = appendPart(key, value)
 		}
-		f.dictionary.add(key, n)
+		out.add(key, n)
 	}
+	return out
 }

@@ -12,7 +12,7 @@ type localTime struct {
 	offset               int32 // seconds by which the clock is ahead of UTC
 }
 
-// part returns one of the time parts that a job may name.
+// part returns a component of m. Weekdays count from Monday, which is 0.
 func (m localTime) part(name timePart) int {
 	switch name {
 	case partHour:
@@ -29,9 +29,10 @@ func (m localTime) part(name timePart) int {
 	return int(m.year)
 }
 
-// timePart is a part of a time; 0 is none.
+// timePart is a component of a datetime; 0 is none.
 type timePart uint8
 
+// The components of a datetime.
 const (
 	partHour timePart = iota + 1
 	partWeekday
@@ -41,17 +42,20 @@ const (
 	partYear
 )
 
-// timeParts are the names that jobs use.
+// timeParts maps the names that jobs use to the components. It must not be changed.
 var timeParts = map[string]timePart{
 	"hour": partHour, "weekday": partWeekday, "month": partMonth, "day": partDay, "minute": partMinute, "year": partYear,
 }
 
-const (
-	secondsOfDay = 24 * 60 * 60
-	nanoseconds  = 1_000_000_000
-)
+// secondsOfDay ignores leap seconds, as Unix time does.
+const secondsOfDay = 24 * 60 * 60
 
-// ofUnix returns the moment of an instant in UTC, in seconds since 1970.
+const nanoseconds = 1_000_000_000
+
+// UnixNano returns the UTC datetime of a Unix time in nanoseconds, rounded down to seconds.
+func UnixNano(nanos int64) localTime { return ofUnix(floorDiv(nanos, nanoseconds)) }
+
+// ofUnix returns the UTC datetime of a Unix time in seconds.
 func ofUnix(seconds int64) localTime {
 	days := floorDiv(seconds, secondsOfDay)
 	m := ofDay(days)
@@ -61,9 +65,8 @@ func ofUnix(seconds int64) localTime {
 	return m
 }
 
-// ofDay returns the moment at which a day since 1970 begins in the Gregorian
-// calendar: Hinnant, "chrono-compatible low-level date algorithms", 2013. Years
-// begin in March there, in cycles of 400.
+// ofDay returns the Gregorian date of a day since 1970. The algorithm has years that begin in March, in cycles of 400:
+// Hinnant, "chrono-compatible low-level date algorithms", 2013.
 func ofDay(days int64) localTime {
 	const cycle = 146097
 	z := days + 719468
@@ -79,7 +82,7 @@ func ofDay(days int64) localTime {
 	return localTime{year: int32(year), month: uint8(month), day: uint8(doy - (153*mp+2)/5 + 1), weekday: weekdayOf(days)}
 }
 
-// dayOf is the reverse of ofDay.
+// dayOf is the inverse of ofDay.
 func dayOf(year, month, day int64) int64 {
 	if month <= 2 {
 		year, month = year-1, month+12
@@ -100,8 +103,7 @@ func floorDiv(a, b int64) int64 {
 	return q
 }
 
-// parseTime reads a date with or without a time of day and a zone, or 10 or 13
-// digits of seconds or milliseconds since 1970.
+// parseTime parses an ISO 8601 date with an optional time and zone, or a Unix time of 10 or 13 digits.
 func parseTime(cell []byte) (localTime, bool) {
 	if n := len(cell); n == 10 || n == 13 {
 		if v, ok := digits(cell, 0, n); ok {
@@ -135,13 +137,7 @@ func parseDate(cell []byte) (m localTime, ok bool) {
 	}
 	days := dayOf(year, month, day)
 	m = localTime{year: int32(year), month: uint8(month), day: uint8(day), weekday: weekdayOf(days)}
-	if day > 28 {
-		there := ofDay(days)
-		ok = there.month == m.month && there.day == m.day // there is no February 30
-	} else {
-		ok = true
-	}
-	return m, ok
+	return m, day <= 28 || ofDay(days).day == m.day // there is no February 30
 }
 
 // parseClock reads HH:MM, HH:MM:SS or HH:MM:SS.fraction, and a zone behind it.
@@ -163,14 +159,11 @@ func (m *localTime) parseClock(clock []byte) bool {
 		}
 		m.second = uint8(second)
 		if rest = rest[3:]; len(rest) > 0 && rest[0] == '.' {
-			i := 1
-			for i < len(rest) && rest[i]-'0' <= 9 {
-				i++
-			}
-			if i == 1 {
+			n := leadingDigits(rest[1:])
+			if n == 0 {
 				return false
 			}
-			rest = rest[i:]
+			rest = rest[1+n:]
 		}
 	}
 	return m.parseZone(rest)
@@ -192,7 +185,7 @@ func (m *localTime) parseZone(text []byte) bool {
 	return ok1 && ok2 && m.setOffset(text[0] == '-', int(hour), int(minute))
 }
 
-// setOffset notes the offset from UTC, and reports whether there is such a one.
+// setOffset sets the offset from UTC, and reports whether it is valid.
 func (m *localTime) setOffset(behind bool, hour, minute int) bool {
 	if m.stamp, m.offset = byOffset, int32(hour*3600+minute*60); behind {
 		m.offset = -m.offset

@@ -2,15 +2,12 @@ package feature
 
 import (
 	"bytes"
-	"fmt"
-	"regexp"
 	"slices"
 )
 
-// readTime reads a time as databases, spreadsheets and mails write it: what parseTime reads,
-// hours and days of one digit, names of months, AM and PM, and zones such as UTC and +00. A
-// date whose day and month are both numbers behind each other, such as 3/4/2024, needs a
-// reading that tells them apart.
+// readTime parses a datetime as databases, spreadsheets and mail write it. Beyond what parseTime accepts, it knows
+// one-digit days and hours, month names, AM and PM, and zones such as UTC and +00. A date such as 3/4/2024 is only
+// accepted if r is DayFirst or MonthFirst.
 func readTime(cell []byte, r Reading) (localTime, bool) {
 	if m, ok := parseTime(cell); ok {
 		return m, true
@@ -27,31 +24,56 @@ func readTime(cell []byte, r Reading) (localTime, bool) {
 	return m, ok
 }
 
-// basicISO matches that format: 20240131, 20240131T0705 or 20240131T070509Z.
-var basicISO = regexp.MustCompile(`^(\d{4})(\d\d)(\d\d)(?:[Tt](\d\d)(\d\d)(\d\d)?(\D.*)?)?$`)
-
-// extendedISO returns a cell in the basic format with its separators, and any other as it is.
-func extendedISO(cell []byte) []byte {
-	if m := basicISO.FindSubmatch(cell); m != nil {
-		return fmt.Appendf(nil, "%s-%s-%sT%02s:%02s:%02s%s", m[1], m[2], m[3], m[4], m[5], m[6], m[7])
+// IsBasicISO reports whether a text has the shape of ISO 8601's basic format: 20240131, 20240131T0705 or
+// 20240131T070509, of which the last two may have a suffix such as a zone.
+func IsBasicISO(text []byte) bool {
+	if leadingDigits(text) != 8 {
+		return false
 	}
-	return cell
+	if len(text) == 8 {
+		return true
+	}
+	clock := leadingDigits(text[9:])
+	return (text[8] == 'T' || text[8] == 't') && (clock == 4 || clock == 6)
 }
 
-// dateFits reports whether a cell is a date with two numbers in front of the year, and which
-// of them may be the day.
+func leadingDigits(text []byte) (n int) {
+	for n < len(text) && text[n]-'0' <= 9 {
+		n++
+	}
+	return n
+}
+
+// extendedISO converts the basic format of ISO 8601 to the extended one. It returns other texts unchanged.
+func extendedISO(text []byte) []byte {
+	if !IsBasicISO(text) {
+		return text
+	}
+	clock := text[min(9, len(text)):]
+	n := leadingDigits(clock)
+	out := slices.Concat([]byte("0000-00-00T00:00:00"), clock[n:])
+	copy(out, text[:4])
+	copy(out[5:], text[4:6])
+	copy(out[8:], text[6:8])
+	for i := range n / 2 {
+		copy(out[11+3*i:], clock[2*i:2*i+2])
+	}
+	return out
+}
+
+// dateFits reports in which orders a date such as 3/4/2024 is valid. Both are false for unambiguous notations.
 func dateFits(cell []byte) (dayFirst, monthFirst bool) {
 	_, dayFirst = readTime(cell, DayFirst)
 	_, monthFirst = readTime(cell, MonthFirst)
 	if dayFirst && monthFirst {
-		if _, ok := readTime(cell, AsTime); ok { // it needs no reading
+		if _, ok := readTime(cell, AsTime); ok { // its notation is unambiguous
 			return false, false
 		}
 	}
 	return dayFirst, monthFirst
 }
 
-// timeScanner cuts the parts of a time off a text.
+// timeScanner consumes the components of a datetime from a text.
 type timeScanner struct{ rest []byte }
 
 func (s *timeScanner) accept(text string) bool {
@@ -62,7 +84,7 @@ func (s *timeScanner) accept(text string) bool {
 	return true
 }
 
-// number takes from least to most digits.
+// number consumes an integer that has between least and most digits.
 func (s *timeScanner) number(least, most int) (v, length int, ok bool) {
 	for length < len(s.rest) && s.rest[length]-'0' <= 9 {
 		if length == most {
@@ -75,7 +97,7 @@ func (s *timeScanner) number(least, most int) (v, length int, ok bool) {
 	return v, length, length >= least
 }
 
-// word takes letters, in small ones.
+// word consumes ASCII letters, and returns them in lower case.
 func (s *timeScanner) word() string {
 	n := 0
 	for n < len(s.rest) && s.rest[n]|0x20 >= 'a' && s.rest[n]|0x20 <= 'z' {
@@ -91,7 +113,7 @@ var (
 	weekdays = []string{"monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"}
 )
 
-// named returns the number of a name from 1 on, which may be cut to three letters, or 0.
+// named returns the position of a word among names, counted from 1, or 0. Three-letter abbreviations match too.
 func named(word string, names []string) int {
 	if word == "sept" {
 		word = "sep"
@@ -99,7 +121,6 @@ func named(word string, names []string) int {
 	return 1 + slices.IndexFunc(names, func(name string) bool { return word == name || len(word) == 3 && word == name[:3] })
 }
 
-// date takes a date.
 func (s *timeScanner) date(r Reading) (localTime, bool) {
 	if len(s.rest) > 0 && s.rest[0]-'0' > 9 {
 		return s.wordsFirst()
@@ -125,7 +146,7 @@ func (s *timeScanner) date(r Reading) (localTime, bool) {
 	case !ok:
 		return localTime{}, false
 	case digits == 2 && separator[0] == '.' && length+width < 4:
-		return localTime{}, false // 1.3.12 is rather a version
+		return localTime{}, false // 1.3.12 is more likely a version number
 	case length == 4:
 		return dateOf(first, second, third, digits <= 2 && separator[0] != ' ')
 	case r == DayFirst:
@@ -136,7 +157,7 @@ func (s *timeScanner) date(r Reading) (localTime, bool) {
 	return localTime{}, false
 }
 
-// wordsFirst takes a date that begins with a weekday or the name of a month.
+// wordsFirst consumes a date that begins with the name of a weekday or month.
 func (s *timeScanner) wordsFirst() (localTime, bool) {
 	word := s.word()
 	if named(word, weekdays) > 0 {
@@ -160,8 +181,7 @@ func (s *timeScanner) wordsFirst() (localTime, bool) {
 	return dateOf(year, month, day, ok)
 }
 
-// yearOf returns the year of two digits as POSIX reads them: 69 to 99 are of the last
-// century.
+// yearOf expands a two-digit year as POSIX does: 69 to 99 are in the 20th century.
 func yearOf(year, digits int) int {
 	switch {
 	case digits != 2:
@@ -172,7 +192,7 @@ func yearOf(year, digits int) int {
 	return 2000 + year
 }
 
-// dateOf returns a day, if there is such a one.
+// dateOf returns a date, and whether ok is set and the date exists.
 func dateOf(year, month, day int, ok bool) (localTime, bool) {
 	if !ok || month < 1 || month > 12 || day < 1 || day > 31 {
 		return localTime{}, false
@@ -181,7 +201,7 @@ func dateOf(year, month, day int, ok bool) (localTime, bool) {
 	return m, int(m.month) == month && int(m.day) == day
 }
 
-// clock takes a time of day.
+// clock consumes a time of day.
 func (s *timeScanner) clock(m *localTime) bool {
 	hour, _, ok1 := s.number(1, 2)
 	if !ok1 || !s.accept(":") {
@@ -216,7 +236,7 @@ func (s *timeScanner) clock(m *localTime) bool {
 	return ok2 && hour <= 23 && minute <= 59 && second <= 60
 }
 
-// zone takes the rest: nothing, or a zone.
+// zone consumes the rest of the text, which must be empty or a time zone.
 func (s *timeScanner) zone(m *localTime) bool {
 	s.accept(" ")
 	if len(s.rest) == 0 {

@@ -1,26 +1,21 @@
 package feature
 
 import (
-	"math"
 	"slices"
 	"strconv"
 
 	"parley/internal/compat"
 )
 
-// clockParts are the parts of a time that tell something of other times.
-var clockParts = []struct {
-	name string
-	part timePart
-}{{"hour", partHour}, {"weekday", partWeekday}, {"month", partMonth}}
+// clockParts are the datetime parts that an inferred column may get as features.
+var clockParts = [...]timePart{partHour, partWeekday, partMonth}
 
 // datetimePartCounts counts the hours, weekdays and months of a datetime column.
 type datetimePartCounts struct {
-	counts      [3][maxClock]int64 // of clockParts, by value
-	without     int64              // rows without a time
-	present     int64
-	first, last int64       // in seconds since 1970
-	days        momentStats // for the trend
+	counts  [len(clockParts)][maxClock]int64 // by part and value
+	without int64                            // rows without a datetime
+	seconds IntRange                         // since 1970, on the local clock
+	days    momentStats                      // for the trend
 }
 
 func (c *datetimePartCounts) add(in *batchParser, column int) {
@@ -31,35 +26,45 @@ func (c *datetimePartCounts) add(in *batchParser, column int) {
 		case state != present:
 			c.without += n
 		default:
-			m := t.values[row]
-			c.see(m.seconds(), m.seconds())
-			c.present += n
-			c.days.add(days(m.seconds()), n, true)
-			for i, p := range clockParts {
-				c.counts[i][m.part(p.part)] += n
+			seconds := t.values[row].seconds()
+			c.seconds.Add(seconds, n)
+			c.days.add(days(seconds), n, true)
+			for i, part := range clockParts {
+				c.counts[i][t.values[row].part(part)] += n
 			}
 		}
 	}
 }
 
-// see notes that there are times from first to last.
-func (c *datetimePartCounts) see(first, last int64) {
-	if c.present == 0 {
-		c.first, c.last = first, last
+// IntRange holds the count, minimum and maximum of some integers. All are 0 if there are none.
+type IntRange struct{ Count, Min, Max int64 }
+
+// Add counts n occurrences of x.
+func (r *IntRange) Add(x, n int64) { r.Merge(IntRange{n, x, x}) }
+
+// Merge adds the integers of s.
+func (r *IntRange) Merge(s IntRange) {
+	if r.Count == 0 {
+		*r = s
+	} else if s.Count > 0 {
+		*r = IntRange{r.Count + s.Count, min(r.Min, s.Min), max(r.Max, s.Max)}
 	}
-	c.first, c.last = min(c.first, first), max(c.last, last)
 }
 
-// seconds returns the time since 1970 of a moment, whatever its zone.
+// CodeBounds encodes or decodes Min and Max, as floats.
+func (r *IntRange) CodeBounds(c *Codec) {
+	r.Min = int64(c.Bounded(float64(r.Min), 1<<53-1))
+	r.Max = int64(c.Bounded(float64(r.Max), 1<<53-1))
+}
+
+// seconds returns the seconds since 1970 on the local clock, ignoring the time zone.
 func (m localTime) seconds() int64 {
 	return dayOf(int64(m.year), int64(m.month), int64(m.day))*secondsOfDay + int64(m.hour)*3600 + int64(m.minute)*60 + int64(m.second)
 }
 
 func (c *datetimePartCounts) merge(d *datetimePartCounts) {
-	if d.present > 0 {
-		c.see(d.first, d.last)
-	}
-	c.present, c.without = c.present+d.present, c.without+d.without
+	c.seconds.Merge(d.seconds)
+	c.without += d.without
 	c.days.merge(&d.days)
 	for i := range c.counts {
 		for v, n := range d.counts[i] {
@@ -68,8 +73,8 @@ func (c *datetimePartCounts) merge(d *datetimePartCounts) {
 	}
 }
 
-// ClockParts returns the parts of times that are worth a feature: the hour if some are not
-// at midnight, and the weekday, the month and the trend if the times go over enough days.
+// ClockParts returns the parts that become features for datetimes from first to last, in seconds: the hour if clock
+// says that some are not at midnight, and the weekday, month and trend if the range is long enough.
 func ClockParts(first, last int64, clock bool) (parts []string) {
 	const day = secondsOfDay
 	if clock {
@@ -87,9 +92,9 @@ func ClockParts(first, last int64, clock bool) (parts []string) {
 	return parts
 }
 
-// finish adds a feature for each part that tells something.
+// finish adds a feature for each informative part.
 func (c *datetimePartCounts) finish(t *Transform, name string, stream bool) {
-	parts := ClockParts(c.first, c.last, c.counts[0][0] < c.present)
+	parts := ClockParts(c.seconds.Min, c.seconds.Max, c.counts[0][0] < c.seconds.Count)
 	if stream && t.recipe.HashBits > 0 && !slices.Contains(parts, "weekday") { // its head is often shorter than a week
 		parts = append(parts, "weekday")
 	}
@@ -104,51 +109,36 @@ func (c *datetimePartCounts) finish(t *Transform, name string, stream bool) {
 	}
 }
 
-func (t *Transform) addClock(c *datetimePartCounts, name, word string) {
+func (t *Transform) addClock(c *datetimePartCounts, column, part string) {
 	var b fittedFeature
 	if t.recipe.HashBits == 0 {
 		d := newDictionary(maxClock + 1)
-		for i, p := range clockParts {
-			for v, n := range c.counts[i] {
-				if p.name == word && n > 0 {
-					d.add([]byte(strconv.Itoa(v)), n)
-				}
-			}
-		}
-		if c.without > 0 {
-			d.add([]byte(missing), c.without)
-		}
+		d.addTimePart(&c.counts[slices.Index(clockParts[:], timeParts[part])], c.without)
 		b.choose(&d, 1, AutoMinCount)
 	}
-	t.recipe.Features = append(t.recipe.Features, featureSpec{Kind: category, Parts: []categorySource{{Name: name + "." + word, Column: name, Time: word}}, MinCount: AutoMinCount})
+	t.recipe.Features = append(t.recipe.Features, categorySpec(column, part, AutoMinCount))
 	t.blocks = append(t.blocks, b)
 }
 
-func (c *datetimePartCounts) encode(w *statsEncoder) {
-	c.days.encode(w)
-	w.count(c.present)
-	w.count(c.without)
-	w.float(float64(c.first))
-	w.float(float64(c.last))
-	for i := range c.counts {
-		for _, n := range c.counts[i] {
-			w.count(n)
+// addTimePart adds the counts of a datetime part's values, and that of the rows without a datetime.
+func (d *categoryCounts) addTimePart(counts *[maxClock]int64, without int64) {
+	for value, n := range counts {
+		if n > 0 {
+			d.add([]byte(strconv.Itoa(value)), n)
 		}
+	}
+	if without > 0 {
+		d.add([]byte(missing), without)
 	}
 }
 
-func (c *datetimePartCounts) decode(r *statsDecoder) {
-	c.days.decode(r)
-	c.present, c.without = r.count(), r.count()
-	first, last := r.float(), r.float()
-	if !(math.Abs(first) < 1<<53) || !(math.Abs(last) < 1<<53) {
-		r.failed = true
-		return
-	}
-	c.first, c.last = int64(first), int64(last)
+func (c *datetimePartCounts) code(codec *Codec) {
+	c.days.Code(codec)
+	codec.Counts(&c.seconds.Count, &c.without)
+	c.seconds.CodeBounds(codec)
 	for i := range c.counts {
-		for v := range c.counts[i] {
-			c.counts[i][v] = r.count()
+		for value := range c.counts[i] {
+			codec.Counts(&c.counts[i][value])
 		}
 	}
 }

@@ -7,39 +7,35 @@ import (
 	"strings"
 )
 
-// strayShare says when nearly all cells of a column are numbers, or times: when at most one
-// in so many is not.
+// A column counts as numeric or datetime if at most one in strayShare of its values is something else.
 const strayShare = 20
 
-// fewStrays is the number of different texts from which on cells that are not numbers are
-// names, if each of them is there more than once: codes of illnesses are 250 and V57.
+// A mostly numeric column is categorical if at least fewStrays non-numeric values recur, as with the diagnosis codes
+// 250 and V57.
 const fewStrays = 4
 
 // CategoryStats describes the values of a column as categories.
 type CategoryStats struct {
-	Recurring int64 // different ones that are not numbers and are there more than once
+	Recurring int64 // distinct non-numeric values that occur more than once
 	Distinct  int64 // 0: not known
 	Words     int64 // of all cells
 	Bytes     int64
-	// Counts says that the column counts the rows, from 0 or 1 on, and Key that it is called as
-	// ids are (see IsIDName).
-	Counts, Key bool
-	Code        bool // see IsCodeName
+	Counts    bool // the column numbers the rows, from 0 or 1
+	Key       bool // see IsIDName
+	Code      bool // see IsCodeName
 }
 
-// fewNames is the number of values up to which nobody can tell names from ids.
+// fewNames is the number of values that it takes to tell ids from categories.
 const fewNames = 20
 
-// nearly reports whether so many of a number of values are nearly all: a single one may be
-// another in a short column.
+// nearly reports whether some is nearly all. Even a short column may have one exception.
 func nearly(some, all int64) bool {
 	strays := all - some
 	return some > 0 && (strays*strayShare <= all || strays == 1 && all >= 8)
 }
 
-// Decide says what a column is. kind is what the schema of its file says, AsNumber, AsCategory
-// or AsTime, and Undecided for files of text. The same counts give the same reading,
-// wherever the cells were counted.
+// Decide infers the type and notation of a column. kind is its type in the file's schema, or Undecided for text
+// formats.
 func (l *ColumnProfile) Decide(kind Reading, names CategoryStats) Reading {
 	values := l.Values()
 	switch {
@@ -94,13 +90,13 @@ func (l *ColumnProfile) numberFormat() Reading {
 	}
 	switch {
 	case currencies > 1 || currencies > 0 && percents > 0 || percents > 0 && !nearly(percents, l.Numbers+best):
-		return AsNumber // the column does not agree with itself, and its cells are rejected
+		return AsNumber // the units are inconsistent, so the formatted cells become bad rows
 	case l.Point == l.Comma && l.Either > 0 && l.Numbers == 0 && currencies > 0 && !l.legacy:
 		return l.ofAmounts()
 	case l.Point == l.Comma && l.Either > 0 && l.Numbers == 0 && !l.Commas:
-		return AsNumber // 1,234 alone is two numbers
+		return AsNumber // 1,234 is ambiguous
 	case comma && (l.Thirds > best || (l.Parts-l.Thirds)*strayShare > values):
-		return AsNumber // most have a point in front of their decimals
+		return AsNumber // most values have a decimal point
 	case comma && percents > 0:
 		return CommaPercent
 	case comma:
@@ -111,7 +107,7 @@ func (l *ColumnProfile) numberFormat() Reading {
 	return PointNumber
 }
 
-// dateOrder returns what begins the dates of a column, AsIgnored if both readings fit.
+// dateOrder returns DayFirst or MonthFirst, or AsIgnored if both fit equally well.
 func (l *ColumnProfile) dateOrder() Reading {
 	switch {
 	case l.DayFirst > l.MonthFirst:
@@ -132,13 +128,11 @@ type Decision struct {
 	Spelled []string `json:"spelled,omitempty"` // how missing values are written
 	Why     string   `json:"why"`
 
-	// Doubt says that some cells are not what the column was taken for, and that the job may
-	// say otherwise.
+	// Doubt says that some cells do not match the inferred type, which the job may want to override.
 	Doubt bool `json:"-"`
 }
 
-// Decision tells how a column is read, or returns nil if it is plain: numbers without any
-// missing, or names.
+// Decision explains why a column is read as r. It is nil for ordinary categories, and for complete plain numbers.
 func (l *ColumnProfile) Decision(column string, kind, r Reading, names CategoryStats) *Decision {
 	d := Decision{Column: column, As: r, Missing: l.Missing, Rows: l.Missing + l.Lost() + l.Values()}
 	if r != AsCategory && kind.whyUnsupported() == "" {
@@ -178,7 +172,7 @@ func (l *ColumnProfile) why(column string, kind, r Reading, names CategoryStats)
 	case r == AsIgnored:
 		return "data.read says so"
 	case r.isFormattedNumber():
-		return fmt.Sprintf("its numbers are written as in %s", examples[r])
+		return fmt.Sprintf("its numbers are written as in %s", r.Example())
 	case r == DayFirst || r == MonthFirst:
 		return fmt.Sprintf("its dates are written as %s", r)
 	case r == AsTime:
@@ -186,11 +180,12 @@ func (l *ColumnProfile) why(column string, kind, r Reading, names CategoryStats)
 	case r == AsNumber && 2*l.Numbers < values:
 		return fmt.Sprintf("its number format is inconsistent or ambiguous: set %s or %s", set(PointNumber), set(CommaNumber))
 	case r == AsNumber && values > l.Numbers:
-		return fmt.Sprintf("nearly all values are numbers, but %s not: if it is categorical, set %s", isAre(values-l.Numbers), set(AsCategory))
+		n := values - l.Numbers
+		return fmt.Sprintf("nearly all values are numbers, but %d %s not: if it is categorical, set %s", n, inflect(n, "is", "are"), set(AsCategory))
 	case r == AsNumber && names.Counts && values >= fewNames:
 		return fmt.Sprintf("it is a row number, which does not generalize: exclude it with {ignore: %s}", column)
 	case r == AsNumber:
-		return cmp.Or(l.Sizes.whyFar(column), l.WhyCode(), l.whySerial(column))
+		return cmp.Or(l.WhyOutliers(column), l.WhyCode(), l.whySerial(column))
 	case values == 0:
 		return ""
 	case values >= fewNames && 10*names.Distinct > 9*values && !IsText(names, values):
@@ -213,14 +208,19 @@ func (l *ColumnProfile) why(column string, kind, r Reading, names CategoryStats)
 	return ""
 }
 
-func isAre(n int64) string { return fmt.Sprintf("%d %s", n, verb(n)) }
+func inflect(n int64, singular, plural string) string {
+	if n == 1 {
+		return singular
+	}
+	return plural
+}
 
-// IsText reports whether names are documents: several words, and hardly any of them twice.
+// IsText reports whether a column's values are documents: they have several words, and are long or mostly distinct.
 func IsText(n CategoryStats, values int64) bool {
 	return n.Words >= 4*values && (2*n.Distinct > values || n.Bytes >= 80*values)
 }
 
-// String is the decision in a line for people.
+// String formats the decision as one line.
 func (d *Decision) String() string {
 	text := fmt.Sprintf("%s: %s", d.Column, d.As)
 	if d.Missing > 0 {
@@ -239,7 +239,8 @@ func (d *Decision) String() string {
 	return text
 }
 
-// Plain reports whether the column is one of numbers of which some are missing, and no more.
+// Plain reports whether the decision only notes empty cells in a numeric column.
 func (d *Decision) Plain() bool { return d.Why == plainWhy && len(d.Spelled) == 0 }
 
+// plainWhy is the reason given for a numeric column with nothing unusual but missing values.
 const plainWhy = "all other cells are numbers"

@@ -2,7 +2,10 @@ package feature
 
 import (
 	"bytes"
+	"cmp"
+	"iter"
 	"math"
+	"slices"
 
 	"parley/internal/dictionary"
 	"parley/internal/table"
@@ -31,7 +34,7 @@ func counterSlot(bits uint64) uint64 {
 	return (bits ^ bits>>32) * 0x9E3779B97F4A7C15 >> (64 - counterBits)
 }
 
-// count returns the values that were chosen, with their counts, in the memory of dst.
+// count returns the values with their counts, in the memory of dst.
 func (c *valueCounter) count(dst []valueCount, chosen []float64) []valueCount {
 	c.slots = resized(c.slots, 1<<counterBits)
 	slots, dst := (*[1 << counterBits]uint32)(c.slots), dst[:0]
@@ -134,23 +137,56 @@ func (in *batchParser) repeats(column int) []int32 {
 	return counter.first
 }
 
-// textCounter counts distinct texts.
+// textCounter counts the occurrences of distinct texts. The zero value is empty.
 type textCounter struct {
-	dictionary.Dictionary
-	counts []int64 // by id
+	Keys   dictionary.Dictionary
+	counts []int64 // by id in Keys
 }
 
+// reset removes all texts, and keeps their memory.
 func (t *textCounter) reset() {
 	if len(t.counts) > 0 {
-		t.Reset()
+		t.Keys.Reset()
 		t.counts = t.counts[:0]
 	}
 }
 
+// add counts n occurrences of a text.
 func (t *textCounter) add(text []byte, n int64) {
-	id := t.Add(text)
+	id := t.Keys.Add(text)
 	if id == len(t.counts) {
 		t.counts = append(t.counts, 0)
 	}
 	t.counts[id] += n
+}
+
+// MostFrequent returns the ids of the top most frequent texts, by descending count and then by text. It leaves out
+// those whose count is 0. Its memory does not grow with the number of texts.
+func MostFrequent(counts iter.Seq2[int, int64], text func(id int) []byte, top int) (ids []int) {
+	type entry struct {
+		id    int
+		count int64
+	}
+	order := func(a, b entry) int {
+		if a.count != b.count {
+			return cmp.Compare(b.count, a.count)
+		}
+		return bytes.Compare(text(a.id), text(b.id))
+	}
+	var best []entry
+	var cutoff entry // the last one that the latest truncation has kept
+	for id, count := range counts {
+		if count > 0 && order(entry{id, count}, cutoff) < 0 {
+			best = append(best, entry{id, count})
+		}
+		if len(best) == 2*top {
+			slices.SortFunc(best, order)
+			best, cutoff = best[:top], best[top-1]
+		}
+	}
+	slices.SortFunc(best, order)
+	for _, e := range best[:min(top, len(best))] {
+		ids = append(ids, e.id)
+	}
+	return ids
 }

@@ -3,6 +3,7 @@ package feature
 import (
 	"bytes"
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -11,9 +12,9 @@ import (
 	"parley/internal/param"
 )
 
-// The rows of a model have labels of 32 bits, which cannot tell 43211503 from 43211504. A
-// Transform therefore recodes labels that would lose too much: class codes become named classes
-// (recipe.LabelCodes), and numbers are taken relative to an offset (recipe.LabelOffset).
+// Model rows have float32 labels, which cannot tell 43211503 from 43211504. A Transform therefore recodes labels that
+// would lose too much: class codes become named classes (LabelCodes), and numbers are taken relative to an offset
+// (LabelOffset).
 
 // LabelUse says whether a model treats its labels as classes, numbers or counts.
 type LabelUse string
@@ -31,20 +32,20 @@ const (
 const UnseenClass = -1
 
 const (
-	// leastCode is from where on float32 does not have all integers.
+	// leastCode is the magnitude from which float32 cannot represent all integers.
 	leastCode = 1 << 24
 	// Labels that are farLabels times as far from 0 as from each other have about a thousand
 	// values of float32 between them, or fewer.
 	farLabels = 1e4
-	// Up to fewCodes integers are classes for a model that takes either.
+	// With ForAny, up to fewCodes distinct integers are classes.
 	fewCodes = 32
 )
 
 // exactLabelStats holds statistics of the labels before they are rounded to float32.
 type exactLabelStats struct {
-	codes       labelStats      // those from leastCode on, as names
+	codes       labelStats      // labels of at least leastCode, counted as strings
 	least, most float64         // of the rows that have a weight
-	fractions   bool            // some label is no whole number
+	fractions   bool            // some label is not an integer
 	matched     map[string]bool // keys of data.label.map that some row has
 }
 
@@ -59,9 +60,9 @@ func (f *Fit) addExact(x float64, cell []byte, weighs bool, first BatchOrigin, r
 		e.least, e.most = min(e.least, x), max(e.most, x)
 	}
 	e.fractions = e.fractions || x != math.Trunc(x)
-	if t := f.plan.target; isCode(x) && (t == ForClasses || t == ForAny) {
-		f.code = appendCode(f.code[:0], x, cell)
-		e.codes.name(f.code, f.in.counts.of(row), first, row)
+	if t := f.plan.spec.Target; isCode(x) && (t == ForClasses || t == ForAny) {
+		f.codeName = appendCode(f.codeName[:0], x, cell)
+		e.codes.name(f.codeName, f.in.counts.of(row), first, row)
 	}
 }
 
@@ -93,8 +94,7 @@ func compareCodes(a, b string) int {
 	return cmp.Or(cmp.Compare(x, y), order)
 }
 
-// exactLabel returns the label of a good row that is a number, and its cell if that is where the
-// number is written.
+// exactLabel returns the numeric label of a good row before rounding, and its text if appendCode may need that.
 func (b *columnBinding) exactLabel(in *batchParser, row int) (x float64, cell []byte) {
 	if b.Label.Map == nil {
 		if x = in.number(b.label).values[row]; isCode(x) {
@@ -112,7 +112,7 @@ func (b *columnBinding) exactLabel(in *batchParser, row int) (x float64, cell []
 // countExact counts the label of a good row of a table, which is a number.
 func (f *Fit) countExact(in *batchParser, first BatchOrigin, row int) {
 	b := &f.binding
-	if f.plan.target == NoTarget || b.Label.Above != nil {
+	if f.plan.spec.Target == NoTarget || b.Label.Above != nil {
 		return
 	}
 	if b.Label.Map != nil {
@@ -128,37 +128,20 @@ func (f *Fit) countExact(in *batchParser, first BatchOrigin, row int) {
 func (e *exactLabelStats) merge(d *exactLabelStats) {
 	e.codes.merge(&d.codes)
 	e.least, e.most, e.fractions = min(e.least, d.least), max(e.most, d.most), e.fractions || d.fractions
-	for key := range d.matched {
-		e.matched[key] = true
-	}
+	maps.Copy(e.matched, d.matched)
 }
 
-func (e *exactLabelStats) encode(w *statsEncoder) {
-	e.codes.encode(w)
-	w.flag(e.fractions)
-	if w.flag(e.least <= e.most); e.least <= e.most {
-		w.float(e.least + 0)
-		w.float(e.most + 0)
+func (e *exactLabelStats) code(c *Codec) {
+	e.codes.code(c)
+	e.fractions = c.Flag(e.fractions)
+	hasRange := c.Flag(e.least <= e.most)
+	if hasRange {
+		e.least, e.most = c.Float(e.least+0), c.Float(e.most+0) // -0 is 0
 	}
-	w.count(int64(len(e.matched)))
-	for _, key := range sortedKeys(e.matched) {
-		w.text(key)
-	}
+	CodeMap(c, e.matched, c.Text, func(bool) bool { return true })
 }
 
-func (e *exactLabelStats) decode(r *statsDecoder) {
-	e.codes.decode(r)
-	e.fractions = r.flag()
-	if r.flag() {
-		e.least, e.most = r.float(), r.float()
-	}
-	for range r.length(1) {
-		e.matched[r.text()] = true
-	}
-}
-
-// Codes returns the distinct labels as classes that are named by their numbers, in the order of
-// these, and whether there are too many.
+// Codes returns the distinct labels in numeric order, as classes named by their numbers. more reports too many.
 func (f *Fit) Codes() (labels []Label, more bool) {
 	rounded, more := f.labels.list()
 	labels, many := f.exact.codes.list()
@@ -183,7 +166,7 @@ func (f *Fit) Codes() (labels []Label, more bool) {
 // UnmatchedKeys returns the keys of data.label.map that no row has, without *.
 func (f *Fit) UnmatchedKeys() []string {
 	l := f.plan.recipe.Label
-	if l == nil || f.plan.target == NoTarget {
+	if l == nil || f.plan.spec.Target == NoTarget {
 		return nil
 	}
 	return slices.DeleteFunc(sortedKeys(l.Map), func(key string) bool { return key == "*" || f.exact.matched[key] })

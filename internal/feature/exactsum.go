@@ -6,23 +6,21 @@ import (
 	"math/bits"
 )
 
-// chunks are the words of a sum: enough for 2^60 of the largest float64.
+// chunks is the number of words in a sum: enough for 2^60 times the largest float64.
 const chunks = 67
 
 // sumUnit is the weight of bit 0 of chunk 0: 2^-1075.
 const sumUnit = 1075
 
-// exactSum adds float64 without any rounding, so that the order of adding and the way
-// in which sums are merged do not matter: the small superaccumulator of Neal,
-// "Fast exact summation using small and large superaccumulators", 2015. It stands
-// for Σ chunk[i] · 2^(32i-1075); chunks overlap by 32 bits, and carries wait.
+// exactSum adds float64 values without rounding, so the order of additions and merges does not matter. It is the small
+// superaccumulator of Neal, "Fast exact summation using small and large superaccumulators", 2015. Its value is Σ
+// chunk[i] · 2^(32i-1075). Chunks overlap by 32 bits, so that carries can be deferred.
 type exactSum struct {
 	chunk [chunks]int64
 	added int // since carries were last propagated
 }
 
-// spare is how often an addition of less than 2^53 fits before carries must be
-// propagated.
+// spare is the number of additions below 2^53 that fit before carries must be propagated.
 const spare = 1<<10 - 2
 
 // add adds x, which is finite.
@@ -97,8 +95,7 @@ func (s *exactSum) merge(t *exactSum) {
 	s.propagate()
 }
 
-// propagate brings s to its only form where all chunks but the last, which has
-// the sign, are in [0, 2^32).
+// propagate normalizes s: all chunks but the last, which has the sign, are then in [0, 2^32).
 func (s *exactSum) propagate() {
 	for i := range chunks - 1 {
 		s.chunk[i+1] += s.chunk[i] >> 32
@@ -118,7 +115,7 @@ func (s *exactSum) units() *big.Int {
 	return total
 }
 
-// setUnits makes s stand for a number of units, and reports whether it can.
+// setUnits is the inverse of units. It reports whether the value fits.
 func (s *exactSum) setUnits(units *big.Int) bool {
 	if units.BitLen() > 32*(chunks-1)+60 {
 		return false
@@ -143,9 +140,32 @@ func (s *exactSum) setUnits(units *big.Int) bool {
 	return true
 }
 
-// moments returns the mean and the population standard deviation of n > 0
-// numbers of the given sum and sum of squares, each rounded from its exact value
-// (the deviation from its rounded square).
+// Code encodes or decodes s, as a sign and a magnitude.
+func (s *exactSum) Code(c *Codec) {
+	units := new(big.Int)
+	if !c.Decoding() {
+		units = s.units()
+	}
+	negative, magnitude := c.Flag(units.Sign() < 0), c.Bytes(units.Bytes())
+	if !c.Decoding() {
+		return
+	}
+	c.Require(len(magnitude) > 0 && magnitude[0] != 0 || len(magnitude) == 0 && !negative)
+	units.SetBytes(magnitude)
+	if negative {
+		units.Neg(units)
+	}
+	c.Require(s.setUnits(units))
+}
+
+// Over returns the sum divided by n > 0, correctly rounded.
+func (s *exactSum) Over(n int64) float64 {
+	mean, _ := moments(s, new(exactSum), n)
+	return mean
+}
+
+// moments returns the mean and the population standard deviation of n > 0 numbers, given their sum and sum of squares.
+// The mean and the variance are correctly rounded.
 func moments(total, squares *exactSum, n int64) (mean, deviation float64) {
 	s, count := total.units(), big.NewInt(n)
 	one := new(big.Int).Lsh(big.NewInt(1), sumUnit)

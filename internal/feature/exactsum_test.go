@@ -5,12 +5,14 @@ import (
 	"math/big"
 	"math/rand/v2"
 	"testing"
+
+	"parley/internal/linalg"
 )
 
 // wild returns a float64 of any finite magnitude.
 func wild(r *rand.Rand) float64 {
 	for {
-		if x := math.Float64frombits(r.Uint64()); finite(x) {
+		if x := math.Float64frombits(r.Uint64()); linalg.FiniteScalar(x) {
 			return x
 		}
 	}

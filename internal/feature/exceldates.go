@@ -12,8 +12,8 @@ var excelEpoch = time.Date(1899, time.December, 30, 0, 0, 0, 0, time.UTC)
 // dateName matches the names of columns that probably have dates: order_date, signupDay, created_at.
 var dateName = regexp.MustCompile(`(?i:(^|[^a-z])(date|datetime|datum|fecha|day|timestamp|dob|born|birthday|birthdate|created|updated|since)([^a-z]|$)|_(at|on)$)|[a-z](Date|Day|At)([^a-z]|$)`)
 
-// whySerial describes numbers that look like Excel's serial dates, "" of others. Salaries have the
-// same size, so a column that is not called as dates are must keep to recent years.
+// whySerial describes numbers that look like Excel's serial dates, or returns "". Salaries have the same magnitude, so
+// a column that is not named like a date must keep to recent years.
 func (l *ColumnProfile) whySerial(column string) string {
 	if len(l.tails[0]) < 2 {
 		return ""

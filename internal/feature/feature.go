@@ -10,8 +10,8 @@
 // the model. An Applier applies the Transform to raw rows (table.Batch) and gives model rows
 // (batch.CSR), for training, prediction and conversion alike.
 //
-// Sparse formats (libsvm, vw, bags of words) arrive as batch.CSR, and are counted, hashed, scaled and
-// weighted here too.
+// Sparse formats (libsvm, vw, bags of words) arrive as batch.CSR, and are counted, hashed, scaled and weighted here
+// too. Package cell parses single values, coltype infers column types, and stats has the mergeable statistics.
 //
 // datashard calls this package, and internal/datastats merges the Fits. A Plan and a Transform are
 // immutable and safe for concurrent use. A Fit and an Applier are not.
@@ -44,33 +44,31 @@ type Spec struct {
 	Scale            float64  // 0 is 1
 	Missing          []string // cells that mark a missing value
 	Quality          *job.Quality
-	// Rules is the version of the rules by which columns are read; 0 is 1.
+	// Rules is data.rules.
 	Rules compat.DataRules
-	// Read says how columns are read, by name, as far as the job or an earlier look at the
-	// rows has settled it.
+	// Read has the column types and notations that data.read or an earlier pass has set.
 	Read map[string]Reading
-	// Kinds are what the schema of a typed file says of its columns, by name: AsNumber,
-	// AsCategory or AsTime.
+	// Kinds has the column types in the schema of a typed file: AsNumber, AsCategory or AsTime.
 	Kinds map[string]Reading
-	// Commas says that commas stand between the cells of the files.
+	// Commas says that the files are comma-separated.
 	Commas bool
 	// Counted says that the weights are counts.
 	Counted bool `json:",omitempty"`
-	// Target says what the model takes its labels for.
+	// Target says whether the model treats labels as classes, numbers or counts.
 	Target LabelUse
 	// Inference asks for the reference levels of categories, and for numbers that lose no digits.
 	Inference bool
-	// Earlier is the packed Earlier of a warm start, or empty. Words and ZeroBased say how the
-	// columns of sparse rows are named or numbered, as far as that is known.
+	// Earlier is the packed WarmStartModel, or empty. Words and ZeroBased say how the columns of sparse rows are named
+	// or numbered, if that is known.
 	Earlier   string
 	Words     []string
 	ZeroBased bool
-	// JSON says that the training rows are objects, which lack the fields that they have no value of.
+	// JSON says that the training rows are JSON objects, which may omit fields.
 	JSON bool
 	// Holdout and Fold say which rows are held out of training.
 	Holdout float64
 	Fold    int
-	// Split is nil if these are random rows. Test data need not have its column.
+	// Split is nil if random rows are held out. Test data need not have its column.
 	Split *job.Split
 	// Stream says that the rows are a part of a stream, whose other rows may have values that these lack.
 	// AnyScale says that the model learns from numbers that are not standardized.
@@ -79,32 +77,22 @@ type Spec struct {
 
 // Plan is a Spec that has been checked against the columns of the data. It is immutable.
 type Plan struct {
-	recipe           featureConfig
-	sparse           bool
-	stream, anyScale bool        // as in Spec
-	want             []int       // positions of the columns of a batch in the data
-	names            []string    // of the columns of a batch
-	index            table.Index // of names
-	auto             table.Index // of recipe.Auto
-	paths            []string    // key path of each feature, for messages
-	terms            *text.Options
-	limits           []missingLimit
-	unique           string
-	least            int64 // rows that there must be
-	kinds            map[string]Reading
-	commas           bool
-	target           LabelUse
-	warm             warmStart
-	json             bool
-
-	crossed   map[string]bool // the names in crosses, from rules 5 on
-	inference bool
-	counted   bool
-	ignored   []string // columns, by data.features
-	whyRest   string   // why other columns are not used
-	holdout   float64
-	fold      int
-	split     *job.Split
+	spec    Spec
+	recipe  featureConfig
+	sparse  bool
+	want    []int       // the position in the data of each column of a batch
+	names   []string    // the name of each column of a batch
+	index   table.Index // of names
+	auto    table.Index // of the columns whose type is inferred
+	paths   []string    // key path of each feature, for messages
+	terms   *text.Options
+	limits  []missingLimit // data.quality.max_missing
+	unique  string         // data.quality.unique
+	least   int64          // data.quality.min_rows
+	warm    warmStart
+	crossed map[string]bool // the names in crosses, with compat.Products
+	ignored []string        // the columns that data.features ignores
+	whyRest string          // why the remaining columns are not used
 }
 
 // missingLimit is the largest fraction of missing values of a column.
@@ -113,13 +101,11 @@ type missingLimit struct {
 	Most   float64
 }
 
-// Compile checks what a job asks for against the columns that the data has. The
-// rows of sparse data are features already: columns is nil then. Its Invalid
-// error names the key path of every fault, one a line.
+// Compile checks a Spec against the columns of the data, which are nil for sparse formats. Its error is Invalid, and
+// has a line with the key path of each fault.
 func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
-	c := newCompiler(s, columns, &Plan{sparse: sparse, stream: s.Stream, anyScale: s.AnyScale, kinds: s.Kinds, commas: s.Commas, json: s.JSON, holdout: s.Holdout, fold: s.Fold, split: s.Split, target: s.Target, inference: s.Inference})
+	c := newCompiler(s, columns, &Plan{spec: s, sparse: sparse})
 	c.plan.recipe.Rules = max(1, s.Rules)
-	c.plan.counted = s.Counted
 	c.scale()
 	c.quality()
 	c.text(sparse)
@@ -149,24 +135,14 @@ func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
 // batches that Fit.Add takes, in this order. The caller must not change it.
 func (p *Plan) Want() []int { return p.want }
 
-// NeedsFit reports whether something must be known of the data before rows can
-// be made of it: class names, dictionaries, means, quantiles, document
-// frequencies, or which features there are at all. Quality checks alone do not
-// count.
+// NeedsFit reports whether the Transform depends on statistics of the data: classes, dictionaries, means, quantiles,
+// document frequencies or inferred types. Quality checks do not count.
 func (p *Plan) NeedsFit() bool {
 	r := &p.recipe
 	if p.terms != nil && (p.sparse && p.terms.CountsNeedFit() || !p.sparse && p.terms.NeedsFit()) {
 		return true
 	}
-	if r.Rules.Has(compat.TimeZones) && slices.ContainsFunc(r.Features, func(f featureSpec) bool { return f.readsTimes() || r.Read[f.Column].IsTime() }) {
-		return true // for their zone
-	}
-	if r.Rules.Has(compat.Products) && slices.ContainsFunc(r.Features, func(f featureSpec) bool {
-		return f.Slope != "" || f.MinCount > 1 || slices.ContainsFunc(f.Parts, r.mayMultiply)
-	}) {
-		return true // for centers, products and warnings
-	}
-	return len(r.Auto) > 0 || r.Label != nil && r.Label.named() || slices.ContainsFunc(r.Features, func(f featureSpec) bool { return f.needsFit(r.HashBits > 0) })
+	return len(r.Auto) > 0 || r.Label != nil && r.Label.named() || slices.ContainsFunc(r.Features, r.needsFit)
 }
 
 // Unfitted returns the Transform of a Plan that needs no fit.

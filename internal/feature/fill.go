@@ -94,7 +94,7 @@ func (a *Applier) fillBins(in *batchParser, i int, columns []uint32) {
 	}
 }
 
-// fillNames looks names up, or hashes them.
+// fillNames sets the column of each row's category, by lookup or by hashing.
 func (a *Applier) fillNames(in *batchParser, i int, columns []uint32) {
 	f, b := &a.binding.Features[i], &a.t.blocks[i]
 	if f.isProduct() {
@@ -164,7 +164,7 @@ func (a *Applier) lookUp(b *fittedFeature, key []byte, rest uint32) uint32 {
 	return rest
 }
 
-// fillClock is fillNames for a part of a time with few values.
+// fillClock is fillNames for a datetime part other than the year.
 func (a *Applier) fillClock(in *batchParser, i int, columns []uint32) {
 	b, t := &a.t.blocks[i], in.time(a.binding.parts[i][0])
 	part, without := a.binding.clocks[i][0], b.column(missing, 1)
@@ -180,7 +180,7 @@ func (a *Applier) fillClock(in *batchParser, i int, columns []uint32) {
 	}
 }
 
-// keyOf returns the name of a category by which it is looked up.
+// keyOf returns the dictionary key of a row's category of feature i.
 func (a *Applier) keyOf(in *batchParser, i, row int) []byte {
 	parts := a.binding.Features[i].Parts
 	if len(parts) == 1 {
@@ -193,7 +193,7 @@ func (a *Applier) keyOf(in *batchParser, i, row int) []byte {
 	return a.key
 }
 
-// valueOf returns a row's value of a part of a category.
+// valueOf returns a row's value of part j of feature i.
 func (a *Applier) valueOf(in *batchParser, i, j, row int) []byte {
 	bins := a.binding.Features[i].Parts[j].Bins
 	if bins == nil {

@@ -2,7 +2,6 @@ package feature
 
 import (
 	"math"
-	"strconv"
 
 	"parley/internal/batch"
 	"parley/internal/compat"
@@ -10,7 +9,7 @@ import (
 	"parley/internal/text"
 )
 
-// maxNames bounds the names of a category that is asked for.
+// maxNames bounds the distinct values of a categorical feature that the job lists.
 const maxNames = 1 << 24
 
 // BatchOrigin says where row 0 of a batch is in the dataset.
@@ -45,18 +44,18 @@ type Fit struct {
 	bad          map[string]int64
 	labels       labelStats
 	exact        exactLabelStats
-	code         []byte    // of the row at hand
+	codeName     []byte    // scratch for appendCode
 	values       []float32 // labels of a batch, if they are numeric
 	numeric      []bool
 	features     []featureStats
 	auto         []inferredColumnStats
-	columns      []columnStats   // of a batch
-	profileModes []profileMode   // of a batch
-	profiles     []ColumnProfile // of a batch; of those that are looked at
+	columns      []columnStats // by column of a batch, like the next two
+	profileModes []profileMode
+	profiles     []ColumnProfile
 	unique       uniquenessCheck
 	terms        *text.Counter
 	nonzeros     int64
-	largest      int64 // column of sparse rows; -1: none
+	largest      int64 // the largest column of sparse rows, or -1
 	farthest     largestValueStats
 
 	weightless int64 // good rows of weight 0
@@ -67,17 +66,17 @@ type featureStats struct {
 	moments    momentStats
 	quantiles  quantileSketch
 	dictionary categoryCounts
-	coarse     bool // numbers in the names of a combination are on the grid
+	coarse     bool // the numbers in the keys of a cross with bins are rounded
 }
 
-// momentStats holds the count, sum and sum of squares of a column, after scaling and logarithms.
+// momentStats holds the count, exact sum, exact sum of squares and extremes of a column. The caller counts Missing.
 type momentStats struct {
 	present, missing int64
 	total, squares   exactSum
 	extremes         extremeValues
 }
 
-// add counts n numbers of the value x.
+// add counts n occurrences of x. Without squares it is faster, and the deviation is undefined.
 func (m *momentStats) add(x float64, n int64, squares bool) {
 	m.present += n
 	m.total.addTimes(x, n)
@@ -87,6 +86,17 @@ func (m *momentStats) add(x float64, n int64, squares bool) {
 	}
 }
 
+// MeanDeviation returns the mean and the population standard deviation. There must be at least one value.
+func (m *momentStats) MeanDeviation() (mean, deviation float64) {
+	return moments(&m.total, &m.squares, m.present)
+}
+
+// Min returns the smallest value. There must be one.
+func (m *momentStats) Min() float64 { return m.extremes.low[0] }
+
+// Max returns the largest value. There must be one.
+func (m *momentStats) Max() float64 { return m.extremes.high[0] }
+
 // columnStats holds what a Summary reports about a column.
 type columnStats struct {
 	missing, numbers int64
@@ -95,7 +105,7 @@ type columnStats struct {
 	times            timeRangeStats
 }
 
-// add counts n numbers of the value x.
+// add counts n occurrences of x.
 func (c *columnStats) add(x float64, n int64) {
 	c.numbers += n
 	c.least, c.most = min(c.least, x), max(c.most, x)
@@ -130,9 +140,8 @@ func (p *Plan) NewFit() *Fit {
 	return f
 }
 
-// Add counts the rows of a batch of the columns that Want lists, and marks those
-// that cannot be used in b.Bad. Rows that are bad already are only counted as
-// such.
+// Add counts the rows of a batch that has the columns of Plan.Want, and adds unusable rows to b.Bad. Bad rows only
+// count as such.
 func (f *Fit) Add(b *table.Batch, first BatchOrigin) {
 	in := &f.in
 	in.begin(b, &f.binding)
@@ -166,7 +175,7 @@ func (f *Fit) countBad(rows int, bad table.BadRows) {
 	}
 }
 
-// countMissing counts the cells that are missing or must differ.
+// countMissing counts the missing cells, and collects the values for data.quality.unique.
 func (f *Fit) countMissing(in *batchParser) {
 	for i := range f.columns {
 		unique := f.plan.names[i] == f.plan.unique
@@ -187,7 +196,7 @@ func (f *Fit) countMissing(in *batchParser) {
 	}
 }
 
-// countNumbers notes what the columns hold that were read as numbers.
+// countNumbers updates the statistics of the columns that were parsed as numbers.
 func (f *Fit) countNumbers(in *batchParser) {
 	for i := range f.columns {
 		if in.isNumeric(i) {
@@ -219,7 +228,7 @@ func (f *Fit) addFeature(in *batchParser, i int) {
 	}
 }
 
-// addNames counts the names of a category or combination.
+// addNames counts the categories of a categorical or crossed feature.
 func (f *Fit) addNames(in *batchParser, i int) {
 	d, parts := &f.features[i].dictionary, f.binding.Features[i].Parts
 	if f.binding.Features[i].isClock() {
@@ -243,7 +252,7 @@ func (f *Fit) addNames(in *batchParser, i int) {
 	}
 }
 
-// addClock is addNames for a part of a time with few values.
+// addClock is addNames for a datetime part other than the year.
 func (f *Fit) addClock(in *batchParser, i int) {
 	d, t := &f.features[i].dictionary, in.time(f.binding.parts[i][0])
 	part := f.binding.clocks[i][0]
@@ -258,19 +267,10 @@ func (f *Fit) addClock(in *batchParser, i int) {
 			counts[t.values[row].part(part)] += in.counts.of(row)
 		}
 	}
-	for v, n := range counts {
-		if n > 0 {
-			in.scratch = strconv.AppendInt(in.scratch[:0], int64(v), 10)
-			d.add(in.scratch, n)
-		}
-	}
-	if without > 0 {
-		d.add([]byte(missing), without)
-	}
+	d.addTimePart(&counts, without)
 }
 
-// AddSparse counts sparse rows, and marks those whose
-// label is not allowed.
+// AddSparse counts sparse rows, and marks those as bad whose label data.quality.labels does not allow.
 func (f *Fit) AddSparse(rows *batch.CSR, bad *table.BadRows, first BatchOrigin) {
 	r := f.binding.featureConfig
 	for row := range rows.Rows() {

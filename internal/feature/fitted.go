@@ -49,7 +49,7 @@ func (f Fitted) Aliases(part int) (pairs [][2]string) {
 	return pairs
 }
 
-// Averages returns those of the feature, which may be empty.
+// Averages returns what stands in for the feature's unseen combinations. It may be empty.
 func (f Fitted) Averages() *Averages {
 	if f.averages == nil {
 		return new(Averages)
@@ -83,9 +83,9 @@ func (t *Transform) HasLegacyNumbers() bool { return !t.recipe.Rules.Has(compat.
 func (t *Transform) CellRules() CellRules {
 	r := &t.recipe
 	rules := CellRules{Version: r.Rules, HashBits: r.HashBits, Text: r.Text, Exposure: r.Exposure, Offset: r.Offset, Markers: r.Missing,
-		Codes: r.missingNumbers(), Read: r.Read, Zones: r.Zones, Units: slices.Clone(signs[percent:])}
+		Codes: MissingNumbers(r.Missing, r.Rules), Read: r.Read, Zones: r.Zones, Units: slices.Clone(signs[percent:])}
 	if r.Rules.Has(compat.TypeInference) {
-		rules.Spellings = usualMissing
+		rules.Spellings = usualMissing[:]
 	}
 	return rules
 }

@@ -5,14 +5,11 @@ import (
 	"math/bits"
 	"slices"
 
-	"github.com/twmb/murmur3"
-
 	"parley/internal/compat"
-	"parley/internal/param"
 	"parley/internal/table"
 )
 
-// fillHashes hashes the names of a category or combination.
+// fillHashes sets the hashed column of each row's category of feature i.
 func (a *Applier) fillHashes(in *batchParser, i int, columns []uint32) {
 	f, column := &a.binding.Features[i], a.binding.parts[i][0]
 	if plain := f.isPlain() && f.Parts[0].Bins == nil; !plain || in.column(column).Kind != table.Text {
@@ -30,7 +27,7 @@ func (a *Applier) fillHashes(in *batchParser, i int, columns []uint32) {
 		return
 	}
 	c, h := in.column(column), &a.fixed[i]
-	h.start.hashShortCells(columns, c, a.masks)
+	h.start.hashShortCells(columns, c, h.mask)
 	for row, is := range c.Missing {
 		columns[row] ^= (columns[row] ^ h.missing) & -uint32(bit(is))
 	}
@@ -50,19 +47,16 @@ func (p *Plan) countsHashed(i int) bool {
 	r := &p.recipe
 	parts := r.Features[i].Parts
 	isNumber := func(part categorySource) bool { return r.numberOf(part.Name) >= 0 }
-	return r.HashBits > 0 && r.Rules.Has(compat.Products) && (p.stream || len(parts) > 1 && slices.ContainsFunc(parts, isNumber))
+	return r.HashBits > 0 && r.Rules.Has(compat.Products) && (p.spec.Stream || len(parts) > 1 && slices.ContainsFunc(parts, isNumber))
 }
 
-// hashName returns the hashed column of "name=value".
+// hashName returns the hashed column of a row's category of feature i.
 func (a *Applier) hashName(in *batchParser, i, row int) uint32 {
-	a.key = append(a.key[:0], a.fixed[i].prefix...)
+	h := &a.fixed[i]
 	for j := range a.binding.clocks[i] {
-		if j > 0 {
-			a.key = append(a.key, cross...)
-		}
-		a.key = append(a.key, a.valueOf(in, i, j, row)...)
+		a.key = h.appendValue(a.key, j, a.valueOf(in, i, j, row))
 	}
-	return param.HashedColumn(murmur3.Sum32(a.key) & a.masks)
+	return h.column(a.key)
 }
 
 // murmurPrefix is the state of MurmurHash3 (x86, 32 bits) after a prefix.

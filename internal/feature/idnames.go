@@ -8,7 +8,7 @@ import (
 	"parley/internal/compat"
 )
 
-// entityNames are what a number in a column of this name can only name.
+// entityNames are column names under which a number can only be an id.
 var entityNames = []string{"user", "item", "customer", "product", "store"}
 
 // notIDs are words in capitals that begin or end with ID by chance.
@@ -17,9 +17,8 @@ var notIDs = []string{
 	"VALID", "INVALID", "COVID", "HYBRID", "VOID", "MEDICAID", "THYROID", "IDLE", "IDEAL", "IDF", "IDH",
 }
 
-// IsIDName reports whether a column is called as those are that name something by a number, such as
-// user_id. The size of such numbers says nothing. From rules 4 on, measures such as price_index,
-// row_count and AMOUNT_PAID are no keys.
+// IsIDName reports whether a column is named like an identifier, such as user_id. With compat.StrictIDNames, measures
+// such as price_index, row_count and AMOUNT_PAID are not.
 func IsIDName(name string, rules compat.DataRules) bool {
 	words := strings.FieldsFunc(name, func(r rune) bool { return r == '_' || r == '-' || r == ' ' || r == '.' })
 	if len(words) == 0 {

@@ -33,8 +33,8 @@ func (d Decision) MarshalJSON() ([]byte, error) {
 	}{fields(d), d.As == AsIgnored})
 }
 
-// Account completes some decisions, so that each column is either used by t or ignored with a
-// reason. columns are those that can be read, and kinds has all those of a typed file.
+// Account completes the decisions, so that each column is either used by t or ignored with a reason. columns lists the
+// readable columns, and kinds all columns of a typed file.
 func (p *Plan) Account(t *Transform, decisions []Decision, columns []string, kinds map[string]string, rows int64) []Decision {
 	if p.sparse {
 		return decisions
@@ -87,8 +87,8 @@ func setOf(names []string) map[string]bool {
 	return set
 }
 
-// Revised returns the Decisions with what has become of the columns in t, which Finish made: some
-// are constant, some have outliers, and some have too many categories.
+// Revised returns the Decisions, updated with what Finish has found in making t: constant columns, outliers, and
+// columns with too many categories.
 func (f *Fit) Revised(t *Transform) []Decision {
 	byColumn := map[string]Decision{}
 	for _, d := range f.Decisions() {
@@ -112,7 +112,7 @@ func (f *Fit) Revised(t *Transform) []Decision {
 			d = Decision{Column: name, As: AsNumber, Rows: f.rows, Why: plainWhy}
 		}
 		if b := notes[name]; b != nil {
-			d.revise(b, numbers[name], &f.profiles[i], uses[name] == 1)
+			b.revise(&d, numbers[name], &f.profiles[i], uses[name] == 1)
 		}
 		if tooMany[name] {
 			d.As, d.Why = AsIgnored, whyTooMany(name)
@@ -129,7 +129,7 @@ func (f *Fit) Revised(t *Transform) []Decision {
 	return all
 }
 
-// momentsByColumn returns what is known of the columns that may be numeric features.
+// momentsByColumn returns the moments of the columns that may be numeric features.
 func (f *Fit) momentsByColumn() map[string]*momentStats {
 	all := map[string]*momentStats{}
 	for i, spec := range f.plan.recipe.Features {
@@ -143,10 +143,10 @@ func (f *Fit) momentsByColumn() map[string]*momentStats {
 	return all
 }
 
-// revise says what the block of a numeric feature does to its column, which may have no other use.
-// The ColumnProfile knows outliers only by their distance from 0.
-func (d *Decision) revise(b *fittedFeature, m *momentStats, l *ColumnProfile, alone bool) {
-	if n := l.Sizes.Far(); n > 0 && n <= maxOutliers && d.Why == l.Sizes.whyFar(d.Column) {
+// revise notes in d that a numeric feature is constant or has outliers. This overrides the profile, which measures
+// outliers from 0. alone says that the column has no other use.
+func (b *fittedFeature) revise(d *Decision, m *momentStats, p *ColumnProfile, alone bool) {
+	if n := p.Sizes.Far(); n > 0 && n <= maxOutliers && d.Why == p.WhyOutliers(d.Column) {
 		d.Why = plainWhy
 	}
 	switch {
@@ -155,11 +155,11 @@ func (d *Decision) revise(b *fittedFeature, m *momentStats, l *ColumnProfile, al
 	case b.Constant:
 		d.Why = whyConstant
 	case b.Far > 0 && d.Why == plainWhy:
-		d.Why = cmp.Or(m.whyFar(Rules), plainWhy)
+		d.Why = cmp.Or(whyImputed(outliersOf(m, Rules)), plainWhy)
 	}
 }
 
-// tooMany returns the columns that are left to the fit, and have more categories than it counts.
+// tooMany returns the inferred columns that have more categories than a Fit counts.
 func (f *Fit) tooMany() (columns []string) {
 	for i, name := range f.plan.recipe.Auto {
 		if f.auto[i].values.full && f.plan.recipe.Rules.Has(compat.TypeInference) && f.reading(name) == AsCategory {
@@ -178,7 +178,7 @@ func Constant(column string, least, most float64, rows int64) *Decision {
 	return &Decision{Column: column, As: AsIgnored, Rows: rows, Why: whyConstant}
 }
 
-// TooManyIDs is the same for a column of ids with more values than a Fit counts.
+// TooManyIDs returns the decision about a column of ids with more values than a Fit counts, else nil.
 func TooManyIDs(column string, n CategoryStats, rows int64) *Decision {
 	if !n.Key || n.Distinct <= maxAutoNames && float64(n.Bytes)*float64(n.Distinct) <= maxAutoBytes*float64(rows) {
 		return nil
@@ -198,8 +198,7 @@ func (f *Fit) Dropped() (all []param.Warning) {
 	return all
 }
 
-// Grouped returns decisions for people to read: the columns that are ignored for one reason are
-// one decision, and these come last.
+// Grouped arranges decisions for display. Columns that are ignored for the same reason become one decision.
 func Grouped(decisions []Decision) (used, ignored []Decision) {
 	names := map[string][]string{}
 	for _, d := range decisions {

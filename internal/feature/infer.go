@@ -11,7 +11,7 @@ const (
 	profileTimes
 )
 
-// profileModes returns the profileMode of each column. Rules 1 profile none.
+// profileModes returns the profileMode of each column.
 func (b *columnBinding) profileModes() []profileMode {
 	out := make([]profileMode, len(b.names))
 	if !b.Rules.Has(compat.TypeInference) {
@@ -55,15 +55,15 @@ func (f *Fit) profile(in *batchParser) {
 		switch {
 		case what == notProfiled:
 		case what == profileTimes || f.binding.readings[i].IsTime():
-			l.addTimes(in, i)
+			in.profileTimes(l, i)
 		default:
-			l.add(in, i)
+			in.profileNumbers(l, i)
 		}
 	}
 }
 
-// addTimes looks at the cells of a column that should be times.
-func (l *ColumnProfile) addTimes(in *batchParser, column int) {
+// profileTimes adds the cells of a datetime column to its profile.
+func (in *batchParser) profileTimes(l *ColumnProfile, column int) {
 	c := in.column(column)
 	for row, state := range in.time(column).states {
 		switch {
@@ -78,7 +78,7 @@ func (l *ColumnProfile) addTimes(in *batchParser, column int) {
 	}
 }
 
-// reading returns how a column is read: as it was settled before, or as its cells are.
+// reading returns the type and notation of a column: those of the Spec, or else the inferred ones.
 func (f *Fit) reading(name string) Reading {
 	if r := f.plan.recipe.Read[name]; r != Undecided {
 		return r
@@ -88,12 +88,11 @@ func (f *Fit) reading(name string) Reading {
 		return Undecided
 	}
 	auto := f.plan.auto.Of(name)
-	f.profiles[i].Commas = f.plan.commas
+	f.profiles[i].Commas = f.plan.spec.Commas
 	if auto >= 0 {
-		return f.profiles[i].Decide(f.plan.kinds[name], f.namesOf(i, auto))
+		return f.profiles[i].Decide(f.plan.spec.Kinds[name], f.namesOf(i, auto))
 	}
-	// What the column is, the job has said. How its cells are written, they tell. Labels may be
-	// numbers or names.
+	// The job has set the type, so only the notation is inferred. Labels may be numbers or strings.
 	r := f.profiles[i].Decide(Undecided, CategoryStats{})
 	switch {
 	case r.hasFormat() && (f.profileModes[i] == profileTimes) == r.IsTime():
@@ -106,10 +105,10 @@ func (f *Fit) reading(name string) Reading {
 	return Undecided
 }
 
-// namesOf returns what the cells of a column are like as names, for one whose type is inferred.
+// namesOf describes the values of an inferred column as categories.
 func (f *Fit) namesOf(column, auto int) CategoryStats {
 	n := f.auto[auto].asNames()
-	if f.plan.counted { // these are sums over the single rows, which the profile does not count
+	if f.plan.spec.Counted { // these are sums over the single rows, which the profile does not count
 		n.Bytes, n.Words = 0, 0
 	}
 	n.Counts = f.profiles[column].Parts+f.profiles[column].Others == 0 && f.columns[column].counts()
@@ -118,10 +117,10 @@ func (f *Fit) namesOf(column, auto int) CategoryStats {
 	return n
 }
 
-// nonNumeric returns how many cells with a text are no plain numbers.
+// nonNumeric returns the number of non-empty cells that are not plain numbers.
 func (l *ColumnProfile) nonNumeric() int64 { return l.Others + l.Lost() }
 
-// Readings returns how the columns are read, as far as that is settled by now.
+// Readings returns the type and notation of each column for which the job or the rows so far determine them.
 func (f *Fit) Readings() map[string]Reading {
 	if f.plan.sparse || !f.plan.recipe.Rules.Has(compat.TypeInference) {
 		return nil
@@ -135,9 +134,8 @@ func (f *Fit) Readings() map[string]Reading {
 	return out
 }
 
-// Fits reports whether the Fit was made as some readings say. If not, it has counted rows
-// that are bad by them, or has not counted what they need: then the rows are to be read again,
-// with the readings in Spec.Read.
+// Fits reports whether the statistics are valid under the given readings. If not, they include rows that are bad under
+// these, or lack counts, and the rows need a second pass with the readings in Spec.Read.
 func (f *Fit) Fits(readings map[string]Reading) bool {
 	for i, name := range f.plan.names {
 		r := readings[name]
@@ -146,7 +144,7 @@ func (f *Fit) Fits(readings map[string]Reading) bool {
 		}
 		auto := f.plan.auto.Has(name)
 		if auto && r == AsCategory && f.profiles[i].Numbers > 0 && f.binding.HashBits == 0 {
-			return false // their names were not counted
+			return false // its numbers were not counted as categories
 		}
 		if l := &f.profiles[i]; r.hasFormat() || r == AsTime || r == AsNumber && (auto && l.Others > 0 || i == f.binding.label && l.nonNumeric() > 0) {
 			return false
@@ -155,7 +153,7 @@ func (f *Fit) Fits(readings map[string]Reading) bool {
 	return true
 }
 
-// Decisions describes each column that is not plain how it was read, in the data's order.
+// Decisions explains how the columns were read, in the data's order. It leaves out the obvious ones.
 func (f *Fit) Decisions() (all []Decision) {
 	for i, name := range f.plan.names {
 		if f.profileModes[i] == notProfiled {
@@ -170,10 +168,10 @@ func (f *Fit) Decisions() (all []Decision) {
 		if r == Undecided {
 			continue
 		}
-		if d := f.profiles[i].Decision(name, f.plan.kinds[name], r, names); d != nil {
+		if d := f.profiles[i].Decision(name, f.plan.spec.Kinds[name], r, names); d != nil {
 			d.Doubt = r == AsNumber && f.profiles[i].Others > 0 && f.plan.auto.Has(name)
 			if times := &f.columns[i].times; r.IsTime() && f.plan.auto.Has(name) {
-				d.NoteRange(times.first, times.last)
+				d.NoteRange(times.seconds.Min, times.seconds.Max)
 			} else if r == AsTime {
 				d.Why = "its values are datetimes, converted to days since 1970"
 			}

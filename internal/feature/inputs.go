@@ -12,7 +12,7 @@ type Input struct {
 	Name string `json:"name"`
 	// Type is "number", "category", "time" or "text".
 	Type string `json:"type"`
-	// Written says how texts are read, if they are numbers with separators, or dates in an order of their own.
+	// Written is the notation of formatted numbers, or the order of day and month, if the column needs one.
 	Written Reading `json:"written,omitempty"`
 	// Optional says that rows need not have the column: it is the exposure, or is only checked.
 	Optional bool `json:"optional,omitempty"`
@@ -20,7 +20,7 @@ type Input struct {
 	Rare bool `json:"-"`
 	// Exposure says that the column has the exposure and nothing else.
 	Exposure bool `json:"-"`
-	// Known are the names of a category that have a column of their own, sorted.
+	// Known lists, sorted, the categories that have a column of their own.
 	Known []string `json:"-"`
 }
 
@@ -60,7 +60,7 @@ func (t *Transform) Inputs() (inputs []Input) {
 	}
 	add(Input{Name: r.Offset, Type: "number"})
 	for _, rule := range r.Ranges {
-		if c := rule.Column; c != r.Exposure && c != r.Weight && (r.Label == nil || c != r.Label.Column) {
+		if c := rule.Column; c != r.Exposure && c != r.Weight && c != r.labelColumn() {
 			add(Input{Name: c, Type: "number", Optional: true})
 		}
 	}
@@ -83,9 +83,9 @@ func (a *Applier) FeatureOf(row int, column uint32) string {
 	return ""
 }
 
-// rare returns those of some columns that are fields of JSON, and missing in most rows.
+// rare returns those of the columns that are JSON fields and missing in most rows.
 func (f *Fit) rare(columns []string) (names []string) {
-	if !f.plan.json || !f.plan.recipe.Rules.Has(compat.AllJSONFields) {
+	if !f.plan.spec.JSON || !f.plan.recipe.Rules.Has(compat.AllJSONFields) {
 		return nil
 	}
 	wanted := table.NewIndex(columns)

@@ -110,8 +110,7 @@ func cutTerms(data []byte) (*text.Vectorizer, []byte) {
 	return terms, slices.Concat(data[:at], data[len(body):])
 }
 
-// UnmarshalJSON reads what MarshalJSON wrote, and checks it: its error is Corrupt
-// if it is no Transform that a fit could have made.
+// UnmarshalJSON is the inverse of MarshalJSON. Its error is Corrupt if the Transform is inconsistent.
 func (t *Transform) UnmarshalJSON(data []byte) error {
 	var j transformJSON
 	j.Terms, data = cutTerms(data)
@@ -132,7 +131,7 @@ func (t *Transform) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// check reports what no fit could have made.
+// check validates a decoded Transform, and lays out its columns.
 func (t *Transform) check(version compat.DataRules) error {
 	r := &t.recipe
 	switch {
@@ -189,7 +188,7 @@ func ascend(names []string) bool {
 	return true
 }
 
-// check reports what is wrong with a block of a feature.
+// check validates the decoded state of feature i.
 func (b *fittedFeature) check(r *featureConfig, i int) error {
 	f := &r.Features[i]
 	switch f.Kind {

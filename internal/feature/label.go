@@ -10,11 +10,11 @@ import (
 	"parley/internal/table"
 )
 
-// badLabel is the code of rows without a label that can be used.
+// badLabel is the error code of rows without a usable label.
 const badLabel = "label"
 
-// labelValue reads the label of a row as a number. It is false for a name, which
-// only a rule without above and map has; rows without a label are marked.
+// labelValue parses the label of a row, and marks the row as bad if it is invalid. isNumber is false for a class name,
+// which is only possible without data.label.above and data.label.map.
 func (b *columnBinding) labelValue(in *batchParser, row int) (value float32, isNumber bool) {
 	l, column := b.Label, b.label
 	if in.column(column).IsMissing(row) {
@@ -32,7 +32,7 @@ func (b *columnBinding) labelValue(in *batchParser, row int) (value float32, isN
 	case n.states[row] != present && b.readings[column].IsNumber():
 		in.mark(row, badLabel, fmt.Sprintf("label %s is not a number, as nearly all others are: correct it, or use data.label.map", table.Quote(in.cell(column, row))))
 		return 0, true
-	case n.states[row] != present: // a label called None may be a name too
+	case n.states[row] != present: // None or NA may be the name of a class
 		if l.Above != nil {
 			in.mark(row, badLabel, in.notNumber("label", column, row))
 			return 0, true

@@ -16,14 +16,14 @@ import (
 type labelStats struct {
 	numbers map[uint32]*labelCount // by bits
 	names   map[string]*labelCount
-	parts   bool // a number is no whole one
-	more    bool // numbers were forgotten
-	many    bool // names were forgotten
+	parts   bool // some number is not an integer
+	more    bool // the counts of numbers were dropped
+	many    bool // the counts of names were dropped
 	number1 labelExample
 	name1   labelExample
 	least   locatedNumber // the smallest number, if there is one
 
-	last      *labelCount // of the number before, which is often the same
+	last      *labelCount // caches the count of the previous label, which often repeats
 	lastValue float32
 }
 
@@ -39,7 +39,7 @@ type locatedNumber struct {
 	at    rowLocation
 }
 
-// less orders numbers, then places.
+// less orders by value, then by location.
 func (n locatedNumber) less(m locatedNumber) bool {
 	return n.value < m.value || n.value == m.value && n.at.compare(m.at) < 0
 }
@@ -54,7 +54,7 @@ func newLabelFit() labelStats {
 	return labelStats{numbers: map[uint32]*labelCount{}, names: map[string]*labelCount{}}
 }
 
-// compare orders spots by row.
+// compare orders locations by row.
 func (s rowLocation) compare(t rowLocation) int {
 	return cmp.Or(cmp.Compare(s.row, t.row), cmp.Compare(s.file, t.file), cmp.Compare(s.line, t.line))
 }
@@ -87,7 +87,7 @@ func (c *labelCount) add(n int64, first BatchOrigin, row int) {
 	}
 }
 
-// insert adds a number that is not there.
+// insert adds a new numeric label.
 func (l *labelStats) insert(value float32, c labelCount) {
 	l.lastValue, l.last = value, &c
 	l.numbers[math.Float32bits(value)] = l.last
@@ -175,8 +175,7 @@ func (l *labelStats) classes() ([]string, error) {
 	return sortedKeys(l.names), nil
 }
 
-// MixedLabelsError is the error of labels of which some are numbers and some names. It
-// tells the first of either.
+// MixedLabelsError reports labels that are partly numbers and partly strings, with the first example of each.
 type MixedLabelsError struct{ number, name labelExample }
 
 // Error returns the message, with files given by their numbers. Text can give their names.
@@ -184,7 +183,7 @@ func (e *MixedLabelsError) Error() string {
 	return e.Text(func(file int, line int64) string { return fmt.Sprintf("line %d of file %d", line, file+1) })
 }
 
-// Text is the message with places as where writes them, of a file counted from 0.
+// Text returns the message with locations formatted by where. Files count from 0.
 func (e *MixedLabelsError) Text(where func(file int, line int64) string) string {
 	return fmt.Sprintf("mixed label kinds: label %s (%s) is a number, but label %s (%s) is a name: use one kind, or data.label.map",
 		e.number.text, where(e.number.at.file, e.number.at.line), e.name.text, where(e.name.at.file, e.name.at.line))
@@ -207,7 +206,7 @@ func (l *labelStats) list() (labels []Label, more bool) {
 	return labels, false
 }
 
-// smallest returns the smallest label, nil where there are not numbers.
+// smallest returns the smallest numeric label, or nil.
 func (l *labelStats) smallest() *Label {
 	if l.number1.text == "" {
 		return nil

@@ -13,13 +13,12 @@ type LargestValue struct {
 
 // largestValueStats finds the LargestValue.
 type largestValueStats struct {
-	bits   uint32 // of the value without its sign: finite floats are in the order of these
+	bits   uint32 // of the absolute value, which order like finite floats
 	value  float32
 	column int64
 	at     rowLocation
 }
 
-// add looks at the values of a row.
 func (l *largestValueStats) add(columns []uint32, values []float32, first BatchOrigin, row int) {
 	most := uint32(0)
 	for _, v := range values {
@@ -50,15 +49,9 @@ func (l *largestValueStats) largest() *LargestValue {
 	return &LargestValue{Value: l.value, Column: l.column, Row: l.at.row, File: l.at.file, Line: l.at.line}
 }
 
-func (l *largestValueStats) encode(w *statsEncoder) {
-	w.float(float64(l.value))
-	w.count(l.column)
-	l.at.encode(w)
-}
-
-func (l *largestValueStats) decode(r *statsDecoder) {
-	l.value, l.column = float32(r.float()), r.count()
-	l.at.decode(r)
+func (l *largestValueStats) code(c *Codec) {
+	l.value = float32(c.Bounded(float64(l.value), math.MaxFloat32))
 	l.bits = math.Float32bits(l.value) &^ (1 << 31)
-	r.failed = r.failed || tooLarge(float64(l.value))
+	l.column = c.Count(l.column)
+	l.at.code(c)
 }

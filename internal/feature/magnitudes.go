@@ -6,13 +6,12 @@ import (
 )
 
 const (
-	// orders is the number of binary orders of size that are told apart, from 2^leastOrder on.
+	// orders is the number of binary orders of magnitude that are counted, starting at 2^leastOrder.
 	orders     = 128
 	leastOrder = -20
-	// farOrders is by how many orders numbers must be larger than all others to be far from
-	// them: a thousandfold.
+	// farOrders is the gap between outliers and all other numbers, in binary orders: a factor of about 1,000.
 	farOrders = 10
-	// farShare says how many numbers may be far from the others: one in so many.
+	// At most one in farShare numbers can be an outlier.
 	farShare = 100
 )
 
@@ -22,7 +21,7 @@ type MagnitudeHistogram struct {
 	Largest float64 // farthest from 0, on either side
 }
 
-// Add counts n numbers.
+// Add counts n occurrences of x.
 func (s *MagnitudeHistogram) Add(x float64, n int64) {
 	if x == 0 {
 		return
@@ -37,6 +36,7 @@ func (s *MagnitudeHistogram) see(x float64) {
 	}
 }
 
+// merge adds the counts of t.
 func (s *MagnitudeHistogram) merge(t *MagnitudeHistogram) {
 	for i, n := range t.Orders {
 		s.Orders[i] += n
@@ -44,8 +44,8 @@ func (s *MagnitudeHistogram) merge(t *MagnitudeHistogram) {
 	s.see(t.Largest)
 }
 
-// Far returns how many numbers are so much larger than all others that these are nothing
-// beside them, as the error values of sensors are. It is 0 if the others are zeros alone.
+// Far returns the number of outliers: values about 1,000 times as large as all others, such as the error codes of
+// sensors. It is 0 if all others are zero.
 func (s *MagnitudeHistogram) Far() int64 {
 	all, far := int64(0), int64(0)
 	for _, n := range s.Orders {
@@ -69,58 +69,30 @@ func (s *MagnitudeHistogram) Far() int64 {
 // ManyFar reports whether more numbers are Far than standardization sets aside as outliers.
 func (s *MagnitudeHistogram) ManyFar() bool { return s.Far() > maxOutliers }
 
-// whyFar describes numbers that are far from all others, if there are some.
-func (s *MagnitudeHistogram) whyFar(column string) string {
-	n := s.Far()
+// WhyOutliers describes the outliers of a column, or returns "".
+func (l *ColumnProfile) WhyOutliers(column string) string {
+	n := l.Sizes.Far()
 	if n == 0 {
 		return ""
 	}
 	if n <= maxOutliers {
-		return whyMean(n, s.Largest)
+		return whyMean(n, l.Sizes.Largest)
 	}
-	return fmt.Sprintf("%d of its values %s extremely far from all others, such as %g: correct %s, or use quantile bins, which are robust to outliers: {numeric: %s, bins: 10}", n, verb(n), s.Largest, them(n), column)
+	return fmt.Sprintf("%d of its values are extremely far from all others, such as %g: correct them, or use quantile bins, which are robust to outliers: {numeric: %s, bins: 10}", n, l.Sizes.Largest, column)
 }
 
-func verb(n int64) string {
-	if n == 1 {
-		return "is"
-	}
-	return "are"
-}
-
-func them(n int64) string {
-	if n == 1 {
-		return "it"
-	}
-	return "them"
-}
-
-func (s *MagnitudeHistogram) encode(w *statsEncoder) {
-	filled := int64(0)
-	for _, n := range s.Orders {
-		if n > 0 {
-			filled++
-		}
-	}
-	w.count(filled)
+// Code encodes or decodes s, without its empty bins.
+func (s *MagnitudeHistogram) Code(c *Codec) {
+	filled := map[int64]int64{}
 	for i, n := range s.Orders {
 		if n > 0 {
-			w.count(int64(i))
-			w.count(n)
+			filled[int64(i)] = n
 		}
 	}
-	w.float(s.Largest)
-}
-
-func (s *MagnitudeHistogram) decode(r *statsDecoder) {
-	for range r.length(2) {
-		i, n := r.count(), r.count()
-		if i >= orders || n == 0 {
-			r.failed = true
-			return
-		}
-		s.Orders[i] = n
+	CodeMap(c, filled, c.Count, c.Positive)
+	for i, n := range filled {
+		c.Require(i < orders)
+		s.Orders[min(i, orders-1)] = n
 	}
-	s.Largest = r.float()
-	r.failed = r.failed || tooLarge(s.Largest)
+	s.Largest = c.Bounded(s.Largest, math.MaxFloat32)
 }

@@ -2,8 +2,7 @@ package feature
 
 import "parley/internal/param"
 
-// Merge adds what g knows of other rows. g is of the same Plan, here or
-// elsewhere, and must not be used afterwards.
+// Merge adds the statistics of g, which must have an equal Plan and must not be used afterwards.
 func (f *Fit) Merge(g *Fit) error {
 	if f.plan != g.plan && f.plan.fingerprint() != g.plan.fingerprint() {
 		return param.Errorf(param.Invalid, "the feature statistics belong to different plans: the data and the job must be the same on all nodes")
@@ -35,6 +34,7 @@ func (f *Fit) Merge(g *Fit) error {
 	return nil
 }
 
+// merge adds the values of n.
 func (m *momentStats) merge(n *momentStats) {
 	m.present, m.missing = m.present+n.present, m.missing+n.missing
 	m.total.merge(&n.total)

@@ -7,19 +7,21 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"parley/internal/compat"
 	"parley/internal/decimal"
+	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/table"
 )
 
-// missingNumbers returns the numbers among the entries of data.missing. They match by value, so
-// -999 is also -999.0 and -9.99e2 (Rules 4). A column of 32-bit floats has -999.9 rounded.
-func (r *featureConfig) missingNumbers() (all []float64) {
-	for _, text := range r.Missing {
+// MissingNumbers returns the numbers among the markers of data.missing. They match by value, so -999 is also -999.0
+// and -9.99e2. Fractions and huge numbers are listed rounded to float32 too, for columns of that type.
+func MissingNumbers(markers []string, rules compat.DataRules) (all []float64) {
+	for _, text := range markers {
 		x, ok := decimal.Float64([]byte(text))
-		if !ok || isPadded([]byte(text)) || !r.Rules.Has(compat.MissingByValue) {
+		if !ok || isPadded([]byte(text)) || !rules.Has(compat.MissingByValue) {
 			continue
 		}
 		if all = append(all, x); x != math.Trunc(x) || math.Abs(x) >= 1e15 {
@@ -29,8 +31,7 @@ func (r *featureConfig) missingNumbers() (all []float64) {
 	return all
 }
 
-// markMissingValues makes the cells of a column missing that are one of the numbers of data.missing. A
-// cell with a zero in front is a code: 099 is not 99.
+// markMissingValues marks the cells as missing that equal a number of data.missing. 099 is a code, and not 99.
 func (in *batchParser) markMissingValues(column int) {
 	c, r := in.column(column), in.binding.readings[column]
 	if c.Missing == nil {
@@ -44,7 +45,7 @@ func (in *batchParser) markMissingValues(column int) {
 		case c.Missing[row] || c.Kind == table.Time:
 			continue
 		case typed:
-			x, ok = c.Numbers[row], finite(c.Numbers[row])
+			x, ok = c.Numbers[row], linalg.FiniteScalar(c.Numbers[row])
 		case c.Plain != nil && c.Plain[row]:
 			x, ok = decimal.Float64(c.Cell(row))
 		default:
@@ -54,12 +55,11 @@ func (in *batchParser) markMissingValues(column int) {
 	}
 }
 
-const (
-	// keptTail is how many different numbers are counted at each end of a column, and
-	// mostCodes how many of them may be codes, as -9997, -9998 and -9999 are in a survey.
-	keptTail  = 8
-	mostCodes = 3
-)
+// keptTail is the number of distinct values that are counted at each end of a column.
+const keptTail = 8
+
+// mostCodes is the number of missing value codes that each end may have, such as -9997, -9998 and -9999.
+const mostCodes = 3
 
 // valueCount is a value and the number of rows that have it.
 type valueCount struct {
@@ -67,8 +67,7 @@ type valueCount struct {
 	rows  int64
 }
 
-// smallestValues are the smallest distinct values, ascending. They do not depend on the order of the
-// rows.
+// smallestValues are the smallest distinct values, ascending.
 type smallestValues []valueCount
 
 func (l *smallestValues) add(x float64, rows int64) {
@@ -91,11 +90,13 @@ func (l *smallestValues) add(x float64, rows int64) {
 // smallest, and the largest negated.
 type tailCounts [2]smallestValues
 
+// add counts a value that occurs in a number of rows.
 func (e *tailCounts) add(x float64, rows int64) {
 	e[0].add(x, rows)
 	e[1].add(-x, rows)
 }
 
+// merge adds the counts of f.
 func (e *tailCounts) merge(f *tailCounts) {
 	for end := range f {
 		for _, t := range f[end] {
@@ -104,34 +105,21 @@ func (e *tailCounts) merge(f *tailCounts) {
 	}
 }
 
-func (e *tailCounts) encode(w *statsEncoder) {
-	for _, end := range e {
-		w.count(int64(len(end)))
-		for _, t := range end {
-			w.float(t.value)
-			w.count(t.rows)
-		}
+// Code encodes or decodes e.
+func (e *tailCounts) Code(c *Codec) {
+	stored := tailCounts{codeValueCounts(c, e[0]), codeValueCounts(c, e[1])}
+	if c.Decoding() {
+		e.merge(&stored)
 	}
+	c.Require(len(e[0]) == len(e[1]))
 }
 
-func (e *tailCounts) decode(r *statsDecoder) {
-	for end := range e {
-		for range r.length(9) {
-			x, rows := r.float(), r.count()
-			r.failed = r.failed || tooLarge(x)
-			e[end].add(x, rows)
-		}
-	}
-	r.failed = r.failed || len(e[0]) != len(e[1])
-}
-
-// usualCode matches numbers that programs and surveys write for no value: nines and eights, and
-// the limits of integer types.
+// usualCode matches common missing value codes: repeated nines, eights and sevens, and the limits of integer types.
 var usualCode = regexp.MustCompile(`^(-?(9+[6-9]|8{3,}|7{3,})(\.(9+|25))?|-1|-9|-3276[78]|32767|65535|-214748364[78]|2147483647|4294967295)$`)
 
-// missingCodes returns the numbers that are likely to mark a missing value. It looks for the most numbers
-// at the two ends that are all apart from the rest.
-func (e *tailCounts) missingCodes() (best []valueCount) {
+// missingCodes returns the largest set of values at the two ends that all look like missing value codes.
+func (l *ColumnProfile) missingCodes() (best []valueCount) {
+	e := &l.tails
 	for low := range min(mostCodes+1, len(e[0])) {
 		for high := range min(mostCodes+1, len(e[1])) {
 			least, most := e[0][low].value, -e[1][high].value
@@ -143,7 +131,7 @@ func (e *tailCounts) missingCodes() (best []valueCount) {
 				found = append(found, valueCount{0 - t.value, t.rows})
 			}
 			varied := len(e[0]) == keptTail
-			if !slices.ContainsFunc(found, func(t valueCount) bool { return !t.isMissingCode(least, most, varied) }) {
+			if !slices.ContainsFunc(found, func(t valueCount) bool { return !isMissingCode(t, least, most, varied) }) {
 				best = found
 			}
 		}
@@ -154,12 +142,12 @@ func (e *tailCounts) missingCodes() (best []valueCount) {
 // isMissingCode reports whether a number looks like a code beside others from least to most. varied says
 // that the column has many different numbers. Heavy tails have gaps too, but their largest
 // numbers do not repeat.
-func (t valueCount) isMissingCode(least, most float64, varied bool) bool {
+func isMissingCode(t valueCount, least, most float64, varied bool) bool {
 	gap := max(least-t.value, t.value-most) / (most - least)
 	switch {
 	case t.value == 0:
 		return false
-	case !usualCode.MatchString(t.text()):
+	case !usualCode.MatchString(formatCode(t.value)):
 		return varied && t.rows >= 5 && gap >= 20
 	case t.value <= -99 && least >= 0: // the only negative number
 		return true
@@ -171,32 +159,30 @@ func (t valueCount) isMissingCode(least, most float64, varied bool) bool {
 	return gap >= 2
 }
 
-// text returns a number as somebody has written it: -999.9, though a 32-bit float is near it only.
-func (t valueCount) text() string {
-	if float64(float32(t.value)) == t.value && t.value != math.Trunc(t.value) {
-		return strconv.FormatFloat(t.value, 'g', -1, 32)
+// formatCode formats a number as it was probably written: -999.9, even after rounding to float32.
+func formatCode(x float64) string {
+	if float64(float32(x)) == x && x != math.Trunc(x) {
+		return strconv.FormatFloat(x, 'g', -1, 32)
 	}
-	return string(table.AppendNumber(nil, t.value))
+	return string(table.AppendNumber(nil, x))
 }
 
-// suspectedMissingCodes returns the numbers of a column that may mark a missing value, as a list for data.missing
-// has them, and how many rows have one. values is empty if there are none.
+// suspectedMissingCodes returns the likely missing value codes, as a list for data.missing, and how many rows have one.
 func (l *ColumnProfile) suspectedMissingCodes() (values string, rows int64) {
 	if l.legacy {
 		return "", 0
 	}
-	codes := l.tails.missingCodes()
+	codes := l.missingCodes()
 	slices.SortFunc(codes, func(a, b valueCount) int { return cmp.Compare(a.value, b.value) })
-	for i, t := range codes {
-		if i > 0 {
-			values += ", "
-		}
-		values, rows = values+strconv.Quote(t.text()), rows+t.rows
+	var quoted []string
+	for _, code := range codes {
+		quoted = append(quoted, strconv.Quote(formatCode(code.value)))
+		rows += code.rows
 	}
-	return values, rows
+	return strings.Join(quoted, ", "), rows
 }
 
-// WhyCode is the reason of the decision about a column with such numbers, or empty.
+// WhyCode describes the likely missing value codes of a column, or returns "".
 func (l *ColumnProfile) WhyCode() string {
 	if values, _ := l.suspectedMissingCodes(); values != "" {
 		return fmt.Sprintf("%s may be a missing value code: if so, set data.missing=[%s]", values, values)

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// amount is parseFormattedNumber with the further spellings of Rules 4, unless legacy is set: more
-// currencies, and other ways to write a minus.
+// amount is parseFormattedNumber with the notations of compat.MoreNotations, unless legacy is set: more currencies, and
+// other ways to write a minus.
 func amount(cell []byte, comma, legacy bool) (float64, unitSymbol, bool) {
 	x, s, ok := parseFormattedNumber(cell, comma)
 	if legacy {
@@ -21,9 +21,8 @@ func amount(cell []byte, comma, legacy bool) (float64, unitSymbol, bool) {
 	return 0, noSign, false
 }
 
-// respell returns an amount as parseFormattedNumber reads it, or nil if it knows of no other way to write
-// it. Spreadsheets pad amounts with blanks, and write $ (5.00) for -5 and $ - for 0. Typesetters
-// have a minus sign of their own, and ledgers put the minus behind.
+// respell rewrites an amount for parseFormattedNumber, or returns nil if no rule applies. Spreadsheets pad amounts with
+// spaces, and write $ (5.00) for -5 and $ - for 0. Typeset text has the Unicode minus, and ledgers a trailing one.
 func respell(cell []byte) []byte {
 	text := bytes.TrimSpace(cell)
 	if len(text) < len(cell) {
@@ -54,15 +53,13 @@ func respell(cell []byte) []byte {
 	return nil
 }
 
-// mayBeAmount reports whether a cell can be an amount although it looks like a name: small letters
-// touch its digits, as in 12kr, or it has none, as $ -.
+// mayBeAmount reports whether a text that mayBeWritten rejects can still be an amount, such as 12kr or $ -.
 func mayBeAmount(cell []byte) bool {
 	cell = bytes.TrimSpace(cell)
 	return bytes.HasPrefix(cell, []byte("kr")) || bytes.HasSuffix(cell, []byte("kr")) || bytes.HasSuffix(cell, []byte("-")) || bytes.HasPrefix(cell, []byte("-"))
 }
 
-// ofAmounts tells how amounts of money are written if each has three digits behind its separator,
-// or none. Beside 975 €, 1.825 € is above a thousand.
+// ofAmounts chooses the notation of amounts whose separators are all ambiguous. Next to 975 €, 1.825 € means 1825.
 func (l *ColumnProfile) ofAmounts() Reading {
 	if l.Dotted == l.Either && l.Either < l.Point {
 		return CommaNumber
@@ -70,9 +67,8 @@ func (l *ColumnProfile) ofAmounts() Reading {
 	return PointNumber
 }
 
-// ofStrings says what a column of text in a typed file is. Plain digits were made text on
-// purpose, as codes are. Amounts of money and dates are text because nobody has parsed them: they
-// are read as in a csv file, if that makes no row bad.
+// ofStrings infers the type of a string column in a typed file. Plain digits were stored as strings on purpose, as
+// codes are. Amounts and dates are merely unparsed, and are read as in csv if that makes no row bad.
 func (l *ColumnProfile) ofStrings() Reading {
 	values := l.Values()
 	switch r := l.numberFormat(); {
@@ -86,7 +82,7 @@ func (l *ColumnProfile) ofStrings() Reading {
 	return AsCategory
 }
 
-// allRead reports whether all values are numbers by a reading that written has chosen.
+// allRead reports whether all values parse in the notation r, a result of numberFormat.
 func (l *ColumnProfile) allRead(r Reading) bool {
 	switch values := l.Values(); r {
 	case PointNumber:

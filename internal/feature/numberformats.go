@@ -10,23 +10,23 @@ import (
 // unitSymbol is a currency symbol or a percent sign before or after a number.
 type unitSymbol uint8
 
+// The units. Currencies follow in the order of Symbols.
 const (
 	noSign unitSymbol = iota
 	percent
 	firstCurrency
-	// legacySigns is how many signs the rules before version 4 know.
+	// legacySigns is the number of symbols without compat.MoreNotations.
 	legacySigns = 12
-	lastSign    = 46
 )
 
-// signs are the texts of signs, by their number.
-var signs = [lastSign]string{
+// signs has the text of each unit. Encoded profiles depend on their order.
+var signs = [...]string{
 	"", "%", "$", "€", "£", "¥", "₹", "USD", "EUR", "GBP", "CHF", "JPY",
 	"US$", "CA$", "AU$", "NZ$", "HK$", "MX$", "C$", "A$", "S$", "R$", "₩", "₽", "₺", "₪", "₫", "₱", "฿", "₦", "₴", "￥", "円", "元",
 	"kr", "zł", "Kč", "CAD", "AUD", "CNY", "INR", "SEK", "NOK", "DKK", "PLN", "BRL",
 }
 
-// signEnds marks the bytes that some sign begins with, and those that some sign ends with.
+// signEnds marks the first bytes and the last bytes of the symbols.
 var signEnds = func() (ends [2][256]bool) {
 	for _, s := range signs[1:] {
 		ends[0][s[0]], ends[1][s[len(s)-1]] = true, true
@@ -37,9 +37,8 @@ var signEnds = func() (ends [2][256]bool) {
 // longestNumber bounds the text of a number that is written with separators.
 const longestNumber = 48
 
-// parseFormattedNumber reads a number with separators between thousands, such as 1,234.5, or
-// 1.234,5 if comma is set, and with a sign of its unit. Thousands may also be divided by
-// blanks and apostrophes. Accountants' brackets make it negative.
+// parseFormattedNumber parses a number with an optional unit and thousands separators: 1,234.5, or 1.234,5 if comma is
+// set. Spaces and apostrophes separate thousands too. Parentheses make it negative, as in accounting.
 func parseFormattedNumber(cell []byte, comma bool) (x float64, s unitSymbol, ok bool) {
 	if len(cell) > longestNumber {
 		return 0, noSign, false
@@ -78,7 +77,7 @@ func parseFormattedNumber(cell []byte, comma bool) (x float64, s unitSymbol, ok 
 	return x, s, ok
 }
 
-// cutSign takes the sign off a number. It is false if there are two.
+// cutSign strips the unit from a number. ok is false if there are two.
 func cutSign(cell []byte) (rest []byte, s unitSymbol, ok bool) {
 	if len(cell) == 0 || !signEnds[0][cell[0]] && !signEnds[1][cell[len(cell)-1]] {
 		return cell, noSign, true
@@ -99,8 +98,7 @@ func cutSign(cell []byte) (rest []byte, s unitSymbol, ok bool) {
 	return cell, s, true
 }
 
-// blankAt returns the length of the blank at the beginning of text: a space, a narrow one or
-// one that breaks no line. It is 0 for other characters.
+// blankAt returns the length of the ordinary, thin or non-breaking space that a text begins with, or 0.
 func blankAt(text []byte) int {
 	switch r, n := utf8.DecodeRune(text); r {
 	case ' ', '\u00A0', '\u2009', '\u202F':
@@ -149,21 +147,15 @@ func ungroup(dst, cell []byte, point, group byte) ([]byte, bool) {
 	return dst, len(dst) > 0 && (groups == 0 || digits == 3)
 }
 
-// appendFraction appends the digits behind a point.
+// appendFraction appends the digits after the decimal separator, and reports whether the number is valid.
 func appendFraction(dst, cell []byte) ([]byte, bool) {
-	for _, c := range cell {
-		if c-'0' > 9 {
-			return dst, false
-		}
-	}
-	return append(dst, cell...), len(cell) > 0 || len(dst) > 1
+	return append(dst, cell...), leadingDigits(cell) == len(cell) && len(dst)+len(cell) > 1
 }
 
-// number reads a cell as a number in the way that r says. Percents may leave out the sign of
-// a zero alone.
+// number parses a number in the notation r. Among percentages only 0 may lack the sign. See ParseAmount for legacy.
 func (r Reading) number(cell []byte, legacy bool) (float64, bool) {
 	x, s, ok := amount(cell, r == CommaNumber || r == CommaPercent, legacy)
-	if !ok && r == PointNumber { // as exponents
+	if !ok && r == PointNumber { // it may have an exponent
 		return decimal.Float64(cell)
 	}
 	percents := r == PointPercent || r == CommaPercent

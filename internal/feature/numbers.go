@@ -11,7 +11,7 @@ import (
 
 // numericCells are the cells of a column parsed as numbers.
 type numericCells struct {
-	fresh  bool // of this batch
+	fresh  bool // parsed for the current batch
 	typed  bool // the values are those of a Number column
 	values []float64
 	states []cellState
@@ -19,12 +19,11 @@ type numericCells struct {
 	// typed numbers, integers in their shortest form, or certainly names (see isPlainName).
 	unusual []int32
 
-	counted bool // all is of this batch
+	counted bool // all is valid for the current batch
 	all     valueCounts
 }
 
-// number returns the cells of a column as numbers. Those of rows that are bad
-// are undefined.
+// number returns the cells of a column as numbers. The values of bad rows are undefined.
 func (in *batchParser) number(column int) *numericCells {
 	if n := &in.numbers[column]; n.fresh {
 		return n
@@ -89,7 +88,7 @@ func (in *batchParser) skipBad(states []cellState) {
 	}
 }
 
-// nextUnparsed returns the first unparsed row from one on, or -1.
+// nextUnparsed returns the first unparsed row at or after row, or -1.
 func nextUnparsed(states []cellState, row int) int {
 	if row < len(states) && states[row] == unparsed {
 		return row
@@ -111,7 +110,7 @@ func (n *numericCells) copyTyped(numbers []float64) {
 	}
 }
 
-// parseShort reads a cell of a Text column if its first 8 bytes show it to be a small integer or a name.
+// parseShort parses a cell of a Text column if its first 8 bytes show that it is a small integer or no number.
 func (n *numericCells) parseShort(c *table.Column, row int) bool {
 	start, size := int(c.Start[row]), c.End[row]-c.Start[row]
 	if size == 0 || start+8 > len(c.Text) {

@@ -1,11 +1,6 @@
 package feature
 
-import (
-	"cmp"
-	"slices"
-
-	"parley/internal/compat"
-)
+import "parley/internal/compat"
 
 // ForEvaluation tells the Applier that its rows measure a trained model. Labels are read as in ForTraining, and rows
 // of weight 0 keep their features, since some metrics count rows.
@@ -24,10 +19,7 @@ func (a *Applier) Names() []string { return a.binding.names }
 
 // Targets returns the columns of the label, the sample weight and the exposure. Each is empty if there is none.
 func (t *Transform) Targets() (label, weight, exposure string) {
-	if t.recipe.Label != nil {
-		label = t.recipe.Label.Column
-	}
-	return label, t.recipe.Weight, t.recipe.Exposure
+	return t.recipe.labelColumn(), t.recipe.Weight, t.recipe.Exposure
 }
 
 // ValueState says what a model knows of a value.
@@ -45,7 +37,7 @@ const (
 type InputValues struct {
 	Name, Type string // as in Input
 	States     []ValueState
-	// Numbers are those of a number, the hours since Monday 0:00 of a time, or the lengths of a text in bytes.
+	// Numbers has the values of a numeric input, the hours since Monday 0:00 of datetimes, or the bytes of texts.
 	Numbers []float64
 	// Dictionary says that the model lists the categories. If it does not, all are unknown.
 	Dictionary bool
@@ -104,7 +96,7 @@ func (a *Applier) Observe(all []InputValues) {
 			t := a.in.time(v.column)
 			v.appendStates(t.states)
 			for _, at := range t.values {
-				v.Numbers = append(v.Numbers, float64(24*int(at.weekday)+int(at.hour)))
+				v.Numbers = append(v.Numbers, float64(24*at.part(partWeekday)+at.part(partHour)))
 			}
 		case "text":
 			a.observeTexts(v)
@@ -194,27 +186,17 @@ func (f *Fit) Frequencies(t *Transform, top, longest int) (all []Frequencies) {
 
 func (d *categoryCounts) frequencies(name string, top, longest int) Frequencies {
 	out := Frequencies{Name: name}
-	order := func(a, b int) int {
-		if c := cmp.Compare(d.counts[b], d.counts[a]); c != 0 {
-			return c
-		}
-		return slices.Compare(d.names.Key(a), d.names.Key(b))
-	}
-	var best []int
-	last := -1 // the last of top values, once there were that many
-	for id, n := range d.counts {
-		switch out.Rows += n; {
-		case string(d.names.Key(id)) == missing:
-			out.Missing = n
-		case len(d.names.Key(id)) <= longest && (last < 0 || order(id, last) < 0):
-			if best = append(best, id); len(best) == 2*top {
-				slices.SortFunc(best, order)
-				best, last = best[:top], best[top-1]
+	eligible := func(yield func(int, int64) bool) {
+		for id, n := range d.counts {
+			out.Rows += n
+			if key := d.names.Key(id); string(key) == missing {
+				out.Missing = n
+			} else if len(key) <= longest && !yield(id, n) {
+				return
 			}
 		}
 	}
-	slices.SortFunc(best, order)
-	for _, id := range best[:min(top, len(best))] {
+	for _, id := range MostFrequent(eligible, d.names.Key, top) {
 		out.Values, out.Counts = append(out.Values, string(d.names.Key(id))), append(out.Counts, d.counts[id])
 	}
 	return out

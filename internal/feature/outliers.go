@@ -17,11 +17,10 @@ const (
 	minInliers = 8
 )
 
-// extremeValues are the smallest and the largest values of a column, outermost first: on each side one
-// more than may be outliers. They do not depend on the order of the rows.
+// extremeValues holds the maxOutliers+1 smallest and largest values of a column, outermost first.
 type extremeValues struct{ low, high []float64 }
 
-// add notes n numbers of the value x.
+// add counts n occurrences of x.
 func (e *extremeValues) add(x float64, n int64) {
 	x += 0 // -0 is 0
 	for i := int64(0); i < n && (len(e.low) <= maxOutliers || x < e.low[maxOutliers]); i++ {
@@ -50,9 +49,8 @@ func descending(a, b float64) int { return cmp.Compare(b, a) }
 // fewOf reports whether some of n numbers are few enough to be outliers.
 func fewOf(some int, n int64) bool { return some == 1 || int64(some)*farShare <= n }
 
-// outliers returns the numbers that are so far from all others that the differences among those
-// vanish beside them, as with the error values of sensors. Neither unit nor offset of the column
-// matter. n is how many numbers there are.
+// outliers returns the values that are extremely far from all others, such as the error codes of sensors. n is the
+// number of all values. The result does not depend on the unit or the offset of the column.
 func (e *extremeValues) outliers(n int64) []float64 {
 	for count := int(min(maxOutliers, n-minInliers)); count > 0; count-- {
 		for below := 0; below <= count && fewOf(count, n); below++ {
@@ -64,15 +62,14 @@ func (e *extremeValues) outliers(n int64) []float64 {
 	return nil
 }
 
-// gapped reports whether so many of the smallest and of the largest numbers are far from the rest.
+// gapped reports whether gaps separate the given numbers of smallest and largest values from the rest.
 func (e *extremeValues) gapped(below, above int) bool {
 	least, most := e.low[below], e.high[above]
 	gap := float64((most - least) * outlierGap)
 	return !isConstant(least, most) && (below == 0 || least-e.low[below-1] >= gap) && (above == 0 || e.high[above-1]-most >= gap)
 }
 
-// outliersFromZero is outliers under rules 3: numbers that are a thousand times as far from 0 as
-// all others (see Sizes.Far), the farthest first.
+// outliersFromZero returns the values that are about 1,000 times as far from 0 as all others, the farthest first.
 func (e *extremeValues) outliersFromZero(n int64) (apart []float64) {
 	var far []float64
 	for low, high := e.low, e.high; len(far) < len(e.low); {
@@ -90,8 +87,8 @@ func (e *extremeValues) outliersFromZero(n int64) (apart []float64) {
 	return apart
 }
 
-// outliers returns the numbers that some rules leave out of mean and deviation.
-func (m *momentStats) outliers(rules compat.DataRules) []float64 {
+// outliersOf returns the values that the rules leave out of the mean and the deviation.
+func outliersOf(m *momentStats, rules compat.DataRules) []float64 {
 	switch {
 	case rules.Has(compat.OutliersFromMean):
 		return m.extremes.outliers(m.present)
@@ -101,7 +98,7 @@ func (m *momentStats) outliers(rules compat.DataRules) []float64 {
 	return nil
 }
 
-// without returns the moments of all numbers but some.
+// without returns m with some of its values removed from the count and the sums, but not from the extremes.
 func (m momentStats) without(outliers []float64) momentStats {
 	for _, x := range outliers {
 		m.total.add(-x)
@@ -111,7 +108,7 @@ func (m momentStats) without(outliers []float64) momentStats {
 	return m
 }
 
-// distance returns what Far bounds: how far a number is from the mean, or up to rules 3 from 0.
+// distance returns the quantity that Far bounds: the distance of x from the mean, or under older rules from 0.
 func (b *fittedFeature) distance(x float64, rules compat.DataRules) float64 {
 	if rules.Has(compat.OutliersFromMean) {
 		x -= b.Mean
@@ -119,21 +116,15 @@ func (b *fittedFeature) distance(x float64, rules compat.DataRules) float64 {
 	return math.Abs(x)
 }
 
-func (e *extremeValues) encode(w *statsEncoder) {
-	w.count(int64(len(e.low)))
-	for i := range e.low {
-		w.float(e.low[i])
-		w.float(e.high[i])
+// code encodes or decodes the extremes of n values.
+func (e *extremeValues) code(c *Codec, n int64) {
+	size := c.Len(len(e.low), 16)
+	if c.Decoding() {
+		e.low, e.high = make([]float64, size), make([]float64, size)
 	}
-}
-
-// decode reads the extremes of n numbers.
-func (e *extremeValues) decode(r *statsDecoder, n int64) {
-	*e = extremeValues{}
-	for range r.length(16) {
-		low, high := r.float(), r.float()
-		r.failed = r.failed || !finite(low) || !finite(high)
-		e.low, e.high = append(e.low, low), append(e.high, high)
+	for i := range size {
+		e.low[i] = c.Bounded(e.low[i], math.MaxFloat64)
+		e.high[i] = c.Bounded(e.high[i], math.MaxFloat64)
 	}
-	r.failed = r.failed || int64(len(e.low)) != min(n, maxOutliers+1) || !slices.IsSorted(e.low) || !slices.IsSortedFunc(e.high, descending)
+	c.Require(int64(size) == min(n, maxOutliers+1) && slices.IsSorted(e.low) && slices.IsSortedFunc(e.high, descending))
 }

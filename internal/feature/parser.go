@@ -19,7 +19,7 @@ type cellState = byte
 const (
 	present cellState = iota
 	absent
-	wrong // neither missing nor a number, or not a time
+	wrong // not missing, but not parsable
 	// unparsed is the state of cells that are not missing while their column is parsed. The kernels know these values.
 	unparsed
 )
@@ -42,7 +42,7 @@ type batchParser struct {
 	bad     []bool // by row; what b.Bad says, for the inner loops
 	numbers []numericCells
 	times   []datetimeCells
-	trend   numericCells // of the trend at hand
+	trend   numericCells // scratch for the current trend feature
 	scratch []byte
 	counter valueCounter
 	texts   textCounter
@@ -57,10 +57,9 @@ type batchParser struct {
 	values *batchParser  // see valuesOf
 }
 
-// begin takes up a batch of the columns of a binding, in which some texts stand for no
-// value.
+// begin starts on a batch with the columns of a binding, and applies data.missing to it.
 func (in *batchParser) begin(b *table.Batch, of *columnBinding) {
-	columns, missing := of.width, of.Missing
+	columns := len(of.names)
 	if len(b.Columns) != columns {
 		panic("feature: a batch has not the columns that were asked for")
 	}
@@ -79,7 +78,7 @@ func (in *batchParser) begin(b *table.Batch, of *columnBinding) {
 		if c.Missing != nil {
 			c.Missing = c.Missing[:cells.b.Rows]
 		}
-		if len(missing) > 0 {
+		if len(of.Missing) > 0 {
 			cells.markMissing(i)
 		}
 		if len(of.codes) > 0 {
@@ -91,7 +90,7 @@ func (in *batchParser) begin(b *table.Batch, of *columnBinding) {
 	}
 }
 
-// markMissing makes the cells of a column missing that data.missing lists.
+// markMissing marks the cells as missing whose text data.missing lists.
 func (in *batchParser) markMissing(column int) {
 	c := in.column(column)
 	if c.Missing == nil {
@@ -102,8 +101,7 @@ func (in *batchParser) markMissing(column int) {
 	}
 }
 
-// resized returns s with length n; what it holds is undefined, but the memory of
-// its elements is kept.
+// resized returns s with length n. It keeps the elements up to the capacity of s, so that their memory is reused.
 func resized[T any](s []T, n int) []T {
 	if cap(s) < n {
 		return append(s[:cap(s)], make([]T, n-cap(s))...)
@@ -114,7 +112,7 @@ func resized[T any](s []T, n int) []T {
 // allGood reports whether no row of the batch is bad or hidden so far.
 func (in *batchParser) allGood() bool { return len(in.b.Bad) == 0 && len(in.weightless) == 0 }
 
-// mark sets a row aside.
+// mark marks a row as bad.
 func (in *batchParser) mark(row int, code, reason string) {
 	in.bad[row] = true
 	in.b.Bad.Mark(row, code, reason)
@@ -134,12 +132,13 @@ func (in *batchParser) time(column int) *datetimeCells {
 			continue
 		}
 		if c.Kind == table.Time {
-			t.values[i], t.states[i] = ofUnix(floorDiv(c.Times[i], nanoseconds)), present
+			t.values[i], t.states[i] = UnixNano(c.Times[i]), present
 			continue
 		}
 		var ok bool
 		cell := in.cell(column, i)
-		if t.values[i], ok = parseTime(cell); !ok && in.binding.Rules.Has(compat.TypeInference) && (in.binding.Rules.Has(compat.BasicISOTimes) || !basicISO.Match(cell)) {
+		t.values[i], ok = parseTime(cell)
+		if rules := in.binding.Rules; !ok && rules.Has(compat.TypeInference) && (rules.Has(compat.BasicISOTimes) || !IsBasicISO(cell)) {
 			if t.values[i], ok = readTime(cell, in.binding.readings[column]); !ok && spelledMissing(cell) >= 0 {
 				continue
 			}
@@ -155,8 +154,7 @@ func (in *batchParser) time(column int) *datetimeCells {
 	return t
 }
 
-// cell returns a cell as a name: its bytes, or a number or time written out. It is
-// valid until the next call.
+// cell returns the text of a cell, formatting typed numbers and datetimes. It is valid until the next call.
 func (in *batchParser) cell(column, row int) []byte {
 	c := in.column(column)
 	switch {
@@ -184,8 +182,7 @@ func (in *batchParser) prefetch(d *dictionary.Dictionary, column int) {
 	}
 }
 
-// appendNumber writes a number in its shortest form: without an exponent where
-// that is short.
+// appendNumber appends the shortest decimal form of x, with an exponent only below 1e-6 and from 1e21.
 func appendNumber(dst []byte, x float64) []byte {
 	if a := math.Abs(x); a != 0 && (a < 1e-6 || a >= 1e21) {
 		return strconv.AppendFloat(dst, x, 'e', -1, 64)
@@ -211,7 +208,7 @@ func (in *batchParser) notNumber(name string, column, row int) string {
 	return fmt.Sprintf("%s %s is not a number: write it in plain decimal digits", name, table.Quote(cell))
 }
 
-// numberAdvice ends the message on a cell that is not a number as its column has them.
+// numberAdvice returns the end of the message about a cell that is not a number in its column's notation.
 func (in *batchParser) numberAdvice(column int, cell []byte) string {
 	r, name := in.binding.readings[column], in.binding.names[column]
 	_, _, point := parseFormattedNumber(cell, false)
@@ -219,7 +216,7 @@ func (in *batchParser) numberAdvice(column int, cell []byte) string {
 	_, isTime := readTime(cell, AsTime)
 	switch {
 	case r.isFormattedNumber():
-		return fmt.Sprintf(" in the format of its column, such as %s: correct it", examples[r])
+		return fmt.Sprintf(" in the format of its column, such as %s: correct it", r.Example())
 	case isTime && in.binding.Rules.Has(compat.NumericTimes):
 		return fmt.Sprintf(" but a datetime: correct it, or set data.read={%s: %s} for a datetime column", name, AsTime)
 	case point && comma:

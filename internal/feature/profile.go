@@ -12,41 +12,35 @@ import (
 // rows merge in any order, and Decide returns the column's type. Training and parley data profile both
 // use it, so that they infer the same types.
 type ColumnProfile struct {
-	Missing int64 // cells without a value
-	Numbers int64 // in plain decimal digits
-	// Padded numbers are whole and begin with a zero that says nothing, as codes do.
-	Padded int64
-	// Parts are numbers that are not whole. Thirds are those of them with three digits behind
-	// the point, which may as well stand between thousands.
-	Parts, Thirds int64
-	Spelled       [spellings]int64 // by place in usualMissing
-	// Others are cells that are neither. Large ones are numbers beyond what a feature can
-	// be.
-	Others, Large int64
-	// Point and Comma count others that are numbers with separators or signs, if the decimal
-	// separator is a point or a comma. Either of them cannot tell the two, as 1,234.
-	Point, Comma, Either int64
-	Dotted               int64 // those of Either that have a point, as 1.234
-	Signs                [lastSign]int64
-	// Times are others that are times in one way alone. DayFirst and MonthFirst are dates such
-	// as 3/4/2024, if they begin with the day or the month.
-	Times, DayFirst, MonthFirst int64
-	// Sizes are those of the numbers.
-	Sizes MagnitudeHistogram
-	// Commas says that commas stand between the cells of the file. Those who write decimal
-	// commas put others there, so 1,234 is above a thousand then.
-	Commas bool
+	Missing int64                    // empty cells, which the caller counts
+	Spelled [len(usualMissing)]int64 // cells such as NA, by spelling
 
-	tails        tailCounts // of the numbers
-	legacy       bool       // the cells are read by rules before version 4
-	extendedOnly bool       // the basic format of ISO 8601 is no time
+	Numbers int64 // plain decimal numbers, which the next fields describe
+	Padded  int64 // integers with a leading zero, as codes have
+	Parts   int64 // numbers that are not integers
+	Thirds  int64 // those with three decimals, whose point may be a thousands separator
+	Sizes   MagnitudeHistogram
+	tails   tailCounts
+
+	Others               int64             // all remaining cells, which the next fields describe
+	Large                int64             // numbers beyond the range of float32
+	Point, Comma         int64             // formatted numbers that are valid with this decimal separator
+	Either               int64             // those whose value depends on that choice, such as 1,234
+	Dotted               int64             // ambiguous ones with a point, such as 1.234
+	Signs                [len(signs)]int64 // formatted numbers by unit
+	Times                int64             // datetimes in an unambiguous notation
+	DayFirst, MonthFirst int64             // dates such as 3/4/2024 that are valid in this order
+
+	// Commas says that the file is comma-separated. Such files rarely have decimal commas, so 1,234 means 1234.
+	Commas       bool
+	legacy       bool // the rules lack compat.MoreNotations
+	extendedOnly bool // the rules lack compat.BasicISOTimes
 }
 
-// Values returns how many cells have a value, if usualMissing have none.
+// Values returns the number of cells that are neither empty nor a spelling of a missing value.
 func (l *ColumnProfile) Values() int64 { return l.Numbers + l.Others }
 
-// Lost returns how many cells are one of usualMissing: they have no value, unless they are
-// names.
+// Lost returns the number of cells such as NA, which are missing unless the column is categorical.
 func (l *ColumnProfile) Lost() (n int64) {
 	for _, rows := range l.Spelled {
 		n += rows
@@ -54,7 +48,7 @@ func (l *ColumnProfile) Lost() (n int64) {
 	return n
 }
 
-// Add looks at n cells of a text. Missing ones are counted in Missing by the caller.
+// Add counts n cells with the same text.
 func (l *ColumnProfile) Add(cell []byte, n int64) {
 	x, ok := decimal.Float64(cell)
 	if ok {
@@ -68,8 +62,7 @@ func (l *ColumnProfile) Add(cell []byte, n int64) {
 	l.addOther(cell, n)
 }
 
-// AddNumber is Add for a cell that is the number x in plain digits. If cell is nil, how it is written
-// is not counted.
+// AddNumber is Add for a text that has been parsed as the plain number x. Without a text, the notation is not counted.
 func (l *ColumnProfile) AddNumber(cell []byte, x float64, n int64) {
 	if tooLarge(x) {
 		l.Others, l.Large = l.Others+n, l.Large+n
@@ -107,27 +100,16 @@ func (l *ColumnProfile) addFraction(x float64, n int64) {
 	}
 }
 
-// isPadded reports whether a number is a whole one behind a zero that says nothing.
+// isPadded reports whether a text is an integer with a leading zero.
 func isPadded(cell []byte) bool {
-	if len(cell) < 2 || cell[0] != '0' {
-		return false
-	}
-	for _, c := range cell {
-		if c-'0' > 9 {
-			return false
-		}
-	}
-	return true
+	return len(cell) > 1 && cell[0] == '0' && leadingDigits(cell) == len(cell)
 }
 
-// addOther looks at cells that are neither plain numbers nor known for none.
+// addOther is Add for a text that is neither a plain number nor a spelling of a missing value.
 func (l *ColumnProfile) addOther(cell []byte, n int64) {
 	l.Others += n
-	if !l.mayBeFormatted(cell) {
+	if !l.mayBeFormatted(cell) || isAddress(cell) { // 192.168.100.200 has no thousands separators
 		return
-	}
-	if isAddress(cell) {
-		return // 192.168.100.200 is not a number of thousands
 	}
 	x, s, point := amount(cell, false, l.legacy)
 	y, t, comma := amount(cell, true, l.legacy)
@@ -147,18 +129,18 @@ func (l *ColumnProfile) addOther(cell []byte, n int64) {
 		l.Signs[s] += n
 		return
 	}
-	switch day, month := dateFits(cell); {
-	case day || month:
-		if day {
-			l.DayFirst += n
-		}
-		if month {
-			l.MonthFirst += n
-		}
-	default:
-		if _, ok := readTime(cell, AsTime); ok && !(l.extendedOnly && basicISO.Match(cell)) {
-			l.Times += n
-		}
+	dayFirst, monthFirst := dateFits(cell)
+	if dayFirst {
+		l.DayFirst += n
+	}
+	if monthFirst {
+		l.MonthFirst += n
+	}
+	if dayFirst || monthFirst || l.extendedOnly && IsBasicISO(cell) {
+		return
+	}
+	if _, ok := readTime(cell, AsTime); ok {
+		l.Times += n
 	}
 }
 
@@ -167,7 +149,7 @@ func (l *ColumnProfile) mayBeFormatted(cell []byte) bool {
 	return mayBeWritten(cell) || !l.legacy && mayBeAmount(cell)
 }
 
-// isAddress reports whether a cell is four numbers of up to 255 with points between them.
+// isAddress reports whether a text looks like an IPv4 address.
 func isAddress(cell []byte) bool {
 	points, n := 0, 0
 	for _, c := range cell {
@@ -186,8 +168,8 @@ func isAddress(cell []byte) bool {
 	return points == 3
 }
 
-// mayBeWritten reports whether a cell can be a number or a time at all. Both have digits, and
-// few letters stand beside these, so most names are told by their first bytes.
+// mayBeWritten is a quick test of whether a text can be a number or a datetime. Both have digits, and few letters can
+// be next to these, so most other texts fail within their first bytes.
 func mayBeWritten(cell []byte) bool {
 	if len(cell) > longestNumber {
 		return false
@@ -208,9 +190,8 @@ func mayBeWritten(cell []byte) bool {
 	return digit
 }
 
-// add looks at the cells of a column of a batch. Of the rows that are bad it only counts the numbers
-// that were parsed before.
-func (l *ColumnProfile) add(in *batchParser, column int) {
+// profileNumbers adds the cells of a column to its profile. In bad rows it only counts numbers that are parsed already.
+func (in *batchParser) profileNumbers(l *ColumnProfile, column int) {
 	cells, rows := in.frequenciesOf(column)
 	n := cells.number(column)
 	for _, v := range in.countAll(column).values {
@@ -223,17 +204,17 @@ func (l *ColumnProfile) add(in *batchParser, column int) {
 	cells.texts.reset()
 	for _, row := range n.unusual {
 		if times := rows.of(int(row)); times > 0 {
-			l.addUnusual(cells, column, int(row), times)
+			cells.profileUnusual(l, column, int(row), times)
 		}
 	}
 	for id, times := range cells.texts.counts {
-		l.addOther(cells.texts.Key(id), times)
+		l.addOther(cells.texts.Keys.Key(id), times)
 	}
 }
 
-// addUnusual corrects what add has counted for a cell in numericCells.unusual, which occurs so many
-// times. It leaves other texts in in.texts, so that each distinct one is examined once.
-func (l *ColumnProfile) addUnusual(in *batchParser, column, row int, times int64) {
+// profileUnusual corrects the counts of profileNumbers for a cell in numericCells.unusual. It collects texts that may be
+// formatted in in.texts, so that each distinct one is examined once.
+func (in *batchParser) profileUnusual(l *ColumnProfile, column, row int, times int64) {
 	switch n := &in.numbers[column]; {
 	case n.states[row] == present:
 		if x := n.values[row]; !tooLarge(x) {
@@ -253,7 +234,7 @@ func (l *ColumnProfile) addUnusual(in *batchParser, column, row int, times int64
 	}
 }
 
-// merge adds a look at other cells.
+// merge adds the counts of m.
 func (l *ColumnProfile) merge(m *ColumnProfile) {
 	to, from := l.counts(), m.counts()
 	for i := range to {
@@ -263,7 +244,7 @@ func (l *ColumnProfile) merge(m *ColumnProfile) {
 	l.tails.merge(&m.tails)
 }
 
-// counts returns all that is counted, in the order of the fields.
+// counts returns all counters, in the order in which they are encoded.
 func (l *ColumnProfile) counts() []*int64 {
 	all := []*int64{&l.Missing, &l.Numbers, &l.Padded, &l.Parts, &l.Thirds, &l.Others, &l.Large, &l.Point, &l.Comma, &l.Either, &l.Dotted, &l.Times, &l.DayFirst, &l.MonthFirst}
 	for i := range l.Spelled {
@@ -275,18 +256,9 @@ func (l *ColumnProfile) counts() []*int64 {
 	return all
 }
 
-func (l *ColumnProfile) encode(w *statsEncoder) {
-	for _, n := range l.counts() {
-		w.count(*n)
-	}
-	l.Sizes.encode(w)
-	l.tails.encode(w)
-}
-
-func (l *ColumnProfile) decode(r *statsDecoder) {
-	for _, n := range l.counts() {
-		*n = r.count()
-	}
-	l.Sizes.decode(r)
-	l.tails.decode(r)
+// Code encodes or decodes the counts, without the settings.
+func (l *ColumnProfile) Code(c *Codec) {
+	c.Counts(l.counts()...)
+	l.Sizes.Code(c)
+	l.tails.Code(c)
 }

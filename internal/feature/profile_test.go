@@ -2,11 +2,7 @@ package feature
 
 import "testing"
 
-// TestUsualMissing holds what is counted by place against the list.
 func TestUsualMissing(t *testing.T) {
-	if len(usualMissing) != spellings || usualMissing[spelledNaN] != "NaN" {
-		t.Errorf("%d spellings, %s", len(usualMissing), usualMissing[spelledNaN])
-	}
 	for i, text := range usualMissing {
 		if spelledMissing([]byte(text)) != i {
 			t.Errorf("%q is not found", text)

@@ -95,8 +95,8 @@ func fitInParts(t *testing.T, r *rand.Rand, d *data, p *Plan) *Fit {
 			f.Add(b, BatchOrigin{Row: int64(at), Line: func(i int) int64 { return int64(at+i) + 2 }})
 			begin = n
 		}
-		g := p.NewFit()
-		if err := g.UnmarshalBinary(fitBytes(t, f)); err != nil {
+		g, err := p.DecodeFit(fitBytes(t, f))
+		if err != nil {
 			t.Fatal(err)
 		}
 		fits = append(fits, g)

@@ -9,25 +9,21 @@ import (
 const (
 	// maxExact is the number of distinct values up to which quantiles are exact.
 	maxExact = 1 << 16
-	// gridBits are the lower bits of a float64 that the grid drops: what is left is
-	// 12 bits of mantissa.
+	// gridBits is the most bits that a sketch drops by itself. That leaves 12 bits of mantissa.
 	gridBits = 40
 )
 
-// quantileSketch counts numbers by value. Up to maxExact distinct values, all are
-// kept. Beyond, numbers lose lower bits, down to 12 bits of mantissa, so that a quantile is
-// off by a factor of 1 ± 2^-12 at most. How many they lose follows from the set of numbers, not
-// from their order.
+// quantileSketch counts numbers by value, exactly up to maxExact distinct ones. Beyond that it drops low bits, so that
+// a quantile has a relative error of at most 2^-12. The result does not depend on the order of the numbers.
 type quantileSketch struct {
-	// relative is from rules 4 on: numbers lose no more bits than they must, and edges are
-	// told apart by their relative distance, so that unit and offset do not matter. Before,
-	// numbers are rounded to the grid at once.
+	// relative makes the sketch independent of unit and offset: it truncates only as many bits as it must, and compares
+	// edges by their relative distance. Otherwise it rounds to the grid at once.
 	relative bool
 	dropped  uint             // lower bits
 	counts   map[uint64]int64 // by bits
 }
 
-// add counts n numbers of the value x.
+// add counts n occurrences of x.
 func (q *quantileSketch) add(x float64, n int64) {
 	if q.counts == nil {
 		q.counts = map[uint64]int64{}
@@ -42,8 +38,7 @@ func (q *quantileSketch) add(x float64, n int64) {
 	}
 }
 
-// rounded returns the bits under which a number is counted. Cutting bits off in steps gives
-// the same as cutting them off at once, which is not so of rounding.
+// rounded returns the key of a number. Truncating in steps equals truncating at once, which is not true of rounding.
 func (q *quantileSketch) rounded(b uint64) uint64 {
 	switch {
 	case q.dropped == 0:
@@ -54,6 +49,7 @@ func (q *quantileSketch) rounded(b uint64) uint64 {
 	return onGrid(b)
 }
 
+// coarsen drops at least the given number of low bits from all past and future values.
 func (q *quantileSketch) coarsen(dropped uint) {
 	if q.dropped >= dropped {
 		return
@@ -65,6 +61,7 @@ func (q *quantileSketch) coarsen(dropped uint) {
 	}
 }
 
+// merge adds the counts of r.
 func (q *quantileSketch) merge(r *quantileSketch) {
 	q.coarsen(r.dropped)
 	for b, n := range r.counts {
@@ -72,7 +69,7 @@ func (q *quantileSketch) merge(r *quantileSketch) {
 	}
 }
 
-// onGrid rounds the number with bits b to the nearest of the grid.
+// onGrid rounds the bits of a float64 to 12 bits of mantissa. Numbers below the normal range of float32 become 0.
 func onGrid(b uint64) uint64 {
 	if b&^(1<<63) < 0x381<<52 { // 2^-126
 		return 0
@@ -80,38 +77,29 @@ func onGrid(b uint64) uint64 {
 	return (b + 1<<(gridBits-1)) >> gridBits << gridBits
 }
 
-// sorted returns the values, ascending, and how often each occurs.
-func (q *quantileSketch) sorted() (values []float64, counts []int64) {
-	values = make([]float64, 0, len(q.counts))
-	for b := range q.counts {
-		values = append(values, math.Float64frombits(b))
+// sorted returns the distinct values in ascending order, with their counts.
+func (q *quantileSketch) sorted() []valueCount {
+	values := make([]valueCount, 0, len(q.counts))
+	for b, n := range q.counts {
+		values = append(values, valueCount{math.Float64frombits(b), n})
 	}
-	slices.SortFunc(values, cmp.Compare)
-	counts = make([]int64, len(values))
-	for i, v := range values {
-		counts[i] = q.counts[math.Float64bits(v)]
-	}
-	return values, counts
+	slices.SortFunc(values, func(a, b valueCount) int { return cmp.Compare(a.value, b.value) })
+	return values
 }
 
-// edges returns the bounds between which a number of bins lie, as
-// KBinsDiscretizer of scikit-learn with strategy quantile: percentiles by linear
-// interpolation, without those that hardly differ from the one before. There is
-// at least one value; fewer than two edges are one bin.
+// edges returns the edges of equal-frequency bins, like scikit-learn's KBinsDiscretizer: linearly interpolated
+// percentiles, without near duplicates. The sketch must not be empty. A single edge means one bin.
 func (q *quantileSketch) edges(bins int) []float64 {
-	values, counts := q.sorted()
-	ends := make([]int64, len(counts)) // rows up to and with a value
+	values := q.sorted()
+	cumulative := make([]int64, len(values))
 	n := int64(0)
-	for i, c := range counts {
-		n += c
-		ends[i] = n
+	for i, v := range values {
+		n += v.rows
+		cumulative[i] = n
 	}
 	at := func(rank int64) float64 {
-		i, found := slices.BinarySearch(ends, rank)
-		if found {
-			i++
-		}
-		return values[i]
+		i, _ := slices.BinarySearch(cumulative, rank+1)
+		return values[i].value
 	}
 	edges := make([]float64, 0, bins+1)
 	before := 0.0
@@ -133,8 +121,7 @@ func (q *quantileSketch) differ(low, high float64) bool {
 	return high-low > 1e-8
 }
 
-// percentile returns the i-th of bins+1 equally spaced percentiles of n numbers
-// in NumPy's arithmetic, rounding by rounding.
+// percentile returns the i-th of bins+1 equally spaced percentiles of n numbers, rounded exactly as NumPy does.
 func percentile(at func(int64) float64, n int64, i, bins int) float64 {
 	q := float64(float64(i)*(100/float64(bins))) / 100
 	if i == bins {

@@ -5,9 +5,7 @@ import (
 	"parley/internal/table"
 )
 
-// Rules is the version of the rules by which columns are read. Version 1 takes a column of
-// which any cell is no plain number for names, and knows one way to write numbers. Jobs and
-// models without a version have it, and give what they gave.
+// Rules is the current version of data.rules. Package compat lists the differences between versions.
 const Rules = job.Rules
 
 // Reading is the type of a column together with its number or date format. Jobs set it in data.read;
@@ -33,7 +31,7 @@ const (
 // IsNumber reports whether the cells are numbers, however written.
 func (r Reading) IsNumber() bool { return r == AsNumber || r.isFormattedNumber() }
 
-// isFormattedNumber reports whether the cells are numbers with separators or signs.
+// isFormattedNumber reports whether the cells are numbers with thousands separators or units.
 func (r Reading) isFormattedNumber() bool {
 	return r == PointNumber || r == CommaNumber || r == PointPercent || r == CommaPercent
 }
@@ -47,20 +45,18 @@ func (r Reading) hasFormat() bool {
 	return r.isFormattedNumber() || r == DayFirst || r == MonthFirst
 }
 
-// examples are numbers as some readings have them.
-var examples = map[Reading]string{PointNumber: "1,234.5", CommaNumber: "1.234,5", PointPercent: "12.5%", CommaPercent: "12,5%"}
+// Example returns a number in the notation of r, for messages.
+func (r Reading) Example() string {
+	return map[Reading]string{PointNumber: "1,234.5", CommaNumber: "1.234,5", PointPercent: "12.5%", CommaPercent: "12,5%"}[r]
+}
 
-// formatsOf returns the part of readings that a Transform needs: how the cells of its columns
-// are written.
+// formatsOf returns the readings of the given columns that include a notation. A Transform needs no others.
 func formatsOf(all map[string]Reading, columns []string) map[string]Reading {
 	var out map[string]Reading
 	wanted := table.NewIndex(columns)
 	for name, r := range all {
 		if r.hasFormat() && wanted.Has(name) {
-			if out == nil {
-				out = map[string]Reading{}
-			}
-			out[name] = r
+			out = with(out, name, r)
 		}
 	}
 	return out

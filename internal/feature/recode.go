@@ -18,7 +18,7 @@ type labelCoding struct {
 
 // needed returns the coding that the labels need.
 func (f *Fit) needed() labelCoding {
-	e, target := &f.exact, f.plan.target
+	e, target := &f.exact, f.plan.spec.Target
 	if target == NoTarget || f.labels.name1.text != "" {
 		return labelCoding{}
 	}
@@ -36,13 +36,12 @@ func (f *Fit) needed() labelCoding {
 	return labelCoding{}
 }
 
-// coding returns the one that is used. A warm start keeps that of the earlier model, whose
-// parameters are for it, and counts have no offset.
+// coding returns the coding that is used. A warm start keeps that of the earlier model, and counts have no offset.
 func (f *Fit) coding() labelCoding {
 	switch e := f.plan.warm.WarmStartModel; {
 	case e != nil:
 		return labelCoding{e.LabelCodes && f.labels.name1.text == "", e.LabelOffset}
-	case f.plan.target == ForCounts:
+	case f.plan.spec.Target == ForCounts:
 		return labelCoding{}
 	}
 	return f.needed()
@@ -71,11 +70,11 @@ func (f *Fit) finishCoding(t *Transform) error {
 	return nil
 }
 
-// precisionWarnings tell of labels that need a coding and do not get it.
+// precisionWarnings warns of labels that need a coding and cannot have it.
 func (f *Fit) precisionWarnings() []param.Warning {
 	needed, used := f.needed(), f.coding()
 	remedy := "train without model.init, since that model takes labels as they are"
-	if f.plan.target == ForCounts {
+	if f.plan.spec.Target == ForCounts {
 		remedy = "use model.kind linear, which learns them relative to an offset"
 	}
 	codes, _ := f.Codes()
@@ -90,7 +89,7 @@ func (f *Fit) precisionWarnings() []param.Warning {
 	return nil
 }
 
-// Warnings tell what the Transform loses of the labels or of an earlier model.
+// Warnings warns of lost label precision, and of what a warm start does not keep.
 func (f *Fit) Warnings() []param.Warning {
 	return slices.Concat(f.plan.warm.warnings(), f.precisionWarnings())
 }
@@ -101,7 +100,7 @@ func (t *Transform) LabelCodes() bool { return t.recipe.LabelCodes }
 // LabelOffset returns what is subtracted from the labels for training, and added to predictions.
 func (t *Transform) LabelOffset() float64 { return t.recipe.LabelOffset }
 
-// hasClasses reports whether the classes are some that a fit could have made.
+// hasClasses reports whether the classes of a decoded Transform are valid.
 func (t *Transform) hasClasses() bool {
 	r := &t.recipe
 	if len(t.classes) > param.MaxLabels || r.LabelOffset != 0 {
@@ -113,8 +112,8 @@ func (t *Transform) hasClasses() bool {
 	return r.Label != nil && r.Label.named() && ascend(t.classes)
 }
 
-// ForTraining tells the Applier that its rows are those of a job. Their labels are relative to the
-// offset then, and a class that the training data lacks has the label UnseenClass, and makes no bad row.
+// ForTraining makes labels relative to LabelOffset. A class that the training data lacks then gets the label
+// UnseenClass instead of making its row bad.
 func (a *Applier) ForTraining() { a.training = true }
 
 // recodes reports whether the Applier changes labels that are numbers.
@@ -140,7 +139,7 @@ func (a *Applier) classOf(name []byte) (float32, bool) {
 	return UnseenClass, a.training
 }
 
-// SparseLabels gives the text of the label of each of some sparse rows.
+// SparseLabels returns the text of a sparse row's label.
 type SparseLabels func(row int) []byte
 
 // exact returns the label of a row before it was rounded.
@@ -154,11 +153,11 @@ func (texts SparseLabels) exact(rows *batch.CSR, row int) (float64, []byte) {
 
 // AddSparseLabels counts the labels of the rows that AddSparse has counted, as they are written.
 func (f *Fit) AddSparseLabels(rows *batch.CSR, bad *table.BadRows, first BatchOrigin, texts SparseLabels) {
-	if f.plan.target == NoTarget {
+	if f.plan.spec.Target == NoTarget {
 		return
 	}
 	for row, label := range rows.Labels {
-		if (f.plan.target != ForClasses || isCode(float64(label))) && !bad.Has(row) {
+		if (f.plan.spec.Target != ForClasses || isCode(float64(label))) && !bad.Has(row) {
 			x, cell := texts.exact(rows, row)
 			f.addExact(x, cell, batch.Weight(rows.Weights, row) != 0, first, row)
 		}

@@ -4,20 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
 	"parley/internal/compat"
 	"parley/internal/param"
 )
-
-// offCenter reports whether the numbers are so far from 0 that rounding them to float32 would move a
-// coefficient by a noticeable part of its standard error.
-func (m *momentStats) offCenter() bool {
-	least, most := m.extremes.low[0], m.extremes.high[0]
-	return !m.constant() && most-least < math.Abs(least)/256
-}
 
 // setReferences gives each categorical feature its reference level. paths are for messages.
 func (t *Transform) setReferences(paths []string) error {
@@ -78,8 +70,8 @@ func (t *Transform) Roles(columns int64) string {
 	return string(roles)
 }
 
-// cellRoles sets those of a crossed feature. Beside the main effects, its cells without a reference level
-// are left, as in treatment coding. Without them, only the cell of all reference levels is left out.
+// cellRoles sets the roles of a cross's combinations. With main effects, only combinations without a reference level
+// are estimated, as in treatment coding. Without them, only the combination of all reference levels is left out.
 func (t *Transform) cellRoles(roles []byte, i int) {
 	b, parts := &t.blocks[i], t.recipe.Features[i].Parts
 	if b.Reference == 0 {
@@ -113,8 +105,8 @@ func (t *Transform) cellRoles(roles []byte, i int) {
 	}
 }
 
-// eachMainEffect calls visit with the categories of the feature that has the parts of feature i without its slopes, each
-// with the slope that all its rows have. Both are positions in their blocks.
+// eachMainEffect visits the categories of the main effect of feature i, which is the feature with the same parts but no
+// slope. category and slope are the positions of matching columns within the two features.
 func (t *Transform) eachMainEffect(i int, visit func(main *fittedFeature, category, slope int)) {
 	b, f := &t.blocks[i], &t.recipe.Features[i]
 	if f.Slope == "" || len(f.Factors) > 0 || t.recipe.categoryOf(f.Parts) < 0 {
@@ -149,7 +141,7 @@ type ColumnTerm struct {
 	Factor float64
 }
 
-// Units returns those of the columns that have these names. t may be nil.
+// Units returns the unit of each model column, given the names of all. t may be nil.
 func (t *Transform) Units(names []string) []ColumnUnit {
 	if t == nil {
 		return slices.Repeat([]ColumnUnit{{Scale: 1}}, len(names))
@@ -183,8 +175,8 @@ func (t *Transform) numberUnit(i int) ColumnUnit {
 	return u
 }
 
-// slopeUnits sets those of feature i, which has slopes. Centering its numbers has added multiples of its main effects.
-// Where it has none, the center is a part of the model, and so of x.
+// slopeUnits sets the units of feature i, which has slopes. Centering its numbers has added multiples of its main
+// effects. Without main effects the center is a part of the model, and so of the quantity ColumnUnit.Of.
 func (t *Transform) slopeUnits(units []ColumnUnit, names []string, i int) {
 	b, f := &t.blocks[i], &t.recipe.Features[i]
 	var of []string

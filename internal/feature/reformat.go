@@ -8,8 +8,7 @@ import (
 	"parley/internal/table"
 )
 
-// NumericInputs returns the columns whose cells the Transform reads as numbers, in any notation that
-// training recognizes. Rules 1 know plain digits alone, so there are none under them.
+// NumericInputs returns the numeric input columns whose notation can be inferred.
 func (t *Transform) NumericInputs() (names []string) {
 	for _, in := range t.Inputs() {
 		if in.Type == "number" && t.recipe.Rules.Has(compat.TypeInference) {
@@ -39,15 +38,14 @@ func (t *Transform) Restyled(sample *table.Batch, names []string, commas bool) (
 		}
 		if r := l.restyle(t.recipe.Read[name]); r != t.recipe.Read[name] {
 			restyled.recipe.Read[name] = r
-			notes = append(notes, fmt.Sprintf("%s (as in %s)", name, examples[r]))
+			notes = append(notes, fmt.Sprintf("%s (as in %s)", name, r.Example()))
 		}
 	}
 	return &restyled, notes
 }
 
-// restyle returns how to read a column that was read as trained in training. That stays unless the
-// cells tell otherwise: 1,234 alone does not. Percents and other numbers differ in their unit, so
-// neither becomes the other.
+// restyle returns the notation for new cells of a column, given that of the training data. It changes only on evidence,
+// which 1,234 alone is not. Percentages and other numbers differ in their unit, so neither becomes the other.
 func (l *ColumnProfile) restyle(trained Reading) Reading {
 	found := l.numberFormat()
 	point := l.Point > l.Comma || l.Parts > l.Thirds && l.Point == l.Comma
@@ -63,8 +61,7 @@ func (l *ColumnProfile) restyle(trained Reading) Reading {
 	return trained
 }
 
-// Blank returns the rows of the last batch that have a value in none of the columns that the
-// features are made of, as a line of units has.
+// Blank returns the rows of the last batch in which all feature columns are empty, such as a line of units.
 func (a *Applier) Blank() (rows []int) {
 	in := &a.in
 	for row := range in.b.Rows {

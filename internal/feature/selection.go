@@ -28,9 +28,10 @@ func (s *Spec) Automatic() bool {
 func (s *Spec) Mentions(name string) bool {
 	q := s.Quality
 	_, read := s.Read[name]
+	is := func(c *job.Column) bool { return c != nil && c.Column == name }
 	switch {
-	case read, s.Split != nil && s.Split.Column() == name, s.Label != nil && s.Label.Column == name, s.Weight != nil && s.Weight.Column == name, s.Exposure != nil && s.Exposure.Column == name,
-		s.Offset != nil && s.Offset.Column == name,
+	case read, is(s.Weight), is(s.Exposure), is(s.Offset),
+		s.Split != nil && s.Split.Column() == name, s.Label != nil && s.Label.Column == name,
 		s.Text != nil && (s.Text.Label == name || slices.Contains(textFields(s.Text), name)):
 		return true
 	case q != nil && (q.Unique == name || q.Range[name] != nil || slices.Contains(sortedKeys(q.MaxMissing), name)):
@@ -44,16 +45,15 @@ func (s *Spec) Mentions(name string) bool {
 
 // reserved returns the columns of label, weight, exposure, offset and text.
 func (r *featureConfig) reserved() []string {
-	return (&featureConfig{Label: r.Label, Weight: r.Weight, Exposure: r.Exposure, Offset: r.Offset, Text: r.Text}).needs()
+	return append([]string{r.labelColumn(), r.Weight, r.Exposure, r.Offset}, r.Text...)
 }
 
-// isPattern reports whether a name in data.features is a glob pattern. The name of a column is none.
+// isPattern reports whether a name in data.features is a glob pattern. An exact column name takes precedence.
 func (c *planCompiler) isPattern(name string) bool {
 	return strings.ContainsAny(name, "*?[") && !c.index.Has(name)
 }
 
-// entries expands the items of data.features that are ignore, and the others. It reports whether
-// one of the others has a pattern.
+// entries expands data.features into ignored and listed columns, and reports whether a listed item is a pattern.
 //
 // A pattern gets the columns that nothing else has claimed. Claims come in this order: label,
 // weight, exposure, text and data.split.group; names; patterns of ignore; other patterns, as they are listed.
@@ -133,7 +133,7 @@ func (p *Plan) Ignored() []string {
 	return slices.DeleteFunc(slices.Clone(p.ignored), p.index.Has)
 }
 
-// listOf lists the first of some names for a message.
+// listOf joins names for a message, and abbreviates a long list.
 func listOf(names []string) string {
 	const shown = 20
 	if len(names) > shown {

@@ -160,9 +160,9 @@ func TestUnseenCategories(t *testing.T) {
 			d.rows[i][1], held = "Bonn", held+1
 		}
 	}
-	f, sent := d.plan(t, s).NewFit(), d.plan(t, s).NewFit()
+	f := d.plan(t, s).NewFit()
 	text, _ := d.fit(t, s).MarshalBinary()
-	if err := sent.UnmarshalBinary(text); err != nil || f.Merge(sent) != nil {
+	if sent, err := d.plan(t, s).DecodeFit(text); err != nil || f.Merge(sent) != nil {
 		t.Fatal(err)
 	}
 	if got := f.UnseenIn(d.transform(t, s), nil); len(got) != 1 || !strings.Contains(got[0].Message, fmt.Sprintf("city in %d of %d rows", held, held)) {

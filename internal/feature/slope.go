@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 
 	"parley/internal/compat"
 )
@@ -13,8 +14,8 @@ func (r *featureConfig) numberOf(column string) int {
 	return slices.IndexFunc(r.Features, func(f featureSpec) bool { return f.Kind == numeric && !f.Trend && f.Column == column })
 }
 
-// sloped completes a crossed feature with slopes. Its number is the first of its names that is a numeric
-// feature, or else the first that is no feature at all, which becomes one.
+// sloped resolves a cross with slope: true. Its slope is the first of its columns that is a numeric feature, or else
+// the first that is not a feature, which then becomes a numeric one.
 func (c *planCompiler) sloped(x pendingCross) {
 	r, path := &c.plan.recipe, c.plan.paths[x.feature]
 	at := slices.IndexFunc(x.names, func(name string) bool { return r.numberOf(name) >= 0 })
@@ -99,7 +100,7 @@ func (f *featureSpec) partAt(name string) int {
 // within discreteRange, such as hours or days, are not continuous.
 const denseCross, discreteRange = 10, 31
 
-// findProduct makes numbers of the continuous parts of cross i of t.
+// findProduct turns the continuous parts of cross i into numeric factors, if its combinations are too rare to learn.
 func (f *Fit) findProduct(t *Transform, i int) {
 	r, spec, d := &t.recipe, t.recipe.Features[i], &f.features[i].dictionary
 	var rows int64
@@ -129,7 +130,9 @@ func (f *Fit) findProduct(t *Transform, i int) {
 func (f *Fit) countsOf(t *Transform, i int) *categoryCounts {
 	from, to, d := &f.plan.recipe.Features[i], &t.recipe.Features[i], &f.features[i].dictionary
 	if t.recipe.withBins(i) && !d.full {
-		binned := f.toBins(t, i)
+		binned := d.mapBinned(to.Parts, func(feature int, bits uint64) []byte {
+			return strconv.AppendInt(nil, int64(t.blocks[feature].binOf(math.Float64frombits(bits))), 10)
+		})
 		return &binned
 	}
 	if len(from.Parts) == len(to.Parts) || d.full {
@@ -142,7 +145,7 @@ func (f *Fit) countsOf(t *Transform, i int) *categoryCounts {
 	return &out
 }
 
-// keyFrom returns the key of the category of f that a combination of another feature, with all its parts, belongs to.
+// keyFrom returns the key of f's category for a combination of another feature, which has all the parts of f.
 func (f *featureSpec) keyFrom(other *featureSpec, combination []string) string {
 	if len(f.Parts) == 1 {
 		return combination[other.partAt(f.Parts[0].Name)]
@@ -184,7 +187,7 @@ func (f *Fit) centerSlopes(t *Transform, i int) {
 	}
 }
 
-// units returns those of a numeric feature: after scale and logarithms, the number x has the value zero + x/unit.
+// units returns how a numeric feature is standardized: after scale and logarithms, x becomes zero + x/unit.
 func (b *fittedFeature) units(f *featureSpec) (zero, unit float64) {
 	if !f.Standardize {
 		return 0, 1

@@ -15,9 +15,9 @@ type Span struct {
 	First, End   uint32
 	// Numeric says that column First has a number. A second column marks those that are missing.
 	Numeric bool
-	// OneHot says that the feature is one column or one part of a time, whose categories have a column each.
+	// OneHot says that each category or bin of a single input has a column.
 	OneHot bool
-	// Order lists the columns of categories that have one, counted from First: hours, or bins.
+	// Order lists the columns of ordered categories, such as hours or bins, relative to First.
 	Order []uint32
 	// Spline and Trend are those of the job. Monotone is 1 if the effect must rise with the column, and -1 if it must fall.
 	Spline, Monotone int
@@ -30,8 +30,7 @@ type Span struct {
 	block *fittedFeature
 }
 
-// Spans returns those of the features that have columns, ascending. It is nil where columns are hashed or
-// raw. t may be nil.
+// Spans describes the features that have columns, in order. It is nil for hashed or sparse input. t may be nil.
 func (t *Transform) Spans() (spans []Span) {
 	if t == nil || t.sparse || t.recipe.HashBits > 0 {
 		return nil
@@ -76,7 +75,7 @@ func (b *fittedFeature) order(f *featureSpec) (columns []uint32) {
 	return columns
 }
 
-// Raw returns the number in the data from which a numeric feature gets a value.
+// Raw converts the value of a numeric feature back to the unit of the data.
 func (s *Span) Raw(value float32) float64 {
 	x := float64(value)
 	if s.spec == nil {
@@ -97,11 +96,7 @@ func (s *Span) Raw(value float32) float64 {
 func (s *Span) Value(raw float64) float32 {
 	x := raw * s.spec.Scale
 	for _, step := range s.spec.Logs {
-		if step == "log" {
-			x = linalg.Log(x)
-		} else {
-			x = linalg.Log1p(x)
-		}
+		x = logarithm(step, x)
 	}
 	return float32(s.block.value(s.spec, x))
 }
@@ -123,12 +118,12 @@ func (s *Span) IsTimeline(splitColumn string) bool {
 // Range returns the least and the greatest value of a timeline in the training data.
 func (s *Span) Range() (least, most float32) { return s.block.bounds(s.spec, 0) }
 
-// Month returns that of a datetime's value, from 0. The addition keeps a rounded midnight on its day.
+// Month returns the month of a datetime feature's value, from 0. The addition keeps a rounded midnight on its day.
 func (s *Span) Month(value float32) int {
-	return int(ofDay(int64(max(-1e6, min(s.Raw(value)+0.01, 1e6)))).month) - 1
+	return ofDay(int64(max(-1e6, min(s.Raw(value)+0.01, 1e6)))).part(partMonth) - 1
 }
 
-// MonthWeight returns the weight of that month among those of all columns, or 0 if it has none.
+// MonthWeight returns the weight of a value's month, given the weights of all columns, or 0 if the month has none.
 func (s *Span) MonthWeight(weights []float64, value float32) float64 {
 	if month := s.Month(value); s.Months != nil && s.Months[month] != noColumn {
 		return weights[s.Months[month]]

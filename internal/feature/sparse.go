@@ -6,9 +6,8 @@ import (
 	"parley/internal/table"
 )
 
-// ApplySparse changes sparse rows, in place: counts of
-// a bag of words become weights, values are scaled, columns are hashed. Rows that
-// are bad, and those that it marks as bad, become empty.
+// ApplySparse transforms sparse rows in place: it weights term counts, scales values and hashes columns. It adds rows
+// whose label is not allowed to bad, and empties all bad rows.
 func (a *Applier) ApplySparse(rows *batch.CSR, bad *table.BadRows) {
 	r := a.binding.featureConfig
 	write, begin := uint32(0), uint32(0)
@@ -33,7 +32,7 @@ func (a *Applier) ApplySparse(rows *batch.CSR, bad *table.BadRows) {
 	rows.Columns, rows.Values = rows.Columns[:write], rows.Values[:write]
 }
 
-// change returns what becomes of the nonzeros of a row, in their place.
+// change transforms the nonzeros of one row in place.
 func (a *Applier) change(columns []uint32, values []float32) ([]uint32, []float32) {
 	r := &a.t.recipe
 	if a.encoder != nil {

@@ -3,6 +3,7 @@ package feature
 import (
 	"bytes"
 	"encoding/binary"
+	"maps"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -11,8 +12,8 @@ import (
 	"parley/internal/table"
 )
 
-// category returns a cell as the value of a categorical feature, which is valid until the next
-// call. From rules 4 on it is in Unicode's normal form C: ü is the same as u and a combining mark.
+// category returns a cell as a category, which is valid until the next call. With compat.UnicodeNFC it is normalized,
+// so that ü equals u followed by a combining mark.
 func (in *batchParser) category(column, row int) []byte {
 	cell := in.cell(column, row)
 	if !in.binding.Rules.Has(compat.UnicodeNFC) || isASCII(cell) || norm.NFC.QuickSpan(cell) == len(cell) {
@@ -22,8 +23,8 @@ func (in *batchParser) category(column, row int) []byte {
 	return in.normal
 }
 
-// verbatim returns a column if each of its cells that is not missing is its own category, else nil. It
-// only looks at columns that have a text of their own, or share a short one.
+// verbatim returns a column if its cells need no normalization as categories, else nil. It gives up on columns whose
+// text buffer is too long to scan cheaply.
 func (in *batchParser) verbatim(column int) *table.Column {
 	const shortCell = 64
 	c := in.column(column)
@@ -33,6 +34,7 @@ func (in *batchParser) verbatim(column int) *table.Column {
 	return nil
 }
 
+// isASCII reports whether all bytes are below 0x80.
 func isASCII(cell []byte) bool {
 	var all uint64
 	for ; len(cell) >= 8; cell = cell[8:] {
@@ -41,7 +43,7 @@ func isASCII(cell []byte) bool {
 	for _, c := range cell {
 		all |= uint64(c)
 	}
-	return all&highBits == 0
+	return all&0x8080808080808080 == 0
 }
 
 var booleans = [][]byte{[]byte("true"), []byte("false")}
@@ -107,8 +109,7 @@ func (f *Fit) markBinary(t *Transform) {
 	}
 }
 
-// usualName is wholeName from rules 4 on: it also spells booleans in lower case, and takes any
-// number of zeros off an integer.
+// usualName normalizes a category: booleans become lower case, and integers lose a fraction of zeros.
 func usualName(cell []byte) []byte {
 	for _, word := range booleans {
 		if len(cell) == len(word) && bytes.EqualFold(cell, word) {
@@ -125,8 +126,8 @@ func usualName(cell []byte) []byte {
 	return cell
 }
 
-// indexByCanonical returns the positions of names that programs write in several ways, by the one way
-// that spelt gives. It has none that two names share: the data tells 3 from 3.0 then.
+// indexByCanonical maps the canonical spellings of booleans and numbers to their positions in names. It omits spellings
+// that several names share, since the data then distinguishes 3 from 3.0.
 func indexByCanonical(names []string) map[string]uint32 {
 	found, shared := map[string]uint32{}, map[string]bool{}
 	for i, name := range names {
@@ -136,24 +137,16 @@ func indexByCanonical(names []string) map[string]uint32 {
 			found[string(key)] = uint32(i)
 		}
 	}
-	for key, twice := range shared {
-		if twice {
-			delete(found, key)
-		}
-	}
+	maps.DeleteFunc(found, func(key string, _ uint32) bool { return shared[key] })
 	return found
 }
 
-// canonicalSpelling appends the usual way to write a name that programs write in several ways, or returns
-// nil for other names. Numbers are 3 in one file and 3.0 in the next, as soon as one of a column
-// is missing, and truth values are true or True. A zero in front makes a number a code: 03 is
-// another name than 3.
+// canonicalSpelling appends the canonical spelling of a boolean or a number, or returns nil for other categories.
+// Programs write true or True, and 3 or 3.0. A leading zero makes a number a code, so 03 differs from 3.
 func canonicalSpelling(dst, name []byte) []byte {
-	if len(name) == 4 || len(name) == 5 {
-		for _, word := range []string{"true", "false"} {
-			if bytes.EqualFold(name, []byte(word)) {
-				return append(dst, word...)
-			}
+	for _, word := range booleans {
+		if len(name) == len(word) && bytes.EqualFold(name, word) {
+			return append(dst, word...)
 		}
 	}
 	if isPadded(name) {

@@ -19,7 +19,7 @@ import (
 // all others, and by group they are one group.
 const MissingKey = math.MaxUint64
 
-// CellKinds counts what the cells of a time column are.
+// CellKinds counts the cells of the split column by type.
 type CellKinds struct {
 	Missing, Numbers, Times, Others int64
 	// DayFirst and MonthFirst count the dates that need an order of day and month, and are valid in this one.
@@ -41,7 +41,7 @@ type SplitKeys struct {
 
 // NewSplitKeys returns the keys of a split of data with these settings.
 func NewSplitKeys(s *Spec, folds *plan.Folds) *SplitKeys {
-	codes := (&featureConfig{Missing: s.Missing, Rules: Rules}).missingNumbers()
+	codes := MissingNumbers(s.Missing, Rules)
 	return &SplitKeys{folds: folds, reading: Reading(folds.Reading), markers: s.Missing, codes: codes}
 }
 
@@ -54,7 +54,7 @@ func (k *SplitKeys) Read(b *table.Batch, column int) {
 		c = &k.column
 		c.Expand()
 	}
-	k.Keys = resized(k.Keys, b.Rows)
+	k.Keys = slices.Grow(k.Keys[:0], b.Rows)[:b.Rows]
 	for row := range b.Rows {
 		k.Keys[row] = MissingKey
 		if b.Bad.Has(row) {
@@ -76,7 +76,7 @@ func (k *SplitKeys) invalid(c *table.Column, row int) string {
 	return fmt.Sprintf("%s %s is not %s, as data.split.time requires: correct it, or add it to data.missing", k.folds.Column, table.Quote(c.AppendText(nil, row)), what)
 }
 
-// key returns the key of a cell, which means what its text does.
+// key returns the sort key of a cell. A typed cell has the same key as its text.
 func (k *SplitKeys) key(c *table.Column, row int) (key uint64, ok bool) {
 	switch {
 	case c.IsMissing(row):
@@ -130,7 +130,7 @@ func (k *SplitKeys) ofTime(at time.Time) (uint64, bool) {
 	return k.ordered(uint64(at.UnixMicro()) ^ 1<<63), !k.reading.IsNumber()
 }
 
-// ordered returns the key of a value, given a number that grows with it.
+// ordered returns the sort key of a value, given an integer that preserves the order of values.
 func (k *SplitKeys) ordered(rank uint64) uint64 {
 	if k.folds.ByTime() {
 		return ^rank
@@ -147,8 +147,12 @@ func (k *SplitKeys) ofText(cell []byte) (uint64, bool) {
 		return murmur3.Sum64(usualName(cell)), true
 	}
 	dayFirst, monthFirst := dateFits(cell)
-	k.Kinds.DayFirst += int64(bit(dayFirst))
-	k.Kinds.MonthFirst += int64(bit(monthFirst))
+	if dayFirst {
+		k.Kinds.DayFirst++
+	}
+	if monthFirst {
+		k.Kinds.MonthFirst++
+	}
 	k.Kinds.Others++
 	return 0, false
 }
@@ -174,7 +178,7 @@ func (r Reading) Instant(cell []byte) (time.Time, bool) {
 		cell = append(cell[:7:7], "-01"...)
 	}
 	m, ok := readTime(cell, r)
-	if !ok || basicISO.Match(cell) { // which may as well be a code
+	if !ok || IsBasicISO(cell) { // 20240131 may just as well be a code
 		return time.Time{}, false
 	}
 	var nanos int64
@@ -240,17 +244,17 @@ func (f *Fit) UseLabelsOf(all *Fit) { f.labels, f.exact = all.labels, all.exact 
 
 // SplitColumn returns the position of the column of data.split among those that Want lists, or -1.
 func (p *Plan) SplitColumn() int {
-	if p.split == nil {
+	if p.spec.Split == nil {
 		return -1
 	}
-	return p.index.Of(p.split.Column())
+	return p.index.Of(p.spec.Split.Column())
 }
 
 // groupColumn returns the column of data.split.group, or "". It is a feature only if the job names it,
 // since the values of held-out rows are never trained on.
 func (p *Plan) groupColumn() string {
-	if p.split == nil {
+	if p.spec.Split == nil {
 		return ""
 	}
-	return p.split.Group
+	return p.spec.Split.Group
 }

@@ -9,20 +9,18 @@ import (
 	"parley/internal/compat"
 )
 
-// Ranges of numbers, relative to their size.
+// Ranges of numbers relative to their magnitude, below which a feature is centered before it is rounded to float32.
 const (
-	// rounding64 is what arithmetic in float64, or text of 15 digits, leaves of a constant.
-	rounding64 = 0x1p-42
-	// rounding32 is the same of float32: a few units in the last place.
-	rounding32 = 0x1p-21
-	// narrow is a range within which float32 tells no more than about a thousand values apart.
-	narrow = 0x1p-14
+	narrow             = 0x1p-14 // float32 would resolve only about a thousand values
+	narrowForInference = 0x1p-8  // a coefficient would move by a noticeable part of its standard error
 )
 
 // isConstant reports whether the numbers from least to most differ by rounding alone. A real
 // spread around a large offset, such as 1e9 ± 10, is as narrow as the rounding of float32. So
 // that rounding is only assumed of small numbers that are float32 values.
 func isConstant(least, most float64) bool {
+	const rounding64 = 0x1p-42 // the relative error of arithmetic in float64, or of text with 15 digits
+	const rounding32 = 0x1p-21 // a few units in the last place of a float32
 	size, width := max(math.Abs(least), math.Abs(most)), most-least
 	return width <= size*rounding64 || width <= size*rounding32 && size < 1<<16 && isFloat32(least) && isFloat32(most)
 }
@@ -35,23 +33,21 @@ func isFloat32(x float64) bool {
 
 // constant reports whether there are numbers, and they differ by rounding alone.
 func (m *momentStats) constant() bool {
-	return m.present > 0 && isConstant(m.extremes.low[0], m.extremes.high[0])
+	return m.present > 0 && isConstant(m.Min(), m.Max())
 }
 
-// cancels reports whether the numbers vary, but float32 would lose most of that beside their offset.
-func (m *momentStats) cancels() bool {
-	least, most := m.extremes.low[0], m.extremes.high[0]
-	return !m.constant() && most-least < math.Abs(least)*narrow
+// NarrowerThan reports whether the values vary, but by less than a share of their distance from 0.
+func (m *momentStats) NarrowerThan(share float64) bool {
+	return !m.constant() && m.Max()-m.Min() < math.Abs(m.Min())*share
 }
 
-// set finds mean, deviation and the bound of outliers.
+// set fits the mean, the deviation and the outlier threshold of a numeric feature.
 func (b *fittedFeature) set(m momentStats, standardize bool, rules compat.DataRules) {
 	b.Constant = rules.Has(compat.ConstantColumns) && m.constant()
-	outliers := m.outliers(rules)
-	if m = m.without(outliers); !standardize || b.Constant {
-		m.squares = exactSum{}
-	}
-	if b.Mean, b.Deviation = moments(&m.total, &m.squares, m.present); b.Deviation == 0 {
+	outliers := outliersOf(&m, rules)
+	m = m.without(outliers)
+	b.Mean, b.Deviation = m.MeanDeviation()
+	if !standardize || b.Constant || b.Deviation == 0 {
 		b.Deviation = 1
 	}
 	b.Far = 0
@@ -63,32 +59,30 @@ func (b *fittedFeature) set(m momentStats, standardize bool, rules compat.DataRu
 	b.cover(&m, rules)
 }
 
-// mayVaryLater reports whether the head of a stream has no number, or only one that is repeated exactly.
-func (m *momentStats) mayVaryLater() bool {
-	return m.present == 0 || m.extremes.low[0] == m.extremes.high[0]
-}
+// mayVaryLater reports whether there is at most one distinct value.
+func (m *momentStats) mayVaryLater() bool { return m.present == 0 || m.Min() == m.Max() }
 
-// openRange is how far later numbers of such a column may be from that one, for a model that needs standardized numbers.
+// openRange bounds the values of a feature without a known scale, for models that need standardized inputs.
 const openRange = 4
 
-// setOpen is set for such a column. Later numbers are measured from that one, in their own unit.
+// setOpen fits a feature that is constant or missing in the head of a stream, and may vary later. It is centered on
+// that constant, and not scaled.
 func (b *fittedFeature) setOpen(m *momentStats, anyScale bool) {
 	if b.Deviation = 1; m.present > 0 {
-		b.Mean = m.extremes.low[0]
+		b.Mean = m.Min()
 	}
 	if !anyScale {
 		b.Limits = []float64{b.Mean - openRange, b.Mean + openRange}
 	}
 }
 
-// usesValue reports whether a number is taken as it is. If not, the mean stands for it.
+// usesValue reports whether x is used as it is. Otherwise the mean is imputed.
 func (b *fittedFeature) usesValue(x float64, rules compat.DataRules) bool {
 	return x == x && !b.Constant && !(b.Far > 0 && b.distance(x, rules) >= b.Far)
 }
 
-// whyFar describes the outliers for which the mean stands, if there are some.
-func (m *momentStats) whyFar(rules compat.DataRules) string {
-	outliers := m.outliers(rules)
+// whyImputed describes the outliers for which the mean is imputed, or returns "" if there are none.
+func whyImputed(outliers []float64) string {
 	if len(outliers) == 0 {
 		return ""
 	}
@@ -102,7 +96,7 @@ func (m *momentStats) whyFar(rules compat.DataRules) string {
 }
 
 func whyMean(n int64, example float64) string {
-	return fmt.Sprintf("%d of its values %s extremely far from all others, such as %g, and the mean is imputed for %s: correct %s", n, verb(n), example, them(n), them(n))
+	return fmt.Sprintf("%d of its values %s extremely far from all others, such as %g, and the mean is imputed for %s: correct %[4]s", n, inflect(n, "is", "are"), example, inflect(n, "it", "them"))
 }
 
 // cover widens Range to the numbers of some rows, except for outliers.

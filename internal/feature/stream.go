@@ -35,14 +35,9 @@ func WithQuality(saved []byte, q *job.Quality, columns []string) ([]byte, error)
 func (t *Transform) Numbers(visit func(name string, column uint32, zero float32)) {
 	for i := range t.blocks {
 		b, f := &t.blocks[i], &t.recipe.Features[i]
-		if f.Kind != numeric {
-			continue
+		if f.Kind == numeric {
+			visit(f.Column, t.numberColumn(i), float32(b.value(f, 0)))
 		}
-		column := b.base
-		if t.recipe.HashBits > 0 {
-			column = t.hashedNumber(f)
-		}
-		visit(f.Column, column, float32(b.value(f, 0)))
 	}
 	if t.recipe.Offset != "" {
 		visit(t.recipe.Offset, uint32(t.columns-1), 0)

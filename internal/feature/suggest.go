@@ -1,38 +1,24 @@
 package feature
 
-import (
-	"fmt"
-	"strings"
+import "parley/internal/job"
 
-	"parley/internal/job"
-)
-
-// Suggest names the column that was most likely meant, and those that there are.
+// Suggest returns the end of a message about an unknown column: the closest name, and the available ones.
 func Suggest(name string, columns []string) string {
-	const most = 20 // a message names no more
+	if len(columns) == 0 {
+		return "the data has no named columns"
+	}
+	const longest = 64 // the edit distance takes quadratic time
 	best, least := "", max(1, min(3, len(name)/3))+1
 	for _, column := range columns {
-		if d := distance(name, column); d < least {
+		if max(len(name), len(column)) > longest {
+			continue
+		}
+		if d := job.Distance(name, column); d < least {
 			best, least = column, d
 		}
 	}
-	list := "the columns are " + strings.Join(columns[:min(most, len(columns))], ", ")
-	switch {
-	case len(columns) == 0:
-		list = "the data has no named columns"
-	case len(columns) > most:
-		list += fmt.Sprintf(" and %d more", len(columns)-most)
-	}
 	if best != "" {
-		return "did you mean " + best + "? " + list
+		best = "did you mean " + best + "? "
 	}
-	return list
-}
-
-// distance is job.Distance; long names are far from all.
-func distance(a, b string) int {
-	if len(a) > 64 || len(b) > 64 {
-		return 1 << 20
-	}
-	return job.Distance(a, b)
+	return best + "the columns are " + listOf(columns)
 }

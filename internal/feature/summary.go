@@ -6,16 +6,16 @@ import (
 
 // Summary is what a Fit reports about the data.
 type Summary struct {
-	Rows          int64         // bad ones too
+	Rows          int64         // including bad rows
 	Bad           []BadRowCount // by code
 	Labels        []Label       // by value; empty if there are too many (param.TooManyLabels)
 	MoreLabels    bool
-	Least         *Label          // the smallest; nil where none is a number
+	Least         *Label          // the smallest numeric label, or nil
 	Nonzeros      int64           // of sparse rows
-	LargestColumn int64           // of the same; -1: none
-	Largest       *LargestValue   // value of the same; nil: none
+	LargestColumn int64           // of sparse rows, or -1
+	Largest       *LargestValue   // of sparse rows, or nil
 	Columns       []ColumnSummary // those that were read, in the data's order
-	Faults        []QualityFault  // what data.quality asks and the data is not
+	Faults        []QualityFault  // the failed checks of data.quality
 }
 
 // BadRowCount is the number of bad rows with one code.
@@ -29,8 +29,7 @@ type Label struct {
 	Value float32
 	Name  string // of a class; empty where labels are numbers
 	Rows  int64
-	// Where it was seen first: a row of the dataset from 0, a file, and a line from 1
-	// (0 where it is not known).
+	// The first occurrence. Rows and files count from 0, and lines from 1; line 0 is unknown.
 	FirstRow int64
 	File     int
 	Line     int64
@@ -67,8 +66,7 @@ func (f *Fit) Summary() Summary {
 	return s
 }
 
-// missing returns how many rows have no value in a column. In one of numbers or times, the
-// usual spellings of a missing value count.
+// missing counts the missing values of a column. In numeric and datetime columns that includes NA and the like.
 func (f *Fit) missing(i int) int64 {
 	if f.profileModes[i] == notProfiled {
 		return f.columns[i].missing
@@ -79,22 +77,20 @@ func (f *Fit) missing(i int) int64 {
 	return f.columns[i].missing + f.profiles[i].Lost()
 }
 
-// counts reports whether the numbers, which are whole, count the rows from 0 or 1 on: then they
-// have the sum of such a count.
+// counts reports whether a column of integers has the range and the mean of row numbers that begin at 0 or 1.
 func (c *columnStats) counts() bool {
 	n := float64(c.numbers)
 	if c.least != 0 && c.least != 1 || c.most-c.least != n-1 {
 		return false
 	}
-	mean, _ := moments(&c.total, &exactSum{}, c.numbers)
-	return mean == (c.least+c.most)/2
+	return c.total.Over(c.numbers) == (c.least+c.most)/2
 }
 
 func (c *columnStats) summary(name string, missing int64) ColumnSummary {
 	out := ColumnSummary{Name: name, Missing: missing, Numbers: c.numbers}
 	if c.numbers > 0 {
 		out.Least, out.Most = c.least, c.most
-		out.Mean, _ = moments(&c.total, &exactSum{}, c.numbers)
+		out.Mean = c.total.Over(c.numbers)
 	}
 	return out
 }

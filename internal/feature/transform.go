@@ -16,10 +16,10 @@ import (
 type Transform struct {
 	recipe  featureConfig
 	sparse  bool
-	blocks  []fittedFeature // one a feature
+	blocks  []fittedFeature // by feature
 	terms   *text.Vectorizer
 	classes []string // nil: labels are numbers
-	columns int64    // of sparse rows that stay as they are: 0 is unknown
+	columns int64    // 0 if unknown; see Columns
 	first   uint32   // column of the first term
 
 	averaged []int // the features that have Averages
@@ -27,39 +27,38 @@ type Transform struct {
 
 // fittedFeature holds the fitted state of a feature: mean and deviation, bin edges or categories.
 type fittedFeature struct {
-	// Mean and Deviation are of numbers: what a missing one is, and, of a standardized
-	// feature, what it is measured by.
+	// Mean is imputed for missing numbers. Mean and Deviation also standardize the feature, if it asks for that.
 	Mean      float64 `json:"mean,omitempty"`
 	Deviation float64 `json:"deviation,omitempty"`
-	// Far is from which distance on numbers count as the mean, since a few in the training
-	// data were that far from all others; 0 is nowhere.
+	// Far is the distance from which a number is an outlier, for which the mean is imputed. It is 0 if the training
+	// data had no outliers.
 	Far float64 `json:"far,omitempty"`
 	// Constant says that all numbers count as the mean, since those of the training data
 	// differed by rounding alone.
 	Constant bool `json:"constant,omitempty"`
-	// Limits are the minimum and maximum number of a trend, or of a column without a scale (see setOpen); others count as the nearer one.
+	// Limits clamp a trend, or a feature without a known scale (see setOpen).
 	Limits []float64 `json:"limits,omitempty"`
 	// Range is the minimum and maximum number of the training data, without outliers. A stream has none.
 	Range []float64 `json:"range,omitempty"`
-	// Centers are subtracted from the numbers of a feature with slopes, and their product is divided by Deviation. Up to
-	// rules 4 there are none.
+	// Centers are subtracted from the numbers of a feature with slopes, and their product is divided by Deviation. They
+	// are nil without compat.CenteredSlopes.
 	Centers []float64 `json:"centers,omitempty"`
-	// Indicator says that a column marks missing numbers.
+	// Indicator says that the feature has a missing indicator column.
 	Indicator bool `json:"indicator,omitempty"`
 	// Edges are the bounds of bins, ascending.
 	Edges []float64 `json:"edges,omitempty"`
-	// Values are the names with a column of their own, sorted; of a crossed feature, each
-	// part by part. Other says that a column is shared by the rest.
+	// Values are the sorted categories that have a column; a cross has one entry for each part of each. Other says that
+	// the remaining categories share a column.
 	Values binarySafeStrings `json:"values,omitempty"`
 	Other  bool              `json:"other,omitempty"`
 	// Reference is the position of the reference level among the categories, from 1, under model.inference.
 	Reference int `json:"reference,omitempty"`
 
-	frequent    int    // the same of the most frequent category, during a fit
+	frequent    int    // during a fit: the position of the most frequent category, from 1
 	base        uint32 // first column
 	index       *dictionary.Dictionary
-	byCanonical map[string]uint32 // positions of names that programs write in several ways
-	small       []uint32          // of a part of a time, its column by its value
+	byCanonical map[string]uint32 // see indexByCanonical
+	small       []uint32          // the column of each value of a datetime part
 	aliases     []map[string]bool // for each part of a cross, the booleans that it knows only by their booleanAliases
 	averages    func() *Averages  // computes them once; nil if the feature has none
 }
@@ -67,7 +66,7 @@ type fittedFeature struct {
 // bins returns the number of bins.
 func (b *fittedFeature) bins() int { return max(1, len(b.Edges)-1) }
 
-// binOf returns the bin of a number: as many as there are inner edges up to it.
+// binOf returns the bin of x, which is the number of inner edges that are at most x.
 func (b *fittedFeature) binOf(x float64) int {
 	if len(b.Edges) < 3 {
 		return 0
@@ -80,7 +79,7 @@ func (b *fittedFeature) binOf(x float64) int {
 	return low + int(bit(inner[low] <= x))
 }
 
-// categories returns the number of those that have a column of their own.
+// categories returns the number of categories that have a column of their own.
 func (b *fittedFeature) categories(f *featureSpec) int { return len(b.Values) / max(1, len(f.Parts)) }
 
 // width returns the number of columns.
@@ -100,8 +99,7 @@ func (b *fittedFeature) width(f *featureSpec) int64 {
 	return n
 }
 
-// layOut gives the blocks their columns and builds what is looked up. paths are
-// for messages, and may be nil.
+// layOut assigns columns to the features, and builds their lookup tables. paths are for messages, and may be nil.
 func (t *Transform) layOut(paths []string) error {
 	if t.sparse {
 		switch {
@@ -147,7 +145,7 @@ func (t *Transform) layOut(paths []string) error {
 	return nil
 }
 
-// indexCategories builds what the categories of feature i are looked up in.
+// indexCategories builds the lookup tables of categorical feature i.
 func (t *Transform) indexCategories(i int) {
 	b, f := &t.blocks[i], &t.recipe.Features[i]
 	b.index = dictionaryOf(b.Values, len(f.Parts))
@@ -163,7 +161,7 @@ func (t *Transform) indexCategories(i int) {
 	}
 }
 
-// dictionaryOf returns the positions of distinct names of a number of parts.
+// dictionaryOf indexes distinct categories, each of which takes parts entries of names.
 func dictionaryOf(names []string, parts int) *dictionary.Dictionary {
 	if parts == 1 {
 		return dictionary.Of(names)
@@ -189,8 +187,8 @@ func indexOf(names []string) map[string]uint32 {
 	return index
 }
 
-// columnsOf returns the columns of the values of a part of a time, where those are
-// few, so that they need not be looked up by name.
+// columnsOf returns the column of each value of a datetime part, which saves lookups by name. It is nil for other
+// features.
 func (b *fittedFeature) columnsOf(f *featureSpec) []uint32 {
 	if !f.isClock() {
 		return nil
@@ -202,7 +200,7 @@ func (b *fittedFeature) columnsOf(f *featureSpec) []uint32 {
 	return columns
 }
 
-// column returns the column of a name, that of the rest, or none.
+// column returns the column of a category, or else that of (other), or else noColumn.
 func (b *fittedFeature) column(key string, parts int) uint32 {
 	if i := b.index.Find([]byte(key)); i >= 0 {
 		return b.base + uint32(i)
@@ -213,8 +211,8 @@ func (b *fittedFeature) column(key string, parts int) uint32 {
 	return noColumn
 }
 
-// Columns returns the number of columns of the rows that t makes. It is 0 for an
-// unfitted Transform of sparse rows that are not hashed: the data alone says it.
+// Columns returns the number of model columns. It is 0 for an unfitted Transform of unhashed sparse rows, where only
+// the data can tell.
 func (t *Transform) Columns() int64 { return t.columns }
 
 // Features returns the number of features, without those of text. Each gives a row about one nonzero.
@@ -224,10 +222,8 @@ func (t *Transform) Features() int { return len(t.blocks) }
 // 0, 1, …; it is nil if labels are numbers. The caller must not change it.
 func (t *Transform) Classes() []string { return t.classes }
 
-// Bind finds the columns of t in a dataset, which may have them in another order
-// and may lack the label, weight, exposure and what is checked alone: rows then
-// have the label 0, and no weight or exposure. The Applier's batches have the
-// columns that its Want lists.
+// Bind returns an Applier for a dataset with the given columns, in any order. The dataset may lack the columns of
+// label, weight, exposure and quality checks. Rows then have the label 0, and no weight or exposure.
 func (t *Transform) Bind(columns []string) (*Applier, error) {
 	return t.bindTo(t.recipe, columns)
 }
@@ -271,7 +267,7 @@ func (t *Transform) bindTo(r featureConfig, columns []string) (*Applier, error) 
 	return a, nil
 }
 
-// mean returns what a missing number is, as the value of the feature.
+// mean returns the feature value that is imputed for a missing number.
 func (b *fittedFeature) mean(f *featureSpec) float64 {
 	if f.Standardize {
 		return 0
@@ -279,7 +275,7 @@ func (b *fittedFeature) mean(f *featureSpec) float64 {
 	return b.Mean
 }
 
-// value returns a number as the value of the feature.
+// value returns the feature value of a number.
 func (b *fittedFeature) value(f *featureSpec, x float64) float64 {
 	if f.Standardize {
 		return (b.limit(x) - b.Mean) / b.Deviation
@@ -287,5 +283,5 @@ func (b *fittedFeature) value(f *featureSpec, x float64) float64 {
 	return x
 }
 
-// tooLarge reports what no float32 can be.
+// tooLarge reports whether x is NaN or beyond the range of float32.
 func tooLarge(x float64) bool { return !(math.Abs(x) <= math.MaxFloat32) }

@@ -43,18 +43,16 @@ func hasTrend(span int64, parts []string) bool {
 	return span > 0
 }
 
-// NoteRange adds to the decision about a column of times, which are from first to last in seconds,
-// that they give no trend although they cover a long time.
+// NoteRange adds a note to d if datetimes from first to last, in seconds, get months but no trend as features.
 func (d *Decision) NoteRange(first, last int64) {
 	if parts := ClockParts(first, last, false); slices.Contains(parts, "month") && !slices.Contains(parts, TrendPart) {
 		d.Why += fmt.Sprintf("; within one year a trend cannot be separated from the months, so none is learned: {time: %s, parts: [weekday, trend]} learns the trend instead of the months", d.Column)
 	}
 }
 
-// extend sets how far the trend of days from first to last is extrapolated: by their span if that
-// is a year or more. What rises for some weeks is more often the season than a trend, so for a part
-// of a year it is that part of the span: 22 days after three months. The limits that a warm start
-// has taken over move only as far as the new days need it.
+// extend sets how far the trend of the days from first to last is extrapolated: by their span, if that is at least a
+// year. A rise over some weeks is more often seasonal, so a shorter span is multiplied by its fraction of a year: three
+// months give 22 days. Limits from a warm start move only as far as the new days require.
 func (b *fittedFeature) extend(first, last float64) {
 	least, most := first, last
 	if b.Limits != nil {
@@ -68,7 +66,7 @@ func (b *fittedFeature) extend(first, last float64) {
 	b.Limits = []float64{least, max(most, last+horizon)}
 }
 
-// limit returns the nearest number within the limits of a block.
+// limit clamps x to Limits.
 func (b *fittedFeature) limit(x float64) float64 {
 	if b.Limits == nil {
 		return x
@@ -81,7 +79,7 @@ func (r *featureConfig) isNumeric(column string) bool {
 	return slices.ContainsFunc(r.Features, func(f featureSpec) bool { return f.Column == column && !f.Trend })
 }
 
-// readsTimes reports whether a feature is a part of a time.
+// readsTimes reports whether a feature uses a datetime part or is a trend.
 func (f *featureSpec) readsTimes() bool {
 	return f.Trend || slices.ContainsFunc(f.Parts, func(p categorySource) bool { return p.Time != "" })
 }
@@ -93,7 +91,7 @@ func (f *Fit) finishTimes(t *Transform) {
 	r.Zones = maps.Clone(r.Zones) // those of a warm start stay
 	for i, name := range f.plan.names {
 		times := &f.columns[i].times
-		if times.rows == 0 {
+		if times.seconds.Count == 0 {
 			continue
 		}
 		if zones := times.zones(); zones != nil && r.Zones[name] == nil {
@@ -104,7 +102,7 @@ func (f *Fit) finishTimes(t *Transform) {
 		}
 		for j := range r.Features {
 			if r.Features[j].Trend && r.Features[j].Column == name {
-				t.blocks[j].extend(days(times.first), days(times.last))
+				t.blocks[j].extend(days(times.seconds.Min), days(times.seconds.Max))
 			}
 		}
 	}

@@ -3,11 +3,6 @@ package feature
 import (
 	"slices"
 	"strconv"
-	"strings"
-
-	"github.com/twmb/murmur3"
-
-	"parley/internal/param"
 )
 
 // maxCombinations bounds the categories that Unhashed tries for a crossed feature.
@@ -25,22 +20,25 @@ func (t *Transform) HashesNames() bool { return t != nil && !t.sparse && t.recip
 func (t *Transform) Unhashed(known map[string][]string, keep func(column uint32) bool) (*Transform, []uint32) {
 	u := &Transform{recipe: t.recipe, blocks: slices.Clone(t.blocks)}
 	u.recipe.HashBits, u.recipe.Offset = 0, ""
-	hash := func(name string) uint32 {
-		return param.HashedColumn(murmur3.StringSum32(name) & (1<<t.recipe.HashBits - 1))
-	}
 	var columns []uint32
+	var name []byte
 	for i := range u.blocks {
 		b, f := &u.blocks[i], &u.recipe.Features[i]
+		h := t.hashesOf(i)
 		b.base = uint32(len(columns))
 		if len(f.Parts) == 0 {
 			for _, name := range b.appendNames(nil, u.recipe.Features, i, u.blocks) {
-				columns = append(columns, hash(name))
+				columns = append(columns, h.column([]byte(name)))
 			}
 			continue
 		}
 		for _, values := range t.combinations(f.Parts, known) {
-			if column := hash(f.name() + "=" + strings.Join(values, cross)); keep(column) {
-				b.Values, columns = append(b.Values, values...), append(columns, column)
+			for j, value := range values {
+				name = h.appendValue(name, j, []byte(value))
+			}
+			if column := h.column(name); keep(column) {
+				b.Values = append(b.Values, values...)
+				columns = append(columns, column)
 			}
 		}
 	}

@@ -9,13 +9,12 @@ import (
 	"parley/internal/table"
 )
 
-// maxUnique is the number of cells up to which it is counted which occur again.
+// maxUnique is the number of rows up to which uniqueness is checked.
 const maxUnique = 50_000_000
 
-// uniquenessCheck collects the cells of a column whose values must differ, in 8 bytes
-// each. Whole numbers and short cells are kept as they are, so that they can be
-// shown; others are hashed, so 50 million different cells are taken for the same
-// somewhere with a probability of 1 in 3,700.
+// uniquenessCheck collects the cells of the column of data.quality.unique, in 8 bytes each. Integers and short texts
+// are stored as they are, so that messages can show them. Others are hashed: among 50 million, the probability of a
+// collision is 1 in 3,700.
 type uniquenessCheck struct {
 	codes    []uint64
 	overflow bool
@@ -84,8 +83,7 @@ func (u *uniquenessCheck) merge(v *uniquenessCheck) {
 	u.bound()
 }
 
-// repeats returns how many cells are the same as another before them, and how
-// often the first of those occurs.
+// repeats returns the number of rows that repeat an earlier value, and one such value with its count.
 func (u *uniquenessCheck) repeats() (rows int64, example uint64, times int64) {
 	slices.Sort(u.codes)
 	for i := 1; i < len(u.codes); i++ {

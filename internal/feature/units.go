@@ -1,11 +1,5 @@
 package feature
 
-import (
-	"github.com/twmb/murmur3"
-
-	"parley/internal/param"
-)
-
 // RawNumbers returns the columns of numeric features that are not standardized.
 func (t *Transform) RawNumbers() (columns []uint32) {
 	for i := range t.blocks {
@@ -14,11 +8,8 @@ func (t *Transform) RawNumbers() (columns []uint32) {
 			for c := range uint32(t.blocks[i].width(f)) {
 				columns = append(columns, t.blocks[i].base+c)
 			}
-		case f.Kind != numeric || f.Standardize:
-		case t.recipe.HashBits > 0:
-			columns = append(columns, t.hashedNumber(f))
-		default:
-			columns = append(columns, t.blocks[i].base)
+		case f.Kind == numeric && !f.Standardize:
+			columns = append(columns, t.numberColumn(i))
 		}
 	}
 	return columns
@@ -35,8 +26,12 @@ func (t *Transform) OneHot(visit func(first, end uint32)) {
 	}
 }
 
-func (t *Transform) hashedNumber(f *featureSpec) uint32 {
-	return param.HashedColumn(murmur3.StringSum32(f.name()) & (1<<t.recipe.HashBits - 1))
+// numberColumn returns the model column of numeric feature i.
+func (t *Transform) numberColumn(i int) uint32 {
+	if t.recipe.HashBits > 0 {
+		return t.hashesOf(i).number
+	}
+	return t.blocks[i].base
 }
 
 // FeatureAt returns the name of the feature that a column belongs to, or "" if that is not known,
@@ -44,7 +39,7 @@ func (t *Transform) hashedNumber(f *featureSpec) uint32 {
 func (t *Transform) FeatureAt(column uint32) (name string, time bool) {
 	for i := range t.blocks {
 		b, f := &t.blocks[i], &t.recipe.Features[i]
-		if hashed := t.recipe.HashBits > 0; hashed && f.Kind == numeric && t.hashedNumber(f) == column ||
+		if hashed := t.recipe.HashBits > 0; hashed && f.Kind == numeric && t.numberColumn(i) == column ||
 			!hashed && b.base <= column && int64(column-b.base) < b.width(f) {
 			return f.name(), f.Trend || len(f.Parts) == 1 && f.Parts[0].Time != ""
 		}

@@ -11,7 +11,7 @@ import (
 	"parley/internal/table"
 )
 
-// isPlain reports whether the feature is a categorical one of the cells of a single column.
+// isPlain reports whether the feature is a single categorical column, without datetime part or slope.
 func (f *featureSpec) isPlain() bool {
 	return len(f.Parts) == 1 && f.Parts[0].Time == "" && f.Slope == ""
 }
@@ -28,11 +28,10 @@ type CountedColumn struct {
 	Name       string
 	Numeric    bool
 	first, end uint32  // the model's columns of the number, or of the known categories
-	low, high  float32 // the values from which on a number is counted
+	low, high  float32 // values at or beyond these bounds are counted
 }
 
-// NewUnseen returns counts of 0. Hashed features know no values, and ids of which none was
-// frequent enough have nothing to tell, so neither is counted. t may be nil.
+// NewUnseen returns an empty counter. It skips hashed features, and those without any frequent category. t may be nil.
 func (t *Transform) NewUnseen() *UnseenCounter {
 	u := new(UnseenCounter)
 	if t == nil {
@@ -83,7 +82,7 @@ func (u *UnseenCounter) List(numeric bool) string {
 func (f *Fit) findHeldOut(in *batchParser, first BatchOrigin) {
 	in.held = resized(in.held, in.b.Rows)
 	for row := range in.held {
-		in.held[row] = f.plan.holdout > 0 && f.plan.split == nil && plan.HeldOut(first.Row+int64(row), f.plan.holdout, f.plan.fold)
+		in.held[row] = f.plan.spec.Holdout > 0 && f.plan.spec.Split == nil && plan.HeldOut(first.Row+int64(row), f.plan.spec.Holdout, f.plan.spec.Fold)
 	}
 }
 
@@ -110,7 +109,7 @@ type unseenCategoryStats struct {
 	unseen, rows int64
 	example      string // the most frequent of these values
 	most         int64  // its rows
-	// once counts the training rows with a value of their own, of so many.
+	// once counts the categories with a single training row, and trained all training rows.
 	once, trained int64
 }
 
@@ -120,8 +119,8 @@ func (n *unseenCategoryStats) add(name []byte, rows int64) {
 	}
 }
 
-// notable reports whether the rows are at least 1% of all, or twice as many as the training data
-// lets one expect (the Good-Turing estimate). Nobody expects ids to recur.
+// notable reports whether unseen categories make up at least 1% of the rows, or twice the Good-Turing estimate. It is
+// false for ids, which are not expected to recur.
 func (n *unseenCategoryStats) notable() bool {
 	if n.unseen == 0 || n.trained >= fewNames && 10*n.once > 9*n.trained {
 		return false
@@ -129,8 +128,8 @@ func (n *unseenCategoryStats) notable() bool {
 	return 100*n.unseen >= n.rows || float64(n.unseen)/float64(n.rows) > 2*float64(n.once)/float64(n.trained)
 }
 
-// unseenCategoriesOf compares the values of test rows with those of training, which has the block b, and of
-// an earlier model. If test is nil, the held-out rows are compared with the others.
+// unseenCategoriesOf counts the test rows whose category is known neither from training nor to the earlier model of a
+// warm start. If test is nil, it counts the held-out rows.
 func unseenCategoriesOf(b *fittedFeature, earlier *dictionary.Dictionary, train, test *categoryCounts) (n unseenCategoryStats) {
 	for i, count := range train.counts {
 		name, held := train.names.Key(i), train.heldOut(i)
@@ -176,7 +175,7 @@ func (f *Fit) UnseenIn(t *Transform, test *Fit) []param.Warning {
 		return nil
 	}
 	set := "test"
-	if f.plan.holdout > 0 {
+	if f.plan.spec.Holdout > 0 {
 		set = "holdout"
 	}
 	return []param.Warning{{Code: "unseen_categories", Message: fmt.Sprintf(

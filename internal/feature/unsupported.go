@@ -13,7 +13,7 @@ const (
 	OfLists Reading = "lists" // and other types that are not read
 )
 
-// Kinds of fields of JSON that are no columns.
+// Kinds of JSON fields that cannot be columns.
 const (
 	OfArrays       Reading = "arrays"
 	OfUnevenArrays Reading = "uneven arrays"
@@ -45,8 +45,7 @@ func (r Reading) whyUnsupported() string {
 	return ""
 }
 
-// UnsupportedColumn returns the decision about a column of a typed file that was not read, nil if its kind
-// is no reason for that.
+// UnsupportedColumn returns the decision to ignore a column of an unsupported kind, or nil for other kinds.
 func UnsupportedColumn(column string, kind Reading, rows int64) *Decision {
 	if kind.whyUnsupported() == "" {
 		return nil

@@ -2,6 +2,7 @@ package feature
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"parley/internal/compat"
@@ -15,16 +16,15 @@ const initPath = "model.init"
 // warmStart is what a Plan takes over from an earlier model. Its zero value takes nothing.
 type warmStart struct {
 	*WarmStartModel
-	blocks  []*fittedFeature // of the earlier model, for the first features of the Plan
+	blocks  []*fittedFeature // the earlier model's state of the Plan's first features
 	dropped []string         // its features that the job or the data no longer has
 	// words and zeroBased are of the new rows, if these are sparse.
 	words     []string
 	zeroBased bool
 }
 
-// warmStart makes the features of the earlier model the first ones of the Plan, in their order.
-// Columns that the job leaves to the fit become the features that they were, whatever their
-// cells are like now.
+// warmStart makes the features of the earlier model the first ones of the Plan, in their order. Columns whose type
+// would be inferred keep their earlier features instead.
 func (c *planCompiler) warmStart() {
 	e, err := UnpackEarlier(c.spec.Earlier)
 	if err != nil {
@@ -65,7 +65,7 @@ func (c *planCompiler) warmStart() {
 	r.Read, r.Zones = c.withStyles(e.Transform.recipe.Read), c.earlierZones(&e.Transform.recipe)
 }
 
-// asMultiplied returns a cross of a job with the numbers that findProduct has given it in r, if it has.
+// asMultiplied returns the product that findProduct made of a cross when r was fitted, or else the cross itself.
 func (r *featureConfig) asMultiplied(f featureSpec) featureSpec {
 	if !r.Rules.Has(compat.Products) || len(f.Parts) < 2 || f.Slope != "" || r.categoryOf(f.Parts) >= 0 {
 		return f
@@ -91,7 +91,7 @@ func (f *featureSpec) identity() string {
 	return id
 }
 
-// columns returns those of the data that a feature is made of.
+// columns returns the input columns of a feature.
 func (f *featureSpec) columns() []string {
 	if f.isProduct() {
 		return f.Numbers()
@@ -106,7 +106,7 @@ func (f *featureSpec) columns() []string {
 	return names
 }
 
-// freeColumns returns the columns that the job leaves to the fit, with what data.read says of them.
+// freeColumns returns the columns whose type would be inferred, with their entries of data.read.
 func (c *planCompiler) freeColumns() map[string]Reading {
 	free := map[string]Reading{}
 	for _, name := range c.plan.recipe.Auto {
@@ -115,8 +115,8 @@ func (c *planCompiler) freeColumns() map[string]Reading {
 	return free
 }
 
-// readsOnly reports whether all columns of a feature are free, and may be read as it reads them.
-// before are the readings of its Transform.
+// readsOnly reports whether all inputs of a feature are among the free columns, with compatible types. before has the
+// readings of the earlier model.
 func (f *featureSpec) readsOnly(free, before map[string]Reading) bool {
 	for i, name := range f.columns() {
 		r, ok := free[name]
@@ -138,7 +138,7 @@ func (f *featureSpec) readsOnly(free, before map[string]Reading) bool {
 	return true
 }
 
-// takeColumns takes the columns of the features away from those that are left to the fit.
+// takeColumns exempts the inputs of all features from type inference.
 func (c *planCompiler) takeColumns() {
 	r, taken := &c.plan.recipe, map[string]bool{}
 	for i := range r.Features {
@@ -149,7 +149,7 @@ func (c *planCompiler) takeColumns() {
 	r.Auto = slices.DeleteFunc(r.Auto, func(name string) bool { return taken[name] })
 }
 
-// continued returns a feature that the job lists, in the units that the earlier weights are of.
+// continued returns a listed feature, standardized as in the earlier model so that its weights stay valid.
 func (c *planCompiler) continued(path string, f featureSpec, was *featureSpec) featureSpec {
 	if f.Scale != was.Scale || f.Bins != was.Bins || !slices.Equal(f.Logs, was.Logs) {
 		c.fault(path, "the model of model.init has %s with a different scale, transform or bins: use the same in the job, or another model", f.name())
@@ -172,8 +172,8 @@ func (r *featureConfig) linkBins() {
 	}
 }
 
-// withStyles returns the readings of the Plan, and for its other columns of text the earlier
-// styles: a few new rows may not tell whether 01/02/2024 begins with the day.
+// withStyles adds the earlier model's notations to the readings of the Plan, except for typed columns. A few new rows
+// may not show whether 01/02/2024 begins with the day.
 func (c *planCompiler) withStyles(earlier map[string]Reading) map[string]Reading {
 	read := formatsOf(earlier, c.plan.recipe.needs())
 	if read == nil {
@@ -184,21 +184,19 @@ func (c *planCompiler) withStyles(earlier map[string]Reading) map[string]Reading
 			delete(read, name)
 		}
 	}
-	for name, r := range c.plan.recipe.Read {
-		read[name] = r
-	}
+	maps.Copy(read, c.plan.recipe.Read)
 	return read
 }
 
-// continues reports whether feature i has a block of the earlier model.
+// continues reports whether feature i comes from the earlier model.
 func (w *warmStart) continues(i int) bool { return i < len(w.blocks) }
 
-// continueNumbers returns the earlier block of numbers or bins. It gets a column that marks
-// missing numbers if the new rows are the first to have some.
+// continueNumbers returns the earlier state of a numeric or binned feature. It adds a missing indicator if the new rows
+// are the first to need one.
 func (f *Fit) continueNumbers(i int) fittedFeature {
 	w := &f.plan.warm
 	b := *w.blocks[i]
-	if m := f.features[i].moments; b.Constant && m.present > 0 && !(m.constant() && isConstant(min(b.Mean, m.extremes.low[0]), max(b.Mean, m.extremes.high[0]))) {
+	if m := f.features[i].moments; b.Constant && m.present > 0 && !(m.constant() && isConstant(min(b.Mean, m.Min()), max(b.Mean, m.Max()))) {
 		b.set(m, f.plan.recipe.Features[i].Standardize, f.plan.recipe.Rules) // nothing was learned in its old units
 	}
 	if b.Range != nil {
@@ -208,8 +206,7 @@ func (f *Fit) continueNumbers(i int) fittedFeature {
 	return b
 }
 
-// continueNames makes the block of a category of the earlier names and of the new ones in d that
-// are frequent enough.
+// continueNames fits a categorical feature to the earlier categories, and to the frequent new ones in d.
 func (f *Fit) continueNames(t *Transform, i int, d *categoryCounts) {
 	was, spec, b := f.plan.warm.blocks[i], &t.recipe.Features[i], &t.blocks[i]
 	parts, fresh := len(spec.Parts), newDictionary(maxNames)
@@ -229,8 +226,7 @@ func (f *Fit) continueNames(t *Transform, i int, d *categoryCounts) {
 	b.Values, b.Other = slices.Concat(all...), b.Other || was.Other
 }
 
-// keepReadings gives t what the earlier model knew of how its columns are written, where the new
-// rows have shown less: the styles of typed columns, and rare fields.
+// keepReadings copies to t what the new rows may not show: the earlier model's notations and rare fields.
 func (w *warmStart) keepReadings(t *Transform) {
 	if len(w.blocks) == 0 {
 		return
@@ -256,7 +252,7 @@ func (f *Fit) finishTerms() (*text.Vectorizer, error) {
 	return f.terms.Extend(w.Transform.terms, column)
 }
 
-// warnings tell what of the earlier model is not kept.
+// warnings warns of the parts of the earlier model that are dropped.
 func (w *warmStart) warnings() (all []param.Warning) {
 	if len(w.dropped) > 0 {
 		all = append(all, param.Warningf("init_features_dropped", "the model of model.init has features that the data or the job now lacks, and their weights are dropped: %s: to keep them, give the data these columns and the job the same data.features",

@@ -30,7 +30,7 @@ type WarmStartModel struct {
 	FixedFields bool `json:",omitempty"`
 }
 
-// maxEarlier bounds the JSON that a packed Earlier unpacks to.
+// maxEarlier bounds the size of an unpacked WarmStartModel, in bytes of JSON.
 const maxEarlier = 1 << 30
 
 // Pack returns e as compressed JSON in base64.
@@ -67,9 +67,8 @@ func UnpackEarlier(packed string) (*WarmStartModel, error) {
 // not change it.
 func (p *Plan) Earlier() *WarmStartModel { return p.warm.WarmStartModel }
 
-// Place returns where the earlier model's columns of sparse rows are among those of new rows, and
-// the earlier words that the new vocabulary lacks, whose columns follow those of its own. words
-// is that vocabulary, or nil for numbered features, which keep their ids.
+// Place maps the earlier model's sparse columns to those of the new rows. words is the new vocabulary, or nil for
+// numbered features, which keep their ids. lacking lists the earlier words that are not in it; their columns come last.
 func (e *WarmStartModel) Place(words []string, zeroBased bool) (column func(uint32) uint32, lacking []string) {
 	if words == nil || e.Words == nil {
 		if zeroBased && !e.ZeroBased {
@@ -86,8 +85,8 @@ func (e *WarmStartModel) Place(words []string, zeroBased bool) (column func(uint
 	return func(c uint32) uint32 { return index[e.Words[min(int(c), len(e.Words)-1)]] }, lacking
 }
 
-// Classes returns the names of the earlier model's classes if all of names are among them, so that
-// each class keeps its number. Otherwise, and for a nil Earlier, it returns names.
+// Classes returns the earlier model's classes if they include all of names, so that each class keeps its number.
+// Otherwise, and if e is nil, it returns names.
 func (e *WarmStartModel) Classes(names []string) []string {
 	if e == nil || names == nil {
 		return names

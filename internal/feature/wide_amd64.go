@@ -7,7 +7,7 @@ import (
 	"parley/internal/table"
 )
 
-// wide is set at start and by tests.
+// wide says that the AVX2 kernels are used. Tests change it.
 var wide = linalg.Kernels() == "avx2"
 
 // lastWord returns the last offset at which 8 bytes of a column's text can be read.

@@ -5,9 +5,8 @@ import (
 	"parley/internal/compat"
 )
 
-// Rows of weight 0 count for nothing from rules 4 on. Their labels are read, since the rows keep
-// their place among those of the model. Their other cells are not: they set no mean, bin or
-// dictionary, they make no bad row, and the model's row is empty.
+// With compat.SkipsZeroWeights, only the label of a row of weight 0 is read, since the row keeps its position. Its
+// other cells affect no statistics and are not validated, and its model row is empty.
 
 // findWeightless lists the good rows of weight 0 in in.weightless.
 func (in *batchParser) findWeightless() {
@@ -49,7 +48,7 @@ func (a *Applier) hideWeightless(in *batchParser) {
 	}
 }
 
-// restoreWeightless gives these rows, which were appended as bad ones, their label and weight.
+// restoreWeightless restores the label and the weight of the rows that hideWeightless has hidden.
 func (a *Applier) restoreWeightless(dst *batch.CSR, in *batchParser) {
 	for i, row := range in.weightless {
 		back := in.b.Rows - row

@@ -2,7 +2,6 @@ package feature
 
 import (
 	"fmt"
-	"math"
 	"math/bits"
 	"slices"
 	"time"
@@ -12,23 +11,23 @@ import (
 	"parley/internal/zone"
 )
 
-// The hour and the day that a model learns from are those of the local clock. So that an instant
-// gives the same features in whatever zone it is written, a Transform keeps the zone of each
-// column in the training data, and converts times from other zones to it (Rules 4).
+// Datetime features follow the local clock. So that an instant gives the same features in whatever zone it is written,
+// a Transform keeps each column's zone in the training data, and converts to it (compat.TimeZones).
 
 // zoneNotation says how a datetime gives its time zone.
 type zoneNotation uint8
 
+// The notations of time zones.
 const (
-	wallClock zoneNotation = iota // not at all: it is never converted
-	inUTC                         // by Z or UTC, or by being seconds since 1970
+	wallClock zoneNotation = iota // no zone, so it is never converted
+	inUTC                         // Z, UTC, or Unix time
 	byOffset
 )
 
-// instant returns the seconds from 1970 in UTC to a moment.
+// instant returns the Unix time of m.
 func (m localTime) instant() int64 { return m.seconds() - int64(m.offset) }
 
-// in returns what the clock of a zone shows at the instant of m.
+// in converts m to a time zone.
 func (m localTime) in(l *time.Location) localTime {
 	offset := zone.Offset(l, m.instant())
 	local := ofUnix(m.instant() + int64(offset))
@@ -39,8 +38,8 @@ func (m localTime) in(l *time.Location) localTime {
 // isIn reports whether m has the offset that a zone has at that instant.
 func (m localTime) isIn(l *time.Location) bool { return zone.Offset(l, m.instant()) == int(m.offset) }
 
-// localize puts the times of a column on the clock of its file, and then on that of the training
-// data. A time that agrees with one of the zones of the training data stays as it is.
+// localize converts the datetimes of a column to the zone of its schema, and then to the first zone of the training
+// data, unless they agree with one of these.
 func (t *datetimeCells) localize(c *table.Column, training []*time.Location) {
 	var own *time.Location
 	if c.Zone != "" {
@@ -62,9 +61,8 @@ func (t *datetimeCells) localize(c *table.Column, training []*time.Location) {
 	}
 }
 
-// changingZones are zones whose offset changes, one for each set of rules, the more populous
-// first. Texts have offsets and no names of zones, so their zone is looked for among these.
-// There are at most 62.
+// changingZones are time zones with daylight saving time, one for each set of rules, the most populous first. Text has
+// offsets but no zone names, so its zone is inferred from these. The encoding has room for 62.
 var changingZones = []string{
 	"America/New_York", "Europe/Berlin", "America/Chicago", "America/Los_Angeles", "Europe/London", "America/Denver",
 	"Europe/Athens", "Australia/Sydney", "America/Sao_Paulo", "America/Mexico_City", "Pacific/Auckland", "America/Halifax",
@@ -75,13 +73,10 @@ var changingZones = []string{
 
 // timeRangeStats holds the range and the time zone of a datetime column.
 type timeRangeStats struct {
-	rows        int64
-	first, last int64 // in seconds since 1970, on the local clock
-
-	zoned       int64  // rows that name a zone
-	least, most int64  // of their offsets
-	name        string // of the zone that the schemas give all of them; empty if there is none
-	excluded    uint64 // a bit for each of changingZones that some row does not agree with
+	seconds  IntRange // since 1970, on the local clock
+	offsets  IntRange // from UTC, of the datetimes that have a zone
+	name     string   // the zone in the schemas, if all agree
+	excluded uint64   // a bit for each of changingZones that some row does not agree with
 }
 
 func (f *timeRangeStats) add(in *batchParser, column int) {
@@ -100,11 +95,11 @@ func (f *timeRangeStats) add(in *batchParser, column int) {
 }
 
 func (f *timeRangeStats) see(m localTime, candidates []*time.Location) {
-	f.widen(1, m.seconds(), m.seconds())
+	f.seconds.Add(m.seconds(), 1)
 	if m.stamp == wallClock {
 		return
 	}
-	f.widenOffsets(1, int64(m.offset), int64(m.offset))
+	f.offsets.Add(int64(m.offset), 1)
 	for left := ^f.excluded & (1<<len(candidates) - 1); left != 0; left &= left - 1 {
 		if i := bits.TrailingZeros64(left); m.stamp == inUTC || !m.isIn(candidates[i]) {
 			f.excluded |= 1 << i
@@ -112,33 +107,17 @@ func (f *timeRangeStats) see(m localTime, candidates []*time.Location) {
 	}
 }
 
-func (f *timeRangeStats) widen(rows, first, last int64) {
-	if f.rows == 0 {
-		f.first, f.last = first, last
-	}
-	f.rows, f.first, f.last = f.rows+rows, min(f.first, first), max(f.last, last)
-}
-
-func (f *timeRangeStats) widenOffsets(rows, least, most int64) {
-	if f.zoned == 0 {
-		f.least, f.most = least, most
-	}
-	f.zoned, f.least, f.most = f.zoned+rows, min(f.least, least), max(f.most, most)
-}
-
 func (f *timeRangeStats) merge(g *timeRangeStats) {
-	if g.rows > 0 {
-		f.widen(g.rows, g.first, g.last)
-	}
-	if g.zoned == 0 {
+	f.seconds.Merge(g.seconds)
+	if g.offsets.Count == 0 {
 		return
 	}
-	if f.zoned == 0 {
+	if f.offsets.Count == 0 {
 		f.name = g.name
 	} else if f.name != g.name {
 		f.name = ""
 	}
-	f.widenOffsets(g.zoned, g.least, g.most)
+	f.offsets.Merge(g.offsets)
 	f.excluded |= g.excluded
 }
 
@@ -146,7 +125,7 @@ func (f *timeRangeStats) merge(g *timeRangeStats) {
 // times name no zone, or are from several.
 func (f *timeRangeStats) zones() (names []string) {
 	switch {
-	case f.zoned == 0:
+	case f.offsets.Count == 0:
 		return nil
 	case f.name != "":
 		return []string{f.name}
@@ -157,39 +136,27 @@ func (f *timeRangeStats) zones() (names []string) {
 		}
 	}
 	switch {
-	case f.least != f.most:
+	case f.offsets.Min != f.offsets.Max:
 		return names
-	case f.least == 0: // far more data is in UTC than in London
+	case f.offsets.Min == 0: // far more data is in UTC than in London
 		return slices.Insert(names, 0, zone.Fixed(0))
 	}
-	return append(names, zone.Fixed(int(f.least)))
+	return append(names, zone.Fixed(int(f.offsets.Min)))
 }
 
-func (f *timeRangeStats) encode(w *statsEncoder) {
-	if w.count(f.rows); f.rows == 0 {
+func (f *timeRangeStats) code(c *Codec) {
+	c.Counts(&f.seconds.Count)
+	if f.seconds.Count == 0 {
 		return
 	}
-	for _, x := range []int64{f.first, f.last, f.least, f.most} {
-		w.float(float64(x))
-	}
-	w.count(f.zoned)
-	w.text(f.name)
-	w.count(int64(f.excluded))
+	f.seconds.CodeBounds(c)
+	f.offsets.CodeBounds(c)
+	c.Counts(&f.offsets.Count)
+	f.name = c.Text(f.name)
+	f.excluded = uint64(c.Count(int64(f.excluded)))
 }
 
-func (f *timeRangeStats) decode(r *statsDecoder) {
-	if f.rows = r.count(); f.rows == 0 {
-		return
-	}
-	for _, to := range []*int64{&f.first, &f.last, &f.least, &f.most} {
-		x := r.float()
-		r.failed = r.failed || !(math.Abs(x) < 1<<53)
-		*to = int64(x)
-	}
-	f.zoned, f.name, f.excluded = r.count(), r.text(), uint64(r.count())
-}
-
-// countTimes notes what the columns hold that were read as times.
+// countTimes updates the statistics of the columns that were parsed as datetimes.
 func (f *Fit) countTimes(in *batchParser) {
 	for i := range f.columns {
 		if in.times[i].fresh && f.binding.Rules.Has(compat.TimeZones) {
@@ -198,8 +165,8 @@ func (f *Fit) countTimes(in *batchParser) {
 	}
 }
 
-// earlierZones returns the zones of the model that a warm start continues, whose weights are for
-// the hours of those clocks. Rules before version 4 read the times of typed files in UTC.
+// earlierZones returns the time zones of a warm start's earlier model, whose weights are for those local hours. Without
+// compat.TimeZones, it read typed datetimes in UTC.
 func (c *planCompiler) earlierZones(earlier *featureConfig) (zones map[string][]string) {
 	for _, name := range earlier.needs() {
 		if known := earlier.Zones[name]; known != nil {
