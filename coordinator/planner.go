@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/internal/choice"
+	"parley/internal/coltype"
 	"parley/internal/datastats"
 	"parley/internal/feature"
 	"parley/internal/param"
@@ -127,7 +128,7 @@ const maxDecisionEvents = 20
 // emitDecisions tells what was decided about columns that are not plain, and which are ignored.
 func (x *planner) emitDecisions(all []json.RawMessage) {
 	used, ignored := feature.Grouped(datastats.DecisionsOf(all))
-	for _, group := range [][]feature.Decision{used, ignored} {
+	for _, group := range [][]coltype.Decision{used, ignored} {
 		for _, d := range group[:min(len(group), maxDecisionEvents)] {
 			x.emit(Event{Kind: "decision", Message: d.String()})
 		}

@@ -3,6 +3,7 @@ package datashard
 import (
 	"testing"
 
+	"parley/internal/cell"
 	"parley/internal/compat"
 	"parley/internal/feature"
 )
@@ -12,9 +13,9 @@ import (
 //
 //	pd.DataFrame({"zone": pd.Categorical([10, 20, 30] * 8), "size": range(24), "label": [0.0, 1.0, 0.0] * 8}).to_parquet(…)
 func TestPandasCategorical(t *testing.T) {
-	for rules, want := range map[compat.DataRules]feature.Reading{3: feature.AsNumber, feature.Rules: feature.AsCategory} {
+	for rules, want := range map[compat.DataRules]cell.Reading{3: cell.AsNumber, feature.Rules: cell.AsCategory} {
 		kinds := openAs(t, Source{Path: "testdata/categorical.parquet", Format: "parquet", Spec: feature.Spec{Rules: rules}}, Options{}).schema.allKinds()
-		if feature.Reading(kinds["zone"]) != want || feature.Reading(kinds["size"]) != feature.AsNumber {
+		if cell.Reading(kinds["zone"]) != want || cell.Reading(kinds["size"]) != cell.AsNumber {
 			t.Errorf("rules %d: %v, want zone as %s and size as a number", rules, kinds, want)
 		}
 	}

@@ -15,6 +15,8 @@ import (
 
 	"parley/datashard/format/columnar"
 	"parley/internal/batch"
+	"parley/internal/cell"
+	"parley/internal/coltype"
 	"parley/internal/compat"
 	"parley/internal/feature"
 	"parley/internal/job"
@@ -56,11 +58,11 @@ func predicted(t *testing.T, m *plan.Manifest, name, content string) *batch.CSR 
 func ignored(t *testing.T, m *plan.Manifest) (names []string) {
 	t.Helper()
 	for _, text := range m.Decisions {
-		var d feature.Decision
+		var d coltype.Decision
 		if err := json.Unmarshal(text, &d); err != nil {
 			t.Fatal(err)
 		}
-		if d.As != feature.AsNumber && d.As != feature.AsTime && d.As != feature.AsCategory {
+		if d.As != cell.AsNumber && d.As != cell.AsTime && d.As != cell.AsCategory {
 			names = append(names, d.Column)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/libsvm"
 	"parley/internal/batch"
+	"parley/internal/cell"
 	"parley/internal/compat"
 	"parley/internal/datastats"
 	"parley/internal/feature"
@@ -90,10 +91,10 @@ func (d *decoder) describeColumns(schema columnar.Schema) unpackedInfo {
 			u.Zones[f.Name] = zone
 		}
 		if u.Kinds[f.Name] = string(kindOf(f)); cells.Has(f.Name) {
-			u.Kinds[f.Name] = string(feature.Undecided)
+			u.Kinds[f.Name] = string(cell.Undecided)
 		}
-		if f.Categorical && kindOf(f) == feature.AsNumber && d.listing.rules().Has(compat.TypedCategories) {
-			u.Kinds[f.Name] = string(feature.AsCategory)
+		if f.Categorical && kindOf(f) == cell.AsNumber && d.listing.rules().Has(compat.TypedCategories) {
+			u.Kinds[f.Name] = string(cell.AsCategory)
 		}
 		if f.Categorical {
 			u.Categorical = append(u.Categorical, f.Name)
@@ -107,20 +108,20 @@ func (d *decoder) describeColumns(schema columnar.Schema) unpackedInfo {
 
 // kindOf returns what a column of a typed file is. Decimals come as text, so that they lose
 // nothing, and booleans as words.
-func kindOf(f columnar.Field) feature.Reading {
+func kindOf(f columnar.Field) cell.Reading {
 	switch {
 	case f.Unsupported:
-		return feature.OfLists
+		return cell.OfLists
 	case f.Bytes:
-		return feature.OfBytes
+		return cell.OfBytes
 	case f.Index:
-		return feature.OfIndex
+		return cell.OfIndex
 	case f.IsNumber():
-		return feature.AsNumber
+		return cell.AsNumber
 	case f.Kind == table.Time:
-		return feature.AsTime
+		return cell.AsTime
 	}
-	return feature.AsCategory
+	return cell.AsCategory
 }
 
 // hint says which columns cannot be read, for the message of one that is not

@@ -7,7 +7,6 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/datastats"
-	"parley/internal/feature"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -19,7 +18,7 @@ func (f *Fitter) CountKeys(ctx context.Context, unit plan.Unit) ([]byte, error) 
 		return nil, param.Errorf(param.Invalid, "%s: unit %d: the manifest has no split", f.rows.source.Path, unit.Number)
 	}
 	var all []uint64
-	keys := feature.NewSplitKeys(&f.rows.source.Spec, f.rows.manifest.Folds)
+	keys := datastats.NewSplitKeys(&f.rows.source.Spec, f.rows.manifest.Folds)
 	err := f.rows.eachKeys(ctx, unit.Shards(f.rows.manifest), keys, func(r *rowParser, _ int64) {
 		for row, key := range keys.Keys {
 			if !r.table.Bad.Has(row) {
@@ -35,7 +34,7 @@ func (f *Fitter) CountKeys(ctx context.Context, unit plan.Unit) ([]byte, error) 
 
 // eachKeys reads the sort keys of consecutive shards, and calls each after every run of rows with the
 // position of its first one.
-func (l *Loader) eachKeys(ctx context.Context, shards []plan.Shard, keys *feature.SplitKeys, each func(r *rowParser, first int64)) error {
+func (l *Loader) eachKeys(ctx context.Context, shards []plan.Shard, keys *datastats.SplitKeys, each func(r *rowParser, first int64)) error {
 	if len(shards) == 0 {
 		return nil
 	}
@@ -57,13 +56,13 @@ func (l *Loader) eachKeys(ctx context.Context, shards []plan.Shard, keys *featur
 type splitFit struct {
 	fitter *Fitter
 	part   *datastats.UnitStats
-	keys   *feature.SplitKeys
+	keys   *datastats.SplitKeys
 	folds  []uint8 // of the unit's rows so far; 0 for bad ones
 }
 
 func (f *Fitter) newSplitFit(unit plan.Unit, part *datastats.UnitStats) *splitFit {
 	part.Split = &datastats.SplitStats{Others: f.plan.NewFit(), Unit: unit.Number}
-	return &splitFit{fitter: f, part: part, keys: feature.NewSplitKeys(&f.rows.source.Spec, f.rows.manifest.Folds)}
+	return &splitFit{fitter: f, part: part, keys: datastats.NewSplitKeys(&f.rows.source.Spec, f.rows.manifest.Folds)}
 }
 
 // add adds the next rows of the unit.
@@ -131,7 +130,7 @@ func (l *Loader) withFolds(ctx context.Context, id param.ShardID, rows *batch.CS
 		return &with, nil
 	}
 	with.Folds = make([]uint8, 0, rows.Rows())
-	keys := feature.NewSplitKeys(&l.source.Spec, f)
+	keys := datastats.NewSplitKeys(&l.source.Spec, f)
 	err := l.eachKeys(ctx, l.manifest.Shards[id:id+1], keys, func(_ *rowParser, first int64) { with.Folds = appendFolds(with.Folds, f, keys.Keys, first) })
 	if err != nil {
 		return nil, err

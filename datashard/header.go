@@ -13,7 +13,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/csv"
 	"parley/datashard/format/jsonl"
-	"parley/internal/feature"
+	"parley/internal/cell"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -176,11 +176,11 @@ func (s *Source) dropColumns(l *csv.Layout) map[string]string {
 	dropped := map[string]string{}
 	for i, name := range l.Names {
 		if !s.selects(name) {
-			dropped[name] = string(feature.Undecided)
+			dropped[name] = string(cell.Undecided)
 			continue
 		}
 		if slices.Contains(l.Index, name) && s.isOptIn(columnar.Field{Name: name, Index: true}) && !s.ignores(name) {
-			dropped[name] = string(feature.OfIndex)
+			dropped[name] = string(cell.OfIndex)
 			continue
 		}
 		if names = append(names, name); l.Cells != nil {

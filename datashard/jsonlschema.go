@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"parley/datashard/format/jsonl"
+	"parley/internal/cell"
+	"parley/internal/coltype"
 	"parley/internal/compat"
 	"parley/internal/feature"
 	"parley/internal/plan"
@@ -14,9 +16,9 @@ import (
 )
 
 // unreadKinds are the kinds of fields that are no columns.
-var unreadKinds = map[jsonl.SkipReason]feature.Reading{
-	jsonl.OtherArray: feature.OfArrays, jsonl.UnevenArray: feature.OfUnevenArrays, jsonl.LongArray: feature.OfLongArrays,
-	jsonl.Nameless: feature.OfNameless, jsonl.BeyondLimit: feature.OfTooMany,
+var unreadKinds = map[jsonl.SkipReason]cell.Reading{
+	jsonl.OtherArray: cell.OfArrays, jsonl.UnevenArray: cell.OfUnevenArrays, jsonl.LongArray: cell.OfLongArrays,
+	jsonl.Nameless: cell.OfNameless, jsonl.BeyondLimit: cell.OfTooMany,
 }
 
 // jsonFields are the columns of jsonl files, and the kinds of their other fields.
@@ -125,12 +127,12 @@ func (sc *Scanner) readSplitFields(ctx context.Context, f *textFile, id plan.Spl
 
 // Unread lists the fields of jsonl files that are not columns, with the reasons. rows is the
 // dataset's row count.
-func (s *Schema) Unread(rows int64) (all []feature.Decision) {
+func (s *Schema) Unread(rows int64) (all []coltype.Decision) {
 	if s.format.name != "jsonl" {
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.kinds)) {
-		all = append(all, *feature.UnsupportedColumn(name, feature.Reading(s.kinds[name]), rows))
+		all = append(all, *coltype.UnsupportedColumn(name, cell.Reading(s.kinds[name]), rows))
 	}
 	return all
 }

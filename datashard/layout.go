@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/feature"
+	"parley/internal/cell"
 	"parley/internal/param"
 	"parley/internal/table"
 )
@@ -211,7 +211,7 @@ func (s *Schema) addKinds(kinds map[string]string) {
 	}
 	for name, kind := range kinds {
 		if s.kinds[name] != kind {
-			s.kinds[name] = string(feature.Undecided)
+			s.kinds[name] = string(cell.Undecided)
 		}
 	}
 }

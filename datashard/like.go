@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"parley/internal/cell"
 	"parley/internal/feature"
 	"parley/internal/table"
 )
@@ -88,7 +89,7 @@ func (s *Schema) Unlike(t *feature.Transform) (added, lacking []string) {
 		}
 		own := table.NewIndex(slices.Concat(l.Names, s.listing.keyNames))
 		for _, in := range inputs {
-			if s.format.name != "jsonl" && !own.Has(in.Name) && spec.Read[in.Name] == feature.Undecided {
+			if s.format.name != "jsonl" && !own.Has(in.Name) && spec.Read[in.Name] == cell.Undecided {
 				lacking = append(lacking, in.Name)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard/format/columnar"
+	"parley/internal/cell"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/param"
@@ -151,7 +152,7 @@ func TestThousands(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "set data.read={x: point} or data.read={x: comma}") {
 		t.Errorf("%v", err)
 	}
-	spec.Read = map[string]feature.Reading{"x": feature.CommaNumber}
+	spec.Read = map[string]cell.Reading{"x": cell.CommaNumber}
 	m = manifestOf(t, openAs(t, Source{Path: dir + "/b.csv", Format: "csv", Spec: spec}, Options{}))
 	if want := `"mean":2.71533`; !strings.Contains(string(m.Transform), want) {
 		t.Errorf("no %s in %s", want, m.Transform)

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"parley/internal/coltype"
 	"parley/internal/datastats"
 	"parley/internal/feature"
 	"parley/internal/param"
@@ -110,7 +111,7 @@ func (s *Schema) warnings() (all []param.Warning) {
 	if slices.ContainsFunc(s.distinct, func(l *fileLayout) bool { return l.SharedIDs }) {
 		all = append(all, param.Warning{Code: "shared_feature_ids", Message: s.source.Path + ": the fields of its libffm rows share feature ids, and fields are ignored, so such features are merged: give each field its own feature ids"})
 	}
-	return append(all, feature.Unread(s.source.Path, s.kinds)...)
+	return append(all, coltype.Unread(s.source.Path, s.kinds)...)
 }
 
 // compile checks the columns against what the job asks for.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/feature"
+	"parley/internal/cell"
 	"parley/internal/job"
 )
 
@@ -27,7 +27,7 @@ func TestIncompatible(t *testing.T) {
 	for want, change := range map[string]func(*Model){
 		`requires the field "area"`: func(m *Model) { m.Inputs[0].Name = "area" },
 		`"city" has type number`:    func(m *Model) { m.Inputs[1].Type = "number" },
-		"has a different format":    func(m *Model) { m.Inputs[0].Written = feature.CommaNumber },
+		"has a different format":    func(m *Model) { m.Inputs[0].Written = cell.CommaNumber },
 		"its exposure":              func(m *Model) { m.Job.Data.Exposure = &job.Column{Column: "years"} },
 		"it expects feature ids":    func(m *Model) { m.Sparse = true },
 		"different word ids":        func(m *Model) { m.words, m.names = map[string]int{}, bytes.Fields([]byte("a b")) },

@@ -15,6 +15,7 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/stage"
+	"parley/internal/coltype"
 	"parley/internal/datastats"
 	"parley/internal/display"
 	"parley/internal/feature"
@@ -91,7 +92,7 @@ type checkedSet struct {
 	datastats.QualityReport
 	Columns []checkedColumn `json:"columns"` // those that were read
 	// Decisions describe the columns that need special handling, as in report.json.
-	Decisions []feature.Decision `json:"decisions"`
+	Decisions []coltype.Decision `json:"decisions"`
 	// ModelColumns and Classes are the first and last entry of model.layers for an mlp. They are set only for
 	// training data that passes, and Classes only if the labels can be classes.
 	ModelColumns int64 `json:"model_columns,omitempty"`
@@ -234,7 +235,7 @@ func (r *checkedSet) withEmptyLists() *checkedSet {
 	list := *r
 	list.Reasons, list.Places = append([]feature.BadRowCount{}, r.Reasons...), append([]plan.BadRow{}, r.Places...)
 	list.Faults, list.Columns = append([]feature.QualityFault{}, r.Faults...), append([]checkedColumn{}, r.Columns...)
-	list.Decisions = append([]feature.Decision{}, r.Decisions...)
+	list.Decisions = append([]coltype.Decision{}, r.Decisions...)
 	return &list
 }
 
@@ -263,7 +264,7 @@ func (r *checkedSet) describe(b *strings.Builder) {
 		}
 	}
 	for _, column := range r.Columns {
-		described := slices.ContainsFunc(r.Decisions, func(d feature.Decision) bool { return d.Column == column.Name && !d.Plain() })
+		described := slices.ContainsFunc(r.Decisions, func(d coltype.Decision) bool { return d.Column == column.Name && !d.Plain() })
 		if column.Missing > 0 && !described {
 			display.Fprintf(b, "  column %s: no value in %s (%.4g%%)\n", column.Name, pluralize(column.Missing, "row", "rows"), 100*float64(column.Missing)/float64(max(1, r.Rows)))
 		}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/feature"
+	"parley/internal/coltype"
 )
 
 // cars is a table whose columns the rules of version 1 read in another way than those of
@@ -73,9 +73,9 @@ func TestDecisions(t *testing.T) {
 	if want := "data: horsepower: number, 1539 of 20000 missing (NA)\n"; o.code != exitDone || !strings.Contains(o.stderr, want) {
 		t.Errorf("%d: %s", o.code, o.stderr)
 	}
-	var trained []feature.Decision
+	var trained []coltype.Decision
 	for _, text := range p.report("out").Decisions {
-		var d feature.Decision
+		var d coltype.Decision
 		if err := json.Unmarshal(text, &d); err != nil {
 			t.Fatal(err)
 		}
@@ -83,7 +83,7 @@ func TestDecisions(t *testing.T) {
 			trained = append(trained, d)
 		}
 	}
-	var profile struct{ Decisions []feature.Decision }
+	var profile struct{ Decisions []coltype.Decision }
 	if err := json.Unmarshal([]byte(p.ok("data", "profile", "cars.csv", "--json")), &profile); err != nil {
 		t.Fatal(err)
 	}

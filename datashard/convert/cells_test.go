@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"parley/datashard"
+	"parley/internal/cell"
 	"parley/internal/feature"
 	"parley/internal/job"
 )
@@ -71,8 +72,8 @@ func alike(a, b string) bool {
 	if errX == nil && errY == nil {
 		return x == y
 	}
-	s, isTime := feature.AsTime.Time([]byte(a))
-	t, areTimes := feature.AsTime.Time([]byte(b))
+	s, isTime := cell.AsTime.Time([]byte(a))
+	t, areTimes := cell.AsTime.Time([]byte(b))
 	return a == b || isTime && areTimes && s == t
 }
 

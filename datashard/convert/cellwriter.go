@@ -7,7 +7,7 @@ import (
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/csv"
 	"parley/datashard/format/jsonl"
-	"parley/internal/feature"
+	"parley/internal/cell"
 	"parley/internal/table"
 )
 
@@ -110,26 +110,26 @@ func (j *jsonlCellWriter) cell(i int, c *table.Column, row int) {
 		j.rows = append(append(j.rows, j.begins[i]...), "null"...)
 		return
 	}
-	cell := c.Cell(row)
-	if column.reading == feature.AsNumber { // one written as 1.234,5 is read by that
-		x, ok := column.reading.Number(cell)
+	text := c.Cell(row)
+	if column.reading == cell.AsNumber { // one written as 1.234,5 is read by that
+		x, ok := column.reading.Number(text)
 		switch {
-		case isLiteral(cell):
-			j.rows = append(append(j.rows, j.begins[i]...), cell...)
+		case isLiteral(text):
+			j.rows = append(append(j.rows, j.begins[i]...), text...)
 			return
 		case ok:
 			j.rows = table.AppendNumber(append(j.rows, j.begins[i]...), x)
 			return
-		case feature.SpellsMissing(cell):
+		case cell.SpellsMissing(text):
 			j.rows = append(append(j.rows, j.begins[i]...), "null"...)
 			return
 		}
 	}
 	if column.truth == "true" {
-		j.rows = append(append(j.rows, j.begins[i]...), cell...)
+		j.rows = append(append(j.rows, j.begins[i]...), text...)
 		return
 	}
-	j.rows = jsonl.AppendString(j.rows, column.field.Name, i == 0, cell)
+	j.rows = jsonl.AppendString(j.rows, column.field.Name, i == 0, text)
 }
 
 // typedCellWriter writes arrow or parquet.

@@ -6,7 +6,8 @@ import (
 	"strings"
 
 	"parley/datashard/format/columnar"
-	"parley/internal/feature"
+	"parley/internal/cell"
+	"parley/internal/coltype"
 	"parley/internal/table"
 )
 
@@ -15,7 +16,7 @@ type outputColumn struct {
 	// field is the column of a typed file.
 	field columnar.Field
 	// reading is how the cells of numbers and times are read. It is AsCategory for all others.
-	reading feature.Reading
+	reading cell.Reading
 	// cells says that the column is not from a typed file: its cells tell what they are.
 	cells bool
 	// far says that some times are before 1677 or after 2262. Readers take them for texts.
@@ -27,13 +28,13 @@ type outputColumn struct {
 }
 
 // textColumn is a column that is written as it is.
-func textColumn(name string, kind feature.Reading) outputColumn {
-	return outputColumn{field: columnar.Field{Name: name}, reading: feature.AsCategory, cells: kind == feature.Undecided}
+func textColumn(name string, kind cell.Reading) outputColumn {
+	return outputColumn{field: columnar.Field{Name: name}, reading: cell.AsCategory, cells: kind == cell.Undecided}
 }
 
 // columnStats summarizes the cells of a column, to infer its output type.
 type columnStats struct {
-	look   feature.ColumnProfile
+	look   coltype.Profile
 	truths boolSpellings
 	parts  bool              // some number is not written as a whole one
 	long   bool              // some integer is beyond 2^53, where doubles lose digits
@@ -103,36 +104,36 @@ func boolSpellingOf(cell []byte) boolSpellings {
 	return 8
 }
 
-func isNumber(cell []byte) bool {
-	_, ok := feature.AsNumber.Number(cell)
+func isNumber(text []byte) bool {
+	_, ok := cell.AsNumber.Number(text)
 	return ok
 }
 
 // decide says what a column is to be: what training takes it for, if all its cells can be
 // written so, or else texts. The schema of a typed file says a kind and a type. Both are empty
 // for files of text.
-func (s *columnStats) decide(name string, kind feature.Reading, typed string) outputColumn {
-	if kind == feature.OfIndex { // it has a type as others
-		out := s.decide(name, feature.Undecided, typed)
+func (s *columnStats) decide(name string, kind cell.Reading, typed string) outputColumn {
+	if kind == cell.OfIndex { // it has a type as others
+		out := s.decide(name, cell.Undecided, typed)
 		out.field.Index = true
 		return out
 	}
 	l, text, typed := &s.look, textColumn(name, kind), strings.ToLower(typed)
 	isInteger := strings.HasPrefix(typed, "int") || strings.HasPrefix(typed, "uint")
-	if kind == feature.AsCategory && !s.longer && !s.parts && s.long && isInteger && l.Others == 0 && l.Lost() == 0 { // ids beyond 2^53
+	if kind == cell.AsCategory && !s.longer && !s.parts && s.long && isInteger && l.Others == 0 && l.SpelledMissing() == 0 { // ids beyond 2^53
 		text.field.Type = columnar.Int64
 		return text
 	}
-	if kind == feature.AsCategory && (strings.HasPrefix(typed, "date") || strings.HasPrefix(typed, "timestamp")) { // some are before 1677 or after 2262
-		kind = feature.AsTime
+	if kind == cell.AsCategory && (strings.HasPrefix(typed, "date") || strings.HasPrefix(typed, "timestamp")) { // some are before 1677 or after 2262
+		kind = cell.AsTime
 	}
-	reading := l.Decide(kind, feature.CategoryStats{})
-	if l.Values() == 0 && kind != feature.Undecided || kind == feature.AsCategory {
+	reading := l.Decide(kind, coltype.CategoryStats{})
+	if l.Values() == 0 && kind != cell.Undecided || kind == cell.AsCategory {
 		reading = kind // the column keeps its type, though it has no values, or texts that can be parsed
 	}
 	out := outputColumn{field: columnar.Field{Name: name, Kind: table.Number}, reading: reading, cells: text.cells}
 	switch {
-	case reading == feature.AsCategory:
+	case reading == cell.AsCategory:
 		if word := spellings[s.truths]; word != "" && (typed == "" || strings.HasPrefix(typed, "bool")) {
 			text.field.Type, text.cells, text.truth = columnar.Bool, false, word
 		}
@@ -140,12 +141,12 @@ func (s *columnStats) decide(name string, kind feature.Reading, typed string) ou
 	case reading.IsTime():
 		out.field.Kind, out.field.Type = table.Time, timeType(typed)
 		return out
-	case !reading.IsNumber() || kind == feature.Undecided && !s.fits(reading):
+	case !reading.IsNumber() || kind == cell.Undecided && !s.fits(reading):
 		return text
 	case decimalType(typed) != "":
 		text.field.Type, text.cells, text.reading = decimalType(typed), false, reading
 		return text
-	case s.long && !s.parts && !s.longer && l.Lost() == 0 && l.Point+l.Comma+l.Large == 0:
+	case s.long && !s.parts && !s.longer && l.SpelledMissing() == 0 && l.Point+l.Comma+l.Large == 0:
 		text.field.Type, text.reading = columnar.Int64, reading // readers take such a column for ids, unless its cells tell
 		return text
 	case s.long: // a double would lose digits
@@ -159,17 +160,17 @@ func (s *columnStats) decide(name string, kind feature.Reading, typed string) ou
 
 // fits reports whether all cells are numbers that can be written as such, or stand for no
 // value. A currency or a percent sign would be lost.
-func (s *columnStats) fits(r feature.Reading) bool {
+func (s *columnStats) fits(r cell.Reading) bool {
 	l, signs := &s.look, int64(0)
-	for _, n := range l.Signs[1:] {
+	for _, n := range l.Units[1:] {
 		signs += n
 	}
 	switch r {
-	case feature.AsNumber:
+	case cell.AsNumber:
 		return l.Others == l.Large
-	case feature.PointNumber:
+	case cell.PointNumber:
 		return l.Others == l.Large+l.Point && signs == 0
-	case feature.CommaNumber:
+	case cell.CommaNumber:
 		return l.Others == l.Large+l.Comma && signs == 0
 	}
 	return false

@@ -10,6 +10,7 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/format/columnar"
+	"parley/internal/cell"
 	"parley/internal/feature"
 )
 
@@ -133,7 +134,7 @@ func TestCategoricalStaysCategorical(t *testing.T) {
 	for _, target := range []string{"x.arrow", "x.parquet"} {
 		_, path = convert(t, datashard.Source{Path: path}, target, Options{})
 		kinds := open(t, datashard.Source{Path: path, Spec: feature.Spec{Rules: feature.Rules}}).Schema().Kinds()
-		if kinds["zone"] != string(feature.AsCategory) || kinds["size"] != string(feature.AsNumber) {
+		if kinds["zone"] != string(cell.AsCategory) || kinds["size"] != string(cell.AsNumber) {
 			t.Errorf("%s: %v, want zone categorical and size numeric", target, kinds)
 		}
 	}

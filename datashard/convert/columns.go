@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"parley/datashard/format/columnar"
-	"parley/internal/feature"
+	"parley/internal/cell"
 	"parley/internal/table"
 )
 
@@ -29,7 +29,7 @@ func (c *conversion) columns(ctx context.Context) ([]outputColumn, error) {
 	}
 	for i, name := range names {
 		all[i].finish()
-		columns[i] = all[i].decide(name, feature.Reading(schema.Kinds()[name]), schema.Types()[name])
+		columns[i] = all[i].decide(name, cell.Reading(schema.Kinds()[name]), schema.Types()[name])
 		columns[i].field.Categorical = schema.IsCategorical(name) && columns[i].field.IsNumber()
 		if zone := schema.Zone(name); isLocal(zone) {
 			columns[i].zone = zone
@@ -73,13 +73,13 @@ func (c *conversion) readTimes(ctx context.Context, columns []outputColumn) erro
 	return nil
 }
 
-func (t *timeStats) add(c *table.Column, rows int, r feature.Reading) {
+func (t *timeStats) add(c *table.Column, rows int, r cell.Reading) {
 	for row := range rows {
 		if c.IsMissing(row) {
 			continue
 		}
 		at, ok := parseTimeCell(c.Cell(row), r)
-		if !ok && feature.SpellsMissing(c.Cell(row)) {
+		if !ok && cell.SpellsMissing(c.Cell(row)) {
 			continue
 		}
 		if !ok || at.fine {
@@ -96,7 +96,7 @@ func (c *outputColumn) setTimeType(t *timeStats) {
 	c.far = t.far
 	switch {
 	case t.text || t.zones[offset] || t.zones[utc] && t.zones[noZone]:
-		*c = textColumn(c.field.Name, feature.Undecided)
+		*c = textColumn(c.field.Name, cell.Undecided)
 	case c.field.Type != "": // its file has said it
 	case !t.hours:
 		c.field.Type = columnar.Day

@@ -20,7 +20,7 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/format/columnar"
-	"parley/internal/feature"
+	"parley/internal/coltype"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -55,7 +55,7 @@ type Result struct {
 	// Names are those of the columns of sparse rows, or nil.
 	Names []string
 	// Unread are the fields of JSON that were left out, and why.
-	Unread []feature.Decision
+	Unread []coltype.Decision
 	// Schema has the columns of the files of RunParts.
 	Schema columnar.Schema
 }

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"math"
 
-	"parley/internal/feature"
+	"parley/internal/cell"
 	"parley/internal/table"
 )
 
@@ -17,7 +17,7 @@ const (
 	offset // any other
 )
 
-// parsedTime is a datetime cell, with the details that feature.Reading.Time drops.
+// parsedTime is a datetime cell, with the details that cell.Reading.Time drops.
 type parsedTime struct {
 	micros int64 // since 1970, whatever the zone
 	zone   zoneKind
@@ -26,18 +26,18 @@ type parsedTime struct {
 }
 
 // parseTimeCell reads a cell as a time.
-func parseTimeCell(cell []byte, r feature.Reading) (c parsedTime, ok bool) {
-	seconds, ok := r.Time(cell)
+func parseTimeCell(text []byte, r cell.Reading) (c parsedTime, ok bool) {
+	seconds, ok := r.Time(text)
 	if !ok || seconds < math.MinInt64/1_000_000 || seconds >= math.MaxInt64/1_000_000 {
 		return c, false
 	}
 	c.micros = seconds * 1_000_000
-	colon := bytes.IndexByte(cell, ':')
+	colon := bytes.IndexByte(text, ':')
 	if colon < 0 {
 		return c, true
 	}
 	c.hours = true
-	behind := cell[colon:]
+	behind := text[colon:]
 	if i := bytes.IndexFunc(behind, func(r rune) bool { return r == '.' || r == ',' }); i >= 0 {
 		unit := int64(100_000)
 		for _, d := range behind[i+1:] {
@@ -85,7 +85,7 @@ func localize(c *table.Column, rows int) {
 	for row := range rows {
 		start := len(text)
 		if !c.IsMissing(row) {
-			text = append(text, feature.LocalTime(c.Cell(row), c.Zone)...)
+			text = append(text, cell.LocalTime(c.Cell(row), c.Zone)...)
 		}
 		c.Start[row], c.End[row] = uint32(start), uint32(len(text))
 	}

@@ -10,6 +10,8 @@ import (
 	"parley/datashard"
 	"parley/datashard/lake/avro"
 	"parley/datashard/stream"
+	"parley/internal/cell"
+	"parley/internal/coltype"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/kind"
@@ -66,8 +68,8 @@ func emptyColumns(m *plan.Manifest, spec *feature.Spec) []param.Warning {
 	var names []string
 	isMetadata := eventMetadata(m.Names)
 	for _, text := range m.Decisions {
-		var d feature.Decision
-		if json.Unmarshal(text, &d) == nil && d.As == feature.AsIgnored && d.Rows > 0 && d.Missing == d.Rows && spec.Automatic() && spec.Read[d.Column] == feature.Undecided && !isMetadata(d.Column) {
+		var d coltype.Decision
+		if json.Unmarshal(text, &d) == nil && d.As == cell.AsIgnored && d.Rows > 0 && d.Missing == d.Rows && spec.Automatic() && spec.Read[d.Column] == cell.Undecided && !isMetadata(d.Column) {
 			names = append(names, d.Column)
 		}
 	}

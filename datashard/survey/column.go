@@ -7,8 +7,11 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"parley/internal/cell"
+	"parley/internal/coltype"
 	"parley/internal/decimal"
 	"parley/internal/feature"
+	"parley/internal/stats"
 	"parley/internal/table"
 )
 
@@ -38,12 +41,12 @@ type Column struct {
 	Characters int64 `json:"characters"`
 
 	sample   sampledColumn
-	code     string                     // which numbers may stand for no value
-	whole    bool                       // all numbers are whole, also if written as 3.0
-	mixed    bool                       // some values are numbers, and some are not
-	decision *feature.Decision          // nil for a column that is plain
-	sizes    feature.MagnitudeHistogram // of numbers
-	strays   int64                      // values that are not what the column is: bad rows in training
+	code     string                   // which numbers may stand for no value
+	whole    bool                     // all numbers are whole, also if written as 3.0
+	mixed    bool                     // some values are numbers, and some are not
+	decision *coltype.Decision        // nil for a column that is plain
+	sizes    stats.MagnitudeHistogram // of numbers
+	strays   int64                    // values that are not what the column is: bad rows in training
 }
 
 // NumericStats describe the distribution of a numeric column. Datetimes count as seconds since
@@ -103,15 +106,15 @@ const (
 // loose sums up the values that these have no room for.
 type columnAccumulator struct {
 	name    string
-	kindOf  feature.Reading // what the schema of a typed file says
+	kindOf  cell.Reading // what the schema of a typed file says
 	missing int64
 	tally   valueCounter
 	rising  bool    // each new number is above the one before it
 	first   float64 // number
 	last    float64
 	loose   cellStats
-	looked  feature.ColumnProfile // at the cells in loose; in the end at all
-	reading feature.Reading
+	looked  coltype.Profile // at the cells in loose; in the end at all
+	reading cell.Reading
 	lost    int64 // cells in loose that stand for no value in a column of numbers
 }
 
@@ -127,7 +130,7 @@ func (c *columnAccumulator) addCells(cells *table.Column, skip []bool) {
 		case cells.IsMissing(i):
 			c.missing++
 		default:
-			c.add(feature.LocalTime(cells.Cell(i), cells.Zone))
+			c.add(cell.LocalTime(cells.Cell(i), cells.Zone))
 		}
 	}
 }
@@ -161,38 +164,38 @@ func (c *columnAccumulator) look(cell []byte, a *cellInfo, rows int64) {
 }
 
 // parseCell reads a cell in all ways.
-func parseCell(cell []byte) cellInfo {
-	a := cellInfo{bytes: uint32(min(len(cell), math.MaxUint32))}
-	if x, ok := decimal.Float64(cell); ok {
+func parseCell(text []byte) cellInfo {
+	a := cellInfo{bytes: uint32(min(len(text), math.MaxUint32))}
+	if x, ok := decimal.Float64(text); ok {
 		a.number, a.is = x, isNumber
-		if x == math.Trunc(x) && !bytes.ContainsAny(cell, ".eE") {
+		if x == math.Trunc(x) && !bytes.ContainsAny(text, ".eE") {
 			a.is |= isInteger
 		}
 	}
-	if len(cell) >= 10 && cell[0]-'0' <= 9 && cell[3]-'0' <= 9 { // as all times do, and few texts
-		if seconds, ok := feature.AsTime.Time(cell); ok {
+	if len(text) >= 10 && text[0]-'0' <= 9 && text[3]-'0' <= 9 { // as all times do, and few texts
+		if seconds, ok := cell.AsTime.Time(text); ok {
 			a.is |= isTime
 			if a.is&isNumber == 0 {
 				a.number = float64(seconds)
 			}
 		}
 	}
-	if len(cell) <= 5 {
-		switch string(bytes.ToLower(cell)) {
+	if len(text) <= 5 {
+		switch string(bytes.ToLower(text)) {
 		case "true", "false", "yes", "no", "t", "f", "y", "n":
 			a.is |= isBoolean
 		}
 	}
-	a.words, a.characters = uint32(feature.Words(cell)), uint32(min(utf8.RuneCount(cell), math.MaxUint32))
+	a.words, a.characters = uint32(coltype.Words(text)), uint32(min(utf8.RuneCount(text), math.MaxUint32))
 	return a
 }
 
 // finish says what the column is.
 func (c *columnAccumulator) finish() Column {
 	names := c.decide()
-	if c.kindOf == feature.OfLists {
+	if c.kindOf == cell.OfLists {
 		values := c.looked.Values()
-		return Column{Name: c.name, Type: Unread, Missing: c.missing, Values: values, Top: []ValueCount{}, decision: feature.UnsupportedColumn(c.name, c.kindOf, values+c.missing)}
+		return Column{Name: c.name, Type: Unread, Missing: c.missing, Values: values, Top: []ValueCount{}, decision: coltype.UnsupportedColumn(c.name, c.kindOf, values+c.missing)}
 	}
 	c.dropMissingTokens()
 	out := Column{Name: c.name, Missing: c.missing, Top: c.top()}
@@ -205,11 +208,11 @@ func (c *columnAccumulator) finish() Column {
 	out.Distinct = min(out.Distinct, max(out.Values, 0))
 	out.strays = c.countMismatches()
 	if out.Values > 0 && out.strays == out.Values { // no number or time can be read
-		c.reading, out.strays = feature.AsCategory, 0
+		c.reading, out.strays = cell.AsCategory, 0
 	}
-	out.sizes, out.code = c.looked.Sizes, c.looked.WhyCode()
+	out.sizes, out.code = c.looked.Magnitudes, c.looked.WhyCode()
 	out.decision = c.looked.Decision(c.name, c.kindOf, c.reading, names)
-	if c.reading != feature.AsCategory && out.decision != nil {
+	if c.reading != cell.AsCategory && out.decision != nil {
 		out.MissingTexts = out.decision.Spelled
 	}
 	fits := all
@@ -227,12 +230,12 @@ func (c *columnAccumulator) finish() Column {
 
 // ignored returns the decision about a column that training ignores for the range or the number
 // of its values, or nil.
-func (c *columnAccumulator) ignored(out *Column, names feature.CategoryStats) *feature.Decision {
+func (c *columnAccumulator) ignored(out *Column, names coltype.CategoryStats) *coltype.Decision {
 	rows := out.Values + out.Missing
 	switch {
 	case c.reading.IsNumber() && out.Numbers != nil && out.Missing == 0:
 		return feature.Constant(c.name, out.Numbers.Min, out.Numbers.Max, rows)
-	case c.reading == feature.AsCategory:
+	case c.reading == cell.AsCategory:
 		return feature.TooManyIDs(c.name, names, rows)
 	}
 	return nil
@@ -262,9 +265,9 @@ func (c *columnAccumulator) describe(out *Column, all *cellStats) {
 }
 
 // decide finds out how training would read the column, and reads its values so.
-func (c *columnAccumulator) decide() feature.CategoryStats {
-	names := feature.CategoryStats{Words: c.loose.words, Bytes: c.loose.bytes}
-	c.lost = c.looked.Lost()
+func (c *columnAccumulator) decide() coltype.CategoryStats {
+	names := coltype.CategoryStats{Words: c.loose.words, Bytes: c.loose.bytes}
+	c.lost = c.looked.SpelledMissing()
 	for i := range c.tally.entries {
 		e := &c.tally.entries[i]
 		text := c.tally.text[e.start : e.start+e.size]
@@ -272,12 +275,12 @@ func (c *columnAccumulator) decide() feature.CategoryStats {
 		names.Add(text, int64(e.about.bytes), e.rows)
 	}
 	names.Distinct, _ = c.tally.distinct()
-	names.Counts = c.counts(c.looked.Numbers) && c.looked.Values() == c.looked.Numbers
-	names.Key = feature.IsIDName(c.name, feature.Rules)
-	names.Code = feature.IsCodeName(c.name)
+	names.RowNumbers = c.counts(c.looked.Numbers) && c.looked.Values() == c.looked.Numbers
+	names.IDName = coltype.IsIDName(c.name, feature.Rules)
+	names.CodeName = coltype.IsCodeName(c.name)
 	c.looked.Missing = c.missing
 	c.reading = c.looked.Decide(c.kindOf, names)
-	if !c.reading.IsNumber() && !c.reading.IsTime() || c.reading == feature.AsNumber {
+	if !c.reading.IsNumber() && !c.reading.IsTime() || c.reading == cell.AsNumber {
 		return names
 	}
 	for i := range c.tally.entries {
@@ -288,15 +291,15 @@ func (c *columnAccumulator) decide() feature.CategoryStats {
 }
 
 // read reads a value as the column has it.
-func (a *cellInfo) read(cell []byte, r feature.Reading) {
+func (a *cellInfo) read(text []byte, r cell.Reading) {
 	a.is &^= isNumber | isInteger | isTime
 	if r.IsTime() {
-		if seconds, ok := r.Time(cell); ok {
+		if seconds, ok := r.Time(text); ok {
 			a.number, a.is = float64(seconds), a.is|isTime
 		}
 		return
 	}
-	if x, ok := r.Number(cell); ok {
+	if x, ok := r.Number(text); ok {
 		if a.number, a.is = x, a.is|isNumber; x == math.Trunc(x) {
 			a.is |= isInteger
 		}
@@ -320,7 +323,7 @@ func (c *columnAccumulator) dropMissingTokens() {
 		return
 	}
 	c.tally.entries = slices.DeleteFunc(c.tally.entries, func(e valueEntry) bool {
-		lost := e.about.is&c.wanted() == 0 && feature.SpellsMissing([]byte(c.tally.textOf(&e)))
+		lost := e.about.is&c.wanted() == 0 && cell.SpellsMissing([]byte(c.tally.textOf(&e)))
 		if lost {
 			c.missing += e.rows
 		}
@@ -340,7 +343,7 @@ func (c *columnAccumulator) countMismatches() (n int64) {
 			n += e.rows
 		}
 	}
-	if c.reading == feature.AsNumber {
+	if c.reading == cell.AsNumber {
 		n += c.loose.rows - c.loose.numbers
 	}
 	return n

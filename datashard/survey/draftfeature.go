@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/cell"
+	"parley/internal/coltype"
 	"parley/internal/feature"
 )
 
@@ -75,7 +77,7 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 		return "", why
 	}
 	switch {
-	case c.decision != nil && c.decision.As == feature.AsIgnored && c.Type != Empty && c.Distinct > 1:
+	case c.decision != nil && c.decision.As == cell.AsIgnored && c.Type != Empty && c.Distinct > 1:
 		return "", c.decision.Why
 	case c.Type == Empty:
 		return "", "it is missing in every row"
@@ -140,7 +142,7 @@ const day = 24 * 60 * 60
 // times.
 func (d *jobDraft) time(c *Column) (made, note string) {
 	span := c.Numbers.Max - c.Numbers.Min
-	parts := feature.ClockParts(int64(c.Numbers.Min), int64(c.Numbers.Max), c.Times.Clock)
+	parts := coltype.TimeFeatures(int64(c.Numbers.Min), int64(c.Numbers.Max), c.Times.Clock)
 	note = fmt.Sprintf("%s to %s", c.Times.First, c.Times.Last)
 	if len(parts) == 0 {
 		return "", note + ": too short a period for a weekday feature"

@@ -3,7 +3,8 @@ package survey
 import (
 	"strings"
 
-	"parley/internal/feature"
+	"parley/internal/cell"
+	"parley/internal/coltype"
 )
 
 // Type is the inferred type of a column.
@@ -27,15 +28,15 @@ const fewRows = 20
 
 // kind decides what a column is, given how training would read it. That is the same
 // decision, made by feature.Look. all are the cells that are what the reading says.
-func (c *columnAccumulator) kind(all *cellStats, distinct int64, names feature.CategoryStats) Type {
+func (c *columnAccumulator) kind(all *cellStats, distinct int64, names coltype.CategoryStats) Type {
 	unique := distinct >= all.rows && all.rows >= fewRows // distinct counts stray cells too, such as a unit
-	whole := all.integers == all.rows || c.reading == feature.AsNumber && c.looked.Parts == 0
+	whole := all.integers == all.rows || c.reading == cell.AsNumber && c.looked.Fractions == 0
 	switch {
 	case all.rows == 0:
 		return Empty
 	case c.reading.IsTime(), all.times == all.rows && all.numbers == all.rows && namesTime(c.name):
 		return Time
-	case c.reading.IsNumber() && whole && unique && (c.counts(all.rows) || names.Key):
+	case c.reading.IsNumber() && whole && unique && (c.counts(all.rows) || names.IDName):
 		return ID
 	case c.reading.IsNumber() && all.integers == all.rows:
 		return Integer
@@ -43,7 +44,7 @@ func (c *columnAccumulator) kind(all *cellStats, distinct int64, names feature.C
 		return Number
 	case all.booleans == all.rows && distinct <= 2:
 		return Boolean
-	case feature.IsText(names, all.rows):
+	case coltype.IsText(names, all.rows):
 		return Text
 	case unique && all.numbers < all.rows, all.rows >= 5*fewRows && 10*distinct > 9*all.rows:
 		return ID

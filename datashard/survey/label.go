@@ -6,6 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"parley/internal/coltype"
 	"parley/internal/feature"
 	"parley/internal/param"
 )
@@ -94,7 +95,7 @@ func (s *Survey) isFolderKey(c *Column) bool {
 // isTrait reports whether a column rather describes or names the rows than is to be predicted.
 func (c *Column) isTrait() bool {
 	rareClasses := c.Type == Category && c.Distinct > fewClasses && 5*c.Distinct > c.Values
-	return rareClasses || c.hasWord(traitWords) || feature.IsIDName(c.Name, feature.Rules)
+	return rareClasses || c.hasWord(traitWords) || coltype.IsIDName(c.Name, feature.Rules)
 }
 
 // SetLabel makes a column the label, in place of the guess. The error is Invalid.

@@ -3,7 +3,7 @@ package survey
 import (
 	"math"
 
-	"parley/internal/feature"
+	"parley/internal/cell"
 	"parley/internal/table"
 )
 
@@ -60,16 +60,16 @@ type sampledColumn struct {
 	numbers []float64 // of numbers and times, else nil; NaN is missing
 }
 
-func newSample(cells []string, r feature.Reading) sampledColumn {
+func newSample(cells []string, r cell.Reading) sampledColumn {
 	s := sampledColumn{cells: cells}
 	if !r.IsNumber() && !r.IsTime() {
 		return s
 	}
 	s.numbers = make([]float64, len(cells))
-	for i, cell := range cells {
+	for i, text := range cells {
 		a := cellInfo{number: math.NaN()}
-		if cell != "" {
-			a.read([]byte(cell), r)
+		if text != "" {
+			a.read([]byte(text), r)
 		}
 		s.numbers[i] = a.number
 	}

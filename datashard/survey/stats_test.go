@@ -7,8 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"parley/internal/text"
 )
 
 // TestEstimates fills the room of a column, so that the rest is estimated.

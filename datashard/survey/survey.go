@@ -21,7 +21,8 @@ import (
 	"slices"
 
 	"parley/datashard"
-	"parley/internal/feature"
+	"parley/internal/cell"
+	"parley/internal/coltype"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/table"
@@ -47,7 +48,7 @@ type Survey struct {
 	Sparse  *SparseStats       `json:"sparse,omitempty"`
 	Label   *Label             `json:"label,omitempty"` // nil: nothing can be one
 	// Decisions tell how columns are read that are not plain, as in report.json of a job.
-	Decisions []feature.Decision `json:"decisions"`
+	Decisions []coltype.Decision `json:"decisions"`
 
 	source  datashard.Source
 	folders int // of Columns, how many are keys of directories: the last ones
@@ -115,13 +116,13 @@ func Profile(ctx context.Context, source datashard.Source, options datashard.Opt
 		return nil, err
 	}
 	s = &Survey{Path: source.Path, Format: source.Format, Files: len(m.Files), Rows: m.Rows, SHA256: m.SHA256, Table: m.Table, source: source,
-		Reasons: []BadRowCount{}, Places: []BadRow{}, Columns: []Column{}, Decisions: []feature.Decision{}}
+		Reasons: []BadRowCount{}, Places: []BadRow{}, Columns: []Column{}, Decisions: []coltype.Decision{}}
 	for _, f := range m.Files {
 		s.Bytes += f.Bytes
 	}
 	if d.Schema().Sparse() {
 		if m.FFM {
-			s.Decisions = append(s.Decisions, feature.WithoutFields(m.Rows))
+			s.Decisions = append(s.Decisions, coltype.WithoutFields(m.Rows))
 		}
 		err = s.profileSparse(ctx, d, rows)
 	} else {
@@ -137,7 +138,7 @@ func Profile(ctx context.Context, source datashard.Source, options datashard.Opt
 // withoutRows is the survey of a file that has no rows, and says which columns they would have.
 func withoutRows(source *datashard.Source, d *datashard.Scanner) *Survey {
 	s := &Survey{Path: source.Path, Format: source.Format, Files: 1, source: *source,
-		Reasons: []BadRowCount{}, Places: []BadRow{}, Columns: []Column{}, Decisions: []feature.Decision{}}
+		Reasons: []BadRowCount{}, Places: []BadRow{}, Columns: []Column{}, Decisions: []coltype.Decision{}}
 	for _, name := range d.Schema().Columns() {
 		s.Columns = append(s.Columns, Column{Name: name, Type: Empty, Top: []ValueCount{}})
 	}
@@ -170,7 +171,7 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader) error 
 	want, columns, room := make([]int, len(names)), make([]*columnAccumulator, len(names)), newBudget()
 	for i, name := range names {
 		want[i], columns[i] = i, newColumnAccumulator(name, room)
-		columns[i].kindOf, columns[i].looked.Commas = feature.Reading(kinds[name]), d.Schema().Commas()
+		columns[i].kindOf, columns[i].looked.Commas = cell.Reading(kinds[name]), d.Schema().Commas()
 	}
 	bad := badRows{reasons: map[string]int64{}}
 	var skip []bool

@@ -48,7 +48,7 @@ type Report struct {
 	// are their progressive metrics.
 	Stream *Stream `json:"stream,omitempty"`
 	// Decisions tell what Parley has decided where the job leaves it open: columns that are
-	// not plain (feature.Decision).
+	// not plain (coltype.Decision).
 	Decisions []json.RawMessage `json:"decisions"`
 	// Warnings say why the model may not be what was meant.
 	Warnings []param.Warning `json:"warnings"`

@@ -17,7 +17,7 @@ import (
 )
 
 // Decision says what a key of the job file was set to. In the report it stands beside those about
-// columns (feature.Decision).
+// columns (coltype.Decision).
 type Decision struct {
 	Key   string `json:"key"`
 	Value any    `json:"value"`

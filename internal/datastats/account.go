@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"parley/internal/coltype"
 	"parley/internal/feature"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -22,9 +23,9 @@ func (f *Collector) account(m *plan.Manifest, t *feature.Transform) (err error) 
 }
 
 // DecisionsOf decodes the decisions of a manifest.
-func DecisionsOf(texts []json.RawMessage) (all []feature.Decision) {
+func DecisionsOf(texts []json.RawMessage) (all []coltype.Decision) {
 	for _, text := range texts {
-		var d feature.Decision
+		var d coltype.Decision
 		if json.Unmarshal(text, &d) == nil {
 			all = append(all, d)
 		}

@@ -16,6 +16,8 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/cell"
+	"parley/internal/coltype"
 	"parley/internal/compat"
 	"parley/internal/drift"
 	"parley/internal/feature"
@@ -43,13 +45,13 @@ func SpecOf(d *job.Data) feature.Spec {
 }
 
 // readings are those of a job or manifest.
-func readings(read map[string]string) map[string]feature.Reading {
+func readings(read map[string]string) map[string]cell.Reading {
 	if read == nil {
 		return nil
 	}
-	out := make(map[string]feature.Reading, len(read))
+	out := make(map[string]cell.Reading, len(read))
 	for name, r := range read {
-		out[name] = feature.Reading(r)
+		out[name] = cell.Reading(r)
 	}
 	return out
 }
@@ -107,7 +109,7 @@ func CompileFor(s feature.Spec, m *plan.Manifest) (*feature.Plan, error) {
 	if m.Read != nil {
 		s.Read = readings(m.Read)
 		columns := table.NewIndex(m.Names)
-		maps.DeleteFunc(s.Read, func(name string, _ feature.Reading) bool { return !columns.Has(name) })
+		maps.DeleteFunc(s.Read, func(name string, _ cell.Reading) bool { return !columns.Has(name) })
 	}
 	if s.Label == nil && m.Label != "" {
 		s.Label = &job.Label{Column: m.Label}
@@ -178,7 +180,7 @@ type Collector struct {
 	fit   *feature.Fit  // see total
 	bad   []plan.BadRow // the first ones by row
 	limit int64
-	aside []feature.Decision // about columns that were not read
+	aside []coltype.Decision // about columns that were not read
 	made  *feature.Transform // by Train; nil before, and for bare rows
 
 	// Under data.split, fit is only of the training rows.
@@ -262,16 +264,18 @@ func (f *Collector) Bad() []plan.BadRow {
 }
 
 // Decisions tells what was decided about columns that are not plain.
-func (f *Collector) Decisions() []feature.Decision { return append(f.total().Decisions(), f.aside...) }
+func (f *Collector) Decisions() []coltype.Decision {
+	return append(f.total().Decisions(), f.aside...)
+}
 
 // skippedBy tells what the scan has left out: rows of vw text without a label, and the columns
 // of typed files that are not features since nobody has named them.
-func skippedBy(s feature.Spec, m *plan.Manifest) (all []feature.Decision) {
+func skippedBy(s feature.Spec, m *plan.Manifest) (all []coltype.Decision) {
 	if m.FFM {
-		return []feature.Decision{feature.WithoutFields(m.Rows)}
+		return []coltype.Decision{coltype.WithoutFields(m.Rows)}
 	}
 	if m.Unlabelled > 0 {
-		return []feature.Decision{{Column: "label", As: feature.AsNumber, Missing: m.Unlabelled, Rows: m.Rows + m.Unlabelled,
+		return []coltype.Decision{{Column: "label", As: cell.AsNumber, Missing: m.Unlabelled, Rows: m.Rows + m.Unlabelled,
 			Why: "rows without a label are left out"}}
 	}
 	if m.Sparse || !s.Rules.Has(compat.TypeInference) || !s.Automatic() {
@@ -279,7 +283,7 @@ func skippedBy(s feature.Spec, m *plan.Manifest) (all []feature.Decision) {
 	}
 	columns := table.NewIndex(m.Names)
 	for _, name := range slices.Sorted(maps.Keys(m.Kinds)) {
-		if d := feature.UnsupportedColumn(name, feature.Reading(m.Kinds[name]), m.Rows); d != nil && !columns.Has(name) {
+		if d := coltype.UnsupportedColumn(name, cell.Reading(m.Kinds[name]), m.Rows); d != nil && !columns.Has(name) {
 			all = append(all, *d)
 		}
 	}
@@ -362,7 +366,7 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 }
 
 // encode returns decisions as a manifest has them, each as JSON.
-func encode(decisions []feature.Decision) (all []json.RawMessage, err error) {
+func encode(decisions []coltype.Decision) (all []json.RawMessage, err error) {
 	for _, d := range decisions {
 		text, err := json.Marshal(d)
 		if err != nil {

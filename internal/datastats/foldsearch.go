@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sort"
 
+	"parley/internal/cell"
 	"parley/internal/feature"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -20,7 +21,7 @@ type FoldSearch struct {
 	before  []int64     // the rows before each bucket, and then all rows
 
 	found []keyHistogram // in the current pass, for each pending range
-	kinds feature.CellKinds
+	kinds CellKinds
 }
 
 // NewFoldSearch begins the search for the training data with the manifest of a scan. s must have a split.
@@ -44,7 +45,7 @@ var allKeys = []plan.KeyRange{{Most: math.MaxUint64}}
 
 // count begins a pass.
 func (s *FoldSearch) count(pending []plan.KeyRange) {
-	s.folds.Pending, s.found, s.kinds = pending, make([]keyHistogram, len(pending)), feature.CellKinds{}
+	s.folds.Pending, s.found, s.kinds = pending, make([]keyHistogram, len(pending)), CellKinds{}
 }
 
 // Done reports whether the boundaries are known.
@@ -77,18 +78,18 @@ func (s *FoldSearch) EndPass() error {
 // keys of this pass are not those of the reading.
 func (s *FoldSearch) chooseReading() (again bool, err error) {
 	k, column := s.kinds, s.folds.Column
-	dates, r := max(k.DayFirst, k.MonthFirst), feature.AsTime
+	dates, r := max(k.DayFirst, k.MonthFirst), cell.AsTime
 	switch {
 	case k.Numbers+k.Times+dates == 0:
 		return false, param.Errorf(param.Invalid, "data.split.time: column %s has neither datetimes nor numbers: name a column with values such as 2024-01-31 07:05 or 17, or give its format in data.read", column)
 	case k.Numbers > k.Times+dates:
-		r = feature.AsNumber
+		r = cell.AsNumber
 	case dates > 0 && k.DayFirst == k.MonthFirst:
-		return false, param.Errorf(param.Invalid, "data.split.time: the dates of column %s are ambiguous between day first and month first: set data.read={%[1]s: %s} or %s", column, feature.DayFirst, feature.MonthFirst)
+		return false, param.Errorf(param.Invalid, "data.split.time: the dates of column %s are ambiguous between day first and month first: set data.read={%[1]s: %s} or %s", column, cell.DayFirst, cell.MonthFirst)
 	case k.DayFirst > k.MonthFirst:
-		r = feature.DayFirst
+		r = cell.DayFirst
 	case k.DayFirst < k.MonthFirst:
-		r = feature.MonthFirst
+		r = cell.MonthFirst
 	}
 	s.folds.Reading = string(r)
 	return dates > 0 || k.Numbers > 0 && k.Times > 0, nil
@@ -149,7 +150,7 @@ func (s *FoldSearch) settle() error {
 		if training = s.buckets[to:]; !s.folds.ByTime() {
 			training = slices.Concat(s.buckets[:from], training)
 		}
-		if from >= to || len(training) == 0 || s.folds.ByTime() && training[0].Least == feature.MissingKey {
+		if from >= to || len(training) == 0 || s.folds.ByTime() && training[0].Least == MissingKey {
 			return param.Errorf(param.Invalid, "%s: column %s has too few distinct values to hold out fold %d of data.holdout %g and train on the others: name another column, or remove data.split",
 				s.spec.Split.Key(), s.folds.Column, s.spec.Fold, s.spec.Holdout)
 		}
@@ -188,8 +189,8 @@ func (s *FoldSearch) heldBuckets() (from, to int) {
 }
 
 func (s *FoldSearch) describeTimes(lastTrained uint64) {
-	f, r := &s.folds, feature.Reading(s.folds.Reading)
-	if f.TrainTo = feature.FormatTimeKey(lastTrained, r); f.Held != nil {
-		f.HoldoutFrom, f.HoldoutTo = feature.FormatTimeKey(f.Held.Most, r), feature.FormatTimeKey(f.Held.Least, r)
+	f, r := &s.folds, cell.Reading(s.folds.Reading)
+	if f.TrainTo = FormatTimeKey(lastTrained, r); f.Held != nil {
+		f.HoldoutFrom, f.HoldoutTo = FormatTimeKey(f.Held.Most, r), FormatTimeKey(f.Held.Least, r)
 	}
 }

@@ -20,13 +20,13 @@ import (
 func splitCells(s feature.Spec, cells []string, unit int) (*plan.Folds, []uint8, error) {
 	m := &plan.Manifest{Names: []string{"c"}}
 	search, err := NewFoldSearch(s, m)
-	keysOf := func(cells []string) *feature.SplitKeys {
+	keysOf := func(cells []string) *SplitKeys {
 		var c table.Column
 		for _, cell := range cells {
 			c.Start, c.Text = append(c.Start, uint32(len(c.Text))), append(c.Text, cell...)
 			c.End = append(c.End, uint32(len(c.Text)))
 		}
-		keys := feature.NewSplitKeys(&s, search.Manifest(m).Folds)
+		keys := NewSplitKeys(&s, search.Manifest(m).Folds)
 		keys.Read(&table.Batch{Rows: len(cells), Columns: []table.Column{c}}, 0)
 		return keys
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sort"
 
-	"parley/internal/feature"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -53,14 +52,14 @@ func (h *keyHistogram) coarsen() {
 
 // KeyCounts is what a pass of a FoldSearch finds in one unit, in its form on the wire.
 type KeyCounts struct {
-	Kinds      feature.CellKinds
+	Kinds      CellKinds
 	Histograms [][]byte // one for each pending range: the shift, then Least, Most and rows of each bucket
 }
 
 const bucketBytes = 3 * 8
 
 // CountKeys returns the encoded KeyCounts of some rows. It sorts their keys.
-func CountKeys(keys []uint64, kinds feature.CellKinds, pending []plan.KeyRange) ([]byte, error) {
+func CountKeys(keys []uint64, kinds CellKinds, pending []plan.KeyRange) ([]byte, error) {
 	slices.Sort(keys)
 	counts := KeyCounts{Kinds: kinds}
 	for _, r := range pending {

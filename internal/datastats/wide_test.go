@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/cell"
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/plan"
@@ -16,7 +17,7 @@ func wideManifest(columns int) *plan.Manifest {
 	m := &plan.Manifest{Label: "y", Names: []string{"y"}, Read: map[string]string{}}
 	for i := range columns {
 		name := fmt.Sprintf("c%05d", i)
-		m.Names, m.Read[name] = append(m.Names, name), string(feature.AsNumber)
+		m.Names, m.Read[name] = append(m.Names, name), string(cell.AsNumber)
 	}
 	return m
 }

@@ -3,10 +3,7 @@ package feature
 import (
 	"fmt"
 
-	"github.com/twmb/murmur3"
-
 	"parley/internal/batch"
-	"parley/internal/param"
 	"parley/internal/table"
 	"parley/internal/text"
 )
@@ -27,56 +24,15 @@ type Applier struct {
 	key     []byte
 	sorter  batch.RowSorter
 	tiles   *tileSorter         // nil if each row is sorted by itself, or not at all
-	fixed   []precomputedHashes // by feature; nil without hashing
+	hashes  []precomputedHashes // by feature; nil without hashing
 
 	training        bool // see ForTraining
 	keepsWeightless bool // see ForEvaluation
 }
 
-// precomputedHashes holds the hashed columns of a feature that do not depend on the row. A category is hashed as
-// "feature=value", and a combination as "a×b=x×y".
-type precomputedHashes struct {
-	prefix            []byte // "feature="
-	start             murmurPrefix
-	mask              uint32
-	missing           uint32 // the category of a missing cell
-	number, indicator uint32
-	bins              []uint32
-}
-
-// hashesOf returns the hashes of feature i.
-func (t *Transform) hashesOf(i int) precomputedHashes {
-	b, f := &t.blocks[i], &t.recipe.Features[i]
-	name := f.name()
-	h := precomputedHashes{prefix: []byte(name + "="), mask: 1<<t.recipe.HashBits - 1}
-	h.start = newMurmurPrefix(h.prefix)
-	h.missing = h.column(h.appendValue(nil, 0, []byte(missing)))
-	h.number = h.column([]byte(name))
-	h.indicator = h.column([]byte(missingName(name)))
-	if f.Kind == binned {
-		for bin := range b.bins() {
-			h.bins = append(h.bins, h.column([]byte(name+" "+b.binName(bin))))
-		}
-	}
-	return h
-}
-
-// appendValue appends the value of a part to the name of a category. Part 0 begins a new name.
-func (h *precomputedHashes) appendValue(name []byte, part int, value []byte) []byte {
-	if part == 0 {
-		return append(append(name[:0], h.prefix...), value...)
-	}
-	return append(append(name, cross...), value...)
-}
-
-// column returns the column that a name is hashed to.
-func (h *precomputedHashes) column(name []byte) uint32 {
-	return param.HashedColumn(murmur3.Sum32(name) & h.mask)
-}
-
 // prepare builds the lookup tables that all batches share.
 func (a *Applier) prepare() {
-	a.slots.layOut(a.t.blocks)
+	a.slots.layOut(a.t.fitted)
 	if a.t.terms != nil {
 		a.encoder = a.t.terms.NewEncoder()
 	}
@@ -86,14 +42,14 @@ func (a *Applier) prepare() {
 			a.classes[name] = float32(i)
 		}
 	}
-	if a.t.recipe.HashBits == 0 || a.t.sparse {
+	if a.t.config.HashBits == 0 || a.t.sparse {
 		return
 	}
 	if a.encoder == nil {
-		a.tiles = newTileSorter(a.slots.slots, a.t.recipe.HashBits)
+		a.tiles = newTileSorter(a.slots.slots, a.t.config.HashBits)
 	}
-	for i := range a.t.blocks {
-		a.fixed = append(a.fixed, a.t.hashesOf(i))
+	for i := range a.t.fitted {
+		a.hashes = append(a.hashes, a.t.hashesOf(i))
 	}
 }
 
@@ -110,7 +66,7 @@ func (a *Applier) Apply(dst *batch.CSR, b *table.Batch) {
 	a.hideWeightless(in)
 	a.binding.check(in)
 	a.slots.resize(b.Rows)
-	for i := range a.t.blocks {
+	for i := range a.t.fitted {
 		a.fill(in, i)
 	}
 	a.fillSlopes()

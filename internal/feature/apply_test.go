@@ -257,7 +257,7 @@ func TestBadRowsSayWhy(t *testing.T) {
 
 func TestFinishSaysWhatCannotBe(t *testing.T) {
 	many := &data{columns: []string{"id"}}
-	for i := range oldAutoNames + 1 {
+	for i := range oldAutoCategories + 1 {
 		many.rows = append(many.rows, []string{fmt.Sprintf("n%d", i)})
 	}
 	tests := []struct {

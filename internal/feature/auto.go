@@ -4,27 +4,28 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/internal/cell"
+	"parley/internal/coltype"
 	"parley/internal/compat"
-	"parley/internal/decimal"
 	"parley/internal/param"
-	"parley/internal/text"
+	"parley/internal/stats"
 )
 
 const (
-	// maxAutoNames and maxAutoBytes bound the dictionary of a column whose type is inferred, so that ids and documents
-	// do not fill the memory. oldAutoNames is the bound without compat.LargeDictionaries.
-	maxAutoNames = 5_000_000
-	maxAutoBytes = 256 << 20
-	oldAutoNames = 100_000
+	// maxAutoCategories and maxAutoBytes bound the dictionary of a column whose type is inferred, so that ids and documents
+	// do not fill the memory. oldAutoCategories is the bound without compat.LargeDictionaries.
+	maxAutoCategories = 5_000_000
+	maxAutoBytes      = 256 << 20
+	oldAutoCategories = 100_000
 	// AutoMinCount is the min_count of a column whose type is inferred.
 	AutoMinCount = 2
 )
 
 func newAutoDictionary(rules compat.DataRules) categoryCounts {
 	if !rules.Has(compat.LargeDictionaries) {
-		return newDictionary(oldAutoNames)
+		return newCategoryCounts(oldAutoCategories)
 	}
-	d := newDictionary(maxAutoNames)
+	d := newCategoryCounts(maxAutoCategories)
 	d.room = maxAutoBytes
 	return d
 }
@@ -32,13 +33,13 @@ func newAutoDictionary(rules compat.DataRules) categoryCounts {
 // inferredColumnStats holds the statistics of a column whose type is inferred, for each type that it
 // may turn out to have.
 type inferredColumnStats struct {
-	reading Reading // Undecided in the first pass, unless data.read sets it
-	moments momentStats
-	names   bool // some cell is not a number
-	values  categoryCounts
-	times   datetimePartCounts
+	reading    cell.Reading // Undecided in the first pass, unless data.read sets it
+	moments    stats.ExactMoments
+	nonNumeric bool // some cell is not a number
+	values     categoryCounts
+	times      datetimePartCounts
 
-	described *CategoryStats // caches asNames; nil after values has changed
+	described *coltype.CategoryStats // caches categoryStats; nil after values has changed
 }
 
 // checkAuto marks rows as bad whose cell does not match the inferred type of its column.
@@ -54,7 +55,7 @@ func (f *Fit) checkAuto(in *batchParser) {
 		}
 		n, spec := in.number(column), featureSpec{Kind: numeric, Column: f.binding.Auto[i], Scale: 1}
 		for row, state := range n.states {
-			if !in.bad[row] && state != absent && (state == wrong || tooLarge(n.values[row])) {
+			if !in.bad[row] && state != absent && (state == wrong || cell.TooLarge(n.values[row])) {
 				spec.reject(in, column, row, state)
 			}
 		}
@@ -70,19 +71,19 @@ func (a *inferredColumnStats) add(in *batchParser, column int, categories bool) 
 		return
 	}
 	counts := in.countSingle(column)
-	a.moments.missing += counts.absent
-	a.names, a.described = a.names || counts.wrong > 0, nil
+	a.moments.Missing += counts.absent
+	a.nonNumeric, a.described = a.nonNumeric || counts.wrong > 0, nil
 	others := counts.absent + counts.wrong
 	for _, v := range counts.values {
-		if tooLarge(v.value) {
-			a.names, others = true, others+v.rows
+		if cell.TooLarge(v.Value) {
+			a.nonNumeric, others = true, others+v.Rows
 		} else {
-			a.moments.add(v.value, v.rows, true)
+			a.moments.Add(v.Value, v.Rows, true)
 		}
 	}
 	switch {
 	case !categories || a.reading.IsNumber():
-	case a.reading == AsCategory || !in.binding.Rules.Has(compat.TypeInference):
+	case a.reading == cell.AsCategory || !in.binding.Rules.Has(compat.TypeInference):
 		a.values.addColumn(in, column, false)
 	case others > 0:
 		a.values.addColumn(in, column, true)
@@ -94,17 +95,17 @@ func (f *Fit) finishAuto(t *Transform) error {
 	if len(f.auto) == 0 {
 		return nil
 	}
-	t.recipe.Auto, t.recipe.Features = nil, slices.Clip(t.recipe.Features)
+	t.config.Auto, t.config.Features = nil, slices.Clip(t.config.Features)
 	for i := range f.auto {
-		a, name := &f.auto[i], f.plan.recipe.Auto[i]
-		r := AsCategory
+		a, name := &f.auto[i], f.plan.config.Auto[i]
+		r := cell.AsCategory
 		switch {
-		case t.recipe.Rules.Has(compat.TypeInference):
+		case t.config.Rules.Has(compat.TypeInference):
 			r = f.reading(name)
-		case !a.names && a.moments.present == 0:
-			r = AsIgnored
-		case !a.names:
-			r = AsNumber
+		case !a.nonNumeric && a.moments.Present == 0:
+			r = cell.AsIgnored
+		case !a.nonNumeric:
+			r = cell.AsNumber
 		}
 		if err := a.finish(t, name, r, f.plan); err != nil {
 			return err
@@ -114,96 +115,65 @@ func (f *Fit) finishAuto(t *Transform) error {
 }
 
 // finish adds the features that a column gives.
-func (a *inferredColumnStats) finish(t *Transform, name string, r Reading, p *Plan) error {
+func (a *inferredColumnStats) finish(t *Transform, name string, r cell.Reading, p *Plan) error {
 	var b fittedFeature
 	switch {
-	case r == AsIgnored:
+	case r == cell.AsIgnored:
 		return nil
 	case r.IsTime():
 		a.times.finish(t, name, p.spec.Stream)
 		return nil
 	case r.IsNumber():
-		if b.Indicator = a.moments.missing > 0; p.spec.Stream && a.moments.mayVaryLater() {
+		if b.Indicator = a.moments.Missing > 0; p.spec.Stream && a.moments.SingleValued() {
 			b.setOpen(&a.moments, p.spec.AnyScale)
-		} else if a.moments.present == 0 {
+		} else if a.moments.Present == 0 {
 			return nil
 		} else {
-			b.set(a.moments, true, t.recipe.Rules)
+			b.set(a.moments, true, t.config.Rules)
 		}
-		t.recipe.Features = append(t.recipe.Features, featureSpec{Kind: numeric, Column: name, Scale: 1, Standardize: true})
-	case t.recipe.HashBits == 0 && a.values.full && t.recipe.Rules.Has(compat.IDNames) && IsIDName(name, t.recipe.Rules):
+		t.config.Features = append(t.config.Features, featureSpec{Kind: numeric, Column: name, Scale: 1, Standardize: true})
+	case t.config.HashBits == 0 && a.values.full && t.config.Rules.Has(compat.IDNames) && coltype.IsIDName(name, t.config.Rules):
 		return nil // see Dropped
-	case t.recipe.HashBits == 0 && a.values.full:
+	case t.config.HashBits == 0 && a.values.full:
 		bound := fmt.Sprintf("%d distinct categories", a.values.limit)
-		if t.recipe.Rules.Has(compat.LargeDictionaries) {
+		if t.config.Rules.Has(compat.LargeDictionaries) {
 			bound += fmt.Sprintf(", or %d MiB of them", maxAutoBytes>>20)
 		}
 		return param.Errorf(param.Invalid, "data.features: column %s has more than %s: set data.hash, or leave it out with {ignore: %s}", name, bound, name)
 	default:
-		if t.recipe.HashBits == 0 {
+		if t.config.HashBits == 0 {
 			b.choose(&a.values, 1, AutoMinCount)
 		}
-		t.recipe.Features = append(t.recipe.Features, categorySpec(name, "", AutoMinCount))
+		t.config.Features = append(t.config.Features, categorySpec(name, "", AutoMinCount))
 	}
-	t.blocks = append(t.blocks, b)
+	t.fitted = append(t.fitted, b)
 	return nil
 }
 
 func (a *inferredColumnStats) merge(b *inferredColumnStats) {
-	a.moments.merge(&b.moments)
-	a.names, a.described = a.names || b.names, nil
+	a.moments.Merge(&b.moments)
+	a.nonNumeric, a.described = a.nonNumeric || b.nonNumeric, nil
 	a.values.merge(&b.values)
 	a.times.merge(&b.times)
 }
 
-func (a *inferredColumnStats) code(c *Codec) {
+func (a *inferredColumnStats) code(c *stats.Codec) {
 	a.moments.Code(c)
-	a.names = c.Flag(a.names)
+	a.nonNumeric = c.Flag(a.nonNumeric)
 	a.values.code(c)
 	if a.reading.IsTime() {
 		a.times.code(c)
 	}
 }
 
-// asNames describes the cells that were counted as categories.
-func (a *inferredColumnStats) asNames() CategoryStats {
+// categoryStats describes the cells that were counted as categories.
+func (a *inferredColumnStats) categoryStats() coltype.CategoryStats {
 	if a.described == nil {
-		a.described = new(CategoryStats)
+		a.described = new(coltype.CategoryStats)
 		for id, rows := range a.values.counts {
 			name := a.values.names.Key(id)
 			a.described.Add(name, int64(len(name)), rows)
 		}
 	}
 	return *a.described
-}
-
-// Add counts a distinct value that occurs in a number of rows. The text may be truncated; size is its full length.
-func (n *CategoryStats) Add(cell []byte, size, rows int64) {
-	n.Distinct++
-	n.Bytes += size * rows
-	n.Words += Words(cell) * rows
-	if rows > 1 && isName(cell) {
-		n.Recurring++
-	}
-}
-
-// isName reports whether a cell is neither a number nor known to mark a missing value.
-func isName(cell []byte) bool {
-	if x, ok := decimal.Float64(cell); ok {
-		return tooLarge(x)
-	}
-	return spelledMissing(cell) < 0
-}
-
-// Words counts the whitespace-separated words of a text. In scripts without spaces, two characters count as one.
-func Words(cell []byte) (n int64) {
-	blank := true
-	for _, b := range cell {
-		if now := b == ' ' || b == '\t' || b == '\n'; now != blank {
-			if blank = now; !now {
-				n++
-			}
-		}
-	}
-	return n + (text.Unspaced(cell)-1)/2
 }

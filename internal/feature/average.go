@@ -30,7 +30,7 @@ type Averages struct {
 
 // prepareAverages gives categorical feature i its Averages, if it has any.
 func (t *Transform) prepareAverages(i int) {
-	b, f := &t.blocks[i], &t.recipe.Features[i]
+	b, f := &t.fitted[i], &t.config.Features[i]
 	if f.isCross() && !b.Other && b.categories(f) <= maxPatterns>>len(f.Parts) {
 		b.averages = sync.OnceValue(func() *Averages { return newAverages(b, f) })
 		t.averaged = append(t.averaged, i)
@@ -81,7 +81,7 @@ func (a *Applier) appendAverages(dst *batch.CSR, in *batchParser, row int) bool 
 		if columns[row] != noColumn || values[row] == 0 {
 			continue
 		}
-		b := &a.t.blocks[i]
+		b := &a.t.fitted[i]
 		a.key = a.key[:0]
 		for j, known := range b.averages().Known {
 			value := a.valueOf(in, i, j, row)

@@ -30,8 +30,8 @@ func digitsValue(word uint64, size uint32) uint32 {
 }
 
 // isPlainName reports whether a cell is certainly no number, amount, time or missing value, as most
-// hexadecimal ids are not: a small letter touches a digit where mayBeWritten rules that out, some
-// letter is no exponent, and the ends are not those of mayBeAmount. word has the first bytes, which are
+// hexadecimal ids are not: a small letter touches a digit where cell.MayBeNumberOrTime rules that out, some
+// letter is no exponent, and the ends are not those of cell.MayBeAmount. word has the first bytes, which are
 // ASCII, digits is bytesBetween of these, and last is the last byte of the cell.
 func isPlainName(word, digits uint64, last byte) bool {
 	letters := bytesBetween(word, 'a', 'j')
@@ -39,7 +39,7 @@ func isPlainName(word, digits uint64, last byte) bool {
 	return touching != 0 && letters != bytesBetween(word, 'e', 'e') && plainEnds[byte(word)]&plainEnds[last] != 0
 }
 
-// plainEnds is 1 for the bytes with which an amount does not begin or end, unless mayBeWritten is true.
+// plainEnds is 1 for the bytes with which an amount does not begin or end, unless cell.MayBeNumberOrTime is true.
 var plainEnds = func() (all [256]byte) {
 	for c := byte('0'); c <= 'z'; c++ {
 		all[c] = bit(c != 'k' && c != 'r')

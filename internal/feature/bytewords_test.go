@@ -9,8 +9,11 @@ import (
 	"github.com/twmb/murmur3"
 
 	"parley/internal/batch"
+	"parley/internal/cell"
+	"parley/internal/coltype"
 	"parley/internal/decimal"
 	"parley/internal/job"
+	"parley/internal/stats"
 )
 
 // shortCells returns a column of random cells that resemble numbers, ids, amounts and booleans.
@@ -27,13 +30,13 @@ func shortCells(r *rand.Rand, name string) *data {
 	return d
 }
 
-// TestShortCellsAreProfiledAsOthers compares the shortcuts of a Fit with ColumnProfile.Add.
+// TestShortCellsAreProfiledAsOthers compares the shortcuts of a Fit with coltype.Profile.Add.
 func TestShortCellsAreProfiledAsOthers(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for range 300 {
 		d := shortCells(r, "x")
 		f := d.fit(t, Spec{Rules: Rules})
-		var want ColumnProfile
+		var want coltype.Profile
 		for row, cells := range d.rows {
 			cell, n := []byte(cells[0]), &f.in.numbers[0]
 			if x, ok := decimal.Float64(cell); ok != (n.states[row] == present) || ok && x != n.values[row] {
@@ -45,7 +48,7 @@ func TestShortCellsAreProfiledAsOthers(t *testing.T) {
 				want.Add(cell, 1)
 			}
 		}
-		var a, b Codec
+		var a, b stats.Codec
 		want.Code(&a)
 		if f.profiles[0].Code(&b); !bytes.Equal(a.Encoded(), b.Encoded()) {
 			t.Fatalf("%q:\n%+v, want\n%+v", d.rows, f.profiles[0], want)
@@ -67,7 +70,7 @@ func TestShortCellsAreHashedAsOthers(t *testing.T) {
 		var out batch.CSR
 		a.Apply(&out, d.batch(a.Want(), d.all()))
 		for row, got := range out.Columns {
-			if want := murmur3.StringSum32(name+"="+string(booleanDigit(usualName(a.in.category(0, row))))) % (1 << 24); got != want {
+			if want := murmur3.StringSum32(name+"="+string(cell.BooleanDigit(cell.Normalize(a.in.category(0, row))))) % (1 << 24); got != want {
 				t.Fatalf("%s=%q has the hash %d, want %d", name, d.rows[row][0], got, want)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"parley/internal/cell"
 	"parley/internal/dictionary"
 	"parley/internal/table"
 )
@@ -19,7 +20,7 @@ type categoryCounts struct {
 	held   []int64 // the held-out rows among these; it may be shorter
 }
 
-func newDictionary(limit int) categoryCounts {
+func newCategoryCounts(limit int) categoryCounts {
 	return categoryCounts{limit: limit, room: math.MaxInt64}
 }
 
@@ -95,7 +96,7 @@ func (d *categoryCounts) idsOf(in *batchParser, column int, rows frequencies, sk
 	ids, first, verbatim := in.ids, in.repeats(column), in.verbatim(column)
 	for row, bad := range in.bad {
 		switch {
-		case bad || rows.of(row) == 0 || n != nil && n.states[row] == present && !tooLarge(n.values[row]):
+		case bad || rows.of(row) == 0 || n != nil && n.states[row] == present && !cell.TooLarge(n.values[row]):
 			ids[row] = -1
 		case verbatim != nil && !verbatim.IsMissing(row):
 			ids[row] = d.id(verbatim.Cell(row))

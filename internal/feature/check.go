@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"parley/internal/cell"
 	"parley/internal/linalg"
 	"parley/internal/table"
 )
@@ -17,12 +18,12 @@ type columnBinding struct {
 	offset                  int
 	text                    textColumns
 	ranges                  []int
-	features                []int        // column of each feature
-	parts                   [][]int      // by feature: the columns of its parts
-	clocks                  [][]timePart // by feature: the datetime component of each part, or 0
+	features                []int             // column of each feature
+	parts                   [][]int           // by feature: the columns of its parts
+	timeParts               [][]cell.TimePart // by feature: the datetime component of each part, or 0
 	auto                    []int
 	names                   []string           // by column
-	readings                []Reading          // by column; Undecided before type inference
+	readings                []cell.Reading     // by column; Undecided before type inference
 	prepared                [][]float64        // by feature: numbers after scale and logarithms; NaN is missing
 	preparedValues          [][]float64        // the same for the values of a dictionary-encoded column, or empty
 	zones                   [][]*time.Location // of the columns, in the training data
@@ -46,11 +47,11 @@ func (r *featureConfig) bind(names []string) columnBinding {
 	}
 	for i := range r.Features {
 		var parts []int
-		var clocks []timePart
+		var clocks []cell.TimePart
 		for _, p := range r.Features[i].Parts {
-			parts, clocks = append(parts, at(p.Column)), append(clocks, timeParts[p.Time])
+			parts, clocks = append(parts, at(p.Column)), append(clocks, cell.TimeParts[p.Time])
 		}
-		b.clocks = append(b.clocks, clocks)
+		b.timeParts = append(b.timeParts, clocks)
 		if r.Features[i].Binary {
 			b.binary = with(b.binary, r.Features[i].Column, true)
 		}
@@ -63,7 +64,7 @@ func (r *featureConfig) bind(names []string) columnBinding {
 		b.readings = append(b.readings, r.Read[name])
 		b.zones = append(b.zones, loadZones(r.Zones[name]))
 	}
-	b.codes = MissingNumbers(r.Missing, r.Rules)
+	b.codes = cell.MissingNumbers(r.Missing, r.Rules)
 	b.prepared, b.preparedValues = make([][]float64, len(r.Features)), make([][]float64, len(r.Features))
 	return b
 }
@@ -123,7 +124,7 @@ func (in *batchParser) checkRequired(column int, role string, sign signRule) {
 			in.mark(row, role, in.notNumber(name, column, row))
 		case sign != anySign && x < 0 || sign == positive && float32(x) == 0:
 			in.mark(row, role, fmt.Sprintf("%s %s is %s: it must be %s", role, name, in.cell(column, row), sign))
-		case tooLarge(x):
+		case cell.TooLarge(x):
 			in.mark(row, role, fmt.Sprintf("%s %s is beyond the range of 32-bit floats", name, in.cell(column, row)))
 		}
 	}

@@ -4,10 +4,14 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"hash/crc32"
+	"math"
+	"slices"
 
 	"github.com/twmb/murmur3"
 
+	"parley/internal/cell"
 	"parley/internal/param"
+	"parley/internal/stats"
 )
 
 // A marshaled Fit consists of fitMagic, which ends with the format's version, the plan's fingerprint, the values that
@@ -18,7 +22,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // fingerprint is a hash of all that the meaning of a Fit depends on.
 func (p *Plan) fingerprint() uint64 {
-	text, err := json.Marshal([]any{p.recipe, p.sparse, p.names, p.terms, p.limits, p.unique, p.recipe.Rules, p.spec.Kinds, p.spec.Commas, p.spec.Target})
+	text, err := json.Marshal([]any{p.config, p.sparse, p.names, p.terms, p.limits, p.unique, p.config.Rules, p.spec.Kinds, p.spec.Commas, p.spec.Target})
 	if err != nil {
 		panic("feature: a recipe is not JSON") // Compile rejects NaN and infinity
 	}
@@ -27,7 +31,7 @@ func (p *Plan) fingerprint() uint64 {
 
 // MarshalBinary writes f. Equal Fits have equal bytes.
 func (f *Fit) MarshalBinary() ([]byte, error) {
-	c := NewEncoder(binary.LittleEndian.AppendUint64([]byte(fitMagic), f.plan.fingerprint()))
+	c := stats.NewEncoder(binary.LittleEndian.AppendUint64([]byte(fitMagic), f.plan.fingerprint()))
 	f.code(c)
 	if f.terms != nil {
 		terms, err := f.terms.MarshalBinary()
@@ -52,7 +56,7 @@ func (p *Plan) DecodeFit(data []byte) (*Fit, error) {
 		return nil, param.Errorf(param.Invalid, "the feature statistics belong to a different plan: the data and the job must be the same on all nodes")
 	}
 	f := p.NewFit()
-	c := NewDecoder(data[header:end])
+	c := stats.NewDecoder(data[header:end])
 	f.code(c)
 	if f.terms != nil {
 		if err := f.terms.UnmarshalBinary(c.Bytes(nil)); err != nil {
@@ -68,13 +72,13 @@ func (p *Plan) DecodeFit(data []byte) (*Fit, error) {
 var errDamaged = param.Errorf(param.Corrupt, "the feature statistics are corrupt")
 
 // code encodes or decodes all statistics except those of terms.
-func (f *Fit) code(c *Codec) {
+func (f *Fit) code(c *stats.Codec) {
 	c.Counts(&f.rows, &f.nonzeros)
-	f.largest = c.Count(f.largest+1) - 1
-	CodeMap(c, f.bad, c.Text, c.Positive)
+	f.largestColumn = c.Count(f.largestColumn+1) - 1
+	stats.CodeMap(c, f.bad, c.Text, c.Positive)
 	f.labels.code(c)
 	f.exact.code(c)
-	f.farthest.code(c)
+	f.largestValue.code(c)
 	c.Counts(&f.weightless)
 	for i := range f.features {
 		g, parts := &f.features[i], len(f.binding.Features[i].Parts)
@@ -114,4 +118,92 @@ func (d *categoryCounts) splits(parts int) bool {
 		}
 	}
 	return true
+}
+
+func (s *rowLocation) code(c *stats.Codec) {
+	s.row = c.Count(s.row)
+	s.file = int(c.Count(int64(s.file)))
+	s.line = c.Count(s.line)
+}
+
+func (l *labelStats) code(c *stats.Codec) {
+	l.tooManyNumbers, l.tooManyNames = c.Flag(l.tooManyNumbers), c.Flag(l.tooManyNames)
+	for _, example := range []*labelExample{&l.firstNumber, &l.firstName} {
+		example.text = c.Text(example.text)
+		example.at.code(c)
+	}
+	l.least.value = float32(c.Float(float64(l.least.value)))
+	l.least.at.code(c)
+	codeNumber := func(bits uint32) uint32 {
+		wide := c.Count(int64(bits))
+		x := float64(math.Float32frombits(uint32(wide)))
+		c.Require(wide <= math.MaxUint32 && !cell.TooLarge(x))
+		l.fractions = l.fractions || x != math.Trunc(x)
+		return uint32(wide)
+	}
+	codeCount := func(n *labelCount) *labelCount {
+		if c.Decoding() {
+			n = new(labelCount)
+		}
+		n.rows = c.Count(n.rows)
+		n.first.code(c)
+		return n
+	}
+	stats.CodeMap(c, l.numbers, codeNumber, codeCount)
+	stats.CodeMap(c, l.names, c.Text, codeCount)
+	c.Require(max(len(l.numbers), len(l.names)) <= param.MaxLabels)
+	c.Require((!l.tooManyNumbers || len(l.numbers) == 0) && (!l.tooManyNames || len(l.names) == 0))
+}
+
+func (d *categoryCounts) code(c *stats.Codec) {
+	d.full = c.Flag(d.full)
+	n := c.Len(len(d.counts), 3)
+	if c.Decoding() {
+		d.decodeEntries(c, n)
+		return
+	}
+	for _, id := range d.names.Sorted() {
+		c.Bytes(d.names.Key(int(id)))
+		c.Count(d.counts[id])
+		c.Count(d.heldOut(int(id)))
+	}
+}
+
+func (d *categoryCounts) decodeEntries(c *stats.Codec, n int) {
+	d.counts = make([]int64, 0, min(n, d.limit))
+	for id := range n {
+		name := c.Bytes(nil)
+		ascending := id == 0 || string(name) > string(d.names.Key(id-1))
+		c.Require(ascending && !d.full && d.admit(name))
+		if c.Failed() {
+			return
+		}
+		d.names.Append(name)
+		d.counts[id] = c.Count(0)
+		if held := c.Count(0); held > 0 {
+			d.addHeld(id, held)
+		}
+	}
+}
+
+func (s *columnStats) code(c *stats.Codec) {
+	c.Counts(&s.missing, &s.numbers)
+	s.least, s.most = c.Float(s.least), c.Float(s.most)
+	s.total.Code(c)
+	s.times.code(c)
+}
+
+// code stores the differences of the sorted codes.
+func (u *uniquenessCheck) code(c *stats.Codec) {
+	slices.Sort(u.codes)
+	u.overflow = c.Flag(u.overflow)
+	n := c.Len(len(u.codes), 1)
+	c.Require(n <= maxUnique && (n == 0 || !u.overflow))
+	u.codes = resized(u.codes, min(n, maxUnique))
+	previous := uint64(0)
+	for i, code := range u.codes {
+		u.codes[i] = previous + c.Uvarint(code-previous)
+		c.Require(u.codes[i] >= previous)
+		previous = u.codes[i]
+	}
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/cell"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/table"
@@ -256,7 +257,7 @@ func TestFitEncodingIsStable(t *testing.T) {
 	listed := []job.Feature{{Numeric: "x", Bins: 4}, {Cross: []string{"x", "c"}}, {Time: "at", Parts: []string{"hour", "trend"}}}
 	sum := sha256.New()
 	for _, s := range []Spec{
-		{Label: &job.Label{Column: "y"}, Read: map[string]Reading{"at": AsTime}, Quality: &job.Quality{Unique: "id"}, Holdout: 0.2},
+		{Label: &job.Label{Column: "y"}, Read: map[string]cell.Reading{"at": cell.AsTime}, Quality: &job.Quality{Unique: "id"}, Holdout: 0.2},
 		{Label: &job.Label{Column: "y", Map: map[string]float64{"cat": 1, "*": 0}}, Features: listed, Weight: &job.Column{Column: "w"}},
 	} {
 		s.Target = ForAny

@@ -3,6 +3,7 @@ package feature
 import (
 	"math"
 
+	"parley/internal/stats"
 	"parley/internal/table"
 )
 
@@ -130,7 +131,7 @@ func (c *valueCounts) setWeighted(n *numericCells, rows frequencies) {
 	c.values = c.values[:0]
 	for i, state := range n.states {
 		if states[state] += rows[i]; state == present && rows[i] > 0 {
-			c.values = append(c.values, valueCount{n.values[i], rows[i]})
+			c.values = append(c.values, stats.ValueCount{Value: n.values[i], Rows: rows[i]})
 		}
 	}
 	c.absent, c.wrong = states[absent], states[wrong]
@@ -173,7 +174,7 @@ type codedSlot struct {
 // fillCodedNumbers is fillOrdinary for a feature whose values were prepared. It is false if they were not.
 func (a *Applier) fillCodedNumbers(in *batchParser, i int, column uint32, columns []uint32, values []float32) bool {
 	prepared, s := a.binding.preparedValues[i], &a.coded
-	if len(prepared) == 0 || !a.t.blocks[i].fillOrdinary(&a.binding.Features[i], prepared, column, s.columns[:], s.values[:]) {
+	if len(prepared) == 0 || !a.t.fitted[i].fillOrdinary(&a.binding.Features[i], prepared, column, s.columns[:], s.values[:]) {
 		return false
 	}
 	codes := in.coded[a.binding.features[i]].codes
@@ -184,20 +185,20 @@ func (a *Applier) fillCodedNumbers(in *batchParser, i int, column uint32, column
 	return true
 }
 
-// fillCodedNames is fillNames. It computes each value of a dictionary-encoded column once.
-func (a *Applier) fillCodedNames(in *batchParser, i int, columns []uint32) {
+// fillCodedCategorical is fillCategorical. It computes each value of a dictionary-encoded column once.
+func (a *Applier) fillCodedCategorical(in *batchParser, i int, columns []uint32) {
 	f := &a.binding.Features[i]
 	if !f.isPlain() || f.Parts[0].Bins != nil {
-		a.fillNames(in, i, columns)
+		a.fillCategorical(in, i, columns)
 		return
 	}
 	values, codes := in.valuesOf(a.binding.parts[i][0])
 	if codes == nil {
-		a.fillNames(in, i, columns)
+		a.fillCategorical(in, i, columns)
 		return
 	}
 	own := &a.coded.columns
-	a.fillNames(values, i, own[:values.b.Rows])
+	a.fillCategorical(values, i, own[:values.b.Rows])
 	for row, code := range codes[:len(columns)] {
 		columns[row] = own[code]
 	}

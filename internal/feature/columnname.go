@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"parley/internal/batch"
+	"parley/internal/cell"
 	"parley/internal/dictionary"
 )
 
@@ -12,16 +13,16 @@ import (
 func (t *Transform) TakesSparse() bool { return t.sparse }
 
 // KeepsColumns reports whether rows are sparse and keep their columns.
-func (t *Transform) KeepsColumns() bool { return t.sparse && t.recipe.HashBits == 0 }
+func (t *Transform) KeepsColumns() bool { return t.sparse && t.config.HashBits == 0 }
 
 // Fields returns the fields of the features and of the terms, in ascending order. A numeric feature and its missing
 // indicator are separate fields. The result is nil for hashed or sparse input, whose fields are unknown.
 func (t *Transform) Fields() (fields []batch.Field) {
-	if t.sparse || t.recipe.HashBits > 0 {
+	if t.sparse || t.config.HashBits > 0 {
 		return nil
 	}
-	for i := range t.blocks {
-		b, f := &t.blocks[i], &t.recipe.Features[i]
+	for i := range t.fitted {
+		b, f := &t.fitted[i], &t.config.Features[i]
 		switch n := uint32(b.width(f)); {
 		case f.Kind == numeric:
 			for c := range n {
@@ -31,8 +32,8 @@ func (t *Transform) Fields() (fields []batch.Field) {
 			fields = append(fields, batch.Field{First: b.base})
 		}
 	}
-	if int64(t.first) < t.columns {
-		fields = append(fields, batch.Field{First: t.first})
+	if int64(t.firstTerm) < t.columns {
+		fields = append(fields, batch.Field{First: t.firstTerm})
 	}
 	return fields
 }
@@ -48,18 +49,18 @@ func (t *Transform) Names() []string {
 
 // SplitNames returns the two parts of Names: those of the features, and the terms, which are not copied.
 func (t *Transform) SplitNames() (features []string, terms *dictionary.List) {
-	if terms = new(dictionary.List); t.recipe.HashBits > 0 {
+	if terms = new(dictionary.List); t.config.HashBits > 0 {
 		return nil, terms
 	}
 	if t.terms != nil {
 		terms = t.terms.Vocabulary()
 	}
-	features = slices.Grow(features, int(t.first))
-	for i := range t.blocks {
-		features = t.blocks[i].appendNames(features, t.recipe.Features, i, t.blocks)
+	features = slices.Grow(features, int(t.firstTerm))
+	for i := range t.fitted {
+		features = t.fitted[i].appendNames(features, t.config.Features, i, t.fitted)
 	}
-	if t.recipe.Offset != "" {
-		return append(append(features, terms.Strings()...), t.recipe.offsetName()), new(dictionary.List)
+	if t.config.Offset != "" {
+		return append(append(features, terms.Strings()...), t.config.offsetName()), new(dictionary.List)
 	}
 	return features, terms
 }
@@ -103,7 +104,7 @@ func (b *fittedFeature) binName(bin int) string {
 	if bin == b.bins()-1 {
 		end = "]"
 	}
-	return name + " [" + string(appendNumber(nil, b.Edges[bin])) + "," + string(appendNumber(nil, b.Edges[bin+1])) + end
+	return name + " [" + string(cell.AppendNumber(nil, b.Edges[bin])) + "," + string(cell.AppendNumber(nil, b.Edges[bin+1])) + end
 }
 
 // joined returns the name of a combination.

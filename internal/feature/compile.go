@@ -68,8 +68,8 @@ func (c *planCompiler) single(path string, column *job.Column) string {
 }
 
 func (c *planCompiler) scale() {
-	c.plan.recipe.Scale = cmp.Or(c.spec.Scale, 1)
-	switch scale := c.plan.recipe.Scale; {
+	c.plan.config.Scale = cmp.Or(c.spec.Scale, 1)
+	switch scale := c.plan.config.Scale; {
 	case !linalg.FiniteScalar(scale):
 		c.fault("data.scale", "must be finite")
 	case scale != 1 && !c.plan.sparse:
@@ -82,7 +82,7 @@ func (c *planCompiler) hash(bits int, sparse bool) {
 		c.fault("data.hash.bits", "must be between 1 and %d, not %d", param.MaxHashBits, bits)
 		return
 	}
-	c.plan.recipe.HashBits = bits
+	c.plan.config.HashBits = bits
 	if t := c.plan.terms; t != nil && !sparse {
 		t.HashBits = bits
 	}
@@ -121,7 +121,7 @@ func (c *planCompiler) label() {
 	if l == nil || !c.has(path, l.Column) {
 		return
 	}
-	c.plan.recipe.Label = &labelRule{Column: l.Column, Above: l.Above, Map: l.Map}
+	c.plan.config.Label = &labelRule{Column: l.Column, Above: l.Above, Map: l.Map}
 	switch {
 	case l.Above != nil && l.Map != nil:
 		c.fault("data.label", "above and map are mutually exclusive: remove one of them")
@@ -142,7 +142,7 @@ func (c *planCompiler) quality() {
 	if q == nil {
 		return
 	}
-	c.plan.recipe.Labels, c.plan.least = slices.Clone(q.Labels), q.MinRows
+	c.plan.config.Labels, c.plan.minRows = slices.Clone(q.Labels), q.MinRows
 	if c.plan.sparse {
 		return
 	}
@@ -160,7 +160,7 @@ func (c *planCompiler) quality() {
 		case len(ends) != 2 || !(ends[0] <= ends[1]) || !linalg.FiniteScalar(ends[0]) || !linalg.FiniteScalar(ends[1]):
 			c.fault(path, "must be the allowed minimum and maximum, such as [0, 100]")
 		default:
-			c.plan.recipe.Ranges = append(c.plan.recipe.Ranges, rangeRule{name, ends[0], ends[1]})
+			c.plan.config.Ranges = append(c.plan.config.Ranges, rangeRule{name, ends[0], ends[1]})
 		}
 	}
 	if q.Unique != "" && c.has("data.quality.unique", q.Unique) {
@@ -194,7 +194,7 @@ func (c *planCompiler) text(sparse bool) {
 	c.plan.terms = &o
 	for _, field := range textFields(t) {
 		if !sparse && c.has("data.text.field", field) {
-			c.plan.recipe.Text = append(c.plan.recipe.Text, field)
+			c.plan.config.Text = append(c.plan.config.Text, field)
 		}
 	}
 }
@@ -211,7 +211,7 @@ func (c *planCompiler) wanted() {
 	if c.plan.sparse {
 		return
 	}
-	need := c.plan.recipe.needs()
+	need := c.plan.config.needs()
 	for _, l := range c.plan.limits {
 		need = append(need, l.Column)
 	}
@@ -219,7 +219,7 @@ func (c *planCompiler) wanted() {
 		need = append(need, c.plan.spec.Split.Column())
 	}
 	c.plan.want, c.plan.names = c.find(need)
-	c.plan.index, c.plan.auto = table.NewIndex(c.plan.names), table.NewIndex(c.plan.recipe.Auto)
+	c.plan.index, c.plan.auto = table.NewIndex(c.plan.names), table.NewIndex(c.plan.config.Auto)
 }
 
 // find returns the positions and the names of some columns, in the data's order.
@@ -267,4 +267,28 @@ func (c *planCompiler) err() error {
 		faults = append(faults, fmt.Sprintf("and %d more columns are not found", c.lacking-mostLacking))
 	}
 	return param.Errorf(param.Invalid, "%s", display.Join(faults))
+}
+
+// WithQuality returns a saved Transform with the allowed ranges and labels of q, which may be nil, in place of those that
+// it was fitted with. columns are those of the data. The error is Invalid.
+func WithQuality(saved []byte, q *job.Quality, columns []string) ([]byte, error) {
+	if saved == nil {
+		return nil, nil
+	}
+	t := new(Transform)
+	if err := t.UnmarshalJSON(saved); err != nil {
+		return nil, err
+	}
+	c := newCompiler(Spec{Quality: q}, columns, &Plan{sparse: t.sparse})
+	if t.sparse {
+		c.refuseColumns()
+	}
+	c.quality()
+	wanted := &c.plan.config
+	if c.err() != nil || slices.Equal(t.config.Ranges, wanted.Ranges) && slices.Equal(t.config.Labels, wanted.Labels) {
+		return saved, c.err()
+	}
+	t.config.Ranges = wanted.Ranges
+	t.config.Labels = wanted.Labels
+	return t.MarshalJSON()
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"parley/internal/cell"
+	"parley/internal/coltype"
 	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/linalg"
@@ -42,11 +44,11 @@ func (c *planCompiler) features() {
 
 // automatic leaves all columns without another role to type inference.
 func (c *planCompiler) automatic() {
-	r := &c.plan.recipe
+	r := &c.plan.config
 	taken := table.NewIndex(append(r.reserved(), c.plan.ignored...))
 	for _, name := range c.columns {
 		switch {
-		case name == "" || taken.Has(name) || name == c.plan.groupColumn() && c.spec.Read[name] == Undecided:
+		case name == "" || taken.Has(name) || name == c.plan.groupColumn() && c.spec.Read[name] == cell.Undecided:
 		case !utf8.ValidString(name):
 			c.fault("data.features", "the name of column %q is not UTF-8: rename it", name)
 		case c.has("data.features", name):
@@ -60,19 +62,19 @@ func (c *planCompiler) automatic() {
 
 // readings compiles data.read. For a column that a feature names, it may set the notation but not the type.
 func (c *planCompiler) readings() {
-	r := &c.plan.recipe
+	r := &c.plan.config
 	auto := table.NewIndex(r.Auto)
 	for _, name := range sortedKeys(c.spec.Read) {
 		reading, path := c.spec.Read[name], "data.read."+name
 		if !c.has(path, name) {
 			continue
 		}
-		if c.plan.spec.Split.ByTime() && c.plan.spec.Split.Time == name && (reading == AsTime || reading == AsNumber) && !auto.Has(name) && !r.isNumeric(name) {
+		if c.plan.spec.Split.ByTime() && c.plan.spec.Split.Time == name && (reading == cell.AsTime || reading == cell.AsNumber) && !auto.Has(name) && !r.isNumeric(name) {
 			continue // it is only for the split
 		}
-		numericLabel := reading == AsNumber && r.Label != nil && r.Label.Column == name
-		numericTime := reading == AsTime && r.Rules.Has(compat.NumericTimes) && r.isNumeric(name)
-		if !reading.hasFormat() && !auto.Has(name) && !numericLabel && !numericTime {
+		numericLabel := reading == cell.AsNumber && r.Label != nil && r.Label.Column == name
+		numericTime := reading == cell.AsTime && r.Rules.Has(compat.NumericTimes) && r.isNumeric(name)
+		if !reading.HasFormat() && !auto.Has(name) && !numericLabel && !numericTime {
 			c.fault(path, "%s is only for columns whose type is inferred, not for those listed in the job: remove it, or change the feature", reading)
 			continue
 		}
@@ -97,19 +99,19 @@ func (c *planCompiler) feature(path string, f job.Feature) {
 	case f.Time != "":
 		c.time(path, f)
 	default:
-		c.crosses = append(c.crosses, pendingCross{f.Cross, len(c.plan.recipe.Features), f.Slope})
+		c.crosses = append(c.crosses, pendingCross{f.Cross, len(c.plan.config.Features), f.Slope})
 		c.add(path+".cross", featureSpec{Kind: category, MinCount: max(1, f.MinCount)})
 	}
 }
 
 func (c *planCompiler) add(path string, f featureSpec) {
-	c.plan.recipe.Features = append(c.plan.recipe.Features, f)
+	c.plan.config.Features = append(c.plan.config.Features, f)
 	c.plan.paths = append(c.plan.paths, path)
 }
 
 // usable reports whether a column may be a feature.
 func (c *planCompiler) usable(path, name string) bool {
-	if l := c.plan.recipe.Label; l != nil && l.Column == name {
+	if l := c.plan.config.Label; l != nil && l.Column == name {
 		c.fault(path, "%s is the label: it cannot be a feature too", name)
 		return false
 	}
@@ -158,12 +160,12 @@ func (c *planCompiler) time(path string, f job.Feature) {
 		c.fault(path+".parts", "is missing: say which parts of %s are features, such as [hour, weekday]", f.Time)
 	}
 	for j, name := range f.Parts {
-		if name == TrendPart {
+		if name == coltype.TrendPart {
 			c.add(path+".time", trendOf(f.Time))
 			continue
 		}
-		if timeParts[name] == 0 {
-			c.fault(fmt.Sprintf("%s.parts[%d]", path, j), "unknown value %q; use %s, %s", name, strings.Join(sortedKeys(timeParts), ", "), TrendPart)
+		if cell.TimeParts[name] == 0 {
+			c.fault(fmt.Sprintf("%s.parts[%d]", path, j), "unknown value %q; use %s, %s", name, strings.Join(sortedKeys(cell.TimeParts), ", "), coltype.TrendPart)
 			continue
 		}
 		c.add(path+".time", categorySpec(f.Time, name, f.MinCount))
@@ -185,7 +187,7 @@ func (c *planCompiler) crossed(x pendingCross) {
 		return
 	}
 	for _, name := range names {
-		c.plan.crossed = with(c.plan.crossed, name, c.plan.recipe.Rules.Has(compat.Products))
+		c.plan.crossed = with(c.plan.crossed, name, c.plan.config.Rules.Has(compat.Products))
 	}
 	if x.slope {
 		c.sloped(x)
@@ -201,14 +203,14 @@ func (c *planCompiler) crossed(x pendingCross) {
 		}
 	}
 	if len(parts) == len(names) { // an incomplete cross could be reported as a duplicate feature
-		c.plan.recipe.Features[x.feature].Parts = parts
+		c.plan.config.Features[x.feature].Parts = parts
 	}
 }
 
 // part resolves a name in a cross. In order of precedence it means a binned feature or a datetime part that the job
 // lists, a column, or any other datetime part.
 func (c *planCompiler) part(path, name string) (categorySource, bool) {
-	for i, f := range c.plan.recipe.Features {
+	for i, f := range c.plan.config.Features {
 		switch {
 		case f.Kind == binned && f.Column == name:
 			return categorySource{Name: name, Bins: &i}, true
@@ -216,7 +218,7 @@ func (c *planCompiler) part(path, name string) (categorySource, bool) {
 			return f.Parts[0], true
 		}
 	}
-	if dot := strings.LastIndexByte(name, '.'); dot > 0 && !c.index.Has(name) && timeParts[name[dot+1:]] != 0 {
+	if dot := strings.LastIndexByte(name, '.'); dot > 0 && !c.index.Has(name) && cell.TimeParts[name[dot+1:]] != 0 {
 		ok := c.usable(path, name[:dot])
 		return categorySource{Name: name, Column: name[:dot], Time: name[dot+1:]}, ok
 	}
@@ -227,7 +229,7 @@ func (c *planCompiler) part(path, name string) (categorySource, bool) {
 // repeated records a fault for each duplicate feature.
 func (c *planCompiler) repeated() {
 	seen := map[string]bool{}
-	for i, f := range c.plan.recipe.Features {
+	for i, f := range c.plan.config.Features {
 		key := string(f.Kind) + "\x00" + f.name()
 		if f.name() != "" && seen[key] {
 			c.fault(c.plan.paths[i], "%s is already a feature of this kind: remove one of them", f.name())

@@ -4,8 +4,11 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/cell"
+	"parley/internal/coltype"
 	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/table"
 )
 
 // featureConfig is the part of a Transform that comes from the job rather than from the data, with
@@ -28,7 +31,7 @@ type featureConfig struct {
 	LabelCodes  bool    `json:"label_codes,omitempty"`
 	LabelOffset float64 `json:"label_offset,omitempty"`
 	// Read has the known types and notations of columns. A Transform keeps only those that parsing needs.
-	Read map[string]Reading `json:"read,omitempty"`
+	Read map[string]cell.Reading `json:"read,omitempty"`
 	// Rare lists, sorted, the JSON fields that most training rows lack. Other data may lack them altogether.
 	Rare []string `json:"rare,omitempty"`
 	// Zones are, by column, the time zones that the times of the training data agree with. A time
@@ -120,7 +123,7 @@ func categorySpec(column, part string, minCount int64) featureSpec {
 
 func (f *featureSpec) name() string {
 	if f.Trend {
-		return f.Column + "." + TrendPart
+		return f.Column + "." + coltype.TrendPart
 	}
 	if f.Kind != category {
 		return f.Column
@@ -160,4 +163,24 @@ const maxClock = 60
 // isClock reports whether the feature is a single datetime part other than the year.
 func (f *featureSpec) isClock() bool {
 	return len(f.Parts) == 1 && f.Parts[0].Time != "" && f.Parts[0].Time != "year"
+}
+
+// Rules is the current version of data.rules. Package compat lists the differences between versions.
+const Rules = job.Rules
+
+// formatsOf returns the readings of the given columns that include a notation. A Transform needs no others.
+func formatsOf(all map[string]cell.Reading, columns []string) map[string]cell.Reading {
+	var out map[string]cell.Reading
+	wanted := table.NewIndex(columns)
+	for name, r := range all {
+		if r.HasFormat() && wanted.Has(name) {
+			out = with(out, name, r)
+		}
+	}
+	return out
+}
+
+// isPlain reports whether the feature is a single categorical column, without datetime part or slope.
+func (f *featureSpec) isPlain() bool {
+	return len(f.Parts) == 1 && f.Parts[0].Time == "" && f.Slope == ""
 }

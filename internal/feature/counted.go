@@ -1,6 +1,9 @@
 package feature
 
-import "parley/internal/batch"
+import (
+	"parley/internal/batch"
+	"parley/internal/stats"
+)
 
 // findCounts sets how many rows each row of a batch stands for, if the weights are counts. Labels, dictionaries,
 // means and bins are then those of the single rows.
@@ -33,7 +36,7 @@ func (in *batchParser) goodCounts() frequencies {
 }
 
 // countSinglePrepared is countPrepared with each row weighted by in.counts.
-func (in *batchParser) countSinglePrepared(prepared []float64) (values []valueCount, missing int64) {
+func (in *batchParser) countSinglePrepared(prepared []float64) (values []stats.ValueCount, missing int64) {
 	if in.counts == nil {
 		return in.countPrepared(prepared)
 	}
@@ -41,11 +44,8 @@ func (in *batchParser) countSinglePrepared(prepared []float64) (values []valueCo
 		if x := prepared[row]; x != x {
 			missing += n
 		} else if n > 0 {
-			values = append(values, valueCount{x, n})
+			values = append(values, stats.ValueCount{Value: x, Rows: n})
 		}
 	}
 	return values, missing
 }
-
-// LabelColumn returns the name of the column with the label, or "".
-func (p *Plan) LabelColumn() string { return p.recipe.labelColumn() }

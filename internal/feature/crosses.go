@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strconv"
 
+	"parley/internal/cell"
 	"parley/internal/compat"
+	"parley/internal/stats"
 )
 
 // maxFine is the number of combinations up to which a cross with bins counts exact numbers. Beyond it, they are rounded
@@ -35,15 +37,15 @@ func cutPart(key []byte) (value, rest []byte, ok bool) {
 
 // partValue returns a row's value of part j of feature i, which must not be binned. It is valid until the next call.
 func (b *columnBinding) partValue(in *batchParser, i, j, row int) []byte {
-	clock, column := b.clocks[i][j], b.parts[i][j]
+	clock, column := b.timeParts[i][j], b.parts[i][j]
 	if clock == 0 && b.HashBits > 0 && b.Rules.Has(compat.BooleanDigits) {
-		return booleanDigit(usualName(in.category(column, row)))
+		return cell.BooleanDigit(cell.Normalize(in.category(column, row)))
 	}
 	if clock == 0 && b.Rules.Has(compat.LowerCaseBooleans) {
-		return usualName(in.category(column, row))
+		return cell.Normalize(in.category(column, row))
 	}
 	if clock == 0 && b.Rules.Has(compat.CanonicalCategories) {
-		return wholeName(in.cell(column, row))
+		return cell.TrimPointZero(in.cell(column, row))
 	}
 	if clock == 0 {
 		return in.cell(column, row)
@@ -52,22 +54,8 @@ func (b *columnBinding) partValue(in *batchParser, i, j, row int) []byte {
 	if t.states[row] != present {
 		return append(in.scratch[:0], missing...)
 	}
-	in.scratch = strconv.AppendInt(in.scratch[:0], int64(t.values[row].part(clock)), 10)
+	in.scratch = strconv.AppendInt(in.scratch[:0], int64(t.values[row].Part(clock)), 10)
 	return in.scratch
-}
-
-// wholeName strips ".0" from an integer, since programs write 3 in one file and 3.0 in the next. Hashed and crossed
-// categories need it, because they cannot be looked up under several spellings.
-func wholeName(cell []byte) []byte {
-	if n := len(cell) - 2; n > 0 && cell[n] == '.' && cell[n+1] == '0' {
-		for i, c := range cell[:n] {
-			if c-'0' > 9 && (i > 0 || c != '-') {
-				return cell
-			}
-		}
-		return cell[:n]
-	}
-	return cell
 }
 
 // rawKey appends the key under which a fit counts a row's category of feature i.
@@ -82,7 +70,7 @@ func (b *columnBinding) rawKey(key []byte, in *batchParser, i, row int, coarse b
 		} else {
 			bits := math.Float64bits(x + 0)
 			if coarse {
-				bits = onGrid(bits)
+				bits = stats.OnGrid(bits)
 			}
 			value = binary.LittleEndian.AppendUint64(in.scratch[:0], bits)
 		}
@@ -101,14 +89,14 @@ func (f *featureStats) coarsen(parts []categorySource) {
 	}
 	f.coarse = true
 	f.dictionary = f.dictionary.mapBinned(parts, func(_ int, bits uint64) []byte {
-		return binary.LittleEndian.AppendUint64(nil, onGrid(bits))
+		return binary.LittleEndian.AppendUint64(nil, stats.OnGrid(bits))
 	})
 }
 
 // mapBinned returns the counts of a cross after replacing the number in each binned part of its keys. replace gets the
 // index of the binned feature, and the bits of the number.
 func (d *categoryCounts) mapBinned(parts []categorySource, replace func(feature int, bits uint64) []byte) categoryCounts {
-	out := newDictionary(d.limit)
+	out := newCategoryCounts(d.limit)
 	out.full = d.full
 	var key, value []byte
 	for id, n := range d.counts {

@@ -4,18 +4,21 @@ import (
 	"slices"
 	"strconv"
 
+	"parley/internal/cell"
+	"parley/internal/coltype"
 	"parley/internal/compat"
+	"parley/internal/stats"
 )
 
 // clockParts are the datetime parts that an inferred column may get as features.
-var clockParts = [...]timePart{partHour, partWeekday, partMonth}
+var clockParts = [...]cell.TimePart{cell.Hour, cell.Weekday, cell.Month}
 
 // datetimePartCounts counts the hours, weekdays and months of a datetime column.
 type datetimePartCounts struct {
 	counts  [len(clockParts)][maxClock]int64 // by part and value
 	without int64                            // rows without a datetime
-	seconds IntRange                         // since 1970, on the local clock
-	days    momentStats                      // for the trend
+	seconds stats.IntRange                   // since 1970, on the local clock
+	days    stats.ExactMoments               // for the trend
 }
 
 func (c *datetimePartCounts) add(in *batchParser, column int) {
@@ -26,46 +29,20 @@ func (c *datetimePartCounts) add(in *batchParser, column int) {
 		case state != present:
 			c.without += n
 		default:
-			seconds := t.values[row].seconds()
+			seconds := t.values[row].Seconds()
 			c.seconds.Add(seconds, n)
-			c.days.add(days(seconds), n, true)
+			c.days.Add(days(seconds), n, true)
 			for i, part := range clockParts {
-				c.counts[i][t.values[row].part(part)] += n
+				c.counts[i][t.values[row].Part(part)] += n
 			}
 		}
 	}
 }
 
-// IntRange holds the count, minimum and maximum of some integers. All are 0 if there are none.
-type IntRange struct{ Count, Min, Max int64 }
-
-// Add counts n occurrences of x.
-func (r *IntRange) Add(x, n int64) { r.Merge(IntRange{n, x, x}) }
-
-// Merge adds the integers of s.
-func (r *IntRange) Merge(s IntRange) {
-	if r.Count == 0 {
-		*r = s
-	} else if s.Count > 0 {
-		*r = IntRange{r.Count + s.Count, min(r.Min, s.Min), max(r.Max, s.Max)}
-	}
-}
-
-// CodeBounds encodes or decodes Min and Max, as floats.
-func (r *IntRange) CodeBounds(c *Codec) {
-	r.Min = int64(c.Bounded(float64(r.Min), 1<<53-1))
-	r.Max = int64(c.Bounded(float64(r.Max), 1<<53-1))
-}
-
-// seconds returns the seconds since 1970 on the local clock, ignoring the time zone.
-func (m localTime) seconds() int64 {
-	return dayOf(int64(m.year), int64(m.month), int64(m.day))*secondsOfDay + int64(m.hour)*3600 + int64(m.minute)*60 + int64(m.second)
-}
-
 func (c *datetimePartCounts) merge(d *datetimePartCounts) {
 	c.seconds.Merge(d.seconds)
 	c.without += d.without
-	c.days.merge(&d.days)
+	c.days.Merge(&d.days)
 	for i := range c.counts {
 		for v, n := range d.counts[i] {
 			c.counts[i][v] += n
@@ -73,51 +50,32 @@ func (c *datetimePartCounts) merge(d *datetimePartCounts) {
 	}
 }
 
-// ClockParts returns the parts that become features for datetimes from first to last, in seconds: the hour if clock
-// says that some are not at midnight, and the weekday, month and trend if the range is long enough.
-func ClockParts(first, last int64, clock bool) (parts []string) {
-	const day = secondsOfDay
-	if clock {
-		parts = append(parts, "hour")
-	}
-	if last-first >= 6*day {
-		parts = append(parts, "weekday")
-	}
-	if last-first >= 330*day {
-		parts = append(parts, "month")
-	}
-	if hasTrend(last-first, parts) {
-		parts = append(parts, TrendPart)
-	}
-	return parts
-}
-
 // finish adds a feature for each informative part.
 func (c *datetimePartCounts) finish(t *Transform, name string, stream bool) {
-	parts := ClockParts(c.seconds.Min, c.seconds.Max, c.counts[0][0] < c.seconds.Count)
-	if stream && t.recipe.HashBits > 0 && !slices.Contains(parts, "weekday") { // its head is often shorter than a week
+	parts := coltype.TimeFeatures(c.seconds.Min, c.seconds.Max, c.counts[0][0] < c.seconds.Count)
+	if stream && t.config.HashBits > 0 && !slices.Contains(parts, "weekday") { // its head is often shorter than a week
 		parts = append(parts, "weekday")
 	}
 	for _, part := range parts {
-		if part != TrendPart {
+		if part != coltype.TrendPart {
 			t.addClock(c, name, part)
-		} else if t.recipe.Rules.Has(compat.NumericTimes) {
+		} else if t.config.Rules.Has(compat.NumericTimes) {
 			b := fittedFeature{Indicator: c.without > 0}
-			b.set(c.days, true, t.recipe.Rules)
-			t.recipe.Features, t.blocks = append(t.recipe.Features, trendOf(name)), append(t.blocks, b)
+			b.set(c.days, true, t.config.Rules)
+			t.config.Features, t.fitted = append(t.config.Features, trendOf(name)), append(t.fitted, b)
 		}
 	}
 }
 
 func (t *Transform) addClock(c *datetimePartCounts, column, part string) {
 	var b fittedFeature
-	if t.recipe.HashBits == 0 {
-		d := newDictionary(maxClock + 1)
-		d.addTimePart(&c.counts[slices.Index(clockParts[:], timeParts[part])], c.without)
+	if t.config.HashBits == 0 {
+		d := newCategoryCounts(maxClock + 1)
+		d.addTimePart(&c.counts[slices.Index(clockParts[:], cell.TimeParts[part])], c.without)
 		b.choose(&d, 1, AutoMinCount)
 	}
-	t.recipe.Features = append(t.recipe.Features, categorySpec(column, part, AutoMinCount))
-	t.blocks = append(t.blocks, b)
+	t.config.Features = append(t.config.Features, categorySpec(column, part, AutoMinCount))
+	t.fitted = append(t.fitted, b)
 }
 
 // addTimePart adds the counts of a datetime part's values, and that of the rows without a datetime.
@@ -132,7 +90,7 @@ func (d *categoryCounts) addTimePart(counts *[maxClock]int64, without int64) {
 	}
 }
 
-func (c *datetimePartCounts) code(codec *Codec) {
+func (c *datetimePartCounts) code(codec *stats.Codec) {
 	c.days.Code(codec)
 	codec.Counts(&c.seconds.Count, &c.without)
 	c.seconds.CodeBounds(codec)

@@ -2,12 +2,9 @@ package feature
 
 import (
 	"bytes"
-	"cmp"
-	"iter"
 	"math"
-	"slices"
 
-	"parley/internal/dictionary"
+	"parley/internal/stats"
 	"parley/internal/table"
 )
 
@@ -16,7 +13,7 @@ import (
 
 // valueCounts summarizes the numericCells of some rows. A value may be listed more than once.
 type valueCounts struct {
-	values        []valueCount
+	values        []stats.ValueCount
 	absent, wrong int64
 }
 
@@ -35,17 +32,17 @@ func counterSlot(bits uint64) uint64 {
 }
 
 // count returns the values with their counts, in the memory of dst.
-func (c *valueCounter) count(dst []valueCount, chosen []float64) []valueCount {
+func (c *valueCounter) count(dst []stats.ValueCount, chosen []float64) []stats.ValueCount {
 	c.slots = resized(c.slots, 1<<counterBits)
 	slots, dst := (*[1 << counterBits]uint32)(c.slots), dst[:0]
 	for _, x := range chosen {
 		b := math.Float64bits(x)
 		slot := &slots[counterSlot(b)]
-		if i := int(*slot); i < len(dst) && math.Float64bits(dst[i].value) == b {
-			dst[i].rows++
+		if i := int(*slot); i < len(dst) && math.Float64bits(dst[i].Value) == b {
+			dst[i].Rows++
 			continue
 		}
-		*slot, dst = uint32(len(dst)), append(dst, valueCount{x, 1})
+		*slot, dst = uint32(len(dst)), append(dst, stats.ValueCount{Value: x, Rows: 1})
 	}
 	return dst
 }
@@ -102,7 +99,7 @@ func (in *batchParser) count(column int) *valueCounts {
 }
 
 // countPrepared is count for the prepared numbers of a feature, of which NaN is missing.
-func (in *batchParser) countPrepared(prepared []float64) (values []valueCount, missing int64) {
+func (in *batchParser) countPrepared(prepared []float64) (values []stats.ValueCount, missing int64) {
 	c := &in.counter
 	c.chosen = resized(c.chosen, len(prepared))
 	chosen, size := c.chosen, 0
@@ -135,58 +132,4 @@ func (in *batchParser) repeats(column int) []int32 {
 		}
 	}
 	return counter.first
-}
-
-// textCounter counts the occurrences of distinct texts. The zero value is empty.
-type textCounter struct {
-	Keys   dictionary.Dictionary
-	counts []int64 // by id in Keys
-}
-
-// reset removes all texts, and keeps their memory.
-func (t *textCounter) reset() {
-	if len(t.counts) > 0 {
-		t.Keys.Reset()
-		t.counts = t.counts[:0]
-	}
-}
-
-// add counts n occurrences of a text.
-func (t *textCounter) add(text []byte, n int64) {
-	id := t.Keys.Add(text)
-	if id == len(t.counts) {
-		t.counts = append(t.counts, 0)
-	}
-	t.counts[id] += n
-}
-
-// MostFrequent returns the ids of the top most frequent texts, by descending count and then by text. It leaves out
-// those whose count is 0. Its memory does not grow with the number of texts.
-func MostFrequent(counts iter.Seq2[int, int64], text func(id int) []byte, top int) (ids []int) {
-	type entry struct {
-		id    int
-		count int64
-	}
-	order := func(a, b entry) int {
-		if a.count != b.count {
-			return cmp.Compare(b.count, a.count)
-		}
-		return bytes.Compare(text(a.id), text(b.id))
-	}
-	var best []entry
-	var cutoff entry // the last one that the latest truncation has kept
-	for id, count := range counts {
-		if count > 0 && order(entry{id, count}, cutoff) < 0 {
-			best = append(best, entry{id, count})
-		}
-		if len(best) == 2*top {
-			slices.SortFunc(best, order)
-			best, cutoff = best[:top], best[top-1]
-		}
-	}
-	slices.SortFunc(best, order)
-	for _, e := range best[:min(top, len(best))] {
-		ids = append(ids, e.id)
-	}
-	return ids
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"parley/internal/param"
+	"parley/internal/stats"
 )
 
 // Model rows have float32 labels, which cannot tell 43211503 from 43211504. A Transform therefore recodes labels that
@@ -49,8 +50,8 @@ type exactLabelStats struct {
 	matched     map[string]bool // keys of data.label.map that some row has
 }
 
-func newExactFit() exactLabelStats {
-	return exactLabelStats{codes: newLabelFit(), least: math.Inf(1), most: math.Inf(-1), matched: map[string]bool{}}
+func newExactLabelStats() exactLabelStats {
+	return exactLabelStats{codes: newLabelStats(), least: math.Inf(1), most: math.Inf(-1), matched: map[string]bool{}}
 }
 
 // addExact counts a label of the value x, which is written as cell.
@@ -131,14 +132,14 @@ func (e *exactLabelStats) merge(d *exactLabelStats) {
 	maps.Copy(e.matched, d.matched)
 }
 
-func (e *exactLabelStats) code(c *Codec) {
+func (e *exactLabelStats) code(c *stats.Codec) {
 	e.codes.code(c)
 	e.fractions = c.Flag(e.fractions)
 	hasRange := c.Flag(e.least <= e.most)
 	if hasRange {
 		e.least, e.most = c.Float(e.least+0), c.Float(e.most+0) // -0 is 0
 	}
-	CodeMap(c, e.matched, c.Text, func(bool) bool { return true })
+	stats.CodeMap(c, e.matched, c.Text, func(bool) bool { return true })
 }
 
 // Codes returns the distinct labels in numeric order, as classes named by their numbers. more reports too many.
@@ -165,7 +166,7 @@ func (f *Fit) Codes() (labels []Label, more bool) {
 
 // UnmatchedKeys returns the keys of data.label.map that no row has, without *.
 func (f *Fit) UnmatchedKeys() []string {
-	l := f.plan.recipe.Label
+	l := f.plan.config.Label
 	if l == nil || f.plan.spec.Target == NoTarget {
 		return nil
 	}

@@ -3,7 +3,7 @@
 // datetime, binned, crossed and text features. It marks rows that cannot be used as bad.
 //
 // Compile checks the job's Spec against the columns of the data and returns a Plan. A Fit collects the
-// statistics that the features need: categories, means, quantiles, classes, and a ColumnProfile of
+// statistics that the features need: categories, means, quantiles, classes, and a coltype.Profile of
 // each column. Nodes fit disjoint rows; Fits merge in any order, and the same rows always give the
 // same bits. Readings returns the inferred column types. If the Fit assumed other ones (see Fits), the
 // rows are read again with those in the Spec. Finish turns a Fit into a Transform, which is saved with
@@ -21,6 +21,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/internal/cell"
 	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/param"
@@ -47,9 +48,9 @@ type Spec struct {
 	// Rules is data.rules.
 	Rules compat.DataRules
 	// Read has the column types and notations that data.read or an earlier pass has set.
-	Read map[string]Reading
-	// Kinds has the column types in the schema of a typed file: AsNumber, AsCategory or AsTime.
-	Kinds map[string]Reading
+	Read map[string]cell.Reading
+	// Kinds has the column types in the schema of a typed file: cell.AsNumber, cell.AsCategory or cell.AsTime.
+	Kinds map[string]cell.Reading
 	// Commas says that the files are comma-separated.
 	Commas bool
 	// Counted says that the weights are counts.
@@ -78,7 +79,7 @@ type Spec struct {
 // Plan is a Spec that has been checked against the columns of the data. It is immutable.
 type Plan struct {
 	spec    Spec
-	recipe  featureConfig
+	config  featureConfig
 	sparse  bool
 	want    []int       // the position in the data of each column of a batch
 	names   []string    // the name of each column of a batch
@@ -88,7 +89,7 @@ type Plan struct {
 	terms   *text.Options
 	limits  []missingLimit // data.quality.max_missing
 	unique  string         // data.quality.unique
-	least   int64          // data.quality.min_rows
+	minRows int64          // data.quality.min_rows
 	warm    warmStart
 	crossed map[string]bool // the names in crosses, with compat.Products
 	ignored []string        // the columns that data.features ignores
@@ -105,7 +106,7 @@ type missingLimit struct {
 // has a line with the key path of each fault.
 func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
 	c := newCompiler(s, columns, &Plan{spec: s, sparse: sparse})
-	c.plan.recipe.Rules = max(1, s.Rules)
+	c.plan.config.Rules = max(1, s.Rules)
 	c.scale()
 	c.quality()
 	c.text(sparse)
@@ -116,10 +117,10 @@ func Compile(s Spec, columns []string, sparse bool) (*Plan, error) {
 		c.refuseColumns()
 	} else {
 		c.label()
-		c.plan.recipe.Missing = s.Missing
-		c.plan.recipe.Weight = c.single("data.weight.column", s.Weight)
-		c.plan.recipe.Exposure = c.single("data.exposure.column", s.Exposure)
-		c.plan.recipe.Offset = c.single("data.offset.column", s.Offset)
+		c.plan.config.Missing = s.Missing
+		c.plan.config.Weight = c.single("data.weight.column", s.Weight)
+		c.plan.config.Exposure = c.single("data.exposure.column", s.Exposure)
+		c.plan.config.Offset = c.single("data.offset.column", s.Offset)
 		c.features()
 		c.readings()
 	}
@@ -138,7 +139,7 @@ func (p *Plan) Want() []int { return p.want }
 // NeedsFit reports whether the Transform depends on statistics of the data: classes, dictionaries, means, quantiles,
 // document frequencies or inferred types. Quality checks do not count.
 func (p *Plan) NeedsFit() bool {
-	r := &p.recipe
+	r := &p.config
 	if p.terms != nil && (p.sparse && p.terms.CountsNeedFit() || !p.sparse && p.terms.NeedsFit()) {
 		return true
 	}
@@ -150,10 +151,10 @@ func (p *Plan) Unfitted() (*Transform, error) {
 	if p.NeedsFit() {
 		return nil, param.Errorf(param.Invalid, "the features depend on the data: they must be fitted first")
 	}
-	t := &Transform{recipe: p.recipe, sparse: p.sparse, blocks: make([]fittedFeature, len(p.recipe.Features))}
-	t.recipe.Read = formatsOf(p.recipe.Read, p.recipe.needs())
-	for i := range t.blocks {
-		t.blocks[i].Deviation = 1
+	t := &Transform{config: p.config, sparse: p.sparse, fitted: make([]fittedFeature, len(p.config.Features))}
+	t.config.Read = formatsOf(p.config.Read, p.config.needs())
+	for i := range t.fitted {
+		t.fitted[i].Deviation = 1
 	}
 	if p.terms != nil {
 		v, err := text.NewVectorizer(*p.terms)
@@ -164,3 +165,23 @@ func (p *Plan) Unfitted() (*Transform, error) {
 	}
 	return t, t.layOut(p.paths)
 }
+
+// SplitColumn returns the position of the column of data.split among those that Want lists, or -1.
+func (p *Plan) SplitColumn() int {
+	if p.spec.Split == nil {
+		return -1
+	}
+	return p.index.Of(p.spec.Split.Column())
+}
+
+// groupColumn returns the column of data.split.group, or "". It is a feature only if the job names it,
+// since the values of held-out rows are never trained on.
+func (p *Plan) groupColumn() string {
+	if p.spec.Split == nil {
+		return ""
+	}
+	return p.spec.Split.Group
+}
+
+// LabelColumn returns the name of the column with the label, or "".
+func (p *Plan) LabelColumn() string { return p.config.labelColumn() }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+
+	"parley/internal/cell"
 )
 
 // fill computes the slots of a feature. What they hold for bad rows is undefined.
@@ -12,17 +14,17 @@ func (a *Applier) fill(in *batchParser, i int) {
 	columns, values := a.slots.slot(slot)
 	switch f.Kind {
 	case category:
-		a.fillCodedNames(in, i, columns)
+		a.fillCodedCategorical(in, i, columns)
 		return
 	case numeric:
 		a.fillNumbers(in, i, columns, values)
 	case binned:
 		a.fillBins(in, i, columns)
 	}
-	if b := &a.t.blocks[i]; b.Indicator {
+	if b := &a.t.fitted[i]; b.Indicator {
 		column := b.base + uint32(b.width(f)) - 1
-		if a.fixed != nil {
-			column = a.fixed[i].indicator
+		if a.hashes != nil {
+			column = a.hashes[i].indicator
 		}
 		columns, _ = a.slots.slot(slot + 1)
 		for row, x := range a.binding.prepared[i] {
@@ -35,10 +37,10 @@ func (a *Applier) fill(in *batchParser, i int) {
 func columnIf(nonzero bool, column uint32) uint32 { return column | (uint32(bit(nonzero)) - 1) }
 
 func (a *Applier) fillNumbers(in *batchParser, i int, columns []uint32, values []float32) {
-	f, b := &a.binding.Features[i], &a.t.blocks[i]
+	f, b := &a.binding.Features[i], &a.t.fitted[i]
 	column := b.base
-	if a.fixed != nil {
-		column = a.fixed[i].number
+	if a.hashes != nil {
+		column = a.hashes[i].number
 	}
 	if a.fillCodedNumbers(in, i, column, columns, values) || b.fillOrdinary(f, a.binding.prepared[i], column, columns, values) {
 		return
@@ -51,7 +53,7 @@ func (a *Applier) fillNumbers(in *batchParser, i int, columns []uint32, values [
 		if b.usesValue(x, a.binding.Rules) {
 			v = b.value(f, x)
 		}
-		if tooLarge(v) {
+		if cell.TooLarge(v) {
 			in.mark(row, "number", fmt.Sprintf("%s %s is too far outside the range of the training data", f.Column, in.cell(a.binding.features[i], row)))
 			continue
 		}
@@ -81,37 +83,37 @@ func (b *fittedFeature) fillOrdinary(f *featureSpec, prepared []float64, column 
 }
 
 func (a *Applier) fillBins(in *batchParser, i int, columns []uint32) {
-	b := &a.t.blocks[i]
+	b := &a.t.fitted[i]
 	for row, x := range a.binding.prepared[i] {
 		columns[row] = noColumn
 		switch {
 		case in.bad[row] || x != x:
-		case a.fixed != nil:
-			columns[row] = a.fixed[i].bins[b.binOf(x)]
+		case a.hashes != nil:
+			columns[row] = a.hashes[i].bins[b.binOf(x)]
 		default:
 			columns[row] = b.base + uint32(b.binOf(x))
 		}
 	}
 }
 
-// fillNames sets the column of each row's category, by lookup or by hashing.
-func (a *Applier) fillNames(in *batchParser, i int, columns []uint32) {
-	f, b := &a.binding.Features[i], &a.t.blocks[i]
+// fillCategorical sets the column of each row's category, by lookup or by hashing.
+func (a *Applier) fillCategorical(in *batchParser, i int, columns []uint32) {
+	f, b := &a.binding.Features[i], &a.t.fitted[i]
 	if f.isProduct() {
 		column := b.base
-		if a.fixed != nil {
-			column = a.fixed[i].number
+		if a.hashes != nil {
+			column = a.hashes[i].number
 		}
 		for row := range columns {
 			columns[row] = column
 		}
 		return
 	}
-	if b.small != nil {
-		a.fillClock(in, i, columns)
+	if b.byTimePart != nil {
+		a.fillTimePart(in, i, columns)
 		return
 	}
-	if a.fixed != nil {
+	if a.hashes != nil {
 		a.fillHashes(in, i, columns)
 		return
 	}
@@ -130,7 +132,7 @@ func (a *Applier) fillNames(in *batchParser, i int, columns []uint32) {
 	}
 }
 
-// fillCategories is fillNames for the cells of one column.
+// fillCategories is fillCategorical for the cells of one column.
 func (a *Applier) fillCategories(in *batchParser, b *fittedFeature, column int, columns []uint32, rest uint32) {
 	in.prefetch(b.index, column)
 	first, verbatim := in.repeats(column), in.verbatim(column)
@@ -155,7 +157,7 @@ func (a *Applier) lookUp(b *fittedFeature, key []byte, rest uint32) uint32 {
 	if len(b.byCanonical) == 0 {
 		return rest
 	}
-	if usual := canonicalSpelling(a.key[:0], key); usual != nil {
+	if usual := cell.AppendCanonical(a.key[:0], key); usual != nil {
 		a.key = usual
 		if id, ok := b.byCanonical[string(usual)]; ok {
 			return b.base + id
@@ -164,10 +166,10 @@ func (a *Applier) lookUp(b *fittedFeature, key []byte, rest uint32) uint32 {
 	return rest
 }
 
-// fillClock is fillNames for a datetime part other than the year.
-func (a *Applier) fillClock(in *batchParser, i int, columns []uint32) {
-	b, t := &a.t.blocks[i], in.time(a.binding.parts[i][0])
-	part, without := a.binding.clocks[i][0], b.column(missing, 1)
+// fillTimePart is fillCategorical for a datetime part other than the year.
+func (a *Applier) fillTimePart(in *batchParser, i int, columns []uint32) {
+	b, t := &a.t.fitted[i], in.time(a.binding.parts[i][0])
+	part, without := a.binding.timeParts[i][0], b.column(missing, 1)
 	for row, state := range t.states {
 		switch {
 		case in.bad[row]:
@@ -175,7 +177,7 @@ func (a *Applier) fillClock(in *batchParser, i int, columns []uint32) {
 		case state != present:
 			columns[row] = without
 		default:
-			columns[row] = b.small[t.values[row].part(part)]
+			columns[row] = b.byTimePart[t.values[row].Part(part)]
 		}
 	}
 }
@@ -198,7 +200,7 @@ func (a *Applier) valueOf(in *batchParser, i, j, row int) []byte {
 	bins := a.binding.Features[i].Parts[j].Bins
 	if bins == nil {
 		value := a.binding.partValue(in, i, j, row)
-		if aliases := a.t.blocks[i].aliases; aliases != nil && aliases[j][string(value)] {
+		if aliases := a.t.fitted[i].aliases; aliases != nil && aliases[j][string(value)] {
 			in.scratch = append(in.scratch[:0], booleanAliases[string(value)]...)
 			return in.scratch
 		}
@@ -208,6 +210,6 @@ func (a *Applier) valueOf(in *batchParser, i, j, row int) []byte {
 	if x != x {
 		return append(in.scratch[:0], missing...)
 	}
-	in.scratch = strconv.AppendInt(in.scratch[:0], int64(a.t.blocks[*bins].binOf(x)), 10)
+	in.scratch = strconv.AppendInt(in.scratch[:0], int64(a.t.fitted[*bins].binOf(x)), 10)
 	return in.scratch
 }

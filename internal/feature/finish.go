@@ -11,7 +11,7 @@ import (
 // Finish returns the fitted Transform. An Invalid error names the feature that cannot be built, and says why.
 func (f *Fit) Finish() (*Transform, error) {
 	p := f.plan
-	t := &Transform{recipe: p.recipe, sparse: p.sparse}
+	t := &Transform{config: p.config, sparse: p.sparse}
 	if f.good() == 0 {
 		return nil, param.Errorf(param.Invalid, "there are no usable rows (%d are bad)", f.rows)
 	}
@@ -19,15 +19,15 @@ func (f *Fit) Finish() (*Transform, error) {
 		return nil, fmt.Errorf("data.weight: all %d training rows have sample weight 0, so there is nothing to learn: give some of them a positive weight", f.weightless)
 	}
 	if p.sparse {
-		t.columns = f.largest + 1
+		t.columns = f.largestColumn + 1
 	}
-	if p.recipe.Label != nil && p.recipe.Label.named() {
+	if p.config.Label != nil && p.config.Label.named() {
 		classes, err := f.labels.classes()
 		if err != nil {
 			return nil, err
 		}
-		if classes != nil && len(p.recipe.Labels) > 0 {
-			return nil, param.Errorf(param.Invalid, "data.quality.labels: the labels are strings such as %s, not numbers", f.labels.name1.text)
+		if classes != nil && len(p.config.Labels) > 0 {
+			return nil, param.Errorf(param.Invalid, "data.quality.labels: the labels are strings such as %s, not numbers", f.labels.firstName.text)
 		}
 		t.classes = p.warm.Classes(classes)
 	}
@@ -44,13 +44,13 @@ func (f *Fit) Finish() (*Transform, error) {
 		}
 		t.terms = terms
 	}
-	t.recipe.Read = formatsOf(f.Readings(), t.recipe.needs())
+	t.config.Read = formatsOf(f.Readings(), t.config.needs())
 	f.finishTimes(t)
-	for i := 0; p.spec.Stream && i < len(t.blocks); i++ { // a stream goes on beyond the range of its head
-		t.blocks[i].Range = nil
+	for i := 0; p.spec.Stream && i < len(t.fitted); i++ { // a stream goes on beyond the range of its head
+		t.fitted[i].Range = nil
 	}
 	f.markBinary(t)
-	t.recipe.Rare = f.rare(t.recipe.needs())
+	t.config.Rare = f.rare(t.config.needs())
 	p.warm.keepReadings(t)
 	if err := t.layOut(p.paths); err != nil || !p.spec.Inference {
 		return t, err
@@ -69,15 +69,15 @@ func (f *Fit) good() int64 {
 
 // finishFeatures fits the features of t. Numeric and binned ones come first, because crosses need the bin edges.
 func (f *Fit) finishFeatures(t *Transform) error {
-	t.blocks, t.recipe.Features = make([]fittedFeature, len(f.features)), slices.Clone(t.recipe.Features)
+	t.fitted, t.config.Features = make([]fittedFeature, len(f.features)), slices.Clone(t.config.Features)
 	for i := range f.features {
-		if spec := &t.recipe.Features[i]; spec.Kind != category && f.plan.warm.continues(i) {
-			t.blocks[i] = f.continueNumbers(i)
-		} else if m := &f.features[i].moments; f.plan.spec.Stream && spec.Kind == numeric && !spec.Trend && m.mayVaryLater() {
-			t.blocks[i].setOpen(m, f.plan.spec.AnyScale || len(spec.Logs) > 0)
-			t.blocks[i].Indicator, spec.Standardize = m.missing > 0, true
+		if spec := &t.config.Features[i]; spec.Kind != category && f.plan.warm.continues(i) {
+			t.fitted[i] = f.continueNumbers(i)
+		} else if m := &f.features[i].moments; f.plan.spec.Stream && spec.Kind == numeric && !spec.Trend && m.SingleValued() {
+			t.fitted[i].setOpen(m, f.plan.spec.AnyScale || len(spec.Logs) > 0)
+			t.fitted[i].Indicator, spec.Standardize = m.Missing > 0, true
 		} else if spec.Kind != category {
-			if err := f.features[i].finish(&t.blocks[i], spec, f.plan.paths[i], t.recipe.Rules); err != nil {
+			if err := f.features[i].finish(&t.fitted[i], spec, f.plan.paths[i], t.config.Rules); err != nil {
 				return err
 			}
 			if f.plan.spec.Inference && spec.Kind == numeric && m.NarrowerThan(narrowForInference) {
@@ -86,16 +86,16 @@ func (f *Fit) finishFeatures(t *Transform) error {
 		}
 	}
 	for i := range f.features {
-		if t.recipe.Rules.Has(compat.Products) {
+		if t.config.Rules.Has(compat.Products) {
 			f.findProduct(t, i)
 		}
-		spec := &t.recipe.Features[i]
-		if t.recipe.Rules.Has(compat.CenteredSlopes) && spec.Slope != "" {
+		spec := &t.config.Features[i]
+		if t.config.Rules.Has(compat.CenteredSlopes) && spec.Slope != "" {
 			f.centerSlopes(t, i)
 		}
-		t.blocks[i].Other = spec.isProduct()
-		if len(spec.Parts) > 0 && t.recipe.HashBits == 0 {
-			if err := f.finishNames(t, i); err != nil {
+		t.fitted[i].Other = spec.isProduct()
+		if len(spec.Parts) > 0 && t.config.HashBits == 0 {
+			if err := f.finishCategories(t, i); err != nil {
 				return err
 			}
 		}
@@ -105,12 +105,12 @@ func (f *Fit) finishFeatures(t *Transform) error {
 
 // finish fits a numeric or binned feature.
 func (f *featureStats) finish(b *fittedFeature, spec *featureSpec, path string, rules compat.DataRules) error {
-	if f.moments.present == 0 {
+	if f.moments.Present == 0 {
 		return param.Errorf(param.Invalid, "%s: column %s has no numbers: remove the feature", path, spec.Column)
 	}
-	b.Indicator = f.moments.missing > 0
+	b.Indicator = f.moments.Missing > 0
 	if spec.Kind == binned {
-		b.Edges = f.quantiles.edges(spec.Bins)
+		b.Edges = f.quantiles.Edges(spec.Bins)
 		return nil
 	}
 	if b.set(f.moments, spec.Standardize, rules); spec.Monotone != "" {
@@ -122,21 +122,21 @@ func (f *featureStats) finish(b *fittedFeature, spec *featureSpec, path string, 
 	return nil
 }
 
-// finishNames fits a categorical or crossed feature.
-func (f *Fit) finishNames(t *Transform, i int) error {
-	d, spec, path := f.countsOf(t, i), &t.recipe.Features[i], f.plan.paths[i]
+// finishCategories fits a categorical or crossed feature.
+func (f *Fit) finishCategories(t *Transform, i int) error {
+	d, spec, path := f.countsOf(t, i), &t.config.Features[i], f.plan.paths[i]
 	if d.full {
-		return param.Errorf(param.Invalid, "%s: %s has more than %d distinct values: set data.hash, or remove the feature", path, spec.name(), maxNames)
+		return param.Errorf(param.Invalid, "%s: %s has more than %d distinct values: set data.hash, or remove the feature", path, spec.name(), maxCategories)
 	}
 	if f.plan.warm.continues(i) {
-		f.continueNames(t, i, d)
+		f.continueCategories(t, i, d)
 		return nil
 	}
 	empty := len(d.counts) == 0 || len(d.counts) == 1 && string(d.names.Key(0)) == missing
-	if empty && len(f.plan.recipe.Features[i].Parts) == 1 {
+	if empty && len(f.plan.config.Features[i].Parts) == 1 {
 		return param.Errorf(param.Invalid, "%s: column %s has only missing values: remove the feature", path, spec.Parts[0].Column)
 	}
-	t.blocks[i].choose(d, len(spec.Parts), spec.MinCount)
+	t.fitted[i].choose(d, len(spec.Parts), spec.MinCount)
 	return nil
 }
 

@@ -4,13 +4,15 @@ import (
 	"math"
 
 	"parley/internal/batch"
+	"parley/internal/coltype"
 	"parley/internal/compat"
+	"parley/internal/stats"
 	"parley/internal/table"
 	"parley/internal/text"
 )
 
-// maxNames bounds the distinct values of a categorical feature that the job lists.
-const maxNames = 1 << 24
+// maxCategories bounds the distinct values of a categorical feature that the job lists.
+const maxCategories = 1 << 24
 
 // BatchOrigin says where row 0 of a batch is in the dataset.
 type BatchOrigin struct {
@@ -37,71 +39,43 @@ type rowLocation struct {
 // Fit holds the feature statistics of some rows. Fits of disjoint rows merge to the same Fit in any
 // order and grouping.
 type Fit struct {
-	plan         *Plan
-	binding      columnBinding
-	in           batchParser
-	rows         int64
-	bad          map[string]int64
-	labels       labelStats
-	exact        exactLabelStats
-	codeName     []byte    // scratch for appendCode
-	values       []float32 // labels of a batch, if they are numeric
-	numeric      []bool
-	features     []featureStats
-	auto         []inferredColumnStats
-	columns      []columnStats // by column of a batch, like the next two
-	profileModes []profileMode
-	profiles     []ColumnProfile
-	unique       uniquenessCheck
-	terms        *text.Counter
-	nonzeros     int64
-	largest      int64 // the largest column of sparse rows, or -1
-	farthest     largestValueStats
+	plan          *Plan
+	binding       columnBinding
+	in            batchParser
+	rows          int64
+	bad           map[string]int64
+	labels        labelStats
+	exact         exactLabelStats
+	codeName      []byte    // scratch for appendCode
+	values        []float32 // labels of a batch, if they are numeric
+	numeric       []bool
+	features      []featureStats
+	auto          []inferredColumnStats
+	columns       []columnStats // by column of a batch, like the next two
+	profileModes  []profileMode
+	profiles      []coltype.Profile
+	unique        uniquenessCheck
+	terms         *text.Counter
+	nonzeros      int64
+	largestColumn int64 // the largest column of sparse rows, or -1
+	largestValue  largestValueStats
 
 	weightless int64 // good rows of weight 0
 }
 
 // featureStats holds the statistics of one feature: moments, quantiles or category counts.
 type featureStats struct {
-	moments    momentStats
-	quantiles  quantileSketch
+	moments    stats.ExactMoments
+	quantiles  stats.QuantileSketch
 	dictionary categoryCounts
 	coarse     bool // the numbers in the keys of a cross with bins are rounded
 }
-
-// momentStats holds the count, exact sum, exact sum of squares and extremes of a column. The caller counts Missing.
-type momentStats struct {
-	present, missing int64
-	total, squares   exactSum
-	extremes         extremeValues
-}
-
-// add counts n occurrences of x. Without squares it is faster, and the deviation is undefined.
-func (m *momentStats) add(x float64, n int64, squares bool) {
-	m.present += n
-	m.total.addTimes(x, n)
-	m.extremes.add(x, n)
-	if squares {
-		m.squares.addSquare(x, n)
-	}
-}
-
-// MeanDeviation returns the mean and the population standard deviation. There must be at least one value.
-func (m *momentStats) MeanDeviation() (mean, deviation float64) {
-	return moments(&m.total, &m.squares, m.present)
-}
-
-// Min returns the smallest value. There must be one.
-func (m *momentStats) Min() float64 { return m.extremes.low[0] }
-
-// Max returns the largest value. There must be one.
-func (m *momentStats) Max() float64 { return m.extremes.high[0] }
 
 // columnStats holds what a Summary reports about a column.
 type columnStats struct {
 	missing, numbers int64
 	least, most      float64
-	total            exactSum
+	total            stats.ExactSum
 	times            timeRangeStats
 }
 
@@ -109,30 +83,30 @@ type columnStats struct {
 func (c *columnStats) add(x float64, n int64) {
 	c.numbers += n
 	c.least, c.most = min(c.least, x), max(c.most, x)
-	c.total.addTimes(x, n)
+	c.total.Add(x, n)
 }
 
 // NewFit returns a Fit that has seen no rows.
 func (p *Plan) NewFit() *Fit {
 	f := &Fit{
-		plan: p, binding: p.recipe.bind(p.names), bad: map[string]int64{}, labels: newLabelFit(), exact: newExactFit(), largest: -1,
-		features: make([]featureStats, len(p.recipe.Features)), auto: make([]inferredColumnStats, len(p.recipe.Auto)),
-		columns: make([]columnStats, len(p.names)), profiles: make([]ColumnProfile, len(p.names)),
+		plan: p, binding: p.config.bind(p.names), bad: map[string]int64{}, labels: newLabelStats(), exact: newExactLabelStats(), largestColumn: -1,
+		features: make([]featureStats, len(p.config.Features)), auto: make([]inferredColumnStats, len(p.config.Auto)),
+		columns: make([]columnStats, len(p.names)), profiles: make([]coltype.Profile, len(p.names)),
 	}
 	f.profileModes = f.binding.profileModes()
 	for i := range f.features {
-		f.features[i].dictionary, f.features[i].quantiles.relative = newDictionary(maxNames), p.recipe.Rules.Has(compat.LargeOffsets)
+		f.features[i].dictionary, f.features[i].quantiles.Relative = newCategoryCounts(maxCategories), p.config.Rules.Has(compat.LargeOffsets)
 		if p.countsHashed(i) {
-			f.features[i].dictionary.limit = maxHashedNames
+			f.features[i].dictionary.limit = maxHashedCategories
 		}
 	}
 	for i := range f.auto {
-		f.auto[i].values, f.auto[i].reading = newAutoDictionary(p.recipe.Rules), p.recipe.Read[p.recipe.Auto[i]]
+		f.auto[i].values, f.auto[i].reading = newAutoDictionary(p.config.Rules), p.config.Read[p.config.Auto[i]]
 	}
 	for i := range f.columns {
 		f.columns[i].least, f.columns[i].most = math.Inf(1), math.Inf(-1)
-		f.profiles[i].legacy = !p.recipe.Rules.Has(compat.MoreNotations)
-		f.profiles[i].extendedOnly = !p.recipe.Rules.Has(compat.BasicISOTimes)
+		f.profiles[i].Legacy = !p.config.Rules.Has(compat.MoreNotations)
+		f.profiles[i].ExtendedOnly = !p.config.Rules.Has(compat.BasicISOTimes)
 	}
 	if p.terms != nil {
 		f.terms, _ = text.NewCounter(*p.terms) // Compile has checked the options
@@ -201,7 +175,7 @@ func (f *Fit) countNumbers(in *batchParser) {
 	for i := range f.columns {
 		if in.isNumeric(i) {
 			for _, v := range in.count(i).values {
-				f.columns[i].add(v.value, v.rows)
+				f.columns[i].add(v.Value, v.Rows)
 			}
 		}
 	}
@@ -211,25 +185,25 @@ func (f *Fit) addFeature(in *batchParser, i int) {
 	fit, spec := &f.features[i], &f.binding.Features[i]
 	if spec.Kind == category {
 		if f.binding.HashBits == 0 || f.plan.countsHashed(i) {
-			f.addNames(in, i)
+			f.addCategories(in, i)
 		}
 		return
 	}
 	values, missing := in.countSinglePrepared(f.binding.prepared[i])
-	fit.moments.missing += missing
+	fit.moments.Missing += missing
 	for _, v := range values {
 		if spec.Kind != binned {
-			fit.moments.add(v.value, v.rows, spec.Standardize || f.binding.HashBits > 0 && f.plan.crossed[spec.Column])
+			fit.moments.Add(v.Value, v.Rows, spec.Standardize || f.binding.HashBits > 0 && f.plan.crossed[spec.Column])
 			continue
 		}
-		fit.moments.present += v.rows
-		fit.moments.extremes.add(v.value, v.rows)
-		fit.quantiles.add(v.value, v.rows)
+		fit.moments.Present += v.Rows
+		fit.moments.Extremes.Add(v.Value, v.Rows)
+		fit.quantiles.Add(v.Value, v.Rows)
 	}
 }
 
-// addNames counts the categories of a categorical or crossed feature.
-func (f *Fit) addNames(in *batchParser, i int) {
+// addCategories counts the categories of a categorical or crossed feature.
+func (f *Fit) addCategories(in *batchParser, i int) {
 	d, parts := &f.features[i].dictionary, f.binding.Features[i].Parts
 	if f.binding.Features[i].isClock() {
 		f.addClock(in, i)
@@ -252,10 +226,10 @@ func (f *Fit) addNames(in *batchParser, i int) {
 	}
 }
 
-// addClock is addNames for a datetime part other than the year.
+// addClock is addCategories for a datetime part other than the year.
 func (f *Fit) addClock(in *batchParser, i int) {
 	d, t := &f.features[i].dictionary, in.time(f.binding.parts[i][0])
-	part := f.binding.clocks[i][0]
+	part := f.binding.timeParts[i][0]
 	var counts [maxClock]int64
 	without := int64(0)
 	for row, state := range t.states {
@@ -264,7 +238,7 @@ func (f *Fit) addClock(in *batchParser, i int) {
 		case state != present:
 			without += in.counts.of(row)
 		default:
-			counts[t.values[row].part(part)] += in.counts.of(row)
+			counts[t.values[row].Part(part)] += in.counts.of(row)
 		}
 	}
 	d.addTimePart(&counts, without)
@@ -286,12 +260,43 @@ func (f *Fit) AddSparse(rows *batch.CSR, bad *table.BadRows, first BatchOrigin) 
 		columns, values := rows.Columns[rows.Offsets[row]:rows.Offsets[row+1]], rows.Values[rows.Offsets[row]:rows.Offsets[row+1]]
 		f.nonzeros += int64(len(columns))
 		if len(columns) > 0 {
-			f.largest = max(f.largest, int64(columns[len(columns)-1]))
-			f.farthest.add(columns, values, first, row)
+			f.largestColumn = max(f.largestColumn, int64(columns[len(columns)-1]))
+			f.largestValue.add(columns, values, first, row)
 		}
 		if f.terms != nil {
 			f.terms.AddCounts(columns, values)
 		}
 	}
 	f.countBad(rows.Rows(), *bad)
+}
+
+// hiddenCode is the code of the rows that AddOnly leaves out.
+const hiddenCode = "hidden"
+
+// AddOnly is Add for the rows for which keep holds. The others are not counted at all.
+func (f *Fit) AddOnly(b *table.Batch, first BatchOrigin, keep func(row int) bool) {
+	some, bad, hidden := *b, b.Bad, 0
+	some.Bad = nil
+	for row := range b.Rows {
+		isBad := len(bad) > 0 && bad[0].Row == row
+		if !keep(row) {
+			some.Bad, hidden = append(some.Bad, table.BadRow{Row: row, Code: hiddenCode}), hidden+1
+		} else if isBad {
+			some.Bad = append(some.Bad, bad[0])
+		}
+		if isBad {
+			bad = bad[1:]
+		}
+	}
+	if hidden == b.Rows {
+		return
+	}
+	f.Add(&some, first)
+	f.rows -= int64(hidden)
+	delete(f.bad, hiddenCode)
+	for _, r := range some.Bad {
+		if r.Code != hiddenCode {
+			b.Bad.Mark(r.Row, r.Code, r.Reason)
+		}
+	}
 }

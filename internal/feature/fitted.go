@@ -3,6 +3,7 @@ package feature
 import (
 	"slices"
 
+	"parley/internal/cell"
 	"parley/internal/compat"
 )
 
@@ -15,9 +16,9 @@ type Fitted struct {
 
 // Fitted returns the features of t, without those of text.
 func (t *Transform) Fitted() []Fitted {
-	all := make([]Fitted, len(t.blocks))
+	all := make([]Fitted, len(t.fitted))
 	for i := range all {
-		all[i] = Fitted{&t.recipe.Features[i], &t.blocks[i]}
+		all[i] = Fitted{&t.config.Features[i], &t.fitted[i]}
 	}
 	return all
 }
@@ -71,21 +72,21 @@ type CellRules struct {
 	// numbers and times.
 	Markers, Spellings []string
 	Codes              []float64
-	Read               map[string]Reading
+	Read               map[string]cell.Reading
 	Zones              map[string][]string
 	Units              []string // signs that a formatted number may have
 }
 
 // HasLegacyNumbers reports whether t knows binary numbers by the text of table.AppendLegacyNumber.
-func (t *Transform) HasLegacyNumbers() bool { return !t.recipe.Rules.Has(compat.PlainLongNumbers) }
+func (t *Transform) HasLegacyNumbers() bool { return !t.config.Rules.Has(compat.PlainLongNumbers) }
 
 // CellRules returns how t reads cells.
 func (t *Transform) CellRules() CellRules {
-	r := &t.recipe
+	r := &t.config
 	rules := CellRules{Version: r.Rules, HashBits: r.HashBits, Text: r.Text, Exposure: r.Exposure, Offset: r.Offset, Markers: r.Missing,
-		Codes: MissingNumbers(r.Missing, r.Rules), Read: r.Read, Zones: r.Zones, Units: slices.Clone(signs[percent:])}
+		Codes: cell.MissingNumbers(r.Missing, r.Rules), Read: r.Read, Zones: r.Zones, Units: slices.Clone(cell.Symbols[cell.Percent:])}
 	if r.Rules.Has(compat.TypeInference) {
-		rules.Spellings = usualMissing[:]
+		rules.Spellings = cell.MissingSpellings[:]
 	}
 	return rules
 }

@@ -5,7 +5,10 @@ import (
 	"math/bits"
 	"slices"
 
+	"github.com/twmb/murmur3"
+
 	"parley/internal/compat"
+	"parley/internal/param"
 	"parley/internal/table"
 )
 
@@ -26,7 +29,7 @@ func (a *Applier) fillHashes(in *batchParser, i int, columns []uint32) {
 		}
 		return
 	}
-	c, h := in.column(column), &a.fixed[i]
+	c, h := in.column(column), &a.hashes[i]
 	h.start.hashShortCells(columns, c, h.mask)
 	for row, is := range c.Missing {
 		columns[row] ^= (columns[row] ^ h.missing) & -uint32(bit(is))
@@ -38,25 +41,25 @@ func (a *Applier) fillHashes(in *batchParser, i int, columns []uint32) {
 	}
 }
 
-// maxHashedNames bounds the categories that are counted under hashing, which is meant to save memory.
-const maxHashedNames = 1 << 16
+// hashName returns the hashed column of a row's category of feature i.
+func (a *Applier) hashName(in *batchParser, i, row int) uint32 {
+	h := &a.hashes[i]
+	for j := range a.binding.timeParts[i] {
+		a.key = h.appendValue(a.key, j, a.valueOf(in, i, j, row))
+	}
+	return h.column(a.key)
+}
+
+// maxHashedCategories bounds the categories that are counted under hashing, which is meant to save memory.
+const maxHashedCategories = 1 << 16
 
 // countsHashed reports whether a Fit counts the categories of feature i although they are hashed: for findProduct,
 // or for the warnings about the head of a stream.
 func (p *Plan) countsHashed(i int) bool {
-	r := &p.recipe
+	r := &p.config
 	parts := r.Features[i].Parts
 	isNumber := func(part categorySource) bool { return r.numberOf(part.Name) >= 0 }
 	return r.HashBits > 0 && r.Rules.Has(compat.Products) && (p.spec.Stream || len(parts) > 1 && slices.ContainsFunc(parts, isNumber))
-}
-
-// hashName returns the hashed column of a row's category of feature i.
-func (a *Applier) hashName(in *batchParser, i, row int) uint32 {
-	h := &a.fixed[i]
-	for j := range a.binding.clocks[i] {
-		a.key = h.appendValue(a.key, j, a.valueOf(in, i, j, row))
-	}
-	return h.column(a.key)
 }
 
 // murmurPrefix is the state of MurmurHash3 (x86, 32 bits) after a prefix.
@@ -117,10 +120,51 @@ func (p murmurPrefix) hashShortCells(dst []uint32, c *table.Column, mask uint32)
 	}
 }
 
-// mayBeRespelled is false if normalization and usualName leave the bytes of a word as they are: all
+// mayBeRespelled is false if normalization and cell.Normalize leave the bytes of a word as they are: all
 // are ASCII, none is a point, and they do not begin like a boolean.
 func mayBeRespelled(word uint64) bool {
 	const true4, false4 = 't' | 'r'<<8 | 'u'<<16 | 'e'<<24, 'f' | 'a'<<8 | 'l'<<16 | 's'<<24
 	lower := uint32(word) | 0x20202020
 	return (word|((word^eachByte*'.')-eachByte))&highBits != 0 || lower == true4 || lower == false4
+}
+
+// precomputedHashes holds the hashed columns of a feature that do not depend on the row. A category is hashed as
+// "feature=value", and a combination as "a×b=x×y".
+type precomputedHashes struct {
+	prefix            []byte // "feature="
+	start             murmurPrefix
+	mask              uint32
+	missing           uint32 // the category of a missing cell
+	number, indicator uint32
+	bins              []uint32
+}
+
+// hashesOf returns the hashes of feature i.
+func (t *Transform) hashesOf(i int) precomputedHashes {
+	b, f := &t.fitted[i], &t.config.Features[i]
+	name := f.name()
+	h := precomputedHashes{prefix: []byte(name + "="), mask: 1<<t.config.HashBits - 1}
+	h.start = newMurmurPrefix(h.prefix)
+	h.missing = h.column(h.appendValue(nil, 0, []byte(missing)))
+	h.number = h.column([]byte(name))
+	h.indicator = h.column([]byte(missingName(name)))
+	if f.Kind == binned {
+		for bin := range b.bins() {
+			h.bins = append(h.bins, h.column([]byte(name+" "+b.binName(bin))))
+		}
+	}
+	return h
+}
+
+// appendValue appends the value of a part to the name of a category. Part 0 begins a new name.
+func (h *precomputedHashes) appendValue(name []byte, part int, value []byte) []byte {
+	if part == 0 {
+		return append(append(name[:0], h.prefix...), value...)
+	}
+	return append(append(name, cross...), value...)
+}
+
+// column returns the column that a name is hashed to.
+func (h *precomputedHashes) column(name []byte) uint32 {
+	return param.HashedColumn(murmur3.Sum32(name) & h.mask)
 }

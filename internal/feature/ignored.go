@@ -2,12 +2,14 @@ package feature
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 
+	"parley/internal/cell"
+	"parley/internal/coltype"
 	"parley/internal/compat"
 	"parley/internal/param"
+	"parley/internal/stats"
 )
 
 // Reasons for which columns are ignored.
@@ -24,36 +26,27 @@ const (
 
 const whyProduct = "the cross multiplies by its continuous columns, whose values are too rare to be categories: give them bins to cross their ranges"
 
-// MarshalJSON adds "ignored": true to the decision about a column that is not used.
-func (d Decision) MarshalJSON() ([]byte, error) {
-	type fields Decision
-	return json.Marshal(struct {
-		fields
-		Ignored bool `json:"ignored,omitempty"`
-	}{fields(d), d.As == AsIgnored})
-}
-
 // Account completes the decisions, so that each column is either used by t or ignored with a reason. columns lists the
 // readable columns, and kinds all columns of a typed file.
-func (p *Plan) Account(t *Transform, decisions []Decision, columns []string, kinds map[string]string, rows int64) []Decision {
+func (p *Plan) Account(t *Transform, decisions []coltype.Decision, columns []string, kinds map[string]string, rows int64) []coltype.Decision {
 	if p.sparse {
 		return decisions
 	}
-	r := t.recipe
+	r := t.config
 	r.Ranges = nil
 	settled, at := setOf(r.needs()), map[string]int{}
 	delete(settled, "")
 	for i, d := range decisions {
-		at[d.Column], settled[d.Column] = i, settled[d.Column] || d.As == AsIgnored
+		at[d.Column], settled[d.Column] = i, settled[d.Column] || d.As == cell.AsIgnored
 	}
-	readable, ignored, auto := setOf(columns), setOf(p.ignored), setOf(p.recipe.Auto)
+	readable, ignored, auto := setOf(columns), setOf(p.ignored), setOf(p.config.Auto)
 	for _, name := range slices.Concat(columns, sortedKeys(kinds)) {
 		if settled[name] {
 			continue
 		}
 		settled[name] = true
-		d := Decision{Column: name, As: AsIgnored, Rows: rows, Why: p.whyUnused(name, ignored[name], auto[name])}
-		if aside := Reading(kinds[name]).whyUnsupported(); aside != "" && !readable[name] && !ignored[name] {
+		d := coltype.Decision{Column: name, As: cell.AsIgnored, Rows: rows, Why: p.whyUnused(name, ignored[name], auto[name])}
+		if aside := cell.Reading(kinds[name]).WhyUnsupported(); aside != "" && !readable[name] && !ignored[name] {
 			d.Why = aside
 		}
 		if i, ok := at[name]; ok {
@@ -89,55 +82,55 @@ func setOf(names []string) map[string]bool {
 
 // Revised returns the Decisions, updated with what Finish has found in making t: constant columns, outliers, and
 // columns with too many categories.
-func (f *Fit) Revised(t *Transform) []Decision {
-	byColumn := map[string]Decision{}
+func (f *Fit) Revised(t *Transform) []coltype.Decision {
+	byColumn := map[string]coltype.Decision{}
 	for _, d := range f.Decisions() {
 		byColumn[d.Column] = d
 	}
 	numbers, uses := f.momentsByColumn(), map[string]int{}
-	for _, name := range t.recipe.needs() {
+	for _, name := range t.config.needs() {
 		uses[name]++
 	}
 	notes := map[string]*fittedFeature{}
-	for i, spec := range t.recipe.Features {
-		if spec.Kind == numeric && t.recipe.Rules.Has(compat.ConstantColumns) {
-			notes[spec.Column] = &t.blocks[i]
+	for i, spec := range t.config.Features {
+		if spec.Kind == numeric && t.config.Rules.Has(compat.ConstantColumns) {
+			notes[spec.Column] = &t.fitted[i]
 		}
 	}
-	var all []Decision
+	var all []coltype.Decision
 	tooMany := setOf(f.tooMany())
 	for i, name := range f.plan.names {
 		d, ok := byColumn[name]
 		if !ok {
-			d = Decision{Column: name, As: AsNumber, Rows: f.rows, Why: plainWhy}
+			d = coltype.Decision{Column: name, As: cell.AsNumber, Rows: f.rows, Why: coltype.WhyPlain}
 		}
 		if b := notes[name]; b != nil {
 			b.revise(&d, numbers[name], &f.profiles[i], uses[name] == 1)
 		}
 		if tooMany[name] {
-			d.As, d.Why = AsIgnored, whyTooMany(name)
+			d.As, d.Why = cell.AsIgnored, whyTooMany(name)
 		}
-		if d.Why != plainWhy || d.Missing > 0 {
+		if d.Why != coltype.WhyPlain || d.Missing > 0 {
 			all = append(all, d)
 		}
 	}
-	for i, listed := range f.plan.recipe.Features {
-		if spec := &t.recipe.Features[i]; spec.Slope != listed.Slope {
-			all = append(all, Decision{Column: spec.name(), As: AsNumber, Rows: f.rows, Why: whyProduct})
+	for i, listed := range f.plan.config.Features {
+		if spec := &t.config.Features[i]; spec.Slope != listed.Slope {
+			all = append(all, coltype.Decision{Column: spec.name(), As: cell.AsNumber, Rows: f.rows, Why: whyProduct})
 		}
 	}
 	return all
 }
 
 // momentsByColumn returns the moments of the columns that may be numeric features.
-func (f *Fit) momentsByColumn() map[string]*momentStats {
-	all := map[string]*momentStats{}
-	for i, spec := range f.plan.recipe.Features {
+func (f *Fit) momentsByColumn() map[string]*stats.ExactMoments {
+	all := map[string]*stats.ExactMoments{}
+	for i, spec := range f.plan.config.Features {
 		if spec.Kind == numeric {
 			all[spec.Column] = &f.features[i].moments
 		}
 	}
-	for i, name := range f.plan.recipe.Auto {
+	for i, name := range f.plan.config.Auto {
 		all[name] = &f.auto[i].moments
 	}
 	return all
@@ -145,24 +138,24 @@ func (f *Fit) momentsByColumn() map[string]*momentStats {
 
 // revise notes in d that a numeric feature is constant or has outliers. This overrides the profile, which measures
 // outliers from 0. alone says that the column has no other use.
-func (b *fittedFeature) revise(d *Decision, m *momentStats, p *ColumnProfile, alone bool) {
-	if n := p.Sizes.Far(); n > 0 && n <= maxOutliers && d.Why == p.WhyOutliers(d.Column) {
-		d.Why = plainWhy
+func (b *fittedFeature) revise(d *coltype.Decision, m *stats.ExactMoments, p *coltype.Profile, alone bool) {
+	if n := p.Magnitudes.Far(); n > 0 && n <= stats.MaxOutliers && d.Why == p.WhyOutliers(d.Column) {
+		d.Why = coltype.WhyPlain
 	}
 	switch {
 	case b.Constant && alone && !b.Indicator:
-		d.As, d.Why = AsIgnored, whyConstant
+		d.As, d.Why = cell.AsIgnored, whyConstant
 	case b.Constant:
 		d.Why = whyConstant
-	case b.Far > 0 && d.Why == plainWhy:
-		d.Why = cmp.Or(whyImputed(outliersOf(m, Rules)), plainWhy)
+	case b.Far > 0 && d.Why == coltype.WhyPlain:
+		d.Why = cmp.Or(coltype.WhyImputed(outliersOf(m, Rules)), coltype.WhyPlain)
 	}
 }
 
 // tooMany returns the inferred columns that have more categories than a Fit counts.
 func (f *Fit) tooMany() (columns []string) {
-	for i, name := range f.plan.recipe.Auto {
-		if f.auto[i].values.full && f.plan.recipe.Rules.Has(compat.TypeInference) && f.reading(name) == AsCategory {
+	for i, name := range f.plan.config.Auto {
+		if f.auto[i].values.full && f.plan.config.Rules.Has(compat.TypeInference) && f.reading(name) == cell.AsCategory {
 			columns = append(columns, name)
 		}
 	}
@@ -171,19 +164,19 @@ func (f *Fit) tooMany() (columns []string) {
 
 // Constant returns the decision about a column of numbers from least to most if it is constant,
 // else nil. It is for a profile, which has no Fit.
-func Constant(column string, least, most float64, rows int64) *Decision {
-	if !isConstant(least, most) {
+func Constant(column string, least, most float64, rows int64) *coltype.Decision {
+	if !stats.IsConstant(least, most) {
 		return nil
 	}
-	return &Decision{Column: column, As: AsIgnored, Rows: rows, Why: whyConstant}
+	return &coltype.Decision{Column: column, As: cell.AsIgnored, Rows: rows, Why: whyConstant}
 }
 
 // TooManyIDs returns the decision about a column of ids with more values than a Fit counts, else nil.
-func TooManyIDs(column string, n CategoryStats, rows int64) *Decision {
-	if !n.Key || n.Distinct <= maxAutoNames && float64(n.Bytes)*float64(n.Distinct) <= maxAutoBytes*float64(rows) {
+func TooManyIDs(column string, n coltype.CategoryStats, rows int64) *coltype.Decision {
+	if !n.IDName || n.Distinct <= maxAutoCategories && float64(n.Bytes)*float64(n.Distinct) <= maxAutoBytes*float64(rows) {
 		return nil
 	}
-	return &Decision{Column: column, As: AsIgnored, Rows: rows, Why: whyTooMany(column)}
+	return &coltype.Decision{Column: column, As: cell.AsIgnored, Rows: rows, Why: whyTooMany(column)}
 }
 
 func whyTooMany(column string) string {
@@ -199,10 +192,10 @@ func (f *Fit) Dropped() (all []param.Warning) {
 }
 
 // Grouped arranges decisions for display. Columns that are ignored for the same reason become one decision.
-func Grouped(decisions []Decision) (used, ignored []Decision) {
+func Grouped(decisions []coltype.Decision) (used, ignored []coltype.Decision) {
 	names := map[string][]string{}
 	for _, d := range decisions {
-		if d.As != AsIgnored {
+		if d.As != cell.AsIgnored {
 			used = append(used, d)
 			continue
 		}
@@ -213,7 +206,7 @@ func Grouped(decisions []Decision) (used, ignored []Decision) {
 	}
 	for i, d := range ignored {
 		if len(names[d.Why]) > 1 {
-			ignored[i] = Decision{As: AsIgnored, Why: d.Why}
+			ignored[i] = coltype.Decision{As: cell.AsIgnored, Why: d.Why}
 		}
 		ignored[i].Column = listOf(names[d.Why])
 	}

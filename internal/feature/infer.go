@@ -1,6 +1,13 @@
 package feature
 
-import "parley/internal/compat"
+import (
+	"math"
+
+	"parley/internal/cell"
+	"parley/internal/coltype"
+	"parley/internal/compat"
+	"parley/internal/table"
+)
 
 // profileMode says whether a Fit profiles a column, and whether as numbers or as datetimes.
 type profileMode uint8
@@ -17,10 +24,10 @@ func (b *columnBinding) profileModes() []profileMode {
 	if !b.Rules.Has(compat.TypeInference) {
 		return out
 	}
-	mark := func(l profileMode, columns ...int) {
+	mark := func(p profileMode, columns ...int) {
 		for _, i := range columns {
 			if i >= 0 {
-				out[i] = l
+				out[i] = p
 			}
 		}
 	}
@@ -28,7 +35,7 @@ func (b *columnBinding) profileModes() []profileMode {
 		if b.Features[i].Trend {
 			mark(profileTimes, b.features[i])
 		}
-		for j, clock := range b.clocks[i] {
+		for j, clock := range b.timeParts[i] {
 			if clock != 0 {
 				mark(profileTimes, b.parts[i][j])
 			}
@@ -51,83 +58,80 @@ func (b *columnBinding) profileModes() []profileMode {
 // profile profiles all cells of a batch, before any row is marked bad.
 func (f *Fit) profile(in *batchParser) {
 	for i, what := range f.profileModes {
-		l := &f.profiles[i]
+		p := &f.profiles[i]
 		switch {
 		case what == notProfiled:
 		case what == profileTimes || f.binding.readings[i].IsTime():
-			in.profileTimes(l, i)
+			in.profileTimes(p, i)
 		default:
-			in.profileNumbers(l, i)
+			in.profileNumbers(p, i)
 		}
 	}
 }
 
 // profileTimes adds the cells of a datetime column to its profile.
-func (in *batchParser) profileTimes(l *ColumnProfile, column int) {
+func (in *batchParser) profileTimes(p *coltype.Profile, column int) {
 	c := in.column(column)
 	for row, state := range in.time(column).states {
 		switch {
 		case state == present:
-			l.Others, l.Times = l.Others+1, l.Times+1
+			p.Others, p.Times = p.Others+1, p.Times+1
 		case in.bad[row]:
 		case c.IsMissing(row):
-			l.Missing++
+			p.Missing++
 		default:
-			l.Add(in.cell(column, row), 1)
+			p.Add(in.cell(column, row), 1)
 		}
 	}
 }
 
 // reading returns the type and notation of a column: those of the Spec, or else the inferred ones.
-func (f *Fit) reading(name string) Reading {
-	if r := f.plan.recipe.Read[name]; r != Undecided {
+func (f *Fit) reading(name string) cell.Reading {
+	if r := f.plan.config.Read[name]; r != cell.Undecided {
 		return r
 	}
 	i := f.plan.index.Of(name)
 	if f.profileModes[i] == notProfiled {
-		return Undecided
+		return cell.Undecided
 	}
 	auto := f.plan.auto.Of(name)
 	f.profiles[i].Commas = f.plan.spec.Commas
 	if auto >= 0 {
-		return f.profiles[i].Decide(f.plan.spec.Kinds[name], f.namesOf(i, auto))
+		return f.profiles[i].Decide(f.plan.spec.Kinds[name], f.categoryStatsOf(i, auto))
 	}
 	// The job has set the type, so only the notation is inferred. Labels may be numbers or strings.
-	r := f.profiles[i].Decide(Undecided, CategoryStats{})
+	r := f.profiles[i].Decide(cell.Undecided, coltype.CategoryStats{})
 	switch {
-	case r.hasFormat() && (f.profileModes[i] == profileTimes) == r.IsTime():
+	case r.HasFormat() && (f.profileModes[i] == profileTimes) == r.IsTime():
 		return r
-	case r.IsTime() && f.plan.recipe.Rules.Has(compat.NumericTimes) && f.plan.recipe.isNumeric(name):
+	case r.IsTime() && f.plan.config.Rules.Has(compat.NumericTimes) && f.plan.config.isNumeric(name):
 		return r
-	case r == AsNumber && i == f.binding.label && f.profiles[i].Numbers > 0 && f.profiles[i].nonNumeric() > 0:
+	case r == cell.AsNumber && i == f.binding.label && f.profiles[i].Numbers > 0 && f.profiles[i].NonNumeric() > 0:
 		return r
 	}
-	return Undecided
+	return cell.Undecided
 }
 
-// namesOf describes the values of an inferred column as categories.
-func (f *Fit) namesOf(column, auto int) CategoryStats {
-	n := f.auto[auto].asNames()
+// categoryStatsOf describes the values of an inferred column as categories.
+func (f *Fit) categoryStatsOf(column, auto int) coltype.CategoryStats {
+	n := f.auto[auto].categoryStats()
 	if f.plan.spec.Counted { // these are sums over the single rows, which the profile does not count
 		n.Bytes, n.Words = 0, 0
 	}
-	n.Counts = f.profiles[column].Parts+f.profiles[column].Others == 0 && f.columns[column].counts()
-	n.Key = f.plan.recipe.Rules.Has(compat.IDNames) && IsIDName(f.plan.names[column], f.plan.recipe.Rules)
-	n.Code = f.plan.recipe.Rules.Has(compat.CodeNames) && IsCodeName(f.plan.names[column])
+	n.RowNumbers = f.profiles[column].Fractions+f.profiles[column].Others == 0 && f.columns[column].counts()
+	n.IDName = f.plan.config.Rules.Has(compat.IDNames) && coltype.IsIDName(f.plan.names[column], f.plan.config.Rules)
+	n.CodeName = f.plan.config.Rules.Has(compat.CodeNames) && coltype.IsCodeName(f.plan.names[column])
 	return n
 }
 
-// nonNumeric returns the number of non-empty cells that are not plain numbers.
-func (l *ColumnProfile) nonNumeric() int64 { return l.Others + l.Lost() }
-
 // Readings returns the type and notation of each column for which the job or the rows so far determine them.
-func (f *Fit) Readings() map[string]Reading {
-	if f.plan.sparse || !f.plan.recipe.Rules.Has(compat.TypeInference) {
+func (f *Fit) Readings() map[string]cell.Reading {
+	if f.plan.sparse || !f.plan.config.Rules.Has(compat.TypeInference) {
 		return nil
 	}
-	out := map[string]Reading{}
+	out := map[string]cell.Reading{}
 	for _, name := range f.plan.names {
-		if r := f.reading(name); r != Undecided {
+		if r := f.reading(name); r != cell.Undecided {
 			out[name] = r
 		}
 	}
@@ -136,17 +140,17 @@ func (f *Fit) Readings() map[string]Reading {
 
 // Fits reports whether the statistics are valid under the given readings. If not, they include rows that are bad under
 // these, or lack counts, and the rows need a second pass with the readings in Spec.Read.
-func (f *Fit) Fits(readings map[string]Reading) bool {
+func (f *Fit) Fits(readings map[string]cell.Reading) bool {
 	for i, name := range f.plan.names {
 		r := readings[name]
 		if r == f.binding.readings[i] || f.profileModes[i] == notProfiled {
 			continue
 		}
 		auto := f.plan.auto.Has(name)
-		if auto && r == AsCategory && f.profiles[i].Numbers > 0 && f.binding.HashBits == 0 {
+		if auto && r == cell.AsCategory && f.profiles[i].Numbers > 0 && f.binding.HashBits == 0 {
 			return false // its numbers were not counted as categories
 		}
-		if l := &f.profiles[i]; r.hasFormat() || r == AsTime || r == AsNumber && (auto && l.Others > 0 || i == f.binding.label && l.nonNumeric() > 0) {
+		if p := &f.profiles[i]; r.HasFormat() || r == cell.AsTime || r == cell.AsNumber && (auto && p.Others > 0 || i == f.binding.label && p.NonNumeric() > 0) {
 			return false
 		}
 	}
@@ -154,29 +158,73 @@ func (f *Fit) Fits(readings map[string]Reading) bool {
 }
 
 // Decisions explains how the columns were read, in the data's order. It leaves out the obvious ones.
-func (f *Fit) Decisions() (all []Decision) {
+func (f *Fit) Decisions() (all []coltype.Decision) {
 	for i, name := range f.plan.names {
 		if f.profileModes[i] == notProfiled {
 			continue
 		}
-		r, names := f.reading(name), CategoryStats{}
+		r, names := f.reading(name), coltype.CategoryStats{}
 		if auto := f.plan.auto.Of(name); auto >= 0 {
-			names = f.namesOf(i, auto)
-		} else if r == Undecided && f.profileModes[i] == profileNumbers && i != f.binding.label {
-			r = AsNumber
+			names = f.categoryStatsOf(i, auto)
+		} else if r == cell.Undecided && f.profileModes[i] == profileNumbers && i != f.binding.label {
+			r = cell.AsNumber
 		}
-		if r == Undecided {
+		if r == cell.Undecided {
 			continue
 		}
 		if d := f.profiles[i].Decision(name, f.plan.spec.Kinds[name], r, names); d != nil {
-			d.Doubt = r == AsNumber && f.profiles[i].Others > 0 && f.plan.auto.Has(name)
+			d.Doubt = r == cell.AsNumber && f.profiles[i].Others > 0 && f.plan.auto.Has(name)
 			if times := &f.columns[i].times; r.IsTime() && f.plan.auto.Has(name) {
 				d.NoteRange(times.seconds.Min, times.seconds.Max)
-			} else if r == AsTime {
+			} else if r == cell.AsTime {
 				d.Why = "its values are datetimes, converted to days since 1970"
 			}
 			all = append(all, *d)
 		}
 	}
 	return all
+}
+
+// profileNumbers adds the cells of a column to its profile. In bad rows it only counts numbers that are parsed already.
+func (in *batchParser) profileNumbers(p *coltype.Profile, column int) {
+	cells, rows := in.frequenciesOf(column)
+	n := cells.number(column)
+	for _, v := range in.countAll(column).values {
+		if p.AddNumber(nil, v.Value, v.Rows); n.typed && v.Value != math.Trunc(v.Value) {
+			p.AddFraction(v.Value, v.Rows)
+		}
+	}
+	good := in.count(column)
+	p.Missing, p.Others = p.Missing+good.absent, p.Others+good.wrong
+	cells.texts.Reset()
+	for _, row := range n.unusual {
+		if times := rows.of(int(row)); times > 0 {
+			cells.profileUnusual(p, column, int(row), times)
+		}
+	}
+	for id, times := range cells.texts.Counts {
+		p.AddOther(cells.texts.Keys.Key(id), times)
+	}
+}
+
+// profileUnusual corrects the counts of profileNumbers for a cell in numericCells.unusual. It collects texts that may be
+// formatted in in.texts, so that each distinct one is examined once.
+func (in *batchParser) profileUnusual(p *coltype.Profile, column, row int, times int64) {
+	switch n := &in.numbers[column]; {
+	case n.states[row] == present:
+		if x := n.values[row]; !cell.TooLarge(x) {
+			p.AddNotation(in.cell(column, row), x, times)
+		}
+	case in.bad[row]:
+	case n.states[row] == absent:
+		p.Missing -= times
+		p.Spelled[cell.MissingSpelling(in.cell(column, row))] += times
+	case in.column(column).Kind == table.Time:
+		p.Times += times
+	default:
+		if text := in.cell(column, row); p.MayBeFormatted(text) {
+			p.Others -= times
+			in.texts.Add(text, times)
+		}
+	}
 }

@@ -3,6 +3,7 @@ package feature
 import (
 	"slices"
 
+	"parley/internal/cell"
 	"parley/internal/compat"
 	"parley/internal/table"
 )
@@ -13,7 +14,7 @@ type Input struct {
 	// Type is "number", "category", "time" or "text".
 	Type string `json:"type"`
 	// Written is the notation of formatted numbers, or the order of day and month, if the column needs one.
-	Written Reading `json:"written,omitempty"`
+	Written cell.Reading `json:"written,omitempty"`
 	// Optional says that rows need not have the column: it is the exposure, or is only checked.
 	Optional bool `json:"optional,omitempty"`
 	// Rare says that all rows of JSON may lack the field: most of the training data did.
@@ -30,10 +31,10 @@ func (t *Transform) Inputs() (inputs []Input) {
 	if t.sparse {
 		return nil
 	}
-	r, listed := &t.recipe, map[string]bool{"": true}
+	r, listed := &t.config, map[string]bool{"": true}
 	add := func(in Input) {
 		if !listed[in.Name] {
-			if r.Read[in.Name].hasFormat() {
+			if r.Read[in.Name].HasFormat() {
 				in.Written = r.Read[in.Name]
 			}
 			_, in.Rare = slices.BinarySearch(r.Rare, in.Name)
@@ -50,7 +51,7 @@ func (t *Transform) Inputs() (inputs []Input) {
 			if p.Time != "" {
 				in.Type = "time"
 			} else if len(f.Parts) == 1 {
-				in.Known = t.blocks[i].Values
+				in.Known = t.fitted[i].Values
 			}
 			add(in)
 		}
@@ -71,13 +72,13 @@ func (t *Transform) Inputs() (inputs []Input) {
 // FeatureOf returns the name of the feature that has given a column to a row of the last batch. It is empty for
 // terms and sparse rows. Hashed columns have no other name.
 func (a *Applier) FeatureOf(row int, column uint32) string {
-	if r := &a.t.recipe; r.Offset != "" && int64(column) == a.t.columns-1 {
+	if r := &a.t.config; r.Offset != "" && int64(column) == a.t.columns-1 {
 		return r.offsetName()
 	}
 	for s := range a.slots.slots {
 		if columns, _ := a.slots.slot(s); row < len(columns) && columns[row] == column {
 			next, _ := slices.BinarySearch(a.slots.first, s+1)
-			return a.t.recipe.Features[next-1].name()
+			return a.t.config.Features[next-1].name()
 		}
 	}
 	return ""
@@ -85,7 +86,7 @@ func (a *Applier) FeatureOf(row int, column uint32) string {
 
 // rare returns those of the columns that are JSON fields and missing in most rows.
 func (f *Fit) rare(columns []string) (names []string) {
-	if !f.plan.spec.JSON || !f.plan.recipe.Rules.Has(compat.AllJSONFields) {
+	if !f.plan.spec.JSON || !f.plan.config.Rules.Has(compat.AllJSONFields) {
 		return nil
 	}
 	wanted := table.NewIndex(columns)
@@ -101,8 +102,8 @@ func (f *Fit) rare(columns []string) (names []string) {
 // Clipped returns the limits of the numeric columns whose values are clipped.
 func (t *Transform) Clipped() map[string][]float64 {
 	all := map[string][]float64{}
-	for i, f := range t.recipe.Features {
-		if limits := t.blocks[i].Limits; limits != nil && !f.Trend {
+	for i, f := range t.config.Features {
+		if limits := t.fitted[i].Limits; limits != nil && !f.Trend {
 			a, b := limits[0]/f.Scale, limits[1]/f.Scale
 			all[f.Column] = []float64{min(a, b), max(a, b)}
 		}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"parley/internal/cell"
 	"parley/internal/compat"
 	"parley/internal/dictionary"
 	"parley/internal/param"
@@ -88,7 +89,7 @@ func (v *binarySafeStrings) UnmarshalJSON(data []byte) error {
 
 // MarshalJSON writes t. Floats come back with the same bits.
 func (t *Transform) MarshalJSON() ([]byte, error) {
-	head, err := json.Marshal(transformHead{t.recipe.Rules, t.sparse, t.recipe, t.blocks, t.classes})
+	head, err := json.Marshal(transformHead{t.config.Rules, t.sparse, t.config, t.fitted, t.classes})
 	if err != nil {
 		return nil, err
 	}
@@ -122,8 +123,8 @@ func (t *Transform) UnmarshalJSON(data []byte) error {
 	if _, err := d.Token(); err != io.EOF {
 		return param.Errorf(param.Corrupt, "read features: unexpected data after the end")
 	}
-	read := Transform{recipe: j.Recipe, sparse: j.Sparse, blocks: j.Blocks, classes: j.Classes, terms: j.Terms, columns: j.Columns}
-	read.recipe.Rules = j.Version
+	read := Transform{config: j.Recipe, sparse: j.Sparse, fitted: j.Blocks, classes: j.Classes, terms: j.Terms, columns: j.Columns}
+	read.config.Rules = j.Version
 	if err := read.check(j.Version); err != nil {
 		return param.Errorf(param.Corrupt, "read features: %v", err)
 	}
@@ -133,12 +134,12 @@ func (t *Transform) UnmarshalJSON(data []byte) error {
 
 // check validates a decoded Transform, and lays out its columns.
 func (t *Transform) check(version compat.DataRules) error {
-	r := &t.recipe
+	r := &t.config
 	switch {
 	case version < 1 || version > Rules || !version.Has(compat.TypeInference) && len(r.Read) > 0:
 		return fmt.Errorf("version %d is unsupported", version)
-	case len(t.blocks) != len(r.Features):
-		return fmt.Errorf("%d blocks for %d features", len(t.blocks), len(r.Features))
+	case len(t.fitted) != len(r.Features):
+		return fmt.Errorf("%d blocks for %d features", len(t.fitted), len(r.Features))
 	case len(r.Auto) > 0 || r.HashBits < 0 || r.HashBits > param.MaxHashBits:
 		return fmt.Errorf("the recipe is not complete")
 	case t.sparse && (len(r.Features) > 0 || r.Label != nil || r.Weight+r.Exposure+r.Offset != "" || len(r.Text) > 0 || len(r.Ranges) > 0):
@@ -151,18 +152,18 @@ func (t *Transform) check(version compat.DataRules) error {
 		return fmt.Errorf("the terms are not hashed as the features are")
 	case t.columns < 0 || t.columns > math.MaxUint32+1:
 		return fmt.Errorf("%d columns", t.columns)
-	case t.classes != nil && !t.hasClasses(), t.classes == nil && r.LabelCodes:
+	case t.classes != nil && !t.hasValidClasses(), t.classes == nil && r.LabelCodes:
 		return fmt.Errorf("the classes are not sorted, or need a label")
 	}
 	if l := r.Label; l != nil {
-		for _, cell := range sortedKeys(l.Map) {
-			if tooLarge(l.Map[cell]) {
-				return fmt.Errorf("label %v is beyond the range of 32-bit floats", l.Map[cell])
+		for _, text := range sortedKeys(l.Map) {
+			if cell.TooLarge(l.Map[text]) {
+				return fmt.Errorf("label %v is beyond the range of 32-bit floats", l.Map[text])
 			}
 		}
 	}
-	for i := range t.blocks {
-		if err := t.blocks[i].check(r, i); err != nil {
+	for i := range t.fitted {
+		if err := t.fitted[i].check(r, i); err != nil {
 			return fmt.Errorf("feature %s: %v", r.Features[i].name(), err)
 		}
 	}
@@ -221,7 +222,7 @@ func (b *fittedFeature) checkNumeric(f *featureSpec) error {
 	switch {
 	case len(b.Values) > 0 || b.Other:
 		return fmt.Errorf("a numeric feature has categories")
-	case tooLarge(b.Mean) || tooLarge(b.Far) || b.Far < 0 || !(b.Deviation >= 0) || f.Kind == numeric && !(b.Deviation > 0) || tooLarge(b.Deviation):
+	case cell.TooLarge(b.Mean) || cell.TooLarge(b.Far) || b.Far < 0 || !(b.Deviation >= 0) || f.Kind == numeric && !(b.Deviation > 0) || cell.TooLarge(b.Deviation):
 		return fmt.Errorf("mean %v and deviation %v", b.Mean, b.Deviation)
 	case b.Limits != nil && (len(b.Limits) != 2 || b.Limits[0] > b.Limits[1]):
 		return fmt.Errorf("limits %v", b.Limits)
@@ -231,7 +232,7 @@ func (b *fittedFeature) checkNumeric(f *featureSpec) error {
 		return fmt.Errorf("%d edges of %d bins", len(b.Edges), f.Bins)
 	}
 	for j, edge := range b.Edges {
-		if tooLarge(edge) || j > 0 && !(b.Edges[j-1] < edge) {
+		if cell.TooLarge(edge) || j > 0 && !(b.Edges[j-1] < edge) {
 			return fmt.Errorf("bin edges are not sorted")
 		}
 	}
@@ -249,7 +250,7 @@ func (f *featureSpec) checkParts(r *featureConfig) error {
 	}
 	for _, p := range f.Parts {
 		switch {
-		case p.Name == "" || (p.Column == "") == (p.Bins == nil) || p.Time != "" && (timeParts[p.Time] == 0 || p.Column == ""):
+		case p.Name == "" || (p.Column == "") == (p.Bins == nil) || p.Time != "" && (cell.TimeParts[p.Time] == 0 || p.Column == ""):
 			return fmt.Errorf("part %q", p.Name)
 		case p.Bins != nil && (len(f.Parts) == 1 || *p.Bins < 0 || *p.Bins >= len(r.Features) || r.Features[*p.Bins].Kind != binned):
 			return fmt.Errorf("part %q has no bins", p.Name)

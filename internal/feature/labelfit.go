@@ -14,14 +14,14 @@ import (
 // labelStats counts labels. If there are too many distinct ones (param.TooManyLabels), it drops the
 // counts.
 type labelStats struct {
-	numbers map[uint32]*labelCount // by bits
-	names   map[string]*labelCount
-	parts   bool // some number is not an integer
-	more    bool // the counts of numbers were dropped
-	many    bool // the counts of names were dropped
-	number1 labelExample
-	name1   labelExample
-	least   locatedNumber // the smallest number, if there is one
+	numbers        map[uint32]*labelCount // by bits
+	names          map[string]*labelCount
+	fractions      bool // some number is not an integer
+	tooManyNumbers bool // the counts of numbers were dropped
+	tooManyNames   bool // the counts of names were dropped
+	firstNumber    labelExample
+	firstName      labelExample
+	least          locatedNumber // the smallest number, if there is one
 
 	last      *labelCount // caches the count of the previous label, which often repeats
 	lastValue float32
@@ -50,7 +50,7 @@ type labelExample struct {
 	at   rowLocation
 }
 
-func newLabelFit() labelStats {
+func newLabelStats() labelStats {
 	return labelStats{numbers: map[uint32]*labelCount{}, names: map[string]*labelCount{}}
 }
 
@@ -61,13 +61,13 @@ func (s rowLocation) compare(t rowLocation) int {
 
 // number counts n labels of a value, the first of them in a row of a batch.
 func (l *labelStats) number(value float32, n int64, first BatchOrigin, row int) {
-	if l.number1.text == "" || value < l.least.value || value == l.least.value && first.Row+int64(row) < l.least.at.row {
+	if l.firstNumber.text == "" || value < l.least.value || value == l.least.value && first.Row+int64(row) < l.least.at.row {
 		l.least = locatedNumber{value, first.of(row)}
 	}
-	if at := first.Row + int64(row); l.number1.text == "" || at < l.number1.at.row {
-		l.number1 = labelExample{strconv.FormatFloat(float64(value), 'g', -1, 32), first.of(row)}
+	if at := first.Row + int64(row); l.firstNumber.text == "" || at < l.firstNumber.at.row {
+		l.firstNumber = labelExample{strconv.FormatFloat(float64(value), 'g', -1, 32), first.of(row)}
 	}
-	if l.more {
+	if l.tooManyNumbers {
 		return
 	}
 	if l.last == nil || value != l.lastValue {
@@ -91,16 +91,16 @@ func (c *labelCount) add(n int64, first BatchOrigin, row int) {
 func (l *labelStats) insert(value float32, c labelCount) {
 	l.lastValue, l.last = value, &c
 	l.numbers[math.Float32bits(value)] = l.last
-	l.parts = l.parts || float64(value) != math.Trunc(float64(value))
-	if param.TooManyLabels(len(l.numbers), !l.parts) {
-		l.more, l.numbers, l.last = true, nil, nil
+	l.fractions = l.fractions || float64(value) != math.Trunc(float64(value))
+	if param.TooManyLabels(len(l.numbers), !l.fractions) {
+		l.tooManyNumbers, l.numbers, l.last = true, nil, nil
 	}
 }
 
 // name counts n labels that are not a number.
 func (l *labelStats) name(cell []byte, n int64, first BatchOrigin, row int) {
-	if at := first.Row + int64(row); l.name1.text == "" || at < l.name1.at.row {
-		l.name1 = labelExample{table.Quote(cell), first.of(row)}
+	if at := first.Row + int64(row); l.firstName.text == "" || at < l.firstName.at.row {
+		l.firstName = labelExample{table.Quote(cell), first.of(row)}
 	}
 	if c := l.names[string(cell)]; c != nil {
 		c.add(n, first, row)
@@ -111,32 +111,32 @@ func (l *labelStats) name(cell []byte, n int64, first BatchOrigin, row int) {
 
 func (l *labelStats) insertName(name string, c labelCount) {
 	switch {
-	case l.many:
+	case l.tooManyNames:
 	case len(l.names) == param.MaxLabels:
-		l.many, l.names = true, nil
+		l.tooManyNames, l.names = true, nil
 	default:
 		l.names[name] = &c
 	}
 }
 
 func (l *labelStats) merge(m *labelStats) {
-	if l.number1.text == "" || m.number1.text != "" && m.least.less(l.least) {
+	if l.firstNumber.text == "" || m.firstNumber.text != "" && m.least.less(l.least) {
 		l.least = m.least
 	}
-	l.number1, l.name1 = l.number1.first(m.number1), l.name1.first(m.name1)
+	l.firstNumber, l.firstName = l.firstNumber.first(m.firstNumber), l.firstName.first(m.firstName)
 	l.last = nil
-	if m.more {
-		l.more, l.numbers = true, nil
+	if m.tooManyNumbers {
+		l.tooManyNumbers, l.numbers = true, nil
 	}
 	for bits, c := range m.numbers {
 		if have := l.numbers[bits]; have != nil {
 			have.merge(c)
-		} else if !l.more {
+		} else if !l.tooManyNumbers {
 			l.insert(math.Float32frombits(bits), *c)
 		}
 	}
-	if m.many {
-		l.many, l.names = true, nil
+	if m.tooManyNames {
+		l.tooManyNames, l.names = true, nil
 	}
 	for name, c := range m.names {
 		if have := l.names[name]; have != nil {
@@ -165,11 +165,11 @@ func (e labelExample) first(f labelExample) labelExample {
 // classes returns the names of the classes, or nil where labels are numbers.
 func (l *labelStats) classes() ([]string, error) {
 	switch {
-	case l.name1.text == "":
+	case l.firstName.text == "":
 		return nil, nil
-	case l.number1.text != "":
-		return nil, param.Errorf(param.Invalid, "%w", &MixedLabelsError{l.number1, l.name1})
-	case l.many:
+	case l.firstNumber.text != "":
+		return nil, param.Errorf(param.Invalid, "%w", &MixedLabelsError{l.firstNumber, l.firstName})
+	case l.tooManyNames:
 		return nil, param.Errorf(param.Invalid, "the label has more than %d distinct values: is it the right column?", param.MaxLabels)
 	}
 	return sortedKeys(l.names), nil
@@ -191,7 +191,7 @@ func (e *MixedLabelsError) Text(where func(file int, line int64) string) string 
 
 // list returns the distinct labels, by value, and whether there are too many.
 func (l *labelStats) list() (labels []Label, more bool) {
-	if l.more || l.many || param.TooManyLabels(len(l.numbers)+len(l.names), !l.parts) {
+	if l.tooManyNumbers || l.tooManyNames || param.TooManyLabels(len(l.numbers)+len(l.names), !l.fractions) {
 		return nil, true
 	}
 	for i, name := range sortedKeys(l.names) {
@@ -208,7 +208,7 @@ func (l *labelStats) list() (labels []Label, more bool) {
 
 // smallest returns the smallest numeric label, or nil.
 func (l *labelStats) smallest() *Label {
-	if l.number1.text == "" {
+	if l.firstNumber.text == "" {
 		return nil
 	}
 	n := l.least

@@ -1,6 +1,10 @@
 package feature
 
-import "math"
+import (
+	"math"
+
+	"parley/internal/stats"
+)
 
 // LargestValue is the value of largest magnitude in sparse data, and where it is.
 type LargestValue struct {
@@ -49,7 +53,7 @@ func (l *largestValueStats) largest() *LargestValue {
 	return &LargestValue{Value: l.value, Column: l.column, Row: l.at.row, File: l.at.file, Line: l.at.line}
 }
 
-func (l *largestValueStats) code(c *Codec) {
+func (l *largestValueStats) code(c *stats.Codec) {
 	l.value = float32(c.Bounded(float64(l.value), math.MaxFloat32))
 	l.bits = math.Float32bits(l.value) &^ (1 << 31)
 	l.column = c.Count(l.column)

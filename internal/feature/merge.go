@@ -7,14 +7,14 @@ func (f *Fit) Merge(g *Fit) error {
 	if f.plan != g.plan && f.plan.fingerprint() != g.plan.fingerprint() {
 		return param.Errorf(param.Invalid, "the feature statistics belong to different plans: the data and the job must be the same on all nodes")
 	}
-	f.rows, f.nonzeros, f.largest = f.rows+g.rows, f.nonzeros+g.nonzeros, max(f.largest, g.largest)
+	f.rows, f.nonzeros, f.largestColumn = f.rows+g.rows, f.nonzeros+g.nonzeros, max(f.largestColumn, g.largestColumn)
 	f.weightless += g.weightless
 	for code, n := range g.bad {
 		f.bad[code] += n
 	}
 	f.labels.merge(&g.labels)
 	f.exact.merge(&g.exact)
-	f.farthest.merge(&g.farthest)
+	f.largestValue.merge(&g.largestValue)
 	for i := range f.features {
 		f.features[i].merge(&g.features[i], f.binding.Features[i].Parts, f.binding.withBins(i))
 	}
@@ -22,7 +22,7 @@ func (f *Fit) Merge(g *Fit) error {
 		f.auto[i].merge(&g.auto[i])
 	}
 	for i := range f.profiles {
-		f.profiles[i].merge(&g.profiles[i])
+		f.profiles[i].Merge(&g.profiles[i])
 	}
 	for i := range f.columns {
 		f.columns[i].merge(&g.columns[i])
@@ -34,24 +34,16 @@ func (f *Fit) Merge(g *Fit) error {
 	return nil
 }
 
-// merge adds the values of n.
-func (m *momentStats) merge(n *momentStats) {
-	m.present, m.missing = m.present+n.present, m.missing+n.missing
-	m.total.merge(&n.total)
-	m.squares.merge(&n.squares)
-	m.extremes.merge(&n.extremes)
-}
-
 func (c *columnStats) merge(d *columnStats) {
 	c.missing, c.numbers = c.missing+d.missing, c.numbers+d.numbers
 	c.least, c.most = min(c.least, d.least), max(c.most, d.most)
-	c.total.merge(&d.total)
+	c.total.Merge(&d.total)
 	c.times.merge(&d.times)
 }
 
 func (f *featureStats) merge(g *featureStats, parts []categorySource, bins bool) {
-	f.moments.merge(&g.moments)
-	f.quantiles.merge(&g.quantiles)
+	f.moments.Merge(&g.moments)
+	f.quantiles.Merge(&g.quantiles)
 	if g.coarse != f.coarse {
 		f.coarsen(parts)
 		g.coarsen(parts)
@@ -61,3 +53,24 @@ func (f *featureStats) merge(g *featureStats, parts []categorySource, bins bool)
 		f.coarsen(parts)
 	}
 }
+
+// Union returns a new Fit of the rows of f and g, which stay as they are.
+func (f *Fit) Union(g *Fit) (*Fit, error) {
+	all := f.plan.NewFit()
+	for _, part := range []*Fit{f, g} {
+		encoded, err := part.MarshalBinary()
+		if err != nil {
+			return nil, err
+		}
+		if part, err = f.plan.DecodeFit(encoded); err != nil {
+			return nil, err
+		}
+		if err := all.Merge(part); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// UseLabelsOf makes Finish take the classes from a Fit of more rows, so that held-out rows have a class too.
+func (f *Fit) UseLabelsOf(all *Fit) { f.labels, f.exact = all.labels, all.exact }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 
+	"parley/internal/cell"
 	"parley/internal/compat"
 	"parley/internal/decimal"
 	"parley/internal/table"
@@ -15,7 +16,7 @@ type numericCells struct {
 	typed  bool // the values are those of a Number column
 	values []float64
 	states []cellState
-	// unusual are the rows whose text a ColumnProfile must look at. The others are missing, bad,
+	// unusual are the rows whose text a coltype.Profile must look at. The others are missing, bad,
 	// typed numbers, integers in their shortest form, or certainly names (see isPlainName).
 	unusual []int32
 
@@ -44,8 +45,8 @@ func (in *batchParser) parseNumbers(column int) *numericCells {
 	}
 	c := in.column(column)
 	in.skipAbsent(n.states, c)
-	short := c.Kind == table.Text && !r.isFormattedNumber()
-	if n.typed = c.Kind == table.Number && !r.isFormattedNumber(); n.typed {
+	short := c.Kind == table.Text && !r.IsFormattedNumber()
+	if n.typed = c.Kind == table.Number && !r.IsFormattedNumber(); n.typed {
 		n.copyTyped(c.Numbers)
 	} else if short {
 		n.parseWide(c)
@@ -138,16 +139,16 @@ func (in *batchParser) parseNumber(column, row int) (float64, cellState) {
 	}
 	var x float64
 	var ok bool
-	cell, formatted := in.cell(column, row), r.isFormattedNumber()
+	text, formatted := in.cell(column, row), r.IsFormattedNumber()
 	if formatted && (c.Plain == nil || !c.Plain[row]) {
-		x, ok = r.number(cell, !in.binding.Rules.Has(compat.MoreNotations))
+		x, ok = r.FormattedNumber(text, !in.binding.Rules.Has(compat.MoreNotations))
 	} else {
-		x, ok = decimal.Float64(cell)
+		x, ok = decimal.Float64(text)
 	}
 	switch {
 	case ok:
 		return x, present
-	case (formatted || in.binding.Rules.Has(compat.TypeInference)) && spelledMissing(cell) >= 0:
+	case (formatted || in.binding.Rules.Has(compat.TypeInference)) && cell.MissingSpelling(text) >= 0:
 		return 0, absent
 	}
 	return 0, wrong

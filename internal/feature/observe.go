@@ -1,6 +1,10 @@
 package feature
 
-import "parley/internal/compat"
+import (
+	"parley/internal/cell"
+	"parley/internal/compat"
+	"parley/internal/stats"
+)
 
 // ForEvaluation tells the Applier that its rows measure a trained model. Labels are read as in ForTraining, and rows
 // of weight 0 keep their features, since some metrics count rows.
@@ -19,7 +23,7 @@ func (a *Applier) Names() []string { return a.binding.names }
 
 // Targets returns the columns of the label, the sample weight and the exposure. Each is empty if there is none.
 func (t *Transform) Targets() (label, weight, exposure string) {
-	return t.recipe.labelColumn(), t.recipe.Weight, t.recipe.Exposure
+	return t.config.labelColumn(), t.config.Weight, t.config.Exposure
 }
 
 // ValueState says what a model knows of a value.
@@ -74,8 +78,8 @@ func (a *Applier) NewInputValues() (all []InputValues) {
 // dictionaryFeatures returns the positions of the categorical features that list their values, by column.
 func (t *Transform) dictionaryFeatures() map[string]int {
 	all := map[string]int{}
-	for i := range t.recipe.Features {
-		if f := &t.recipe.Features[i]; f.isPlain() && f.Parts[0].Bins == nil && t.recipe.HashBits == 0 {
+	for i := range t.config.Features {
+		if f := &t.config.Features[i]; f.isPlain() && f.Parts[0].Bins == nil && t.config.HashBits == 0 {
 			all[f.Parts[0].Column] = i
 		}
 	}
@@ -96,7 +100,7 @@ func (a *Applier) Observe(all []InputValues) {
 			t := a.in.time(v.column)
 			v.appendStates(t.states)
 			for _, at := range t.values {
-				v.Numbers = append(v.Numbers, float64(24*at.part(partWeekday)+at.part(partHour)))
+				v.Numbers = append(v.Numbers, float64(24*at.Part(cell.Weekday)+at.Part(cell.Hour)))
 			}
 		case "text":
 			a.observeTexts(v)
@@ -139,7 +143,7 @@ func (a *Applier) observeCategories(v *InputValues) {
 	var columns []uint32
 	var b *fittedFeature
 	if v.Dictionary {
-		b = &a.t.blocks[v.feature]
+		b = &a.t.fitted[v.feature]
 		columns, _ = a.slots.slot(a.slots.first[v.feature])
 	}
 	for row, bad := range a.in.bad {
@@ -147,10 +151,10 @@ func (a *Applier) observeCategories(v *InputValues) {
 		switch {
 		case bad || c.IsMissing(row):
 			state = MissingValue
-		case a.fixed != nil && a.binding.Rules.Has(compat.BooleanDigits):
-			v.text = append(v.text, booleanDigit(usualName(a.in.category(v.column, row)))...)
+		case a.hashes != nil && a.binding.Rules.Has(compat.BooleanDigits):
+			v.text = append(v.text, cell.BooleanDigit(cell.Normalize(a.in.category(v.column, row)))...)
 		case b == nil:
-			v.text = append(v.text, usualName(a.in.category(v.column, row))...)
+			v.text = append(v.text, cell.Normalize(a.in.category(v.column, row))...)
 		case int64(columns[row]-b.base) < int64(len(b.Values)):
 			state, v.text = KnownValue, append(v.text, b.Values[columns[row]-b.base]...)
 		default:
@@ -177,7 +181,7 @@ func (f *Fit) Frequencies(t *Transform, top, longest int) (all []Frequencies) {
 		if !ok || in.Type != "category" {
 			continue
 		}
-		if d := counts[t.recipe.Features[i].name()]; d != nil && len(d.counts) > 0 {
+		if d := counts[t.config.Features[i].name()]; d != nil && len(d.counts) > 0 {
 			all = append(all, d.frequencies(in.Name, top, longest))
 		}
 	}
@@ -196,7 +200,7 @@ func (d *categoryCounts) frequencies(name string, top, longest int) Frequencies 
 			}
 		}
 	}
-	for _, id := range MostFrequent(eligible, d.names.Key, top) {
+	for _, id := range stats.MostFrequent(eligible, d.names.Key, top) {
 		out.Values, out.Counts = append(out.Values, string(d.names.Key(id))), append(out.Counts, d.counts[id])
 	}
 	return out

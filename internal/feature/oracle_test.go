@@ -63,7 +63,7 @@ func TestStandardizeAsScikitLearn(t *testing.T) {
 				column, steps = name[:n], []string{"log1p", "standardize"}
 			}
 			tr := d.transform(t, Spec{Features: []job.Feature{{Numeric: column, Transform: steps}}})
-			b, want := tr.blocks[0], o.Numbers[name]
+			b, want := tr.fitted[0], o.Numbers[name]
 			if mean, deviation := get[float64](t, want, "mean"), get[float64](t, want, "deviation"); !near(b.Mean, mean) || !near(b.Deviation, deviation) {
 				t.Errorf("%s: mean %v, deviation %v; scikit-learn has %v, %v", name, b.Mean, b.Deviation, mean, deviation)
 			}
@@ -86,8 +86,8 @@ func TestBinsAsScikitLearn(t *testing.T) {
 					continue
 				}
 				tr := d.transform(t, Spec{Features: []job.Feature{{Numeric: name, Bins: bins}}})
-				if want := get[[]float64](t, o.Numbers[name], key); !slices.Equal(tr.blocks[0].Edges, want) {
-					t.Errorf("%s: edges of %d bins are %v; scikit-learn has %v", name, bins, tr.blocks[0].Edges, want)
+				if want := get[[]float64](t, o.Numbers[name], key); !slices.Equal(tr.fitted[0].Edges, want) {
+					t.Errorf("%s: edges of %d bins are %v; scikit-learn has %v", name, bins, tr.fitted[0].Edges, want)
 				}
 				rows, _ := d.apply(t, tr)
 				for i, bin := range get[[]uint32](t, o.Numbers[name], "bins"+key[len("edges"):]) {

@@ -25,7 +25,7 @@ func TestBatchesMayComeBackwards(t *testing.T) {
 }
 
 func TestFullDictionariesStayFull(t *testing.T) {
-	full, few := newDictionary(3), newDictionary(3)
+	full, few := newCategoryCounts(3), newCategoryCounts(3)
 	for i := range 4 {
 		full.add(fmt.Append(nil, i), 1)
 	}

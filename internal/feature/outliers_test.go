@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"parley/internal/stats"
 )
 
 // TestFarNumbers: a few enormous numbers leave mean and deviation as they are without them,
@@ -12,11 +14,11 @@ import (
 func TestFarNumbers(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for _, errors := range [][]float64{{1e19}, {-1e19, 3e12, 1e19}, {1e300, 1e19}, nil} {
-		var clean momentStats
+		var clean stats.ExactMoments
 		var numbers []float64
 		for range 600 {
 			x := math.Round(rng.NormFloat64()*1000) / 1000
-			clean.add(x, 1, true)
+			clean.Add(x, 1, true)
 			numbers = append(numbers, x)
 		}
 		var want, got fittedFeature
@@ -24,12 +26,12 @@ func TestFarNumbers(t *testing.T) {
 		numbers = append(numbers, errors...)
 		for range 5 {
 			rng.Shuffle(len(numbers), func(i, j int) { numbers[i], numbers[j] = numbers[j], numbers[i] })
-			parts := make([]momentStats, 3)
+			parts := make([]stats.ExactMoments, 3)
 			for i, x := range numbers {
-				parts[i%3].add(x, 1, true)
+				parts[i%3].Add(x, 1, true)
 			}
-			parts[0].merge(&parts[1])
-			parts[0].merge(&parts[2])
+			parts[0].Merge(&parts[1])
+			parts[0].Merge(&parts[2])
 			got.set(parts[0], true, Rules)
 			if got.Mean != want.Mean || got.Deviation != want.Deviation {
 				t.Fatalf("with %v the mean is %v and the deviation %v, without %v and %v", errors, got.Mean, got.Deviation, want.Mean, want.Deviation)

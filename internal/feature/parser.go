@@ -4,12 +4,15 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 
+	"parley/internal/cell"
 	"parley/internal/compat"
+	"parley/internal/decimal"
 	"parley/internal/dictionary"
+	"parley/internal/linalg"
+	"parley/internal/stats"
 	"parley/internal/table"
 )
 
@@ -27,7 +30,7 @@ const (
 // datetimeCells are the cells of a column parsed as datetimes.
 type datetimeCells struct {
 	fresh  bool
-	values []localTime
+	values []cell.Time
 	states []cellState
 }
 
@@ -45,7 +48,7 @@ type batchParser struct {
 	trend   numericCells // scratch for the current trend feature
 	scratch []byte
 	counter valueCounter
-	texts   textCounter
+	texts   stats.TextCounter
 	ids     []int // by row, in a dictionary
 
 	weightless []int  // rows of weight 0
@@ -132,14 +135,14 @@ func (in *batchParser) time(column int) *datetimeCells {
 			continue
 		}
 		if c.Kind == table.Time {
-			t.values[i], t.states[i] = UnixNano(c.Times[i]), present
+			t.values[i], t.states[i] = cell.UnixNano(c.Times[i]), present
 			continue
 		}
 		var ok bool
-		cell := in.cell(column, i)
-		t.values[i], ok = parseTime(cell)
-		if rules := in.binding.Rules; !ok && rules.Has(compat.TypeInference) && (rules.Has(compat.BasicISOTimes) || !IsBasicISO(cell)) {
-			if t.values[i], ok = readTime(cell, in.binding.readings[column]); !ok && spelledMissing(cell) >= 0 {
+		text := in.cell(column, i)
+		t.values[i], ok = cell.ParseISO(text)
+		if rules := in.binding.Rules; !ok && rules.Has(compat.TypeInference) && (rules.Has(compat.BasicISOTimes) || !cell.IsBasicISO(text)) {
+			if t.values[i], ok = cell.ParseTime(text, in.binding.readings[column]); !ok && cell.MissingSpelling(text) >= 0 {
 				continue
 			}
 		}
@@ -182,47 +185,63 @@ func (in *batchParser) prefetch(d *dictionary.Dictionary, column int) {
 	}
 }
 
-// appendNumber appends the shortest decimal form of x, with an exponent only below 1e-6 and from 1e21.
-func appendNumber(dst []byte, x float64) []byte {
-	if a := math.Abs(x); a != 0 && (a < 1e-6 || a >= 1e21) {
-		return strconv.AppendFloat(dst, x, 'e', -1, 64)
-	}
-	return strconv.AppendFloat(dst, x, 'f', -1, 64)
-}
-
 // notNumber says what is wrong with a cell that should be a number.
 func (in *batchParser) notNumber(name string, column, row int) string {
-	cell := in.cell(column, row)
+	text := in.cell(column, row)
 	if in.binding.readings[column].IsTime() {
 		return in.notTime(name, column, row)
 	}
-	if _, err := strconv.ParseFloat(string(cell), 64); errors.Is(err, strconv.ErrRange) && !bytes.ContainsAny(cell, "xX_") {
-		return fmt.Sprintf("%s %s is beyond the range of 64-bit floats: correct it, or remove the row", name, table.Quote(cell))
+	if _, err := strconv.ParseFloat(string(text), 64); errors.Is(err, strconv.ErrRange) && !bytes.ContainsAny(text, "xX_") {
+		return fmt.Sprintf("%s %s is beyond the range of 64-bit floats: correct it, or remove the row", name, table.Quote(text))
 	}
 	if in.binding.Rules.Has(compat.TypeInference) {
-		return fmt.Sprintf("%s %s is not a number%s", name, table.Quote(cell), in.numberAdvice(column, cell))
+		return fmt.Sprintf("%s %s is not a number%s", name, table.Quote(text), in.numberAdvice(column, text))
 	}
-	if spelledMissing(cell) >= 0 {
-		return fmt.Sprintf("%s %s is not a number: if it marks a missing value, add it to data.missing", name, table.Quote(cell))
+	if cell.MissingSpelling(text) >= 0 {
+		return fmt.Sprintf("%s %s is not a number: if it marks a missing value, add it to data.missing", name, table.Quote(text))
 	}
-	return fmt.Sprintf("%s %s is not a number: write it in plain decimal digits", name, table.Quote(cell))
+	return fmt.Sprintf("%s %s is not a number: write it in plain decimal digits", name, table.Quote(text))
 }
 
 // numberAdvice returns the end of the message about a cell that is not a number in its column's notation.
-func (in *batchParser) numberAdvice(column int, cell []byte) string {
+func (in *batchParser) numberAdvice(column int, text []byte) string {
 	r, name := in.binding.readings[column], in.binding.names[column]
-	_, _, point := parseFormattedNumber(cell, false)
-	_, _, comma := parseFormattedNumber(cell, true)
-	_, isTime := readTime(cell, AsTime)
+	_, _, point := cell.ParseFormattedNumber(text, false)
+	_, _, comma := cell.ParseFormattedNumber(text, true)
+	_, isTime := cell.ParseTime(text, cell.AsTime)
 	switch {
-	case r.isFormattedNumber():
+	case r.IsFormattedNumber():
 		return fmt.Sprintf(" in the format of its column, such as %s: correct it", r.Example())
 	case isTime && in.binding.Rules.Has(compat.NumericTimes):
-		return fmt.Sprintf(" but a datetime: correct it, or set data.read={%s: %s} for a datetime column", name, AsTime)
+		return fmt.Sprintf(" but a datetime: correct it, or set data.read={%s: %s} for a datetime column", name, cell.AsTime)
 	case point && comma:
-		return fmt.Sprintf(" in plain decimal digits, and the separators of the column are ambiguous: set data.read={%s: %s} or %s", name, PointNumber, CommaNumber)
+		return fmt.Sprintf(" in plain decimal digits, and the separators of the column are ambiguous: set data.read={%s: %s} or %s", name, cell.PointNumber, cell.CommaNumber)
 	case point || comma:
 		return " in plain decimal digits, and the training data does not use that format throughout the column: write all its numbers in one format"
 	}
 	return ": correct it, or add it to data.missing if it marks a missing value"
+}
+
+// markMissingValues marks the cells as missing that equal a number of data.missing. 099 is a code, and not 99.
+func (in *batchParser) markMissingValues(column int) {
+	c, r := in.column(column), in.binding.readings[column]
+	if c.Missing == nil {
+		c.Missing = make([]bool, in.b.Rows)
+	}
+	typed := c.Kind == table.Number && !r.IsFormattedNumber()
+	for row := range in.b.Rows {
+		var x float64
+		var ok bool
+		switch {
+		case c.Missing[row] || c.Kind == table.Time:
+			continue
+		case typed:
+			x, ok = c.Numbers[row], linalg.FiniteScalar(c.Numbers[row])
+		case c.Plain != nil && c.Plain[row]:
+			x, ok = decimal.Float64(c.Cell(row))
+		default:
+			x, ok = r.Number(in.cell(column, row))
+		}
+		c.Missing[row] = ok && slices.Contains(in.binding.codes, x) && !cell.IsPadded(in.cell(column, row))
+	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"parley/internal/cell"
 	"parley/internal/job"
 	"parley/internal/table"
 )
@@ -33,7 +34,7 @@ func specs() map[string]Spec {
 		"automatic":  {Label: &job.Label{Column: "y", Map: map[string]float64{"yes": 1, "*": 0}}},
 		"looked at":  {Rules: Rules, Label: &job.Label{Column: "y", Map: map[string]float64{"yes": 1, "*": 0}}},
 		"settled": {Rules: Rules, Label: &job.Label{Column: "y", Map: map[string]float64{"yes": 1, "*": 0}},
-			Read: map[string]Reading{"x": AsNumber, "c": AsCategory, "when": AsTime, "n": PointNumber, "doc": AsCategory, "w": AsIgnored}},
+			Read: map[string]cell.Reading{"x": cell.AsNumber, "c": cell.AsCategory, "when": cell.AsTime, "n": cell.PointNumber, "doc": cell.AsCategory, "w": cell.AsIgnored}},
 		"checked": {Features: []job.Feature{{Numeric: "x", Missing: "refuse"}, {Category: "c"}}, Label: &job.Label{Column: "n"}, Weight: &job.Column{Column: "w"}, Quality: &job.Quality{
 			Range: map[string][]float64{"x": {-10, 10}}, MaxMissing: map[string]float64{"c": 0.1}, Unique: "when", MinRows: 1000}},
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/batch"
+	"parley/internal/cell"
 	"parley/internal/decimal"
 	"parley/internal/param"
 	"parley/internal/table"
@@ -16,10 +17,10 @@ type labelCoding struct {
 	offset float64
 }
 
-// needed returns the coding that the labels need.
-func (f *Fit) needed() labelCoding {
+// neededCoding returns the coding that the labels need.
+func (f *Fit) neededCoding() labelCoding {
 	e, target := &f.exact, f.plan.spec.Target
-	if target == NoTarget || f.labels.name1.text != "" {
+	if target == NoTarget || f.labels.firstName.text != "" {
 		return labelCoding{}
 	}
 	if target == ForAny {
@@ -28,7 +29,7 @@ func (f *Fit) needed() labelCoding {
 		}
 	}
 	if target == ForClasses {
-		return labelCoding{codes: e.codes.name1.text != ""}
+		return labelCoding{codes: e.codes.firstName.text != ""}
 	}
 	if middle := e.least/2 + e.most/2; e.least < e.most && math.Abs(middle) > farLabels*(e.most-e.least) {
 		return labelCoding{offset: middle}
@@ -40,11 +41,11 @@ func (f *Fit) needed() labelCoding {
 func (f *Fit) coding() labelCoding {
 	switch e := f.plan.warm.WarmStartModel; {
 	case e != nil:
-		return labelCoding{e.LabelCodes && f.labels.name1.text == "", e.LabelOffset}
+		return labelCoding{e.LabelCodes && f.labels.firstName.text == "", e.LabelOffset}
 	case f.plan.spec.Target == ForCounts:
 		return labelCoding{}
 	}
-	return f.needed()
+	return f.neededCoding()
 }
 
 // Coding returns what LabelCodes and LabelOffset of the Transform will be.
@@ -56,7 +57,7 @@ func (f *Fit) Coding() (codes bool, offset float64) {
 // finishCoding sets how t recodes labels.
 func (f *Fit) finishCoding(t *Transform) error {
 	c := f.coding()
-	if t.recipe.LabelCodes, t.recipe.LabelOffset = c.codes, c.offset; !c.codes {
+	if t.config.LabelCodes, t.config.LabelOffset = c.codes, c.offset; !c.codes {
 		return nil
 	}
 	labels, more := f.Codes()
@@ -72,7 +73,7 @@ func (f *Fit) finishCoding(t *Transform) error {
 
 // precisionWarnings warns of labels that need a coding and cannot have it.
 func (f *Fit) precisionWarnings() []param.Warning {
-	needed, used := f.needed(), f.coding()
+	needed, used := f.neededCoding(), f.coding()
 	remedy := "train without model.init, since that model takes labels as they are"
 	if f.plan.spec.Target == ForCounts {
 		remedy = "use model.kind linear, which learns them relative to an offset"
@@ -84,7 +85,7 @@ func (f *Fit) precisionWarnings() []param.Warning {
 		return []param.Warning{param.Warningf("label_precision", "%d class codes become %d classes, since 32-bit floats cannot tell them apart: %s", len(codes), len(rounded), remedy)}
 	}
 	if needed.offset != 0 && used.offset == 0 {
-		return []param.Warning{param.Warningf("label_precision", "the labels from %s to %s lose much of their precision in 32-bit floats: %s", appendNumber(nil, e.least), appendNumber(nil, e.most), remedy)}
+		return []param.Warning{param.Warningf("label_precision", "the labels from %s to %s lose much of their precision in 32-bit floats: %s", cell.AppendNumber(nil, e.least), cell.AppendNumber(nil, e.most), remedy)}
 	}
 	return nil
 }
@@ -95,14 +96,14 @@ func (f *Fit) Warnings() []param.Warning {
 }
 
 // LabelCodes reports whether the classes of t are named by their numbers.
-func (t *Transform) LabelCodes() bool { return t.recipe.LabelCodes }
+func (t *Transform) LabelCodes() bool { return t.config.LabelCodes }
 
 // LabelOffset returns what is subtracted from the labels for training, and added to predictions.
-func (t *Transform) LabelOffset() float64 { return t.recipe.LabelOffset }
+func (t *Transform) LabelOffset() float64 { return t.config.LabelOffset }
 
-// hasClasses reports whether the classes of a decoded Transform are valid.
-func (t *Transform) hasClasses() bool {
-	r := &t.recipe
+// hasValidClasses reports whether the classes of a decoded Transform are valid.
+func (t *Transform) hasValidClasses() bool {
+	r := &t.config
 	if len(t.classes) > param.MaxLabels || r.LabelOffset != 0 {
 		return false
 	}
@@ -118,14 +119,14 @@ func (a *Applier) ForTraining() { a.training = true }
 
 // recodes reports whether the Applier changes labels that are numbers.
 func (a *Applier) recodes() bool {
-	return a.t.recipe.LabelCodes || a.training && a.t.recipe.LabelOffset != 0
+	return a.t.config.LabelCodes || a.training && a.t.config.LabelOffset != 0
 }
 
 // recode returns the model's label for the number x that is written as cell. It is false for a
 // class that makes the row a bad one.
 func (a *Applier) recode(x float64, cell []byte) (float32, bool) {
-	if !a.t.recipe.LabelCodes {
-		return float32(x-a.t.recipe.LabelOffset) + 0, true
+	if !a.t.config.LabelCodes {
+		return float32(x-a.t.config.LabelOffset) + 0, true
 	}
 	a.key = appendCode(a.key[:0], x, cell)
 	return a.classOf(a.key)

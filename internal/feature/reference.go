@@ -7,14 +7,15 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/cell"
 	"parley/internal/compat"
 	"parley/internal/param"
 )
 
 // setReferences gives each categorical feature its reference level. paths are for messages.
 func (t *Transform) setReferences(paths []string) error {
-	for i := range t.blocks {
-		b, f := &t.blocks[i], &t.recipe.Features[i]
+	for i := range t.fitted {
+		b, f := &t.fitted[i], &t.config.Features[i]
 		if b.Reference = b.frequent; f.ReferenceLevel == "" {
 			continue
 		}
@@ -24,10 +25,10 @@ func (t *Transform) setReferences(paths []string) error {
 		}
 		b.Reference = int(column-b.base) + 1
 	}
-	for i := range t.blocks { // slopes have the reference level of their main effect
-		b := &t.blocks[i]
+	for i := range t.fitted { // slopes have the reference level of their main effect
+		b := &t.fitted[i]
 		t.eachMainEffect(i, func(main *fittedFeature, category, slope int) {
-			if t.recipe.Rules.Has(compat.CenteredSlopes) && category == main.Reference-1 && slope < b.categories(&t.recipe.Features[i]) {
+			if t.config.Rules.Has(compat.CenteredSlopes) && category == main.Reference-1 && slope < b.categories(&t.config.Features[i]) {
 				b.Reference = slope + 1
 			}
 		})
@@ -42,8 +43,8 @@ func (t *Transform) Roles(columns int64) string {
 	if t == nil || t.sparse {
 		return string(roles)
 	}
-	for i := range t.blocks {
-		b, f := &t.blocks[i], &t.recipe.Features[i]
+	for i := range t.fitted {
+		b, f := &t.fitted[i], &t.config.Features[i]
 		own := roles[b.base:][:b.width(f)]
 		if len(own) == 0 {
 			continue
@@ -64,7 +65,7 @@ func (t *Transform) Roles(columns int64) string {
 			own[cmp.Or(b.Reference, len(own))-1] = param.Reference
 		}
 	}
-	if t.recipe.Offset != "" {
+	if t.config.Offset != "" {
 		roles[columns-1] = param.Reference
 	}
 	return string(roles)
@@ -73,34 +74,34 @@ func (t *Transform) Roles(columns int64) string {
 // cellRoles sets the roles of a cross's combinations. With main effects, only combinations without a reference level
 // are estimated, as in treatment coding. Without them, only the combination of all reference levels is left out.
 func (t *Transform) cellRoles(roles []byte, i int) {
-	b, parts := &t.blocks[i], t.recipe.Features[i].Parts
+	b, parts := &t.fitted[i], t.config.Features[i].Parts
 	if b.Reference == 0 {
 		return
 	}
 	levels := slices.Clone(b.Values[(b.Reference-1)*len(parts):][:len(parts)])
-	for k := range t.blocks {
-		main, f := &t.blocks[k], &t.recipe.Features[k]
+	for k := range t.fitted {
+		main, f := &t.fitted[k], &t.config.Features[k]
 		for j, p := range parts {
 			if p.Bins != nil && *p.Bins == k {
 				levels[j] = "0"
 			} else if len(f.Parts) == 1 && f.Parts[0].Name == p.Name && p.Bins == nil && main.Reference > 0 {
 				levels[j] = main.Values[main.Reference-1]
-				if t.recipe.Rules.Has(compat.CenteredSlopes) {
-					levels[j] = string(usualName([]byte(levels[j])))
+				if t.config.Rules.Has(compat.CenteredSlopes) {
+					levels[j] = string(cell.Normalize([]byte(levels[j])))
 				}
 			}
 		}
 	}
-	for cell := range len(b.Values) / len(parts) {
-		roles[cell] = param.Optional
-		values := b.Values[cell*len(parts):][:len(parts)]
+	for text := range len(b.Values) / len(parts) {
+		roles[text] = param.Optional
+		values := b.Values[text*len(parts):][:len(parts)]
 		for j, value := range values {
 			if value == levels[j] {
-				roles[cell] = param.Baseline
+				roles[text] = param.Baseline
 			}
 		}
 		if slices.Equal(values, levels) {
-			roles[cell] = param.Reference
+			roles[text] = param.Reference
 		}
 	}
 }
@@ -108,16 +109,16 @@ func (t *Transform) cellRoles(roles []byte, i int) {
 // eachMainEffect visits the categories of the main effect of feature i, which is the feature with the same parts but no
 // slope. category and slope are the positions of matching columns within the two features.
 func (t *Transform) eachMainEffect(i int, visit func(main *fittedFeature, category, slope int)) {
-	b, f := &t.blocks[i], &t.recipe.Features[i]
-	if f.Slope == "" || len(f.Factors) > 0 || t.recipe.categoryOf(f.Parts) < 0 {
+	b, f := &t.fitted[i], &t.config.Features[i]
+	if f.Slope == "" || len(f.Factors) > 0 || t.config.categoryOf(f.Parts) < 0 {
 		return
 	}
-	at, parts := t.recipe.categoryOf(f.Parts), len(f.Parts)
-	main, spec := &t.blocks[at], &t.recipe.Features[at]
+	at, parts := t.config.categoryOf(f.Parts), len(f.Parts)
+	main, spec := &t.fitted[at], &t.config.Features[at]
 	for category := range main.categories(spec) {
 		key := f.keyFrom(spec, main.Values[category*parts:][:parts])
 		if parts == 1 {
-			key = string(usualName([]byte(key)))
+			key = string(cell.Normalize([]byte(key)))
 		}
 		if column := b.column(key, parts); column != noColumn {
 			visit(main, category, int(column-b.base))
@@ -146,9 +147,9 @@ func (t *Transform) Units(names []string) []ColumnUnit {
 	if t == nil {
 		return slices.Repeat([]ColumnUnit{{Scale: 1}}, len(names))
 	}
-	units := slices.Repeat([]ColumnUnit{{Scale: 1 / t.recipe.Scale}}, len(names))
-	for i := range t.blocks {
-		if b, f := &t.blocks[i], &t.recipe.Features[i]; f.Kind == numeric {
+	units := slices.Repeat([]ColumnUnit{{Scale: 1 / t.config.Scale}}, len(names))
+	for i := range t.fitted {
+		if b, f := &t.fitted[i], &t.config.Features[i]; f.Kind == numeric {
 			units[b.base] = t.numberUnit(i)
 		} else if f.Slope != "" {
 			t.slopeUnits(units[b.base:][:b.width(f)], names[b.base:], i)
@@ -158,7 +159,7 @@ func (t *Transform) Units(names []string) []ColumnUnit {
 }
 
 func (t *Transform) numberUnit(i int) ColumnUnit {
-	b, f := &t.blocks[i], &t.recipe.Features[i]
+	b, f := &t.fitted[i], &t.config.Features[i]
 	u := ColumnUnit{Scale: 1, Of: f.name()}
 	if f.Standardize {
 		u.Center, u.Scale = b.Mean, b.Deviation
@@ -178,14 +179,14 @@ func (t *Transform) numberUnit(i int) ColumnUnit {
 // slopeUnits sets the units of feature i, which has slopes. Centering its numbers has added multiples of its main
 // effects. Without main effects the center is a part of the model, and so of the quantity ColumnUnit.Of.
 func (t *Transform) slopeUnits(units []ColumnUnit, names []string, i int) {
-	b, f := &t.blocks[i], &t.recipe.Features[i]
+	b, f := &t.fitted[i], &t.config.Features[i]
 	var of []string
 	var shifts []ColumnTerm // the column of each number, and its centered value where the data has 0
 	scale := 1.0
 	for k, column := range f.Numbers() {
-		at := t.recipe.numberOf(column)
+		at := t.config.numberOf(column)
 		u := t.numberUnit(at)
-		shift := ColumnTerm{t.blocks[at].base, -u.Center / u.Scale}
+		shift := ColumnTerm{t.fitted[at].base, -u.Center / u.Scale}
 		if b.Centers != nil {
 			shift.Factor -= b.Centers[k]
 		}

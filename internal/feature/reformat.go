@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 
+	"parley/internal/cell"
+	"parley/internal/coltype"
 	"parley/internal/compat"
 	"parley/internal/table"
 )
@@ -11,7 +13,7 @@ import (
 // NumericInputs returns the numeric input columns whose notation can be inferred.
 func (t *Transform) NumericInputs() (names []string) {
 	for _, in := range t.Inputs() {
-		if in.Type == "number" && t.recipe.Rules.Has(compat.TypeInference) {
+		if in.Type == "number" && t.config.Rules.Has(compat.TypeInference) {
 			names = append(names, in.Name)
 		}
 	}
@@ -20,45 +22,28 @@ func (t *Transform) NumericInputs() (names []string) {
 
 // Restyled returns a Transform that reads numbers as a sample of new rows writes them, and a note
 // for each column where that is not as in the training data. The sample has the columns of names,
-// which are NumericInputs. commas is ColumnProfile.Commas.
+// which are NumericInputs. commas is coltype.Profile.Commas.
 func (t *Transform) Restyled(sample *table.Batch, names []string, commas bool) (*Transform, []string) {
 	restyled, notes := *t, []string(nil)
-	restyled.recipe.Read = map[string]Reading{}
-	maps.Copy(restyled.recipe.Read, t.recipe.Read)
-	var cell []byte
+	restyled.config.Read = map[string]cell.Reading{}
+	maps.Copy(restyled.config.Read, t.config.Read)
+	var text []byte
 	for i, name := range names {
-		l, c := ColumnProfile{Commas: commas, legacy: !t.recipe.Rules.Has(compat.MoreNotations)}, &sample.Columns[i]
+		l, c := coltype.Profile{Commas: commas, Legacy: !t.config.Rules.Has(compat.MoreNotations)}, &sample.Columns[i]
 		for row, bad := 0, sample.Bad; row < sample.Rows; row++ {
 			if len(bad) > 0 && bad[0].Row == row {
 				bad = bad[1:]
 			} else if !c.IsMissing(row) {
-				cell = c.AppendText(cell[:0], row)
-				l.Add(cell, 1)
+				text = c.AppendText(text[:0], row)
+				l.Add(text, 1)
 			}
 		}
-		if r := l.restyle(t.recipe.Read[name]); r != t.recipe.Read[name] {
-			restyled.recipe.Read[name] = r
+		if r := l.Restyle(t.config.Read[name]); r != t.config.Read[name] {
+			restyled.config.Read[name] = r
 			notes = append(notes, fmt.Sprintf("%s (as in %s)", name, r.Example()))
 		}
 	}
 	return &restyled, notes
-}
-
-// restyle returns the notation for new cells of a column, given that of the training data. It changes only on evidence,
-// which 1,234 alone is not. Percentages and other numbers differ in their unit, so neither becomes the other.
-func (l *ColumnProfile) restyle(trained Reading) Reading {
-	found := l.numberFormat()
-	point := l.Point > l.Comma || l.Parts > l.Thirds && l.Point == l.Comma
-	switch {
-	case trained == CommaNumber && point && (found == PointNumber || found == Undecided):
-		return PointNumber
-	case trained == CommaPercent && point && found == PointPercent,
-		trained == PointPercent && found == CommaPercent,
-		trained == PointNumber && found == CommaNumber,
-		!trained.hasFormat() && (found == PointNumber || found == CommaNumber):
-		return found
-	}
-	return trained
 }
 
 // Blank returns the rows of the last batch in which all feature columns are empty, such as a line of units.
@@ -88,5 +73,15 @@ func (in *batchParser) lacks(column, row int) bool {
 		return in.times[column].states[row] == absent
 	default:
 		return c.Kind == table.Text && (len(c.Cell(row)) == 0 || string(c.Cell(row)) == "-")
+	}
+}
+
+// Typed gives the Applier the column types of a typed file. Its numeric columns are read as plain numbers, whatever the
+// notation of the training data: 1.125 does not become 1125.
+func (a *Applier) Typed(kinds map[string]string) {
+	for i, name := range a.binding.names {
+		if cell.Reading(kinds[name]) == cell.AsNumber && a.binding.readings[i].IsFormattedNumber() {
+			a.binding.readings[i] = cell.AsNumber
+		}
 	}
 }

@@ -59,7 +59,7 @@ func (c *planCompiler) isPattern(name string) bool {
 // weight, exposure, text and data.split.group; names; patterns of ignore; other patterns, as they are listed.
 func (c *planCompiler) entries() (ignored, listed []featureEntry, patterns bool) {
 	claimed := map[string]string{} // by which pattern; "" is by name
-	for _, name := range append(c.plan.recipe.reserved(), c.plan.groupColumn()) {
+	for _, name := range append(c.plan.config.reserved(), c.plan.groupColumn()) {
 		claimed[name] = ""
 	}
 	for _, f := range c.spec.Features {
@@ -140,4 +140,25 @@ func listOf(names []string) string {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
 	}
 	return strings.Join(names, ", ")
+}
+
+// Suggest returns the end of a message about an unknown column: the closest name, and the available ones.
+func Suggest(name string, columns []string) string {
+	if len(columns) == 0 {
+		return "the data has no named columns"
+	}
+	const longest = 64 // the edit distance takes quadratic time
+	best, least := "", max(1, min(3, len(name)/3))+1
+	for _, column := range columns {
+		if max(len(name), len(column)) > longest {
+			continue
+		}
+		if d := job.Distance(name, column); d < least {
+			best, least = column, d
+		}
+	}
+	if best != "" {
+		best = "did you mean " + best + "? "
+	}
+	return best + "the columns are " + listOf(columns)
 }

@@ -89,8 +89,8 @@ func TestEveryColumnIsAccountedFor(t *testing.T) {
 
 func TestManyCategories(t *testing.T) {
 	d := &data{columns: []string{"user", "x"}}
-	for i := range oldAutoNames + 3 {
-		d.rows = append(d.rows, []string{fmt.Sprint("u", i%(oldAutoNames+1)), strconv.Itoa(i % 7)})
+	for i := range oldAutoCategories + 3 {
+		d.rows = append(d.rows, []string{fmt.Sprint("u", i%(oldAutoCategories+1)), strconv.Itoa(i % 7)})
 	}
 	same(t, d.transform(t, Spec{Rules: Rules}).Names(), []string{"user=u0", "user=u1", "user=(other)", "x"})
 

@@ -17,7 +17,7 @@ func (r *featureConfig) numberOf(column string) int {
 // sloped resolves a cross with slope: true. Its slope is the first of its columns that is a numeric feature, or else
 // the first that is not a feature, which then becomes a numeric one.
 func (c *planCompiler) sloped(x pendingCross) {
-	r, path := &c.plan.recipe, c.plan.paths[x.feature]
+	r, path := &c.plan.config, c.plan.paths[x.feature]
 	at := slices.IndexFunc(x.names, func(name string) bool { return r.numberOf(name) >= 0 })
 	if at < 0 {
 		at = slices.IndexFunc(x.names, func(name string) bool {
@@ -102,7 +102,7 @@ const denseCross, discreteRange = 10, 31
 
 // findProduct turns the continuous parts of cross i into numeric factors, if its combinations are too rare to learn.
 func (f *Fit) findProduct(t *Transform, i int) {
-	r, spec, d := &t.recipe, t.recipe.Features[i], &f.features[i].dictionary
+	r, spec, d := &t.config, t.config.Features[i], &f.features[i].dictionary
 	var rows int64
 	for _, n := range d.counts {
 		rows += n
@@ -113,7 +113,7 @@ func (f *Fit) findProduct(t *Transform, i int) {
 	var numbers []string
 	for _, p := range spec.Parts {
 		at := f.plan.index.Of(p.Name)
-		if r.mayMultiply(p) && (f.profiles[at].Parts > 0 || f.columns[at].most-f.columns[at].least > discreteRange) {
+		if r.mayMultiply(p) && (f.profiles[at].Fractions > 0 || f.columns[at].most-f.columns[at].least > discreteRange) {
 			numbers = append(numbers, p.Name)
 		}
 	}
@@ -128,17 +128,17 @@ func (f *Fit) findProduct(t *Transform, i int) {
 
 // countsOf returns the counts of the categories of feature i of t: by bins, and without the parts that findProduct has removed.
 func (f *Fit) countsOf(t *Transform, i int) *categoryCounts {
-	from, to, d := &f.plan.recipe.Features[i], &t.recipe.Features[i], &f.features[i].dictionary
-	if t.recipe.withBins(i) && !d.full {
+	from, to, d := &f.plan.config.Features[i], &t.config.Features[i], &f.features[i].dictionary
+	if t.config.withBins(i) && !d.full {
 		binned := d.mapBinned(to.Parts, func(feature int, bits uint64) []byte {
-			return strconv.AppendInt(nil, int64(t.blocks[feature].binOf(math.Float64frombits(bits))), 10)
+			return strconv.AppendInt(nil, int64(t.fitted[feature].binOf(math.Float64frombits(bits))), 10)
 		})
 		return &binned
 	}
 	if len(from.Parts) == len(to.Parts) || d.full {
 		return d
 	}
-	out := newDictionary(maxNames)
+	out := newCategoryCounts(maxCategories)
 	for id, n := range d.counts {
 		out.add([]byte(to.keyFrom(from, cutName(d.names.Key(id), len(from.Parts)))), n)
 	}
@@ -161,19 +161,19 @@ func (f *featureSpec) keyFrom(other *featureSpec, combination []string) string {
 // columns nearly collinear with their main effects. So it is centered if the job has those, which leaves the possible
 // models the same. Training scales the columns, unless they are hashed.
 func (f *Fit) centerSlopes(t *Transform, i int) {
-	r, spec, b := &t.recipe, &t.recipe.Features[i], &t.blocks[i]
+	r, spec, b := &t.config, &t.config.Features[i], &t.fitted[i]
 	if w := &f.plan.warm; w.continues(i) {
-		b.Centers, b.Deviation = w.blocks[i].Centers, w.blocks[i].Deviation
+		b.Centers, b.Deviation = w.fitted[i].Centers, w.fitted[i].Deviation
 		return
 	}
 	b.Deviation = 1
 	for _, column := range spec.Numbers() {
 		at := r.numberOf(column)
 		own := fittedFeature{Deviation: 1}
-		if m := f.features[at].moments; m.present > 0 {
+		if m := f.features[at].moments; m.Present > 0 {
 			own.set(m, true, r.Rules)
 		}
-		zero, unit := t.blocks[at].units(&r.Features[at])
+		zero, unit := t.fitted[at].units(&r.Features[at])
 		mean, deviation, center := zero+own.Mean/unit, own.Deviation/unit, 0.0
 		if spec.isProduct() && len(spec.Factors) == 1 || len(spec.Factors) == 0 && r.categoryOf(spec.Parts) >= 0 {
 			center = mean
@@ -197,11 +197,11 @@ func (b *fittedFeature) units(f *featureSpec) (zero, unit float64) {
 
 // fillSlopes gives the categories of features with slopes the product of their numbers.
 func (a *Applier) fillSlopes() {
-	for i := range a.t.blocks {
-		b := &a.t.blocks[i]
+	for i := range a.t.fitted {
+		b := &a.t.fitted[i]
 		columns, values := a.slots.slot(a.slots.first[i])
-		for k, column := range a.t.recipe.Features[i].Numbers() {
-			_, numbers := a.slots.slot(a.slots.first[a.t.recipe.numberOf(column)])
+		for k, column := range a.t.config.Features[i].Numbers() {
+			_, numbers := a.slots.slot(a.slots.first[a.t.config.numberOf(column)])
 			for row, number := range numbers {
 				x := float64(number)
 				if k > 0 {

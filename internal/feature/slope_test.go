@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"parley/internal/cell"
+	"parley/internal/coltype"
 	"parley/internal/job"
 )
 
@@ -29,7 +31,7 @@ func TestSlopes(t *testing.T) {
 	same(t, encoded(t, s, train, rows)[0], "x×c=true:2003 x:2003")
 
 	s = Spec{Rules: Rules, Hash: &job.Hash{Bits: 20}, Features: []job.Feature{{Category: "c"}, slopeByC}}
-	same(t, train.transform(t, s).blocks[1].Deviation, 2.0)
+	same(t, train.transform(t, s).fitted[1].Deviation, 2.0)
 }
 
 func TestUnseenInCross(t *testing.T) {
@@ -85,13 +87,13 @@ func TestCodeNames(t *testing.T) {
 		false: {"lines_of_code", "zip_population", "median_income_zip", "gzip", "contract", "code_size"},
 	} {
 		for _, name := range names {
-			if IsCodeName(name) != want {
+			if coltype.IsCodeName(name) != want {
 				t.Errorf("%s is a code: %v", name, !want)
 			}
 		}
 	}
-	same(t, sizes().fit(t, Spec{Rules: Rules}).Readings()["zip"], AsCategory)
-	same(t, sizes().fit(t, Spec{Rules: 4}).Readings()["zip"], AsNumber)
+	same(t, sizes().fit(t, Spec{Rules: Rules}).Readings()["zip"], cell.AsCategory)
+	same(t, sizes().fit(t, Spec{Rules: 4}).Readings()["zip"], cell.AsNumber)
 }
 
 func TestProducts(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"parley/internal/cell"
 	"parley/internal/linalg"
 )
 
@@ -26,26 +27,26 @@ type Span struct {
 	Time   bool
 	Months []uint32 // of a time, the column of each month, if these are a feature
 
-	spec  *featureSpec
-	block *fittedFeature
+	spec   *featureSpec
+	fitted *fittedFeature
 }
 
 // Spans describes the features that have columns, in order. It is nil for hashed or sparse input. t may be nil.
 func (t *Transform) Spans() (spans []Span) {
-	if t == nil || t.sparse || t.recipe.HashBits > 0 {
+	if t == nil || t.sparse || t.config.HashBits > 0 {
 		return nil
 	}
-	for i := range t.blocks {
-		b, f := &t.blocks[i], &t.recipe.Features[i]
+	for i := range t.fitted {
+		b, f := &t.fitted[i], &t.config.Features[i]
 		s := Span{Name: f.name(), Column: f.Column, First: b.base, End: b.base + uint32(b.width(f)), Numeric: f.Kind == numeric, Order: b.order(f),
 			OneHot: f.Kind == binned || len(f.Parts) == 1 && f.Slope == "", Spline: f.Spline, Trend: f.Trend,
-			Time: f.Trend || t.recipe.Read[f.Column].IsTime(), spec: f, block: b}
+			Time: f.Trend || t.config.Read[f.Column].IsTime(), spec: f, fitted: b}
 		if s.Monotone = map[string]int{"increasing": 1, "decreasing": -1}[f.Monotone]; f.Scale < 0 {
 			s.Monotone = -s.Monotone
 		}
-		for j := 0; s.Time && j < len(t.blocks); j++ {
-			if g := &t.recipe.Features[j]; g.isClock() && g.Slope == "" && g.Parts[0].Column == f.Column && g.Parts[0].Time == "month" {
-				s.Months = t.blocks[j].small[1:13]
+		for j := 0; s.Time && j < len(t.fitted); j++ {
+			if g := &t.config.Features[j]; g.isClock() && g.Slope == "" && g.Parts[0].Column == f.Column && g.Parts[0].Time == "month" {
+				s.Months = t.fitted[j].byTimePart[1:13]
 			}
 		}
 		if s.End > s.First {
@@ -82,7 +83,7 @@ func (s *Span) Raw(value float32) float64 {
 		return x
 	}
 	if s.spec.Standardize {
-		x = float64(x*s.block.Deviation) + s.block.Mean
+		x = float64(x*s.fitted.Deviation) + s.fitted.Mean
 	}
 	for _, step := range slices.Backward(s.spec.Logs) {
 		if x = linalg.Exp(x); step != "log" {
@@ -98,29 +99,29 @@ func (s *Span) Value(raw float64) float32 {
 	for _, step := range s.spec.Logs {
 		x = logarithm(step, x)
 	}
-	return float32(s.block.value(s.spec, x))
+	return float32(s.fitted.value(s.spec, x))
 }
 
 // Imputed returns the value of a numeric feature that is missing.
-func (s *Span) Imputed() float32 { return float32(s.block.mean(s.spec)) }
+func (s *Span) Imputed() float32 { return float32(s.fitted.mean(s.spec)) }
 
 var timeNames = regexp.MustCompile(`(?i)^(t|time|timestamp|date|day|week|month|quarter|year|yr|period)_?(no|num|number|idx|index)?$`)
 
 // IsTimeline reports whether a numeric feature has a known range and is time: a datetime, the column of a split by
 // time, one that is named like time, or years.
 func (s *Span) IsTimeline(splitColumn string) bool {
-	if s.block == nil || s.block.Range == nil || s.spec.Scale < 0 || len(s.spec.Logs) > 0 {
+	if s.fitted == nil || s.fitted.Range == nil || s.spec.Scale < 0 || len(s.spec.Logs) > 0 {
 		return false
 	}
-	return s.Time || s.Column == splitColumn || timeNames.MatchString(s.Name) || s.block.Range[0] > 1800 && s.block.Range[1] < 2100
+	return s.Time || s.Column == splitColumn || timeNames.MatchString(s.Name) || s.fitted.Range[0] > 1800 && s.fitted.Range[1] < 2100
 }
 
 // Range returns the least and the greatest value of a timeline in the training data.
-func (s *Span) Range() (least, most float32) { return s.block.bounds(s.spec, 0) }
+func (s *Span) Range() (least, most float32) { return s.fitted.bounds(s.spec, 0) }
 
 // Month returns the month of a datetime feature's value, from 0. The addition keeps a rounded midnight on its day.
 func (s *Span) Month(value float32) int {
-	return ofDay(int64(max(-1e6, min(s.Raw(value)+0.01, 1e6)))).part(partMonth) - 1
+	return cell.UnixDay(int64(max(-1e6, min(s.Raw(value)+0.01, 1e6)))).Part(cell.Month) - 1
 }
 
 // MonthWeight returns the weight of a value's month, given the weights of all columns, or 0 if the month has none.

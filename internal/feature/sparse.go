@@ -23,7 +23,7 @@ func (a *Applier) ApplySparse(rows *batch.CSR, bad *table.BadRows) {
 		if bad.Has(row) {
 			columns, values = nil, nil
 		}
-		columns, values = a.change(columns, values)
+		columns, values = a.transformRow(columns, values)
 		copy(rows.Columns[write:], columns)
 		copy(rows.Values[write:], values)
 		write += uint32(len(columns))
@@ -32,9 +32,9 @@ func (a *Applier) ApplySparse(rows *batch.CSR, bad *table.BadRows) {
 	rows.Columns, rows.Values = rows.Columns[:write], rows.Values[:write]
 }
 
-// change transforms the nonzeros of one row in place.
-func (a *Applier) change(columns []uint32, values []float32) ([]uint32, []float32) {
-	r := &a.t.recipe
+// transformRow transforms the nonzeros of one row in place.
+func (a *Applier) transformRow(columns []uint32, values []float32) ([]uint32, []float32) {
+	r := &a.t.config
 	if a.encoder != nil {
 		columns, values = a.encoder.Weigh(columns, values)
 	}

@@ -102,38 +102,10 @@ func TestFeaturesDoNotDependOnUnits(t *testing.T) {
 	}
 }
 
-func TestQuantilesAroundAnOffset(t *testing.T) {
-	const n = maxExact + 9000
-	whole, parts := quantileSketch{relative: true}, [2]quantileSketch{{relative: true}, {relative: true}}
-	for i := range n {
-		x := 1e9 + 10*float64(i)/n
-		whole.add(x, 1)
-		parts[min(1, i/100)].add(x, 1)
-	}
-	parts[0].merge(&parts[1])
-	got := whole.edges(2)
-	if !cmp.Equal(got, []float64{1e9, 1e9 + 5, 1e9 + 10}, cmpopts.EquateApprox(0, 0.01)) || !slices.Equal(got, parts[0].edges(2)) {
-		t.Errorf("edges are %v, and of merged parts %v", got, parts[0].edges(2))
-	}
-}
-
-func TestMeasuresAreNoKeys(t *testing.T) {
-	for _, name := range []string{"price_index", "row_count", "AMOUNT_PAID", "IDLE_SECONDS", "key_length"} {
-		if IsIDName(name, Rules) || !IsIDName(name, 3) {
-			t.Errorf("%s is a key: %v, and under rules 3: %v", name, IsIDName(name, Rules), IsIDName(name, 3))
-		}
-	}
-	for _, name := range []string{"index", "user_index", "customer_key", "MOVIEID", "IDpol"} {
-		if !IsIDName(name, Rules) {
-			t.Errorf("%s is no key", name)
-		}
-	}
-}
-
 // TestOutliersOfRules3: jobs and models of before measure outliers from 0.
 func TestOutliersOfRules3(t *testing.T) {
 	d := numbersOf(1, 2, 3, -5000)
-	if b := d.transform(t, Spec{Rules: 3}).blocks[0]; b.Mean != 2 || b.Far != 5000 || !b.usesValue(-4999, 3) || b.usesValue(5000, 3) {
+	if b := d.transform(t, Spec{Rules: 3}).fitted[0]; b.Mean != 2 || b.Far != 5000 || !b.usesValue(-4999, 3) || b.usesValue(5000, 3) {
 		t.Errorf("the block is %+v", b)
 	}
 }
@@ -147,4 +119,16 @@ func TestConstantColumnVariesInWarmStart(t *testing.T) {
 	d := numbersOf(2, 6)
 	rows, _ := d.apply(t, d.transform(t, Spec{Rules: Rules, Earlier: packed}))
 	same(t, rows.Values, []float32{-1, 1})
+}
+
+func TestBinOf(t *testing.T) {
+	b := fittedFeature{Edges: []float64{1, 2, 4}}
+	for _, test := range []struct {
+		x    float64
+		want int
+	}{{-5, 0}, {1, 0}, {1.99, 0}, {2, 1}, {4, 1}, {100, 1}} {
+		if got := b.binOf(test.x); got != test.want {
+			t.Errorf("%v is in bin %d, want %d", test.x, got, test.want)
+		}
+	}
 }

@@ -2,6 +2,8 @@ package feature
 
 import (
 	"fmt"
+
+	"parley/internal/cell"
 )
 
 // Summary is what a Fit reports about the data.
@@ -53,12 +55,12 @@ type QualityFault struct {
 
 // Summary reports what is known so far.
 func (f *Fit) Summary() Summary {
-	s := Summary{Rows: f.rows, Nonzeros: f.nonzeros, LargestColumn: f.largest}
+	s := Summary{Rows: f.rows, Nonzeros: f.nonzeros, LargestColumn: f.largestColumn}
 	for _, code := range sortedKeys(f.bad) {
 		s.Bad = append(s.Bad, BadRowCount{code, f.bad[code]})
 	}
 	s.Labels, s.MoreLabels = f.labels.list()
-	s.Least, s.Largest = f.labels.smallest(), f.farthest.largest()
+	s.Least, s.Largest = f.labels.smallest(), f.largestValue.largest()
 	for i := range f.columns {
 		s.Columns = append(s.Columns, f.columns[i].summary(f.plan.names[i], f.missing(i)))
 	}
@@ -71,10 +73,10 @@ func (f *Fit) missing(i int) int64 {
 	if f.profileModes[i] == notProfiled {
 		return f.columns[i].missing
 	}
-	if r := f.reading(f.plan.names[i]); r == AsCategory || r == Undecided && i == f.binding.label {
+	if r := f.reading(f.plan.names[i]); r == cell.AsCategory || r == cell.Undecided && i == f.binding.label {
 		return f.columns[i].missing
 	}
-	return f.columns[i].missing + f.profiles[i].Lost()
+	return f.columns[i].missing + f.profiles[i].SpelledMissing()
 }
 
 // counts reports whether a column of integers has the range and the mean of row numbers that begin at 0 or 1.
@@ -97,8 +99,8 @@ func (c *columnStats) summary(name string, missing int64) ColumnSummary {
 
 func (f *Fit) faults() []QualityFault {
 	var faults []QualityFault
-	if good := f.good(); good < f.plan.least {
-		faults = append(faults, QualityFault{"data.quality.min_rows", fmt.Sprintf("%d rows are usable, but at least %d are required", good, f.plan.least)})
+	if good := f.good(); good < f.plan.minRows {
+		faults = append(faults, QualityFault{"data.quality.min_rows", fmt.Sprintf("%d rows are usable, but at least %d are required", good, f.plan.minRows)})
 	}
 	for _, limit := range f.plan.limits {
 		missing := f.missing(f.plan.index.Of(limit.Column))

@@ -1,7 +1,6 @@
 package feature
 
 import (
-	"math"
 	"slices"
 	"strconv"
 
@@ -14,13 +13,13 @@ import (
 // Transform is a fitted feature pipeline: the job's feature settings and the statistics of its
 // training data. It is immutable.
 type Transform struct {
-	recipe  featureConfig
-	sparse  bool
-	blocks  []fittedFeature // by feature
-	terms   *text.Vectorizer
-	classes []string // nil: labels are numbers
-	columns int64    // 0 if unknown; see Columns
-	first   uint32   // column of the first term
+	config    featureConfig
+	sparse    bool
+	fitted    []fittedFeature // by feature
+	terms     *text.Vectorizer
+	classes   []string // nil: labels are numbers
+	columns   int64    // 0 if unknown; see Columns
+	firstTerm uint32   // column of the first term
 
 	averaged []int // the features that have Averages
 }
@@ -58,7 +57,7 @@ type fittedFeature struct {
 	base        uint32 // first column
 	index       *dictionary.Dictionary
 	byCanonical map[string]uint32 // see indexByCanonical
-	small       []uint32          // the column of each value of a datetime part
+	byTimePart  []uint32          // the column of each value of a datetime part
 	aliases     []map[string]bool // for each part of a cross, the booleans that it knows only by their booleanAliases
 	averages    func() *Averages  // computes them once; nil if the feature has none
 }
@@ -103,17 +102,17 @@ func (b *fittedFeature) width(f *featureSpec) int64 {
 func (t *Transform) layOut(paths []string) error {
 	if t.sparse {
 		switch {
-		case t.recipe.HashBits > 0:
-			t.columns = param.HashedColumns(t.recipe.HashBits)
+		case t.config.HashBits > 0:
+			t.columns = param.HashedColumns(t.config.HashBits)
 		case t.terms != nil:
 			t.columns = t.terms.Columns()
 		}
 		return nil
 	}
 	total := int64(0)
-	for i := range t.blocks {
-		b, f := &t.blocks[i], &t.recipe.Features[i]
-		if t.recipe.HashBits > 0 {
+	for i := range t.fitted {
+		b, f := &t.fitted[i], &t.config.Features[i]
+		if t.config.HashBits > 0 {
 			continue
 		}
 		b.base = uint32(total)
@@ -129,34 +128,34 @@ func (t *Transform) layOut(paths []string) error {
 			t.indexCategories(i)
 		}
 	}
-	t.first = uint32(total)
-	if t.terms != nil && t.recipe.HashBits == 0 {
+	t.firstTerm = uint32(total)
+	if t.terms != nil && t.config.HashBits == 0 {
 		total += t.terms.Columns()
 	}
 	switch {
-	case t.recipe.HashBits > 0:
-		total = param.HashedColumns(t.recipe.HashBits)
+	case t.config.HashBits > 0:
+		total = param.HashedColumns(t.config.HashBits)
 	case total == 0:
 		return param.Errorf(param.Invalid, "data.features: no columns are left: the features have no values")
 	case total > MaxColumns:
 		return param.Errorf(param.Invalid, "data.text: %d columns are more than %d: set max_terms or min_df, or data.hash", total, MaxColumns)
 	}
-	t.columns = min(total+int64(bit(t.recipe.Offset != "")), param.MaxColumns) // see appendOffset
+	t.columns = min(total+int64(bit(t.config.Offset != "")), param.MaxColumns) // see appendOffset
 	return nil
 }
 
 // indexCategories builds the lookup tables of categorical feature i.
 func (t *Transform) indexCategories(i int) {
-	b, f := &t.blocks[i], &t.recipe.Features[i]
+	b, f := &t.fitted[i], &t.config.Features[i]
 	b.index = dictionaryOf(b.Values, len(f.Parts))
-	if t.recipe.Rules.Has(compat.CanonicalCategories) && f.isPlain() {
+	if t.config.Rules.Has(compat.CanonicalCategories) && f.isPlain() {
 		b.byCanonical = indexByCanonical(b.Values)
 	}
-	b.small = b.columnsOf(f)
-	if t.recipe.Rules.Has(compat.BooleanDigits) {
+	b.byTimePart = b.columnsOf(f)
+	if t.config.Rules.Has(compat.BooleanDigits) {
 		b.aliasBooleans(f)
 	}
-	if t.recipe.Rules.Has(compat.AveragedUnseen) {
+	if t.config.Rules.Has(compat.AveragedUnseen) {
 		t.prepareAverages(i)
 	}
 }
@@ -216,7 +215,7 @@ func (b *fittedFeature) column(key string, parts int) uint32 {
 func (t *Transform) Columns() int64 { return t.columns }
 
 // Features returns the number of features, without those of text. Each gives a row about one nonzero.
-func (t *Transform) Features() int { return len(t.blocks) }
+func (t *Transform) Features() int { return len(t.fitted) }
 
 // Classes returns the names of the label's classes, in the order of their labels
 // 0, 1, …; it is nil if labels are numbers. The caller must not change it.
@@ -225,13 +224,13 @@ func (t *Transform) Classes() []string { return t.classes }
 // Bind returns an Applier for a dataset with the given columns, in any order. The dataset may lack the columns of
 // label, weight, exposure and quality checks. Rows then have the label 0, and no weight or exposure.
 func (t *Transform) Bind(columns []string) (*Applier, error) {
-	return t.bindTo(t.recipe, columns)
+	return t.bindTo(t.config, columns)
 }
 
 // BindUnlabeled is Bind for prediction: the columns of label and weight are not
 // read even if they are there.
 func (t *Transform) BindUnlabeled(columns []string) (*Applier, error) {
-	r := t.recipe
+	r := t.config
 	ranges := slices.Clone(r.Ranges)
 	r.Ranges = slices.DeleteFunc(ranges, func(rule rangeRule) bool {
 		return r.Label != nil && rule.Column == r.Label.Column || rule.Column == r.Weight
@@ -282,6 +281,3 @@ func (b *fittedFeature) value(f *featureSpec, x float64) float64 {
 	}
 	return x
 }
-
-// tooLarge reports whether x is NaN or beyond the range of float32.
-func tooLarge(x float64) bool { return !(math.Abs(x) <= math.MaxFloat32) }

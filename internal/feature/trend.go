@@ -1,20 +1,18 @@
 package feature
 
 import (
-	"fmt"
 	"maps"
 	"slices"
-)
 
-// TrendPart is the part of a time that is a numeric feature: the time itself, standardized.
-const TrendPart = "trend"
+	"parley/internal/cell"
+)
 
 func trendOf(column string) featureSpec {
 	return featureSpec{Kind: numeric, Column: column, Scale: 1, Standardize: true, Trend: true}
 }
 
 // days returns a time as a number: the days since 1970, with their fraction.
-func days(seconds int64) float64 { return float64(seconds) / secondsOfDay }
+func days(seconds int64) float64 { return float64(seconds) / cell.SecondsPerDay }
 
 // timeNumbers fills n with the times of a column as numbers.
 func (in *batchParser) timeNumbers(n *numericCells, column int) *numericCells {
@@ -22,32 +20,10 @@ func (in *batchParser) timeNumbers(n *numericCells, column int) *numericCells {
 	n.values, n.states = resized(n.values, in.b.Rows), append(n.states[:0], t.states...)
 	for row, state := range t.states {
 		if state == present {
-			n.values[row] = days(t.values[row].seconds())
+			n.values[row] = days(t.values[row].Seconds())
 		}
 	}
 	return n
-}
-
-// hasTrend reports whether a trend can be told from the other parts of times with a span, in
-// seconds. Within a single cycle it cannot: the fit would divide one effect between the trend and
-// the hours, weekdays or months at random, and the two would not add up in the next cycle.
-func hasTrend(span int64, parts []string) bool {
-	switch {
-	case slices.Contains(parts, "month"):
-		return span >= 395*secondsOfDay
-	case slices.Contains(parts, "weekday"):
-		return span >= 13*secondsOfDay
-	case slices.Contains(parts, "hour"):
-		return span >= 2*secondsOfDay
-	}
-	return span > 0
-}
-
-// NoteRange adds a note to d if datetimes from first to last, in seconds, get months but no trend as features.
-func (d *Decision) NoteRange(first, last int64) {
-	if parts := ClockParts(first, last, false); slices.Contains(parts, "month") && !slices.Contains(parts, TrendPart) {
-		d.Why += fmt.Sprintf("; within one year a trend cannot be separated from the months, so none is learned: {time: %s, parts: [weekday, trend]} learns the trend instead of the months", d.Column)
-	}
 }
 
 // extend sets how far the trend of the days from first to last is extrapolated: by their span, if that is at least a
@@ -87,7 +63,7 @@ func (f *featureSpec) readsTimes() bool {
 // finishTimes completes what a Transform knows of the columns that were read as times: their
 // zones, which of them are numeric features, and the limits of trends.
 func (f *Fit) finishTimes(t *Transform) {
-	r := &t.recipe
+	r := &t.config
 	r.Zones = maps.Clone(r.Zones) // those of a warm start stay
 	for i, name := range f.plan.names {
 		times := &f.columns[i].times
@@ -97,12 +73,12 @@ func (f *Fit) finishTimes(t *Transform) {
 		if zones := times.zones(); zones != nil && r.Zones[name] == nil {
 			r.Zones = with(r.Zones, name, zones)
 		}
-		if f.binding.readings[i] == AsTime && r.isNumeric(name) {
-			r.Read = with(r.Read, name, AsTime)
+		if f.binding.readings[i] == cell.AsTime && r.isNumeric(name) {
+			r.Read = with(r.Read, name, cell.AsTime)
 		}
 		for j := range r.Features {
 			if r.Features[j].Trend && r.Features[j].Column == name {
-				t.blocks[j].extend(days(times.seconds.Min), days(times.seconds.Max))
+				t.fitted[j].extend(days(times.seconds.Min), days(times.seconds.Max))
 			}
 		}
 	}

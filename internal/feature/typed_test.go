@@ -13,7 +13,7 @@ import (
 func typedBatch() *table.Batch {
 	return &table.Batch{Rows: 4, Columns: []table.Column{
 		{Kind: table.Number, Numbers: []float64{1, math.NaN(), 1e30 * 1e30, 3}},
-		{Kind: table.Time, Times: []int64{7 * 3600 * nanoseconds, 1, 2, 0}, Missing: []bool{false, false, false, true}},
+		{Kind: table.Time, Times: []int64{7 * 3600 * 1e9, 1, 2, 0}, Missing: []bool{false, false, false, true}},
 	}}
 }
 
@@ -62,5 +62,19 @@ func TestCombinationsOfManyNumbersAreCountedOnTheGrid(t *testing.T) {
 	}
 	if _, err := whole.Finish(); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestTimesAreWrittenAsCells(t *testing.T) {
+	for _, test := range []struct {
+		ns   int64
+		want string
+	}{
+		{980924709_000000000, "2001-01-31T07:05:09Z"}, {980924709_120000000, "2001-01-31T07:05:09.12Z"}, {1, "1970-01-01T00:00:00.000000001Z"}, {-1, "1969-12-31T23:59:59.999999999Z"},
+	} {
+		in := batchParser{b: &table.Batch{Rows: 1, Columns: []table.Column{{Kind: table.Time, Times: []int64{test.ns}}}}}
+		if got := string(in.cell(0, 0)); got != test.want {
+			t.Errorf("%d is %q, want %q", test.ns, got, test.want)
+		}
 	}
 }

@@ -12,22 +12,22 @@ const maxCombinations = 1 << 14
 var clockRanges = map[string][2]int{"minute": {0, 59}, "hour": {0, 23}, "weekday": {0, 6}, "day": {1, 31}, "month": {1, 12}, "year": {1970, 2100}}
 
 // HashesNames reports whether t hashes the features of named columns. t may be nil.
-func (t *Transform) HashesNames() bool { return t != nil && !t.sparse && t.recipe.HashBits > 0 }
+func (t *Transform) HashesNames() bool { return t != nil && !t.sparse && t.config.HashBits > 0 }
 
 // Unhashed lays the features of t out as if they were not hashed, without terms, and returns the hashed column of each
 // column. The result only describes features, and cannot be applied. Its categories are made of the known ones of
 // each input column, and are those whose hashed column is kept.
 func (t *Transform) Unhashed(known map[string][]string, keep func(column uint32) bool) (*Transform, []uint32) {
-	u := &Transform{recipe: t.recipe, blocks: slices.Clone(t.blocks)}
-	u.recipe.HashBits, u.recipe.Offset = 0, ""
+	u := &Transform{config: t.config, fitted: slices.Clone(t.fitted)}
+	u.config.HashBits, u.config.Offset = 0, ""
 	var columns []uint32
 	var name []byte
-	for i := range u.blocks {
-		b, f := &u.blocks[i], &u.recipe.Features[i]
+	for i := range u.fitted {
+		b, f := &u.fitted[i], &u.config.Features[i]
 		h := t.hashesOf(i)
 		b.base = uint32(len(columns))
 		if len(f.Parts) == 0 {
-			for _, name := range b.appendNames(nil, u.recipe.Features, i, u.blocks) {
+			for _, name := range b.appendNames(nil, u.config.Features, i, u.fitted) {
 				columns = append(columns, h.column([]byte(name)))
 			}
 			continue
@@ -62,7 +62,7 @@ func (t *Transform) combinations(parts []categorySource, known map[string][]stri
 func (t *Transform) possibleValues(p categorySource, known map[string][]string) (values []string) {
 	bounds := clockRanges[p.Time]
 	if p.Bins != nil {
-		bounds[1] = t.blocks[*p.Bins].bins() - 1
+		bounds[1] = t.fitted[*p.Bins].bins() - 1
 	} else if p.Time == "" {
 		return slices.Clip(known[p.Column])
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/murmur3"
 
+	"parley/internal/cell"
 	"parley/internal/table"
 )
 
@@ -29,20 +30,20 @@ const (
 
 const maxCoded = 7
 
-func codeOf(cell []byte) uint64 {
-	if len(cell) <= maxCoded {
-		code := uint64(len(cell)) << 56
-		for i, c := range cell {
+func codeOf(text []byte) uint64 {
+	if len(text) <= maxCoded {
+		code := uint64(len(text)) << 56
+		for i, c := range text {
 			code |= uint64(c) << (8 * i)
 		}
 		return code
 	}
-	if len(cell) <= 18 && cell[0] != '0' {
-		if v, ok := digits(cell, 0, len(cell)); ok {
+	if len(text) <= 18 && text[0] != '0' {
+		if v, ok := cell.Digits(text, 0, len(text)); ok {
 			return wholeCode | uint64(v)
 		}
 	}
-	return hashCode | murmur3.Sum64(cell)>>2
+	return hashCode | murmur3.Sum64(text)>>2
 }
 
 // textOf returns the cell of a code for a message.

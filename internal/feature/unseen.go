@@ -5,16 +5,13 @@ import (
 	"slices"
 
 	"parley/internal/batch"
+	"parley/internal/cell"
+	"parley/internal/coltype"
 	"parley/internal/dictionary"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/table"
 )
-
-// isPlain reports whether the feature is a single categorical column, without datetime part or slope.
-func (f *featureSpec) isPlain() bool {
-	return len(f.Parts) == 1 && f.Parts[0].Time == "" && f.Slope == ""
-}
 
 // UnseenCounter counts the values that a model was not trained on: categories that the training data lacked or had
 // less than min_count times, and numbers and datetimes far outside its range.
@@ -37,10 +34,10 @@ func (t *Transform) NewUnseen() *UnseenCounter {
 	if t == nil {
 		return u
 	}
-	for i := range t.blocks {
-		if b, f := &t.blocks[i], &t.recipe.Features[i]; f.isPlain() && len(b.Values) > 0 {
+	for i := range t.fitted {
+		if b, f := &t.fitted[i], &t.config.Features[i]; f.isPlain() && len(b.Values) > 0 {
 			u.Columns = append(u.Columns, CountedColumn{Name: f.name(), first: b.base, end: b.base + uint32(len(b.Values))})
-		} else if b.Range != nil && t.recipe.HashBits == 0 {
+		} else if b.Range != nil && t.config.HashBits == 0 {
 			const far = 0.2
 			low, high := b.bounds(f, far)
 			u.Columns = append(u.Columns, CountedColumn{f.Column, true, b.base, b.base + 1, low, high})
@@ -91,7 +88,7 @@ func (f *Fit) dictionaries() map[string]*categoryCounts {
 	if f == nil {
 		return nil
 	}
-	r, all := &f.plan.recipe, map[string]*categoryCounts{}
+	r, all := &f.plan.config, map[string]*categoryCounts{}
 	for i := range slices.Backward(r.Features) {
 		if spec := &r.Features[i]; spec.isPlain() {
 			all[spec.name()] = &f.features[i].dictionary
@@ -122,7 +119,7 @@ func (n *unseenCategoryStats) add(name []byte, rows int64) {
 // notable reports whether unseen categories make up at least 1% of the rows, or twice the Good-Turing estimate. It is
 // false for ids, which are not expected to recur.
 func (n *unseenCategoryStats) notable() bool {
-	if n.unseen == 0 || n.trained >= fewNames && 10*n.once > 9*n.trained {
+	if n.unseen == 0 || n.trained >= coltype.MinValues && 10*n.once > 9*n.trained {
 		return false
 	}
 	return 100*n.unseen >= n.rows || float64(n.unseen)/float64(n.rows) > 2*float64(n.once)/float64(n.trained)
@@ -145,7 +142,7 @@ func unseenCategoriesOf(b *fittedFeature, earlier *dictionary.Dictionary, train,
 	}
 	for i, rows := range test.counts {
 		name := test.names.Key(i)
-		_, alike := b.byCanonical[string(canonicalSpelling(nil, name))]
+		_, alike := b.byCanonical[string(cell.AppendCanonical(nil, name))]
 		if n.rows += rows; !alike && b.index.Find(name) < 0 && train.names.Find(name) < 0 {
 			n.add(name, rows)
 		}
@@ -158,16 +155,16 @@ func unseenCategoriesOf(b *fittedFeature, earlier *dictionary.Dictionary, train,
 func (f *Fit) UnseenIn(t *Transform, test *Fit) []param.Warning {
 	var parts []string
 	trained, tested := f.dictionaries(), test.dictionaries()
-	for i := range t.blocks {
-		spec := &t.recipe.Features[i]
-		if !spec.isPlain() || t.recipe.HashBits > 0 {
+	for i := range t.fitted {
+		spec := &t.config.Features[i]
+		if !spec.isPlain() || t.config.HashBits > 0 {
 			continue
 		}
 		var earlier *dictionary.Dictionary
 		if f.plan.warm.continues(i) {
-			earlier = f.plan.warm.blocks[i].index
+			earlier = f.plan.warm.fitted[i].index
 		}
-		if n := unseenCategoriesOf(&t.blocks[i], earlier, trained[spec.name()], tested[spec.name()]); n.notable() {
+		if n := unseenCategoriesOf(&t.fitted[i], earlier, trained[spec.name()], tested[spec.name()]); n.notable() {
 			parts = append(parts, fmt.Sprintf("%s in %d of %d rows (such as %s)", spec.name(), n.unseen, n.rows, table.Quote(n.example)))
 		}
 	}

@@ -5,8 +5,10 @@ import (
 	"maps"
 	"slices"
 
+	"parley/internal/cell"
 	"parley/internal/compat"
 	"parley/internal/param"
+	"parley/internal/stats"
 	"parley/internal/text"
 )
 
@@ -16,7 +18,7 @@ const initPath = "model.init"
 // warmStart is what a Plan takes over from an earlier model. Its zero value takes nothing.
 type warmStart struct {
 	*WarmStartModel
-	blocks  []*fittedFeature // the earlier model's state of the Plan's first features
+	fitted  []*fittedFeature // the earlier model's state of the Plan's first features
 	dropped []string         // its features that the job or the data no longer has
 	// words and zeroBased are of the new rows, if these are sparse.
 	words     []string
@@ -34,26 +36,26 @@ func (c *planCompiler) warmStart() {
 	if e == nil || e.Transform == nil || e.Transform.sparse || c.plan.sparse || len(c.faults) > 0 {
 		return
 	}
-	r, w := &c.plan.recipe, &c.plan.warm
+	r, w := &c.plan.config, &c.plan.warm
 	listed, paths := r.Features, c.plan.paths
 	r.Features, c.plan.paths = nil, nil
 	unused := make(map[string]int, len(listed))
 	for i := range listed {
-		listed[i] = e.Transform.recipe.asMultiplied(listed[i])
+		listed[i] = e.Transform.config.asMultiplied(listed[i])
 		unused[listed[i].identity()] = i
 	}
 	free := c.freeColumns()
-	for k, was := range e.Transform.recipe.Features {
+	for k, was := range e.Transform.config.Features {
 		if i, ok := unused[was.identity()]; ok {
 			delete(unused, was.identity())
 			c.add(paths[i], c.continued(paths[i], listed[i], &was))
-		} else if was.readsOnly(free, e.Transform.recipe.Read) {
+		} else if was.readsOnly(free, e.Transform.config.Read) {
 			c.add(initPath, was)
 		} else {
 			w.dropped = append(w.dropped, was.name())
 			continue
 		}
-		w.blocks = append(w.blocks, &e.Transform.blocks[k])
+		w.fitted = append(w.fitted, &e.Transform.fitted[k])
 	}
 	c.takeColumns()
 	for i := range listed {
@@ -62,7 +64,7 @@ func (c *planCompiler) warmStart() {
 		}
 	}
 	r.linkBins()
-	r.Read, r.Zones = c.withStyles(e.Transform.recipe.Read), c.earlierZones(&e.Transform.recipe)
+	r.Read, r.Zones = c.withStyles(e.Transform.config.Read), c.earlierZones(&e.Transform.config)
 }
 
 // asMultiplied returns the product that findProduct made of a cross when r was fitted, or else the cross itself.
@@ -107,29 +109,29 @@ func (f *featureSpec) columns() []string {
 }
 
 // freeColumns returns the columns whose type would be inferred, with their entries of data.read.
-func (c *planCompiler) freeColumns() map[string]Reading {
-	free := map[string]Reading{}
-	for _, name := range c.plan.recipe.Auto {
-		free[name] = c.plan.recipe.Read[name]
+func (c *planCompiler) freeColumns() map[string]cell.Reading {
+	free := map[string]cell.Reading{}
+	for _, name := range c.plan.config.Auto {
+		free[name] = c.plan.config.Read[name]
 	}
 	return free
 }
 
 // readsOnly reports whether all inputs of a feature are among the free columns, with compatible types. before has the
 // readings of the earlier model.
-func (f *featureSpec) readsOnly(free, before map[string]Reading) bool {
+func (f *featureSpec) readsOnly(free, before map[string]cell.Reading) bool {
 	for i, name := range f.columns() {
 		r, ok := free[name]
 		switch {
-		case !ok || r == AsIgnored:
+		case !ok || r == cell.AsIgnored:
 			return false
-		case r == Undecided:
+		case r == cell.Undecided:
 		case f.Trend || len(f.Parts) > 0 && f.Parts[i].Time != "":
 			ok = r.IsTime()
 		case len(f.Parts) == 0 || f.Parts[i].Bins != nil:
-			ok = r != AsCategory && r.IsTime() == before[name].IsTime()
+			ok = r != cell.AsCategory && r.IsTime() == before[name].IsTime()
 		default:
-			ok = r == AsCategory || r.hasFormat()
+			ok = r == cell.AsCategory || r.HasFormat()
 		}
 		if !ok {
 			return false
@@ -140,7 +142,7 @@ func (f *featureSpec) readsOnly(free, before map[string]Reading) bool {
 
 // takeColumns exempts the inputs of all features from type inference.
 func (c *planCompiler) takeColumns() {
-	r, taken := &c.plan.recipe, map[string]bool{}
+	r, taken := &c.plan.config, map[string]bool{}
 	for i := range r.Features {
 		for _, name := range r.Features[i].columns() {
 			taken[name] = true
@@ -174,46 +176,46 @@ func (r *featureConfig) linkBins() {
 
 // withStyles adds the earlier model's notations to the readings of the Plan, except for typed columns. A few new rows
 // may not show whether 01/02/2024 begins with the day.
-func (c *planCompiler) withStyles(earlier map[string]Reading) map[string]Reading {
-	read := formatsOf(earlier, c.plan.recipe.needs())
+func (c *planCompiler) withStyles(earlier map[string]cell.Reading) map[string]cell.Reading {
+	read := formatsOf(earlier, c.plan.config.needs())
 	if read == nil {
-		return c.plan.recipe.Read
+		return c.plan.config.Read
 	}
 	for name := range read {
-		if kind := c.spec.Kinds[name]; kind == AsNumber || kind == AsTime {
+		if kind := c.spec.Kinds[name]; kind == cell.AsNumber || kind == cell.AsTime {
 			delete(read, name)
 		}
 	}
-	maps.Copy(read, c.plan.recipe.Read)
+	maps.Copy(read, c.plan.config.Read)
 	return read
 }
 
 // continues reports whether feature i comes from the earlier model.
-func (w *warmStart) continues(i int) bool { return i < len(w.blocks) }
+func (w *warmStart) continues(i int) bool { return i < len(w.fitted) }
 
 // continueNumbers returns the earlier state of a numeric or binned feature. It adds a missing indicator if the new rows
 // are the first to need one.
 func (f *Fit) continueNumbers(i int) fittedFeature {
 	w := &f.plan.warm
-	b := *w.blocks[i]
-	if m := f.features[i].moments; b.Constant && m.present > 0 && !(m.constant() && isConstant(min(b.Mean, m.Min()), max(b.Mean, m.Max()))) {
-		b.set(m, f.plan.recipe.Features[i].Standardize, f.plan.recipe.Rules) // nothing was learned in its old units
+	b := *w.fitted[i]
+	if m := f.features[i].moments; b.Constant && m.Present > 0 && !(m.Constant() && stats.IsConstant(min(b.Mean, m.Min()), max(b.Mean, m.Max()))) {
+		b.set(m, f.plan.config.Features[i].Standardize, f.plan.config.Rules) // nothing was learned in its old units
 	}
 	if b.Range != nil {
-		b.cover(&f.features[i].moments, f.plan.recipe.Rules)
+		b.cover(&f.features[i].moments, f.plan.config.Rules)
 	}
-	b.Indicator = b.Indicator || f.features[i].moments.missing > 0 && !w.FixedFields
+	b.Indicator = b.Indicator || f.features[i].moments.Missing > 0 && !w.FixedFields
 	return b
 }
 
-// continueNames fits a categorical feature to the earlier categories, and to the frequent new ones in d.
-func (f *Fit) continueNames(t *Transform, i int, d *categoryCounts) {
-	was, spec, b := f.plan.warm.blocks[i], &t.recipe.Features[i], &t.blocks[i]
-	parts, fresh := len(spec.Parts), newDictionary(maxNames)
+// continueCategories fits a categorical feature to the earlier categories, and to the frequent new ones in d.
+func (f *Fit) continueCategories(t *Transform, i int, d *categoryCounts) {
+	was, spec, b := f.plan.warm.fitted[i], &t.config.Features[i], &t.fitted[i]
+	parts, fresh := len(spec.Parts), newCategoryCounts(maxCategories)
 	for k, n := range d.counts {
 		name := d.names.Key(k)
 		known := was.index.Find(name) >= 0
-		if usual := canonicalSpelling(nil, name); !known && usual != nil {
+		if usual := cell.AppendCanonical(nil, name); !known && usual != nil {
 			_, known = was.byCanonical[string(usual)]
 		}
 		if !known {
@@ -228,13 +230,13 @@ func (f *Fit) continueNames(t *Transform, i int, d *categoryCounts) {
 
 // keepReadings copies to t what the new rows may not show: the earlier model's notations and rare fields.
 func (w *warmStart) keepReadings(t *Transform) {
-	if len(w.blocks) == 0 {
+	if len(w.fitted) == 0 {
 		return
 	}
-	r, was := &t.recipe, &w.Transform.recipe
+	r, was := &t.config, &w.Transform.config
 	needs := setOf(r.needs())
 	for name, style := range was.Read {
-		if r.Read[name] == Undecided && needs[name] && style.hasFormat() {
+		if r.Read[name] == cell.Undecided && needs[name] && style.HasFormat() {
 			r.Read = with(r.Read, name, style)
 		}
 	}

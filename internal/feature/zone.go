@@ -6,37 +6,15 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/cell"
 	"parley/internal/compat"
+	"parley/internal/stats"
 	"parley/internal/table"
 	"parley/internal/zone"
 )
 
 // Datetime features follow the local clock. So that an instant gives the same features in whatever zone it is written,
 // a Transform keeps each column's zone in the training data, and converts to it (compat.TimeZones).
-
-// zoneNotation says how a datetime gives its time zone.
-type zoneNotation uint8
-
-// The notations of time zones.
-const (
-	wallClock zoneNotation = iota // no zone, so it is never converted
-	inUTC                         // Z, UTC, or Unix time
-	byOffset
-)
-
-// instant returns the Unix time of m.
-func (m localTime) instant() int64 { return m.seconds() - int64(m.offset) }
-
-// in converts m to a time zone.
-func (m localTime) in(l *time.Location) localTime {
-	offset := zone.Offset(l, m.instant())
-	local := ofUnix(m.instant() + int64(offset))
-	local.stamp, local.offset = byOffset, int32(offset)
-	return local
-}
-
-// isIn reports whether m has the offset that a zone has at that instant.
-func (m localTime) isIn(l *time.Location) bool { return zone.Offset(l, m.instant()) == int(m.offset) }
 
 // localize converts the datetimes of a column to the zone of its schema, and then to the first zone of the training
 // data, unless they agree with one of these.
@@ -51,12 +29,12 @@ func (t *datetimeCells) localize(c *table.Column, training []*time.Location) {
 		case state != present:
 			continue
 		case c.Zone == table.WallClock:
-			m.stamp = wallClock
+			m.Notation = cell.WallClock
 		case own != nil:
-			*m = m.in(own)
+			*m = m.In(own)
 		}
-		if m.stamp != wallClock && len(training) > 0 && !slices.ContainsFunc(training, m.isIn) {
-			*m = m.in(training[0])
+		if m.Notation != cell.WallClock && len(training) > 0 && !slices.ContainsFunc(training, m.IsIn) {
+			*m = m.In(training[0])
 		}
 	}
 }
@@ -73,10 +51,10 @@ var changingZones = []string{
 
 // timeRangeStats holds the range and the time zone of a datetime column.
 type timeRangeStats struct {
-	seconds  IntRange // since 1970, on the local clock
-	offsets  IntRange // from UTC, of the datetimes that have a zone
-	name     string   // the zone in the schemas, if all agree
-	excluded uint64   // a bit for each of changingZones that some row does not agree with
+	seconds  stats.IntRange // since 1970, on the local clock
+	offsets  stats.IntRange // from UTC, of the datetimes that have a zone
+	name     string         // the zone in the schemas, if all agree
+	excluded uint64         // a bit for each of changingZones that some row does not agree with
 }
 
 func (f *timeRangeStats) add(in *batchParser, column int) {
@@ -94,14 +72,14 @@ func (f *timeRangeStats) add(in *batchParser, column int) {
 	f.merge(&batch)
 }
 
-func (f *timeRangeStats) see(m localTime, candidates []*time.Location) {
-	f.seconds.Add(m.seconds(), 1)
-	if m.stamp == wallClock {
+func (f *timeRangeStats) see(m cell.Time, candidates []*time.Location) {
+	f.seconds.Add(m.Seconds(), 1)
+	if m.Notation == cell.WallClock {
 		return
 	}
-	f.offsets.Add(int64(m.offset), 1)
+	f.offsets.Add(int64(m.Offset), 1)
 	for left := ^f.excluded & (1<<len(candidates) - 1); left != 0; left &= left - 1 {
-		if i := bits.TrailingZeros64(left); m.stamp == inUTC || !m.isIn(candidates[i]) {
+		if i := bits.TrailingZeros64(left); m.Notation == cell.InUTC || !m.IsIn(candidates[i]) {
 			f.excluded |= 1 << i
 		}
 	}
@@ -144,7 +122,7 @@ func (f *timeRangeStats) zones() (names []string) {
 	return append(names, zone.Fixed(int(f.offsets.Min)))
 }
 
-func (f *timeRangeStats) code(c *Codec) {
+func (f *timeRangeStats) code(c *stats.Codec) {
 	c.Counts(&f.seconds.Count)
 	if f.seconds.Count == 0 {
 		return
@@ -171,7 +149,7 @@ func (c *planCompiler) earlierZones(earlier *featureConfig) (zones map[string][]
 	for _, name := range earlier.needs() {
 		if known := earlier.Zones[name]; known != nil {
 			zones = with(zones, name, known)
-		} else if !earlier.Rules.Has(compat.TimeZones) && c.spec.Kinds[name] == AsTime {
+		} else if !earlier.Rules.Has(compat.TimeZones) && c.spec.Kinds[name] == cell.AsTime {
 			zones = with(zones, name, []string{zone.Fixed(0)})
 		}
 	}

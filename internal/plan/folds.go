@@ -19,7 +19,7 @@ const (
 // function of its cell in the split column: later times have smaller keys, and a group has its hash.
 // The folds are ranges of keys, so trainers find the fold of a row from the row alone.
 type Folds struct {
-	// Reading says how the cells of a time column are read, as in feature.Reading.
+	// Reading says how the cells of a time column are read, as in cell.Reading.
 	Reading string `json:",omitempty"`
 	// Pending are the keys whose rows are being counted. The fields below are set once there are none.
 	Pending []KeyRange `json:",omitempty"`

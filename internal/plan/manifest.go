@@ -77,11 +77,11 @@ type Manifest struct {
 	// where the job names it, or there is none.
 	Label string `json:",omitempty"`
 	// Kinds are what the schema of the files says of the columns, by name, and Read how they
-	// are read once that is settled: both as in feature.Reading.
+	// are read once that is settled: both as in cell.Reading.
 	Kinds, Read map[string]string `json:",omitempty"`
 	// Commas says that commas stand between the cells of the files.
 	Commas bool `json:",omitempty"`
-	// Decisions tell what was decided about columns that are not plain: a feature.Decision
+	// Decisions tell what was decided about columns that are not plain: a coltype.Decision
 	// each, as JSON.
 	Decisions []json.RawMessage `json:",omitempty"`
 	// Warnings say what in the data may make the model worse than it should be.

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"parley/internal/cell"
 	"parley/internal/decimal"
-	"parley/internal/feature"
 )
 
 // columnStats summarizes one column of the sampled rows.
@@ -19,7 +19,7 @@ type columnStats struct {
 func (r headSample) column(i int, text string) columnStats {
 	c := columnStats{least: math.Inf(1), most: math.Inf(-1)}
 	for _, row := range r {
-		if i >= len(row) || feature.SpellsMissing(row[i].text) {
+		if i >= len(row) || cell.SpellsMissing(row[i].text) {
 			continue
 		}
 		c.has = c.has || string(row[i].text) == text
@@ -43,7 +43,7 @@ func (r headSample) headless(names []string) bool {
 	var numbers []float64
 	inside, texts, repeated, years := 0, 0, 0, true
 	for i, name := range names {
-		if feature.SpellsMissing([]byte(name)) {
+		if cell.SpellsMissing([]byte(name)) {
 			continue
 		}
 		c := r.column(i, name)

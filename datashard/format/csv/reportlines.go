@@ -5,8 +5,8 @@ import (
 	"regexp"
 	"strings"
 
+	"parley/internal/cell"
 	"parley/internal/decimal"
-	"parley/internal/feature"
 	"parley/internal/param"
 	"parley/internal/table"
 )
@@ -76,7 +76,7 @@ func hasHiddenSeparator(text []byte, comma byte, cut bool) bool {
 // that is enough, with a column of numbers below.
 func (r headSample) isHeader(line sampledRow, enough bool) bool {
 	for i, c := range line {
-		if _, number := decimal.Float64(c.text); number || feature.SpellsMissing(c.text) {
+		if _, number := decimal.Float64(c.text); number || cell.SpellsMissing(c.text) {
 			return false
 		}
 		below := r.column(i, "")
@@ -99,7 +99,7 @@ func (r headSample) units() bool {
 		if _, number := decimal.Float64(c.text); number || len(c.text) == 0 {
 			return false
 		}
-		if columns++; !feature.SpellsMissing(c.text) {
+		if columns++; !cell.SpellsMissing(c.text) {
 			texts++
 		}
 	}

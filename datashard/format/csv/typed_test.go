@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"parley/internal/batch"
+	"parley/internal/cell"
 	"parley/internal/compat"
 	"parley/internal/feature"
 	"parley/internal/job"
@@ -20,7 +21,7 @@ var (
 		999999.125, -999, float64(float32(-999.9)), 1.125, 0.1 + 0.2, 980924709, 1980924709, 1980924709123, 43211503, 20240131}
 	oddTexts = []string{"", " ", " a ", "\t", "NA", "-", "a,b", `"`, "x\r\ny", "\uFEFFa", "\xFF", "\xC3", "\xBC", "u\u0308", "3", "3.0", "03", "-0", "1,234", "$5",
 		"True", "FALSE", "9007199254740993", "2001-01-31 07:05", "3001-01-01T00:00:00Z", "12345e67", "the cat and the dog"}
-	typedReadings = []feature.Reading{feature.AsNumber, feature.AsCategory, feature.AsTime, feature.PointNumber, feature.CommaNumber, feature.PointPercent, feature.DayFirst}
+	typedReadings = []cell.Reading{cell.AsNumber, cell.AsCategory, cell.AsTime, cell.PointNumber, cell.CommaNumber, cell.PointPercent, cell.DayFirst}
 )
 
 func pick[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
@@ -93,7 +94,7 @@ func (t *typedTable) batch(i int, want []int, typed bool) *table.Batch {
 
 func randomSpec(r *rand.Rand) feature.Spec {
 	above := 0.5
-	s := feature.Spec{Rules: pick(r, compat.DataRules(1+r.IntN(feature.Rules)), feature.Rules), Holdout: pick(r, 0, 0.3), Read: map[string]feature.Reading{},
+	s := feature.Spec{Rules: pick(r, compat.DataRules(1+r.IntN(feature.Rules)), feature.Rules), Holdout: pick(r, 0, 0.3), Read: map[string]cell.Reading{},
 		Label:   pick(r, &job.Label{Column: "y"}, &job.Label{Column: "y", Above: &above}, &job.Label{Column: "y", Map: map[string]float64{"1": 1, "1e+15": 2, "*": 0}}),
 		Target:  pick(r, feature.NoTarget, feature.ForClasses, feature.ForNumbers),
 		Hash:    pick(r, nil, &job.Hash{Bits: pick(r, 3, 22)}),

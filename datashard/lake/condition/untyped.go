@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/feature"
+	"parley/internal/cell"
 	"parley/internal/table"
 )
 
@@ -51,8 +51,8 @@ func untypedLiteral(t token) (l *literal, wrong string) {
 		return nil, "a number, a string in single quotes such as 'Oslo', true or false"
 	}
 	l = &literal{kind: Text, text: []byte(t.text)}
-	if _, isNumber := feature.AsNumber.Number(l.text); !isNumber {
-		if at, isTime := feature.AsTime.Instant(l.text); isTime {
+	if _, isNumber := cell.AsNumber.Number(l.text); !isNumber {
+		if at, isTime := cell.AsTime.Instant(l.text); isTime {
 			l.kind, l.at = Time, at
 		}
 	}
@@ -61,8 +61,8 @@ func untypedLiteral(t token) (l *literal, wrong string) {
 
 // Notation says how the cells of a file are written.
 type Notation struct {
-	Missing []string                   // further markers of missing values
-	Read    map[string]feature.Reading // formats of numbers and dates, by column
+	Missing []string                // further markers of missing values
+	Read    map[string]cell.Reading // formats of numbers and dates, by column
 	// NoNull says that the format has no null, so that NA and the like stand for it in a column that the
 	// condition does not compare with a string.
 	NoNull bool
@@ -80,7 +80,7 @@ type Matcher struct {
 // matchedColumn is what a Matcher knows of one of the condition's columns.
 type matchedColumn struct {
 	name    string
-	reading feature.Reading
+	reading cell.Reading
 	spelled bool // NA and the like are null
 }
 
@@ -140,13 +140,13 @@ func (m *Matcher) cell(c *table.Column, row int) []byte {
 
 func (m *Matcher) isMissing(c *table.Column, row int, spelled bool) bool {
 	return c.IsMissing(row) || c.Kind == table.Number && math.IsNaN(c.Numbers[row]) ||
-		spelled && c.Kind == table.Text && feature.SpellsMissing(c.Cell(row)) ||
+		spelled && c.Kind == table.Text && cell.SpellsMissing(c.Cell(row)) ||
 		len(m.missing) > 0 && slices.Contains(m.missing, string(m.cell(c, row)))
 }
 
 // sign compares a cell with a literal. If it cannot, needed says what the cell would have to be. ordered says
 // that it matters which is larger.
-func (m *Matcher) sign(l *literal, r feature.Reading, c *table.Column, row int, ordered bool) (sign outcomeSet, needed string) {
+func (m *Matcher) sign(l *literal, r cell.Reading, c *table.Column, row int, ordered bool) (sign outcomeSet, needed string) {
 	switch {
 	case l.kind == Exact || l.kind == Float:
 		return m.signOfNumber(l, r, c, row)
@@ -168,13 +168,13 @@ var booleans = map[string]string{"true": "true", "t": "true", "1": "true", "fals
 
 func signOf(order int) outcomeSet { return [...]outcomeSet{less, equal, greater}[order+1] }
 
-func (m *Matcher) signOfNumber(l *literal, r feature.Reading, c *table.Column, row int) (outcomeSet, string) {
+func (m *Matcher) signOfNumber(l *literal, r cell.Reading, c *table.Column, row int) (outcomeSet, string) {
 	if c.Kind == table.Number {
 		return l.sign(c, row), ""
 	}
-	cell := bytes.TrimSpace(m.cell(c, row))
-	x, ok := r.Number(cell)
-	if word := string(cell); !ok && strings.EqualFold(strings.TrimLeft(word, "+-"), "inf") {
+	text := bytes.TrimSpace(m.cell(c, row))
+	x, ok := r.Number(text)
+	if word := string(text); !ok && strings.EqualFold(strings.TrimLeft(word, "+-"), "inf") {
 		return signOf(l.ofNumber(word)), ""
 	}
 	switch {
@@ -184,22 +184,22 @@ func (m *Matcher) signOfNumber(l *literal, r feature.Reading, c *table.Column, r
 		return less, ""
 	case x > l.near:
 		return greater, ""
-	case math.Abs(x) >= 1<<53 && (r == feature.Undecided || r == feature.AsNumber): // its digits say more than x
-		return signOf(l.ofNumber(string(cell))), ""
+	case math.Abs(x) >= 1<<53 && (r == cell.Undecided || r == cell.AsNumber): // its digits say more than x
+		return signOf(l.ofNumber(string(text))), ""
 	}
 	return equal, ""
 }
 
-func (m *Matcher) signOfTime(l *literal, r feature.Reading, c *table.Column, row int, ordered bool) (outcomeSet, string) {
+func (m *Matcher) signOfTime(l *literal, r cell.Reading, c *table.Column, row int, ordered bool) (outcomeSet, string) {
 	if c.Kind == table.Time {
 		return signOf(time.Unix(0, c.Times[row]).Compare(l.at)), ""
 	}
-	cell := bytes.TrimSpace(m.cell(c, row))
-	if at, ok := r.Instant(cell); ok {
+	text := bytes.TrimSpace(m.cell(c, row))
+	if at, ok := r.Instant(text); ok {
 		return signOf(at.Compare(l.at)), ""
 	}
-	_, dayFirst := feature.DayFirst.Instant(cell)
-	if _, monthFirst := feature.MonthFirst.Instant(cell); ordered || dayFirst || monthFirst {
+	_, dayFirst := cell.DayFirst.Instant(text)
+	if _, monthFirst := cell.MonthFirst.Instant(text); ordered || dayFirst || monthFirst {
 		return 0, "a time, as the condition needs: correct it, add it to data.missing, or set the column to d/m/y or m/d/y in data.read"
 	}
 	return less, ""

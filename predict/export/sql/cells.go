@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/feature"
+	"parley/internal/cell"
 )
 
 func (q *query) source(column string) term {
@@ -67,11 +67,11 @@ func (q *query) numberIn(column string, cell term) term {
 // readNumber parses text in the format of a column. It is NULL for text that is no such number.
 func (q *query) readNumber(column string, text term) term {
 	r, plain := q.rules.Read[column], q.let(q.parseNumber(text))
-	if !r.IsNumber() || r == feature.AsNumber {
+	if !r.IsNumber() || r == cell.AsNumber {
 		return plain
 	}
 	formatted := q.parseFormatted(text, r)
-	if r == feature.PointNumber {
+	if r == cell.PointNumber {
 		formatted = sqlf("COALESCE(%s, %s)", formatted, plain)
 	}
 	// Other types than text may be formatted too, such as PostgreSQL's money.
@@ -91,10 +91,10 @@ func (q *query) parseNumber(text term) term {
 
 // parseFormatted parses a number with separators, a currency or a percent sign, and a minus before or
 // after it or parentheses around it.
-func (q *query) parseFormatted(text term, r feature.Reading) term {
+func (q *query) parseFormatted(text term, r cell.Reading) term {
 	const blank = " \u00a0\u2009\u202f"
 	point, group := ".", ","
-	if r == feature.CommaNumber || r == feature.CommaPercent {
+	if r == cell.CommaNumber || r == cell.CommaPercent {
 		point, group = group, point
 	}
 	units := slices.Clone(q.rules.Units)
@@ -108,7 +108,7 @@ func (q *query) parseFormatted(text term, r feature.Reading) term {
 	grouped := "^(?:[1-9][0-9]{0,2}(?:" + separator + "[0-9]{2,3})*" + separator + "[0-9]{3}|[0-9]*)(?:[" + point + "][0-9]*)?$"
 	digits := q.let(sqlf("CASE WHEN %s = '' AND %s THEN '0' WHEN %s THEN replace(%s, ',', '.') END", body, q.matches(text, "-"), q.matches(body, grouped), q.replace(body, separator, "")))
 	x := q.let(sqlf("CASE WHEN %s THEN -1 ELSE 1 END * %s", q.matches(text, "[-−(]"), q.parseNumber(digits)))
-	if r == feature.PointPercent || r == feature.CommaPercent {
+	if r == cell.PointPercent || r == cell.CommaPercent {
 		return sqlf("CASE WHEN %s OR %s = 0 THEN %[2]s END", q.matches(text, "%"), x)
 	}
 	return sqlf("CASE WHEN NOT %s THEN %s END", q.matches(text, "%"), x)

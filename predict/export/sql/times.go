@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/feature"
+	"parley/internal/cell"
 )
 
 // Patterns of datetimes in lower case. A date has three groups, and clock has the hour, minute, second, am or pm,
@@ -23,16 +23,16 @@ const (
 // dateFormat is a pattern of dates, and its groups with the year, month and day.
 type dateFormat struct{ pattern, order string }
 
-func dateFormats(r feature.Reading) []dateFormat {
+func dateFormats(r cell.Reading) []dateFormat {
 	all := []dateFormat{
 		{weekday + `([0-9]{4})[-/.]([0-9]{1,2})[-/.]([0-9]{1,2})`, `\1|\2|\3`},
 		{weekday + `([0-9]{1,2})[-/. ]` + monthName + `[-/. ]` + year, `\3|\2|\1`},
 		{weekday + monthName + ` ([0-9]{1,2}),? ([0-9]{4})`, `\3|\1|\2`},
 	}
 	switch r {
-	case feature.DayFirst:
+	case cell.DayFirst:
 		return append(all, dateFormat{numbered, `\3|\2|\1`})
-	case feature.MonthFirst:
+	case cell.MonthFirst:
 		return append(all, dateFormat{numbered, `\3|\1|\2`})
 	}
 	return all
@@ -75,7 +75,7 @@ func (q *query) inZone(utc term, zone string) term {
 
 // parseTime returns the timestamp that a text says, to the second, and its offset from UTC in seconds. The former is
 // NULL for text that is no datetime, and the latter for one without a zone.
-func (q *query) parseTime(text term, r feature.Reading) (written, offset term) {
+func (q *query) parseTime(text term, r cell.Reading) (written, offset term) {
 	// The usual form needs no groups, which are slow in PostgreSQL.
 	cases := []term{sqlf("WHEN %s THEN concat_ws('|', substr(%s, 1, 4), substr(%[2]s, 6, 2), substr(%[2]s, 9, 2), substr(%[2]s, 12, 2), substr(%[2]s, 15, 2), substr(%[2]s, 18, 2))", q.matches(text, plainISO), text)}
 	for _, f := range dateFormats(r) {

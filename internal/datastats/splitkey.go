@@ -1,4 +1,4 @@
-package feature
+package datastats
 
 import (
 	"bytes"
@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/murmur3"
 	"golang.org/x/text/unicode/norm"
 
+	"parley/internal/cell"
+	"parley/internal/feature"
 	"parley/internal/linalg"
 	"parley/internal/plan"
 	"parley/internal/table"
@@ -22,7 +24,7 @@ const MissingKey = math.MaxUint64
 // CellKinds counts the cells of the split column by type.
 type CellKinds struct {
 	Missing, Numbers, Times, Others int64
-	// DayFirst and MonthFirst count the dates that need an order of day and month, and are valid in this one.
+	// cell.DayFirst and cell.MonthFirst count the dates that need an order of day and month, and are valid in this one.
 	DayFirst, MonthFirst int64
 }
 
@@ -32,7 +34,7 @@ type SplitKeys struct {
 	Kinds CellKinds
 
 	folds   *plan.Folds
-	reading Reading
+	reading cell.Reading
 	markers []string
 	codes   []float64
 	column  table.Column
@@ -40,9 +42,9 @@ type SplitKeys struct {
 }
 
 // NewSplitKeys returns the keys of a split of data with these settings.
-func NewSplitKeys(s *Spec, folds *plan.Folds) *SplitKeys {
-	codes := MissingNumbers(s.Missing, Rules)
-	return &SplitKeys{folds: folds, reading: Reading(folds.Reading), markers: s.Missing, codes: codes}
+func NewSplitKeys(s *feature.Spec, folds *plan.Folds) *SplitKeys {
+	codes := cell.MissingNumbers(s.Missing, feature.Rules)
+	return &SplitKeys{folds: folds, reading: cell.Reading(folds.Reading), markers: s.Missing, codes: codes}
 }
 
 // Read sets Keys from a column of a batch, and adds to Kinds. It marks the rows whose cell is neither
@@ -87,15 +89,15 @@ func (k *SplitKeys) key(c *table.Column, row int) (key uint64, ok bool) {
 		return k.ofNumber(c.Numbers[row])
 	}
 	k.text = c.AppendText(k.text[:0], row)
-	cell := bytes.TrimSpace(k.text)
-	if spelledMissing(cell) >= 0 || slices.Contains(k.markers, string(k.text)) {
+	text := bytes.TrimSpace(k.text)
+	if cell.MissingSpelling(text) >= 0 || slices.Contains(k.markers, string(k.text)) {
 		return k.missing()
 	}
 	reading := k.reading
 	if c.Kind == table.Number || c.Plain != nil && c.Plain[row] {
-		reading = AsNumber
+		reading = cell.AsNumber
 	}
-	x, isNumber := reading.Number(cell)
+	x, isNumber := reading.Number(text)
 	switch {
 	case isNumber && slices.Contains(k.codes, x):
 		return k.missing()
@@ -103,12 +105,12 @@ func (k *SplitKeys) key(c *table.Column, row int) (key uint64, ok bool) {
 		return k.ofNumber(x)
 	}
 	if k.folds.ByTime() {
-		cell = extendedISO(cell)
+		text = cell.ExtendedISO(text)
 	}
-	if at, isTime := k.reading.Instant(cell); isTime {
+	if at, isTime := k.reading.Instant(text); isTime {
 		return k.ofTime(at)
 	}
-	return k.ofText(cell)
+	return k.ofText(text)
 }
 
 func (k *SplitKeys) missing() (uint64, bool) {
@@ -139,14 +141,14 @@ func (k *SplitKeys) ordered(rank uint64) uint64 {
 }
 
 // ofText returns the key of a group. Spellings that a categorical feature may take for one are one group.
-func (k *SplitKeys) ofText(cell []byte) (uint64, bool) {
+func (k *SplitKeys) ofText(text []byte) (uint64, bool) {
 	if !k.folds.ByTime() {
-		if !isASCII(cell) {
-			cell = norm.NFC.Bytes(cell)
+		if !cell.IsASCII(text) {
+			text = norm.NFC.Bytes(text)
 		}
-		return murmur3.Sum64(usualName(cell)), true
+		return murmur3.Sum64(cell.Normalize(text)), true
 	}
-	dayFirst, monthFirst := dateFits(cell)
+	dayFirst, monthFirst := cell.DateOrders(text)
 	if dayFirst {
 		k.Kinds.DayFirst++
 	}
@@ -158,103 +160,15 @@ func (k *SplitKeys) ofText(cell []byte) (uint64, bool) {
 }
 
 // FormatTimeKey returns the value that a key of a split by time stands for, or "" for MissingKey.
-func FormatTimeKey(key uint64, r Reading) string {
+func FormatTimeKey(key uint64, r cell.Reading) string {
 	switch rank := ^key; {
 	case key == MissingKey:
 		return ""
 	case r.IsNumber() && rank>>63 == 1:
-		return string(appendNumber(nil, math.Float64frombits(rank&^(1<<63))))
+		return string(cell.AppendNumber(nil, math.Float64frombits(rank&^(1<<63))))
 	case r.IsNumber():
-		return string(appendNumber(nil, math.Float64frombits(^rank)))
+		return string(cell.AppendNumber(nil, math.Float64frombits(^rank)))
 	default:
 		return time.UnixMicro(int64(rank ^ 1<<63)).UTC().Format(time.RFC3339Nano)
 	}
-}
-
-// Instant reads a datetime, or a month such as 2024-01, with its fraction of a second. One without a
-// time zone is in UTC.
-func (r Reading) Instant(cell []byte) (time.Time, bool) {
-	if len(cell) == len("2024-01") && cell[4] == '-' {
-		cell = append(cell[:7:7], "-01"...)
-	}
-	m, ok := readTime(cell, r)
-	if !ok || IsBasicISO(cell) { // 20240131 may just as well be a code
-		return time.Time{}, false
-	}
-	var nanos int64
-	if _, clock, found := bytes.Cut(cell, []byte(":")); found && len(clock) > 6 && (clock[5] == '.' || clock[5] == ',') {
-		for i, unit := 6, int64(nanoseconds/10); i < len(clock) && clock[i]-'0' <= 9; i, unit = i+1, unit/10 {
-			nanos += int64(clock[i]-'0') * unit
-		}
-	}
-	return time.Unix(m.instant(), nanos), true
-}
-
-// hiddenCode is the code of the rows that AddOnly leaves out.
-const hiddenCode = "hidden"
-
-// AddOnly is Add for the rows for which keep holds. The others are not counted at all.
-func (f *Fit) AddOnly(b *table.Batch, first BatchOrigin, keep func(row int) bool) {
-	some, bad, hidden := *b, b.Bad, 0
-	some.Bad = nil
-	for row := range b.Rows {
-		isBad := len(bad) > 0 && bad[0].Row == row
-		if !keep(row) {
-			some.Bad, hidden = append(some.Bad, table.BadRow{Row: row, Code: hiddenCode}), hidden+1
-		} else if isBad {
-			some.Bad = append(some.Bad, bad[0])
-		}
-		if isBad {
-			bad = bad[1:]
-		}
-	}
-	if hidden == b.Rows {
-		return
-	}
-	f.Add(&some, first)
-	f.rows -= int64(hidden)
-	delete(f.bad, hiddenCode)
-	for _, r := range some.Bad {
-		if r.Code != hiddenCode {
-			b.Bad.Mark(r.Row, r.Code, r.Reason)
-		}
-	}
-}
-
-// Union returns a new Fit of the rows of f and g, which stay as they are.
-func (f *Fit) Union(g *Fit) (*Fit, error) {
-	all := f.plan.NewFit()
-	for _, part := range []*Fit{f, g} {
-		encoded, err := part.MarshalBinary()
-		if err != nil {
-			return nil, err
-		}
-		if part, err = f.plan.DecodeFit(encoded); err != nil {
-			return nil, err
-		}
-		if err := all.Merge(part); err != nil {
-			return nil, err
-		}
-	}
-	return all, nil
-}
-
-// UseLabelsOf makes Finish take the classes from a Fit of more rows, so that held-out rows have a class too.
-func (f *Fit) UseLabelsOf(all *Fit) { f.labels, f.exact = all.labels, all.exact }
-
-// SplitColumn returns the position of the column of data.split among those that Want lists, or -1.
-func (p *Plan) SplitColumn() int {
-	if p.spec.Split == nil {
-		return -1
-	}
-	return p.index.Of(p.spec.Split.Column())
-}
-
-// groupColumn returns the column of data.split.group, or "". It is a feature only if the job names it,
-// since the values of held-out rows are never trained on.
-func (p *Plan) groupColumn() string {
-	if p.spec.Split == nil {
-		return ""
-	}
-	return p.spec.Split.Group
 }

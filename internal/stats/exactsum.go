@@ -1,4 +1,4 @@
-package feature
+package stats
 
 import (
 	"math"
@@ -12,10 +12,10 @@ const chunks = 67
 // sumUnit is the weight of bit 0 of chunk 0: 2^-1075.
 const sumUnit = 1075
 
-// exactSum adds float64 values without rounding, so the order of additions and merges does not matter. It is the small
+// ExactSum adds float64 values without rounding, so the order of additions and merges does not matter. It is the small
 // superaccumulator of Neal, "Fast exact summation using small and large superaccumulators", 2015. Its value is Σ
 // chunk[i] · 2^(32i-1075). Chunks overlap by 32 bits, so that carries can be deferred.
-type exactSum struct {
+type ExactSum struct {
 	chunk [chunks]int64
 	added int // since carries were last propagated
 }
@@ -23,8 +23,8 @@ type exactSum struct {
 // spare is the number of additions below 2^53 that fit before carries must be propagated.
 const spare = 1<<10 - 2
 
-// add adds x, which is finite.
-func (s *exactSum) add(x float64) {
+// addOnce adds x, which is finite.
+func (s *ExactSum) addOnce(x float64) {
 	low, high, i := split(x)
 	s.chunk[i] += low
 	s.chunk[i+1] += high
@@ -42,14 +42,14 @@ func split(x float64) (low, high int64, i uint64) {
 	return sign * int64(uint32(mantissa<<shift)), sign * int64(mantissa>>(32-shift)), exponent >> 5
 }
 
-// addTimes adds x, which is finite, n times.
-func (s *exactSum) addTimes(x float64, n int64) {
+// Add adds x, which is finite, n times.
+func (s *ExactSum) Add(x float64, n int64) {
 	if n == 1 {
-		s.add(x)
+		s.addOnce(x)
 		return
 	}
 	if n > mostTimes && math.Abs(x) < 1e290 { // the product with a power of two is exact
-		s.addTimes(x*mostTimes, n/mostTimes)
+		s.Add(x*mostTimes, n/mostTimes)
 		n %= mostTimes
 	}
 	low, high, i := split(x)
@@ -70,23 +70,23 @@ const mostTimes = 1 << 20
 // addSquare adds x² n times. The square is split exactly into its rounding and the rest,
 // which math.FMA gives on all machines; where x² is below 2^-969 the rest is
 // rounded, alike everywhere.
-func (s *exactSum) addSquare(x float64, n int64) {
+func (s *ExactSum) addSquare(x float64, n int64) {
 	high := float64(x * x)
-	s.addTimes(high, n)
+	s.Add(high, n)
 	if rest := math.FMA(x, x, -high); rest != 0 {
-		s.addTimes(rest, n)
+		s.Add(rest, n)
 	}
 }
 
 // subtractSquare takes back what addSquare has added.
-func (s *exactSum) subtractSquare(x float64) {
+func (s *ExactSum) subtractSquare(x float64) {
 	high := float64(x * x)
-	s.add(-high)
-	s.add(-math.FMA(x, x, -high))
+	s.addOnce(-high)
+	s.addOnce(-math.FMA(x, x, -high))
 }
 
-// merge adds what t holds.
-func (s *exactSum) merge(t *exactSum) {
+// Merge adds what t holds.
+func (s *ExactSum) Merge(t *ExactSum) {
 	s.propagate()
 	t.propagate()
 	for i, c := range t.chunk {
@@ -96,7 +96,7 @@ func (s *exactSum) merge(t *exactSum) {
 }
 
 // propagate normalizes s: all chunks but the last, which has the sign, are then in [0, 2^32).
-func (s *exactSum) propagate() {
+func (s *ExactSum) propagate() {
 	for i := range chunks - 1 {
 		s.chunk[i+1] += s.chunk[i] >> 32
 		s.chunk[i] &= 0xFFFFFFFF
@@ -105,7 +105,7 @@ func (s *exactSum) propagate() {
 }
 
 // units returns the sum in units of 2^-1075.
-func (s *exactSum) units() *big.Int {
+func (s *ExactSum) units() *big.Int {
 	s.propagate()
 	total := big.NewInt(s.chunk[chunks-1])
 	for i := chunks - 2; i >= 0; i-- {
@@ -116,11 +116,11 @@ func (s *exactSum) units() *big.Int {
 }
 
 // setUnits is the inverse of units. It reports whether the value fits.
-func (s *exactSum) setUnits(units *big.Int) bool {
+func (s *ExactSum) setUnits(units *big.Int) bool {
 	if units.BitLen() > 32*(chunks-1)+60 {
 		return false
 	}
-	*s = exactSum{}
+	*s = ExactSum{}
 	const perWord = bits.UintSize / 32
 	for i, word := range units.Bits() {
 		for j := range perWord {
@@ -141,7 +141,7 @@ func (s *exactSum) setUnits(units *big.Int) bool {
 }
 
 // Code encodes or decodes s, as a sign and a magnitude.
-func (s *exactSum) Code(c *Codec) {
+func (s *ExactSum) Code(c *Codec) {
 	units := new(big.Int)
 	if !c.Decoding() {
 		units = s.units()
@@ -159,14 +159,14 @@ func (s *exactSum) Code(c *Codec) {
 }
 
 // Over returns the sum divided by n > 0, correctly rounded.
-func (s *exactSum) Over(n int64) float64 {
-	mean, _ := moments(s, new(exactSum), n)
+func (s *ExactSum) Over(n int64) float64 {
+	mean, _ := moments(s, new(ExactSum), n)
 	return mean
 }
 
 // moments returns the mean and the population standard deviation of n > 0 numbers, given their sum and sum of squares.
 // The mean and the variance are correctly rounded.
-func moments(total, squares *exactSum, n int64) (mean, deviation float64) {
+func moments(total, squares *ExactSum, n int64) (mean, deviation float64) {
 	s, count := total.units(), big.NewInt(n)
 	one := new(big.Int).Lsh(big.NewInt(1), sumUnit)
 	mean, _ = new(big.Rat).SetFrac(s, new(big.Int).Mul(count, one)).Float64()

@@ -2,9 +2,14 @@ package feature
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
 	"strings"
 
+	"parley/internal/cell"
+	"parley/internal/coltype"
 	"parley/internal/param"
+	"parley/internal/stats"
 	"parley/internal/table"
 )
 
@@ -12,8 +17,8 @@ import (
 func (f *Fit) CategoryWarnings(t *Transform) (all []param.Warning) {
 	var similar, unique, unmerged []string
 	counts := f.dictionaries()
-	for i := range t.blocks {
-		spec := &t.recipe.Features[i]
+	for i := range t.fitted {
+		spec := &t.config.Features[i]
 		if spec.isPlain() {
 			if pair := counts[spec.name()].similar(); pair != nil {
 				similar = append(similar, spec.name()+" has "+strings.Join(pair, " and "))
@@ -26,7 +31,7 @@ func (f *Fit) CategoryWarnings(t *Transform) (all []param.Warning) {
 		if len(spec.Parts) > 1 && d.manyUnique(spec.MinCount) {
 			unique = append(unique, spec.name())
 		}
-		if spec.MinCount > 1 && (t.recipe.HashBits > 0 || spec.isProduct()) {
+		if spec.MinCount > 1 && (t.config.HashBits > 0 || spec.isProduct()) {
 			unmerged = append(unmerged, spec.name())
 		}
 	}
@@ -50,7 +55,7 @@ func (d *categoryCounts) similar() []string {
 	seen := map[string]string{}
 	for _, id := range d.names.Sorted() {
 		name := string(d.names.Key(int(id)))
-		key := string(usualName([]byte(strings.ToLower(strings.TrimSpace(name)))))
+		key := string(cell.Normalize([]byte(strings.ToLower(strings.TrimSpace(name)))))
 		if first, ok := seen[key]; ok {
 			return []string{table.Quote(first), table.Quote(name)}
 		}
@@ -68,5 +73,48 @@ func (d *categoryCounts) manyUnique(minCount int64) bool {
 		once += int64(bit(n == 1))
 		rows += n
 	}
-	return once > fewNames && (4*once > 3*rows || minCount < 2 && 4*once > rows)
+	return once > coltype.MinValues && (4*once > 3*rows || minCount < 2 && 4*once > rows)
+}
+
+// MissingCodes warns of numbers that may mark a missing value. They are still used as numbers: what
+// looks like a code in one unit does not in another, and a model must not depend on units.
+func (f *Fit) MissingCodes() (all []param.Warning) {
+	const most = 10
+	more := 0
+	for i, name := range f.plan.names {
+		l := &f.profiles[i]
+		values, rows := l.SuspectedMissingCodes()
+		if values == "" || f.profileModes[i] != profileNumbers || i == f.binding.label && len(l.Tails[0]) < stats.TailSize { // classes
+			continue
+		}
+		if r := f.reading(name); r != cell.Undecided && !r.IsNumber() {
+			continue
+		}
+		if len(all) == most {
+			more++
+			continue
+		}
+		message := fmt.Sprintf("column %s has %s in %d of %d rows, far from all other values: if that is a code for a missing value, set data.missing=[%s]", name, values, rows, f.rows, values)
+		if i == f.binding.label || i == f.binding.weight || i == f.binding.exposure || i == f.binding.offset {
+			message += ", and data.quality.max_bad_rows to leave these rows out"
+		}
+		all = append(all, param.Warning{Code: "missing_value_code", Message: message})
+	}
+	if more > 0 {
+		all[most-1].Message += fmt.Sprintf(" (%d more columns have such values: parley data profile names them)", more)
+	}
+	return all
+}
+
+// Reused warns of the column of exposure, weight or offset if data.features names it too. That is allowed,
+// but is mostly a line that was forgotten when the column got its role.
+func (t *Transform) Reused() (all []param.Warning) {
+	features := (&featureConfig{Features: t.config.Features}).needs()
+	for _, role := range [][2]string{{"exposure", t.config.Exposure}, {"weight", t.config.Weight}, {"offset", t.config.Offset}} {
+		if key, column := role[0], role[1]; column != "" && slices.Contains(features, column) {
+			all = append(all, param.Warning{Code: key + "_is_feature",
+				Message: fmt.Sprintf("column %s is data.%s and also a feature: unless that is intended, remove it from data.features", column, key)})
+		}
+	}
+	return all
 }

@@ -1,4 +1,4 @@
-package feature
+package coltype
 
 import (
 	"math"
@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+
+	"parley/internal/cell"
 )
 
 func TestSuspectedCodes(t *testing.T) {
@@ -30,7 +32,7 @@ func TestSuspectedCodes(t *testing.T) {
 		"highest price":  {func() float64 { return float64(199 + 100*r.IntN(5)) }, []float64{999}, ""},
 		"minus one, too": {func() float64 { return float64(r.IntN(2)) }, []float64{-1}, ""},
 	} {
-		var halves [2]ColumnProfile
+		var halves [2]Profile
 		for i := range 1000 {
 			x := c.usual()
 			if i < 20*len(c.codes) {
@@ -38,30 +40,30 @@ func TestSuspectedCodes(t *testing.T) {
 			}
 			halves[i%2].AddNumber(nil, x, 1)
 		}
-		halves[0].merge(&halves[1])
-		if got, rows := halves[0].suspectedMissingCodes(); got != c.want || got != "" && rows != int64(20*len(c.codes)) {
+		halves[0].Merge(&halves[1])
+		if got, rows := halves[0].SuspectedMissingCodes(); got != c.want || got != "" && rows != int64(20*len(c.codes)) {
 			t.Errorf("%s: %s in %d rows, want %s", name, got, rows, c.want)
 		}
 	}
 }
 
 func TestAmounts(t *testing.T) {
-	for cell, want := range map[string]float64{
+	for text, want := range map[string]float64{
 		"$3,500.00": 3500, "-$5.00": -5, "($5.00)": -5, " $ (1,005.00)": -1005, " $ 5.00 ": 5, "$ -": 0, "5.00-": -5, "$5-": -5,
 		"−5.5": -5.5, "US$ 7": 7, "12kr": 12, "1,200円": 1200,
 	} {
-		var l ColumnProfile
-		l.Add([]byte(cell), 1)
-		if got, ok := PointNumber.Number([]byte(cell)); !ok || got != want || l.Point != 1 {
-			t.Errorf("%q is %v, %v; looked at: %d", cell, got, ok, l.Point)
+		var p Profile
+		p.Add([]byte(text), 1)
+		if got, ok := cell.PointNumber.Number([]byte(text)); !ok || got != want || p.Point != 1 {
+			t.Errorf("%q is %v, %v; looked at: %d", text, got, ok, p.Point)
 		}
 	}
-	for _, cell := range []string{"5-", "$(5", "$-5-", "--5.0", "R100", "5 kr €"} {
-		if got, ok := PointNumber.Number([]byte(cell)); ok {
-			t.Errorf("%q is %v", cell, got)
+	for _, text := range []string{"5-", "$(5", "$-5-", "--5.0", "R100", "5 kr €"} {
+		if got, ok := cell.PointNumber.Number([]byte(text)); ok {
+			t.Errorf("%q is %v", text, got)
 		}
 	}
-	if _, ok := PointNumber.number([]byte("12 kr"), true); ok {
+	if _, ok := cell.PointNumber.FormattedNumber([]byte("12 kr"), true); ok {
 		t.Error("the rules before version 4 read kr")
 	}
 }
@@ -71,23 +73,30 @@ func TestStringsOfTypedFiles(t *testing.T) {
 	many := cells(40, func(i int) string { return "$" + strconv.Itoa(i) }, 41)
 	for _, c := range []struct {
 		cells []string
-		want  Reading
+		want  cell.Reading
 	}{
-		{[]string{"$1,825", "$975"}, PointNumber},
-		{[]string{"1.825 €", "975 €"}, CommaNumber},
-		{[]string{"1.234,50 €", "NA"}, CommaNumber},
-		{[]string{"2024-01-31", "2024-02-01"}, AsTime},
-		{[]string{"31/1/2024", "1/2/2024"}, DayFirst},
-		{[]string{"3/1/2024", "1/2/2024"}, AsCategory},
-		{[]string{"100", "200"}, AsCategory},
-		{slices.Concat(many, []string{"free"}), AsCategory},
+		{[]string{"$1,825", "$975"}, cell.PointNumber},
+		{[]string{"1.825 €", "975 €"}, cell.CommaNumber},
+		{[]string{"1.234,50 €", "NA"}, cell.CommaNumber},
+		{[]string{"2024-01-31", "2024-02-01"}, cell.AsTime},
+		{[]string{"31/1/2024", "1/2/2024"}, cell.DayFirst},
+		{[]string{"3/1/2024", "1/2/2024"}, cell.AsCategory},
+		{[]string{"100", "200"}, cell.AsCategory},
+		{slices.Concat(many, []string{"free"}), cell.AsCategory},
 	} {
-		l, names := lookAt(c.cells)
-		if got := l.Decide(AsCategory, names); got != c.want {
+		p, names := lookAt(c.cells)
+		if got := p.Decide(cell.AsCategory, names); got != c.want {
 			t.Errorf("%q: %s, want %s", c.cells, got, c.want)
 		}
-		if l.legacy = true; l.Decide(AsCategory, names) != AsCategory {
+		if p.Legacy = true; p.Decide(cell.AsCategory, names) != cell.AsCategory {
 			t.Errorf("%q are no names by the rules before version 4", c.cells)
 		}
+	}
+}
+
+func TestExtendedOnly(t *testing.T) {
+	old := Profile{ExtendedOnly: true}
+	if old.Add([]byte("20240131T070509"), 1); old.Times != 0 {
+		t.Error("earlier rules take the basic format for a time")
 	}
 }

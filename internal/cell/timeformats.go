@@ -1,72 +1,64 @@
-package feature
+package cell
 
 import (
 	"bytes"
 	"slices"
+	"time"
 )
 
-// readTime parses a datetime as databases, spreadsheets and mail write it. Beyond what parseTime accepts, it knows
+// ParseTime parses a datetime as databases, spreadsheets and mail write it. Beyond what ParseISO accepts, it knows
 // one-digit days and hours, month names, AM and PM, and zones such as UTC and +00. A date such as 3/4/2024 is only
 // accepted if r is DayFirst or MonthFirst.
-func readTime(cell []byte, r Reading) (localTime, bool) {
-	if m, ok := parseTime(cell); ok {
-		return m, true
+func ParseTime(text []byte, r Reading) (Time, bool) {
+	if t, ok := ParseISO(text); ok {
+		return t, true
 	}
-	s := timeScanner{rest: extendedISO(cell)}
-	m, ok := s.date(r)
+	s := timeScanner{rest: ExtendedISO(text)}
+	t, ok := s.date(r)
 	if !ok || len(s.rest) == 0 {
-		return m, ok
+		return t, ok
 	}
 	if !s.accept(" ") && !s.accept("T") && !s.accept("t") && !s.accept(", ") {
-		return m, false
+		return t, false
 	}
-	ok = s.clock(&m) && s.zone(&m)
-	return m, ok
+	ok = s.clock(&t) && s.zone(&t)
+	return t, ok
 }
 
-// IsBasicISO reports whether a text has the shape of ISO 8601's basic format: 20240131, 20240131T0705 or
-// 20240131T070509, of which the last two may have a suffix such as a zone.
-func IsBasicISO(text []byte) bool {
-	if leadingDigits(text) != 8 {
-		return false
+// Time parses a datetime with ParseTime, and returns its seconds since 1970 on the local clock.
+func (r Reading) Time(text []byte) (seconds int64, ok bool) {
+	t, ok := ParseTime(text, r)
+	if !ok {
+		return 0, false
 	}
-	if len(text) == 8 {
-		return true
-	}
-	clock := leadingDigits(text[9:])
-	return (text[8] == 'T' || text[8] == 't') && (clock == 4 || clock == 6)
+	return t.Seconds(), true
 }
 
-func leadingDigits(text []byte) (n int) {
-	for n < len(text) && text[n]-'0' <= 9 {
-		n++
+// Instant reads a datetime, or a month such as 2024-01, with its fraction of a second. One without a
+// time zone is in UTC.
+func (r Reading) Instant(text []byte) (time.Time, bool) {
+	if len(text) == len("2024-01") && text[4] == '-' {
+		text = append(text[:7:7], "-01"...)
 	}
-	return n
+	t, ok := ParseTime(text, r)
+	if !ok || IsBasicISO(text) { // 20240131 may just as well be a code
+		return time.Time{}, false
+	}
+	var nanos int64
+	if _, clock, found := bytes.Cut(text, []byte(":")); found && len(clock) > 6 && (clock[5] == '.' || clock[5] == ',') {
+		for i, unit := 6, int64(nanoseconds/10); i < len(clock) && clock[i]-'0' <= 9; i, unit = i+1, unit/10 {
+			nanos += int64(clock[i]-'0') * unit
+		}
+	}
+	return time.Unix(t.Unix(), nanos), true
 }
 
-// extendedISO converts the basic format of ISO 8601 to the extended one. It returns other texts unchanged.
-func extendedISO(text []byte) []byte {
-	if !IsBasicISO(text) {
-		return text
-	}
-	clock := text[min(9, len(text)):]
-	n := leadingDigits(clock)
-	out := slices.Concat([]byte("0000-00-00T00:00:00"), clock[n:])
-	copy(out, text[:4])
-	copy(out[5:], text[4:6])
-	copy(out[8:], text[6:8])
-	for i := range n / 2 {
-		copy(out[11+3*i:], clock[2*i:2*i+2])
-	}
-	return out
-}
-
-// dateFits reports in which orders a date such as 3/4/2024 is valid. Both are false for unambiguous notations.
-func dateFits(cell []byte) (dayFirst, monthFirst bool) {
-	_, dayFirst = readTime(cell, DayFirst)
-	_, monthFirst = readTime(cell, MonthFirst)
+// DateOrders reports in which orders a date such as 3/4/2024 is valid. Both are false for unambiguous notations.
+func DateOrders(text []byte) (dayFirst, monthFirst bool) {
+	_, dayFirst = ParseTime(text, DayFirst)
+	_, monthFirst = ParseTime(text, MonthFirst)
 	if dayFirst && monthFirst {
-		if _, ok := readTime(cell, AsTime); ok { // its notation is unambiguous
+		if _, ok := ParseTime(text, AsTime); ok { // its notation is unambiguous
 			return false, false
 		}
 	}
@@ -121,17 +113,17 @@ func named(word string, names []string) int {
 	return 1 + slices.IndexFunc(names, func(name string) bool { return word == name || len(word) == 3 && word == name[:3] })
 }
 
-func (s *timeScanner) date(r Reading) (localTime, bool) {
+func (s *timeScanner) date(r Reading) (Time, bool) {
 	if len(s.rest) > 0 && s.rest[0]-'0' > 9 {
 		return s.wordsFirst()
 	}
 	first, length, ok := s.number(1, 4)
 	if !ok || length == 3 || len(s.rest) == 0 {
-		return localTime{}, false
+		return Time{}, false
 	}
 	separator := s.rest[:1]
 	if s.rest = s.rest[1:]; !bytes.Contains([]byte("-/. "), separator) {
-		return localTime{}, false
+		return Time{}, false
 	}
 	second, width, isNumber := s.number(1, 2)
 	if !isNumber && length < 4 { // 5 Jan 2024
@@ -139,14 +131,14 @@ func (s *timeScanner) date(r Reading) (localTime, bool) {
 		r = DayFirst
 	}
 	if !s.accept(string(separator)) {
-		return localTime{}, false
+		return Time{}, false
 	}
 	third, digits, ok := s.number(1, 4)
 	switch {
 	case !ok:
-		return localTime{}, false
+		return Time{}, false
 	case digits == 2 && separator[0] == '.' && length+width < 4:
-		return localTime{}, false // 1.3.12 is more likely a version number
+		return Time{}, false // 1.3.12 is more likely a version number
 	case length == 4:
 		return dateOf(first, second, third, digits <= 2 && separator[0] != ' ')
 	case r == DayFirst:
@@ -154,15 +146,15 @@ func (s *timeScanner) date(r Reading) (localTime, bool) {
 	case r == MonthFirst:
 		return dateOf(yearOf(third, digits), first, second, digits == 4 || digits == 2)
 	}
-	return localTime{}, false
+	return Time{}, false
 }
 
 // wordsFirst consumes a date that begins with the name of a weekday or month.
-func (s *timeScanner) wordsFirst() (localTime, bool) {
+func (s *timeScanner) wordsFirst() (Time, bool) {
 	word := s.word()
 	if named(word, weekdays) > 0 {
 		if s.accept(","); !s.accept(" ") || len(s.rest) == 0 {
-			return localTime{}, false
+			return Time{}, false
 		}
 		if s.rest[0]-'0' <= 9 {
 			return s.date(AsTime)
@@ -171,11 +163,11 @@ func (s *timeScanner) wordsFirst() (localTime, bool) {
 	}
 	month := named(word, months)
 	if month == 0 || !s.accept(" ") {
-		return localTime{}, false
+		return Time{}, false
 	}
 	day, _, ok := s.number(1, 2)
 	if s.accept(","); !ok || !s.accept(" ") {
-		return localTime{}, false
+		return Time{}, false
 	}
 	year, _, ok := s.number(4, 4)
 	return dateOf(year, month, day, ok)
@@ -193,16 +185,16 @@ func yearOf(year, digits int) int {
 }
 
 // dateOf returns a date, and whether ok is set and the date exists.
-func dateOf(year, month, day int, ok bool) (localTime, bool) {
+func dateOf(year, month, day int, ok bool) (Time, bool) {
 	if !ok || month < 1 || month > 12 || day < 1 || day > 31 {
-		return localTime{}, false
+		return Time{}, false
 	}
-	m := ofDay(dayOf(int64(year), int64(month), int64(day)))
-	return m, int(m.month) == month && int(m.day) == day
+	t := UnixDay(dayOf(int64(year), int64(month), int64(day)))
+	return t, int(t.month) == month && int(t.day) == day
 }
 
 // clock consumes a time of day.
-func (s *timeScanner) clock(m *localTime) bool {
+func (s *timeScanner) clock(t *Time) bool {
 	hour, _, ok1 := s.number(1, 2)
 	if !ok1 || !s.accept(":") {
 		return false
@@ -232,12 +224,12 @@ func (s *timeScanner) clock(m *localTime) bool {
 			hour += 12
 		}
 	}
-	m.hour, m.minute, m.second = uint8(hour), uint8(minute), uint8(second)
+	t.hour, t.minute, t.second = uint8(hour), uint8(minute), uint8(second)
 	return ok2 && hour <= 23 && minute <= 59 && second <= 60
 }
 
 // zone consumes the rest of the text, which must be empty or a time zone.
-func (s *timeScanner) zone(m *localTime) bool {
+func (s *timeScanner) zone(t *Time) bool {
 	s.accept(" ")
 	if len(s.rest) == 0 {
 		return true
@@ -245,7 +237,7 @@ func (s *timeScanner) zone(m *localTime) bool {
 	switch s.word() {
 	case "z", "utc", "gmt":
 		if len(s.rest) == 0 {
-			m.stamp = inUTC
+			t.Notation = InUTC
 			return true
 		}
 	case "":
@@ -266,5 +258,5 @@ func (s *timeScanner) zone(m *localTime) bool {
 	} else if s.accept(":") {
 		minute, _, ok = s.number(2, 2)
 	}
-	return ok && len(s.rest) == 0 && m.setOffset(behind, hour, minute)
+	return ok && len(s.rest) == 0 && t.setOffset(behind, hour, minute)
 }

@@ -1,4 +1,4 @@
-package feature
+package coltype
 
 import (
 	"regexp"
@@ -26,7 +26,7 @@ func IsIDName(name string, rules compat.DataRules) bool {
 	}
 	first, last := words[0], words[len(words)-1]
 	byChance := func(word string) bool { return rules.Has(compat.StrictIDNames) && slices.Contains(notIDs, word) }
-	if isThing(name) || strings.HasSuffix(name, "Id") || strings.HasSuffix(name, "ID") && !byChance(last) || strings.HasPrefix(name, "ID") && !byChance(first) {
+	if isEntity(name) || strings.HasSuffix(name, "Id") || strings.HasSuffix(name, "ID") && !byChance(last) || strings.HasPrefix(name, "ID") && !byChance(first) {
 		return true
 	}
 	for i, word := range words {
@@ -38,7 +38,7 @@ func IsIDName(name string, rules compat.DataRules) bool {
 				return true
 			}
 		case "index", "row":
-			if !rules.Has(compat.StrictIDNames) || len(words) == 1 || i > 0 && (isThing(words[i-1]) || strings.EqualFold(words[i-1], "row")) {
+			if !rules.Has(compat.StrictIDNames) || len(words) == 1 || i > 0 && (isEntity(words[i-1]) || strings.EqualFold(words[i-1], "row")) {
 				return true
 			}
 		}
@@ -46,7 +46,7 @@ func IsIDName(name string, rules compat.DataRules) bool {
 	return false
 }
 
-func isThing(word string) bool { return slices.Contains(entityNames, strings.ToLower(word)) }
+func isEntity(word string) bool { return slices.Contains(entityNames, strings.ToLower(word)) }
 
 var (
 	// wordBreaks matches what separates the words of a name: punctuation, or the start of a capitalized word.

@@ -1,21 +1,19 @@
-package feature
+package cell
 
 import (
 	"math/rand/v2"
 	"testing"
 	"time"
-
-	"parley/internal/table"
 )
 
 func TestParseTime(t *testing.T) {
-	at := func(y, mo, d, h, mi, s int) localTime {
+	at := func(y, mo, d, h, mi, s int) Time {
 		w := time.Date(y, time.Month(mo), d, 0, 0, 0, 0, time.UTC).Weekday()
-		return localTime{int32(y), uint8(mo), uint8(d), uint8(h), uint8(mi), uint8(s), uint8(w+6) % 7, wallClock, 0}
+		return Time{int32(y), uint8(mo), uint8(d), uint8(h), uint8(mi), uint8(s), uint8(w+6) % 7, WallClock, 0}
 	}
 	tests := []struct {
 		text string
-		want localTime
+		want Time
 	}{
 		{"2001-01-31 07:05", at(2001, 1, 31, 7, 5, 0)},
 		{"2001-01-31 07:05:09", at(2001, 1, 31, 7, 5, 9)},
@@ -31,7 +29,7 @@ func TestParseTime(t *testing.T) {
 		{"1980924709999", at(2032, 10, 9, 8, 51, 49)},
 	}
 	for _, test := range tests {
-		if got, ok := parseTime([]byte(test.text)); !ok || onClock(got) != test.want {
+		if got, ok := ParseISO([]byte(test.text)); !ok || onClock(got) != test.want {
 			t.Errorf("%q is %+v, %v; want %+v", test.text, got, ok, test.want)
 		}
 	}
@@ -44,7 +42,7 @@ func TestParseTimeRefuses(t *testing.T) {
 		"2001-01-31 07:05:09.", "2001-01-31 07:05z1", "2001-01-31 07:05+5:30", "2001-01-31 07:05+24:00", "2001-01-31 07:05 UTC",
 		"123456789", "12345678901", "31.01.2001",
 	} {
-		if got, ok := parseTime([]byte(text)); ok {
+		if got, ok := ParseISO([]byte(text)); ok {
 			t.Errorf("%q is %+v, but no time", text, got)
 		}
 	}
@@ -60,22 +58,8 @@ func TestCalendarIsThatOfTime(t *testing.T) {
 			int(m.minute) != w.Minute() || int(m.second) != w.Second() || int(m.weekday) != (int(w.Weekday())+6)%7 {
 			t.Fatalf("%d is %+v, want %v", seconds, m, w)
 		}
-		if days := floorDiv(seconds, secondsOfDay); dayOf(int64(m.year), int64(m.month), int64(m.day)) != days {
+		if days := floorDiv(seconds, SecondsPerDay); dayOf(int64(m.year), int64(m.month), int64(m.day)) != days {
 			t.Fatalf("%v is day %d", w, days)
-		}
-	}
-}
-
-func TestTimesAreWrittenAsCells(t *testing.T) {
-	for _, test := range []struct {
-		ns   int64
-		want string
-	}{
-		{980924709_000000000, "2001-01-31T07:05:09Z"}, {980924709_120000000, "2001-01-31T07:05:09.12Z"}, {1, "1970-01-01T00:00:00.000000001Z"}, {-1, "1969-12-31T23:59:59.999999999Z"},
-	} {
-		in := batchParser{b: &table.Batch{Rows: 1, Columns: []table.Column{{Kind: table.Time, Times: []int64{test.ns}}}}}
-		if got := string(in.cell(0, 0)); got != test.want {
-			t.Errorf("%d is %q, want %q", test.ns, got, test.want)
 		}
 	}
 }
@@ -84,7 +68,7 @@ func FuzzParseTime(f *testing.F) {
 	f.Add("2001-01-31T07:05:09.5+05:30")
 	f.Add("1980924709999")
 	f.Fuzz(func(t *testing.T, text string) {
-		m, ok := parseTime([]byte(text))
+		m, ok := ParseISO([]byte(text))
 		if !ok {
 			return
 		}
@@ -100,17 +84,17 @@ func FuzzParseTime(f *testing.F) {
 }
 
 // onClock returns a moment without its zone.
-func onClock(m localTime) localTime {
-	m.stamp, m.offset = wallClock, 0
+func onClock(m Time) Time {
+	m.Notation, m.Offset = WallClock, 0
 	return m
 }
 
 func TestZonesOfTexts(t *testing.T) {
 	const instant = 1704449229
-	for _, cell := range []string{"2024-01-05T10:07:09Z", "2024-01-05 03:07:09-07:00", "2024-01-05 15:37:09 +0530", "2024-01-05 11:07:09+01",
+	for _, text := range []string{"2024-01-05T10:07:09Z", "2024-01-05 03:07:09-07:00", "2024-01-05 15:37:09 +0530", "2024-01-05 11:07:09+01",
 		"Fri, 05 Jan 2024 06:37:09 GMT-3:30", "2024-01-05 10:07:09 UTC", "1704449229"} {
-		if m, ok := readTime([]byte(cell), AsTime); !ok || m.stamp == wallClock || m.instant() != instant {
-			t.Errorf("%s is %+v, %v", cell, m, ok)
+		if m, ok := ParseTime([]byte(text), AsTime); !ok || m.Notation == WallClock || m.Unix() != instant {
+			t.Errorf("%s is %+v, %v", text, m, ok)
 		}
 	}
 }
@@ -120,13 +104,47 @@ func TestBasicISO(t *testing.T) {
 		"20240131": "2024-01-31", "20240131T0705": "2024-01-31T07:05", "20240131T070509.25Z": "2024-01-31T07:05:09Z",
 		"20240131t070509-0330": "2024-01-31T07:05:09-03:30", "20240230": "", "20240131T2505": "", "20240131T07050": "",
 	} {
-		want, valid := parseTime([]byte(extended))
-		if got, ok := readTime([]byte(basic), AsTime); ok != valid || ok && got != want {
+		want, valid := ParseISO([]byte(extended))
+		if got, ok := ParseTime([]byte(basic), AsTime); ok != valid || ok && got != want {
 			t.Errorf("%s is read as %v, %v", basic, got, ok)
 		}
 	}
-	old := ColumnProfile{extendedOnly: true}
-	if old.Add([]byte("20240131T070509"), 1); old.Times != 0 {
-		t.Error("earlier rules take the basic format for a time")
+}
+
+// TestLocalTimeKeepsInstant has a time at which the offset of the zone was 5:53:28.
+func TestLocalTimeKeepsInstant(t *testing.T) {
+	for utc, want := range map[string]string{"1850-01-01T00:00:00Z": "1850-01-01T05:53:00+05:53", "2020-01-01T00:00:01Z": "2020-01-01T05:30:01+05:30"} {
+		if got := LocalTime([]byte(utc), "Asia/Kolkata"); string(got) != want {
+			t.Errorf("%s: got %s, want %s", utc, got, want)
+		}
+	}
+}
+
+func TestReadTime(t *testing.T) {
+	same := []string{
+		"2024-01-05 10:07:09", "2024-01-05T10:07:09.123Z", "2024-01-05 10:07:09+00", "2024-01-05 10:07:09 UTC", "2024-01-05 10:07:09.000 +0000", "2024-1-5 10:07:09",
+		"Fri, 05 Jan 2024 10:07:09 GMT", "5 January 2024 10:07:09", "05-JAN-24 10:07:09 AM", "Jan 5, 2024 10:07:09 AM", "2024.01.05 10:07:09", "2024-01-05 10:07:09-05:00",
+	}
+	want, _ := ParseISO([]byte(same[0]))
+	for _, text := range same {
+		if m, ok := ParseTime([]byte(text), AsTime); !ok || onClock(m) != want {
+			t.Errorf("%s: %+v, %v", text, m, ok)
+		}
+	}
+	for text, seconds := range map[string]int64{"5/1/2024": 1704412800, "05.01.24": 1704412800, "5-1-2024 1:00 PM": 1704412800 + 13*3600, "5/1/2024 12:00 am": 1704412800} {
+		if got, ok := DayFirst.Time([]byte(text)); !ok || got != seconds {
+			t.Errorf("%s: %d, %v", text, got, ok)
+		}
+		if got, ok := MonthFirst.Time([]byte(text)); !ok || got == seconds {
+			t.Errorf("%s with the month first: %d, %v", text, got, ok)
+		}
+		if _, ok := AsTime.Time([]byte(text)); ok {
+			t.Errorf("%s is read without a reading", text)
+		}
+	}
+	for _, text := range []string{"", "2024-13-01", "2024-02-30", "31/2/2024", "2024-01-05 25:00", "2024-01-05 10:00 XYZ", "2024-01-05 10", "5/1", "May", "12", "2024-01-05x", "0/1/2024", "10:00", "5/1/2024 13:00 PM"} {
+		if m, ok := ParseTime([]byte(text), DayFirst); ok {
+			t.Errorf("%q is %+v", text, m)
+		}
 	}
 }

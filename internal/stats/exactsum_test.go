@@ -1,4 +1,4 @@
-package feature
+package stats
 
 import (
 	"math"
@@ -21,14 +21,14 @@ func wild(r *rand.Rand) float64 {
 func TestSumIsExact(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for _, n := range []int{0, 1, 2, 1000, 5000} {
-		var s exactSum
+		var s ExactSum
 		want := new(big.Rat)
 		for range n {
 			x := wild(r)
 			if r.IntN(2) == 0 {
 				x = float64(r.IntN(1000)) / 8
 			}
-			s.add(x)
+			s.addOnce(x)
 			want.Add(want, new(big.Rat).SetFloat64(x))
 		}
 		unit := new(big.Rat).SetFrac(big.NewInt(1), new(big.Int).Lsh(big.NewInt(1), sumUnit))
@@ -40,12 +40,12 @@ func TestSumIsExact(t *testing.T) {
 
 func TestSumOfManyLargeNumbersDoesNotOverflow(t *testing.T) {
 	for _, x := range []float64{math.MaxFloat64, -math.MaxFloat64, math.Nextafter(1, 0), -5e-324, math.Ldexp(math.Nextafter(2, 0), 20)} {
-		var s exactSum
+		var s ExactSum
 		const n = 10_000
 		for range n {
-			s.add(x)
+			s.addOnce(x)
 		}
-		if mean, deviation := moments(&s, &exactSum{}, n); mean != x || deviation != 0 {
+		if mean, deviation := moments(&s, &ExactSum{}, n); mean != x || deviation != 0 {
 			t.Errorf("mean of %d times %v is %v", n, x, mean)
 		}
 	}
@@ -53,21 +53,21 @@ func TestSumOfManyLargeNumbersDoesNotOverflow(t *testing.T) {
 
 func TestMergedSumsAreTheSum(t *testing.T) {
 	r := rand.New(rand.NewPCG(2, 2))
-	var whole, a, b exactSum
+	var whole, a, b ExactSum
 	for range 3000 {
 		x := wild(r)
-		whole.add(x)
+		whole.addOnce(x)
 		if r.IntN(3) == 0 {
-			a.add(x)
+			a.addOnce(x)
 		} else {
-			b.add(x)
+			b.addOnce(x)
 		}
 	}
-	a.merge(&b)
+	a.Merge(&b)
 	if a.units().Cmp(whole.units()) != 0 {
 		t.Error("the merged sum is another")
 	}
-	var back exactSum
+	var back ExactSum
 	if !back.setUnits(whole.units()) || back.units().Cmp(whole.units()) != 0 {
 		t.Error("units do not come back")
 	}
@@ -77,18 +77,18 @@ func TestMergedSumsAreTheSum(t *testing.T) {
 }
 
 func TestMomentsAreRoundedOnce(t *testing.T) {
-	var total, squares exactSum
+	var total, squares ExactSum
 	xs := []float64{1e8 + 1, 1e8 + 2, 1e8 + 3, 1e8 + 4} // rounded sums of squares lose all of the variance
 	for _, x := range xs {
-		total.add(x)
+		total.addOnce(x)
 		squares.addSquare(x, 1)
 	}
 	if mean, deviation := moments(&total, &squares, 4); mean != 1e8+2.5 || deviation != math.Sqrt(1.25) {
 		t.Errorf("mean %v, deviation %v", mean, deviation)
 	}
-	var one, two exactSum
+	var one, two ExactSum
 	for range 7 {
-		one.add(0.1)
+		one.addOnce(0.1)
 		two.addSquare(0.1, 1)
 	}
 	if mean, deviation := moments(&one, &two, 7); mean != 0.1 || deviation != 0 {
@@ -97,10 +97,10 @@ func TestMomentsAreRoundedOnce(t *testing.T) {
 }
 
 func BenchmarkSum(b *testing.B) {
-	var s exactSum
+	var s ExactSum
 	x := 1.0
 	for b.Loop() {
-		s.add(x)
+		s.addOnce(x)
 		x += 0.37
 	}
 }
@@ -108,10 +108,10 @@ func BenchmarkSum(b *testing.B) {
 func TestAddTimes(t *testing.T) {
 	for _, x := range []float64{0, 1, -0.1, 5e-324, -math.MaxFloat64, 1e22} {
 		for _, n := range []int64{2, 1000, 3*mostTimes + 1} {
-			var one, many exactSum
-			one.add(x)
+			var one, many ExactSum
+			one.addOnce(x)
 			for range 2 * spare {
-				many.addTimes(x, n)
+				many.Add(x, n)
 			}
 			if want := new(big.Int).Mul(one.units(), big.NewInt(2*spare*n)); many.units().Cmp(want) != 0 {
 				t.Errorf("%d times %g is wrong", n, x)

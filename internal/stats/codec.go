@@ -1,4 +1,9 @@
-package feature
+// Package stats has accumulators for the statistics of a column: moments, quantiles, outliers and value counts.
+//
+// Those with a Merge method give the same bits for the same values, in any order and grouping, so nodes can collect them
+// from disjoint rows and exchange them through a [Codec]. Models depend on the results, which are therefore the same
+// on all processors. Zero values are empty and ready to use. No type is safe for concurrent use.
+package stats
 
 import (
 	"cmp"
@@ -153,13 +158,4 @@ func CodeMap[K cmp.Ordered, V any](c *Codec, m map[K]V, key func(K) K, value fun
 		k = key(k)
 		m[k] = value(m[k])
 	}
-}
-
-func codeValueCounts(c *Codec, values []valueCount) []valueCount {
-	n := c.Len(len(values), 9)
-	values = slices.Grow(values[:0], n)[:n]
-	for i, v := range values {
-		values[i] = valueCount{c.Bounded(v.value, math.MaxFloat32), c.Count(v.rows)}
-	}
-	return values
 }

@@ -1,0 +1,89 @@
+// Package cell parses the text of single cells: numbers with separators and units, datetimes, the spellings of missing
+// values, and those of categories. A [Reading] selects the notation.
+//
+// Training, prediction, profiling and conversion all use it, so that a cell means the same everywhere. Saved models
+// depend on what it accepts, so a new notation needs a behavior in package compat. All functions are pure.
+package cell
+
+// Reading is the type of a column together with its number or date format. Jobs set it in data.read;
+// manifests have it in Read.
+type Reading string
+
+// The readings of columns.
+const (
+	Undecided   Reading = ""
+	AsNumber    Reading = "number"
+	AsCategory  Reading = "category"
+	AsTime      Reading = "time"
+	AsIgnored   Reading = "ignore"
+	PointNumber Reading = "point" // 1,234.5, also with a currency
+	CommaNumber Reading = "comma" // 1.234,5, also with a currency
+	// The unit of percents is one percent: 12.5% is 12.5.
+	PointPercent Reading = "point%"
+	CommaPercent Reading = "comma%"
+	DayFirst     Reading = "d/m/y"
+	MonthFirst   Reading = "m/d/y"
+)
+
+// IsNumber reports whether the cells are numbers, however written.
+func (r Reading) IsNumber() bool { return r == AsNumber || r.IsFormattedNumber() }
+
+// IsFormattedNumber reports whether the cells are numbers with thousands separators or units.
+func (r Reading) IsFormattedNumber() bool {
+	return r == PointNumber || r == CommaNumber || r == PointPercent || r == CommaPercent
+}
+
+// IsTime reports whether the cells are times, however written.
+func (r Reading) IsTime() bool {
+	return r == AsTime || r == DayFirst || r == MonthFirst
+}
+
+// HasFormat reports whether the reading includes a number or date format, without which the cells
+// cannot be parsed.
+func (r Reading) HasFormat() bool {
+	return r.IsFormattedNumber() || r == DayFirst || r == MonthFirst
+}
+
+// Example returns a number in the notation of r, for messages.
+func (r Reading) Example() string {
+	return map[Reading]string{PointNumber: "1,234.5", CommaNumber: "1.234,5", PointPercent: "12.5%", CommaPercent: "12,5%"}[r]
+}
+
+// Kinds of columns in typed files that are not features unless a job names them.
+const (
+	OfBytes Reading = "bytes"
+	OfIndex Reading = "index"
+	OfLists Reading = "lists" // and other types that are not read
+)
+
+// Kinds of JSON fields that cannot be columns.
+const (
+	OfArrays       Reading = "arrays"
+	OfUnevenArrays Reading = "uneven arrays"
+	OfLongArrays   Reading = "long arrays"
+	OfNameless     Reading = "nameless"
+	OfTooMany      Reading = "too many" // the first field for which there is no room
+)
+
+// WhyUnsupported says why a column of such a kind is not a feature, or "" for other kinds.
+func (r Reading) WhyUnsupported() string {
+	switch r {
+	case OfBytes:
+		return "its values are binary, not text, so it is ignored"
+	case OfIndex:
+		return "it is a pandas index, so it is ignored"
+	case OfLists:
+		return "its type is unsupported, so it is ignored"
+	case OfArrays:
+		return "its values are non-numeric arrays: write the elements as separate fields, or as one text"
+	case OfUnevenArrays:
+		return "its arrays differ in length: pad them to the same length, with null for missing values"
+	case OfLongArrays:
+		return "its arrays have more than 4096 numbers, or more than fit into 10000 columns: write the rows as libsvm"
+	case OfNameless:
+		return "its key is empty, longer than 1000 bytes, or has a dot where a nested key may be meant: rename it"
+	case OfTooMany:
+		return "the limit is 10000 fields, so it and all later fields are ignored: write the rows as libsvm or vw"
+	}
+	return ""
+}
