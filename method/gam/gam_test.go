@@ -1,7 +1,10 @@
 package gam
 
 import (
+	"encoding/binary"
+	"hash/crc32"
 	"math"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -150,14 +153,19 @@ func TestResume(t *testing.T) {
 		}
 		s.Apply(&ps.Push{Round: round, Change: linalg.AppendWords(change, []float64{loss, 1})})
 	}
+	layout := crc32.NewIEEE()
 	steady, resumed := m.NewState(ps.Spec{}), m.NewState(ps.Spec{})
 	for round := param.Round(0); round < 200 && steady.Tail(0, false)[0][n] == 0; round++ {
 		var saved ps.Snapshot
 		push(steady, round)
 		push(resumed, round)
 		resumed.Save(&saved)
+		binary.Write(layout, binary.LittleEndian, slices.Concat(saved.State, saved.Memory, resumed.Undo()))
 		resumed = m.NewState(ps.Spec{})
 		resumed.Load(&saved)
+	}
+	if got, want := layout.Sum32(), uint32(0x8fc429b); got != want && runtime.GOARCH == "amd64" { // elsewhere the test's own sums may be fused
+		t.Errorf("the states have the checksum %#x, and those of version 0.2.0 have %#x", got, want)
 	}
 	if !slices.Equal(steady.Weights(nil), resumed.Weights(nil)) {
 		t.Error("the resumed state has other weights")

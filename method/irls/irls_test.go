@@ -1,8 +1,12 @@
 package irls
 
 import (
+	"encoding/binary"
+	"hash/crc32"
+	"io"
 	"math"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -66,15 +70,19 @@ func TestBands(t *testing.T) {
 		}
 		data.Labels, data.Offsets = append(data.Labels, float32(0.01*g.ExpFloat64())), append(data.Offsets, uint32(len(data.Columns)))
 	}
+	layout := crc32.NewIEEE()
 	var results [][]float64
 	for _, size := range []int{bandSize, 30} {
 		m := &Method{family: family{power: 2}, roles: strings.Repeat("a", columns), n: columns + 1}
 		m.cut(size)
-		f, err := m.Fit(solve(m, data).memory)
+		f, err := m.Fit(solve(m, data, layout).memory)
 		if err != nil {
 			t.Fatal(err)
 		}
 		results = append(results, slices.Concat(f.Estimates, f.Covariance, f.Robust))
+	}
+	if got, want := layout.Sum32(), uint32(0xa574c17f); got != want && runtime.GOARCH == "amd64" { // elsewhere the test's own sums may be fused
+		t.Errorf("the states have the checksum %#x, and those of version 0.2.0 have %#x", got, want)
 	}
 	if !slices.Equal(results[0], results[1]) || math.Abs(results[0][0]-math.Log(0.01)) > 0.5 {
 		t.Errorf("estimates %v and %v", results[0][:columns], results[1][:columns])
@@ -94,14 +102,14 @@ func TestSeparation(t *testing.T) {
 			data.Labels, data.Offsets = append(data.Labels, label), append(data.Offsets, uint32(i+1))
 		}
 		m := &Method{family: family{binary: true}, roles: "a", n: 2}
-		if m.cut(bandSize); solve(m, data).head[task] != want {
+		if m.cut(bandSize); solve(m, data, io.Discard).head[task] != want {
 			t.Errorf("wrong row %d: the outcome is not %v", wrong, want)
 		}
 	}
 }
 
 // solve runs the rounds of one worker, and restores the state from a snapshot after each.
-func solve(m *Method, data *batch.CSR) *state {
+func solve(m *Method, data *batch.CSR, snapshots io.Writer) *state {
 	s := m.NewState(ps.Spec{}).(*state)
 	for round := 0; round < 500 && s.head[task] <= scores; round++ {
 		w := &workers{Method: m, order: s.order, plan: &plan.Plan{Train: new(plan.Manifest), Scaling: &scaling.Scaling{Weight: 1}}}
@@ -112,6 +120,7 @@ func solve(m *Method, data *batch.CSR) *state {
 		s.take(p.sums)
 		var snapshot ps.Snapshot
 		s.Save(&snapshot)
+		binary.Write(snapshots, binary.LittleEndian, slices.Concat(snapshot.State, snapshot.Memory))
 		s = m.NewState(ps.Spec{}).(*state)
 		s.Load(&snapshot)
 	}

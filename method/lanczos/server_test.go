@@ -1,9 +1,12 @@
 package lanczos
 
 import (
+	"encoding/binary"
 	"errors"
+	"hash/crc32"
 	"math"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -267,5 +270,19 @@ func TestPanelsRefuse(t *testing.T) {
 	s.Memory = linalg.AppendWords(nil, append([]float64{5}, linalg.FromWords(nil, s.Memory)[1:]...))
 	if _, err := ps.Restore(r.Spec(), s); param.KindOf(err) != param.Corrupt {
 		t.Errorf("stage 5: %v", err)
+	}
+}
+
+// TestLayout pins the state and the responses of both ranges in every round.
+func TestLayout(t *testing.T) {
+	layout := crc32.NewIEEE()
+	newFactorization(t, 2).run(func(r *ps.Range) *ps.Range {
+		if h := r.Handover(); h.Undo != nil {
+			binary.Write(layout, binary.LittleEndian, slices.Concat(h.Snapshot.State, h.Snapshot.Memory, h.Undo.Values))
+		}
+		return r
+	})
+	if got, want := layout.Sum32(), uint32(0x2306c494); got != want && runtime.GOARCH == "amd64" { // elsewhere the test's own sums may be fused
+		t.Errorf("the states have the checksum %#x, and those of version 0.2.0 have %#x", got, want)
 	}
 }
