@@ -28,11 +28,7 @@ func (u *UndoRecord) columns(n int) []uint32 {
 	if u.Offsets != nil {
 		return u.Offsets
 	}
-	all := make([]uint32, n)
-	for o := range all {
-		all[o] = uint32(o)
-	}
-	return all
+	return sequence(nil, 0, n)
 }
 
 // PartialSum is the sum of the contributions of the first workers to an incomplete round.
@@ -80,9 +76,7 @@ func (g *roundCollector) handOver(h *Handover) {
 		h.Undo = g.parameters.undo()
 	}
 	for _, p := range g.held() {
-		c := *p
-		c.Offsets, c.Change, c.Done = slices.Clone(p.Offsets), slices.Clone(p.Change), nil
-		h.Pushes = append(h.Pushes, c)
+		h.Pushes = append(h.Pushes, p.clone())
 	}
 }
 
@@ -111,6 +105,9 @@ func Adopt(spec Spec, h *Handover) (*Range, error) {
 	}
 	if err := r.validateHandover(h); err != nil {
 		return nil, err
+	}
+	if h.Undo != nil && !r.acceptUndo(h.Undo) {
+		return nil, mismatch("handover", spec, r.version, "the undo record of the previous version is malformed")
 	}
 	copy(r.terms, h.Terms)
 	if r.round != nil {
@@ -154,9 +151,6 @@ func (r *Range) validateHandover(h *Handover) error {
 	if err := h.Sum.validate(r.spec); err != nil {
 		return bad("%w", err)
 	}
-	if err := h.Undo.validate(r.spec, r.parameters); err != nil {
-		return bad("%w", err)
-	}
 	before, contributed, teams := h.Sum.Workers+1, h.Sum.Workers, r.round.teams != nil
 	if teams {
 		before = 0
@@ -195,22 +189,10 @@ func (s *PartialSum) validate(spec Spec) error {
 	return nil
 }
 
-func (u *UndoRecord) validate(spec Spec, of parameterStore) error {
-	if u == nil {
-		return nil
+// acceptUndo reports whether an undo record fits the range. The State of a full-batch method also loads it.
+func (r *Range) acceptUndo(u *UndoRecord) bool {
+	if state := stateOf(r.parameters); state != nil {
+		return u.Offsets == nil && state.LoadUndo(u.Values)
 	}
-	fits := false
-	if state := stateOf(of); state != nil {
-		fits = u.Offsets == nil && state.AcceptsUndo(u.Values)
-	} else {
-		keys := len(u.Offsets) * spec.Width
-		if u.Offsets == nil {
-			keys = spec.Span.Len()
-		}
-		fits = ascending(u.Offsets, spec.Columns()) && len(u.Values) == keys*spec.rule().Pulled()
-	}
-	if !fits {
-		return param.Errorf(param.Corrupt, "the undo record of the previous version is malformed")
-	}
-	return nil
+	return ascending(u.Offsets, r.spec.Columns()) && len(u.Values) == r.spec.keysOf(u.Offsets)*r.spec.Pulled()
 }

@@ -26,9 +26,9 @@ func (s Spec) Bytes() int64 {
 	return 4 * keys * slots
 }
 
-// FullBytes returns the memory of one version of the state when all keys are in use.
+// FullBytes returns the memory of one version of the slots when all keys are in use.
 func (s Spec) FullBytes() int64 {
-	return 4*int64(s.Slots())*int64(s.Span.Len()) + 8*int64(s.memory())
+	return 4 * int64(s.Slots()) * int64(s.Span.Len())
 }
 
 // Bytes returns the memory that the range has now.

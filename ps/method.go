@@ -21,30 +21,26 @@ type FullBatch interface {
 	Method
 	// Check reports why the method cannot run on a range, such as bounds that are not aligned.
 	Check(Spec) error
-	// Memory returns the number of float64s that a range stores besides its parameters.
-	Memory(Spec) int
 	// Bytes returns the memory of a new range.
 	Bytes(Spec) int64
 	// NewState returns the state of a range at version 0.
 	NewState(Spec) State
-	// CheckSnapshot reports why State.Load cannot use a snapshot that has the right size.
-	CheckSnapshot(*Snapshot) error
 }
 
 // State is what a range holds under a FullBatch method. It must be a function of the
-// contributions that were applied: a replica applies the same ones.
+// contributions that were applied: a replica applies the same ones. Most methods can use DenseState.
 //
 // It is also the home of per-worker state, since a worker can move to another trainer at any
-// time. The worker reads such state from Tail and changes it with its contribution. Save puts it
+// time. The worker reads such state from Attachment and changes it with its contribution. Save puts it
 // into Snapshot.Memory, and so checkpoints, range moves and replicas cover it.
 //
 // Where a method has a parameter previous, true asks for the version before the current one.
 type State interface {
 	// Read fills dst with the leading slots of some parameters, slot-major.
 	Read(dst []float32, offsets []uint32, previous bool)
-	// Tail returns what follows these values in the response to a pull, in pieces. A trainer
+	// Attachment returns what follows these values in the response to a pull, in pieces. A trainer
 	// pulls once for all of its workers, and w is the first of them.
-	Tail(w param.Worker, previous bool) [][]float32
+	Attachment(w param.Worker, previous bool) [][]float32
 
 	// Accepts reports whether a contribution to the current round is well formed.
 	Accepts(p *Push) bool
@@ -61,12 +57,12 @@ type State interface {
 
 	// Save sets Offsets, State and Memory of a snapshot, and Load restores the state from them.
 	Save(s *Snapshot)
-	Load(s *Snapshot)
-	// Undo returns what Read and Tail need for the previous version, when the range moves.
-	// LoadUndo restores it after Load, if AcceptsUndo has found it well formed.
+	// Load is called on a new State, and fails if Memory is malformed.
+	Load(s *Snapshot) error
+	// Undo returns what Read and Attachment need for the previous version, when the range moves.
+	// LoadUndo restores it after Load, and reports whether it was well formed.
 	Undo() []float32
-	AcceptsUndo(values []float32) bool
-	LoadUndo(values []float32)
+	LoadUndo(values []float32) bool
 
 	// Close releases the contributions that the state still refers to.
 	Close()
@@ -85,6 +81,29 @@ type SparseState interface {
 	Stored() []uint32
 	ReadWeights(dst []float32, offsets []uint32)
 	SetKeys(offsets []uint32, w []float32)
+}
+
+// ResultState is a State or Solver that computes more than parameters, such as their covariance.
+type ResultState interface {
+	// Result returns a copy of the result, as words (linalg.AppendWords).
+	Result() []float32
+}
+
+// Result returns the result of a ResultState, and nil for other ranges.
+func (r *Range) Result() []float32 {
+	if s, ok := r.solver().(ResultState); ok {
+		return s.Result()
+	}
+	return nil
+}
+
+// solver returns the value that implements the optional interfaces of a full-batch method, or nil.
+func (r *Range) solver() any {
+	state := stateOf(r.parameters)
+	if dense, ok := state.(*DenseState); ok {
+		return dense.Solver
+	}
+	return state
 }
 
 // rule returns the method if it is an update rule, else nil.
@@ -131,7 +150,6 @@ func (t *fullBatchParameters) readPrevious(dst []float32, offsets []uint32) {
 func (t *fullBatchParameters) weights(dst []float32) []float32 { return t.state.Weights(dst) }
 func (t *fullBatchParameters) setWeights(w []float32)          { t.state.SetWeights(w) }
 func (t *fullBatchParameters) save(s *Snapshot)                { t.state.Save(s) }
-func (t *fullBatchParameters) load(s *Snapshot)                { t.state.Load(s) }
 func (t *fullBatchParameters) undo() *UndoRecord               { return &UndoRecord{Values: t.state.Undo()} }
 func (t *fullBatchParameters) close()                          { t.state.Close() }
 
@@ -140,8 +158,6 @@ func (t *fullBatchParameters) sum() PartialSum {
 	return PartialSum{Offsets: []uint32{}, Counts: []uint32{}, Values: []float32{}}
 }
 
-func (t *fullBatchParameters) resume(_ *PartialSum, undo *UndoRecord) {
-	if undo != nil {
-		t.state.LoadUndo(undo.Values)
-	}
-}
+// load and resume do nothing. Loading a State can fail, so Range does it: see loadState and acceptUndo.
+func (t *fullBatchParameters) load(*Snapshot)                  {}
+func (t *fullBatchParameters) resume(*PartialSum, *UndoRecord) {}

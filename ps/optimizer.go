@@ -7,6 +7,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
+	"parley/internal/record"
 	"parley/ps/optim"
 )
 
@@ -21,21 +22,15 @@ func (OptimizerMethod) Check(spec Spec) error {
 	return nil
 }
 
-// Memory implements FullBatch.
-func (p OptimizerMethod) Memory(Spec) int { return p.FullBatchOptimizer.Memory() }
-
 // Bytes implements FullBatch. A new range holds no parameters yet.
-func (p OptimizerMethod) Bytes(spec Spec) int64 { return 8 * int64(p.Memory(spec)) }
-
-// CheckSnapshot implements FullBatch.
-func (OptimizerMethod) CheckSnapshot(*Snapshot) error { return nil }
+func (p OptimizerMethod) Bytes(spec Spec) int64 { return 8 * int64(p.Memory()) }
 
 // optimizerState is the state of a range under a full-batch method. Rounds of even numbers
 // gather gradients, those between take the totals of what all ranges have to be
-// summed over. Workers carry both: what a pull answers ends with the range's tail,
+// summed over. Workers carry both: what a pull answers ends with the range's attachment,
 // and a push with scalars.
 //
-//	tail = task and part (param.FullBatchTask.In), the loss at the last trial point,
+//	attachment = task and part (param.FullBatchTask.In), the loss at the last trial point,
 //	       the parts of the range's leaves (linalg.TreeSum.Append)
 //
 // as words (linalg.AppendWords). It has no parts at even versions. The scalars of a
@@ -48,20 +43,20 @@ func (OptimizerMethod) CheckSnapshot(*Snapshot) error { return nil }
 // on it.
 type optimizerState struct {
 	activeKeys
-	optimizer optim.FullBatchOptimizer
-	factors   factorLookup
-	lowest    param.Key // of the span
-	memory    []float64
-	state     []float32    // slot-major
-	old       []float32    // what workers read of the previous version
-	tails     [2][]float32 // of the version, and of the one before
+	optimizer   optim.FullBatchOptimizer
+	factors     factorLookup
+	lowest      param.Key // of the span
+	memory      []float64
+	state       []float32    // slot-major
+	old         []float32    // what workers read of the previous version
+	attachments [2][]float32 // of the version, and of the one before
 }
 
 // NewState implements FullBatch.
 func (p OptimizerMethod) NewState(spec Spec) State {
 	t := &optimizerState{activeKeys: activeKeys{span: spec.Span.Len(), below: spec.penalized(), open: true, keys: []uint32{}},
 		optimizer: p.FullBatchOptimizer, factors: spec.factors(), lowest: spec.Span.Lo, memory: make([]float64, p.FullBatchOptimizer.Memory())}
-	t.tails[0] = t.tail(0)
+	t.attachments[0] = t.attachment(0)
 	return t
 }
 
@@ -106,7 +101,7 @@ func scalarsOf(p optim.FullBatchOptimizer, w param.Worker, round param.Round) in
 }
 
 func (t *optimizerState) Apply(p *Push) {
-	t.tails[1] = t.tails[0]
+	t.attachments[1] = t.attachments[0]
 	numbers := t.Floats(p)
 	scalars := linalg.FromWords(nil, p.Change[len(numbers):]) // loss and weight, or the totals
 	if p.Round%2 == 0 {
@@ -120,7 +115,7 @@ func (t *optimizerState) Apply(p *Push) {
 		t.optimizer.Move(t.state, t.n, t.memory, scalars, t.penalized)
 	}
 	p.Release()
-	t.tails[0] = t.tail(param.Version(p.Round + 1))
+	t.attachments[0] = t.attachment(param.Version(p.Round + 1))
 }
 
 // keysPerTask is about how many keys one goroutine sums up at a time.
@@ -173,8 +168,8 @@ func (t *optimizerState) partialSumsBetween(from, to leafBoundary) []float64 {
 	return sum.Append(nil)
 }
 
-// tail returns the tail of the responses at a version, which the range has reached.
-func (t *optimizerState) tail(v param.Version) []float32 {
+// attachment returns the attachment of the responses at a version, which the range has reached.
+func (t *optimizerState) attachment(v param.Version) []float32 {
 	words := linalg.AppendWords(nil, []float64{float64(t.optimizer.Task(t.memory).In(t.optimizer.Part(t.memory))), t.optimizer.Loss(t.memory)})
 	if v%2 == 1 {
 		words = linalg.AppendWords(words, t.partialSums())
@@ -226,32 +221,32 @@ func (t *optimizerState) Save(s *Snapshot) {
 	s.Memory = linalg.AppendWords(nil, t.memory)
 }
 
-func (t *optimizerState) Load(s *Snapshot) {
+func (t *optimizerState) Load(s *Snapshot) error {
+	if err := (record.Fields{t.memory}).Decode(s.Memory); err != nil {
+		return err
+	}
 	t.allocate(slices.Clone(s.Offsets))
 	copy(t.state, s.State)
 	copy(t.old, t.state)
 	t.open = s.Version == 0 && t.keys != nil
-	t.memory = linalg.FromWords(t.memory[:0], s.Memory)
-	t.tails[0] = t.tail(s.Version)
+	t.attachments[0] = t.attachment(s.Version)
+	return nil
 }
 
-// Undo is what workers read and then the tail.
-func (t *optimizerState) Undo() []float32 { return slices.Concat(t.old, t.tails[1]) }
+// Undo is what workers read and then the attachment.
+func (t *optimizerState) Undo() []float32 { return slices.Concat(t.old, t.attachments[1]) }
 
-func (t *optimizerState) AcceptsUndo(values []float32) bool {
-	return len(values) >= len(t.old) && (len(values)-len(t.old))%2 == 0
+func (t *optimizerState) LoadUndo(values []float32) bool {
+	n := copy(t.old, values)
+	t.attachments[1] = slices.Clone(values[n:])
+	return n == len(t.old) && len(values[n:])%2 == 0
 }
 
-func (t *optimizerState) LoadUndo(values []float32) {
-	copy(t.old, values)
-	t.tails[1] = slices.Clone(values[len(t.old):])
-}
-
-func (t *optimizerState) Tail(_ param.Worker, previous bool) [][]float32 {
+func (t *optimizerState) Attachment(_ param.Worker, previous bool) [][]float32 {
 	if previous {
-		return t.tails[1:]
+		return t.attachments[1:]
 	}
-	return t.tails[:1]
+	return t.attachments[:1]
 }
 
 func (t *optimizerState) Accepts(p *Push) bool {

@@ -111,14 +111,14 @@ func minimiseWith(t testing.TB, kind string, workers int, between func(r *Range)
 				t.Fatalf("round %d: %+v", round, answers)
 			}
 			x = append(x, answers[0].Values[:n]...)
-			tail := linalg.FromWords(nil, answers[0].Values[n*r.spec.Pulled():])
-			if task = param.FullBatchTask(tail[0]); task == param.Over {
+			attachment := linalg.FromWords(nil, answers[0].Values[n*r.spec.Pulled():])
+			if task = param.FullBatchTask(attachment[0]); task == param.Over {
 				for _, r := range ranges {
 					weights = r.Weights(weights)
 				}
 				return weights, r.Version()
 			}
-			if err := sum.Merge(tail[2:]); err != nil {
+			if err := sum.Merge(attachment[2:]); err != nil {
 				t.Fatal(err)
 			}
 			ranges[i] = r
@@ -239,7 +239,7 @@ func TestProgramKeys(t *testing.T) {
 	}
 }
 
-// TestProgramUndo reads the version before the current one, its tail too.
+// TestProgramUndo reads the version before the current one, its attachment too.
 func TestProgramUndo(t *testing.T) {
 	for _, spec := range append(programSpecs(t, "lbfgs", 1), programSpecs(t, "newton", 1)...) {
 		r := NewRange(spec)

@@ -17,7 +17,7 @@ type parameterStore interface {
 	// is held yet.
 	weights(dst []float32) []float32
 	setWeights(w []float32)
-	// save copies the state to a snapshot, load takes it from one that fits.
+	// save copies the state to a snapshot, and load restores it from a valid one.
 	save(s *Snapshot)
 	load(s *Snapshot)
 }

@@ -98,24 +98,31 @@ func (r *Range) respond(p *Pull, ticket PullTicket) PullResponse {
 func (r *Range) read(p *Pull) []float32 {
 	before := r.round != nil && p.Round < param.Round(r.version)
 	n := len(p.Offsets) * r.spec.Width * r.spec.Pulled()
-	all, tail := n, [][]float32(nil)
+	var attachment [][]float32
 	if state := stateOf(r.parameters); state != nil {
-		tail = state.Tail(p.Worker, before)
-		for _, x := range tail {
-			all += len(x)
-		}
+		attachment = state.Attachment(p.Worker, before)
 	}
-	values := p.allocate(all)
+	values := p.allocate(n + totalLen(attachment))
 	if before {
 		r.round.parameters.readPrevious(values[:n], p.Offsets)
 	} else {
 		r.parameters.read(values[:n], p.Offsets)
 	}
-	rest := values[n:]
-	for _, x := range tail {
-		rest = rest[copy(rest, x):]
-	}
+	copyPieces(values[n:], attachment)
 	return values
+}
+
+func totalLen(pieces [][]float32) (n int) {
+	for _, piece := range pieces {
+		n += len(piece)
+	}
+	return n
+}
+
+func copyPieces(dst []float32, pieces [][]float32) {
+	for _, piece := range pieces {
+		dst = dst[copy(dst, piece):]
+	}
 }
 
 // allocate returns memory for the n values of the response.

@@ -116,16 +116,16 @@ func (s Spec) Slots() int { return s.Method.Slots() }
 // Pulled returns the floats per parameter of what workers read.
 func (s Spec) Pulled() int { return s.Method.Pulled() }
 
-// memory returns the float64s that a full-batch method keeps beside the keys.
-func (s Spec) memory() int {
-	if method := s.FullBatch(); method != nil {
-		return method.Memory(s)
-	}
-	return 0
-}
-
 // Columns returns how many columns the span has.
 func (s Spec) Columns() int { return s.Span.Len() / s.Width }
+
+// keysOf returns the number of keys in a list of columns, where nil stands for all columns.
+func (s Spec) keysOf(offsets []uint32) int {
+	if offsets == nil {
+		return s.Span.Len()
+	}
+	return len(offsets) * s.Width
+}
 
 func (s Spec) layout() columnLayout { return columnLayout{s.Span.Len(), s.Width} }
 
@@ -193,7 +193,7 @@ func (p *Push) Release() {
 // PullResponse is the response to a pull: parameter values or an error.
 type PullResponse struct {
 	Ticket PullTicket
-	Values []float32 // slot-major, owned by the receiver; of a full-batch method with its tail
+	Values []float32 // slot-major, owned by the receiver; of a full-batch method with its attachment
 	// Done, unless it is nil, says that Values are the range's: they stay as they are, may
 	// only be read, and Done is to be called after that, from any goroutine.
 	Done func()

@@ -142,6 +142,9 @@ func (r *Range) ApplyDelta(s *Snapshot) error {
 	}
 	r.version, r.applied, r.total = s.Version, s.Applied, s.Total
 	r.tallies, r.steps = slices.Clone(s.Tallies), nil
+	if state := stateOf(r.parameters); state != nil {
+		return r.loadState(state, s)
+	}
 	r.parameters.load(s)
 	if r.async != nil {
 		r.async.load(s)
@@ -149,19 +152,26 @@ func (r *Range) ApplyDelta(s *Snapshot) error {
 	return nil
 }
 
+func (r *Range) loadState(state State, s *Snapshot) error {
+	if _, sparse := state.(SparseState); !sparse && s.Offsets != nil {
+		return s.mismatch(r.spec, "the state has only %d of the parameters", len(s.Offsets))
+	}
+	if err := state.Load(s); err != nil {
+		return s.mismatch(r.spec, "%w", err)
+	}
+	return nil
+}
+
 // validate checks that the snapshot matches the spec. The error is Corrupt.
 func (s *Snapshot) validate(spec Spec) error {
-	keys := len(s.Offsets) * spec.Width
-	if s.Offsets == nil {
-		keys = spec.Span.Len()
-	}
+	keys := spec.keysOf(s.Offsets)
 	switch {
 	case s.Since > 0 && s.Offsets == nil:
 		return s.mismatch(spec, "it is a delta without a list of columns")
 	case len(s.State) != keys*spec.Slots():
 		return s.mismatch(spec, "%d floats for %d parameters with %d floats each", len(s.State), keys, spec.Slots())
-	case len(s.Memory) != 2*spec.memory():
-		return s.mismatch(spec, "%d words of optimizer state, not %d", len(s.Memory), 2*spec.memory())
+	case len(s.Memory) > 0 && spec.FullBatch() == nil:
+		return s.mismatch(spec, "%d words of optimizer state, not 0", len(s.Memory))
 	case len(s.Seen)%3 != 0 || len(s.Seen) > 0 && !spec.Admission.bounded() || !ascending(s.Seen[:len(s.Seen)/3], spec.Columns()):
 		return s.mismatch(spec, "its feature admission state does not match its columns")
 	case uint64(len(s.Tallies)) != uint64(s.Version)/uint64(spec.PerTally):
@@ -170,11 +180,6 @@ func (s *Snapshot) validate(spec Spec) error {
 		return s.mismatch(spec, "its columns are not ascending, or beyond %v", spec.Span)
 	case s.Total.Rows < 0 || s.Applied < 0:
 		return s.mismatch(spec, "%d rows, %d updates", s.Total.Rows, s.Applied)
-	}
-	if method := spec.FullBatch(); method != nil {
-		if err := method.CheckSnapshot(s); err != nil {
-			return s.mismatch(spec, "%w", err)
-		}
 	}
 	return s.validateMode(spec, keys)
 }

@@ -7,7 +7,7 @@ import (
 	"parley/ps/optim"
 )
 
-// ProgressReporter is a State that reports how far its method has come. rows are those of the current round.
+// ProgressReporter is a State or Solver that reports how far its method has come. rows are those of the current round.
 type ProgressReporter interface {
 	Progress(rows int64) optim.Progress
 }
@@ -29,7 +29,7 @@ func (r *Range) Steps() []Step { return r.steps }
 
 // progress returns nil for a method that reports none.
 func (r *Range) progress() *optim.Progress {
-	if state, ok := stateOf(r.parameters).(ProgressReporter); ok {
+	if state, ok := r.solver().(ProgressReporter); ok {
 		return new(state.Progress(r.round.tally.Rows))
 	}
 	return nil

@@ -124,9 +124,9 @@ func (c *fullBatchDriver) compute() {
 	members, over := c.crew.Present()
 	totals := linalg.NewTreeSum(c.node.world.program().Terms())
 	for id := range c.node.world.planned.Ranges {
-		if tail := linalg.FromWords(nil, c.crew.Front().Tail(param.RangeID(id))); !over {
-			over = param.FullBatchTask(tail[0]) == param.Over
-			if err := totals.Merge(tail[2:]); err != nil {
+		if attachment := linalg.FromWords(nil, c.crew.Front().Attachment(param.RangeID(id))); !over {
+			over = param.FullBatchTask(attachment[0]) == param.Over
+			if err := totals.Merge(attachment[2:]); err != nil {
 				panic(err)
 			}
 		}

@@ -133,9 +133,6 @@ func (h *Host) Plan() *plan.Plan { return h.config.Plan }
 // Model returns the model of the host's job.
 func (h *Host) Model() Model { return h.config.Model }
 
-// Partitioner returns the partitioner for the job's ranges.
-func (h *Host) Partitioner() *Partitioner { return h.ranges }
-
 // Assign starts a worker with the given round; it ends before the round until, or
 // at the end of the run. An older assignment of the same
 // worker ends; one that is not older is kept and the call has no effect.

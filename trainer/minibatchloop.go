@@ -178,7 +178,7 @@ func (s *minibatchLoop) await(ctx context.Context, until func() bool) error {
 }
 
 // checkPullLength returns an error if the response to a pull has the wrong number of values, for which the
-// worker would wait forever. Under a full-batch method a tail may follow the values.
+// worker would wait forever. Under a full-batch method an attachment may follow the values.
 func (h *Host) checkPullLength(r *exchange.Reply) error {
 	more := len(r.Values) - len(r.Request.Offsets)*h.ranges.list[r.Request.Range].Width*h.config.Pulled
 	if more == 0 || more > 0 && h.config.Plan.Job.Method().FullBatch() {

@@ -52,13 +52,13 @@ func (p *optimizerWorkers) Read(front *Worker) (over bool, err error) {
 	p.state = front.State()
 	sum := linalg.NewTreeSum(p.terms)
 	for id := range p.host.ranges.list {
-		tail := linalg.FromWords(nil, front.Tail(param.RangeID(id)))
-		if len(tail) < 2 {
+		attachment := linalg.FromWords(nil, front.Attachment(param.RangeID(id)))
+		if len(attachment) < 2 {
 			return false, param.Errorf(param.Invalid, "range %d: the response lacks its partial sums", id)
 		}
-		p.loss = tail[1]
-		p.task, p.part = param.TaskIn(int(tail[0]))
-		if err := sum.Merge(tail[2:]); err != nil {
+		p.loss = attachment[1]
+		p.task, p.part = param.TaskIn(int(attachment[0]))
+		if err := sum.Merge(attachment[2:]); err != nil {
 			return false, param.Errorf(param.Invalid, "range %d: %w", id, err)
 		}
 	}
@@ -125,9 +125,9 @@ func (p *optimizerWorkers) Contribute(a Assignment) (*Contribution, error) {
 }
 
 const (
-	// overflowLoss stands for the loss at a point that the numbers cannot hold, small enough
-	// for those of all workers to be added up.
-	overflowLoss = math.MaxFloat64 / (1 << 20)
+	// OverflowLoss is reported as the loss at a point where the sums overflow, so that the solver rejects the
+	// point. It is small enough to be summed over all workers.
+	OverflowLoss = math.MaxFloat64 / (1 << 20)
 	// maxGradientNorm bounds a range's part of a gradient for the same reason.
 	maxGradientNorm = math.MaxFloat32 / (1 << 20)
 )
@@ -183,12 +183,12 @@ func (p *optimizerWorkers) learn(a Assignment) (*Contribution, error) {
 	if p.task == param.Product { // at the accepted point, of which the range knows
 		loss = p.loss * float64(c.Rows) / float64(max(1, p.host.config.Plan.TrainRows))
 	}
-	far := !p.roundSums(c, sums) || !(math.Abs(loss) < overflowLoss)
+	far := !p.roundSums(c, sums) || !(math.Abs(loss) < OverflowLoss)
 	if far && choice != nil { // there is no nearer point to go back to
 		return nil, p.host.diverged(a.Worker(), param.Round(2*p.number), "")
 	}
 	if far {
-		loss = overflowLoss
+		loss = OverflowLoss
 	}
 	for i, part := range c.Parts {
 		if far {
@@ -196,7 +196,7 @@ func (p *optimizerWorkers) learn(a Assignment) (*Contribution, error) {
 		}
 		c.Parts[i] = linalg.AppendWords(part, []float64{loss, weight})
 	}
-	c.Loss = min(overflowLoss, p.host.config.Plan.Scaling.RawLoss(loss))
+	c.Loss = min(OverflowLoss, p.host.config.Plan.Scaling.RawLoss(loss))
 	return c, nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/param"
 	"parley/internal/plan"
+	"parley/internal/record"
 )
 
 // Worker is the state machine of one worker under one term. In each round it pulls the
@@ -24,13 +25,13 @@ type Worker struct {
 	pulled  int                  // floats per parameter of pulls
 	buffers *BufferPool[float32] // for pushes; nil: they are not reused
 
-	round     param.Round
-	partition *ColumnPartition // the round's columns
-	state     []float32
-	tails     [][]float32         // by range: what was answered behind the keys' values
-	pulls     []*exchange.Request // by range: not answered yet
-	pushes    []*exchange.Request
-	open      int // pulls not answered
+	round       param.Round
+	partition   *ColumnPartition // the round's columns
+	state       []float32
+	attachments [][]float32         // by range: what was answered behind the keys' values
+	pulls       []*exchange.Request // by range: not answered yet
+	pushes      []*exchange.Request
+	open        int // pulls not answered
 }
 
 // NewWorker returns a worker that begins with the given round; pulled is the
@@ -39,7 +40,7 @@ func NewWorker(id param.Worker, term param.Term, start param.Round, ranges *Part
 	n := len(ranges.list)
 	return &Worker{
 		ID: id, Term: term, round: start, ranges: ranges, pulled: pulled,
-		tails: make([][]float32, n), pulls: make([]*exchange.Request, n), pushes: make([]*exchange.Request, n),
+		attachments: make([][]float32, n), pulls: make([]*exchange.Request, n), pushes: make([]*exchange.Request, n),
 	}
 }
 
@@ -118,9 +119,11 @@ func countBelow(columns []uint32, end param.Key) int {
 	return sort.Search(len(columns), func(j int) bool { return param.Key(columns[j]) >= end })
 }
 
-// None is the partition of a round that needs nothing.
-func (r *Partitioner) None() *ColumnPartition {
-	return &ColumnPartition{at: make([]int, len(r.list)+1), offsets: make([][]uint32, len(r.list))}
+// None is the partition of a round that needs no parameters.
+func (r *Partitioner) None() *ColumnPartition { return emptyPartition(len(r.list)) }
+
+func emptyPartition(ranges int) *ColumnPartition {
+	return &ColumnPartition{at: make([]int, ranges+1), offsets: make([][]uint32, ranges)}
 }
 
 // keys returns how many keys there are.
@@ -151,7 +154,7 @@ func grow(s []float32, n int) []float32 {
 }
 
 // Pulled takes a range's response, slot-major values of the columns that were asked
-// for and, of a full-batch method, its tail. Responses to other rounds, and second responses,
+// for and, of a full-batch method, its attachment. Responses to other rounds, and second responses,
 // change nothing.
 func (w *Worker) Pulled(id param.RangeID, round param.Round, values []float32) {
 	p := w.pulls[id]
@@ -166,7 +169,7 @@ func (w *Worker) Pulled(id param.RangeID, round param.Round, values []float32) {
 	for s := range w.pulled {
 		copy(w.state[s*w.partition.keys()+lo:], values[s*m:(s+1)*m])
 	}
-	w.tails[id] = append(w.tails[id][:0], values[m*w.pulled:]...)
+	w.attachments[id] = append(w.attachments[id][:0], values[m*w.pulled:]...)
 	w.pulls[id] = nil
 	w.open--
 }
@@ -178,9 +181,21 @@ func (w *Worker) Complete() bool { return w.open == 0 }
 // owner may compute in place.
 func (w *Worker) State() []float32 { return w.state }
 
-// Tail returns what a range has answered behind the values of the keys, until the
-// next round.
-func (w *Worker) Tail(id param.RangeID) []float32 { return w.tails[id] }
+// Attachment returns what follows the parameters in a range's response (ps.State). It is valid until the next round.
+func (w *Worker) Attachment(id param.RangeID) []float32 { return w.attachments[id] }
+
+// DecodeAttachment reads an attachment that consists of float32s and then a record. The error is param.Invalid.
+func (w *Worker) DecodeAttachment(id param.RangeID, floats []float32, fields record.Fields) error {
+	values := w.attachments[id]
+	if len(values) < len(floats) {
+		return param.Errorf(param.Invalid, "range %d: the response has %d values for %d parameters", id, len(values), len(floats))
+	}
+	copy(floats, values)
+	if err := fields.Decode(values[len(floats):]); err != nil {
+		return param.Errorf(param.Invalid, "range %d: %w", id, err)
+	}
+	return nil
+}
 
 // parts divides a contribution among the ranges: change has slot-major values of the
 // keys of the columns, some floats per parameter, and scalars go to every range behind them

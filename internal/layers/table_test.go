@@ -28,7 +28,7 @@ var order = [][]string{
 	{"internal/param", "internal/basis", "internal/display", "internal/checksum", "internal/decimal", "internal/radix", "internal/table", "internal/zone", "internal/tune/search", "internal/linalg/parallel", "internal/fieldtest", "internal/fuzztest", "internal/eventqueue"},
 	{"internal/datafile", "internal/require", "internal/chart", "internal/segment", "internal/dictionary", "internal/protocol"},
 	{"internal/linalg", "internal/cell", "internal/stats"},
-	{"internal/batch", "internal/exchange", "internal/checkpoint", "internal/source", "internal/pki"},
+	{"internal/batch", "internal/record", "internal/exchange", "internal/checkpoint", "internal/source", "internal/pki"},
 	{"internal/metric", "internal/wire"},
 	{"internal/objective"},
 	{"internal/kind"},

@@ -13,12 +13,12 @@ import (
 // group is the number of keys that are packed with one width.
 const group = 128
 
-// tail is what a packed list has behind its last group, so that eight bytes may be
+// padding is what a packed list has behind its last group, so that eight bytes may be
 // read at each key.
-const tail = 8
+const padding = 8
 
 // packKeys appends a list: the width of each group's gaps, a byte each, then the
-// gaps, group by group, each group from a new byte on; then tail zeros. A gap is
+// gaps, group by group, each group from a new byte on; then padding zeros. A gap is
 // the distance to the key before, less one: a list that is not strictly ascending
 // has no packed form, and the error is Invalid. One to two bytes a key are usual.
 func packKeys(dst []byte, keys []uint32) ([]byte, error) {
@@ -44,14 +44,14 @@ func packKeys(dst []byte, keys []uint32) ([]byte, error) {
 		dst[widths+g] = byte(w)
 		dst = packGroup(dst, gaps[:len(part)], w)
 	}
-	return append(dst, make([]byte, tail)...), nil
+	return append(dst, make([]byte, padding)...), nil
 }
 
 // packGroup appends numbers of w bits, the first in the lowest bits.
 func packGroup(dst []byte, gaps []uint32, w int) []byte {
 	n := (len(gaps)*w + 7) / 8
 	at := len(dst)
-	dst = append(dst, packRoom[:n+tail]...)
+	dst = append(dst, packRoom[:n+padding]...)
 	acc, filled := uint64(0), 0
 	for _, d := range gaps {
 		acc |= uint64(d) << filled
@@ -63,16 +63,16 @@ func packGroup(dst []byte, gaps []uint32, w int) []byte {
 		}
 	}
 	binary.LittleEndian.PutUint32(dst[at:], uint32(acc))
-	return dst[:len(dst)-tail]
+	return dst[:len(dst)-padding]
 }
 
-var packRoom [4*group + tail]byte
+var packRoom [4*group + padding]byte
 
 // unpackKeys sets keys to the packed list and returns an error, which is Invalid,
 // if the list does not have exactly the bytes that it says or goes beyond limit.
 func unpackKeys(keys []uint32, packed []byte, limit int64) error {
 	groups := (len(keys) + group - 1) / group
-	if len(packed) < groups+tail {
+	if len(packed) < groups+padding {
 		return param.Errorf(param.Invalid, "a list of %d indices in %d bytes", len(keys), len(packed))
 	}
 	widths, data := packed[:groups], packed[groups:]
@@ -80,22 +80,22 @@ func unpackKeys(keys []uint32, packed []byte, limit int64) error {
 	for g, w := range widths {
 		part := keys[g*group : min((g+1)*group, len(keys))]
 		n := (len(part)*int(w) + 7) / 8
-		if w > 32 || n+tail > len(data) {
+		if w > 32 || n+padding > len(data) {
 			return param.Errorf(param.Invalid, "a list of %d indices is truncated at position %d", len(keys), g*group)
 		}
-		last = unpackGroup(part, data[:n+tail], uint(w), last)
+		last = unpackGroup(part, data[:n+padding], uint(w), last)
 		if last > uint64(limit) {
 			return param.Errorf(param.Invalid, "index %d of a list is beyond the %d parameters of the range", last-1, limit)
 		}
 		data = data[n:]
 	}
-	if len(data) != tail {
-		return param.Errorf(param.Invalid, "a list of %d indices has %d bytes too many", len(keys), len(data)-tail)
+	if len(data) != padding {
+		return param.Errorf(param.Invalid, "a list of %d indices has %d bytes too many", len(keys), len(data)-padding)
 	}
 	return nil
 }
 
-// unpackGroup reads numbers of w bits; data has tail bytes more than they take.
+// unpackGroup reads numbers of w bits; data has padding bytes more than they take.
 func unpackGroup(keys []uint32, data []byte, w uint, last uint64) uint64 {
 	mask := uint64(1)<<w - 1
 	p := unsafe.Pointer(unsafe.SliceData(data))

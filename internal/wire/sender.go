@@ -45,7 +45,7 @@ func NewSender() *Sender {
 
 // Bound returns at least the bytes that a request takes in a frame.
 func (r *Request) Bound() int {
-	return requestBytes + 8*len(r.Others) + 5*len(r.Offsets) + tail + r.Encoding.Size(len(r.Values)) + 16
+	return requestBytes + 8*len(r.Others) + 5*len(r.Offsets) + padding + r.Encoding.Size(len(r.Values)) + 16
 }
 
 // Bound returns at least the bytes that a reply takes in a frame.
@@ -141,7 +141,7 @@ func (s *Sender) request(h []byte, r *Request) ([]byte, error) {
 		return h, param.Errorf(param.Invalid, "a request for %d parameters: more than %d", len(r.Offsets), MaxList)
 	}
 	form, named := s.form(r)
-	need := requestBytes + 8*len(r.Others) + tail + 8
+	need := requestBytes + 8*len(r.Others) + padding + 8
 	if form == formKept || form == formPlain {
 		need += 5 * len(r.Offsets)
 	}

@@ -15,12 +15,14 @@ import (
 	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/record"
 	"parley/ps"
 	"parley/trainer"
 )
 
 // Method is the training method of a job whose basis has terms.
 type Method struct {
+	ps.DenseMethod
 	*layout
 	tolerance float64
 }
@@ -30,12 +32,14 @@ func New(j *job.Job) Method {
 	b := j.Model.Basis
 	l := newLayout(b, len(b.Slopes), j.Model.RawPenalty)
 	l.evenLevels = j.Has(compat.EvenPairLevels)
-	return Method{l, j.Run.Tolerance}
+	return Method{layout: l, tolerance: j.Run.Tolerance}
 }
 
-// A contribution has the gradient, and then the loss and the weight of the rows as words. In the first round
-// the gradient is followed by the starting point, from worker 0, and by the Hessians.
-const scalars = 2
+// totals are the float64s at the end of a contribution. They follow the gradient, and in the first round also the
+// starting point, from worker 0, and the Hessians.
+type totals struct{ loss, weight float64 }
+
+func (t *totals) fields() record.Fields { return record.Fields{&t.loss, &t.weight} }
 
 // hessians returns the length of an output's: a diagonal element for each parameter, and then the other
 // entries of each effect's stencil.
@@ -55,30 +59,13 @@ func (m Method) Server(param.Span) ps.Method { return m }
 // Worker returns the worker half for a host.
 func (m Method) Worker(h *trainer.Host) trainer.FullBatch { return newWorkers(m, h) }
 
-// Slots is 1: the parameters of the best point.
-func (Method) Slots() int { return 1 }
-
-// Pulled is 1, although pulls name no parameters: the next point is in their tail.
-func (Method) Pulled() int { return 1 }
-
-// Memory implements ps.FullBatch.
-func (m Method) Memory(ps.Spec) int { return m.memory() }
-
 // Bytes implements ps.FullBatch. The factors of the Hessians take most.
 func (m Method) Bytes(ps.Spec) int64 {
-	n := m.memory() + 4*m.parameters()
+	n := (8+2*history)*m.parameters() + m.outputs*m.hessians()
 	for _, s := range m.shapes {
 		n += m.outputs * s.size * (s.band + 1)
 	}
 	return 8 * int64(n)
-}
-
-// CheckSnapshot implements ps.FullBatch.
-func (Method) CheckSnapshot(s *ps.Snapshot) error {
-	if s.Offsets != nil {
-		return fmt.Errorf("the state has only %d of the parameters", len(s.Offsets))
-	}
-	return nil
 }
 
 // Check implements ps.FullBatch.

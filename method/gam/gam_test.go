@@ -140,11 +140,11 @@ func TestMakeMonotone(t *testing.T) {
 
 // TestResume: a state that is saved and loaded in every round takes the same steps, down to the optimum.
 func TestResume(t *testing.T) {
-	m := Method{testLayout(), 1e-9}
+	m := Method{layout: testLayout(), tolerance: 1e-9}
 	n, goal := m.parameters(), noise(5, m.parameters())
 	goal[1] = 0
 	push := func(s ps.State, round param.Round) {
-		point, change, loss := s.Tail(0, false)[0], make([]float32, m.floats(round)), 0.0
+		point, change, loss := s.Attachment(0, false)[0], make([]float32, m.floats(round)), 0.0
 		for i, x := range goal {
 			off := float64(point[i]) - x
 			if change[i], loss = float32(10*off), loss+5*off*off; round == 0 {
@@ -155,7 +155,7 @@ func TestResume(t *testing.T) {
 	}
 	layout := crc32.NewIEEE()
 	steady, resumed := m.NewState(ps.Spec{}), m.NewState(ps.Spec{})
-	for round := param.Round(0); round < 200 && steady.Tail(0, false)[0][n] == 0; round++ {
+	for round := param.Round(0); round < 200 && steady.Attachment(0, false)[1][0] == 0; round++ {
 		var saved ps.Snapshot
 		push(steady, round)
 		push(resumed, round)
@@ -170,7 +170,7 @@ func TestResume(t *testing.T) {
 	if !slices.Equal(steady.Weights(nil), resumed.Weights(nil)) {
 		t.Error("the resumed state has other weights")
 	}
-	if g := steady.(*state).gradient; steady.Tail(0, false)[0][n] == 0 || linalg.Dot(g, g) > 1e-5 {
+	if g := steady.(*ps.DenseState).Solver.(*optimizer).gradient; steady.Attachment(0, false)[1][0] == 0 || linalg.Dot(g, g) > 1e-5 {
 		t.Errorf("no end at the optimum: the gradient is %v", g)
 	}
 }

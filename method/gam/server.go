@@ -6,147 +6,162 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/internal/record"
 	"parley/ps"
+	"parley/ps/optim"
 )
 
 const (
 	// history is the number of steps that L-BFGS remembers.
 	history = 5
-	// window is the number of steps whose gain together must be below the tolerance, and mostShortenings the
-	// number of ever shorter steps after which there is nothing left to gain.
-	window, mostShortenings = 3, 8
+	// window is the number of steps whose total decrease must be below the tolerance.
+	window = 3
+	// maxBacktracks is how often a step is shortened before training ends.
+	maxBacktracks = 8
 )
 
-// The scalars of a state.
-const (
-	objectiveAt  = iota // at the best point
-	lengthAt            // of the step that is being tried, as a share of the direction
-	shortenedAt         // how often it was shortened
-	stepsAt             // accepted so far
-	gainsAt             // of the last steps
-	stateScalars = gainsAt + window
-)
-
-// memory returns the number of float64s of a state.
-func (l *layout) memory() int {
-	return stateScalars + (4+2*history)*l.parameters() + l.outputs*l.hessians() + 1
-}
-
-// state is the optimizer. It implements ps.State.
-type state struct {
+// optimizer is L-BFGS, preconditioned by the Hessians of the terms. It implements ps.Solver.
+type optimizer struct {
 	Method
-	all []float64 // the fields below, except the caches, are parts of it
+	objective  float64         // at the best point
+	stepLength float64         // of the trial point, as a multiple of the direction
+	backtracks int             // since the last accepted step
+	iterations int             // accepted steps
+	gains      [window]float64 // the last decreases of the objective
+	done       bool
 
-	scalars                   []float64
 	best, gradient, direction []float64
-	steps, changes            [history][]float64 // of the point and of its gradient, by step modulo history
+	trial                     []float64          // the point of the next round
+	steps, changes            [history][]float64 // of the point and of its gradient, by iteration modulo history
 	hessians                  []float64
-	trial                     []float64 // the point of the next round, and then 1 if there is none
 
-	now, old []float32 // trial, at two versions
-	factors  []factor  // a cache, by output and term
+	totals  totals   // of the current round
+	factors []factor // a cache, by output and term
 }
 
 // NewState implements ps.FullBatch.
 func (m Method) NewState(ps.Spec) ps.State {
-	n := m.parameters()
-	s := &state{Method: m, all: make([]float64, m.memory()), now: make([]float32, n+1), old: make([]float32, n+1), factors: make([]factor, m.outputs*len(m.shapes))}
-	rest := s.all
-	take := func(n int) (part []float64) {
-		part, rest = rest[:n], rest[n:]
-		return part
-	}
-	s.scalars, s.best, s.gradient, s.direction, s.hessians, s.trial = take(stateScalars), take(n), take(n), take(n), take(m.outputs*m.hessians()), take(n+1)
+	vector := func() []float64 { return make([]float64, m.parameters()) }
+	s := &optimizer{Method: m, best: vector(), gradient: vector(), direction: vector(), trial: vector(),
+		hessians: make([]float64, m.outputs*m.hessians()), factors: make([]factor, m.outputs*len(m.shapes))}
 	for i := range history {
-		s.steps[i], s.changes[i] = take(n), take(n)
+		s.steps[i], s.changes[i] = vector(), vector()
 	}
-	return s
+	return &ps.DenseState{Solver: s}
 }
 
-// Apply takes the loss and the gradient at the trial point, and chooses the next one.
-func (s *state) Apply(p *ps.Push) {
-	defer p.Release()
-	n, floats := s.parameters(), s.floats(p.Round)
-	sums, gradient, point := linalg.FromWords(nil, p.Change[floats:]), linalg.Doubles(p.Change[:n]), s.trial[:n]
-	if p.Round == 0 {
-		copy(point, linalg.Doubles(p.Change[n:2*n]))
-		copy(s.hessians, linalg.Doubles(p.Change[2*n:floats]))
+func (s *optimizer) Weights() []float32 { return s.finish(slices.Clone(s.best)) }
+
+func (s *optimizer) Memory() record.Fields {
+	fields := record.Fields{&s.objective, &s.stepLength, &s.backtracks, &s.iterations, s.gains[:],
+		s.best, s.gradient, s.direction, s.hessians, s.trial, &s.done}
+	for i := range history {
+		fields = append(fields, s.steps[i], s.changes[i])
 	}
-	objective, ended := sums[0]+s.penalize(gradient, point), false
-	if p.Round == 0 || objective < s.scalars[objectiveAt] {
-		s.accept(objective, gradient, p.Round == 0)
-		ended = s.scalars[stepsAt] >= window && sum(s.scalars[gainsAt:]) < s.tolerance*s.Unit*sums[1] || !(linalg.Dot(s.gradient, s.direction) < 0)
+	return fields
+}
+
+// Attachment is the trial point, followed by 1 if training has ended and otherwise by 0.
+func (s *optimizer) Attachment() [][]float32 {
+	if s.done {
+		return [][]float32{linalg.Singles(s.trial), {1}}
+	}
+	return [][]float32{linalg.Singles(s.trial), {0}}
+}
+
+func (s *optimizer) Sums(round param.Round) (int, record.Fields) {
+	return s.floats(round), s.totals.fields()
+}
+
+// Step takes the loss and the gradient at the trial point, and chooses the next one.
+func (s *optimizer) Step(round param.Round, sums []float32) {
+	n := s.parameters()
+	if round == 0 {
+		copy(s.trial, linalg.Doubles(sums[n:2*n]))
+		copy(s.hessians, linalg.Doubles(sums[2*n:]))
+	}
+	gradient := linalg.Doubles(sums[:n])
+	objective := s.totals.loss + s.penalize(gradient, s.trial)
+	if round == 0 || objective < s.objective {
+		s.accept(objective, gradient, round == 0)
+		converged := s.iterations >= window && sum(s.gains[:]) < s.tolerance*s.Unit*s.totals.weight
+		s.done = converged || !(linalg.Dot(s.gradient, s.direction) < 0)
 	} else {
-		s.shorten(objective)
-		ended = s.scalars[shortenedAt] > mostShortenings
+		s.backtrack(objective)
+		s.done = s.backtracks > maxBacktracks
 	}
-	if s.setTrial(); ended {
-		s.trial[n] = 1
-	}
-	s.now, s.old = s.old, s.now
-	linalg.Round(s.now, s.trial)
+	s.setTrial()
+}
+
+// Progress implements ps.ProgressReporter. Sample weights have the mean 1, so the rows stand for their sum.
+func (s *optimizer) Progress(rows int64) optim.Progress {
+	return optim.Progress{Objective: s.objective, Measure: sum(s.gains[:]), Threshold: s.tolerance * s.Unit * float64(rows)}
 }
 
 // accept makes the trial point the best one, and finds the direction from there.
-func (s *state) accept(objective float64, gradient []float64, first bool) {
-	if n := int(s.scalars[stepsAt]); !first {
+func (s *optimizer) accept(objective float64, gradient []float64, first bool) {
+	if n := s.iterations; !first {
 		step, change := s.steps[n%history], s.changes[n%history]
 		for i := range step {
 			step[i], change[i] = s.trial[i]-s.best[i], gradient[i]-s.gradient[i]
 		}
-		s.scalars[gainsAt+n%window] = s.scalars[objectiveAt] - objective
-		s.scalars[stepsAt]++
+		s.gains[n%window] = s.objective - objective
+		s.iterations++
 	}
 	copy(s.best, s.trial)
 	copy(s.gradient, gradient)
-	s.scalars[objectiveAt], s.scalars[lengthAt], s.scalars[shortenedAt] = objective, 1, 0
-	if s.setDirection(); first { // each term would correct the whole error by itself
-		s.scalars[lengthAt] = 1 / math.Sqrt(float64(1+len(s.shapes)+len(s.Groups)))
+	s.objective, s.stepLength, s.backtracks = objective, 1, 0
+	s.setDirection()
+	if first { // each term would correct the whole error by itself
+		s.stepLength = 1 / math.Sqrt(float64(1+len(s.shapes)+len(s.Groups)))
 	}
 }
 
-// shorten moves the step to the minimum of a parabola through what is known along the direction.
-func (s *state) shorten(objective float64) {
-	expected := -float64(linalg.Dot(s.gradient, s.direction) * s.scalars[lengthAt])
-	share := expected / (2 * (objective - s.scalars[objectiveAt] + expected))
+// backtrack moves the step to the minimum of a parabola fitted along the direction.
+func (s *optimizer) backtrack(objective float64) {
+	expected := -float64(linalg.Dot(s.gradient, s.direction) * s.stepLength)
+	share := expected / (2 * (objective - s.objective + expected))
 	if !(share > 0.1) {
 		share = 0.1
 	}
-	s.scalars[lengthAt] *= share
-	s.scalars[shortenedAt]++
+	s.stepLength *= share
+	s.backtracks++
 }
 
-// setTrial takes the step, keeps monotone curves so, and rounds the point as workers get it.
-func (s *state) setTrial() {
-	point := s.trial[:len(s.best)]
+// setTrial takes the step, enforces monotone constraints, and rounds the point to float32 as workers get it.
+func (s *optimizer) setTrial() {
+	point := s.trial
 	copy(point, s.best)
-	linalg.AddScaled(point, s.direction, s.scalars[lengthAt])
+	linalg.AddScaled(point, s.direction, s.stepLength)
 	for curve := range s.lines {
 		makeMonotone(s.axis(curve), s.effects(point, curve)) // such models have one output
 	}
 	for i, x := range point {
-		if point[i] = float64(float32(x)); !linalg.FiniteScalar(point[i]) {
+		point[i] = float64(float32(x))
+		if !linalg.FiniteScalar(point[i]) {
 			point[i] = s.best[i]
 		}
 	}
 }
 
 // setDirection is the two-loop recursion of L-BFGS.
-func (s *state) setDirection() {
-	d, n := s.direction, int(s.scalars[stepsAt])
+func (s *optimizer) setDirection() {
+	d, n := s.direction, s.iterations
 	for i, g := range s.gradient {
 		d[i] = -g
 	}
 	var used []int
-	var shares, curvatures [history]float64
+	var alphas, curvatures [history]float64
 	for back := 1; back <= min(n, history); back++ {
 		i := (n - back) % history
-		if curvatures[i] = linalg.Dot(s.steps[i], s.changes[i]); curvatures[i] > 0 {
-			shares[i], used = linalg.Dot(s.steps[i], d)/curvatures[i], append(used, i)
-			linalg.AddScaled(d, s.changes[i], -shares[i])
+		curvatures[i] = linalg.Dot(s.steps[i], s.changes[i])
+		if curvatures[i] > 0 {
+			alphas[i], used = linalg.Dot(s.steps[i], d)/curvatures[i], append(used, i)
+			linalg.AddScaled(d, s.changes[i], -alphas[i])
 		}
 	}
-	if s.precondition(d); len(used) > 0 {
+	s.precondition(d)
+	if len(used) > 0 {
 		solved := slices.Clone(s.changes[used[0]])
 		s.precondition(solved)
 		scale := curvatures[used[0]] / linalg.Dot(solved, s.changes[used[0]])
@@ -155,7 +170,7 @@ func (s *state) setDirection() {
 		}
 	}
 	for _, i := range slices.Backward(used) {
-		linalg.AddScaled(d, s.steps[i], shares[i]-linalg.Dot(s.changes[i], d)/curvatures[i])
+		linalg.AddScaled(d, s.steps[i], alphas[i]-linalg.Dot(s.changes[i], d)/curvatures[i])
 	}
 }
 
@@ -204,7 +219,7 @@ func (l *layout) penalize(gradient, point []float64) (penalty float64) {
 
 // precondition multiplies x by the inverse of the Hessian at the start, without its entries between different
 // terms and weights.
-func (s *state) precondition(x []float64) {
+func (s *optimizer) precondition(x []float64) {
 	for k := range s.outputs {
 		own, packed := s.output(x, k), s.hessians[k*s.layout.hessians():][:s.layout.hessians()]
 		for term, shape := range s.shapes {
@@ -221,11 +236,12 @@ func (s *state) precondition(x []float64) {
 	}
 }
 
-// factorize sets the factors of a term from the Hessians of an output. It completes those by the element of a
-// curve's slope.
-func (s *state) factorize(f *factor, packed []float64, term int, strength float64) {
+// factorize sets the factors of a term from the Hessians of an output. It also fills in the diagonal element
+// for the slope of a curve.
+func (s *optimizer) factorize(f *factor, packed []float64, term int, strength float64) {
 	shape := s.shapes[term]
-	if f.shape = shape; strength == 0 && term >= len(s.lines) {
+	f.shape = shape
+	if strength == 0 && term >= len(s.lines) {
 		return
 	}
 	hessian := make([]stencil, shape.size)
@@ -240,40 +256,3 @@ func (s *state) factorize(f *factor, packed []float64, term int, strength float6
 	}
 	f.factorize(shape, hessian, shape.prior, strength, shape.ties(&s.Axes[shape.inner], s.effects(s.best, term)))
 }
-
-func (s *state) Read(dst []float32, _ []uint32, _ bool) { clear(dst) }
-
-func (s *state) Tail(_ param.Worker, previous bool) [][]float32 {
-	if previous {
-		return [][]float32{s.old}
-	}
-	return [][]float32{s.now}
-}
-
-func (s *state) Accepts(p *ps.Push) bool {
-	return len(p.Offsets) == 0 && len(p.Change) == s.floats(p.Round)+2*scalars
-}
-
-func (s *state) Floats(p *ps.Push) []float32 { return p.Change[:s.floats(p.Round)] }
-
-func (s *state) Weights(dst []float32) []float32 {
-	return append(dst, s.finish(slices.Clone(s.best))...)
-}
-
-// SetWeights does nothing: an additive model has no warm start.
-func (s *state) SetWeights([]float32) {}
-
-func (s *state) Save(to *ps.Snapshot) {
-	to.Offsets, to.State, to.Memory = nil, s.Weights(nil), linalg.AppendWords(nil, s.all)
-}
-
-func (s *state) Load(from *ps.Snapshot) {
-	copy(s.all, linalg.FromWords(nil, from.Memory))
-	linalg.Round(s.now, s.trial)
-	clear(s.factors)
-}
-
-func (s *state) Undo() []float32                   { return slices.Clone(s.old) }
-func (s *state) AcceptsUndo(values []float32) bool { return len(values) == len(s.old) }
-func (s *state) LoadUndo(values []float32)         { copy(s.old, values) }
-func (s *state) Close()                            {}

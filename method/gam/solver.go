@@ -124,7 +124,8 @@ func solveRidge(gram, target []float64, penalty float64, withFreedom bool) (w []
 	n := len(target)
 	l, least := slices.Clone(gram), make([]float64, n)
 	for j := range n {
-		if least[j] = float64(1e-12*gram[j*n+j]) + 1e-100; j > 0 {
+		least[j] = float64(1e-12*gram[j*n+j]) + 1e-100
+		if j > 0 {
 			l[j*n+j] += penalty
 		}
 	}
@@ -217,7 +218,8 @@ func (s *solver) solveTerm(t *term) bool {
 		w[j], t.w[j] = w[j]-t.w[j], w[j]
 	}
 	s.addTerm(s.step, t.shape, w)
-	if s.move(); t.pair == nil {
+	s.move()
+	if t.pair == nil {
 		s.straighten(t)
 	}
 	return true

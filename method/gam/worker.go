@@ -21,18 +21,14 @@ const (
 	cacheBytes = 256 << 20
 	// blockRows is about how many rows go through the loops together, which stay in the processor's cache.
 	blockRows = 2048
-	// overflowLoss stands for the loss at a point whose sums no float32 can hold. No step goes there.
-	overflowLoss = math.MaxFloat64 / (1 << 20)
 )
 
 // workers is the worker half, for all workers of a host. It implements trainer.FullBatch.
 type workers struct {
 	Method
-	plan    *plan.Plan
+	trainer.DenseWorkers
 	single  objective.Function // the loss, unless classes is
 	classes *softmax.Model
-	none    *trainer.ColumnPartition
-	round   param.Round
 	point   []float32
 	cells   [][][4]float64 // of each output's terms at the point; nil for those that it lacks
 	caches  sync.Map       // of param.Worker to *rowCache
@@ -51,9 +47,9 @@ type block struct {
 }
 
 func newWorkers(m Method, h *trainer.Host) *workers {
-	w := &workers{Method: m, plan: h.Plan(), classes: h.Model().(*additive.Model).Classes, none: h.Partitioner().None()}
+	w := &workers{Method: m, DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}, classes: h.Model().(*additive.Model).Classes}
 	if w.classes == nil {
-		w.single = w.plan.Job.Model.Objective(w.plan.Train.LabelValues()).Smoothed(objective.Smoothing{Width: m.Smoothing})
+		w.single = w.Plan.Job.Model.Objective(w.Plan.Train.LabelValues()).Smoothed(objective.Smoothing{Width: m.Smoothing})
 	}
 	return w
 }
@@ -63,9 +59,9 @@ func (w *workers) Prepare(a trainer.Assignment) error {
 	if _, ok := w.caches.Load(a.Worker()); ok {
 		return nil
 	}
-	cache, shards := new(rowCache), w.plan.Pass(a.Worker())
+	cache, shards := new(rowCache), w.Plan.Pass(a.Worker())
 	var spare batch.RowBuffer
-	for room := cacheBytes / w.plan.Job.Run.Workers; room > 0 && cache.shards < len(shards); {
+	for room := cacheBytes / w.Plan.Job.Run.Workers; room > 0 && cache.shards < len(shards); {
 		b, n, err := w.load(a, new(design), shards[cache.shards:], &spare)
 		if err != nil {
 			return err
@@ -84,7 +80,7 @@ func (w *workers) load(a trainer.Assignment, d *design, shards []param.ShardID, 
 		if err != nil {
 			return b, 0, err
 		}
-		trains := w.plan.Members(plan.SetTrain, rows.FirstRow, rows.Folds)
+		trains := w.Plan.Members(plan.SetTrain, rows.FirstRow, rows.Folds)
 		for i := range rows.Rows() {
 			if trains(i) {
 				b.trained++
@@ -95,20 +91,16 @@ func (w *workers) load(a trainer.Assignment, d *design, shards []param.ShardID, 
 	return b, n, nil
 }
 
-func (w *workers) Keys(round param.Round) *trainer.ColumnPartition {
-	w.round = round
-	return w.none
-}
-
 // Read takes the point of the round. That of the first is the search's.
 func (w *workers) Read(front *trainer.Worker) (ended bool, err error) {
-	tail := front.Tail(0)
-	if len(tail) != w.parameters()+1 {
-		return false, param.Errorf(param.Invalid, "the response has %d values for %d parameters", len(tail)-1, w.parameters())
+	n := w.parameters()
+	attachment := make([]float32, n+1)
+	if err := front.DecodeAttachment(0, attachment, nil); err != nil {
+		return false, err
 	}
-	w.point, ended = append(w.point[:0], tail[:w.parameters()]...), tail[w.parameters()] != 0
-	if w.round == 0 {
-		if _, err := binary.Decode(w.plan.Train.Additive.Start, binary.LittleEndian, w.point); err != nil {
+	w.point, ended = attachment[:n], attachment[n] != 0
+	if w.Round == 0 {
+		if _, err := binary.Decode(w.Plan.Train.Additive.Start, binary.LittleEndian, w.point); err != nil {
 			return false, param.Errorf(param.Invalid, "the starting point of the additive model: %w", err)
 		}
 	}
@@ -119,7 +111,8 @@ func (w *workers) Read(front *trainer.Worker) (ended bool, err error) {
 		for term, s := range w.shapes {
 			var cells [][4]float64
 			if effects := w.effects(own, term); term < len(w.lines) || w.Terms[term].Penalties[k] > 0 {
-				if cells = make([][4]float64, s.size); term < len(w.lines) {
+				cells = make([][4]float64, s.size)
+				if term < len(w.lines) {
 					linalg.AddScaled(effects, w.lines[term].values, own[w.axis(term).First])
 				}
 				s.toCells(cells, effects)
@@ -133,8 +126,8 @@ func (w *workers) Read(front *trainer.Worker) (ended bool, err error) {
 // pass is one worker's work in a round.
 type pass struct {
 	*workers
-	trained      int64
-	loss, weight float64
+	trained int64
+	totals
 	// gradient and diagonal are of the columns and the bias. slopes and moments are like cells.
 	gradient, diagonal  []float64
 	slopes              [][][4]float64
@@ -144,11 +137,12 @@ type pass struct {
 
 func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error) {
 	p := &pass{workers: w, gradient: make([]float64, w.parameters()), slopes: make([][][4]float64, len(w.cells))}
-	if w.round == 0 {
+	if w.Round == 0 {
 		p.diagonal, p.moments = make([]float64, w.parameters()), make([][][9]float64, len(w.cells))
 	}
 	for i, cells := range w.cells {
-		if p.slopes[i] = make([][4]float64, len(cells)); w.round == 0 {
+		p.slopes[i] = make([][4]float64, len(cells))
+		if w.Round == 0 {
 			p.moments[i] = make([][9]float64, len(cells))
 		}
 	}
@@ -158,7 +152,7 @@ func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error
 		a.Compute(func() { p.add(b) })
 	}
 	var spare batch.RowBuffer
-	for d, rest := new(design), w.plan.Pass(a.Worker())[cache.shards:]; len(rest) > 0; {
+	for d, rest := new(design), w.Plan.Pass(a.Worker())[cache.shards:]; len(rest) > 0; {
 		b, n, err := w.load(a, d, rest, &spare)
 		if err != nil {
 			return nil, err
@@ -182,16 +176,18 @@ func (p *pass) add(b block) {
 		gradient[p.each-1] += sum(g)
 		for i := 0; i < n && len(b.plain.Columns) > 0; i++ {
 			columns, values := b.row(i)
-			if linalg.ScatterAxpy(gradient, columns, values, g[i]); p.round == 0 {
+			linalg.ScatterAxpy(gradient, columns, values, g[i])
+			if p.Round == 0 {
 				linalg.ScatterSquares(p.output(p.diagonal, k), columns, values, h[i])
 			}
 		}
-		if p.round == 0 {
+		if p.Round == 0 {
 			p.output(p.diagonal, k)[p.each-1] += sum(h)
 		}
 		for term, s := range p.shapes {
 			if at := k*len(p.shapes) + term; p.cells[at] != nil {
-				if s.sumSlopes(p.slopes[at], b.design, g); p.round == 0 {
+				s.sumSlopes(p.slopes[at], b.design, g)
+				if p.Round == 0 {
 					s.sumCurvatures(p.moments[at], b.design, h)
 				}
 			}
@@ -202,11 +198,12 @@ func (p *pass) add(b block) {
 func (p *pass) setMargins(margins []float64, d *design, k int) {
 	weights := p.point[k*p.each:][:p.each]
 	bias := float64(weights[p.each-1])
-	if null := p.plan.Scaling.Offsets; null != nil {
+	if null := p.Plan.Scaling.Offsets; null != nil {
 		bias += null[k]
 	}
 	for i := range margins {
-		if margins[i] = bias + d.offsets[i]; len(d.plain.Columns) > 0 {
+		margins[i] = bias + d.offsets[i]
+		if len(d.plain.Columns) > 0 {
 			columns, values := d.row(i)
 			margins[i] += linalg.GatherDot(columns, values, weights)
 		}
@@ -243,28 +240,31 @@ func (p *pass) contribution(worker param.Worker) *trainer.Contribution {
 		gradient := p.output(p.gradient, k)
 		for term, s := range p.shapes {
 			if at := k*len(p.shapes) + term; p.cells[at] != nil {
-				if s.toGradient(p.effects(gradient, term), p.slopes[at]); term < len(p.lines) {
+				s.toGradient(p.effects(gradient, term), p.slopes[at])
+				if term < len(p.lines) {
 					gradient[p.axis(term).First] = linalg.Dot(p.effects(gradient, term), p.lines[term].values)
 				}
 			}
 		}
 	}
 	part := linalg.Singles(p.gradient)
-	if p.round == 0 {
-		if part = append(part, p.point...); worker > 0 {
+	if p.Round == 0 {
+		part = append(part, p.point...)
+		if worker > 0 {
 			clear(part[p.parameters():])
 		}
 		part = p.appendHessians(part)
 	}
 	const largest = math.MaxFloat32 / (1 << 20)
-	if !(linalg.SumSquares(part) < largest*largest && math.Abs(p.loss) < overflowLoss) {
+	if !(linalg.SumSquares(part) < largest*largest && math.Abs(p.loss) < trainer.OverflowLoss) {
 		start := slices.Clone(part[p.parameters():min(len(part), 2*p.parameters())])
 		clear(part)
 		copy(part[p.parameters():], start)
-		p.loss = overflowLoss
+		p.loss = trainer.OverflowLoss
 	}
-	part = linalg.AppendWords(part, []float64{p.loss, p.weight})
-	return &trainer.Contribution{Parts: [][]float32{part}, Scalars: scalars, Rows: p.trained, Loss: min(overflowLoss, p.plan.Scaling.RawLoss(p.loss))}
+	part = p.fields().Append(part)
+	return &trainer.Contribution{Parts: [][]float32{part}, Scalars: p.fields().Len(), Rows: p.trained,
+		Loss: min(trainer.OverflowLoss, p.Plan.Scaling.RawLoss(p.loss))}
 }
 
 // appendHessians appends those of all outputs, as layout.hessians describes them.

@@ -13,14 +13,16 @@ import (
 	"parley/internal/job"
 	"parley/internal/linalg/topicmath"
 	"parley/internal/param"
+	"parley/internal/record"
 	"parley/ps"
 	"parley/trainer"
 )
 
 // Method has the settings of a job.
 type Method struct {
+	ps.DenseMethod
 	Job  *job.Job
-	Tail param.Key // the first parameter behind the last term
+	Tail param.Key // the first parameter after the last term
 }
 
 func (m Method) topics() int { return m.Job.Model.Topics }
@@ -38,50 +40,42 @@ func (m Method) balances(round param.Round) bool {
 	return m.Job.Model.Init == "" && int(round) < min(5, m.Job.Run.Epochs/2)
 }
 
-// sums is a view of the float64s behind the XᵀW of a contribution.
+// sums are the float64s that follow XᵀW in a contribution.
 type sums struct {
-	gram   []float64 // WᵀW
-	totals []float64 // of the columns of W
-	norms  []float64 // the squared lengths of the rows of H, from worker 0
-	// The weight of the rows; their loss; and the penalty of H for a weight of 1, from worker 0.
-	weight, loss, penalty *float64
+	gram    []float64 // WᵀW
+	totals  []float64 // the column sums of W
+	norms   []float64 // the squared norms of the rows of H, from worker 0
+	weight  float64   // the total sample weight
+	loss    float64
+	penalty float64 // the penalty of H per unit of sample weight, from worker 0
 }
 
-func (m Method) scalars() int { return m.topics()*(m.topics()+2) + 3 }
-
-func (m Method) sumsOf(x []float64) sums {
-	k := m.topics()
-	rest := x[k*k:]
-	return sums{x[:k*k], rest[:k], rest[k : 2*k], &rest[2*k], &rest[2*k+1], &rest[2*k+2]}
+func newSums(k int) sums {
+	return sums{gram: make([]float64, k*k), totals: make([]float64, k), norms: make([]float64, k)}
 }
+
+func (s *sums) fields() record.Fields {
+	return record.Fields{s.gram, s.totals, s.norms, &s.weight, &s.loss, &s.penalty}
+}
+
+// progress is the state besides H. It is the same on all ranges.
+type progress struct {
+	objective float64 // after the last round
+	done      bool
+}
+
+func (p *progress) fields() record.Fields { return record.Fields{&p.objective, &p.done} }
 
 // Server returns the server half, which is the same for all ranges.
 func (m Method) Server(param.Span) ps.Method { return m }
 
 // Worker returns the worker half for a host.
 func (m Method) Worker(h *trainer.Host) trainer.FullBatch {
-	return &workers{Method: m, plan: h.Plan(), none: h.Partitioner().None()}
+	return &workers{Method: m, DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}}
 }
-
-// Slots is 1: H.
-func (Method) Slots() int { return 1 }
-
-// Pulled is 1, although pulls name no parameters: H is in their tail.
-func (Method) Pulled() int { return 1 }
-
-// Memory implements ps.FullBatch.
-func (Method) Memory(ps.Spec) int { return memoryWords / 2 }
 
 // Bytes implements ps.FullBatch.
 func (Method) Bytes(spec ps.Spec) int64 { return 2 * spec.FullBytes() }
-
-// CheckSnapshot implements ps.FullBatch.
-func (Method) CheckSnapshot(s *ps.Snapshot) error {
-	if s.Offsets != nil {
-		return fmt.Errorf("the state has only %d of the parameters", len(s.Offsets))
-	}
-	return nil
-}
 
 // Check implements ps.FullBatch.
 func (m Method) Check(spec ps.Spec) error {

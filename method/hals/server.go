@@ -8,90 +8,75 @@ import (
 	"parley/internal/linalg/parallel"
 	"parley/internal/linalg/topicmath"
 	"parley/internal/param"
+	"parley/internal/record"
 	"parley/ps"
+	"parley/ps/optim"
 )
 
-// memoryWords follow the parameters of a range: the last objective, and 1 if the method has ended.
-const memoryWords = 2 * 2
-
-// state is a range's part of H. It implements ps.State.
-type state struct {
+// solver updates a range's columns of H. It implements ps.Solver.
+type solver struct {
 	Method
-	n        int       // parameters
-	columns  int       // terms
-	now, old []float32 // of two versions, the parameters and then memoryWords
+	progress
+	columns int       // terms in the range
+	h       []float32 // their columns of H; in the last range the column sums of W follow
+	sums    sums
 }
 
 // NewState implements ps.FullBatch. H starts with random numbers.
 func (m Method) NewState(spec ps.Spec) ps.State {
-	n := spec.Span.Len()
-	s := &state{Method: m, n: n, columns: int(min(spec.Span.Hi, m.Tail)-spec.Span.Lo) / m.topics(), now: make([]float32, n+memoryWords), old: make([]float32, n+memoryWords)}
-	if m.Job.Model.Init != "" { // new terms start at 0
-		return s
+	n := int(min(spec.Span.Hi, m.Tail) - spec.Span.Lo)
+	s := &solver{Method: m, columns: n / m.topics(), h: make([]float32, spec.Span.Len()), sums: newSums(m.topics())}
+	if m.Job.Model.Init == "" { // in a warm start, new terms start at 0
+		first := linalg.Mix(m.Job.Run.Seed) + uint64(spec.Span.Lo)
+		for i := range s.columns * m.topics() {
+			s.h[i] = float32(linalg.Mix(first+uint64(i))>>40+1) * 0x1p-24
+		}
 	}
-	first := linalg.Mix(m.Job.Run.Seed) + uint64(spec.Span.Lo)
-	for i := range s.columns * m.topics() {
-		s.now[i] = float32(linalg.Mix(first+uint64(i))>>40+1) * 0x1p-24
-	}
-	return s
+	return &ps.DenseState{Solver: s}
 }
 
-func (s *state) at(previous bool) []float32 {
-	if previous {
-		return s.old
-	}
-	return s.now
-}
+func (s *solver) Weights() []float32                    { return s.h }
+func (s *solver) Memory() record.Fields                 { return s.progress.fields() }
+func (s *solver) Attachment() [][]float32               { return [][]float32{s.h, s.Memory().Append(nil)} }
+func (s *solver) Sums(param.Round) (int, record.Fields) { return len(s.h), s.sums.fields() }
 
-func (s *state) Read(dst []float32, offsets []uint32, previous bool) {
-	for i, o := range offsets {
-		dst[i] = s.at(previous)[o]
-	}
-}
-
-func (s *state) Tail(_ param.Worker, previous bool) [][]float32 { return [][]float32{s.at(previous)} }
-
-func (s *state) Accepts(p *ps.Push) bool {
-	return len(p.Offsets) == 0 && len(p.Change) == s.n+2*s.scalars()
-}
-
-func (s *state) Floats(p *ps.Push) []float32 { return p.Change[:s.n] }
-
-// Apply updates H, and notes whether the objective has stopped falling.
-func (s *state) Apply(p *ps.Push) {
-	defer p.Release()
-	s.now, s.old = s.old, s.now
-	k, all := s.topics(), s.sumsOf(linalg.FromWords(nil, p.Change[s.n:]))
-	l1, l2 := s.penalties(p.Round)
-	solver, scales := topicmath.NewLeastSquares(all.gram, k, l2**all.weight), s.scales(p.Round, all)
-	const together = 8 * topicmath.Lanes
-	parallel.Do((s.columns+together-1)/together, s.n*k, func(part int) {
+// Step updates H from XᵀW, and ends training if the objective has stopped falling.
+func (s *solver) Step(round param.Round, xtw []float32) {
+	k, weight := s.topics(), s.sums.weight
+	l1, l2 := s.penalties(round)
+	nnls := topicmath.NewLeastSquares(s.sums.gram, k, l2*weight)
+	scales := s.scales(round)
+	parallel.Spans(s.columns, 8*topicmath.Lanes, len(s.h)*k, func(first, end int) {
 		x, b := make([]float32, k*topicmath.Lanes), make([]float32, k*topicmath.Lanes)
-		for first := part * together; first < min(s.columns, (part+1)*together); first += topicmath.Lanes {
-			lo, hi := first*k, min(first+topicmath.Lanes, s.columns)*k
-			toLanes(x, s.old[lo:hi], k, 0)
-			toLanes(b, p.Change[lo:hi], k, float32(l1**all.weight))
-			solver.Solve(x, b, 0.01, 10)
-			fromLanes(s.now[lo:hi], x, scales)
+		for ; first < end; first += topicmath.Lanes {
+			lo, hi := first*k, min(first+topicmath.Lanes, end)*k
+			toLanes(x, s.h[lo:hi], k, 0)
+			toLanes(b, xtw[lo:hi], k, float32(l1*weight))
+			nnls.Solve(x, b, 0.01, 10)
+			fromLanes(s.h[lo:hi], x, scales)
 		}
 	})
-	for i := range s.n - s.columns*k {
-		s.now[s.columns*k+i] = float32(all.totals[i]) / scales[i]
+	tail := s.h[s.columns*k:]
+	for i := range tail {
+		tail[i] = float32(s.sums.totals[i]) / scales[i]
 	}
-	before, objective, ended := linalg.FromWords(nil, s.old[s.n:])[0], *all.loss+float64(*all.weight**all.penalty), 0.0
-	if p.Round > 0 && !s.balances(p.Round-1) && before-objective <= s.Job.Model.Tolerance*objective {
-		ended = 1
-	}
-	linalg.AppendWords(s.now[:s.n], []float64{objective, ended})
+	objective := s.sums.loss + float64(weight*s.sums.penalty)
+	s.done = round > 0 && !s.balances(round-1) && s.objective-objective <= s.Job.Model.Tolerance*objective
+	s.objective = objective
+}
+
+// Progress implements ps.ProgressReporter.
+func (s *solver) Progress(int64) optim.Progress {
+	return optim.Progress{Objective: s.objective, Threshold: s.Job.Model.Tolerance * s.objective}
 }
 
 // scales returns factors for the rows of H with which W and H have equal penalties, or ones.
-func (s *state) scales(round param.Round, all sums) []float32 {
+func (s *solver) scales(round param.Round) []float32 {
 	k := s.topics()
 	scales := slices.Repeat([]float32{1}, k)
-	for i, norm := range all.norms {
-		if own := all.gram[i*k+i]; s.balances(round) && own > 0 && norm > 0 {
-			scales[i] = float32(math.Sqrt(math.Sqrt(float64(s.Method.Tail) / float64(k) * own / (*all.weight * norm))))
+	for i, norm := range s.sums.norms {
+		if own := s.sums.gram[i*k+i]; s.balances(round) && own > 0 && norm > 0 {
+			scales[i] = float32(math.Sqrt(math.Sqrt(float64(s.Tail) / float64(k) * own / (s.sums.weight * norm))))
 		}
 	}
 	return scales
@@ -118,16 +103,3 @@ func fromLanes(rows, lanes, scales []float32) {
 		}
 	}
 }
-
-func (s *state) Weights(dst []float32) []float32 { return append(dst, s.now[:s.n]...) }
-func (s *state) SetWeights(w []float32)          { copy(s.now, w) }
-
-func (s *state) Save(to *ps.Snapshot) {
-	to.Offsets, to.State, to.Memory = nil, slices.Clone(s.now[:s.n]), slices.Clone(s.now[s.n:])
-}
-
-func (s *state) Load(from *ps.Snapshot)            { s.now = slices.Concat(from.State, from.Memory) }
-func (s *state) Undo() []float32                   { return slices.Clone(s.old) }
-func (s *state) AcceptsUndo(values []float32) bool { return len(values) == len(s.old) }
-func (s *state) LoadUndo(values []float32)         { copy(s.old, values) }
-func (s *state) Close()                            {}

@@ -10,22 +10,23 @@ import (
 
 // Fit returns the estimates and their covariance, from the result of the range. The error is param.Invalid.
 func (m *Method) Fit(result []float64) (*inference.Fit, error) {
-	if len(result) != m.memorySize() {
-		return nil, param.Errorf(param.Invalid, "model.inference: the server has returned %d numbers instead of %d", len(result), m.memorySize())
+	s := m.newSolver()
+	if err := s.Memory().Decode(linalg.AppendWords(nil, result)); err != nil {
+		return nil, param.Errorf(param.Invalid, "model.inference: the result of the server: %w", err)
 	}
-	s := m.solverOf(result)
-	if s.head[task] != converged {
+	if s.task != converged {
 		return nil, param.Errorf(param.Invalid, "model.inference: the estimates have not converged within run.epochs, so standard errors would be wrong: raise run.epochs, or leave it out")
 	}
 	parameters, t := s.parameters(), s.totals
 	n := len(parameters)
-	if !m.fixedDispersion() && t[rows] <= float64(n) {
-		return nil, param.Errorf(param.Invalid, "model.inference: %.0f rows leave no degrees of freedom to estimate the dispersion of %d coefficients: add rows, or use fewer features", t[rows], n)
+	if !m.fixedDispersion() && t.rows <= float64(n) {
+		return nil, param.Errorf(param.Invalid, "model.inference: %.0f rows leave no degrees of freedom to estimate the dispersion of %d coefficients: add rows, or use fewer features", t.rows, n)
 	}
-	f := &inference.Fit{Columns: parameters[1:], Rows: int64(t[rows]), Deviance: 2 * t[loss], NullDeviance: 2 * t[nullLoss],
-		Dispersion: s.dispersion(n), Likelihood: t[likelihood], Parameters: float64(n), Pearson: t[pearson], Combination: s.combination(parameters)}
+	f := &inference.Fit{Columns: parameters[1:], Rows: int64(t.rows), Deviance: 2 * t.loss, NullDeviance: 2 * t.nullLoss,
+		Dispersion: s.estimateDispersion(n), Likelihood: t.likelihood, Parameters: float64(n),
+		Pearson: t.pearson, Combination: s.combination(parameters)}
 	if m.normal() { // at the maximum likelihood estimate of the variance
-		f.Likelihood -= float64(t[rows] / 2 * (linalg.LogTwoPi + 1 + linalg.Log(f.Deviance/t[rows])))
+		f.Likelihood -= float64(t.rows / 2 * (linalg.LogTwoPi + 1 + linalg.Log(f.Deviance/t.rows)))
 	}
 	for _, i := range parameters {
 		f.Estimates = append(f.Estimates, s.accepted[i])
@@ -35,37 +36,37 @@ func (m *Method) Fit(result []float64) (*inference.Fit, error) {
 
 // combination returns Fit.Combination. It regresses a column on those of the parameters.
 func (s *solver) combination(parameters []int) func(column int) []float64 {
-	factor := sync.OnceValue(func() triangle {
+	factor := sync.OnceValue(func() linalg.Triangle {
 		t := s.matrices[hessian].pick(parameters)
-		t.factor(len(parameters), singularShare)
+		t.Factor(singularShare)
 		return t
 	})
 	return func(column int) (x []float64) {
 		for _, i := range parameters {
 			x = append(x, s.matrices[hessian].at(i, column))
 		}
-		factor().forward(x)
-		factor().backward(x)
+		factor().Forward(x)
+		factor().Backward(x)
 		return x
 	}
 }
 
-// covariances sets both of a fit. The bread of the sandwich is the Hessian, which is right whatever the
+// covariances sets the model-based and the robust covariance. The bread of the sandwich is the Hessian, which is right whatever the
 // true distribution is.
 func (s *solver) covariances(f *inference.Fit, parameters []int) error {
 	n := len(parameters)
-	invert := func(matrix int) ([]float64, error) {
+	invert := func(matrix task) ([]float64, error) {
 		factor, dependent := s.factorize(matrix, parameters)
 		if dependent != nil {
 			return nil, param.Errorf(param.Invalid, "model.inference: the information matrix is singular at the estimates: remove nearly collinear features, or raise model.l2")
 		}
-		return factor.inverse(n), nil
+		return factor.Inverse(), nil
 	}
 	inverse, err := invert(hessian)
 	if err != nil {
 		return err
 	}
-	f.Robust = sandwich(inverse, symmetric(n, func(i, j int) float64 { return s.matrices[scores].at(parameters[i], parameters[j]) }), n)
+	f.Robust = linalg.Sandwich(inverse, linalg.Symmetric(n, func(i, j int) float64 { return s.matrices[scores].at(parameters[i], parameters[j]) }), n)
 	if !s.canonical() {
 		if inverse, err = invert(information); err != nil {
 			return err

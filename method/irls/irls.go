@@ -16,12 +16,14 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/record"
 	"parley/ps"
 	"parley/trainer"
 )
 
 // Method has the settings of a job.
 type Method struct {
+	ps.DenseMethod
 	family
 	l2    float64
 	roles string // of the columns
@@ -32,7 +34,7 @@ type Method struct {
 // bandSize bounds the float64s of a band, which is 16 MB.
 const bandSize = 1 << 21
 
-// New returns the method of a completed job whose model has so many columns. The error is param.Invalid.
+// New returns the method of a completed job whose model has the given number of columns. The error is param.Invalid.
 func New(j *job.Job, columns int) (*Method, error) {
 	if j.Run.Solver == nil || len(j.Run.Solver.Roles) != columns {
 		return nil, param.Errorf(param.Invalid, "model.inference: the job does not describe its %d columns: check that some training rows have a positive weight", columns)
@@ -42,7 +44,7 @@ func New(j *job.Job, columns int) (*Method, error) {
 	return m, nil
 }
 
-// cut divides the rows of a matrix into bands of at most so many elements.
+// cut divides the rows of a matrix into bands of at most size elements.
 func (m *Method) cut(size int) {
 	m.bands = []int{0}
 	for i := range m.n {
@@ -53,65 +55,78 @@ func (m *Method) cut(size int) {
 	m.bands = append(m.bands, m.n)
 }
 
-// What the next rounds are for. The first three name their matrix.
+// task is what the next rounds compute, or why the method has ended. The first three name a matrix.
+type task int
+
 const (
-	hessian = iota
+	hessian task = iota
 	information
 	scores
 	converged
-	collinear // and the step has the coefficients of the linear dependence
-	separated // and the step is a direction in which the likelihood has no maximum
+	collinear // order.step has the coefficients of the linear dependence
+	separated // order.step is a direction in which the likelihood has no maximum
 )
 
-// The head of an order.
-const (
-	task = iota
-	band
-	nullBias
-	dispersion // for the likelihood
-	orderHead
-)
-
-// order is a view of what workers pull.
-type order struct{ head, point, step []float64 }
-
-func (m *Method) orderSize() int { return orderHead + 2*m.n }
-
-func (m *Method) orderOf(x []float64) order {
-	return order{x[:orderHead], x[orderHead:][:m.n], x[orderHead+m.n:][:m.n]}
+// matrixTasks returns the matrices that the solver stores, in the order of its checkpoints.
+func (m *Method) matrixTasks() []task {
+	if m.canonical() {
+		return []task{hessian, scores}
+	}
+	return []task{hessian, scores, information}
 }
 
-// The totals of a pass. Losses are half deviances, and all are weighted sums unless they count rows.
-const (
-	loss = iota
-	pearson
-	likelihood // in the pass for the scores
-	weight
-	rows     // with a weight
-	runaways // rows whose margin the last step has moved far towards a perfect prediction
-	nullLoss
-	nullSlope
-	nullCurvature
-	totalCount
-)
-
-// sums is a view of what workers push. Counts are the rows in which each column has a value.
-type sums struct{ totals, gradient, counts, squares, band []float64 }
-
-// bandOf returns where the band of an order is in a packed matrix.
-func (m *Method) bandOf(o order) (from, to int) {
-	b := int(o.head[band])
-	return packed(m.bands[b]), packed(m.bands[b+1])
+// order is what workers pull.
+type order struct {
+	task        task
+	band        int
+	nullBias    float64 // the only parameter of the null model
+	dispersion  float64 // for the likelihood
+	point, step []float64
 }
 
-func (m *Method) sumsSize(o order) int {
-	from, to := m.bandOf(o)
-	return totalCount + 3*m.n + to - from
+func (m *Method) newOrder() order { return order{point: m.vector(), step: m.vector()} }
+
+func (m *Method) vector() []float64 { return make([]float64, m.n) }
+
+func (o *order) fields() record.Fields {
+	return record.Fields{&o.task, &o.band, &o.nullBias, &o.dispersion, o.point, o.step}
 }
 
-func (m *Method) sumsOf(x []float64) sums {
-	rest := x[totalCount:]
-	return sums{x[:totalCount], rest[:m.n], rest[m.n : 2*m.n], rest[2*m.n : 3*m.n], rest[3*m.n:]}
+// totals are sums over a pass. Losses are half deviances, and all sums are weighted unless they count rows.
+type totals struct {
+	loss, pearson float64
+	likelihood    float64 // only in the pass for the scores
+	weight        float64
+	rows          float64 // with a positive weight
+	runaways      float64 // rows whose margin the last step has moved far towards a perfect prediction
+
+	nullLoss, nullGradient, nullHessian float64
+}
+
+func (t *totals) fields() record.Fields {
+	return record.Fields{&t.loss, &t.pearson, &t.likelihood, &t.weight, &t.rows, &t.runaways,
+		&t.nullLoss, &t.nullGradient, &t.nullHessian}
+}
+
+// sums is what workers push.
+type sums struct {
+	totals          totals
+	gradient        []float64
+	counts, squares []float64 // the number of nonzeros in each column, and the sum of their squares
+	band            []float64
+}
+
+func (m *Method) newSums(band []float64) sums {
+	return sums{gradient: m.vector(), counts: m.vector(), squares: m.vector(), band: band}
+}
+
+func (s *sums) fields() record.Fields {
+	return record.Fields{s.totals.fields(), s.gradient, s.counts, s.squares, s.band}
+}
+
+// bandBounds returns the position of a band in a packed matrix.
+func (m *Method) bandBounds(band int) (from, to int) {
+	return packed(m.bands[band]), packed(m.bands[band+1])
 }
 
 // Server returns the server half.
@@ -119,28 +134,11 @@ func (m *Method) Server(param.Span) ps.Method { return m }
 
 // Worker returns the worker half for a host.
 func (m *Method) Worker(h *trainer.Host) trainer.FullBatch {
-	return &workers{Method: m, plan: h.Plan(), none: h.Partitioner().None()}
+	return &workers{Method: m, DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}, order: m.newOrder()}
 }
 
-// Slots is 1: the parameters, rounded to float32.
-func (*Method) Slots() int { return 1 }
-
-// Pulled is 1, although pulls name no parameters: the order is in their tail.
-func (*Method) Pulled() int { return 1 }
-
-// Memory implements ps.FullBatch.
-func (m *Method) Memory(ps.Spec) int { return m.memorySize() }
-
-// Bytes implements ps.FullBatch. It includes the Cholesky factor.
-func (m *Method) Bytes(ps.Spec) int64 { return 8 * int64(m.memorySize()+packed(m.n)) }
-
-// CheckSnapshot implements ps.FullBatch.
-func (*Method) CheckSnapshot(s *ps.Snapshot) error {
-	if s.Offsets != nil {
-		return fmt.Errorf("the state has only %d of the parameters", len(s.Offsets))
-	}
-	return nil
-}
+// Bytes implements ps.FullBatch. It counts the matrices, a Cholesky factor and the vectors.
+func (m *Method) Bytes(ps.Spec) int64 { return 8 * int64((len(m.matrixTasks())+1)*packed(m.n)+8*m.n) }
 
 // Check implements ps.FullBatch.
 func (m *Method) Check(spec ps.Spec) error {

@@ -42,15 +42,15 @@ func TestFactor(t *testing.T) {
 			a = append(a, linalg.Dot(x[i], x[j]))
 		}
 	}
-	factor := slices.Clone(a)
-	if dependent := factor.factor(n, collinearShare); !slices.Equal(dependent, []int{140}) {
+	factor := linalg.LowerTriangle(linalg.Symmetric(n, a.at), n)
+	if dependent := factor.Factor(collinearShare); !slices.Equal(dependent, []int{140}) {
 		t.Fatal(dependent)
 	}
-	if d := factor.dependence(140); math.Abs(d[3]-1)+math.Abs(d[135]-1)+math.Abs(d[4]) > 1e-9 {
+	if d := factor.Dependence(140); math.Abs(d[3]-1)+math.Abs(d[135]-1)+math.Abs(d[4]) > 1e-9 {
 		t.Error(d)
 	}
-	inverse := factor.inverse(n)
-	for i, v := range sandwich(inverse, symmetric(n, a.at), n) {
+	inverse := factor.Inverse()
+	for i, v := range linalg.Sandwich(inverse, linalg.Symmetric(n, a.at), n) {
 		if math.Abs(v-inverse[i]) > 1e-12 || i%(n+1) == 0 && i/n != 140 && !(v > 0) {
 			t.Fatalf("element %d: A⁻¹·A·A⁻¹ has %v, and A⁻¹ %v", i, v, inverse[i])
 		}
@@ -75,7 +75,7 @@ func TestBands(t *testing.T) {
 	for _, size := range []int{bandSize, 30} {
 		m := &Method{family: family{power: 2}, roles: strings.Repeat("a", columns), n: columns + 1}
 		m.cut(size)
-		f, err := m.Fit(solve(m, data, layout).memory)
+		f, err := m.Fit(linalg.FromWords(nil, solve(m, data, layout).Result()))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -91,7 +91,7 @@ func TestBands(t *testing.T) {
 
 // TestSeparation: one row on the wrong side makes a steep model finite.
 func TestSeparation(t *testing.T) {
-	for wrong, want := range map[int]float64{-1: separated, 201: converged} {
+	for wrong, want := range map[int]task{-1: separated, 201: converged} {
 		data := &batch.CSR{Offsets: []uint32{0}}
 		for i := range 400 {
 			label := float32(i / 200)
@@ -102,27 +102,31 @@ func TestSeparation(t *testing.T) {
 			data.Labels, data.Offsets = append(data.Labels, label), append(data.Offsets, uint32(i+1))
 		}
 		m := &Method{family: family{binary: true}, roles: "a", n: 2}
-		if m.cut(bandSize); solve(m, data, io.Discard).head[task] != want {
+		if m.cut(bandSize); solve(m, data, io.Discard).task != want {
 			t.Errorf("wrong row %d: the outcome is not %v", wrong, want)
 		}
 	}
 }
 
 // solve runs the rounds of one worker, and restores the state from a snapshot after each.
-func solve(m *Method, data *batch.CSR, snapshots io.Writer) *state {
-	s := m.NewState(ps.Spec{}).(*state)
-	for round := 0; round < 500 && s.head[task] <= scores; round++ {
-		w := &workers{Method: m, order: s.order, plan: &plan.Plan{Train: new(plan.Manifest), Scaling: &scaling.Scaling{Weight: 1}}}
-		p := pass{workers: w, sums: m.sumsOf(make([]float64, m.sumsSize(s.order))), positive: 1}
+func solve(m *Method, data *batch.CSR, snapshots io.Writer) *solver {
+	s := m.newSolver()
+	for round := 0; round < 500 && s.task <= scores; round++ {
+		w := &workers{Method: m, order: s.order}
+		w.Plan = &plan.Plan{Train: new(plan.Manifest), Scaling: &scaling.Scaling{Weight: 1}}
+		from, to := m.bandBounds(s.band)
+		p := pass{workers: w, sums: m.newSums(make([]float64, to-from)), positive: 1}
 		for i := range data.Rows() {
 			p.add(data, i)
 		}
-		s.take(p.sums)
+		state := ps.DenseState{Solver: s}
+		state.Apply(&ps.Push{Change: p.fields().Append(nil)})
 		var snapshot ps.Snapshot
-		s.Save(&snapshot)
+		state.Save(&snapshot)
 		binary.Write(snapshots, binary.LittleEndian, slices.Concat(snapshot.State, snapshot.Memory))
-		s = m.NewState(ps.Spec{}).(*state)
-		s.Load(&snapshot)
+		s = m.newSolver()
+		state = ps.DenseState{Solver: s}
+		state.Load(&snapshot)
 	}
 	return s
 }

@@ -7,50 +7,69 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/internal/record"
+	"parley/ps"
+	"parley/ps/optim"
+	"parley/trainer"
 )
 
-// The progress of a solver.
-const (
-	points    = iota // that were accepted
-	objective        // at the accepted point
-	decrement        // the squared Newton decrement there
-	share            // of the Newton step that is tried
-	firstLoss        // at the first point
-	progressSize
-)
-
-// solver is the server half. All its slices are views of memory, which begins with the order.
+// solver is the server half. It implements ps.Solver.
 type solver struct {
 	*Method
 	order
-	memory, progress []float64
-	totals           []float64 // of the last pass
-	accepted         []float64
-	sizes            []float64 // the root mean square of the nonzeros of each column
-	estimated        []float64 // 1 for the parameters that are not left out
-	matrices         [scores + 1]triangle
+	iterations int     // accepted points
+	objective  float64 // at the accepted point
+	decrement  float64 // the squared Newton decrement there
+	stepLength float64 // the fraction of the Newton step that is tried
+	firstLoss  float64 // at the first point
+	totals     totals  // of the last complete pass
+	accepted   []float64
+	sizes      []float64 // the root mean square of the nonzeros of each column
+	estimated  []bool    // false for the parameters that are left out
+	matrices   [scores + 1]triangle
+	sums       sums // of the current round
 }
 
-func (m *Method) memorySize() int {
-	matrices := 3
-	if m.canonical() {
-		matrices = 2
-	}
-	return m.orderSize() + progressSize + totalCount + 3*m.n + matrices*packed(m.n)
-}
-
-func (m *Method) solverOf(memory []float64) *solver {
-	s, rest := &solver{Method: m, order: m.orderOf(memory), memory: memory}, memory[m.orderSize():]
-	next := func(n int) (part []float64) {
-		part, rest = rest[:n:n], rest[n:]
-		return part
-	}
-	s.progress, s.totals, s.accepted, s.sizes, s.estimated = next(progressSize), next(totalCount), next(m.n), next(m.n), next(m.n)
-	s.matrices[hessian], s.matrices[scores] = next(packed(m.n)), next(packed(m.n))
-	if s.matrices[information] = s.matrices[hessian]; !m.canonical() {
-		s.matrices[information] = next(packed(m.n))
+func (m *Method) newSolver() *solver {
+	s := &solver{Method: m, order: m.newOrder(), accepted: m.vector(), sizes: m.vector(),
+		estimated: make([]bool, m.n), sums: m.newSums(nil)}
+	for _, matrix := range m.matrixTasks() {
+		s.matrices[matrix] = make(triangle, packed(m.n))
 	}
 	return s
+}
+
+// NewState implements ps.FullBatch.
+func (m *Method) NewState(ps.Spec) ps.State { return &ps.DenseState{Solver: m.newSolver()} }
+
+func (s *solver) Weights() []float32      { return linalg.Singles(s.accepted) }
+func (s *solver) Attachment() [][]float32 { return [][]float32{s.order.fields().Append(nil)} }
+
+func (s *solver) Memory() record.Fields {
+	fields := record.Fields{s.order.fields(), &s.iterations, &s.objective, &s.decrement, &s.stepLength, &s.firstLoss,
+		s.totals.fields(), s.accepted, s.sizes, s.estimated}
+	for _, matrix := range s.matrixTasks() {
+		fields = append(fields, []float64(s.matrices[matrix]))
+	}
+	return fields
+}
+
+// Sums has the band stored directly in its matrix. After the end there is no band.
+func (s *solver) Sums(param.Round) (int, record.Fields) {
+	s.sums.band = nil
+	if s.task <= scores {
+		from, to := s.bandBounds(s.band)
+		s.sums.band = s.matrices[s.task][from:to]
+	}
+	return 0, s.sums.fields()
+}
+
+// Result implements ps.ResultState. Method.Fit reads it.
+func (s *solver) Result() []float32 { return s.Memory().Append(nil) }
+
+// Progress implements ps.ProgressReporter.
+func (s *solver) Progress(int64) optim.Progress {
+	return optim.Progress{Objective: s.objective, Measure: s.decrement, Threshold: tolerance * s.totals.loss / s.totals.rows}
 }
 
 const (
@@ -66,96 +85,98 @@ const (
 	separationTolerance = 1e-7
 )
 
-// take takes the sums of all workers, and sets the next order.
-func (s *solver) take(x sums) {
-	doing := int(s.head[task])
-	if doing > scores {
+// Step sets the next order.
+func (s *solver) Step(param.Round, []float32) {
+	if s.task > scores {
 		return
 	}
-	from, _ := s.bandOf(s.order)
-	copy(s.matrices[doing][from:], x.band)
-	rejected := doing == hessian && !s.improves(x)
-	if s.head[band]++; int(s.head[band]) < len(s.bands)-1 && !rejected {
+	x := s.sums
+	rejected := s.task == hessian && !s.improves(x)
+	s.band++
+	if s.band < len(s.bands)-1 && !rejected {
 		return
 	}
-	s.head[band] = 0
-	copy(s.totals, x.totals)
+	s.band = 0
+	s.totals = x.totals
 	switch {
 	case rejected:
 		s.backtrack(x)
-	case doing != hessian:
-		s.head[task]++
-	case s.progress[points] > 0 || s.begin(x):
+		return
+	case s.task != hessian:
+		s.task++
+		return
+	case s.iterations == 0:
+		s.begin(x)
+	}
+	if s.task != collinear {
 		s.advance(x)
 	}
 }
 
-// penalty returns the L2 strength against the sum of the losses.
-func (s *solver) penalty(totals []float64) float64 { return float64(s.l2 * totals[weight]) }
+// penalty returns the L2 strength on the scale of the summed losses.
+func (s *solver) penalty(totals totals) float64 { return float64(s.l2 * totals.weight) }
 
 func (s *solver) value(x sums) float64 {
-	return x.totals[loss] + float64(s.penalty(x.totals)/2*linalg.Dot(s.point[:s.n-1], s.point[:s.n-1]))
+	return x.totals.loss + float64(s.penalty(x.totals)/2*linalg.Dot(s.point[:s.n-1], s.point[:s.n-1]))
 }
 
 // improves reports whether the point is accepted. Near the optimum, differences of losses are lost in rounding.
 func (s *solver) improves(x sums) bool {
-	p := s.progress
-	return p[points] == 0 || s.value(x) <= p[objective] || x.totals[loss] < overflow && p[decrement] <= float64(1e-10*p[firstLoss])
+	return s.iterations == 0 || s.value(x) <= s.objective || x.totals.loss < trainer.OverflowLoss && s.decrement <= float64(1e-10*s.firstLoss)
 }
 
 // backtrack shortens the step, by quadratic interpolation.
 func (s *solver) backtrack(x sums) {
-	p := s.progress
-	promised := float64(p[share] * p[decrement])
-	shorter := max(0.1, min(0.5, promised/float64(2*(s.value(x)-p[objective]+promised))))
-	p[share] *= shorter
+	promised := float64(s.stepLength * s.decrement)
+	shorter := max(0.1, min(0.5, promised/float64(2*(s.value(x)-s.objective+promised))))
+	s.stepLength *= shorter
 	for i := range s.step {
 		s.step[i] *= shorter
 		s.point[i] = s.accepted[i] + s.step[i]
 	}
 }
 
-// begin decides which parameters are estimated, and reports whether all Required ones can be.
-func (s *solver) begin(x sums) bool {
-	s.progress[firstLoss] = x.totals[loss]
+// begin decides which parameters are estimated. It ends the method if a Required one is collinear.
+func (s *solver) begin(x sums) {
+	s.firstLoss = x.totals.loss
 	candidates := []int{s.n - 1}
 	for i, n := range x.counts {
-		if s.sizes[i] = math.Sqrt(x.squares[i] / max(1, n)); n > 0 && i < s.n-1 && s.roles[i] != param.Reference {
+		s.sizes[i] = math.Sqrt(x.squares[i] / max(1, n))
+		if n > 0 && i < s.n-1 && s.roles[i] != param.Reference {
 			candidates = append(candidates, i)
 		}
 	}
 	slices.SortStableFunc(candidates[1:], func(a, b int) int { return cmp.Compare(s.roles[a], s.roles[b]) })
 	for _, i := range candidates {
-		s.estimated[i] = 1
+		s.estimated[i] = true
 	}
 	factor := s.matrices[hessian].pick(candidates)
-	for _, at := range factor.factor(len(candidates), collinearShare) {
+	for _, at := range factor.Factor(collinearShare) {
 		switch i := candidates[at]; {
 		case at == 0:
 		case s.roles[i] != param.Required:
-			s.estimated[i] = 0
+			s.estimated[i] = false
 		case s.l2 == 0:
-			s.fail(collinear, candidates, factor.dependence(at))
-			return false
+			s.fail(collinear, candidates, factor.Dependence(at))
+			return
 		}
 	}
-	return true
 }
 
 // fail ends the method. Workers get a direction of some parameters, in units of the margin.
-func (s *solver) fail(why float64, parameters []int, direction []float64) {
-	s.head[task] = why
+func (s *solver) fail(why task, parameters []int, direction []float64) {
+	s.task = why
 	clear(s.step)
 	for at, x := range direction {
 		s.step[parameters[at]] = float64(x * s.sizes[parameters[at]])
 	}
 }
 
-// parameters returns those that are estimated, the bias first.
+// parameters returns the indices of the estimated parameters, the bias first.
 func (s *solver) parameters() []int {
 	all := []int{s.n - 1}
 	for i, is := range s.estimated[:s.n-1] {
-		if is > 0 {
+		if is {
 			all = append(all, i)
 		}
 	}
@@ -163,33 +184,36 @@ func (s *solver) parameters() []int {
 }
 
 // factorize returns the Cholesky factor of a matrix with the penalty, and its dependent rows.
-func (s *solver) factorize(matrix int, parameters []int) (triangle, []int) {
+func (s *solver) factorize(matrix task, parameters []int) (linalg.Triangle, []int) {
 	t := s.matrices[matrix].pick(parameters)
 	for i := 1; i < len(parameters); i++ {
-		t.row(i)[i] += s.penalty(s.totals)
+		t[i][i] += s.penalty(s.totals)
 	}
-	return t, t.factor(len(parameters), singularShare)
+	return t, t.Factor(singularShare)
 }
 
 // advance accepts the point, and takes a Newton step from it.
 func (s *solver) advance(x sums) {
-	p, parameters := s.progress, s.parameters()
-	p[points], p[objective], p[share] = p[points]+1, s.value(x), 1
+	parameters := s.parameters()
+	s.iterations++
+	s.objective = s.value(x)
+	s.stepLength = 1
 	copy(s.accepted, s.point)
 	factor, dependent := s.factorize(hessian, parameters)
 	step := make([]float64, len(parameters))
 	for at, i := range parameters {
-		if step[at] = -x.gradient[i]; at > 0 {
+		step[at] = -x.gradient[i]
+		if at > 0 {
 			step[at] -= float64(s.penalty(x.totals) * s.point[i])
 		}
 	}
-	factor.forward(step)
-	before := p[decrement]
-	p[decrement] = linalg.Dot(step, step)
-	factor.backward(step)
-	running := s.separable() && s.l2 == 0 && x.totals[runaways] > 0
+	factor.Forward(step)
+	before := s.decrement
+	s.decrement = linalg.Dot(step, step)
+	factor.Backward(step)
+	running := s.separable() && s.l2 == 0 && x.totals.runaways > 0
 	// Near a maximum the decrement falls quadratically, and under separation only by a constant factor.
-	endless := before <= separationTolerance*p[firstLoss]/x.totals[rows] && p[decrement] >= before/100
+	endless := before <= separationTolerance*s.firstLoss/x.totals.rows && s.decrement >= before/100
 	if running && (dependent != nil || endless) {
 		for at, i := range parameters {
 			step[at] = s.step[i]
@@ -200,30 +224,33 @@ func (s *solver) advance(x sums) {
 	for at, i := range parameters {
 		s.step[i], s.point[i] = step[at], s.point[i]+step[at]
 	}
-	small := p[decrement] <= max(tolerance*x.totals[loss]/x.totals[rows], 1e-22*p[firstLoss])
-	if s.advanceNull(x.totals) && small && !running {
+	small := s.decrement <= max(tolerance*x.totals.loss/x.totals.rows, 1e-22*s.firstLoss)
+	nullConverged := s.advanceNull(x.totals)
+	if nullConverged && small && !running {
 		copy(s.accepted, s.point)
-		if s.head[dispersion], s.head[task] = s.dispersion(len(parameters)), scores; !s.canonical() {
-			s.head[task] = information
+		s.dispersion = s.estimateDispersion(len(parameters))
+		s.task = scores
+		if !s.canonical() {
+			s.task = information
 		}
 	}
 }
 
 // advanceNull takes a Newton step of the null model, and reports whether that has converged. No curvature changes
 // by more than the factor e within 1, so a step up to that length always descends.
-func (s *solver) advanceNull(totals []float64) bool {
-	step := -totals[nullSlope] / max(totals[nullCurvature], math.SmallestNonzeroFloat64)
+func (s *solver) advanceNull(totals totals) bool {
+	step := -totals.nullGradient / max(totals.nullHessian, math.SmallestNonzeroFloat64)
 	if !s.normal() {
 		step = max(-1, min(1, step))
 	}
-	s.head[nullBias] += step
+	s.nullBias += step
 	return s.normal() || math.Abs(step) < 1e-4
 }
 
-// dispersion returns that of a model with so many parameters: 1, or Pearson's estimate.
-func (s *solver) dispersion(parameters int) float64 {
+// estimateDispersion returns 1, or Pearson's estimate for a model with the given number of parameters.
+func (s *solver) estimateDispersion(parameters int) float64 {
 	if s.fixedDispersion() {
 		return 1
 	}
-	return max(s.totals[pearson]/max(1, s.totals[rows]-float64(parameters)), 1e-300)
+	return max(s.totals.pearson/max(1, s.totals.rows-float64(parameters)), 1e-300)
 }

@@ -5,36 +5,27 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/linalg"
-	"parley/internal/param"
-	"parley/internal/plan"
 	"parley/trainer"
 )
 
 // workers is the worker half, for all workers of a host. It implements trainer.FullBatch.
 type workers struct {
 	*Method
-	plan  *plan.Plan
-	none  *trainer.ColumnPartition
+	trainer.DenseWorkers
 	order order
 }
 
-func (w *workers) Prepare(trainer.Assignment) error { return nil }
-
-func (w *workers) Keys(param.Round) *trainer.ColumnPartition { return w.none }
-
 func (w *workers) Read(front *trainer.Worker) (ended bool, err error) {
-	tail := front.Tail(0)
-	if len(tail) != 2*w.orderSize() {
-		return false, param.Errorf(param.Invalid, "range 0: the response has %d values for %d parameters", len(tail), w.n)
+	if err := front.DecodeAttachment(0, nil, w.order.fields()); err != nil {
+		return false, err
 	}
-	w.order = w.orderOf(linalg.FromWords(nil, tail))
-	switch w.order.head[task] {
+	switch w.order.task {
 	case collinear:
-		return false, collinearity(w.plan, w.order.step)
+		return false, collinearity(w.Plan, w.order.step)
 	case separated:
-		return false, separation(w.plan, w.order.step)
+		return false, separation(w.Plan, w.order.step)
 	}
-	return w.order.head[task] == converged, nil
+	return w.order.task == converged, nil
 }
 
 // pass is one worker's work in a round.
@@ -48,80 +39,82 @@ type pass struct {
 	values   []float64
 }
 
-// overflow stands for a loss that float64 cannot hold, and is small enough to be summed over all workers.
-const overflow = math.MaxFloat64 / (1 << 20)
-
 func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error) {
-	scalars, s := make([]float64, w.sumsSize(w.order)), w.plan.Scaling
-	p, out := &pass{workers: w, sums: w.sumsOf(scalars)}, &trainer.Contribution{Scalars: len(scalars)}
+	from, to := w.bandBounds(w.order.band)
+	p := &pass{workers: w, sums: w.newSums(make([]float64, to-from))}
+	out := &trainer.Contribution{Scalars: p.fields().Len()}
+	s := w.Plan.Scaling
 	if s.Offsets != nil {
 		p.start = s.Offsets[0]
 	}
 	if w.binary {
-		p.positive = w.plan.Train.LabelValues()[1]
+		p.positive = w.Plan.Train.LabelValues()[1]
 	}
-	var spare batch.RowBuffer
-	for _, id := range w.plan.Pass(a.Worker()) {
-		data, err := a.Load(id, &spare)
-		if err != nil {
-			return nil, err
-		}
-		a.Compute(func() {
-			trains := w.plan.Members(plan.SetTrain, data.FirstRow, data.Folds)
-			for i := range data.Rows() {
-				if trains(i) {
-					p.add(data, i)
-					out.Rows++
-				}
+	err := w.EachShard(a, func(data *batch.CSR, trains func(i int) bool) {
+		for i := range data.Rows() {
+			if trains(i) {
+				p.add(data, i)
+				out.Rows++
 			}
-		})
+		}
+	})
+	if err != nil {
+		return nil, err
 	}
-	if out.Loss = p.reported / s.Weight; !(math.Abs(out.Loss) < overflow && p.totals[loss] < overflow) {
-		clear(scalars)
-		out.Loss, p.totals[loss] = overflow/(1<<20), overflow
+	out.Loss = p.reported / s.Weight
+	if !(math.Abs(out.Loss) < trainer.OverflowLoss && p.totals.loss < trainer.OverflowLoss) {
+		clear(p.band)
+		p.sums = w.newSums(p.band)
+		p.totals.loss = trainer.OverflowLoss
+		out.Loss = trainer.OverflowLoss / (1 << 20)
 	}
-	out.Parts = [][]float32{linalg.AppendWords(nil, scalars)}
+	out.Parts = [][]float32{p.fields().Append(nil)}
 	return out, nil
 }
 
 // add adds row i to the sums.
 func (p *pass) add(data *batch.CSR, i int) {
-	w := float64(batch.Weight(data.Weights, i) * p.plan.Scaling.Weight) // as the data has it
+	w := float64(batch.Weight(data.Weights, i) * p.Plan.Scaling.Weight) // as the data has it
 	if w == 0 {
 		return
 	}
 	n, each := 1.0, w // the row stands for n rows of this weight
-	if p.plan.Train.Counted {
+	if p.Plan.Train.Counted {
 		w = math.Round(w)
 		n, each = w, 1
 	}
 	y, base := float64(data.Labels[i]), linalg.WithExposure(p.start, data.Exposure, i)
 	if p.binary {
-		if y = 0; data.Labels[i] == p.positive {
+		y = 0
+		if data.Labels[i] == p.positive {
 			y = 1
 		}
 	}
 	margin, moved := p.load(data, i)
 	margin += base
 	l, slope, curvature := p.at(margin, y)
-	expected, t := p.information(margin), p.totals
-	t[loss], t[weight], t[rows] = t[loss]+float64(w*l), t[weight]+w, t[rows]+n
-	if p.reported += float64(w * l); p.power == 1 && y > 0 {
+	expected := p.information(margin)
+	t := &p.totals
+	t.loss += float64(w * l)
+	t.weight += w
+	t.rows += n
+	p.reported += float64(w * l)
+	if p.power == 1 && y > 0 {
 		p.reported -= float64(float64(w*y) * (linalg.Log(y) - 1))
 	}
 	if !p.fixedDispersion() || !p.binary && expected > 0 {
-		t[pearson] += float64(w*slope) * slope / expected
+		t.pearson += float64(w*slope) * slope / expected
 	}
 	if y == 0 && moved < -runaway || p.binary && y == 1 && moved > runaway {
-		t[runaways]++
+		t.runaways++
 	}
 	p.addNull(base, y, w)
-	switch p.order.head[task] {
+	switch p.order.task {
 	case information:
 		curvature = expected
 	case scores:
 		curvature = float64(each*slope) * slope
-		t[likelihood] += float64(n * p.likelihood(margin, y, each, p.order.head[dispersion]))
+		t.likelihood += float64(n * p.likelihood(margin, y, each, p.order.dispersion))
 	}
 	p.scatter(float64(w*slope), float64(w*curvature))
 }
@@ -141,19 +134,20 @@ func (p *pass) load(data *batch.CSR, i int) (margin, moved float64) {
 }
 
 func (p *pass) addNull(base, y, w float64) {
-	l, slope, curvature := p.at(base+p.order.head[nullBias], y)
-	p.totals[nullLoss] += float64(w * l)
-	p.totals[nullSlope] += float64(w * slope)
-	p.totals[nullCurvature] += float64(w * curvature)
+	l, slope, curvature := p.at(base+p.order.nullBias, y)
+	p.totals.nullLoss += float64(w * l)
+	p.totals.nullGradient += float64(w * slope)
+	p.totals.nullHessian += float64(w * curvature)
 }
 
 // scatter adds a multiple of the row to the gradient, and of its outer product to the band.
 func (p *pass) scatter(slope, curvature float64) {
-	b := int(p.order.head[band])
+	b := p.order.band
 	first, end, dense := p.bands[b], p.bands[b+1], 0
 	for a, column := range p.index {
 		x := p.values[a]
-		if p.gradient[column] += float64(slope * x); x != 0 {
+		p.gradient[column] += float64(slope * x)
+		if x != 0 {
 			p.counts[column]++
 			p.squares[column] += float64(x * x)
 		}

@@ -17,26 +17,27 @@ import (
 // the other shards scatter over the whole product.
 type gramMultiplier struct {
 	plan    *plan.Plan
-	shards  []param.ShardID // that are not listed
-	rows    linalg.Rows     // of the listed ones
+	shards  []param.ShardID // that are not cached
+	rows    linalg.Rows     // of the cached shards
 	columns linalg.Rows     // the same, transposed
-	learned int64           // rows that are learned from; the others are empty
-	found   []float32       // A·P of the listed shards
+	learned int64           // the number of cached training rows; other rows are left empty
+	found   []float32       // A·P of the cached shards
 }
 
-// cachedRowBytes is the memory of a host for rows that are listed, each way.
+// cachedRowBytes is the memory of a host for cached rows. Their transpose takes as much again.
 const cachedRowBytes = 32 << 20
 
-// newGramMultiplier reads the shards that it lists, with so many bytes at most.
+// newGramMultiplier reads and caches shards, up to most bytes.
 func newGramMultiplier(p *plan.Plan, a trainer.Assignment, most int64) (*gramMultiplier, error) {
 	g := &gramMultiplier{plan: p, shards: p.Pass(a.Worker())}
-	var last []*batch.CSR // the last first
+	var last []*batch.CSR // in reverse order
 	for n := len(g.shards); n > 0; n-- {
 		rows, err := a.Load(g.shards[n-1], nil)
 		if err != nil {
 			return nil, err
 		}
-		if most -= rows.Bytes(); most < 0 {
+		most -= rows.Bytes()
+		if most < 0 {
 			break
 		}
 		last, g.shards = append(last, rows), g.shards[:n-1]
@@ -54,8 +55,7 @@ func newGramMultiplier(p *plan.Plan, a trainer.Assignment, most int64) (*gramMul
 	return g, nil
 }
 
-// add appends rows to others, empty ones for those that are not learned from, and returns how
-// many are.
+// add appends rows, leaving all but the training rows empty. It returns the number of training rows.
 func (g *gramMultiplier) add(to, rows *batch.CSR) (learned int64) {
 	trains := g.plan.Members(plan.SetTrain, rows.FirstRow, rows.Folds)
 	to.Add(rows, func(i int) bool {
@@ -68,10 +68,10 @@ func (g *gramMultiplier) add(to, rows *batch.CSR) (learned int64) {
 	return learned
 }
 
-// multiply sets n columns of the parts of a product, from a number on, to AᵀA·P for a panel of
-// so many. A·P is rounded to float32; sums are in float64. It returns the number of rows.
+// multiply computes AᵀA·P for a panel of n columns, and stores it in parts, starting at column from. A·P is rounded to
+// float32, and sums are in float64. It returns the number of training rows.
 func (g *gramMultiplier) multiply(a trainer.Assignment, panel []float32, n int, parts [][]float32, from, width int, sums *trainer.BufferPool[float64]) (rows int64, err error) {
-	var sum []float64 // of the shards that are not listed
+	var sum []float64 // of the shards that are not cached
 	if len(g.shards) > 0 {
 		sum = sums.Get(len(panel))
 		defer sums.Put(sum)
@@ -87,7 +87,7 @@ func (g *gramMultiplier) multiply(a trainer.Assignment, panel []float32, n int, 
 	return rows + g.learned, nil
 }
 
-// scatter adds AᵀA·P of the shards that are not listed to sum.
+// scatter adds AᵀA·P of the shards that are not cached to sum.
 func (g *gramMultiplier) scatter(a trainer.Assignment, panel []float32, n int, sum []float64) (learned int64, err error) {
 	var spare batch.RowBuffer
 	var shard batch.CSR
@@ -139,8 +139,7 @@ func appendProduct(dst []float32, rows linalg.Rows, panel []float32, n int) []fl
 	return dst
 }
 
-// gather sets n columns of the parts, from a number on, to Aᵀ times what was found of the listed
-// shards, and the sum of the others.
+// gather stores Aᵀ·found + sum in n columns of the parts, starting at column from.
 func (g *gramMultiplier) gather(parts [][]float32, from, width, n int, sum []float64) {
 	ends, rows := make([]int, len(parts)), 0
 	for i, part := range parts {
@@ -171,8 +170,5 @@ func (g *gramMultiplier) gather(parts [][]float32, from, width, n int, sum []flo
 	})
 }
 
-// parallelRows calls f with the bounds of pieces of so many rows, on all cores.
-func parallelRows(rows int, f func(lo, end int)) {
-	const piece = 1024
-	parallel.Do((rows+piece-1)/piece, rows*100, func(i int) { f(i*piece, min(rows, (i+1)*piece)) })
-}
+// parallelRows divides rows into spans, and calls f with each, on all cores.
+func parallelRows(rows int, f func(lo, end int)) { parallel.Spans(rows, 1024, rows*100, f) }

@@ -26,7 +26,7 @@ func (l *Lanczos) Server(param.Span) ps.Method { return l }
 
 // Worker returns the worker half for a host.
 func (l *Lanczos) Worker(h *trainer.Host) trainer.FullBatch {
-	return &hostWorkers{plan: h.Plan(), none: h.Partitioner().None(), solver: l}
+	return &hostWorkers{DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}, solver: l}
 }
 
 // Pulled is 1, although pulls name no parameters.
@@ -44,4 +44,9 @@ func (l *Lanczos) Check(spec ps.Spec) error {
 }
 
 // Bytes implements ps.FullBatch.
-func (l *Lanczos) Bytes(spec ps.Spec) int64 { return spec.FullBytes() }
+func (l *Lanczos) Bytes(spec ps.Spec) int64 {
+	if spec.Span.Lo > 0 {
+		return spec.FullBytes()
+	}
+	return spec.FullBytes() + 8*int64(l.Basis*(l.Basis+l.Block)) // T and H of workerState
+}

@@ -1,69 +1,74 @@
 package lanczos
 
 import (
-	"math"
 	"slices"
 	"sync"
 
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/internal/record"
 	"parley/ps"
 )
 
-// rangeState is the state of a range under Lanczos, which tells what the
-// rounds are. The keys are the topics of columns: row i of the matrices is of the
-// keys i*Topics to (i+1)*Topics-1. Pulls and pushes name no keys. A pull is
-// answered with
+// rangeState implements ps.State. It is no ps.DenseState, because worker 0 has messages of its own, and panels are too
+// large to copy. Row i of the matrices belongs to the keys i·Topics to (i+1)·Topics-1. Its attachment is:
 //
-//	whether it is over, stage, columns of the basis, near columns; as words
-//	before a round of phase 0: the panel; else, for worker 0 alone, as words:
-//	the number of parts and the parts of the range's leaves (linalg.TreeSum.Append),
-//	and what the first range keeps for worker 0
+//	always:                          position.header
+//	in phase 0:                      the range's rows of the panel
+//	in other phases, for worker 0:   the length of the partial sums, the sums, and from the first range forWorker0
 //
-// In phase 0 all workers push AᵀA·P, after it worker 0 pushes Lanczos.Decide
+// In phase 0 all workers push AᵀA·P, after it worker 0 pushes Lanczos.answer
 // and the others nothing.
 type rangeState struct {
 	method  *Lanczos
 	rows    int // of the matrices
-	columns int // as many of the rows are of columns of the data; the rest stays 0
+	columns int // the leading rows that belong to columns of the data; the others stay 0
 	values  int // the row of the singular values, if it is one of the range's
 	lowest  int // the first row's number
 	first   bool
 
-	stage       int
-	m, near     int       // columns of the basis, and how many of the last are near; when measuring, of X that is to be improved, and that have been multiplied
-	basis       []float32 // blocks of rows × Block, one behind the other, of which m/Block are used
+	position
+	basis       []float32 // V: consecutive blocks of rows × Block, of which m/Block are used
 	work        []float32 // W: rows × Block; when measuring, rows × Topics
-	release     func()    // of the contribution whose memory that is; nil: it is these parameters' own
+	release     func()    // releases the contribution whose memory work uses, or is nil
 	vectors     []float32 // rows × Topics: X
-	measured    []SingularValue
+	measured    []singularValue
 	solverState workerState // of worker 0, in the first range
-	pushed      []float64   // what worker 0 has pushed to the round
+	decision    decision    // worker 0's in phase 2
+	pushed      []float64   // the rest of worker 0's contribution to the round
 
-	// Memory that is used again.
+	// Reused buffers.
 	tree      linalg.TreeSum
 	treeParts []float64                 // its parts
 	sums      [maxPendingSums][]float64 // parts of neighbouring leaves
 	scratch   sync.Pool                 // of *leaf
 
-	version param.Version
-	tails   [2]panelTail // of the version, and of the one before
+	version     param.Version
+	attachments [2]panelAttachment // of the version, and of the one before
 }
 
 // workerState is what worker 0 needs from earlier rounds. The first range keeps it, so that
 // the worker can move to another trainer at any time.
 type workerState struct {
-	h []float64 // Basis × Block: H of phase 1, of which m rows are used
-	r []float64 // R of phase 1
-	t []float64 // Basis × Basis, of which m columns and rows are used
-	// progress is worker 0's own.
-	progress []float64
+	h        []float64 // Basis × Block: H of phase 1, of which m rows are used
+	r        []float64 // R of phase 1
+	t        []float64 // Basis × Basis, of which m columns and rows are used
+	largest  float64   // the largest diagonal element of T
+	progress convergenceProgress
 }
 
-// panelTail is the response to pulls of one version.
-type panelTail struct {
+// sent lists what worker 0 pulls in a phase, if n elements of H are in use. T follows when convergence is checked.
+func (s *workerState) sent(phase, n int) record.Fields {
+	if phase == 1 {
+		return record.Fields{&s.largest}
+	}
+	return record.Fields{&s.largest, s.r, s.h[:n], s.progress.fields()}
+}
+
+// panelAttachment is the response to pulls of one version.
+type panelAttachment struct {
 	head  []float32
-	panel []float32 // for all workers; shared with the parameters, which leave it for a version
+	panel []float32 // for all workers; it may alias the basis, which keeps it intact for one more version
 	sums  []float32 // for worker 0
 }
 
@@ -75,11 +80,12 @@ func (l *Lanczos) NewState(spec ps.Spec) ps.State {
 	t.columns = min(max(0, t.values), t.rows)
 	t.basis = make([]float32, t.rows*l.Basis)
 	ps.AdviseHugePages(t.basis)
-	t.measured = make([]SingularValue, k)
+	t.measured = make([]singularValue, k)
 	if t.first {
-		t.solverState = workerState{h: make([]float64, l.Basis*l.Block), r: make([]float64, l.Block*l.Block), t: make([]float64, l.Basis*l.Basis), progress: make([]float64, ProgressWords)}
+		t.solverState = workerState{h: make([]float64, l.Basis*l.Block), r: make([]float64, l.Block*l.Block),
+			t: make([]float64, l.Basis*l.Basis)}
 	}
-	t.tails[0] = t.tail(nil)
+	t.attachments[0] = t.attachment(nil)
 	return t
 }
 
@@ -100,31 +106,27 @@ func (t *rangeState) initialPanel() []float32 {
 	return panel
 }
 
-// tail makes the tail of the version that the range has reached, its sums in some memory.
-func (t *rangeState) tail(sums []float32) (tail panelTail) {
-	over := 0.0
-	if t.stage == StageDone {
-		over = 1
-	}
-	tail.head = linalg.AppendWords(nil, []float64{over, float64(t.stage), float64(t.m), float64(t.near)})
+// attachment returns the attachment of the current version. It reuses the memory of sums.
+func (t *rangeState) attachment(sums []float32) (attachment panelAttachment) {
+	attachment.head = t.header().Append(nil)
 	switch {
-	case t.stage == StageDone:
+	case t.stage == stageDone:
 	case t.phase() == 0:
-		tail.panel = t.panel()
-	case t.method.Terms(t.stage, t.phase(), t.m, t.near) > 0:
+		attachment.panel = t.panel()
+	case t.method.terms(t.position, t.phase()) > 0:
 		parts := t.parts()
-		tail.sums = linalg.AppendWords(linalg.AppendWords(sums[:0], []float64{float64(len(parts))}), parts)
-		if t.first && t.stage == StageIterate {
-			tail.sums = linalg.AppendWords(tail.sums, t.forWorker0())
+		attachment.sums = record.Fields{new(len(parts)), parts}.Append(sums[:0])
+		if t.first && t.stage == stageIterate {
+			attachment.sums = t.forWorker0().Append(attachment.sums)
 		}
 	}
-	return tail
+	return attachment
 }
 
 // panel returns what workers multiply in this epoch.
 func (t *rangeState) panel() []float32 {
 	switch {
-	case t.stage == StageMeasure:
+	case t.stage == stageMeasure:
 		return t.nextVectors()
 	case t.m == 0:
 		return t.initialPanel()
@@ -134,7 +136,7 @@ func (t *rangeState) panel() []float32 {
 
 // nextVectors returns the columns of X that are multiplied next.
 func (t *rangeState) nextVectors() []float32 {
-	k, n := t.method.Topics, t.method.Width(t.stage, t.near)
+	k, n := t.method.Topics, t.method.width(t.position)
 	panel := make([]float32, 0, t.rows*n)
 	for row := range t.rows {
 		panel = append(panel, t.vectors[row*k+t.near:][:n]...)
@@ -142,52 +144,48 @@ func (t *rangeState) nextVectors() []float32 {
 	return panel
 }
 
-// forWorker0 returns what the first range keeps for worker 0's answer.
-func (t *rangeState) forWorker0() []float64 {
-	n, largest := t.method.Basis, 0.0
+// forWorker0 returns the part of the workerState that worker 0 needs in this round.
+func (t *rangeState) forWorker0() record.Fields {
+	s, n := &t.solverState, t.method.Basis
+	s.largest = 0
 	for i := range t.m {
-		largest = max(largest, t.solverState.t[i*n+i])
+		s.largest = max(s.largest, s.t[i*n+i])
 	}
-	if t.phase() == 1 {
-		return []float64{largest}
-	}
-	words := slices.Concat([]float64{largest}, t.solverState.r, t.solverState.h[:t.m*t.method.Block], t.solverState.progress)
-	if t.method.ChecksConvergence(t.m, int(t.version)/PhaseRounds, t.solverState.progress[ProgressWords-1]) {
+	fields := s.sent(t.phase(), t.m*t.method.Block)
+	if t.phase() == 2 && t.method.checkIsDue(t.m, int(t.version)/PhaseRounds, s.progress.next) {
 		for i := range t.m {
-			words = append(words, t.solverState.t[i*n:i*n+t.m]...)
+			fields = append(fields, s.t[i*n:][:t.m])
 		}
 	}
-	return words
+	return fields
 }
 
-func (t *rangeState) Tail(w param.Worker, previous bool) [][]float32 {
-	tail := t.tails[0]
+func (t *rangeState) Attachment(w param.Worker, previous bool) [][]float32 {
+	attachment := t.attachments[0]
 	if previous {
-		tail = t.tails[1]
+		attachment = t.attachments[1]
 	}
 	if w == 0 {
-		return [][]float32{tail.head, tail.panel, tail.sums}
+		return [][]float32{attachment.head, attachment.panel, attachment.sums}
 	}
-	return [][]float32{tail.head, tail.panel}
+	return [][]float32{attachment.head, attachment.panel}
 }
 
-// Accepts reports whether a contribution is one to the round.
 func (t *rangeState) Accepts(p *ps.Push) bool {
 	switch {
 	case len(p.Offsets) > 0:
 		return false
-	case t.stage == StageDone:
+	case t.stage == stageDone:
 		return len(p.Change) == 0
 	case t.phase() == 0:
-		return len(p.Change) == t.rows*t.method.Width(t.stage, t.near)
-	case p.Worker > 0 || t.method.Terms(t.stage, t.phase(), t.m, t.near) == 0:
+		return len(p.Change) == t.rows*t.method.width(t.position)
+	case p.Worker > 0 || t.method.terms(t.position, t.phase()) == 0:
 		return len(p.Change) == 0
 	}
-	t.pushed = linalg.FromWords(t.pushed[:0], p.Change)
-	return len(p.Change)%2 == 0 && len(t.pushed) == t.decisionLength(t.pushed) && !slices.ContainsFunc(t.pushed, func(x float64) bool { return math.IsNaN(x) || math.IsInf(x, 0) })
+	return t.decodeAnswer(p.Change)
 }
 
-// Floats returns the products of phase 0; answers were looked at by Accepts.
+// Floats returns the products of phase 0. Contributions to the other phases are all float64s.
 func (t *rangeState) Floats(p *ps.Push) []float32 {
 	if t.phase() == 0 {
 		return p.Change
@@ -195,51 +193,53 @@ func (t *rangeState) Floats(p *ps.Push) []float32 {
 	return nil
 }
 
-// decisionHead is what worker 0's answer in phase 2 begins with: the decision and the progress.
-const decisionHead = 1 + ProgressWords
+// decodeAnswer sets decision and pushed from worker 0's contribution, and reports whether that is well formed.
+func (t *rangeState) decodeAnswer(words []float32) bool {
+	var err error
+	if t.stage == stageIterate && t.phase() == 2 {
+		words, err = t.decision.fields().Cut(words)
+	}
+	t.pushed = linalg.FromWords(t.pushed[:0], words)
+	return err == nil && len(words) == 2*t.answerLength() && linalg.FiniteScalar(t.decision.progress.residual) &&
+		!slices.ContainsFunc(t.pushed, func(x float64) bool { return !linalg.FiniteScalar(x) })
+}
 
-// decisionLength returns how long worker 0's answer must be.
-func (t *rangeState) decisionLength(answer []float64) int {
+// answerLength returns the length that pushed must have.
+func (t *rangeState) answerLength() int {
 	b, k, m := t.method.Block, t.method.Topics, t.m
+	n := 2*m*b + b*b
 	switch {
-	case t.stage == StageMeasure:
-		return []int{0, 4 * k, t.m * t.m}[t.phase()]
+	case t.stage == stageMeasure:
+		return []int{0, 4 * k, m * m}[t.phase()]
 	case t.phase() == 1:
 		return t.near*b + 2*b*b
-	case len(answer) == 0:
-		return -1
-	}
-	n := decisionHead + 2*m*b + b*b
-	switch answer[0] {
-	case Extend:
+	case t.decision.action == extend:
 		return n
-	case Restart:
-		return n + (m+1)*t.method.RestartSize()
-	case Finish:
+	case t.decision.action == restart:
+		return n + (m+1)*t.method.restartSize()
+	case t.decision.action == finish:
 		return n + (m+1)*k
 	}
 	return -1
 }
 
-// add keeps the memory of a panel: what follows is computed in it.
+// add takes the sum of a round's contributions.
 func (t *rangeState) add(p *ps.Push) {
-	if t.phase() == 0 && t.stage == StageMeasure {
+	defer p.Release()
+	switch {
+	case t.phase() > 0:
+		t.decodeAnswer(p.Change) // Accepts has checked it
+	case t.stage == stageMeasure:
 		t.storeProduct(p.Change)
-		p.Release()
-		return
-	}
-	if t.phase() == 0 && t.stage != StageDone {
+	case t.stage == stageIterate: // W takes over the memory of the contribution
 		t.releaseWork()
 		t.work, t.release, p.Done = p.Change, p.Done, nil
-		return
 	}
-	t.pushed = linalg.FromWords(t.pushed[:0], p.Change)
-	p.Release()
 }
 
 // storeProduct takes the next columns of W.
 func (t *rangeState) storeProduct(columns []float32) {
-	k, n := t.method.Topics, t.method.Width(t.stage, t.near)
+	k, n := t.method.Topics, t.method.width(t.position)
 	if t.work == nil {
 		t.work = make([]float32, t.rows*k)
 	}
@@ -259,11 +259,11 @@ func (t *rangeState) releaseWork() {
 
 func (t *rangeState) Apply(sum *ps.Push) {
 	t.add(sum)
-	old := t.tails[1].sums
-	t.tails[1] = t.tails[0]
+	old := t.attachments[1].sums
+	t.attachments[1] = t.attachments[0]
 	switch {
-	case t.stage == StageDone || t.phase() == 0 || t.stage == StageMeasure && t.near < t.method.Topics:
-	case t.stage == StageMeasure:
+	case t.stage == stageDone || t.phase() == 0 || t.stage == stageMeasure && t.near < t.method.Topics:
+	case t.stage == stageMeasure:
 		t.measure()
 	case t.phase() == 1:
 		t.project()
@@ -271,17 +271,16 @@ func (t *rangeState) Apply(sum *ps.Push) {
 		t.applyDecision()
 	}
 	t.version = param.Version(sum.Round + 1)
-	t.tails[0] = t.tail(old)
+	t.attachments[0] = t.attachment(old)
 }
 
-// phase returns that of the round that is gathered.
+// phase returns the phase of the current round.
 func (t *rangeState) phase() int { return int(t.version % PhaseRounds) }
 
 // Read has nothing to do: pulls name no parameters.
 func (t *rangeState) Read([]float32, []uint32, bool) {}
 
-// Weights are X, and behind the last column the singular values and the residuals; they
-// are 0 until they are found.
+// Weights are X, followed by a row of singular values and a row of residuals. They are 0 until X is found.
 func (t *rangeState) Weights(dst []float32) []float32 {
 	if t.vectors == nil {
 		return append(dst, make([]float32, t.rows*t.method.Topics)...)
@@ -299,7 +298,7 @@ func (t *rangeState) Weights(dst []float32) []float32 {
 	return dst
 }
 
-// SetWeights is not called: no job begins with a model.
+// SetWeights does nothing: lsi has no warm start.
 func (t *rangeState) SetWeights([]float32) {}
 
 func (t *rangeState) Close() { t.releaseWork() }

@@ -73,12 +73,12 @@ func (f *factorization) contribute(w param.Worker, round param.Round) (parts [2]
 	for i, r := range f.ranges {
 		head, rest[i] = f.pull(r, w, round)
 	}
-	stage, phase, m, near := int(head[1]), int(round)%PhaseRounds, int(head[2]), int(head[3])
+	at, phase := position{stage(head[1]), int(head[2]), int(head[3])}, round%PhaseRounds
 	switch {
 	case head[0] != 0:
 		return parts, true
 	case phase == 0:
-		width := f.method.Width(stage, near)
+		width := f.method.width(at)
 		panel := linalg.Doubles(slices.Concat(rest[0], rest[1]))
 		sum := make([]float64, len(panel))
 		for _, row := range f.parts[w] {
@@ -94,26 +94,11 @@ func (f *factorization) contribute(w param.Worker, round param.Round) (parts [2]
 		}
 		parts[0], parts[1] = linalg.Singles(sum[:256*width]), linalg.Singles(sum[256*width:])
 	case w == 0:
-		total := linalg.NewTreeSum(f.method.Terms(stage, phase, m, near))
-		var kept []float64
-		for i := range rest {
-			if len(rest[i]) == 0 {
-				continue
-			}
-			said := linalg.FromWords(nil, rest[i])
-			n := int(said[0])
-			if err := total.Merge(said[1 : 1+n]); err != nil {
-				f.t.Fatal(err)
-			}
-			if i == 0 {
-				kept = said[1+n:]
-			}
-		}
-		answer, _, err := f.method.Decide(stage, phase, m, int(round)/PhaseRounds, total.Total(), kept)
+		answer, _, err := f.method.answer(at, round, rest[:])
 		if err != nil {
 			f.t.Fatal(err)
 		}
-		words := linalg.AppendWords(nil, answer)
+		words := answer.Append(nil)
 		parts = [2][]float32{words, words}
 	}
 	return parts, false

@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/internal/record"
 )
 
 // Lanczos finds the largest singular values and right singular vectors of the matrix
@@ -14,50 +15,73 @@ import (
 // corresponding singular vectors of a matrix", 1981; Wu, Simon, "Thick-restart
 // Lanczos method for large symmetric eigenvalue problems", 2000).
 //
-// Ranges hold the rows, one a column of the data, of an orthonormal basis V and of
-// W = AᵀA·P for the panel P, the last block of V. What has to be summed over all
-// ranges is summed by worker 0, which decides with Decide what they do next; they
-// keep what it has to know. Epochs have PhaseRounds rounds:
+// The ranges hold an orthonormal basis V, and W = AᵀA·P for the panel P, which is the last block of V. Both have a row
+// for each column of the data. Worker 0 adds up the ranges' partial sums and decides what they do next. An epoch has
+// PhaseRounds rounds:
 //
 //	0  workers multiply the panel by AᵀA; ranges have H = NᵀW for N, the last columns of V, and G = WᵀW
 //	1  W ← (W - N·H)·S;                   ranges have H' = VᵀW and G' = WᵀW
 //	2  W ← (W - V·H')·S' is the next panel, unless the end is due
 //
-// N is what W has more than rounding of: the last two blocks and, in the first epoch
-// after a restart, all of V. So H' is small, and float32 is enough for its products.
+// In exact arithmetic W is orthogonal to all of V except N: the last two blocks or, in the first epoch after a restart,
+// all of V. So H' is small, and float32 is enough for its products.
 //
-// W is made orthonormal by the factors S and S' of two Gram matrices (CholeskyQR2;
-// Yamamoto, Nakatsukasa, Yanagisawa, Fukaya, 2015). The last epochs measure what was
-// found: they multiply the Ritz vectors X, some at a time, and have the singular values and residuals
-// of them (phase 1). Where they are far from the tolerance, since float32 has mixed large ones
-// into small ones, X becomes the best basis of its span (phase 2; Rayleigh-Ritz) and is
-// measured again.
+// W is orthonormalized by the factors S and S' of two Gram matrices (CholeskyQR2; Yamamoto, Nakatsukasa, Yanagisawa,
+// Fukaya, 2015). The last epochs measure the result: they multiply the Ritz vectors X, a few at a time, and compute
+// their singular values and residuals (phase 1). Rounding to float32 can mix large components into small ones. If a
+// residual exceeds the tolerance, X is refined by Rayleigh-Ritz (phase 2) and measured again.
 type Lanczos struct {
 	Topics    int     // singular triplets that are wanted
 	Block     int     // columns of a panel
 	Basis     int     // columns of V, at most
 	Tolerance float64 // of a triplet: ‖Aᵀu - σv‖/σ₁
 	Passes    int     // over the rows, at most; the last ones measure
-	Together  int     // columns of X that a pass measures: panels of all of them, in servers and trainers and on the way, may take more memory than all else
+	Together  int     // columns of X that a pass measures; a panel of all of them could dominate the memory
 	Seed      uint64  // of the first panel
 }
 
 // PhaseRounds is the number of rounds of an epoch of Lanczos.
 const PhaseRounds = 3
 
-// The stages of Lanczos.
+type stage int
+
 const (
-	StageIterate = iota
-	StageMeasure
-	StageDone
+	stageIterate stage = iota
+	stageMeasure
+	stageDone
 )
 
-// What worker 0 can decide in phase 2.
+// position is how far the method has come. It is the same on all ranges.
+type position struct {
+	stage stage
+	// In stageIterate, V has m columns, of which the last near form N. In stageMeasure, m columns of X are to be
+	// refined, and near have been multiplied.
+	m, near int
+}
+
+func (p *position) fields() record.Fields { return record.Fields{&p.stage, &p.m, &p.near} }
+
+// header returns the record that an attachment begins with. Its first field repeats whether the stage is stageDone.
+func (p *position) header() record.Fields {
+	return record.Fields{new(p.stage == stageDone), p.fields()}
+}
+
+// action is what worker 0 decides in phase 2.
+type action int
+
 const (
-	Extend  = iota // the next panel joins the basis
-	Restart        // the best Ritz vectors become the basis, and the panel joins them
-	Finish         // the Ritz vectors are measured
+	extend  action = iota // the next panel joins the basis
+	restart               // the best Ritz vectors become the basis, and the panel joins them
+	finish                // the Ritz vectors are measured
 )
+
+// decision is the start of worker 0's contribution in phase 2.
+type decision struct {
+	action   action
+	progress convergenceProgress
+}
+
+func (d *decision) fields() record.Fields { return record.Fields{&d.action, d.progress.fields()} }
 
 // leafRows is the number of rows of the basis that are summed as one leaf of linalg.TreeSum.
 // Ranges begin at multiples of it.
@@ -82,186 +106,184 @@ func New(l Lanczos) (*Lanczos, error) {
 	return &l, nil
 }
 
-// Bounds of the settings. The passes are one for the start, one for a basis, and
-// one that measures.
+// Bounds of the settings. One pass is needed to start, one to build a basis, and one to measure.
 const (
 	MinPasses = 3
 	MaxTopics = 2000
 	MaxBlock  = 256
 )
 
-// Slots returns the floats that a server keeps a key, of Topics keys a column: the
-// basis, or later X, and W, and what fills up the last slot.
+// Slots returns the floats per parameter, rounded up, that hold V (later X) and W. A row has Topics parameters.
 func (l *Lanczos) Slots() int { return (l.Basis + l.Block + l.Topics - 1) / l.Topics }
 
 // measuring returns the epochs that it takes to measure X.
 func (l *Lanczos) measuring() int { return (l.Topics + l.Together - 1) / l.Together }
 
-// Width returns the columns of the panel that workers multiply; of X, behind the near ones.
-func (l *Lanczos) Width(stage, near int) int {
-	if stage == StageMeasure {
-		return min(l.Together, l.Topics-near)
+// width returns the number of columns in the panel that workers multiply next.
+func (l *Lanczos) width(p position) int {
+	if p.stage == stageMeasure {
+		return min(l.Together, l.Topics-p.near)
 	}
 	return l.Block
 }
 
-// Terms returns the number of float64s that are summed over all ranges before a
-// round of a phase, with m columns in the basis, of which as many are near; when it measures, m
-// columns of X are to be improved, and the near ones have been multiplied.
-func (l *Lanczos) Terms(stage, phase, m, near int) int {
+// terms returns the number of float64s that are summed over all ranges before a round of a phase.
+func (l *Lanczos) terms(p position, phase int) int {
 	b := l.Block
 	switch {
-	case stage == StageDone || phase == 0:
-		return 0
-	case stage == StageMeasure && near < l.Topics:
-		return 0
-	case stage == StageMeasure:
-		return []int{0, 4 * l.Topics, 2 * m * m}[phase]
+	case p.stage == stageIterate:
+		return []int{0, (p.near + b) * b, (p.m + b) * b}[phase]
+	case p.stage == stageMeasure && p.near >= l.Topics:
+		return []int{0, 4 * l.Topics, 2 * p.m * p.m}[phase]
 	}
-	return []int{0, (near + b) * b, (m + b) * b}[phase]
+	return 0
 }
 
-// Decide returns what worker 0 tells all ranges, and in phase 2 the largest residual
-// of a wanted triplet. The error, Invalid, says that there are not as many triplets
-// as are wanted.
-//
-// kept is what the first range keeps: the largest diagonal element so far of T = VᵀAᵀA·V, and in phase 2 R and H
-// of phase 1, the progress and, where ChecksConvergence holds, T.
-func (l *Lanczos) Decide(stage, phase, m, epoch int, totals, kept []float64) (answer []float64, residual float64, err error) {
+// answer returns worker 0's contribution in phases 1 and 2, from the ranges' attachments without their headers. In
+// phase 2 it also returns the largest residual of a wanted triplet. The error is Invalid.
+func (l *Lanczos) answer(p position, round param.Round, attachments [][]float32) (answer record.Fields, residual float64, err error) {
+	b, phase := l.Block, int(round)%PhaseRounds
+	if l.terms(p, phase) == 0 {
+		return nil, 0, nil
+	}
+	totals, rest, err := mergeSums(l.terms(p, phase), attachments)
 	switch {
-	case stage == StageIterate && phase == 1:
-		h, g := totals[:len(totals)-l.Block*l.Block], totals[len(totals)-l.Block*l.Block:]
-		r, s, _ := l.factor(h, g, kept[0])
-		return slices.Concat(h, s, r), 0, nil
-	case stage == StageIterate && phase == 2:
-		return l.decide(m, epoch, totals, kept)
-	case phase == 2 && m > 0:
-		answer, err = l.rayleighRitz(totals)
-		return answer, 0, err
+	case err != nil:
+		return nil, 0, err
+	case p.stage == stageMeasure && phase == 1:
+		return record.Fields{totals}, 0, nil
+	case p.stage == stageMeasure:
+		z, err := l.rayleighRitz(totals)
+		return record.Fields{z}, 0, err
 	}
-	return totals, 0, nil
+	state := workerState{r: make([]float64, b*b), h: make([]float64, p.m*b)}
+	rest, err = state.sent(phase, p.m*b).Cut(rest)
+	if err != nil {
+		return nil, 0, param.Errorf(param.Invalid, "range 0: %w", err)
+	}
+	h, g := totals[:len(totals)-b*b], totals[len(totals)-b*b:]
+	if phase == 1 {
+		r, s, _ := l.factor(h, g, state.largest)
+		return record.Fields{h, s, r}, 0, nil
+	}
+	state.t = linalg.FromWords(nil, rest)
+	return l.decide(p.m, int(round)/PhaseRounds, h, g, state)
 }
 
-// factor returns R with RᵀR = WᵀW after W ← W - V·h, its inverse S, and how many
-// columns of W are left, from WᵀW before.
+// factor returns R with RᵀR = WᵀW after the projection W ← W - V·h, its inverse S, and its rank. g is WᵀW before the
+// projection.
 func (l *Lanczos) factor(h, g []float64, largest float64) (r, s []float64, rank int) {
 	b := l.Block
-	rest, negative := slices.Clone(g), make([]float64, len(h))
-	for i, x := range h {
-		negative[i] = -x
-	}
-	linalg.AddMulTransposed(rest, negative, b, b, h, b)
+	rest := slices.Clone(g)
+	linalg.AddMulTransposed(rest, negated(h), b, b, h, b)
 	return linalg.Cholesky(rest, b, float64(largest*noise)*float64(largest*noise))
 }
 
-// noise is the part of AᵀA·P, by the largest eigenvalue, that is nothing but the
-// rounding of contributions.
+// noise is the rounding error of AᵀA·P, relative to the largest eigenvalue.
 const noise = 1e-9
 
 // convergenceProgress is the result of worker 0's last convergence check. Eigendecompositions are expensive,
 // so checks are scheduled for when convergence may be near.
 type convergenceProgress struct {
-	epoch, residual float64 // of the last look; 0 and 1 before the first
-	next            float64 // epoch of the next look
+	epoch    int     // of the last check, or 0
+	residual float64 // at the last check, or 1
+	next     int     // the epoch of the next check, or 0
 }
 
-// ProgressWords is the number of float64s of the progress, which are kept with T.
-const ProgressWords = 3
+func (p *convergenceProgress) fields() record.Fields {
+	return record.Fields{&p.epoch, &p.residual, &p.next}
+}
 
-// ChecksConvergence reports whether worker 0 checks for convergence in phase 2 of an epoch, with m columns in
+// checkIsDue reports whether worker 0 checks for convergence in phase 2 of an epoch, with m columns in
 // the basis and the next check scheduled for epoch next.
-func (l *Lanczos) ChecksConvergence(m, epoch int, next float64) bool {
-	due := next > 0 && float64(epoch) >= next
+func (l *Lanczos) checkIsDue(m, epoch, next int) bool {
+	due := next > 0 && epoch >= next
 	return m > 0 && (due || m+l.Block > l.Basis || l.last(epoch))
 }
 
-// last reports whether so many passes are left after an epoch as measuring takes.
+// last reports whether all passes after an epoch are needed for measuring.
 func (l *Lanczos) last(epoch int) bool { return epoch+1+l.measuring() >= l.Passes }
 
-// longestSkip bounds the epochs between looks, which there are at restarts too.
+// longestSkip bounds the epochs between convergence checks. Restarts also check.
 const longestSkip = 32
 
-// look returns the progress after a look in an epoch. Residuals fall about geometrically near the
-// end, and more slowly before: so far away, only part of the way that is left is skipped.
-func (p convergenceProgress) look(epoch int, residual, tolerance float64) convergenceProgress {
-	next := convergenceProgress{float64(epoch), residual, float64(epoch + longestSkip)}
+// afterCheck schedules the next check by extrapolating the residual geometrically. Convergence accelerates, so far from
+// the tolerance it skips only a part of the predicted epochs.
+func (p convergenceProgress) afterCheck(epoch int, residual, tolerance float64) convergenceProgress {
+	next := convergenceProgress{epoch, residual, epoch + longestSkip}
 	if p.epoch > 0 && residual < p.residual && residual > 0 {
-		slope := linalg.Log(p.residual/residual) / (next.epoch - p.epoch)
+		slope := linalg.Log(p.residual/residual) / float64(epoch-p.epoch)
 		left := linalg.Log(residual/tolerance) / slope
-		next.next = next.epoch + min(max(1, math.Ceil(min(left, 2+float64(left*0.25)))), longestSkip)
+		next.next = epoch + int(min(max(1, math.Ceil(min(left, 2+float64(left*0.25)))), longestSkip))
 	}
 	return next
 }
 
-// decide returns a decision, the progress, H', S', the panel's columns of T and, of
-// Restart and Finish, the vectors, m rows of them, and their eigenvalues.
-func (l *Lanczos) decide(m, epoch int, totals, kept []float64) (answer []float64, residual float64, err error) {
+// decide returns the contribution of phase 2: a decision, H', S' and the panel's columns of T. For restart and
+// finish, the eigenvectors of T and their eigenvalues follow. h and g are H' and G'.
+func (l *Lanczos) decide(m, epoch int, h, g []float64, state workerState) (answer record.Fields, residual float64, err error) {
 	b := l.Block
-	h, g := totals[:m*b], totals[m*b:]
-	largest, r1, kept := kept[0], kept[1:1+b*b], kept[1+b*b:]
-	near, at, t := kept[:m*b], convergenceProgress{kept[m*b], kept[m*b+1], kept[m*b+2]}, kept[m*b+ProgressWords:]
-
-	// W was W₀·S₁ and is to be W₀·S, of which only columns are left that are not rounding.
+	// Undo the scaling of phase 1, so that columns which are only rounding errors can be recognized.
 	columns, half, whole := make([]float64, m*b), make([]float64, b*b), make([]float64, b*b)
-	linalg.AddMul(columns, h, b, b, r1, b)
-	linalg.AddMul(half, g, b, b, r1, b)
-	linalg.AddMulTransposed(whole, r1, b, b, half, b)
-	r, s, rank := l.factor(columns, whole, largest)
+	linalg.AddMul(columns, h, b, b, state.r, b)
+	linalg.AddMul(half, g, b, b, state.r, b)
+	linalg.AddMulTransposed(whole, state.r, b, b, half, b)
+	r, s, rank := l.factor(columns, whole, state.largest)
 	second := make([]float64, b*b)
-	linalg.AddMul(second, r1, b, b, s, b)
-	for i, x := range near {
-		columns[i] += x
-	}
+	linalg.AddMul(second, state.r, b, b, s, b)
+	linalg.AddScaled(columns, state.h, 1)
 	if m > 0 {
 		symmetrize(columns[(m-b)*b:], b)
 	}
-	reply := func(decision float64) []float64 {
-		return slices.Concat([]float64{decision, at.epoch, at.residual, at.next}, h, second, columns)
+	d := decision{extend, state.progress}
+	var ritz []float64
+	switch {
+	case m == 0 && rank == 0:
+		err = l.tooManyTopics(0)
+	case m == 0:
+		d.progress.residual = 1
+	case l.checkIsDue(m, epoch, d.progress.next):
+		l.grow(state.t, m, m, columns)
+		d.action, ritz, residual, err = l.checkConvergence(state.t, r, m, l.last(epoch) || rank == 0)
+		d.progress = d.progress.afterCheck(epoch, residual, l.Tolerance)
+	case rank == 0: // the Krylov space is exhausted
+		d.progress.next = epoch + 1
 	}
-	if m == 0 {
-		if rank == 0 {
-			return nil, 0, l.tooManyTopics(0)
-		}
-		at.residual = 1
-		return reply(Extend), 1, nil
-	}
-	if !l.ChecksConvergence(m, epoch, at.next) {
-		if rank == 0 { // all that there is has been found
-			at.next = float64(epoch + 1)
-		}
-		return reply(Extend), at.residual, nil
-	}
-	full, end := m+b > l.Basis, l.last(epoch) || rank == 0
-	t = slices.Clone(t)
-	l.Grow(t, m, m, columns)
-	spectrum, rows := linalg.NewSpectrum(t, m), b
-	if full || end { // all of the vectors are wanted
+	return record.Fields{d.fields(), h, second, columns, ritz}, d.progress.residual, err
+}
+
+// checkConvergence decomposes T, which has m rows, and chooses the next action; with end that is always finish.
+// ritz has the eigenvectors and then the eigenvalues that the action needs.
+func (l *Lanczos) checkConvergence(t, r []float64, m int, end bool) (next action, ritz []float64, residual float64, err error) {
+	full := m+l.Block > l.Basis
+	rows := l.Block // residuals need only the last rows of the eigenvectors
+	if full || end {
 		rows = m
 	}
+	spectrum := linalg.NewSpectrum(t, m)
 	values, vectors := spectrum.Eigen(rows)
-	residual = l.residual(values, vectors[(rows-b)*m:], r, m)
-	at = at.look(epoch, residual, l.Tolerance)
-	if residual <= l.Tolerance && m >= l.Topics {
-		end = true
-	}
-	if end && (m < l.Topics || !(values[l.Topics-1] > float64(values[0]*zeroEigenvalue))) {
-		return nil, 0, l.tooManyTopics(positive(values))
-	}
-	if !end && !full {
-		return reply(Extend), residual, nil
+	residual = l.residual(values, vectors[(rows-l.Block)*m:], r, m)
+	end = end || residual <= l.Tolerance && m >= l.Topics
+	next, n := restart, l.restartSize()
+	switch {
+	case end && (m < l.Topics || !(values[l.Topics-1] > float64(values[0]*zeroEigenvalue))):
+		return finish, nil, 0, l.tooManyTopics(positive(values))
+	case end:
+		next, n = finish, l.Topics
+	case !full:
+		return extend, nil, residual, nil
 	}
 	if rows < m {
 		_, vectors = spectrum.Eigen(m)
 	}
-	if end {
-		return append(appendColumns(reply(Finish), vectors, m, l.Topics), values[:l.Topics]...), residual, nil
+	for i := range m {
+		ritz = append(ritz, vectors[i*m:][:n]...)
 	}
-	return append(appendColumns(reply(Restart), vectors, m, l.RestartSize()), values[:l.RestartSize()]...), residual, nil
+	return next, append(ritz, values[:n]...), residual, nil
 }
 
-// Grow sets the last columns of T, m columns in rows of some width, and what is
-// symmetric to them.
-func (l *Lanczos) Grow(t []float64, width, m int, columns []float64) {
+// grow sets the last block of columns of the m×m matrix T, and mirrors it to the last rows. width is the row stride.
+func (l *Lanczos) grow(t []float64, width, m int, columns []float64) {
 	b := l.Block
 	for i := range m {
 		for j := range b {
@@ -270,7 +292,7 @@ func (l *Lanczos) Grow(t []float64, width, m int, columns []float64) {
 	}
 }
 
-// symmetrize makes a matrix symmetric that is but for rounding.
+// symmetrize removes the asymmetry that rounding has caused.
 func symmetrize(a []float64, n int) {
 	for i := range n {
 		for j := range i {
@@ -280,7 +302,7 @@ func symmetrize(a []float64, n int) {
 	}
 }
 
-// zeroEigenvalue is what an eigenvalue of AᵀA is, by the largest, that stands for 0.
+// zeroEigenvalue is the ratio to the largest eigenvalue of AᵀA below which an eigenvalue counts as 0.
 const zeroEigenvalue = 1e-12
 
 func positive(values []float64) (n int) {
@@ -294,18 +316,10 @@ func (l *Lanczos) tooManyTopics(rank int) error {
 	return param.Errorf(param.Invalid, "model.topics %d: the data has only %d nonzero singular values: set it to %d or less", l.Topics, rank, max(rank, 1))
 }
 
-// RestartSize returns the number of Ritz vectors that a restart keeps. More of them speed up convergence, but
+// restartSize returns the number of Ritz vectors that a restart keeps. More of them speed up convergence, but
 // make restarts more frequent.
-func (l *Lanczos) RestartSize() int {
+func (l *Lanczos) restartSize() int {
 	return min(l.Basis-l.Block, l.Topics+(l.Basis-l.Topics)/4) / l.Block * l.Block
-}
-
-// appendColumns appends the first n columns of a matrix of m rows and columns.
-func appendColumns(dst, matrix []float64, m, n int) []float64 {
-	for i := range m {
-		dst = append(dst, matrix[i*m:i*m+n]...)
-	}
-	return dst
 }
 
 // residual returns the largest ‖Aᵀu - σv‖/σ₁ of the wanted triplets. It is
@@ -349,10 +363,10 @@ func (l *Lanczos) rayleighRitz(totals []float64) ([]float64, error) {
 	return z, nil
 }
 
-// Improves reports whether X, just measured in an epoch, is to become better: it is
-// not as good as it has to be, and has gained by it if it was measured before.
-func (l *Lanczos) Improves(epoch int, before, now []SingularValue) bool {
-	worst := func(x []SingularValue) (r float64) {
+// improves reports whether to refine X after it was measured: it misses the tolerance, an earlier refinement has halved
+// the residual, and enough passes are left.
+func (l *Lanczos) improves(epoch int, before, now []singularValue) bool {
+	worst := func(x []singularValue) (r float64) {
 		for _, t := range x {
 			r = max(r, t.Residual)
 		}
@@ -362,13 +376,12 @@ func (l *Lanczos) Improves(epoch int, before, now []SingularValue) bool {
 	return r > l.Tolerance && (last == 0 || r < float64(last*0.5)) && epoch+l.measuring() < l.Passes
 }
 
-// SingularValue is a singular value with the residual ‖Aᵀu - σv‖/σ₁ of its vectors.
-type SingularValue struct{ Value, Residual float64 }
+// singularValue is a singular value with the residual ‖Aᵀu - σv‖/σ₁ of its vectors.
+type singularValue struct{ Value, Residual float64 }
 
-// Measured returns the triplets from the sums of x², x·w, w² and x³ over the columns
-// of X, and which of them are to be turned round: those whose sum of cubes is below
-// 0, so that a few heavy terms outweigh many light ones.
-func (l *Lanczos) Measured(totals []float64) (triplets []SingularValue, turned []bool) {
+// measured returns the triplets from the sums of x², x·w, w² and x³ over each column of X. turned marks the vectors
+// whose sign is to be flipped: those with a negative sum of cubes, so that the heaviest terms become positive.
+func (l *Lanczos) measured(totals []float64) (triplets []singularValue, turned []bool) {
 	k := l.Topics
 	xx, xw, ww, cubes := totals[:k], totals[k:2*k], totals[2*k:3*k], totals[3*k:]
 	theta := func(i int) float64 { return max(xw[i]/xx[i], 0) }
@@ -377,7 +390,7 @@ func (l *Lanczos) Measured(totals []float64) (triplets []SingularValue, turned [
 		value := math.Sqrt(theta(i))
 		// ‖W - θx‖² of vectors of length 1
 		square := max(ww[i]/xx[i]-float64(theta(i)*theta(i)), 0)
-		triplets = append(triplets, SingularValue{value, math.Sqrt(square) / float64(value*first)})
+		triplets = append(triplets, singularValue{value, math.Sqrt(square) / float64(value*first)})
 		turned = append(turned, cubes[i] < 0)
 	}
 	return triplets, turned

@@ -7,17 +7,17 @@ import (
 	"parley/internal/linalg/parallel"
 )
 
-// What a rangeState does when worker 0 has answered.
+// This file applies worker 0's contributions to a rangeState.
 
 // leafScratch is the scratch memory of one goroutine for the rows of a leaf.
 type leafScratch struct {
-	w, product []float64 // of W, and what it becomes
+	w, product []float64 // the leaf's rows of W, before and after a multiplication
 	singles    []float32
 	terms      []float64 // of a leaf
 	tree       linalg.TreeSum
 }
 
-// leaf returns memory, which is given back to scratch.
+// leaf returns scratch memory, which the caller puts back into the pool.
 func (t *rangeState) leaf() *leafScratch {
 	if s, _ := t.scratch.Get().(*leafScratch); s != nil {
 		return s
@@ -62,41 +62,42 @@ func negated(x []float64) []float64 {
 
 // leaves calls f with the bounds of each leaf of the rows, on all cores.
 func (t *rangeState) leaves(f func(s *leafScratch, lo, hi int)) {
-	parallel.Do((t.rows+leafRows-1)/leafRows, t.rows*t.method.Block*t.method.Block, func(i int) {
-		s, lo := t.leaf(), i*leafRows
+	parallel.Spans(t.rows, leafRows, t.rows*t.method.Block*t.method.Block, func(lo, hi int) {
+		s := t.leaf()
 		defer t.scratch.Put(s)
-		f(s, lo, min(t.rows, lo+leafRows))
+		f(s, lo, hi)
 	})
 }
 
 func (t *rangeState) applyDecision() {
 	b, m := t.method.Block, t.m
-	decision, rest := t.pushed[0], t.pushed[decisionHead:]
+	action, rest := t.decision.action, t.pushed
 	h, s, columns := rest[:m*b], rest[m*b:(m+b)*b], rest[(m+b)*b:(2*m+b)*b]
 	rest = rest[(2*m+b)*b:]
 	if t.first {
-		copy(t.solverState.progress, t.pushed[1:])
-		t.method.Grow(t.solverState.t, t.method.Basis, m, columns)
+		t.solverState.progress = t.decision.progress
+		t.method.grow(t.solverState.t, t.method.Basis, m, columns)
 	}
-	if decision == Finish {
+	if action == finish {
 		t.vectors = make([]float32, t.rows*t.method.Topics)
 		t.combine(rest, t.method.Topics, func(lo, hi, column int, part []float32) {
 			for r := range hi - lo {
 				copy(t.vectors[(lo+r)*t.method.Topics+column:(lo+r+1)*t.method.Topics], part[r*b:(r+1)*b])
 			}
 		})
-		t.stage, t.m, t.near, t.basis = StageMeasure, 0, 0, nil
+		t.position = position{stage: stageMeasure}
+		t.basis = nil
 		t.releaseWork()
 		return
 	}
 	t.subtract(h, s)
-	if decision == Restart {
+	if action == restart {
 		t.restart(rest)
 	}
 	copy(t.block(t.m/b, 0, t.rows), t.work)
 	t.m += b
 	t.near = min(t.m, 2*b)
-	if decision == Restart {
+	if action == restart {
 		t.near = t.m
 	}
 }
@@ -115,9 +116,8 @@ func (t *rangeState) subtract(h, s []float64) {
 	})
 }
 
-// combine calls put with the rows lo to hi-1 of n combinations of the basis, whose
-// weights are in rows of y, Block columns at a time from a column on. Of these rows
-// nothing in the basis is needed any more when put is called.
+// combine computes V·y for an m×n matrix y. It calls put with rows lo to hi-1 of the result, Block columns at a time.
+// put may overwrite those rows of the basis.
 func (t *rangeState) combine(y []float64, n int, put func(lo, hi, column int, part []float32)) {
 	b := t.method.Block
 	parts := (n + b - 1) / b
@@ -143,9 +143,9 @@ func (t *rangeState) combine(y []float64, n int, put func(lo, hi, column int, pa
 	})
 }
 
-// restart makes the combinations the basis.
+// restart replaces the basis by the Ritz vectors, and T by their eigenvalues.
 func (t *rangeState) restart(rest []float64) {
-	n, b, basis := t.method.RestartSize(), t.method.Block, t.method.Basis
+	n, b, basis := t.method.restartSize(), t.method.Block, t.method.Basis
 	t.combine(rest, n, func(lo, hi, column int, part []float32) { copy(t.block(column/b, lo, hi), part) })
 	if t.first {
 		clear(t.solverState.t)
@@ -156,13 +156,13 @@ func (t *rangeState) restart(rest []float64) {
 	t.m = n
 }
 
-// measure has the singular values and the residuals of what was found, and its signs;
-// then it is improved or the end.
+// measure stores the singular values and residuals of X in phase 1, and normalizes its signs if it is final. In phase 2
+// it refines X, or ends the method.
 func (t *rangeState) measure() {
 	switch {
 	case t.phase() == 1:
 	case t.m == 0:
-		t.stage = StageDone
+		t.stage = stageDone
 		t.releaseWork()
 		return
 	default:
@@ -171,8 +171,8 @@ func (t *rangeState) measure() {
 	}
 	before := t.measured
 	var turned []bool
-	t.measured, turned = t.method.Measured(t.pushed)
-	if t.method.Improves(int(t.version)/PhaseRounds, before, t.measured) {
+	t.measured, turned = t.method.measured(t.pushed)
+	if t.method.improves(int(t.version)/PhaseRounds, before, t.measured) {
 		t.m = t.method.Topics
 		return
 	}

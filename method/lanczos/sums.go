@@ -5,9 +5,9 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
+	"parley/internal/param"
+	"parley/internal/record"
 )
-
-// What a rangeState has to say to worker 0: sums over its rows.
 
 // leavesPerTask is how many neighbouring leaves one goroutine adds up, and maxPendingSums how many of
 // these sums are in memory at the same time.
@@ -16,9 +16,9 @@ const (
 	maxPendingSums = 32
 )
 
-// parts returns the parts of the sum of the terms of the range's rows, until the next call.
+// parts returns the range's partial sums (linalg.TreeSum.Append). They are valid until the next call.
 func (t *rangeState) parts() []float64 {
-	terms := t.method.Terms(t.stage, t.phase(), t.m, t.near)
+	terms := t.method.terms(t.position, t.phase())
 	t.tree.Reset(terms)
 	first, end := t.lowest/leafRows, (t.lowest+t.rows+leafRows-1)/leafRows
 	for from := first / leavesPerTask; from*leavesPerTask < end; from += maxPendingSums {
@@ -38,7 +38,7 @@ func (t *rangeState) parts() []float64 {
 		})
 		for _, some := range t.sums[:n] {
 			if err := t.tree.Merge(some); err != nil {
-				panic(err) // they are as Append has written them
+				panic(err) // Append wrote them
 			}
 		}
 	}
@@ -49,7 +49,7 @@ func (t *rangeState) parts() []float64 {
 // addTerms adds the terms of rows lo to hi-1.
 func (t *rangeState) addTerms(s *leafScratch, lo, hi int) {
 	b, square, terms := t.method.Block, t.method.Block*t.method.Block, s.terms
-	if t.stage == StageMeasure {
+	if t.stage == stageMeasure {
 		t.addMeasured(terms, lo, hi)
 		return
 	}
@@ -91,4 +91,26 @@ func (t *rangeState) addMeasured(terms []float64, lo, hi int) {
 			cubes[i] += float64(float64(x*x) * x)
 		}
 	}
+}
+
+// mergeSums adds the partial sums at the start of the ranges' attachments. It also returns what follows them in the
+// attachment of the first range. The error is Invalid.
+func mergeSums(terms int, attachments [][]float32) (totals []float64, rest []float32, err error) {
+	sum := linalg.NewTreeSum(terms)
+	var parts []float64
+	for id, words := range attachments {
+		var n int
+		words, err := record.Fields{&n}.Cut(words)
+		if err != nil || n < 0 || n > len(words)/2 {
+			return nil, nil, param.Errorf(param.Invalid, "range %d: the response has too few partial sums", id)
+		}
+		parts = linalg.FromWords(parts[:0], words[:2*n])
+		if err := sum.Merge(parts); err != nil {
+			return nil, nil, param.Errorf(param.Invalid, "range %d: %w", id, err)
+		}
+		if id == 0 {
+			rest = words[2*n:]
+		}
+	}
+	return sum.Total(), rest, nil
 }

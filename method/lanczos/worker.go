@@ -4,88 +4,59 @@ import (
 	"slices"
 	"sync"
 
-	"parley/internal/linalg"
 	"parley/internal/param"
-	"parley/internal/plan"
+	"parley/internal/record"
 	"parley/trainer"
 )
 
 // hostWorkers is the worker half of Lanczos, for all workers of a host.
 type hostWorkers struct {
-	plan                 *plan.Plan
-	none                 *trainer.ColumnPartition
-	solver               *Lanczos
-	round                param.Round
-	phase                int
-	stage, columns, near int
-	panel                []float32   // of phase 0, stripe by stripe; its memory is used again
-	rangeSums            [][]float64 // by range; its memory is used again
-	sums                 trainer.BufferPool[float64]
-	parts                trainer.BufferPool[float32]
-	mu                   struct {
-		sync.Mutex
-		grams map[param.Worker]*gramMultiplier
-	}
+	trainer.DenseWorkers
+	position
+	solver      *Lanczos
+	panel       []float32   // in phase 0, stripe by stripe
+	attachments [][]float32 // by range, without their headers
+	sums        trainer.BufferPool[float64]
+	parts       trainer.BufferPool[float32]
+	grams       sync.Map // of param.Worker to *gramMultiplier
 }
 
-func (p *hostWorkers) Keys(round param.Round) *trainer.ColumnPartition {
-	p.round, p.phase = round, int(round)%PhaseRounds
-	return p.none
-}
-
-// headWords is what each range's answer begins with: whether the method is over, its
-// stage, the columns of its basis, and how many of these are near, as words.
-const headWords = 2 * 4
-
-func (p *hostWorkers) Read(front *trainer.Worker) (over bool, err error) {
-	if p.rangeSums == nil {
-		p.rangeSums = make([][]float64, len(p.plan.Ranges))
-	}
-	row := 0
-	for id, span := range p.plan.Ranges {
-		tail := front.Tail(param.RangeID(id))
-		if len(tail) < headWords {
+func (p *hostWorkers) Read(front *trainer.Worker) (done bool, err error) {
+	p.attachments = p.attachments[:0]
+	for id, span := range p.Plan.Ranges {
+		rest, err := p.header().Cut(front.Attachment(param.RangeID(id)))
+		if err != nil {
 			return false, param.Errorf(param.Invalid, "range %d: the response lacks the Lanczos stage", id)
 		}
-		head, rest := linalg.FromWords(nil, tail[:headWords]), tail[headWords:]
-		over, p.stage, p.columns, p.near = head[0] != 0, int(head[1]), int(head[2]), int(head[3])
-		if p.phase > 0 {
-			p.rangeSums[id] = linalg.FromWords(p.rangeSums[id][:0], rest)
+		p.attachments = append(p.attachments, rest)
+		if p.Round%PhaseRounds > 0 || p.stage == stageDone {
 			continue
 		}
-		if rows := span.Len() / p.plan.Width; !over {
-			if len(rest) != rows*p.solver.Width(p.stage, p.near) {
-				return false, param.Errorf(param.Invalid, "range %d: the response has %d values for a panel of %d rows and %d columns", id, len(rest), rows, p.solver.Width(p.stage, p.near))
-			}
-			p.setPanelRows(rest, row)
-			row += rows
+		if rows, width := span.Len()/p.Plan.Width, p.solver.width(p.position); len(rest) != rows*width {
+			return false, param.Errorf(param.Invalid, "range %d: the response has %d values for a panel of %d rows and %d columns",
+				id, len(rest), rows, width)
 		}
+		p.setPanelRows(rest, int(span.Lo)/p.Plan.Width)
 	}
-	return over, nil
+	return p.stage == stageDone, nil
 }
 
 func (p *hostWorkers) Prepare(a trainer.Assignment) error {
-	g, err := newGramMultiplier(p.plan, a, cachedRowBytes/int64(p.plan.Job.Run.Workers))
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.mu.grams == nil {
-		p.mu.grams = map[param.Worker]*gramMultiplier{}
-	}
-	p.mu.grams[a.Worker()] = g
+	g, err := newGramMultiplier(p.Plan, a, cachedRowBytes/int64(p.Plan.Job.Run.Workers))
+	p.grams.Store(a.Worker(), g)
 	return err
 }
 
-// sumsAtOnce is the number of float64s that a worker sums up at a time, if these are no
-// fewer columns than a panel usually has: the broad one of the last pass would take more
-// memory than all else. The rows are read again for each stripe.
+// sumsAtOnce bounds the float64 sums of a worker. The wide panel of the last passes would dominate its memory, so it is
+// multiplied in stripes of at least Block columns. The rows are read again for each stripe.
 const sumsAtOnce = 2 << 20
 
 // rows returns the number of rows of panels.
-func (p *hostWorkers) rows() int { return int(p.plan.Keys) / p.plan.Width }
+func (p *hostWorkers) rows() int { return int(p.Plan.Keys) / p.Plan.Width }
 
-// setPanelRows puts rows from a number on, which a range has answered with, into the panel.
+// setPanelRows copies the rows of a range into the panel, starting at row first.
 func (p *hostWorkers) setPanelRows(rows []float32, first int) {
-	width, all := p.solver.Width(p.stage, p.near), p.rows()
+	width, all := p.solver.width(p.position), p.rows()
 	if first == 0 {
 		p.panel = slices.Grow(p.panel[:0], all*width)[:all*width]
 	}
@@ -102,12 +73,11 @@ func (p *hostWorkers) setPanelRows(rows []float32, first int) {
 	})
 }
 
-// stripes calls f with the first column of each stripe of the panel, and that behind it.
-// Columns are cut where kernels are at their best.
+// stripes calls f with the column bounds of each stripe of the panel. They are aligned for the SIMD kernels.
 func (p *hostWorkers) stripes(f func(from, to int)) {
 	const together = 16
-	width := p.solver.Width(p.stage, p.near)
-	most := max(sumsAtOnce/p.rows()/together*together, p.solver.Width(0, 0))
+	width := p.solver.width(p.position)
+	most := max(sumsAtOnce/p.rows()/together*together, p.solver.Block)
 	n := (width + most - 1) / most
 	step := (width + n*together - 1) / (n * together) * together
 	for from := 0; from < width; from += step {
@@ -115,62 +85,34 @@ func (p *hostWorkers) stripes(f func(from, to int)) {
 	}
 }
 
-func (p *hostWorkers) Contribute(a trainer.Assignment) (*trainer.Contribution, error) {
+func (p *hostWorkers) Contribute(a trainer.Assignment) (_ *trainer.Contribution, err error) {
 	switch {
-	case p.phase == 0:
+	case p.Round%PhaseRounds == 0:
 		return p.multiply(a)
 	case a.Worker() > 0:
-		return &trainer.Contribution{Parts: make([][]float32, len(p.plan.Ranges))}, nil
+		return &trainer.Contribution{Parts: make([][]float32, len(p.Plan.Ranges))}, nil
 	}
-	answer, residual, err := p.decision(a)
-	if err != nil {
-		return nil, err
-	}
-	c := &trainer.Contribution{Scalars: len(answer), Loss: float64(residual * float64(p.plan.TrainRows))} // a mean over rows is shown
-	words := linalg.AppendWords(nil, answer)
-	for range p.plan.Ranges {
-		c.Parts = append(c.Parts, words)
-	}
-	return c, nil
-}
-
-// decision is worker 0's to what all ranges have said.
-func (p *hostWorkers) decision(a trainer.Assignment) (answer []float64, residual float64, err error) {
-	sum := linalg.NewTreeSum(p.solver.Terms(p.stage, p.phase, p.columns, p.near))
-	var kept []float64
-	for id, said := range p.rangeSums {
-		if len(said) == 0 { // nothing is summed in this phase
-			continue
-		}
-		n := int(said[0])
-		if n < 0 || n > len(said)-1 {
-			return nil, 0, param.Errorf(param.Invalid, "range %d: the response has too few partial sums", id)
-		}
-		if err := sum.Merge(said[1 : 1+n]); err != nil {
-			return nil, 0, param.Errorf(param.Invalid, "range %d: %w", id, err)
-		}
-		if id == 0 {
-			kept = said[1+n:]
-		}
-	}
-	epoch := int(p.round) / PhaseRounds
-	a.Compute(func() { answer, residual, err = p.solver.Decide(p.stage, p.phase, p.columns, epoch, sum.Total(), kept) })
-	return answer, residual, err
+	var answer record.Fields
+	var residual float64
+	a.Compute(func() { answer, residual, err = p.solver.answer(p.position, p.Round, p.attachments) })
+	return &trainer.Contribution{
+		Parts:   slices.Repeat([][]float32{answer.Append(nil)}, len(p.Plan.Ranges)),
+		Scalars: answer.Len(),
+		Loss:    float64(residual * float64(p.Plan.TrainRows)), // reports divide it by the number of rows
+	}, err
 }
 
 // multiply returns AᵀA·P of the worker's rows.
 func (p *hostWorkers) multiply(a trainer.Assignment) (c *trainer.Contribution, err error) {
-	width, all := p.solver.Width(p.stage, p.near), p.rows()
+	width, all := p.solver.width(p.position), p.rows()
 	c = &trainer.Contribution{Pool: &p.parts}
-	for _, span := range p.plan.Ranges {
-		c.Parts = append(c.Parts, p.parts.Get(span.Len()/p.plan.Width*width))
+	for _, span := range p.Plan.Ranges {
+		c.Parts = append(c.Parts, p.parts.Get(span.Len()/p.Plan.Width*width))
 	}
-	p.mu.Lock()
-	g := p.mu.grams[a.Worker()]
-	p.mu.Unlock()
+	g, _ := p.grams.Load(a.Worker())
 	p.stripes(func(from, to int) {
 		if err == nil {
-			c.Rows, err = g.multiply(a, p.panel[from*all:to*all], to-from, c.Parts, from, width, &p.sums)
+			c.Rows, err = g.(*gramMultiplier).multiply(a, p.panel[from*all:to*all], to-from, c.Parts, from, width, &p.sums)
 		}
 	})
 	return c, err

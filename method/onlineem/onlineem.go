@@ -21,13 +21,13 @@ import (
 type Method struct {
 	Job      *job.Job
 	PerEpoch int64
-	Tail     param.Key // the first parameter behind the last term
+	Tail     param.Key // the first parameter after the last term
 }
 
 // Pulled is 1: the counts.
 func (Method) Pulled() int { return 1 }
 
-// Worker is nil, as of every mini-batch method.
+// Worker returns nil, as for every mini-batch method.
 func (Method) Worker(*trainer.Host) trainer.FullBatch { return nil }
 
 // Server returns the update rule of a range.
@@ -115,7 +115,7 @@ func (m Method) advance(next, before, pushed lda.Tail, round int64) {
 	model, pass := &m.Job.Model, round/m.PerEpoch
 	withheld := lda.Withholds(m.Job, pass, before)
 	alpha, eta := lda.Priors(model, before)
-	if round >= lda.SeedingRounds(m.Job, m.PerEpoch)*3/2 && (withheld || pass == 0) { // else the counts know the documents
+	if round >= lda.SeedingRounds(m.Job, m.PerEpoch)*3/2 && (withheld || pass == 0) { // otherwise the counts already include these documents
 		if model.Alpha == 0 {
 			alpha = adapt(alpha, pushed.Progress[lda.AlphaUsed], pushed.Progress[lda.AlphaExpected])
 		}
@@ -149,9 +149,9 @@ func (m Method) minRounds() int64 {
 	return lda.SeedingRounds(m.Job, m.PerEpoch) + min(int64(rounds*m.patience()), passes*m.PerEpoch)
 }
 
-// adapt takes a damped EM step for a prior. A few imagined tokens keep it steady on small data.
+// adapt takes a damped EM step for a prior. Pseudo-counts keep it steady on small data.
 func adapt(prior, used, expected float32) float32 {
-	const imagined, step = 10, 0.3
-	ratio := (float64(used) + imagined) / (float64(expected) + imagined)
+	const pseudoCount, step = 10, 0.3
+	ratio := (float64(used) + pseudoCount) / (float64(expected) + pseudoCount)
 	return float32(min(max(float64(prior)*linalg.Exp(step*linalg.Log(ratio)), 1e-5), 10))
 }

@@ -62,7 +62,7 @@ func (g glmNewton) stepExactly(state []float32, n int, memory, totals []float64,
 // solve sets slotStep to the Newton step, and returns the decrease that it predicts.
 func (g glmNewton) solve(state []float32, n int, l2 float64, penalized int) float64 {
 	var factor []float64
-	for margin := hessianJitter; factor == nil; margin *= 8 {
+	for margin := hessianJitter; ; margin *= 8 {
 		if margin > 1e6 { // the Hessian has no numbers
 			return 0
 		}
@@ -74,7 +74,10 @@ func (g glmNewton) solve(state []float32, n int, l2 float64, penalized int) floa
 				*at = 1
 			}
 		}
-		factor = cholesky(factor, n)
+		dependent := linalg.LowerTriangle(factor, n).Factor(hessianJitter / 4)
+		if dependent == nil {
+			break
+		}
 	}
 	step := g.penalizedGradient(state, n, l2, penalized)
 	linalg.SolveFactor(factor, step)
@@ -84,21 +87,4 @@ func (g glmNewton) solve(state []float32, n int, l2 float64, penalized int) floa
 		state[slotStep*n+i] = float32(-x)
 	}
 	return decrease
-}
-
-// cholesky replaces the lower triangle of a matrix by its Cholesky factor, and returns it. It
-// returns nil if the matrix is not safely positive definite.
-func cholesky(a []float64, n int) []float64 {
-	for i := range n {
-		row := a[i*n : i*n+i+1]
-		for j := range i {
-			row[j] = (row[j] - linalg.Dot(row[:j], a[j*n:j*n+j])) / a[j*n+j]
-		}
-		pivot := row[i] - linalg.Dot(row[:i], row[:i])
-		if !(pivot > row[i]*(hessianJitter/4)) {
-			return nil
-		}
-		row[i] = math.Sqrt(pivot)
-	}
-	return a
 }

@@ -38,3 +38,8 @@ func Do(n, work int, part func(i int)) {
 	}
 	take()
 }
+
+// Spans divides the numbers below n into spans of the given size, and calls part with the bounds of each, as Do does.
+func Spans(n, size, work int, part func(lo, hi int)) {
+	Do((n+size-1)/size, work, func(i int) { part(i*size, min(n, (i+1)*size)) })
+}

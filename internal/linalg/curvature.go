@@ -1,11 +1,5 @@
 package linalg
 
-import "math"
-
-// The functions of this file are for small symmetric matrices that are positive definite,
-// one for each of many columns. A matrix of n rows has n·n elements, one row behind the
-// other, of which only those up to the diagonal are looked at.
-
 // AddCurvature adds what a row says of a column's weight and its K factors. With respect to
 // them the row's margin has the derivatives x and h, so this is the gradient slope·(x, h), and
 // the symmetric matrix curve·(x, h)·(x, h)ᵀ. That is stored by the diagonals of its part of the
@@ -51,50 +45,6 @@ func Curvature(a []float64, n int, sums []float32, stride int, scale float64) {
 				column -= n - 1
 			}
 			a[max(row, column)*n+min(row, column)] = float64(scale * float64(x))
-		}
-	}
-}
-
-// Factor replaces a matrix of n rows by its Cholesky factor L, with a = L·Lᵀ. The squares of
-// the diagonal of L are never below those of least: where a is the sum of a semidefinite
-// matrix and a diagonal one, these are bounds that only rounding breaks.
-func Factor(a []float64, n int, least []float64) {
-	for i := range n {
-		row := a[i*n : i*n+i+1]
-		for j := range row {
-			other := a[j*n : j*n+j+1]
-			sum := row[j]
-			for k, x := range other[:j] {
-				sum -= float64(row[k] * x)
-			}
-			if j < i {
-				row[j] = sum / other[j]
-			} else {
-				row[i] = math.Sqrt(max(sum, least[i]))
-			}
-		}
-	}
-}
-
-// SolveFactor replaces x by the solution y of L·y = x.
-func SolveFactor(l []float64, x []float64) {
-	n := len(x)
-	for i := range x {
-		sum := x[i]
-		for k, v := range l[i*n : i*n+i] {
-			sum -= float64(v * x[k])
-		}
-		x[i] = sum / l[i*n+i]
-	}
-}
-
-// SolveTransposed replaces x by the solution y of Lᵀ·y = x.
-func SolveTransposed(l []float64, x []float64) {
-	n := len(x)
-	for i := n - 1; i >= 0; i-- {
-		x[i] /= l[i*n+i]
-		for k, v := range l[i*n : i*n+i] {
-			x[k] -= float64(v * x[i])
 		}
 	}
 }

@@ -1,0 +1,132 @@
+package linalg
+
+import (
+	"math"
+	"slices"
+
+	"parley/internal/linalg/parallel"
+)
+
+// Triangle is the lower triangle of a symmetric matrix, or its Cholesky factor. Row i has i+1 elements.
+type Triangle [][]float64
+
+// LowerTriangle returns a view of a square matrix of n rows.
+func LowerTriangle(a []float64, n int) Triangle {
+	t := make(Triangle, n)
+	for i := range t {
+		t[i] = a[i*n:][:i+1]
+	}
+	return t
+}
+
+// tile is how many rows go through a matrix together, so that it is read from memory once for all of them.
+const tile = 16
+
+// eliminate does step j of a forward substitution, for a vector that is 0 before from.
+func (t Triangle) eliminate(x []float64, from, j int) {
+	if row := t[j]; row[j] > 0 {
+		x[j] = (x[j] - Dot(x[from:j], row[from:j])) / row[j]
+	} else {
+		x[j] = 0
+	}
+}
+
+// Factor replaces a symmetric matrix by its Cholesky factor. It returns the linearly dependent rows, whose pivot is
+// at most tolerance times their diagonal element. Their diagonal becomes 0, and solves leave them out.
+func (t Triangle) Factor(tolerance float64) (dependent []int) {
+	const panel = 8 * tile
+	for first := 0; first < len(t); first += panel {
+		end := min(len(t), first+panel)
+		parallel.Spans(end-first, tile, panel*first*first/8, func(lo, hi int) {
+			for j := range first {
+				for _, row := range t[first+lo : first+hi] {
+					t.eliminate(row, 0, j)
+				}
+			}
+		})
+		for i := first; i < end; i++ {
+			row := t[i]
+			for j := first; j < i; j++ {
+				t.eliminate(row, 0, j)
+			}
+			if pivot := row[i] - Dot(row[:i], row[:i]); pivot > float64(tolerance*row[i]) {
+				row[i] = math.Sqrt(pivot)
+			} else {
+				row[i] = 0
+				dependent = append(dependent, i)
+			}
+		}
+	}
+	return dependent
+}
+
+// Forward replaces x by L⁻¹·x, for a factor L.
+func (t Triangle) Forward(x []float64) {
+	for j := range x {
+		t.eliminate(x, 0, j)
+	}
+}
+
+// Backward replaces x by L⁻ᵀ·x.
+func (t Triangle) Backward(x []float64) {
+	for j := len(x) - 1; j >= 0; j-- {
+		if row := t[j]; row[j] > 0 {
+			x[j] /= row[j]
+			AddScaled(x[:j], row[:j], -x[j])
+		} else {
+			x[j] = 0
+		}
+	}
+}
+
+// Dependence returns a null vector of the matrix, given a dependent row of its factor.
+func (t Triangle) Dependence(i int) []float64 {
+	x := slices.Clone(t[i])
+	t.Backward(x[:i])
+	x[i] = -1
+	return x
+}
+
+// Inverse returns (L·Lᵀ)⁻¹ of a factor, as a square matrix.
+func (t Triangle) Inverse() []float64 {
+	n := len(t)
+	columns := make([]float64, n*n) // of L⁻¹, one in each row
+	parallel.Spans(n, tile, n*n*n/8, func(lo, hi int) {
+		for i := lo; i < hi; i++ {
+			columns[i*n+i] = 1
+		}
+		for j := lo; j < n; j++ {
+			for i := lo; i < min(hi, j+1); i++ {
+				t.eliminate(columns[i*n:][:n], i, j)
+			}
+		}
+	})
+	return Symmetric(n, func(i, j int) float64 { return Dot(columns[i*n+i:][:n-i], columns[j*n+i:][:n-i]) })
+}
+
+// Symmetric returns the square matrix that has the given elements for j ≤ i.
+func Symmetric(n int, at func(i, j int) float64) []float64 {
+	out := make([]float64, n*n)
+	parallel.Spans(n, tile, n*n*n/8, func(lo, hi int) {
+		for j := range hi {
+			for i := max(lo, j); i < hi; i++ {
+				out[i*n+j] = at(i, j)
+				out[j*n+i] = out[i*n+j]
+			}
+		}
+	})
+	return out
+}
+
+// Sandwich returns bread·meat·bread of symmetric square matrices of n rows.
+func Sandwich(bread, meat []float64, n int) []float64 {
+	half := make([]float64, n*n)
+	parallel.Spans(n, tile, n*n*n/4, func(lo, hi int) {
+		for j := range n {
+			for i := lo; i < hi; i++ {
+				half[i*n+j] = Dot(bread[i*n:][:n], meat[j*n:][:n])
+			}
+		}
+	})
+	return Symmetric(n, func(i, j int) float64 { return Dot(half[i*n:][:n], bread[j*n:][:n]) })
+}

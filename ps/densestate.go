@@ -1,0 +1,112 @@
+package ps
+
+import (
+	"slices"
+
+	"parley/internal/param"
+	"parley/internal/record"
+)
+
+// Solver is the server half of a full-batch method whose ranges hold all of their parameters, and whose
+// messages list no keys. DenseState adds snapshots and undo. A Solver may also be a ProgressReporter or a ResultState.
+type Solver interface {
+	// Weights returns the range's parameters. Restores and warm starts write to the result, so it must be the
+	// solver's own slice, unless the parameters follow from Memory.
+	Weights() []float32
+	// Memory lists the rest of the state that checkpoints store.
+	Memory() record.Fields
+	// Attachment returns what workers pull, in pieces. Its total length never changes.
+	Attachment() [][]float32
+	// Sums describes the contributions to the current round: a number of float32s, followed by float64s. The sums
+	// of the float64s over all workers are stored in the returned variables before Step.
+	Sums(round param.Round) (floats int, scalars record.Fields)
+	// Step computes the next version. floats are the sums of the float32s, and are valid only during the call.
+	Step(round param.Round, floats []float32)
+}
+
+// DenseMethod implements Method for a FullBatch whose ranges are a DenseState.
+type DenseMethod struct{}
+
+// Slots is 1: the weight.
+func (DenseMethod) Slots() int { return 1 }
+
+// Pulled is 1, although workers read only the attachment.
+func (DenseMethod) Pulled() int { return 1 }
+
+// DenseState implements State for a Solver.
+type DenseState struct {
+	Solver   Solver
+	previous []float32 // the attachment of the previous version
+}
+
+// Read implements State. It always reads the current version, since pulls list no keys.
+func (s *DenseState) Read(dst []float32, offsets []uint32, _ bool) {
+	if len(offsets) > 0 {
+		weights := s.Solver.Weights()
+		columnLayout{len(weights), 1}.gather(dst, weights, offsets)
+	}
+}
+
+// Attachment implements State.
+func (s *DenseState) Attachment(_ param.Worker, previous bool) [][]float32 {
+	if previous {
+		return [][]float32{s.previous}
+	}
+	return s.Solver.Attachment()
+}
+
+// Accepts implements State.
+func (s *DenseState) Accepts(p *Push) bool {
+	floats, scalars := s.Solver.Sums(p.Round)
+	return len(p.Offsets) == 0 && len(p.Change) == floats+2*scalars.Len()
+}
+
+// Floats implements State.
+func (s *DenseState) Floats(p *Push) []float32 {
+	floats, _ := s.Solver.Sums(p.Round)
+	return p.Change[:floats]
+}
+
+// Apply implements State.
+func (s *DenseState) Apply(sum *Push) {
+	defer sum.Release()
+	floats, scalars := s.Solver.Sums(sum.Round)
+	if err := scalars.Decode(sum.Change[floats:]); err != nil {
+		panic(err) // Accepts has checked the length
+	}
+	pieces := s.Solver.Attachment()
+	s.previous = resize(s.previous, totalLen(pieces))
+	copyPieces(s.previous, pieces)
+	s.Solver.Step(sum.Round, sum.Change[:floats])
+}
+
+// Weights implements State.
+func (s *DenseState) Weights(dst []float32) []float32 { return append(dst, s.Solver.Weights()...) }
+
+// SetWeights implements State.
+func (s *DenseState) SetWeights(w []float32) { copy(s.Solver.Weights(), w) }
+
+// Save implements State.
+func (s *DenseState) Save(to *Snapshot) {
+	to.Offsets = nil
+	to.State = s.Weights(nil)
+	to.Memory = s.Solver.Memory().Append(nil)
+}
+
+// Load implements State.
+func (s *DenseState) Load(from *Snapshot) error {
+	s.SetWeights(from.State)
+	return s.Solver.Memory().Decode(from.Memory)
+}
+
+// Undo implements State.
+func (s *DenseState) Undo() []float32 { return slices.Clone(s.previous) }
+
+// LoadUndo implements State.
+func (s *DenseState) LoadUndo(values []float32) bool {
+	s.previous = slices.Clone(values)
+	return len(values) == totalLen(s.Solver.Attachment())
+}
+
+// Close implements State.
+func (s *DenseState) Close() {}
