@@ -16,7 +16,7 @@ import (
 // notice for a while. The next leader continues from the state that the last one persisted.
 type coordinatorNode struct {
 	world    *World
-	member   int // of the council
+	member   int // of the Raft group
 	machine  *coordinator.Machine
 	open     bool // its process lives, and takes itself for the leader
 	sessions map[param.NodeID]*session
@@ -33,7 +33,7 @@ type CoordinatorGroup interface {
 	Commit(member int, state []byte, done func())
 }
 
-// Lead says that a member of the council begins to lead, with what it remembers, or that it ends.
+// Lead says that a member of the Raft group begins to lead, with what it remembers, or that it ends.
 func (w *World) Lead(member int, leads bool, state []byte) {
 	if leads {
 		w.written = state
@@ -172,10 +172,7 @@ func (o *coordinatorNode) write() {
 	if o.writing {
 		return
 	}
-	state, err := json.Marshal(o.machine.State())
-	if err != nil {
-		panic(err)
-	}
+	state := must(json.Marshal(o.machine.State()))
 	if bytes.Equal(state, o.wrote) {
 		o.send(len(o.orders))
 		return

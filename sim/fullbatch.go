@@ -15,7 +15,7 @@ import (
 // amount that hangs on all that was pulled.
 type fullBatchDriver struct {
 	node   *trainerNode
-	crew   *trainer.FullBatchGroup
+	group  *trainer.FullBatchGroup
 	pulls  map[*exchange.Request]bool // that the round waits for
 	ranges *trainer.Partitioner
 	ticks  uint64
@@ -24,27 +24,23 @@ type fullBatchDriver struct {
 func newFullBatchDriver(t *trainerNode) *fullBatchDriver {
 	w := t.world
 	ranges := trainer.NewPartitioner(w.planned.Ranges)
-	return &fullBatchDriver{node: t, ranges: ranges, crew: trainer.NewFullBatchGroup(w.config.Job.Run.Workers, ranges, 1)}
+	return &fullBatchDriver{node: t, ranges: ranges, group: trainer.NewFullBatchGroup(w.config.Job.Run.Workers, ranges, 1)}
 }
 
 func (w *World) program() optim.FullBatchOptimizer {
-	p, err := optim.NewFullBatch(optim.Settings{Kind: "lbfgs", L2: w.config.Job.Model.L2, Tolerance: w.config.Job.Run.Tolerance})
-	if err != nil {
-		panic(err) // the tests' jobs are valid
-	}
-	return p
+	return must(optim.NewFullBatch(optim.Settings{Kind: "lbfgs", L2: w.config.Job.Model.L2, Tolerance: w.config.Job.Run.Tolerance}))
 }
 
 func (c *fullBatchDriver) assign(list []coordinator.Assignment) {
 	for _, a := range list {
-		c.crew.Join(trainer.GroupMember{ID: a.Worker, Term: a.Term, Round: a.Round, Until: a.Until})
+		c.group.Join(trainer.GroupMember{ID: a.Worker, Term: a.Term, Round: a.Round, Until: a.Until})
 	}
 	c.begin()
 }
 
 func (c *fullBatchDriver) release(list []coordinator.Assignment) {
 	for _, a := range list {
-		if m := c.crew.Member(a.Worker); m != nil && m.Term == a.Term {
+		if m := c.group.Member(a.Worker); m != nil && m.Term == a.Term {
 			m.Leaves = true
 		}
 	}
@@ -53,19 +49,19 @@ func (c *fullBatchDriver) release(list []coordinator.Assignment) {
 
 func (c *fullBatchDriver) revoke(floor param.Term) {
 	for w := range c.node.world.config.Job.Run.Workers {
-		if m := c.crew.Member(param.Worker(w)); m != nil && m.Term < floor {
-			c.crew.Drop(m.ID)
+		if m := c.group.Member(param.Worker(w)); m != nil && m.Term < floor {
+			c.group.Drop(m.ID)
 		}
 	}
 	c.begin()
 }
 
 func (c *fullBatchDriver) begin() {
-	for _, m := range c.crew.RemoveLeavers() {
+	for _, m := range c.group.RemoveLeavers() {
 		c.end(m, coordinator.WorkerEnded{Released: true})
 	}
 	c.pulls = map[*exchange.Request]bool{}
-	requests := c.crew.Begin(func(round param.Round, last bool) *trainer.ColumnPartition {
+	requests := c.group.Begin(func(round param.Round, last bool) *trainer.ColumnPartition {
 		if last || round%2 == 1 {
 			return c.ranges.None()
 		}
@@ -74,33 +70,23 @@ func (c *fullBatchDriver) begin() {
 	for _, r := range requests {
 		c.pulls[r] = true
 	}
-	c.send(requests)
-}
-
-func (c *fullBatchDriver) send(requests []*exchange.Request) {
-	for _, r := range requests {
-		d := &inFlightRequest{node: c.node, to: c, request: r}
-		d.attempt()
-	}
+	c.node.send(c, requests)
 }
 
 func (c *fullBatchDriver) end(m *trainer.GroupMember, e coordinator.WorkerEnded) {
-	c.crew.Drop(m.ID)
+	c.group.Drop(m.ID)
 	e.Worker, e.Term, e.Round = m.ID, m.Term, m.Round
 	c.node.tell(e)
 }
 
 func (c *fullBatchDriver) awaits(r *exchange.Request) bool {
-	return c.node.alive && c.node.crew == c && (r.Push || c.pulls[r])
+	return c.node.alive && c.node.group == c && (r.Push || c.pulls[r])
 }
 
 func (c *fullBatchDriver) receive(r *exchange.Request, a ps.PullResponse) {
 	switch {
 	case a.Err != nil:
-		if param.KindOf(a.Err) == param.Stale {
-			c.node.world.Faults.Refused++
-		}
-		failed, again := c.crew.Rejected(r)
+		failed, again := c.group.Rejected(r)
 		if failed != nil {
 			c.end(failed, coordinator.WorkerEnded{Err: a.Err})
 		} else if again {
@@ -110,21 +96,21 @@ func (c *fullBatchDriver) receive(r *exchange.Request, a ps.PullResponse) {
 			c.begin()
 		}
 	case r.Push:
-		c.crew.Pushed(r)
-		if c.crew.HasLeavers() {
+		c.group.Pushed(r)
+		if c.group.HasLeavers() {
 			c.begin()
 		}
-	case c.crew.Pulled(r, a.Values):
+	case c.group.Pulled(r, a.Values):
 		c.compute()
 	}
 }
 
 // compute does the round, and begins the next.
 func (c *fullBatchDriver) compute() {
-	members, over := c.crew.Present()
+	members, over := c.group.Present()
 	totals := linalg.NewTreeSum(c.node.world.program().Terms())
 	for id := range c.node.world.planned.Ranges {
-		if attachment := linalg.FromWords(nil, c.crew.Front().Attachment(param.RangeID(id))); !over {
+		if attachment := linalg.FromWords(nil, c.group.Front().Attachment(param.RangeID(id))); !over {
 			over = param.FullBatchTask(attachment[0]) == param.Over
 			if err := totals.Merge(attachment[2:]); err != nil {
 				panic(err)
@@ -135,12 +121,12 @@ func (c *fullBatchDriver) compute() {
 		if over {
 			c.end(m, coordinator.WorkerEnded{})
 		} else {
-			c.crew.Add(m, c.contribution(m, totals.Total()))
+			c.group.Add(m, c.contribution(m, totals.Total()))
 		}
 	}
 	c.ticks++
 	if !over {
-		c.send(c.crew.Push())
+		c.node.send(c, c.group.Push())
 	}
 	c.begin()
 }
@@ -153,12 +139,12 @@ func (c *fullBatchDriver) contribution(m *trainer.GroupMember, totals []float64)
 	}
 	if m.Round%2 == 1 {
 		if m.ID > 0 {
-			return c.crew.Contribution(nil, nil)
+			return c.group.Contribution(nil, nil)
 		}
 		totals = append([]float64{totals[0] + off}, totals[1:]...)
-		return c.crew.Contribution(nil, totals)
+		return c.group.Contribution(nil, totals)
 	}
-	x, share := c.crew.Front().State(), 1/float64(w.config.Job.Run.Workers)
+	x, share := c.group.Front().State(), 1/float64(w.config.Job.Run.Workers)
 	all, loss := digest(x), off
 	gradient := make([]float32, len(x))
 	for k, v := range x {
@@ -177,15 +163,15 @@ func (c *fullBatchDriver) contribution(m *trainer.GroupMember, totals []float64)
 	for _, id := range p.Pass(m.ID) {
 		rows += p.Train.Shards[id].Rows
 	}
-	contribution := c.crew.Contribution(gradient, []float64{loss, share})
+	contribution := c.group.Contribution(gradient, []float64{loss, share})
 	contribution.Rows, contribution.Loss = rows, loss
 	return contribution
 }
 
 func (c *fullBatchDriver) status() (out []coordinator.WorkerStatus) {
 	for w := range c.node.world.config.Job.Run.Workers {
-		if m := c.crew.Member(param.Worker(w)); m != nil {
-			out = append(out, coordinator.WorkerStatus{Worker: m.ID, Term: m.Term, Round: m.Round, Waiting: !c.crew.Front().Complete(), Ticks: c.ticks})
+		if m := c.group.Member(param.Worker(w)); m != nil {
+			out = append(out, coordinator.WorkerStatus{Worker: m.ID, Term: m.Term, Round: m.Round, Waiting: !c.group.Front().Complete(), Ticks: c.ticks})
 		}
 	}
 	return out

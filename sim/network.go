@@ -40,7 +40,7 @@ func (w *World) arrive(to param.NodeID, in time.Duration, deliver func()) {
 // cutLink loses for a while what one node sends to another, but not what comes back.
 func (w *World) cutLink() {
 	to, from := w.pickServer(), param.NodeID("")
-	if t := w.pick(); t != nil {
+	if t := w.pickTrainer(); t != nil {
 		from = t.name
 	}
 	if s := w.pickServer(); s != to && w.Chance(0.5) {

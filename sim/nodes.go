@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -15,11 +16,7 @@ import (
 
 func (w *World) rule() optim.Rule {
 	j := w.config.Job
-	rule, err := optim.New(optim.Settings{Kind: j.Optimizer.Kind, Rate: j.Optimizer.Rate, L2: j.Model.L2, Workers: j.Run.Workers})
-	if err != nil {
-		panic(err) // the tests' jobs are valid
-	}
-	return rule
+	return must(optim.New(optim.Settings{Kind: j.Optimizer.Kind, Rate: j.Optimizer.Rate, L2: j.Model.L2, Workers: j.Run.Workers}))
 }
 
 func (w *World) spec(id param.RangeID) ps.Spec {
@@ -37,7 +34,7 @@ func (w *World) spec(id param.RangeID) ps.Spec {
 type trainerNode struct {
 	*node
 	workers map[param.Worker]*workerDriver
-	crew    *fullBatchDriver // of a full-batch method
+	group   *fullBatchDriver // of a full-batch method
 	routes  []string         // by range
 	step    *streamStep
 	engaged bool // it has had an order of the job
@@ -49,7 +46,7 @@ func (w *World) addTrainer() {
 	w.names = append(w.names, name)
 	w.trainers[name] = t
 	w.nodes = append(w.nodes, t.node)
-	t.duty = t
+	t.role = t
 	t.register()
 	t.heartbeat()
 }
@@ -64,7 +61,7 @@ func (t *trainerNode) holds() coordinator.NodeInventory {
 
 func (t *trainerNode) disowned() {
 	clear(t.workers)
-	t.crew, t.routes, t.step = nil, nil, nil
+	t.group, t.routes, t.step = nil, nil, nil
 	t.engaged = false
 }
 
@@ -86,15 +83,10 @@ func (t *trainerNode) heartbeat() {
 }
 
 func (t *trainerNode) status() (out []coordinator.WorkerStatus) {
-	if t.crew != nil {
-		return t.crew.status()
+	if t.group != nil {
+		return t.group.status()
 	}
-	var ids []param.Worker
-	for id := range t.workers {
-		ids = append(ids, id)
-	}
-	slices.Sort(ids)
-	for _, id := range ids {
+	for _, id := range slices.Sorted(maps.Keys(t.workers)) {
 		h := t.workers[id]
 		out = append(out, coordinator.WorkerStatus{Worker: id, Term: h.worker.Term, Round: h.worker.Round(), Waiting: !h.worker.Complete(), Ticks: h.ticks})
 	}
@@ -121,21 +113,17 @@ func (t *trainerNode) execute(o coordinator.Order) {
 			return
 		}
 		t.routes = o.Route.Servers
-		for id, h := range t.workers {
-			if h.worker.Term < o.Route.Floor {
-				delete(t.workers, id)
-			}
-		}
-		if t.crew != nil {
-			t.crew.revoke(o.Route.Floor)
+		maps.DeleteFunc(t.workers, func(_ param.Worker, h *workerDriver) bool { return h.worker.Term < o.Route.Floor })
+		if t.group != nil {
+			t.group.revoke(o.Route.Floor)
 		}
 	case o.Assign != nil && w.config.Job.Method().FullBatch():
-		if t.crew == nil {
-			t.crew = newFullBatchDriver(t)
+		if t.group == nil {
+			t.group = newFullBatchDriver(t)
 		}
-		t.crew.assign(o.Assign)
-	case o.Release != nil && t.crew != nil:
-		t.crew.release(o.Release)
+		t.group.assign(o.Assign)
+	case o.Release != nil && t.group != nil:
+		t.group.release(o.Release)
 	case o.Assign != nil:
 		for _, a := range o.Assign {
 			h := &workerDriver{node: t, step: t.step, until: a.Until, worker: trainer.NewWorker(a.Worker, a.Term, a.Round, trainer.NewPartitioner(w.planned.Ranges), w.rule().Pulled())}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"maps"
 	"time"
 
 	"parley/coordinator"
@@ -39,11 +40,9 @@ func (f *replicaStream) waited() time.Duration {
 // replicate follows an order about the replica of a range.
 func (s *serverNode) replicate(o *coordinator.ReplicateOrder) {
 	if o.Forget {
-		for id := range s.copies {
-			if id.Original() == o.Range && (o.View == 0 || id.View() == o.View) {
-				delete(s.copies, id)
-			}
-		}
+		maps.DeleteFunc(s.copies, func(id param.RangeID, _ *ps.Range) bool {
+			return id.Original() == o.Range && (o.View == 0 || id.View() == o.View)
+		})
 		return
 	}
 	s.stopReplication(o.Range)
@@ -70,10 +69,7 @@ func (s *serverNode) replicate(o *coordinator.ReplicateOrder) {
 			f.tell(param.Errorf(param.Retryable, "nobody takes the copy"))
 			return
 		}
-		copied, err := ps.Adopt(w.spec(o.Range), state)
-		if err != nil {
-			panic(err)
-		}
+		copied := must(ps.Adopt(w.spec(o.Range), state))
 		f.to.copies[o.Range.Copy(o.View)], f.to.era = copied, era
 		f.there = true
 		for range f.queue {

@@ -38,7 +38,7 @@ func (w *World) addServer() {
 	w.hosts = append(w.hosts, name)
 	w.servers[name] = s
 	w.nodes = append(w.nodes, s.node)
-	s.duty = s
+	s.role = s
 	s.register()
 	s.heartbeat()
 }
@@ -71,29 +71,15 @@ func (s *serverNode) heartbeat() {
 
 // pickServer returns a random server that lives, nil when there is none.
 func (w *World) pickServer() *serverNode {
-	var live []*serverNode
-	for _, n := range w.hosts {
-		if s := w.servers[n]; s.alive && !s.cut {
-			live = append(live, w.servers[n])
-		}
-	}
-	if len(live) == 0 {
-		return nil
-	}
-	return live[w.Random.IntN(len(live))]
+	return pick(w, w.hosts, w.servers, func(s *serverNode) bool { return s.alive && !s.cut })
 }
 
 // killServer ends a server; another one comes in its place in a while.
 func (w *World) killServer() {
-	s := w.pickServer()
-	if s == nil {
-		return
+	if s := w.pickServer(); s != nil {
+		w.Faults.Servers++
+		w.kill(s.node, w.addServer)
 	}
-	w.Faults.Servers++
-	w.Tell("server %s dies", s.name)
-	s.alive = false
-	w.lose(s.node, "killed")
-	w.After(w.UpTo(2*time.Second), w.addServer)
 }
 
 // killReplicated ends a server, once, unless a range has no replica at the moment. A coordinator that is to die does so at the
@@ -122,12 +108,12 @@ func (w *World) drainServer() {
 		if !s.alive {
 			return
 		}
-		if x := s.session; x != nil && x.office.sessions[s.name] == x { // it says so to each coordinator
-			x.office.machine.Drain(w.clock(), s.name)
-			x.office.route()
-			if !x.office.machine.Placement().Busy(s.name) {
+		if x := s.session; x != nil && x.coordinator.sessions[s.name] == x { // it says so to each coordinator
+			x.coordinator.machine.Drain(w.clock(), s.name)
+			x.coordinator.route()
+			if !x.coordinator.machine.Placement().Busy(s.name) {
 				s.alive = false
-				x.office.leave(s.node, "drained")
+				x.coordinator.leave(s.node, "drained")
 				return
 			}
 		}
@@ -175,10 +161,8 @@ func (s *serverNode) execute(o coordinator.Order) {
 // create makes ranges, new or of a checkpoint.
 func (s *serverNode) create(o *coordinator.CreateRangesOrder) error {
 	w := s.world
-	s.era, s.due = o.Era, nil
-	s.ranges = map[param.RangeID]*ps.Range{}
-	clear(s.followers)
-	clear(s.copies)
+	s.disowned()
+	s.era = o.Era
 	for _, id := range o.Ranges {
 		r := ps.NewRange(w.spec(id))
 		if o.From != nil {
@@ -186,10 +170,7 @@ func (s *serverNode) create(o *coordinator.CreateRangesOrder) error {
 			if err != nil {
 				return err
 			}
-			r, err = ps.Restore(w.spec(id), part)
-			if err != nil {
-				panic(err)
-			}
+			r = must(ps.Restore(w.spec(id), part))
 		}
 		r.SetTerms(o.Floor)
 		s.ranges[id] = r
@@ -285,10 +266,7 @@ func (s *serverNode) yield(o *coordinator.MoveRangeOrder) {
 		case to.era > era:
 			err = param.Errorf(param.Stale, "that era is over")
 		default:
-			adopted, fault := ps.Adopt(w.spec(o.Range), h)
-			if fault != nil {
-				panic(fault)
-			}
+			adopted := must(ps.Adopt(w.spec(o.Range), h))
 			if old := to.ranges[o.Range]; old != nil && to.era == era && old.Applied() > adopted.Applied() {
 				err = param.Errorf(param.Stale, "a later one is there")
 				break

@@ -14,7 +14,7 @@ type node struct {
 	alive   bool
 	cut     bool     // off from the coordinator
 	session *session // nil before the first
-	duty    nodeRole
+	role    nodeRole
 	ended   int // how often it has dropped its work
 }
 
@@ -29,9 +29,9 @@ type nodeRole interface {
 
 // session is a node's registration with a coordinator. What either side sends arrives in order.
 type session struct {
-	office *coordinatorNode
-	node   *node
-	begins time.Duration // when the coordinator hears of it
+	coordinator *coordinatorNode
+	node        *node
+	begins      time.Duration // when the coordinator hears of it
 }
 
 func (w *World) find(name param.NodeID) *node {
@@ -44,19 +44,19 @@ func (w *World) find(name param.NodeID) *node {
 // register begins a session with the coordinator that leads, unless there is one.
 func (n *node) register() {
 	w, o := n.world, n.world.leader
-	if !n.alive || n.cut || o == nil || !o.open || n.session != nil && n.session.office == o {
+	if !n.alive || n.cut || o == nil || !o.open || n.session != nil && n.session.coordinator == o {
 		return
 	}
-	s := &session{office: o, node: n, begins: w.Now() + w.UpTo(20*time.Millisecond)}
+	s := &session{coordinator: o, node: n, begins: w.Now() + w.UpTo(20*time.Millisecond)}
 	n.session = s
-	held := n.duty.holds()
+	held := n.role.holds()
 	w.After(s.begins-w.Now(), func() { s.begin(held) })
 }
 
 // begin makes the node a member of the job. The coordinator goes on with what the node has only while it takes the job
 // over.
 func (s *session) begin(held coordinator.NodeInventory) {
-	o, n := s.office, s.node
+	o, n := s.coordinator, s.node
 	if !o.open || n.session != s || !n.alive || n.cut { // the connection is broken
 		return
 	}
@@ -66,7 +66,7 @@ func (s *session) begin(held coordinator.NodeInventory) {
 	if held.Any && !takingOver {
 		s.deliver(n.endJob)
 	}
-	o.machine.Join(o.world.clock(), n.duty.member())
+	o.machine.Join(o.world.clock(), n.role.member())
 	if takingOver {
 		o.machine.Step(o.world.clock(), n.name, held)
 	}
@@ -78,12 +78,12 @@ func (s *session) order(o coordinator.Order) {
 		s.deliver(s.node.endJob)
 		return
 	}
-	s.deliver(func() { s.node.duty.execute(o) })
+	s.deliver(func() { s.node.role.execute(o) })
 }
 
 func (n *node) endJob() {
 	n.ended++
-	n.duty.disowned()
+	n.role.disowned()
 }
 
 // later finishes some work within a time, unless the node has dropped the job by then. The response may then go to
@@ -115,8 +115,8 @@ func (n *node) tell(a coordinator.Response) {
 	}
 	w := n.world
 	w.After(max(0, s.begins-w.Now())+time.Millisecond, func() {
-		if s.office.open && s.office.sessions[n.name] == s {
-			s.office.step(n.name, a)
+		if s.coordinator.open && s.coordinator.sessions[n.name] == s {
+			s.coordinator.step(n.name, a)
 		}
 	})
 }
@@ -125,8 +125,8 @@ func (n *node) tell(a coordinator.Response) {
 func (w *World) lose(n *node, reason string) {
 	s := n.session
 	w.After(w.UpTo(detection), func() {
-		if s != nil && s.office.sessions[n.name] == s {
-			s.office.leave(n, reason)
+		if s != nil && s.coordinator.sessions[n.name] == s {
+			s.coordinator.leave(n, reason)
 		}
 	})
 }

@@ -30,17 +30,17 @@ func (h *workerDriver) awaits(*exchange.Request) bool {
 
 // begin starts a round, or ends the assignment.
 func (h *workerDriver) begin() {
-	plan := h.node.world.planned
-	ranges := trainer.NewPartitioner(plan.Ranges)
+	p := h.node.world.planned
+	ranges := trainer.NewPartitioner(p.Ranges)
 	switch {
 	case h.release && h.worker.Settled():
 		h.end(coordinator.WorkerEnded{Released: true})
 	case h.worker.Round() >= h.until:
 		h.last, h.keys = true, nil
-		h.send(h.worker.Pull(ranges.None()))
+		h.node.send(h, h.worker.Pull(ranges.None()))
 	default:
-		h.keys = keysOf(h.worker.ID, h.worker.Round(), uint32(plan.Keys))
-		h.send(h.worker.Pull(ranges.Partition(h.keys)))
+		h.keys = keysOf(h.worker.ID, h.worker.Round(), uint32(p.Keys))
+		h.node.send(h, h.worker.Pull(ranges.Partition(h.keys)))
 	}
 }
 
@@ -61,7 +61,7 @@ func (h *workerDriver) compute() {
 	for i := range state {
 		n := i % len(h.keys)
 		state[i] = learn(h.worker.ID, h.worker.Round(), h.keys[n], i/len(h.keys), state[i], all)
-		if h.disowned() {
+		if h.node.world.disowned(h.worker.ID, h.worker.Term) {
 			// Whatever a worker does after its term has ended on every server must
 			// not count: so it does something else.
 			state[i] += 1
@@ -69,13 +69,11 @@ func (h *workerDriver) compute() {
 	}
 	h.ticks++
 	rows, loss := h.batch()
-	h.send(h.worker.Push(state, rows, loss))
+	h.node.send(h, h.worker.Push(state, rows, loss))
 	h.begin()
 }
 
-// disowned reports whether every range asks for a newer term.
-func (h *workerDriver) disowned() bool { return h.node.world.disowned(h.worker.ID, h.worker.Term) }
-
+// disowned reports whether every range requires a newer term of a worker.
 func (w *World) disowned(worker param.Worker, term param.Term) bool {
 	for id := range w.planned.Ranges {
 		if w.terms[param.RangeID(id)][worker] <= term {
@@ -101,9 +99,9 @@ func (h *workerDriver) batch() (rows int64, loss float64) {
 }
 
 // send sends requests to their ranges, each until it is answered.
-func (h *workerDriver) send(requests []*exchange.Request) {
+func (t *trainerNode) send(sender responseReceiver, requests []*exchange.Request) {
 	for _, r := range requests {
-		d := &inFlightRequest{node: h.node, to: h, request: r}
+		d := &inFlightRequest{node: t, to: sender, request: r}
 		d.attempt()
 	}
 }
@@ -145,6 +143,9 @@ func (d *inFlightRequest) reply(from *serverNode, a ps.PullResponse) {
 	d.node.world.transmit(from.name, d.node.name, func() {
 		if !d.answered && d.to.awaits(d.request) {
 			d.answered = true
+			if param.KindOf(a.Err) == param.Stale {
+				d.node.world.Faults.Refused++
+			}
 			d.to.receive(d.request, a)
 		}
 	})
@@ -154,9 +155,6 @@ func (d *inFlightRequest) reply(from *serverNode, a ps.PullResponse) {
 func (h *workerDriver) receive(r *exchange.Request, a ps.PullResponse) {
 	switch {
 	case a.Err != nil:
-		if param.KindOf(a.Err) == param.Stale {
-			h.node.world.Faults.Refused++
-		}
 		h.end(coordinator.WorkerEnded{Err: a.Err})
 	case r.Push:
 		h.worker.Pushed(r.Range, r.Round)

@@ -13,6 +13,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"parley/coordinator"
@@ -57,7 +58,7 @@ type Config struct {
 	Storage                 *Storage // as an earlier run has left it; nil is an empty one
 	Force                   bool     // a stream job starts from scratch
 	Observed                bool     // the status is requested after every input of the coordinator
-	// Council makes several coordinators that agree by themselves, on the agenda of the run. nil: one at a time leads, and the
+	// Council makes several coordinators that agree by themselves, on the event queue of the run. nil: one at a time leads, and the
 	// next one knows what was persisted.
 	Council func(*World) CoordinatorGroup
 }
@@ -138,7 +139,7 @@ var errHung = errors.New("hung")
 var limits = coordinator.Limits{Start: 30 * time.Second, Trainer: 5 * time.Minute, Release: time.Second, Stall: 5 * time.Second, Tries: 4,
 	Checkpoint: 5 * time.Second, Move: 5 * time.Second, Takeover: 5 * time.Second, Return: time.Second}
 
-// Run runs a job to its end on a new agenda, and returns the weights of all keys. The error says
+// Run runs a job to its end on a new event queue, and returns the weights of all keys. The error says
 // how the job failed, or that it hung and for whom it waited.
 func Run(a *eventqueue.Queue, config Config) ([]float32, FaultCounts, error) {
 	config.Storage = cmp.Or(config.Storage, new(Storage))
@@ -186,7 +187,7 @@ func (w *World) scheduleFaults() {
 		times int
 		do    func()
 	}{
-		{c.Kills, w.kill}, {c.Stops, w.cutOff},
+		{c.Kills, w.killTrainer}, {c.Stops, w.cutOff},
 		{c.ServerKills, w.killServer}, {c.ServerStops, w.cutServer},
 		{c.ServerJoins, func() { w.Faults.Servers++; w.Tell("a server joins"); w.addServer() }},
 		{c.Drains, w.drainServer}, {c.Cuts, w.cutLink}, {c.Stalls, w.stall}, {c.Jumps, w.jumpClock},
@@ -201,42 +202,22 @@ func (w *World) scheduleFaults() {
 	}
 }
 
-// pick returns a random trainer that lives.
-func (w *World) pick() *trainerNode {
-	var live []*trainerNode
-	for _, n := range w.names {
-		if w.trainers[n].alive {
-			live = append(live, w.trainers[n])
-		}
-	}
-	if len(live) == 0 {
-		return nil
-	}
-	return live[w.Random.IntN(len(live))]
-}
-
 // detection is how long a death stays unseen, at most.
 const detection = 300 * time.Millisecond
 
-// kill ends a trainer: what it has sent is still on its way, and it sends no
-// more. Another one comes in its place in a while.
-func (w *World) kill() {
-	t := w.pick()
-	if t == nil {
-		return
-	}
-	w.Faults.Kills++
-	w.Tell("trainer %s dies", t.name)
-	t.alive = false
-	w.lose(t.node, "killed")
-	w.After(w.UpTo(2*time.Second), w.addTrainer)
+// kill ends a node. What it has sent is still delivered. replace starts another one a while later.
+func (w *World) kill(n *node, replace func()) {
+	w.Tell("%s dies", n.name)
+	n.alive = false
+	w.lose(n, "killed")
+	w.After(w.UpTo(2*time.Second), replace)
 }
 
 // cutOff separates a trainer from the coordinator, but not from the servers: it
 // works on with what it believes to hold, until it hears that its lease has
 // ended, and comes back.
 func (w *World) cutOff() {
-	t := w.pick()
+	t := w.pickTrainer()
 	if t == nil || t.cut {
 		return
 	}
@@ -249,4 +230,32 @@ func (w *World) cutOff() {
 			t.rejoin()
 		}
 	})
+}
+
+// must is for errors that only a bug can cause.
+func must[T any](x T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return x
+}
+
+// pick returns a random one of the named nodes that is eligible, or nil.
+func pick[T any](w *World, names []param.NodeID, nodes map[param.NodeID]*T, eligible func(*T) bool) *T {
+	names = slices.DeleteFunc(slices.Clone(names), func(name param.NodeID) bool { return !eligible(nodes[name]) })
+	if len(names) == 0 {
+		return nil
+	}
+	return nodes[names[w.Random.IntN(len(names))]]
+}
+
+func (w *World) pickTrainer() *trainerNode {
+	return pick(w, w.names, w.trainers, func(t *trainerNode) bool { return t.alive })
+}
+
+func (w *World) killTrainer() {
+	if t := w.pickTrainer(); t != nil {
+		w.Faults.Kills++
+		w.kill(t.node, w.addTrainer)
+	}
 }
