@@ -27,15 +27,15 @@ func (s *Server) Backup(_ *parleyv1.BackupRequest, stream grpc.ServerStreamingSe
 	s.awaitRecovery(stream.Context())
 	s.writeAll(true)
 	s.mu.Lock()
-	ids, err := slices.Clone(s.mu.order), s.checkLeaderLocked() // one that does not lead would hand out no job at all
+	jobs, err := slices.Clone(s.mu.jobs.all), s.mu.lead.check() // one that does not lead would hand out no job at all
 	s.mu.Unlock()
 	if err != nil {
 		return err
 	}
-	for _, id := range ids {
-		files, err := s.filesOf(id)
+	for _, r := range jobs {
+		files, err := s.store.filesOf(r.id)
 		if err == nil {
-			err = sendFiles(string(id), files, stream.Send)
+			err = sendFiles(string(r.id), files, stream.Send)
 		}
 		if err != nil {
 			return err
@@ -54,12 +54,12 @@ func DoneJob(name string, data []byte) (id, modelAt string, done bool) {
 }
 
 // filesOf reads the files of a job, none if it was forgotten meanwhile.
-func (s *Server) filesOf(id param.JobID) (map[string][]byte, error) {
-	s.store.writing.Lock()
-	defer s.store.writing.Unlock()
+func (st *jobStore) filesOf(id param.JobID) (map[string][]byte, error) {
+	st.writing.Lock()
+	defer st.writing.Unlock()
 	files := map[string][]byte{}
 	for _, name := range []string{stateFile, trainFile, testFile, eventsFile, outcomeFile} {
-		data, err := os.ReadFile(filepath.Join(s.store.dir, string(id), name))
+		data, err := os.ReadFile(filepath.Join(st.dir, string(id), name))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
@@ -78,13 +78,13 @@ func (s *Server) Stored(send func(*parleyv1.FetchReply) error) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	for _, job := range jobs {
-		if !job.IsDir() {
+	for _, entry := range jobs {
+		if !entry.IsDir() {
 			continue
 		}
-		files, err := readJobDir(filepath.Join(s.store.dir, job.Name()))
+		files, err := readJobDir(filepath.Join(s.store.dir, entry.Name()))
 		if err == nil {
-			err = sendFiles(job.Name(), files, send)
+			err = sendFiles(entry.Name(), files, send)
 		}
 		if err != nil {
 			return err

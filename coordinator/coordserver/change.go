@@ -147,10 +147,10 @@ func ApplyEntry(dir string, entry []byte) (c StoreChange, err error) {
 }
 
 // commit has a change remembered, by several coordinators if there are some.
-func (s *Server) commit(c StoreChange, commit CommitFunc) error {
+func (st *jobStore) commit(c StoreChange, commit CommitFunc) error {
 	for _, piece := range c.split(pieceBytes) {
-		if !s.replicated() {
-			if err := piece.Apply(s.store.dir); err != nil {
+		if !st.replicated {
+			if err := piece.Apply(st.dir); err != nil {
 				return err
 			}
 			continue

@@ -3,7 +3,6 @@ package coordserver
 import (
 	"time"
 
-	"parley/internal/param"
 	"parley/internal/protocol"
 )
 
@@ -46,11 +45,10 @@ const (
 // nowLocked is the time by which members and jobs are judged.
 func (s *Server) nowLocked() time.Time { return s.mu.clock.at(time.Now()) }
 
-// justResumedLocked reports whether the end of a session may be due to the coordinator, which
+// justResumed reports whether the end of a session may be due to the coordinator, which
 // did not answer.
-func (s *Server) justResumedLocked(now time.Time) bool {
-	woke := s.mu.clock.woke
-	return !woke.IsZero() && now.Sub(woke) < reconnectWindow
+func (c *pausableClock) justResumed(now time.Time) bool {
+	return !c.woke.IsZero() && now.Sub(c.woke) < reconnectWindow
 }
 
 // resumeAfterPauseLocked takes the jobs over anew, as a coordinator that was started again: rounds
@@ -58,11 +56,8 @@ func (s *Server) justResumedLocked(now time.Time) bool {
 func (s *Server) resumeAfterPauseLocked(now time.Time) {
 	s.mu.clock.woke = time.Time{}
 	s.config.Logger.Warn("the coordinator's process was paused and its sessions timed out: waiting for the nodes to reconnect")
-	for _, x := range s.mu.sessions {
-		x.cancel(param.Errorf(param.Retryable, "the coordinator was paused: register again"))
-	}
-	clear(s.mu.sessions)
-	for _, r := range s.mu.active {
+	s.mu.nodes.disconnect("the coordinator was paused: register again")
+	for _, r := range s.mu.jobs.active {
 		if !r.over {
 			s.guardLocked(r, func() { r.machine = r.machine.Restart(now) })
 			r.machine.SetOtherLoad(s.otherLoadLocked(r))

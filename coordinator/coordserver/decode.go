@@ -11,67 +11,52 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// decode returns what an agent answers, and the job that it is about.
-func decode(m *parleyv1.AgentMessage) (job param.JobID, answer coordinator.Response, err error) {
+// decode returns the response in an agent's message.
+func decode(m *parleyv1.AgentMessage) (answer coordinator.Response, err error) {
 	switch b := m.GetBody().(type) {
 	case *parleyv1.AgentMessage_Scanned:
-		job = param.JobID(b.Scanned.GetJob())
-		answer, err = decodeScanned(b.Scanned)
+		return decodeScanned(b.Scanned)
 	case *parleyv1.AgentMessage_Fitted:
-		job = param.JobID(b.Fitted.GetJob())
-		answer, err = decodeFitted(b.Fitted)
+		return decodeFitted(b.Fitted)
 	case *parleyv1.AgentMessage_Prepared:
-		job = param.JobID(b.Prepared.GetJob())
 		answer = coordinator.PrepareResponse{Err: rpc.FromFault(b.Prepared.GetFault())}
 	case *parleyv1.AgentMessage_Created:
-		job = param.JobID(b.Created.GetJob())
 		answer = coordinator.CreateRangesResponse{Era: int(b.Created.GetEra()), Err: rpc.FromFault(b.Created.GetFault())}
 	case *parleyv1.AgentMessage_Probed:
-		job = param.JobID(b.Probed.GetJob())
 		answer = decodeProbed(b.Probed)
 	case *parleyv1.AgentMessage_Yielded:
-		job = param.JobID(b.Yielded.GetJob())
 		answer = coordinator.MoveRangeResponse{Range: param.RangeID(b.Yielded.GetRange()), Err: rpc.FromFault(b.Yielded.GetFault())}
 	case *parleyv1.AgentMessage_Copied:
-		job = param.JobID(b.Copied.GetJob())
 		answer = coordinator.ReplicateResponse{Range: param.RangeID(b.Copied.GetRange()), View: param.ReplicaView(b.Copied.GetView()), Err: rpc.FromFault(b.Copied.GetFault())}
 	case *parleyv1.AgentMessage_Promoted:
-		job = param.JobID(b.Promoted.GetJob())
 		answer = coordinator.PromoteReplicaResponse{Err: rpc.FromFault(b.Promoted.GetFault())}
 	case *parleyv1.AgentMessage_Snapped:
-		job = param.JobID(b.Snapped.GetJob())
 		answer = decodeSnapped(b.Snapped)
 	case *parleyv1.AgentMessage_Committed:
 		c := b.Committed
-		job = param.JobID(c.GetJob())
 		answer = coordinator.CommitCheckpointResponse{Checkpoint: decodeName(c.GetName()), Kept: c.GetKept(), Err: rpc.FromFault(c.GetFault())}
 	case *parleyv1.AgentMessage_Fenced:
-		job = param.JobID(b.Fenced.GetJob())
 		answer = decodeFenced(b.Fenced)
 	case *parleyv1.AgentMessage_WorkerEnd:
 		e := b.WorkerEnd
-		job = param.JobID(e.GetJob())
 		answer = coordinator.WorkerEnded{Worker: param.Worker(e.GetWorker()), Term: param.Term(e.GetTerm()), Round: param.Round(e.GetRound()),
 			Released: e.GetReleased(), Spent: rpc.FromSpent(e.GetSpent()), Err: rpc.FromFault(e.GetFault())}
 	case *parleyv1.AgentMessage_Evaluated:
-		job = param.JobID(b.Evaluated.GetJob())
-		answer, err = decodeEvaluated(b.Evaluated)
+		return decodeEvaluated(b.Evaluated)
 	case *parleyv1.AgentMessage_Saved:
 		x := b.Saved
-		job = param.JobID(x.GetJob())
 		answer = coordinator.SaveModelResponse{SHA256: x.GetSha256(), Penalty: x.GetPenalty(), Measured: x.GetMeasured(), Terms: x.GetTerms(), Err: rpc.FromFault(x.GetFault())}
 	case *parleyv1.AgentMessage_Stream:
 		r := coordinator.StreamResponse{Err: rpc.FromFault(b.Stream.GetFault())}
 		err = json.Unmarshal(b.Stream.GetReport(), &r.Report)
-		job, answer = param.JobID(b.Stream.GetJob()), r
+		answer = r
 	case *parleyv1.AgentMessage_Refused:
 		r := b.Refused
-		job = param.JobID(r.GetJob())
 		answer = coordinator.WorkerRejected{Worker: param.Worker(r.GetWorker()), Term: param.Term(r.GetTerm()), Message: r.GetMessage()}
 	default:
 		err = param.Errorf(param.Invalid, "unsupported message type: %T", b)
 	}
-	return job, answer, err
+	return answer, err
 }
 
 func decodeFenced(m *parleyv1.Fenced) coordinator.FenceResponse {
@@ -114,9 +99,7 @@ func decodeWorker(w *parleyv1.WorkerStatus) coordinator.WorkerStatus {
 func decodeRange(r *parleyv1.RangeStatus) coordinator.RangeStatus {
 	s := coordinator.RangeStatus{Range: param.RangeID(r.GetRange()), Era: int(r.GetEra()), Version: param.Version(r.GetVersion()), Rows: r.GetRows(), Loss: r.GetLoss(),
 		FirstTally: int(r.GetFirstTally()), Pushed: r.GetPushed(), Pulled: r.GetPulled(), L2: r.GetL2(), Waited: time.Duration(r.GetWaited())}
-	for _, w := range r.GetMissing() {
-		s.Missing = append(s.Missing, param.Worker(w))
-	}
+	s.Missing = numbers[param.Worker](r.GetMissing())
 	for _, t := range r.GetTallies() {
 		s.Tallies = append(s.Tallies, coordinator.EpochTotals{Rows: t.GetRows(), Loss: t.GetLoss(), Step: decodeStep(t.GetStep())})
 	}
@@ -197,4 +180,26 @@ func decodeStep(m *parleyv1.Step) *coordinator.Step {
 		return nil
 	}
 	return &coordinator.Step{Accepted: m.GetAccepted(), Fold: int(m.GetFold()), Weight: m.GetWeight(), Excess: m.GetExcess(), Done: m.GetDone()}
+}
+
+// jobOf returns the job that a node's response is about.
+func jobOf(m *parleyv1.AgentMessage) param.JobID {
+	message := m.ProtoReflect()
+	body := message.WhichOneof(message.Descriptor().Oneofs().ByName("body"))
+	if body == nil {
+		return ""
+	}
+	if response, ok := message.Get(body).Message().Interface().(interface{ GetJob() string }); ok {
+		return param.JobID(response.GetJob())
+	}
+	return ""
+}
+
+func decodeHeld(m *parleyv1.Holding) coordinator.NodeInventory {
+	return coordinator.NodeInventory{Any: true, Era: int(m.GetEra()), Prepared: m.GetPrepared(),
+		Ranges: numbers[param.RangeID](m.GetRanges()), Workers: mapped(m.GetWorkers(), decodeWorker)}
+}
+
+func decodeName(m *parleyv1.CheckpointName) coordinator.Checkpoint {
+	return coordinator.Checkpoint{Dir: m.GetDir(), Version: param.Version(m.GetVersion())}
 }

@@ -79,7 +79,7 @@ func (s *Server) deliverLocked(now time.Time, r *jobRecord) {
 			s.undeliveredLocked(r, "the command that submitted the job has not confirmed that the results are in "+r.job.Output)
 		}
 	}
-	if d.File == "" || d.node != nil && s.mu.sessions[d.node.member.Node] == d.node {
+	if d.File == "" || d.node != nil && s.mu.nodes.has(d.node) {
 		return
 	}
 	if !d.again.IsZero() {
@@ -91,8 +91,8 @@ func (s *Server) deliverLocked(now time.Time, r *jobRecord) {
 	if d.asked == nil {
 		d.asked = map[param.NodeID]bool{}
 	}
-	home := s.mu.sessions[s.config.Node] // has the model
-	for _, x := range append([]*session{home}, s.sessionsLocked(every)...) {
+	home := s.mu.nodes.byNode[s.config.Node] // has the model
+	for _, x := range append([]*session{home}, s.mu.nodes.filter(every)...) {
 		if x != nil && !d.asked[x.member.Node] {
 			d.node = x
 			x.out.Put(d.order(r, false))
@@ -101,7 +101,7 @@ func (s *Server) deliverLocked(now time.Time, r *jobRecord) {
 	}
 	d.node = nil
 	switch {
-	case len(s.mu.sessions) == 0 || now.Before(d.until):
+	case len(s.mu.nodes.byNode) == 0 || now.Before(d.until):
 	case d.fault != nil:
 		d.Failed = true
 		s.undeliveredLocked(r, fmt.Sprintf("the results could not be written to %s: %v", r.job.Output, d.fault))

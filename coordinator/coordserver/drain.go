@@ -12,16 +12,16 @@ import (
 func (s *Server) drain(x *session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.sessions[x.member.Node] != x {
+	if !s.mu.nodes.has(x) {
 		return
 	}
 	if !x.draining {
-		x.draining, s.mu.leaving = true, append(s.mu.leaving, x)
-		s.rosterChangedLocked(x)
+		x.draining, s.mu.nodes.leaving = true, append(s.mu.nodes.leaving, x)
+		s.mu.nodes.rosterChanged(x)
 	}
 	now := s.nowLocked()
 	x.heartbeat.beat(now)
-	for _, r := range s.mu.active {
+	for _, r := range s.mu.jobs.active {
 		s.stepLocked(r, func() {
 			r.machine.Drain(now, x.member.Node)
 			if s.endsWith(x) {
@@ -40,22 +40,19 @@ func (s *Server) endsWith(x *session) bool {
 // releaseLocked tells the draining nodes that have no work any more that they may
 // go. The node of the only coordinator may when there are checkpoints of what it has.
 func (s *Server) releaseLocked() {
-	s.mu.leaving = slices.DeleteFunc(s.mu.leaving, func(x *session) bool {
-		if s.mu.sessions[x.member.Node] != x {
+	s.mu.nodes.leaving = slices.DeleteFunc(s.mu.nodes.leaving, func(x *session) bool {
+		if !s.mu.nodes.has(x) {
 			return true
 		}
 		unstored := x.member.Node == s.config.Node && s.store.dir != "" && !x.drainStored // it would count as lost
-		if unstored || s.busyLocked(x) {
+		busy := func(m *coordinator.Machine) bool {
+			return m.CheckpointPending() || !s.endsWith(x) && m.Placement().Busy(x.member.Node)
+		}
+		if unstored || s.anyJobLocked(busy) {
 			x.drainDelayed = s.anyJobLocked(func(m *coordinator.Machine) bool { return m.Placement().DrainDelayed(x.member.Node) })
 			return false
 		}
 		x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Drained{Drained: &parleyv1.Drained{}}})
 		return true
-	})
-}
-
-func (s *Server) busyLocked(x *session) bool {
-	return s.anyJobLocked(func(m *coordinator.Machine) bool {
-		return m.CheckpointPending() || !s.endsWith(x) && m.Placement().Busy(x.member.Node)
 	})
 }

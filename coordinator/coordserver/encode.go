@@ -20,60 +20,57 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 		r.nodes[o.To] = true
 	}
 	m = &parleyv1.CoordinatorMessage{}
-	id := string(r.id)
+	id, spec := string(r.id), r.machine.Job().Canonical
 	switch {
 	case o.Scan != nil:
-		s := &parleyv1.Scan{Job: id, Spec: r.machine.Job().Canonical(), Pass: r.pass}
+		s := &parleyv1.Scan{Job: id, Spec: spec(), Pass: r.pass}
 		m.Body, fill = &parleyv1.CoordinatorMessage_Scan{Scan: s}, func() { s.Train, s.Test = sharedScan(o.Scan.Train), sharedScan(o.Scan.Test) }
 	case o.Fit != nil:
-		f := &parleyv1.Fit{Job: id, Spec: r.machine.Job().Canonical(), Units: units(o.Fit), Pass: r.pass, Trainers: r.machine.Placement().TrainerAddresses()}
+		f := &parleyv1.Fit{Job: id, Spec: spec(), Units: mapped(o.Fit, encodeUnit), Pass: r.pass, Trainers: r.machine.Placement().TrainerAddresses()}
 		if o.Task != nil {
 			f.State, f.Results = o.Task.State, o.Task.Results
 		}
 		packed := r.packedOf(r.machine.Scans())
 		m.Body, fill = &parleyv1.CoordinatorMessage_Fit{Fit: f}, func() { f.Train, f.Test = packed.manifests() }
 	case o.Prepare != nil:
-		p := &parleyv1.Prepare{Job: id, Spec: r.machine.Job().Canonical(), Ranges: o.Prepare.Servers, Pass: r.pass, Trainers: r.machine.Placement().TrainerAddresses()}
+		p := &parleyv1.Prepare{Job: id, Spec: spec(), Ranges: o.Prepare.Servers, Pass: r.pass, Trainers: r.machine.Placement().TrainerAddresses()}
 		packed := r.final()
 		m.Body, fill = &parleyv1.CoordinatorMessage_Prepare{Prepare: p}, func() { p.Train, p.Test = packed.manifests() }
 	case o.Create != nil:
 		c := r.create(o.Create)
 		m.Body, fill = &parleyv1.CoordinatorMessage_Create{Create: c}, r.fillCreate(c)
 	case o.Probe != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Probe{Probe: &parleyv1.Probe{Job: id, Spec: r.machine.Job().Canonical(), Write: o.Probe.Write, Find: o.Probe.Find, Restart: o.Probe.Restart}}
+		m.Body = &parleyv1.CoordinatorMessage_Probe{Probe: &parleyv1.Probe{Job: id, Spec: spec(), Write: o.Probe.Write, Find: o.Probe.Find, Restart: o.Probe.Restart}}
 		if p := r.machine.Plan(); o.Probe.Find && p != nil {
 			fill = func() { p.Hash() } // the machine compares it with those of the checkpoints, under the lock
 		}
 	case o.Route != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Route{Route: &parleyv1.Route{Job: id, Ranges: o.Route.Servers, Floor: uint64(o.Route.Floor)}}
 	case o.Yield != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Yield{Yield: &parleyv1.Yield{Job: id, Spec: r.machine.Job().Canonical(), Range: uint32(o.Yield.Range), To: o.Yield.To}}
+		m.Body = &parleyv1.CoordinatorMessage_Yield{Yield: &parleyv1.Yield{Job: id, Spec: spec(), Range: uint32(o.Yield.Range), To: o.Yield.To}}
 	case o.Copy != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Copy{Copy: &parleyv1.CopyOrder{Job: id, Spec: r.machine.Job().Canonical(), Range: uint32(o.Copy.Range), Ranges: uint32(len(r.machine.Plan().Ranges)), To: o.Copy.To, View: uint32(o.Copy.View), Whole: o.Copy.Whole, Forget: o.Copy.Forget}}
+		m.Body = &parleyv1.CoordinatorMessage_Copy{Copy: &parleyv1.CopyOrder{Job: id, Spec: spec(), Range: uint32(o.Copy.Range), Ranges: uint32(len(r.machine.Plan().Ranges)), To: o.Copy.To, View: uint32(o.Copy.View), Whole: o.Copy.Whole, Forget: o.Copy.Forget}}
 	case o.Promote != nil:
-		p := &parleyv1.Promote{Job: id, Copies: numbers(o.Promote.Copies)}
-		for _, term := range o.Promote.Terms {
-			p.Terms = append(p.Terms, uint64(term))
-		}
+		p := &parleyv1.Promote{Job: id, Copies: numbers[uint32](o.Promote.Copies), Terms: numbers[uint64](o.Promote.Terms)}
 		m.Body = &parleyv1.CoordinatorMessage_Promote{Promote: p}
 	case o.Snapshot != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Snapshot{Snapshot: &parleyv1.Snapshot{Job: id, Name: nameOf(o.Snapshot.Checkpoint), Ranges: numbers(o.Ranges), Last: o.Snapshot.Last}}
+		m.Body = &parleyv1.CoordinatorMessage_Snapshot{Snapshot: &parleyv1.Snapshot{Job: id, Name: nameOf(o.Snapshot.Checkpoint), Ranges: numbers[uint32](o.Ranges), Last: o.Snapshot.Last}}
 	case o.Commit != nil:
 		c := &parleyv1.Commit{Job: id, Name: nameOf(o.Commit.Checkpoint), Keep: uint32(r.job.Run.Checkpoint.Keep)}
 		manifest := r.checkpoint(o.Commit)
 		m.Body, fill = &parleyv1.CoordinatorMessage_Commit{Commit: c}, func() { c.Manifest = manifest() }
 	case o.Fence != nil:
-		f := &parleyv1.FenceOrder{Job: id, Ranges: numbers(o.Ranges)}
+		f := &parleyv1.FenceOrder{Job: id, Ranges: numbers[uint32](o.Ranges)}
 		for _, x := range o.Fence {
 			f.Fences = append(f.Fences, &parleyv1.Fence{Worker: uint32(x.Worker), Term: uint64(x.Term)})
 		}
 		m.Body = &parleyv1.CoordinatorMessage_Fence{Fence: f}
 	case o.Assign != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Assign{Assign: &parleyv1.Assign{Job: id, Workers: assignments(o.Assign)}}
+		m.Body = &parleyv1.CoordinatorMessage_Assign{Assign: &parleyv1.Assign{Job: id, Workers: mapped(o.Assign, encodeAssignment)}}
 	case o.Release != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Release{Release: &parleyv1.Release{Job: id, Workers: assignments(o.Release)}}
+		m.Body = &parleyv1.CoordinatorMessage_Release{Release: &parleyv1.Release{Job: id, Workers: mapped(o.Release, encodeAssignment)}}
 	case o.Evaluate != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Evaluate{Evaluate: &parleyv1.Evaluate{Job: id, Units: units(o.Evaluate)}}
+		m.Body = &parleyv1.CoordinatorMessage_Evaluate{Evaluate: &parleyv1.Evaluate{Job: id, Units: mapped(o.Evaluate, encodeUnit)}}
 	case o.Poll:
 		m.Body = &parleyv1.CoordinatorMessage_Poll{Poll: &parleyv1.Poll{}}
 	case o.Save != nil:
@@ -110,18 +107,12 @@ func (r *jobRecord) streamOrder(s *parleyv1.StreamOrder, o *coordinator.StreamOr
 	return r.save(s.Save, o.Save)
 }
 
-func units(list []plan.Unit) (out []*parleyv1.Unit) {
-	for _, u := range list {
-		out = append(out, &parleyv1.Unit{Set: string(u.Set), Number: uint32(u.Number), Term: uint64(u.Term)})
-	}
-	return out
+func encodeUnit(u plan.Unit) *parleyv1.Unit {
+	return &parleyv1.Unit{Set: string(u.Set), Number: uint32(u.Number), Term: uint64(u.Term)}
 }
 
-func assignments(list []coordinator.Assignment) (out []*parleyv1.Assignment) {
-	for _, a := range list {
-		out = append(out, &parleyv1.Assignment{Worker: uint32(a.Worker), Term: uint64(a.Term), Round: uint64(a.Round), Until: uint64(a.Until)})
-	}
-	return out
+func encodeAssignment(a coordinator.Assignment) *parleyv1.Assignment {
+	return &parleyv1.Assignment{Worker: uint32(a.Worker), Term: uint64(a.Term), Round: uint64(a.Round), Until: uint64(a.Until)}
 }
 
 // create describes ranges to a server, which knows nothing of data or plans.
@@ -132,9 +123,7 @@ func (r *jobRecord) create(o *coordinator.CreateRangesOrder) *parleyv1.Create {
 		used, _ := p.UsedKeys()
 		c.Used = uint64(used)
 	}
-	for _, n := range p.Layers {
-		c.Layers = append(c.Layers, uint64(n))
-	}
+	c.Layers = numbers[uint64](p.Layers)
 	if o.From != nil {
 		c.From = nameOf(*o.From)
 	}
@@ -222,19 +211,13 @@ func mustMarshal(x any) []byte {
 	return text
 }
 
-func numbers(ids []param.RangeID) (out []uint32) {
-	for _, id := range ids {
-		out = append(out, uint32(id))
-	}
-	return out
+// numbers converts a list of integers.
+func numbers[To, From ~int | ~uint32 | ~uint64](list []From) []To {
+	return mapped(list, func(x From) To { return To(x) })
 }
 
 func nameOf(c coordinator.Checkpoint) *parleyv1.CheckpointName {
 	return &parleyv1.CheckpointName{Dir: c.Dir, Version: uint64(c.Version)}
-}
-
-func decodeName(m *parleyv1.CheckpointName) coordinator.Checkpoint {
-	return coordinator.Checkpoint{Dir: m.GetDir(), Version: param.Version(m.GetVersion())}
 }
 
 func encodeTiming(t coordinator.Timing) *parleyv1.Timing {
@@ -250,4 +233,12 @@ func sharedScan(s *coordinator.SharedScan) *parleyv1.SharedScan {
 		return nil
 	}
 	return &parleyv1.SharedScan{Listing: rpc.Pack(s.Listing), Results: s.Results}
+}
+
+// mapped applies f to each element. It returns nil for none.
+func mapped[From, To any](list []From, f func(From) To) (out []To) {
+	for _, x := range list {
+		out = append(out, f(x))
+	}
+	return out
 }

@@ -1,6 +1,7 @@
 package coordserver
 
 import (
+	"fmt"
 	"maps"
 	"time"
 
@@ -34,10 +35,10 @@ func (x *session) acknowledge(now time.Time, sequence uint64) {
 	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Ack{Ack: ack}})
 }
 
-// ackDelayedLocked answers the nodes whose heartbeats are held up behind large messages of their own. They would
+// ackDelayed answers the nodes whose heartbeats are held up behind large messages of their own. They would
 // otherwise give the coordinator up.
-func (s *Server) ackDelayedLocked(now time.Time) {
-	for _, x := range s.mu.sessions {
+func (t *sessionTable) ackDelayed(now time.Time) {
+	for _, x := range t.byNode {
 		if now.Sub(x.acked) > silentFor/2 && (x.messagePending.Load() || x.heartbeat.last.After(x.acked)) {
 			x.acknowledge(now, 0)
 		}
@@ -97,10 +98,21 @@ func (s *Server) leaseExpiredLocked(now time.Time, x *session) bool {
 		return false
 	}
 	silent := now.Sub(x.heartbeat.last)
-	if silent > s.mu.expired.extend(x.member.Node, s.leaseOf(x)) {
+	if silent > s.mu.nodes.expired.extend(x.member.Node, s.leaseOf(x)) {
 		return true
 	}
 	has := func(m *coordinator.Machine) bool { return m.Placement().Serves(x.member.Node) }
 	needs := func(m *coordinator.Machine) bool { return !m.Placement().CanFailOver(x.member.Node) }
-	return silent > s.mu.expired.extend(x.member.Node, replicatedLease) && s.anyJobLocked(has) && !s.anyJobLocked(needs)
+	return silent > s.mu.nodes.expired.extend(x.member.Node, replicatedLease) && s.anyJobLocked(has) && !s.anyJobLocked(needs)
+}
+
+// noteHeartbeat acknowledges a heartbeat, and keeps what it says of the node.
+func (x *session) noteHeartbeat(now time.Time, h *parleyv1.Heartbeat) {
+	x.acknowledge(now, h.GetSequence())
+	x.idle, x.noWorkers, x.outOfMemory = h.GetIdle(), len(h.GetWorkers()) == 0, nil
+	x.ends, x.late = h.GetCertificateEnds(), h.GetCertificateLate()
+	x.memory, x.memoryLimit, x.resources = h.GetMemory(), h.GetMemoryLimit(), h.GetResources()
+	if used, limit := x.memory, x.memoryLimit; limit > 0 && used > limit/10*9 {
+		x.outOfMemory = fmt.Errorf("it had used %.1f of %.1f GB of memory, so the system has probably killed it", float64(used)/1e9, float64(limit)/1e9)
+	}
 }

@@ -43,7 +43,7 @@ func (s *Server) stepLocked(r *jobRecord, input func()) {
 
 // anyJobLocked reports whether a condition holds for the machine of an active job.
 func (s *Server) anyJobLocked(holds func(*coordinator.Machine) bool) (found bool) {
-	for _, r := range s.mu.active {
+	for _, r := range s.mu.jobs.active {
 		s.guardLocked(r, func() { found = found || holds(r.machine) })
 	}
 	return found
@@ -70,7 +70,7 @@ func (s *Server) abortLocked(r *jobRecord, cause error) {
 	}
 	r.machine = r.endedMachine(last)
 	clear(r.orders) // a write in progress has counted them, so they stay, addressed to nobody
-	for node := range s.mu.sessions {
+	for node := range s.mu.nodes.byNode {
 		r.orders = append(r.orders, coordinator.Order{To: node, End: &coordinator.EndJobOrder{Reason: cause.Error()}})
 	}
 	if !s.mustPersistFirstLocked(r) {
@@ -107,14 +107,4 @@ func (s *Server) setAsideLocked(r *jobRecord, cause error) {
 	s.abortLocked(r, fmt.Errorf("the job's stored state cannot be loaded: %w. It was moved to %s%s/%s; "+
 		"parley resume %s continues from the last checkpoint",
 		cause, s.store.dir, BrokenSuffix, r.setAside, cmp.Or(job.Shown(r.job.Output), "OUTPUT")))
-}
-
-// jobOf returns the job that a node's response is about.
-func jobOf(m *parleyv1.AgentMessage) param.JobID {
-	message := m.ProtoReflect()
-	body := message.Get(message.WhichOneof(message.Descriptor().Oneofs().ByName("body"))).Message().Interface()
-	if response, ok := body.(interface{ GetJob() string }); ok {
-		return param.JobID(response.GetJob())
-	}
-	return ""
 }

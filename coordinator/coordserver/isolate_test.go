@@ -61,7 +61,7 @@ func aloneAndInGroup(t *testing.T, name string, f func(t *testing.T, dirs stores
 func (w *world) withRecord(id string, f func(r *jobRecord)) {
 	w.server.mu.Lock()
 	defer w.server.mu.Unlock()
-	f(w.server.mu.jobs[param.JobID(id)])
+	f(w.server.mu.jobs.byID[param.JobID(id)])
 }
 
 func (w *world) expect(id, phase, text string) {
@@ -116,7 +116,7 @@ func TestPanicFailsOneJob(t *testing.T) {
 			s.dispatchLocked(r)
 		}),
 		"fill": locked(func(s *Server, r *jobRecord) {
-			s.postLocked(r, outgoingOrder{to: s.mu.sessions["n"], fill: func() { panic("injected") }})
+			s.postLocked(r, outgoingOrder{to: s.mu.nodes.byNode["n"], fill: func() { panic("injected") }})
 		}),
 		"task": locked(func(s *Server, r *jobRecord) {
 			r.tasks = append(r.tasks, coordinator.BackgroundTask{Do: func() error { panic("injected") }})

@@ -7,6 +7,15 @@ import (
 	"parley/internal/param"
 )
 
+// leadership is this coordinator's role in its Raft group.
+type leadership struct {
+	leader    func() (bind string, self bool) // Config.Leader
+	standby   bool                            // another coordinator leads, or this one has not recovered the jobs yet
+	term      int                             // counts the calls of Lead
+	commit    CommitFunc                      // of the last call
+	recovered chan struct{}                   // closed when the jobs are recovered or leadership is lost; nil if neither is pending
+}
+
 // CommitFunc commits an entry to the Raft log; each coordinator then passes it to ApplyEntry. It fails once
 // the leader's term has ended.
 type CommitFunc func(entry []byte) error
@@ -21,52 +30,50 @@ func (s *Server) replicated() bool { return s.config.Group != nil }
 func (s *Server) Lead(commit CommitFunc) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.mu.terms, s.mu.commit = s.mu.terms+1, commit
-	s.signalRecoveredLocked()
+	s.mu.lead.term++
+	s.mu.lead.commit = commit
+	s.mu.lead.signalRecovered()
 	if commit != nil && !s.mu.stopped {
-		term := s.mu.terms
-		s.mu.begins = make(chan struct{})
+		term := s.mu.lead.term
+		s.mu.lead.recovered = make(chan struct{})
 		s.tasks.Go(func() { s.recoverJobs(term) })
 		return
 	}
-	s.mu.rests = true
-	for _, x := range s.mu.sessions {
-		x.cancel(param.Errorf(param.Retryable, "another coordinator is now the leader"))
-	}
-	clear(s.mu.sessions)
-	clear(s.mu.jobs)
-	clear(s.mu.started)
-	s.mu.order, s.mu.forgotten, s.mu.active, s.mu.unwritten, s.mu.leaving, s.mu.coming = nil, nil, nil, nil, nil, nil
+	s.mu.lead.standby = true
+	s.mu.nodes.disconnect("another coordinator is now the leader")
+	s.mu.nodes.leaving, s.mu.nodes.coming = nil, nil
+	s.mu.forgotten, s.mu.unwritten = nil, nil
+	s.mu.jobs = newJobTable()
 	s.mu.loads = newLoadTracker()
 }
 
 // recoverJobs loads the stored jobs and continues them, if this coordinator is still the leader.
 func (s *Server) recoverJobs(term int) {
 	jobs := s.load()
-	roster := s.loadRoster()
+	roster := s.store.loadRoster(s.config.Limits.Takeover)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.terms == term {
-		s.mu.lost = roster
+	if s.mu.lead.term == term {
+		s.mu.nodes.lost = roster
 		s.mu.clock = pausableClock{} // its pauses as a follower are no part of any job
 		s.recoverJobsLocked(jobs)
-		s.mu.rests = false
-		s.signalRecoveredLocked()
+		s.mu.lead.standby = false
+		s.mu.lead.signalRecovered()
 	}
 }
 
-// signalRecoveredLocked wakes the callers of awaitRecovery.
-func (s *Server) signalRecoveredLocked() {
-	if s.mu.begins != nil {
-		close(s.mu.begins)
-		s.mu.begins = nil
+// signalRecovered wakes the callers of awaitRecovery.
+func (l *leadership) signalRecovered() {
+	if l.recovered != nil {
+		close(l.recovered)
+		l.recovered = nil
 	}
 }
 
 // awaitRecovery waits until a new leader has recovered the jobs, so that nodes need not keep retrying.
 func (s *Server) awaitRecovery(ctx context.Context) {
 	s.mu.Lock()
-	begins := s.mu.begins
+	begins := s.mu.lead.recovered
 	s.mu.Unlock()
 	if begins != nil {
 		select {
@@ -76,12 +83,12 @@ func (s *Server) awaitRecovery(ctx context.Context) {
 	}
 }
 
-// checkLeaderLocked returns an error unless this coordinator is the leader.
-func (s *Server) checkLeaderLocked() error {
-	if !s.mu.rests {
+// check returns an error unless this coordinator is the leader.
+func (l *leadership) check() error {
+	if !l.standby {
 		return nil
 	}
-	switch bind, self := s.config.Leader(); {
+	switch bind, self := l.leader(); {
 	case bind == "":
 		return param.Errorf(param.Retryable, "the coordinators have no leader at the moment: a quorum (majority) of them must be running")
 	case self:
@@ -97,7 +104,7 @@ func (s *Server) checkLeaderLocked() error {
 func (s *Server) commitChange(ctx context.Context, changeLocked func() error) error {
 	s.awaitRecovery(ctx)
 	s.mu.Lock()
-	term := s.mu.terms
+	term := s.mu.lead.term
 	var err error
 	panicked := s.catch("", func() { err = changeLocked() }) // the lock must be released
 	s.mu.Unlock()
@@ -108,7 +115,7 @@ func (s *Server) commitChange(ctx context.Context, changeLocked func() error) er
 	err = s.writeAll(true)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err != nil || s.mu.terms != term {
+	if err != nil || s.mu.lead.term != term {
 		return param.Errorf(param.Retryable, "a quorum of the coordinators has not confirmed this: try again")
 	}
 	return nil

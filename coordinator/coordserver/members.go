@@ -1,22 +1,51 @@
 package coordserver
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"parley/coordinator"
 	"parley/internal/param"
+	"parley/internal/protocol"
 	parleyv1 "parley/proto/parley/v1"
 )
+
+// sessionTable holds the sessions of the live nodes, and what is known of lost ones.
+type sessionTable struct {
+	byNode  map[param.NodeID]*session
+	leaving []*session // that are draining
+	coming  []*session // that the jobs have not been told of
+	came    time.Time  // when the jobs were last told
+	expired expiredLeases
+	sought  map[param.NodeID]bool // absent nodes whose addresses are being probed
+
+	lost        []lostNode // oldest first
+	rosterDirty bool
+	wakeStore   func()
+}
+
+// has reports whether a session is still its node's current one.
+func (t *sessionTable) has(x *session) bool { return t.byNode[x.member.Node] == x }
+
+// disconnect ends all sessions without counting their nodes as lost.
+func (t *sessionTable) disconnect(why string) {
+	for _, x := range t.byNode {
+		x.cancel(param.Errorf(param.Retryable, "%s", why))
+	}
+	clear(t.byNode)
+}
 
 // membersLocked returns all nodes in the order of their names, with what they have of each job.
 func (s *Server) membersLocked(now time.Time) (list []*parleyv1.MemberStatus) {
 	members := map[param.NodeID]*parleyv1.MemberStatus{}
-	for _, x := range s.sessionsLocked(every) {
+	for _, x := range s.mu.nodes.filter(every) {
 		m := x.status(now)
 		list, members[x.member.Node] = append(list, m), m
 	}
-	for _, r := range s.mu.active {
+	for _, r := range s.mu.jobs.active {
 		var holdings map[param.NodeID]coordinator.NodeAssignment
 		s.guardLocked(r, func() { holdings = r.machine.Placement().Holdings() })
 		for node, h := range holdings {
@@ -30,14 +59,67 @@ func (s *Server) membersLocked(now time.Time) (list []*parleyv1.MemberStatus) {
 	return list
 }
 
-func qualify[T param.Worker | param.RangeID](id param.JobID, numbers []T) (out []string) {
-	for _, n := range numbers {
-		out = append(out, fmt.Sprintf("%s/%d", id, n))
-	}
-	return out
+func qualify[T param.Worker | param.RangeID](id param.JobID, numbers []T) []string {
+	return mapped(numbers, func(n T) string { return fmt.Sprintf("%s/%d", id, n) })
 }
 
 func (x *session) status(now time.Time) *parleyv1.MemberStatus {
 	return &parleyv1.MemberStatus{Node: string(x.member.Node), Bind: x.member.Bind, Roles: x.roles, Silent: now.Sub(x.heartbeat.last).Seconds(),
 		CertificateEnds: x.ends, CertificateLate: x.late, Version: x.version, Memory: x.memory, MemoryLimit: x.memoryLimit, Resources: x.resources}
 }
+
+// probeAbsentLocked probes the addresses of the nodes that a takeover waits for, one probe at a time for each. Nobody
+// reports the death of a node that died together with the last coordinator. If its address is gone, the job need not
+// wait; other nodes may only be slow.
+func (s *Server) probeAbsentLocked(r *jobRecord) {
+	if s.config.Vanished == nil || s.mu.stopped {
+		return
+	}
+	for _, node := range r.machine.Absent() {
+		if s.mu.nodes.sought[node] {
+			continue
+		}
+		s.mu.nodes.sought[node] = true
+		s.tasks.Go(func() { s.probeAbsent(node) })
+	}
+}
+
+func (s *Server) probeAbsent(node param.NodeID) {
+	bind := string(node)
+	bind = bind[:max(0, strings.LastIndexByte(bind, '-'))] // a node is called after its address
+	vanished := s.config.Vanished(bind)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.mu.nodes.sought, node)
+	if !vanished || s.mu.nodes.byNode[node] != nil {
+		return
+	}
+	for _, r := range s.mu.jobs.active {
+		s.stepLocked(r, func() { r.machine.Gone(s.nowLocked(), node) })
+	}
+}
+
+// filter returns the sessions for which a condition holds, in the order of their nodes.
+func (t *sessionTable) filter(holds func(*session) bool) (list []*session) {
+	for _, x := range t.byNode {
+		if holds(x) {
+			list = append(list, x)
+		}
+	}
+	slices.SortFunc(list, func(a, b *session) int { return cmp.Compare(a.member.Node, b.member.Node) })
+	return list
+}
+
+// builds returns the builds of all nodes but one. Trainers and servers speak with each other too,
+// so a node has to work with all of them.
+func (t *sessionTable) builds(own protocol.Build, but string) []protocol.Build {
+	builds := []protocol.Build{own}
+	for _, x := range t.byNode {
+		if x.build.Node != but {
+			builds = append(builds, x.build)
+		}
+	}
+	return builds
+}
+
+func every(*session) bool { return true }

@@ -13,13 +13,6 @@ type JobLog struct {
 	term   int
 }
 
-// announceLocked tells Config.Observe of a job.
-func (s *Server) announceLocked(r *jobRecord) {
-	if s.config.Observe != nil && r.spec != nil {
-		s.config.Observe(JobLog{s, r, s.mu.terms})
-	}
-}
-
 // ID returns the job's id.
 func (l JobLog) ID() param.JobID { return l.record.id }
 
@@ -30,11 +23,11 @@ func (l JobLog) Read(from int) *parleyv1.WatchReply {
 	s, r := l.server, l.record
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.terms != l.term {
+	if s.mu.lead.term != l.term {
 		return nil
 	}
 	sure := committedState{len(r.events), r.over}
-	if s.replicated() && s.mu.jobs[r.id] == r {
+	if s.replicated() && s.mu.jobs.has(r) {
 		sure = r.committed
 	}
 	reply := &parleyv1.WatchReply{Status: s.statusLocked(r, s.nowLocked(), true), Events: r.events[from:max(from, sure.events)]}

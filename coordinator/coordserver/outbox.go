@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"parley/coordinator"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -37,7 +38,7 @@ func (s *Server) flush(r *jobRecord) {
 	for ; len(r.outbox) > 0; r.outbox = r.outbox[1:] {
 		o := r.outbox[0]
 		if o.fill != nil {
-			if r.over || s.mu.stopped || s.mu.sessions[o.to.member.Node] != o.to {
+			if r.over || s.mu.stopped || !s.mu.nodes.has(o.to) {
 				continue
 			}
 			s.mu.Unlock()
@@ -58,9 +59,58 @@ func (s *Server) flush(r *jobRecord) {
 
 // keepManifestsLocked has the manifests persisted that trainers are prepared with.
 func (s *Server) keepManifestsLocked(r *jobRecord, packed [2][]byte) {
-	if !r.over && s.mu.jobs[r.id] == r && !slices.EqualFunc(r.manifests[:], packed[:], bytes.Equal) {
+	if !r.over && s.mu.jobs.has(r) && !slices.EqualFunc(r.manifests[:], packed[:], bytes.Equal) {
 		r.manifests, r.written.manifests = packed, false
 		s.markDirtyLocked(r)
 		s.guardLocked(r, func() { s.packAheadLocked(r) })
 	}
+}
+
+// dispatchLocked sends a machine's orders and records its events.
+func (s *Server) dispatchLocked(r *jobRecord) {
+	s.guardLocked(r, func() { s.takeOutputLocked(r) })
+}
+
+func (s *Server) takeOutputLocked(r *jobRecord) {
+	orders, events := r.machine.TakeOutput()
+	r.appendEvents(events)
+	if r.orders = append(r.orders, orders...); !s.mustPersistFirstLocked(r) {
+		s.releaseOrdersLocked(r, len(r.orders))
+	}
+	if len(orders)+len(events) > 0 {
+		s.markDirtyLocked(r)
+	}
+	if over, _ := r.machine.Ended(); over && !r.over {
+		r.finish(s.config)
+		s.startLocked(s.nowLocked())
+	}
+	if r.tasks = append(r.tasks, r.machine.TakeTasks()...); len(r.tasks) > 0 && !r.busy && !s.mu.stopped {
+		r.busy = true
+		s.tasks.Go(func() { s.runTasks(r) })
+	}
+}
+
+// mustPersistFirstLocked reports whether a job's orders must wait until the state that led to them is
+// persisted. Nodes release a finished job only after that.
+func (s *Server) mustPersistFirstLocked(r *jobRecord) bool {
+	if s.store.dir == "" {
+		return false
+	}
+	over, _ := r.machine.Ended()
+	return r.writing || slices.ContainsFunc(r.orders, coordinator.Order.Durable) || over && !r.written.outcome || s.replicated() && slices.ContainsFunc(r.orders, coordinator.Order.Binding)
+}
+
+// releaseOrdersLocked sends the first orders of those that wait.
+func (s *Server) releaseOrdersLocked(r *jobRecord, n int) {
+	var orders []coordinator.Order
+	orders, r.orders = r.orders[:n], slices.Clone(r.orders[n:])
+	s.guardLocked(r, func() {
+		for _, o := range orders {
+			obsolete := r.over && o.End == nil && r.job.IsStream() // its orders often wait, and its data is gone by now
+			if x := s.mu.nodes.byNode[o.To]; x != nil && !obsolete {
+				m, fill := r.encode(o)
+				s.postLocked(r, outgoingOrder{x, m, fill})
+			}
+		}
+	})
 }

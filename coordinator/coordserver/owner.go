@@ -24,26 +24,39 @@ func ownerOf(user string, by *pki.Caller) (name, owner string) {
 func (s *Server) Opens(job param.JobID, pass string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r := s.mu.jobs[job]
+	r := s.mu.jobs.byID[job]
 	return r != nil && r.pass != "" && r.pass == pass
 }
 
 // authorizeLocked returns a job that a caller may change, and logs who does what to it. Admins may change
 // all jobs, others those that they have submitted.
 func (s *Server) authorizeLocked(ctx context.Context, id, what string) (*jobRecord, error) {
-	if err := s.checkLeaderLocked(); err != nil {
+	r, err := s.findLocked(id)
+	switch by := pki.CallerOf(ctx); {
+	case err != nil:
 		return nil, err
-	}
-	r, by := s.mu.jobs[param.JobID(id)], pki.CallerOf(ctx)
-	switch {
-	case r == nil:
-		return nil, s.unknownJob(id)
 	case by == nil:
 		s.config.Logger.Info("job changed", "job", r.id, "do", what)
-	case by.Name == r.owner || by.May(string(pki.Admin)):
+	case r.mayChange(by):
 		s.config.Logger.Info("job changed", "job", r.id, "do", what, "by", by.Name)
 	default:
 		return nil, param.Errorf(param.Denied, "job %s was submitted by %s: the token %s can only %s jobs of its own", id, cmp.Or(r.user, "another user"), by.Name, what)
 	}
 	return r, nil
+}
+
+// mayChange reports whether a caller owns the job or is an admin. by is nil in a cluster without authentication.
+func (r *jobRecord) mayChange(by *pki.Caller) bool {
+	return by == nil || by.Name == r.owner || by.May(string(pki.Admin))
+}
+
+// findLocked returns the job that a client asks for.
+func (s *Server) findLocked(id string) (*jobRecord, error) {
+	if err := s.mu.lead.check(); err != nil {
+		return nil, err
+	}
+	if r := s.mu.jobs.byID[param.JobID(id)]; r != nil {
+		return r, nil
+	}
+	return nil, param.Errorf(param.Invalid, "no job %q here: parley status lists the jobs of this cluster", id)
 }

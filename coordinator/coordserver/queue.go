@@ -49,9 +49,9 @@ func (l QueueLimits) slots(p pool) (n int, flag string) {
 
 func (r *jobRecord) queued() bool { return r.machine.Phase() == coordinator.Queued }
 
-// countLocked returns how many jobs of a pool run and how many wait in the queue.
-func (s *Server) countLocked(p pool) (running, queued int) {
-	for _, r := range s.mu.active {
+// count returns how many jobs of a pool run and how many wait in the queue.
+func (t *jobTable) count(p pool) (running, queued int) {
+	for _, r := range t.active {
 		switch {
 		case poolOf(r.job) != p:
 		case r.queued():
@@ -63,21 +63,21 @@ func (s *Server) countLocked(p pool) (running, queued int) {
 	return running, queued
 }
 
-// admitLocked reports whether a job that a token submits now has to wait, and rejects it when the
+// admit reports whether a job that a token submits now has to wait, and rejects it when the
 // token has no place left in the queue. owner is "" in a cluster without authentication.
-func (s *Server) admitLocked(owner string, p pool) (waits bool, err error) {
-	running, queued := s.countLocked(p)
-	slots, flag := s.config.Room.slots(p)
+func (t *jobTable) admit(limits QueueLimits, owner string, p pool) (waits bool, err error) {
+	running, queued := t.count(p)
+	slots, flag := limits.slots(p)
 	if running < slots && queued == 0 {
 		return false, nil
 	}
 	own := 0
-	for _, r := range s.mu.active {
+	for _, r := range t.active {
 		if r.queued() && r.owner == owner && poolOf(r.job) == p {
 			own++
 		}
 	}
-	if own < s.config.Room.Queued {
+	if own < limits.Queued {
 		return true, nil
 	}
 	full := fmt.Sprintf("%d queued, which is the limit", own)
@@ -98,28 +98,20 @@ func describeRunning(n int) string {
 // startLocked starts the first jobs of the queue, as many as there is room for.
 func (s *Server) startLocked(now time.Time) {
 	for p := range pools {
-		s.fillPoolLocked(now, p)
-	}
-}
-
-func (s *Server) fillPoolLocked(now time.Time, p pool) {
-	slots, _ := s.config.Room.slots(p)
-	for {
-		running, queued := s.countLocked(p)
-		if queued == 0 || running >= slots {
-			return
+		slots, _ := s.config.Room.slots(p)
+		for running, queued := s.mu.jobs.count(p); queued > 0 && running < slots; running, queued = s.mu.jobs.count(p) {
+			r := s.mu.jobs.queue(s.nowLocked(), p)[0]
+			s.guardLocked(r, func() { r.machine.Start(now) })
+			s.mu.jobs.noteStart(r)
+			s.dispatchLocked(r)
 		}
-		r := s.queueLocked(p)[0]
-		s.guardLocked(r, func() { r.machine.Start(now) })
-		s.noteStartLocked(r)
-		s.dispatchLocked(r)
 	}
 }
 
-// noteStartLocked remembers when a token last had a job started.
-func (s *Server) noteStartLocked(r *jobRecord) {
-	if at := r.machine.Started(); at.After(s.mu.started[r.owner]) {
-		s.mu.started[r.owner] = at
+// noteStart remembers when a token last had a job started.
+func (t *jobTable) noteStart(r *jobRecord) {
+	if at := r.machine.Started(); at.After(t.started[r.owner]) {
+		t.started[r.owner] = at
 	}
 }
 
@@ -136,13 +128,13 @@ func compareShares(a, b *ownerShare) int {
 	return cmp.Or(cmp.Compare(a.running, b.running), a.started.Compare(b.started), a.queued[0].submitted.Compare(b.queued[0].submitted))
 }
 
-// sharesLocked returns the shares of the tokens that have queued jobs.
-func (s *Server) sharesLocked(p pool) (waiting []*ownerShare) {
+// shares returns the shares of the tokens that have queued jobs.
+func (t *jobTable) shares(p pool) (waiting []*ownerShare) {
 	byOwner := map[string]*ownerShare{}
-	for _, r := range s.mu.active {
+	for _, r := range t.active {
 		x := byOwner[r.owner]
 		if x == nil {
-			x = &ownerShare{started: s.mu.started[r.owner]}
+			x = &ownerShare{started: t.started[r.owner]}
 			byOwner[r.owner] = x
 		}
 		switch {
@@ -162,11 +154,10 @@ func (s *Server) sharesLocked(p pool) (waiting []*ownerShare) {
 	return waiting
 }
 
-// queueLocked returns the queued jobs in the order in which they would start if no running job
+// queue returns the queued jobs in the order in which they would start if no running job
 // ended and none were submitted.
-func (s *Server) queueLocked(p pool) (queue []*jobRecord) {
-	now := s.nowLocked()
-	for shares := s.sharesLocked(p); len(shares) > 0; {
+func (t *jobTable) queue(now time.Time, p pool) (queue []*jobRecord) {
+	for shares := t.shares(p); len(shares) > 0; {
 		x := slices.MinFunc(shares, compareShares)
 		queue = append(queue, x.queued[0])
 		x.queued, x.running, x.started = x.queued[1:], x.running+1, now.Add(time.Duration(len(queue)))
@@ -175,17 +166,17 @@ func (s *Server) queueLocked(p pool) (queue []*jobRecord) {
 	return queue
 }
 
-// addQueuePositionsLocked completes the statuses of queued jobs with their places in the queue.
-func (s *Server) addQueuePositionsLocked(jobs ...*parleyv1.JobStatus) {
+// addQueuePositions completes the statuses of queued jobs with their places in the queue.
+func (t *jobTable) addQueuePositions(now time.Time, jobs ...*parleyv1.JobStatus) {
 	if !slices.ContainsFunc(jobs, func(m *parleyv1.JobStatus) bool { return m.GetPhase() == string(coordinator.Queued) }) {
 		return
 	}
 	for p := range pools {
 		places := map[param.JobID]int{}
-		for i, r := range s.queueLocked(p) {
+		for i, r := range t.queue(now, p) {
 			places[r.id] = i + 1
 		}
-		running, _ := s.countLocked(p)
+		running, _ := t.count(p)
 		for _, m := range jobs {
 			if place := places[param.JobID(m.GetJob())]; place > 0 {
 				m.Place, m.Owner, m.Why, m.Since = uint32(place), "queue", describeQueue(p, running, place), m.GetSeconds()
@@ -211,16 +202,4 @@ func describeQueue(p pool, running, place int) string {
 	default:
 		return fmt.Sprintf("%s; %d are ahead of it", why, before)
 	}
-}
-
-// submissionLocked returns the time of a submission, which is after that of all
-// before, so that the order outlives a restart.
-func (s *Server) submissionLocked() time.Time {
-	now := time.Now()
-	if n := len(s.mu.order); n > 0 {
-		if last := s.mu.jobs[s.mu.order[n-1]].submitted; !now.After(last) {
-			return last.Add(1)
-		}
-	}
-	return now
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/rand"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"time"
 
@@ -103,13 +102,13 @@ func (r *jobRecord) appendEvents(events []coordinator.Event) {
 		if e.Routine && len(r.events) >= keepEvents {
 			continue
 		}
-		line := encodeLine(now, e)
+		line := mustMarshal(lineOf(now, e))
 		if !r.job.IsStream() || len(r.events) < keepStreamEvents || e.Kind == "end" {
 			r.events = append(r.events, line)
 		}
 		if len(e.Rows) > 0 { // they are for the output directory, and many
 			e.Rows = nil
-			line = encodeLine(now, e)
+			line = mustMarshal(lineOf(now, e))
 		}
 		if !e.Routine {
 			r.recent = append(r.recent[max(0, len(r.recent)-statusEvents+1):], line)
@@ -127,16 +126,8 @@ func (r *jobRecord) wakeWatchers() {
 // last one is its end.
 func (r *jobRecord) notice(e coordinator.Event) {
 	now := time.Now().UTC()
-	r.recent = append(r.recent, encodeLine(now, e))
+	r.recent = append(r.recent, mustMarshal(lineOf(now, e)))
 	r.eventDigest().Add(lineOf(now, e), false)
-}
-
-func encodeLine(now time.Time, e coordinator.Event) []byte {
-	line, err := json.Marshal(lineOf(now, e))
-	if err != nil { // plain values; metrics write NaN as null
-		panic("coordserver: event: " + err.Error())
-	}
-	return line
 }
 
 // watchBytes bounds the events of one message of Watch, unless it is a single one.

@@ -23,31 +23,29 @@ const maxRetainedJobs = 10_000
 // expireJobsLocked drops ended jobs that are beyond the limits, the oldest first.
 func (s *Server) expireJobsLocked(now time.Time) {
 	ended, bytes := 0, int64(0)
-	for _, r := range s.mu.jobs {
+	for _, r := range s.mu.jobs.byID {
 		if r.over {
 			ended, bytes = ended+1, bytes+r.bytes
 		}
 	}
-	for _, id := range slices.Clone(s.mu.order) {
-		r := s.mu.jobs[id]
-		if !r.over || r.delivery.pending() || ended <= maxRetainedJobs && now.Sub(r.ended) < s.config.Keep.For && (r.bytes == 0 || bytes <= s.config.Keep.Models) {
+	keep := s.config.Keep
+	for _, r := range slices.Clone(s.mu.jobs.all) {
+		fits := ended <= maxRetainedJobs && (r.bytes == 0 || bytes <= keep.Models)
+		if !r.over || r.delivery.pending() || fits && now.Sub(r.ended) < keep.For {
 			continue
 		}
 		ended, bytes = ended-1, bytes-r.bytes
-		s.removeLocked(id)
+		s.removeLocked(r)
 	}
 }
 
 // removeLocked forgets a job, and has the nodes do so.
-func (s *Server) removeLocked(id param.JobID) {
-	r := s.mu.jobs[id]
+func (s *Server) removeLocked(r *jobRecord) {
 	s.releaseOrdersLocked(r, len(r.orders))
-	delete(s.mu.jobs, id)
-	s.mu.order = slices.DeleteFunc(s.mu.order, func(other param.JobID) bool { return other == id })
-	s.mu.active = slices.DeleteFunc(s.mu.active, func(other *jobRecord) bool { return other == r })
-	s.mu.forgotten = append(s.mu.forgotten, id)
+	s.mu.jobs.remove(r)
+	s.mu.forgotten = append(s.mu.forgotten, r.id)
 	if !s.replicated() {
-		s.dropModelsLocked(id)
+		s.mu.nodes.dropModels(r.id)
 	}
 	s.markDirtyLocked(r)
 }
@@ -59,14 +57,14 @@ func (s *Server) removed(id param.JobID, term int, err error) {
 	defer s.mu.Unlock()
 	switch {
 	case err == nil:
-		s.dropModelsLocked(id)
-	case s.mu.terms == term:
+		s.mu.nodes.dropModels(id)
+	case s.mu.lead.term == term:
 		s.mu.forgotten = append(s.mu.forgotten, id)
 	}
 }
 
-func (s *Server) dropModelsLocked(id param.JobID) {
-	for _, x := range s.mu.sessions {
+func (t *sessionTable) dropModels(id param.JobID) {
+	for _, x := range t.byNode {
 		x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Forget{Forget: &parleyv1.Forget{Job: string(id)}}})
 	}
 }

@@ -25,25 +25,25 @@ type lostNode struct {
 // Status lists up to maxLost lost nodes, each for lostFor.
 const maxLost, lostFor = 100, time.Hour
 
-// rosterChangedLocked has the roster persisted, after a node has joined, begun to drain, or left.
-func (s *Server) rosterChangedLocked(x *session) {
-	s.mu.lost = slices.DeleteFunc(s.mu.lost, func(l lostNode) bool {
+// rosterChanged has the roster persisted, after a node has joined, begun to drain, or left.
+func (t *sessionTable) rosterChanged(x *session) {
+	t.lost = slices.DeleteFunc(t.lost, func(l lostNode) bool {
 		return l.Status.GetNode() == string(x.member.Node) || time.Since(l.Heard) > lostFor
 	})
-	s.mu.rosterDirty = true
-	s.wake()
+	t.rosterDirty = true
+	t.wakeStore()
 }
 
-func (s *Server) noteLostLocked(now time.Time, x *session, cause error) {
-	s.rosterChangedLocked(x)
+func (t *sessionTable) noteLost(now time.Time, x *session, cause error) {
+	t.rosterChanged(x)
 	l := lostNode{Status: x.status(now), Heard: time.Now().Add(x.heartbeat.last.Sub(now))}
 	l.Status.Cause, l.Status.Drained = cause.Error(), x.draining
-	s.mu.lost = append(s.mu.lost[max(0, len(s.mu.lost)-maxLost+1):], l)
+	t.lost = append(t.lost[max(0, len(t.lost)-maxLost+1):], l)
 }
 
-// lostLocked returns the nodes that were lost recently and have not come back, the latest first.
-func (s *Server) lostLocked() (list []*parleyv1.MemberStatus) {
-	for _, l := range slices.Backward(s.mu.lost) {
+// recentlyLost returns the nodes that were lost recently and have not come back, the latest first.
+func (t *sessionTable) recentlyLost() (list []*parleyv1.MemberStatus) {
+	for _, l := range slices.Backward(t.lost) {
 		silent := max(0, time.Since(l.Heard))
 		if silent < lostFor && time.Now().After(l.due) && len(list) < maxLost {
 			m := proto.CloneOf(l.Status)
@@ -57,22 +57,22 @@ func (s *Server) lostLocked() (list []*parleyv1.MemberStatus) {
 // writeRoster persists the roster if it has changed.
 func (s *Server) writeRoster() {
 	s.mu.Lock()
-	if !s.mu.rosterDirty || s.mu.rests {
+	if !s.mu.nodes.rosterDirty || s.mu.lead.standby {
 		s.mu.Unlock()
 		return
 	}
-	s.mu.rosterDirty = false
-	roster := slices.Clone(s.mu.lost)
-	for _, x := range s.sessionsLocked(every) {
+	s.mu.nodes.rosterDirty = false
+	roster := slices.Clone(s.mu.nodes.lost)
+	for _, x := range s.mu.nodes.filter(every) {
 		m := &parleyv1.MemberStatus{Node: string(x.member.Node), Bind: x.member.Bind, Roles: x.roles, Version: x.version, Drained: x.draining}
 		roster = append(roster, lostNode{Status: m})
 	}
-	commit := s.mu.commit
-	leaving := slices.Clone(s.mu.leaving)
+	commit := s.mu.lead.commit
+	leaving := slices.Clone(s.mu.nodes.leaving)
 	s.mu.Unlock()
 	text, err := json.Marshal(roster)
 	if err == nil {
-		err = s.commit(StoreChange{Roster: text}, commit)
+		err = s.store.commit(StoreChange{Roster: text}, commit)
 	}
 	if err != nil {
 		s.config.Logger.Warn("cannot persist the list of nodes", "error", err)
@@ -86,8 +86,8 @@ func (s *Server) writeRoster() {
 }
 
 // loadRoster returns all nodes of the stored roster as lost. Its members have a moment to register.
-func (s *Server) loadRoster() (roster []lostNode) {
-	text, err := os.ReadFile(s.store.dir + rosterSuffix)
+func (st *jobStore) loadRoster(grace time.Duration) (roster []lostNode) {
+	text, err := os.ReadFile(st.dir + rosterSuffix)
 	if err != nil || json.Unmarshal(text, &roster) != nil {
 		return nil // no job depends on it
 	}
@@ -95,7 +95,7 @@ func (s *Server) loadRoster() (roster []lostNode) {
 	for i := range roster {
 		if l := &roster[i]; l.Heard.IsZero() {
 			l.Heard = time.Now()
-			l.due = l.Heard.Add(s.config.Limits.Takeover)
+			l.due = l.Heard.Add(grace)
 			l.Status.Cause = "it has not registered since the coordinator changed or restarted"
 		}
 	}

@@ -85,44 +85,34 @@ type Server struct {
 	tasks  sync.WaitGroup // of jobs
 	used   chan struct{}  // closed with the first job
 	use    sync.Once
-	large  chan struct{} // has an item for each large message that is being sent
+	large  sendLimiter
 	mu     struct {
 		sync.Mutex
-		sessions    map[param.NodeID]*session
-		jobs        map[param.JobID]*jobRecord
-		order       []param.JobID // of submission
-		active      []*jobRecord  // in that order
-		loads       *loadTracker  // of the active jobs
-		lost        []lostNode    // oldest first
-		rosterDirty bool
-		leaving     []*session // that drain
-		coming      []*session // of which the jobs do not know yet
-		came        time.Time  // when they were told last
-		// jobs that have to be persisted, and those whose directories are to be removed
-		unwritten []*jobRecord
-		forgotten []param.JobID
-		looked    time.Time       // for jobs to forget
-		rests     bool            // another coordinator leads, or this one has not taken up the jobs yet
-		terms     int             // counts the calls of Lead
-		commit    CommitFunc      // of the last call
-		begins    chan struct{}   // closed when this one has taken up the jobs, or another one leads; nil if there is nothing to wait for
-		stopped   bool            // no tasks are begun any more
-		done      <-chan struct{} // of Run's context
+		nodes     sessionTable
+		jobs      jobTable
+		loads     *loadTracker // of the active jobs
+		lead      leadership
 		clock     pausableClock
-		expired   expiredLeases
-		sought    map[param.NodeID]bool // nodes that are being asked after
-		started   map[string]time.Time  // when the latest job of each token started
+		unwritten []*jobRecord    // jobs that have to be persisted
+		forgotten []param.JobID   // jobs whose directories have to be removed
+		swept     time.Time       // when old jobs were last removed
+		stopped   bool            // no more tasks are started
+		done      <-chan struct{} // of Run's context
 	}
 }
 
 // New returns a coordinator without members, with the jobs of before. Run makes it watch them.
 func New(config Config) *Server {
 	config.Room, config.Keep = cmp.Or(config.Room, DefaultQueueLimits), cmp.Or(config.Keep, DefaultRetention)
-	s := &Server{config: config, store: jobStore{dir: config.Dir, wake: make(chan struct{}, 1)}, used: make(chan struct{}), large: make(chan struct{}, largeSends)}
-	s.mu.sessions, s.mu.jobs, s.mu.sought = map[param.NodeID]*session{}, map[param.JobID]*jobRecord{}, map[param.NodeID]bool{}
-	s.mu.loads, s.mu.rests, s.mu.started, s.mu.expired = newLoadTracker(), s.replicated(), map[string]time.Time{}, expiredLeases{}
+	s := &Server{config: config, used: make(chan struct{}), large: make(sendLimiter, largeSends)}
+	s.store = jobStore{dir: config.Dir, replicated: s.replicated(), changed: make(chan struct{}, 1)}
+	s.mu.nodes = sessionTable{byNode: map[param.NodeID]*session{}, sought: map[param.NodeID]bool{}, expired: expiredLeases{},
+		wakeStore: s.store.wake}
+	s.mu.jobs = newJobTable()
+	s.mu.loads = newLoadTracker()
+	s.mu.lead = leadership{leader: config.Leader, standby: s.replicated()}
 	if config.Dir != "" && !s.replicated() {
-		s.mu.lost = s.loadRoster()
+		s.mu.nodes.lost = s.store.loadRoster(s.config.Limits.Takeover)
 		s.recoverJobsLocked(s.load())
 	}
 	return s
@@ -167,16 +157,16 @@ func (s *Server) tick(at time.Time) {
 	defer s.mu.Unlock()
 	now := s.mu.clock.at(at)
 	silent := func(x *session) bool { return s.leaseExpiredLocked(now, x) }
-	for _, x := range s.sessionsLocked(silent) {
+	for _, x := range s.mu.nodes.filter(silent) {
 		if silent(x) { // it may have taken over the ranges of the one before
-			s.mu.expired.add(now, x.member.Node)
+			s.mu.nodes.expired.add(now, x.member.Node)
 			s.endSessionLocked(x, param.Errorf(param.Stale, "lease expired: no heartbeat for %v", now.Sub(x.heartbeat.last).Round(10*time.Millisecond)))
 		}
 	}
-	s.ackDelayedLocked(now)
-	s.retireLocked()
+	s.mu.nodes.ackDelayed(now)
+	s.mu.jobs.retire()
 	s.announceJoinsLocked(now)
-	for _, r := range s.mu.active {
+	for _, r := range s.mu.jobs.active {
 		s.guardLocked(r, func() {
 			r.machine.Tick(now)
 			s.dispatchLocked(r)
@@ -186,54 +176,30 @@ func (s *Server) tick(at time.Time) {
 	}
 	s.startLocked(now)
 	s.releaseLocked()
-	if at.Sub(s.mu.looked) >= time.Minute {
-		s.mu.looked = at
+	if at.Sub(s.mu.swept) >= time.Minute {
+		s.mu.swept = at
 		s.expireJobsLocked(at)
-		s.mu.expired.forget(now)
-		for _, r := range s.mu.active { // which nodes it could use depends on other jobs too
+		s.mu.nodes.expired.forget(now)
+		for _, r := range s.mu.jobs.active { // which nodes it could use depends on other jobs too
 			s.markDirtyLocked(r)
 		}
 	}
 }
 
-// sessionsLocked returns the sessions for which a condition holds, in the order of their nodes.
-func (s *Server) sessionsLocked(holds func(*session) bool) (list []*session) {
-	for _, x := range s.mu.sessions {
-		if holds(x) {
-			list = append(list, x)
-		}
-	}
-	slices.SortFunc(list, func(a, b *session) int {
-		if a.member.Node < b.member.Node {
-			return -1
-		}
-		return 1
-	})
-	return list
-}
-
-func every(*session) bool { return true }
-
-func (s *Server) endSession(x *session, cause error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.endSessionLocked(x, cause)
-}
-
 // endSessionLocked takes a node out of the cluster: its jobs go on without it,
 // and its stream ends with the cause.
 func (s *Server) endSessionLocked(x *session, cause error) {
-	if s.mu.sessions[x.member.Node] != x {
+	if !s.mu.nodes.has(x) {
 		return
 	}
-	delete(s.mu.sessions, x.member.Node)
+	delete(s.mu.nodes.byNode, x.member.Node)
 	x.cancel(cause)
 	if s.shuttingDownLocked() {
 		return
 	}
 	s.config.Logger.Warn("node left", "member", x.member.Node, "cause", cause)
 	now := s.nowLocked()
-	if s.justResumedLocked(now) {
+	if s.mu.clock.justResumed(now) {
 		s.resumeAfterPauseLocked(now)
 		return
 	}
@@ -241,71 +207,22 @@ func (s *Server) endSessionLocked(x *session, cause error) {
 		cause = fmt.Errorf("%w; %w", cause, x.outOfMemory)
 		s.blameOutOfMemoryLocked(now, x.member.Node)
 	}
-	s.noteLostLocked(now, x, cause)
-	for _, r := range s.mu.active {
+	s.mu.nodes.noteLost(now, x, cause)
+	for _, r := range s.mu.jobs.active {
 		s.stepLocked(r, func() { r.machine.Leave(now, x.member.Node, cause.Error()) })
 	}
 }
 
 // blameOutOfMemoryLocked blames the largest job of a node that has died for lack of memory.
 func (s *Server) blameOutOfMemoryLocked(now time.Time, node param.NodeID) {
-	sizes := make([]int64, len(s.mu.active))
-	for i, r := range s.mu.active {
+	sizes := make([]int64, len(s.mu.jobs.active))
+	for i, r := range s.mu.jobs.active {
 		s.guardLocked(r, func() { sizes[i] = int64(r.machine.Placement().Size(node)) })
 	}
 	if len(sizes) > 0 {
-		r := s.mu.active[slices.Index(sizes, slices.Max(sizes))]
+		r := s.mu.jobs.active[slices.Index(sizes, slices.Max(sizes))]
 		s.guardLocked(r, func() { r.machine.NoteOutOfMemory(now, node) })
 	}
-}
-
-// dispatchLocked sends a machine's orders and records its events.
-func (s *Server) dispatchLocked(r *jobRecord) {
-	s.guardLocked(r, func() { s.takeOutputLocked(r) })
-}
-
-func (s *Server) takeOutputLocked(r *jobRecord) {
-	orders, events := r.machine.TakeOutput()
-	r.appendEvents(events)
-	if r.orders = append(r.orders, orders...); !s.mustPersistFirstLocked(r) {
-		s.releaseOrdersLocked(r, len(r.orders))
-	}
-	if len(orders)+len(events) > 0 {
-		s.markDirtyLocked(r)
-	}
-	if over, _ := r.machine.Ended(); over && !r.over {
-		r.finish(s.config)
-		s.startLocked(s.nowLocked())
-	}
-	if r.tasks = append(r.tasks, r.machine.TakeTasks()...); len(r.tasks) > 0 && !r.busy && !s.mu.stopped {
-		r.busy = true
-		s.tasks.Go(func() { s.runTasks(r) })
-	}
-}
-
-// mustPersistFirstLocked reports whether a job's orders must wait until the state that led to them is
-// persisted. Nodes release a finished job only after that.
-func (s *Server) mustPersistFirstLocked(r *jobRecord) bool {
-	if s.store.dir == "" {
-		return false
-	}
-	over, _ := r.machine.Ended()
-	return r.writing || slices.ContainsFunc(r.orders, coordinator.Order.Durable) || over && !r.written.outcome || s.replicated() && slices.ContainsFunc(r.orders, coordinator.Order.Binding)
-}
-
-// releaseOrdersLocked sends the first orders of those that wait.
-func (s *Server) releaseOrdersLocked(r *jobRecord, n int) {
-	var orders []coordinator.Order
-	orders, r.orders = r.orders[:n], slices.Clone(r.orders[n:])
-	s.guardLocked(r, func() {
-		for _, o := range orders {
-			obsolete := r.over && o.End == nil && r.job.IsStream() // its orders often wait, and its data is gone by now
-			if x := s.mu.sessions[o.To]; x != nil && !obsolete {
-				m, fill := r.encode(o)
-				s.postLocked(r, outgoingOrder{x, m, fill})
-			}
-		}
-	})
 }
 
 // runTasks does the tasks of a job, one after the other, without the lock: to add
@@ -338,3 +255,16 @@ func (s *Server) stopTasks() {
 	s.mu.Unlock()
 	s.tasks.Wait()
 }
+
+// addLocked takes a job up.
+func (s *Server) addLocked(r *jobRecord) {
+	s.use.Do(func() { close(s.used) })
+	s.mu.jobs.add(r)
+	r.machine.SetOtherLoad(s.otherLoadLocked(r))
+	if s.config.Observe != nil && r.spec != nil {
+		s.config.Observe(JobLog{s, r, s.mu.lead.term})
+	}
+}
+
+// Used is closed when the coordinator has a job for the first time.
+func (s *Server) Used() <-chan struct{} { return s.used }

@@ -3,15 +3,12 @@ package coordserver
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"google.golang.org/grpc"
 
 	"parley/coordinator"
 	"parley/internal/param"
@@ -49,30 +46,14 @@ type session struct {
 }
 
 // Session serves one agent.
-func (s *Server) Session(stream grpc.BidiStreamingServer[parleyv1.AgentMessage, parleyv1.CoordinatorMessage]) error {
+func (s *Server) Session(stream parleyv1.Control_SessionServer) error {
 	first, err := stream.Recv()
 	if err != nil {
 		return err
 	}
 	hello := first.GetHello()
-	if hello == nil {
-		return param.Errorf(param.Invalid, "the first message of a session must be a hello")
-	}
-	if hello.GetLabel() != s.config.Label {
-		s.config.Logger.Warn("rejected a node of another cluster", "member", hello.GetNode(), "its_label", hello.GetLabel(), "label", s.config.Label)
-		return param.Errorf(param.Invalid, "this is cluster %q, not %q", s.config.Label, hello.GetLabel())
-	}
-	if hello.GetNode() == "" || hello.GetBind() == "" {
-		return param.Errorf(param.Invalid, "a hello without a name and an address")
-	}
-	if by := pki.CallerOf(stream.Context()); by != nil {
-		if err := by.Is(hello.GetBind(), hello.GetRoles()); err != nil {
-			s.config.Logger.Warn("rejected a node whose certificate does not match its identity", "member", hello.GetNode(), "error", err)
-			return err
-		}
-		if !strings.HasPrefix(hello.GetNode(), hello.GetBind()+"-") {
-			return param.Errorf(param.Denied, "a node at %s cannot be called %s", hello.GetBind(), hello.GetNode())
-		}
+	if err := s.checkHello(hello, pki.CallerOf(stream.Context())); err != nil {
+		return err
 	}
 	s.awaitRecovery(stream.Context())
 	ctx, cancel := context.WithCancelCause(stream.Context())
@@ -92,7 +73,7 @@ func (s *Server) Session(stream grpc.BidiStreamingServer[parleyv1.AgentMessage, 
 	go func() {
 		broke <- x.out.Drain(ctx, func(items []*parleyv1.CoordinatorMessage) error {
 			for _, m := range items {
-				if err := s.send(ctx, stream, m, hello.GetPieces()); err != nil {
+				if err := s.large.send(ctx, stream, m, hello.GetPieces()); err != nil {
 					return err
 				}
 			}
@@ -105,16 +86,43 @@ func (s *Server) Session(stream grpc.BidiStreamingServer[parleyv1.AgentMessage, 
 	case <-ctx.Done():
 		err = context.Cause(ctx)
 	}
-	s.endSession(x, sessionError(err))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.endSessionLocked(x, sessionError(err))
 	if errors.Is(err, io.EOF) { // the agent has closed it
 		return nil
 	}
 	return err
 }
 
-// An order with the manifest of the data may be large, and goes to all nodes at once. So few of them are sent at a time: the
-// acknowledgements of heartbeats, and what several coordinators tell each other, would have to wait until the processor is
-// through with all of them.
+// checkHello rejects a node of another cluster, or one whose certificate is not its own.
+func (s *Server) checkHello(hello *parleyv1.Hello, by *pki.Caller) error {
+	if hello == nil {
+		return param.Errorf(param.Invalid, "the first message of a session must be a hello")
+	}
+	if hello.GetLabel() != s.config.Label {
+		s.config.Logger.Warn("rejected a node of another cluster", "member", hello.GetNode(), "its_label", hello.GetLabel(), "label", s.config.Label)
+		return param.Errorf(param.Invalid, "this is cluster %q, not %q", s.config.Label, hello.GetLabel())
+	}
+	if hello.GetNode() == "" || hello.GetBind() == "" {
+		return param.Errorf(param.Invalid, "a hello without a name and an address")
+	}
+	if by != nil {
+		if err := by.Is(hello.GetBind(), hello.GetRoles()); err != nil {
+			s.config.Logger.Warn("rejected a node whose certificate does not match its identity", "member", hello.GetNode(), "error", err)
+			return err
+		}
+		if !strings.HasPrefix(hello.GetNode(), hello.GetBind()+"-") {
+			return param.Errorf(param.Denied, "a node at %s cannot be called %s", hello.GetBind(), hello.GetNode())
+		}
+	}
+	return nil
+}
+
+// sendLimiter is a semaphore for orders with manifests, which may be large and go to all nodes at once. Without it,
+// heartbeat acknowledgements and Raft messages would wait for the processor until all of them are sent.
+type sendLimiter chan struct{}
+
 const (
 	largeSends = 4
 	// largeWait bounds the wait for others, which may be sent to a node that is gone.
@@ -122,11 +130,11 @@ const (
 )
 
 // send sends a message to a node, when it is its turn. pieces says that the node understands them.
-func (s *Server) send(ctx context.Context, stream grpc.BidiStreamingServer[parleyv1.AgentMessage, parleyv1.CoordinatorMessage], m *parleyv1.CoordinatorMessage, pieces bool) error {
+func (l sendLimiter) send(ctx context.Context, stream parleyv1.Control_SessionServer, m *parleyv1.CoordinatorMessage, pieces bool) error {
 	if m.GetPrepare() != nil || m.GetFit() != nil {
 		select {
-		case s.large <- struct{}{}:
-			defer func() { <-s.large }()
+		case l <- struct{}{}:
+			defer func() { <-l }()
 		case <-time.After(largeWait):
 		case <-ctx.Done():
 		}
@@ -162,26 +170,26 @@ func (s *Server) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*s
 		x.out.Close()
 		return nil, param.Errorf(param.Retryable, "the coordinator is shutting down")
 	}
-	if err := s.checkLeaderLocked(); err != nil {
+	if err := s.mu.lead.check(); err != nil {
 		x.out.Close()
 		return nil, err
 	}
-	if err := protocol.Check(x.build, s.buildsLocked(x.build.Node)...); err != nil {
+	if err := protocol.Check(x.build, s.mu.nodes.builds(protocol.Own(s.config.Node, s.config.Version), x.build.Node)...); err != nil {
 		x.out.Close()
 		s.config.Logger.Warn("rejected a node", "error", err)
 		return nil, err
 	}
 	now := s.nowLocked()
 	x.heartbeat, x.acked = newHeartbeatTracker(now), now
-	if old := s.mu.sessions[x.member.Node]; old != nil {
+	if old := s.mu.nodes.byNode[x.member.Node]; old != nil {
 		s.endSessionLocked(old, param.Errorf(param.Stale, "the node has reconnected"))
 	}
-	s.mu.sessions[x.member.Node] = x
-	s.rosterChangedLocked(x)
+	s.mu.nodes.byNode[x.member.Node] = x
+	s.mu.nodes.rosterChanged(x)
 	s.config.Logger.Info("node joined", "member", x.member.Node, "bind", x.member.Bind, "roles", x.roles)
 	x.held = s.reconcileHoldingsLocked(x, hello.GetHolds())
-	s.mu.coming = append(s.mu.coming, x)
-	if now.Sub(s.mu.came) >= tickEvery { // else tick does it for all that come meanwhile
+	s.mu.nodes.coming = append(s.mu.nodes.coming, x)
+	if now.Sub(s.mu.nodes.came) >= tickEvery { // else tick does it for all that come meanwhile
 		s.announceJoinsLocked(now)
 	}
 	return x, nil
@@ -190,21 +198,21 @@ func (s *Server) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*s
 // announceJoinsLocked tells the jobs of the nodes that have come. Each job looks at all of its nodes then, so it is told of many
 // at a time: when a coordinator begins, all nodes come at once.
 func (s *Server) announceJoinsLocked(now time.Time) {
-	nodes := slices.DeleteFunc(s.mu.coming, func(x *session) bool { return s.mu.sessions[x.member.Node] != x })
-	s.mu.coming = nil
+	nodes := slices.DeleteFunc(s.mu.nodes.coming, func(x *session) bool { return !s.mu.nodes.has(x) })
+	s.mu.nodes.coming = nil
 	if len(nodes) == 0 {
 		return
 	}
-	s.mu.came = now
-	for _, r := range s.mu.active {
-		s.stepLocked(r, func() { s.announceToLocked(now, r, nodes) })
+	s.mu.nodes.came = now
+	for _, r := range s.mu.jobs.active {
+		s.stepLocked(r, func() { r.welcome(now, nodes) })
 	}
 }
 
-func (s *Server) announceToLocked(now time.Time, r *jobRecord, nodes []*session) {
+func (r *jobRecord) welcome(now time.Time, nodes []*session) {
 	rest := nodes
 	for ; len(rest) > 0 && r.machine.TakingOver(); rest = rest[1:] {
-		s.joinLocked(now, r, rest[:1])
+		r.join(now, rest[:1])
 		r.machine.Step(now, rest[0].member.Node, rest[0].held[r.id])
 	}
 	for _, x := range rest {
@@ -213,7 +221,7 @@ func (s *Server) announceToLocked(now time.Time, r *jobRecord, nodes []*session)
 		}
 	}
 	if len(rest) > 0 {
-		s.joinLocked(now, r, rest)
+		r.join(now, rest)
 	}
 }
 
@@ -223,30 +231,14 @@ func (x *session) disown(job string) {
 		Job: job, Reason: "the node's session had ended", Disowned: true}}})
 }
 
-// joinLocked tells a job of members.
-func (s *Server) joinLocked(now time.Time, r *jobRecord, nodes []*session) {
-	members := make([]coordinator.Member, len(nodes))
-	for i, x := range nodes {
-		members[i] = x.member
-	}
-	r.machine.Join(now, members...)
+// join tells a job of members.
+func (r *jobRecord) join(now time.Time, nodes []*session) {
+	r.machine.Join(now, mapped(nodes, func(x *session) coordinator.Member { return x.member })...)
 	for _, x := range nodes {
 		if x.draining {
 			r.machine.Drain(now, x.member.Node)
 		}
 	}
-}
-
-// buildsLocked returns the builds of all nodes but one. Trainers and servers speak with each other too,
-// so a node has to work with all of them.
-func (s *Server) buildsLocked(but string) []protocol.Build {
-	builds := []protocol.Build{protocol.Own(s.config.Node, s.config.Version)}
-	for _, x := range s.mu.sessions {
-		if x.build.Node != but {
-			builds = append(builds, x.build)
-		}
-	}
-	return builds
 }
 
 // reconcileHoldingsLocked returns what a node has of jobs that this coordinator takes over, and
@@ -255,7 +247,7 @@ func (s *Server) reconcileHoldingsLocked(x *session, list []*parleyv1.Holding) m
 	held := map[param.JobID]coordinator.NodeInventory{}
 	for _, h := range list {
 		id := param.JobID(h.GetJob())
-		if r := s.mu.jobs[id]; r != nil && r.machine.TakingOver() {
+		if r := s.mu.jobs.byID[id]; r != nil && r.machine.TakingOver() {
 			held[id] = decodeHeld(h)
 			continue
 		}
@@ -264,18 +256,7 @@ func (s *Server) reconcileHoldingsLocked(x *session, list []*parleyv1.Holding) m
 	return held
 }
 
-func decodeHeld(m *parleyv1.Holding) coordinator.NodeInventory {
-	h := coordinator.NodeInventory{Any: true, Era: int(m.GetEra()), Prepared: m.GetPrepared()}
-	for _, id := range m.GetRanges() {
-		h.Ranges = append(h.Ranges, param.RangeID(id))
-	}
-	for _, w := range m.GetWorkers() {
-		h.Workers = append(h.Workers, decodeWorker(w))
-	}
-	return h
-}
-
-func (s *Server) receive(stream grpc.BidiStreamingServer[parleyv1.AgentMessage, parleyv1.CoordinatorMessage], x *session) error {
+func (s *Server) receive(stream parleyv1.Control_SessionServer, x *session) error {
 	var pieces rpc.Reassembler
 	for {
 		m, err := stream.Recv()
@@ -302,7 +283,6 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 		s.drain(x)
 		return nil
 	}
-	var id param.JobID
 	var answer coordinator.Response
 	var news map[param.JobID]coordinator.NodeProgress
 	var err, panicked error
@@ -310,67 +290,54 @@ func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
 	case m.GetHeartbeat() != nil:
 		news = decodeHeartbeat(m.GetHeartbeat())
 	case m.GetDelivered() == nil && m.GetPiece() == nil:
-		panicked = s.catch("", func() { id, answer, err = decode(m) })
+		panicked = s.catch("", func() { answer, err = decode(m) })
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.sessions[x.member.Node] != x {
+	if !s.mu.nodes.has(x) {
 		return nil
 	}
 	now := s.nowLocked()
-	if x.heartbeat.beat(now); m.GetPiece() != nil {
-		return nil
-	}
-	if h := m.GetHeartbeat(); h != nil {
-		x.acknowledge(now, h.GetSequence())
-		x.idle, x.noWorkers, x.outOfMemory = h.GetIdle(), len(h.GetWorkers()) == 0, nil
-		x.ends, x.late = h.GetCertificateEnds(), h.GetCertificateLate()
-		x.memory, x.memoryLimit, x.resources = h.GetMemory(), h.GetMemoryLimit(), h.GetResources()
-		if used, limit := x.memory, x.memoryLimit; limit > 0 && used > limit/10*9 {
-			x.outOfMemory = fmt.Errorf("it had used %.1f of %.1f GB of memory, so the system has probably killed it", float64(used)/1e9, float64(limit)/1e9)
-		}
-		s.progressLocked(now, x, news, h.GetStore())
-		return nil
-	}
-	if d := m.GetDelivered(); d != nil {
-		if r := s.mu.jobs[param.JobID(d.GetJob())]; r != nil {
-			s.guardLocked(r, func() { s.deliveredLocked(now, r, x, d) })
-		}
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	if panicked != nil {
-		if r := s.mu.jobs[jobOf(m)]; r != nil {
-			s.abortLocked(r, panicked)
-		}
-		return nil
-	}
-	if slices.Contains(s.mu.coming, x) { // it has something to say at once
-		s.announceJoinsLocked(now)
-	}
-	if r := s.mu.jobs[id]; r != nil {
+	x.heartbeat.beat(now)
+	switch r := s.mu.jobs.byID[jobOf(m)]; {
+	case m.GetPiece() != nil || err != nil:
+	case m.GetHeartbeat() != nil:
+		x.noteHeartbeat(now, m.GetHeartbeat())
+		s.progressLocked(now, x, news, m.GetHeartbeat().GetStore())
+	case r == nil:
+	case m.GetDelivered() != nil:
+		s.guardLocked(r, func() { s.deliveredLocked(now, r, x, m.GetDelivered()) })
+	case panicked != nil:
+		s.abortLocked(r, panicked)
+	default:
 		if saved := m.GetSaved(); saved != nil {
 			r.bytes = saved.GetBytes()
 		}
-		s.stepLocked(r, func() {
-			before, pins := r.machine.Job(), !r.machine.SharesScan()
-			r.machine.Step(now, x.member.Node, answer)
-			if scanned, ok := answer.(coordinator.ScanResponse); ok && pins && r.machine.Job() != before { // it was taken
-				r.pin(scanned)
-			}
-		})
-		s.releaseLocked()
+		s.respondLocked(now, r, x, answer)
 	}
-	return nil
+	return err
+}
+
+// respondLocked passes a node's response to its job.
+func (s *Server) respondLocked(now time.Time, r *jobRecord, x *session, answer coordinator.Response) {
+	if slices.Contains(s.mu.nodes.coming, x) { // it has something to say at once
+		s.announceJoinsLocked(now)
+	}
+	s.stepLocked(r, func() {
+		before, pins := r.machine.Job(), !r.machine.SharesScan()
+		r.machine.Step(now, x.member.Node, answer)
+		if scanned, ok := answer.(coordinator.ScanResponse); ok && pins && r.machine.Job() != before { // it was taken
+			r.pin(scanned)
+		}
+	})
+	s.releaseLocked()
 }
 
 // progressLocked hands a heartbeat's news to the machines of the jobs that it speaks of, and to all of them why the
 // node waits for a store.
 func (s *Server) progressLocked(now time.Time, x *session, news map[param.JobID]coordinator.NodeProgress, store string) {
 	if x.store+store != "" {
-		for _, r := range s.mu.active {
+		for _, r := range s.mu.jobs.active {
 			p := news[r.id]
 			p.Store = store
 			news[r.id] = p
@@ -378,7 +345,7 @@ func (s *Server) progressLocked(now time.Time, x *session, news map[param.JobID]
 	}
 	x.store = store
 	for _, id := range slices.Sorted(maps.Keys(news)) {
-		if r := s.mu.jobs[id]; r != nil {
+		if r := s.mu.jobs.byID[id]; r != nil {
 			s.guardLocked(r, func() { r.machine.Step(now, x.member.Node, news[id]) })
 			s.dispatchLocked(r)
 		}

@@ -3,7 +3,6 @@ package coordserver
 import (
 	"bytes"
 	"encoding/json"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -43,7 +42,7 @@ type jobStateFile struct {
 
 // pendingWrite is the unwritten state of a job, captured under the lock.
 type pendingWrite struct {
-	dir         string
+	job         param.JobID
 	state       []byte // nil: as it was
 	train, test []byte // nil: as they were, or not known yet
 	events      [][]byte
@@ -59,13 +58,14 @@ type pendingWrite struct {
 // jobStore persists the state of jobs. State that is lost in a crash is reported again by the nodes or
 // recomputed, so only the release of a finished job has to wait for the write.
 type jobStore struct {
-	dir string // empty: nothing is persisted
+	dir        string // empty: nothing is persisted
+	replicated bool   // changes go through a Raft group
 	// flushing is held while all that has changed is written, so that it is there when the next one
 	// begins
 	flushing sync.Mutex
 	// writing is held while files of jobs are written, and while they are read for a backup
 	writing sync.Mutex
-	wake    chan struct{}
+	changed chan struct{} // wakes runStore
 }
 
 // markDirtyLocked notes that a record may have changed. Only such records are persisted.
@@ -74,13 +74,13 @@ func (s *Server) markDirtyLocked(r *jobRecord) {
 	if s.store.dir != "" && !r.dirty {
 		r.dirty, s.mu.unwritten = true, append(s.mu.unwritten, r)
 	}
-	s.wake()
+	s.store.wake()
 }
 
 // wake has somebody persist what has changed.
-func (s *Server) wake() {
+func (st *jobStore) wake() {
 	select {
-	case s.store.wake <- struct{}{}:
+	case st.changed <- struct{}{}:
 	default:
 	}
 }
@@ -92,7 +92,7 @@ func (s *Server) runStore(done <-chan struct{}) {
 	}
 	for {
 		select {
-		case <-s.store.wake:
+		case <-s.store.changed:
 			s.writeAll(false)
 			s.writeRoster()
 		case <-done:
@@ -109,7 +109,32 @@ func (s *Server) writeAll(urgent bool) (failed error) {
 	s.store.flushing.Lock()
 	defer s.store.flushing.Unlock()
 	s.mu.Lock()
-	var list []pendingWrite
+	list := s.takeWritesLocked(urgent)
+	commit, term := s.mu.lead.commit, s.mu.lead.term
+	s.mu.Unlock()
+	for _, p := range list {
+		s.store.writing.Lock()
+		c, err := p.change()
+		if err == nil {
+			err = s.store.commit(c, commit)
+		}
+		s.store.writing.Unlock()
+		if err != nil {
+			failed = err
+			s.config.Logger.Error("cannot persist the state of a job, will retry: a coordinator restart before then loses it", "error", err)
+		}
+		switch {
+		case !p.gone:
+			s.finishWrite(p, err)
+		case s.replicated():
+			s.removed(p.job, term, err)
+		}
+	}
+	return failed
+}
+
+// takeWritesLocked captures the changes for writeAll.
+func (s *Server) takeWritesLocked(urgent bool) (list []pendingWrite) {
 	unwritten := s.mu.unwritten
 	s.mu.unwritten = nil
 	for _, r := range unwritten {
@@ -121,7 +146,7 @@ func (s *Server) writeAll(urgent bool) (failed error) {
 		var binds, changed bool
 		capture := func() {
 			binds = s.mustPersistFirstLocked(r)
-			p, changed = r.nextWrite(s.store.dir, s.replicated())
+			p, changed = r.nextWrite(s.replicated())
 		}
 		ok := s.guardLocked(r, capture)
 		if !ok {
@@ -129,7 +154,7 @@ func (s *Server) writeAll(urgent bool) (failed error) {
 		}
 		r.dirty = false
 		switch {
-		case s.mu.jobs[r.id] != r: // it is forgotten
+		case !s.mu.jobs.has(r): // it is forgotten
 		case !changed:
 			s.releaseOrdersLocked(r, len(r.orders))
 		default:
@@ -140,30 +165,10 @@ func (s *Server) writeAll(urgent bool) (failed error) {
 		}
 	}
 	for _, id := range s.mu.forgotten {
-		list = append(list, pendingWrite{dir: filepath.Join(s.store.dir, string(id)), gone: true})
+		list = append(list, pendingWrite{job: id, gone: true})
 	}
 	s.mu.forgotten = nil
-	commit, term := s.mu.commit, s.mu.terms
-	s.mu.Unlock()
-	for _, p := range list {
-		s.store.writing.Lock()
-		c, err := p.change()
-		if err == nil {
-			err = s.commit(c, commit)
-		}
-		s.store.writing.Unlock()
-		if err != nil {
-			failed = err
-			s.config.Logger.Error("cannot persist the state of a job, will retry: a coordinator restart before then loses it", "error", err)
-		}
-		switch {
-		case !p.gone:
-			s.finishWrite(p, err)
-		case s.replicated():
-			s.removed(param.JobID(c.Job), term, err)
-		}
-	}
-	return failed
+	return list
 }
 
 // rewriteAfter is how long the state of a job waits that could not be written.
@@ -176,7 +181,7 @@ func (s *Server) finishWrite(p pendingWrite, err error) {
 	defer s.mu.Unlock()
 	r := p.record
 	r.writing = false
-	if s.mu.jobs[r.id] != r { // it is forgotten, or another coordinator leads by now
+	if !s.mu.jobs.has(r) { // it is forgotten, or another coordinator leads by now
 		return
 	}
 	if err == nil && s.replicated() && r.committed != p.committed {
@@ -186,7 +191,7 @@ func (s *Server) finishWrite(p pendingWrite, err error) {
 	if err != nil {
 		r.written = writtenState{again: time.Now().Add(rewriteAfter)}
 		s.markDirtyLocked(r)
-		time.AfterFunc(rewriteAfter, s.wake)
+		time.AfterFunc(rewriteAfter, s.store.wake)
 	}
 	if p.delivered && (err == nil || !s.replicated()) {
 		r.delivery.removeClaim(r)
@@ -197,21 +202,18 @@ func (s *Server) finishWrite(p pendingWrite, err error) {
 }
 
 // nextWrite returns what is to be written, once. binding says that orders wait for it: see mustPersistFirstLocked.
-func (r *jobRecord) nextWrite(dir string, binding bool) (p pendingWrite, changed bool) {
+func (r *jobRecord) nextWrite(binding bool) (p pendingWrite, changed bool) {
 	delivered := r.delivery.result()
 	if r.written.outcome && delivered == r.written.delivered {
 		return p, false // it is over, and all is written
 	}
-	p.dir, p.record = filepath.Join(dir, string(r.id)), r
+	p.job, p.record = r.id, r
 	now := r.machine.State()
 	if !binding {
 		now.Copies = nil
 	}
-	state, err := json.Marshal(jobStateFile{ID: r.id, Run: r.run, User: r.user, Owner: r.owner, Pass: r.pass, Spec: r.spec, SpecLost: r.spec == nil,
+	state := mustMarshal(jobStateFile{ID: r.id, Run: r.run, User: r.user, Owner: r.owner, Pass: r.pass, Spec: r.spec, SpecLost: r.spec == nil,
 		Unpinned: r.unpinned, Submitted: r.submitted, Ended: r.ended, Bytes: r.bytes, State: now, Delivery: r.delivery})
-	if err != nil {
-		panic("coordserver: state: " + err.Error()) // plain values
-	}
 	if !bytes.Equal(state, r.written.state) {
 		p.state, r.written.state = state, state
 	}
@@ -250,7 +252,7 @@ type committedState struct {
 
 // change returns what is to be written.
 func (p pendingWrite) change() (StoreChange, error) {
-	c := StoreChange{Job: filepath.Base(p.dir), Remove: p.gone}
+	c := StoreChange{Job: string(p.job), Remove: p.gone}
 	if len(p.events) > 0 {
 		c.Files = append(c.Files, FileWrite{Name: eventsFile, At: p.at, Data: append(bytes.Join(p.events, []byte("\n")), '\n')})
 	}

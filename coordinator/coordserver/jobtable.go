@@ -1,0 +1,132 @@
+package coordserver
+
+import (
+	"bytes"
+	"crypto/rand"
+	"encoding/hex"
+	"slices"
+	"time"
+
+	"parley/internal/job"
+	"parley/internal/param"
+	"parley/internal/pki"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// jobTable holds the jobs, and decides which of the queued ones start. There may be thousands of ended jobs, so
+// frequent operations look only at the active ones.
+type jobTable struct {
+	byID    map[param.JobID]*jobRecord
+	all     []*jobRecord         // in the order of submission
+	active  []*jobRecord         // in the same order
+	started map[string]time.Time // when the latest job of each token started
+}
+
+func newJobTable() jobTable {
+	return jobTable{byID: map[param.JobID]*jobRecord{}, started: map[string]time.Time{}}
+}
+
+func (t *jobTable) add(r *jobRecord) {
+	t.byID[r.id] = r
+	t.all = append(t.all, r)
+	if r.active() {
+		t.active = append(t.active, r)
+	}
+	t.noteStart(r)
+}
+
+func (t *jobTable) remove(r *jobRecord) {
+	delete(t.byID, r.id)
+	t.all = slices.DeleteFunc(t.all, func(x *jobRecord) bool { return x == r })
+	t.active = slices.DeleteFunc(t.active, func(x *jobRecord) bool { return x == r })
+}
+
+// has reports whether a job has neither been removed, nor dropped with the leadership.
+func (t *jobTable) has(r *jobRecord) bool { return t.byID[r.id] == r }
+
+// active reports whether there is anything to do for a job: it is not over, or its results are to be delivered.
+func (r *jobRecord) active() bool {
+	return !r.over || r.delivery.pending() || r.delivery != nil && r.delivery.File != "" && !r.delivery.Done
+}
+
+// retire leaves the jobs out that are not active any more.
+func (t *jobTable) retire() {
+	t.active = slices.DeleteFunc(t.active, func(r *jobRecord) bool { return !r.active() })
+}
+
+// withOutput returns a job that is not over and writes to an output, "" if there is none.
+func (t *jobTable) withOutput(output string) param.JobID {
+	for _, r := range t.active {
+		if !r.over && r.job.Output == output {
+			return r.id
+		}
+	}
+	return ""
+}
+
+// checkResume rejects to resume a job that is not over, which would then run twice.
+func (t *jobTable) checkResume(r *parleyv1.SubmitRequest, j *job.Job) error {
+	if err := j.CheckTrains(); err != nil && (r.GetResume() || r.GetClaim() != nil) {
+		return err
+	}
+	for _, other := range t.active {
+		if !other.over && other.job.Output == j.Output && (j.IsStream() || other.job.IsStream()) {
+			return param.Errorf(param.Invalid, "job %s has this output and has not ended (%s), and a stream job cannot share its output: stop it with parley job stop %[1]s, or choose another output", other.id, other.machine.Phase())
+		}
+		if o := other.job; r.GetResume() && !other.over && o.Name == j.Name && o.Output == j.Output && o.Run.Checkpoint.To == j.Run.Checkpoint.To {
+			return param.Errorf(param.Invalid, "job %s has this output and has not ended (%s), so there is nothing to resume: parley wait %[1]s waits for it, and parley job fetch %[1]s DIR then copies its results",
+				other.id, other.machine.Phase())
+		}
+	}
+	return nil
+}
+
+// ofRun returns the job of a client's run that is remembered, or nil.
+func (t *jobTable) ofRun(run string) *jobRecord {
+	for _, rec := range t.byID {
+		if run != "" && rec.run == run {
+			return rec
+		}
+	}
+	return nil
+}
+
+func (t *jobTable) newID(name string) param.JobID {
+	for {
+		var b [3]byte
+		rand.Read(b[:])
+		id := param.JobID(name + "-" + hex.EncodeToString(b[:]))
+		if t.byID[id] == nil {
+			return id
+		}
+	}
+}
+
+// nextSubmission returns the time of a submission, which is after that of all
+// before, so that the order outlives a restart.
+func (t *jobTable) nextSubmission() time.Time {
+	now := time.Now()
+	if n := len(t.all); n > 0 {
+		if last := t.all[n-1].submitted; !now.After(last) {
+			return last.Add(1)
+		}
+	}
+	return now
+}
+
+// restoreSecrets returns the job with the secrets in its URLs. These are never shown, so a client
+// that resumes a job sends it without them. They are taken from the earlier identical job, if the caller
+// may change it.
+func (t *jobTable) restoreSecrets(j *job.Job, by *pki.Caller) (*job.Job, error) {
+	missing := j.CheckWhole()
+	if missing == nil {
+		return j, nil
+	}
+	spec := j.Canonical()
+	for _, r := range slices.Backward(t.all) {
+		if r.mayChange(by) && bytes.Equal(r.job.Public().Canonical(), spec) {
+			return r.job, nil
+		}
+	}
+	return nil, missing
+}

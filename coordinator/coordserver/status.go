@@ -1,0 +1,222 @@
+package coordserver
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"parley/coordinator"
+	"parley/coordinator/report"
+	"parley/internal/artifact"
+	"parley/internal/job"
+	"parley/internal/plan"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+// watchEvery is the longest time between two messages of Watch, so that silence
+// means a dead coordinator.
+const watchEvery = 500 * time.Millisecond
+
+// nextWatchReply returns a job's status and its events from number told on, and a channel that is closed
+// when there are more. The channel is nil if more are available now.
+func (s *Server) nextWatchReply(job string, told int) (*parleyv1.WatchReply, <-chan struct{}, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	rec, err := s.findLocked(job)
+	if err != nil {
+		return nil, nil, err
+	}
+	reply := &parleyv1.WatchReply{Status: s.statusLocked(rec, s.nowLocked(), false)}
+	sure := committedState{len(rec.events), rec.over}
+	s.mu.jobs.addQueuePositions(s.nowLocked(), reply.GetStatus())
+	if s.replicated() {
+		reply.Group, sure = s.config.Group(), rec.committed
+	}
+	if reply.Events = rec.eventBatch(told, sure.events); told+len(reply.GetEvents()) < sure.events {
+		return reply, nil, nil
+	}
+	if sure.over {
+		reply.Outcome = rec.outcome
+	}
+	return reply, rec.changed, nil
+}
+
+// Watch tells a job's events from the first to the last, its status in between,
+// and its outcome.
+func (s *Server) Watch(r *parleyv1.WatchRequest, stream grpc.ServerStreamingServer[parleyv1.WatchReply]) error {
+	told, pace := 0, min(time.Duration(r.GetPace())*time.Millisecond, watchEvery)
+	timer := time.NewTicker(watchEvery)
+	defer timer.Stop()
+	for {
+		reply, changed, err := s.nextWatchReply(r.GetJob(), told)
+		if err != nil {
+			return err
+		}
+		told += len(reply.GetEvents())
+		if err := stream.Send(reply); err != nil || reply.GetOutcome() != nil {
+			return err
+		}
+		if changed == nil {
+			continue
+		}
+		select {
+		case <-time.After(pace):
+		case <-stream.Context().Done():
+			return context.Cause(stream.Context())
+		}
+		select {
+		case <-changed:
+		case <-timer.C:
+		case <-stream.Context().Done():
+			return context.Cause(stream.Context())
+		}
+	}
+}
+
+// statusEvents is how many of the last events Status tells of one job; epochs are
+// not among them, they would crowd out what matters.
+const statusEvents = 40
+
+// Status tells members and jobs.
+func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1.StatusReply, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.mu.lead.check(); err != nil {
+		return nil, err
+	}
+	now := s.nowLocked()
+	reply := &parleyv1.StatusReply{Coordinator: string(s.config.Node)}
+	if r.GetJob() != "" {
+		rec, err := s.findLocked(r.GetJob())
+		if err != nil {
+			return nil, err
+		}
+		if reply.Jobs = append(reply.Jobs, s.statusLocked(rec, now, true)); r.GetHistory() {
+			s.guardLocked(rec, func() { reply.Jobs[0].History = rec.history(now) })
+		}
+	} else {
+		for _, rec := range s.mu.jobs.all {
+			reply.Jobs = append(reply.Jobs, s.statusLocked(rec, now, false))
+		}
+	}
+	s.mu.jobs.addQueuePositions(s.nowLocked(), reply.GetJobs()...)
+	reply.Members, reply.Lost = s.membersLocked(now), s.mu.nodes.recentlyLost()
+	return reply, nil
+}
+
+// statusLocked returns the status of a job, or that of its failure if asking for it panics.
+func (s *Server) statusLocked(r *jobRecord, now time.Time, events bool) *parleyv1.JobStatus {
+	m := &parleyv1.JobStatus{Job: string(r.id), Phase: string(coordinator.Failed)}
+	describe := func() { m = r.describe(&s.config, now, events) }
+	ok := s.guardLocked(r, describe)
+	if !ok {
+		m.Cause = r.outcome.GetFault().GetMessage()
+		_ = s.catch(r.id, describe) // the job is aborted already
+	}
+	return m
+}
+
+func (r *jobRecord) describe(config *Config, now time.Time, events bool) *parleyv1.JobStatus {
+	x := r.machine.Status(now)
+	m := &parleyv1.JobStatus{Job: string(r.id), Name: r.job.Name, Phase: string(x.Phase), Owner: x.Owner, Why: x.Why, Since: x.Since.Seconds(),
+		Round: uint64(x.Version), Rounds: uint64(x.Rounds), Epoch: uint32(x.Epoch), Epochs: uint32(x.Epochs), Rows: x.Rows, Loss: x.Loss,
+		Seconds: x.Elapsed.Seconds(), Restarts: uint32(x.Restarts), Cause: x.Cause, Warning: x.Warning, Pushed: x.Pushed, Pulled: x.Pulled,
+		Unsaved: x.Unsaved.Seconds(), Interval: x.Interval.Seconds(), Quarantined: x.Quarantined, User: r.user, Submitted: r.submitted.UnixMilli(),
+		Left: x.Left.Seconds(), LeftAtMost: x.LeftAtMost.Seconds(), Progress: x.Progress, Converges: x.Converges, Stage: x.Stage,
+		Kind: r.job.Model.Kind, Method: x.Method, Data: dataOf(r.job), Score: r.score}
+	if r.job.Task != nil {
+		m.Task, m.Kind = r.job.Task.Kind, ""
+	}
+	if m.Stream = x.Stream; events && x.Stream != nil {
+		m.Stream = r.machine.StreamDetails()
+	}
+	if r.over {
+		r.delivery.describe(m, job.Shown(r.job.Output))
+		m.KeptUntil = r.ended.Add(config.Keep.For).UnixMilli()
+	}
+	if config.Group != nil && r.over && !r.committed.over { // the next leader might go on with it
+		m.Phase, m.Owner, m.Why = string(coordinator.Saving), "the coordinators", "commit the end of the job"
+	}
+	if m.Warning == "" {
+		m.Warning = r.diskSpaceWarning(config)
+	}
+	if events {
+		m.Events, m.Spec, m.Timing, m.Report = r.recent, r.job.Public().Canonical(), encodeTiming(r.machine.Timing()), r.outcome.GetReport()
+	}
+	if r.spec == nil {
+		m.Spec = nil
+	}
+	return m
+}
+
+// diskSpaceWarning says that the disk has less room than the model of a job will need; "" if it has enough, or
+// nobody knows.
+func (r *jobRecord) diskSpaceWarning(config *Config) string {
+	p := r.machine.Plan()
+	if config.Disk == nil || r.over || p == nil {
+		return ""
+	}
+	const perKey = 4 // bytes of a parameter
+	keys := int64(p.Keys)
+	if p.MaySaveSparse() {
+		keys, _ = p.UsedKeys()
+	}
+	if _, free, err := config.Disk(); err == nil && free < perKey*keys {
+		return fmt.Sprintf("the model needs %.1f MB, but the data directory of the coordinator's node has only %.1f MB free: free some space, or the job will wait for it before saving", float64(perKey*keys)/1e6, float64(free)/1e6)
+	}
+	return ""
+}
+
+// eventDigest returns the digest of the job's events. That of a job which was loaded is built on first use, so that
+// a new coordinator does not parse the events of all retained jobs.
+func (r *jobRecord) eventDigest() *report.Digest {
+	if r.digest == nil {
+		r.digest = new(report.Digest)
+		for _, line := range r.events {
+			if e := (artifact.Event{}); json.Unmarshal(line, &e) == nil {
+				r.digest.Replay(e)
+			}
+		}
+	}
+	return r.digest
+}
+
+// history returns the job's report.History as JSON.
+func (r *jobRecord) history(now time.Time) []byte {
+	h := report.History{Digest: *r.eventDigest(), Timeline: r.machine.Timeline(now), Timing: r.machine.Timing()}
+	json.Unmarshal(r.outcome.GetScores(), &h.Scores) // most jobs have none
+	return mustMarshal(h)
+}
+
+// scoreOf returns the main metric in the report of a job or an evaluation, or nil.
+func scoreOf(o *parleyv1.Outcome) *parleyv1.JobScore {
+	var trained struct{ Metrics artifact.Metrics }
+	var evaluated struct {
+		Result struct{ Metrics artifact.MetricValues }
+	}
+	if json.Unmarshal(o.GetReport(), &trained) != nil || o.GetTask() && json.Unmarshal(o.GetReport(), &evaluated) != nil {
+		return nil
+	}
+	set, metrics := report.MainSet(&trained.Metrics)
+	if o.GetTask() {
+		set, metrics = plan.SetTest, evaluated.Result.Metrics
+	}
+	if name := report.MainMetric(metrics); name != "" {
+		return &parleyv1.JobScore{Set: string(set), Metric: name, Value: metrics[name]}
+	}
+	return nil
+}
+
+// dataOf names the rows of a job, without secrets.
+func dataOf(j *job.Job) string {
+	source := &j.Data.Train
+	name := job.Shown(cmp.Or(source.Path, source.Catalog))
+	if source.Table != "" {
+		name += " " + source.Table
+	}
+	return name
+}
