@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// maxFeatures bounds the time of a glm. Columns beyond it are not asked about.
+	// maxFeatures bounds the time of a fit. Columns beyond it are not asked about.
 	maxFeatures = 100
 	// compressEvidence is by how much a logarithm or bins must lower the deviance.
 	compressEvidence = 4
@@ -57,7 +57,7 @@ func (c *Column) compressible() bool {
 // which stand for bins.
 func (c *Column) compress(xs []float64) []float64 {
 	if !c.sizes.ManyFar() {
-		return logs(xs, 1)
+		return logs(xs)
 	}
 	sorted, ranks := slices.Sorted(slices.Values(xs)), slices.Clone(xs)
 	for i, x := range xs {
@@ -68,12 +68,12 @@ func (c *Column) compress(xs []float64) []float64 {
 	return ranks
 }
 
-// logs returns ln(x + shift) of each number.
-func logs(xs []float64, shift float64) []float64 {
+// logs returns ln(x + 1) of each number.
+func logs(xs []float64) []float64 {
 	out := slices.Clone(xs)
 	for i, x := range xs {
 		if !math.IsNaN(x) {
-			out[i] = linalg.Log(x + shift)
+			out[i] = linalg.Log(x + 1)
 		}
 	}
 	return out
@@ -90,28 +90,25 @@ func oneHot(cells []string, value string) []float64 {
 }
 
 // models returns the fitted models that stand for the job's: one for each frequent class, or one.
-func (d *jobDraft) models(rows []int, x [][]float64) (all []*glm) {
+func (d *jobDraft) models(rows []int, x [][]float64) (all []*sampleModel) {
 	label := d.survey.Label.Values
 	switch d.goal.kind {
 	case "linear":
-		all = []*glm{{kind: "linear", y: standardized(pick(label.sample.numbers, rows))}}
+		all = append(all, fitModel("squared", x, standardized(pick(label.sample.numbers, rows)), nil))
 	case "poisson":
-		all = []*glm{{kind: "poisson", y: pick(label.sample.numbers, rows)}}
+		var exposure []float64
 		if d.exposure != nil {
-			all[0].offset = logs(pick(d.exposure.sample.numbers, rows), 0)
+			exposure = pick(d.exposure.sample.numbers, rows)
 		}
+		all = append(all, fitModel("poisson", x, pick(label.sample.numbers, rows), exposure))
 	default:
 		classes := label.Top[:1]
 		if d.goal.kind == "softmax" {
 			classes = label.Top[:testedClasses]
 		}
 		for _, v := range classes {
-			all = append(all, &glm{kind: "logistic", y: oneHot(pick(label.sample.cells, rows), v.Text)})
+			all = append(all, fitModel("logistic", x, oneHot(pick(label.sample.cells, rows), v.Text), nil))
 		}
-	}
-	for _, m := range all {
-		m.x = x
-		m.fit()
 	}
 	return all
 }
@@ -130,13 +127,15 @@ func (d *jobDraft) chooseCompressed() (chosen []*Column) {
 	if len(tails) == 0 {
 		return nil
 	}
-	models := d.models(rows, d.design(rows, tails, true))
-	for i, c := range tails {
-		gain := 0.0
-		for _, m := range models {
-			gain += m.wald(1+2*i) - m.wald(2+2*i)
+	gains := make([]float64, len(tails))
+	for _, m := range d.models(rows, d.design(rows, tails, true)) {
+		wald := m.Wald()
+		for i := range gains {
+			gains[i] += (wald[1+2*i] - wald[2+2*i]) / m.dispersion
 		}
-		if gain > compressEvidence {
+	}
+	for i, c := range tails {
+		if gains[i] > compressEvidence {
 			chosen = append(chosen, c)
 		}
 	}
@@ -148,14 +147,13 @@ func (d *jobDraft) chooseCompressed() (chosen []*Column) {
 func (d *jobDraft) linearFitsBetter() bool {
 	rows := d.survey.Label.Values.sample.present()
 	poisson := d.models(rows, d.design(rows, d.compressed, false))[0]
-	linear := glm{kind: "linear", x: d.design(rows, nil, false), y: poisson.y}
-	linear.fit()
+	linear := fitModel("squared", d.design(rows, nil, false), pick(d.survey.Label.Values.sample.numbers, rows), nil)
 	gains := make([]float64, len(rows))
-	for i, y := range linear.y {
-		a, b := y-poisson.means[i], y-linear.means[i]
+	for i := range gains {
+		a, b := poisson.residuals[i], linear.residuals[i]
 		gains[i] = float64(a*a) - float64(b*b)
 	}
 	mean, variance := meanVariance(gains)
-	errors := linear.dispersion()
+	errors := linear.dispersion
 	return mean > errors || mean > 0.01*errors && mean > linearEvidence*math.Sqrt(variance/float64(len(rows)))
 }
