@@ -16,6 +16,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/linalg"
+	"parley/internal/objective"
 	"parley/internal/param"
 )
 
@@ -99,7 +100,7 @@ func AddFiles(files map[string][]byte, f *Fit, j *job.Job, m artifact.ModelDescr
 		}
 		table.Estimates = append(table.Estimates, e)
 	}
-	if m.Kind == "poisson" {
+	if loss := j.Model.RowLoss(); loss.FixedDispersion && loss.Labels == objective.Counts {
 		table.Overdispersion = table.overdispersion(f.Pearson)
 	}
 	if j.Data.Offset != nil {

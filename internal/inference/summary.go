@@ -86,6 +86,4 @@ func (t *Table) Summary(modelKind string, confidence float64, robust bool) *Summ
 }
 
 // RatioName says what the exponential of a coefficient is, or is empty for the identity link.
-func (s *Summary) RatioName() string {
-	return map[string]string{"logistic": "odds ratio", "poisson": "rate ratio", "gamma": "mean ratio", "tweedie": "mean ratio"}[s.Kind]
-}
+func (s *Summary) RatioName() string { return kind.Of(s.Kind).Loss("").Ratio }

@@ -105,7 +105,7 @@ func (hinge) NullMargin(s LabelStatistics) float64 { return s.Shares[1] - s.Shar
 
 func (h hinge) Observe(into *metric.Summary, rows *Scored) {
 	losses, positive := h.outcomes(h, rows)
-	into.AddSeparated(rows.Margins, losses, positive, rows.Weights)
+	into.AddMargins(rows.Margins, losses, positive, rows.Weights)
 }
 
 func (h hinge) smoothed(s Smoothing) Function {

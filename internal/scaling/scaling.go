@@ -16,8 +16,8 @@ import (
 
 	"parley/internal/basis"
 	"parley/internal/job"
-	"parley/internal/kind"
 	"parley/internal/linalg"
+	"parley/internal/objective"
 )
 
 // Column says how a column is standardized: (x - Center) / Scale. Center is a float32 value, so
@@ -106,21 +106,19 @@ func New(j *job.Job, stats *Statistics, shape Shape, labels []int64) *Scaling {
 func (s *Scaling) scaleLabel(j *job.Job, stats *Statistics, labels []int64, freeBias bool) {
 	m := &j.Model
 	unscaled := m.RawPenalty && !s.RawPenalty
+	loss := m.Objective(nil)
+	if freeBias && loss.Labels == objective.Numbers {
+		s.LabelCenter = loss.NullMargin(objective.LabelStatistics{Mean: stats.LabelMean, Quantile: stats.LabelQuantile})
+	}
 	switch {
 	case m.Quantile > 0:
-		if freeBias {
-			s.LabelCenter = stats.LabelQuantile
-		}
 		if stats.Spread > 0 && !(unscaled && (m.L2 > 0 || j.Optimizer.Kind == "ftrl")) { // l1 has the unit of the loss
 			s.LabelScale = stats.Spread
 		}
 		s.Smoothing = float64(m.Quantile*(1-m.Quantile)) / 2 * stats.Spread / s.LabelScale
-	case m.RowLoss().Labels == kind.Numbers && m.Inference:
+	case loss.Labels == objective.Numbers && m.Inference:
 		s.LabelCenter = float64(float32(stats.LabelMean))
-	case m.RowLoss().Labels == kind.Numbers:
-		if freeBias {
-			s.LabelCenter = stats.LabelMean
-		}
+	case loss.Labels == objective.Numbers:
 		if stats.LabelDeviation > 0 && (!unscaled || m.L1 == 0 && j.Optimizer.Kind != "ftrl" && m.About().IsConvex()) {
 			s.LabelScale = stats.LabelDeviation
 		}
@@ -155,18 +153,12 @@ func centersOnly(columns []Column) (centered []Column) {
 
 // nullMargins returns the link of the mean label, for counts and classes.
 func nullMargins(m *job.Model, stats *Statistics, labels []int64) []float64 {
-	loss := m.RowLoss()
-	if loss.Labels == kind.Counts {
-		return []float64{linalg.Log(stats.Rate)}
-	}
-	shares := stats.Shares(labels)
+	loss, shares := m.Objective(nil), stats.Shares(labels)
 	switch {
-	case len(shares) < 2 || loss.Labels == kind.TwoClasses && len(shares) != 2: // the job is refused
+	case loss.Labels != objective.Counts && len(shares) < 2, loss.Labels == objective.TwoClasses && len(shares) != 2: // the job is refused
 		return nil
-	case loss.Margins:
-		return []float64{shares[1] - shares[0]}
-	case loss.Labels == kind.TwoClasses:
-		return []float64{linalg.Log(shares[1] / shares[0])}
+	case loss.Function != nil:
+		return []float64{loss.NullMargin(objective.LabelStatistics{Rate: stats.Rate, Shares: shares})}
 	}
 	margins, most := make([]float64, len(shares)), slices.Max(shares)
 	for k, p := range shares {

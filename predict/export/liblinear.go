@@ -10,6 +10,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/param"
 )
 
@@ -33,9 +34,9 @@ func liblinear(w io.Writer, m *artifact.Model) error {
 	if err := m.RefuseAdditive("liblinear has one weight per column", "choose sql, npz or safetensors"); err != nil {
 		return err
 	}
-	solver := solvers[m.Kind]
+	solver, loss := solvers[m.Kind], kind.Of(m.Kind).Loss("")
 	switch {
-	case kind.Of(m.Kind).Loss("").Labels == kind.Counts:
+	case loss.Link == objective.Log:
 		return param.Errorf(param.Invalid, "liblinear has no count model, whose prediction is the exponential of the margin: choose npz or csv")
 	case solver == "":
 		return param.Errorf(param.Invalid, "liblinear does not support %s models: choose npz or safetensors", m.Kind)
@@ -52,13 +53,13 @@ func liblinear(w io.Writer, m *artifact.Model) error {
 	if err != nil {
 		return err
 	}
-	if m.Kind == "hinge" { // liblinear decides at the margin 0
+	if loss.Margins { // liblinear decides at the margin 0
 		l.Bias[0] -= m.DecisionThreshold()
 	}
 	share := 1.0 // of the difference of two margins, as weigh has it
 	if m.OneAgainstRest() {
 		solver, share = "L2R_LR", 0.5 // of two classes each margin is the other's negative
-	} else if m.Kind == "softmax" && classes == 2 {
+	} else if loss.Labels == objective.Classes && classes == 2 {
 		solver = "L2R_LR" // of one margin, as weigh makes it
 	}
 	out := bufio.NewWriter(w)
@@ -92,7 +93,7 @@ func appendWeights[T float32 | float64](line []byte, weights []T, share float64)
 // labelsOf returns the line of labels, none for a regression. Of two classes the
 // first label is the one of margins above 0, the positive one.
 func labelsOf(m *artifact.Model, classes int) (string, error) {
-	if m.Kind == "linear" || m.Kind == "quantile" {
+	if !kind.Of(m.Kind).Loss("").Labels.AreClasses() {
 		return "", nil
 	}
 	if len(m.Labels) != classes {

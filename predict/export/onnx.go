@@ -12,6 +12,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/batch"
 	"parley/internal/job"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -55,7 +56,7 @@ func onnx(w io.Writer, m *artifact.Model) error {
 	if err != nil {
 		return err
 	}
-	output := g.output(margins, j.Model.Loss, m.LabelOffset)
+	output := g.output(margins, j.Model.RowLoss().Link, m.LabelOffset)
 	_, err = w.Write(g.model(m, output, int64(layers[layers.Count()])))
 	return err
 }
@@ -103,18 +104,18 @@ func (g *onnxGraph) network(m *artifact.Model, layers plan.Layers, dim int, sett
 	return at, nil
 }
 
-// output adds the nodes from the margins to the predictions of a loss, and returns the name of the predictions.
-func (g *onnxGraph) output(margins, loss string, labelOffset float64) string {
+// output adds the nodes from the margins to the predictions, and returns the name of the predictions.
+func (g *onnxGraph) output(margins string, link objective.Link, labelOffset float64) string {
 	if labelOffset != 0 {
 		g.constant("label_offset", []int64{1}, []float32{float32(labelOffset)})
 		margins = g.node("Add", "with offset", onnxAttribute{}, margins, "label_offset")
 	}
-	switch loss {
-	case "softmax":
+	switch link {
+	case objective.MultinomialLogit:
 		return g.node("Softmax", "probabilities", onnxAttribute{"axis", 1}, margins)
-	case "logistic":
+	case objective.Logit:
 		return g.node("Sigmoid", "probability", onnxAttribute{}, margins)
-	case "poisson": // for the exposure 1
+	case objective.Log: // for the exposure 1
 		return g.node("Exp", "rate", onnxAttribute{}, margins)
 	}
 	return g.node("Identity", "mean", onnxAttribute{}, margins)

@@ -15,6 +15,8 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/basis"
 	"parley/internal/feature"
+	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/param"
 )
 
@@ -183,14 +185,14 @@ func (q *query) outputs(m *artifact.Model, margins []term) []output {
 	decide := func(score term) term {
 		return sqlf("CASE WHEN %s > %s THEN %s ELSE %s END", score, number(m.DecisionThreshold()), q.label(m, 1), q.label(m, 0))
 	}
-	switch m.Kind {
-	case "softmax":
+	switch loss := kind.Of(m.Kind).Loss(""); {
+	case loss.Link == objective.MultinomialLogit:
 		return q.classes(m, margins)
-	case "hinge":
+	case loss.Margins:
 		return []output{{"prediction", decide(margins[0])}}
-	case "poisson", "gamma", "tweedie":
+	case loss.Link == objective.Log:
 		return []output{{"prediction", sqlf("least(%s, %s)", exp(margins[0]), number(math.MaxFloat32))}}
-	case "logistic":
+	case loss.Link == objective.Logit:
 		p := q.let(sigmoid(margins[0]))
 		if m.Threshold == nil {
 			return []output{{"prediction", p}}
