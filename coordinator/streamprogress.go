@@ -138,7 +138,7 @@ func windowMetrics(s *metric.Summary, offset float64) map[string]float64 {
 	if s == nil || s.Weight == 0 {
 		return m
 	}
-	switch label := s.Counted / s.Weight; s.Kind {
+	switch label := s.LabelSum / s.Weight; s.Kind {
 	case metric.Regression, metric.Quantiles:
 		m["mean_label"], m["mean_prediction"] = offset+s.Mean, offset+s.Mean+s.Excess/s.Weight
 	case metric.Classification, metric.Counts, metric.Amounts:

@@ -55,7 +55,7 @@ func TestScoresOfUnits(t *testing.T) {
 	for _, u := range slices.Backward(us.list) {
 		s := metric.NewSummary(train.Rows)
 		for _, to := range []*metric.Summary{s, want} {
-			to.AddSeparated([]float64{float64(u.Number), float64(u.Number % 3)}, []float64{1, 1}, []bool{true, false}, nil)
+			to.AddMargins([]float64{float64(u.Number), float64(u.Number % 3)}, []float64{1, 1}, []bool{true, false}, nil)
 		}
 		us.evaluated(u, s)
 	}

@@ -100,7 +100,7 @@ func evaluation(x coordinator.Result, set plan.Set) *artifact.Evaluation {
 		return nil
 	case s.Kind == metric.Multiclass && classes <= param.FewLabels: // a larger one is not for people
 		e.Confusion.Counts = s.Confusion.Matrix(classes)
-	case classes == 2 && (s.Kind == metric.Classification || s.Kind == metric.Separation):
+	case classes == 2 && (s.Kind == metric.Classification || s.Kind == metric.MarginClassification):
 		e.Confusion.Counts = [][]int64{{s.TrueNegative, s.FalsePositive}, {s.FalseNegative, s.TruePositive}}
 	default:
 		return nil

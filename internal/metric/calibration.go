@@ -56,10 +56,8 @@ func (s *Summary) mergeBins(part []CalibrationBin) {
 	}
 }
 
-// calibrationError returns the sum over the bins of the distance of the positive
-// rows from those that the probabilities promise: the expected calibration error,
-// times the rows (Naeini, Cooper, Hauskrecht, "Obtaining well calibrated
-// probabilities using Bayesian binning", 2015, equation 3).
+// calibrationError returns the expected calibration error times the rows (Naeini, Cooper, Hauskrecht,
+// "Obtaining well calibrated probabilities using Bayesian binning", 2015, equation 3).
 func (s *Summary) calibrationError() (sum float64) {
 	for _, b := range s.Calibration {
 		d := float64(b.Positives) - b.Sum

@@ -53,8 +53,8 @@ func TestHingeLossAgainstScikitLearn(t *testing.T) {
 		losses[i], _ = linalg.Hinge(o.Margins[i], o.Positive[i])
 	}
 	plain, weighted := NewSummary(300), NewSummary(300)
-	plain.AddSeparated(o.Margins, losses, o.Positive, nil)
-	weighted.AddSeparated(o.Margins, losses, o.Positive, o.Weights)
+	plain.AddMargins(o.Margins, losses, o.Positive, nil)
+	weighted.AddMargins(o.Margins, losses, o.Positive, o.Weights)
 	want := map[string]float64{"hinge_loss": o.HingeLoss}
 	for _, name := range []string{"accuracy", "auc", "precision", "recall", "f1"} {
 		want[name] = o.Classification[name]

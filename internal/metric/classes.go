@@ -29,9 +29,8 @@ func (c Confusion) Matrix(k int) [][]int64 {
 
 func pair(actual, predicted int) uint32 { return uint32(actual)*MaxClasses + uint32(predicted) }
 
-// MulticlassRows are rows of several classes: the objective's losses, those of the
-// probabilities that the rows' classes are given (-ln p; nil for the same), the numbers of
-// these classes and of those predicted, and weights, nil for ones.
+// MulticlassRows are rows of several classes: the objective's losses, the log losses (nil if they are
+// the same), the numbers of the actual and the predicted classes, and weights (nil for ones).
 type MulticlassRows struct {
 	Losses, Logs      []float64
 	Actual, Predicted []int
@@ -56,7 +55,8 @@ func (s *Summary) AddClasses(rows MulticlassRows) {
 	}
 	if s.Recorded != nil {
 		for i, loss := range rows.Losses {
-			s.record(Outcome{Kind: Multiclass, Weight: weigh(1, rows.Weights, i), Loss: loss, LogLoss: logs[i], Actual: int32(rows.Actual[i]), Predicted: int32(rows.Predicted[i])})
+			s.record(Outcome{Kind: Multiclass, Weight: weigh(1, rows.Weights, i), Loss: loss, LogLoss: logs[i],
+				Actual: int32(rows.Actual[i]), Predicted: int32(rows.Predicted[i])})
 		}
 		return
 	}
@@ -81,7 +81,8 @@ func (s *Summary) checkConfusion() error {
 	}
 	rows := int64(0)
 	for _, count := range s.Confusion {
-		if rows += count; count < 0 || rows < 0 {
+		rows += count
+		if count < 0 || rows < 0 {
 			return param.Errorf(param.Invalid, "a confusion matrix with negative counts")
 		}
 	}
@@ -104,7 +105,7 @@ func (s *Summary) mergeConfusion(o *Summary) {
 // macro returns the number of rows whose class is predicted, and the means over
 // classes of precision, recall and f1, as scikit-learn's average='macro' with
 // zero_division=0: over the classes that rows have or are predicted as, and a
-// quotient with nothing below it is 0.
+// division by 0 gives 0.
 func (s *Summary) macro() (right int64, precision, recall, f1 float64) {
 	classes := uint32(0)
 	for key := range s.Confusion {

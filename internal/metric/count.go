@@ -19,7 +19,8 @@ func (s *Summary) AddCounts(margins, means []float64, labels, weights, exposure 
 	if s.Recorded != nil {
 		for i, mean := range means {
 			y := float64(labels[i])
-			s.record(Outcome{Kind: Counts, Weight: weigh(1, weights, i), Loss: mean - float64(y*margins[i]), Margin: margins[i], Prediction: mean, Label: y, Exposure: weigh(1, exposure, i)})
+			s.record(Outcome{Kind: Counts, Weight: weigh(1, weights, i), Loss: mean - float64(y*margins[i]),
+				Margin: margins[i], Prediction: mean, Label: y, Exposure: weigh(1, exposure, i)})
 		}
 		return
 	}
@@ -33,7 +34,7 @@ func (s *Summary) AddCounts(margins, means []float64, labels, weights, exposure 
 		part.AbsoluteError += weigh(max(e, -e), weights, i)
 		part.Excess += weigh(e, weights, i)
 		part.Exposure += weigh(share, weights, i)
-		part.Counted += weigh(y, weights, i)
+		part.LabelSum += weigh(y, weights, i)
 		part.CountedLog += weigh(labelTerm(y, linalg.Log(share)), weights, i)
 	}
 	s.add(&part)
@@ -41,13 +42,12 @@ func (s *Summary) AddCounts(margins, means []float64, labels, weights, exposure 
 
 // NullDeviance returns what Deviance would be if each row was predicted the mean
 // rate of them all: with r = Σ label / Σ exposure, 2 · Σ label·ln(label/exposure/r),
-// as Σ (r·exposure - label) is 0. It is 0 where all rates are equal: what the
-// difference of the two terms has of them then is their rounding.
+// as Σ (r·exposure - label) is 0. It is 0 where all rates are equal up to rounding.
 func (s *Summary) NullDeviance() float64 {
 	const rounding = 1e-13
-	mean := labelTerm(s.Counted, linalg.Log(s.Exposure))
+	mean := labelTerm(s.LabelSum, linalg.Log(s.Exposure))
 	half := s.CountedLog - mean
-	if half <= rounding*max(s.Counted, mean, -mean) {
+	if half <= rounding*max(s.LabelSum, mean, -mean) {
 		return 0
 	}
 	return 2 * half

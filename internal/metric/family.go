@@ -10,7 +10,8 @@ func (s *Summary) AddAmounts(power float64, margins, means []float64, labels, we
 	for i, mean := range means {
 		y := float64(labels[i])
 		loss, _, _ := linalg.Tweedie(margins[i], y, power)
-		s.addOrRecord(Outcome{Kind: Amounts, Shape: power, Weight: weigh(1, weights, i), Loss: loss, Margin: margins[i], Prediction: mean, Label: y, Exposure: weigh(1, exposure, i)})
+		s.addOrRecord(Outcome{Kind: Amounts, Shape: power, Weight: weigh(1, weights, i), Loss: loss,
+			Margin: margins[i], Prediction: mean, Label: y, Exposure: weigh(1, exposure, i)})
 	}
 }
 
@@ -26,7 +27,7 @@ func (s *Summary) addAmount(o *Outcome) {
 	w, e, p := o.Weight, o.Prediction-o.Label, o.Shape
 	s.AbsoluteError += float64(w * max(e, -e))
 	s.Excess += float64(w * e)
-	s.Counted += float64(w * o.Label)
+	s.LabelSum += float64(w * o.Label)
 	// The null model predicts rate·exposure. These sums give its best rate, and its loss.
 	margin := linalg.Log(o.Exposure)
 	size := linalg.Exp(float64((2 - p) * margin))

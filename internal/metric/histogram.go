@@ -30,7 +30,7 @@ func orderedBits(score float64, keep int) uint32 {
 	return b >> (32 - keep)
 }
 
-// newHistogram sorts rows by score: the image above, the class below.
+// newHistogram radix-sorts keys that have the score in the high bits, and the class in the lowest.
 func newHistogram(scores []float64, positive []bool, keep int) Histogram {
 	rows := make([]uint64, len(scores))
 	for i, s := range scores {
@@ -72,7 +72,7 @@ func (h *Histogram) add(image uint32, positives, negatives int64) {
 	h.Negatives[last] += negatives
 }
 
-// merge adds the rows of o to h. It changes neither's memory, which others may have too.
+// merge adds the rows of o to h. It does not write to the slices of either, which may be shared.
 func (h *Histogram) merge(o *Histogram) {
 	if len(h.Images) == 0 {
 		*h = *o
@@ -85,7 +85,7 @@ func (h *Histogram) merge(o *Histogram) {
 	sum := Histogram{make([]uint32, most), make([]int64, most), make([]int64, most)}
 	i, j, n := 0, 0, 0
 	for ; i < len(h.Images) && j < len(o.Images); n++ {
-		// Whose turn it is cannot be foreseen, so it is reckoned with instead of branched on.
+		// The comparison is unpredictable, so this is branch-free.
 		mine, theirs := 0, 0
 		if h.Images[i] <= o.Images[j] {
 			mine = 1
@@ -109,8 +109,7 @@ func (h *Histogram) merge(o *Histogram) {
 }
 
 // Union returns a histogram of the rows of all parts, whose memory it may share. It merges
-// equals with equals: to add one part after the other to a growing sum would cost the
-// square of their number.
+// pairwise, since adding them one by one would take quadratic time.
 func Union(parts []Histogram) Histogram {
 	switch len(parts) {
 	case 0:
@@ -123,7 +122,7 @@ func Union(parts []Histogram) Histogram {
 	return sum
 }
 
-// check rejects what no Summary holds, for histograms that came over a wire.
+// check validates a histogram from another node.
 func (h *Histogram) check() error {
 	n := len(h.Images)
 	if len(h.Positives) != n || len(h.Negatives) != n {
@@ -162,5 +161,3 @@ func (h *Histogram) AUC() (auc float64, ok bool) {
 	auc, _ = new(big.Rat).SetFrac(right, pairs).Float64()
 	return auc, true
 }
-
-func root(x float64) float64 { return math.Sqrt(x) }

@@ -7,6 +7,8 @@
 package metric
 
 import (
+	"math"
+
 	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/param"
@@ -18,8 +20,8 @@ type Kind string
 const (
 	// Classification is two classes, predicted by a margin (a log-odds).
 	Classification Kind = "classification"
-	// Separation is two classes, predicted by a margin that is no log-odds.
-	Separation Kind = "separation"
+	// MarginClassification is two classes, predicted by a margin that is not a log-odds, as with the hinge loss.
+	MarginClassification Kind = "separation"
 	// Counts is a number of events, predicted by a mean.
 	Counts Kind = "counts"
 	// Amounts is a number that is not negative, predicted by the mean of a gamma or Tweedie distribution.
@@ -28,18 +30,18 @@ const (
 	Quantiles Kind = "quantiles"
 	// Regression is a number, predicted by a mean.
 	Regression Kind = "regression"
-	// Projection is a row, by what of it lies in the space of the topics.
+	// Projection is a row, reconstructed from its topics.
 	Projection Kind = "projection"
 	// Completion is some tokens of a document, predicted from the others.
 	Completion Kind = "completion"
 )
 
 // Summary holds the sufficient statistics of the metrics of some rows. Kind says which fields are
-// used, and is empty if there are no rows. Sums run over the rows of a shard in order, and then over
-// the shards in order.
+// used, and is empty if there are no rows. Sums are weighted. They run over the rows of a shard in order,
+// and then over the shards in order.
 type Summary struct {
 	Kind    Kind    `json:"kind,omitempty"`
-	Bits    int     `json:"bits"`    // of a score that are kept, from the top
+	Bits    int     `json:"bits"`    // how many leading bits of a score are kept
 	Rows    int64   `json:"rows"`    // evaluated
 	Unknown int64   `json:"unknown"` // nonzeros in columns that the model does not have
 	Weight  float64 `json:"weight"`  // sum of the rows' weights
@@ -52,7 +54,7 @@ type Summary struct {
 	// ByCount says that the weights that are added are counts: a classifier's row counts as so many, also in Rows.
 	ByCount bool `json:"-"`
 
-	// Classification and Separation.
+	// Classification and MarginClassification.
 	TruePositive  int64     `json:"true_positive,omitempty"` // at the threshold 0.5, margin above 0, until Decide
 	FalsePositive int64     `json:"false_positive,omitempty"`
 	TrueNegative  int64     `json:"true_negative,omitempty"`
@@ -61,39 +63,38 @@ type Summary struct {
 	// NegativeRate is the rate at which negative rows were downsampled, or 0. Scores are those before the
 	// correction then, and accuracy, precision and f1 are estimates for the population.
 	NegativeRate float64 `json:"-"`
-	// Classification: Bins of them, or none where there are no rows.
+	// Calibration has Bins elements for Classification, unless there are no rows.
 	Calibration []CalibrationBin `json:"calibration,omitempty"`
 
-	// Multiclass: rows by their class and the one predicted. Pairs that no row has are not
-	// in it, so that it is no larger than the rows are many, whatever the number of classes.
+	// Multiclass. The matrix is sparse, so its size is bounded by the rows, whatever the number of classes.
 	Confusion Confusion `json:"confusion,omitempty"`
 
-	// Regression: mean of the labels and sum of their squared distances from
-	// it; sums of the squared and absolute errors.
-	Mean float64 `json:"mean,omitempty"`
-	M2   float64 `json:"m2,omitempty"`
-	// Projection: M2 is the sum of the squared lengths of the rows, SquaredError that
-	// of what is not in the space.
+	// Mean is that of numeric labels, and M2 the sum of their squared deviations from it. For Projection, M2 is
+	// the sum of the rows' squared norms, and SquaredError that of their reconstruction errors.
+	Mean          float64 `json:"mean,omitempty"`
+	M2            float64 `json:"m2,omitempty"`
 	SquaredError  float64 `json:"squared_error,omitempty"`
-	AbsoluteError float64 `json:"absolute_error,omitempty"` // of Counts too
+	AbsoluteError float64 `json:"absolute_error,omitempty"`
+	// LabelSum is the sum of the labels of Counts and Amounts, and of two classes as 0 and 1.
+	LabelSum float64 `json:"-"`
+	// Covered is the weight of the rows of Quantiles whose label is at most their prediction.
+	Covered float64 `json:"-"`
 
-	// Counts: sums of the deviance of the rows and of their exposure, each times its
-	// weight. Multiclass: the deviance, twice what the probabilities of the rows' classes
-	// lose; it differs from Loss where the objective is not of these.
+	// Deviance is that of Counts. For Multiclass it is twice the log loss, which one-vs-rest does not have as Loss.
 	Deviance float64 `json:"deviance,omitempty"`
+	// Exposure, CountedLog and Rates give the null model and its deviance. With the label y, the exposure t and the
+	// variance power p, Exposure is Σ t^(2-p).
 	Exposure float64 `json:"exposure,omitempty"`
-	// And sums of the labels y and of y·ln(y/exposure). For two classes, Counted is the weight of
-	// the positive rows.
-	Counted    float64 `json:"counted,omitempty"`
+	// Counted is 0 except in an encoded summary: see Pack.
+	Counted float64 `json:"counted,omitempty"`
+	// CountedLog is Σ y·ln(y/t) for Counts, Σ ln(y/t) for gamma, and Σ y^(2-p) for other Amounts.
 	CountedLog float64 `json:"counted_log,omitempty"`
-
-	// Shape is the variance power p of Amounts, or the quantile of Quantiles, whose Counted is the weight of
-	// the rows with a label up to the prediction. Of Amounts, Exposure is the sum of exposure^(2-p), Rates that
-	// of y·exposure^(1-p), and CountedLog that of y^(2-p), or for gamma of ln(y/exposure).
+	// Shape is the variance power of Amounts, or the quantile of Quantiles.
 	Shape float64 `json:"shape,omitempty"`
+	// Rates is Σ y·t^(1-p), for Amounts.
 	Rates float64 `json:"rates,omitempty"`
 
-	// Recorded is nil, except of NewRecorder.
+	// Recorded is set only by NewRecorder.
 	Recorded *[]Outcome `json:"-"`
 }
 
@@ -116,33 +117,30 @@ func NewSummary(total int64) *Summary {
 // tells each row's class. weights may be nil, for ones. Losses count by weight;
 // confusion, calibration and scores count rows. It does not keep the slices.
 func (s *Summary) AddClassified(margins, losses []float64, positive []bool, weights []float32) {
-	if s.Recorded != nil {
-		s.recordTwoClasses(Classification, margins, losses, positive, weights)
-		return
-	}
-	s.become(Classification)
-	s.separate(margins, losses, positive, weights)
-	s.calibrate(margins, positive, weights)
+	s.addBinary(Classification, margins, losses, positive, weights)
 }
 
-// AddSeparated is AddClassified for margins that are no log-odds, and have no
-// calibration.
-func (s *Summary) AddSeparated(margins, losses []float64, positive []bool, weights []float32) {
-	if s.Recorded != nil {
-		s.recordTwoClasses(Separation, margins, losses, positive, weights)
-		return
-	}
-	s.become(Separation)
-	s.separate(margins, losses, positive, weights)
+// AddMargins is AddClassified for margins that are not log-odds.
+func (s *Summary) AddMargins(margins, losses []float64, positive []bool, weights []float32) {
+	s.addBinary(MarginClassification, margins, losses, positive, weights)
 }
 
-func (s *Summary) separate(margins, losses []float64, positive []bool, weights []float32) {
+func (s *Summary) addBinary(k Kind, margins, losses []float64, positive []bool, weights []float32) {
+	if s.Recorded != nil {
+		s.recordTwoClasses(k, margins, losses, positive, weights)
+		return
+	}
+	s.become(k)
+	if k == Classification {
+		s.calibrate(margins, positive, weights)
+	}
 	for i, m := range margins {
 		s.Loss += weigh(losses[i], weights, i)
 		n := s.times(weights, i)
 		s.Rows += n
-		if s.count(m > 0, positive[i], n); positive[i] {
-			s.Counted += weigh(1, weights, i)
+		s.count(m > 0, positive[i], n)
+		if positive[i] {
+			s.LabelSum += weigh(1, weights, i)
 		}
 	}
 	s.Weight += sumOf(weights, len(margins))
@@ -153,7 +151,7 @@ func (s *Summary) separate(margins, losses []float64, positive []bool, weights [
 	s.Scores.merge(&h)
 }
 
-// times returns as how many rows row i counts.
+// times returns the number of rows that row i stands for.
 func (s *Summary) times(weights []float32, i int) int64 {
 	if !s.ByCount {
 		return 1
@@ -226,14 +224,14 @@ func errorsOf(means []float64, labels, weights []float32) *Summary {
 	return &part
 }
 
-// AddProjected adds a row by the squares of its length and of that of its projection.
+// AddProjected adds a row by its squared norm and that of its projection.
 // Its loss is the difference: the square of the error of its reconstruction.
 func (s *Summary) AddProjected(length, projected float64) {
 	rest := max(length-projected, 0)
 	s.addOrRecord(Outcome{Kind: Projection, Weight: 1, Loss: rest, Size: length, Residual: rest})
 }
 
-// AddReconstructed adds a row by the squares of its length and of the error of its reconstruction. Its
+// AddReconstructed adds a row by its squared norm and its squared reconstruction error. Its
 // loss is half of the latter, plus a penalty.
 func (s *Summary) AddReconstructed(length, rest, penalty, weight float64) {
 	s.addOrRecord(Outcome{Kind: Projection, Weight: weight, Loss: float64(rest/2) + penalty, Size: length, Residual: rest})
@@ -254,12 +252,7 @@ func (s *Summary) addOrRecord(o Outcome) {
 }
 
 // weigh returns x times weight i.
-func weigh(x float64, weights []float32, i int) float64 {
-	if weights == nil {
-		return x
-	}
-	return float64(x * float64(weights[i]))
-}
+func weigh(x float64, weights []float32, i int) float64 { return float64(x * batch.Weight(weights, i)) }
 
 // sumOf returns the sum of n weights.
 func sumOf(weights []float32, n int) float64 {
@@ -328,7 +321,8 @@ func (s *Summary) add(o *Summary) {
 	s.AbsoluteError += o.AbsoluteError
 	s.Deviance += o.Deviance
 	s.Exposure += o.Exposure
-	s.Counted += o.Counted
+	s.LabelSum += o.LabelSum
+	s.Covered += o.Covered
 	s.CountedLog += o.CountedLog
 	s.Rates += o.Rates
 }
@@ -342,13 +336,8 @@ func (s *Summary) MeanLoss() float64 {
 	return s.Loss / s.Weight
 }
 
-// Metrics returns the metrics by name: logloss, accuracy, auc, precision,
-// recall, f1 and ece; the same with hinge_loss and without logloss and ece; those
-// without auc and ece, the last three means over classes, of several classes; mse,
-// rmse, mae and r2; a deviance, d2 and mae; pinball_loss, coverage and mae; perplexity; or explained, the share of the
-// squared Frobenius norm that the topics explain. Those that are not defined on the
-// rows are left out: all of them without rows, auc when there is one class only, r2
-// when all labels are equal, d2 when all rates are, any that is not finite.
+// Metrics returns the metrics of the kind by name. It omits those that are undefined or not finite: all without
+// rows, auc with one class, r2 when all labels are equal, and d2 when all rates are.
 func (s *Summary) Metrics() map[string]float64 {
 	m := map[string]float64{}
 	put := func(name string, over, under float64) {
@@ -356,29 +345,13 @@ func (s *Summary) Metrics() map[string]float64 {
 			m[name] = v
 		}
 	}
-	rows := float64(s.Rows)
 	switch s.Kind {
-	case Classification, Separation:
-		if s.Kind == Separation {
-			put("hinge_loss", s.Loss, s.Weight)
-		} else {
-			put("logloss", s.Loss, s.Weight)
-			put("ece", s.calibrationError(), rows)
-		}
-		right := float64(2 * s.TruePositive)
-		falsePositive, trueNegative := float64(float64(s.FalsePositive)*s.negativeWeight()), float64(float64(s.TrueNegative)*s.negativeWeight())
-		others := float64(s.Rows - s.FalsePositive - s.TrueNegative)
-		put("accuracy", float64(s.TruePositive)+trueNegative, others+falsePositive+trueNegative)
-		put("precision", float64(s.TruePositive), float64(s.TruePositive)+falsePositive)
-		put("recall", float64(s.TruePositive), float64(s.TruePositive+s.FalseNegative))
-		put("f1", right, right+falsePositive+float64(s.FalseNegative))
-		if auc, ok := s.Scores.AUC(); ok {
-			m["auc"] = auc
-		}
+	case Classification, MarginClassification:
+		s.binaryMetrics(put)
 	case Multiclass:
 		right, precision, recall, f1 := s.macro()
 		put("logloss", s.Deviance/2, s.Weight)
-		put("accuracy", float64(right), rows)
+		put("accuracy", float64(right), float64(s.Rows))
 		put("precision", precision, 1)
 		put("recall", recall, 1)
 		put("f1", f1, 1)
@@ -400,14 +373,34 @@ func (s *Summary) Metrics() map[string]float64 {
 		put("mae", s.AbsoluteError, s.Weight)
 	case Quantiles:
 		put("pinball_loss", s.Loss, s.Weight)
-		put("coverage", s.Counted, s.Weight)
+		put("coverage", s.Covered, s.Weight)
 		put("mae", s.AbsoluteError, s.Weight)
 	}
 	if s.Kind == Regression || (s.Kind == Classification || s.Kind == Multiclass) && s.M2+s.SquaredError > 0 { // see AddExpected
 		put("mse", s.SquaredError, s.Weight)
-		put("rmse", root(s.SquaredError/s.Weight), 1)
+		put("rmse", math.Sqrt(s.SquaredError/s.Weight), 1)
 		put("mae", s.AbsoluteError, s.Weight)
 		put("r2", s.M2-s.SquaredError, s.M2)
 	}
 	return m
+}
+
+func (s *Summary) binaryMetrics(put func(name string, over, under float64)) {
+	if s.Kind == MarginClassification {
+		put("hinge_loss", s.Loss, s.Weight)
+	} else {
+		put("logloss", s.Loss, s.Weight)
+		put("ece", s.calibrationError(), float64(s.Rows))
+	}
+	right := float64(2 * s.TruePositive)
+	falsePositive := float64(float64(s.FalsePositive) * s.negativeWeight())
+	trueNegative := float64(float64(s.TrueNegative) * s.negativeWeight())
+	others := float64(s.Rows - s.FalsePositive - s.TrueNegative)
+	put("accuracy", float64(s.TruePositive)+trueNegative, others+falsePositive+trueNegative)
+	put("precision", float64(s.TruePositive), float64(s.TruePositive)+falsePositive)
+	put("recall", float64(s.TruePositive), float64(s.TruePositive+s.FalseNegative))
+	put("f1", right, right+falsePositive+float64(s.FalseNegative))
+	if auc, ok := s.Scores.AUC(); ok {
+		put("auc", auc, 1)
+	}
 }

@@ -8,7 +8,7 @@ type Outcome struct {
 	Weight float64
 	// Repeats is the number of further rows that it stands for, if Weight is a count. It is -1 for the count 0.
 	Repeats int64
-	// Loss is the objective's loss, and LogLoss that of the probability of the row's class, of several classes.
+	// Loss is the objective's loss, and LogLoss the log loss of Multiclass.
 	Loss, LogLoss float64
 	// Margin is that of two classes, or the logarithm of a predicted count.
 	Margin float64
@@ -51,10 +51,11 @@ func (o *Outcome) Probability() float64 { return linalg.Sigmoid(o.Margin) }
 // MarkUnseen makes a row an error, as AddUnseen does. The model has so many classes.
 func (o *Outcome) MarkUnseen(classes int) {
 	o.Unseen, o.Loss, o.LogLoss = true, unseenLogLoss, unseenLogLoss
-	if o.Kind == Separation {
+	if o.Kind == MarginClassification {
 		o.Loss = unseenHingeLoss
 	}
-	if o.Actual = int32(classes); o.Kind != Multiclass || classes == MaxClasses {
+	o.Actual = int32(classes)
+	if o.Kind != Multiclass || classes == MaxClasses {
 		o.Actual = o.Predicted ^ 1
 	}
 }
@@ -62,7 +63,8 @@ func (o *Outcome) MarkUnseen(classes int) {
 // Add adds one row, but not to Scores: Metrics then has no auc.
 func (s *Summary) Add(o *Outcome) {
 	s.become(o.Kind)
-	s.Rows, s.Shape = s.Rows+1+o.Repeats, o.Shape
+	s.Rows += 1 + o.Repeats
+	s.Shape = o.Shape
 	w := o.Weight
 	if o.Kind == Completion {
 		s.Weight += float64(w * o.Size)
@@ -71,7 +73,7 @@ func (s *Summary) Add(o *Outcome) {
 	}
 	s.Loss += float64(w * o.Loss)
 	switch o.Kind {
-	case Classification, Separation:
+	case Classification, MarginClassification:
 		s.addTwoClasses(o)
 	case Multiclass:
 		if s.Confusion == nil {
@@ -84,8 +86,9 @@ func (s *Summary) Add(o *Outcome) {
 	case Amounts:
 		s.addAmount(o)
 	case Quantiles:
-		if s.addError(o); o.Label <= o.Prediction {
-			s.Counted += w
+		s.addError(o)
+		if o.Label <= o.Prediction {
+			s.Covered += w
 		}
 	case Projection:
 		s.SquaredError += float64(w * o.Residual)
@@ -103,8 +106,8 @@ func (s *Summary) addTwoClasses(o *Outcome) {
 		return
 	}
 	y := float64(o.Actual)
-	s.Counted += float64(o.Weight * y)
-	if o.Kind == Separation {
+	s.LabelSum += float64(o.Weight * y)
+	if o.Kind == MarginClassification {
 		return
 	}
 	if s.Calibration == nil {
@@ -112,7 +115,9 @@ func (s *Summary) addTwoClasses(o *Outcome) {
 	}
 	p := o.Probability()
 	b := &s.Calibration[BinOf(p)]
-	b.Rows, b.Positives, b.Sum = b.Rows+n, b.Positives+n*int64(o.Actual), b.Sum+float64(float64(n)*p)
+	b.Rows += n
+	b.Positives += n * int64(o.Actual)
+	b.Sum += float64(float64(n) * p)
 	s.Excess += float64(o.Weight * (p - y))
 }
 
@@ -122,7 +127,7 @@ func (s *Summary) addCount(o *Outcome) {
 	s.AbsoluteError += float64(w * max(e, -e))
 	s.Excess += float64(w * e)
 	s.Exposure += float64(w * o.Exposure)
-	s.Counted += float64(w * o.Label)
+	s.LabelSum += float64(w * o.Label)
 	s.CountedLog += float64(w * labelTerm(o.Label, linalg.Log(o.Exposure)))
 }
 
@@ -144,16 +149,17 @@ func (s *Summary) addError(o *Outcome) {
 }
 
 // Decide sets the predicted class of a row of two classes: the positive one above a probability, or above a margin for
-// Separation. Both are compared as float32, as in parley predict.
+// MarginClassification. Both are compared as float32, as in parley predict.
 func (o *Outcome) Decide(threshold float64) {
 	score := o.Margin
 	switch {
 	case o.Kind == Classification && threshold != 0.5: // at which the margin has decided, more exactly
 		score = o.Probability()
-	case o.Kind != Separation:
+	case o.Kind != MarginClassification:
 		return
 	}
-	if o.Predicted = 0; float32(score) > float32(threshold) {
+	o.Predicted = 0
+	if float32(score) > float32(threshold) {
 		o.Predicted = 1
 	}
 }

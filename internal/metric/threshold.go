@@ -35,7 +35,7 @@ func (s *Summary) prediction(i int) float32 {
 		b = ^b
 	}
 	margin := math.Float32frombits(b)
-	if s.Kind == Separation {
+	if s.Kind == MarginClassification {
 		return margin
 	}
 	return float32(linalg.Sigmoid(float64(margin) - linalg.Log(s.negativeWeight())))
@@ -74,7 +74,7 @@ func (s *Summary) BestCut(better func(a, b Cut) bool) (best Cut, ok bool) {
 		above, below := s.prediction(i), float32(0)
 		if i > 0 {
 			below = s.prediction(i - 1)
-		} else if s.Kind == Separation {
+		} else if s.Kind == MarginClassification {
 			below = above - max(1, above, -above)
 		}
 		c := Cut{Precision: float64(right) / (float64(right) + float64(float64(wrong)*s.negativeWeight())), Recall: float64(right) / positives}

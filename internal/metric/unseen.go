@@ -18,7 +18,7 @@ func (s *Summary) AddUnseen(o *Summary, classes int) {
 	part := Summary{Rows: o.Rows, Weight: o.Weight, Unknown: o.Unknown, Loss: float64(o.Weight * unseenLogLoss), Confusion: Confusion{}}
 	part.Mean, part.M2, part.SquaredError, part.AbsoluteError = o.Mean, o.M2, o.SquaredError, o.AbsoluteError // see AddExpected
 	switch o.Kind {
-	case Separation:
+	case MarginClassification:
 		part.Loss = float64(o.Weight * unseenHingeLoss)
 	case Multiclass:
 		part.Deviance = 2 * part.Loss
@@ -40,7 +40,7 @@ func (s *Summary) AddUnseen(o *Summary, classes int) {
 // of no classes. No row may be of an unseen class.
 func (s *Summary) ClassRows(classes int) []int64 {
 	switch s.Kind {
-	case Classification, Separation:
+	case Classification, MarginClassification:
 		return []int64{s.TrueNegative + s.FalsePositive, s.TruePositive + s.FalseNegative}
 	case Multiclass:
 		rows := make([]int64, classes)

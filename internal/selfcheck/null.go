@@ -25,7 +25,7 @@ func (c nullComparison) gain() float64 { return c.loss - c.model }
 // where that is not known, or is perfect.
 func nullOf(p *plan.Plan, set plan.Set, s *metric.Summary) (c nullComparison, ok bool) {
 	c = nullComparison{model: s.MeanLoss(), metric: "logloss", shown: 1}
-	share, unit := s.Counted/s.Weight, 1.0
+	share, unit := s.LabelSum/s.Weight, 1.0
 	switch s.Kind {
 	case metric.Regression:
 		c.loss, c.metric, c.shown = s.M2/s.Weight/2, "mse", 2
@@ -41,7 +41,7 @@ func nullOf(p *plan.Plan, set plan.Set, s *metric.Summary) (c nullComparison, ok
 		unit = 2 * c.loss
 	case metric.Classification:
 		c.loss = entropy([]float64{share, 1 - share})
-	case metric.Separation:
+	case metric.MarginClassification:
 		c.loss, c.metric = 2*min(share, 1-share), "hinge_loss"
 		c.noise = 0.05 // the solvers round the corner of this loss, where the null model has most rows
 	case metric.Multiclass:

@@ -190,7 +190,7 @@ func overfitAdvice(j *job.Job) string {
 // miscalibrated compares the mean prediction with the mean label, where the loss makes them equal.
 func miscalibrated(r *Result, s *metric.Summary) *param.Warning {
 	m := &r.Plan.Job.Model
-	label := s.Counted / s.Weight
+	label := s.LabelSum / s.Weight
 	var unit float64
 	switch s.Kind {
 	case metric.Quantiles:
@@ -212,7 +212,7 @@ func miscalibrated(r *Result, s *metric.Summary) *param.Warning {
 // passes through up to one row for each parameter, and more where labels are tied, which may count either way.
 // So only a stochastic optimizer, on labels with many values, is judged by it.
 func wrongCoverage(r *Result, s *metric.Summary) *param.Warning {
-	p, covered, stats := r.Plan, s.Counted/s.Weight, r.Plan.Train.Statistics
+	p, covered, stats := r.Plan, s.Covered/s.Weight, r.Plan.Train.Statistics
 	if p.Job.Method().FullBatch() || p.Job.Model.PenalizeBias || len(p.Train.Labels) > 0 || stats == nil || stats.LabelQuantile == 0 {
 		return nil
 	}

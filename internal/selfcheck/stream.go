@@ -69,7 +69,7 @@ func streamNull(p *plan.Plan, s *metric.Summary) (nullComparison, bool) {
 	switch {
 	case p.Job.Model.ClassWeight == "":
 		return c, ok
-	case s.Kind == metric.Separation: // the most that a constant between the margins loses
+	case s.Kind == metric.MarginClassification: // the most that a constant between the margins loses
 		c.loss = 2
 	case weights == nil: // each class against the rest
 		c.loss = linalg.Log(float64(len(rows)))

@@ -47,7 +47,9 @@ func newRow(o *metric.Outcome) row {
 	return row{o, l}
 }
 
-func isBinary(k metric.Kind) bool { return k == metric.Classification || k == metric.Separation }
+func isBinary(k metric.Kind) bool {
+	return k == metric.Classification || k == metric.MarginClassification
+}
 
 // add adds a row, but not to the ranking.
 func (t *Tally) add(r *row) {
