@@ -19,13 +19,13 @@ func (m *Method) Fit(result []float64) (*inference.Fit, error) {
 	}
 	parameters, t := s.parameters(), s.totals
 	n := len(parameters)
-	if !m.fixedDispersion() && t.rows <= float64(n) {
+	if !m.fixedDispersion && t.rows <= float64(n) {
 		return nil, param.Errorf(param.Invalid, "model.inference: %.0f rows leave no degrees of freedom to estimate the dispersion of %d coefficients: add rows, or use fewer features", t.rows, n)
 	}
 	f := &inference.Fit{Columns: parameters[1:], Rows: int64(t.rows), Deviance: 2 * t.loss, NullDeviance: 2 * t.nullLoss,
 		Dispersion: s.estimateDispersion(n), Likelihood: t.likelihood, Parameters: float64(n),
 		Pearson: t.pearson, Combination: s.combination(parameters)}
-	if m.normal() { // at the maximum likelihood estimate of the variance
+	if m.normal { // at the maximum likelihood estimate of the variance
 		f.Likelihood -= float64(t.rows / 2 * (linalg.LogTwoPi + 1 + linalg.Log(f.Deviance/t.rows)))
 	}
 	for _, i := range parameters {
@@ -67,7 +67,7 @@ func (s *solver) covariances(f *inference.Fit, parameters []int) error {
 		return err
 	}
 	f.Robust = linalg.Sandwich(inverse, linalg.Symmetric(n, func(i, j int) float64 { return s.matrices[scores].at(parameters[i], parameters[j]) }), n)
-	if !s.canonical() {
+	if !s.canonical {
 		if inverse, err = invert(information); err != nil {
 			return err
 		}

@@ -69,7 +69,7 @@ const (
 
 // matrixTasks returns the matrices that the solver stores, in the order of its checkpoints.
 func (m *Method) matrixTasks() []task {
-	if m.canonical() {
+	if m.canonical {
 		return []task{hessian, scores}
 	}
 	return []task{hessian, scores, information}

@@ -12,20 +12,12 @@ import (
 	"testing"
 
 	"parley/internal/batch"
+	"parley/internal/job"
 	"parley/internal/linalg"
 	"parley/internal/plan"
 	"parley/internal/scaling"
 	"parley/ps"
 )
-
-// TestSaturated compares densities with those of statsmodels.
-func TestSaturated(t *testing.T) {
-	for _, c := range [][4]float64{{3, 1.1, 0.5, -1.19293809}, {40, 1.8, 0.01, -1.93677547}, {2, 1.5, 0.001, 2.01501242}, {1, 2, 1, -1}} {
-		if got := saturated(c[0], c[1], c[2]); math.Abs(got-c[3]) > 1e-6 {
-			t.Errorf("y %v, power %v, dispersion %v: %v, want %v", c[0], c[1], c[2], got, c[3])
-		}
-	}
-}
 
 // TestFactor uses more rows than a panel has. Row 140 is the sum of two others.
 func TestFactor(t *testing.T) {
@@ -73,7 +65,7 @@ func TestBands(t *testing.T) {
 	layout := crc32.NewIEEE()
 	var results [][]float64
 	for _, size := range []int{bandSize, 30} {
-		m := &Method{family: family{power: 2}, roles: strings.Repeat("a", columns), n: columns + 1}
+		m := &Method{family: familyOf(&job.Model{Kind: "gamma"}), roles: strings.Repeat("a", columns), n: columns + 1}
 		m.cut(size)
 		f, err := m.Fit(linalg.FromWords(nil, solve(m, data, layout).Result()))
 		if err != nil {
@@ -101,7 +93,7 @@ func TestSeparation(t *testing.T) {
 			data.Columns, data.Values = append(data.Columns, 0), append(data.Values, float32(i)-199.5)
 			data.Labels, data.Offsets = append(data.Labels, label), append(data.Offsets, uint32(i+1))
 		}
-		m := &Method{family: family{binary: true}, roles: "a", n: 2}
+		m := &Method{family: familyOf(&job.Model{Kind: "logistic"}), roles: "a", n: 2}
 		if m.cut(bandSize); solve(m, data, io.Discard).task != want {
 			t.Errorf("wrong row %d: the outcome is not %v", wrong, want)
 		}

@@ -211,7 +211,7 @@ func (s *solver) advance(x sums) {
 	before := s.decrement
 	s.decrement = linalg.Dot(step, step)
 	factor.Backward(step)
-	running := s.separable() && s.l2 == 0 && x.totals.runaways > 0
+	running := s.separable && s.l2 == 0 && x.totals.runaways > 0
 	// Near a maximum the decrement falls quadratically, and under separation only by a constant factor.
 	endless := before <= separationTolerance*s.firstLoss/x.totals.rows && s.decrement >= before/100
 	if running && (dependent != nil || endless) {
@@ -230,7 +230,7 @@ func (s *solver) advance(x sums) {
 		copy(s.accepted, s.point)
 		s.dispersion = s.estimateDispersion(len(parameters))
 		s.task = scores
-		if !s.canonical() {
+		if !s.canonical {
 			s.task = information
 		}
 	}
@@ -240,16 +240,16 @@ func (s *solver) advance(x sums) {
 // by more than the factor e within 1, so a step up to that length always descends.
 func (s *solver) advanceNull(totals totals) bool {
 	step := -totals.nullGradient / max(totals.nullHessian, math.SmallestNonzeroFloat64)
-	if !s.normal() {
+	if !s.normal {
 		step = max(-1, min(1, step))
 	}
 	s.nullBias += step
-	return s.normal() || math.Abs(step) < 1e-4
+	return s.normal || math.Abs(step) < 1e-4
 }
 
 // estimateDispersion returns 1, or Pearson's estimate for a model with the given number of parameters.
 func (s *solver) estimateDispersion(parameters int) float64 {
-	if s.fixedDispersion() {
+	if s.fixedDispersion {
 		return 1
 	}
 	return max(s.totals.pearson/max(1, s.totals.rows-float64(parameters)), 1e-300)

@@ -92,8 +92,8 @@ func (p *pass) add(data *batch.CSR, i int) {
 	}
 	margin, moved := p.load(data, i)
 	margin += base
-	l, slope, curvature := p.at(margin, y)
-	expected := p.information(margin)
+	l, slope, curvature := p.HalfDeviance(margin, float32(y))
+	expected := p.Information(margin)
 	t := &p.totals
 	t.loss += float64(w * l)
 	t.weight += w
@@ -102,7 +102,7 @@ func (p *pass) add(data *batch.CSR, i int) {
 	if p.power == 1 && y > 0 {
 		p.reported -= float64(float64(w*y) * (linalg.Log(y) - 1))
 	}
-	if !p.fixedDispersion() || !p.binary && expected > 0 {
+	if !p.fixedDispersion || !p.binary && expected > 0 {
 		t.pearson += float64(w*slope) * slope / expected
 	}
 	if y == 0 && moved < -runaway || p.binary && y == 1 && moved > runaway {
@@ -114,7 +114,7 @@ func (p *pass) add(data *batch.CSR, i int) {
 		curvature = expected
 	case scores:
 		curvature = float64(each*slope) * slope
-		t.likelihood += float64(n * p.likelihood(margin, y, each, p.order.dispersion))
+		t.likelihood += float64(n * p.LogLikelihood(margin, float32(y), each, p.order.dispersion))
 	}
 	p.scatter(float64(w*slope), float64(w*curvature))
 }
@@ -134,7 +134,7 @@ func (p *pass) load(data *batch.CSR, i int) (margin, moved float64) {
 }
 
 func (p *pass) addNull(base, y, w float64) {
-	l, slope, curvature := p.at(base+p.order.nullBias, y)
+	l, slope, curvature := p.HalfDeviance(base+p.order.nullBias, float32(y))
 	p.totals.nullLoss += float64(w * l)
 	p.totals.nullGradient += float64(w * slope)
 	p.totals.nullHessian += float64(w * curvature)
