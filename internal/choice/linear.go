@@ -97,7 +97,7 @@ func (x *Problem) asymptotic() bool {
 		return false
 	}
 	if x.loss.Labels == kind.Numbers {
-		return x.TrainRows*x.Effective >= 5*x.keys+20
+		return x.TrainRows*x.Effective >= float64(5*x.keys)+20
 	}
 	return !x.loss.Margins && x.TrainRows*x.Effective >= 50*x.keys && x.informative() >= 5*x.keys
 }

@@ -205,7 +205,7 @@ func (a *Applier) fillSlopes() {
 			for row, number := range numbers {
 				x := float64(number)
 				if k > 0 {
-					x = (x - b.Centers[k]) * float64(values[row])
+					x = float64((x - b.Centers[k]) * float64(values[row]))
 				} else if b.Centers != nil {
 					x = (x - b.Centers[0]) / b.Deviation
 				}

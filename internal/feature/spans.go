@@ -95,7 +95,7 @@ func (s *Span) Raw(value float32) float64 {
 
 // Value is the inverse of Raw.
 func (s *Span) Value(raw float64) float32 {
-	x := raw * s.spec.Scale
+	x := float64(raw * s.spec.Scale)
 	for _, step := range s.spec.Logs {
 		x = logarithm(step, x)
 	}

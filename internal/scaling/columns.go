@@ -179,7 +179,7 @@ func mostlySparse(all iter.Seq2[int, *moments], total float64) bool {
 	for _, m := range all {
 		if m.count > 0 {
 			size := m.rootMeanSquare()
-			balance += math.Copysign(float64(size*size)*m.weight, dense*total-m.weight)
+			balance += math.Copysign(float64(size*size)*m.weight, float64(dense*total)-m.weight)
 		}
 	}
 	return balance > 0

@@ -286,7 +286,7 @@ func (c *Conversion) hidden(tail []float64) {
 	s, constants := &c.shape, c.constants
 	biases, second := tail[s.HiddenBias:][:s.Units], tail[s.Second.First:s.Second.End]
 	multiply := func(unit int, by float64) {
-		biases[unit] *= by
+		biases[unit] = float64(biases[unit] * by)
 		for i := unit; i < len(second); i += s.Units {
 			second[i] /= by
 		}

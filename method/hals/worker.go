@@ -156,7 +156,7 @@ func (p *pass) finish(worker param.Worker) {
 	k := p.topics()
 	for i, g := range p.workers.gram {
 		if i/k == i%k {
-			g += p.l2
+			g += float64(p.l2)
 		}
 		p.loss += float64(g / 2 * p.sums.gram[i])
 	}

@@ -131,7 +131,7 @@ func (s *solver) backtrack(x sums) {
 	shorter := max(0.1, min(0.5, promised/float64(2*(s.value(x)-s.objective+promised))))
 	s.stepLength *= shorter
 	for i := range s.step {
-		s.step[i] *= shorter
+		s.step[i] = float64(s.step[i] * shorter)
 		s.point[i] = s.accepted[i] + s.step[i]
 	}
 }

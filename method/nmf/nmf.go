@@ -57,7 +57,7 @@ func (m *Model) solver(weights []float32) *solver {
 		m.of, m.gram = &weights[0], make([]float64, k*k)
 		AddGram(m.gram, weights[:terms*k], k)
 	}
-	return &solver{weights: weights, gram: m.gram, terms: terms, l1: m.l1 * float64(terms), l2: m.l2 * float64(terms),
+	return &solver{weights: weights, gram: m.gram, terms: terms, l1: float64(m.l1 * float64(terms)), l2: float64(m.l2 * float64(terms)),
 		b: make([]float64, k), w: make([]float64, k), slack: make([]float64, k)}
 }
 

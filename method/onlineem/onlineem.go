@@ -153,5 +153,5 @@ func (m Method) minRounds() int64 {
 func adapt(prior, used, expected float32) float32 {
 	const pseudoCount, step = 10, 0.3
 	ratio := (float64(used) + pseudoCount) / (float64(expected) + pseudoCount)
-	return float32(min(max(float64(prior)*linalg.Exp(step*linalg.Log(ratio)), 1e-5), 10))
+	return float32(min(max(float64(prior)*linalg.Exp(float64(step*linalg.Log(ratio))), 1e-5), 10))
 }

@@ -85,7 +85,7 @@ func (g glmNewton) tryWeakerPenalty(memory, path []float64) bool {
 		return true
 	case g.Thorough:
 		return last <= least+steepRise*g.NullLoss
-	case !(last <= least+clearRise*g.NullLoss):
+	case !(last <= least+float64(clearRise*g.NullLoss)):
 		return false
 	case level+1 < g.MinLevels:
 		return true

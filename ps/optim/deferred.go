@@ -70,7 +70,7 @@ func idleStepOf(rule Rule) idleStep {
 		return idleStep{func(n RoundInfo) float64 { return r.untouched(n) / (1 - r.momentum) }, 1, 0, 0}
 	case adam:
 		return idleStep{func(n RoundInfo) float64 {
-			return r.untouched(n) * math.Sqrt(1-linalg.Exp(float64(n.Number+1)*linalg.Log(max(r.beta2, 1e-30))))
+			return r.untouched(n) * math.Sqrt(1-linalg.Exp(float64(float64(n.Number+1)*linalg.Log(max(r.beta2, 1e-30)))))
 		}, 1, 2, r.epsilon}
 	case serverMomentum:
 		return idleStepOf(r.Rule)

@@ -51,7 +51,7 @@ func (g gradientRule) update(dst, src, change []float32, round RoundInfo, penali
 	if g.decay > 0 {
 		weights = dst[:n]
 		copy(weights, src[:n])
-		linalg.Scale(weights[:penalized], float32(1-rate*g.decay))
+		linalg.Scale(weights[:penalized], float32(1-float64(rate*g.decay)))
 	}
 	mean := linalg.GradientScale{Scale: float32(g.clippedScale(change, 1/float64(round.Rows)))}
 	all := keySpan{0, n, weights, change, rate, mean}

@@ -210,7 +210,7 @@ func (s legacyL2Search) interpolateBest(memory []float64, beyond float64) {
 	best, least, before, way := memory[searchBest], memory[searchLeast], memory[searchFar], memory[searchWay]
 	shift := 0.0
 	if bend := before - least + beyond - least; bend > 0 && bend <= math.MaxFloat64 {
-		shift = way * max(-0.5, min(0.5, (before-beyond)/(2*bend)))
+		shift = float64(way * max(-0.5, min(0.5, (before-beyond)/(2*bend))))
 	}
 	memory[searchL2], memory[searchTried] = best+shift, maxL2Trials+1
 }

@@ -88,7 +88,7 @@ func counts(numbers []float64) bool {
 	}
 	step := numbers[1] - numbers[0]
 	for i, x := range numbers {
-		if x != math.Trunc(x) || step <= 0 || x != numbers[0]+float64(i)*step {
+		if x != math.Trunc(x) || step <= 0 || x != numbers[0]+float64(float64(i)*step) {
 			return false
 		}
 	}

@@ -22,7 +22,7 @@ func NewLeastSquares(gram []float64, n int, l2 float64) *LeastSquares {
 		s.gram[i] = float32(g)
 	}
 	for k := range n {
-		if d := gram[k*n+k] + l2; d > 1e-30 {
+		if d := gram[k*n+k] + float64(l2); d > 1e-30 {
 			s.inverse[k] = float32(1 / d)
 		}
 		s.gram[k*n+k] = 0
