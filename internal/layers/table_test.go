@@ -24,7 +24,7 @@ var order = [][]string{
 	{"proto/parley/v1"},
 
 	// The ground: vocabulary, arithmetic, the job file, plans, what drivers stand on.
-	{"internal/panics", "internal/compat"},
+	{"internal/panics", "internal/samebits", "internal/compat"},
 	{"internal/param", "internal/basis", "internal/display", "internal/checksum", "internal/decimal", "internal/radix", "internal/table", "internal/zone", "internal/tune/search", "internal/linalg/parallel", "internal/fieldtest", "internal/fuzztest", "internal/eventqueue"},
 	{"internal/datafile", "internal/require", "internal/chart", "internal/segment", "internal/dictionary", "internal/protocol"},
 	{"internal/linalg", "internal/cell", "internal/stats"},
