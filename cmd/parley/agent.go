@@ -34,7 +34,7 @@ type agentOptions struct {
 	stageLimit         float64
 	coordinators       int
 	log                slog.Level
-	room               coordserver.QueueLimits
+	queue              coordserver.QueueLimits
 	keepModels         sizeValue
 	keepFor            durationValue
 }
@@ -72,8 +72,6 @@ Exit codes: 0 stopped by a signal; 2 usage error, address already in use, or the
 a different label.`,
 		Example: `  parley agent
   parley agent --bind 127.0.0.1:0 --join 127.0.0.1:7700 --roles trainer`,
-		Args:              exactArgs(),
-		ValidArgsFunction: completeArgs(),
 	}
 	f := c.Flags()
 	f.StringSliceVar(&o.roles, "roles", node.Roles, "roles of the node")
@@ -87,9 +85,9 @@ a different label.`,
 	f.StringSliceVar(&o.dataRoots, "data-roots", nil, "directories and URL prefixes that jobs may read on this node, such as /data,s3://bucket/rows,postgres://host/db (default: everything this user can read)")
 	f.StringSliceVar(&o.outputs, "outputs", nil, "directories and s3:// prefixes that jobs may write to on this node. Relative outputs of jobs submitted over HTTP go to the coordinator's first entry (default: everything this user can write; for jobs submitted over HTTP, the outputs subdirectory of --data-dir)")
 	f.IntVar(&o.coordinators, "coordinators", 0, "size of the coordinators' Raft group, for high availability: if the leader fails, another coordinator takes over. Give every coordinator the same odd number, such as 3, at its first start; it stays in its group from then on (default: a single coordinator)")
-	f.IntVar(&o.room.Jobs, "max-jobs", coordserver.DefaultQueueLimits.Jobs, "maximum number of concurrent jobs on a coordinator, without endless streams; further jobs are queued")
-	f.IntVar(&o.room.Streams, "max-streams", 0, "maximum number of concurrent jobs with run.until: forever (default: as --max-jobs)")
-	f.IntVar(&o.room.Queued, "max-queued", coordserver.DefaultQueueLimits.Queued, "maximum number of queued jobs per token; further jobs are rejected")
+	f.IntVar(&o.queue.Jobs, "max-jobs", coordserver.DefaultQueueLimits.Jobs, "maximum number of concurrent jobs on a coordinator, without endless streams; further jobs are queued")
+	f.IntVar(&o.queue.Streams, "max-streams", 0, "maximum number of concurrent jobs with run.until: forever (default: as --max-jobs)")
+	f.IntVar(&o.queue.Queued, "max-queued", coordserver.DefaultQueueLimits.Queued, "maximum number of queued jobs per token; further jobs are rejected")
 	o.keepModels, o.keepFor = sizeValue(coordserver.DefaultRetention.Models), durationValue(coordserver.DefaultRetention.For)
 	f.Var(&o.keepModels, "keep-models", "total size of the models retained for parley job fetch; above it, the oldest jobs are removed")
 	f.Var(&o.keepFor, "keep-for", "retention period of a finished job and its model")
@@ -102,7 +100,7 @@ a different label.`,
 	o.membershipFlags(c, "can read data, modify models, and submit jobs that read this user's files. Use it only on fully trusted networks")
 	logFlag(c, &o.log)
 	addChaos(c, &o.chaos)
-	c.RunE = runE(func(c *cobra.Command, _ []string) error { return runAgent(c.Context(), o) })
+	c.RunE = func(c *cobra.Command, _ []string) error { return runAgent(c.Context(), o) }
 	return c
 }
 
@@ -117,28 +115,21 @@ func (o *agentOptions) check() error {
 	if err := o.data.check(); err != nil {
 		return err
 	}
-	if !(o.stageLimit >= 0 && o.stageLimit <= maxGiB) {
+	switch {
+	case !(o.stageLimit >= 0 && o.stageLimit <= maxGiB):
 		return fmt.Errorf("--stage-limit must be between 0 and %d GiB", maxGiB)
-	}
-	if o.pprof && o.http == "" {
+	case o.pprof && o.http == "":
 		return errors.New("--pprof requires --http: profiles are served on that address")
-	}
-	if err := checkCoordinators(o.coordinators); err != nil {
-		return err
-	}
-	if o.room.Jobs < 1 {
-		return fmt.Errorf("--max-jobs is %d: it must be at least 1, or all jobs would stay queued", o.room.Jobs)
-	}
-	if o.room.Streams < 0 {
-		return fmt.Errorf("--max-streams is %d: it must be at least 1, or omitted", o.room.Streams)
-	}
-	if o.room.Queued < 0 {
-		return fmt.Errorf("--max-queued is %d: it must be 0 (no queue) or more", o.room.Queued)
-	}
-	if o.keepFor <= 0 {
+	case o.queue.Jobs < 1:
+		return fmt.Errorf("--max-jobs is %d: it must be at least 1, or all jobs would stay queued", o.queue.Jobs)
+	case o.queue.Streams < 0:
+		return fmt.Errorf("--max-streams is %d: it must be at least 1, or omitted", o.queue.Streams)
+	case o.queue.Queued < 0:
+		return fmt.Errorf("--max-queued is %d: it must be 0 (no queue) or more", o.queue.Queued)
+	case o.keepFor <= 0:
 		return fmt.Errorf("--keep-for is %v: models would be deleted before they can be fetched; give a duration such as 30d", &o.keepFor)
 	}
-	return nil
+	return checkCoordinators(o.coordinators)
 }
 
 func runAgent(ctx context.Context, o agentOptions) error {
@@ -153,7 +144,7 @@ func runAgent(ctx context.Context, o agentOptions) error {
 	if o.data.dir == "" {
 		dir, end, err := defaultDataDir(o.bind)
 		if err != nil {
-			return exit(exitUsage, fmt.Errorf("%w: give --data-dir", err))
+			return usageErrorf("%w: give --data-dir", err)
 		}
 		defer end()
 		o.data.dir = dir
@@ -175,8 +166,15 @@ func runAgent(ctx context.Context, o agentOptions) error {
 	if m != nil {
 		identity = m.identity
 	}
-	n, err := node.New(node.Config{Network: rpc.TCP{}, Keys: identity, Bind: o.bind, Roles: o.roles, Label: o.label, DataDir: o.data.dir, JobsDir: filepath.Join(o.data.dir, node.CoordinatorDir), Coordinators: o.coordinators, Version: version, Blocks: o.data.blocks(true), Exec: o.exec, StageLimit: int64(o.stageLimit * (1 << 30)),
-		Limits: coordinator.DefaultLimits, Room: o.room, Keep: coordserver.RetentionPolicy{Models: int64(o.keepModels), For: time.Duration(o.keepFor)}, Insecure: o.insecure, HTTP: o.http, Pprof: o.pprof, DataRoots: o.dataRoots, Outputs: o.outputs, Secrets: secrets, Tracker: tracker, Gossip: &node.Gossip{Bind: o.gossip, Advertise: o.advertise, Join: o.join}, Logger: logger})
+	n, err := node.New(node.Config{
+		Network: rpc.TCP{}, Keys: identity, Bind: o.bind, Roles: o.roles, Label: o.label,
+		DataDir: o.data.dir, JobsDir: filepath.Join(o.data.dir, node.CoordinatorDir), Coordinators: o.coordinators,
+		Version: version, Blocks: o.data.blocks(true), Exec: o.exec, StageLimit: int64(o.stageLimit * (1 << 30)),
+		Limits: coordinator.DefaultLimits, Room: o.queue,
+		Keep:     coordserver.RetentionPolicy{Models: int64(o.keepModels), For: time.Duration(o.keepFor)},
+		Insecure: o.insecure, HTTP: o.http, Pprof: o.pprof, DataRoots: o.dataRoots, Outputs: o.outputs, Secrets: secrets,
+		Tracker: tracker, Gossip: &node.Gossip{Bind: o.gossip, Advertise: o.advertise, Join: o.join}, Logger: logger,
+	})
 	if err != nil {
 		return err
 	}
@@ -191,8 +189,12 @@ func runAgent(ctx context.Context, o agentOptions) error {
 	if m != nil && m.ca != nil && len(o.join) == 0 {
 		m.printJoinInstructions(os.Stderr, term.IsTerminal(int(os.Stderr.Fd())), n.Address(), &o.memberOptions, o.coordinators)
 	}
-	signalled := ctx
-	group, ctx := errgroup.WithContext(context.WithoutCancel(ctx))
+	return o.runNode(ctx, n, logger)
+}
+
+// runNode runs a node until it fails, or until it has drained after signalled is cancelled.
+func (o *agentOptions) runNode(signalled context.Context, n *node.Node, logger *slog.Logger) error {
+	group, ctx := errgroup.WithContext(context.WithoutCancel(signalled))
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	drained := context.AfterFunc(signalled, func() {

@@ -11,7 +11,6 @@ import (
 )
 
 func backupCommand() *cobra.Command {
-	var cluster string
 	var force bool
 	o := backup.Options{Version: version, Warn: printWarning}
 	c := &cobra.Command{
@@ -32,23 +31,19 @@ already exists; 3 cluster unreachable.`,
   parley backup cluster.tar --credentials --cluster 10.0.0.1:7700 --token @admin.token`,
 		Args: exactArgs("FILE"), ValidArgsFunction: completeArgs(anyFile),
 	}
-	clusterFlag(c, &cluster)
 	c.Flags().BoolVar(&force, "force", false, "overwrite FILE if it exists")
 	c.Flags().BoolVar(&o.Credentials, "credentials", false, "include the CA, with its private key, and the tokens")
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
-		return withCluster(c.Context(), cluster, func(ctx context.Context, cl *client.Client) error {
-			d, err := newDestination(ctx, args[0], force)
-			if err != nil {
-				return err
-			}
-			defer d.end()
-			if err := d.write("", func(w io.Writer) error { return backup.Write(ctx, cl, ownerOnly(w), o) }); err != nil {
-				return exit(exitFailed, err)
-			}
-			return d.finish(nil)
-		})
+	return clusterCommand(c, func(ctx context.Context, cl *client.Client, args []string) error {
+		d, err := newDestination(ctx, args[0], force)
+		if err != nil {
+			return err
+		}
+		defer d.end()
+		if err := d.write("", func(w io.Writer) error { return backup.Write(ctx, cl, ownerOnly(w), o) }); err != nil {
+			return exit(exitFailed, err)
+		}
+		return d.finish(nil)
 	})
-	return c
 }
 
 // ownerOnly makes a local file readable only by its owner, because data URLs may contain passwords.

@@ -1,9 +1,7 @@
 package main
 
 import (
-	"fmt"
 	"os"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -14,7 +12,7 @@ import (
 func benchCommand() *cobra.Command {
 	var asJSON bool
 	var dir string
-	parse := &cobra.Command{Use: "parse", Short: "Benchmark the data parsers against a naive parser", Args: exactArgs(), ValidArgsFunction: completeArgs(),
+	parse := &cobra.Command{Use: "parse", Short: "Benchmark the data parsers against a naive parser",
 		Long: `Parse generates data in memory and measures Parley's parsing throughput, alternating with a naive
 parser (Scanner, Fields and ParseFloat, or the standard library's reader) on the same data. It takes
 about 20 s. The figures are for one core and use CPU time, so other load on the machine has little
@@ -25,10 +23,10 @@ Exit codes: 0 success; 2 usage error, or --dir is not writable.`,
 	parse.Flags().BoolVar(&asJSON, "json", false, "print the results as JSON")
 	parse.Flags().StringVar(&dir, "dir", "", "directory for temporary files (default: the system's temporary directory)")
 	completeFlag(parse, "dir", directories)
-	parse.RunE = runE(func(c *cobra.Command, _ []string) error {
+	parse.RunE = func(c *cobra.Command, _ []string) error {
 		probe, err := os.MkdirTemp(dir, "parley-bench-") // fail now: the directory is first used after 15 s
 		if err != nil {
-			return exit(exitUsage, fmt.Errorf("--dir %s: cannot write there: %w: choose another directory", dir, withoutPath(err)))
+			return usageErrorf("--dir %s: cannot write there: %w: choose another directory", dir, withoutPath(err))
 		}
 		os.Remove(probe)
 		r, err := parsebench.Run(c.Context(), dir)
@@ -39,12 +37,12 @@ Exit codes: 0 success; 2 usage error, or --dir is not writable.`,
 			return printJSON(os.Stdout, r)
 		}
 		return printSpeeds(r)
-	})
+	}
 	return commandGroup("bench", "Run benchmarks on this machine", "  parley bench parse --json\n  parley bench ps", append(benchPSCommands(), parse)...)
 }
 
 func printSpeeds(r parsebench.Results) error {
-	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', tabwriter.AlignRight)
+	w := newNumberTable(os.Stdout, 2)
 	display.Fprintf(w, "parse\tMB/s\tnaive MB/s\tratio\t\n")
 	for _, x := range []struct {
 		name  string

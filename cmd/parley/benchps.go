@@ -3,7 +3,6 @@ package main
 import (
 	"io"
 	"os"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -14,7 +13,7 @@ import (
 func benchPSCommands() []*cobra.Command {
 	var asJSON bool
 	var config psbench.Config
-	measure := &cobra.Command{Use: "ps", Short: "Benchmark the parameter servers against a plain network copy", Args: exactArgs(), ValidArgsFunction: completeArgs(),
+	measure := &cobra.Command{Use: "ps", Short: "Benchmark the parameter servers against a plain network copy",
 		Long: `Ps starts server and client processes on this machine and measures the throughput between them:
 pushes and pulls of 1 MB of contiguous parameters (dense), and of 100,000 out of 2^26 parameters
 (sparse). Sparse traffic is measured with index lists that the server has cached, with new lists,
@@ -38,7 +37,7 @@ Exit codes: 0 success; 2 usage error.`,
 	flags.IntVar(&config.Space, "space", 26, "base-2 logarithm of the number of parameters in the sparse benchmark")
 	_ = flags.MarkHidden("space")
 	completeFlag(measure, "replicas", oneOf("1", "2"))
-	measure.RunE = runE(func(c *cobra.Command, _ []string) error {
+	measure.RunE = func(c *cobra.Command, _ []string) error {
 		self, err := os.Executable()
 		if err != nil {
 			return err
@@ -52,11 +51,11 @@ Exit codes: 0 success; 2 usage error.`,
 			return printJSON(os.Stdout, r)
 		}
 		return printPS(os.Stdout, r)
-	})
-	server := &cobra.Command{Use: "ps-server", Short: "A server process of bench ps", Hidden: true, Args: exactArgs()}
-	server.RunE = runE(func(c *cobra.Command, _ []string) error { return psbench.Serve(c.Context(), os.Stdin, os.Stdout) })
-	client := &cobra.Command{Use: "ps-client", Short: "A client process of bench ps", Hidden: true, Args: exactArgs()}
-	client.RunE = runE(func(c *cobra.Command, _ []string) error { return psbench.Drive(c.Context(), os.Stdin, os.Stdout) })
+	}
+	server := &cobra.Command{Use: "ps-server", Short: "A server process of bench ps", Hidden: true}
+	server.RunE = func(c *cobra.Command, _ []string) error { return psbench.Serve(c.Context(), os.Stdin, os.Stdout) }
+	client := &cobra.Command{Use: "ps-client", Short: "A client process of bench ps", Hidden: true}
+	client.RunE = func(c *cobra.Command, _ []string) error { return psbench.Drive(c.Context(), os.Stdin, os.Stdout) }
 	return []*cobra.Command{measure, server, client}
 }
 
@@ -66,7 +65,7 @@ func printPS(out io.Writer, r psbench.Results) error {
 	if r.RawTLS > 0 {
 		copied, speed = "plain TLS", r.RawTLS
 	}
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
+	w := newNumberTable(out, 2)
 	display.Fprintf(w, "\tGB/s\tof %s\t\n", copied)
 	display.Fprintf(w, "%s\t%.2f\t\t\n", copied, speed)
 	display.Fprintf(w, "dense push\t%.2f\t%.2f\t\n", r.DensePush, r.DensePush/speed)
@@ -80,6 +79,7 @@ func printPS(out io.Writer, r psbench.Results) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	_, err := display.Fprintf(out, "\n1 KB: %.0f operations/s together; one by one %.0f us, and %.0f us or less for 99 of 100\n", r.SmallOps, r.SmallP50, r.SmallP99)
+	_, err := display.Fprintf(out, "\n1 KB: %.0f operations/s together; one by one %.0f us, and %.0f us or less for 99 of 100\n",
+		r.SmallOps, r.SmallP50, r.SmallP99)
 	return err
 }

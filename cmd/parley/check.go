@@ -48,13 +48,13 @@ Exit codes: 0 the data passes; 2 usage error, or the data fails validation or ca
 	}
 	c.Flags().BoolVar(&o.json, "json", false, "print only the report, as JSON")
 	c.Flags().StringVar(&o.quarantine, "quarantine", "", "write all bad rows to this file as JSON Lines, with set, row, file, line, offset, code, reason and excerpt")
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
+	c.RunE = func(c *cobra.Command, args []string) error {
 		j, err := job.Load(args[0], args[1:], formatDetector(c.Context()))
 		if err != nil {
 			return err
 		}
 		return checkData(c.Context(), o, args[0], j)
-	})
+	}
 	return c
 }
 
@@ -74,7 +74,7 @@ func checkData(ctx context.Context, o checkOptions, path string, j *job.Job) err
 		return err
 	}
 	if err == nil && !c.passed() {
-		err = exit(exitUsage, fmt.Errorf("%s: the data failed validation", path))
+		err = usageErrorf("%s: the data failed validation", path)
 	}
 	return err
 }
@@ -137,7 +137,7 @@ func (c *dataCheck) run(ctx context.Context) error {
 	return err
 }
 
-// checkSet checks a dataset. like is the manifest of the training data, for others.
+// checkSet checks a dataset. For test data, like is the manifest of the training data.
 func (c *dataCheck) checkSet(ctx context.Context, set plan.Set, s job.Source, like *plan.Manifest, to **checkedSet) (*plan.Manifest, error) {
 	if s.Catalog != "" {
 		found, err := stage.Locate(ctx, s)
@@ -166,9 +166,14 @@ func (c *dataCheck) checkSet(ctx context.Context, set plan.Set, s job.Source, li
 	r.Decisions = found.Decisions()
 	if r.Passed && like == nil { // the feature definitions may be invalid too
 		if fitted, err := found.Train(m); err != nil {
-			r.Passed, r.Faults = false, append(r.Faults, feature.QualityFault{Key: "data", Text: err.Error()})
-		} else if r.ModelColumns, r.Decisions = fitted.Columns, datastats.DecisionsOf(fitted.Decisions); !fitted.MoreLabels {
-			r.Classes = len(fitted.Labels)
+			r.Passed = false
+			r.Faults = append(r.Faults, feature.QualityFault{Key: "data", Text: err.Error()})
+		} else {
+			r.ModelColumns = fitted.Columns
+			r.Decisions = datastats.DecisionsOf(fitted.Decisions)
+			if !fitted.MoreLabels {
+				r.Classes = len(fitted.Labels)
+			}
 		}
 	}
 	*to = r
@@ -266,15 +271,8 @@ func (r *checkedSet) describe(b *strings.Builder) {
 	for _, column := range r.Columns {
 		described := slices.ContainsFunc(r.Decisions, func(d coltype.Decision) bool { return d.Column == column.Name && !d.Plain() })
 		if column.Missing > 0 && !described {
-			display.Fprintf(b, "  column %s: no value in %s (%.4g%%)\n", column.Name, pluralize(column.Missing, "row", "rows"), 100*float64(column.Missing)/float64(max(1, r.Rows)))
+			display.Fprintf(b, "  column %s: no value in %s (%.4g%%)\n",
+				column.Name, pluralize(column.Missing, "row", "rows"), 100*float64(column.Missing)/float64(max(1, r.Rows)))
 		}
 	}
-}
-
-// pluralize formats a number with the singular or plural of its noun.
-func pluralize(n int64, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }

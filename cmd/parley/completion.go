@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -36,12 +35,12 @@ Exit codes: 0 success; 2 usage error.`,
 		Args:      exactArgs("SHELL"),
 		ValidArgs: names,
 	}
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
+	c.RunE = func(c *cobra.Command, args []string) error {
 		write := shells[args[0]]
 		if write == nil {
-			return exit(exitUsage, fmt.Errorf("unknown shell %q: choose one of %s", args[0], strings.Join(names, ", ")))
+			return usageErrorf("unknown shell %q: choose one of %s", args[0], strings.Join(names, ", "))
 		}
 		return write(c.Root(), c.OutOrStdout())
-	})
+	}
 	return c
 }

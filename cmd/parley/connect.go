@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -23,9 +25,46 @@ import (
 // tokenVariable is the environment variable that holds the default of --token.
 const tokenVariable = "PARLEY_TOKEN"
 
-// tokenFlag adds --token to a command that has --cluster. storeTokenFlag passes its value on.
-func tokenFlag(c *cobra.Command) {
+// clusterFlags adds --cluster, with a default that may be empty, and --token, which storeTokenFlag passes on.
+func clusterFlags(c *cobra.Command, address *string, fallback, usage string) {
+	c.Flags().StringVar(address, "cluster", fallback, usage)
+	completeFlag(c, "cluster", completeNodes)
 	c.Flags().String("token", "", "authentication token, or preferably @FILE to read it from a file (default: $"+tokenVariable+", or the token saved by parley login)")
+}
+
+// clusterFlag is clusterFlags for a command that always needs a cluster.
+func clusterFlag(c *cobra.Command, address *string) {
+	clusterFlags(c, address, defaultCluster, "address of any agent of the cluster")
+}
+
+// clusterCommand completes a command that runs with a client of --cluster. It validates its other flags in PreRunE,
+// so that a usage error does not wait for the connection.
+func clusterCommand(c *cobra.Command, run func(ctx context.Context, cl *client.Client, args []string) error) *cobra.Command {
+	var address string
+	clusterFlag(c, &address)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		cl, err := checkAndConnect(c.Context(), address)
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		return run(c.Context(), cl, args)
+	}
+	return c
+}
+
+func checkCluster(address string) error {
+	if _, _, err := net.SplitHostPort(address); err != nil {
+		return usageErrorf("--cluster %q is not host:port: give the --bind address of an agent, such as %s", address, defaultCluster)
+	}
+	return nil
+}
+
+func checkAndConnect(ctx context.Context, address string) (*client.Client, error) {
+	if err := checkCluster(address); err != nil {
+		return nil, err
+	}
+	return connect(ctx, address)
 }
 
 // tokenKey is the context key of the value of --token.
@@ -38,7 +77,7 @@ func storeTokenFlag(c *cobra.Command) error {
 		return nil
 	}
 	if cluster.Value.String() == "" {
-		return exit(exitUsage, errors.New("--token requires --cluster: the embedded cluster needs no token"))
+		return usageErrorf("--token requires --cluster: the embedded cluster needs no token")
 	}
 	c.SetContext(context.WithValue(c.Context(), tokenKey{}, token.Value.String()))
 	return nil
@@ -52,11 +91,11 @@ func readToken(flag string) (t pki.Token, given bool, err error) {
 	}
 	if file, is := strings.CutPrefix(text, "@"); is {
 		if file, err = job.AtHome(file); err != nil {
-			return t, false, exit(exitUsage, fmt.Errorf("token: %w", err))
+			return t, false, usageErrorf("token: %w", err)
 		}
 		b, err := os.ReadFile(file)
 		if err != nil {
-			return t, false, exit(exitUsage, fmt.Errorf("token: %w", err))
+			return t, false, usageErrorf("token: %w", err)
 		}
 		text = string(b)
 	}
@@ -97,8 +136,8 @@ func connect(ctx context.Context, address string) (*client.Client, error) {
 			return cl, err
 		}
 		if wanted, _ := pki.Wanted(ctx, address); wanted {
-			return nil, exit(exitUsage, fmt.Errorf("the cluster at %s requires authentication: give a token with --token @FILE or %s, or save one with parley login. The first node has an admin token in the file security/%s of its --data-dir",
-				address, tokenVariable, pki.TokenFile(pki.Admin)))
+			return nil, usageErrorf("the cluster at %s requires authentication: give a token with --token @FILE or %s, or save one with parley login. The first node has an admin token in the file security/%s of its --data-dir",
+				address, tokenVariable, pki.TokenFile(pki.Admin))
 		}
 		return nil, err
 	}
@@ -116,4 +155,51 @@ func unreachable(err error) error {
 		return fmt.Errorf("%w: %w", client.ErrUnreachable, err)
 	}
 	return err
+}
+
+// secretFiles returns this user's files with tokens and private keys outside the data directory. Jobs must not
+// read them.
+func (o *agentOptions) secretFiles() (files []string) {
+	if file, is := strings.CutPrefix(cmp.Or(o.token, os.Getenv(tokenVariable)), "@"); is {
+		if file, err := job.AtHome(file); err == nil {
+			files = append(files, file)
+		}
+	}
+	if o.own.Key != "" {
+		files = append(files, o.own.Key)
+	}
+	if logins, err := loginsPath(); err == nil { // else there are none
+		files = append(files, logins)
+	}
+	return files
+}
+
+// connectRetryInterval is the retry interval of connectWithin.
+const connectRetryInterval = time.Second
+
+// connectWithin connects to a cluster, and retries while it does not respond or its name does not resolve.
+func connectWithin(ctx context.Context, address string, within time.Duration) (*client.Client, error) {
+	began := time.Now()
+	for warned := false; ; warned = true {
+		cl, err := connect(ctx, address)
+		if !errors.Is(err, client.ErrUnreachable) || time.Since(began) >= within {
+			return cl, err
+		}
+		if !warned {
+			warnf("waiting up to %v for the cluster: %v", within, err)
+		}
+		if !sleep(ctx, connectRetryInterval) {
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// sleep waits for a duration. It returns false as soon as ctx is cancelled.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -81,7 +82,7 @@ func dataConvertCommand() *cobra.Command {
 		ValidArgsFunction: completeArgs(anyFile, anyFile),
 	}
 	o.addFlags(c)
-	c.RunE = runE(func(c *cobra.Command, args []string) error { return o.run(c, args[0], args[1]) })
+	c.RunE = func(c *cobra.Command, args []string) error { return o.run(c, args[0], args[1]) }
 	return c
 }
 
@@ -109,9 +110,9 @@ func (o convertOptions) run(c *cobra.Command, from, to string) error {
 	}
 	if o.parts > 0 {
 		removeLeftovers(to)
-	}
-	if o.parts > 0 && job.IsStore(from) {
-		return o.stage(c.Context(), from, to)
+		if job.IsStore(from) {
+			return o.stage(c.Context(), from, to)
+		}
 	}
 	return withInput(c, &from, &o.store, func() error {
 		if o.parts > 0 {
@@ -168,7 +169,8 @@ func convertData(ctx context.Context, o convertOptions, from, to string) error {
 	printWarnings(set.Listing().TableWarnings())
 	var result *convert.Result
 	if err := out.write("", func(w io.Writer) (err error) {
-		result, err = convert.Run(ctx, set, target, w, convert.Options{Features: o.job != "" || o.model != "", Amounts: labels == kind.Numbers || labels == kind.Counts})
+		result, err = convert.Run(ctx, set, target, w,
+			convert.Options{Features: o.job != "" || o.model != "", Amounts: labels == kind.Numbers || labels == kind.Counts})
 		return err
 	}); err != nil {
 		return err
@@ -211,20 +213,12 @@ func (o convertOptions) source(path string) (s datashard.Source, labels kind.Lab
 	}
 	s.Path, s.Unlabeled = path, o.unlabeled
 	o.tableSelection.applyTo(&s)
-	for _, format := range []string{job.FormatAt(path), o.format} {
-		if format != "" {
-			s.Format = format
-		}
-	}
+	s.Format = cmp.Or(o.format, job.FormatAt(path), s.Format)
 	if o.bits != 0 && s.Format != "vw" {
-		return s, labels, exit(exitUsage, errors.New("--bits applies only to vw data"))
+		return s, labels, usageErrorf("--bits applies only to vw data")
 	}
-	if o.labels != "" {
-		s.Labels = o.labels
-	}
-	if o.vocab != "" {
-		s.Vocab = o.vocab
-	}
+	s.Labels = cmp.Or(o.labels, s.Labels)
+	s.Vocab = cmp.Or(o.vocab, s.Vocab)
 	return s, labels, nil
 }
 

@@ -24,7 +24,8 @@ func removeLeftovers(to string) {
 
 // stage writes the rows of a database to a directory of Parquet files.
 func (o *convertOptions) stage(ctx context.Context, from, to string) error {
-	began, r := time.Now(), o.store.Request
+	began := time.Now()
+	r := o.store.Request
 	r.URL, r.Parts = from, o.parts
 	remote := newRemote()
 	defer remote.Close()

@@ -3,11 +3,9 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -17,7 +15,6 @@ import (
 )
 
 func coordinatorsCommand() *cobra.Command {
-	var cluster string
 	var asJSON, check bool
 	var remove string
 	c := &cobra.Command{
@@ -40,25 +37,22 @@ removal would lose the quorum, or the cluster has a single coordinator; 3 cluste
 		Example: `  parley coordinators --cluster 10.0.0.1:7700
   parley coordinators --check
   parley coordinators --remove 5d0c3a9e41b7`,
-		Args:              exactArgs(),
-		ValidArgsFunction: completeArgs(),
 	}
-	clusterFlag(c, &cluster)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.Flags().StringVar(&remove, "remove", "", "remove the coordinator with this ID from the group")
 	c.Flags().BoolVar(&check, "check", false, "exit with code 1 if a coordinator is missing from the group")
-	c.RunE = runE(func(c *cobra.Command, _ []string) error {
+	c.PreRunE = func(*cobra.Command, []string) error {
 		if check && remove != "" {
-			return exit(exitUsage, errors.New("--check and --remove are mutually exclusive: run --check after the new coordinator has joined"))
+			return usageErrorf("--check and --remove are mutually exclusive: run --check after the new coordinator has joined")
 		}
-		return withCluster(c.Context(), cluster, func(ctx context.Context, cl *client.Client) error {
-			if remove != "" {
-				return cl.Dismiss(ctx, remove)
-			}
-			return listCoordinators(ctx, cl, asJSON, check)
-		})
+		return nil
+	}
+	return clusterCommand(c, func(ctx context.Context, cl *client.Client, _ []string) error {
+		if remove != "" {
+			return cl.Dismiss(ctx, remove)
+		}
+		return listCoordinators(ctx, cl, asJSON, check)
 	})
-	return c
 }
 
 // listCoordinators prints the Raft group. A missing member is a warning, or an error if check is set.
@@ -76,15 +70,15 @@ func listCoordinators(ctx context.Context, cl *client.Client, asJSON, check bool
 	} else {
 		err = printCoordinators(os.Stdout, list)
 	}
-	switch short := checkGroup(s); {
+	switch missing := checkGroup(s); {
 	case err != nil:
 		return err
 	case check && s.GetCoordinatorsExpected() == 0:
-		return exit(exitFailed, errors.New("the leader runs a version of Parley that does not report the size of its group: upgrade it"))
-	case check && short != nil:
-		return exit(exitFailed, short)
-	case short != nil:
-		display.Fprintln(os.Stderr, "parley:", short)
+		return failuref("the leader runs a version of Parley that does not report the size of its group: upgrade it")
+	case check && missing != nil:
+		return exit(exitFailed, missing)
+	case missing != nil:
+		warnf("%v", missing)
 	}
 	return nil
 }
@@ -115,7 +109,7 @@ func coordinatorsOf(list []*parleyv1.CoordinatorStatus) []coordinatorInfo {
 }
 
 func printCoordinators(out io.Writer, list []*parleyv1.CoordinatorStatus) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := newTable(out)
 	display.Fprintf(w, "ID\tADDRESS\tSTATE\n")
 	for _, m := range list {
 		state := "is there"

@@ -10,7 +10,6 @@ import (
 
 	"parley/datashard"
 	"parley/datashard/shardcache"
-	"parley/internal/display"
 )
 
 // dataOptions are the flags for the files that a node keeps.
@@ -55,7 +54,7 @@ func (o *dataOptions) blocks(trim bool) datashard.BlockCache {
 		err = cache.Trim()
 	}
 	if err != nil {
-		display.Fprintf(os.Stderr, "parley: the cache of parsed rows is disabled: %v\n", err)
+		warnf("the cache of parsed rows is disabled: %v", err)
 		return nil
 	}
 	return cache

@@ -2,16 +2,12 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"runtime/debug"
 	"strconv"
 	"strings"
 
-	"github.com/google/renameio/v2"
 	"github.com/spf13/cobra"
 
 	"parley/datashard"
@@ -63,9 +59,9 @@ Exit codes: 0 success, regardless of data quality; 2 usage error, or PATH cannot
 	f.BoolVar(&o.job, "job", false, "print only a starter job file")
 	f.BoolVar(&o.json, "json", false, "print only the profile, as JSON")
 	f.StringVar(&o.page, "html", "", "also write an HTML report with charts to this file")
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
+	c.RunE = func(c *cobra.Command, args []string) error {
 		if o.job && o.json {
-			return exit(exitUsage, errors.New("--job and --json are mutually exclusive: both write to standard output"))
+			return usageErrorf("--job and --json are mutually exclusive: both write to standard output")
 		}
 		in, err := openInput(c.Context(), args[0], c.InOrStdin(), &o.store)
 		if err != nil {
@@ -73,10 +69,10 @@ Exit codes: 0 success, regardless of data quality; 2 usage error, or PATH cannot
 		}
 		defer in.close()
 		if o.job && in.dir != "" {
-			return exit(exitUsage, fmt.Errorf("--job: %s can be read only once, but a job reads its data several times: copy it to a file and use that", in.name))
+			return usageErrorf("--job: %s can be read only once, but a job reads its data several times: copy it to a file and use that", in.name)
 		}
-		return in.explain(profileData(c.Context(), o, in))
-	})
+		return in.explain(o.run(c.Context(), in))
+	}
 	return c
 }
 
@@ -84,13 +80,39 @@ Exit codes: 0 success, regardless of data quality; 2 usage error, or PATH cannot
 // lets garbage grow to several times that.
 const profileGC = 50
 
-func profileData(ctx context.Context, o profileOptions, in *input) error {
+// run profiles the data. The file of --html is created first, so that an unwritable path fails early.
+func (o *profileOptions) run(ctx context.Context, in *input) (err error) {
 	defer debug.SetGCPercent(debug.SetGCPercent(profileGC))
-	save, err := o.openPage()
+	var page pending
+	if o.page != "" {
+		if info, err := os.Stat(o.page); err == nil && info.IsDir() {
+			return usageErrorf("--html %s: is a directory: give a file name", o.page)
+		}
+		if page, err = pendingPage(o.page); err != nil {
+			return err
+		}
+		defer page.abort()
+	}
+	s, err := o.profile(ctx, in)
 	if err != nil {
 		return err
 	}
-	defer save.Cleanup()
+	if err := o.print(os.Stdout, s, in.dir == ""); err != nil {
+		return err
+	}
+	if name := o.suspectName(s); name != "" {
+		warnf("the first line names a column %s: if the file has no header and that line is data, name the columns with --columns", name)
+	}
+	if page == nil {
+		return nil
+	}
+	if err := s.WritePage(page); err != nil {
+		return err
+	}
+	return page.commit()
+}
+
+func (o *profileOptions) profile(ctx context.Context, in *input) (*survey.Survey, error) {
 	source := datashard.Source{Path: in.path, Format: o.format, Columns: o.columns, Labels: o.labels, Vocab: o.vocab}
 	o.tableSelection.applyTo(&source)
 	if source.Format == "" {
@@ -100,29 +122,21 @@ func profileData(ctx context.Context, o profileOptions, in *input) error {
 	defer remote.Close()
 	s, err := survey.Profile(ctx, source, datashard.Options{Remote: remote, CacheBytes: 64 << 20})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if s.Catalog = o.store.catalog; s.Catalog != "" {
+	s.Catalog = o.store.catalog
+	if s.Catalog != "" || in.dir != "" {
 		s.Path = in.name
 	}
 	if in.dir != "" {
-		s.Path = in.name
 		for i := range s.Places {
 			s.Places[i].File = in.name
 		}
 	}
 	if o.label != "" {
-		if err := s.SetLabel(o.label); err != nil {
-			return err
-		}
+		err = s.SetLabel(o.label)
 	}
-	if err := o.print(os.Stdout, s, in.dir == ""); err != nil {
-		return err
-	}
-	if name := o.suspectName(s); name != "" {
-		display.Fprintf(os.Stderr, "parley: the first line names a column %s: if the file has no header and that line is data, name the columns with --columns\n", name)
-	}
-	return save.page(s)
+	return s, err
 }
 
 // suspectName returns a column name that looks like a numeric value, or "". It suggests that the file has no
@@ -164,46 +178,14 @@ func (o *profileOptions) print(w io.Writer, s *survey.Survey, again bool) error 
 // commandLine returns the arguments that repeat this command, for a hint.
 func (o *profileOptions) commandLine(path string) []string {
 	args := []string{quoted(path)}
-	for _, flag := range []struct{ name, value string }{{"format", o.format}, {"columns", strings.Join(o.columns, ",")}, {"label", o.label}, {"labels", o.labels}, {"vocab", o.vocab}} {
+	for _, flag := range []struct{ name, value string }{
+		{"format", o.format}, {"columns", strings.Join(o.columns, ",")}, {"label", o.label}, {"labels", o.labels}, {"vocab", o.vocab},
+		{"select", strings.Join(o.store.Select, ",")}, {"version", o.version}, {"as-of", o.asOf}, {"catalog", o.store.catalog},
+		{"table", o.store.Table}, {"query", o.store.Query}, {"where", o.store.Where}, {"order", o.store.Order},
+	} {
 		if flag.value != "" {
 			args = append(args, "--"+flag.name, quoted(flag.value))
 		}
 	}
-	return append(args, o.tableSelection.flags()...)
-}
-
-// pageFile is the temporary file of the HTML report. It is nil without --html.
-type pageFile struct{ *renameio.PendingFile }
-
-// openPage creates the file of the HTML report before profiling, so that an unwritable path fails early.
-func (o *profileOptions) openPage() (pageFile, error) {
-	if o.page == "" {
-		return pageFile{}, nil
-	}
-	if info, err := os.Stat(o.page); err == nil && info.IsDir() {
-		return pageFile{}, exit(exitUsage, fmt.Errorf("--html %s: is a directory: give a file name", o.page))
-	}
-	f, err := renameio.NewPendingFile(o.page, renameio.WithTempDir(filepath.Dir(o.page)), renameio.WithPermissions(0o644))
-	if err == nil {
-		return pageFile{f}, nil
-	}
-	return pageFile{}, exit(exitUsage, fmt.Errorf("--html %s: cannot write there: %w: choose another file", o.page, withoutPath(err)))
-}
-
-// Cleanup removes the temporary file, unless it was committed.
-func (p pageFile) Cleanup() {
-	if p.PendingFile != nil {
-		p.PendingFile.Cleanup()
-	}
-}
-
-// page writes the HTML report and commits the file.
-func (p pageFile) page(s *survey.Survey) error {
-	if p.PendingFile == nil {
-		return nil
-	}
-	if err := s.WritePage(p); err != nil {
-		return err
-	}
-	return p.CloseAtomicallyReplace()
+	return args
 }

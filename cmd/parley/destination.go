@@ -8,12 +8,15 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/google/renameio/v2"
 
 	"parley/internal/artifact"
+	"parley/internal/chart"
 	"parley/internal/source"
+	"parley/predict/scoring"
 )
 
 // vocabularySuffix is appended to the name of converted data to name the file with its column names.
@@ -24,7 +27,6 @@ const vocabularySuffix = ".vocabulary.txt"
 type destination struct {
 	ctx     context.Context
 	name    string
-	force   bool
 	remote  *source.Remote // nil for a local file
 	pending []pending
 }
@@ -38,7 +40,7 @@ type pending interface {
 
 // newDestination fails if the destination exists, unless force is set.
 func newDestination(ctx context.Context, name string, force bool) (*destination, error) {
-	d := &destination{ctx: ctx, name: name, force: force}
+	d := &destination{ctx: ctx, name: name}
 	if strings.Contains(name, "://") {
 		d.remote = source.New(source.Options{Waits: printBackoff})
 		if _, err := d.remote.Create(ctx, name); err != nil { // only validates the URL
@@ -46,12 +48,12 @@ func newDestination(ctx context.Context, name string, force bool) (*destination,
 		}
 	}
 	for _, suffix := range []string{"", vocabularySuffix} {
-		there, err := d.exists(suffix)
+		exists, err := d.exists(suffix)
 		if err != nil {
 			return nil, err
 		}
-		if there && !force {
-			return nil, exit(exitUsage, fmt.Errorf("%s already exists: choose another name, or overwrite it with --force", name+suffix))
+		if exists && !force {
+			return nil, usageErrorf("%s already exists: choose another name, or overwrite it with --force", name+suffix)
 		}
 	}
 	return d, nil
@@ -68,7 +70,7 @@ func (d *destination) exists(suffix string) (bool, error) {
 	case err != nil:
 		return false, cannotWrite(d.name, err)
 	case !info.Mode().IsRegular():
-		return false, exit(exitUsage, fmt.Errorf("%s is not a regular file: choose another name", d.name+suffix))
+		return false, usageErrorf("%s is not a regular file: choose another name", d.name+suffix)
 	}
 	return true, nil
 }
@@ -101,13 +103,12 @@ func pendingFile(name string) (pending, error) {
 }
 
 func cannotWrite(name string, err error) error {
-	return exit(exitUsage, fmt.Errorf("%s: cannot write there: %w: choose another location", name, withoutPath(err)))
+	return usageErrorf("%s: cannot write there: %w: choose another location", name, withoutPath(err))
 }
 
 // withoutPath strips the path from an error about a temporary file, whose name means nothing to the user.
 func withoutPath(err error) error {
-	var e *fs.PathError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*fs.PathError](err); ok {
 		return e.Err
 	}
 	return err
@@ -126,8 +127,8 @@ func (d *destination) finish(names []string) error {
 	} else if err := d.removeOld(); err != nil {
 		return err
 	}
-	for i := len(d.pending) - 1; i >= 0; i-- {
-		if err := d.pending[i].commit(); err != nil {
+	for _, p := range slices.Backward(d.pending) {
+		if err := p.commit(); err != nil {
 			return err
 		}
 	}
@@ -135,8 +136,8 @@ func (d *destination) finish(names []string) error {
 }
 
 func (d *destination) removeOld() error {
-	switch there, err := d.exists(vocabularySuffix); {
-	case err != nil || !there:
+	switch exists, err := d.exists(vocabularySuffix); {
+	case err != nil || !exists:
 		return err
 	case d.remote != nil:
 		return d.remote.Delete(d.ctx, d.name+vocabularySuffix)
@@ -163,3 +164,40 @@ type remoteFile struct{ *source.Upload }
 
 func (f remoteFile) commit() error { return f.Commit() }
 func (f remoteFile) abort()        { _ = f.Abort() } // its error would hide a better one
+
+// createPage begins the file of --html, which appears when finishPage has written it.
+func createPage(name string) (pending, error) {
+	if info, err := os.Stat(name); name == "" || err == nil && !info.Mode().IsRegular() {
+		return nil, usageErrorf("--html %s: not a regular file: choose another file", name)
+	}
+	if err := scoring.CheckFile(sharedPath(name)); err != nil {
+		return nil, fmt.Errorf("--html %w", err)
+	}
+	return pendingPage(name)
+}
+
+// pendingPage is createPage without its checks of the name.
+func pendingPage(name string) (pending, error) {
+	f, err := renameio.NewPendingFile(name, renameio.WithTempDir(filepath.Dir(name)), renameio.WithPermissions(0o644))
+	if err != nil {
+		return nil, usageErrorf("--html %s: cannot write there: %w: choose another file", name, withoutPath(err))
+	}
+	return localFile{f}, nil
+}
+
+func finishPage(page pending, name string, html chart.HTML) error {
+	if _, err := io.WriteString(page, string(html)); err != nil {
+		return fmt.Errorf("--html %s: %w", name, withoutPath(err))
+	}
+	return page.commit()
+}
+
+// writePage writes the file of --html in one step.
+func writePage(name string, html chart.HTML) error {
+	page, err := createPage(name)
+	if err != nil {
+		return err
+	}
+	defer page.abort()
+	return finishPage(page, name, html)
+}

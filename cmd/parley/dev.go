@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -49,32 +48,30 @@ to start.`,
   parley dev --http 127.0.0.1:7780
   parley dev --coordinators 3
   parley dev --secure`,
-		Args:              exactArgs(),
-		ValidArgsFunction: completeArgs(),
 	}
 	c.Flags().IntVar(&o.nodes, "nodes", 3, "number of agent processes")
 	c.Flags().IntVar(&o.coordinators, "coordinators", 0, "size of the coordinators' Raft group, so that any one of them can be killed; an odd number, such as 3 (default: the first agent is the only coordinator)")
 	c.Flags().StringVar(&o.bind, "bind", defaultCluster, "address of the first agent; the others use free ports")
 	c.Flags().StringVar(&o.http, "http", "127.0.0.1:0", "address of the web UI and the HTTP API; port 0 picks a free one")
 	c.Flags().BoolVar(&o.secure, "secure", false, "enable TLS and authentication, as on a cluster of several machines")
-	c.RunE = runE(func(c *cobra.Command, _ []string) error {
+	c.RunE = func(c *cobra.Command, _ []string) error {
 		if o.nodes < 1 || o.nodes > 64 {
-			return exit(exitUsage, errors.New("--nodes must be between 1 and 64"))
+			return usageErrorf("--nodes must be between 1 and 64")
 		}
 		if err := checkCoordinators(o.coordinators); err != nil {
 			return exit(exitUsage, err)
 		}
 		if o.coordinators > o.nodes {
-			return exit(exitUsage, fmt.Errorf("%d coordinators need at least as many nodes: --nodes is %d", o.coordinators, o.nodes))
+			return usageErrorf("%d coordinators need at least as many nodes: --nodes is %d", o.coordinators, o.nodes)
 		}
 		if host, _, err := net.SplitHostPort(o.bind); err == nil && !rpc.IsLoopback(host) {
-			return exit(exitUsage, fmt.Errorf("--bind %s is not a loopback address, and parley dev runs all nodes on this machine: for a real cluster, start parley agent on each machine", o.bind))
+			return usageErrorf("--bind %s is not a loopback address, and parley dev runs all nodes on this machine: for a real cluster, start parley agent on each machine", o.bind)
 		}
 		if host, _, err := net.SplitHostPort(o.http); err != nil || !rpc.IsLoopback(host) {
-			return exit(exitUsage, fmt.Errorf("--http %q is not a loopback address with a port, such as 127.0.0.1:7780: to serve other machines, start parley agent", o.http))
+			return usageErrorf("--http %q is not a loopback address with a port, such as 127.0.0.1:7780: to serve other machines, start parley agent", o.http)
 		}
 		return dev(c.Context(), o)
-	})
+	}
 	return c
 }
 
@@ -132,36 +129,33 @@ func dev(ctx context.Context, o devOptions) error {
 			return err
 		}
 		agents = append(agents, a)
-		if i == 0 {
-			first = a.bind
-		}
+		first = agents[0].bind
 		display.Printf("node %s  pid %d\n", a.bind, a.process.Process.Pid)
 	}
-	reach, admin := "--cluster "+first, ""
+	flags, admin := "--cluster "+first, ""
 	if o.secure {
 		admin = token(pki.Admin)
-		reach += " --token " + admin
+		flags += " --token " + admin
 	}
 	if err := awaitGroup(ctx, first, admin, o.coordinators); ctx.Err() != nil {
 		return nil
 	} else if err != nil {
-		return exit(exitUsage, fmt.Errorf("the %d coordinators failed to form a Raft group: %w", o.coordinators, err))
+		return usageErrorf("the %d coordinators failed to form a Raft group: %w", o.coordinators, err)
 	}
-	display.Printf("\n%d nodes; Ctrl-C stops them. In another terminal:\n  parley train JOB.yaml %s\n  parley status %s\nIn a browser:\n  http://%s/\n", o.nodes, reach, reach, agents[0].http)
+	display.Printf("\n%d nodes; Ctrl-C stops them. In another terminal:\n  parley train JOB.yaml %s\n  parley status %s\nIn a browser:\n  http://%s/\n",
+		o.nodes, flags, flags, agents[0].http)
 	if o.secure {
 		display.Printf("The web UI asks for the token in %s\n", strings.TrimPrefix(admin, "@"))
 	}
-	left := o.nodes
-	for left > 0 {
+	for range o.nodes {
 		select {
 		case <-ctx.Done():
 			return nil
 		case a := <-ended:
-			left--
 			display.Printf("node %s ended: %v\n", a.bind, a.err)
 		}
 	}
-	return exit(exitFailed, errors.New("all nodes have exited"))
+	return failuref("all nodes have exited")
 }
 
 // awaitGroup waits until the cluster's Raft group has the given size. Only then can any member be killed safely.
@@ -177,10 +171,8 @@ func awaitGroup(ctx context.Context, address, token string, size int) error {
 		if len(list) == size {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep(ctx, 50*time.Millisecond) {
 			return cmp.Or(err, fmt.Errorf("it has %d members", len(list)))
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }
@@ -206,16 +198,13 @@ func stopAgents(agents []*devAgent) {
 	for _, a := range agents {
 		a.process.Process.Signal(syscall.SIGTERM)
 	}
-	late := time.After(devStopTimeout) // fires once; from then on it kills
+	kill := time.AfterFunc(devStopTimeout, func() {
+		for _, a := range agents {
+			a.process.Process.Kill() // harmless if it has exited
+		}
+	})
+	defer kill.Stop()
 	for _, a := range agents {
-		select {
-		case <-a.ended:
-			continue
-		case <-late:
-		}
-		for _, b := range agents {
-			b.process.Process.Kill() // harmless if it has exited
-		}
 		<-a.ended
 	}
 }
@@ -255,7 +244,7 @@ func startAgent(args []string, ended chan<- *devAgent) (*devAgent, error) {
 	if rerr != nil {
 		io.Copy(io.Discard, out)
 		werr := a.process.Wait()
-		return nil, exit(exitUsage, fmt.Errorf("an agent failed to start (%v): see its output above", werr))
+		return nil, usageErrorf("an agent failed to start (%v): see its output above", werr)
 	}
 	a.bind, a.http = ready.Bind, ready.HTTP
 	go func() {

@@ -1,16 +1,17 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 
-	"github.com/google/renameio/v2"
 	"github.com/spf13/cobra"
 
+	"parley/internal/display"
 	"parley/internal/job"
 	"parley/internal/require"
 	"parley/predict"
@@ -54,27 +55,27 @@ read; 3 cluster unreachable; 4 a requirement is not met.`,
 		ValidArgsFunction: completeArgs(directories, anyFile),
 	}
 	f.register(c)
-	c.RunE = runE(func(c *cobra.Command, args []string) (err error) {
+	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		if f.Require, err = require.Parse(f.require...); err != nil {
 			return fmt.Errorf("--require: %w", err)
 		}
 		for _, r := range f.Require {
 			if strings.HasPrefix(r.Metric, "difference.") && f.against == "" {
-				return exit(exitUsage, fmt.Errorf("--require %s compares two models: give the other one with --against", r))
+				return usageErrorf("--require %s compares two models: give the other one with --against", r)
 			}
 		}
 		if err := checkNotInput("--html", f.html, args[1]); err != nil {
 			return exit(exitUsage, err)
 		}
 		if f.task.cluster == "" && f.task.stage != "" {
-			return exit(exitUsage, errors.New("--stage requires --cluster"))
+			return usageErrorf("--stage requires --cluster")
 		}
 		if c.Flags().Changed("threshold") {
 			f.Threshold = &f.threshold
 		}
-		f.rows.Path, f.rows.HasColumns = args[1], c.Flags().Changed("columns")
+		f.rows.setPath(c, args[1])
 		return f.run(c, args[0])
-	})
+	}
 	return c
 }
 
@@ -96,13 +97,13 @@ func (f *evaluateFlags) register(c *cobra.Command) {
 
 // run evaluates a model, and writes the result also if a requirement is not met.
 func (f *evaluateFlags) run(c *cobra.Command, model string) error {
-	var page *renameio.PendingFile
+	var page pending
 	if c.Flags().Changed("html") {
 		var err error
 		if page, err = createPage(f.html); err != nil {
 			return err
 		}
-		defer page.Cleanup()
+		defer page.abort()
 	}
 	result, err := f.evaluate(c, model)
 	if err != nil {
@@ -114,10 +115,7 @@ func (f *evaluateFlags) run(c *cobra.Command, model string) error {
 		if data == "-" {
 			data = stdinName
 		}
-		if _, err := page.WriteString(string(result.Page(job.Shown(model), data))); err != nil {
-			return fmt.Errorf("--html %s: %w", f.html, withoutPath(err))
-		}
-		if err := page.CloseAtomicallyReplace(); err != nil {
+		if err := finishPage(page, f.html, result.Page(job.Shown(model), data)); err != nil {
 			return err
 		}
 	}
@@ -181,15 +179,35 @@ func (f *evaluateFlags) evaluateOnCluster(ctx context.Context, path string, mode
 	return evaluate.DecodeResult(text)
 }
 
-// openScorer reads a model, which may be at a URL. Its files are there until done is called.
-func openScorer(ctx context.Context, path string) (s *predict.Scorer, done func(), err error) {
-	m, done, err := openModel(ctx, path)
-	if err != nil {
-		return nil, nil, err
+// shownRows is the maximum number of rows that are printed of a table.
+const shownRows = 64
+
+// printEvaluation writes the tables of a result.
+func printEvaluation(out io.Writer, r *evaluate.Result) error {
+	w := bufio.NewWriter(out)
+	for i, t := range r.Tables() {
+		if i > 0 {
+			display.Fprintln(w)
+		}
+		display.Fprintln(w, t.Title)
+		columns := newTable(w)
+		printCells(columns, t.Header)
+		for _, row := range t.Rows[:min(len(t.Rows), shownRows)] {
+			printCells(columns, row)
+		}
+		columns.Flush() // w keeps the error
+		if more := len(t.Rows) - shownRows; more > 0 {
+			display.Fprintf(w, "  and %d more: see --json\n", more)
+		}
 	}
-	if s, err = predict.NewScorer(m); err != nil {
-		done()
-		return nil, nil, err
+	return w.Flush()
+}
+
+func printCells(w io.Writer, cells []string) {
+	for _, cell := range cells {
+		display.Fprintf(w, "\t%s", cell)
 	}
-	return s, done, nil
+	if len(cells) > 0 {
+		display.Fprintln(w)
+	}
 }

@@ -19,7 +19,9 @@ import (
 // follow shows a job's progress until it ends, and writes its results. Cancelling ctx stops the job.
 func follow(ctx context.Context, cl *client.Client, o trainOptions, j *job.Job, id string, to *client.Output, resume bool) error {
 	p := newProgress(os.Stderr)
-	if p.embedded, p.stream = o.cluster == "", j.IsStream(); !p.embedded {
+	p.embedded = o.cluster == ""
+	p.stream = j.IsStream()
+	if !p.embedded {
 		p.line("job %s on the cluster of %s", id, o.cluster)
 	}
 	log := client.NewEventWriter(to, j, resume)
@@ -28,14 +30,14 @@ func follow(ctx context.Context, cl *client.Client, o trainOptions, j *job.Job, 
 	}
 	defer log.Close()
 	outcome, err := followOrStop(ctx, cl, id, watcher{p, log}, func() { p.line("stopping the job ...") })
-	p.finish()
+	p.erase()
 	switch {
 	case ctx.Err() != nil && (err != nil || outcome.GetFault() != nil):
 		return exit(exitInterrupted, o.interruption(id, j, outcome))
 	case err != nil:
 		return exit(exitFailed, err)
 	case outcome.GetStopped() && outcome.GetHasCheckpoint():
-		return exit(exitFailed, fmt.Errorf("job %s: %s; continue with %s", id, outcome.GetFault().GetMessage(), o.resumeCommandLine(j)))
+		return failuref("job %s: %s; continue with %s", id, outcome.GetFault().GetMessage(), o.resumeCommandLine(j))
 	case outcome.GetFault() != nil:
 		return failure(id, outcome)
 	}
@@ -84,9 +86,9 @@ func failure(id string, outcome *parleyv1.Outcome) error {
 	case outcome.GetEarly():
 		return exit(exitUsage, err)
 	case outcome.GetStopped():
-		return exit(exitFailed, fmt.Errorf("job %s: %w", id, err))
+		return failuref("job %s: %w", id, err)
 	}
-	return exit(exitFailed, fmt.Errorf("job %s failed: %w", id, err))
+	return failuref("job %s failed: %w", id, err)
 }
 
 // finish writes the model and the report to the output directory, and prints the result.
@@ -109,11 +111,9 @@ func finish(cl *client.Client, o trainOptions, id string, outcome *parleyv1.Outc
 			return exit(exitFailed, err)
 		}
 		display.Println(display.JSON(text))
-		for _, w := range report.Warnings {
-			display.Fprintln(os.Stderr, "parley:", w.Message)
-		}
-		for _, doubt := range topicWarnings(log.Job, report) {
-			display.Fprintln(os.Stderr, "parley:", doubt)
+		printWarnings(report.Warnings)
+		for _, warning := range topicWarnings(log.Job, report) {
+			printWarning(warning)
 		}
 		return nil
 	}
@@ -133,13 +133,11 @@ func (o trainOptions) recoveryHint(id string, j *job.Job, outcome *parleyv1.Outc
 
 // watcher forwards a job's events to the progress display and the event log.
 type watcher struct {
-	progress *progress
-	log      *client.EventWriter
+	*progress
+	log *client.EventWriter
 }
 
 func (w watcher) Event(e artifact.Event) {
 	w.log.Event(e)
-	w.progress.event(e)
+	w.progress.Event(e)
 }
-
-func (w watcher) Status(s *parleyv1.JobStatus) { w.progress.status(s) }

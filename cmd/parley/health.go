@@ -34,21 +34,19 @@ command instead of an HTTP probe, such as the health check of a container withou
 Exit codes: 0 healthy; 1 not healthy; 2 usage error; 3 no response.`,
 		Example: `  parley health
   parley health --http 127.0.0.1:7780 --live`,
-		Args:              exactArgs(),
-		ValidArgsFunction: completeArgs(),
 	}
 	c.Flags().StringVar(&address, "http", "127.0.0.1:7780", "address of the agent's HTTP endpoint")
 	c.Flags().BoolVar(&live, "live", false, "check liveness instead of readiness")
-	c.RunE = runE(func(c *cobra.Command, _ []string) error {
+	c.RunE = func(c *cobra.Command, _ []string) error {
 		if _, _, err := net.SplitHostPort(address); err != nil {
-			return exit(exitUsage, fmt.Errorf("--http %q is not host:port: give the --http address of the agent", address))
+			return usageErrorf("--http %q is not host:port: give the --http address of the agent", address)
 		}
 		path := "/readyz"
 		if live {
 			path = "/healthz"
 		}
 		return health(c.Context(), c.OutOrStdout(), address, path)
-	})
+	}
 	return c
 }
 

@@ -15,7 +15,7 @@ Exit codes: 0 success; 2 unknown command.`,
   parley help job show`,
 		ValidArgsFunction: completeCommands,
 	}
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
+	c.RunE = func(c *cobra.Command, args []string) error {
 		about, rest, err := c.Root().Find(args)
 		if err != nil {
 			return exit(exitUsage, err)
@@ -25,7 +25,7 @@ Exit codes: 0 success; 2 unknown command.`,
 		}
 		about.InitDefaultHelpFlag()
 		return about.Help()
-	})
+	}
 	return c
 }
 

@@ -18,9 +18,7 @@ import (
 	"parley/datashard/stage"
 	"parley/datashard/store"
 	"parley/internal/datafile"
-	"parley/internal/display"
 	"parley/internal/job"
-	"parley/internal/param"
 )
 
 // stdinName is how messages name rows that come from standard input.
@@ -38,19 +36,28 @@ type input struct {
 // they are. On return, r.Where is the filter that still has to be applied.
 func openInput(ctx context.Context, path string, stdin io.Reader, r *storeRequest) (*input, error) {
 	in := &input{path: path}
+	if err := in.open(ctx, stdin, r); err != nil {
+		in.close()
+		return nil, err
+	}
+	return in, nil
+}
+
+func (in *input) open(ctx context.Context, stdin io.Reader, r *storeRequest) (err error) {
+	path := in.path
 	if r.catalog != "" {
-		return in, in.locate(ctx, r)
+		return in.locate(ctx, r)
 	}
 	if job.IsStore(path) {
 		where := r.Request
 		r.Where = ""
-		return in, in.fetch(ctx, where)
+		return in.fetch(ctx, where)
 	}
 	if command, is := job.Command(path); is {
-		return in, in.run(ctx, command)
+		return in.run(ctx, command)
 	}
 	if r.Table+r.Query+r.Order != "" {
-		return nil, exit(exitUsage, fmt.Errorf("%s: --table, --query and --order apply only to databases such as postgres://", path))
+		return usageErrorf("%s: --table, --query and --order apply only to databases such as postgres://", path)
 	}
 	from := stdin
 	if path == "-" {
@@ -58,30 +65,28 @@ func openInput(ctx context.Context, path string, stdin io.Reader, r *storeReques
 	} else {
 		info, err := os.Stat(path)
 		if err != nil || info.Mode().IsRegular() || info.IsDir() {
-			return in, nil // the reader reports any error
+			return nil // the reader reports any error
 		}
 		f, err := os.Open(path)
 		if err != nil {
-			return in, nil
+			return nil
 		}
 		defer f.Close() // read only
 		in.name, from = path, f
 	}
-	var err error
 	if in.dir, err = os.MkdirTemp("", "parley-input-"); err == nil {
 		in.path, err = copyWithin(ctx, filepath.Join(in.dir, filepath.Base(in.name)), from)
 	}
 	if err != nil {
-		in.close()
-		return nil, fmt.Errorf("%s: %w", in.name, err)
+		return fmt.Errorf("%s: %w", in.name, err)
 	}
-	return in, nil
+	return nil
 }
 
 // locate looks up a table in its Iceberg catalog.
 func (in *input) locate(ctx context.Context, r *storeRequest) error {
 	if r.Table+r.Query+r.Order != "" {
-		return exit(exitUsage, errors.New("--catalog: the path is the table name, such as shop.orders: omit --table, --query and --order"))
+		return usageErrorf("--catalog: the path is the table name, such as shop.orders: omit --table, --query and --order")
 	}
 	found, err := stage.Locate(ctx, job.Source{Catalog: r.catalog, Table: in.path})
 	in.name, in.path = in.path, found.Records
@@ -97,26 +102,18 @@ func (in *input) fetch(ctx context.Context, r store.Request) (err error) {
 	in.path = filepath.Join(in.dir, "rows")
 	f, err := stage.NewOutputDir(in.path, false)
 	if err != nil {
-		in.close()
 		return err
 	}
 	m, err := stage.Write(ctx, r, f, nil)
 	if err != nil {
-		in.close()
 		return err
 	}
-	if in.name = m.Source.Path; m.Snapshot == nil {
-		display.Fprintf(os.Stderr, "parley: %s does not support snapshots: rows written during the read may or may not be included\n", in.name)
+	in.name = m.Source.Path
+	if m.Snapshot == nil {
+		warnf("%s does not support snapshots: rows written during the read may or may not be included", in.name)
 	}
 	printWarnings(m.Warnings)
 	return nil
-}
-
-// printWarnings writes warnings about the rows of a table to standard error.
-func printWarnings(all []param.Warning) {
-	for _, w := range all {
-		printWarning(w.Message)
-	}
 }
 
 // run writes the output of a command to a file.
@@ -125,9 +122,7 @@ func (in *input) run(ctx context.Context, command string) (err error) {
 		return err
 	}
 	in.name = in.path
-	if in.path, err = (stage.Area{Dir: in.dir, Limit: math.MaxInt64}).Run(ctx, command); err != nil {
-		in.close()
-	}
+	in.path, err = stage.Area{Dir: in.dir, Limit: math.MaxInt64}.Run(ctx, command)
 	return err
 }
 
@@ -155,7 +150,7 @@ func copyTo(name string, from io.Reader) (string, error) {
 	source := bufio.NewReaderSize(from, 256<<10)
 	head, err := source.Peek(datafile.HeadBytes)
 	if len(head) == 0 && errors.Is(err, io.EOF) {
-		return "", exit(exitUsage, errors.New("the input is empty"))
+		return "", usageErrorf("the input is empty")
 	}
 	if t := datafile.TypeOf(head); t != nil && t.Suffix+t.Format != "" {
 		if suffix := cmp.Or(t.Suffix, "."+t.Format); !strings.HasSuffix(name, suffix) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -51,41 +50,42 @@ Exit codes: 0 the job has ended; 1 it did not end within 20 s (up to 5 min more 
 }
 
 func schemaCommand() *cobra.Command {
-	c := &cobra.Command{Use: "schema", Short: "Print the JSON Schema of the job file", Args: exactArgs(),
+	c := &cobra.Command{Use: "schema", Short: "Print the JSON Schema of the job file",
 		Long: `Schema prints the JSON Schema of the job file, which editors use for completion and validation.
 docs/job.md describes all job keys.
 
 Exit codes: 0 success; 2 usage error.`,
-		Example: "  parley job schema > job.schema.json", ValidArgsFunction: completeArgs()}
-	c.RunE = runE(func(*cobra.Command, []string) error {
+		Example: "  parley job schema > job.schema.json"}
+	c.RunE = func(*cobra.Command, []string) error {
 		_, err := os.Stdout.Write(job.Schema())
 		return err
-	})
+	}
 	return c
 }
+
+// jobAction is what a subcommand does with one job. s is the cluster's status, with only that job.
+type jobAction func(ctx context.Context, cl *client.Client, s *parleyv1.StatusReply, id string, asJSON bool) error
 
 // jobSubcommand returns a subcommand that acts on one job of a cluster. wanted selects the phases for shell completion.
-func jobSubcommand(use, short, long string, wanted func(phase string) bool, call func(ctx context.Context, cl *client.Client, id string, asJSON bool) error) *cobra.Command {
-	var cluster string
+func jobSubcommand(use, short, long string, wanted func(phase string) bool, call jobAction) *cobra.Command {
 	var asJSON bool
-	c := &cobra.Command{Use: use, Short: short, Long: long, Args: exactArgs("a job ID, as listed by parley jobs"), ValidArgsFunction: completeArgs(completeJobs(wanted))}
+	c := &cobra.Command{Use: use, Short: short, Long: long,
+		Args: exactArgs("a job ID, as listed by parley jobs"), ValidArgsFunction: completeArgs(completeJobs(wanted))}
 	example := "  parley job " + strings.Replace(use, "ID", "a9a-3f07c2", 1)
 	c.Example = example + " --cluster 127.0.0.1:7700\n" + example + " --json"
-	clusterFlag(c, &cluster)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
-		return withCluster(c.Context(), cluster, func(ctx context.Context, cl *client.Client) error { return call(ctx, cl, args[0], asJSON) })
-	})
-	return c
-}
-
-// statusOf returns an action that fetches one job's status and prints it as JSON, or with text.
-func statusOf(text func(j *parleyv1.JobStatus)) func(context.Context, *client.Client, string, bool) error {
-	return func(ctx context.Context, cl *client.Client, id string, asJSON bool) error {
-		s, err := cl.Status(ctx, id)
+	return clusterCommand(c, func(ctx context.Context, cl *client.Client, args []string) error {
+		s, err := cl.Status(ctx, args[0])
 		if err != nil {
 			return err
 		}
+		return call(ctx, cl, s, args[0], asJSON)
+	})
+}
+
+// statusOf returns an action that prints a job's status as JSON, or with the function text.
+func statusOf(text func(j *parleyv1.JobStatus)) jobAction {
+	return func(_ context.Context, _ *client.Client, s *parleyv1.StatusReply, _ string, asJSON bool) error {
 		if asJSON {
 			return printJSON(os.Stdout, node.StatusOf(s))
 		}
@@ -126,11 +126,7 @@ func printEvents(j *parleyv1.JobStatus, wanted func(artifact.Event) bool) {
 }
 
 // stopJob stops a job and waits until it has written its final checkpoint.
-func stopJob(ctx context.Context, cl *client.Client, id string, asJSON bool) error {
-	s, err := cl.Status(ctx, id)
-	if err != nil {
-		return err
-	}
+func stopJob(ctx context.Context, cl *client.Client, s *parleyv1.StatusReply, id string, asJSON bool) error {
 	if j := s.GetJobs()[0]; hasEnded(j.GetPhase()) {
 		if asJSON {
 			return printJSON(os.Stdout, outcomeOf(j))
@@ -147,7 +143,7 @@ func stopJob(ctx context.Context, cl *client.Client, id string, asJSON bool) err
 	j, err := waitForEnd(ctx, cl, id)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		return exit(exitFailed, fmt.Errorf("job %s did not end within %v: run parley job stop again to stop it immediately", id, timeout))
+		return failuref("job %s did not end within %v: run parley job stop again to stop it immediately", id, timeout)
 	case err != nil:
 		return err
 	case asJSON:
@@ -163,9 +159,9 @@ func hasEnded(phase string) bool {
 }
 
 func fetchCommand() *cobra.Command {
-	var cluster string
 	var force, asJSON bool
-	c := &cobra.Command{Use: "fetch ID DIR", Short: "Download the model and report of a finished job", Args: exactArgs("a job ID", "DIR"), ValidArgsFunction: completeArgs(completeJobs(isDone), directories),
+	c := &cobra.Command{Use: "fetch ID DIR", Short: "Download the model and report of a finished job",
+		Args: exactArgs("a job ID", "DIR"), ValidArgsFunction: completeArgs(completeJobs(isDone), directories),
 		Long: `Fetch downloads a job's model from the cluster into a directory, together with report.json,
 events.jsonl and job.json. The result is the same as the output directory of parley train. The
 cluster retains finished jobs only for a limited time: see --keep-for and --keep-models of parley
@@ -177,15 +173,11 @@ its report. A server or coordinator must be able to read the job's output.
 Exit codes: 0 success; 1 the job has no model, or the download failed; 2 usage
 error, unknown job, or DIR already contains a model; 3 cluster unreachable.`,
 		Example: "  parley job fetch a9a-3f07c2 runs/a9a --cluster 127.0.0.1:7700"}
-	clusterFlag(c, &cluster)
 	c.Flags().BoolVar(&force, "force", false, "overwrite an existing model in DIR")
 	c.Flags().BoolVar(&asJSON, "json", false, "print the job's report as JSON")
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
-		return withCluster(c.Context(), cluster, func(ctx context.Context, cl *client.Client) error {
-			return fetch(ctx, cl, args[0], args[1], force, asJSON)
-		})
+	return clusterCommand(c, func(ctx context.Context, cl *client.Client, args []string) error {
+		return fetch(ctx, cl, args[0], args[1], force, asJSON)
 	})
-	return c
 }
 
 func fetch(ctx context.Context, cl *client.Client, id, dir string, force, asJSON bool) error {
@@ -211,7 +203,7 @@ func fetch(ctx context.Context, cl *client.Client, id, dir string, force, asJSON
 		return printFetched(report, dir, asJSON)
 	}
 	if !isDone(found.GetPhase()) && found.GetReport() == nil { // it has one while its results are being written
-		return exit(exitFailed, fmt.Errorf("job %s is %s: only a job that has completed successfully has a model", id, found.GetPhase()))
+		return failuref("job %s is %s: only a job that has completed successfully has a model", id, found.GetPhase())
 	}
 	j, err := job.Decode(found.GetSpec())
 	if err == nil {
@@ -247,7 +239,7 @@ func fetchNewestVersion(ctx context.Context, cl *client.Client, s *parleyv1.Stat
 	if err != nil {
 		return nil, err
 	}
-	display.Fprintf(os.Stderr, "parley: this is version %d of the stream, after %d rows\n", v.Version, v.Rows)
+	warnf("this is version %d of the stream, after %d rows", v.Version, v.Rows)
 	return artifact.ReadReport(dir)
 }
 
@@ -255,6 +247,7 @@ func printFetched(report *artifact.Report, dir string, asJSON bool) error {
 	if asJSON {
 		return printJSON(os.Stdout, report)
 	}
-	display.Printf("model   %s  (SHA-256 %s)\nreport  %s\n", filepath.Join(shortPath(dir), artifact.ModelDir), report.ModelSHA256, filepath.Join(shortPath(dir), artifact.ReportFile))
+	display.Printf("model   %s  (SHA-256 %s)\nreport  %s\n",
+		filepath.Join(shortPath(dir), artifact.ModelDir), report.ModelSHA256, filepath.Join(shortPath(dir), artifact.ReportFile))
 	return nil
 }

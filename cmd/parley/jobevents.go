@@ -22,10 +22,7 @@ Exit codes: 0 the job has ended, successfully or not; 1 the coordinator was lost
 unknown job; 3 cluster unreachable; 130 interrupted.`, anyPhase, followJob)
 }
 
-func followJob(ctx context.Context, cl *client.Client, id string, asJSON bool) error {
-	if _, err := cl.Status(ctx, id); err != nil { // Follow would wait for an unknown job
-		return err
-	}
+func followJob(ctx context.Context, cl *client.Client, _ *parleyv1.StatusReply, id string, asJSON bool) error {
 	_, err := cl.Follow(ctx, id, eventPrinter{os.Stdout, asJSON})
 	return err
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"text/tabwriter"
 	"time"
 
 	"parley/coordinator"
@@ -48,11 +47,7 @@ type stragglerNote struct {
 }
 
 // profileJob prints where the time of a job's workers goes.
-func profileJob(ctx context.Context, cl *client.Client, id string, asJSON bool) error {
-	s, err := cl.Status(ctx, id)
-	if err != nil {
-		return err
-	}
+func profileJob(_ context.Context, _ *client.Client, s *parleyv1.StatusReply, id string, asJSON bool) error {
 	t := timingOf(s.GetJobs()[0].GetTiming())
 	if asJSON {
 		return printJSON(os.Stdout, profileOf(id, t))
@@ -63,7 +58,8 @@ func profileJob(ctx context.Context, cl *client.Client, id string, asJSON bool) 
 func timingOf(m *parleyv1.Timing) coordinator.Timing {
 	t := coordinator.Timing{PerEpoch: param.Round(m.GetPerEpoch())}
 	for _, w := range m.GetWorkers() {
-		t.Workers = append(t.Workers, coordinator.WorkerTiming{Worker: param.Worker(w.GetWorker()), Node: param.NodeID(w.GetNode()), Spent: rpc.FromSpent(w.GetSpent())})
+		t.Workers = append(t.Workers, coordinator.WorkerTiming{Worker: param.Worker(w.GetWorker()),
+			Node: param.NodeID(w.GetNode()), Spent: rpc.FromSpent(w.GetSpent())})
 	}
 	return t
 }
@@ -92,7 +88,7 @@ func printProfile(out io.Writer, id string, t coordinator.Timing) error {
 		return err
 	}
 	display.Fprintf(out, "job %s: milliseconds of a round, by worker\n\n", id)
-	w := tabwriter.NewWriter(out, 0, 0, 3, ' ', tabwriter.AlignRight)
+	w := newNumberTable(out, 3)
 	display.Fprintf(w, "WORKER\tROUNDS\tREAD\tCOMPUTE\tPUSH\tWAIT\tPULL\tALL\tNODE\t\n")
 	for _, x := range t.Workers {
 		display.Fprintf(w, "%d\t%d\t%s\t%s\t\n", x.Worker, x.Spent.Rounds, formatPerRound(x.Spent), x.Node)
@@ -120,7 +116,8 @@ func describeStraggler(s *coordinator.Straggler) string {
 	if s == nil {
 		return "no straggler: no worker is waited for more than the others"
 	}
-	text := fmt.Sprintf("straggler: worker %d on node %s: each of the others waits %.2f ms a round for it, %.0f%% of the time", s.Worker, s.Node, s.Waited.Seconds()*1000, 100*s.Share)
+	text := fmt.Sprintf("straggler: worker %d on node %s: each of the others waits %.2f ms a round for it, %.0f%% of the time",
+		s.Worker, s.Node, s.Waited.Seconds()*1000, 100*s.Share)
 	if s.Excess != "" {
 		text += "; it spends more than they do on " + s.Excess
 	}

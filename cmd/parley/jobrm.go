@@ -12,9 +12,9 @@ import (
 )
 
 func removeCommand() *cobra.Command {
-	var cluster string
 	var asJSON bool
-	c := &cobra.Command{Use: "rm ID...", Short: "Remove finished jobs and their retained models from the cluster", Args: atLeastOneArg("job IDs, as listed by parley jobs"), ValidArgsFunction: completeJobs(hasEnded),
+	c := &cobra.Command{Use: "rm ID...", Short: "Remove finished jobs and their retained models from the cluster",
+		Args: atLeastOneArg("job IDs, as listed by parley jobs"), ValidArgsFunction: completeJobs(hasEnded),
 		Long: `Rm removes finished jobs from the cluster and deletes the models that it retains for them. Output
 directories and checkpoints are not touched. The cluster also removes old jobs automatically: see
 --keep-for and --keep-models of parley agent.
@@ -23,31 +23,25 @@ Exit codes: 0 success; 2 usage error, or a job is unknown or still running (the 
 removed); 3 cluster unreachable.`,
 		Example: `  parley job rm a9a-3f07c2 b7-0c11d9 --cluster 127.0.0.1:7700
   parley job rm a9a-3f07c2 --json`}
-	clusterFlag(c, &cluster)
 	c.Flags().BoolVar(&asJSON, "json", false, "print the IDs of the removed jobs as a JSON array")
-	c.RunE = runE(func(c *cobra.Command, ids []string) error {
-		return withCluster(c.Context(), cluster, func(ctx context.Context, cl *client.Client) error {
-			removed, err := removeJobs(ctx, cl, ids)
-			if asJSON {
-				return errors.Join(err, printJSON(os.Stdout, removed))
-			}
-			for _, id := range removed {
-				display.Printf("job %s is removed\n", id)
-			}
-			return err
-		})
+	return clusterCommand(c, func(ctx context.Context, cl *client.Client, ids []string) error {
+		removed, err := removeJobs(ctx, cl, ids)
+		if asJSON {
+			return errors.Join(err, printJSON(os.Stdout, removed))
+		}
+		for _, id := range removed {
+			display.Printf("job %s is removed\n", id)
+		}
+		return err
 	})
-	return c
 }
 
 // removeJobs removes jobs in order, and stops at the first error.
 func removeJobs(ctx context.Context, cl *client.Client, ids []string) (removed []string, err error) {
-	removed = []string{}
-	for _, id := range ids {
+	for i, id := range ids {
 		if err := cl.Remove(ctx, id); err != nil {
-			return removed, err
+			return ids[:i], err
 		}
-		removed = append(removed, id)
 	}
-	return removed, nil
+	return ids, nil
 }

@@ -3,11 +3,9 @@ package main
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"os"
 	"slices"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,8 +20,7 @@ import (
 const defaultJobLimit = 20
 
 func jobsCommand() *cobra.Command {
-	var choice httpapi.JobFilter
-	var cluster string
+	var filter httpapi.JobFilter
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "jobs",
@@ -38,48 +35,45 @@ Exit codes: 0 success; 2 usage error; 3 cluster unreachable.`,
 		Example: `  parley jobs --cluster 127.0.0.1:7700
   parley jobs --phase failed --since 24h
   parley jobs --json`,
-		Args:              exactArgs(),
-		ValidArgsFunction: completeArgs(),
 	}
 	f := c.Flags()
-	clusterFlag(c, &cluster)
 	f.BoolVar(&asJSON, "json", false, "print JSON")
-	f.IntVar(&choice.Limit, "limit", defaultJobLimit, "maximum number of jobs to list; 0 for all")
-	f.StringVar(&choice.Phase, "phase", "", "only jobs in this phase, such as training, done or failed")
-	f.StringVar(&choice.User, "user", "", "only jobs submitted by this user")
-	f.DurationVar(&choice.Since, "since", 0, "only jobs submitted within this period, such as 24h")
-	c.RunE = runE(func(c *cobra.Command, _ []string) error {
+	f.IntVar(&filter.Limit, "limit", defaultJobLimit, "maximum number of jobs to list; 0 for all")
+	f.StringVar(&filter.Phase, "phase", "", "only jobs in this phase, such as training, done or failed")
+	f.StringVar(&filter.User, "user", "", "only jobs submitted by this user")
+	f.DurationVar(&filter.Since, "since", 0, "only jobs submitted within this period, such as 24h")
+	c.PreRunE = func(*cobra.Command, []string) error {
 		if asJSON && !c.Flags().Changed("limit") {
-			choice.Limit = 0
+			filter.Limit = 0
 		}
-		if err := choice.Check(); err != nil {
-			return exit(exitUsage, fmt.Errorf("--%w", err))
+		if err := filter.Check(); err != nil {
+			return usageErrorf("--%w", err)
 		}
-		return withCluster(c.Context(), cluster, func(ctx context.Context, cl *client.Client) error {
-			s, err := cl.Status(ctx, "")
-			if err != nil {
-				return err
-			}
-			all := node.StatusOf(s)
-			jobs := choice.Of(all.Jobs, time.Now())
-			if asJSON {
-				return printJSON(os.Stdout, struct {
-					Coordinator string        `json:"coordinator"`
-					Jobs        []httpapi.Job `json:"jobs"`
-				}{all.Coordinator, jobs})
-			}
-			slices.Reverse(jobs)
-			if err := printJobs(os.Stdout, jobs); err != nil || len(jobs) < choice.Limit || choice.Limit == 0 {
-				return err
-			}
-			choice.Limit = 0
-			if more := len(choice.Of(all.Jobs, time.Now())) - len(jobs); more > 0 {
-				_, err = display.Printf("\nand %d older ones: --limit 0 lists all\n", more)
-			}
+		return nil
+	}
+	return clusterCommand(c, func(ctx context.Context, cl *client.Client, _ []string) error {
+		s, err := cl.Status(ctx, "")
+		if err != nil {
 			return err
-		})
+		}
+		all := node.StatusOf(s)
+		jobs := filter.Of(all.Jobs, time.Now())
+		if asJSON {
+			return printJSON(os.Stdout, struct {
+				Coordinator string        `json:"coordinator"`
+				Jobs        []httpapi.Job `json:"jobs"`
+			}{all.Coordinator, jobs})
+		}
+		slices.Reverse(jobs)
+		if err := printJobs(os.Stdout, jobs); err != nil || len(jobs) < filter.Limit || filter.Limit == 0 {
+			return err
+		}
+		filter.Limit = 0
+		if more := len(filter.Of(all.Jobs, time.Now())) - len(jobs); more > 0 {
+			_, err = display.Printf("\nand %d older ones: --limit 0 lists all\n", more)
+		}
+		return err
 	})
-	return c
 }
 
 func printJobs(out io.Writer, jobs []httpapi.Job) error {
@@ -87,26 +81,23 @@ func printJobs(out io.Writer, jobs []httpapi.Job) error {
 		_, err := display.Fprintln(out, "no jobs")
 		return err
 	}
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := newTable(out)
 	display.Fprintf(w, "JOB\tUSER\tSUBMITTED\tPHASE\tEPOCH\tLOSS\tTIME\tRESTARTS\tKEPT UNTIL\tWHY\n")
-	for i := range jobs {
-		j := &jobs[i]
-		loss := "-"
-		if j.Loss != nil {
-			loss = fmt.Sprintf("%.5g", *j.Loss)
-		}
+	for _, j := range jobs {
 		took := time.Duration(j.Seconds * float64(time.Second)).Round(100 * time.Millisecond)
 		kept := "-"
 		if !j.KeptUntil.IsZero() {
 			kept = j.KeptUntil.Local().Format(time.DateOnly)
 		}
-		display.Fprintf(w, "%s\t%s\t%s\t%s\t%d/%d\t%s\t%s\t%d\t%s\t%s\n", j.ID, cmp.Or(j.User, "-"), j.Submitted.Local().Format("2006-01-02 15:04"), j.Phase, j.Epoch, j.Epochs, loss, took, j.Restarts, kept, formatWaitReason(j.Cause, j.Owner, j.Why, j.Since, timeLeft(j.Left, j.LeftAtMost)))
+		display.Fprintf(w, "%s\t%s\t%s\t%s\t%d/%d\t%s\t%s\t%d\t%s\t%s\n", j.ID, cmp.Or(j.User, "-"), j.Submitted.Local().Format("2006-01-02 15:04"),
+			j.Phase, j.Epoch, j.Epochs, digits(j.Loss, 5), took, j.Restarts, kept,
+			formatWaitReason(j.Cause, j.Owner, j.Why, j.Since, timeLeft(j.Left, j.LeftAtMost)))
 	}
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	for i := range jobs {
-		if j := &jobs[i]; j.Warning != "" {
+	for _, j := range jobs {
+		if j.Warning != "" {
 			display.Fprintf(out, "\nwarning: job %s: %s\n", j.ID, j.Warning)
 		}
 	}

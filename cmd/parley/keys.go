@@ -11,7 +11,8 @@ import (
 )
 
 func keysCommand() *cobra.Command {
-	return commandGroup("keys", "Create and rotate a cluster's credentials (CA, gossip key and tokens)", "  parley keys create security", keysCreateCommand(), keysRotateCommand())
+	return commandGroup("keys", "Create and rotate a cluster's credentials (CA, gossip key and tokens)",
+		"  parley keys create security", keysCreateCommand(), keysRotateCommand())
 }
 
 func keysCreateCommand() *cobra.Command {
@@ -30,13 +31,13 @@ Exit codes: 0 success; 2 usage error, or the directory already exists.`,
 		ValidArgsFunction: completeArgs(directories),
 	}
 	c.Flags().Var(&life, "life", "lifetime of node certificates; nodes renew them halfway through it")
-	c.RunE = runE(func(_ *cobra.Command, args []string) error {
+	c.RunE = func(_ *cobra.Command, args []string) error {
 		if _, err := pki.Create(args[0], time.Duration(life)); err != nil {
 			return err
 		}
 		display.Println(args[0])
 		return nil
-	})
+	}
 	return c
 }
 
@@ -61,12 +62,10 @@ credentials directory.
 Exit codes: 0 success; 2 usage error, or the token is not an admin token; 3 cluster unreachable.`,
 		Example: `  parley keys rotate --cluster 10.0.0.1:7700
   parley keys rotate --keep 10m`,
-		Args:              exactArgs(),
-		ValidArgsFunction: completeArgs(),
 	}
 	k.flags(c)
 	c.Flags().Var(&keep, "keep", "grace period during which the old credentials and tokens stay valid; at least 1m")
-	c.RunE = runE(func(c *cobra.Command, _ []string) error {
+	c.RunE = func(c *cobra.Command, _ []string) error {
 		changed, err := k.change(c.Context(), &pki.Change{Do: pki.RotateKeys, Time: time.Duration(keep)})
 		if err != nil {
 			return err
@@ -76,6 +75,6 @@ Exit codes: 0 success; 2 usage error, or the token is not an admin token; 3 clus
 			display.Println(text)
 		}
 		return nil
-	})
+	}
 	return c
 }

@@ -18,7 +18,6 @@ import (
 
 	"parley/internal/display"
 	"parley/internal/pki"
-	"parley/node/client"
 )
 
 // loginsPath is the file with the tokens of parley login, by the address of their cluster.
@@ -29,19 +28,19 @@ func loginsPath() (string, error) {
 
 // readLogins returns the tokens saved by parley login. A user without a home directory has none.
 func readLogins() (map[string]pki.Token, error) {
+	tokens := map[string]pki.Token{}
 	path, err := loginsPath()
 	if err != nil {
-		return nil, nil
+		return tokens, nil
 	}
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
+		return tokens, nil
 	}
 	texts := map[string]string{}
 	if err == nil {
 		err = json.Unmarshal(text, &texts)
 	}
-	tokens := map[string]pki.Token{}
 	for address, text := range texts {
 		t, invalid := pki.ParseToken(text)
 		if invalid != nil {
@@ -50,7 +49,7 @@ func readLogins() (map[string]pki.Token, error) {
 		tokens[address] = t
 	}
 	if err != nil {
-		return nil, exit(exitUsage, fmt.Errorf("%s, where parley login stores tokens: %w; remove the file and log in again", path, err))
+		return nil, usageErrorf("%s, where parley login stores tokens: %w; remove the file and log in again", path, err)
 	}
 	return tokens, nil
 }
@@ -91,25 +90,27 @@ Exit codes: 0 success; 2 usage error, or the cluster rejects the token; 3 cluste
 		ValidArgsFunction: completeArgs(completeNodes),
 	}
 	c.Flags().StringVar(&token, "token", "", "the token, or preferably @FILE to read it from a file")
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
+	c.RunE = func(c *cobra.Command, args []string) error {
 		t, err := promptToken(token)
 		if err != nil {
 			return err
 		}
 		ctx := context.WithValue(c.Context(), tokenKey{}, t.Text())
-		if err := withCluster(ctx, args[0], func(ctx context.Context, cl *client.Client) error { _, err := cl.Status(ctx, ""); return err }); err != nil {
+		cl, err := checkAndConnect(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		if _, err := cl.Status(ctx, ""); err != nil {
 			return err
 		}
 		tokens, err := readLogins()
 		if err != nil {
 			return err
 		}
-		if tokens == nil {
-			tokens = map[string]pki.Token{}
-		}
 		tokens[args[0]] = t
 		return writeLogins(tokens)
-	})
+	}
 	return c
 }
 
@@ -129,7 +130,7 @@ func promptToken(flag string) (pki.Token, error) {
 		}
 		line = string(typed)
 	} else if line, _ = bufio.NewReader(os.Stdin).ReadString('\n'); line == "" {
-		return t, exit(exitUsage, errors.New("give the token on standard input, with --token @FILE, or in "+tokenVariable))
+		return t, usageErrorf("give the token on standard input, with --token @FILE, or in %s", tokenVariable)
 	}
 	return pki.ParseToken(line)
 }
@@ -149,16 +150,16 @@ Exit codes: 0 success; 2 usage error, or no token is saved for ADDRESS.`,
 			return slices.Sorted(maps.Keys(tokens)), cobra.ShellCompDirectiveNoFileComp
 		}),
 	}
-	c.RunE = runE(func(_ *cobra.Command, args []string) error {
+	c.RunE = func(_ *cobra.Command, args []string) error {
 		tokens, err := readLogins()
 		if err != nil {
 			return err
 		}
 		if _, is := tokens[args[0]]; !is {
-			return exit(exitUsage, fmt.Errorf("no token is saved for %s", args[0]))
+			return usageErrorf("no token is saved for %s", args[0])
 		}
 		delete(tokens, args[0])
 		return writeLogins(tokens)
-	})
+	}
 	return c
 }

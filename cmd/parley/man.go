@@ -21,7 +21,7 @@ func manCommand() *cobra.Command {
 		Hidden: true,
 		Args:   exactArgs("DIR"),
 	}
-	c.RunE = runE(func(_ *cobra.Command, args []string) error {
+	c.RunE = func(_ *cobra.Command, args []string) error {
 		root := rootCommand()
 		root.InitDefaultHelpCmd()
 		for _, page := range userCommands(root) {
@@ -30,7 +30,7 @@ func manCommand() *cobra.Command {
 			}
 		}
 		return nil
-	})
+	}
 	return c
 }
 
@@ -81,7 +81,8 @@ func roffText(text string) string {
 		} else if inCode && !indented {
 			b.WriteString(".EE\n")
 		}
-		if inCode = indented; line == "" {
+		inCode = indented
+		if line == "" {
 			b.WriteString(".PP\n")
 		} else {
 			b.WriteString(roff(code) + "\n")
@@ -102,7 +103,8 @@ func roffFlag(f *pflag.Flag) string {
 	if f.Value.Type() == "string" {
 		value = strconv.Quote(value)
 	}
-	if value = "=" + roff(value); f.NoOptDefVal != "" {
+	value = "=" + roff(value)
+	if f.NoOptDefVal != "" {
 		value = "[" + value + "]"
 	}
 	_, usage := pflag.UnquoteUsage(f)

@@ -51,7 +51,7 @@ func (o *memberOptions) ownCertificate() (*pki.ExternalCert, error) {
 	case *own == pki.ExternalCert{}:
 		return nil, nil
 	case own.Certificate == "" || own.Key == "" || own.Authority == "":
-		return nil, exit(exitUsage, errors.New("--tls-cert, --tls-key and --tls-ca must be used together: give all three"))
+		return nil, usageErrorf("--tls-cert, --tls-key and --tls-ca must be used together: give all three")
 	default:
 		return own, nil
 	}
@@ -108,12 +108,12 @@ func (o *memberOptions) usesTLS() bool { return o.secure || !o.insecure && !rpc.
 // loopback without --secure, and with --insecure.
 func (o *memberOptions) credentials(ctx context.Context, logger *slog.Logger) (*membership, error) {
 	if o.secure && o.insecure {
-		return nil, exit(exitUsage, errors.New("--secure and --insecure are mutually exclusive"))
+		return nil, usageErrorf("--secure and --insecure are mutually exclusive")
 	}
 	_, port, err := net.SplitHostPort(o.bind)
 	if err != nil || !o.usesTLS() { // node.New rejects invalid addresses
 		if o.token != "" || o.own != (pki.ExternalCert{}) {
-			return nil, exit(exitUsage, errors.New("--token and --tls-cert require TLS and authentication: add --secure, and omit --insecure"))
+			return nil, usageErrorf("--token and --tls-cert require TLS and authentication: add --secure, and omit --insecure")
 		}
 		return nil, nil
 	}
@@ -136,7 +136,7 @@ func (o *memberOptions) credentials(ctx context.Context, logger *slog.Logger) (*
 			return o.joinWithToken(ctx, t, self, own, logger)
 		}
 	} else if o.token != "" {
-		return nil, exit(exitUsage, errors.New("--token requires --join: without --join the node starts a new cluster and creates its credentials"))
+		return nil, usageErrorf("--token requires --join: without --join the node starts a new cluster and creates its credentials")
 	}
 	return o.loadOrCreateCA(ctx, self, own)
 }
@@ -154,17 +154,15 @@ func (o *memberOptions) joinWithToken(ctx context.Context, t pki.Token, self pki
 		if !warned {
 			logger.Warn("waiting for a node to admit this one to the cluster", "join", o.join, "error", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep(ctx, joinRetryInterval) {
 			return nil, ctx.Err()
-		case <-time.After(joinRetryInterval):
 		}
 	}
 }
 
 // loadOrCreateCA loads the CA from the data directory. The first node of a cluster creates it.
 func (o *memberOptions) loadOrCreateCA(ctx context.Context, self pki.Subject, own *pki.ExternalCert) (*membership, error) {
-	dir, err := filepath.Abs(filepath.Join(o.data.dir, node.KeysDir)) // invite shows it
+	dir, err := filepath.Abs(filepath.Join(o.data.dir, node.KeysDir)) // printJoinInstructions shows it
 	if err != nil {
 		return nil, err
 	}
@@ -172,7 +170,7 @@ func (o *memberOptions) loadOrCreateCA(ctx context.Context, self pki.Subject, ow
 	m.ca, err = pki.Open(m.dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		if len(o.join) > 0 {
-			return nil, exit(exitUsage, fmt.Errorf("this node has no token to join the cluster: start it with the command that the cluster's first node printed, or with --insecure if the cluster does not use TLS and authentication"))
+			return nil, usageErrorf("this node has no token to join the cluster: start it with the command that the cluster's first node printed, or with --insecure if the cluster does not use TLS and authentication")
 		}
 		m.ca, err = pki.Create(m.dir, pki.DefaultLife)
 		m.created = true

@@ -34,7 +34,7 @@ func newMLflowClient(address string) (*mlflow.Client, error) {
 		Workspace: strings.TrimSpace(os.Getenv("MLFLOW_WORKSPACE")),
 		Token:     take("MLFLOW_TRACKING_TOKEN"), Username: take("MLFLOW_TRACKING_USERNAME"), Password: take("MLFLOW_TRACKING_PASSWORD")})
 	if err != nil {
-		return nil, exit(exitUsage, fmt.Errorf("--mlflow: %w", err))
+		return nil, usageErrorf("--mlflow: %w", err)
 	}
 	return c, nil
 }
@@ -89,7 +89,8 @@ func logRuns(ctx context.Context, c *mlflow.Client, records []*mlflow.Record) er
 	for i, r := range records {
 		logged, err := c.LogWithRetries(ctx, r)
 		if err != nil {
-			return fmt.Errorf("cannot log %s to MLflow at %s: %w; %d of %d runs are logged, and repeating the command duplicates none", r.Name, c.URL(), err, i, len(records))
+			return fmt.Errorf("cannot log %s to MLflow at %s: %w; %d of %d runs are logged, and repeating the command duplicates none",
+				r.Name, c.URL(), err, i, len(records))
 		}
 		verb := "logged"
 		if logged.Before {

@@ -21,14 +21,15 @@ type verifyResult struct {
 
 func modelCommand() *cobra.Command {
 	var asJSON bool
-	verify := &cobra.Command{Use: "verify MODEL", Short: "Verify the checksums of a model's files", Args: exactArgs("MODEL"), ValidArgsFunction: completeArgs(directories),
+	verify := &cobra.Command{Use: "verify MODEL", Short: "Verify the checksums of a model's files",
+		Args: exactArgs("MODEL"), ValidArgsFunction: completeArgs(directories),
 		Long: `Verify compares the SHA-256 of each file of a model with the checksum in model.json, and lists every
 file that is modified or missing.
 
 Exit codes: 0 the model is intact; 1 it is corrupt; 2 usage error, or model not found.`,
 		Example: "  parley model verify runs/a9a"}
 	verify.Flags().BoolVar(&asJSON, "json", false, "print the result as JSON")
-	verify.RunE = runE(func(c *cobra.Command, args []string) error {
+	verify.RunE = func(c *cobra.Command, args []string) error {
 		dir, done, err := localModel(c.Context(), args[0])
 		if err != nil {
 			return err
@@ -49,7 +50,8 @@ Exit codes: 0 the model is intact; 1 it is corrupt; 2 usage error, or model not 
 		}
 		display.Printf("%s is whole; SHA-256 %s\n", m.Dir(), m.SHA256())
 		return nil
-	})
+	}
 	return commandGroup("model", "Inspect, verify, export and roll back models",
-		"  parley model show runs/a9a\n  parley model verify runs/a9a\n  parley model export runs/a9a --to csv --out a9a.csv", modelShowCommand(), modelSummaryCommand(), verify, modelExportCommand(), modelRollbackCommand())
+		"  parley model show runs/a9a\n  parley model verify runs/a9a\n  parley model export runs/a9a --to csv --out a9a.csv",
+		modelShowCommand(), modelSummaryCommand(), verify, modelExportCommand(), modelRollbackCommand())
 }

@@ -2,15 +2,12 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"parley/internal/artifact"
-	"parley/internal/display"
 	"parley/predict/export"
 	"parley/predict/export/sql"
 )
@@ -20,7 +17,8 @@ func modelExportCommand() *cobra.Command {
 	var asJSON bool
 	var options sql.Options
 	formats := strings.Join(export.Names(), ", ")
-	c := &cobra.Command{Use: "export MODEL --to FORMAT --out FILE", Short: "Export a model to a format that other tools read", Args: exactArgs("MODEL"), ValidArgsFunction: completeArgs(directories),
+	c := &cobra.Command{Use: "export MODEL --to FORMAT --out FILE", Short: "Export a model to a format that other tools read",
+		Args: exactArgs("MODEL"), ValidArgsFunction: completeArgs(directories),
 		Long: `Export verifies the model's checksums and writes it in one of these formats:
 
   liblinear    a LIBLINEAR model file (logistic, hinge, softmax, linear)
@@ -46,9 +44,9 @@ not support this kind of model.`,
 	c.Flags().StringVar(&options.Dialect, "dialect", "", "for sql: duckdb (the default) or postgres")
 	completeFlag(c, "dialect", oneOf(sql.Dialects...))
 	c.Flags().BoolVar(&asJSON, "json", false, "print format, file and size in bytes as JSON")
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
+	c.RunE = func(c *cobra.Command, args []string) error {
 		if to == "" || out == "" && (to != "sql" || asJSON) {
-			return exit(exitUsage, fmt.Errorf("give --to FORMAT (%s) and --out FILE", formats))
+			return usageErrorf("give --to FORMAT (%s) and --out FILE", formats)
 		}
 		format, err := exportFormat(to, options)
 		if err != nil {
@@ -66,7 +64,7 @@ not support this kind of model.`,
 			File   string `json:"file"`
 			Bytes  int64  `json:"bytes"`
 		}{to, out, info.Size()})
-	})
+	}
 	return c
 }
 
@@ -76,7 +74,7 @@ func exportFormat(name string, options sql.Options) (export.Format, error) {
 	}
 	format, err := export.Find(name)
 	if err == nil && options != (sql.Options{}) {
-		err = exit(exitUsage, errors.New("--table and --dialect are only for --to sql: remove them"))
+		err = usageErrorf("--table and --dialect are only for --to sql: remove them")
 	}
 	return format, err
 }
@@ -84,7 +82,7 @@ func exportFormat(name string, options sql.Options) (export.Format, error) {
 // exportModel writes the exported file atomically, or to standard output if out is empty.
 func exportModel(ctx context.Context, model string, format export.Format, out string) error {
 	if strings.Contains(out, "://") {
-		return exit(exitUsage, errors.New("--out "+out+": export writes only local files: give a local path"))
+		return usageErrorf("--out %s: export writes only local files: give a local path", out)
 	}
 	if out != "" {
 		if _, err := (&destination{name: out}).exists(""); err != nil { // also rejects what is not a regular file
@@ -112,10 +110,10 @@ func exportModel(ctx context.Context, model string, format export.Format, out st
 		return err
 	}
 	if format.Name == "liblinear" && m.ZeroBased {
-		display.Fprintln(os.Stderr, "parley: the feature IDs of the training data start at 0, but liblinear's start at 1: add 1 to the IDs in the data that you pass to liblinear")
+		warnf("the feature IDs of the training data start at 0, but liblinear's start at 1: add 1 to the IDs in the data that you pass to liblinear")
 	}
 	if j, err := m.MadeBy(); err == nil && format.Name == "onnx" && j.Data.Exposure != nil {
-		display.Fprintf(os.Stderr, "parley: the graph predicts the rate for the exposure 1: multiply its output by the column %s\n", j.Data.Exposure.Column)
+		warnf("the graph predicts the rate for the exposure 1: multiply its output by the column %s", j.Data.Exposure.Column)
 	}
 	return f.commit()
 }

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"errors"
-	"fmt"
 	"os"
 	"strings"
 
@@ -40,13 +38,13 @@ error, no such version, or the job is still running.`,
 	f.StringVar((*string)(&r.Start), "start", "", "where training continues: latest, or a time (UTC unless it has an offset)")
 	f.StringVar(&r.Source, "source", "", "path or URL of the stream, if it has moved or has a password")
 	f.BoolVar(&asJSON, "json", false, "print the result as JSON")
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
+	c.RunE = func(c *cobra.Command, args []string) error {
 		start, _ := r.Start.Parse() // the error offers more than this flag takes
 		switch {
 		case r.To < 1:
-			return exit(exitUsage, errors.New("--to must be the number of a directory in OUTPUT/versions"))
+			return usageErrorf("--to must be the number of a directory in OUTPUT/versions")
 		case f.Changed("start") && !start.Latest && start.Time.IsZero():
-			return exit(exitUsage, fmt.Errorf("--start must be latest or a time such as 2024-01-31T07:05:00Z, not %q", r.Start))
+			return usageErrorf("--start must be latest or a time such as 2024-01-31T07:05:00Z, not %q", r.Start)
 		}
 		r.Output = strings.TrimRight(sharedPath(args[0]), "/")
 		r.Remote = newRemote()
@@ -60,7 +58,7 @@ error, no such version, or the job is still running.`,
 		}
 		printRollback(done)
 		return nil
-	})
+	}
 	return c
 }
 

@@ -1,14 +1,10 @@
 package main
 
 import (
-	"errors"
 	"io"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
-	"text/tabwriter"
-	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -22,7 +18,8 @@ func modelShowCommand() *cobra.Command {
 	var asJSON bool
 	var top int
 	var page string
-	c := &cobra.Command{Use: "show MODEL", Short: "Show a model's kind, metrics and largest weights", Args: exactArgs("MODEL"), ValidArgsFunction: completeArgs(directories),
+	c := &cobra.Command{Use: "show MODEL", Short: "Show a model's kind, metrics and largest weights",
+		Args: exactArgs("MODEL"), ValidArgsFunction: completeArgs(directories),
 		Long: `Show prints the kind, tensor shapes, metrics and hashes of a model. For a linear model it also
 prints the largest weights (coefficients) with their feature names, or feature IDs if there are no
 names. Positive weights, which favor the class or a larger value, come first, then negative weights.
@@ -38,9 +35,9 @@ Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found
 	c.Flags().IntVar(&top, "top", 10, "number of positive and of negative weights to show per class")
 	c.Flags().BoolVar(&asJSON, "json", false, "print model.json with the largest weights")
 	c.Flags().StringVar(&page, "html", "", "also write a self-contained page with a chart of each effect to this file")
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
+	c.RunE = func(c *cobra.Command, args []string) error {
 		if top < 0 {
-			return exit(exitUsage, errors.New("--top must be at least 0"))
+			return usageErrorf("--top must be at least 0")
 		}
 		m, done, err := openModel(c.Context(), args[0])
 		if err != nil {
@@ -69,7 +66,7 @@ Exit codes: 0 success; 1 the model is corrupt; 2 usage error, or model not found
 			return printEffects(os.Stdout, shown.Effects[:min(len(shown.Effects), 2*top)])
 		}
 		return printHeaviest(os.Stdout, shown.Heaviest)
-	})
+	}
 	return c
 }
 
@@ -81,7 +78,7 @@ type shownModel struct {
 }
 
 func printModel(m *artifact.Model) error {
-	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
+	w := newTable(os.Stdout)
 	display.Fprintf(w, "model\t%s\nkind\t%s\ncolumns\t%d\n", m.Dir(), m.Kind, m.Columns)
 	if m.ZeroBased {
 		display.Fprintf(w, "feature ids\tfrom 0\n")
@@ -102,7 +99,8 @@ func printModel(m *artifact.Model) error {
 	for _, t := range m.Tensors {
 		display.Fprintf(w, "tensor\t%s %s %v\n", t.Name, t.DType, t.Shape)
 	}
-	display.Fprintf(w, "parameters\tSHA-256 %s\ndata\tSHA-256 %s\nplan\tSHA-256 %s\nkernels\t%s\nparley\t%s\n", m.SHA256(), m.DataSHA256, m.PlanSHA256, m.Kernels, m.Parley)
+	display.Fprintf(w, "parameters\tSHA-256 %s\ndata\tSHA-256 %s\nplan\tSHA-256 %s\nkernels\t%s\nparley\t%s\n",
+		m.SHA256(), m.DataSHA256, m.PlanSHA256, m.Kernels, m.Parley)
 	if err := w.Flush(); err != nil {
 		return err
 	}
@@ -120,7 +118,7 @@ func printHeaviest(w io.Writer, outputs []explain.OutputWeights) error {
 		if _, err := display.Fprintf(w, "\n%s (bias %+.6g)\n", title, o.Bias); err != nil {
 			return err
 		}
-		table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+		table := newTable(w)
 		for _, weight := range slices.Concat(o.Positive, o.Negative) {
 			display.Fprintf(table, "  %+.6g\t%s\n", weight.Weight, printable(weight.Feature))
 		}
@@ -131,10 +129,36 @@ func printHeaviest(w io.Writer, outputs []explain.OutputWeights) error {
 	return nil
 }
 
-// printable quotes a string from the data if it has unprintable characters.
-func printable(text string) string {
-	if strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) {
-		return strconv.Quote(text)
+// showEffects returns the ranked effects of an additive model, and nil for others. With draw it writes the
+// page of a linear or additive model to a file.
+func showEffects(m *artifact.Model, file string, draw bool) ([]effects.Effect, error) {
+	if !draw && !m.IsAdditive() {
+		return nil, nil
 	}
-	return text
+	effects, err := effects.Read(m)
+	if err == nil && draw {
+		err = writeEffects(m, effects, file)
+	}
+	if err != nil || !m.IsAdditive() {
+		return nil, err
+	}
+	return effects.Effects, nil
+}
+
+func writeEffects(m *artifact.Model, effects *effects.Model, file string) error {
+	j, err := m.MadeBy()
+	if err != nil {
+		return err
+	}
+	return writePage(file, effects.Page("Effects of "+j.Name))
+}
+
+// printEffects prints features and pairs with their importance.
+func printEffects(w io.Writer, effects []effects.Effect) error {
+	table := newTable(w)
+	display.Fprintf(table, "\nimportance (mean absolute effect)\n")
+	for _, e := range effects {
+		display.Fprintf(table, "  %.4g\t%s\t%s\n", e.Importance, e.Type, printable(e.Name))
+	}
+	return table.Flush()
 }

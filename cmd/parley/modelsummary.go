@@ -2,13 +2,10 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"os"
-	"strconv"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -20,7 +17,8 @@ import (
 func modelSummaryCommand() *cobra.Command {
 	var asJSON, robust bool
 	var confidence float64
-	c := &cobra.Command{Use: "summary MODEL", Short: "Show coefficients with standard errors and confidence intervals", Args: exactArgs("MODEL"), ValidArgsFunction: completeArgs(directories),
+	c := &cobra.Command{Use: "summary MODEL", Short: "Show coefficients with standard errors and confidence intervals",
+		Args: exactArgs("MODEL"), ValidArgsFunction: completeArgs(directories),
 		Long: `Summary prints the coefficient table of a model that was trained with model.inference: estimates in
 the units of the data, standard errors, z tests, confidence intervals, and odds or rate ratios. The
 deviance, the null deviance, the dispersion and AIC follow. A category is compared with the reference
@@ -35,9 +33,9 @@ model.inference.`,
 	c.Flags().BoolVar(&asJSON, "json", false, "print the table as JSON")
 	c.Flags().BoolVar(&robust, "robust", false, "use robust standard errors (the sandwich estimator HC0)")
 	c.Flags().Float64Var(&confidence, "confidence", 0.95, "confidence level of the intervals")
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
+	c.RunE = func(c *cobra.Command, args []string) error {
 		if !(confidence > 0 && confidence < 1) {
-			return exit(exitUsage, errors.New("--confidence must be between 0 and 1, such as 0.95"))
+			return usageErrorf("--confidence must be between 0 and 1, such as 0.95")
 		}
 		m, done, err := openModel(c.Context(), args[0])
 		if err != nil {
@@ -58,16 +56,8 @@ model.inference.`,
 			return err
 		}
 		return printFitStatistics(os.Stdout, s)
-	})
-	return c
-}
-
-// digits formats a number that may be undefined.
-func digits(x *float64, n int) string {
-	if x == nil {
-		return "-"
 	}
-	return strconv.FormatFloat(*x, 'g', n, 64)
+	return c
 }
 
 func printCoefficients(out io.Writer, s *inference.Summary) error {
@@ -75,13 +65,14 @@ func printCoefficients(out io.Writer, s *inference.Summary) error {
 	if s.Robust {
 		stdError = "robust std error"
 	}
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := newTable(out)
 	display.Fprintf(w, "name\testimate\t%s\tz\tp\t%s low\t%s high", stdError, level, level)
 	if ratio := s.RatioName(); ratio != "" {
 		display.Fprintf(w, "\t%s\t%s low\t%s high", ratio, level, level)
 	}
 	for _, c := range s.Coefficients {
-		display.Fprintf(w, "\n%s\t%.6g\t%.4g\t%s\t%s\t%.6g\t%.6g", printable(cmp.Or(c.Of, c.Name)), c.Estimate, c.StdError, digits(c.Z, 3), digits(c.P, 2), c.Low, c.High)
+		display.Fprintf(w, "\n%s\t%.6g\t%.4g\t%s\t%s\t%.6g\t%.6g",
+			printable(cmp.Or(c.Of, c.Name)), c.Estimate, c.StdError, digits(c.Z, 3), digits(c.P, 2), c.Low, c.High)
 		if s.RatioName() != "" {
 			display.Fprintf(w, "\t%s\t%s\t%s", digits(c.Ratio, 5), digits(c.RatioLow, 5), digits(c.RatioHigh, 5))
 		}
@@ -91,7 +82,7 @@ func printCoefficients(out io.Writer, s *inference.Summary) error {
 }
 
 func printFitStatistics(out io.Writer, s *inference.Summary) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := newTable(out)
 	display.Fprintf(w, "kind\t%s\nrows\t%d\n", s.Kind, s.Rows)
 	display.Fprintf(w, "deviance\t%.8g on %d degrees of freedom\nnull deviance\t%.8g on %d\n", s.Deviance, s.Freedom, s.NullDeviance, s.Rows-1)
 	display.Fprintf(w, "dispersion\t%.6g\nAIC\t%s\n", s.Dispersion, digits(s.AIC, 8))

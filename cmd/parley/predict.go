@@ -1,14 +1,6 @@
 package main
 
-import (
-	"context"
-
-	"github.com/spf13/cobra"
-
-	"parley/internal/artifact"
-	"parley/internal/batch"
-	"parley/predict/offline"
-)
+import "github.com/spf13/cobra"
 
 func predictCommand() *cobra.Command {
 	var f scoreFlags
@@ -59,30 +51,11 @@ not found, or the rows cannot be read; 3 cluster unreachable.`,
 	c.Flags().BoolVar(&f.JSON, "json", false, "print one JSON object per line")
 	c.Flags().IntVar(&f.Explain, "explain", 0, "add the `N` features that contribute most to each prediction")
 	c.Flags().Float64Var(&threshold, "threshold", 0, "predict the positive class of a binary classifier above this probability, or margin for hinge (default: model.threshold, if it was set)")
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
+	c.RunE = func(c *cobra.Command, args []string) error {
 		if c.Flags().Changed("threshold") {
 			f.Threshold = &threshold
 		}
 		return f.run(c, args[0], args[1])
-	})
+	}
 	return c
-}
-
-// predictRows are the flags that describe the input rows.
-type predictRows struct {
-	offline.Input
-	store storeRequest
-}
-
-// read calls f with a reader and the input that the flags describe.
-func (p predictRows) read(f func(offline.Reader, offline.Input) error) error {
-	remote := newRemote()
-	defer remote.Close()
-	p.Where = p.store.Where
-	return f(offline.Reader{Remote: remote, Warn: printWarning}, p.Input)
-}
-
-// eachShard calls f with the feature rows of each batch, in order.
-func (p predictRows) eachShard(ctx context.Context, m *artifact.Model, f func(*batch.CSR) error) error {
-	return p.read(func(r offline.Reader, in offline.Input) error { return r.Rows(ctx, m, in, f) })
 }

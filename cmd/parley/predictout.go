@@ -44,13 +44,10 @@ func (f *scoreFlags) add(c *cobra.Command) {
 	f.task.add(c)
 }
 
-func keepFlag(c *cobra.Command, rows *predictRows) {
-	c.Flags().StringSliceVar(&rows.Keep, "keep", nil, "comma-separated input columns to copy to the output, such as an id")
-}
-
 // run scores the rows at a path with a model.
 func (f *scoreFlags) run(c *cobra.Command, model, data string) error {
-	f.rows.Path, f.rows.HasColumns, f.Run = data, c.Flags().Changed("columns"), rand.Text()
+	f.rows.setPath(c, data)
+	f.Run = rand.Text()
 	if c.Flags().Changed("max-bad-rows") {
 		f.MaxBadRows = &f.maxBadRows
 	}
@@ -59,15 +56,11 @@ func (f *scoreFlags) run(c *cobra.Command, model, data string) error {
 	}
 	model, release := f.task.pin(c.Context(), model)
 	defer release()
-	m, done, err := openModel(c.Context(), model)
+	scorer, done, err := openScorer(c.Context(), model)
 	if err != nil {
 		return err
 	}
 	defer done()
-	scorer, err := predict.NewScorer(m)
-	if err != nil {
-		return err
-	}
 	if err := f.Check(scorer); err != nil {
 		return err
 	}
@@ -83,8 +76,8 @@ func (f *scoreFlags) run(c *cobra.Command, model, data string) error {
 	return nil
 }
 
-// isStream reports whether the output is standard output, a pipe or a device.
-func (f *scoreFlags) isStream() bool {
+// writesToPipe reports whether the output is standard output, a pipe or a device.
+func (f *scoreFlags) writesToPipe() bool {
 	info, err := os.Stat(f.out)
 	return f.out == "" || f.out == "/dev/stdout" || strings.HasPrefix(f.out, "/dev/fd/") || err == nil && !info.IsDir() && !info.Mode().IsRegular()
 }
@@ -92,15 +85,16 @@ func (f *scoreFlags) isStream() bool {
 // chooseFormat completes the options from the name of the output.
 func (f *scoreFlags) chooseFormat() error {
 	name := strings.ToLower(path.Base(f.out))
-	named, asked := job.FormatOf(name), f.Format != "" || len(f.rows.Keep) > 0 || f.Explain > 0
+	named := job.FormatOf(name)
+	wantsTable := f.Format != "" || len(f.rows.Keep) > 0 || f.Explain > 0
 	if !slices.Contains(scoring.TableFormats, named) {
 		named = ""
 	}
 	info, err := os.Stat(f.out)
 	bucket := strings.Contains(f.out, "://") && strings.Count(f.out, "/") == 2
 	f.Directory = strings.HasSuffix(f.out, "/") || err == nil && info.IsDir() || bucket ||
-		f.out != "" && err != nil && path.Ext(name) == "" && (asked || strings.Contains(f.out, "://"))
-	if !asked && !f.Directory && named != "parquet" && named != "arrow" {
+		f.out != "" && err != nil && path.Ext(name) == "" && (wantsTable || strings.Contains(f.out, "://"))
+	if !wantsTable && !f.Directory && named != "parquet" && named != "arrow" {
 		f.Format = scoring.Lines
 		return nil
 	}
@@ -113,7 +107,8 @@ func (f *scoreFlags) chooseFormat() error {
 	if ext := path.Ext(name); ext == ".gz" || ext == ".zst" || ext == ".bz2" {
 		f.Compression = ext
 	}
-	switch f.Format = cmp.Or(f.Format, named, fallback); {
+	f.Format = cmp.Or(f.Format, named, fallback)
+	switch {
 	case !slices.Contains(scoring.TableFormats, f.Format):
 		return fmt.Errorf("--out-format %s: the formats are %s", f.Format, strings.Join(scoring.TableFormats, ", "))
 	case named != "" && named != f.Format:
@@ -130,13 +125,13 @@ func (f *scoreFlags) check() error {
 	switch {
 	case f.maxBadRows < 0:
 		return errors.New("--max-bad-rows must be at least 0")
-	case f.task.cluster != "" && f.isStream():
+	case f.task.cluster != "" && f.writesToPipe():
 		return errors.New("--cluster requires --out: a file, directory or s3:// URL that all trainers can write to")
 	case f.task.cluster == "" && f.task.stage != "":
 		return errors.New("--stage requires --cluster")
 	case f.Directory && strings.TrimRight(sharedPath(f.out), "/") == strings.TrimRight(sharedPath(f.rows.Path), "/"):
 		return fmt.Errorf("--out %s is the input: choose another directory", f.out)
-	case f.isStream() || f.Directory || strings.Contains(f.out, "://") || f.task.cluster != "":
+	case f.writesToPipe() || f.Directory || strings.Contains(f.out, "://") || f.task.cluster != "":
 		return nil
 	}
 	probe, err := os.CreateTemp(filepath.Dir(f.out), ".parley-*") // fail before the rows are read
@@ -201,7 +196,7 @@ func wasWritten(path string, before fs.FileInfo) bool {
 }
 
 func (f *scoreFlags) scoreHere(ctx context.Context, r offline.Reader, in offline.Input, scorer *predict.Scorer, out *scoring.Output) (*scoring.Result, error) {
-	if !f.isStream() { // before the rows are read
+	if !f.writesToPipe() { // before the rows are read
 		if err := out.Check(ctx); err != nil {
 			return nil, err
 		}
@@ -212,7 +207,7 @@ func (f *scoreFlags) scoreHere(ctx context.Context, r offline.Reader, in offline
 	}
 	defer d.Close()
 	switch {
-	case f.isStream():
+	case f.writesToPipe():
 		return scoring.Write(ctx, d, scorer, f.Options, f.writeStream)
 	case !f.Directory:
 		return scoring.Write(ctx, d, scorer, f.Options, func(write func(io.Writer) error) error { return out.WriteFile(ctx, write) })
@@ -250,7 +245,8 @@ func (f *scoreFlags) writeStream(write func(io.Writer) error) (err error) {
 	return write(to)
 }
 
-func (f *scoreFlags) scoreOnCluster(ctx context.Context, remote *node.Remote, command, model string, scorer *predict.Scorer, out *scoring.Output) (*scoring.Result, error) {
+func (f *scoreFlags) scoreOnCluster(ctx context.Context, remote *node.Remote, command, model string,
+	scorer *predict.Scorer, out *scoring.Output) (*scoring.Result, error) {
 	if _, runs := job.Command(f.rows.Path); f.task.stage == "" && (runs || job.IsStore(f.rows.Path)) {
 		dir, name := path.Split(strings.TrimRight(sharedPath(f.out), "/"))
 		f.task.stage = dir + "." + name + ".stage"

@@ -6,11 +6,8 @@ import (
 	"io"
 	"math"
 	"os"
-	"path/filepath"
 	"strings"
-	"text/tabwriter"
 	"time"
-	"unicode/utf8"
 
 	"golang.org/x/term"
 
@@ -59,15 +56,14 @@ func (p *progress) erase() {
 	}
 }
 
-func (p *progress) finish() { p.erase() }
-
 // lossNames maps the metric of a job's epoch events to the name of its loss.
 var lossNames = map[string]string{"progressive_loss": "progressive loss", "loss": "training loss", "residual": "largest residual"}
 
 // epochLineInterval is the minimum interval between plain epoch lines.
 const epochLineInterval = time.Second
 
-func (p *progress) event(e artifact.Event) {
+// Event and Status implement client.Watcher.
+func (p *progress) Event(e artifact.Event) {
 	switch e.Kind {
 	case artifact.EventJoin:
 		if !p.embedded {
@@ -102,7 +98,7 @@ func (p *progress) event(e artifact.Event) {
 // longWait is the number of seconds after which a wait is reported.
 const longWait = 2.0
 
-func (p *progress) status(s *parleyv1.JobStatus) {
+func (p *progress) Status(s *parleyv1.JobStatus) {
 	now := time.Now()
 	p.left = timeLeft(s.GetLeft(), s.GetLeftAtMost())
 	// Row counts arrive with the nodes' heartbeats. Keep the rate between heartbeats, and let it drop to zero only
@@ -140,7 +136,8 @@ func (p *progress) draw(s *parleyv1.JobStatus, wait string) {
 		text += "  " + p.left
 	}
 	if x := new(artifact.Stream); s.GetRows() > 0 && json.Unmarshal(s.GetStream(), x) == nil {
-		text = fmt.Sprintf("%s rows  %s rows/s  %s %.4g  lag %s %s", formatCount(float64(x.Rows)), formatCount(p.rate), p.loss, s.GetLoss(), formatCount(float64(x.Lag)), x.LagUnit)
+		text = fmt.Sprintf("%s rows  %s rows/s  %s %.4g  lag %s %s",
+			formatCount(float64(x.Rows)), formatCount(p.rate), p.loss, s.GetLoss(), formatCount(float64(x.Lag)), x.LagUnit)
 	}
 	if wait != "" {
 		text += fmt.Sprintf("  %s (%.0f s)", wait, s.GetSince())
@@ -184,19 +181,6 @@ func timeLeft(left, atMost float64) string {
 	return ""
 }
 
-// formatCount formats a count with about three digits and an SI suffix.
-func formatCount(n float64) string {
-	switch {
-	case n >= 1e9:
-		return fmt.Sprintf("%.2fG", n/1e9)
-	case n >= 1e6:
-		return fmt.Sprintf("%.2fM", n/1e6)
-	case n >= 1e3:
-		return fmt.Sprintf("%.1fk", n/1e3)
-	}
-	return fmt.Sprintf("%.0f", n)
-}
-
 // printResult prints the metrics, the location of the model, and suggested next commands.
 func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool) error {
 	epochs := fmt.Sprintf("%d epochs", r.Epochs)
@@ -237,8 +221,8 @@ func printAccuracy(out io.Writer, j *job.Job, r *artifact.Report) {
 		largest = max(largest, t.Residual)
 	}
 	display.Fprintf(out, "\nlargest residual ‖Aᵀu - σv‖/σ₁: %.2g, tolerance %.2g\n", largest, j.Model.Tolerance)
-	for _, doubt := range topicWarnings(j, r) {
-		display.Fprintln(out, doubt)
+	for _, warning := range topicWarnings(j, r) {
+		display.Fprintln(out, warning)
 	}
 }
 
@@ -253,12 +237,13 @@ func topicWarnings(j *job.Job, r *artifact.Report) []string {
 	if above == 0 || r.Epochs < j.Model.Passes {
 		return nil
 	}
-	return []string{fmt.Sprintf("%d of %d singular triplets have not converged to the tolerance after %d passes: raise model.passes or model.tolerance", above, len(r.Topics), r.Epochs)}
+	return []string{fmt.Sprintf("%d of %d singular triplets have not converged to the tolerance after %d passes: raise model.passes or model.tolerance",
+		above, len(r.Topics), r.Epochs)}
 }
 
 // printMetrics prints a table with a column for each set of rows.
 func printMetrics(out io.Writer, m *artifact.Metrics) error {
-	w := tabwriter.NewWriter(out, 0, 0, 3, ' ', tabwriter.AlignRight)
+	w := newNumberTable(out, 3)
 	sets, rows := comparison.Metrics(m)
 	display.Fprintf(w, "\t%s\t\n", display.Raw(strings.Join(sets, "\t")))
 	for _, row := range rows {
@@ -271,17 +256,6 @@ func printMetrics(out io.Writer, m *artifact.Metrics) error {
 	return w.Flush()
 }
 
-// quoted quotes a word for a shell.
-func quoted(path string) string {
-	plain := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("/._-+,:@%=", r) || r >= utf8.RuneSelf
-	}
-	if path != "" && strings.IndexFunc(path, func(r rune) bool { return !plain(r) }) < 0 {
-		return path
-	}
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
-}
-
 func testPath(j *job.Job) string {
 	if j.Data.Test != nil {
 		return j.Data.Test.Path
@@ -290,14 +264,4 @@ func testPath(j *job.Job) string {
 		return "FILE"
 	}
 	return j.Data.Train.Path
-}
-
-// shortPath returns the path relative to the working directory, if that is shorter.
-func shortPath(path string) string {
-	if wd, err := os.Getwd(); err == nil {
-		if rel, err := filepath.Rel(wd, path); err == nil && len(rel) < len(path) {
-			return rel
-		}
-	}
-	return path
 }

@@ -15,7 +15,7 @@ func TestTimeLeft(t *testing.T) {
 		"[                        ] scoring  3s left":                          {Phase: "scoring", Progress: new(0.0), Left: 3},
 	} {
 		var out strings.Builder
-		(&progress{out: &out, live: true, loss: "loss"}).status(s)
+		(&progress{out: &out, live: true, loss: "loss"}).Status(s)
 		if got := strings.TrimPrefix(out.String(), "\r\x1b[K"); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"errors"
-
 	"github.com/spf13/cobra"
 
 	"parley/internal/display"
@@ -32,9 +30,9 @@ is not a backup, or the directory already contains jobs or credentials.`,
 	}
 	c.Flags().StringVar(&dir, "data-dir", "", "data directory to restore into: the agent's --data-dir")
 	completeFlag(c, "data-dir", directories)
-	c.RunE = runE(func(_ *cobra.Command, args []string) error {
+	c.RunE = func(_ *cobra.Command, args []string) error {
 		if dir == "" {
-			return exit(exitUsage, errors.New("--data-dir is required: give the agent's data directory"))
+			return usageErrorf("--data-dir is required: give the agent's data directory")
 		}
 		jobs, err := backup.Restore(args[0], dir)
 		if err != nil {
@@ -42,6 +40,6 @@ is not a backup, or the directory already contains jobs or credentials.`,
 		}
 		_, err = display.Printf("%d jobs are in %s: start the agent with --data-dir %s\n", jobs, dir, quoted(dir))
 		return err
-	})
+	}
 	return c
 }

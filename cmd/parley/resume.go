@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -47,12 +46,9 @@ unreachable; 130 interrupted, after writing a checkpoint.`,
 		Args:              atLeastOneArg("a job's output directory or ID"),
 		ValidArgsFunction: completeArgs(completeOutputs),
 	}
-	f := c.Flags()
-	f.StringVar(&o.cluster, "cluster", "", "resume on the cluster of the agent at this address instead of in this process")
-	completeFlag(c, "cluster", completeNodes)
-	tokenFlag(c)
+	clusterFlags(c, &o.cluster, "", "resume on the cluster of the agent at this address instead of in this process")
 	o.addFlags(c)
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
+	c.RunE = func(c *cobra.Command, args []string) error {
 		if err := o.check(c); err != nil {
 			return exit(exitUsage, err)
 		}
@@ -64,10 +60,10 @@ unreachable; 130 interrupted, after writing a checkpoint.`,
 			return err
 		}
 		if _, err := artifact.Open(j.Output); err == nil && !o.force && !j.IsStream() && !client.Replaces(j.Output) {
-			return exit(exitUsage, fmt.Errorf("%s contains a finished model, so there is nothing to resume: use parley train --force to retrain it", args[0]))
+			return usageErrorf("%s contains a finished model, so there is nothing to resume: use parley train --force to retrain it", args[0])
 		}
 		return launch(c.Context(), o, j, true)
-	})
+	}
 	return c
 }
 
@@ -90,13 +86,13 @@ already complete; 3 cluster unreachable; 130 interrupted, after writing a checkp
 	}
 	clusterFlag(c, &o.cluster)
 	o.addOutputFlags(c, "print the job ID and exit without waiting")
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
+	c.RunE = func(c *cobra.Command, args []string) error {
 		j, err := jobOfID(c.Context(), o.cluster, args[0])
 		if err != nil {
 			return err
 		}
 		return launch(c.Context(), o, j, true)
-	})
+	}
 	return c
 }
 
@@ -108,13 +104,9 @@ func jobToResume(ctx context.Context, cluster, name string) (*job.Job, error) {
 	_, err := os.Stat(name)
 	switch {
 	case err == nil:
-		path, err := filepath.Abs(name)
-		if err != nil {
-			return nil, err
-		}
-		return jobOf(ctx, path)
+		return jobOf(ctx, sharedPath(name))
 	case cluster == "":
-		return nil, exit(exitUsage, fmt.Errorf("%s: no such directory: give a job's output directory, or its ID together with --cluster. A job that ended before training began has no output yet: start it again with parley train", name))
+		return nil, usageErrorf("%s: no such directory: give a job's output directory, or its ID together with --cluster. A job that ended before training began has no output yet: start it again with parley train", name)
 	}
 	j, err := jobOfID(ctx, cluster, name)
 	if param.KindOf(err) == param.Invalid {
@@ -139,7 +131,7 @@ func jobOf(ctx context.Context, output string) (*job.Job, error) {
 	}
 	j, err := job.Decode(text)
 	if err != nil {
-		return nil, exit(exitUsage, fmt.Errorf("%s: %w", output, err))
+		return nil, usageErrorf("%s: %w", output, err)
 	}
 	if j.Run.Checkpoint.To == job.DefaultCheckpoints(j.Output) {
 		j.Run.Checkpoint.To = job.DefaultCheckpoints(output)
@@ -169,10 +161,7 @@ func specOf(ctx context.Context, to string) ([]byte, error) {
 
 // jobOfID fetches a failed or stopped job from a cluster.
 func jobOfID(ctx context.Context, cluster, id string) (*job.Job, error) {
-	if err := checkCluster(cluster); err != nil {
-		return nil, err
-	}
-	cl, err := connect(ctx, cluster)
+	cl, err := checkAndConnect(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -183,13 +172,13 @@ func jobOfID(ctx context.Context, cluster, id string) (*job.Job, error) {
 	}
 	switch found := s.GetJobs()[0]; {
 	case found.GetTask() != "":
-		return nil, exit(exitUsage, fmt.Errorf("job %s is one of parley %s, which cannot be resumed: run that command again", id, found.GetTask()))
+		return nil, usageErrorf("job %s is one of parley %s, which cannot be resumed: run that command again", id, found.GetTask())
 	case isDone(found.GetPhase()):
-		return nil, exit(exitUsage, fmt.Errorf("job %s is done: there is nothing to resume", id))
+		return nil, usageErrorf("job %s is done: there is nothing to resume", id)
 	case !hasEnded(found.GetPhase()):
-		return nil, exit(exitUsage, fmt.Errorf("job %s is %s: only a job that has failed or was stopped can be resumed", id, found.GetPhase()))
+		return nil, usageErrorf("job %s is %s: only a job that has failed or was stopped can be resumed", id, found.GetPhase())
 	case found.GetSpec() == nil:
-		return nil, exit(exitUsage, fmt.Errorf("job %s cannot be resumed by its ID: %s", id, found.GetCause()))
+		return nil, usageErrorf("job %s cannot be resumed by its ID: %s", id, found.GetCause())
 	default:
 		return job.Decode(found.GetSpec())
 	}

@@ -37,6 +37,7 @@ or invalid data detected before training; 3 cluster unreachable; 4 a model fails
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
+			c.Annotations = map[string]string{argsAccepted: "yes"}
 			if err := linalg.CheckKernels(); err != nil {
 				return exit(exitUsage, err)
 			}
@@ -44,11 +45,26 @@ or invalid data detected before training; 3 cluster unreachable; 4 a model fails
 		},
 	}
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
-		return exit(exitUsage, fmt.Errorf("%w%s (see %s --help)", err, jobKeyHint(c, err), c.CommandPath()))
+		return usageErrorf("%w%s (see %s --help)", err, jobKeyHint(c, err), c.CommandPath())
 	})
-	root.AddCommand(trainCommand(), resumeCommand(), tuneCommand(), agentCommand(), healthCommand(), statusCommand(), coordinatorsCommand(), jobsCommand(), waitCommand(), backupCommand(), restoreCommand(), runsCommand(), predictCommand(), evaluateCommand(), serveCommand(), transformCommand(), topicsCommand(), similarCommand(), modelCommand(), benchCommand(), jobCommand(), dataCommand(), devCommand(), keysCommand(), tokenCommand(), loginCommand(), logoutCommand(), completionCommand(), manCommand(), versionCommand())
+	root.AddCommand(trainCommand(), resumeCommand(), tuneCommand(), agentCommand(), healthCommand(), statusCommand(),
+		coordinatorsCommand(), jobsCommand(), waitCommand(), backupCommand(), restoreCommand(), runsCommand(),
+		predictCommand(), evaluateCommand(), serveCommand(), transformCommand(), topicsCommand(), similarCommand(),
+		modelCommand(), benchCommand(), jobCommand(), dataCommand(), devCommand(), keysCommand(), tokenCommand(),
+		loginCommand(), logoutCommand(), completionCommand(), manCommand(), versionCommand())
+	defaultToNoArgs(root)
 	root.SetHelpCommand(helpCommand())
 	return root
+}
+
+// defaultToNoArgs makes the commands that declare no positional arguments reject them, and complete none.
+func defaultToNoArgs(c *cobra.Command) {
+	if c.Args == nil {
+		c.Args, c.ValidArgsFunction = exactArgs(), completeArgs()
+	}
+	for _, sub := range c.Commands() {
+		defaultToNoArgs(sub)
+	}
 }
 
 // commandGroup returns a command that only has subcommands.
@@ -56,7 +72,7 @@ func commandGroup(use, short, example string, commands ...*cobra.Command) *cobra
 	c := &cobra.Command{Use: use, Short: short, Example: example, Args: cobra.ArbitraryArgs}
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) == 0 {
-			return exit(exitUsage, fmt.Errorf("%s requires a subcommand: see %s --help", c.CommandPath(), c.CommandPath()))
+			return usageErrorf("%s requires a subcommand: see %s --help", c.CommandPath(), c.CommandPath())
 		}
 		return unknownCommand(c, args[0])
 	}
@@ -72,7 +88,7 @@ func unknownCommand(c *cobra.Command, name string) error {
 			hint = "did you mean " + near + "? "
 		}
 	}
-	return exit(exitUsage, fmt.Errorf("unknown command %q: %ssee %s --help", name, hint, c.CommandPath()))
+	return usageErrorf("unknown command %q: %ssee %s --help", name, hint, c.CommandPath())
 }
 
 // exactArgs requires exactly the named positional arguments.
@@ -102,12 +118,9 @@ func atLeastOneArg(what string) cobra.PositionalArgs {
 // errors.
 const argsAccepted = "ran"
 
-func ranCommand(c *cobra.Command) bool { return c.Annotations[argsAccepted] != "" }
-
-// runE wraps a command's RunE function so that it sets the annotation ran.
-func runE(f func(c *cobra.Command, args []string) error) func(*cobra.Command, []string) error {
-	return func(c *cobra.Command, args []string) error {
-		c.Annotations = map[string]string{argsAccepted: "yes"}
-		return f(c, args)
-	}
+// dataCommand is the group of commands that look at data without training.
+func dataCommand() *cobra.Command {
+	return commandGroup("data", "Profile, validate and convert data",
+		"  parley data profile train.csv.gz --job > job.yaml\n  parley data check job.yaml --json\n  parley data convert train.csv train.parquet",
+		dataProfileCommand(), dataCheckCommand(), dataConvertCommand())
 }

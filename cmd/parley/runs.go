@@ -2,11 +2,9 @@ package main
 
 import (
 	"encoding/json"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -52,7 +50,7 @@ Exit codes: 0 success; 1 logging to MLflow failed; 2 usage error, or a directory
 	c.Flags().BoolVar(&f.json, "json", false, "print JSON")
 	c.Flags().StringVar(&f.html, "html", "", "also write a self-contained page with rankings and curves to this file")
 	c.Flags().StringVar(&f.mlflow, "mlflow", "", "also log the runs to the MLflow tracking server at this `URL`")
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
+	c.RunE = func(c *cobra.Command, args []string) error {
 		if c.Flags().Changed("mlflow") {
 			return f.compareAndLog(c, args)
 		}
@@ -69,7 +67,7 @@ Exit codes: 0 success; 1 logging to MLflow failed; 2 usage error, or a directory
 			runs = append(runs, r)
 		}
 		return f.compare(c, runs)
-	})
+	}
 	return c
 }
 
@@ -86,7 +84,8 @@ func (f *runsFlags) compareAndLog(c *cobra.Command, dirs []string) error {
 		if err != nil {
 			return err
 		}
-		if records = append(records, r); r.Report != nil {
+		records = append(records, r)
+		if r.Report != nil {
 			done = append(done, r.Run)
 		}
 	}
@@ -98,7 +97,7 @@ func (f *runsFlags) compareAndLog(c *cobra.Command, dirs []string) error {
 
 func (f *runsFlags) compare(c *cobra.Command, runs []*comparison.Run) error {
 	if c.Flags().Changed("html") {
-		if err := writeRunsPage(f.html, runs); err != nil {
+		if err := writePage(f.html, chart.SortablePage("Comparison of runs", comparison.Page{}.HTML(runs))); err != nil {
 			return err
 		}
 	}
@@ -109,18 +108,6 @@ func (f *runsFlags) compare(c *cobra.Command, runs []*comparison.Run) error {
 		return nil
 	}
 	return printRuns(os.Stdout, runs)
-}
-
-func writeRunsPage(name string, runs []*comparison.Run) error {
-	file, err := createPage(name)
-	if err != nil {
-		return err
-	}
-	defer file.Cleanup()
-	if _, err := file.WriteString(string(chart.SortablePage("Comparison of runs", comparison.Page{}.HTML(runs)))); err != nil {
-		return fmt.Errorf("--html %s: %w", name, withoutPath(err))
-	}
-	return file.CloseAtomicallyReplace()
 }
 
 // readRun reads a run from its output directory.
@@ -156,7 +143,7 @@ func readHistory(dir string) (h comparison.History) {
 const maxCellWidth = 60
 
 func printRuns(out io.Writer, runs []*comparison.Run) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := newTable(out)
 	for _, r := range runs {
 		display.Fprintf(w, "\t%s", r.Name)
 	}

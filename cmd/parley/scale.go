@@ -2,9 +2,8 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -16,10 +15,10 @@ import (
 const maxScale = 1 << 16
 
 func scaleCommand() *cobra.Command {
-	var cluster string
 	var servers, trainers int
 	var asJSON bool
-	c := &cobra.Command{Use: "scale ID", Short: "Change how many servers and trainers a running job may use", Args: exactArgs("a job ID, as listed by parley status"), ValidArgsFunction: completeArgs(completeJobs(isRunning)),
+	c := &cobra.Command{Use: "scale ID", Short: "Change how many servers and trainers a running job may use",
+		Args: exactArgs("a job ID, as listed by parley status"), ValidArgsFunction: completeArgs(completeJobs(isRunning)),
 		Long: `Scale changes how many parameter servers and trainers a running job may use. The job neither pauses
 nor rolls back, and the final model is the same. The nodes that already hold the largest share of
 the job keep it, and take over the ranges and workers of the others.
@@ -31,22 +30,21 @@ nodes that join later. A value above the number of nodes means all nodes. A flag
 Exit codes: 0 success; 2 usage error, or the job is unknown or has ended; 3 cluster unreachable.`,
 		Example: `  parley job scale a9a-3f07c2 --servers 1 --trainers 4 --cluster 127.0.0.1:7700
   parley job scale a9a-3f07c2 --trainers 1000 --json`}
-	clusterFlag(c, &cluster)
 	c.Flags().IntVar(&servers, "servers", 0, "maximum number of parameter servers for the job")
 	c.Flags().IntVar(&trainers, "trainers", 0, "maximum number of trainers for the job")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
+	c.PreRunE = func(*cobra.Command, []string) error {
 		switch {
 		case servers < 0 || trainers < 0 || servers > maxScale || trainers > maxScale:
-			return exit(exitUsage, fmt.Errorf("--servers and --trainers must be 0 to %d", maxScale))
+			return usageErrorf("--servers and --trainers must be 0 to %d", maxScale)
 		case servers == 0 && trainers == 0:
-			return exit(exitUsage, errors.New("nothing to change: give --servers, --trainers or both"))
+			return usageErrorf("nothing to change: give --servers, --trainers or both")
 		}
-		return withCluster(c.Context(), cluster, func(ctx context.Context, cl *client.Client) error {
-			return scaleJob(ctx, cl, args[0], servers, trainers, asJSON)
-		})
+		return nil
+	}
+	return clusterCommand(c, func(ctx context.Context, cl *client.Client, args []string) error {
+		return scaleJob(ctx, cl, args[0], servers, trainers, asJSON)
 	})
-	return c
 }
 
 func scaleJob(ctx context.Context, cl *client.Client, id string, servers, trainers int, asJSON bool) error {
@@ -60,19 +58,13 @@ func scaleJob(ctx context.Context, cl *client.Client, id string, servers, traine
 			Trainers int    `json:"trainers"`
 		}{id, servers, trainers})
 	}
-	text := ""
-	for _, x := range []struct {
-		n    int
-		noun string
-	}{{servers, "server"}, {trainers, "trainer"}} {
-		switch {
-		case x.n == 0:
-		case x.n == 1:
-			text += ", 1 " + x.noun
-		default:
-			text += fmt.Sprintf(", %d %ss", x.n, x.noun)
-		}
+	var limits []string
+	if servers > 0 {
+		limits = append(limits, pluralize(int64(servers), "server", "servers"))
 	}
-	display.Printf("job %s uses at most%s\n", id, text[1:])
+	if trainers > 0 {
+		limits = append(limits, pluralize(int64(trainers), "trainer", "trainers"))
+	}
+	display.Printf("job %s uses at most %s\n", id, strings.Join(limits, ", "))
 	return nil
 }

@@ -1,13 +1,12 @@
 package main
 
 import (
-	"strings"
-
 	"github.com/spf13/cobra"
 
 	"parley/datashard"
 	"parley/datashard/store"
 	"parley/internal/job"
+	"parley/predict/offline"
 )
 
 // tableSelection selects the table version and the columns to read. Its flags are named after the keys of data.train.
@@ -23,9 +22,11 @@ type storeRequest struct {
 	catalog string
 }
 
-// storeFlags adds the flags of a request, which are named after the keys of data.train.
-func storeFlags(c *cobra.Command, r *storeRequest) {
+// storeFlags adds the flags of a request and of a table version, which are named after the keys of data.train.
+func storeFlags(c *cobra.Command, r *storeRequest, version, asOf *string) {
 	f := c.Flags()
+	f.StringVar(version, "version", "", "version of a Delta table, or snapshot ID, branch or tag of an Iceberg table (default: the latest)")
+	f.StringVar(asOf, "as-of", "", "timestamp: read the table version that was current at that time")
 	f.StringVar(&r.catalog, "catalog", "", "URL of an Iceberg catalog; the path is then a table name, such as shop.orders")
 	f.StringVar(&r.Table, "table", "", "for a database such as postgres://: the table to read")
 	f.StringVar(&r.Query, "query", "", "for a database: a query in its own language, instead of --table")
@@ -35,12 +36,10 @@ func storeFlags(c *cobra.Command, r *storeRequest) {
 
 func selectionFlags(c *cobra.Command, o *tableSelection) {
 	f := c.Flags()
-	f.StringVar(&o.version, "version", "", "version of a Delta table, or snapshot ID, branch or tag of an Iceberg table (default: the latest)")
-	f.StringVar(&o.asOf, "as-of", "", "timestamp: read the table version that was current at that time")
 	f.StringVar(&o.asOf, "as_of", "", "alias of --as-of") // the spelling of the job key
 	_ = f.MarkHidden("as_of")                             // the flag exists
 	f.StringSliceVar(&o.store.Select, "select", nil, "columns to read, separated by commas (default: all)")
-	storeFlags(c, &o.store)
+	storeFlags(c, &o.store, &o.version, &o.asOf)
 }
 
 // applyTo applies the selection to a source.
@@ -51,15 +50,35 @@ func (o *tableSelection) applyTo(s *datashard.Source) {
 	}
 }
 
-// flags returns the flags that were given, for a message.
-func (o *tableSelection) flags() (args []string) {
-	if o.store.Select != nil {
-		args = append(args, "--select", quoted(strings.Join(o.store.Select, ",")))
-	}
-	for _, flag := range []struct{ name, value string }{{"version", o.version}, {"as-of", o.asOf}, {"catalog", o.store.catalog}, {"table", o.store.Table}, {"query", o.store.Query}, {"where", o.store.Where}, {"order", o.store.Order}} {
-		if flag.value != "" {
-			args = append(args, "--"+flag.name, quoted(flag.value))
-		}
-	}
-	return args
+// predictRows are the flags that describe the input rows.
+type predictRows struct {
+	offline.Input
+	store storeRequest
+}
+
+// rowFlags adds the flags that describe how to read raw rows.
+func rowFlags(c *cobra.Command, rows *predictRows) {
+	c.Flags().StringVar(&rows.Format, "format", "", "data format (default: from the file extension, else that of the training data)")
+	completeFlag(c, "format", oneOf(datashard.Formats()...))
+	c.Flags().StringSliceVar(&rows.Columns, "columns", nil, "comma-separated column names, for csv and tsv files without a header; '' if there is a header (default: as in the training data)")
+	c.Flags().StringVar(&rows.Vocab, "vocab", "", "vocabulary file of uci-bow data, if its words or their order differ from the training data")
+	storeFlags(c, &rows.store, &rows.Version, &rows.AsOf)
+}
+
+func keepFlag(c *cobra.Command, rows *predictRows) {
+	c.Flags().StringSliceVar(&rows.Keep, "keep", nil, "comma-separated input columns to copy to the output, such as an id")
+}
+
+// setPath completes the input once the flags are parsed.
+func (p *predictRows) setPath(c *cobra.Command, path string) {
+	p.Path = path
+	p.HasColumns = c.Flags().Changed("columns")
+}
+
+// read calls f with a reader and the input that the flags describe.
+func (p predictRows) read(f func(offline.Reader, offline.Input) error) error {
+	remote := newRemote()
+	defer remote.Close()
+	p.Where = p.store.Where
+	return f(offline.Reader{Remote: remote, Warn: printWarning}, p.Input)
 }

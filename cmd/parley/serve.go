@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"os"
@@ -65,7 +64,7 @@ already in use; 4 a model fails --require at the start.`,
 		},
 		ValidArgsFunction: directories,
 	}
-	f, usual := c.Flags(), serve.DefaultLimits
+	f, defaults := c.Flags(), serve.DefaultLimits
 	f.StringVar(&o.bind, "http", "127.0.0.1:8080", "address to listen on; port 0 chooses a free port")
 	f.DurationVar(&o.watch, "watch", 0, "interval at which to check for new model versions and reload them, such as 10s (default: never)")
 	f.StringArrayVar(&o.models, "model", nil, "`[NAME=]MODEL` to serve, like a positional argument; for containers whose command line must end in serve, as on SageMaker")
@@ -75,17 +74,17 @@ already in use; 4 a model fails --require at the start.`,
 	f.StringArrayVar(&o.require, "require", nil, "`[NAME=]REQUIREMENT` that each version must meet on --require-data, such as 'auc>=0.8', as in parley evaluate; the old version stays if a new one fails")
 	f.StringArrayVar(&o.rows, "require-data", nil, "`[NAME=]PATH` of the labeled rows for --require")
 	f.Var(&o.body, "max-body", "maximum size of a request after decompression, and of a response")
-	f.IntVar(&o.limits.Rows, "max-rows", usual.Rows, "maximum number of rows per request")
+	f.IntVar(&o.limits.Rows, "max-rows", defaults.Rows, "maximum number of rows per request")
 	f.Float64Var(&o.limits.Rate, "max-rate", 0, "rate limit in prediction requests per second, across all clients (default: no limit)")
-	f.IntVar(&o.limits.Connections, "max-connections", usual.Connections, "maximum number of open connections; at the limit, a new connection evicts the longest-idle one")
-	f.DurationVar(&o.limits.Time, "timeout", usual.Time, "timeout for receiving and processing a request")
+	f.IntVar(&o.limits.Connections, "max-connections", defaults.Connections, "maximum number of open connections; at the limit, a new connection evicts the longest-idle one")
+	f.DurationVar(&o.limits.Time, "timeout", defaults.Time, "timeout for receiving and processing a request")
 	f.StringVar(&o.data.dir, "data-dir", "", "data directory; the TLS credentials are in its security subdirectory, and are created if missing (default: parley-data/PORT in the user's cache directory)")
 	completeFlag(c, "data-dir", directories)
 	f.StringSliceVar(&o.join, "join", nil, "addresses of cluster nodes; the server then uses that cluster's CA and tokens instead of its own")
 	f.StringVar(&o.advertise, "advertise", "", "additional host name for the TLS certificate")
 	o.membershipFlags(c, "can query the models. Use it behind an authenticating proxy")
 	logFlag(c, &o.log)
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
+	c.RunE = func(c *cobra.Command, args []string) error {
 		if err := o.check(); err != nil {
 			return exit(exitUsage, err)
 		}
@@ -93,7 +92,7 @@ already in use; 4 a model fails --require at the start.`,
 			return err
 		}
 		return nil // signalled, possibly while loading
-	})
+	}
 	return c
 }
 
@@ -124,12 +123,12 @@ func (o *serveOptions) run(ctx context.Context, args []string) (err error) {
 		return exit(exitUsage, err)
 	}
 	if _, _, err := net.SplitHostPort(o.bind); err != nil {
-		return exit(exitUsage, fmt.Errorf("--http: %w: give HOST:PORT, such as 127.0.0.1:8080", err))
+		return usageErrorf("--http: %w: give HOST:PORT, such as 127.0.0.1:8080", err)
 	}
 	if o.usesTLS() && o.data.dir == "" {
 		var end func()
 		if o.data.dir, end, err = defaultDataDir(o.bind); err != nil {
-			return exit(exitUsage, fmt.Errorf("%w: give --data-dir", err))
+			return usageErrorf("%w: give --data-dir", err)
 		}
 		defer end()
 	}
@@ -142,7 +141,7 @@ func (o *serveOptions) run(ctx context.Context, args []string) (err error) {
 	}
 	l, err := net.Listen("tcp", o.bind)
 	if err != nil {
-		return exit(exitUsage, fmt.Errorf("%w: choose another address with --http", err))
+		return usageErrorf("%w: choose another address with --http", err)
 	}
 	defer l.Close()
 	if err := json.NewEncoder(os.Stdout).Encode(serveReady{true, l.Addr().String(), server.Names()}); err != nil {
@@ -176,7 +175,8 @@ func (o *serveOptions) configureAuth(ctx context.Context, config *serve.Config) 
 		config.TLS = m.identity.HTTPS()
 	}
 	if m.ca != nil {
-		display.Fprintf(os.Stderr, "This server requires authentication. HTTPS clients must trust %s. To create a token:\n  parley token create --role read --keys %s\n", filepath.Join(m.dir, "ca.crt"), m.dir)
+		display.Fprintf(os.Stderr, "This server requires authentication. HTTPS clients must trust %s. To create a token:\n  parley token create --role read --keys %s\n",
+			filepath.Join(m.dir, "ca.crt"), m.dir)
 	}
 	return nil
 }

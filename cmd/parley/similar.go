@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -43,14 +42,14 @@ query cannot be read.`,
 	keepFlag(c, &rows)
 	c.Flags().IntVar(&top, "top", 10, "number of documents")
 	c.Flags().BoolVar(&asJSON, "json", false, "print a JSON array with an object for each document")
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
+	c.RunE = func(c *cobra.Command, args []string) error {
 		if top < 1 {
-			return exit(exitUsage, errors.New("--top must be at least 1"))
+			return usageErrorf("--top must be at least 1")
 		}
 		if asJSON && (slices.Contains(rows.Keep, "row") || slices.Contains(rows.Keep, "cosine")) {
-			return exit(exitUsage, errors.New("--keep: the JSON objects have the fields row and cosine already: rename that column in the data, or omit --json"))
+			return usageErrorf("--keep: the JSON objects have the fields row and cosine already: rename that column in the data, or omit --json")
 		}
-		rows.Path, rows.HasColumns = args[1], c.Flags().Changed("columns")
+		rows.setPath(c, args[1])
 		text, err := queryText(args[2], c.InOrStdin())
 		if err != nil {
 			return err
@@ -73,7 +72,7 @@ query cannot be read.`,
 			display.Println()
 		}
 		return nil
-	})
+	}
 	return c
 }
 
@@ -110,13 +109,13 @@ func queryText(query string, in io.Reader) (string, error) {
 			return "", err
 		}
 	} else if fileName.MatchString(query) {
-		return "", exit(exitUsage, fmt.Errorf("%s: no such file: correct the name, or pass the text on standard input (-) to search for these words", query))
+		return "", usageErrorf("%s: no such file: correct the name, or pass the text on standard input (-) to search for these words", query)
 	} else if !strings.ContainsAny(query, " \t\n") && strings.ContainsAny(query, "./") {
 		printWarning(query + " is not a file, so it is searched for as a text")
 	}
 	line := strings.Join(strings.Fields(string(text)), " ")
 	if line == "" {
-		return "", exit(exitUsage, errors.New("the query is empty: give a text, a file or - for standard input"))
+		return "", usageErrorf("the query is empty: give a text, a file or - for standard input")
 	}
 	return line, nil
 }
@@ -174,7 +173,7 @@ func withKeptValues(ctx context.Context, d *offline.Dataset, neighbors []predict
 // queryVector returns the vector of a text.
 func queryVector(m *predict.Model, query string) ([]float64, error) {
 	if m.Document() == "" {
-		return nil, exit(exitUsage, fmt.Errorf("%s has no vocabulary, so it cannot vectorize a query: train on text, or on a bag of words with its vocabulary", m.Stored.Dir()))
+		return nil, usageErrorf("%s has no vocabulary, so it cannot vectorize a query: train on text, or on a bag of words with its vocabulary", m.Stored.Dir())
 	}
 	rows := m.Rows()
 	defer rows.Release()
@@ -186,7 +185,7 @@ func queryVector(m *predict.Model, query string) ([]float64, error) {
 	var scores predict.Scores
 	m.Score(&scores, features, false)
 	if len(features.Columns) == 0 || !slices.ContainsFunc(scores.Vectors, func(x float64) bool { return x != 0 }) {
-		return nil, exit(exitUsage, errors.New("the query has no terms in the model's vocabulary: use other words"))
+		return nil, usageErrorf("the query has no terms in the model's vocabulary: use other words")
 	}
 	return scores.Vectors, nil
 }

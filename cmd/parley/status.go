@@ -5,11 +5,9 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -36,52 +34,19 @@ func statusCommand() *cobra.Command {
 Exit codes: 0 success; 2 usage error; 3 cluster unreachable.`,
 		Example: `  parley status --cluster 127.0.0.1:7700
   parley status --json`,
-		Args:              exactArgs(),
-		ValidArgsFunction: completeArgs(),
 	}
-	var cluster string
 	var asJSON bool
-	clusterFlag(c, &cluster)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	c.RunE = runE(func(c *cobra.Command, _ []string) error {
-		return withCluster(c.Context(), cluster, func(ctx context.Context, cl *client.Client) error {
-			s, err := cl.Status(ctx, "")
-			if err != nil {
-				return err
-			}
-			if asJSON {
-				return printJSON(os.Stdout, node.StatusOf(s))
-			}
-			return printStatus(os.Stdout, s)
-		})
+	return clusterCommand(c, func(ctx context.Context, cl *client.Client, _ []string) error {
+		s, err := cl.Status(ctx, "")
+		if err != nil {
+			return err
+		}
+		if asJSON {
+			return printJSON(os.Stdout, node.StatusOf(s))
+		}
+		return printStatus(os.Stdout, s)
 	})
-	return c
-}
-
-func clusterFlag(c *cobra.Command, cluster *string) {
-	c.Flags().StringVar(cluster, "cluster", defaultCluster, "address of any agent of the cluster")
-	completeFlag(c, "cluster", completeNodes)
-	tokenFlag(c)
-}
-
-func checkCluster(address string) error {
-	if _, _, err := net.SplitHostPort(address); err != nil {
-		return exit(exitUsage, fmt.Errorf("--cluster %q is not host:port: give the --bind address of an agent, such as %s", address, defaultCluster))
-	}
-	return nil
-}
-
-// withCluster connects to a cluster for the duration of a call.
-func withCluster(ctx context.Context, address string, call func(context.Context, *client.Client) error) error {
-	if err := checkCluster(address); err != nil {
-		return err
-	}
-	cl, err := connect(ctx, address)
-	if err != nil {
-		return err
-	}
-	defer cl.Close()
-	return call(ctx, cl)
 }
 
 // rangesOf returns the ranges of a node, followed by its replicas.
@@ -94,7 +59,7 @@ func rangesOf(m *parleyv1.MemberStatus) []string {
 }
 
 func printStatus(out io.Writer, s *parleyv1.StatusReply) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := newTable(out)
 	display.Fprintf(w, "NODE\tBIND\tROLES\tHEARD\tWORKERS\tRANGES\n")
 	for _, m := range s.GetMembers() {
 		roles := strings.Join(m.GetRoles(), ",")
@@ -113,7 +78,8 @@ func printStatus(out io.Writer, s *parleyv1.StatusReply) error {
 	older := max(0, len(jobs)-defaultJobLimit)
 	jobs = append(slices.DeleteFunc(slices.Clone(jobs[:older]), func(j *parleyv1.JobStatus) bool { return hasEnded(j.GetPhase()) }), jobs[older:]...)
 	for _, j := range jobs {
-		display.Fprintf(w, "%s\t%s\t%d/%d\t%d/%d\t%d\t%s\n", j.GetJob(), j.GetPhase(), j.GetEpoch(), j.GetEpochs(), j.GetRound(), j.GetRounds(), j.GetRestarts(), waitReason(j))
+		display.Fprintf(w, "%s\t%s\t%d/%d\t%d/%d\t%d\t%s\n",
+			j.GetJob(), j.GetPhase(), j.GetEpoch(), j.GetEpochs(), j.GetRound(), j.GetRounds(), j.GetRestarts(), waitReason(j))
 	}
 	if err := w.Flush(); err != nil {
 		return err
@@ -123,7 +89,8 @@ func printStatus(out io.Writer, s *parleyv1.StatusReply) error {
 	}
 	for _, m := range s.GetMembers() {
 		if m.GetCertificateLate() {
-			display.Fprintf(out, "\nwarning: the certificate of node %s expires at %s and has not been renewed: see the node's log\n", m.GetNode(), dateOf(time.Unix(m.GetCertificateEnds(), 0), ""))
+			display.Fprintf(out, "\nwarning: the certificate of node %s expires at %s and has not been renewed: see the node's log\n",
+				m.GetNode(), dateOf(time.Unix(m.GetCertificateEnds(), 0), ""))
 		}
 	}
 	for _, j := range jobs {
@@ -143,12 +110,7 @@ func printJobWarning(j *parleyv1.JobStatus) {
 	}
 }
 
-func joinOrDash(items []string) string {
-	if len(items) == 0 {
-		return "-"
-	}
-	return strings.Join(items, " ")
-}
+func joinOrDash(items []string) string { return cmp.Or(strings.Join(items, " "), "-") }
 
 // waitReason describes what a job is waiting for, or why it ended.
 func waitReason(j *parleyv1.JobStatus) string {

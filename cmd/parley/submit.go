@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 
@@ -18,7 +19,7 @@ func (o trainOptions) submit(ctx context.Context, cl *client.Client, j *job.Job,
 	options := source.Options{Waits: printBackoff}
 	claim, err := client.Claim(ctx, j.Output, o.force, options)
 	if err != nil {
-		display.Fprintf(os.Stderr, "parley: the results will stay on the cluster; download them with parley job fetch: output: %v\n", err)
+		warnf("the results will stay on the cluster; download them with parley job fetch: output: %v", err)
 		claim = &parleyv1.Claim{} // matches no node
 	}
 	reply, err := cl.SubmitAs(ctx, j, &parleyv1.SubmitRequest{Resume: resume, Restart: o.restart, Claim: claim})
@@ -31,10 +32,10 @@ func (o trainOptions) submit(ctx context.Context, cl *client.Client, j *job.Job,
 	warnSharedOutput(reply, j)
 	warnUnseen(reply, j)
 	if why := reply.GetUnwritable(); why != "" {
-		display.Fprintf(os.Stderr, "parley: %s. Unless another node can write there, the results stay on the cluster; download them with parley job fetch %s DIR\n", why, reply.GetJob())
+		warnf("%s. Unless another node can write there, the results stay on the cluster; download them with parley job fetch %s DIR", why, reply.GetJob())
 	}
 	if _, err := artifact.Open(j.Output); err == nil && !o.force {
-		display.Fprintf(os.Stderr, "parley: %s already contains a finished model, which is kept: download the new one with parley job fetch %s DIR when the job is done, or use --force to overwrite it\n", j.Output, reply.GetJob())
+		warnf("%s already contains a finished model, which is kept: download the new one with parley job fetch %s DIR when the job is done, or use --force to overwrite it", j.Output, reply.GetJob())
 	}
 	if o.json {
 		return printJSON(os.Stdout, struct {
@@ -48,7 +49,7 @@ func (o trainOptions) submit(ctx context.Context, cl *client.Client, j *job.Job,
 // warnSharedOutput warns if another job of the cluster writes to the same output.
 func warnSharedOutput(reply *parleyv1.SubmitReply, j *job.Job) {
 	if other := reply.GetBeside(); other != "" {
-		display.Fprintf(os.Stderr, "parley: job %s also writes to %s: the model of the job that finishes first is kept, unless the other job uses --force\n", other, j.Output)
+		warnf("job %s also writes to %s: the model of the job that finishes first is kept, unless the other job uses --force", other, j.Output)
 	}
 }
 
@@ -71,6 +72,28 @@ func warnResumable(j *job.Job) {
 		return
 	}
 	if found, _ := filepath.Glob(filepath.Join(job.DefaultCheckpoints(j.Output), "*", "manifest.json")); len(found) > 0 {
-		display.Fprintf(os.Stderr, "parley: %s has checkpoints of an earlier run, but this run starts over: use parley resume %s to continue the earlier one\n", shortPath(j.Output), quoted(shortPath(j.Output)))
+		warnf("%s has checkpoints of an earlier run, but this run starts over: use parley resume %s to continue the earlier one",
+			shortPath(j.Output), quoted(shortPath(j.Output)))
+	}
+}
+
+// submitOnce submits a job idempotently: if the cluster already has a run with this name, it returns that job. If
+// that job failed or was stopped, a new job resumes from its last checkpoint under the name with the attempt
+// number appended, and resumed is true.
+func submitOnce(ctx context.Context, cl *client.Client, j *job.Job, name string, restart bool) (reply *parleyv1.SubmitReply, resumed bool, err error) {
+	for try, run := 1, name; ; run = fmt.Sprintf("%s.%d", name, try) {
+		resumed = try > 1
+		reply, err = cl.SubmitAs(ctx, j, &parleyv1.SubmitRequest{Run: run, Resume: resumed, Restart: restart && !resumed, Copies: true})
+		if err != nil || !reply.GetKnown() {
+			return reply, resumed, err
+		}
+		s, err := cl.Status(ctx, reply.GetJob())
+		if err != nil {
+			return nil, false, err
+		}
+		if !isResumable(s.GetJobs()[0].GetPhase()) {
+			return reply, resumed, nil
+		}
+		try++
 	}
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,10 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/artifact"
 	"parley/internal/job"
 	"parley/internal/versions"
-	parleyv1 "parley/proto/parley/v1"
 )
 
 // taskFlags are the flags of a command that can run as a job on a cluster.
@@ -23,9 +20,7 @@ type taskFlags struct {
 }
 
 func (o *taskFlags) add(c *cobra.Command) {
-	c.Flags().StringVar(&o.cluster, "cluster", "", "run as a job on the cluster of the agent at this address; all trainers must see the files under the same paths")
-	completeFlag(c, "cluster", completeNodes)
-	tokenFlag(c)
+	clusterFlags(c, &o.cluster, "", "run as a job on the cluster of the agent at this address; all trainers must see the files under the same paths")
 	c.Flags().StringVar(&o.stage, "stage", "", "with --cluster: a directory or s3:// URL, shared by all trainers, in which the rows of a database or command are staged")
 }
 
@@ -40,15 +35,15 @@ func (o *taskFlags) job(t job.Task, rows predictRows, output string) (*job.Job, 
 		source.Path, source.Catalog, source.Table = "", r.catalog, rows.Path
 	case command || job.IsStore(rows.Path):
 		if o.stage == "" {
-			return nil, exit(exitUsage, errors.New("with --cluster, the rows of a database or command are staged as files: give a shared directory with --stage"))
+			return nil, usageErrorf("with --cluster, the rows of a database or command are staged as files: give a shared directory with --stage")
 		}
 		if command && source.Format == "" {
 			source.Format = job.FormatAt(rows.Path)
 		}
 	case r.Table+r.Query+r.Order != "":
-		return nil, exit(exitUsage, fmt.Errorf("%s: --table, --query and --order apply only to databases such as postgres://", rows.Path))
+		return nil, usageErrorf("%s: --table, --query and --order apply only to databases such as postgres://", rows.Path)
 	case rows.Path == "-" || err == nil && !info.Mode().IsRegular() && !info.IsDir():
-		return nil, exit(exitUsage, errors.New("trainers cannot read standard input or a pipe: write the rows to a shared file, or omit --cluster"))
+		return nil, usageErrorf("trainers cannot read standard input or a pipe: write the rows to a shared file, or omit --cluster")
 	default:
 		source.Path = sharedPath(rows.Path)
 	}
@@ -82,10 +77,7 @@ func sharedPath(path string) string {
 
 // run submits the job of a task, shows its progress, and returns its result. Cancelling ctx stops the job.
 func (o *taskFlags) run(ctx context.Context, j *job.Job) ([]byte, error) {
-	if err := checkCluster(o.cluster); err != nil {
-		return nil, err
-	}
-	cl, err := connect(ctx, o.cluster)
+	cl, err := checkAndConnect(ctx, o.cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -96,8 +88,8 @@ func (o *taskFlags) run(ctx context.Context, j *job.Job) ([]byte, error) {
 	}
 	p := newProgress(os.Stderr)
 	p.line("job %s on the cluster of %s", id, o.cluster)
-	outcome, err := followOrStop(ctx, cl, id, taskWatcher{p}, func() { p.line("stopping the job ...") })
-	p.finish()
+	outcome, err := followOrStop(ctx, cl, id, p, func() { p.line("stopping the job ...") })
+	p.erase()
 	switch {
 	case ctx.Err() != nil && (err != nil || outcome.GetFault() != nil):
 		return nil, exit(exitInterrupted, fmt.Errorf("interrupted: job %s was stopped", id))
@@ -109,9 +101,3 @@ func (o *taskFlags) run(ctx context.Context, j *job.Job) ([]byte, error) {
 	}
 	return outcome.GetReport(), nil
 }
-
-// taskWatcher forwards a job's events to the progress display.
-type taskWatcher struct{ progress *progress }
-
-func (w taskWatcher) Event(e artifact.Event)       { w.progress.event(e) }
-func (w taskWatcher) Status(s *parleyv1.JobStatus) { w.progress.status(s) }

@@ -2,11 +2,8 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"io"
 	"os"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -47,7 +44,8 @@ func (k *credentialsTarget) change(ctx context.Context, what *pki.Change) (*pki.
 		return nil, err
 	}
 	if !given {
-		return nil, exit(exitUsage, errors.New("this command requires an admin token: give it with --token @FILE or "+tokenVariable+", or save it with parley login. The first node has one in the file security/"+pki.TokenFile(pki.Admin)+" of its --data-dir"))
+		return nil, usageErrorf("this command requires an admin token: give it with --token @FILE or %s, or save it with parley login. "+
+			"The first node has one in the file security/%s of its --data-dir", tokenVariable, pki.TokenFile(pki.Admin))
 	}
 	changed, err := pki.Ask(ctx, k.cluster, t, what)
 	return changed, unreachable(err)
@@ -72,8 +70,6 @@ unreachable.`,
 		Example: `  parley token create --role submit --name ann --expires 90d
   parley token create --role join --node-roles trainer
   parley token create --role read --name prometheus --keys security`,
-		Args:              exactArgs(),
-		ValidArgsFunction: completeArgs(),
 	}
 	k.flags(c)
 	f := c.Flags()
@@ -83,12 +79,12 @@ unreachable.`,
 	f.StringSliceVar(&nodeRoles, "node-roles", nil, "for a join token: the roles that joining nodes may have (default: all)")
 	completeFlag(c, "node-roles", someOf(node.Roles...))
 	f.Var(&expires, "expires", "lifetime of the token, such as 90d or 12h (default: no expiry)")
-	c.RunE = runE(func(c *cobra.Command, _ []string) error {
+	c.RunE = func(c *cobra.Command, _ []string) error {
 		if role == "" {
-			return exit(exitUsage, errors.New("give --role read, submit, admin or join"))
+			return usageErrorf("give --role read, submit, admin or join")
 		}
 		if c.Flags().Changed("expires") && expires <= 0 {
-			return exit(exitUsage, fmt.Errorf("--expires %v: give a duration such as 90d or 12h", &expires))
+			return usageErrorf("--expires %v: give a duration such as 90d or 12h", &expires)
 		}
 		made, err := k.change(c.Context(), &pki.Change{Do: pki.CreateToken, Role: pki.Kind(role), Name: name, Time: time.Duration(expires), Nodes: nodeRoles})
 		if err != nil {
@@ -98,16 +94,8 @@ unreachable.`,
 		display.Fprintf(os.Stderr, "token %s, role %s, expires %s\n", t.Name, t.Role, dateOf(t.Expires, "never"))
 		_, err = display.Println(made.Texts[0])
 		return err
-	})
-	return c
-}
-
-// dateOf formats a time, or returns none for the zero time.
-func dateOf(t time.Time, none string) string {
-	if t.IsZero() {
-		return none
 	}
-	return t.Local().Format("2006-01-02 15:04")
+	return c
 }
 
 func tokenListCommand() *cobra.Command {
@@ -122,12 +110,10 @@ Exit codes: 0 success; 2 usage error, or the token used is not an admin token; 3
 unreachable.`,
 		Example: `  parley token list --cluster 10.0.0.1:7700
   parley token list --json`,
-		Args:              exactArgs(),
-		ValidArgsFunction: completeArgs(),
 	}
 	k.flags(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	c.RunE = runE(func(c *cobra.Command, _ []string) error {
+	c.RunE = func(c *cobra.Command, _ []string) error {
 		found, err := k.change(c.Context(), &pki.Change{Do: pki.ListTokens})
 		if err != nil {
 			return err
@@ -136,12 +122,12 @@ unreachable.`,
 			return printJSON(os.Stdout, append([]pki.TokenRecord{}, found.Tokens...))
 		}
 		return printTokens(os.Stdout, found.Tokens)
-	})
+	}
 	return c
 }
 
 func printTokens(out io.Writer, tokens []pki.TokenRecord) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := newTable(out)
 	display.Fprintf(w, "NAME\tROLE\tCREATED\tENDS\n")
 	for _, t := range tokens {
 		display.Fprintf(w, "%s\t%s\t%s\t%s\n", t.Name, t.Role, dateOf(t.Created, "-"), dateOf(t.Expires, "never"))
@@ -164,7 +150,7 @@ cluster unreachable.`,
 		ValidArgsFunction: completeArgs(),
 	}
 	k.flags(c)
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
+	c.RunE = func(c *cobra.Command, args []string) error {
 		for _, name := range args {
 			if _, err := k.change(c.Context(), &pki.Change{Do: pki.RevokeToken, Name: name}); err != nil {
 				return err
@@ -172,6 +158,6 @@ cluster unreachable.`,
 			display.Println(name)
 		}
 		return nil
-	})
+	}
 	return c
 }

@@ -3,9 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
-
-	"github.com/google/renameio/v2"
 
 	"parley/internal/artifact"
 	"parley/internal/batch"
@@ -13,7 +10,6 @@ import (
 	"parley/internal/report/topics"
 	"parley/predict"
 	"parley/predict/offline"
-	"parley/predict/scoring"
 )
 
 // writeTopicPage writes the topic browser atomically to the file out. If there is a corpus, it also sets the
@@ -23,7 +19,7 @@ func writeTopicPage(ctx context.Context, out string, m *artifact.Model, list []e
 	if err != nil {
 		return err
 	}
-	defer f.Cleanup()
+	defer f.abort()
 	page, err := topics.New(m, list)
 	if err != nil {
 		return err
@@ -36,22 +32,7 @@ func writeTopicPage(ctx context.Context, out string, m *artifact.Model, list []e
 	if err := page.Write(f); err != nil {
 		return fmt.Errorf("--html %s: %w", out, withoutPath(err))
 	}
-	return f.CloseAtomicallyReplace()
-}
-
-// createPage begins the file of --html, which appears when it is complete.
-func createPage(out string) (*renameio.PendingFile, error) {
-	if info, err := os.Stat(out); out == "" || err == nil && !info.Mode().IsRegular() {
-		return nil, exit(exitUsage, fmt.Errorf("--html %s: not a regular file: choose another file", out))
-	}
-	if err := scoring.CheckFile(sharedPath(out)); err != nil {
-		return nil, fmt.Errorf("--html %w", err)
-	}
-	f, err := renameio.NewPendingFile(out, renameio.WithPermissions(0o644))
-	if err != nil {
-		return nil, exit(exitUsage, fmt.Errorf("--html %s: cannot write there: %w: choose another file", out, withoutPath(err)))
-	}
-	return f, nil
+	return f.commit()
 }
 
 // addExamples reads the corpus twice: for the coherence and the examples, and then for their texts.

@@ -2,14 +2,11 @@ package main
 
 import (
 	"context"
-	"errors"
 	"io"
 	"os"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
-	"parley/datashard"
 	"parley/internal/artifact"
 	"parley/internal/batch"
 	"parley/internal/display"
@@ -17,17 +14,6 @@ import (
 	"parley/predict/offline"
 	"parley/predict/scoring"
 )
-
-// rowFlags adds the flags that describe how to read raw rows.
-func rowFlags(c *cobra.Command, rows *predictRows) {
-	c.Flags().StringVar(&rows.Format, "format", "", "data format (default: from the file extension, else that of the training data)")
-	completeFlag(c, "format", oneOf(datashard.Formats()...))
-	c.Flags().StringSliceVar(&rows.Columns, "columns", nil, "comma-separated column names, for csv and tsv files without a header; '' if there is a header (default: as in the training data)")
-	c.Flags().StringVar(&rows.Vocab, "vocab", "", "vocabulary file of uci-bow data, if its words or their order differ from the training data")
-	c.Flags().StringVar(&rows.Version, "version", "", "version of a Delta table, or snapshot ID, branch or tag of an Iceberg table (default: the latest)")
-	c.Flags().StringVar(&rows.AsOf, "as-of", "", "timestamp: read the table version that was current at that time")
-	storeFlags(c, &rows.store)
-}
 
 func transformCommand() *cobra.Command {
 	f := scoreFlags{Options: scoring.Options{Vectors: true}}
@@ -54,7 +40,7 @@ not found, or the rows cannot be read; 3 cluster unreachable.`,
 	}
 	f.add(c)
 	c.Flags().BoolVar(&f.JSON, "json", false, "print one JSON array per line")
-	c.RunE = runE(func(c *cobra.Command, args []string) error { return f.run(c, args[0], args[1]) })
+	c.RunE = func(c *cobra.Command, args []string) error { return f.run(c, args[0], args[1]) }
 	return c
 }
 
@@ -88,9 +74,9 @@ cannot be read.`,
 	c.Flags().StringVar(&corpus.Path, "corpus", "", "documents on which to measure topic coherence, and from which --html takes examples")
 	c.Flags().StringVar(&page, "html", "", "also write an interactive topic browser to this file")
 	rowFlags(c, &corpus)
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
+	c.RunE = func(c *cobra.Command, args []string) error {
 		if top < 1 {
-			return exit(exitUsage, errors.New("--top must be at least 1"))
+			return usageErrorf("--top must be at least 1")
 		}
 		corpus.HasColumns = c.Flags().Changed("columns")
 		m, done, err := openModel(c.Context(), args[0])
@@ -123,17 +109,19 @@ cannot be read.`,
 			return printJSON(os.Stdout, topics)
 		}
 		return printTopics(os.Stdout, topics, corpus.Path != "")
-	})
+	}
 	return c
 }
 
 // measureCoherence sets the coherence of the topics, and passes each shard of the corpus to visit.
 func measureCoherence(ctx context.Context, m *artifact.Model, topics []explain.Topic, corpus predictRows, visit func(*batch.CSR)) error {
 	counter := explain.NewCoherenceCounter(topics)
-	err := corpus.eachShard(ctx, m, func(rows *batch.CSR) error {
-		counter.Add(rows)
-		visit(rows)
-		return nil
+	err := corpus.read(func(r offline.Reader, in offline.Input) error {
+		return r.Rows(ctx, m, in, func(rows *batch.CSR) error {
+			counter.Add(rows)
+			visit(rows)
+			return nil
+		})
 	})
 	for i := range topics {
 		topics[i].Coherence = counter.Coherence(i)
@@ -142,7 +130,7 @@ func measureCoherence(ctx context.Context, m *artifact.Model, topics []explain.T
 }
 
 func printTopics(out io.Writer, topics []explain.Topic, coherence bool) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := newTable(out)
 	head, weight := "topic\tshare\t", "%.3g %s"
 	if topics[0].Triplet != nil {
 		head, weight = "topic\tsigma\tresidual\t", "%+.3f %s"

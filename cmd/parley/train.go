@@ -15,7 +15,6 @@ import (
 
 	"parley/datashard"
 	"parley/internal/checkpoint"
-	"parley/internal/display"
 	"parley/internal/job"
 	"parley/internal/warmstart"
 	"parley/node"
@@ -61,12 +60,7 @@ func (o *trainOptions) addOutputFlags(c *cobra.Command, detach string) {
 }
 
 // needsJob validates the arguments of commands that take a job file followed by overrides.
-func needsJob(_ *cobra.Command, args []string) error {
-	if len(args) == 0 {
-		return errors.New("expected the path of a job file")
-	}
-	return nil
-}
+var needsJob = atLeastOneArg("the path of a job file")
 
 func trainCommand() *cobra.Command {
 	var o trainOptions
@@ -90,20 +84,18 @@ which parley resume continues.`,
 		ValidArgsFunction: completeOverrides,
 	}
 	f := c.Flags()
-	f.StringVar(&o.cluster, "cluster", "", "run the job on the cluster of the agent at this address instead of in this process")
-	completeFlag(c, "cluster", completeNodes)
-	tokenFlag(c)
+	clusterFlags(c, &o.cluster, "", "run the job on the cluster of the agent at this address instead of in this process")
 	f.DurationVar(&o.within, "connect-within", 0, "with --cluster: how long to keep retrying an unreachable cluster, such as 5m (default: a few seconds)")
 	f.StringVar(&o.once, "once", "", "with --cluster: a `name` that makes the submission idempotent. Repeating the command with the same name follows the existing job, or resumes it if it failed or was stopped")
 	f.BoolVar(&o.dryRun, "dry-run", false, "validate the job and print it as JSON, with overrides and defaults applied, instead of training")
 	o.addFlags(c)
 	addChaos(c, &o.chaos)
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
+	c.RunE = func(c *cobra.Command, args []string) error {
 		if err := o.check(c); err != nil {
 			return exit(exitUsage, err)
 		}
 		return train(c.Context(), o, args[0], args[1:])
-	})
+	}
 	return c
 }
 
@@ -154,13 +146,11 @@ func launch(ctx context.Context, o trainOptions, j *job.Job, resume bool) error 
 	_, err := os.Stat(j.Output)
 	fresh := errors.Is(err, fs.ErrNotExist)
 	if j.IsStream() && o.force && resume {
-		display.Fprintln(os.Stderr, "parley: the stream continues despite --force: parley train --force starts it from scratch")
+		warnf("the stream continues despite --force: parley train --force starts it from scratch")
 	}
 	o.restart = j.IsStream() && o.force && !resume
-	o.force = o.force || resume && client.Replaces(j.Output) // the first run had --force
-	if j.IsStream() {                                        // which replaces its own models, and rejects an output with that of another job
-		o.force = true
-	}
+	// A resumed job keeps the --force of its first run. A stream replaces its own models, and rejects those of other jobs.
+	o.force = o.force || resume && client.Replaces(j.Output) || j.IsStream()
 	if !o.detach {
 		if to, err = openOutput(ctx, j.Output, o.force); err != nil {
 			return err
@@ -251,10 +241,10 @@ func (o trainOptions) embed(j *job.Job) (e *node.Embedded, stop func(), err erro
 	go func() {
 		defer close(done)
 		if err := e.Run(ctx); err != nil {
-			display.Fprintln(os.Stderr, "parley: embedded cluster:", err)
+			warnf("embedded cluster: %v", err)
 		}
 	}()
-	starting, started := context.WithTimeout(ctx, time.Second) // the job waits for a node that is later
+	starting, started := context.WithTimeout(ctx, time.Second) // the job itself waits for slower nodes
 	defer started()
 	e.AwaitNodes(starting)
 	return e, func() { cancel(); <-done }, nil
@@ -262,7 +252,7 @@ func (o trainOptions) embed(j *job.Job) (e *node.Embedded, stop func(), err erro
 
 // withCheckpoints runs a cleanup on the checkpoint store of a finished job. Errors are ignored: they only leave
 // files behind.
-func withCheckpoints(j *job.Job, tidy func(context.Context, checkpoint.Store) error) {
+func withCheckpoints(j *job.Job, cleanup func(context.Context, checkpoint.Store) error) {
 	if j.Run.Checkpoint.Interval() == 0 {
 		return
 	}
@@ -271,7 +261,7 @@ func withCheckpoints(j *job.Job, tidy func(context.Context, checkpoint.Store) er
 	ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 	defer cancel()
 	if store, err := remote.Checkpoints(j.Run.Checkpoint.To); err == nil {
-		_ = tidy(ctx, store)
+		_ = cleanup(ctx, store)
 	}
 }
 
@@ -299,7 +289,7 @@ func applyWarmStart(ctx context.Context, j *job.Job) (m *warmstart.Model, err er
 		m, err = warmstart.Open(dir)
 	}
 	if err != nil {
-		return nil, exit(exitUsage, fmt.Errorf("model.init: %w", err))
+		return nil, usageErrorf("model.init: %w", err)
 	}
 	return m, m.Apply(j)
 }

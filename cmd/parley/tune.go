@@ -52,9 +52,7 @@ cluster unreachable; 130 interrupted, after writing the best job so far.`,
 		ValidArgsFunction: completeOverrides,
 	}
 	f := c.Flags()
-	f.StringVar(&o.train.cluster, "cluster", "", "train on the cluster of the agent at this address instead of in this process")
-	completeFlag(c, "cluster", completeNodes)
-	tokenFlag(c)
+	clusterFlags(c, &o.train.cluster, "", "train on the cluster of the agent at this address instead of in this process")
 	f.IntVar(&o.search.Trials, "trials", 20, "number of trials")
 	f.IntVar(&o.search.Folds, "folds", 0, "number of cross-validation folds; 1 for a single validation split (default: 5 below 10,000 rows, else 1)")
 	f.StringVar(&o.search.Metric, "metric", "", "validation metric to optimize (default: that of the loss, such as logloss or rmse)")
@@ -63,14 +61,15 @@ cluster unreachable; 130 interrupted, after writing the best job so far.`,
 	f.BoolVar(&o.train.force, "force", false, "overwrite the output file if it exists")
 	f.BoolVar(&o.train.json, "json", false, "print only the result, as JSON")
 	o.train.data.addFlags(c, "without --cluster: directory for the cache of parsed rows (default: parley-data in the user's cache directory)")
-	c.RunE = runE(func(c *cobra.Command, args []string) error {
-		o.search.Path, o.search.Args, o.search.DetectFormat = args[0], args[1:], formatDetector(c.Context())
+	c.RunE = func(c *cobra.Command, args []string) error {
+		o.search.Path, o.search.Args = args[0], args[1:]
+		o.search.DetectFormat = formatDetector(c.Context())
 		t, err := o.newTuner()
 		if err != nil {
 			return exit(exitUsage, err)
 		}
 		return o.run(c.Context(), t)
-	})
+	}
 	return c
 }
 
@@ -97,21 +96,13 @@ func (o *tuneOptions) checkOut() error {
 		ext := filepath.Ext(path)
 		o.out = strings.TrimSuffix(path, ext) + ".best" + ext
 	}
-	if dir := absDir(path); absDir(o.out) != dir {
+	if dir := filepath.Dir(sharedPath(path)); filepath.Dir(sharedPath(o.out)) != dir {
 		return fmt.Errorf("--out %s: paths in a job are relative to its directory: name a file in %s", o.out, shortPath(dir))
 	}
 	if _, err := os.Stat(o.out); !errors.Is(err, fs.ErrNotExist) && !o.train.force {
 		return fmt.Errorf("%s already exists: overwrite it with --force, or name another file with --out", o.out)
 	}
 	return nil
-}
-
-func absDir(path string) string {
-	full, err := filepath.Abs(path)
-	if err != nil {
-		return filepath.Dir(path)
-	}
-	return filepath.Dir(full)
 }
 
 func (o *tuneOptions) run(ctx context.Context, t *tune.Tuner) error {
@@ -155,7 +146,7 @@ func trainTrial(ctx context.Context, cl *client.Client, j *job.Job) (*artifact.R
 	}
 	var report artifact.Report
 	if err := json.Unmarshal(outcome.GetReport(), &report); err != nil {
-		return nil, exit(exitFailed, fmt.Errorf("report of job %s: %w", id, err))
+		return nil, failuref("report of job %s: %w", id, err)
 	}
 	return &report, cl.Remove(ctx, id)
 }
@@ -181,7 +172,7 @@ func (o *tuneOptions) interrupted(t *tune.Tuner, cause error) error {
 func (o *tuneOptions) finish(t *tune.Tuner, table *tuneTable) error {
 	trials := t.Trials()
 	if t.Best() == nil {
-		return exit(exitFailed, fmt.Errorf("all trials failed; the last one: %s", trials[len(trials)-1].Error))
+		return failuref("all trials failed; the last one: %s", trials[len(trials)-1].Error)
 	}
 	if err := o.writeBest(t); err != nil {
 		return exit(exitFailed, err)

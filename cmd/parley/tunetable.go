@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -56,9 +57,7 @@ func (t *tuneTable) row(trial *tune.Trial) {
 		}
 	}
 	for i, s := range settings {
-		if s == "" { // the key has no effect given the other settings
-			settings[i] = "-"
-		}
+		settings[i] = cmp.Or(s, "-") // empty if the key has no effect given the other settings
 	}
 	if settings == nil {
 		settings = []string{"the job as it is"}

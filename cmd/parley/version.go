@@ -36,18 +36,16 @@ kernels that it uses on this CPU.
 Exit codes: 0 success; 2 usage error.`,
 		Example: `  parley version
   parley version --json`,
-		Args:              exactArgs(),
-		ValidArgsFunction: completeArgs(),
 	}
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	c.RunE = runE(func(*cobra.Command, []string) error {
+	c.RunE = func(*cobra.Command, []string) error {
 		b := readBuildInfo()
 		if asJSON {
 			return printJSON(os.Stdout, b)
 		}
 		_, err := display.Println(display.Raw(b.String()))
 		return err
-	})
+	}
 	return c
 }
 

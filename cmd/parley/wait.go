@@ -18,7 +18,6 @@ import (
 )
 
 func waitCommand() *cobra.Command {
-	var cluster string
 	var timeout time.Duration
 	var asJSON bool
 	c := &cobra.Command{
@@ -39,31 +38,30 @@ interrupted.`,
 		Args:              atLeastOneArg("job IDs, as listed by parley status"),
 		ValidArgsFunction: completeJobs(anyPhase),
 	}
-	clusterFlag(c, &cluster)
 	c.Flags().DurationVar(&timeout, "timeout", 0, "maximum time to wait, such as 90s or 1h (default: no limit)")
 	c.Flags().BoolVar(&asJSON, "json", false, "print a JSON array with an object for each finished job")
-	c.RunE = runE(func(c *cobra.Command, ids []string) error {
+	c.PreRunE = func(*cobra.Command, []string) error {
 		if timeout < 0 {
-			return exit(exitUsage, fmt.Errorf("--timeout %v is negative: give a duration such as 90s, or omit it", timeout))
+			return usageErrorf("--timeout %v is negative: give a duration such as 90s, or omit it", timeout)
 		}
-		return withCluster(c.Context(), cluster, func(ctx context.Context, cl *client.Client) error {
-			if timeout > 0 {
-				var cancel context.CancelFunc
-				ctx, cancel = context.WithTimeout(ctx, timeout)
-				defer cancel()
-			}
-			if !asJSON {
-				return waitAll(ctx, cl, ids, timeout, func(e jobOutcome) { display.Println(e) })
-			}
-			all := []jobOutcome{}
-			err := waitAll(ctx, cl, ids, timeout, func(e jobOutcome) { all = append(all, e) })
-			if codeOf(err) != exitDone && codeOf(err) != exitFailed { // there is no such job
-				return err
-			}
-			return errors.Join(err, printJSON(os.Stdout, all))
-		})
+		return nil
+	}
+	return clusterCommand(c, func(ctx context.Context, cl *client.Client, ids []string) error {
+		if timeout > 0 {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, timeout)
+			defer cancel()
+		}
+		if !asJSON {
+			return waitAll(ctx, cl, ids, timeout, func(e jobOutcome) { display.Println(e) })
+		}
+		all := []jobOutcome{}
+		err := waitAll(ctx, cl, ids, timeout, func(e jobOutcome) { all = append(all, e) })
+		if codeOf(err) != exitDone && codeOf(err) != exitFailed { // there is no such job
+			return err
+		}
+		return errors.Join(err, printJSON(os.Stdout, all))
 	})
-	return c
 }
 
 // pollInterval is the polling interval while waiting for a job to end.
@@ -76,7 +74,7 @@ func waitAll(ctx context.Context, cl *client.Client, ids []string, timeout time.
 		j, err := waitForEnd(ctx, cl, id)
 		switch {
 		case errors.Is(err, context.DeadlineExceeded) && ctx.Err() != nil:
-			return exit(exitFailed, fmt.Errorf("job %s has not ended after %v: %s", id, timeout, waitReason(j)))
+			return failuref("job %s has not ended after %v: %s", id, timeout, waitReason(j))
 		case err != nil:
 			return err
 		}
@@ -84,8 +82,9 @@ func waitAll(ctx context.Context, cl *client.Client, ids []string, timeout time.
 			bad++
 		}
 		end := outcomeOf(j)
-		if onEnd(end); end.Undelivered != "" {
-			display.Fprintf(os.Stderr, "parley: job %s: %s\n", id, end.Undelivered)
+		onEnd(end)
+		if end.Undelivered != "" {
+			warnf("job %s: %s", id, end.Undelivered)
 			if j.GetDeliveryFailed() {
 				unwritten++
 			}
@@ -93,9 +92,9 @@ func waitAll(ctx context.Context, cl *client.Client, ids []string, timeout time.
 	}
 	switch {
 	case bad > 0:
-		return exit(exitFailed, fmt.Errorf("%d of %d jobs did not succeed", bad, len(ids)))
+		return failuref("%d of %d jobs did not succeed", bad, len(ids))
 	case unwritten > 0:
-		return exit(exitFailed, fmt.Errorf("the results of %d of %d jobs were not written to their outputs", unwritten, len(ids)))
+		return failuref("the results of %d of %d jobs were not written to their outputs", unwritten, len(ids))
 	}
 	return nil
 }
@@ -122,12 +121,11 @@ func waitForEnd(ctx context.Context, cl *client.Client, id string) (j *parleyv1.
 		if err != nil {
 			return j, err
 		}
-		if j = s.GetJobs()[0]; hasEnded(j.GetPhase()) && !j.GetDelivering() {
+		j = s.GetJobs()[0]
+		if hasEnded(j.GetPhase()) && !j.GetDelivering() {
 			return j, nil
 		}
-		select {
-		case <-time.After(pollInterval):
-		case <-ctx.Done():
+		if !sleep(ctx, pollInterval) {
 			return j, ctx.Err()
 		}
 	}

@@ -1,0 +1,115 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+	"unicode"
+
+	"parley/internal/display"
+	"parley/internal/param"
+)
+
+// printJSON writes a value as indented JSON.
+func printJSON(out io.Writer, value any) error {
+	var text bytes.Buffer
+	e := json.NewEncoder(&text)
+	e.SetEscapeHTML(false)
+	e.SetIndent("", "  ")
+	if err := e.Encode(value); err != nil {
+		return err
+	}
+	_, err := display.Fprintf(out, "%s", display.JSON(text.Bytes()))
+	return err
+}
+
+// newTable aligns tab-separated cells to the left, and newNumberTable to the right. Both need a Flush.
+func newTable(out io.Writer) *tabwriter.Writer { return tabwriter.NewWriter(out, 0, 0, 2, ' ', 0) }
+
+func newNumberTable(out io.Writer, padding int) *tabwriter.Writer {
+	return tabwriter.NewWriter(out, 0, 0, padding, ' ', tabwriter.AlignRight)
+}
+
+// warnf writes a warning to standard error.
+func warnf(format string, args ...any) { display.Fprintf(os.Stderr, "parley: "+format+"\n", args...) }
+
+func printWarning(text string) { warnf("%s", text) }
+
+func printWarnings(all []param.Warning) {
+	for _, w := range all {
+		printWarning(w.Message)
+	}
+}
+
+// pluralize formats a number with the singular or plural of its noun.
+func pluralize(n int64, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return fmt.Sprintf("%d %s", n, many)
+}
+
+// printable quotes a string from the data if it has unprintable characters.
+func printable(text string) string {
+	if strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		return strconv.Quote(text)
+	}
+	return text
+}
+
+// dateOf formats a time, or returns none for the zero time.
+func dateOf(t time.Time, none string) string {
+	if t.IsZero() {
+		return none
+	}
+	return t.Local().Format("2006-01-02 15:04")
+}
+
+// formatCount formats a count with about three digits and an SI suffix.
+func formatCount(n float64) string {
+	switch {
+	case n >= 1e9:
+		return fmt.Sprintf("%.2fG", n/1e9)
+	case n >= 1e6:
+		return fmt.Sprintf("%.2fM", n/1e6)
+	case n >= 1e3:
+		return fmt.Sprintf("%.1fk", n/1e3)
+	}
+	return fmt.Sprintf("%.0f", n)
+}
+
+var shellSafe = regexp.MustCompile(`^[\w/.+,:@%=[:^ascii:]-]+$`)
+
+// quoted quotes a word for a shell.
+func quoted(word string) string {
+	if shellSafe.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+// shortPath returns the path relative to the working directory, if that is shorter.
+func shortPath(path string) string {
+	if wd, err := os.Getwd(); err == nil {
+		if rel, err := filepath.Rel(wd, path); err == nil && len(rel) < len(path) {
+			return rel
+		}
+	}
+	return path
+}
+
+// digits formats a number that may be undefined.
+func digits(x *float64, n int) string {
+	if x == nil {
+		return "-"
+	}
+	return strconv.FormatFloat(*x, 'g', n, 64)
+}
