@@ -14,11 +14,9 @@ import (
 	"parley/internal/param"
 )
 
-// IsSidecar reports whether a file is no data, but something that a program keeps beside its
-// data. path is the file's path as seen from the directory that was asked for, with slashes.
-// Such files, or directories on the way to them, begin with "." or "_" (.crc, _SUCCESS,
-// _committed_…, _temporary/), unless they are partition directories, or they are the empty
-// objects NAME_$directory$ that Hadoop makes for directories in object stores.
+// IsSidecar reports whether a slash-separated relative path is an auxiliary file, and not data: one of its elements
+// begins with "." or "_" (.crc, _SUCCESS, _temporary/) and is not a partition directory, or it is one of Hadoop's
+// directory markers NAME_$folder$.
 func IsSidecar(path string) bool {
 	for part := range strings.SplitSeq(path, "/") {
 		if strings.HasPrefix(part, ".") || strings.HasPrefix(part, "_") && !strings.Contains(part, "=") {
@@ -28,16 +26,14 @@ func IsSidecar(path string) bool {
 	return strings.HasSuffix(path, "_$folder$")
 }
 
-// Unfinished is the name of an object that is in a directory of an object store as long as not all of
-// its files are there.
+// Unfinished is the marker object of an object store directory that is still being written.
 const Unfinished = "_unfinished"
 
-// MetadataDirs are the directories in which tables have their records. That of Delta comes first: Delta can write records of Iceberg
-// beside its own.
+// MetadataDirs are the metadata directories of tables. Delta comes first, since it can write Iceberg metadata too.
 var MetadataDirs = []string{"_delta_log", "metadata", ".hoodie"}
 
-// TableOf returns the kind of table that a path belongs to the records of, or "". The files
-// of such a table are not its rows: some were deleted or replaced, which only the records say.
+// TableOf returns the table format whose metadata contains path, or "". The data files of such a table cannot be read
+// directly, since only the metadata says which rows were deleted.
 func TableOf(path string) string {
 	parts := strings.Split(path, "/")
 	for i, part := range parts {
@@ -53,7 +49,7 @@ func TableOf(path string) string {
 	return ""
 }
 
-// TableRoot returns the directory of the table, with a / at its end, that a path belongs to the records of.
+// TableRoot returns the directory, with a trailing slash, of the table whose metadata contains path.
 func TableRoot(path string) string {
 	for _, records := range MetadataDirs {
 		if strings.HasPrefix(path, records+"/") {
@@ -83,7 +79,7 @@ func MetadataFile(path string) (folder, file string) {
 	return "", ""
 }
 
-// RefuseTable is the error of a path that is a part of a table of a kind, or has such a table in it.
+// RefuseTable returns the error for reading the files of a table directly. kind is its table format.
 func RefuseTable(path, kind string) error {
 	if kind == "Hudi" {
 		return param.Errorf(param.Invalid, "%s: belongs to a Hudi table, whose files still contain deleted rows: read the table with a tool that supports Hudi, such as Spark, and export its rows as plain Parquet or csv", path)
@@ -110,7 +106,7 @@ func listRoot(folder string) (files, others []string, err error) {
 	return list(folder, false)
 }
 
-// list also returns the subdirectories that are no partitions. If it is lenient, it passes over broken links.
+// list also returns the subdirectories that are not partitions. If lenient is set, it skips broken links.
 func list(folder string, lenient bool) (files, others []string, err error) {
 	entries, err := os.ReadDir(folder)
 	if err != nil {
@@ -142,7 +138,7 @@ func list(folder string, lenient bool) (files, others []string, err error) {
 	return files, others, nil
 }
 
-// TableIn returns the kind of table that a directory of this machine is, or "".
+// TableIn returns the table format of a local directory, or "".
 func TableIn(folder string) string {
 	for _, records := range MetadataDirs {
 		entries, err := os.ReadDir(filepath.Join(folder, records))
@@ -158,8 +154,7 @@ func TableIn(folder string) string {
 	return ""
 }
 
-// tableAt returns the kind of table that a directory is, or is a part of: one of its key=value
-// directories, or the directory data.
+// tableAt is like TableIn, but also recognizes a table's partition directories and its directory data.
 func tableAt(folder string) (kind string, err error) {
 	full, err := filepath.Abs(folder)
 	if err != nil {

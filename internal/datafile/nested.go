@@ -19,7 +19,7 @@ type Tree struct {
 	Skipped []string
 }
 
-// Walk is List with all subdirectories, but for the outputs of jobs and what matches a glob of exclude.
+// Walk is a recursive List. It skips the outputs of jobs, and what matches a glob in exclude.
 func Walk(folder string, exclude []string) (t Tree, err error) {
 	excluded := func(name string) bool {
 		return slices.ContainsFunc(exclude, func(glob string) bool { return matches(glob, name) })

@@ -16,15 +16,15 @@ import (
 // HeadBytes is how much of a file's beginning TypeOf looks at.
 const HeadBytes = 4096
 
-// Type is a file type, recognized by its first bytes. One of Suffix, Format and way is set.
+// Type is a file type, recognized by its first bytes. One of Suffix, Format and advice is set.
 type Type struct {
 	Name string // for display, with its article
-	// Suffix is that of the compression which the file is in, if it can be unpacked.
+	// Suffix is the extension of a supported compression.
 	Suffix string
 	// Format is the format of a job that reads the file.
-	Format string
-	way    string // how to make a file that can be read
-	begins func(head []byte) bool
+	Format  string
+	advice  string // how to make a file that can be read
+	matches func(head []byte) bool
 }
 
 const (
@@ -34,69 +34,71 @@ const (
 
 // types are tried in order. Letters alone may also begin a text, so binary bytes must follow.
 var types = []Type{
-	{Name: "a gzip file", Suffix: ".gz", begins: starts("\x1F\x8B\x08")},
-	{Name: "a zstd file", Suffix: ".zst", begins: starts("\x28\xB5\x2F\xFD")},
-	{Name: "a bzip2 file", Suffix: ".bz2", begins: func(head []byte) bool {
+	{Name: "a gzip file", Suffix: ".gz", matches: starts("\x1F\x8B\x08")},
+	{Name: "a zstd file", Suffix: ".zst", matches: starts("\x28\xB5\x2F\xFD")},
+	{Name: "a bzip2 file", Suffix: ".bz2", matches: func(head []byte) bool {
 		return len(head) > 10 && string(head[:3]) == "BZh" && (string(head[4:10]) == "1AY&SY" || string(head[4:10]) == "\x17\x72\x45\x38\x50\x90")
 	}},
-	{Name: "a Parquet file", Format: "parquet", begins: letters("PAR1", "PARE")},
-	{Name: "an Arrow file", Format: "arrow", begins: starts("ARROW1\x00\x00")},
-	{Name: "a Feather file", Format: "arrow", begins: letters("FEA1")},
-	{Name: "an Arrow stream", Format: "arrow", begins: func(head []byte) bool {
+	{Name: "a Parquet file", Format: "parquet", matches: letters("PAR1", "PARE")},
+	{Name: "an Arrow file", Format: "arrow", matches: starts("ARROW1\x00\x00")},
+	{Name: "a Feather file", Format: "arrow", matches: letters("FEA1")},
+	{Name: "an Arrow stream", Format: "arrow", matches: func(head []byte) bool {
 		return len(head) >= 8 && string(head[:4]) == "\xFF\xFF\xFF\xFF" && head[7] == 0
 	}},
-	{Name: "an old Arrow stream", Format: "arrow", begins: func(head []byte) bool { // the sizes of a schema and of its table
+	{Name: "an old Arrow stream", Format: "arrow", matches: func(head []byte) bool { // the sizes of a schema and of its table
 		return len(head) >= 8 && head[0]%8 == 4 && head[2] == 0 && head[3] == 0 && head[4]%4 == 0 && head[4] > 0 && string(head[5:8]) == "\x00\x00\x00"
 	}},
-	{Name: "an Excel workbook", way: "save its sheet as csv (UTF-8)", begins: func(head []byte) bool {
+	{Name: "an Excel workbook", advice: "save its sheet as csv (UTF-8)", matches: func(head []byte) bool {
 		return zipped(head) && (bytes.Contains(head, []byte("xl/")) || bytes.Contains(head, []byte("[Content_Types].xml")))
 	}},
-	{Name: "an OpenDocument file", way: "save its sheet as csv (UTF-8)", begins: func(head []byte) bool {
+	{Name: "an OpenDocument file", advice: "save its sheet as csv (UTF-8)", matches: func(head []byte) bool {
 		return zipped(head) && bytes.Contains(head, []byte("application/vnd.oasis.opendocument"))
 	}},
-	{Name: "a NumPy archive", way: "convert its arrays to csv or Parquet, for example with pandas", begins: func(head []byte) bool {
+	{Name: "a NumPy archive", advice: "convert its arrays to csv or Parquet, for example with pandas", matches: func(head []byte) bool {
 		return zipped(head) && bytes.Contains(head, []byte(".npy"))
 	}},
-	{Name: "a zip archive", way: unpack, begins: zipped},
-	{Name: "an old Excel workbook or another Office file", way: "save its sheet as csv (UTF-8)", begins: starts("\xD0\xCF\x11\xE0\xA1\xB1\x1A\xE1")},
-	{Name: "an ORC file", way: "convert it to Parquet, for example with Spark or pyarrow", begins: letters("ORC")},
-	{Name: "an Avro file", way: "convert it to Parquet or jsonl, for example with Spark", begins: starts("Obj\x01")},
-	{Name: "a Hadoop SequenceFile", way: "convert it to Parquet or text, for example with Spark", begins: starts("SEQ\x04", "SEQ\x05", "SEQ\x06")},
-	{Name: "a SQLite database", way: "export the table as csv, for example with sqlite3 -header -csv FILE 'select * from TABLE'", begins: starts("SQLite format 3\x00")},
-	{Name: "a DuckDB database", way: "export the table as Parquet, with COPY table TO 'rows.parquet'", begins: func(head []byte) bool { return len(head) > 12 && string(head[8:12]) == "DUCK" }},
-	{Name: "a Python pickle", way: byPandas, begins: starts("\x80\x02", "\x80\x03", "\x80\x04", "\x80\x05")},
-	{Name: "an R data file", way: "export it as csv with write.csv(…, row.names = FALSE), or as Parquet with the arrow package", begins: starts("RDX2\n", "RDX3\n", "X\n\x00\x00\x00")},
-	{Name: "a NumPy array", way: "convert it to csv or Parquet, for example with pandas", begins: starts("\x93NUMPY")},
-	{Name: "an HDF5 file", way: byPandas, begins: starts("\x89HDF\r\n\x1A\n")},
-	{Name: "a MATLAB file", way: "export it as csv with writetable", begins: letters("MATLAB 5.0 MAT-file")},
-	{Name: "a Stata file", way: byPandas, begins: starts("<stata_dta>", "\x71\x01\x01\x00", "\x71\x02\x01\x00", "\x72\x01\x01\x00", "\x72\x02\x01\x00", "\x73\x01\x01\x00", "\x73\x02\x01\x00")},
-	{Name: "an SPSS file", way: byPandas, begins: letters("$FL2", "$FL3")},
-	{Name: "a SAS file", way: byPandas, begins: starts(strings.Repeat("\x00", 12) + "\xC2\xEA\x81\x60")},
-	{Name: "a PDF document", way: "export its table as csv", begins: starts("%PDF-")},
-	{Name: "an xz file", way: unpack, begins: starts("\xFD7zXZ\x00")},
-	{Name: "an lz4 file", way: unpack, begins: starts("\x04\x22\x4D\x18")},
-	{Name: "a 7z archive", way: unpack, begins: starts("7z\xBC\xAF\x27\x1C")},
-	{Name: "a RAR archive", way: unpack, begins: starts("Rar!\x1A\x07")},
-	{Name: "a tar archive", way: "extract it", begins: func(head []byte) bool { return len(head) >= 262 && string(head[257:262]) == "ustar" }},
-	{Name: "a web page", way: "open it in a browser: it may be a login page, or link to the data", begins: func(head []byte) bool {
+	{Name: "a zip archive", advice: unpack, matches: zipped},
+	{Name: "an old Excel workbook or another Office file", advice: "save its sheet as csv (UTF-8)", matches: starts("\xD0\xCF\x11\xE0\xA1\xB1\x1A\xE1")},
+	{Name: "an ORC file", advice: "convert it to Parquet, for example with Spark or pyarrow", matches: letters("ORC")},
+	{Name: "an Avro file", advice: "convert it to Parquet or jsonl, for example with Spark", matches: starts("Obj\x01")},
+	{Name: "a Hadoop SequenceFile", advice: "convert it to Parquet or text, for example with Spark", matches: starts("SEQ\x04", "SEQ\x05", "SEQ\x06")},
+	{Name: "a SQLite database", advice: "export the table as csv, for example with sqlite3 -header -csv FILE 'select * from TABLE'",
+		matches: starts("SQLite format 3\x00")},
+	{Name: "a DuckDB database", advice: "export the table as Parquet, with COPY table TO 'rows.parquet'",
+		matches: func(head []byte) bool { return len(head) > 12 && string(head[8:12]) == "DUCK" }},
+	{Name: "a Python pickle", advice: byPandas, matches: starts("\x80\x02", "\x80\x03", "\x80\x04", "\x80\x05")},
+	{Name: "an R data file", advice: "export it as csv with write.csv(…, row.names = FALSE), or as Parquet with the arrow package",
+		matches: starts("RDX2\n", "RDX3\n", "X\n\x00\x00\x00")},
+	{Name: "a NumPy array", advice: "convert it to csv or Parquet, for example with pandas", matches: starts("\x93NUMPY")},
+	{Name: "an HDF5 file", advice: byPandas, matches: starts("\x89HDF\r\n\x1A\n")},
+	{Name: "a MATLAB file", advice: "export it as csv with writetable", matches: letters("MATLAB 5.0 MAT-file")},
+	{Name: "a Stata file", advice: byPandas,
+		matches: starts("<stata_dta>", "\x71\x01\x01\x00", "\x71\x02\x01\x00", "\x72\x01\x01\x00", "\x72\x02\x01\x00", "\x73\x01\x01\x00", "\x73\x02\x01\x00")},
+	{Name: "an SPSS file", advice: byPandas, matches: letters("$FL2", "$FL3")},
+	{Name: "a SAS file", advice: byPandas, matches: starts(strings.Repeat("\x00", 12) + "\xC2\xEA\x81\x60")},
+	{Name: "a PDF document", advice: "export its table as csv", matches: starts("%PDF-")},
+	{Name: "an xz file", advice: unpack, matches: starts("\xFD7zXZ\x00")},
+	{Name: "an lz4 file", advice: unpack, matches: starts("\x04\x22\x4D\x18")},
+	{Name: "a 7z archive", advice: unpack, matches: starts("7z\xBC\xAF\x27\x1C")},
+	{Name: "a RAR archive", advice: unpack, matches: starts("Rar!\x1A\x07")},
+	{Name: "a tar archive", advice: "extract it", matches: func(head []byte) bool { return len(head) >= 262 && string(head[257:262]) == "ustar" }},
+	{Name: "a web page", advice: "open it in a browser: it may be a login page, or link to the data", matches: func(head []byte) bool {
 		text := bytes.ToLower(bytes.TrimLeft(head, "\xEF\xBB\xBF \t\r\n"))
 		return bytes.HasPrefix(text, []byte("<!doctype html")) || bytes.HasPrefix(text, []byte("<html")) || bytes.HasPrefix(text, []byte("<table"))
 	}},
 }
 
-// TypeOf returns what the first bytes of a file say, nil for text and for all that is not
-// known. head has the first HeadBytes of the file, or all.
+// TypeOf detects a file's type from its first HeadBytes. It returns nil for text and for unknown types.
 func TypeOf(head []byte) *Type {
 	for i := range types {
-		if types[i].begins(head) {
+		if types[i].matches(head) {
 			return &types[i]
 		}
 	}
 	return nil
 }
 
-// FormatOf returns the format of a job that the first bytes of a file say, "" if they could be
-// of several.
+// FormatOf detects a file's data format from its first bytes. It returns "" if they are ambiguous.
 func FormatOf(head []byte) string {
 	if t := TypeOf(head); t != nil {
 		return t.Format
@@ -107,8 +109,7 @@ func FormatOf(head []byte) string {
 	return ""
 }
 
-// Guess is FormatOf for callers who know nothing else of the file: text that looks like a table
-// is csv to them.
+// Guess is like FormatOf, but also takes text that looks like a table for csv.
 func Guess(head []byte) string {
 	if format := FormatOf(head); format != "" || TypeOf(head) != nil || !looksLikeTable(head) {
 		return format
@@ -116,8 +117,7 @@ func Guess(head []byte) string {
 	return "csv"
 }
 
-// Head returns the first bytes of a regular file on this machine, unpacked if it is a gzip file.
-// It returns nothing if the file cannot be read: who opens it says why.
+// Head returns the first bytes of a regular local file, after gzip decompression. It returns nil on errors.
 func Head(path string) []byte {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return nil
@@ -174,18 +174,17 @@ func isPair(word []byte) bool {
 	return ok && wrongID == nil && wrongValue == nil
 }
 
-// Check returns the error of a file that is to be read as format, and is of another type.
-// t may be nil.
+// Check returns an error if a file of type t, which may be nil, cannot be read as format.
 func (t *Type) Check(path, format string) error {
 	switch {
-	case t == nil || t.Format != "" && t.Format == format || t.way != "" && format == "text" && t.Name == "a web page":
+	case t == nil || t.Format != "" && t.Format == format || t.advice != "" && format == "text" && t.Name == "a web page":
 		return nil
 	case t.Format != "":
 		return param.Errorf(param.Invalid, "%s: is %s, not %s: use the format %s", path, t.Name, format, t.Format)
 	case t.Suffix != "":
 		return param.Errorf(param.Invalid, "%s: is %s inside a compressed file: decompress it", path, t.Name)
 	}
-	return param.Errorf(param.Invalid, "%s: is %s, which cannot be read: %s", path, t.Name, t.way)
+	return param.Errorf(param.Invalid, "%s: is %s, which cannot be read: %s", path, t.Name, t.advice)
 }
 
 func starts(magics ...string) func(head []byte) bool {
@@ -195,8 +194,8 @@ func starts(magics ...string) func(head []byte) bool {
 }
 
 func letters(magics ...string) func(head []byte) bool {
-	begins := starts(magics...)
-	return func(head []byte) bool { return begins(head) && isBinary(head) }
+	matches := starts(magics...)
+	return func(head []byte) bool { return matches(head) && isBinary(head) }
 }
 
 // isBinary reports whether there are control characters that no text has.

@@ -81,11 +81,13 @@ func (c *checker) additive(j *Job) {
 	for _, other := range []struct {
 		path string
 		set  bool
-	}{{"model.l1", m.L1 != 0}, {"model.init", m.Init != ""}, {"model.inference", m.Inference}, {"model.penalize_bias", m.PenalizeBias && m.Basis == nil}} {
-		if other.set && other.path == "model.init" {
-			c.fault(other.path, "cannot be used together with %s; %s, also for the initial model, or remove it", key, j.withoutCurves())
-		} else if other.set {
-			c.fault(other.path, "cannot be used together with %s; %s, or remove it", key, j.withoutCurves())
+		note string
+	}{
+		{"model.l1", m.L1 != 0, ""}, {"model.init", m.Init != "", ", also for the initial model"},
+		{"model.inference", m.Inference, ""}, {"model.penalize_bias", m.PenalizeBias && m.Basis == nil, ""},
+	} {
+		if other.set {
+			c.fault(other.path, "cannot be used together with %s; %s%s, or remove it", key, j.withoutCurves(), other.note)
 		}
 	}
 	if j.Optimizer.Kind != "lbfgs" && m.Basis == nil && !m.Inference {

@@ -45,8 +45,7 @@ func (c *checker) pruneAdvice(retry func(override string) *checker) {
 
 // isDefault reports whether a key is known not to be set, so that no message may blame it.
 func (c *checker) isDefault(path string) bool {
-	_, given := c.at[path]
-	return c.at != nil && !given
+	return c.at != nil && !c.given(path)
 }
 
 // optimizerName names the optimizer in a message, by the key that has selected it.

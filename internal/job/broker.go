@@ -21,7 +21,6 @@ func (s *Source) RowFormat() string {
 
 // broker checks what depends on whether a source has messages.
 func (c *checker) broker(path string, s *Source) {
-	_, given := c.at[join(path, "format")]
 	switch {
 	case c.isBad(join(path, "format")):
 	case !IsBroker(s.Path):
@@ -30,7 +29,7 @@ func (c *checker) broker(path string, s *Source) {
 		}
 	case path != "data.train":
 		c.fault(join(path, "path"), "cannot be a stream; give a file or a table")
-	case c.at != nil && !given || !slices.Contains(messageFormats, s.Format):
+	case c.isDefault(join(path, "format")) || !slices.Contains(messageFormats, s.Format):
 		c.fault(join(path, "format"), "must name the format of the messages; use %s", orList(messageFormats))
 	case (s.Format == "csv" || s.Format == "tsv") && len(s.Columns) == 0:
 		c.fault(join(path, "columns"), "is required for %s messages, which have no header; name their cells in order", s.Format)

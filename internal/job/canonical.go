@@ -11,7 +11,7 @@ import (
 // have equal bytes. The job must be valid.
 func (j *Job) Canonical() []byte {
 	text, err := json.Marshal(j)
-	if err != nil { // NaN and Inf alone, which Validate rejects
+	if err != nil { // only for NaN and Inf, which Validate rejects
 		panic("job: canonical: " + err.Error())
 	}
 	return text

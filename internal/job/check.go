@@ -10,7 +10,7 @@ import (
 	"parley/internal/table"
 )
 
-// data checks the rules of data that depend on several keys, or that no tag can say.
+// data checks the constraints of the data section that tags cannot express.
 func (c *checker) data(j *Job) {
 	d := &j.Data
 	c.source("data.train", &d.Train)
@@ -20,7 +20,7 @@ func (c *checker) data(j *Job) {
 			c.fault("data.holdout", "cannot be used together with data.test; keep one of them")
 		}
 	}
-	if d.Fold > 0 && float64(d.Fold+1)*d.Holdout > 1+1e-9 || d.Fold > 0 && d.Holdout == 0 {
+	if d.Fold > 0 && (d.Holdout == 0 || float64(d.Fold+1)*d.Holdout > 1+1e-9) {
 		c.fault("data.fold", "there is no fold %d of data.holdout %g; the folds are 0 to 1/holdout - 1", d.Fold, d.Holdout)
 	}
 	if found := scheme.FindString(d.Stage); found != "" && found != "s3://" {
@@ -43,21 +43,19 @@ func (c *checker) data(j *Job) {
 
 var scheme = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+.-]*://`)
 
-// schemes are the URLs that data is read from, and stores those of databases and the like, whose
-// rows are written to files first.
+// schemes are the URL schemes of files, and stores those of databases, whose rows are staged in files first.
 var (
 	schemes = []string{"http://", "https://", "s3://", "gs://", "az://", "hdfs://", "webhdfs://"}
 	stores  = []string{"postgres://", "postgresql://", "kudu://", "hbase://", "hbase+s://", "neo4j://", "neo4j+s://", "mongodb://", "mongodb+srv://"}
 )
 
-// Stores returns the schemes of stores.
+// Stores returns the URL schemes of databases.
 func Stores() []string { return stores }
 
-// IsStore reports whether a path is the address of a store.
+// IsStore reports whether a path is the URL of a database.
 func IsStore(path string) bool { return slices.Contains(stores, scheme.FindString(path)) }
 
-// Command returns the command whose standard output is the rows, if a path is one: it follows
-// exec:.
+// Command returns the command of a path exec:COMMAND, whose standard output is the data.
 func Command(path string) (command string, is bool) { return strings.CutPrefix(path, "exec:") }
 
 // isStaged reports whether rows are written to files before they are read.
@@ -87,10 +85,10 @@ func (c *checker) source(path string, s *Source) {
 	} else if s.AsOf != "" && s.Version != "" {
 		c.fault(join(path, "as_of"), "cannot be used together with %s; keep one of them", join(path, "version"))
 	}
-	c.formatRules(path, v, sourceRules, c.format(path, s))
+	c.formatRules(path, v, sourceKeyFormats, c.format(path, s))
 }
 
-// catalog checks the keys of a table that a catalog keeps.
+// catalog checks the keys of a table in an Iceberg catalog.
 func (c *checker) catalog(path string, s *Source) {
 	if found := scheme.FindString(s.Catalog); found != "https://" && found != "http://" {
 		c.fault(join(path, "catalog"), "must be the URL of a catalog, such as https://catalog.example, not %s", printable(s.Catalog))
@@ -108,7 +106,7 @@ func (c *checker) catalog(path string, s *Source) {
 	}
 }
 
-// store checks the keys that only stores have.
+// store checks the keys that depend on whether the source is a database.
 func (c *checker) store(path string, s *Source) {
 	if s.Path == "" {
 		c.fault(join(path, "path"), "is required; add it")
@@ -130,10 +128,9 @@ func (c *checker) store(path string, s *Source) {
 	}
 }
 
-// format returns the format of a source, or "" when nothing can be said about it.
+// format returns the format of a source, or "" if its format or path was rejected.
 func (c *checker) format(path string, s *Source) string {
-	_, given := c.at[join(path, "format")]
-	if c.isBad(join(path, "format")) || c.isBad(join(path, "path")) && !given {
+	if c.isBad(join(path, "format")) || c.isBad(join(path, "path")) && !c.given(join(path, "format")) {
 		return ""
 	}
 	return s.RowFormat()
@@ -142,12 +139,12 @@ func (c *checker) format(path string, s *Source) string {
 // formats checks what depends on the formats of the sources.
 func (c *checker) formats(d *Data) {
 	train := c.format("data.train", &d.Train)
-	c.formatRules("data", reflect.ValueOf(d).Elem(), dataRules, train)
+	c.formatRules("data", reflect.ValueOf(d).Elem(), dataKeyFormats, train)
 	if d.Label != nil && !c.isBad("data.label") {
 		c.labelKeys(d, train)
 	}
 	if d.Text != nil {
-		c.formatRules("data.text", reflect.ValueOf(d.Text).Elem(), textRules, train)
+		c.formatRules("data.text", reflect.ValueOf(d.Text).Elem(), textKeyFormats, train)
 	} else if train == "text" && !c.isBad("data.text") {
 		c.fault("data.text", "is required for format text; add it")
 	}
@@ -162,7 +159,7 @@ func (c *checker) formats(d *Data) {
 // labelKeys checks where labels are: in a column, or in a file beside the rows.
 func (c *checker) labelKeys(d *Data, format string) {
 	l := d.Label
-	switch beside := slices.Contains(besideFormats, format); {
+	switch beside := slices.Contains(labelFileFormats, format); {
 	case !beside && l.Column == "" && !c.isBad("data.label.column"):
 		c.fault("data.label.column", "is required; add it")
 	case !beside:
@@ -184,12 +181,11 @@ func (c *checker) formatRules(path string, v reflect.Value, rules []formatRule, 
 	}
 }
 
-// uses reports whether a key of the struct v at path was given. Where nobody
-// knows, it has if its value is not its default.
+// uses reports whether a key of the struct v at path was given. In a job that was not parsed, it reports whether the
+// value differs from the default.
 func (c *checker) uses(path string, v reflect.Value, key string) bool {
 	if c.at != nil {
-		_, ok := c.at[join(path, key)]
-		return ok
+		return c.given(join(path, key))
 	}
 	f, _ := findKey(fieldsOf(v.Type()), key)
 	value := fieldOf(v, key)
@@ -201,7 +197,7 @@ func (c *checker) uses(path string, v reflect.Value, key string) bool {
 	return !reflect.DeepEqual(value.Interface(), plain.FieldByIndex(f.index).Interface())
 }
 
-// distinct reports the texts of a list that come twice.
+// distinct reports the duplicates in a list.
 func (c *checker) distinct(path string, list []string) {
 	seen := make(map[string]int, len(list))
 	for i, s := range list {
@@ -219,11 +215,11 @@ func (c *checker) label(d *Data) {
 	if d.Label == nil {
 		return
 	}
-	_, given := c.at["data.label.map"]
+	hasMap := c.given("data.label.map") || d.Label.Map != nil
 	switch {
-	case (given || d.Label.Map != nil) && len(d.Label.Map) == 0:
+	case hasMap && len(d.Label.Map) == 0:
 		c.fault("data.label.map", "must not be empty; map each value to a label, such as {yes: 1, \"*\": 0}")
-	case d.Label.Above != nil && (given || d.Label.Map != nil):
+	case d.Label.Above != nil && hasMap:
 		c.fault("data.label.map", "cannot be used together with data.label.above; keep one of them")
 	}
 	if d.Text != nil && d.Text.Label != "" && d.Label.Column != "" && d.Text.Label != d.Label.Column {

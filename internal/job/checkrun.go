@@ -11,8 +11,7 @@ import (
 	"parley/internal/kind"
 )
 
-// train checks the rules of model, optimizer and run that depend on several keys,
-// or that no tag can say.
+// train checks the constraints of model, optimizer and run that tags cannot express.
 func (c *checker) train(j *Job) {
 	c.init(j)
 	if !c.isBad("model.kind") {
@@ -64,7 +63,7 @@ func (c *checker) l1(j *Job) {
 
 var hexSHA256 = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// init checks what the parameters begin with.
+// init checks the warm start.
 func (c *checker) init(j *Job) {
 	m := &j.Model
 	c.outputPath("model.init", m.Init)
@@ -73,8 +72,7 @@ func (c *checker) init(j *Job) {
 	}
 }
 
-// modelKeys reports the keys that do nothing for the kind of model, and those that
-// it needs and a job lacks that was not parsed: there are no defaults then.
+// modelKeys reports the keys of other model kinds, and missing keys in a job that was not parsed.
 func (c *checker) modelKeys(j *Job) {
 	m := &j.Model
 	v := reflect.ValueOf(m).Elem()
@@ -159,7 +157,7 @@ func (c *checker) loss(j *Job) {
 	}
 }
 
-// admission checks the keys that bound the features of a model.
+// admission checks model.min_count and model.ttl, which admit and evict features.
 func (c *checker) admission(j *Job) {
 	m := &j.Model
 	for _, k := range []struct {
@@ -188,16 +186,17 @@ func (c *checker) staleness(r *Run) {
 	case r.Consistency == "ssp" && r.Staleness == 0:
 		c.fault("run.staleness", "must be at least 1 for run.consistency ssp, not 0; a staleness of 0 is bsp")
 	case r.Consistency != "ssp" && r.Staleness != 0:
-		c.faultOr(setting("run.consistency", "ssp"), "run.staleness", "does nothing for run.consistency %s, only for ssp; remove it, or set the consistency", r.Consistency)
+		c.faultOr(setting("run.consistency", "ssp"), "run.staleness",
+			"does nothing for run.consistency %s, only for ssp; remove it, or set the consistency", r.Consistency)
 	}
 }
 
 func (c *checker) checkpoint(p *Checkpoint) {
 	c.outputPath("run.checkpoint.to", p.To)
-	if fault := everyFault(p.Every); fault != "" {
+	if fault := intervalFault(p.Every); fault != "" {
 		c.fault("run.checkpoint.every", "%s", fault)
 	}
-	if p.To == "" && c.at == nil { // else its default waits for a valid output
+	if p.To == "" && c.at == nil { // a parsed job gets the default later
 		c.fault("run.checkpoint.to", "must not be empty")
 	}
 	for _, path := range []string{"run.checkpoint.keep", "run.checkpoint.to"} {
@@ -207,8 +206,8 @@ func (c *checker) checkpoint(p *Checkpoint) {
 	}
 }
 
-// everyFault returns what is wrong with the time between checkpoints.
-func everyFault(text string) string {
+// intervalFault returns what is wrong with a checkpoint or publication interval, or "".
+func intervalFault(text string) string {
 	if text == off {
 		return ""
 	}
@@ -216,10 +215,10 @@ func everyFault(text string) string {
 	switch {
 	case err != nil:
 		return fmt.Sprintf("must be a duration with a unit, such as 30s, 5m or 1h30m, or off, not %q", shorten(text))
-	case every < mostOften:
-		return fmt.Sprintf("must be at least %s, not %s", formatDuration(mostOften), printable(text))
-	case every > leastOften:
-		return fmt.Sprintf("must be at most %s, not %s", formatDuration(leastOften), printable(text))
+	case every < minInterval:
+		return fmt.Sprintf("must be at least %s, not %s", formatDuration(minInterval), printable(text))
+	case every > maxInterval:
+		return fmt.Sprintf("must be at most %s, not %s", formatDuration(maxInterval), printable(text))
 	}
 	return ""
 }

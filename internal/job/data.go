@@ -48,14 +48,12 @@ type Source struct {
 	Start   Start        `json:"start,omitempty" jsonschema:"minLength=1" jsonschema_description:"Where a new stream job begins: earliest (the default), latest, a time, or a mapping of partitions to offsets."`
 }
 
-// Hash holds the settings of feature hashing, which maps features to a fixed number of columns without
-// a dictionary.
+// Hash holds the settings of feature hashing.
 type Hash struct {
 	Bits int `json:"bits" jsonschema:"required,minimum=1,maximum=32" jsonschema_description:"Hash size: there are 2^bits features."`
 }
 
-// Label says which column is the label and how it is read. uci-bow and idx have no
-// columns: of them Map alone is for the labels of their file.
+// Label selects the label column and maps its values. uci-bow and idx have a label file instead, and take only Map.
 type Label struct {
 	Column string             `json:"column,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column name; not for uci-bow and idx, whose labels are in a separate file."`
 	Above  *float64           `json:"above,omitempty" jsonschema_description:"Threshold for binary labels: 1 above it, otherwise 0; cannot be used with map."`

@@ -14,8 +14,8 @@ import (
 // decoder decodes a tree of yamlNodes into a Job, and applies the defaults.
 type decoder struct {
 	*faultCollector
-	kind *kind.Kind                // of the model, for suggestions
-	look []func(url string) string // as Load has it
+	kind   *kind.Kind                // of the model, for suggestions
+	detect []func(url string) string // see Load
 }
 
 // mapping decodes the entries of n, the mapping at path, into the struct v.
@@ -24,7 +24,8 @@ func (d *decoder) mapping(path string, n *yamlNode, v reflect.Value) {
 	for _, e := range n.entries {
 		p := join(path, printable(e.key))
 		f, ok := findKey(fields, e.key)
-		if ok = ok && (!f.rule.auto || applies(d.kind, p)); ok { // in other tools alpha and eta mean something else
+		ok = ok && (!f.rule.auto || applies(d.kind, p)) // in other tools alpha and eta mean something else
+		if ok {
 			d.at[p] = e.at
 		}
 		switch {
@@ -33,7 +34,7 @@ func (d *decoder) mapping(path string, n *yamlNode, v reflect.Value) {
 			d.unknownKey(path, e, v.Type())
 		case e.value.isNull():
 			d.reject(e.at, p, "has no value; give it one, or remove the key")
-		case f.kind == reflect.TypeFor[*Checkpoint]() && e.value.shape == scalar && e.value.text == off:
+		case f.typ == reflect.TypeFor[*Checkpoint]() && e.value.shape == scalar && e.value.text == off:
 			every := mappingEntry{"every", e.at, e.value} // checkpoint: off is short for {every: off}
 			d.value(p, &yamlNode{at: e.value.at, shape: mapping, entries: []mappingEntry{every}}, v.FieldByIndex(f.index), f.rule)
 		case e.value.shape == list && takesColumnList(p):
@@ -44,15 +45,14 @@ func (d *decoder) mapping(path string, n *yamlNode, v reflect.Value) {
 	}
 }
 
-// value decodes n, the value at path, into v. What a pointer points to begins
-// with its defaults; it stays nil when the value is of another shape.
+// value decodes n, the value at path, into v. A pointer gets a new value with defaults, unless n is rejected.
 func (d *decoder) value(path string, n *yamlNode, v reflect.Value, r valueConstraints) {
+	if r.auto && n.shape == scalar && n.text == auto {
+		delete(d.at, path)
+		return
+	}
 	switch v.Kind() {
 	case reflect.Pointer:
-		if r.auto && n.shape == scalar && n.text == auto {
-			delete(d.at, path)
-			return
-		}
 		made := reflect.New(v.Type().Elem())
 		setDefaults(made.Elem())
 		d.value(path, n, made.Elem(), r)
@@ -76,9 +76,7 @@ func (d *decoder) value(path string, n *yamlNode, v reflect.Value, r valueConstr
 			d.names(path, n, v, r)
 		}
 	default:
-		if r.auto && n.shape == scalar && n.text == auto {
-			delete(d.at, path)
-		} else if n.shape == mapping && v.Type() == reflect.TypeFor[ClassWeight]() {
+		if n.shape == mapping && v.Type() == reflect.TypeFor[ClassWeight]() {
 			d.classWeights(path, n, v)
 		} else if fault := d.scalar(n, v, r); fault != "" {
 			d.reject(n.at, path, "%s", fault)
@@ -102,7 +100,7 @@ func (d *decoder) shaped(path string, n *yamlNode, want nodeShape, t reflect.Typ
 	return false
 }
 
-// nounOf says what the value at path, of type t, is written as.
+// nounOf describes the expected shape of the value at path, for a message.
 func (d *decoder) nounOf(path string, t reflect.Type) string {
 	switch t.Kind() {
 	case reflect.Struct:
@@ -161,28 +159,7 @@ func (d *decoder) names(path string, n *yamlNode, v reflect.Value, r valueConstr
 func (d *decoder) scalar(n *yamlNode, v reflect.Value, r valueConstraints) string {
 	switch v.Kind() {
 	case reflect.String:
-		isStart := v.Type() == reflect.TypeFor[Start]()
-		if isStart && n.shape == mapping {
-			v.SetString(string(startAtOffsets(n)))
-			return ""
-		}
-		if n.tag != "" && (isStart || v.Type() == reflect.TypeFor[Level]()) {
-			v.SetString(n.text)
-			return ""
-		}
-		switch n.tag {
-		case "!!int":
-			if v.Type() != reflect.TypeFor[TableVersion]() {
-				break
-			}
-			fallthrough
-		case "!!str", "!!timestamp":
-			v.SetString(n.text)
-			return ""
-		case "":
-			return "must be text, not " + n.String()
-		}
-		return "must be text, not " + n.String() + "; put it in quotes"
+		return decodeString(n, v)
 	case reflect.Bool:
 		if n.tag != "!!bool" {
 			return "must be true or false, not " + n.String()
@@ -198,8 +175,7 @@ func (d *decoder) scalar(n *yamlNode, v reflect.Value, r valueConstraints) strin
 	return decodeInt(n, v, r)
 }
 
-// Numbers are read in their plain notation alone. YAML's others are traps: 017
-// is 15 in one version and 17 in another.
+// Only decimal notation is accepted, since 017 is 15 in YAML 1.1 and 17 in YAML 1.2.
 var (
 	integer = regexp.MustCompile(`^[-+]?(0|[1-9][0-9]*)$`)
 	number  = regexp.MustCompile(`^[-+]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([eE][-+]?[0-9]+)?$`)
@@ -248,8 +224,23 @@ func decodeFloat(n *yamlNode, v reflect.Value) string {
 		return "is too large for a 64-bit float: " + n.String()
 	}
 	if f == 0 {
-		f = 0 // a negative zero would make another plan of the same job
+		f = 0 // a negative zero would change the hash of the plan
 	}
 	v.SetFloat(f)
+	return ""
+}
+
+func decodeString(n *yamlNode, v reflect.Value) string {
+	switch t := v.Type(); {
+	case t == reflect.TypeFor[Start]() && n.shape == mapping:
+		v.SetString(string(startAtOffsets(n)))
+	case n.shape != scalar:
+		return "must be text, not " + n.String()
+	case n.tag == "!!str", n.tag == "!!timestamp", n.tag == "!!int" && t == reflect.TypeFor[TableVersion](),
+		t == reflect.TypeFor[Start](), t == reflect.TypeFor[Level]():
+		v.SetString(n.text)
+	default:
+		return "must be text, not " + n.String() + "; put it in quotes"
+	}
 	return ""
 }

@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"time"
 
 	"parley/internal/kind"
 )
@@ -30,8 +29,9 @@ func (d *decoder) applyDefaults(j *Job) {
 func (d *decoder) defaultData(j *Job) {
 	train, test := &j.Data.Train, j.Data.Test
 	if !d.given("data.train.format") {
-		if train.Format = d.guess(train); train.Format == "" {
-			train.Format = cmp.Or(d.formatToCome(j), "libsvm")
+		train.Format = d.guess(train)
+		if train.Format == "" {
+			train.Format = cmp.Or(d.emptyStreamFormat(j), "libsvm")
 		}
 	}
 	if test != nil && !d.given("data.test.format") {
@@ -48,7 +48,7 @@ func (d *decoder) defaultData(j *Job) {
 		j.Data.Rules = Rules
 	}
 	if j.Model.ClassWeight != "" && j.Data.Quality == nil && slices.Contains(columnFormats, train.RowFormat()) {
-		j.Data.Quality = new(Quality) // so that rows are read, and those of each class counted
+		j.Data.Quality = new(Quality) // makes the job scan the rows, and count each class
 	}
 	for i := range j.Data.Features {
 		d.defaultFeature(itemOf("data.features", i), &j.Data.Features[i])
@@ -63,14 +63,14 @@ func (d *decoder) formatAt(s *Source) string {
 	return FormatAt(d.resolve(s.Path))
 }
 
-// guess is GuessAt for a dataset of the job file. It asks what Load was given for data behind a URL.
+// guess is GuessAt for a dataset of the job file. For a URL it falls back on the detector that Load was given.
 func (d *decoder) guess(s *Source) string {
 	if s.Catalog != "" {
 		return d.formatAt(s)
 	}
 	format := GuessAt(d.resolve(s.Path))
-	if format == "" && scheme.MatchString(s.Path) && len(d.look) > 0 {
-		return d.look[0](s.Path)
+	if format == "" && scheme.MatchString(s.Path) && len(d.detect) > 0 {
+		return d.detect[0](s.Path)
 	}
 	return format
 }
@@ -114,23 +114,20 @@ func (d *decoder) defaultRun(j *Job) {
 		r.Epochs = cmp.Or(method.Epochs, r.Epochs)
 	}
 	if !d.given("run.tolerance") {
-		if r.Tolerance = cmp.Or(method.Tolerance, r.Tolerance); method.Optimizer && j.Additive() {
+		r.Tolerance = method.Tolerance
+		if method.Optimizer && j.Additive() {
 			r.Tolerance = additiveTolerance
 		}
 	}
+	adaptive := j.Model.Adapts() && j.Optimizer.Kind == "adagrad"
+	if adaptive && !d.given("run.batch") {
+		r.Batch = 8192 // fewer rounds, and local steps learn as well from large batches
+	}
 	if !d.given("run.workers") {
 		r.Workers = cmp.Or(method.Workers, r.Workers)
-	}
-	if j.Model.Adapts() && j.Optimizer.Kind == "adagrad" {
-		if !d.given("run.batch") { // rounds are few, and the steps within them are as good
-			r.Batch = 8192
-		}
-		if !d.given("run.workers") {
+		if adaptive || j.Open != nil && !j.Open.Given || j.IsStream() {
 			r.Workers = 4
 		}
-	}
-	if j.Open != nil && !j.Open.Given && !d.given("run.workers") {
-		r.Workers = 4
 	}
 	// Where a round is one gradient step, run.batch and run.workers together are the batch size.
 	j.AutoWorkers = !d.given("run.workers") && (!d.given("run.batch") || j.TakesLocalSteps())
@@ -138,19 +135,15 @@ func (d *decoder) defaultRun(j *Job) {
 		r.Staleness = 4
 	}
 	if r.Checkpoint == nil {
-		r.Checkpoint = new(Checkpoint)
-		setDefaults(reflect.ValueOf(r.Checkpoint).Elem())
+		r.Checkpoint = newWithDefaults[Checkpoint]()
 	}
-	if every, err := time.ParseDuration(r.Checkpoint.Every); err == nil && everyFault(r.Checkpoint.Every) == "" {
-		r.Checkpoint.Every = formatDuration(every)
-	}
+	r.Checkpoint.Every = canonicalInterval(r.Checkpoint.Every)
 	if metrics := j.Model.RowLoss().Metrics; r.Stop != nil && metrics != nil && !d.given("run.stop.metric") {
 		r.Stop.Metric = metrics[0]
 	}
 }
 
-// defaultPaths applies the default checkpoint and staging paths, which depend on the output. The job
-// must be valid.
+// defaultPaths applies the default checkpoint and staging paths. The job must be valid.
 func defaultPaths(j *Job) {
 	if c := j.Run.Checkpoint; c.To == "" {
 		c.To = DefaultCheckpoints(j.Output)
@@ -160,19 +153,16 @@ func defaultPaths(j *Job) {
 	}
 }
 
-// DefaultCheckpoints returns where the checkpoints of a job go that does not say
-// so, by its output.
+// DefaultCheckpoints returns the default of run.checkpoint.to.
 func DefaultCheckpoints(output string) string { return strings.TrimRight(output, "/") + "/checkpoints" }
 
-// defaultStage returns where the rows of stores go, by the output of a job.
+// defaultStage returns the default of data.stage.
 func defaultStage(output string) string { return strings.TrimRight(output, "/") + "/stage" }
 
-// defaultText adds data.text for format text, and clears the default text column for formats without
-// columns.
+// defaultText applies the defaults of data.text that depend on the format and the analyzer.
 func (d *decoder) defaultText(data *Data) {
 	if data.Train.Format == "text" && !d.given("data.text") {
-		data.Text = new(Text)
-		setDefaults(reflect.ValueOf(data.Text).Elem())
+		data.Text = newWithDefaults[Text]()
 	}
 	if data.Text != nil && !slices.Contains(columnFormats, data.Train.RowFormat()) && !d.given("data.text.field") {
 		data.Text.Field = nil
@@ -190,13 +180,4 @@ func (d *decoder) defaultFeature(path string, f *Feature) {
 			fieldOf(v, o.key).SetZero()
 		}
 	}
-}
-
-// fieldOf returns the field of a struct that a key stands for.
-func fieldOf(v reflect.Value, key string) reflect.Value {
-	f, ok := findKey(fieldsOf(v.Type()), key)
-	if !ok {
-		panic("job: no such key: " + key)
-	}
-	return v.FieldByIndex(f.index)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"parley/internal/display"
 	"parley/internal/param"
@@ -26,17 +27,11 @@ type Fault struct {
 
 // String returns the location, job key and text on one line, omitting those that are empty.
 func (f Fault) String() string {
-	parts := make([]string, 0, 3)
-	for _, s := range []string{f.Where, f.Key, f.Text} {
-		if s != "" {
-			parts = append(parts, s)
-		}
-	}
+	parts := slices.DeleteFunc([]string{f.Where, f.Key, f.Text}, func(s string) bool { return s == "" })
 	return strings.Join(parts, ": ")
 }
 
-// IsIdle reports whether the key does nothing in this job, though its value may be right: the
-// texts of such faults begin alike.
+// IsIdle reports whether the fault is that its key has no effect in this job.
 func (f Fault) IsIdle() bool {
 	return strings.HasPrefix(f.Text, "does nothing") || strings.HasPrefix(f.Text, "is only for")
 }
@@ -61,12 +56,11 @@ func Idle(err error) (keys []string) {
 	return keys
 }
 
-// Faults are all mistakes of a job, in the order of the file and then of the
-// overrides. Errors of this package wrap it: use errors.As to get at it. Their
-// kind is param.Invalid.
+// Faults are all errors of a job, in the order of the file and the overrides. Errors of this package wrap it, and have
+// the kind param.Invalid.
 type Faults []Fault
 
-// Error returns one line a fault.
+// Error returns one line per fault.
 func (f Faults) Error() string {
 	lines := make([]string, len(f))
 	for i := range f {
@@ -75,11 +69,18 @@ func (f Faults) Error() string {
 	return display.Join(lines)
 }
 
+// invalid returns the faults as an error, or nil.
+func (f Faults) invalid() error {
+	if f == nil {
+		return nil
+	}
+	return &param.Error{Kind: param.Invalid, Err: f}
+}
+
 // maxFaults bounds what is reported of a file that is not a job at all.
 const maxFaults = 100
 
-// textPosition is a line and column in the job file or, when override > 0, in override number
-// override-1.
+// textPosition is a line and column in the job file or, if override > 0, in that override, counted from 1.
 type textPosition struct{ override, line, column int }
 
 // textSource is where the text of a job comes from: a file and overrides.
@@ -109,7 +110,7 @@ type faultCollector struct {
 	at     map[string]textPosition // the keys that were given; nil for a job that was not parsed
 	faults []positionedFault
 	more   int             // faults beyond maxFaults
-	bad    map[string]bool // keys whose value is unusable: no more is said about them
+	bad    map[string]bool // keys whose value was rejected; they get no further faults
 }
 
 // positionedFault is a Fault with the position by which it is sorted.
@@ -118,7 +119,7 @@ type positionedFault struct {
 	fault Fault
 }
 
-func newReport(s textSource) *faultCollector {
+func newFaultCollector(s textSource) *faultCollector {
 	return &faultCollector{textSource: s, bad: map[string]bool{}}
 }
 
@@ -163,27 +164,24 @@ func (r *faultCollector) isBad(key string) bool {
 
 // err returns the faults in order, or nil.
 func (r *faultCollector) err() error {
-	if len(r.faults) == 0 {
-		return nil
-	}
 	slices.SortStableFunc(r.faults, func(a, b positionedFault) int {
 		return cmp.Or(cmp.Compare(a.at.override, b.at.override),
 			cmp.Compare(a.at.line, b.at.line), cmp.Compare(a.at.column, b.at.column))
 	})
-	all := make(Faults, 0, len(r.faults)+1)
+	var all Faults
 	for _, f := range r.faults {
 		all = append(all, f.fault)
 	}
 	if r.more > 0 {
 		all = append(all, Fault{Where: printable(r.name), Text: fmt.Sprintf("and %d more errors", r.more)})
 	}
-	return &param.Error{Kind: param.Invalid, Err: all}
+	return all.invalid()
 }
 
 // maxShown bounds what a message repeats of the input, in bytes.
 const maxShown = 120
 
-// shorten cuts s to what a message may repeat.
+// shorten truncates s to maxShown.
 func shorten(s string) string {
 	if len(s) <= maxShown {
 		return s
@@ -194,10 +192,8 @@ func shorten(s string) string {
 // printable returns s as a message may show it: on one line, and shortened if it is long.
 func printable(s string) string {
 	s = shorten(s)
-	for _, r := range s {
-		if !strconv.IsPrint(r) || r == '\uFFFD' {
-			return strconv.Quote(s)
-		}
+	if strings.ContainsFunc(s, func(r rune) bool { return !strconv.IsPrint(r) || r == utf8.RuneError }) {
+		return strconv.Quote(s)
 	}
 	return s
 }

@@ -46,7 +46,7 @@ var featureOptions = []struct {
 	{"spline", []string{"numeric"}}, {"monotone", []string{"numeric"}}, {"slope", []string{"cross"}},
 }
 
-// feature checks what no tag of a feature can say.
+// feature checks the constraints of a feature that tags cannot express.
 func (c *checker) feature(path string, f *Feature) {
 	if c.isBad(path) {
 		return

@@ -53,7 +53,8 @@ func (d *decoder) columnList(path string, n *yamlNode, first reflect.Value, f *F
 			d.bad[path] = true
 		}
 	}
-	if first.SetString(names[0]); len(names) > 1 {
+	first.SetString(names[0])
+	if len(names) > 1 {
 		f.More = names[1:]
 	}
 }

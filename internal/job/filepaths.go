@@ -1,6 +1,8 @@
 package job
 
 import (
+	"os"
+	"os/user"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -23,7 +25,8 @@ type pathSetting struct {
 
 // pathSettings returns all file paths and URLs of the job.
 func (j *Job) pathSettings() []pathSetting {
-	all := append([]pathSetting{{outputKey, &j.Output}, {"model.init", &j.Model.Init}, {checkpointsKey, &j.Run.Checkpoint.To}, {stageKey, &j.Data.Stage}}, j.Data.Train.pathSettings("data.train")...)
+	all := append([]pathSetting{{outputKey, &j.Output}, {"model.init", &j.Model.Init},
+		{checkpointsKey, &j.Run.Checkpoint.To}, {stageKey, &j.Data.Stage}}, j.Data.Train.pathSettings("data.train")...)
 	if j.Data.Test != nil {
 		all = append(all, j.Data.Test.pathSettings("data.test")...)
 	}
@@ -48,7 +51,8 @@ func (j *Job) CheckSources() error {
 		switch {
 		case p.isOutput() || p.isURLOrEmpty():
 		case !filepath.IsAbs(*p.path):
-			faults = append(faults, Fault{Key: p.key, Text: "must be an absolute path or a URL, not " + printable(*p.path) + ": there is no job file that it could be relative to"})
+			faults = append(faults, Fault{Key: p.key,
+				Text: "must be an absolute path or a URL, not " + printable(*p.path) + ": there is no job file that it could be relative to"})
 		case p.hasDotDot():
 			faults = append(faults, p.dotDotFault())
 		}
@@ -97,14 +101,6 @@ func (p pathSetting) dotDotFault() Fault {
 	return Fault{Key: p.key, Text: "must not contain .., as " + printable(*p.path) + " does: name the directory directly"}
 }
 
-// invalid returns the faults as an error, or nil.
-func (f Faults) invalid() error {
-	if f == nil {
-		return nil
-	}
-	return &param.Error{Kind: param.Invalid, Err: f}
-}
-
 // isBelow reports whether a path without ".." is a root or lies below it.
 func isBelow(path, root string) bool {
 	if !scheme.MatchString(path) {
@@ -112,3 +108,27 @@ func isBelow(path, root string) bool {
 	}
 	return strings.HasPrefix(path+"/", strings.TrimRight(root, "/")+"/")
 }
+
+// AtHome expands a leading ~ as shells do: ~/a is in the user's home directory, and ~bob/a in that of
+// bob, if that user exists. Shells leave a ~ alone after = and in quotes. Other paths are unchanged.
+func AtHome(path string) (string, error) {
+	name, rest, _ := strings.Cut(path, "/")
+	who, found := strings.CutPrefix(name, "~")
+	switch {
+	case !found:
+		return path, nil
+	case who != "":
+		if u, err := user.Lookup(who); err == nil && u.HomeDir != "" {
+			return filepath.Join(u.HomeDir, rest), nil
+		}
+		return path, nil // names of files may begin with ~
+	}
+	home, err := os.UserHomeDir()
+	if err != nil {
+		return "", param.Errorf(param.Invalid, "%s: cannot determine your home directory (%w): use an absolute path", path, err)
+	}
+	return filepath.Join(home, rest), nil
+}
+
+// isHome reports whether a path begins with the current user's home directory, as ~.
+func isHome(path string) bool { return path == "~" || strings.HasPrefix(path, "~/") }

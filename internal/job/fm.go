@@ -29,7 +29,7 @@ type ResolvedFM struct {
 // because they choose both.
 var regularizationKeys = []string{"model.l2", "model.init_scale", "model.penalize_bias", "run.tolerance", "run.stop"}
 
-// stepKeys say how long, or in what kind of rounds, an optimizer is to learn.
+// stepKeys are the keys that select a mini-batch optimizer for fm.
 var stepKeys = []string{"model.l1", "run.epochs", "run.batch", "run.consistency", "run.staleness", "run.wire"}
 
 func (d *decoder) givesOptimizer() bool {
@@ -66,8 +66,7 @@ func (*FMOptions) applyDefaults(d *decoder, j *Job) {
 	}
 }
 
-// FactorWidth returns the parameters that a column of a factorization machine has, and how many of
-// them are weights.
+// FactorWidth returns the number of parameters per column of a factorization machine, and of linear weights among them.
 func (m *Model) FactorWidth() (width, weights int) {
 	weights = max(1, m.Outputs)
 	return weights * (1 + m.Rank), weights
@@ -82,12 +81,12 @@ func (j *Job) SetLoss(loss string, expectedLabel bool) {
 	}
 	m.OpenLoss = nil
 	if metrics := m.RowLoss().Metrics; j.Run.Stop != nil && !slices.Contains(metrics, j.Run.Stop.Metric) {
-		stop := *j.Run.Stop
-		stop.Metric, j.Run.Stop = metrics[0], &stop
+		j.Run.Stop = new(*j.Run.Stop) // copies of the job share it
+		j.Run.Stop.Metric = metrics[0]
 	}
 }
 
-// Samples reports whether the model is the mean of its distribution given the rows.
+// Samples reports whether the model is a posterior mean, found by Gibbs sampling.
 func (j *Job) Samples() bool { return j.Optimizer.Kind == "gibbs" }
 
 // Stagewise reports whether a factorization machine is trained as a linear model first, and gets
@@ -99,7 +98,8 @@ func (j *Job) Stagewise() bool { return j.Optimizer.Kind == "stagewise" }
 func (c *checker) selfTuningMethod(j *Job) {
 	method := j.Optimizer.Kind
 	if !j.Model.About().SupportsGibbs && !c.isBad("model.kind") {
-		c.faultOr(setting("model.kind", "fm"), "optimizer.kind", "%s is only for model.kind %s, and this is %s; remove it, or set the kind", method, orList(kind.Names(func(k *kind.Kind) bool { return k.SupportsGibbs })), j.Model.Kind)
+		c.faultOr(setting("model.kind", "fm"), "optimizer.kind", "%s is only for model.kind %s, and this is %s; remove it, or set the kind",
+			method, orList(kind.Names(func(k *kind.Kind) bool { return k.SupportsGibbs })), j.Model.Kind)
 		return
 	}
 	for _, path := range regularizationKeys {
@@ -109,7 +109,8 @@ func (c *checker) selfTuningMethod(j *Job) {
 	}
 	if j.Stagewise() {
 		if c.given("run.epochs") {
-			c.faultOr(setting("optimizer.kind", "adagrad"), "run.epochs", "does nothing for optimizer.kind %s, which chooses the regularization and when to stop; remove it, or set another kind", method)
+			c.faultOr(setting("optimizer.kind", "adagrad"), "run.epochs",
+				"does nothing for optimizer.kind %s, which chooses the regularization and when to stop; remove it, or set another kind", method)
 		}
 		return
 	}
@@ -119,6 +120,7 @@ func (c *checker) selfTuningMethod(j *Job) {
 		c.fault("model.loss", "%s is not for optimizer.kind %s; remove optimizer.kind, or set it to stagewise", loss, method)
 	}
 	if j.Model.Init != "" {
-		c.faultOr(setting("optimizer.kind", "adagrad"), "model.init", "is not for optimizer.kind %s, which does not support a warm start; remove it, or set another kind", method)
+		c.faultOr(setting("optimizer.kind", "adagrad"), "model.init",
+			"is not for optimizer.kind %s, which does not support a warm start; remove it, or set another kind", method)
 	}
 }

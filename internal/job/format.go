@@ -13,27 +13,24 @@ import (
 
 // Formats by what their rows are made of.
 var (
-	columnFormats = []string{"csv", "tsv", "jsonl", "arrow", "parquet"} // named cells
-	numberFormats = []string{"libsvm", "uci-bow", "idx"}                // numbered values
-	textFormats   = slices.Concat(columnFormats, []string{"text", "uci-bow"})
-	hashFormats   = slices.Concat(columnFormats, []string{"libsvm", "vw", "text", "uci-bow"})
-	besideFormats = []string{"uci-bow", "idx"} // labels in a file of their own
-	labelFormats  = slices.Concat(columnFormats, besideFormats)
-	tokenFormats  = slices.Concat(columnFormats, []string{"text"}) // documents that are yet to be cut into words
+	columnFormats    = []string{"csv", "tsv", "jsonl", "arrow", "parquet"} // named cells
+	numberFormats    = []string{"libsvm", "uci-bow", "idx"}                // numbered values
+	textFormats      = slices.Concat(columnFormats, []string{"text", "uci-bow"})
+	hashFormats      = slices.Concat(columnFormats, []string{"libsvm", "vw", "text", "uci-bow"})
+	labelFileFormats = []string{"uci-bow", "idx"} // labels in a file of their own
+	labelFormats     = slices.Concat(columnFormats, labelFileFormats)
+	tokenFormats     = slices.Concat(columnFormats, []string{"text"}) // documents that need tokenization
 )
 
-// formatOfSuffix are the suffixes of files that say which format they are of.
-// Others, such as .txt and .dat, are used for any.
+// formatOfSuffix maps file extensions to formats. Others, such as .txt and .dat, are ambiguous.
 var formatOfSuffix = map[string]string{
 	".svm": "libsvm", ".libsvm": "libsvm", ".vw": "vw", ".csv": "csv", ".tsv": "tsv",
 	".jsonl": "jsonl", ".ndjson": "jsonl", ".arrow": "arrow", ".feather": "arrow", ".ipc": "arrow",
 	".parquet": "parquet", ".pq": "parquet", ".json": "jsonl",
 }
 
-// FormatOf returns the format that the name of a file, a glob or a URL tells: by
-// the suffix before .gz, .zst or .bz2, or by the names that uci-bow and idx files
-// go by (docword*.txt and *-ubyte). It is "" when the name tells nothing, and then
-// a job's default is libsvm.
+// FormatOf infers the format from the name of a file, glob or URL: from its extension before .gz, .zst or .bz2, or from
+// the usual names of uci-bow and idx files (docword*.txt, *-ubyte). It returns "" for other names.
 func FormatOf(name string) string {
 	name = strings.ToLower(name)
 	if strings.HasPrefix(name, "http://") || strings.HasPrefix(name, "https://") {
@@ -56,24 +53,19 @@ func FormatOf(name string) string {
 	return formatOfSuffix[path.Ext(name)]
 }
 
-// FormatAt returns the format of the data at a path: what the names of its files say, else what
-// the first bytes of the first file say, else what FormatOf says of the path. It looks at files of
-// this machine alone, and returns "" if nothing tells.
+// FormatAt infers the format of the data at a path from the names of its files, the first bytes of the first file, or
+// the path itself, in that order. It only opens local files, and returns "" if the format is unknown.
 func FormatAt(path string) string { return formatAt(path, datafile.FormatOf) }
 
-// GuessAt is FormatAt for callers who know nothing else of the data: text that looks like a table
-// is csv to them.
+// GuessAt is like FormatAt, but also takes text that looks like a table for csv.
 func GuessAt(path string) string { return formatAt(path, datafile.Guess) }
 
 func formatAt(path string, formatOf func(head []byte) string) string {
-	if table, _ := datafile.MetadataFile(path); table != "" {
-		return "parquet" // which the files of a table are
-	}
-	if IsStore(path) {
-		return "parquet" // which its rows are written to
+	if table, _ := datafile.MetadataFile(path); table != "" || IsStore(path) {
+		return "parquet" // the format of a table's files, and of staged rows
 	}
 	if _, is := Command(path); is {
-		return "csv" // which most commands can write
+		return "csv" // most commands can write it
 	}
 	if scheme.MatchString(path) {
 		return FormatOf(path)
@@ -83,7 +75,7 @@ func formatAt(path string, formatOf func(head []byte) string) string {
 		return "parquet"
 	}
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		files, _ = datafile.List(path) // who reads the directory says what is wrong
+		files, _ = datafile.List(path) // the reader reports the error later
 		if len(files) == 0 {
 			tree, _ := datafile.Walk(path, nil)
 			files = tree.Nested
@@ -112,14 +104,16 @@ type formatRule struct {
 
 // Which formats the keys of data, of its sources and of data.text are for.
 var (
-	dataRules = []formatRule{
+	dataKeyFormats = []formatRule{
 		{"hash", hashFormats}, {"text", textFormats}, {"label", labelFormats}, {"weight", columnFormats},
-		{"exposure", columnFormats}, {"offset", columnFormats}, {"features", columnFormats}, {"missing", columnFormats}, {"read", columnFormats}, {"split", columnFormats}, {"scale", numberFormats},
+		{"exposure", columnFormats}, {"offset", columnFormats}, {"features", columnFormats},
+		{"missing", columnFormats}, {"read", columnFormats}, {"split", columnFormats}, {"scale", numberFormats},
 	}
-	sourceRules = []formatRule{
-		{"columns", []string{"csv", "tsv"}}, {"catalog", []string{"parquet"}}, {"version", []string{"parquet"}}, {"as_of", []string{"parquet"}}, {"where", columnFormats}, {"select", columnFormats}, {"labels", besideFormats}, {"vocab", []string{"uci-bow"}},
+	sourceKeyFormats = []formatRule{
+		{"columns", []string{"csv", "tsv"}}, {"catalog", []string{"parquet"}}, {"version", []string{"parquet"}},
+		{"as_of", []string{"parquet"}}, {"where", columnFormats}, {"select", columnFormats}, {"labels", labelFileFormats}, {"vocab", []string{"uci-bow"}},
 	}
-	textRules = []formatRule{
+	textKeyFormats = []formatRule{
 		{"field", columnFormats}, {"label", columnFormats}, {"max_terms", tokenFormats},
 		{"stop", tokenFormats}, {"lowercase", tokenFormats}, {"analyzer", tokenFormats}, {"ngrams", tokenFormats},
 	}

@@ -16,7 +16,7 @@ type pathStep struct {
 	key   string
 	item  bool         // a list's item rather than a mapping's key
 	index int          // of an item; -1 when the path does not say which
-	kind  reflect.Type // of the value there; nil where Job has none
+	typ   reflect.Type // of the value there; nil where Job has none
 }
 
 var indexed = regexp.MustCompile(`^([^][]+)((?:\[[0-9]{0,6}\])+)$`)
@@ -27,15 +27,15 @@ func split(path string) []pathStep {
 	t := reflect.TypeFor[Job]()
 	for more := true; more; {
 		if t != nil && t.Kind() == reflect.Map {
-			return append(steps, pathStep{key: path, kind: t.Elem()})
+			return append(steps, pathStep{key: path, typ: t.Elem()})
 		}
 		var word, indexes string
 		word, path, more = strings.Cut(path, ".")
 		if m := indexed.FindStringSubmatch(word); m != nil {
 			word, indexes = m[1], m[2]
 		}
-		t = kindOfKey(t, word)
-		steps = append(steps, pathStep{key: word, kind: t})
+		t = typeOfKey(t, word)
+		steps = append(steps, pathStep{key: word, typ: t})
 		for indexes != "" {
 			var digits string
 			digits, indexes, _ = strings.Cut(indexes[1:], "]")
@@ -43,8 +43,8 @@ func split(path string) []pathStep {
 			if err != nil { // there are none
 				index = -1
 			}
-			t = kindOfItem(t)
-			steps = append(steps, pathStep{item: true, index: index, kind: t})
+			t = typeOfItem(t)
+			steps = append(steps, pathStep{item: true, index: index, typ: t})
 		}
 	}
 	return steps
@@ -63,7 +63,7 @@ func joinSteps(steps []pathStep) string {
 	return path
 }
 
-func kindOfKey(t reflect.Type, key string) reflect.Type {
+func typeOfKey(t reflect.Type, key string) reflect.Type {
 	s, ok := isMapping(t)
 	if !ok {
 		return nil
@@ -72,10 +72,10 @@ func kindOfKey(t reflect.Type, key string) reflect.Type {
 	if !ok {
 		return nil
 	}
-	return f.kind
+	return f.typ
 }
 
-func kindOfItem(t reflect.Type) reflect.Type {
+func typeOfItem(t reflect.Type) reflect.Type {
 	if t == nil || t.Kind() != reflect.Slice {
 		return nil
 	}
@@ -85,19 +85,18 @@ func kindOfItem(t reflect.Type) reflect.Type {
 // typeAt returns the type of the value at a path, or nil when there is none.
 func typeAt(path string) reflect.Type {
 	steps := split(path)
-	return steps[len(steps)-1].kind
+	return steps[len(steps)-1].typ
 }
 
-// keyPaths returns the path of every key of the mapping at path, and below. The
-// items of a list are one, [].
+// keyPaths returns the paths of all keys below the mapping at path. [] stands for any list index.
 func keyPaths(path string, t reflect.Type) []string {
 	var paths []string
 	for _, f := range fieldsOf(t) {
 		p := join(path, f.key)
 		paths = append(paths, p)
-		if s, ok := isMapping(f.kind); ok {
+		if s, ok := isMapping(f.typ); ok {
 			paths = append(paths, keyPaths(p, s)...)
-		} else if s, ok := isMapping(kindOfItem(f.kind)); ok {
+		} else if s, ok := isMapping(typeOfItem(f.typ)); ok {
 			paths = append(paths, keyPaths(p+"[]", s)...)
 		}
 	}

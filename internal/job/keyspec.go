@@ -1,9 +1,10 @@
 package job
 
 import (
+	"cmp"
+	"encoding/json"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -13,7 +14,7 @@ import (
 // keySpec describes one key of a mapping, as read from its struct tags.
 type keySpec struct {
 	key      string
-	kind     reflect.Type
+	typ      reflect.Type
 	index    []int // for reflect.Value.FieldByIndex
 	optional bool
 	rule     valueConstraints
@@ -33,8 +34,7 @@ type valueConstraints struct {
 	pattern              string
 }
 
-// fieldsByType are the keys of the mappings that Job and the structs within it
-// stand for. They are parsed once: a job may hold very many features.
+// fieldsByType caches the keys of Job and of the structs in it, since a job may have very many features.
 var fieldsByType = sync.OnceValue(func() map[reflect.Type][]keySpec {
 	return parseFields(map[reflect.Type][]keySpec{}, reflect.TypeFor[Job]())
 })
@@ -47,13 +47,11 @@ func parseFields(known map[reflect.Type][]keySpec, t reflect.Type) map[reflect.T
 		}
 		key, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		fields = append(fields, keySpec{
-			key: key, kind: f.Type, index: f.Index,
+			key: key, typ: f.Type, index: f.Index,
 			optional: options == "omitempty",
 			rule:     parseRule(f.Tag.Get("jsonschema")),
 		})
-		if s, ok := isMapping(f.Type); ok {
-			parseFields(known, s)
-		} else if s, ok := isMapping(kindOfItem(f.Type)); ok {
+		if s, ok := isMapping(cmp.Or(typeOfItem(f.Type), f.Type)); ok {
 			parseFields(known, s)
 		}
 	}
@@ -61,8 +59,7 @@ func parseFields(known map[reflect.Type][]keySpec, t reflect.Type) map[reflect.T
 	return known
 }
 
-// fieldsOf returns the keys of the mapping that the struct t stands for. They are
-// shared: nobody may change them.
+// fieldsOf returns the keys of the struct t. Callers must not modify them.
 func fieldsOf(t reflect.Type) []keySpec { return fieldsByType()[t] }
 
 func findKey(fields []keySpec, key string) (keySpec, bool) {
@@ -103,8 +100,7 @@ func parseRule(tag string) valueConstraints {
 	return r
 }
 
-// setDefaults fills a struct with the defaults of its tags. Values that are no
-// structs have none of their own.
+// setDefaults fills a struct with the defaults of its tags. It ignores other values.
 func setDefaults(v reflect.Value) {
 	if v.Kind() != reflect.Struct {
 		return
@@ -119,10 +115,15 @@ func setDefaults(v reflect.Value) {
 	}
 }
 
-// setText sets a scalar from its text, which must be of its type, or a list from
-// the texts of its items.
+// newWithDefaults returns a new struct with the defaults of its tags.
+func newWithDefaults[T any]() *T {
+	p := new(T)
+	setDefaults(reflect.ValueOf(p).Elem())
+	return p
+}
+
+// setText parses a default into v. The items of a list are separated by spaces.
 func setText(v reflect.Value, text string) {
-	var err error
 	switch v.Kind() {
 	case reflect.Slice:
 		items := strings.Fields(text)
@@ -132,25 +133,10 @@ func setText(v reflect.Value, text string) {
 		}
 	case reflect.String:
 		v.SetString(text)
-	case reflect.Bool:
-		var b bool
-		b, err = strconv.ParseBool(text)
-		v.SetBool(b)
-	case reflect.Int, reflect.Int64:
-		var i int64
-		i, err = strconv.ParseInt(text, 10, 64)
-		v.SetInt(i)
-	case reflect.Uint64:
-		var u uint64
-		u, err = strconv.ParseUint(text, 10, 64)
-		v.SetUint(u)
 	default:
-		var f float64
-		f, err = strconv.ParseFloat(text, 64)
-		v.SetFloat(f)
-	}
-	if err != nil {
-		panic("job: default of the wrong type: " + text)
+		if json.Unmarshal([]byte(text), v.Addr().Interface()) != nil {
+			panic("job: default of the wrong type: " + text)
+		}
 	}
 }
 
@@ -171,11 +157,19 @@ func derefType(t reflect.Type) reflect.Type {
 	return t
 }
 
-// isEmpty reports whether v is what an optional key is without a value. No list
-// and an empty one are alike.
+// isEmpty reports whether v is a zero value, an empty list or an empty map.
 func isEmpty(v reflect.Value) bool {
 	if v.Kind() == reflect.Slice || v.Kind() == reflect.Map {
 		return v.Len() == 0
 	}
 	return v.IsZero()
+}
+
+// fieldOf returns the field of a struct that a key stands for.
+func fieldOf(v reflect.Value, key string) reflect.Value {
+	f, ok := findKey(fieldsOf(v.Type()), key)
+	if !ok {
+		panic("job: no such key: " + key)
+	}
+	return v.FieldByIndex(f.index)
 }

@@ -7,8 +7,7 @@ type LDAOptions struct {
 	Eta   float64 `json:"eta,omitempty" jsonschema:"minimum=1e-6,maximum=1e6,auto" jsonschema_description:"Dirichlet prior of each term in a topic, for lda; auto (the default) learns it."`
 }
 
-// AutoTopics says which settings of a topic model have their defaults, so that the job can report them. It
-// is not a key of the job file. Package choice clears it once the data is known.
+// AutoTopics says which settings of lda have their defaults. Package choice reports them, and then clears it.
 type AutoTopics struct {
 	Batch  bool `json:"batch,omitempty"`
 	Passes bool `json:"passes,omitempty"`
@@ -44,29 +43,29 @@ func (*LDAOptions) applyDefaults(d *decoder, j *Job) {
 // defaultLDAText selects term counts and a pruned vocabulary, and lists the keys that it sets in auto.
 func (d *decoder) defaultLDAText(j *Job, auto *AutoTopics) {
 	t := j.Data.Text
-	isOpen := func(key string) bool {
+	useDefault := func(key string) bool {
 		if d.given(join("data.text", key)) {
 			return false
 		}
 		auto.Text = append(auto.Text, key)
 		return true
 	}
-	if isOpen("weight") {
+	if useDefault("weight") {
 		t.Weight = "count"
 	}
-	if j.Data.Hash != nil || j.Data.Train.Format != "text" && len(t.Field) == 0 { // somebody has chosen the vocabulary
+	if j.Data.Hash != nil || j.Data.Train.Format != "text" && len(t.Field) == 0 { // the vocabulary is not built from text
 		return
 	}
-	if t.Analyzer == "word" && isOpen("stop") {
+	if t.Analyzer == "word" && useDefault("stop") {
 		t.Stop = "english"
 	}
-	if t.Analyzer == "word" && isOpen("words_only") {
+	if t.Analyzer == "word" && useDefault("words_only") {
 		t.WordsOnly = true
 	}
-	if !d.given("data.text.min_df") && !d.given("data.text.max_df") && isOpen("min_df") && isOpen("max_df") {
+	if !d.given("data.text.min_df") && !d.given("data.text.max_df") && useDefault("min_df") && useDefault("max_df") {
 		t.MinDF, t.MaxDF, t.LimitsFrom = 2, 0.5, 100
 	}
-	if isOpen("max_terms") {
+	if useDefault("max_terms") {
 		t.MaxTerms = 100_000
 	}
 }

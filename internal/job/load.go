@@ -7,10 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
-
-	"parley/internal/param"
 )
 
 // withDataFileHint adds advice to the error of a job file whose name suggests that it is a data file.
@@ -23,22 +22,20 @@ func withDataFileHint(path string, err error) error {
 		return unreadable(path, "is "+format+" data, not a job file: parley data profile "+printable(path)+draft)
 	}
 	var faults Faults
-	if slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(path))) || !errors.As(err, &faults) || faults[0].Key != "" || strings.HasPrefix(faults[0].Where, "override") {
+	if slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(path))) ||
+		!errors.As(err, &faults) || faults[0].Key != "" || strings.HasPrefix(faults[0].Where, "override") {
 		return err
 	}
 	return append(slices.Clip(faults), Fault{Where: printable(path), Text: "a job file is needed; if this is data, parley data profile " + printable(path) + draft}).invalid()
 }
 
-// maxBytes bounds a job file. A job is some dozens of lines; a larger file is
-// data given in a job's place.
+// maxBytes bounds a job file. A larger file is probably data.
 const maxBytes = 1 << 20
 
-// Load reads the job file at path and applies overrides, each key.path=value,
-// over it. Paths in the job, those of overrides too, become absolute, relative
-// to the directory of the job file; URLs stay as they are. An error is of kind param.Invalid and lists
-// every fault of the job. look, if it is given, returns the format of the data behind a URL whose
-// name does not tell, or "".
-func Load(path string, overrides []string, look ...func(url string) string) (*Job, error) {
+// Load reads the job file at path and applies overrides, each key.path=value. Relative paths in both are resolved
+// against the directory of the job file. An error has the kind param.Invalid, and lists all faults. detect is optional,
+// and detects the format at a URL whose name does not show it, or returns "".
+func Load(path string, overrides []string, detect ...func(url string) string) (*Job, error) {
 	text, err := read(path)
 	if err != nil {
 		return nil, withDataFileHint(path, err)
@@ -47,14 +44,14 @@ func Load(path string, overrides []string, look ...func(url string) string) (*Jo
 	if err != nil {
 		return nil, unreadable(path, "cannot determine its directory: "+err.Error())
 	}
-	j, err := parse(path, defaultName(full), text, overrides, look...)
+	j, err := parse(path, defaultName(full), text, overrides, detect...)
 	if err != nil {
 		return nil, withDataFileHint(path, err)
 	}
 	folder := filepath.Dir(full)
 	for _, p := range j.pathSettings() {
 		if *p.path, err = AtHome(*p.path); err != nil {
-			return nil, &param.Error{Kind: param.Invalid, Err: Faults{{Where: printable(path), Key: p.key, Text: err.Error()}}}
+			return nil, Faults{{Where: printable(path), Key: p.key, Text: err.Error()}}.invalid()
 		}
 		if !p.isURLOrEmpty() {
 			*p.path = resolvePath(folder, *p.path)
@@ -63,16 +60,15 @@ func Load(path string, overrides []string, look ...func(url string) string) (*Jo
 	return j, nil
 }
 
-// Parse does what Load does to the text of a job file, and leaves the paths in
-// it as they are. Messages call the file name.
+// Parse is like Load for the text of a job file, but does not resolve paths. name is the file name in messages.
 func Parse(name string, text []byte, overrides []string) (*Job, error) {
 	return parse(name, defaultName(name), text, overrides)
 }
 
-func parse(file, name string, text []byte, overrides []string, look ...func(url string) string) (*Job, error) {
-	j, c := parseAndCheck(file, name, text, overrides, look)
+func parse(file, name string, text []byte, overrides []string, detect ...func(url string) string) (*Job, error) {
+	j, c := parseAndCheck(file, name, text, overrides, detect)
 	c.pruneAdvice(func(override string) *checker {
-		_, again := parseAndCheck(file, name, text, append(slices.Clip(overrides), override), look)
+		_, again := parseAndCheck(file, name, text, append(slices.Clip(overrides), override), detect)
 		return again
 	})
 	if err := c.err(); err != nil {
@@ -83,8 +79,8 @@ func parse(file, name string, text []byte, overrides []string, look ...func(url 
 }
 
 // parseAndCheck returns a job, which may be nil, and the checker that has its faults.
-func parseAndCheck(file, name string, text []byte, overrides []string, look []func(url string) string) (*Job, *checker) {
-	r := newReport(textSource{name: file, overrides: normalizeOverrides(overrides)})
+func parseAndCheck(file, name string, text []byte, overrides []string, detect []func(url string) string) (*Job, *checker) {
+	r := newFaultCollector(textSource{name: file, overrides: normalizeOverrides(overrides)})
 	c := &checker{faultCollector: r}
 	if len(text) > maxBytes {
 		r.add(textPosition{}, "", "is larger than 1 MiB, so it is not a job file; give the YAML file that names the data")
@@ -98,16 +94,15 @@ func parseAndCheck(file, name string, text []byte, overrides []string, look []fu
 	j := &Job{Name: name}
 	setDefaults(reflect.ValueOf(j).Elem())
 	r.at = map[string]textPosition{"": tree.at}
-	d := decoder{faultCollector: r, kind: modelKindOf(tree), look: look}
+	d := decoder{faultCollector: r, kind: modelKindOf(tree), detect: detect}
 	d.mapping("", tree, reflect.ValueOf(j).Elem())
 	d.applyDefaults(j)
 	c.job(j)
 	return j, c
 }
 
-// defaultName returns the name of a job that gives none: that of the file
-// without its suffix, or that of the directory when the file is called job.
-// Characters that a name may not have become dashes.
+// defaultName returns the file name without its extension, or the directory's name if the file is called job. Invalid
+// characters become dashes.
 func defaultName(path string) string {
 	base := filepath.Base(path)
 	base = strings.TrimSuffix(base, filepath.Ext(base))
@@ -120,15 +115,10 @@ func defaultName(path string) string {
 	return "job"
 }
 
+var notInNames = regexp.MustCompile(`[^\w.-]`)
+
 func cleanName(s string) string {
-	s = strings.Map(func(r rune) rune {
-		switch {
-		case r >= 'a' && r <= 'z', r >= 'A' && r <= 'Z', r >= '0' && r <= '9', r == '.', r == '_', r == '-':
-			return r
-		}
-		return '-'
-	}, s)
-	s = strings.TrimLeft(s, "._-")
+	s = strings.TrimLeft(notInNames.ReplaceAllString(s, "-"), "._-")
 	return s[:min(len(s), 64)]
 }
 
@@ -162,5 +152,5 @@ func read(path string) ([]byte, error) {
 }
 
 func unreadable(path, text string) error {
-	return &param.Error{Kind: param.Invalid, Err: Faults{{Where: printable(path), Text: text}}}
+	return Faults{{Where: printable(path), Text: text}}.invalid()
 }

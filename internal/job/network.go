@@ -28,7 +28,7 @@ const (
 	ClassLoss = "classes" // other keys of the job say that they are classes
 )
 
-// stoppedEpochs is the default of run.epochs for networks with run.stop, which is to end them.
+// stoppedEpochs is the default of run.epochs for networks with early stopping.
 const stoppedEpochs = 1000
 
 // IsNetwork reports whether the model has layers.
@@ -75,7 +75,7 @@ func (d *decoder) defaultNetworkEpochs(j *Job) {
 	}
 }
 
-// networkKeys are the keys with which a job asks for a certain network.
+// networkKeys are the keys that specify a network, so that the linear baseline may not replace it.
 var networkKeys = []string{"model.layers", "model.hidden", "model.dim", "model.fm", "model.activation", "model.initial", "model.init_scale", "model.init",
 	"model.dropout", "model.l2", "model.weight_decay", "model.penalize_bias", "model.min_count", "model.ttl"}
 

@@ -8,9 +8,7 @@ import (
 	"parley/internal/kind"
 )
 
-// Optimizer says how the parameters are updated. The knobs below Rate belong to
-// one rule each (see knobs); those of other rules are 0. After Parse those of the
-// rule are set.
+// Optimizer says how the parameters are updated. The keys of other optimizers than Kind are 0 (see optimizerKeys).
 type Optimizer struct {
 	Kind string  `json:"kind" jsonschema:"enum=adagrad,enum=sgd,enum=momentum,enum=adam,enum=ftrl,enum=lbfgs,enum=newton,enum=gibbs,enum=stagewise,default=adagrad" jsonschema_description:"Optimization algorithm."`
 	Rate float64 `json:"rate" jsonschema:"exclusiveMinimum=0,maximum=1e9" jsonschema_description:"Learning rate; the default is 0.7 for adagrad (0.5 for softmax, 0.1 for fm regression), 0.5 for ftrl, 0.05 for sgd, 0.1 for momentum and 0.03 for adam; for mlp and wide_deep 0.001 for adam, 0.01 for momentum and adagrad, 0.1 for sgd."`
@@ -33,7 +31,8 @@ type Optimizer struct {
 // defaultRates are the learning rates of the optimizers if neither the job nor its model kind sets
 // one. Adaptive optimizers start with larger steps. Those of momentum, adam and ftrl work well on a9a
 // for both large and small batches. Full-batch methods choose their own step size.
-var defaultRates = map[string]float64{"adagrad": 0.5, "sgd": 0.05, "momentum": 0.1, "adam": 0.03, "ftrl": 0.5, "lbfgs": 1, "newton": 1, "gibbs": 1, "stagewise": 1}
+var defaultRates = map[string]float64{"adagrad": 0.5, "sgd": 0.05, "momentum": 0.1, "adam": 0.03,
+	"ftrl": 0.5, "lbfgs": 1, "newton": 1, "gibbs": 1, "stagewise": 1}
 
 // optimizerKeys are the keys that belong to one optimizer each, with their defaults. positive marks
 // those that must not be 0: in a job that was not parsed, 0 cannot be told from an absent key.
@@ -50,8 +49,7 @@ var optimizerKeys = []struct {
 // AdaptiveRate is the default rate of adagrad where its steps adapt to the rows.
 const AdaptiveRate = 0.7
 
-// TakesGradients reports whether the servers step with the gradients of rounds, at a
-// rate that may change: neither with what local steps have changed, nor by ftrl's sums.
+// TakesGradients reports whether servers take plain gradient steps, so that schedules and clipping apply.
 func (j *Job) TakesGradients() bool {
 	switch j.Optimizer.Kind {
 	case "momentum", "adam":
@@ -72,10 +70,10 @@ func (j *Job) Method() *kind.Method {
 	return j.Model.About().MethodFor(cmp.Or(j.linearMethod(), j.Optimizer.Kind))
 }
 
-// methodKeys are the keys with which a job says how it is trained.
+// methodKeys are the keys that turn off the automatic choice of the training method.
 var methodKeys = []string{"optimizer", "run.epochs", "run.tolerance", "run.batch", "run.stop"}
 
-// methodKey returns a key with which a job says how it is trained, or "".
+// methodKey returns a key of the job that turns off the automatic choice of the training method, or "".
 func (d *decoder) methodKey(j *Job) string {
 	switch i := slices.IndexFunc(methodKeys, d.given); {
 	case i >= 0:
@@ -100,7 +98,7 @@ func (d *decoder) defaultOptimizer(j *Job) {
 		}
 	}
 	if !d.given("optimizer.rate") {
-		o.Rate = cmp.Or(k.Rates[o.Kind], defaultRates[o.Kind], 1) // a kind that is none is a fault of its own
+		o.Rate = cmp.Or(k.Rates[o.Kind], defaultRates[o.Kind], 1) // an unknown optimizer gets no second fault for its rate
 		if o.Kind == "adagrad" && j.Model.Adapts() {
 			o.Rate = AdaptiveRate
 		}
@@ -148,8 +146,7 @@ func (c *checker) optimizerKeys(j *Job) {
 	}
 }
 
-// schedule checks the keys of a rate that changes, and what else only rules with
-// gradients have.
+// schedule checks the learning rate schedule, the warmup and gradient clipping.
 func (c *checker) schedule(j *Job) {
 	o := &j.Optimizer
 	changes := o.Schedule != "" && o.Schedule != "constant"
@@ -157,9 +154,11 @@ func (c *checker) schedule(j *Job) {
 		key  string
 		used bool
 		why  string
-	}{{"schedule", changes, "whose learning rate is constant"}, {"warmup", o.Warmup != 0, "whose learning rate is constant"}, {"clip_norm", o.ClipNorm != 0, "whose updates are not plain gradient steps"}} {
+	}{{"schedule", changes, "whose learning rate is constant"}, {"warmup", o.Warmup != 0, "whose learning rate is constant"},
+		{"clip_norm", o.ClipNorm != 0, "whose updates are not plain gradient steps"}} {
 		if k.used && !j.TakesGradients() {
-			c.faultOr(setting("optimizer.kind", "adam"), join("optimizer", k.key), "does nothing for %s, %s; remove it, or use momentum or adam", c.optimizerName(j), k.why)
+			c.faultOr(setting("optimizer.kind", "adam"), join("optimizer", k.key),
+				"does nothing for %s, %s; remove it, or use momentum or adam", c.optimizerName(j), k.why)
 		}
 	}
 	v := reflect.ValueOf(o).Elem()
@@ -173,8 +172,7 @@ func (c *checker) schedule(j *Job) {
 	}
 }
 
-// fullBatch checks what goes with a method whose steps are of all rows, and what
-// only such a method has.
+// fullBatch checks the keys that full-batch optimizers require or reject.
 func (c *checker) fullBatch(j *Job) {
 	if c.isBad("optimizer.kind") {
 		return
@@ -182,7 +180,8 @@ func (c *checker) fullBatch(j *Job) {
 	about := j.Method()
 	if !about.Optimizer {
 		if j.Run.Tolerance != 0 {
-			c.faultOr(setting("optimizer.kind", "lbfgs"), "run.tolerance", "does nothing for %s, only for newton and lbfgs; remove it, or set the kind", c.optimizerName(j))
+			c.faultOr(setting("optimizer.kind", "lbfgs"), "run.tolerance",
+				"does nothing for %s, only for newton and lbfgs; remove it, or set the kind", c.optimizerName(j))
 		}
 		return
 	}

@@ -28,8 +28,7 @@ func (r *faultCollector) override(tree *yamlNode) {
 	}
 }
 
-// overrideValue parses the value of an override. Text is taken as it stands
-// where a key wants text: a path may be *.svm, a name 2024.
+// overrideValue parses the value of an override. For a string key it is taken literally, such as *.svm or 2024.
 func (r *faultCollector) overrideValue(path, value string, at textPosition) *yamlNode {
 	literal := &yamlNode{at: at, tag: "!!str", text: value}
 	quoted := value[0] == '"' || value[0] == '\''
@@ -43,45 +42,36 @@ func (r *faultCollector) overrideValue(path, value string, at textPosition) *yam
 	if doc.Kind == 0 { // a comment
 		return literal
 	}
-	c := yamlConverter{faultCollector: r, override: at.override}
-	n := c.node(doc, path)
-	if c.refused {
-		return nil
-	}
-	return n
+	return r.convert(doc, path, at.override)
 }
 
-// put sets the value at path of the tree to v, or removes it when v is null.
-// Mappings on the way are made, and an item right behind the last of a list.
+// put sets the value at path to v, or removes it if v is null. It creates missing mappings, and can append to a list.
 func (r *faultCollector) put(tree *yamlNode, path string, v *yamlNode) {
 	steps := split(path)
 	for i, s := range steps {
 		last := i == len(steps)-1
 		if i > 0 {
-			tree.expandShortForm(steps[i-1].kind)
+			tree.expandShortForm(steps[i-1].typ)
 		}
 		if fault := tree.prepareFor(s); fault != "" {
 			r.add(v.at, path, "%s %s", printable(joinSteps(steps[:i])), fault)
 			return
 		}
-		if v.isNull() && (last || tree.slot(s) == nil) {
+		missing := tree.child(s) == nil
+		switch {
+		case v.isNull() && (last || missing):
 			tree.remove(s)
 			return
-		}
-		slot := tree.slot(s)
-		if slot == nil {
-			slot = tree.addChild(s, v.at)
-		}
-		if last {
+		case last:
 			tree.set(s, v)
-			return
+		case missing:
+			tree.set(s, &yamlNode{at: v.at, tag: "!!null"})
 		}
-		tree = *slot
+		tree = tree.child(s)
 	}
 }
 
-// prepareFor makes n, if it has no value yet, what has the step s, or returns why n
-// has no such step.
+// prepareFor turns a null n into the mapping or list that step s needs. It returns why s does not apply to n, or "".
 func (n *yamlNode) prepareFor(s pathStep) string {
 	want, noun := mapping, "a mapping of keys"
 	if s.item {
@@ -101,36 +91,28 @@ func (n *yamlNode) prepareFor(s pathStep) string {
 	return ""
 }
 
-// slot returns where the value at step s of n is, or nil when there is none.
-func (n *yamlNode) slot(s pathStep) **yamlNode {
-	if s.item {
-		if s.index < len(n.items) {
-			return &n.items[s.index]
-		}
-		return nil
+// child returns the value at step s of n, or nil.
+func (n *yamlNode) child(s pathStep) *yamlNode {
+	if s.item && s.index < len(n.items) {
+		return n.items[s.index]
 	}
 	if e := n.find(s.key); e != nil {
-		return &e.value
+		return e.value
 	}
 	return nil
 }
 
-// addChild adds a value that is null at step s of n.
-func (n *yamlNode) addChild(s pathStep, at textPosition) **yamlNode {
-	null := &yamlNode{at: at, tag: "!!null"}
-	if s.item {
-		n.items = append(n.items, null)
-	} else {
-		n.entries = append(n.entries, mappingEntry{s.key, at, null})
-	}
-	return n.slot(s)
-}
-
-// set gives the value at step s of n, which there is, another.
+// set replaces or adds the value at step s of n.
 func (n *yamlNode) set(s pathStep, v *yamlNode) {
-	*n.slot(s) = v
-	if !s.item {
-		n.find(s.key).at = v.at
+	switch e := n.find(s.key); {
+	case s.item && s.index < len(n.items):
+		n.items[s.index] = v
+	case s.item:
+		n.items = append(n.items, v)
+	case e != nil:
+		*e = mappingEntry{s.key, v.at, v}
+	default:
+		n.entries = append(n.entries, mappingEntry{s.key, v.at, v})
 	}
 }
 

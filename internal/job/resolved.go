@@ -87,8 +87,8 @@ type TrialFold struct {
 	Fold  int `json:"fold"`
 }
 
-// isDerived reports whether a key of the canonical form follows from the others. A job that names
-// its method can be submitted again in that form, and these keys are then derived anew.
+// isDerived reports whether the decoder ignores a derived setting. This lets users submit the canonical JSON of a job
+// that names its optimizer.
 func isDerived(path string, value *yamlNode) bool {
 	if path == "open" {
 		return slices.ContainsFunc(value.entries, func(e mappingEntry) bool { return e.key == "given" })

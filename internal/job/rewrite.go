@@ -1,11 +1,11 @@
 package job
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 
 	yaml "go.yaml.in/yaml/v4"
 )
@@ -16,45 +16,33 @@ func IsWhole(path string) bool {
 	return t != nil && (t.Kind() == reflect.Int || t.Kind() == reflect.Uint64 || t.Kind() == reflect.Int64)
 }
 
-// Rewrite returns the text of a job file with overrides, each key.path=value, set in it. The
-// value null removes a key. All else stays, comments too. The job must be one that Load accepts with these overrides.
+// Rewrite applies overrides, each key.path=value, to the text of a job file, and keeps its comments. The value null
+// removes a key. Load must accept the job with these overrides.
 func Rewrite(text []byte, overrides []string) ([]byte, error) {
-	loader, err := yaml.NewLoader(bytes.NewReader(text))
-	if err != nil {
-		return nil, err
-	}
 	var doc yaml.Node
-	if err := loader.Load(&doc); err != nil {
+	if err := yaml.Load(text, &doc); err != nil {
 		return nil, err
 	}
-	r := newReport(textSource{overrides: normalizeOverrides(overrides)})
+	r := newFaultCollector(textSource{overrides: normalizeOverrides(overrides)})
 	for i, text := range r.overrides {
-		path, value, _ := bytes.Cut([]byte(text), []byte("="))
+		path, value, _ := strings.Cut(text, "=")
 		at := textPosition{override: i + 1, line: 1}
-		literal := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: string(value)}
-		if !wantsText(string(path), string(value)) {
-			if literal = r.document(value, at); literal == nil {
+		literal := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: value}
+		if !wantsText(path, value) {
+			if literal = r.document([]byte(value), at); literal == nil {
 				return nil, r.err()
 			}
 		}
 		if literal.Tag == "!!null" {
-			removeIn(doc.Content[0], split(string(path)))
-		} else if err := setIn(doc.Content[0], split(string(path)), literal); err != nil {
+			removeIn(doc.Content[0], split(path))
+		} else if err := setIn(doc.Content[0], split(path), literal); err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 	}
-	var out bytes.Buffer
-	dumper, err := yaml.NewDumper(&out)
-	if err == nil {
-		err = dumper.Dump(&doc)
-	}
-	if err == nil {
-		err = dumper.Close()
-	}
-	return out.Bytes(), err
+	return yaml.Dump(&doc)
 }
 
-// setIn sets the value at the end of some steps below n, and makes the mappings on the way.
+// setIn sets the value at a path below n, and creates missing mappings.
 func setIn(n *yaml.Node, steps []pathStep, value *yaml.Node) error {
 	for i, s := range steps {
 		if s.item {
@@ -70,12 +58,12 @@ func setIn(n *yaml.Node, steps []pathStep, value *yaml.Node) error {
 			*n = *value
 			return nil
 		}
-		expandShortFormIn(n, s.kind)
+		expandShortFormIn(n, s.typ)
 	}
 	return nil
 }
 
-// removeIn removes the key at the end of some steps below n, if it is there.
+// removeIn removes the key at a path below n, if it exists.
 func removeIn(n *yaml.Node, steps []pathStep) {
 	for i, s := range steps {
 		at := keyIn(n, s.key)
@@ -110,12 +98,13 @@ func entryOf(n *yaml.Node, key string) *yaml.Node {
 	return value
 }
 
-// expandShortFormIn makes a mapping of a value that is none, or the short form of one.
+// expandShortFormIn turns a null or a short form into a mapping.
 func expandShortFormIn(n *yaml.Node, t reflect.Type) {
 	if n.Kind == yaml.MappingNode || n.Kind == yaml.SequenceNode {
 		return
 	}
-	out := yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Style: yaml.FlowStyle, HeadComment: n.HeadComment, LineComment: n.LineComment, FootComment: n.FootComment}
+	out := yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Style: yaml.FlowStyle, HeadComment: n.HeadComment,
+		LineComment: n.LineComment, FootComment: n.FootComment}
 	if key, ok := shortForms[derefType(t)]; ok && n.Tag != "!!null" {
 		value := yaml.Node{Kind: yaml.ScalarNode, Tag: n.Tag, Value: n.Value, Style: n.Style}
 		out.Content = append(out.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: key}, &value)

@@ -40,12 +40,11 @@ type Checkpoint struct {
 
 // The bounds of Checkpoint.Every, and its word for no checkpoints.
 const (
-	mostOften, leastOften = time.Second, 24 * time.Hour
-	off                   = "off"
+	minInterval, maxInterval = time.Second, 24 * time.Hour
+	off                      = "off"
 )
 
-// Interval returns the time from one checkpoint to the next: 0 when there are
-// none, which is so of nil too. The job must be valid.
+// Interval returns the checkpoint interval, or 0 if c is nil or off. The job must be valid.
 func (c *Checkpoint) Interval() time.Duration {
 	if c == nil || c.Every == off {
 		return 0
@@ -57,8 +56,7 @@ func (c *Checkpoint) Interval() time.Duration {
 	return every
 }
 
-// formatDuration returns a duration in its shortest notation, so that equal jobs have
-// equal bytes: 1m for 1m0s.
+// formatDuration returns the shortest notation of a duration, such as 1m for 1m0s.
 func formatDuration(d time.Duration) string {
 	s := d.String()
 	if strings.HasSuffix(s, "m0s") {
@@ -70,19 +68,25 @@ func formatDuration(d time.Duration) string {
 	return s
 }
 
-// EarlyStopping ends a run before its last epoch. The metric is measured after each epoch,
-// on the test data or the rows held out.
+// canonicalInterval returns a valid interval in the notation of formatDuration, and any other text unchanged.
+func canonicalInterval(text string) string {
+	if every, err := time.ParseDuration(text); err == nil && intervalFault(text) == "" {
+		return formatDuration(every)
+	}
+	return text
+}
+
+// EarlyStopping ends training when a validation metric, which is computed after each epoch, stops improving.
 type EarlyStopping struct {
 	Metric   string  `json:"metric" jsonschema:"enum=logloss,enum=accuracy,enum=auc,enum=precision,enum=recall,enum=f1,enum=mse,enum=rmse,enum=mae,enum=r2,enum=ece,enum=hinge_loss,enum=poisson_deviance,enum=gamma_deviance,enum=tweedie_deviance,enum=pinball_loss,enum=d2,enum=perplexity" jsonschema_description:"Validation metric for early stopping; the default is logloss for logistic and softmax, hinge_loss for hinge, rmse for linear, poisson_deviance, gamma_deviance and tweedie_deviance for their kinds, pinball_loss for quantile and perplexity for lda; for fm and mlp it depends on the loss."`
 	Patience int     `json:"patience" jsonschema:"minimum=1,maximum=1000000,default=2" jsonschema_description:"Number of consecutive epochs without improvement after which training stops."`
 	MinDelta float64 `json:"min_delta" jsonschema:"minimum=0,default=0" jsonschema_description:"Minimum change of the metric that counts as an improvement."`
 }
 
-// HigherIsBetter reports whether a larger value of the metric is a better one, as
-// of accuracy, rather than a smaller one, as of losses and errors.
+// HigherIsBetter reports whether the metric is maximized.
 func (s *EarlyStopping) HigherIsBetter() bool { return HigherIsBetter(s.Metric) }
 
-// HigherIsBetter reports the same of any metric of a report.
+// HigherIsBetter reports whether larger values of a metric are better.
 func HigherIsBetter(metric string) bool {
 	return slices.Contains([]string{"accuracy", "auc", "precision", "recall", "f1", "r2", "d2", "explained"}, metric)
 }

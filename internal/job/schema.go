@@ -9,9 +9,7 @@ import (
 	"parley/internal/kind"
 )
 
-// Schema returns the JSON Schema (2020-12, indented) of the job file, for
-// editors and other tools. It holds the supported keys and values alone. What
-// it cannot say, such as which keys go together, Validate says.
+// Schema returns the JSON Schema (2020-12) of the job file. Constraints between keys are left to Validate.
 func Schema() []byte {
 	r := jsonschema.Reflector{
 		Anonymous:                  true,
@@ -31,9 +29,9 @@ func Schema() []byte {
 	for _, set := range []string{"train", "test"} {
 		property(data, set).OneOf = []*jsonschema.Schema{{Required: []string{"path"}}, {Required: []string{"catalog", "table"}}}
 		version := property(property(data, set), "version")
-		version.AnyOf, version.Type = []*jsonschema.Schema{{Type: "integer"}, {Type: "string", MinLength: version.MinLength}}, ""
+		anyOf(version, []*jsonschema.Schema{{Type: "integer"}, {Type: "string", MinLength: version.MinLength}})
 		start := property(property(data, set), "start")
-		start.AnyOf, start.Type = []*jsonschema.Schema{{Type: "object"}, {Type: "string", MinLength: start.MinLength}}, ""
+		anyOf(start, []*jsonschema.Schema{{Type: "object"}, {Type: "string", MinLength: start.MinLength}})
 	}
 	feature := property(data, "features").Items
 	for _, kind := range featureKinds {
@@ -42,17 +40,17 @@ func Schema() []byte {
 	for _, kind := range listKinds {
 		p := property(feature, kind)
 		one := &jsonschema.Schema{Type: p.Type, MinLength: p.MinLength}
-		p.AnyOf, p.Type, p.MinLength = []*jsonschema.Schema{one, {Type: "array", Items: one, MinItems: length("1")}}, "", nil
+		anyOf(p, []*jsonschema.Schema{one, {Type: "array", Items: one, MinItems: length("1")}})
+		p.MinLength = nil
 	}
 	threshold := property(property(s, "model"), "threshold")
-	threshold.AnyOf, threshold.Type = []*jsonschema.Schema{{Type: threshold.Type}, {Type: "number"}, {Const: "f1"}}, ""
+	anyOf(threshold, []*jsonschema.Schema{{Type: threshold.Type}, {Type: "number"}, {Const: "f1"}})
 	classWeight := property(property(s, "model"), "class_weight")
 	weight := &jsonschema.Schema{Type: "number", Minimum: json.Number(classWeightBounds.min), Maximum: json.Number(classWeightBounds.max)}
-	classWeight.AnyOf = []*jsonschema.Schema{{Const: Balanced}, {Type: "object", AdditionalProperties: weight}}
-	classWeight.Type, classWeight.Enum = "", nil
+	anyOf(classWeight, []*jsonschema.Schema{{Const: Balanced}, {Type: "object", AdditionalProperties: weight}})
+	classWeight.Enum = nil
 	checkpoint := property(property(s, "run"), "checkpoint")
-	checkpoint.AnyOf = []*jsonschema.Schema{{Type: checkpoint.Type}, {Const: off}}
-	checkpoint.Type = ""
+	anyOf(checkpoint, []*jsonschema.Schema{{Type: checkpoint.Type}, {Const: off}})
 	property(checkpoint, "every").Pattern = everyPattern
 	text, err := json.MarshalIndent(s, "", "  ")
 	if err != nil { // it is made of strings and numbers
@@ -64,6 +62,11 @@ func Schema() []byte {
 // everyPattern is what time.ParseDuration reads, and off.
 const everyPattern = `^(off|[+]?(([0-9]+\.?[0-9]*|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h))+)$`
 
+// anyOf replaces the type of a schema by alternatives.
+func anyOf(s *jsonschema.Schema, alternatives []*jsonschema.Schema) {
+	s.AnyOf, s.Type = alternatives, ""
+}
+
 func property(s *jsonschema.Schema, key string) *jsonschema.Schema {
 	p, ok := s.Properties.Get(key)
 	if !ok {
@@ -72,20 +75,18 @@ func property(s *jsonschema.Schema, key string) *jsonschema.Schema {
 	return p
 }
 
-// refine adds to the schema of the struct t what the library does not read from
-// tags: defaults of lists, and bounds of what is in a mapping of names.
+// refine adds what the library does not read from the tags of t: short forms, list defaults and bounds of map values.
 func refine(s *jsonschema.Schema, t reflect.Type) {
 	for _, f := range fieldsOf(t) {
-		p, kind := property(s, f.key), derefType(f.kind)
+		p, kind := property(s, f.key), derefType(f.typ)
 		if f.rule.auto {
-			p.AnyOf, p.Type = []*jsonschema.Schema{{Type: p.Type}, {Const: auto}}, ""
+			anyOf(p, []*jsonschema.Schema{{Type: p.Type}, {Const: auto}})
 		}
 		switch kind.Kind() {
 		case reflect.Struct:
 			refine(p, kind)
 			if key, ok := shortForms[kind]; ok {
-				p.AnyOf = []*jsonschema.Schema{{Type: p.Type}, short(property(p, key))}
-				p.Type = ""
+				anyOf(p, []*jsonschema.Schema{{Type: p.Type}, short(property(p, key))})
 			}
 		case reflect.Map:
 			in := p.AdditionalProperties
@@ -101,13 +102,13 @@ func refine(s *jsonschema.Schema, t reflect.Type) {
 				refine(p.Items, kind.Elem())
 			}
 			if kind == namesType {
-				p.AnyOf, p.Type = []*jsonschema.Schema{{Type: p.Type}, p.Items}, ""
+				anyOf(p, []*jsonschema.Schema{{Type: p.Type}, p.Items})
 			}
 		}
 	}
 }
 
-// short returns the schema of the value that a short form is.
+// short returns the schema of a short form's value.
 func short(p *jsonschema.Schema) *jsonschema.Schema {
 	if len(p.AnyOf) > 0 && p.Items == nil { // it has a short form itself
 		return p.AnyOf[1]

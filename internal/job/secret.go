@@ -42,20 +42,22 @@ func Shown(path string) string {
 	if at == "" {
 		return path
 	}
-	rest, query, asked := path[len(at):], "", false
+	rest := path[len(at):]
+	query, hasMark := "", false
 	if hasQuery(path) {
 		rest, _, _ = strings.Cut(rest, "#")
-		rest, query, asked = strings.Cut(rest, "?")
+		rest, query, hasMark = strings.Cut(rest, "?")
 	}
 	hosts, file, _ := strings.Cut(rest, "/")
 	user := strings.LastIndexByte(hosts, '@') + 1
-	if strings.Contains(query, "@") || !host.MatchString(hosts[user:]) || (IsStore(path) || IsBroker(path)) && strings.Contains(file, "@") { // a password has a /, ? or # in it
+	if strings.Contains(query, "@") || !host.MatchString(hosts[user:]) ||
+		(IsStore(path) || IsBroker(path)) && strings.Contains(file, "@") { // a password has a /, ? or # in it
 		return at + redacted
 	}
 	if user > 0 {
 		rest = redacted + "@" + rest[user:]
 	}
-	if asked {
+	if hasMark {
 		rest += "?" + redacted
 	}
 	return at + rest
@@ -69,7 +71,8 @@ func hasQuery(url string) bool {
 // isRedacted reports whether Shown has removed something from a path.
 func isRedacted(path string) bool {
 	_, command := Command(path)
-	return (command || hasQuery(path)) && strings.HasSuffix(path, redacted) || strings.HasPrefix(strings.TrimPrefix(path, scheme.FindString(path)), redacted) && scheme.MatchString(path)
+	return (command || hasQuery(path)) && strings.HasSuffix(path, redacted) ||
+		strings.HasPrefix(strings.TrimPrefix(path, scheme.FindString(path)), redacted) && scheme.MatchString(path)
 }
 
 // addresses returns all paths of the job, and the addresses of catalogs.
@@ -86,11 +89,9 @@ func (j *Job) addresses() []pathSetting {
 func (j *Job) Public() *Job {
 	public := *j
 	if j.Data.Test != nil {
-		test := *j.Data.Test
-		public.Data.Test = &test
+		public.Data.Test = new(*j.Data.Test)
 	}
-	checkpoint := *j.Run.Checkpoint
-	public.Run.Checkpoint = &checkpoint
+	public.Run.Checkpoint = new(*j.Run.Checkpoint)
 	for _, p := range public.addresses() {
 		*p.path = Shown(*p.path)
 	}

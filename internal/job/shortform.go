@@ -5,8 +5,7 @@ import (
 	"strings"
 )
 
-// shortForms are the mappings that may be written as one value, with the key that it is
-// for: label: bought is short for label: {column: bought}.
+// shortForms names the key that a scalar in place of a mapping sets: label: y is short for label: {column: y}.
 var shortForms = map[reflect.Type]string{
 	reflect.TypeFor[Data]():      "train",
 	reflect.TypeFor[Source]():    "path",
@@ -19,8 +18,7 @@ var shortForms = map[reflect.Type]string{
 	reflect.TypeFor[Optimizer](): "kind",
 }
 
-// expandShortForm makes a mapping of n if it is the short form of one. The value of n is to be of
-// type t, which is nil for none that a job has.
+// expandShortForm turns n into a mapping if it is the short form of type t. t is nil for an unknown key.
 func (n *yamlNode) expandShortForm(t reflect.Type) {
 	if t == nil || n.shape == mapping || n.isNull() {
 		return
@@ -29,25 +27,25 @@ func (n *yamlNode) expandShortForm(t reflect.Type) {
 	if derefType(t) == reflect.TypeFor[Threshold]() {
 		key, ok = thresholdKey(n), true
 	}
-	if ok && (n.shape == scalar || kindOfKey(t, key) == namesType) {
+	if ok && (n.shape == scalar || typeOfKey(t, key) == namesType) {
 		value := *n
 		*n = yamlNode{at: n.at, shape: mapping, entries: []mappingEntry{{key, n.at, &value}}}
 	}
 }
 
-// wantsText reports whether the key at path takes a text, or a mapping whose short form is
-// one.
+// wantsText reports whether the value of an override is taken as a literal string, and not parsed as YAML.
 func wantsText(path, value string) bool {
 	if v := strings.TrimSpace(value); takesColumnList(path) && strings.HasPrefix(v, "[") && strings.HasSuffix(v, "]") {
 		return false
 	}
-	t, inYAML := typeAt(path), strings.HasPrefix(strings.TrimSpace(value), "{") || strings.Contains(value+" ", ": ") || strings.Contains(value, ":\n")
-	for t != nil && derefType(t).Kind() == reflect.Struct && !inYAML {
+	t := typeAt(path)
+	isMap := strings.HasPrefix(strings.TrimSpace(value), "{") || strings.Contains(value+" ", ": ") || strings.Contains(value, ":\n")
+	for t != nil && derefType(t).Kind() == reflect.Struct && !isMap {
 		key, ok := shortForms[derefType(t)]
 		if !ok {
 			return false
 		}
-		t = kindOfKey(t, key)
+		t = typeOfKey(t, key)
 	}
 	if t == reflect.TypeFor[Start]() || t == reflect.TypeFor[ClassWeight]() {
 		return false
@@ -55,8 +53,7 @@ func wantsText(path, value string) bool {
 	return t != nil && t.Kind() == reflect.String || t == namesType && !strings.HasPrefix(strings.TrimSpace(value), "[")
 }
 
-// normalizeOverrides returns overrides as key=value, without the spaces that people put around the =. A
-// shell makes several arguments of them.
+// normalizeOverrides removes spaces around the = of overrides, also where a shell has split the arguments there.
 func normalizeOverrides(overrides []string) []string {
 	var all []string
 	for _, text := range overrides {
@@ -75,8 +72,7 @@ func normalizeOverrides(overrides []string) []string {
 	return all
 }
 
-// continuesOverride reports whether two arguments are one override with a space in it: neither is one
-// by itself.
+// continuesOverride reports whether two arguments are the parts of one override.
 func continuesOverride(before, text string) bool {
 	if !strings.Contains(before, "=") {
 		return strings.HasPrefix(text, "=")

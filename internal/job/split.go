@@ -8,7 +8,7 @@ type Split struct {
 	Group string `json:"group,omitempty" jsonschema:"minLength=1" jsonschema_description:"Column whose rows with the same value stay on one side."`
 }
 
-// Column returns the column that decides.
+// Column returns the column by which rows are split.
 func (s *Split) Column() string { return cmp.Or(s.Time, s.Group) }
 
 // Key returns the path of the job key that names the column.

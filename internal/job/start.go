@@ -15,7 +15,7 @@ type Start string
 
 func (s Start) isOffsets() bool { return strings.HasPrefix(string(s), "{") && json.Valid([]byte(s)) }
 
-// Parse returns what s stands for. The error follows the name of the key.
+// Parse returns the starting point. An error is worded to follow the name of the key.
 func (s Start) Parse() (segment.Start, error) {
 	switch {
 	case s == "" || s == "earliest":

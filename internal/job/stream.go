@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"path"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -24,7 +23,7 @@ type Publish struct {
 // Interval returns the time between publications. The job must be valid.
 func (p *Publish) Interval() time.Duration { return (&Checkpoint{Every: p.Every}).Interval() }
 
-// Requirements returns those of Require. The job must be valid.
+// Requirements returns the parsed Require. The job must be valid.
 func (p *Publish) Requirements() require.List {
 	if p.Require == "" {
 		return nil
@@ -45,32 +44,25 @@ func (j *Job) IsStream() bool { return j.Run.Until != "" }
 // The default hash sizes of streams: for models with one parameter for each column, and with several.
 const narrowStreamBits, wideStreamBits = 20, 18
 
-// defaultStream replaces the defaults that need all rows, or several passes over them. It follows all
-// other defaults.
+// defaultStream replaces the defaults that need all rows or several passes. It runs last.
 func (d *decoder) defaultStream(j *Job) {
 	if !j.IsStream() {
 		return
 	}
 	r := &j.Run
 	if r.Publish == nil {
-		r.Publish = new(Publish)
-		setDefaults(reflect.ValueOf(r.Publish).Elem())
+		r.Publish = newWithDefaults[Publish]()
 	}
-	if every, err := time.ParseDuration(r.Publish.Every); err == nil && everyFault(r.Publish.Every) == "" {
-		r.Publish.Every = formatDuration(every)
-	}
+	r.Publish.Every = canonicalInterval(r.Publish.Every)
 	if !d.given("run.epochs") {
 		r.Epochs = 1
-	}
-	if !d.given("run.workers") {
-		r.Workers = 4
 	}
 	j.AutoWorkers = false
 	d.defaultStreamHash(j)
 }
 
-// formatToCome returns the format of a stream that has no files to detect it from: that of the test data, or "".
-func (d *decoder) formatToCome(j *Job) string {
+// emptyStreamFormat returns the format of a stream that has no files to detect it from: that of the test data, or "".
+func (d *decoder) emptyStreamFormat(j *Job) string {
 	data := &j.Data
 	if !j.IsStream() || IsBroker(data.Train.Path) {
 		return ""
@@ -90,11 +82,12 @@ func (d *decoder) formatToCome(j *Job) string {
 // late in the stream are learned too. A job that needs a dictionary keeps it.
 func (d *decoder) defaultStreamHash(j *Job) {
 	data, m := &j.Data, &j.Model
-	limitsTerms := slices.ContainsFunc([]string{"max_terms", "words_only", "min_df", "max_df"}, func(key string) bool { return d.given(join("data.text", key)) })
+	limitsTerms := d.givenAny("data.text.max_terms", "data.text.words_only", "data.text.min_df", "data.text.max_df")
 	if data.Hash != nil || m.Init != "" || m.About().Values != kind.AnyValues || limitsTerms || data.Train.Format == "vw" {
 		return
 	}
-	data.Hash, j.AutoHash = &Hash{Bits: wideStreamBits}, true
+	data.Hash = &Hash{Bits: wideStreamBits}
+	j.AutoHash = true
 	if m.About().IsConvex() && m.RowLoss().Labels != kind.Classes {
 		data.Hash.Bits = narrowStreamBits
 	}
@@ -157,7 +150,7 @@ func (c *checker) streamSource(s *Source) {
 	switch {
 	case isStaged(s.Path) || s.Catalog != "":
 		c.fault("run.until", "needs a Kafka topic, a Kinesis stream, a Delta table or a directory as data.train, not a database, a catalog or a command; remove it")
-	case slices.Contains(besideFormats, s.Format):
+	case slices.Contains(labelFileFormats, s.Format):
 		c.fault("data.train.format", "%s cannot be read as a stream; convert the data with parley data convert, or remove run.until", s.Format)
 	}
 }
@@ -168,7 +161,8 @@ func (c *checker) streamTraining(j *Job) {
 	switch {
 	case c.isBad("model.kind") || c.isBad("optimizer.kind") || c.isBad("run.tolerance"):
 	case !m.About().Streams:
-		c.fault("model.kind", "%s cannot be trained on a stream; use %s, or remove run.until", m.Kind, orList(kind.Names(func(k *kind.Kind) bool { return k.Streams })))
+		c.fault("model.kind", "%s cannot be trained on a stream; use %s, or remove run.until",
+			m.Kind, orList(kind.Names(func(k *kind.Kind) bool { return k.Streams })))
 	case j.Method().FullBatch():
 		c.fault("optimizer.kind", "%s needs many passes over all rows, so it cannot be used with run.until; remove it", j.Optimizer.Kind)
 	case j.Run.Epochs != 1:
@@ -186,7 +180,7 @@ func (c *checker) publish(j *Job) {
 	p := j.Run.Publish
 	if _, err := time.ParseDuration(p.Every); err != nil {
 		c.fault("run.publish.every", "must be a duration with a unit, such as 30s, 5m or 1h30m, not %q", shorten(p.Every))
-	} else if fault := everyFault(p.Every); fault != "" {
+	} else if fault := intervalFault(p.Every); fault != "" {
 		c.fault("run.publish.every", "%s", fault)
 	}
 	if p.Require == "" {
@@ -219,8 +213,12 @@ func (j *Job) CheckRequirements() error {
 func (j *Job) StreamSettings() map[string]string {
 	d, m, o, r, s := j.Data, j.Model, j.Optimizer, j.Run, j.Data.Train
 	name, _, _ := strings.Cut(s.Path, "?")
-	d.Train, d.Test, d.Quality, d.Rules, d.Earlier, d.Cache, d.Stage = Source{}, nil, nil, 0, "", "", ""
-	m.Init, m.InitSHA256, m.Threshold, m.OpenLoss, o.Rate = "", "", nil, nil, 0
+	d.Train, d.Test, d.Quality = Source{}, nil, nil
+	d.Cache, d.Stage = "", ""
+	d.ResolvedData = ResolvedData{}
+	m.Init, m.InitSHA256 = "", ""
+	m.Threshold, m.OpenLoss = nil, nil
+	o.Rate = 0
 	all := map[string]string{"model.init": fmt.Sprint(j.Model.Init != "")}
 	if j.HasPenaltyFactors() { // so that releases without them do not continue the stream
 		all["model.penalty_factors"] = "true"

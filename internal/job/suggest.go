@@ -10,7 +10,7 @@ import (
 )
 
 // enumFault returns the message for a value that is not among the allowed ones.
-func enumFault(path, value string, allowed []string) string {
+func enumFault(value string, allowed []string) string {
 	use := orList(allowed)
 	if value == "" {
 		return "must not be empty; use " + use
@@ -54,8 +54,9 @@ var lossKeys = []string{"optimizer", "model.l1", "model.l2", "model.penalize_bia
 
 // applies reports whether the key at path applies to a model kind. All keys apply to an unknown kind.
 func applies(k *kind.Kind, path string) bool {
+	contains := func(key string) bool { return strings.HasPrefix(path+".", key+".") }
 	switch key, inModel := strings.CutPrefix(path, "model."); {
-	case k.Name == "", slices.ContainsFunc(k.TrainingKeys, func(key string) bool { return strings.HasPrefix(path+".", key+".") }):
+	case k.Name == "", slices.ContainsFunc(k.TrainingKeys, contains):
 		return true
 	case inModel && kind.With(key) != nil:
 		_, has := k.Key(key)
@@ -67,7 +68,7 @@ func applies(k *kind.Kind, path string) bool {
 	case path == "run.tolerance" || path == "model.l1" || path == "model.gam" || path == "model.interactions":
 		return k.IsConvex()
 	}
-	return len(k.Losses) > 0 || !slices.ContainsFunc(lossKeys, func(key string) bool { return strings.HasPrefix(path+".", key+".") })
+	return len(k.Losses) > 0 || !slices.ContainsFunc(lossKeys, contains)
 }
 
 // unknownKey reports an entry that the mapping at path, of struct t, does not have. If the entry is a
@@ -162,8 +163,7 @@ func nearestKey(k *kind.Kind, path, key string) string {
 	return best
 }
 
-// wordDistance is the distance of a key from a known one, which may also be one
-// of its words: batch_size is near batch.
+// wordDistance is the edit distance of a key from a known one, or 1 if that is one of its words, as in batch_size.
 func wordDistance(key, known string) int {
 	if len(key) <= maxWord && slices.Contains(strings.FieldsFunc(key, func(r rune) bool { return r == '_' || r == '-' }), known) {
 		return 1
@@ -191,7 +191,7 @@ func typoLimit(word string) int { return max(1, min(3, len(word)/3)) }
 // maxWord is the length up to which a word is compared with the known ones.
 const maxWord = 32
 
-// distance is Distance; long words are far from all.
+// distance is Distance, or a large number if a is too long to compare.
 func distance(a, b string) int {
 	if len(a) > maxWord {
 		return 1 << 20
@@ -199,9 +199,8 @@ func distance(a, b string) int {
 	return Distance(a, b)
 }
 
-// Distance returns the number of letters to insert, delete, replace or swap
-// with their neighbour that make a into b, whatever their case (optimal string
-// alignment, by rows of the usual table). Its time is the product of their lengths.
+// Distance returns the case-insensitive edit distance with transpositions (optimal string alignment), in quadratic
+// time.
 func Distance(a, b string) int {
 	a, b = strings.ToLower(a), strings.ToLower(b)
 	var before []int

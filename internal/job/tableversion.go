@@ -5,8 +5,7 @@ import (
 	"strconv"
 )
 
-// TableVersion chooses a version of a table: the number of one of Delta, or the id of a snapshot of
-// Iceberg, or the name of a branch or a tag there. "" is none.
+// TableVersion is a Delta version number, or an Iceberg snapshot id, branch or tag. "" is the latest.
 type TableVersion string
 
 // NumberOf returns the version with a number.

@@ -25,8 +25,9 @@ type TaskModel struct {
 
 // NewTask returns the job of a task. Databases and commands are staged in the directory stage. The output may be empty.
 func NewTask(t Task, source Source, stage, output string) *Job {
-	j := &Job{Name: t.Kind, Resolved: Resolved{Task: &t}, Output: output, Data: Data{Train: source, Stage: stage, ResolvedData: ResolvedData{Rules: Rules}, Cache: off},
-		Run: Run{ResolvedRun: ResolvedRun{Rules: RunRules}, Checkpoint: &Checkpoint{Every: off}}}
+	j := &Job{Name: t.Kind, Resolved: Resolved{Task: &t}, Output: output,
+		Data: Data{Train: source, Stage: stage, ResolvedData: ResolvedData{Rules: Rules}, Cache: off},
+		Run:  Run{ResolvedRun: ResolvedRun{Rules: RunRules}, Checkpoint: &Checkpoint{Every: off}}}
 	if len(t.Models) > 1 {
 		j.Data.Test = &source
 	}
@@ -37,8 +38,9 @@ func NewTask(t Task, source Source, stage, output string) *Job {
 func (j *Job) validateTask() error {
 	t := j.Task
 	want := NewTask(*t, j.Data.Train, j.Data.Stage, j.Output)
-	want.Data.Rules, want.Run.Rules = min(j.Data.Rules, Rules), min(j.Run.Rules, RunRules) // an earlier release may have submitted it
-	if want.Data.Test != nil && j.Data.Test != nil {                                       // its table may be pinned to another version
+	// An earlier release may have submitted the task.
+	want.Data.Rules, want.Run.Rules = min(j.Data.Rules, Rules), min(j.Run.Rules, RunRules)
+	if want.Data.Test != nil && j.Data.Test != nil { // its table may be pinned to another version
 		want.Data.Test = j.Data.Test
 	}
 	if t.Kind == "" || t.Kind != cleanName(t.Kind) || len(t.Models) < 1 || len(t.Models) > 2 || !bytes.Equal(want.Canonical(), j.Canonical()) {

@@ -27,7 +27,7 @@ type Text struct {
 	Normalize *bool  `json:"normalize,omitempty" jsonschema_description:"Whether documents are scaled to unit L2 norm; true by default only for tfidf."`
 }
 
-// text checks what no tag of data.text can say.
+// text checks the constraints of data.text that tags cannot express.
 func (c *checker) text(d *Data) {
 	const path = "data.text"
 	t := d.Text
@@ -42,7 +42,7 @@ func (c *checker) text(d *Data) {
 		c.fault(path+".ngrams", "must be the minimum and the maximum number of words, such as [1, 2], not [%d, %d]", n[0], n[1])
 	}
 	c.frequencies(t)
-	if _, given := c.at[path+".idf"]; t.Weight != "tfidf" && !c.isBad(path+".weight") && (given || t.IDF != "smooth") {
+	if t.Weight != "tfidf" && !c.isBad(path+".weight") && (c.given(path+".idf") || t.IDF != "smooth") {
 		c.fault(path+".idf", "does nothing for weight %s, only for tfidf; remove it", t.Weight)
 	}
 	if t.Sublinear && t.Weight == "binary" {
@@ -65,8 +65,8 @@ func (c *checker) frequencies(t *Text) {
 	if t.MaxDF > 1 && t.MaxDF != math.Trunc(t.MaxDF) {
 		c.fault(high, "must be a fraction up to 1 or a whole number of documents, not %v", t.MaxDF)
 	}
-	alike := (t.MinDF < 1) == (t.MaxDF <= 1) // two fractions or two counts
-	if alike && t.MinDF > t.MaxDF && !c.isBad(high) {
+	sameUnit := (t.MinDF < 1) == (t.MaxDF <= 1) // two fractions or two counts
+	if sameUnit && t.MinDF > t.MaxDF && !c.isBad(high) {
 		c.fault(low, "is more than data.text.max_df, %v: no term would be left", t.MaxDF)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"unicode"
 	"unicode/utf8"
 )
@@ -17,7 +18,7 @@ func (j *Job) Validate() error {
 	if j.Task != nil {
 		return j.validateTask()
 	}
-	c := checker{faultCollector: newReport(textSource{})}
+	c := checker{faultCollector: newFaultCollector(textSource{})}
 	c.job(j)
 	return c.err()
 }
@@ -45,10 +46,7 @@ func (c *checker) fault(path, format string, args ...any) {
 		return
 	}
 	at := path
-	for at != "" {
-		if _, ok := c.at[at]; ok {
-			break
-		}
+	for at != "" && !c.given(at) {
 		at = parentOf(at)
 	}
 	c.reject(c.at[at], path, format, args...)
@@ -57,14 +55,15 @@ func (c *checker) fault(path, format string, args ...any) {
 func (c *checker) fields(path string, v reflect.Value) {
 	for _, f := range fieldsOf(v.Type()) {
 		p := join(path, f.key)
-		_, given := c.at[p]
+		given := c.given(p)
 		value := v.FieldByIndex(f.index)
 		if f.optional && isEmpty(value) && !given {
 			continue
 		}
-		_, nested := isMapping(f.kind)
-		switch value = reflect.Indirect(value); {
-		case !value.IsValid(): // what was given was not understood
+		_, nested := isMapping(f.typ)
+		value = reflect.Indirect(value)
+		switch {
+		case !value.IsValid(): // the decoder has rejected the value
 		case f.rule.required && !nested && value.IsZero() && !given:
 			c.fault(p, "is required; add it%s", allowedValues(f.rule))
 		default:
@@ -87,8 +86,8 @@ func (c *checker) value(path string, v reflect.Value, r valueConstraints) {
 	case reflect.Struct:
 		c.fields(path, v)
 	case reflect.Slice:
-		if _, listed := c.at[itemOf(path, 0)]; v.Type() == namesType && v.Len() == 1 && !listed {
-			text = checkText(path, v.Index(0).String(), r)
+		if v.Type() == namesType && v.Len() == 1 && !c.given(itemOf(path, 0)) {
+			text = checkText(v.Index(0).String(), r)
 			break
 		}
 		text = checkLength(v.Len(), r)
@@ -102,7 +101,7 @@ func (c *checker) value(path string, v reflect.Value, r valueConstraints) {
 			c.names(path, reflect.ValueOf(w.ByClass()), classWeightBounds)
 			break
 		}
-		text = checkText(path, v.String(), r)
+		text = checkText(v.String(), r)
 	case reflect.Float64:
 		text = checkFloat(v.Float(), r)
 	case reflect.Int, reflect.Int64:
@@ -142,13 +141,13 @@ func checkLength(n int, r valueConstraints) string {
 	}
 }
 
-func checkText(path, s string, r valueConstraints) string {
+func checkText(s string, r valueConstraints) string {
 	switch {
 	case r.enum != nil:
 		if slices.Contains(r.enum, s) {
 			return ""
 		}
-		return enumFault(path, s, r.enum)
+		return enumFault(s, r.enum)
 	case s == "" && r.minLength != "":
 		return "must not be empty"
 	case !utf8Text(s):
@@ -164,8 +163,6 @@ func checkText(path, s string, r valueConstraints) string {
 func checkInt(i int64, r valueConstraints) string {
 	low, high := parseBound(r.min, math.MinInt64), parseBound(r.max, math.MaxInt64)
 	switch {
-	case low == high && i != low:
-		return fmt.Sprintf("must be %s (other values are not yet supported), not %d", r.min, i)
 	case i < low:
 		return fmt.Sprintf("must be at least %s, not %d", r.min, i)
 	case i > high:
@@ -199,7 +196,7 @@ func parseNumber(s string) float64 {
 	return f
 }
 
-// parseBound parses the bound of an integer, which is none when there is no text.
+// parseBound parses an integer bound, or returns none for "".
 func parseBound(s string, none int64) int64 {
 	if s == "" {
 		return none
@@ -207,15 +204,7 @@ func parseBound(s string, none int64) int64 {
 	return int64(parseNumber(s))
 }
 
-// utf8Text reports whether s is text on one line.
+// utf8Text reports whether s is valid UTF-8 without control characters.
 func utf8Text(s string) bool {
-	if !utf8.ValidString(s) {
-		return false
-	}
-	for _, r := range s {
-		if unicode.IsControl(r) {
-			return false
-		}
-	}
-	return true
+	return utf8.ValidString(s) && !strings.ContainsFunc(s, unicode.IsControl)
 }

@@ -57,7 +57,8 @@ var classWeightBounds = valueConstraints{min: "1e-9", max: "1e9"}
 // classWeights decodes a mapping into the ClassWeight v.
 func (d *decoder) classWeights(path string, n *yamlNode, v reflect.Value) {
 	var weights map[string]float64
-	if d.names(path, n, reflect.ValueOf(&weights).Elem(), classWeightBounds); weights == nil {
+	d.names(path, n, reflect.ValueOf(&weights).Elem(), classWeightBounds)
+	if weights == nil {
 		d.reject(n.at, path, "must have the weight of some class, as in {0: 1, 1: 5}")
 	}
 	text, _ := json.Marshal(weights) // finite numbers

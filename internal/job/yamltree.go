@@ -64,8 +64,7 @@ func (n *yamlNode) find(key string) *mappingEntry {
 	return &n.entries[i]
 }
 
-// parse reads the job file into a tree. It returns nil when the text is no
-// tree, and then it has reported why.
+// parse parses the job file. It returns nil after a fatal fault.
 func (r *faultCollector) parse(text []byte) *yamlNode {
 	if !r.readable(text) {
 		return nil
@@ -79,18 +78,17 @@ func (r *faultCollector) parse(text []byte) *yamlNode {
 	case doc.Kind == 0 || doc.Kind == yaml.ScalarNode && doc.Value == "" && doc.ShortTag() == "!!null":
 		r.add(textPosition{}, "", "the file is empty; a job needs at least data.train.path, model.kind and output")
 	case doc.Kind == yaml.AliasNode || doc.Kind == yaml.MappingNode:
-		return r.convert(doc)
+		return r.convert(doc, "", 0)
 	default:
 		r.add(at, "", "the file is not a mapping of keys; write lines such as \"output: runs/a9a\"")
 	}
 	return nil
 }
 
-// convert makes a checked tree of a document: nil after a fault that makes the
-// rest pointless.
-func (r *faultCollector) convert(doc *yaml.Node) *yamlNode {
-	c := yamlConverter{faultCollector: r}
-	tree := c.node(doc, "")
+// convert converts the document of the job file, or of an override at path. It returns nil after a fatal fault.
+func (r *faultCollector) convert(doc *yaml.Node, path string, override int) *yamlNode {
+	c := yamlConverter{faultCollector: r, override: override}
+	tree := c.node(doc, path)
 	if c.refused {
 		return nil
 	}
@@ -101,7 +99,7 @@ func (r *faultCollector) convert(doc *yaml.Node) *yamlNode {
 // line grows with the square of its length (5 s for one of 1 MiB).
 const maxLine = 64 << 10
 
-// readable checks that text is text, and reports the first byte that is not.
+// readable checks that text is UTF-8 without control characters and overlong lines.
 func (r *faultCollector) readable(text []byte) bool {
 	line := 1
 	for i, start := 0, 0; i < len(text); {
@@ -125,8 +123,7 @@ func (r *faultCollector) readable(text []byte) bool {
 	return true
 }
 
-// document parses text as one YAML document: Kind 0 when it is empty, nil
-// when it is broken. Of an override, at says which.
+// document parses one YAML document. The node has Kind 0 if text is empty, and is nil after a fault.
 func (r *faultCollector) document(text []byte, at textPosition) *yaml.Node {
 	loader, err := yaml.NewLoader(bytes.NewReader(text))
 	if err != nil {

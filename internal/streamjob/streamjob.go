@@ -68,7 +68,7 @@ type Outliers struct {
 	Place   string // of a recent one
 }
 
-// Prediction stands among the columns of Outliers for a predicted mean beyond its bounds.
+// Prediction is listed in Outliers.Columns if a predicted mean was clipped.
 const Prediction = "the prediction"
 
 // With returns the sum of o and later ones.
@@ -152,7 +152,7 @@ type Report struct {
 // MaxExamples bounds Report.Bad.
 const MaxExamples = 100
 
-// Scored is what a model made of some rows before it learned from them.
+// Scored is the result of progressive validation: rows are scored before the model learns from them.
 type Scored struct {
 	Rows    int64 // usable ones
 	Bad     int64
