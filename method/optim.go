@@ -57,7 +57,7 @@ func OwnState(m Method) func(pulled []float32) ([]float32, int) {
 }
 
 // fullBatch is training by a full-batch optimizer.
-type fullBatch struct{ optim.FullBatchOptimizer }
+type fullBatch struct{ optim.FullBatch }
 
 func newFullBatch(s Settings) (Method, error) {
 	p, err := optim.NewFullBatch(s.optim())
@@ -65,7 +65,7 @@ func newFullBatch(s Settings) (Method, error) {
 }
 
 func (p fullBatch) Server(span param.Span) ps.Method {
-	return ps.OptimizerMethod{FullBatchOptimizer: p.On(int(span.Lo), span.Len())}
+	return ps.OptimizerMethod{FullBatch: p.On(int(span.Lo), span.Len())}
 }
 
 func (p fullBatch) Worker(h *trainer.Host) trainer.FullBatch {

@@ -7,12 +7,11 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
-	"parley/internal/record"
 	"parley/ps/optim"
 )
 
 // OptimizerMethod is the FullBatch method that runs an optim.FullBatchOptimizer.
-type OptimizerMethod struct{ optim.FullBatchOptimizer }
+type OptimizerMethod struct{ optim.FullBatch }
 
 // Check implements FullBatch.
 func (OptimizerMethod) Check(spec Spec) error {
@@ -23,7 +22,7 @@ func (OptimizerMethod) Check(spec Spec) error {
 }
 
 // Bytes implements FullBatch. A new range holds no parameters yet.
-func (p OptimizerMethod) Bytes(spec Spec) int64 { return 8 * int64(p.Memory()) }
+func (p OptimizerMethod) Bytes(Spec) int64 { return 0 }
 
 // optimizerState is the state of a range under a full-batch method. Rounds of even numbers
 // gather gradients, those between take the totals of what all ranges have to be
@@ -43,10 +42,10 @@ func (p OptimizerMethod) Bytes(spec Spec) int64 { return 8 * int64(p.Memory()) }
 // on it.
 type optimizerState struct {
 	activeKeys
+	method      optim.FullBatch
 	optimizer   optim.FullBatchOptimizer
 	factors     factorLookup
-	lowest      param.Key // of the span
-	memory      []float64
+	lowest      param.Key    // of the span
 	state       []float32    // slot-major
 	old         []float32    // what workers read of the previous version
 	attachments [2][]float32 // of the version, and of the one before
@@ -55,7 +54,7 @@ type optimizerState struct {
 // NewState implements FullBatch.
 func (p OptimizerMethod) NewState(spec Spec) State {
 	t := &optimizerState{activeKeys: activeKeys{span: spec.Span.Len(), below: spec.penalized(), open: true, keys: []uint32{}},
-		optimizer: p.FullBatchOptimizer, factors: spec.factors(), lowest: spec.Span.Lo, memory: make([]float64, p.FullBatchOptimizer.Memory())}
+		method: p.FullBatch, optimizer: p.New(), factors: spec.factors(), lowest: spec.Span.Lo}
 	t.attachments[0] = t.attachment(0)
 	return t
 }
@@ -63,16 +62,14 @@ func (p OptimizerMethod) NewState(spec Spec) State {
 // allocate has the range hold some keys of the span, or all (nil), at zero.
 func (t *optimizerState) allocate(keys []uint32) {
 	t.activate(keys)
-	t.state, t.old = make([]float32, t.n*t.optimizer.Slots()), make([]float32, t.n*t.optimizer.Pulled())
+	t.state, t.old = make([]float32, t.n*t.method.Slots()), make([]float32, t.n*t.method.Pulled())
 	AdviseHugePages(t.state)
-	if p, ok := t.optimizer.(optim.Factored); ok && t.keys == nil {
-		t.optimizer = p.WithFactors(t.factors.all())
-	} else if ok {
-		t.optimizer = p.WithFactors(t.factors.of(t.keys))
+	factors := t.factors.of(t.keys)
+	if t.keys == nil {
+		factors = t.factors.all()
 	}
-	if p, ok := t.optimizer.(optim.KeyInitializer); ok {
-		p.Begin(t.state, t.n, func(place int) uint32 { return uint32(t.lowest) + uint32(t.offset(place)) })
-	}
+	key := func(place int) uint32 { return uint32(t.lowest) + uint32(t.offset(place)) }
+	t.optimizer.Begin(optim.Vectors{State: t.state, Keys: t.n, Penalized: t.penalized, Factors: factors, Key: key})
 }
 
 // admit has the range hold the keys of the first round, beside those that have initial weights.
@@ -90,7 +87,7 @@ func (t *optimizerState) admit(offsets []uint32) {
 }
 
 // scalarsOf returns the number of scalars at the end of a push.
-func scalarsOf(p optim.FullBatchOptimizer, w param.Worker, round param.Round) int {
+func scalarsOf(p optim.FullBatch, w param.Worker, round param.Round) int {
 	switch {
 	case round%2 == 0:
 		return 2
@@ -109,10 +106,10 @@ func (t *optimizerState) Apply(p *Push) {
 			t.admit(p.Offsets)
 		}
 		copy(t.old, t.state) // which Gather leaves as it is: so it holds for the next round too
-		sums := t.expand(numbers, p.Offsets, t.optimizer.Task(t.memory).Pushed(t.span))
-		t.optimizer.Gather(t.state, t.n, t.memory, sums, scalars[0], scalars[1], t.penalized)
+		sums := t.expand(numbers, p.Offsets, t.optimizer.Task().Pushed(t.span))
+		t.optimizer.Gather(sums, scalars[0], scalars[1])
 	} else {
-		t.optimizer.Move(t.state, t.n, t.memory, scalars, t.penalized)
+		t.optimizer.Move(scalars)
 	}
 	p.Release()
 	t.attachments[0] = t.attachment(param.Version(p.Round + 1))
@@ -125,7 +122,7 @@ const keysPerTask = 1 << 12
 func (t *optimizerState) partialSums() []float64 {
 	some := make([][]float64, max(1, (t.n+keysPerTask-1)/keysPerTask))
 	parallel.Do(len(some), 4*t.n, func(i int) { some[i] = t.partialSumsBetween(t.boundary(i*keysPerTask), t.boundary((i+1)*keysPerTask)) })
-	sum := linalg.NewTreeSum(t.optimizer.Terms())
+	sum := linalg.NewTreeSum(t.method.Terms())
 	for _, parts := range some {
 		if err := sum.Merge(parts); err != nil {
 			panic(err) // they are as Append has written them
@@ -154,12 +151,12 @@ func (t *optimizerState) boundary(place int) leafBoundary {
 
 // partialSumsBetween returns the parts of the sum between two cuts.
 func (t *optimizerState) partialSumsBetween(from, to leafBoundary) []float64 {
-	leaf, sum := make([]float64, t.optimizer.Terms()), linalg.NewTreeSum(t.optimizer.Terms())
+	leaf, sum := make([]float64, t.method.Terms()), linalg.NewTreeSum(t.method.Terms())
 	first, next := int(t.lowest/optim.LeafKeys), from.leaf
 	for lo, hi := from.place, 0; lo < to.place; lo = hi {
 		at := t.offset(lo) / optim.LeafKeys
 		hi = t.until(lo, (at+1)*optim.LeafKeys)
-		t.optimizer.Sum(leaf, t.state, t.n, lo, hi, t.memory, t.penalized)
+		t.optimizer.Sum(leaf, lo, hi)
 		sum.Skip(first+next, first+at)
 		sum.Add(first+at, leaf)
 		next = at + 1
@@ -170,7 +167,7 @@ func (t *optimizerState) partialSumsBetween(from, to leafBoundary) []float64 {
 
 // attachment returns the attachment of the responses at a version, which the range has reached.
 func (t *optimizerState) attachment(v param.Version) []float32 {
-	words := linalg.AppendWords(nil, []float64{float64(t.optimizer.Task(t.memory).In(t.optimizer.Part(t.memory))), t.optimizer.Loss(t.memory)})
+	words := linalg.AppendWords(nil, []float64{float64(t.optimizer.Task().In(t.optimizer.Part())), t.optimizer.Loss()})
 	if v%2 == 1 {
 		words = linalg.AppendWords(words, t.partialSums())
 	}
@@ -190,14 +187,14 @@ func (t *optimizerState) Weights(dst []float32) []float32 {
 	return append(dst, t.spread(t.state[t.n:2*t.n])...)
 }
 
-func (t *optimizerState) SetWeights(w []float32) {
-	t.allocate(nil)
-	copy(t.state, w)
-	copy(t.state[t.n:], w)
-}
+func (t *optimizerState) SetWeights(w []float32) { t.start(nil, w) }
 
 func (t *optimizerState) SetKeys(offsets []uint32, w []float32) {
-	t.allocate(append([]uint32{}, offsets...))
+	t.start(append([]uint32{}, offsets...), w)
+}
+
+func (t *optimizerState) start(keys []uint32, w []float32) {
+	t.allocate(keys)
 	copy(t.state, w)
 	copy(t.state[t.n:], w)
 	t.open = t.keys != nil
@@ -218,11 +215,11 @@ func (t *optimizerState) Save(s *Snapshot) {
 	s.Offsets = slices.Clone(t.keys)
 	s.State = resize(s.State, len(t.state))
 	copy(s.State, t.state)
-	s.Memory = linalg.AppendWords(nil, t.memory)
+	s.Memory = t.optimizer.Memory().Append(nil)
 }
 
 func (t *optimizerState) Load(s *Snapshot) error {
-	if err := (record.Fields{t.memory}).Decode(s.Memory); err != nil {
+	if err := t.optimizer.Memory().Decode(s.Memory); err != nil {
 		return err
 	}
 	t.allocate(slices.Clone(s.Offsets))
@@ -250,9 +247,9 @@ func (t *optimizerState) Attachment(_ param.Worker, previous bool) [][]float32 {
 }
 
 func (t *optimizerState) Accepts(p *Push) bool {
-	task := t.optimizer.Task(t.memory)
+	task := t.optimizer.Task()
 	switch {
-	case len(p.Change) != len(p.Offsets)*task.Pushed(t.span)+2*scalarsOf(t.optimizer, p.Worker, p.Round):
+	case len(p.Change) != len(p.Offsets)*task.Pushed(t.span)+2*scalarsOf(t.method, p.Worker, p.Round):
 		return false
 	case p.Round%2 == 1:
 		return len(p.Offsets) == 0
@@ -263,7 +260,7 @@ func (t *optimizerState) Accepts(p *Push) bool {
 }
 
 func (t *optimizerState) Floats(p *Push) []float32 {
-	return p.Change[:len(p.Offsets)*t.optimizer.Task(t.memory).Pushed(t.span)]
+	return p.Change[:len(p.Offsets)*t.optimizer.Task().Pushed(t.span)]
 }
 
 func (t *optimizerState) Close() {}
@@ -274,8 +271,8 @@ func (t *optimizerState) PendingKeyBytes() int64 {
 	if !t.open {
 		return 0
 	}
-	return 4 * int64(t.optimizer.Slots()+t.optimizer.Pulled())
+	return 4 * int64(t.method.Slots()+t.method.Pulled())
 }
 
 // L2 implements Range.L2.
-func (t *optimizerState) L2() float64 { return t.optimizer.Penalty(t.memory) }
+func (t *optimizerState) L2() float64 { return t.optimizer.Penalty() }

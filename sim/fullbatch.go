@@ -27,7 +27,7 @@ func newFullBatchDriver(t *trainerNode) *fullBatchDriver {
 	return &fullBatchDriver{node: t, ranges: ranges, group: trainer.NewFullBatchGroup(w.config.Job.Run.Workers, ranges, 1)}
 }
 
-func (w *World) program() optim.FullBatchOptimizer {
+func (w *World) program() optim.FullBatch {
 	return must(optim.NewFullBatch(optim.Settings{Kind: "lbfgs", L2: w.config.Job.Model.L2, Tolerance: w.config.Job.Run.Tolerance}))
 }
 

@@ -91,11 +91,12 @@ func curves(model *linear.Model, data *batch.CSR, point []float32) []float64 {
 }
 
 // solve runs a program on one range, and returns the accepted point.
-func solve(program optim.FullBatchOptimizer, model *linear.Model, data *batch.CSR, penalized int) (point []float32, passes int) {
+func solve(program optim.FullBatch, model *linear.Model, data *batch.CSR, penalized int) (point []float32, passes int) {
 	n := penalized + 1
-	state, memory := make([]float32, n*program.Slots()), make([]float64, program.Memory())
-	for ; passes < 500 && program.Task(memory) != param.Over; passes++ {
-		task, loss := program.Task(memory), 0.0
+	state, o := make([]float32, n*program.Slots()), program.New()
+	o.Begin(optim.Vectors{State: state, Keys: n, Penalized: penalized})
+	for ; passes < 500 && o.Task() != param.Over; passes++ {
+		task, loss := o.Task(), 0.0
 		sums, sum := make([]float64, n*task.Pushed(n)), linalg.NewTreeSum(program.Terms())
 		switch task {
 		case param.Product:
@@ -112,13 +113,13 @@ func solve(program optim.FullBatchOptimizer, model *linear.Model, data *batch.CS
 		default:
 			_, loss = model.Accumulate(data, every, state[:n], sums, nil, nil)
 		}
-		program.Gather(state, n, memory, linalg.Singles(sums), loss, float64(data.Rows()), penalized)
+		o.Gather(linalg.Singles(sums), loss, float64(data.Rows()))
 		leaf := make([]float64, program.Terms())
 		for lo := 0; lo < n; lo += optim.LeafKeys {
-			program.Sum(leaf, state, n, lo, min(n, lo+optim.LeafKeys), memory, penalized)
+			o.Sum(leaf, lo, min(n, lo+optim.LeafKeys))
 			sum.Add(lo/optim.LeafKeys, leaf)
 		}
-		program.Move(state, n, memory, sum.Total(), penalized)
+		o.Move(sum.Total())
 	}
 	return state[n : 2*n], passes // slot 1 is the accepted point
 }

@@ -42,10 +42,10 @@ func TestSearch(t *testing.T) {
 	model := modelOf("logistic", nil)
 	measure := func(s optim.Settings, lo int) (loss, l2 float64) {
 		program := must(optim.NewFullBatch(s)).On(lo, columns+1)
-		point, memory := searched(program, model, data)
+		point, l2 := searched(program, model, data)
 		sum := metric.NewSummary(int64(others.Rows()))
 		model.Evaluate(others, every, point, sum)
-		return sum.MeanLoss(), program.Penalty(memory)
+		return sum.MeanLoss(), l2
 	}
 	best := math.Inf(1)
 	for l2 := 1e-5; l2 < 100; l2 *= 2 {
@@ -67,12 +67,13 @@ func TestSearch(t *testing.T) {
 }
 
 // searched runs a program that may hold a part of the rows out.
-func searched(program optim.FullBatchOptimizer, model *linear.Model, data *batch.CSR) (point []float32, memory []float64) {
+func searched(program optim.FullBatch, model *linear.Model, data *batch.CSR) (point []float32, l2 float64) {
 	n := program.Slots() // floats a key
 	keys := 101
-	state, memory := make([]float32, keys*n), make([]float64, program.Memory())
+	state, o := make([]float32, keys*n), program.New()
+	o.Begin(optim.Vectors{State: state, Keys: keys, Penalized: keys - 1})
 	for range 2000 {
-		task, part := program.Task(memory), program.Part(memory)
+		task, part := o.Task(), o.Part()
 		if task == param.Over {
 			break
 		}
@@ -94,13 +95,13 @@ func searched(program optim.FullBatchOptimizer, model *linear.Model, data *batch
 		default:
 			rows, loss = model.Accumulate(data, keep, state[:keys], sums, nil, nil)
 		}
-		program.Gather(state, keys, memory, linalg.Singles(sums), loss, float64(rows), keys-1)
+		o.Gather(linalg.Singles(sums), loss, float64(rows))
 		leaf := make([]float64, program.Terms())
 		for lo := 0; lo < keys; lo += optim.LeafKeys {
-			program.Sum(leaf, state, keys, lo, min(keys, lo+optim.LeafKeys), memory, keys-1)
+			o.Sum(leaf, lo, min(keys, lo+optim.LeafKeys))
 			sum.Add(lo/optim.LeafKeys, leaf)
 		}
-		program.Move(state, keys, memory, sum.Total(), keys-1)
+		o.Move(sum.Total())
 	}
-	return state[keys : 2*keys], memory
+	return state[keys : 2*keys], o.Penalty()
 }

@@ -21,16 +21,16 @@ const (
 )
 
 // shouldSelectPenalty reports whether it is time to choose a penalty.
-func (g glmNewton) shouldSelectPenalty(memory []float64, decrease float64) bool {
-	value := memory[newtonValue]
-	return g.Criterion && memory[glmSelections] < maxSelections && decrease <= nearlyQuadratic*max(memory[newtonFirst]-value, g.noise(value))
+func (g *glmNewton) shouldSelectPenalty(decrease float64) bool {
+	value := g.objective
+	return g.Criterion && g.selections < maxSelections && decrease <= nearlyQuadratic*max(g.initial-value, g.noise(value))
 }
 
 // selectPenalty sets the penalty that the criterion prefers, and reports whether it has changed.
-func (g glmNewton) selectPenalty(state []float32, n int, memory, totals []float64, penalized int) bool {
-	loss := memory[newtonLoss] / memory[newtonWeight]
-	path := newRidgePath(state, n, loss, penalized)
-	level, least := memory[glmLevel], math.Inf(1)
+func (g *glmNewton) selectPenalty(totals []float64) bool {
+	loss := g.loss / g.weight
+	path := g.newRidgePath(loss)
+	level, least := g.level, math.Inf(1)
 	for at := highestLevel; at >= lowestLevel; at -= levelStep {
 		fit, freedom := path.at(timesPowerOfTen(g.l2, at))
 		score := fit + float64(freedom*g.noise(fit))
@@ -41,27 +41,29 @@ func (g glmNewton) selectPenalty(state []float32, n int, memory, totals []float6
 			level, least = at, score
 		}
 	}
-	change := math.Abs(level - memory[glmLevel])
-	if memory[glmSelections]++; change <= 1 {
-		memory[glmSelections] = maxSelections
+	change := math.Abs(level - g.level)
+	g.selections++
+	if change <= 1 {
+		g.selections = maxSelections
 	}
 	if change <= 2*levelStep {
 		return false
 	}
-	memory[glmLevel] = level
-	memory[newtonValue] = loss + float64(g.Penalty(memory)/2*totals[termDistance])
+	g.level = level
+	g.objective = loss + float64(g.Penalty()/2*totals[termDistance])
 	return true
 }
 
 // ridgePath is the quadratic model of the loss around a point, with the biases at their best, in
 // the basis of the Hessian's eigenvectors.
 type ridgePath struct {
-	loss, biases                  float64
-	curvatures, slopes, distances []float64
+	loss, biases                     float64
+	eigenvalues, gradient, distances []float64
 }
 
-func newRidgePath(state []float32, n int, loss float64, penalized int) *ridgePath {
-	h, gradient := hessianOf(state, n, hessianJitter), linalg.Doubles(slot(state, n, slotProduct))
+func (g *glmNewton) newRidgePath(loss float64) *ridgePath {
+	n, penalized := g.Keys, g.Penalized
+	h, gradient := g.hessian(hessianJitter), linalg.Doubles(g.slot(slotProduct))
 	for b := n - 1; b >= penalized; b-- { // Gaussian elimination of the biases
 		pivot := h[b*n+b]
 		if !(pivot > 0) {
@@ -77,15 +79,16 @@ func newRidgePath(state []float32, n int, loss float64, penalized int) *ridgePat
 	for i := range penalized {
 		copy(h[i*penalized:], h[i*n:i*n+penalized])
 	}
-	p := &ridgePath{loss: loss, biases: float64(n - penalized), slopes: make([]float64, penalized), distances: make([]float64, penalized)}
+	p := &ridgePath{loss: loss, biases: float64(n - penalized),
+		gradient: make([]float64, penalized), distances: make([]float64, penalized)}
 	if penalized == 0 {
 		return p
 	}
 	var vectors []float64
-	p.curvatures, vectors = linalg.NewSpectrum(h[:penalized*penalized], penalized).Eigen(penalized)
-	for i, distance := range fromPrior(state, n, penalized) {
+	p.eigenvalues, vectors = linalg.NewSpectrum(h[:penalized*penalized], penalized).Eigen(penalized)
+	for i, distance := range g.fromPrior() {
 		row := vectors[i*penalized:][:penalized]
-		linalg.AddScaled(p.slopes, row, gradient[i])
+		linalg.AddScaled(p.gradient, row, gradient[i])
 		linalg.AddScaled(p.distances, row, distance)
 	}
 	return p
@@ -94,10 +97,10 @@ func newRidgePath(state []float32, n int, loss float64, penalized int) *ridgePat
 // at returns the training loss and the effective degrees of freedom at the optimum for a penalty.
 func (p *ridgePath) at(l2 float64) (loss, freedom float64) {
 	loss, freedom = p.loss, p.biases
-	for i, e := range p.curvatures {
+	for i, e := range p.eigenvalues {
 		e = math.Abs(e) // below 0 only by rounding
-		step := -(p.slopes[i] + float64(l2*p.distances[i])) / (e + l2)
-		loss += float64(step * (p.slopes[i] + float64(e*step)/2))
+		step := -(p.gradient[i] + float64(l2*p.distances[i])) / (e + l2)
+		loss += float64(step * (p.gradient[i] + float64(e*step)/2))
 		freedom += e / (e + l2)
 	}
 	return loss, freedom

@@ -13,18 +13,6 @@ import (
 // sum of these, refined by a parabola, is then trained on all rows. All ranges get the same losses,
 // so they choose alike.
 
-// The memory behind that of glmNewton.
-const (
-	searchedFolds  = glmMemory + iota // that are complete
-	searchedWeight                    // of their held-out rows
-	searchedDepth                     // levels that any fold has reached
-	// searchedPath has the current fold's mean loss at each level, and searchedSums the sum of the
-	// losses of the complete folds.
-	searchedPath
-	searchedSums   = searchedPath + param.MaxLevels
-	searchedMemory = searchedSums + param.MaxLevels
-)
-
 const (
 	// A loss has clearly risen above the least one if by clearRise of the null model's loss. A
 	// thorough search goes on up to steepRise: between nearly collinear features there may be a
@@ -39,52 +27,54 @@ const (
 	weakCost = 0.5
 )
 
-// Part is the fold that is held out, from 1, or 0 when all rows are trained on.
-func (g glmNewton) Part(memory []float64) int {
-	if done := int(memory[searchedFolds]); done < g.folds {
-		return done + 1
+// fold returns the fold that is held out, from 1, or 0 when all rows are trained on.
+func (g *glmNewton) fold() int {
+	if g.foldsDone < g.folds {
+		return g.foldsDone + 1
 	}
 	return 0
 }
 
 // recordFoldLoss takes the loss of the held-out rows, and begins the next model.
-func (g glmNewton) recordFoldLoss(state []float32, n int, memory []float64) {
-	level, weight := int(-memory[glmLevel]), memory[newtonWeight]
-	path := memory[searchedPath:][:level+1]
-	path[level] = memory[newtonLoss] / max(weight, math.SmallestNonzeroFloat64)
-	memory[newtonTask], memory[newtonPoints] = float64(param.Diagonal), 0
-	late := 3*memory[glmPasses] > 2*float64(g.passes) // the rest is for the final model
-	if !late && g.tryWeakerPenalty(memory, path) {
-		memory[glmLevel]--
+func (g *glmNewton) recordFoldLoss() {
+	level, weight := int(-g.level), g.weight
+	path := g.path[:level+1]
+	path[level] = g.loss / max(weight, math.SmallestNonzeroFloat64)
+	g.restart()
+	late := 3*g.passes > 2*g.maxPasses // the rest is for the final model
+	if !late && g.tryWeakerPenalty(path) {
+		g.level--
 		return
 	}
 	for i := range param.MaxLevels { // levels that were not reached count as the last one
-		memory[searchedSums+i] += float64(weight * path[min(i, level)])
+		g.heldOutLoss[i] += float64(weight * path[min(i, level)])
 	}
-	memory[searchedWeight] += weight
-	memory[searchedDepth] = max(memory[searchedDepth], float64(len(path)))
-	memory[glmLevel] = 0
-	if memory[searchedFolds]++; late || g.Part(memory) == 0 {
-		memory[glmLevel], memory[searchedFolds] = -g.bestLevel(memory), float64(g.folds)
+	g.heldOutWeight += weight
+	g.depth = max(g.depth, len(path))
+	g.level = 0
+	g.foldsDone++
+	if late || g.fold() == 0 {
+		g.level = -g.bestLevel()
+		g.foldsDone = g.folds
 	}
 	if g.folds > 1 { // the next fold's rows were trained on
-		copy(slot(state, n, slotTrialPoint), slot(state, n, slotStart))
-		copy(slot(state, n, slotPoint), slot(state, n, slotStart))
-		memory[glmBegun] = 0
+		copy(g.slot(slotTrialPoint), g.slot(slotStart))
+		copy(g.slot(slotPoint), g.slot(slotStart))
+		g.begun = false
 	}
 }
 
 // tryWeakerPenalty reports whether a weaker penalty is worth trying after a path of losses.
-func (g glmNewton) tryWeakerPenalty(memory, path []float64) bool {
+func (g *glmNewton) tryWeakerPenalty(path []float64) bool {
 	level, least := len(path)-1, slices.Min(path)
-	last, sums := path[level], memory[searchedSums:][:int(memory[searchedDepth])]
+	last, sums := path[level], g.heldOutLoss[:g.depth]
 	switch {
 	case level+1 >= min(g.Levels, param.MaxLevels):
 		return false
 	case level == 0 || len(sums) > 0 && level <= slices.Index(sums, slices.Min(sums)): // other folds went further
 		return true
 	case g.Thorough:
-		return last <= least+steepRise*g.NullLoss
+		return last <= least+float64(steepRise*g.NullLoss)
 	case !(last <= least+float64(clearRise*g.NullLoss)):
 		return false
 	case level+1 < g.MinLevels:
@@ -95,8 +85,8 @@ func (g glmNewton) tryWeakerPenalty(memory, path []float64) bool {
 }
 
 // bestLevel returns the level, with its fraction, that the folds prefer.
-func (g glmNewton) bestLevel(memory []float64) float64 {
-	sums, weight := slices.Clone(memory[searchedSums:][:int(memory[searchedDepth])]), memory[searchedWeight]
+func (g *glmNewton) bestLevel() float64 {
+	sums, weight := slices.Clone(g.heldOutLoss[:g.depth]), g.heldOutWeight
 	nat := float64(g.noise(slices.Min(sums)/max(weight, math.SmallestNonzeroFloat64)) * weight)
 	for level := range sums {
 		sums[level] += float64(weakCost * nat * float64(max(0, level-g.MinLevels)))
@@ -107,8 +97,14 @@ func (g glmNewton) bestLevel(memory []float64) float64 {
 		return float64(best)
 	}
 	before, after := sums[best-1]-sums[best], sums[best+1]-sums[best]
-	if bend := before + after; bend > 0 && bend <= math.MaxFloat64 {
-		return float64(best) + max(-0.5, min(0.5, (before-after)/(2*bend)))
+	return float64(best) + parabolaVertex(before-after, before+after)
+}
+
+// parabolaVertex returns the position of the minimum of a parabola f, limited to ±0.5, or 0 if it has none. It takes
+// f(-1) - f(1), and the second difference f(-1) - 2·f(0) + f(1).
+func parabolaVertex(difference, second float64) float64 {
+	if second > 0 && second <= math.MaxFloat64 {
+		return max(-0.5, min(0.5, difference/(2*second)))
 	}
-	return float64(best)
+	return 0
 }

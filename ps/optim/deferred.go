@@ -76,7 +76,8 @@ func idleStepOf(rule Rule) idleStep {
 		return idleStepOf(r.Rule)
 	case endless: // the average and the distance from it shrink alike
 		s := idleStepOf(r.Rule)
-		if s.weights++; s.accumulator > 0 {
+		s.weights++
+		if s.accumulator > 0 {
 			s.accumulator++
 		}
 		return s
@@ -132,7 +133,8 @@ func (r DeferredL2) CatchUp(state []float32, clock float64, factors PenaltyFacto
 			z /= float32(math.Sqrt(float64(squares[i]))) + epsilon
 		}
 		growth := exp32(z)
-		if weights[i] /= growth; r.idle.weights > 1 {
+		weights[i] /= growth
+		if r.idle.weights > 1 {
 			state[n+i] /= growth
 		}
 	}

@@ -69,7 +69,8 @@ func (r endless) Combine(dst, src, change []float32, touched []uint32, round Rou
 		}
 		history[i] = min(history[i]+rows, historyRows)
 		averages[i] += float32(min(1, averagedShare*rows/(history[i]+initial)) * (own[i] - averages[i]))
-		if own[i] -= averages[i]; r.forgets && workers > 0 {
+		own[i] -= averages[i]
+		if r.forgets && workers > 0 {
 			own[n+i] *= kept
 		}
 	}

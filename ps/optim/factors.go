@@ -4,27 +4,6 @@ package optim
 // L2 penalty by f² (see scaling.Penalty). Without elements, all factors are 1.
 type PenaltyFactors []float32
 
-// Factored is a FullBatchOptimizer that supports penalty factors.
-type Factored interface {
-	// WithFactors returns the optimizer for a state whose keys have these factors.
-	WithFactors(PenaltyFactors) FullBatchOptimizer
-}
-
-func (l lbfgs) WithFactors(f PenaltyFactors) FullBatchOptimizer {
-	l.factors = f
-	return l
-}
-
-func (g glmNewton) WithFactors(f PenaltyFactors) FullBatchOptimizer {
-	g.factors = f
-	return g
-}
-
-func (q quantileNewton) WithFactors(f PenaltyFactors) FullBatchOptimizer {
-	q.factors = f
-	return q
-}
-
 // times returns x times the factor of key i.
 func (f PenaltyFactors) times(i int, x float64) float64 {
 	if len(f) == 0 {

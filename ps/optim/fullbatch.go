@@ -3,6 +3,7 @@ package optim
 import (
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
+	"parley/internal/record"
 )
 
 // FullBatchOptimizer is an optimizer that uses all rows in each step, such as Newton's method or L-BFGS. Its
@@ -12,109 +13,119 @@ import (
 // added, and each range gets the same totals, from which Move computes the next trial point. So all ranges
 // make the same decisions without talking to each other.
 //
-// The state is laid out as for a Rule. Slot 0 is the trial point. Slot 1 is the last accepted point, which
-// has the lowest objective so far. The memory is the optimizer's scalar state, which is the same on all
-// ranges.
-//
-// A FullBatchOptimizer is immutable and safe for concurrent use.
+// An optimizer belongs to one range. Only Sum may be called concurrently.
 type FullBatchOptimizer interface {
-	// On returns the optimizer as the range of n keys from lo on runs it.
-	On(lo, n int) FullBatchOptimizer
-	// Slots returns the floats that a server keeps a key, Pulled how many of them workers
-	// read, Memory the float64s that it keeps beside them, Terms the number of terms.
-	Slots() int
-	Pulled() int
-	Memory() int
-	Terms() int
-	// Task says what the next contributions are, to a gathering round.
-	Task(memory []float64) param.FullBatchTask
-	// Part is the part of the rows that these contributions do without, or that ValidationLoss is for;
-	// 0 is none. It may carry a stage (param.WithStage).
-	Part(memory []float64) int
-	// Penalty returns the l2 of the objective.
-	Penalty(memory []float64) float64
+	shape() shape
+	// Begin gives the optimizer its vectors, which are all zeros. It is called again if they are reallocated.
+	Begin(Vectors)
+	// Memory lists the scalar state, which is the same on all ranges.
+	Memory() record.Fields
+	// Task says what workers compute in the next pass.
+	Task() param.FullBatchTask
+	// Part is the fold that the task holds out, or that ValidationLoss is for. Folds count from 1, and 0 is none.
+	// It may carry a stage (param.WithStage).
+	Part() int
+	// Penalty returns the current L2 regularization strength.
+	Penalty() float64
 	// Loss returns the sum of the rows' losses at the last trial point.
-	Loss(memory []float64) float64
+	Loss() float64
 	// Progress reports how far the optimizer has come. It does not affect training.
-	Progress(memory []float64) Progress
-	// Gather takes the sums over workers: of what the task has for n keys, slot-major, of
-	// the losses and of the rows' weights. Keys below penalized are subject to l2 and l1. What
-	// workers read stays as it is.
-	Gather(state []float32, n int, memory []float64, sums []float32, loss, weight float64, penalized int)
-	// Sum sets dst to the terms of keys lo to hi-1 of n after Gather.
-	Sum(dst []float64, state []float32, n, lo, hi int, memory []float64, penalized int)
+	Progress() Progress
+	// Gather takes the sums over all rows: the task's values, slot-major, the loss and the sample weight. It does
+	// not change the slots that workers pull.
+	Gather(sums []float32, loss, weight float64)
+	// Sum sets dst to the terms of keys lo to hi-1, after Gather.
+	Sum(dst []float64, lo, hi int)
 	// Move takes the terms of all keys of all ranges.
-	Move(state []float32, n int, memory, totals []float64, penalized int)
+	Move(totals []float64)
 }
 
-// KeyInitializer is a FullBatchOptimizer that needs the indices of a range's parameters, to seed their random
-// numbers.
-type KeyInitializer interface {
-	// Begin is called with the state of n keys, which is all zeros. key returns the one at a place.
-	Begin(state []float32, n int, key func(place int) uint32)
+// Vectors is the state that a FullBatchOptimizer has for each key of its range.
+type Vectors struct {
+	State     []float32 // slot-major, as for a Rule
+	Keys      int       // the length of a slot
+	Penalized int       // the number of leading keys that are regularized
+	Factors   PenaltyFactors
+	// Key returns the key at a position. Random numbers are seeded by it, so they do not depend on the ranges.
+	Key func(position int) uint32
 }
+
+// The first slots of every FullBatchOptimizer.
+const (
+	slotTrialPoint = iota // what workers evaluate next
+	slotPoint             // the last accepted point, which is the model
+)
+
+// Begin implements FullBatchOptimizer.
+func (v *Vectors) Begin(vectors Vectors) { *v = vectors }
+
+func (v *Vectors) slot(s int) []float32 { return v.State[s*v.Keys : (s+1)*v.Keys] }
 
 // LeafKeys is the number of neighbouring keys whose terms are summed as one leaf of
 // linalg.TreeSum; ranges of an optimizer's keys are cut at multiples of it.
 const LeafKeys = 16
 
-// keysPerTask is how many neighbouring keys one goroutine takes at a time.
-const keysPerTask = 1 << 13
+// parallelSpans calls part with spans that cover n keys, from several goroutines if there are many.
+func parallelSpans(n int, part func(lo, hi int)) { parallel.Spans(n, 1<<13, 2*n, part) }
 
-// parallelSpans calls part with spans that cover n keys, from several goroutines if there are many:
-// what it does to a key must not depend on others.
-func parallelSpans(n int, part func(lo, hi int)) {
-	parallel.Do((n+keysPerTask-1)/keysPerTask, 2*n, func(i int) { part(i*keysPerTask, min(n, (i+1)*keysPerTask)) })
-}
-
-// meanGradient sets dst to sums·scale, with l2·x of the regularized keys.
-func meanGradient(dst, x, sums []float32, scale, l2 float64, factors PenaltyFactors, penalized int) {
+// meanGradient sets dst to sums·scale. Unless x is nil, it adds l2·x for the regularized keys.
+func (v *Vectors) meanGradient(dst, sums []float32, scale float64, x []float32, l2 float64) {
+	penalized, factors := min(v.Penalized, len(x)), v.Factors
 	parallelSpans(len(dst), func(lo, hi int) {
 		for i := lo; i < hi; i++ {
-			v := float64(float64(sums[i]) * scale)
+			g := float64(float64(sums[i]) * scale)
 			if i < penalized {
-				v += float64(factors.squareTimes(i, l2) * float64(x[i]))
+				g += float64(factors.squareTimes(i, l2) * float64(x[i]))
 			}
-			dst[i] = float32(v)
+			dst[i] = float32(g)
 		}
 	})
 }
 
-// NewFullBatch returns the optimizer that the settings name, or nil if they name a Rule. Its errors are
-// Invalid and name the setting.
-func NewFullBatch(s Settings) (FullBatchOptimizer, error) {
-	switch s.Kind {
-	case "lbfgs", "newton":
-	case "gibbs":
+// FullBatch is the configuration of a FullBatchOptimizer. It is immutable.
+type FullBatch struct {
+	shape
+	settings Settings
+	lo, n    int // the range
+}
+
+type shape struct{ slots, pulled, terms int }
+
+// Slots returns the floats that a range stores for each key.
+func (s shape) Slots() int { return s.slots }
+
+// Pulled returns the number of leading slots that workers read.
+func (s shape) Pulled() int { return s.pulled }
+
+// Terms returns the number of terms.
+func (s shape) Terms() int { return s.terms }
+
+// NewFullBatch checks the settings of a full-batch optimizer. Its errors are Invalid and name the setting.
+func NewFullBatch(s Settings) (FullBatch, error) {
+	if err := s.checkFullBatch(); err != nil {
+		return FullBatch{}, err
+	}
+	return FullBatch{settings: s}.On(0, 0), nil
+}
+
+// On returns the configuration for the range of n keys that starts at lo.
+func (f FullBatch) On(lo, n int) FullBatch {
+	f.lo, f.n = lo, n
+	f.shape = f.New().shape()
+	return f
+}
+
+// New returns an optimizer in its initial state.
+func (f FullBatch) New() FullBatchOptimizer {
+	switch s := f.settings; {
+	case s.Kind == "lbfgs":
+		return &lbfgs{l1: s.L1, l2: s.L2, tolerance: s.Tolerance}
+	case s.Kind == "gibbs":
 		return newGibbs(s)
-	case "stagewise":
-		return newStagewise(s)
-	default:
-		return nil, nil
+	case s.Kind == "stagewise":
+		return newStagewise(s, f.n)
+	case s.Solver != nil:
+		return newGLMNewton(s, f.n)
 	}
-	switch {
-	case !(s.L2 >= 0) || s.L2 > maxSetting:
-		return nil, param.Errorf(param.Invalid, "l2 %v: must be at least 0 and finite", s.L2)
-	case !(s.L1 >= 0) || s.L1 > maxSetting:
-		return nil, param.Errorf(param.Invalid, "l1 %v: must be at least 0 and finite", s.L1)
-	case s.L1 > 0 && s.Kind != "lbfgs":
-		return nil, param.Errorf(param.Invalid, "l1 %v with optimizer %s, which needs a smooth objective: use lbfgs, or set l1 to 0", s.L1, s.Kind)
-	case !(s.Tolerance > 0) || s.Tolerance >= 1:
-		return nil, param.Errorf(param.Invalid, "tolerance %v: must be above 0 and below 1", s.Tolerance)
-	}
-	if s.Kind == "newton" {
-		m := newton{l2: s.L2, tolerance: s.Tolerance}
-		if s.Solver != nil {
-			g := glmNewton{newton: m, NewtonSettings: *s.Solver, folds: min(s.Parts, param.Parts), passes: s.Passes}
-			if g.Smoothing > 0 {
-				return quantileNewton{g}, nil
-			}
-			return g, nil
-		}
-		if s.Parts > 0 {
-			return legacyL2Search{newton: m, parts: min(s.Parts, param.Parts), passes: s.Passes}, nil
-		}
-		return m, nil
-	}
-	return lbfgs{l1: s.L1, l2: s.L2, tolerance: s.Tolerance}, nil
+	return newLegacyNewton(f.settings, f.lo, f.n)
 }

@@ -7,6 +7,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
+	"parley/internal/record"
 )
 
 // gibbsSampler finds the weights and factors of a factorization machine as the mean of their
@@ -30,13 +31,23 @@ import (
 type gibbsSampler struct {
 	width  int // K
 	seed   uint64
-	known  bool // the precision of the labels is 1, as for two classes
+	binary bool // the precision of the labels is 1, as for two classes
 	refits bool // see Settings.Refit
+	Vectors
+
+	loss, rows float64 // of the last pass
+	passes     int
+	sweeps     int     // begun so far
+	variance   float64 // of the labels
+	weight     float64 // the total sample weight
+	group      int     // of columns, which the next pass is for; the first of a sweep is 0
+	done       bool
+	groupMeans []float64 // K for each group
 }
 
 const (
-	// firstSweeps are not in the mean: the parameters are not near to what they will be.
-	firstSweeps = 25
+	// burnInSweeps are not in the mean: the parameters are not near to what they will be.
+	burnInSweeps = 25
 	// meanSweeps are what the mean is over.
 	meanSweeps = 75
 	// refitSweeps follow them. They are for the columns whose curvature is that of more than frequent
@@ -59,93 +70,82 @@ const (
 	termBias             // the gradient at the bias, if the round is for that
 	termCurvature        // the curvature there
 	termCovered          // the curvature at the weights of the columns
-	termTurn             // the products of all factors now and their means, summed over all columns
+	termRotation         // the products of all factors now and their means, summed over all columns
 )
 
-// The memory.
-const (
-	gibbsLoss     = iota
-	gibbsRows     // how many there are
-	gibbsRounds   // pairs of them, so far
-	gibbsSweeps   // begun so far
-	gibbsVariance // of the labels
-	gibbsWeight   // the sum of the rows' weights
-	gibbsGroup    // of columns, which the next round is for; the first of a sweep is 0
-	gibbsOver
-	gibbsMeans // of the factors of each group, K a group
-)
-
-func newGibbs(s Settings) (FullBatchOptimizer, error) {
-	if s.Block < 2 {
-		return nil, param.Errorf(param.Invalid, "optimizer gibbs requires a model with latent factors, not %d parameters per column", s.Block)
-	}
-	return gibbsSampler{width: s.Block, seed: s.Seed, known: s.Classes, refits: s.Refit}, nil
+func newGibbs(s Settings) *gibbsSampler {
+	return &gibbsSampler{width: s.Block, seed: s.Seed, binary: s.Classes, refits: s.Refit,
+		groupMeans: make([]float64, param.MostGroups*s.Block)}
 }
 
-func (gibbsSampler) Pulled() int                       { return 1 }
-func (m gibbsSampler) Memory() int                     { return gibbsMeans + param.MostGroups*m.width }
-func (m gibbsSampler) Slots() int                      { return slotSums + param.Blocks(m.width).Pushed(0) }
-func (m gibbsSampler) Terms() int                      { return 2*m.width + termTurn + (m.width-1)*(m.width-1) }
-func (m gibbsSampler) On(lo, n int) FullBatchOptimizer { return m }
+func (m *gibbsSampler) shape() shape {
+	rank := m.width - 1
+	return shape{slots: slotSums + param.Blocks(m.width).Pushed(0), pulled: 1, terms: 2*m.width + termRotation + rank*rank}
+}
 
-func (m gibbsSampler) Task(memory []float64) param.FullBatchTask {
-	if memory[gibbsOver] != 0 {
+func (m *gibbsSampler) Memory() record.Fields {
+	return record.Fields{&m.loss, &m.rows, &m.passes, &m.sweeps, &m.variance, &m.weight, &m.group, &m.done, m.groupMeans}
+}
+
+func (m *gibbsSampler) Task() param.FullBatchTask {
+	if m.done {
 		return param.Over
 	}
 	return param.Blocks(m.width)
 }
 
 // Part implements [FullBatchOptimizer]: all rows count in each round.
-func (gibbsSampler) Part([]float64) int { return 0 }
+func (m *gibbsSampler) Part() int { return 0 }
 
 // Penalty implements [FullBatchOptimizer]: each group of columns has its own, which is drawn with them.
-func (gibbsSampler) Penalty([]float64) float64 { return 0 }
+func (m *gibbsSampler) Penalty() float64 { return 0 }
 
-func (gibbsSampler) Loss(memory []float64) float64 { return memory[gibbsLoss] }
+func (m *gibbsSampler) Loss() float64 { return m.loss }
 
-// Begin notes which columns are held: random numbers follow from their keys.
-func (m gibbsSampler) Begin(state []float32, n int, key func(place int) uint32) {
-	columns := slot(state, n, slotColumn)
-	for at := 0; at < n; at += m.width {
-		columns[at] = math.Float32frombits(key(at))
+// Begin stores the first key of each column, which seeds its random numbers.
+func (m *gibbsSampler) Begin(v Vectors) {
+	m.Vectors = v
+	for at := 0; at < m.Keys; at += m.width {
+		m.slot(slotColumn)[at] = math.Float32frombits(v.Key(at))
 	}
 }
 
 // column returns the first key of the column at a place, and the mean square of its values.
 // What is said of parameters before a row is seen is of their effect with such values: so the
 // unit of a number makes no difference.
-func (m gibbsSampler) column(state []float32, n, at int) (key uint32, square float64) {
-	of := state[slotColumn*n+at:]
+func (m *gibbsSampler) column(at int) (key uint32, square float64) {
+	of := m.State[slotColumn*m.Keys+at:]
 	return math.Float32bits(of[0]), float64(of[1])
 }
 
-func (m gibbsSampler) Gather(state []float32, n int, memory []float64, sums []float32, loss, rows float64, _ int) {
-	memory[gibbsLoss], memory[gibbsRows] = loss, rows
-	copy(state[slotSums*n:], sums)
+func (m *gibbsSampler) Gather(sums []float32, loss, rows float64) {
+	m.loss, m.rows = loss, rows
+	copy(m.State[slotSums*m.Keys:], sums)
 }
 
 // inCurrentGroup reports whether the round is for the column at a place.
-func (m gibbsSampler) inCurrentGroup(state []float32, n, at int) bool {
-	return state[(slotSums+1)*n+at] > 0
+func (m *gibbsSampler) inCurrentGroup(at int) bool {
+	return m.State[(slotSums+1)*m.Keys+at] > 0
 }
 
-func (m gibbsSampler) Sum(dst []float64, state []float32, n, lo, hi int, _ []float64, penalized int) {
+func (m *gibbsSampler) Sum(dst []float64, lo, hi int) {
+	state, n := m.State, m.Keys
 	clear(dst)
 	more := dst[2*m.width:]
 	for i := lo; i < hi; i++ {
 		f := i % m.width
-		if f > 0 && i < penalized {
-			_, square := m.column(state, n, i-f)
+		if f > 0 && i < m.Penalized {
+			_, square := m.column(i - f)
 			now := float64(float64(state[i]) * square)
-			products := more[termTurn+(f-1)*(m.width-1):]
-			for g, mean := range slot(state, n, slotPoint)[i-f+1 : i-f+m.width] {
+			products := more[termRotation+(f-1)*(m.width-1):]
+			for g, mean := range m.slot(slotPoint)[i-f+1 : i-f+m.width] {
 				products[g] += float64(now * float64(mean))
 			}
 		}
 		switch {
-		case !m.inCurrentGroup(state, n, i-f):
-		case i < penalized:
-			_, square := m.column(state, n, i-f)
+		case !m.inCurrentGroup(i - f):
+		case i < m.Penalized:
+			_, square := m.column(i - f)
 			x := float64(float64(state[i]) * math.Sqrt(square))
 			dst[f] += float64(x * x)
 			dst[m.width+f] += x
@@ -159,55 +159,58 @@ func (m gibbsSampler) Sum(dst []float64, state []float32, n, lo, hi int, _ []flo
 	}
 }
 
-func (m gibbsSampler) Move(state []float32, n int, memory, totals []float64, penalized int) {
-	if memory[gibbsOver] != 0 {
+func (m *gibbsSampler) Move(totals []float64) {
+	state, n := m.State, m.Keys
+	if m.done {
 		return
 	}
 	more := totals[2*m.width:]
 	shift := 0.0                 // of the bias
 	if more[termCurvature] > 0 { // the round is for the bias, with which a sweep begins
-		memory[gibbsSweeps]++
+		m.sweeps++
 	}
-	if memory[gibbsSweeps] > firstSweeps+meanSweeps {
-		m.refit(state, n, memory, more, penalized)
+	if m.sweeps > burnInSweeps+meanSweeps {
+		m.refit(more)
 		return
 	}
 	if more[termCurvature] > 0 {
-		shift, memory[gibbsGroup] = more[termBias]/more[termCurvature], 0
-		if penalized < n {
-			state[penalized] += float32(shift)
-			m.mean(&state[n+penalized], float64(state[penalized])+m.pairs(memory), memory)
+		shift = more[termBias] / more[termCurvature]
+		m.group = 0
+		if m.Penalized < n {
+			state[m.Penalized] += float32(shift)
+			m.mean(&state[n+m.Penalized], float64(state[m.Penalized])+m.pairs())
 		}
 	}
-	if memory[gibbsRounds] == 0 {
-		m.initialize(state, n, memory, more, penalized)
+	if m.passes == 0 {
+		m.initialize(more)
 	} else {
-		m.sampleColumns(state, n, memory, totals, shift, penalized)
+		m.sampleColumns(totals, shift)
 	}
-	if memory[gibbsRounds] > 0 && more[termCurvature] > 0 {
-		m.alignFactors(state, memory, slices.Clone(more[termTurn:]), penalized)
+	if m.passes > 0 && more[termCurvature] > 0 {
+		m.alignFactors(slices.Clone(more[termRotation:]))
 	}
-	memory[gibbsRounds]++
+	m.passes++
 }
 
 // refit fits the bias and the weights of frequent columns to the mean of the factors. Factors of
 // different columns are correlated, so the pairs of their means are not the mean of their pairs, and
 // with many values in a row the difference adds up. The last round is for the bias alone, so the mean
 // prediction is the mean label.
-func (m gibbsSampler) refit(state []float32, n int, memory, more []float64, penalized int) {
-	sweep, begins := memory[gibbsSweeps]-firstSweeps-meanSweeps, more[termCurvature] > 0
-	asked, point := slot(state, n, slotTrialPoint), slot(state, n, slotPoint)
+func (m *gibbsSampler) refit(more []float64) {
+	state, n := m.State, m.Keys
+	sweep, begins := m.sweeps-burnInSweeps-meanSweeps, more[termCurvature] > 0
+	trial, point := m.slot(slotTrialPoint), m.slot(slotPoint)
 	switch {
 	case !m.refits:
-		memory[gibbsOver] = 1
+		m.done = true
 		return
 	case begins && sweep == 1: // the sums are of the last draw
 	case begins:
-		if penalized < n {
-			point[penalized] += float32(more[termBias] / more[termCurvature])
+		if m.Penalized < n {
+			point[m.Penalized] += float32(more[termBias] / more[termCurvature])
 		}
 		if sweep > refitSweeps {
-			memory[gibbsOver] = 1
+			m.done = true
 			break
 		}
 		fallthrough
@@ -216,37 +219,38 @@ func (m gibbsSampler) refit(state []float32, n int, memory, more []float64, pena
 		if begins {
 			shift = more[termBias] / more[termCurvature]
 		}
-		for at := 0; at < penalized; at += m.width {
+		for at := 0; at < m.Penalized; at += m.width {
 			gradient, curvature := float64(state[slotSums*n+at]), float64(state[(slotSums+1)*n+at])
-			if _, square := m.column(state, n, at); curvature > float64(frequentRows*square) {
+			if _, square := m.column(at); curvature > float64(frequentRows*square) {
 				point[at] += float32(gradient/curvature - shift)
 			}
 		}
 	}
-	copy(asked, point)
+	copy(trial, point)
 }
 
 // initialize takes the variance of the labels, and the first factors that are not 0. Where all
 // labels are the same, there is nothing to learn but that.
-func (m gibbsSampler) initialize(state []float32, n int, memory, more []float64, penalized int) {
+func (m *gibbsSampler) initialize(more []float64) {
+	state, n := m.State, m.Keys
 	variance := 1.0
-	if !m.known {
+	if !m.binary {
 		mean := more[termBias] / more[termCurvature]
-		variance = float64(2*memory[gibbsLoss])/more[termCurvature] - float64(mean*mean)
+		variance = float64(2*m.loss)/more[termCurvature] - float64(mean*mean)
 		if !(variance > float64(1e-12*float64(mean*mean))) {
-			memory[gibbsOver] = 1
+			m.done = true
 			return
 		}
 	}
-	memory[gibbsVariance], memory[gibbsWeight] = variance, more[termCurvature]
+	m.variance, m.weight = variance, more[termCurvature]
 	size := float64(firstFactors * math.Sqrt(math.Sqrt(variance)))
-	for at := 0; at < penalized; at += m.width {
+	for at := 0; at < m.Penalized; at += m.width {
 		squares, values := state[slotSums*n+at], state[(slotSums+1)*n+at] // see param.Blocks
 		if !(squares > 0) {
 			continue
 		}
 		state[slotColumn*n+at+1] = squares / values
-		key, square := m.column(state, n, at)
+		key, square := m.column(at)
 		for f := 1; f < m.width; f++ {
 			state[at+f] = float32(size * normal(m.seed, 0, key+uint32(f)) / math.Sqrt(square))
 		}
@@ -254,55 +258,55 @@ func (m gibbsSampler) initialize(state []float32, n int, memory, more []float64,
 }
 
 // alignFactors turns all factors to where they are nearest to their means.
-func (m gibbsSampler) alignFactors(state []float32, memory, products []float64, penalized int) {
+func (m *gibbsSampler) alignFactors(products []float64) {
 	rank := m.width - 1
 	linalg.Rotation(products, rank)
-	turned := make([]float64, rank)
-	for at := 0; at < penalized; at += m.width {
-		factors := state[at+1 : at+m.width]
-		clear(turned)
+	rotated := make([]float64, rank)
+	for at := 0; at < m.Penalized; at += m.width {
+		factors := m.State[at+1 : at+m.width]
+		clear(rotated)
 		for f, x := range factors {
-			linalg.AddScaled(turned, products[f*rank:(f+1)*rank], float64(x))
+			linalg.AddScaled(rotated, products[f*rank:(f+1)*rank], float64(x))
 		}
-		linalg.Round(factors, turned)
+		linalg.Round(factors, rotated)
 	}
 	for group := range param.MostGroups {
-		means := m.means(memory, group)[1:]
-		clear(turned)
+		means := m.means(group)[1:]
+		clear(rotated)
 		for f, x := range means {
-			linalg.AddScaled(turned, products[f*rank:(f+1)*rank], x)
+			linalg.AddScaled(rotated, products[f*rank:(f+1)*rank], x)
 		}
-		copy(means, turned)
+		copy(means, rotated)
 	}
 }
 
 // means returns the means of a group's factors.
-func (m gibbsSampler) means(memory []float64, group int) []float64 {
-	return memory[gibbsMeans+group*m.width:][:m.width]
+func (m *gibbsSampler) means(group int) []float64 {
+	return m.groupMeans[group*m.width:][:m.width]
 }
 
 // others returns the sum of the means of all groups but one.
-func (m gibbsSampler) others(memory []float64, group int) []float64 {
+func (m *gibbsSampler) others(group int) []float64 {
 	sum := make([]float64, m.width)
 	for i := range param.MostGroups {
 		if i != group {
-			linalg.AddScaled(sum, m.means(memory, i), 1)
+			linalg.AddScaled(sum, m.means(i), 1)
 		}
 	}
 	return sum
 }
 
 // pairs returns what the means of all groups come to in each row.
-func (m gibbsSampler) pairs(memory []float64) (sum float64) {
+func (m *gibbsSampler) pairs() (sum float64) {
 	for i := range param.MostGroups {
-		sum += linalg.Dot(m.means(memory, i), m.others(memory, i))
+		sum += linalg.Dot(m.means(i), m.others(i))
 	}
 	return sum / 2
 }
 
 // mean takes a value into the mean over sweeps, which is the value alone in the first ones.
-func (m gibbsSampler) mean(mean *float32, value float64, memory []float64) {
-	*mean += float32((value - float64(*mean)) / max(1, memory[gibbsSweeps]-firstSweeps))
+func (m *gibbsSampler) mean(mean *float32, value float64) {
+	*mean += float32((value - float64(*mean)) / float64(max(1, m.sweeps-burnInSweeps)))
 }
 
 // columnsPerTask is how many columns a goroutine takes at a time.
@@ -315,42 +319,26 @@ const columnsPerTask = 64
 // Where each row has one column of the group, as it has of a category, factors are near to a mean of
 // theirs. In the model it is 0, and what it adds to the rows is in the other columns' weights and in
 // the bias. So a column that no row had, which a model takes for 0, is one like the others.
-func (m gibbsSampler) sampleColumns(state []float32, n int, memory, totals []float64, shift float64, penalized int) {
-	variance, columns := memory[gibbsVariance], totals[2*m.width+termColumns]
+func (m *gibbsSampler) sampleColumns(totals []float64, shift float64) {
+	state, n := m.State, m.Keys
 	precision := 1.0
-	if !m.known {
-		precision = (1 + memory[gibbsRows]) / (variance + float64(2*memory[gibbsLoss]))
+	if !m.binary {
+		precision = (1 + m.rows) / (m.variance + float64(2*m.loss))
 	}
-	group := int(memory[gibbsGroup])
-	memory[gibbsGroup] = float64(min(group+1, param.MostGroups-1))
-	before, means, others := make([]float64, m.width), m.means(memory, group), m.others(memory, group)
-	covers := !m.known && math.Abs(totals[2*m.width+termCovered]-memory[gibbsWeight]) <= float64(1e-5*memory[gibbsWeight])
-	if m.refits && columns < 2 { // a standardized number has the curvature of a category too
-		covers = false
-	}
-	clear(means)
-	for f := range before { // Λ
-		differ, usual := totals[f], variance
-		if f > 0 { // a product of two factors is in units of the labels
-			usual = math.Sqrt(variance)
-			if sum := totals[m.width+f]; covers {
-				means[f] = sum / (1 + columns)
-				differ = max(0, differ-float64(means[f]*sum))
-			}
-		}
-		before[f] = (1 + columns) / (usual + differ)
-	}
-	step := columnsPerTask * m.width
-	parallel.Do((penalized+step-1)/step, penalized*m.width*m.width/4, func(i int) {
+	group := m.group
+	m.group = min(group+1, param.MostGroups-1)
+	means, others := m.means(group), m.others(group)
+	lambda := m.updatePrior(means, totals)
+	parallel.Spans(m.Penalized, columnsPerTask*m.width, m.Penalized*m.width*m.width/4, func(lo, hi int) {
 		d := newColumnSampler(m.width)
-		for at := i * step; at < min(penalized, (i+1)*step); at += m.width {
-			if !m.inCurrentGroup(state, n, at) {
+		for at := lo; at < hi; at += m.width {
+			if !m.inCurrentGroup(at) {
 				continue
 			}
-			key, square := m.column(state, n, at)
-			for f := range before {
-				d.priorPrecision[f], d.center[f] = float64(before[f]*square), means[f]/math.Sqrt(square)
-				d.noise[f] = normal(m.seed, uint64(memory[gibbsRounds]), key+uint32(f))
+			key, square := m.column(at)
+			for f := range lambda {
+				d.priorPrecision[f], d.center[f] = float64(lambda[f]*square), means[f]/math.Sqrt(square)
+				d.noise[f] = normal(m.seed, uint64(m.passes), key+uint32(f))
 			}
 			now := state[at : at+m.width]
 			d.sample(now, state[slotSums*n+at:], n, precision, shift)
@@ -360,21 +348,41 @@ func (m gibbsSampler) sampleColumns(state []float32, n int, memory, totals []flo
 			}
 			d.mean[0] += linalg.Dot(others, d.mean)
 			for f, value := range d.mean {
-				m.mean(&state[n+at+f], value, memory)
+				m.mean(&state[n+at+f], value)
 			}
 		}
 	})
+}
+
+// updatePrior sets the means of the current group, and returns its prior precisions Λ.
+func (m *gibbsSampler) updatePrior(means, totals []float64) []float64 {
+	columns := totals[2*m.width+termColumns]
+	lambda := make([]float64, m.width)
+	covers := !m.binary && math.Abs(totals[2*m.width+termCovered]-m.weight) <= float64(1e-5*m.weight)
+	if m.refits && columns < 2 { // a standardized number has the curvature of a category too
+		covers = false
+	}
+	clear(means)
+	for f := range lambda {
+		squares, usual := totals[f], m.variance
+		if f > 0 { // a product of two factors is in units of the labels
+			usual = math.Sqrt(m.variance)
+			if sum := totals[m.width+f]; covers {
+				means[f] = sum / (1 + columns)
+				squares = max(0, squares-float64(means[f]*sum))
+			}
+		}
+		lambda[f] = (1 + columns) / (usual + squares)
+	}
+	return lambda
 }
 
 // columnSampler samples the parameters of one column from their conditional normal distribution.
 type columnSampler struct{ priorPrecision, center, matrix, mean, noise []float64 }
 
 func newColumnSampler(width int) *columnSampler {
-	rows := make([][]float64, 4)
-	for i := range rows {
-		rows[i] = make([]float64, width)
-	}
-	return &columnSampler{rows[0], rows[1], make([]float64, width*width), rows[2], rows[3]}
+	vector := func() []float64 { return make([]float64, width) }
+	return &columnSampler{vector(), vector(), make([]float64, width*width), vector(), vector()}
 }
 
 // sample sets the mean, from what the parameters are now and what the rows say there, and gives

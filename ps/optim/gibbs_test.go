@@ -34,13 +34,13 @@ func sampled(t *testing.T, labels []float64, of []int, columns int, seed uint64)
 	}
 	keys := (columns + 1) * width
 	penalized := columns * width
-	state, memory := make([]float32, keys*p.Slots()), make([]float64, p.Memory())
-	p.(KeyInitializer).Begin(state, keys, func(place int) uint32 { return uint32(place) })
-	for round := 0; p.Task(memory) != param.Over; round++ {
+	state, o := make([]float32, keys*p.Slots()), p.New()
+	o.Begin(Vectors{State: state, Keys: keys, Penalized: penalized, Key: func(place int) uint32 { return uint32(place) }})
+	for round := 0; o.Task() != param.Over; round++ {
 		if round > 1000 {
 			t.Fatal("it does not end")
 		}
-		sums, loss := make([]float32, keys*p.Task(memory).Pushed(keys)), 0.0
+		sums, loss := make([]float32, keys*o.Task().Pushed(keys)), 0.0
 		for i, y := range labels {
 			at := of[i] * width
 			e := y - float64(state[at]) - float64(state[penalized])
@@ -58,13 +58,13 @@ func sampled(t *testing.T, labels []float64, of []int, columns int, seed uint64)
 				sums[at]++
 			}
 		}
-		p.Gather(state, keys, memory, sums, loss, float64(len(labels)), penalized)
+		o.Gather(sums, loss, float64(len(labels)))
 		all, leaf := linalg.NewTreeSum(p.Terms()), make([]float64, p.Terms())
 		for lo := 0; lo < keys; lo += LeafKeys {
-			p.Sum(leaf, state, keys, lo, min(keys, lo+LeafKeys), memory, penalized)
+			o.Sum(leaf, lo, min(keys, lo+LeafKeys))
 			all.Add(lo/LeafKeys, leaf)
 		}
-		p.Move(state, keys, memory, append([]float64{}, all.Total()...), penalized)
+		o.Move(append([]float64{}, all.Total()...))
 	}
 	for i := range columns {
 		weights = append(weights, float64(state[keys+i*width]))

@@ -5,6 +5,7 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/internal/record"
 )
 
 // glmNewton is Newton's method for the linear kinds. It solves for a step with the exact Hessian
@@ -16,37 +17,58 @@ import (
 // model has gained, and the gradient of the biases is zero. Unlike the gradient norm, this does not
 // depend on the units of any column.
 type glmNewton struct {
-	newton // whole is 0: the exact Hessian is kept here
+	newton
 	param.NewtonSettings
-	keys   int // of the model, if Exact
-	folds  int // of the cross-validation; 0 for none
-	passes int // that there may be in all
-	// negligible is a decrease at which it stops in place of its own rule, or 0.
-	negligible float64
+	folds      int     // of the cross-validation; 0 for none
+	maxPasses  int     // of the job
+	dispersion float64 // for noise; Move and Progress derive it anew
+	glmState
 }
+
+type glmState struct {
+	passes         int
+	begun          bool    // newtonState.initial is set
+	level          float64 // the penalty is that of the settings times 10^level
+	firstResidual  float64 // r·z at the start of the conjugate gradients
+	selections     int     // how often the criterion has chosen a penalty
+	smoothingStage int     // of the pinball loss (quantile.go)
+
+	// The cross-validation.
+	foldsDone     int
+	heldOutWeight float64                  // the sample weight of the completed folds
+	depth         int                      // the number of levels that any fold has reached
+	path          [param.MaxLevels]float64 // the mean loss of the current fold at each level
+	heldOutLoss   [param.MaxLevels]float64 // the summed loss of the completed folds at each level
+}
+
+func newGLMNewton(s Settings, keys int) *glmNewton {
+	g := &glmNewton{newton: newton{l2: s.L2, tolerance: s.Tolerance}, NewtonSettings: *s.Solver,
+		folds: min(s.Parts, param.Parts), maxPasses: s.Passes}
+	if g.Exact {
+		g.hessianKeys = keys
+	}
+	return g
+}
+
+func (g *glmNewton) shape() shape {
+	return shape{slots: slotExact + g.hessianKeys, pulled: 2, terms: newtonTerms}
+}
+
+func (g *glmNewton) Memory() record.Fields {
+	fields := record.Fields{g.newton.Memory(), &g.passes, &g.begun, &g.level, &g.firstResidual, &g.selections,
+		&g.foldsDone, &g.heldOutWeight, &g.depth, g.path[:], g.heldOutLoss[:]}
+	if g.Smoothing > 0 {
+		fields = append(fields, &g.smoothingStage)
+	}
+	return fields
+}
+
+func (g *glmNewton) Part() int { return param.WithStage(g.fold(), g.smoothingStage) }
 
 // The slots behind those of newton.
 const (
 	slotStart = slotHessian + iota // the parameters that training began with
 	slotExact                      // and those behind it: the Hessian of the loss, if Exact
-)
-
-// The terms of a trial point.
-const (
-	termDistance = iota // squared, of the penalized keys from the prior
-	termGradient        // its squared norm
-	termResidual        // the same, by the preconditioner
-	termBiases          // squared norm of the gradient of the keys without a penalty
-)
-
-// The memory behind that of newton. newtonFirst is the objective at the start.
-const (
-	glmPasses     = newtonMemory + iota
-	glmBegun      // 1 when newtonFirst is set
-	glmLevel      // the penalty is that of the settings times 10 to this power
-	glmResidual   // r·z at the beginning of the conjugate gradients
-	glmSelections // of a penalty by the criterion
-	glmMemory
 )
 
 const (
@@ -61,159 +83,150 @@ const (
 	forcing, thoroughForcing = 0.1, 1e-4
 )
 
-func (glmNewton) Memory() int  { return searchedMemory }
-func (g glmNewton) Slots() int { return slotExact + g.keys }
-
-func (g glmNewton) On(_, n int) FullBatchOptimizer {
-	if g.Exact {
-		g.keys = n
-	}
-	return g
-}
-
-func (g glmNewton) Task(memory []float64) param.FullBatchTask {
-	if task := param.FullBatchTask(memory[newtonTask]); task != param.Diagonal || !g.Exact {
-		return task
-	}
-	return param.Hessian
-}
-
-func (g glmNewton) Penalty(memory []float64) float64 { return timesPowerOfTen(g.l2, memory[glmLevel]) }
+func (g *glmNewton) Penalty() float64 { return timesPowerOfTen(g.l2, g.level) }
 
 func timesPowerOfTen(x, power float64) float64 {
 	return float64(x * linalg.Exp(float64(power*math.Ln10)))
 }
 
-func (g glmNewton) Gather(state []float32, n int, memory []float64, sums []float32, loss, weight float64, penalized int) {
-	if memory[glmPasses]++; memory[glmPasses] == 1 && g.Prior {
-		copy(slot(state, n, slotStart), slot(state, n, slotTrialPoint))
+func (g *glmNewton) Gather(sums []float32, loss, weight float64) {
+	g.passes++
+	if g.passes == 1 && g.Prior {
+		copy(g.slot(slotStart), g.slot(slotTrialPoint))
 	}
-	g.l2 = g.Penalty(memory)
-	switch task := g.Task(memory); task {
+	switch task := g.Task(); task {
 	case param.ValidationLoss:
-		memory[newtonLoss], memory[newtonWeight] = loss, weight
+		g.loss, g.weight = loss, weight
 	case param.Hessian:
-		g.gatherExact(state, n, memory, sums, loss, weight, penalized)
+		g.gatherExact(sums, loss, weight)
 	default:
-		g.newton.Gather(state, n, memory, sums, loss, weight, penalized)
+		g.gather(sums, loss, weight, g.Penalty())
 		if task != param.Product && g.Prior {
-			gradient := slot(state, n, slotResidual)
-			meanGradient(gradient, slot(state, n, slotStart), gradient, 1, -g.l2, g.factors, penalized)
+			gradient := g.slot(slotResidual)
+			g.meanGradient(gradient, gradient, 1, g.slot(slotStart), -g.Penalty())
 		}
 	}
 }
 
-func (g glmNewton) Sum(dst []float64, state []float32, n, lo, hi int, memory []float64, penalized int) {
-	if g.newton.Sum(dst, state, n, lo, hi, memory, penalized); g.Task(memory) == param.Product {
+func (g *glmNewton) Sum(dst []float64, lo, hi int) {
+	g.newton.Sum(dst, lo, hi)
+	if g.task == param.Product {
 		return
 	}
-	x, start, gradient := slot(state, n, slotTrialPoint), slot(state, n, slotStart), slot(state, n, slotResidual)
+	x, start, gradient := g.slot(slotTrialPoint), g.slot(slotStart), g.slot(slotResidual)
 	dst[termDistance] = 0
 	for i := lo; i < hi; i++ {
-		if d, r := float64(x[i])-float64(start[i]), float64(gradient[i]); i < penalized {
-			dst[termDistance] += g.factors.squareTimes(i, float64(d*d))
+		if d, r := float64(x[i])-float64(start[i]), float64(gradient[i]); i < g.Penalized {
+			dst[termDistance] += g.Factors.squareTimes(i, float64(d*d))
 		} else {
 			dst[termBiases] += float64(r * r)
 		}
 	}
 }
 
-func (g glmNewton) Move(state []float32, n int, memory, totals []float64, penalized int) {
-	if g.Deviance > 0 && memory[glmBegun] > 0 { // what the features explain of counts is no noise
-		g.Dispersion = dispersionLeft(&g.NewtonSettings, memory)
+func (g *glmNewton) Move(totals []float64) {
+	g.dispersion = g.Dispersion
+	if g.begun {
+		g.dispersion = g.residualDispersion()
 	}
-	switch g.Task(memory) {
+	switch g.Task() {
 	case param.Over:
 		return
 	case param.ValidationLoss:
-		g.recordFoldLoss(state, n, memory)
+		g.recordFoldLoss()
 		return
 	case param.Product:
-		g.conjugate(state, n, memory, totals)
+		g.conjugate(totals)
 	default:
-		g.evaluateTrial(state, n, memory, totals, penalized)
+		g.evaluateTrial(totals)
 	}
-	if g.Task(memory) == param.Over && g.Part(memory) > 0 {
-		memory[newtonTask] = float64(param.ValidationLoss)
+	if g.task == param.Over && g.fold() > 0 {
+		g.task = param.ValidationLoss
+	}
+	if g.task == param.Over && g.Smoothing > 0 {
+		g.nextSmoothingStage()
 	}
 }
 
-// dispersionLeft returns the null model's dispersion, reduced by the share of its deviance that was gained.
-func dispersionLeft(s *param.NewtonSettings, memory []float64) float64 {
-	return float64(s.Dispersion * max(1e-4, min(1, 1-(memory[newtonFirst]-memory[newtonValue])/s.Deviance)))
+// residualDispersion returns the null model's dispersion. For counts it is reduced by the share of the deviance
+// that the features explain.
+func (g *glmNewton) residualDispersion() float64 {
+	if g.Deviance > 0 {
+		return float64(g.Dispersion * max(1e-4, min(1, 1-(g.initial-g.objective)/g.Deviance)))
+	}
+	return g.Dispersion
 }
 
 // evaluateTrial accepts the trial point and looks for the next step, or tries a point nearer by.
-func (g glmNewton) evaluateTrial(state []float32, n int, memory, totals []float64, penalized int) {
-	value := memory[newtonLoss]/memory[newtonWeight] + float64(g.Penalty(memory)/2*totals[termDistance])
-	best, first := memory[newtonValue], memory[newtonPoints] == 0
-	if !first && !(value <= best+float64(armijo*float64(memory[newtonShare]*2*memory[newtonModel]))) &&
-		!(value <= best+float64(flatTolerance*math.Abs(best)) && totals[termGradient] < memory[newtonNorm]) {
-		g.backtrack(state, n, memory, value)
+func (g *glmNewton) evaluateTrial(totals []float64) {
+	objective := g.loss/g.weight + float64(g.Penalty()/2*totals[termDistance])
+	best, first := g.objective, g.iterations == 0
+	if !g.accepts(objective, g.linearChange(), totals[termGradient]) {
+		g.backtrack(objective)
 		return
 	}
-	if memory[glmBegun] == 0 {
-		memory[glmBegun], memory[newtonFirst] = 1, value
+	if !g.begun {
+		g.begun = true
+		g.initial = objective
 	}
-	if !first && value >= best && totals[termGradient] >= memory[newtonNorm] { // the step is lost in float32
-		g.end(state, n, memory)
+	if !first && objective >= best && totals[termGradient] >= g.gradientNorm { // the step is lost in float32
+		g.end()
 		return
 	}
-	memory[newtonPoints]++
-	memory[newtonValue], memory[newtonNorm], memory[glmResidual] = value, totals[termGradient], totals[termResidual]
-	copy(slot(state, n, slotPoint), slot(state, n, slotTrialPoint))
+	g.accept(objective, totals[termGradient])
+	g.firstResidual = totals[termResidual]
 	switch {
 	case g.Exact:
-		g.stepExactly(state, n, memory, totals, penalized)
-	case !first && g.converged(memory, max(-memory[newtonModel], best-value), totals[termBiases]):
-		g.end(state, n, memory) // by the last step, since finding out about the next one costs passes
+		g.stepExactly(totals)
+	case !first && g.converged(max(-g.predicted, best-objective), totals[termBiases]):
+		g.end() // by the last step, since finding out about the next one costs passes
 	default:
-		beginConjugate(state, n, memory)
+		g.beginConjugate()
 	}
 }
 
 // converged reports whether a decrease of the objective is negligible, and the biases are right.
-func (g glmNewton) converged(memory []float64, decrease, biases float64) bool {
-	if g.negligible > 0 {
-		return decrease <= g.negligible
+func (g *glmNewton) converged(decrease, biases float64) bool {
+	if g.smoothingStage > 0 {
+		return decrease <= float64(centered*g.smoothingWidth())
 	}
-	if bound := g.Mean * max(leastBias, biasShare*g.tolerance); g.Part(memory) == 0 && bound > 0 && biases > bound*bound {
+	if bound := g.Mean * max(leastBias, biasShare*g.tolerance); g.fold() == 0 && bound > 0 && biases > bound*bound {
 		return false
 	}
-	return decrease <= g.threshold(memory)
+	return decrease <= g.threshold()
 }
 
 // threshold returns the largest decrease of the objective that is negligible.
-func (g glmNewton) threshold(memory []float64) float64 {
+func (g *glmNewton) threshold() float64 {
 	tolerance := g.tolerance
-	if g.Part(memory) > 0 {
+	if g.fold() > 0 {
 		tolerance = max(tolerance, searchTolerance)
 	}
-	value := memory[newtonValue]
-	gain := memory[newtonFirst] - value
+	objective := g.objective
+	gain := g.initial - objective
 	if g.Dispersion == 0 { // a nearly perfect regression is measured by what is left
-		gain = min(gain, value)
+		gain = min(gain, objective)
 	}
-	return max(float64(tolerance*tolerance)*max(gain, g.noise(value)), resolution*g.NullLoss)
+	return max(float64(tolerance*tolerance)*max(gain, g.noise(objective)), resolution*g.NullLoss)
 }
 
 // noise returns what one more parameter gains by chance, for a model with a mean loss, times two.
-func (g glmNewton) noise(loss float64) float64 {
+func (g *glmNewton) noise(loss float64) float64 {
 	if g.Dispersion == 0 {
 		return 2 * loss / g.Rows
 	}
-	return g.Dispersion / g.Rows
+	return g.dispersion / g.Rows
 }
 
 // conjugate takes a step of conjugate gradients, and ends them if it was enough.
-func (g glmNewton) conjugate(state []float32, n int, memory, totals []float64) {
-	gain, next := conjugateStep(state, n, memory, totals)
-	inner, share := memory[newtonInner], forcing
+func (g *glmNewton) conjugate(totals []float64) {
+	gain, next := g.conjugateStep(totals)
+	share := forcing
 	if g.Thorough {
 		share = thoroughForcing
 	}
-	solved := float64(inner*gain) <= float64(cgTruncation*-memory[newtonModel]) && next <= float64(share*memory[glmResidual])
-	if solved || next == 0 || inner >= maxInner {
-		g.startLineSearch(state, n, memory)
+	solved := g.truncates(gain) && next <= float64(share*g.firstResidual)
+	if solved || next == 0 || g.cgSteps >= maxCGSteps {
+		g.startLineSearch()
 	}
 }

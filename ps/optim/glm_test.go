@@ -69,18 +69,19 @@ func (p *leastSquares) train(t *testing.T, s Settings, start []float32) (weights
 	}
 	n := len(p.x[0])
 	program = program.On(0, n)
-	state, memory, terms := make([]float32, n*program.Slots()), make([]float64, program.Memory()), make([]float64, program.Terms())
+	state, o, terms := make([]float32, n*program.Slots()), program.New(), make([]float64, program.Terms())
+	o.Begin(Vectors{State: state, Keys: n, Penalized: n - 1})
 	copy(state, start)
-	for ; program.Task(memory) != param.Over; passes++ {
+	for ; o.Task() != param.Over; passes++ {
 		if passes == s.Passes {
 			t.Fatal("it does not end")
 		}
-		sums, loss, weight := p.sums(program.Task(memory), program.Part(memory), linalg.Doubles(state[:n]))
-		program.Gather(state, n, memory, linalg.Singles(sums), loss, weight, n-1)
-		program.Sum(terms, state, n, 0, n, memory, n-1)
-		program.Move(state, n, memory, terms, n-1)
+		sums, loss, weight := p.sums(o.Task(), o.Part(), linalg.Doubles(state[:n]))
+		o.Gather(linalg.Singles(sums), loss, weight)
+		o.Sum(terms, 0, n)
+		o.Move(terms)
 	}
-	return linalg.Doubles(state[n : 2*n]), program.Penalty(memory), passes
+	return linalg.Doubles(state[n : 2*n]), o.Penalty(), passes
 }
 
 // TestGLMOptimum compares with gonum's solution of the normal equations, also around a prior.

@@ -12,22 +12,24 @@ import (
 
 // descend runs a program on an objective: the sum of the rows' losses and its
 // gradient at a point. The keys are held in ranges cut at the given keys. It returns
-// the accepted point of each range after each pair of rounds, and the last memory.
-func descend(t *testing.T, p FullBatchOptimizer, keys, penalized int, cuts []int, at func(x []float32) (loss, weight float64, gradient, diagonal []float64), most int) (point []float32, memory []float64, rounds int) {
+// the accepted point of each range after each pair of rounds, and the optimizer of the first.
+func descend(t *testing.T, p FullBatch, keys, penalized int, cuts []int, at func(x []float32) (loss, weight float64, gradient, diagonal []float64), most int) (point []float32, o FullBatchOptimizer, rounds int) {
 	t.Helper()
 	type held struct {
 		lo, hi int
 		state  []float32
-		memory []float64
+		o      FullBatchOptimizer
 	}
 	var ranges []*held
 	lo := 0
 	for _, hi := range append(slices.Clone(cuts), keys) {
-		ranges = append(ranges, &held{lo, hi, make([]float32, (hi-lo)*p.Slots()), make([]float64, p.Memory())})
+		ranges = append(ranges, &held{lo, hi, make([]float32, (hi-lo)*p.Slots()), p.New()})
+		r := ranges[len(ranges)-1]
+		r.o.Begin(Vectors{State: r.state, Keys: hi - lo, Penalized: min(hi-lo, max(0, penalized-lo))})
 		lo = hi
 	}
 	x := make([]float32, keys)
-	for rounds = 0; rounds < most && p.Task(ranges[0].memory) != param.Over; rounds++ {
+	for rounds = 0; rounds < most && ranges[0].o.Task() != param.Over; rounds++ {
 		for _, r := range ranges {
 			copy(x[r.lo:], r.state[:r.hi-r.lo])
 		}
@@ -35,23 +37,22 @@ func descend(t *testing.T, p FullBatchOptimizer, keys, penalized int, cuts []int
 		all := linalg.NewTreeSum(p.Terms())
 		for _, r := range ranges {
 			n := r.hi - r.lo
-			below := min(n, max(0, penalized-r.lo))
-			p.Gather(r.state, n, r.memory, linalg.Singles(slices.Concat(gradient[r.lo:r.hi], diagonal[r.lo:r.hi])), loss, weight, below)
+			r.o.Gather(linalg.Singles(slices.Concat(gradient[r.lo:r.hi], diagonal[r.lo:r.hi])), loss, weight)
 			leaf := make([]float64, p.Terms())
 			for lo := 0; lo < n; lo += LeafKeys {
-				p.Sum(leaf, r.state, n, lo, min(n, lo+LeafKeys), r.memory, below)
+				r.o.Sum(leaf, lo, min(n, lo+LeafKeys))
 				all.Add((r.lo+lo)/LeafKeys, leaf)
 			}
 		}
 		totals := slices.Clone(all.Total())
 		for _, r := range ranges {
-			p.Move(r.state, r.hi-r.lo, r.memory, totals, min(r.hi-r.lo, max(0, penalized-r.lo)))
+			r.o.Move(totals)
 		}
 	}
 	for _, r := range ranges {
-		point = append(point, slot(r.state, r.hi-r.lo, slotPoint)...)
+		point = append(point, r.state[r.hi-r.lo:][:r.hi-r.lo]...)
 	}
-	return point, ranges[0].memory, rounds
+	return point, ranges[0].o, rounds
 }
 
 // problem is a logistic regression with some weights and a column that the penalty
@@ -87,9 +88,9 @@ func TestLBFGSFindsOptimum(t *testing.T) {
 		t.Fatal(err)
 	}
 	at := problem(400, columns)
-	point, memory, rounds := descend(t, p, columns, columns-1, nil, at, 1000)
-	if p.Task(memory) != param.Over || rounds > 200 {
-		t.Errorf("%d rounds, done %v", rounds, p.Task(memory) == param.Over)
+	point, o, rounds := descend(t, p, columns, columns-1, nil, at, 1000)
+	if o.Task() != param.Over || rounds > 200 {
+		t.Errorf("%d rounds, done %v", rounds, o.Task() == param.Over)
 	}
 	// The optimum by Newton's condition: the gradient of the whole objective is
 	// near zero, which for a convex one says how far the value can be off.
@@ -141,9 +142,9 @@ func TestLBFGSInfinite(t *testing.T) {
 		}
 		return d * d, 1, []float64{2 * d}, []float64{0.1}
 	}
-	point, memory, _ := descend(t, p, 1, 1, nil, at, 100)
-	if p.Task(memory) != param.Over || math.Abs(float64(point[0])-0.01) > 1e-6 {
-		t.Errorf("point %v, done %v", point, p.Task(memory) == param.Over)
+	point, o, _ := descend(t, p, 1, 1, nil, at, 100)
+	if o.Task() != param.Over || math.Abs(float64(point[0])-0.01) > 1e-6 {
+		t.Errorf("point %v, done %v", point, o.Task() == param.Over)
 	}
 }
 
@@ -154,7 +155,7 @@ func TestNewProgramErrors(t *testing.T) {
 			t.Errorf("%+v is taken", s)
 		}
 	}
-	if p, err := NewFullBatch(Settings{Kind: "sgd"}); p != nil || err != nil {
+	if p, err := NewFullBatch(Settings{Kind: "sgd"}); err == nil {
 		t.Errorf("%v, %v", p, err)
 	}
 }

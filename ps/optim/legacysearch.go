@@ -5,6 +5,7 @@ import (
 
 	"parley/internal/linalg"
 	"parley/internal/param"
+	"parley/internal/record"
 )
 
 // legacyL2Search is newton with a search for the L2 regularization strength, for legacy jobs;
@@ -15,27 +16,26 @@ import (
 //
 // All ranges see the same losses, so they make the same choice.
 type legacyL2Search struct {
-	newton
-	parts  int // that take turns to be held out
-	passes int // that there may be in all, of which the search takes half
+	legacyNewton
+	folds     int // that are held out in turn
+	maxPasses int // of the job; the search takes up to half
+
+	level                      float64 // the current l2 is that of the settings times 10^level
+	fold                       int     // that is held out now, from 0
+	heldOutLoss, heldOutWeight float64 // sums over the folds so far at this level
+	direction                  int     // 1 towards a larger l2, -1 towards a smaller one, 0 at first
+	bestLevel, bestLoss        float64
+	firstLoss                  float64 // at the first level
+	previousLoss               float64 // next to bestLevel, on the side that the search came from; or 0
+	trials                     int     // levels so far; above maxL2Trials once the search has ended
+	passes                     int
+	scaled                     bool // the first level was adapted to the size of the values
 }
 
-// The memory behind that of newton.
-const (
-	searchL2     = newtonMemory + iota // the logarithm to the base 10, less that of the settings
-	searchPart                         // held out now, from 1; 0 while all rows are trained on
-	searchLoss                         // of the parts held out so far with this l2
-	searchWeight                       // of their rows
-	searchWay                          // 1 towards larger l2, -1 towards smaller, 0 while that is open
-	searchBest                         // l2 of the least loss
-	searchLeast                        // that loss
-	searchStart                        // the loss with the first l2
-	searchFar                          // the loss on the side that the search came from; 0 if there is none
-	searchTried                        // values of l2
-	searchPasses                       // over the rows
-	searchScaled                       // 1 when the first l2 suits the size of the values
-	searchMemory
-)
+func (s *legacyL2Search) Memory() record.Fields {
+	return record.Fields{s.newton.Memory(), &s.level, &s.fold, &s.heldOutLoss, &s.heldOutWeight, &s.direction,
+		&s.bestLevel, &s.bestLoss, &s.firstLoss, &s.previousLoss, &s.trials, &s.passes, &s.scaled}
+}
 
 const (
 	// maxL2Trials bounds how many values are tried.
@@ -57,16 +57,17 @@ const (
 	searchTerms
 )
 
-func (legacyL2Search) Memory() int { return searchMemory }
-func (legacyL2Search) Terms() int  { return searchTerms }
+func (s *legacyL2Search) shape() shape {
+	return shape{slots: slotHessian + s.hessianKeys, pulled: 2, terms: searchTerms}
+}
 
-func (s legacyL2Search) Sum(dst []float64, state []float32, n, lo, hi int, memory []float64, penalized int) {
-	s.newton.Sum(dst[:newtonTerms], state, n, lo, hi, memory, penalized)
+func (s *legacyL2Search) Sum(dst []float64, lo, hi int) {
+	s.newton.Sum(dst[:newtonTerms], lo, hi)
 	dst[termLogs], dst[termKeys] = 0, 0
-	if memory[searchScaled] > 0 {
+	if s.scaled {
 		return
 	}
-	for _, inverse := range slot(state, n, slotInverse)[lo:hi] {
+	for _, inverse := range s.slot(slotInverse)[lo:hi] {
 		if inverse < 1 {
 			dst[termLogs] -= linalg.Log(float64(inverse))
 		}
@@ -78,139 +79,117 @@ func (s legacyL2Search) Sum(dst []float64, state []float32, n, lo, hi int, memor
 
 // scale begins with an l2 for the size of the values, where most are far above 1, as those of
 // pixels are. A few such columns among others do not count.
-func (s legacyL2Search) scale(memory, totals []float64) {
-	memory[searchScaled] = 1
+func (s *legacyL2Search) scale(totals []float64) {
+	s.scaled = true
 	if size := math.Round(totals[termLogs] / max(1, totals[termKeys]) / math.Ln10); size > 0 {
-		memory[searchL2], memory[newtonPoints], memory[newtonFirst] = size, 0, 0
-		memory[newtonTask] = float64(param.Diagonal)
+		s.level = size
+		s.initial = 0
+		s.restart()
 	}
 }
 
-func (s legacyL2Search) On(lo, n int) FullBatchOptimizer {
-	s.newton = s.newton.On(lo, n).(newton)
-	return s
-}
-
-// current returns the method with the l2 that is tried.
-func (s legacyL2Search) current(memory []float64) newton {
-	m := s.newton
-	m.l2 = s.Penalty(memory)
-	if memory[searchTried] < maxL2Trials+1 { // else all rows are trained on
-		if m.tolerance = max(m.tolerance, searchRoughTolerance); s.parts > 1 {
-			m.tolerance = searchFineTolerance
-		}
+func (s *legacyL2Search) currentTolerance() float64 {
+	switch {
+	case s.Part() == 0:
+		return s.tolerance
+	case s.folds > 1:
+		return searchFineTolerance
 	}
-	return m
+	return max(s.tolerance, searchRoughTolerance)
 }
 
-// Penalty is what is tried, or was chosen.
-func (s legacyL2Search) Penalty(memory []float64) float64 {
-	return float64(s.l2 * linalg.Exp(float64(memory[searchL2]*math.Ln10)))
-}
+func (s *legacyL2Search) Penalty() float64 { return timesPowerOfTen(s.l2, s.level) }
 
 // Part begins with the first one: the memory is all zeros then.
-func (s legacyL2Search) Part(memory []float64) int {
-	if memory[searchTried] > maxL2Trials {
+func (s *legacyL2Search) Part() int {
+	if s.trials > maxL2Trials {
 		return 0
 	}
-	return 1 + int(memory[searchPart])
+	return 1 + s.fold
 }
 
-func (s legacyL2Search) Task(memory []float64) param.FullBatchTask {
-	if task := param.FullBatchTask(memory[newtonTask]); task == param.ValidationLoss {
-		return task
-	}
-	return s.newton.Task(memory)
-}
-
-func (s legacyL2Search) Gather(state []float32, n int, memory []float64, sums []float32, loss, weight float64, penalized int) {
-	memory[searchPasses]++
-	if s.Task(memory) == param.ValidationLoss {
-		memory[newtonLoss] = loss
-		memory[searchLoss] += loss
-		memory[searchWeight] += weight
+func (s *legacyL2Search) Gather(sums []float32, loss, weight float64) {
+	s.passes++
+	if s.Task() == param.ValidationLoss {
+		s.loss = loss
+		s.heldOutLoss += loss
+		s.heldOutWeight += weight
 		return
 	}
-	s.current(memory).Gather(state, n, memory, sums, loss, weight, penalized)
+	s.gather(sums, loss, weight, s.Penalty())
 }
 
-func (s legacyL2Search) Move(state []float32, n int, memory, totals []float64, penalized int) {
-	if s.Task(memory) == param.ValidationLoss {
-		s.recordFoldLoss(memory)
-		if s.parts > 1 { // else the next part is judged by what was learned from it
-			clear(slot(state, n, slotTrialPoint))
-			clear(slot(state, n, slotPoint))
+func (s *legacyL2Search) Move(totals []float64) {
+	if s.Task() == param.ValidationLoss {
+		s.recordFoldLoss()
+		if s.folds > 1 { // else the next part is judged by what was learned from it
+			clear(s.slot(slotTrialPoint))
+			clear(s.slot(slotPoint))
 		}
-		memory[newtonTask], memory[newtonPoints], memory[newtonFirst] = float64(param.Diagonal), 0, 0
+		s.initial = 0
+		s.restart()
 		return
 	}
-	if memory[searchScaled] == 0 {
-		if s.scale(memory, totals); memory[searchL2] > 0 {
+	if !s.scaled {
+		s.scale(totals)
+		if s.level > 0 {
 			return
 		}
 	}
-	s.current(memory).Move(state, n, memory, totals[:newtonTerms], penalized)
-	if param.FullBatchTask(memory[newtonTask]) == param.Over && s.Part(memory) > 0 {
-		memory[newtonTask] = float64(param.ValidationLoss)
+	s.move(totals, s.Penalty(), s.currentTolerance())
+	if s.task == param.Over && s.Part() > 0 {
+		s.task = param.ValidationLoss
 	}
 }
 
 // recordFoldLoss goes on after a part has been judged.
-func (s legacyL2Search) recordFoldLoss(memory []float64) {
-	if memory[searchPart]++; int(memory[searchPart]) < s.parts {
+func (s *legacyL2Search) recordFoldLoss() {
+	s.fold++
+	if s.fold < s.folds {
 		return
 	}
-	loss := memory[searchLoss] / max(memory[searchWeight], math.SmallestNonzeroFloat64)
-	memory[searchPart], memory[searchLoss], memory[searchWeight] = 0, 0, 0
-	s.step(memory, loss)
+	loss := s.heldOutLoss / max(s.heldOutWeight, math.SmallestNonzeroFloat64)
+	s.fold, s.heldOutLoss, s.heldOutWeight = 0, 0, 0
+	s.step(loss)
 }
 
-// step takes the loss with an l2, and says which one is next.
-func (s legacyL2Search) step(memory []float64, loss float64) {
-	at, least := memory[searchL2], memory[searchLeast]
-	memory[searchTried]++
-	first, way := memory[searchTried] == 1, memory[searchWay]
+// step takes the validation loss of the current level, and chooses the next level.
+func (s *legacyL2Search) step(loss float64) {
+	s.trials++
 	share := minGain
 	switch {
-	case way > 0:
+	case s.direction > 0:
 		share = 0
-	case s.parts > 1:
+	case s.folds > 1:
 		share = minGainFewRows
 	}
-	if first {
-		memory[searchStart] = loss
-	}
-	falls := first || loss < least-float64(share*math.Abs(memory[searchStart]))
 	switch {
-	case falls:
-		if !first {
-			memory[searchFar] = least
-		}
-		memory[searchBest], memory[searchLeast] = at, loss
-		if way == 0 {
-			memory[searchWay] = -1
-		}
-	case way < 0 && memory[searchTried] == 2: // the other side may be better
-		memory[searchFar], memory[searchWay] = loss, 1
+	case s.trials == 1:
+		s.firstLoss = loss
+		s.bestLevel, s.bestLoss = s.level, loss
+		s.direction = -1
+	case loss < s.bestLoss-float64(share*math.Abs(s.firstLoss)):
+		s.previousLoss = s.bestLoss
+		s.bestLevel, s.bestLoss = s.level, loss
+	case s.trials == 2: // the other side may be better
+		s.previousLoss = loss
+		s.direction = 1
 	default:
-		s.interpolateBest(memory, loss)
+		s.finish(s.bestLevel + s.vertex(loss))
 		return
 	}
-	if memory[searchTried] >= maxL2Trials || memory[searchPasses] > float64(s.passes)/2 {
-		memory[searchL2] = memory[searchBest]
-		memory[searchTried] = maxL2Trials + 1
-		return
+	s.level = s.bestLevel + float64(s.direction)
+	if s.trials >= maxL2Trials || 2*s.passes > s.maxPasses {
+		s.finish(s.bestLevel)
 	}
-	memory[searchL2] = memory[searchBest] + memory[searchWay]
 }
 
-// interpolateBest ends the search between the best l2 and its neighbours, of which the one behind has
-// the loss beyond.
-func (s legacyL2Search) interpolateBest(memory []float64, beyond float64) {
-	best, least, before, way := memory[searchBest], memory[searchLeast], memory[searchFar], memory[searchWay]
-	shift := 0.0
-	if bend := before - least + beyond - least; bend > 0 && bend <= math.MaxFloat64 {
-		shift = float64(way * max(-0.5, min(0.5, (before-beyond)/(2*bend))))
-	}
-	memory[searchL2], memory[searchTried] = best+shift, maxL2Trials+1
+// vertex returns the offset from bestLevel to the minimum of the parabola through it and its neighbours.
+func (s *legacyL2Search) vertex(nextLoss float64) float64 {
+	return float64(float64(s.direction) * parabolaVertex(s.previousLoss-nextLoss, s.previousLoss-s.bestLoss+nextLoss-s.bestLoss))
+}
+
+func (s *legacyL2Search) finish(level float64) {
+	s.level = level
+	s.trials = maxL2Trials + 1
 }

@@ -16,9 +16,9 @@ package optim
 
 // pseudoGradient returns that of key i, with the weight x and the derivative g of the smooth part of
 // the objective.
-func (l lbfgs) pseudoGradient(g, x float64, i, penalized int) float64 {
-	switch l1 := l.factors.times(i, l.l1); {
-	case i >= penalized:
+func (l *lbfgs) pseudoGradient(g, x float64, i int) float64 {
+	switch l1 := l.Factors.times(i, l.l1); {
+	case i >= l.Penalized:
 		return g
 	case x > 0 || x == 0 && g < -l1:
 		return g + l1

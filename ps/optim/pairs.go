@@ -50,56 +50,57 @@ const (
 )
 
 // isFactor reports whether a place is that of a column's factor.
-func (m stagewiseFM) isFactor(i, penalized int) bool { return i < penalized && i%m.width >= m.outputs }
+func (m *stagewiseFM) isFactor(i int) bool { return i < m.Penalized && i%m.width >= m.outputs }
 
 // penalties returns the l2 of the weights and of the factors. Where pairs explain much, less is
 // noise than the linear model took for it, so weights are penalized no more than factors.
-func penalties(memory []float64) (weights, factors float64) {
-	return min(memory[stagedL2], memory[stagedPenalty]), memory[stagedPenalty]
+func (m *stagewiseFM) penalties() (weights, factors float64) {
+	return min(m.weightsL2, m.factorsL2), m.factorsL2
 }
 
 // gatherPairs takes the gradient at the trial point: that of the objective with its diagonal, or
 // for the power iteration how much that of the loss has changed.
-func (m stagewiseFM) gatherPairs(state []float32, n int, memory []float64, sums []float32, penalized int) {
-	scale := 1 / max(memory[stagedWeight], math.SmallestNonzeroFloat32)
-	trial, kept := slot(state, n, slotTrial), slot(state, n, slotKept)
-	if memory[stagedStage] == stageProbe {
-		meanGradient(trial, nil, sums, scale, 0, nil, 0)
-		if memory[stagedPasses] == 1 {
-			copy(kept, trial)
+func (m *stagewiseFM) gatherPairs(sums []float32) {
+	scale := 1 / max(m.weight, math.SmallestNonzeroFloat32)
+	gradient, previous := m.slot(slotNewGradient), m.slot(slotOldGradient)
+	if m.stage == stageProbe {
+		m.meanGradient(gradient, sums, scale, nil, 0)
+		if m.passes == 1 {
+			copy(previous, gradient)
 		}
-		for i, g := range kept {
-			trial[i] -= g
+		for i, g := range previous {
+			gradient[i] -= g
 		}
 		return
 	}
-	asked, start, inverse := slot(state, n, slotTrialPoint), slot(state, n, slotOrigin), slot(state, n, slotPrecondition)
-	ofWeights, ofFactors := penalties(memory)
-	parallelSpans(n, func(lo, hi int) {
+	trial, start, inverse := m.slot(slotTrialPoint), m.slot(slotOrigin), m.slot(slotPrecondition)
+	ofWeights, ofFactors := m.penalties()
+	parallelSpans(m.Keys, func(lo, hi int) {
 		for i := lo; i < hi; i++ {
-			g, h, l2 := float64(float64(sums[i])*scale), float64(float64(sums[n+i])*scale), ofWeights
-			if m.isFactor(i, penalized) {
+			g, h, l2 := float64(float64(sums[i])*scale), float64(float64(sums[m.Keys+i])*scale), ofWeights
+			if m.isFactor(i) {
 				l2 = ofFactors
 			}
-			if i < penalized {
-				g += float64(l2 * float64(asked[i]-start[i]))
+			if i < m.Penalized {
+				g += float64(l2 * float64(trial[i]-start[i]))
 			}
-			trial[i], inverse[i] = float32(g), float32(min(1/(h+l2), maxSetting))
+			gradient[i], inverse[i] = float32(g), float32(min(1/(h+l2), maxSetting))
 		}
 	})
 }
 
-func (m stagewiseFM) sumPairs(dst []float64, state []float32, n, lo, hi, penalized int) {
+func (m *stagewiseFM) sumPairs(dst []float64, lo, hi int) {
+	state, n := m.State, m.Keys
 	for i := lo; i < hi; i++ {
-		x, g := float64(state[i]), float64(state[slotTrial*n+i])
+		x, g := float64(state[i]), float64(state[slotNewGradient*n+i])
 		far := x - float64(state[slotOrigin*n+i])
-		if m.isFactor(i, penalized) {
+		if m.isFactor(i) {
 			dst[pairFactors] += float64(far * far)
 			dst[pairGG] += float64(g * g)
-		} else if i < penalized {
+		} else if i < m.Penalized {
 			dst[pairWeights] += float64(far * far)
 		}
-		s, y := x-float64(state[slotPoint*n+i]), g-float64(state[slotKept*n+i])
+		s, y := x-float64(state[slotPoint*n+i]), g-float64(state[slotOldGradient*n+i])
 		py := float64(float64(state[slotPrecondition*n+i]) * y)
 		dst[pairSY] += float64(s * y)
 		dst[pairSG] += float64(s * g)
@@ -109,42 +110,43 @@ func (m stagewiseFM) sumPairs(dst []float64, state []float32, n, lo, hi, penaliz
 }
 
 // powerIteration takes a step of the power iteration, and begins the path after the last one.
-func (m stagewiseFM) powerIteration(state []float32, n int, memory, totals []float64, penalized int) {
-	asked, point := slot(state, n, slotTrialPoint), slot(state, n, slotPoint)
+func (m *stagewiseFM) powerIteration(totals []float64) {
+	trial, point := m.slot(slotTrialPoint), m.slot(slotPoint)
 	length := math.Sqrt(totals[pairGG])
 	switch {
-	case memory[stagedPasses] == 1:
-		m.jitterFactors(state, n, memory, penalized)
+	case m.passes == 1:
+		m.jitterFactors()
 	case !(length > 0 && totals[pairFactors] > 0): // no row has a pair, or nothing is left to explain
-		m.withoutPairs(state, n, memory)
-	case memory[stagedPasses] <= probes:
-		for i, g := range slot(state, n, slotTrial) {
-			if m.isFactor(i, penalized) {
-				asked[i] = point[i] + float32(float64(g)*(probeNorm/length))
+		m.withoutPairs()
+	case m.passes <= probes:
+		for i, g := range m.slot(slotNewGradient) {
+			if m.isFactor(i) {
+				trial[i] = point[i] + float32(float64(g)*(probeNorm/length))
 			}
 		}
 	default:
-		memory[stagedPenalty], memory[stagedStep] = length/math.Sqrt(totals[pairFactors]), 0.25
-		m.nextPenalty(state, n, memory, penalized)
+		m.factorsL2 = length / math.Sqrt(totals[pairFactors])
+		m.stepScale = 0.25
+		m.nextPenalty()
 	}
 }
 
 // jitterFactors sets the trial point to the accepted one, with noise on the factors.
-func (m stagewiseFM) jitterFactors(state []float32, n int, memory []float64, penalized int) {
-	asked, keys := slot(state, n, slotTrialPoint), m.columnKeys(state, n)
-	copy(asked, slot(state, n, slotPoint))
-	for at := 0; at < penalized; at += m.width {
+func (m *stagewiseFM) jitterFactors() {
+	trial, keys := m.slot(slotTrialPoint), m.columnKeys()
+	copy(trial, m.slot(slotPoint))
+	for at := 0; at < m.Penalized; at += m.width {
 		for f := m.outputs; f < m.width; f++ {
-			asked[at+f] += float32(jitter * normal(m.linear.Seed, uint64(memory[stagedTried]), math.Float32bits(keys[at/m.width])+uint32(f)))
+			trial[at+f] += float32(jitter * normal(m.settings.Seed, uint64(m.trials), math.Float32bits(keys[at/m.width])+uint32(f)))
 		}
 	}
-	m.eachUnpaired(state, n, func(lo, hi int) { copy(asked[lo:hi], slot(state, n, slotPoint)[lo:hi]) })
+	m.eachUnpaired(func(lo, hi int) { copy(trial[lo:hi], m.slot(slotPoint)[lo:hi]) })
 }
 
 // eachUnpaired calls visit with the places of the factors of each held column that has no pairs.
-func (m stagewiseFM) eachUnpaired(state []float32, n int, visit func(lo, hi int)) {
-	for _, column := range m.linear.Unpaired {
-		i, held := slices.BinarySearchFunc(m.columnKeys(state, n), column*uint32(m.width), func(bits float32, key uint32) int {
+func (m *stagewiseFM) eachUnpaired(visit func(lo, hi int)) {
+	for _, column := range m.settings.Unpaired {
+		i, held := slices.BinarySearchFunc(m.columnKeys(), column*uint32(m.width), func(bits float32, key uint32) int {
 			return cmp.Compare(math.Float32bits(bits), key)
 		})
 		if held {
@@ -153,103 +155,103 @@ func (m stagewiseFM) eachUnpaired(state []float32, n int, visit func(lo, hi int)
 	}
 }
 
-func (m stagewiseFM) nextPenalty(state []float32, n int, memory []float64, penalized int) {
-	memory[stagedTried]++
-	memory[stagedPenalty] *= penaltyCut
-	m.jitterFactors(state, n, memory, penalized)
-	enterStage(memory, stagePath)
+func (m *stagewiseFM) nextPenalty() {
+	m.trials++
+	m.factorsL2 *= penaltyCut
+	m.jitterFactors()
+	m.enterStage(stagePath)
 }
 
 // descend accepts the trial point and takes the next step, or tries a shorter one.
-func (m stagewiseFM) descend(state []float32, n int, memory, totals []float64) {
-	asked, point := slot(state, n, slotTrialPoint), slot(state, n, slotPoint)
-	ofWeights, ofFactors := penalties(memory)
-	value := memory[stagedLoss]/memory[stagedWeight] + (float64(ofWeights*totals[pairWeights])+float64(ofFactors*totals[pairFactors]))/2
-	if memory[stagedPasses] == 1 || value <= memory[stagedValue] {
-		memory[stagedValue] = value
-		quasiNewtonStep(state, n, memory, totals)
+func (m *stagewiseFM) descend(totals []float64) {
+	trial, point := m.slot(slotTrialPoint), m.slot(slotPoint)
+	ofWeights, ofFactors := m.penalties()
+	value := m.loss/m.weight + (float64(ofWeights*totals[pairWeights])+float64(ofFactors*totals[pairFactors]))/2
+	if m.passes == 1 || value <= m.objective {
+		m.objective = value
+		m.quasiNewtonStep(totals)
 	} else {
-		memory[stagedStep] /= 4
+		m.stepScale /= 4
 		for i, x := range point {
-			asked[i] = x + (asked[i]-x)/4
+			trial[i] = x + (trial[i]-x)/4
 		}
 	}
 	switch {
-	case memory[stagedStage] == stagePath && memory[stagedPasses] >= pathSteps:
-		copy(asked, point)
-		enterStage(memory, stagePathLoss)
-	case memory[stagedPasses] >= 2*pathSteps:
-		m.beginWeights(state, n, memory, stageWeights)
+	case m.stage == stagePath && m.passes >= pathSteps:
+		copy(trial, point)
+		m.enterStage(stagePathLoss)
+	case m.passes >= 2*pathSteps:
+		m.beginWeights(stageWeights)
 	}
 }
 
 // quasiNewtonStep moves the accepted point to the trial point, and that by the direction of L-BFGS with
 // one pair of vectors: -γ·P·(g - a·y) + c·s. Where the curvature along s is negative, as it is near
 // factors of 0, it repeats s and adds a longer gradient step.
-func quasiNewtonStep(state []float32, n int, memory, totals []float64) {
-	gamma, a, c := memory[stagedStep], 0.0, 0.0
+func (m *stagewiseFM) quasiNewtonStep(totals []float64) {
+	gamma, a, c := m.stepScale, 0.0, 0.0
 	switch sy := totals[pairSY]; {
-	case memory[stagedPasses] == 1:
+	case m.passes == 1:
 	case sy > 0 && totals[pairYPY] > 0:
 		gamma, a = sy/totals[pairYPY], totals[pairSG]/sy
 		c = float64(gamma*(totals[pairYPG]-float64(a*totals[pairYPY])))/sy - a
 	default:
 		gamma, c = min(1, 2*gamma), 1
 	}
-	memory[stagedStep] = gamma
-	asked, point, inverse := slot(state, n, slotTrialPoint), slot(state, n, slotPoint), slot(state, n, slotPrecondition)
-	trial, kept := slot(state, n, slotTrial), slot(state, n, slotKept)
-	parallelSpans(n, func(lo, hi int) {
+	m.stepScale = gamma
+	trial, point, inverse := m.slot(slotTrialPoint), m.slot(slotPoint), m.slot(slotPrecondition)
+	gradient, previous := m.slot(slotNewGradient), m.slot(slotOldGradient)
+	parallelSpans(m.Keys, func(lo, hi int) {
 		for i := lo; i < hi; i++ {
-			x, g := float64(asked[i]), float64(trial[i])
-			q := g - float64(a*(g-float64(kept[i])))
+			x, g := float64(trial[i]), float64(gradient[i])
+			q := g - float64(a*(g-float64(previous[i])))
 			d := float64(c*(x-float64(point[i]))) - float64(float64(gamma*float64(inverse[i]))*q)
-			point[i], kept[i], asked[i] = asked[i], trial[i], float32(x+d)
+			point[i], previous[i], trial[i] = trial[i], gradient[i], float32(x+d)
 		}
 	})
 }
 
 // recordValidationLoss takes the validation loss of a penalty. The path ends after two penalties in a row
 // that were worse than the best one or, once pairs have helped, no better.
-func (m stagewiseFM) recordValidationLoss(state []float32, n int, memory []float64, penalized int) {
-	loss, least := memory[stagedLoss], memory[stagedLeast]
+func (m *stagewiseFM) recordValidationLoss() {
+	loss, least := m.loss, m.bestLoss
 	margin := float64(noticeable * least)
-	if loss < least-margin || loss <= least+margin && !m.pairsHelp(memory) {
-		memory[stagedFailed] = 0
+	if loss < least-margin || loss <= least+margin && !m.pairsHelp() {
+		m.failures = 0
 	} else {
-		memory[stagedFailed]++
+		m.failures++
 	}
 	if loss < least {
-		memory[stagedLeast], memory[stagedChosen] = loss, memory[stagedPenalty]
-		copy(slot(state, n, slotBest), slot(state, n, slotPoint))
+		m.bestLoss, m.bestL2 = loss, m.factorsL2
+		copy(m.slot(slotBest), m.slot(slotPoint))
 	}
 	switch {
-	case memory[stagedFailed] < 2 && memory[stagedTried] < pathLength:
-		m.nextPenalty(state, n, memory, penalized)
-	case m.pairsHelp(memory):
-		memory[stagedPenalty] = memory[stagedChosen]
-		copy(slot(state, n, slotTrialPoint), slot(state, n, slotBest))
-		enterStage(memory, stageAllRows)
+	case m.failures < 2 && m.trials < pathLength:
+		m.nextPenalty()
+	case m.pairsHelp():
+		m.factorsL2 = m.bestL2
+		copy(m.slot(slotTrialPoint), m.slot(slotBest))
+		m.enterStage(stageAllRows)
 	default:
-		m.withoutPairs(state, n, memory)
+		m.withoutPairs()
 	}
 }
 
 // pairsHelp reports whether the best point of the path is significantly better than the baseline.
-func (m stagewiseFM) pairsHelp(memory []float64) bool {
-	baseline, least := memory[stagedBaseline], memory[stagedLeast]
-	if s, its := m.linear.Solver, memory[stagedMemory:]; s.Deviance > 0 { // counts, which may be overdispersed
-		return baseline-least > float64(evidence*dispersionLeft(s, its))
+func (m *stagewiseFM) pairsHelp() bool {
+	baseline, least := m.baselineLoss, m.bestLoss
+	if m.linear.Deviance > 0 { // counts, which may be overdispersed
+		return baseline-least > float64(evidence*m.linear.residualDispersion())
 	}
-	if m.linear.Classes {
+	if m.settings.Classes {
 		return baseline-least > evidence
 	}
 	// Normal errors whose variance is estimated.
-	return least < baseline && float64(memory[stagedWeight]/2*linalg.Log(baseline/max(least, math.SmallestNonzeroFloat32))) > evidence
+	return least < baseline && float64(m.weight/2*linalg.Log(baseline/max(least, math.SmallestNonzeroFloat32))) > evidence
 }
 
-func (m stagewiseFM) withoutPairs(state []float32, n int, memory []float64) {
-	copy(slot(state, n, slotPoint), slot(state, n, slotOrigin))
-	m.publishWeights(state, n, param.Over) // those of the baseline
-	m.beginWeights(state, n, memory, stageWeights)
+func (m *stagewiseFM) withoutPairs() {
+	copy(m.slot(slotPoint), m.slot(slotOrigin))
+	m.publishWeights(param.Over) // those of the baseline
+	m.beginWeights(stageWeights)
 }

@@ -26,44 +26,44 @@ func auxiliary(task param.FullBatchTask) bool {
 	return task == param.Product || task == param.ValidationLoss
 }
 
-func (l lbfgs) Progress(memory []float64) Progress {
-	return Progress{Objective: memory[memValue], Measure: math.Sqrt(memory[memNorm]), Threshold: l.tolerance * math.Sqrt(memory[memFirst])}
+func (l *lbfgs) Progress() Progress {
+	return Progress{Objective: l.objective, Measure: math.Sqrt(l.gradientNorm), Threshold: l.tolerance * math.Sqrt(l.firstNorm)}
 }
 
-func (m newton) Progress(memory []float64) Progress {
-	return Progress{Objective: memory[newtonValue], Weight: memory[newtonWeight], Auxiliary: auxiliary(m.Task(memory))}
+func (m *newton) Progress() Progress {
+	return Progress{Objective: m.objective, Weight: m.weight, Auxiliary: auxiliary(m.Task())}
 }
 
-func (s legacyL2Search) Progress(memory []float64) Progress {
-	p := s.newton.Progress(memory)
-	p.Fold = s.Part(memory)
+func (s *legacyL2Search) Progress() Progress {
+	p := s.newton.Progress()
+	p.Fold = s.Part()
 	return p
 }
 
-func (g glmNewton) Progress(memory []float64) Progress {
-	p := g.newton.Progress(memory)
-	if p.Fold = g.Part(memory); p.Fold > 0 || g.Smoothing > 0 { // more models or stages follow
+func (g *glmNewton) Progress() Progress {
+	p := g.newton.Progress()
+	p.Fold = g.fold()
+	if p.Fold > 0 || g.Smoothing > 0 { // more models or stages follow
 		return p
 	}
-	if g.Deviance > 0 {
-		g.Dispersion = dispersionLeft(&g.NewtonSettings, memory)
-	}
-	if p.Threshold = g.threshold(memory); g.Exact {
-		p.Measure = -memory[newtonModel]
+	g.dispersion = g.residualDispersion()
+	p.Threshold = g.threshold()
+	if g.Exact {
+		p.Measure = -g.predicted
 	}
 	return p
 }
 
-func (m stagewiseFM) Progress(memory []float64) Progress {
-	return Progress{Objective: memory[stagedValue] + memory[stagedMemory+newtonValue], Fold: m.Part(memory), Weight: memory[stagedWeight],
-		Auxiliary: auxiliary(m.Task(memory))}
+func (m *stagewiseFM) Progress() Progress {
+	return Progress{Objective: m.objective + m.linear.objective, Fold: m.Part(), Weight: m.weight,
+		Auxiliary: auxiliary(m.Task())}
 }
 
 // Progress implements [FullBatchOptimizer]. Every draw is accepted, so their count stands for the objective.
-func (m gibbsSampler) Progress(memory []float64) Progress {
-	sweeps := float64(firstSweeps + meanSweeps + 1)
+func (m *gibbsSampler) Progress() Progress {
+	sweeps := float64(burnInSweeps + meanSweeps + 1)
 	if m.refits {
 		sweeps += refitSweeps
 	}
-	return Progress{Objective: memory[gibbsRounds], Done: min(1, memory[gibbsSweeps]/sweeps)}
+	return Progress{Objective: float64(m.passes), Done: min(1, float64(m.sweeps)/sweeps)}
 }

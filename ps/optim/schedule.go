@@ -38,7 +38,8 @@ func (s Schedule) At(round int64) float64 {
 	case "step":
 		f := 1.0
 		for range round / max(1, s.Every) {
-			if f *= s.Factor; f == 0 {
+			f *= s.Factor
+			if f == 0 {
 				break
 			}
 		}

@@ -1,6 +1,10 @@
 package optim
 
-import "parley/internal/param"
+import (
+	"cmp"
+
+	"parley/internal/param"
+)
 
 // Settings are the hyperparameters of an update rule or a full-batch optimizer. Default returns the defaults
 // of a kind.
@@ -73,43 +77,62 @@ func Default(kind string) Settings {
 // maxSetting bounds what is converted to float32.
 const maxSetting = 1e30
 
-// check returns an Invalid error for the first setting that is out of bounds,
-// whether the kind looks at it or not.
+// check returns an Invalid error for the first setting of a Rule that is out of bounds, even if the kind ignores it.
 func (s Settings) check() error {
-	switch {
-	case !(s.Rate > 0) || float64(float32(s.Rate)) > maxSetting || float32(s.Rate) == 0:
-		return param.Errorf(param.Invalid, "learning rate (optimizer.rate) %v: must be above 0 and finite", s.Rate)
-	case !(s.L2 >= 0) || s.L2 > maxSetting:
-		return param.Errorf(param.Invalid, "l2 %v: must be at least 0 and finite", s.L2)
-	case !(s.L1 >= 0) || s.L1 > maxSetting:
-		return param.Errorf(param.Invalid, "l1 %v: must be at least 0 and finite", s.L1)
-	case s.L1 > 0 && s.Kind != "ftrl":
-		return param.Errorf(param.Invalid, "l1 %v with optimizer %s: L1 regularization requires ftrl, or set l1 to 0", s.L1, s.Kind)
-	case !(s.Decay >= 0) || s.Decay > maxSetting:
-		return param.Errorf(param.Invalid, "weight decay %v: must be at least 0 and finite", s.Decay)
-	case !(s.Clip >= 0) || s.Clip > maxSetting:
-		return param.Errorf(param.Invalid, "gradient clipping norm %v: must be at least 0 and finite", s.Clip)
-	case s.Workers < 0:
-		return param.Errorf(param.Invalid, "workers %d: must be at least 0", s.Workers)
-	case s.Epsilon != 0 && !(s.Epsilon >= 1/maxSetting && s.Epsilon <= maxSetting):
-		return param.Errorf(param.Invalid, "optimizer epsilon %v: must be above 0 and finite", s.Epsilon)
-	case !(s.Beta >= 0) || s.Beta > maxSetting:
-		return param.Errorf(param.Invalid, "optimizer beta %v: must be at least 0 and finite", s.Beta)
-	}
-	return s.checkDecays()
+	return cmp.Or(
+		require(float32(s.Rate) > 0 && float64(float32(s.Rate)) <= maxSetting,
+			"learning rate (optimizer.rate) %v: must be above 0 and finite", s.Rate),
+		nonnegative("l2", s.L2),
+		nonnegative("l1", s.L1),
+		require(s.L1 == 0 || s.Kind == "ftrl",
+			"l1 %v with optimizer %s: L1 regularization requires ftrl, or set l1 to 0", s.L1, s.Kind),
+		nonnegative("weight decay", s.Decay),
+		nonnegative("gradient clipping norm", s.Clip),
+		require(s.Workers >= 0, "workers %d: must be at least 0", s.Workers),
+		require(s.Epsilon == 0 || s.Epsilon >= 1/maxSetting && s.Epsilon <= maxSetting,
+			"optimizer epsilon %v: must be above 0 and finite", s.Epsilon),
+		nonnegative("optimizer beta", s.Beta),
+		fraction("momentum", s.Momentum),
+		fraction("beta1", s.Beta1),
+		fraction("beta2", s.Beta2),
+		require(!s.Nesterov || s.Momentum > 0, "optimizer nesterov: needs a momentum above 0"),
+	)
 }
 
-func (s Settings) checkDecays() error {
-	for _, d := range []struct {
-		name  string
-		value float64
-	}{{"momentum", s.Momentum}, {"beta1", s.Beta1}, {"beta2", s.Beta2}} {
-		if !(d.value >= 0) || !(float32(d.value) < 1) {
-			return param.Errorf(param.Invalid, "optimizer %s %v: must be at least 0 and below 1", d.name, d.value)
-		}
+// checkFullBatch is check for a FullBatchOptimizer.
+func (s Settings) checkFullBatch() error {
+	const noFactors = "optimizer %s requires a model with latent factors, not %d parameters per column"
+	switch s.Kind {
+	case "gibbs":
+		return require(s.Block >= 2, noFactors, s.Kind, s.Block)
+	case "stagewise":
+		return cmp.Or(
+			require(s.Block > max(1, s.Outputs), noFactors, s.Kind, s.Block),
+			require(s.Solver != nil, "optimizer stagewise has no Newton solver settings: the job's defaults were not filled in"),
+			s.linearStages().checkFullBatch(),
+		)
 	}
-	if s.Nesterov && s.Momentum == 0 {
-		return param.Errorf(param.Invalid, "optimizer nesterov: needs a momentum above 0")
+	return cmp.Or(
+		require(s.Kind == "lbfgs" || s.Kind == "newton", "unknown full-batch optimizer %q", s.Kind),
+		nonnegative("l2", s.L2),
+		nonnegative("l1", s.L1),
+		require(s.L1 == 0 || s.Kind == "lbfgs",
+			"l1 %v with optimizer %s, which needs a smooth objective: use lbfgs, or set l1 to 0", s.L1, s.Kind),
+		require(s.Tolerance > 0 && s.Tolerance < 1, "tolerance %v: must be above 0 and below 1", s.Tolerance),
+	)
+}
+
+func require(ok bool, format string, args ...any) error {
+	if ok {
+		return nil
 	}
-	return nil
+	return param.Errorf(param.Invalid, format, args...)
+}
+
+func nonnegative(name string, x float64) error {
+	return require(x >= 0 && x <= maxSetting, "%s %v: must be at least 0 and finite", name, x)
+}
+
+func fraction(name string, x float64) error {
+	return require(x >= 0 && float32(x) < 1, "optimizer %s %v: must be at least 0 and below 1", name, x)
 }

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"parley/internal/param"
+	"parley/internal/record"
 )
 
 // stagewiseFM trains a factorization machine as a linear model first, and adds pairs only if
@@ -23,27 +24,45 @@ import (
 // newton runs on a state of its own that has the weights alone, as changes of the starting point.
 // Workers' Hessian products are of the weights alone too.
 type stagewiseFM struct {
-	linear  Settings           // of newton
-	search  FullBatchOptimizer // newton with these settings
-	width   int                // keys of a column: its weights, then its factors
-	outputs int                // weights of a column
-	// first and weights are the range among the weights of all columns: its start and its length.
-	first, weights int
+	settings Settings
+	width    int        // keys of a column: its weights, then its factors
+	outputs  int        // weights of a column
+	linear   *glmNewton // its vectors are part of slotWeights
+	Vectors
+
+	stage                stage
+	begun                bool    // slotOrigin is set
+	passes               int     // in this stage
+	loss, weight         float64 // sums over the rows of the last pass
+	weightsL2, factorsL2 float64
+	objective            float64 // at the accepted point
+	stepScale            float64 // of a preconditioned gradient step
+	baselineLoss         float64 // the validation loss without pairs
+	bestLoss, bestL2     float64 // the least validation loss, and its factorsL2
+	trials               int     // penalties on the path so far
+	failures             int     // consecutive penalties without an improvement
+}
+
+func (m *stagewiseFM) Memory() record.Fields {
+	return record.Fields{&m.stage, &m.begun, &m.passes, &m.loss, &m.weight, &m.weightsL2, &m.factorsL2, &m.objective,
+		&m.stepScale, &m.baselineLoss, &m.bestLoss, &m.bestL2, &m.trials, &m.failures, m.linear.Memory()}
 }
 
 // The slots behind slotTrialPoint and slotPoint.
 const (
 	slotOrigin       = 2 + iota // the parameters before the first round
 	slotBest                    // the point with the least validation loss
-	slotTrial                   // the gradient at the trial point
-	slotKept                    // the gradient at the accepted point
+	slotNewGradient             // the gradient at the trial point
+	slotOldGradient             // the gradient at the accepted point
 	slotPrecondition            // the inverse of the Hessian's diagonal
 	slotWeights                 // and the following ones: the state of newton, then the first key of each column
 )
 
+type stage int
+
 // The stages, in their order.
 const (
-	stageSearch = iota
+	stageSearch stage = iota
 	stageBaseline
 	stageBaselineLoss
 	stageProbe
@@ -54,91 +73,58 @@ const (
 	stageOver
 )
 
-// The memory, in front of that of newton.
-const (
-	stagedStage    = iota
-	stagedBegun    // 1 once slotOrigin is set
-	stagedPasses   // in this stage
-	stagedLoss     // the sum over the rows of the last pass
-	stagedWeight   // of these rows
-	stagedL2       // of the weights
-	stagedPenalty  // of the factors
-	stagedValue    // the objective at the accepted point
-	stagedStep     // the scale of a preconditioned gradient step
-	stagedBaseline // the validation loss without pairs
-	stagedLeast    // the least validation loss
-	stagedChosen   // the penalty with which it was reached
-	stagedTried    // penalties
-	stagedFailed   // penalties in a row that made nothing better
-	stagedMemory
-)
+// isLinear reports whether newton runs in a stage.
+func (s stage) isLinear() bool { return s == stageSearch || s == stageBaseline || s == stageWeights }
 
 // validationPart is the part of the rows that pairs are judged by.
 const validationPart = 1
 
-func newStagewise(s Settings) (FullBatchOptimizer, error) {
-	outputs := max(1, s.Outputs)
-	if s.Block <= outputs {
-		return nil, param.Errorf(param.Invalid, "optimizer stagewise requires a model with latent factors, not %d parameters per column", s.Block)
-	}
-	if s.Solver == nil {
-		return nil, param.Errorf(param.Invalid, "optimizer stagewise has no Newton solver settings: the job's defaults were not filled in")
-	}
-	s.Kind, s.Passes = "newton", param.LinearPasses(s.Passes)
-	search, err := NewFullBatch(s)
-	return stagewiseFM{linear: s, search: search, width: s.Block, outputs: outputs}, err
+// linearStages returns the settings of newton within stagewise.
+func (s Settings) linearStages() Settings {
+	s.Kind = "newton"
+	s.Passes = param.LinearPasses(s.Passes)
+	return s
 }
 
-func (stagewiseFM) Pulled() int   { return 2 }
-func (m stagewiseFM) Memory() int { return stagedMemory + m.search.Memory() }
-func (m stagewiseFM) Terms() int  { return max(pairTerms, m.search.Terms()) }
-
-func (m stagewiseFM) On(lo, n int) FullBatchOptimizer {
-	m.first, m.weights = m.weightsBelow(lo), m.weightsBelow(n)
-	m.search = m.search.On(m.first, m.weights)
+func newStagewise(s Settings, keys int) *stagewiseFM {
+	m := &stagewiseFM{settings: s, width: s.Block, outputs: max(1, s.Outputs)}
+	m.linear = newGLMNewton(s.linearStages(), m.weightsBelow(keys))
 	return m
 }
 
-func (m stagewiseFM) Slots() int {
-	return slotWeights + (m.search.Slots()*m.outputs+1+m.width-1)/m.width
+func (m *stagewiseFM) shape() shape {
+	perColumn := m.linear.shape().slots*m.outputs + 1
+	return shape{slots: slotWeights + (perColumn+m.width-1)/m.width, pulled: 2, terms: max(pairTerms, newtonTerms)}
 }
 
-func (stagewiseFM) Loss(memory []float64) float64 { return memory[stagedLoss] }
+func (m *stagewiseFM) Loss() float64 { return m.loss }
 
 // Penalty implements [FullBatchOptimizer]: it is that of the weights.
-func (m stagewiseFM) Penalty(memory []float64) float64 {
-	if memory[stagedStage] == stageSearch {
-		return m.search.Penalty(memory[stagedMemory:])
+func (m *stagewiseFM) Penalty() float64 {
+	if m.stage == stageSearch {
+		return m.linear.Penalty()
 	}
-	return memory[stagedL2]
+	return m.weightsL2
 }
 
-// newton returns the optimizer that fits the weights now, and nil in the other stages.
-func (m stagewiseFM) newton(memory []float64) FullBatchOptimizer {
-	switch memory[stagedStage] {
-	case stageSearch:
-		return m.search
-	case stageBaseline, stageWeights:
-		s, solver := m.linear, *m.linear.Solver
-		s.L2, s.Parts, s.Solver, solver.Criterion = memory[stagedL2], 0, &solver, false
-		solver.Prior = solver.Prior && solver.Exact // the prior is the origin, not where conjugate gradients begin
-		fixed, err := NewFullBatch(s)
-		if err != nil { // search has accepted the settings, and found the l2
-			panic(err)
-		}
-		return fixed.On(m.first, m.weights)
+// newton returns the optimizer of the weights, configured for the stage: after the search its penalty is fixed.
+func (m *stagewiseFM) newton() *glmNewton {
+	if g := m.linear; m.stage != stageSearch {
+		g.l2 = m.weightsL2
+		g.folds, g.Criterion = 0, false
+		g.Prior = g.Prior && g.Exact // the prior is the origin, not where conjugate gradients begin
 	}
-	return nil
+	return m.linear
 }
 
-func (m stagewiseFM) Task(memory []float64) param.FullBatchTask {
-	if inner := m.newton(memory); inner != nil {
-		if task := inner.Task(memory[stagedMemory:]); task != param.Hessian {
+func (m *stagewiseFM) Task() param.FullBatchTask {
+	if m.stage.isLinear() {
+		if task := m.linear.Task(); task != param.Hessian {
 			return task
 		}
 		return param.WeightHessian(m.width / m.outputs)
 	}
-	switch memory[stagedStage] {
+	switch m.stage {
 	case stageBaselineLoss, stagePathLoss:
 		return param.ValidationLoss
 	case stageProbe:
@@ -149,10 +135,10 @@ func (m stagewiseFM) Task(memory []float64) param.FullBatchTask {
 	return param.Diagonal
 }
 
-func (m stagewiseFM) Part(memory []float64) int {
-	switch stage := memory[stagedStage]; {
+func (m *stagewiseFM) Part() int {
+	switch stage := m.stage; {
 	case stage == stageSearch:
-		return m.search.Part(memory[stagedMemory:])
+		return m.linear.Part()
 	case stage < stageAllRows:
 		return validationPart
 	}
@@ -160,48 +146,47 @@ func (m stagewiseFM) Part(memory []float64) int {
 }
 
 // weightsBelow returns how many of the first n keys are weights.
-func (m stagewiseFM) weightsBelow(n int) int { return n/m.width*m.outputs + min(n%m.width, m.outputs) }
+func (m *stagewiseFM) weightsBelow(n int) int { return n/m.width*m.outputs + min(n%m.width, m.outputs) }
 
-// weightsState returns the state of newton, and the number of its keys.
-func (m stagewiseFM) weightsState(state []float32, n int) ([]float32, int) {
-	weights := m.weightsBelow(n)
-	return state[slotWeights*n:][:m.search.Slots()*weights], weights
+// weightKey returns the position of weight i among the keys.
+func (m *stagewiseFM) weightKey(i int) int { return i/m.outputs*m.width + i%m.outputs }
+
+// columnKeys returns the bits of each column's first key, which seeds its random numbers.
+func (m *stagewiseFM) columnKeys() []float32 {
+	return m.State[slotWeights*m.Keys+len(m.linear.State):][:m.Keys/m.width]
 }
 
-// columnKeys returns the bits of each column's first key, from which its random numbers follow.
-func (m stagewiseFM) columnKeys(state []float32, n int) []float32 {
-	return state[slotWeights*n+m.search.Slots()*m.weightsBelow(n):][:n/m.width]
-}
-
-// Begin implements [KeyInitializer].
-func (m stagewiseFM) Begin(state []float32, n int, key func(place int) uint32) {
-	keys := m.columnKeys(state, n)
+func (m *stagewiseFM) Begin(v Vectors) {
+	m.Vectors = v
+	weights := m.weightsBelow(v.Keys)
+	state := v.State[slotWeights*v.Keys:][:m.linear.shape().slots*weights]
+	m.linear.Begin(Vectors{State: state, Keys: weights, Penalized: m.weightsBelow(v.Penalized)})
+	keys := m.columnKeys()
 	for i := range keys {
-		keys[i] = math.Float32frombits(key(i * m.width))
+		keys[i] = math.Float32frombits(v.Key(i * m.width))
 	}
 }
 
-func (m stagewiseFM) Gather(state []float32, n int, memory []float64, sums []float32, loss, weight float64, penalized int) {
-	if memory[stagedBegun] == 0 {
-		memory[stagedBegun] = 1
-		copy(slot(state, n, slotOrigin), slot(state, n, slotTrialPoint))
+func (m *stagewiseFM) Gather(sums []float32, loss, weight float64) {
+	if !m.begun {
+		m.begun = true
+		copy(m.slot(slotOrigin), m.slot(slotTrialPoint))
 	}
-	memory[stagedPasses]++
-	task := m.Task(memory)
+	m.passes++
+	task := m.Task()
 	if task != param.Product {
-		memory[stagedLoss], memory[stagedWeight] = loss, weight
+		m.loss, m.weight = loss, weight
 	}
-	if inner := m.newton(memory); inner != nil {
-		own, weights := m.weightsState(state, n)
-		inner.Gather(own, weights, memory[stagedMemory:], m.weightSums(task, sums, weights), loss, weight, m.weightsBelow(penalized))
+	if m.stage.isLinear() {
+		m.newton().Gather(m.weightSums(task, sums, m.linear.Keys), loss, weight)
 	} else if task != param.ValidationLoss {
-		m.gatherPairs(state, n, memory, sums, penalized)
-		m.eachUnpaired(state, n, func(lo, hi int) { clear(slot(state, n, slotTrial)[lo:hi]) })
+		m.gatherPairs(sums)
+		m.eachUnpaired(func(lo, hi int) { clear(m.slot(slotNewGradient)[lo:hi]) })
 	}
 }
 
 // weightSums returns what workers have pushed of so many weights.
-func (m stagewiseFM) weightSums(task param.FullBatchTask, sums []float32, weights int) []float32 {
+func (m *stagewiseFM) weightSums(task param.FullBatchTask, sums []float32, weights int) []float32 {
 	if task.KeysPerWeight() > 0 {
 		return sums[:weights*param.Hessian.Pushed(weights)]
 	}
@@ -212,97 +197,91 @@ func (m stagewiseFM) weightSums(task param.FullBatchTask, sums []float32, weight
 	return of
 }
 
-func (m stagewiseFM) Sum(dst []float64, state []float32, n, lo, hi int, memory []float64, penalized int) {
+func (m *stagewiseFM) Sum(dst []float64, lo, hi int) {
 	clear(dst)
-	switch memory[stagedStage] {
+	switch m.stage {
 	case stageSearch, stageBaseline, stageWeights:
-		if from, to := m.weightsBelow(lo), m.weightsBelow(hi); from < to {
-			inner := m.newton(memory)
-			own, weights := m.weightsState(state, n)
-			inner.Sum(dst[:inner.Terms()], own, weights, from, to, memory[stagedMemory:], m.weightsBelow(penalized))
-		}
+		m.linear.Sum(dst, m.weightsBelow(lo), m.weightsBelow(hi))
 	case stageProbe, stagePath, stageAllRows:
-		m.sumPairs(dst, state, n, lo, hi, penalized)
+		m.sumPairs(dst, lo, hi)
 	}
 }
 
-func (m stagewiseFM) Move(state []float32, n int, memory, totals []float64, penalized int) {
-	switch memory[stagedStage] {
+func (m *stagewiseFM) Move(totals []float64) {
+	switch m.stage {
 	case stageSearch, stageBaseline, stageWeights:
-		m.moveWeights(state, n, memory, totals, penalized)
+		m.moveWeights(totals)
 	case stageBaselineLoss:
-		memory[stagedBaseline], memory[stagedLeast] = memory[stagedLoss], memory[stagedLoss]
-		enterStage(memory, stageProbe)
+		m.baselineLoss, m.bestLoss = m.loss, m.loss
+		m.enterStage(stageProbe)
 	case stageProbe:
-		m.powerIteration(state, n, memory, totals, penalized)
+		m.powerIteration(totals)
 	case stagePath, stageAllRows:
-		m.descend(state, n, memory, totals)
+		m.descend(totals)
 	case stagePathLoss:
-		m.recordValidationLoss(state, n, memory, penalized)
+		m.recordValidationLoss()
 	}
 }
 
-func enterStage(memory []float64, stage float64) {
-	memory[stagedStage], memory[stagedPasses] = stage, 0
+func (m *stagewiseFM) enterStage(stage stage) {
+	m.stage = stage
+	m.passes = 0
 }
 
 // moveWeights lets newton take its step, and goes on to the next stage when it has ended.
-func (m stagewiseFM) moveWeights(state []float32, n int, memory, totals []float64, penalized int) {
-	inner, its := m.newton(memory), memory[stagedMemory:]
-	own, weights := m.weightsState(state, n)
-	inner.Move(own, weights, its, totals[:inner.Terms()], m.weightsBelow(penalized))
-	task := inner.Task(its)
-	ended := task == param.Over || memory[stagedPasses] >= float64(m.linear.Passes)
-	switch stage := memory[stagedStage]; {
-	case stage == stageSearch && (ended || inner.Part(its) == 0 && !m.linear.Solver.Criterion):
-		memory[stagedL2] = inner.Penalty(its)
-		m.publishWeights(state, n, param.Over)
-		m.beginWeights(state, n, memory, stageBaseline)
+func (m *stagewiseFM) moveWeights(totals []float64) {
+	m.newton().Move(totals)
+	task := m.linear.Task()
+	ended := task == param.Over || m.passes >= m.linear.maxPasses
+	switch stage := m.stage; {
+	case stage == stageSearch && (ended || m.linear.Part() == 0 && !m.linear.Criterion):
+		m.weightsL2 = m.linear.Penalty()
+		m.publishWeights(param.Over)
+		m.beginWeights(stageBaseline)
 	case ended:
-		m.publishWeights(state, n, param.Over)
-		enterStage(memory, stage+1)
+		m.publishWeights(param.Over)
+		m.enterStage(stage + 1)
 	default:
-		m.publishWeights(state, n, task)
+		m.publishWeights(task)
 	}
 }
 
 // beginWeights starts newton anew, with the factors of the accepted point. Conjugate gradients also keep its
 // weights: under a weak penalty they would take hundreds of passes from the origin.
-func (m stagewiseFM) beginWeights(state []float32, n int, memory []float64, stage float64) {
-	own, weights := m.weightsState(state, n)
-	its := memory[stagedMemory:]
-	begun, first := its[glmBegun], its[newtonFirst]
-	clear(own)
-	clear(its)
-	if !m.linear.Solver.Exact {
-		its[glmBegun], its[newtonFirst] = begun, first // convergence is measured by the gain over the origin
-		point, origin, changes := slot(state, n, slotPoint), slot(state, n, slotOrigin), slot(own, weights, slotPoint)
+func (m *stagewiseFM) beginWeights(stage stage) {
+	g := m.linear
+	begun, initial := g.begun, g.initial
+	clear(g.State)
+	g.newtonState, g.glmState = newtonState{}, glmState{}
+	if !g.Exact {
+		g.begun, g.initial = begun, initial // convergence is measured by the gain over the origin
+		point, origin, changes := m.slot(slotPoint), m.slot(slotOrigin), m.linear.slot(slotPoint)
 		for i := range changes {
-			at := i/m.outputs*m.width + i%m.outputs
+			at := m.weightKey(i)
 			changes[i] = point[at] - origin[at]
 		}
-		copy(slot(own, weights, slotTrialPoint), changes)
+		copy(m.linear.slot(slotTrialPoint), changes)
 	}
-	m.publishWeights(state, n, param.Over)
-	enterStage(memory, stage)
+	m.publishWeights(param.Over)
+	m.enterStage(stage)
 }
 
 // publishWeights makes the slots that workers read follow from those of newton, for its next task.
-func (m stagewiseFM) publishWeights(state []float32, n int, task param.FullBatchTask) {
-	own, weights := m.weightsState(state, n)
-	asked, point, start := slot(state, n, slotTrialPoint), slot(state, n, slotPoint), slot(state, n, slotOrigin)
-	for i, change := range slot(own, weights, slotPoint) {
-		at := i/m.outputs*m.width + i%m.outputs
+func (m *stagewiseFM) publishWeights(task param.FullBatchTask) {
+	trial, point, start := m.slot(slotTrialPoint), m.slot(slotPoint), m.slot(slotOrigin)
+	for i, change := range m.linear.slot(slotPoint) {
+		at := m.weightKey(i)
 		point[at] = start[at] + change
 	}
-	copy(asked, point)
+	copy(trial, point)
 	if task == param.Over {
 		return
 	}
-	for i, x := range slot(own, weights, slotTrialPoint) {
-		at := i/m.outputs*m.width + i%m.outputs
-		if asked[at] = x; task != param.Product { // else it is a direction
-			asked[at] += start[at]
+	for i, x := range m.linear.slot(slotTrialPoint) {
+		at := m.weightKey(i)
+		trial[at] = x
+		if task != param.Product { // else it is a direction
+			trial[at] += start[at]
 		}
 	}
 }

@@ -126,7 +126,7 @@ func TestFirstRoundOfProgram(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Span.Hi, s.Method = 1<<20, ps.OptimizerMethod{FullBatchOptimizer: program.On(0, 1<<20)}
+	s.Span.Hi, s.Method = 1<<20, ps.OptimizerMethod{FullBatch: program.On(0, 1<<20)}
 	if err := l.Create("j", 0, ranges(s)); err != nil {
 		t.Fatal(err)
 	}

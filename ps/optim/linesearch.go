@@ -1,0 +1,42 @@
+package optim
+
+import "math"
+
+const (
+	armijo        = 1e-4  // the fraction of the predicted decrease that a step must achieve
+	flatTolerance = 1e-10 // a relative change of the objective that counts as none
+	maxBacktracks = 20    // after which a step is lost in rounding, and the optimizer ends
+	shrinkMin     = 0.1
+	shrinkMax     = 0.5
+)
+
+// lineSearch is the state of a backtracking line search.
+type lineSearch struct {
+	loss, weight float64 // sums over the rows at the trial point
+	iterations   int     // accepted points
+	objective    float64 // at the accepted point
+	gradientNorm float64 // squared, at the accepted point
+	stepLength   float64 // of the trial point, as a multiple of the direction
+	backtracks   int     // along the current direction
+}
+
+func (s *lineSearch) Loss() float64 { return s.loss }
+
+// accepts reports whether a trial point satisfies the Armijo condition, where change is the first-order prediction.
+// It also accepts an objective that is equal up to rounding if the gradient is shorter (Hager, Zhang, "A new
+// conjugate gradient method with guaranteed descent", SIAM J. Optim. 2005). Only the first point may be Inf or NaN.
+func (s *lineSearch) accepts(objective, change, gradientNorm float64) bool {
+	return s.iterations == 0 || objective <= s.objective+float64(armijo*change) ||
+		objective <= s.objective+s.roundingError() && gradientNorm < s.gradientNorm
+}
+
+func (s *lineSearch) roundingError() float64 { return float64(flatTolerance * math.Abs(s.objective)) }
+
+// shorten reduces the step after a rejected trial point, by quadratic interpolation.
+func (s *lineSearch) shorten(objective, change float64) {
+	factor := shrinkMin
+	if rise := objective - s.objective - change; rise > 0 && rise <= math.MaxFloat64 {
+		factor = min(shrinkMax, max(shrinkMin, -change/(2*rise)))
+	}
+	s.stepLength *= factor
+}
