@@ -35,15 +35,33 @@ type MulticlassRows struct {
 	Losses, Logs      []float64
 	Actual, Predicted []int
 	Weights           []float32
+	excess            []float64 // see Summary.ClassExcess
 }
 
-// Add appends row i of rows.
-func (r *MulticlassRows) Add(rows *batch.CSR, i, actual, predicted int, loss float64) {
+// maxExcessClasses bounds Summary.ClassExcess, which the coordinator keeps for every shard.
+const maxExcessClasses = 256
+
+// Add appends row i of rows, with the predicted probabilities of all classes.
+func (r *MulticlassRows) Add(rows *batch.CSR, i, actual, predicted int, loss float64, probabilities []float64) {
 	r.Actual, r.Predicted = append(r.Actual, actual), append(r.Predicted, predicted)
 	r.Losses = append(r.Losses, loss)
 	if rows.Weights != nil {
 		r.Weights = append(r.Weights, rows.Weights[i])
 	}
+	if len(probabilities) <= maxExcessClasses {
+		weight := batch.Weight(rows.Weights, i)
+		r.excess = addScaled(r.excess, probabilities, weight)
+		r.excess[actual] -= weight
+	}
+}
+
+// addScaled adds factor·x to sum, which it extends to the length of x.
+func addScaled(sum, x []float64, factor float64) []float64 {
+	sum = append(sum, make([]float64, max(0, len(x)-len(sum)))...)
+	for k := range x {
+		sum[k] += float64(factor * x[k])
+	}
+	return sum
 }
 
 // AddClasses adds rows whose classes are below MaxClasses. Losses count by weight;
@@ -71,6 +89,7 @@ func (s *Summary) AddClasses(rows MulticlassRows) {
 		s.Confusion[pair(rows.Actual[i], rows.Predicted[i])] += n
 		s.Rows += n
 	}
+	s.ClassExcess = addScaled(s.ClassExcess, rows.excess, 1)
 	s.Weight += sumOf(rows.Weights, len(rows.Losses))
 }
 

@@ -68,6 +68,8 @@ type Summary struct {
 
 	// Multiclass. The matrix is sparse, so its size is bounded by the rows, whatever the number of classes.
 	Confusion Confusion `json:"confusion,omitempty"`
+	// ClassExcess is Excess for each class. It is nil if there are very many.
+	ClassExcess []float64 `json:"-"`
 
 	// Mean is that of numeric labels, and M2 the sum of their squared deviations from it. For Projection, M2 is
 	// the sum of the rows' squared norms, and SquaredError that of their reconstruction errors.
@@ -300,6 +302,7 @@ func (s *Summary) Merge(o *Summary) error {
 	s.Scores.merge(&o.Scores)
 	s.mergeBins(o.Calibration)
 	s.mergeConfusion(o)
+	s.ClassExcess = addScaled(s.ClassExcess, o.ClassExcess, 1)
 	return nil
 }
 

@@ -16,7 +16,8 @@ type Multiclass interface {
 	PrepareHessian(p []float64, y int)
 	// HessianProduct multiplies q by the Hessian and by the row's weight.
 	HessianProduct(q, p []float64, weight float64)
-	// Measure returns the loss, and the negative logarithm of the probability of class y. It may change the margins.
+	// Measure returns the loss, and the negative logarithm of the probability of class y. It replaces the margins
+	// by the probabilities.
 	Measure(margins []float64, y int) (loss, logLoss float64)
 	// Probabilities replaces the margins by the probabilities of the classes.
 	Probabilities(margins []float64)

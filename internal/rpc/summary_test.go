@@ -16,6 +16,7 @@ func TestSummaryIsSentWhole(t *testing.T) {
 	counted.AddCounts([]float64{0, 1}, []float64{1, 2.5}, []float32{0, 2}, nil, []float32{0.5, 3})
 	for _, want := range []*metric.Summary{classified, counted} {
 		want.Unknown = 7
+		want.ClassExcess = []float64{1, -1}
 		got, err := FromSummary(Summary(want))
 		if err != nil {
 			t.Fatal(err)
@@ -23,7 +24,7 @@ func TestSummaryIsSentWhole(t *testing.T) {
 		if diff := cmp.Diff(want.Metrics(), got.Metrics()); diff != "" || got.MeanLoss() != want.MeanLoss() || got.Unknown != 7 {
 			t.Errorf("%+v\n%s", got, diff)
 		}
-		if diff := cmp.Diff(want.Calibration, got.Calibration); diff != "" {
+		if diff := cmp.Diff(want.Calibration, got.Calibration) + cmp.Diff(want.ClassExcess, got.ClassExcess); diff != "" {
 			t.Error(diff)
 		}
 	}

@@ -195,6 +195,8 @@ func miscalibrated(r *Result, s *metric.Summary) *param.Warning {
 	switch s.Kind {
 	case metric.Quantiles:
 		return wrongCoverage(r, s)
+	case metric.Multiclass:
+		return wrongClassShares(r, s)
 	case metric.Regression:
 		label, unit = s.Mean, math.Sqrt(s.M2/s.Weight)
 	case metric.Classification:
@@ -204,6 +206,27 @@ func miscalibrated(r *Result, s *metric.Summary) *param.Warning {
 	}
 	if off := s.Excess / s.Weight; m.ClassWeight == "" && !m.PenalizeBias && unit > 0 && math.Abs(off) > farMean*unit {
 		return warning("mean_prediction", "the mean prediction on the training rows is %.6g, and the mean label is %.6g, so predictions are biased: %s", label+off, label, trainingAdvice(r.Plan.Job))
+	}
+	return nil
+}
+
+// wrongClassShares compares each class's mean probability with its share of the rows. As with two classes, the
+// unit is the share of the rows outside the largest class.
+func wrongClassShares(r *Result, s *metric.Summary) *param.Warning {
+	m := &r.Plan.Job.Model
+	if m.ClassWeight != "" || m.PenalizeBias || m.OneAgainstRest() || r.Plan.Train.AbsentClasses() != nil {
+		return nil
+	}
+	shares := classShares(r.Plan, plan.SetTrain, s)
+	if len(shares) == 0 || len(shares) != len(s.ClassExcess) {
+		return nil
+	}
+	limit := farMean * (1 - slices.Max(shares))
+	for k, share := range shares {
+		if off := s.ClassExcess[k] / s.Weight; limit > 0 && math.Abs(off) > limit {
+			return warning("mean_prediction", "a class with %.3g of the training rows has the mean probability %.3g, so predictions are biased: %s",
+				share, share+off, trainingAdvice(r.Plan.Job))
+		}
 	}
 	return nil
 }

@@ -127,3 +127,23 @@ func TestLeakage(t *testing.T) {
 		}
 	}
 }
+
+func TestWrongClassShares(t *testing.T) {
+	for shift, want := range map[float64]bool{0.02: false, 0.03: true, -0.03: true} {
+		total := metric.NewSummary(4)
+		for _, class := range []int{0, 0, 1, 2} {
+			var rows metric.MulticlassRows
+			rows.Add(new(batch.CSR), 0, class, 0, 1, []float64{0.5, 0.25 + shift, 0.25 - shift})
+			shard := metric.NewSummary(4)
+			shard.AddClasses(rows)
+			if err := total.Merge(shard); err != nil {
+				t.Fatal(err)
+			}
+		}
+		train := &plan.Manifest{Labels: []plan.Label{{Rows: 2}, {Value: 1, Rows: 1}, {Value: 2, Rows: 1}}}
+		got := miscalibrated(&Result{Plan: &plan.Plan{Job: new(job.Job), Train: train}}, total)
+		if (got != nil) != want {
+			t.Errorf("probabilities that are off by %g: %v", shift, got)
+		}
+	}
+}

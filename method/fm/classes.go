@@ -91,7 +91,8 @@ func (m *Model) evaluateClasses(s *scratch, rows *batch.CSR, keep func(i int) bo
 		_, _, unknown := m.margins(s, rows, i, parameters)
 		into.Unknown += int64(unknown)
 		y, best := m.class(label), linalg.Largest(s.margins)
-		seen.Add(rows, i, y, best, objective.CrossEntropy(s.margins, y))
+		loss := objective.CrossEntropy(s.margins, y)
+		seen.Add(rows, i, y, best, loss, s.margins)
 		expected, labels = append(expected, m.expected(s.margins)), append(labels, label)
 	}
 	into.AddClasses(seen)

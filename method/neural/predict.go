@@ -102,7 +102,8 @@ func (m *Model) evaluateClasses(rows *batch.CSR, keep func(i int) bool, paramete
 	into.Unknown += m.outputs(rows, keep, parameters, func(i int, z []float32) {
 		y := m.settings.classOf(rows.Labels[i])
 		widen(p, z)
-		seen.Add(rows, i, y, linalg.Largest(z), objective.CrossEntropy(p, y))
+		loss := objective.CrossEntropy(p, y)
+		seen.Add(rows, i, y, linalg.Largest(z), loss, p)
 	})
 	into.AddClasses(seen)
 }

@@ -21,7 +21,7 @@ func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float
 		into.Unknown += int64(unknown)
 		y, best := m.class(label), linalg.Largest(s.margins)
 		loss, log := m.loss.Measure(s.margins, y)
-		seen.Add(rows, i, y, best, loss)
+		seen.Add(rows, i, y, best, loss, s.margins)
 		seen.Logs = append(seen.Logs, log)
 	}
 	into.AddClasses(seen)

@@ -2501,6 +2501,7 @@ type Summary struct {
 	Excess        float64                `protobuf:"fixed64,40,opt,name=excess,proto3" json:"excess,omitempty"`
 	Shape         float64                `protobuf:"fixed64,41,opt,name=shape,proto3" json:"shape,omitempty"`
 	Rates         float64                `protobuf:"fixed64,42,opt,name=rates,proto3" json:"rates,omitempty"`
+	ClassExcess   []float64              `protobuf:"fixed64,43,rep,packed,name=class_excess,json=classExcess,proto3" json:"class_excess,omitempty"`
 	Confusion     map[uint32]int64       `protobuf:"bytes,31,rep,name=confusion,proto3" json:"confusion,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // see metric.Confusion
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2723,6 +2724,13 @@ func (x *Summary) GetRates() float64 {
 		return x.Rates
 	}
 	return 0
+}
+
+func (x *Summary) GetClassExcess() []float64 {
+	if x != nil {
+		return x.ClassExcess
+	}
+	return nil
 }
 
 func (x *Summary) GetConfusion() map[uint32]int64 {
@@ -5525,7 +5533,7 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12#\n" +
 	"\x04unit\x18\x02 \x01(\v2\x0f.parley.v1.UnitR\x04unit\x12,\n" +
 	"\asummary\x18\x03 \x01(\v2\x12.parley.v1.SummaryR\asummary\x12&\n" +
-	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"\xf8\x06\n" +
+	"\x05fault\x18\x04 \x01(\v2\x10.parley.v1.FaultR\x05fault\"\x9b\a\n" +
 	"\aSummary\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04bits\x18\x02 \x01(\x05R\x04bits\x12\x12\n" +
@@ -5555,7 +5563,8 @@ const file_parley_v1_control_proto_rawDesc = "" +
 	"countedLog\x12\x16\n" +
 	"\x06excess\x18( \x01(\x01R\x06excess\x12\x14\n" +
 	"\x05shape\x18) \x01(\x01R\x05shape\x12\x14\n" +
-	"\x05rates\x18* \x01(\x01R\x05rates\x12?\n" +
+	"\x05rates\x18* \x01(\x01R\x05rates\x12!\n" +
+	"\fclass_excess\x18+ \x03(\x01R\vclassExcess\x12?\n" +
 	"\tconfusion\x18\x1f \x03(\v2!.parley.v1.Summary.ConfusionEntryR\tconfusion\x1a<\n" +
 	"\x0eConfusionEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
