@@ -55,14 +55,8 @@ func (c *checker) optimizerName(j *Job) string {
 		return "optimizer.kind " + name
 	case j.Model.About().Method != "":
 		return "model.kind " + j.Model.Kind
-	case !j.Method().Optimizer:
-		return "the default optimizer"
-	case j.Additive():
-		return "the optimizer of " + j.additiveKey()
-	case j.Model.Inference:
-		return "the optimizer of model.inference"
-	case !c.isDefault("run.tolerance"):
-		return "the optimizer of run.tolerance"
+	case j.Method().Optimizer && c.fullBatchKey(j) != "":
+		return "the optimizer of " + c.fullBatchKey(j)
 	}
 	return "the default optimizer"
 }

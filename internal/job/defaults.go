@@ -114,10 +114,7 @@ func (d *decoder) defaultRun(j *Job) {
 		r.Epochs = cmp.Or(method.Epochs, r.Epochs)
 	}
 	if !d.given("run.tolerance") {
-		r.Tolerance = method.Tolerance
-		if method.Optimizer && j.Additive() {
-			r.Tolerance = additiveTolerance
-		}
+		r.Tolerance = cmp.Or(r.Tolerance, method.Tolerance)
 	}
 	adaptive := j.Model.Adapts() && j.Optimizer.Kind == "adagrad"
 	if adaptive && !d.given("run.batch") {

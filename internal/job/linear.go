@@ -28,6 +28,19 @@ func (o *LinearOptions) optimizer(d *decoder, j *Job) string {
 	return fullBatch
 }
 
+// fullBatchKey returns the key that has selected a full-batch optimizer, for a message, or "".
+func (c *checker) fullBatchKey(j *Job) string {
+	switch {
+	case j.Additive():
+		return j.additiveKey()
+	case j.Model.Inference:
+		return "model.inference"
+	case c.given("run.tolerance"):
+		return "run.tolerance"
+	}
+	return ""
+}
+
 // needsMiniBatches reports whether the job has settings that a full-batch optimizer rejects, and no run.tolerance.
 func (d *decoder) needsMiniBatches(j *Job) bool {
 	return !d.given("run.tolerance") && (j.IsStream() || j.Run.Consistency != "bsp" || j.Run.Wire != "f32" ||
@@ -36,7 +49,12 @@ func (d *decoder) needsMiniBatches(j *Job) bool {
 
 func (*LinearOptions) applyDefaults(d *decoder, j *Job) {
 	d.defaultChosenFTRL(j)
-	j.Open = d.autoSettings(j)
+	if j.Model.About().AutoTraining {
+		j.Open = d.autoSettings(j)
+	}
+	if j.Additive() && j.Method().Optimizer && !d.given("run.tolerance") {
+		j.Run.Tolerance = additiveTolerance
+	}
 }
 
 // defaultChosenFTRL gives an ftrl that model.l1 has selected small batches and little damping, with which it learns
