@@ -22,23 +22,22 @@ const (
 // to reconnect.
 type coordinatorTakeover struct {
 	until time.Time
-	soon  time.Time      // until then it waits even for nodes that others can replace
+	soon  time.Time      // before this time it waits even for nodes that have replicas
 	nodes []param.NodeID // the nodes that are waited for
 	mode  takeoverMode
-	phase Phase // in which the coordinator went away
+	phase Phase // in which the last coordinator left the job
 	held  map[param.NodeID]NodeInventory
-	// deferred take what nodes have told since they came back, when it is clear who has what.
+	// deferred replays the responses that have arrived during the takeover.
 	deferred []func()
 }
 
-// apply notes what a node has, while a coordinator that was away takes the job over.
 func (h NodeInventory) apply(m *Machine, from *member) {
 	if m.takeover != nil {
 		m.takeover.held[from.Node] = h
 	}
 }
 
-// known reports whether a node has anything of the job.
+// known reports whether any node still has state of the job.
 func (t *coordinatorTakeover) known() bool {
 	for _, h := range t.held {
 		if h.Any {
@@ -48,7 +47,7 @@ func (t *coordinatorTakeover) known() bool {
 	return false
 }
 
-// absent returns the nodes that have not come back.
+// absent returns the nodes that have not reconnected.
 func (t *coordinatorTakeover) absent() (nodes []param.NodeID) {
 	seen := map[param.NodeID]bool{}
 	for _, node := range t.nodes {
@@ -59,7 +58,7 @@ func (t *coordinatorTakeover) absent() (nodes []param.NodeID) {
 	return nodes
 }
 
-// reconcile goes on when all nodes have come back, or the time is over.
+// reconcile ends a takeover when all nodes have reconnected, or at its deadline.
 func (m *Machine) reconcile() {
 	t := m.takeover
 	waits := len(t.absent()) > 0 || t.mode != adoptWork && !t.known()
@@ -99,7 +98,7 @@ func (r *rangeSet) canFailOverAbsent(t *coordinatorTakeover) bool {
 	return true
 }
 
-// has reports whether a node has a range, or a replica with such a number.
+// has reports whether a node has the range or replica with this ID.
 func (t *coordinatorTakeover) has(node param.NodeID, id param.RangeID) bool {
 	return slices.Contains(t.held[node].Ranges, id)
 }
@@ -111,9 +110,8 @@ func (t *coordinatorTakeover) hasReplica(id param.RangeID, c replica) bool {
 // maxClusterRestarts is how often a job goes on after restarts of the whole cluster, without a new checkpoint.
 const maxClusterRestarts = 3
 
-// survivesRestart reports whether the job goes on by itself although the whole cluster was restarted.
-// It does so a few times for each new checkpoint: a job that kills its nodes would otherwise do
-// so for ever.
+// survivesRestart counts a restart of the whole cluster, and reports whether the job resumes automatically. The limit
+// keeps a job that crashes its nodes from doing so forever.
 func (c *recovery) survivesRestart() bool {
 	if last := c.checkpoints.newest(); last != nil && last.Version > c.outlived {
 		c.outlived, c.again = last.Version, 0
@@ -122,8 +120,7 @@ func (c *recovery) survivesRestart() bool {
 	return c.again <= maxClusterRestarts
 }
 
-// adopt goes on with what the nodes have: workers and ranges stay where they are. Where a
-// range is missing, its server is lost, and the replica takes over if there is one.
+// adopt continues with the workers and ranges that the nodes report. The server of a missing range counts as lost.
 func (m *Machine) adopt(t *coordinatorTakeover) {
 	for _, x := range m.members {
 		h := t.held[x.Node]
@@ -170,8 +167,8 @@ func (m *Machine) adopt(t *coordinatorTakeover) {
 	m.ranges.route()
 }
 
-// reached returns the version that the job has come to, before any server has told it to this coordinator. Workers know it
-// to the round. Without them it is the end of the last epoch that was told.
+// reached estimates the job's version during a takeover: the round of the slowest worker, or else the end of the last
+// logged epoch.
 func (m *Machine) reached(t *coordinatorTakeover) param.Version {
 	if t.mode != adoptWork {
 		if c := m.checkpoints.newest(); c != nil {
@@ -191,7 +188,7 @@ func (m *Machine) reached(t *coordinatorTakeover) param.Version {
 	return param.Version(slices.Min(rounds))
 }
 
-// startOver begins a job anew on the nodes that there are.
+// startOver has all nodes drop the job, and returns to Waiting.
 func (m *Machine) startOver(mode takeoverMode) {
 	text := "the coordinator was away before training had begun: the job starts over"
 	if mode == replayLog {
@@ -215,8 +212,8 @@ func (t *coordinatorTakeover) forget(era int) {
 	}
 }
 
-// settleMove finds out what has become of a range that an earlier coordinator had asked to move. While neither server has
-// it in service, it is still on its way.
+// settleMove determines the outcome of a move that an earlier coordinator began. If neither server has the range in
+// service, the move is still in progress.
 func (r *rangeSet) settleMove(t *coordinatorTakeover) {
 	v := r.moving
 	if v == nil {
@@ -225,20 +222,22 @@ func (r *rangeSet) settleMove(t *coordinatorTakeover) {
 	switch {
 	case !v.there && t.has(v.from, v.id):
 		r.moving = nil
-	case t.has(v.to, v.id): // which does not use the replica of before
-		r.moving, r.servers[v.id], r.replicas[v.id] = nil, v.to, replica{}
+	case t.has(v.to, v.id): // the move has invalidated the old replica
+		r.moving = nil
+		r.servers[v.id], r.replicas[v.id] = v.to, replica{}
 	case v.there || r.members.find(v.from) == nil || r.members.find(v.to) == nil:
 		r.moving = nil
 	}
 }
 
-// settleReplicas finds out which replicas of before count. Servers drop the others, and do not wait for them.
+// settleReplicas keeps the persisted replicas that still exist, and has the servers drop all others.
 func (r *rangeSet) settleReplicas(t *coordinatorTakeover) {
 	for _, id := range r.ids() {
 		if t.hasReplica(id, r.replicas[id]) {
 			continue
 		}
-		if r.replicas[id] = (replica{}); r.job.Run.Replicas > 1 && t.has(r.servers[id], id) {
+		r.replicas[id] = replica{}
+		if r.job.Run.Replicas > 1 && t.has(r.servers[id], id) {
 			r.send(r.servers[id], Order{Copy: &ReplicateOrder{Range: id}})
 		}
 	}

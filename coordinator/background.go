@@ -8,10 +8,10 @@ import "time"
 type BackgroundTask struct {
 	Do      func() error
 	machine *Machine
-	then    func() // for a task that went well; an error ends the job
+	then    func() // called after success; an error fails the job
 }
 
-// Then tells the machine how the task went.
+// Then passes the result of Do to the machine.
 func (c BackgroundTask) Then(now time.Time, err error) {
 	m := c.machine
 	m.now = now

@@ -22,8 +22,7 @@ func (b *checkpointer) takePeriodic(target param.Round) {
 	}
 }
 
-// begin asks all servers to write their parts of a checkpoint. Its version is one that no range
-// has reached yet, but not beyond until, the last version that there will be.
+// begin starts a checkpoint at a version that no range has reached yet, and at most until.
 func (b *checkpointer) begin(until param.Version) {
 	ahead, last := b.ranges.newest(), b.newest()
 	if ahead == 0 { // there is nothing to keep yet
@@ -52,9 +51,8 @@ func (b *checkpointer) beginAt(version param.Version) {
 	}
 }
 
-// lead returns how many rounds a checkpoint is ahead of the fastest range: those of half a
-// second. The coordinator knows the ranges' versions from heartbeats, four times a second, and
-// they have gone on since.
+// lead returns by how many rounds a checkpoint is ahead of the fastest range. It is half a second's worth, since the
+// versions come from heartbeats and are up to 250 ms old.
 func (b *checkpointer) lead() param.Round {
 	return max(param.Round(b.rate.perSecond(b.now, b.ranges.version())/2), b.margin)
 }
@@ -71,7 +69,7 @@ func (b *checkpointer) abort(err error) {
 	b.settled()
 }
 
-// apply keeps a server's parts of a checkpoint, and has it completed when all are there.
+// apply keeps a server's parts of a checkpoint, and has it committed when all are written.
 func (s SnapshotResponse) apply(m *Machine, from *member) {
 	b, running := m.checkpoints, m.checkpoints.running
 	if running == nil || running.Checkpoint != s.Checkpoint || running.committing || !slices.Contains(running.awaited, from.Node) {
@@ -82,7 +80,7 @@ func (s SnapshotResponse) apply(m *Machine, from *member) {
 		b.abort(m.errorAt(from.Node, s.Err))
 	case s.Passed: // try a later version at once
 		b.running, b.margin = nil, 2*b.lead()+1
-	case slices.ContainsFunc(m.ranges.of(from.Node), func(id param.RangeID) bool { return s.Parts[id] == nil }): // it has got a range since, and was asked again
+	case slices.ContainsFunc(m.ranges.of(from.Node), func(id param.RangeID) bool { return s.Parts[id] == nil }): // outdated by a move
 	default:
 		running.awaited = slices.DeleteFunc(running.awaited, func(n param.NodeID) bool { return n == from.Node })
 		for id, part := range s.Parts {
@@ -92,12 +90,12 @@ func (s SnapshotResponse) apply(m *Machine, from *member) {
 		}
 		if len(running.awaited) == 0 {
 			running.committing = true
-			m.send(m.ranges.servers[0], Order{Commit: &CommitCheckpointOrder{Checkpoint: s.Checkpoint, Parts: running.parts, Scores: m.flow.progress().scores, Stream: running.stream}})
+			m.send(m.ranges.servers[0], Order{Commit: &CommitCheckpointOrder{Checkpoint: s.Checkpoint,
+				Parts: running.parts, Scores: m.flow.progress().scores, Stream: running.stream}})
 		}
 	}
 }
 
-// apply notes that a checkpoint is complete.
 func (c CommitCheckpointResponse) apply(m *Machine, from *member) {
 	b, s := m.checkpoints, m.checkpoints.running
 	if s == nil || !s.committing || s.Checkpoint != c.Checkpoint || m.ranges.servers[0] != from.Node {
@@ -111,22 +109,23 @@ func (c CommitCheckpointResponse) apply(m *Machine, from *member) {
 	if c.Kept != nil {
 		b.done = slices.DeleteFunc(b.done, func(x Checkpoint) bool { return !slices.Contains(c.Kept, x.Dir) })
 	}
-	b.last, b.kept, b.margin, b.failed = m.now, s.began, 0, ""
+	b.last, b.kept = m.now, s.began
+	b.margin, b.failed = 0, ""
 	m.flow.handle(from, c)
 	b.settled()
 }
 
-// writeFactor says how long the servers may write a checkpoint: so many times as long as a job
-// that stops waits for its last one.
+// writeFactor is the timeout for writing a checkpoint, as a multiple of Limits.Checkpoint.
 const writeFactor = 20
 
-// checkWrite gives up a checkpoint whose parts, or manifest, take too long.
+// checkWrite aborts a checkpoint that takes too long to write.
 func (b *checkpointer) checkWrite() {
 	s := b.running
 	if s == nil || b.ranges.version() < s.Version {
 		return
 	}
-	if long := writeFactor * b.limits.Checkpoint; since(&s.reached, true, b.now) > long {
+	waited := since(&s.reached, true, b.now)
+	if long := writeFactor * b.limits.Checkpoint; waited > long {
 		b.abort(fmt.Errorf("it was not written within %v", long))
 	}
 }
@@ -163,7 +162,7 @@ func (m *Machine) Stop(now time.Time, reason string) {
 // checkStop bounds the wait for the last checkpoint of a job that is to stop.
 func (b *checkpointer) checkStop() {
 	if b.stopReason != "" && b.now.Sub(b.asked) > b.stopTimeout() {
-		b.emit(Event{Kind: "failure", Message: fmt.Sprintf("the final checkpoint did not complete within %v", b.stopTimeout())})
+		b.logf("failure", "", "the final checkpoint did not complete within %v", b.stopTimeout())
 		b.stop(b.stopReason)
 	}
 }

@@ -22,22 +22,22 @@ type checkpointer struct {
 	required bool   // the job cannot start over, so it cannot run without checkpoints
 	resume   bool   // the job begins with the last checkpoint at the location
 
-	probeWritten bool         // the probe file is written, by which the servers see whether they have the same location
+	probeWritten bool         // the probe file, by which servers verify that they share the location, exists
 	writer       param.NodeID // the server that writes the probe file
-	stale        bool         // an earlier coordinator had that file written, and it may be gone
+	stale        bool         // the probe file is from an earlier coordinator, and may be gone
 
 	done    []Checkpoint       // the complete checkpoints, oldest first
 	from    param.Version      // the version that a resumed job began with
 	running *pendingCheckpoint // the checkpoint that is being made; nil if there is none
 	last    time.Time          // when the last checkpoint ended, or training began: the next one is due an interval later
 	kept    time.Time          // the work since then is in no checkpoint
-	failed  string             // why the last one did; empty if it did not
-	retries int                // how often the newest checkpoint could not be read, since training began or went on
-	margin  param.Round        // the next checkpoint is at least so many rounds ahead of the fastest range
+	failed  string             // the error of the last checkpoint, if any
+	retries int                // failed reads of the newest checkpoint in this recovery
+	margin  param.Round        // the minimum of lead
 
-	rate roundRate // how fast the rounds go
+	rate roundRate
 
-	requested time.Time // when the nodes began to leave: the next checkpoint is due at once; zero while they stay
+	requested time.Time // when departing nodes last asked for an immediate checkpoint
 
 	stopReason string    // why the job ends with the next checkpoint; empty while it goes on
 	asked      time.Time // when the job was asked to stop
@@ -52,16 +52,15 @@ type pendingCheckpoint struct {
 	stream     []byte         // as in CommitCheckpointOrder
 	began      time.Time
 	reached    time.Time // when all ranges were known to be at the version
-	committing bool      // all parts are written, and the manifest is on its way
+	committing bool      // all parts are written, and the manifest is being written
 }
 
 // roundRate measures the training speed in rounds per second.
 type roundRate struct {
-	since time.Time // when they began to advance
+	since time.Time // when training last started
 	from  param.Version
 }
 
-// perSecond returns the number of versions in a second.
 func (p roundRate) perSecond(now time.Time, v param.Version) float64 {
 	passed := now.Sub(p.since).Seconds()
 	if passed <= 0 {
@@ -72,11 +71,12 @@ func (p roundRate) perSecond(now time.Time, v param.Version) float64 {
 
 // start notes that training begins, for the first time or again.
 func (b *checkpointer) start() {
-	b.retries, b.last, b.kept, b.rate = 0, b.now, b.now, roundRate{b.now, b.ranges.version()}
+	b.retries = 0
+	b.last, b.kept = b.now, b.now
+	b.rate = roundRate{b.now, b.ranges.version()}
 }
 
-// settled notes that no checkpoint is being made any more. If the job is to stop, it stops
-// now.
+// settled ends the pending checkpoint, which lets a job that was asked to stop do so.
 func (b *checkpointer) settled() { b.running, b.ends = nil, b.stopReason != "" }
 
 // urgent reports whether nodes wait for a checkpoint before they leave.
@@ -92,7 +92,7 @@ func (b *checkpointer) newest() *Checkpoint {
 	return &b.done[len(b.done)-1]
 }
 
-// drop forgets the checkpoints of later versions.
+// drop forgets the checkpoints after version v.
 func (b *checkpointer) drop(v param.Version) {
 	for len(b.done) > 0 && b.newest().Version > v {
 		b.done = b.done[:len(b.done)-1]

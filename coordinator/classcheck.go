@@ -7,8 +7,7 @@ import (
 	"parley/internal/plan"
 )
 
-// regressionSetting returns the setting with which numbers are predicted, for jobs that take them
-// for classes.
+// regressionSetting returns the setting to suggest to a classification job whose labels look numeric.
 func regressionSetting(k *kind.Kind) string {
 	for _, loss := range k.Losses {
 		if k.Loss(loss).Labels == kind.Numbers {
@@ -18,14 +17,16 @@ func regressionSetting(k *kind.Kind) string {
 	return "model.kind linear"
 }
 
-// checkClasses holds labels and size against a model with an output for each class.
+// checkClasses validates the labels and the size of a multiclass model.
 func checkClasses(p *plan.Plan, test *plan.Manifest) error {
 	train, name := p.Train, p.Job.Model.Kind
 	switch n := len(train.Labels); {
 	case train.MoreLabels:
-		return param.Errorf(param.Invalid, "%s: model.kind %s supports at most %d classes (%d if the labels are not all integers), but the data has more distinct labels: use %s for regression", train.Files[0].Path, name, param.MaxLabels, param.FewLabels, regressionSetting(p.Job.Model.About()))
+		return param.Errorf(param.Invalid, "%s: model.kind %s supports at most %d classes (%d if the labels are not all integers), but the data has more distinct labels: use %s for regression",
+			train.Files[0].Path, name, param.MaxLabels, param.FewLabels, regressionSetting(p.Job.Model.About()))
 	case n < 2:
-		return param.Errorf(param.Invalid, "%s: model.kind %s needs at least two classes, but all rows have the label %s: %s", train.Files[0].Path, name, train.Labels[0].Quoted(), singleClassHint(p.Job.Data.Train))
+		return param.Errorf(param.Invalid, "%s: model.kind %s needs at least two classes, but all rows have the label %s: %s",
+			train.Files[0].Path, name, train.Labels[0].Quoted(), singleClassHint(p.Job.Data.Train))
 	}
 	if p.Keys > p.MaxKeys() {
 		return param.Errorf(param.Invalid, "%s: model.kind %s would have %d parameters, for %d columns and %d classes, but the limit is %d: use fewer columns (data.hash.bits, data.text.max_terms), or fewer classes (data.label.map)",
@@ -34,10 +35,11 @@ func checkClasses(p *plan.Plan, test *plan.Manifest) error {
 	return checkTestLabels(train, test)
 }
 
-// checkTestLabels rejects test labels that are no classes.
+// checkTestLabels rejects test data with too many distinct labels.
 func checkTestLabels(train, test *plan.Manifest) error {
 	if test != nil && test.MoreLabels {
-		return param.Errorf(param.Invalid, "%s: the test data has more than %d distinct labels, the training data %d: correct the labels", test.Files[0].Path, param.FewLabels, len(train.Labels))
+		return param.Errorf(param.Invalid, "%s: the test data has more than %d distinct labels, the training data %d: correct the labels",
+			test.Files[0].Path, param.FewLabels, len(train.Labels))
 	}
 	return nil
 }
@@ -69,5 +71,6 @@ func unseenWarning(key string, m *plan.Manifest, labels []plan.Label, remedy str
 		rows += l.Rows
 	}
 	listed := &plan.Manifest{Files: m.Files, Labels: labels}
-	return []param.Warning{param.Warningf("unseen_classes", "%s: %d of %d rows count as errors in the metrics, because no training row has their class. Unseen classes: %s: %s", key, rows, m.Rows, listed.DescribeLabels(), remedy)}
+	return []param.Warning{param.Warningf("unseen_classes", "%s: %d of %d rows count as errors in the metrics, because no training row has their class. Unseen classes: %s: %s",
+		key, rows, m.Rows, listed.DescribeLabels(), remedy)}
 }

@@ -19,7 +19,7 @@ type jobContext struct {
 	hooks       kind.Hooks // those of the model kind
 	data        jobData
 	limits      Limits
-	otherLoad   func(param.NodeID) NodeLoad // the load of other jobs on a node; may be nil
+	otherLoad   func(param.NodeID) NodeLoad // the load of other jobs on a node
 	incarnation int                         // the number of coordinators that the job has had before this one
 	lifecycle
 
@@ -60,7 +60,7 @@ func (d *jobContext) TakeOutput() ([]Order, []Event) {
 	return orders, events
 }
 
-// errorAt names the node where an error came up.
+// errorAt adds the name of a node to its error.
 func (d *jobContext) errorAt(node param.NodeID, err error) error {
 	if d.limits.Local {
 		return err
@@ -72,23 +72,23 @@ func (d *jobContext) errorAt(node param.NodeID, err error) error {
 // lightly loaded nodes. Call it before any other method.
 func (d *jobContext) SetOtherLoad(others func(param.NodeID) NodeLoad) { d.otherLoad = others }
 
-func (d *jobContext) otherWorkers(node param.NodeID) int {
-	if d.otherLoad == nil {
-		return 0
-	}
-	return d.otherLoad(node).Workers
-}
+func (d *jobContext) otherWorkers(node param.NodeID) int { return d.otherLoad(node).Workers }
 
-func (d *jobContext) otherRanges(node param.NodeID) int {
-	if d.otherLoad == nil {
-		return 0
-	}
-	return d.otherLoad(node).Ranges
-}
+func (d *jobContext) otherRanges(node param.NodeID) int { return d.otherLoad(node).Ranges }
 
 // isEndless reports whether the job runs until it is stopped. Once it has begun, it waits for nodes to come back for as
 // long as it waits for its source.
 func (d *jobContext) isEndless() bool { return d.job.Run.Until == job.UntilForever }
 
-// Job returns the job, with all that it leaves open once the data is known.
+// Job returns the job. Once the data is known, it includes the settings that were chosen for it.
 func (d *jobContext) Job() *job.Job { return d.job }
+
+// inTrial reports whether the training that runs is a trial.
+func (d *jobContext) inTrial() bool { return d.job.Run.Validation != nil }
+
+// logf emits an event that has only a message and, unless that is empty, a node.
+func (d *jobContext) logf(kind string, node param.NodeID, format string, args ...any) {
+	d.emit(Event{Kind: kind, Node: node, Message: fmt.Sprintf(format, args...)})
+}
+
+func noLoad(param.NodeID) NodeLoad { return NodeLoad{} }

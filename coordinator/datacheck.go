@@ -9,8 +9,7 @@ import (
 	"parley/internal/plan"
 )
 
-// checkManifests rejects manifests that no scan makes: they came over the wire,
-// and all that follows trusts them.
+// checkManifests rejects malformed manifests. They come from the network, and later code trusts them.
 func checkManifests(train, test *plan.Manifest) error {
 	if err := checkManifest(train); err != nil || test == nil {
 		return err
@@ -51,7 +50,7 @@ func checkManifest(m *plan.Manifest) error {
 	return nil
 }
 
-// checkData holds what was found in the data against what the model needs.
+// checkData rejects data that the model cannot be trained on.
 func checkData(hooks kind.Hooks, p *plan.Plan, test *plan.Manifest) error {
 	train := p.Train
 	if p.TrainRows == 0 {
@@ -61,7 +60,8 @@ func checkData(hooks kind.Hooks, p *plan.Plan, test *plan.Manifest) error {
 		return param.Errorf(param.Invalid, "data.holdout: %g of %d rows holds out no rows, so there is nothing to validate on: raise it, or remove it", share, train.Rows)
 	}
 	if test != nil && test.Pixels != train.Pixels && test.Pixels*train.Pixels != 0 {
-		return param.Errorf(param.Invalid, "%s: has images of %d pixels, but the training images have %d: use images of the same size", test.Files[0].Path, test.Pixels, train.Pixels)
+		return param.Errorf(param.Invalid, "%s: has images of %d pixels, but the training images have %d: use images of the same size",
+			test.Files[0].Path, test.Pixels, train.Pixels)
 	}
 	if err := checkBinary(p.Job); err != nil {
 		return err
@@ -122,7 +122,8 @@ func checkSize(hooks kind.Hooks, p *plan.Plan) error {
 func checkLabels(p *plan.Plan, test *plan.Manifest) error {
 	train, needed := p.Train, p.Job.Model.RowLoss().Labels
 	if needed != kind.Ignored && len(train.Labels) == 0 && !train.MoreLabels && train.Least == nil {
-		return param.Errorf(param.Invalid, "%s: model.kind %s needs labels, but the data has none: %s", train.Files[0].Path, p.Job.Model.Kind, missingLabelsHint(p.Job.Data.Train))
+		return param.Errorf(param.Invalid, "%s: model.kind %s needs labels, but the data has none: %s",
+			train.Files[0].Path, p.Job.Model.Kind, missingLabelsHint(p.Job.Data.Train))
 	}
 	switch needed {
 	case kind.TwoClasses:
@@ -137,7 +138,7 @@ func checkLabels(p *plan.Plan, test *plan.Manifest) error {
 	return nil
 }
 
-// checkNumbers rejects labels that are names, where a model needs numbers.
+// checkNumbers rejects categorical labels for regression.
 func checkNumbers(m *job.Model, train *plan.Manifest) error {
 	if train.Least != nil || !train.MoreLabels && (len(train.Labels) == 0 || train.Labels[0].Name == "") {
 		return nil
@@ -150,10 +151,11 @@ func checkNumbers(m *job.Model, train *plan.Manifest) error {
 	default:
 		what += " with the loss " + m.Loss
 	}
-	return param.Errorf(param.Invalid, "%s: model.kind %s needs numeric labels, but the labels are categorical, %s: choose another column (data.label.column), or map them to numbers (data.label.map)", train.Files[0].Path, what, train.DescribeLabels())
+	return param.Errorf(param.Invalid, "%s: model.kind %s needs numeric labels, but the labels are categorical, %s: choose another column (data.label.column), or map them to numbers (data.label.map)",
+		train.Files[0].Path, what, train.DescribeLabels())
 }
 
-// checkCounts rejects labels that count nothing.
+// checkCounts rejects labels that are no valid counts or amounts.
 func checkCounts(p *plan.Plan, test *plan.Manifest) error {
 	train, name, what := p.Train, p.Job.Model.Kind, "counts"
 	if p.Job.Model.VariancePower() > 1 {
@@ -168,15 +170,17 @@ func checkCounts(p *plan.Plan, test *plan.Manifest) error {
 		switch {
 		case m == nil || m.Least == nil:
 		case p.Job.Model.RowLoss().Positive && m.Least.Value <= 0:
-			return param.Errorf(param.Invalid, "%s: model.kind %s needs positive labels, but found %s: correct it, leave such rows out with where, or use model.kind tweedie for labels with zeros", labelLocation(m, m.Least), name, m.Least.Quoted())
+			return param.Errorf(param.Invalid, "%s: model.kind %s needs positive labels, but found %s: correct it, leave such rows out with where, or use model.kind tweedie for labels with zeros",
+				labelLocation(m, m.Least), name, m.Least.Quoted())
 		case m.Least.Value < 0:
-			return param.Errorf(param.Invalid, "%s: model.kind %s needs non-negative %s as labels, but found %s: correct it, or use model.kind linear", labelLocation(m, m.Least), name, what, m.Least.Quoted())
+			return param.Errorf(param.Invalid, "%s: model.kind %s needs non-negative %s as labels, but found %s: correct it, or use model.kind linear",
+				labelLocation(m, m.Least), name, what, m.Least.Quoted())
 		}
 	}
 	return checkNumbers(&p.Job.Model, train)
 }
 
-// labelLocation is where a label was seen first, or the data where nobody has noted that.
+// labelLocation returns the file and, if known, the line where a label first occurs.
 func labelLocation(m *plan.Manifest, l *plan.Label) string {
 	if l.Line == 0 {
 		return m.Files[0].Path
@@ -189,9 +193,11 @@ func checkBinaryLabels(p *plan.Plan, test *plan.Manifest) error {
 	train, name := p.Train, p.Job.Model.Kind
 	switch n := len(train.Labels); {
 	case train.MoreLabels || n > 2:
-		return param.Errorf(param.Invalid, "%s: model.kind %s needs two classes, but the data has %s: use model.kind softmax for multiclass classification or linear for regression", train.Files[0].Path, name, train.DescribeLabels())
+		return param.Errorf(param.Invalid, "%s: model.kind %s needs two classes, but the data has %s: use model.kind softmax for multiclass classification or linear for regression",
+			train.Files[0].Path, name, train.DescribeLabels())
 	case n < 2:
-		return param.Errorf(param.Invalid, "%s: model.kind %s needs two classes, but all rows have the label %s: %s", train.Files[0].Path, name, train.Labels[0].Quoted(), singleClassHint(p.Job.Data.Train))
+		return param.Errorf(param.Invalid, "%s: model.kind %s needs two classes, but all rows have the label %s: %s",
+			train.Files[0].Path, name, train.Labels[0].Quoted(), singleClassHint(p.Job.Data.Train))
 	}
 	return checkTestLabels(train, test)
 }

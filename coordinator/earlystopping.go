@@ -8,6 +8,7 @@ import (
 	"parley/internal/choice"
 	"parley/internal/job"
 	"parley/internal/linalg"
+	"parley/internal/metric"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -21,7 +22,7 @@ type earlyStopping struct {
 	scores []Score     // of the epochs that were validated, in order
 	best   int         // the epoch with the best score, from 1; 0 while there is none
 	over   bool        // no more epochs are validated: the job ends with the model of epoch best
-	ended  param.Round // the round before which a full-batch method has ended by itself; 0 while it goes on
+	ended  param.Round // the round at which the method has converged; 0 until then
 }
 
 // Score is a metric. In JSON it keeps all of its bits, and may be NaN or infinite.
@@ -69,22 +70,18 @@ func (j *earlyStopping) set() plan.Set {
 }
 
 // scoreEpoch records the validation score of an epoch, then starts the next epoch or keeps the best one.
-func (t *trainingWorkflow) scoreEpoch() {
-	sums, err := t.units.merge(&t.data)
-	if err != nil {
-		t.fail(err)
-		return
-	}
+func (t *trainingWorkflow) scoreEpoch(sums map[plan.Set]*metric.Summary) {
 	j, stop := &t.stopping, t.job.Run.Stop
 	choice.ApplyThreshold(t.job, sums)
 	metrics := sums[j.set()].Metrics()
 	x, ok := metrics[stop.Metric]
-	if !ok { // it is left out where it is no number
+	if !ok { // NaN metrics are omitted
 		x = math.NaN()
 	}
 	j.score(stop, Score(x))
 	n := len(j.scores)
-	t.emit(Event{Kind: "evaluation", Routine: true, Epoch: n, Set: j.set(), Metrics: metrics, Message: fmt.Sprintf("epoch %d, %s", n, describeMetrics(j.set(), metrics))})
+	t.emit(Event{Kind: "evaluation", Routine: true, Epoch: n, Set: j.set(), Metrics: metrics,
+		Message: fmt.Sprintf("epoch %d, %s", n, describeMetrics(j.set(), metrics))})
 	t.units.reset()
 	if n < t.job.Run.Epochs && n-j.best < stop.Patience {
 		t.workers.unassignAll() // the next epoch begins on the ranges as they are
@@ -122,7 +119,7 @@ func (t *trainingWorkflow) diverged(err error) {
 	t.ranges.failDiverged(err)
 }
 
-// score notes the metric of an epoch.
+// score records the validation metric of the next epoch.
 func (j *earlyStopping) score(stop *job.EarlyStopping, x Score) {
 	j.scores = append(j.scores, x)
 	if j.best == 0 {

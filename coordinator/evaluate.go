@@ -40,21 +40,25 @@ func (t *trainingWorkflow) addEvaluation(set plan.Set, data *plan.Manifest) {
 	}
 }
 
-// placeUnits hands out the units that nobody has, and goes on when all are done.
+// placeUnits distributes the units of an evaluation, and acts on its result when all are done.
 func (t *trainingWorkflow) placeUnits() {
 	read := t.units.distribute(t.placement.trainers(), func(list []plan.Unit) Order { return Order{Evaluate: list} })
+	if !read || !t.ranges.settledAt(t.stopping.target()) {
+		return
+	}
+	sums, err := t.units.merge(&t.data)
 	switch {
-	case !read || !t.ranges.settledAt(t.stopping.target()):
+	case err != nil:
+		t.fail(err)
 	case t.inTrial():
-		t.scoreTrial()
+		t.scoreTrial(sums)
 	case t.stopping.active():
-		t.scoreEpoch()
+		t.scoreEpoch(sums)
 	default:
-		t.save()
+		t.save(sums)
 	}
 }
 
-// apply keeps the summary of a unit.
 func (e EvaluateResponse) apply(m *Machine, from *member) {
 	u := m.units.held(e.Unit, from.Node)
 	switch {
@@ -69,13 +73,8 @@ func (e EvaluateResponse) apply(m *Machine, from *member) {
 }
 
 // save checks that every row was counted exactly once, and has the model written.
-func (t *trainingWorkflow) save() {
+func (t *trainingWorkflow) save(sums map[plan.Set]*metric.Summary) {
 	if !t.ranges.verifyRows(t.data.plan.TrainRows * int64(t.stopping.epochs())) {
-		return
-	}
-	sums, err := t.units.merge(&t.data)
-	if err != nil {
-		t.fail(err)
 		return
 	}
 	if s := sums[plan.SetTrain]; s.Rows > 0 && s.Weight == 0 && s.Kind != metric.Completion { // whose weight counts tokens

@@ -54,18 +54,16 @@ func (x *fitter) add(from *member, r FitResponse) {
 	}
 }
 
-// featureFit holds the data statistics that are collected while the trainers read all rows to fit the
-// features.
+// featureFit is one pass over the data in the phase Fitting.
 type featureFit struct {
-	train, test         *datastats.Collector  // only tasks use them
-	search              *datastats.FoldSearch // in their place while the boundaries of data.split are searched
+	train, test         *datastats.Collector  // accessed only by background tasks
+	search              *datastats.FoldSearch // replaces train and test while the boundaries of data.split are searched
 	trainScan, testScan *plan.Manifest        // the manifests of the scan, which say where the units are
 	concluding          bool                  // all units are read, and the final manifests are being made
 	sample              sampleResults
 }
 
-// startFitting has all rows read, where something must be known of them before
-// training: the units of both datasets are spread over the trainers.
+// startFitting has the trainers collect statistics over all rows of both datasets.
 func (x *fitter) startFitting(train, test *plan.Manifest) {
 	f, err := newFitting(x.job, train, test)
 	if err != nil {
@@ -76,12 +74,9 @@ func (x *fitter) startFitting(train, test *plan.Manifest) {
 	if test != nil {
 		x.units.add(plan.SetTest, test)
 	}
-	if x.fitting = f; x.phase != Fitting {
-		x.enter(Fitting)
-	}
+	x.begin(f)
 }
 
-// newFitting returns what is known before any unit is read.
 func newFitting(j *job.Job, train, test *plan.Manifest) (f *featureFit, err error) {
 	spec := datastats.SpecFor(j)
 	f = &featureFit{trainScan: train, testScan: test}
@@ -96,9 +91,8 @@ func newFitting(j *job.Job, train, test *plan.Manifest) (f *featureFit, err erro
 	return f, nil
 }
 
-// again returns the fitting to go on with if the rows have shown that some columns are to be
-// read in another way than they were, or nil. Both datasets are read as the training data
-// says.
+// again returns a second pass if the first has shown that columns must be parsed as other types, or nil. The training
+// data decides the types of both datasets.
 func (f *featureFit) again(j *job.Job) (*featureFit, error) {
 	read, fits := f.train.Readings()
 	if fits && (f.test == nil || f.test.Fits(read)) || f.trainScan.Read != nil {
@@ -114,14 +108,14 @@ func (f *featureFit) again(j *job.Job) (*featureFit, error) {
 	return newFitting(j, &train, &test)
 }
 
-// advance hands out the units that nobody reads, and has the final manifests made when all
-// are read.
+// advance distributes the units of the pass, and finishes it when all are read.
 func (x *fitter) advance() {
 	read := x.units.distribute(x.placement.readers(), fitOrder)
 	if !read || x.fitting.concluding {
 		return
 	}
-	if x.fitting.concluding = true; x.fitting.search != nil {
+	x.fitting.concluding = true
+	if x.fitting.search != nil {
 		x.finishSplitPass(x.fitting)
 	} else {
 		x.finishFitting(x.fitting)
@@ -130,8 +124,7 @@ func (x *fitter) advance() {
 
 func fitOrder(list []plan.Unit) Order { return Order{Fit: list} }
 
-// finishFitting has the final manifests made of what was found, and begins then. It has the units
-// read once more if columns are to be read in another way.
+// finishFitting builds the manifests from the statistics, or repeats the pass if column types have changed.
 func (x *fitter) finishFitting(f *featureFit) {
 	var train, test *plan.Manifest
 	var again *featureFit
@@ -173,7 +166,7 @@ func (f *featureFit) manifests() (train, test *plan.Manifest, err error) {
 // quarantineRows bounds the rows of one event: it has to fit into a message.
 const quarantineRows = 4096
 
-// quarantine tells of the rows that are quarantined.
+// quarantine logs the quarantined rows.
 func (x *fitter) quarantine(f *datastats.Collector) {
 	all := f.Bad()
 	for at := 0; at < len(all); at += quarantineRows {
@@ -195,8 +188,7 @@ func (x *fitter) startSplitting(train, test *plan.Manifest) {
 		return
 	}
 	x.units.add(plan.SetSplit, train)
-	x.fitting = &featureFit{search: search, trainScan: search.Manifest(train), testScan: test}
-	x.enter(Fitting)
+	x.begin(&featureFit{search: search, trainScan: search.Manifest(train), testScan: test})
 }
 
 // finishSplitPass has the units read once more, or goes on to fit the features.
@@ -211,4 +203,12 @@ func (x *fitter) finishSplitPass(f *featureFit) {
 		x.fitting = &featureFit{search: f.search, trainScan: train, testScan: f.testScan}
 		x.units.reopen()
 	})
+}
+
+// begin starts a pass.
+func (x *fitter) begin(f *featureFit) {
+	x.fitting = f
+	if x.phase != Fitting {
+		x.enter(Fitting)
+	}
 }

@@ -15,7 +15,7 @@ type NodeAssignment struct {
 	Copies  []param.RangeID // of ranges of other nodes, and ready to take over
 }
 
-// Holdings returns what each node has of the job. It leaves out nodes that have nothing, and all when the job is over.
+// Holdings returns the assignment of each node that has one. It is empty when the job is over.
 func (p *Placement) Holdings() map[param.NodeID]NodeAssignment {
 	all := map[param.NodeID]NodeAssignment{}
 	if p.over() {
@@ -60,8 +60,7 @@ func (p *Placement) CanFailOver(node param.NodeID) bool {
 	return p.over() || !slices.ContainsFunc(r.of(node), func(id param.RangeID) bool { return !r.ready() || !r.replicas[id].ready || r.promoting(id) })
 }
 
-// Busy reports whether a node still has work of this job that others can take, or that
-// will end soon.
+// Busy reports whether a node still has work that can be moved or will end soon.
 func (p *Placement) Busy(node param.NodeID) bool {
 	if p.over() {
 		return false
@@ -74,7 +73,7 @@ func (p *Placement) Busy(node param.NodeID) bool {
 	}
 	starting := p.members.any(func(x *member) bool { return !x.draining && (x.trainer == asked || x.storage == storageProbing) })
 	if p.data.plan == nil || !starting && (len(p.serverPool()) == 0 || len(p.trainers()) == 0) {
-		return false // nobody could take it
+		return false // no other node could take its work
 	}
 	works := slices.ContainsFunc(p.workers.all, func(w *worker) bool { return w.node == node && w.state != finished })
 	return works || len(p.ranges.of(node)) > 0 || p.units.on(node) > 0
@@ -86,8 +85,8 @@ func (p *Placement) DrainDelayed(node param.NodeID) bool {
 	return p.Busy(node) && (p.ranges.moving != nil || p.workers.any(fencing)) && !p.idleFor(heartbeats)
 }
 
-// NodeLoad is the amount of work on a node.
-type NodeLoad struct{ Workers, Ranges int } // workers: and units
+// NodeLoad is the amount of work on a node. Workers includes work units.
+type NodeLoad struct{ Workers, Ranges int }
 
 // Loads returns what each node has to do for the job. It leaves out nodes that have nothing.
 func (p *Placement) Loads() map[param.NodeID]NodeLoad {
@@ -108,7 +107,7 @@ func (p *Placement) Loads() map[param.NodeID]NodeLoad {
 		return loads
 	}
 	for _, x := range p.members {
-		if probedForStorage(x) || askedToPrepare(x) { // it gets some in a moment
+		if probedForStorage(x) || askedToPrepare(x) { // it is about to get work
 			l := loads[x.Node]
 			loads[x.Node] = NodeLoad{Workers: max(l.Workers, 1), Ranges: max(l.Ranges, 1)}
 		}
@@ -125,8 +124,8 @@ func (p *Placement) loads() map[param.NodeID]int {
 	return loads
 }
 
-// stepOf names the first step that a node is working on, or returns "". Workers and units count each
-// for itself, since a large cluster may lose many nodes in one long round.
+// stepOf names the first step that a node is working on, or returns "". Each worker and unit is a step of its own,
+// since a large cluster may lose many nodes in one long round. saver is the node that writes the model.
 func (p *Placement) stepOf(x *member, saver param.NodeID) string {
 	switch {
 	case p.scan.active() == x.Node:
@@ -152,7 +151,7 @@ func (p *Placement) stepOf(x *member, saver param.NodeID) string {
 	return ""
 }
 
-// count returns how often each node is in a list. It leaves out units that are nowhere.
+// count returns how often each node occurs in a list, ignoring empty entries.
 func count(nodes []param.NodeID) map[param.NodeID]int {
 	n := map[param.NodeID]int{}
 	for _, node := range nodes {

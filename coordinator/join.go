@@ -8,7 +8,7 @@ import (
 	"parley/internal/param"
 )
 
-// Join adds live nodes to the members of the job. It is called before any answer of them.
+// Join adds live nodes to the job. Call it before passing any of their responses to Step.
 func (m *Machine) Join(now time.Time, nodes ...Member) {
 	m.now = now
 	if m.over() {
@@ -23,13 +23,13 @@ func (m *Machine) Join(now time.Time, nodes ...Member) {
 		}
 		m.members.add(x)
 		if m.phase == Training || m.phase == Evaluating {
-			m.emit(Event{Kind: "join", Node: x.Node, Message: fmt.Sprintf("node %s joined", x.Node)})
+			m.logf("join", x.Node, "node %s joined", x.Node)
 		}
 	}
 	m.advance()
 }
 
-// Leave removes a node whose session has ended. Nothing that the node still sends counts.
+// Leave removes a node whose session has ended. Its later responses are ignored.
 func (m *Machine) Leave(now time.Time, node param.NodeID, reason string) {
 	m.now = now
 	x := m.members.find(node)
@@ -45,12 +45,12 @@ func (m *Machine) Leave(now time.Time, node param.NodeID, reason string) {
 	} else if !m.recovery.countInterruption(node, m.placement.stepOf(x, m.model.saver.Node), reason) {
 		m.handleNodeLoss(node, reason)
 	}
-	if m.phase != Training || x.trainer != unasked || x.storage != storageUnknown || len(m.orders)+len(m.events) > 0 { // else it never had anything to do
+	if m.phase != Training || x.trainer != unasked || x.storage != storageUnknown || len(m.orders)+len(m.events) > 0 { // else it had no work
 		m.advance()
 	}
 }
 
-// maxOutOfMemory is how many nodes may die of a job.
+// maxOutOfMemory is the number of nodes that run out of memory before their largest job fails.
 const maxOutOfMemory = 2
 
 // NoteOutOfMemory records that a node ran out of memory while this job was its largest. Call it before
@@ -61,7 +61,8 @@ func (m *Machine) NoteOutOfMemory(now time.Time, node param.NodeID) {
 	if m.placement.Size(node) == 0 {
 		return
 	}
-	if m.recovery.outOfMemory++; m.recovery.outOfMemory == maxOutOfMemory {
+	m.recovery.outOfMemory++
+	if m.recovery.outOfMemory == maxOutOfMemory {
 		m.fail(fmt.Errorf("%d nodes ran out of memory while working on job %s, their largest job; the last one was %s: add nodes or use nodes with more memory, and continue with parley job resume %s", maxOutOfMemory, m.id, node, m.id))
 	}
 }
@@ -70,7 +71,7 @@ func (m *Machine) NoteOutOfMemory(now time.Time, node param.NodeID) {
 func (m *Machine) handleNodeLoss(node param.NodeID, reason string) {
 	if m.scan.active() == node {
 		m.scan.scanner = ""
-		m.emit(Event{Kind: "failure", Node: node, Message: fmt.Sprintf("node %s was lost (%s) while reading the data", node, reason)})
+		m.logf("failure", node, "node %s was lost (%s) while reading the data", node, reason)
 		m.recovery.restarts++
 	}
 	m.flow.lose(node)
@@ -87,8 +88,7 @@ func (m *Machine) handleNodeLoss(node param.NodeID, reason string) {
 	}
 }
 
-// Drain says that a node wants to leave. Its work goes to other nodes, and Busy tells
-// when it has none left.
+// Drain moves the work of a departing node to others. Placement.Busy reports whether any is left.
 func (m *Machine) Drain(now time.Time, node param.NodeID) {
 	m.now = now
 	x := m.members.find(node)
@@ -97,8 +97,8 @@ func (m *Machine) Drain(now time.Time, node param.NodeID) {
 	}
 	x.draining = true
 	if !m.over() {
-		m.emit(Event{Kind: "leave", Node: node, Message: fmt.Sprintf("node %s is draining: its work moves to other nodes", node)})
-		if m.phase == Training && (len(m.placement.serverPool()) == 0 || len(m.placement.trainers()) == 0) { // nobody could take it
+		m.logf("leave", node, "node %s is draining: its work moves to other nodes", node)
+		if m.phase == Training && (len(m.placement.serverPool()) == 0 || len(m.placement.trainers()) == 0) { // no other node could take its work
 			m.checkpoints.requested = now
 		}
 		m.advance()

@@ -8,11 +8,11 @@ type Limits struct {
 	Trainer    time.Duration // how long a job waits for a trainer, or a server, when the last one is gone
 	Release    time.Duration // how long a worker that is to move may take to end its round, before it is fenced
 	Stall      time.Duration // how long a worker may make no progress although its node lives; the time doubles after each time
-	Tries      int           // the job fails with so many failures of a worker in one round, or of a unit, even if their reasons may go away
+	Tries      int           // transient failures of a unit, or of a worker in one round, at which the job fails
 	Checkpoint time.Duration // how long a job that is to stop waits for its last checkpoint
-	Move       time.Duration // how long a range may take to another server
+	Move       time.Duration // how long the move of a range may take
 	Takeover   time.Duration // how long a coordinator that was restarted waits for the nodes to register
-	Return     time.Duration // the same for nodes whose work others can do without a rollback
+	Return     time.Duration // Takeover for nodes that can be replaced without a rollback
 	// Local says that all nodes are parts of one process: errors of data do not
 	// name them, since every node sees the same.
 	Local bool

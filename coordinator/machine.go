@@ -27,7 +27,7 @@ type Machine struct {
 
 // New returns the machine of a submitted job. Join tells it which nodes are there.
 func New(id param.JobID, j *job.Job, hooks kind.Hooks, limits Limits, now time.Time) *Machine {
-	d := &jobContext{id: id, job: j, hooks: hooks, limits: limits, now: now, reportedWorkers: map[param.NodeID]string{}}
+	d := &jobContext{id: id, job: j, hooks: hooks, limits: limits, otherLoad: noLoad, now: now, reportedWorkers: map[param.NodeID]string{}}
 	d.lifecycle = lifecycle{started: now, times: map[Phase]time.Time{}}
 	m := &Machine{jobParts: newJobParts(d), wait: waitReason{since: now}}
 	m.flow = newWorkflow(m.jobParts)
@@ -54,17 +54,17 @@ func (m *Machine) Step(now time.Time, node param.NodeID, a Response) {
 		return
 	}
 	a.apply(m, from)
-	if _, heartbeat := a.(NodeProgress); heartbeat && m.isIdle() { // most of what a coordinator hears: Tick does the rest
+	if _, heartbeat := a.(NodeProgress); heartbeat && m.isIdle() { // the most frequent input; Tick runs the steps
 		m.wait.begin(m.ranges.version(), now)
 		return
 	}
-	if f, is := a.(FenceResponse); is && f.Err == nil && m.isIdle() && m.workers.awaits(f.Fences) { // each server answers for each lost node
+	if f, is := a.(FenceResponse); is && f.Err == nil && m.isIdle() && m.workers.awaits(f.Fences) { // other servers have yet to respond
 		return
 	}
 	m.advance()
 }
 
-// Tick lets time pass. It is called a few times a second.
+// Tick checks the deadlines. The driver calls it a few times a second.
 func (m *Machine) Tick(now time.Time) {
 	m.now = now
 	if m.takeover == nil && !m.over() { // a takeover has its own deadline
@@ -85,8 +85,7 @@ func (m *Machine) Tick(now time.Time) {
 	m.advance()
 }
 
-// tryEvery is how often all steps of a job are tried to which nothing happens. They look at all nodes, and a coordinator
-// may have many nodes and jobs.
+// tryEvery is how often an idle job runs all its steps. They visit every node, which is costly in a large cluster.
 const tryEvery = time.Second
 
 // isIdle reports whether nothing has happened to a training job since its steps last found nothing to do.
@@ -94,7 +93,7 @@ func (m *Machine) isIdle() bool {
 	return m.idle && m.phase == Training && m.idler != nil && m.takeover == nil && len(m.orders)+len(m.events) == 0
 }
 
-// advance does what the job can do now. Every input ends with it, but for those that change nothing for a job that is idle.
+// advance runs all steps of the phase. Every input ends with it, unless it changes nothing for an idle job.
 func (m *Machine) advance() {
 	m.idle, m.tried = false, m.now
 	m.try()

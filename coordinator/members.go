@@ -11,13 +11,13 @@ import (
 // member is a live node of this job.
 type member struct {
 	Member
-	draining bool          // the node gets no work, and what it has goes elsewhere
-	storage  storageAccess // whether it sees the location of checkpoints; servers alone are asked
-	trainer  trainerState  // how far it is with the data, if it is a trainer
-	outdated bool          // it was asked to prepare an earlier trial
-	step     uint64        // the ticket of the last step of a stream that it was told
-	held     bool          // it had something of the job when the coordinator came back
-	store    string        // why it waits for a store of data, "" if it does not
+	draining bool          // it is leaving, so its work moves elsewhere
+	storage  storageAccess // only servers are probed
+	trainer  trainerState
+	outdated bool   // it was asked to prepare an earlier trial
+	step     uint64 // the ticket of the last stream step that it was sent
+	held     bool   // it had state of the job at the takeover
+	store    string // why it waits for a data store, if it does
 }
 
 // trainerState says whether a trainer has opened the job's data.
@@ -25,7 +25,7 @@ type trainerState int
 
 const (
 	unasked  trainerState = iota
-	asked                 // Prepare is on its way
+	asked                 // a PrepareOrder is pending
 	prepared              // it can host workers
 	excluded              // it cannot read the data
 )
@@ -33,7 +33,7 @@ const (
 // memberList holds the live nodes of a job, sorted by name.
 type memberList []*member
 
-// find returns the member of a name, nil if there is none.
+// find returns nil if the node is no member.
 func (ms memberList) find(node param.NodeID) *member {
 	if i, found := ms.place(node); found {
 		return ms[i]
@@ -41,7 +41,7 @@ func (ms memberList) find(node param.NodeID) *member {
 	return nil
 }
 
-// place returns where a member is, or would be.
+// place returns the index that a node has, or would be inserted at.
 func (ms memberList) place(node param.NodeID) (i int, found bool) {
 	return slices.BinarySearchFunc(ms, node, func(x *member, node param.NodeID) int { return cmp.Compare(x.Node, node) })
 }
@@ -51,16 +51,12 @@ func (ms *memberList) add(x Member) {
 	*ms = slices.Insert(*ms, i, &member{Member: x})
 }
 
-// remove reports whether the node was a member.
-func (ms *memberList) remove(node param.NodeID) bool {
-	i, found := ms.place(node)
-	if found {
+func (ms *memberList) remove(node param.NodeID) {
+	if i, found := ms.place(node); found {
 		*ms = slices.Delete(*ms, i, i+1)
 	}
-	return found
 }
 
-// filter returns the nodes of the members for which keep holds.
 func (ms memberList) filter(keep func(*member) bool) (nodes []param.NodeID) {
 	for _, x := range ms {
 		if keep(x) {
@@ -70,7 +66,6 @@ func (ms memberList) filter(keep func(*member) bool) (nodes []param.NodeID) {
 	return nodes
 }
 
-// any reports whether keep holds for a member.
 func (ms memberList) any(keep func(*member) bool) bool { return slices.ContainsFunc(ms, keep) }
 
 func isServer(x *member) bool  { return x.Server }

@@ -7,10 +7,8 @@ import (
 	"parley/internal/param"
 )
 
-// moveRanges evens ranges out over the servers, one range at a time, and empties
-// those that drain. A range moves in the middle of a round, with all that it has
-// gathered: there is no rollback. Moves and fences do not overlap, so that a fence
-// finds every range where it looks for it.
+// moveRanges balances the ranges over the servers, one at a time, and empties draining servers. A range moves in
+// mid-round with its partial sums, without a rollback. Moves never overlap with fences, which must reach every range.
 func (m *Machine) moveRanges() {
 	committing := m.checkpoints.running != nil && m.checkpoints.running.committing
 	busy := m.ranges.moving != nil || m.ranges.anyPromoting() || m.workers.any(fencing) || committing
@@ -18,7 +16,7 @@ func (m *Machine) moveRanges() {
 		return
 	}
 	if pool := m.placement.serverPool(); len(pool) > 0 && m.ranges.balance(pool) {
-		m.checkpoints.running = nil // it is due again at once
+		m.checkpoints.running = nil // the checkpoint is retried after the move
 	}
 }
 
@@ -34,7 +32,7 @@ func (y MoveRangeResponse) apply(m *Machine, from *member) {
 		m.recovery.loseServer(v.from, y.Err.Error())
 	case y.Err != nil:
 		m.ranges.abortMove(v, y.Err)
-	case m.members.find(v.to) == nil: // it has taken the range with it
+	case m.members.find(v.to) == nil: // the new server was lost with the range
 		m.ranges.moving = nil
 		if why := "it had just received a range"; !m.recovery.promoteReplicas(v.to, []param.RangeID{v.id}, why) {
 			m.recovery.loseServer(v.to, why)
@@ -44,16 +42,7 @@ func (y MoveRangeResponse) apply(m *Machine, from *member) {
 	}
 }
 
-// moves returns the range that is on its way, nil if there is none.
-func (r *rangeSet) moves() *RangeMoveState {
-	if r.moving == nil {
-		return nil
-	}
-	return &RangeMoveState{Range: r.moving.id, To: r.moving.to, There: r.moving.there}
-}
-
-// checkMove gives up a server that does not hand a range over: its state may be
-// anywhere.
+// checkMove treats a server as lost if its handover times out, since the range's location is then unknown.
 func (m *Machine) checkMove() {
 	v := m.ranges.moving
 	if v == nil || m.now.Sub(v.began) <= m.limits.Move || !m.idleFor(m.limits.Move) {
@@ -71,12 +60,11 @@ type rangeMove struct {
 	id       param.RangeID
 	from, to param.NodeID
 	began    time.Time
-	there    bool    // the range is on its new server, and gets a replica before anybody hears of that
-	replica  replica // this one; the replica of before counts until then
+	there    bool    // the range has arrived, and is replicated before workers are rerouted
+	replica  replica // the new replica; the old one stays valid until it is ready
 }
 
-// balance has a range move, if that evens ranges out over the servers, and reports whether
-// it does. Servers that are not among them are emptied.
+// balance starts a move if that spreads the ranges more evenly over the given servers, and reports whether it did.
 func (r *rangeSet) balance(over []param.NodeID) bool {
 	for i, to := range Place(r.id, over, r.servers, r.otherRanges) {
 		if from := r.servers[i]; to != from {
@@ -98,11 +86,11 @@ const moveBackoff = time.Second
 // abortMove ends a move that failed: the range is where it was.
 func (r *rangeSet) abortMove(v *rangeMove, why error) {
 	r.moving, r.pausedUntil = nil, r.now.Add(moveBackoff)
-	r.emit(Event{Kind: "failure", Node: v.to, Message: fmt.Sprintf("range %d stays on node %s: %v", v.id, v.from, why)})
+	r.logf("failure", v.to, "range %d stays on node %s: %v", v.id, v.from, why)
 }
 
-// arrived takes note that a range is on its new server. If it had a replica, it gets another one there before workers hear of
-// the move. So it has one all the time.
+// arrived records that a range is on its new server. A replicated range gets a new replica before workers are rerouted,
+// so it is never without one.
 func (r *rangeSet) arrived(v *rangeMove, pool []param.NodeID) {
 	v.there, r.servers[v.id], r.made[v.to] = true, v.to, true
 	if !r.replicas[v.id].ready {
@@ -129,7 +117,7 @@ func (r *rangeSet) finish(v *rangeMove, err error) {
 	r.moved(v)
 }
 
-// moved ends a move: workers hear where the range is.
+// moved ends a move, and reroutes the workers.
 func (r *rangeSet) moved(v *rangeMove) {
 	r.moving = nil
 	r.emit(Event{Kind: "assignment", Node: v.to, Round: param.Round(r.version()), Message: fmt.Sprintf("range %d moved from node %s to node %s in %.0f ms",

@@ -1,6 +1,6 @@
 // Package coordinator schedules a training job: it places workers and parameter ranges on nodes, takes
 // checkpoints, recovers from failures and decides when training ends. Its main type is Machine, which runs
-// one job from submission to completion.
+// one job from submission to completion, and leaves what is particular to training, streams or scoring to a workflow.
 //
 // A Machine knows nodes, plans, terms and events. It never sees a parameter or a row, and no round waits
 // for it.
@@ -37,7 +37,7 @@ type Order struct {
 	Prepare  *PrepareOrder
 	Create   *CreateRangesOrder
 	Fence    []Fence
-	Ranges   []param.RangeID // that a Fence or a Snapshot is about: those of the node
+	Ranges   []param.RangeID // the node's ranges, for Fence and Snapshot
 	Probe    *ProbeStorageOrder
 	Route    *RouteOrder
 	Yield    *MoveRangeOrder
@@ -47,8 +47,8 @@ type Order struct {
 	Commit   *CommitCheckpointOrder
 	Assign   []Assignment
 	Release  []Assignment
-	Fit      []plan.Unit // read these rows and tell what was found; one FitResponse for each unit
-	Task     *TaskInput  // beside Fit, whose units are then those of a task
+	Fit      []plan.Unit // collect statistics of these rows; one FitResponse for each unit
+	Task     *TaskInput  // set with Fit if the units belong to a scoring task
 	Evaluate []plan.Unit // measure the model on these rows; one EvaluateResponse for each unit
 	Poll     bool        // send the status of ranges and workers now
 	Save     *SaveModelOrder
@@ -105,8 +105,7 @@ type ProbeStorageOrder struct {
 	Restart     bool // see StreamState
 }
 
-// RouteOrder tells a trainer where the ranges are now, and to end its workers with terms below
-// the floor.
+// RouteOrder gives a trainer the servers of the ranges, and has it end workers with terms below Floor.
 type RouteOrder struct {
 	Servers []string
 	Floor   param.Term
@@ -125,14 +124,14 @@ type ReplicateOrder struct {
 	Range  param.RangeID
 	To     string
 	View   param.ReplicaView // of the replica
-	Whole  bool              // no worker has heard anything of the range as it is there
+	Whole  bool              // the range has answered no worker on this server yet
 	Forget bool
 }
 
 // PromoteReplicaOrder tells a server that its replicas replace the ranges of a lost server. The ranges
 // reject messages with terms below Terms, which is indexed by worker.
 type PromoteReplicaOrder struct {
-	Copies []param.RangeID // their numbers
+	Copies []param.RangeID // the IDs of the replicas
 	Terms  []param.Term
 }
 
@@ -193,9 +192,9 @@ type Event struct {
 	Workers []param.Worker
 	Epoch   int
 	Round   param.Round
-	Set     plan.Set // the rows that an evaluation was of
+	Set     plan.Set // the evaluated dataset
 	Metrics map[string]float64
-	Rows    []plan.BadRow      // that were quarantined
-	Tables  plan.TableVersions // that the data is
+	Rows    []plan.BadRow      // the quarantined rows
+	Tables  plan.TableVersions // the versions of the tables that are read
 	Routine bool               // there is such an event in each epoch
 }

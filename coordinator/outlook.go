@@ -97,11 +97,6 @@ func (t *trainingWorkflow) converges() bool {
 	return j.Run.Stop != nil || j.Method().FullBatch() || j.Model.Tolerance > 0
 }
 
-// working reports whether the job is in the part that work measures.
-func (t *trainingWorkflow) working() bool {
-	return t.phase == Training || t.phase == Evaluating && t.stopping.active()
-}
-
 func (t *trainingWorkflow) describe(o *Status, now time.Time) {
 	o.Converges = t.data.plan != nil && t.converges()
 	o.Stage = t.stage()
@@ -140,4 +135,9 @@ func (t *trainingWorkflow) stage() string {
 		return fmt.Sprintf("choosing the regularization: validation fold %d", s.Fold)
 	}
 	return ""
+}
+
+// working reports whether the job is in the part that work measures.
+func (t *trainingWorkflow) working() bool {
+	return t.phase == Training || t.phase == Evaluating && t.stopping.active()
 }

@@ -8,18 +8,18 @@ import (
 	"parley/internal/param"
 )
 
-// Phase says how far a job has come.
+// Phase is the stage that a job is in.
 type Phase string
 
 // The phases of a job, in order. Done, Failed and Stopped are ends.
 const (
 	Queued     Phase = "queued"    // waits until other jobs have ended
 	Waiting    Phase = "waiting"   // waits for a server and a trainer
-	Scanning   Phase = "profiling" // trainers find the rows; people see "profiling"
-	Fitting    Phase = "fitting"   // all trainers read all rows, if more must be known of them
+	Scanning   Phase = "profiling" // trainers list and count the rows
+	Fitting    Phase = "fitting"   // trainers read all rows to fit the features
 	Preparing  Phase = "preparing" // servers make the ranges, trainers open the data
 	Training   Phase = "training"
-	Recovering Phase = "recovering" // the ranges go back to a checkpoint; after that comes Training again
+	Recovering Phase = "recovering" // the ranges are restored from a checkpoint; Training follows
 	Evaluating Phase = "evaluating"
 	Scoring    Phase = "scoring" // trainers apply models to the rows; a task has no other phase after Scanning
 	Saving     Phase = "saving"
@@ -47,7 +47,6 @@ func (d *jobContext) enter(p Phase) {
 	}
 }
 
-// fail ends the job with a cause.
 func (d *jobContext) fail(err error) {
 	if d.over() {
 		return
@@ -80,18 +79,36 @@ func (d *jobContext) end(p Phase, reason string, marker param.NodeID) {
 
 func (d *jobContext) over() bool { return d.phase == Done || d.phase == Failed || d.phase == Stopped }
 
-// Phase returns how far the job has come.
+// Phase returns the current phase.
 func (d *jobContext) Phase() Phase { return d.phase }
 
-// Ended reports whether the job is over. The error says why it was stopped or has failed, and
-// is nil if it was done.
+// Ended reports whether the job is over, and why unless it is done.
 func (d *jobContext) Ended() (bool, error) { return d.over(), d.cause }
 
 // Started returns when the job started, and the zero time if it never left the queue.
 func (d *jobContext) Started() time.Time { return d.started }
 
-// begun returns when the job began. For a job that never left the queue this is when it was
-// submitted.
+// begun returns when the job started, or when it was submitted if it is still queued.
 func (d *jobContext) begun() time.Time {
 	return cmp.Or(d.started, d.times[Queued])
+}
+
+// Enqueue puts the job into the driver's queue until Start. Meanwhile the job learns who its members
+// are, but sends them no orders. Enqueue is called before anything else.
+func (m *Machine) Enqueue() {
+	delete(m.times, Waiting)
+	m.started = time.Time{}
+	m.enter(Queued)
+}
+
+// Start takes the job out of the queue. Its time there counts against no limit.
+func (m *Machine) Start(now time.Time) {
+	m.now = now
+	if m.phase != Queued {
+		return
+	}
+	m.started = now
+	m.enter(Waiting)
+	m.logf("start", "", "the job leaves the queue after %.1f s", now.Sub(m.times[Queued]).Seconds())
+	m.advance()
 }

@@ -65,8 +65,8 @@ func fill(job param.JobID, nodes []param.NodeID, previous []param.NodeID, others
 	return placed
 }
 
-// checkBalance reports whether units are on none of the nodes, and whether all are as even as they can be. This is how it
-// stands nearly always, and then there is nothing to sort.
+// checkBalance reports whether any unit is unplaced, and whether the placement is already balanced. That is the usual
+// case, and saves the sorting.
 func checkBalance(nodes, previous []param.NodeID, held map[param.NodeID]int) (missing, even bool) {
 	each, more := len(previous)/len(nodes), len(previous)%len(nodes)
 	there, full := 0, 0

@@ -60,7 +60,7 @@ func (p *Placement) readers() []param.NodeID {
 	return limitNodes(p.bounds.Trainers, p.members.filter(canFit), p.loads(), p.otherWorkers)
 }
 
-// TrainerAddresses returns where the trainers are that may be asked for rows.
+// TrainerAddresses returns the addresses of the trainers that may be asked for rows.
 func (p *Placement) TrainerAddresses() (addresses []string) {
 	for _, node := range p.readers() {
 		addresses = append(addresses, p.members.find(node).Bind)
@@ -71,30 +71,30 @@ func (p *Placement) TrainerAddresses() (addresses []string) {
 // lacksServers reports whether the ranges are to have replicas, and there is no second server for them.
 func (p *Placement) lacksServers() bool { return p.job.Run.Replicas > 1 && len(p.serverPool()) < 2 }
 
-// checkTrainers ends a job that nobody has come to go on with.
+// checkTrainers fails a job that has had no usable trainer for too long.
 func (p *Placement) checkTrainers() {
 	needed := p.phase == Fitting || p.phase == Scoring || p.phase == Preparing || p.phase == Training || p.phase == Evaluating
 	able := couldTrain
 	if p.phase == Fitting {
 		able = canFit
 	}
-	if since(&p.trainerless, needed && !p.members.any(able), p.now) > p.limits.Trainer &&
-		(!p.isEndless() || p.members.any(isTrainer)) {
+	waited := since(&p.trainerless, needed && !p.members.any(able), p.now)
+	if waited > p.limits.Trainer && (!p.isEndless() || p.members.any(isTrainer)) {
 		p.fail(fmt.Errorf("no trainer has been available for %v%s", p.limits.Trainer, p.upgradeHint()))
 	}
 }
 
-// checkServers ends a job that no server has come to go on with.
+// checkServers fails a job that has had no usable server for too long.
 func (p *Placement) checkServers() {
 	needed := p.data.plan != nil && !p.ranges.asked && len(p.serverPool()) == 0
 	needed = needed && (!p.isEndless() || p.members.any(isServer))
-	if since(&p.serverless, needed, p.now) > p.limits.Trainer {
+	waited := since(&p.serverless, needed, p.now)
+	if waited > p.limits.Trainer {
 		p.fail(fmt.Errorf("no parameter server has been available for %v", p.limits.Trainer))
 	}
 }
 
-// since returns for how long something has lasted that is told each time whether it still
-// does, and keeps in began when that was.
+// since returns how long a polled condition has held. It keeps the start in began.
 func since(began *time.Time, lasts bool, now time.Time) time.Duration {
 	switch {
 	case !lasts:
@@ -106,9 +106,8 @@ func since(began *time.Time, lasts bool, now time.Time) time.Duration {
 	return now.Sub(*began)
 }
 
-// limitNodes returns those of some nodes that a bound leaves: those that hold the most
-// now, so that little moves, of equal ones those that have the least of other jobs,
-// and then the first by name. The order stays as it was.
+// limitNodes returns at most bound of the nodes, in their order; 0 means all. It prefers those that hold the most work,
+// so that little moves, then those with the least load from other jobs, then the first by name.
 func limitNodes(bound int, nodes []param.NodeID, held map[param.NodeID]int, others func(param.NodeID) int) []param.NodeID {
 	if bound == 0 || len(nodes) <= bound {
 		return nodes
@@ -129,4 +128,53 @@ func limitNodes(bound int, nodes []param.NodeID, held map[param.NodeID]int, othe
 	})
 	stays := count(kept[:bound])
 	return slices.DeleteFunc(nodes, func(n param.NodeID) bool { return stays[n] == 0 })
+}
+
+// selectNodes returns the fresh nodes to probe or prepare next, preferring those with the least load from other jobs.
+// With the engaged ones they are at most bound, plus one hot spare once the job trains.
+func (p *Placement) selectNodes(bound int, fresh, engaged func(*member) bool, others func(param.NodeID) int) (list []*member) {
+	missing := bound
+	if p.phase != Preparing {
+		missing++
+	}
+	for _, x := range p.members {
+		if !x.draining && engaged(x) {
+			missing--
+		}
+	}
+	if bound > 0 && missing <= 0 {
+		return nil
+	}
+	for _, x := range p.members {
+		if !x.draining && fresh(x) {
+			list = append(list, x)
+		}
+	}
+	if bound == 0 || len(list) <= missing {
+		return list
+	}
+	load := make(map[*member]int, len(list))
+	for _, x := range list {
+		load[x] = others(x.Node)
+	}
+	slices.SortFunc(list, func(a, b *member) int {
+		return cmp.Or(cmp.Compare(load[a], load[b]), cmp.Compare(rendezvousWeight(p.id, a.Node), rendezvousWeight(p.id, b.Node)), cmp.Compare(a.Node, b.Node))
+	})
+	return list[:missing]
+}
+
+// These report whether a node has been asked, and has not failed.
+func probedForStorage(x *member) bool {
+	return x.storage == storageProbing || x.storage == storageVisible
+}
+func askedToPrepare(x *member) bool { return x.trainer == asked || x.trainer == prepared }
+
+// wantedServers returns the servers to probe.
+func (p *Placement) wantedServers() []*member {
+	return p.selectNodes(p.bounds.Servers, func(x *member) bool { return x.Server && x.storage == storageUnknown }, probedForStorage, p.otherRanges)
+}
+
+// wantedTrainers returns the trainers to prepare.
+func (p *Placement) wantedTrainers() []*member {
+	return p.selectNodes(p.bounds.Trainers, func(x *member) bool { return x.Trainer && x.trainer == unasked }, askedToPrepare, p.otherWorkers)
 }

@@ -20,16 +20,15 @@ type jobData struct {
 	forgotten   int64 // rows that were quarantined, kept for the status when the manifests have gone
 }
 
-// Plan is nil before the data was read.
+// Plan returns the job's plan, or nil before the data was read.
 func (m *Machine) Plan() *plan.Plan { return m.data.plan }
 
-// Manifest is that of the training data, nil before it was read.
+// Manifest returns the manifest of the training data, or nil before it was read.
 func (m *Machine) Manifest() *plan.Manifest { return m.data.train }
 
-// TestManifest is that of the test data, nil where the job has none.
+// TestManifest returns the manifest of the test data, or nil.
 func (m *Machine) TestManifest() *plan.Manifest { return m.data.test }
 
-// quarantined returns how many rows were quarantined.
 func (d *jobData) quarantined() int64 {
 	n := d.forgotten
 	for _, m := range []*plan.Manifest{d.train, d.test} {
@@ -40,7 +39,7 @@ func (d *jobData) quarantined() int64 {
 	return n
 }
 
-// forget lets go of what the status of a job that is over does not need.
+// forget frees all but what the status of an ended job needs.
 func (d *jobData) forget() {
 	*d = jobData{forgotten: d.quarantined(), plan: d.plan}
 	if d.plan != nil {
@@ -56,22 +55,24 @@ type planner struct {
 	chosen  []choice.Decision // the settings that the job has left open
 }
 
-// shape settles the loss and the sizes that the job leaves to its data, and returns a plan that
-// the data can be checked against. like is nil, or a plan over the same manifest, whose row counts save time.
+// shape derives the loss and the model's dimensions from the data, and returns a provisional plan. like is nil, or a
+// plan over the same manifest, whose row counts are reused.
 func (x *planner) shape(train *plan.Manifest, like *plan.Plan) *plan.Plan {
 	x.job, x.chosen = choice.Shape(x.hooks, x.job, train)
 	var counts []choice.Decision
 	x.job, counts = choice.Counts(x.job, train)
-	if x.chosen = slices.Concat(counts, choice.Split(train.Folds), x.chosen); like != nil {
+	x.chosen = slices.Concat(counts, choice.Split(train.Folds), x.chosen)
+	if like != nil {
 		return like.For(x.job)
 	}
 	return plan.New(x.job, train)
 }
 
-// complete settles how the job is trained, where it leaves that open, and returns the plan for it.
+// complete chooses the hyperparameters that the job leaves unset, and returns the final plan.
 func (x *planner) complete(p *plan.Plan) *plan.Plan {
 	j, chosen := choice.Of(x.hooks, p)
-	if x.chosen = append(x.chosen, chosen...); j != p.Job {
+	x.chosen = append(x.chosen, chosen...)
+	if j != p.Job {
 		x.job, p = j, p.For(j)
 	}
 	return p
@@ -88,7 +89,7 @@ func (x *planner) planFor(train, test *plan.Manifest, like *plan.Plan, profile E
 	x.data = jobData{train: train, test: test, plan: x.complete(made)}
 	x.emit(profile)
 	if test != nil && test.Filtered > 0 {
-		x.emit(Event{Kind: "decision", Message: fmt.Sprintf("data.test.where excludes %d rows, and keeps %d", test.Filtered, test.Rows)})
+		x.logf("decision", "", "data.test.where excludes %d rows, and keeps %d", test.Filtered, test.Rows)
 	}
 	x.emitDecisions(train.Decisions)
 	for _, set := range []*plan.Manifest{train, test} {
@@ -109,8 +110,7 @@ func (x *planner) partition(minTerm param.Term) {
 	*x.workers = *newWorkerSet(x.jobContext, x.ranges, x.job.Run.Workers, minTerm)
 }
 
-// recordL2 takes over the l2 that the method has found, so that the model says what it was
-// trained with.
+// recordL2 copies the L2 strength that the method has selected into the job, for the saved model.
 func (x *planner) recordL2() {
 	if solver := x.job.Run.Solver; x.job.Run.Parts == 0 && (solver == nil || !solver.Criterion) {
 		return
@@ -122,10 +122,10 @@ func (x *planner) recordL2() {
 	x.emit(Event{Kind: "decision", Message: found.String()})
 }
 
-// maxDecisionEvents is how many decisions are told one by one.
+// maxDecisionEvents bounds the events about columns.
 const maxDecisionEvents = 20
 
-// emitDecisions tells what was decided about columns that are not plain, and which are ignored.
+// emitDecisions logs how columns are transformed, and which are ignored.
 func (x *planner) emitDecisions(all []json.RawMessage) {
 	used, ignored := feature.Grouped(datastats.DecisionsOf(all))
 	for _, group := range [][]coltype.Decision{used, ignored} {
@@ -133,7 +133,7 @@ func (x *planner) emitDecisions(all []json.RawMessage) {
 			x.emit(Event{Kind: "decision", Message: d.String()})
 		}
 		if more := len(group) - maxDecisionEvents; more > 0 {
-			x.emit(Event{Kind: "decision", Message: fmt.Sprintf("and %d more column decisions: report.json lists all of them", more)})
+			x.logf("decision", "", "and %d more column decisions: report.json lists all of them", more)
 		}
 	}
 }

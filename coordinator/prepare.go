@@ -6,8 +6,7 @@ import (
 	"parley/internal/param"
 )
 
-// prepareServers has servers tell whether they see the location of checkpoints, and make
-// the ranges when all have.
+// prepareServers probes the servers' access to the checkpoint location, and then has them create the ranges.
 func (m *Machine) prepareServers() {
 	if m.reopen.backsOff() {
 		return
@@ -24,8 +23,7 @@ func (m *Machine) prepareServers() {
 	}
 }
 
-// prepareTrainers has the trainers open the data, as soon as they can be told where the
-// ranges are.
+// prepareTrainers has the trainers open the data once the ranges are placed.
 func (m *Machine) prepareTrainers() {
 	if !m.ranges.asked || m.reopen.backsOff() {
 		return
@@ -55,8 +53,8 @@ func (m *Machine) train() {
 	}
 }
 
-// apply notes that a trainer has opened the data. One that cannot ends the job before
-// training; if it joins later it gets no workers.
+// apply records that a trainer has opened the data. An error fails the job before training, and later only excludes
+// that trainer.
 func (p PrepareResponse) apply(m *Machine, from *member) {
 	if from.trainer != asked {
 		return
@@ -79,7 +77,7 @@ func (p PrepareResponse) apply(m *Machine, from *member) {
 		m.fail(err)
 		return
 	}
-	m.emit(Event{Kind: "failure", Node: from.Node, Message: fmt.Sprintf("%v; it gets no workers", err)})
+	m.logf("failure", from.Node, "%v; it gets no workers", err)
 }
 
 // checkStart ends a job for which no server or no trainer has come. It waits longer while nodes are being upgraded
@@ -104,4 +102,52 @@ func (m *Machine) checkStart() {
 		_, why := m.waitsFor()
 		m.fail(fmt.Errorf("gave up after %v: %s", limit, why))
 	}
+}
+
+// restored resumes training when all ranges are restored.
+func (m *Machine) restored() {
+	if m.ranges.ready() {
+		m.recovery.back(m.ranges.version())
+		m.emit(Event{Kind: "restore", Round: param.Round(m.ranges.version()), Message: fmt.Sprintf("the ranges are restored to round %d", m.ranges.version())})
+		m.startTraining()
+	}
+}
+
+func (m *Machine) startTraining() {
+	m.enter(Training)
+	m.checkpoints.start()
+	if m.ranges.era > 0 {
+		m.ranges.route()
+	}
+}
+
+// apply records that a server has created its ranges. If its part of the checkpoint is corrupt or missing, all ranges
+// fall back to the previous checkpoint.
+func (c CreateRangesResponse) apply(m *Machine, from *member) {
+	if !m.ranges.asked || c.Era != m.ranges.era || m.phase != Preparing && m.phase != Recovering {
+		return
+	}
+	checkpoint := m.checkpoints.newest()
+	switch {
+	case c.Err == nil:
+		m.ranges.made[from.Node] = true
+		return
+	case checkpoint == nil, param.KindOf(c.Err) == param.Full: // an older checkpoint would not fit either
+		m.fail(m.errorAt(from.Node, fmt.Errorf("create the parameter ranges: %w", c.Err)))
+		return
+	case isTransient(c.Err) && m.reopen.retries(from.Node, c.Err):
+	case isTransient(c.Err) && m.checkpoints.retries < m.limits.Tries:
+		m.checkpoints.retries++
+		m.logf("failure", from.Node, "checkpoint of round %d: %v; retrying", checkpoint.Version, m.errorAt(from.Node, c.Err))
+	default:
+		m.logf("failure", from.Node, "the checkpoint of round %d cannot be used: %v; falling back to the previous one",
+			checkpoint.Version, m.errorAt(from.Node, c.Err))
+		m.checkpoints.drop(checkpoint.Version - 1)
+		m.checkpoints.retries = 0
+		if m.checkpoints.newest() == nil && m.recovery.outlived > 0 && !m.checkpoints.required { // the list may be from a backup
+			m.fail(fmt.Errorf("the cluster was restarted, and its earlier checkpoints are missing: parley job resume %s looks for others", m.id))
+			return
+		}
+	}
+	m.recovery.rollback()
 }

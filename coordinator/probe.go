@@ -1,19 +1,16 @@
 package coordinator
 
-import "fmt"
-
 // storageAccess says whether a parameter server can access the checkpoint location.
 type storageAccess int
 
 const (
 	storageUnknown storageAccess = iota
-	storageProbing               // Probe is on its way
+	storageProbing               // a ProbeStorageOrder is pending
 	storageVisible
 	storageInvisible
 )
 
-// probe has servers tell whether they see the location of checkpoints: the first one
-// writes a file there, the others read it.
+// probe tests the servers' access to the checkpoint location: one writes a file, and the others read it.
 func (b *checkpointer) probe(servers []*member) {
 	for _, x := range servers {
 		if !b.probeWritten && b.writer != "" {
@@ -54,12 +51,10 @@ func (b *checkpointer) renew() {
 	}
 }
 
-// probesDone reports whether all servers that were asked have told what they see.
 func (b *checkpointer) probesDone() bool {
 	return b.off != "" || !b.members.any(func(x *member) bool { return x.storage == storageProbing })
 }
 
-// apply notes whether a server sees the location of checkpoints, and what is there.
 func (p ProbeStorageResponse) apply(m *Machine, from *member) {
 	if from.storage != storageProbing {
 		return
@@ -88,9 +83,9 @@ func (b *checkpointer) exclude(x *member, err error) {
 	x.storage = storageInvisible
 	err = b.errorAt(x.Node, err)
 	if b.phase != Preparing || b.required {
-		b.emit(Event{Kind: "failure", Node: x.Node, Message: fmt.Sprintf("%v; it gets no ranges, since it could not restore them", err)})
+		b.logf("failure", x.Node, "%v; it gets no ranges, since it could not restore them", err)
 		return
 	}
 	b.off, b.running = err.Error(), nil
-	b.emit(Event{Kind: "checkpoint", Message: fmt.Sprintf("there are no checkpoints: %v: if a parameter server fails, the job restarts from the beginning", err)})
+	b.logf("checkpoint", "", "there are no checkpoints: %v: if a parameter server fails, the job restarts from the beginning", err)
 }

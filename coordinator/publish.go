@@ -25,7 +25,8 @@ const (
 )
 
 func (s publishStage) String() string {
-	return [...]string{"", "scores data.test before a publication", "writes a checkpoint before a publication", "writes the model to publish it", "publishes the model"}[s]
+	return [...]string{"", "scores data.test before a publication", "writes a checkpoint before a publication",
+		"writes the model to publish it", "publishes the model"}[s]
 }
 
 // maxPublishEvents bounds the events about publications that a job has. Its status has the latest.
@@ -40,15 +41,15 @@ type publisher struct {
 	request streamRequest
 	due     time.Time // of the next publication
 	began   time.Time
-	retry   time.Time // after a failure
+	retry   time.Time // the earliest retry after a failure
 	// checked is the row count of the last model that was published or withheld.
 	checked  int64
 	final    bool // the job ends with this publication
-	withhold bool // it ends with its checkpoint
+	withhold bool // the job ends with a checkpoint, without publishing
 	failures int  // in a row
 	failed   string
 	logged   int      // events about publications
-	warned   []string // codes
+	warned   []string // the codes of the warnings that were logged
 
 	test      *metric.Summary        // of the model that was checked last
 	rows      int64                  // of the model that is being installed
@@ -115,7 +116,8 @@ func (p *publisher) begin() {
 		return
 	}
 	s.at.closeWindow(p.now, &s.drift)
-	p.began, p.due, p.stage = p.now, p.now.Add(p.job.Run.Publish.Interval()), testingModel
+	p.began, p.due = p.now, p.now.Add(p.job.Run.Publish.Interval())
+	p.stage = testingModel
 	p.ranges.poll()
 	if p.job.Data.Test == nil {
 		p.checkRequirements(decided(p.job, plan.SetTrain, s.at.recent()))
@@ -136,13 +138,16 @@ func (p *publisher) checkRequirements(scores *metric.Summary) {
 		p.checkAdaptation()
 		return
 	}
-	if p.refusal = err.Error(); p.final && p.checkpoints.stopReason == "" && s.failure == nil {
+	p.refusal = err.Error()
+	if p.final && p.checkpoints.stopReason == "" && s.failure == nil {
 		return
 	}
-	if p.withhold = true; s.at.Total.Rows > p.checked {
+	p.withhold = true
+	if s.at.Total.Rows > p.checked {
 		p.withheld++
 	}
-	if p.checked = s.at.Total.Rows; before == "" {
+	p.checked = s.at.Total.Rows
+	if before == "" {
 		p.emitPublication(fmt.Sprintf("the model of %d rows is not published, nor are later ones until they pass: %s", s.rows(), p.refusal), p.candidate.Metrics)
 	}
 	if !p.final {
@@ -151,7 +156,8 @@ func (p *publisher) checkRequirements(scores *metric.Summary) {
 }
 
 func (p *publisher) emitPublication(text string, metrics map[string]float64) {
-	if p.logged++; p.logged == maxPublishEvents {
+	p.logged++
+	if p.logged == maxPublishEvents {
 		text += "; further publications are shown only in the status"
 	}
 	if p.logged <= maxPublishEvents {
@@ -180,7 +186,8 @@ func (p *publisher) checkpointAndStage() {
 	}
 	p.model.record(p.summaries())
 	p.stage, p.rows = staging, s.at.Total.Rows
-	p.request = p.run.ask(p.ranges.servers[0], StreamOrder{Order: streamjob.Order{Stage: true}, Save: &SaveModelOrder{Servers: p.ranges.addresses(), Metrics: p.model.metrics()}})
+	p.request = p.run.ask(p.ranges.servers[0], StreamOrder{Order: streamjob.Order{Stage: true},
+		Save: &SaveModelOrder{Servers: p.ranges.addresses(), Metrics: p.model.metrics()}})
 }
 
 // summaries returns the progressive scores of all rows as those of the training data, and those of data.test.
@@ -194,7 +201,7 @@ func (p *publisher) summaries() map[plan.Set]*metric.Summary {
 	return sums
 }
 
-// handle takes the response to the order of a stage.
+// handle takes the response to the order of a stage. current returns the result for the model's report.
 func (p *publisher) handle(from *member, r StreamResponse, current func() Result) {
 	switch {
 	case r.Err != nil && p.stage == testingModel && !isTransient(r.Err):
@@ -209,14 +216,17 @@ func (p *publisher) handle(from *member, r StreamResponse, current func() Result
 		p.candidate.Published = p.now.UTC().Round(time.Millisecond)
 		result.Stream.Versions = append(slices.Clip(p.versions), p.candidate)
 		install := &streamjob.Install{Checkpoint: p.checkpoints.newest().Dir}
-		p.stage, p.request = installing, p.run.ask(from.Node, StreamOrder{Order: streamjob.Order{Install: install}, Result: &result})
+		p.stage = installing
+		p.request = p.run.ask(from.Node, StreamOrder{Order: streamjob.Order{Install: install}, Result: &result})
 	default:
 		p.published(r.Version)
 	}
 }
 
 func (p *publisher) published(version int) {
-	p.stage, p.checked, p.failures, p.failed = notPublishing, p.rows, 0, ""
+	p.stage = notPublishing
+	p.checked = p.rows
+	p.failures, p.failed = 0, ""
 	if last := p.newest(); version > 0 && (version != last.Version || p.candidate.Rows != last.Rows) {
 		v := p.candidate
 		v.Version = version
@@ -242,15 +252,17 @@ func (p *publisher) published(version int) {
 // retryLater has the publication tried again, while training goes on. A job that ends gives up after a few tries.
 func (p *publisher) retryLater(err error) {
 	err = fmt.Errorf("publish the model: %w", err)
-	if p.failures++; p.final && p.failures >= p.limits.Tries || param.KindOf(err) == param.Denied {
+	p.failures++
+	if p.final && p.failures >= p.limits.Tries || param.KindOf(err) == param.Denied {
 		p.fail(err)
 		return
 	}
 	if p.failed == "" {
-		p.emit(Event{Kind: "failure", Message: fmt.Sprintf("%v; the job continues, and will retry", err)})
+		p.logf("failure", "", "%v; the job continues, and will retry", err)
 	}
 	p.abandon()
-	p.failed, p.retry = err.Error(), p.now.Add(min(pollEvery<<min(p.failures-1, 8), p.job.Run.Publish.Interval()))
+	p.failed = err.Error()
+	p.retry = p.now.Add(min(pollEvery<<min(p.failures-1, 8), p.job.Run.Publish.Interval()))
 	if p.final {
 		p.retry = p.now.Add(pollEvery)
 	}

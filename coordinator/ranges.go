@@ -13,16 +13,16 @@ import (
 type rangeSet struct {
 	*jobContext
 	servers     []param.NodeID        // the node that each range is on, or was on last
-	status      []RangeStatus         // what each range's server told last
-	era         int                   // how often the ranges were made anew; what is told of an earlier era is void
-	floor       param.Term            // what workers of lower terms send has been void since the last rollback
+	status      []RangeStatus         // as last reported
+	era         int                   // counts how often the ranges were recreated; reports of earlier eras are ignored
+	floor       param.Term            // the lowest valid term of a worker since the last rollback
 	asked       bool                  // the servers of this era are chosen, and told to make their ranges
 	made        map[param.NodeID]bool // the servers that have made them
-	moving      *rangeMove            // the range that is on its way to another server; nil while none is
-	pausedUntil time.Time             // no range moves before, since the last move has failed
-	epochs      int                   // how many epochs have been told by events
-	replicas    []replica             // of each range, on another server
-	view        param.ReplicaView     // of the last replica
+	moving      *rangeMove            // nil while no range moves
+	pausedUntil time.Time             // the end of the backoff after a failed move or replication
+	epochs      int                   // the number of epochs that have been logged
+	replicas    []replica             // by range
+	view        param.ReplicaView     // the last view given to a replica
 }
 
 func newRangeSet(d *jobContext, n int) *rangeSet {
@@ -38,7 +38,6 @@ func resized[T any](s []T, n int) []T {
 	return append(s[:min(n, len(s))], make([]T, max(0, n-len(s)))...)
 }
 
-// ids returns the numbers of all ranges.
 func (r *rangeSet) ids() []param.RangeID {
 	ids := make([]param.RangeID, len(r.servers))
 	for i := range ids {
@@ -82,7 +81,7 @@ func (r *rangeSet) unprepared() []param.NodeID {
 	return r.members.filter(func(x *member) bool { return x.trainer == asked || held[x.Node] > 0 && !r.made[x.Node] })
 }
 
-// version returns the version that all ranges have reached, as last heard.
+// version returns the lowest version that the ranges have reported.
 func (r *rangeSet) version() param.Version {
 	if len(r.status) == 0 {
 		return 0
@@ -94,7 +93,7 @@ func (r *rangeSet) version() param.Version {
 	return least
 }
 
-// newest returns the version of the range that is ahead of all others, as last heard.
+// newest returns the highest version that the ranges have reported.
 func (r *rangeSet) newest() (v param.Version) {
 	for _, s := range r.status {
 		v = max(v, s.Version)
@@ -102,7 +101,7 @@ func (r *rangeSet) newest() (v param.Version) {
 	return v
 }
 
-// transferred returns the bytes of values that all ranges took and gave.
+// transferred returns the bytes of values that were pushed and pulled, over all ranges.
 func (r *rangeSet) transferred() (pushed, pulled int64) {
 	for _, s := range r.status {
 		pushed += s.Pushed
@@ -111,32 +110,32 @@ func (r *rangeSet) transferred() (pushed, pulled int64) {
 	return pushed, pulled
 }
 
-// newEra ends an era: all ranges have to be made anew, and nothing counts that workers of
-// terms below the floor still send.
+// newEra invalidates all ranges, and all messages of workers with terms below floor.
 func (r *rangeSet) newEra(floor param.Term) {
 	r.era++
 	r.floor, r.asked, r.made, r.moving = floor, false, nil, nil
 	clear(r.replicas) // servers drop them when they make ranges of the new era
 }
 
-// unheard is the era of a range of which no server has told yet since it was made.
-const unheard = -1
+// unreported is the era of a range whose status has not been reported since it was created.
+const unreported = -1
 
-// begin puts the ranges on servers and has them made: at a checkpoint, or new where that is
-// nil. What was counted of the epochs before stays known. told says who may have had ranges before, or gets some.
+// begin places the ranges, and has them restored from a checkpoint, or initialized if from is nil. The totals of
+// earlier epochs are kept. told selects the servers that get ranges or may have stale ones.
 func (r *rangeSet) begin(on []param.NodeID, from *Checkpoint, told func(*member) bool) {
 	if from != nil && from.Version == 0 { // see StreamCheckpoint.WarmStart
 		from = nil
 	}
-	r.servers, r.asked, r.made = Place(r.id, on, r.servers, r.otherRanges), true, map[param.NodeID]bool{}
+	r.servers = Place(r.id, on, r.servers, r.otherRanges)
+	r.asked, r.made = true, map[param.NodeID]bool{}
 	for i, s := range r.status {
-		r.status[i] = RangeStatus{Range: param.RangeID(i), Era: unheard, Tallies: s.Tallies, Pushed: s.Pushed, Pulled: s.Pulled}
+		r.status[i] = RangeStatus{Range: param.RangeID(i), Era: unreported, Tallies: s.Tallies, Pushed: s.Pushed, Pulled: s.Pulled}
 		if from != nil {
 			r.status[i].Version = from.Version
 		}
 	}
 	for _, x := range r.members {
-		if x.Server && told(x) { // also to those that get none: what they had is void
+		if x.Server && told(x) { // servers without ranges must drop their old ones
 			r.send(x.Node, Order{Create: &CreateRangesOrder{Era: r.era, Floor: r.floor, Ranges: r.of(x.Node), From: from}})
 		}
 	}
@@ -163,7 +162,7 @@ func (r *rangeSet) updateStatus(node param.NodeID, s RangeStatus) {
 	r.status[s.Range] = s
 }
 
-// emitEpochs tells of the epochs that have ended, by what the first range has counted.
+// emitEpochs logs the epochs that the first range has newly completed.
 func (r *rangeSet) emitEpochs(rounds param.Round) {
 	for first := r.status[0]; r.epochs < len(first.Tallies) && !r.inTrial(); {
 		rows, _ := first.epoch(r.epochs)
@@ -180,11 +179,10 @@ func (r *rangeSet) emitEpochs(rounds param.Round) {
 	}
 }
 
-// settledAt reports whether all ranges are known to be where they have to be. None may be
-// moving, since who writes the model is told once where they are; and the last status of
-// each, for which startEvaluation has asked, must have come.
+// settledAt reports whether all ranges have reported the round target, and none is moving: the node that writes the
+// model gets their addresses only once.
 func (r *rangeSet) settledAt(target param.Round) bool {
-	unknown := slices.ContainsFunc(r.status, func(s RangeStatus) bool { return s.Era == unheard })
+	unknown := slices.ContainsFunc(r.status, func(s RangeStatus) bool { return s.Era == unreported })
 	return r.moving == nil && !unknown && r.version() >= param.Version(target)
 }
 

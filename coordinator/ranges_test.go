@@ -10,7 +10,7 @@ import (
 
 // contextOf is a jobContext with servers of these names.
 func contextOf(t testing.TB, servers ...param.NodeID) *jobContext {
-	d := &jobContext{id: "job", job: parse(t), limits: testLimits, reportedWorkers: map[param.NodeID]string{}}
+	d := &jobContext{id: "job", job: parse(t), limits: testLimits, otherLoad: noLoad, reportedWorkers: map[param.NodeID]string{}}
 	for _, s := range servers {
 		d.members.add(Member{Node: s, Bind: string(s) + ":1", Server: true})
 	}

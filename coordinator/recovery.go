@@ -23,37 +23,36 @@ type recovery struct {
 // recoveryStats counts a job's failures and repeated rounds, and measures how long training stalls after a
 // failure.
 type recoveryStats struct {
-	repeated    param.Version // rounds that were done again, since the ranges went back
-	from        param.Version // where they went back from, 0 when that has been counted
+	repeated    param.Version // rounds repeated because of rollbacks
+	from        param.Version // the version before the current rollback; 0 once it is added to repeated
 	restarts    int           // losses of nodes with work, and of workers that made no progress
-	lost        time.Time     // when the rounds may have stopped for a loss; zero while they go on
-	until       param.Version // the rounds go on again when this version exists
+	lost        time.Time     // when a failure stalled training; zero while it runs
+	until       param.Version // training has resumed when this version exists
 	outOfMemory int           // nodes that were lost while they worked on the job and had no memory left
-	outlived    param.Version // of the newest checkpoint when the whole cluster was restarted last
-	again       int           // how often the whole cluster was restarted since there was a newer checkpoint
-	refusals    int           // how often servers have rejected fences since the rounds went on last
+	outlived    param.Version // the newest checkpoint at the last restart of the whole cluster
+	again       int           // restarts of the whole cluster without a newer checkpoint
+	refusals    int           // rejected fences since training last resumed
 
 	rollbacks, takeovers RetryCounter
-	steps                map[string]RetryCounter // of nodes, by name
+	steps                map[string]RetryCounter // by the name from Placement.stepOf
 }
 
-// lose notes that the rounds may stand still from now on.
+// lose records the start of a stall.
 func (r *recoveryStats) lose(now time.Time) {
 	if r.lost.IsZero() {
 		r.lost = now
 	}
 }
 
-// back notes that the ranges are at a version again, and the rounds after it are done once more.
+// back counts the rounds that a rollback to version v repeats.
 func (r *recoveryStats) back(v param.Version) {
 	r.repeated, r.from = r.repeated+max(r.from, v)-v, 0
 }
 
-// needs notes a version that cannot exist before what was lost has been replaced.
+// needs records that the stall lasts at least until version v exists.
 func (r *recoveryStats) needs(v param.Version) { r.until = max(r.until, v) }
 
-// ends reports whether the rounds go on again after a loss, and how long they stood
-// still. last is the version that no round goes beyond.
+// ends reports whether a stall has just ended, and its duration. last is the final version.
 func (r *recoveryStats) ends(now time.Time, version, last param.Version) (took time.Duration, ended bool) {
 	if r.lost.IsZero() || version < min(r.until, last) {
 		return 0, false
@@ -66,10 +65,11 @@ func (r *recoveryStats) ends(now time.Time, version, last param.Version) (took t
 // forgive forgets the failures of a stream job that has learned from all rows. It makes no progress, but failures
 // are not the reason.
 func (r *recoveryStats) forgive() {
-	r.again, r.outOfMemory, r.rollbacks, r.takeovers, r.steps = 0, 0, RetryCounter{}, RetryCounter{}, nil
+	r.again, r.outOfMemory = 0, 0
+	r.rollbacks, r.takeovers, r.steps = RetryCounter{}, RetryCounter{}, nil
 }
 
-// reassign takes all work from a trainer that is lost, and tells whether it had any.
+// reassign releases the workers and units of a lost trainer, and reports whether it had any.
 func (c *recovery) reassign(node param.NodeID, reason string) bool {
 	workers := c.workers.lose(node)
 	units := c.units.lose(node)
@@ -77,7 +77,7 @@ func (c *recovery) reassign(node param.NodeID, reason string) bool {
 		return false
 	}
 	if c.data.plan == nil {
-		c.emit(Event{Kind: "failure", Node: node, Message: fmt.Sprintf("node %s was lost (%s): its %d units of data are reassigned", node, reason, units)})
+		c.logf("failure", node, "node %s was lost (%s): its %d units of data are reassigned", node, reason, units)
 		return true
 	}
 	what := fmt.Sprintf("%d evaluations", units)
@@ -121,11 +121,12 @@ func (c *recovery) promoteReplicas(node param.NodeID, ids []param.RangeID, reaso
 		with[to], copies[to] = append(with[to], id), append(copies[to], id.Copy(r.replicas[id].view))
 		r.servers[id], r.made[to] = to, true
 	}
-	for _, to := range slices.Compact(slices.Sorted(slices.Values(r.servers))) {
+	for _, to := range r.nodes() {
 		if len(with[to]) > 0 {
 			c.send(to, Order{Promote: &PromoteReplicaOrder{Copies: copies[to], Terms: terms}})
 			c.emit(Event{Kind: "failure", Node: node, Round: param.Round(r.version()),
-				Message: fmt.Sprintf("parameter server %s was lost (%s): failover to node %s, which has the replicas of %s", node, reason, to, formatRanges(with[to]))})
+				Message: fmt.Sprintf("parameter server %s was lost (%s): failover to node %s, which has the replicas of %s",
+					node, reason, to, formatIDs("range", with[to]))})
 		}
 	}
 	c.restarts++
@@ -134,4 +135,35 @@ func (c *recovery) promoteReplicas(node param.NodeID, ids []param.RangeID, reaso
 	c.checkpoints.running = nil // a part of it is lost
 	c.workers.fenceAgain()
 	return true
+}
+
+// loseServer handles the loss of a server whose ranges cannot fail over.
+func (c *recovery) loseServer(node param.NodeID, reason string) {
+	c.restarts++
+	c.lose(c.now)
+	to, version := "the start", param.Version(0)
+	if last := c.checkpoints.newest(); last != nil {
+		to = fmt.Sprintf("the checkpoint of round %d", last.Version)
+		version = last.Version
+	}
+	cause := fmt.Sprintf("parameter server %s was lost (%s)", node, reason)
+	if c.countRetry(&c.rollbacks, version, "the job had to roll back to "+to, cause) {
+		return
+	}
+	c.emit(Event{Kind: "failure", Node: node, Round: param.Round(c.ranges.version()), Message: cause + ": the job rolls back to " + to})
+	c.rollback()
+}
+
+// rollback restores every range from the last complete checkpoint, or from the start, on the remaining
+// servers. All workers restart under terms above all earlier ones, so that older messages are rejected.
+func (c *recovery) rollback() {
+	c.needs(c.ranges.version() + 1)
+	c.from = max(c.from, c.ranges.version())
+	c.ranges.newEra(c.workers.restart())
+	c.checkpoints.running = nil
+	c.units.reset()
+	c.flow.rewind()
+	if c.phase != Preparing && !c.over() {
+		c.enter(Recovering)
+	}
 }

@@ -10,7 +10,7 @@ import (
 
 // replica is the location and state of a range's replica.
 type replica struct {
-	node  param.NodeID // has the replica, or gets it; empty: there is none
+	node  param.NodeID // empty if there is no replica
 	view  param.ReplicaView
 	ready bool // the replica is ready for failover
 }
@@ -34,26 +34,15 @@ func (r *rangeSet) replicaStates() (all []ReplicaState) {
 	return all
 }
 
-// viewsPerIncarnation is more than the replicas that a coordinator makes, as a rule, before the next one takes over.
+// viewsPerIncarnation exceeds the number of replicas that one coordinator usually creates.
 const viewsPerIncarnation = 1 << 10
 
-// minReplicaWait is how long a range's answers may wait for its replica. A replica that takes longer is given up. Where rounds are
-// long, it may take as long as some of them, but no longer than maxReplicaWait.
+// A replica is dropped if it delays responses by more than replicaWaitRounds rounds, within these bounds.
 const (
 	minReplicaWait    = time.Second
 	replicaWaitRounds = 4
 	maxReplicaWait    = 10 * time.Second
 )
-
-// replicaTimeout returns how long answers may wait for a replica now.
-func (m *Machine) replicaTimeout() time.Duration {
-	rate := m.checkpoints.rate.perSecond(m.now, m.ranges.version())
-	if rate == 0 { // nobody knows yet how long they are
-		return minReplicaWait
-	}
-	rounds := time.Duration(replicaWaitRounds / rate * float64(time.Second))
-	return min(max(minReplicaWait, rounds), maxReplicaWait)
-}
 
 // maintainReplicas replicates each range to another server if run.replicas asks for it, and replaces lost
 // replicas. New replicas start only while no range is moving.
@@ -62,7 +51,11 @@ func (m *Machine) maintainReplicas() {
 	if m.job.Run.Replicas < 2 || !r.ready() {
 		return
 	}
-	patience := m.replicaTimeout()
+	patience := minReplicaWait
+	if rate := m.checkpoints.rate.perSecond(m.now, r.version()); rate != 0 {
+		rounds := time.Duration(replicaWaitRounds / rate * float64(time.Second))
+		patience = min(max(minReplicaWait, rounds), maxReplicaWait)
+	}
 	for _, id := range r.ids() {
 		moves := r.moving != nil && r.moving.id == id
 		late := r.status[id].Waited > patience && m.idleFor(patience) // a replica repeats the computation of its range
@@ -91,8 +84,7 @@ func (m *Machine) maintainReplicas() {
 // noReplicasWarning is the warning for a job that lacksServers.
 const noReplicasWarning = "run.replicas is 2, but there is only one parameter server: if it fails, the job rolls back to its last checkpoint"
 
-// replicateTo has the server of a range copy it to a node. whole says that no worker has heard anything yet of the range as it is
-// there.
+// replicateTo starts replicating a range to a node. whole is as in ReplicateOrder.
 func (r *rangeSet) replicateTo(id param.RangeID, to param.NodeID, whole bool) replica {
 	r.view++
 	x := r.members.find(to)
@@ -140,11 +132,11 @@ func (r *rangeSet) stopReplication(id param.RangeID) {
 // abandonReplica lets a range continue without its replica. It gets a new one after a backoff.
 func (r *rangeSet) abandonReplica(id param.RangeID, why string) {
 	r.stopReplication(id)
-	r.status[id].Waited, r.pausedUntil = 0, r.now.Add(moveBackoff)
-	r.emit(Event{Kind: "failure", Node: r.servers[id], Message: fmt.Sprintf("range %d continues without a replica for now: %s", id, why)})
+	r.status[id].Waited = 0
+	r.pausedUntil = r.now.Add(moveBackoff)
+	r.logf("failure", r.servers[id], "range %d continues without a replica for now: %s", id, why)
 }
 
-// apply notes that a replica is ready for failover, or that there is none.
 func (c ReplicateResponse) apply(m *Machine, from *member) {
 	r := m.ranges
 	if int(c.Range) >= len(r.replicas) || r.servers[c.Range] != from.Node {
@@ -172,7 +164,7 @@ func (c ReplicateResponse) apply(m *Machine, from *member) {
 	}
 }
 
-// loseReplicas forgets the replicas that a lost node had. The ranges go on without.
+// loseReplicas lets the ranges continue without the replicas of a lost node.
 func (r *rangeSet) loseReplicas(node param.NodeID) {
 	moved := r.moving
 	if moved != nil && !moved.there {
@@ -182,7 +174,8 @@ func (r *rangeSet) loseReplicas(node param.NodeID) {
 		if r.replicas[id].node != node {
 			continue
 		}
-		if r.replicas[id] = (replica{}); moved == nil || moved.id != id { // else the range does not use that replica any more
+		r.replicas[id] = replica{}
+		if moved == nil || moved.id != id { // else the range does not use that replica any more
 			r.send(r.servers[id], Order{Copy: &ReplicateOrder{Range: id}})
 		}
 	}
@@ -192,19 +185,10 @@ func (r *rangeSet) loseReplicas(node param.NodeID) {
 	}
 }
 
-// formatRanges returns "range 3" or "ranges 1, 2, 5".
-func formatRanges(ids []param.RangeID) string {
-	numbers := make([]param.Worker, len(ids))
-	for i, id := range ids {
-		numbers[i] = param.Worker(id)
-	}
-	return formatIDs("range", numbers)
-}
-
-// apply tells trainers where the ranges are now.
+// apply completes a failover by rerouting the trainers.
 func (p PromoteReplicaResponse) apply(m *Machine, from *member) {
 	replaced := slices.DeleteFunc(m.ranges.of(from.Node), func(id param.RangeID) bool { return !m.ranges.promoting(id) })
-	if len(replaced) == 0 { // the job has gone back meanwhile
+	if len(replaced) == 0 { // the job has rolled back meanwhile
 		return
 	}
 	if p.Err != nil {

@@ -147,8 +147,8 @@ type WorkerStatus struct {
 	Worker  param.Worker
 	Term    param.Term
 	Round   param.Round
-	Waiting bool             // for a version, so that it is not this worker that is slow
-	Ticks   uint64           // grow while the worker does something
+	Waiting bool             // it waits for a version, so it is no straggler
+	Ticks   uint64           // a counter of the worker's activity
 	Spent   param.WorkerTime // the time that it took under this term
 }
 
@@ -157,14 +157,14 @@ type RangeStatus struct {
 	Range      param.RangeID
 	Era        int // of the CreateRangesOrder that made it
 	Version    param.Version
-	Missing    []param.Worker // whose contributions the next version lacks
+	Missing    []param.Worker // the workers that have not contributed to the next version
 	Rows       int64          // that were learned from so far
 	Loss       float64        // the sum of their losses
 	FirstTally int
 	Tallies    []EpochTotals // of the epochs from number FirstTally on
 	Pushed     int64         // bytes of values
 	Pulled     int64
-	L2         float64       // the penalty that the method has now, 0 if it never looks for one
+	L2         float64       // the current L2 strength of a method that selects it, else 0
 	Waited     time.Duration // for how long a response has waited for the range's replica
 }
 
@@ -172,5 +172,5 @@ type RangeStatus struct {
 type EpochTotals struct {
 	Rows int64
 	Loss float64
-	Step *Step // what a full-batch method has made of the epoch; nil if that is unknown
+	Step *Step // nil unless a full-batch method reports it
 }

@@ -12,29 +12,29 @@ import (
 	"parley/internal/selfcheck"
 )
 
-// Result has what the report says of a job that is done.
+// Result is the input of the report of a finished job.
 type Result struct {
 	Train, Test  *plan.Manifest
 	Plan         *plan.Plan
-	Rows         int64 // of an epoch
+	Rows         int64 // per epoch
 	Rounds       param.Round
 	DataSHA256   string
 	Stream       *artifact.Stream // of a stream job
-	Epochs       int              // done, of which the model is
-	Trained      float64          // epochs of them that this run has done: fewer than all when it was resumed
+	Epochs       int              // that the saved model was trained for
+	Trained      float64          // the epochs of this run: fewer than Epochs if it was resumed
 	SHA256       string
 	Metrics      map[plan.Set]map[string]float64
-	Summaries    map[plan.Set]*metric.Summary // what the metrics follow from
+	Summaries    map[plan.Set]*metric.Summary // the sums behind Metrics
 	Objective    float64                      // mean loss of the training rows + l2/2 · ‖w‖² + l1 · ‖w‖₁
 	Measured     []float64                    // see SaveModelResponse
 	Terms        []byte                       // see SaveModelResponse
-	Quarantined  int64                        // rows that were quarantined
+	Quarantined  int64                        // rows
 	Unknown      int64                        // nonzeros of the test data whose column the model lacks
 	Pushed       int64                        // bytes of values
 	Pulled       int64
 	Restarts     int
 	Repeated     param.Version     // rounds that were done again
-	Chosen       []choice.Decision // how the job was trained, where it left that open
+	Chosen       []choice.Decision // the settings that were chosen automatically
 	Threshold    *float64          // of the model, nil without model.threshold
 	Warnings     []param.Warning
 	ReadTime     time.Duration
@@ -95,7 +95,6 @@ func (t *trainingWorkflow) result() Result {
 	return r
 }
 
-// selfCheckInput returns what the self-checks look at.
 func (t *trainingWorkflow) selfCheckInput() *selfcheck.Result {
 	j, epochs, first := t.job, t.stopping.epochs(), t.ranges.status[0]
 	r := &selfcheck.Result{Plan: t.data.plan, Summaries: t.model.sums, Hooks: t.hooks, Measured: t.model.saved.Measured,
@@ -108,8 +107,7 @@ func (t *trainingWorkflow) selfCheckInput() *selfcheck.Result {
 	return r
 }
 
-// ReleaseData lets go of what the status of a job that is over does not need: after it
-// there are no Result and no manifests.
+// ReleaseData frees the memory of an ended job. Its status remains, but not its Result or manifests.
 func (m *Machine) ReleaseData() {
 	last := m.Status(m.now)
 	m.finished.slices = m.Timeline(m.now).Slices

@@ -54,16 +54,6 @@ func (c *recovery) countInterruption(node param.NodeID, step, reason string) (fa
 	return failed
 }
 
-// countRollback counts that the job goes back to its newest checkpoint, and reports whether it has failed
-// for that.
-func (c *recovery) countRollback(to, cause string) (failed bool) {
-	version := param.Version(0)
-	if last := c.checkpoints.newest(); last != nil {
-		version = last.Version
-	}
-	return c.countRetry(&c.rollbacks, version, "the job had to roll back to "+to, cause)
-}
-
 // countTakeover counts a takeover at a version, and reports whether the job has failed for it.
 func (c *recovery) countTakeover(t *coordinatorTakeover, version param.Version) (failed bool) {
 	return c.countRetry(&c.takeovers, version, "the job was taken over",
@@ -91,7 +81,7 @@ func (r *reopenRetry) retries(node param.NodeID, err error) bool {
 	}
 	if r.now.Sub(r.last) > retryGap {
 		r.first = r.now
-		r.emit(Event{Kind: "failure", Node: node, Message: fmt.Sprintf("%v; retrying for up to %v", r.errorAt(node, err), r.patience)})
+		r.logf("failure", node, "%v; retrying for up to %v", r.errorAt(node, err), r.patience)
 	}
 	r.last, r.node, r.err = r.now, node, err
 	return r.now.Sub(r.first) < r.patience

@@ -10,9 +10,10 @@ import (
 // apply assigns the workers whose terms all servers have raised.
 func (f FenceResponse) apply(m *Machine, from *member) {
 	if f.Err != nil {
-		if m.recovery.refusals++; m.recovery.refusals >= m.limits.Tries || param.KindOf(f.Err) == param.Full {
+		m.recovery.refusals++
+		if m.recovery.refusals >= m.limits.Tries || param.KindOf(f.Err) == param.Full {
 			m.fail(fmt.Errorf("parameter server %s: %w", from.Node, f.Err))
-		} else if m.workers.any(fencing) { // else it is of ranges of before
+		} else if m.workers.any(fencing) { // else the response is from an earlier era
 			m.recovery.loseServer(from.Node, f.Err.Error())
 		}
 		return
@@ -25,8 +26,6 @@ func (f FenceResponse) apply(m *Machine, from *member) {
 	}
 }
 
-// apply notes that an assignment has ended: the worker was released at a round boundary, has
-// finished, or has failed.
 func (e WorkerEnded) apply(m *Machine, from *member) {
 	w := m.workers.findHosted(from.Node, e.Worker, e.Term)
 	if w == nil {
@@ -50,8 +49,7 @@ func (e WorkerEnded) apply(m *Machine, from *member) {
 	}
 }
 
-// isTransient tells errors that another try may not meet from those of data,
-// model or a server's memory, which would come back.
+// isTransient reports whether a retry may succeed. Errors of the data, the model or a server's memory would recur.
 func isTransient(err error) bool {
 	switch param.KindOf(err) {
 	case param.Invalid, param.Corrupt, param.Diverged, param.Full:
@@ -60,8 +58,7 @@ func isTransient(err error) bool {
 	return true
 }
 
-// apply notes how the workers and ranges of a node stand, and tells what that means: epochs
-// that have ended, and rounds that go on after a loss.
+// apply records a heartbeat, and logs completed epochs and the end of a stall.
 func (p NodeProgress) apply(m *Machine, from *member) {
 	if p.Err != nil {
 		m.fail(p.Err)
@@ -92,12 +89,12 @@ func (p NodeProgress) apply(m *Machine, from *member) {
 	}
 }
 
-// apply tells that a server rejected a worker by its term: that is fencing at work.
 func (r WorkerRejected) apply(m *Machine, from *member) {
-	m.emit(Event{Kind: "fenced", Node: from.Node, Workers: []param.Worker{r.Worker}, Message: fmt.Sprintf("worker %d on node %s was rejected because its term %d is stale: %s", r.Worker, from.Node, r.Term, r.Message)})
+	m.emit(Event{Kind: "fenced", Node: from.Node, Workers: []param.Worker{r.Worker},
+		Message: fmt.Sprintf("worker %d on node %s was rejected because its term %d is stale: %s", r.Worker, from.Node, r.Term, r.Message)})
 }
 
-// checkWorkers takes workers from nodes that hold them up.
+// checkWorkers moves stalled workers to other nodes.
 func (m *Machine) checkWorkers() {
 	if m.phase != Training || !slices.ContainsFunc(m.workers.all, func(w *worker) bool { return m.workers.overdue(w) || m.workers.stalled(w) }) {
 		return

@@ -14,7 +14,7 @@ import (
 // startSampling has one trainer compute the statistics by which rows are standardized, and another the
 // baseline for drift. It is the last step of fitting, since it needs the final manifest.
 func (x *fitter) startSampling(train, test *plan.Manifest) {
-	x.conclude(train, test)
+	x.begin(&featureFit{trainScan: train, testScan: test, concluding: true})
 	x.units.push(plan.SetBaseline, 0, 0)
 	x.units.push(plan.SetSample, 0, 0)
 	if len(train.Transform) < slowTransform {
@@ -31,14 +31,6 @@ func (x *fitter) startSampling(train, test *plan.Manifest) {
 
 // slowTransform is the size from which the other trainers decode a transform during the sample, and not after it.
 const slowTransform = 4 << 20
-
-// conclude has the job in Fitting for a step that needs the final manifests.
-func (x *fitter) conclude(train, test *plan.Manifest) {
-	x.fitting = &featureFit{trainScan: train, testScan: test, concluding: true}
-	if x.phase != Fitting {
-		x.enter(Fitting)
-	}
-}
 
 // sampleResults are the responses to the units of startSampling.
 type sampleResults struct {
@@ -62,9 +54,12 @@ func (x *fitter) sampled(set plan.Set, from *member, result []byte) {
 		if err := json.Unmarshal(sample.statistics, &found); err != nil {
 			return x.errorAt(sample.sampler, fmt.Errorf("data.train: statistics: %w", err))
 		}
-		train.Statistics, train.Warnings = found.Statistics, slices.Concat(train.Warnings, found.Warnings)
+		train.Statistics = found.Statistics
+		train.Warnings = slices.Concat(train.Warnings, found.Warnings)
 		train.Expansion = found.Expansion
-		if train.Baseline, train.Additive = nil, found.Additive; len(sample.baseline) > 0 {
+		train.Baseline = nil
+		train.Additive = found.Additive
+		if len(sample.baseline) > 0 {
 			train.Baseline = sample.baseline
 		}
 		return nil
@@ -98,7 +93,7 @@ const quickPlanRows = 1 << 24
 
 // planInBackground has the first plan of a large dataset made by a task, as the last step of fitting.
 func (x *fitter) planInBackground(train, test *plan.Manifest) {
-	x.conclude(train, test)
+	x.begin(&featureFit{trainScan: train, testScan: test, concluding: true})
 	shaped, _ := choice.Shape(x.hooks, x.job, train)
 	var first *plan.Plan
 	x.background(func() error {

@@ -37,7 +37,6 @@ func (o *modelSaver) save(epochs int) {
 	o.askToSave()
 }
 
-// metrics returns the metrics of each set of rows.
 func (o *modelSaver) metrics() map[plan.Set]map[string]float64 {
 	metrics := map[plan.Set]map[string]float64{}
 	for set, sum := range o.sums {
@@ -46,9 +45,8 @@ func (o *modelSaver) metrics() map[plan.Set]map[string]float64 {
 	return metrics
 }
 
-// askToSave has the coordinator's own node write the model. So the model is there as long
-// as somebody knows that the job is done, whichever servers leave. If that node is not a
-// member at the moment, the server of the first range writes the model.
+// askToSave has the coordinator's own node write the model, so that it stays available whichever servers leave. If that
+// node is no member at the moment, the server of the first range writes it.
 func (o *modelSaver) askToSave() {
 	saver := o.members.find(o.ranges.servers[0])
 	if home := slices.IndexFunc(o.members, func(x *member) bool { return x.Home }); home >= 0 {
@@ -66,7 +64,6 @@ func describeMetrics(set plan.Set, metrics map[string]float64) string {
 	return text
 }
 
-// apply ends the job: the model is written.
 func (s SaveModelResponse) apply(m *Machine, from *member) {
 	switch {
 	case m.phase != Saving || from.Node != m.model.saver.Node:
@@ -86,8 +83,7 @@ func (s SaveModelResponse) apply(m *Machine, from *member) {
 // Threshold returns the decision threshold of the model from Saving on, nil without model.threshold.
 func (m *Machine) Threshold() *float64 { return m.model.threshold.Value }
 
-// ModelAt returns the address of the node that has written the model, empty when that
-// is the coordinator's own.
+// ModelAt returns the address of the node that has the model, or "" for the coordinator's own.
 func (m *Machine) ModelAt() string {
 	if m.model.saver.Home {
 		return ""

@@ -14,10 +14,8 @@ type NodeLimits struct {
 	Trainers int `json:",omitempty"`
 }
 
-// Scale bounds how many servers and trainers the job uses from now on; 0 leaves
-// the bound as it is. Ranges and workers move as they do when nodes join and drain:
-// there is no rollback, and the model has the same bits. More than there are is all
-// that there are and those that come. A job that is over stays as it is.
+// Scale limits the number of servers and trainers; 0 keeps a limit unchanged. Ranges and workers move as when nodes
+// join or drain, so there is no rollback and the model is the same. A limit may exceed the size of the cluster.
 func (m *Machine) Scale(now time.Time, servers, trainers int) {
 	m.now = now
 	if m.over() {
@@ -32,7 +30,7 @@ func (m *Machine) Scale(now time.Time, servers, trainers int) {
 	m.advance()
 }
 
-// String says the bounds in words.
+// String describes the limits for an event.
 func (b NodeLimits) String() string {
 	return atMost(b.Servers, "server") + " and " + atMost(b.Trainers, "trainer")
 }

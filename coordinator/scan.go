@@ -34,9 +34,8 @@ func (c *dataScan) await(roles ...func(*member) bool) bool {
 	return !missing
 }
 
-// advance asks a trainer for the manifests, and again when that
-// trainer was lost. If it responds with listings, all trainers scan their units, and then one is asked
-// to assemble the results.
+// advance asks a trainer for the manifests, and again if it is lost. If it responds with listings, all trainers scan
+// their units, and then one assembles the results.
 func (c *dataScan) advance(p *Placement) {
 	if c.scanner != "" {
 		return
@@ -66,13 +65,13 @@ func (c *dataScan) share(train, test *plan.Manifest) {
 		}
 		return &SharedScan{Listing: listing, Results: make([][]byte, listing.ScanUnits())}
 	}
-	c.scanner, c.shared = "", &ScanOrder{Train: share(plan.SetScanTrain, train), Test: share(plan.SetScanTest, test)}
+	c.scanner = ""
+	c.shared = &ScanOrder{Train: share(plan.SetScanTrain, train), Test: share(plan.SetScanTest, test)}
 }
 
 // SharesScan reports whether the data has been listed, and its manifests are not yet assembled.
 func (m *Machine) SharesScan() bool { return m.scan.shared != nil }
 
-// keep keeps what a trainer has found in a unit of a listing.
 func (c *dataScan) keep(u plan.Unit, result []byte) {
 	if u.Set == plan.SetScanTest {
 		c.shared.Test.Results[u.Number] = result
@@ -81,8 +80,8 @@ func (c *dataScan) keep(u plan.Unit, result []byte) {
 	}
 }
 
-// apply begins with what was found in the data, or has all rows read first. An error ends
-// the job: the data is what the user gave, and another node would see the same.
+// apply shares a listing, or passes the manifests to the workflow. An error fails the job, since another node would
+// read the same data.
 func (s ScanResponse) apply(m *Machine, from *member) {
 	if from.Node != m.scan.active() {
 		return
@@ -129,7 +128,6 @@ func (m *Machine) Scans() (train, test *plan.Manifest) {
 	return nil, nil
 }
 
-// apply adds up what was found in a unit.
 func (f FitResponse) apply(m *Machine, from *member) {
 	u := m.units.held(f.Unit, from.Node)
 	if u == nil || m.phase != Fitting && m.phase != Scoring && !u.Set.IsScan() {

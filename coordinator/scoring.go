@@ -42,7 +42,7 @@ func (t *scoringWorkflow) handle(from *member, r Response) {
 	}
 }
 
-// advance hands out the units that nobody has, and has the next pass planned when all are done.
+// advance distributes the units of the pass, and has the next pass planned when all are done.
 func (t *scoringWorkflow) advance() {
 	if t.phase != Scoring {
 		if t.scan.await(isTrainer) {
@@ -62,7 +62,6 @@ func (t *scoringWorkflow) advance() {
 	t.units.distribute(t.placement.readers(), func(list []plan.Unit) Order { return Order{Fit: list, Task: input} })
 }
 
-// finishUnit takes the result of a unit.
 func (t *scoringWorkflow) finishUnit(u plan.Unit, from param.NodeID, result []byte) {
 	if !t.planning {
 		t.results[u.Number], t.left = result, t.left-1
@@ -73,7 +72,9 @@ func (t *scoringWorkflow) finishUnit(u plan.Unit, from param.NodeID, result []by
 		t.fail(t.errorAt(from, param.Errorf(param.Invalid, "malformed pass of a task")))
 		return
 	}
-	t.pass, t.results, t.left, t.planning = next, make([][]byte, next.Units), next.Units, false
+	t.pass = next
+	t.results, t.left = make([][]byte, next.Units), next.Units
+	t.planning = false
 	if next.Done {
 		t.end(Done, "done", "")
 		return
@@ -84,7 +85,6 @@ func (t *scoringWorkflow) finishUnit(u plan.Unit, from param.NodeID, result []by
 	}
 }
 
-// waitsFor says whom a task waits for.
 func (t *scoringWorkflow) waitsFor() (owner, why string) {
 	switch {
 	case t.phase == Waiting:

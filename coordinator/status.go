@@ -18,33 +18,33 @@ type Status struct {
 	Since    time.Duration
 	Version  param.Version
 	Rounds   param.Round
-	Epoch    int // running, from 1; the last one when the job is over
+	Epoch    int // the current one, from 1; the last one when the job is over
 	Epochs   int
 	Rows     int64   // learned from so far
-	Loss     float64 `json:"-"` // progressive: mean of the rows of this epoch, each before its own step; of a full-batch method, at its accepted point
+	Loss     float64 `json:"-"` // the progressive loss of this epoch, or a full-batch method's loss at its last accepted point
 	Pushed   int64   // bytes of values so far
 	Pulled   int64
 	Elapsed  time.Duration // since it began, to its end
 	Restarts int
 	Cause    string
-	Warning  string // what the user should know
-	// Unsaved is for how long the job has trained since what its last checkpoint holds,
-	// 0 while it does not train or is to have none. Interval is that of its checkpoints.
+	Warning  string
+	// Unsaved is the training time that no checkpoint covers. It is 0 outside of training and
+	// without checkpoints. Interval is the time between checkpoints.
 	Unsaved     time.Duration
 	Interval    time.Duration
-	Quarantined int64           // rows that were quarantined
+	Quarantined int64           // rows
 	Stream      json.RawMessage `json:",omitempty"` // of a stream job: artifact.Stream, with its last window and without offsets and rows
 }
 
-// Status returns how the job stands.
+// Status returns the job's current status.
 func (m *Machine) Status(now time.Time) Status {
 	if m.finished.status != nil {
 		return *m.finished.status
 	}
-	if m.over() { // the time stands still
+	if m.over() { // the clock stops at the end
 		now = m.times[m.phase]
 	}
-	m.updateWaitReason() // heartbeats have brought news since
+	m.updateWaitReason() // heartbeats of an idle job do not update it
 	s := Status{Phase: m.phase, Owner: m.wait.owner, Why: m.wait.why + m.members.busyStore(m.wait.owner), Since: elapsed(m.wait.since, now),
 		Epochs: m.job.Run.Epochs, Elapsed: elapsed(m.begun(), now), Restarts: m.recovery.restarts, Warning: m.warning(), Interval: m.job.Run.Checkpoint.Interval()}
 	if m.cause != nil {
@@ -75,7 +75,8 @@ func (m *Machine) describeRounds(s *Status, now time.Time) {
 	first := m.ranges.status[0]
 	s.Rows, s.Loss = first.Rows, first.runningLoss()
 	if method := m.job.Method(); method.LossAtEnd || method.Optimizer { // the end of an epoch tells whether its point is accepted
-		if s.Loss = first.lastLoss(); len(first.Tallies) == 0 {
+		s.Loss = first.lastLoss()
+		if len(first.Tallies) == 0 {
 			s.Loss = math.NaN()
 		}
 	}
@@ -83,7 +84,7 @@ func (m *Machine) describeRounds(s *Status, now time.Time) {
 	s.Pushed, s.Pulled = m.ranges.transferred()
 }
 
-// warning says what the user should know while the job runs, empty for nothing.
+// warning returns the warning in the status of a running job, or "".
 func (m *Machine) warning() string {
 	b := m.checkpoints
 	switch {
@@ -99,8 +100,7 @@ func (m *Machine) warning() string {
 	return ""
 }
 
-// FailedOnInput reports whether the job failed for its job file or data before
-// training began.
+// FailedOnInput reports whether the job failed before training because of its job file or data.
 func (m *Machine) FailedOnInput() bool {
 	_, trained := m.times[Training]
 	return m.phase == Failed && !trained && !isTransient(m.cause)

@@ -93,6 +93,84 @@ type StreamResponse struct {
 
 func (r StreamResponse) apply(m *Machine, from *member) { m.flow.handle(from, r) }
 
+func (s *streamWorkflow) rewind() {
+	s.step = nil
+	s.source.request, s.source.last = streamRequest{}, false
+	s.failure = nil
+	s.publish.abandon()
+	s.model.sums = nil
+	s.checkpoints.reprobe() // a server may have mounted the storage since
+	var mark streamMark
+	if c := s.checkpoints.newest(); c != nil {
+		mark, _ = decodeMark(s.marks[c.Version]) // it was decoded or encoded before
+	} else if s.Saved {
+		s.fail(param.Errorf(param.Corrupt, "no checkpoint in %s is usable, %s", s.job.Public().Run.Checkpoint.To, cannotContinue))
+		return
+	} else {
+		mark.Progress.Position = *s.Start
+	}
+	s.restore(mark)
+	s.until = s.at.Round
+}
+
+func (s *streamWorkflow) lose(node param.NodeID) {
+	if s.source.request.node == node {
+		s.source.request = streamRequest{}
+	}
+	if s.source.waiter == node {
+		s.source.available()
+	}
+	if p := &s.publish; p.request.node == node || p.stage == staging && slices.Contains(s.ranges.servers, node) {
+		s.publish.abandon()
+	}
+}
+
+// reload restores the log, so that the job learns from the same segments again after its last checkpoint.
+func (s *streamWorkflow) reload(p PersistentState, _ jobData) takeoverMode {
+	if p.Stream != nil {
+		s.StreamState = *p.Stream
+	}
+	s.era = p.Era + 1
+	s.checkpoints.done = p.Checkpoints
+	s.ranges.era = s.era
+	s.workers.minTerm = param.Term(s.incarnation) << termBits
+	return replayLog
+}
+
+func (s *streamWorkflow) waitsFor() (owner, why string) {
+	c := &s.source
+	source := job.Shown(s.job.Data.Train.Path)
+	switch {
+	case s.phase != Training && s.reopen.backsOff():
+		return string(s.reopen.node), fmt.Sprintf("retries every %v: %v", pollEvery, s.reopen.err)
+	case s.phase == Scanning && !s.recalled:
+		return string(s.checkpoints.writer), "looks for checkpoints to continue from"
+	case s.phase != Scanning && (s.phase != Training || s.ranges.moving != nil):
+		return "", ""
+	case s.step == nil && s.publish.holdsTraining():
+		return cmp.Or(string(s.publish.request.node), joined(s.ranges.nodes())), s.publish.stage.String()
+	case c.err != nil && (s.step == nil || len(s.pending()) > 0 && s.now.Sub(c.since) > pollEvery):
+		return source, fmt.Sprintf("is unavailable, and is retried every %v: %v", pollEvery, c.err)
+	case s.step != nil && s.step.trains:
+		return "", ""
+	case s.step != nil:
+		return orTrainer(s.units.readers(), "scores the next rows before they are learned from")
+	case c.headFault != "":
+		return source, c.headFault
+	case s.phase == Scanning:
+		return string(c.request.node), "reads the head of the stream, and fits the features to it"
+	case len(s.Log) >= maxLog:
+		return joined(s.ranges.nodes()), "must write a checkpoint before more rows are read"
+	case len(c.lag.Unavailable) > 0:
+		return source, "has no new rows, but these partitions are unavailable: " + strings.Join(c.lag.Unavailable, ", ")
+	case c.lag.Behind > 0 && c.request.open() && s.now.Sub(c.grew) < pollEvery || !c.reached:
+		return string(c.request.node), "reads the next segment of the stream"
+	case c.lag.Total() > 0:
+		return source, fmt.Sprintf("has %d %s that cannot be read yet, such as an incomplete file or an open transaction", c.lag.Total(), c.lag.Unit)
+	}
+	return source, "is idle: no partition has new rows"
+}
+
 func (s *streamWorkflow) answered(from *member, r StreamResponse) {
 	switch {
 	case r.Waiting:
@@ -135,82 +213,4 @@ func (s *streamWorkflow) train() {
 // ends reports whether no more steps follow.
 func (s *streamWorkflow) ends() bool {
 	return s.checkpoints.stopReason != "" || len(s.pending()) == 0 && (s.source.last || s.failure != nil)
-}
-
-// rewind puts the progress back to the newest checkpoint, as the ranges are.
-func (s *streamWorkflow) rewind() {
-	s.step, s.source.request, s.source.last, s.failure = nil, streamRequest{}, false, nil
-	s.publish.abandon()
-	s.model.sums = nil
-	s.checkpoints.reprobe() // a server may have mounted the storage since
-	var mark streamMark
-	if c := s.checkpoints.newest(); c != nil {
-		mark, _ = decodeMark(s.marks[c.Version]) // it was decoded or encoded before
-	} else if s.Saved {
-		s.fail(param.Errorf(param.Corrupt, "no checkpoint in %s is usable, %s", s.job.Public().Run.Checkpoint.To, cannotContinue))
-		return
-	} else {
-		mark.Progress.Position = *s.Start
-	}
-	s.restore(mark)
-	s.until = s.at.Round
-}
-
-// lose has others asked for what a lost node has not delivered.
-func (s *streamWorkflow) lose(node param.NodeID) {
-	if s.source.request.node == node {
-		s.source.request = streamRequest{}
-	}
-	if s.source.waiter == node {
-		s.source.available()
-	}
-	if p := &s.publish; p.request.node == node || p.stage == staging && slices.Contains(s.ranges.servers, node) {
-		s.publish.abandon()
-	}
-}
-
-// reload gives the machine of a new coordinator the log of a stream job. The job starts over from its
-// checkpoints, and learns from the same segments again.
-func (s *streamWorkflow) reload(p PersistentState, _ jobData) takeoverMode {
-	if p.Stream != nil {
-		s.StreamState = *p.Stream
-	}
-	s.era, s.checkpoints.done = p.Era+1, p.Checkpoints
-	s.ranges.era, s.workers.minTerm = s.era, param.Term(s.incarnation)<<termBits
-	return replayLog
-}
-
-// waitsFor says what a stream job waits for, or "" where that is as for other jobs.
-func (s *streamWorkflow) waitsFor() (owner, why string) {
-	c := &s.source
-	source := job.Shown(s.job.Data.Train.Path)
-	switch {
-	case s.phase != Training && s.reopen.backsOff():
-		return string(s.reopen.node), fmt.Sprintf("retries every %v: %v", pollEvery, s.reopen.err)
-	case s.phase == Scanning && !s.recalled:
-		return string(s.checkpoints.writer), "looks for checkpoints to continue from"
-	case s.phase != Scanning && (s.phase != Training || s.ranges.moving != nil):
-		return "", ""
-	case s.step == nil && s.publish.holdsTraining():
-		return cmp.Or(string(s.publish.request.node), joined(s.ranges.nodes())), s.publish.stage.String()
-	case c.err != nil && (s.step == nil || len(s.pending()) > 0 && s.now.Sub(c.since) > pollEvery):
-		return source, fmt.Sprintf("is unavailable, and is retried every %v: %v", pollEvery, c.err)
-	case s.step != nil && s.step.trains:
-		return "", ""
-	case s.step != nil:
-		return orTrainer(s.units.readers(), "scores the next rows before they are learned from")
-	case c.headFault != "":
-		return source, c.headFault
-	case s.phase == Scanning:
-		return string(c.request.node), "reads the head of the stream, and fits the features to it"
-	case len(s.Log) >= maxLog:
-		return joined(s.ranges.nodes()), "must write a checkpoint before more rows are read"
-	case len(c.lag.Unavailable) > 0:
-		return source, "has no new rows, but these partitions are unavailable: " + strings.Join(c.lag.Unavailable, ", ")
-	case c.lag.Behind > 0 && c.request.open() && s.now.Sub(c.grew) < pollEvery || !c.reached:
-		return string(c.request.node), "reads the next segment of the stream"
-	case c.lag.Total() > 0:
-		return source, fmt.Sprintf("has %d %s that cannot be read yet, such as an incomplete file or an open transaction", c.lag.Total(), c.lag.Unit)
-	}
-	return source, "is idle: no partition has new rows"
 }

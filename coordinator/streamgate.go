@@ -66,3 +66,13 @@ func clearlyFails(r require.Requirement, w artifact.StreamWindow) bool {
 	}
 	return known && value-r.Bound > margin*math.Abs(r.Bound)
 }
+
+// announceWarnings emits each kind of warning once, since a job that goes on has no final report to show them.
+func (p *publisher) announceWarnings() {
+	for _, w := range slices.Concat(p.data.train.Warnings, p.run.outgrownHead(p.test), p.run.historyWarnings()) {
+		if !slices.Contains(p.warned, w.Code) {
+			p.warned = append(p.warned, w.Code)
+			p.emit(Event{Kind: "publish", Round: p.run.at.Round, Message: "warning: " + w.Message})
+		}
+	}
+}

@@ -38,7 +38,7 @@ func (c streamCursor) after(e streamjob.Entry) streamCursor {
 // streamProgress is what has been learned up to a round. Its size is bounded.
 type streamProgress struct {
 	streamCursor
-	Shards int              // of the cursor's segment that are learned from
+	Shards int              // the shards of the cursor's segment that have been learned from
 	Entry  *streamjob.Entry `json:",omitempty"` // that segment, if Shards > 0
 	Begun  int64            // the rows of these shards
 	Round  param.Round
@@ -63,9 +63,12 @@ const (
 
 // add counts a finished step.
 func (p *streamProgress) add(step *streamStep, d *driftCounter) error {
-	p.Round, p.Shards, p.Entry = step.until, p.Shards+step.order.Shards, &step.order.Entry
-	if p.Begun += step.rows; step.order.Last {
-		p.streamCursor, p.Shards, p.Begun, p.Entry = p.after(step.order.Entry), 0, 0, nil
+	p.Round = step.until
+	p.Shards, p.Entry = p.Shards+step.order.Shards, &step.order.Entry
+	p.Begun += step.rows
+	if step.order.Last {
+		p.streamCursor = p.after(step.order.Entry)
+		p.Shards, p.Begun, p.Entry = 0, 0, nil
 	}
 	for _, r := range step.scored {
 		p.Values = p.Values.Plus(r.Scored.History)
@@ -85,7 +88,8 @@ func addScores(dst, src *streamjob.Scored) error {
 	dst.Rows, dst.Bad, dst.Unknown = dst.Rows+src.Rows, dst.Bad+src.Bad, dst.Unknown+src.Unknown
 	dst.Changed = dst.Changed.With(src.Changed)
 	dst.Outliers = dst.Outliers.With(src.Outliers)
-	if dst.Terms, dst.Dropped = dst.Terms+src.Terms, dst.Dropped+src.Dropped; dst.Summary == nil {
+	dst.Terms, dst.Dropped = dst.Terms+src.Terms, dst.Dropped+src.Dropped
+	if dst.Summary == nil {
 		dst.Summary = streamjob.NewSummary()
 	}
 	if src.Summary == nil {
@@ -110,7 +114,8 @@ func (p *streamProgress) closeWindow(now time.Time, d *driftCounter) {
 	p.Windows = append(slices.Clone(p.Windows[max(0, len(p.Windows)-keptWindows+1):]), artifact.StreamWindow{End: now.UTC().Round(time.Millisecond),
 		FirstRow: p.Total.Rows - w.Rows, Rows: w.Rows, Quarantined: w.Bad, Clipped: w.Outliers.Rows, Metrics: metrics, Drift: d.largest(&w.Drift)})
 	_ = addScores(&p.Rest, w) // add has merged the same summaries
-	if *w = (streamjob.Scored{}); p.Rest.Rows >= minGateRows {
+	*w = streamjob.Scored{}
+	if p.Rest.Rows >= minGateRows {
 		p.Recent, p.Rest = p.Rest, streamjob.Scored{}
 	}
 }
@@ -122,7 +127,7 @@ func (p *streamProgress) recent() *metric.Summary {
 	return sum.Summary
 }
 
-// decided returns a summary, which may be nil, with the classes that the published model predicts.
+// decided returns a copy of a summary, which may be nil, with the model's decision threshold applied.
 func decided(j *job.Job, set plan.Set, s *metric.Summary) *metric.Summary {
 	if s == nil {
 		return s

@@ -15,11 +15,11 @@ import (
 	"parley/internal/streamjob"
 )
 
-// status returns the state of a stream job.
 func (s *streamWorkflow) status() *artifact.Stream {
 	p, c := &s.publish, &s.source
 	newest := p.newest()
-	x := &artifact.Stream{Began: s.Lineage, Rows: s.rows(), NewRows: max(0, s.at.Total.Rows-s.Continued), Segments: s.at.Segment, Lag: c.lag.Total(), LagUnit: c.lag.Unit,
+	x := &artifact.Stream{Began: s.Lineage, Rows: s.rows(), NewRows: max(0, s.at.Total.Rows-s.Continued),
+		Segments: s.at.Segment, Lag: c.lag.Total(), LagUnit: c.lag.Unit,
 		Version: newest.Version, Published: newest.Published, Versions: p.versions, Adapted: p.adapted,
 		Offsets: s.at.Position.Numbers(), Rollbacks: s.history.Rollbacks,
 		Withheld: p.withheld, Refusal: p.refusal, Windows: s.at.Windows, Quarantine: s.quarantine}
@@ -55,13 +55,15 @@ func (m *Machine) StreamDetails() json.RawMessage {
 	return text
 }
 
-// describe replaces what a status says of epochs and rounds, of which a stream job has no fixed number.
+// describe replaces the epochs and rounds of a status, of which a stream has no fixed number.
 func (s *streamWorkflow) describe(x *Status, _ time.Time) {
 	brief := s.status()
-	brief.Windows, brief.Offsets, brief.Quarantine = brief.Windows[max(0, len(brief.Windows)-1):], nil, nil
+	brief.Windows = brief.Windows[max(0, len(brief.Windows)-1):]
+	brief.Offsets, brief.Quarantine = nil, nil
 	brief.Rollbacks = nil
 	x.Stream, _ = json.Marshal(brief) // as in StreamDetails
-	x.Rounds, x.Epoch, x.Epochs, x.Quarantined = 0, 0, 0, s.at.Total.Bad
+	x.Rounds, x.Epoch, x.Epochs = 0, 0, 0
+	x.Quarantined = s.at.Total.Bad
 	x.Rows, x.Version, x.Loss = s.rows(), param.Version(s.at.Round), 0
 	if recent := s.at.recent(); s.at.Open.Rows >= minGateRows || recent.Rows == 0 && s.at.Open.Rows > 0 {
 		x.Loss = s.at.Open.Summary.MeanLoss()
@@ -81,10 +83,12 @@ func (s *streamWorkflow) describe(x *Status, _ time.Time) {
 	}
 }
 
-// result replaces what a result says of the head of the stream by what it says of all rows.
+// result reports on all rows of the stream, while the manifest describes only its head.
 func (s *streamWorkflow) result() Result {
 	r := s.modelResult()
-	r.Stream, r.Epochs, r.Quarantined, r.Unknown = s.status(), 1, s.at.Total.Bad, s.at.Total.Unknown
+	r.Stream = s.status()
+	r.Epochs = 1
+	r.Quarantined, r.Unknown = s.at.Total.Bad, s.at.Total.Unknown
 	r.Rows, r.Rounds, r.DataSHA256 = s.rows(), s.at.Round, s.at.Hash
 	r.Trained = float64(r.Stream.NewRows) / float64(max(1, r.Rows))
 	if s.phase == Training {
@@ -153,22 +157,13 @@ func (s *streamRun) outgrownHead(test *metric.Summary) (all []param.Warning) {
 		if c.PSI <= shifted || c.Chance || last.Rows < minGateRows {
 			break
 		}
-		if drifted = cmp.Or(drifted, c.Column); len(s.data.train.Fields) > 0 && c.Unseen != nil && float64(*c.Unseen) > manyUnseen*float64(last.Rows) {
+		drifted = cmp.Or(drifted, c.Column)
+		if len(s.data.train.Fields) > 0 && c.Unseen != nil && float64(*c.Unseen) > manyUnseen*float64(last.Rows) {
 			all = append(all, param.Warningf("stream_unseen_categories", "%d of the latest %d rows have a category of %s that the fixed dictionary lacks, so it is not learned: start from scratch with data.hash, also in the model of model.init", *c.Unseen, last.Rows, c.Column))
 			break
 		}
 	}
 	return append(all, selfcheck.OfStream(s.data.plan, at.recent(), test, drifted)...)
-}
-
-// announceWarnings emits each kind of warning once, since a job that goes on has no final report to show them.
-func (p *publisher) announceWarnings() {
-	for _, w := range slices.Concat(p.data.train.Warnings, p.run.outgrownHead(p.test), p.run.historyWarnings()) {
-		if !slices.Contains(p.warned, w.Code) {
-			p.warned = append(p.warned, w.Code)
-			p.emit(Event{Kind: "publish", Round: p.run.at.Round, Message: "warning: " + w.Message})
-		}
-	}
 }
 
 // outlierWarnings returns the warning about clipped rows, if there are some.

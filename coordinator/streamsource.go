@@ -25,9 +25,9 @@ type streamSource struct {
 	jobParts
 	run *streamRun
 
-	request streamRequest // for the head or a segment
-	next    time.Time     // no request is made before
-	last    bool          // the log reaches the end of a job that has one
+	request streamRequest // for the head or the next segment
+	next    time.Time     // the earliest time of the next request
+	last    bool          // the log has the final segment of a finite job
 	lag     segment.Lag
 	grew    time.Time // when it last had new rows
 	reached bool      // it has responded to this job
@@ -64,7 +64,7 @@ func (c *streamSource) cutAhead() {
 	}
 }
 
-// failed reports whether a response is an error, and decides what follows from it.
+// failed reports whether a response is an error, and then schedules a retry or the end of the job.
 func (c *streamSource) failed(from *member, r StreamResponse) bool {
 	s := c.run
 	if r.Origin.End != nil {
@@ -94,7 +94,8 @@ func (c *streamSource) segmentCut(from *member, r StreamResponse) {
 		return
 	}
 	s, cut := c.run, r.Entry.Segment
-	if c.last = cut.Last; cut.Empty() || cut.Lag.Behind == 0 && s.End == nil {
+	c.last = cut.Last
+	if cut.Empty() || cut.Lag.Behind == 0 && s.End == nil {
 		c.next = c.now.Add(pollEvery)
 	}
 	if cut.Empty() && len(cut.Skipped) == 0 {

@@ -26,8 +26,8 @@ func (m *Machine) RestartStream() {
 	}
 }
 
-// open is scan for a stream job. A server looks for checkpoints to continue from. If there are none, a
-// trainer fits the features to the head of the stream.
+// open has a server search for checkpoints to continue from. If there are none, a trainer fits the features to the head
+// of the stream.
 func (s *streamWorkflow) open() {
 	b := s.checkpoints
 	if s.phase != Scanning {
@@ -49,7 +49,7 @@ func (s *streamWorkflow) open() {
 	}
 }
 
-// awaitsHead reports whether a small head is still worth waiting with.
+// awaitsHead reports whether the job still waits for a larger head.
 func (s *streamWorkflow) awaitsHead() bool {
 	seen := s.source.headSeen
 	return s.isEndless() && (seen.IsZero() || s.now.Sub(seen) < min(s.job.Run.Publish.Interval(), headPatience))
@@ -76,7 +76,8 @@ func (s *streamWorkflow) headFitted(from *member, r StreamResponse) {
 	case head == nil && r.Entry.Rejected >= enoughHeadRows:
 		s.failure = param.Errorf(param.Invalid, "data.train: %s begins with no usable rows%s: check data.train.format", source, rejectedHint(r))
 	case head == nil:
-		c.headFault = fmt.Sprintf("has %d rows%s; training begins at %d, or %v after the first one", r.Entry.Rows, rejectedHint(r), enoughHeadRows, min(s.job.Run.Publish.Interval(), headPatience))
+		c.headFault = fmt.Sprintf("has %d rows%s; training begins at %d, or %v after the first one", r.Entry.Rows,
+			rejectedHint(r), enoughHeadRows, min(s.job.Run.Publish.Interval(), headPatience))
 	case s.lacksClass(head) && r.Entry.Segment.Lag.CaughtUp():
 		c.headFault = fmt.Sprintf("has %d rows, all with the same label; training begins when there is another", head.Rows)
 	default:
@@ -195,7 +196,9 @@ func (s *streamWorkflow) chooseCheckpointsOf(lineage time.Time, found []FoundChe
 	for _, f := range found {
 		if mark, err := decodeMark(f.Stream); err == nil && f.Head != nil && mark.Lineage.Equal(lineage) {
 			b.drop(f.Version - 1)
-			b.done, s.marks[f.Version], last, head = append(b.done, f.Checkpoint), f.Stream, mark, f.Head
+			b.done = append(b.done, f.Checkpoint)
+			s.marks[f.Version] = f.Stream
+			last, head = mark, f.Head
 		}
 	}
 	return last, head
@@ -209,7 +212,7 @@ func (s *streamWorkflow) resume(from *member, mark streamMark, head *plan.Manife
 	if key := changedSetting(mark.Settings, s.settings); key != "" {
 		s.fail(param.Errorf(param.Invalid, "%s is %s, but was %s when the stream in %s was begun: restore it to continue, choose another output, or train with --force to start from scratch. "+
 			"With model.init and data.train.start, a new job keeps the weights and skips the rows that they have learned",
-			key, orUnset(s.settings[key]), orUnset(mark.Settings[key]), job.Shown(s.job.Output)))
+			key, cmp.Or(s.settings[key], "not set"), cmp.Or(mark.Settings[key], "not set"), job.Shown(s.job.Output)))
 		return
 	}
 	if s.Lineage.IsZero() {
@@ -218,11 +221,13 @@ func (s *streamWorkflow) resume(from *member, mark streamMark, head *plan.Manife
 	s.restore(mark)
 	s.applyHistory(mark.History)
 	s.markSaved()
-	s.publish.due, s.until = s.now, s.at.Round
+	s.publish.due = s.now
+	s.until = s.at.Round
 	if s.job.Run.Until == job.UntilNow { // else the model of the checkpoint may have to wait long
 		s.publish.due = s.now.Add(s.job.Run.Publish.Interval())
 	}
-	s.emit(Event{Kind: "resume", Round: s.at.Round, Message: fmt.Sprintf("the job continues from the checkpoint of round %d, after %d rows of the stream", s.at.Round, s.rows())})
+	s.emit(Event{Kind: "resume", Round: s.at.Round,
+		Message: fmt.Sprintf("the job continues from the checkpoint of round %d, after %d rows of the stream", s.at.Round, s.rows())})
 	s.prepare(from, head)
 }
 
@@ -233,11 +238,4 @@ func changedSetting(before, now map[string]string) string {
 		return ""
 	}
 	return slices.Min(keys)
-}
-
-func orUnset(value string) string {
-	if value == "" {
-		return "not set"
-	}
-	return value
 }

@@ -24,7 +24,8 @@ func (s *streamWorkflow) beginStep(e logEntry) {
 	p := s.data.plan
 	step := p.NextStep(e.Number, e.Rows, s.at.Shards, s.at.Total.Rows, s.at.Round)
 	made, _ := p.ForStep(step)
-	s.step = &streamStep{order: streamjob.Step{Step: step, Entry: e.Entry}, ticket: s.ticket(), until: made.Rounds, rows: made.TrainRows, scored: make([]*streamjob.Report, len(s.workers.all))}
+	s.step = &streamStep{order: streamjob.Step{Step: step, Entry: e.Entry}, ticket: s.ticket(), until: made.Rounds,
+		rows: made.TrainRows, scored: make([]*streamjob.Report, len(s.workers.all))}
 	s.step.order.History = s.at.Values
 	s.units.reset()
 	for i := range s.step.scored {
@@ -75,7 +76,8 @@ func (s *streamWorkflow) stepScored(from *member, r StreamResponse) {
 	case s.units.failed(u, r.Err) == nil:
 		return
 	default:
-		s.failure, s.Log = s.errorAt(from.Node, fmt.Errorf("data.train: %w", r.Err)), s.Log[:len(s.Log)-len(s.pending())]
+		s.failure = s.errorAt(from.Node, fmt.Errorf("data.train: %w", r.Err))
+		s.Log = s.Log[:len(s.Log)-len(s.pending())]
 	}
 	s.step = nil
 	s.units.reset()
@@ -92,12 +94,14 @@ func (s *streamWorkflow) beginRounds(step *streamStep) bool {
 		bad = append(bad, r.Bad...)
 	}
 	if e := s.pending()[0]; step.order.First == 0 {
-		step.sum.Bad, bad = step.sum.Bad+e.Rejected, append(e.bad[:len(e.bad):len(e.bad)], bad...)
+		step.sum.Bad = step.sum.Bad + e.Rejected
+		bad = append(e.bad[:len(e.bad):len(e.bad)], bad...)
 		step.sum.Changed = step.sum.Changed.With(e.Changed)
 	}
 	s.reportStep(step, bad)
 	if s.at.Total.Bad+step.sum.Bad > s.maxBadRows() {
-		s.failure, s.step = s.tooManyBadRows(s.at.Total.Bad+step.sum.Bad, bad), nil
+		s.failure = s.tooManyBadRows(s.at.Total.Bad+step.sum.Bad, bad)
+		s.step = nil
 		s.Log = s.Log[:len(s.Log)-len(s.pending())]
 		s.units.reset()
 		return false
@@ -115,7 +119,8 @@ func (s *streamWorkflow) finishStep(step *streamStep) {
 		s.fail(err)
 		return
 	}
-	if s.step = nil; s.at.windowIsFull() {
+	s.step = nil
+	if s.at.windowIsFull() {
 		s.at.closeWindow(s.now, &s.drift)
 	}
 	s.source.cutAhead()
@@ -134,7 +139,8 @@ func (s *streamWorkflow) reportStep(step *streamStep, bad []plan.BadRow) {
 	}
 	s.quarantine = append(s.quarantine, bad...)
 	s.quarantine = append([]plan.BadRow(nil), s.quarantine[max(0, len(s.quarantine)-statusBadRows):]...)
-	if bad = bad[:min(len(bad), maxReportedRows-s.Examples)]; len(bad) == 0 {
+	bad = bad[:min(len(bad), maxReportedRows-s.Examples)]
+	if len(bad) == 0 {
 		return
 	}
 	s.Reported, s.Examples = step.until, s.Examples+len(bad)

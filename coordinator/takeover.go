@@ -29,30 +29,30 @@ type PersistentState struct {
 	Resume             bool
 	From               param.Version `json:",omitempty"` // of the checkpoint that it was resumed from
 	Bounds             NodeLimits
-	Epochs             int // for how many epochs there was an event
+	Epochs             int // the number of epochs that have been logged
 	Scores             []Score
 	Trial              bool `json:",omitempty"` // the job is in a trial of its search
 	Restarts           int
 	Repeated           param.Version `json:",omitempty"` // rounds
 	Incarnation        int           // how many coordinators the job has had before
-	Outlived           param.Version `json:",omitempty"` // of the newest checkpoint when the whole cluster was restarted last
-	Again              int           `json:",omitempty"` // how often that was since there was a newer one
+	Outlived           param.Version `json:",omitempty"` // as in recoveryStats
+	Again              int           `json:",omitempty"` // as in recoveryStats
 	Rewinds, Takeovers RetryCounter  `json:",omitzero"`
 	Stream             *StreamState  `json:",omitempty"`
-	Started            time.Time     `json:",omitzero"` // as in Machine; 225cd29 has only Times
+	Started            time.Time     `json:",omitzero"` // as in lifecycle; 225cd29 has only Times
 	// Times says when the phases of the job began.
 	Times  map[Phase]time.Time
-	Timing *Timing     `json:",omitempty"` // where the time went, of a job that is over
-	Slices []TimeSlice `json:",omitempty"` // of the timeline of a job that is over
-	Last   *Status     `json:",omitempty"` // the status of a job that is over
-	Loss   uint64      `json:",omitempty"` // the bits of the loss in Last: it may be infinite, and JSON knows no such number
+	Timing *Timing     `json:",omitempty"` // set once the job is over, like the fields below
+	Slices []TimeSlice `json:",omitempty"`
+	Last   *Status     `json:",omitempty"`
+	Loss   uint64      `json:",omitempty"` // the bits of Last.Loss, since JSON has no infinity
 }
 
 // RangeMoveState is the persisted form of a range move in progress.
 type RangeMoveState struct {
 	Range param.RangeID
 	To    param.NodeID
-	There bool `json:",omitempty"` // it has arrived, and no worker has heard of that
+	There bool `json:",omitempty"` // it has arrived, but workers have not been rerouted
 }
 
 // finishedJob is the stored status of a job that had ended before the coordinator restarted.
@@ -65,9 +65,9 @@ type finishedJob struct {
 // NodeInventory lists the ranges and workers that a node still has from an earlier session. Nodes report it
 // to a coordinator that takes the job over.
 type NodeInventory struct {
-	Any      bool // it has something
+	Any      bool // the node has state of the job
 	Era      int
-	Ranges   []param.RangeID // that are in service here, and replicas, by their numbers
+	Ranges   []param.RangeID // the IDs of its ranges and replicas
 	Prepared bool
 	Workers  []WorkerStatus
 }
@@ -78,9 +78,12 @@ func (m *Machine) State() PersistentState {
 	s := PersistentState{
 		Phase: m.phase, Incarnation: m.incarnation, Started: m.started, Times: m.times,
 		Trainers: m.placement.trainers(), Bounds: m.placement.bounds,
-		Era: r.era, Servers: r.servers, Copies: r.replicaStates(), Moving: r.moves(), Epochs: r.epochs,
+		Era: r.era, Servers: r.servers, Copies: r.replicaStates(), Epochs: r.epochs,
 		Checkpoints: b.done, Off: b.off, Stop: b.stopReason, Resume: b.resume, From: b.from,
 		Restarts: c.restarts, Repeated: c.repeated, Outlived: c.outlived, Again: c.again, Rewinds: c.rollbacks, Takeovers: c.takeovers,
+	}
+	if v := r.moving; v != nil {
+		s.Moving = &RangeMoveState{Range: v.id, To: v.to, There: v.there}
 	}
 	m.flow.persist(&s)
 	if m.over() { // while it runs they change all the time
@@ -91,9 +94,8 @@ func (m *Machine) State() PersistentState {
 	return s
 }
 
-// termBits is the number of the lower bits of a term, which the coordinator counts. The upper
-// bits have its incarnation. So after a restart all new terms are above the old ones, although
-// nobody has written those down.
+// termBits is the width of the counter in a term. The upper bits hold the coordinator's incarnation, so that terms
+// increase across restarts without being persisted.
 const termBits = 32
 
 // Recover returns the machine of a job whose coordinator was restarted. The machine waits
@@ -147,7 +149,7 @@ func (m *Machine) Restart(now time.Time) *Machine {
 	return next
 }
 
-// TakingOver reports whether the machine wants to hear what nodes have of the job.
+// TakingOver reports whether the machine expects a NodeInventory from each node.
 func (m *Machine) TakingOver() bool { return m.takeover != nil }
 
 // Absent returns the nodes that the machine waits for while it takes the job over.
@@ -158,7 +160,7 @@ func (m *Machine) Absent() []param.NodeID {
 	return m.takeover.absent()
 }
 
-// Gone says that one of them has died.
+// Gone tells the machine that one of the Absent nodes is dead.
 func (m *Machine) Gone(now time.Time, node param.NodeID) {
 	if slices.Contains(m.Absent(), node) {
 		m.now = now
@@ -167,12 +169,13 @@ func (m *Machine) Gone(now time.Time, node param.NodeID) {
 	}
 }
 
-// Ended returns the machine of a job that was over when the coordinator was
-// restarted. It is for its status alone.
+// Ended returns a machine that only reports the status of a job that had ended before the restart.
 func Ended(id param.JobID, j *job.Job, limits Limits, s PersistentState) *Machine {
 	m := New(id, j, nil, limits, s.Times[s.Phase])
 	m.enter(s.Phase)
-	m.times, m.recovery.restarts, m.finished = s.Times, s.Restarts, finishedJob{s.Timing, s.Last, s.Slices}
+	m.times = s.Times
+	m.recovery.restarts = s.Restarts
+	m.finished = finishedJob{s.Timing, s.Last, s.Slices}
 	m.started = cmp.Or(s.Started, s.Times[Waiting])
 	if s.Last != nil {
 		s.Last.Loss = math.Float64frombits(s.Loss)

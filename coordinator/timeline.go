@@ -39,7 +39,7 @@ var Activities = [...]string{"read", "compute", "push", "wait", "pull", "scan"}
 
 const scanning = 5
 
-// ActivityOf returns that of a worker.
+// ActivityOf converts a worker's times to an Activity.
 func ActivityOf(t param.WorkerTime) Activity {
 	return Activity{t.Read.Milliseconds(), t.Compute.Milliseconds(), t.Push.Milliseconds(), t.Wait.Milliseconds(), t.Pull.Milliseconds()}
 }
@@ -102,11 +102,13 @@ func (r *timelineRecorder) record(p progress) {
 	for _, node := range readers {
 		r.scanned[node] = r.scanned[node].Plus(Activity{scanning: (at - r.ticked).Milliseconds()})
 	}
-	if r.ticked = at; at-r.from < firstSlice<<r.merges {
+	r.ticked = at
+	if at-r.from < firstSlice<<r.merges {
 		return
 	}
 	r.slices = append(r.slices, r.openSlice(at, p))
-	r.from, r.learned, r.spent, r.scanned = at, p.learned, map[param.Worker]Activity{}, map[param.NodeID]Activity{}
+	r.from, r.learned = at, p.learned
+	r.spent, r.scanned = map[param.Worker]Activity{}, map[param.NodeID]Activity{}
 	for _, w := range r.workers.all {
 		r.spent[w.id] = ActivityOf(w.total())
 	}
@@ -162,7 +164,8 @@ func (m *Machine) Timeline(now time.Time) (t Timeline) {
 		}
 	}
 	slices.SortStableFunc(t.Phases, func(a, b PhaseStart) int { return cmp.Compare(a.At, b.At) })
-	if t.Slices = m.finished.slices; m.finished.status == nil && t.Slices == nil && m.phase != Queued {
+	t.Slices = m.finished.slices
+	if m.finished.status == nil && t.Slices == nil && m.phase != Queued {
 		t.Slices = busiest(append(slices.Clone(m.timeline.slices), m.timeline.openSlice(elapsed(m.begun(), now), m.flow.progress())))
 	}
 	return t

@@ -19,8 +19,7 @@ type WorkerTiming struct {
 	Spent  param.WorkerTime
 }
 
-// Timing returns where the time of the workers has gone, as last heard: to the end
-// of a job that is over, and from the coordinator's restart on if there was one.
+// Timing returns the workers' times as last reported, since the last restart of the coordinator.
 func (m *Machine) Timing() Timing {
 	if m.finished.timing != nil {
 		return *m.finished.timing
@@ -38,17 +37,16 @@ func (m *Machine) Timing() Timing {
 // Straggler is a worker that the others wait for.
 type Straggler struct {
 	WorkerTiming
-	Waited time.Duration // by each of the others for it, in a round, on average
-	Share  float64       // of a round
+	Waited time.Duration // the mean delay per round that it causes each other worker
+	Share  float64       // Waited as a fraction of a round
 	Excess string        // what it spends more on than the others do: read, compute, push or pull
 }
 
-// stragglerShare is the share of a round from which on a wait is worth a name.
+// stragglerShare is the smallest Straggler.Share that is reported.
 const stragglerShare = 0.05
 
-// Straggler returns the worker that the others wait for most: the one that itself
-// waits least. It is nil if they lose less than 5 % of a round by it. When
-// a round is as slow as now this worker, now that, there is none.
+// Straggler returns the worker that waits least, and so delays the others. It is nil if that costs them less than 5% of
+// a round, as when the slowest worker changes from round to round.
 func (t Timing) Straggler() *Straggler {
 	var x *WorkerTiming
 	for i := range t.Workers {
@@ -75,7 +73,8 @@ func (t Timing) Straggler() *Straggler {
 	for _, c := range []struct {
 		name       string
 		of, others time.Duration
-	}{{"read", x.Spent.Read, others.Read}, {"compute", x.Spent.Compute, others.Compute}, {"push", x.Spent.Push, others.Push}, {"pull", x.Spent.Pull, others.Pull}} {
+	}{{"read", x.Spent.Read, others.Read}, {"compute", x.Spent.Compute, others.Compute}, {"push", x.Spent.Push, others.Push},
+		{"pull", x.Spent.Pull, others.Pull}} {
 		if more := float64(c.of)/float64(x.Spent.Rounds) - round(c.others); more > most {
 			s.Excess, most = c.name, more
 		}

@@ -157,7 +157,7 @@ func (t *trainingWorkflow) chooseCheckpoints(p ProbeStorageResponse) {
 		t.emit(t.searchFrom(f.Scores)...)
 		b.done = append(b.done, f.Checkpoint)
 		t.stopping.restore(f.Scores, f.Version)
-		t.ranges.epochs, _ = t.data.plan.Position(param.Round(f.Version)) // those before have been told
+		t.ranges.epochs, _ = t.data.plan.Position(param.Round(f.Version)) // earlier epochs are logged already
 	}
 	switch {
 	case len(b.done) > 0:

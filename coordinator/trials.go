@@ -17,10 +17,10 @@ type trialSearch struct {
 	open     *plan.Plan // of the job with its search; nil if it has none
 	searcher choice.Searcher
 	scores   []Score
-	told     int // candidates that there were events for
+	logged   int // the number of candidates that have had an event
 }
 
-// step returns where a search with the given scores stands.
+// step returns the state of the search after the given scores.
 func (t *trialSearch) step(scores []Score) choice.SearchStep {
 	values := make([]float64, len(scores))
 	for i, x := range scores {
@@ -28,9 +28,6 @@ func (t *trialSearch) step(scores []Score) choice.SearchStep {
 	}
 	return t.searcher.Search(t.open, values)
 }
-
-// inTrial reports whether the training that runs is a trial.
-func (d *jobContext) inTrial() bool { return d.job.Run.Validation != nil }
 
 // scores returns what a checkpoint or another coordinator needs to decide as this one did. A job has
 // run.stop or a search, never both.
@@ -41,7 +38,7 @@ func (t *trainingWorkflow) scores() []Score {
 	return t.stopping.scores
 }
 
-// planAfter returns the plan of the job that has come so far as to have the given scores.
+// planAfter returns the plan that follows the trials with the given scores.
 func (t *trainingWorkflow) planAfter(scores []Score) *plan.Plan {
 	if t.trials.open == nil {
 		return t.data.plan
@@ -49,7 +46,7 @@ func (t *trainingWorkflow) planAfter(scores []Score) *plan.Plan {
 	return t.data.plan.For(t.trials.step(scores).Job)
 }
 
-// searchFrom makes the job the one that follows the scores, and returns what there is to tell of it.
+// searchFrom sets the job and plan that follow the scores, and returns the events of the new decisions.
 func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 	search := &t.trials
 	if search.open == nil || len(search.scores) > 0 && !t.inTrial() {
@@ -59,14 +56,15 @@ func (t *trainingWorkflow) searchFrom(scores []Score) (news []Event) {
 	t.job, t.data.plan = step.Job, t.data.plan.For(step.Job)
 	t.ranges.resize(len(t.data.plan.Ranges))
 	t.workers.resize(t.job.Run.Workers)
-	for _, text := range step.Tried[search.told:] {
+	for _, text := range step.Tried[search.logged:] {
 		news = append(news, Event{Kind: "decision", Message: "tried " + text})
 	}
 	for _, d := range step.Decisions {
 		news = append(news, Event{Kind: "decision", Message: d.String()})
 	}
-	search.scores, search.told = scores, len(step.Tried)
-	if t.planner.chosen = append(slices.Clip(t.planner.chosen), step.Decisions...); len(scores) == 0 && !t.inTrial() {
+	search.scores, search.logged = scores, len(step.Tried)
+	t.planner.chosen = append(slices.Clip(t.planner.chosen), step.Decisions...)
+	if len(scores) == 0 && !t.inTrial() {
 		search.open, t.restartJob = nil, nil // it needs no trials
 	}
 	return news
@@ -90,12 +88,7 @@ func (m *Machine) SavedPlan() (p *plan.Plan, linear bool) {
 }
 
 // scoreTrial ends a trial whose validation rows have been evaluated.
-func (t *trainingWorkflow) scoreTrial() {
-	sums, err := t.units.merge(&t.data)
-	if err != nil {
-		t.fail(err)
-		return
-	}
+func (t *trainingWorkflow) scoreTrial(sums map[plan.Set]*metric.Summary) {
 	s := sums[plan.SetValidation]
 	if s.Kind == metric.Counts { // the search compares ratios of losses, so a perfect model must have 0
 		t.nextTrial(Score(s.Deviance / 2))
@@ -104,8 +97,7 @@ func (t *trainingWorkflow) scoreTrial() {
 	t.nextTrial(Score(s.Loss))
 }
 
-// nextTrial takes the score of a trial, and begins the training after it: servers make their ranges
-// anew, and trainers get the new job.
+// nextTrial records a trial's score and starts the next run, with new ranges and newly prepared trainers.
 func (t *trainingWorkflow) nextTrial(score Score) {
 	t.ranges.newEra(t.workers.restart())
 	t.emit(t.searchFrom(append(slices.Clip(t.trials.scores), score))...)

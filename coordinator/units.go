@@ -30,13 +30,12 @@ type workUnitSet struct {
 	*jobContext
 	list    []*workUnit
 	first   map[plan.Set]int     // where the units of a set begin in list
-	open    int                  // how many units nobody reads
+	open    int                  // the number of unassigned units
 	reading map[param.NodeID]int // how many each node reads, if any
 	// scores are the histograms of the evaluated units, each less than half as long as the one before.
 	scores map[plan.Set][]metric.Histogram
 }
 
-// reset removes all units.
 func (us *workUnitSet) reset() { *us = workUnitSet{jobContext: us.jobContext} }
 
 // push appends the next unit of a set.
@@ -86,8 +85,7 @@ func (us *workUnitSet) place(units []*workUnit, nodes []param.NodeID) []param.No
 	return placed
 }
 
-// distribute spreads the units that nobody reads over nodes, each under a new term, and reports
-// whether all have been read.
+// distribute assigns the unassigned units to nodes under new terms, and reports whether all units are done.
 func (us *workUnitSet) distribute(nodes []param.NodeID, order func([]plan.Unit) Order) (done bool) {
 	if us.open == 0 || len(nodes) == 0 {
 		return us.allDone()
@@ -109,7 +107,6 @@ func (us *workUnitSet) distribute(nodes []param.NodeID, order func([]plan.Unit) 
 	return false
 }
 
-// allDone reports whether all units have been read.
 func (us *workUnitSet) allDone() bool { return us.open == 0 && len(us.reading) == 0 }
 
 // reopen has all units read once more, under new terms.
@@ -139,7 +136,8 @@ func (us *workUnitSet) finish(u *workUnit) {
 
 // release takes a unit off the count of its node.
 func (us *workUnitSet) release(u *workUnit) {
-	if us.reading[u.node]--; us.reading[u.node] == 0 {
+	us.reading[u.node]--
+	if us.reading[u.node] == 0 {
 		delete(us.reading, u.node)
 	}
 }
@@ -155,7 +153,8 @@ func (us *workUnitSet) takeBack(u *workUnit) {
 // done now: those of all units would take gigabytes to keep, and seconds to merge.
 func (us *workUnitSet) evaluated(u *workUnit, s *metric.Summary) {
 	us.finish(u)
-	if u.summary = s; len(s.Scores.Images) == 0 || (&metric.Summary{Bits: s.Bits}).Merge(s) != nil { // merge reports the error
+	u.summary = s
+	if len(s.Scores.Images) == 0 || (&metric.Summary{Bits: s.Bits}).Merge(s) != nil { // merge reports the error
 		return
 	}
 	sum, parts := s.Scores, us.scores[u.Set]
@@ -165,10 +164,10 @@ func (us *workUnitSet) evaluated(u *workUnit, s *metric.Summary) {
 	us.scores[u.Set], s.Scores = append(parts, sum), metric.Histogram{}
 }
 
-// failed has a unit read again, elsewhere if it can be, after an error that may go away. It
-// returns the error that ends the job otherwise.
+// failed reassigns a unit after a transient error. Otherwise it returns the error that fails the job.
 func (us *workUnitSet) failed(u *workUnit, err error) error {
-	if u.failures++; !isTransient(err) || u.failures >= us.limits.Tries {
+	u.failures++
+	if !isTransient(err) || u.failures >= us.limits.Tries {
 		return us.errorAt(u.node, err)
 	}
 	us.takeBack(u)
@@ -189,7 +188,6 @@ func (us *workUnitSet) lose(node param.NodeID) int {
 	return n
 }
 
-// readers returns the nodes that read units.
 func (us *workUnitSet) readers() (nodes []param.NodeID) {
 	return slices.Sorted(maps.Keys(us.reading))
 }

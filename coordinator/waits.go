@@ -25,11 +25,11 @@ func (w *waitReason) begin(v param.Version, now time.Time) {
 	}
 }
 
-// updateWaitReason notes the time when the job begins to wait for somebody else, or for
-// something else.
+// updateWaitReason restarts the timer of the wait if its owner or reason has changed.
 func (m *Machine) updateWaitReason() {
 	w := waitReason{since: m.wait.since}
-	if w.owner, w.why = m.waitsFor(); m.phase == Training {
+	w.owner, w.why = m.waitsFor()
+	if m.phase == Training {
 		w.version = m.ranges.version()
 	}
 	if w != m.wait {
@@ -47,7 +47,8 @@ const (
 
 // waitsFor returns who the job waits for, and what for.
 func (m *Machine) waitsFor() (owner, why string) {
-	if owner, why = m.waitsForInPhase(); owner == cluster && m.takeover == nil {
+	owner, why = m.waitsForInPhase()
+	if owner == cluster && m.takeover == nil {
 		why += m.placement.upgradeHint()
 	}
 	return owner, why
@@ -74,19 +75,28 @@ func (m *Machine) waitsForInPhase() (owner, why string) {
 	case m.takeover != nil:
 		return cmp.Or(joined(m.takeover.absent()), cluster), "registers with the coordinator, which was away"
 	}
-	if owner, why = m.flow.waitsFor(); why != "" {
+	owner, why = m.flow.waitsFor()
+	if why != "" {
 		return owner, why
 	}
 	switch m.phase {
 	case Waiting:
-		return cluster, "waits for " + absentRoles(m.members)
+		if m.members.any(isServer) {
+			return cluster, needsTrainer
+		} else if m.members.any(isTrainer) {
+			return cluster, needsServer
+		}
+		return cluster, needsServer + " and one with the role trainer"
 	case Scanning:
 		if m.scan.scanner == "" {
 			return orTrainer(m.units.readers(), "reads the data")
 		}
 		return string(m.scan.scanner), "reads the data"
 	case Preparing:
-		return m.placement.preparing()
+		if m.ranges.asked {
+			return orTrainer(m.ranges.unprepared(), "opens the data and creates the parameter ranges")
+		}
+		return m.placement.awaitedServers()
 	case Recovering:
 		if nodes := m.ranges.unprepared(); m.ranges.asked && len(nodes) > 0 {
 			return joined(nodes), fmt.Sprintf("restores the parameter ranges of round %d", m.ranges.version())
@@ -103,15 +113,15 @@ func (m *Machine) waitsForInPhase() (owner, why string) {
 	return "", string(m.phase)
 }
 
-func joined(nodes []param.NodeID) string {
-	names := make([]string, len(nodes))
-	for i, n := range nodes {
-		names[i] = string(n)
+func joined[T any](list []T) string {
+	names := make([]string, len(list))
+	for i, x := range list {
+		names[i] = fmt.Sprint(x)
 	}
 	return strings.Join(names, ", ")
 }
 
-// busyStore says which store the owner of a wait waits for itself, "" if there is none.
+// busyStore returns a note on the data store that the owner of a wait is blocked on, or "".
 func (ms memberList) busyStore(owner string) string {
 	for _, x := range ms {
 		if x.store != "" && slices.Contains(strings.Split(owner, ", "), string(x.Node)) {
@@ -121,32 +131,12 @@ func (ms memberList) busyStore(owner string) string {
 	return ""
 }
 
-// orTrainer says what nodes do, or that there is none to do it.
+// orTrainer returns a wait for the given nodes, or for a trainer if there are none.
 func orTrainer(nodes []param.NodeID, why string) (owner, what string) {
 	if len(nodes) == 0 {
 		return cluster, needsTrainer
 	}
 	return joined(nodes), why
-}
-
-func absentRoles(ms memberList) string {
-	server, trainer := ms.any(isServer), ms.any(isTrainer)
-	switch {
-	case !server && !trainer:
-		return "a node with the role ps and one with the role trainer"
-	case !server:
-		return "a node with the role ps"
-	}
-	return "a node with the role trainer"
-}
-
-// preparing says who still checks access to the checkpoint location, opens the data or makes
-// ranges.
-func (p *Placement) preparing() (owner, why string) {
-	if !p.ranges.asked {
-		return p.awaitedServers()
-	}
-	return orTrainer(p.ranges.unprepared(), "opens the data and creates the parameter ranges")
 }
 
 // awaitedServers says why no server has been asked to make the ranges.
@@ -158,4 +148,50 @@ func (p *Placement) awaitedServers() (owner, why string) {
 		return cluster, needsServer + " that can access the checkpoints in " + p.job.Public().Run.Checkpoint.To
 	}
 	return cluster, needsServer
+}
+
+// slowest names the workers that the slowest range waits for, and their nodes. Workers
+// that wait themselves are not among them.
+func (c *workerSet) slowest() (owner, why string) {
+	var nodes []string
+	var ids []param.Worker
+	seen := map[string]bool{}
+	for _, w := range c.behind() {
+		ids = append(ids, w.id)
+		if n := w.describeHome(); !seen[n] {
+			nodes, seen[n] = append(nodes, n), true
+		}
+	}
+	if len(ids) == 0 {
+		return "parameter servers", "apply a round"
+	}
+	return strings.Join(nodes, ", "), "contributes to the round: " + formatIDs("worker", ids)
+}
+
+func (w *worker) describeHome() string {
+	switch w.state {
+	case unassigned:
+		return "unassigned"
+	case fencing:
+		return "servers (fencing)"
+	}
+	return string(w.node)
+}
+
+// behind returns the workers that hold up the slowest range.
+func (c *workerSet) behind() (ws []*worker) {
+	version, missing := c.ranges.version(), make([]bool, len(c.all))
+	for _, r := range c.ranges.status {
+		for _, id := range r.Missing {
+			if r.Version == version && int(id) < len(missing) {
+				missing[id] = true
+			}
+		}
+	}
+	for i, w := range c.all {
+		if (missing[i] || version == 0 && w.state != finished) && !(w.state == assigned && w.status.Waiting) {
+			ws = append(ws, w)
+		}
+	}
+	return ws
 }

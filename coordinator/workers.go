@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -24,26 +25,23 @@ func (c *workerSet) place(trainers []param.NodeID) {
 		if node == w.avoid && w.home() != node {
 			node = c.insteadOf(node, w, trainers)
 		}
-		if node != homes[i] || w.state == unassigned {
-			if c.move(w, node) {
-				fenced = append(fenced, w)
-			}
+		if node == homes[i] && w.state != unassigned {
+			continue
+		}
+		if c.move(w, node) {
+			fenced = append(fenced, w)
 		}
 	}
 	c.sendFences(fenced)
 }
 
-// insteadOf returns where a worker goes rather than to the node that has failed it. Better
-// a node with one worker more. It stays where it is, if it is somewhere: else it might go
-// around for ever.
+// insteadOf returns a trainer other than the node where a worker has failed, even at the cost of balance. A placed
+// worker stays where it is, or it might move forever.
 func (c *workerSet) insteadOf(node param.NodeID, w *worker, trainers []param.NodeID) param.NodeID {
 	if slices.Contains(trainers, w.home()) {
 		return w.home()
 	}
-	if other := c.otherThan(node, trainers); other != "" {
-		return other
-	}
-	return node
+	return cmp.Or(c.otherThan(node, trainers), node)
 }
 
 // otherThan returns the trainer with the fewest workers that is not the given one.
@@ -57,7 +55,7 @@ func (c *workerSet) otherThan(node param.NodeID, trainers []param.NodeID) param.
 	return best
 }
 
-// move sends a worker on its way to a node. It reports whether a fence is due.
+// move starts moving a worker to a node, and reports whether a fence must be sent.
 func (c *workerSet) move(w *worker, node param.NodeID) (fence bool) {
 	switch w.state {
 	case unassigned:
@@ -75,13 +73,14 @@ func (c *workerSet) move(w *worker, node param.NodeID) (fence bool) {
 
 // fence begins a new term of a worker.
 func (c *workerSet) fence(w *worker) {
-	if c.ranges.moving != nil { // it begins when the range has moved
+	if c.ranges.moving != nil { // the worker is placed again after the move
 		w.unassign()
 		return
 	}
 	w.state, w.node = fencing, ""
 	w.term = max(w.term+1, c.minTerm)
-	w.awaited, w.next = c.ranges.nodes(), math.MaxUint64
+	w.awaited = c.ranges.nodes()
+	w.next = math.MaxUint64
 }
 
 // sendFences tells every server of the workers' new terms.
@@ -100,7 +99,7 @@ func (c *workerSet) sendFences(workers []*worker) {
 	}
 }
 
-// fenceAgain begins the fences anew that servers have not answered, since one of them is gone.
+// fenceAgain repeats the pending fences under new terms, after the loss of a server.
 func (c *workerSet) fenceAgain() {
 	var waiting []*worker
 	for _, w := range c.all {
@@ -112,9 +111,8 @@ func (c *workerSet) fenceAgain() {
 	c.sendFences(waiting)
 }
 
-// fenced takes a server's answer to fences. When the last server has answered, a worker is
-// assigned to its target, up to a round, and begins with the earliest one that some range
-// still needs of it. It returns what was assigned.
+// fenced takes a server's response to fences, and returns the resulting assignments. Once all servers have responded, a
+// worker starts on its target with the earliest round that any range needs from it.
 func (c *workerSet) fenced(by param.NodeID, fences []Fence, until param.Round) (all []Assignment) {
 	ready := map[param.NodeID][]Assignment{}
 	for _, f := range fences {
@@ -122,7 +120,8 @@ func (c *workerSet) fenced(by param.NodeID, fences []Fence, until param.Round) (
 		if w == nil || w.state != fencing || w.term != f.Term || !slices.Contains(w.awaited, by) {
 			continue
 		}
-		w.awaited, w.next = slices.DeleteFunc(w.awaited, func(n param.NodeID) bool { return n == by }), min(w.next, f.Next)
+		w.awaited = slices.DeleteFunc(w.awaited, func(n param.NodeID) bool { return n == by })
+		w.next = min(w.next, f.Next)
 		if len(w.awaited) > 0 {
 			continue
 		}
@@ -172,8 +171,8 @@ func (c *workerSet) assign(node param.NodeID, list []Assignment) {
 	c.send(node, Order{Assign: list})
 }
 
-// failed has a worker begin anew, elsewhere if it can, after an error that may go away. It
-// returns the error that ends the job otherwise.
+// failed restarts a worker after a transient error, preferably elsewhere. Otherwise it returns the error that fails the
+// job.
 func (c *workerSet) failed(w *worker, round param.Round, err error) error {
 	node := w.node
 	if !isTransient(err) {
@@ -183,15 +182,17 @@ func (c *workerSet) failed(w *worker, round param.Round, err error) error {
 		w.failures = 0
 	}
 	w.failed, w.avoid = round, node
-	if w.failures++; w.failures >= c.limits.Tries {
+	w.failures++
+	if w.failures >= c.limits.Tries {
 		return c.errorAt(node, fmt.Errorf("worker %d, round %d, failed %d times: %w", w.id, round, w.failures, err))
 	}
-	c.emit(Event{Kind: "failure", Node: node, Workers: []param.Worker{w.id}, Round: round, Message: fmt.Sprintf("worker %d on node %s: %v; restarting it", w.id, node, err)})
+	c.emit(Event{Kind: "failure", Node: node, Workers: []param.Worker{w.id}, Round: round,
+		Message: fmt.Sprintf("worker %d on node %s: %v; restarting it", w.id, node, err)})
 	w.unassign()
 	return nil
 }
 
-// evictStalled takes workers from nodes that hold them up, and returns how many.
+// evictStalled fences the stalled and overdue workers, and returns their number.
 func (c *workerSet) evictStalled(trainers []param.NodeID) int {
 	var fenced []*worker
 	for _, w := range c.all {
@@ -220,8 +221,8 @@ func (c *workerSet) overdue(w *worker) bool {
 	return x == nil || x.draining || c.idleFor(c.limits.Release)
 }
 
-// stalled reports whether a worker holds others up although its node's lease holds. The
-// patience doubles each time: a batch that takes long everywhere gets done in the end.
+// stalled reports whether a worker makes no progress although its node is alive. The timeout doubles each time, so that
+// a batch that is slow everywhere finishes eventually.
 func (c *workerSet) stalled(w *worker) bool {
 	patience := c.limits.Stall << min(w.stalls, 16)
 	idle := c.idleFor(patience) || c.job.Run.Consistency == "asp" // in which a stuck worker holds nobody up
@@ -229,16 +230,9 @@ func (c *workerSet) stalled(w *worker) bool {
 }
 
 // formatIDs returns "worker 3" or "workers 1, 2, 5".
-func formatIDs(noun string, ids []param.Worker) string {
-	text := noun
+func formatIDs[T param.Worker | param.RangeID](noun string, ids []T) string {
 	if len(ids) != 1 {
-		text += "s"
+		noun += "s"
 	}
-	for i, id := range ids {
-		if i > 0 {
-			text += ","
-		}
-		text += fmt.Sprintf(" %d", id)
-	}
-	return text
+	return noun + " " + joined(ids)
 }

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -30,26 +31,20 @@ type worker struct {
 	status   WorkerStatus
 	moved    time.Time        // when it last made progress
 	asked    time.Time        // when the release was asked for
-	failures int              // in a row, in the round failed
+	failures int              // consecutive failures in the same round
 	failed   param.Round      // the round that it failed in last
-	avoid    param.NodeID     // where it failed or stood still last: it goes there again only if there is no other node
+	avoid    param.NodeID     // where it last failed or stalled; used again only as a last resort
 	host     param.NodeID     // where it was put last
 	spent    param.WorkerTime // the time that it took under earlier assignments
 	stalls   int              // times that it was taken from a node for making no progress
 }
 
 // home is where a worker is or is going to be.
-func (w *worker) home() param.NodeID {
-	if w.target != "" {
-		return w.target
-	}
-	return w.node
-}
+func (w *worker) home() param.NodeID { return cmp.Or(w.target, w.node) }
 
 // hosted reports whether a trainer runs the worker.
 func (w *worker) hosted() bool { return w.state == assigned || w.state == releasing }
 
-// unassign takes the worker from where it is, and from its way to another node.
 func (w *worker) unassign() { w.state, w.node, w.target = unassigned, "", "" }
 
 // total is what a worker has spent under all of its assignments.
@@ -68,12 +63,10 @@ type workerSet struct {
 	minTerm param.Term // this coordinator gives out no term below
 }
 
-// newWorkerSet returns n workers that are nowhere.
+// newWorkerSet returns n unassigned workers.
 func newWorkerSet(d *jobContext, r *rangeSet, n int, least param.Term) *workerSet {
-	c := &workerSet{jobContext: d, ranges: r, minTerm: least, all: make([]*worker, n)}
-	for i := range c.all {
-		c.all[i] = &worker{id: param.Worker(i), term: least}
-	}
+	c := &workerSet{jobContext: d, ranges: r, minTerm: least}
+	c.resize(n)
 	return c
 }
 
@@ -101,7 +94,6 @@ func (c *workerSet) findHosted(node param.NodeID, id param.Worker, term param.Te
 	return nil
 }
 
-// any reports whether any worker is in the given state.
 func (c *workerSet) any(s workerState) bool {
 	return slices.ContainsFunc(c.all, func(w *worker) bool { return w.state == s })
 }
@@ -111,8 +103,7 @@ func (c *workerSet) finished() bool {
 	return !slices.ContainsFunc(c.all, func(w *worker) bool { return w.state != finished })
 }
 
-// homes returns where each worker is or is going to be. Finished ones count too: they
-// leave no gap to fill.
+// homes returns each worker's home. Finished workers are included, so that they cause no rebalancing.
 func (c *workerSet) homes() []param.NodeID {
 	homes := make([]param.NodeID, len(c.all))
 	for i, w := range c.all {
@@ -131,15 +122,13 @@ func (c *workerSet) on(node param.NodeID) (n int) {
 	return n
 }
 
-// unassignAll takes all workers from their nodes.
 func (c *workerSet) unassignAll() {
 	for _, w := range c.all {
 		w.unassign()
 	}
 }
 
-// restart has all workers begin anew, and returns the floor of their terms: it is above all
-// that were given out.
+// restart unassigns all workers, and returns their new term, which is above all earlier ones.
 func (c *workerSet) restart() (floor param.Term) {
 	floor = max(c.ranges.floor, c.minTerm)
 	for _, w := range c.all {
@@ -173,8 +162,7 @@ func (c *workerSet) lose(node param.NodeID) (lost []param.Worker) {
 	return lost
 }
 
-// adopt leaves workers where a node says that they are, unless another node has them
-// under a later term.
+// adopt accepts the workers that a node reports, unless another node has them under a later term.
 func (c *workerSet) adopt(node param.NodeID, found []WorkerStatus) {
 	for _, s := range found {
 		if w := c.find(s.Worker); w != nil && (w.state == unassigned || w.status.Term < s.Term) {
@@ -190,7 +178,8 @@ func (c *workerSet) updateStatus(node param.NodeID, s WorkerStatus) {
 		return
 	}
 	spent := s.Spent
-	if s.Spent = w.status.Spent; w.status != s { // time alone is no progress
+	s.Spent = w.status.Spent
+	if w.status != s { // time alone is no progress
 		w.moved = c.now
 	}
 	w.status, w.status.Spent = s, spent

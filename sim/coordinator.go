@@ -33,7 +33,7 @@ type CoordinatorGroup interface {
 	Commit(member int, state []byte, done func())
 }
 
-// Lead says that a member of the Raft group begins to lead, with what it remembers, or that it ends.
+// Lead announces that a member of the Raft group becomes the leader with the given state, or steps down.
 func (w *World) Lead(member int, leads bool, state []byte) {
 	if leads {
 		w.written = state
@@ -125,7 +125,7 @@ func (o *coordinatorNode) leave(n *node, reason string) {
 	}
 }
 
-// route takes what comes out of the machine.
+// route takes the machine's orders and events.
 func (o *coordinatorNode) route() {
 	if w := o.world; w.planned == nil { // an order may arrive when a coordinator leads that has no plan yet
 		w.planned = o.machine.Plan()
@@ -167,7 +167,7 @@ func (o *coordinatorNode) mustPersistFirst() bool {
 	return o.world.config.successors() && (o.bound || slices.ContainsFunc(o.orders, waits))
 }
 
-// write has the other coordinators remember what the machine has decided, and then sends the orders that wait for it.
+// write persists the machine's state, and then sends the orders that wait for that.
 func (o *coordinatorNode) write() {
 	if o.writing {
 		return
@@ -178,19 +178,22 @@ func (o *coordinatorNode) write() {
 		return
 	}
 	w, orders := o.world, 0
-	if o.writing, o.bound = true, o.mustPersistFirst(); o.bound {
+	o.writing = true
+	o.bound = o.mustPersistFirst()
+	if o.bound {
 		orders = len(o.orders)
 	}
 	w.persist(o, state, func() {
 		o.writing, o.bound = false, false
-		if o.wrote = state; o.open {
+		o.wrote = state
+		if o.open {
 			o.send(orders)
 			o.route()
 		}
 	})
 }
 
-// persist has the other coordinators know a state, and then calls done.
+// persist replicates a state to the other coordinators, and then calls done.
 func (w *World) persist(o *coordinatorNode, state []byte, done func()) {
 	if w.group != nil {
 		w.group.Commit(o.member, state, done)
@@ -222,7 +225,7 @@ func (o *coordinatorNode) send(n int) {
 	}
 }
 
-// countEvent takes note of what the coordinator tells people.
+// countEvent counts the effects of faults that an event reports.
 func (w *World) countEvent(e coordinator.Event) {
 	switch {
 	case e.Kind == "restore":
@@ -234,7 +237,8 @@ func (w *World) countEvent(e coordinator.Event) {
 	case strings.Contains(e.Message, "continues without a replica"):
 		w.copied = horizon
 	case strings.Contains(e.Message, "each range has a replica"):
-		if w.copied = min(w.copied, w.Now()+100*time.Millisecond); w.config.KillCopied { // by then it is persisted
+		w.copied = min(w.copied, w.Now()+100*time.Millisecond)
+		if w.config.KillCopied { // by then it is persisted
 			w.After(100*time.Millisecond+w.UpTo(3*time.Second), w.killReplicated)
 		}
 	}

@@ -10,9 +10,8 @@ import (
 	"parley/trainer"
 )
 
-// fullBatchDriver drives the workers of a trainer under a full-batch method, which minimises the
-// sum over keys k of (k+1)/2·(x-k)². What each worker has of it is a little off, by an
-// amount that hangs on all that was pulled.
+// fullBatchDriver drives a trainer's workers under a full-batch method, which minimizes the sum over keys k of
+// (k+1)/2·(x-k)². Each worker's gradient has noise that depends on all pulled values.
 type fullBatchDriver struct {
 	node   *trainerNode
 	group  *trainer.FullBatchGroup

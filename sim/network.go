@@ -37,7 +37,7 @@ func (w *World) arrive(to param.NodeID, in time.Duration, deliver func()) {
 	})
 }
 
-// cutLink loses for a while what one node sends to another, but not what comes back.
+// cutLink drops the messages between two nodes, in one direction, for a while.
 func (w *World) cutLink() {
 	to, from := w.pickServer(), param.NodeID("")
 	if t := w.pickTrainer(); t != nil {
@@ -57,7 +57,7 @@ func (w *World) cutLink() {
 	w.Tell("nothing gets from %s to %s", x.from, x.to)
 }
 
-// stall has a server stand still for a while. Nobody takes it for dead.
+// stall pauses a server without ending its lease.
 func (w *World) stall() {
 	if s := w.pickServer(); s != nil {
 		w.Faults.Stalls++

@@ -126,7 +126,8 @@ func (t *trainerNode) execute(o coordinator.Order) {
 		t.group.release(o.Release)
 	case o.Assign != nil:
 		for _, a := range o.Assign {
-			h := &workerDriver{node: t, step: t.step, until: a.Until, worker: trainer.NewWorker(a.Worker, a.Term, a.Round, trainer.NewPartitioner(w.planned.Ranges), w.rule().Pulled())}
+			h := &workerDriver{node: t, step: t.step, until: a.Until, worker: trainer.NewWorker(a.Worker, a.Term,
+				a.Round, trainer.NewPartitioner(w.planned.Ranges), w.rule().Pulled())}
 			t.workers[a.Worker] = h
 			h.begin()
 		}

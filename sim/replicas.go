@@ -97,7 +97,7 @@ func (s *serverNode) stopReplication(id param.RangeID) {
 	}
 }
 
-// ship tells the replica of a range what has changed the range.
+// ship sends a range's updates to its replica.
 func (s *serverNode) ship(id param.RangeID) {
 	f := s.followers[id]
 	if f == nil {
@@ -114,11 +114,12 @@ func (s *serverNode) ship(id param.RangeID) {
 	}
 }
 
-// afterReplication does something when the replicas of some ranges have what the ranges are now.
+// afterReplication calls do when the replicas of the ranges have caught up.
 func (s *serverNode) afterReplication(ranges []param.RangeID, do func()) {
 	left := 1
 	done := func() {
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			do()
 		}
 	}

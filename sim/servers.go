@@ -88,7 +88,8 @@ func (w *World) killReplicated() {
 	if w.Now() >= w.copied && !w.struck {
 		w.struck = true
 		w.killServer()
-		if w.doomed = w.config.OfficeKills > 0 && w.Chance(0.5); w.config.OfficeKills > 0 && !w.doomed {
+		w.doomed = w.config.OfficeKills > 0 && w.Chance(0.5)
+		if w.config.OfficeKills > 0 && !w.doomed {
 			w.replaceCoordinator(true)
 		}
 	}
@@ -200,7 +201,7 @@ func (s *serverNode) fence(f coordinator.Fence, ranges []param.RangeID) param.Ro
 	return least
 }
 
-// snapshot takes what is at the version, or will, once it is.
+// snapshot writes each range when it reaches the checkpoint's version.
 func (s *serverNode) snapshot(c coordinator.Checkpoint, ranges []param.RangeID) {
 	s.due, s.wanted, s.parts = &c, ranges, map[param.RangeID][]byte{}
 	for _, id := range ranges {
@@ -275,7 +276,8 @@ func (s *serverNode) yield(o *coordinator.MoveRangeOrder) {
 			to.era = era
 		}
 		if err != nil && s.era == era {
-			if s.ranges[o.Range] = r; f != nil {
+			s.ranges[o.Range] = r
+			if f != nil {
 				s.followers[o.Range] = f
 				f.attempt()
 			}
@@ -284,7 +286,7 @@ func (s *serverNode) yield(o *coordinator.MoveRangeOrder) {
 	})
 }
 
-// replace puts a range into service. What waits for one of before, which nobody has missed, is asked again.
+// replace puts a range into service. Requests that wait for an older one are retried by their senders.
 func (s *serverNode) replace(id param.RangeID, r *ps.Range) {
 	if f := s.followers[id]; f != nil {
 		f.gate.Drop()
@@ -295,7 +297,7 @@ func (s *serverNode) replace(id param.RangeID, r *ps.Range) {
 
 func (s *serverNode) ids() []param.RangeID { return slices.Sorted(maps.Keys(s.ranges)) }
 
-// answer gives answers of a range, when the replica of the range has what they tell of.
+// answer sends the responses of a range once its replica has the state that they reveal.
 func (s *serverNode) answer(id param.RangeID, answers []ps.PullResponse) {
 	for _, a := range answers {
 		reply := s.waiting[a.Ticket]
@@ -312,7 +314,8 @@ func (s *serverNode) answer(id param.RangeID, answers []ps.PullResponse) {
 func (s *serverNode) status() (out []coordinator.RangeStatus) {
 	for _, id := range s.ids() {
 		r := s.ranges[id]
-		x := coordinator.RangeStatus{Range: id, Era: s.era, Version: r.Version(), Missing: r.Missing(), Rows: r.Total().Rows, Loss: r.Total().Loss, Waited: s.followers[id].waited()}
+		x := coordinator.RangeStatus{Range: id, Era: s.era, Version: r.Version(), Missing: r.Missing(),
+			Rows: r.Total().Rows, Loss: r.Total().Loss, Waited: s.followers[id].waited()}
 		for _, t := range r.Tallies() {
 			x.Tallies = append(x.Tallies, coordinator.EpochTotals{Rows: t.Rows, Loss: t.Loss})
 		}
@@ -329,7 +332,8 @@ func (s *serverNode) handle(r *exchange.Request, reply func(ps.PullResponse)) {
 		return
 	}
 	if r.Push {
-		answers, err := x.Push(ps.Push{Worker: r.Worker, Term: r.Term, Others: r.Others, Round: r.Round, Offsets: r.Offsets, Change: slices.Clone(r.Change), Rows: r.Rows, Loss: r.Loss})
+		answers, err := x.Push(ps.Push{Worker: r.Worker, Term: r.Term, Others: r.Others, Round: r.Round,
+			Offsets: r.Offsets, Change: slices.Clone(r.Change), Rows: r.Rows, Loss: r.Loss})
 		s.ship(r.Range)
 		if f := s.followers[r.Range]; f == nil || err != nil || f.gate.PassPush(x, r.Round, func() { reply(ps.PullResponse{}) }) {
 			reply(ps.PullResponse{Err: err})

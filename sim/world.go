@@ -29,9 +29,9 @@ type Config struct {
 	Servers  int
 	Job      *job.Job
 	Manifest *plan.Manifest
-	Drop     float64       // of messages between workers and ranges, each way
-	Repeat   float64       // of those messages that arrive twice
-	Delay    time.Duration // longest of a message
+	Drop     float64       // the probability that a message between nodes is lost
+	Repeat   float64       // the probability that it is duplicated
+	Delay    time.Duration // its maximum delay
 	Kills    int           // trainers that die at random moments
 	Stops    int           // trainers that are cut off from the coordinator for a while, and work on meanwhile
 	Joins    int           // trainers that come at random moments
@@ -41,15 +41,15 @@ type Config struct {
 	ServerKills, ServerJoins, Drains int
 	ServerStops                      int  // servers that are cut off from the coordinator for a while, and serve on meanwhile
 	KillCopied                       bool // a server dies, once, while each range has a replica; and the coordinator with it, if any dies
-	Cuts                             int  // ways from one node to another that are closed for a while; the way back may be open
-	Stalls                           int  // servers that stand still for a while, and then go on
+	Cuts                             int  // links that fail in one direction for a while
+	Stalls                           int  // servers that pause for a while
 	Jumps                            int  // of the coordinator's clock
 	OfficeKills                      int  // coordinators that die, and another one takes their place
 	Takeovers                        int  // coordinators that are replaced, and do not know it for a while
 	// Full is the chance that a server cannot write its part of a checkpoint, and Damage that of a part to be
 	// damaged when it is read.
 	Full, Damage float64
-	Span         time.Duration // the random moments lie in it
+	Span         time.Duration // faults occur within this time
 	Stagger      time.Duration // the first nodes start within it
 	Outages      int           // in which all nodes of some roles are down for minutes
 	// Unmounts make the output and the checkpoints disappear for a while, and StorageErrors make them unreadable.
@@ -80,7 +80,7 @@ type World struct {
 	config   Config
 	leader   *coordinatorNode // that leads, or did last; nil before the first
 	group    CoordinatorGroup // nil without
-	written  []byte           // what coordinators remember of the job
+	written  []byte           // the persisted state of the job
 	nodes    []*node
 	servers  map[param.NodeID]*serverNode
 	trainers map[param.NodeID]*trainerNode
@@ -96,7 +96,7 @@ type World struct {
 	planned    *plan.Plan
 	manifest   *plan.Manifest         // that the coordinator has been told
 	copied     time.Duration          // from then on each range has a replica that is ready for failover; horizon while one has none
-	struck     bool                   // killCopied has ended a server
+	struck     bool                   // killReplicated has ended a server
 	doomed     bool                   // the coordinator dies when it has replicas take over
 	closed     map[link]time.Duration // until when
 	ahead      time.Duration          // of the coordinator's clock
@@ -180,7 +180,7 @@ func Run(a *eventqueue.Queue, config Config) ([]float32, FaultCounts, error) {
 		errHung, w.Now(), s.Phase, s.Version, s.Rounds, s.Owner, s.Why)
 }
 
-// scheduleFaults draws the moments of deaths, stops and births.
+// scheduleFaults draws the times of all faults.
 func (w *World) scheduleFaults() {
 	c := w.config
 	for _, fault := range []struct {

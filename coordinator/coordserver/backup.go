@@ -19,7 +19,7 @@ import (
 // backupPiece is the number of bytes in one message of Backup.
 const backupPiece = 1 << 20
 
-// Backup hands out the files of all jobs, those of each job as they are at one moment.
+// Backup streams the files of all jobs. Those of one job are consistent with each other.
 func (s *Server) Backup(_ *parleyv1.BackupRequest, stream grpc.ServerStreamingServer[parleyv1.FetchReply]) error {
 	if s.store.dir == "" {
 		return param.Errorf(param.Invalid, "this coordinator does not persist jobs: there is nothing to back up")
@@ -53,7 +53,7 @@ func DoneJob(name string, data []byte) (id, modelAt string, done bool) {
 	return id, o.GetModel(), done
 }
 
-// filesOf reads the files of a job, none if it was forgotten meanwhile.
+// filesOf reads the files of a job. There are none if it has been removed.
 func (st *jobStore) filesOf(id param.JobID) (map[string][]byte, error) {
 	st.writing.Lock()
 	defer st.writing.Unlock()
@@ -93,7 +93,7 @@ func (s *Server) Stored(send func(*parleyv1.FetchReply) error) error {
 	return nil
 }
 
-// readJobDir reads the files of a job, also those of which only a part has come.
+// readJobDir reads the files of a job, including incomplete ones.
 func readJobDir(dir string) (map[string][]byte, error) {
 	for {
 		entries, err := os.ReadDir(dir)
@@ -105,14 +105,14 @@ func readJobDir(dir string) (map[string][]byte, error) {
 		}
 		files := map[string][]byte{}
 		for _, e := range entries {
-			if strings.HasPrefix(e.Name(), ".") { // it is written at this moment, and then replaces another
+			if strings.HasPrefix(e.Name(), ".") { // a temporary file
 				continue
 			}
 			if files[e.Name()], err = os.ReadFile(filepath.Join(dir, e.Name())); err != nil {
 				break
 			}
 		}
-		if !errors.Is(err, fs.ErrNotExist) { // else a file has another name by now
+		if !errors.Is(err, fs.ErrNotExist) { // else a file was renamed meanwhile
 			return files, err
 		}
 	}

@@ -31,8 +31,8 @@ const BrokenSuffix = ".broken"
 // FileWrite writes a file in a job's directory, or a piece of one.
 type FileWrite struct {
 	Name string `json:"name"`
-	At   int64  `json:"at,omitempty"`   // where the piece begins; what was behind is gone
-	More bool   `json:"more,omitempty"` // the file gets its name with a later piece
+	At   int64  `json:"at,omitempty"`   // the offset of the piece, at which the file is truncated
+	More bool   `json:"more,omitempty"` // more pieces follow
 	Of   string `json:"of,omitempty"`   // checksum of the whole file, if this is a piece
 	Data []byte `json:"data"`
 }
@@ -58,7 +58,7 @@ func (c StoreChange) split(size int) (all []StoreChange) {
 	return all
 }
 
-// Apply does to a directory of jobs what a change says.
+// Apply applies the change to a directory of jobs.
 func (c StoreChange) Apply(dir string) error {
 	if c.Roster != nil {
 		return renameio.WriteFile(dir+rosterSuffix, c.Roster, 0o600, renameio.WithTempDir(filepath.Dir(dir)))
@@ -104,12 +104,12 @@ func (f FileWrite) apply(dir string) error {
 	switch {
 	case f.Name == eventsFile:
 		return writeAt(path, f.At, f.Data, 0o644)
-	case f.Of == "": // the job's pass is nobody else's business
+	case f.Of == "": // private, since it has the job's secret
 		return renameio.WriteFile(path, f.Data, 0o600, renameio.WithTempDir(dir))
 	}
 	part := path + "." + f.Of + ".part"
 	if _, err := os.Stat(part); f.At > 0 && errors.Is(err, os.ErrNotExist) {
-		return nil // the piece comes again, and the file has its name
+		return nil // a repeated piece of a completed file
 	}
 	err := writeAt(part, f.At, f.Data, 0o600)
 	if err == nil && !f.More {
@@ -118,7 +118,7 @@ func (f FileWrite) apply(dir string) error {
 	return err
 }
 
-// writeAt writes the end of a file.
+// writeAt truncates a file at an offset, and appends data.
 func writeAt(path string, at int64, data []byte, mode os.FileMode) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, mode)
 	if err != nil {
@@ -127,7 +127,7 @@ func writeAt(path string, at int64, data []byte, mode os.FileMode) error {
 	if err = f.Truncate(at); err == nil {
 		_, err = f.WriteAt(data, at)
 	}
-	if err == nil { // the log of several coordinators may forget it
+	if err == nil { // the Raft log may be compacted
 		err = f.Sync()
 	}
 	return errors.Join(err, f.Close())
@@ -146,7 +146,7 @@ func ApplyEntry(dir string, entry []byte) (c StoreChange, err error) {
 	return c, c.Apply(dir)
 }
 
-// commit has a change remembered, by several coordinators if there are some.
+// commit persists a change, through the Raft group if there is one.
 func (st *jobStore) commit(c StoreChange, commit CommitFunc) error {
 	for _, piece := range c.split(pieceBytes) {
 		if !st.replicated {

@@ -9,13 +9,13 @@ import (
 // pausableClock is a clock that excludes the time during which the coordinator's process was suspended or
 // starved of CPU. No heartbeat could be received then, so that time does not count against any timeout.
 type pausableClock struct {
-	last  time.Time     // when it was asked
-	stood time.Duration // in all
-	woke  time.Time     // by this clock, after it had stood so long that nodes may have ended their sessions
+	last  time.Time     // the system time of the last call
+	stood time.Duration // the total duration of the pauses
+	woke  time.Time     // the end of the last pause that may have made nodes disconnect, by this clock
 }
 
-// at returns the clock's time at the system's. It is asked once a tick at least. It never runs
-// backwards, although a caller may have read the system's time before it waited for the lock.
+// at converts a system time, and must be called at least once per tick. The result never decreases, although a caller
+// may have read the time before waiting for the lock.
 func (c *pausableClock) at(now time.Time) time.Time {
 	if now.Before(c.last) {
 		now = c.last
@@ -42,17 +42,15 @@ const (
 	refusedFor = 5 * time.Second
 )
 
-// nowLocked is the time by which members and jobs are judged.
+// nowLocked returns the time for leases and deadlines.
 func (s *Server) nowLocked() time.Time { return s.mu.clock.at(time.Now()) }
 
-// justResumed reports whether the end of a session may be due to the coordinator, which
-// did not answer.
+// justResumed reports whether a pause of the coordinator may explain the end of a session.
 func (c *pausableClock) justResumed(now time.Time) bool {
 	return !c.woke.IsZero() && now.Sub(c.woke) < reconnectWindow
 }
 
-// resumeAfterPauseLocked takes the jobs over anew, as a coordinator that was started again: rounds
-// went on while it stood still, and the nodes tell what they have when they come back.
+// resumeAfterPauseLocked takes all jobs over as after a restart, since their rounds have continued during the pause.
 func (s *Server) resumeAfterPauseLocked(now time.Time) {
 	s.mu.clock.woke = time.Time{}
 	s.config.Logger.Warn("the coordinator's process was paused and its sessions timed out: waiting for the nodes to reconnect")

@@ -27,7 +27,8 @@ func decode(m *parleyv1.AgentMessage) (answer coordinator.Response, err error) {
 	case *parleyv1.AgentMessage_Yielded:
 		answer = coordinator.MoveRangeResponse{Range: param.RangeID(b.Yielded.GetRange()), Err: rpc.FromFault(b.Yielded.GetFault())}
 	case *parleyv1.AgentMessage_Copied:
-		answer = coordinator.ReplicateResponse{Range: param.RangeID(b.Copied.GetRange()), View: param.ReplicaView(b.Copied.GetView()), Err: rpc.FromFault(b.Copied.GetFault())}
+		answer = coordinator.ReplicateResponse{Range: param.RangeID(b.Copied.GetRange()),
+			View: param.ReplicaView(b.Copied.GetView()), Err: rpc.FromFault(b.Copied.GetFault())}
 	case *parleyv1.AgentMessage_Promoted:
 		answer = coordinator.PromoteReplicaResponse{Err: rpc.FromFault(b.Promoted.GetFault())}
 	case *parleyv1.AgentMessage_Snapped:
@@ -45,7 +46,8 @@ func decode(m *parleyv1.AgentMessage) (answer coordinator.Response, err error) {
 		return decodeEvaluated(b.Evaluated)
 	case *parleyv1.AgentMessage_Saved:
 		x := b.Saved
-		answer = coordinator.SaveModelResponse{SHA256: x.GetSha256(), Penalty: x.GetPenalty(), Measured: x.GetMeasured(), Terms: x.GetTerms(), Err: rpc.FromFault(x.GetFault())}
+		answer = coordinator.SaveModelResponse{SHA256: x.GetSha256(), Penalty: x.GetPenalty(), Measured: x.GetMeasured(),
+			Terms: x.GetTerms(), Err: rpc.FromFault(x.GetFault())}
 	case *parleyv1.AgentMessage_Stream:
 		r := coordinator.StreamResponse{Err: rpc.FromFault(b.Stream.GetFault())}
 		err = json.Unmarshal(b.Stream.GetReport(), &r.Report)
@@ -67,7 +69,7 @@ func decodeFenced(m *parleyv1.Fenced) coordinator.FenceResponse {
 	return f
 }
 
-// decodeHeartbeat returns what a heartbeat tells of each job.
+// decodeHeartbeat splits a heartbeat by job.
 func decodeHeartbeat(h *parleyv1.Heartbeat) map[param.JobID]coordinator.NodeProgress {
 	news := map[param.JobID]coordinator.NodeProgress{}
 	for _, w := range h.GetWorkers() {
@@ -97,7 +99,8 @@ func decodeWorker(w *parleyv1.WorkerStatus) coordinator.WorkerStatus {
 }
 
 func decodeRange(r *parleyv1.RangeStatus) coordinator.RangeStatus {
-	s := coordinator.RangeStatus{Range: param.RangeID(r.GetRange()), Era: int(r.GetEra()), Version: param.Version(r.GetVersion()), Rows: r.GetRows(), Loss: r.GetLoss(),
+	s := coordinator.RangeStatus{Range: param.RangeID(r.GetRange()), Era: int(r.GetEra()),
+		Version: param.Version(r.GetVersion()), Rows: r.GetRows(), Loss: r.GetLoss(),
 		FirstTally: int(r.GetFirstTally()), Pushed: r.GetPushed(), Pulled: r.GetPulled(), L2: r.GetL2(), Waited: time.Duration(r.GetWaited())}
 	s.Missing = numbers[param.Worker](r.GetMissing())
 	for _, t := range r.GetTallies() {
@@ -146,7 +149,8 @@ func unpackManifest(packed []byte) *plan.Manifest {
 }
 
 func decodeSnapped(m *parleyv1.Snapped) coordinator.SnapshotResponse {
-	s := coordinator.SnapshotResponse{Checkpoint: decodeName(m.GetName()), Parts: map[param.RangeID][]byte{}, Passed: m.GetPassed(), Err: rpc.FromFault(m.GetFault())}
+	s := coordinator.SnapshotResponse{Checkpoint: decodeName(m.GetName()), Parts: map[param.RangeID][]byte{},
+		Passed: m.GetPassed(), Err: rpc.FromFault(m.GetFault())}
 	for id, text := range m.GetParts() {
 		s.Parts[param.RangeID(id)] = text
 	}

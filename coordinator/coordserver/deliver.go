@@ -20,30 +20,29 @@ import (
 type resultDelivery struct {
 	File          string // name of the claim; empty: the client could not write to the output
 	Force, Fresh  bool   // see parleyv1.Claim
-	Resume        bool   // the job has gone on from a checkpoint
+	Resume        bool   // the job was resumed from a checkpoint
 	Client, Stays bool   `json:",omitempty"` // as copies and stays in parleyv1.SubmitRequest
 	deliveryResult
 
-	node  *session              // is asked now, or has delivered and waits until that is persisted
-	asked map[param.NodeID]bool // have no such file
-	fault error                 // of the last attempt to write them
+	node  *session              // the node that is being asked, or whose delivery is being persisted
+	asked map[param.NodeID]bool // the nodes that have been tried in this attempt
+	fault error                 // the last write error
 	until time.Time             // how long the client is waited for, or the nodes after a restart
-	again time.Time             // when all are asked anew
-	pause time.Duration         // before that
+	again time.Time             // the time of the next attempt
+	pause time.Duration         // the current backoff
 }
 
 // deliveryResult is zero until the first attempt has ended.
 type deliveryResult struct {
 	Done        bool
-	Undelivered string `json:",omitempty"` // why it is not
+	Undelivered string `json:",omitempty"` // why the delivery has failed
 	Failed      bool   `json:",omitempty"` // the output is there, but cannot be written
 }
 
 // clientLease is how long a client that copies results may be silent.
 const clientLease = 10 * time.Second
 
-// Nodes are asked anew after a while: a directory that they share may be mounted late, or have had no
-// room.
+// The bounds of the backoff between deliveries. A shared directory may be mounted late, or be full for a while.
 const (
 	deliverFirst = 15 * time.Second
 	deliverLast  = 10 * time.Minute
@@ -137,7 +136,7 @@ func (s *Server) Copying(ctx context.Context, q *parleyv1.CopyingRequest) (*parl
 	})
 }
 
-// deliveredLocked takes a node's answer.
+// deliveredLocked takes a node's response to the order to deliver.
 func (s *Server) deliveredLocked(now time.Time, r *jobRecord, x *session, m *parleyv1.Delivered) {
 	if r.delivery == nil || r.delivery.node != x {
 		return

@@ -14,7 +14,7 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// encode packs an order for the wire. What takes as long as the manifests are large is left to fill, as in outgoingOrder.
+// encode converts an order to a message. Work that grows with the manifests is left to fill, as in outgoingOrder.
 func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage, fill func()) {
 	if o.End == nil {
 		r.nodes[o.To] = true
@@ -49,12 +49,15 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 	case o.Yield != nil:
 		m.Body = &parleyv1.CoordinatorMessage_Yield{Yield: &parleyv1.Yield{Job: id, Spec: spec(), Range: uint32(o.Yield.Range), To: o.Yield.To}}
 	case o.Copy != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Copy{Copy: &parleyv1.CopyOrder{Job: id, Spec: spec(), Range: uint32(o.Copy.Range), Ranges: uint32(len(r.machine.Plan().Ranges)), To: o.Copy.To, View: uint32(o.Copy.View), Whole: o.Copy.Whole, Forget: o.Copy.Forget}}
+		m.Body = &parleyv1.CoordinatorMessage_Copy{Copy: &parleyv1.CopyOrder{Job: id, Spec: spec(),
+			Range: uint32(o.Copy.Range), Ranges: uint32(len(r.machine.Plan().Ranges)), To: o.Copy.To,
+			View: uint32(o.Copy.View), Whole: o.Copy.Whole, Forget: o.Copy.Forget}}
 	case o.Promote != nil:
 		p := &parleyv1.Promote{Job: id, Copies: numbers[uint32](o.Promote.Copies), Terms: numbers[uint64](o.Promote.Terms)}
 		m.Body = &parleyv1.CoordinatorMessage_Promote{Promote: p}
 	case o.Snapshot != nil:
-		m.Body = &parleyv1.CoordinatorMessage_Snapshot{Snapshot: &parleyv1.Snapshot{Job: id, Name: nameOf(o.Snapshot.Checkpoint), Ranges: numbers[uint32](o.Ranges), Last: o.Snapshot.Last}}
+		m.Body = &parleyv1.CoordinatorMessage_Snapshot{Snapshot: &parleyv1.Snapshot{Job: id,
+			Name: nameOf(o.Snapshot.Checkpoint), Ranges: numbers[uint32](o.Ranges), Last: o.Snapshot.Last}}
 	case o.Commit != nil:
 		c := &parleyv1.Commit{Job: id, Name: nameOf(o.Commit.Checkpoint), Keep: uint32(r.job.Run.Checkpoint.Keep)}
 		manifest := r.checkpoint(o.Commit)
@@ -85,7 +88,7 @@ func (r *jobRecord) encode(o coordinator.Order) (m *parleyv1.CoordinatorMessage,
 	return m, fill
 }
 
-// save sets the fields of an order to write the model, and returns what completes it.
+// save sets the fields of an order to write the model. fill is as for encode.
 func (r *jobRecord) save(s *parleyv1.Save, o *coordinator.SaveModelOrder) (fill func()) {
 	s.Job, s.Ranges, s.Pass = string(r.id), o.Servers, r.pass
 	model, packed := r.packModel(o.Metrics), r.final()
@@ -100,7 +103,8 @@ func (r *jobRecord) streamOrder(s *parleyv1.StreamOrder, o *coordinator.StreamOr
 	if o.Install != nil {
 		o.Install.Report = mustMarshal(report.New(r.job, r.hooks, *o.Result, r.version, len(r.nodes)))
 	}
-	if s.Order = mustMarshal(o.Order); o.Save == nil {
+	s.Order = mustMarshal(o.Order)
+	if o.Save == nil {
 		return nil
 	}
 	s.Save = new(parleyv1.Save)
@@ -118,7 +122,8 @@ func encodeAssignment(a coordinator.Assignment) *parleyv1.Assignment {
 // create describes ranges to a server, which knows nothing of data or plans.
 func (r *jobRecord) create(o *coordinator.CreateRangesOrder) *parleyv1.Create {
 	p := r.machine.Plan()
-	c := &parleyv1.Create{Job: string(r.id), Spec: r.machine.Job().Canonical(), Era: uint64(o.Era), Floor: uint64(o.Floor), PerTally: uint64(p.PerEpoch), Penalized: uint64(p.Penalized()), Pass: r.pass, Wide: p.Wide(), Keys: uint64(p.Keys)}
+	c := &parleyv1.Create{Job: string(r.id), Spec: r.machine.Job().Canonical(), Era: uint64(o.Era),
+		Floor: uint64(o.Floor), PerTally: uint64(p.PerEpoch), Penalized: uint64(p.Penalized()), Pass: r.pass, Wide: p.Wide(), Keys: uint64(p.Keys)}
 	if p.Hashed() || len(o.Ranges) == len(p.Ranges) { // else the server cannot tell its share
 		used, _ := p.UsedKeys()
 		c.Used = uint64(used)
@@ -134,7 +139,7 @@ func (r *jobRecord) create(o *coordinator.CreateRangesOrder) *parleyv1.Create {
 	return c
 }
 
-// fillCreate returns what packs the large fields of an order without the lock, or nil.
+// fillCreate returns a function that packs the large fields of an order without the lock, or nil.
 func (r *jobRecord) fillCreate(c *parleyv1.Create) func() {
 	p, columns := r.machine.Plan(), r.columns(c)
 	if !p.Job.HasPenaltyFactors() {
@@ -150,8 +155,7 @@ func (r *jobRecord) fillCreate(c *parleyv1.Create) func() {
 	}
 }
 
-// columns returns what describes the columns of the model to servers that begin with the
-// parameters of an earlier one. It is nil for others.
+// columns returns a function that adds the model's columns for a warm start, or nil without one.
 func (r *jobRecord) columns(c *parleyv1.Create) (fill func()) {
 	if c.GetFrom() != nil || r.machine.Job().Model.Init == "" {
 		return nil
@@ -160,7 +164,7 @@ func (r *jobRecord) columns(c *parleyv1.Create) (fill func()) {
 	return func() { c.Columns, c.Vocabulary = model(), packed.vocabulary() }
 }
 
-// packModel returns what packs model.json, without the lock.
+// packModel returns a function that packs model.json without the lock.
 func (r *jobRecord) packModel(metrics map[plan.Set]map[string]float64) func() []byte {
 	model, p := report.Model(r.job, r.hooks, r.machine, r.version, metrics), r.machine.Plan()
 	return func() []byte {
@@ -169,7 +173,7 @@ func (r *jobRecord) packModel(metrics map[plan.Set]map[string]float64) func() []
 	}
 }
 
-// checkpoint returns what encodes the manifest of a checkpoint, without the lock.
+// checkpoint returns a function that encodes a checkpoint's manifest without the lock.
 func (r *jobRecord) checkpoint(o *coordinator.CommitCheckpointOrder) func() []byte {
 	p := r.machine.Plan()
 	epoch, _ := p.Position(param.Round(o.Version))
@@ -188,7 +192,8 @@ func (r *jobRecord) checkpoint(o *coordinator.CommitCheckpointOrder) func() []by
 	}
 	packed := r.final()
 	return func() []byte {
-		if m.PlanHash = p.Hash(); o.Stream != nil {
+		m.PlanHash = p.Hash()
+		if o.Stream != nil {
 			head, _ := packed.manifests()
 			m.Extra = mustMarshal(streamjob.CheckpointExtra{Stream: o.Stream, Head: head})
 		}
@@ -202,7 +207,7 @@ type checkpointExtra struct {
 	streamjob.CheckpointExtra
 }
 
-// mustMarshal is for plain values.
+// mustMarshal is for values that always have a JSON encoding. Metrics encode NaN as null.
 func mustMarshal(x any) []byte {
 	text, err := json.Marshal(x)
 	if err != nil {

@@ -14,15 +14,14 @@ import (
 // silence indicates a failure (as in Hayashibara et al., "The φ accrual failure detector", 2004).
 type heartbeatTracker struct {
 	last time.Time
-	gap  time.Duration // the longest between two messages, which fades
+	gap  time.Duration // a decaying maximum of the time between messages
 }
 
-// newHeartbeatTracker returns that of a node of which nothing is known.
 func newHeartbeatTracker(now time.Time) heartbeatTracker {
 	return heartbeatTracker{last: now, gap: time.Second}
 }
 
-// beat notes that the node is heard.
+// beat records a message from the node.
 func (p *heartbeatTracker) beat(now time.Time) {
 	p.gap = max(now.Sub(p.last), p.gap-p.gap/16)
 	p.last = now
@@ -33,16 +32,6 @@ func (x *session) acknowledge(now time.Time, sequence uint64) {
 	x.acked = now
 	ack := &parleyv1.HeartbeatAck{Sequence: sequence, DrainDelayed: x.drainDelayed}
 	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Ack{Ack: ack}})
-}
-
-// ackDelayed answers the nodes whose heartbeats are held up behind large messages of their own. They would
-// otherwise give the coordinator up.
-func (t *sessionTable) ackDelayed(now time.Time) {
-	for _, x := range t.byNode {
-		if now.Sub(x.acked) > silentFor/2 && (x.messagePending.Load() || x.heartbeat.last.After(x.acked)) {
-			x.acknowledge(now, 0)
-		}
-	}
 }
 
 // leaseOf is how long a node may be silent. One without work is heard less often, and nothing waits for it. No
@@ -57,8 +46,8 @@ func (s *Server) leaseOf(x *session) time.Duration {
 	return min(s.config.ServerLease, time.Second+4*x.heartbeat.gap)
 }
 
-// replicatedLease is how long a server at work may be silent if replicas can take its place. A false alarm costs no round then, so it
-// does not matter how regularly the server was heard.
+// replicatedLease is the lease of a server whose ranges all have replicas. It is fixed, since a false alarm costs no
+// round.
 const replicatedLease = 2 * time.Second
 
 // expiredLeases counts how often each node has recently lost its lease. A node that comes back under the same name was
@@ -86,7 +75,7 @@ func (e expiredLeases) forget(now time.Time) {
 	maps.DeleteFunc(e, func(_ param.NodeID, x leaseExpiries) bool { return now.Sub(x.last) > expiryMemory })
 }
 
-// extend returns what a node has in place of the usual lease.
+// extend doubles a lease for each recent expiry.
 func (e expiredLeases) extend(node param.NodeID, lease time.Duration) time.Duration {
 	return max(lease, min(lease<<min(e[node].count, 8), maxExtendedLease))
 }
@@ -109,10 +98,21 @@ func (s *Server) leaseExpiredLocked(now time.Time, x *session) bool {
 // noteHeartbeat acknowledges a heartbeat, and keeps what it says of the node.
 func (x *session) noteHeartbeat(now time.Time, h *parleyv1.Heartbeat) {
 	x.acknowledge(now, h.GetSequence())
-	x.idle, x.noWorkers, x.outOfMemory = h.GetIdle(), len(h.GetWorkers()) == 0, nil
+	x.idle, x.noWorkers = h.GetIdle(), len(h.GetWorkers()) == 0
+	x.outOfMemory = nil
 	x.ends, x.late = h.GetCertificateEnds(), h.GetCertificateLate()
 	x.memory, x.memoryLimit, x.resources = h.GetMemory(), h.GetMemoryLimit(), h.GetResources()
 	if used, limit := x.memory, x.memoryLimit; limit > 0 && used > limit/10*9 {
 		x.outOfMemory = fmt.Errorf("it had used %.1f of %.1f GB of memory, so the system has probably killed it", float64(used)/1e9, float64(limit)/1e9)
+	}
+}
+
+// ackDelayed acknowledges nodes whose heartbeats are queued behind their own large messages, so that they do not
+// disconnect.
+func (t *sessionTable) ackDelayed(now time.Time) {
+	for _, x := range t.byNode {
+		if now.Sub(x.acked) > silentFor/2 && (x.messagePending.Load() || x.heartbeat.last.After(x.acked)) {
+			x.acknowledge(now, 0)
+		}
 	}
 }

@@ -12,9 +12,7 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// Submit takes a job, unless its run was submitted before: it starts on the members of
-// the cluster, or waits in the queue for others to end. When that is full the error
-// is param.Full.
+// Submit starts or queues a job, unless its run ID is known already. If the queue is full, the error is param.Full.
 func (s *Server) Submit(ctx context.Context, r *parleyv1.SubmitRequest) (reply *parleyv1.SubmitReply, err error) {
 	if bind, self := s.config.Leader(); !self && !s.replicated() {
 		return nil, param.Errorf(param.NotOwner, "the coordinator of this cluster is at %s", bind)
@@ -82,10 +80,10 @@ func (s *Server) submitLocked(r *parleyv1.SubmitRequest, j *job.Job, by *pki.Cal
 	return &parleyv1.SubmitReply{Job: string(rec.id), Beside: string(beside)}, nil
 }
 
-// maxScale bounds what Scale is asked for. It is beyond any cluster.
+// maxScale caps the arguments of Scale, far above the size of any cluster.
 const maxScale = 1 << 16
 
-// change does something to a job that the caller may change, and returns when that is committed.
+// change authorizes and applies a change to a job, and returns when it is committed.
 func (s *Server) change(ctx context.Context, id, what string, doLocked func(*jobRecord) error) error {
 	return s.commitChange(ctx, func() error {
 		rec, err := s.authorizeLocked(ctx, id, what)
@@ -121,7 +119,7 @@ func (s *Server) Stop(ctx context.Context, r *parleyv1.StopRequest) (*parleyv1.S
 	})
 }
 
-// Remove forgets a job that is over.
+// Remove deletes an ended job.
 func (s *Server) Remove(ctx context.Context, r *parleyv1.RemoveRequest) (*parleyv1.RemoveReply, error) {
 	return &parleyv1.RemoveReply{}, s.commitChange(ctx, func() error {
 		if r.GetMissingOk() && s.mu.jobs.byID[param.JobID(r.GetJob())] == nil {
@@ -137,4 +135,57 @@ func (s *Server) Remove(ctx context.Context, r *parleyv1.RemoveRequest) (*parley
 		s.removeLocked(rec)
 		return nil
 	})
+}
+
+// ownerOf returns the submitter's display name and token name, which is "" without authentication. Only admins may
+// choose their display name.
+func ownerOf(user string, by *pki.Caller) (name, owner string) {
+	switch {
+	case by == nil:
+		return user, ""
+	case by.May(string(pki.Admin)):
+		return cmp.Or(user, by.Name), by.Name
+	}
+	return by.Name, by.Name
+}
+
+// Opens reports whether pass is the secret that gives access to a job's parameters.
+func (s *Server) Opens(job param.JobID, pass string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.mu.jobs.byID[job]
+	return r != nil && r.pass != "" && r.pass == pass
+}
+
+// authorizeLocked returns a job if the caller may change it, and logs the action.
+func (s *Server) authorizeLocked(ctx context.Context, id, what string) (*jobRecord, error) {
+	r, err := s.findLocked(id)
+	switch by := pki.CallerOf(ctx); {
+	case err != nil:
+		return nil, err
+	case by == nil:
+		s.config.Logger.Info("job changed", "job", r.id, "do", what)
+	case r.mayChange(by):
+		s.config.Logger.Info("job changed", "job", r.id, "do", what, "by", by.Name)
+	default:
+		return nil, param.Errorf(param.Denied, "job %s was submitted by %s: the token %s can only %s jobs of its own",
+			id, cmp.Or(r.user, "another user"), by.Name, what)
+	}
+	return r, nil
+}
+
+// mayChange reports whether a caller owns the job or is an admin. by is nil in a cluster without authentication.
+func (r *jobRecord) mayChange(by *pki.Caller) bool {
+	return by == nil || by.Name == r.owner || by.May(string(pki.Admin))
+}
+
+// findLocked returns the job that a client asks for.
+func (s *Server) findLocked(id string) (*jobRecord, error) {
+	if err := s.mu.lead.check(); err != nil {
+		return nil, err
+	}
+	if r := s.mu.jobs.byID[param.JobID(id)]; r != nil {
+		return r, nil
+	}
+	return nil, param.Errorf(param.Invalid, "no job %q here: parley status lists the jobs of this cluster", id)
 }

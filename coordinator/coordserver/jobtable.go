@@ -49,7 +49,7 @@ func (r *jobRecord) active() bool {
 	return !r.over || r.delivery.pending() || r.delivery != nil && r.delivery.File != "" && !r.delivery.Done
 }
 
-// retire leaves the jobs out that are not active any more.
+// retire drops the jobs that are no longer active from that list.
 func (t *jobTable) retire() {
 	t.active = slices.DeleteFunc(t.active, func(r *jobRecord) bool { return !r.active() })
 }
@@ -64,7 +64,7 @@ func (t *jobTable) withOutput(output string) param.JobID {
 	return ""
 }
 
-// checkResume rejects to resume a job that is not over, which would then run twice.
+// checkResume rejects a job that would run twice, or share its output with a stream.
 func (t *jobTable) checkResume(r *parleyv1.SubmitRequest, j *job.Job) error {
 	if err := j.CheckTrains(); err != nil && (r.GetResume() || r.GetClaim() != nil) {
 		return err
@@ -81,7 +81,7 @@ func (t *jobTable) checkResume(r *parleyv1.SubmitRequest, j *job.Job) error {
 	return nil
 }
 
-// ofRun returns the job of a client's run that is remembered, or nil.
+// ofRun returns the job with a client's run ID, or nil.
 func (t *jobTable) ofRun(run string) *jobRecord {
 	for _, rec := range t.byID {
 		if run != "" && rec.run == run {
@@ -102,8 +102,7 @@ func (t *jobTable) newID(name string) param.JobID {
 	}
 }
 
-// nextSubmission returns the time of a submission, which is after that of all
-// before, so that the order outlives a restart.
+// nextSubmission returns a strictly increasing submission time, so that the order survives a restart.
 func (t *jobTable) nextSubmission() time.Time {
 	now := time.Now()
 	if n := len(t.all); n > 0 {

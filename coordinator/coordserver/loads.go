@@ -17,7 +17,7 @@ func newLoadTracker() *loadTracker {
 	return &loadTracker{map[param.NodeID]coordinator.NodeLoad{}, map[*jobRecord]map[param.NodeID]coordinator.NodeLoad{}, map[*jobRecord]bool{}}
 }
 
-// loadExcludingLocked returns what a node has to do for all jobs but one.
+// loadExcludingLocked returns a node's load from all jobs but r.
 func (s *Server) loadExcludingLocked(r *jobRecord, node param.NodeID) coordinator.NodeLoad {
 	l := s.mu.loads
 	for other := range l.changed {
@@ -48,7 +48,7 @@ func (l *loadTracker) add(job map[param.NodeID]coordinator.NodeLoad, sign int) {
 	}
 }
 
-// otherLoadLocked returns what tells a job of the others; it is called with the lock.
+// otherLoadLocked returns the function for Machine.SetOtherLoad, which must be called with the lock.
 func (s *Server) otherLoadLocked(r *jobRecord) func(param.NodeID) coordinator.NodeLoad {
 	return func(node param.NodeID) coordinator.NodeLoad { return s.loadExcludingLocked(r, node) }
 }

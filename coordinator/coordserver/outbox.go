@@ -74,7 +74,8 @@ func (s *Server) dispatchLocked(r *jobRecord) {
 func (s *Server) takeOutputLocked(r *jobRecord) {
 	orders, events := r.machine.TakeOutput()
 	r.appendEvents(events)
-	if r.orders = append(r.orders, orders...); !s.mustPersistFirstLocked(r) {
+	r.orders = append(r.orders, orders...)
+	if !s.mustPersistFirstLocked(r) {
 		s.releaseOrdersLocked(r, len(r.orders))
 	}
 	if len(orders)+len(events) > 0 {
@@ -84,7 +85,8 @@ func (s *Server) takeOutputLocked(r *jobRecord) {
 		r.finish(s.config)
 		s.startLocked(s.nowLocked())
 	}
-	if r.tasks = append(r.tasks, r.machine.TakeTasks()...); len(r.tasks) > 0 && !r.busy && !s.mu.stopped {
+	r.tasks = append(r.tasks, r.machine.TakeTasks()...)
+	if len(r.tasks) > 0 && !r.busy && !s.mu.stopped {
 		r.busy = true
 		s.tasks.Go(func() { s.runTasks(r) })
 	}
@@ -97,10 +99,11 @@ func (s *Server) mustPersistFirstLocked(r *jobRecord) bool {
 		return false
 	}
 	over, _ := r.machine.Ended()
-	return r.writing || slices.ContainsFunc(r.orders, coordinator.Order.Durable) || over && !r.written.outcome || s.replicated() && slices.ContainsFunc(r.orders, coordinator.Order.Binding)
+	return r.writing || slices.ContainsFunc(r.orders, coordinator.Order.Durable) || over && !r.written.outcome ||
+		s.replicated() && slices.ContainsFunc(r.orders, coordinator.Order.Binding)
 }
 
-// releaseOrdersLocked sends the first orders of those that wait.
+// releaseOrdersLocked sends the first n pending orders.
 func (s *Server) releaseOrdersLocked(r *jobRecord, n int) {
 	var orders []coordinator.Order
 	orders, r.orders = r.orders[:n], slices.Clone(r.orders[n:])

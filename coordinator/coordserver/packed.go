@@ -70,14 +70,15 @@ func packFiles(files map[string][]byte, transform []byte, legacy bool) []byte {
 		return rpc.Pack(files)
 	}
 	for name, text := range files {
-		if files[name] = transform; name != artifact.TransformFile || transform == nil {
+		files[name] = transform
+		if name != artifact.TransformFile || transform == nil {
 			files[name] = rpc.Compress(text)
 		}
 	}
 	return rpc.PackFiles(files)
 }
 
-// packAheadLocked has what saving needs of a large transform computed while the job trains.
+// packAheadLocked precomputes the packed files of a large transform during training, to speed up saving.
 func (s *Server) packAheadLocked(r *jobRecord) {
 	if p := r.machine.Plan(); p != nil && len(p.Train.Transform) >= rpc.LargeTransform && !s.mu.stopped {
 		packed := r.final()

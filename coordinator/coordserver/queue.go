@@ -14,9 +14,9 @@ import (
 
 // QueueLimits caps the number of running and queued jobs.
 type QueueLimits struct {
-	Jobs    int // that run, at least 1: all share the nodes' cores and memory
-	Streams int // endless ones that run besides; 0: as many as Jobs
-	Queued  int // that each token may have waiting; what it submits beyond is rejected
+	Jobs    int // running jobs, at least 1; they share the nodes' cores and memory
+	Streams int // running endless streams, in addition; 0 means as many as Jobs
+	Queued  int // queued jobs per token; further ones are rejected
 }
 
 // DefaultQueueLimits applies unless the agent's flags say otherwise.
@@ -160,7 +160,9 @@ func (t *jobTable) queue(now time.Time, p pool) (queue []*jobRecord) {
 	for shares := t.shares(p); len(shares) > 0; {
 		x := slices.MinFunc(shares, compareShares)
 		queue = append(queue, x.queued[0])
-		x.queued, x.running, x.started = x.queued[1:], x.running+1, now.Add(time.Duration(len(queue)))
+		x.queued = x.queued[1:]
+		x.running = x.running + 1
+		x.started = now.Add(time.Duration(len(queue)))
 		shares = slices.DeleteFunc(shares, func(x *ownerShare) bool { return len(x.queued) == 0 })
 	}
 	return queue
@@ -179,7 +181,8 @@ func (t *jobTable) addQueuePositions(now time.Time, jobs ...*parleyv1.JobStatus)
 		running, _ := t.count(p)
 		for _, m := range jobs {
 			if place := places[param.JobID(m.GetJob())]; place > 0 {
-				m.Place, m.Owner, m.Why, m.Since = uint32(place), "queue", describeQueue(p, running, place), m.GetSeconds()
+				m.Place = uint32(place)
+				m.Owner, m.Why, m.Since = "queue", describeQueue(p, running, place), m.GetSeconds()
 			}
 		}
 	}

@@ -20,7 +20,7 @@ import (
 // jobRecord is a job's state machine together with its events, owner and persistence state.
 type jobRecord struct {
 	id        param.JobID
-	run       string // the client's name of it, may be empty
+	run       string // the client's run ID, if any
 	job       *job.Job
 	hooks     kind.Hooks
 	machine   *coordinator.Machine
@@ -32,34 +32,34 @@ type jobRecord struct {
 
 	submitted time.Time
 	ended     time.Time // zero until it is over
-	bytes     int64     // of the model that the cluster keeps of it
-	user      string    // who has submitted it, "" if nobody knows
-	owner     string    // the name of the token that has, "" in a cluster without authentication
-	pass      string    // opens the job's parameters to the nodes that work on it
+	bytes     int64     // the size of its stored model
+	user      string    // the submitter's name, if known
+	owner     string    // the submitter's token; "" without authentication
+	pass      string    // the secret that gives its nodes access to its parameters
 	written   writtenState
 	committed committedState
 	dirty     bool            // it may have changed, and has to be persisted
 	delivery  *resultDelivery // of its results, nil if its client writes them
 
 	tasks []coordinator.BackgroundTask // to be done, in order
-	busy  bool                         // somebody does them
+	busy  bool                         // runTasks is running
 
 	events  [][]byte           // JSON, lines of events.jsonl
-	recent  [][]byte           // the last of those that not each epoch has, for Status
+	recent  [][]byte           // the latest events that are not routine, for Status
 	digest  *report.Digest     // see eventDigest
 	score   *parleyv1.JobScore // of the outcome
 	changed chan struct{}
 	over    bool
 	outcome *parleyv1.Outcome
-	nodes   map[param.NodeID]bool // that were told to do something
+	nodes   map[param.NodeID]bool // the nodes that have had orders
 	orders  []coordinator.Order   // not sent yet: see mustPersistFirstLocked
-	writing bool                  // what they wait for is being written
+	writing bool                  // the state that orders wait for is being written
 
 	setAside string // as in StoreChange
 	unpinned string // the digest of spec before pin changed it, if the job has a run
 }
 
-// pin has the job keep to the versions of tables that a scan has found, whatever is written to them meanwhile.
+// pin fixes the table versions that a scan has found, so that later writes do not affect the job.
 func (r *jobRecord) pin(s coordinator.ScanResponse) {
 	if tables := plan.TablesOf(s.Train, s.Test); tables != nil {
 		if r.run != "" && r.unpinned == "" {
@@ -77,8 +77,7 @@ func (r *jobRecord) wasSubmittedAs(spec []byte) bool {
 	return bytes.Equal(r.spec, spec) || r.unpinned == digestOf(spec)
 }
 
-// keepEvents bounds the events that are kept of a job; the ones in the middle go
-// first, by dropping those of epochs.
+// keepEvents is the number of events from which on a job's routine events are dropped.
 const keepEvents = 20000
 
 // keepStreamEvents bounds the events of all kinds of a stream job. Its status still has the latest ones.
@@ -122,8 +121,7 @@ func (r *jobRecord) wakeWatchers() {
 	r.changed = make(chan struct{})
 }
 
-// notice tells what happens to the results of a job that is over. It is no event of the job, whose
-// last one is its end.
+// notice adds a message about the delivery to the status, but not to the log, whose last event is the job's end.
 func (r *jobRecord) notice(e coordinator.Event) {
 	now := time.Now().UTC()
 	r.recent = append(r.recent, mustMarshal(lineOf(now, e)))
@@ -155,8 +153,7 @@ func lineOf(now time.Time, e coordinator.Event) artifact.Event {
 	return line
 }
 
-// finish makes the outcome of a job that has ended, and lets go of what its status
-// does not need: it is remembered for long.
+// finish builds the outcome of an ended job and frees its data, since the record is retained for long.
 func (r *jobRecord) finish(config Config) {
 	outcome := &parleyv1.Outcome{}
 	if c := r.machine.Newest(); c != nil {
@@ -169,7 +166,8 @@ func (r *jobRecord) finish(config Config) {
 		outcome.Task, outcome.Report = true, r.machine.TaskResult()
 	case phase == coordinator.Done:
 		result := r.machine.Result()
-		outcome.Report, outcome.Model = mustMarshal(report.New(r.job, r.hooks, result, r.version, len(r.nodes))), r.machine.ModelAt()
+		outcome.Report = mustMarshal(report.New(r.job, r.hooks, result, r.version, len(r.nodes)))
+		outcome.Model = r.machine.ModelAt()
 		if scores := report.Scores(result); scores != nil {
 			outcome.Scores = mustMarshal(scores)
 		}

@@ -24,8 +24,8 @@ import (
 // recoveredJob is a job that was loaded from the job store.
 type recoveredJob struct {
 	*jobRecord
-	begin func(now time.Time) // has it go on
-	err   error               // why it cannot
+	begin func(now time.Time) // resumes the job
+	err   error               // why it cannot be resumed
 }
 
 // load reads the jobs that an earlier process has left.
@@ -72,7 +72,7 @@ func (s *Server) recoverJobsLocked(jobs []recoveredJob) {
 			d.until = s.nowLocked().Add(s.config.Limits.Takeover)
 		}
 		s.addLocked(r.jobRecord)
-		s.markDirtyLocked(r.jobRecord) // it counts the coordinators that it has had
+		s.markDirtyLocked(r.jobRecord) // its incarnation has changed
 	}
 }
 
@@ -89,11 +89,14 @@ func (s *Server) loadJob(dir string, r *jobRecord) (begin func(time.Time), err e
 	ended := slices.Contains([]coordinator.Phase{coordinator.Done, coordinator.Failed, coordinator.Stopped}, x.State.Phase)
 	r.outcome, err = loadOutcome(dir)
 	if err == nil {
-		r.over, r.written.outcome, r.written.delivered = true, true, r.delivery.result()
-		if r.ended, r.bytes = x.Ended, x.Bytes; r.ended.IsZero() { // versions up to 617e3c4 have not written it down
+		r.over = true
+		r.written.outcome, r.written.delivered = true, r.delivery.result()
+		r.ended, r.bytes = x.Ended, x.Bytes
+		if r.ended.IsZero() { // versions up to 617e3c4 have not written it down
 			r.ended = time.Now()
 		}
-		r.machine, r.score = coordinator.Ended(x.ID, j, s.config.Limits, x.State), scoreOf(r.outcome)
+		r.machine = coordinator.Ended(x.ID, j, s.config.Limits, x.State)
+		r.score = scoreOf(r.outcome)
 		if !ended { // the process ended between the two files
 			r.machine = r.endedMachine(coordinator.Status{})
 		}
@@ -127,18 +130,20 @@ func (r *jobRecord) loadState(dir string) (x jobStateFile, err error) {
 	if x.ID != r.id {
 		return x, fmt.Errorf("it belongs to job %q", x.ID)
 	}
-	r.submitted, r.run, r.user, r.owner, r.pass = x.Submitted, x.Run, x.User, x.Owner, x.Pass
+	r.submitted, r.run = x.Submitted, x.Run
+	r.user, r.owner, r.pass = x.User, x.Owner, x.Pass
 	if x.SpecLost {
 		return x, nil
 	}
 	j, err := job.Decode(x.Spec)
 	if err == nil {
-		r.job, r.spec, r.unpinned, r.delivery = j, x.Spec, x.Unpinned, x.Delivery
+		r.job, r.spec, r.unpinned = j, x.Spec, x.Unpinned
+		r.delivery = x.Delivery
 	}
 	return x, err
 }
 
-// loadEvents takes the events of before. A torn last line is left out.
+// loadEvents parses the stored events, without a torn last line.
 func (r *jobRecord) loadEvents(text []byte) {
 	for line := range bytes.Lines(text) {
 		if line, whole := bytes.CutSuffix(line, []byte("\n")); whole && json.Valid(line) {
@@ -153,8 +158,7 @@ func (r *jobRecord) loadEvents(text []byte) {
 	}
 }
 
-// Models returns the jobs in a directory of jobs that are done, and for each the address of the node that has written its
-// model, as in parleyv1.Outcome. Others than those of interest are not looked at.
+// Models returns the address of the model, as in parleyv1.Outcome, of each stored job that is done and of interest.
 func Models(dir string, interest func(param.JobID) bool) map[param.JobID]string {
 	entries, _ := os.ReadDir(dir) // there may be none
 	models := map[param.JobID]string{}
@@ -180,8 +184,7 @@ func loadOutcome(dir string) (*parleyv1.Outcome, error) {
 	return o, proto.Unmarshal(text, o)
 }
 
-// loadManifest reads a manifest, nil where there is none that can be used: the job
-// starts over then.
+// loadManifest returns nil if the manifest is unusable. The job then starts over.
 func (r *jobRecord) loadManifest(dir, name string, i int) *plan.Manifest {
 	text, err := os.ReadFile(filepath.Join(dir, name))
 	if err != nil {

@@ -10,14 +10,14 @@ import (
 
 // RetentionPolicy says how long the cluster keeps ended jobs and their models.
 type RetentionPolicy struct {
-	Models int64         // bytes of all models: when they are more, the oldest go, with their jobs
+	Models int64         // the total bytes of models, beyond which the oldest jobs are removed
 	For    time.Duration // since the end of a job
 }
 
 // DefaultRetention applies unless the agent's flags say otherwise.
 var DefaultRetention = RetentionPolicy{Models: 50 << 30, For: 30 * 24 * time.Hour}
 
-// maxRetainedJobs is how many jobs that are over are remembered at most.
+// maxRetainedJobs bounds the number of ended jobs that are kept.
 const maxRetainedJobs = 10_000
 
 // expireJobsLocked drops ended jobs that are beyond the limits, the oldest first.
@@ -39,7 +39,7 @@ func (s *Server) expireJobsLocked(now time.Time) {
 	}
 }
 
-// removeLocked forgets a job, and has the nodes do so.
+// removeLocked deletes a job, and its model on the nodes.
 func (s *Server) removeLocked(r *jobRecord) {
 	s.releaseOrdersLocked(r, len(r.orders))
 	s.mu.jobs.remove(r)
@@ -50,8 +50,8 @@ func (s *Server) removeLocked(r *jobRecord) {
 	s.markDirtyLocked(r)
 }
 
-// removed takes note that several coordinators have forgotten a job, or that this has to be tried again. Its model goes only
-// now: the next leader might know the job still.
+// removed drops a job's model once the Raft group has committed its removal, or schedules a retry. Before that, the
+// next leader might still have the job.
 func (s *Server) removed(id param.JobID, term int, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -40,26 +40,21 @@ type Config struct {
 	// ServerLease is how long a parameter server may be silent at most. Its end rolls jobs back.
 	ServerLease time.Duration
 	Limits      coordinator.Limits
-	// Hooks returns those of a job's model kind. With nil no kind has any.
+	// Hooks returns the hooks of a job's model kind. It may be nil.
 	Hooks func(*job.Job) kind.Hooks
-	// Room is how many jobs there may be; the zero value is DefaultQueueLimits.
+	// Room limits the running and queued jobs; the zero value is DefaultQueueLimits.
 	Room QueueLimits
-	// Disk returns the size of the file system for models, and what is free of it; nil where nobody
-	// can tell.
+	// Disk returns the total and free bytes of the file system for models. It may be nil.
 	Disk func() (size, free int64, err error)
-	// Keep says for how long those are remembered that are over; the zero value is DefaultRetention.
+	// Keep says how long ended jobs are retained; the zero value is DefaultRetention.
 	Keep RetentionPolicy
-	// Outputs are the directories and URLs below which jobs may write that are submitted as
-	// confined; without any there are no such jobs.
+	// Outputs are the directories and URLs below which confined jobs may write. If empty, such jobs are rejected.
 	Outputs []string
-	// Dir is where jobs are persisted, so that this coordinator takes them over
-	// when it is started again; empty: they are not.
+	// Dir is where jobs are persisted across restarts. If empty, they are not.
 	Dir string
-	// Group returns the addresses of several coordinators that remember the jobs together; nil: this one
-	// remembers alone. Lead then says when this one leads.
+	// Group returns the addresses of the Raft group, in which Lead announces leadership. It is nil without a group.
 	Group func() []string
-	// Vanished reports that no node is at an address any more. It returns within a second or two. nil: nobody
-	// can tell.
+	// Vanished reports, within a second or two, that no node is at an address any more. It may be nil.
 	Vanished func(bind string) bool
 	// Observe, unless nil, is told of each job that is submitted or recovered. It is called under the Server's
 	// lock, so it must neither block nor read the log.
@@ -73,16 +68,16 @@ const (
 	DefaultServerLease = 5 * time.Second
 )
 
-// tickEvery is how often leases and limits are looked at.
+// tickEvery is how often leases and deadlines are checked.
 const tickEvery = 100 * time.Millisecond
 
-// Server is the coordinator of a cluster. New makes one, and Run makes it work.
+// Server is the coordinator of a cluster.
 type Server struct {
 	parleyv1.UnimplementedControlServer
 	parleyv1.UnimplementedJobsServer
 	config Config
 	store  jobStore
-	tasks  sync.WaitGroup // of jobs
+	tasks  sync.WaitGroup // background work for jobs
 	used   chan struct{}  // closed with the first job
 	use    sync.Once
 	large  sendLimiter
@@ -101,7 +96,7 @@ type Server struct {
 	}
 }
 
-// New returns a coordinator without members, with the jobs of before. Run makes it watch them.
+// New returns a coordinator without members. Unless it is in a Raft group, it has loaded the stored jobs.
 func New(config Config) *Server {
 	config.Room, config.Keep = cmp.Or(config.Room, DefaultQueueLimits), cmp.Or(config.Keep, DefaultRetention)
 	s := &Server{config: config, used: make(chan struct{}), large: make(sendLimiter, largeSends)}
@@ -118,8 +113,7 @@ func New(config Config) *Server {
 	return s
 }
 
-// Run looks at leases and limits until ctx ends, and returns when the tasks that
-// are being done have ended.
+// Run checks leases and deadlines and persists jobs until ctx ends. It then waits for its background tasks.
 func (s *Server) Run(ctx context.Context) error {
 	s.mu.Lock()
 	s.mu.done = ctx.Done()
@@ -151,14 +145,14 @@ func (s *Server) shuttingDownLocked() bool {
 	}
 }
 
-// tick ends the leases that have run out.
+// tick expires leases, and ticks the active jobs.
 func (s *Server) tick(at time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.mu.clock.at(at)
 	silent := func(x *session) bool { return s.leaseExpiredLocked(now, x) }
 	for _, x := range s.mu.nodes.filter(silent) {
-		if silent(x) { // it may have taken over the ranges of the one before
+		if silent(x) { // a failover from the previous node may have changed its lease
 			s.mu.nodes.expired.add(now, x.member.Node)
 			s.endSessionLocked(x, param.Errorf(param.Stale, "lease expired: no heartbeat for %v", now.Sub(x.heartbeat.last).Round(10*time.Millisecond)))
 		}
@@ -186,8 +180,7 @@ func (s *Server) tick(at time.Time) {
 	}
 }
 
-// endSessionLocked takes a node out of the cluster: its jobs go on without it,
-// and its stream ends with the cause.
+// endSessionLocked removes a node from the cluster and its jobs, and ends its stream with the cause.
 func (s *Server) endSessionLocked(x *session, cause error) {
 	if !s.mu.nodes.has(x) {
 		return
@@ -225,8 +218,7 @@ func (s *Server) blameOutOfMemoryLocked(now time.Time, node param.NodeID) {
 	}
 }
 
-// runTasks does the tasks of a job, one after the other, without the lock: to add
-// up large dictionaries takes longer than a lease.
+// runTasks runs a job's background tasks in order, without the lock: merging large dictionaries outlasts a lease.
 func (s *Server) runTasks(r *jobRecord) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -248,7 +240,7 @@ func (s *Server) runTasks(r *jobRecord) {
 	r.tasks, r.busy = nil, false
 }
 
-// stopTasks waits for the tasks that are being done; no more are begun.
+// stopTasks prevents new tasks, and waits for the running ones.
 func (s *Server) stopTasks() {
 	s.mu.Lock()
 	s.mu.stopped = true
@@ -256,7 +248,7 @@ func (s *Server) stopTasks() {
 	s.tasks.Wait()
 }
 
-// addLocked takes a job up.
+// addLocked registers a submitted or recovered job.
 func (s *Server) addLocked(r *jobRecord) {
 	s.use.Do(func() { close(s.used) })
 	s.mu.jobs.add(r)

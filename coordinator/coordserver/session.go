@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -18,23 +17,22 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// session is a node's stream to the coordinator. The node is a member as long
-// as it lasts.
+// session is a node's stream to the coordinator. The node is a member as long as it lasts.
 type session struct {
 	member         coordinator.Member
 	build          protocol.Build
 	roles          []string
 	heartbeat      heartbeatTracker
-	acked          time.Time   // when it was answered last
-	messagePending atomic.Bool // a message of it has come, and waits for the coordinator
-	store          string      // that its last heartbeat has told
+	acked          time.Time   // the time of the last acknowledgement
+	messagePending atomic.Bool // a received message has not been handled yet
+	store          string      // as in parleyv1.Heartbeat
 	out            *rpc.Queue[*parleyv1.CoordinatorMessage]
 	cancel         context.CancelCauseFunc
 
-	idle                bool  // it had no work when it was heard last
-	noWorkers           bool  // it had none then
-	outOfMemory         error // the memory that it had used then, if it was nearly all that it may use
-	ends                int64 // when its certificate does, and whether it is late, as in parleyv1.Heartbeat
+	idle                bool  // it had no work at its last heartbeat
+	noWorkers           bool  // it had no workers at its last heartbeat
+	outOfMemory         error // set if it was near its memory limit at its last heartbeat
+	ends                int64 // with late, the expiry of its certificate as in parleyv1.Heartbeat
 	late                bool
 	version             string // of Parley
 	memory, memoryLimit int64  // as in parleyv1.Heartbeat
@@ -42,7 +40,7 @@ type session struct {
 	draining            bool                                      // it wants to leave
 	drainDelayed        bool                                      // as in parleyv1.HeartbeatAck
 	drainStored         bool                                      // the roster says so, or cannot be written
-	held                map[param.JobID]coordinator.NodeInventory // that it had when it came, of jobs that are taken over
+	held                map[param.JobID]coordinator.NodeInventory // its state of the jobs that are being taken over
 }
 
 // Session serves one agent.
@@ -147,8 +145,7 @@ func (l sendLimiter) send(ctx context.Context, stream parleyv1.Control_SessionSe
 	})
 }
 
-// sessionError says how a session ended. What gRPC tells of a process that died is of
-// no use to anybody.
+// sessionError replaces gRPC's unhelpful message about a dead process.
 func sessionError(err error) error {
 	if param.KindOf(err) == param.Unknown {
 		return errors.New("its connection broke")
@@ -156,29 +153,27 @@ func sessionError(err error) error {
 	return err
 }
 
-// open makes a node a member. A node that has a session yet is back from where
-// we could not see it: the old session ends first.
+// open makes a node a member. If it has reconnected, its old session ends first.
 func (s *Server) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*session, error) {
-	x := &session{build: protocol.Of(hello), version: hello.GetVersion(), roles: hello.GetRoles(), cancel: cancel, out: rpc.NewQueue[*parleyv1.CoordinatorMessage]()}
+	x := &session{build: protocol.Of(hello), version: hello.GetVersion(), roles: hello.GetRoles(), cancel: cancel}
 	x.member = coordinator.Member{Node: param.NodeID(hello.GetNode()), Bind: hello.GetBind(),
 		Trainer: slices.Contains(x.roles, "trainer"), Server: slices.Contains(x.roles, "ps"),
 		Home: hello.GetNode() == string(s.config.Node), Rules: protocol.RulesOf(hello)}
-	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Welcome{Welcome: &parleyv1.Welcome{Node: string(s.config.Node), Version: s.config.Version, Protocol: protocol.Version, Pieces: true}}})
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.shuttingDownLocked() {
-		x.out.Close()
 		return nil, param.Errorf(param.Retryable, "the coordinator is shutting down")
 	}
 	if err := s.mu.lead.check(); err != nil {
-		x.out.Close()
 		return nil, err
 	}
 	if err := protocol.Check(x.build, s.mu.nodes.builds(protocol.Own(s.config.Node, s.config.Version), x.build.Node)...); err != nil {
-		x.out.Close()
 		s.config.Logger.Warn("rejected a node", "error", err)
 		return nil, err
 	}
+	x.out = rpc.NewQueue[*parleyv1.CoordinatorMessage]()
+	x.out.Put(&parleyv1.CoordinatorMessage{Body: &parleyv1.CoordinatorMessage_Welcome{Welcome: &parleyv1.Welcome{
+		Node: string(s.config.Node), Version: s.config.Version, Protocol: protocol.Version, Pieces: true}}})
 	now := s.nowLocked()
 	x.heartbeat, x.acked = newHeartbeatTracker(now), now
 	if old := s.mu.nodes.byNode[x.member.Node]; old != nil {
@@ -195,8 +190,8 @@ func (s *Server) open(hello *parleyv1.Hello, cancel context.CancelCauseFunc) (*s
 	return x, nil
 }
 
-// announceJoinsLocked tells the jobs of the nodes that have come. Each job looks at all of its nodes then, so it is told of many
-// at a time: when a coordinator begins, all nodes come at once.
+// announceJoinsLocked tells the jobs of new nodes. Joins are batched, since each makes a job visit all its nodes, and
+// all nodes connect at once to a new coordinator.
 func (s *Server) announceJoinsLocked(now time.Time) {
 	nodes := slices.DeleteFunc(s.mu.nodes.coming, func(x *session) bool { return !s.mu.nodes.has(x) })
 	s.mu.nodes.coming = nil
@@ -254,100 +249,4 @@ func (s *Server) reconcileHoldingsLocked(x *session, list []*parleyv1.Holding) m
 		x.disown(h.GetJob())
 	}
 	return held
-}
-
-func (s *Server) receive(stream parleyv1.Control_SessionServer, x *session) error {
-	var pieces rpc.Reassembler
-	for {
-		m, err := stream.Recv()
-		if err != nil {
-			return err
-		}
-		x.messagePending.Store(true)
-		if p := m.GetPiece(); p != nil {
-			err = pieces.Add(p, m)
-		}
-		if err == nil {
-			err = s.handle(x, m)
-		}
-		if x.messagePending.Store(false); err != nil {
-			return err
-		}
-	}
-}
-
-// handle takes one message of an agent. Messages of a session that has ended are
-// not a member's: they are dropped, and the stream is about to end.
-func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
-	if m.GetDrain() != nil {
-		s.drain(x)
-		return nil
-	}
-	var answer coordinator.Response
-	var news map[param.JobID]coordinator.NodeProgress
-	var err, panicked error
-	switch { // before the lock: it may be large
-	case m.GetHeartbeat() != nil:
-		news = decodeHeartbeat(m.GetHeartbeat())
-	case m.GetDelivered() == nil && m.GetPiece() == nil:
-		panicked = s.catch("", func() { answer, err = decode(m) })
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.mu.nodes.has(x) {
-		return nil
-	}
-	now := s.nowLocked()
-	x.heartbeat.beat(now)
-	switch r := s.mu.jobs.byID[jobOf(m)]; {
-	case m.GetPiece() != nil || err != nil:
-	case m.GetHeartbeat() != nil:
-		x.noteHeartbeat(now, m.GetHeartbeat())
-		s.progressLocked(now, x, news, m.GetHeartbeat().GetStore())
-	case r == nil:
-	case m.GetDelivered() != nil:
-		s.guardLocked(r, func() { s.deliveredLocked(now, r, x, m.GetDelivered()) })
-	case panicked != nil:
-		s.abortLocked(r, panicked)
-	default:
-		if saved := m.GetSaved(); saved != nil {
-			r.bytes = saved.GetBytes()
-		}
-		s.respondLocked(now, r, x, answer)
-	}
-	return err
-}
-
-// respondLocked passes a node's response to its job.
-func (s *Server) respondLocked(now time.Time, r *jobRecord, x *session, answer coordinator.Response) {
-	if slices.Contains(s.mu.nodes.coming, x) { // it has something to say at once
-		s.announceJoinsLocked(now)
-	}
-	s.stepLocked(r, func() {
-		before, pins := r.machine.Job(), !r.machine.SharesScan()
-		r.machine.Step(now, x.member.Node, answer)
-		if scanned, ok := answer.(coordinator.ScanResponse); ok && pins && r.machine.Job() != before { // it was taken
-			r.pin(scanned)
-		}
-	})
-	s.releaseLocked()
-}
-
-// progressLocked hands a heartbeat's news to the machines of the jobs that it speaks of, and to all of them why the
-// node waits for a store.
-func (s *Server) progressLocked(now time.Time, x *session, news map[param.JobID]coordinator.NodeProgress, store string) {
-	if x.store+store != "" {
-		for _, r := range s.mu.jobs.active {
-			p := news[r.id]
-			p.Store = store
-			news[r.id] = p
-		}
-	}
-	x.store = store
-	for _, id := range slices.Sorted(maps.Keys(news)) {
-		if r := s.mu.jobs.byID[id]; r != nil {
-			s.guardLocked(r, func() { r.machine.Step(now, x.member.Node, news[id]) })
-			s.dispatchLocked(r)
-		}
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"parley/coordinator/report"
 	"parley/internal/artifact"
 	"parley/internal/job"
+	"parley/internal/param"
 	"parley/internal/plan"
 	parleyv1 "parley/proto/parley/v1"
 )
@@ -36,7 +37,8 @@ func (s *Server) nextWatchReply(job string, told int) (*parleyv1.WatchReply, <-c
 	if s.replicated() {
 		reply.Group, sure = s.config.Group(), rec.committed
 	}
-	if reply.Events = rec.eventBatch(told, sure.events); told+len(reply.GetEvents()) < sure.events {
+	reply.Events = rec.eventBatch(told, sure.events)
+	if told+len(reply.GetEvents()) < sure.events {
 		return reply, nil, nil
 	}
 	if sure.over {
@@ -45,8 +47,7 @@ func (s *Server) nextWatchReply(job string, told int) (*parleyv1.WatchReply, <-c
 	return reply, rec.changed, nil
 }
 
-// Watch tells a job's events from the first to the last, its status in between,
-// and its outcome.
+// Watch streams all events of a job, its status, and finally its outcome.
 func (s *Server) Watch(r *parleyv1.WatchRequest, stream grpc.ServerStreamingServer[parleyv1.WatchReply]) error {
 	told, pace := 0, min(time.Duration(r.GetPace())*time.Millisecond, watchEvery)
 	timer := time.NewTicker(watchEvery)
@@ -77,11 +78,11 @@ func (s *Server) Watch(r *parleyv1.WatchRequest, stream grpc.ServerStreamingServ
 	}
 }
 
-// statusEvents is how many of the last events Status tells of one job; epochs are
-// not among them, they would crowd out what matters.
+// statusEvents is the number of recent events in a job's status. Routine events would crowd out the others, and are
+// omitted.
 const statusEvents = 40
 
-// Status tells members and jobs.
+// Status returns the members, and one job or all.
 func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1.StatusReply, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -95,7 +96,8 @@ func (s *Server) Status(_ context.Context, r *parleyv1.StatusRequest) (*parleyv1
 		if err != nil {
 			return nil, err
 		}
-		if reply.Jobs = append(reply.Jobs, s.statusLocked(rec, now, true)); r.GetHistory() {
+		reply.Jobs = append(reply.Jobs, s.statusLocked(rec, now, true))
+		if r.GetHistory() {
 			s.guardLocked(rec, func() { reply.Jobs[0].History = rec.history(now) })
 		}
 	} else {
@@ -131,7 +133,8 @@ func (r *jobRecord) describe(config *Config, now time.Time, events bool) *parley
 	if r.job.Task != nil {
 		m.Task, m.Kind = r.job.Task.Kind, ""
 	}
-	if m.Stream = x.Stream; events && x.Stream != nil {
+	m.Stream = x.Stream
+	if events && x.Stream != nil {
 		m.Stream = r.machine.StreamDetails()
 	}
 	if r.over {
@@ -145,7 +148,10 @@ func (r *jobRecord) describe(config *Config, now time.Time, events bool) *parley
 		m.Warning = r.diskSpaceWarning(config)
 	}
 	if events {
-		m.Events, m.Spec, m.Timing, m.Report = r.recent, r.job.Public().Canonical(), encodeTiming(r.machine.Timing()), r.outcome.GetReport()
+		m.Events = r.recent
+		m.Spec = r.job.Public().Canonical()
+		m.Timing = encodeTiming(r.machine.Timing())
+		m.Report = r.outcome.GetReport()
 	}
 	if r.spec == nil {
 		m.Spec = nil
@@ -153,8 +159,7 @@ func (r *jobRecord) describe(config *Config, now time.Time, events bool) *parley
 	return m
 }
 
-// diskSpaceWarning says that the disk has less room than the model of a job will need; "" if it has enough, or
-// nobody knows.
+// diskSpaceWarning returns a warning if the model is known not to fit on the disk, or "".
 func (r *jobRecord) diskSpaceWarning(config *Config) string {
 	p := r.machine.Plan()
 	if config.Disk == nil || r.over || p == nil {
@@ -166,7 +171,8 @@ func (r *jobRecord) diskSpaceWarning(config *Config) string {
 		keys, _ = p.UsedKeys()
 	}
 	if _, free, err := config.Disk(); err == nil && free < perKey*keys {
-		return fmt.Sprintf("the model needs %.1f MB, but the data directory of the coordinator's node has only %.1f MB free: free some space, or the job will wait for it before saving", float64(perKey*keys)/1e6, float64(free)/1e6)
+		return fmt.Sprintf("the model needs %.1f MB, but the data directory of the coordinator's node has only %.1f MB free: free some space, or the job will wait for it before saving",
+			float64(perKey*keys)/1e6, float64(free)/1e6)
 	}
 	return ""
 }
@@ -219,4 +225,36 @@ func dataOf(j *job.Job) string {
 		name += " " + source.Table
 	}
 	return name
+}
+
+// JobLog reads the events and the outcome of a job from within the coordinator's process. Unlike Watch, it
+// still works after the job was removed. It is safe for concurrent use.
+type JobLog struct {
+	server *Server
+	record *jobRecord
+	term   int
+}
+
+// ID returns the job's id.
+func (l JobLog) ID() param.JobID { return l.record.id }
+
+// Read returns the job's status with its job file, its events from number from on, and its outcome if it has
+// ended. In a Raft group these are the committed ones. It returns nil once this coordinator has lost its
+// leadership: the next leader observes the job anew.
+func (l JobLog) Read(from int) *parleyv1.WatchReply {
+	s, r := l.server, l.record
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.mu.lead.term != l.term {
+		return nil
+	}
+	sure := committedState{len(r.events), r.over}
+	if s.replicated() && s.mu.jobs.has(r) {
+		sure = r.committed
+	}
+	reply := &parleyv1.WatchReply{Status: s.statusLocked(r, s.nowLocked(), true), Events: r.events[from:max(from, sure.events)]}
+	if sure.over {
+		reply.Outcome = r.outcome
+	}
+	return reply
 }

@@ -13,10 +13,9 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// The files of a job's directory. A coordinator that is started again goes on with
-// what it finds there.
+// The files of a job's directory, from which a restarted coordinator recovers it.
 const (
-	stateFile   = "state.json"   // saved
+	stateFile   = "state.json"   // jobStateFile
 	trainFile   = "train.bin"    // packed manifest
 	testFile    = "test.bin"     //
 	eventsFile  = "events.jsonl" // as in the output
@@ -26,7 +25,7 @@ const (
 // jobStateFile is the content of state.json.
 type jobStateFile struct {
 	ID        param.JobID
-	Run       string `json:",omitempty"` // the client's name of it
+	Run       string `json:",omitempty"` // the client's run ID
 	User      string `json:",omitempty"`
 	Owner     string `json:",omitempty"` // the token that has submitted it
 	Pass      string `json:",omitempty"` // versions up to 617e3c4 have none
@@ -43,13 +42,13 @@ type jobStateFile struct {
 // pendingWrite is the unwritten state of a job, captured under the lock.
 type pendingWrite struct {
 	job         param.JobID
-	state       []byte // nil: as it was
-	train, test []byte // nil: as they were, or not known yet
+	state       []byte // nil if unchanged
+	train, test []byte // nil if unchanged or not known yet
 	events      [][]byte
-	at          int64 // where the events begin in their file: what is behind may be there in part
+	at          int64 // the offset of the events in their file
 	outcome     *parleyv1.Outcome
-	committed   committedState // what watchers may be told then
-	orders      int            // how many of the job's orders may be sent then
+	committed   committedState // what watchers may see after the write
+	orders      int            // the number of orders that may be sent after the write
 	record      *jobRecord
 	delivered   bool
 	gone        bool
@@ -60,8 +59,7 @@ type pendingWrite struct {
 type jobStore struct {
 	dir        string // empty: nothing is persisted
 	replicated bool   // changes go through a Raft group
-	// flushing is held while all that has changed is written, so that it is there when the next one
-	// begins
+	// flushing serializes writeAll, so that earlier changes are on disk when it returns
 	flushing sync.Mutex
 	// writing is held while files of jobs are written, and while they are read for a backup
 	writing sync.Mutex
@@ -77,7 +75,7 @@ func (s *Server) markDirtyLocked(r *jobRecord) {
 	s.store.wake()
 }
 
-// wake has somebody persist what has changed.
+// wake signals runStore.
 func (st *jobStore) wake() {
 	select {
 	case st.changed <- struct{}{}:
@@ -103,8 +101,7 @@ func (s *Server) runStore(done <-chan struct{}) {
 	}
 }
 
-// writeAll writes what has changed, and returns an error if anything could not be written. Jobs that could not be
-// written before have a pause, unless it is urgent.
+// writeAll persists all changes. Unless urgent, it skips jobs that are backing off after a failed write.
 func (s *Server) writeAll(urgent bool) (failed error) {
 	s.store.flushing.Lock()
 	defer s.store.flushing.Unlock()
@@ -154,7 +151,7 @@ func (s *Server) takeWritesLocked(urgent bool) (list []pendingWrite) {
 		}
 		r.dirty = false
 		switch {
-		case !s.mu.jobs.has(r): // it is forgotten
+		case !s.mu.jobs.has(r): // it was removed
 		case !changed:
 			s.releaseOrdersLocked(r, len(r.orders))
 		default:
@@ -171,17 +168,17 @@ func (s *Server) takeWritesLocked(urgent bool) (list []pendingWrite) {
 	return list
 }
 
-// rewriteAfter is how long the state of a job waits that could not be written.
+// rewriteAfter is the backoff after a failed write.
 const rewriteAfter = 10 * time.Second
 
-// finishWrite sends the orders that have waited for the state of a job to be written. If it could not be, it is written anew
-// in a while. The nodes do not wait for a job that is over then, unless another coordinator may go on with it.
+// finishWrite sends the orders that have waited for a write, or schedules its retry. An ended job releases its nodes
+// even after a failure, unless another coordinator might continue it.
 func (s *Server) finishWrite(p pendingWrite, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := p.record
 	r.writing = false
-	if !s.mu.jobs.has(r) { // it is forgotten, or another coordinator leads by now
+	if !s.mu.jobs.has(r) { // it was removed, or another coordinator leads by now
 		return
 	}
 	if err == nil && s.replicated() && r.committed != p.committed {
@@ -201,7 +198,8 @@ func (s *Server) finishWrite(p pendingWrite, err error) {
 	}
 }
 
-// nextWrite returns what is to be written, once. binding says that orders wait for it: see mustPersistFirstLocked.
+// nextWrite returns the unwritten changes, and marks them as written. Replicas are included only if binding orders wait
+// for the write: see mustPersistFirstLocked.
 func (r *jobRecord) nextWrite(binding bool) (p pendingWrite, changed bool) {
 	delivered := r.delivery.result()
 	if r.written.outcome && delivered == r.written.delivered {
@@ -218,7 +216,8 @@ func (r *jobRecord) nextWrite(binding bool) (p pendingWrite, changed bool) {
 		p.state, r.written.state = state, state
 	}
 	if !r.written.manifests && r.machine.Manifest() != nil && r.manifests[0] != nil {
-		p.train, p.test, r.written.manifests = r.manifests[0], r.manifests[1], true
+		p.train, p.test = r.manifests[0], r.manifests[1]
+		r.written.manifests = true
 	}
 	r.written.delivered = delivered
 	p.delivered = delivered.Done
@@ -226,7 +225,8 @@ func (r *jobRecord) nextWrite(binding bool) (p pendingWrite, changed bool) {
 	for _, line := range p.events {
 		r.written.bytes += int64(len(line)) + 1
 	}
-	r.written.events, p.committed = len(r.events), committedState{len(r.events), r.over}
+	r.written.events = len(r.events)
+	p.committed = committedState{len(r.events), r.over}
 	if r.over && !r.written.outcome {
 		p.outcome, r.written.outcome = r.outcome, true
 	}
@@ -250,7 +250,6 @@ type committedState struct {
 	over   bool
 }
 
-// change returns what is to be written.
 func (p pendingWrite) change() (StoreChange, error) {
 	c := StoreChange{Job: string(p.job), Remove: p.gone}
 	if len(p.events) > 0 {
@@ -264,7 +263,8 @@ func (p pendingWrite) change() (StoreChange, error) {
 			return c, err
 		}
 	}
-	for _, f := range []FileWrite{{Name: trainFile, Data: p.train}, {Name: testFile, Data: p.test}, {Name: outcomeFile, Data: outcome}, {Name: stateFile, Data: p.state}} {
+	for _, f := range []FileWrite{{Name: trainFile, Data: p.train}, {Name: testFile, Data: p.test},
+		{Name: outcomeFile, Data: outcome}, {Name: stateFile, Data: p.state}} {
 		if f.Data != nil {
 			c.Files = append(c.Files, f)
 		}

@@ -17,7 +17,7 @@ import (
 
 // exempt lists the directories and files on which no model depends, with the reason. All others are checked.
 var exempt = map[string]string{
-	"coordinator/convergence.go":    "estimates the progress for display",
+	"coordinator/loss.go":    "estimates the progress for display",
 	"datashard/parsebench":          "generates data for a benchmark",
 	"datashard/survey":              "profiles data and drafts a job file, which is an input of training",
 	"internal/chart":                "draws charts",

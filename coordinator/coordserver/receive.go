@@ -1,0 +1,109 @@
+package coordserver
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"parley/coordinator"
+	"parley/internal/param"
+	"parley/internal/rpc"
+	parleyv1 "parley/proto/parley/v1"
+)
+
+func (s *Server) receive(stream parleyv1.Control_SessionServer, x *session) error {
+	var pieces rpc.Reassembler
+	for {
+		m, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		x.messagePending.Store(true)
+		if p := m.GetPiece(); p != nil {
+			err = pieces.Add(p, m)
+		}
+		if err == nil {
+			err = s.handle(x, m)
+		}
+		x.messagePending.Store(false)
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// handle processes one message of an agent. It drops those of a session that has ended.
+func (s *Server) handle(x *session, m *parleyv1.AgentMessage) error {
+	if m.GetDrain() != nil {
+		s.drain(x)
+		return nil
+	}
+	id := jobOf(m)
+	var answer coordinator.Response
+	var news map[param.JobID]coordinator.NodeProgress
+	var err, panicked error
+	switch { // before the lock: it may be large
+	case m.GetHeartbeat() != nil:
+		news = decodeHeartbeat(m.GetHeartbeat())
+	case m.GetDelivered() == nil && m.GetPiece() == nil:
+		panicked = s.catch("", func() { answer, err = decode(m) })
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.mu.nodes.has(x) {
+		return nil
+	}
+	now := s.nowLocked()
+	x.heartbeat.beat(now)
+	switch r := s.mu.jobs.byID[id]; {
+	case m.GetPiece() != nil || err != nil:
+	case m.GetHeartbeat() != nil:
+		x.noteHeartbeat(now, m.GetHeartbeat())
+		s.progressLocked(now, x, news, m.GetHeartbeat().GetStore())
+	case r == nil:
+	case m.GetDelivered() != nil:
+		s.guardLocked(r, func() { s.deliveredLocked(now, r, x, m.GetDelivered()) })
+	case panicked != nil:
+		s.abortLocked(r, panicked)
+	default:
+		if saved := m.GetSaved(); saved != nil {
+			r.bytes = saved.GetBytes()
+		}
+		s.respondLocked(now, r, x, answer)
+	}
+	return err
+}
+
+// respondLocked passes a node's response to its job.
+func (s *Server) respondLocked(now time.Time, r *jobRecord, x *session, answer coordinator.Response) {
+	if slices.Contains(s.mu.nodes.coming, x) { // the jobs must know the node first
+		s.announceJoinsLocked(now)
+	}
+	s.stepLocked(r, func() {
+		before := r.machine.Job()
+		pins := !r.machine.SharesScan()
+		r.machine.Step(now, x.member.Node, answer)
+		if scanned, ok := answer.(coordinator.ScanResponse); ok && pins && r.machine.Job() != before { // the machine has pinned it
+			r.pin(scanned)
+		}
+	})
+	s.releaseLocked()
+}
+
+// progressLocked passes a heartbeat to the jobs that it mentions, and a wait for a data store to all jobs.
+func (s *Server) progressLocked(now time.Time, x *session, news map[param.JobID]coordinator.NodeProgress, store string) {
+	if x.store+store != "" {
+		for _, r := range s.mu.jobs.active {
+			p := news[r.id]
+			p.Store = store
+			news[r.id] = p
+		}
+	}
+	x.store = store
+	for _, id := range slices.Sorted(maps.Keys(news)) {
+		if r := s.mu.jobs.byID[id]; r != nil {
+			s.guardLocked(r, func() { r.machine.Step(now, x.member.Node, news[id]) })
+			s.dispatchLocked(r)
+		}
+	}
+}
