@@ -203,7 +203,7 @@ func printResult(out io.Writer, j *job.Job, r *artifact.Report, resumed bool) er
 		output = shortPath(output)
 	}
 	use, show := "predict", "model show"
-	if j.Model.Topics > 0 {
+	if j.Model.About().HasTopics() {
 		use, show = "transform", "topics"
 	}
 	if j.Method().LossIsResidual {

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/display"
+	"parley/internal/report/explain"
 	"parley/predict"
 	"parley/predict/offline"
 	"parley/predict/scoring"
@@ -126,7 +127,7 @@ func similar(ctx context.Context, path string, corpus predictRows, query string,
 		return nil, err
 	}
 	defer done()
-	if err := offline.RequireTopics(stored); err != nil {
+	if err := explain.RequireTopics(stored); err != nil {
 		return nil, err
 	}
 	m, err := predict.New(stored)

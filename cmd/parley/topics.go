@@ -11,7 +11,6 @@ import (
 	"parley/internal/batch"
 	"parley/internal/display"
 	"parley/internal/report/explain"
-	"parley/predict/offline"
 	"parley/predict/scoring"
 )
 
@@ -84,7 +83,7 @@ cannot be read.`,
 			return err
 		}
 		defer done()
-		if err := offline.RequireTopics(m); err != nil {
+		if err := explain.RequireTopics(m); err != nil {
 			return err
 		}
 		topics, err := explain.Topics(m, top)

@@ -23,7 +23,7 @@ func TensorsOf(l *kind.Layout) (tensors []Tensor) {
 func (m *Model) Sizes() kind.ModelSizes {
 	s := kind.ModelSizes{Columns: m.Columns, Classes: len(m.Labels), Layers: []int{int(m.Columns)}}
 	for _, t := range m.Tensors {
-		s.Read(t.Name, t.Shape)
+		s.Read(kind.Of(m.Kind), t.Name, t.Shape)
 	}
 	if len(s.Layers) < 2 {
 		s.Layers = nil

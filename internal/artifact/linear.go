@@ -34,6 +34,17 @@ func (m *Model) IsLinear() bool {
 		outputs > 0 && slices.Equal(weights.Shape, []int64{outputs, m.Columns})
 }
 
+// IsAdditive reports whether m has the effects of curves and pairs, beside its weights.
+func (m *Model) IsAdditive() bool { return m.Sizes().Effects > 0 }
+
+// RefuseAdditive returns an Invalid error for an additive model, of which something is not possible.
+func (m *Model) RefuseAdditive(what, instead string) error {
+	if !m.IsAdditive() {
+		return nil
+	}
+	return param.Errorf(param.Invalid, "%s, and this is an additive model, with curves: %s", what, instead)
+}
+
 // Linear opens the parameters. The error is param.Invalid where IsLinear does not
 // hold, param.Corrupt for a corrupt file. The caller closes what is returned.
 func (m *Model) Linear() (*Linear, error) {

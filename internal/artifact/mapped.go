@@ -35,8 +35,7 @@ func (p *mappedPart) id(i int) uint32 { return binary.LittleEndian.Uint32(p.ids[
 
 // IsLarge reports whether predictions are made from the mapped files, and not from parameters in memory.
 func (m *Model) IsLarge() bool {
-	l := m.Layout()
-	return m.Sparse != nil || l.Keys()-uint64(l.Tail) > plan.MaxSmallKeys && !kind.Of(m.Kind).Dense
+	return m.Sparse != nil || m.Layout().TailKey() > plan.MaxSmallKeys && !kind.Of(m.Kind).Dense
 }
 
 // Map maps the parameter files. They are released by Close, or when the result is collected.
@@ -277,7 +276,7 @@ func (p *Mapped) stored(columns []uint32, rows []float32, lo, hi uint32, size in
 
 // readTensor sets dst to the little-endian elements of a tensor from one on, as a dense file has them.
 func (p *Mapped) readTensor(dst []byte, name string, from int64) error {
-	t, l := tensorNamed(p.layout, name), p.layout
+	t, l := p.layout.Tensor(name), p.layout
 	put := func(element int64, x float32) {
 		if at := 4 * (element - from); 0 <= at && at < int64(len(dst)) {
 			binary.LittleEndian.PutUint32(dst[at:], math.Float32bits(x))

@@ -50,19 +50,19 @@ const (
 const Format = 5
 
 func (m *Model) format() int {
-	if m.IsAdditive() {
-		return 5
+	format := 1
+	switch {
+	case m.Sparse != nil:
+		format = 4
+	case m.Threshold != nil:
+		format = 3
+	case len(m.Centers) > 0:
+		format = 2
 	}
-	if m.Sparse != nil {
-		return 4
+	for _, t := range m.Layout().Tensors {
+		format = max(format, t.Format)
 	}
-	if m.Threshold != nil {
-		return 3
-	}
-	if len(m.Centers) > 0 {
-		return 2
-	}
-	return 1
+	return format
 }
 
 // ModelDescription is a model as the coordinator describes it to nodes, while its parameters are on the

@@ -118,7 +118,7 @@ func (m *Model) writeRoot(dir string, tail []float32) (err error) {
 			if t.Name == hashesTensor {
 				err = to.uint32s(m.partHashes())
 			} else {
-				err = to.Float32(tail[tensorNamed(layout, t.Name).First:][:t.Elements()])
+				err = to.Float32(tail[layout.Tensor(t.Name).First:][:t.Elements()])
 			}
 		}
 		return err // a Writer keeps its first error
@@ -147,8 +147,4 @@ func (m *Model) denseSHA256() (string, error) {
 	sum := sha256.New()
 	err := m.WriteDense(sum)
 	return hex.EncodeToString(sum.Sum(nil)), err
-}
-
-func tensorNamed(l *kind.Layout, name string) *kind.Tensor {
-	return &l.Tensors[slices.IndexFunc(l.Tensors, func(t kind.Tensor) bool { return t.Name == name })]
 }

@@ -14,9 +14,8 @@ func (m *Model) Earlier() (e *feature.WarmStartModel, err error) {
 	if err := m.RefuseAdditive("a warm start needs a model with one weight for each column", "train the initial model with gam: false and without spline and monotone, or remove model.init"); err != nil {
 		return nil, err
 	}
-	sizes := m.Sizes()
 	e = &feature.WarmStartModel{Columns: m.Columns, ZeroBased: m.ZeroBased, Labels: m.Labels, LabelNames: m.LabelNames, Clip: m.Clip,
-		FixedFields: sizes.Layers != nil && sizes.Factors > 0}
+		FixedFields: m.Layout().Tensor("embeddings") != nil}
 	if hash := m.Files[TransformFile]; hash != "" {
 		if err := verifyFile(filepath.Join(m.dir, TransformFile), hash); err != nil {
 			return nil, param.Errorf(param.Corrupt, "%w", err)

@@ -69,7 +69,8 @@ func (m *Model) checkCompatible(to *Model, named bool) error {
 		return param.Errorf(param.Invalid, "%s has %d factors per feature, but the job's model.rank is %d: use a model of the same rank", m.dir, was.Factors, is.Factors)
 	}
 	if was.Components != is.Components {
-		return param.Errorf(param.Invalid, "%s has %d topics, but the job's model.topics is %d: set it to %[2]d", m.dir, was.Components, is.Components)
+		return param.Errorf(param.Invalid, "%s has %d %ss, but the job's model.%[3]ss is %d: set it to %[2]d",
+			m.dir, was.Components, kind.Of(m.Kind).Component, is.Components)
 	}
 	if has := m.Files[VocabularyFile] != ""; has != named {
 		with, without := "the columns of "+m.dir+" have names", "those of the data have none"
@@ -106,7 +107,7 @@ func (b *WarmStart) match(to *Model, vocabulary []byte) error {
 // error is param.Invalid for keys beyond the last one.
 func (b *WarmStart) Set(values []float32, lo param.Key) error {
 	l := b.layout
-	end, hi := param.Key(l.Columns)*param.Key(l.Width), lo+param.Key(len(values))
+	end, hi := l.TailKey(), lo+param.Key(len(values))
 	if hi > param.Key(l.Keys()) {
 		return param.Errorf(param.Invalid, "parameters %v are outside a model of %d columns", param.Span{Lo: lo, Hi: hi}, l.Columns)
 	}

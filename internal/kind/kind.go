@@ -72,6 +72,8 @@ type Kind struct {
 	// Component names the parts of a model that consists of several alike, such as "topic". Its first tensor
 	// has a row for each, and its vectors have an element for each.
 	Component string
+	// EmptyVector describes the vector of a row without known features, if that is not 0.
+	EmptyVector string
 	// Dense says that the model is used as a whole, so it is never stored sparsely or mapped.
 	Dense bool
 	// RandomInit says that a mini-batch method starts from random parameters, so that unused ones are not 0.
@@ -79,6 +81,11 @@ type Kind struct {
 	// OwnTail says that the parameters behind the last column have a range of their own, which every
 	// round of a mini-batch method pulls and pushes.
 	OwnTail bool
+	// OverfitsTrends says that the model would fit one-off events with the weak trend of a datetime feature.
+	OverfitsTrends bool
+	// EagerL2Keys is the size up to which a round touches most parameters, and LegacyMaxKeys the limit on the size
+	// before compat.WideModels. 0 selects the defaults of package plan.
+	EagerL2Keys, LegacyMaxKeys uint64
 
 	// tensors returns what the parameters are, in the order of their keys: first the
 	// tensors that have keys of every column, then those behind the last column. With nil
@@ -150,6 +157,9 @@ func With(key string) []string {
 
 // Supervised reports whether the kind learns from labels.
 func (k *Kind) Supervised() bool { return len(k.Losses) > 0 }
+
+// HasTopics reports whether the components of the model are topics, which have terms.
+func (k *Kind) HasTopics() bool { return k.Component == "topic" }
 
 // IsConvex reports whether the methods that find the optimum to many digits can train the
 // model: its loss is convex in the parameters. (Trainers round the corner of hinge for them.)

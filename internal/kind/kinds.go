@@ -1,6 +1,9 @@
 package kind
 
-import "fmt"
+import (
+	"fmt"
+	"math"
+)
 
 // deepRates are the rates of networks: those that other tools have as defaults.
 var deepRates = map[string]float64{"adagrad": 0.01, "sgd": 0.1, "momentum": 0.01, "adam": 0.001}
@@ -41,16 +44,17 @@ var kinds = []Kind{
 
 	{Name: "mlp", For: "neural networks", Losses: []string{"softmax", "logistic", "mse", "poisson"}, tensors: layerTensors,
 		Keys:       map[string]string{"layers": Optional, "hidden": Optional, "activation": "relu", "initial": "", "dropout": Optional, "weight_decay": Optional, "class_weight": Optional, "threshold": Optional},
-		RandomInit: true, OwnTail: true, FewRows: FewNetworkRows,
+		RandomInit: true, OwnTail: true, FewRows: FewNetworkRows, EagerL2Keys: 1 << 23, OverfitsTrends: true,
 		Optimizer: "adam", Rates: deepRates, Gradients: true, Batch: 32, Workers: 4, // a round is a step, of the batches of all workers
 		Refuses: notConvex("mlp", "all weights would start at 0 and stay identical", "adam")},
 
 	{Name: "wide_deep", For: "networks on embeddings", Streams: true, Losses: []string{"logistic", "softmax", "mse", "poisson"}, tensors: embeddedTensors,
 		Keys: map[string]string{"layers": "64 32", "activation": "relu", "initial": "", "dropout": Optional, "weight_decay": Optional, "class_weight": Optional, "threshold": Optional,
 			"dim": "8", "init_scale": "0.01", "fm": Optional, "min_count": Optional, "ttl": Optional},
-		RandomInit: true, OwnTail: true, FewRows: FewNetworkRows,
+		RandomInit: true, OwnTail: true, FewRows: FewNetworkRows, EagerL2Keys: 1 << 23, OverfitsTrends: true,
 		Optimizer: "adam", Rates: deepRates, Gradients: true, Batch: 128, Workers: 4, // rows have few nonzeros: more of them make a round worth its messages
-		Refuses: notConvex("wide_deep", "all weights would start at 0 and stay identical", "adam")},
+		LegacyMaxKeys: math.MaxUint32,
+		Refuses:       notConvex("wide_deep", "all weights would start at 0 and stay identical", "adam")},
 
 	{Name: "lsi", For: "topics", Component: "topic", Dense: true, Method: "lanczos", tensors: topicTensors,
 		Keys:    map[string]string{"topics": "100", "tolerance": "1e-6", "block": "16", "passes": "200"},
@@ -58,7 +62,7 @@ var kinds = []Kind{
 
 	{Name: "lda", For: "topics", Component: "topic", Dense: true, Streams: true, Method: "online_em", tensors: dirichletTensors, Values: TermCounts, Metrics: []string{"perplexity"}, MeasuredRows: 512, OwnTail: true,
 		Keys:         map[string]string{"topics": "100", "alpha": Optional, "eta": Optional, "tolerance": Optional, "passes": "100"},
-		TrainingKeys: []string{"model.init", "run.batch", "run.stop"}, Workers: 4},
+		TrainingKeys: []string{"model.init", "run.batch", "run.stop"}, Workers: 4, EmptyVector: "equal shares"},
 
 	{Name: "nmf", For: "topics", Component: "topic", Dense: true, Method: "hals", tensors: factorizationTensors, Values: Nonnegative, Metrics: []string{"explained"},
 		Keys:         map[string]string{"topics": "100", "tolerance": "1e-5", "passes": "500"},
@@ -71,15 +75,15 @@ var methods = []Method{
 	{Name: "minibatch", Loss: "progressive loss", LossMetric: "progressive_loss"},
 
 	optimizer(Method{Name: "lbfgs", Epochs: 500, Tolerance: 1e-6, AlignKeys: 16}),
-	optimizer(Method{Name: "newton", Epochs: 500, Tolerance: 1e-6, AlignKeys: 256}),      // a model of optim.ExactHessianKeys parameters has one range
-	optimizer(Method{Name: "gibbs", Epochs: 10_000, SelfTuning: true, AlignColumns: 16}), // a sweep takes a pass for each group of columns
+	optimizer(Method{Name: "newton", Epochs: 500, Tolerance: 1e-6, AlignKeys: 256}),                        // a model of optim.ExactHessianKeys parameters has one range
+	optimizer(Method{Name: "gibbs", Epochs: 10_000, Stochastic: true, SelfTuning: true, AlignColumns: 16}), // a sweep takes a pass for each group of columns
 	optimizer(Method{Name: "stagewise", Epochs: 500, Tolerance: 1e-6, SelfTuning: true, AlignColumns: 16}),
 	// model.inference selects it, in place of newton. All its parameters are in one range.
-	{Name: "irls", Optimizer: true, Rounds: 1, Epochs: 500, Workers: 4, Tolerance: 1e-6, AlignKeys: 2 * MaxInferenceColumns, Loss: "training loss", LossMetric: "loss"},
+	{Name: "irls", Optimizer: true, Unscaled: true, Rounds: 1, Epochs: 500, Workers: 4, Tolerance: 1e-6, AlignKeys: 2 * MaxInferenceColumns, Loss: "training loss", LossMetric: "loss"},
 
 	{Name: "additive", Optimizer: true, Rounds: 1, Tolerance: 1e-3, AlignKeys: 1 << 30, Loss: "training loss", LossMetric: "loss"}, // it has one range
 	{Name: "lanczos", Rounds: 3, AlignColumns: 256, Loss: "largest residual", LossMetric: "residual", LossAtEnd: true, LossIsResidual: true},
-	{Name: "online_em", Loss: "log perplexity", LossMetric: "progressive_loss"},
+	{Name: "online_em", Loss: "log perplexity", LossMetric: "progressive_loss", StreamBatch: BatchGrowth{Min: 32, Divisor: 128}},
 	{Name: "hals", Rounds: 1, AlignColumns: 64, Loss: "training loss", LossMetric: "loss"},
 }
 

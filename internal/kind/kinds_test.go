@@ -81,7 +81,7 @@ func TestRead(t *testing.T) {
 		read := ModelSizes{Columns: some.Columns, Classes: some.Classes, Layers: []int{11}}
 		want := k.Layout(some).Stored()
 		for _, x := range want {
-			read.Read(x.Name, x.Shape)
+			read.Read(&k, x.Name, x.Shape)
 		}
 		got := k.Layout(read).Stored()
 		if !slices.EqualFunc(want, got, func(a, b Tensor) bool { return a.Name == b.Name && slices.Equal(a.Shape, b.Shape) }) {

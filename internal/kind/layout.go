@@ -3,6 +3,8 @@ package kind
 import (
 	"cmp"
 	"slices"
+
+	"parley/internal/param"
 )
 
 // Layout says where the parameters of a model are: on the servers, which know keys, and
@@ -48,4 +50,15 @@ func (l *Layout) Stored() []Tensor {
 	stored := slices.DeleteFunc(slices.Clone(l.Tensors), func(t Tensor) bool { return t.Name == "" })
 	slices.SortFunc(stored, func(a, b Tensor) int { return cmp.Compare(a.Name, b.Name) })
 	return stored
+}
+
+// TailKey returns the first key behind those of the columns.
+func (l *Layout) TailKey() param.Key { return param.Key(l.Columns) * param.Key(l.Width) }
+
+// Tensor returns the tensor of a name, or nil.
+func (l *Layout) Tensor(name string) *Tensor {
+	if i := slices.IndexFunc(l.Tensors, func(t Tensor) bool { return t.Name == name }); i >= 0 {
+		return &l.Tensors[i]
+	}
+	return nil
 }

@@ -13,6 +13,12 @@ type Method struct {
 	Optimizer bool
 	// SelfTuning marks an Optimizer that chooses the regularization strength itself.
 	SelfTuning bool
+	// Stochastic says that each epoch draws new parameters, so that the loss does not converge.
+	Stochastic bool
+	// Unscaled says that the method solves in float64, so rows and labels are only centered. Scales would round them once more.
+	Unscaled bool
+	// StreamBatch keeps the first batches of a stream small, for a method that learns only between rounds.
+	StreamBatch BatchGrowth
 
 	// Epochs, Workers and Tolerance are the defaults of these keys below run. 0 leaves the
 	// default that all jobs have. Only methods with a Tolerance use run.tolerance.
@@ -35,6 +41,9 @@ type Method struct {
 	// LossIsResidual says that training ends when this number is below model.tolerance.
 	LossIsResidual bool
 }
+
+// BatchGrowth bounds a batch by the rows that its worker has learned over Divisor, but not below Min.
+type BatchGrowth struct{ Min, Divisor int64 }
 
 // MethodFor returns the training method of a job with this model kind and an optimizer.kind.
 func (k *Kind) MethodFor(optimizer string) *Method {

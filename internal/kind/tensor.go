@@ -11,7 +11,7 @@ type ModelSizes struct {
 	Classes    int   // different labels of the rows
 	Factors    int   // numbers that a column has beside its weight: model.rank or model.dim
 	Outputs    int   // classes of a factorization machine with the softmax loss, else 0
-	Components int   // model.topics
+	Components int   // see Kind.Component
 	Effects    int   // of the curves and pairs of an additive model, for each output
 	Layers     []int // units from the inputs, which are the columns, to the outputs
 }
@@ -30,6 +30,8 @@ type Tensor struct {
 	Across bool
 	// First is the first of its keys: within each column, or behind the last column.
 	First int
+	// Format is the lowest version of model.json that may have the tensor, or 0 for any.
+	Format int
 }
 
 // Elements returns the number of values.
@@ -80,7 +82,9 @@ func (s ModelSizes) withEffects(weights Tensor, outputs int) []Tensor {
 	if s.Effects == 0 {
 		return []Tensor{weights, behind("bias", outputs)}
 	}
-	return []Tensor{weights, behind("effects", s.Effects, outputs), behind("bias", outputs)}
+	effects := behind("effects", s.Effects, outputs)
+	effects.Format = 5
+	return []Tensor{weights, effects, behind("bias", outputs)}
 }
 
 // factorTensors are those of a factorization machine. The bias is the weight of one more
@@ -143,7 +147,7 @@ func laterLayers(l []int) (tensors []Tensor) {
 
 // Read takes a size from a tensor of a parameter file, if its shape has one that nothing
 // else says. Layers have to be read in their order, onto one that has the inputs.
-func (s *ModelSizes) Read(name string, shape []int64) {
+func (s *ModelSizes) Read(k *Kind, name string, shape []int64) {
 	switch {
 	case len(shape) == 2 && (name == "factors" || name == "embeddings"):
 		s.Factors = int(shape[1])
@@ -151,7 +155,7 @@ func (s *ModelSizes) Read(name string, shape []int64) {
 		s.Effects = int(shape[0])
 	case len(shape) == 3 && name == "factors":
 		s.Outputs, s.Factors = int(shape[1]), int(shape[2])
-	case len(shape) == 2 && (name == "components" || name == "topics"):
+	case len(shape) == 2 && k.Component != "" && name == k.tensors(*s)[0].Name:
 		s.Components = int(shape[0])
 	case len(shape) == 1 && strings.HasPrefix(name, "layer"):
 		s.Layers = append(s.Layers, int(shape[0]))

@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// maxMethods bounds the methods that a type declares.
+const maxMethods = 100
+
 // check returns what is wrong with the packages, a message each, in order. A
 // message says where the fault is, what is wrong and what to do.
 func check(packages []*pkg) []string {
@@ -24,6 +27,11 @@ func check(packages []*pkg) []string {
 		for path, where := range p.testImports {
 			if fault := checkModule(p.path, path, true); fault != "" {
 				faults = append(faults, fmt.Sprintf("%s: %s", where, fault))
+			}
+		}
+		for name, n := range p.methods {
+			if n > maxMethods {
+				faults = append(faults, fmt.Sprintf("%s.%s has %d methods, more than %d: give a part of its state a type of its own", p.path, name, n, maxMethods))
 			}
 		}
 		faults = append(faults, checkUses(p, used)...)

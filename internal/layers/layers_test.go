@@ -2,6 +2,7 @@
 // layers: no import between top-level folders runs upwards, cores know no sockets
 // and no clocks, and every third-party module has its users and its reason.
 // table_test.go is the table; check_test.go compares the module with it.
+// kinds_test.go keeps the code of each model kind in that kind's packages.
 //
 // The test reads source files rather than asking the go command, so that it
 // sees the files of every platform at once.
@@ -9,6 +10,7 @@ package layers
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -21,7 +23,7 @@ func TestModuleKeepsItsLayers(t *testing.T) {
 	if len(packages) < 5 {
 		t.Fatalf("found %d packages: the test looks in the wrong place", len(packages))
 	}
-	for _, fault := range append(check(packages), checkTable(packages)...) {
+	for _, fault := range slices.Concat(check(packages), checkTable(packages), checkKinds(packages, kindExceptions)) {
 		t.Error(fault)
 	}
 }
@@ -69,6 +71,8 @@ func TestCheckFinds(t *testing.T) {
 		"not the package":  {source("ps", `var time struct{ Now int }; var _ = time.Now`), ""},
 		"clock in driver":  {source("ps/psserver", `import "time"; var _ = time.Now`), ""},
 		"exit":             {source("node", `import "os"; func f() { os.Exit(1) }`), "os.Exit"},
+		"100 methods":      {source("ps", strings.Repeat("func (*T) f() {};", 100)), ""},
+		"101 methods":      {source("ps", strings.Repeat("func (*T[X]) f() {};", 100)+"func (T[X]) g() {}"), "ps.T has 101 methods"},
 		"exit in cmd":      {source("cmd/parley", `import "os"; func f() { os.Exit(1) }`), ""},
 	} {
 		faults := check([]*pkg{test.pkg})

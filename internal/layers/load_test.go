@@ -6,6 +6,7 @@ import (
 	"go/build/constraint"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"path"
 	"strconv"
@@ -18,6 +19,8 @@ type pkg struct {
 	imports     map[string]string // where each path is imported first, file:line
 	testImports map[string]string // of the tests
 	uses        []use
+	methods     map[string]int // by the name of their type
+	kindChecks  []kindCheck
 }
 
 // use is a mention of a name of an imported package.
@@ -94,6 +97,12 @@ func (p *pkg) parse(name string, text []byte) error {
 		return nil
 	}
 	ast.Inspect(file, func(n ast.Node) bool {
+		if f, ok := n.(*ast.FuncDecl); ok && f.Recv != nil {
+			p.countMethod(f)
+		}
+		for _, word := range kindWords(n) {
+			p.kindChecks = append(p.kindChecks, kindCheck{word, where(n)})
+		}
 		s, ok := n.(*ast.SelectorExpr)
 		if !ok {
 			return true
@@ -104,6 +113,14 @@ func (p *pkg) parse(name string, text []byte) error {
 		return true
 	})
 	return nil
+}
+
+func (p *pkg) countMethod(f *ast.FuncDecl) {
+	name, _, _ := strings.Cut(types.ExprString(f.Recv.List[0].Type), "[")
+	if p.methods == nil {
+		p.methods = map[string]int{}
+	}
+	p.methods[strings.TrimPrefix(name, "*")]++
 }
 
 func (p *pkg) addImport(test bool, path, where string) {

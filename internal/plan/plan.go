@@ -60,7 +60,7 @@ func newPlan(j *job.Job, train *Manifest, data *dataHash, kept []int64) *Plan {
 	p := &Plan{Job: j, Train: train, data: data, kept: kept, Layers: LayersFor(j, train)}
 	p.firstPermutation = sync.OnceValue(func() []param.ShardID { return p.permutation(0) })
 	m := &j.Model
-	p.Layout = m.About().Layout(p.Sizes())
+	p.Layout = m.Layout(train.Columns, max(1, len(train.Labels)), p.Layers)
 	p.Width = p.Layout.Width
 	p.Scaling = scaling.New(j, train.Statistics, scaling.ShapeOf(p.Layout, train.Fields, m.FM), train.LabelRows())
 	p.Whole = p.Layers.whole(m)
@@ -85,12 +85,6 @@ func newPlan(j *job.Job, train *Manifest, data *dataHash, kept []int64) *Plan {
 		p.PerEpoch, p.Rounds = Endless, Endless
 	}
 	return p
-}
-
-// Sizes returns the numbers that the shapes of the model's tensors follow from.
-func (p *Plan) Sizes() kind.ModelSizes {
-	m := &p.Job.Model
-	return kind.ModelSizes{Columns: p.Train.Columns, Classes: max(1, len(p.Train.Labels)), Factors: m.Rank + m.Dim, Outputs: m.Outputs, Components: m.Topics, Effects: m.Basis.Effects(), Layers: p.Layers}
 }
 
 // Penalized returns the end of the keys that l2 is for.

@@ -1,7 +1,7 @@
 package plan
 
 import (
-	"math"
+	"cmp"
 
 	"parley/internal/compat"
 	"parley/internal/job"
@@ -16,8 +16,6 @@ const (
 	MaxKeys = 1 << 40
 	// MaxDenseKeys bounds the parameters of a model that needs memory for all of them, and of a dense file.
 	MaxDenseKeys = 1 << 28
-	// maxLegacyEmbeddings is MaxDenseKeys of a legacy wide_deep job.
-	maxLegacyEmbeddings = math.MaxUint32
 	// MaxSmallKeys is the size up to which a model's file is dense, and is read and not mapped.
 	MaxSmallKeys = 1 << 24
 )
@@ -32,8 +30,8 @@ const (
 )
 
 func (p *Plan) maxDenseKeys() param.Key {
-	if p.Job.Model.Dim > 0 && !p.Job.Has(compat.WideModels) {
-		return maxLegacyEmbeddings
+	if limit := p.Job.Model.About().LegacyMaxKeys; limit > 0 && !p.Job.Has(compat.WideModels) {
+		return param.Key(limit)
 	}
 	return MaxDenseKeys + 1 // and a bias
 }
@@ -106,11 +104,8 @@ func (p *Plan) leastRanges(end param.Key, times int64) int {
 }
 
 // DefersL2 reports whether the servers apply the L2 penalty of untouched parameters when these are next
-// read, for a mini-batch method whose penalty is on so many. Below these sizes most are touched in a round anyway.
+// read, for a mini-batch method whose penalty is on so many.
 func DefersL2(j *job.Job, penalized param.Key) bool {
-	least := param.Key(1<<20 + 1)
-	if j.Model.IsNetwork() {
-		least = rangeKeys
-	}
+	least := param.Key(cmp.Or(j.Model.About().EagerL2Keys, 1<<20+1))
 	return j.Has(compat.WideModels) && j.Run.Consistency == "bsp" && penalized > least
 }

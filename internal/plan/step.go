@@ -23,8 +23,7 @@ type Step struct {
 const (
 	// A segment or a step has at most 1/growth of the rows before it.
 	growth = 4
-	// A batch of local steps has at most 1/batchGrowth of the rows that its worker has learned. Topic models
-	// learn only between rounds, and have smaller ones.
+	// A batch of local steps has at most 1/batchGrowth of the rows that its worker has learned.
 	batchGrowth, minStreamBatch = 16, 16
 	minSegmentRows, minStepRows = 8192, 256
 	// These bound what a step has for each worker: its rows are in memory, and nothing is published during it.
@@ -52,8 +51,8 @@ func (p *Plan) RowValues() int64 {
 func (p *Plan) NextStep(segment, rows int64, first int, learned int64, round param.Round) Step {
 	workers, batch := int64(p.Job.Run.Workers), int64(p.Job.Run.Batch)
 	most := workers * min(maxStepRows, maxStepValues/p.RowValues(), maxStepRounds*batch)
-	if p.Job.Model.Topics > 0 {
-		batch = min(batch, max(2*minStreamBatch, learned/workers/batchGrowth/8))
+	if g := p.Job.Method().StreamBatch; g.Divisor > 0 {
+		batch = min(batch, max(g.Min, learned/workers/g.Divisor))
 	} else if p.Job.TakesLocalSteps() {
 		batch = min(batch, max(minStreamBatch, learned/workers/batchGrowth))
 	}

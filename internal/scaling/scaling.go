@@ -77,7 +77,7 @@ func New(j *job.Job, stats *Statistics, shape Shape, labels []int64) *Scaling {
 	freeBias := !(m.RawPenalty && m.PenalizeBias) || s.RawPenalty && centersDespitePenalty(j, stats)
 	unscaled := m.RawPenalty && !s.RawPenalty
 	switch {
-	case m.Inference: // its float64 solves need no scales, which would round the values once more
+	case j.Method().Unscaled:
 		s.Columns = centersOnly(stats.Columns)
 	case !unscaled:
 		s.Columns, s.Rest = stats.Columns, stats.Rest
@@ -116,7 +116,7 @@ func (s *Scaling) scaleLabel(j *job.Job, stats *Statistics, labels []int64, free
 			s.LabelScale = stats.Spread
 		}
 		s.Smoothing = float64(m.Quantile*(1-m.Quantile)) / 2 * stats.Spread / s.LabelScale
-	case loss.Labels == objective.Numbers && m.Inference:
+	case loss.Labels == objective.Numbers && j.Method().Unscaled:
 		s.LabelCenter = float64(float32(stats.LabelMean))
 	case loss.Labels == objective.Numbers:
 		if stats.LabelDeviation > 0 && (!unscaled || m.L1 == 0 && j.Optimizer.Kind != "ftrl" && m.About().IsConvex()) {
@@ -129,7 +129,7 @@ func (s *Scaling) scaleLabel(j *job.Job, stats *Statistics, labels []int64, free
 
 // exemptCurves leaves the columns of an additive model's curves as they are, since knots are in their units.
 func (s *Scaling) exemptCurves(b *basis.Basis) {
-	if !b.HasTerms() {
+	if b == nil {
 		return
 	}
 	s.Kept = slices.DeleteFunc(s.Kept, func(c Center) bool { return b.HasCurve(c.Column) })

@@ -69,7 +69,7 @@ func squaredCorrelation(rows *batch.CSR, column uint32, classes bool) float64 {
 // It would use them to fit passing events, such as a day of bad weather. Validation rows share these
 // events, so no search notices, and later rows get the last slope extrapolated.
 func (s *Statistics) Withheld(m *job.Model) []uint32 {
-	if s == nil || !m.IsNetwork() || m.Init != "" {
+	if s == nil || !m.About().OverfitsTrends || m.Init != "" {
 		return nil
 	}
 	return s.WeakTrends

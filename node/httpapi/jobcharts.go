@@ -13,6 +13,7 @@ import (
 	"parley/coordinator/report"
 	"parley/internal/artifact"
 	"parley/internal/chart"
+	"parley/internal/kind"
 	"parley/internal/param"
 )
 
@@ -38,17 +39,16 @@ func (p *jobView) FullBatch() bool {
 	return slices.ContainsFunc([]string{"loss", "search_loss", "residual"}, func(name string) bool { return p.History.Curves[name] != nil })
 }
 
+// Method returns the job's training method.
+func (p *jobView) Method() *kind.Method { return kind.Of(p.Job.Kind).MethodFor(p.Job.Method) }
+
 // LossName says what the job's loss is.
 func (p *jobView) LossName() string {
-	switch {
-	case p.Job.Kind == "lsi":
-		return "Largest residual"
-	case p.Job.Kind == "lda":
-		return "Log perplexity"
-	case p.FullBatch():
+	if p.FullBatch() && !p.Method().FullBatch() { // an older coordinator has not recorded the method
 		return "Training loss"
 	}
-	return "Progressive loss"
+	name := p.Method().Loss
+	return strings.ToUpper(name[:1]) + name[1:]
 }
 
 // Loss returns the job's loss, or nil. That of lsi is taken from its curve, since its last pass reports 0.
@@ -69,7 +69,7 @@ func (p *jobView) Ending() string {
 		return "reached the limit"
 	case epochs >= p.Job.Epochs:
 		return ""
-	case p.Job.Method == "gibbs":
+	case p.Method().Stochastic:
 		return "chosen automatically"
 	case p.FullBatch():
 		return "converged"
@@ -87,7 +87,7 @@ func (p *jobView) lossCurves() (note string, series []chart.Series) {
 		first++
 	}
 	note = "At the last accepted step, without the penalty. It can rise when the regularization changes."
-	if p.Job.Method == "gibbs" {
+	if p.Method().Stochastic {
 		note = "Each epoch draws new parameters, so the loss does not fall steadily."
 	}
 	return note, []chart.Series{line("final fit", final[first:]), line("tuning, on part of the rows", search), line("first fit", final[:first])}

@@ -13,6 +13,7 @@ import (
 
 	"parley/internal/artifact"
 	"parley/internal/chart"
+	"parley/internal/kind"
 	"parley/internal/param"
 	"parley/internal/report/effects"
 	"parley/internal/report/explain"
@@ -120,11 +121,7 @@ func (a *api) copyModel(ctx context.Context, id, dir string) (*artifact.Model, e
 }
 
 func (v *modelView) draw(m *artifact.Model) error {
-	j, err := m.MadeBy()
-	if err != nil {
-		return err
-	}
-	if j.Model.Topics == 0 {
+	if !kind.Of(m.Kind).HasTopics() {
 		effects, err := effects.Read(m)
 		if err == nil {
 			v.Effects = effects.Parts()

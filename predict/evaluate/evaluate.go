@@ -175,8 +175,8 @@ func (e *Evaluator) readBaseline(m *artifact.Model) error {
 	}
 	switch {
 	case text != nil:
-	case m.Sizes().Components > 0:
-		e.warn(NoBaseline, "drift is not measured: topic models store no statistics of their training data")
+	case !kind.Of(m.Kind).Supervised():
+		e.warn(NoBaseline, "drift is not measured: %s models store no statistics of their training data", kind.Of(m.Kind).Component)
 	default:
 		e.warn(NoBaseline, "drift is not measured: the model has no statistics of its training data, because an older version of Parley trained it or its sparse features are hashed")
 	}

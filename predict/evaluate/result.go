@@ -145,8 +145,8 @@ func (e *Evaluator) warningsOf(a *Accumulator) []param.Warning {
 		add("unlike_metrics", "the two models define %s differently, so no difference is given: compare them by another metric",
 			strings.Join(a.unlikeMetrics(), ", "))
 	}
-	if other := e.options.Against; other != nil && m.Dim > 0 && !sameTerms(m.Stored, other.Stored) {
-		add("other_vocabulary", "the two topic models have different vocabularies or term weights, so their metrics are not comparable")
+	if other := e.options.Against; other != nil && !m.Job.Model.About().Supervised() && !sameTerms(m.Stored, other.Stored) {
+		add("other_vocabulary", "the two %s models have different vocabularies or term weights, so their metrics are not comparable", m.Job.Model.About().Component)
 	}
 	return all
 }

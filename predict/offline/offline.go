@@ -102,14 +102,6 @@ func (d *Dataset) Vectors(ctx context.Context, s *predict.Scorer, f func(vectors
 	})
 }
 
-// RequireTopics returns an Invalid error unless m is a topic model.
-func RequireTopics(m *artifact.Model) error {
-	if m.Sizes().Components == 0 {
-		return param.Errorf(param.Invalid, "%s is a %s model, which has no topics: use one of kind lsi, lda or nmf", m.Dir(), m.Kind)
-	}
-	return nil
-}
-
 // Source returns a source that reads labelled rows with the format and the feature transform of a model's
 // training data. The caller sets its Path.
 func Source(m *artifact.Model) (s datashard.Source, err error) {

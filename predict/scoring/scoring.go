@@ -10,6 +10,7 @@
 package scoring
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 
 	"parley/internal/kind"
 	"parley/internal/param"
+	"parley/internal/report/explain"
 	"parley/predict"
 	"parley/predict/offline"
 )
@@ -73,7 +75,7 @@ func (o *Options) Check(s *predict.Scorer) error {
 	case o.Vectors && s.Output == predict.Vector:
 		return nil
 	case o.Vectors:
-		return offline.RequireTopics(m)
+		return explain.RequireTopics(m)
 	case s.Output == predict.Vector:
 		return param.Errorf(param.Invalid, "%s is an %s model, which makes no predictions: use parley transform to get document vectors", m.Dir(), m.Kind)
 	case t != nil && !binary:
@@ -191,10 +193,7 @@ func (s *scorer) score(dst *predict.Scores, b *offline.Batch) error {
 func (s *scorer) result(n offline.Notes) *Result {
 	r := &Result{Rows: s.data.Rows, BadRows: n.Bad, Warnings: append([]string{}, s.data.Warnings(n)...)}
 	if s.Vectors && n.Empty > 0 {
-		vector := "0"
-		if s.data.Model.Kind == "lda" {
-			vector = "equal shares"
-		}
+		vector := cmp.Or(s.model.Job.Model.About().EmptyVector, "0")
 		r.Warnings = append(r.Warnings, fmt.Sprintf("%d of %d documents have no terms in the model's vocabulary: their vectors are %s", n.Empty, r.Rows, vector))
 	}
 	return r

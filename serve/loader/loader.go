@@ -12,6 +12,7 @@ import (
 	"parley/datashard"
 	"parley/internal/job"
 	"parley/internal/param"
+	"parley/internal/report/explain"
 	"parley/internal/require"
 	"parley/predict"
 	"parley/predict/evaluate"
@@ -74,7 +75,7 @@ func (l Loader) Load(ctx context.Context) (m serve.Loaded, err error) {
 	if l.Corpus == "" {
 		return m, nil
 	}
-	if err := offline.RequireTopics(m.Stored); err != nil {
+	if err := explain.RequireTopics(m.Stored); err != nil {
 		return m, fmt.Errorf("--corpus: %w", err)
 	}
 	reader := offline.Reader{Remote: l.Store, Warn: l.Warn}

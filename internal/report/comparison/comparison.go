@@ -30,6 +30,7 @@ type Run struct {
 
 	chosen       map[string]bool // the settings that Parley has chosen
 	standardized bool            // whether model.l2 applies to the weights of standardized features
+	unsupervised bool
 }
 
 // New returns a run by its job file, as JSON, and its report.
@@ -48,6 +49,7 @@ func New(name string, spec []byte, report *artifact.Report) (*Run, error) {
 	}
 	var j job.Job
 	r.standardized = json.Unmarshal(spec, &j) == nil && j.Has(compat.Standardization) && !j.Model.RawPenalty
+	r.unsupervised = j.Model.Kind != "" && !j.Model.About().Supervised()
 	return r, nil
 }
 

@@ -139,7 +139,7 @@ func (g *group) metrics() []string {
 
 // notes say where a comparison is doubtful or left out.
 func (g *group) notes() (notes []chart.HTML) {
-	if g.set == "train" && len(g.runs) > 1 && g.runs[0].Report.Topics == nil {
+	if g.set == "train" && len(g.runs) > 1 && !g.runs[0].unsupervised {
 		notes = append(notes, chart.Note(chart.Caution, "These metrics are of the training rows, so they favor overfitting. Set data.holdout or data.test to compare models."))
 	}
 	byCause := map[string][]string{}

@@ -7,6 +7,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/batch"
 	"parley/internal/kind"
+	"parley/internal/param"
 )
 
 // Topic is a topic of a model. It has a Triplet if the model is lsi, and else a Share.
@@ -39,6 +40,14 @@ type Coherence struct {
 	NPMI  float64 `json:"npmi"`
 }
 
+// RequireTopics returns an Invalid error unless m is a topic model.
+func RequireTopics(m *artifact.Model) error {
+	if !kind.Of(m.Kind).HasTopics() {
+		return param.Errorf(param.Invalid, "%s is a %s model, which has no topics: use one of kind lsi, lda or nmf", m.Dir(), m.Kind)
+	}
+	return nil
+}
+
 // Topics returns the topics of a model with at most top terms each.
 func Topics(m *artifact.Model, top int) ([]Topic, error) {
 	names, err := m.ColumnNames()
@@ -67,7 +76,7 @@ func Topics(m *artifact.Model, top int) ([]Topic, error) {
 		}
 		topics[k] = t
 	}
-	if kind.Of(m.Kind).MethodFor("").LossIsResidual {
+	if m.Layout().Tensor("singular_values") != nil {
 		return topics, setTriplets(topics, file)
 	}
 	return topics, setShares(topics, sums, file)
