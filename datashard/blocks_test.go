@@ -37,7 +37,7 @@ func TestBlocksOfBadRows(t *testing.T) {
 	spec.Quality = nil
 	refuses := openAs(t, Source{Path: path, Spec: spec}, options)
 	m := manifestOf(t, refuses)
-	if _, err := refuses.last.Load(t.Context(), m.ShardOf(100), nil); err == nil || !strings.Contains(err.Error(), `:101: value "nan" is not finite`) {
+	if _, err := refuses.last.Load(t.Context(), param.ShardID(100/m.Shards[0].Rows), nil); err == nil || !strings.Contains(err.Error(), `:101: value "nan" is not finite`) {
 		t.Errorf("a row that is not set aside: %v", err)
 	}
 }

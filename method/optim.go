@@ -76,13 +76,17 @@ func (p fullBatch) Worker(h *trainer.Host) trainer.FullBatch {
 func (s Settings) optim() optim.Settings {
 	j, o, each := s.Job, s.Job.Optimizer, int64(s.PerEpoch)
 	width, _ := j.Model.FactorWidth()
-	schedule := optim.Schedule{Kind: o.Schedule, Warmup: o.Warmup * float64(each), Rounds: each * int64(j.Run.Epochs), Every: each * int64(o.StepEvery), Factor: o.StepFactor}
+	schedule := optim.Schedule{Kind: o.Schedule, Warmup: o.Warmup * float64(each), Rounds: each * int64(j.Run.Epochs),
+		Every: each * int64(o.StepEvery), Factor: o.StepFactor}
 	if o.Schedule == "cooldown" && j.Run.Stop != nil { // any epoch may be the last
 		schedule.Every = each
 	}
-	settings := optim.Settings{Kind: o.Kind, Rate: o.Rate, L2: j.Model.L2, L1: j.Model.L1, Block: width, Outputs: j.Model.Outputs, Unpaired: j.Model.Unpaired, Refit: j.Has(compat.RevisedSolvers), Seed: j.Run.Seed,
-		Classes: j.Model.RowLoss().Labels != kind.Numbers, Workers: j.Run.Workers, Tolerance: j.Run.Tolerance, Parts: j.Run.Parts, Solver: j.Run.Solver, Damping: o.Damping, Passes: j.Run.Epochs,
-		Gradient: j.Model.About().Gradients, Adaptive: j.Model.Adapts(), Decay: j.Model.WeightDecay, Schedule: schedule, Momentum: o.Momentum, Nesterov: o.Nesterov, Beta1: o.Beta1, Beta2: o.Beta2, Epsilon: o.Epsilon, Beta: o.Beta}
+	settings := optim.Settings{Kind: o.Kind, Rate: o.Rate, L2: j.Model.L2, L1: j.Model.L1, Block: width, Outputs: j.Model.Outputs,
+		Unpaired: j.Model.Unpaired, Refit: j.Has(compat.RevisedSolvers), Seed: j.Run.Seed,
+		Classes: j.Model.RowLoss().Labels != kind.Numbers, Workers: j.Run.Workers, Tolerance: j.Run.Tolerance,
+		Parts: j.Run.Parts, Solver: j.Run.Solver, Damping: o.Damping, Passes: j.Run.Epochs,
+		Gradient: j.Model.About().Gradients, Adaptive: j.Model.Adapts(), Decay: j.Model.WeightDecay, Schedule: schedule,
+		Momentum: o.Momentum, Nesterov: o.Nesterov, Beta1: o.Beta1, Beta2: o.Beta2, Epsilon: o.Epsilon, Beta: o.Beta}
 	settings.SparseStream = j.IsStream() && j.Data.HasSparseRows()
 	if s.Layers.ClipsSums(j) {
 		settings.Clip = o.ClipNorm

@@ -92,7 +92,8 @@ func (s *Schema) bind(inputs []feature.Input) *feature.Applier {
 // Rows returns an empty RowEncoder. The caller releases it.
 func (s *Schema) Rows() *RowEncoder {
 	r := s.pool.Get().(*RowEncoder)
-	r.first, r.count, r.begin, r.added, r.fault, r.unknown, r.text = 0, 0, 0, 0, "", r.unknown[:0], r.text[:0]
+	r.first, r.count, r.begin, r.added = 0, 0, 0, 0
+	r.fault, r.unknown, r.text = "", r.unknown[:0], r.text[:0]
 	r.sparse.row = sparseRowForm{}
 	clear(r.fields.last)
 	clear(r.unseen.Counts)

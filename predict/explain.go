@@ -29,8 +29,8 @@ type FeatureEffect struct {
 // maxExplainedFeatures bounds the features of a row that is explained: the work grows with their square.
 const maxExplainedFeatures = 4096
 
-// Explain predicts a row of the last batch again and again, each time without one of its features. This works
-// for all kinds of models. It returns the top features, with the largest effect first.
+// Explain measures the effect of each feature of a row of the last batch, by predicting without it. This works for
+// all kinds. It returns the top features, the largest effect first.
 func (m *Model) Explain(r *RowEncoder, row, top int) (Explanation, error) {
 	one := m.rowOf(&r.encoded, row)
 	of, value, effects, err := m.effects(one)
@@ -79,7 +79,8 @@ func (m *Model) rowOf(rows *batch.CSR, row int) *batch.CSR {
 func (m *Model) effects(row *batch.CSR) (of string, value float32, effects []float32, err error) {
 	columns, values := row.Columns, row.Values
 	if len(columns) > maxExplainedFeatures {
-		return "", 0, nil, rowError(int(row.FirstRow), fmt.Sprintf("it has %d features, but at most %d can be explained: send a shorter row", len(columns), maxExplainedFeatures))
+		return "", 0, nil, rowError(int(row.FirstRow), fmt.Sprintf("it has %d features, but at most %d can be explained: send a shorter row",
+			len(columns), maxExplainedFeatures))
 	}
 	var scores Scores
 	if err := m.Score(&scores, row, true); err != nil {

@@ -63,7 +63,8 @@ func (r *RowEncoder) put(i int, c Cell) {
 func (r *RowEncoder) endFields() {
 	f, s := &r.fields, r.schema
 	if r.added > 0 && (r.added < s.required || r.added > len(s.order)) {
-		r.Reject("it has %d positional values, but the model expects %d: use field names, or pass %.400s", r.added, s.required, strings.Join(s.order[:s.required], ", "))
+		r.Reject("it has %d positional values, but the model expects %d: use field names, or pass %.400s",
+			r.added, s.required, strings.Join(s.order[:s.required], ", "))
 	}
 	for i, last := range f.last {
 		if last <= r.count {

@@ -12,7 +12,8 @@ import (
 
 // Section is a named array of 4-byte little-endian values, as it stands in a
 // file or goes over the wire.
-type Section struct {
+// It is an alias, so that the sections of packages ps and checkpoint have the same type.
+type Section = struct {
 	Name string
 	Data []byte
 }

@@ -11,6 +11,7 @@ import (
 	"parley/internal/batch"
 	"parley/internal/display"
 	"parley/internal/report/explain"
+	"parley/predict/offline"
 	"parley/predict/scoring"
 )
 

@@ -5,8 +5,12 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"parley/coordinator"
+	"parley/internal/job"
+	"parley/internal/kind"
+	"parley/internal/param"
 	parleyv1 "parley/proto/parley/v1"
 )
 
@@ -46,5 +50,21 @@ func TestWrittenLater(t *testing.T) {
 	}
 	if j := status.GetJobs()[0]; j.GetPhase() != "stopped" || len(j.GetEvents()) != 1 {
 		t.Errorf("after a restart the job is %s, with events %s", j.GetPhase(), j.GetEvents())
+	}
+}
+
+// A recovered record starts with a placeholder job, whose hooks it must not keep.
+func TestRecoveredJobHasItsHooks(t *testing.T) {
+	config := Config{Node: "c", Leader: func() (string, bool) { return "", true }, Limits: coordinator.DefaultLimits,
+		Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler), Hooks: func(j *job.Job) kind.Hooks { return j.Model.Kind }}
+	j := testJob(t)
+	reply, err := New(config).Submit(t.Context(), &parleyv1.SubmitRequest{Spec: j.Canonical()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	id := param.JobID(reply.GetJob())
+	r := newRecord(id, placeholderJob(id), config, time.Time{}, time.Time{})
+	if _, err := New(config).loadJob(filepath.Join(config.Dir, string(id)), r); err != nil || r.hooks != j.Model.Kind {
+		t.Errorf("the hooks are those of %q, error %v", r.hooks, err)
 	}
 }

@@ -118,7 +118,8 @@ func (d *Digest) fold(e artifact.Event) {
 	}
 	g.Count++
 	g.Latest = append(g.Latest[max(0, len(g.Latest)-maxLatest+1):], artifact.Event{Time: e.Time, Kind: e.Kind, Message: e.Message})
-	if d.Groups = append(d.Groups, g); len(d.Groups) > maxGroups { // the oldest goes, but failures go last
+	d.Groups = append(d.Groups, g)
+	if len(d.Groups) > maxGroups { // the oldest goes, but failures go last
 		i := max(0, slices.IndexFunc(d.Groups[:maxGroups], func(o *EventGroup) bool { return o.Last().Kind != artifact.EventFailure }))
 		d.Groups = slices.Delete(d.Groups, i, i+1)
 	}
@@ -144,7 +145,8 @@ func Scores(x coordinator.Result) *metric.Histogram {
 			coarse.Negatives[n] += all.Negatives[i]
 			continue
 		}
-		coarse.Images, coarse.Positives, coarse.Negatives = append(coarse.Images, image), append(coarse.Positives, all.Positives[i]), append(coarse.Negatives, all.Negatives[i])
+		coarse.Images, coarse.Positives, coarse.Negatives = append(coarse.Images, image),
+			append(coarse.Positives, all.Positives[i]), append(coarse.Negatives, all.Negatives[i])
 	}
 	return coarse
 }

@@ -79,7 +79,8 @@ func filteredRows(x coordinator.Result) (rows map[plan.Set]int64) {
 }
 
 func metricsOf(m map[plan.Set]map[string]float64) artifact.Metrics {
-	return artifact.Metrics{Train: artifact.MetricValues(m[plan.SetTrain]), Test: artifact.MetricValues(m[plan.SetTest]), Holdout: artifact.MetricValues(m[plan.SetHoldout])}
+	return artifact.Metrics{Train: artifact.MetricValues(m[plan.SetTrain]), Test: artifact.MetricValues(m[plan.SetTest]),
+		Holdout: artifact.MetricValues(m[plan.SetHoldout])}
 }
 
 // perSecond returns a rate, or 0 if no time was measured.
@@ -90,15 +91,14 @@ func perSecond(n float64, d time.Duration) float64 {
 	return n / d.Seconds()
 }
 
-// evaluation is what the report has of a set of rows beside its metrics, nil if
-// nothing.
+// evaluation returns the confusion matrix and the calibration curve of a set of rows, or nil.
 func evaluation(x coordinator.Result, set plan.Set) *artifact.Evaluation {
 	s := x.Summaries[set]
 	e := &artifact.Evaluation{Confusion: &artifact.Confusion{}}
 	switch classes := len(x.Train.Labels); {
 	case s == nil:
 		return nil
-	case s.Kind == metric.Multiclass && classes <= param.FewLabels: // a larger one is not for people
+	case s.Kind == metric.Multiclass && classes <= param.FewLabels: // a larger matrix is unreadable
 		e.Confusion.Counts = s.Confusion.Matrix(classes)
 	case classes == 2 && (s.Kind == metric.Classification || s.Kind == metric.MarginClassification):
 		e.Confusion.Counts = [][]int64{{s.TrueNegative, s.FalsePositive}, {s.FalseNegative, s.TruePositive}}

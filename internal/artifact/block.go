@@ -52,14 +52,16 @@ func (w *BlockWriter) Add(column uint32, row []float32) error {
 	if int64(column) < w.next || int64(column) >= w.layout.Columns {
 		return param.Errorf(param.Invalid, "column %d is out of order or out of range", column)
 	}
-	if w.next = int64(column) + 1; IsZero(row) {
+	w.next = int64(column) + 1
+	if IsZero(row) {
 		return nil
 	}
 	if n := len(w.ids); n == cap(w.ids) { // append would copy a large part many times
 		more := min(max(1024, 3*n), w.most-n)
 		w.ids, w.rows = slices.Grow(w.ids, more), slices.Grow(w.rows, more*len(row))
 	}
-	if w.ids, w.rows = append(w.ids, column), append(w.rows, row...); len(w.ids) < w.most {
+	w.ids, w.rows = append(w.ids, column), append(w.rows, row...)
+	if len(w.ids) < w.most {
 		return nil
 	}
 	return w.flush()

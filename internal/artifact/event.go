@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"sync"
 	"time"
 
 	"parley/internal/param"
@@ -63,26 +62,21 @@ type Event struct {
 	Rows []plan.BadRow `json:"rows,omitempty"`
 }
 
-// EventLog writes events.jsonl, a line a write, so that a killed process tears
-// the last line at most. Its methods may be called from several goroutines.
+// EventLog writes events.jsonl. Each line is one write, so a killed process tears the last line at most, and the
+// lines of several goroutines do not interleave.
 type EventLog struct {
 	output string
-	mu     struct {
-		sync.Mutex
-		file *os.File
-	}
+	file   *os.File
 }
 
-// CreateEvents makes the directory output if need be, and starts its events.jsonl
-// anew, or goes on with it: lines are there as things happen, so the file has its
-// name from the start.
-func CreateEvents(output string, goOn bool) (*EventLog, error) {
+// CreateEvents creates output/events.jsonl, or with resume appends to it. Readers see each event at once.
+func CreateEvents(output string, resume bool) (*EventLog, error) {
 	undo, err := makeOutput(output)
 	if err != nil {
 		return nil, err
 	}
 	flags := os.O_WRONLY | os.O_CREATE | os.O_TRUNC
-	if goOn {
+	if resume {
 		flags = os.O_WRONLY | os.O_CREATE | os.O_APPEND
 	}
 	file, err := os.OpenFile(filepath.Join(output, EventsFile), flags, 0o644)
@@ -90,12 +84,10 @@ func CreateEvents(output string, goOn bool) (*EventLog, error) {
 		undo()
 		return nil, err
 	}
-	l := &EventLog{output: output}
-	l.mu.file = file
 	if err := os.Remove(filepath.Join(output, QuarantineFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, errors.Join(err, file.Close())
 	}
-	return l, nil
+	return &EventLog{output, file}, nil
 }
 
 // EachEvent reads the events of an output, and calls each with them. A torn last line is left out.
@@ -124,9 +116,7 @@ func (l *EventLog) Append(e Event) error {
 	if err != nil {
 		return fmt.Errorf("event: %w", err)
 	}
-	l.mu.Lock() // around the write too: lines must not interleave, and a line is small
-	defer l.mu.Unlock()
-	_, err = l.mu.file.Write(append(line, '\n'))
+	_, err = l.file.Write(append(line, '\n'))
 	return err
 }
 
@@ -152,8 +142,4 @@ func (l *EventLog) quarantine(rows []plan.BadRow) error {
 }
 
 // Close closes the file.
-func (l *EventLog) Close() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.mu.file.Close()
-}
+func (l *EventLog) Close() error { return l.file.Close() }

@@ -18,8 +18,7 @@ func TensorsOf(l *kind.Layout) (tensors []Tensor) {
 	return tensors
 }
 
-// Sizes returns the numbers that the shapes of the tensors follow from. Layers are nil
-// where a model has none.
+// Sizes returns the dimensions of the model, from the shapes of its tensors.
 func (m *Model) Sizes() kind.ModelSizes {
 	s := kind.ModelSizes{Columns: m.Columns, Classes: len(m.Labels), Layers: []int{int(m.Columns)}}
 	for _, t := range m.Tensors {
@@ -34,14 +33,13 @@ func (m *Model) Sizes() kind.ModelSizes {
 // Layout returns which keys the tensors have on servers and in trainers.
 func (m *Model) Layout() *kind.Layout { return kind.Of(m.Kind).Layout(m.Sizes()) }
 
-// TellsClasses reports whether predictions are of one of several classes, with an
-// output for each.
+// TellsClasses reports whether the model is multiclass, with an output for each class.
 func (m *Model) TellsClasses() bool {
 	l := m.Sizes().Layers
 	return kind.Of(m.Kind).Loss("").Labels == kind.Classes || m.Sizes().Outputs > 0 || l != nil && l[len(l)-1] > 1
 }
 
-// Fields returns those of the columns of a model with embeddings, as it has them.
+// Fields returns the feature fields of a model with embeddings.
 func (m *Model) Fields() ([]batch.Field, error) {
 	t, err := m.Transform()
 	if err != nil {

@@ -113,8 +113,7 @@ func (l *Linear) EachStored(visit func(column int64, weights []float32) error) e
 	})
 }
 
-// Class returns what an output stands for: the name of its label, or its label, or
-// its number where model.json has no label for each output.
+// Class returns the label of an output, or its number if model.json lacks a label for each.
 func (m *Model) Class(output, outputs int) string {
 	switch outputs {
 	case len(m.LabelNames):

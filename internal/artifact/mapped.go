@@ -189,7 +189,8 @@ func (p *mappedPart) gather(dst []float32, columns []uint32, width int) {
 	at := 0
 	for i, c := range columns {
 		row := dst[i*width : (i+1)*width]
-		if at = p.search(at, c); at < p.len() && p.id(at) == c {
+		at = p.search(at, c)
+		if at < p.len() && p.id(at) == c {
 			p.decode(row, at*width)
 		} else {
 			clear(row)

@@ -136,7 +136,8 @@ func catchFaults(read func()) (fault bool) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if r := recover(); r != nil {
-			if _, fault = r.(interface{ Addr() uintptr }); !fault {
+			_, fault = r.(interface{ Addr() uintptr })
+			if !fault {
 				panic(r)
 			}
 		}

@@ -109,9 +109,12 @@ type Model struct {
 // Dir returns the directory that the model was opened from or saved to.
 func (m *Model) Dir() string { return m.dir }
 
+// FileNames returns the names of the model's files. model.json is last, so that a copy that has it is complete.
+func (m *Model) FileNames() []string { return append(slices.Sorted(maps.Keys(m.Files)), ModelFile) }
+
 // Bytes returns the size of the model's files.
 func (m *Model) Bytes() (n int64, err error) {
-	for _, name := range append(slices.Collect(maps.Keys(m.Files)), ModelFile) {
+	for _, name := range m.FileNames() {
 		info, err := os.Stat(filepath.Join(m.dir, name))
 		if err != nil {
 			return 0, err

@@ -28,7 +28,7 @@ func CheckOutput(output string, force bool) error {
 	}
 	probe := filepath.Join(dir, tempPrefix+rand.Text()+tempSuffix)
 	if err := os.Mkdir(probe, 0o700); err != nil {
-		return param.Errorf(param.Invalid, "output %s: cannot write to %s: %w: choose another output", output, dir, withoutPath(err))
+		return param.Errorf(param.Invalid, "output %s: cannot write to %s: %w: choose another output", output, dir, errors.Unwrap(err))
 	}
 	return os.Remove(probe)
 }
@@ -36,7 +36,7 @@ func CheckOutput(output string, force bool) error {
 // checkDestination reports what keeps a model from being put at final.
 func checkDestination(final string, force bool) error {
 	_, err := os.Lstat(final)
-	if errors.Is(err, fs.ErrNotExist) || notDir(err) { // existing has more to say about notDir
+	if errors.Is(err, fs.ErrNotExist) || notDir(err) { // existingAncestor has a better message for the latter
 		return nil
 	}
 	if err != nil {
@@ -65,10 +65,7 @@ func existingAncestor(path string) (string, error) {
 		if _, lerr := os.Lstat(dir); lerr == nil {
 			return "", param.Errorf(param.Invalid, "output %s: %s is a broken symbolic link", path, dir)
 		}
-		if !errors.Is(err, fs.ErrNotExist) && !notDir(err) {
-			return "", param.Errorf(param.Invalid, "output %s: %w", path, err)
-		}
-		if dir == filepath.Dir(dir) {
+		if !errors.Is(err, fs.ErrNotExist) && !notDir(err) || dir == filepath.Dir(dir) {
 			return "", param.Errorf(param.Invalid, "output %s: %w", path, err)
 		}
 	}
@@ -91,15 +88,6 @@ func makeOutput(output string) (undo func(), err error) {
 		return nil, err
 	}
 	return undo, nil
-}
-
-// withoutPath strips the path of a file error, for messages that name it better.
-func withoutPath(err error) error {
-	var e *fs.PathError
-	if errors.As(err, &e) {
-		return e.Err
-	}
-	return err
 }
 
 // notDir reports the error of a path that leads through a file.

@@ -74,21 +74,6 @@ func (f *TensorFile) Float32(name string) ([]float32, error) {
 	return values, f.ReadFloat32(values, name, 0)
 }
 
-// Float64 is Float32 for tensors of type F64.
-func (f *TensorFile) Float64(name string) ([]float64, error) {
-	e, err := f.find(name, Float64)
-	if err != nil {
-		return nil, err
-	}
-	values := make([]float64, e.Elements())
-	err = f.read(e, 0, e.Elements(), func(at int64, p []byte) {
-		for i := range len(p) / 8 {
-			values[at+int64(i)] = math.Float64frombits(binary.LittleEndian.Uint64(p[8*i:]))
-		}
-	})
-	return values, err
-}
-
 // ReadFloat32 fills dst with the elements of a tensor of type F32 from the
 // given one on. Elements beyond the tensor's end give param.Invalid.
 func (f *TensorFile) ReadFloat32(dst []float32, name string, from int64) error {

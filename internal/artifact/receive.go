@@ -4,10 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 )
 
 // Receive puts a copy of a model into output/model: fill makes the files of the
@@ -41,7 +39,7 @@ func Link(from, output string, force bool) (*Model, error) {
 		return nil, err
 	}
 	err = writeAtomically(output, force, func(dir string) error {
-		for _, name := range append(slices.Collect(maps.Keys(model.Files)), ModelFile) {
+		for _, name := range model.FileNames() {
 			if err := os.Link(filepath.Join(model.dir, name), filepath.Join(dir, name)); err != nil {
 				return err
 			}

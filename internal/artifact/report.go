@@ -47,8 +47,7 @@ type Report struct {
 	// Stream is set for a stream job. Rows counts all rows that the model has learned from then, and Metrics.Train
 	// are their progressive metrics.
 	Stream *Stream `json:"stream,omitempty"`
-	// Decisions tell what Parley has decided where the job leaves it open: columns that are
-	// not plain (coltype.Decision).
+	// Decisions are the automatic choices of features (feature.Decision) and of settings (choice.Decision).
 	Decisions []json.RawMessage `json:"decisions"`
 	// Warnings say why the model may not be what was meant.
 	Warnings []param.Warning `json:"warnings"`
@@ -67,7 +66,7 @@ type Triplet struct {
 	Residual      float64 `json:"residual"`
 }
 
-// Term is one of a topic.
+// Term is a term with its weight in a topic.
 type Term struct {
 	Term   string  `json:"term"`
 	Weight float32 `json:"weight"`
@@ -95,15 +94,13 @@ type Evaluation struct {
 	Calibration []CalibrationBin `json:"calibration,omitempty"`
 }
 
-// Confusion counts rows by their class, which is the row of Counts, and the
-// predicted one, its column; both in the order of Labels.
+// Confusion is a confusion matrix: Counts[actual][predicted], in the order of Labels.
 type Confusion struct {
 	Labels []string  `json:"labels"`
 	Counts [][]int64 `json:"counts"`
 }
 
-// CalibrationBin is the rows whose probability is above From and at most To, and
-// of the first bin those of 0 too.
+// CalibrationBin counts the rows with a probability in (From, To]. The first bin includes 0.
 type CalibrationBin struct {
 	From            float64 `json:"from"`
 	To              float64 `json:"to"`

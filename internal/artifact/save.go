@@ -1,7 +1,6 @@
 package artifact
 
 import (
-	"bytes"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
@@ -18,12 +17,9 @@ import (
 	"parley/internal/param"
 )
 
-// Save writes a model to output/model and returns it with the keys that Save
-// sets. m.Tensors says which tensors there are and fill hands their values to
-// the Writer, in that order; files are further files by name. Everything goes to a directory beside, is synced and
-// takes its name as the last step, so that a reader finds all of it or nothing.
-// A finished model in that place is rejected with param.Invalid, or with force
-// exchanged in one step. After an error the output directory is as it was.
+// Save writes a model to output/model atomically, and returns it with its hashes set. fill writes the values of
+// m.Tensors in order, and files are further files by name. An existing model is rejected with param.Invalid, or
+// replaced with force. After an error the output directory is unchanged.
 func Save(output string, m *Model, files map[string][]byte, fill func(*Writer) error, force bool) (*Model, error) {
 	return save(output, m, files, force, func(saved *Model, dir string) error {
 		sum, err := writeParams(filepath.Join(dir, ParamsFile), saved.Tensors, fill)
@@ -106,7 +102,7 @@ func (m *Model) write(dir string, files map[string][]byte, fill parameterFiles) 
 	if err := writeNew(filepath.Join(dir, ModelFile), text); err != nil {
 		return err
 	}
-	return syncAll(dir, append(slices.Collect(maps.Keys(m.Files)), ModelFile))
+	return syncAll(dir, m.FileNames())
 }
 
 // writeFiles writes the parameters and the further files, and sets Files to their SHA-256. The further
@@ -163,21 +159,18 @@ func writeNew(path string, text []byte) error {
 // syncAll makes a directory and the named files in it durable. It syncs many at once, so that they
 // share one commit of the file system's journal.
 func syncAll(dir string, names []string) error {
-	errs := make([]error, len(names))
 	group := panics.NewGroup()
 	group.SetLimit(32)
-	for i, name := range names {
+	for _, name := range names {
 		group.Go(func() error {
 			file, err := os.OpenFile(filepath.Join(dir, name), os.O_WRONLY, 0)
-			if errs[i] = err; err == nil {
-				errs[i] = errors.Join(file.Sync(), file.Close())
+			if err != nil {
+				return err
 			}
-			return nil
+			return syncOnClose{file}.Close()
 		})
 	}
-	err := syncDir(dir)
-	group.Wait()
-	return errors.Join(append(errs, err)...)
+	return errors.Join(syncDir(dir), group.Wait())
 }
 
 // syncDir makes the names in a directory durable.
@@ -222,11 +215,8 @@ func exchangeByRenames(temp, final string) error {
 
 // marshal returns v as indented JSON that ends with a newline.
 func marshal(v any) ([]byte, error) {
-	var text bytes.Buffer
-	e := json.NewEncoder(&text)
-	e.SetIndent("", "  ")
-	err := e.Encode(v)
-	return text.Bytes(), err
+	text, err := json.MarshalIndent(v, "", "  ")
+	return append(text, '\n'), err
 }
 
 func hexSHA256(p []byte) string {

@@ -1,9 +1,11 @@
 package artifact
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"parley/internal/param"
 )
@@ -93,16 +95,7 @@ func (t Tensor) validate() error {
 // that all data is aligned, then by name. It is the reference implementation's
 // order too.
 func compareTensors(a, b Tensor) int {
-	if d := b.DType.Size() - a.DType.Size(); d != 0 {
-		return int(d)
-	}
-	if a.Name < b.Name {
-		return -1
-	}
-	if a.Name > b.Name {
-		return 1
-	}
-	return 0
+	return cmp.Or(cmp.Compare(b.DType.Size(), a.DType.Size()), cmp.Compare(a.Name, b.Name))
 }
 
 // validateTensors reports the first fault of a file's list of tensors.
@@ -126,12 +119,5 @@ func validateTensors(tensors []Tensor) error {
 
 // plainName reports whether a name needs no escapes in JSON or in a path.
 func plainName(name string) bool {
-	for _, c := range []byte(name) {
-		switch {
-		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9', c == '.', c == '_', c == '-':
-		default:
-			return false
-		}
-	}
-	return true
+	return strings.Trim(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-") == ""
 }

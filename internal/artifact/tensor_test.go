@@ -288,3 +288,18 @@ func FuzzParseHeader(f *testing.F) {
 		}
 	})
 }
+
+// Float64 is Float32 for tensors of type F64.
+func (f *TensorFile) Float64(name string) ([]float64, error) {
+	e, err := f.find(name, Float64)
+	if err != nil {
+		return nil, err
+	}
+	values := make([]float64, e.Elements())
+	err = f.read(e, 0, e.Elements(), func(at int64, p []byte) {
+		for i := range len(p) / 8 {
+			values[at+int64(i)] = math.Float64frombits(binary.LittleEndian.Uint64(p[8*i:]))
+		}
+	})
+	return values, err
+}

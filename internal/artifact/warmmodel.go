@@ -25,7 +25,8 @@ func (m *Model) Earlier() (e *feature.WarmStartModel, err error) {
 		return nil, err
 	}
 	if t := e.Transform; t != nil {
-		if e.LabelCodes, e.LabelOffset = t.LabelCodes(), t.LabelOffset(); !t.TakesSparse() {
+		e.LabelCodes, e.LabelOffset = t.LabelCodes(), t.LabelOffset()
+		if !t.TakesSparse() {
 			return e, nil
 		}
 	}
@@ -54,7 +55,8 @@ func sourcesOf(names, earlier [][]byte) []int32 {
 	}
 	sources := make([]int32, len(names))
 	for j, name := range names {
-		if sources[j] = first[string(name)] - 1; sources[j] >= 0 {
+		sources[j] = first[string(name)] - 1
+		if sources[j] >= 0 {
 			first[string(name)] = next[sources[j]] + 1
 		} else if of, _, ok := bytes.Cut(name, []byte("=")); ok {
 			if i, ok := others[string(of)]; ok {

@@ -21,13 +21,9 @@ type WarmStart struct {
 	sources []int32
 }
 
-// Begin opens the parameters of the earlier model m for a model like to, of which
-// kind, columns, labels and ids have to be set, and whose columns have the names in
-// vocabulary (the content of a vocabulary file, nil for none). It compares the
-// files that it reads with their SHA-256. Columns are matched by their names where
-// both models have such, else by their ids. The error is param.Invalid for models
-// that do not fit, and param.Corrupt for corrupt files. The caller closes what is
-// returned.
+// Begin verifies and opens m for a warm start of the model to, whose kind, columns and labels must be set. vocabulary is
+// the content of to's vocabulary file, or nil. Columns are matched by name if they have names, and else by id. The
+// error is param.Invalid for incompatible models, and param.Corrupt for corrupt files. The caller closes the result.
 func (m *Model) Begin(to *Model, vocabulary []byte) (*WarmStart, error) {
 	if err := m.checkCompatible(to, vocabulary != nil); err != nil {
 		return nil, err
@@ -52,7 +48,7 @@ func (m *Model) Begin(to *Model, vocabulary []byte) (*WarmStart, error) {
 	return b, err
 }
 
-// checkCompatible reports what keeps a model from going on from m.
+// checkCompatible rejects a model that cannot be warm-started from m.
 func (m *Model) checkCompatible(to *Model, named bool) error {
 	if m.Kind != to.Kind {
 		return param.Errorf(param.Invalid, "%s is a %s model, but the job's is %s: use a model of the same kind", m.dir, m.Kind, to.Kind)
@@ -63,7 +59,8 @@ func (m *Model) checkCompatible(to *Model, named bool) error {
 	}
 	was, is := m.Sizes(), to.Sizes()
 	if l, own := was.Layers, is.Layers; l != nil && (own == nil || !slices.Equal(l[1:], own[1:]) || was.Factors != is.Factors) {
-		return param.Errorf(param.Invalid, "%s has the layer sizes %v after its inputs, but the job's model.layers has %v: use a model with the same layers", m.dir, l[1:], own[min(1, len(own)):])
+		return param.Errorf(param.Invalid, "%s has the layer sizes %v after its inputs, but the job's model.layers has %v: use a model with the same layers",
+			m.dir, l[1:], own[min(1, len(own)):])
 	}
 	if was.Factors != is.Factors {
 		return param.Errorf(param.Invalid, "%s has %d factors per feature, but the job's model.rank is %d: use a model of the same rank", m.dir, was.Factors, is.Factors)
@@ -82,7 +79,7 @@ func (m *Model) checkCompatible(to *Model, named bool) error {
 	return nil
 }
 
-// match takes the names of both models. Equal names in equal places need none.
+// match maps the columns by name, unless both models have the same vocabulary.
 func (b *WarmStart) match(to *Model, vocabulary []byte) error {
 	m := b.model
 	text, err := m.vocabulary()
@@ -102,9 +99,8 @@ func (b *WarmStart) match(to *Model, vocabulary []byte) error {
 	return nil
 }
 
-// Set sets values to the parameters that the keys from lo on begin with, in a model with
-// the other's layout. Those that the earlier model does not have are left as they are. The
-// error is param.Invalid for keys beyond the last one.
+// Set reads the initial parameters of the new model from key lo on. Those that the earlier model lacks are left
+// unchanged. The error is param.Invalid for keys beyond the last one.
 func (b *WarmStart) Set(values []float32, lo param.Key) error {
 	l := b.layout
 	end, hi := l.TailKey(), lo+param.Key(len(values))
@@ -190,8 +186,7 @@ func (b *WarmStart) rows(dst []float32, from int64, in tensorRows) error {
 	return b.params.ReadFloat32(dst[(lo-from-b.shift)*in.width:(hi-from-b.shift)*in.width], in.tensor, in.first+lo*in.width)
 }
 
-// named is rows by names. The earlier columns are read piece by piece, so that memory is
-// of the size of dst.
+// named is rows for columns that are matched by name. It reads in pieces, so that memory is bounded by dst.
 func (b *WarmStart) named(dst []float32, from int64, in tensorRows) error {
 	width := int(in.width)
 	sources := b.sources[from:][:len(dst)/width]

@@ -1,7 +1,6 @@
 package artifact
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
@@ -9,6 +8,7 @@ import (
 	"hash"
 	"io"
 	"math"
+	"strings"
 
 	"parley/internal/param"
 )
@@ -47,28 +47,16 @@ func NewWriter(dst io.Writer, tensors []Tensor) (*Writer, error) {
 // header returns the length and the JSON header, padded with spaces so that the
 // data starts at a multiple of 8.
 func header(tensors []Tensor) []byte {
-	var text bytes.Buffer
-	text.WriteString("{")
+	entries := make([]string, len(tensors))
 	at := int64(0)
 	for i, t := range tensors {
-		if i > 0 {
-			text.WriteString(",")
-		}
-		fmt.Fprintf(&text, `"%s":{"dtype":"%s","shape":[`, t.Name, t.DType)
-		for k, d := range t.Shape {
-			if k > 0 {
-				text.WriteString(",")
-			}
-			fmt.Fprint(&text, d)
-		}
-		fmt.Fprintf(&text, `],"data_offsets":[%d,%d]}`, at, at+t.Bytes())
+		shape := strings.ReplaceAll(fmt.Sprint(t.Shape), " ", ",")
+		entries[i] = fmt.Sprintf(`"%s":{"dtype":"%s","shape":%s,"data_offsets":[%d,%d]}`, t.Name, t.DType, shape, at, at+t.Bytes())
 		at += t.Bytes()
 	}
-	text.WriteString("}")
-	for text.Len()%8 != 0 {
-		text.WriteByte(' ')
-	}
-	return append(binary.LittleEndian.AppendUint64(nil, uint64(text.Len())), text.Bytes()...)
+	text := "{" + strings.Join(entries, ",") + "}"
+	text += strings.Repeat(" ", (8-len(text)%8)%8)
+	return append(binary.LittleEndian.AppendUint64(nil, uint64(len(text))), text...)
 }
 
 // Float32 appends values to the tensor that is being written, which must be of
@@ -121,7 +109,8 @@ func (w *Writer) reserve(n int, kind DType) int {
 		w.err = param.Errorf(param.Invalid, "tensor %s was given %s values", w.tensors[w.current], kind)
 	default:
 		n := int(min(int64(n), w.left, pieceBytes/kind.Size()))
-		if w.left -= int64(n); w.left == 0 {
+		w.left -= int64(n)
+		if w.left == 0 {
 			w.next()
 		}
 		return n
@@ -132,7 +121,8 @@ func (w *Writer) reserve(n int, kind DType) int {
 // next goes on to the next tensor that has elements.
 func (w *Writer) next() {
 	for w.left == 0 && w.current < len(w.tensors) {
-		if w.current++; w.current < len(w.tensors) {
+		w.current++
+		if w.current < len(w.tensors) {
 			w.left = w.tensors[w.current].Elements()
 		}
 	}

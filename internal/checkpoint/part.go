@@ -37,7 +37,8 @@ type BasePart struct {
 }
 
 // Section is a run of bytes of a part: parameters, or a slot of the optimizer.
-type Section struct {
+// It is an alias, so that the sections of packages ps and checkpoint have the same type.
+type Section = struct {
 	// Name is the caller's.
 	Name string
 	// Data may be of any length.

@@ -53,7 +53,8 @@ func adagrad(j *job.Job, open *job.AutoSettings, x *Problem, p *plan.Plan) (all 
 		if open.Rate && x.weightedRows() < warmRows {
 			root := math.Sqrt(x.weightedRows() / warmRows)
 			j.Optimizer.Rate *= float64(root * math.Sqrt(root))
-			all = append(all, Decision{"optimizer.rate", j.Optimizer.Rate, fmt.Sprintf("a small learning rate keeps %.0f rows from overwriting model.init", x.TrainRows)})
+			all = append(all, Decision{"optimizer.rate", j.Optimizer.Rate,
+				fmt.Sprintf("a small learning rate keeps %.0f rows from overwriting model.init", x.TrainRows)})
 		}
 		return all
 	}

@@ -16,8 +16,7 @@ import (
 	"parley/internal/plan"
 )
 
-// Decision says what a key of the job file was set to. In the report it stands beside those about
-// columns (coltype.Decision).
+// Decision records an automatic setting and its reason, for the report.
 type Decision struct {
 	Key   string `json:"key"`
 	Value any    `json:"value"`

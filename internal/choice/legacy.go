@@ -12,8 +12,7 @@ import (
 // This file has the choices for legacy jobs (job.Legacy), which must resume as they began.
 
 const (
-	// manyRows is from where on one pass of small steps learns what there is to learn of two
-	// classes.
+	// From manyRows on, one pass of adagrad suffices for binary classification.
 	manyRows = 1_000_000
 	// fewRows is up to where each part of the rows is held out in turn. Above, the loss of one
 	// part says enough.
@@ -95,7 +94,8 @@ func converged(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	if normalizes(j.Data.Text) {
 		j.Model.L2 = forTerms / float64(p.TrainRows)
 	}
-	if j.Run.Parts = 1; p.TrainRows <= fewRows {
+	j.Run.Parts = 1
+	if p.TrainRows <= fewRows {
 		j.Run.Parts = param.Parts
 	}
 	return j, all

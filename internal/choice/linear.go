@@ -47,11 +47,13 @@ type Problem struct {
 
 // NewProblem describes a plan.
 func NewProblem(p *plan.Plan) *Problem {
-	x := &Problem{Statistics: p.Train.Statistics, loss: p.Job.Model.RowLoss(), TrainRows: float64(p.TrainRows), width: float64(p.Width), folds: p.Train.Folds, scaling: p.Scaling}
+	x := &Problem{Statistics: p.Train.Statistics, loss: p.Job.Model.RowLoss(), TrainRows: float64(p.TrainRows),
+		width: float64(p.Width), folds: p.Train.Folds, scaling: p.Scaling}
 	if x.Statistics == nil { // no row has a weight, which fails the job later
 		x.Statistics = &scaling.Statistics{Effective: 1, Rate: 1, Dispersion: 1, LabelMean: 1, Used: p.Train.Columns, Classes: make([]float64, len(p.Train.Labels))}
 	}
-	if x.keys = float64(x.Used+1) * x.width; x.loss.Labels == kind.TwoClasses || x.loss.Labels == kind.Classes {
+	x.keys = float64(x.Used+1) * x.width
+	if x.loss.Labels == kind.TwoClasses || x.loss.Labels == kind.Classes {
 		x.shares = x.Shares(p.Train.LabelRows())
 	}
 	return x
@@ -128,7 +130,8 @@ func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 			return j, append([]Decision{{"optimizer.kind", "adagrad", why}}, adagrad(j, &job.AutoSettings{Batch: true}, x, p)...)
 		}
 	}
-	if j.Run.Solver = solver; open.SelectedBy != "" {
+	j.Run.Solver = solver
+	if open.SelectedBy != "" {
 		return j, []Decision{{"model.l2", 0.0, open.SelectedBy + " turns off the automatic L2 regularization; set model.l2, or remove " + open.SelectedBy}}
 	} else if open.Given {
 		return j, nil
@@ -144,7 +147,8 @@ func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 		j.Model.L2, j.Model.PenalizeBias, solver.Prior = 1, true, true
 		solver.Mean = 0
 	} else if open.L2 {
-		if x.searchPenalty(j); solver.Prior && solver.Rows < freeBiasRows {
+		x.searchPenalty(j)
+		if solver.Prior && solver.Rows < freeBiasRows {
 			j.Model.PenalizeBias = true
 		}
 	}
@@ -234,7 +238,8 @@ func (x *Problem) searchPenalty(j *job.Job) {
 		first = 1000 * unit
 	}
 	j.Model.L2, s.Levels, s.MinLevels = first, min(param.MaxLevels, levels(first, min(1e-4*unit, 1e-8*s.NullLoss))), levels(first, usual)
-	if j.Run.Parts = 1; x.PassWork() <= 3e6 || x.informative() < 1000 && x.PassWork() <= 5e7 {
+	j.Run.Parts = 1
+	if x.PassWork() <= 3e6 || x.informative() < 1000 && x.PassWork() <= 5e7 {
 		j.Run.Parts = x.folds.Validating()
 	}
 }
@@ -242,7 +247,7 @@ func (x *Problem) searchPenalty(j *job.Job) {
 // levels counts the powers of ten from one penalty down to another.
 func levels(from, to float64) int { return 1 + int(math.Round(linalg.Log(from/to)/math.Ln10)) }
 
-// Penalty tells the l2 that newton has found for a job.
+// Penalty returns the decision about the L2 strength that newton has found.
 func Penalty(j *job.Job, l2 float64) Decision {
 	why := "it has the lowest validation loss"
 	switch s := j.Run.Solver; {

@@ -68,7 +68,7 @@ type pilot struct {
 	places            []uint32   // of the column of each value, among the columns in use
 	counts            []float64  // the training rows of each column
 	train, validation []int
-	loss              func(margin float64, label float32) (loss, slope float64)
+	loss              func(margin float64, label float32) (loss, gradient float64)
 	width             int // the parameters of a column: its weight, then its factors
 	rate, initScale   float64
 	nullMargin        float64
@@ -129,7 +129,7 @@ func (p *pilot) fit(precision float64, epochs int) []float64 {
 }
 
 // score returns the weighted loss of a row and its derivative, and sets p.sums.
-func (p *pilot) score(i int) (loss, slope float64) {
+func (p *pilot) score(i int) (loss, gradient float64) {
 	clear(p.sums)
 	pairs := 0.0
 	for at := p.rows.Offsets[i]; at < p.rows.Offsets[i+1]; at++ {
@@ -141,22 +141,22 @@ func (p *pilot) score(i int) (loss, slope float64) {
 			p.sums[k] += term
 		}
 	}
-	loss, slope = p.loss(p.parameters[len(p.parameters)-1]+p.sums[0]+pairs, p.rows.Labels[i])
+	loss, gradient = p.loss(p.parameters[len(p.parameters)-1]+p.sums[0]+pairs, p.rows.Labels[i])
 	weight := batch.Weight(p.rows.Weights, i)
-	return float64(loss * weight), float64(slope * weight)
+	return float64(loss * weight), float64(gradient * weight)
 }
 
 // learn takes the step of a row. The penalty of a column is spread over its rows.
 func (p *pilot) learn(i int, precision float64) {
-	_, slope := p.score(i)
-	p.step(len(p.parameters)-1, slope, 0)
+	_, gradient := p.score(i)
+	p.step(len(p.parameters)-1, gradient, 0)
 	for at := p.rows.Offsets[i]; at < p.rows.Offsets[i+1]; at++ {
 		x, first, l2 := float64(p.rows.Values[at]), int(p.places[at])*p.width, precision/p.counts[p.places[at]]
-		gradient := float64(slope * x)
-		p.step(first, gradient, l2)
+		byWeight := float64(gradient * x)
+		p.step(first, byWeight, l2)
 		for k := 1; k < p.width; k++ {
 			others := p.sums[k] - float64(p.parameters[first+k]*x)
-			p.step(first+k, float64(gradient*others), l2)
+			p.step(first+k, float64(byWeight*others), l2)
 		}
 	}
 }

@@ -16,7 +16,8 @@ func Split(f *plan.Folds) []Decision {
 	case f.Held == nil:
 		why = "no rows are held out without data.holdout, so it only divides the rows on which hyperparameters are chosen"
 	case f.ByTime():
-		why = fmt.Sprintf("%d rows (%.1f%%) from %s to %s are held out, and %d rows up to %s are trained on", f.HoldoutRows, share, f.HoldoutFrom, f.HoldoutTo, f.TrainRows, f.TrainTo)
+		why = fmt.Sprintf("%d rows (%.1f%%) from %s to %s are held out, and %d rows up to %s are trained on",
+			f.HoldoutRows, share, f.HoldoutFrom, f.HoldoutTo, f.TrainRows, f.TrainTo)
 	default:
 		why = fmt.Sprintf("%d rows (%.1f%%) are held out, and %d rows with other values are trained on", f.HoldoutRows, share, f.TrainRows)
 	}

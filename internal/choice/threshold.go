@@ -32,7 +32,8 @@ func ApplyThreshold(j *job.Job, sums map[plan.Set]*metric.Summary) (t Threshold)
 	case want.Value != nil:
 		at, t.Value = *want.Value, want.Value
 	default:
-		if t = chooseThreshold(want, sums); t.Value == nil {
+		t = chooseThreshold(want, sums)
+		if t.Value == nil {
 			return t
 		}
 		at = *t.Value

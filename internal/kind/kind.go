@@ -2,9 +2,7 @@
 // settings and defaults from it, the coordinator the label type that a kind requires, and plans and model
 // files its tensors.
 //
-// A new kind needs an entry in kinds.go, a package below trainer that trains and predicts, and a line in
-// method/models that constructs it. Package method explains how to add a training method. The tables are
-// read-only and safe for concurrent use.
+// CONTRIBUTING.md has the steps for adding a kind. The tables are read-only and safe for concurrent use.
 package kind
 
 import (
@@ -12,48 +10,38 @@ import (
 	"strings"
 )
 
-// Kind is what there is to know of one value of model.kind. Its zero
-// value stands for a kind that does not exist.
+// Kind describes one value of model.kind. Its zero value stands for an unknown kind.
 type Kind struct {
 	// Name is the value of model.kind.
 	Name string
-	// For ends the sentence "use this kind for …". Kinds for the same are named together.
+	// For completes "use this kind for …". Kinds with the same text are listed together.
 	For string
-	// Losses are the names of the losses that it can be trained with (see Loss). With
-	// several, model.loss chooses, and the first one is the default. Without any, no loss
-	// is made smaller: training ends by a rule of its own.
+	// Losses names the losses that model.loss chooses from, the default first. An unsupervised kind has none.
 	Losses []string
-	// Keys are the keys below model in the job file that other kinds may not have, with
-	// their defaults as they would be written there. A key with the default "" must be
-	// given, or follows from other keys. One with the default Optional may be left out.
+	// Keys are the kind's own keys below model, with their defaults as text. A key with the default "" is required,
+	// or follows from other keys.
 	Keys map[string]string
 
 	// Optimizer is the default of optimizer.kind; "" is adagrad.
 	Optimizer string
-	// Rates are the defaults of optimizer.rate by optimizer.kind, where a kind has others
-	// than most.
+	// Rates overrides the default learning rates, by optimizer.kind.
 	Rates map[string]float64
-	// Batch and Workers are the defaults of run.batch and run.workers; 0 leaves those that
-	// all jobs have.
+	// Batch and Workers override the defaults of run.batch and run.workers.
 	Batch, Workers int
 	// FewRows is the number of rows up to which run.workers is not raised automatically.
 	FewRows int64
-	// Adapts names the losses with which the steps of adagrad suit themselves to how
-	// frequent and how large the features of the rows are.
+	// Adapts names the losses with which adagrad scales its steps by the frequency and magnitude of each feature.
 	Adapts []string
-	// Refuses says by optimizer.kind why the model cannot be trained with it. The text
-	// goes on after the optimizer's name, and ends with what to use instead.
+	// Refuses explains why an optimizer.kind is rejected. The text follows the optimizer's name, and names an alternative.
 	Refuses map[string]string
-	// Gradients reports that workers always contribute gradients, and never steps that they
-	// took themselves.
+	// Gradients reports that workers always push gradients, and never take local steps.
 	Gradients bool
 	// AutoTraining reports that the optimizer and the regularization are chosen from the data, unless
 	// the job sets them.
 	AutoTraining bool
 	// Streams reports that the model can be trained on a stream, in one pass that has no end.
 	Streams bool
-	// Method names the training method of a kind that has its own. With "", optimizer.kind
-	// selects it (see MethodFor).
+	// Method names the kind's own training method. With "", optimizer.kind selects one (see MethodFor).
 	Method string
 
 	// TrainingKeys lists the keys of kinds with a loss, such as model.init, that a kind without one has too.
@@ -62,8 +50,7 @@ type Kind struct {
 	Metrics []string
 	// Values says what the values of the rows must be.
 	Values ValueType
-	// MeasuredRows is about how many training rows are evaluated, of a kind for which that costs many
-	// times as much as training on them. 0 leaves it to the plan.
+	// MeasuredRows roughly bounds the evaluated training rows, if evaluation costs far more than training.
 	MeasuredRows int64
 
 	// SupportsGibbs reports that the model can be trained by Gibbs sampling, which needs no tuning.
@@ -87,9 +74,7 @@ type Kind struct {
 	// before compat.WideModels. 0 selects the defaults of package plan.
 	EagerL2Keys, LegacyMaxKeys uint64
 
-	// tensors returns what the parameters are, in the order of their keys: first the
-	// tensors that have keys of every column, then those behind the last column. With nil
-	// they are those of a linear model.
+	// tensors lists the parameters in key order: first those of the columns, then the tail. nil is a linear model.
 	tensors func(ModelSizes) []Tensor
 }
 
@@ -101,7 +86,7 @@ type Hooks any
 // ValueType is the type of feature values that a model kind requires.
 type ValueType int
 
-// The values that there are kinds for.
+// The types of feature values.
 const (
 	AnyValues ValueType = iota
 	Nonnegative
@@ -134,8 +119,7 @@ func Names(holds func(*Kind) bool) (names []string) {
 // All is the condition of Names that holds for every kind.
 func All(*Kind) bool { return true }
 
-// Key returns the default of a key below model, and whether the kind has the key while
-// others do not.
+// Key returns the default of one of the kind's own keys below model, and whether it has that key.
 func (k *Kind) Key(key string) (fallback string, has bool) {
 	if key == "loss" && len(k.Losses) > 1 {
 		return k.Losses[0], true
@@ -144,8 +128,7 @@ func (k *Kind) Key(key string) (fallback string, has bool) {
 	return fallback, has
 }
 
-// With returns the names of the kinds that have a key below model which others do not
-// have, sorted. It is nil for the keys of all kinds.
+// With returns the sorted names of the kinds that have a key below model, or nil if all kinds share the key.
 func With(key string) []string {
 	names := Names(func(k *Kind) bool {
 		_, has := k.Key(key)
@@ -161,8 +144,7 @@ func (k *Kind) Supervised() bool { return len(k.Losses) > 0 }
 // HasTopics reports whether the components of the model are topics, which have terms.
 func (k *Kind) HasTopics() bool { return k.Component == "topic" }
 
-// IsConvex reports whether the methods that find the optimum to many digits can train the
-// model: its loss is convex in the parameters. (Trainers round the corner of hinge for them.)
+// IsConvex reports whether the loss is convex in the parameters, so that newton and lbfgs can minimize it.
 func (k *Kind) IsConvex() bool { return len(k.Losses) > 0 && k.Refuses["newton"] == "" }
 
 // Guide says in one sentence what each kind is for.

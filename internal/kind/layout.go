@@ -7,9 +7,8 @@ import (
 	"parley/internal/param"
 )
 
-// Layout says where the parameters of a model are: on the servers, which know keys, and
-// in its parameter file, which has tensors. Of the keys, Width belong to each column, one
-// column after the other, and Tail are behind the last column.
+// Layout maps the tensors of a parameter file to the keys of the servers. Each column has Width consecutive keys.
+// The Tail, such as the biases, follows the last column.
 type Layout struct {
 	Columns int64
 	Width   int

@@ -8,8 +8,7 @@ type Method struct {
 	// Rounds is the number of rounds in an epoch of a full-batch method. It is 0 for a
 	// mini-batch method, whose rounds follow from the rows and run.batch.
 	Rounds int
-	// Optimizer marks a full-batch method that minimizes the loss of the model kind and is
-	// selected by optimizer.kind. It stops when it has converged, so run.epochs is a limit.
+	// Optimizer marks a full-batch method that optimizer.kind selects. It stops at convergence, so run.epochs is a limit.
 	Optimizer bool
 	// SelfTuning marks an Optimizer that chooses the regularization strength itself.
 	SelfTuning bool
@@ -29,8 +28,7 @@ type Method struct {
 	// of a full-batch method begin. Servers sum over blocks of this size, so that their sums do
 	// not depend on the number of ranges.
 	AlignKeys, AlignColumns int
-	// Dense says that a round of a full-batch method pulls and pushes all parameters by their
-	// indices, with up to two floats each.
+	// Dense says that a full-batch round pulls and pushes all parameters by index, with up to two floats each.
 	Dense bool
 
 	// Loss is what the log calls the number that workers report with their contributions, and

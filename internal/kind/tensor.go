@@ -16,15 +16,13 @@ type ModelSizes struct {
 	Layers     []int // units from the inputs, which are the columns, to the outputs
 }
 
-// Tensor is a tensor of a model's parameter file, and says which keys its values have on
-// the servers.
+// Tensor is a tensor of the parameter file, with the keys of its values.
 type Tensor struct {
 	// Name is what the file calls it. Keys without a name are in no file, and 0 in a finished model.
 	Name string
 	// Shape is as in the file, whose elements are in row-major order.
 	Shape []int64
-	// Width is the number of neighbouring keys that it has of every column. It is 0 for a
-	// tensor behind the last column, whose keys are in the order of its elements.
+	// Width is the number of its keys in each column. It is 0 in the tail, where keys are in element order.
 	Width int
 	// Across reports that the shape is [Width, columns], not [columns, Width].
 	Across bool
@@ -58,8 +56,7 @@ func across(name string, n int, columns int64) Tensor {
 	return Tensor{Name: name, Shape: []int64{int64(n), columns}, Width: n, Across: true}
 }
 
-// behind is a tensor whose keys are behind the last column. Where these are penalized at
-// all, a matrix is of weights, and a vector of biases.
+// behind is a tensor in the tail. A matrix there counts as weights, which are regularized, and a vector as biases.
 func behind(name string, shape ...int) Tensor {
 	t := Tensor{Name: name}
 	for _, n := range shape {
@@ -106,7 +103,8 @@ func topicTensors(s ModelSizes) []Tensor {
 const TrainingState = 8
 
 func dirichletTensors(s ModelSizes) []Tensor {
-	return []Tensor{across("topics", s.Components, s.Columns), behind("alpha", s.Components), behind("topic_totals", s.Components), behind("eta", 1), behind("", TrainingState)}
+	return []Tensor{across("topics", s.Components, s.Columns), behind("alpha", s.Components),
+		behind("topic_totals", s.Components), behind("eta", 1), behind("", TrainingState)}
 }
 
 func factorizationTensors(s ModelSizes) []Tensor {
@@ -145,8 +143,7 @@ func laterLayers(l []int) (tensors []Tensor) {
 	return tensors
 }
 
-// Read takes a size from a tensor of a parameter file, if its shape has one that nothing
-// else says. Layers have to be read in their order, onto one that has the inputs.
+// Read recovers sizes from a tensor of a kind's parameter file. Layers must start with the inputs, and be read in order.
 func (s *ModelSizes) Read(k *Kind, name string, shape []int64) {
 	switch {
 	case len(shape) == 2 && (name == "factors" || name == "embeddings"):

@@ -45,11 +45,10 @@ var families = []family{
 var kindExceptions = map[string]string{
 	"predict/export":             "a foreign format holds certain kinds, each in its own way, and rejects the others",
 	"datashard/survey":           "it recommends a kind, and drafts a job for it",
-	"ps/optim/fullbatch.go":      "the table of the full-batch optimizers",
+	"ps/optim":                   "it implements newton, lbfgs, gibbs and stagewise, and selects among them",
 	"internal/job/runrules.go":   "what earlier releases did for certain methods, which never changes",
 	"internal/feature/finish.go": "model.inference is an option of the features too: it drops their reference levels",
 	"cmd/parley/modelshow.go":    viewReason,
-	"cmd/parley/modeleffects.go": viewReason,
 	"cmd/parley/progress.go":     viewReason,
 	"node/httpapi/modelpage.go":  viewReason,
 }

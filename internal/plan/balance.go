@@ -86,9 +86,7 @@ func (p *Plan) withMeanOne(given []float64) (weights []float32) {
 	return weights
 }
 
-// ClassShares returns the shares of the classes among the rows, by which those of a model
-// are balanced that learns each against the rest, in a problem of two classes of its own;
-// nil where they are not.
+// ClassShares returns the class frequencies of a one-vs-rest model with balanced class weights, and else nil.
 func ClassShares(m *job.Model, train *Manifest) []float64 {
 	if m.ClassWeight != job.Balanced || !m.OneAgainstRest() {
 		return nil

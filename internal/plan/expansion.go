@@ -124,7 +124,8 @@ func (g *splitMix64) binomial(n int64, p float64) (k int64) {
 		return max(0, min(n, int64(math.Round(mean+float64(z*math.Sqrt(mean*(1-p)))))))
 	}
 	for trials, failure := 0.0, min(linalg.Log(1-p), -p); ; k++ {
-		if trials += math.Floor(linalg.Log(g.uniform())/failure) + 1; trials > float64(n) {
+		trials += math.Floor(linalg.Log(g.uniform())/failure) + 1
+		if trials > float64(n) {
 			return k
 		}
 	}

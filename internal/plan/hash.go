@@ -12,12 +12,10 @@ import (
 	"parley/internal/job"
 )
 
-// Hash returns the SHA-256 in hex of all that the result depends on: the data
-// and the settings that shape the model. Placement and paths are not in it, and
-// ranges only where the scales of wire int8 hang on them.
+// Hash returns the SHA-256 of the data and the settings that determine the model. It excludes placement and paths,
+// and the ranges unless the int8 wire format's scales depend on them.
 //
-// What is hashed is one JSON object, with the fields of the data and then those of the settings. Only the
-// first call takes as long as the data's dictionaries are large.
+// It hashes one JSON object, the data first. Only the first call takes time in proportion to the dictionaries.
 func (p *Plan) Hash() string {
 	h := p.data.state(p.Train)
 	settings := p.hashedSettings()

@@ -5,18 +5,14 @@ import (
 	"parley/internal/job"
 )
 
-// Layers are the numbers of units of a multilayer perceptron, from its inputs to its
-// outputs. Layer i, counted from 0, has Layers[i] inputs and Layers[i+1] outputs.
+// Layers are the sizes of a network's layers: layer i has Layers[i] inputs and Layers[i+1] outputs.
 //
-// Of its parameters the keys are: for each column, the weights of the first layer to
-// each of its outputs, so that a batch needs those of its own columns alone; then,
-// behind them, the weights of the other layers, [out, in] each; then the biases of
-// all layers. Places in this tail are counted from its first key.
+// The first layer's weights are stored by column, so that a batch needs only those of its columns. The tail has
+// the other layers' weights, each [out, in], and then all biases. Positions in the tail count from its first key.
 type Layers []int
 
-// LayersFor returns the layers of a job's model, nil of one without. Those of wide_deep
-// have what embeds the columns in front, with an embedding's length of outputs for each
-// field, and one for a number.
+// LayersFor returns the layers of a network, or nil. The first layer of wide_deep is the embedding, with model.dim
+// outputs for each categorical field and one for each numeric field.
 func LayersFor(j *job.Job, train *Manifest) Layers {
 	if j.Model.Dim == 0 && train.Earlier != nil && len(j.Model.Layers) > 0 { // the job cannot count the columns that are kept
 		return append(Layers{int(train.Columns)}, j.Model.Layers[1:]...)
@@ -43,19 +39,16 @@ func Outputs(m *job.Model, train *Manifest) int {
 	return 1
 }
 
-// wholeKeys is the size of a first layer of mlp up to which rounds are of all its
-// weights. Those of a larger one are taken by the batch's columns, and those of others
-// rest.
+// wholeKeys is the size up to which every round updates an mlp's whole first layer. Larger layers update only the
+// batch's columns.
 const wholeKeys = 1 << 20
 
-// whole reports whether the rounds of a model with the layers, which may be nil, are of
-// all its parameters.
+// whole reports whether every round updates all parameters. l may be nil.
 func (l Layers) whole(m *job.Model) bool {
 	return l != nil && m.Dim == 0 && l[0]*l[1] <= wholeKeys
 }
 
-// ClipsSums reports whether the server bounds the norm of a round's gradient, for which
-// it has all parameters in one range. Else each worker bounds that of its own.
+// ClipsSums reports whether the server clips the summed gradient, which needs a single range. Otherwise workers clip theirs.
 func (l Layers) ClipsSums(j *job.Job) bool {
 	return l.whole(&j.Model) && j.Optimizer.ClipNorm > 0 && j.Run.Consistency == "bsp"
 }
@@ -63,8 +56,7 @@ func (l Layers) ClipsSums(j *job.Job) bool {
 // Count returns the number of layers.
 func (l Layers) Count() int { return len(l) - 1 }
 
-// Width returns the number of keys of a column: of mlp, or of wide_deep with embeddings
-// of a length above 0, which have a weight for each output in front.
+// Width returns the keys of a column. With dim > 0 these are a wide weight for each output, and then the embedding.
 func (l Layers) Width(dim int) int {
 	if dim > 0 {
 		return l[l.Count()] + dim
@@ -72,8 +64,7 @@ func (l Layers) Width(dim int) int {
 	return l[1]
 }
 
-// Weights returns where in the tail the weights of layer i are, which is not the
-// first one.
+// Weights returns the position in the tail of the weights of layer i > 0.
 func (l Layers) Weights(i int) (from, to int) {
 	for k := 1; k < i; k++ {
 		from += l[k] * l[k+1]

@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"sort"
 
 	"parley/internal/batch"
 	"parley/internal/compat"
@@ -29,7 +28,7 @@ import (
 type Manifest struct {
 	Rows     int64
 	Columns  int64 // of the model's rows
-	Nonzeros int64 // 0 when nobody had to count them
+	Nonzeros int64 // 0 if they were not counted
 	// ZeroBased says that the feature ids of libsvm text start at 0, not at 1.
 	ZeroBased bool
 	SHA256    string // hex, of the rows in logical order: docs/formats/data.md
@@ -49,8 +48,7 @@ type Manifest struct {
 	Unlabelled int64 `json:",omitempty"`
 	// Filtered counts the rows of files that where excludes. They are not among Rows.
 	Filtered int64 `json:",omitempty"`
-	// Largest is the value farthest from 0 of rows that are features already, nil where nobody
-	// has looked.
+	// Largest is the value of the largest magnitude in sparse input, or nil if it is unknown.
 	Largest *FeatureValue `json:",omitempty"`
 	Files   []File
 	// Splits say where the rows are, in order. Headers are the distinct headers of the files, as
@@ -58,8 +56,7 @@ type Manifest struct {
 	Splits  []Split         `json:",omitempty"`
 	Headers json.RawMessage `json:",omitempty"`
 	Shards  Shards
-	// Sparse says that the raw rows are features already, without columns of cells;
-	// Hashed, that their reader has hashed them, into Columns columns.
+	// Sparse says that the input has feature ids, not named columns. Hashed says that its reader has hashed them.
 	Sparse, Hashed bool `json:",omitempty"`
 	// FFM says that the rows are those of libffm, read without their fields.
 	FFM bool `json:",omitempty"`
@@ -73,16 +70,14 @@ type Manifest struct {
 	Classes []string `json:",omitempty"`
 	// Rules is the version of the rules by which columns are read, 0 for version 1.
 	Rules compat.DataRules `json:",omitempty"`
-	// Label is the column that was taken for the label, as it is called as labels are; ""
-	// where the job names it, or there is none.
+	// Label is the column that was recognized as the label by its name, or "" if the job names one or there is none.
 	Label string `json:",omitempty"`
 	// Kinds are what the schema of the files says of the columns, by name, and Read how they
 	// are read once that is settled: both as in cell.Reading.
 	Kinds, Read map[string]string `json:",omitempty"`
 	// Commas says that commas stand between the cells of the files.
 	Commas bool `json:",omitempty"`
-	// Decisions tell what was decided about columns that are not plain: a coltype.Decision
-	// each, as JSON.
+	// Decisions are the feature.Decision of each column that needed one, as JSON.
 	Decisions []json.RawMessage `json:",omitempty"`
 	// Warnings say what in the data may make the model worse than it should be.
 	Warnings []param.Warning `json:",omitempty"`
@@ -99,14 +94,13 @@ type Manifest struct {
 	Additive *AdditiveSearch `json:",omitempty"`
 	// Baseline is a drift.Baseline as JSON. The fit begins it, and the sample completes it.
 	Baseline json.RawMessage `json:",omitempty"`
-	// Fields are the features, by their columns, ascending; nil where nobody knows.
+	// Fields are the features, by their columns, ascending; nil if they are unknown.
 	Fields []batch.Field `json:",omitempty"`
 	// Layout is zero unless this is the head of a stream.
 	Layout segment.Layout `json:",omitzero"`
 	// Earlier is nil without a warm start.
 	Earlier *WarmStartInfo `json:",omitempty"`
-	// Bad are the positions of the rows that are quarantined, ascending: they keep
-	// their place in the shards, and nobody reads them.
+	// Bad are the ascending positions of the quarantined rows. They keep their place in the shards, but are skipped.
 	Bad []int64 `json:",omitempty"`
 	// Folds is nil unless this is the training data of a job with data.split.
 	Folds *Folds `json:",omitempty"`
@@ -146,40 +140,36 @@ type FeatureValue struct {
 	Line   int64 // from 1
 }
 
-// farValue is from where on a value is worth a word when a model diverges: features are of
-// the size of 1.
-const farValue = 1000
-
-// Far tells of the value that is farthest from 0, if that may be why a model diverges, else
-// it is "".
-func (m *Manifest) Far() string {
+// largestFrom describes the largest value and its location, or returns "" if its magnitude is below a bound.
+func (m *Manifest) largestFrom(bound float64) string {
 	v := m.Largest
-	if v == nil || !(math.Abs(float64(v.Value)) >= farValue) || v.File < 0 || v.File >= len(m.Files) {
+	if v == nil || !(math.Abs(float64(v.Value)) >= bound) || v.File < 0 || v.File >= len(m.Files) {
 		return ""
 	}
-	return fmt.Sprintf("; the largest value is %g, of feature %d in %s:%d: correct it if it is an error", v.Value, m.featureOf(v), m.Files[v.File].Path, v.Line)
-}
-
-// featureOf returns the id that the feature of a value has in the files.
-func (m *Manifest) featureOf(v *FeatureValue) int64 {
-	if m.ZeroBased {
-		return v.Column
+	id := v.Column
+	if !m.ZeroBased {
+		id++
 	}
-	return v.Column + 1
+	return fmt.Sprintf("%g, of feature %d in %s:%d", v.Value, id, m.Files[v.File].Path, v.Line)
 }
 
-// AbsurdValue is from where on values of rows that are features already are errors: the sum of
-// the squares of a few would be beyond float32.
+// Far returns a hint about the largest value if that may be why a model diverges, and else "".
+func (m *Manifest) Far() string {
+	if largest := m.largestFrom(1000); largest != "" { // features are usually of the size of 1
+		return "; the largest value is " + largest + ": correct it if it is an error"
+	}
+	return ""
+}
+
+// AbsurdValue is the magnitude from which values of sparse rows are errors: the sum of a few squares would overflow float32.
 const AbsurdValue = 1e15
 
-// Absurd tells of values that are taken for 0, since they can only be errors. It is "" if there
-// are none.
+// Absurd returns a warning about values that are treated as 0, or "" if there are none.
 func (m *Manifest) Absurd() string {
-	v := m.Largest
-	if v == nil || !(math.Abs(float64(v.Value)) >= AbsurdValue) || v.File < 0 || v.File >= len(m.Files) {
-		return ""
+	if largest := m.largestFrom(AbsurdValue); largest != "" {
+		return fmt.Sprintf("%s, is implausibly large and is treated as 0, like all values of %g or more: correct it", largest, AbsurdValue)
 	}
-	return fmt.Sprintf("%g, of feature %d in %s:%d, is implausibly large and is treated as 0, like all values of %g or more: correct it", v.Value, m.featureOf(v), m.Files[v.File].Path, v.Line, AbsurdValue)
+	return ""
 }
 
 // Text is the label as it is written: its name, or the number.
@@ -217,8 +207,7 @@ func (m *Manifest) LabelRows() (rows []int64) {
 	return rows
 }
 
-// LabelNames returns the names of the distinct labels by value, nil where labels
-// are numbers.
+// LabelNames returns the names of the classes, or nil if labels are numbers.
 func (m *Manifest) LabelNames() []string {
 	var names []string
 	for _, l := range m.Labels {
@@ -239,8 +228,7 @@ type File struct {
 	// HeaderCRC32C is that of the lines with the names of the columns, which no piece
 	// holds; 0 where there are none.
 	HeaderCRC32C uint32 `json:",omitempty"`
-	// Quotes says what quotes mean in a csv or tsv file, by the numbers of package csv: the
-	// scan found out.
+	// Quotes is the quoting style that the scan has detected, as a constant of package csv.
 	Quotes uint8 `json:",omitempty"`
 }
 
@@ -262,10 +250,8 @@ type ShardPiece struct {
 	CRC32C uint32 // of the piece's bytes: a reader checks that it sees the same data
 }
 
-// ShardRows returns the rows of a data shard of a dataset of so many rows: a
-// power of two from 16 to 1024, so that there are more than a thousand shards of
-// all but small datasets: few enough to note, and enough for a worker's to look
-// like the dataset even when it is sorted. It depends on the number of rows alone.
+// ShardRows returns the shard size for a dataset: a power of two from 16 to 1024. All but small datasets get over a
+// thousand shards, so that a worker's share resembles the dataset even if that is sorted.
 func ShardRows(rows int64) int64 {
 	size := int64(16)
 	for size < 1024 && size*2048 < rows {
@@ -285,14 +271,6 @@ func CutShards(rows int64) Shards {
 	return shards
 }
 
-// ShardOf returns the shard that holds the row at a position of the dataset.
-func (m *Manifest) ShardOf(row int64) param.ShardID {
-	i := sort.Search(len(m.Shards), func(i int) bool {
-		return m.Shards[i].FirstRow+m.Shards[i].Rows > row
-	})
-	return param.ShardID(i)
-}
-
 // IsBad reports whether the row at a position is quarantined.
 func (m *Manifest) IsBad(row int64) bool {
 	if len(m.Bad) == 0 {
@@ -309,8 +287,7 @@ func (m *Manifest) BadIn(first, rows int64) []int64 {
 	return m.Bad[from:max(from, to)]
 }
 
-// BadRow is a row that cannot be used: where it is, and why. It is a line of
-// quarantine.jsonl.
+// BadRow is a line of quarantine.jsonl: the location of an unusable row, and the reason.
 type BadRow struct {
 	Set    Set    `json:"set"`
 	Row    int64  `json:"row"` // position in the dataset

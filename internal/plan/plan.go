@@ -17,7 +17,7 @@ type Plan struct {
 	Train     *Manifest        // expanded, if the weights are counts
 	Ranges    []Range          // of the key space, in order
 	Layers    Layers           // of mlp and wide_deep, else nil
-	Whole     bool             // each round is of all parameters
+	Whole     bool             // each round updates all parameters
 	Layout    *kind.Layout     // which keys the model's tensors have
 	Scaling   *scaling.Scaling // of the rows for training; nil for none
 	Width     int              // keys of a column, as the layout has them
@@ -38,7 +38,7 @@ type Plan struct {
 type Range struct {
 	param.Span
 	Width int  // keys that go together, in messages and on the server: those of a column, or one
-	Dense bool // each round is of all of its keys
+	Dense bool // each round updates all of its keys
 }
 
 // Columns returns how many there are in the range.
@@ -87,7 +87,7 @@ func newPlan(j *job.Job, train *Manifest, data *dataHash, kept []int64) *Plan {
 	return p
 }
 
-// Penalized returns the end of the keys that l2 is for.
+// Penalized returns the end of the regularized keys.
 func (p *Plan) Penalized() param.Key {
 	if p.Job.Model.PenalizeBias {
 		return p.Keys
@@ -144,8 +144,7 @@ func (p *Plan) cutKeys() []Range {
 	return cut(p.Keys, max(n, p.leastRanges(p.Keys, 1)), uint64(p.Width), Range{Width: p.Width})
 }
 
-// cut divides keys 0..n-1 into contiguous ranges like one, at multiples of a number of
-// keys, even to within one of these. There are never more ranges than multiples.
+// cut divides n keys into nearly equal ranges that start at multiples of leaf. like has their other fields.
 func cut(n param.Key, ranges int, leaf uint64, like Range) []Range {
 	leaves := (uint64(n) + leaf - 1) / leaf
 	count := min(uint64(ranges), leaves)
@@ -234,6 +233,5 @@ func (p *Plan) Pass(w param.Worker) (ids []param.ShardID) {
 	return ids
 }
 
-// Bias is the first key of the bias, or of mlp's tail, behind those of the last
-// column.
+// Bias returns the first key of the tail: the bias, or the later layers of a network.
 func (p *Plan) Bias() param.Key { return param.Key(p.Train.Columns) * param.Key(p.Width) }

@@ -37,17 +37,6 @@ func TestShardRows(t *testing.T) {
 	}
 }
 
-func TestShardOf(t *testing.T) {
-	m := manifest(5000)
-	for _, s := range m.Shards {
-		for _, row := range []int64{s.FirstRow, s.FirstRow + s.Rows - 1} {
-			if got := m.ShardOf(row); got != s.ID {
-				t.Errorf("row %d is in shard %d, want %d", row, got, s.ID)
-			}
-		}
-	}
-}
-
 func TestRangesTile(t *testing.T) {
 	for _, c := range []struct {
 		keys   param.Key

@@ -51,7 +51,7 @@ const (
 	forWindows
 )
 
-// Seed returns what a worker's draws in a round begin with.
+// Seed returns the random seed of a worker in a round.
 func (p *Plan) Seed(round param.Round, w param.Worker) uint64 {
 	return uint64(newGenerator(forBatches, p.Job.Run.Seed, uint64(round), uint64(w)))
 }
@@ -64,8 +64,7 @@ func NewFactorInitializer(seed uint64) FactorInitializer {
 	return FactorInitializer{linalg.Mix(linalg.Mix(forFactors) ^ linalg.Mix(seed))}
 }
 
-// At returns what the factor at a key begins with: evenly drawn from -scale to scale, by
-// seed and key alone.
+// At returns the initial value of a key. It is uniform in ±scale, and depends only on the seed and the key.
 func (f FactorInitializer) At(key param.Key, scale float64) float32 {
 	h := linalg.Mix(f.seed ^ uint64(key))
 	return float32(scale * (float64(float64(h>>11)*(1.0/(1<<52))) - 1))
@@ -84,8 +83,7 @@ func HeldOut(row int64, fraction float64, fold int) bool {
 	return place >= float64(fold)*fraction && place < float64(fold+1)*fraction
 }
 
-// Part returns the part of the training data, from 1 to param.Parts, that row i of a shard
-// belongs to where parts are held out.
+// Part returns the cross-validation fold, from 1 to param.Parts, of row i of a shard.
 func (p *Plan) Part(rows *batch.CSR, i int) int {
 	if p.Train.HasFolds() {
 		return int(rows.Folds[i])

@@ -8,15 +8,12 @@ import (
 	"parley/internal/param"
 )
 
-// Shards are the data shards of a dataset, in order. Their JSON is a string of packed
-// numbers: they are most of a manifest, which every node reads before a job begins, some
-// several times.
+// Shards are the shards of a dataset, in order. Their JSON is packed, since they are most of a manifest, which every
+// node reads before a job begins.
 type Shards []Shard
 
-// MarshalJSON packs varints: how many shards; of each how much ID, first row and rows differ
-// from what follows from the shard before, and how many pieces it has; of each of these its
-// file, and how much the other numbers differ from what follows from the piece before. Its
-// CRC32C is one of them.
+// MarshalJSON packs the shards and their pieces as varints. Most are differences from the value that the previous
+// shard or piece implies, and so take one byte.
 func (s Shards) MarshalJSON() ([]byte, error) {
 	if s == nil {
 		return []byte("null"), nil
@@ -63,7 +60,8 @@ func (s *Shards) UnmarshalJSON(text []byte) error {
 	}
 	count := func() int64 { // of what takes bytes
 		n := take()
-		if good = good && n >= 0 && n <= int64(len(b)); good {
+		good = good && n >= 0 && n <= int64(len(b))
+		if good {
 			return n
 		}
 		return 0

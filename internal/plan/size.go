@@ -21,8 +21,7 @@ const (
 )
 
 const (
-	// rangeKeys bounds the keys of a range: of what a server copies at a time, for a
-	// checkpoint or to another server. Of a wide model these are the keys in use.
+	// rangeKeys bounds a range, which a server copies whole for checkpoints and moves. Wide models count the keys in use.
 	rangeKeys = 1 << 23
 	// wideRangeKeys bounds the span of a wide model's range, and mostWideRanges their number: every round
 	// has two messages for each range and worker.
@@ -44,8 +43,7 @@ func (p *Plan) MaxKeys() param.Key {
 	return MaxKeys + param.Key(p.Layout.Tail)
 }
 
-// Wide reports whether the model is too large for anything to be kept of each parameter. It is saved
-// in the sparse format, where columns that training has not changed are 0.
+// Wide reports whether the model is too large for dense storage. It is saved in the sparse format.
 func (p *Plan) Wide() bool { return p.Keys > p.maxDenseKeys() && !p.Job.Model.About().Dense }
 
 // MaySaveSparse reports whether the model is saved in the sparse format if most of it is 0. That needs

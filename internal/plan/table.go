@@ -24,7 +24,7 @@ type TableVersion struct {
 	Warnings []param.Warning `json:"warnings,omitempty"`
 }
 
-// String tells people.
+// String describes the version for messages.
 func (t *TableVersion) String() string {
 	if t.Staged != "" {
 		return "written to " + t.Staged
@@ -70,7 +70,8 @@ func (t TableVersions) Pin(j *job.Job) *job.Job {
 // SetTable completes the table of a manifest with what was known of it before its records were read,
 // and adds its warnings to those of the manifest.
 func (m *Manifest) SetTable(before *TableVersion) {
-	if m.Table = m.Table.found(before); m.Table != nil {
+	m.Table = m.Table.found(before)
+	if m.Table != nil {
 		m.Warnings = slices.Concat(m.Warnings, m.Table.Warnings)
 	}
 }

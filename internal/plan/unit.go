@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"parley/internal/basis"
 	"parley/internal/param"
 	"parley/internal/scaling"
 )
@@ -11,8 +12,7 @@ import (
 // Set names the rows that an evaluation is about.
 type Set string
 
-// The sets of rows: those trained on, those held out of the training data, and
-// the test data.
+// The sets of rows that are evaluated.
 const (
 	SetTrain   Set = "train"
 	SetHoldout Set = "holdout"
@@ -34,12 +34,10 @@ const (
 // IsSample reports whether the set is SetSample or SetBaseline.
 func (s Set) IsSample() bool { return s == SetSample || s == SetBaseline }
 
-// UnitShards is the number of data shards that are evaluated as one unit. It is
-// a constant, since sums are grouped by it.
+// UnitShards is the number of shards in a unit. It is a constant, since it determines the order of sums.
 const UnitShards = 64
 
-// Unit is a fixed group of data shards to fit or to evaluate, handed out under a
-// term.
+// Unit is a fixed group of shards to fit or to evaluate. Its term fences earlier assignments.
 type Unit struct {
 	Set    Set
 	Number int // shards Number*UnitShards and following, but see Plan.Measured
@@ -55,10 +53,8 @@ func (u Unit) Shards(m *Manifest) []Shard {
 	return m.Shards[first:min(first+UnitShards, len(m.Shards))]
 }
 
-// A sample of the training rows is measured instead of all of a dataset that is as large
-// as the second of these, by methods that do not see all rows at once: some hundred
-// thousand rows tell the loss to three digits, and measuring all would take about as long
-// as one more epoch.
+// From largeRows on, mini-batch methods evaluate a sample of the training rows. That gives the loss to three digits,
+// and all rows would take about as long as one more epoch.
 const (
 	sampleRows = 1 << 18
 	largeRows  = 1 << 20
@@ -100,9 +96,8 @@ func (p *Plan) evaluationShards(u Unit, m *Manifest) (shards []Shard) {
 	return shards
 }
 
-// Measured returns the data shards of a unit that are evaluated: all, or one of every few
-// where a sample is enough. Which one is drawn: neighbours are often alike, and rows in the
-// order of time come round by the day.
+// Measured returns the shards of a unit that are evaluated: all, or a stratified sample. The sample is random, since
+// neighboring shards are often alike, and dated rows are periodic.
 func (p *Plan) Measured(u Unit, m *Manifest) []Shard {
 	shards, share := p.evaluationShards(u, m), 1
 	few := p.Job.Model.About().MeasuredRows
@@ -137,4 +132,13 @@ func SampleOrder(m *Manifest) []Shard {
 	shards, g := slices.Clone(m.Shards), newGenerator(forSamples)
 	g.shuffle(len(shards), func(i, j int) { shards[i], shards[j] = shards[j], shards[i] })
 	return shards
+}
+
+// AdditiveSearch is what the search of an additive model has found in the sample.
+type AdditiveSearch struct {
+	Basis *basis.Basis
+	// Start has the parameters that fit the sample, as package method/gam encodes them.
+	Start []byte `json:",omitempty"`
+	// Summary says what was chosen, and why.
+	Summary string
 }

@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -225,7 +224,7 @@ func (o *Output) replaceModel(ctx context.Context, model *artifact.Model, report
 
 // filesOf returns the files of a model, model.json last.
 func filesOf(model *artifact.Model) []string {
-	return append(slices.Sorted(maps.Keys(model.Files)), artifact.ModelFile)
+	return model.FileNames()
 }
 
 // copyModel replaces the model in a local output.

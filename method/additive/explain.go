@@ -28,7 +28,8 @@ func (m *Model) Explain(dst []batch.Contribution, columns []uint32, values, weig
 	var effects []uint32
 	var shares []float32
 	for term, t := range l.Terms {
-		if effects, shares = l.AppendTerm(effects[:0], shares[:0], term, places); len(effects) == 0 {
+		effects, shares = l.AppendTerm(effects[:0], shares[:0], term, places)
+		if len(effects) == 0 {
 			continue
 		}
 		var sum float32

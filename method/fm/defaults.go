@@ -77,7 +77,8 @@ func expectedLabel(m *job.Model, labels []plan.Label) string {
 	if m.Loss == "softmax" {
 		what = "classes"
 	}
-	return fmt.Sprintf("; predictions are the expected label, from %s to %s, unless the job file itself has model.loss: %s, which predicts %s", labels[0].Text(), labels[len(labels)-1].Text(), m.Loss, what)
+	return fmt.Sprintf("; predictions are the expected label, from %s to %s, unless the job file itself has model.loss: %s, which predicts %s",
+		labels[0].Text(), labels[len(labels)-1].Text(), m.Loss, what)
 }
 
 // areClassCodes reports whether the labels are 0, 1, 2, … and none is rare.
@@ -176,7 +177,8 @@ func fewPasses(j *job.Job, p *plan.Plan, why string) (*job.Job, []choice.Decisio
 	if !j.Has(compat.ScaledWorkers) || auto && j.Run.Workers < 8 {
 		j.Run.Workers = 8
 	}
-	if j.Run.Epochs, j.Run.Batch = 5, 1024; p.Wide() && j.Run.Consistency != "bsp" { // which cannot have a penalty
+	j.Run.Epochs, j.Run.Batch = 5, 1024
+	if p.Wide() && j.Run.Consistency != "bsp" { // which cannot have a penalty
 		return j, all
 	}
 	j.Model.L2 = 10 / float64(rows)

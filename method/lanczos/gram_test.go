@@ -70,7 +70,7 @@ func TestGram(t *testing.T) {
 	}
 	want, learned := make([]float64, all*n), int64(0)
 	for row := range p.Train.Rows {
-		if !p.Trains(row) || int(p.Train.ShardOf(row))%p.Job.Run.Workers != 1 {
+		if !p.Trains(row) || int(row/p.Train.Shards[0].Rows)%p.Job.Run.Workers != 1 {
 			continue
 		}
 		learned++

@@ -67,7 +67,8 @@ func (d *document) infer(t *table, alpha []float32, steps int, tolerance float32
 			}
 			d.counts[k] = n
 		}
-		if d.setTheta(t, alpha); moved < float32(2*tolerance)*tokens {
+		d.setTheta(t, alpha)
+		if moved < float32(2*tolerance)*tokens {
 			return
 		}
 	}

@@ -99,7 +99,8 @@ func (l *Learner) Learn(b *batch.Block, state []float32) (change []float32, loss
 		if isHeld && withholds || weight == 0 {
 			continue
 		}
-		if s.learn(index, values, float32(weight)); len(toSeed) > 0 {
+		s.learn(index, values, float32(weight))
+		if len(toSeed) > 0 {
 			candidates = append(candidates, s.candidateOf(index, values, float32(weight)))
 		}
 	}

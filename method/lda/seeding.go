@@ -103,7 +103,8 @@ func (s *step) seed(topics []int, candidates []*candidate) {
 		best := &candidate{}
 		for _, c := range candidates {
 			if c.novelty > best.novelty { // novelty only falls
-				if c.rate(seeded); c.novelty > best.novelty {
+				c.rate(seeded)
+				if c.novelty > best.novelty {
 					best = c
 				}
 			}

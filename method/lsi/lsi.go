@@ -11,7 +11,6 @@ package lsi
 
 import (
 	"slices"
-	"sync"
 
 	"parley/internal/batch"
 	"parley/internal/linalg"
@@ -22,29 +21,21 @@ import (
 // MaxTopics bounds K.
 const MaxTopics = 2000
 
-// Model evaluates and transforms. It holds no parameters; any number of
-// goroutines may use it at once.
-type Model struct {
-	topics  int
-	scratch sync.Pool // of *[]float64
-}
+// Model evaluates and transforms. It holds no parameters, and is safe for concurrent use.
+type Model struct{ topics int }
 
 // New returns a model of K topics. The error is Invalid.
 func New(topics int) (*Model, error) {
 	if topics < 1 || topics > MaxTopics {
 		return nil, param.Errorf(param.Invalid, "model lsi needs 1 to %d topics, not %d", MaxTopics, topics)
 	}
-	m := &Model{topics: topics}
-	m.scratch.New = func() any { return new([]float64) }
-	return m, nil
+	return &Model{topics}, nil
 }
 
-// Evaluate adds the rows for which keep holds to a summary: the squares of their
-// lengths, and of those in topic space. Weights are of all keys; nonzeros in columns
-// that they do not have are counted as Unknown and in the length of the row alone.
+// Evaluate adds the squared norms of the kept rows and of their projections to a summary. Values in unknown
+// columns count only in the row's norm.
 func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary) {
-	y, done := m.vector(m.topics)
-	defer done()
+	y := make([]float64, m.topics)
 	for i := range rows.Rows() {
 		if !keep(i) {
 			continue
@@ -75,13 +66,4 @@ func (m *Model) transform(y []float64, rows *batch.CSR, i int, weights []float32
 	clear(y)
 	linalg.AddRows(y, index, values, weights)
 	return unknown
-}
-
-// vector returns memory for n float64s, and what gives it back.
-func (m *Model) vector(n int) (y []float64, done func()) {
-	s := m.scratch.Get().(*[]float64)
-	if cap(*s) < n {
-		*s = make([]float64, n)
-	}
-	return (*s)[:n], func() { m.scratch.Put(s) }
 }

@@ -21,12 +21,11 @@ import (
 
 // Predictor is a model with one number for each row.
 type Predictor interface {
-	// Predict appends a prediction for each row to dst: a probability, a mean or, of a loss
-	// with margins, a margin. Weights are all parameters, in the order of their keys.
+	// Predict appends a probability, a mean or a margin for each row to dst. weights are all parameters in key order.
 	Predict(dst []float32, rows *batch.CSR, weights []float32) []float32
 }
 
-// Classifier is a model that tells several classes apart.
+// Classifier is a multiclass model.
 type Classifier interface {
 	// PredictClasses appends the number of the most probable class of each row to dst.
 	PredictClasses(dst []int, rows *batch.CSR, weights []float32) []int
@@ -56,7 +55,7 @@ type Rule interface {
 	fm.Stepper
 }
 
-// Settings are what models are made of. Those that a kind does not need are ignored.
+// Settings are the inputs of New. Each kind ignores those that it does not need.
 type Settings struct {
 	Model  job.Model
 	Layers []int         // units from the inputs to the outputs
@@ -65,12 +64,11 @@ type Settings struct {
 	Absent []int         // classes of an earlier model that no training row has
 	Shares []float64     // of the classes among the rows, where each is balanced against the rest
 	Clip   []float32     // the least and the greatest prediction, nil for no bounds
-	// Rule is nil for models that are to evaluate or predict alone, or whose parameters are
-	// found by another method.
+	// Rule is nil if the model takes no local steps.
 	Rule Rule
 }
 
-// constructors has what makes the models of each kind.
+// constructors has the constructor of each kind.
 var constructors = map[string]func(s *Settings) (trainer.Model, error){
 	"logistic":  newLinear,
 	"linear":    newLinear,

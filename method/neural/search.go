@@ -19,7 +19,8 @@ func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 	s.job.Search, s.fixedFolds = nil, p.Train.HasFolds()
 	decisions := s.setSteps()
 	best := s.first()
-	if s.singleRows = s.rows; p.Train.Expansion != nil { // train as long as for an epoch of the single rows, up to a bound
+	s.singleRows = s.rows
+	if p.Train.Expansion != nil { // train as long as for an epoch of the single rows, up to a bound
 		s.singleRows = p.Train.Expansion.TrainRows
 		best.epochs = max(best.epochs, int((min(s.singleRows, mostSearched)+s.rows/2)/s.rows))
 	}
@@ -33,7 +34,8 @@ func (Hooks) Search(p *plan.Plan, scores []float64) choice.SearchStep {
 	if s.open.L2 {
 		best = s.bestPenalty(best)
 	}
-	if best = s.bestEpochs(best); s.job.Model.Init != "" && best.epochs > 1 {
+	best = s.bestEpochs(best)
+	if s.job.Model.Init != "" && best.epochs > 1 {
 		// A warm start moves no further than the new rows clearly ask for.
 		if once := s.try(candidate{epochs: 1}); !best.beats(once, s.noise()) {
 			best = once
@@ -190,7 +192,8 @@ func (s *networkSearch) validationRows() float64 {
 func (s *networkSearch) try(c candidate) candidate {
 	c.loss = s.score(fmt.Sprintf("%d epochs with l2 %.3g", c.epochs, s.with(c).Model.L2), func(v *job.TrialFold) *job.Job {
 		j := s.with(c)
-		if j.Run.Validation = v; s.open.Batch {
+		j.Run.Validation = v
+		if s.open.Batch {
 			j.Run.Batch = s.evenBatch(s.rows - s.rows/int64(v.Folds) + 1)
 		}
 		return j

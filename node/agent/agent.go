@@ -41,13 +41,12 @@ type Config struct {
 	Library *DatasetCache // shared by the agents of a process
 	// Embedded says that all trainers are in this process, so there is no point in sharing a scan.
 	Embedded bool
-	Blocks   datashard.BlockCache // keeps parsed rows on disk; nil: nobody does
-	Remote   datashard.Remote     // opens URLs; nil: nobody does
-	Store    func() string        // why the node waits for a store behind a URL, "" if it does not; nil: nobody knows
+	Blocks   datashard.BlockCache // keeps parsed rows on disk; may be nil
+	Remote   datashard.Remote     // opens URLs; may be nil
+	Store    func() string        // why the node waits for a store behind a URL, "" if it does not; may be nil
 	// StageLimit bounds the rows of stores that are kept beside those of a job, in bytes.
 	StageLimit int64
-	// Memory returns how many bytes the node uses, and how many it may use, 0 for nobody knows. nil:
-	// nobody does.
+	// Memory returns the bytes that the node uses, and its limit, which is 0 if it is unknown. It may be nil.
 	Memory func() (used, limit int64)
 	// Resources returns the node's latest measurements at once, or nil. nil: there are none.
 	Resources func() *parleyv1.Resources
@@ -59,9 +58,8 @@ type Config struct {
 	Permit *permit.Policy
 	// Checkpoints opens a place of checkpoints: a directory or an s3:// URL.
 	Checkpoints func(to string) (checkpoint.Store, error)
-	// Model returns the local directory of a model, of which one at an s3:// URL is
-	// copied into the directory within; end removes the copy. nil: directories alone are
-	// known.
+	// Model returns the local directory of a model. A remote one is copied into within, and end removes the copy.
+	// With nil, only local models can be used.
 	Model func(ctx context.Context, name, within string) (dir string, end func(), err error)
 	// Deliver writes the results of a job that is over to its output, if its claim is there.
 	Deliver func(ctx context.Context, m *parleyv1.Deliver) (found bool, err error)
@@ -76,8 +74,7 @@ type Config struct {
 	Logger   *slog.Logger
 }
 
-// Intervals of the session. The silence is the agent's side of its lease: it is
-// longer than the coordinator's, so that the coordinator acts first.
+// The intervals of a session. coordinatorAge exceeds the coordinator's lease, so that the coordinator acts first.
 const (
 	heartbeatEvery = 250 * time.Millisecond
 	idleEvery      = 900 * time.Millisecond // between two heartbeats of a node without work
@@ -88,8 +85,7 @@ const (
 	quietStart     = 2 * time.Second  // to find a coordinator takes a moment, which is nothing to warn of
 )
 
-// Agent registers a node with the coordinator, and does the work that it gets. New makes
-// one, and Run makes it work.
+// Agent registers a node with the coordinator, and executes its orders.
 type Agent struct {
 	throttleFile string // see Throttle
 
@@ -97,8 +93,7 @@ type Agent struct {
 	slow   float64 // see Slow; 0 or 1 for no more than the machine is
 	dialer *dialer
 	models *ModelService
-	// rejections are told to the coordinator with the next session: a worker that
-	// was rejected by its term has usually lost its session too.
+	// refusals are reported in the next session, since a fenced worker's node has usually lost its session too.
 	refusals   chan *parleyv1.Refused
 	draining   chan struct{} // capacity 1: the coordinator is to be told that this node wants to leave
 	released   chan struct{} // closed when it may
@@ -113,18 +108,19 @@ type Agent struct {
 	drainDelayed atomic.Bool // as in the last parleyv1.HeartbeatAck
 
 	ctx   context.Context  // of Run
-	group panics.WaitGroup // of works that end
+	group panics.WaitGroup // of cleanups and deliveries
 	mu    struct {
 		sync.Mutex
 		jobs    map[param.JobID]*jobRunner
-		session *session  // the one that is told, nil between two
+		session *session  // the current one, or nil
 		alone   time.Time // since when there is none
 	}
 }
 
 // New returns an agent; Run makes it work.
 func New(config Config) *Agent {
-	a := &Agent{config: config, dialer: newDialer(config.Network), models: &ModelService{dir: modelDir(config.DataDir)},
+	a := &Agent{config: config, dialer: &dialer{network: config.Network, conns: map[dialTarget]rpc.Conn{}},
+		models:   &ModelService{dir: modelDir(config.DataDir)},
 		refusals: make(chan *parleyv1.Refused, 64), // more are not worth telling
 		draining: make(chan struct{}, 1), released: make(chan struct{}), registered: make(chan struct{})}
 	a.mu.jobs = map[param.JobID]*jobRunner{}
@@ -211,10 +207,7 @@ func (a *Agent) Run(ctx context.Context) error {
 		if param.KindOf(err) == param.Invalid {
 			again = refusedEvery
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(again):
-		}
+		sleep(ctx, again)
 	}
 	return nil
 }
@@ -236,7 +229,8 @@ func (a *Agent) session(ctx context.Context, address string) error {
 	defer s.close(cancel)
 	defer a.inSession.Store(false)
 	s.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Hello{Hello: &parleyv1.Hello{
-		Node: string(a.config.Node), Label: a.config.Label, Roles: a.config.Roles, Bind: a.config.Bind, Version: a.config.Version, Protocol: protocol.Version, Rules: job.RunRules, Pieces: true, Holds: a.adoptedBy(s)}}})
+		Node: string(a.config.Node), Label: a.config.Label, Roles: a.config.Roles, Bind: a.config.Bind, Version: a.config.Version,
+		Protocol: protocol.Version, Rules: job.RunRules, Pieces: true, Holds: a.adoptedBy(s)}}})
 	s.group.Go(func() { cancel(s.send(ctx)) })
 	s.group.Go(func() { cancel(s.heartbeats(ctx, address)) })
 	return s.receive(ctx, address)

@@ -515,7 +515,7 @@ func writeRows(t testing.TB) string {
 // ranges that were under way end later.
 func TestSnappedIsNotChanged(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
-		c := &snapshotWriter{runner: newJobRunner(t.Context(), w.agent, "j"), left: 3, parts: map[uint32][]byte{}}
+		c := &snapshotWriter{storage: newJobRunner(t.Context(), w.agent, "j").storage, left: 3, parts: map[uint32][]byte{}}
 		c.wrote(0, []byte("{}"), nil)
 		c.wrote(1, nil, errors.New("no space left on device"))
 		told := maps.Clone(c.parts)

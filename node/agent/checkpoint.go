@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -16,9 +16,9 @@ import (
 
 	"parley/internal/checkpoint"
 	"parley/internal/job"
-	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/rpc"
+	"parley/internal/versions"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
 )
@@ -26,8 +26,9 @@ import (
 // probeWithin bounds the look at the location of checkpoints.
 const probeWithin = 10 * time.Second
 
-// checkpointState is this node's state for the checkpoints of a job.
-type checkpointState struct {
+// jobStorage is this node's access to the checkpoints of a job, and to the published versions of a stream.
+type jobStorage struct {
+	*jobScope
 	mu    sync.Mutex
 	store checkpoint.Store // nil before it was opened
 	to    string
@@ -45,11 +46,11 @@ type lastWrittenPart struct {
 }
 
 // openStore returns the place of a job's checkpoints.
-func (w *jobRunner) openStore(spec []byte) (checkpoint.Store, error) {
-	w.checkpoints.mu.Lock()
-	defer w.checkpoints.mu.Unlock()
-	if w.checkpoints.store != nil {
-		return w.checkpoints.store, nil
+func (w *jobStorage) openStore(spec []byte) (checkpoint.Store, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.store != nil {
+		return w.store, nil
 	}
 	j, err := job.Decode(spec)
 	if err != nil {
@@ -60,42 +61,38 @@ func (w *jobRunner) openStore(spec []byte) (checkpoint.Store, error) {
 	}
 	for _, folder := range []string{j.Run.Checkpoint.To, j.Output} {
 		if _, err := os.Stat(folder); errors.Is(err, fs.ErrNotExist) && !strings.Contains(folder, "://") {
-			w.checkpoints.made = append(w.checkpoints.made, folder)
+			w.made = append(w.made, folder)
 		}
 	}
 	store, err := w.agent.config.Checkpoints(j.Run.Checkpoint.To)
 	if err != nil {
 		return nil, fmt.Errorf("run.checkpoint.to: %w", err)
 	}
-	w.checkpoints.store, w.checkpoints.to, w.checkpoints.owner = store, j.Run.Checkpoint.To, checkpoint.OwnerOf(j.Public().Canonical())
+	w.store, w.to, w.owner = store, j.Run.Checkpoint.To, checkpoint.OwnerOf(j.Public().Canonical())
 	return store, nil
 }
 
-// checkCheckpointPermission rejects a job that names a place of checkpoints in which jobs may not write here. One that
-// names none goes on without checkpoints.
-func (w *jobRunner) checkCheckpointPermission(spec []byte) error {
+// checkCheckpointPermission rejects a forbidden run.checkpoint.to. If the default is forbidden, the job has no checkpoints.
+func (w *jobStorage) checkCheckpointPermission(spec []byte) error {
 	j, err := job.Decode(spec)
 	if err != nil || j.Run.Checkpoint.To == job.DefaultCheckpoints(j.Output) {
 		return err
 	}
-	if err := w.agent.config.Permit.Write(j.Run.Checkpoint.To); err != nil {
-		return fmt.Errorf("run.checkpoint.to: %w", err)
-	}
-	return nil
+	return wrap("run.checkpoint.to", w.agent.config.Permit.Write(j.Run.Checkpoint.To))
 }
 
 // opened returns the place of checkpoints that was opened before.
-func (w *jobRunner) opened() (checkpoint.Store, error) {
-	w.checkpoints.mu.Lock()
-	defer w.checkpoints.mu.Unlock()
-	if w.checkpoints.store == nil {
+func (w *jobStorage) opened() (checkpoint.Store, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.store == nil {
 		return nil, param.Errorf(param.Invalid, "the checkpoint location was not probed on this node")
 	}
-	return w.checkpoints.store, nil
+	return w.store, nil
 }
 
 // probe tells whether this node sees the location of checkpoints.
-func (w *jobRunner) probe(m *parleyv1.Probe) {
+func (w *jobStorage) probe(m *parleyv1.Probe) {
 	w.group.Go(func() {
 		ctx, cancel := context.WithTimeout(w.ctx, probeWithin)
 		defer cancel()
@@ -108,25 +105,25 @@ func (w *jobRunner) probe(m *parleyv1.Probe) {
 	})
 }
 
-func (w *jobRunner) probeStorage(ctx context.Context, m *parleyv1.Probe) (*parleyv1.Probed, error) {
+func (w *jobStorage) probeStorage(ctx context.Context, m *parleyv1.Probe) (*parleyv1.Probed, error) {
 	store, err := w.openStore(m.GetSpec())
 	if err != nil {
 		return nil, err
 	}
 	if err := checkpoint.Probe(ctx, store, string(w.id), m.GetWrite()); err != nil {
-		return nil, fmt.Errorf("checkpoints in %s: %w", w.checkpoints.to, err)
+		return nil, fmt.Errorf("checkpoints in %s: %w", w.to, err)
 	}
 	context.AfterFunc(w.ctx, checkpoint.Hold(store, w.id))
 	if m.GetWrite() {
-		if err := checkpoint.Announce(ctx, store, w.id, w.checkpoints.owner); err != nil {
-			return nil, fmt.Errorf("checkpoints in %s: %w", w.checkpoints.to, err)
+		if err := checkpoint.Announce(ctx, store, w.id, w.owner); err != nil {
+			return nil, fmt.Errorf("checkpoints in %s: %w", w.to, err)
 		}
 	}
 	answer := &parleyv1.Probed{}
 	if !m.GetFind() {
 		return answer, nil
 	}
-	found, damaged, err := checkpoint.Resumable(ctx, store, w.id, w.checkpoints.owner)
+	found, damaged, err := checkpoint.Resumable(ctx, store, w.id, w.owner)
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +133,8 @@ func (w *jobRunner) probeStorage(ctx context.Context, m *parleyv1.Probe) (*parle
 		}
 	}
 	for _, f := range found {
-		answer.Found = append(answer.Found, &parleyv1.Found{PlanHash: f.Manifest.PlanHash, Extra: f.Manifest.Extra, Optional: f.Optional, Name: &parleyv1.CheckpointName{Dir: f.Dir, Version: uint64(f.Manifest.Version)}})
+		answer.Found = append(answer.Found, &parleyv1.Found{PlanHash: f.Manifest.PlanHash, Extra: f.Manifest.Extra,
+			Optional: f.Optional, Name: &parleyv1.CheckpointName{Dir: f.Dir, Version: uint64(f.Manifest.Version)}})
 	}
 	for _, d := range damaged {
 		answer.Damaged = append(answer.Damaged, d.Error())
@@ -146,62 +144,58 @@ func (w *jobRunner) probeStorage(ctx context.Context, m *parleyv1.Probe) (*parle
 
 // cleanUpProbe removes the probe file of a job that is over here, and the directories that were made for it
 // and have nothing else. With donePlan it marks the job's checkpoints as those of a finished job.
-func (w *jobRunner) cleanUpProbe(donePlan string) {
+func (w *jobStorage) cleanUpProbe(donePlan string) {
 	if store, err := w.opened(); err == nil {
 		ctx, cancel := context.WithTimeout(context.Background(), probeWithin)
 		defer cancel()
 		if donePlan != "" {
-			if err := checkpoint.MarkDone(ctx, store, w.checkpoints.owner, donePlan); err != nil {
+			if err := checkpoint.MarkDone(ctx, store, w.owner, donePlan); err != nil {
 				w.agent.config.Logger.Warn("later jobs will not prune the checkpoints of this one", "job", w.id, "error", err)
 			}
 		}
 		checkpoint.EndProbe(ctx, store, string(w.id)) // a file too many does no harm
-		for _, folder := range w.checkpoints.made {
+		for _, folder := range w.made {
 			os.Remove(folder) // fails where there is anything
 		}
 	}
 }
 
-// snapshot has the parts of this node's ranges written when they are at the
-// version. The copies are taken between two rounds and written while the next ones
-// go on.
-func (w *jobRunner) snapshot(m *parleyv1.Snapshot) {
-	c := &snapshotWriter{runner: w, name: m.GetName(), on: w.writtenIn(m.GetLast()), parts: map[uint32][]byte{}, copies: semaphore.NewWeighted(maxSnapshotBytes)}
+// snapshot copies this node's ranges when they reach a version, and writes the copies while rounds continue.
+func (w *jobStorage) snapshot(m *parleyv1.Snapshot) {
+	c := &snapshotWriter{storage: w, name: m.GetName(), on: w.writtenIn(m.GetLast()), parts: map[uint32][]byte{}, copies: semaphore.NewWeighted(maxSnapshotBytes)}
 	store, err := w.opened()
 	if err != nil {
 		c.finish(err, false)
 		return
 	}
 	c.left = len(m.GetRanges())
-	passed, err := w.agent.config.Ranges.Snapshot(w.id, c.since(m.GetRanges()), param.Version(m.GetName().GetVersion()), func(id param.RangeID, f *ps.FrozenRange) {
-		if !w.enter() { // the job has ended during the round
-			f.Drop()
-			return
-		}
-		defer w.group.Done()
-		w.group.Go(func() { c.write(store, id, f) })
-	})
+	passed, err := w.agent.config.Ranges.Snapshot(w.id, c.since(m.GetRanges()), param.Version(m.GetName().GetVersion()),
+		func(id param.RangeID, f *ps.FrozenRange) {
+			if !w.enter() { // the job has ended during the round
+				f.Drop()
+				return
+			}
+			defer w.group.Done()
+			w.group.Go(func() {
+				text, err := c.part(store, id, f)
+				c.wrote(id, text, err)
+			})
+		})
 	if err != nil || passed {
 		c.finish(err, passed)
 	}
 }
 
-// writtenIn returns what this node has written of ranges, and last for the checkpoint in
-// the given directory.
-func (w *jobRunner) writtenIn(dir string) map[param.RangeID]lastWrittenPart {
-	w.checkpoints.mu.Lock()
-	defer w.checkpoints.mu.Unlock()
-	found := map[param.RangeID]lastWrittenPart{}
-	for id, x := range w.checkpoints.wrote {
-		if x.in == dir {
-			found[id] = x
-		}
-	}
+// writtenIn returns the parts that this node last wrote, if they belong to the checkpoint in dir.
+func (w *jobStorage) writtenIn(dir string) map[param.RangeID]lastWrittenPart {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	found := maps.Clone(w.wrote)
+	maps.DeleteFunc(found, func(_ param.RangeID, x lastWrittenPart) bool { return x.in != dir })
 	return found
 }
 
-// since returns the versions at which the last complete checkpoint has the ranges as a
-// whole, 0 where that is not known.
+// since returns the version of each range's last full snapshot, or 0 if it is unknown.
 func (c *snapshotWriter) since(ranges []uint32) map[param.RangeID]param.Version {
 	versions := map[param.RangeID]param.Version{}
 	for _, n := range ranges {
@@ -212,24 +206,18 @@ func (c *snapshotWriter) since(ranges []uint32) map[param.RangeID]param.Version 
 
 // snapshotWriter writes one server's parts of a checkpoint.
 type snapshotWriter struct {
-	runner *jobRunner
-	name   *parleyv1.CheckpointName
-	on     map[param.RangeID]lastWrittenPart // of the last complete checkpoint
-	copies *semaphore.Weighted
-	mu     sync.Mutex
-	left   int
-	over   bool // told
+	storage *jobStorage
+	name    *parleyv1.CheckpointName
+	on      map[param.RangeID]lastWrittenPart // of the last complete checkpoint
+	copies  *semaphore.Weighted
+	mu      sync.Mutex
+	left    int
+	over    bool // told
 	// JSON of checkpoint.Part, by range.
 	parts map[uint32][]byte
 }
 
-// write writes the part of a range.
-func (c *snapshotWriter) write(store checkpoint.Store, id param.RangeID, f *ps.FrozenRange) {
-	text, err := c.part(store, id, f)
-	c.wrote(id, text, err)
-}
-
-// wrote notes what came of a range.
+// wrote records the outcome of one range.
 func (c *snapshotWriter) wrote(id param.RangeID, text []byte, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -250,46 +238,36 @@ const maxSnapshotBytes = 32 << 20
 func (c *snapshotWriter) part(store checkpoint.Store, id param.RangeID, f *ps.FrozenRange) ([]byte, error) {
 	defer f.Drop()
 	size := min(f.Bytes(), maxSnapshotBytes)
-	if err := c.copies.Acquire(c.runner.ctx, size); err != nil {
-		return nil, context.Cause(c.runner.ctx)
+	if err := c.copies.Acquire(c.storage.ctx, size); err != nil {
+		return nil, context.Cause(c.storage.ctx)
 	}
 	defer c.copies.Release(size)
-	release, err := c.runner.agent.config.Ranges.Reserve(c.runner.ctx, c.runner.id, f.Bytes())
+	release, err := c.storage.agent.config.Ranges.Reserve(c.storage.ctx, c.storage.id, f.Bytes())
 	if err != nil {
 		return nil, err
 	}
 	defer release()
 	s := f.Snapshot()
 	header, sections := s.Encode()
-	part, err := checkpoint.WritePart(c.runner.ctx, store, c.name.GetDir(), id, json.RawMessage(header), sectionsOf(sections))
+	part, err := checkpoint.WritePart(c.storage.ctx, store, c.name.GetDir(), id, json.RawMessage(header), sections)
 	if err != nil {
 		return nil, err
 	}
 	return json.Marshal(c.note(part, s))
 }
 
-// note returns a part with the one that it stands on, if it does not hold all.
+// note records a written part, and adds its base if it is incremental.
 func (c *snapshotWriter) note(part checkpoint.Part, s *ps.Snapshot) checkpoint.Part {
 	now := lastWrittenPart{in: c.name.GetDir(), whole: checkpoint.BasePart{Dir: c.name.GetDir(), Part: part}, at: s.Version}
 	if s.Since > 0 {
 		now.whole, now.at = c.on[part.Range].whole, s.Since
 		part.On = &now.whole
 	}
-	b := &c.runner.checkpoints
+	b := c.storage
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.wrote == nil {
-		b.wrote = map[param.RangeID]lastWrittenPart{}
-	}
 	b.wrote[part.Range] = now
 	return part
-}
-
-func sectionsOf(list []ps.Section) (out []checkpoint.Section) {
-	for _, s := range list {
-		out = append(out, checkpoint.Section{Name: s.Name, Data: s.Data})
-	}
-	return out
 }
 
 func (c *snapshotWriter) finish(err error, passed bool) {
@@ -300,17 +278,16 @@ func (c *snapshotWriter) finish(err error, passed bool) {
 
 // finishLocked tells the coordinator, once.
 func (c *snapshotWriter) finishLocked(err error, passed bool) {
-	if c.over || c.runner.ctx.Err() != nil {
+	if c.over || c.storage.ctx.Err() != nil {
 		return
 	}
 	c.over = true
-	c.runner.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Snapped{Snapped: &parleyv1.Snapped{
-		Job: string(c.runner.id), Name: c.name, Parts: c.parts, Passed: passed, Fault: rpc.Fault(err)}}})
+	c.storage.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Snapped{Snapped: &parleyv1.Snapped{
+		Job: string(c.storage.id), Name: c.name, Parts: c.parts, Passed: passed, Fault: rpc.Fault(err)}}})
 }
 
-// commit completes a checkpoint and removes those that are older than the ones to
-// be kept.
-func (w *jobRunner) commit(m *parleyv1.Commit) {
+// commit completes a checkpoint, and prunes old ones.
+func (w *jobStorage) commit(m *parleyv1.Commit) {
 	w.group.Go(func() {
 		kept, err := w.complete(m)
 		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Committed{Committed: &parleyv1.Committed{
@@ -319,7 +296,7 @@ func (w *jobRunner) commit(m *parleyv1.Commit) {
 }
 
 // complete returns the directories of the checkpoints that are left, none if they all are.
-func (w *jobRunner) complete(m *parleyv1.Commit) (kept []string, err error) {
+func (w *jobStorage) complete(m *parleyv1.Commit) (kept []string, err error) {
 	store, err := w.opened()
 	if err != nil {
 		return nil, err
@@ -341,81 +318,38 @@ func (w *jobRunner) complete(m *parleyv1.Commit) (kept []string, err error) {
 	return kept, nil
 }
 
-// restore makes ranges of their parts of a checkpoint.
-func (w *jobRunner) restore(store checkpoint.Store, from *parleyv1.CheckpointName, specs []ps.Spec) ([]*ps.Range, error) {
-	found, _, err := checkpoint.Complete(w.ctx, store)
-	if err != nil {
-		return nil, err
-	}
-	at := slices.IndexFunc(found, func(e checkpoint.Entry) bool { return e.Dir == from.GetDir() })
-	if at < 0 {
-		return nil, param.Errorf(param.Corrupt, "the checkpoint %s is missing from %s", from.GetDir(), w.checkpoints.to)
-	}
-	parts := found[at].Manifest.Parts
-	bytes := int64(0)
-	for _, spec := range specs {
-		if int(spec.ID) >= len(parts) {
-			return nil, param.Errorf(param.Corrupt, "the checkpoint %s has %d ranges", from.GetDir(), len(parts))
+func (w *jobStorage) openOutput(j *job.Job) (*versions.Output, error) {
+	for _, name := range []string{"", "/" + versions.Dir, "/" + versions.StateDir} {
+		if err := w.agent.config.Permit.Write(j.Output + name); err != nil {
+			return nil, fmt.Errorf("output: %w", err)
 		}
-		bytes += restoredBytes(spec, parts[spec.ID])
 	}
-	if err := w.ensureMemory(bytes); err != nil {
-		return nil, err
-	}
-	ranges := make([]*ps.Range, len(specs))
-	group, ctx := panics.WithContext(w.ctx)
-	group.SetLimit(restoreConcurrency)
-	for i, spec := range specs {
-		group.Go(func() (err error) {
-			ranges[i], err = w.restoreRange(ctx, store, from.GetDir(), parts[spec.ID], spec)
-			return err
-		})
-	}
-	return ranges, group.Wait()
+	output, err := versions.Open(j.Output, w.agent.config.Checkpoints)
+	return output, wrap("output", err)
 }
 
-// restoreConcurrency is how many parts are read at once: what takes time is the store.
-const restoreConcurrency = 4
-
-func readRange(ctx context.Context, store checkpoint.Store, dir string, part checkpoint.Part, spec ps.Spec) (*ps.Range, error) {
-	if part.On == nil {
-		s, err := readSnapshot(ctx, store, dir, part)
-		if err != nil {
-			return nil, err
-		}
-		r, err := ps.Restore(spec, s)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", part.File, err)
-		}
-		return r, nil
-	}
-	r, err := readRange(ctx, store, part.On.Dir, part.On.Part, spec)
+// findStream returns the checkpoints that a stream job may continue from, oldest first, and its versions as JSON. Unless the
+// job starts from scratch, it is an error if there is no checkpoint and the output has a model, which the job would replace.
+func (w *jobStorage) findStream(ctx context.Context, store checkpoint.Store, j *job.Job,
+	restart bool) (found []checkpoint.Candidate, published []byte, err error) {
+	output, err := w.openOutput(j)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	changes, err := readSnapshot(ctx, store, dir, part)
+	all, err := checkpoint.OfStream(ctx, store, w.owner)
+	if err == nil && !restart && len(all) == 0 {
+		err = output.CheckUnused(ctx, j.Public().Run.Checkpoint.To)
+	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	if err := r.ApplyDelta(changes); err != nil {
-		return nil, fmt.Errorf("%s: %w", part.File, err)
+	for _, e := range all {
+		found = append(found, checkpoint.Candidate{Entry: e})
 	}
-	return r, nil
-}
-
-func readSnapshot(ctx context.Context, store checkpoint.Store, dir string, part checkpoint.Part) (*ps.Snapshot, error) {
-	var header json.RawMessage
-	sections, err := checkpoint.ReadPart(ctx, store, dir, part, &header)
+	recent, err := output.Recent(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, fmt.Errorf("output: %w", err)
 	}
-	list := make([]ps.Section, len(sections))
-	for i, s := range sections {
-		list[i] = ps.Section{Name: s.Name, Data: s.Data}
-	}
-	s, err := ps.DecodeSnapshot(header, list...)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", part.File, err)
-	}
-	return s, nil
+	published, err = json.Marshal(recent)
+	return found, published, err
 }

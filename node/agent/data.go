@@ -1,9 +1,12 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"runtime"
+	"sync"
+	"sync/atomic"
 
 	"parley/datashard"
 	"parley/datashard/stage"
@@ -15,10 +18,40 @@ import (
 	"parley/internal/plan"
 	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
+	"parley/trainer"
 )
 
+// jobData is a trainer's access to the datasets of a job. It scans, fits and samples them, applies the models of a task to
+// them, and exchanges their rows with other trainers.
+type jobData struct {
+	*jobScope
+	memory *trainerMemory
+
+	opening     sync.Mutex // held while data is opened, so that it is opened once
+	mu          sync.Mutex // guards train and test until they are set
+	train, test *datashard.Scanner
+	tables      [2]*plan.TableVersion // of train and test; nil for plain files
+
+	task     taskState
+	peers    peerSet
+	decoding sync.Map // of setSplit to *decodeTask
+	// decodeTicks grows while a split is decoded, here or by a trainer that this one waits for. A worker
+	// that waits for that is not stuck.
+	decodeTicks atomic.Uint64
+}
+
+func (w *jobData) close() {
+	w.task.close()
+	if w.train != nil {
+		w.agent.config.Library.release(w.cacheKey("train"))
+	}
+	if w.test != nil {
+		w.agent.config.Library.release(w.cacheKey("test"))
+	}
+}
+
 // open lists the data of a job, once.
-func (w *jobRunner) open(j *job.Job) error {
+func (w *jobData) open(j *job.Job) error {
 	w.memory.watch()
 	w.opening.Lock()
 	defer w.opening.Unlock()
@@ -40,17 +73,11 @@ func (w *jobRunner) open(j *job.Job) error {
 		w.test = test
 	}
 	w.mu.Unlock()
-	if trainErr != nil {
-		return fmt.Errorf("data.train: %w", trainErr)
-	}
-	if testErr != nil {
-		return fmt.Errorf("data.test: %w", testErr)
-	}
-	return nil
+	return cmp.Or(wrap("data.train", trainErr), wrap("data.test", testErr))
 }
 
 // dataset returns the training or the test data, nil if it is not open yet.
-func (w *jobRunner) dataset(test bool) *datashard.Scanner {
+func (w *jobData) dataset(test bool) *datashard.Scanner {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if test {
@@ -64,7 +91,7 @@ func (w *jobRunner) dataset(test bool) *datashard.Scanner {
 const clusterDecodedBytes = 16 << 20
 
 // openDataset opens a dataset. It notes the table that a store or a catalog has for it.
-func (w *jobRunner) openDataset(set string, source job.Source, j *job.Job, found **plan.TableVersion) (*datashard.Scanner, error) {
+func (w *jobData) openDataset(set string, source job.Source, j *job.Job, found **plan.TableVersion) (*datashard.Scanner, error) {
 	config, data := &w.agent.config, &j.Data
 	options := datashard.Options{TempDir: config.DataDir, Remote: config.Remote, Permit: config.Permit,
 		Peers: w.fetchRows(set == "test"), Trainers: w.peers.count, Progress: func() { w.decodeTicks.Add(1) }}
@@ -97,7 +124,8 @@ func (w *jobRunner) openDataset(set string, source job.Source, j *job.Job, found
 			return datashard.Start(w.ctx, s, options)
 		}
 		s := stage.DatasetSource(source, data)
-		if s.Spec, s.Legacy = datastats.SpecFor(j), !j.Has(compat.SplitScan); s.Legacy {
+		s.Spec, s.Legacy = datastats.SpecFor(j), !j.Has(compat.SplitScan)
+		if s.Legacy {
 			return datashard.Open(w.ctx, s, options)
 		}
 		return datashard.Start(w.ctx, s, options)
@@ -105,7 +133,7 @@ func (w *jobRunner) openDataset(set string, source job.Source, j *job.Job, found
 }
 
 // resolveTable returns what a store or a catalog has for a dataset, nil for other data.
-func (w *jobRunner) resolveTable(s job.Source, stageDir string) (*plan.TableVersion, error) {
+func (w *jobData) resolveTable(s job.Source, stageDir string) (*plan.TableVersion, error) {
 	permit := w.agent.config.Permit
 	_, command := job.Command(s.Path)
 	switch {
@@ -131,7 +159,7 @@ func (w *jobRunner) resolveTable(s job.Source, stageDir string) (*plan.TableVers
 const stagedParts = 8
 
 // stage writes the rows of a store or a command to files.
-func (w *jobRunner) stage(s job.Source, dir string) (*plan.TableVersion, error) {
+func (w *jobData) stage(s job.Source, dir string) (*plan.TableVersion, error) {
 	place := stage.Area{Dir: dir, Limit: w.agent.config.StageLimit, Open: w.agent.config.Checkpoints, Temp: w.agent.config.DataDir}
 	if command, is := job.Command(s.Path); is {
 		if !w.agent.config.Exec {
@@ -153,7 +181,7 @@ func (w *jobRunner) stage(s job.Source, dir string) (*plan.TableVersion, error) 
 
 // cacheKey is the key of a job's dataset in the dataset cache. Outside an embedded cluster a dataset
 // belongs to one runner, through which it reaches other trainers.
-func (w *jobRunner) cacheKey(set string) string {
+func (w *jobData) cacheKey(set string) string {
 	if w.agent.config.Embedded {
 		return string(w.id) + "/" + set
 	}
@@ -163,22 +191,22 @@ func (w *jobRunner) cacheKey(set string) string {
 var errOlderCoordinator = param.Errorf(param.Invalid, "cannot fit features for a coordinator of an earlier release: upgrade the coordinators, and submit the job again")
 
 // fit reads all rows of units and tells what was found in each. older says that the coordinator could not decode that.
-func (w *jobRunner) fit(m *parleyv1.Fit, older bool) {
+func (w *jobData) fit(m *parleyv1.Fit, older bool) {
 	w.peers.update(m.GetTrainers(), m.GetPass())
 	w.group.Go(func() {
 		err := errOlderCoordinator
 		if !older {
-			err = w.fitUnits(m)
+			err = w.runUnits(m)
 		}
 		if err != nil && w.ctx.Err() == nil {
 			for _, u := range m.GetUnits() { // the coordinator has those that were done
-				w.fitted(u, nil, err)
+				w.fitted(&parleyv1.Fitted{Unit: u, Fault: rpc.Fault(err)})
 			}
 		}
 	})
 }
 
-func (w *jobRunner) fitUnits(m *parleyv1.Fit) error {
+func (w *jobData) runUnits(m *parleyv1.Fit) error {
 	j, err := job.Decode(m.GetSpec())
 	if err != nil {
 		return err
@@ -194,12 +222,13 @@ func (w *jobRunner) fitUnits(m *parleyv1.Fit) error {
 		return w.runTask(j, m)
 	}
 	if len(units) == 0 || plan.Set(units[0].GetSet()).IsSample() { // an order without units only has the transform decoded ahead of training
-		rows, train, err := w.loader(w.train, m.GetTrain())
-		if err != nil {
-			return err
-		}
-		return w.eachUnit(units, func(ctx context.Context, u *parleyv1.Unit) error { return w.sample(ctx, j, rows, train, u) })
+		return w.sampleUnits(j, m)
 	}
+	return w.fitUnits(j, m)
+}
+
+// fitUnits fits the features to units of rows, or counts their keys for data.split.
+func (w *jobData) fitUnits(j *job.Job, m *parleyv1.Fit) error {
 	train, err := w.fitter(w.train, m.GetTrain())
 	if err != nil {
 		return err
@@ -209,72 +238,57 @@ func (w *jobRunner) fitUnits(m *parleyv1.Fit) error {
 		return err
 	}
 	limit := datastats.Limit(datastats.SpecOf(&j.Data))
-	return w.eachUnit(units, func(ctx context.Context, u *parleyv1.Unit) error { return w.fitUnit(ctx, train, test, u, limit) })
+	return w.eachUnit(m.GetUnits(), func(ctx context.Context, u plan.Unit) ([]byte, any, error) {
+		data := train
+		switch {
+		case u.Set == plan.SetSplit:
+			counts, err := train.CountKeys(ctx, plan.Unit{Number: u.Number})
+			return counts, nil, wrap("data.train", err)
+		case u.Set == plan.SetTest && test == nil:
+			return nil, nil, param.Errorf(param.Invalid, "there is no unit %d of test data", u.Number)
+		case u.Set == plan.SetTest:
+			data = test
+		}
+		part, err := data.Fit(ctx, plan.Unit{Number: u.Number}, limit)
+		if err != nil {
+			return nil, nil, fmt.Errorf("data.%s: %w", u.Set, err)
+		}
+		result, err := part.Encode()
+		return result, part.Bad, err
+	})
 }
 
-// eachUnit calls do for units in parallel, up to the first error.
-func (w *jobRunner) eachUnit(units []*parleyv1.Unit, do func(context.Context, *parleyv1.Unit) error) error {
+// eachUnit calls do for units in parallel, up to the first error, and sends their results.
+func (w *jobData) eachUnit(units []*parleyv1.Unit, do func(context.Context, plan.Unit) (result []byte, bad any, err error)) error {
 	group, ctx := panics.WithContext(w.ctx)
 	group.SetLimit(runtime.GOMAXPROCS(0))
 	for _, u := range units {
-		group.Go(func() error { return do(ctx, u) })
+		group.Go(func() error {
+			result, bad, err := do(ctx, plan.Unit{Set: plan.Set(u.GetSet()), Number: int(u.GetNumber())})
+			if err == nil {
+				w.fitted(&parleyv1.Fitted{Unit: u, Fit: result, Bad: rpc.Pack(bad)})
+			}
+			return err
+		})
 	}
 	return group.Wait()
 }
 
-func (w *jobRunner) fitUnit(ctx context.Context, train, test *datashard.Fitter, u *parleyv1.Unit, limit int64) error {
-	data := train
-	if plan.Set(u.GetSet()) == plan.SetTest {
-		data = test
-	}
-	if data == nil {
-		return param.Errorf(param.Invalid, "there is no unit %d of %s data", u.GetNumber(), u.GetSet())
-	}
-	if plan.Set(u.GetSet()) == plan.SetSplit {
-		return w.countKeys(ctx, train, u)
-	}
-	part, err := data.Fit(ctx, plan.Unit{Number: int(u.GetNumber())}, limit)
-	if err != nil {
-		return fmt.Errorf("data.%s: %w", u.GetSet(), err)
-	}
-	w.fitted(u, part, nil)
-	return nil
+func (w *jobData) fitted(m *parleyv1.Fitted) {
+	m.Job = string(w.id)
+	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: m}})
 }
 
-// countKeys sends what a pass of the search for the boundaries of data.split needs of a unit.
-func (w *jobRunner) countKeys(ctx context.Context, train *datashard.Fitter, u *parleyv1.Unit) error {
-	counts, err := train.CountKeys(ctx, plan.Unit{Number: int(u.GetNumber())})
-	if err != nil {
-		return fmt.Errorf("data.train: %w", err)
-	}
-	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: &parleyv1.Fitted{Job: string(w.id), Unit: u, Fit: counts, Bad: rpc.Pack(nil)}}})
-	return nil
-}
-
-// fitted tells what was found in a unit.
-func (w *jobRunner) fitted(u *parleyv1.Unit, part *datastats.UnitStats, err error) {
-	answer := &parleyv1.Fitted{Job: string(w.id), Unit: u}
+// wrap names the job key or the file that an error is about. It returns nil for nil.
+func wrap(name string, err error) error {
 	if err == nil {
-		answer.Bad = rpc.Pack(part.Bad)
-		answer.Fit, err = part.Encode()
+		return nil
 	}
-	answer.Fault = rpc.Fault(err)
-	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: answer}})
-}
-
-func (w *jobRunner) prepare(m *parleyv1.Prepare) {
-	w.peers.update(m.GetTrainers(), m.GetPass())
-	w.mu.Lock()
-	w.routed = nil // the order has a later route
-	w.mu.Unlock()
-	w.group.Go(func() {
-		err := w.setUp(m)
-		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Prepared{Prepared: &parleyv1.Prepared{Job: string(w.id), Fault: rpc.Fault(err)}}})
-	})
+	return fmt.Errorf("%s: %w", name, err)
 }
 
 // loader returns the loader of a packed manifest, and that manifest, which lacks a large transform.
-func (w *jobRunner) loader(d *datashard.Scanner, packed []byte) (*datashard.Loader, *plan.Manifest, error) {
+func (w *jobData) loader(d *datashard.Scanner, packed []byte) (*datashard.Loader, *plan.Manifest, error) {
 	m, compressed, err := rpc.UnpackManifest(packed)
 	var t *datashard.DecodedTransform
 	if err == nil && compressed != nil {
@@ -288,7 +302,7 @@ func (w *jobRunner) loader(d *datashard.Scanner, packed []byte) (*datashard.Load
 }
 
 // fitter returns the fitter of a packed manifest, or nil if the job has no such dataset.
-func (w *jobRunner) fitter(d *datashard.Scanner, packed []byte) (*datashard.Fitter, error) {
+func (w *jobData) fitter(d *datashard.Scanner, packed []byte) (*datashard.Fitter, error) {
 	if d == nil {
 		return nil, nil
 	}
@@ -297,4 +311,26 @@ func (w *jobRunner) fitter(d *datashard.Scanner, packed []byte) (*datashard.Fitt
 		return nil, fmt.Errorf("manifest: %w", err)
 	}
 	return d.Fitter(w.ctx, m)
+}
+
+// openLoaders gives a host's configuration the datasets of a job, and returns the manifest of the training data.
+func (w *jobData) openLoaders(j *job.Job, m *parleyv1.Prepare, config *trainer.Config) (train *plan.Manifest, err error) {
+	if err := w.open(j); err != nil {
+		return nil, err
+	}
+	rows, train, err := w.loader(w.train, m.GetTrain())
+	if err != nil {
+		return nil, fmt.Errorf("data.train: %w", err)
+	}
+	config.Train = rows
+	if train.Expansion != nil {
+		config.Train = rows.Expanded()
+	}
+	if w.test != nil {
+		config.Test, config.Held, err = w.loader(w.test, m.GetTest())
+		if err != nil {
+			return nil, fmt.Errorf("data.test: %w", err)
+		}
+	}
+	return train, nil
 }

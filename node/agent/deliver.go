@@ -28,7 +28,8 @@ func (s *session) deliver(m *parleyv1.Deliver) {
 				a.config.Logger.Warn("cannot remove the claim file of an ended job from its output", "job", m.GetJob(), "output", m.GetOutput(), "error", err)
 			}
 		default:
-			s.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Delivered{Delivered: &parleyv1.Delivered{Job: m.GetJob(), Found: found, Fault: rpc.Fault(err)}}})
+			s.out.Put(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Delivered{Delivered: &parleyv1.Delivered{Job: m.GetJob(),
+				Found: found, Fault: rpc.Fault(err)}}})
 		}
 	})
 }

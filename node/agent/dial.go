@@ -3,16 +3,16 @@ package agent
 import (
 	"sync"
 
+	"google.golang.org/grpc"
+
 	"parley/internal/rpc"
 )
 
-// dialer shares connections: one an address and class.
+// dialer shares connections: one for each address and class.
 type dialer struct {
 	network rpc.Network
-	mu      struct {
-		sync.Mutex
-		conns map[dialTarget]rpc.Conn
-	}
+	mu      sync.Mutex
+	conns   map[dialTarget]rpc.Conn
 }
 
 type dialTarget struct {
@@ -20,22 +20,16 @@ type dialTarget struct {
 	class   rpc.Class
 }
 
-func newDialer(network rpc.Network) *dialer {
-	d := &dialer{network: network}
-	d.mu.conns = map[dialTarget]rpc.Conn{}
-	return d
-}
-
 func (d *dialer) dial(address string, class rpc.Class) (rpc.Conn, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	t := dialTarget{address, class}
-	if c := d.mu.conns[t]; c != nil {
+	if c := d.conns[t]; c != nil {
 		return c, nil
 	}
 	c, err := d.network.Dial(address, class)
 	if err == nil {
-		d.mu.conns[t] = c
+		d.conns[t] = c
 	}
 	return c, err
 }
@@ -43,8 +37,13 @@ func (d *dialer) dial(address string, class rpc.Class) (rpc.Conn, error) {
 func (d *dialer) close() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, c := range d.mu.conns {
+	for _, c := range d.conns {
 		c.Close()
 	}
-	clear(d.mu.conns)
+	clear(d.conns)
+}
+
+// data returns the connection to a node for parameters and rows.
+func (d *dialer) data(address string) (grpc.ClientConnInterface, error) {
+	return d.dial(address, rpc.Data)
 }

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"slices"
 
 	"parley/internal/artifact"
 	"parley/internal/job"
@@ -33,13 +34,12 @@ type parameterWriter struct {
 	scaling    *scaling.Scaling    // of the parameters on the servers; nil for none
 	conversion *scaling.Conversion // to raw units; nil where none is left to do
 
-	norm         linalg.Norms // of the values that the penalty is on, in the order of the keys
-	l1, l2       float64
-	factors      *scaling.Penalty
-	penalizeBias bool
+	norm    linalg.Norms // of the values that the penalty is on, in the order of the keys
+	l1, l2  float64
+	factors *scaling.Penalty
 }
 
-// penalty is the objective's.
+// penalty returns the regularization term of the objective.
 func (g *parameterWriter) penalty() float64 {
 	return g.scaling.RawLoss(float64(g.l2/2*g.norm.Squares) + float64(g.l1*g.norm.Absolutes))
 }
@@ -81,7 +81,8 @@ func (g *parameterWriter) prepare(ctx context.Context) error {
 			return err
 		}
 	}
-	if g.finishTail(); g.conversion != nil && g.all != nil {
+	g.finishTail()
+	if g.conversion != nil && g.all != nil {
 		g.conversion.Columns(0, g.all)
 		g.conversion = nil
 	}
@@ -104,8 +105,8 @@ func (g *parameterWriter) factored(column uint32, values []float32) []float32 {
 
 // finishTail adds the tail to the norm and converts it, when all columns have been observed.
 func (g *parameterWriter) finishTail() {
-	end := uint32((g.layout.Keys() - uint64(g.layout.Tail)) / uint64(g.layout.Width))
-	if g.penalized() && g.penalizeBias {
+	end := uint32(g.layout.Columns)
+	if g.penalized() && g.job.Model.PenalizeBias {
 		g.norm.Add(g.factored(end, g.tail))
 	} else if g.penalized() {
 		g.norm.Add(g.factored(end, g.tail[:g.layout.Weights]))
@@ -141,44 +142,29 @@ func (g *parameterWriter) writeTensor(ctx context.Context, to *artifact.Writer, 
 
 // read reads the tail, and the columns if all of them are needed at a time.
 func (g *parameterWriter) read(ctx context.Context) error {
-	if g.described.Linear {
-		return g.readLinear(ctx)
+	if !g.described.Linear && !slices.ContainsFunc(g.layout.Tensors, func(t kind.Tensor) bool { return t.Across }) {
+		return g.readTail(ctx)
 	}
-	for _, t := range g.layout.Tensors {
-		if !t.Across {
-			continue
-		}
-		all, err := g.client.Weights(ctx)
-		if err != nil {
-			return err
-		}
-		if uint64(len(all)) != g.layout.Keys() {
-			return g.sizeMismatch(len(all))
-		}
-		if g.finisher != nil {
-			g.finisher.Finish(all)
-		}
-		end := len(all) - g.layout.Tail
-		g.all, g.tail = all[:end:end], all[end:]
-		return nil
-	}
-	return g.readTail(ctx)
-}
-
-// readLinear reads a linear model, and makes the network of it. The penalty is that of the linear model.
-func (g *parameterWriter) readLinear(ctx context.Context) error {
-	linear, err := g.client.Weights(ctx)
+	all, err := g.client.Weights(ctx)
 	if err != nil {
 		return err
 	}
-	layers := plan.Layers(g.described.Sizes().Layers)
-	outputs := layers[layers.Count()]
-	if len(linear) != (layers[0]+1)*outputs {
-		return g.sizeMismatch(len(linear))
+	if g.described.Linear {
+		layers := plan.Layers(g.described.Sizes().Layers)
+		outputs := layers[layers.Count()]
+		if len(all) != (layers[0]+1)*outputs {
+			return g.sizeMismatch(len(all))
+		}
+		g.norm.Add(all[:len(all)-outputs]) // the penalty is that of the linear model
+		all = method.HooksOf(g.job).(linearEmbedder).FromLinear(g.job, layers, all)
 	}
-	g.norm.Add(linear[:len(linear)-outputs])
-	all := method.HooksOf(g.job).(linearEmbedder).FromLinear(g.job, layers, linear)
-	end := len(all) - g.layout.Tail
+	if uint64(len(all)) != g.layout.Keys() {
+		return g.sizeMismatch(len(all))
+	}
+	if g.finisher != nil {
+		g.finisher.Finish(all)
+	}
+	end := g.layout.TailKey()
 	g.all, g.tail = all[:end:end], all[end:]
 	return nil
 }
@@ -205,12 +191,12 @@ func (g *parameterWriter) readTail(ctx context.Context) error {
 	return nil
 }
 
-// columns calls each with the keys of whole columns, some after the others, and the first of these.
+// columns calls each with consecutive runs of whole columns, and the number of each run's first column.
 func (g *parameterWriter) columns(ctx context.Context, each func(first uint32, columns []float32) error) error {
 	if g.all != nil {
 		return each(0, g.all)
 	}
-	width, left := g.layout.Width, int(g.layout.Keys())-g.layout.Tail
+	width, left := g.layout.Width, int(g.layout.TailKey())
 	var part []float32 // of a column
 	next := uint32(0)
 	err := g.client.Ranges(ctx, 0, param.RangeID(g.ranges), func(piece []float32) error {

@@ -13,7 +13,6 @@ import (
 	"parley/internal/panics"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/rpc"
 	"parley/internal/scaling"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps/psclient"
@@ -46,7 +45,8 @@ func (s *sparseSaver) save(ctx context.Context, output string, model *artifact.M
 		}
 		columns, width := int64(0), int64(s.layout.Width)
 		for i, r := range replies {
-			blocks[i].SHA256, blocks[i].Columns, columns = r.GetSha256(), r.GetColumns(), columns+r.GetColumns()
+			blocks[i].SHA256, blocks[i].Columns = r.GetSha256(), r.GetColumns()
+			columns += r.GetColumns()
 			s.norm.Squares, s.norm.Absolutes = s.norm.Squares+r.GetSquares(), s.norm.Absolutes+r.GetAbsolutes()
 		}
 		if !s.plan.Wide && 2*columns*(width+1) > model.Columns*width {
@@ -64,7 +64,8 @@ func (s *sparseSaver) observe(ctx context.Context) error {
 	var needs []scaling.ColumnSpan
 	if s.scaling != nil {
 		s.conversion = s.scaling.ToRaw()
-		needs, a.visit = s.conversion.Needs(), func(column uint32, row []float32) error {
+		needs = s.conversion.Needs()
+		a.visit = func(column uint32, row []float32) error {
 			s.conversion.Observe(column, row)
 			return nil
 		}
@@ -124,7 +125,8 @@ func (s *sparseSaver) writeBlocks(ctx context.Context, newBlock func() (string, 
 			for _, i := range own {
 				if shared {
 					blocks[i].Dir, replies[i], err = s.delegate(ctx, address, i, newBlock)
-					if shared = err == nil; shared {
+					shared = err == nil
+					if shared {
 						continue
 					}
 				}
@@ -133,7 +135,8 @@ func (s *sparseSaver) writeBlocks(ctx context.Context, newBlock func() (string, 
 				}
 				local <- struct{}{}
 				replies[i], err = s.writeBlock(ctx, i, blocks[i].Dir)
-				if <-local; err != nil {
+				<-local
+				if err != nil {
 					return err
 				}
 			}
@@ -144,7 +147,8 @@ func (s *sparseSaver) writeBlocks(ctx context.Context, newBlock func() (string, 
 }
 
 // delegate asks a server to write a block.
-func (s *sparseSaver) delegate(ctx context.Context, address string, block int, newBlock func() (string, error)) (dir string, _ *parleyv1.WriteBlockReply, err error) {
+func (s *sparseSaver) delegate(ctx context.Context, address string, block int,
+	newBlock func() (string, error)) (dir string, _ *parleyv1.WriteBlockReply, err error) {
 	if dir, err = newBlock(); err != nil {
 		return "", nil, err
 	}
@@ -153,7 +157,8 @@ func (s *sparseSaver) delegate(ctx context.Context, address string, block int, n
 		return "", nil, err
 	}
 	o := s.order
-	q := &parleyv1.WriteBlockRequest{Save: &parleyv1.Save{Job: o.GetJob(), Pass: o.GetPass(), Ranges: o.GetRanges(), Model: o.GetModel()}, Dir: dir, Block: uint32(block)}
+	q := &parleyv1.WriteBlockRequest{Save: &parleyv1.Save{Job: o.GetJob(), Pass: o.GetPass(), Ranges: o.GetRanges(), Model: o.GetModel()},
+		Dir: dir, Block: uint32(block)}
 	if s.conversion != nil {
 		q.Observed = s.conversion.Observed()
 	}
@@ -180,7 +185,8 @@ func (s *sparseSaver) writeBlock(ctx context.Context, block int, dir string) (*p
 	first, end := s.blockColumns(block)
 	if s.conversion != nil {
 		for _, span := range s.conversion.Needs() {
-			if span.First = max(span.First, uint32(first)); span.First < span.End {
+			span.First = max(span.First, uint32(first))
+			if span.First < span.End {
 				a.needed = append(a.needed, span)
 			}
 		}
@@ -199,7 +205,7 @@ func (s *sparseSaver) writeBlock(ctx context.Context, block int, dir string) (*p
 // WriteBlock writes a block of a model that another node saves.
 func (h *HandoverService) WriteBlock(ctx context.Context, q *parleyv1.WriteBlockRequest) (_ *parleyv1.WriteBlockReply, err error) {
 	defer h.agent.recoverCall(ctx, q.GetSave().GetJob(), &err)
-	g, err := h.agent.parametersOf(param.JobID(q.GetSave().GetJob()), q.GetSave(), h.dial)
+	g, err := h.agent.parametersOf(param.JobID(q.GetSave().GetJob()), q.GetSave())
 	if err != nil {
 		return nil, err
 	}
@@ -214,13 +220,9 @@ func (h *HandoverService) WriteBlock(ctx context.Context, q *parleyv1.WriteBlock
 	return s.writeBlock(ctx, int(q.GetBlock()), q.GetDir())
 }
 
-func (h *HandoverService) dial(address string) (grpc.ClientConnInterface, error) {
-	return h.agent.dialer.dial(address, rpc.Data)
-}
-
 func (s *sparseSaver) assembler(visit func(column uint32, row []float32) error) *columnAssembler {
 	l := s.layout
-	return &columnAssembler{visit: visit, end: param.Key(l.Keys()) - param.Key(l.Tail), column: -1, row: make([]float32, l.Width), tail: make([]float32, l.Tail)}
+	return &columnAssembler{visit: visit, end: l.TailKey(), column: -1, row: make([]float32, l.Width), tail: make([]float32, l.Tail)}
 }
 
 // columnAssembler makes whole columns of what ranges hold. Ranges of a full-batch method hold single keys, and may

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -15,19 +16,14 @@ import (
 	"parley/ps"
 )
 
-// applyWarmStart sets the parameters of new ranges to those of the job's model.init, if it
-// has one; else they are as they were drawn. Each node reads the model itself, and
-// of the parameters only what its ranges hold; its SHA-256 is compared once for all
-// of them.
-func (w *jobRunner) applyWarmStart(m *parleyv1.Create, ranges []*ps.Range) error {
+// applyWarmStart sets new ranges to the parameters of model.init, if the job has one. Each node verifies the model
+// once, and reads only the parameters of its ranges.
+func (w *jobRanges) applyWarmStart(m *parleyv1.Create, ranges []*ps.Range) error {
 	j, err := job.Decode(m.GetSpec())
-	if err != nil || len(ranges) == 0 {
+	if err != nil || len(ranges) == 0 || j.Model.Init == "" {
 		return err
 	}
-	if j.Model.Init == "" {
-		return nil
-	}
-	dir, end, err := w.agent.model(w, j.Model.Init)
+	dir, end, err := w.agent.model(w.ctx, j.Model.Init)
 	if err != nil {
 		return fmt.Errorf("model.init: %w", err)
 	}
@@ -50,14 +46,14 @@ func (w *jobRunner) applyWarmStart(m *parleyv1.Create, ranges []*ps.Range) error
 }
 
 // model returns a local copy of a model, which end removes if it is one.
-func (a *Agent) model(w *jobRunner, name string) (dir string, end func(), err error) {
+func (a *Agent) model(ctx context.Context, name string) (dir string, end func(), err error) {
 	if err := a.mayRead(name); err != nil {
 		return "", nil, err
 	}
 	if a.config.Model == nil {
 		return name, func() {}, nil
 	}
-	return a.config.Model(w.ctx, name, a.config.DataDir)
+	return a.config.Model(ctx, name, a.config.DataDir)
 }
 
 // mayRead rejects a model, or the output around it, if it is missing, or jobs may not read it or one of its files.
@@ -87,7 +83,7 @@ func (a *Agent) mayRead(model string) error {
 	return nil
 }
 
-// openWarmStart opens the model at dir for that of an order.
+// openWarmStart opens the model in dir, and matches it with the model of an order.
 func openWarmStart(dir string, j *job.Job, m *parleyv1.Create) (*warmStart, error) {
 	earlier, err := artifact.Open(dir)
 	if err != nil {
@@ -111,9 +107,9 @@ func openWarmStart(dir string, j *job.Job, m *parleyv1.Create) (*warmStart, erro
 	if err != nil {
 		return nil, err
 	}
-	w, err := newWarmStart(b, to, conversionOf(j))
-	if err == nil {
-		w.correction = plan.Correction(j)
+	w, err := newWarmStart(b, to, j)
+	if err != nil {
+		b.Close()
 	}
 	return w, err
 }

@@ -32,8 +32,7 @@ func (a *Agent) runners() (list []*jobRunner) {
 	return list
 }
 
-// send sends a message over the session. Without one it is lost: whoever takes the
-// work over asks anew.
+// send sends a message over the session. Without one it is dropped, and the next coordinator asks again.
 func (a *Agent) send(m *parleyv1.AgentMessage) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -42,8 +41,7 @@ func (a *Agent) send(m *parleyv1.AgentMessage) {
 	}
 }
 
-// adoptedBy makes a session the one that is told, and returns what its coordinator
-// has to know of earlier work.
+// adoptedBy makes s the current session, and returns the ranges and workers that this node still holds.
 func (a *Agent) adoptedBy(s *session) []*parleyv1.Holding {
 	holds := map[param.JobID]*parleyv1.Holding{}
 	for _, w := range a.runners() {
@@ -107,7 +105,7 @@ func (a *Agent) drop(id param.JobID, reason string, end *parleyv1.End) {
 	w.stop(reason)
 	a.group.Go(func() { // it may take a moment, and heartbeats may not
 		if end != nil && !end.GetDisowned() && !end.GetAgain() { // else the job may go on, and other servers need the probe file
-			w.cleanUpProbe(end.GetDonePlan())
+			w.storage.cleanUpProbe(end.GetDonePlan())
 		}
 		w.wait()
 	})

@@ -12,7 +12,7 @@ import (
 const sharedStorageHint = "files are not uploaded, so give a URL, or a path on shared storage that all nodes see"
 
 // checkPaths rejects a job whose source or scoring output this node does not see, before anything is read or staged.
-func (w *jobRunner) checkPaths(j *job.Job, s job.Source) (err error) {
+func (w *jobData) checkPaths(j *job.Job, s job.Source) (err error) {
 	if j.Task != nil && j.Output != "" {
 		_, _, err = w.scoringOutput(j)
 	}

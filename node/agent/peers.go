@@ -46,7 +46,8 @@ func (p *peerSet) update(addresses []string, pass string) {
 	if p.failed == nil {
 		p.failed, p.substitutes = map[string]time.Time{}, map[setSplit]string{}
 	}
-	if p.addresses = addresses; !slices.Contains(p.passes, pass) {
+	p.addresses = addresses
+	if !slices.Contains(p.passes, pass) {
 		p.passes = append(p.passes, pass)
 	}
 }
@@ -105,7 +106,7 @@ func (p *peerSet) fail(address string, now time.Time) bool {
 
 // fetchRows returns the datashard.PeerFunc of one of the job's datasets. Whatever goes wrong on another
 // trainer, the rows are decoded elsewhere, in the end here, where a fault of the data shows too.
-func (w *jobRunner) fetchRows(test bool) datashard.PeerFunc {
+func (w *jobData) fetchRows(test bool) datashard.PeerFunc {
 	return func(ctx context.Context, holder string, r datashard.ExtentRequest, buffer *[]byte) (*datashard.Extent, error) {
 		self := w.agent.config.Bind
 		for range w.peers.count() + 1 {
@@ -126,7 +127,7 @@ func (w *jobRunner) fetchRows(test bool) datashard.PeerFunc {
 }
 
 // askPeer gets rows from a trainer. It waits as long as that one says that it is decoding them.
-func (w *jobRunner) askPeer(ctx context.Context, address string, test bool, r datashard.ExtentRequest, buffer *[]byte) (*datashard.Extent, error) {
+func (w *jobData) askPeer(ctx context.Context, address string, test bool, r datashard.ExtentRequest, buffer *[]byte) (*datashard.Extent, error) {
 	conn, err := w.agent.dialer.dial(address, rpc.Data)
 	if err != nil {
 		return nil, err
@@ -144,7 +145,8 @@ func (w *jobRunner) askPeer(ctx context.Context, address string, test bool, r da
 			return nil, err
 		}
 		if !reply.GetDecoding() {
-			return &datashard.Extent{Data: reply.GetData(), Rows: reply.GetRows(), Skip: reply.GetSkip(), Line: reply.GetLine(), Offset: reply.GetOffset(), Digest: reply.GetDigest()}, nil
+			return &datashard.Extent{Data: reply.GetData(), Rows: reply.GetRows(), Skip: reply.GetSkip(),
+				Line: reply.GetLine(), Offset: reply.GetOffset(), Digest: reply.GetDigest()}, nil
 		}
 	}
 }
@@ -157,18 +159,18 @@ func (a *Agent) Rows(ctx context.Context, m *parleyv1.GetRowsRequest, buffer *[]
 	a.mu.Lock()
 	w := a.mu.jobs[param.JobID(m.GetJob())]
 	a.mu.Unlock()
-	if w == nil || !w.peers.accepts(m.GetPass()) || !w.enter() {
+	if w == nil || !w.data.peers.accepts(m.GetPass()) || !w.enter() {
 		return nil, param.Errorf(param.NotOwner, "job %s does not run on this node", m.GetJob())
 	}
 	defer w.group.Done()
 	defer a.recoverCall(w.ctx, m.GetJob(), &err)
-	data := w.dataset(m.GetTest())
+	data := w.data.dataset(m.GetTest())
 	if data == nil {
 		return nil, w.unprepared()
 	}
 	split := plan.SplitID{File: int(m.GetFile()), Part: int(m.GetPart()), Parts: int(m.GetParts()), Separator: byte(m.GetSeparator())}
 	if !data.Splits().Decoded(split) {
-		task := w.startDecoding(data, setSplit{m.GetTest(), split})
+		task := w.data.startDecoding(data, setSplit{m.GetTest(), split})
 		select {
 		case <-task.done:
 		case <-time.After(decodingWait):
@@ -194,7 +196,7 @@ type decodeTask struct {
 }
 
 // startDecoding returns the task that decodes a split, and starts it on the first call.
-func (w *jobRunner) startDecoding(data *datashard.Scanner, split setSplit) *decodeTask {
+func (w *jobData) startDecoding(data *datashard.Scanner, split setSplit) *decodeTask {
 	task := &decodeTask{done: make(chan struct{})}
 	if started, ok := w.decoding.LoadOrStore(split, task); ok {
 		return started.(*decodeTask)

@@ -43,7 +43,7 @@ func TestSubstitutes(t *testing.T) {
 func TestRowsNeedThePass(t *testing.T) {
 	a := New(Config{})
 	a.ctx = t.Context()
-	a.runner("j").peers.update(nil, "secret")
+	a.runner("j").data.peers.update(nil, "secret")
 	for pass, want := range map[string]string{"": "job j does not run on this node", "other": "job j does not run on this node", "secret": "job j was not prepared on this node"} {
 		if _, err := a.Rows(t.Context(), &parleyv1.GetRowsRequest{Job: "j", Pass: pass}, new([]byte)); param.KindOf(err) != param.NotOwner || fmt.Sprint(err) != want {
 			t.Errorf("pass %q: %v", pass, err)

@@ -3,11 +3,9 @@ package agent
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"path/filepath"
 
 	"parley/internal/artifact"
-	"parley/internal/checkpoint"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/streamjob"
@@ -48,7 +46,7 @@ func (w *jobRunner) install(ctx context.Context, spec []byte, o *streamjob.Insta
 	if err != nil {
 		return 0, err
 	}
-	output, err := w.openOutput(j)
+	output, err := w.storage.openOutput(j)
 	if err != nil {
 		return 0, err
 	}
@@ -61,48 +59,10 @@ func (w *jobRunner) install(ctx context.Context, spec []byte, o *streamjob.Insta
 		return 0, param.Errorf(param.Invalid, "malformed report of a publication")
 	}
 	report.ModelSHA256 = model.SHA256()
-	store, err := w.openStore(spec)
+	store, err := w.storage.openStore(spec)
 	if err != nil {
 		return 0, err
 	}
 	p := versions.Publication{Model: model, Report: report, Checkpoints: store, Checkpoint: o.Checkpoint}
 	return output.Publish(ctx, p, j.Run.Publish.Keep)
-}
-
-func (w *jobRunner) openOutput(j *job.Job) (*versions.Output, error) {
-	for _, name := range []string{"", "/" + versions.Dir, "/" + versions.StateDir} {
-		if err := w.agent.config.Permit.Write(j.Output + name); err != nil {
-			return nil, fmt.Errorf("output: %w", err)
-		}
-	}
-	output, err := versions.Open(j.Output, w.agent.config.Checkpoints)
-	if err != nil {
-		return nil, fmt.Errorf("output: %w", err)
-	}
-	return output, nil
-}
-
-// findStream returns the checkpoints that a stream job may continue from, oldest first, and its versions as JSON. Unless the
-// job starts from scratch, it is an error if there is no checkpoint and the output has a model, which the job would replace.
-func (w *jobRunner) findStream(ctx context.Context, store checkpoint.Store, j *job.Job, restart bool) (found []checkpoint.Candidate, published []byte, err error) {
-	output, err := w.openOutput(j)
-	if err != nil {
-		return nil, nil, err
-	}
-	all, err := checkpoint.OfStream(ctx, store, w.checkpoints.owner)
-	if err == nil && !restart && len(all) == 0 {
-		err = output.CheckUnused(ctx, j.Public().Run.Checkpoint.To)
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, e := range all {
-		found = append(found, checkpoint.Candidate{Entry: e})
-	}
-	recent, err := output.Recent(ctx)
-	if err != nil {
-		return nil, nil, fmt.Errorf("output: %w", err)
-	}
-	published, err = json.Marshal(recent)
-	return found, published, err
 }

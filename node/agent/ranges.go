@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync"
 
+	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
 
 	"parley/internal/job"
@@ -19,8 +21,21 @@ import (
 	"parley/ps/psserver"
 )
 
+// jobRanges is a parameter server's work for one job. It creates, restores, moves and replicates the job's ranges.
+type jobRanges struct {
+	*jobScope
+	storage *jobStorage
+
+	creating sync.Mutex // held while ranges are made
+	era      uint64     // of those that were made last
+
+	transfers *semaphore.Weighted // of new replicas
+	mu        sync.Mutex
+	replicas  replicaClients
+}
+
 // create makes ranges, in place of those that are here.
-func (w *jobRunner) create(m *parleyv1.Create) {
+func (w *jobRanges) create(m *parleyv1.Create) {
 	w.group.Go(func() {
 		w.creating.Lock() // in the order of eras
 		defer w.creating.Unlock()
@@ -29,12 +44,12 @@ func (w *jobRunner) create(m *parleyv1.Create) {
 	})
 }
 
-func (w *jobRunner) makeRanges(m *parleyv1.Create) error {
+func (w *jobRanges) makeRanges(m *parleyv1.Create) error {
 	if m.GetEra() < w.era {
 		return param.Errorf(param.Stale, "ranges of era %d: this node has those of %d", m.GetEra(), w.era)
 	}
 	w.era = m.GetEra()
-	if err := w.checkCheckpointPermission(m.GetSpec()); err != nil {
+	if err := w.storage.checkCheckpointPermission(m.GetSpec()); err != nil {
 		return err
 	}
 	specs, err := rangeSpecs(m)
@@ -43,7 +58,7 @@ func (w *jobRunner) makeRanges(m *parleyv1.Create) error {
 	}
 	var ranges []*ps.Range
 	if m.GetFrom() != nil && len(specs) > 0 {
-		store, err := w.openStore(m.GetSpec())
+		store, err := w.storage.openStore(m.GetSpec())
 		if err != nil {
 			return err
 		}
@@ -66,8 +81,8 @@ func (w *jobRunner) makeRanges(m *parleyv1.Create) error {
 	for _, r := range ranges {
 		r.SetTerms(param.Term(m.GetFloor()))
 	}
-	w.mu.Lock() // against stop: nobody would drop the ranges of a job that has ended meanwhile
-	defer w.mu.Unlock()
+	w.stopping.Lock() // nobody would drop the ranges of a job that has ended meanwhile
+	defer w.stopping.Unlock()
 	if w.ctx.Err() != nil {
 		return context.Cause(w.ctx)
 	}
@@ -75,7 +90,7 @@ func (w *jobRunner) makeRanges(m *parleyv1.Create) error {
 	return w.agent.config.Ranges.Create(w.id, int(m.GetEra()), ranges)
 }
 
-// specsOf says what the ranges of an order are.
+// specsOf returns the specifications of an order's ranges.
 func specsOf(m *parleyv1.Create) ([]ps.Spec, error) {
 	j, err := job.Decode(m.GetSpec())
 	if err != nil {
@@ -117,7 +132,7 @@ func specsOf(m *parleyv1.Create) ([]ps.Spec, error) {
 var modes = map[string]ps.ConsistencyMode{"bsp": ps.BSP, "ssp": ps.SSP, "asp": ps.ASP}
 
 // yield hands a range over to another server.
-func (w *jobRunner) yield(m *parleyv1.Yield) {
+func (w *jobRanges) yield(m *parleyv1.Yield) {
 	w.group.Go(func() {
 		id := param.RangeID(m.GetRange())
 		err := w.handOver(m)
@@ -127,15 +142,16 @@ func (w *jobRunner) yield(m *parleyv1.Yield) {
 			w.agent.config.Ranges.Forget(w.id, id)
 			w.cancelReplication(id)
 		}
-		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Yielded{Yielded: &parleyv1.Yielded{Job: string(w.id), Range: m.GetRange(), Fault: rpc.Fault(err)}}})
+		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Yielded{Yielded: &parleyv1.Yielded{Job: string(w.id),
+			Range: m.GetRange(), Fault: rpc.Fault(err)}}})
 	})
 }
 
 // handOverPiece is the number of bytes in one message of a handover.
 const handOverPiece = 1 << 20
 
-func (w *jobRunner) handOver(m *parleyv1.Yield) error {
-	conn, err := w.dial(m.GetTo())
+func (w *jobRanges) handOver(m *parleyv1.Yield) error {
+	conn, err := w.agent.dialer.data(m.GetTo())
 	if err != nil {
 		return err
 	}
@@ -150,13 +166,16 @@ func (w *jobRunner) handOver(m *parleyv1.Yield) error {
 	return w.sendRange(stream, y, m.GetSpec(), &parleyv1.AdoptPiece{})
 }
 
-// sendRange sends all that a range is to another server. The first piece says what for.
-func (w *jobRunner) sendRange(stream grpc.ClientStreamingClient[parleyv1.AdoptPiece, parleyv1.AdoptReply], y *psserver.RangeTransfer, job []byte, first *parleyv1.AdoptPiece) error {
+// sendRange sends the whole state of a range to another server. The first piece says whether it is a replica.
+func (w *jobRanges) sendRange(stream grpc.ClientStreamingClient[parleyv1.AdoptPiece, parleyv1.AdoptReply],
+	y *psserver.RangeTransfer, job []byte, first *parleyv1.AdoptPiece) error {
 	header, sections := y.Handover.Encode()
 	initial, _ := y.Spec.Initial.(randomInitializer)
-	first.Header, first.Create = header, &parleyv1.Create{Job: string(w.id), Spec: job, Era: uint64(y.Era),
+	first.Header = header
+	first.Create = &parleyv1.Create{Job: string(w.id), Spec: job, Era: uint64(y.Era),
 		PerTally: uint64(y.Spec.PerTally), Penalized: uint64(y.Spec.Penalized), Layers: initial.layers, Pass: y.Pass, Wide: y.Spec.Wide,
-		Ranges: []*parleyv1.Range{{Range: uint32(y.Spec.ID), Lo: uint64(y.Spec.Span.Lo), Hi: uint64(y.Spec.Span.Hi), Dense: y.Spec.Dense, Width: uint32(y.Spec.Width)}}}
+		Ranges: []*parleyv1.Range{{Range: uint32(y.Spec.ID), Lo: uint64(y.Spec.Span.Lo), Hi: uint64(y.Spec.Span.Hi),
+			Dense: y.Spec.Dense, Width: uint32(y.Spec.Width)}}}
 	if y.Spec.Penalty != nil {
 		first.Create.Penalty = rpc.Pack(y.Spec.Penalty)
 	}
@@ -241,7 +260,8 @@ func sizeOf(s ps.Spec) int {
 }
 
 // receiveSections reads up to limit bytes, as long as fits accepts their number.
-func receiveSections(stream grpc.ClientStreamingServer[parleyv1.AdoptPiece, parleyv1.AdoptReply], limit int, fits func(received int64) error) (sections []ps.Section, err error) {
+func receiveSections(stream grpc.ClientStreamingServer[parleyv1.AdoptPiece, parleyv1.AdoptReply], limit int,
+	fits func(received int64) error) (sections []ps.Section, err error) {
 	for received := 0; ; {
 		m, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
@@ -250,7 +270,8 @@ func receiveSections(stream grpc.ClientStreamingServer[parleyv1.AdoptPiece, parl
 		if err != nil {
 			return nil, err
 		}
-		if received += len(m.GetData()) + len(m.GetSection()); received > limit {
+		received += len(m.GetData()) + len(m.GetSection())
+		if received > limit {
 			return nil, param.Errorf(param.Invalid, "the received range exceeds its maximum size")
 		}
 		if err := fits(int64(received)); err != nil {
@@ -262,4 +283,56 @@ func receiveSections(stream grpc.ClientStreamingServer[parleyv1.AdoptPiece, parl
 		last := &sections[len(sections)-1]
 		last.Data = append(last.Data, m.GetData()...)
 	}
+}
+
+func (w *jobRanges) fence(m *parleyv1.FenceOrder) {
+	answer := &parleyv1.Fenced{Job: string(w.id)}
+	var workers []param.Worker
+	var terms []param.Term
+	for _, f := range m.GetFences() {
+		workers, terms = append(workers, param.Worker(f.GetWorker())), append(terms, param.Term(f.GetTerm()))
+	}
+	w.agent.config.Ranges.Fence(w.id, idsOf(m.GetRanges()), workers, terms, func(next []param.Round, err error) {
+		answer.Fault = rpc.Fault(err)
+		for i, n := range next {
+			answer.Fences = append(answer.Fences, &parleyv1.Fence{Worker: uint32(workers[i]), Term: uint64(terms[i]), Next: uint64(n)})
+		}
+		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fenced{Fenced: answer}})
+	})
+}
+
+func idsOf(numbers []uint32) (ids []param.RangeID) {
+	for _, n := range numbers {
+		ids = append(ids, param.RangeID(n))
+	}
+	return ids
+}
+
+// ensureMemory returns an error unless new ranges of so many bytes fit into the server. The ranges that they
+// replace are dropped first if there is no room for both. The caller holds w.creating.
+func (w *jobRanges) ensureMemory(bytes int64) error {
+	server := w.agent.config.Ranges
+	if server.CheckMemory(w.id, bytes) == nil {
+		return nil
+	}
+	if err := server.Create(w.id, int(w.era), nil); err != nil {
+		return err
+	}
+	return server.CheckMemory(w.id, bytes)
+}
+
+// reserveNew sets memory aside for ranges that begin without a checkpoint. It fails too if they could not grow to
+// the share of their keys that the data is known to use.
+func (w *jobRanges) reserveNew(specs []ps.Spec, used float64) (release func(), err error) {
+	bytes, grown := int64(0), int64(0)
+	for _, spec := range specs {
+		bytes += spec.Bytes()
+		if spec.Admission.MinCount <= 1 && spec.Admission.TTL == 0 {
+			grown += int64(used * float64(spec.FullBytes()))
+		}
+	}
+	if err := w.ensureMemory(max(bytes, grown)); err != nil {
+		return nil, err
+	}
+	return w.agent.config.Ranges.Reserve(w.ctx, w.id, bytes)
 }

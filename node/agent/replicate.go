@@ -3,8 +3,6 @@ package agent
 import (
 	"context"
 
-	"golang.org/x/sync/semaphore"
-
 	"parley/internal/param"
 	"parley/internal/rpc"
 	parleyv1 "parley/proto/parley/v1"
@@ -17,8 +15,6 @@ type replicaClients struct {
 	client  *psclient.Client // nil before there was one
 	servers []string         // that have them, by range
 	cancel  map[param.RangeID]context.CancelFunc
-
-	transfers *semaphore.Weighted
 }
 
 // reset ends all replication, and makes room for so many ranges. A client has a fixed number of them.
@@ -33,7 +29,7 @@ func (c *replicaClients) reset(ranges int) {
 }
 
 // replicate begins or ends the replica of a range.
-func (w *jobRunner) replicate(m *parleyv1.CopyOrder) {
+func (w *jobRanges) replicate(m *parleyv1.CopyOrder) {
 	id := param.RangeID(m.GetRange())
 	if m.GetForget() {
 		w.agent.config.Ranges.DropReplicas(w.id, id, param.ReplicaView(m.GetView()))
@@ -46,7 +42,8 @@ func (w *jobRunner) replicate(m *parleyv1.CopyOrder) {
 	}
 	tell := func(err error) {
 		if ctx.Err() == nil {
-			w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Copied{Copied: &parleyv1.Copied{Job: string(w.id), Range: m.GetRange(), View: m.GetView(), Fault: rpc.Fault(err)}}})
+			w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Copied{Copied: &parleyv1.Copied{Job: string(w.id),
+				Range: m.GetRange(), View: m.GetView(), Fault: rpc.Fault(err)}}})
 		}
 	}
 	w.group.Go(func() {
@@ -57,7 +54,7 @@ func (w *jobRunner) replicate(m *parleyv1.CopyOrder) {
 }
 
 // routeReplica says where the replica of a range is from now on. What was for an earlier one ends.
-func (w *jobRunner) routeReplica(id param.RangeID, to string, ranges int) context.Context {
+func (w *jobRanges) routeReplica(id param.RangeID, to string, ranges int) context.Context {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	c := &w.replicas
@@ -77,7 +74,7 @@ func (w *jobRunner) routeReplica(id param.RangeID, to string, ranges int) contex
 }
 
 // cancelReplication ends what is sent to the replica of a range that is no longer here.
-func (w *jobRunner) cancelReplication(id param.RangeID) {
+func (w *jobRanges) cancelReplication(id param.RangeID) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if cancel := w.replicas.cancel[id]; cancel != nil {
@@ -90,14 +87,14 @@ func (w *jobRunner) cancelReplication(id param.RangeID) {
 const replicaTransfers = 2
 
 // startReplication sends a range as it is to another server, and from then on what changes it.
-func (w *jobRunner) startReplication(ctx context.Context, m *parleyv1.CopyOrder, ready func(error)) error {
+func (w *jobRanges) startReplication(ctx context.Context, m *parleyv1.CopyOrder, ready func(error)) error {
 	if !m.GetWhole() { // else the range is moving, which only one does at a time, and workers wait for it
-		if err := w.replicas.transfers.Acquire(ctx, 1); err != nil {
+		if err := w.transfers.Acquire(ctx, 1); err != nil {
 			return err
 		}
-		defer w.replicas.transfers.Release(1)
+		defer w.transfers.Release(1)
 	}
-	conn, err := w.dial(m.GetTo())
+	conn, err := w.agent.dialer.data(m.GetTo())
 	if err != nil {
 		return err
 	}
@@ -118,19 +115,19 @@ func (w *jobRunner) startReplication(ctx context.Context, m *parleyv1.CopyOrder,
 }
 
 // replicaClient returns the client of the servers with replicas.
-func (w *jobRunner) replicaClient(pass string) *psclient.Client {
+func (w *jobRanges) replicaClient(pass string) *psclient.Client {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.replicas.client == nil {
-		client := psclient.New(psclient.Config{Job: w.id, Pass: pass, Servers: w.replicas.servers, Dial: w.dial, Logger: w.agent.config.Logger})
+		client := psclient.New(psclient.Config{Job: w.id, Pass: pass, Servers: w.replicas.servers, Dial: w.agent.dialer.data, Logger: w.agent.config.Logger})
 		w.group.Go(func() { client.Run(w.ctx) })
 		w.replicas.client = client
 	}
 	return w.replicas.client
 }
 
-// promote has replicas that this node has take the place of ranges that were lost.
-func (w *jobRunner) promote(m *parleyv1.Promote) {
+// promote turns this node's replicas into the primaries of lost ranges.
+func (w *jobRanges) promote(m *parleyv1.Promote) {
 	terms := make([]param.Term, len(m.GetTerms()))
 	for i, term := range m.GetTerms() {
 		terms[i] = param.Term(term)

@@ -9,7 +9,7 @@ import (
 
 // The trials of a network differ in their number of ranges: its linear baseline may have more or fewer.
 func TestReplicasOfTrialWithMoreRanges(t *testing.T) {
-	w := &jobRunner{ctx: t.Context()}
+	w := &jobRanges{jobScope: &jobScope{ctx: t.Context()}}
 	first := w.routeReplica(0, "a:1", 1)
 	w.replicas.client = psclient.New(psclient.Config{Servers: []string{""}})
 	w.routeReplica(2, "b:1", 3)

@@ -2,16 +2,12 @@ package agent
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
-	"google.golang.org/grpc"
 
-	"parley/datashard"
 	"parley/internal/job"
 	"parley/internal/panics"
 	"parley/internal/param"
@@ -25,50 +21,35 @@ import (
 )
 
 // jobRunner is this node's work for one job. Its order loop executes the job's orders one at a time, and may wait
-// for a range that computes. Slow orders run in further goroutines of the group. A panic in the group fails the job.
+// for a range that computes. Slow orders run in further goroutines. It runs the workers and saves the model, and
+// leaves the data, the ranges and the storage to its parts, none of which refers to it.
 type jobRunner struct {
-	agent  *Agent
-	id     param.JobID
-	ctx    context.Context
-	cancel context.CancelCauseFunc
-	group  panics.WaitGroup
+	*jobScope
 	orders *rpc.Queue[func()] // few: the coordinator waits for the responses
 
-	failure atomic.Pointer[error] // heartbeats report it until the coordinator ends the job
+	memory  *trainerMemory
+	data    *jobData
+	ranges  *jobRanges
+	storage *jobStorage
+	stream  streamState
+	saving  context.CancelFunc // ends the last save; only the order loop uses it
 
-	opening sync.Mutex // held while data is opened, so that it is opened once
-	train   *datashard.Scanner
-	test    *datashard.Scanner
-	tables  [2]*plan.TableVersion // what was found of the two when they were opened; nil for plain files
-
-	memory   trainerMemory
-	task     taskState
-	peers    peerSet
-	decoding sync.Map // of setSplit to *decodeTask
-	// decodeTicks grows while a split is decoded, here or by a trainer that this one waits for. A worker
-	// that waits for that is not stuck.
-	decodeTicks atomic.Uint64
-
-	saving context.CancelFunc // ends the last save; the order loop's alone
-
-	creating    sync.Mutex // held while ranges are made
-	era         uint64     // of those that were made last
-	checkpoints checkpointState
-	stream      streamState
-
-	mu       sync.Mutex
-	replicas replicaClients
-	host     *trainer.Host               // nil before the job was prepared here
-	held     map[param.Worker]param.Term // assigned here and not reported ended
-	servers  *psclient.Client            // nil before the job was prepared here
-	retire   func()                      // ends host and servers
-	routed   *parleyv1.Route             // the last one that came
+	mu      sync.Mutex
+	host    *trainer.Host               // nil before the job was prepared here
+	held    map[param.Worker]param.Term // assigned here and not reported ended
+	servers *psclient.Client            // nil before the job was prepared here
+	retire  func()                      // ends host and servers
+	routed  *parleyv1.Route             // the last one that came
 }
 
 func newJobRunner(ctx context.Context, a *Agent, id param.JobID) *jobRunner {
-	w := &jobRunner{agent: a, id: id, held: map[param.Worker]param.Term{}, orders: rpc.NewQueue[func()]()}
-	w.ctx, w.cancel = context.WithCancelCause(ctx)
-	w.memory.runner, w.replicas.transfers = w, semaphore.NewWeighted(replicaTransfers)
+	scope := &jobScope{agent: a, id: id}
+	scope.ctx, scope.cancel = context.WithCancelCause(ctx)
+	w := &jobRunner{jobScope: scope, held: map[param.Worker]param.Term{}, orders: rpc.NewQueue[func()]()}
+	w.memory = &trainerMemory{jobScope: scope}
+	w.data = &jobData{jobScope: scope, memory: w.memory}
+	w.storage = &jobStorage{jobScope: scope, wrote: map[param.RangeID]lastWrittenPart{}}
+	w.ranges = &jobRanges{jobScope: scope, storage: w.storage, transfers: semaphore.NewWeighted(replicaTransfers)}
 	w.group.OnPanic = func(p *panics.Panic) { w.fail(a.logPanic(id, p)) }
 	w.group.Go(w.orderLoop)
 	return w
@@ -83,29 +64,9 @@ func (w *jobRunner) orderLoop() {
 	})
 }
 
-// stop begins the end: nothing of the work has an effect any more.
-func (w *jobRunner) stop(reason string) {
-	w.mu.Lock()
-	w.cancel(param.Errorf(param.Stale, "job %s is over: %s", w.id, reason))
-	w.mu.Unlock()
-	w.agent.config.Ranges.Drop(w.id, reason)
-}
-
-// enter adds the caller to the group, unless the work has been stopped.
-func (w *jobRunner) enter() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.ctx.Err() != nil {
-		return false
-	}
-	w.group.Add(1)
-	return true
-}
-
 // wait returns when everything has stopped.
 func (w *jobRunner) wait() {
 	w.group.Wait()
-	w.task.close()
 	if h := w.trainer(); h != nil {
 		h.Close()
 	}
@@ -113,26 +74,13 @@ func (w *jobRunner) wait() {
 	if w.stream.cancel != nil {
 		os.RemoveAll(w.stagedDir())
 	}
-	if w.train != nil {
-		w.agent.config.Library.release(w.cacheKey("train"))
-	}
-	if w.test != nil {
-		w.agent.config.Library.release(w.cacheKey("test"))
-	}
+	w.data.close()
 }
 
 func (w *jobRunner) trainer() *trainer.Host {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.host
-}
-
-// send answers the coordinator, unless the work has been stopped: the job may have come back to this node
-// since, and the answer would be taken for that of the new work.
-func (w *jobRunner) send(m *parleyv1.AgentMessage) {
-	if w.ctx.Err() == nil {
-		w.agent.send(m)
-	}
 }
 
 // holding says what the node has of the job, for a coordinator that was restarted.
@@ -151,7 +99,7 @@ func (w *jobRunner) status() []trainer.WorkerStatus {
 	}
 	all := h.Status()
 	for i := range all {
-		all[i].Ticks += w.decodeTicks.Load()
+		all[i].Ticks += w.data.decodeTicks.Load()
 	}
 	return all
 }
@@ -162,6 +110,17 @@ var (
 	rangeSpecs = specsOf
 )
 
+func (w *jobRunner) prepare(m *parleyv1.Prepare) {
+	w.data.peers.update(m.GetTrainers(), m.GetPass())
+	w.mu.Lock()
+	w.routed = nil // the order has a later route
+	w.mu.Unlock()
+	w.group.Go(func() {
+		err := w.setUp(m)
+		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Prepared{Prepared: &parleyv1.Prepared{Job: string(w.id), Fault: rpc.Fault(err)}}})
+	})
+}
+
 // setUp makes the host of the job's workers.
 func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 	j, err := job.Decode(m.GetSpec())
@@ -169,13 +128,13 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 		return err
 	}
 	w.memory.watch()
-	config := trainer.Config{Report: w.report, Now: time.Now, Memory: &w.memory, OnPanic: w.group.OnPanic}
-	if slow := w.agent.slow; slow > 1 {
-		config.Slow = slowdown(w.ctx, slow)
-	} else if file := w.agent.throttleFile; file != "" {
-		config.Slow = throttled(w.ctx, file)
+	config := trainer.Config{Report: w.report, Now: time.Now, Memory: w.memory, OnPanic: w.group.OnPanic, Slow: w.agent.delay(w.ctx)}
+	var train *plan.Manifest
+	if j.IsStream() {
+		train, err = w.openStream(j, m.GetTrain())
+	} else {
+		train, err = w.data.openLoaders(j, m, &config)
 	}
-	train, err := w.openData(j, m, &config)
 	if err != nil {
 		return err
 	}
@@ -195,9 +154,14 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 	if err != nil {
 		return err
 	}
-	client := psclient.New(psclient.Config{Job: w.id, Pass: m.GetPass(), Servers: m.GetRanges(), Encoding: encoding, Dial: w.dial, Logger: w.agent.config.Logger})
+	client := psclient.New(psclient.Config{Job: w.id, Pass: m.GetPass(), Servers: m.GetRanges(), Encoding: encoding,
+		Dial: w.agent.dialer.data, Logger: w.agent.config.Logger})
 	config.Servers = client
-	host := newHost(config)
+	w.setHost(newHost(config), client)
+	return nil
+}
+
+func (w *jobRunner) setHost(host *trainer.Host, client *psclient.Client) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.retire != nil { // the job has gone on to another trial
@@ -205,40 +169,14 @@ func (w *jobRunner) setUp(m *parleyv1.Prepare) error {
 	}
 	ctx, cancel := context.WithCancel(w.ctx)
 	w.group.Go(func() { client.Run(ctx) })
-	w.host, w.servers, w.retire = host, client, func() { host.Close(); cancel() }
+	w.host, w.servers = host, client
+	w.retire = func() { host.Close(); cancel() }
 	if w.routed != nil { // it came while the data was opened
 		client.Route(w.routed.GetRanges())
 	}
-	return nil
 }
 
-// openData gives a host's configuration the datasets of a job, and returns the manifest of the training data.
-func (w *jobRunner) openData(j *job.Job, m *parleyv1.Prepare, config *trainer.Config) (train *plan.Manifest, err error) {
-	if j.IsStream() {
-		return w.openStream(j, m.GetTrain())
-	}
-	if err := w.open(j); err != nil {
-		return nil, err
-	}
-	rows, train, err := w.loader(w.train, m.GetTrain())
-	if err != nil {
-		return nil, fmt.Errorf("data.train: %w", err)
-	}
-	config.Train = rows
-	if train.Expansion != nil {
-		config.Train = rows.Expanded()
-	}
-	if w.test != nil {
-		config.Test, config.Held, err = w.loader(w.test, m.GetTest())
-		if err != nil {
-			return nil, fmt.Errorf("data.test: %w", err)
-		}
-	}
-	return train, nil
-}
-
-// route tells this node's workers where the ranges are now, and ends those of terms
-// below the floor.
+// route gives the workers the current servers, and revokes those whose terms are below the floor.
 func (w *jobRunner) route(m *parleyv1.Route) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -248,26 +186,6 @@ func (w *jobRunner) route(m *parleyv1.Route) {
 	}
 	w.host.Revoke(param.Term(m.GetFloor()))
 	w.servers.Route(m.GetRanges())
-}
-
-func (w *jobRunner) dial(address string) (grpc.ClientConnInterface, error) {
-	return w.agent.dialer.dial(address, rpc.Data)
-}
-
-func (w *jobRunner) fence(m *parleyv1.FenceOrder) {
-	answer := &parleyv1.Fenced{Job: string(w.id)}
-	var workers []param.Worker
-	var terms []param.Term
-	for _, f := range m.GetFences() {
-		workers, terms = append(workers, param.Worker(f.GetWorker())), append(terms, param.Term(f.GetTerm()))
-	}
-	w.agent.config.Ranges.Fence(w.id, idsOf(m.GetRanges()), workers, terms, func(next []param.Round, err error) {
-		answer.Fault = rpc.Fault(err)
-		for i, n := range next {
-			answer.Fences = append(answer.Fences, &parleyv1.Fence{Worker: uint32(workers[i]), Term: uint64(terms[i]), Next: uint64(n)})
-		}
-		w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fenced{Fenced: answer}})
-	})
 }
 
 func (w *jobRunner) assign(m *parleyv1.Assign) {
@@ -286,9 +204,8 @@ func (w *jobRunner) assign(m *parleyv1.Assign) {
 	}
 }
 
-// unprepared answers an order that only a trainer with the data can follow. The
-// coordinator waits for the response to Prepare first, so it is a fault of it; but it gets an
-// answer, as it would wait for one.
+// unprepared is the error for an order that precedes Prepare. That is a bug of the coordinator, which would hang
+// without a response.
 func (w *jobRunner) unprepared() error {
 	return param.Errorf(param.NotOwner, "job %s was not prepared on this node", w.id)
 }
@@ -335,10 +252,11 @@ func (w *jobRunner) report(o trainer.Outcome) {
 		w.refused(o.Worker, o.Term, o.Err.Error())
 	}
 	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_WorkerEnd{WorkerEnd: &parleyv1.WorkerEnd{
-		Job: string(w.id), Worker: uint32(o.Worker), Term: uint64(o.Term), Round: uint64(o.Round), Released: o.Released, Spent: rpc.Spent(o.Spent), Fault: rpc.Fault(o.Err)}}})
+		Job: string(w.id), Worker: uint32(o.Worker), Term: uint64(o.Term), Round: uint64(o.Round),
+		Released: o.Released, Spent: rpc.Spent(o.Spent), Fault: rpc.Fault(o.Err)}}})
 }
 
-// rejected keeps for the next heartbeat that a worker was rejected: this session may
+// refused keeps for the next heartbeat that a worker was rejected: this session may
 // be over already.
 func (w *jobRunner) refused(id param.Worker, term param.Term, message string) {
 	w.agent.config.Logger.Warn("a worker of this node was rejected: its term is stale", "job", w.id, "worker", id, "term", term, "error", message)
@@ -363,11 +281,4 @@ func (w *jobRunner) reportUnit(o trainer.Outcome) {
 		m.Summary = rpc.Summary(o.Summary)
 	}
 	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Evaluated{Evaluated: m}})
-}
-
-func idsOf(numbers []uint32) (ids []param.RangeID) {
-	for _, n := range numbers {
-		ids = append(ids, param.RangeID(n))
-	}
-	return ids
 }

@@ -3,7 +3,6 @@ package agent
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 
 	"parley/datashard"
 	"parley/datashard/feed"
@@ -14,31 +13,31 @@ import (
 	"parley/internal/outlier"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/rpc"
 	"parley/internal/scaling"
 	"parley/internal/selfcheck"
 	"parley/method"
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// sample sends the result of the unit plan.SetSample or plan.SetBaseline.
-func (w *jobRunner) sample(ctx context.Context, j *job.Job, rows *datashard.Loader, train *plan.Manifest, u *parleyv1.Unit) (err error) {
-	var result []byte
-	var found plan.SampleStatistics
-	if plan.Set(u.GetSet()) == plan.SetBaseline {
-		result, err = rows.Baseline(ctx)
-	} else if found, err = w.statistics(rows, j, train); err == nil {
-		result, err = json.Marshal(found)
-	}
+// sampleUnits runs the units plan.SetSample and plan.SetBaseline.
+func (w *jobData) sampleUnits(j *job.Job, m *parleyv1.Fit) error {
+	rows, train, err := w.loader(w.train, m.GetTrain())
 	if err != nil {
-		return fmt.Errorf("data.train: %w", err)
+		return err
 	}
-	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: &parleyv1.Fitted{Job: string(w.id), Unit: u, Fit: result, Bad: rpc.Pack(nil)}}})
-	return nil
+	return w.eachUnit(m.GetUnits(), func(ctx context.Context, u plan.Unit) (result []byte, _ any, err error) {
+		var found plan.SampleStatistics
+		if u.Set == plan.SetBaseline {
+			result, err = rows.Baseline(ctx)
+		} else if found, err = w.statistics(rows, j, train); err == nil {
+			result, err = json.Marshal(found)
+		}
+		return result, nil, wrap("data.train", err)
+	})
 }
 
 // requireForSample returns an error unless there is memory for the index of a sample, and then for its statistics.
-func (w *jobRunner) requireForSample(sample *scaling.Sample) error {
+func (w *jobData) requireForSample(sample *scaling.Sample) error {
 	const purpose, advice, indexBytesPerValue = "the statistics of a sample of the rows", "use fewer features", 12
 	if err := w.memory.Require(indexBytesPerValue*int64(len(sample.Rows.Values)), purpose, advice); err != nil {
 		return err
@@ -50,7 +49,7 @@ func (w *jobRunner) requireForSample(sample *scaling.Sample) error {
 const maxLogOffsetRange = 80
 
 // statistics samples a dataset that uses the manifest train.
-func (w *jobRunner) statistics(d *datashard.Loader, j *job.Job, train *plan.Manifest) (found plan.SampleStatistics, err error) {
+func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manifest) (found plan.SampleStatistics, err error) {
 	if train.Counted {
 		expanded := *train
 		if expanded.Expansion, err = d.Expand(w.ctx); err != nil {
@@ -69,7 +68,8 @@ func (w *jobRunner) statistics(d *datashard.Loader, j *job.Job, train *plan.Mani
 		train.Limits = outlier.Fit(feed.SchemaOf(shaped, train, d.Transform()), sample)
 	}
 	labels := shaped.Model.RowLoss().Labels
-	if sample.Power, sample.Quantile = shaped.Model.VariancePower(), j.Model.Quantile; j.Data.Offset != nil {
+	sample.Power, sample.Quantile = shaped.Model.VariancePower(), j.Model.Quantile
+	if j.Data.Offset != nil {
 		if least, greatest := sample.RemoveOffset(labels == kind.Numbers); labels == kind.Counts && greatest-least > maxLogOffsetRange {
 			return found, param.Errorf(param.Invalid, "the values of data.offset are from %g to %g, but with the log link they are logarithms, and would scale the mean by e^%.0f: "+
 				"take the logarithm, or use data.exposure for a duration or a size", least, greatest, greatest-least)

@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"syscall"
 	"time"
 
@@ -37,10 +35,7 @@ func (w *jobRunner) save(m *parleyv1.Save) {
 		saved, dir := &parleyv1.Saved{Job: string(w.id)}, filepath.Join(modelDir(w.agent.config.DataDir), string(w.id))
 		model, g, err := w.writeModel(ctx, m, dir)
 		for w.agent.isDiskFull(err) { // all that was learned is here: it is worth the wait
-			select {
-			case <-ctx.Done():
-			case <-time.After(diskFullRetry):
-			}
+			sleep(ctx, diskFullRetry)
 			model, g, err = w.writeModel(ctx, m, dir)
 		}
 		if share := w.agent.config.Share; err == nil && share != nil {
@@ -81,7 +76,7 @@ func (a *Agent) isDiskFull(err error) bool {
 
 // writeModel writes the model to output/model.
 func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save, output string) (*artifact.Model, *parameterWriter, error) {
-	g, err := w.agent.parametersOf(w.id, m, w.dial)
+	g, err := w.agent.parametersOf(w.id, m)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -96,7 +91,7 @@ func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save, output str
 		}
 	}
 	if g.described.Sparsely != nil {
-		sparse := &sparseSaver{parameterWriter: *g, plan: g.described.Sparsely, order: m, dial: w.dial}
+		sparse := &sparseSaver{parameterWriter: *g, plan: g.described.Sparsely, order: m, dial: w.agent.dialer.data}
 		if saved, err := sparse.save(ctx, output, g.described.Model, files); !errors.Is(err, errMostlyStored) {
 			return saved, &sparse.parameterWriter, err
 		}
@@ -107,7 +102,7 @@ func (w *jobRunner) writeModel(ctx context.Context, m *parleyv1.Save, output str
 }
 
 // parametersOf returns what writes the parameters of an order's model.
-func (a *Agent) parametersOf(id param.JobID, m *parleyv1.Save, dial func(string) (grpc.ClientConnInterface, error)) (*parameterWriter, error) {
+func (a *Agent) parametersOf(id param.JobID, m *parleyv1.Save) (*parameterWriter, error) {
 	model := &artifact.Model{}
 	described := artifact.ModelDescription{Model: model}
 	if err := rpc.Unpack(m.GetModel(), &described); err != nil {
@@ -116,13 +111,13 @@ func (a *Agent) parametersOf(id param.JobID, m *parleyv1.Save, dial func(string)
 	if s := described.Sparsely; len(m.GetRanges()) == 0 || s != nil && len(s.Ends) != len(m.GetRanges()) {
 		return nil, param.Errorf(param.Invalid, "a model without ranges, or with others than the servers have")
 	}
-	client := psclient.New(psclient.Config{Job: id, Pass: m.GetPass(), Servers: m.GetRanges(), Dial: dial, Logger: a.config.Logger})
+	client := psclient.New(psclient.Config{Job: id, Pass: m.GetPass(), Servers: m.GetRanges(), Dial: a.dialer.data, Logger: a.config.Logger})
 	j, err := job.Decode(model.Job)
 	if err != nil {
 		return nil, err
 	}
 	g := &parameterWriter{job: j, described: described, client: client, ranges: len(m.GetRanges()), layout: model.Layout(),
-		penalizeBias: j.Model.PenalizeBias, scaling: described.Scaling, finisher: conversionOf(j), correction: plan.Correction(j)}
+		scaling: described.Scaling, finisher: conversionOf(j), correction: plan.Correction(j)}
 	// The penalties of ftrl are not on the scale of a mean loss, and a prior is not on the servers any more.
 	if solver := j.Run.Solver; j.Optimizer.Kind != "ftrl" && (solver == nil || !solver.Prior) {
 		g.factors = g.scaling.Penalty(param.Key(g.layout.Keys()))
@@ -131,8 +126,7 @@ func (a *Agent) parametersOf(id param.JobID, m *parleyv1.Save, dial func(string)
 	return g, nil
 }
 
-// ModelsDir is the directory, in that of a node's data, where it keeps the models that were written on
-// it, a directory a job.
+// ModelsDir is the directory, in a node's data directory, with a model directory for each job.
 const ModelsDir = "jobs"
 
 func modelDir(dataDir string) string { return filepath.Join(dataDir, ModelsDir) }
@@ -187,7 +181,7 @@ func (m *ModelService) Fetch(r *parleyv1.FetchRequest, stream grpc.ServerStreami
 	if err != nil {
 		return param.Errorf(param.NotOwner, "the model of job %s is not on this node: %w", id, err)
 	}
-	for _, name := range append(slices.Sorted(maps.Keys(model.Files)), artifact.ModelFile) {
+	for _, name := range model.FileNames() {
 		if err := sendFile(stream, filepath.Join(model.Dir(), name)); err != nil {
 			return err
 		}

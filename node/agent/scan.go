@@ -14,7 +14,7 @@ import (
 )
 
 // scan responds to the order to find the rows of a job's data.
-func (w *jobRunner) scan(m *parleyv1.Scan) {
+func (w *jobData) scan(m *parleyv1.Scan) {
 	w.peers.update(nil, m.GetPass())
 	w.group.Go(func() {
 		response, err := w.scanned(m)
@@ -28,7 +28,7 @@ func (w *jobRunner) scan(m *parleyv1.Scan) {
 
 // scanned assembles the manifests if the order has the results of a shared scan. Otherwise it lists
 // the data for such a scan, or scans small data by itself.
-func (w *jobRunner) scanned(m *parleyv1.Scan) (*parleyv1.Scanned, error) {
+func (w *jobData) scanned(m *parleyv1.Scan) (*parleyv1.Scanned, error) {
 	j, err := job.Decode(m.GetSpec())
 	if err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (w *jobRunner) scanned(m *parleyv1.Scan) (*parleyv1.Scanned, error) {
 }
 
 // listings returns the listings of the datasets, with the versions of tables that all trainers must read.
-func (w *jobRunner) listings() (*parleyv1.Scanned, error) {
+func (w *jobData) listings() (*parleyv1.Scanned, error) {
 	train, err := w.train.Listing().Divide(w.ctx)
 	if err != nil {
 		return nil, fmt.Errorf("data.train: %w", err)
@@ -86,7 +86,7 @@ func (w *jobRunner) listings() (*parleyv1.Scanned, error) {
 }
 
 // manifest assembles the manifest of a dataset from the results of its units, or scans it if there are none.
-func (w *jobRunner) manifest(d *datashard.Scanner, shared *parleyv1.SharedScan, table *plan.TableVersion) (scan *datashard.ScanResult, err error) {
+func (w *jobData) manifest(d *datashard.Scanner, shared *parleyv1.SharedScan, table *plan.TableVersion) (scan *datashard.ScanResult, err error) {
 	listing := &plan.Manifest{Table: table}
 	if shared != nil {
 		if err := rpc.Unpack(shared.GetListing(), listing); err != nil {
@@ -109,7 +109,7 @@ func (w *jobRunner) manifest(d *datashard.Scanner, shared *parleyv1.SharedScan, 
 }
 
 // scanUnits scans the units of an order, whose manifests are listings.
-func (w *jobRunner) scanUnits(m *parleyv1.Fit) error {
+func (w *jobData) scanUnits(m *parleyv1.Fit) error {
 	var train, test plan.Manifest
 	err := rpc.Unpack(m.GetTrain(), &train)
 	if err == nil && len(m.GetTest()) > 0 {
@@ -118,22 +118,15 @@ func (w *jobRunner) scanUnits(m *parleyv1.Fit) error {
 	if err != nil {
 		return fmt.Errorf("listing: %w", err)
 	}
-	return w.eachUnit(m.GetUnits(), func(ctx context.Context, u *parleyv1.Unit) error { return w.scanUnit(ctx, u, &train, &test) })
-}
-
-// scanUnit scans a unit of a listing, and sends the result.
-func (w *jobRunner) scanUnit(ctx context.Context, u *parleyv1.Unit, train, test *plan.Manifest) error {
-	d, listing, key := w.train, train, "data.train"
-	if plan.Set(u.GetSet()) == plan.SetScanTest {
-		d, listing, key = w.test, test, "data.test"
-	}
-	if d == nil {
-		return param.Errorf(param.Invalid, "there is no unit %d of %s", u.GetNumber(), key)
-	}
-	result, err := d.ScanUnit(ctx, listing, int(u.GetNumber()), w.agent.config.Bind)
-	if err != nil {
-		return fmt.Errorf("%s: %w", key, err)
-	}
-	w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: &parleyv1.Fitted{Job: string(w.id), Unit: u, Fit: result, Bad: rpc.Pack(nil)}}})
-	return nil
+	return w.eachUnit(m.GetUnits(), func(ctx context.Context, u plan.Unit) ([]byte, any, error) {
+		d, listing, key := w.train, &train, "data.train"
+		if u.Set == plan.SetScanTest {
+			d, listing, key = w.test, &test, "data.test"
+		}
+		if d == nil {
+			return nil, nil, param.Errorf(param.Invalid, "there is no unit %d of %s", u.Number, key)
+		}
+		result, err := d.ScanUnit(ctx, listing, u.Number, w.agent.config.Bind)
+		return result, nil, wrap(key, err)
+	})
 }

@@ -25,11 +25,11 @@ type session struct {
 	group   sync.WaitGroup
 	closed  atomic.Bool
 	pieces  atomic.Bool // the coordinator understands them
-	older   bool        // the receiver's alone: the coordinator's release is before protocol.Splits
-	mu      sync.Mutex  // guards acked and news
+	older   bool        // used only by receive: the coordinator's release is before protocol.Splits
+	mu      sync.Mutex  // guards acked and unacked
 	acked   time.Time
 	unacked []unackedRejection // rejections that the coordinator has not acknowledged
-	told    map[jobEra]int     // the heartbeats' alone: tallies that were sent
+	told    map[jobEra]int     // used only by heartbeats: tallies that were sent
 }
 
 // unackedRejection is a worker rejection that was sent before the heartbeat with this sequence number.
@@ -49,8 +49,7 @@ func newSession(a *Agent, stream grpc.BidiStreamingClient[parleyv1.AgentMessage,
 		told: map[jobEra]int{}, acked: time.Now()}
 }
 
-// close ends the session. The work goes on: the next coordinator says what is to
-// become of it.
+// close ends the session. Jobs keep running until the next coordinator adopts or ends them.
 func (s *session) close(cancel context.CancelCauseFunc) {
 	cancel(nil)
 	s.closed.Store(true)
@@ -121,8 +120,7 @@ func (s *session) beatNow() {
 	}
 }
 
-// checkLease ends the session with a coordinator that is silent, or has been replaced, and one with a
-// coordinator that is not the cluster's any more, unless there is work from it.
+// checkLease ends the session if the coordinator is silent or replaced, or if the node is idle and gossip names another one.
 func (s *session) checkLease(now time.Time, passed time.Duration, address string) error {
 	working := len(s.agent.runners()) > 0
 	s.mu.Lock()
@@ -175,12 +173,11 @@ func (s *session) requeueUnacked() {
 	}
 }
 
-// maxReportedMissing bounds the workers that a heartbeat names as missing from a range's
-// round: they are for people, and of all ranges and workers they would be many.
+// maxReportedMissing bounds the workers that a heartbeat lists as missing from a round. They are only displayed.
 const maxReportedMissing = 32
 
 func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
-	h := &parleyv1.Heartbeat{Sequence: sequence, Idle: idle}
+	h := &parleyv1.Heartbeat{Sequence: sequence, Idle: idle, Ranges: s.rangeStatus()}
 	if why := s.agent.config.Store; why != nil {
 		h.Store = why()
 	}
@@ -197,7 +194,29 @@ func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 	if s.agent.diskFull.Load() {
 		h.Store = "the data directory " + s.agent.config.DataDir + " has no space for the model: free some space"
 	}
-	told := map[jobEra]int{} // of the jobs that are here yet
+	for _, id := range s.agent.config.Ranges.Computing() {
+		h.Computing = append(h.Computing, string(id))
+	}
+	h.Failed = map[string]*parleyv1.Fault{}
+	for _, w := range s.agent.runners() {
+		if err := w.failure.Load(); err != nil {
+			h.Failed[string(w.id)] = rpc.Fault(*err)
+		}
+		host := w.trainer()
+		if host != nil && host.Computing() {
+			h.Computing = append(h.Computing, string(w.id))
+		}
+		for _, x := range w.status() {
+			h.Workers = append(h.Workers, &parleyv1.WorkerStatus{Job: string(w.id), Worker: uint32(x.Worker), Term: uint64(x.Term),
+				Round: uint64(x.Round), Waiting: x.Waiting, Ticks: x.Ticks, Spent: rpc.Spent(x.Spent)})
+		}
+	}
+	return h
+}
+
+// rangeStatus describes the ranges of all jobs, with the tallies that this session has not sent yet.
+func (s *session) rangeStatus() (all []*parleyv1.RangeStatus) {
+	told := map[jobEra]int{} // of the jobs that are still here
 	for _, x := range s.agent.config.Ranges.Status() {
 		r := &parleyv1.RangeStatus{Job: string(x.Job), Range: uint32(x.Range), Era: uint64(x.Era), Version: uint64(x.Version), Rows: x.Total.Rows, Loss: x.Total.Loss,
 			Pushed: x.Pushed, Pulled: x.Pulled, L2: x.L2, Waited: int64(x.Waited)}
@@ -212,26 +231,10 @@ func (s *session) heartbeat(sequence uint64, idle bool) *parleyv1.Heartbeat {
 			}
 			told[jobEra{x.Job, x.Era}] = len(x.Tallies)
 		}
-		h.Ranges = append(h.Ranges, r)
+		all = append(all, r)
 	}
 	s.told = told
-	for _, id := range s.agent.config.Ranges.Computing() {
-		h.Computing = append(h.Computing, string(id))
-	}
-	h.Failed = map[string]*parleyv1.Fault{}
-	for _, w := range s.agent.runners() {
-		if err := w.failure.Load(); err != nil {
-			h.Failed[string(w.id)] = rpc.Fault(*err)
-		}
-		host := w.trainer()
-		if host != nil && host.Computing() {
-			h.Computing = append(h.Computing, string(w.id))
-		}
-		for _, x := range w.status() {
-			h.Workers = append(h.Workers, &parleyv1.WorkerStatus{Job: string(w.id), Worker: uint32(x.Worker), Term: uint64(x.Term), Round: uint64(x.Round), Waiting: x.Waiting, Ticks: x.Ticks, Spent: rpc.Spent(x.Spent)})
-		}
-	}
-	return h
+	return all
 }
 
 func encodeStep(steps []ps.Step, epoch int) *parleyv1.Step {
@@ -293,50 +296,50 @@ func (s *session) handle(m *parleyv1.CoordinatorMessage) {
 func (s *session) order(m *parleyv1.CoordinatorMessage) {
 	switch b := m.GetBody().(type) {
 	case *parleyv1.CoordinatorMessage_Scan:
-		enqueue(s, b.Scan, (*jobRunner).scan)
+		s.enqueue(b.Scan, func(w *jobRunner) { w.data.scan(b.Scan) })
 	case *parleyv1.CoordinatorMessage_Fit:
 		older := s.older
-		enqueue(s, b.Fit, func(w *jobRunner, m *parleyv1.Fit) { w.fit(m, older) })
+		s.enqueue(b.Fit, func(w *jobRunner) { w.data.fit(b.Fit, older) })
 	case *parleyv1.CoordinatorMessage_Prepare:
-		enqueue(s, b.Prepare, (*jobRunner).prepare)
+		s.enqueue(b.Prepare, func(w *jobRunner) { w.prepare(b.Prepare) })
 	case *parleyv1.CoordinatorMessage_Create:
-		enqueue(s, b.Create, (*jobRunner).create)
+		s.enqueue(b.Create, func(w *jobRunner) { w.ranges.create(b.Create) })
 	case *parleyv1.CoordinatorMessage_Probe:
-		enqueue(s, b.Probe, (*jobRunner).probe)
+		s.enqueue(b.Probe, func(w *jobRunner) { w.storage.probe(b.Probe) })
 	case *parleyv1.CoordinatorMessage_Route:
-		enqueue(s, b.Route, (*jobRunner).route)
+		s.enqueue(b.Route, func(w *jobRunner) { w.route(b.Route) })
 	case *parleyv1.CoordinatorMessage_Yield:
-		enqueue(s, b.Yield, (*jobRunner).yield)
+		s.enqueue(b.Yield, func(w *jobRunner) { w.ranges.yield(b.Yield) })
 	case *parleyv1.CoordinatorMessage_Copy:
-		enqueue(s, b.Copy, (*jobRunner).replicate)
+		s.enqueue(b.Copy, func(w *jobRunner) { w.ranges.replicate(b.Copy) })
 	case *parleyv1.CoordinatorMessage_Promote:
-		enqueue(s, b.Promote, (*jobRunner).promote)
+		s.enqueue(b.Promote, func(w *jobRunner) { w.ranges.promote(b.Promote) })
 	case *parleyv1.CoordinatorMessage_Snapshot:
-		enqueue(s, b.Snapshot, (*jobRunner).snapshot)
+		s.enqueue(b.Snapshot, func(w *jobRunner) { w.storage.snapshot(b.Snapshot) })
 	case *parleyv1.CoordinatorMessage_Commit:
-		enqueue(s, b.Commit, (*jobRunner).commit)
+		s.enqueue(b.Commit, func(w *jobRunner) { w.storage.commit(b.Commit) })
 	case *parleyv1.CoordinatorMessage_Fence:
-		enqueue(s, b.Fence, (*jobRunner).fence)
+		s.enqueue(b.Fence, func(w *jobRunner) { w.ranges.fence(b.Fence) })
 	case *parleyv1.CoordinatorMessage_Assign:
-		enqueue(s, b.Assign, (*jobRunner).assign)
+		s.enqueue(b.Assign, func(w *jobRunner) { w.assign(b.Assign) })
 	case *parleyv1.CoordinatorMessage_Release:
-		enqueue(s, b.Release, (*jobRunner).release)
+		s.enqueue(b.Release, func(w *jobRunner) { w.release(b.Release) })
 	case *parleyv1.CoordinatorMessage_Evaluate:
-		enqueue(s, b.Evaluate, (*jobRunner).evaluate)
+		s.enqueue(b.Evaluate, func(w *jobRunner) { w.evaluate(b.Evaluate) })
 	case *parleyv1.CoordinatorMessage_Stream:
-		enqueue(s, b.Stream, (*jobRunner).streamOrder)
+		s.enqueue(b.Stream, func(w *jobRunner) { w.streamOrder(b.Stream) })
 	case *parleyv1.CoordinatorMessage_Save:
-		enqueue(s, b.Save, (*jobRunner).save)
+		s.enqueue(b.Save, func(w *jobRunner) { w.save(b.Save) })
 	}
 }
 
 // enqueue passes an order to the order loop of its job, so that the session never waits for a job. An order that has not
 // begun when the session ends is dropped, like one still in transit: the next coordinator does not expect it.
-func enqueue[M interface{ GetJob() string }](s *session, m M, execute func(*jobRunner, M)) {
+func (s *session) enqueue(m interface{ GetJob() string }, execute func(*jobRunner)) {
 	w := s.agent.runner(m.GetJob())
 	w.orders.Put(func() {
 		if w.ctx.Err() == nil && !s.closed.Load() {
-			execute(w, m)
+			execute(w)
 		}
 	})
 }

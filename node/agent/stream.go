@@ -25,8 +25,8 @@ type streamState struct {
 	opening sync.Mutex
 	feed    *feed.Feed // nil before the source is opened
 	test    *feed.Part // nil before data.test is read
-	step    *stepRows  // the current one; the order loop's alone
-	// publishing is held while a model is staged or installed. cancel, which is the order loop's alone, ends that.
+	step    *stepRows  // the current one; used only by the order loop
+	// publishing is held while a model is staged or installed. cancel, which is used only by the order loop, ends that.
 	publishing sync.Mutex
 	cancel     context.CancelFunc
 }
@@ -48,16 +48,16 @@ func (w *jobRunner) openFeed(j *job.Job) (*feed.Feed, error) {
 	if s.feed != nil {
 		return s.feed, nil
 	}
-	options := datashard.Options{TempDir: config.DataDir, Remote: config.Remote, Permit: config.Permit, Progress: func() { w.decodeTicks.Add(1) }}
+	options := datashard.Options{TempDir: config.DataDir, Remote: config.Remote, Permit: config.Permit, Progress: func() { w.data.decodeTicks.Add(1) }}
 	source, err := stream.Open(w.ctx, feed.ConfigOf(j, options))
 	if err != nil {
-		return nil, cmp.Or(w.checkPaths(j, j.Data.Train), err)
+		return nil, cmp.Or(w.data.checkPaths(j, j.Data.Train), err)
 	}
 	s.feed = feed.New(w.ctx, source, options)
 	return s.feed, nil
 }
 
-// openStream is openData for a stream job.
+// openStream opens the source of a stream job, and returns the manifest of its head.
 func (w *jobRunner) openStream(j *job.Job, packed []byte) (*plan.Manifest, error) {
 	head, transform, err := rpc.UnpackManifest(packed)
 	if err == nil && transform != nil {
@@ -83,7 +83,7 @@ func (w *jobRunner) openStream(j *job.Job, packed []byte) (*plan.Manifest, error
 
 func (w *jobRunner) openTest(j *job.Job, f *feed.Feed) error {
 	config, source := &w.agent.config, *j.Data.Test
-	table, err := w.resolveTable(source, j.Data.Stage)
+	table, err := w.data.resolveTable(source, j.Data.Stage)
 	if err != nil {
 		return err
 	}
@@ -158,7 +158,7 @@ func (w *jobRunner) fitHead(spec []byte, order *streamjob.Fit) (streamjob.Report
 		if !j.Model.About().Supervised() {
 			return nil
 		}
-		found, err := w.statistics(d, j, m)
+		found, err := w.data.statistics(d, j, m)
 		if err != nil {
 			return err
 		}

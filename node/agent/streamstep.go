@@ -66,12 +66,10 @@ func (s *stepRows) Load(ctx context.Context, id param.ShardID, _ *batch.RowBuffe
 			}
 			return rows, err
 		}
-		s.runner.decodeTicks.Add(1)
+		s.runner.data.decodeTicks.Add(1)
 		s.runner.streamReport(streamjob.Report{Waiting: true}, err)
-		select {
-		case <-ctx.Done():
+		if !sleep(ctx, sourceRetry) {
 			return nil, context.Cause(ctx)
-		case <-time.After(sourceRetry):
 		}
 	}
 }
@@ -147,7 +145,8 @@ func (s *stepRows) scoreWorker(w param.Worker, scorer func() (*trainer.Scorer, e
 		}
 		sample -= int64(rows.Rows())
 	}
-	if found.Summary = streamjob.NewSummary(); len(shards) == 0 {
+	found.Summary = streamjob.NewSummary()
+	if len(shards) == 0 {
 		return found, nil
 	}
 	model, err := scorer()
@@ -176,8 +175,10 @@ func (w *jobRunner) scoreTest(host *trainer.Host) (r streamjob.Report, err error
 		if rows, err = test.Read(w.ctx, plan.Shard{FirstRow: first, Rows: min(shardRows, test.Rows()-first)}, &found); err != nil {
 			break
 		}
-		if r.Scored.Bad += found.Bad; found.Bad > 0 && r.Scored.Bad > allowedBadRows(host.Plan()) {
-			return r, param.Errorf(param.Invalid, "data.test: %s: %s: correct the row, or allow bad rows with data.quality.max_bad_rows", found.Examples[0].Place, found.Examples[0].Reason)
+		r.Scored.Bad += found.Bad
+		if found.Bad > 0 && r.Scored.Bad > allowedBadRows(host.Plan()) {
+			return r, param.Errorf(param.Invalid, "data.test: %s: %s: correct the row, or allow bad rows with data.quality.max_bad_rows",
+				found.Examples[0].Place, found.Examples[0].Reason)
 		}
 		err = scorer.Add(w.ctx, []*batch.CSR{rows}, r.Scored.Summary)
 		scores, r.Scored.Summary.Scores = append(scores, r.Scored.Summary.Scores), metric.Histogram{}

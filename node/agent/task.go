@@ -15,7 +15,6 @@ import (
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/rpc"
 	"parley/internal/versions"
 	"parley/predict"
 	"parley/predict/evaluate"
@@ -47,7 +46,7 @@ func (t *taskState) close() {
 }
 
 // taskSource opens the model that reads one of a task's datasets, and returns how it does.
-func (w *jobRunner) taskSource(j *job.Job, test bool, from job.Source) (s datashard.Source, err error) {
+func (w *jobData) taskSource(j *job.Job, test bool, from job.Source) (s datashard.Source, err error) {
 	m, want := &w.task.models[0], j.Task.Models[0]
 	if test {
 		m, want = &w.task.models[1], j.Task.Models[1]
@@ -62,8 +61,8 @@ func (w *jobRunner) taskSource(j *job.Job, test bool, from job.Source) (s datash
 }
 
 // openModel opens a model of a task. It pins a version of a stream, since the client may lack the permission.
-func (w *jobRunner) openModel(m *taskModel, name string) error {
-	dir, end, err := w.agent.model(w, name)
+func (w *jobData) openModel(m *taskModel, name string) error {
+	dir, end, err := w.agent.model(w.ctx, name)
 	if err == nil {
 		m.cleanups = append(m.cleanups, end)
 		m.Model, err = artifact.Open(dir)
@@ -79,35 +78,26 @@ func (w *jobRunner) openModel(m *taskModel, name string) error {
 }
 
 // runTask runs units of a task, and sends their results.
-func (w *jobRunner) runTask(j *job.Job, m *parleyv1.Fit) error {
+func (w *jobData) runTask(j *job.Job, m *parleyv1.Fit) error {
 	task, err := w.openTask(j, m)
 	if err != nil {
 		return err
 	}
-	return w.eachUnit(m.GetUnits(), func(ctx context.Context, u *parleyv1.Unit) (err error) {
-		var result []byte
-		if plan.Set(u.GetSet()) == plan.SetPass {
-			result, err = task.Run(ctx, m.GetState(), int(u.GetNumber()))
-		} else {
-			result, err = nextPass(ctx, task, m)
+	return w.eachUnit(m.GetUnits(), func(ctx context.Context, u plan.Unit) (result []byte, _ any, err error) {
+		if u.Set == plan.SetPass {
+			result, err = task.Run(ctx, m.GetState(), u.Number)
+			return result, nil, err
 		}
+		pass, err := task.Next(ctx, m.GetState(), m.GetResults())
 		if err == nil {
-			w.send(&parleyv1.AgentMessage{Body: &parleyv1.AgentMessage_Fitted{Fitted: &parleyv1.Fitted{Job: string(w.id), Unit: u, Fit: result, Bad: rpc.Pack(nil)}}})
+			result, err = json.Marshal(pass)
 		}
-		return err
+		return result, nil, err
 	})
 }
 
-func nextPass(ctx context.Context, task offline.Task, m *parleyv1.Fit) ([]byte, error) {
-	pass, err := task.Next(ctx, m.GetState(), m.GetResults())
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(pass)
-}
-
 // openTask returns the job's task. The first call gives the datasets their manifests.
-func (w *jobRunner) openTask(j *job.Job, m *parleyv1.Fit) (offline.Task, error) {
+func (w *jobData) openTask(j *job.Job, m *parleyv1.Fit) (offline.Task, error) {
 	t := &w.task
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -134,7 +124,7 @@ func (w *jobRunner) openTask(j *job.Job, m *parleyv1.Fit) (offline.Task, error) 
 }
 
 // newTask returns the task of a job's kind. data has a dataset for each of its models, which the runner closes.
-func (w *jobRunner) newTask(j *job.Job, data []*offline.Dataset) (offline.Task, error) {
+func (w *jobData) newTask(j *job.Job, data []*offline.Dataset) (offline.Task, error) {
 	switch j.Task.Kind {
 	case "predict", "transform":
 		return w.scoringTask(j, data[0])
@@ -159,7 +149,7 @@ func evaluationTask(j *job.Job, data []*offline.Dataset) (offline.Task, error) {
 	return evaluate.New(model, data, o)
 }
 
-func (w *jobRunner) scoringTask(j *job.Job, data *offline.Dataset) (offline.Task, error) {
+func (w *jobData) scoringTask(j *job.Job, data *offline.Dataset) (offline.Task, error) {
 	o, out, err := w.scoringOutput(j)
 	if err != nil {
 		return nil, err
@@ -172,7 +162,7 @@ func (w *jobRunner) scoringTask(j *job.Job, data *offline.Dataset) (offline.Task
 }
 
 // scoringOutput returns the options and the output of a scoring job, if this node may write there and the client sees it.
-func (w *jobRunner) scoringOutput(j *job.Job) (o scoring.Options, out *scoring.Output, err error) {
+func (w *jobData) scoringOutput(j *job.Job) (o scoring.Options, out *scoring.Output, err error) {
 	if err := json.Unmarshal(j.Task.Options, &o); err != nil || j.Output == "" {
 		return o, nil, param.Errorf(param.Invalid, "the options of the task are malformed: submit it with the same version of Parley that the cluster runs")
 	}

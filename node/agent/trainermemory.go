@@ -14,7 +14,7 @@ import (
 // the node with all its jobs. Large allocations ask first (Require). What grows gradually, such as dictionaries, is
 // watched. It implements trainer.MemoryGuard, and is safe for concurrent use.
 type trainerMemory struct {
-	runner   *jobRunner
+	*jobScope
 	watching sync.Once
 	began    atomic.Int64 // when the watch did, in nanoseconds; 0 before
 	required atomic.Int64 // the largest allocation that has asked
@@ -31,7 +31,7 @@ const (
 
 // Limit implements trainer.MemoryGuard.
 func (m *trainerMemory) Limit() (limit int64) {
-	if measure := m.runner.agent.config.Memory; measure != nil {
+	if measure := m.agent.config.Memory; measure != nil {
 		_, limit = measure()
 	}
 	return limit
@@ -43,27 +43,22 @@ func (m *trainerMemory) Require(bytes int64, purpose, advice string) error {
 		return nil
 	}
 	m.required.Store(max(m.required.Load(), bytes))
-	if u := m.runner.agent.config.Ranges.UsageFor(bytes); u.Free() < bytes {
-		return m.fail(fmt.Sprintf("it needs %.0f MB more for %s, and %v", float64(bytes)/1e6, purpose, u), advice)
+	if u := m.agent.config.Ranges.UsageFor(bytes); u.Free() < bytes {
+		return m.outOfMemory(fmt.Sprintf("it needs %.0f MB more for %s, and %v", float64(bytes)/1e6, purpose, u), advice)
 	}
 	return nil
 }
 
 // watch starts to watch the node's memory until the job ends, unless that has begun.
 func (m *trainerMemory) watch() {
-	w := m.runner
-	if w.agent.config.Memory == nil {
+	if m.agent.config.Memory == nil {
 		return
 	}
 	m.watching.Do(func() {
 		m.began.Store(time.Now().UnixNano())
-		w.group.Go(func() {
-			for wait := minWatchInterval; ; wait = m.check() {
-				select {
-				case <-w.ctx.Done():
-					return
-				case <-time.After(wait):
-				}
+		m.group.Go(func() {
+			for wait := minWatchInterval; sleep(m.ctx, wait); {
+				wait = m.check()
 			}
 		})
 	})
@@ -71,13 +66,13 @@ func (m *trainerMemory) watch() {
 
 // check fails the job if the node is full and the job is its largest. It returns when to check again.
 func (m *trainerMemory) check() time.Duration {
-	a := m.runner.agent
+	a := m.agent
 	if time.Now().UnixNano() < a.freedBy.Load() {
 		return freeingTime / 10
 	}
 	u := a.config.Ranges.UsageFor(0)
-	if u.Free() < 0 && a.largestJob(u) == m.runner.id {
-		m.fail(u.String(), "lower run.batch, or make the model smaller (data.hash.bits, model.rank, model.dim, model.min_count, fewer categories and terms)")
+	if u.Free() < 0 && a.largestJob(u) == m.id {
+		m.outOfMemory(u.String(), "lower run.batch, or make the model smaller (data.hash.bits, model.rank, model.dim, model.min_count, fewer categories and terms)")
 	}
 	return min(max(time.Duration(min(u.Free(), fillRate))*time.Second/fillRate, minWatchInterval), maxWatchInterval)
 }
@@ -95,15 +90,15 @@ func (a *Agent) largestJob(u psserver.MemoryUsage) (largest param.JobID) {
 	return largest
 }
 
-// fail ends the job's work on this node, and has the coordinator told at once.
-func (m *trainerMemory) fail(what, advice string) error {
-	w, a := m.runner, m.runner.agent
+// outOfMemory ends the job's work on this node, and has the coordinator told at once.
+func (m *trainerMemory) outOfMemory(what, advice string) error {
+	a := m.agent
 	where := "on trainer " + string(a.config.Node)
 	if a.config.Embedded { // whose servers use the same memory
 		where = "in this process"
 	}
-	err := param.Errorf(param.Full, "job %s is out of memory %s: %s: give the node more memory, or %s", w.id, where, what, advice)
+	err := param.Errorf(param.Full, "job %s is out of memory %s: %s: give the node more memory, or %s", m.id, where, what, advice)
 	a.freedBy.Store(time.Now().Add(freeingTime).UnixNano())
-	w.fail(err)
+	m.fail(err)
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/artifact"
+	"parley/internal/job"
 	"parley/internal/kind"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -23,13 +24,11 @@ type warmStart struct {
 	correction float32             // that the job will add to the output bias: see plan.Correction
 }
 
-// newWarmStart takes over b, and closes it if it fails.
-func newWarmStart(b *artifact.WarmStart, to artifact.ModelDescription, finisher trainer.Finisher) (*warmStart, error) {
-	w := &warmStart{WarmStart: b, layout: to.Layout(), finisher: finisher}
-	if finisher != nil {
+func newWarmStart(b *artifact.WarmStart, to artifact.ModelDescription, j *job.Job) (*warmStart, error) {
+	w := &warmStart{WarmStart: b, layout: to.Layout(), finisher: conversionOf(j), correction: plan.Correction(j)}
+	if w.finisher != nil {
 		w.tail = make([]float32, w.layout.Tail)
-		if err := b.Set(w.tail, param.Key(w.layout.Keys())-param.Key(w.layout.Tail)); err != nil {
-			b.Close()
+		if err := b.Set(w.tail, w.layout.TailKey()); err != nil {
 			return nil, err
 		}
 	}
@@ -40,7 +39,6 @@ func newWarmStart(b *artifact.WarmStart, to artifact.ModelDescription, finisher 
 	for _, span := range w.conversion.Needs() {
 		keys := make([]float32, int(span.End-span.First)*w.layout.Width)
 		if err := b.Set(keys, param.Key(span.First)*param.Key(w.layout.Width)); err != nil {
-			b.Close()
 			return nil, err
 		}
 		w.conversion.Observe(span.First, keys)
@@ -53,7 +51,7 @@ func newWarmStart(b *artifact.WarmStart, to artifact.ModelDescription, finisher 
 func (w *warmStart) set(r *ps.Range, drawn ps.Initializer) error {
 	span, whole := r.Spec().Span, w.widened(r.Spec().Span)
 	linear := drawn == nil && len(w.layout.Tensors) == 2 // whose weights stay 0 without rows
-	if span.Lo < w.tailKey() && (r.Spec().Wide || linear && w.IsSparse()) {
+	if span.Lo < w.layout.TailKey() && (r.Spec().Wide || linear && w.IsSparse()) {
 		return w.setSparse(r)
 	}
 	earlier := slices.Repeat([]float32{float32(math.NaN())}, whole.Len())
@@ -62,7 +60,8 @@ func (w *warmStart) set(r *ps.Range, drawn ps.Initializer) error {
 	}
 	lacking := make([]bool, len(earlier))
 	for i, x := range earlier {
-		if lacking[i] = x != x; lacking[i] {
+		lacking[i] = x != x
+		if lacking[i] {
 			earlier[i] = 0
 		}
 	}
@@ -79,9 +78,6 @@ func (w *warmStart) set(r *ps.Range, drawn ps.Initializer) error {
 	return r.SetWeights(values)
 }
 
-// tailKey returns the first key behind those of the columns.
-func (w *warmStart) tailKey() param.Key { return param.Key(w.layout.Keys()) - param.Key(w.layout.Tail) }
-
 // setSparse is set for only the columns whose earlier parameters are not all 0.
 func (w *warmStart) setSparse(r *ps.Range) error {
 	spec, width := r.Spec(), param.Key(w.layout.Width)
@@ -95,7 +91,7 @@ func (w *warmStart) setSparse(r *ps.Range) error {
 			}
 		}
 	}
-	err := w.Each(int64(whole.Lo/width), int64(min(whole.Hi, w.tailKey())/width), func(columns []uint32, rows []float32) error {
+	err := w.Each(int64(whole.Lo/width), int64(min(whole.Hi, w.layout.TailKey())/width), func(columns []uint32, rows []float32) error {
 		for i, c := range columns {
 			if row := rows[i*int(width):][:width]; !artifact.IsZero(row) {
 				w.convert(row, param.Span{Lo: param.Key(c) * width, Hi: (param.Key(c) + 1) * width})
@@ -104,11 +100,11 @@ func (w *warmStart) setSparse(r *ps.Range) error {
 		}
 		return nil
 	})
-	if err == nil && whole.Hi > w.tailKey() {
+	if err == nil && whole.Hi > w.layout.TailKey() {
 		tail := make([]float32, w.layout.Tail)
-		err = w.Set(tail, w.tailKey())
-		w.convert(tail, param.Span{Lo: w.tailKey(), Hi: whole.Hi})
-		add(w.tailKey(), tail)
+		err = w.Set(tail, w.layout.TailKey())
+		w.convert(tail, param.Span{Lo: w.layout.TailKey(), Hi: whole.Hi})
+		add(w.layout.TailKey(), tail)
 	}
 	if err != nil {
 		return err
@@ -119,8 +115,9 @@ func (w *warmStart) setSparse(r *ps.Range) error {
 // widened returns the keys of whole columns, and of the whole tail, that cover a span.
 func (w *warmStart) widened(s param.Span) param.Span {
 	width, keys := param.Key(w.layout.Width), param.Key(w.layout.Keys())
-	tail := keys - param.Key(w.layout.Tail)
-	if s.Lo = min(s.Lo, tail) / width * width; s.Hi > tail {
+	tail := w.layout.TailKey()
+	s.Lo = min(s.Lo, tail) / width * width
+	if s.Hi > tail {
 		return param.Span{Lo: s.Lo, Hi: keys}
 	}
 	return param.Span{Lo: s.Lo, Hi: (s.Hi + width - 1) / width * width}

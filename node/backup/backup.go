@@ -121,7 +121,7 @@ func addModel(ctx context.Context, cl *client.Client, w *tar.Writer, id, at stri
 	if err != nil {
 		return err
 	}
-	for _, name := range append(slices.Sorted(maps.Keys(model.Files)), artifact.ModelFile) {
+	for _, name := range model.FileNames() {
 		if err := addFile(w, filepath.Join(model.Dir(), name), node.ModelsDir+"/"+id+"/"+artifact.ModelDir+"/"+name); err != nil {
 			return err
 		}

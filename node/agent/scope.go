@@ -4,13 +4,56 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
+	"sync/atomic"
 
 	"parley/internal/panics"
 	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
 )
 
+// jobScope is the lifetime of a job on this node: its context, its goroutines and its failure. A panic in the group
+// fails the job.
+type jobScope struct {
+	agent  *Agent
+	id     param.JobID
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+	group  panics.WaitGroup
+
+	stopping sync.Mutex            // the job is not stopped while it is held
+	failure  atomic.Pointer[error] // heartbeats report it until the coordinator ends the job
+}
+
+// stop cancels the job's work, and drops its ranges.
+func (w *jobScope) stop(reason string) {
+	w.stopping.Lock()
+	w.cancel(param.Errorf(param.Stale, "job %s is over: %s", w.id, reason))
+	w.stopping.Unlock()
+	w.agent.config.Ranges.Drop(w.id, reason)
+}
+
+// enter adds the caller to the group, unless the work has been stopped.
+func (w *jobScope) enter() bool {
+	w.stopping.Lock()
+	defer w.stopping.Unlock()
+	if w.ctx.Err() != nil {
+		return false
+	}
+	w.group.Add(1)
+	return true
+}
+
+// send answers the coordinator, unless the work has been stopped: the job may have come back to this node
+// since, and the answer would be taken for that of the new work.
+func (w *jobScope) send(m *parleyv1.AgentMessage) {
+	if w.ctx.Err() == nil {
+		w.agent.send(m)
+	}
+}
+
 // fail ends the job's work on this node, and has the coordinator told at once. Only the first error counts.
-func (w *jobRunner) fail(err error) {
+func (w *jobScope) fail(err error) {
 	w.failure.CompareAndSwap(nil, &err)
 	w.cancel(err)
 	a := w.agent

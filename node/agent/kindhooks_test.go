@@ -1,0 +1,50 @@
+package agent
+
+import (
+	"reflect"
+	"testing"
+
+	core "parley/coordinator"
+	"parley/coordinator/report"
+	"parley/internal/choice"
+	"parley/internal/job"
+	"parley/internal/kind"
+	"parley/internal/selfcheck"
+	"parley/method"
+)
+
+// allHooks has every hook that some package calls.
+type allHooks interface {
+	choice.Shaper
+	preparer
+	core.Checker
+	choice.Defaulter
+	choice.Searcher
+	initializer
+	learnerMaker
+	converter
+	linearEmbedder
+	report.Describer
+	finisher
+	measurer
+	report.Reporter
+	selfcheck.Warner
+}
+
+// Hooks are optional, so one with a wrong name or signature would compile and never be called.
+func TestEveryHookHasACaller(t *testing.T) {
+	models := append(kind.Names(kind.All), "{kind: linear, gam: true}", "{kind: linear, inference: true}")
+	for _, model := range models {
+		j, err := job.Parse("job.yaml", []byte("{data: a.csv, model: "+model+", output: out}"), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		hooks := reflect.ValueOf(method.HooksOf(j))
+		for i := 0; hooks.IsValid() && i < hooks.NumMethod(); i++ {
+			name := hooks.Type().Method(i).Name
+			if want, _ := reflect.TypeFor[allHooks]().MethodByName(name); hooks.Method(i).Type() != want.Type {
+				t.Errorf("%s: %v.%s is a %v, want %v", model, hooks.Type(), name, hooks.Method(i).Type(), want.Type)
+			}
+		}
+	}
+}

@@ -1,0 +1,101 @@
+package agent
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	"parley/internal/checkpoint"
+	"parley/internal/panics"
+	"parley/internal/param"
+	parleyv1 "parley/proto/parley/v1"
+	"parley/ps"
+)
+
+// restoredBytes estimates the memory of a range that is restored from its part of a checkpoint.
+func restoredBytes(spec ps.Spec, part checkpoint.Part) int64 {
+	return max(spec.Bytes(), largestFile(part))
+}
+
+func largestFile(part checkpoint.Part) int64 {
+	if part.On == nil {
+		return part.Bytes
+	}
+	return max(part.Bytes, part.On.Bytes)
+}
+
+// restoreRange reads a range when there is memory for it and its file.
+func (w *jobRanges) restoreRange(ctx context.Context, store checkpoint.Store, dir string, part checkpoint.Part, spec ps.Spec) (*ps.Range, error) {
+	release, err := w.agent.config.Ranges.Reserve(ctx, w.id, restoredBytes(spec, part)+largestFile(part))
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	return readRange(ctx, store, dir, part, spec)
+}
+
+// restore makes ranges of their parts of a checkpoint.
+func (w *jobRanges) restore(store checkpoint.Store, from *parleyv1.CheckpointName, specs []ps.Spec) ([]*ps.Range, error) {
+	found, _, err := checkpoint.Complete(w.ctx, store)
+	if err != nil {
+		return nil, err
+	}
+	at := slices.IndexFunc(found, func(e checkpoint.Entry) bool { return e.Dir == from.GetDir() })
+	if at < 0 {
+		return nil, param.Errorf(param.Corrupt, "the checkpoint %s is missing from %s", from.GetDir(), w.storage.to)
+	}
+	parts := found[at].Manifest.Parts
+	bytes := int64(0)
+	for _, spec := range specs {
+		if int(spec.ID) >= len(parts) {
+			return nil, param.Errorf(param.Corrupt, "the checkpoint %s has %d ranges", from.GetDir(), len(parts))
+		}
+		bytes += restoredBytes(spec, parts[spec.ID])
+	}
+	if err := w.ensureMemory(bytes); err != nil {
+		return nil, err
+	}
+	ranges := make([]*ps.Range, len(specs))
+	group, ctx := panics.WithContext(w.ctx)
+	group.SetLimit(restoreConcurrency)
+	for i, spec := range specs {
+		group.Go(func() (err error) {
+			ranges[i], err = w.restoreRange(ctx, store, from.GetDir(), parts[spec.ID], spec)
+			return err
+		})
+	}
+	return ranges, group.Wait()
+}
+
+// restoreConcurrency is how many parts are read at once: what takes time is the store.
+const restoreConcurrency = 4
+
+func readRange(ctx context.Context, store checkpoint.Store, dir string, part checkpoint.Part, spec ps.Spec) (*ps.Range, error) {
+	if part.On == nil {
+		s, err := readSnapshot(ctx, store, dir, part)
+		if err != nil {
+			return nil, err
+		}
+		r, err := ps.Restore(spec, s)
+		return r, wrap(part.File, err)
+	}
+	r, err := readRange(ctx, store, part.On.Dir, part.On.Part, spec)
+	if err != nil {
+		return nil, err
+	}
+	changes, err := readSnapshot(ctx, store, dir, part)
+	if err != nil {
+		return nil, err
+	}
+	return r, wrap(part.File, r.ApplyDelta(changes))
+}
+
+func readSnapshot(ctx context.Context, store checkpoint.Store, dir string, part checkpoint.Part) (*ps.Snapshot, error) {
+	var header json.RawMessage
+	sections, err := checkpoint.ReadPart(ctx, store, dir, part, &header)
+	if err != nil {
+		return nil, err
+	}
+	s, err := ps.DecodeSnapshot(header, sections...)
+	return s, wrap(part.File, err)
+}
