@@ -10,12 +10,12 @@ import (
 // activeKeys is the set of parameters in a span that the data uses. Only these are stored. Values are
 // slot-major.
 type activeKeys struct {
-	span      int      // keys that there could be
-	below     int      // of them subject to l2, from the first on
-	open      bool     // it is not known yet which the data uses: only those with initial weights are held
+	span      int      // the number of keys in the span
+	below     int      // the leading keys of the span that are regularized
+	open      bool     // the first round may still add keys
 	keys      []uint32 // offsets, ascending; nil: all of the span
-	n         int      // how many
-	penalized int      // of them subject to l2, from the first on
+	n         int      // the number of active keys
+	penalized int      // the leading active keys that are regularized
 }
 
 // activate sets the active parameters, nil for the whole span, and takes ownership of the slice.
@@ -26,7 +26,7 @@ func (h *activeKeys) activate(keys []uint32) {
 	}
 }
 
-// offset returns that of the key at a place.
+// offset returns the offset of the key at a place, which is an index into the active keys.
 func (h *activeKeys) offset(place int) int {
 	if h.keys == nil {
 		return place
@@ -34,8 +34,7 @@ func (h *activeKeys) offset(place int) int {
 	return int(h.keys[place])
 }
 
-// until returns the first place from one on whose key is not below the offset end, which is
-// a few keys away.
+// until advances place to the first key whose offset is at least end. It searches linearly.
 func (h *activeKeys) until(place, end int) int {
 	if h.keys == nil {
 		return min(h.span, end)
@@ -46,7 +45,7 @@ func (h *activeKeys) until(place, end int) int {
 	return place
 }
 
-// seek returns the first place from one on whose key is not below an offset, however far away that is.
+// seek is like until, with an exponential search.
 func (h *activeKeys) seek(place int, offset uint32) int {
 	if h.keys == nil {
 		return int(offset)
@@ -59,8 +58,7 @@ func (h *activeKeys) seek(place int, offset uint32) int {
 	return place + at
 }
 
-// contains reports whether all offsets are held. If they are not ascending, it may say
-// either.
+// contains reports whether all offsets are active. The result is undefined unless they ascend.
 func (h *activeKeys) contains(offsets []uint32) bool {
 	if h.keys == nil || slices.Equal(offsets, h.keys) {
 		return true
@@ -77,8 +75,7 @@ func (h *activeKeys) contains(offsets []uint32) bool {
 	return true
 }
 
-// gather sets dst to the leading slots of some keys, of which those that are not held are
-// 0.
+// gather sets dst to the leading slots of some keys. Inactive keys are 0.
 func (h *activeKeys) gather(dst, values []float32, offsets []uint32) {
 	switch m := len(offsets); {
 	case h.keys == nil:
@@ -124,7 +121,7 @@ func (h *activeKeys) expand(values []float32, offsets []uint32, slots int) []flo
 	return all
 }
 
-// spread returns what one slot of the keys that are held is of the span.
+// spread expands one slot of the active keys to the whole span.
 func (h *activeKeys) spread(values []float32) []float32 {
 	if h.keys == nil {
 		return values
@@ -158,8 +155,7 @@ func unionKeys(a, b []uint32) (both []uint32, places [2][]uint32) {
 	return both, places
 }
 
-// widen sets the keys of a contribution to others, where its own have these places; what
-// is new is 0. It has so many slots a key, and words behind them.
+// widen pads a contribution with zeros to a superset of its keys, in which its own are at places.
 func (p *Push) widen(keys, places []uint32, slots int) {
 	m, n := len(p.Offsets), len(keys)
 	change := make([]float32, n*slots, n*slots+len(p.Change)-m*slots)

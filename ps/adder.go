@@ -18,15 +18,14 @@ type sparseAddend struct {
 type sumChunk struct {
 	offsets, counts []uint32  // ascending
 	values          []float32 // slot-major
-	sums            []float32 // the same, a slot every room floats
+	sums            []float32 // the buffer behind values, with a stride of sparseAdder.room
 }
 
-// chunkKeys is the number of keys from which on a part is visited: enough for the cache
-// misses of those who look them up to overlap, few enough to stay in the cache meanwhile.
+// chunkKeys is the least size of a chunk: large enough for the cache misses of its lookups to overlap, and small enough
+// to stay in the cache.
 const chunkKeys = 1 << 11
 
-// A block is so many neighbouring keys that their sums stay in a core's cache, or one
-// column.
+// A block is a run of keys whose sums fit in a core's cache, and at least one column.
 const (
 	blockBits = 14
 	blockKeys = 1 << blockBits
@@ -36,10 +35,10 @@ const (
 // for the block, and then extracts the touched columns. So nothing is searched or compared, and the additions
 // to each parameter happen in the order of the addends.
 type sparseAdder struct {
-	floats int // of a contribution, a key
+	floats int // per key of a contribution
 	width  int // keys of a column
-	bits   int // of the columns of a block
-	room   int // floats that a slot of a part may have
+	bits   int // log2 of the columns in a block
+	room   int // the capacity of one slot of a chunk
 	block  *sumBlock
 	part   sumChunk
 }
@@ -58,10 +57,10 @@ func newSparseAdder(floats, width int) sparseAdder {
 	return a
 }
 
-// each calls visit with the sums, in the columns' order, some blocks at a time. The part
-// is the adder's. The sources are used up.
+// each calls visit with the chunks of the sum, in column order. It reuses the chunk, and consumes the sources.
 func (a *sparseAdder) each(sources []sparseAddend, visit func(p *sumChunk)) {
-	if sources = slices.DeleteFunc(sources, func(s sparseAddend) bool { return len(s.offsets) == 0 }); len(sources) == 1 {
+	sources = slices.DeleteFunc(sources, func(s sparseAddend) bool { return len(s.offsets) == 0 })
+	if len(sources) == 1 {
 		a.visitChunks(sources[0], visit)
 		return
 	}
@@ -116,7 +115,7 @@ func (a *sparseAdder) visitChunks(s sparseAddend, visit func(p *sumChunk)) {
 // ones are the counts of a single contribution.
 var ones = slices.Repeat([]uint32{1}, chunkKeys)
 
-// compactSlots puts the slots of the part one behind the other.
+// compactSlots makes the slots of the chunk contiguous.
 func (a *sparseAdder) compactSlots() {
 	p, m := &a.part, len(a.part.offsets)*a.width
 	for f := 1; f < a.floats; f++ {
@@ -188,7 +187,8 @@ func (b *sumBlock) addKeys(s *sparseAddend, number uint32) int {
 			return i
 		}
 		b.touch(o, 1)
-		if xSums[o%blockKeys] += x[i]; last > 0 {
+		xSums[o%blockKeys] += x[i]
+		if last > 0 {
 			ySums[o%blockKeys] += y[i]
 		}
 	}
@@ -219,7 +219,7 @@ func (a *sparseAdder) flushBlock(number uint32) {
 	}
 }
 
-// takeSums sets dst to the sums of columns, and these to zero.
+// takeSums copies the sums of some columns to dst, and clears them.
 func takeSums(dst []float32, sums linalg.Table, offsets []uint32) {
 	if sums.Width > 1 {
 		sums.Take(dst, offsets)

@@ -9,11 +9,9 @@ import (
 // AdmissionPolicy bounds the memory of a sparse range: it admits a column only when it is frequent enough,
 // and expires columns that are no longer updated. The zero value keeps every column forever.
 type AdmissionPolicy struct {
-	// MinCount is the number of contributions that have to touch a column before it is
-	// learned from: until then it stays as it begins, and takes no row.
+	// MinCount is the number of contributions that must touch a column before it is stored and updated.
 	MinCount uint32
-	// TTL is the number of rounds without a contribution after which a column is as it
-	// begins again; 0 stands for no end.
+	// TTL is the number of rounds without a contribution after which a column is reset; 0 means never.
 	TTL param.Round
 }
 
@@ -24,13 +22,13 @@ func (l AdmissionPolicy) bounded() bool { return l.MinCount > 1 || l.TTL > 0 }
 type admissionTracker struct {
 	AdmissionPolicy
 	width      int
-	initialize func(weights []float32, offset uint32) // what columns begin with
-	seen       keyStore                               // contributions up to MinCount, and the version that the last one led to, as bits of floats
+	initialize func(weights []float32, offset uint32) // sets initial weights
+	seen       keyStore                               // by column: the update count, up to MinCount, and the last version; as float bits
 	version    param.Version
 	state      []float32
 	evicted    []uint32
 
-	places, offsets []uint32 // of columns that are let in
+	places, offsets []uint32 // of the admitted columns
 	values          []float32
 }
 
@@ -134,15 +132,14 @@ func (l *admissionTracker) expiredColumns(offsets []uint32) []uint32 {
 	return l.evicted
 }
 
-// saveSeen copies what is known of columns to a snapshot: their offsets, and the two
-// slots.
+// saveSeen stores the offsets, counts and versions of the tracked columns in a snapshot.
 func saveSeen(s *Snapshot, seen keyStore) {
 	x := Snapshot{}
 	seen.save(&x)
 	s.Seen = appendBits(append(s.Seen[:0], x.Offsets...), x.State)
 }
 
-// load takes up what is known from a snapshot that fits.
+// load restores the tracker from a valid snapshot.
 func (l *admissionTracker) load(s *Snapshot) {
 	n := len(s.Seen) / 3
 	l.seen.write(s.Seen[:n], appendFloats(make([]float32, 0, 2*n), s.Seen[n:]))

@@ -1,6 +1,8 @@
 package ps
 
 import (
+	"slices"
+
 	"parley/internal/param"
 	"parley/ps/optim"
 )
@@ -25,21 +27,13 @@ func newAsyncClocks(spec Spec) *asyncClocks {
 
 // slowest returns the workers at the least clock.
 func (a *asyncClocks) slowest() (ws []param.Worker) {
-	least := a.minClock()
+	least := slices.Min(a.clocks)
 	for w, c := range a.clocks {
 		if c == least {
 			ws = append(ws, param.Worker(w))
 		}
 	}
 	return ws
-}
-
-func (a *asyncClocks) minClock() param.Round {
-	least := a.clocks[0]
-	for _, c := range a.clocks {
-		least = min(least, c)
-	}
-	return least
 }
 
 // tick advances a worker's clock, and reports whether that advances the least.
@@ -58,15 +52,11 @@ func (a *asyncClocks) tick(w param.Worker, least param.Round) bool {
 
 // applyAsync applies a contribution by itself.
 //
-// A round's contributions should move the weights as in bsp when all of them are
-// computed with the same version. There a weight gets the mean over the m workers
-// that touched the key, and the rule sees the rows of all W workers. So here it
-// gets a part 1/m of each change, m being guessed from the contributions before
-// (asyncParameters), and a rule of gradients is told W times the contribution's rows,
-// so that its mean gradient is the worker's share of the round's. Rules that do
-// not depend on the gradient's scale (adam) take a step of their own size at each
-// contribution all the same, W a round. The penalty comes once in W contributions,
-// a window, with their rows: it would weigh W times as much else.
+// Without staleness, W contributions should move the weights as one bsp round does. There a weight gets the mean change
+// of the m workers that touched it, so here it gets 1/m of each change, with m estimated by asyncParameters. A gradient
+// rule is given W times the rows, so that its mean gradient is the worker's share of the round's. Scale-invariant rules
+// such as adam still take W full steps a round. The penalty is applied once per window of W contributions, for all
+// their rows.
 func (r *Range) applyAsync(p *Push) (advanced bool) {
 	a, workers := r.async, int64(r.spec.Workers)
 	a.window += p.Rows
@@ -82,18 +72,20 @@ func (r *Range) applyAsync(p *Push) (advanced bool) {
 	}
 	r.applied++
 	r.total.add(LossTally{p.Rows, p.Loss})
-	if !a.tick(p.Worker, param.Round(r.version)) {
-		return false
+	advanced = a.tick(p.Worker, param.Round(r.version))
+	if advanced {
+		r.advance()
 	}
-	r.advance()
-	return true
+	return advanced
 }
 
 func (a *asyncClocks) save(s *Snapshot) {
-	s.Clocks, s.Window = append(s.Clocks[:0], a.clocks...), a.window
+	s.Clocks = append(s.Clocks[:0], a.clocks...)
+	s.Window = a.window
 }
 
 func (a *asyncClocks) load(s *Snapshot) {
 	copy(a.clocks, s.Clocks)
-	a.window, a.behind = s.Window, len(a.slowest())
+	a.window = s.Window
+	a.behind = len(a.slowest())
 }

@@ -6,9 +6,8 @@ import (
 	"parley/ps/optim"
 )
 
-// recentSlots is the number of values that asyncParameters keep a key beside the
-// rule's slots, as the bits of floats: a window's number, and the touches in that
-// window and in the one before it, 16 bits each.
+// recentSlots is the number of slots after those of the rule. They hold integers as float bits: the number of a window,
+// and the key's touches in that window and in the one before, 16 bits each.
 const recentSlots = 2
 
 // asyncParameters is the parameter store for SSP and ASP, which applies contributions one at a time. The
@@ -47,8 +46,7 @@ func newAsyncParameters(spec Spec) *asyncParameters {
 	return t
 }
 
-// apply applies a contribution of a window, the last of it or another. With the
-// last come the keys that are subject to l2 and were not touched.
+// apply applies a contribution. The last one of a window also applies the penalty to the untouched keys.
 func (t *asyncParameters) apply(p *Push, round optim.RoundInfo, window uint32, last bool) {
 	if last && t.all != nil && t.penalized > 0 {
 		t.applyAll(p, round, window)
@@ -68,7 +66,9 @@ func (t *asyncParameters) apply(p *Push, round optim.RoundInfo, window uint32, l
 // applyPart applies t.change to some columns.
 func (t *asyncParameters) applyPart(offsets []uint32, round optim.RoundInfo, window uint32) {
 	m, slots := len(offsets)*t.layout.width, t.rule.Slots()
-	t.old, t.fresh, t.counts = resize(t.old, m*(slots+recentSlots)), resize(t.fresh, m*(slots+recentSlots)), resize(t.counts, m)
+	t.old = resize(t.old, m*(slots+recentSlots))
+	t.fresh = resize(t.fresh, m*(slots+recentSlots))
+	t.counts = resize(t.counts, m)
 	t.rowStore.read(t.old, offsets)
 	windows, counts := t.old[slots*m:(slots+1)*m], t.old[(slots+1)*m:]
 	for i := range m {
@@ -87,7 +87,9 @@ func (t *asyncParameters) applyPart(offsets []uint32, round optim.RoundInfo, win
 
 // applyAll applies a contribution, and the penalty of a window to all keys.
 func (t *asyncParameters) applyAll(p *Push, round optim.RoundInfo, window uint32) {
-	f, all, slots := t.rowStore.(*flatStore), t.all, t.rule.Slots()
+	f := t.rowStore.(*flatStore)
+	all := t.all
+	slots := t.rule.Slots()
 	n, w := t.layout.n, t.layout.width
 	windows, counts := f.state[slots*n:(slots+1)*n], f.state[(slots+1)*n:]
 	for _, c := range p.Offsets {
@@ -110,8 +112,7 @@ func (t *asyncParameters) applyAll(p *Push, round optim.RoundInfo, window uint32
 	clear(all.touched)
 }
 
-// capCounts makes the counts those of a single contribution, for rules of
-// gradients: the rows tell them what part of the round it is.
+// capCounts limits the counts to 1 for gradient rules, whose share of the round is already in RoundInfo.Rows.
 func (t *asyncParameters) capCounts(counts []uint32) {
 	if t.rule.Local() {
 		return

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"unsafe"
 
@@ -37,8 +38,7 @@ type tallyHeader struct {
 	Loss losslessFloat `json:"loss"`
 }
 
-// snapshotHeader is what a snapshot has beside its sections "offsets", "state",
-// "recent", "memory" and "seen", of which only the second is always there.
+// snapshotHeader and handoverHeader are described in docs/formats/range.md, with the sections.
 type snapshotHeader struct {
 	Version param.Version `json:"version"`
 	Since   param.Version `json:"since,omitempty"`
@@ -50,9 +50,6 @@ type snapshotHeader struct {
 	L2Clock [2]float64    `json:"l2_clock,omitzero"`
 }
 
-// handoverHeader is what a handover has beside the sections of its snapshot, of its
-// undo ("undo.offsets", "undo.values"), sum ("sum.offsets", "sum.counts",
-// "sum.values"), and pushes ("push.N.offsets", "push.N.change").
 type handoverHeader struct {
 	Snapshot snapshotHeader `json:"snapshot"`
 	Undo     bool           `json:"undo"`
@@ -78,33 +75,29 @@ func (s *Snapshot) Encode() (header []byte, sections []Section) {
 }
 
 func (s *Snapshot) header() snapshotHeader {
-	h := snapshotHeader{Version: s.Version, Since: s.Since, Applied: s.Applied, Total: headerOf(s.Total), Clocks: s.Clocks, Window: s.Window, L2Clock: s.L2Clock}
+	h := snapshotHeader{Version: s.Version, Since: s.Since, Applied: s.Applied, Total: headerOf(s.Total), Clocks: s.Clocks,
+		Window: s.Window, L2Clock: s.L2Clock}
 	for _, t := range s.Tallies {
 		h.Tallies = append(h.Tallies, headerOf(t))
 	}
 	return h
 }
 
-func (s *Snapshot) sections() (out []Section) {
-	if s.Offsets != nil {
-		out = append(out, Section{"offsets", bytesOf(s.Offsets)})
-	}
-	out = append(out, Section{"state", bytesOf(s.State)})
-	if s.Recent != nil {
-		out = append(out, Section{"recent", bytesOf(s.Recent)})
-	}
-	if s.Memory != nil {
-		out = append(out, Section{"memory", bytesOf(s.Memory)})
-	}
-	if s.Seen != nil {
-		out = append(out, Section{"seen", bytesOf(s.Seen)})
-	}
-	return out
+func (s *Snapshot) sections() []Section {
+	return slices.Concat(unlessNil("offsets", s.Offsets), []Section{{"state", bytesOf(s.State)}},
+		unlessNil("recent", s.Recent), unlessNil("memory", s.Memory), unlessNil("seen", s.Seen))
 }
 
-// DecodeSnapshot is the inverse of Encode. The snapshot may share memory with the
-// sections. The error is Corrupt. Whether it is a snapshot of a range is for
-// Restore to tell.
+// unlessNil returns an optional section.
+func unlessNil[T uint32 | float32](name string, values []T) []Section {
+	if values == nil {
+		return nil
+	}
+	return []Section{{name, bytesOf(values)}}
+}
+
+// DecodeSnapshot is the inverse of Encode, and may share memory with the sections. The error is Corrupt. Restore checks
+// that the snapshot matches a range.
 func DecodeSnapshot(header []byte, sections ...Section) (*Snapshot, error) {
 	var h snapshotHeader
 	if err := json.Unmarshal(header, &h); err != nil {
@@ -121,22 +114,21 @@ func (h *Handover) Encode() (header []byte, sections []Section) {
 	head := handoverHeader{Snapshot: h.Snapshot.header(), Undo: h.Undo != nil, Workers: h.Sum.Workers, Tally: headerOf(h.Sum.Tally), Terms: h.Terms}
 	sections = h.Snapshot.sections()
 	if u := h.Undo; u != nil {
-		if u.Offsets != nil {
-			sections = append(sections, Section{"undo.offsets", bytesOf(u.Offsets)})
-		}
+		sections = append(sections, unlessNil("undo.offsets", u.Offsets)...)
 		sections = append(sections, Section{"undo.values", bytesOf(u.Values)})
 	}
-	sections = append(sections, Section{"sum.offsets", bytesOf(h.Sum.Offsets)}, Section{"sum.counts", bytesOf(h.Sum.Counts)}, Section{"sum.values", bytesOf(h.Sum.Values)})
+	sections = append(sections, Section{"sum.offsets", bytesOf(h.Sum.Offsets)}, Section{"sum.counts", bytesOf(h.Sum.Counts)},
+		Section{"sum.values", bytesOf(h.Sum.Values)})
 	for i, p := range h.Pushes {
 		head.Pushes = append(head.Pushes, pushHeader{p.Worker, p.Term, p.Others, p.Round, p.Rows, losslessFloat(p.Loss)})
-		sections = append(sections, Section{fmt.Sprintf("push.%d.offsets", i), bytesOf(p.Offsets)}, Section{fmt.Sprintf("push.%d.change", i), bytesOf(p.Change)})
+		sections = append(sections, Section{fmt.Sprintf("push.%d.offsets", i), bytesOf(p.Offsets)},
+			Section{fmt.Sprintf("push.%d.change", i), bytesOf(p.Change)})
 	}
 	return mustMarshal(head), sections
 }
 
-// DecodeHandover is the inverse of Encode. The handover may share memory with the
-// sections. The error is Corrupt. Whether it is one of a range is for Adopt to
-// tell.
+// DecodeHandover is the inverse of Encode, and may share memory with the sections. The error is Corrupt. Adopt checks
+// that the handover matches a range.
 func DecodeHandover(header []byte, sections ...Section) (*Handover, error) {
 	var head handoverHeader
 	if err := json.Unmarshal(header, &head); err != nil {
@@ -167,8 +159,11 @@ func (d *sectionDecoder) snapshot(h snapshotHeader) *Snapshot {
 	for _, t := range h.Tallies {
 		s.Tallies = append(s.Tallies, t.tally())
 	}
-	s.Offsets, s.State, s.Recent = optional[uint32](d, "offsets"), required[float32](d, "state"), optional[uint32](d, "recent")
-	s.Memory, s.Seen = optional[float32](d, "memory"), optional[uint32](d, "seen")
+	s.Offsets = optional[uint32](d, "offsets")
+	s.State = required[float32](d, "state")
+	s.Recent = optional[uint32](d, "recent")
+	s.Memory = optional[float32](d, "memory")
+	s.Seen = optional[uint32](d, "seen")
 	return s
 }
 
@@ -198,7 +193,7 @@ func headerOf(t LossTally) tallyHeader { return tallyHeader{t.Rows, losslessFloa
 
 func (t tallyHeader) tally() LossTally { return LossTally{t.Rows, float64(t.Loss)} }
 
-// mustMarshal is for headers, which hold nothing that JSON has no form for.
+// mustMarshal encodes a header, which cannot fail.
 func mustMarshal(header any) []byte {
 	text, err := json.Marshal(header)
 	if err != nil {
@@ -207,11 +202,9 @@ func mustMarshal(header any) []byte {
 	return text
 }
 
-// littleEndian tells whether values in memory look as they do in a section.
 var littleEndian = binary.NativeEndian.Uint16([]byte{1, 0}) == 1
 
-// bytesOf returns values as the bytes of a section, in the same memory where the
-// machine has them in that order.
+// bytesOf returns values as little-endian bytes, without a copy on little-endian machines.
 func bytesOf[T uint32 | float32](values []T) []byte {
 	if len(values) == 0 {
 		return []byte{}
@@ -241,7 +234,7 @@ func valuesOf[T uint32 | float32](bytes []byte) []T {
 	return values
 }
 
-// swapped returns a copy of 4-byte values in the other order of bytes.
+// swapped returns a byte-swapped copy of 4-byte values.
 func swapped(bytes []byte) []byte {
 	out := make([]byte, len(bytes))
 	for i := 0; i+4 <= len(bytes); i += 4 {

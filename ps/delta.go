@@ -55,8 +55,7 @@ func (c *dirtyColumns) offsets() []uint32 {
 	return all
 }
 
-// freezeDelta sets the offsets of a snapshot to the columns that have changed, and its
-// state too, unless it returns rows that will do so.
+// freezeDelta sets the offsets of s to the dirty columns. It returns a view of them, or copies them and returns nil.
 func (t *sparseParameters) freezeDelta(s *Snapshot) frozenRows {
 	s.Offsets = t.dirty.offsets()
 	if x, ok := t.rowStore.(interface{ freeze() frozenRows }); ok {

@@ -13,25 +13,26 @@ type denseParameters struct {
 	rule    optim.Rule
 	factors optim.PenaltyFactors
 	old     []float32       // the previous version
-	readers [2]*readerCount // of state and old, who have them by themselves
+	readers [2]*readerCount // responses that borrow state and old
 	change  []float32       // the sum of contributions
-	empty   bool            // there are none: change has what is to be written over
+	empty   bool            // there is no contribution yet, and change is stale
 	first   *Push           // the only contribution so far, which stands in for change; or nil
-	begun   bool            // change has the one that is to be added next
-	touched []uint32        // how many contributions of some columns changed a column
-	counts  []uint32        // how many of any kind changed a key
+	begun   bool            // finite has already copied the next contribution to change
+	touched []uint32        // by column: the partial contributions that touched it
+	counts  []uint32        // by key: all contributions that touched it
 	whole   uint32          // contributions of all columns
-	partly  bool            // there are others: touched counts them
-	alike   uint32          // without them, what touched is in all columns
+	partly  bool            // the round has partial contributions
+	alike   uint32          // otherwise, the value of all elements of touched
 }
 
 func newDenseParameters(l columnLayout, rule optim.Rule) *denseParameters {
-	return &denseParameters{flatStore: *newFlatStore(l, rule.Slots()), rule: rule, old: make([]float32, l.n*rule.Slots()), readers: [2]*readerCount{newReaderCount(), newReaderCount()},
-		change: make([]float32, l.n*rule.Pushed()), touched: make([]uint32, l.columns()), empty: true}
+	return &denseParameters{flatStore: *newFlatStore(l, rule.Slots()), rule: rule, old: make([]float32, l.n*rule.Slots()),
+		readers: [2]*readerCount{newReaderCount(), newReaderCount()},
+		change:  make([]float32, l.n*rule.Pushed()), touched: make([]uint32, l.columns()), empty: true}
 }
 
-// finite reports whether a contribution is, which is added next if so. The first of a
-// round, if it is to all columns, becomes the sum on the way: as it is, or by a copy if it has -0.
+// finite reports whether a contribution has no NaN or Inf; if so, it must be added next. The same pass turns a round's
+// first full contribution into the sum: without a copy, unless it has -0.
 func (t *denseParameters) finite(p *Push) bool {
 	if !t.empty || len(p.Offsets) != t.columns() {
 		return linalg.Finite(p.Change)
@@ -82,8 +83,7 @@ func (t *denseParameters) add(p *Push) {
 	p.Release()
 }
 
-// touch counts a contribution to some columns. Those of dense models are to all, and
-// need not be counted column by column.
+// touch counts a contribution. One to all columns, as of a dense model, needs only a single counter.
 func (t *denseParameters) touch(offsets []uint32) {
 	if len(offsets) == t.columns() {
 		t.whole++
@@ -102,7 +102,6 @@ func (t *denseParameters) touch(offsets []uint32) {
 	}
 }
 
-// countByColumn begins to count by column.
 func (t *denseParameters) countByColumn() {
 	if !t.partly && t.alike > 0 {
 		clear(t.touched)
@@ -110,7 +109,7 @@ func (t *denseParameters) countByColumn() {
 	t.partly, t.alike = true, 0
 }
 
-// mergeCounts has touched count all contributions.
+// mergeCounts adds the full contributions to touched.
 func (t *denseParameters) mergeCounts() {
 	t.countByColumn()
 	if t.whole > 0 {
@@ -169,8 +168,7 @@ func (t *denseParameters) sum() (s PartialSum) {
 	return s
 }
 
-// sumToAll returns the sum of contributions that all were to all columns, in memory of its own, and behind it how many they
-// were. It returns nothing if there were others.
+// sumToAll returns a copy of the sum and then the number of contributions, or nil if any of them was partial.
 func (t *denseParameters) sumToAll() []float32 {
 	if t.partly || t.whole == 0 {
 		return nil
@@ -178,11 +176,12 @@ func (t *denseParameters) sumToAll() []float32 {
 	return append(append(make([]float32, 0, len(t.change)+1), t.sums()...), float32(t.whole))
 }
 
-// resumeToAll takes up what sumToAll has returned.
+// resumeToAll restores the result of sumToAll.
 func (t *denseParameters) resumeToAll(sum []float32) {
 	t.close()
 	n := copy(t.change, sum)
-	t.empty, t.whole = false, uint32(sum[n])
+	t.empty = false
+	t.whole = uint32(sum[n])
 }
 
 func (t *denseParameters) undo() *UndoRecord {
@@ -209,8 +208,7 @@ func (t *denseParameters) close() {
 	}
 }
 
-// lend returns the leading slots of all columns where they are, and what the reader calls
-// when it is done. The range goes on meanwhile.
+// lend returns the leading slots of all columns without a copy. They stay intact until done is called.
 func (t *denseParameters) lend(slots int) (values []float32, done func()) {
 	t.readers[0].open.Add(1)
 	return t.state[:t.n*slots], t.readers[0].done
@@ -220,7 +218,7 @@ func (t *denseParameters) lend(slots int) (values []float32, done func()) {
 // because its connection broke, the range allocates new memory and leaves the old to the garbage collector.
 type readerCount struct {
 	open atomic.Int32
-	done func() // of the struct, so that a pull takes no memory
+	done func() // stored here so that a pull does not allocate
 }
 
 func newReaderCount() *readerCount {

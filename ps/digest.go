@@ -3,6 +3,7 @@ package ps
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"parley/internal/checksum"
 )
@@ -20,51 +21,38 @@ func (r *Range) Digest(offsets []uint32) uint32 {
 		d.floats(r.Snapshot().State)
 		return d.sum
 	}
-	n, all := len(offsets), len(offsets) == 0 // messages have no empty lists
-	if all {
-		if n = r.spec.Columns(); r.spec.Wide { // of which nearly all are empty
-			offsets = r.Stored()
-			n, all = len(offsets), false
-		}
-	}
-	some, values := make([]uint32, 0, min(n, digestColumns)), []float32(nil)
-	for at := 0; at < n; at += len(some) {
-		some = some[:0]
-		for i := at; i < min(n, at+digestColumns); i++ {
-			if all {
-				some = append(some, uint32(i))
-			} else {
-				some = append(some, offsets[i])
-			}
-		}
-		values = resize(values, len(some)*r.spec.Width*r.spec.Slots())
-		r.parameters.read(values, some)
+	var values []float32
+	add := func(columns []uint32) {
+		values = resize(values, len(columns)*r.spec.Width*r.spec.Slots())
+		r.parameters.read(values, columns)
 		d.floats(values)
+	}
+	if len(offsets) == 0 && !r.spec.Wide { // messages cannot tell an empty list from none
+		buffer := make([]uint32, digestColumns)
+		for lo := 0; lo < r.spec.Columns(); lo += digestColumns {
+			add(sequence(buffer, lo, min(lo+digestColumns, r.spec.Columns())))
+		}
+		return d.sum
+	}
+	if len(offsets) == 0 {
+		offsets = r.Stored()
+	}
+	for some := range slices.Chunk(offsets, digestColumns) {
+		add(some)
 	}
 	return d.sum
 }
 
-// runningChecksum accumulates a checksum over words and floats.
-type runningChecksum struct {
-	sum uint32
-	buf []byte
-}
+// runningChecksum accumulates a checksum over little-endian words and floats.
+type runningChecksum struct{ sum uint32 }
 
 func (d *runningChecksum) words(words ...uint64) {
-	d.buf = d.buf[:0]
 	for _, w := range words {
-		d.buf = binary.LittleEndian.AppendUint64(d.buf, w)
+		d.sum = checksum.Update(d.sum, binary.LittleEndian.AppendUint64(nil, w))
 	}
-	d.sum = checksum.Update(d.sum, d.buf)
 }
 
-func (d *runningChecksum) floats(values []float32) {
-	d.buf = d.buf[:0]
-	for _, v := range values {
-		d.buf = binary.LittleEndian.AppendUint32(d.buf, math.Float32bits(v))
-	}
-	d.sum = checksum.Update(d.sum, d.buf)
-}
+func (d *runningChecksum) floats(values []float32) { d.sum = checksum.Update(d.sum, bytesOf(values)) }
 
 // Applied returns how often the range was changed.
 func (r *Range) Applied() int64 { return r.applied }

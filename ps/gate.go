@@ -72,7 +72,8 @@ func (g *ReplicationGate[T]) after(needs int64, answer T) bool {
 func (g *ReplicationGate[T]) Acknowledge(number int64) (free []T) {
 	g.acked = max(g.acked, number)
 	if !g.closed && g.acked == g.sent {
-		g.closed, g.from = true, g.sent
+		g.closed = true
+		g.from = g.sent
 	}
 	g.unackedSince = slices.Delete(g.unackedSince, 0, max(0, len(g.unackedSince)-int(g.sent-g.acked)))
 	waiting := g.held[:0]

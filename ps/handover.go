@@ -12,7 +12,7 @@ type Handover struct {
 	Snapshot *Snapshot
 	Undo     *UndoRecord // nil: the previous version cannot be read
 	Sum      PartialSum  // of the contributions whose turn has come
-	Pushes   []Push      // those that wait for a worker before them, or a full-batch method's for the rest of a team; by worker; without Done
+	Pushes   []Push      // contributions that are not in Sum yet, by worker; without Done
 	Terms    []param.Term
 }
 
@@ -23,7 +23,7 @@ type UndoRecord struct {
 	Values  []float32 // slot-major, the slots that workers pull
 }
 
-// columns returns the columns with values, of a span of n.
+// columns returns the offsets of the record, in a span of n columns.
 func (u *UndoRecord) columns(n int) []uint32 {
 	if u.Offsets != nil {
 		return u.Offsets
@@ -151,7 +151,9 @@ func (r *Range) validateHandover(h *Handover) error {
 	if err := h.Sum.validate(r.spec); err != nil {
 		return bad("%w", err)
 	}
-	before, contributed, teams := h.Sum.Workers+1, h.Sum.Workers, r.round.teams != nil
+	before := h.Sum.Workers + 1
+	contributed := h.Sum.Workers
+	teams := r.round.teams != nil
 	if teams {
 		before = 0
 	}
@@ -160,7 +162,8 @@ func (r *Range) validateHandover(h *Handover) error {
 		if int(p.Worker) < before || !p.team().Valid(r.spec.Workers) || !teams && len(p.Others) > 0 {
 			return bad("a contribution of worker %d is out of order", p.Worker)
 		}
-		before, contributed = int(p.Worker)+p.team().Size, contributed+p.team().Size
+		before = int(p.Worker) + p.team().Size
+		contributed += p.team().Size
 		if contributed == r.spec.Workers {
 			return bad("it has pending contributions of all workers")
 		}

@@ -62,7 +62,8 @@ func (t *hashStore) home(o uint32) int {
 }
 
 func (t *hashStore) next(at int) int {
-	if at += 1 + t.slots; at == len(t.table) {
+	at += 1 + t.slots
+	if at == len(t.table) {
 		return 0
 	}
 	return at

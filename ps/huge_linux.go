@@ -15,5 +15,5 @@ func AdviseHugePages(floats []float32) {
 	bytes := unsafe.Slice((*byte)(unsafe.Pointer(&floats[0])), 4*len(floats))
 	first := -uintptr(unsafe.Pointer(&floats[0])) % page
 	size := (uintptr(len(bytes)) - first) &^ (page - 1)
-	_ = syscall.Madvise(bytes[first:first+size], syscall.MADV_HUGEPAGE) // without it they are small
+	_ = syscall.Madvise(bytes[first:first+size], syscall.MADV_HUGEPAGE) // it is only a hint
 }

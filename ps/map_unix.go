@@ -7,7 +7,7 @@ import (
 	"unsafe"
 )
 
-// mapFloats returns n zeros in memory of the system's own, nil if there is none.
+// mapFloats maps n zeros outside the Go heap. It returns nil on failure.
 func mapFloats(n int) []float32 {
 	mem, err := syscall.Mmap(-1, 0, 4*n, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
 	if err != nil {
@@ -18,5 +18,5 @@ func mapFloats(n int) []float32 {
 
 // unmapFloats gives back what mapFloats has returned.
 func unmapFloats(floats []float32) {
-	_ = syscall.Munmap(unsafe.Slice((*byte)(unsafe.Pointer(&floats[0])), 4*len(floats))) // which it is
+	_ = syscall.Munmap(unsafe.Slice((*byte)(unsafe.Pointer(&floats[0])), 4*len(floats))) // it cannot fail for a valid mapping
 }

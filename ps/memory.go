@@ -36,7 +36,8 @@ func (r *Range) Bytes() int64 {
 	grown := int64(0)
 	switch t := r.parameters.(type) {
 	case *sparseParameters:
-		if grown = sparseBytes(t.rowStore); t.admission != nil {
+		grown = sparseBytes(t.rowStore)
+		if t.admission != nil {
 			grown += sparseBytes(t.admission.seen)
 		}
 	case *asyncParameters:

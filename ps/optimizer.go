@@ -7,6 +7,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
 	"parley/internal/param"
+	"parley/internal/record"
 	"parley/ps/optim"
 )
 
@@ -24,22 +25,13 @@ func (OptimizerMethod) Check(spec Spec) error {
 // Bytes implements FullBatch. A new range holds no parameters yet.
 func (p OptimizerMethod) Bytes(Spec) int64 { return 0 }
 
-// optimizerState is the state of a range under a full-batch method. Rounds of even numbers
-// gather gradients, those between take the totals of what all ranges have to be
-// summed over. Workers carry both: what a pull answers ends with the range's attachment,
-// and a push with scalars.
+// optimizerState is the State of an OptimizerMethod. Even rounds gather gradients, and their pushes end with the
+// sums of the loss and of the sample weights. In odd rounds worker 0 pushes the totals of all ranges' terms. The
+// attachment is a record of the task (param.FullBatchTask.In), the loss at the last trial point and, at odd
+// versions, the range's partial sums (linalg.TreeSum.Append).
 //
-//	attachment = task and part (param.FullBatchTask.In), the loss at the last trial point,
-//	       the parts of the range's leaves (linalg.TreeSum.Append)
-//
-// as words (linalg.AppendWords). It has no parts at even versions. The scalars of a
-// gathering push are the sum of the losses and that of the rows' weights; those of
-// the other are worker 0's: the totals.
-//
-// A key that no row has stays at zero, and so does all that a full-batch method keeps of it. So the
-// range holds the keys that the first round's contributions are to: its memory and
-// time are those of the data's keys, however many the span has. No bit of the others hangs
-// on it.
+// A key that occurs in no row stays zero in all slots. So, unlike a DenseState, the range holds only the keys of the
+// first round's contributions. That changes no bit of the result.
 type optimizerState struct {
 	activeKeys
 	method      optim.FullBatch
@@ -59,7 +51,7 @@ func (p OptimizerMethod) NewState(spec Spec) State {
 	return t
 }
 
-// allocate has the range hold some keys of the span, or all (nil), at zero.
+// allocate creates a zero state for some keys of the span, or for all if keys is nil.
 func (t *optimizerState) allocate(keys []uint32) {
 	t.activate(keys)
 	t.state, t.old = make([]float32, t.n*t.method.Slots()), make([]float32, t.n*t.method.Pulled())
@@ -72,7 +64,7 @@ func (t *optimizerState) allocate(keys []uint32) {
 	t.optimizer.Begin(optim.Vectors{State: t.state, Keys: t.n, Penalized: t.penalized, Factors: factors, Key: key})
 }
 
-// admit has the range hold the keys of the first round, beside those that have initial weights.
+// admit adds the keys of the first round to those that have initial weights.
 func (t *optimizerState) admit(offsets []uint32) {
 	if t.n == 0 {
 		t.allocate(append([]uint32{}, offsets...))
@@ -105,7 +97,7 @@ func (t *optimizerState) Apply(p *Push) {
 		if t.open {
 			t.admit(p.Offsets)
 		}
-		copy(t.old, t.state) // which Gather leaves as it is: so it holds for the next round too
+		copy(t.old, t.state) // Gather does not change the pulled slots, so this also serves the next round
 		sums := t.expand(numbers, p.Offsets, t.optimizer.Task().Pushed(t.span))
 		t.optimizer.Gather(sums, scalars[0], scalars[1])
 	} else {
@@ -118,14 +110,14 @@ func (t *optimizerState) Apply(p *Push) {
 // keysPerTask is about how many keys one goroutine sums up at a time.
 const keysPerTask = 1 << 12
 
-// partialSums returns the parts of the sum of the terms of the range's keys.
+// partialSums returns the range's partial sums of the terms.
 func (t *optimizerState) partialSums() []float64 {
 	some := make([][]float64, max(1, (t.n+keysPerTask-1)/keysPerTask))
 	parallel.Do(len(some), 4*t.n, func(i int) { some[i] = t.partialSumsBetween(t.boundary(i*keysPerTask), t.boundary((i+1)*keysPerTask)) })
 	sum := linalg.NewTreeSum(t.method.Terms())
 	for _, parts := range some {
 		if err := sum.Merge(parts); err != nil {
-			panic(err) // they are as Append has written them
+			panic(err) // Append wrote them
 		}
 	}
 	return sum.Append(nil)
@@ -135,7 +127,7 @@ func (t *optimizerState) partialSums() []float64 {
 // first parameter.
 type leafBoundary struct{ leaf, place int }
 
-// boundary returns the first cut from a place on.
+// boundary returns the first leaf boundary at or after a place.
 func (t *optimizerState) boundary(place int) leafBoundary {
 	if place == 0 {
 		return leafBoundary{}
@@ -149,7 +141,6 @@ func (t *optimizerState) boundary(place int) leafBoundary {
 	return leafBoundary{t.offset(place) / optim.LeafKeys, place}
 }
 
-// partialSumsBetween returns the parts of the sum between two cuts.
 func (t *optimizerState) partialSumsBetween(from, to leafBoundary) []float64 {
 	leaf, sum := make([]float64, t.method.Terms()), linalg.NewTreeSum(t.method.Terms())
 	first, next := int(t.lowest/optim.LeafKeys), from.leaf
@@ -165,9 +156,9 @@ func (t *optimizerState) partialSumsBetween(from, to leafBoundary) []float64 {
 	return sum.Append(nil)
 }
 
-// attachment returns the attachment of the responses at a version, which the range has reached.
+// attachment returns the attachment of the current version, which is v.
 func (t *optimizerState) attachment(v param.Version) []float32 {
-	words := linalg.AppendWords(nil, []float64{float64(t.optimizer.Task().In(t.optimizer.Part())), t.optimizer.Loss()})
+	words := record.Fields{new(t.optimizer.Task().In(t.optimizer.Part())), new(t.optimizer.Loss())}.Append(nil)
 	if v%2 == 1 {
 		words = linalg.AppendWords(words, t.partialSums())
 	}
@@ -205,7 +196,8 @@ func (t *optimizerState) Stored() []uint32 { return t.keys }
 func (t *optimizerState) ReadWeights(dst []float32, offsets []uint32) {
 	weights, at := t.state[t.n:2*t.n], 0
 	for i, o := range offsets {
-		if at = t.seek(at, o); at < t.n && t.offset(at) == int(o) {
+		at = t.seek(at, o)
+		if at < t.n && t.offset(at) == int(o) {
 			dst[i] = weights[at]
 		}
 	}
@@ -230,7 +222,7 @@ func (t *optimizerState) Load(s *Snapshot) error {
 	return nil
 }
 
-// Undo is what workers read and then the attachment.
+// Undo returns the pulled slots and the attachment of the previous version.
 func (t *optimizerState) Undo() []float32 { return slices.Concat(t.old, t.attachments[1]) }
 
 func (t *optimizerState) LoadUndo(values []float32) bool {

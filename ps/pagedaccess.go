@@ -29,7 +29,7 @@ func (t *pagedStore) locatePortably(rows []*float32, offsets []uint32, writable 
 	}
 }
 
-// slotOf returns a value of a row that has it.
+// slotOf returns the address of a slot in a row, without a bounds check.
 func slotOf(row *float32, slot int) *float32 {
 	return (*float32)(unsafe.Add(unsafe.Pointer(row), 4*slot))
 }
@@ -53,7 +53,7 @@ func (t *pagedStore) read(dst []float32, offsets []uint32) {
 	}
 }
 
-// initMissing sets the weights of keys that have no rows to what they begin with.
+// initMissing sets the initial weights of keys that have no rows.
 func (t *pagedStore) initMissing(weights []float32, offsets []uint32, rows []*float32) {
 	none := t.noRow()
 	for i := 0; i < len(offsets); {

@@ -1,14 +1,12 @@
 package ps
 
 import (
-	"math"
 	"math/bits"
 	"slices"
 	"unsafe"
 )
 
-// A page is so many neighbouring keys of a span: as many as have a head of one
-// cache line.
+// A page is a run of keys whose header fills one cache line.
 const (
 	pageBits  = 8
 	pageKeys  = 1 << pageBits
@@ -25,13 +23,12 @@ type pagedStore struct {
 	slots   int
 	keys    int // that have rows
 	pages   []rowPage
-	zeros   []float32                              // the row of a key that has none, but for its weight
+	zeros   []float32                              // stands in for missing rows
 	draw    func(weights []float32, offset uint32) // nil: they begin at zero
 	fresh   []uint32                               // of an insertion
 	missing []uint32                               // keys of a write that have no writable row
 	places  []int                                  // of these among all
-	// generation counts the copies that share rows: a page of an earlier one has its rows
-	// copied before they change.
+	// generation counts the frozen copies. A page of an earlier generation is copied on write.
 	generation uint32
 }
 
@@ -69,10 +66,11 @@ func inPage(offsets []uint32) int {
 	return k
 }
 
-// copyOnWrite has a page whose rows a frozen copy shares get rows of its own, before they change.
+// copyOnWrite copies the rows of a page if a frozen copy shares them.
 func (t *pagedStore) copyOnWrite(p *rowPage) {
 	if p.generation != t.generation {
-		p.rows, p.generation = slices.Clone(p.rows), t.generation
+		p.rows = slices.Clone(p.rows)
+		p.generation = t.generation
 	}
 }
 
@@ -88,8 +86,7 @@ func (t *pagedStore) insert(p *rowPage, offsets []uint32) {
 	p.insert(t.fresh, t.slots)
 }
 
-// insert makes room for the rows of some keys that have none, by moving the others
-// up from the last on.
+// insert adds zero rows for new keys. It shifts the existing rows, starting from the last.
 func (p *rowPage) insert(fresh []uint32, slots int) {
 	old := len(p.rows)
 	p.grow(old + len(fresh)*slots)
@@ -116,8 +113,7 @@ func (t *pagedStore) drop(offsets []uint32) {
 	}
 }
 
-// drop takes away the rows of some keys, from the last on, so that the ranks of those
-// before hold, and returns how many there were.
+// drop removes the rows of some keys and returns their number. It goes backwards, so that the ranks stay valid.
 func (p *rowPage) drop(offsets []uint32, slots int) (n int) {
 	for i := len(offsets) - 1; i >= 0; i-- {
 		o := offsets[i]
@@ -143,8 +139,7 @@ func (p *rowPage) rerank() {
 	}
 }
 
-// grow lengthens the rows. Room to grow is an eighth, as memory matters more here
-// than the time of a copy.
+// grow resizes the rows. It reserves only an eighth more, since memory matters more here than copying.
 func (p *rowPage) grow(n int) {
 	if n > cap(p.rows) {
 		p.rows = append(slices.Grow([]float32(nil), n+n/8), p.rows...)
@@ -169,7 +164,7 @@ func (t *pagedStore) eachColumn(visit func(offsets []uint32)) {
 	})
 }
 
-// offsets appends those of the page's keys.
+// offsets appends the offsets of the page's keys that have rows.
 func (p *rowPage) offsets(dst []uint32, first uint32) []uint32 {
 	for w, word := range p.words {
 		for ; word != 0; word &= word - 1 {
@@ -195,38 +190,9 @@ func (t *pagedStore) weights(dst []float32) []float32 {
 	return dst
 }
 
-func (t *pagedStore) setWeights(w []float32) { t.writeNonDefault([][]float32{w}) }
+func (t *pagedStore) setWeights(w []float32) { t.load(&Snapshot{State: w}) }
 
-// writeNonDefault writes the keys whose values, given by slot, have other bits than a key
-// without a row has. Slots that are not given are zero.
-func (t *pagedStore) writeNonDefault(values [][]float32) {
-	var offsets []uint32
-	var src []float32
-	begins := make([]float32, readKeys)
-	for o := range t.n {
-		if t.draw != nil && o%readKeys == 0 {
-			t.draw(begins[:min(readKeys, t.n-o)], uint32(o))
-		}
-		for s, v := range values {
-			if s == 0 && math.Float32bits(v[o]) != math.Float32bits(begins[o%readKeys]) || s > 0 && math.Float32bits(v[o]) != 0 {
-				offsets = append(offsets, uint32(o))
-				break
-			}
-		}
-		if len(offsets) < readKeys && o+1 < t.n {
-			continue
-		}
-		src = resize(src, len(offsets)*t.slots)
-		clear(src)
-		for s, v := range values {
-			columnLayout{t.n, 1}.gather(src[s*len(offsets):(s+1)*len(offsets)], v, offsets)
-		}
-		t.write(offsets, src)
-		offsets = offsets[:0]
-	}
-}
-
-// freeze returns a copy to be kept, which shares the rows.
+// freeze returns a copy-on-write view.
 func (t *pagedStore) freeze() frozenRows { return t.frozen() }
 
 func (t *pagedStore) frozen() keyStore {
@@ -262,14 +228,4 @@ func (t *pagedStore) save(s *Snapshot) {
 	})
 }
 
-func (t *pagedStore) load(s *Snapshot) {
-	if s.Offsets != nil {
-		t.write(s.Offsets, s.State)
-		return
-	}
-	var values [][]float32
-	for slot := range slices.Chunk(s.State, t.n) {
-		values = append(values, slot)
-	}
-	t.writeNonDefault(values)
-}
+func (t *pagedStore) load(s *Snapshot) { loadSparse(t, s, columnLayout{t.n, 1}, t.slots, t.draw) }

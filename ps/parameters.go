@@ -10,11 +10,9 @@ import (
 // parameterStore holds the weights and optimizer state of a range. Values are slot-major, and column offsets
 // ascend.
 type parameterStore interface {
-	// read fills dst with the leading slots of some columns, as many as it has room
-	// for.
+	// read fills dst with as many leading slots of some columns as fit.
 	read(dst []float32, offsets []uint32)
-	// weights appends slot 0 of all keys; setWeights sets it where nothing
-	// is held yet.
+	// weights appends slot 0 of all keys, and setWeights sets it in a new store.
 	weights(dst []float32) []float32
 	setWeights(w []float32)
 	// save copies the state to a snapshot, and load restores it from a valid one.
@@ -26,23 +24,19 @@ type parameterStore interface {
 // for the previous one, and the sum of the contributions to the next.
 type roundParameters interface {
 	parameterStore
-	// add adds a contribution of the round; the order of calls is that of workers. A
-	// full-batch method's is the sum of all.
-	// The contribution is released when it is of no use any more.
+	// add adds a contribution and eventually releases it. Calls come in worker order. Under a full-batch method there
+	// is one call, with the total.
 	add(p *Push)
-	// apply makes the next version of the sum. Keys below penalized are subject to
-	// l2.
+	// apply computes the next version from the sum. Keys below penalized are regularized.
 	apply(round optim.RoundInfo, penalized int)
-	// readPrevious is read of the previous version.
+	// readPrevious is like read, for the previous version.
 	readPrevious(dst []float32, offsets []uint32)
-	// sum and undo copy what was gathered for the next version, and what is kept
-	// of the previous version. Behind the values of the sum is room for a number for each of its
-	// columns. resume takes them up again (no undo: nil). The memory of the sum has to stay as it is
-	// until the next version is made.
+	// sum and undo return copies of the partial sum and of the undo record. The sum's Values have spare capacity for
+	// one number per column. resume restores both; undo may be nil, and sum must not change until the next version.
 	sum() PartialSum
 	undo() *UndoRecord
 	resume(sum *PartialSum, undo *UndoRecord)
-	// close releases what has not been.
+	// close releases the pending contributions.
 	close()
 }
 
@@ -60,7 +54,8 @@ func newRoundParameters(spec Spec) roundParameters {
 		return t
 	}
 	t := newSparseParameters(spec.layout(), newRowStore(spec, rule.Slots()), rule)
-	t.admission, t.factors = newAdmissionTracker(spec), spec.factors()
+	t.admission = newAdmissionTracker(spec)
+	t.factors = spec.factors()
 	return t
 }
 
@@ -71,7 +66,7 @@ func resize[T uint32 | uint64 | float32](s []T, n int) []T {
 	return s[:n]
 }
 
-// consecutive reports that the ascending offsets leave nothing out.
+// consecutive reports whether ascending offsets have no gaps.
 func consecutive(offsets []uint32) bool {
 	m := len(offsets)
 	return m > 0 && int(offsets[m-1]-offsets[0])+1 == m
@@ -83,7 +78,6 @@ type columnLayout struct {
 	width int // of a column
 }
 
-// columns returns how many there are.
 func (l columnLayout) columns() int { return l.n / l.width }
 
 // gather fills dst with the leading slots of the given columns of a span's state.
@@ -144,7 +138,7 @@ func (l columnLayout) scatterAdd(state []float32, offsets []uint32, change []flo
 	}
 }
 
-// countsByKey returns the counts of columns as those of their keys, in the memory of dst.
+// countsByKey repeats the count of each column for all its keys. It reuses dst.
 func countsByKey(dst, counts []uint32, width int) []uint32 {
 	if width == 1 {
 		return counts
@@ -159,8 +153,7 @@ func countsByKey(dst, counts []uint32, width int) []uint32 {
 	return dst
 }
 
-// appendBits appends the bits of floats: counts and versions that are kept among the
-// values are whole numbers in a snapshot.
+// appendBits appends the bits of floats. Stores keep counters as such bits, and snapshots as integers.
 func appendBits(dst []uint32, values []float32) []uint32 {
 	for _, v := range values {
 		dst = append(dst, math.Float32bits(v))

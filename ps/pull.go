@@ -28,25 +28,22 @@ func (r *Range) mustWait(round param.Round) bool {
 	return r.spec.Mode == BSP || round-param.Round(r.version) > r.spec.Staleness
 }
 
-// Pull asks for the state of some columns. The outcome is among the responses under
-// the given ticket, now or, when the version does not exist yet, with the Push
-// that makes it. A pull that is sent again is another one, with a response of its
-// own; only when one is sent many times, the first are superseded.
+// Pull asks for the state of some columns. The response has the given ticket. It is returned now, or by the Push that
+// creates the version. Each retry gets a response of its own, but the oldest ones may be superseded.
 //
 // In ssp the response waits for version Round-Staleness, in asp it does not wait.
 //
 // Errors in responses: Stale for an older term or a version that is gone; Invalid
 // for malformed columns or a version that the worker cannot need yet.
 func (r *Range) Pull(p Pull, ticket PullTicket) (answers []PullResponse) {
-	refused, err := r.admit(p.Worker, p.Term)
-	answers = refused
+	answers, err := r.admit(p.Worker, p.Term)
 	if err == nil && !p.Checked {
 		err = r.checkOffsets(p.Worker, p.Offsets)
 	}
-	if err != nil {
-		return append(answers, PullResponse{Ticket: ticket, Err: err})
+	if err == nil {
+		err = r.checkPull(&p)
 	}
-	if err := r.checkPull(&p); err != nil {
+	if err != nil {
 		return append(answers, PullResponse{Ticket: ticket, Err: err})
 	}
 	if r.mustWait(p.Round) {
@@ -55,10 +52,8 @@ func (r *Range) Pull(p Pull, ticket PullTicket) (answers []PullResponse) {
 	return append(answers, r.respond(&p, ticket))
 }
 
-// checkPull reports that a worker cannot have what it asks for. A worker asks for
-// one round beyond its contributions at most; in bsp also for the previous version
-// the current one, when its predecessor died between its pushes to two ranges:
-// this one has gone on, another still waits for the worker's round.
+// checkPull rejects a pull of an unavailable version. A worker may be one round ahead of its contributions. In bsp it
+// may also pull the previous version, because its predecessor may have failed after pushing to only some ranges.
 func (r *Range) checkPull(p *Pull) error {
 	version, furthest := param.Round(r.version), param.Round(r.version)+1
 	if r.async != nil {
@@ -66,11 +61,11 @@ func (r *Range) checkPull(p *Pull) error {
 	}
 	switch {
 	case p.Round > furthest:
-		return param.Errorf(param.Invalid, "range %d: worker %d pulls version %d at version %d", r.spec.ID, p.Worker, p.Round, r.version)
+		return r.spec.errorf(param.Invalid, "worker %d pulls version %d at version %d", p.Worker, p.Round, r.version)
 	case r.async != nil || p.Round >= version || p.Round+1 == version && r.round.undo:
 		return nil
 	}
-	return param.Errorf(param.Stale, "range %d: worker %d pulls version %d, which is no longer available at version %d", r.spec.ID, p.Worker, p.Round, r.version)
+	return r.spec.errorf(param.Stale, "worker %d pulls version %d, which is no longer available at version %d", p.Worker, p.Round, r.version)
 }
 
 // hold keeps a pull until its version exists.

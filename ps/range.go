@@ -17,6 +17,8 @@
 package ps
 
 import (
+	"fmt"
+
 	"parley/internal/param"
 	"parley/internal/scaling"
 )
@@ -25,14 +27,12 @@ import (
 type ConsistencyMode int
 
 const (
-	// BSP: round r is computed with version r, of all contributions to the rounds
-	// before and no others. The state has the same bits in every run.
+	// BSP computes round r with version r, so the state has the same bits in every run.
 	BSP ConsistencyMode = iota
-	// SSP: round r is computed with what is there when every worker has contributed
-	// to round r-1-Staleness (Ho et al., "More effective distributed ML via a stale
-	// synchronous parallel parameter server", NIPS 2013).
+	// SSP computes round r with the latest parameters, once every worker has contributed to round r-1-Staleness (Ho et
+	// al., "More effective distributed ML via a stale synchronous parallel parameter server", NIPS 2013).
 	SSP
-	// ASP: whatever is there.
+	// ASP uses the latest parameters without waiting.
 	ASP
 )
 
@@ -40,28 +40,27 @@ const (
 type Spec struct {
 	ID        param.RangeID
 	Span      param.Span
-	Width     int              // keys of a column, which go together: messages name columns
+	Width     int              // keys per column; messages list columns, not keys
 	Workers   int              // each contributes once a round
 	Penalized param.Key        // keys below this one, whole columns, are subject to l2
 	Penalty   *scaling.Penalty // the factors of l2 and l1; nil for none
-	PerTally  param.Round      // a LossTally is kept every so many rounds: one an epoch
+	PerTally  param.Round      // rounds per LossTally, which is an epoch
 	Method    Method
-	Dense     bool            // rounds are of most keys
-	Wide      bool            // the model is too large for anything to be kept of each key
-	Initial   Initializer     // the weights that a rule begins with; nil: zeros
-	Admission AdmissionPolicy // of columns, in bsp, where the rule lets untouched ones be
+	Dense     bool            // rounds update most keys
+	Wide      bool            // the model is too large for any per-key memory
+	Initial   Initializer     // the initial weights under an update rule; nil for zeros
+	Admission AdmissionPolicy // only for BSP with a lazy rule
 	Mode      ConsistencyMode
 	Staleness param.Round // SSP: how many rounds a worker may be ahead of the slowest
 }
 
 // Initializer provides the initial weights of a model.
 type Initializer interface {
-	// Draw sets values to the weights of the keys from lo on, which depend on nothing
-	// else. It may be called by any number of goroutines.
+	// Draw sets values to the weights of the keys from lo on. It is deterministic and safe for concurrent use.
 	Draw(values []float32, lo param.Key)
 }
 
-// draw sets values to what the weights from an offset on begin with.
+// draw sets values to the initial weights from an offset on.
 func (s Spec) draw(values []float32, offset uint32) {
 	if s.Initial == nil {
 		clear(values)
@@ -70,15 +69,15 @@ func (s Spec) draw(values []float32, offset uint32) {
 	s.Initial.Draw(values, s.Span.Lo+param.Key(offset))
 }
 
-// Bounds of a range, so that a malformed message takes no memory: the keys of the
-// largest dense model in one range, those of a range that holds only the keys in use, and the workers of the largest job.
+// Limits that keep a malformed message from exhausting memory: the keys of a dense and of a sparse range, and the
+// workers of a job.
 const (
 	MaxKeys     = 1<<28 + 1
 	MaxWideKeys = 1 << 31
 	MaxWorkers  = 1 << 16
 )
 
-// Validate reports what NewRange would not survive. The error is Invalid.
+// Validate checks the preconditions of NewRange. The error is Invalid.
 func (s Spec) Validate() error {
 	rule, fullBatch := s.rule(), s.FullBatch()
 	most := param.Key(MaxKeys)
@@ -87,33 +86,39 @@ func (s Spec) Validate() error {
 	}
 	switch {
 	case s.Span.Lo >= s.Span.Hi || s.Span.Hi-s.Span.Lo > most:
-		return param.Errorf(param.Invalid, "range %d: parameters %v: a range must have between 1 and %d", s.ID, s.Span, most)
+		return s.errorf(param.Invalid, "parameters %v: a range must have between 1 and %d", s.Span, most)
 	case s.Width < 1 || s.Width > 1 && (rule == nil || s.Span.Len()%s.Width != 0 || s.penalized()%s.Width != 0):
-		return param.Errorf(param.Invalid, "range %d: parameters %v, %d of them regularized, do not fit the column width %d: columns must be whole, and a full-batch method needs width 1", s.ID, s.Span, s.penalized(), s.Width)
+		return s.errorf(param.Invalid, "parameters %v, %d of them regularized, do not fit the column width %d: columns must be whole, and a full-batch method needs width 1",
+			s.Span, s.penalized(), s.Width)
 	case s.Workers < 1 || s.Workers > MaxWorkers:
-		return param.Errorf(param.Invalid, "range %d: %d workers: must be between 1 and %d", s.ID, s.Workers, MaxWorkers)
+		return s.errorf(param.Invalid, "%d workers: must be between 1 and %d", s.Workers, MaxWorkers)
 	case s.PerTally < 1:
-		return param.Errorf(param.Invalid, "range %d: the tally interval must be at least 1 round", s.ID)
+		return s.errorf(param.Invalid, "the tally interval must be at least 1 round")
 	case rule == nil && fullBatch == nil:
-		return param.Errorf(param.Invalid, "range %d: %T is neither an update rule nor a full-batch method", s.ID, s.Method)
+		return s.errorf(param.Invalid, "%T is neither an update rule nor a full-batch method", s.Method)
 	case fullBatch != nil && s.Mode != BSP:
-		return param.Errorf(param.Invalid, "range %d: a full-batch method needs synchronous rounds, not mode %d", s.ID, s.Mode)
+		return s.errorf(param.Invalid, "a full-batch method needs synchronous rounds, not mode %d", s.Mode)
 	case s.Admission.bounded() && (s.Mode != BSP || s.Dense || rule == nil || !rule.Lazy()):
-		return param.Errorf(param.Invalid, "range %d: feature admission and expiry require synchronous rounds and sparse updates", s.ID)
+		return s.errorf(param.Invalid, "feature admission and expiry require synchronous rounds and sparse updates")
 	case s.Mode < BSP || s.Mode > ASP:
-		return param.Errorf(param.Invalid, "range %d: consistency mode %d: must be between 0 and %d", s.ID, s.Mode, ASP)
+		return s.errorf(param.Invalid, "consistency mode %d: must be between 0 and %d", s.Mode, ASP)
 	case fullBatch != nil:
 		if err := fullBatch.Check(s); err != nil {
-			return param.Errorf(param.Invalid, "range %d: %w", s.ID, err)
+			return s.errorf(param.Invalid, "%w", err)
 		}
 	}
 	return nil
 }
 
-// Slots returns the floats that are kept a key.
+// errorf returns an error that names the range.
+func (s Spec) errorf(kind param.ErrorKind, format string, args ...any) error {
+	return param.Errorf(kind, "range %d: %w", s.ID, fmt.Errorf(format, args...))
+}
+
+// Slots returns the number of floats stored for each key.
 func (s Spec) Slots() int { return s.Method.Slots() }
 
-// Pulled returns the floats per parameter of what workers read.
+// Pulled returns the number of leading slots that workers read.
 func (s Spec) Pulled() int { return s.Method.Pulled() }
 
 // Columns returns how many columns the span has.
@@ -129,8 +134,7 @@ func (s Spec) keysOf(offsets []uint32) int {
 
 func (s Spec) layout() columnLayout { return columnLayout{s.Span.Len(), s.Width} }
 
-// penalized returns how many keys of the span, from the first on, are subject to
-// l2.
+// penalized returns the number of leading keys that are regularized.
 func (s Spec) penalized() int {
 	if s.Penalized <= s.Span.Lo {
 		return 0
@@ -146,13 +150,11 @@ type Pull struct {
 	Worker  param.Worker
 	Term    param.Term
 	Round   param.Round
-	Offsets []uint32 // columns, the first of the span is 0; ascending; none: only wait for the version
-	// Checked says that the sender's offsets are known to be ascending and in the
-	// span, as they are when the same list has been checked before.
+	Offsets []uint32 // ascending columns, relative to the span; empty to only wait for the version
+	// Checked says that Offsets were validated with an earlier request.
 	Checked bool
-	// Alloc makes room for the n values of the response, whatever they are; nil
-	// stands for make. It may be called with a later message of another worker,
-	// and must not call the range.
+	// Alloc returns uninitialized memory for the response; nil stands for make. It may be called during a later request
+	// of another worker, and must not call the range.
 	Alloc func(n int) []float32
 	// Lend says that a response of all columns may be the range's memory (PullResponse.Done).
 	Lend bool
@@ -166,18 +168,16 @@ type Push struct {
 	Others  []param.Term // of the rest of the team
 	Round   param.Round
 	Offsets []uint32  // columns, as in Pull
-	Change  []float32 // slot-major, each slot by column and then by key of it; of a full-batch method with its scalars; only such a method may overwrite it
+	Change  []float32 // slot-major; a full-batch method appends scalars, and may overwrite it
 	Rows    int64     // rows that the worker learned from in the round
 	Loss    float64   // sum of their losses, each before its own step
 	Checked bool      // as in Pull
-	// Done is called once, when the range no longer refers to Offsets and Change:
-	// before Push returns when it rejects the contribution or knows it already,
-	// else with it or with a later message, a Handover or Close. It must not call
-	// the range.
+	// Done is called once, when the range no longer refers to Offsets and Change. For a rejected or duplicate
+	// contribution that is before Push returns; otherwise it may be as late as Close. It must not call the range.
 	Done func()
 }
 
-// team returns those whose contribution it is.
+// team returns the workers that made the contribution.
 func (p *Push) team() param.WorkerTeam {
 	return param.WorkerTeam{First: p.Worker, Size: 1 + len(p.Others)}
 }
@@ -194,12 +194,10 @@ func (p *Push) Release() {
 type PullResponse struct {
 	Ticket PullTicket
 	Values []float32 // slot-major, owned by the receiver; of a full-batch method with its attachment
-	// Done, unless it is nil, says that Values are the range's: they stay as they are, may
-	// only be read, and Done is to be called after that, from any goroutine.
+	// Done is set if Values is the range's own read-only memory. The receiver calls it afterwards, on any goroutine.
 	Done func()
 	Err  error
-	// Superseded says that the same worker has sent the pull several times more,
-	// over new connections: the ticket is void, and nobody is to be told.
+	// Superseded says that the pull was resent over newer connections. No response is to be sent for this ticket.
 	Superseded bool
 }
 
@@ -222,8 +220,8 @@ type LossTally struct {
 type Range struct {
 	spec             Spec
 	version          param.Version
-	applied          int64           // number of applications
-	parameters       parameterStore  // round's or arrived's
+	applied          int64           // updates so far
+	parameters       parameterStore  // the store of round or async
 	round            *roundCollector // in bsp
 	async            *asyncClocks    // in ssp and asp
 	terms            []param.Term
@@ -231,9 +229,9 @@ type Range struct {
 	total            LossTally
 	tallies          []LossTally
 	steps            []Step
-	lastFullSnapshot param.Version // at which it was last frozen as a whole
+	lastFullSnapshot param.Version // the base of delta snapshots
 	contacted        bool          // a worker has pulled or pushed since the range came to its server
-	replicating      bool          // what makes each version is noted, for a replica
+	replicating      bool          // updates are recorded for a replica
 	updates          []Push
 }
 
@@ -243,10 +241,8 @@ type heldPull struct {
 	pull   Pull
 }
 
-// maxHeld bounds the pulls that are held for a worker. They are one pull that was
-// sent again over new connections. Which of the connections lives is not known
-// here: what was sent over the old one may be read after what was sent over the
-// new one. So all are answered, but for those that are several connections old.
+// maxHeld bounds the held pulls of a worker, which are retries over new connections. They can arrive out of order, so
+// the range cannot tell which connection is alive, and answers the last few.
 const maxHeld = 4
 
 // NewRange returns the range at version 0, with the initial weights. The spec must be
@@ -263,14 +259,13 @@ func NewRange(spec Spec) *Range {
 	return r
 }
 
-// Spec returns what the range was made with.
+// Spec returns the configuration of the range.
 func (r *Range) Spec() Spec { return r.spec }
 
 // Version returns the number of rounds applied.
 func (r *Range) Version() param.Version { return r.version }
 
-// Tallies returns the sums at the end of each full PerTally rounds. The caller
-// must not change them.
+// Tallies returns the running totals at the end of each epoch. The caller must not change them.
 func (r *Range) Tallies() []LossTally { return r.tallies }
 
 // L2 returns the current L2 regularization strength of a method that can choose it, and 0 for others.
@@ -284,8 +279,7 @@ func (r *Range) L2() float64 {
 // Total returns the sums over all rounds applied.
 func (r *Range) Total() LossTally { return r.total }
 
-// Missing returns the workers that keep the version from being the next: those
-// whose contribution to the round of its number has not come yet.
+// Missing returns the workers that have not yet contributed to the current round.
 func (r *Range) Missing() []param.Worker {
 	if r.async != nil {
 		return r.async.slowest()
@@ -293,7 +287,7 @@ func (r *Range) Missing() []param.Worker {
 	return r.round.missing()
 }
 
-// Weights appends the weights at the current version, one a key of the span.
+// Weights appends the current weights of all keys of the span.
 func (r *Range) Weights(dst []float32) []float32 {
 	return r.parameters.weights(dst)
 }
@@ -344,8 +338,7 @@ func (r *Range) Close() {
 	}
 }
 
-// admit checks worker and term of a message. A newer term than the one known
-// fences the older ones, as Fence does; the workers' messages may overtake it.
+// admit checks the worker and term of a request. A newer term acts as a Fence, which the request may have overtaken.
 func (r *Range) admit(w param.Worker, term param.Term) (refused []PullResponse, err error) {
 	if int(w) >= r.spec.Workers {
 		return nil, r.unknownWorker(w)
@@ -359,9 +352,9 @@ func (r *Range) admit(w param.Worker, term param.Term) (refused []PullResponse, 
 }
 
 func (r *Range) unknownWorker(w param.Worker) error {
-	return param.Errorf(param.Invalid, "range %d: worker %d is not one of the job's %d", r.spec.ID, w, r.spec.Workers)
+	return r.spec.errorf(param.Invalid, "worker %d is not one of the job's %d", w, r.spec.Workers)
 }
 
 func (r *Range) stale(w param.Worker, term param.Term) error {
-	return param.Errorf(param.Stale, "range %d: worker %d has term %d now, not %d", r.spec.ID, w, r.terms[w], term)
+	return r.spec.errorf(param.Stale, "worker %d has term %d now, not %d", w, r.terms[w], term)
 }

@@ -14,7 +14,8 @@ import (
 // SetReplicating starts or stops recording the update that produces each version. DrainUpdates returns the
 // records.
 func (r *Range) SetReplicating(on bool) {
-	r.replicating, r.updates = on, nil
+	r.replicating = on
+	r.updates = nil
 	if r.round != nil {
 		r.round.replicating = on
 	}
@@ -35,16 +36,18 @@ func (r *Range) logUpdate(p *Push) {
 	}
 }
 
-// clone returns a contribution with memory of its own.
+// clone returns a deep copy without Done.
 func (p *Push) clone() Push {
 	c := *p
-	c.Others, c.Offsets, c.Change, c.Done = slices.Clone(p.Others), slices.Clone(p.Offsets), slices.Clone(p.Change), nil
+	c.Others = slices.Clone(p.Others)
+	c.Offsets = slices.Clone(p.Offsets)
+	c.Change = slices.Clone(p.Change)
+	c.Done = nil
 	return c
 }
 
-// applyAsUpdate makes the next version, and returns the contributions of all workers to it as one, in memory of its own.
-// Behind the values it has how many of them were to each column. If all of them were to all columns, as those to a dense
-// model are, it names no columns, and has one number for all.
+// applyAsUpdate computes the next version, and returns a copy of the summed contributions. The number of contributions
+// to each column follows the values. If all were to all columns, it has no offsets and a single count.
 func (r *Range) applyAsUpdate() Push {
 	p := Push{Term: r.terms[0], Others: slices.Clone(r.terms[1:]), Round: param.Round(r.version), Rows: r.round.tally.Rows, Loss: r.round.tally.Loss}
 	sum := r.applySum()
@@ -74,13 +77,13 @@ func (r *Range) applySum() PartialSum {
 func (r *Range) ApplyReplicated(p *Push) error {
 	if !p.team().Valid(r.spec.Workers) {
 		p.Release()
-		return param.Errorf(param.Invalid, "range %d: invalid team of %d workers starting at worker %d", r.spec.ID, p.team().Size, p.Worker)
+		return r.spec.errorf(param.Invalid, "invalid team of %d workers starting at worker %d", p.team().Size, p.Worker)
 	}
 	if p.Round < r.next(p.Worker) {
 		p.Release()
 		return nil
 	}
-	p.Term = max(p.Term, r.terms[p.Worker]) // the range has taken it, whatever its workers' terms are by now
+	p.Term = max(p.Term, r.terms[p.Worker]) // the primary has accepted it, so it must not be fenced here
 	for i, term := range p.Others {
 		p.Others[i] = max(term, r.terms[int(p.Worker)+1+i])
 	}
@@ -92,17 +95,19 @@ func (r *Range) ApplyReplicated(p *Push) error {
 	m := len(p.Offsets)
 	pushed := m * r.spec.Width * r.spec.rule().Pushed()
 	dense, toAll := r.parameters.(*denseParameters)
-	if toAll = toAll && m == 0 && len(p.Change) > 0; toAll {
+	toAll = toAll && m == 0 && len(p.Change) > 0
+	if toAll {
 		m, pushed = 1, len(dense.change)
 	}
 	if p.Round != param.Round(r.version) || 1+len(p.Others) != r.spec.Workers || len(p.Change) != pushed+m || p.Rows < 0 {
-		return param.Errorf(param.Invalid, "range %d: invalid replicated update: %d values for %d columns from %d workers, for version %d at version %d", r.spec.ID, len(p.Change), m, 1+len(p.Others), p.Round+1, r.version)
+		return r.spec.errorf(param.Invalid, "invalid replicated update: %d values for %d columns from %d workers, for version %d at version %d",
+			len(p.Change), m, 1+len(p.Others), p.Round+1, r.version)
 	}
 	if err := r.checkOffsets(0, p.Offsets); err != nil {
 		return err
 	}
 	if !linalg.FiniteScalar(p.Loss) || !linalg.Finite(p.Change) {
-		return param.Errorf(param.Diverged, "range %d: NaN or Inf in the replicated update for version %d", r.spec.ID, p.Round+1)
+		return r.spec.errorf(param.Diverged, "NaN or Inf in the replicated update for version %d", p.Round+1)
 	}
 	if toAll {
 		dense.resumeToAll(p.Change)

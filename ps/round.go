@@ -1,6 +1,7 @@
 package ps
 
 import (
+	"math"
 	"slices"
 
 	"parley/internal/linalg"
@@ -32,8 +33,7 @@ func newRoundCollector(spec Spec) *roundCollector {
 	return g
 }
 
-// accept accepts a contribution and adds what can be added. It reports whether
-// the round is complete.
+// accept adds a contribution, or holds it until its turn. It reports whether the round is complete.
 func (g *roundCollector) accept(p *Push) (complete bool) {
 	if g.teams != nil {
 		return g.acceptTeam(p)
@@ -52,7 +52,8 @@ func (g *roundCollector) acceptTeam(p *Push) (complete bool) {
 	for i := range p.team().Size {
 		g.contributed[int(p.Worker)+i] = true
 	}
-	if p, complete = g.teams.Add(p.team(), p, g.join); complete {
+	p, complete = g.teams.Add(p.team(), p, g.join)
+	if complete {
 		if g.replicating {
 			g.lastSum = p.clone()
 		}
@@ -61,8 +62,7 @@ func (g *roundCollector) acceptTeam(p *Push) (complete bool) {
 	return complete
 }
 
-// join returns the sum of the contributions of two teams, of which one may have
-// nothing to say.
+// join returns the sum of the contributions of two teams. One of them may be empty.
 func (g *roundCollector) join(left, right *Push) *Push {
 	sum, other := left, right
 	if len(left.Change) == 0 {
@@ -70,7 +70,7 @@ func (g *roundCollector) join(left, right *Push) *Push {
 	}
 	if len(other.Change) > 0 {
 		state := stateOf(g.parameters)
-		if !slices.Equal(sum.Offsets, other.Offsets) { // trainers know the keys of their own rows
+		if !slices.Equal(sum.Offsets, other.Offsets) { // each trainer lists only the keys of its own rows
 			slots := len(state.Floats(sum)) / max(1, len(sum.Offsets))
 			if len(sum.Offsets) == 0 {
 				slots = len(state.Floats(other)) / len(other.Offsets)
@@ -82,7 +82,9 @@ func (g *roundCollector) join(left, right *Push) *Push {
 		linalg.AddMixed(sum.Change, other.Change, len(state.Floats(sum)))
 	}
 	sum.Rows, sum.Loss = left.Rows+right.Rows, left.Loss+right.Loss
-	sum.Worker, sum.Term, sum.Others = left.Worker, left.Term, slices.Concat(left.Others, []param.Term{right.Term}, right.Others)
+	sum.Worker = left.Worker
+	sum.Term = left.Term
+	sum.Others = slices.Concat(left.Others, []param.Term{right.Term}, right.Others)
 	other.Release()
 	return sum
 }
@@ -92,10 +94,8 @@ func (g *roundCollector) add(p *Push) {
 	g.tally.add(LossTally{p.Rows, p.Loss})
 }
 
-// roundInfo returns what the rule has to know of the rows. Workers without rows count
-// in the mean number of steps: the rule scales the penalty by steps and workers
-// together, which makes the round's rows. A round without rows counts as one of
-// one, so that the mean of its gradients is 0.
+// roundInfo describes the round for the update rule. Workers without rows count in the mean of the steps, so that steps
+// times workers equals the rows. An empty round counts as one row, so that its mean gradient is 0.
 func (g *roundCollector) roundInfo() optim.RoundInfo {
 	return optim.RoundInfo{Rows: max(1, g.tally.Rows), Steps: float64(g.tally.Rows) / float64(len(g.waiting))}
 }
@@ -151,7 +151,8 @@ func (r *Range) Push(p Push) (answers []PullResponse, err error) {
 		p.Release()
 		return answers, err
 	}
-	if r.accept(&p) {
+	advanced := r.accept(&p)
+	if advanced {
 		answers = append(answers, r.releasePulls()...)
 	}
 	return answers, nil
@@ -163,7 +164,8 @@ func (r *Range) accept(p *Push) (advanced bool) {
 		r.logUpdate(p)
 		return r.applyAsync(p)
 	}
-	if !r.round.accept(p) {
+	complete := r.round.accept(p)
+	if !complete {
 		return false
 	}
 	switch {
@@ -179,10 +181,10 @@ func (r *Range) accept(p *Push) (advanced bool) {
 	return true
 }
 
-// admitTeam is admit for all whose contribution it is.
+// admitTeam calls admit for each worker of a contribution.
 func (r *Range) admitTeam(p *Push) (refused []PullResponse, err error) {
 	if len(p.Others) > 0 && (r.round == nil || r.round.teams == nil || !p.team().Valid(r.spec.Workers)) {
-		return nil, param.Errorf(param.Invalid, "range %d: %d workers starting at worker %d cannot contribute as a team", r.spec.ID, p.team().Size, p.Worker)
+		return nil, r.spec.errorf(param.Invalid, "%d workers starting at worker %d cannot contribute as a team", p.team().Size, p.Worker)
 	}
 	refused, err = r.admit(p.Worker, p.Term)
 	for i, term := range p.Others {
@@ -206,7 +208,8 @@ func (r *Range) isDuplicate(p *Push) (bool, error) {
 		}
 	}
 	if known > 0 && known < team.Size {
-		return false, param.Errorf(param.Stale, "range %d: %d of %d workers starting at worker %d have already contributed to round %d", r.spec.ID, known, team.Size, p.Worker, p.Round)
+		return false, r.spec.errorf(param.Stale, "%d of %d workers starting at worker %d have already contributed to round %d",
+			known, team.Size, p.Worker, p.Round)
 	}
 	return known > 0, nil
 }
@@ -219,7 +222,8 @@ func (r *Range) check(p *Push) error {
 	values := p.Change
 	if state := stateOf(r.parameters); state != nil {
 		if !state.Accepts(p) || p.Rows < 0 {
-			return param.Errorf(param.Invalid, "range %d: worker %d: %d values for %d parameters are not a valid contribution to round %d", r.spec.ID, p.Worker, len(p.Change), len(p.Offsets), p.Round)
+			return r.spec.errorf(param.Invalid, "worker %d: %d values for %d parameters are not a valid contribution to round %d",
+				p.Worker, len(p.Change), len(p.Offsets), p.Round)
 		}
 		values = state.Floats(p)
 	} else if err := r.checkValues(p); err != nil {
@@ -231,12 +235,12 @@ func (r *Range) check(p *Push) error {
 		}
 	}
 	if !linalg.FiniteScalar(p.Loss) || !r.finite(p, values) {
-		return param.Errorf(param.Diverged, "range %d: worker %d: NaN or Inf in the contribution to round %d", r.spec.ID, p.Worker, p.Round)
+		return r.spec.errorf(param.Diverged, "worker %d: NaN or Inf in the contribution to round %d", p.Worker, p.Round)
 	}
 	return nil
 }
 
-// finite reports whether the values of a contribution are. It is the last check.
+// finite reports whether a contribution has no NaN or Inf. It must be the last check, since it may begin the sum.
 func (r *Range) finite(p *Push, values []float32) bool {
 	if t, ok := r.parameters.(*denseParameters); ok && r.round.next == int(p.Worker) {
 		return t.finite(p)
@@ -244,55 +248,50 @@ func (r *Range) finite(p *Push, values []float32) bool {
 	return linalg.Finite(values)
 }
 
-// checkValues reports that a contribution has too few or too many values for the
-// rule.
+// checkValues checks the length of a contribution to an update rule.
 func (r *Range) checkValues(p *Push) error {
 	pushed := r.spec.rule().Pushed()
 	switch {
 	case len(p.Change) != len(p.Offsets)*r.spec.Width*pushed || p.Rows < 0:
-		return param.Errorf(param.Invalid, "range %d: worker %d: %d values for %d columns of %d parameters with %d floats each", r.spec.ID, p.Worker, len(p.Change), len(p.Offsets), r.spec.Width, pushed)
+		return r.spec.errorf(param.Invalid, "worker %d: %d values for %d columns of %d parameters with %d floats each",
+			p.Worker, len(p.Change), len(p.Offsets), r.spec.Width, pushed)
 	case p.Rows == 0 && len(p.Offsets) > 0 && !r.spec.rule().Local():
-		return param.Errorf(param.Invalid, "range %d: worker %d: a gradient over zero rows", r.spec.ID, p.Worker)
+		return r.spec.errorf(param.Invalid, "worker %d: a gradient over zero rows", p.Worker)
 	}
 	return nil
 }
 
-// checkRound reports that a worker is ahead of what it can have read.
+// checkRound rejects a contribution to a round whose version the worker cannot have pulled.
 func (r *Range) checkRound(p *Push) error {
-	ahead := p.Round - param.Round(r.version) // not below: it was taken before then
+	ahead := p.Round - param.Round(r.version) // earlier rounds were handled as duplicates
 	switch {
 	case r.async == nil && ahead > 0:
-		return param.Errorf(param.Invalid, "range %d: worker %d contributes to round %d at version %d", r.spec.ID, p.Worker, p.Round, r.version)
+		return r.spec.errorf(param.Invalid, "worker %d contributes to round %d at version %d", p.Worker, p.Round, r.version)
 	case r.async != nil && p.Round > r.next(p.Worker):
-		return param.Errorf(param.Invalid, "range %d: worker %d contributes to round %d before round %d", r.spec.ID, p.Worker, p.Round, r.next(p.Worker))
+		return r.spec.errorf(param.Invalid, "worker %d contributes to round %d before round %d", p.Worker, p.Round, r.next(p.Worker))
 	case r.spec.Mode == SSP && ahead > r.spec.Staleness:
-		return param.Errorf(param.Invalid, "range %d: worker %d contributes to round %d at version %d, more than %d rounds ahead", r.spec.ID, p.Worker, p.Round, r.version, r.spec.Staleness)
+		return r.spec.errorf(param.Invalid, "worker %d contributes to round %d at version %d, more than %d rounds ahead",
+			p.Worker, p.Round, r.version, r.spec.Staleness)
 	}
 	return nil
 }
 
 func (r *Range) checkOffsets(w param.Worker, offsets []uint32) error {
-	if len(offsets) == 0 || linalg.Ascending(offsets) && int64(offsets[len(offsets)-1]) < int64(r.spec.Columns()) {
+	switch {
+	case ascending(offsets, r.spec.Columns()):
 		return nil
+	case !ascending(offsets, math.MaxInt):
+		return r.spec.errorf(param.Invalid, "worker %d: columns are not ascending", w)
 	}
-	last := int64(-1)
-	for _, o := range offsets {
-		if int64(o) <= last {
-			return param.Errorf(param.Invalid, "range %d: worker %d: columns are not ascending", r.spec.ID, w)
-		}
-		last = int64(o)
-	}
-	if last >= int64(r.spec.Columns()) {
-		return param.Errorf(param.Invalid, "range %d: worker %d: column %d is beyond the %d of %v", r.spec.ID, w, last, r.spec.Columns(), r.spec.Span)
-	}
-	return nil
+	return r.spec.errorf(param.Invalid, "worker %d: column %d is beyond the %d of %v", w, offsets[len(offsets)-1], r.spec.Columns(), r.spec.Span)
 }
 
-// apply makes the next version out of the current one; the current one stays
-// as the undo.
+// apply computes the next version, and keeps the current one for undo.
 func (r *Range) apply() {
 	round := r.round.roundInfo()
-	round.Number, round.Turn, round.Seen = r.applied, r.applied, r.total.Rows+r.round.tally.Rows
+	round.Number = r.applied
+	round.Turn = r.applied
+	round.Seen = r.total.Rows + r.round.tally.Rows
 	before := r.progress()
 	r.round.parameters.apply(round, r.spec.penalized())
 	r.round.undo = true
@@ -308,7 +307,7 @@ func (t *LossTally) add(x LossTally) {
 	t.Loss += x.Loss
 }
 
-// advance counts a version.
+// advance increments the version, and records the tally at the end of an epoch.
 func (r *Range) advance() {
 	r.version++
 	if param.Round(r.version)%r.spec.PerTally == 0 {

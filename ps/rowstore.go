@@ -1,18 +1,23 @@
 package ps
 
+import (
+	"math"
+	"slices"
+)
+
 // rowStore is a writable parameter store that knows nothing of rounds. Parameters that were never written
 // have their initial values.
 type rowStore interface {
 	parameterStore
 	// write sets all slots of some columns.
 	write(offsets []uint32, src []float32)
-	// drop makes some columns what they were before they were written.
+	// drop resets some columns to their initial values.
 	drop(offsets []uint32)
-	// size returns the number of floats and offsets that keep copies.
+	// size returns the number of floats and offsets that save copies.
 	size() int
 }
 
-// flatKeys is the span from which on memory for every key is not spent at once.
+// flatKeys is the largest span for which a lazy rule allocates all keys in advance.
 const flatKeys = 1 << 22
 
 // flat reports whether a range of a lazy rule has memory for every key.
@@ -31,6 +36,41 @@ func newRowStore(spec Spec, slots int) rowStore {
 		return newSlabStore(l, slots, draw, newKeyStore(spec, 1, nil))
 	}
 	return newKeyStore(spec, slots, draw)
+}
+
+// loadSparse loads a snapshot into a store that has rows only for the written columns. If the snapshot has all
+// columns, it skips those that still have their initial bits, and missing slots count as zeros.
+func loadSparse(store rowStore, s *Snapshot, l columnLayout, slots int, draw func(weights []float32, offset uint32)) {
+	if s.Offsets != nil {
+		store.write(s.Offsets, s.State)
+		return
+	}
+	var offsets []uint32
+	var rows []float32
+	initial, zeros := make([]float32, readKeys*l.width), make([]float32, l.width)
+	for lo := 0; lo < l.columns(); lo += readKeys {
+		offsets = sequence(offsets, lo, min(lo+readKeys, l.columns()))
+		if draw != nil {
+			draw(initial[:len(offsets)*l.width], uint32(lo*l.width))
+		}
+		offsets = slices.DeleteFunc(offsets, func(o uint32) bool {
+			at := int(o) * l.width
+			same := sameBits(s.State[at:][:l.width], initial[at-lo*l.width:][:l.width])
+			for at += l.n; same && at < len(s.State); at += l.n {
+				same = sameBits(s.State[at:][:l.width], zeros)
+			}
+			return same
+		})
+		keys := len(offsets) * l.width
+		rows = resize(rows, keys*slots)
+		clear(rows)
+		l.gather(rows[:keys*(len(s.State)/l.n)], s.State, offsets)
+		store.write(offsets, rows)
+	}
+}
+
+func sameBits(a, b []float32) bool {
+	return slices.EqualFunc(a, b, func(x, y float32) bool { return math.Float32bits(x) == math.Float32bits(y) })
 }
 
 // newInitializedStore returns flat rows with the initial weights.

@@ -16,24 +16,23 @@ type slabStore struct {
 	stride int // floats of a row
 	draw   func(weights []float32, offset uint32)
 	index  keyStore // numbers of rows, as the bits of floats; 0: none
-	bits   int      // of the rows of a slab
+	bits   int      // log2 of the rows in a slab
 	slabs  []*rowSlab
-	rows   uint32   // numbers given out; 0 has zeros
-	free   []uint32 // given out, and not used any more
+	rows   uint32   // allocated so far; row 0 is all zeros
+	free   []uint32 // rows that can be reused
 
-	// While there are copies that share rows, what is written goes to other rows than
-	// those: kept has a bit for each. They are left when the last copy is gone.
+	// While frozen copies exist, shared has a bit for each of their rows. A write replaces such a row, and retires it
+	// until the last copy is released.
 	frozenCount *atomic.Int32
 	shared      []uint64
 	retired     []uint32
 
-	numbers []float32 // of the columns at hand
+	numbers []float32 // the row numbers of the current columns
 	changed []uint32  // columns that get another row
-	given   []float32 // the numbers of these
+	given   []float32 // their new row numbers
 }
 
-// slabFloats is the size from which on a slab is not larger. What is not written of it
-// takes no memory.
+// slabFloats bounds the size of a slab. Its pages take no memory until they are written.
 const slabFloats = 1 << 22
 
 // smallFloats is how much of the first slab has small pages, so that a range with few rows takes little memory.
@@ -43,8 +42,7 @@ const smallFloats = 1 << 19
 // memory is unmapped when the slab is collected.
 type rowSlab struct{ floats []float32 }
 
-// newSlab returns n floats, which have large pages from one of them on. Rows are read all over the slabs, and the
-// processor finds their addresses faster in large pages.
+// newSlab returns a slab of n floats, with huge pages from index large on. These save TLB misses on random reads.
 func newSlab(n, large int) *rowSlab {
 	s := &rowSlab{mapFloats(n)}
 	if s.floats == nil {
@@ -65,7 +63,7 @@ func newSlabStore(l columnLayout, slots int, draw func(weights []float32, offset
 	return t
 }
 
-// allocRow gives out the number of a row, which has whatever is there.
+// allocRow returns the number of an uninitialized row.
 func (t *slabStore) allocRow() uint32 {
 	if n := len(t.free); n > 0 {
 		r := t.free[n-1]
@@ -91,8 +89,7 @@ func (t *slabStore) row(number float32) []float32 {
 	return t.slabs[r>>t.bits].floats[at : at+t.stride : at+t.stride]
 }
 
-// find sets t.numbers to the numbers of the columns' rows, and has them fetched by
-// loads that do not wait for one another.
+// find sets t.numbers to the row numbers of some columns, and prefetches the rows.
 func (t *slabStore) find(offsets []uint32) {
 	t.numbers = resize(t.numbers, len(offsets))
 	t.index.read(t.numbers, offsets)
@@ -144,8 +141,7 @@ func (t *slabStore) write(offsets []uint32, src []float32) {
 	runtime.KeepAlive(t)
 }
 
-// renumber gives rows to those of the columns that have none, or one that a copy
-// shares.
+// renumber allocates rows for the columns whose row is missing or shared.
 func (t *slabStore) renumber(offsets []uint32) {
 	t.changed, t.given = t.changed[:0], t.given[:0]
 	for i, number := range t.numbers {
@@ -184,15 +180,14 @@ func (t *slabStore) isShared(r uint32) bool {
 	return int(r>>6) < len(t.shared) && t.shared[r>>6]&(1<<(r&63)) != 0
 }
 
-// reclaim takes back the rows that only copies had, when these are gone.
+// reclaim frees the retired rows once no frozen copy is left.
 func (t *slabStore) reclaim() {
 	if len(t.shared) > 0 && t.frozenCount.Load() == 0 {
 		t.free, t.retired, t.shared = append(t.free, t.retired...), nil, nil
 	}
 }
 
-// each calls visit with the columns that have rows, some at a time, and the numbers of
-// these.
+// each calls visit with batches of the stored columns and their row numbers.
 func (t *slabStore) each(visit func(offsets []uint32, numbers []float32)) {
 	var numbers []float32
 	t.index.eachColumn(func(offsets []uint32) {
@@ -223,41 +218,9 @@ func (t *slabStore) weights(dst []float32) []float32 {
 	return dst
 }
 
-func (t *slabStore) setWeights(weights []float32) { t.writeNonDefault([][]float32{weights}) }
+func (t *slabStore) setWeights(w []float32) { t.load(&Snapshot{State: w}) }
 
-// writeNonDefault writes the columns whose values, given by slot, have other bits than a
-// column without a row has. Slots that are not given are zero.
-func (t *slabStore) writeNonDefault(values [][]float32) {
-	w := t.width
-	begins, row, zeros := make([]float32, w), make([]float32, t.stride), make([]float32, w)
-	for o := range uint32(t.columns()) {
-		if t.draw != nil {
-			t.draw(begins, o*uint32(w))
-		}
-		other := false
-		for s, v := range values {
-			was := zeros
-			if s == 0 {
-				was = begins
-			}
-			other = other || !sameBits(v[int(o)*w:][:w], was)
-			copy(row[s*w:(s+1)*w], v[int(o)*w:])
-		}
-		if other {
-			t.write([]uint32{o}, row)
-		}
-	}
-}
-
-func sameBits(a, b []float32) bool {
-	return slices.EqualFunc(a, b, func(x, y float32) bool { return math.Float32bits(x) == math.Float32bits(y) })
-}
-
-// frozenSlabStore is a copy-on-write view of a slabStore.
-type frozenSlabStore struct {
-	slabStore
-}
-
+// freeze returns a copy-on-write view.
 func (t *slabStore) freeze() frozenRows {
 	t.reclaim()
 	t.frozenCount.Add(1)
@@ -269,14 +232,13 @@ func (t *slabStore) freeze() frozenRows {
 	for _, r := range t.free {                 // not in the copy
 		t.shared[r>>6] &^= 1 << (r & 63)
 	}
-	f := &frozenSlabStore{slabStore{columnLayout: t.columnLayout, slots: t.slots, stride: t.stride, index: t.index.frozen(), bits: t.bits, frozenCount: t.frozenCount}}
-	f.slabStore.slabs = append(f.slabStore.slabs, t.slabs...)
-	return f
+	return &slabStore{columnLayout: t.columnLayout, slots: t.slots, stride: t.stride, index: t.index.frozen(),
+		bits: t.bits, slabs: slices.Clone(t.slabs), frozenCount: t.frozenCount}
 }
 
 func (t *slabStore) size() int { return t.index.count() * (1 + t.stride) }
 
-func (t *frozenSlabStore) thaw() { t.frozenCount.Add(-1) }
+func (t *slabStore) thaw() { t.frozenCount.Add(-1) }
 
 func (t *slabStore) save(s *Snapshot) {
 	if s.Offsets == nil {
@@ -297,14 +259,4 @@ func (t *slabStore) save(s *Snapshot) {
 	runtime.KeepAlive(t)
 }
 
-func (t *slabStore) load(s *Snapshot) {
-	if s.Offsets != nil {
-		t.write(s.Offsets, s.State)
-		return
-	}
-	var values [][]float32
-	for at := 0; at < len(s.State); at += t.n {
-		values = append(values, s.State[at:at+t.n])
-	}
-	t.writeNonDefault(values)
-}
+func (t *slabStore) load(s *Snapshot) { loadSparse(t, s, t.columnLayout, t.slots, t.draw) }

@@ -3,6 +3,7 @@ package ps
 import (
 	"slices"
 
+	"parley/internal/linalg"
 	"parley/internal/param"
 )
 
@@ -10,14 +11,14 @@ import (
 // next round, terms or held pulls.
 type Snapshot struct {
 	Version param.Version
-	Since   param.Version // above 0: Offsets are the columns that have changed since that version alone
+	Since   param.Version // if above 0, this is a delta with the columns that changed since that version
 	Total   LossTally
 	Tallies []LossTally
 	Clocks  []param.Round // by worker, its next round; nil in bsp
-	Applied int64         // number of applications so far, optim.RoundInfo.Number of the next
-	Offsets []uint32      // columns, the first of the span is 0; ascending; nil: all of the span
-	State   []float32     // slot-major: slot s of key i of the columns' n at s*n+i
-	Recent  []uint32      // what ssp and asp keep a key, laid out as State; nil in bsp
+	Applied int64         // updates so far
+	Offsets []uint32      // ascending columns, relative to the span; nil for all
+	State   []float32     // slot-major
+	Recent  []uint32      // the touch counters of ssp and asp, laid out as State; nil in bsp
 	Memory  []float32     // of a full-batch method, in words; else nil
 	Seen    []uint32      // of Admission: columns, the contributions to each, and the version of the last one; else nil
 	Window  int64         // in ssp and asp, the rows of the window that is running
@@ -31,8 +32,7 @@ func (r *Range) Snapshot() *Snapshot {
 	return s
 }
 
-// SnapshotInto is Snapshot into the memory of a former snapshot, as far as it
-// suffices.
+// SnapshotInto is like Snapshot, but reuses the memory of s.
 func (r *Range) SnapshotInto(s *Snapshot) {
 	r.saveCounters(s)
 	r.parameters.save(s)
@@ -41,7 +41,7 @@ func (r *Range) SnapshotInto(s *Snapshot) {
 	}
 }
 
-// saveCounters copies what is not of single keys.
+// saveCounters copies the state that does not belong to a key.
 func (r *Range) saveCounters(s *Snapshot) {
 	s.Version, s.Applied, s.Total = r.version, r.applied, r.total
 	s.Tallies = append(s.Tallies[:0], r.tallies...)
@@ -54,16 +54,16 @@ func (r *Range) saveCounters(s *Snapshot) {
 // continues. Only what changes meanwhile is stored twice.
 type FrozenRange struct {
 	snapshot Snapshot
-	rows     frozenRows // nil: the snapshot is whole
+	rows     frozenRows // nil if the snapshot is already complete
 }
 
 // frozenRows is a copy-on-write view of a row store. It is used by one goroutine.
 type frozenRows interface {
 	save(s *Snapshot)
 	read(dst []float32, offsets []uint32)
-	// size returns the number of floats and offsets that keep copies.
+	// size returns the number of floats and offsets that save copies.
 	size() int
-	// thaw says that they are not used any more.
+	// thaw releases the view.
 	thaw()
 }
 
@@ -82,8 +82,10 @@ func (r *Range) Freeze(since param.Version) *FrozenRange {
 		f.rows = t.freezeDelta(&f.snapshot)
 		return f
 	}
-	r.lastFullSnapshot, t.dirty = r.version, newDirtyColumns(t)
-	if f.rows = t.freeze(); f.rows != nil {
+	r.lastFullSnapshot = r.version
+	t.dirty = newDirtyColumns(t)
+	f.rows = t.freeze()
+	if f.rows != nil {
 		r.saveCounters(&f.snapshot)
 	} else {
 		r.SnapshotInto(&f.snapshot)
@@ -99,8 +101,7 @@ func (f *FrozenRange) Bytes() int64 {
 	return 4 * int64(f.rows.size())
 }
 
-// Snapshot returns the snapshot of the version. It may be called while the range goes
-// on.
+// Snapshot returns the snapshot of the frozen version. It may be called while training continues.
 func (f *FrozenRange) Snapshot() *Snapshot {
 	if f.rows != nil {
 		f.rows.save(&f.snapshot)
@@ -109,7 +110,7 @@ func (f *FrozenRange) Snapshot() *Snapshot {
 	return &f.snapshot
 }
 
-// Drop gives back what a FrozenRange holds of which no Snapshot is taken.
+// Drop releases a FrozenRange without taking its snapshot.
 func (f *FrozenRange) Drop() {
 	if f.rows != nil {
 		f.rows.thaw()
@@ -117,9 +118,8 @@ func (f *FrozenRange) Drop() {
 	}
 }
 
-// Restore returns the range that the snapshot is of, under the same spec. The
-// snapshot remains the caller's. The error is Invalid when the spec is, Corrupt
-// when the snapshot is not one of such a range.
+// Restore rebuilds a range from a snapshot, which the caller keeps. The error is Invalid for an invalid spec, and
+// Corrupt if the snapshot does not match it.
 func Restore(spec Spec, s *Snapshot) (*Range, error) {
 	if err := spec.Validate(); err != nil {
 		return nil, err
@@ -141,7 +141,8 @@ func (r *Range) ApplyDelta(s *Snapshot) error {
 		return err
 	}
 	r.version, r.applied, r.total = s.Version, s.Applied, s.Total
-	r.tallies, r.steps = slices.Clone(s.Tallies), nil
+	r.tallies = slices.Clone(s.Tallies)
+	r.steps = nil
 	if state := stateOf(r.parameters); state != nil {
 		return r.loadState(state, s)
 	}
@@ -216,30 +217,26 @@ func mismatch(what string, spec Spec, v param.Version, format string, args ...an
 	return param.Errorf(param.Corrupt, "range %d: the %s of version %d does not match this range: %w", spec.ID, what, v, err)
 }
 
-// ascending reports that the offsets are ascending and below n.
+// ascending reports whether the offsets are strictly ascending and below n.
 func ascending(offsets []uint32, n int) bool {
-	last := int64(-1)
-	for _, o := range offsets {
-		if int64(o) <= last {
-			return false
+	if !linalg.Ascending(offsets) { // which is fast, but also false from 2³⁰ on
+		for i := 1; i < len(offsets); i++ {
+			if offsets[i] <= offsets[i-1] {
+				return false
+			}
 		}
-		last = int64(o)
 	}
-	return last < int64(n)
+	return len(offsets) == 0 || int64(offsets[len(offsets)-1]) < int64(n)
 }
 
-// SetTerms raises the terms of all workers that have a lower one: a restored
-// range has to reject whoever was at work before. It is for a range that holds no
-// pulls yet.
+// SetTerms raises all terms to a floor, so that a restored range rejects earlier workers. It must hold no pulls yet.
 func (r *Range) SetTerms(floor param.Term) {
 	for w := range r.terms {
 		r.terms[w] = max(r.terms[w], floor)
 	}
 }
 
-// SetWeights sets the initial weights, one a key of the span, of a range at
-// version 0 that has taken no contribution; accumulators are zero. The error is
-// Invalid.
+// SetWeights sets the initial weights of all keys, before the first contribution. The error is Invalid.
 func (r *Range) SetWeights(w []float32) error {
 	if err := r.checkInitial(w, r.spec.Span.Len()); err != nil {
 		return err

@@ -228,3 +228,11 @@ func TestSetWeights(t *testing.T) {
 		t.Errorf("in the middle of a round: %v", err)
 	}
 }
+
+// TestAscendingLargeOffsets covers the offsets that the vector kernel cannot check.
+func TestAscendingLargeOffsets(t *testing.T) {
+	const large = 1 << 30
+	if !ascending([]uint32{1, large}, large+1) || ascending([]uint32{large, large}, large+1) || ascending([]uint32{large}, large) {
+		t.Error("wrong answer for an offset of 2³⁰")
+	}
+}

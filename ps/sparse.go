@@ -17,12 +17,12 @@ type sparseParameters struct {
 	adder           sparseAdder
 	pending         []*Push // not added up yet, in worker order
 	keys            int     // in pending
-	limit           int     // of keys in pending, beside those that have a sum
+	limit           int     // of keys in pending
 	counts          []uint32
-	now             columnList // the sum of those that are added up
+	now             columnList // the sum so far, without pending
 	spare           columnList
-	recorded        *columnList       // takes the sum while it is applied; nil if nobody wants it
-	expectedColumns int               // how many columns the next such sum will probably have at most
+	recorded        *columnList       // if not nil, apply copies the sum here
+	expectedColumns int               // the capacity for the next recorded sum
 	admission       *admissionTracker // nil: columns live for ever
 	deferred        *optim.DeferredL2 // the rule, if it is one
 	clocks          [2]float64        // of deferred: at the current version, and at the previous one
@@ -51,7 +51,7 @@ func newSparseParameters(l columnLayout, r rowStore, rule optim.Rule) *sparsePar
 type columnList struct {
 	offsets, counts []uint32
 	values          [][]float32 // by slot
-	borrowed        bool        // the memory is somebody else's: it is only read
+	borrowed        bool        // the memory is read-only
 }
 
 func newColumnList(slots int) columnList { return columnList{values: make([][]float32, slots)} }
@@ -66,8 +66,7 @@ func (l *columnList) reset() {
 	}
 }
 
-// append adds columns of a width with slot-major values, of which there may be more
-// slots than the list keeps.
+// append adds columns with slot-major values. It ignores the slots that the list does not have.
 func (l *columnList) append(offsets, counts []uint32, values []float32, width int) {
 	l.offsets, l.counts = append(l.offsets, offsets...), append(l.counts, counts...)
 	m := len(offsets) * width
@@ -76,17 +75,16 @@ func (l *columnList) append(offsets, counts []uint32, values []float32, width in
 	}
 }
 
-// add leaves contributions as they are until there are many: adding up several at
-// once is faster. What is added up is at least as much as the sum so far, so the
-// sum is not walked too often.
+// add defers the addition, since adding many contributions at once is faster. It waits until they are as large as the
+// sum so far, which amortizes the cost of merging with that.
 func (t *sparseParameters) add(p *Push) {
-	t.pending, t.keys = append(t.pending, p), t.keys+len(p.Offsets)*t.layout.width
+	t.pending = append(t.pending, p)
+	t.keys += len(p.Offsets) * t.layout.width
 	if t.keys > max(t.limit, len(t.now.offsets)*t.layout.width) {
 		t.sumPending()
 	}
 }
 
-// sumPending adds up what is pending.
 func (t *sparseParameters) sumPending() {
 	if len(t.now.offsets) == 0 { // one list is enough
 		t.now, t.spare = t.spare, t.now
@@ -97,9 +95,9 @@ func (t *sparseParameters) sumPending() {
 	t.close()
 }
 
-// sumSources returns what the sum is of, in the order of addition.
+// sumSources returns the addends in order.
 func (t *sparseParameters) sumSources() []sparseAddend {
-	t.sources = append(t.sources[:0], sparseAddend{offsets: t.now.offsets, counts: t.now.counts, values: slices.Clone(t.now.values)}) // which are cut off
+	t.sources = append(t.sources[:0], sparseAddend{offsets: t.now.offsets, counts: t.now.counts, values: slices.Clone(t.now.values)}) // the adder consumes them
 	for _, p := range t.pending {
 		s, m := sparseAddend{offsets: p.Offsets}, len(p.Offsets)*t.layout.width
 		for f := range t.rule.Pushed() {
@@ -110,7 +108,7 @@ func (t *sparseParameters) sumSources() []sparseAddend {
 	return t.sources
 }
 
-// close lets go of what is pending.
+// close releases the pending contributions.
 func (t *sparseParameters) close() {
 	for _, p := range t.pending {
 		p.Release()
@@ -134,7 +132,9 @@ func (t *sparseParameters) apply(round optim.RoundInfo, penalized int) {
 			t.recorded.append(p.offsets, p.counts, p.values, width)
 		}
 		size := len(p.offsets) * width * t.rule.Slots()
-		t.old, t.fresh, t.counts = resize(t.old, size), resize(t.fresh, size), countsByKey(t.counts, p.counts, width)
+		t.old = resize(t.old, size)
+		t.fresh = resize(t.fresh, size)
+		t.counts = countsByKey(t.counts, p.counts, width)
 		t.read(t.old, p.offsets)
 		t.last.append(p.offsets, nil, t.old, width)
 		round.Factors = t.factors.of(p.offsets)
@@ -160,7 +160,9 @@ func (t *sparseParameters) apply(round optim.RoundInfo, penalized int) {
 func (t *sparseParameters) restartClock() {
 	for some := range slices.Chunk(storedColumns(t.rowStore, t.layout.columns()), max(fetchColumns, readKeys/t.layout.width)) {
 		t.whole = resize(t.whole, len(some)*t.layout.width*t.rule.Slots())
-		if t.rowStore.read(t.whole, some); t.deferred.Restart(t.whole, t.clocks[0], t.factors.of(some)) {
+		t.rowStore.read(t.whole, some)
+		changed := t.deferred.Restart(t.whole, t.clocks[0], t.factors.of(some))
+		if changed {
 			t.rowStore.write(some, t.whole)
 			t.dirty.add(some)
 		}
@@ -168,19 +170,19 @@ func (t *sparseParameters) restartClock() {
 	t.clocks[0] = optim.ClockStart
 }
 
-// sumDuring returns the sum of a round, as sum does. It notes the parts of it while a function applies them, which copies
-// them once where sum and apply would do so three times.
+// sumDuring returns the same as sum, but records it while apply runs. That takes one copy instead of three.
 func (t *sparseParameters) sumDuring(apply func()) PartialSum {
 	noted, slot := newColumnList(t.rule.Pushed()), t.expectedColumns*t.layout.width
 	noted.offsets, noted.counts = make([]uint32, 0, t.expectedColumns), make([]uint32, 0, t.expectedColumns)
 	values := make([]float32, 0, slot*len(noted.values)+t.expectedColumns)
-	for f := range noted.values { // slots that outgrow their places go elsewhere, all of them at once
+	for f := range noted.values { // if the capacity is exceeded, append moves all slots at once
 		noted.values[f] = values[f*slot : f*slot : (f+1)*slot]
 	}
 	t.recorded = &noted
 	apply()
 	m := len(noted.offsets)
-	t.recorded, t.expectedColumns = nil, m+m/16
+	t.recorded = nil
+	t.expectedColumns = m + m/16
 	values = slices.Grow(values, m*t.layout.width*len(noted.values)+m)
 	for _, v := range noted.values {
 		values = append(values, v...)
@@ -188,8 +190,7 @@ func (t *sparseParameters) sumDuring(apply func()) PartialSum {
 	return PartialSum{Offsets: noted.offsets, Counts: noted.counts, Values: values}
 }
 
-// countBelow returns how many of the ascending offsets are below n: those of the columns
-// that are regularized, as a rule that does not see the others counts them.
+// countBelow returns how many of the ascending offsets are below n.
 func countBelow(offsets []uint32, n int) int {
 	m, _ := slices.BinarySearch(offsets, uint32(n))
 	return m
@@ -199,7 +200,7 @@ func (t *sparseParameters) read(dst []float32, offsets []uint32) {
 	t.readAged(dst, offsets, 0)
 }
 
-// readAged reads rows, and changes them as the rounds that did not touch them have, up to so many versions ago.
+// readAged reads rows, and applies the deferred penalty and expiry up to the current version minus ago.
 func (t *sparseParameters) readAged(dst []float32, offsets []uint32, ago int) {
 	switch m := len(offsets) * t.layout.width; {
 	case t.deferred == nil:
@@ -294,7 +295,7 @@ func (t *sparseParameters) undo() *UndoRecord {
 }
 
 func (t *sparseParameters) resume(sum *PartialSum, undo *UndoRecord) {
-	if m := len(sum.Offsets) * t.layout.width; m > 0 { // nothing is put into a list that is lent
+	if m := len(sum.Offsets) * t.layout.width; m > 0 { // an empty list must stay writable
 		t.now = columnList{offsets: sum.Offsets, counts: sum.Counts, borrowed: true}
 		for f := range t.rule.Pushed() {
 			t.now.values = append(t.now.values, sum.Values[f*m:(f+1)*m])

@@ -12,7 +12,7 @@ type ProgressReporter interface {
 	Progress(rows int64) optim.Progress
 }
 
-// Step is what a full-batch method has made of an epoch. It is only for display, so snapshots do not have it.
+// Step is the progress of a full-batch method in an epoch. It is only for display, so snapshots do not have it.
 type Step struct {
 	Known    bool // false for epochs from before the range was restored or moved
 	Accepted bool // the epoch's loss is that of a point which the method has accepted

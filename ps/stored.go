@@ -7,7 +7,7 @@ import (
 	"parley/internal/param"
 )
 
-// This file reads and sets the weights of a range in time and memory that follow the columns in use.
+// This file reads and sets weights in time and memory proportional to the columns in use.
 
 // Stored returns the offsets of some columns, ascending, such that Values is 0 for all others. That holds
 // only if the range is Wide or its weights begin at 0.
@@ -28,11 +28,11 @@ func storedColumns(rows rowStore, columns int) []uint32 {
 	return sequence(nil, 0, columns)
 }
 
-// Values returns the weights of some columns at the current version, by their offsets, which ascend. In a
-// Wide range, columns that are as they were drawn are 0. The error is Invalid.
+// Values returns the current weights of some columns, given by ascending offsets. In a Wide range, columns that still
+// have their random initial values are returned as 0. The error is Invalid.
 func (r *Range) Values(offsets []uint32) ([]float32, error) {
 	if !ascending(offsets, r.spec.Columns()) {
-		return nil, param.Errorf(param.Invalid, "range %d: columns are not ascending, or beyond the %d of %v", r.spec.ID, r.spec.Columns(), r.spec.Span)
+		return nil, r.spec.errorf(param.Invalid, "columns are not ascending, or beyond the %d of %v", r.spec.Columns(), r.spec.Span)
 	}
 	w := r.spec.Width
 	values := make([]float32, len(offsets)*w)
@@ -44,7 +44,8 @@ func (r *Range) Values(offsets []uint32) ([]float32, error) {
 	if r.spec.Wide && r.spec.Initial != nil && !r.spec.Dense {
 		drawn := make([]float32, w)
 		for i, o := range offsets {
-			if r.spec.draw(drawn, o*uint32(w)); sameBits(drawn, values[i*w:(i+1)*w]) {
+			r.spec.draw(drawn, o*uint32(w))
+			if sameBits(drawn, values[i*w:(i+1)*w]) {
 				clear(values[i*w : (i+1)*w])
 			}
 		}
@@ -61,7 +62,7 @@ func (r *Range) SetColumns(offsets []uint32, weights []float32) error {
 	rows := rowsOf(r.parameters)
 	switch {
 	case !ascending(offsets, r.spec.Columns()) || !sparse && rows == nil:
-		return param.Errorf(param.Invalid, "range %d: the initial weights of single columns do not fit it", r.spec.ID)
+		return r.spec.errorf(param.Invalid, "the initial weights of single columns do not fit it")
 	case sparse:
 		state.SetKeys(offsets, weights)
 		return nil
@@ -81,15 +82,15 @@ func (r *Range) SetColumns(offsets []uint32, weights []float32) error {
 	return nil
 }
 
-// checkInitial reports why weights cannot be the n initial ones.
+// checkInitial checks that n initial weights can be set.
 func (r *Range) checkInitial(w []float32, n int) error {
 	switch {
 	case r.applied > 0 || len(r.Missing()) < r.spec.Workers:
-		return param.Errorf(param.Invalid, "range %d: cannot set initial weights at version %d, after contributions have arrived", r.spec.ID, r.version)
+		return r.spec.errorf(param.Invalid, "cannot set initial weights at version %d, after contributions have arrived", r.version)
 	case len(w) != n:
-		return param.Errorf(param.Invalid, "range %d: %d initial weights for parameters %v", r.spec.ID, len(w), r.spec.Span)
+		return r.spec.errorf(param.Invalid, "%d initial weights for parameters %v", len(w), r.spec.Span)
 	case !linalg.Finite(w):
-		return param.Errorf(param.Invalid, "range %d: NaN or Inf in the initial weights", r.spec.ID)
+		return r.spec.errorf(param.Invalid, "NaN or Inf in the initial weights")
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ type windowRows struct {
 // batchScratch is memory that is needed only while a batch is built.
 type batchScratch struct {
 	builder batch.Builder
-	window  windowRows // where it is the batch
+	window  windowRows // used if a window is one batch
 }
 
 var batchScratches = sync.Pool{New: func() any { return new(batchScratch) }}
@@ -44,18 +44,20 @@ func newBatchSource(p *plan.Plan, shards ShardLoader, w param.Worker) *batchSour
 	return &batchSource{plan: p, shards: shards, worker: w, epoch: -1, cached: -1}
 }
 
-// batch fills dst with the batch of a round. It has no rows when the worker's
-// epoch has ended before other workers' has.
+// batch fills dst with the batch of a round. It is empty if the worker has fewer batches in the epoch than others.
 func (f *batchSource) batch(ctx context.Context, round param.Round, dst *batch.Block) error {
 	epoch, step := f.plan.Position(round)
 	if epoch != f.epoch {
-		f.epoch, f.windows, f.cached = epoch, f.plan.Stream(epoch, f.worker), -1
+		f.epoch = epoch
+		f.windows = f.plan.Stream(epoch, f.worker)
+		f.cached = -1
 	}
 	scratch := batchScratches.Get().(*batchScratch)
 	defer batchScratches.Put(scratch)
 	rows := &f.rows
 	if f.plan.WindowIsBatch() {
-		rows, f.cached = &scratch.window, -1
+		rows = &scratch.window
+		f.cached = -1
 	}
 	bias := uint32(f.plan.Train.Columns)
 	dst.Reset()
@@ -79,8 +81,7 @@ func (f *batchSource) batch(ctx context.Context, round param.Round, dst *batch.B
 	return nil
 }
 
-// eachWindow calls each for the windows that a step's batch has rows of, with the part
-// of a window's rows that it has.
+// eachWindow calls each with every window that overlaps a step's batch, and with the rows of the overlap.
 func (f *batchSource) eachWindow(step int64, each func(n int, from, to int64) error) error {
 	if f.plan.WindowIsBatch() && len(f.windows) > 0 {
 		return each(int(step), 0, f.windows[step].Rows)
@@ -101,13 +102,14 @@ func (f *batchSource) eachWindow(step int64, each func(n int, from, to int64) er
 	return nil
 }
 
-// load puts window n into dst, unless it is there.
+// load reads window n into dst, unless it is cached.
 func (f *batchSource) load(ctx context.Context, n int, dst *windowRows) error {
 	if n == f.cached {
 		return nil
 	}
 	window := f.windows[n]
-	f.cached, dst.parts = -1, dst.parts[:0]
+	f.cached = -1
+	dst.parts = dst.parts[:0]
 	for i, id := range window.Shards {
 		if i == len(dst.memory) {
 			dst.memory = append(dst.memory, new(batch.RowBuffer))
@@ -118,7 +120,8 @@ func (f *batchSource) load(ctx context.Context, n int, dst *windowRows) error {
 		}
 		dst.parts = append(dst.parts, rows)
 	}
-	f.cached, dst.order = n, f.plan.Order(f.epoch, f.worker, n, window, dst.parts)
+	f.cached = n
+	dst.order = f.plan.Order(f.epoch, f.worker, n, window, dst.parts)
 	if f.plan.Job.IsStream() { // whose shards lack their bad rows
 		dst.order = slices.DeleteFunc(dst.order, func(r batch.Row) bool { return int(r.Row) >= dst.parts[r.Part].Rows() })
 	}

@@ -70,7 +70,8 @@ func (p *blockPool) release(l *blockLease) {
 	defer p.mu.Unlock()
 	list := &p.mu.waiting
 	if l.block != nil {
-		list, p.mu.free = &p.mu.held, append(p.mu.free, l.block)
+		list = &p.mu.held
+		p.mu.free = append(p.mu.free, l.block)
 	}
 	*list = slices.DeleteFunc(*list, func(x *blockLease) bool { return x == l })
 	p.grantLocked()
@@ -87,7 +88,8 @@ func (p *blockPool) grantLocked() {
 		} else {
 			l.block = new(batch.Block)
 		}
-		p.mu.waiting, p.mu.held = slices.Delete(p.mu.waiting, 0, 1), insertLease(p.mu.held, l)
+		p.mu.waiting = slices.Delete(p.mu.waiting, 0, 1)
+		p.mu.held = insertLease(p.mu.held, l)
 		close(l.granted)
 	}
 }

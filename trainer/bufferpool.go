@@ -22,9 +22,9 @@ func (b *BufferPool[T]) Get(n int) []T {
 		}
 	}
 	if last := len(b.free) - 1; last >= 0 {
-		b.free = b.free[:last] // what is asked for has grown
+		b.free = b.free[:last] // requests have outgrown it
 	}
-	return make([]T, n, n+n/16) // what is asked for is often about as much
+	return make([]T, n, n+n/16) // the next request is often slightly larger
 }
 
 // Put returns a buffer to the pool.

@@ -27,9 +27,9 @@ type columnGroups struct {
 }
 
 const (
-	// sampledShards are looked at to find out which columns come together.
+	// sampledShards is the size of the sample that shows which columns occur together.
 	sampledShards = 16
-	// largeField is the number of columns from which on a field is not put together with others.
+	// A field of largeField columns or more gets a group of its own.
 	largeField = 64
 	// maxGroupNonzeros is how many nonzeros a row may have in a group of small fields, on average.
 	maxGroupNonzeros = 4
@@ -50,7 +50,7 @@ func (f *lazyColumnGroups) find(ctx context.Context, h *Host) (err error) {
 	return err
 }
 
-// findGroups looks at some of the rows.
+// findGroups derives the groups from a sample of the rows.
 func findGroups(ctx context.Context, p *plan.Plan, data ShardLoader) (*columnGroups, error) {
 	var together []adjacentColumns
 	columns := map[uint32]int{} // how many rows have each
@@ -71,27 +71,22 @@ func findGroups(ctx context.Context, p *plan.Plan, data ShardLoader) (*columnGro
 		}
 		rows += some.Rows()
 	}
-	g := &columnGroups{starts: startsOf(p.Train.Fields)}
+	g := new(columnGroups)
+	for _, f := range p.Train.Fields {
+		g.starts = append(g.starts, f.First)
+	}
 	if g.starts == nil {
 		g.starts = splitIntoRuns(together)
 	}
-	counts := make([]int, len(g.starts))
+	nonzeros := make([]float64, len(g.starts)) // per row
 	for c, n := range columns {
-		counts[g.run(c)] += n
+		nonzeros[g.run(c)] += float64(n) // exact, so the order does not matter
 	}
-	nonzeros := make([]float64, len(counts)) // a row
-	for i, n := range counts {
-		nonzeros[i] = float64(n) / float64(max(1, rows))
+	for i := range nonzeros {
+		nonzeros[i] /= float64(max(1, rows))
 	}
 	g.assignGroups(nonzeros, uint32(p.Train.Columns))
 	return g, nil
-}
-
-func startsOf(fields []batch.Field) (starts []uint32) {
-	for _, f := range fields {
-		starts = append(starts, f.First)
-	}
-	return starts
 }
 
 // adjacentColumns is two neighbouring columns of a row.
@@ -118,7 +113,7 @@ func (g *columnGroups) run(column uint32) int {
 	return i
 }
 
-// end returns the column behind a run.
+// end returns the first column after a run.
 func (g *columnGroups) end(run int, columns uint32) uint32 {
 	if run+1 < len(g.starts) {
 		return g.starts[run+1]
@@ -126,7 +121,7 @@ func (g *columnGroups) end(run int, columns uint32) uint32 {
 	return columns
 }
 
-// selectionIndex returns which choice a pair of rounds has.
+// selectionIndex returns the index into selections for a pass.
 func (g *columnGroups) selectionIndex(number int) int {
 	switch {
 	case number == 0:
@@ -137,7 +132,7 @@ func (g *columnGroups) selectionIndex(number int) int {
 	return number % (1 + g.count)
 }
 
-// assignGroups puts runs into groups. Rows have so many nonzeros in each.
+// assignGroups puts runs into groups, given their mean nonzeros per row.
 func (g *columnGroups) assignGroups(nonzeros []float64, columns uint32) {
 	most := float64(maxGroupNonzeros)
 	for limit := uint32(largeField); ; limit, most = limit*2, most*2 {
@@ -156,7 +151,8 @@ func (g *columnGroups) assignGroups(nonzeros []float64, columns uint32) {
 				shared, in = g.count, 0
 				g.count++
 			}
-			g.of, in = append(g.of, shared), in+n
+			g.of = append(g.of, shared)
+			in += n
 		}
 		if g.count <= param.MostGroups {
 			return
@@ -167,14 +163,13 @@ func (g *columnGroups) assignGroups(nonzeros []float64, columns uint32) {
 // columnSelection is the columns that one round of the Gibbs sampler updates.
 type columnSelection struct {
 	partition *ColumnPartition // their keys
-	// places are those that the columns have among them, by the column's place among all that
-	// workers go over; the bias comes last. Other columns have none.
+	// places maps each column of the host's rows, and then the bias, to its position in the selection or to NoPlace.
 	places []uint32
 }
 
-// selections returns what the rounds of a sweep change: the bias, and then each group. The rows
-// have the given columns; nil stands for all n of the data. The last choice is for the very
-// first round: it is the bias too, but has the keys of all columns, so that servers know them.
+// selections returns the columns of each pass of a sweep: the bias, and then each group. columns are those of the
+// host's rows, or nil for all n. A last selection is for the first pass: it updates the bias, but lists all columns so
+// that the servers allocate them.
 func (g *columnGroups) selections(ranges *Partitioner, columns []uint32, n uint32, width int) []columnSelection {
 	lists := make([][]uint32, 2+g.count)
 	all, first := make([]columnSelection, len(lists)), 1+g.count
@@ -194,22 +189,17 @@ func (g *columnGroups) selections(ranges *Partitioner, columns []uint32, n uint3
 		all[group].places[i] = uint32(len(lists[group]))
 		lists[group], lists[first] = append(lists[group], column), append(lists[first], column)
 	}
-	for _, i := range []int{0, first} {
-		all[i].places[present] = uint32(len(lists[i]))
-		lists[i] = append(lists[i], n)
-	}
-	if g.withBias >= 0 {
-		i := 1 + g.withBias
-		all[i].places[present] = uint32(len(lists[i]))
-		lists[i] = append(lists[i], n)
-	}
-	for i, list := range lists {
-		all[i].partition = ranges.Keys(list, width)
+	for i := range all {
+		if i == 0 || i == first || i == 1+g.withBias {
+			all[i].places[present] = uint32(len(lists[i]))
+			lists[i] = append(lists[i], n)
+		}
+		all[i].partition = ranges.Keys(lists[i], width)
 	}
 	return all
 }
 
-// addSquares adds what the first round says of the values of all columns.
+// addSquares adds the squares and the count of each column's values, which the first pass reports.
 func addSquares(rows *batch.CSR, keep func(i int) bool, sums []float64, width, stride int) {
 	columns := uint32(stride/width - 1) // the last is that of the bias
 	for i := range rows.Rows() {

@@ -25,17 +25,18 @@ type fullBatchDriver struct {
 type pendingMember struct {
 	member GroupMember
 	run    *activeWorker
-	ready  chan error // of its preparation; holds one
+	ready  chan error // buffered: the result of Prepare
 }
 
 // joinLocked makes a worker a member of the host's group, and begins one if there is none.
 func (h *Host) joinLocked(m GroupMember, r *activeWorker) {
-	t := h.mu.together
+	t := h.mu.driver
 	if t == nil {
-		t = &fullBatchDriver{host: h, group: NewFullBatchGroup(h.config.Plan.Job.Run.Workers, h.ranges, h.config.Pulled), runs: map[param.Worker]*activeWorker{},
+		t = &fullBatchDriver{host: h, group: NewFullBatchGroup(h.config.Plan.Job.Run.Workers, h.ranges, h.config.Pulled),
+			runs:    map[param.Worker]*activeWorker{},
 			replies: make(chan exchange.Reply, 2*len(h.config.Plan.Ranges)), wakeup: make(chan struct{}, 1)}
 		t.method = sync.OnceValue(func() FullBatch { return h.config.FullBatch(h) })
-		h.mu.together = t
+		h.mu.driver = t
 		ctx, cancel := context.WithCancel(context.WithoutCancel(r.ctx)) // members have their own
 		h.group.Go(func() { defer cancel(); t.work(ctx) })
 	}
@@ -45,7 +46,7 @@ func (h *Host) joinLocked(m GroupMember, r *activeWorker) {
 	h.group.Go(func() {
 		err := h.group.Do(func() error { return t.method().Prepare(r) })
 		r.clock.lap(reading)
-		j.ready <- err // from here on the group has the run
+		j.ready <- err // the driver now owns r
 	})
 	context.AfterFunc(r.ctx, t.wake)
 	t.wake()
@@ -101,7 +102,7 @@ func (t *fullBatchDriver) updateMembers() bool {
 	return true
 }
 
-// join takes in who joins, until nobody does. It returns false when nobody is there.
+// join adds all pending members. It returns false if the group is empty, and then detaches the driver from the host.
 func (t *fullBatchDriver) join() bool {
 	h := t.host
 	for {
@@ -111,7 +112,7 @@ func (t *fullBatchDriver) join() bool {
 		if len(joins) == 0 {
 			defer h.mu.Unlock()
 			if t.group.Empty() {
-				h.mu.together = nil
+				h.mu.driver = nil
 			}
 			return !t.group.Empty()
 		}
@@ -127,7 +128,7 @@ func (t *fullBatchDriver) join() bool {
 	}
 }
 
-// end reports what became of a member.
+// end removes a member and reports its outcome.
 func (t *fullBatchDriver) end(m *GroupMember, o Outcome) {
 	r := t.runs[m.ID]
 	t.group.Drop(m.ID)
@@ -141,7 +142,7 @@ func (t *fullBatchDriver) end(m *GroupMember, o Outcome) {
 func (t *fullBatchDriver) pull(ctx context.Context) bool {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	t.send(ctx, t.group.Begin(func(round param.Round, last bool) *ColumnPartition {
+	pulls := t.group.Begin(func(round param.Round, last bool) *ColumnPartition {
 		if last {
 			return t.host.ranges.None()
 		}
@@ -150,7 +151,8 @@ func (t *fullBatchDriver) pull(ctx context.Context) bool {
 			return t.host.ranges.None()
 		}
 		return keys
-	}))
+	})
+	t.host.send(ctx, pulls, t.replies)
 	present, _ := t.group.Present()
 	if err := t.host.memory.failure(); err != nil {
 		for _, m := range present {
@@ -170,7 +172,7 @@ func (t *fullBatchDriver) pull(ctx context.Context) bool {
 			for _, m := range present {
 				t.runs[m.ID].clock.lap(t.group.awaits())
 			}
-			if complete, again := t.handle(r); complete || again {
+			if complete, changed := t.handle(r); complete || changed {
 				return complete
 			}
 		case <-t.wakeup:
@@ -179,23 +181,22 @@ func (t *fullBatchDriver) pull(ctx context.Context) bool {
 	}
 }
 
-// handle takes a reply: complete says that all of the round's pulls are answered, again
-// that the group is another one now.
-func (t *fullBatchDriver) handle(r exchange.Reply) (complete, again bool) {
+// handle takes a reply. It reports whether the round's pulls are complete, and whether the group has changed.
+func (t *fullBatchDriver) handle(r exchange.Reply) (complete, changed bool) {
 	err := r.Err
 	if err == nil && !r.Request.Push {
 		err = t.host.checkPullLength(&r)
 	}
 	switch {
 	case err != nil:
-		failed, again := t.group.Rejected(r.Request)
+		failed, changed := t.group.Rejected(r.Request)
 		if failed != nil {
 			if param.KindOf(err) == param.Diverged {
 				err = t.host.diverged(failed.ID, r.Request.Round, "")
 			}
 			t.end(failed, Outcome{Err: err})
 		}
-		return false, again
+		return false, changed
 	case r.Request.Push:
 		t.group.Pushed(r.Request)
 		return false, t.group.HasLeavers()
@@ -207,17 +208,8 @@ func (t *fullBatchDriver) handle(r exchange.Reply) (complete, again bool) {
 	return complete, false
 }
 
-func (t *fullBatchDriver) send(ctx context.Context, requests []*exchange.Request) {
-	t.host.config.Servers.Send(ctx, requests, func(r exchange.Reply) {
-		select {
-		case t.replies <- r:
-		case <-ctx.Done():
-		}
-	})
-}
-
-// contribute has the members that are present compute, as many at a time as there are
-// cores, and pushes the sum. If one fails the others do the round again without it.
+// contribute computes the members' contributions on all cores, and pushes their sum. If one fails, the others repeat
+// the round without it.
 func (t *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember) {
 	var sum sync.Mutex
 	group := panics.NewGroup()
@@ -251,7 +243,7 @@ func (t *fullBatchDriver) contribute(ctx context.Context, present []*GroupMember
 		}
 		return
 	}
-	t.send(ctx, t.group.Push())
+	t.host.send(ctx, t.group.Push(), t.replies)
 	for _, m := range present {
 		t.runs[m.ID].clock.rounds.Add(1)
 		t.runs[m.ID].clock.lap(pushing)

@@ -22,9 +22,9 @@ type FullBatchGroup struct {
 	pulled   int
 	members  []*GroupMember // by ID
 	present  []*GroupMember // that are in the round, by ID
-	front    *Worker        // pulls
+	front    *Worker        // pulls for all members
 	sum      *param.TreeSum[*Contribution]
-	unmerged []*Contribution     // of members by themselves
+	unmerged []*Contribution     // finished sums, and contributions of members that push alone
 	pushes   []*exchange.Request // not acknowledged
 }
 
@@ -32,7 +32,7 @@ type FullBatchGroup struct {
 type GroupMember struct {
 	ID     param.Worker
 	Term   param.Term
-	Round  param.Round // that it does next
+	Round  param.Round // its next round
 	Until  param.Round // it ends before this one
 	Leaves bool        // at the next boundary
 	alone  bool        // its team's contribution to the round was rejected
@@ -40,16 +40,16 @@ type GroupMember struct {
 
 // Contribution is what a team gives to a round.
 type Contribution struct {
-	Parts     [][]float32 // by range: numbers, and behind them words
-	Scalars   int         // float64s that are words
+	Parts     [][]float32 // by range: float32s, followed by scalars
+	Scalars   int         // the number of float64s at the end of each part (linalg.AppendWords)
 	Rows      int64
 	Loss      float64
-	Pool      *BufferPool[float32] // gets Parts back that were added to others; may be nil
+	Pool      *BufferPool[float32] // recycles the Parts that were added to others; may be nil
 	partition *ColumnPartition     // the keys of the parts; nil: those of the round
 	team      param.WorkerTeam
 }
 
-// join adds the contribution of a sibling, of which one may have no parts.
+// join adds the contribution of the sibling team. Either may have empty parts.
 func (c *Contribution) join(right *Contribution) *Contribution {
 	for i, x := range right.Parts {
 		switch {
@@ -62,17 +62,18 @@ func (c *Contribution) join(right *Contribution) *Contribution {
 			}
 		}
 	}
-	c.Rows, c.Loss, c.team = c.Rows+right.Rows, c.Loss+right.Loss, c.team.Join(right.team)
+	c.Rows += right.Rows
+	c.Loss += right.Loss
+	c.team = c.team.Join(right.team)
 	return c
 }
 
-// NewFullBatchGroup returns a group without members, of a job of so many workers; pulled is the
-// floats per parameter of pulls.
+// NewFullBatchGroup returns an empty group. workers is the job's total, and pulled the floats per pulled parameter.
 func NewFullBatchGroup(workers int, ranges *Partitioner, pulled int) *FullBatchGroup {
 	return &FullBatchGroup{ranges: ranges, workers: workers, pulled: pulled, front: NewWorker(0, 0, 0, ranges, pulled)}
 }
 
-// Join adds a member, in place of one of the same ID. The round is to begin anew.
+// Join adds a member, or replaces the one with its ID. The caller must then restart the round with Begin.
 func (c *FullBatchGroup) Join(m GroupMember) {
 	c.Drop(m.ID)
 	c.members = append(c.members, &m)
@@ -89,7 +90,7 @@ func (c *FullBatchGroup) Member(id param.Worker) *GroupMember {
 	return nil
 }
 
-// Drop removes a member. The round is to begin anew.
+// Drop removes a member. The caller must then restart the round with Begin.
 func (c *FullBatchGroup) Drop(id param.Worker) {
 	c.members = slices.DeleteFunc(c.members, func(m *GroupMember) bool { return m.ID == id })
 }
@@ -116,9 +117,8 @@ func (c *FullBatchGroup) leaves(m *GroupMember) bool {
 	return m.Leaves && !slices.ContainsFunc(c.pushes, func(r *exchange.Request) bool { return r.From(m.ID) })
 }
 
-// Begin begins the round of those who are furthest behind and returns its pulls, of
-// the columns that keys tells; none, when everybody is about to leave. What was open
-// of a round that had begun before is void, but for its pushes.
+// Begin starts the round of the members that are furthest behind, and returns its pulls, or none if all members are
+// leaving. It abandons a round in progress, except for its pushes.
 func (c *FullBatchGroup) Begin(keys func(round param.Round, last bool) *ColumnPartition) []*exchange.Request {
 	c.present = c.present[:0]
 	for _, m := range c.members {
@@ -131,7 +131,8 @@ func (c *FullBatchGroup) Begin(keys func(round param.Round, last bool) *ColumnPa
 	if len(c.present) == 0 {
 		return nil
 	}
-	c.sum, c.unmerged = param.NewTreeSum[*Contribution](c.workers), nil
+	c.sum = param.NewTreeSum[*Contribution](c.workers)
+	c.unmerged = nil
 	first := c.present[0]
 	c.front.ID, c.front.Term, c.front.round = first.ID, first.Term, first.Round
 	return c.front.Pull(keys(first.Round, first.ended()))
@@ -139,18 +140,16 @@ func (c *FullBatchGroup) Begin(keys func(round param.Round, last bool) *ColumnPa
 
 func (m *GroupMember) ended() bool { return m.Round >= m.Until }
 
-// Present returns the members that are in the round; ended says that there is none
-// for them any more.
+// Present returns the members in the round, and whether they have reached the end of their assignments.
 func (c *FullBatchGroup) Present() (members []*GroupMember, ended bool) {
 	return c.present, len(c.present) > 0 && c.present[0].ended()
 }
 
-// Front has what was pulled.
+// Front returns the worker that holds the pulled values.
 func (c *FullBatchGroup) Front() *Worker { return c.front }
 
-// Pulled takes a range's response and reports whether with it all have answered: the
-// contributions to the rounds before have been applied then, whatever became of their
-// acknowledgements.
+// Pulled takes a range's response, and reports whether all ranges have responded. That also acknowledges all pushes of
+// earlier rounds.
 func (c *FullBatchGroup) Pulled(r *exchange.Request, values []float32) (complete bool) {
 	if len(c.present) == 0 || c.front.pulls[r.Range] != r {
 		return false
@@ -163,13 +162,12 @@ func (c *FullBatchGroup) Pulled(r *exchange.Request, values []float32) (complete
 	return true
 }
 
-// Contribution returns what a member may Add to the round that was pulled: change has
-// slot-major values of its keys, and scalars go to every range.
+// Contribution divides slot-major values of the round's keys among the ranges, and appends scalars to each part.
 func (c *FullBatchGroup) Contribution(change []float32, scalars []float64) *Contribution {
 	return &Contribution{Parts: c.front.partition.parts(nil, change, scalars), Scalars: len(scalars)}
 }
 
-// Add takes what a member that is present contributes to the round.
+// Add takes the contribution of a member in the round.
 func (c *FullBatchGroup) Add(m *GroupMember, x *Contribution) {
 	x.team = param.WorkerTeam{First: m.ID, Size: 1}
 	if m.alone {
@@ -210,27 +208,29 @@ func (c *FullBatchGroup) Pushed(r *exchange.Request) {
 	c.pushes = slices.DeleteFunc(c.pushes, func(p *exchange.Request) bool { return p == r })
 }
 
-// Rejected takes a range's rejection, of which nothing is to be done if again is false.
-// Else the round is to begin anew: without the member that failed, if one has, or with
-// a team that is none any more.
+// Rejected takes a range's rejection. If again is true the caller must restart the round: either a member has failed
+// and was dropped, or a team was split up.
 func (c *FullBatchGroup) Rejected(r *exchange.Request) (failed *GroupMember, again bool) {
 	if r.Push && !slices.Contains(c.pushes, r) || !r.Push && c.front.pulls[r.Range] != r {
 		return nil, false
 	}
 	if len(r.Others) == 0 {
-		if failed = c.Member(r.Worker); failed == nil || failed.Term != r.Term {
+		failed = c.Member(r.Worker)
+		if failed == nil || failed.Term != r.Term {
 			c.Pushed(r)
 			return nil, false
 		}
 		c.Drop(r.Worker)
 		return failed, true
 	}
-	c.pushes = slices.DeleteFunc(c.pushes, func(p *exchange.Request) bool { // to other ranges; those of the same workers under later terms go on
+	c.pushes = slices.DeleteFunc(c.pushes, func(p *exchange.Request) bool { // the team's pushes to all ranges
 		return p.Worker == r.Worker && p.Round == r.Round && p.Term == r.Term && slices.Equal(p.Others, r.Others)
 	})
 	for i, term := range append([]param.Term{r.Term}, r.Others...) {
 		if m := c.Member(r.Worker + param.Worker(i)); m != nil && m.Term == term {
-			m.Round, m.alone, again = r.Round, true, true
+			m.Round = r.Round
+			m.alone = true
+			again = true
 		}
 	}
 	return nil, again

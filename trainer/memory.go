@@ -43,7 +43,8 @@ func (b *memoryBudget) requireRound(bytes, keys int64, purpose, advice string) (
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.err == nil && bytes > b.round {
-		b.err, b.round = b.require(bytes-b.round, fmt.Sprintf(purpose, keys), advice), bytes
+		b.err = b.require(bytes-b.round, fmt.Sprintf(purpose, keys), advice)
+		b.round = bytes
 	}
 	return b.round, b.err
 }
@@ -56,7 +57,7 @@ func (b *memoryBudget) failure() error {
 }
 
 const (
-	// batchCopies is how often a trainer has the floats of a batch: as they arrive, as the model's state, and as they are pushed.
+	// batchCopies counts the copies of a batch's parameters: the responses, the model's state and the pushes.
 	batchCopies = 3
 	// batchBytesPerCore is what the batches of a core may take together.
 	batchBytesPerCore = 96 << 20

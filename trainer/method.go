@@ -31,7 +31,7 @@ type Assignment interface {
 	Worker() param.Worker
 	// Context ends with the assignment.
 	Context() context.Context
-	// Load returns a shard of the training data, as Shards.Load does.
+	// Load returns a shard of the training data, as ShardLoader.Load does.
 	Load(id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error)
 	// Compute runs a computation.
 	Compute(f func())

@@ -106,8 +106,7 @@ func (s *minibatchLoop) round(ctx context.Context, block *batch.Block) (stopped 
 	return false, nil
 }
 
-// clip scales a gradient of so many rows down to where its mean has the norm most,
-// unless that is 0 or the norm is less. What is not finite stays.
+// clip limits the norm of the mean gradient to most, unless that is 0. It leaves a gradient with NaN or Inf unchanged.
 func clip(gradient []float32, rows int, most float64) {
 	if most == 0 {
 		return
@@ -123,11 +122,11 @@ func (h *Host) diverged(w param.Worker, round param.Round, where string) error {
 	if !h.config.Plan.Job.IsStream() {
 		rows = newBatchSource(h.config.Plan, nil, w).provenance(round)
 	}
-	return param.Errorf(param.Diverged, "NaN or Inf in the contribution to round %d%s (%s): the model has diverged: lower optimizer.rate or scale the features%s", round, where, rows, h.config.Plan.Train.Far())
+	return param.Errorf(param.Diverged, "NaN or Inf in the contribution to round %d%s (%s): the model has diverged: lower optimizer.rate or scale the features%s",
+		round, where, rows, h.config.Plan.Train.Far())
 }
 
-// partitionOf returns what a round of a block needs. The column of the bias stands for the
-// tail in models with layers, which is in a dense range.
+// partitionOf returns the columns that a block needs. In a network the bias column stands for the dense tail.
 func (s *minibatchLoop) partitionOf(block *batch.Block) *ColumnPartition {
 	if _, stops := s.host.config.Model.(SelfStopper); block.Rows() == 0 && !stops {
 		return s.host.ranges.None()
@@ -137,31 +136,21 @@ func (s *minibatchLoop) partitionOf(block *batch.Block) *ColumnPartition {
 
 // pull waits until the state of the keys has come from all ranges.
 func (s *minibatchLoop) pull(ctx context.Context, keys *ColumnPartition) error {
-	s.send(ctx, s.worker.Pull(keys))
+	s.host.send(ctx, s.worker.Pull(keys), s.replies)
 	s.run.waiting.Store(true)
 	defer s.run.waiting.Store(false)
 	return s.await(ctx, s.worker.Complete)
 }
 
-// push sends a contribution, which was computed until now.
+// push sends a contribution, and ends the timing of its computation.
 func (s *minibatchLoop) push(ctx context.Context, requests []*exchange.Request) {
 	s.run.clock.lap(computing)
 	s.run.clock.rounds.Add(1)
-	s.send(ctx, requests)
+	s.host.send(ctx, requests, s.replies)
 	s.run.clock.lap(pushing)
 }
 
-func (s *minibatchLoop) send(ctx context.Context, requests []*exchange.Request) {
-	s.host.config.Servers.Send(ctx, requests, func(r exchange.Reply) {
-		select {
-		case s.replies <- r:
-		case <-ctx.Done():
-		}
-	})
-}
-
-// await handles replies until the condition holds. It ends with the worker's
-// context: the assignment is what owns the wait.
+// await handles replies until the condition holds or the assignment ends.
 func (s *minibatchLoop) await(ctx context.Context, until func() bool) error {
 	for !until() {
 		select {
@@ -184,7 +173,8 @@ func (h *Host) checkPullLength(r *exchange.Reply) error {
 	if more == 0 || more > 0 && h.config.Plan.Job.Method().FullBatch() {
 		return nil
 	}
-	return param.Errorf(param.Invalid, "range %d: a pull of %d columns with %d floats per parameter returned %d values", r.Request.Range, len(r.Request.Offsets), h.config.Pulled, len(r.Values))
+	return param.Errorf(param.Invalid, "range %d: a pull of %d columns with %d floats per parameter returned %d values",
+		r.Request.Range, len(r.Request.Offsets), h.config.Pulled, len(r.Values))
 }
 
 func (s *minibatchLoop) handle(r exchange.Reply) error {

@@ -24,7 +24,7 @@ type optimizerWorkers struct {
 	number     int               // of the pair of rounds
 	state      []float32         // of the keys, slot-major
 	task       param.FullBatchTask
-	part       int                 // of the rows, that the task is without, or for
+	part       int                 // the fold that the task holds out or validates on
 	loss       float64             // of all rows at the last trial point
 	totals     []float64           // over all keys
 	sums       BufferPool[float64] // of zeros
@@ -37,9 +37,11 @@ func NewOptimizerWorkers(h *Host, terms int) FullBatch {
 }
 
 func (p *optimizerWorkers) Keys(round param.Round) *ColumnPartition {
-	p.gathers, p.partition, p.number = round%2 == 0, p.none, int(round/2)
+	p.gathers = round%2 == 0
+	p.partition = p.none
+	p.number = int(round / 2)
 	if p.gathers {
-		if all, news := p.rows.partition(); news {
+		if all, changed := p.rows.partition(); changed {
 			p.all, p.selections = all, nil
 		}
 		p.partition = p.all
@@ -47,7 +49,7 @@ func (p *optimizerWorkers) Keys(round param.Round) *ColumnPartition {
 	return p.partition
 }
 
-// Read adds up what the ranges have answered behind the keys.
+// Read decodes the task, and adds up the ranges' partial sums.
 func (p *optimizerWorkers) Read(front *Worker) (over bool, err error) {
 	p.state = front.State()
 	sum := linalg.NewTreeSum(p.terms)
@@ -87,7 +89,7 @@ func (p *optimizerWorkers) smooth(stage int) {
 	}
 }
 
-// addOffsets adds the null model to the point that the task is at.
+// addOffsets adds the null model to the point at which the task is evaluated.
 func (p *optimizerWorkers) addOffsets() {
 	d := len(p.state) / p.host.config.Pulled
 	point := p.state[:d]
@@ -106,7 +108,7 @@ func (p *optimizerWorkers) Prepare(a Assignment) error {
 	return p.rows.read(a)
 }
 
-// selection returns which columns the round changes, nil for a task that is of all.
+// selection returns the columns that the round updates, or nil for all.
 func (p *optimizerWorkers) selection() *columnSelection {
 	if p.task.Block() == 0 {
 		return nil
@@ -118,7 +120,7 @@ func (p *optimizerWorkers) Contribute(a Assignment) (*Contribution, error) {
 	switch {
 	case p.gathers:
 		return p.learn(a)
-	case a.Worker() == 0: // the totals are everybody's: one worker brings them
+	case a.Worker() == 0: // all workers know the totals, so only one pushes them
 		return &Contribution{Parts: p.partition.parts(nil, nil, p.totals), Scalars: len(p.totals)}, nil
 	}
 	return &Contribution{Parts: p.partition.parts(nil, nil, nil)}, nil
@@ -132,16 +134,15 @@ const (
 	maxGradientNorm = math.MaxFloat32 / (1 << 20)
 )
 
-// learn returns what the method asks for of the worker's rows. Where it is beyond what
-// float32s can sum up, or the loss is, the contribution is a loss that no method takes for
-// a better one, so that it tries a point nearer by.
+// learn is a pass over a worker's rows for the current task.
 func (p *optimizerWorkers) learn(a Assignment) (*Contribution, error) {
-	d, cut, choice := len(p.state)/p.host.config.Pulled, p.partition, p.selection()
-	if choice != nil {
-		cut = choice.partition
+	d, cut, selection := len(p.state)/p.host.config.Pulled, p.partition, p.selection()
+	if selection != nil {
+		cut = selection.partition
 	}
 	sums := p.sums.Get(cut.keys() * p.task.Pushed(d))
-	c, loss, weight := &Contribution{Scalars: 2, partition: cut}, 0.0, 0.0
+	c := &Contribution{Scalars: 2, partition: cut}
+	var loss, weight float64
 	own := p.rows.of(a.Worker())
 	if p.task != param.Product {
 		own.invalidateCurvatures()
@@ -153,45 +154,42 @@ func (p *optimizerWorkers) learn(a Assignment) (*Contribution, error) {
 		}
 		a.Compute(func() {
 			keep := p.rowFilter(data)
-			var n int64
-			var l float64
-			if model, ok := p.host.config.Model.(HessianMultiplier); ok && p.task == param.Product {
-				n = model.Product(data, keep, own.curvaturesAt(model, i, data, p.state[d:]), p.state[:d], sums)
-			} else if choice != nil {
-				n, l = p.host.config.Model.(BlockAccumulator).AccumulateBlocks(data, keep, p.state[:d], choice.places, sums)
-				if p.number == 0 {
-					addSquares(data, keep, sums, p.task.Block(), cut.keys())
-				}
-			} else {
-				n, l = p.accumulate(data, keep, own, i, sums, d)
-			}
-			loss, weight = loss+l, weight+weightOf(data.Weights, n, keep)
-			if p.part > 0 { // the others were passed over too, and each row counts once
+			n, l := p.accumulate(data, keep, own, i, sums, d)
+			loss += l
+			weight += weightOf(data.Weights, n, keep)
+			if p.part > 0 { // the tally counts the rows of all folds
 				n = count(data.Rows(), p.host.rowFilter(plan.SetTrain, data))
 			}
 			c.Rows += n
 		})
 	}
+	return p.finish(a.Worker(), c, sums, loss, weight)
+}
+
+// finish rounds the sums of a pass into a contribution. If they overflow, it reports OverflowLoss, on which the
+// optimizer backtracks.
+func (p *optimizerWorkers) finish(w param.Worker, c *Contribution, sums []float64, loss, weight float64) (*Contribution, error) {
+	d, selection := len(p.state)/p.host.config.Pulled, p.selection()
 	if p.task == param.Hessian {
 		mirror(sums[d:], d)
 	} else if each := p.task.KeysPerWeight(); each > 0 {
 		mirror(sums[d/each:], d/each)
 	}
-	if choice != nil {
+	if selection != nil {
 		weight = float64(c.Rows)
 	}
-	if p.task == param.Product { // at the accepted point, of which the range knows
+	if p.task == param.Product { // report the known loss of the accepted point
 		loss = p.loss * float64(c.Rows) / float64(max(1, p.host.config.Plan.TrainRows))
 	}
-	far := !p.roundSums(c, sums) || !(math.Abs(loss) < OverflowLoss)
-	if far && choice != nil { // there is no nearer point to go back to
-		return nil, p.host.diverged(a.Worker(), param.Round(2*p.number), "")
+	overflows := !p.roundSums(c, sums) || !(math.Abs(loss) < OverflowLoss)
+	if overflows && selection != nil { // the Gibbs sampler cannot backtrack
+		return nil, p.host.diverged(w, param.Round(2*p.number), "")
 	}
-	if far {
+	if overflows {
 		loss = OverflowLoss
 	}
 	for i, part := range c.Parts {
-		if far {
+		if overflows {
 			clear(part)
 		}
 		c.Parts[i] = linalg.AppendWords(part, []float64{loss, weight})
@@ -202,8 +200,9 @@ func (p *optimizerWorkers) learn(a Assignment) (*Contribution, error) {
 
 // roundSums makes the parts of a contribution from the sums, and reports whether float32s can hold them.
 func (p *optimizerWorkers) roundSums(c *Contribution, sums []float64) (holds bool) {
-	defer p.sums.Put(sums) // zeros by then
-	c.Pool, holds = &p.parts, true
+	defer p.sums.Put(sums) // roundedPart has cleared it
+	c.Pool = &p.parts
+	holds = true
 	for i := range c.partition.offsets {
 		part := c.partition.roundedPart(i, sums, p.parts.Get)
 		holds = holds && linalg.SumSquares(part) < maxGradientNorm*maxGradientNorm
@@ -233,8 +232,7 @@ func count(rows int, keep func(i int) bool) (n int64) {
 	return n
 }
 
-// mirror completes a symmetric matrix of n columns, of which what is in front of the diagonal
-// is missing.
+// mirror copies the upper triangle of an n×n matrix to the lower one.
 func mirror(matrix []float64, n int) {
 	for i := range n {
 		for j := range i {
@@ -243,26 +241,37 @@ func mirror(matrix []float64, n int) {
 	}
 }
 
-// accumulate adds what the method asks for of the rows of a shard to the sums, of d keys.
-func (p *optimizerWorkers) accumulate(data *batch.CSR, keep func(i int) bool, own *workerRowCache, shard int, sums []float64, d int) (rows int64, loss float64) {
+// accumulate computes the task for one shard, and adds it to the sums. d is the number of pulled keys.
+func (p *optimizerWorkers) accumulate(data *batch.CSR, keep func(i int) bool, own *workerRowCache, shard int,
+	sums []float64, d int) (rows int64, loss float64) {
 	model := p.host.config.Model
+	if selection := p.selection(); selection != nil {
+		rows, loss = model.(BlockAccumulator).AccumulateBlocks(data, keep, p.state[:d], selection.places, sums)
+		if p.number == 0 {
+			addSquares(data, keep, sums, p.task.Block(), selection.partition.keys())
+		}
+		return rows, loss
+	}
 	if each := p.task.KeysPerWeight(); each > 0 {
 		return model.(ExactHessian).Hessian(data, keep, p.state[:d], sums[:d/each], sums[d/each:])
 	}
 	switch p.task {
+	case param.Product:
+		model := model.(HessianMultiplier)
+		return model.Product(data, keep, own.curvaturesAt(model, shard, data, p.state[d:]), p.state[:d], sums), 0
 	case param.Hessian:
 		return model.(ExactHessian).Hessian(data, keep, p.state[:d], sums[:d], sums[d:])
 	case param.Diagonal:
-		var curves []float64
+		var curvatures []float64
 		if model, ok := model.(HessianMultiplier); ok {
-			curves = own.trialCurvatures(model, shard, data)
+			curvatures = own.trialCurvatures(model, shard, data)
 		}
-		return model.(GradientAccumulator).Accumulate(data, keep, p.state[:d], sums[:d], sums[d:], curves)
+		return model.(GradientAccumulator).Accumulate(data, keep, p.state[:d], sums[:d], sums[d:], curvatures)
 	}
 	return model.(GradientAccumulator).Accumulate(data, keep, p.state[:d], sums, nil, nil)
 }
 
-// weightOf is the sum of the weights of the rows that are kept, n of them.
+// weightOf returns the total sample weight of the n rows that keep selects.
 func weightOf(weights []float32, n int64, keep func(i int) bool) (sum float64) {
 	if weights == nil {
 		return float64(n)

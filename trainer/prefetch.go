@@ -16,12 +16,12 @@ import (
 // It is not safe for concurrent use.
 type batchPrefetcher struct {
 	host    *Host
-	feed    *batchSource // of the build that goes on, else of the caller
-	until   param.Round  // no batch of it is built
+	feed    *batchSource // owned by the running build, if there is one
+	until   param.Round  // the end of the worker's rounds
 	current *blockLease  // of the batch that next has returned, until release
-	ahead   *blockLease  // of a build that was started and whose end was not taken
+	ahead   *blockLease  // of the build whose result is pending
 	cancel  context.CancelFunc
-	ended   chan error // of the build; holds one, so that no build waits for a taker
+	ended   chan error // the result of the build; buffered, so that it never blocks
 }
 
 func newBatchPrefetcher(h *Host, w param.Worker, until param.Round) *batchPrefetcher {
@@ -50,7 +50,8 @@ func (b *batchPrefetcher) next(ctx context.Context, round param.Round) (*batch.B
 	b.request(ctx, round)
 	err := <-b.ended
 	b.cancel()
-	if b.current, b.ahead = b.ahead, nil; err != nil {
+	b.current, b.ahead = b.ahead, nil
+	if err != nil {
 		return nil, err
 	}
 	if round+1 < b.until {
@@ -104,7 +105,7 @@ func (h *Host) tickQueued(built param.Round) {
 	}
 }
 
-// abandon ends the build that goes on, and waits for that.
+// abandon cancels the running build and waits for it.
 func (b *batchPrefetcher) abandon() {
 	if b.ahead != nil {
 		b.cancel()

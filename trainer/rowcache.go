@@ -15,12 +15,12 @@ import (
 // summed or pushed.
 type hostRowCache struct {
 	host    *Host
-	columns []uint32           // that there are; nil: all of the data's, or nearly so
-	places  *batch.ColumnIndex // of the columns, nil with them
+	columns []uint32           // in use; nil if that is all or nearly all
+	places  *batch.ColumnIndex // numbers those columns; nil if they are
 	mu      struct {
 		sync.Mutex
 		workers map[param.Worker]*workerRowCache
-		news    bool // a worker's columns are not among those above yet
+		changed bool // a worker was added since the columns were numbered
 	}
 }
 
@@ -30,22 +30,22 @@ type workerRowCache struct {
 	all        *hostRowCache
 	shards     []param.ShardID
 	loaded     []*batch.CSR // of the first shards
-	rows       []*batch.CSR // the same, with the places of their columns
-	curvatures [][]float64  // of rows, at the point that products are of; empty: not known
+	rows       []*batch.CSR // the same, with renumbered columns
+	curvatures [][]float64  // by shard, at the point of the Hessian products; empty if unknown
 	places     *batch.ColumnIndex
-	spare      batch.RowBuffer // of a shard behind those
+	spare      batch.RowBuffer // for shards that are not cached
 	other      batch.CSR
 	scratch    []float64
 }
 
 const (
-	// rowCacheBytes is the memory for rows that a host's workers go over again and again.
+	// rowCacheBytes is the memory of a host for cached rows.
 	rowCacheBytes = 256 << 20
-	// fewKeys is the size of a model up to which workers go over all keys.
+	// A model of up to fewKeys parameters is always pulled whole.
 	fewKeys = 1 << 12
 )
 
-// skipsUnusedColumns reports whether workers leave out the columns that no row has. An exact Hessian is of all.
+// skipsUnusedColumns reports whether workers leave out the columns that no row has. An exact Hessian needs all.
 func skipsUnusedColumns(p *plan.Plan) bool {
 	return p.Keys > fewKeys && (p.Job.Run.Solver == nil || !p.Job.Run.Solver.Exact)
 }
@@ -56,7 +56,7 @@ func newHostRowCache(h *Host) *hostRowCache {
 	return a
 }
 
-// read keeps what it can of a worker's rows, and finds out which columns they have.
+// read caches as many of a worker's rows as fit, and records the columns of all.
 func (a *hostRowCache) read(of Assignment) error {
 	p, w := a.host.config.Plan, of.Worker()
 	o := &workerRowCache{all: a, shards: p.Pass(w)}
@@ -84,19 +84,19 @@ func (a *hostRowCache) read(of Assignment) error {
 	o.curvatures = make([][]float64, len(o.loaded))
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.mu.workers[w], a.mu.news = o, true
+	a.mu.workers[w] = o
+	a.mu.changed = true
 	return nil
 }
 
-// partition returns the keys of all workers' columns, and has their rows refer to them. It is
-// called when none of them is being read.
-func (a *hostRowCache) partition() (keys *ColumnPartition, news bool) {
+// partition renumbers the cached rows if workers were added, and returns the keys in use. No worker may be running.
+func (a *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !a.mu.news {
+	if !a.mu.changed {
 		return nil, false
 	}
-	a.mu.news = false
+	a.mu.changed = false
 	p := a.host.config.Plan
 	a.places, a.columns = nil, nil
 	if skipsUnusedColumns(p) {
@@ -104,7 +104,8 @@ func (a *hostRowCache) partition() (keys *ColumnPartition, news bool) {
 		for _, o := range a.mu.workers {
 			a.places.Join(o.places)
 		}
-		if a.columns = a.places.Number(); int64(len(a.columns)) >= p.Train.Columns/16*15 { // few would be spared
+		a.columns = a.places.Number()
+		if int64(len(a.columns)) >= p.Train.Columns/16*15 { // few would be spared
 			a.places, a.columns = nil, nil
 		}
 	}
@@ -132,7 +133,7 @@ func (a *hostRowCache) of(w param.Worker) *workerRowCache {
 	return a.mu.workers[w]
 }
 
-// place has the rows that are kept refer to the places of their columns.
+// place renumbers the columns of the cached rows.
 func (o *workerRowCache) place() {
 	if o.all.places == nil {
 		o.rows = o.loaded
@@ -164,9 +165,8 @@ func (o *workerRowCache) load(a Assignment, i int) (*batch.CSR, error) {
 	return &o.other, nil
 }
 
-// trialCurvatures returns where to note the curves of shard i's rows at a trial point: if the method
-// accepts it, products are of this point until the next one is tried. It is nil for rows that
-// are not kept.
+// trialCurvatures returns the buffer for the curvatures of shard i at a trial point, or nil if the shard is not cached.
+// If the point is accepted, the following Hessian products use them.
 func (o *workerRowCache) trialCurvatures(model HessianMultiplier, i int, rows *batch.CSR) []float64 {
 	if i >= len(o.curvatures) {
 		return nil
@@ -174,29 +174,29 @@ func (o *workerRowCache) trialCurvatures(model HessianMultiplier, i int, rows *b
 	return curvatureBuffer(&o.curvatures[i], model, rows)
 }
 
-// curvatureBuffer returns the memory for the curves of rows.
-func curvatureBuffer(curves *[]float64, model HessianMultiplier, rows *batch.CSR) []float64 {
+// curvatureBuffer returns the memory for the curvatures of rows.
+func curvatureBuffer(curvatures *[]float64, model HessianMultiplier, rows *batch.CSR) []float64 {
 	n := rows.Rows() * model.Curves()
-	*curves = slices.Grow((*curves)[:0], n)[:n]
-	return *curves
+	*curvatures = slices.Grow((*curvatures)[:0], n)[:n]
+	return *curvatures
 }
 
-// invalidateCurvatures says that products will be of another point.
+// invalidateCurvatures discards the cached curvatures when the point changes.
 func (o *workerRowCache) invalidateCurvatures() {
 	for i := range o.curvatures {
 		o.curvatures[i] = o.curvatures[i][:0]
 	}
 }
 
-// curvaturesAt returns the curves at a point of the rows that load has returned for shard i.
+// curvaturesAt returns the curvatures at a point of the rows that load has returned for shard i.
 func (o *workerRowCache) curvaturesAt(model HessianMultiplier, i int, rows *batch.CSR, point []float32) []float64 {
-	curves := &o.scratch
+	curvatures := &o.scratch
 	if i < len(o.curvatures) {
-		curves = &o.curvatures[i]
-		if len(*curves) > 0 {
-			return *curves
+		curvatures = &o.curvatures[i]
+		if len(*curvatures) > 0 {
+			return *curvatures
 		}
 	}
-	model.Curve(curvatureBuffer(curves, model, rows), rows, point)
-	return *curves
+	model.Curve(curvatureBuffer(curvatures, model, rows), rows, point)
+	return *curvatures
 }

@@ -24,18 +24,6 @@ func (h *Host) SetStep(step *plan.Plan, rows ShardLoader, bounds linalg.MeanBoun
 	h.data.Store(&epochData{step, standardized, bounds})
 }
 
-// forTraining returns rows with the weights of their classes, in their own units and standardized.
-func (h *Host) forTraining(rows ShardLoader) (raw, standardized ShardLoader) {
-	p := h.config.Plan
-	if weights := p.ClassWeights(); weights != nil {
-		rows = classWeightedShards{rows, p.Train.LabelValues(), weights}
-	}
-	if h.scaler == nil {
-		return rows, rows
-	}
-	return rows, standardizedShards{rows, h.scaler}
-}
-
 // Scorer measures the model that the servers have on rows of a stream. No round may run while it is used. It
 // is safe for concurrent use.
 type Scorer struct {
@@ -49,7 +37,7 @@ func (h *Host) NewScorer(ctx context.Context, set plan.Set, rows int64) (*Scorer
 	p := h.config.Plan
 	_, finishes := h.config.Model.(Finisher)
 	few := !finishes && 4*rows*p.RowValues()*int64(p.Width) < int64(p.Keys)
-	model, err := h.readModelAs(ctx, few || h.readsPerShard())
+	model, err := h.readModel(ctx, few || h.readsPerShard())
 	if err != nil || set != plan.SetTest {
 		return &Scorer{host: h, model: model}, err
 	}
@@ -66,7 +54,8 @@ func (s *Scorer) Add(ctx context.Context, shards []*batch.CSR, into *metric.Summ
 	for i, rows := range shards {
 		rows, weights := s.model.centers.Apply(rows), s.model.weights
 		if weights == nil {
-			if own.Add(rows, all); len(own.Columns) < readBatchNonzeros && i+1 < len(shards) {
+			own.Add(rows, all)
+			if len(own.Columns) < readBatchNonzeros && i+1 < len(shards) {
 				continue
 			}
 			if weights, err = s.host.readUsedWeights(ctx, own, s.model.conversion); err != nil {

@@ -1,7 +1,7 @@
-// Package trainer runs the workers of a job on one trainer. Its main types are Worker and Host. A Worker is
-// the state machine that takes one worker through its rounds. A Host runs the workers and evaluations
-// assigned to its trainer. Under a mini-batch method each worker has a goroutine, and another one prefetches
-// its next batch into memory that the workers share (blockPool). Under a full-batch method the workers of a host run as one FullBatchGroup.
+// Package trainer runs the workers of a job on one trainer. Its main types are Worker and Host. A Worker is the state
+// machine that takes one worker through its rounds. A Host runs the workers and evaluations assigned to its trainer.
+// Under a mini-batch method each worker has a goroutine, and another one prefetches its next batch into shared memory
+// (blockPool). Under a full-batch method the workers of a host run as one FullBatchGroup.
 //
 // Rows come from a ShardLoader, parameters are pulled and pushed through a ServerClient, and a Model computes
 // the contributions. node/agent connects the three.
@@ -23,25 +23,21 @@ import (
 
 // ShardLoader loads the rows of a dataset by shard.
 type ShardLoader interface {
-	// Load returns the rows of a data shard. They are shared, not to be changed, or in the
-	// memory of spare, if it is not nil: valid until that is used again.
+	// Load returns the read-only rows of a shard. If spare is not nil, they are valid until it is used again.
 	Load(ctx context.Context, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error)
 }
 
 // Model evaluates parameters on rows. It is safe for concurrent use. Depending on the training method it is
 // also a Learner or a GradientAccumulator.
 type Model interface {
-	// Evaluate adds the rows for which keep holds to a summary; weights are those
-	// of all keys: of the columns and then the bias.
+	// Evaluate adds the rows that keep selects to a summary. weights has all parameters, with the bias last.
 	Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary)
 }
 
 // Learner computes the contribution of a mini-batch.
 type Learner interface {
-	// Learn computes the contribution of a block from the state of its columns
-	// (slot-major, with as many keys a column as the plan's width), and the sum of the
-	// rows' losses. It may use the state's memory
-	// for it; both are the caller's again with the next call for the worker.
+	// Learn returns the contribution of a block and the sum of its losses. state has the slot-major parameters of the
+	// block's columns. The result may reuse its memory, and is valid until the worker's next call.
 	Learn(b *batch.Block, state []float32) (change []float32, loss float64)
 }
 
@@ -75,24 +71,21 @@ type NonFiniteLocator interface {
 
 // GradientAccumulator sums the gradient over all of a worker's rows, for a full-batch method.
 type GradientAccumulator interface {
-	// Accumulate adds the gradient of the sum of the losses of the rows for which
-	// keep holds, each times its weight, at the weights, which are laid out as for
-	// Evaluate, and unless it is nil the diagonal of the Hessian to diagonal. Of a HessianMultiplier
-	// it sets the curves of these rows, unless they are nil. It returns how many rows
-	// these were, and the sum of their losses.
-	Accumulate(rows *batch.CSR, keep func(i int) bool, weights []float32, gradient, diagonal, curves []float64) (n int64, loss float64)
+	// Accumulate adds the gradient of the weighted losses of the rows that keep selects. Unless they are nil, it also
+	// adds to the Hessian's diagonal, and stores the curvatures of a HessianMultiplier. It returns the number of these
+	// rows and the sum of their losses. weights are laid out as for Evaluate.
+	Accumulate(rows *batch.CSR, keep func(i int) bool, weights []float32, gradient, diagonal, curvatures []float64) (n int64, loss float64)
 }
 
 // HessianMultiplier is a GradientAccumulator that also computes Hessian-vector products, for second-order
 // methods. Points and sums are laid out as for Evaluate.
 type HessianMultiplier interface {
 	GradientAccumulator
-	// Curves returns how many numbers a row Curve sets: what Product has to know of the
-	// rows at a point.
+	// Curvatures stores what Product needs of each row's second derivatives at a point: CurvatureWidth numbers a row.
 	Curves() int
-	Curve(curves []float64, rows *batch.CSR, point []float32)
+	Curve(curvatures []float64, rows *batch.CSR, point []float32)
 	// Product adds the Hessian of the sum of the losses, times a direction.
-	Product(rows *batch.CSR, keep func(i int) bool, curves []float64, direction []float32, product []float64) (n int64)
+	Product(rows *batch.CSR, keep func(i int) bool, curvatures []float64, direction []float32, product []float64) (n int64)
 }
 
 // Smoother is a GradientAccumulator whose loss may have a corner that the optimizer narrows in stages.
@@ -103,27 +96,22 @@ type Smoother interface {
 
 // ExactHessian is a model that computes the full Hessian matrix.
 type ExactHessian interface {
-	// Hessian adds the gradient, and the Hessian as columns one behind the other, of which
-	// what is in front of the diagonal need not be there.
+	// Hessian adds the gradient and the row-major Hessian, of which only the upper triangle is required.
 	Hessian(rows *batch.CSR, keep func(i int) bool, point []float32, gradient, hessian []float64) (n int64, loss float64)
 }
 
 // BlockAccumulator is a Model that supports block coordinate methods, which solve for one column's parameters
 // given all others (param.Blocks).
 type BlockAccumulator interface {
-	// AccumulateBlocks adds what the rows for which keep holds say of some columns at a
-	// point, which is laid out as for Evaluate. places has those of the columns' sums, the
-	// bias last, and param.NoPlace for other columns (linalg.AddCurvature). It returns how
-	// many rows these were, and the sum of their losses.
+	// AccumulateBlocks adds the gradients and Hessian blocks of some columns (linalg.AddCurvature). places maps each
+	// column, and then the bias, to its position in sums or to param.NoPlace. The rest is as for Accumulate.
 	AccumulateBlocks(rows *batch.CSR, keep func(i int) bool, point []float32, places []uint32, sums []float64) (n int64, loss float64)
 }
 
 // ServerClient sends a worker's requests to the parameter servers of its job.
 type ServerClient interface {
-	// Send sends requests, at least once, and in their order for each range. The
-	// replies are handed to reply, from any goroutine, which must not block for
-	// long. A reply that a range owes comes when the range has it; nothing comes
-	// after ctx has ended.
+	// Send sends requests at least once, and in order for each range. It calls reply from any goroutine until ctx ends.
+	// reply must not block for long.
 	Send(ctx context.Context, requests []*exchange.Request, reply func(exchange.Reply))
 	// Weights returns the weights of all keys at the end of training.
 	Weights(ctx context.Context) ([]float32, error)

@@ -156,7 +156,8 @@ func (s *optimizer) setDirection() {
 		i := (n - back) % history
 		curvatures[i] = linalg.Dot(s.steps[i], s.changes[i])
 		if curvatures[i] > 0 {
-			alphas[i], used = linalg.Dot(s.steps[i], d)/curvatures[i], append(used, i)
+			alphas[i] = linalg.Dot(s.steps[i], d) / curvatures[i]
+			used = append(used, i)
 			linalg.AddScaled(d, s.changes[i], -alphas[i])
 		}
 	}
@@ -195,7 +196,8 @@ func (l *layout) penalize(gradient, point []float64) (penalty float64) {
 		g, w := l.output(gradient, k), l.output(point, k)
 		l.eachWeight(k, func(c uint32, strength float64) {
 			pull := float64(strength * w[c])
-			g[c], penalty = g[c]+pull, penalty+float64(pull*w[c])
+			g[c] += pull
+			penalty += float64(pull * w[c])
 		})
 		for _, group := range l.Groups {
 			if group.Fixed {

@@ -18,7 +18,7 @@ type solver struct {
 	total float64 // of the curvatures
 }
 
-// leastEvidence is the log of the Bayes factor from which on a pair is accepted.
+// leastEvidence is the log Bayes factor that a new pair must reach.
 const leastEvidence = 0.5
 
 // tempering multiplies the dispersion in the marginal likelihood of each class. Taking the other parts as known
@@ -154,15 +154,17 @@ func (s *solver) solveGroup(index int) {
 		if len(rows) == 0 {
 			continue
 		}
-		var slope, curvature float64
+		var gradient, hessian float64
 		for j, row := range rows {
 			x := float64(values[j])
-			slope, curvature = slope+float64(x*s.slopes[row]), curvature+float64(float64(x*x)*s.curvatures[row])
+			gradient += float64(x * s.slopes[row])
+			hessian += float64(float64(x*x) * s.curvatures[row])
 		}
-		target := float64(curvature*s.columns[c]) - slope
-		own := target / (curvature + p.penalty)
-		freedom, roughness = freedom+curvature/(curvature+p.penalty), roughness+float64(own*own)
-		step := target/(curvature+strength) - s.columns[c]
+		target := float64(hessian*s.columns[c]) - gradient
+		own := target / (hessian + p.penalty)
+		freedom += hessian / (hessian + p.penalty)
+		roughness += float64(own * own)
+		step := target/(hessian+strength) - s.columns[c]
 		s.columns[c] += step
 		for j, row := range rows {
 			x := float64(step * float64(values[j]))

@@ -37,7 +37,7 @@ type workers struct {
 // rowCache has the first blocks of a worker's rows. The others are loaded in each pass.
 type rowCache struct {
 	blocks []block
-	shards int // that they have
+	shards int // the number of shards in the blocks
 }
 
 // block is the rows of some shards. trained includes those of weight 0.
@@ -66,13 +66,15 @@ func (w *workers) Prepare(a trainer.Assignment) error {
 		if err != nil {
 			return err
 		}
-		cache.blocks, cache.shards, room = append(cache.blocks, b), cache.shards+n, room-b.bytes()
+		cache.blocks = append(cache.blocks, b)
+		cache.shards += n
+		room -= b.bytes()
 	}
 	w.caches.Store(a.Worker(), cache)
 	return nil
 }
 
-// load returns the block that begins with the first of some shards, in the memory of d, and how many it has.
+// load fills d with the next block of some shards, and returns how many of them it used.
 func (w *workers) load(a trainer.Assignment, d *design, shards []param.ShardID, spare *batch.RowBuffer) (b block, n int, err error) {
 	d.reset()
 	for b.design = d; n < len(shards) && d.rows() < blockRows; n++ {
@@ -91,7 +93,7 @@ func (w *workers) load(a trainer.Assignment, d *design, shards []param.ShardID, 
 	return b, n, nil
 }
 
-// Read takes the point of the round. That of the first is the search's.
+// Read takes the trial point. The first round starts from the result of the search.
 func (w *workers) Read(front *trainer.Worker) (ended bool, err error) {
 	n := w.parameters()
 	attachment := make([]float32, n+1)
@@ -128,20 +130,20 @@ type pass struct {
 	*workers
 	trained int64
 	totals
-	// gradient and diagonal are of the columns and the bias. slopes and moments are like cells.
+	// gradient and diagonal are of the columns and the bias. cellGradients and moments are like cells.
 	gradient, diagonal  []float64
-	slopes              [][][4]float64
+	cellGradients       [][][4]float64
 	moments             [][][9]float64
 	margins, curvatures []float64 // of a block, by output; margins become derivatives
 }
 
 func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error) {
-	p := &pass{workers: w, gradient: make([]float64, w.parameters()), slopes: make([][][4]float64, len(w.cells))}
+	p := &pass{workers: w, gradient: make([]float64, w.parameters()), cellGradients: make([][][4]float64, len(w.cells))}
 	if w.Round == 0 {
 		p.diagonal, p.moments = make([]float64, w.parameters()), make([][][9]float64, len(w.cells))
 	}
 	for i, cells := range w.cells {
-		p.slopes[i] = make([][4]float64, len(cells))
+		p.cellGradients[i] = make([][4]float64, len(cells))
 		if w.Round == 0 {
 			p.moments[i] = make([][9]float64, len(cells))
 		}
@@ -166,7 +168,9 @@ func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error
 // add adds the rows of a block to the sums.
 func (p *pass) add(b block) {
 	n := b.rows()
-	p.trained, p.margins, p.curvatures = p.trained+b.trained, zeros(p.margins, n*p.outputs), zeros(p.curvatures, n*p.outputs)
+	p.trained += b.trained
+	p.margins = zeros(p.margins, n*p.outputs)
+	p.curvatures = zeros(p.curvatures, n*p.outputs)
 	for k := range p.outputs {
 		p.setMargins(p.margins[k*n:][:n], b.design, k)
 	}
@@ -186,7 +190,7 @@ func (p *pass) add(b block) {
 		}
 		for term, s := range p.shapes {
 			if at := k*len(p.shapes) + term; p.cells[at] != nil {
-				s.sumSlopes(p.slopes[at], b.design, g)
+				s.sumSlopes(p.cellGradients[at], b.design, g)
 				if p.Round == 0 {
 					s.sumCurvatures(p.moments[at], b.design, h)
 				}
@@ -231,7 +235,8 @@ func (p *pass) derive(d *design) {
 		for k := range g {
 			p.margins[k*n+i], p.curvatures[k*n+i] = g[k]*weight, h[k]*weight
 		}
-		p.loss, p.weight = p.loss+float64(loss*weight), p.weight+weight
+		p.loss += float64(loss * weight)
+		p.weight += weight
 	}
 }
 
@@ -240,7 +245,7 @@ func (p *pass) contribution(worker param.Worker) *trainer.Contribution {
 		gradient := p.output(p.gradient, k)
 		for term, s := range p.shapes {
 			if at := k*len(p.shapes) + term; p.cells[at] != nil {
-				s.toGradient(p.effects(gradient, term), p.slopes[at])
+				s.toGradient(p.effects(gradient, term), p.cellGradients[at])
 				if term < len(p.lines) {
 					gradient[p.axis(term).First] = linalg.Dot(p.effects(gradient, term), p.lines[term].values)
 				}
@@ -267,7 +272,7 @@ func (p *pass) contribution(worker param.Worker) *trainer.Contribution {
 		Loss: min(trainer.OverflowLoss, p.Plan.Scaling.RawLoss(p.loss))}
 }
 
-// appendHessians appends those of all outputs, as layout.hessians describes them.
+// appendHessians appends the Hessians of all outputs, in the format of layout.hessians.
 func (p *pass) appendHessians(part []float32) []float32 {
 	for k := range p.outputs {
 		diagonal, others := p.output(p.diagonal, k), make([]float64, 4*p.Effects())

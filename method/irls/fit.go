@@ -20,7 +20,8 @@ func (m *Method) Fit(result []float64) (*inference.Fit, error) {
 	parameters, t := s.parameters(), s.totals
 	n := len(parameters)
 	if !m.fixedDispersion && t.rows <= float64(n) {
-		return nil, param.Errorf(param.Invalid, "model.inference: %.0f rows leave no degrees of freedom to estimate the dispersion of %d coefficients: add rows, or use fewer features", t.rows, n)
+		return nil, param.Errorf(param.Invalid, "model.inference: %.0f rows leave no degrees of freedom to estimate the dispersion of %d coefficients: add rows, or use fewer features",
+			t.rows, n)
 	}
 	f := &inference.Fit{Columns: parameters[1:], Rows: int64(t.rows), Deviance: 2 * t.loss, NullDeviance: 2 * t.nullLoss,
 		Dispersion: s.estimateDispersion(n), Likelihood: t.likelihood, Parameters: float64(n),

@@ -85,5 +85,6 @@ func (Hooks) Warnings(r *selfcheck.Result) []param.Warning {
 		return nil
 	}
 	return []param.Warning{param.Warningf("overdispersion",
-		"the counts are overdispersed: their variance is %.3g times that of a Poisson model, so standard errors and p-values are too small: use parley model summary --robust", r.Measured[0])}
+		"the counts are overdispersed: their variance is %.3g times that of a Poisson model, so standard errors and p-values are too small: use parley model summary --robust",
+		r.Measured[0])}
 }

@@ -37,7 +37,8 @@ const bandSize = 1 << 21
 // New returns the method of a completed job whose model has the given number of columns. The error is param.Invalid.
 func New(j *job.Job, columns int) (*Method, error) {
 	if j.Run.Solver == nil || len(j.Run.Solver.Roles) != columns {
-		return nil, param.Errorf(param.Invalid, "model.inference: the job does not describe its %d columns: check that some training rows have a positive weight", columns)
+		return nil, param.Errorf(param.Invalid, "model.inference: the job does not describe its %d columns: check that some training rows have a positive weight",
+			columns)
 	}
 	m := &Method{family: familyOf(&j.Model), l2: j.Model.L2, roles: j.Run.Solver.Roles, n: columns + 1}
 	m.cut(bandSize)

@@ -92,7 +92,7 @@ func (p *pass) add(data *batch.CSR, i int) {
 	}
 	margin, moved := p.load(data, i)
 	margin += base
-	l, slope, curvature := p.HalfDeviance(margin, float32(y))
+	l, gradient, curvature := p.HalfDeviance(margin, float32(y))
 	expected := p.Information(margin)
 	t := &p.totals
 	t.loss += float64(w * l)
@@ -103,7 +103,7 @@ func (p *pass) add(data *batch.CSR, i int) {
 		p.reported -= float64(float64(w*y) * (linalg.Log(y) - 1))
 	}
 	if !p.fixedDispersion || !p.binary && expected > 0 {
-		t.pearson += float64(w*slope) * slope / expected
+		t.pearson += float64(w*gradient) * gradient / expected
 	}
 	if y == 0 && moved < -runaway || p.binary && y == 1 && moved > runaway {
 		t.runaways++
@@ -113,10 +113,10 @@ func (p *pass) add(data *batch.CSR, i int) {
 	case information:
 		curvature = expected
 	case scores:
-		curvature = float64(each*slope) * slope
+		curvature = float64(each*gradient) * gradient
 		t.likelihood += float64(n * p.LogLikelihood(margin, float32(y), each, p.order.dispersion))
 	}
-	p.scatter(float64(w*slope), float64(w*curvature))
+	p.scatter(float64(w*gradient), float64(w*curvature))
 }
 
 // runaway is a change of a margin that counts as far. Under separation, each step changes some by at least 1.
@@ -125,7 +125,8 @@ const runaway = 0.3
 // load reads the nonzeros of row i and the bias, and returns their products with the point and the last step.
 func (p *pass) load(data *batch.CSR, i int) (margin, moved float64) {
 	index, values, _ := data.Known(i, p.n-1)
-	p.index, p.values = append(append(p.index[:0], index...), uint32(p.n-1)), append(linalg.AppendDoubles(p.values[:0], values), 1)
+	p.index = append(append(p.index[:0], index...), uint32(p.n-1))
+	p.values = append(linalg.AppendDoubles(p.values[:0], values), 1)
 	for k, column := range p.index {
 		margin += float64(p.values[k] * p.order.point[column])
 		moved += float64(p.values[k] * p.order.step[column])
@@ -134,19 +135,19 @@ func (p *pass) load(data *batch.CSR, i int) (margin, moved float64) {
 }
 
 func (p *pass) addNull(base, y, w float64) {
-	l, slope, curvature := p.HalfDeviance(base+p.order.nullBias, float32(y))
+	l, gradient, curvature := p.HalfDeviance(base+p.order.nullBias, float32(y))
 	p.totals.nullLoss += float64(w * l)
-	p.totals.nullGradient += float64(w * slope)
+	p.totals.nullGradient += float64(w * gradient)
 	p.totals.nullHessian += float64(w * curvature)
 }
 
 // scatter adds a multiple of the row to the gradient, and of its outer product to the band.
-func (p *pass) scatter(slope, curvature float64) {
+func (p *pass) scatter(gradient, curvature float64) {
 	b := p.order.band
 	first, end, dense := p.bands[b], p.bands[b+1], 0
 	for a, column := range p.index {
 		x := p.values[a]
-		p.gradient[column] += float64(slope * x)
+		p.gradient[column] += float64(gradient * x)
 		if x != 0 {
 			p.counts[column]++
 			p.squares[column] += float64(x * x)
@@ -157,7 +158,9 @@ func (p *pass) scatter(slope, curvature float64) {
 		if int(column) < first || int(column) >= end {
 			continue
 		}
-		row, scale, done := p.band[packed(int(column))-packed(first):], float64(curvature*x), 0
+		row := p.band[packed(int(column))-packed(first):]
+		scale := float64(curvature * x)
+		done := 0
 		if dense >= 8 {
 			done = dense
 			linalg.AddScaled(row[:done], p.values[:done], scale)

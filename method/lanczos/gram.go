@@ -40,7 +40,8 @@ func newGramMultiplier(p *plan.Plan, a trainer.Assignment, most int64) (*gramMul
 		if most < 0 {
 			break
 		}
-		last, g.shards = append(last, rows), g.shards[:n-1]
+		last = append(last, rows)
+		g.shards = g.shards[:n-1]
 	}
 	rows, nonzeros := 0, 0
 	for _, some := range last {
@@ -70,7 +71,8 @@ func (g *gramMultiplier) add(to, rows *batch.CSR) (learned int64) {
 
 // multiply computes AᵀA·P for a panel of n columns, and stores it in parts, starting at column from. A·P is rounded to
 // float32, and sums are in float64. It returns the number of training rows.
-func (g *gramMultiplier) multiply(a trainer.Assignment, panel []float32, n int, parts [][]float32, from, width int, sums *trainer.BufferPool[float64]) (rows int64, err error) {
+func (g *gramMultiplier) multiply(a trainer.Assignment, panel []float32, n int, parts [][]float32, from, width int,
+	sums *trainer.BufferPool[float64]) (rows int64, err error) {
 	var sum []float64 // of the shards that are not cached
 	if len(g.shards) > 0 {
 		sum = sums.Get(len(panel))

@@ -19,14 +19,10 @@ type adagrad struct {
 	penalty l2Step
 }
 
-func (adagrad) Slots() int { return 2 }
-
-func (adagrad) Pulled() int { return 2 }
-
-func (adagrad) Pushed() int { return 2 }
-
-func (adagrad) Local() bool { return true }
-
+func (adagrad) Slots() int   { return 2 }
+func (adagrad) Pulled() int  { return 2 }
+func (adagrad) Pushed() int  { return 2 }
+func (adagrad) Local() bool  { return true }
 func (r adagrad) Lazy() bool { return r.penalty.rate == 0 }
 
 // Step: g = gradient * x_j; a_j += g²; w_j -= rate * g / (√a_j + epsilon).

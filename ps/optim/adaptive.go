@@ -41,7 +41,7 @@ const (
 	unitRoot = 1 << 5
 )
 
-// decay returns what the learning rate is multiplied by, so many rounds after the beginning.
+// decay returns the factor of the learning rate in a round, which may be fractional.
 func (r normalizedAdaGrad) decay(round float64) float64 { return math.Sqrt(max(0, 1-round/r.rounds)) }
 
 // learnScratch is the memory of LearnRows. What a pass over all nonzeros looks up is apart from the keys, so
@@ -57,12 +57,15 @@ var learnScratches = sync.Pool{New: func() any { return new(learnScratch) }}
 // LearnRows takes a step for each row of a block whose nonzeros are given as in batch.Block, from the state of
 // its keys, and replaces that state with what the steps changed. gradient returns the derivative of row i's
 // loss at a margin, and usual is the squared derivative that keys begin with.
-func (r normalizedAdaGrad) LearnRows(state []float32, offsets, index []uint32, values []float32, round int64, usual float64, gradient func(i int, margin float64) float32) {
+func (r normalizedAdaGrad) LearnRows(state []float32, offsets, index []uint32, values []float32, round int64, usual float64,
+	gradient func(i int, margin float64) float32) {
 	rows, n := len(offsets)-1, len(state)/2
 	weights, squares := state[:n], state[n:][:n]
 	s := learnScratches.Get().(*learnScratch)
 	defer learnScratches.Put(s)
-	s.keys, s.counts, s.largest = slices.Grow(s.keys[:0], n)[:n], slices.Grow(s.counts[:0], n)[:n], slices.Grow(s.largest[:0], n)[:n]
+	s.keys = slices.Grow(s.keys[:0], n)[:n]
+	s.counts = slices.Grow(s.counts[:0], n)[:n]
+	s.largest = slices.Grow(s.largest[:0], n)[:n]
 	rare := s.findRare(offsets, index, values)
 	linalg.MaxMagnitudes(s.largest, index, values)
 	if r.sparseStream {
@@ -124,13 +127,12 @@ func (s *learnScratch) setKeys(weights, squares []float32, rare, density, usual 
 // rareKey is above the bits of all magnitudes, so the search for the largest never writes it.
 const rareKey = math.MaxInt32
 
-// rareColumnRatio is the part of the rows, one in so many, of which a column has to have more for a
-// scale of its own.
+// A column gets a scale of its own if more than one in rareColumnRatio rows have it.
 const rareColumnRatio = 25
 
-// findRare sets largest to rareKey for rare columns and to 0 for others, and returns the s² that the rare ones
-// share, the geometric mean of what they have: the largest of a few values says little, and a word that one
-// long text had would weigh far too much in short ones. A sample of the rows tells which these are.
+// findRare sets largest to rareKey for the columns that are rare in a sample of the rows, and to 0 for others. It
+// returns the s² that the rare ones share, the geometric mean of their squares. The maximum of a few values is
+// unreliable: a word from one long text would weigh far too much in short ones.
 func (s *learnScratch) findRare(offsets, index []uint32, values []float32) (square float32) {
 	rows, counts := len(offsets)-1, s.counts
 	step := 1 + rows/1024
@@ -163,23 +165,21 @@ func (s *learnScratch) findRare(offsets, index []uint32, values []float32) (squa
 	return math.Float32frombits(uint32(sum / n))
 }
 
-// factorWarmup is how many usual gradients the factors of a factorization machine begin with, for
-// one of the weight: what pairs say shows in rows by the dozen, and factors that follow a
-// few of them overfit.
+// factorWarmup is the initial accumulator of factors, relative to that of a weight. Interactions need dozens of rows to
+// show, and factors that follow the first few overfit.
 const factorWarmup = 100
 
-// BeginFactors returns the step for row i of a block as in LearnRows, on a copy of the state of its n
-// keys. A column has a weight and rank factors, which are neighbouring keys.
-// The last nonzero of a row is the bias, and steps alone; sums are those of
-// linalg.FactorSums over the others. Features
-// are normalised by d alone, but for what they begin with.
-func (r normalizedAdaGrad) BeginFactors(state []float32, n, rank int, offsets, index []uint32, values []float32, round int64, usual float64) (step func(i int, sums []float32, gradient float32)) {
+// BeginFactors is LearnRows for a factorization machine, and returns the step for row i. A column has a weight and rank
+// factors. The last nonzero of a row is the bias; sums are linalg.FactorSums over the others. The scale s_j affects
+// only the initial accumulators.
+func (r normalizedAdaGrad) BeginFactors(state []float32, n, rank int, offsets, index []uint32, values []float32,
+	round int64, usual float64) (step func(i int, sums []float32, gradient float32)) {
 	rows, width := len(offsets)-1, 1+rank
 	weights, squares, scales := state[:n], state[n:2*n], make([]float32, n/width)
 	density := float64(len(index)) / float64(max(1, rows)) / unit
 	linalg.MaxSquares(scales, index, values)
 	linalg.BeginFactors(squares, scales, width, float32(usual*density), float32(factorWarmup*usual*density))
-	root := math.Sqrt(density) // of what the square of a gradient is multiplied by
+	root := math.Sqrt(density) // scales gradients, so that accumulators grow by density times their square
 	return func(i int, sums []float32, gradient float32) {
 		lo, bias := offsets[i], offsets[i+1]-1
 		rate := float32(r.rate / unitRoot / root * r.decay(float64(round)+float64(i)/float64(rows)))

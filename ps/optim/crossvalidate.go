@@ -20,7 +20,7 @@ const (
 	clearRise, steepRise = 0.01, 0.25
 	// A level that gains less than this share of what the path has gained is the last one.
 	littleGain = 0.002
-	// Levels whose losses differ by less than so many nats in all are taken for equally good.
+	// Levels whose total losses differ by less than tieNats count as equally good.
 	tieNats = 0.3
 	// Each level beyond the usual ones has to gain so many nats. A category without a single event
 	// has none in the held-out rows either, so their loss falls for ever as its weight runs away.

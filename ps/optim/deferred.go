@@ -147,7 +147,8 @@ func (r DeferredL2) Restart(state []float32, clock float64, factors PenaltyFacto
 	clocks := state[len(state)-len(state)/r.Slots():]
 	for i, then := range clocks {
 		if then != 0 {
-			clocks[i], changed = ClockStart, true
+			clocks[i] = ClockStart
+			changed = true
 		}
 	}
 	return changed

@@ -6,8 +6,8 @@ import (
 	"parley/internal/linalg"
 )
 
-// hessianJitter is added to the diagonal of the exact Hessian, as a share of it. Its float32 elements
-// err by about so much, so it is not known to be positive definite without.
+// hessianJitter is the relative increase of the exact Hessian's diagonal. It covers the float32 rounding errors, which
+// could otherwise make the matrix indefinite.
 const hessianJitter = 1.0 / (1 << 22)
 
 // gatherExact takes the gradient of a trial point and the Hessian. slotProduct gets the gradient
@@ -36,7 +36,7 @@ func (g *glmNewton) fromPrior() []float64 {
 	return distance
 }
 
-// hessian returns that of the loss, with a margin for its rounding.
+// hessian returns the Hessian of the loss, with its diagonal raised by a relative margin.
 func (g *glmNewton) hessian(margin float64) []float64 {
 	n := g.Keys
 	h := linalg.Doubles(g.State[slotExact*n:])
@@ -46,7 +46,7 @@ func (g *glmNewton) hessian(margin float64) []float64 {
 	return h
 }
 
-// stepExactly goes on from the point that was just accepted.
+// stepExactly takes an exact Newton step from the point that was just accepted.
 func (g *glmNewton) stepExactly(totals []float64) {
 	decrease := g.solve(g.Penalty())
 	near := g.converged(decrease, totals[termBiases])
@@ -70,7 +70,7 @@ func (g *glmNewton) solve(l2 float64) float64 {
 	n := g.Keys
 	var factor []float64
 	for margin := hessianJitter; ; margin *= 8 {
-		if margin > 1e6 { // the Hessian has no numbers
+		if margin > 1e6 { // the Hessian is not finite
 			return 0
 		}
 		factor = g.hessian(margin)

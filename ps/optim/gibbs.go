@@ -10,24 +10,18 @@ import (
 	"parley/internal/record"
 )
 
-// gibbsSampler finds the weights and factors of a factorization machine as the mean of their
-// distribution, given the rows. So nobody has to choose a penalty, a learning rate or a number of epochs.
+// gibbsSampler estimates the posterior mean of a factorization machine, so it needs no penalty, learning rate or number
+// of epochs.
 //
-// All parameters of a column, K of them, have a normal distribution when those of the other
-// columns are given. Its precision is A·a + Λ, where A is the curvature that the rows have
-// there, a the precision of the labels, and Λ that of the parameters before a row is seen.
-// Each pair of rounds does this for a group of columns that no row has two of: workers
-// push A and the gradient, and the range draws new values of the columns. After the bias and
-// all groups, which are a sweep, it begins again (Gibbs sampling; Rendle, "Factorization
-// machines with libFM", ACM TIST 2012, does it for one parameter after the other). Λ has an
-// element for each of the K parameters, which follows from how much they differ in the group:
-// factors that nothing speaks for become small by themselves. Columns of few rows are near the
-// group's mean.
+// Given all other columns, the K parameters of a column are normal with the precision a·A + Λ. A is the Hessian of the
+// loss, a the precision of the labels, and Λ the diagonal prior precision. Each pass samples a group of columns that
+// share no row: workers push A and the gradient, and the range draws new values. A sweep covers the bias and all
+// groups. (Rendle, "Factorization machines with libFM", ACM TIST 2012, samples one parameter at a time.) Λ is estimated
+// from the variance within the group, which shrinks useless factors, and pulls rare columns towards the group's mean.
 //
-// The model is the mean over sweeps. It is that of the distributions' means, not of what was
-// drawn, since that has less noise. All factors could turn together without any change to the
-// model, and their mean would become too small. So each sweep first turns them to where they are
-// nearest to the mean.
+// The model averages the conditional means over the sweeps, which is less noisy than averaging the draws
+// (Rao-Blackwellization). Predictions are invariant to a rotation of all factors, and drifting rotations would shrink
+// the average. So each sweep first rotates the factors to match it.
 type gibbsSampler struct {
 	width  int // K
 	seed   uint64
@@ -46,27 +40,25 @@ type gibbsSampler struct {
 }
 
 const (
-	// burnInSweeps are not in the mean: the parameters are not near to what they will be.
+	// burnInSweeps are discarded.
 	burnInSweeps = 25
-	// meanSweeps are what the mean is over.
+	// meanSweeps are averaged.
 	meanSweeps = 75
-	// refitSweeps follow them. They are for the columns whose curvature is that of more than frequent
-	// rows, beside which the prior says little.
+	// refitSweeps follow, for the columns with the curvature of over frequentRows rows, where the prior hardly matters.
 	refitSweeps, frequentRows = 5, 200
 	// firstFactors is how large factors are at first, in units of the labels' deviation.
 	firstFactors = 0.1
 )
 
-// The slots behind the trial point, which holds what was drawn last, and slotPoint, the mean.
+// The slots after slotTrialPoint, which has the last draw, and slotPoint, which has the average.
 const (
 	slotColumn = 2 + iota // of a column: the bits of its first key, and the mean square of its values
 	slotSums              // what the workers have pushed
 )
 
-// The terms: of the columns that the round is for, the sum of the squares of each of the K
-// parameters, then the sum of each, and behind these:
+// The terms begin with K sums of squares and K sums, over the columns of the current group. These follow:
 const (
-	termColumns   = iota // how many columns they are
+	termColumns   = iota // the number of those columns
 	termBias             // the gradient at the bias, if the round is for that
 	termCurvature        // the curvature there
 	termCovered          // the curvature at the weights of the columns
@@ -110,9 +102,8 @@ func (m *gibbsSampler) Begin(v Vectors) {
 	}
 }
 
-// column returns the first key of the column at a place, and the mean square of its values.
-// What is said of parameters before a row is seen is of their effect with such values: so the
-// unit of a number makes no difference.
+// column returns the first key of the column at a place, and the mean square of its values. The prior is scaled by
+// that, so the unit of a feature does not matter.
 func (m *gibbsSampler) column(at int) (key uint32, square float64) {
 	of := m.State[slotColumn*m.Keys+at:]
 	return math.Float32bits(of[0]), float64(of[1])
@@ -229,8 +220,8 @@ func (m *gibbsSampler) refit(more []float64) {
 	copy(trial, point)
 }
 
-// initialize takes the variance of the labels, and the first factors that are not 0. Where all
-// labels are the same, there is nothing to learn but that.
+// initialize estimates the variance of the labels, and draws the first factors. It ends training if all labels are
+// equal.
 func (m *gibbsSampler) initialize(more []float64) {
 	state, n := m.State, m.Keys
 	variance := 1.0
@@ -257,7 +248,7 @@ func (m *gibbsSampler) initialize(more []float64) {
 	}
 }
 
-// alignFactors turns all factors to where they are nearest to their means.
+// alignFactors rotates all factors to match their averages (orthogonal Procrustes).
 func (m *gibbsSampler) alignFactors(products []float64) {
 	rank := m.width - 1
 	linalg.Rotation(products, rank)
@@ -296,7 +287,7 @@ func (m *gibbsSampler) others(group int) []float64 {
 	return sum
 }
 
-// pairs returns what the means of all groups come to in each row.
+// pairs returns the constant that the interactions of the group means add to every row.
 func (m *gibbsSampler) pairs() (sum float64) {
 	for i := range param.MostGroups {
 		sum += linalg.Dot(m.means(i), m.others(i))
@@ -304,7 +295,7 @@ func (m *gibbsSampler) pairs() (sum float64) {
 	return sum / 2
 }
 
-// mean takes a value into the mean over sweeps, which is the value alone in the first ones.
+// mean adds a value to a running average over the sweeps. During the burn-in it replaces the average.
 func (m *gibbsSampler) mean(mean *float32, value float64) {
 	*mean += float32((value - float64(*mean)) / float64(max(1, m.sweeps-burnInSweeps)))
 }
@@ -312,13 +303,12 @@ func (m *gibbsSampler) mean(mean *float32, value float64) {
 // columnsPerTask is how many columns a goroutine takes at a time.
 const columnsPerTask = 64
 
-// sampleColumns draws new values of the columns that the round is for, if there are any. If the bias has moved
-// in the same round, the gradient at the columns has changed by that times the curvature
-// between the two, which for categories is the one between a column's weight and the others.
+// sampleColumns draws the columns of the current group. shift is the change of the bias in the same pass. It changes a
+// column's gradient by the mixed second derivative, which for a category is the first row of A.
 //
-// Where each row has one column of the group, as it has of a category, factors are near to a mean of
-// theirs. In the model it is 0, and what it adds to the rows is in the other columns' weights and in
-// the bias. So a column that no row had, which a model takes for 0, is one like the others.
+// If every row has exactly one column of the group, as for a categorical feature, its factors have a prior mean. The
+// saved model is centered on that mean, whose effect moves to the other weights and the bias. So an unseen category,
+// whose parameters are 0, acts as an average one.
 func (m *gibbsSampler) sampleColumns(totals []float64, shift float64) {
 	state, n := m.State, m.Keys
 	precision := 1.0
@@ -385,8 +375,7 @@ func newColumnSampler(width int) *columnSampler {
 	return &columnSampler{vector(), vector(), make([]float64, width*width), vector(), vector()}
 }
 
-// sample sets the mean, from what the parameters are now and what the rows say there, and gives
-// the noise the distribution's covariance.
+// sample computes the conditional mean, and transforms noise to the conditional covariance.
 func (d *columnSampler) sample(now, sums []float32, n int, precision, shift float64) {
 	width := len(now)
 	linalg.Curvature(d.matrix, width, sums[n:], n, precision)
@@ -404,8 +393,7 @@ func (d *columnSampler) sample(now, sums []float32, n int, precision, shift floa
 	}
 }
 
-// normal returns the random number of a key in a pair of rounds. It has the mean 0 and the
-// variance 1, and is the sum of four even ones, which is as near to a normal one as is needed.
+// normal returns an approximately standard normal number for a key and a pass: the scaled sum of four uniform ones.
 func normal(seed, round uint64, key uint32) float64 {
 	z := linalg.Mix(linalg.Mix(seed+round<<32) ^ uint64(key))
 	sum := z&0xffff + z>>16&0xffff + z>>32&0xffff + z>>48

@@ -65,10 +65,10 @@ func (g *glmNewton) Memory() record.Fields {
 
 func (g *glmNewton) Part() int { return param.WithStage(g.fold(), g.smoothingStage) }
 
-// The slots behind those of newton.
+// The slots after those of newton.
 const (
 	slotStart = slotHessian + iota // the parameters that training began with
-	slotExact                      // and those behind it: the Hessian of the loss, if Exact
+	slotExact                      // from here on: the Hessian of the loss, if Exact
 )
 
 const (
@@ -157,7 +157,7 @@ func (g *glmNewton) residualDispersion() float64 {
 	return g.Dispersion
 }
 
-// evaluateTrial accepts the trial point and looks for the next step, or tries a point nearer by.
+// evaluateTrial accepts the trial point and begins the next step, or backtracks.
 func (g *glmNewton) evaluateTrial(totals []float64) {
 	objective := g.loss/g.weight + float64(g.Penalty()/2*totals[termDistance])
 	best, first := g.objective, g.iterations == 0
@@ -179,7 +179,7 @@ func (g *glmNewton) evaluateTrial(totals []float64) {
 	case g.Exact:
 		g.stepExactly(totals)
 	case !first && g.converged(max(-g.predicted, best-objective), totals[termBiases]):
-		g.end() // by the last step, since finding out about the next one costs passes
+		g.end() // judged by the last step, since computing the next one costs passes
 	default:
 		g.beginConjugate()
 	}
@@ -210,7 +210,7 @@ func (g *glmNewton) threshold() float64 {
 	return max(float64(tolerance*tolerance)*max(gain, g.noise(objective)), resolution*g.NullLoss)
 }
 
-// noise returns what one more parameter gains by chance, for a model with a mean loss, times two.
+// noise returns twice the expected decrease of a mean loss from one useless parameter.
 func (g *glmNewton) noise(loss float64) float64 {
 	if g.Dispersion == 0 {
 		return 2 * loss / g.Rows

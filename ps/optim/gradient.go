@@ -11,7 +11,7 @@ import (
 // gradientRule is the common part of the rules whose workers push the sum of their rows' gradients at the
 // pulled weights.
 type gradientRule struct {
-	rate     float64 // that the schedule begins with
+	rate     float64 // the base learning rate
 	l2       float64
 	decay    float64
 	clip     float64 // largest norm of the mean gradient of all keys; 0: none
@@ -19,9 +19,7 @@ type gradientRule struct {
 }
 
 func (gradientRule) Pulled() int { return 1 }
-
 func (gradientRule) Pushed() int { return 1 }
-
 func (gradientRule) Local() bool { return false }
 
 // Lazy: with a penalty all keys have a gradient in every round.
@@ -37,9 +35,8 @@ func (gradientRule) StepFactors([]float32, int, []uint32, []float32, []float32, 
 
 const noSteps = "optim: Step called on a rule without local steps"
 
-// update is Combine in terms of a kernel, which gets the keys from lo
-// to hi-1, all alike subject to the penalty or not, the weights that it steps from,
-// and the learning rate. A round without rows has no mean and changes nothing.
+// update implements Combine. It calls the kernel with spans of keys that share their regularization. A round without
+// rows changes nothing.
 func (g gradientRule) update(dst, src, change []float32, round RoundInfo, penalized int, kernel func(s keySpan)) {
 	if round.Rows <= 0 {
 		copy(dst, src)
@@ -85,14 +82,14 @@ func (g gradientRule) withPenalty(kernel func(keySpan), factors PenaltyFactors) 
 				}
 				gradients[i] = float32(s.sums[i]*scale) + float32(l2*s.weights[lo+i])
 			}
-			s.sums, s.mean = gradients[:len(s.sums)], linalg.GradientScale{Scale: 1, All: true}
+			s.sums = gradients[:len(s.sums)]
+			s.mean = linalg.GradientScale{Scale: 1, All: true}
 			kernel(s)
 		}
 	}
 }
 
-// clippedScale returns what a sum of gradients is multiplied by to make their mean, or less
-// where that would be longer than it may be.
+// clippedScale returns the factor that turns a sum of gradients into their mean, reduced by gradient clipping.
 func (g gradientRule) clippedScale(change []float32, mean float64) float64 {
 	if g.clip > 0 {
 		if norm := math.Sqrt(linalg.SumSquares(change)) * mean; norm > g.clip {
@@ -126,18 +123,15 @@ func (s keySpan) run(kernel func(s keySpan)) {
 		kernel(s)
 		return
 	}
-	parallel.Do((n+taskKeys-1)/taskKeys, n, func(i int) {
-		kernel(s.part(s.lo+i*taskKeys, min(s.hi, s.lo+(i+1)*taskKeys)))
-	})
+	parallel.Spans(n, taskKeys, n, func(lo, hi int) { kernel(s.part(s.lo+lo, s.lo+hi)) })
 }
 
-// two returns the span's keys of weights and of the other slot of a state of n keys.
+// two returns the span's part of the weights, and of slot 1 of a state of n keys.
 func (s keySpan) two(weights, state []float32, n int) [2][]float32 {
 	return [2][]float32{weights[s.lo:s.hi], state[n+s.lo : n+s.hi]}
 }
 
-// three returns the span's keys of weights and of the other slots of a state of n
-// keys.
+// three is like two, and adds slot 2.
 func (s keySpan) three(weights, state []float32, n int) [3][]float32 {
 	return [3][]float32{weights[s.lo:s.hi], state[n+s.lo : n+s.hi], state[2*n+s.lo : 2*n+s.hi]}
 }

@@ -48,19 +48,18 @@ const (
 	slotCount = slotY + historySize
 )
 
-// The terms: products of the trial point x, its gradient g, and the pair s, y that
-// it makes with the accepted point; then for each pair its five products with s, y
-// and g. Those of two gradients are by P, u·P·v, but for the first.
+// The terms are dot products of the trial point x, its gradient g, and the new pair s, y. Five products with each
+// stored pair follow. Products of two gradients are u·P·v, except termNorm.
 const (
 	termXX   = iota // of regularized keys
-	termNorm        // g·g as it is
+	termNorm        // g·g
 	termGG
 	termSY
 	termSG
 	termYY
 	termYG
-	termX1   // sum of |x| of regularized keys, and
-	termGain // the last pseudo-gradient times what the step has changed, both for l1 alone
+	termX1   // with l1: ‖x‖₁ of the regularized keys
+	termGain // with l1: s times the pseudo-gradient at the accepted point
 	termPairs
 	termCount = termPairs + perPair*historySize
 	perPair   = 5
@@ -160,7 +159,7 @@ func (l *lbfgs) Sum(dst []float64, lo, hi int) {
 
 func (l *lbfgs) Move(totals []float64) {
 	objective := l.loss/max(l.weight, math.SmallestNonzeroFloat64) + float64(l.l2/2*totals[termXX])
-	change := float64(l.stepLength * l.slope) // promised by the slope; negative
+	change := float64(l.stepLength * l.slope) // predicted to first order; negative
 	if l.l1 > 0 {
 		objective += float64(l.l1 * totals[termX1])
 		change = totals[termGain]
@@ -218,7 +217,7 @@ func (l *lbfgs) gradientProducts(totals []float64) {
 	}
 }
 
-// keepPair keeps what the step changed in place of the oldest pair.
+// keepPair replaces the oldest pair by that of the accepted step.
 func (l *lbfgs) keepPair(totals []float64) {
 	h, kept := l.next, l.pairs
 	x, point := l.slot(slotTrialPoint), l.slot(slotPoint)
@@ -247,12 +246,13 @@ func (l *lbfgs) keepPair(totals []float64) {
 func (l *lbfgs) setDirection() {
 	weights := l.twoLoopRecursion()
 	slope := l.directionalDerivative(weights)
-	if !(slope < 0) { // rounding has made it useless
+	if !(slope < 0) { // rounding has spoiled the history: this is no descent direction
 		l.pairs, l.next = 0, 0
 		weights = l.twoLoopRecursion()
 		slope = l.directionalDerivative(weights)
 	}
-	l.slope, l.stepLength = slope, 1
+	l.slope = slope
+	l.stepLength = 1
 	if l.pairs == 0 {
 		l.stepLength = min(1, 1/math.Sqrt(-slope))
 	}
@@ -318,7 +318,7 @@ func (l *lbfgs) combine(weights *[basisSize]float64) {
 			}
 			d[i] = float32(steps + float64(float64(scale[i])*gradients))
 			if l.l1 > 0 && i < l.Penalized && point[i] == 0 && float64(d[i])*gradient >= 0 {
-				d[i] = 0 // the other side of the corner goes up
+				d[i] = 0 // leaving 0 in this direction would raise the objective
 			}
 		}
 	})

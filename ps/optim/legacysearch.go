@@ -40,17 +40,15 @@ func (s *legacyL2Search) Memory() record.Fields {
 const (
 	// maxL2Trials bounds how many values are tried.
 	maxL2Trials = 12
-	// minGain is by how much the loss has to fall for a smaller l2, as a share of that with the
-	// first one: a smaller l2 costs more passes, and errs more if it is too small. Few rows say
-	// little, so they need surer.
+	// A smaller l2 must lower the loss by minGain of the first loss, since it costs more passes and risks overfitting.
+	// Few rows give noisy losses, and need a larger gain.
 	minGain, minGainFewRows = 1e-3, 0.005
-	// searchRoughTolerance is the tolerance until all rows are trained on. Where parts take turns it is finer,
-	// since each model begins anew.
+	// The tolerances during the search. Several folds need the finer one, since each model starts from zero.
 	searchRoughTolerance, searchFineTolerance = 0.1, 0.01
 )
 
-// The terms behind those of newton: of a trial point, the logarithms of the Hessian's diagonal
-// where it is above 1, and the number of keys that it is above 0 of.
+// Two more terms at a trial point: the sum of the logarithms of the Hessian's diagonal elements above 1, and the number
+// of nonzero elements.
 const (
 	termLogs = newtonTerms + iota
 	termKeys
@@ -77,8 +75,7 @@ func (s *legacyL2Search) Sum(dst []float64, lo, hi int) {
 	}
 }
 
-// scale begins with an l2 for the size of the values, where most are far above 1, as those of
-// pixels are. A few such columns among others do not count.
+// scale raises the first l2 if most values are far above 1, as pixels are. A few such columns have no effect.
 func (s *legacyL2Search) scale(totals []float64) {
 	s.scaled = true
 	if size := math.Round(totals[termLogs] / max(1, totals[termKeys]) / math.Ln10); size > 0 {
@@ -100,7 +97,6 @@ func (s *legacyL2Search) currentTolerance() float64 {
 
 func (s *legacyL2Search) Penalty() float64 { return timesPowerOfTen(s.l2, s.level) }
 
-// Part begins with the first one: the memory is all zeros then.
 func (s *legacyL2Search) Part() int {
 	if s.trials > maxL2Trials {
 		return 0
@@ -122,7 +118,7 @@ func (s *legacyL2Search) Gather(sums []float32, loss, weight float64) {
 func (s *legacyL2Search) Move(totals []float64) {
 	if s.Task() == param.ValidationLoss {
 		s.recordFoldLoss()
-		if s.folds > 1 { // else the next part is judged by what was learned from it
+		if s.folds > 1 { // otherwise the next fold would be validated on rows that the model has seen
 			clear(s.slot(slotTrialPoint))
 			clear(s.slot(slotPoint))
 		}
@@ -142,7 +138,7 @@ func (s *legacyL2Search) Move(totals []float64) {
 	}
 }
 
-// recordFoldLoss goes on after a part has been judged.
+// recordFoldLoss advances to the next fold, or after the last one to the next level.
 func (s *legacyL2Search) recordFoldLoss() {
 	s.fold++
 	if s.fold < s.folds {

@@ -52,8 +52,7 @@ func (s *newtonState) restart() {
 // linearChange returns the first-order prediction for the change of the objective at the trial point.
 func (s *newtonState) linearChange() float64 { return float64(s.stepLength * 2 * s.predicted) }
 
-// The slots behind slotTrialPoint (the trial point, or what H is to be multiplied by) and
-// slotPoint. The columns of H follow.
+// The slots after slotPoint. During conjugate gradients slotTrialPoint holds their direction d.
 const (
 	slotResidual = 2 + iota // the gradient of a trial point, then -g - H·s
 	slotStep                // s
@@ -62,9 +61,7 @@ const (
 	slotHessian
 )
 
-// The terms. Those of a trial point are its squared norm over regularized keys, its
-// gradient's, and that one by the preconditioner; those of a product are below, with z
-// the residual by the preconditioner.
+// The terms of a product with H. r is the residual, and z the preconditioned residual.
 const (
 	termRR = iota // r·z
 	termDH        // d·Hd
@@ -82,10 +79,9 @@ const (
 )
 
 const (
-	// cgTruncation ends the conjugate gradients when the last step has lowered q by less
-	// than this share of what the mean step has.
+	// Conjugate gradients end when a step lowers q by less than cgTruncation times the mean step.
 	cgTruncation = 0.3
-	// maxCGSteps bounds them, for objectives that have no minimum.
+	// maxCGSteps ends them on objectives that have no minimum.
 	maxCGSteps = 250
 )
 
@@ -152,12 +148,12 @@ func (m *newton) Sum(dst []float64, lo, hi int) {
 	}
 	h := m.slot(slotProduct)[lo:hi][:len(trial)]
 	for i, d := range trial {
-		ri, hi, p := float64(r[i]), float64(h[i]), float64(inverse[i])
+		ri, hd, p := float64(r[i]), float64(h[i]), float64(inverse[i])
 		z := float64(p * ri)
 		s0 += float64(z * ri)
-		s1 += float64(float64(d) * hi)
-		s2 += float64(z * hi)
-		s3 += float64(float64(p*hi) * hi)
+		s1 += float64(float64(d) * hd)
+		s2 += float64(z * hd)
+		s3 += float64(float64(p*hd) * hd)
 	}
 	dst[termRR], dst[termDH], dst[termZH], dst[termHH] = s0, s1, s2, s3
 }
@@ -183,8 +179,7 @@ func (m *newton) accept(objective, gradientNorm float64) {
 	copy(m.slot(slotPoint), m.slot(slotTrialPoint))
 }
 
-// backtrack tries a point between the accepted one and the last. After so many that it can
-// change nothing, the method has come to the end of what the numbers can tell.
+// backtrack shortens the step after a rejected trial point, or gives up.
 func (m *newton) backtrack(value float64) {
 	m.shorten(value, m.linearChange())
 	m.backtracks++
@@ -200,7 +195,6 @@ func (m *newton) end() {
 	m.task = param.Over
 }
 
-// setTrialPoint sets the trial point.
 func (m *newton) setTrialPoint() {
 	x, point, s := m.slot(slotTrialPoint), m.slot(slotPoint), m.slot(slotStep)
 	length := m.stepLength
@@ -212,9 +206,8 @@ func (m *newton) setTrialPoint() {
 	m.task = param.Diagonal
 }
 
-// conjugateStep takes a step of conjugate gradients along d, which H has been multiplied by.
-// It returns by how much q has fallen, and the next r·z. Both are 0 where rounding has used up
-// what there was to gain.
+// conjugateStep takes a conjugate gradient step, given H·d. It returns the decrease of q and the next r·z. Both are 0
+// if only rounding errors are left.
 func (m *newton) conjugateStep(totals []float64) (gain, next float64) {
 	rr, curvature := totals[termRR], totals[termDH]
 	if !(rr > 0 && curvature > 0) || rr > math.MaxFloat64 {
@@ -245,8 +238,7 @@ func (m *newton) truncates(gain float64) bool {
 	return float64(float64(m.cgSteps)*gain) <= float64(cgTruncation*-m.predicted)
 }
 
-// startLineSearch goes from the conjugate gradients to the trial point that they have found, unless
-// it promises nothing.
+// startLineSearch tries the full step s, or ends the optimizer if its predicted decrease is negligible.
 func (m *newton) startLineSearch() {
 	if !(-m.predicted > m.roundingError()) {
 		m.end()

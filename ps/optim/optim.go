@@ -4,8 +4,8 @@
 // own interface, and package ps calls Combine. A FullBatchOptimizer, such as Newton's method or
 // L-BFGS, uses all rows in each step.
 //
-// Both are immutable and safe for concurrent use. The caller owns the state of each parameter
-// (key): its weight, followed by its accumulators.
+// A Rule is immutable and safe for concurrent use. The caller owns the state of each parameter (key): its weight,
+// followed by its accumulators.
 //
 // # Local rules
 //
@@ -43,10 +43,8 @@
 // (1-q)^k over k < W, and C(W-m,k)/C(W,k) is the unbiased estimate of (1-q)^k. So
 // gradient and penalty are in balance at the optimum of the objective.
 //
-// They are so exactly only in the limit of small steps. In a round, the steps for the
-// losses come first, and the step for the penalty after them. So a key that converges
-// within a round is then made smaller. AdaGrad's rates fall, which removes this error
-// with time.
+// The balance is exact only for small steps: the penalty follows the steps for the loss, and so shrinks a key that
+// converges within a round. AdaGrad's falling rates remove this error over time.
 //
 // # Gradient rules
 //
@@ -68,8 +66,7 @@ import "parley/internal/param"
 // which slot 0 is the weight. The state has all keys of slot 0 first, then all keys of
 // slot 1, and so on: slot s of key i of n is at s*n+i.
 type Rule interface {
-	// Slots returns the number of floats that a server keeps a key: 1 for sgd, 2
-	// for adagrad and momentum, 3 for adam and ftrl, and 1 more with server momentum.
+	// Slots returns the number of floats that a server stores for each key.
 	Slots() int
 	// Pulled returns how many of them, from the first on, a worker reads.
 	Pulled() int
@@ -78,8 +75,7 @@ type Rule interface {
 	// Local reports that workers take steps of their own and push what changed;
 	// else they push the sum of their rows' gradients.
 	Local() bool
-	// Lazy reports that Combine keeps the bits of keys that nobody touched, so that
-	// it need not see them. Of those that it sees, the leading ones are regularized.
+	// Lazy reports whether Combine leaves untouched keys unchanged, so that it can be given only the touched ones.
 	Lazy() bool
 	// Step takes one online step on a worker's copy of n keys, for a sparse
 	// row whose loss has the derivative gradient with respect to its margin.
@@ -104,7 +100,7 @@ type Rule interface {
 type RoundInfo struct {
 	Number int64   // of rounds applied before; in ssp and asp, of contributions
 	Turn   int64   // rounds of the run before this one
-	Rows   int64   // that the contributions are of
+	Rows   int64   // in the contributions
 	Seen   int64   // rows of all rounds so far, including this one; 0 in ssp and asp
 	Steps  float64 // mean number of rows of a worker, all workers counted
 	Clock  float64 // of DeferredL2, after the round

@@ -4,18 +4,14 @@ package optim
 // (Andrew, Gao, "Scalable training of L1-regularized log-linear models", ICML 2007). It
 // keeps to the orthant of the point, where the objective is smooth, for a step at a time:
 //
-//   - What stands for the gradient is the pseudo-gradient, the derivative towards the side
-//     on which the objective falls, 0 where it falls on neither.
-//   - A weight that is 0 stays so where the direction would lead it up. (The paper has this
-//     of all weights. But others are not at a corner, and a direction without some of them
-//     knows nothing of features that say the same: steps were 10 times as short on a9a.)
-//   - A weight whose sign a step would change becomes 0, and may go on from there in the
-//     next.
+//   - The pseudo-gradient replaces the gradient: the one-sided derivative that descends, or 0 if neither does.
+//   - A zero weight stays zero if the direction ascends there. (The paper projects the direction for all weights.
+//     That loses the correlations between features, and made steps 10 times shorter on a9a.)
+//   - A weight whose sign a step would change becomes 0.
 //
 // The pairs are of gradients without the l1 penalty, which has no curvature.
 
-// pseudoGradient returns that of key i, with the weight x and the derivative g of the smooth part of
-// the objective.
+// pseudoGradient returns the pseudo-gradient of key i, from its weight x and the gradient g of the smooth part.
 func (l *lbfgs) pseudoGradient(g, x float64, i int) float64 {
 	switch l1 := l.Factors.times(i, l.l1); {
 	case i >= l.Penalized:

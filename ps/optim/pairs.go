@@ -52,14 +52,14 @@ const (
 // isFactor reports whether a place is that of a column's factor.
 func (m *stagewiseFM) isFactor(i int) bool { return i < m.Penalized && i%m.width >= m.outputs }
 
-// penalties returns the l2 of the weights and of the factors. Where pairs explain much, less is
-// noise than the linear model took for it, so weights are penalized no more than factors.
+// penalties returns the l2 of the weights and of the factors. The linear model mistook the effect of pairs for noise,
+// and so may have chosen too large an l2: weights are penalized no more than factors.
 func (m *stagewiseFM) penalties() (weights, factors float64) {
 	return min(m.weightsL2, m.factorsL2), m.factorsL2
 }
 
-// gatherPairs takes the gradient at the trial point: that of the objective with its diagonal, or
-// for the power iteration how much that of the loss has changed.
+// gatherPairs stores the gradient and the preconditioner at the trial point. In the power iteration it stores the
+// change of the loss's gradient instead, which approximates a Hessian product.
 func (m *stagewiseFM) gatherPairs(sums []float32) {
 	scale := 1 / max(m.weight, math.SmallestNonzeroFloat32)
 	gradient, previous := m.slot(slotNewGradient), m.slot(slotOldGradient)

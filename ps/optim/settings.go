@@ -9,63 +9,44 @@ import (
 // Settings are the hyperparameters of an update rule or a full-batch optimizer. Default returns the defaults
 // of a kind.
 type Settings struct {
-	Kind string  `json:"kind"` // "sgd", "momentum", "adagrad", "adam" or "ftrl"
-	Rate float64 `json:"rate"` // of a step, above 0; for adagrad the size of a key's first step, for ftrl α
-	// L2 is of the penalty L2/2 · ‖w‖², at least 0; the objective has the mean of
-	// the row losses beside it. For ftrl it is the λ2 of the paper.
-	L2 float64 `json:"l2,omitempty"`
-	L1 float64 `json:"l1,omitempty"` // of the penalty L1 · ‖w‖₁ of lbfgs, and λ1 of ftrl, at least 0; 0 for all other kinds
-	// Workers is the number of the job's workers, W above. It matters to Combine
-	// of local rules when L2 is above 0; 0 stands for a job whose keys are all
-	// touched by every worker in every round.
-	Workers int `json:"workers,omitempty"`
-	// Gradient makes workers of sgd and adagrad push the sum of their rows'
-	// gradients instead of taking local steps. The other kinds always do.
-	Gradient bool `json:"gradient,omitempty"`
-	// Adaptive makes the local steps of adagrad suit the rows that they are of, and fall
-	// to 0 over Schedule.Rounds.
-	Adaptive bool    `json:"adaptive,omitempty"`
-	Momentum float64 `json:"momentum,omitempty"` // of momentum's buffer, in [0, 1)
-	Nesterov bool    `json:"nesterov,omitempty"` // momentum looks a step ahead; Momentum must be above 0
-	Beta1    float64 `json:"beta1,omitempty"`    // adam's decay of the first moment, in [0, 1)
-	Beta2    float64 `json:"beta2,omitempty"`    // adam's decay of the second moment, in [0, 1)
-	// Epsilon is added to the root that adagrad and adam divide by; 0 stands for
-	// 1e-8, since none at all would divide 0 by 0.
-	Epsilon float64 `json:"epsilon,omitempty"`
-	// Decay takes Rate · Decay of each regularized weight away in every round, of rules
-	// that take gradients (decoupled weight decay: Loshchilov, Hutter, ICLR 2019).
-	Decay float64 `json:"decay,omitempty"`
-	// Clip bounds the norm of a round's mean gradient, without that of the penalty, of rules
-	// that take gradients: a longer one is scaled down. Combine must have all keys of the
-	// model then. 0 stands for no bound.
-	Clip     float64  `json:"clip,omitempty"`
-	Schedule Schedule `json:"schedule"` // of the learning rate of rules that take gradients
-	// Tolerance ends lbfgs when the norm of the gradient is this share of the first
-	// one's, above 0 and below 1.
-	Tolerance float64 `json:"tolerance,omitempty"`
-	// Block is the number of parameters of a column, Seed what gibbs draws them with, and
-	// Classes says that its labels are classes, not numbers.
-	Block   int    `json:"block,omitempty"`
-	Seed    uint64 `json:"seed,omitempty"`
-	Classes bool   `json:"classes,omitempty"`
-	// Refit makes gibbs fit the bias and frequent weights to the mean of the factors at its end. Jobs
-	// of earlier training defaults do without.
-	Refit bool `json:"refit,omitempty"`
-	// Unpaired are the columns whose factors stagewise does not change.
-	Unpaired []uint32 `json:"unpaired,omitempty"`
-	// Outputs is how many of a column's parameters are weights, for stagewise; 0 stands for 1.
-	Outputs int `json:"outputs,omitempty"`
-	// Parts is how many parts of the rows take turns to be held out while newton looks for a
-	// better L2; 0 keeps that.
-	Parts  int `json:"parts,omitempty"`
-	Passes int `json:"passes,omitempty"` // over all rows that there may be, with Parts
-	// Damping makes adagrad's local steps those of dampedAdaGrad.
-	Damping float64 `json:"damping,omitempty"`
-	// Solver chooses the current newton. Without it, newton is that of legacy jobs.
-	Solver *param.NewtonSettings `json:"solver,omitempty"`
-	Beta   float64               `json:"beta,omitempty"` // β of ftrl, at least 0: the larger, the smaller the first steps
-	// SparseStream says that the job trains on a stream of sparse rows or documents.
-	SparseStream bool
+	Kind string // the value of optimizer.kind
+	// The objective is the mean loss plus L1·‖w‖₁ + L2/2·‖w‖². For ftrl they are the λ1 and λ2 of the paper. Only
+	// lbfgs and ftrl support L1.
+	L1, L2 float64
+
+	// Update rules.
+	Rate         float64 // the learning rate; for adagrad the size of a key's first step, for ftrl α
+	Schedule     Schedule
+	Momentum     float64 // the momentum coefficient, in [0, 1)
+	Nesterov     bool    // requires a Momentum above 0
+	Beta1, Beta2 float64 // adam's decay rates of the first and second moment, in [0, 1)
+	Beta         float64 // β of ftrl: the larger, the smaller the first steps
+	Epsilon      float64 // added to the denominator of adagrad and adam; 0 stands for 1e-8
+	Gradient     bool    // makes sgd and adagrad gradient rules, which the other kinds always are
+
+	// Local rules.
+	Workers      int     // W of the package comment; 0 if every worker touches all keys in every round
+	Adaptive     bool    // selects normalizedAdaGrad
+	Damping      float64 // the epsilon of dampedAdaGrad, which it selects if above 0
+	SparseStream bool    // the job trains on a stream of sparse rows or documents
+
+	// Gradient rules.
+	Decay float64 // decoupled weight decay (Loshchilov, Hutter, ICLR 2019)
+	Clip  float64 // the largest norm of the mean gradient of the loss, or 0; Combine must then get all keys
+
+	// Full-batch optimizers.
+	Tolerance float64               // of the stopping rule, in (0, 1)
+	Parts     int                   // the folds with which newton cross-validates L2; 0 keeps L2
+	Passes    int                   // the job's limit, which bounds that search
+	Solver    *param.NewtonSettings // nil selects the newton of legacy jobs
+
+	// Factorization machines.
+	Block    int // the parameters of a column
+	Outputs  int // how many of them are weights, for stagewise; 0 stands for 1
+	Seed     uint64
+	Classes  bool     // the labels are classes, not numbers
+	Refit    bool     // gibbs ends by refitting the bias and frequent weights; false in legacy jobs
+	Unpaired []uint32 // the columns whose factors stagewise does not change
 }
 
 // Default returns the settings of a kind that a job has where it does not say

@@ -8,14 +8,10 @@ type sgd struct {
 	penalty l2Step
 }
 
-func (sgd) Slots() int { return 1 }
-
-func (sgd) Pulled() int { return 1 }
-
-func (sgd) Pushed() int { return 1 }
-
-func (sgd) Local() bool { return true }
-
+func (sgd) Slots() int   { return 1 }
+func (sgd) Pulled() int  { return 1 }
+func (sgd) Pushed() int  { return 1 }
+func (sgd) Local() bool  { return true }
 func (r sgd) Lazy() bool { return r.penalty.rate == 0 }
 
 // Step: w_j -= rate * gradient * x_j.

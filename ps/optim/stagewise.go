@@ -48,7 +48,7 @@ func (m *stagewiseFM) Memory() record.Fields {
 		&m.stepScale, &m.baselineLoss, &m.bestLoss, &m.bestL2, &m.trials, &m.failures, m.linear.Memory()}
 }
 
-// The slots behind slotTrialPoint and slotPoint.
+// The slots after slotPoint.
 const (
 	slotOrigin       = 2 + iota // the parameters before the first round
 	slotBest                    // the point with the least validation loss
@@ -76,7 +76,7 @@ const (
 // isLinear reports whether newton runs in a stage.
 func (s stage) isLinear() bool { return s == stageSearch || s == stageBaseline || s == stageWeights }
 
-// validationPart is the part of the rows that pairs are judged by.
+// validationPart is the fold that validates the pairs.
 const validationPart = 1
 
 // linearStages returns the settings of newton within stagewise.
@@ -185,7 +185,7 @@ func (m *stagewiseFM) Gather(sums []float32, loss, weight float64) {
 	}
 }
 
-// weightSums returns what workers have pushed of so many weights.
+// weightSums extracts the sums of the weights from those of all keys.
 func (m *stagewiseFM) weightSums(task param.FullBatchTask, sums []float32, weights int) []float32 {
 	if task.KeysPerWeight() > 0 {
 		return sums[:weights*param.Hessian.Pushed(weights)]
@@ -266,7 +266,7 @@ func (m *stagewiseFM) beginWeights(stage stage) {
 	m.enterStage(stage)
 }
 
-// publishWeights makes the slots that workers read follow from those of newton, for its next task.
+// publishWeights copies newton's points to the slots that workers pull for a task.
 func (m *stagewiseFM) publishWeights(task param.FullBatchTask) {
 	trial, point, start := m.slot(slotTrialPoint), m.slot(slotPoint), m.slot(slotOrigin)
 	for i, change := range m.linear.slot(slotPoint) {

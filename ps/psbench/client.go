@@ -68,7 +68,8 @@ type benchClient struct {
 func (d *benchClient) prepare() {
 	d.dense = d.load("dense", denseKeys, nil)
 	d.small = d.load("small", smallKeys, nil)
-	d.sparse = d.load("sparse", d.setup.SparseKeys/len(d.setup.Servers), newKeyLists(d.setup.Index, d.setup.SparseKeys/len(d.setup.Servers), 1<<d.setup.Space/len(d.setup.Servers)))
+	d.sparse = d.load("sparse", d.setup.SparseKeys/len(d.setup.Servers),
+		newKeyLists(d.setup.Index, d.setup.SparseKeys/len(d.setup.Servers), 1<<d.setup.Space/len(d.setup.Servers)))
 }
 
 func (d *benchClient) close() {
@@ -110,7 +111,8 @@ func (d *benchClient) dial(address string) (grpc.ClientConnInterface, error) {
 }
 
 // inFlight is how many requests of a phase are under way at a time.
-var inFlight = map[string]int{"dense-push": 6, "dense-pull": 6, "sparse-push": 6, "sparse-pull": 6, "sparse-push-new": 6, "sparse-pull-new": 6, "sparse-insert": 6, "small": 256, "single": 1}
+var inFlight = map[string]int{"dense-push": 6, "dense-pull": 6, "sparse-push": 6, "sparse-pull": 6, "sparse-push-new": 6,
+	"sparse-pull-new": 6, "sparse-insert": 6, "small": 256, "single": 1}
 
 func (d *benchClient) measure(name string) (measurement, error) {
 	long := time.Duration(d.setup.Seconds * float64(time.Second))
@@ -224,7 +226,8 @@ func (l *workload) run(long time.Duration, n int, next func() *exchange.Request)
 		}
 	}
 	x.Seconds, x.Bytes = time.Since(began).Seconds(), 4*x.Keys
-	if slices.Sort(took); len(took) > 0 {
+	slices.Sort(took)
+	if len(took) > 0 {
 		x.P50, x.P99 = took[len(took)/2], took[len(took)*99/100]
 	}
 	return x, nil

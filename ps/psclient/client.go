@@ -113,9 +113,7 @@ func (c *Client) Send(ctx context.Context, requests []*exchange.Request, reply f
 	}
 }
 
-// Route says where the ranges are now, as many as ever. What is open to a range
-// that has moved is sent again to where it is; links that no range needs any more
-// close.
+// Route updates the servers of the ranges. It resends the pending requests of moved ranges, and closes unused links.
 func (c *Client) Route(servers []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -58,8 +58,7 @@ func newServerLink(c *Client, address string) *serverLink {
 	return l
 }
 
-// put never blocks; what is open is bounded by the workers, who wait for their
-// answers before they ask on.
+// put never blocks. The queue is bounded because workers wait for their responses.
 func (l *serverLink) put(p *pendingRequest) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -118,7 +117,8 @@ func (l *serverLink) run(ctx context.Context) {
 			return
 		}
 		if status.Code(err) == codes.Unimplemented {
-			l.failAll(param.Errorf(param.Invalid, "the node at %s does not accept pulls and pushes: it runs another version of Parley, or a proxy between the nodes, such as a service mesh sidecar, alters their connections: exclude Parley's ports from the proxy", l.address))
+			l.failAll(param.Errorf(param.Invalid, "the node at %s does not accept pulls and pushes: it runs another version of Parley, or a proxy between the nodes, such as a service mesh sidecar, alters their connections: exclude Parley's ports from the proxy",
+				l.address))
 		}
 		if time.Since(began) > maxReconnectDelay {
 			pause = minReconnectDelay
@@ -233,8 +233,7 @@ func (l *serverLink) deliver(r *wire.Reply) {
 	p.reply(reply)
 }
 
-// resolve returns the request that a reply ends, if it does: one that can be sent
-// again is.
+// resolve returns the request that a reply completes, or nil if it is unknown or will be retried.
 func (l *serverLink) resolve(r *wire.Reply) *pendingRequest {
 	l.mu.Lock()
 	defer l.mu.Unlock()

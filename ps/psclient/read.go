@@ -154,7 +154,7 @@ func (c *Client) Stored(ctx context.Context, id param.RangeID, keys param.Span, 
 	return r.readAll(ctx)
 }
 
-// readAll reads all that there is to be read.
+// readAll retries until the read is complete, fails for good, or ctx ends.
 func (r *rangeReader) readAll(ctx context.Context) error {
 	var last error
 	for pause := minRerouteDelay; ; pause = min(2*pause, maxRerouteDelay) {
@@ -187,7 +187,7 @@ type rangeReader struct {
 	read    int    // weights
 	next    int64  // with stored: the offset behind the last that was read
 	version uint64 // of what was read
-	failed  bool   // piece has
+	failed  bool   // piece returned an error
 }
 
 func (r *rangeReader) attempt(ctx context.Context) error {
@@ -198,7 +198,9 @@ func (r *rangeReader) attempt(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithCancel(ctx) // ends the stream also when piece fails
 	defer cancel()
-	stream, err := parleyv1.NewParametersClient(conn).Read(ctx, &parleyv1.ReadRequest{Job: string(r.client.job), Range: uint32(r.id), Offsets: r.offsets, Result: r.result, Lo: uint64(r.stored.Lo), Hi: uint64(r.stored.Hi)})
+	stream, err := parleyv1.NewParametersClient(conn).Read(ctx,
+		&parleyv1.ReadRequest{Job: string(r.client.job), Range: uint32(r.id), Offsets: r.offsets, Result: r.result,
+			Lo: uint64(r.stored.Lo), Hi: uint64(r.stored.Hi)})
 	switch {
 	case errors.Is(err, io.EOF) && ctx.Err() != nil: // it ended before the request was on its way
 		return rpc.FromError(status.FromContextError(ctx.Err()).Err())

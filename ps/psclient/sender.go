@@ -41,7 +41,8 @@ func (o *frameSender) send(ctx context.Context, ids []uint64) error {
 		r := o.encode(id, p.request)
 		r.Whole, r.Done = whole, done
 		if r.Bound() > wire.MaxMessage-1<<10 {
-			o.link.fail(id, param.Errorf(param.Invalid, "a request of %d parameters and %d values exceeds the maximum message size", len(r.Offsets), len(r.Values)))
+			o.link.fail(id, param.Errorf(param.Invalid, "a request of %d parameters and %d values exceeds the maximum message size",
+				len(r.Offsets), len(r.Values)))
 			continue
 		}
 		if r.Push && !o.link.reserve(id, p, r.Bound()) {
@@ -94,7 +95,8 @@ func (o *frameSender) flush() error {
 func (l *serverLink) lookup(id uint64) (p *pendingRequest, whole bool, done func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if p = l.mu.pending[id]; p == nil {
+	p = l.mu.pending[id]
+	if p == nil {
 		return nil, false, nil
 	}
 	return p, p.sendKeys, p.request.Refs.Retain()

@@ -70,8 +70,7 @@ func (s *Server) recovered(job param.JobID, value any) error {
 	return param.Errorf(param.NotOwner, "job %s has failed on this node", job)
 }
 
-// largeFrameBytes is the bytes of a frame from which on its requests are worth a goroutine for
-// each range.
+// From largeFrameBytes on, the requests of a frame are worth a goroutine for each range.
 const largeFrameBytes = 1 << 16
 
 // handleAll steps the ranges with the requests of a frame.
@@ -86,12 +85,13 @@ func (s *Server) handleAll(ctx context.Context, receiver *wire.Receiver, frame *
 		if err := receiver.Request(frame, &x.r); err != nil {
 			return err
 		}
-		if x.h = s.admit(receiver, &x.r, lanes.out); x.h == nil {
+		x.h = s.admit(receiver, &x.r, lanes.out)
+		if x.h == nil {
 			continue
 		}
 		if lanes.runInline(small) {
 			s.handle(x, lanes.out)
-			*x = rangeRequest{} // what it refers to may go
+			*x = rangeRequest{} // drop its references
 			continue
 		}
 		if err := lanes.enqueue(ctx); err != nil {
@@ -198,7 +198,8 @@ func (h *hostedRange) digestLocked(r *wire.Request, w responseTarget) {
 }
 
 func contributionOf(r *wire.Request) ps.Push {
-	p := ps.Push{Worker: r.Worker, Term: r.Term, Others: r.Others, Round: r.Round, Offsets: r.Offsets, Change: r.Values, Rows: r.Rows, Loss: r.Loss, Checked: r.Checked()}
+	p := ps.Push{Worker: r.Worker, Term: r.Term, Others: r.Others, Round: r.Round, Offsets: r.Offsets, Change: r.Values,
+		Rows: r.Rows, Loss: r.Loss, Checked: r.Checked()}
 	if hold := r.Hold(); hold != nil {
 		p.Done = hold.Done
 	}
@@ -311,7 +312,9 @@ func (h *hostedRange) sendStored(stream grpc.ServerStreamingServer[parleyv1.Read
 		if err != nil {
 			return rpc.Error(err)
 		}
-		if err := stream.Send(&parleyv1.ReadReply{Version: uint64(version), Weights: weights, Offsets: offsets, Lo: uint64(spec.Span.Lo), Width: uint32(spec.Width)}); err != nil {
+		reply := &parleyv1.ReadReply{Version: uint64(version), Weights: weights, Offsets: offsets,
+			Lo: uint64(spec.Span.Lo), Width: uint32(spec.Width)}
+		if err := stream.Send(reply); err != nil {
 			return err
 		}
 	}

@@ -154,7 +154,8 @@ func (s *Server) Reserve(ctx context.Context, job param.JobID, bytes int64) (rel
 	for {
 		g.mu.Lock()
 		others, released := g.mu.reserved, g.mu.released
-		if err = s.checkMemoryLocked(job, bytes, others); err == nil {
+		err = s.checkMemoryLocked(job, bytes, others)
+		if err == nil {
 			g.mu.reserved += bytes
 		}
 		g.mu.Unlock()
@@ -212,7 +213,8 @@ func (s *Server) relieveLocked(full MemoryUsage) MemoryUsage {
 	}
 	reclaim()
 	u := s.usage()
-	if g.mu.excused = 0; job != "" && u.Free() < u.headroom()/2 {
+	g.mu.excused = 0
+	if job != "" && u.Free() < u.headroom()/2 {
 		s.evict(job, s.outOfMemory(full, job, 0))
 		g.mu.excused = max(u.Used, full.Used) + u.headroom()/2
 	}
@@ -253,7 +255,8 @@ func reclaim() {
 	debug.FreeOSMemory()
 	cleanups := []metrics.Sample{{Name: "/gc/cleanups/queued:cleanups"}, {Name: "/gc/cleanups/executed:cleanups"}}
 	for range 1000 {
-		if metrics.Read(cleanups); cleanups[1].Value.Uint64() >= cleanups[0].Value.Uint64() {
+		metrics.Read(cleanups)
+		if cleanups[1].Value.Uint64() >= cleanups[0].Value.Uint64() {
 			return
 		}
 		time.Sleep(time.Millisecond)

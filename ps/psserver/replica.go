@@ -46,7 +46,7 @@ var errAwaitingReplica = param.Errorf(param.NotOwner, "the range has just moved 
 
 // ReplicaOptions say how a replica is created.
 type ReplicaOptions struct {
-	Whole bool // nobody has heard anything yet of the range as it is here
+	Whole bool // the range has sent no response from this server yet
 }
 
 // BeginReplica returns the state of a range for a new replica on another server, and records all updates from
@@ -101,7 +101,7 @@ func (s *Server) AttachReplica(ctx context.Context, job param.JobID, id param.Ra
 	return nil
 }
 
-// notifyReady calls ready when there is something to say for the first time.
+// notifyReady calls ready once, when the replica is ready or has failed.
 func (f *replicaLink) notifyReady(err error) {
 	if (err != nil || f.gate.Ready()) && !f.notified {
 		f.notified = true
@@ -152,7 +152,8 @@ func (h *hostedRange) replicateLocked() {
 func (h *hostedRange) compareLocked(f *replicaLink, offsets []uint32) {
 	r, began := h.mu.r, time.Now()
 	id, applied, digest := r.Spec().ID, r.Applied(), r.Digest(offsets)
-	f.comparing, f.compare = true, time.Now().Add(max(compareEvery, compareShare*time.Since(began)))
+	f.comparing = true
+	f.compare = time.Now().Add(max(compareEvery, compareShare*time.Since(began)))
 	f.client.Digest(offsets, applied, func(other uint32, err error) {
 		h.locked(func() { f.comparing = false })
 		if err == nil && other != digest {
@@ -173,7 +174,7 @@ func (h *hostedRange) acknowledge(f *replicaLink, number int64, err error) {
 	if h.mu.follower != f {
 		return
 	}
-	if err == nil { // else the responses wait until somebody says that the range is alone
+	if err == nil { // otherwise responses wait until the replica is detached
 		for _, a := range f.gate.Acknowledge(number) {
 			a.send()
 		}
@@ -192,8 +193,8 @@ func (h *hostedRange) passPushLocked(round param.Round, id uint64, out *replyQue
 	return h.mu.follower.gate.PassPush(h.mu.r, round, deferredResponse{func() { tell(nil) }, tell})
 }
 
-// passFence reports whether it may be told now which rounds workers begin with. Else that waits until the
-// copy has all changes: workers will not contribute to earlier rounds again.
+// passFence reports whether a fence may be confirmed now. Otherwise it waits until the replica has all updates, since
+// workers will not repeat earlier rounds.
 func (h *hostedRange) passFence(done func(error)) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -217,7 +218,7 @@ func (s *Server) AdoptReplica(job param.JobID, v param.ReplicaView, era int, r *
 // rejected. The error is NotOwner if a replica is not on this server.
 func (s *Server) Promote(job param.JobID, copies []param.RangeID, terms []param.Term) error {
 	promoted, replaced, err := s.promote(job, copies)
-	for _, h := range replaced { // nobody has missed them; what waits for them is asked again
+	for _, h := range replaced { // their pending requests are retried
 		h.retire(param.Errorf(param.NotOwner, "a range of job %s was replaced by its promoted replica", job))
 	}
 	for _, h := range promoted {

@@ -29,8 +29,7 @@ type Server struct {
 	OnPanic func(param.JobID, *panics.Panic)
 
 	ticket atomic.Uint64
-	// hasFullBatch says that there is or was a range under a full-batch method, which small
-	// messages set long work going in.
+	// hasFullBatch says that the server has had a full-batch range, where a small request can start a long computation.
 	hasFullBatch atomic.Bool
 	memory       memoryGuard
 	mu           struct {
@@ -46,7 +45,9 @@ type Server struct {
 // New returns a server without ranges.
 func New() *Server {
 	s := &Server{OnPanic: func(_ param.JobID, p *panics.Panic) { panic(p) }}
-	s.mu.jobs, s.mu.eras, s.mu.passes = map[param.JobID]map[param.RangeID]*hostedRange{}, map[param.JobID]int{}, map[param.JobID]string{}
+	s.mu.jobs = map[param.JobID]map[param.RangeID]*hostedRange{}
+	s.mu.eras = map[param.JobID]int{}
+	s.mu.passes = map[param.JobID]string{}
 	s.mu.evicted = map[param.JobID]error{}
 	return s
 }
@@ -61,7 +62,7 @@ type hostedRange struct {
 	moving         atomic.Bool  // the range is on its way to another server
 	isReplica      atomic.Bool  // the range is on another server, which tells this one what changes it
 
-	bytes, pendingKeyBytes atomic.Int64 // as ps.Range has told them last
+	bytes, pendingKeyBytes atomic.Int64 // last read from ps.Range
 
 	progress struct {
 		sync.Mutex
@@ -72,7 +73,7 @@ type hostedRange struct {
 		sync.Mutex
 		r        *ps.Range
 		waiting  map[ps.PullTicket]responseTarget
-		away     error              // set when the range is no more, or on its way to another server
+		away     error              // set once the range is dropped or moving
 		due      *scheduledSnapshot // a snapshot that is to be taken
 		follower *replicaLink       // its replica; nil without one
 	}
@@ -86,9 +87,7 @@ type responseTarget struct {
 	hold     *wire.BufferRef // on the pull's keys
 }
 
-// Create takes the ranges of a job in, which belong to an era, in place of those
-// that are here. The error is Invalid when a range comes twice, Stale when those that are here
-// are of a later era.
+// Create replaces the ranges of a job. The error is Invalid for a duplicate range, and Stale for an old era.
 func (s *Server) Create(job param.JobID, era int, ranges []*ps.Range) error {
 	made := map[param.RangeID]*hostedRange{}
 	for _, r := range ranges {
@@ -123,7 +122,6 @@ func (s *Server) Protect(job param.JobID, pass string) {
 	s.mu.passes[job] = pass
 }
 
-// noteMethod takes notice of a range's method.
 func (s *Server) noteMethod(r *ps.Range) {
 	if r.Spec().FullBatch() != nil {
 		s.hasFullBatch.Store(true)
@@ -141,7 +139,8 @@ func (s *Server) checkEraLocked(job param.JobID, era int) error {
 func newHostedRange(job param.JobID, era int, r *ps.Range) *hostedRange {
 	spec := r.Spec()
 	h := &hostedRange{job: job, era: era, columns: int64(spec.Columns()), width: int64(spec.Width), floats: spec.Width * spec.Pulled()}
-	h.mu.r, h.mu.waiting = r, map[ps.PullTicket]responseTarget{}
+	h.mu.r = r
+	h.mu.waiting = map[ps.PullTicket]responseTarget{}
 	h.accountLocked()
 	h.publishProgressLocked()
 	return h
@@ -284,7 +283,8 @@ func (s *Server) Holdings() map[param.JobID]JobRanges {
 	for job, ranges := range s.mu.jobs {
 		var x JobRanges
 		for id, h := range ranges {
-			if x.Era = h.era; !h.moving.Load() {
+			x.Era = h.era
+			if !h.moving.Load() {
 				x.Ranges = append(x.Ranges, id)
 			}
 		}

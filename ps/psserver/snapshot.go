@@ -19,7 +19,8 @@ type scheduledSnapshot struct {
 // is asked for one snapshot at a time: the last one. passed says that one of them
 // was beyond the version already, and that its snapshot will not come. since says of
 // which version the caller has a whole one: see ps.Range.Freeze.
-func (s *Server) Snapshot(job param.JobID, since map[param.RangeID]param.Version, version param.Version, take func(param.RangeID, *ps.FrozenRange)) (passed bool, err error) {
+func (s *Server) Snapshot(job param.JobID, since map[param.RangeID]param.Version, version param.Version,
+	take func(param.RangeID, *ps.FrozenRange)) (passed bool, err error) {
 	all, err := s.findRanges(job, slices.Collect(maps.Keys(since)))
 	if err != nil {
 		return false, err

@@ -12,35 +12,16 @@ import (
 	"parley/internal/scaling"
 )
 
-// standardizedShards applies internal standardization to the rows. See package scaling.
-type standardizedShards struct {
-	ShardLoader
-	rows *scaling.RowScaler
-}
-
-func (s standardizedShards) Load(ctx context.Context, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
-	rows, err := s.ShardLoader.Load(ctx, id, spare)
-	if err != nil {
-		return nil, err
-	}
-	return s.rows.ApplyIn(spare, rows).WithoutWeightless(), nil
-}
-
 // evaluationModel is the model as it would be saved, which is what evaluations measure.
 type evaluationModel struct {
 	weights    []float32           // of all keys; nil if they are read as rows need them
 	corrected  func() []float32    // weights, corrected for data.negative_rate as those of the saved model are
-	conversion *scaling.Conversion // for those that are read so; nil for none
+	conversion *scaling.Conversion // to the original units, for parameters that are read on demand; may be nil
 	centers    *scaling.RowScaler
 }
 
-// readModel returns the model at the end of training.
-func (h *Host) readModel(ctx context.Context) (evaluationModel, error) {
-	return h.readModelAs(ctx, h.readsPerShard())
-}
-
-// readModelAs is readModel. With perShard it leaves the parameters to be read as rows need them.
-func (h *Host) readModelAs(ctx context.Context, perShard bool) (e evaluationModel, err error) {
+// readModel returns the current model. With perShard it leaves the parameters to be read as rows need them.
+func (h *Host) readModel(ctx context.Context, perShard bool) (e evaluationModel, err error) {
 	p := h.config.Plan
 	if p.Scaling != nil {
 		e.conversion, e.centers = p.Scaling.ToRaw(), scaling.Centering(p.Scaling.Kept)
@@ -116,7 +97,7 @@ func (h *Host) values(ctx context.Context, columns []uint32) ([]float32, error) 
 	return weights, nil
 }
 
-// readUsedWeights changes rows to be over their own columns, and returns the parameters of these.
+// readUsedWeights renumbers rows to the columns that they use, and returns the parameters of those.
 func (h *Host) readUsedWeights(ctx context.Context, rows *batch.CSR, c *scaling.Conversion) ([]float32, error) {
 	p := h.config.Plan
 	rows.Own(p.Train.Columns)

@@ -1,0 +1,68 @@
+package trainer
+
+import (
+	"context"
+	"slices"
+
+	"parley/internal/batch"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// mappedShards applies a function to the rows that a ShardLoader returns. The function may use the memory of spare.
+type mappedShards struct {
+	ShardLoader
+	apply func(rows *batch.CSR, spare *batch.RowBuffer) (*batch.CSR, error)
+}
+
+func (s mappedShards) Load(ctx context.Context, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
+	rows, err := s.ShardLoader.Load(ctx, id, spare)
+	if err != nil {
+		return nil, err
+	}
+	return s.apply(rows, spare)
+}
+
+// forTraining returns rows with the weights of their classes, in their own units and standardized.
+func (h *Host) forTraining(rows ShardLoader) (raw, standardized ShardLoader) {
+	p := h.config.Plan
+	if weights := p.ClassWeights(); weights != nil {
+		rows = withClassWeights(rows, p.Train.LabelValues(), weights)
+	}
+	if h.scaler == nil {
+		return rows, rows
+	}
+	return rows, mappedShards{rows, func(rows *batch.CSR, spare *batch.RowBuffer) (*batch.CSR, error) {
+		return h.scaler.ApplyIn(spare, rows).WithoutWeightless(), nil
+	}}
+}
+
+// withClassWeights multiplies each row's sample weight by the weight of its class. The labels ascend.
+func withClassWeights(shards ShardLoader, labels, weights []float32) ShardLoader {
+	return mappedShards{shards, func(shared *batch.CSR, _ *batch.RowBuffer) (*batch.CSR, error) {
+		rows := *shared
+		rows.Weights = make([]float32, len(rows.Labels))
+		for i, label := range rows.Labels {
+			if k, ok := slices.BinarySearch(labels, label); ok { // rows that are set aside have no label
+				rows.Weights[i] = float32(batch.Weight(shared.Weights, i)) * weights[k]
+			}
+		}
+		return &rows, nil
+	}}
+}
+
+// onlyNonnegative rejects rows with negative values, for the model kinds that are not defined on them.
+func onlyNonnegative(shards ShardLoader, manifest *plan.Manifest, kind string) ShardLoader {
+	return mappedShards{shards, func(rows *batch.CSR, _ *batch.RowBuffer) (*batch.CSR, error) {
+		i, column, value := rows.FirstNegative()
+		if i < 0 {
+			return rows, nil
+		}
+		row, files := rows.FirstRow+int64(i), manifest.Files
+		for len(files) > 1 && row >= files[0].Rows {
+			row, files = row-files[0].Rows, files[1:]
+		}
+		return nil, param.Errorf(param.Invalid, "%s: row %d has the negative value %g in feature %d, but model.kind %s needs values of 0 or more: "+
+			"correct the data; in a table, numeric columns must be listed in data.features without standardize", files[0].Path, row+1, value, column+1, kind)
+	}}
+}
