@@ -70,13 +70,13 @@ func (s *DenseState) Floats(p *Push) []float32 {
 // Apply implements State.
 func (s *DenseState) Apply(sum *Push) {
 	defer sum.Release()
+	pieces := s.Solver.Attachment()
+	s.previous = resize(s.previous, totalLen(pieces))
+	copyPieces(s.previous, pieces)
 	floats, scalars := s.Solver.Sums(sum.Round)
 	if err := scalars.Decode(sum.Change[floats:]); err != nil {
 		panic(err) // Accepts has checked the length
 	}
-	pieces := s.Solver.Attachment()
-	s.previous = resize(s.previous, totalLen(pieces))
-	copyPieces(s.previous, pieces)
 	s.Solver.Step(sum.Round, sum.Change[:floats])
 }
 
