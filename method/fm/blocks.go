@@ -9,19 +9,14 @@ import (
 	"parley/internal/param"
 )
 
-// AccumulateBlocks adds what rows say of the parameters of some columns, as methods need it that
-// solve for each column by itself. The margin of a row is linear in the parameters of one
-// of its columns. It has the derivatives
+// AccumulateBlocks adds the negative gradient and the diagonal Hessian block of some columns, for methods that
+// solve for each column separately. A row's margin is linear in the parameters of one column, with the derivatives
 //
 //	h = x·(1, Σ over the other columns i of v_i·x_i)
 //
-// there, so the sums of slope·h and of curve·h·hᵀ are all that there is to know. Here slope is that
-// towards a smaller loss. If a row has several of the columns, they move at the same time. Then
-// curve counts for each of them as often as there are such columns, and the products of their own
-// factors are bounded by the squares of these: so the steps of all together are not too long.
-//
-// For two classes the curve is that of the quadratic bound of the logistic loss that touches
-// it at the margin (Jaakkola, Jordan, "Bayesian parameter estimation via variational methods", 2000).
+// so the sums are those of descent·h and hessian·h·hᵀ, where hessian is that of objective.Bounded. If a row has
+// several of the columns, they are updated together. To keep the combined step safe, hessian is then multiplied
+// by their number, and the products of their factors are bounded by their squares.
 func (m *Model) AccumulateBlocks(rows *batch.CSR, keep func(i int) bool, point []float32, places []uint32, sums []float64) (n int64, loss float64) {
 	s := m.scratch.Get().(*scratch)
 	defer m.scratch.Put(s)
@@ -37,15 +32,15 @@ func (m *Model) AccumulateBlocks(rows *batch.CSR, keep func(i int) bool, point [
 		n++
 		margin, unknown := m.margin(s, rows, i, point)
 		l, gradient := m.smooth.Gradient(margin, label)
-		slope, curve := -gradient, bounded.HessianBound(margin)
+		descent, hessian := -gradient, bounded.HessianBound(margin)
 		if rows.Weights != nil {
 			w := float64(rows.Weights[i])
-			l, slope, curve = float64(l*w), float64(slope*w), float64(curve*w)
+			l, descent, hessian = float64(l*w), float64(descent*w), float64(hessian*w)
 		}
 		loss += l
 		if bias != param.NoPlace {
-			sums[int(bias)*width] += slope
-			sums[int(bias)*width+stride] += curve
+			sums[int(bias)*width] += descent
+			sums[int(bias)*width+stride] += hessian
 		}
 		lo, hi := rows.Offsets[i], rows.Offsets[i+1]-uint32(unknown)
 		together := 0.0
@@ -69,9 +64,9 @@ func (m *Model) AccumulateBlocks(rows *batch.CSR, keep func(i int) bool, point [
 				twice[f], again[f] = h, h
 			}
 			at := sums[int(places[c])*width:]
-			linalg.AddCurvature(at, stride, x, twice, slope, float64(curve*together))
+			linalg.AddCurvature(at, stride, x, twice, descent, float64(hessian*together))
 			if together > 1 { // the products of the columns' own factors change too
-				own := float64(math.Abs(slope) * float64(float64(x*x)*(together-1)))
+				own := float64(math.Abs(descent) * float64(float64(x*x)*(together-1)))
 				for f := range factors {
 					at[2*stride+1+f] += own
 				}

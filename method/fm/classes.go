@@ -54,15 +54,16 @@ func (m *Model) learnClasses(b *batch.Block, i int, state []float32, n int, s *s
 	}
 	m.marginsOf(s, index, values, parameters, int(bias))
 	loss := m.derive(s, b.Labels[i], weight)
-	s.keys, s.gradient = s.keys[:0], s.gradient[:0]
+	s.keys, s.values = s.keys[:0], s.values[:0]
 	add := func(key int, g float64) {
-		s.keys, s.gradient = append(s.keys, uint32(key)), append(s.gradient, float32(g))
+		s.keys, s.values = append(s.keys, uint32(key)), append(s.values, float32(g))
 	}
-	for c, slope := range s.slopes {
-		add(int(bias)+c, slope)
+	for c, gradient := range s.gradients {
+		add(int(bias)+c, gradient)
 		for j, column := range index {
 			x, at := float64(values[j]), int(column)*m.width
-			g, first := float64(slope*x), at+m.outputs+c*m.settings.Rank
+			g := float64(gradient * x)
+			first := at + m.outputs + c*m.settings.Rank
 			add(at+c, g)
 			for f, sum := range m.ofOutput(s.sums, c) {
 				add(first+f, g*(float64(sum)-float64(x*float64(parameters[first+f]))))
@@ -70,11 +71,11 @@ func (m *Model) learnClasses(b *batch.Block, i int, state []float32, n int, s *s
 		}
 	}
 	if m.step != nil {
-		m.step.Step(state, n, s.keys, s.gradient, 1)
+		m.step.Step(state, n, s.keys, s.values, 1)
 		return loss
 	}
 	for j, key := range s.keys {
-		state[key] += s.gradient[j]
+		state[key] += s.values[j]
 	}
 	return loss
 }

@@ -9,7 +9,7 @@
 // l2/2·(‖w‖² + ‖V‖²). It is not convex, so the result depends on the first values of the
 // factors, which the servers draw.
 //
-// A column has 1+k neighbouring keys: its weight, and then its factors. The bias is the
+// A column has 1+k consecutive keys: its weight, and then its factors. The bias is the
 // weight of one more column, behind the last one. The factors of that column are always
 // 0. With C classes a column has C weights, and then the k factors of each class.
 //
@@ -44,14 +44,15 @@ type Stepper interface {
 
 // AdaptiveStepper is a Stepper whose step sizes depend on the whole mini-batch.
 type AdaptiveStepper interface {
-	// BeginFactors returns what takes the step of row i, whose loss has the derivative
+	// BeginFactors returns a function that takes the step of row i, whose loss has the derivative
 	// gradient with respect to its margin. Offsets, index and values are those of a
-	// batch.Block of the round, and usual is the square of a derivative as they mostly are.
-	BeginFactors(state []float32, n, rank int, offsets, index []uint32, values []float32, round int64, usual float64) (step func(i int, sums []float32, gradient float32))
+	// batch.Block of the round, and typical is a typical squared gradient.
+	BeginFactors(state []float32, n, rank int, offsets, index []uint32, values []float32, round int64,
+		typical float64) (step func(i int, sums []float32, gradient float32))
 }
 
-// initialSquaredGradient is the square that the logistic loss's derivative is taken for where nothing is
-// known yet: the largest, since what few rows say of a column is little beside its pairs.
+// initialSquaredGradient is what adagrad assumes for a new column. It is the maximum of the logistic loss,
+// so that rare columns take small steps.
 const initialSquaredGradient = 1
 
 // Settings are the hyperparameters and labels of a factorization machine.
@@ -82,11 +83,11 @@ type Model struct {
 
 // scratch is the reusable memory of one call.
 type scratch struct {
-	before                  []float32 // the state as it was pulled
-	sums, squares           []float32 // of a row's values times each key of their columns but the first
-	margins, slopes, curves []float64 // of a row, one for each output
-	keys                    []uint32
-	gradient                []float32
+	before                       []float32 // the state as it was pulled
+	sums, squares                []float32 // of a row's values times each key of their columns but the first
+	margins, gradients, hessians []float64 // of a row, one for each output
+	keys                         []uint32
+	values                       []float32 // one for each of keys
 }
 
 // New returns a model. Learn takes the rule's local steps; with a rule that has
@@ -114,19 +115,13 @@ func New(s Settings, rule Stepper) (*Model, error) {
 	}
 	m.scratch.New = func() any {
 		return &scratch{sums: make([]float32, m.width-1), squares: make([]float32, m.width-1),
-			margins: make([]float64, m.outputs), slopes: make([]float64, m.outputs), curves: make([]float64, m.outputs)}
+			margins: make([]float64, m.outputs), gradients: make([]float64, m.outputs), hessians: make([]float64, m.outputs)}
 	}
 	return m, nil
 }
 
-// Learn computes a block's contribution from the state of its columns' keys,
-// slot-major, in the memory of the state.
-//
-// Where the rule's steps are local, it takes one a row, in the block's order, and
-// the contribution is what they changed in the state (new minus old). Else the state
-// is the parameters, and the contribution is the gradient there of the sum of the
-// row losses, in float32. The loss is progressive: the sum of the row losses, each
-// times its weight and before the row's own step, in row order.
+// Learn implements trainer.Learner. With local steps it takes one for each row, and contributes the change of the
+// state. Otherwise it contributes the gradient. The loss is progressive: that of each row before its step.
 func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, loss float64) {
 	n, pulled := len(b.Columns)*m.width, 1
 	if m.step != nil {
@@ -160,7 +155,7 @@ func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, 
 // one is the value that each row has in the column of the bias.
 var one = []float32{1}
 
-// stepFunc returns what takes the step of a row, or adds its gradient to the state.
+// stepFunc returns a function that takes the step of a row, or adds its gradient to the state.
 func (m *Model) stepFunc(b *batch.Block, state []float32, n int, s *scratch) (take func(i int, sums []float32, gradient float32)) {
 	if a, ok := m.step.(AdaptiveStepper); ok {
 		return a.BeginFactors(state, n, m.settings.Rank, b.Offsets, b.Index, b.Values, b.Round, initialSquaredGradient)
@@ -177,7 +172,7 @@ func (m *Model) stepFunc(b *batch.Block, state []float32, n int, s *scratch) (ta
 	}
 }
 
-// row returns a row's nonzeros and the key of the bias, which the last one is of.
+// row returns a row's nonzeros and the key of the bias, which is the last nonzero.
 func (m *Model) row(b *batch.Block, i int) (index []uint32, values []float32, bias uint32) {
 	lo, hi := b.Offsets[i], b.Offsets[i+1]-1
 	return b.Index[lo:hi], b.Values[lo:hi], b.Index[hi] * uint32(m.width)
@@ -191,18 +186,16 @@ func (m *Model) learn(b *batch.Block, i int, state []float32, n int, s *scratch,
 		parameters = state[:n]
 	}
 	margin := linalg.FactorSums(s.sums, s.squares, index, values, parameters) + float64(parameters[bias])
-	loss, slope := m.settings.Loss.Gradient(b.Margin(i, margin+linalg.Pairs(s.sums, s.squares)), b.Labels[i])
+	loss, gradient := m.settings.Loss.Gradient(b.Margin(i, margin+linalg.Pairs(s.sums, s.squares)), b.Labels[i])
 	if b.Weights != nil {
 		w := float64(b.Weights[i])
-		loss, slope = float64(loss*w), float64(slope*w)
+		loss, gradient = float64(loss*w), float64(gradient*w)
 	}
-	take(i, s.sums, float32(slope))
+	take(i, s.sums, float32(gradient))
 	return loss
 }
 
-// Evaluate adds the rows for which keep holds to a summary. Parameters are of all
-// keys; nonzeros in columns that they do not have are ignored, and counted as
-// Unknown.
+// Evaluate implements trainer.Model. Nonzeros in unknown columns are ignored, and counted.
 func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, parameters []float32, into *metric.Summary) {
 	s := m.scratch.Get().(*scratch)
 	defer m.scratch.Put(s)

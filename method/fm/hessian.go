@@ -16,34 +16,34 @@ func (m *Model) Smooth(width float64) {
 	m.smooth = m.settings.Loss.Smoothed(objective.Smoothing{Width: width})
 }
 
-// derive sets s.slopes and s.curves to the first and second derivatives of a row's loss with respect to
+// derive sets s.gradients and s.hessians to the first and second derivatives of a row's loss with respect to
 // s.margins, and returns the loss. All are times the row's weight. It replaces s.margins by what
 // Product needs: the probabilities of several classes, or the second derivative.
 func (m *Model) derive(s *scratch, label float32, weight float64) (loss float64) {
 	if m.outputs == 1 {
-		var slope float64
+		var g float64
 		if m.canonical != nil {
-			loss, slope = m.smooth.Gradient(s.margins[0], label)
-			s.margins[0] = m.canonical.HessianFromGradient(slope, label)
+			loss, g = m.smooth.Gradient(s.margins[0], label)
+			s.margins[0] = m.canonical.HessianFromGradient(g, label)
 		} else {
-			loss, slope, s.margins[0] = m.smooth.Derivatives(s.margins[0], label)
+			loss, g, s.margins[0] = m.smooth.Derivatives(s.margins[0], label)
 		}
-		s.slopes[0], s.curves[0] = float64(weight*slope), float64(weight*s.margins[0])
+		s.gradients[0], s.hessians[0] = float64(weight*g), float64(weight*s.margins[0])
 		return float64(weight * loss)
 	}
 	y := m.class(label)
 	linalg.Exclude(s.margins, m.settings.Absent)
 	loss = objective.CrossEntropy(s.margins, y)
 	for c, p := range s.margins {
-		s.slopes[c], s.curves[c] = float64(weight*p), float64(weight*float64(p*(1-p)))
+		s.gradients[c], s.hessians[c] = float64(weight*p), float64(weight*float64(p*(1-p)))
 	}
-	s.slopes[y] -= weight
+	s.gradients[y] -= weight
 	return float64(weight * loss)
 }
 
 // Accumulate implements trainer.GradientAccumulator. The diagonal is that of the Gauss-Newton matrix, which
 // equals the Hessian's, since a margin is linear in each parameter.
-func (m *Model) Accumulate(rows *batch.CSR, keep func(i int) bool, point []float32, gradient, diagonal, curves []float64) (n int64, loss float64) {
+func (m *Model) Accumulate(rows *batch.CSR, keep func(i int) bool, point []float32, gradient, diagonal, rowHessians []float64) (n int64, loss float64) {
 	s := m.scratch.Get().(*scratch)
 	defer m.scratch.Put(s)
 	bias := len(point) - m.width
@@ -52,17 +52,18 @@ func (m *Model) Accumulate(rows *batch.CSR, keep func(i int) bool, point []float
 			continue
 		}
 		index, values, _ := m.margins(s, rows, i, point)
-		n, loss = n+1, loss+m.derive(s, label, batch.Weight(rows.Weights, i))
-		if curves != nil {
-			copy(curves[i*m.outputs:], s.margins)
+		n++
+		loss += m.derive(s, label, batch.Weight(rows.Weights, i))
+		if rowHessians != nil {
+			copy(rowHessians[i*m.outputs:], s.margins)
 		}
-		m.scatterAdd(gradient, index, values, bias, s.slopes)
+		m.scatterAdd(gradient, index, values, bias, s.gradients)
 		if diagonal != nil {
-			s.gradient = s.gradient[:0]
+			s.values = s.values[:0]
 			for _, x := range values {
-				s.gradient = append(s.gradient, x*x)
+				s.values = append(s.values, x*x)
 			}
-			m.scatterAdd(diagonal, index, s.gradient, bias, s.curves)
+			m.scatterAdd(diagonal, index, s.values, bias, s.hessians)
 		}
 		if slices.Max(s.squares[m.outputs-1:]) > 0 { // else the row's factors are 0, and so are their derivatives
 			m.accumulateFactors(s, index, values, point, gradient, diagonal)
@@ -87,20 +88,20 @@ func (m *Model) scatterAdd(sums []float64, index []uint32, values []float32, bia
 func (m *Model) accumulateFactors(s *scratch, index []uint32, values, point []float32, gradient, diagonal []float64) {
 	for j, column := range index {
 		x := values[j]
-		for c, slope := range s.slopes {
+		for c, g := range s.gradients {
 			sums, at := m.ofOutput(s.sums, c), int(column)*m.width+m.outputs+c*m.settings.Rank
 			factors, first := point[at:][:len(sums)], gradient[at:][:len(sums)]
 			if diagonal == nil {
 				for f, sum := range sums {
-					first[f] += float64(slope * float64(float32(x*(sum-float32(x*factors[f])))))
+					first[f] += float64(g * float64(float32(x*(sum-float32(x*factors[f])))))
 				}
 				continue
 			}
-			second, curve := diagonal[at:][:len(sums)], s.curves[c]
+			second, hessian := diagonal[at:][:len(sums)], s.hessians[c]
 			for f, sum := range sums {
 				h := float64(float32(x * (sum - float32(x*factors[f]))))
-				first[f] += float64(slope * h)
-				second[f] += float64(curve * float64(h*h))
+				first[f] += float64(g * h)
+				second[f] += float64(hessian * float64(h*h))
 			}
 		}
 	}
@@ -110,21 +111,21 @@ func (m *Model) accumulateFactors(s *scratch, index []uint32, values, point []fl
 func (m *Model) Curves() int { return m.outputs }
 
 // Curve implements trainer.HessianMultiplier.
-func (m *Model) Curve(curves []float64, rows *batch.CSR, point []float32) {
+func (m *Model) Curve(rowHessians []float64, rows *batch.CSR, point []float32) {
 	s := m.scratch.Get().(*scratch)
 	defer m.scratch.Put(s)
 	for i, label := range rows.Labels {
 		m.margins(s, rows, i, point)
 		m.derive(s, label, 1)
-		copy(curves[i*m.outputs:], s.margins)
+		copy(rowHessians[i*m.outputs:], s.margins)
 	}
 }
 
 // Product implements trainer.HessianMultiplier for the weights and biases. It ignores the direction's factors.
-func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, curves []float64, direction []float32, product []float64) (n int64) {
+func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, rowHessians []float64, direction []float32, product []float64) (n int64) {
 	s := m.scratch.Get().(*scratch)
 	defer m.scratch.Put(s)
-	bias, q := len(direction)-m.width, s.slopes
+	bias, q := len(direction)-m.width, s.gradients
 	for i := range rows.Rows() {
 		if !keep(i) {
 			continue
@@ -140,7 +141,8 @@ func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, curves []float64
 				q[c] += float64(x * float64(d))
 			}
 		}
-		p, mean, weight := curves[i*m.outputs:][:len(q)], 0.0, batch.Weight(rows.Weights, i)
+		p := rowHessians[i*m.outputs:][:len(q)]
+		mean, weight := 0.0, batch.Weight(rows.Weights, i)
 		if m.outputs > 1 {
 			mean = linalg.Dot(p, q)
 		}
@@ -158,26 +160,28 @@ func (m *Model) Hessian(rows *batch.CSR, keep func(i int) bool, point []float32,
 	s := m.scratch.Get().(*scratch)
 	defer m.scratch.Put(s)
 	size, outputs := len(gradient), m.outputs
-	bend := make([]float64, outputs*outputs) // the second derivatives with respect to the margins
+	byMargins := make([]float64, outputs*outputs) // the second derivatives with respect to the margins
 	for i, label := range rows.Labels {
 		if !keep(i) {
 			continue
 		}
 		index, values, _ := m.margins(s, rows, i, point)
 		weight := batch.Weight(rows.Weights, i)
-		n, loss = n+1, loss+m.derive(s, label, weight)
+		n++
+		loss += m.derive(s, label, weight)
 		for c, p := range s.margins {
 			for k, q := range s.margins {
-				bend[c*outputs+k] = -float64(weight * float64(p*q))
+				byMargins[c*outputs+k] = -float64(weight * float64(p*q))
 			}
-			bend[c*outputs+c] = s.curves[c]
+			byMargins[c*outputs+c] = s.hessians[c]
 		}
-		s.keys, s.gradient = append(append(s.keys[:0], index...), uint32(size/outputs-1)), append(append(s.gradient[:0], values...), 1)
+		s.keys = append(append(s.keys[:0], index...), uint32(size/outputs-1))
+		s.values = append(append(s.values[:0], values...), 1)
 		for a, column := range s.keys {
-			for c, slope := range s.slopes {
-				key, x := int(column)*outputs+c, float64(s.gradient[a])
-				gradient[key] += float64(slope * x)
-				addOuter(hessian[key*size:][:size], s.keys[a:], s.gradient[a:], bend[c*outputs:][:outputs], x)
+			for c, g := range s.gradients {
+				key, x := int(column)*outputs+c, float64(s.values[a])
+				gradient[key] += float64(g * x)
+				addOuter(hessian[key*size:][:size], s.keys[a:], s.values[a:], byMargins[c*outputs:][:outputs], x)
 			}
 		}
 	}

@@ -5,20 +5,8 @@ import (
 	"parley/internal/linalg"
 )
 
-// Learn computes a block's contribution from the state of its columns,
-// slot-major, in the memory of the state.
-//
-// Where the rule's steps are local, it takes one a row, in the block's order, and
-// the contribution is what they changed in the state (new minus old). The loss is
-// progressive: the sum of the row losses, each times its weight and before the
-// row's own step, in row order.
-//
-// Else the state is the weights, and the contribution is the gradient there of the
-// sum of the row losses: of column j the sum over the rows i, in their order, of
-//
-//	weight_i · loss'(margin_i) · x_ij
-//
-// in float32. The loss is progressive still: the rows are seen before any step.
+// Learn implements trainer.Learner. With local steps it takes one for each row, and contributes the change of the
+// state. Otherwise it contributes the gradient. The loss is progressive: that of each row before its step.
 func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, loss float64) {
 	pulled := 1
 	if m.step != nil {

@@ -30,8 +30,8 @@ type Stepper interface {
 type AdaptiveStepper interface {
 	// LearnRows takes a step for each row, and replaces the state with what they changed. Offsets, index
 	// and values are those of a batch.Block of the round. gradient returns the derivative of row i's loss at
-	// a margin, and usual is the square of a typical derivative, or 0.
-	LearnRows(state []float32, offsets, index []uint32, values []float32, round int64, usual float64, gradient func(i int, margin float64) float32)
+	// a margin, and typical is the square of a typical derivative, or 0.
+	LearnRows(state []float32, offsets, index []uint32, values []float32, round int64, typical float64, gradient func(i int, margin float64) float32)
 }
 
 // Model learns and predicts. It holds no parameters; any number of goroutines

@@ -6,9 +6,8 @@ import (
 	"parley/internal/linalg"
 )
 
-// embed is the node of x, wide that of the linear part. The embeddings and the weights of
-// the wide part are two inputs for gorgonia and one memory: both derivatives are made
-// by that of x, which comes last.
+// embed is the node of the embedding layer, which computes the wide part too. Their parameters share one table,
+// so its gradient, the last to be computed, includes that of the wide part.
 func (g *graph) embed() *graphOp {
 	e, out := g.embedding, g.embedding.Outputs()
 	x := newTensorView(1, out)
@@ -20,10 +19,10 @@ func (g *graph) embed() *graphOp {
 		diff: func(in gorgonia.Nodes, _, dx *gorgonia.Node) gorgonia.Nodes {
 			de := newTensorView(in[0].Shape()...)
 			embeddings := &graphOp{name: "dE", inputs: []int{2}, output: 2, out: de, do: func(in [][]float32) {
-				de.data = g.weights[0].data // which nothing behind x0 reads
-				g.slopesOf = e.Gradient(de.data, in[0], g.dwide, g.sums, g.input, g.slopesOf)
+				de.data = g.weights[0].data // in place: the embeddings are not read again
+				g.scratch = e.Gradient(de.data, in[0], g.dwide, g.sums, g.input, g.scratch)
 			}}
-			return gorgonia.Nodes{g.apply(embeddings, dx), g.apply(biasSlope(0, out), dx)}
+			return gorgonia.Nodes{g.apply(embeddings, dx), g.apply(biasGradient(0, out), dx)}
 		}}
 }
 

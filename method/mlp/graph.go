@@ -17,10 +17,10 @@ import (
 // graph is the loss of a batch as an expression of the parameters, which gorgonia has
 // differentiated. It runs one batch after another, of any number of rows and columns:
 // the shapes that gorgonia is told are those of one row, and the nodes take them from
-// what they are given. What nodes return is in memory that stays.
+// what they are given. Nodes reuse their output buffers.
 //
-// The nodes are run in the order in which they were made, which is one of their
-// dependencies. Gorgonia's tape machine gives the same bits, but starts a goroutine and
+// The nodes are run in the order in which they were made, which is a topological
+// order. Gorgonia's tape machine gives the same bits, but starts a goroutine and
 // locks a thread for each run, which takes longer than a small network's step.
 type graph struct {
 	settings  *neural.Settings
@@ -28,25 +28,25 @@ type graph struct {
 	expr      *gorgonia.ExprGraph
 	tape      []tapeStep
 	values    map[*gorgonia.Node]*tensorView // of all nodes
-	weights   []*tensorView                  // a layer each
+	weights   []*tensorView                  // by layer
 	biases    []*tensorView
-	slopes    []*tensorView // of the weights, then of the biases
+	gradients []*tensorView // of the weights, then of the biases
 
 	block *batch.Block
 	rows  int
 	input *neural.LayerInput
 	loss  float64
-	p     []float64 // an element an output
+	p     []float64 // scratch, one element for each output
 
-	wide, dwide, slopesOf []float32 // of wide_deep
-	sums                  []float32 // of its pairs
+	wide, dwide, scratch []float32 // of wide_deep
+	sums                 []float32 // of its pairs
 }
 
 // tapeStep is one operation of the forward or backward pass, with its inputs.
 type tapeStep struct {
 	op  *graphOp
-	in  [][]float32   // room for what it is given
-	arg []*tensorView // which has these
+	in  [][]float32 // the data of arg, at the time of the call
+	arg []*tensorView
 }
 
 // building guards what gorgonia shares among graphs while they are made.
@@ -66,8 +66,10 @@ func newGraph(s *neural.Settings, e *neural.Embedding) *graph {
 		}
 		w, b := newTensorView(out, in), newTensorView(s.Layers[i+1])
 		g.weights, g.biases = append(g.weights, w), append(g.biases, b)
-		weights = append(weights, gorgonia.NewMatrix(expr, tensor.Float32, gorgonia.WithShape(w.shape...), gorgonia.WithName(fmt.Sprintf("W%d", i)), gorgonia.WithValue(w)))
-		biases = append(biases, gorgonia.NewVector(expr, tensor.Float32, gorgonia.WithShape(b.shape...), gorgonia.WithName(fmt.Sprintf("b%d", i)), gorgonia.WithValue(b)))
+		weights = append(weights, gorgonia.NewMatrix(expr, tensor.Float32, gorgonia.WithShape(w.shape...),
+			gorgonia.WithName(fmt.Sprintf("W%d", i)), gorgonia.WithValue(w)))
+		biases = append(biases, gorgonia.NewVector(expr, tensor.Float32, gorgonia.WithShape(b.shape...),
+			gorgonia.WithName(fmt.Sprintf("b%d", i)), gorgonia.WithValue(b)))
 		g.values[weights[i]], g.values[biases[i]] = w, b
 	}
 	var x *gorgonia.Node
@@ -92,12 +94,12 @@ func newGraph(s *neural.Settings, e *neural.Embedding) *graph {
 		x = g.apply(g.addWide(), x)
 	}
 	loss := g.apply(g.lossOf(), x)
-	slopes, err := gorgonia.Grad(loss, append(weights, biases...)...)
+	gradients, err := gorgonia.Grad(loss, append(weights, biases...)...)
 	if err != nil {
 		panic("mlp: " + err.Error())
 	}
-	for _, n := range slopes {
-		g.slopes = append(g.slopes, g.values[n])
+	for _, n := range gradients {
+		g.gradients = append(g.gradients, g.values[n])
 	}
 	return g
 }
@@ -130,15 +132,15 @@ func (g *graph) run(b *batch.Block, state []float32) (loss float64) {
 	for i := range layers.Count() {
 		if i > 0 { // the first layer's are in their place
 			from, _ := layers.Weights(i)
-			copy(state[tail+from:], g.slopes[i].data)
+			copy(state[tail+from:], g.gradients[i].data)
 		}
 		from, _ := layers.Biases(i)
-		copy(state[tail+from:], g.slopes[layers.Count()+i].data)
+		copy(state[tail+from:], g.gradients[layers.Count()+i].data)
 	}
 	return g.loss
 }
 
-// bindParameters makes the parameters the nodes' memory, and returns where their tail begins.
+// bindParameters points the nodes at the parameters, and returns where their tail begins.
 func (g *graph) bindParameters(state []float32) (tail int) {
 	layers := g.settings.Layers
 	tail = len(state) - layers.Tail()
@@ -162,8 +164,8 @@ type graphOp struct {
 	out    *tensorView
 	do     func(in [][]float32) // sets the data of out
 	// diff returns the derivatives of the loss with respect to the inputs, from the
-	// inputs, the output and the derivative with respect to it; nil where nobody asks.
-	diff func(in gorgonia.Nodes, output, slope *gorgonia.Node) gorgonia.Nodes
+	// inputs, the output and the derivative with respect to it; nil in the backward pass.
+	diff func(in gorgonia.Nodes, output, gradient *gorgonia.Node) gorgonia.Nodes
 }
 
 func (o *graphOp) Arity() int { return len(o.inputs) }
@@ -191,7 +193,8 @@ func (o *graphOp) Do(values ...gorgonia.Value) (gorgonia.Value, error) {
 			in[i] = v.Data().([]float32)
 		}
 	}
-	if o.do(in); o.output == 0 {
+	o.do(in)
+	if o.output == 0 {
 		return gorgonia.NewF32(o.out.data[0]), nil
 	}
 	return o.out, nil
@@ -205,7 +208,7 @@ func (o *graphOp) CallsExtern() bool { return false }
 
 func (o *graphOp) OverwritesInput() int { return -1 }
 
-func (o *graphOp) WriteHash(h hash.Hash) { _, _ = h.Write([]byte(o.name)) } // of hash/fnv, which takes everything
+func (o *graphOp) WriteHash(h hash.Hash) { _, _ = h.Write([]byte(o.name)) } // a hash never fails
 
 func (o *graphOp) Hashcode() uint32 {
 	h := fnv.New32a()
@@ -226,14 +229,14 @@ func (o *graphOp) DiffWRT(inputs int) []bool {
 	return all
 }
 
-func (o *graphOp) SymDiff(inputs gorgonia.Nodes, output, slope *gorgonia.Node) (gorgonia.Nodes, error) {
-	return o.diff(inputs, output, slope), nil
+func (o *graphOp) SymDiff(inputs gorgonia.Nodes, output, gradient *gorgonia.Node) (gorgonia.Nodes, error) {
+	return o.diff(inputs, output, gradient), nil
 }
 
 // tensorView presents a slice of ours to gorgonia as a matrix or vector. Its shape is the one that the graph
 // was built with, whatever the length of the data.
 type tensorView struct {
-	*tensor.Dense // what gorgonia's interface needs beside
+	*tensor.Dense // for the other methods of gorgonia.Value
 	shape         tensor.Shape
 	data          []float32
 }
@@ -259,7 +262,7 @@ func (v *tensorView) resize(n int) []float32 {
 }
 
 // The nodes. In what they are given, z, x and y are [rows, units], W is [out, in], or
-// of the first layer [columns, out], and b is [out]; slopes are like what they are of.
+// of the first layer [columns, out], and b is [out]; a gradient has the shape of its variable.
 
 func (g *graph) first() *graphOp {
 	out := g.settings.Layers[1]
@@ -269,10 +272,10 @@ func (g *graph) first() *graphOp {
 		diff: func(in gorgonia.Nodes, _, dz *gorgonia.Node) gorgonia.Nodes {
 			dw := newTensorView(in[0].Shape()...)
 			weights := &graphOp{name: "dW0", inputs: []int{2}, output: 2, out: dw, do: func(in [][]float32) {
-				dw.data = g.weights[0].data // which nothing behind z0 reads
+				dw.data = g.weights[0].data // in place: the weights are not read again
 				g.input.Gradient(dw.data, in[0], out)
 			}}
-			return gorgonia.Nodes{g.apply(weights, dz), g.apply(biasSlope(0, out), dz)}
+			return gorgonia.Nodes{g.apply(weights, dz), g.apply(biasGradient(0, out), dz)}
 		}}
 }
 
@@ -287,11 +290,11 @@ func (g *graph) layer(i int) *graphOp {
 				do: func(in [][]float32) { neural.Backward(dx.resize(g.rows*inputs), in[0], in[1], inputs, out) }}
 			weights := &graphOp{name: fmt.Sprintf("dW%d", i), inputs: []int{2, 2}, output: 2, out: dw,
 				do: func(in [][]float32) { neural.WeightGradient(dw.resize(out*inputs), in[0], in[1], inputs, out) }}
-			return gorgonia.Nodes{g.apply(input, dz, in[1]), g.apply(weights, dz, in[0]), g.apply(biasSlope(i, out), dz)}
+			return gorgonia.Nodes{g.apply(input, dz, in[1]), g.apply(weights, dz, in[0]), g.apply(biasGradient(i, out), dz)}
 		}}
 }
 
-func biasSlope(i, out int) *graphOp {
+func biasGradient(i, out int) *graphOp {
 	db := newTensorView(out)
 	return &graphOp{name: fmt.Sprintf("db%d", i), inputs: []int{2}, output: 1, out: db,
 		do: func(in [][]float32) { neural.BiasGradient(db.resize(out), in[0]) }}
@@ -303,13 +306,13 @@ func (g *graph) activation(i int) *graphOp {
 	return &graphOp{name: fmt.Sprintf("y%d", i), inputs: []int{2}, output: 2, out: y,
 		do: func(in [][]float32) { g.settings.Activate(y.resize(g.rows*units), in[0]) },
 		diff: func(in gorgonia.Nodes, y, dy *gorgonia.Node) gorgonia.Nodes {
-			slope := &graphOp{name: fmt.Sprintf("dz%d", i), inputs: []int{2, 2, 2}, output: 2, out: dz,
+			gradient := &graphOp{name: fmt.Sprintf("dz%d", i), inputs: []int{2, 2, 2}, output: 2, out: dz,
 				do: func(in [][]float32) { g.settings.ActivationGradient(dz.resize(g.rows*units), in[2], in[0], in[1]) }}
-			return gorgonia.Nodes{g.apply(slope, in[0], y, dy)}
+			return gorgonia.Nodes{g.apply(gradient, in[0], y, dy)}
 		}}
 }
 
-// dropout leaves units out, and their slopes by the same draw.
+// dropout applies the same mask to the units and to their gradients.
 func (g *graph) dropout(i int) *graphOp {
 	units := g.settings.Layers[i+1]
 	dropped := func(name string) *graphOp {
@@ -326,13 +329,13 @@ func (g *graph) dropout(i int) *graphOp {
 	return o
 }
 
-// lossOf is the sum of the rows' losses. It makes their slopes on the way.
+// lossOf is the sum of the rows' losses. It computes their gradients too.
 func (g *graph) lossOf() *graphOp {
 	out := g.settings.Layers[g.settings.Layers.Count()]
-	loss, slope := newTensorView(), newTensorView(1, out)
+	loss, gradient := newTensorView(), newTensorView(1, out)
 	return &graphOp{name: "loss", inputs: []int{2}, output: 0, out: loss,
 		do: func(in [][]float32) {
-			dz := slope.resize(g.rows * out)
+			dz := gradient.resize(g.rows * out)
 			for r := range g.block.Labels {
 				lo, hi := r*out, (r+1)*out
 				g.loss += g.settings.RowLoss(dz[lo:hi], in[0][lo:hi], g.p, g.block, r)
@@ -340,7 +343,7 @@ func (g *graph) lossOf() *graphOp {
 			loss.resize(1)[0] = float32(g.loss)
 		},
 		diff: func(_ gorgonia.Nodes, loss, _ *gorgonia.Node) gorgonia.Nodes {
-			made := &graphOp{name: "dloss", inputs: []int{0}, output: 2, out: slope, do: func([][]float32) {}}
+			made := &graphOp{name: "dloss", inputs: []int{0}, output: 2, out: gradient, do: func([][]float32) {}}
 			return gorgonia.Nodes{g.apply(made, loss)}
 		}}
 }

@@ -19,10 +19,10 @@ import (
 type Model struct {
 	*neural.Model
 	mu     sync.Mutex
-	graphs []*graph // that nobody uses
+	graphs []*graph // idle ones
 }
 
-// New returns what trains a network.
+// New returns the learner of a network.
 func New(network *neural.Model) *Model { return &Model{Model: network} }
 
 // Learn returns the gradient of the sum of a block's row losses, each times its row's
@@ -39,7 +39,7 @@ func (m *Model) Learn(b *batch.Block, state []float32) (gradient []float32, loss
 	return state, g.run(b, state)
 }
 
-// graph returns a graph that nobody uses.
+// graph returns a graph that is idle.
 func (m *Model) graph() *graph {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -9,9 +9,8 @@ import (
 
 // Embedding is the first layer of wide_deep (Cheng et al., "Wide & deep learning for
 // recommender systems", DLRS 2016). Each column has K+dim parameters: a weight of the
-// linear wide part for each of the network's K outputs, and an embedding. A row's columns are of fields; those of
-// a field are summed up, value times embedding, and the fields' sums, one behind the
-// other, with a bias each, are what the layers above see:
+// linear wide part for each of the network's K outputs, and an embedding. Columns are grouped into fields.
+// The input of the hidden layers is the concatenation of each field's weighted sum of embeddings, plus a bias:
 //
 //	x_f = Σ_{c in f} value·E_c + b_f        outputs = layers(x) + Σ value·w_c
 //
@@ -28,7 +27,7 @@ type Embedding struct {
 	starts []int // of the fields' units, and their end
 }
 
-// newEmbedding returns that of the settings. The error says what cannot be.
+// newEmbedding returns the embedding layer of a network.
 func newEmbedding(s *Settings) (*Embedding, error) {
 	e := &Embedding{dim: s.Dim, wide: s.Layers[s.Layers.Count()], pairs: s.Pairs, fields: s.Fields, starts: []int{0}}
 	units := 0
@@ -36,8 +35,10 @@ func newEmbedding(s *Settings) (*Embedding, error) {
 		if i == 0 && f.First != 0 || i > 0 && f.First <= s.Fields[i-1].First {
 			return nil, fmt.Errorf("the fields of wide_deep start at columns %v: these must be ascending and start at 0", s.Fields)
 		}
-		if units += s.Dim; f.Number {
-			units += 1 - s.Dim
+		if f.Number {
+			units++
+		} else {
+			units += s.Dim
 		}
 		e.starts = append(e.starts, units)
 	}
@@ -108,22 +109,23 @@ func (e *Embedding) addPairs(wide, sums []float32, rows *csrMatrix, lo, hi int, 
 // Gradient sets d [columns, K+dim], which has the embeddings at first, to the derivative for
 // that of x and of wide; sums are those of Forward. It returns scratch, which is memory for the next call.
 func (e *Embedding) Gradient(d, dx, dwide, sums []float32, in *LayerInput, scratch []float32) []float32 {
-	turned, table, slopes := &in.transposed, linalg.Strided{Data: d, Stride: e.wide + e.dim}, linalg.Strided{Data: dx, Stride: e.Outputs()}
+	transposed := &in.transposed
+	table, gradients := linalg.Strided{Data: d, Stride: e.wide + e.dim}, linalg.Strided{Data: dx, Stride: e.Outputs()}
 	if e.pairs {
-		slopes.Stride = len(e.fields) * e.dim
-		scratch = resize(scratch, len(d)+len(dwide)*slopes.Stride)
-		slopes.Data = scratch[copy(scratch, d):]
-		e.pairSlopes(slopes.Data, dx, dwide, sums)
+		gradients.Stride = len(e.fields) * e.dim
+		scratch = resize(scratch, len(d)+len(dwide)*gradients.Stride)
+		gradients.Data = scratch[copy(scratch, d):]
+		e.pairGradients(gradients.Data, dx, dwide, sums)
 	}
-	inParts(turned.rows(), embedColumns, len(turned.values)*(1+e.dim/16), func(lo, hi int) {
-		linalg.MulRows(table.From(lo, 0), turned.part(lo, hi), linalg.Strided{Data: dwide, Stride: e.wide}, e.wide)
+	inParts(transposed.rows(), embedColumns, len(transposed.values)*(1+e.dim/16), func(lo, hi int) {
+		linalg.MulRows(table.From(lo, 0), transposed.part(lo, hi), linalg.Strided{Data: dwide, Stride: e.wide}, e.wide)
 		for f, field := range e.fields {
 			switch first, end := max(lo, int(in.fields.columns[f])), min(hi, int(in.fields.columns[f+1])); {
 			case first >= end:
 			case e.pairs:
-				linalg.MulRows(table.From(first, e.wide), turned.part(first, end), slopes.From(0, f*e.dim), e.dim)
+				linalg.MulRows(table.From(first, e.wide), transposed.part(first, end), gradients.From(0, f*e.dim), e.dim)
 			case !field.Number:
-				linalg.MulRows(table.From(first, e.wide), turned.part(first, end), slopes.From(0, e.starts[f]), e.dim)
+				linalg.MulRows(table.From(first, e.wide), transposed.part(first, end), gradients.From(0, e.starts[f]), e.dim)
 			default:
 				for c := first; c < end; c++ {
 					clear(table.From(c, e.wide).Data[:e.dim])
@@ -131,22 +133,22 @@ func (e *Embedding) Gradient(d, dx, dwide, sums []float32, in *LayerInput, scrat
 			}
 		}
 		if e.pairs {
-			e.subtractSelfPairs(d, scratch, dwide, turned, lo, hi)
+			e.subtractSelfPairs(d, scratch, dwide, transposed, lo, hi)
 		}
 	})
 	return scratch
 }
 
-// pairSlopes sets slopes [rows, fields, dim] to the derivatives for the embeddings of each field, through the
+// pairGradients sets gradients [rows, fields, dim] to the derivatives for the embeddings of each field, through the
 // layers and through the pairs.
-func (e *Embedding) pairSlopes(slopes, dx, dwide, sums []float32) {
+func (e *Embedding) pairGradients(gradients, dx, dwide, sums []float32) {
 	ofPairs := make([]float32, e.dim)
-	for r, slope := range dwide {
+	for r, gradient := range dwide {
 		for k, s := range sums[r*e.dim:][:e.dim] {
-			ofPairs[k] = slope * s
+			ofPairs[k] = gradient * s
 		}
 		for f, field := range e.fields {
-			to := slopes[(r*len(e.fields)+f)*e.dim:][:e.dim]
+			to := gradients[(r*len(e.fields)+f)*e.dim:][:e.dim]
 			if field.Number {
 				linalg.BeginSum(to, ofPairs)
 			} else {
@@ -156,13 +158,13 @@ func (e *Embedding) pairSlopes(slopes, dx, dwide, sums []float32) {
 	}
 }
 
-// subtractSelfPairs corrects the derivatives of columns lo to hi-1, since a column is no pair with itself.
-func (e *Embedding) subtractSelfPairs(d, embeddings, dwide []float32, turned *csrMatrix, lo, hi int) {
+// subtractSelfPairs corrects the derivatives of columns lo to hi-1, since a column is not paired with itself.
+func (e *Embedding) subtractSelfPairs(d, embeddings, dwide []float32, transposed *csrMatrix, lo, hi int) {
 	for c := lo; c < hi; c++ {
 		var share float32
-		for q := turned.offsets[c]; q < turned.offsets[c+1]; q++ {
-			v := turned.values[q]
-			share += float32(dwide[turned.index[q]] * float32(v*v))
+		for q := transposed.offsets[c]; q < transposed.offsets[c+1]; q++ {
+			v := transposed.values[q]
+			share += float32(dwide[transposed.index[q]] * float32(v*v))
 		}
 		at := c*(1+e.dim) + 1
 		to := d[at:][:e.dim]

@@ -20,7 +20,7 @@ type csrMatrix struct {
 
 func (s *csrMatrix) rows() int { return len(s.offsets) - 1 }
 
-// full reports that so many values are no zeros that all are multiplied.
+// full reports whether the matrix is dense enough for a dense product.
 func (s *csrMatrix) full() bool { return 2*len(s.values) > s.rows()*s.columns }
 
 // rowPart is how many rows of a sparse matrix are multiplied at a time.
@@ -31,7 +31,7 @@ func (s *csrMatrix) part(lo, hi int) linalg.SparseRows {
 	return linalg.SparseRows{N: hi - lo, Step: 1, Bounds: s.offsets[lo:], Index: s.index, Values: s.values}
 }
 
-// inParts calls part with neighbouring stretches of n elements, in parallel if the work is worth it.
+// inParts calls part with consecutive chunks of n elements, in parallel if the work is worth it.
 func inParts(n, size, work int, part func(lo, hi int)) {
 	parallel.Do((n+size-1)/size, work, func(i int) { part(i*size, min(n, (i+1)*size)) })
 }
@@ -116,7 +116,7 @@ func (in *LayerInput) load(b *batch.Block, columns int, embedded bool) {
 	in.prepare(true)
 }
 
-// prepare makes what is needed beside the rows.
+// prepare builds the dense form of the rows or, for a gradient, their transpose.
 func (in *LayerInput) prepare(gradient bool) {
 	switch {
 	case in.rows.full():
@@ -182,12 +182,12 @@ func addBias(z, bias []float32) {
 	}
 }
 
-// activation is a function f of each unit's sum: value sets y to f(z), and slope dz to
-// dy·f'(z), which may be told from y. All slices are as long as one another. cost is
+// activation is a function f of each unit's sum: value sets y to f(z), and gradient dz to
+// dy·f'(z), from z or y. All slices have the same length. cost is
 // about how many operations an element takes.
 type activation interface {
 	value(y, z []float32)
-	slope(dz, dy, z, y []float32)
+	gradient(dz, dy, z, y []float32)
 	cost() int
 }
 
@@ -196,7 +196,7 @@ var activations = map[string]activation{"relu": relu{}, "tanh": tanh{}, "gelu": 
 // elements is how many elements of a matrix are activated at a time.
 const elements = 4096
 
-// each calls part with neighbouring stretches of n elements, of which each takes
+// each calls part with consecutive chunks of n elements, of which each takes
 // about so many operations.
 func each(n, operations int, part func(lo, hi int)) { inParts(n, elements, n*operations, part) }
 
@@ -206,20 +206,20 @@ func (s *Settings) Activate(y, z []float32) {
 	each(len(z), f.cost(), func(lo, hi int) { f.value(y[lo:hi], z[lo:hi]) })
 }
 
-// ActivationGradient sets dz to dy times the slope of the activation at z, whose value is y.
+// ActivationGradient sets dz to dy times the derivative of the activation at z, whose value is y.
 func (s *Settings) ActivationGradient(dz, dy, z, y []float32) {
 	f := activations[s.Activation]
-	each(len(z), f.cost(), func(lo, hi int) { f.slope(dz[lo:hi], dy[lo:hi], z[lo:hi], y[lo:hi]) })
+	each(len(z), f.cost(), func(lo, hi int) { f.gradient(dz[lo:hi], dy[lo:hi], z[lo:hi], y[lo:hi]) })
 }
 
-// relu is max(0, z); its slope at 0 is 0.
+// relu is max(0, z); its gradient at 0 is 0.
 type relu struct{}
 
-func (relu) cost() int { return 0 } // it is as fast as a copy to another core
+func (relu) cost() int { return 0 } // too cheap to parallelize
 
 func (relu) value(y, z []float32) { linalg.ReLU(y, z) }
 
-func (relu) slope(dz, dy, _, y []float32) { linalg.ReLUSlope(dz, dy, y) }
+func (relu) gradient(dz, dy, _, y []float32) { linalg.ReLUSlope(dz, dy, y) }
 
 type tanh struct{}
 
@@ -231,7 +231,7 @@ func (tanh) value(y, z []float32) {
 	}
 }
 
-func (tanh) slope(dz, dy, _, y []float32) {
+func (tanh) gradient(dz, dy, _, y []float32) {
 	for i, v := range y {
 		dz[i] = dy[i] * (1 - float32(v*v))
 	}
@@ -264,20 +264,19 @@ func (gelu) value(y, z []float32) {
 	}
 }
 
-func (gelu) slope(dz, dy, z, _ []float32) {
+func (gelu) gradient(dz, dy, z, _ []float32) {
 	for i, x := range z {
 		u := float64(x)
 		square := float64(u * u)
 		t := hyperbolic(geluScale * (u + float64(geluCube*square*u)))
 		inner := geluScale * (1 + float64(3*geluCube*square))
-		slope := float64((1+t)/2) + float64(float64(u/2)*float64((1-float64(t*t))*inner))
-		dz[i] = dy[i] * float32(slope)
+		gradient := float64((1+t)/2) + float64(float64(u/2)*float64((1-float64(t*t))*inner))
+		dz[i] = dy[i] * float32(gradient)
 	}
 }
 
-// Drop sets y to x without some of its units [rows, width], and what is left times
-// 1/(1-rate), so that the mean stays. Which they are follows from the seed and the
-// place. y may be x.
+// Drop sets y to x with inverted dropout: the remaining units are multiplied by 1/(1-rate). The mask is a function
+// of the seed and the position. y may be x.
 func Drop(y, x []float32, rate float64, seed uint64) {
 	threshold := uint64(rate * (1 << 53))
 	scale := float32(1 / (1 - rate))

@@ -7,23 +7,21 @@ import (
 	"parley/internal/linalg"
 )
 
-// Curves is the number of classes: of a row there is a number of each (loss.PrepareHessian).
+// Curves implements trainer.HessianMultiplier.
 func (m *Model) Curves() int { return len(m.labels) }
 
-// Curve sets these of all rows at a point.
-func (m *Model) Curve(curves []float64, rows *batch.CSR, point []float32) {
+// Curve implements trainer.HessianMultiplier.
+func (m *Model) Curve(rowHessians []float64, rows *batch.CSR, point []float32) {
 	for i := range rows.Labels {
-		p := curves[i*len(m.labels):][:len(m.labels)]
+		p := rowHessians[i*len(m.labels):][:len(m.labels)]
 		m.margins(p, rows, i, point)
-		y, _ := slices.BinarySearch(m.labels, rows.Labels[i]) // rows that nobody keeps may have any
+		y, _ := slices.BinarySearch(m.labels, rows.Labels[i]) // rows that are skipped may have any label
 		m.loss.PrepareHessian(p, y)
 	}
 }
 
-// Product adds the Hessian of the sum of the row losses at the point that the curves are of,
-// times a direction: with q a row's products with the direction, the derivatives of its
-// margins change by what loss.HessianProduct says. It returns how many rows there were.
-func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, curves []float64, direction []float32, product []float64) (n int64) {
+// Product implements trainer.HessianMultiplier.
+func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, rowHessians []float64, direction []float32, product []float64) (n int64) {
 	classes := len(m.labels)
 	q, bias := make([]float64, classes), len(product)-classes
 	for i := range rows.Labels {
@@ -32,7 +30,7 @@ func (m *Model) Product(rows *batch.CSR, keep func(i int) bool, curves []float64
 		}
 		n++
 		index, values, _ := m.margins(q, rows, i, direction)
-		m.loss.HessianProduct(q, curves[i*classes:][:classes], batch.Weight(rows.Weights, i))
+		m.loss.HessianProduct(q, rowHessians[i*classes:][:classes], batch.Weight(rows.Weights, i))
 		linalg.ScatterRows(product, index, values, q)
 		for k, c := range q {
 			product[bias+k] += c
@@ -71,4 +69,14 @@ func (m *Model) Hessian(rows *batch.CSR, keep func(i int) bool, point []float32,
 		}
 	}
 	return n, loss
+}
+
+// Derive returns the loss of a row at its margins, and replaces them by the loss's derivatives. It sets
+// diagonal to that of the Hessian.
+func (m *Model) Derive(margins, diagonal []float64, label float32) (loss float64) {
+	class := m.class(label)
+	loss = m.loss.Gradient(margins, class)
+	copy(diagonal, margins)
+	m.loss.HessianDiagonal(diagonal, class)
+	return loss
 }

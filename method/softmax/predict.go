@@ -6,9 +6,7 @@ import (
 	"parley/internal/metric"
 )
 
-// Evaluate adds the rows for which keep holds to a summary. weights are of all
-// keys; nonzeros in columns that they do not have are ignored, and counted as
-// Unknown.
+// Evaluate implements trainer.Model. Nonzeros in unknown columns are ignored, and counted.
 func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary) {
 	s := m.scratch.Get().(*scratch)
 	defer m.scratch.Put(s)

@@ -1,21 +1,10 @@
 // Package softmax has multiclass logistic regression. For each of the K classes
 // a row has a margin: the dot product of its values and the weights of the class, plus
-// the bias of the class. The loss of a row of class y is
-//
-//	log Σ exp(margin_k) − margin_y
-//
-// in nats. It is the negative logarithm of the probability that the model gives to y. All
-// K classes have weights, as in scikit-learn's multinomial LogisticRegression.
-//
-// With model.multi_class ovr, classes are trained one-vs-rest. Then the loss is
-// the sum over the classes k of
-//
-//	log(1 + exp(−s·margin_k)), s = 1 for k = y and −1 for the others
-//
-// So a class has the same weights as in a logistic model of this class alone.
+// the bias of the class. All K classes have weights, as in scikit-learn's LogisticRegression. The loss is
+// objective.Multinomial, or with model.multi_class ovr objective.OneVsRest.
 //
 // The weight of column j and class k is at j*K + k, and the biases come behind the last
-// column. So the weights that a nonzero needs are K neighbours.
+// column. So the weights that a nonzero needs are contiguous.
 //
 // Package trainer gives a Model blocks to learn from, and data shards to evaluate.
 // Full-batch methods call Accumulate. Prediction calls Predict and Probabilities. Margins
@@ -118,14 +107,8 @@ func (m *Model) class(label float32) int {
 	return k
 }
 
-// Learn computes a block's contribution from the state of its columns' keys,
-// slot-major, in the memory of the state.
-//
-// Where the rule's steps are local, it takes one a row, in the block's order, and
-// the contribution is what they changed in the state (new minus old). Else the
-// state is the weights, and the contribution is the gradient there of the sum of
-// the row losses, in float32. The loss is progressive: the sum of the row losses,
-// each times its weight and before the row's own step, in row order.
+// Learn implements trainer.Learner. With local steps it takes one for each row, and contributes the change of the
+// state. Otherwise it contributes the gradient. The loss is progressive: that of each row before its step.
 func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, loss float64) {
 	n, pulled := len(b.Columns)*len(m.labels), 1
 	if m.step != nil {
@@ -165,8 +148,7 @@ func (m *Model) Learn(b *batch.Block, state []float32) (contribution []float32, 
 	return state, loss
 }
 
-// derive makes the derivatives of a row's loss of its margins, and returns the loss; both
-// times the row's weight.
+// derive replaces a row's margins by its gradient, and returns its loss. Both are weighted.
 func (m *Model) derive(s *scratch, label float32, weight float64) (loss float64) {
 	loss = m.loss.Gradient(s.margins, m.class(label))
 	for k, g := range s.margins {
@@ -176,14 +158,8 @@ func (m *Model) derive(s *scratch, label float32, weight float64) (loss float64)
 	return float64(loss * weight)
 }
 
-// Accumulate adds the gradient of the sum of the row losses at the weights, each
-// times its row's weight, to gradient, over the rows for which keep holds, in
-// order; it returns their number and their loss. To the diagonal of the Hessian,
-// unless it is nil, it adds weight · p·(1-p) · x² for the probability p of each
-// class. Curves are set as by Curve, of these rows alone, unless they are nil. The other slices
-// are of all keys, the biases' included; nonzeros in columns that the weights do not have are
-// ignored.
-func (m *Model) Accumulate(rows *batch.CSR, keep func(i int) bool, weights []float32, gradient, diagonal, curves []float64) (n int64, loss float64) {
+// Accumulate implements trainer.GradientAccumulator.
+func (m *Model) Accumulate(rows *batch.CSR, keep func(i int) bool, weights []float32, gradient, diagonal, rowHessians []float64) (n int64, loss float64) {
 	if len(gradient) != len(weights) {
 		panic("softmax: the gradient does not fit the weights")
 	}
@@ -196,8 +172,8 @@ func (m *Model) Accumulate(rows *batch.CSR, keep func(i int) bool, weights []flo
 		}
 		n++
 		index, values, _ := m.margins(s.margins, rows, i, weights)
-		if curves != nil {
-			p := curves[i*len(m.labels):][:len(m.labels)]
+		if rowHessians != nil {
+			p := rowHessians[i*len(m.labels):][:len(m.labels)]
 			copy(p, s.margins)
 			m.loss.PrepareHessian(p, m.class(label))
 		}
@@ -208,7 +184,7 @@ func (m *Model) Accumulate(rows *batch.CSR, keep func(i int) bool, weights []flo
 			gradient[bias+k] += g
 		}
 		if diagonal != nil {
-			m.curve(s.margins, label, weight)
+			m.hessianDiagonal(s.margins, label, weight)
 			linalg.ScatterRowsSquares(diagonal, index, values, s.margins)
 			for k, c := range s.margins {
 				diagonal[bias+k] += c
@@ -231,9 +207,8 @@ func (m *Model) margins(dst []float64, rows *batch.CSR, i int, weights []float32
 	return index, values, unknown
 }
 
-// curve makes second derivatives with respect to the margins of the first ones, of a row
-// of some weight.
-func (m *Model) curve(derivatives []float64, label float32, weight float64) {
+// hessianDiagonal replaces a row's weighted gradient by the diagonal of its weighted Hessian.
+func (m *Model) hessianDiagonal(derivatives []float64, label float32, weight float64) {
 	if !(weight > 0) { // and they are all 0
 		return
 	}
