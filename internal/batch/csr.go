@@ -66,6 +66,22 @@ func (s *RowBuffer) Copy(c *CSR) *CSR {
 // Rows returns the number of rows.
 func (c *CSR) Rows() int { return len(c.Labels) }
 
+// LastValue returns the value of row i in a column that no other follows, or 0.
+func (c *CSR) LastValue(i int, column uint32) float32 {
+	end := c.Offsets[i+1]
+	if end == c.Offsets[i] {
+		return 0
+	}
+	last := c.Columns[end-1]
+	if int(last) < len(c.Names) {
+		last = c.Names[last]
+	}
+	if last != column {
+		return 0
+	}
+	return c.Values[end-1]
+}
+
 // FirstNegative returns the first negative value, with its row and column. The row is -1 if there is none.
 func (c *CSR) FirstNegative() (row int, column uint32, value float32) {
 	at := slices.IndexFunc(c.Values, func(x float32) bool { return x < 0 })

@@ -164,8 +164,12 @@ func (c *Conversion) All(keys []float32) {
 // Columns converts the keys of whole columns in place, from the given one on.
 func (c *Conversion) Columns(first uint32, keys []float32) {
 	c.rescale(first, keys)
-	if f := c.fixed; f != nil && first <= f.Column && int(f.Column-first) < len(keys) { // a column has one key
-		keys[f.Column-first] = float32(f.Value)
+	if f, w := c.fixed, c.shape.Width; f != nil && first <= f.Column && int(f.Column-first)*w < len(keys) {
+		own := keys[int(f.Column-first)*w:][:w]
+		clear(own)
+		if c.shape.Direct > 0 {
+			own[0] = float32(f.Value)
+		}
 	}
 }
 

@@ -10,8 +10,9 @@ import (
 
 // RowOffset says how training handles data.offset. The offset is the model's last column, whose saved weight
 // is 1, so evaluation, prediction and exports treat it like any feature. Training does not see that column:
-// its values are subtracted from numeric labels, or else multiply the exposure, whose logarithm linear models
-// add to the margin.
+// its values are subtracted from numeric labels, or else multiply the exposure, whose logarithm models
+// add to the margin. The column's factors and hidden weights are saved as 0. An mlp with hidden layers has no linear
+// weights, and adds the column to its output itself.
 type RowOffset struct {
 	Column uint32
 	// InLabel says that the link is the identity. For other links, Center is subtracted from the offsets so
@@ -25,22 +26,14 @@ type RowOffset struct {
 // maxOffset keeps exp(offset) a normal float32.
 const maxOffset = 80
 
-// value returns the offset of row i, and whether the row has the column.
-func (o *RowOffset) value(rows *batch.CSR, i int) (float64, bool) {
-	if end := rows.Offsets[i+1]; end > rows.Offsets[i] && rows.Columns[end-1] == o.Column {
-		return float64(rows.Values[end-1]), true
-	}
-	return 0, false
-}
-
 // apply returns rows with the offset in their labels or exposures, and with 0 in its column. Labels are
 // also centered, before they are rounded.
 func (o *RowOffset) apply(rows *batch.CSR, labelCenter float64) *batch.CSR {
 	out, moved := *rows, make([]float32, rows.Rows())
 	out.Values = slices.Clone(rows.Values)
 	for i := range moved {
-		x, has := o.value(rows, i)
-		if has {
+		x := float64(rows.LastValue(i, o.Column))
+		if x != 0 {
 			out.Values[rows.Offsets[i+1]-1] = 0
 		}
 		if o.InLabel {
@@ -65,8 +58,7 @@ func (s *Sample) RemoveOffset(inLabel bool) (least, greatest float64) {
 	var m moments
 	for i := range s.Rows.Rows() {
 		if w := batch.Weight(s.Rows.Weights, i); w > 0 {
-			x, _ := o.value(s.Rows, i)
-			m.add(x, w)
+			m.add(float64(s.Rows.LastValue(i, o.Column)), w)
 		}
 	}
 	if m.count > 0 && !inLabel {

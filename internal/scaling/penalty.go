@@ -37,7 +37,7 @@ func (s *Scaling) Penalty(keys param.Key) *Penalty {
 			p.Columns = append(p.Columns, Column{Column: c.Column, Scale: c.Scale})
 		}
 	}
-	if p.Columns == nil && s.Rest == 1 && s.LabelScale == 1 {
+	if p.Columns == nil && s.Rest == 1 && s.LabelScale == 1 && s.LossScale == 0 {
 		return nil
 	}
 	c := newConversion(s.Shape, p.Columns, s.Rest, s.LabelScale, 0, nil) // without centers it multiplies each key by its k

@@ -18,6 +18,7 @@ type RowScaler struct {
 	rest     float64
 
 	labelCenter, labelScale, weight float64
+	lossScale                       float64
 	offset                          *RowOffset
 }
 
@@ -31,6 +32,7 @@ func (s *Scaling) Rows() *RowScaler {
 	}
 	r := newRows(s.Columns, s.Rest)
 	r.labelCenter, r.labelScale, r.weight, r.offset = s.LabelCenter, s.LabelScale, s.Weight, s.Offset
+	r.lossScale = s.LossScale
 	return r
 }
 
@@ -93,6 +95,12 @@ func (r *RowScaler) ApplyIn(spare *batch.RowBuffer, rows *batch.CSR) *batch.CSR 
 	}
 	if rows.Weights != nil && r.weight != 1 {
 		out.Weights = standardize(rows.Weights, 0, r.weight)
+	}
+	if r.lossScale > 0 {
+		if out.Weights == nil {
+			out.Weights = slices.Repeat([]float32{1}, rows.Rows())
+		}
+		out.Weights = standardize(out.Weights, 0, r.lossScale)
 	}
 	switch {
 	case len(r.centered) > 0:

@@ -51,6 +51,9 @@ type Scaling struct {
 	Offset *RowOffset `json:",omitempty"`
 	// Weight is the mean row weight, which weights are divided by.
 	Weight float64
+	// LossScale divides the loss, by way of the row weights; 0 for none. The labels of the log link cannot be
+	// standardized, and the gradient of the Tweedie loss has their unit to the power 2-p.
+	LossScale float64 `json:",omitempty"`
 	// Offsets are the null model's margins, which are added to the output biases; nil for none.
 	Offsets []float64
 	// Categories are the one-hot features whose parameters are saved with the mean 0, so that an
@@ -96,6 +99,10 @@ func New(j *job.Job, stats *Statistics, shape Shape, labels []int64) *Scaling {
 		s.Offset = &RowOffset{Column: s.Offset.Column, InLabel: s.Offset.InLabel}
 	}
 	s.scaleLabel(j, stats, labels, freeBias)
+	if !m.About().IsConvex() && !j.Method().FullBatch() { // the other solvers adapt to the scale
+		// At the null model, neither the mean Hessian nor the variance of the gradient is then above 1.
+		s.LossScale = max(stats.Curvature, math.Sqrt(stats.Curvature*stats.Dispersion))
+	}
 	if s.RawPenalty {
 		s.adaptToPenalty(m, freeBias)
 	}
@@ -200,6 +207,9 @@ func (s *Scaling) Intercept() float64 {
 func (s *Scaling) RawLoss(loss float64) float64 {
 	if s == nil {
 		return loss
+	}
+	if s.LossScale > 0 {
+		return float64(loss * s.LossScale)
 	}
 	if s.Smoothing > 0 {
 		return float64(loss * s.LabelScale)

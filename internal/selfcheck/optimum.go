@@ -41,6 +41,7 @@ func Optimum(j *job.Job, sample *scaling.Sample, stats *scaling.Statistics) floa
 	if s.Offset != nil { // the null model of the metrics has none
 		return 0
 	}
+	s.LossScale = 0 // which Newton's method does not need
 	r := newReference(sample, s, loss)
 	if r.informative < float64(rowsPerParameter*r.parameters) {
 		return 0

@@ -32,12 +32,13 @@ type Settings struct {
 	Layers     plan.Layers // units from the inputs to the outputs
 	Activation string      // relu, tanh or gelu
 	Loss       *objective.Objective
-	Dropout    float64   // share of the hidden units that a row of a batch goes without, in [0, 1)
+	Dropout    float64   // the rate for the hidden units, in [0, 1)
 	Labels     []float32 // of softmax's classes, ascending
 	Absent     []int     // softmax's classes that no training row has: a warm start leaves them out of its loss
-	// Dim is the length of the columns' embeddings of wide_deep, 0 of mlp, and Fields are what
-	// is summed up to one embedding each, or is a number. The layers begin with the columns
-	// and then Dim units a field, one a number. Pairs adds those of a factorization machine.
+	// Offset says that the last column is data.offset (see scaling.RowOffset).
+	Offset bool
+	// Dim is the embedding dimension of wide_deep, and 0 for mlp. Layers[1] then has Dim units for each of
+	// Fields, or one for a numeric field. Pairs adds the interactions of a factorization machine.
 	Dim    int
 	Fields []batch.Field
 	Pairs  bool
@@ -46,8 +47,7 @@ type Settings struct {
 // Width returns the parameters of a column.
 func (s *Settings) Width() int { return s.Layers.Width(s.Dim) }
 
-// Activated reports whether an activation is behind a layer: all but the last, and what
-// embeds.
+// Activated reports whether a layer has an activation. The last one and the embedding layer have none.
 func (s *Settings) Activated(i int) bool { return i+1 < s.Layers.Count() && (i > 0 || s.Dim == 0) }
 
 // Model evaluates and predicts. It holds no parameters; any number of goroutines may use
@@ -83,7 +83,7 @@ func New(s Settings) (*Model, error) {
 	return m, nil
 }
 
-// Settings returns what the model was made of. The caller must not change it.
+// Settings returns those of New. The caller must not change them.
 func (m *Model) Settings() *Settings { return &m.settings }
 
 // Embedding returns the first layer of wide_deep, and nil for other networks.
@@ -165,7 +165,7 @@ func (s *Settings) RowLoss(gradient, outputs []float32, p []float64, b *batch.Bl
 }
 
 // usesExposure reports whether the logarithm of a row's exposure is part of its margin.
-func (s *Settings) usesExposure() bool { return s.Loss.Link == objective.Log }
+func (s *Settings) usesExposure() bool { return s.Loss.Link == objective.Log || s.Offset }
 
 // widen copies src to dst.
 func widen(dst []float64, src []float32) {

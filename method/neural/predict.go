@@ -81,9 +81,7 @@ func (m *Model) forward(p *forwardPass, names []uint32, parameters []float32) {
 
 func all(int) bool { return true }
 
-// Evaluate adds the rows for which keep holds to a summary. Parameters are of all
-// keys; nonzeros in columns that they do not have are ignored, and counted as
-// Unknown.
+// Evaluate implements trainer.Model. Nonzeros in unknown columns are ignored, and counted.
 func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, parameters []float32, into *metric.Summary) {
 	if m.settings.Loss.Labels == objective.Classes {
 		m.evaluateClasses(rows, keep, parameters, into)
@@ -111,6 +109,9 @@ func (m *Model) evaluateClasses(rows *batch.CSR, keep func(i int) bool, paramete
 // margin returns that of row i, given the only output of the last layer.
 func (m *Model) margin(rows *batch.CSR, i int, output float32) float64 {
 	margin := float64(output)
+	if s := &m.settings; s.Offset && s.Dim == 0 && s.Layers.Count() > 1 { // other networks have a linear weight for it
+		margin += float64(rows.LastValue(i, uint32(s.Layers[0]-1)))
+	}
 	if m.settings.usesExposure() {
 		return linalg.WithExposure(margin, rows.Exposure, i)
 	}

@@ -56,6 +56,11 @@ func onnx(w io.Writer, m *artifact.Model) error {
 	if err != nil {
 		return err
 	}
+	if j.Data.Offset != nil && dim == 0 && layers.Count() > 1 { // other networks have a linear weight for it
+		g.integers("last column", []int64{m.Columns - 1})
+		offset := g.node("Gather", "offset", onnxAttribute{"axis", 1}, g.input, "last column")
+		margins = g.node("Add", "margin", onnxAttribute{}, margins, offset)
+	}
 	output := g.output(margins, j.Model.RowLoss().Link, m.LabelOffset)
 	_, err = w.Write(g.model(m, output, int64(layers[layers.Count()])))
 	return err

@@ -17,6 +17,7 @@ LOSSES = dict.fromkeys(("linear", "poisson", "gamma", "tweedie", "quantile")) | 
     "mlp": "mse",
     "wide_deep": "mse",
 }
+LOG_LINK = ("poisson", "gamma", "tweedie")
 
 
 @dataclass(repr=False, eq=False)
@@ -48,8 +49,11 @@ class Regressor(RegressorMixin, Supervised):  # type: ignore[misc]
 
     @property
     def _loss(self) -> str | None:
-        """The model.loss of the job, unless other parameters ask for the Poisson loss."""
-        if self.exposure or "exposure" in (self.data or {}) or (self.model or {}).get("loss") == "poisson":
+        """The model.loss of the job, unless other parameters select one."""
+        model = self.model or {}
+        if self.exposure or self.power or self.quantile or "exposure" in (self.data or {}):
+            return None
+        if "power" in model or "quantile" in model or model.get("loss") in (*LOG_LINK, "quantile", "pinball"):
             return None
         return LOSSES.get(self.kind)
 
@@ -69,5 +73,5 @@ class Regressor(RegressorMixin, Supervised):  # type: ignore[misc]
 
     def __sklearn_tags__(self) -> Any:
         tags = super().__sklearn_tags__()
-        tags.target_tags.positive_only = self.kind in ("poisson", "gamma", "tweedie")
+        tags.target_tags.positive_only = self.kind in LOG_LINK
         return tags
