@@ -129,6 +129,9 @@ func checkLabels(p *plan.Plan, test *plan.Manifest) error {
 	case kind.TwoClasses:
 		return checkBinaryLabels(p, test)
 	case kind.Classes:
+		if p.Job.Data.Offset != nil {
+			return param.Errorf(param.Invalid, "%s: the labels are several classes, whose probabilities data.offset would not change: remove it, or set model.loss", train.Files[0].Path)
+		}
 		return checkClasses(p, test)
 	case kind.Counts:
 		return checkCounts(p, test)
@@ -160,19 +163,22 @@ func checkCounts(p *plan.Plan, test *plan.Manifest) error {
 	train, name, what := p.Train, p.Job.Model.Kind, "counts"
 	if p.Job.Model.VariancePower() > 1 {
 		what = "amounts"
-	} else if p.Job.Model.Loss != "" {
-		name += " with the loss poisson"
+	}
+	key := "model.kind"
+	if loss := p.Job.Model.Loss; loss != "" {
+		key = "model.loss"
+		name += " with the loss " + loss
 	}
 	if len(train.Labels) == 1 && train.Labels[0].Value == 0 && train.Labels[0].Name == "" {
 		return param.Errorf(param.Invalid, "%s: model.kind %s needs %s as labels, but all labels are 0, so there is no rate to learn: check the label column", train.Files[0].Path, name, what)
 	}
 	for _, m := range []*plan.Manifest{train, test} {
 		switch {
-		case m == nil || m.Least == nil:
-		case p.Job.Model.RowLoss().Positive && m.Least.Value <= 0:
-			return param.Errorf(param.Invalid, "%s: model.kind %s needs positive labels, but found %s: correct it, leave such rows out with where, or use model.kind tweedie for labels with zeros",
-				labelLocation(m, m.Least), name, m.Least.Quoted())
-		case m.Least.Value < 0:
+		case m == nil || m.Least == nil || p.Job.Model.RowLoss().Accepts(m.Least.Value):
+		case p.Job.Model.RowLoss().Positive:
+			return param.Errorf(param.Invalid, "%s: model.kind %s needs positive labels, but found %s: correct it, leave such rows out with where, or use %s tweedie for labels with zeros",
+				labelLocation(m, m.Least), name, m.Least.Quoted(), key)
+		default:
 			return param.Errorf(param.Invalid, "%s: model.kind %s needs non-negative %s as labels, but found %s: correct it, or use model.kind linear",
 				labelLocation(m, m.Least), name, what, m.Least.Quoted())
 		}

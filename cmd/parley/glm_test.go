@@ -107,7 +107,7 @@ func TestGLMErrors(t *testing.T) {
 		"data.label=claim":                                         "needs positive labels, but found 0",
 		"model.kind=tweedie model.power=2":                         "must be less than 2",
 		"model.kind=quantile model.quantile=0":                     "must be more than 0",
-		"model.kind=softmax data.offset=shift":                     "which have one linear predictor",
+		"model.kind=softmax data.offset=shift":                     "which have one margin",
 		"data.label=amount data.offset=grown":                      "use data.exposure for a duration",
 		"data.features[0].reference=a":                             "does nothing without model.inference",
 		"model.inference=true data.hash=8":                         "cannot be used together with model.inference",

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/artifact"
+	"parley/internal/plan"
 	"parley/predict/export"
 	"parley/predict/export/sql"
 )
@@ -114,6 +115,8 @@ func exportModel(ctx context.Context, model string, format export.Format, out st
 	}
 	if j, err := m.MadeBy(); err == nil && format.Name == "onnx" && j.Data.Exposure != nil {
 		warnf("the graph predicts the rate for the exposure 1: multiply its output by the column %s", j.Data.Exposure.Column)
+	} else if s := m.Sizes(); err == nil && format.Name != "onnx" && j.Data.Offset != nil && plan.Layers(s.Layers).LacksLinearPart(s.Factors) {
+		warnf("the layers ignore data.offset: add the column %s to the output of the last one", j.Data.Offset.Column)
 	}
 	return f.commit()
 }

@@ -1,6 +1,7 @@
 package choice
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/kind"
 	"parley/internal/linalg"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/scaling"
@@ -269,9 +271,9 @@ func Penalty(j *job.Job, l2 float64) Decision {
 	return Decision{"model.l2", l2, why + " (in standardized units)"}
 }
 
-// LinearKind returns the linear kind that has a loss of an fm or a network.
+// LinearKind returns the linear kind that has a loss of an fm or a network, or "" if there is none.
 func LinearKind(loss string) string {
-	return map[string]string{"squared": "linear", "mse": "linear", "logistic": "logistic", "softmax": "softmax", "poisson": "poisson"}[loss]
+	return cmp.Or(kind.Names(func(k *kind.Kind) bool { return k.IsConvex() && k.Loss("").Name == objective.Of(loss).Name })...)
 }
 
 // SetNewton gives a job the settings with which newton fits the linear model of a plan, and searches for its penalty.

@@ -9,6 +9,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/kind"
 	"parley/internal/linalg"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/scaling"
 )
@@ -68,7 +69,7 @@ type pilot struct {
 	places            []uint32   // of the column of each value, among the columns in use
 	counts            []float64  // the training rows of each column
 	train, validation []int
-	loss              func(margin float64, label float32) (loss, gradient float64)
+	loss              *objective.Objective
 	width             int // the parameters of a column: its weight, then its factors
 	rate, initScale   float64
 	nullMargin        float64
@@ -80,12 +81,9 @@ type pilot struct {
 func newPilot(c Pilot, j *job.Job, sample *scaling.Sample, stats *scaling.Statistics) *pilot {
 	s := scaling.New(j, stats, scaling.Shape{}, nil)
 	p := &pilot{rows: s.Rows().Apply(sample.Rows), width: 1 + c.Rank, rate: c.Rate, initScale: j.Model.InitScale}
-	p.loss = func(margin float64, label float32) (float64, float64) { return linalg.Squared(margin, float64(label)) }
+	p.loss = j.Model.Objective(sample.Labels)
 	if j.Model.RowLoss().Labels == kind.TwoClasses {
 		p.nullMargin = s.Intercept()
-		p.loss = func(margin float64, label float32) (float64, float64) {
-			return linalg.Logistic(margin, label == sample.Labels[1])
-		}
 	}
 	index := batch.NewColumnIndex(sample.Columns)
 	index.Mark(p.rows.Columns)
@@ -141,7 +139,7 @@ func (p *pilot) score(i int) (loss, gradient float64) {
 			p.sums[k] += term
 		}
 	}
-	loss, gradient = p.loss(p.parameters[len(p.parameters)-1]+p.sums[0]+pairs, p.rows.Labels[i])
+	loss, gradient = p.loss.Gradient(p.parameters[len(p.parameters)-1]+p.sums[0]+pairs, p.rows.Labels[i])
 	weight := batch.Weight(p.rows.Weights, i)
 	return float64(loss * weight), float64(gradient * weight)
 }

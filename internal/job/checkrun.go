@@ -24,6 +24,7 @@ func (c *checker) train(j *Job) {
 		c.additive(j)
 		c.ownMethod(j)
 		c.loss(j)
+		c.lossParameters(&j.Model)
 		if options, ok := j.Model.options().(validator); ok {
 			options.check(c, j)
 		}
@@ -93,7 +94,7 @@ func (c *checker) modelKeys(j *Job) {
 
 // classWeight rejects balanced classes where the loss is of numbers.
 func (c *checker) classWeight(m *Model) {
-	if m.ClassWeight != "" && m.OpenLoss == nil && (m.RowLoss().Labels == kind.Numbers || m.Loss == "poisson") {
+	if m.ClassWeight != "" && m.OpenLoss == nil && (m.RowLoss().Labels == kind.Numbers || m.RowLoss().Labels == kind.Counts) {
 		c.faultOr(setting("model.loss", "logistic"), "model.class_weight", "does nothing for model.loss %s, which has no classes; remove it, or set the loss", m.Loss)
 	}
 }

@@ -16,8 +16,8 @@ type Data struct {
 	Text     *Text             `json:"text,omitempty" jsonschema_description:"Text features: tokenization, n-grams and TF-IDF."`
 	Label    *Label            `json:"label,omitempty" jsonschema_description:"Label (target) column; defaults to the column named label, target or y."`
 	Weight   *Weight           `json:"weight,omitempty" jsonschema_description:"Column with the sample weights."`
-	Exposure *Column           `json:"exposure,omitempty" jsonschema_description:"Column with the exposure, to which the prediction is proportional: for poisson, gamma, tweedie and model.loss poisson."`
-	Offset   *Column           `json:"offset,omitempty" jsonschema_description:"Column that is added to the linear predictor with the coefficient 1, for the linear kinds except softmax."`
+	Exposure *Column           `json:"exposure,omitempty" jsonschema_description:"Column with the exposure, to which the prediction is proportional: for the kinds and losses poisson, gamma and tweedie."`
+	Offset   *Column           `json:"offset,omitempty" jsonschema_description:"Column that is added to the margin with the coefficient 1, for all losses except softmax."`
 	Features []Feature         `json:"features,omitempty" jsonschema_description:"Numeric, categorical, datetime and crossed features; inferred from the columns by default."`
 	Missing  []string          `json:"missing,omitempty" jsonschema:"minItems=1" jsonschema_description:"Additional markers of missing values, such as NA or -999."`
 	Read     map[string]string `json:"read,omitempty" jsonschema:"enum=number,enum=category,enum=time,enum=ignore,enum=point,enum=comma,enum=point%,enum=comma%,enum=d/m/y,enum=m/d/y" jsonschema_description:"Column types and formats by column name; overrides type inference."`

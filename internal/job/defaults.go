@@ -16,7 +16,7 @@ func (d *decoder) applyDefaults(j *Job) {
 	j.Model.RawPenalty = j.Model.L1 != 0 || j.Model.L2 != 0
 	d.defaultData(j)
 	d.defaultModel(j)
-	d.defaultPoissonLoss(j)
+	d.defaultLoss(j)
 	d.defaultOptimizer(j)
 	if options, ok := j.Model.options().(defaulter); ok {
 		options.applyDefaults(d, j)

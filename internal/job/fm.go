@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"parley/internal/kind"
+	"parley/internal/objective"
 )
 
 // FMOptions holds the keys of a factorization machine.
@@ -54,8 +55,11 @@ type AutoLossOptions struct {
 // settings to the data, unless the job tunes them.
 func (*FMOptions) applyDefaults(d *decoder, j *Job) {
 	m, regularized := &j.Model, d.givenAny(regularizationKeys...)
-	if !d.given("model.loss") && m.Loss != "poisson" && (!d.given("run.stop.metric") || m.Init != "") {
+	if !d.namesLoss(j) && (!d.given("run.stop.metric") || m.Init != "") {
 		m.OpenLoss = &AutoLossOptions{Squared: regularized || d.givesOptimizer() && !j.Stagewise(), Rate: !d.given("optimizer.rate")}
+	}
+	if m.VariancePower() > 1 && j.Optimizer.Kind == "sgd" && !d.given("optimizer.rate") {
+		j.Optimizer.Rate /= 10 // the gradient grows exponentially with the margin, so one step too far diverges
 	}
 	switch tuned := regularized || d.givesOptimizer(); {
 	case j.IsStream():
@@ -114,9 +118,10 @@ func (c *checker) selfTuningMethod(j *Job) {
 		}
 		return
 	}
-	if loss := j.Model.Loss; loss == "poisson" && c.isDefault("model.loss") {
-		c.fault("optimizer.kind", "%s is not for counts; remove it, or set it to stagewise", method)
-	} else if loss == "softmax" || loss == "poisson" {
+	loss := j.Model.Loss
+	if _, bounded := j.Model.Objective(nil).Function.(objective.Bounded); !bounded && c.isDefault("model.loss") && !c.isBad("model.kind") {
+		c.fault("optimizer.kind", "%s is not for the loss %s; remove it, or set it to stagewise", method, loss)
+	} else if !bounded && loss != "" {
 		c.fault("model.loss", "%s is not for optimizer.kind %s; remove optimizer.kind, or set it to stagewise", loss, method)
 	}
 	if j.Model.Init != "" {

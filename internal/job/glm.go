@@ -2,7 +2,7 @@ package job
 
 import (
 	"cmp"
-	"slices"
+	"reflect"
 
 	"parley/internal/kind"
 	"parley/internal/objective"
@@ -21,28 +21,84 @@ func (m *Model) Objective(labels []float32) *objective.Objective {
 // the power p. It is 0 for other models.
 func (m *Model) VariancePower() float64 { return cmp.Or(m.RowLoss().Power, m.Power) }
 
-// defaultPoissonLoss gives fm and the networks the Poisson loss where other keys ask for it.
-func (d *decoder) defaultPoissonLoss(j *Job) {
-	counts := j.Data.Exposure != nil || j.Run.Stop != nil && slices.Contains([]string{"poisson_deviance", "d2"}, j.Run.Stop.Metric)
-	if counts && !d.given("model.loss") && len(j.Model.About().Losses) > 1 {
-		j.Model.Loss = "poisson"
+// lossParameter returns the field of the key that sets the parameter of a loss.
+func (m *Model) lossParameter(key string) reflect.Value {
+	return fieldOf(reflect.ValueOf(m).Elem(), key)
+}
+
+// impliedLoss returns the loss that other keys of the job ask for, or "". Labels never select one of these.
+func (d *decoder) impliedLoss(j *Job) string {
+	var metric string
+	if j.Run.Stop != nil {
+		metric = j.Run.Stop.Metric
+	}
+	for _, name := range j.Model.About().Losses {
+		loss := objective.Of(name)
+		ownMetric := metric == loss.Metrics[0] && (loss.Key != "" || loss.Link == objective.Log)
+		if ownMetric || loss.Key != "" && d.given(join("model", loss.Key)) {
+			return name
+		}
+	}
+	if j.Data.Exposure != nil || metric == "d2" {
+		return "poisson"
+	}
+	return ""
+}
+
+// namesLoss reports whether the job sets its loss, directly or by other keys.
+func (d *decoder) namesLoss(j *Job) bool { return d.given("model.loss") || d.impliedLoss(j) != "" }
+
+// defaultLoss sets an implied loss, and the default of the loss's parameter.
+func (d *decoder) defaultLoss(j *Job) {
+	m := &j.Model
+	if !d.given("model.loss") && len(m.About().Losses) > 1 {
+		m.Loss = cmp.Or(d.impliedLoss(j), m.Loss)
+	}
+	if loss := m.RowLoss(); loss.Key != "" && !d.given(join("model", loss.Key)) {
+		m.lossParameter(loss.Key).SetFloat(loss.Default)
 	}
 }
 
-// takesOffset reports whether a kind is linear and has one margin. The same offset for all classes
+// ContinueLoss takes the parameter of a loss that the job has inherited from the model that it continues.
+func (m *Model) ContinueLoss(earlier *Model) {
+	if key := m.RowLoss().Key; key != "" && m.lossParameter(key).IsZero() {
+		m.lossParameter(key).Set(earlier.lossParameter(key))
+	}
+}
+
+// lossParameters requires the parameter of the model's loss, and rejects those of its kind's other losses.
+func (c *checker) lossParameters(m *Model) {
+	own := m.RowLoss()
+	for _, name := range m.About().Losses {
+		key := objective.Of(name).Key
+		switch path := join("model", key); {
+		case key == "" || c.isBad(path) || c.isBad("model.loss"):
+		case key == own.Key && m.lossParameter(key).IsZero():
+			c.fault(path, "is required for the loss %s; add it", own.Name)
+		case key != own.Key && !m.lossParameter(key).IsZero():
+			c.faultOr(setting("model.loss", name), path, "does nothing for model.loss %s, only for %s; remove it, or set the loss", m.Loss, name)
+		}
+	}
+}
+
+// takesOffset reports whether a kind has a loss of one margin. The same offset for all classes
 // would change no probability.
-func takesOffset(k *kind.Kind) bool { return k.IsConvex() && k.Loss("").Labels != kind.Classes }
+func takesOffset(k *kind.Kind) bool {
+	return k.HasLoss(func(l objective.Loss) bool { return l.Labels != objective.Classes })
+}
 
 func (c *checker) exposureAndOffset(j *Job) {
 	d := &j.Data
 	if d.Exposure != nil && j.Model.RowLoss().Labels != kind.Counts {
 		counting := kind.Names(func(k *kind.Kind) bool { return k.Loss("").Labels == kind.Counts })
-		c.faultOr(setting("model.kind", counting...), "data.exposure", "is only for model.kind %s, and for model.loss poisson; remove it, or set the kind", orList(counting))
+		c.faultOr(setting("model.kind", counting...), "data.exposure", "is only for model.kind %s, and for these values of model.loss; remove it, or set the kind", orList(counting))
 	}
 	switch {
 	case d.Offset == nil || c.isBad("model.kind"):
 	case !takesOffset(j.Model.About()):
-		c.faultOr(setting("model.kind", kind.Names(takesOffset)...), "data.offset", "is only for model.kind %s, which have one linear predictor; remove it, or set the kind", orList(kind.Names(takesOffset)))
+		c.faultOr(setting("model.kind", kind.Names(takesOffset)...), "data.offset", "is only for model.kind %s, which have one margin; remove it, or set the kind", orList(kind.Names(takesOffset)))
+	case j.AutoLoss == "" && j.Model.RowLoss().Labels == objective.Classes:
+		c.fault("data.offset", "is only for losses with one margin, and would change no probability of softmax; remove it, or set model.loss")
 	case d.Label != nil && d.Label.Column == d.Offset.Column:
 		c.fault("data.offset", "is the label column; choose another column")
 	case d.Exposure != nil && d.Exposure.Column == d.Offset.Column:

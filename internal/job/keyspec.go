@@ -87,6 +87,8 @@ func parseRule(tag string) valueConstraints {
 			r.required = true
 		case word == "auto":
 			r.auto = true
+		case word == "losses":
+			r.enum = kind.LossNames()
 		case word == "kinds":
 			r.enum = kind.Names(kind.All)
 		case word == "enum":

@@ -13,7 +13,7 @@ func TestLayersFaults(t *testing.T) {
 		{mlp, "model.layers=[]", "must not be empty"},
 		{mlp, "model.layers=[7]", "must have at least 2 items for model.kind mlp, the columns and the outputs, not 1"},
 		{mlp, "model.dim=3", "does nothing for model.kind mlp, only for wide_deep"},
-		{wide, "model.loss=squared", `"squared" is not a loss of model.kind wide_deep; use logistic, softmax, mse or poisson`},
+		{wide, "model.loss=squared", `"squared" is not a loss of model.kind wide_deep; use logistic, softmax, mse, poisson, gamma, tweedie, quantile or pinball`},
 		{wide, "model.layers=[1, 2, 3, 4, 5, 6, 7, 8, 9]", "must have at most 8 items for model.kind wide_deep, the hidden layers, not 9"},
 		{wide, "model.rank=3", "does nothing for model.kind wide_deep, only for fm"},
 		{mlp, "model.fm=true", "does nothing for model.kind mlp, only for wide_deep"},
@@ -23,7 +23,7 @@ func TestLayersFaults(t *testing.T) {
 		{mlp, "model.layers=[7, 0, 3]", "must be at least 1, not 0"},
 		{mlp, "model.layers=[7, 2.5, 3]", "must be an integer"},
 		{mlp, "model.loss=mse", "must end with 1 for model.loss mse, which has one output, not with 3"},
-		{mlp, "model.loss=squared", `"squared" is not a loss of model.kind mlp; use softmax, logistic, mse or poisson`},
+		{mlp, "model.loss=squared", `"squared" is not a loss of model.kind mlp; use softmax, logistic, mse, poisson, gamma, tweedie, quantile or pinball`},
 		{mlp, "model.activation=sine", `unknown value "sine"; use relu, tanh or gelu`},
 		{mlp, "model.dropout=1", "must be less than 1, not 1"},
 		{mlp, "model.initial=zero", `unknown value "zero"; use he or xavier`},
@@ -38,7 +38,7 @@ func TestLayersFaults(t *testing.T) {
 		{mlp, "optimizer.clip_norm=-1", "must be at least 0"},
 		{minimal, "optimizer.warmup=2", "whose learning rate is constant"},
 		{mlp, "model.hidden=[5]", "model.hidden=[5]: cannot be used together with model.layers"},
-		{strings.Replace(minimal, "kind: logistic", "kind: fm", 1), "model.loss=mse", `"mse" is not a loss of model.kind fm; use squared, logistic, softmax or poisson`},
+		{strings.Replace(minimal, "kind: logistic", "kind: fm", 1), "model.loss=mse", `"mse" is not a loss of model.kind fm; use squared, logistic, softmax, poisson, gamma, tweedie, quantile or pinball`},
 	} {
 		if _, err := Parse("j.yaml", []byte(c.text), []string{c.override}); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %s", c.override, err, c.want)

@@ -3,7 +3,7 @@ package job
 // LinearOptions holds the keys of the linear kinds. Other kinds take Power and Quantile if their loss does.
 type LinearOptions struct {
 	Power     float64 `json:"power,omitempty" jsonschema:"exclusiveMinimum=1,exclusiveMaximum=2" jsonschema_description:"Variance power of tweedie, between 1 (poisson) and 2 (gamma); 1.5 by default."`
-	Quantile  float64 `json:"quantile,omitempty" jsonschema:"exclusiveMinimum=0,exclusiveMaximum=1" jsonschema_description:"Quantile to predict, for model.kind quantile; 0.5 (the median) by default."`
+	Quantile  float64 `json:"quantile,omitempty" jsonschema:"exclusiveMinimum=0,exclusiveMaximum=1" jsonschema_description:"Quantile to predict, for the kind or loss quantile; 0.5 (the median) by default."`
 	Inference bool    `json:"inference,omitempty" jsonschema_description:"Whether standard errors are computed, for parley model summary; the model is then not regularized unless model.l2 is set."`
 }
 

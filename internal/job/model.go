@@ -14,7 +14,7 @@ import (
 type Model struct {
 	Kind string `json:"kind" jsonschema:"required,kinds"`
 	FMOptions
-	Loss string `json:"loss,omitempty" jsonschema:"enum=squared,enum=logistic,enum=softmax,enum=mse,enum=poisson" jsonschema_description:"Loss function; inferred from the labels by default. For fm: squared (regression), logistic (binary) or softmax (multiclass). For mlp and wide_deep: mse, logistic or softmax. All three also take poisson (counts), which data.exposure selects."`
+	Loss string `json:"loss,omitempty" jsonschema:"losses" jsonschema_description:"Loss function; inferred from the labels by default. For fm: squared (regression), logistic (binary) or softmax (multiclass). For mlp and wide_deep: mse, logistic or softmax. All three also take poisson, gamma, tweedie and quantile (or pinball)."`
 	LinearOptions
 	ResolvedFM
 	// InitScale must be positive, since factors that start at 0 have no gradient.

@@ -8,7 +8,7 @@ import (
 
 // NetworkOptions holds the keys of mlp and wide_deep. Streams of other kinds take MinCount and TTL too.
 type NetworkOptions struct {
-	Layers []int `json:"layers,omitempty" jsonschema:"minItems=1,maxItems=11,minimum=1,maximum=4294967295" jsonschema_description:"Layer sizes. For mlp: the inputs, the hidden layers, and the outputs (the number of classes, or 1 for the losses logistic and mse); inferred from the data and model.hidden by default. For wide_deep: the hidden layers, [64, 32] by default."`
+	Layers []int `json:"layers,omitempty" jsonschema:"minItems=1,maxItems=11,minimum=1,maximum=4294967295" jsonschema_description:"Layer sizes. For mlp: the inputs, the hidden layers, and the outputs (the number of classes, or 1 for losses other than softmax); inferred from the data and model.hidden by default. For wide_deep: the hidden layers, [64, 32] by default."`
 	// Package choice turns Hidden into Layers once the data is known.
 	Hidden     []int   `json:"hidden,omitempty" jsonschema:"minItems=1,maxItems=9,minimum=1,maximum=1000000" jsonschema_description:"Hidden layer sizes of an mlp whose inputs and outputs are inferred from the data; [64] by default, smaller for very many features."`
 	Dim        int     `json:"dim,omitempty" jsonschema:"minimum=1,maximum=256" jsonschema_description:"Embedding dimension, for wide_deep; 8 by default."`
@@ -83,7 +83,7 @@ var networkKeys = []string{"model.layers", "model.hidden", "model.dim", "model.f
 // in model.layers are those of softmax.
 func (d *decoder) defaultNetworkLoss(j *Job) {
 	m := &j.Model
-	if n := len(m.Layers); d.given("model.loss") || m.Loss == "poisson" || m.Dim == 0 && n > 0 && m.Layers[n-1] != 1 {
+	if n := len(m.Layers); d.namesLoss(j) || m.Dim == 0 && n > 0 && m.Layers[n-1] != 1 {
 		return
 	}
 	has := func(loss string) bool {
@@ -116,7 +116,7 @@ func (j *Job) SetNetworkLoss(loss string) {
 // ContinueNetwork takes the loss and the hidden layers that a job leaves open from the model that it
 // continues: the new data may lack classes, or have so many columns that other layers would be chosen.
 func (j *Job) ContinueNetwork(earlier *Model) {
-	if j.AutoLoss == AnyLoss || j.AutoLoss == ClassLoss && earlier.RowLoss().Labels != kind.Numbers && earlier.Loss != "poisson" {
+	if j.AutoLoss == AnyLoss || j.AutoLoss == ClassLoss && earlier.RowLoss().Labels.AreClasses() {
 		j.SetNetworkLoss(earlier.Loss)
 	}
 	if m, n := &j.Model, len(earlier.Layers); m.Layers == nil && m.Hidden == nil && n > 2 {
@@ -145,7 +145,7 @@ func (o *NetworkOptions) check(c *checker, j *Job) {
 	case embeds || n == 0:
 	case n == 1:
 		c.fault("model.layers", "must have at least 2 items for model.kind %s, the columns and the outputs, not 1", m.Kind)
-	case m.Loss != "softmax" && o.Layers[n-1] != 1 && !c.isBad(itemOf("model.layers", n-1)):
+	case m.RowLoss().Labels != kind.Classes && o.Layers[n-1] != 1 && !c.isBad(itemOf("model.layers", n-1)):
 		c.fault("model.layers", "must end with 1 for model.loss %s, which has one output, not with %d", m.Loss, o.Layers[n-1])
 	}
 }

@@ -24,6 +24,10 @@ func Schema() []byte {
 	for _, name := range kind.Names(kind.All) {
 		model.Enum = append(model.Enum, name)
 	}
+	loss := property(property(s, "model"), "loss")
+	for _, name := range kind.LossNames() {
+		loss.Enum = append(loss.Enum, name)
+	}
 	data := property(s, "data")
 	data.Not = &jsonschema.Schema{Required: []string{"test", "holdout"}}
 	for _, set := range []string{"train", "test"} {

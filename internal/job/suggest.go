@@ -62,7 +62,7 @@ func applies(k *kind.Kind, path string) bool {
 		_, has := k.Key(key)
 		return has
 	case path == "data.exposure":
-		return k.Loss("poisson").Labels == kind.Counts
+		return k.HasLoss(func(l kind.Loss) bool { return l.Labels == kind.Counts })
 	case path == "data.offset":
 		return takesOffset(k)
 	case path == "run.tolerance" || path == "model.l1" || path == "model.gam" || path == "model.interactions":

@@ -124,6 +124,9 @@ func (k *Kind) Key(key string) (fallback string, has bool) {
 	if key == "loss" && len(k.Losses) > 1 {
 		return k.Losses[0], true
 	}
+	if k.HasLoss(func(l Loss) bool { return key != "" && l.Key == key }) { // the loss has the default
+		return Optional, true
+	}
 	fallback, has = k.Keys[key]
 	return fallback, has
 }

@@ -32,23 +32,22 @@ var kinds = []Kind{
 		Keys: map[string]string{"inference": Optional}},
 
 	{Name: "tweedie", For: "amounts with zeros", Streams: true, AutoTraining: true, Losses: []string{"tweedie"}, Adapts: []string{"tweedie"},
-		Keys: map[string]string{"power": "1.5", "inference": Optional}},
+		Keys: map[string]string{"inference": Optional}},
 
-	{Name: "quantile", For: "quantile regression", Streams: true, AutoTraining: true, Losses: []string{"pinball"}, Adapts: []string{"pinball"},
-		Keys: map[string]string{"quantile": "0.5"}},
+	{Name: "quantile", For: "quantile regression", Streams: true, AutoTraining: true, Losses: []string{"pinball"}, Adapts: []string{"pinball"}},
 
-	{Name: "fm", For: "feature interactions", Streams: true, Losses: []string{"squared", "logistic", "softmax", "poisson"}, Adapts: []string{"logistic"}, tensors: factorTensors, SupportsGibbs: true, RandomInit: true,
+	{Name: "fm", For: "feature interactions", Streams: true, Losses: withExplicitLosses("squared", "logistic", "softmax"), Adapts: []string{"logistic"}, tensors: factorTensors, SupportsGibbs: true, RandomInit: true,
 		Keys:    map[string]string{"rank": "8", "init_scale": "0.03", "class_weight": Optional, "threshold": Optional},
 		Rates:   map[string]float64{"adagrad": 0.1},
 		Refuses: notConvex("fm", "the factors would start at 0 and stay there", "adagrad")},
 
-	{Name: "mlp", For: "neural networks", Losses: []string{"softmax", "logistic", "mse", "poisson"}, tensors: layerTensors,
+	{Name: "mlp", For: "neural networks", Losses: withExplicitLosses("softmax", "logistic", "mse"), tensors: layerTensors,
 		Keys:       map[string]string{"layers": Optional, "hidden": Optional, "activation": "relu", "initial": "", "dropout": Optional, "weight_decay": Optional, "class_weight": Optional, "threshold": Optional},
 		RandomInit: true, OwnTail: true, FewRows: FewNetworkRows, EagerL2Keys: 1 << 23, OverfitsTrends: true,
 		Optimizer: "adam", Rates: deepRates, Gradients: true, Batch: 32, Workers: 4, // a round is a step, of the batches of all workers
 		Refuses: notConvex("mlp", "all weights would start at 0 and stay identical", "adam")},
 
-	{Name: "wide_deep", For: "networks on embeddings", Streams: true, Losses: []string{"logistic", "softmax", "mse", "poisson"}, tensors: embeddedTensors,
+	{Name: "wide_deep", For: "networks on embeddings", Streams: true, Losses: withExplicitLosses("logistic", "softmax", "mse"), tensors: embeddedTensors,
 		Keys: map[string]string{"layers": "64 32", "activation": "relu", "initial": "", "dropout": Optional, "weight_decay": Optional, "class_weight": Optional, "threshold": Optional,
 			"dim": "8", "init_scale": "0.01", "fm": Optional, "min_count": Optional, "ttl": Optional},
 		RandomInit: true, OwnTail: true, FewRows: FewNetworkRows, EagerL2Keys: 1 << 23, OverfitsTrends: true,

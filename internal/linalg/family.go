@@ -39,18 +39,6 @@ func Pinball(prediction, label, quantile float64) (loss, gradient float64) {
 	}
 }
 
-// SmoothPinball is Pinball with a corner of the given width, and its second derivative. It is what the
-// logarithmic barrier of an interior point method makes of the loss (Portnoy, Koenker, Statistical Science
-// 1997), so it is curved everywhere. With e = prediction - label and s = √(e² + width²):
-//
-//	loss = (1/2 - quantile)·e + (s - width - width·ln((width + s)/(2·width)))/2
-func SmoothPinball(prediction, label, quantile, width float64) (loss, gradient, curvature float64) {
-	e := prediction - label
-	s := math.Sqrt(float64(e*e) + float64(width*width))
-	rounded := s - width - float64(width*Log((width+s)/(2*width)))
-	return float64((0.5-quantile)*e) + float64(rounded/2), 0.5 - quantile + e/(2*(width+s)), width / float64(2*s*(width+s))
-}
-
 // LogGamma returns ln Γ(x) for x above 0, by Stirling's series. Unlike math.Lgamma it has the same bits on
 // all processors.
 func LogGamma(x float64) float64 {

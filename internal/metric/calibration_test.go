@@ -5,8 +5,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-
-	"parley/internal/linalg"
 )
 
 // TestCalibrationAgainstScikitLearn: its calibration_curve leaves out empty bins,
@@ -50,7 +48,10 @@ func TestHingeLossAgainstScikitLearn(t *testing.T) {
 	o := readOracle(t)
 	losses := make([]float64, len(o.Margins))
 	for i := range losses {
-		losses[i], _ = linalg.Hinge(o.Margins[i], o.Positive[i])
+		losses[i] = max(0, 1+o.Margins[i])
+		if o.Positive[i] {
+			losses[i] = max(0, 1-o.Margins[i])
+		}
 	}
 	plain, weighted := NewSummary(300), NewSummary(300)
 	plain.AddMargins(o.Margins, losses, o.Positive, nil)

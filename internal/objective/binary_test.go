@@ -30,3 +30,9 @@ func TestSmoothedHinge(t *testing.T) {
 		}
 	}
 }
+
+func TestHingeHasNoGradientAtTheCorner(t *testing.T) {
+	if loss, gradient := (hinge{binary{1}}).Gradient(-1, 0); loss != 0 || gradient != 0 {
+		t.Errorf("loss %v, gradient %v", loss, gradient)
+	}
+}

@@ -3,6 +3,7 @@ package plan
 import (
 	"parley/internal/batch"
 	"parley/internal/job"
+	"parley/internal/objective"
 )
 
 // Layers are the sizes of a network's layers: layer i has Layers[i] inputs and Layers[i+1] outputs.
@@ -33,7 +34,7 @@ func LayersFor(j *job.Job, train *Manifest) Layers {
 
 // Outputs returns the units of a network's last layer: one for each class with the softmax loss, else one.
 func Outputs(m *job.Model, train *Manifest) int {
-	if m.Loss == "softmax" {
+	if m.RowLoss().Labels == objective.Classes {
 		return max(1, len(train.Labels))
 	}
 	return 1
@@ -52,6 +53,10 @@ func (l Layers) whole(m *job.Model) bool {
 func (l Layers) ClipsSums(j *job.Job) bool {
 	return l.whole(&j.Model) && j.Optimizer.ClipNorm > 0 && j.Run.Consistency == "bsp"
 }
+
+// LacksLinearPart reports whether columns reach the outputs only through hidden layers. Such a network has no weight for
+// the column of data.offset, which is added to its output instead. dim is as in Width.
+func (l Layers) LacksLinearPart(dim int) bool { return dim == 0 && l.Count() > 1 }
 
 // Count returns the number of layers.
 func (l Layers) Count() int { return len(l) - 1 }

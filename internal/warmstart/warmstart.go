@@ -80,6 +80,7 @@ func adopt(m *artifact.Model, j *job.Job) error {
 	if j.Model.OpenLoss != nil {
 		j.SetLoss(earlier.Model.Loss, earlier.Model.ExpectedLabel)
 	}
+	j.Model.ContinueLoss(&earlier.Model)
 	was, is := &earlier.Data, &j.Data
 	if is.Hash == nil && (j.IsStream() || earlier.IsStream()) { // streams hash by default, so neither job need say it
 		is.Hash = was.Hash

@@ -1,11 +1,13 @@
 package fm
 
 import (
+	"cmp"
 	"fmt"
 
 	"parley/internal/choice"
 	"parley/internal/compat"
 	"parley/internal/job"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -29,12 +31,12 @@ func (Hooks) Shape(open *job.Job, train *plan.Manifest) (*job.Job, []choice.Deci
 	if j.Model.OpenLoss != nil {
 		loss, why := factorLoss(&j, train)
 		// Numeric labels had the squared loss before any was inferred, so predictions stay on their scale.
-		j.SetLoss(loss, loss != "squared" && !areStrings(train.Labels) && !namesClasses(&j))
+		j.SetLoss(loss, objective.Of(loss).Labels.AreClasses() && !areStrings(train.Labels) && !namesClasses(&j))
 		if why != "" {
 			all = []choice.Decision{choice.Decide("model.loss", loss, why+expectedLabel(&j.Model, train.Labels))}
 		}
 	}
-	if j.Model.Loss == "softmax" {
+	if j.Model.RowLoss().Labels == objective.Classes {
 		j.Model.Outputs = len(train.Labels)
 	}
 	return &j, all
@@ -55,7 +57,7 @@ func factorLoss(j *job.Job, train *plan.Manifest) (loss, why string) {
 		return "squared", "other keys of the job rely on it: set model.loss to logistic or softmax if the labels are classes"
 	case n == 2:
 		return "logistic", "the labels are two classes"
-	case areClassCodes(train.Labels) && !areRatings(j, train):
+	case areClassCodes(train.Labels) && !areRatings(j, train) && j.Data.Offset == nil:
 		return "softmax", fmt.Sprintf("the labels 0 to %d look like class codes", n-1)
 	}
 	return "squared", fmt.Sprintf("the %d distinct labels are treated as a regression target: set model.loss to softmax if they are classes", n)
@@ -74,7 +76,7 @@ func expectedLabel(m *job.Model, labels []plan.Label) string {
 		return ""
 	}
 	what := "probabilities"
-	if m.Loss == "softmax" {
+	if m.RowLoss().Labels == objective.Classes {
 		what = "classes"
 	}
 	return fmt.Sprintf("; predictions are the expected label, from %s to %s, unless the job file itself has model.loss: %s, which predicts %s",
@@ -138,7 +140,7 @@ func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 	case choice.TooWideForFullBatch(p) != "":
 		return fewPasses(j, p, choice.TooWideForFullBatch(p))
 	case !j.Has(compat.RevisedSolvers):
-	case j.Model.Loss == "squared" && j.Model.Init == "" && areRatings(j, p.Train):
+	case j.Model.RowLoss().IsLeastSquares() && j.Model.Init == "" && areRatings(j, p.Train):
 		j.Optimizer = job.Optimizer{Kind: "gibbs", Rate: 1}
 		j.Run.Epochs = j.Method().Epochs
 	default:
@@ -151,7 +153,8 @@ func (Hooks) Defaults(j *job.Job, p *plan.Plan) (*job.Job, []choice.Decision) {
 // stagewise gives its runs of newton the settings that a linear model of the same data has.
 func stagewise(j *job.Job, p *plan.Plan) *job.Job {
 	twin := *j
-	twin.Model.Kind, twin.Model.Loss, twin.Model.Rank, twin.Model.Outputs = choice.LinearKind(j.Model.Loss), "", 0, 0
+	twin.Model.Kind = cmp.Or(choice.LinearKind(j.Model.Loss), "linear")
+	twin.Model.Loss, twin.Model.Rank, twin.Model.Outputs = "", 0, 0
 	choice.SetNewton(j, p.For(&twin))
 	for _, f := range p.Train.Fields {
 		if f.Trend { // its pairs fit passing events, which validation rows share and later rows do not

@@ -18,7 +18,7 @@ type Hooks struct{}
 func (Hooks) Prepare(_ context.Context, s *choice.Sample, found *plan.SampleStatistics) error {
 	const minShare = 1.0 / 3 // of the rows: a smaller sample cannot tell whether factors overfit
 	m, stats := &s.Job.Model, found.Statistics
-	if m.Loss == "squared" && float64(stats.Rows) >= minShare*float64(s.Train.Expanded().Rows) {
+	if m.RowLoss().IsLeastSquares() && float64(stats.Rows) >= minShare*float64(s.Train.Expanded().Rows) {
 		pilot := choice.Pilot{Rank: m.Rank, Rate: 0.1, Candidates: []float64{0, 8, 24}}
 		stats.Precision = pilot.Precision(s.Job, s.Sample, stats)
 	}
@@ -70,7 +70,8 @@ func Clip(m *job.Model, train *plan.Manifest) []float32 {
 	if m.ExpectedLabel && len(labels) > 0 {
 		return []float32{labels[0], labels[len(labels)-1]}
 	}
-	if m.Loss != "squared" || len(labels) == 0 || len(labels) > param.FewLabels {
+	offset := train.Statistics != nil && train.Statistics.Offset != nil // which may move a prediction anywhere
+	if !m.RowLoss().IsLeastSquares() || offset || len(labels) == 0 || len(labels) > param.FewLabels {
 		return nil
 	}
 	clip := []float32{labels[0], labels[len(labels)-1]}

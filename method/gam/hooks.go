@@ -17,7 +17,7 @@ func (Hooks) Prepare(ctx context.Context, s *choice.Sample, found *plan.SampleSt
 	j, train := *s.Job, *s.Train
 	switch loss, classes, least := j.Model.RowLoss(), len(train.Labels), train.Least; {
 	case loss.Labels == kind.TwoClasses && classes != 2, loss.Labels == kind.Classes && classes < 2,
-		loss.Labels == kind.Counts && least != nil && (least.Value < 0 || least.Value == 0 && loss.Positive):
+		least != nil && !loss.Accepts(least.Value):
 		return nil
 	}
 	j.Model.Basis = nil // a job that is resumed from its checkpoints alone has the basis, but not the starting point

@@ -271,7 +271,7 @@ func TestTapeMachine(t *testing.T) {
 		again := slices.Clone(p)
 		loss := g.run(b, p) // and leaves the batch in the graph
 		var want [][]float32
-		for _, v := range g.slopes {
+		for _, v := range g.gradients {
 			want = append(want, slices.Clone(v.data))
 		}
 		g.bindParameters(again)
@@ -280,7 +280,7 @@ func TestTapeMachine(t *testing.T) {
 		if err := machine.RunAll(); err != nil {
 			t.Fatal(err)
 		}
-		for i, v := range g.slopes {
+		for i, v := range g.gradients {
 			if !slices.Equal(v.data, want[i]) {
 				t.Errorf("%+v: slope %d has other bits", s, i)
 			}

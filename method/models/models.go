@@ -64,6 +64,7 @@ type Settings struct {
 	Absent []int         // classes of an earlier model that no training row has
 	Shares []float64     // of the classes among the rows, where each is balanced against the rest
 	Clip   []float32     // the least and the greatest prediction, nil for no bounds
+	Offset bool          // the last column is data.offset
 	// Rule is nil if the model takes no local steps.
 	Rule Rule
 }
@@ -118,5 +119,5 @@ func newFM(s *Settings) (trainer.Model, error) {
 func newNetwork(s *Settings) (trainer.Model, error) {
 	m := &s.Model
 	return neural.New(neural.Settings{Layers: s.Layers, Activation: m.Activation, Loss: m.Objective(s.Labels), Dropout: m.Dropout,
-		Labels: s.Labels, Absent: s.Absent, Dim: m.Dim, Fields: s.Fields, Pairs: m.FM})
+		Labels: s.Labels, Absent: s.Absent, Offset: s.Offset, Dim: m.Dim, Fields: s.Fields, Pairs: m.FM})
 }

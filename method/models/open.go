@@ -17,7 +17,8 @@ import (
 // ForPlan returns the model that a plan trains. rule is nil for a full-batch method. The error is param.Invalid.
 func ForPlan(p *plan.Plan, rule Rule) (trainer.Model, error) {
 	m, train := &p.Job.Model, p.Train
-	model, err := New(Settings{Model: *m, Layers: p.Layers, Fields: batch.FieldsOrOne(train.Fields), Labels: train.LabelValues(),
+	model, err := New(Settings{Model: *m, Offset: p.Job.Data.Offset != nil,
+		Layers: p.Layers, Fields: batch.FieldsOrOne(train.Fields), Labels: train.LabelValues(),
 		Absent: train.AbsentClasses(), Shares: plan.ClassShares(m, train), Clip: fm.Clip(m, train), Rule: rule})
 	if l, ok := model.(*linear.Model); ok && err == nil && p.Job.Run.Solver != nil {
 		l.Sharpen()
@@ -36,7 +37,7 @@ func Open(stored *artifact.Model, j *job.Job) (_ trainer.Model, err error) {
 	if b := j.Model.Basis; stored.Sizes().Effects != b.Effects() || b.HasTerms() && (b.Check() != nil || int64(b.Columns) != stored.Columns) {
 		return nil, param.Errorf(param.Corrupt, "%s: the curves and pairs of the model's job do not match its tensors: copy the model again", stored.Dir())
 	}
-	s := Settings{Model: j.Model, Layers: stored.Sizes().Layers, Labels: stored.Labels, Clip: stored.Clip}
+	s := Settings{Model: j.Model, Offset: j.Data.Offset != nil, Layers: stored.Sizes().Layers, Labels: stored.Labels, Clip: stored.Clip}
 	s.Model.Topics = stored.Sizes().Components
 	if j.Model.Dim > 0 {
 		if s.Fields, err = stored.Fields(); err != nil {

@@ -19,7 +19,7 @@ const clearRatio, clearShare = 10, 0.5
 // of a validation fold if there is one.
 func baseline(network *plan.Plan, v *job.TrialFold) (*job.Job, []choice.Decision) {
 	j, m := *network.Job, &network.Job.Model
-	j.Model = job.Model{Kind: choice.LinearKind(m.Loss), ClassWeight: m.ClassWeight, Threshold: m.Threshold}
+	j.Model = job.Model{Kind: choice.LinearKind(m.Loss), LinearOptions: m.LinearOptions, ClassWeight: m.ClassWeight, Threshold: m.Threshold}
 	j.Search, j.Open, j.Run.Validation = nil, &job.AutoSettings{Rules: job.OpenRules, L2: true}, v
 	return choice.Of(nil, network.For(&j))
 }
@@ -27,7 +27,7 @@ func baseline(network *plan.Plan, v *job.TrialFold) (*job.Job, []choice.Decision
 // againstBaseline tries the linear model, and returns its job if the best network is not clearly better.
 // On large data that is worth its passes only with the exact Hessian.
 func (s *networkSearch) againstBaseline(p *plan.Plan, best candidate) (*job.Job, []choice.Decision) {
-	if !s.open.Baseline || s.keys > mostBaselineKeys {
+	if !s.open.Baseline || s.keys > mostBaselineKeys || choice.LinearKind(p.Job.Model.Loss) == "" {
 		return nil, nil
 	}
 	j, decisions := baseline(p, nil)

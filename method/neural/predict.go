@@ -109,7 +109,7 @@ func (m *Model) evaluateClasses(rows *batch.CSR, keep func(i int) bool, paramete
 // margin returns that of row i, given the only output of the last layer.
 func (m *Model) margin(rows *batch.CSR, i int, output float32) float64 {
 	margin := float64(output)
-	if s := &m.settings; s.Offset && s.Dim == 0 && s.Layers.Count() > 1 { // other networks have a linear weight for it
+	if s := &m.settings; s.Offset && s.Layers.LacksLinearPart(s.Dim) {
 		margin += float64(rows.LastValue(i, uint32(s.Layers[0]-1)))
 	}
 	if m.settings.usesExposure() {

@@ -34,7 +34,7 @@ func (Hooks) Shape(given *job.Job, train *plan.Manifest) (*job.Job, []choice.Dec
 func networkLoss(j *job.Job, train *plan.Manifest) choice.Decision {
 	m := &j.Model
 	labels, why := labelKind(train)
-	oneOutput := m.Dim == 0 && m.Layers != nil || m.FM
+	oneOutput := m.Dim == 0 && m.Layers != nil || m.FM || j.Data.Offset != nil
 	loss := "softmax"
 	switch {
 	case labels == kind.TwoClasses:

@@ -56,7 +56,7 @@ func onnx(w io.Writer, m *artifact.Model) error {
 	if err != nil {
 		return err
 	}
-	if j.Data.Offset != nil && dim == 0 && layers.Count() > 1 { // other networks have a linear weight for it
+	if j.Data.Offset != nil && layers.LacksLinearPart(dim) {
 		g.integers("last column", []int64{m.Columns - 1})
 		offset := g.node("Gather", "offset", onnxAttribute{"axis", 1}, g.input, "last column")
 		margins = g.node("Add", "margin", onnxAttribute{}, margins, offset)

@@ -141,6 +141,8 @@ func (m *stagewiseFM) Part() int {
 		return m.linear.Part()
 	case stage < stageAllRows:
 		return validationPart
+	case stage == stageWeights: // earlier stages keep the first smoothing, so that their losses are comparable
+		return param.WithStage(0, m.linear.smoothingStage)
 	}
 	return 0
 }

@@ -106,7 +106,7 @@ def check_onnx(job):
         - job.shift
     )
     same(
-        got * job.test._exposure.values if job.task == "poisson" else got,
+        got * job.test._exposure.values if job.has("exposure") else got,
         job.predicted,
         "onnx = predict",
         job.slack(),
@@ -125,6 +125,8 @@ def check_npz(job):
     if job.kind == "mlp":
         margin = x @ z["layer0.weight"].T + z["layer0.bias"]
         margin = np.squeeze(np.maximum(margin, 0) @ z["layer1.weight"].T + z["layer1.bias"])
+        if job.has("offset"):
+            margin = margin + job.test._offset.values
     elif "weights" in z and "effects" not in z:
         margin = x @ z["weights"].T + z["bias"]
     else:

@@ -238,7 +238,7 @@ class Problem:
             )
         if ":" in self.model:
             model["loss"] = self.task if self.task != "linear" else "squared" if self.kind == "fm" else "mse"
-        model.update({"tweedie": {"power": POWER}, "quantile": {"quantile": QUANTILE}}.get(self.kind, {}))
+        model.update({"tweedie": {"power": POWER}, "quantile": {"quantile": QUANTILE}}.get(self.task, {}))
         for option, section, key, value in (
             ("weights", data, "weight", "w"),
             ("offset", data, "offset", "off"),
@@ -255,7 +255,7 @@ class Problem:
             ("threshold", model, "threshold", 0.3),
             ("threshold_f1", model, "threshold", "f1"),
             ("l1", model, "l1", 1e-4),
-            ("l2", model, "l2", 1e-4 / (self.unit if self.kind == "quantile" else 1)),
+            ("l2", model, "l2", 1e-4 / (self.unit if self.task == "quantile" else 1)),
             ("warm", model, "init", "earlier"),
             ("ovr", model, "multi_class", "ovr"),
             ("stop", run, "stop", {"patience": 2}),

@@ -11,6 +11,7 @@ LINEAR = ["linear", "logistic", "hinge", "softmax", "poisson", "gamma", "tweedie
 TOPICS = ["lsi", "lda", "nmf"]
 LOG_LINK, BINARY = ("poisson", "gamma", "tweedie"), ("logistic", "hinge")
 WITH_LOSS = ["fm", "mlp", "wide_deep"]
+TASKS = {"squared": "linear", "mse": "linear", "pinball": "quantile"}  # of the losses not named after a linear kind
 FORMATS = ["csv", "parquet", "jsonl", "libsvm"]
 OPTIONS = [
     "weights",
@@ -102,16 +103,20 @@ def binary():
 
 
 def models():
-    """Return the variants of every kind in the job schema."""
+    """Return the variants of every kind and loss in the job schema."""
     schema = json.loads(subprocess.check_output([binary(), "job", "schema"]))
-    return [model for kind in schema["properties"]["model"]["properties"]["kind"]["enum"] for model in variants(kind)]
+    keys = schema["properties"]["model"]["properties"]
+    return [model for kind in keys["kind"]["enum"] for model in variants(kind, keys["loss"]["enum"])]
 
 
-def variants(kind):
+def variants(kind, losses=()):
     if kind in LINEAR:
         return [kind, kind + "+gam", kind + "+inference"]
     if kind in WITH_LOSS:
-        return [f"{kind}:{task}" for task in ("linear", "logistic", "softmax", "poisson")]
+        tasks = dict.fromkeys(TASKS.get(loss, loss) for loss in losses)
+        if unknown := [task for task in tasks if task not in LINEAR]:
+            raise ValueError(f"the combination test has no problem for model.loss {unknown[0]}: add it in space.py")
+        return [f"{kind}:{task}" for task in tasks]
     if kind in TOPICS:
         return [kind]
     raise ValueError(f"the combination test has no problem for model.kind {kind}: add it to a list in space.py")

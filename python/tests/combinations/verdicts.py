@@ -49,7 +49,6 @@ REFUSALS = [
     ("gap", "curves with l1", r"model.l1: cannot be used together with"),
     ("gap", "curves with hashing", r"is not for hashed features"),
     ("gap", "curves on a stream", r"is not for streams, since curves"),
-    ("gap", "offset in fm and networks", r"data.offset: is only for"),
     ("gap", "tune on a stream", r" tune: .*run.until"),
     ("gap", "chosen threshold on a stream with data.test", r"threshold: must be a number with run.until"),
     ("gap", "mlp, nmf or lsi on a stream", r"cannot be trained on a stream"),

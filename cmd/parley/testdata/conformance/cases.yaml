@@ -185,6 +185,15 @@ variants:
       model: {kind: fm, loss: softmax, rank: 2, init_scale: 0.2, l2: 1e-3}
       optimizer: {kind: adam, rate: 0.03}
       run: {epochs: 2, batch: 32, seed: 5}
+  fm-stagewise-quantile:
+    job:
+      data: {<<: *narrow, label: price, offset: years}
+      model: {kind: fm, quantile: 0.8, rank: 2}
+  mlp-tweedie:
+    job:
+      data: {<<: *table, label: claim, offset: years}
+      model: {kind: mlp, loss: tweedie, hidden: [6], l2: 1e-3}
+      run: {epochs: 2}
   fm-poisson:
     job:
       data: {<<: *table, label: visits, exposure: years}
