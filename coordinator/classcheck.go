@@ -3,6 +3,7 @@ package coordinator
 import (
 	"parley/internal/kind"
 	"parley/internal/metric"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -10,7 +11,7 @@ import (
 // regressionSetting returns the setting to suggest to a classification job whose labels look numeric.
 func regressionSetting(k *kind.Kind) string {
 	for _, loss := range k.Losses {
-		if k.Loss(loss).Labels == kind.Numbers {
+		if k.Loss(loss).Labels == objective.Numbers {
 			return "model.loss " + loss
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -86,7 +87,7 @@ func checkBinary(j *job.Job) error {
 	} else if j.Data.NegativeRate == 0 {
 		return nil
 	}
-	if j.Model.RowLoss().Labels == kind.TwoClasses && !j.Model.ExpectedLabel {
+	if j.Model.RowLoss().Labels == objective.TwoClasses && !j.Model.ExpectedLabel {
 		return nil
 	}
 	return param.Errorf(param.Invalid, "%s is only for binary classifiers, but the labels have selected model.loss %s: remove it, or make the labels two classes and set model.loss to logistic", key, j.Model.Loss)
@@ -121,21 +122,21 @@ func checkSize(hooks kind.Hooks, p *plan.Plan) error {
 // checkLabels rejects labels that are not what the loss needs.
 func checkLabels(p *plan.Plan, test *plan.Manifest) error {
 	train, needed := p.Train, p.Job.Model.RowLoss().Labels
-	if needed != kind.Ignored && len(train.Labels) == 0 && !train.MoreLabels && train.Least == nil {
+	if needed != objective.Ignored && len(train.Labels) == 0 && !train.MoreLabels && train.Least == nil {
 		return param.Errorf(param.Invalid, "%s: model.kind %s needs labels, but the data has none: %s",
 			train.Files[0].Path, p.Job.Model.Kind, missingLabelsHint(p.Job.Data.Train))
 	}
 	switch needed {
-	case kind.TwoClasses:
+	case objective.TwoClasses:
 		return checkBinaryLabels(p, test)
-	case kind.Classes:
+	case objective.Classes:
 		if p.Job.Data.Offset != nil {
 			return param.Errorf(param.Invalid, "%s: the labels are several classes, whose probabilities data.offset would not change: remove it, or set model.loss", train.Files[0].Path)
 		}
 		return checkClasses(p, test)
-	case kind.Counts:
+	case objective.Counts:
 		return checkCounts(p, test)
-	case kind.Numbers:
+	case objective.Numbers:
 		return checkNumbers(&p.Job.Model, p.Train)
 	}
 	return nil

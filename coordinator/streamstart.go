@@ -9,7 +9,7 @@ import (
 
 	"parley/internal/feature"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/streamjob"
@@ -97,7 +97,7 @@ func rejectedHint(r StreamResponse) string {
 
 // lacksClass reports whether a job without an end needs a second label, which may still come.
 func (s *streamWorkflow) lacksClass(head *plan.Manifest) bool {
-	return s.isEndless() && s.job.Model.RowLoss().Labels != kind.Ignored && len(head.Labels) == 1
+	return s.isEndless() && s.job.Model.RowLoss().Labels != objective.Ignored && len(head.Labels) == 1
 }
 
 // prepare completes the job for the head of its stream.

@@ -2,7 +2,7 @@ package method
 
 import (
 	"parley/internal/compat"
-	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/ps"
 	"parley/ps/optim"
@@ -83,7 +83,7 @@ func (s Settings) optim() optim.Settings {
 	}
 	settings := optim.Settings{Kind: o.Kind, Rate: o.Rate, L2: j.Model.L2, L1: j.Model.L1, Block: width, Outputs: j.Model.Outputs,
 		Unpaired: j.Model.Unpaired, Refit: j.Has(compat.RevisedSolvers), Seed: j.Run.Seed,
-		Classes: j.Model.RowLoss().Labels != kind.Numbers, Workers: j.Run.Workers, Tolerance: j.Run.Tolerance,
+		Classes: j.Model.RowLoss().Labels != objective.Numbers, Workers: j.Run.Workers, Tolerance: j.Run.Tolerance,
 		Parts: j.Run.Parts, Solver: j.Run.Solver, Damping: o.Damping, Passes: j.Run.Epochs,
 		Gradient: j.Model.About().Gradients, Adaptive: j.Model.Adapts(), Decay: j.Model.WeightDecay, Schedule: schedule,
 		Momentum: o.Momentum, Nesterov: o.Nesterov, Beta1: o.Beta1, Beta2: o.Beta2, Epsilon: o.Epsilon, Beta: o.Beta}

@@ -8,6 +8,7 @@ import (
 	"parley/internal/batch"
 	"parley/internal/job"
 	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/scaling"
 	"parley/method/models"
@@ -97,7 +98,7 @@ func (s *Scorer) DescribeOutput() string {
 		return "the most probable class"
 	case s.Output == Class:
 		return "one of two classes"
-	case kind.Of(s.Stored.Kind).Loss(s.Job.Model.Loss).Labels != kind.TwoClasses:
+	case kind.Of(s.Stored.Kind).Loss(s.Job.Model.Loss).Labels != objective.TwoClasses:
 		return "a number"
 	case len(s.Classes) == 2:
 		return "the probability of the class " + s.quoted[1]

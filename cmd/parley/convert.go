@@ -18,7 +18,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/display"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/predict/offline"
 )
 
@@ -170,7 +170,7 @@ func convertData(ctx context.Context, o convertOptions, from, to string) error {
 	var result *convert.Result
 	if err := out.write("", func(w io.Writer) (err error) {
 		result, err = convert.Run(ctx, set, target, w,
-			convert.Options{Features: o.job != "" || o.model != "", Amounts: labels == kind.Numbers || labels == kind.Counts})
+			convert.Options{Features: o.job != "" || o.model != "", Amounts: labels == objective.Numbers || labels == objective.Counts})
 		return err
 	}); err != nil {
 		return err
@@ -186,7 +186,7 @@ func convertData(ctx context.Context, o convertOptions, from, to string) error {
 }
 
 // source returns how to read SRC, and the type of its labels if a job or a model defines it.
-func (o convertOptions) source(path string) (s datashard.Source, labels kind.LabelType, err error) {
+func (o convertOptions) source(path string) (s datashard.Source, labels objective.LabelType, err error) {
 	switch {
 	case o.model != "":
 		m, err := artifact.Open(o.model)

@@ -27,7 +27,7 @@ func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version s
 		Kernels: linalg.Kernels(), Columns: train.Columns, ZeroBased: train.ZeroBased,
 		Metrics: metricsOf(metrics), Threshold: machine.Threshold(),
 		LabelOffset: train.LabelOffset, MultiClass: j.Model.MultiClass, Tensors: artifact.TensorsOf(p.Layout)}
-	if l := machine.Job().Model.RowLoss().Labels; l == kind.TwoClasses || l == kind.Classes {
+	if l := machine.Job().Model.RowLoss().Labels; l.AreClasses() {
 		m.Labels, m.LabelNames = train.LabelValues(), train.LabelNames()
 	}
 	if p.Scaling != nil {

@@ -13,6 +13,7 @@ import (
 	"parley/internal/job"
 	"parley/internal/kind"
 	"parley/internal/linalg"
+	"parley/internal/objective"
 	"parley/internal/outlier"
 	"parley/internal/plan"
 	"parley/internal/streamjob"
@@ -60,7 +61,7 @@ func newClipper(j *job.Job, head *plan.Manifest, t *feature.Transform) *outlier.
 // MeanBounds returns those of the job after a history. Only models with the log link have some.
 func (f *Feed) MeanBounds(history outlier.History) linalg.MeanBounds {
 	stats := f.format.head.Statistics
-	if f.format.loss != kind.Counts || stats == nil {
+	if f.format.loss != objective.Counts || stats == nil {
 		return linalg.MeanBounds{}
 	}
 	return linalg.NewMeanBounds(max(stats.LabelMean, 1e-30), f.format.clipper.LargestLabel(history))
@@ -123,7 +124,7 @@ func (h *headFit) fitWithoutOutliers(j *job.Job, hooks kind.Hooks, o streamjob.O
 	maps.Copy(strict.Range, given.Range)
 	labels := j.Model.RowLoss().Labels
 	open := j.AutoLoss != "" || j.Model.OpenLoss != nil
-	if len(given.Labels) == 0 && (open || labels == kind.TwoClasses) {
+	if len(given.Labels) == 0 && (open || labels == objective.TwoClasses) {
 		strict.Labels = usualLabels(first)
 	}
 	if err != nil || len(strict.Range) == len(given.Range) && len(strict.Labels) == len(given.Labels) {
@@ -134,7 +135,7 @@ func (h *headFit) fitWithoutOutliers(j *job.Job, hooks kind.Hooks, o streamjob.O
 	second, err := h.fitRows(j, o)
 	shaped, _ := choice.Shape(hooks, j, first)
 	labels = shaped.Model.RowLoss().Labels
-	if err == nil && (labels != kind.TwoClasses && labels != kind.Classes || keepsClasses(first, second)) {
+	if err == nil && (!labels.AreClasses() || keepsClasses(first, second)) {
 		return second, nil
 	}
 	h.source.Spec = spec

@@ -14,6 +14,7 @@ import (
 	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/outlier"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -27,7 +28,7 @@ type rowFormat struct {
 	transform *datashard.DecodedTransform
 	drift     *drift.Counter // nil without a baseline
 	clipper   *outlier.Clipper
-	loss      kind.LabelType
+	loss      objective.LabelType
 	positive  bool      // labels must be above 0
 	labels    []float32 // of the classes, ascending; nil for any
 	allowed   []float32 // by data.quality.labels; nil for any
@@ -35,7 +36,7 @@ type rowFormat struct {
 
 func newRowFormat(j *job.Job, head *plan.Manifest) (*rowFormat, error) {
 	f := &rowFormat{job: j, head: head, loss: j.Model.RowLoss().Labels, positive: j.Model.RowLoss().Positive}
-	if f.loss == kind.TwoClasses || f.loss == kind.Classes {
+	if f.loss.AreClasses() {
 		f.labels = head.LabelValues()
 	}
 	if q := j.Data.Quality; q != nil && head.Transform == nil { // a transform checks them itself
@@ -71,10 +72,10 @@ func (f *rowFormat) fault(rows *batch.CSR, i int) (code, reason string) {
 	if f.positive && label <= 0 {
 		return "label", fmt.Sprintf("its label is %g, but model.kind %s needs positive labels", label, f.job.Model.Kind)
 	}
-	if f.loss == kind.Counts && label < 0 {
+	if f.loss == objective.Counts && label < 0 {
 		return "label", fmt.Sprintf("its label %g is negative, but must be a count", label)
 	}
-	if f.loss != kind.Ignored && f.labels == nil && math.Abs(float64(label)) >= plan.AbsurdValue {
+	if f.loss != objective.Ignored && f.labels == nil && math.Abs(float64(label)) >= plan.AbsurdValue {
 		return "label", fmt.Sprintf("its label %g is implausibly large", label)
 	}
 	least := float32(-plan.AbsurdValue)

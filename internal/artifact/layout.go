@@ -8,6 +8,7 @@ import (
 	"parley/internal/batch"
 	"parley/internal/feature"
 	"parley/internal/kind"
+	"parley/internal/objective"
 )
 
 // TensorsOf returns the tensors of a parameter file, for a model with a layout.
@@ -36,7 +37,7 @@ func (m *Model) Layout() *kind.Layout { return kind.Of(m.Kind).Layout(m.Sizes())
 // TellsClasses reports whether the model is multiclass, with an output for each class.
 func (m *Model) TellsClasses() bool {
 	l := m.Sizes().Layers
-	return kind.Of(m.Kind).Loss("").Labels == kind.Classes || m.Sizes().Outputs > 0 || l != nil && l[len(l)-1] > 1
+	return kind.Of(m.Kind).Loss("").Labels == objective.Classes || m.Sizes().Outputs > 0 || l != nil && l[len(l)-1] > 1
 }
 
 // Fields returns the feature fields of a model with embeddings.
@@ -84,12 +85,12 @@ func (m *Model) checkKind() error {
 }
 
 // checkLabels reports labels from which no prediction could be made.
-func (m *Model) checkLabels(l kind.Loss) error {
+func (m *Model) checkLabels(l objective.Loss) error {
 	classes, names := len(m.Labels), len(m.LabelNames)
 	switch layers := m.Sizes().Layers; {
 	case l.Margins && (classes != 2 || names != 0 && names != 2):
 		return fmt.Errorf("labels: a %s model has 2 of them, not %d, and names of both or none", m.Kind, classes)
-	case l.Labels == kind.Classes && (classes < 2 || names > 0 && names != classes):
+	case l.Labels == objective.Classes && (classes < 2 || names > 0 && names != classes):
 		return fmt.Errorf("labels: a %s model has %d, and %d names of them", m.Kind, classes, names)
 	case m.Sizes().Outputs > 0 && (classes != m.Sizes().Outputs || names > 0 && names != classes):
 		return fmt.Errorf("labels: there are %d, and %d names of them, for %d outputs", classes, names, m.Sizes().Outputs)

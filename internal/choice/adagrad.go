@@ -6,8 +6,8 @@ import (
 	"math"
 
 	"parley/internal/job"
-	"parley/internal/kind"
 	"parley/internal/linalg"
+	"parley/internal/objective"
 	"parley/internal/plan"
 )
 
@@ -74,10 +74,10 @@ func (x *Problem) weightedRows() float64 { return float64(x.TrainRows * (1 - x.W
 func (x *Problem) chooseRate(j *job.Job, train *plan.Manifest) []Decision {
 	o := &j.Optimizer
 	switch steps := x.weightedRows() * float64(j.Run.Epochs); {
-	case x.loss.Labels == kind.Classes && x.documents(j): // damping would stall their small, rare gradients
+	case x.loss.Labels == objective.Classes && x.documents(j): // damping would stall their small, rare gradients
 		o.Rate = 1
 		return []Decision{{"optimizer.rate", o.Rate, "it suits normalized documents"}}
-	case x.loss.Labels == kind.Classes:
+	case x.loss.Labels == objective.Classes:
 		if j.Model.RawPenalty && !j.HasPenaltyFactors() && train.Sparse || j.Data.Text != nil { // of unknown norm
 			return nil
 		}
@@ -97,7 +97,7 @@ func (x *Problem) chooseRate(j *job.Job, train *plan.Manifest) []Decision {
 // other data. Terms of normalized documents are small, so stopping is regularization enough.
 func (x *Problem) overfitPenalty(j *job.Job) float64 {
 	unit := 1 / (x.TrainRows * x.Effective)
-	if x.loss.Labels == kind.Counts {
+	if x.loss.Labels == objective.Counts {
 		unit *= x.Dispersion
 	}
 	switch columns := float64(x.Used); {

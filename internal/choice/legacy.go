@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -36,7 +36,7 @@ func legacy(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	if j.Model.RowLoss().Margins && (p.Train.Sparse || j.Data.Text != nil) {
 		return j, []Decision{{"optimizer.kind", j.Optimizer.Kind, "on sparse rows, hinge generalizes better with early stopping than at the optimum"}}
 	}
-	if p.TrainRows >= manyRows && j.Model.RowLoss().Labels == kind.TwoClasses {
+	if p.TrainRows >= manyRows && j.Model.RowLoss().Labels == objective.TwoClasses {
 		return onePass(j, p.TrainRows)
 	}
 	return converged(j, p)

@@ -38,7 +38,7 @@ const (
 // Problem has the sizes and statistics of a plan from which defaults are chosen.
 type Problem struct {
 	*scaling.Statistics
-	loss      kind.Loss
+	loss      objective.Loss
 	shares    []float64 // of the classes
 	TrainRows float64
 	keys      float64 // of the columns that the data has, and the biases
@@ -55,7 +55,7 @@ func NewProblem(p *plan.Plan) *Problem {
 		x.Statistics = &scaling.Statistics{Effective: 1, Rate: 1, Dispersion: 1, LabelMean: 1, Used: p.Train.Columns, Classes: make([]float64, len(p.Train.Labels))}
 	}
 	x.keys = float64(x.Used+1) * x.width
-	if x.loss.Labels == kind.TwoClasses || x.loss.Labels == kind.Classes {
+	if x.loss.Labels.AreClasses() {
 		x.shares = x.Shares(p.Train.LabelRows())
 	}
 	return x
@@ -88,7 +88,7 @@ func (x *Problem) informative() float64 {
 	switch {
 	case x.shares != nil:
 		return rows * (1 - slices.Max(x.shares))
-	case x.loss.Labels == kind.Counts && x.Rows > 0:
+	case x.loss.Labels == objective.Counts && x.Rows > 0:
 		return rows * float64(x.Events) / float64(x.Rows)
 	}
 	return rows
@@ -100,7 +100,7 @@ func (x *Problem) asymptotic() bool {
 	if x.folds != nil {
 		return false
 	}
-	if x.loss.Labels == kind.Numbers {
+	if x.loss.Labels == objective.Numbers {
 		return x.TrainRows*x.Effective >= float64(5*x.keys)+20
 	}
 	return !x.loss.Margins && x.TrainRows*x.Effective >= 50*x.keys && x.informative() >= 5*x.keys
@@ -178,7 +178,7 @@ func (x *Problem) prefersAdaGrad(j *job.Job, train *plan.Manifest, solver *param
 	switch {
 	case solver.Thorough:
 	case train.Expansion != nil && len(train.Expansion.Groups) > 1: // the copies are nearly as sorted as the table
-	case x.loss.Labels == kind.TwoClasses && x.TrainRows >= onePassRows && x.informative() >= onePassMinority:
+	case x.loss.Labels == objective.TwoClasses && x.TrainRows >= onePassRows && x.informative() >= onePassMinority:
 		j.Run.Epochs = 1
 		return fmt.Sprintf("one pass over %.0f rows comes close to the optimum; set run.tolerance for the exact optimum", x.TrainRows)
 	case x.loss.Margins && (train.Sparse || j.Data.Text != nil) && x.sparse():
@@ -200,11 +200,11 @@ func (x *Problem) solver(keys float64, searches bool) *param.NewtonSettings {
 	case x.Spread > 0: // the dispersion of the pinball loss is about twice its mean
 		s.NullLoss, s.Mean, s.Smoothing = max(x.Deviance, 1e-6)*x.Spread/x.scaling.LabelScale, 0, x.scaling.Smoothing
 		s.Dispersion, s.Deviance = 2*s.NullLoss, s.NullLoss
-	case x.loss.Labels == kind.Numbers:
+	case x.loss.Labels == objective.Numbers:
 		s.Dispersion = 0
 	case x.Curvature > 0:
 		s.Dispersion, s.NullLoss, s.Mean, s.Deviance = x.Dispersion, max(x.Deviance, 1e-9*x.Curvature), x.Curvature, x.Deviance
-	case x.loss.Labels == kind.Counts:
+	case x.loss.Labels == objective.Counts:
 		s.Dispersion, s.NullLoss, s.Mean = x.Dispersion, min(x.Dispersion/2, 5*x.LabelMean), x.LabelMean
 		s.Deviance = x.Deviance
 	case x.loss.Margins:

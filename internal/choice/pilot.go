@@ -7,7 +7,6 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/job"
-	"parley/internal/kind"
 	"parley/internal/linalg"
 	"parley/internal/objective"
 	"parley/internal/param"
@@ -82,7 +81,7 @@ func newPilot(c Pilot, j *job.Job, sample *scaling.Sample, stats *scaling.Statis
 	s := scaling.New(j, stats, scaling.Shape{}, nil)
 	p := &pilot{rows: s.Rows().Apply(sample.Rows), width: 1 + c.Rank, rate: c.Rate, initScale: j.Model.InitScale}
 	p.loss = j.Model.Objective(sample.Labels)
-	if j.Model.RowLoss().Labels == kind.TwoClasses {
+	if j.Model.RowLoss().Labels == objective.TwoClasses {
 		p.nullMargin = s.Intercept()
 	}
 	index := batch.NewColumnIndex(sample.Columns)

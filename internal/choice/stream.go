@@ -2,7 +2,7 @@ package choice
 
 import (
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/plan"
 )
 
@@ -21,11 +21,11 @@ func stream(p *plan.Plan) (*job.Job, []Decision) {
 	}
 	switch x := NewProblem(p); {
 	case j.Open == nil || !j.Open.Rate:
-	case x.loss.Labels == kind.Classes:
+	case x.loss.Labels == objective.Classes:
 		for _, d := range x.chooseRate(&j, p.Train) {
 			all = append(all, Decision{d.Key, d.Value, "it suits the norm of the rows"})
 		}
-	case x.loss.Labels == kind.TwoClasses && !x.loss.Margins:
+	case x.loss.Labels == objective.TwoClasses && !x.loss.Margins:
 		j.Optimizer.Rate *= logisticBoost
 		all = append(all, Decision{"optimizer.rate", j.Optimizer.Rate, "it suits one pass whose weights are averaged"})
 	}

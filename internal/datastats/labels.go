@@ -7,7 +7,7 @@ import (
 	"parley/internal/compat"
 	"parley/internal/feature"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -21,15 +21,15 @@ func SpecFor(j *job.Job) feature.Spec {
 
 func targetOf(j *job.Job) feature.LabelUse {
 	switch labels := j.Model.RowLoss().Labels; {
-	case !j.Has(compat.LabelInference) || labels == kind.Ignored:
+	case !j.Has(compat.LabelInference) || labels == objective.Ignored:
 		return feature.NoTarget
 	case j.AutoLoss == job.AnyLoss:
 		return feature.ForAny
 	case j.Model.ClassWeight != "":
 		return feature.ForClasses
-	case labels == kind.Counts:
+	case labels == objective.Counts:
 		return feature.ForCounts
-	case labels == kind.Numbers:
+	case labels == objective.Numbers:
 		return feature.ForNumbers
 	}
 	return feature.ForClasses

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"parley/internal/basis"
-	"parley/internal/kind"
+	"parley/internal/objective"
 )
 
 // AdditiveOptions holds the keys that make a linear kind an additive model.
@@ -94,7 +94,7 @@ func (c *checker) additive(j *Job) {
 		c.fault("optimizer.kind", "must be lbfgs with %s, not %s; %s, or remove it", key, printable(j.Optimizer.Kind), j.withoutCurves())
 	}
 	for i, f := range j.Data.Features {
-		if f.Monotone != "" && m.RowLoss().Labels == kind.Classes {
+		if f.Monotone != "" && m.RowLoss().Labels == objective.Classes {
 			c.fault(join(itemOf("data.features", i), "monotone"), "is not for model.kind softmax, which has a curve for each class; remove it")
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"parley/internal/kind"
+	"parley/internal/objective"
 )
 
 // train checks the constraints of model, optimizer and run that tags cannot express.
@@ -94,7 +95,7 @@ func (c *checker) modelKeys(j *Job) {
 
 // classWeight rejects balanced classes where the loss is of numbers.
 func (c *checker) classWeight(m *Model) {
-	if m.ClassWeight != "" && m.OpenLoss == nil && (m.RowLoss().Labels == kind.Numbers || m.RowLoss().Labels == kind.Counts) {
+	if m.ClassWeight != "" && m.OpenLoss == nil && (m.RowLoss().Labels == objective.Numbers || m.RowLoss().Labels == objective.Counts) {
 		c.faultOr(setting("model.loss", "logistic"), "model.class_weight", "does nothing for model.loss %s, which has no classes; remove it, or set the loss", m.Loss)
 	}
 }

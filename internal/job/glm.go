@@ -89,8 +89,8 @@ func takesOffset(k *kind.Kind) bool {
 
 func (c *checker) exposureAndOffset(j *Job) {
 	d := &j.Data
-	if d.Exposure != nil && j.Model.RowLoss().Labels != kind.Counts {
-		counting := kind.Names(func(k *kind.Kind) bool { return k.Loss("").Labels == kind.Counts })
+	if d.Exposure != nil && j.Model.RowLoss().Labels != objective.Counts {
+		counting := kind.Names(func(k *kind.Kind) bool { return k.Loss("").Labels == objective.Counts })
 		c.faultOr(setting("model.kind", counting...), "data.exposure", "is only for model.kind %s, and for these values of model.loss; remove it, or set the kind", orList(counting))
 	}
 	switch {

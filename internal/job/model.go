@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/kind"
+	"parley/internal/objective"
 )
 
 // Model holds the model kind, its architecture and its regularization. Keys that several kinds share are its own
@@ -68,7 +69,7 @@ type (
 func (m *Model) About() *kind.Kind { return kind.Of(m.Kind) }
 
 // RowLoss returns the loss that training minimizes.
-func (m *Model) RowLoss() kind.Loss {
+func (m *Model) RowLoss() objective.Loss {
 	loss := m.About().Loss(m.Loss)
 	if m.ExpectedLabel {
 		loss.Metrics = slices.Concat(loss.Metrics, m.About().Loss("squared").Metrics)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"parley/internal/kind"
+	"parley/internal/objective"
 )
 
 // NetworkOptions holds the keys of mlp and wide_deep. Streams of other kinds take MinCount and TTL too.
@@ -145,7 +146,7 @@ func (o *NetworkOptions) check(c *checker, j *Job) {
 	case embeds || n == 0:
 	case n == 1:
 		c.fault("model.layers", "must have at least 2 items for model.kind %s, the columns and the outputs, not 1", m.Kind)
-	case m.RowLoss().Labels != kind.Classes && o.Layers[n-1] != 1 && !c.isBad(itemOf("model.layers", n-1)):
+	case m.RowLoss().Labels != objective.Classes && o.Layers[n-1] != 1 && !c.isBad(itemOf("model.layers", n-1)):
 		c.fault("model.layers", "must end with 1 for model.loss %s, which has one output, not with %d", m.Loss, o.Layers[n-1])
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/require"
 )
 
@@ -88,7 +89,7 @@ func (d *decoder) defaultStreamHash(j *Job) {
 	}
 	data.Hash = &Hash{Bits: wideStreamBits}
 	j.AutoHash = true
-	if m.About().IsConvex() && m.RowLoss().Labels != kind.Classes {
+	if m.About().IsConvex() && m.RowLoss().Labels != objective.Classes {
 		data.Hash.Bits = narrowStreamBits
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"parley/internal/kind"
+	"parley/internal/objective"
 )
 
 // enumFault returns the message for a value that is not among the allowed ones.
@@ -62,7 +63,7 @@ func applies(k *kind.Kind, path string) bool {
 		_, has := k.Key(key)
 		return has
 	case path == "data.exposure":
-		return k.HasLoss(func(l kind.Loss) bool { return l.Labels == kind.Counts })
+		return k.HasLoss(func(l objective.Loss) bool { return l.Labels == objective.Counts })
 	case path == "data.offset":
 		return takesOffset(k)
 	case path == "run.tolerance" || path == "model.l1" || path == "model.gam" || path == "model.interactions":

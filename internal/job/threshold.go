@@ -3,7 +3,7 @@ package job
 import (
 	"slices"
 
-	"parley/internal/kind"
+	"parley/internal/objective"
 )
 
 // Threshold says how the decision threshold of a binary classifier is chosen. Exactly one of its fields
@@ -57,5 +57,5 @@ func (d *Data) Downsampled() bool { return 0 < d.NegativeRate && d.NegativeRate 
 // mayBeBinary reports whether the model has two classes, or the labels may still decide so.
 func (j *Job) mayBeBinary() bool {
 	m := &j.Model
-	return m.RowLoss().Labels == kind.TwoClasses || m.OpenLoss != nil || j.AutoLoss != ""
+	return m.RowLoss().Labels == objective.TwoClasses || m.OpenLoss != nil || j.AutoLoss != ""
 }

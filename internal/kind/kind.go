@@ -8,6 +8,8 @@ package kind
 import (
 	"slices"
 	"strings"
+
+	"parley/internal/objective"
 )
 
 // Kind describes one value of model.kind. Its zero value stands for an unknown kind.
@@ -124,7 +126,7 @@ func (k *Kind) Key(key string) (fallback string, has bool) {
 	if key == "loss" && len(k.Losses) > 1 {
 		return k.Losses[0], true
 	}
-	if k.HasLoss(func(l Loss) bool { return key != "" && l.Key == key }) { // the loss has the default
+	if k.HasLoss(func(l objective.Loss) bool { return key != "" && l.Key == key }) { // the loss has the default
 		return Optional, true
 	}
 	fallback, has = k.Keys[key]

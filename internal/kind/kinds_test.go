@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"parley/internal/objective"
 )
 
 // TestRows: what a row names is there, and no two rows have one name.
@@ -17,7 +19,7 @@ func TestRows(t *testing.T) {
 			t.Errorf("%s: the losses %q, and the method %q", k.Name, k.Losses, k.Method)
 		}
 		for _, loss := range k.Losses {
-			if l := k.Loss(loss); l.Labels == Ignored || len(l.Metrics) == 0 {
+			if l := k.Loss(loss); l.Labels == objective.Ignored || len(l.Metrics) == 0 {
 				t.Errorf("%s: nothing is known of the loss %s", k.Name, loss)
 			}
 		}
@@ -27,7 +29,7 @@ func TestRows(t *testing.T) {
 			}
 		}
 	}
-	if k := Of("none"); k.Name != "" || k.IsConvex() || k.Loss("").Labels != Ignored {
+	if k := Of("none"); k.Name != "" || k.IsConvex() || k.Loss("").Labels != objective.Ignored {
 		t.Errorf("an unknown kind is %+v", k)
 	}
 }

@@ -6,21 +6,6 @@ import (
 	"parley/internal/objective"
 )
 
-// The types of package objective.
-type (
-	LabelType = objective.LabelType
-	Loss      = objective.Loss
-)
-
-// The label types of package objective.
-const (
-	Ignored    = objective.Ignored
-	Numbers    = objective.Numbers
-	Counts     = objective.Counts
-	TwoClasses = objective.TwoClasses
-	Classes    = objective.Classes
-)
-
 // withExplicitLosses returns the losses of a kind that takes any objective: those that labels may select, and then
 // those that a job must ask for.
 func withExplicitLosses(inferred ...string) []string {
@@ -40,15 +25,15 @@ func LossNames() (names []string) {
 }
 
 // HasLoss reports whether a condition holds for any loss of the kind.
-func (k *Kind) HasLoss(holds func(Loss) bool) bool {
+func (k *Kind) HasLoss(holds func(objective.Loss) bool) bool {
 	return slices.ContainsFunc(k.Losses, func(name string) bool { return holds(objective.Of(name)) })
 }
 
 // Loss returns the loss of a model of the kind. chosen is model.loss, which kinds with one loss ignore. For a kind
 // without a loss, only Metrics is set.
-func (k *Kind) Loss(chosen string) Loss {
+func (k *Kind) Loss(chosen string) objective.Loss {
 	if len(k.Losses) == 0 {
-		return Loss{Metrics: k.Metrics}
+		return objective.Loss{Metrics: k.Metrics}
 	}
 	return objective.Of(k.lossName(chosen))
 }

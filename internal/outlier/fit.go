@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"parley/internal/batch"
-	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/scaling"
 )
 
@@ -79,7 +79,7 @@ func Fit(s Schema, sample *scaling.Sample) []Limit {
 			rest = append(rest, key)
 		}
 	}
-	if s.Labels == kind.TwoClasses {
+	if s.Labels == objective.TwoClasses {
 		s.admitPositive(limits, sample)
 	}
 	NewClipper(s, limits, medianScales(rest, values), nil).Clip([]*batch.CSR{rows}, nil)
@@ -172,7 +172,7 @@ func Estimate(s Schema, stats *scaling.Statistics, raw bool) []Limit {
 	}
 	mean, deviation := stats.LabelMean, stats.LabelDeviation
 	label := unfitted(Label, centerOf(mean, deviation, 0), deviation, wideScales)
-	if s.Labels == kind.Counts && mean > 0 {
+	if s.Labels == objective.Counts && mean > 0 {
 		label = unfitted(Label, 0, mean+deviation*deviation/mean, wideScales) // the size of those that are not 0
 	}
 	weight := stats.MeanWeight / stats.Effective

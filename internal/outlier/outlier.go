@@ -13,7 +13,7 @@ import (
 	"slices"
 
 	"parley/internal/batch"
-	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/scaling"
 )
 
@@ -47,13 +47,15 @@ type Limit struct {
 
 // Schema says what the rows of a job are.
 type Schema struct {
-	Labels   kind.LabelType
+	Labels   objective.LabelType
 	Positive float32 // the label of the positive class, of two
 	// Zeros has the columns of a table's numeric features, each with the value that the number 0 becomes.
 	Zeros map[uint32]float32
 }
 
-func (s *Schema) regression() bool { return s.Labels == kind.Numbers || s.Labels == kind.Counts }
+func (s *Schema) regression() bool {
+	return s.Labels == objective.Numbers || s.Labels == objective.Counts
+}
 
 // cell is a number in a row.
 type cell struct {
@@ -67,7 +69,7 @@ func (s *Schema) cells(dst []cell, rows *batch.CSR, i int) []cell {
 	case rows.Weights == nil:
 	case rows.Weights[i] == 0:
 		return dst
-	case s.Labels == kind.TwoClasses && rows.Labels[i] == s.Positive:
+	case s.Labels == objective.TwoClasses && rows.Labels[i] == s.Positive:
 		dst = append(dst, cell{PositiveWeight, &rows.Weights[i]})
 	default:
 		dst = append(dst, cell{Weight, &rows.Weights[i]})
@@ -202,7 +204,7 @@ func (c *Clipper) clipRow(rows *batch.CSR, i int, limits []Limit) (keys []Key) {
 			keys = append(keys, x.key)
 		}
 	}
-	if keys == nil || c.schema.Labels == kind.Ignored {
+	if keys == nil || c.schema.Labels == objective.Ignored {
 		return keys
 	}
 	if rows.Weights == nil {

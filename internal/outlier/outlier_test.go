@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"parley/internal/batch"
-	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/scaling"
 )
 
@@ -33,15 +33,15 @@ func TestOnlyOutliersAreClipped(t *testing.T) {
 	lognormal := func() float64 { return math.Exp(1.5 * r.NormFloat64()) }
 	for _, test := range []struct {
 		name   string
-		labels kind.LabelType
+		labels objective.LabelType
 		draw   func(i int) (x, label float64)
 		want   int
 	}{
-		{"lognormal", kind.Numbers, func(int) (float64, float64) { return lognormal(), lognormal() }, 0},
-		{"rare claims", kind.Counts, func(i int) (float64, float64) { return everyNth(700, i, 1), everyNth(100, i, lognormal()) }, 0},
-		{"fraud", kind.TwoClasses, func(i int) (float64, float64) { return r.Float64() + everyNth(500, i, 1e4), everyNth(500, i, 1) }, 0},
-		{"feature", kind.TwoClasses, func(i int) (float64, float64) { return r.Float64() + everyNth(1000, i, 1e4), everyNth(20, i, 1) }, 10},
-		{"rare count", kind.Counts, func(i int) (float64, float64) { return 1, everyNth(100, i, 1) + everyNth(1000, i, 1e4) }, 10},
+		{"lognormal", objective.Numbers, func(int) (float64, float64) { return lognormal(), lognormal() }, 0},
+		{"rare claims", objective.Counts, func(i int) (float64, float64) { return everyNth(700, i, 1), everyNth(100, i, lognormal()) }, 0},
+		{"fraud", objective.TwoClasses, func(i int) (float64, float64) { return r.Float64() + everyNth(500, i, 1e4), everyNth(500, i, 1) }, 0},
+		{"feature", objective.TwoClasses, func(i int) (float64, float64) { return r.Float64() + everyNth(1000, i, 1e4), everyNth(20, i, 1) }, 10},
+		{"rare count", objective.Counts, func(i int) (float64, float64) { return 1, everyNth(100, i, 1) + everyNth(1000, i, 1e4) }, 10},
 	} {
 		schema := Schema{Labels: test.labels, Positive: 1}
 		sample := &scaling.Sample{Rows: rowsOf(10_000, test.draw), Columns: 1, Raw: true}
@@ -55,7 +55,7 @@ func TestOnlyOutliersAreClipped(t *testing.T) {
 
 // The limits are those of a checkpoint that has none, and rows arrive one at a time.
 func TestLimitsFollowTheLevel(t *testing.T) {
-	schema := Schema{Labels: kind.Numbers}
+	schema := Schema{Labels: objective.Numbers}
 	stats := &scaling.Statistics{Rest: 1, LabelDeviation: 1, MeanWeight: 1, Effective: 1, Rate: 1}
 	c := NewClipper(schema, Estimate(schema, stats, true), stats, nil)
 	var history History

@@ -6,14 +6,13 @@ import (
 	"strconv"
 	"strings"
 
-	"parley/internal/kind"
 	"parley/internal/param"
 )
 
 // UnseenClasses returns the labels of test data that are none of the model's classes. It is nil
 // without test data, and for models without classes.
 func (p *Plan) UnseenClasses(test *Manifest) (unseen []Label) {
-	if labels := p.Job.Model.RowLoss().Labels; test == nil || labels != kind.TwoClasses && labels != kind.Classes {
+	if labels := p.Job.Model.RowLoss().Labels; test == nil || !labels.AreClasses() {
 		return nil
 	}
 	classes := p.Train.LabelValues()

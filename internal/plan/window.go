@@ -5,7 +5,7 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/compat"
-	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/param"
 )
 
@@ -39,7 +39,7 @@ type ShuffleWindow struct {
 func (p *Plan) WindowIsBatch() bool {
 	run := &p.Job.Run
 	return p.Job.Has(compat.StratifiedWindows) && !p.Job.Method().FullBatch() && run.Batch >= minWindowRows && run.Workers >= manyWorkers &&
-		p.Train.Rows > fewRows && p.Job.Model.RowLoss().Labels != kind.Classes
+		p.Train.Rows > fewRows && p.Job.Model.RowLoss().Labels != objective.Classes
 }
 
 // windowSize returns the least number of rows of a window, or 0 if it is a batch.

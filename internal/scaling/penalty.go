@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"parley/internal/job"
-	"parley/internal/kind"
 	"parley/internal/linalg"
+	"parley/internal/objective"
 	"parley/internal/param"
 )
 
@@ -150,9 +150,9 @@ func centersDespitePenalty(j *job.Job, stats *Statistics) bool {
 	switch {
 	case stats.Spread > 0:
 		bias, l2 = math.Abs(stats.LabelQuantile)/stats.Spread, l2*stats.Spread
-	case m.RowLoss().Labels == kind.Numbers && stats.LabelDeviation > 0:
+	case m.RowLoss().Labels == objective.Numbers && stats.LabelDeviation > 0:
 		bias, l1 = math.Abs(stats.LabelMean)/stats.LabelDeviation, l1/stats.LabelDeviation
-	case m.RowLoss().Labels == kind.Counts:
+	case m.RowLoss().Labels == objective.Counts:
 		bias = math.Abs(linalg.Log(stats.Rate))
 	}
 	for _, c := range stats.Columns {

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"parley/internal/batch"
-	"parley/internal/kind"
 	"parley/internal/linalg"
+	"parley/internal/objective"
 	"parley/internal/scaling"
 )
 
@@ -58,10 +58,10 @@ func (t *sampleLabels) error(c labelSums) (sum float64) {
 	return sum - slices.Max(c)
 }
 
-func newTarget(s *scaling.Sample, labels kind.LabelType) *sampleLabels {
+func newTarget(s *scaling.Sample, labels objective.LabelType) *sampleLabels {
 	n := s.Rows.Rows()
 	t, counts := &sampleLabels{values: make([]float64, 0, n), weights: make([]float64, 0, n)}, map[float32]int{}
-	if labels == kind.TwoClasses || labels == kind.Classes {
+	if labels.AreClasses() {
 		t.classes = len(s.Labels)
 	}
 	t.all = t.newCell()
@@ -88,7 +88,7 @@ func newTarget(s *scaling.Sample, labels kind.LabelType) *sampleLabels {
 
 // leaking returns a column of each feature that alone predicts the label almost perfectly. With a
 // single feature there is nothing else to predict it from, so that one is no suspect.
-func leaking(s *scaling.Sample, labels kind.LabelType) (leaks []uint32) {
+func leaking(s *scaling.Sample, labels objective.LabelType) (leaks []uint32) {
 	if len(s.Rows.Values) <= s.Rows.Rows() {
 		return nil
 	}
@@ -119,7 +119,7 @@ func subsample(s *scaling.Sample, stride int) *scaling.Sample {
 
 // mayLeak reports whether a feature can have an error within bound on a sample, given a part of it. A rule's
 // error on the whole is at least the best rule's on the part, where useless features exceed the bound already.
-func mayLeak(part *scaling.Sample, labels kind.LabelType, bound float64) bool {
+func mayLeak(part *scaling.Sample, labels objective.LabelType, bound float64) bool {
 	t := newTarget(part, labels)
 	t.screening = true
 	return t.error(t.all) <= bound || len(t.predictors(part, bound)) > 0

@@ -7,22 +7,22 @@ import (
 	"testing"
 
 	"parley/internal/batch"
-	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/scaling"
 )
 
 // leakySample has noise in column 0, a number in column 1 and a category from 2 on. One of the last two is the
 // label, except in a share of the rows that is around the limit for leakage.
-func leakySample(seed uint64) (*scaling.Sample, kind.LabelType) {
+func leakySample(seed uint64) (*scaling.Sample, objective.LabelType) {
 	r := rand.New(rand.NewPCG(seed, 1))
-	labels := []kind.LabelType{kind.Numbers, kind.TwoClasses, kind.Classes}[seed%3]
+	labels := []objective.LabelType{objective.Numbers, objective.TwoClasses, objective.Classes}[seed%3]
 	levels, wrong, tail := []int{2, 600}[r.IntN(2)], []float64{0, 0.001, 0.003, 0.01, 1}[r.IntN(5)], []float64{0.1, 1, 4}[r.IntN(3)]
 	inCategory, weighted, sparse := r.IntN(2) == 0, r.IntN(3) == 0, r.IntN(2) == 0
 	draw := func() (x, y float64) {
 		switch x = math.Exp(tail * r.NormFloat64()); labels {
-		case kind.TwoClasses:
+		case objective.TwoClasses:
 			return x, min(1, math.Floor(x))
-		case kind.Classes:
+		case objective.Classes:
 			y = float64(r.IntN(3))
 			return y, y
 		}

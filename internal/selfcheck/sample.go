@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/scaling"
 )
@@ -23,7 +23,7 @@ type Features interface {
 
 // OfSample returns the statistics of a sample of the training rows, as scaling.Measure does, and the warnings
 // that the sample calls for.
-func OfSample(sample *scaling.Sample, labels kind.LabelType, features Features) (stats *scaling.Statistics, all []param.Warning) {
+func OfSample(sample *scaling.Sample, labels objective.LabelType, features Features) (stats *scaling.Statistics, all []param.Warning) {
 	if stats = scaling.Measure(sample); stats == nil {
 		return nil, nil
 	}

@@ -10,9 +10,9 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/job"
-	"parley/internal/kind"
 	"parley/internal/linalg"
 	"parley/internal/metric"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/scaling"
@@ -98,18 +98,18 @@ func (numbered) IsTime(uint32) bool               { return false }
 func TestLeakage(t *testing.T) {
 	for _, c := range []struct {
 		name     string
-		labels   kind.LabelType
+		labels   objective.LabelType
 		label    func(i int) float64
 		noise    float64
 		category func(i int) int
 		want     []string
 	}{
-		{"a copy of a number", kind.Numbers, func(i int) float64 { return 1e5 + float64(i%50) }, 0.5, func(i int) int { return i % 3 }, []string{"#1"}},
-		{"a good predictor", kind.Numbers, func(i int) float64 { return float64(i % 50) }, 4, func(i int) int { return i % 3 }, nil},
-		{"a rare class", kind.TwoClasses, func(i int) float64 { return float64(1 / (1 + i%40)) }, 0.1, func(i int) int { return i % 3 }, []string{"#1"}},
-		{"a category", kind.Classes, func(i int) float64 { return float64(i % 3) }, 0.5, func(i int) int { return i % 6 }, []string{"#2"}},
-		{"both", kind.Classes, func(i int) float64 { return float64(i % 3) }, 0.1, func(i int) int { return i % 6 }, []string{"#1", "#2"}},
-		{"an id", kind.TwoClasses, func(i int) float64 { return float64(i % 2) }, 1, func(i int) int { return i }, nil},
+		{"a copy of a number", objective.Numbers, func(i int) float64 { return 1e5 + float64(i%50) }, 0.5, func(i int) int { return i % 3 }, []string{"#1"}},
+		{"a good predictor", objective.Numbers, func(i int) float64 { return float64(i % 50) }, 4, func(i int) int { return i % 3 }, nil},
+		{"a rare class", objective.TwoClasses, func(i int) float64 { return float64(1 / (1 + i%40)) }, 0.1, func(i int) int { return i % 3 }, []string{"#1"}},
+		{"a category", objective.Classes, func(i int) float64 { return float64(i % 3) }, 0.5, func(i int) int { return i % 6 }, []string{"#2"}},
+		{"both", objective.Classes, func(i int) float64 { return float64(i % 3) }, 0.1, func(i int) int { return i % 6 }, []string{"#1", "#2"}},
+		{"an id", objective.TwoClasses, func(i int) float64 { return float64(i % 2) }, 1, func(i int) int { return i }, nil},
 	} {
 		r := rand.New(rand.NewPCG(1, 1))
 		s := &scaling.Sample{Rows: &batch.CSR{Offsets: []uint32{0}}, Columns: 1002, Categories: []scaling.ColumnSpan{{First: 2, End: 1002}}}

@@ -5,7 +5,7 @@ import (
 
 	"parley/internal/choice"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/plan"
 )
 
@@ -16,7 +16,7 @@ type Hooks struct{}
 func (Hooks) Prepare(ctx context.Context, s *choice.Sample, found *plan.SampleStatistics) (err error) {
 	j, train := *s.Job, *s.Train
 	switch loss, classes, least := j.Model.RowLoss(), len(train.Labels), train.Least; {
-	case loss.Labels == kind.TwoClasses && classes != 2, loss.Labels == kind.Classes && classes < 2,
+	case loss.Labels == objective.TwoClasses && classes != 2, loss.Labels == objective.Classes && classes < 2,
 		least != nil && !loss.Accepts(least.Value):
 		return nil
 	}

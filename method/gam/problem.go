@@ -8,7 +8,6 @@ import (
 	"parley/internal/basis"
 	"parley/internal/batch"
 	"parley/internal/feature"
-	"parley/internal/kind"
 	"parley/internal/linalg"
 	"parley/internal/objective"
 	"parley/internal/param"
@@ -30,9 +29,9 @@ func SampleRows(p *plan.Plan) int {
 	const usual, most, informative = 1 << 17, 1 << 19, 30_000
 	s, share := p.Train.Statistics, 1.0
 	switch p.Job.Model.RowLoss().Labels {
-	case kind.Counts:
+	case objective.Counts:
 		share = float64(s.Events) / float64(s.Rows)
-	case kind.TwoClasses, kind.Classes:
+	case objective.TwoClasses, objective.Classes:
 		share = 1 - slices.Max(s.Shares(p.Train.LabelRows()))
 	}
 	return min(int(max(usual, min(most, informative/share))), max(1<<14, 1<<20/p.Width))
@@ -116,11 +115,11 @@ func (s *Sample) problem() *problem {
 	j.Model.Basis = b
 	scaling, loss := s.Plan.For(&j).Scaling, j.Model.RowLoss()
 	rows := scaling.Rows().Apply(s.weighted())
-	p := &problem{design: new(design), times: times, null: scaling.Offsets, leastDispersion: 1e-12, likelihood: !loss.Margins && (loss.Labels == kind.TwoClasses || loss.Labels == kind.Classes)}
+	p := &problem{design: new(design), times: times, null: scaling.Offsets, leastDispersion: 1e-12, likelihood: !loss.Margins && loss.Labels.AreClasses()}
 	if split := j.Data.Split; split != nil {
 		p.forecastsSplit = slices.ContainsFunc(times, func(t *feature.Span) bool { return t.Time && t.Column == split.Time })
 	}
-	p.vanishingCurvature = p.likelihood || loss.Labels == kind.Counts
+	p.vanishingCurvature = p.likelihood || loss.Labels == objective.Counts
 	draft := newLayout(b, s.Plan.Width, false) // its lines and shapes lack the shares
 	p.add(draft.Locator, draft.curved, rows, func(int) bool { return true })
 	setShares(b, p.design)

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"parley/internal/batch"
-	"parley/internal/kind"
 	"parley/internal/linalg"
+	"parley/internal/objective"
 )
 
 // relevance measures how much single columns say of the label, whatever the shape of their effect.
@@ -20,7 +20,7 @@ func (s *Sample) newRelevance(columns *columnIndex) *relevance {
 	r, classes := &relevance{columnIndex: columns, totals: make([]float64, s.Plan.Width+1)}, s.Plan.Train.LabelValues()
 	for i, label := range s.Rows.Labels {
 		k, weight := 0, batch.Weight(s.Rows.Weights, i)
-		if s.Plan.Job.Model.RowLoss().Labels == kind.Classes {
+		if s.Plan.Job.Model.RowLoss().Labels == objective.Classes {
 			k, _ = slices.BinarySearch(classes, label)
 			label = 1
 		}

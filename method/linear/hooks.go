@@ -5,7 +5,7 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/choice"
-	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/plan"
 )
 
@@ -14,7 +14,7 @@ type Hooks struct{}
 
 // Prepare chooses the penalty by a pilot fit.
 func (Hooks) Prepare(_ context.Context, s *choice.Sample, found *plan.SampleStatistics) error {
-	if s.Job.Model.RowLoss().Labels == kind.Numbers || len(s.Labels) == 2 {
+	if s.Job.Model.RowLoss().Labels == objective.Numbers || len(s.Labels) == 2 {
 		found.Statistics.Precision = choice.LinearPilot.Precision(s.Job, s.Sample, found.Statistics)
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 
 	"parley/internal/job"
 	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/method/lda"
 	"parley/method/mlp"
@@ -23,7 +24,7 @@ func TestEveryKind(t *testing.T) {
 		}
 		for _, loss := range losses {
 			outputs := 1
-			if k.Loss(loss).Labels == kind.Classes {
+			if k.Loss(loss).Labels == objective.Classes {
 				outputs = 3
 			}
 			m, err := New(Settings{Model: job.Model{Kind: name, Loss: loss, FMOptions: job.FMOptions{Rank: 2}, Topics: 2, NetworkOptions: job.NetworkOptions{Activation: "relu"}}, Layers: []int{5, 4, outputs}, Labels: []float32{0, 1, 2}})

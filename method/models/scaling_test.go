@@ -8,7 +8,7 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/plan"
 	"parley/internal/scaling"
 	"parley/method/neural"
@@ -36,7 +36,7 @@ func predictions(t *testing.T, p *plan.Plan, rows *batch.CSR, weights []float32)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p.Job.Model.RowLoss().Labels == kind.Classes {
+	if p.Job.Model.RowLoss().Labels == objective.Classes {
 		return m.(Classifier).Probabilities(nil, rows, weights)
 	}
 	return m.(Predictor).Predict(nil, rows, weights)

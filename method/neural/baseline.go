@@ -6,8 +6,8 @@ import (
 
 	"parley/internal/choice"
 	"parley/internal/job"
-	"parley/internal/kind"
 	"parley/internal/linalg"
+	"parley/internal/objective"
 	"parley/internal/plan"
 )
 
@@ -56,11 +56,11 @@ func hiddenKey(m *job.Model) string {
 // does not depend on the units of labels and weights.
 func (s *networkSearch) likelihoodRatio(x *choice.Problem, loss, other float64) float64 {
 	labels := s.job.Model.RowLoss().Labels
-	if labels == kind.Counts && x.Deviance > 0 { // the dispersion falls with the deviance, as in newton
+	if labels == objective.Counts && x.Deviance > 0 { // the dispersion falls with the deviance, as in newton
 		left := loss / float64(x.MeanWeight*s.validationRows()) / x.Deviance
 		return float64((other-loss)/x.MeanWeight) * x.Effective / float64(x.Dispersion*min(1, left))
 	}
-	if labels != kind.Numbers {
+	if labels != objective.Numbers {
 		return float64((other-loss)/x.MeanWeight) * x.Effective
 	}
 	return float64(s.validationRows()*x.Effective) / 2 * linalg.Log(other/loss)

@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
 )
@@ -17,7 +17,7 @@ type Hooks struct{}
 // Check rejects layers that do not fit the columns or the classes of the data, or are too large.
 func (Hooks) Check(p *plan.Plan) error {
 	m, layers, train := &p.Job.Model, []int(p.Layers), p.Train
-	multiclass := m.RowLoss().Labels == kind.Classes
+	multiclass := m.RowLoss().Labels == objective.Classes
 	switch last, classes := layers[len(layers)-1], len(train.Labels); {
 	case int64(layers[0]) != train.Columns:
 		return fmt.Errorf("model.layers %v begin with %d units, but the data has %d columns: begin with %[3]d", layers, layers[0], train.Columns)

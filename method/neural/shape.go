@@ -6,7 +6,7 @@ import (
 
 	"parley/internal/choice"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/plan"
 )
 
@@ -37,11 +37,11 @@ func networkLoss(j *job.Job, train *plan.Manifest) choice.Decision {
 	oneOutput := m.Dim == 0 && m.Layers != nil || m.FM || j.Data.Offset != nil
 	loss := "softmax"
 	switch {
-	case labels == kind.TwoClasses:
+	case labels == objective.TwoClasses:
 		loss = "logistic"
 	case j.AutoLoss == job.ClassLoss:
 		why = "model.class_weight or run.stop.metric says that the labels are classes"
-	case labels == kind.Numbers:
+	case labels == objective.Numbers:
 		loss = "mse"
 	case oneOutput && train.LabelNames() == nil && len(train.Labels) > 1:
 		loss, why = "mse", "the labels are numbers, and the model has one output"
@@ -53,7 +53,7 @@ func networkLoss(j *job.Job, train *plan.Manifest) choice.Decision {
 // labelKind tells whether the labels of a dataset are two classes, several classes or numbers, and
 // why. Whole numbers can be either: they are taken for class codes unless their frequencies look like
 // those of a quantity.
-func labelKind(train *plan.Manifest) (kind.LabelType, string) {
+func labelKind(train *plan.Manifest) (objective.LabelType, string) {
 	const (
 		fewClasses   = 32 // up to which codes may have gaps, and classes may be rare
 		rowsPerClass = 5
@@ -63,19 +63,19 @@ func labelKind(train *plan.Manifest) (kind.LabelType, string) {
 	labels, n := train.Labels, len(train.Labels)
 	switch {
 	case n == 2:
-		return kind.TwoClasses, "the labels have two values"
+		return objective.TwoClasses, "the labels have two values"
 	case train.LabelNames() != nil || train.MoreLabels && train.Least == nil:
-		return kind.Classes, "the labels are strings"
+		return objective.Classes, "the labels are strings"
 	case n == 1: // the check of the labels refuses it
-		return kind.Classes, "all rows have the same label"
+		return objective.Classes, "all rows have the same label"
 	case n == 0 || slices.ContainsFunc(labels, func(l plan.Label) bool { return l.Value != float32(int64(l.Value)) }):
-		return kind.Numbers, "the labels are numbers"
+		return objective.Numbers, "the labels are numbers"
 	case n > 3 && !train.Counted && train.Rows < int64(rowsPerClass*n) || n > fewClasses && !(isNumbered(labels) && plan.Balanced(labels, evenCounts)):
-		return kind.Numbers, fmt.Sprintf("the labels are %d distinct integers%s", n, forNumbers)
+		return objective.Numbers, fmt.Sprintf("the labels are %d distinct integers%s", n, forNumbers)
 	case n > 4 && hasOnePeak(labels) && !plan.Balanced(labels, evenCounts):
-		return kind.Numbers, "the labels are integers that are distributed like ratings or counts" + forNumbers
+		return objective.Numbers, "the labels are integers that are distributed like ratings or counts" + forNumbers
 	}
-	return kind.Classes, fmt.Sprintf("the labels are %d integers that look like class codes; set model.loss if they are a regression target", n)
+	return objective.Classes, fmt.Sprintf("the labels are %d integers that look like class codes; set model.loss if they are a regression target", n)
 }
 
 // isNumbered reports whether whole labels count from 0 or 1 without gaps.

@@ -9,7 +9,7 @@ import (
 	"parley/internal/choice"
 	"parley/internal/datastats"
 	"parley/internal/job"
-	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/outlier"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -70,7 +70,7 @@ func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manife
 	labels := shaped.Model.RowLoss().Labels
 	sample.Power, sample.Quantile = shaped.Model.VariancePower(), j.Model.Quantile
 	if j.Data.Offset != nil {
-		if least, greatest := sample.RemoveOffset(labels == kind.Numbers); labels == kind.Counts && greatest-least > maxLogOffsetRange {
+		if least, greatest := sample.RemoveOffset(labels == objective.Numbers); labels == objective.Counts && greatest-least > maxLogOffsetRange {
 			return found, param.Errorf(param.Invalid, "the values of data.offset are from %g to %g, but with the log link they are logarithms, and would scale the mean by e^%.0f: "+
 				"take the logarithm, or use data.exposure for a duration or a size", least, greatest, greatest-least)
 		}
@@ -86,7 +86,7 @@ func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manife
 	if s == nil {
 		return found, nil
 	}
-	s.WeakTrends = scaling.WeakTrends(sample, train.Fields, labels == kind.Classes)
+	s.WeakTrends = scaling.WeakTrends(sample, train.Fields, labels == objective.Classes)
 	s.Optimum = selfcheck.Optimum(shaped, sample, s)
 	if h, ok := hooks.(preparer); ok {
 		err = h.Prepare(w.ctx, &choice.Sample{Sample: sample, Job: shaped, Train: train, Transform: d.Transform(),

@@ -17,6 +17,7 @@ import (
 	"parley/internal/artifact"
 	"parley/internal/drift"
 	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/require"
 	"parley/internal/table"
@@ -102,7 +103,7 @@ func (o *Options) Inputs(model *predict.Scorer, in offline.Input) (all []offline
 
 // readsLabels reports whether a model reads labels and weights. A topic model may need the latter.
 func (o *Options) readsLabels(m *predict.Scorer) bool {
-	return !o.Unlabeled && (lossOf(m).Labels != kind.Ignored || m.Job.Data.Weight != nil)
+	return !o.Unlabeled && (lossOf(m).Labels != objective.Ignored || m.Job.Data.Weight != nil)
 }
 
 // New returns an Evaluator. data has a dataset for each of Options.Inputs, which the caller closes.
@@ -134,7 +135,7 @@ func distinct(names []string) (once []string) {
 	return once
 }
 
-func lossOf(m *predict.Scorer) kind.Loss { return m.Job.Model.RowLoss() }
+func lossOf(m *predict.Scorer) objective.Loss { return m.Job.Model.RowLoss() }
 
 func (o *Options) check(model *predict.Scorer) error {
 	loss, t := lossOf(model), o.Threshold
@@ -143,14 +144,14 @@ func (o *Options) check(model *predict.Scorer) error {
 		return param.Errorf(param.Invalid, "--max-bad-rows must be at least 0")
 	case o.Unlabeled && (o.Against != nil || o.Importance || t != nil):
 		return param.Errorf(param.Invalid, "--against, --importance and --threshold need labels: omit them, or --unlabeled")
-	case o.Importance && loss.Labels == kind.Ignored:
+	case o.Importance && loss.Labels == objective.Ignored:
 		return param.Errorf(param.Invalid, "--importance applies to supervised models, but this is an %s model: see parley topics for its terms", model.Stored.Kind)
-	case t != nil && loss.Labels != kind.TwoClasses:
+	case t != nil && loss.Labels != objective.TwoClasses:
 		return param.Errorf(param.Invalid, "--threshold applies to binary classifiers, but this %s model predicts %s", model.Stored.Kind, model.DescribeOutput())
 	case t != nil && (*t-*t != 0 || !loss.Margins && (*t < 0 || *t > 1)):
 		return param.Errorf(param.Invalid, "--threshold %v: must be a probability from 0 to 1, or a finite margin for hinge", *t)
 	case o.Against != nil && !slices.ContainsFunc(loss.Metrics, func(name string) bool { return slices.Contains(lossOf(o.Against).Metrics, name) }),
-		o.Against != nil && (loss.Labels == kind.Classes) != (lossOf(o.Against).Labels == kind.Classes) && len(model.Classes) != len(o.Against.Classes):
+		o.Against != nil && (loss.Labels == objective.Classes) != (lossOf(o.Against).Labels == objective.Classes) && len(model.Classes) != len(o.Against.Classes):
 		return param.Errorf(param.Invalid, "--against: the %s model predicts %s and the %s model %s, so their metrics cannot be compared",
 			model.Stored.Kind, model.DescribeOutput(), o.Against.Stored.Kind, o.Against.DescribeOutput())
 	}
@@ -188,7 +189,7 @@ func (e *Evaluator) readBaseline(m *artifact.Model) error {
 // checkData rejects data without labels, which the readers would take for 0, and warns of missing weights and exposures.
 func (e *Evaluator) checkData(m *subject) error {
 	set, labeled := m.data.Data(), e.options.readsLabels(m.Scorer)
-	supervised := labeled && lossOf(m.Scorer).Labels != kind.Ignored
+	supervised := labeled && lossOf(m.Scorer).Labels != objective.Ignored
 	if rows := e.models[0].data.Rows; m.data.Rows != rows {
 		return param.Errorf(param.Invalid, "has %d rows for one model and %d for the other: give --format and --columns", rows, m.data.Rows)
 	}

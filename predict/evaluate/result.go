@@ -9,8 +9,8 @@ import (
 
 	"parley/internal/decimal"
 	"parley/internal/drift"
-	"parley/internal/kind"
 	"parley/internal/metric"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/require"
 )
@@ -85,7 +85,7 @@ func (e *Evaluator) Result(ctx context.Context, a *Accumulator) (*Result, error)
 func (e *Evaluator) metricsOf(t *Tally) map[string]float64 {
 	m := e.models[0]
 	all := t.metrics(m.Stored.LabelOffset)
-	if e.options.Unlabeled && lossOf(m.Scorer).Labels != kind.Ignored {
+	if e.options.Unlabeled && lossOf(m.Scorer).Labels != objective.Ignored {
 		maps.DeleteFunc(all, func(name string, _ float64) bool { return name != "mean_prediction" })
 	}
 	return all

@@ -17,7 +17,7 @@ import (
 	"io"
 	"slices"
 
-	"parley/internal/kind"
+	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/report/explain"
 	"parley/predict"
@@ -66,7 +66,7 @@ func defaultMaxBadRows(rows int64) int64 { return min(max(1000, rows/100), rows/
 // Check returns an Invalid error if the options do not fit a model.
 func (o *Options) Check(s *predict.Scorer) error {
 	m, loss, t := s.Stored, s.Job.Model.RowLoss(), o.Threshold
-	binary := loss.Labels == kind.TwoClasses && len(s.Classes) == 2
+	binary := loss.Labels == objective.TwoClasses && len(s.Classes) == 2
 	switch {
 	case o.Format != Lines && !slices.Contains(TableFormats, o.Format):
 		return param.Errorf(param.Invalid, "unsupported output format %q", o.Format)

@@ -12,6 +12,7 @@ import (
 	"parley/internal/chart"
 	"parley/internal/feature"
 	"parley/internal/kind"
+	"parley/internal/objective"
 )
 
 const (
@@ -78,13 +79,13 @@ func (m *Model) effectParts() []chart.HTML {
 // margin says what the effects add up to.
 func (m *Model) margin() string {
 	switch loss := kind.Of(m.stored.Kind).Loss(""); {
-	case loss.Labels == kind.Counts:
+	case loss.Labels == objective.Counts:
 		return "the logarithm of the prediction"
-	case loss.Labels == kind.Classes:
+	case loss.Labels == objective.Classes:
 		return "a score for each class, of which the largest wins"
 	case loss.Margins:
 		return "the margin for the class " + m.stored.Class(1, 2)
-	case loss.Labels == kind.TwoClasses:
+	case loss.Labels == objective.TwoClasses:
 		return "the log-odds of the class " + m.stored.Class(1, 2)
 	}
 	return "the prediction"
