@@ -176,7 +176,7 @@ func (o *workerRowCache) trialCurvatures(model HessianMultiplier, i int, rows *b
 
 // curvatureBuffer returns the memory for the curvatures of rows.
 func curvatureBuffer(curvatures *[]float64, model HessianMultiplier, rows *batch.CSR) []float64 {
-	n := rows.Rows() * model.Curves()
+	n := rows.Rows() * model.RowHessianSize()
 	*curvatures = slices.Grow((*curvatures)[:0], n)[:n]
 	return *curvatures
 }
@@ -197,6 +197,6 @@ func (o *workerRowCache) curvaturesAt(model HessianMultiplier, i int, rows *batc
 			return *curvatures
 		}
 	}
-	model.Curve(curvatureBuffer(curvatures, model, rows), rows, point)
+	model.RowHessians(curvatureBuffer(curvatures, model, rows), rows, point)
 	return *curvatures
 }

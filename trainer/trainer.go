@@ -81,9 +81,9 @@ type GradientAccumulator interface {
 // methods. Points and sums are laid out as for Evaluate.
 type HessianMultiplier interface {
 	GradientAccumulator
-	// Curvatures stores what Product needs of each row's second derivatives at a point: CurvatureWidth numbers a row.
-	Curves() int
-	Curve(curvatures []float64, rows *batch.CSR, point []float32)
+	// RowHessians stores what Product needs of each row's second derivatives at a point, in RowHessianSize numbers.
+	RowHessianSize() int
+	RowHessians(curvatures []float64, rows *batch.CSR, point []float32)
 	// Product adds the Hessian of the sum of the losses, times a direction.
 	Product(rows *batch.CSR, keep func(i int) bool, curvatures []float64, direction []float32, product []float64) (n int64)
 }

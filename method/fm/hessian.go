@@ -107,11 +107,11 @@ func (m *Model) accumulateFactors(s *scratch, index []uint32, values, point []fl
 	}
 }
 
-// Curves implements trainer.HessianMultiplier.
-func (m *Model) Curves() int { return m.outputs }
+// RowHessianSize implements trainer.HessianMultiplier.
+func (m *Model) RowHessianSize() int { return m.outputs }
 
-// Curve implements trainer.HessianMultiplier.
-func (m *Model) Curve(rowHessians []float64, rows *batch.CSR, point []float32) {
+// RowHessians implements trainer.HessianMultiplier.
+func (m *Model) RowHessians(rowHessians []float64, rows *batch.CSR, point []float32) {
 	s := m.scratch.Get().(*scratch)
 	defer m.scratch.Put(s)
 	for i, label := range rows.Labels {

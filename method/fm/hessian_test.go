@@ -51,7 +51,7 @@ func TestAccumulate(t *testing.T) {
 				t.Errorf("%s, %s of key %d: %v, not %v", loss, what, key, got, want)
 			}
 		}
-		gradient, diagonal, curves := make([]float64, len(p)), make([]float64, len(p)), make([]float64, data.Rows()*m.Curves())
+		gradient, diagonal, curves := make([]float64, len(p)), make([]float64, len(p)), make([]float64, data.Rows()*m.RowHessianSize())
 		_, sum := m.Accumulate(data, everyRow, p, gradient, diagonal, curves)
 		size := len(p) / (1 + rank)
 		ofWeights, hessian := make([]float64, size), make([]float64, size*size)

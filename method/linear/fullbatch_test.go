@@ -85,8 +85,8 @@ func TestSparseOptimum(t *testing.T) {
 
 // curves returns what Product has to know of a point.
 func curves(model *linear.Model, data *batch.CSR, point []float32) []float64 {
-	all := make([]float64, data.Rows()*model.Curves())
-	model.Curve(all, data, point)
+	all := make([]float64, data.Rows()*model.RowHessianSize())
+	model.RowHessians(all, data, point)
 	return all
 }
 

@@ -64,11 +64,11 @@ func (m *Model) accumulate(rows *batch.CSR, keep func(i int) bool, weights []flo
 	return n, loss
 }
 
-// Curves is 1: the second derivative of the row's loss at its margin, times its weight.
-func (m *Model) Curves() int { return 1 }
+// RowHessianSize is 1: the second derivative of the row's loss at its margin, times its weight.
+func (m *Model) RowHessianSize() int { return 1 }
 
-// Curve sets the rowHessians of all rows at a point.
-func (m *Model) Curve(rowHessians []float64, rows *batch.CSR, point []float32) {
+// RowHessians sets the rowHessians of all rows at a point.
+func (m *Model) RowHessians(rowHessians []float64, rows *batch.CSR, point []float32) {
 	for i := range rows.Labels {
 		margin, _ := marginOf(rows, i, point)
 		rowHessians[i] = m.smooth.Hessian(margin, rows.Labels[i]) * batch.Weight(rows.Weights, i)

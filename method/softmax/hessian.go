@@ -7,11 +7,11 @@ import (
 	"parley/internal/linalg"
 )
 
-// Curves implements trainer.HessianMultiplier.
-func (m *Model) Curves() int { return len(m.labels) }
+// RowHessianSize implements trainer.HessianMultiplier.
+func (m *Model) RowHessianSize() int { return len(m.labels) }
 
-// Curve implements trainer.HessianMultiplier.
-func (m *Model) Curve(rowHessians []float64, rows *batch.CSR, point []float32) {
+// RowHessians implements trainer.HessianMultiplier.
+func (m *Model) RowHessians(rowHessians []float64, rows *batch.CSR, point []float32) {
 	for i := range rows.Labels {
 		p := rowHessians[i*len(m.labels):][:len(m.labels)]
 		m.margins(p, rows, i, point)

@@ -223,8 +223,8 @@ func TestCurvature(t *testing.T) {
 		more, less := at(j, step), at(j, -step)
 		direction, product := make([]float32, n), make([]float64, n)
 		direction[j] = 1
-		curves := make([]float64, data.Rows()*m.Curves())
-		m.Curve(curves, data, weights)
+		curves := make([]float64, data.Rows()*m.RowHessianSize())
+		m.RowHessians(curves, data, weights)
 		m.Product(data, few, curves, direction, product)
 		largest := 0.0
 		for i, h := range product {
