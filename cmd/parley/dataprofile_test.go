@@ -35,7 +35,7 @@ func TestProfiledJobTrains(t *testing.T) {
 	if r.Job != "visits" || r.Metrics.Holdout["accuracy"] < 0.9 {
 		t.Errorf("job %s, metrics %v\n%s", r.Job, r.Metrics, p.read("job.yaml"))
 	}
-	if !strings.HasPrefix(p.read("page.html"), "<!DOCTYPE html>") {
+	if !strings.HasPrefix(p.read("page.html"), "<!doctype html>") {
 		t.Error("no page")
 	}
 }

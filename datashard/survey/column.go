@@ -2,7 +2,6 @@ package survey
 
 import (
 	"bytes"
-	"cmp"
 	"math"
 	"slices"
 	"unicode/utf8"
@@ -22,31 +21,28 @@ type Column struct {
 	Values   int64  `json:"values"`  // cells that are not missing
 	Missing  int64  `json:"missing"` // cells without a value
 	Distinct int64  `json:"distinct"`
-	// About says that Distinct is an estimate (off by about 1 %), and that Top,
-	// Quartiles and Histogram are of what could be counted.
+	// About says that Distinct (within about 1%), Top, Quartiles and Histogram are estimates.
 	About bool `json:"about,omitempty"`
-	// NotNumbers counts the values that are no numbers, in a column where most are, and
-	// NotNumber is the most frequent of them.
+	// NotNumbers counts the non-numeric values of a mostly numeric column. NotNumber is the most frequent one.
 	NotNumbers int64  `json:"not_numbers,omitempty"`
 	NotNumber  string `json:"not_number,omitempty"`
-	// MissingTexts stand for no value in a column of numbers, such as NA: these cells
-	// count as missing.
+	// MissingTexts are the spellings of missing values, such as NA, that a numeric column has.
 	MissingTexts []string      `json:"missing_texts,omitempty"`
-	Numbers      *NumericStats `json:"numbers,omitempty"` // of integer, number and time, and where all names are numbers
+	Numbers      *NumericStats `json:"numbers,omitempty"` // also of datetimes, and of categories that are all numbers
 	Times        *TimeStats    `json:"times,omitempty"`   // of time
 	Texts        *TextStats    `json:"texts,omitempty"`   // of text, category, boolean and id
 	Top          []ValueCount  `json:"top"`               // most frequent first
 	Histogram    []Bin         `json:"histogram,omitempty"`
-	// Characters are those of all values together, in Unicode code points.
+	// Characters is the total length of the values, in Unicode code points.
 	Characters int64 `json:"characters"`
 
-	sample   sampledColumn
-	code     string                   // which numbers may stand for no value
-	whole    bool                     // all numbers are whole, also if written as 3.0
-	mixed    bool                     // some values are numbers, and some are not
-	decision *coltype.Decision        // nil for a column that is plain
-	sizes    stats.MagnitudeHistogram // of numbers
-	strays   int64                    // values that are not what the column is: bad rows in training
+	sample     sampledColumn
+	code       string                   // describes the likely missing value codes
+	whole      bool                     // all numbers are integers, even if written as 3.0
+	mixed      bool                     // some values are numbers, and some are not
+	decision   *coltype.Decision        // nil if the type is obvious
+	magnitudes stats.MagnitudeHistogram // of numbers
+	mismatches int64                    // values that do not match the type, and make bad rows in training
 }
 
 // NumericStats describe the distribution of a numeric column. Datetimes count as seconds since
@@ -80,12 +76,12 @@ type ValueCount struct {
 	Text string `json:"text"` // its first 64 bytes
 	Rows int64  `json:"rows"`
 
-	size int64 // of the whole
+	size int64 // the full length in bytes
 }
 
 // cellInfo holds the parsed forms and the length of a cell.
 type cellInfo struct {
-	number     float64 // of a number; else the seconds of a time
+	number     float64 // the number, or else the seconds of a datetime
 	bytes      uint32
 	words      uint32
 	characters uint32
@@ -102,24 +98,27 @@ const (
 	isBoolean
 )
 
-// columnAccumulator accumulates the cells of a column. All statistics follow from its value counts;
-// loose sums up the values that these have no room for.
+// columnAccumulator accumulates the cells of a column. Statistics follow from its value counts, and from a summary of
+// the cells that did not fit into these.
 type columnAccumulator struct {
-	name    string
-	kindOf  cell.Reading // what the schema of a typed file says
-	missing int64
-	tally   valueCounter
-	rising  bool    // each new number is above the one before it
-	first   float64 // number
-	last    float64
-	loose   cellStats
-	looked  coltype.Profile // at the cells in loose; in the end at all
-	reading cell.Reading
-	lost    int64 // cells in loose that stand for no value in a column of numbers
+	name           string
+	schemaType     cell.Reading // the type in the schema of a typed file
+	missing        int64
+	counter        valueCounter
+	rising         bool    // each new number is above the one before it
+	first          float64 // the first and the last new number
+	last           float64
+	overflow       cellStats       // the cells that did not fit into counter
+	profile        coltype.Profile // of the overflow, until decide adds the counted values
+	reading        cell.Reading
+	spelledMissing int64 // cells in overflow such as NA
 }
 
 func newColumnAccumulator(name string, room *memoryBudget) *columnAccumulator {
-	return &columnAccumulator{name: name, tally: valueCounter{room: room}, rising: true, last: math.Inf(-1)}
+	c := &columnAccumulator{name: name, counter: valueCounter{room: room}, rising: true, last: math.Inf(-1)}
+	c.overflow.sketch.Relative = true
+	c.overflow.sketch.Coarsen(sketchDroppedBits)
+	return c
 }
 
 // addCells adds the cells of the rows that are not to be skipped.
@@ -137,7 +136,7 @@ func (c *columnAccumulator) addCells(cells *table.Column, skip []bool) {
 
 func (c *columnAccumulator) add(cell []byte) {
 	hash := hashOf(cell)
-	if c.tally.count(hash) {
+	if c.counter.count(hash) {
 		return
 	}
 	a := parseCell(cell)
@@ -148,22 +147,22 @@ func (c *columnAccumulator) add(cell []byte) {
 		c.rising = c.rising && a.number > c.last
 		c.last = a.number
 	}
-	if !c.tally.insert(hash, cell, a) {
-		c.loose.add(&a, 1)
-		c.look(cell, &a, 1)
+	if !c.counter.insert(hash, cell, a) {
+		c.overflow.add(&a, 1)
+		c.addToProfile(cell, &a, 1)
 	}
 }
 
-// look has the cells looked at as training does.
-func (c *columnAccumulator) look(cell []byte, a *cellInfo, rows int64) {
+// addToProfile adds a value to the profile for type inference.
+func (c *columnAccumulator) addToProfile(cell []byte, a *cellInfo, rows int64) {
 	if a.is&isNumber != 0 {
-		c.looked.AddNumber(cell, a.number, rows)
+		c.profile.AddNumber(cell, a.number, rows)
 	} else {
-		c.looked.Add(cell, rows)
+		c.profile.Add(cell, rows)
 	}
 }
 
-// parseCell reads a cell in all ways.
+// parseCell parses a cell as each type that it may have.
 func parseCell(text []byte) cellInfo {
 	a := cellInfo{bytes: uint32(min(len(text), math.MaxUint32))}
 	if x, ok := decimal.Float64(text); ok {
@@ -172,7 +171,7 @@ func parseCell(text []byte) cellInfo {
 			a.is |= isInteger
 		}
 	}
-	if len(text) >= 10 && text[0]-'0' <= 9 && text[3]-'0' <= 9 { // as all times do, and few texts
+	if len(text) >= 10 && text[0]-'0' <= 9 && text[3]-'0' <= 9 { // a quick test that most other texts fail
 		if seconds, ok := cell.AsTime.Time(text); ok {
 			a.is |= isTime
 			if a.is&isNumber == 0 {
@@ -190,33 +189,33 @@ func parseCell(text []byte) cellInfo {
 	return a
 }
 
-// finish says what the column is.
+// finish infers the type of the column, and returns its profile.
 func (c *columnAccumulator) finish() Column {
 	names := c.decide()
-	if c.kindOf == cell.OfLists {
-		values := c.looked.Values()
-		return Column{Name: c.name, Type: Unread, Missing: c.missing, Values: values, Top: []ValueCount{}, decision: coltype.UnsupportedColumn(c.name, c.kindOf, values+c.missing)}
+	if c.schemaType == cell.OfLists {
+		values := c.profile.Values()
+		return Column{Name: c.name, Type: Unread, Missing: c.missing, Values: values, Top: []ValueCount{}, decision: coltype.UnsupportedColumn(c.name, c.schemaType, values+c.missing)}
 	}
 	c.dropMissingTokens()
-	out := Column{Name: c.name, Missing: c.missing, Top: c.top()}
-	out.Distinct, out.About = c.tally.distinct()
-	all := c.loose // counts alone; spread adds the numbers
-	for i := range c.tally.entries {
-		all.count(&c.tally.entries[i].about, c.tally.entries[i].rows)
+	out := Column{Name: c.name, Missing: c.missing, Top: c.counter.top()}
+	out.Distinct, out.About = c.counter.distinct()
+	all := c.overflow // only its counts are used
+	for i := range c.counter.entries {
+		all.count(&c.counter.entries[i].info, c.counter.entries[i].rows)
 	}
 	out.Values, out.Characters = all.rows, all.characters
 	out.Distinct = min(out.Distinct, max(out.Values, 0))
-	out.strays = c.countMismatches()
-	if out.Values > 0 && out.strays == out.Values { // no number or time can be read
-		c.reading, out.strays = cell.AsCategory, 0
+	out.mismatches = c.countMismatches()
+	if out.Values > 0 && out.mismatches == out.Values { // no number or time can be read
+		c.reading, out.mismatches = cell.AsCategory, 0
 	}
-	out.sizes, out.code = c.looked.Magnitudes, c.looked.WhyCode()
-	out.decision = c.looked.Decision(c.name, c.kindOf, c.reading, names)
+	out.magnitudes, out.code = c.profile.Magnitudes, c.profile.WhyCode()
+	out.decision = c.profile.Decision(c.name, c.schemaType, c.reading, names)
 	if c.reading != cell.AsCategory && out.decision != nil {
 		out.MissingTexts = out.decision.Spelled
 	}
 	fits := all
-	fits.rows -= out.strays
+	fits.rows -= out.mismatches
 	out.Type = c.kind(&fits, out.Distinct, names)
 	c.describe(&out, &all)
 	if c.reading.IsTime() && out.Type == Time {
@@ -241,19 +240,20 @@ func (c *columnAccumulator) ignored(out *Column, names coltype.CategoryStats) *c
 	return nil
 }
 
-// describe adds what there is to say of a column of its type.
+// describe adds the statistics that apply to the column's type.
 func (c *columnAccumulator) describe(out *Column, all *cellStats) {
 	switch out.Type {
 	case Integer, Number, Time:
-		out.Numbers, out.Histogram = c.spread(out.Type)
-		out.whole = !slices.ContainsFunc(c.tally.entries, func(e valueEntry) bool { return e.about.number != math.Trunc(e.about.number) })
+		out.Numbers, out.Histogram = c.distribution(out.Type)
+		out.whole = !slices.ContainsFunc(c.counter.entries, func(e valueEntry) bool { return e.info.number != math.Trunc(e.info.number) })
 	case ID, Category:
 		if all.numbers == all.rows {
-			out.Numbers, _ = c.spread(Number)
+			out.Numbers, _ = c.distribution(Number)
 		}
 	}
 	if out.Type == Time {
-		out.Times = timesOf(out.Numbers, c.clock())
+		clock := c.clock()
+		out.Times = &TimeStats{First: writeTime(out.Numbers.Min, clock), Last: writeTime(out.Numbers.Max, clock), Clock: clock}
 	}
 	out.mixed = 0 < all.numbers && all.numbers < all.rows && !c.reading.IsNumber()
 	if n := all.rows - all.numbers; n > 0 && 2*n < all.rows && out.Type != Time {
@@ -264,33 +264,33 @@ func (c *columnAccumulator) describe(out *Column, all *cellStats) {
 	}
 }
 
-// decide finds out how training would read the column, and reads its values so.
+// decide infers the column's type as training would, and parses its values again in that notation.
 func (c *columnAccumulator) decide() coltype.CategoryStats {
-	names := coltype.CategoryStats{Words: c.loose.words, Bytes: c.loose.bytes}
-	c.lost = c.looked.SpelledMissing()
-	for i := range c.tally.entries {
-		e := &c.tally.entries[i]
-		text := c.tally.text[e.start : e.start+e.size]
-		c.look(text, &e.about, e.rows)
-		names.Add(text, int64(e.about.bytes), e.rows)
+	names := coltype.CategoryStats{Words: c.overflow.words, Bytes: c.overflow.bytes}
+	c.spelledMissing = c.profile.SpelledMissing()
+	for i := range c.counter.entries {
+		e := &c.counter.entries[i]
+		text := c.counter.textOf(e)
+		c.addToProfile(text, &e.info, e.rows)
+		names.Add(text, int64(e.info.bytes), e.rows)
 	}
-	names.Distinct, _ = c.tally.distinct()
-	names.RowNumbers = c.counts(c.looked.Numbers) && c.looked.Values() == c.looked.Numbers
+	names.Distinct, _ = c.counter.distinct()
+	names.RowNumbers = c.numbersRows(c.profile.Numbers) && c.profile.Values() == c.profile.Numbers
 	names.IDName = coltype.IsIDName(c.name, feature.Rules)
 	names.CodeName = coltype.IsCodeName(c.name)
-	c.looked.Missing = c.missing
-	c.reading = c.looked.Decide(c.kindOf, names)
+	c.profile.Missing = c.missing
+	c.reading = c.profile.Decide(c.schemaType, names)
 	if !c.reading.IsNumber() && !c.reading.IsTime() || c.reading == cell.AsNumber {
 		return names
 	}
-	for i := range c.tally.entries {
-		e := &c.tally.entries[i]
-		e.about.read(c.tally.text[e.start:e.start+e.size], c.reading)
+	for i := range c.counter.entries {
+		e := &c.counter.entries[i]
+		e.info.read(c.counter.textOf(e), c.reading)
 	}
 	return names
 }
 
-// read reads a value as the column has it.
+// read parses a value as a number or datetime in the notation r.
 func (a *cellInfo) read(text []byte, r cell.Reading) {
 	a.is &^= isNumber | isInteger | isTime
 	if r.IsTime() {
@@ -306,10 +306,10 @@ func (a *cellInfo) read(text []byte, r cell.Reading) {
 	}
 }
 
-// wanted is what the values of the column are, 0 for names.
+// wanted returns the flag that valid values have, or 0 for a categorical column.
 func (c *columnAccumulator) wanted() cellFlags {
 	switch {
-	case c.reading.IsNumber(), c.looked.Values() == 0: // or all of them stand for no value
+	case c.reading.IsNumber(), c.profile.Values() == 0: // the latter if all cells are NA or the like
 		return isNumber
 	case c.reading.IsTime():
 		return isTime
@@ -317,34 +317,34 @@ func (c *columnAccumulator) wanted() cellFlags {
 	return 0
 }
 
-// dropMissingTokens takes out the texts that stand for no value, where all else is numbers or times.
+// dropMissingTokens counts NA and the like as missing, if the column is numeric or datetime.
 func (c *columnAccumulator) dropMissingTokens() {
 	if c.wanted() == 0 {
 		return
 	}
-	c.tally.entries = slices.DeleteFunc(c.tally.entries, func(e valueEntry) bool {
-		lost := e.about.is&c.wanted() == 0 && cell.SpellsMissing([]byte(c.tally.textOf(&e)))
+	c.counter.entries = slices.DeleteFunc(c.counter.entries, func(e valueEntry) bool {
+		lost := e.info.is&c.wanted() == 0 && cell.SpellsMissing(c.counter.textOf(&e))
 		if lost {
 			c.missing += e.rows
 		}
 		return lost
 	})
-	c.missing += c.lost
-	c.loose.rows -= c.lost
+	c.missing += c.spelledMissing
+	c.overflow.rows -= c.spelledMissing
 }
 
-// countMismatches counts the values that are not what the column is, as far as they are known.
+// countMismatches returns a lower bound on the number of values that do not match the column's type.
 func (c *columnAccumulator) countMismatches() (n int64) {
 	if c.wanted() == 0 {
 		return 0
 	}
-	for i := range c.tally.entries {
-		if e := &c.tally.entries[i]; e.about.is&c.wanted() == 0 {
+	for i := range c.counter.entries {
+		if e := &c.counter.entries[i]; e.info.is&c.wanted() == 0 {
 			n += e.rows
 		}
 	}
 	if c.reading == cell.AsNumber {
-		n += c.loose.rows - c.loose.numbers
+		n += c.overflow.rows - c.overflow.numbers
 	}
 	return n
 }
@@ -352,32 +352,10 @@ func (c *columnAccumulator) countMismatches() (n int64) {
 // topNonNumeric returns the most frequent value that is no number.
 func (c *columnAccumulator) topNonNumeric() (text string) {
 	most := int64(0)
-	for i := range c.tally.entries {
-		if e := &c.tally.entries[i]; e.about.is&isNumber == 0 && e.rows > most {
-			most, text = e.rows, c.tally.textOf(e)
+	for i := range c.counter.entries {
+		if e := &c.counter.entries[i]; e.info.is&isNumber == 0 && e.rows > most {
+			most, text = e.rows, string(c.counter.textOf(e))
 		}
 	}
 	return text
-}
-
-// topValues is how many of the most frequent values are told.
-const topValues = 10
-
-func (c *columnAccumulator) top() []ValueCount {
-	order := make([]int, len(c.tally.entries))
-	for i := range order {
-		order[i] = i
-	}
-	at := func(i int) *valueEntry { return &c.tally.entries[i] }
-	slices.SortFunc(order, func(a, b int) int {
-		if o := cmp.Compare(at(b).rows, at(a).rows); o != 0 {
-			return o
-		}
-		return bytes.Compare(c.tally.text[at(a).start:][:at(a).size], c.tally.text[at(b).start:][:at(b).size])
-	})
-	top := []ValueCount{}
-	for _, i := range order[:min(len(order), topValues)] {
-		top = append(top, ValueCount{Text: c.tally.textOf(at(i)), Rows: at(i).rows, size: int64(at(i).about.bytes)})
-	}
-	return top
 }

@@ -138,7 +138,7 @@ func (d *jobDraft) factors() {
 	}
 }
 
-// missing names the texts that stand for no value.
+// missing writes data.missing.
 func (d *jobDraft) missing() {
 	var texts []string
 	for i := range d.survey.Columns {
@@ -153,11 +153,11 @@ func (d *jobDraft) missing() {
 	}
 }
 
-// countMismatches returns how many rows may have a value that is not what its column is.
+// countMismatches returns the number of values that do not match their column's type.
 func (d *jobDraft) countMismatches() (n int64) {
 	for i := range d.survey.Columns {
 		if c := &d.survey.Columns[i]; c.Type != ID {
-			n += c.strays
+			n += c.mismatches
 		}
 	}
 	return n
@@ -177,23 +177,18 @@ func (d *jobDraft) source() string {
 	if s.Catalog != "" {
 		keys = []string{"catalog: " + scalar(s.Catalog), "table: " + scalar(s.Path)}
 	}
+	add := func(key, value string) {
+		if value != "" {
+			keys = append(keys, key+": "+scalar(value))
+		}
+	}
 	keys = appendNames(keys, "columns", s.source.Columns)
-	if s.source.Version != "" {
-		keys = append(keys, "version: "+scalar(string(s.source.Version)))
-	}
-	if s.source.AsOf != "" {
-		keys = append(keys, "as_of: "+scalar(s.source.AsOf))
-	}
-	if s.source.Where != "" {
-		keys = append(keys, "where: "+scalar(s.source.Where))
-	}
+	add("version", string(s.source.Version))
+	add("as_of", s.source.AsOf)
+	add("where", s.source.Where)
 	keys = appendNames(keys, "select", s.source.Select)
-	if s.source.Labels != "" {
-		keys = append(keys, "labels: "+scalar(s.source.Labels))
-	}
-	if s.source.Vocab != "" {
-		keys = append(keys, "vocab: "+scalar(s.source.Vocab))
-	}
+	add("labels", s.source.Labels)
+	add("vocab", s.source.Vocab)
 	return "{" + strings.Join(keys, ", ") + "}"
 }
 
@@ -232,8 +227,7 @@ func (d *jobDraft) label() {
 	}
 }
 
-// fewClasses is the number of integers up to which they may be names of
-// classes.
+// fewClasses is the number of distinct integers up to which they may be class codes.
 const fewClasses = 20
 
 func (d *jobDraft) model() {
@@ -253,12 +247,12 @@ func (d *jobDraft) model() {
 type learningTask struct {
 	kind   string
 	why    string
-	option string  // of the label, beside its column: a map
-	about  string  // what the label is like
-	above  float64 // linear: a number that cuts the label in two
+	option string  // a further key of data.label: its map
+	about  string  // a description of the label
+	above  float64 // for regression: a threshold that would make the label binary
 }
 
-// guessTask guesses what is to be learned of the label.
+// guessTask guesses the model kind from the label.
 func (s *Survey) guessTask() learningTask {
 	c := s.Label.Values
 	numbers := c.Type == Integer || c.Type == Number
@@ -301,15 +295,14 @@ func (s *Survey) guessTask() learningTask {
 	return learningTask{kind: "logistic", why: "one class versus the rest", about: balance(c), option: oneOf(c)}
 }
 
-// positives are names that people expect to be the positive one of two, beginning with yes in
-// some languages.
+// positives are the usual names of the positive class, beginning with "yes" in several languages.
 var positives = []string{"yes", "ja", "oui", "si", "sí", "sì", "sim", "tak", "да", "是",
 	"true", "y", "t", "positive", "pos", "malignant", "spam", "good"}
 
-// oneOf is the map of the most frequent name against all others.
+// oneOf returns the label map for the most frequent class versus the rest.
 func oneOf(c *Column) string { return fmt.Sprintf("map: {%s: 1, \"*\": 0}", quoted(c.Top[0].Text)) }
 
-// balance tells the most frequent values of a column in a few words.
+// balance summarizes the most frequent values of a column.
 func balance(c *Column) string {
 	var parts []string
 	for _, v := range c.Top[:min(3, len(c.Top))] {
@@ -321,7 +314,7 @@ func balance(c *Column) string {
 	return strings.Join(parts, ", ")
 }
 
-// nameOf makes the name of a job of a path.
+// nameOf derives a job name from a path.
 func nameOf(p string) string {
 	if u, _, ok := strings.Cut(p, "?"); ok && strings.Contains(p, "://") {
 		p = u
@@ -354,7 +347,7 @@ func scalar(s string) string {
 	return quoted(s)
 }
 
-// quoted writes text in double quotes, as YAML has them.
+// quoted formats a double-quoted YAML string.
 func quoted(s string) string { return strconv.Quote(s) }
 
 // oneLine writes text for a comment.

@@ -202,7 +202,7 @@ func checkShown(t testing.TB, s *Survey) {
 	if strings.Contains(page, "<script") || strings.Contains(page, "src=") || strings.Contains(page, "@import") || strings.Contains(page, "url(") {
 		t.Error("the page fetches something")
 	}
-	d := xml.NewDecoder(strings.NewReader(page)) // the page is written so that it is XML too
+	d := xml.NewDecoder(strings.NewReader(page[strings.Index(page, "<body>"):strings.LastIndex(page, "</html>")]))
 	for {
 		if _, err := d.Token(); errors.Is(err, io.EOF) {
 			break

@@ -11,8 +11,7 @@ import (
 	"parley/internal/feature"
 )
 
-// features writes data.features and data.text. A column that is no feature is
-// there as a comment with the reason.
+// features writes data.features and data.text. Excluded columns appear as comments, with the reason.
 func (d *jobDraft) features() {
 	d.documents()
 	if d.hasFeature() {
@@ -71,7 +70,7 @@ func (d *jobDraft) minDF() int {
 	return 5
 }
 
-// feature returns the feature to make of a column, or "", and why.
+// feature returns the entry of data.features for a column, or "" to exclude it, and a comment.
 func (d *jobDraft) feature(c *Column) (made, note string) {
 	if why := checkColumnName(c.Name); why != "" {
 		return "", why
@@ -81,7 +80,7 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 		return "", c.decision.Why
 	case c.Type == Empty:
 		return "", "it is missing in every row"
-	case c.Distinct == 1 && c.Missing == 0: // else it says which rows have a value
+	case c.Distinct == 1 && c.Missing == 0: // with missing values it would be an indicator
 		return "", fmt.Sprintf("it is constant, %s", quoted(short(c.Top[0].Text, 24)))
 	case c.isID():
 		return "", "nearly every value is unique, like an id, so it does not generalize to other rows"
@@ -97,10 +96,10 @@ func (d *jobDraft) feature(c *Column) (made, note string) {
 	return fmt.Sprintf("{category: %s, min_count: %d}", scalar(c.Name), feature.AutoMinCount), note
 }
 
-// isID reports whether a column only tells the rows apart. Where several have none, it tells more.
+// isID reports whether a column only identifies rows. One with many missing values is informative too.
 func (c *Column) isID() bool { return c.Type == ID && c.Missing <= max(1, c.Values/1000) }
 
-// number makes a feature of numbers: of their logarithm, or of bins, where that predicts better.
+// number drafts a numeric feature, with a logarithm or bins where that predicts better.
 func (d *jobDraft) number(c *Column) (feature, note string) {
 	n := c.Numbers
 	if c.huge() {
@@ -110,13 +109,13 @@ func (d *jobDraft) number(c *Column) (feature, note string) {
 	if c.Missing > 0 {
 		note += fmt.Sprintf("; missing in %s of the rows: mean imputation, with a missing indicator", percent(c.Missing, c.Missing+c.Values))
 	}
-	if c.strays > 0 {
+	if c.mismatches > 0 {
 		note += "; " + c.describeNonNumeric() + ", which makes these rows bad"
 	}
 	if why := c.code; why != "" {
 		note += "; " + why
 	}
-	if far := c.sizes.Far(); far > 0 && slices.Contains(d.compressed, c) {
+	if far := c.magnitudes.Far(); far > 0 && slices.Contains(d.compressed, c) {
 		return fmt.Sprintf("{numeric: %s, bins: 10}", scalar(c.Name)), note + fmt.Sprintf("; %s far from the rest, and bins predict the label better", plural(far, "number"))
 	}
 	if slices.Contains(d.compressed, c) {
@@ -129,17 +128,13 @@ func (c *Column) huge() bool {
 	return c.Numbers != nil && max(-c.Numbers.Min, c.Numbers.Max) > math.MaxFloat32
 }
 
-// longTail reports whether a few numbers are so much larger than the others that
-// they would rule a sum.
+// longTail reports whether a non-negative column is heavily right-skewed.
 func (c *Column) longTail() bool {
 	n := c.Numbers
 	return n.Min >= 0 && n.Max >= 10 && c.Distinct > 10 && n.Max >= 8*n.Quartiles[2]
 }
 
-const day = 24 * 60 * 60
-
-// time makes features of the parts of a time that can tell something of other
-// times.
+// time drafts the features of a datetime column.
 func (d *jobDraft) time(c *Column) (made, note string) {
 	span := c.Numbers.Max - c.Numbers.Min
 	parts := coltype.TimeFeatures(int64(c.Numbers.Min), int64(c.Numbers.Max), c.Times.Clock)
@@ -147,7 +142,7 @@ func (d *jobDraft) time(c *Column) (made, note string) {
 	if len(parts) == 0 {
 		return "", note + ": too short a period for a weekday feature"
 	}
-	if span < 330*day {
+	if span < 330*cell.SecondsPerDay {
 		note += "; no month feature: it spans less than a year"
 	}
 	return fmt.Sprintf("{time: %s, parts: [%s]}", scalar(c.Name), strings.Join(parts, ", ")), note

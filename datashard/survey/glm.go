@@ -3,6 +3,9 @@ package survey
 import (
 	"slices"
 
+	"gonum.org/v1/gonum/floats"
+	"gonum.org/v1/gonum/stat"
+
 	"parley/internal/batch"
 	"parley/internal/glm"
 	"parley/internal/linalg"
@@ -25,12 +28,12 @@ const ridge = 0.01
 func fitModel(lossName string, x [][]float64, y, exposure []float64) *sampleModel {
 	loss := objective.Of(lossName).New(objective.Settings{PositiveLabel: 1})
 	rows := sparseRows(x, y)
-	mean, _ := meanVariance(y)
+	mean := stat.Mean(y, nil)
 	labels := objective.LabelStatistics{Mean: mean, Rate: mean, Shares: []float64{1 - mean, mean}}
 	if exposure != nil {
 		rows.Exposure = make([]float32, len(y))
 		linalg.Round(rows.Exposure, exposure)
-		meanExposure, _ := meanVariance(exposure)
+		meanExposure := stat.Mean(exposure, nil)
 		labels.Rate /= meanExposure
 	}
 	problem := glm.Problem{Loss: loss, Rows: rows, Offset: loss.NullMargin(labels), L2: slices.Repeat([]float64{ridge}, len(x)),
@@ -40,8 +43,8 @@ func fitModel(lossName string, x [][]float64, y, exposure []float64) *sampleMode
 	if !loss.Labels.AreClasses() {
 		variances := make([]float64, len(y))
 		loss.Derive(m.residuals, variances, m.Margins, rows.Labels, nil) // as the links are canonical
-		expected, _ := meanVariance(variances)
-		m.dispersion = dot(m.residuals, m.residuals) / expected / float64(max(len(y)-len(x), 1))
+		expected := stat.Mean(variances, nil)
+		m.dispersion = floats.Dot(m.residuals, m.residuals) / expected / float64(max(len(y)-len(x), 1))
 	}
 	return m
 }

@@ -1,49 +1,50 @@
 package survey
 
-import "math"
+import (
+	"math"
+
+	"parley/internal/stats"
+)
 
 // maxBins bounds the bars of a histogram.
 const maxBins = 20
 
-// Bin is a bar of a histogram: the rows with a number from From up to below To (of
-// the last one: up to and with To). Where a few numbers are far from all others,
-// the first or last bin holds them, and is wider.
+// Bin is a bar of a histogram. It counts the rows in [From, To); the last bin includes To. The first and the last bin
+// are wider if they collect outliers.
 type Bin struct {
 	From float64 `json:"from"`
 	To   float64 `json:"to"`
 	Rows int64   `json:"rows"`
 }
 
-// outer is how many rows of 200 at either end may be put into one bin.
-const outer = 1
+// tail is the share of the rows at either end that may be put into one bin.
+const tail = 0.005
 
-// histogram makes bins of numbers in ascending order.
-func histogram(values []numberCount, rows int64, kind Type) []Bin {
+// histogram bins values that are in ascending order.
+func histogram(values []stats.ValueCount, kind Type) []Bin {
 	if len(values) == 0 {
 		return nil
 	}
-	least, most := values[0].x, values[len(values)-1].x
+	least, most := values[0].Value, values[len(values)-1].Value
 	low, high, room := least, most, maxBins
 	if kind != Integer || most-least >= maxBins { // a few integers have a bin each
-		l, h := quantile(values, rows, outer, 200), quantile(values, rows, 200-outer, 200)
-		if h > l && most/4-least/4 > h-l { // in quarters, for they may be as large as there are
-			low, high, room = l, h, maxBins-2
+		q := quantiles(values, tail, 1-tail)
+		if q[1] > q[0] && most/4-least/4 > q[1]-q[0] { // dividing first avoids overflow
+			low, high, room = q[0], q[1], maxBins-2
 		}
 	}
-	bins := even(low, high, kind, room)
-	bins = within(bins, least, most, room < maxBins)
+	bins := within(even(low, high, kind, room), least, most, room < maxBins)
 	i := 0
 	for _, v := range values {
-		for i < len(bins)-1 && v.x >= bins[i].To {
+		for i < len(bins)-1 && v.Value >= bins[i].To {
 			i++
 		}
-		bins[i].Rows += v.rows
+		bins[i].Rows += v.Rows
 	}
 	return bins
 }
 
-// within makes the bins hold all numbers: in further ones, or, where nothing but
-// rounding leaves some out, in those there are.
+// within extends the bins to cover least to most: with further bins, or else by widening the outer ones.
 func within(bins []Bin, least, most float64, further bool) []Bin {
 	if !further {
 		first, last := &bins[0], &bins[len(bins)-1]
@@ -69,8 +70,7 @@ func even(least, most float64, kind Type, room int) []Bin {
 	return bins
 }
 
-// cut chooses bins from least to most: one a number for a few integers, up to room of a
-// round width otherwise.
+// cut chooses up to room bins from least to most: one for each of a few integers, or else of a round width.
 func cut(least, most float64, kind Type, room int) (begin, width float64, n int) {
 	switch {
 	case kind == Integer && most-least < float64(room):
@@ -81,7 +81,7 @@ func cut(least, most float64, kind Type, room int) (begin, width float64, n int)
 		return least, (most - least) / float64(room), room
 	}
 	width = (most/2 - least/2) / float64(room) * 2
-	for range 3 { // the first bin takes in what is below a round number, so there may be one too many
+	for range 3 { // rounding the start down may add a bin too many
 		width = roundUp(width)
 		begin = math.Floor(least/width) * width
 		if n = int(math.Floor((most-begin)/width)) + 1; n <= room {

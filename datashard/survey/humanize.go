@@ -28,7 +28,7 @@ func distinct(c *Column) string {
 	return thousands(c.Distinct)
 }
 
-// roundCount rounds an estimate to two digits: there is no more to it.
+// roundCount rounds an estimate to three significant digits.
 func roundCount(n int64) int64 {
 	step := int64(1)
 	for n/step >= 1000 {
@@ -37,7 +37,7 @@ func roundCount(n int64) int64 {
 	return (n + step/2) / step * step
 }
 
-// percent writes a share so that some is not 0 % and not all is not 100 %.
+// percent formats a share, without rounding it to 0% or 100%.
 func percent(part, of int64) string {
 	share := 100 * float64(part) / float64(max(1, of))
 	switch {
@@ -61,15 +61,13 @@ func number4(x float64) string {
 	switch {
 	case x == 0:
 		return "0"
-	case a >= 1e9 || a < 1e-4:
-		return strconv.FormatFloat(x, 'g', 4, 64)
-	case a >= 1000:
+	case a >= 1000 && a < 1e9:
 		return thousands(int64(math.Round(x)))
 	}
 	return strconv.FormatFloat(x, 'g', 4, 64)
 }
 
-// plainNumber writes a number to four digits, whole ones whole, as YAML takes it.
+// plainNumber formats a number for YAML: integers exactly, and others to four digits.
 func plainNumber(x float64) string {
 	if x == math.Trunc(x) && math.Abs(x) < 1e15 {
 		return strconv.FormatFloat(x, 'f', 0, 64)
@@ -92,7 +90,7 @@ func size(n int64) string {
 	return strconv.FormatFloat(x, 'f', 1, 64) + " " + unit
 }
 
-// short makes text one line of at most so many characters.
+// short replaces control characters by spaces, and truncates a text to most characters.
 func short(s string, most int) string {
 	s = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || r == utf8.RuneError {

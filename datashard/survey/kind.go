@@ -16,27 +16,26 @@ const (
 	Number   Type = "number"
 	Time     Type = "time"
 	Boolean  Type = "boolean"
-	Category Type = "category" // names that recur
-	Text     Type = "text"     // documents
-	ID       Type = "id"       // a name or number of its own in nearly every row
-	Empty    Type = "empty"    // no value at all
-	Unread   Type = "unread"   // lists, structs and other types that are not read
+	Category Type = "category"
+	Text     Type = "text"   // documents
+	ID       Type = "id"     // nearly all values are unique
+	Empty    Type = "empty"  // no value at all
+	Unread   Type = "unread" // lists, structs and other types that are not read
 )
 
-// fewRows is the number of values up to which nothing is taken for an id.
+// fewRows is the number of values that it takes to recognize an id.
 const fewRows = 20
 
-// kind decides what a column is, given how training would read it. That is the same
-// decision, made by feature.Look. all are the cells that are what the reading says.
+// kind refines the type that training infers. all counts the cells that match that type.
 func (c *columnAccumulator) kind(all *cellStats, distinct int64, names coltype.CategoryStats) Type {
 	unique := distinct >= all.rows && all.rows >= fewRows // distinct counts stray cells too, such as a unit
-	whole := all.integers == all.rows || c.reading == cell.AsNumber && c.looked.Fractions == 0
+	whole := all.integers == all.rows || c.reading == cell.AsNumber && c.profile.Fractions == 0
 	switch {
 	case all.rows == 0:
 		return Empty
 	case c.reading.IsTime(), all.times == all.rows && all.numbers == all.rows && namesTime(c.name):
 		return Time
-	case c.reading.IsNumber() && whole && unique && (c.counts(all.rows) || names.IDName):
+	case c.reading.IsNumber() && whole && unique && (c.numbersRows(all.rows) || names.IDName):
 		return ID
 	case c.reading.IsNumber() && all.integers == all.rows:
 		return Integer
@@ -52,14 +51,13 @@ func (c *columnAccumulator) kind(all *cellStats, distinct int64, names coltype.C
 	return Category
 }
 
-// counts reports whether the numbers of a column count its rows, from 0 or 1 on. Sorted
-// numbers alone do not: people may be sorted by their height.
-func (c *columnAccumulator) counts(rows int64) bool {
+// numbersRows reports whether a column numbers its rows, from 0 or 1. Ascending values alone do not show that, since the
+// rows may be sorted by the column.
+func (c *columnAccumulator) numbersRows(rows int64) bool {
 	return c.rising && (c.first == 0 || c.first == 1) && c.last-c.first == float64(rows-1)
 }
 
-// namesTime reports whether a column of 10 or 13 digits is likely to be one of
-// seconds since 1970.
+// namesTime reports whether a column's name suggests that its numbers are Unix times.
 func namesTime(name string) bool {
 	name = strings.ToLower(name)
 	for _, part := range []string{"time", "date", "stamp", "epoch"} {

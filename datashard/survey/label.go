@@ -11,8 +11,8 @@ import (
 	"parley/internal/param"
 )
 
-// What labels are often called, the surest first. Features have the names of amounts as often as
-// labels do. Traits are what rows are described by, and seldom a label.
+// Common names of labels, the most reliable first. Amounts are features as often as labels, and traits hardly ever
+// labels.
 var (
 	outcomeNames = strings.Fields(`label target y outcome survived clicked click churned churn defaulted fraud attrition exited
 		converted conversion response class claimnb claimcount numclaims claims diagnosis species spam sentiment`)
@@ -21,7 +21,7 @@ var (
 	traitWords  = strings.Fields("name title sex gender age year city country state region origin zip has")
 )
 
-// maxClasses is the number of names up to which a column of names may be a label.
+// maxClasses is the most categories that a label may have.
 const maxClasses = 1000
 
 // guessLabel chooses the column that is most likely to be the label.
@@ -92,7 +92,7 @@ func (s *Survey) isFolderKey(c *Column) bool {
 	return slices.ContainsFunc(s.Columns[len(s.Columns)-s.folders:], func(k Column) bool { return k.Name == c.Name })
 }
 
-// isTrait reports whether a column rather describes or names the rows than is to be predicted.
+// isTrait reports whether a column more likely describes or identifies the rows than is their label.
 func (c *Column) isTrait() bool {
 	rareClasses := c.Type == Category && c.Distinct > fewClasses && 5*c.Distinct > c.Values
 	return rareClasses || c.hasWord(traitWords) || coltype.IsIDName(c.Name, feature.Rules)
@@ -122,7 +122,7 @@ func (s *Survey) SetLabel(name string) error {
 
 const givenLabel = "set by --label"
 
-// labelled reports whether rows that are features have labels at all.
+// labelled reports whether sparse rows have labels.
 func (s *Survey) labelled() bool {
 	if (s.Format == "uci-bow" || s.Format == "idx") && s.source.Labels == "" {
 		return false
@@ -130,7 +130,7 @@ func (s *Survey) labelled() bool {
 	return s.Sparse.Labels.Values > 0
 }
 
-// plainName is a name without what people decorate it with.
+// plainName lowers the case of a name, and strips punctuation and the prefix of labels such as is_fraud.
 func plainName(name string) string {
 	name = strings.Map(func(r rune) rune {
 		if unicode.IsLetter(r) || unicode.IsDigit(r) {

@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"gonum.org/v1/gonum/stat"
+
 	"parley/internal/linalg"
 )
 
@@ -14,12 +16,12 @@ const (
 	compressEvidence = 4
 	// linearEvidence is by how many standard errors a linear model of counts must beat a Poisson model.
 	linearEvidence = 3
-	// testedClasses is how many classes of a label are each set against all others.
+	// testedClasses is the number of classes that get a one-versus-rest model.
 	testedClasses = 3
 )
 
-// design returns the features of the sampled rows with a label: a constant, each of compressed in its
-// compressed form (with both, the column itself after it), the other numbers, and frequent categories.
+// design returns the design matrix of some sampled rows, by column: a constant, the compressed form of each of
+// compressed (followed by its plain form if both is set), the other numeric inputs, and the frequent categories.
 func (d *jobDraft) design(rows []int, compressed []*Column, both bool) [][]float64 {
 	x := [][]float64{slices.Repeat([]float64{1}, len(rows))}
 	for _, c := range compressed {
@@ -50,13 +52,12 @@ func (d *jobDraft) design(rows []int, compressed []*Column, both bool) [][]float
 // compressible reports whether a few large numbers may dominate the column. A handful of outliers
 // do not: training sets them aside.
 func (c *Column) compressible() bool {
-	return c.isNumeric() && !c.huge() && (c.sizes.ManyFar() || c.sizes.Far() == 0 && c.longTail())
+	return c.isNumeric() && !c.huge() && (c.magnitudes.ManyFar() || c.magnitudes.Far() == 0 && c.longTail())
 }
 
-// compress returns the logarithms of numbers, or where some are far from all others their ranks,
-// which stand for bins.
+// compress returns the logarithms of numbers, or, if there are many outliers, their ranks as a proxy for bins.
 func (c *Column) compress(xs []float64) []float64 {
-	if !c.sizes.ManyFar() {
+	if !c.magnitudes.ManyFar() {
 		return logs(xs)
 	}
 	sorted, ranks := slices.Sorted(slices.Values(xs)), slices.Clone(xs)
@@ -153,7 +154,7 @@ func (d *jobDraft) linearFitsBetter() bool {
 		a, b := poisson.residuals[i], linear.residuals[i]
 		gains[i] = float64(a*a) - float64(b*b)
 	}
-	mean, variance := meanVariance(gains)
+	mean, variance := stat.PopMeanVariance(gains, nil)
 	errors := linear.dispersion
 	return mean > errors || mean > 0.01*errors && mean > linearEvidence*math.Sqrt(variance/float64(len(rows)))
 }

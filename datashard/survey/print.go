@@ -38,7 +38,7 @@ func (s *Survey) Print(w io.Writer) error {
 	return err
 }
 
-// headline tells how much data there is.
+// headline summarizes the format and the size of the data.
 func (s *Survey) headline() string {
 	text := fmt.Sprintf("%s, %s, ", s.Format, plural(s.Rows, "row"))
 	if s.Sparse == nil {
@@ -79,12 +79,11 @@ func (s *Survey) reasons() string {
 	return strings.Join(parts, ", ")
 }
 
-// The table of columns: name, type, missing, distinct, then either three numbers
-// and a histogram or what there is to say of names.
+// The widths of a column's summary in the table: three numbers and a histogram, or a text.
 const (
-	numberWidth = 10
-	chartWidth  = 12
-	sayWidth    = 3*(numberWidth+2) + chartWidth
+	numberWidth  = 10
+	chartWidth   = 12
+	summaryWidth = 3*(numberWidth+2) + chartWidth
 )
 
 func (s *Survey) printColumns(b *strings.Builder) {
@@ -94,7 +93,8 @@ func (s *Survey) printColumns(b *strings.Builder) {
 		kinds = max(kinds, len(s.Columns[i].Type))
 	}
 	row := func(cells ...string) {
-		display.Fprintln(b, strings.TrimRight(fmt.Sprintf("%s  %s  %s  %s  %s", left(cells[0], name), left(cells[1], kinds), right(cells[2], 7), right(cells[3], 11), cells[4]), " "))
+		line := fmt.Sprintf("%-*s  %-*s  %7s  %11s  %s", name, cells[0], kinds, cells[1], cells[2], cells[3], cells[4])
+		display.Fprintln(b, strings.TrimRight(line, " "))
 	}
 	b.WriteByte('\n')
 	row("column", "type", "missing", "distinct", numbersOf("min", "mean", "max")+"histogram")
@@ -114,8 +114,7 @@ func (s *Survey) printColumns(b *strings.Builder) {
 	}
 }
 
-// printDecisions tells what columns that are not plain were taken for, but for those of which
-// the table says all.
+// printDecisions prints the decisions of type inference that the table does not show.
 func (s *Survey) printDecisions(b *strings.Builder) {
 	for i := range s.Decisions {
 		d := &s.Decisions[i]
@@ -134,20 +133,16 @@ func (s *Survey) printDecisions(b *strings.Builder) {
 	}
 }
 
-// describeNonNumeric tells of the values that are no numbers, in a column where most are.
+// describeNonNumeric describes the non-numeric values of a mostly numeric column.
 func (c *Column) describeNonNumeric() string {
 	return fmt.Sprintf("%s of %s cells are not numeric, such as %s", thousands(c.NotNumbers), thousands(c.Values), quoted(short(c.NotNumber, 24)))
 }
 
-func numbersOf(cells ...string) string {
-	text := ""
-	for _, cell := range cells {
-		text += right(cell, numberWidth) + "  "
-	}
-	return text
+func numbersOf(least, mean, most string) string {
+	return fmt.Sprintf("%*s  %*s  %*s  ", numberWidth, least, numberWidth, mean, numberWidth, most)
 }
 
-// summary tells what is in a column, in sayWidth characters.
+// summary describes the values of a column in at most summaryWidth characters.
 func (c *Column) summary() string {
 	n := c.Numbers
 	switch {
@@ -160,9 +155,9 @@ func (c *Column) summary() string {
 	case c.Type == Integer || c.Type == Number:
 		return numbersOf(number4(n.Min), number4(n.Mean), number4(n.Max)) + c.bars()
 	case c.Type == ID:
-		return short("such as "+c.examples(), sayWidth)
+		return short("such as "+c.examples(), summaryWidth)
 	case c.Type == Text:
-		return short(fmt.Sprintf("%s words, %s bytes on average, up to %s", number4(c.Texts.Words), number4(c.Texts.Bytes), size(c.Texts.Most)), sayWidth)
+		return short(fmt.Sprintf("%s words, %s bytes on average, up to %s", number4(c.Texts.Words), number4(c.Texts.Bytes), size(c.Texts.Most)), summaryWidth)
 	}
 	text := ""
 	for _, v := range c.Top {
@@ -170,7 +165,7 @@ func (c *Column) summary() string {
 		if text != "" {
 			next = text + ", " + next
 		}
-		if utf8.RuneCountInString(next) > sayWidth {
+		if utf8.RuneCountInString(next) > summaryWidth {
 			break
 		}
 		text = next
@@ -188,21 +183,15 @@ func (c *Column) examples() string {
 
 var blocks = []rune(" ▁▂▃▄▅▆▇█")
 
-// bars draws the histogram in a line of at most chartWidth characters. A bar that
-// is not empty shows.
+// bars draws the histogram as a sparkline of at most chartWidth characters. Only empty bins are blank.
 func (c *Column) bars() string {
-	rows := make([]int64, len(c.Histogram))
-	for i, bin := range c.Histogram {
-		rows[i] = bin.Rows
+	if len(c.Histogram) == 0 {
+		return ""
 	}
-	if len(rows) > chartWidth {
-		for i := range (len(rows) + 1) / 2 {
-			rows[i] = rows[2*i]
-			if 2*i+1 < len(rows) {
-				rows[i] += rows[2*i+1]
-			}
-		}
-		rows = rows[:(len(rows)+1)/2]
+	perBar := (len(c.Histogram) + chartWidth - 1) / chartWidth
+	rows := make([]int64, (len(c.Histogram)+perBar-1)/perBar)
+	for i, bin := range c.Histogram {
+		rows[i/perBar] += bin.Rows
 	}
 	text, most := "", max(1, slices.Max(rows))
 	for _, n := range rows {
@@ -218,20 +207,12 @@ func (s *SparseStats) print(b *strings.Builder) {
 	}
 	display.Fprintf(b, "\ncolumns    %s, of which %s are used\n", columns, thousands(s.Used))
 	display.Fprintf(b, "nonzeros   %s, density %s; values %s to %s\n", thousands(s.Nonzeros), density(s.Density), number4(s.Least), number4(s.Most))
-	display.Fprintf(b, "per row    %s to %s, %s on average   %s\n", thousands(s.MinRow), thousands(s.MaxRow), number4(s.MeanRow), s.PerRow.barsOrEmpty())
-}
-
-// barsOrEmpty is bars of a column that may have no values.
-func (c *Column) barsOrEmpty() string {
-	if len(c.Histogram) == 0 {
-		return ""
-	}
-	return c.bars()
+	display.Fprintf(b, "per row    %s to %s, %s on average   %s\n", thousands(s.MinRow), thousands(s.MaxRow), number4(s.MeanRow), s.PerRow.bars())
 }
 
 func density(share float64) string { return number4(100*share) + "%" }
 
-// balanceLines is how many labels are told one by one.
+// balanceLines is the number of classes that are listed.
 const balanceLines = 5
 
 func (s *Survey) printLabel(b *strings.Builder) {
@@ -256,22 +237,15 @@ func (s *Survey) printLabel(b *strings.Builder) {
 		display.Fprintf(b, "           lower quartile %s, median %s, upper quartile %s\n", number4(n.Quartiles[0]), number4(n.Quartiles[1]), number4(n.Quartiles[2]))
 		return
 	}
-	told := int64(0)
-	for _, v := range c.Top[:min(balanceLines, len(c.Top))] {
-		told += v.Rows
-		bar := strings.Repeat("█", int(1+(40*v.Rows-1)/c.Top[0].Rows))
-		display.Fprintf(b, "           %s %s %s %s\n", left(short(v.Text, 20), 20), right(thousands(v.Rows), 13), right(percent(v.Rows, c.Values), 6), bar[:len("█")*min(40, utf8.RuneCountInString(bar))])
+	line := func(name string, rows int64, bar string) {
+		display.Fprintln(b, fmt.Sprintf("           %-20s %13s %6s%s", name, thousands(rows), percent(rows, c.Values), bar))
 	}
-	if more := c.Distinct - int64(min(balanceLines, len(c.Top))); more > 0 {
-		display.Fprintf(b, "           %s %s %s\n", left(fmt.Sprintf("and %s more", thousands(more)), 20), right(thousands(c.Values-told), 13), right(percent(c.Values-told, c.Values), 6))
+	listed, rest := c.Top[:min(balanceLines, len(c.Top))], c.Values
+	for _, v := range listed {
+		rest -= v.Rows
+		line(short(v.Text, 20), v.Rows, " "+strings.Repeat("█", int(1+(40*v.Rows-1)/c.Top[0].Rows)))
 	}
-}
-
-// left and right fill text up to a width.
-func left(s string, width int) string {
-	return s + strings.Repeat(" ", max(0, width-utf8.RuneCountInString(s)))
-}
-
-func right(s string, width int) string {
-	return strings.Repeat(" ", max(0, width-utf8.RuneCountInString(s))) + s
+	if more := c.Distinct - int64(len(listed)); more > 0 {
+		line("and "+thousands(more)+" more", rest, "")
+	}
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"parley/internal/datastats"
 )
 
 // The names of columns with a role, as plainName has them, and words in such names.
@@ -46,13 +48,13 @@ func (c *Column) namedWeight() bool {
 	return c.isNumeric() && slices.Contains(weightNames, plainName(c.Name))
 }
 
-// isFactor reports whether all rows have a number that training takes as a weight.
+// isFactor reports whether all rows have a number that is valid as a weight.
 func (c *Column) isFactor() bool {
-	return c.Missing == 0 && c.strays == 0 && c.Numbers.Min >= 0 && c.Numbers.Max > 0 && !c.huge() && checkColumnName(c.Name) == ""
+	return c.Missing == 0 && c.mismatches == 0 && c.Numbers.Min >= 0 && c.Numbers.Max > 0 && !c.huge() && checkColumnName(c.Name) == ""
 }
 
-// isCount reports whether a label counts something: it has integers from 0 on, and is named
-// as counts are, or has an exposure, or is skewed and scatters as counts do.
+// isCount reports whether a label is a count: a non-negative integer that is named like one, has an exposure, or is
+// skewed and dispersed like one.
 func (c *Column) isCount(exposed bool) bool {
 	n := c.Numbers
 	switch {
@@ -118,4 +120,26 @@ func (d *jobDraft) choose() {
 		d.goal.why = "the label may be a count, but this fits a sample of the rows better than poisson"
 		d.compressed = d.chooseCompressed()
 	}
+}
+
+// frequencyWords are in the names that people give to COUNT(*).
+var frequencyWords = strings.Fields(`n nb num number count counts cnt freq frequency rows records obs observations total size
+	w weight weights cases events users customers people impressions sessions visits`)
+
+// countsRows reports whether a column counts the rows of a GROUP BY over a label and all other columns.
+func (s *Survey) countsRows(c, label *Column) bool {
+	if !c.isNumeric() || !c.isFactor() || !c.hasWord(frequencyWords) || len(s.Columns) < 3 {
+		return false
+	}
+	g := datastats.NewGrouping()
+	for row, weight := range c.sample.cells {
+		cells := datastats.GroupedRow{Label: []byte(label.sample.cells[row]), Weight: []byte(weight)}
+		for i := range s.Columns {
+			if other := &s.Columns[i]; other != c && other != label && !other.isID() && other.Name != "" {
+				cells.Features = append(append(cells.Features, other.sample.cells[row]...), 0)
+			}
+		}
+		g.Add(cells)
+	}
+	return g.Aggregated() && g.Unique()
 }

@@ -2,6 +2,9 @@ package survey
 
 import (
 	"math"
+	"slices"
+
+	"gonum.org/v1/gonum/stat"
 
 	"parley/internal/cell"
 	"parley/internal/table"
@@ -33,10 +36,12 @@ func (s *reservoirSampler) add(b *table.Batch, skip []bool) {
 			continue
 		}
 		at := s.seen
-		if s.seen++; at >= s.size {
-			if at = scramble(at) % s.seen; at >= s.size {
-				continue
-			}
+		s.seen++
+		if at >= s.size {
+			at = scramble(at) % s.seen
+		}
+		if at >= s.size {
+			continue
 		}
 		for i := range s.cells {
 			if s.seen <= s.size {
@@ -76,41 +81,19 @@ func newSample(cells []string, r cell.Reading) sampledColumn {
 	return s
 }
 
-// has reports whether a row has a value.
-func (s *sampledColumn) has(row int) bool {
-	if s.numbers != nil {
-		return !math.IsNaN(s.numbers[row])
-	}
-	return s.cells[row] != ""
-}
-
 // present returns the rows that have a value.
 func (s *sampledColumn) present() (rows []int) {
-	for row := range s.cells {
-		if s.has(row) {
+	for row, text := range s.cells {
+		if text != "" && (s.numbers == nil || !math.IsNaN(s.numbers[row])) {
 			rows = append(rows, row)
 		}
 	}
 	return rows
 }
 
-// meanVariance returns the mean and the variance of the numbers that are not NaN.
-func meanVariance(xs []float64) (mean, variance float64) {
-	n := 0.0
-	for _, x := range xs {
-		if !math.IsNaN(x) {
-			n++
-			d := x - mean
-			mean += d / n
-			variance += float64(d * (x - mean))
-		}
-	}
-	return mean, variance / max(n, 1)
-}
-
 // standardized returns numbers with mean 0 and variance 1. NaN becomes 0, as in training.
 func standardized(xs []float64) []float64 {
-	mean, variance := meanVariance(xs)
+	mean, variance := stat.PopMeanVariance(slices.DeleteFunc(slices.Clone(xs), math.IsNaN), nil)
 	out := make([]float64, len(xs))
 	for i, x := range xs {
 		if !math.IsNaN(x) && variance > 0 {

@@ -21,7 +21,7 @@ type SparseStats struct {
 	MinRow  int64   `json:"min_row"`
 	MeanRow float64 `json:"mean_row"`
 	MaxRow  int64   `json:"max_row"`
-	// Least and Most are the values, 0 if there are none.
+	// Least and Most are the range of the values, or 0 if there are none.
 	Least float64 `json:"least"`
 	Most  float64 `json:"most"`
 	// Labels are the labels, PerRow the nonzeros of a row.
@@ -101,8 +101,8 @@ func (s *sparseAccumulator) add(rows *batch.CSR, m *plan.Manifest) {
 	}
 }
 
-// appendLabel writes the name of a class, or the number: whole ones without an
-// exponent, so that they count as such.
+// appendLabel appends the name of a class, or the number. Integers get no exponent, so that they are profiled as
+// integers.
 func appendLabel(dst []byte, x float32, classes []string) []byte {
 	if len(classes) > 0 {
 		return append(dst, classes[int(x)]...)
@@ -113,7 +113,7 @@ func appendLabel(dst []byte, x float32, classes []string) []byte {
 	return strconv.AppendFloat(dst, float64(x), 'g', -1, 32)
 }
 
-// note counts a column that is new.
+// note records that a column occurs.
 func (s *sparseAccumulator) note(column uint32) {
 	word, bit := int(column/64), uint64(1)<<(column%64)
 	if word >= len(s.seen) {

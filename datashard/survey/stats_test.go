@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"parley/internal/stats"
 )
 
 // TestEstimates fills the room of a column, so that the rest is estimated.
@@ -68,7 +70,7 @@ func TestHistogramHoldsAllRows(t *testing.T) {
 		if kind == Integer {
 			scale = float64(1 + r.IntN(10))
 		}
-		var values []numberCount
+		var values []stats.ValueCount
 		rows := int64(0)
 		for range 1 + r.IntN(60) {
 			x := r.NormFloat64() * scale
@@ -78,21 +80,21 @@ func TestHistogramHoldsAllRows(t *testing.T) {
 			if kind == Integer {
 				x = math.Round(x)
 			}
-			values = append(values, numberCount{x, 1 + int64(r.IntN(500))})
-			rows += values[len(values)-1].rows
+			values = append(values, stats.ValueCount{Value: x, Rows: 1 + int64(r.IntN(500))})
+			rows += values[len(values)-1].Rows
 		}
-		slices.SortFunc(values, func(a, b numberCount) int { return int(math.Copysign(1, a.x-b.x)) })
-		checkHistogram(t, values, rows, histogram(values, rows, kind))
+		slices.SortFunc(values, func(a, b stats.ValueCount) int { return int(math.Copysign(1, a.Value-b.Value)) })
+		checkHistogram(t, values, rows, histogram(values, kind))
 	}
 	for _, ends := range [][2]float64{{-math.MaxFloat64, math.MaxFloat64}, {0, 5e-324}, {1e300, 1e300}, {1, math.Nextafter(1, 2)}, {-1e-300, 1e300}, {1e15, 1e15 + 1}} {
-		values := []numberCount{{ends[0], 1}, {ends[1], 1}}
+		values := []stats.ValueCount{{Value: ends[0], Rows: 1}, {Value: ends[1], Rows: 1}}
 		for _, kind := range []Type{Number, Integer} {
-			checkHistogram(t, values, 2, histogram(values, 2, kind))
+			checkHistogram(t, values, 2, histogram(values, kind))
 		}
 	}
 }
 
-func checkHistogram(t *testing.T, values []numberCount, rows int64, bins []Bin) {
+func checkHistogram(t *testing.T, values []stats.ValueCount, rows int64, bins []Bin) {
 	t.Helper()
 	sum := int64(0)
 	for i, b := range bins {
@@ -101,14 +103,14 @@ func checkHistogram(t *testing.T, values []numberCount, rows int64, bins []Bin) 
 			t.Fatalf("bins %v", bins)
 		}
 	}
-	if len(bins) > maxBins || sum != rows || bins[0].From > values[0].x {
+	if len(bins) > maxBins || sum != rows || bins[0].From > values[0].Value {
 		t.Fatalf("%d bins of %d rows, not %d: %v of %v", len(bins), sum, rows, bins, values)
 	}
 }
 
 func TestFarNumbersShareABin(t *testing.T) {
-	values := []numberCount{{-5000, 1}, {0, 500}, {1, 500}, {9, 500}, {9000, 1}}
-	bins := histogram(values, 1502, Integer)
+	values := []stats.ValueCount{{Value: -5000, Rows: 1}, {Value: 0, Rows: 500}, {Value: 1, Rows: 500}, {Value: 9, Rows: 500}, {Value: 9000, Rows: 1}}
+	bins := histogram(values, Integer)
 	first, last := bins[0], bins[len(bins)-1]
 	if first != (Bin{-5000, 0, 1}) || last != (Bin{10, 9000, 1}) || len(bins) != 12 {
 		t.Errorf("bins %v", bins)

@@ -31,8 +31,7 @@ import (
 // Survey is the profile of a dataset.
 type Survey struct {
 	Path string `json:"path"`
-	// Catalog is the address of the catalog that has told where the data is. Path is the name that
-	// the catalog has for it then.
+	// Catalog is the address of the catalog that located the data, if any. Path is then the table's name in it.
 	Catalog string `json:"catalog,omitempty"`
 	Format  string `json:"format"`
 	Files   int    `json:"files"`
@@ -47,11 +46,11 @@ type Survey struct {
 	Columns []Column           `json:"columns"` // of formats with columns
 	Sparse  *SparseStats       `json:"sparse,omitempty"`
 	Label   *Label             `json:"label,omitempty"` // nil: nothing can be one
-	// Decisions tell how columns are read that are not plain, as in report.json of a job.
+	// Decisions explain the column types that are not obvious, as in a job's report.json.
 	Decisions []coltype.Decision `json:"decisions"`
 
 	source  datashard.Source
-	folders int // of Columns, how many are keys of directories: the last ones
+	folders int // the number of trailing Columns that are partition keys
 }
 
 // BadRowCount is the number of bad rows with one error code.
@@ -78,7 +77,7 @@ type Label struct {
 	Leaks []string `json:"leaks,omitempty"`
 }
 
-// shownPlaces is how many bad rows are told one by one.
+// shownPlaces is the number of bad rows that are listed.
 const shownPlaces = 5
 
 // Profile surveys a dataset. source.Spec, Fitted and Unlabeled are not looked at. Bad
@@ -171,7 +170,7 @@ func (s *Survey) profileColumns(ctx context.Context, d *datashard.Loader) error 
 	want, columns, room := make([]int, len(names)), make([]*columnAccumulator, len(names)), newBudget()
 	for i, name := range names {
 		want[i], columns[i] = i, newColumnAccumulator(name, room)
-		columns[i].kindOf, columns[i].looked.Commas = cell.Reading(kinds[name]), d.Schema().Commas()
+		columns[i].schemaType, columns[i].profile.Commas = cell.Reading(kinds[name]), d.Schema().Commas()
 	}
 	bad := badRows{reasons: map[string]int64{}}
 	var skip []bool

@@ -2,17 +2,16 @@ package survey
 
 import (
 	"encoding/binary"
-	"math"
 	"math/bits"
 	"slices"
+
+	"parley/internal/stats"
 )
 
-// maxDistinct is the number of distinct values of a column up to which they are
-// counted one by one.
+// maxDistinct is the number of distinct values per column that are counted exactly.
 const maxDistinct = 100_000
 
-// maxBytes bounds what the values of all columns take together: beyond it, no
-// column takes up further ones.
+// maxBytes bounds the memory of all columns' value counts together.
 const maxBytes = 128 << 20
 
 // shownBytes is how much is kept of the text of a value.
@@ -27,29 +26,26 @@ func newBudget() *memoryBudget { return &memoryBudget{maxBytes} }
 type valueEntry struct {
 	hash  uint64
 	rows  int64
-	about cellInfo
+	info  cellInfo
 	start int // of its text
 	size  int // of its text, up to shownBytes
 }
 
-// valueCounter counts the values of a column: an open-addressing table of the hashes of
-// 64 bits of cells. Two of 100,000 values share a hash with a probability below
-// 1e-9. When it is full it still counts the values that it has, and says of others
-// that it does not know them; a HyperLogLog sketch estimates how many there are
-// (Flajolet, Fusy, Gandouet, Meunier 2007).
+// valueCounter counts the values of a column in an open-addressing table of their 64-bit hashes. Among 100,000 values,
+// the probability of a collision is below 1e-9. Once it is full, it counts only the values that it has, and estimates
+// the number of distinct ones.
 type valueCounter struct {
 	room    *memoryBudget
 	slots   []uint64 // upper bits of a hash, then 1 + position in entries; 0 is empty; a power of two
 	entries []valueEntry
 	text    []byte
-	full    bool
-	sketch  []uint8 // by the upper bits of a hash; once full
+	sketch  *stats.HyperLogLog // nil until the table is full
 }
 
 // positionMask is the part of a slot with the position: more than maxDistinct.
 const positionMask = 1<<20 - 1
 
-const entryBytes = 112 // with its slots and what growing leaves behind
+const entryBytes = 112 // including its slots, and the garbage from growing
 
 // count counts a cell that is known, and returns false for others.
 func (t *valueCounter) count(hash uint64) bool {
@@ -69,20 +65,23 @@ func (t *valueCounter) find(hash uint64) (slot uint64, found bool) {
 		switch n := t.slots[i]; {
 		case n == 0:
 			return i, false
-		case n&^positionMask == hash&^positionMask && t.entries[n&positionMask-1].hash == hash: // mostly the entry is not looked at in vain
+		case n&^positionMask == hash&^positionMask && t.entries[n&positionMask-1].hash == hash: // the upper bits avoid most reads of entries
 			return i, true
 		}
 	}
 }
 
-// insert takes up a cell that is not known, and returns false if there is no room.
+// insert adds a new value, and returns false if there is no room.
 func (t *valueCounter) insert(hash uint64, cell []byte, a cellInfo) bool {
 	size := min(len(cell), shownBytes)
-	if !t.full && (len(t.entries) == maxDistinct || t.room.left < int64(entryBytes+size)) {
-		t.fill()
+	if t.sketch == nil && (len(t.entries) == maxDistinct || t.room.left < int64(entryBytes+size)) {
+		t.sketch = new(stats.HyperLogLog)
+		for _, e := range t.entries {
+			t.sketch.Add(e.hash)
+		}
 	}
-	if t.full {
-		t.addToSketch(hash)
+	if t.sketch != nil {
+		t.sketch.Add(hash)
 		return false
 	}
 	t.room.left -= int64(entryBytes + size)
@@ -90,10 +89,10 @@ func (t *valueCounter) insert(hash uint64, cell []byte, a cellInfo) bool {
 		t.grow()
 	}
 	i, _ := t.find(hash)
-	if len(t.entries) == cap(t.entries) { // by half: what is left behind is garbage soon
+	if len(t.entries) == cap(t.entries) { // append grows in smaller steps, which leaves more garbage
 		t.entries = slices.Grow(t.entries, 16+len(t.entries)/2)
 	}
-	t.entries = append(t.entries, valueEntry{hash: hash, rows: 1, about: a, start: len(t.text), size: size})
+	t.entries = append(t.entries, valueEntry{hash: hash, rows: 1, info: a, start: len(t.text), size: size})
 	t.slots[i] = hash&^positionMask | uint64(len(t.entries))
 	t.text = append(t.text, cell[:size]...)
 	return true
@@ -107,44 +106,15 @@ func (t *valueCounter) grow() {
 	}
 }
 
-const sketchBits = 14
-
-func (t *valueCounter) fill() {
-	t.full, t.sketch = true, make([]uint8, 1<<sketchBits)
-	for _, e := range t.entries {
-		t.addToSketch(e.hash)
-	}
-}
-
-func (t *valueCounter) addToSketch(hash uint64) {
-	rank := uint8(1 + bits.LeadingZeros64(hash<<sketchBits|1<<(sketchBits-1)))
-	if r := &t.sketch[hash>>(64-sketchBits)]; *r < rank {
-		*r = rank
-	}
-}
-
-// distinct returns how many distinct values there are, and whether that is an
-// estimate, off by about 1 %.
+// distinct returns the number of distinct values, and whether that is an estimate.
 func (t *valueCounter) distinct() (n int64, about bool) {
-	if !t.full {
+	if t.sketch == nil {
 		return int64(len(t.entries)), false
 	}
-	const m = 1 << sketchBits
-	sum, zero := 0.0, 0
-	for _, r := range t.sketch {
-		sum += math.Ldexp(1, -int(r))
-		if r == 0 {
-			zero++
-		}
-	}
-	estimate := 0.7213 / (1 + 1.079/m) * m * m / sum
-	if estimate < 2.5*m && zero > 0 {
-		estimate = m * math.Log(m/float64(zero))
-	}
-	return max(int64(len(t.entries)), int64(math.Round(estimate))), true
+	return max(int64(len(t.entries)), t.sketch.Estimate()), true
 }
 
-func (t *valueCounter) textOf(e *valueEntry) string { return string(t.text[e.start : e.start+e.size]) }
+func (t *valueCounter) textOf(e *valueEntry) []byte { return t.text[e.start : e.start+e.size] }
 
 // hashOf hashes a cell, eight bytes at a time, by folded multiplication (Wang's
 // wyhash has the idea).
@@ -164,4 +134,17 @@ func hashOf(cell []byte) uint64 {
 func fold(x, y uint64) uint64 {
 	high, low := bits.Mul64(x, y)
 	return high ^ low
+}
+
+// topValues is the length of Column.Top.
+const topValues = 10
+
+func (t *valueCounter) top() []ValueCount {
+	count := func(i int) int64 { return t.entries[i].rows }
+	text := func(i int) []byte { return t.textOf(&t.entries[i]) }
+	top := []ValueCount{}
+	for _, i := range stats.MostFrequent(len(t.entries), topValues, count, text) {
+		top = append(top, ValueCount{Text: string(text(i)), Rows: count(i), size: int64(t.entries[i].info.bytes)})
+	}
+	return top
 }

@@ -1,7 +1,7 @@
 // Package chart builds self-contained HTML pages of charts and tables. They need no script and no network, follow the
 // reader's light or dark theme, and fit narrow screens.
 //
-// Each component ([XY], [Bars], [Lanes], [Table], [Matrix], [Sheet], [Tiles]) renders itself as [HTML], and [Page] wraps them. All
+// Each component ([XY], [Bars], [Histogram], [Lanes], [Table], [Matrix], [Sheet], [Tiles]) renders itself as [HTML], and [Page] wraps them. All
 // strings are escaped, so names and labels from data stay text. All functions are pure.
 package chart
 
@@ -88,6 +88,9 @@ func Card(title string, parts ...HTML) HTML {
 // Grid places cards side by side, as many as fit.
 func Grid(cards ...HTML) HTML { return wrap(cards, "<div class=\"grid\">\n%s</div>\n") }
 
+// Gallery is Grid with cards that keep their width if they do not fill a row.
+func Gallery(cards ...HTML) HTML { return wrap(cards, "<div class=\"grid gallery\">\n%s</div>\n") }
+
 func wrap(parts []HTML, format string, values ...any) HTML {
 	body := join(parts)
 	if body == "" {
@@ -119,12 +122,23 @@ func Note(tone Tone, text string) HTML {
 type Tile struct{ Name, Value string }
 
 // Tiles shows figures in large type.
-func Tiles(tiles []Tile) HTML {
+func Tiles(tiles []Tile) HTML { return definitions("tiles", tiles) }
+
+// Facts is a compact list of named figures, for use within a Card.
+type Facts []Tile
+
+// Add appends a figure.
+func (f *Facts) Add(name, value string) { *f = append(*f, Tile{name, value}) }
+
+// HTML draws the list, or returns nothing if it is empty.
+func (f Facts) HTML() HTML { return definitions("facts", f) }
+
+func definitions(class string, tiles []Tile) HTML {
 	var parts []HTML
 	for _, t := range tiles {
 		parts = append(parts, sprintf("<div><dt>%s</dt><dd>%s</dd></div>\n", t.Name, t.Value))
 	}
-	return wrap(parts, "<dl class=\"tiles\">\n%s</dl>\n")
+	return wrap(parts, "<dl class=\"%s\">\n%s</dl>\n", class)
 }
 
 // seriesColors is how many colors the style sheet has for series.

@@ -15,7 +15,8 @@ func TestMarkupStaysText(t *testing.T) {
 	series := Series{Name: s, Points: []Point{{0, 0, s}, {1, math.NaN(), s}, {2, 3, s}}, Dots: true}
 	page := string(Page(s, Text(s), Note(Tone(s), s), Section(s, Tiles([]Tile{{s, s}}), Grid(
 		Card(s, XY{X: Axis{Label: s}, Y: Axis{Label: s}, Series: []Series{series, series}}.HTML()),
-		Card(s, Bars{Series: []string{s, s}, Rows: []Bar{{s, []float64{1, -1}, []string{s, s}, Tone(s)}}}.HTML()),
+		Card(s, Bars{Series: []string{s, s}, Rows: []Bar{{s, []float64{1, -1}, []string{s, s}, Tone(s), s}}}.HTML()),
+		Gallery(Histogram{s, s, s, []int64{0, 3}, []string{s, s}}.HTML(), Facts{{s, s}}.HTML()),
 		Card(s, Table([]string{s, s}, [][]string{{s, s}}), Matrix([]string{s, s}, [][]string{{s, s}}, func(int, int) float64 { return 1 }))))))
 	if strings.Contains(page, "<script") || strings.Contains(page, "%!") || strings.Contains(page, "NaN") {
 		t.Error(page)
@@ -34,7 +35,7 @@ func TestMarkupStaysText(t *testing.T) {
 			texts++
 		}
 	}
-	if texts != 30 {
+	if texts != 35 {
 		t.Errorf("the page has the text %d times", texts)
 	}
 }

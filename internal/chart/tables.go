@@ -3,6 +3,7 @@ package chart
 import (
 	"cmp"
 	"math"
+	"slices"
 )
 
 // Bar is a row of a bar chart: one bar for each series.
@@ -11,6 +12,7 @@ type Bar struct {
 	Values []float64 // those below 0 have no length
 	Texts  []string  // written beside the bars
 	Tone   Tone      // replaces the color of the series
+	Tip    string    // shown when the pointer is over the bars
 }
 
 // Bars is a horizontal bar chart. It is HTML rather than SVG, so that the browser fits labels of any length.
@@ -34,7 +36,11 @@ func (c Bars) HTML() HTML {
 	var b builder
 	b.printf("<div class=\"bars\">\n")
 	for _, row := range c.Rows {
-		b.printf(`<span title="%s">%[1]s</span><div>`, row.Label)
+		b.printf(`<span title="%s">%[1]s</span><div`, row.Label)
+		if row.Tip != "" {
+			b.printf(` title="%s"`, row.Tip)
+		}
+		b.printf(">")
 		for i, x := range row.Values {
 			b.printf(`<div class="s%d %s"><i style="--share:%.4f"></i>%s</div>`, i%seriesColors, string(cmp.Or(row.Tone, Plain)), max(x, 0)/full, row.Texts[i])
 		}
@@ -42,6 +48,37 @@ func (c Bars) HTML() HTML {
 	}
 	b.printf("</div>\n")
 	b.legend(c.Series)
+	return b.html()
+}
+
+// Histogram is a small chart of vertical bars, of which only the two ends are labeled.
+type Histogram struct {
+	Name     string // for screen readers
+	From, To string
+	Counts   []int64
+	Tips     []string // a description of each bar
+}
+
+// HTML draws the chart as SVG, or returns nothing without counts. Every count above 0 is visible.
+func (h Histogram) HTML() HTML {
+	if len(h.Counts) == 0 {
+		return ""
+	}
+	const width, base = 320, 90
+	most, step := slices.Max(h.Counts), width/float64(len(h.Counts))
+	wide := min(step-min(2, step/5), 48)
+	var b builder
+	b.printf(`<svg class="histogram" viewBox="0 0 %d %d" role="img" aria-label="Histogram of %s, %s to %s; the highest bar is %s">`,
+		width, base+18, h.Name, h.From, h.To, h.Tips[slices.Index(h.Counts, most)])
+	for i, n := range h.Counts {
+		if n > 0 {
+			high := max(1.5, base*float64(n)/float64(most))
+			b.printf(`<rect x="%.1f" y="%.1f" width="%.1f" height="%.1f" rx="2"><title>%s</title></rect>`,
+				float64(i)*step+(step-wide)/2, base-high, wide, high, h.Tips[i])
+		}
+	}
+	b.printf(`<path class="rule" d="M0 %d.5H%d"/><text y="%d">%s</text>`, base, width, base+15, h.From)
+	b.printf(`<text x="%d" y="%d" text-anchor="end">%s</text></svg>`+"\n", width, base+15, h.To)
 	return b.html()
 }
 

@@ -34,7 +34,7 @@ type UnitStats struct {
 	Split *SplitStats   // nil without data.split
 }
 
-// SpecOf returns what a job asks of the rows of its data.
+// SpecOf returns the feature settings of a job's data section.
 func SpecOf(d *job.Data) feature.Spec {
 	var weight *job.Column
 	if d.Weight != nil {
@@ -44,7 +44,7 @@ func SpecOf(d *job.Data) feature.Spec {
 		Rules: d.Rules, Read: readings(d.Read), Earlier: d.Earlier, JSON: d.Train.RowFormat() == "jsonl", Holdout: d.Holdout, Fold: d.Fold, Split: d.Split}
 }
 
-// readings are those of a job or manifest.
+// readings converts the column types of a job or a manifest.
 func readings(read map[string]string) map[string]cell.Reading {
 	if read == nil {
 		return nil
@@ -96,8 +96,7 @@ func UsualLabel(s feature.Spec, names []string) string {
 	return ""
 }
 
-// CompileFor is Compile for the dataset of a manifest, with what that has settled of the
-// columns.
+// CompileFor is Compile for the dataset of a manifest, with the column types that this has.
 func CompileFor(s feature.Spec, m *plan.Manifest) (*feature.Plan, error) {
 	if m.Sparse {
 		s.Words, s.ZeroBased = m.Names, m.ZeroBased
@@ -122,7 +121,7 @@ func isUntransformed(s feature.Spec, hashed bool) bool {
 	return s.Text == nil && (s.Scale == 0 || s.Scale == 1) && (s.Hash == nil || hashed)
 }
 
-// Unfitted completes a manifest of rows of which nothing must be known.
+// Unfitted completes the manifest of a dataset whose features need no fit.
 func Unfitted(s feature.Spec, p *feature.Plan, m *plan.Manifest) (err error) {
 	if m.Decisions, err = encode(skippedBy(s, m)); err != nil {
 		return err
@@ -149,7 +148,7 @@ func Unfitted(s feature.Spec, p *feature.Plan, m *plan.Manifest) (err error) {
 	return setTransform(m, t)
 }
 
-// labelsOf returns the labels that a rule gives, of rows that nobody has counted.
+// labelsOf returns the labels that data.label.above or data.label.map can give, without counts.
 func labelsOf(l *job.Label) (labels []plan.Label) {
 	if l.Above != nil {
 		return []plan.Label{{Value: 0}, {Value: 1}}
@@ -191,8 +190,7 @@ type Collector struct {
 // shownPlaces is how many bad rows a message names.
 const shownPlaces = 5
 
-// New returns the findings of no part, of a dataset with the manifest that
-// Scan made.
+// New returns an empty Collector for a dataset, given the manifest of its scan.
 func New(set plan.Set, s feature.Spec, m *plan.Manifest) (*Collector, error) {
 	p, err := CompileFor(s, m)
 	if err != nil {
@@ -263,13 +261,12 @@ func (f *Collector) Bad() []plan.BadRow {
 	return f.bad
 }
 
-// Decisions tells what was decided about columns that are not plain.
+// Decisions explains the column types that are not obvious.
 func (f *Collector) Decisions() []coltype.Decision {
 	return append(f.total().Decisions(), f.aside...)
 }
 
-// skippedBy tells what the scan has left out: rows of vw text without a label, and the columns
-// of typed files that are not features since nobody has named them.
+// skippedBy describes what the scan has left out: unlabeled vw rows, and unsupported columns of typed files.
 func skippedBy(s feature.Spec, m *plan.Manifest) (all []coltype.Decision) {
 	if m.FFM {
 		return []coltype.Decision{coltype.WithoutFields(m.Rows)}
@@ -293,8 +290,8 @@ func skippedBy(s feature.Spec, m *plan.Manifest) (all []coltype.Decision) {
 // Summary returns what was found.
 func (f *Collector) Summary() feature.Summary { return f.allRows().Summary() }
 
-// Readings returns how the columns are read, and whether the parts were made so. If not, the
-// rows are to be read again, with the readings in the manifest of the scan (see Read).
+// Readings returns the inferred column types, and whether the statistics are valid under them. If not, the rows need a
+// second pass with these types in Manifest.Read.
 func (f *Collector) Readings() (read map[string]string, fits bool) {
 	all := f.total().Readings()
 	if all == nil {
@@ -307,7 +304,7 @@ func (f *Collector) Readings() (read map[string]string, fits bool) {
 	return read, f.total().Fits(all) && (f.others == nil || f.others.Fits(all))
 }
 
-// Fits reports whether the parts were made as the readings of other data say.
+// Fits reports whether the statistics are valid under the column types of another dataset.
 func (f *Collector) Fits(read map[string]string) bool {
 	return read == nil || f.total().Fits(readings(read))
 }
@@ -377,8 +374,7 @@ func encode(decisions []coltype.Decision) (all []json.RawMessage, err error) {
 	return all, nil
 }
 
-// locationIn returns how messages write places of a dataset. What came over the wire
-// may be nowhere.
+// locationIn returns a formatter of row locations. It tolerates invalid file numbers, which come from other nodes.
 func locationIn(m *plan.Manifest) func(file int, line int64) string {
 	return func(file int, line int64) string {
 		if file < 0 || file >= len(m.Files) {
@@ -388,8 +384,7 @@ func locationIn(m *plan.Manifest) func(file int, line int64) string {
 	}
 }
 
-// Test completes the manifest of data whose rows are made as those of other data
-// are, of which like is the final manifest.
+// Test completes the manifest of test data. like is the final manifest of the training data.
 func (f *Collector) Test(m, like *plan.Manifest) (*plan.Manifest, error) {
 	summary := f.total().Summary()
 	if err := f.quality(m, &summary); err != nil {

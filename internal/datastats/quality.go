@@ -10,7 +10,7 @@ import (
 	"parley/internal/plan"
 )
 
-// QualityError says what of a dataset is not as the job asks.
+// QualityError reports a dataset that fails the checks of data.quality.
 type QualityError struct {
 	Report QualityReport
 }
@@ -48,8 +48,8 @@ func (f *Collector) report(m *plan.Manifest, s *feature.Summary) QualityReport {
 	return r
 }
 
-// checkCoverage rejects parts that are not of all rows, of each once: they came over the
-// wire, and the plan follows from what they say.
+// checkCoverage verifies that the statistics cover each row exactly once. They come from other nodes, and the plan
+// depends on them.
 func (f *Collector) checkCoverage(m *plan.Manifest, s *feature.Summary) error {
 	ok, last := s.Rows == m.Rows && int64(len(f.bad)) == min(badRows(s), f.limit), int64(-1)
 	for _, b := range f.bad {
@@ -73,8 +73,7 @@ func (f *Collector) quality(m *plan.Manifest, s *feature.Summary) error {
 	return param.Errorf(param.Invalid, "%w", &QualityError{r})
 }
 
-// Error tells counts by reason and the first places. A single bad row is told on
-// one line.
+// Error lists the counts by reason and the first bad rows. A single bad row takes one line.
 func (e *QualityError) Error() string {
 	r := &e.Report
 	junk := len(r.Reasons) == 1 && r.Reasons[0].Code == "binary" && r.BadRows == r.Rows // one place says all

@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 
 	"parley/internal/batch"
-	"parley/internal/dictionary"
 	"parley/internal/feature"
+	"parley/internal/stats"
 )
 
 // OfFit returns the histograms of the categorical columns that a fit has counted in all rows. A sample would miss
@@ -57,9 +57,8 @@ func (c *sparseColumn) len() int { return c.ones + len(c.others) }
 type sampledColumn struct {
 	name, kind string
 	numbers    []float64
-	values     dictionary.Dictionary
-	counts     []int64 // of the values
-	long       int64   // categories beyond maxValueBytes
+	values     stats.TextCounter
+	long       int64 // categories beyond maxValueBytes
 	missing    int64
 }
 
@@ -87,7 +86,7 @@ func (b *Builder) Add(inputs []feature.InputValues, rows []int) {
 
 func (c *sampledColumn) add(in *feature.InputValues, rows []int) {
 	if c.kind == "category" {
-		c.values.Prefetch(0, len(rows), func(i int) []byte { return in.Category(rows[i]) })
+		c.values.Keys.Prefetch(0, len(rows), func(i int) []byte { return in.Category(rows[i]) })
 	}
 	for _, row := range rows {
 		switch state := in.States[row]; {
@@ -99,16 +98,12 @@ func (c *sampledColumn) add(in *feature.InputValues, rows []int) {
 		case len(in.Category(row)) > maxValueBytes:
 			c.long++
 		default:
-			id := c.values.Add(in.Category(row))
-			if id == len(c.counts) {
-				c.counts = append(c.counts, 0)
-			}
-			c.counts[id]++
+			c.values.Add(in.Category(row), 1)
 		}
 	}
 }
 
-// AddSparse adds some rows that are features already.
+// AddSparse adds some rows of sparse input.
 func (b *Builder) AddSparse(all *batch.CSR, rows []int) {
 	for _, row := range rows {
 		for at := all.Offsets[row]; at < all.Offsets[row+1]; at++ {
@@ -186,26 +181,20 @@ func (s *sampledColumn) histogram(whole bool) (c Column) {
 const periodHours = 6
 
 func (s *sampledColumn) categories(whole bool) Column {
-	f := feature.Frequencies{Name: s.name, Rows: s.missing + s.long, Missing: s.missing}
-	ids := s.values.Sorted()
-	order := make([]uint64, len(ids)) // the most frequent first, and equally frequent ones by name
-	for rank, id := range ids {
-		order[rank], f.Rows = uint64(^uint32(s.counts[id]))<<32|uint64(rank), f.Rows+s.counts[id]
-	}
-	slices.Sort(order)
-	for _, entry := range order[:min(len(order), maxValues)] {
-		id := ids[uint32(entry)]
-		f.Values, f.Counts = append(f.Values, string(s.values.Key(int(id)))), append(f.Counts, s.counts[id])
+	counts, keys := s.values.Counts, &s.values.Keys
+	f := feature.Frequencies{Name: s.name, Rows: s.missing + s.long + sum(counts), Missing: s.missing}
+	for _, id := range stats.MostFrequent(len(counts), maxValues, func(id int) int64 { return counts[id] }, keys.Key) {
+		f.Values, f.Counts = append(f.Values, string(keys.Key(id))), append(f.Counts, counts[id])
 	}
 	c := categoryColumn(f)
 	// A sample in which no category is rare has most likely met them all (Good, 1953).
 	const rare = 5
-	c.Complete = c.Counts[len(c.Values)] == 0 && (whole || len(ids) > 0 && slices.Min(s.counts) > rare)
+	c.Complete = c.Counts[len(c.Values)] == 0 && (whole || len(counts) > 0 && slices.Min(counts) > rare)
 	return c
 }
 
-// numberColumn bins numbers, and so many zeros besides, at their deciles. A decile that is a frequent number gets a bin
-// of its own, so that a shift to either side of it shows.
+// numberColumn bins numbers, together with a count of implicit zeros, at their deciles. A decile that is a frequent
+// value gets a bin of its own, so that a shift to either side of it shows.
 func numberColumn(numbers []float64, zeros int64) Column {
 	slices.Sort(numbers)
 	c, n := Column{Type: "number"}, int64(len(numbers))+zeros

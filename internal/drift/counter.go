@@ -23,7 +23,7 @@ type Counter struct {
 // maxTabled bounds the table of features: ids have up to 32 bits.
 const maxTabled = 1 << 20
 
-// NewCounter returns a Counter. The model has so many columns.
+// NewCounter returns a Counter for a model with the given number of columns.
 func NewCounter(b *Baseline, columns int64) *Counter {
 	c := &Counter{baseline: b, byName: map[string]int{}, far: map[uint32]int32{}, bins: make([]map[string]int, len(b.Columns))}
 	for i, column := range b.Columns {

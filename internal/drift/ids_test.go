@@ -10,11 +10,7 @@ import (
 func psiOfIDs(rows int, before, now func() int) Score {
 	s := sampledColumn{kind: "category"}
 	for range rows {
-		id := s.values.Add(fmt.Append(nil, before()))
-		if id == len(s.counts) {
-			s.counts = append(s.counts, 0)
-		}
-		s.counts[id]++
+		s.values.Add(fmt.Append(nil, before()), 1)
 	}
 	column := s.histogram(true)
 	c := NewCounter(&Baseline{Columns: []Column{column}}, 0)

@@ -23,11 +23,8 @@ func (p population) column(rows int) Column {
 			s.numbers = append(s.numbers, p.NormFloat64())
 			continue
 		}
-		id := s.values.Add([]byte(strconv.Itoa(p.IntN(p.categories))))
-		if id == len(s.counts) {
-			s.kind, s.counts = "category", append(s.counts, 0)
-		}
-		s.counts[id]++
+		s.kind = "category"
+		s.values.Add([]byte(strconv.Itoa(p.IntN(p.categories))), 1)
 	}
 	return s.histogram(true)
 }

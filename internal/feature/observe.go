@@ -190,17 +190,17 @@ func (f *Fit) Frequencies(t *Transform, top, longest int) (all []Frequencies) {
 
 func (d *categoryCounts) frequencies(name string, top, longest int) Frequencies {
 	out := Frequencies{Name: name}
-	eligible := func(yield func(int, int64) bool) {
-		for id, n := range d.counts {
-			out.Rows += n
-			if key := d.names.Key(id); string(key) == missing {
-				out.Missing = n
-			} else if len(key) <= longest && !yield(id, n) {
-				return
-			}
+	for id, n := range d.counts {
+		out.Rows += n
+		if string(d.names.Key(id)) == missing {
+			out.Missing = n
 		}
 	}
-	for _, id := range stats.MostFrequent(eligible, d.names.Key, top) {
+	eligibleCount := func(id int) int64 {
+		key := d.names.Key(id)
+		return d.counts[id] * int64(bit(len(key) <= longest && string(key) != missing))
+	}
+	for _, id := range stats.MostFrequent(len(d.counts), top, eligibleCount, d.names.Key) {
 		out.Values, out.Counts = append(out.Values, string(d.names.Key(id))), append(out.Counts, d.counts[id])
 	}
 	return out

@@ -23,6 +23,7 @@ var exempt = map[string]string{
 	"internal/chart":                "draws charts",
 	"internal/inference/summary.go": "derives p-values and intervals from a saved model",
 	"internal/report":               "describes saved models",
+	"internal/leakage":              "only warns",
 	"internal/selfcheck":            "only warns",
 	"internal/tune/search":          "proposes the settings of trials, each of which is a reproducible job",
 	"node/httpapi":                  "draws pages",

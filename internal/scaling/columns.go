@@ -6,11 +6,12 @@ import (
 	"slices"
 
 	"parley/internal/batch"
+	"parley/internal/stats"
 )
 
 const (
-	// dense is the share of rows from which on a column is centered. Below it, the mean is at most
-	// three deviations from 0, and centering would only cost sparsity.
+	// dense is the share of nonzero rows from which a column is centered. Below it, the mean is at most three standard
+	// deviations from 0, and centering would only cost sparsity.
 	dense = 0.9
 	// fewValues is how many nonzeros a sparse column needs for a scale below the typical one. One
 	// value that is small by chance would give the column a huge weight.
@@ -37,7 +38,7 @@ func (s *Statistics) measureColumns(sample *Sample) {
 		s.Rest = typicalScale(all, len(used), total)
 	}
 	for i, m := range all {
-		if column := used[i]; m.count > 0 && (sample.Raw || slices.Contains(sample.Numbers, column)) {
+		if column := used[i]; m.Count > 0 && (sample.Raw || slices.Contains(sample.Numbers, column)) {
 			if c := s.standardization(column, m, total); c.Center != 0 || c.Scale != s.Rest {
 				s.Columns = append(s.Columns, c)
 			}
@@ -56,16 +57,16 @@ func momentTableSize(used, nonzeros int) (columns, varying int) {
 	return columns, min(columns, nonzeros-used)
 }
 
-// columnMoments returns those of the nonzeros of each column by its place, and the weight of all rows. The
-// moments of a column are valid until the next ones.
-func columnMoments(rows *batch.CSR, index []uint32, used int) (all iter.Seq2[int, *moments], total float64) {
+// columnMoments iterates over the moments of each column's nonzeros, by the column's position among the used ones. Each
+// value is valid until the next. total is the weight of all rows.
+func columnMoments(rows *batch.CSR, index []uint32, used int) (all iter.Seq2[int, *stats.Moments], total float64) {
 	for i := range rows.Rows() {
 		total += batch.Weight(rows.Weights, i)
 	}
 	columns, varying := momentTableSize(used, len(index))
-	table, have := momentTable{columns: make([]constantMoments, columns), varying: make([]moments, 0, varying)}, -1
-	return func(yield func(int, *moments) bool) {
-		var m moments
+	table, have := momentTable{columns: make([]constantMoments, columns), varying: make([]stats.Moments, 0, varying)}, -1
+	return func(yield func(int, *stats.Moments) bool) {
+		var m stats.Moments
 		for first := 0; first < used; first += momentColumns {
 			if have != first {
 				table.measure(rows, index, uint32(first))
@@ -84,25 +85,26 @@ func columnMoments(rows *batch.CSR, index []uint32, used int) (all iter.Seq2[int
 // less than a third of the memory, which saves cache misses.
 type momentTable struct {
 	columns []constantMoments
-	varying []moments
+	varying []stats.Moments
 }
 
-// constantMoments are those of count times one value. If count is negative, they are varying[^count].
+// constantMoments describe a column that has one value, count times. A negative count refers to varying[^count]
+// instead.
 type constantMoments struct {
 	weight float64
 	value  float32
 	count  int32
 }
 
-func (t *momentTable) of(c constantMoments) moments {
+func (t *momentTable) of(c constantMoments) stats.Moments {
 	if c.count < 0 {
 		return t.varying[^c.count]
 	}
 	x := float64(c.value)
-	return moments{count: int64(c.count), first: x, weight: c.weight, least: x, greatest: x}
+	return stats.Moments{Count: int64(c.count), First: x, Weight: c.weight, Min: x, Max: x}
 }
 
-// measure sets t to the moments of the columns from a place on. index has the places of the rows' nonzeros.
+// measure fills t for the used columns from position first on. index has the position of each nonzero's column.
 func (t *momentTable) measure(rows *batch.CSR, index []uint32, first uint32) {
 	columns := t.columns
 	for some := range slices.Chunk(columns, 1<<14) { // clear cannot be preempted, and would hold up heartbeats
@@ -125,17 +127,17 @@ func (t *momentTable) measure(rows *batch.CSR, index []uint32, first uint32) {
 				t.varying = append(t.varying, t.of(*c))
 				c.count = ^int32(len(t.varying) - 1)
 			}
-			t.varying[^c.count].add(float64(x), w)
+			t.varying[^c.count].Add(float64(x), w)
 		}
 	}
 }
 
-// typicalScale is the median scale of the sparse columns. Those that the sample lacks get it.
-func typicalScale(all iter.Seq2[int, *moments], columns int, total float64) float64 {
+// typicalScale returns the median scale of the sparse columns, which is used for columns that the sample lacks.
+func typicalScale(all iter.Seq2[int, *stats.Moments], columns int, total float64) float64 {
 	scales := make([]float64, 0, columns)
 	for _, m := range all {
-		if m.count > 0 && m.weight < dense*total {
-			scales = append(scales, m.rootMeanSquare())
+		if m.Count > 0 && m.Weight < dense*total {
+			scales = append(scales, m.RootMeanSquare())
 		}
 	}
 	if len(scales) == 0 {
@@ -145,41 +147,41 @@ func typicalScale(all iter.Seq2[int, *moments], columns int, total float64) floa
 	return scales[len(scales)/2]
 }
 
-func (s *Statistics) standardization(column uint32, m *moments, total float64) Column {
-	c := Column{Column: column, Scale: m.rootMeanSquare()}
-	zeros := total - m.weight
+func (s *Statistics) standardization(column uint32, m *stats.Moments, total float64) Column {
+	c := Column{Column: column, Scale: m.RootMeanSquare()}
+	zeros := total - m.Weight
 	switch {
-	case m.weight < dense*total:
-		if m.count < fewValues && c.Scale != 1 {
+	case m.Weight < dense*total:
+		if m.Count < fewValues && c.Scale != 1 {
 			c.Scale = max(c.Scale, s.Rest)
 		}
 		return c
-	case m.least == m.greatest && zeros > 0: // an indicator
+	case m.Min == m.Max && zeros > 0: // an indicator
 		return c
 	case zeros > 0:
-		m.add(0, zeros)
+		m.Add(0, zeros)
 	}
-	mean, deviation := m.meanAndDeviation()
+	mean, deviation := m.MeanDeviation()
 	c.Center = float64(float32(mean))
-	size := float32(max(-m.least, m.greatest))
+	size := float32(max(-m.Min, m.Max))
 	resolution := float64(size) - float64(math.Nextafter32(size, 0))
-	exact := size <= 1<<24 && m.least == math.Trunc(m.least) && m.greatest == math.Trunc(m.greatest)
+	exact := size <= 1<<24 && m.Min == math.Trunc(m.Min) && m.Max == math.Trunc(m.Max)
 	if !exact && deviation < 4*resolution && (deviation > 0 || size > 1<<24) {
 		s.Imprecise = append(s.Imprecise, column)
 	}
-	if m.greatest-m.least > resolution || exact && deviation > 0 { // else it is constant but for rounding
+	if m.Max-m.Min > resolution || exact && deviation > 0 { // else it is constant but for rounding
 		c.Scale = deviation
 	}
 	return c
 }
 
 // mostlySparse reports whether sparse columns make most of the rows' squared norms.
-func mostlySparse(all iter.Seq2[int, *moments], total float64) bool {
+func mostlySparse(all iter.Seq2[int, *stats.Moments], total float64) bool {
 	balance := 0.0
 	for _, m := range all {
-		if m.count > 0 {
-			size := m.rootMeanSquare()
-			balance += math.Copysign(float64(size*size)*m.weight, float64(dense*total)-m.weight)
+		if m.Count > 0 {
+			size := m.RootMeanSquare()
+			balance += math.Copysign(float64(size*size)*m.Weight, float64(dense*total)-m.Weight)
 		}
 	}
 	return balance > 0
@@ -189,7 +191,7 @@ func mostlySparse(all iter.Seq2[int, *moments], total float64) bool {
 // the same norm, and unlike one-hot rows they have different values. Otherwise it is 0. Scaling
 // their columns one by one would undo the idf.
 func documentLength(rows *batch.CSR) float64 {
-	var lengths moments
+	var lengths stats.Moments
 	repeats, before := int64(0), 0.0
 	for i := range rows.Rows() {
 		squares, largest := 0.0, 0.0
@@ -200,15 +202,15 @@ func documentLength(rows *batch.CSR) float64 {
 		if squares == 0 {
 			continue
 		}
-		if lengths.add(math.Sqrt(squares), 1); largest == before {
+		if lengths.Add(math.Sqrt(squares), 1); largest == before {
 			repeats++
 		}
 		before = largest
 	}
-	if 4*repeats >= lengths.count {
+	if 4*repeats >= lengths.Count {
 		return 0
 	}
-	mean, deviation := lengths.meanAndDeviation()
+	mean, deviation := lengths.MeanDeviation()
 	switch {
 	case deviation > 0.02*mean:
 		return 0

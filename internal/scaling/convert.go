@@ -27,16 +27,16 @@ type Conversion struct {
 	factor, root float64
 	shift        float64
 	constants    []columnConstant // ascending
-	total        []float64        // of their parameters
+	total        []float64        // the sum of the constants' parameters
 	fixed        *Center          // the weight of the offset's column, or nil
 }
 
 // columnConstant is a center or the mean of a one-hot feature.
 type columnConstant struct {
 	ColumnSpan
-	share      float64   // of each column's parameters in it
-	category   bool      // it is taken out of the columns
-	parameters []float64 // times its value
+	share      float64   // the weight of each column's parameters
+	category   bool      // it is a mean, which is subtracted from its columns
+	parameters []float64 // the weighted sum of its columns' parameters
 }
 
 // ToRaw returns the conversion from the trained parameters to those that are saved.
@@ -107,12 +107,12 @@ func (c *Conversion) Needs() (spans []ColumnSpan) {
 	return spans
 }
 
-// constantsFrom returns the constants that end behind a column.
+// constantsFrom returns the constants that include a column or follow it.
 func (c *Conversion) constantsFrom(column uint32) []columnConstant {
 	return c.constants[sort.Search(len(c.constants), func(i int) bool { return c.constants[i].End > column }):]
 }
 
-// Observe takes the keys of whole columns, from the given one on. It skips those not needed.
+// Observe takes the parameters of whole columns, starting at column first. It skips those that are not needed.
 func (c *Conversion) Observe(first uint32, keys []float32) {
 	w := c.shape.Width
 	end := first + uint32(len(keys)/w)
@@ -128,7 +128,7 @@ func (c *Conversion) Observe(first uint32, keys []float32) {
 	}
 }
 
-// Observed returns what Observe has found, from which Recall lets a conversion on another node go on.
+// Observed returns the state that Observe has accumulated, for Recall on another node.
 func (c *Conversion) Observed() (all []float64) {
 	for _, k := range c.constants {
 		all = append(all, k.parameters...)
@@ -136,7 +136,7 @@ func (c *Conversion) Observed() (all []float64) {
 	return all
 }
 
-// Recall takes the result of Observed, and finishes.
+// Recall restores the result of Observed, and calls Finish.
 func (c *Conversion) Recall(observed []float64) {
 	for _, k := range c.constants {
 		observed = observed[copy(k.parameters, observed):]
@@ -144,7 +144,7 @@ func (c *Conversion) Recall(observed []float64) {
 	c.Finish()
 }
 
-// Finish ends the observing.
+// Finish must be called after the last Observe, and before any parameters are converted.
 func (c *Conversion) Finish() {
 	c.total = make([]float64, c.shape.Width)
 	for _, k := range c.constants {
@@ -241,7 +241,7 @@ func (c *Conversion) labelFactor(j int) float64 {
 	return 1
 }
 
-// addPairs adds to each output a multiple of what the factors of two columns give together.
+// addPairs adds times the dot product of the factors in a and b to each output.
 func (s *Shape) addPairs(outputs, a, b []float64, times float64) {
 	if s.OwnFactors {
 		rank := (s.Width - s.Direct) / s.Outputs
@@ -257,7 +257,7 @@ func (s *Shape) addPairs(outputs, a, b []float64, times float64) {
 	}
 }
 
-// Tail converts the keys behind the last column, in place.
+// Tail converts the parameters that follow those of the columns, in place.
 func (c *Conversion) Tail(keys []float32) {
 	s, tail := &c.shape, linalg.Doubles(keys)
 	biases := tail[s.OutputBias:][:s.Outputs]

@@ -3,11 +3,11 @@ package scaling
 import (
 	"cmp"
 	"math"
-	"slices"
 
 	"parley/internal/batch"
 	"parley/internal/linalg"
 	"parley/internal/metric"
+	"parley/internal/stats"
 )
 
 // measureAmounts replaces the statistics of a Poisson model by those of a variance power above 1.
@@ -38,43 +38,25 @@ const farLabel = 10
 
 // measureQuantile finds the null model of quantile regression, and a scale that outliers do not affect.
 func (s *Statistics) measureQuantile(rows *batch.CSR, quantile float64) {
-	var labels, distances []weighted
+	var labels, distances []stats.Weighted
 	for i, y := range rows.Labels {
 		if w := batch.Weight(rows.Weights, i); w > 0 {
-			labels = append(labels, weighted{float64(y), w})
+			labels = append(labels, stats.Weighted{Value: float64(y), Weight: w})
 		}
 	}
-	s.LabelQuantile = quantileOf(labels, quantile)
+	s.LabelQuantile = stats.WeightedQuantile(labels, quantile)
 	for _, l := range labels {
-		if l.value != s.LabelQuantile {
-			distances = append(distances, weighted{math.Abs(l.value - s.LabelQuantile), l.weight})
+		if l.Value != s.LabelQuantile {
+			distances = append(distances, stats.Weighted{Value: math.Abs(l.Value - s.LabelQuantile), Weight: l.Weight})
 		}
 	}
 	if s.Spread = cmp.Or(math.Abs(s.LabelQuantile), 1); distances != nil {
-		s.Spread = quantileOf(distances, 0.5)
+		s.Spread = stats.WeightedQuantile(distances, 0.5)
 	}
-	var loss moments
+	var loss stats.Moments
 	for _, l := range labels {
-		x, _ := linalg.Pinball(0, max(-farLabel, min(farLabel, (l.value-s.LabelQuantile)/s.Spread)), quantile)
-		loss.add(x, l.weight)
+		x, _ := linalg.Pinball(0, max(-farLabel, min(farLabel, (l.Value-s.LabelQuantile)/s.Spread)), quantile)
+		loss.Add(x, l.Weight)
 	}
-	s.Deviance, _ = loss.meanAndDeviation()
-}
-
-type weighted struct{ value, weight float64 }
-
-// quantileOf sorts some values, and returns the least one up to which they have a share of the weight.
-func quantileOf(all []weighted, share float64) float64 {
-	slices.SortFunc(all, func(a, b weighted) int { return cmp.Or(cmp.Compare(a.value, b.value), cmp.Compare(a.weight, b.weight)) })
-	rest := 0.0
-	for _, x := range all {
-		rest += x.weight
-	}
-	rest = float64(rest * share)
-	for _, x := range all {
-		if rest -= x.weight; rest <= 0 {
-			return x.value
-		}
-	}
-	return all[len(all)-1].value
+	s.Deviance, _ = loss.MeanDeviation()
 }

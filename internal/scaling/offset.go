@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/linalg"
+	"parley/internal/stats"
 )
 
 // RowOffset says how training handles data.offset. The offset is the model's last column, whose saved weight
@@ -55,17 +56,17 @@ func (o *RowOffset) apply(rows *batch.CSR, labelCenter float64) *batch.CSR {
 // that the link is the identity. It returns the range of the offsets.
 func (s *Sample) RemoveOffset(inLabel bool) (least, greatest float64) {
 	o := &RowOffset{Column: uint32(s.Columns - 1), InLabel: inLabel}
-	var m moments
+	var m stats.Moments
 	for i := range s.Rows.Rows() {
 		if w := batch.Weight(s.Rows.Weights, i); w > 0 {
-			m.add(float64(s.Rows.LastValue(i, o.Column)), w)
+			m.Add(float64(s.Rows.LastValue(i, o.Column)), w)
 		}
 	}
-	if m.count > 0 && !inLabel {
-		o.Center, _ = m.meanAndDeviation()
+	if m.Count > 0 && !inLabel {
+		o.Center, _ = m.MeanDeviation()
 	}
-	size := float32(max(-m.least, m.greatest))
+	size := float32(max(-m.Min, m.Max))
 	o.Resolution = float64(size - math.Nextafter32(size, 0))
 	s.Rows, s.Offset = o.apply(s.Rows, 0), o
-	return m.least, m.greatest
+	return m.Min, m.Max
 }

@@ -26,7 +26,7 @@ type Penalty struct {
 	RootLoss float64 // √U
 }
 
-// Penalty returns that of a model with so many keys. It is nil if the job's penalty is in standardized units already.
+// Penalty returns the penalty factors of a model with the given number of keys. It is nil if all would be 1.
 func (s *Scaling) Penalty(keys param.Key) *Penalty {
 	if s == nil || !s.RawPenalty {
 		return nil

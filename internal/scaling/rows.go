@@ -6,7 +6,7 @@ import (
 	"parley/internal/batch"
 )
 
-// RowScaler standardizes rows. A nil Rows leaves them as they are.
+// RowScaler standardizes rows. A nil RowScaler leaves them unchanged.
 type RowScaler struct {
 	columns  []Column
 	centered []Column // those of columns that have a center
@@ -25,7 +25,7 @@ type RowScaler struct {
 // maxTabled bounds the columns whose scales are in a table. Others are searched for.
 const maxTabled, pageColumns = 1 << 22, 256
 
-// Rows returns what standardizes the rows for training.
+// Rows returns the scaler of the training rows.
 func (s *Scaling) Rows() *RowScaler {
 	if s == nil {
 		return nil
@@ -36,7 +36,7 @@ func (s *Scaling) Rows() *RowScaler {
 	return r
 }
 
-// Centering returns what subtracts the centers of a saved model, which ascend by column.
+// Centering returns a scaler that subtracts the centers of a saved model, which must be sorted by column.
 func Centering(centers []Center) *RowScaler {
 	if len(centers) == 0 {
 		return nil

@@ -66,8 +66,8 @@ type Scaling struct {
 	Balanced bool `json:",omitempty"`
 }
 
-// New returns the scaling of a job, or nil without statistics. labels are the rows of each class
-// in the whole dataset, where they were counted.
+// New returns the scaling of a job, or nil without statistics. labels has the row count of each class in the whole
+// dataset, if known.
 //
 // An explicit penalty applies to the parameters for raw rows. For a job without penalty factors, whatever
 // would change that objective is left out.
@@ -221,7 +221,7 @@ func (s *Scaling) RawLoss(loss float64) float64 {
 // parameters would cancel. Products of pairs lose twice the digits.
 const farCenter, farCenterOfPairs = 4096, 32
 
-// farCenters returns those that a saved model subtracts itself.
+// farCenters returns the centers that a saved model must subtract itself.
 func farCenters(columns []Column, pairs bool) (centers []Center) {
 	far := float64(farCenter)
 	if pairs {

@@ -121,14 +121,14 @@ func TestMomentsOfConstantAndVaryingColumns(t *testing.T) {
 	s := generate(func(r *rand.Rand, i int) []float64 {
 		return []float64{3, float64(i % 2), float64(1 + i/399), float64(1 + min(i, 1)), r.NormFloat64(), float64(r.IntN(3))}
 	})
-	want := make([]moments, 6)
+	want := make([]stats.Moments, 6)
 	for i := range s.Rows.Rows() {
 		s.Rows.Weights = append(s.Rows.Weights, float32(1+i%7)/3)
 		for j := s.Rows.Offsets[i]; j < s.Rows.Offsets[i+1]; j++ {
-			want[s.Rows.Columns[j]].add(float64(s.Rows.Values[j]), float64(s.Rows.Weights[i]))
+			want[s.Rows.Columns[j]].Add(float64(s.Rows.Values[j]), float64(s.Rows.Weights[i]))
 		}
 	}
-	var got []moments
+	var got []stats.Moments
 	all, _ := columnMoments(s.Rows, s.Rows.Columns, len(want))
 	for _, m := range all {
 		got = append(got, *m)

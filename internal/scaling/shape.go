@@ -21,7 +21,7 @@ type Shape struct {
 	// The effects of an additive model are Last too.
 	Units, HiddenBias int
 	Second, Last      ColumnSpan
-	// Layers counts those of a network, with the embeddings and the output layer.
+	// Layers is the number of layers of a network, including the embeddings and the output layer.
 	Layers int `json:",omitempty"`
 	// Fields divide the units of an embedding layer; nil if all columns feed all units.
 	Fields []batch.Field

@@ -1,11 +1,11 @@
 package scaling
 
 import (
-	"math"
 	"slices"
 
 	"parley/internal/batch"
 	"parley/internal/linalg"
+	"parley/internal/stats"
 )
 
 // Statistics describe a sample of the training rows. Means are weighted, so rows of weight 0
@@ -20,9 +20,8 @@ type Statistics struct {
 	Weightless float64 `json:",omitempty"` // the share of rows of weight 0
 
 	LabelMean, LabelDeviation float64
-	// Rate is the sum of the labels over that of the exposures. Dispersion is Pearson's, of a
-	// Poisson model with that rate alone. Deviance is half of that model's, for a row. Events
-	// counts the rows with a label above 0.
+	// Rate is the sum of the labels over that of the exposures. Dispersion is the Pearson dispersion of a Poisson model
+	// with that constant rate, and Deviance half its mean deviance. Events counts the rows with a positive label.
 	Rate, Dispersion, Deviance float64
 	Events                     int64
 	// For gamma and tweedie they are of that family, and Curvature is the mean Fisher information of a margin.
@@ -92,7 +91,7 @@ func (s *Sample) Used() []uint32 {
 	return s.used
 }
 
-// Places returns for each nonzero the place of its column in Used. That is len(Used()) for a column beyond the model's.
+// Places returns the position in Used of each nonzero's column, or len(Used()) for a column beyond the model's.
 func (s *Sample) Places() []uint32 {
 	if s.Used(); s.places == nil {
 		s.places = s.index.Of(make([]uint32, 0, len(s.Rows.Columns)), s.Rows.Columns)
@@ -153,14 +152,14 @@ func (s *Statistics) measureLabels(rows *batch.CSR, labels []float32) {
 		class[l] = k
 	}
 	s.Classes = make([]float64, len(labels))
-	var m moments
+	var m stats.Moments
 	var counted, exposed, pearson, logs float64
 	for i, label := range rows.Labels {
 		w, y, e := batch.Weight(rows.Weights, i)/s.MeanWeight, float64(label), batch.Weight(rows.Exposure, i)
 		if w == 0 {
 			continue
 		}
-		m.add(y, w)
+		m.Add(y, w)
 		if k, ok := class[label]; ok {
 			s.Classes[k] += w
 		}
@@ -169,16 +168,16 @@ func (s *Statistics) measureLabels(rows *batch.CSR, labels []float32) {
 			logs += float64(float64(w*y) * linalg.Log(y/e))
 		}
 	}
-	s.LabelMean, s.LabelDeviation = m.meanAndDeviation()
+	s.LabelMean, s.LabelDeviation = m.MeanDeviation()
 	if s.Rate, s.Dispersion = 0.5/exposed, 1; counted > 0 {
 		s.Rate = counted / exposed
-		s.Dispersion = max(pearson/s.Rate-counted, 1e-9*counted) / m.weight
-		s.Deviance = max(0, logs-float64(counted*linalg.Log(s.Rate))) / m.weight
+		s.Dispersion = max(pearson/s.Rate-counted, 1e-9*counted) / m.Weight
+		s.Deviance = max(0, logs-float64(counted*linalg.Log(s.Rate))) / m.Weight
 	}
 }
 
-// Shares returns those of the classes, all above 0. Where rows have no weights, labels are used:
-// the rows of each class in the whole dataset, if they were counted.
+// Shares returns the positive share of each class. For unweighted rows it prefers labels, the row counts of the classes
+// in the whole dataset.
 func (s *Statistics) Shares(labels []int64) []float64 {
 	counted := !s.Weighted && len(labels) == len(s.Classes) && len(labels) > 0 && labels[0] > 0
 	shares, total := make([]float64, len(s.Classes)), 0.0
@@ -195,35 +194,4 @@ func (s *Statistics) Shares(labels []int64) []float64 {
 		shares[k] /= total
 	}
 	return shares
-}
-
-// moments are weighted sums of values. They are relative to the first value, so that a large
-// mean costs the variance no digits.
-type moments struct {
-	count                       int64
-	first, weight, sum, squares float64
-	least, greatest             float64
-}
-
-func (m *moments) add(x, w float64) {
-	if m.count++; m.count == 1 {
-		m.first, m.least, m.greatest = x, x, x
-	}
-	d := x - m.first
-	m.weight, m.sum, m.squares = m.weight+w, m.sum+float64(w*d), m.squares+float64(float64(w*d)*d)
-	if x < m.least { // min and max, which care for NaN and -0, take several times as long
-		m.least = x
-	} else if x > m.greatest {
-		m.greatest = x
-	}
-}
-
-func (m *moments) meanAndDeviation() (mean, deviation float64) {
-	shift := m.sum / m.weight
-	return m.first + shift, math.Sqrt(max(0, m.squares/m.weight-float64(shift*shift)))
-}
-
-func (m *moments) rootMeanSquare() float64 {
-	mean, deviation := m.meanAndDeviation()
-	return math.Sqrt(float64(mean*mean) + float64(deviation*deviation))
 }

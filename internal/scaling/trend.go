@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/job"
+	"parley/internal/stats"
 )
 
 const (
@@ -29,9 +30,9 @@ func WeakTrends(sample *Sample, fields []batch.Field, classes bool) (columns []u
 // squaredCorrelation returns the share of a column's variance that the label explains, by a line or by
 // the means of the classes.
 func squaredCorrelation(rows *batch.CSR, column uint32, classes bool) float64 {
-	var x, y moments
+	var x, y stats.Moments
 	var product float64
-	var groups []moments
+	var groups []stats.Moments
 	group := map[float32]int{}
 	for i, label := range rows.Labels {
 		w, value, lo := batch.Weight(rows.Weights, i), 0.0, rows.Offsets[i]
@@ -41,28 +42,28 @@ func squaredCorrelation(rows *batch.CSR, column uint32, classes bool) float64 {
 		if at := slices.Index(rows.Columns[lo:rows.Offsets[i+1]], column); at >= 0 {
 			value = float64(rows.Values[int(lo)+at])
 		}
-		x.add(value, w)
-		y.add(float64(label), w)
-		product += float64(float64(w*(value-x.first)) * (float64(label) - y.first))
+		x.Add(value, w)
+		y.Add(float64(label), w)
+		product += float64(float64(w*(value-x.First)) * (float64(label) - y.First))
 		if classes {
 			if _, seen := group[label]; !seen {
-				group[label], groups = len(groups), append(groups, moments{})
+				group[label], groups = len(groups), append(groups, stats.Moments{})
 			}
-			groups[group[label]].add(value, w)
+			groups[group[label]].Add(value, w)
 		}
 	}
-	mean, deviation := x.meanAndDeviation()
+	mean, deviation := x.MeanDeviation()
 	if !classes {
-		labelMean, labelDeviation := y.meanAndDeviation()
-		r := (product/x.weight - float64((mean-x.first)*(labelMean-y.first))) / float64(deviation*labelDeviation)
+		labelMean, labelDeviation := y.MeanDeviation()
+		r := (product/x.Weight - float64((mean-x.First)*(labelMean-y.First))) / float64(deviation*labelDeviation)
 		return r * r
 	}
 	between := 0.0
 	for _, g := range groups {
-		m, _ := g.meanAndDeviation()
-		between += float64(g.weight * float64((m-mean)*(m-mean)))
+		m, _ := g.MeanDeviation()
+		between += float64(g.Weight * float64((m-mean)*(m-mean)))
 	}
-	return between / x.weight / float64(deviation*deviation)
+	return between / x.Weight / float64(deviation*deviation)
 }
 
 // Withheld returns the columns that a job's model is trained without: the weak trends, for a new network.

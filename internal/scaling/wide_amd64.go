@@ -9,8 +9,8 @@ import (
 // wide says that the AVX2 kernel is used. It is set at start and by tests.
 var wide = cpu.X86.HasAVX2 && os.Getenv("PARLEY_KERNELS") != "portable"
 
-// wideScale is scaleAll for the leading values, of which it returns the number. It takes none unless the
-// columns behind the table have the scale 1, as the table's entry behind its last column has then.
+// wideScale does scaleAll for the leading values, and returns their number. It does nothing unless all columns beyond
+// the table have the scale 1, since the kernel maps them to the table's last entry.
 func (r *RowScaler) wideScale(dst []float32, columns []uint32, values []float32) (taken int) {
 	n := len(columns) &^ 7
 	if !wide || n == 0 || r.rest != 1 || r.tabled == maxTabled {

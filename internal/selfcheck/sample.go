@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/leakage"
 	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/scaling"
@@ -34,7 +35,7 @@ func OfSample(sample *scaling.Sample, labels objective.LabelType, features Featu
 	if o := stats.Offset; o != nil && o.Resolution > 0.01*offsetUnit(stats) {
 		all = append(all, param.Warningf("feature_precision", "the values of data.offset are too large for 32-bit floats, which resolve only differences of %.2g there; subtract a constant from them", o.Resolution))
 	}
-	if leaks := slices.DeleteFunc(leaking(sample, labels), features.IsTime); len(leaks) > 0 { // times are known beforehand
+	if leaks := slices.DeleteFunc(leakage.Features(sample, labels), features.IsTime); len(leaks) > 0 { // times are known beforehand
 		all = append(all, param.Warningf("leakage", "%s alone predicts the label almost perfectly, which suggests leakage: leave it out if it is not known at prediction time", listed(leaks, features)))
 	}
 	return stats, all

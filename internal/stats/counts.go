@@ -3,11 +3,12 @@ package stats
 import (
 	"bytes"
 	"cmp"
-	"iter"
 	"math"
+	"math/bits"
 	"slices"
 
 	"parley/internal/dictionary"
+	"parley/internal/linalg"
 )
 
 // ValueCount is a value and the number of rows that have it.
@@ -48,9 +49,9 @@ func (t *TextCounter) Add(text []byte, n int64) {
 	t.Counts[id] += n
 }
 
-// MostFrequent returns the ids of the top most frequent texts, by descending count and then by text. It leaves out
+// MostFrequent returns the ids of the top most frequent of n texts, by descending count and then by text. It leaves out
 // those whose count is 0. Its memory does not grow with the number of texts.
-func MostFrequent(counts iter.Seq2[int, int64], text func(id int) []byte, top int) (ids []int) {
+func MostFrequent(n, top int, count func(id int) int64, text func(id int) []byte) (ids []int) {
 	type entry struct {
 		id    int
 		count int64
@@ -63,9 +64,9 @@ func MostFrequent(counts iter.Seq2[int, int64], text func(id int) []byte, top in
 	}
 	var best []entry
 	var cutoff entry // the last one that the latest truncation has kept
-	for id, count := range counts {
-		if count > 0 && order(entry{id, count}, cutoff) < 0 {
-			best = append(best, entry{id, count})
+	for id := range n {
+		if e := (entry{id, count(id)}); e.count > 0 && order(e, cutoff) < 0 {
+			best = append(best, e)
 		}
 		if len(best) == 2*top {
 			slices.SortFunc(best, order)
@@ -127,4 +128,29 @@ func (e *Tails) Code(c *Codec) {
 		e.Merge(&stored)
 	}
 	c.Require(len(e[0]) == len(e[1]))
+}
+
+const registerBits = 14
+
+// HyperLogLog estimates the number of distinct values within about 1% (Flajolet, Fusy, Gandouet and Meunier, 2007).
+type HyperLogLog [1 << registerBits]uint8
+
+// Add counts a value by its hash.
+func (h *HyperLogLog) Add(hash uint64) {
+	register := &h[hash>>(64-registerBits)]
+	*register = max(*register, uint8(1+bits.LeadingZeros64(hash<<registerBits|1<<(registerBits-1))))
+}
+
+// Estimate returns the estimated number of distinct hashes.
+func (h *HyperLogLog) Estimate() int64 {
+	const m = 1 << registerBits
+	sum := 0.0
+	for _, rank := range h {
+		sum += math.Ldexp(1, -int(rank))
+	}
+	estimate := 0.7213 / (1 + 1.079/m) * m * m / sum
+	if empty := bytes.Count(h[:], []byte{0}); estimate < 2.5*m && empty > 0 { // linear counting
+		estimate = m * linalg.Log(m/float64(empty))
+	}
+	return int64(math.Round(estimate))
 }

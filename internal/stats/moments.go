@@ -27,6 +27,9 @@ func (m *ExactMoments) MeanDeviation() (mean, deviation float64) {
 	return moments(&m.total, &m.squares, m.Present)
 }
 
+// Sum returns the correctly rounded sum.
+func (m *ExactMoments) Sum() float64 { return m.total.Over(1) }
+
 // Min returns the smallest value. There must be one.
 func (m *ExactMoments) Min() float64 { return m.Extremes.Low[0] }
 

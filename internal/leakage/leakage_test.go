@@ -1,4 +1,4 @@
-package selfcheck
+package leakage
 
 import (
 	"math"
@@ -57,10 +57,10 @@ func TestScreeningMissesNoLeak(t *testing.T) {
 	leaks, screened := 0, 0
 	for seed := range uint64(300) {
 		s, labels := leakySample(seed)
-		all := newTarget(s, labels)
+		all := targetOf(s, labels)
 		bound := leakError * all.error(all.all)
 		want := all.predictors(s, bound)
-		if got := leaking(s, labels); !slices.Equal(got, want) {
+		if got := Features(s, labels); !slices.Equal(got, want) {
 			t.Errorf("seed %d: leaks %v, and %v without screening", seed, got, want)
 		}
 		if leaks += min(1, len(want)); !mayLeak(subsample(s, 8), labels, bound) {
@@ -69,5 +69,29 @@ func TestScreeningMissesNoLeak(t *testing.T) {
 	}
 	if leaks < 80 || screened < 20 {
 		t.Errorf("%d samples leak and %d are screened out: too few to tell", leaks, screened)
+	}
+}
+
+func TestErrorByNumbers(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for name, c := range map[string]struct {
+		rows  int
+		draw  func(u float64) (x, y float64)
+		leaks bool
+	}{
+		"line, far from 0": {20, func(u float64) (x, y float64) { return 1e12 + u, u }, true},
+		"parabola":         {1000, func(u float64) (x, y float64) { return u, (u - 0.5) * (u - 0.5) }, true},
+		"rarely missing":   {2000, func(u float64) (x, y float64) { return math.Sqrt(u - 0.005), math.Floor(u - 0.005) }, true},
+		"noisy line":       {1000, func(u float64) (x, y float64) { return u, u + 0.06*r.NormFloat64() }, false},
+		"noise":            {20, func(u float64) (x, y float64) { return u, r.Float64() }, false},
+	} {
+		xs, ys := make([]float64, c.rows), make([]float64, c.rows)
+		for i := range xs {
+			xs[i], ys[i] = c.draw(r.Float64())
+		}
+		target := ForNumbers(ys)
+		if share := target.ErrorByNumbers(xs) / target.NullError(); (share <= 0.02) != c.leaks {
+			t.Errorf("%s leaves %.3g of the error", name, share)
+		}
 	}
 }
