@@ -194,7 +194,8 @@ func (c *columnAccumulator) finish() Column {
 	names := c.decide()
 	if c.schemaType == cell.OfLists {
 		values := c.profile.Values()
-		return Column{Name: c.name, Type: Unread, Missing: c.missing, Values: values, Top: []ValueCount{}, decision: coltype.UnsupportedColumn(c.name, c.schemaType, values+c.missing)}
+		return Column{Name: c.name, Type: Unread, Missing: c.missing, Values: values, Top: []ValueCount{},
+			decision: coltype.UnsupportedColumn(c.name, c.schemaType, values+c.missing)}
 	}
 	c.dropMissingTokens()
 	out := Column{Name: c.name, Missing: c.missing, Top: c.counter.top()}
@@ -295,12 +296,15 @@ func (a *cellInfo) read(text []byte, r cell.Reading) {
 	a.is &^= isNumber | isInteger | isTime
 	if r.IsTime() {
 		if seconds, ok := r.Time(text); ok {
-			a.number, a.is = float64(seconds), a.is|isTime
+			a.number = float64(seconds)
+			a.is |= isTime
 		}
 		return
 	}
 	if x, ok := r.Number(text); ok {
-		if a.number, a.is = x, a.is|isNumber; x == math.Trunc(x) {
+		a.number = x
+		a.is |= isNumber
+		if x == math.Trunc(x) {
 			a.is |= isInteger
 		}
 	}

@@ -41,8 +41,10 @@ func (s *Survey) newDraft() (*jobDraft, error) {
 		return nil, param.Errorf(param.Invalid, "%s: no column can be the label (numeric or categorical, with at least two distinct values), so no job can train on the data: add one", s.Path)
 	}
 	d := &jobDraft{survey: s}
-	if d.assign(); s.Sparse == nil && len(d.texts) == 0 && !d.hasFeature() {
-		return nil, param.Errorf(param.Invalid, "%s: no column other than the label %s can be a feature, so no job can train on the data: add some", s.Path, quoted(s.Label.Column))
+	d.assign()
+	if s.Sparse == nil && len(d.texts) == 0 && !d.hasFeature() {
+		return nil, param.Errorf(param.Invalid, "%s: no column other than the label %s can be a feature, so no job can train on the data: add some",
+			s.Path, quoted(s.Label.Column))
 	}
 	return d, nil
 }
@@ -143,7 +145,8 @@ func (d *jobDraft) missing() {
 	var texts []string
 	for i := range d.survey.Columns {
 		for _, text := range d.survey.Columns[i].MissingTexts {
-			if text = quoted(text); !slices.Contains(texts, text) {
+			text = quoted(text)
+			if !slices.Contains(texts, text) {
 				texts = append(texts, text)
 			}
 		}
@@ -223,7 +226,8 @@ func (d *jobDraft) label() {
 		d.line("  # label: {column: %s, above: %s}   # with model.kind logistic: is it above this threshold?", scalar(l.Column), plainNumber(d.goal.above))
 	}
 	if c := l.Values; numeric && c.Type == Integer && c.Distinct <= fewClasses {
-		d.line("  # label: {column: %s, map: {%s: 1, \"*\": 0}}   # with model.kind logistic: this value versus the rest", scalar(l.Column), quoted(c.Top[0].Text))
+		d.line("  # label: {column: %s, map: {%s: 1, \"*\": 0}}   # with model.kind logistic: this value versus the rest",
+			scalar(l.Column), quoted(c.Top[0].Text))
 	}
 }
 
@@ -270,7 +274,8 @@ func (s *Survey) guessTask() learningTask {
 		if g.above >= n.Max {
 			g.above = n.Min
 		}
-		g.about = fmt.Sprintf("%s to %s, interquartile range %s to %s", plainNumber(n.Min), plainNumber(n.Max), plainNumber(n.Quartiles[0]), plainNumber(n.Quartiles[2]))
+		g.about = fmt.Sprintf("%s to %s, interquartile range %s to %s", plainNumber(n.Min), plainNumber(n.Max),
+			plainNumber(n.Quartiles[0]), plainNumber(n.Quartiles[2]))
 		if n.Quartiles[0] == n.Quartiles[2] {
 			g.about = fmt.Sprintf("%s to %s, most of them %s", plainNumber(n.Min), plainNumber(n.Max), plainNumber(n.Quartiles[1]))
 		}

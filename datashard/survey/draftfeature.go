@@ -116,7 +116,8 @@ func (d *jobDraft) number(c *Column) (feature, note string) {
 		note += "; " + why
 	}
 	if far := c.magnitudes.Far(); far > 0 && slices.Contains(d.compressed, c) {
-		return fmt.Sprintf("{numeric: %s, bins: 10}", scalar(c.Name)), note + fmt.Sprintf("; %s far from the rest, and bins predict the label better", plural(far, "number"))
+		return fmt.Sprintf("{numeric: %s, bins: 10}", scalar(c.Name)),
+			note + fmt.Sprintf("; %s far from the rest, and bins predict the label better", plural(far, "number"))
 	}
 	if slices.Contains(d.compressed, c) {
 		return fmt.Sprintf("{numeric: %s, transform: [log1p, standardize]}", scalar(c.Name)), note + "; its logarithm predicts the label better"

@@ -84,7 +84,8 @@ func cut(least, most float64, kind Type, room int) (begin, width float64, n int)
 	for range 3 { // rounding the start down may add a bin too many
 		width = roundUp(width)
 		begin = math.Floor(least/width) * width
-		if n = int(math.Floor((most-begin)/width)) + 1; n <= room {
+		n = int(math.Floor((most-begin)/width)) + 1
+		if n <= room {
 			break
 		}
 		width *= 1.01

@@ -82,7 +82,8 @@ func size(n int64) string {
 		if x < 1000 {
 			break
 		}
-		x, unit = x/1000, u
+		x /= 1000
+		unit = u
 	}
 	if unit == "B" {
 		return fmt.Sprintf("%d B", n)

@@ -26,7 +26,8 @@ func (d *jobDraft) design(rows []int, compressed []*Column, both bool) [][]float
 	x := [][]float64{slices.Repeat([]float64{1}, len(rows))}
 	for _, c := range compressed {
 		numbers := pick(c.sample.numbers, rows)
-		if x = append(x, standardized(c.compress(numbers))); both {
+		x = append(x, standardized(c.compress(numbers)))
+		if both {
 			x = append(x, standardized(numbers))
 		}
 	}

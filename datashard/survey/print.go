@@ -234,7 +234,8 @@ func (s *Survey) printLabel(b *strings.Builder) {
 	}
 	if n := c.Numbers; n != nil && c.Distinct > topValues {
 		display.Fprintf(b, "           %s to %s, mean %s, standard deviation %s\n", number4(n.Min), number4(n.Max), number4(n.Mean), number4(n.Std))
-		display.Fprintf(b, "           lower quartile %s, median %s, upper quartile %s\n", number4(n.Quartiles[0]), number4(n.Quartiles[1]), number4(n.Quartiles[2]))
+		display.Fprintf(b, "           lower quartile %s, median %s, upper quartile %s\n",
+			number4(n.Quartiles[0]), number4(n.Quartiles[1]), number4(n.Quartiles[2]))
 		return
 	}
 	line := func(name string, rows int64, bar string) {

@@ -128,7 +128,8 @@ func (s *sparseAccumulator) note(column uint32) {
 
 func (s *sparseAccumulator) finish(m *plan.Manifest) *SparseStats {
 	out := s.out
-	out.Hashed, out.Columns = m.Hashed, max(out.Columns, m.Columns)
+	out.Hashed = m.Hashed
+	out.Columns = max(out.Columns, m.Columns)
 	out.Labels, out.PerRow = s.labels.finish(), s.perRow.finish()
 	if out.Nonzeros == 0 {
 		out.Least, out.Most = 0, 0

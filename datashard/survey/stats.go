@@ -23,7 +23,9 @@ type cellStats struct {
 // count counts the type and the length of a value.
 func (s *cellStats) count(a *cellInfo, rows int64) {
 	s.rows += rows
-	s.bytes, s.words, s.longest = s.bytes+rows*int64(a.bytes), s.words+rows*int64(a.words), max(s.longest, int64(a.bytes))
+	s.bytes += rows * int64(a.bytes)
+	s.words += rows * int64(a.words)
+	s.longest = max(s.longest, int64(a.bytes))
 	s.characters += rows * int64(a.characters)
 	s.numbers += rows * int64(a.is&isNumber/isNumber)
 	s.integers += rows * int64(a.is&isInteger/isInteger)

@@ -90,7 +90,8 @@ func Profile(ctx context.Context, source datashard.Source, options datashard.Opt
 		}
 	}
 	if len(source.Columns) > 0 && source.Format != "csv" && source.Format != "tsv" {
-		return nil, param.Errorf(param.Invalid, "%s: column names apply only to csv and tsv files without a header, and this is %s: remove them, or give the format", source.Path, source.Format)
+		return nil, param.Errorf(param.Invalid, "%s: column names apply only to csv and tsv files without a header, and this is %s: remove them, or give the format",
+			source.Path, source.Format)
 	}
 	for i, name := range source.Columns {
 		if slices.Contains(source.Columns[:i], name) {
@@ -147,7 +148,8 @@ func withoutRows(source *datashard.Source, d *datashard.Scanner) *Survey {
 // open opens a dataset so that nothing is asked of its columns. Rows of sparse
 // formats are read under an empty spec instead, which is always met.
 func open(ctx context.Context, source datashard.Source, options datashard.Options) (*datashard.Scanner, error) {
-	bare := datashard.Source{Path: source.Path, Format: source.Format, Version: source.Version, AsOf: source.AsOf, Where: source.Where, Select: source.Select, Columns: source.Columns, Labels: source.Labels, Vocab: source.Vocab}
+	bare := datashard.Source{Path: source.Path, Format: source.Format, Version: source.Version, AsOf: source.AsOf,
+		Where: source.Where, Select: source.Select, Columns: source.Columns, Labels: source.Labels, Vocab: source.Vocab}
 	asTable := bare
 	asTable.Fitted, asTable.ShowTypes = &datashard.FittedInput{}, true
 	switch source.Format {

@@ -60,7 +60,8 @@ func (t *Time) parseClock(clock []byte) bool {
 			return false
 		}
 		t.second = uint8(second)
-		if rest = rest[3:]; len(rest) > 0 && rest[0] == '.' {
+		rest = rest[3:]
+		if len(rest) > 0 && rest[0] == '.' {
 			n := leadingDigits(rest[1:])
 			if n == 0 {
 				return false
@@ -89,7 +90,8 @@ func (t *Time) parseZone(text []byte) bool {
 
 // setOffset sets the offset from UTC, and reports whether it is valid.
 func (t *Time) setOffset(behind bool, hour, minute int) bool {
-	if t.Notation, t.Offset = ByOffset, int32(hour*3600+minute*60); behind {
+	t.Notation, t.Offset = ByOffset, int32(hour*3600+minute*60)
+	if behind {
 		t.Offset = -t.Offset
 	}
 	return hour <= 23 && minute <= 59

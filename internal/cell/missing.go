@@ -44,7 +44,8 @@ func MissingNumbers(markers []string, rules compat.DataRules) (all []float64) {
 		if !ok || IsPadded([]byte(text)) || !rules.Has(compat.MissingByValue) {
 			continue
 		}
-		if all = append(all, x); x != math.Trunc(x) || math.Abs(x) >= 1e15 {
+		all = append(all, x)
+		if x != math.Trunc(x) || math.Abs(x) >= 1e15 {
 			all = append(all, float64(float32(x)))
 		}
 	}

@@ -66,7 +66,8 @@ func ParseFormattedNumber(raw []byte, comma bool) (x float64, s Unit, ok bool) {
 	}
 	negative := false
 	if n := len(raw); n > 2 && raw[0] == '(' && raw[n-1] == ')' {
-		raw, negative = raw[1:n-1], true
+		raw = raw[1 : n-1]
+		negative = true
 	}
 	if raw, s, ok = cutUnit(raw); !ok || len(raw) == 0 {
 		return 0, NoUnit, false
@@ -75,7 +76,8 @@ func ParseFormattedNumber(raw []byte, comma bool) (x float64, s Unit, ok bool) {
 		if negative {
 			return 0, NoUnit, false
 		}
-		negative, raw = raw[0] == '-', raw[1:]
+		negative = raw[0] == '-'
+		raw = raw[1:]
 		if s == NoUnit { // as in -$5
 			if raw, s, ok = cutUnit(raw); !ok {
 				return 0, NoUnit, false
@@ -135,7 +137,10 @@ func trimBlanks(text []byte) []byte {
 // ungroup appends a number without its separators, and with a point. Each group but the
 // first must have three digits, or two in front of others, as in India.
 func ungroup(dst, text []byte, point, group byte) ([]byte, bool) {
-	digits, groups, last, separator := 0, 0, 0, rune(0)
+	digits := 0
+	groups := 0
+	last := 0
+	separator := rune(0)
 	for i := 0; i < len(text); {
 		c := text[i]
 		switch {
@@ -152,7 +157,8 @@ func ungroup(dst, text []byte, point, group byte) ([]byte, bool) {
 		}
 		n, r := 1, rune(c)
 		if c != group && c != '\'' {
-			if n, r = blankAt(text[i:]), ' '; n == 0 {
+			n, r = blankAt(text[i:]), ' '
+			if n == 0 {
 				return dst, false
 			}
 		}
@@ -162,7 +168,9 @@ func ungroup(dst, text []byte, point, group byte) ([]byte, bool) {
 		if groups > 0 {
 			last = digits
 		}
-		groups, digits, separator = groups+1, 0, r
+		groups++
+		digits = 0
+		separator = r
 		i += n
 	}
 	return dst, len(dst) > 0 && (groups == 0 || digits == 3)
@@ -224,7 +232,8 @@ func respell(raw []byte) []byte {
 // MayBeAmount reports whether a text that MayBeNumberOrTime rejects can still be an amount, such as 12kr or $ -.
 func MayBeAmount(text []byte) bool {
 	text = bytes.TrimSpace(text)
-	return bytes.HasPrefix(text, []byte("kr")) || bytes.HasSuffix(text, []byte("kr")) || bytes.HasSuffix(text, []byte("-")) || bytes.HasPrefix(text, []byte("-"))
+	return bytes.HasPrefix(text, []byte("kr")) || bytes.HasSuffix(text, []byte("kr")) || bytes.HasSuffix(text, []byte("-")) ||
+		bytes.HasPrefix(text, []byte("-"))
 }
 
 // MayBeNumberOrTime is a quick test of whether a text can be a number or a datetime. Both have digits, and few letters can

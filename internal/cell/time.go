@@ -82,7 +82,8 @@ func UnixDay(days int64) Time {
 	mp := (5*doy + 2) / 153
 	year, month := yoe+era*400, mp+3
 	if mp >= 10 {
-		year, month = year+1, mp-9
+		year++
+		month = mp - 9
 	}
 	return Time{year: int32(year), month: uint8(month), day: uint8(doy - (153*mp+2)/5 + 1), weekday: weekdayOf(days)}
 }
@@ -90,7 +91,8 @@ func UnixDay(days int64) Time {
 // dayOf is the inverse of UnixDay.
 func dayOf(year, month, day int64) int64 {
 	if month <= 2 {
-		year, month = year-1, month+12
+		year--
+		month += 12
 	}
 	era := floorDiv(year, 400)
 	yoe := year - era*400
@@ -149,7 +151,8 @@ func LocalTime(text []byte, name string) []byte {
 		return text
 	}
 	// Offsets had seconds before standard time, which RFC 3339 cannot express. Shifting the clock keeps the instant.
-	if at = at.In(l); zone.Offset(l, at.Unix())%60 != 0 {
+	at = at.In(l)
+	if zone.Offset(l, at.Unix())%60 != 0 {
 		at = at.In(time.FixedZone("", zone.Offset(l, at.Unix())/60*60))
 	}
 	return at.AppendFormat(nil, time.RFC3339Nano)

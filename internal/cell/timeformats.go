@@ -122,7 +122,8 @@ func (s *timeScanner) date(r Reading) (Time, bool) {
 		return Time{}, false
 	}
 	separator := s.rest[:1]
-	if s.rest = s.rest[1:]; !bytes.Contains([]byte("-/. "), separator) {
+	s.rest = s.rest[1:]
+	if !bytes.Contains([]byte("-/. "), separator) {
 		return Time{}, false
 	}
 	second, width, isNumber := s.number(1, 2)
@@ -153,7 +154,8 @@ func (s *timeScanner) date(r Reading) (Time, bool) {
 func (s *timeScanner) wordsFirst() (Time, bool) {
 	word := s.word()
 	if named(word, weekdays) > 0 {
-		if s.accept(","); !s.accept(" ") || len(s.rest) == 0 {
+		s.accept(",")
+		if !s.accept(" ") || len(s.rest) == 0 {
 			return Time{}, false
 		}
 		if s.rest[0]-'0' <= 9 {
@@ -166,7 +168,8 @@ func (s *timeScanner) wordsFirst() (Time, bool) {
 		return Time{}, false
 	}
 	day, _, ok := s.number(1, 2)
-	if s.accept(","); !ok || !s.accept(" ") {
+	s.accept(",")
+	if !ok || !s.accept(" ") {
 		return Time{}, false
 	}
 	year, _, ok := s.number(4, 4)
@@ -220,7 +223,8 @@ func (s *timeScanner) clock(t *Time) bool {
 	case hour < 1 || hour > 12:
 		return false
 	default:
-		if hour %= 12; half == "pm" {
+		hour %= 12
+		if half == "pm" {
 			hour += 12
 		}
 	}

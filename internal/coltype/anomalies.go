@@ -23,7 +23,8 @@ func (p *Profile) WhyOutliers(column string) string {
 	if n <= stats.MaxOutliers {
 		return whyMean(n, p.Magnitudes.Largest)
 	}
-	return fmt.Sprintf("%d of its values are extremely far from all others, such as %g: correct them, or use quantile bins, which are robust to outliers: {numeric: %s, bins: 10}", n, p.Magnitudes.Largest, column)
+	return fmt.Sprintf("%d of its values are extremely far from all others, such as %g: correct them, or use quantile bins, which are robust to outliers: {numeric: %s, bins: 10}",
+		n, p.Magnitudes.Largest, column)
 }
 
 // WhyImputed describes the outliers for which the mean is imputed, or returns "" if there are none.
@@ -41,7 +42,8 @@ func WhyImputed(outliers []float64) string {
 }
 
 func whyMean(n int64, example float64) string {
-	return fmt.Sprintf("%d of its values %s extremely far from all others, such as %g, and the mean is imputed for %s: correct %[4]s", n, inflect(n, "is", "are"), example, inflect(n, "it", "them"))
+	return fmt.Sprintf("%d of its values %s extremely far from all others, such as %g, and the mean is imputed for %s: correct %[4]s",
+		n, inflect(n, "is", "are"), example, inflect(n, "it", "them"))
 }
 
 // mostCodes is the number of missing value codes that each end may have, such as -9997, -9998 and -9999.
@@ -136,11 +138,13 @@ func (p *Profile) whySerial(column string) string {
 		return ""
 	}
 	least, most := p.Tails[0][0].Value, -p.Tails[1][0].Value
-	recent := least >= 40179 && most < 49310 && p.Fractions == 0 && p.Numbers >= MinValues && len(p.Tails[0]) == stats.TailSize // 2010 to 2034
-	possible := least >= 7306 && most < 73051 && most >= 25569                                                                  // 1920 to 2099, not all before 1970
+	// Recent dates are from 2010 to 2034. Possible ones are from 1920 to 2099, and not all before 1970.
+	recent := least >= 40179 && most < 49310 && p.Fractions == 0 && p.Numbers >= MinValues && len(p.Tails[0]) == stats.TailSize
+	possible := least >= 7306 && most < 73051 && most >= 25569
 	if !recent && !(possible && dateName.MatchString(column)) {
 		return ""
 	}
 	date := func(serial float64) string { return excelEpoch.AddDate(0, 0, int(serial)).Format(time.DateOnly) }
-	return fmt.Sprintf("its numbers may be Excel's serial dates, from %s to %s: if so, export them as dates (%[1]s) to get weekday and month as features", date(least), date(most))
+	return fmt.Sprintf("its numbers may be Excel's serial dates, from %s to %s: if so, export them as dates (%[1]s) to get weekday and month as features",
+		date(least), date(most))
 }

@@ -31,7 +31,8 @@ func (p *Profile) Decision(column string, kind, r cell.Reading, names CategorySt
 	d := Decision{Column: column, As: r, Missing: p.Missing, Rows: p.Missing + p.SpelledMissing() + p.Values()}
 	if r != cell.AsCategory && kind.WhyUnsupported() == "" {
 		for i, rows := range p.Spelled {
-			if d.Missing += rows; rows > 0 {
+			d.Missing += rows
+			if rows > 0 {
 				d.Spelled = append(d.Spelled, cell.MissingSpellings[i])
 			}
 		}
@@ -55,7 +56,8 @@ func (p *Profile) Decision(column string, kind, r cell.Reading, names CategorySt
 
 // why gives the reason of a reading that is not obvious.
 func (p *Profile) why(column string, kind, r cell.Reading, names CategoryStats) string {
-	values, set := p.Values(), func(r cell.Reading) string { return fmt.Sprintf("data.read={%s: %s}", column, r) }
+	values := p.Values()
+	set := func(r cell.Reading) string { return fmt.Sprintf("data.read={%s: %s}", column, r) }
 	switch {
 	case r == cell.AsIgnored && kind.WhyUnsupported() != "":
 		return kind.WhyUnsupported()
@@ -95,7 +97,8 @@ func (p *Profile) why(column string, kind, r cell.Reading, names CategoryStats) 
 	case IsText(names, values):
 		return fmt.Sprintf("its values are text documents, and nearly all are distinct: for text features, set data.text={field: %s}", column)
 	case !p.Legacy && 2*p.Numbers <= values && 2*(p.Numbers+max(p.Point, p.Comma)) > values:
-		return fmt.Sprintf("most values are numbers with separators or a currency, but in mixed formats: if it is numeric, set %s or %s", set(cell.PointNumber), set(cell.CommaNumber))
+		return fmt.Sprintf("most values are numbers with separators or a currency, but in mixed formats: if it is numeric, set %s or %s",
+			set(cell.PointNumber), set(cell.CommaNumber))
 	case 2*p.Numbers > values:
 		return fmt.Sprintf("%d of %d values are not numbers: to treat them as bad rows, set %s", values-p.Numbers, values, set(cell.AsNumber))
 	}

@@ -26,7 +26,8 @@ func IsIDName(name string, rules compat.DataRules) bool {
 	}
 	first, last := words[0], words[len(words)-1]
 	byChance := func(word string) bool { return rules.Has(compat.StrictIDNames) && slices.Contains(notIDs, word) }
-	if isEntity(name) || strings.HasSuffix(name, "Id") || strings.HasSuffix(name, "ID") && !byChance(last) || strings.HasPrefix(name, "ID") && !byChance(first) {
+	if isEntity(name) || strings.HasSuffix(name, "Id") || strings.HasSuffix(name, "ID") && !byChance(last) ||
+		strings.HasPrefix(name, "ID") && !byChance(first) {
 		return true
 	}
 	for i, word := range words {

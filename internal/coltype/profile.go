@@ -72,7 +72,8 @@ func (p *Profile) Add(text []byte, n int64) {
 // AddNumber is Add for a text that has been parsed as the plain number x. Without a text, the notation is not counted.
 func (p *Profile) AddNumber(text []byte, x float64, n int64) {
 	if cell.TooLarge(x) {
-		p.Others, p.Large = p.Others+n, p.Large+n
+		p.Others += n
+		p.Large += n
 		return
 	}
 	p.Numbers += n
@@ -119,7 +120,8 @@ func (p *Profile) AddOther(text []byte, n int64) {
 		p.Point += n
 	}
 	if comma {
-		p.Comma, s = p.Comma+n, t
+		p.Comma += n
+		s = t
 	}
 	if point && comma && x != y {
 		p.Ambiguous += n
@@ -157,7 +159,8 @@ func isAddress(text []byte) bool {
 	for _, c := range text {
 		switch {
 		case c == '.':
-			points, n = points+1, 0
+			points++
+			n = 0
 		case c-'0' <= 9:
 			n = 10*n + int(c-'0')
 		default:
@@ -182,7 +185,8 @@ func (p *Profile) Merge(m *Profile) {
 
 // counts returns all counters, in the order in which they are encoded.
 func (p *Profile) counts() []*int64 {
-	all := []*int64{&p.Missing, &p.Numbers, &p.Padded, &p.Fractions, &p.ThreeDecimals, &p.Others, &p.Large, &p.Point, &p.Comma, &p.Ambiguous, &p.Dotted, &p.Times, &p.DayFirst, &p.MonthFirst}
+	all := []*int64{&p.Missing, &p.Numbers, &p.Padded, &p.Fractions, &p.ThreeDecimals, &p.Others, &p.Large, &p.Point,
+		&p.Comma, &p.Ambiguous, &p.Dotted, &p.Times, &p.DayFirst, &p.MonthFirst}
 	for i := range p.Spelled {
 		all = append(all, &p.Spelled[i])
 	}
@@ -236,7 +240,8 @@ func Words(raw []byte) (n int64) {
 	blank := true
 	for _, b := range raw {
 		if now := b == ' ' || b == '\t' || b == '\n'; now != blank {
-			if blank = now; !now {
+			blank = now
+			if !now {
 				n++
 			}
 		}

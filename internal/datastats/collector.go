@@ -40,7 +40,8 @@ func SpecOf(d *job.Data) feature.Spec {
 	if d.Weight != nil {
 		weight = &job.Column{Column: d.Weight.Column}
 	}
-	return feature.Spec{Label: d.Label, Weight: weight, Exposure: d.Exposure, Offset: d.Offset, Features: d.Features, Text: d.Text, Hash: d.Hash, Scale: d.Scale, Missing: d.Missing, Quality: d.Quality,
+	return feature.Spec{Label: d.Label, Weight: weight, Exposure: d.Exposure, Offset: d.Offset, Features: d.Features,
+		Text: d.Text, Hash: d.Hash, Scale: d.Scale, Missing: d.Missing, Quality: d.Quality,
 		Rules: d.Rules, Read: readings(d.Read), Earlier: d.Earlier, JSON: d.Train.RowFormat() == "jsonl", Holdout: d.Holdout, Fold: d.Fold, Split: d.Split}
 }
 
@@ -141,7 +142,8 @@ func Unfitted(s feature.Spec, p *feature.Plan, m *plan.Manifest) (err error) {
 		if len(m.Labels) > 0 {
 			m.Least = &plan.Label{Value: m.Labels[0].Value}
 		}
-		if m.MoreLabels = len(m.Labels) > param.MaxLabels; m.MoreLabels {
+		m.MoreLabels = len(m.Labels) > param.MaxLabels
+		if m.MoreLabels {
 			m.Labels = nil
 		}
 	}
@@ -332,7 +334,8 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 		return nil, err
 	}
 	codes, offset := f.allRows().Coding()
-	if f.recode(&final, codes, offset); f.folds != nil {
+	f.recode(&final, codes, offset)
+	if f.folds != nil {
 		final.Folds = f.folds
 		f.countHeldLabels(&final)
 		f.total().UseLabelsOf(f.allRows())
@@ -340,8 +343,10 @@ func (f *Collector) Train(m *plan.Manifest) (_ *plan.Manifest, err error) {
 	keepEarlier(&final, f.plan.Earlier())
 	final.Warnings = slices.Concat(final.Warnings, f.total().Warnings())
 	if m.Sparse && isUntransformed(f.spec, m.Hashed) && !codes && offset == 0 {
-		if final.Columns = max(final.Columns, summary.LargestColumn+1); final.Columns > plan.MaxColumns {
-			return nil, param.Errorf(param.Invalid, "%s: feature ids from 0 to %d are one more than a model can have: count from 1, or use feature hashing (data.hash.bits)", m.Files[0].Path, summary.LargestColumn)
+		final.Columns = max(final.Columns, summary.LargestColumn+1)
+		if final.Columns > plan.MaxColumns {
+			return nil, param.Errorf(param.Invalid, "%s: feature ids from 0 to %d are one more than a model can have: count from 1, or use feature hashing (data.hash.bits)",
+				m.Files[0].Path, summary.LargestColumn)
 		}
 		return &final, nil
 	}

@@ -31,7 +31,8 @@ func NewFoldSearch(s feature.Spec, m *plan.Manifest) (*FoldSearch, error) {
 		return nil, param.Errorf(param.Invalid, "%s: no column %q; %s", s.Split.Key(), column, feature.Suggest(column, m.Names))
 	}
 	f := &FoldSearch{spec: s}
-	if f.folds.By, f.folds.Column = "group", column; s.Split.ByTime() {
+	f.folds.By, f.folds.Column = "group", column
+	if s.Split.ByTime() {
 		f.folds.By = "time"
 		if r := s.Read[column]; r.IsTime() || r.IsNumber() {
 			f.folds.Reading = string(r)
@@ -68,7 +69,8 @@ func (s *FoldSearch) EndPass() error {
 	}
 	s.folds.MissingRows = s.kinds.Missing
 	s.refine()
-	if s.count(s.coarse()); s.Done() {
+	s.count(s.coarse())
+	if s.Done() {
 		return s.settle()
 	}
 	return nil
@@ -85,7 +87,8 @@ func (s *FoldSearch) chooseReading() (again bool, err error) {
 	case k.Numbers > k.Times+dates:
 		r = cell.AsNumber
 	case dates > 0 && k.DayFirst == k.MonthFirst:
-		return false, param.Errorf(param.Invalid, "data.split.time: the dates of column %s are ambiguous between day first and month first: set data.read={%[1]s: %s} or %s", column, cell.DayFirst, cell.MonthFirst)
+		return false, param.Errorf(param.Invalid, "data.split.time: the dates of column %s are ambiguous between day first and month first: set data.read={%[1]s: %s} or %s",
+			column, cell.DayFirst, cell.MonthFirst)
 	case k.DayFirst > k.MonthFirst:
 		r = cell.DayFirst
 	case k.DayFirst < k.MonthFirst:
@@ -147,7 +150,8 @@ func (s *FoldSearch) settle() error {
 	training := s.buckets
 	if s.spec.Holdout > 0 {
 		from, to := s.heldBuckets()
-		if training = s.buckets[to:]; !s.folds.ByTime() {
+		training = s.buckets[to:]
+		if !s.folds.ByTime() {
 			training = slices.Concat(s.buckets[:from], training)
 		}
 		if from >= to || len(training) == 0 || s.folds.ByTime() && training[0].Least == MissingKey {
@@ -183,14 +187,16 @@ func (s *FoldSearch) heldBuckets() (from, to int) {
 		if !s.folds.ByTime() && folds <= n {
 			most = min(most, n-folds+fold)
 		}
-		from, to = to, nearest(s.before, s.target(fold), to+1, max(0, most))
+		from = to
+		to = nearest(s.before, s.target(fold), to+1, max(0, most))
 	}
 	return from, to
 }
 
 func (s *FoldSearch) describeTimes(lastTrained uint64) {
 	f, r := &s.folds, cell.Reading(s.folds.Reading)
-	if f.TrainTo = FormatTimeKey(lastTrained, r); f.Held != nil {
+	f.TrainTo = FormatTimeKey(lastTrained, r)
+	if f.Held != nil {
 		f.HoldoutFrom, f.HoldoutTo = FormatTimeKey(f.Held.Most, r), FormatTimeKey(f.Held.Least, r)
 	}
 }

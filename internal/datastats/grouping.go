@@ -32,7 +32,8 @@ type GroupedRow struct{ Features, Label, Weight []byte }
 
 // NewGrouping returns a Grouping of no rows.
 func NewGrouping() *Grouping {
-	return &Grouping{labelsOfCell: map[uint64]int{}, pairs: map[uint64]bool{}, distinctRows: map[uint64]bool{}, heavyLabels: map[uint64]bool{}, least: batch.MaxCount}
+	return &Grouping{labelsOfCell: map[uint64]int{}, pairs: map[uint64]bool{}, distinctRows: map[uint64]bool{},
+		heavyLabels: map[uint64]bool{}, least: batch.MaxCount}
 }
 
 // Add counts a row if it has a positive weight.
@@ -47,12 +48,15 @@ func (g *Grouping) Add(r GroupedRow) {
 	cell := xxh3.Hash(r.Features)
 	pair := xxh3.HashSeed(r.Label, cell)
 	if !g.pairs[pair] {
-		if g.labelsOfCell[cell]++; g.labelsOfCell[cell] == 2 {
+		g.labelsOfCell[cell]++
+		if g.labelsOfCell[cell] == 2 {
 			g.mixedCells++
 		}
 	}
 	g.pairs[pair], g.distinctRows[pair+uint64(batch.Count(w))] = true, true
-	g.Rows, g.least, g.most = g.Rows+1, min(g.least, w), max(g.most, w)
+	g.Rows++
+	g.least = min(g.least, w)
+	g.most = max(g.most, w)
 	if w > 1 {
 		g.heavyRows++
 		g.heavyLabels[xxh3.Hash(r.Label)] = true

@@ -48,7 +48,8 @@ func (u *UnitStats) Encode() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	header, err := binary.Append(nil, binary.LittleEndian, splitHeader{int64(s.Unit), s.TrainRows, s.HoldoutRows, s.UnusedRows, int64(len(s.Counts)), int64(len(fit))})
+	header, err := binary.Append(nil, binary.LittleEndian,
+		splitHeader{int64(s.Unit), s.TrainRows, s.HoldoutRows, s.UnusedRows, int64(len(s.Counts)), int64(len(fit))})
 	return slices.Concat(header, s.Counts, fit, others), err
 }
 
@@ -75,7 +76,8 @@ func (f *Collector) addSplit(s *SplitStats) error {
 	f.folds.TrainRows += s.TrainRows
 	f.folds.HoldoutRows += s.HoldoutRows
 	f.folds.UnusedRows += s.UnusedRows
-	if f.whole = nil; f.others == nil {
+	f.whole = nil
+	if f.others == nil {
 		f.others = f.plan.NewFit()
 	}
 	return f.others.Merge(s.Others)

@@ -97,7 +97,11 @@ func (s *FoldSearch) Add(encoded []byte) error {
 		s.found[i].add(buckets, int(h[0]))
 	}
 	k, more := &s.kinds, counts.Kinds
-	k.Missing, k.Numbers, k.Times, k.Others = k.Missing+more.Missing, k.Numbers+more.Numbers, k.Times+more.Times, k.Others+more.Others
-	k.DayFirst, k.MonthFirst = k.DayFirst+more.DayFirst, k.MonthFirst+more.MonthFirst
+	k.Missing += more.Missing
+	k.Numbers += more.Numbers
+	k.Times += more.Times
+	k.Others += more.Others
+	k.DayFirst += more.DayFirst
+	k.MonthFirst += more.MonthFirst
 	return nil
 }

@@ -73,7 +73,8 @@ func nameLabels(m, like *plan.Manifest) error {
 		case known:
 			l.Value = value
 		case len(values) == 0:
-			return param.Errorf(param.Invalid, "%s: label %q is a string, but the training labels are numbers: correct the labels", locationIn(m)(l.File, l.Line), l.Name)
+			return param.Errorf(param.Invalid, "%s: label %q is a string, but the training labels are numbers: correct the labels",
+				locationIn(m)(l.File, l.Line), l.Name)
 		default:
 			l.Name, l.Value = l.Text(), feature.UnseenClass
 		}

@@ -53,10 +53,12 @@ func (f *Collector) report(m *plan.Manifest, s *feature.Summary) QualityReport {
 func (f *Collector) checkCoverage(m *plan.Manifest, s *feature.Summary) error {
 	ok, last := s.Rows == m.Rows && int64(len(f.bad)) == min(badRows(s), f.limit), int64(-1)
 	for _, b := range f.bad {
-		ok, last = ok && b.Row > last && b.Row < m.Rows, b.Row
+		ok = ok && b.Row > last && b.Row < m.Rows
+		last = b.Row
 	}
 	if !ok {
-		return param.Errorf(param.Invalid, "%s: the statistics cover %d rows, of which %d are bad, but the data has %d rows: this is a bug in Parley", m.Files[0].Path, s.Rows, badRows(s), m.Rows)
+		return param.Errorf(param.Invalid, "%s: the statistics cover %d rows, of which %d are bad, but the data has %d rows: this is a bug in Parley",
+			m.Files[0].Path, s.Rows, badRows(s), m.Rows)
 	}
 	return nil
 }
@@ -102,7 +104,8 @@ func (r *QualityReport) tooManyBadRows() string {
 	if r.BadRows <= r.Allowed {
 		return fmt.Sprintf("%s: all %d rows are bad (%s): correct them", r.Path, r.Rows, counts(r.Reasons))
 	}
-	return fmt.Sprintf("%s: %d of %d rows are bad (%s), and data.quality.max_bad_rows is %d: correct them, or allow more", r.Path, r.BadRows, r.Rows, counts(r.Reasons), r.Allowed)
+	return fmt.Sprintf("%s: %d of %d rows are bad (%s), and data.quality.max_bad_rows is %d: correct them, or allow more",
+		r.Path, r.BadRows, r.Rows, counts(r.Reasons), r.Allowed)
 }
 
 func describe(b plan.BadRow) string { return fmt.Sprintf("%s:%d: %s", b.File, b.Line, b.Reason) }

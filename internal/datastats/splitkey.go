@@ -75,7 +75,8 @@ func (k *SplitKeys) invalid(c *table.Column, row int) string {
 	if k.reading.IsNumber() {
 		what = "a number"
 	}
-	return fmt.Sprintf("%s %s is not %s, as data.split.time requires: correct it, or add it to data.missing", k.folds.Column, table.Quote(c.AppendText(nil, row)), what)
+	return fmt.Sprintf("%s %s is not %s, as data.split.time requires: correct it, or add it to data.missing",
+		k.folds.Column, table.Quote(c.AppendText(nil, row)), what)
 }
 
 // key returns the sort key of a cell. A typed cell has the same key as its text.

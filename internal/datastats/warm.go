@@ -21,7 +21,8 @@ func keepEarlier(m *plan.Manifest, e *feature.WarmStartModel) {
 		return
 	}
 	column, lacking := e.Place(m.Names, m.ZeroBased)
-	if m.Earlier.Words = lacking; m.Names != nil {
+	m.Earlier.Words = lacking
+	if m.Names != nil {
 		m.Columns = max(m.Columns, int64(len(m.Names)+len(lacking)))
 	} else {
 		m.Columns = max(m.Columns, int64(column(uint32(e.Columns-1)))+1)
@@ -36,7 +37,8 @@ func keepClasses(m *plan.Manifest, e *feature.WarmStartModel) {
 	}
 	all, named := make([]plan.Label, len(e.Labels)), map[string]int{}
 	for k, value := range e.Labels {
-		if all[k].Value = value; e.LabelNames != nil {
+		all[k].Value = value
+		if e.LabelNames != nil {
 			all[k].Name, named[e.LabelNames[k]] = e.LabelNames[k], k
 		}
 	}

@@ -29,7 +29,9 @@ func categoryColumn(f feature.Frequencies) Column {
 	c, others := Column{Name: f.Name, Type: "category", Missing: f.Missing}, f.Rows-f.Missing
 	for i, value := range f.Values {
 		if utf8.ValidString(value) { // JSON has no other
-			c.Values, c.Counts, others = append(c.Values, value), append(c.Counts, f.Counts[i]), others-f.Counts[i]
+			c.Values = append(c.Values, value)
+			c.Counts = append(c.Counts, f.Counts[i])
+			others = others - f.Counts[i]
 		}
 	}
 	c.Counts = append(c.Counts, others)
@@ -227,7 +229,8 @@ func (c *Column) count(sorted []float64, zeros int64) {
 	c.Counts[c.binOf(0)] = zeros
 	for bin, edge := range c.Edges {
 		n := sort.Search(len(sorted), func(i int) bool { return sorted[i] > edge })
-		c.Counts[bin], sorted = c.Counts[bin]+int64(n), sorted[n:]
+		c.Counts[bin] += int64(n)
+		sorted = sorted[n:]
 	}
 	c.Counts[len(c.Edges)] += int64(len(sorted))
 }

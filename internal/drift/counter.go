@@ -70,7 +70,8 @@ func (c *Counter) Add(dst *Counts, rows *batch.CSR, inputs []feature.InputValues
 		if skipped {
 			continue
 		}
-		if dst.Rows++; len(c.features)+len(c.far) > 0 {
+		dst.Rows++
+		if len(c.features)+len(c.far) > 0 {
 			c.addSparse(dst, rows, row)
 		}
 	}
@@ -134,7 +135,9 @@ func (c *Counter) Merge(dst, src *Counts) error {
 	dst.Rows += src.Rows
 	for i, from := range src.Columns {
 		to := &dst.Columns[i]
-		to.Missing, to.Unseen, to.Unlisted = to.Missing+from.Missing, to.Unseen+from.Unseen, to.Unlisted || from.Unlisted
+		to.Missing += from.Missing
+		to.Unseen += from.Unseen
+		to.Unlisted = to.Unlisted || from.Unlisted
 		for bin, n := range from.Bins {
 			to.Bins[bin] += n
 		}

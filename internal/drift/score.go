@@ -3,8 +3,6 @@ package drift
 import (
 	"slices"
 
-	"gonum.org/v1/gonum/stat"
-
 	"parley/internal/linalg"
 )
 
@@ -31,15 +29,13 @@ const falseAlarms = 0.005
 // difference, and the rank-sum test finds a shift to one side with fewer rows. Their tails are Chernoff bounds, which
 // leave room for the G-test's error in bins of few rows.
 func (c *Column) pValue(bins []Bin, m, n float64) float64 {
-	var rank, below float64 // rank is the difference of the mean ranks, which are from 0 to 1
-	var before, after, pooled []float64
+	var g, rank, below float64 // rank is the difference of the mean ranks, which are from 0 to 1
 	for _, b := range bins {
-		share := (float64(m*b.Training) + float64(n*b.New)) / (m + n)
-		before, after, pooled = append(before, b.Training), append(after, b.New), append(pooled, share)
-		rank += float64((b.New - b.Training) * (below + float64(share/2)))
-		below += share
+		pooled := (float64(m*b.Training) + float64(n*b.New)) / (m + n)
+		g += deviance(m, b.Training, pooled) + deviance(n, b.New, pooled)
+		rank += float64((b.New - b.Training) * (below + float64(pooled/2)))
+		below += pooled
 	}
-	g := 2 * (float64(m*stat.KullbackLeibler(before, pooled)) + float64(n*stat.KullbackLeibler(after, pooled)))
 	// Categories are pooled in the order of their training counts, so the bins keep the luck of each of them. They
 	// have no order that ranks could use. A rare category adds more than 1 to G; the factor is from simulations.
 	degrees := float64(max(1, len(bins)-1)) + 1.5*float64(max(0, c.luckyCategories()-len(bins)))*n/(m+n)
@@ -59,4 +55,12 @@ func (c *Column) luckyCategories() int {
 		return min(len(c.Values), first+mostSingles)
 	}
 	return len(c.Values)
+}
+
+// deviance is the term of the G statistic for a share of some rows.
+func deviance(rows, share, expected float64) float64 {
+	if share == 0 {
+		return 0
+	}
+	return float64(2 * rows * share * linalg.Log(share/expected))
 }

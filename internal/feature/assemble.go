@@ -30,13 +30,16 @@ func (m *slotMatrix) layOut(features []fittedFeature) {
 // one row would evict each other from the cache.
 func (m *slotMatrix) resize(rows int) {
 	const line = 16
-	if m.rows = rows; rows <= m.stride {
+	m.rows = rows
+	if rows <= m.stride {
 		return
 	}
-	if m.stride = rows; rows > line {
+	m.stride = rows
+	if rows > line {
 		m.stride = ((rows+line-1)/line | 1) * line
 	}
-	m.columns, m.values = make([]uint32, m.slots*m.stride, m.slots*m.stride+tileRows), slices.Repeat([]float32{1}, m.slots*m.stride)
+	m.columns = make([]uint32, m.slots*m.stride, m.slots*m.stride+tileRows)
+	m.values = slices.Repeat([]float32{1}, m.slots*m.stride)
 }
 
 func (m *slotMatrix) slot(s int) (columns []uint32, values []float32) {
@@ -65,7 +68,8 @@ func (a *Applier) assemble(dst *batch.CSR, in *batchParser) {
 			a.tiles.sort(&a.slots, row)
 		}
 		if !bad {
-			if a.appendRow(dst, in, row, tiled); a.binding.offset >= 0 {
+			a.appendRow(dst, in, row, tiled)
+			if a.binding.offset >= 0 {
 				a.appendOffset(dst, in, row)
 			}
 		}
@@ -115,7 +119,8 @@ func vacateColumn(dst *batch.CSR, column uint32) {
 	if last < first || dst.Columns[last] != column {
 		return
 	}
-	if dst.Columns[last]--; last > first && dst.Columns[last-1] == column-1 {
+	dst.Columns[last]--
+	if last > first && dst.Columns[last-1] == column-1 {
 		dst.Values[last-1] += dst.Values[last]
 		dst.Columns, dst.Values = dst.Columns[:last], dst.Values[:last]
 	}

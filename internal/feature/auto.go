@@ -72,11 +72,13 @@ func (a *inferredColumnStats) add(in *batchParser, column int, categories bool) 
 	}
 	counts := in.countSingle(column)
 	a.moments.Missing += counts.absent
-	a.nonNumeric, a.described = a.nonNumeric || counts.wrong > 0, nil
+	a.nonNumeric = a.nonNumeric || counts.wrong > 0
+	a.described = nil
 	others := counts.absent + counts.wrong
 	for _, v := range counts.values {
 		if cell.TooLarge(v.Value) {
-			a.nonNumeric, others = true, others+v.Rows
+			a.nonNumeric = true
+			others += v.Rows
 		} else {
 			a.moments.Add(v.Value, v.Rows, true)
 		}
@@ -95,7 +97,8 @@ func (f *Fit) finishAuto(t *Transform) error {
 	if len(f.auto) == 0 {
 		return nil
 	}
-	t.config.Auto, t.config.Features = nil, slices.Clip(t.config.Features)
+	t.config.Auto = nil
+	t.config.Features = slices.Clip(t.config.Features)
 	for i := range f.auto {
 		a, name := &f.auto[i], f.plan.config.Auto[i]
 		r := cell.AsCategory
@@ -124,7 +127,8 @@ func (a *inferredColumnStats) finish(t *Transform, name string, r cell.Reading, 
 		a.times.finish(t, name, p.spec.Stream)
 		return nil
 	case r.IsNumber():
-		if b.Indicator = a.moments.Missing > 0; p.spec.Stream && a.moments.SingleValued() {
+		b.Indicator = a.moments.Missing > 0
+		if p.spec.Stream && a.moments.SingleValued() {
 			b.setOpen(&a.moments, p.spec.AnyScale)
 		} else if a.moments.Present == 0 {
 			return nil
@@ -152,7 +156,8 @@ func (a *inferredColumnStats) finish(t *Transform, name string, r cell.Reading, 
 
 func (a *inferredColumnStats) merge(b *inferredColumnStats) {
 	a.moments.Merge(&b.moments)
-	a.nonNumeric, a.described = a.nonNumeric || b.nonNumeric, nil
+	a.nonNumeric = a.nonNumeric || b.nonNumeric
+	a.described = nil
 	a.values.merge(&b.values)
 	a.times.merge(&b.times)
 }

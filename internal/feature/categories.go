@@ -45,7 +45,8 @@ func (d *categoryCounts) id(name []byte) int {
 
 // admit gives a count to the name that has just been added, unless that makes d full.
 func (d *categoryCounts) admit(name []byte) bool {
-	if d.room -= int64(len(name)); len(d.counts) == d.limit || d.room < 0 {
+	d.room -= int64(len(name))
+	if len(d.counts) == d.limit || d.room < 0 {
 		d.forget()
 		return false
 	}
@@ -141,7 +142,8 @@ func (d *categoryCounts) merge(e *categoryCounts) {
 		if int(id) == len(d.counts) && !d.admit(e.names.Key(i)) {
 			return
 		}
-		if d.counts[id] += e.counts[i]; e.heldOut(i) > 0 {
+		d.counts[id] += e.counts[i]
+		if e.heldOut(i) > 0 {
 			d.addHeld(int(id), e.held[i])
 		}
 	}

@@ -97,7 +97,8 @@ func (b *columnBinding) check(in *batchParser) {
 // prepare sets the prepared numbers of a feature.
 func (b *columnBinding) prepare(in *batchParser, i int) {
 	f, column := &b.Features[i], b.features[i]
-	if b.preparedValues[i] = f.prepareValues(in, column, b.preparedValues[i]); len(b.preparedValues[i]) > 0 {
+	b.preparedValues[i] = f.prepareValues(in, column, b.preparedValues[i])
+	if len(b.preparedValues[i]) > 0 {
 		b.prepared[i] = table.Gather(b.prepared[i], b.preparedValues[i], in.coded[column].codes)
 		return
 	}
@@ -184,7 +185,8 @@ func (n *numericCells) scaled(out []float64, factor float64) bool {
 	for row, x := range values {
 		known := -uint64(bit(states[row] == present))
 		b := math.Float64bits(float64(x*factor)) & known
-		out[row], largest = math.Float64frombits(b|nan&^known), max(largest, b<<1)
+		out[row] = math.Float64frombits(b | nan&^known)
+		largest = max(largest, b<<1)
 	}
 	return largest>>1 <= math.Float64bits(math.MaxFloat32) && bytes.IndexByte(states, wrong) < 0
 }
@@ -237,5 +239,6 @@ func (in *batchParser) checkTimes(column int) {
 
 // notTime says what is wrong with a cell that should be a time.
 func (in *batchParser) notTime(name string, column, row int) string {
-	return fmt.Sprintf("%s %s is not a time: write it as 2001-01-31 07:05 or 2001-01-31T07:05:09Z, or as 10 digits of seconds since 1970", name, table.Quote(in.cell(column, row)))
+	return fmt.Sprintf("%s %s is not a time: write it as 2001-01-31 07:05 or 2001-01-31T07:05:09Z, or as 10 digits of seconds since 1970",
+		name, table.Quote(in.cell(column, row)))
 }

@@ -25,14 +25,18 @@ func (in *batchParser) beginCodes() {
 	in.coded = resized(in.coded, columns)
 	for i := range columns {
 		c, coded := &in.b.Columns[i], &in.coded[i]
-		if coded.codes, coded.frequencies = c.Codes, coded.frequencies[:0]; c.Codes == nil {
+		coded.codes = c.Codes
+		coded.frequencies = coded.frequencies[:0]
+		if c.Codes == nil {
 			continue
 		}
 		if in.values == nil {
 			in.values = &batchParser{b: new(table.Batch), bad: make([]bool, table.MaxCodes)}
 		}
 		v := in.values
-		v.binding, v.b.Columns, v.numbers = in.binding, resized(v.b.Columns, columns), resized(v.numbers, columns)
+		v.binding = in.binding
+		v.b.Columns = resized(v.b.Columns, columns)
+		v.numbers = resized(v.numbers, columns)
 		v.b.Columns[i], v.numbers[i].fresh, coded.values = *c.Values, false, c.Values.Len()
 	}
 }
@@ -54,7 +58,8 @@ func (in *batchParser) valuesOf(column int) (values *batchParser, codes []byte) 
 		return in, nil
 	}
 	c, v := &in.coded[column], in.values
-	v.b.Rows, v.bad = c.values, v.bad[:c.values]
+	v.b.Rows = c.values
+	v.bad = v.bad[:c.values]
 	return v, c.codes
 }
 
@@ -109,7 +114,9 @@ func (in *batchParser) countMissing(column int) (n int64) {
 
 // expand sets n to the numbers that the good rows have, given those of the values.
 func (n *numericCells) expand(values *numericCells, codes []byte, in *batchParser) {
-	n.values, n.states, n.typed = table.Gather(n.values, values.values, codes), table.Gather(n.states, values.states, codes), values.typed
+	n.values = table.Gather(n.values, values.values, codes)
+	n.states = table.Gather(n.states, values.states, codes)
+	n.typed = values.typed
 	in.skipBad(n.states)
 	if len(values.unusual) == 0 {
 		return
@@ -130,7 +137,8 @@ func (c *valueCounts) setWeighted(n *numericCells, rows frequencies) {
 	var states [wrong + 1]int64
 	c.values = c.values[:0]
 	for i, state := range n.states {
-		if states[state] += rows[i]; state == present && rows[i] > 0 {
+		states[state] += rows[i]
+		if state == present && rows[i] > 0 {
 			c.values = append(c.values, stats.ValueCount{Value: n.values[i], Rows: rows[i]})
 		}
 	}
@@ -145,7 +153,8 @@ func (f *featureSpec) prepareValues(in *batchParser, column int, out []float64) 
 		return out[:0]
 	}
 	n := values.number(column)
-	if out = resized(out, len(n.states)); !n.scaled(out, f.Scale) {
+	out = resized(out, len(n.states))
+	if !n.scaled(out, f.Scale) {
 		return out[:0]
 	}
 	if len(f.Logs) == 0 && !f.Refuse {

@@ -49,7 +49,8 @@ func (t *Transform) Names() []string {
 
 // SplitNames returns the two parts of Names: those of the features, and the terms, which are not copied.
 func (t *Transform) SplitNames() (features []string, terms *dictionary.List) {
-	if terms = new(dictionary.List); t.config.HashBits > 0 {
+	terms = new(dictionary.List)
+	if t.config.HashBits > 0 {
 		return nil, terms
 	}
 	if t.terms != nil {

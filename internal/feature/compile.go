@@ -48,7 +48,8 @@ func (c *planCompiler) fault(path, format string, args ...any) {
 func (c *planCompiler) has(path, name string) bool {
 	switch {
 	case !c.index.Has(name):
-		if c.lacking++; c.lacking <= mostLacking {
+		c.lacking++
+		if c.lacking <= mostLacking {
 			c.fault(path, "no column %q; %s", name, Suggest(name, c.columns))
 		}
 	case c.twice[name]:
@@ -95,7 +96,8 @@ func (c *planCompiler) refuseColumns() {
 		path  string
 		given bool
 	}{
-		{"data.label", s.Label != nil && s.Label.Column != ""}, {"data.weight", s.Weight != nil}, {"data.exposure", s.Exposure != nil}, {"data.offset", s.Offset != nil},
+		{"data.label", s.Label != nil && s.Label.Column != ""}, {"data.weight", s.Weight != nil},
+		{"data.exposure", s.Exposure != nil}, {"data.offset", s.Offset != nil},
 		{"data.features", len(s.Features) > 0}, {"data.missing", len(s.Missing) > 0},
 		{"data.quality.range", s.Quality != nil && len(s.Quality.Range) > 0},
 		{"data.quality.max_missing", s.Quality != nil && len(s.Quality.MaxMissing) > 0},
@@ -175,7 +177,8 @@ func (c *planCompiler) text(sparse bool) {
 		return
 	}
 	o := text.Options{
-		Lowercase: t.Lowercase, Stop: t.Stop, NGramMin: 1, NGramMax: 1, MinDF: t.MinDF, MaxDF: t.MaxDF, MaxTerms: t.MaxTerms, LimitsFrom: t.LimitsFrom, WordsOnly: t.WordsOnly,
+		Lowercase: t.Lowercase, Stop: t.Stop, NGramMin: 1, NGramMax: 1, MinDF: t.MinDF, MaxDF: t.MaxDF, MaxTerms: t.MaxTerms,
+		LimitsFrom: t.LimitsFrom, WordsOnly: t.WordsOnly,
 		Weight: t.Weight, IDF: t.IDF, Sublinear: t.Sublinear, Normalize: t.Weight == "tfidf",
 	}
 	if !sparse { // bags of words are already tokenized
@@ -215,7 +218,8 @@ func (c *planCompiler) wanted() {
 	for _, l := range c.plan.limits {
 		need = append(need, l.Column)
 	}
-	if need = append(need, c.plan.unique); c.plan.spec.Split != nil {
+	need = append(need, c.plan.unique)
+	if c.plan.spec.Split != nil {
 		need = append(need, c.plan.spec.Split.Column())
 	}
 	c.plan.want, c.plan.names = c.find(need)

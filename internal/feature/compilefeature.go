@@ -69,7 +69,8 @@ func (c *planCompiler) readings() {
 		if !c.has(path, name) {
 			continue
 		}
-		if c.plan.spec.Split.ByTime() && c.plan.spec.Split.Time == name && (reading == cell.AsTime || reading == cell.AsNumber) && !auto.Has(name) && !r.isNumeric(name) {
+		if c.plan.spec.Split.ByTime() && c.plan.spec.Split.Time == name &&
+			(reading == cell.AsTime || reading == cell.AsNumber) && !auto.Has(name) && !r.isNumeric(name) {
 			continue // it is only for the split
 		}
 		numericLabel := reading == cell.AsNumber && r.Label != nil && r.Label.Column == name

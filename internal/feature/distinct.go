@@ -42,7 +42,8 @@ func (c *valueCounter) count(dst []stats.ValueCount, chosen []float64) []stats.V
 			dst[i].Rows++
 			continue
 		}
-		*slot, dst = uint32(len(dst)), append(dst, stats.ValueCount{Value: x, Rows: 1})
+		*slot = uint32(len(dst))
+		dst = append(dst, stats.ValueCount{Value: x, Rows: 1})
 	}
 	return dst
 }
@@ -59,7 +60,8 @@ func (in *batchParser) countAll(column int) *valueCounts {
 		return &n.all
 	}
 	in.number(column)
-	n.all.absent, n.all.wrong = int64(bytes.Count(n.states, []byte{absent})), int64(bytes.Count(n.states, []byte{wrong}))
+	n.all.absent = int64(bytes.Count(n.states, []byte{absent}))
+	n.all.wrong = int64(bytes.Count(n.states, []byte{wrong}))
 	chosen := n.values
 	if n.all.absent+n.all.wrong > 0 {
 		c.chosen = resized(c.chosen, len(n.states))
@@ -90,7 +92,8 @@ func (in *batchParser) count(column int) *valueCounts {
 		if in.bad[row] {
 			continue
 		}
-		if states[state]++; state == present {
+		states[state]++
+		if state == present {
 			c.chosen = append(c.chosen, n.values[row])
 		}
 	}
@@ -106,7 +109,8 @@ func (in *batchParser) countPrepared(prepared []float64) (values []stats.ValueCo
 	for row, x := range prepared {
 		good, known := 1-bit(in.bad[row]), bit(x == x)
 		chosen[size] = x
-		size, missing = size+int(good&known), missing+int64(good&^known)
+		size += int(good & known)
+		missing += int64(good &^ known)
 	}
 	c.good.values = c.count(c.good.values, chosen[:size])
 	return c.good.values, missing
@@ -121,7 +125,8 @@ func (in *batchParser) repeats(column int) []int32 {
 	}
 	counter.slots, counter.first = resized(counter.slots, 1<<counterBits), resized(counter.first, in.b.Rows)
 	for row, x := range c.Numbers[:in.b.Rows] {
-		if counter.first[row] = int32(row); in.bad[row] || c.IsMissing(row) {
+		counter.first[row] = int32(row)
+		if in.bad[row] || c.IsMissing(row) {
 			continue
 		}
 		slot := &counter.slots[counterSlot(math.Float64bits(x))]

@@ -98,7 +98,8 @@ func compareCodes(a, b string) int {
 // exactLabel returns the numeric label of a good row before rounding, and its text if appendCode may need that.
 func (b *columnBinding) exactLabel(in *batchParser, row int) (x float64, cell []byte) {
 	if b.Label.Map == nil {
-		if x = in.number(b.label).values[row]; isCode(x) {
+		x = in.number(b.label).values[row]
+		if isCode(x) {
 			cell = in.cell(b.label, row)
 		}
 		return x, cell

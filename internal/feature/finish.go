@@ -69,7 +69,8 @@ func (f *Fit) good() int64 {
 
 // finishFeatures fits the features of t. Numeric and binned ones come first, because crosses need the bin edges.
 func (f *Fit) finishFeatures(t *Transform) error {
-	t.fitted, t.config.Features = make([]fittedFeature, len(f.features)), slices.Clone(t.config.Features)
+	t.fitted = make([]fittedFeature, len(f.features))
+	t.config.Features = slices.Clone(t.config.Features)
 	for i := range f.features {
 		if spec := &t.config.Features[i]; spec.Kind != category && f.plan.warm.continues(i) {
 			t.fitted[i] = f.continueNumbers(i)
@@ -113,7 +114,8 @@ func (f *featureStats) finish(b *fittedFeature, spec *featureSpec, path string, 
 		b.Edges = f.quantiles.Edges(spec.Bins)
 		return nil
 	}
-	if b.set(f.moments, spec.Standardize, rules); spec.Monotone != "" {
+	b.set(f.moments, spec.Standardize, rules)
+	if spec.Monotone != "" {
 		b.Far = 0 // the mean in place of an outlier would break the order
 	}
 	if rules.Has(compat.LargeOffsets) && f.moments.NarrowerThan(narrow) {

@@ -95,7 +95,8 @@ func (p *Plan) NewFit() *Fit {
 	}
 	f.profileModes = f.binding.profileModes()
 	for i := range f.features {
-		f.features[i].dictionary, f.features[i].quantiles.Relative = newCategoryCounts(maxCategories), p.config.Rules.Has(compat.LargeOffsets)
+		f.features[i].dictionary = newCategoryCounts(maxCategories)
+		f.features[i].quantiles.Relative = p.config.Rules.Has(compat.LargeOffsets)
 		if p.countsHashed(i) {
 			f.features[i].dictionary.limit = maxHashedCategories
 		}
@@ -257,7 +258,8 @@ func (f *Fit) AddSparse(rows *batch.CSR, bad *table.BadRows, first BatchOrigin) 
 			continue
 		}
 		f.labels.number(label, 1, first, row)
-		columns, values := rows.Columns[rows.Offsets[row]:rows.Offsets[row+1]], rows.Values[rows.Offsets[row]:rows.Offsets[row+1]]
+		columns := rows.Columns[rows.Offsets[row]:rows.Offsets[row+1]]
+		values := rows.Values[rows.Offsets[row]:rows.Offsets[row+1]]
 		f.nonzeros += int64(len(columns))
 		if len(columns) > 0 {
 			f.largestColumn = max(f.largestColumn, int64(columns[len(columns)-1]))
@@ -280,7 +282,8 @@ func (f *Fit) AddOnly(b *table.Batch, first BatchOrigin, keep func(row int) bool
 	for row := range b.Rows {
 		isBad := len(bad) > 0 && bad[0].Row == row
 		if !keep(row) {
-			some.Bad, hidden = append(some.Bad, table.BadRow{Row: row, Code: hiddenCode}), hidden+1
+			some.Bad = append(some.Bad, table.BadRow{Row: row, Code: hiddenCode})
+			hidden++
 		} else if isBad {
 			some.Bad = append(some.Bad, bad[0])
 		}

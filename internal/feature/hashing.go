@@ -112,7 +112,8 @@ func (p murmurPrefix) hashShortCells(dst []uint32, c *table.Column, mask uint32)
 		h, low := p.hash, p.pending|word<<(8*pending&31)
 		switch (pending + size) / 4 {
 		case 2:
-			h, low = murmurBlock(murmurBlock(h, uint32(low)), uint32(low>>32)), word>>32>>((32-8*pending)&63)
+			h = murmurBlock(murmurBlock(h, uint32(low)), uint32(low>>32))
+			low = word >> 32 >> ((32 - 8*pending) & 63)
 		case 1:
 			h, low = murmurBlock(h, uint32(low)), low>>32
 		}

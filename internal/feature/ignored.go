@@ -37,7 +37,8 @@ func (p *Plan) Account(t *Transform, decisions []coltype.Decision, columns []str
 	settled, at := setOf(r.needs()), map[string]int{}
 	delete(settled, "")
 	for i, d := range decisions {
-		at[d.Column], settled[d.Column] = i, settled[d.Column] || d.As == cell.AsIgnored
+		at[d.Column] = i
+		settled[d.Column] = settled[d.Column] || d.As == cell.AsIgnored
 	}
 	readable, ignored, auto := setOf(columns), setOf(p.ignored), setOf(p.config.Auto)
 	for _, name := range slices.Concat(columns, sortedKeys(kinds)) {

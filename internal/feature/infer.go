@@ -75,7 +75,8 @@ func (in *batchParser) profileTimes(p *coltype.Profile, column int) {
 	for row, state := range in.time(column).states {
 		switch {
 		case state == present:
-			p.Others, p.Times = p.Others+1, p.Times+1
+			p.Others++
+			p.Times++
 		case in.bad[row]:
 		case c.IsMissing(row):
 			p.Missing++
@@ -190,12 +191,14 @@ func (in *batchParser) profileNumbers(p *coltype.Profile, column int) {
 	cells, rows := in.frequenciesOf(column)
 	n := cells.number(column)
 	for _, v := range in.countAll(column).values {
-		if p.AddNumber(nil, v.Value, v.Rows); n.typed && v.Value != math.Trunc(v.Value) {
+		p.AddNumber(nil, v.Value, v.Rows)
+		if n.typed && v.Value != math.Trunc(v.Value) {
 			p.AddFraction(v.Value, v.Rows)
 		}
 	}
 	good := in.count(column)
-	p.Missing, p.Others = p.Missing+good.absent, p.Others+good.wrong
+	p.Missing += good.absent
+	p.Others += good.wrong
 	cells.texts.Reset()
 	for _, row := range n.unusual {
 		if times := rows.of(int(row)); times > 0 {

@@ -38,7 +38,8 @@ func (t *Transform) Inputs() (inputs []Input) {
 				in.Written = r.Read[in.Name]
 			}
 			_, in.Rare = slices.BinarySearch(r.Rare, in.Name)
-			inputs, listed[in.Name] = append(inputs, in), true
+			inputs = append(inputs, in)
+			listed[in.Name] = true
 		}
 	}
 	for i, f := range r.Features {

@@ -50,7 +50,8 @@ func (v binarySafeStrings) MarshalJSON() ([]byte, error) {
 	}
 	out := make([]any, len(v))
 	for i, name := range v {
-		if out[i] = name; !utf8.ValidString(name) {
+		out[i] = name
+		if !utf8.ValidString(name) {
 			out[i] = base64String{[]byte(name)}
 		}
 	}
@@ -148,7 +149,8 @@ func (t *Transform) check(version compat.DataRules) error {
 		return fmt.Errorf("documents without terms, or terms without documents")
 	case t.terms != nil && (t.sparse && !t.terms.TakesBags() || !t.sparse && !t.terms.TakesDocuments()):
 		return fmt.Errorf("the vocabulary is for a different data format")
-	case !t.sparse && t.terms != nil && (t.terms.Vocabulary().Len() == 0) != (r.HashBits > 0), !t.sparse && t.terms != nil && r.HashBits > 0 && t.terms.Columns() != param.HashedColumns(r.HashBits):
+	case !t.sparse && t.terms != nil && (t.terms.Vocabulary().Len() == 0) != (r.HashBits > 0),
+		!t.sparse && t.terms != nil && r.HashBits > 0 && t.terms.Columns() != param.HashedColumns(r.HashBits):
 		return fmt.Errorf("the terms are not hashed as the features are")
 	case t.columns < 0 || t.columns > math.MaxUint32+1:
 		return fmt.Errorf("%d columns", t.columns)
@@ -222,7 +224,8 @@ func (b *fittedFeature) checkNumeric(f *featureSpec) error {
 	switch {
 	case len(b.Values) > 0 || b.Other:
 		return fmt.Errorf("a numeric feature has categories")
-	case cell.TooLarge(b.Mean) || cell.TooLarge(b.Far) || b.Far < 0 || !(b.Deviation >= 0) || f.Kind == numeric && !(b.Deviation > 0) || cell.TooLarge(b.Deviation):
+	case cell.TooLarge(b.Mean) || cell.TooLarge(b.Far) || b.Far < 0 || !(b.Deviation >= 0) ||
+		f.Kind == numeric && !(b.Deviation > 0) || cell.TooLarge(b.Deviation):
 		return fmt.Errorf("mean %v and deviation %v", b.Mean, b.Deviation)
 	case b.Limits != nil && (len(b.Limits) != 2 || b.Limits[0] > b.Limits[1]):
 		return fmt.Errorf("limits %v", b.Limits)

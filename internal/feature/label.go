@@ -30,7 +30,8 @@ func (b *columnBinding) labelValue(in *batchParser, row int) (value float32, isN
 		in.mark(row, badLabel, fmt.Sprintf("label %s is missing: it is %s", l.Column, table.Quote(in.cell(column, row))))
 		return 0, true
 	case n.states[row] != present && b.readings[column].IsNumber():
-		in.mark(row, badLabel, fmt.Sprintf("label %s is not a number, as nearly all others are: correct it, or use data.label.map", table.Quote(in.cell(column, row))))
+		in.mark(row, badLabel, fmt.Sprintf("label %s is not a number, as nearly all others are: correct it, or use data.label.map",
+			table.Quote(in.cell(column, row))))
 		return 0, true
 	case n.states[row] != present: // None or NA may be the name of a class
 		if l.Above != nil {

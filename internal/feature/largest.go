@@ -33,7 +33,10 @@ func (l *largestValueStats) add(columns []uint32, values []float32, first BatchO
 	}
 	for i, v := range values {
 		if math.Float32bits(v)&^(1<<31) == most {
-			l.bits, l.value, l.column, l.at = most, v, int64(columns[i]), first.of(row)
+			l.bits = most
+			l.value = v
+			l.column = int64(columns[i])
+			l.at = first.of(row)
 			return
 		}
 	}

@@ -7,7 +7,9 @@ func (f *Fit) Merge(g *Fit) error {
 	if f.plan != g.plan && f.plan.fingerprint() != g.plan.fingerprint() {
 		return param.Errorf(param.Invalid, "the feature statistics belong to different plans: the data and the job must be the same on all nodes")
 	}
-	f.rows, f.nonzeros, f.largestColumn = f.rows+g.rows, f.nonzeros+g.nonzeros, max(f.largestColumn, g.largestColumn)
+	f.rows += g.rows
+	f.nonzeros += g.nonzeros
+	f.largestColumn = max(f.largestColumn, g.largestColumn)
 	f.weightless += g.weightless
 	for code, n := range g.bad {
 		f.bad[code] += n
@@ -35,7 +37,8 @@ func (f *Fit) Merge(g *Fit) error {
 }
 
 func (c *columnStats) merge(d *columnStats) {
-	c.missing, c.numbers = c.missing+d.missing, c.numbers+d.numbers
+	c.missing += d.missing
+	c.numbers += d.numbers
 	c.least, c.most = min(c.least, d.least), max(c.most, d.most)
 	c.total.Merge(&d.total)
 	c.times.merge(&d.times)

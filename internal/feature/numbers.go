@@ -46,7 +46,8 @@ func (in *batchParser) parseNumbers(column int) *numericCells {
 	c := in.column(column)
 	in.skipAbsent(n.states, c)
 	short := c.Kind == table.Text && !r.IsFormattedNumber()
-	if n.typed = c.Kind == table.Number && !r.IsFormattedNumber(); n.typed {
+	n.typed = c.Kind == table.Number && !r.IsFormattedNumber()
+	if n.typed {
 		n.copyTyped(c.Numbers)
 	} else if short {
 		n.parseWide(c)

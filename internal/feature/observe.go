@@ -13,7 +13,10 @@ func (a *Applier) ForEvaluation() { a.training, a.keepsWeightless = true, true }
 // TakeTermCounts returns how many terms were looked up in the vocabulary since the last call, and how many of them it lacks.
 func (a *Applier) TakeTermCounts() (terms, dropped int64) {
 	if e := a.encoder; e != nil {
-		terms, dropped, e.Terms, e.Dropped = e.Terms, e.Dropped, 0, 0
+		terms = e.Terms
+		dropped = e.Dropped
+		e.Terms = 0
+		e.Dropped = 0
 	}
 	return terms, dropped
 }
@@ -56,7 +59,10 @@ func (v *InputValues) Category(row int) []byte { return v.text[v.ends[row]:v.end
 
 // Reset removes the rows, and keeps their memory.
 func (v *InputValues) Reset() {
-	v.States, v.Numbers, v.text, v.ends = v.States[:0], v.Numbers[:0], v.text[:0], append(v.ends[:0], 0)
+	v.States = v.States[:0]
+	v.Numbers = v.Numbers[:0]
+	v.text = v.text[:0]
+	v.ends = append(v.ends[:0], 0)
 }
 
 // NewInputValues returns values without rows for each input that features are made of.
@@ -156,7 +162,8 @@ func (a *Applier) observeCategories(v *InputValues) {
 		case b == nil:
 			v.text = append(v.text, cell.Normalize(a.in.category(v.column, row))...)
 		case int64(columns[row]-b.base) < int64(len(b.Values)):
-			state, v.text = KnownValue, append(v.text, b.Values[columns[row]-b.base]...)
+			state = KnownValue
+			v.text = append(v.text, b.Values[columns[row]-b.base]...)
 		default:
 			v.text = append(v.text, a.in.category(v.column, row)...)
 		}

@@ -66,7 +66,9 @@ func (in *batchParser) begin(b *table.Batch, of *columnBinding) {
 	if len(b.Columns) != columns {
 		panic("feature: a batch has not the columns that were asked for")
 	}
-	in.b, in.binding, in.weightless = b, of, in.weightless[:0]
+	in.b = b
+	in.binding = of
+	in.weightless = in.weightless[:0]
 	in.bad = resized(in.bad, b.Rows)
 	clear(in.bad)
 	for _, bad := range b.Bad {
@@ -127,7 +129,9 @@ func (in *batchParser) time(column int) *datetimeCells {
 	if t.fresh {
 		return t
 	}
-	t.fresh, t.values, t.states = true, resized(t.values, in.b.Rows), resized(t.states, in.b.Rows)
+	t.fresh = true
+	t.values = resized(t.values, in.b.Rows)
+	t.states = resized(t.states, in.b.Rows)
 	c := in.column(column)
 	for i := range in.b.Rows {
 		t.states[i] = absent
@@ -142,7 +146,8 @@ func (in *batchParser) time(column int) *datetimeCells {
 		text := in.cell(column, i)
 		t.values[i], ok = cell.ParseISO(text)
 		if rules := in.binding.Rules; !ok && rules.Has(compat.TypeInference) && (rules.Has(compat.BasicISOTimes) || !cell.IsBasicISO(text)) {
-			if t.values[i], ok = cell.ParseTime(text, in.binding.readings[column]); !ok && cell.MissingSpelling(text) >= 0 {
+			t.values[i], ok = cell.ParseTime(text, in.binding.readings[column])
+			if !ok && cell.MissingSpelling(text) >= 0 {
 				continue
 			}
 		}
@@ -215,7 +220,8 @@ func (in *batchParser) numberAdvice(column int, text []byte) string {
 	case isTime && in.binding.Rules.Has(compat.NumericTimes):
 		return fmt.Sprintf(" but a datetime: correct it, or set data.read={%s: %s} for a datetime column", name, cell.AsTime)
 	case point && comma:
-		return fmt.Sprintf(" in plain decimal digits, and the separators of the column are ambiguous: set data.read={%s: %s} or %s", name, cell.PointNumber, cell.CommaNumber)
+		return fmt.Sprintf(" in plain decimal digits, and the separators of the column are ambiguous: set data.read={%s: %s} or %s",
+			name, cell.PointNumber, cell.CommaNumber)
 	case point || comma:
 		return " in plain decimal digits, and the training data does not use that format throughout the column: write all its numbers in one format"
 	}

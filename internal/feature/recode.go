@@ -57,12 +57,14 @@ func (f *Fit) Coding() (codes bool, offset float64) {
 // finishCoding sets how t recodes labels.
 func (f *Fit) finishCoding(t *Transform) error {
 	c := f.coding()
-	if t.config.LabelCodes, t.config.LabelOffset = c.codes, c.offset; !c.codes {
+	t.config.LabelCodes, t.config.LabelOffset = c.codes, c.offset
+	if !c.codes {
 		return nil
 	}
 	labels, more := f.Codes()
 	if more {
-		return param.Errorf(param.Invalid, "a classifier supports at most %d distinct labels, or %d if they are not all integers, and the data has more: use a regression model, such as model.kind linear", param.MaxLabels, param.FewLabels)
+		return param.Errorf(param.Invalid, "a classifier supports at most %d distinct labels, or %d if they are not all integers, and the data has more: use a regression model, such as model.kind linear",
+			param.MaxLabels, param.FewLabels)
 	}
 	for _, l := range labels {
 		t.classes = append(t.classes, l.Name)
@@ -82,10 +84,12 @@ func (f *Fit) precisionWarnings() []param.Warning {
 	rounded, _ := f.labels.list()
 	e := &f.exact
 	if needed.codes && !used.codes && len(codes) > len(rounded) {
-		return []param.Warning{param.Warningf("label_precision", "%d class codes become %d classes, since 32-bit floats cannot tell them apart: %s", len(codes), len(rounded), remedy)}
+		return []param.Warning{param.Warningf("label_precision", "%d class codes become %d classes, since 32-bit floats cannot tell them apart: %s",
+			len(codes), len(rounded), remedy)}
 	}
 	if needed.offset != 0 && used.offset == 0 {
-		return []param.Warning{param.Warningf("label_precision", "the labels from %s to %s lose much of their precision in 32-bit floats: %s", cell.AppendNumber(nil, e.least), cell.AppendNumber(nil, e.most), remedy)}
+		return []param.Warning{param.Warningf("label_precision", "the labels from %s to %s lose much of their precision in 32-bit floats: %s",
+			cell.AppendNumber(nil, e.least), cell.AppendNumber(nil, e.most), remedy)}
 	}
 	return nil
 }

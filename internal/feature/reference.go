@@ -16,12 +16,14 @@ import (
 func (t *Transform) setReferences(paths []string) error {
 	for i := range t.fitted {
 		b, f := &t.fitted[i], &t.config.Features[i]
-		if b.Reference = b.frequent; f.ReferenceLevel == "" {
+		b.Reference = b.frequent
+		if f.ReferenceLevel == "" {
 			continue
 		}
 		column := (&Applier{}).lookUp(b, []byte(f.ReferenceLevel), noColumn)
 		if column == noColumn {
-			return param.Errorf(param.Invalid, "%s: the reference level %q is not a category of %s, or is rarer than min_count: use one of %s", paths[i], f.ReferenceLevel, f.name(), listOf(b.Values))
+			return param.Errorf(param.Invalid, "%s: the reference level %q is not a category of %s, or is rarer than min_count: use one of %s",
+				paths[i], f.ReferenceLevel, f.name(), listOf(b.Values))
 		}
 		b.Reference = int(column-b.base) + 1
 	}

@@ -29,7 +29,8 @@ func (t *Transform) Restyled(sample *table.Batch, names []string, commas bool) (
 	maps.Copy(restyled.config.Read, t.config.Read)
 	var text []byte
 	for i, name := range names {
-		l, c := coltype.Profile{Commas: commas, Legacy: !t.config.Rules.Has(compat.MoreNotations)}, &sample.Columns[i]
+		l := coltype.Profile{Commas: commas, Legacy: !t.config.Rules.Has(compat.MoreNotations)}
+		c := &sample.Columns[i]
 		for row, bad := 0, sample.Bad; row < sample.Rows; row++ {
 			if len(bad) > 0 && bad[0].Row == row {
 				bad = bad[1:]

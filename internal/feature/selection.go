@@ -115,7 +115,8 @@ func (c *planCompiler) claim(at, pattern string, claimed map[string]string) (col
 		case is && by != pattern:
 			taken = append(taken, name)
 		default:
-			claimed[name], columns = pattern, append(columns, name)
+			claimed[name] = pattern
+			columns = append(columns, name)
 		}
 	}
 	switch {

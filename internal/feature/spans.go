@@ -41,7 +41,8 @@ func (t *Transform) Spans() (spans []Span) {
 		s := Span{Name: f.name(), Column: f.Column, First: b.base, End: b.base + uint32(b.width(f)), Numeric: f.Kind == numeric, Order: b.order(f),
 			OneHot: f.Kind == binned || len(f.Parts) == 1 && f.Slope == "", Spline: f.Spline, Trend: f.Trend,
 			Time: f.Trend || t.config.Read[f.Column].IsTime(), spec: f, fitted: b}
-		if s.Monotone = map[string]int{"increasing": 1, "decreasing": -1}[f.Monotone]; f.Scale < 0 {
+		s.Monotone = map[string]int{"increasing": 1, "decreasing": -1}[f.Monotone]
+		if f.Scale < 0 {
 			s.Monotone = -s.Monotone
 		}
 		for j := 0; s.Time && j < len(t.fitted); j++ {
@@ -69,7 +70,8 @@ func (b *fittedFeature) order(f *featureSpec) (columns []uint32) {
 	numbers := make([]int, len(b.Values))
 	for i, name := range b.Values {
 		if n, err := strconv.Atoi(name); err == nil {
-			columns, numbers[i] = append(columns, uint32(i)), n
+			columns = append(columns, uint32(i))
+			numbers[i] = n
 		}
 	}
 	slices.SortFunc(columns, func(a, b uint32) int { return cmp.Compare(numbers[a], numbers[b]) })
@@ -86,7 +88,8 @@ func (s *Span) Raw(value float32) float64 {
 		x = float64(x*s.fitted.Deviation) + s.fitted.Mean
 	}
 	for _, step := range slices.Backward(s.spec.Logs) {
-		if x = linalg.Exp(x); step != "log" {
+		x = linalg.Exp(x)
+		if step != "log" {
 			x--
 		}
 	}

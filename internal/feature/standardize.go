@@ -38,7 +38,8 @@ const openRange = 4
 // setOpen fits a feature that is constant or missing in the head of a stream, and may vary later. It is centered on
 // that constant, and not scaled.
 func (b *fittedFeature) setOpen(m *stats.ExactMoments, anyScale bool) {
-	if b.Deviation = 1; m.Present > 0 {
+	b.Deviation = 1
+	if m.Present > 0 {
 		b.Mean = m.Min()
 	}
 	if !anyScale {

@@ -115,13 +115,15 @@ func (f *Fit) faults() []QualityFault {
 	rows, example, times := f.unique.repeats()
 	switch {
 	case f.unique.overflow:
-		faults = append(faults, QualityFault{"data.quality.unique", fmt.Sprintf("more than %d rows: too many to check that %s is unique", maxUnique, f.plan.unique)})
+		faults = append(faults, QualityFault{"data.quality.unique",
+			fmt.Sprintf("more than %d rows: too many to check that %s is unique", maxUnique, f.plan.unique)})
 	case rows > 0:
 		repeat := "1 row repeats"
 		if rows > 1 {
 			repeat = fmt.Sprintf("%d rows repeat", rows)
 		}
-		faults = append(faults, QualityFault{"data.quality.unique", fmt.Sprintf("%s the %s of another row: %s occurs %d times", repeat, f.plan.unique, textOf(example), times)})
+		faults = append(faults, QualityFault{"data.quality.unique",
+			fmt.Sprintf("%s the %s of another row: %s occurs %d times", repeat, f.plan.unique, textOf(example), times)})
 	}
 	return faults
 }

@@ -17,7 +17,8 @@ func days(seconds int64) float64 { return float64(seconds) / cell.SecondsPerDay 
 // timeNumbers fills n with the times of a column as numbers.
 func (in *batchParser) timeNumbers(n *numericCells, column int) *numericCells {
 	t := in.time(column)
-	n.values, n.states = resized(n.values, in.b.Rows), append(n.states[:0], t.states...)
+	n.values = resized(n.values, in.b.Rows)
+	n.states = append(n.states[:0], t.states...)
 	for row, state := range t.states {
 		if state == present {
 			n.values[row] = days(t.values[row].Seconds())

@@ -76,7 +76,8 @@ func (u *uniquenessCheck) bound() {
 }
 
 func (u *uniquenessCheck) merge(v *uniquenessCheck) {
-	if u.overflow = u.overflow || v.overflow; u.overflow {
+	u.overflow = u.overflow || v.overflow
+	if u.overflow {
 		u.codes = nil
 		return
 	}

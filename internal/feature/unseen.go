@@ -111,7 +111,8 @@ type unseenCategoryStats struct {
 }
 
 func (n *unseenCategoryStats) add(name []byte, rows int64) {
-	if n.unseen += rows; rows > n.most || rows == n.most && string(name) < n.example {
+	n.unseen += rows
+	if rows > n.most || rows == n.most && string(name) < n.example {
 		n.example, n.most = string(name), rows
 	}
 }
@@ -131,7 +132,9 @@ func unseenCategoriesOf(b *fittedFeature, earlier *dictionary.Dictionary, train,
 	for i, count := range train.counts {
 		name, held := train.names.Key(i), train.heldOut(i)
 		rows := count - held
-		if n.trained, n.rows = n.trained+rows, n.rows+held; rows == 1 {
+		n.trained += rows
+		n.rows += held
+		if rows == 1 {
 			n.once++
 		} else if rows == 0 && earlier.Find(name) < 0 {
 			n.add(name, held)
@@ -143,7 +146,8 @@ func unseenCategoriesOf(b *fittedFeature, earlier *dictionary.Dictionary, train,
 	for i, rows := range test.counts {
 		name := test.names.Key(i)
 		_, alike := b.byCanonical[string(cell.AppendCanonical(nil, name))]
-		if n.rows += rows; !alike && b.index.Find(name) < 0 && train.names.Find(name) < 0 {
+		n.rows += rows
+		if !alike && b.index.Find(name) < 0 && train.names.Find(name) < 0 {
 			n.add(name, rows)
 		}
 	}

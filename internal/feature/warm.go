@@ -86,7 +86,8 @@ func (r *featureConfig) asMultiplied(f featureSpec) featureSpec {
 func (f *featureSpec) identity() string {
 	id := string(f.Kind) + "\x00" + f.name()
 	for _, p := range f.Parts {
-		if id += "\x00"; p.Bins != nil {
+		id += "\x00"
+		if p.Bins != nil {
 			id += "bins"
 		}
 	}
@@ -225,7 +226,8 @@ func (f *Fit) continueCategories(t *Transform, i int, d *categoryCounts) {
 	b.choose(&fresh, parts, spec.MinCount)
 	all := slices.Collect(slices.Chunk(slices.Concat(was.Values, b.Values), parts))
 	slices.SortFunc(all, slices.Compare)
-	b.Values, b.Other = slices.Concat(all...), b.Other || was.Other
+	b.Values = slices.Concat(all...)
+	b.Other = b.Other || was.Other
 }
 
 // keepReadings copies to t what the new rows may not show: the earlier model's notations and rare fields.

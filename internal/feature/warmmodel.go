@@ -79,7 +79,8 @@ func (e *WarmStartModel) Place(words []string, zeroBased bool) (column func(uint
 	index := indexOf(words)
 	for _, word := range e.Words {
 		if _, ok := index[word]; !ok {
-			index[word], lacking = uint32(len(words)+len(lacking)), append(lacking, word)
+			index[word] = uint32(len(words) + len(lacking))
+			lacking = append(lacking, word)
 		}
 	}
 	return func(c uint32) uint32 { return index[e.Words[min(int(c), len(e.Words)-1)]] }, lacking

@@ -44,7 +44,8 @@ func (a *Applier) hideWeightless(in *batchParser) {
 	}
 	a.hidden = a.hidden[:0]
 	for _, row := range in.weightless {
-		in.bad[row], a.hidden = true, append(a.hidden, a.labels[row])
+		in.bad[row] = true
+		a.hidden = append(a.hidden, a.labels[row])
 	}
 }
 

@@ -183,7 +183,7 @@ var dependencies = []dependency{
 	{"gorgonia.org/gorgonia", below("method/mlp"), "differentiates the expression of a network"},
 	{"gorgonia.org/tensor", below("method/mlp"), "shapes and types of gorgonia's values"},
 	{"github.com/chewxy/hm", below("method/mlp"), "types of gorgonia's operations"},
-	{"gonum.org/v1/gonum", below("internal/glm", "internal/tune", "internal/inference", "internal/selfcheck", "internal/leakage", "internal/drift", "internal/datastats",
+	{"gonum.org/v1/gonum", below("internal/glm", "internal/tune", "internal/inference", "internal/selfcheck", "internal/leakage",
 		"datashard/survey", "predict/evaluate"), "statistics and linear algebra on which no model hash depends"},
 	{"github.com/prometheus/client_golang", below("node/httpapi", "serve"), "metrics, and what the Go runtime and the process say of themselves"},
 	{"golang.org/x/time", below("serve"), "the limit on requests a second"},

@@ -11,7 +11,7 @@ import (
 	"parley/internal/linalg"
 )
 
-// ForNumbers returns the Target of a regression. It takes ownership of labels.
+// ForNumbers returns the Target of a regression.
 func ForNumbers(labels []float64) *Target { return newTarget(labels, nil, 0) }
 
 // ForClasses returns the Target of a classification.

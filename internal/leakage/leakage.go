@@ -26,19 +26,15 @@ type Target struct {
 
 // newTarget takes numeric labels if classes is 0, and else class indexes. weights may be nil.
 func newTarget(labels []float64, weights []float32, classes int) *Target {
-	t := &Target{values: labels, weights: make([]float64, len(labels)), classes: classes}
+	t := &Target{values: slices.Clone(labels), weights: make([]float64, len(labels)), classes: classes}
 	t.all = t.newSums()
-	var first float64
 	most, inClass, counts := 0, make([]int, classes), map[float64]int{}
 	for i, y := range labels {
-		if i == 0 {
-			first = y
-		}
 		if classes > 0 {
 			inClass[int(y)]++
 		} else {
 			counts[y]++
-			t.values[i] -= first
+			t.values[i] -= labels[0]
 		}
 		t.weights[i] = batch.Weight(weights, i)
 		t.add(t.all, uint32(i), 1)
@@ -91,7 +87,8 @@ func (t *Target) byCategory(offsets, index []uint32) (left float64) {
 		for _, row := range index[offsets[i]:offsets[i+1]] {
 			t.add(c, row, 1)
 		}
-		if left += t.error(c); offsets[i+1]-offsets[i] == 1 && !t.screening {
+		left += t.error(c)
+		if offsets[i+1]-offsets[i] == 1 && !t.screening {
 			singles++
 		}
 	}
@@ -111,7 +108,9 @@ func (t *Target) byNumber(index []uint32, values []float32) float64 {
 	var sum, squares, products float64
 	for i, row := range index {
 		x, w := float64(values[i])-first, t.weights[row]
-		sum, squares, products = sum+w*x, squares+w*x*x, products+w*x*t.values[row]
+		sum += w * x
+		squares += w * x * x
+		products += w * x * t.values[row]
 	}
 	variance, covariance := squares-sum*sum/t.all[0], products-sum*t.all[1]/t.all[0]
 	if !(variance > 0) {
@@ -131,13 +130,15 @@ func (t *Target) byIntervals(index []uint32, values []float32) (wrong float64) {
 	var order []int
 	for k := range means {
 		if t.all[k] > 0 {
-			means[k], order = means[k]/t.all[k], append(order, k)
+			means[k] = means[k] / t.all[k]
+			order = append(order, k)
 		}
 	}
 	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(means[a], means[b]) })
 	low, high := make([]float64, t.classes), make([]float64, t.classes)
 	for i, k := range order {
-		if low[k], high[k] = math.Inf(-1), math.Inf(1); i > 0 {
+		low[k], high[k] = math.Inf(-1), math.Inf(1)
+		if i > 0 {
 			low[k] = (means[k] + means[order[i-1]]) / 2
 			high[order[i-1]] = low[k]
 		}
@@ -170,7 +171,9 @@ func (t *Target) byThreshold(index []uint32, values []float32, zeros labelSums) 
 	slices.SortFunc(points, func(a, b point) int { return cmp.Compare(a.x, b.x) })
 	least, first, second := math.Inf(1), 0.0, 0.0
 	for i, p := range points[:len(points)-1] {
-		if first, second = first+p.first, second+p.second; p.x < points[i+1].x {
+		first += p.first
+		second += p.second
+		if p.x < points[i+1].x {
 			least = min(least, min(first, second)+min(t.all[0]-first, t.all[1]-second))
 		}
 	}

@@ -55,8 +55,10 @@ func subsample(s *scaling.Sample, stride int) *scaling.Sample {
 	rows := &batch.CSR{Offsets: []uint32{0}, Columns: make([]uint32, 0, room), Values: make([]float32, 0, room)}
 	for i, label := range all.Labels {
 		if lo, hi := all.Offsets[i], all.Offsets[i+1]; linalg.Mix(uint64(i))%uint64(stride) == 0 {
-			rows.Labels, rows.Weights = append(rows.Labels, label), append(rows.Weights, float32(batch.Weight(all.Weights, i)))
-			rows.Columns, rows.Values = append(rows.Columns, all.Columns[lo:hi]...), append(rows.Values, all.Values[lo:hi]...)
+			rows.Labels = append(rows.Labels, label)
+			rows.Weights = append(rows.Weights, float32(batch.Weight(all.Weights, i)))
+			rows.Columns = append(rows.Columns, all.Columns[lo:hi]...)
+			rows.Values = append(rows.Values, all.Values[lo:hi]...)
 			rows.Offsets = append(rows.Offsets, uint32(len(rows.Columns)))
 		}
 	}
@@ -109,8 +111,10 @@ func suspects(s *scaling.Sample, least int) (columns []uint32, rows *batch.CSR) 
 			categories = categories[1:]
 		}
 		count := int(numbers[at])
-		if numbers[at] = 0; count >= least || len(categories) > 0 && categories[0].First <= column {
-			columns, nonzeros = append(columns, column), nonzeros+count
+		numbers[at] = 0
+		if count >= least || len(categories) > 0 && categories[0].First <= column {
+			columns = append(columns, column)
+			nonzeros += count
 			numbers[at] = uint32(len(columns))
 		}
 	}
@@ -121,7 +125,10 @@ func suspects(s *scaling.Sample, least int) (columns []uint32, rows *batch.CSR) 
 // renumbered returns the rows with nonzero j in column numbers[places[j]] - 1, and without those whose number
 // is 0. So many nonzeros are left.
 func renumbered(rows *batch.CSR, places, numbers []uint32, nonzeros int) *batch.CSR {
-	offsets, columns, values, n := make([]uint32, len(rows.Offsets)), make([]uint32, nonzeros+1), make([]float32, nonzeros+1), uint32(0)
+	offsets := make([]uint32, len(rows.Offsets))
+	columns := make([]uint32, nonzeros+1)
+	values := make([]float32, nonzeros+1)
+	n := uint32(0)
 	for i := range rows.Rows() {
 		for j := rows.Offsets[i]; j < rows.Offsets[i+1]; j++ {
 			number := numbers[places[j]]

@@ -64,7 +64,8 @@ func columnMoments(rows *batch.CSR, index []uint32, used int) (all iter.Seq2[int
 		total += batch.Weight(rows.Weights, i)
 	}
 	columns, varying := momentTableSize(used, len(index))
-	table, have := momentTable{columns: make([]constantMoments, columns), varying: make([]stats.Moments, 0, varying)}, -1
+	table := momentTable{columns: make([]constantMoments, columns), varying: make([]stats.Moments, 0, varying)}
+	have := -1
 	return func(yield func(int, *stats.Moments) bool) {
 		var m stats.Moments
 		for first := 0; first < used; first += momentColumns {
@@ -73,7 +74,8 @@ func columnMoments(rows *batch.CSR, index []uint32, used int) (all iter.Seq2[int
 				have = first
 			}
 			for i := range min(momentColumns, used-first) {
-				if m = table.of(table.columns[i]); !yield(first+i, &m) {
+				m = table.of(table.columns[i])
+				if !yield(first+i, &m) {
 					return
 				}
 			}
@@ -120,7 +122,9 @@ func (t *momentTable) measure(rows *batch.CSR, index []uint32, first uint32) {
 			}
 			c := &columns[at]
 			if c.count == 0 || c.count > 0 && c.value == x {
-				c.weight, c.value, c.count = c.weight+w, x, c.count+1
+				c.weight += w
+				c.value = x
+				c.count++
 				continue
 			}
 			if c.count > 0 {
@@ -197,12 +201,14 @@ func documentLength(rows *batch.CSR) float64 {
 		squares, largest := 0.0, 0.0
 		for _, x := range rows.Values[rows.Offsets[i]:rows.Offsets[i+1]] {
 			square := float64(float64(x) * float64(x))
-			squares, largest = squares+square, max(largest, square)
+			squares += square
+			largest = max(largest, square)
 		}
 		if squares == 0 {
 			continue
 		}
-		if lengths.Add(math.Sqrt(squares), 1); largest == before {
+		lengths.Add(math.Sqrt(squares), 1)
+		if largest == before {
 			repeats++
 		}
 		before = largest

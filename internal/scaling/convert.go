@@ -46,8 +46,10 @@ func (s *Scaling) ToRaw() *Conversion {
 		columns[sort.Search(len(columns), func(i int) bool { return columns[i].Column >= kept.Column })].Center = 0
 	}
 	c := newConversion(s.Shape, columns, s.Rest, s.LabelScale, s.LabelCenter, s.Categories)
-	if c.offsets = s.Offsets; s.Offset != nil {
-		c.fixed, c.shift = &Center{s.Offset.Column, 1}, c.shift-s.Offset.Center
+	c.offsets = s.Offsets
+	if s.Offset != nil {
+		c.fixed = &Center{s.Offset.Column, 1}
+		c.shift -= s.Offset.Center
 	}
 	return c
 }
@@ -70,7 +72,8 @@ func (s *Scaling) FromRaw(centers []Center) *Conversion {
 	}
 	c := newConversion(s.Shape, inverse, 1/s.Rest, 1/s.LabelScale, -s.LabelCenter/s.LabelScale, nil)
 	if s.Offset != nil {
-		c.fixed, c.shift = &Center{s.Offset.Column, 0}, c.shift+s.Offset.Center
+		c.fixed = &Center{s.Offset.Column, 0}
+		c.shift += s.Offset.Center
 	}
 	return c
 }
@@ -185,7 +188,8 @@ func (c *Conversion) rescale(first uint32, keys []float32) {
 	for column := first; len(keys) > 0; column, keys = column+1, keys[w:] {
 		scale, own := c.rest, (*columnConstant)(nil)
 		if len(columns) > 0 && columns[0].Column == column {
-			scale, columns = columns[0].Scale, columns[1:]
+			scale = columns[0].Scale
+			columns = columns[1:]
 		}
 		for len(constants) > 0 && constants[0].End <= column {
 			constants = constants[1:]
@@ -203,7 +207,8 @@ func (c *Conversion) rescale(first uint32, keys []float32) {
 			if len(constants) > 0 {
 				same = min(same, constants[0].First-column-1)
 			}
-			column, keys = column+same, keys[int(same)*w:]
+			column += same
+			keys = keys[int(same)*w:]
 		}
 	}
 }
@@ -215,7 +220,8 @@ func (c *Conversion) column(keys []float32, values []float64, scale float64, own
 		return
 	}
 	for j, x := range keys {
-		if values[j] = float64(x) / scale; own != nil && own.category {
+		values[j] = float64(x) / scale
+		if own != nil && own.category {
 			values[j] -= own.parameters[j]
 		}
 	}

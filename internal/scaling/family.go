@@ -50,7 +50,8 @@ func (s *Statistics) measureQuantile(rows *batch.CSR, quantile float64) {
 			distances = append(distances, stats.Weighted{Value: math.Abs(l.Value - s.LabelQuantile), Weight: l.Weight})
 		}
 	}
-	if s.Spread = cmp.Or(math.Abs(s.LabelQuantile), 1); distances != nil {
+	s.Spread = cmp.Or(math.Abs(s.LabelQuantile), 1)
+	if distances != nil {
 		s.Spread = stats.WeightedQuantile(distances, 0.5)
 	}
 	var loss stats.Moments

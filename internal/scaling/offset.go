@@ -67,6 +67,7 @@ func (s *Sample) RemoveOffset(inLabel bool) (least, greatest float64) {
 	}
 	size := float32(max(-m.Min, m.Max))
 	o.Resolution = float64(size - math.Nextafter32(size, 0))
-	s.Rows, s.Offset = o.apply(s.Rows, 0), o
+	s.Rows = o.apply(s.Rows, 0)
+	s.Offset = o
 	return m.Min, m.Max
 }

@@ -149,9 +149,11 @@ func centersDespitePenalty(j *job.Job, stats *Statistics) bool {
 	bias, l1, l2 := 0.0, m.L1, m.L2 // in standardized units, for weights of about 1
 	switch {
 	case stats.Spread > 0:
-		bias, l2 = math.Abs(stats.LabelQuantile)/stats.Spread, l2*stats.Spread
+		bias = math.Abs(stats.LabelQuantile) / stats.Spread
+		l2 *= stats.Spread
 	case m.RowLoss().Labels == objective.Numbers && stats.LabelDeviation > 0:
-		bias, l1 = math.Abs(stats.LabelMean)/stats.LabelDeviation, l1/stats.LabelDeviation
+		bias = math.Abs(stats.LabelMean) / stats.LabelDeviation
+		l1 /= stats.LabelDeviation
 	case m.RowLoss().Labels == objective.Counts:
 		bias = math.Abs(linalg.Log(stats.Rate))
 	}

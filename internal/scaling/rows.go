@@ -31,7 +31,10 @@ func (s *Scaling) Rows() *RowScaler {
 		return nil
 	}
 	r := newRows(s.Columns, s.Rest)
-	r.labelCenter, r.labelScale, r.weight, r.offset = s.LabelCenter, s.LabelScale, s.Weight, s.Offset
+	r.labelCenter = s.LabelCenter
+	r.labelScale = s.LabelScale
+	r.weight = s.Weight
+	r.offset = s.Offset
 	r.lossScale = s.LossScale
 	return r
 }
@@ -61,7 +64,8 @@ func newRows(columns []Column, rest float64) *RowScaler {
 		if c.Column < r.tabled {
 			page := &r.pages[c.Column/pageColumns]
 			if *page == 0 {
-				*page, r.inverses = uint16(len(r.inverses)), append(r.inverses, r.inverses[0])
+				*page = uint16(len(r.inverses))
+				r.inverses = append(r.inverses, r.inverses[0])
 			}
 			r.inverses[*page][c.Column%pageColumns] = 1 / c.Scale
 		}
@@ -87,7 +91,8 @@ func (r *RowScaler) ApplyIn(spare *batch.RowBuffer, rows *batch.CSR) *batch.CSR 
 	}
 	center := r.labelCenter
 	if r.offset != nil {
-		rows, center = r.offset.apply(rows, center), 0
+		rows = r.offset.apply(rows, center)
+		center = 0
 	}
 	out := *rows
 	if center != 0 || r.labelScale != 1 {
@@ -131,7 +136,9 @@ func (r *RowScaler) scaleAll(dst []float32, columns []uint32, values []float32) 
 	for i, c := range columns {
 		if c < tabled {
 			dst[i] = float32(float64(values[i]) * inverses[pages[c/pageColumns]][c%pageColumns])
-		} else if dst[i] = values[i]; r.rest != 1 || tabled == maxTabled {
+		} else if r.rest == 1 && tabled < maxTabled {
+			dst[i] = values[i]
+		} else {
 			dst[i] = r.scale(c, float64(values[i]))
 		}
 	}
@@ -150,10 +157,13 @@ func (r *RowScaler) scale(column uint32, x float64) float32 {
 // center merges the centered columns into each row: where they were 0, they no longer are.
 func (r *RowScaler) center(out, rows *batch.CSR) {
 	room := len(rows.Values) + len(r.centered)*(1+rows.Rows()/8)
-	offsets, columns, values := append(slices.Grow(out.Offsets[:0], len(rows.Offsets)), 0), slices.Grow(out.Columns[:0], room), slices.Grow(out.Values[:0], room)
+	offsets := append(slices.Grow(out.Offsets[:0], len(rows.Offsets)), 0)
+	columns := slices.Grow(out.Columns[:0], room)
+	values := slices.Grow(out.Values[:0], room)
 	var scaled []float32 // of a row
 	for i := range rows.Rows() {
-		own, raw := rows.Columns[rows.Offsets[i]:rows.Offsets[i+1]], rows.Values[rows.Offsets[i]:rows.Offsets[i+1]]
+		own := rows.Columns[rows.Offsets[i]:rows.Offsets[i+1]]
+		raw := rows.Values[rows.Offsets[i]:rows.Offsets[i+1]]
 		scaled = slices.Grow(scaled[:0], len(own))[:len(own)]
 		r.scaleAll(scaled, own, raw)
 		at := 0

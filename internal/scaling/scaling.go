@@ -95,7 +95,8 @@ func New(j *job.Job, stats *Statistics, shape Shape, labels []int64) *Scaling {
 	if freeBias && m.L1 == 0 && !(unscaled && shape.Pairs) && j.Optimizer.Kind != "ftrl" { // which keep zeros
 		s.Categories = stats.Categories
 	}
-	if s.Offset = stats.Offset; s.Offset != nil && !freeBias {
+	s.Offset = stats.Offset
+	if s.Offset != nil && !freeBias {
 		s.Offset = &RowOffset{Column: s.Offset.Column, InLabel: s.Offset.InLabel}
 	}
 	s.scaleLabel(j, stats, labels, freeBias)

@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/job"
+	"parley/internal/stats"
 )
 
 // generate returns 400 rows of the columns that row gives. Zeros are left out.

@@ -46,7 +46,8 @@ func ShapeOf(l *kind.Layout, fields []batch.Field, pairs bool) Shape {
 			continue
 		}
 		w := tensors[fmt.Sprintf("layer%d.weight", i)]
-		if s.Last = (ColumnSpan{uint32(w.First), uint32(w.First + w.Elements())}); i == 1 {
+		s.Last = (ColumnSpan{uint32(w.First), uint32(w.First + w.Elements())})
+		if i == 1 {
 			first := tensors["layer0.bias"]
 			s.Second, s.Units, s.HiddenBias = s.Last, first.Elements(), first.First
 		}

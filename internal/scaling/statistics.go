@@ -93,7 +93,8 @@ func (s *Sample) Used() []uint32 {
 
 // Places returns the position in Used of each nonzero's column, or len(Used()) for a column beyond the model's.
 func (s *Sample) Places() []uint32 {
-	if s.Used(); s.places == nil {
+	s.Used()
+	if s.places == nil {
 		s.places = s.index.Of(make([]uint32, 0, len(s.Rows.Columns)), s.Rows.Columns)
 	}
 	return s.places
@@ -132,8 +133,11 @@ func (s *Statistics) measureRows(rows *batch.CSR) (weighs bool) {
 	var sum, squares float64
 	for i := range rows.Rows() {
 		w, n := batch.Weight(rows.Weights, i), float64(rows.Offsets[i+1]-rows.Offsets[i])
-		sum, squares = sum+w, squares+float64(w*w)
-		if s.Nonzeros, s.Squares = s.Nonzeros+n, s.Squares+float64(n*n); w == 0 {
+		sum += w
+		squares += float64(w * w)
+		s.Nonzeros += n
+		s.Squares += float64(n * n)
+		if w == 0 {
 			s.Weightless++
 		}
 	}
@@ -142,7 +146,10 @@ func (s *Statistics) measureRows(rows *batch.CSR) (weighs bool) {
 	}
 	n := float64(s.Rows)
 	s.Weightless /= n
-	s.MeanWeight, s.Effective, s.Nonzeros, s.Squares = sum/n, float64(sum*sum)/squares/n, s.Nonzeros/n, s.Squares/n
+	s.MeanWeight = sum / n
+	s.Effective = float64(sum*sum) / squares / n
+	s.Nonzeros /= n
+	s.Squares /= n
 	return true
 }
 
@@ -163,13 +170,17 @@ func (s *Statistics) measureLabels(rows *batch.CSR, labels []float32) {
 		if k, ok := class[label]; ok {
 			s.Classes[k] += w
 		}
-		if exposed += float64(w * e); y > 0 {
-			s.Events, counted, pearson = s.Events+1, counted+float64(w*y), pearson+float64(w*y)*y/e
+		exposed += float64(w * e)
+		if y > 0 {
+			s.Events++
+			counted += float64(w * y)
+			pearson += float64(w*y) * y / e
 			logs += float64(float64(w*y) * linalg.Log(y/e))
 		}
 	}
 	s.LabelMean, s.LabelDeviation = m.MeanDeviation()
-	if s.Rate, s.Dispersion = 0.5/exposed, 1; counted > 0 {
+	s.Rate, s.Dispersion = 0.5/exposed, 1
+	if counted > 0 {
 		s.Rate = counted / exposed
 		s.Dispersion = max(pearson/s.Rate-counted, 1e-9*counted) / m.Weight
 		s.Deviance = max(0, logs-float64(counted*linalg.Log(s.Rate))) / m.Weight
@@ -188,7 +199,8 @@ func (s *Statistics) Shares(labels []int64) []float64 {
 		if n == 0 {
 			n = 0.5
 		}
-		shares[k], total = n, total+n
+		shares[k] = n
+		total += n
 	}
 	for k := range shares {
 		shares[k] /= total

@@ -47,7 +47,8 @@ func squaredCorrelation(rows *batch.CSR, column uint32, classes bool) float64 {
 		product += float64(float64(w*(value-x.First)) * (float64(label) - y.First))
 		if classes {
 			if _, seen := group[label]; !seen {
-				group[label], groups = len(groups), append(groups, stats.Moments{})
+				group[label] = len(groups)
+				groups = append(groups, stats.Moments{})
 			}
 			groups[group[label]].Add(value, w)
 		}

@@ -136,7 +136,8 @@ func (c *Codec) Bounded(x, limit float64) float64 {
 func (c *Codec) Bytes(b []byte) []byte {
 	n := c.Len(len(b), 1)
 	if c.decoding {
-		b, c.data = c.data[:n], c.data[n:]
+		b = c.data[:n]
+		c.data = c.data[n:]
 	} else {
 		c.data = append(c.data, b...)
 	}

@@ -28,7 +28,8 @@ func (s *ExactSum) addOnce(x float64) {
 	low, high, i := split(x)
 	s.chunk[i] += low
 	s.chunk[i+1] += high
-	if s.added++; s.added > spare {
+	s.added++
+	if s.added > spare {
 		s.propagate()
 	}
 }
@@ -58,7 +59,8 @@ func (s *ExactSum) Add(x float64, n int64) {
 		s.chunk[i] += low * times
 		s.chunk[i+1] += high & 0xFFFFFFFF * times
 		s.chunk[i+2] += high >> 32 * times
-		if s.added++; s.added > spare {
+		s.added++
+		if s.added > spare {
 			s.propagate()
 		}
 	}

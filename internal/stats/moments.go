@@ -38,7 +38,8 @@ func (m *ExactMoments) Max() float64 { return m.Extremes.High[0] }
 
 // Merge adds the values of n.
 func (m *ExactMoments) Merge(n *ExactMoments) {
-	m.Present, m.Missing = m.Present+n.Present, m.Missing+n.Missing
+	m.Present += n.Present
+	m.Missing += n.Missing
 	m.total.Merge(&n.total)
 	m.squares.Merge(&n.squares)
 	m.Extremes.merge(&n.Extremes)

@@ -72,9 +72,11 @@ func (e *Extremes) OutliersFromZero(n int64) (apart []float64) {
 	var far []float64
 	for low, high := e.Low, e.High; len(far) < len(e.Low); {
 		if math.Abs(low[0]) > math.Abs(high[0]) {
-			far, low = append(far, low[0]), low[1:]
+			far = append(far, low[0])
+			low = low[1:]
 		} else {
-			far, high = append(far, high[0]), high[1:]
+			far = append(far, high[0])
+			high = high[1:]
 		}
 	}
 	for i := 1; i < len(far) && fewOf(i, n); i++ {
@@ -153,7 +155,8 @@ func (s *MagnitudeHistogram) Far() int64 {
 		case (far+n)*farShare > all && far+n > 1:
 			return 0
 		default:
-			far, last = far+n, i
+			far += n
+			last = i
 		}
 	}
 	return 0

@@ -16,11 +16,14 @@ type Moments struct {
 
 // Add adds the value x with the weight w.
 func (m *Moments) Add(x, w float64) {
-	if m.Count++; m.Count == 1 {
+	m.Count++
+	if m.Count == 1 {
 		m.First, m.Min, m.Max = x, x, x
 	}
 	d := x - m.First
-	m.Weight, m.sum, m.squares = m.Weight+w, m.sum+float64(w*d), m.squares+float64(float64(w*d)*d)
+	m.Weight += w
+	m.sum += float64(w * d)
+	m.squares += float64(float64(w*d) * d)
 	if x < m.Min { // min and max, which care for NaN and -0, take several times as long
 		m.Min = x
 	} else if x > m.Max {
@@ -54,7 +57,8 @@ func WeightedQuantile(all []Weighted, share float64) float64 {
 	}
 	rest = float64(rest * share)
 	for _, x := range all {
-		if rest -= x.Weight; rest <= 0 {
+		rest -= x.Weight
+		if rest <= 0 {
 			return x.Value
 		}
 	}
