@@ -164,7 +164,7 @@ func (c *Column) ends(write func(float64) string) (from, to string) {
 
 // valueChart draws a bar for each of the most frequent values.
 func (c *Column) valueChart() chart.HTML {
-	bars := chart.Bars{Scale: float64(c.Values)}
+	var bars chart.Bars
 	for _, v := range c.Top[:min(8, len(c.Top))] {
 		bars.Rows = append(bars.Rows, chart.Bar{Label: short(v.Text, shownBytes), Tip: plural(v.Rows, "row"),
 			Values: []float64{float64(v.Rows)}, Texts: []string{percent(v.Rows, c.Values)}})

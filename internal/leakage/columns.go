@@ -24,15 +24,20 @@ func ForClasses(labels []string) *Target {
 	return newTarget(values, nil, classes.Len())
 }
 
-// ErrorByCategories returns the error of predicting a constant for each value of a column.
+// ErrorByCategories returns the error of predicting a constant for each value of a column. Rare values are pooled,
+// so that an id which only some classes have is found too.
 func (t *Target) ErrorByCategories(column []string) float64 {
-	return t.byCategory(groupRows(column, 1))
+	return t.byCategory(groupRows(column, recurring))
 }
 
 // ErrorByNumbers returns the error of a line or of thresholds on a column, or that of a step function if it is smaller.
 // NaN is a missing value.
 func (t *Target) ErrorByNumbers(column []float64) float64 {
-	offsets, rows := groupRows(column, max(recurring, int(math.Sqrt(float64(len(column))))/2))
+	size := recurring
+	if t.classes == 0 { // the means of small groups would fit much of the noise
+		size = max(size, int(math.Sqrt(float64(len(column))))/2)
+	}
+	offsets, rows := groupRows(column, size)
 	mean, deviation := stat.PopMeanStdDev(slices.DeleteFunc(slices.Clone(column), math.IsNaN), nil)
 	standardized := make([]float32, len(rows))
 	for i, row := range rows {
