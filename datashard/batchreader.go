@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sort"
 
 	"parley/internal/batch"
 	"parley/internal/feature"
@@ -38,6 +39,18 @@ type Batch struct {
 	Terms, Dropped int64
 
 	namer featureNamer
+}
+
+// BadRow returns the description of a row of the batch if it is bad, and otherwise nil.
+func (b *Batch) BadRow(row int) *plan.BadRow {
+	if len(b.Bad) == 0 {
+		return nil
+	}
+	i, found := sort.Find(len(b.Bad), func(i int) int { return cmp.Compare(b.Features.FirstRow+int64(row), b.Bad[i].Row) })
+	if !found {
+		return nil
+	}
+	return &b.Bad[i]
 }
 
 // BatchReader reads rows by position, without a cache. Only one goroutine at a time may use it.

@@ -2,8 +2,10 @@ package datashard
 
 import (
 	"context"
+	"slices"
 
 	"parley/internal/param"
+	"parley/internal/plan"
 	"parley/internal/table"
 )
 
@@ -13,11 +15,8 @@ import (
 // must have its manifest, from Use or Describe. An error of each ends it.
 func (l *Loader) Cells(ctx context.Context, want []int, each func(b *table.Batch, first int64) error) error {
 	r := l.schema.newRowParser(l.manifest)
-	for n := 0; n*l.shardsPerBlock < len(l.manifest.Shards); n++ {
-		err := l.runs(ctx, n, &r.buffer, func(run rowRun) error {
-			if err := r.cells(run, want); err != nil {
-				return err
-			}
+	for shards := range slices.Chunk(l.manifest.Shards, l.shardsPerBlock) {
+		err := l.locator.cells(ctx, r, shards, want, func(r *rowParser, run rowRun) error {
 			text := table.Batch{Rows: r.table.Rows, Bad: r.table.Bad}
 			for _, c := range r.table.Columns {
 				text.Columns = append(text.Columns, asText(c, text.Rows))
@@ -44,4 +43,11 @@ func (l *Loader) Place(ctx context.Context, row int64) (file string, line int64,
 		return nil
 	})
 	return file, line, err
+}
+
+// eachCells parses the wanted columns of consecutive shards. each finds the cells of a run in the parser's table.
+func (l *Loader) eachCells(ctx context.Context, shards []plan.Shard, want []int, each func(*rowParser, rowRun) error) error {
+	r := l.readers.Get().(*rowParser)
+	defer l.readers.Put(r)
+	return l.locator.cells(ctx, r, shards, want, each)
 }

@@ -45,7 +45,7 @@ type scanChunk struct {
 	// unlabelled counts the lines that are no rows since they have no label.
 	unlabelled int64
 
-	buffer, copied []byte
+	copied []byte // the memory of canonical, if that is not the text itself
 }
 
 func (st *SplitStore) newScanChunk(s *decodedSplit) *scanChunk {

@@ -1,6 +1,7 @@
 package datashard
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -31,11 +32,8 @@ func (d *decoder) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 			return strconv.AppendFloat(dst, value, 'g', -1, d.source.labelBits()), ""
 		}, nil
 	}
-	path := d.source.Classes
-	if path == "" {
-		path = d.source.Labels
-	}
-	if d.listing.stored.name != "uci-bow" || path == "" {
+	path := cmp.Or(d.source.Classes, d.source.Labels)
+	if d.listing.stored.name != "uci-bow" {
 		return nil, nil
 	}
 	err := d.openSidecar(ctx, path, func(r io.Reader, name string) (err error) {

@@ -4,19 +4,18 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 
 	"parley/datashard/format/columnar"
+	"parley/datashard/format/csv"
 	"parley/datashard/format/libsvm"
 	"parley/internal/batch"
 	"parley/internal/cell"
 	"parley/internal/compat"
 	"parley/internal/datastats"
-	"parley/internal/feature"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -41,7 +40,7 @@ func (d *decoder) openColumnar(ctx context.Context, f *textFile, id plan.SplitID
 	}
 	s, err := d.openFiltered(ctx, c, &d.listing.files[id.File], f.size)
 	if err == nil && id.Part > 0 { // the first split has counted the header
-		s.table.scan.Bytes -= int64(len(csvHeader(s.header.Names)))
+		s.table.scan.Bytes -= int64(len(csv.Header(s.header.Names, ',')))
 	}
 	return s, err
 }
@@ -210,19 +209,14 @@ func (d *decoder) chooseColumns(fields []columnar.Field, path string, u *unpacke
 func (d *decoder) needed(names, ignored []string) []int {
 	known := slices.Concat(names, ignored, d.listing.keyNames)
 	var want []int
-	if f := d.source.Fitted; f != nil {
-		t := new(feature.Transform)
-		if json.Unmarshal(f.Transform, t) == nil {
-			bind := t.Bind
-			if d.source.Unlabeled {
-				bind = t.BindUnlabeled
-			}
-			if a, err := bind(known); err == nil {
-				want = a.Want()
-			}
+	if d.source.Fitted == nil {
+		if p, err := datastats.Compile(d.source.Spec, known, false, false); err == nil {
+			want = p.Want()
 		}
-	} else if p, err := datastats.Compile(d.source.Spec, known, false, false); err == nil {
-		want = p.Want()
+	} else if t := d.source.transform(); t != nil {
+		if a, err := d.source.bind(t, known); err == nil {
+			want = a.Want()
+		}
 	}
 	var positions []int
 	kept := table.NewIndex(d.source.Keep)

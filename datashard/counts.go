@@ -49,10 +49,7 @@ func (s *ScanResult) grouping(ctx context.Context, weight string) (*datastats.Gr
 	m := s.Manifest
 	want, label := s.schema.plan.Want(), s.schema.plan.LabelColumn()
 	g, r := datastats.NewGrouping(), s.schema.newRowParser(m)
-	add := func(run rowRun) error {
-		if err := r.cells(run, want); err != nil {
-			return err
-		}
+	add := func(r *rowParser, _ rowRun) error {
 		r.table.Expand()
 		for row := range r.table.Rows {
 			var cells datastats.GroupedRow
@@ -76,7 +73,7 @@ func (s *ScanResult) grouping(ctx context.Context, weight string) (*datastats.Gr
 		if g.Rows >= countsSampleRows || g.Invalid != "" {
 			break
 		}
-		if err := s.locator.runs(ctx, shard.FirstRow, shard.Rows, &r.buffer, add); err != nil {
+		if err := s.locator.cells(ctx, r, []plan.Shard{shard}, want, add); err != nil {
 			return nil, err
 		}
 	}

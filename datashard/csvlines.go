@@ -117,14 +117,3 @@ func appendCells(lines [][]byte, cells csvCells, codes []byte) {
 		*line = (*line)[:n+size+1]
 	}
 }
-
-// csvHeader returns the line with the names of columns.
-func csvHeader(names []string) (line []byte) {
-	for i, name := range names {
-		if i > 0 {
-			line = append(line, ',')
-		}
-		line = csv.AppendCell(line, []byte(name), ',', false)
-	}
-	return append(line, '\n')
-}

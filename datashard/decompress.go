@@ -94,11 +94,7 @@ func decompress(ctx context.Context, c *compressionCodec, compressed io.Reader, 
 	case !c.begins(head):
 		return nil, param.Errorf(param.Invalid, "%s: is not %s data: correct the file's suffix", to.path, c.name)
 	}
-	r, release, err := c.open(source)
-	defer release()
-	if err == nil {
-		_, err = io.CopyBuffer(to, struct{ io.Reader }{r}, make([]byte, 128<<10))
-	}
+	_, err = c.copy(to, source)
 	if err == nil {
 		return to.finish(), nil
 	}
@@ -132,4 +128,18 @@ func (c *contextReader) Read(p []byte) (int, error) {
 		return 0, context.Cause(c.ctx)
 	}
 	return c.r.Read(p)
+}
+
+// Decompress copies the content of a file whose suffix is .gz, .zst or .bz2, and returns its size.
+func Decompress(dst io.Writer, compressed io.Reader, suffix string) (int64, error) {
+	return codecs[suffix].copy(dst, compressed)
+}
+
+func (c *compressionCodec) copy(dst io.Writer, compressed io.Reader) (int64, error) {
+	r, release, err := c.open(compressed)
+	defer release()
+	if err != nil {
+		return 0, err
+	}
+	return io.CopyBuffer(dst, struct{ io.Reader }{r}, make([]byte, 128<<10))
 }

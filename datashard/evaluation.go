@@ -80,10 +80,8 @@ func (l *Loader) ReadSample(ctx context.Context, rows int64, raw bool, each func
 			return err
 		}
 		var good []int
-		for row, bad := 0, b.Bad; row < int(n); row++ {
-			if len(bad) > 0 && bad[0].Row == first+int64(row) {
-				bad = bad[1:]
-			} else if !m.IsBad(first + int64(row)) {
+		for row := range int(n) {
+			if b.BadRow(row) == nil && !m.IsBad(first+int64(row)) {
 				good = append(good, row)
 			}
 		}

@@ -3,15 +3,16 @@ package datashard
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
-	"path/filepath"
 	"runtime"
 	"slices"
 
 	"parley/internal/panics"
 	"parley/internal/param"
+	"parley/internal/plan"
 )
 
 // textFile gives random access to the bytes of one data file, which are either in mem or read through at.
@@ -172,16 +173,8 @@ func inParallel(ctx context.Context, n int, do func(ctx context.Context, i int) 
 		})
 	}
 	_ = g.Wait() // errs has them
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return cmp.Or(errs...)
 }
-
-// base returns a file's name without its directory, which may differ by node.
-func base(path string) string { return filepath.Base(path) }
 
 // reader returns the whole text of a file in order.
 func (f *textFile) reader(ctx context.Context) io.Reader {
@@ -197,4 +190,38 @@ func (f *textFile) random() io.ReaderAt {
 		return bytes.NewReader(f.mem)
 	}
 	return f.at
+}
+
+// eachChunk calls do with the lines of a split, a chunk at a time. cuts are the chunk boundaries of a file with quotes, or
+// nil if every newline ends a row. The text is valid during the call.
+func (f *textFile) eachChunk(ctx context.Context, id plan.SplitID, cuts []int64, sizes sizeLimits, do func(lineRange) error) error {
+	var lines lineRange
+	var buffer []byte
+	lo, end := f.byteRange(id)
+	for n := 1; lo < end; n++ {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		hi, read := min(lo+sizes.chunk, end), lines.read
+		if cuts != nil {
+			hi, read = cuts[n], lines.whole
+		}
+		if err := read(f, &buffer, lo, hi, sizes.line); err != nil {
+			return err
+		}
+		if err := do(lines); err != nil {
+			return err
+		}
+		lo = hi
+	}
+	return nil
+}
+
+// byteRange returns the bytes in which the lines of a split begin.
+func (f *textFile) byteRange(id plan.SplitID) (lo, hi int64) {
+	at := func(part int) int64 { return max(f.begin, f.size-f.size/int64(id.Parts)*int64(id.Parts-part)) }
+	if id.Part == 0 {
+		return f.begin, at(1)
+	}
+	return at(id.Part), at(id.Part + 1)
 }

@@ -85,13 +85,7 @@ func (f *Fitter) fitBlock(ctx context.Context, n int, fit *feature.Fit) ([]plan.
 
 // fitCells parses consecutive shards of a format with columns, and describes up to limit bad rows.
 func (f *Fitter) fitCells(ctx context.Context, shards []plan.Shard, add func(*rowParser, rowRun), limit int64) (bad []plan.BadRow, err error) {
-	r := f.rows.readers.Get().(*rowParser)
-	defer f.rows.readers.Put(r)
-	first, last := shards[0].FirstRow, shards[len(shards)-1]
-	err = f.rows.locator.runs(ctx, first, last.FirstRow+last.Rows-first, &r.buffer, func(run rowRun) error {
-		if err := r.cells(run, f.plan.Want()); err != nil {
-			return err
-		}
+	err = f.rows.eachCells(ctx, shards, f.plan.Want(), func(r *rowParser, run rowRun) error {
 		add(r, run)
 		for _, b := range r.table.Bad[:min(int64(len(r.table.Bad)), limit-int64(len(bad)))] {
 			bad = append(bad, run.badRow(&r.at, b))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"parley/internal/batch"
 	"parley/internal/datastats"
@@ -35,17 +36,8 @@ func (f *Fitter) CountKeys(ctx context.Context, unit plan.Unit) ([]byte, error) 
 // eachKeys reads the sort keys of consecutive shards, and calls each after every run of rows with the
 // position of its first one.
 func (l *Loader) eachKeys(ctx context.Context, shards []plan.Shard, keys *datastats.SplitKeys, each func(r *rowParser, first int64)) error {
-	if len(shards) == 0 {
-		return nil
-	}
-	r := l.readers.Get().(*rowParser)
-	defer l.readers.Put(r)
 	want := []int{slices.Index(l.schema.names, l.manifest.Folds.Column)}
-	first, last := shards[0].FirstRow, shards[len(shards)-1]
-	return l.locator.runs(ctx, first, last.FirstRow+last.Rows-first, &r.buffer, func(run rowRun) error {
-		if err := r.cells(run, want); err != nil {
-			return err
-		}
+	return l.eachCells(ctx, shards, want, func(r *rowParser, run rowRun) error {
 		keys.Read(&r.table, 0)
 		each(r, run.first)
 		return nil
@@ -97,26 +89,8 @@ const foldCacheRows = 64 << 20
 
 // foldCache keeps the folds of the shards that were loaded first.
 type foldCache struct {
-	mu     sync.Mutex
-	shards map[param.ShardID][]uint8
-	rows   int
-}
-
-func (c *foldCache) get(id param.ShardID) []uint8 {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.shards[id]
-}
-
-func (c *foldCache) put(id param.ShardID, folds []uint8) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.shards == nil {
-		c.shards = map[param.ShardID][]uint8{}
-	}
-	if c.rows < foldCacheRows {
-		c.shards[id], c.rows = folds, c.rows+len(folds)
-	}
+	shards sync.Map // from param.ShardID to []uint8
+	rows   atomic.Int64
 }
 
 // withFolds returns the rows of a shard with their folds, if the manifest has a split.
@@ -126,7 +100,8 @@ func (l *Loader) withFolds(ctx context.Context, id param.ShardID, rows *batch.CS
 		return rows, nil
 	}
 	with := *rows
-	if with.Folds = l.folds.get(id); with.Folds != nil {
+	if cached, ok := l.folds.shards.Load(id); ok {
+		with.Folds = cached.([]uint8)
 		return &with, nil
 	}
 	with.Folds = make([]uint8, 0, rows.Rows())
@@ -135,6 +110,8 @@ func (l *Loader) withFolds(ctx context.Context, id param.ShardID, rows *batch.CS
 	if err != nil {
 		return nil, err
 	}
-	l.folds.put(id, with.Folds)
+	if l.folds.rows.Add(int64(len(with.Folds))) <= foldCacheRows {
+		l.folds.shards.Store(id, with.Folds)
+	}
 	return &with, nil
 }

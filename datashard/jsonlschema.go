@@ -60,9 +60,12 @@ func (sc *Scanner) mergeFields(ctx context.Context, s *Schema, fields *jsonField
 
 // hasModelInputs reports whether the columns that are known include all inputs of the model that predicts.
 func (s *Schema) hasModelInputs() bool {
-	inputs, known := s.source.modelInputs(), table.NewIndex(s.names)
-	return s.source.Unlabeled && len(inputs) > 0 && len(s.names) > 0 && !slices.ContainsFunc(s.source.Keep, func(name string) bool { return !known.Has(name) }) &&
-		!slices.ContainsFunc(inputs, func(in feature.Input) bool { return !known.Has(in.Name) })
+	t := s.source.transform()
+	if t == nil || !s.source.Unlabeled || len(t.Inputs()) == 0 {
+		return false
+	}
+	known := table.NewIndex(s.names)
+	return !lacksAny(s.names, s.source.Keep) && !slices.ContainsFunc(t.Inputs(), func(in feature.Input) bool { return !known.Has(in.Name) })
 }
 
 // readFields reads all lines of the splits that Open has listed.
@@ -111,18 +114,10 @@ func (l *Listing) fieldsOf(schema *jsonl.Schema) *jsonFields {
 // readSplitFields finds the fields in all lines of a split.
 func (sc *Scanner) readSplitFields(ctx context.Context, f *textFile, id plan.SplitID) (*jsonl.Schema, error) {
 	schema := new(jsonl.Schema)
-	var buffer []byte
-	for lo, end := f.byteRange(id); lo < end; lo += sc.listing.sizes.chunk {
-		if ctx.Err() != nil {
-			return nil, context.Cause(ctx)
-		}
-		var l lineRange // the scan rejects a line that is too long
-		if err := l.read(f, &buffer, lo, min(lo+sc.listing.sizes.chunk, end), sc.listing.sizes.line); err != nil {
-			return nil, err
-		}
-		schema.Add(l.text)
-	}
-	return schema, nil
+	return schema, f.eachChunk(ctx, id, nil, sc.listing.sizes, func(lines lineRange) error {
+		schema.Add(lines.text) // the scan rejects a line that is too long
+		return nil
+	})
 }
 
 // Unread lists the fields of jsonl files that are not columns, with the reasons. rows is the

@@ -175,11 +175,6 @@ func nameList(names []string) string {
 	return text
 }
 
-// noCells is a column without values.
-func noCells(rows int) table.Column {
-	return table.Column{Start: make([]uint32, rows), End: make([]uint32, rows), Missing: slices.Repeat([]bool{true}, rows)}
-}
-
 // checkUnpacked checks that decoded and converted files agree with each other, and sets the format of
 // the dataset's rows.
 func (s *Schema) checkUnpacked() error {
@@ -214,4 +209,18 @@ func (s *Schema) addKinds(kinds map[string]string) {
 			s.kinds[name] = string(cell.Undecided)
 		}
 	}
+}
+
+// lacksAny reports whether some wanted name is not among names.
+func lacksAny(names, wanted []string) bool {
+	own := table.NewIndex(names)
+	return slices.ContainsFunc(wanted, func(name string) bool { return !own.Has(name) })
+}
+
+// columnsHint lists the columns for a message, if they are known.
+func columnsHint(names []string) string {
+	if len(names) == 0 {
+		return ""
+	}
+	return " (the columns are " + nameList(names) + ")"
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"hash/crc32"
 	"io"
+	"path/filepath"
 	"slices"
 
 	"parley/datashard/format/csv"
@@ -61,7 +62,7 @@ func addPiece(s *plan.Shard, run rowRun, fileBytes int64) {
 func (sc *Scanner) locatePieces(l *rowLocator, m *plan.Manifest) error {
 	for i, listed := range sc.listed {
 		opened, want := sc.splits.state(listed.SplitID).opened, m.Files[i]
-		if want.Bytes != opened.data.size || base(want.Path) != base(opened.data.path) {
+		if want.Bytes != opened.data.size || filepath.Base(want.Path) != filepath.Base(opened.data.path) {
 			return otherFile(opened.data.path, opened.data.size, want.Path, want.Bytes)
 		}
 		l.indexed = append(l.indexed, &decodedSplit{openSplit: opened, scan: splitScan{Quotes: csv.Quotes(want.Quotes)}})
@@ -104,7 +105,7 @@ func writeCSV(ctx context.Context, c columnSource, names []string, want []int, t
 	var b table.Batch
 	lines := csvLines{legacy: true}
 	c.KeepCodes(blockRows)
-	for next := [][]byte{csvHeader(names)}; ctx.Err() == nil; next = lines.of(&b, len(names)-len(want)) {
+	for next := [][]byte{csv.Header(names, ',')}; ctx.Err() == nil; next = lines.of(&b, len(names)-len(want)) {
 		for _, line := range next {
 			if _, err := to.Write(line); err != nil {
 				return err

@@ -6,14 +6,12 @@ import (
 	"encoding/hex"
 	"errors"
 	"os"
-	"runtime"
 
 	"github.com/zeebo/xxh3"
 
 	"parley/datashard/format/columnar"
 	"parley/datashard/format/libsvm"
 	"parley/internal/batch"
-	"parley/internal/panics"
 	"parley/internal/table"
 )
 
@@ -72,14 +70,12 @@ func HashParts(ctx context.Context, paths []string) (string, error) {
 		p.shared = min(p.rows, (hashRows-first%hashRows)%hashRows)
 		first += p.rows
 	}
-	group, inner := panics.WithContext(ctx)
-	group.SetLimit(runtime.GOMAXPROCS(0))
-	for i := range parts {
+	err := inParallel(ctx, len(parts), func(ctx context.Context, i int) error {
 		p := &parts[i]
 		p.hash = newLegacyHash()
-		group.Go(func() error { return p.add(inner, &p.hash, p.shared, p.rows) })
-	}
-	if err := group.Wait(); err != nil {
+		return p.add(ctx, &p.hash, p.shared, p.rows)
+	})
+	if err != nil {
 		return "", err
 	}
 	whole := newLegacyHash()
@@ -157,7 +153,7 @@ func tableLines(c *columnar.File) rowBatchFunc {
 	var b table.Batch
 	lines := csvLines{legacy: true}
 	c.KeepCodes(blockRows)
-	want := firstColumns(len(c.Schema().Fields))
+	want := table.FirstColumns(len(c.Schema().Fields))
 	return func() (int, func([]byte, int) []byte, error) {
 		err := c.NextTable(&b, want)
 		var rows [][]byte

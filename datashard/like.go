@@ -39,14 +39,10 @@ func (s *Schema) unitesColumns(layouts []*fileLayout) bool {
 		return false
 	}
 	widest := slices.MaxFunc(layouts, func(a, b *fileLayout) int { return len(a.Names) - len(b.Names) }).Names
-	lacks := func(names, wanted []string) bool {
-		own := table.NewIndex(names)
-		return slices.ContainsFunc(wanted, func(name string) bool { return !own.Has(name) })
-	}
-	if slices.ContainsFunc(layouts, func(l *fileLayout) bool { return lacks(widest, l.Names) }) {
+	if slices.ContainsFunc(layouts, func(l *fileLayout) bool { return lacksAny(widest, l.Names) }) {
 		return s.source.Like != nil
 	}
-	return lacks(widest, s.listing.expectedNames()) || slices.ContainsFunc(layouts, func(l *fileLayout) bool { return lacks(l.Names, widest) })
+	return lacksAny(widest, s.listing.expectedNames()) || slices.ContainsFunc(layouts, func(l *fileLayout) bool { return lacksAny(l.Names, widest) })
 }
 
 // uniteColumns makes one table of such files. A file has no values in the columns that it lacks.

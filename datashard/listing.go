@@ -2,6 +2,7 @@ package datashard
 
 import (
 	"context"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -111,7 +112,7 @@ func (l *Listing) checkFiles(m *plan.Manifest) error {
 		return param.Errorf(param.Invalid, "%s: the manifest has a split outside the files", l.source.Path)
 	}
 	for i, f := range l.files {
-		if want := m.Files[i]; !l.source.Legacy && (want.Stored != f.stored || base(want.Path) != base(f.path)) {
+		if want := m.Files[i]; !l.source.Legacy && (want.Stored != f.stored || filepath.Base(want.Path) != filepath.Base(f.path)) {
 			return otherFile(f.path, f.stored, want.Path, want.Stored)
 		}
 	}
@@ -119,5 +120,5 @@ func (l *Listing) checkFiles(m *plan.Manifest) error {
 }
 
 func otherFile(path string, size int64, scanned string, scannedSize int64) error {
-	return param.Errorf(param.Corrupt, "%s has %d bytes, but %s has %d where it was scanned: give all nodes the same files", path, size, base(scanned), scannedSize)
+	return param.Errorf(param.Corrupt, "%s has %d bytes, but %s has %d where it was scanned: give all nodes the same files", path, size, filepath.Base(scanned), scannedSize)
 }

@@ -84,26 +84,13 @@ func (l *Loader) shards(n int) []plan.Shard {
 	return l.manifest.Shards[n*l.shardsPerBlock : min((n+1)*l.shardsPerBlock, len(l.manifest.Shards))]
 }
 
-// rows returns the first row of a block, and how many there are.
-func (l *Loader) rows(n int) (first, rows int64) {
-	shards := l.shards(n)
-	last := shards[len(shards)-1]
-	return shards[0].FirstRow, last.FirstRow + last.Rows - shards[0].FirstRow
-}
-
-// runs calls each with the rows of a block.
-func (l *Loader) runs(ctx context.Context, n int, buffer *[]byte, each func(rowRun) error) error {
-	first, rows := l.rows(n)
-	return l.locator.runs(ctx, first, rows, buffer, each)
-}
-
 // maxBlockBytes bounds the text of a block, so that its nonzeros can be counted in 32 bits.
 const maxBlockBytes = 8 << 30
 
 // loadBlock reads a block from disk, or else parses it and, with keep, writes it there. It is put
 // into the memory of dst.
 func (l *Loader) loadBlock(ctx context.Context, n int, dst *batch.RowBuffer, keep bool) (*batch.CSR, error) {
-	first, rows := l.rows(n)
+	first, rows := rowSpan(l.shards(n))
 	setAside := l.manifest.BadIn(first, rows)
 	if l.options.Blocks != nil {
 		if block, err := l.options.Blocks.Get(l.blockName(setAside), uint64(n), first, rows, dst); err == nil && block != nil {
@@ -145,7 +132,8 @@ func (l *Loader) parseBlock(ctx context.Context, n int, fit *feature.Fit, dst *b
 	block.Reset()
 	var size int64
 	var all []plan.BadRow
-	err := l.runs(ctx, n, &r.buffer, func(run rowRun) (err error) {
+	first, rows := rowSpan(l.shards(n))
+	err := l.locator.runs(ctx, first, rows, &r.buffer, func(run rowRun) (err error) {
 		if size += int64(len(run.text)); size > maxBlockBytes {
 			return param.Errorf(param.Invalid, "%s:%d: the data shard with this row has more than the limit of %d bytes", run.file.path, run.line, int64(maxBlockBytes))
 		}
@@ -155,7 +143,8 @@ func (l *Loader) parseBlock(ctx context.Context, n int, fit *feature.Fit, dst *b
 	if err != nil {
 		return nil, nil, err
 	}
-	if block.FirstRow, _ = l.rows(n); block != dst {
+	block.FirstRow = first
+	if block != dst {
 		*dst = *new(batch.RowBuffer).Copy(block)
 	}
 	return dst, all, nil
@@ -184,7 +173,7 @@ func (r *rowParser) appendModelRows(block *batch.CSR, run rowRun, fit *feature.F
 		return nil
 	case r.schema.format.sparse:
 		r.sparseRows(&r.more, run, fit)
-		appendRows(block, &r.more)
+		block.Add(&r.more, func(int) bool { return true })
 		return nil
 	}
 	if err := r.cells(run, r.applier.Want()); err != nil {
@@ -216,36 +205,6 @@ func (r *rowParser) sparseRows(rows *batch.CSR, run rowRun, fit *feature.Fit) {
 // locateRows says where the rows of a run are.
 func (r *rowParser) locateRows(run rowRun) feature.BatchOrigin {
 	return feature.BatchOrigin{Row: run.first, File: run.index, Line: func(i int) int64 { return run.line + int64(r.at.Lines[i]) - 1 }}
-}
-
-// appendRows appends rows to a block, which may be nil: then they are it.
-func appendRows(block, rows *batch.CSR) *batch.CSR {
-	if block == nil {
-		return rows
-	}
-	block.Weights = appendAll(block.Weights, rows.Weights, block.Rows(), rows.Rows())
-	block.Exposure = appendAll(block.Exposure, rows.Exposure, block.Rows(), rows.Rows())
-	block.Labels = append(block.Labels, rows.Labels...)
-	base := uint32(len(block.Columns))
-	for _, offset := range rows.Offsets[1:] {
-		block.Offsets = append(block.Offsets, base+offset)
-	}
-	block.Columns, block.Values = append(block.Columns, rows.Columns...), append(block.Values, rows.Values...)
-	return block
-}
-
-// appendAll appends weights where nil stands for ones.
-func appendAll(dst, src []float32, before, more int) []float32 {
-	if dst == nil && src == nil {
-		return nil
-	}
-	ones := func(s []float32, n int) []float32 {
-		for len(s) < n {
-			s = append(s, 1)
-		}
-		return s
-	}
-	return ones(append(ones(dst, before), src...), before+more)
 }
 
 // compact gives back spare room that is more than a little.

@@ -137,3 +137,12 @@ func described(l *Loader, err error) (*plan.Manifest, error) {
 	}
 	return l.Manifest(), nil
 }
+
+// appendRows appends rows to a block, which may be nil.
+func appendRows(block, rows *batch.CSR) *batch.CSR {
+	if block == nil {
+		block = new(batch.CSR)
+	}
+	block.Add(rows, func(int) bool { return true })
+	return block
+}

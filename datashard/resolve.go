@@ -27,7 +27,7 @@ type fileLocation struct {
 	allKeys, allValues []string // also those that are not selected
 	empty              bool     // has no bytes
 	stored             int64    // its size; 0 if that is not known
-	stamp              fileStamp
+	stamp              FileStamp
 	part               *lake.DataFile // of a table; nil for all other files
 }
 
@@ -127,7 +127,7 @@ func locationsOf(root string, names []string) ([]fileLocation, error) {
 	for _, name := range names {
 		p := fileLocation{path: name}
 		if info, err := os.Stat(name); err == nil {
-			p.empty, p.stored, p.stamp = info.Size() == 0, info.Size(), stampOf(info)
+			p.empty, p.stored, p.stamp = info.Size() == 0, info.Size(), StampOf(info)
 		}
 		if root != "" {
 			p.keys, p.values = hiveKeys(strings.TrimPrefix(name, root))

@@ -2,7 +2,6 @@ package datashard
 
 import (
 	"bytes"
-	"slices"
 
 	"parley/datashard/format/csv"
 	"parley/datashard/format/jsonl"
@@ -55,7 +54,7 @@ func (s *Source) newCSVParser(u *unpackedInfo) csv.Parser {
 }
 
 // bind makes the reader one of a view.
-func (r *rowParser) bind(t *feature.Transform) error {
+func (r *rowParser) bind(t *feature.Transform) (err error) {
 	r.libsvm.Base = libsvm.OneBased
 	if r.manifest.ZeroBased {
 		r.libsvm.Base = libsvm.ZeroBased
@@ -68,10 +67,7 @@ func (r *rowParser) bind(t *feature.Transform) error {
 	if r.schema.format.sparse {
 		names = nil
 	}
-	var err error
-	if r.applier, err = t.Bind(names); r.schema.source.Unlabeled {
-		r.applier, err = t.BindUnlabeled(names)
-	}
+	r.applier, err = r.schema.source.bind(t, names)
 	if err == nil {
 		r.applier.Typed(r.schema.kinds)
 		if r.schema.source.Fitted == nil {
@@ -183,7 +179,7 @@ func (r *rowParser) addKeys(run rowRun, want []int, keys bool) {
 	columns := make([]table.Column, 0, len(want))
 	for _, i := range want {
 		if i < fromFile && run.layout.cell(i) == absent {
-			columns = append(columns, noCells(r.table.Rows))
+			columns = append(columns, table.AllMissing(r.table.Rows))
 			continue
 		}
 		if i < fromFile || i >= len(r.schema.names) {
@@ -198,9 +194,9 @@ func (r *rowParser) addKeys(run rowRun, want []int, keys bool) {
 // constantCells is a column with the value of a partition key in all rows.
 func constantCells(value string, rows int) table.Column {
 	if value == noValue {
-		return noCells(rows)
+		return table.AllMissing(rows)
 	}
-	return table.Column{Text: []byte(value), Start: make([]uint32, rows), End: slices.Repeat([]uint32{uint32(len(value))}, rows)}
+	return table.Constant(value, rows)
 }
 
 // documents makes a column of the lines of text. Bytes that are no UTF-8 separate

@@ -121,3 +121,23 @@ func excerpt(text []byte) string {
 
 // describe is the message of a bad row that ends something.
 func describe(b plan.BadRow) string { return fmt.Sprintf("%s:%d: %s", b.File, b.Line, b.Reason) }
+
+// cells parses the wanted columns of consecutive shards into r.table, and calls each after every run.
+func (l *rowLocator) cells(ctx context.Context, r *rowParser, shards []plan.Shard, want []int, each func(*rowParser, rowRun) error) error {
+	first, rows := rowSpan(shards)
+	return l.runs(ctx, first, rows, &r.buffer, func(run rowRun) error {
+		if err := r.cells(run, want); err != nil {
+			return err
+		}
+		return each(r, run)
+	})
+}
+
+// rowSpan returns the first row of consecutive shards, and how many rows they have.
+func rowSpan(shards []plan.Shard) (first, rows int64) {
+	if len(shards) == 0 {
+		return 0, 0
+	}
+	last := shards[len(shards)-1]
+	return shards[0].FirstRow, last.FirstRow + last.Rows - shards[0].FirstRow
+}

@@ -94,29 +94,12 @@ func (l *Loader) loadOnce(ctx context.Context, id param.ShardID, spare *batch.Ro
 
 // sampleRow appends row i, without its values if its weight is 0. It returns 1 if it has a weight.
 func sampleRow(to, rows *batch.CSR, i int) (weighs int) {
-	to.Labels = append(to.Labels, rows.Labels[i])
-	if rows.Weights != nil || to.Weights != nil {
-		to.Weights = append(padded(to.Weights, to.Rows()-1), float32(batch.Weight(rows.Weights, i)))
-	}
-	if rows.Exposure != nil {
-		to.Exposure = append(to.Exposure, rows.Exposure[i])
-	}
-	if rows.Folds != nil {
-		to.Folds = append(to.Folds, rows.Folds[i])
-	}
 	if lo, hi := rows.Offsets[i], rows.Offsets[i+1]; batch.Weight(rows.Weights, i) > 0 {
-		to.Columns, to.Values, weighs = append(to.Columns, rows.Columns[lo:hi]...), append(to.Values, rows.Values[lo:hi]...), 1
+		to.AddRow(rows, i, rows.Columns[lo:hi], rows.Values[lo:hi])
+		return 1
 	}
-	to.Offsets = append(to.Offsets, uint32(len(to.Columns)))
-	return weighs
-}
-
-// padded fills weights up with ones: of vw text only some data shards may have any.
-func padded(weights []float32, n int) []float32 {
-	for len(weights) < n {
-		weights = append(weights, 1)
-	}
-	return weights
+	to.AddRow(rows, i, nil, nil)
+	return 0
 }
 
 // IsTime reports whether a column is derived from a datetime.

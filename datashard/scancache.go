@@ -9,8 +9,8 @@ import (
 	"parley/internal/plan"
 )
 
-// fileStamp identifies a version of a local file without reading it. The zero value means unknown.
-type fileStamp struct {
+// FileStamp identifies a version of a local file without reading it. The zero value means unknown.
+type FileStamp struct {
 	Device, Inode uint64
 	Size          int64
 	Changed       int64 // in nanoseconds: nobody but the kernel sets it, with every change
@@ -44,7 +44,7 @@ func (sc *Scanner) recall(id plan.SplitID) (text []byte, keep func(text []byte))
 		return nil, nil
 	}
 	path, err := filepath.Abs(f.path)
-	if sc.listing.options.Blocks == nil || err != nil || f.stamp == (fileStamp{}) || sc.source.Labels != "" || sc.source.Vocab != "" {
+	if sc.listing.options.Blocks == nil || err != nil || f.stamp == (FileStamp{}) || sc.source.Labels != "" || sc.source.Vocab != "" {
 		return nil, nil
 	}
 	source, err := sc.sourceKey()

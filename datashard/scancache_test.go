@@ -77,7 +77,7 @@ func TestScanOnce(t *testing.T) {
 		if err := os.Chtimes(path, info.ModTime(), info.ModTime()); err != nil {
 			t.Fatal(err)
 		}
-		if now, err := os.Stat(path); err != nil || stampOf(now) != stampOf(info) {
+		if now, err := os.Stat(path); err != nil || StampOf(now) != StampOf(info) {
 			break
 		}
 	}

@@ -61,38 +61,19 @@ func (st *SplitStore) scanTextAs(ctx context.Context, id plan.SplitID, opened *o
 	if id.Part == 0 {
 		s.scan.Bytes = f.size
 	}
-	lo, end := f.byteRange(id)
-	for n := 1; lo < end; n++ {
-		if ctx.Err() != nil {
-			return nil, context.Cause(ctx)
-		}
-		hi, read := min(lo+st.listing.sizes.chunk, end), t.chunk.lines.read
-		if cuts != nil {
-			hi, read = cuts[n], t.chunk.lines.whole
-		}
-		if err := read(f, &t.chunk.buffer, lo, hi, st.listing.sizes.line); err != nil {
-			return nil, err
-		}
-		if err := t.add(cuts != nil); err != nil {
-			return nil, err
-		}
-		lo = hi
+	err := f.eachChunk(ctx, id, cuts, st.listing.sizes, func(lines lineRange) error {
 		st.listing.options.Progress()
+		t.chunk.lines = lines
+		return t.add(cuts != nil)
+	})
+	if err != nil {
+		return nil, err
 	}
 	if s.marks != nil {
 		s.marks = append(s.marks, rowMark{row: s.scan.Rows, offset: t.offset})
 	}
 	s.scan.Hash = t.hash.sum
 	return s, nil
-}
-
-// byteRange returns the bytes in which the lines of a split begin.
-func (f *textFile) byteRange(id plan.SplitID) (lo, hi int64) {
-	at := func(part int) int64 { return max(f.begin, f.size-f.size/int64(id.Parts)*int64(id.Parts-part)) }
-	if id.Part == 0 {
-		return f.begin, at(1)
-	}
-	return at(id.Part), at(id.Part + 1)
 }
 
 // add takes the chunk that was read.

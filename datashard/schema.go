@@ -143,9 +143,5 @@ func (u *unpackedInfo) lacks(path, name string) error {
 	if slices.Contains(u.Schema, name) {
 		return param.Errorf(param.Invalid, "%s: the selected column %s cannot be read%s", path, table.Quote(name), u.hint())
 	}
-	hint := ""
-	if len(u.Schema) > 0 {
-		hint = " (the columns are " + nameList(u.Schema) + ")"
-	}
-	return param.Errorf(param.Invalid, "%s: the selected column %s does not exist%s: correct select", path, table.Quote(name), hint)
+	return param.Errorf(param.Invalid, "%s: the selected column %s does not exist%s: correct select", path, table.Quote(name), columnsHint(u.Schema))
 }

@@ -120,15 +120,6 @@ func (s *Source) isOptIn(f columnar.Field) bool {
 	return !hasRole && spec.Text == nil && !slices.ContainsFunc(spec.Features, func(f job.Feature) bool { return f.Ignore == "" })
 }
 
-// modelInputs returns what the model reads, nil if there is none.
-func (s *Source) modelInputs() []feature.Input {
-	t := new(feature.Transform)
-	if s.Fitted == nil || json.Unmarshal(s.Fitted.Transform, t) != nil {
-		return nil
-	}
-	return t.Inputs()
-}
-
 // labelBits is the precision with which labels are written as libsvm text. The text is part of the data's
 // hash, so jobs that do not keep labels exact write it as they did.
 func (s *Source) labelBits() int {
@@ -136,4 +127,22 @@ func (s *Source) labelBits() int {
 		return 32
 	}
 	return 64
+}
+
+// transform decodes the transform of the model Fitted. It is nil if there is none, or if it is malformed, which
+// Scanner.Loader reports.
+func (s *Source) transform() *feature.Transform {
+	t := new(feature.Transform)
+	if s.Fitted == nil || json.Unmarshal(s.Fitted.Transform, t) != nil {
+		return nil
+	}
+	return t
+}
+
+// bind binds a transform to columns, which need not include the label if the source is Unlabeled.
+func (s *Source) bind(t *feature.Transform, columns []string) (*feature.Applier, error) {
+	if s.Unlabeled {
+		return t.BindUnlabeled(columns)
+	}
+	return t.Bind(columns)
 }

@@ -5,11 +5,11 @@ import (
 	"syscall"
 )
 
-// stampOf returns the stamp of a local file.
-func stampOf(info fs.FileInfo) fileStamp {
+// StampOf returns the stamp of a local file.
+func StampOf(info fs.FileInfo) FileStamp {
 	s, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
-		return fileStamp{}
+		return FileStamp{}
 	}
-	return fileStamp{Device: uint64(s.Dev), Inode: s.Ino, Size: info.Size(), Changed: s.Ctim.Nano()}
+	return FileStamp{Device: uint64(s.Dev), Inode: s.Ino, Size: info.Size(), Changed: s.Ctim.Nano()}
 }

@@ -4,5 +4,5 @@ package datashard
 
 import "io/fs"
 
-// stampOf returns none: files are scanned each time.
-func stampOf(fs.FileInfo) fileStamp { return fileStamp{} }
+// StampOf returns none: files are scanned each time.
+func StampOf(fs.FileInfo) FileStamp { return FileStamp{} }

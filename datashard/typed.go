@@ -8,6 +8,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"parley/datashard/format/csv"
 	"parley/internal/param"
 	"parley/internal/table"
 )
@@ -29,7 +30,7 @@ type tableWriter struct {
 // decodeTable reads the columns want of all rows. They are the first ones of the header.
 func decodeTable(ctx context.Context, c columnSource, h *fileHeader, want []int, to io.Writer) (*decodedSplit, error) {
 	w := &tableWriter{to: to, split: &decodedSplit{scan: splitScan{header: h}}}
-	w.split.scan.Bytes = int64(len(csvHeader(h.Names)))
+	w.split.scan.Bytes = int64(len(csv.Header(h.Names, ',')))
 	c.KeepCodes(blockRows)
 	var b table.Batch
 	for ctx.Err() == nil {
@@ -70,7 +71,7 @@ func (w *tableWriter) add(b *table.Batch) error {
 // shard that is smaller than a block. all is the extent as a run.
 func trimBlocks(e *Extent, all rowRun, columns int) error {
 	var b table.Batch
-	want := firstColumns(columns)
+	want := table.FirstColumns(columns)
 	e.Data, e.Skip = make([]byte, 0, min(len(all.text), len(all.text)/blockRows*int(all.rows+blockRows/8))), 0
 	return eachBlock(all, func(run rowRun) error {
 		if _, rows, _ := table.CutBlock(run.text); run.rows == int64(rows) {
@@ -83,14 +84,6 @@ func trimBlocks(e *Extent, all rowRun, columns int) error {
 		e.Data = b.AppendBlock(e.Data, 0, b.Rows)
 		return nil
 	})
-}
-
-func firstColumns(n int) []int {
-	columns := make([]int, n)
-	for i := range columns {
-		columns[i] = i
-	}
-	return columns
 }
 
 // eachBlock calls each with a run for every block of an extent, which is given as one run.
@@ -128,7 +121,7 @@ func (r *rowParser) readBlock(run rowRun, columns []int) error {
 
 // typedLine returns a row of a run of typed rows as a line of csv, for messages.
 func (r *rowRun) typedLine(row int) []byte {
-	columns := firstColumns(r.layout.Cells)
+	columns := table.FirstColumns(r.layout.Cells)
 	var b table.Batch
 	if b.ReadBlock(r.text, columns, int(r.skip)+row, int(r.skip)+row+1) != nil {
 		return []byte{'\n'}
@@ -138,14 +131,9 @@ func (r *rowRun) typedLine(row int) []byte {
 
 // asText returns a column whose numbers or times are written as text.
 func asText(c table.Column, rows int) table.Column {
-	if c.Expand(); c.Kind == table.Text {
-		return c
+	c.Expand()
+	if c.Kind != table.Text {
+		c.Rewrite(rows, c.AppendText)
 	}
-	text := table.Column{Missing: c.Missing, Zone: c.Zone, Start: make([]uint32, rows), End: make([]uint32, rows)}
-	for row := range rows {
-		text.Start[row] = uint32(len(text.Text))
-		text.Text = c.AppendText(text.Text, row)
-		text.End[row] = uint32(len(text.Text))
-	}
-	return text
+	return c
 }

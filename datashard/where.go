@@ -55,11 +55,7 @@ func (l *Listing) checkFiltered(m *plan.Manifest, scans []splitScan) error {
 }
 
 func noSuchColumn(path, name string, columns []string) error {
-	hint := ""
-	if len(columns) > 0 {
-		hint = " (the columns are " + nameList(columns) + ")"
-	}
-	return param.Errorf(param.Invalid, "%s: where: there is no column %s%s: correct the condition", path, table.Quote(name), hint)
+	return param.Errorf(param.Invalid, "%s: where: there is no column %s%s: correct the condition", path, table.Quote(name), columnsHint(columns))
 }
 
 // rowFilter applies Source.Where to the batches of one file.
@@ -229,30 +225,17 @@ func (t *textFilter) prepareJSON(file *fileLocation) {
 }
 
 func (t *textFilter) copy(ctx context.Context, w *bufio.Writer, cuts []int64) error {
-	var chunk lineRange
-	var buffer []byte
 	f, sizes := t.from.data, t.d.listing.sizes
-	for n, lo := 1, f.begin; lo < f.size; n++ {
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		hi, read := min(lo+sizes.chunk, f.size), chunk.read
-		if cuts != nil {
-			hi, read = cuts[n], chunk.whole
-		}
-		if err := read(f, &buffer, lo, hi, sizes.line); err != nil {
-			return err
-		}
+	return f.eachChunk(ctx, plan.SplitID{Parts: 1}, cuts, sizes, func(chunk lineRange) error {
 		if err := t.copyChunk(w, chunk.text); err != nil {
 			return err
 		}
 		if chunk.tooLong {
 			return param.Errorf(param.Invalid, "%s:%d: the row that begins here is longer than %d bytes: close its quotes, or split it", f.path, t.lines+1, sizes.line)
 		}
-		lo = hi
 		t.d.listing.options.Progress()
-	}
-	return nil
+		return nil
+	})
 }
 
 // copyChunk writes the rows of whole lines that match. w keeps its errors.

@@ -10,8 +10,8 @@ import (
 	"parley/internal/table"
 )
 
-// cellWriter writes rows of cells.
-type cellWriter interface {
+// TableWriter writes rows of raw columns. Close completes the output.
+type TableWriter interface {
 	Table(b *table.Batch) error
 	Close() error
 }
@@ -54,10 +54,7 @@ func (c *conversion) cells(ctx context.Context) error {
 
 // eachCells reads all cells. Rows that cannot be read or written end it.
 func (c *conversion) eachCells(ctx context.Context, do func(b *table.Batch) error) error {
-	want := make([]int, len(c.manifest.Names))
-	for i := range want {
-		want[i] = i
-	}
+	want := table.FirstColumns(len(c.manifest.Names))
 	return c.rows.Cells(ctx, want, func(b *table.Batch, first int64) error {
 		row, reason := c.unwritable(b)
 		if len(b.Bad) > 0 && (row < 0 || b.Bad[0].Row < row) {
@@ -105,12 +102,16 @@ func (c *conversion) holds(text []byte) bool {
 }
 
 // cellWriter returns the writer of these columns, which csv and tsv do not need.
-func (c *conversion) cellWriter(columns []outputColumn) (cellWriter, error) {
+func (c *conversion) cellWriter(columns []outputColumn) (TableWriter, error) {
 	switch c.to.Format {
 	case "csv", "tsv":
-		return newCSV(c.w, c.manifest.Names, c.comma())
+		return c.textWriter(c.manifest.Names), nil
 	case "jsonl":
-		return newJSONL(c.w, columns), nil
+		w := c.textWriter(c.manifest.Names)
+		w.Value = func(dst []byte, i int, c *table.Column, row int) ([]byte, error) {
+			return columns[i].appendJSON(dst, c.Cell(row)), nil
+		}
+		return w, nil
 	}
 	w, err := c.columnar(schemaOf(columns))
 	if err != nil {
@@ -135,13 +136,6 @@ func schemaOf(columns []outputColumn) columnar.Schema {
 		}
 	}
 	return schema
-}
-
-func (c *conversion) comma() byte {
-	if c.to.Format == "tsv" {
-		return '\t'
-	}
-	return ','
 }
 
 // columnar returns a writer of arrow or parquet.

@@ -1,13 +1,14 @@
 package convert
 
 import (
-	"regexp"
+	"bytes"
 	"strconv"
 	"strings"
 
 	"parley/datashard/format/columnar"
 	"parley/internal/cell"
 	"parley/internal/coltype"
+	"parley/internal/decimal"
 	"parley/internal/table"
 )
 
@@ -176,20 +177,13 @@ func (s *columnStats) fits(r cell.Reading) bool {
 	return false
 }
 
-var decimals = regexp.MustCompile(`^decimal\((\d+), ?(\d+)\)$`)
-
 // decimalType returns the type of a column of decimals that comes from one, or nothing.
 func decimalType(typed string) string {
-	d := decimals.FindStringSubmatch(typed)
-	if d == nil {
+	t, _ := columnar.ParseType(typed, "")
+	if !strings.HasPrefix(typed, "decimal(") || t.ID != columnar.DecimalType || !t.Writable() {
 		return ""
 	}
-	digits, _ := strconv.Atoi(d[1]) // the expression has digits alone
-	scale, _ := strconv.Atoi(d[2])
-	if digits > columnar.MaxDigits || scale > digits {
-		return ""
-	}
-	return columnar.Decimal(digits, scale)
+	return columnar.Decimal(t.Digits, t.Scale)
 }
 
 // isFloat reports whether a type of Arrow or Parquet has floats.
@@ -209,4 +203,10 @@ func timeType(typed string) string {
 		return columnar.LocalTime
 	}
 	return columnar.UTCTime
+}
+
+// isWhole reports whether a cell consists of digits, after an optional minus sign.
+func isWhole(text []byte) bool {
+	digits, rest := decimal.CutDigits(bytes.TrimPrefix(text, []byte{'-'}))
+	return len(digits) > 0 && len(rest) == 0
 }

@@ -81,13 +81,5 @@ func isLocal(zone string) bool { return zone != "" && zone != table.WallClock &&
 
 // localize writes such times with their offsets, so that a text keeps the hour that training reads.
 func localize(c *table.Column, rows int) {
-	var text []byte
-	for row := range rows {
-		start := len(text)
-		if !c.IsMissing(row) {
-			text = append(text, cell.LocalTime(c.Cell(row), c.Zone)...)
-		}
-		c.Start[row], c.End[row] = uint32(start), uint32(len(text))
-	}
-	c.Text = text
+	c.Rewrite(rows, func(dst []byte, row int) []byte { return append(dst, cell.LocalTime(c.Cell(row), c.Zone)...) })
 }

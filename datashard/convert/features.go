@@ -2,11 +2,9 @@ package convert
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 
 	"parley/internal/batch"
-	"parley/internal/feature"
 	"parley/internal/param"
 )
 
@@ -24,8 +22,12 @@ func (c *conversion) features(ctx context.Context) error {
 	}
 	c.begin(rows)
 	c.result.Columns, c.result.Left = c.manifest.Columns, int64(len(c.manifest.Bad))
-	if err := c.names(); err != nil {
-		return err
+	names := c.manifest.Names
+	if t := rows.Transform(); t != nil {
+		names = t.Names()
+	}
+	if int64(len(names)) == c.manifest.Columns {
+		c.result.Names = names
 	}
 	out, err := c.rowWriter(ctx)
 	if err != nil {
@@ -40,22 +42,6 @@ func (c *conversion) features(ctx context.Context) error {
 		return err
 	}
 	return out.Close()
-}
-
-// names sets the names of the columns, if they have any.
-func (c *conversion) names() error {
-	names := c.manifest.Names
-	if c.manifest.Transform != nil {
-		t := &feature.Transform{}
-		if err := json.Unmarshal(c.manifest.Transform, t); err != nil {
-			return err
-		}
-		names = t.Names()
-	}
-	if int64(len(names)) == c.manifest.Columns {
-		c.result.Names = names
-	}
-	return nil
 }
 
 // eachRows loads all rows, without those that are set aside and without values in
@@ -77,30 +63,17 @@ func (c *conversion) eachRows(ctx context.Context, do func(rows *batch.CSR) (boo
 // kept returns the rows to be written: mostly they are rows.
 func (c *conversion) kept(rows *batch.CSR) *batch.CSR {
 	first := rows.FirstRow
-	i, bad := slices.BinarySearch(c.manifest.Bad, first)
-	bad = bad || i < len(c.manifest.Bad) && c.manifest.Bad[i] < first+int64(rows.Rows())
-	if !bad && used(rows) <= c.manifest.Columns {
+	if len(c.manifest.BadIn(first, int64(rows.Rows()))) == 0 && used(rows) <= c.manifest.Columns {
 		return rows
 	}
 	out := &batch.CSR{FirstRow: first, Offsets: []uint32{0}}
-	for row, label := range rows.Labels {
+	for row := range rows.Rows() {
 		if c.manifest.IsBad(first + int64(row)) {
 			continue
 		}
-		for j := rows.Offsets[row]; j < rows.Offsets[row+1]; j++ {
-			if column := rows.Columns[j]; int64(column) >= c.manifest.Columns {
-				c.result.Unknown++
-			} else {
-				out.Columns, out.Values = append(out.Columns, column), append(out.Values, rows.Values[j])
-			}
-		}
-		out.Labels, out.Offsets = append(out.Labels, label), append(out.Offsets, uint32(len(out.Columns)))
-		if rows.Weights != nil {
-			out.Weights = append(out.Weights, rows.Weights[row])
-		}
-		if rows.Exposure != nil {
-			out.Exposure = append(out.Exposure, rows.Exposure[row])
-		}
+		columns, values, unknown := rows.Known(row, int(c.manifest.Columns))
+		c.result.Unknown += int64(unknown)
+		out.AddRow(rows, row, columns, values)
 	}
 	return out
 }

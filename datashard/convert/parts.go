@@ -9,7 +9,7 @@ import (
 )
 
 // partWriter returns the writer of these columns: to a single file, or to several.
-func (c *conversion) partWriter(columns []outputColumn) (cellWriter, error) {
+func (c *conversion) partWriter(columns []outputColumn) (TableWriter, error) {
 	if c.parts == 0 {
 		return c.cellWriter(columns)
 	}
@@ -27,7 +27,7 @@ type partsWriter struct {
 	end     int64 // rows when the file is full
 	file    io.Closer
 	buffer  *bufio.Writer
-	out     cellWriter
+	out     TableWriter
 }
 
 // next begins the next file.
@@ -46,7 +46,7 @@ func (p *partsWriter) next() error {
 	return nil
 }
 
-// Table implements cellWriter.
+// Table implements TableWriter.
 func (p *partsWriter) Table(b *table.Batch) error {
 	for from := 0; from < b.Rows; {
 		if p.rows == p.end && p.part < p.c.parts {
@@ -69,21 +69,14 @@ func (p *partsWriter) Close() error {
 	return errors.Join(p.out.Close(), p.buffer.Flush(), p.file.Close())
 }
 
-// sliceBatch returns some rows of a batch, which share its memory. None of them is bad.
+// sliceBatch returns some rows of a batch of Text columns, which share its memory. None of them is bad.
 func sliceBatch(b *table.Batch, from, to int) *table.Batch {
 	out := &table.Batch{Rows: to - from}
 	for _, c := range b.Columns {
 		if c.Missing != nil {
 			c.Missing = c.Missing[from:to]
 		}
-		switch c.Kind {
-		case table.Number:
-			c.Numbers = c.Numbers[from:to]
-		case table.Time:
-			c.Times = c.Times[from:to]
-		default:
-			c.Start, c.End = c.Start[from:to], c.End[from:to]
-		}
+		c.Start, c.End = c.Start[from:to], c.End[from:to]
 		out.Columns = append(out.Columns, c)
 	}
 	return out

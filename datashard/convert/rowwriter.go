@@ -6,11 +6,11 @@ import (
 	"strconv"
 
 	"parley/datashard/format/columnar"
-	"parley/datashard/format/jsonl"
 	"parley/datashard/format/libsvm"
 	"parley/datashard/format/npz"
 	"parley/datashard/format/vw"
 	"parley/internal/batch"
+	"parley/internal/decimal"
 	"parley/internal/param"
 )
 
@@ -36,7 +36,7 @@ func (c *conversion) rowWriter(ctx context.Context) (rowWriter, error) {
 		if c.manifest.Columns > maxDense {
 			return nil, c.tooWide()
 		}
-		return newDense(c, weight, exposure)
+		return newDense(c, weight, exposure), nil
 	case formatNPZ:
 		w, err := npz.New(c.w, c.options.TempDir)
 		return &npzWriter{w: w, columns: c.manifest.Columns, weight: weight}, err
@@ -114,7 +114,7 @@ func (v *vwWriter) Sparse(rows *batch.CSR) error {
 		signed.Labels, rows = v.labels, &signed
 	}
 	for i := range rows.Rows() {
-		v.rows = vw.Append(v.rows, rows, i, nil)
+		v.rows = vw.Append(v.rows, rows, i)
 		if err := v.flushIfFull(); err != nil {
 			return err
 		}
@@ -124,15 +124,13 @@ func (v *vwWriter) Sparse(rows *batch.CSR) error {
 
 // denseWriter writes csv, tsv or jsonl with a cell for every column.
 type denseWriter struct {
-	textBuffer
-	before           [][]byte // each cell: a comma, or the name of its field
-	end              string   // of a row
+	*TextWriter
 	weight, exposure bool
 }
 
 // newDense returns the writer of rows whose columns are label, weight and exposure if rows
 // have them, c0, c1, …; csv begins with a header of these names.
-func newDense(c *conversion, weight, exposure bool) (*denseWriter, error) {
+func newDense(c *conversion, weight, exposure bool) *denseWriter {
 	names := []string{"label"}
 	if weight {
 		names = append(names, "weight")
@@ -143,30 +141,17 @@ func newDense(c *conversion, weight, exposure bool) (*denseWriter, error) {
 	for i := range c.manifest.Columns {
 		names = append(names, "c"+strconv.FormatInt(i, 10))
 	}
-	d := &denseWriter{textBuffer: textBuffer{w: c.w}, before: make([][]byte, len(names)), end: "\n", weight: weight, exposure: exposure}
-	if c.to.Format == "jsonl" {
-		for i, name := range names {
-			d.before[i] = jsonl.AppendName(nil, name, i == 0)
-		}
-		d.end = "}\n"
-		return d, nil
-	}
-	for i := range names[1:] {
-		d.before[i+1] = []byte{c.comma()}
-	}
-	header, err := newCSV(c.w, names, c.comma())
-	d.textBuffer = header.textBuffer
-	return d, err
+	return &denseWriter{TextWriter: c.textWriter(names), weight: weight, exposure: exposure}
 }
 
 func (d *denseWriter) Sparse(rows *batch.CSR) error {
 	for i, label := range rows.Labels {
 		at := d.cell(0, label)
 		if d.weight {
-			at = d.cell(at, factor(rows.Weights, i))
+			at = d.cell(at, float32(batch.Weight(rows.Weights, i)))
 		}
 		if d.exposure {
-			at = d.cell(at, factor(rows.Exposure, i))
+			at = d.cell(at, float32(batch.Weight(rows.Exposure, i)))
 		}
 		first := at // the cell of column 0
 		for j := rows.Offsets[i]; j < rows.Offsets[i+1]; j++ {
@@ -184,7 +169,7 @@ func (d *denseWriter) Sparse(rows *batch.CSR) error {
 
 // cell appends cell i of a row, and returns the next.
 func (d *denseWriter) cell(i int, x float32) int {
-	d.rows = appendFloat(append(d.rows, d.before[i]...), x)
+	d.rows = decimal.AppendFloat32(append(d.rows, d.before[i]...), x)
 	return i + 1
 }
 
@@ -192,21 +177,6 @@ func (d *denseWriter) zeros(from, to int) {
 	for _, before := range d.before[from:to] {
 		d.rows = append(append(d.rows, before...), '0')
 	}
-}
-
-func factor(v []float32, i int) float32 {
-	if v == nil {
-		return 1
-	}
-	return v[i]
-}
-
-// appendFloat appends the fewest digits that read back as the same bits.
-func appendFloat(dst []byte, x float32) []byte {
-	if i := int32(x); float32(i) == x && -1e6 < x && x < 1e6 && (i != 0 || 1/x > 0) {
-		return strconv.AppendInt(dst, int64(i), 10)
-	}
-	return strconv.AppendFloat(dst, float64(x), 'g', -1, 32)
 }
 
 // npzWriter writes npz.

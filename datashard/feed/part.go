@@ -203,12 +203,12 @@ func (p *Part) findClipped(b *datashard.Batch, found *Findings) {
 
 // findBad tells which rows of a batch are bad.
 func (p *Part) findBad(ctx context.Context, b *datashard.Batch, found *Findings) (skip []bool, err error) {
-	rows, unparsed := &b.Features, b.Bad
+	rows := &b.Features
 	skip = make([]bool, rows.Rows())
 	for i := range skip {
 		var bad plan.BadRow
-		if len(unparsed) > 0 && unparsed[0].Row == rows.FirstRow+int64(i) {
-			bad, unparsed = unparsed[0], unparsed[1:]
+		if unparsed := b.BadRow(i); unparsed != nil {
+			bad = *unparsed
 		} else if bad.Code, bad.Reason = p.format.fault(rows, i); bad.Code == "" {
 			continue
 		}
@@ -228,8 +228,8 @@ func (p *Part) findBad(ctx context.Context, b *datashard.Batch, found *Findings)
 
 // usable copies the rows that are not skipped, with their values in the model's columns.
 func usable(rows *batch.CSR, skip []bool, columns int, found *Findings) *batch.CSR {
-	out := &batch.CSR{Labels: make([]float32, 0, len(skip)), Offsets: make([]uint32, 1, len(skip)+1),
-		Columns: make([]uint32, 0, len(rows.Columns)), Values: make([]float32, 0, len(rows.Columns))}
+	out := new(batch.CSR)
+	out.Reserve(len(skip), len(rows.Columns))
 	for i, skipped := range skip {
 		if skipped {
 			continue
@@ -237,14 +237,7 @@ func usable(rows *batch.CSR, skip []bool, columns int, found *Findings) *batch.C
 		found.positions = append(found.positions, rows.FirstRow+int64(i))
 		known, values, unknown := rows.Known(i, columns)
 		found.Rows, found.Unknown = found.Rows+1, found.Unknown+int64(unknown)
-		out.Columns, out.Values = append(out.Columns, known...), append(out.Values, values...)
-		out.Labels, out.Offsets = append(out.Labels, rows.Labels[i]), append(out.Offsets, uint32(len(out.Columns)))
-		if rows.Weights != nil {
-			out.Weights = append(out.Weights, rows.Weights[i])
-		}
-		if rows.Exposure != nil {
-			out.Exposure = append(out.Exposure, rows.Exposure[i])
-		}
+		out.AddRow(rows, i, known, values)
 	}
 	return out
 }

@@ -248,9 +248,9 @@ func fit(c *table.Column, t Type, rows int) {
 		fit(&values, t, values.Len())
 		c.Kind, c.Values = values.Kind, &values
 	case t == Bytes && c.Kind == table.Text:
-		rewrite(c, rows, func(dst []byte, row int) []byte { return hex.AppendEncode(dst, c.Cell(row)) })
+		c.Rewrite(rows, func(dst []byte, row int) []byte { return hex.AppendEncode(dst, c.Cell(row)) })
 	case isDecimal && c.Kind == table.Number && scale > 0:
-		rewrite(c, rows, func(dst []byte, row int) []byte {
+		c.Rewrite(rows, func(dst []byte, row int) []byte {
 			return rescaled(dst, c.AppendText(nil, row), scale)
 		})
 	case isDecimal && c.Kind == table.Text:
@@ -262,19 +262,6 @@ func fit(c *table.Column, t Type, rows int) {
 				break
 			}
 		}
-		rewrite(c, rows, func(dst []byte, row int) []byte { return rescaled(dst, c.Cell(row), scale) })
+		c.Rewrite(rows, func(dst []byte, row int) []byte { return rescaled(dst, c.Cell(row), scale) })
 	}
-}
-
-// rewrite makes new texts of the cells that are there.
-func rewrite(c *table.Column, rows int, text func(dst []byte, row int) []byte) {
-	out := table.Column{Missing: c.Missing, Start: make([]uint32, rows), End: make([]uint32, rows)}
-	for row := range rows {
-		out.Start[row] = uint32(len(out.Text))
-		if !c.IsMissing(row) {
-			out.Text = text(out.Text, row)
-		}
-		out.End[row] = uint32(len(out.Text))
-	}
-	*c = out
 }

@@ -4,11 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/big"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"parley/datashard/format/columnar"
+	"parley/internal/decimal"
 	"parley/internal/table"
 )
 
@@ -68,7 +70,7 @@ func (t Type) IsDecimal() bool {
 // Scaled returns an integer as the decimal of the type that it stands for.
 func (t Type) Scaled(x *big.Int) string {
 	scale, _ := t.scale()
-	return string(columnar.AppendDecimal(nil, x, scale))
+	return string(decimal.AppendScaled(nil, x, scale))
 }
 
 // kind returns how the cells of a column of the type are given, and whether they are at all.
@@ -147,34 +149,15 @@ const maxExactInt = 1 << 53
 // column is a column of a type in which all rows have the cell.
 func (c Scalar) column(t Type, rows int) table.Column {
 	kind, _ := t.kind()
-	if c.Text != "" {
-		kind = table.Text
-	}
-	out := table.Column{Kind: kind}
 	switch {
 	case !c.There:
-		out.Kind, out.Missing = table.Text, make([]bool, rows)
-		for i := range out.Missing {
-			out.Missing[i] = true
-		}
-		out.Start, out.End = make([]uint32, rows), make([]uint32, rows)
+		return table.AllMissing(rows)
+	case c.Text != "" || kind == table.Text:
+		return table.Constant(c.Text, rows)
 	case kind == table.Number:
-		out.Numbers = make([]float64, rows)
-		for i := range out.Numbers {
-			out.Numbers[i] = c.Number
-		}
-	case kind == table.Time:
-		out.Times = make([]int64, rows)
-		for i := range out.Times {
-			out.Times[i] = c.Time
-		}
-	default:
-		out.Text, out.Start, out.End = []byte(c.Text), make([]uint32, rows), make([]uint32, rows)
-		for i := range out.End {
-			out.End[i] = uint32(len(c.Text))
-		}
+		return table.Column{Kind: kind, Numbers: slices.Repeat([]float64{c.Number}, rows)}
 	}
-	return out
+	return table.Column{Kind: kind, Times: slices.Repeat([]int64{c.Time}, rows)}
 }
 
 // rescaled appends a decimal with as many digits after its point as its column has. Files that

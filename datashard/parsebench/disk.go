@@ -1,6 +1,7 @@
 package parsebench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -28,11 +29,6 @@ func key(n int) string { return fmt.Sprintf("%064x", n) }
 
 // cacheSpeed measures reading, and what writing adds to parsing.
 func cacheSpeed(dir string) (read Bandwidth, build float64, err error) {
-	dir, err = os.MkdirTemp(dir, "parley-bench-")
-	if err != nil {
-		return read, 0, err
-	}
-	defer os.RemoveAll(dir)
 	cache, err := shardcache.Open(dir, 4<<30, time.Now)
 	if err != nil {
 		return read, 0, err
@@ -41,7 +37,7 @@ func cacheSpeed(dir string) (read Bandwidth, build float64, err error) {
 	p, rows := libsvm.Parser{Base: libsvm.OneBased}, &batch.CSR{}
 	parse := func() {
 		var bad table.BadRows
-		reset(rows)
+		rows.Reset()
 		p.Parse(rows, nil, &bad, t)
 	}
 	n := 0
@@ -73,11 +69,6 @@ const scanBytes = 256 << 20
 
 // scanSpeed measures the search for rows in a file that the system has in memory.
 func scanSpeed(ctx context.Context, dir string) (Bandwidth, error) {
-	dir, err := os.MkdirTemp(dir, "parley-bench-")
-	if err != nil {
-		return Bandwidth{}, err
-	}
-	defer os.RemoveAll(dir)
 	path, t := filepath.Join(dir, "a.svm"), libsvmText(10_000)
 	file, err := os.Create(path)
 	if err != nil {
@@ -87,10 +78,7 @@ func scanSpeed(ctx context.Context, dir string) (Bandwidth, error) {
 	for ; size < scanBytes && err == nil; size += len(t) {
 		_, err = file.Write(t)
 	}
-	if e := file.Close(); err == nil {
-		err = e
-	}
-	if err != nil {
+	if err := cmp.Or(err, file.Close()); err != nil {
 		return Bandwidth{}, err
 	}
 	d, err := datashard.Open(ctx, datashard.Source{Path: path, Spec: feature.Spec{Hash: &job.Hash{Bits: 22}}}, datashard.Options{})

@@ -20,17 +20,12 @@ import (
 	"parley/internal/text"
 )
 
-// reset empties rows and keeps their memory.
-func reset(rows *batch.CSR) {
-	*rows = batch.CSR{Labels: rows.Labels[:0], Offsets: rows.Offsets[:0], Columns: rows.Columns[:0], Values: rows.Values[:0]}
-}
-
 // parser returns what parses libsvm text again and again.
 func parser(of []byte) func() {
 	p, rows := libsvm.Parser{Base: libsvm.OneBased}, &batch.CSR{}
 	var bad table.BadRows
 	return func() {
-		reset(rows)
+		rows.Reset()
 		p.Parse(rows, nil, &bad, of)
 	}
 }
@@ -62,7 +57,7 @@ func vwSpeed() Speed {
 	p, rows := vw.Parser{Bits: 18}, &batch.CSR{}
 	var bad table.BadRows
 	return speed(len(t), func() {
-		reset(rows)
+		rows.Reset()
 		p.Parse(rows, nil, &bad, t)
 	}, func() { naiveVW(t) })
 }
@@ -94,9 +89,7 @@ func naiveVW(t []byte) (rows batch.CSR) {
 func csvSpeed() Speed {
 	t := csvText(4000)
 	p, b := csv.Parser{Dialect: csv.Dialect{Comma: ','}, Columns: csvColumns}, &table.Batch{}
-	for i := range csvColumns {
-		p.Want = append(p.Want, i)
-	}
+	p.Want = table.FirstColumns(csvColumns)
 	numbers := make([]float64, csvColumns*4000)
 	return speed(len(t), func() {
 		p.Parse(b, nil, t)

@@ -6,6 +6,7 @@ package parsebench
 
 import (
 	"context"
+	"os"
 	"syscall"
 	"time"
 )
@@ -57,7 +58,11 @@ func Run(ctx context.Context, dir string) (Results, error) {
 	var r Results
 	r.Libsvm, r.VW, r.CSV, r.Text = libsvmSpeed(), vwSpeed(), csvSpeed(), textSpeed()
 	r.Cores = scaling()
-	var err error
+	dir, err := os.MkdirTemp(dir, "parley-bench-")
+	if err != nil {
+		return r, err
+	}
+	defer os.RemoveAll(dir)
 	if r.Cache, r.Build, err = cacheSpeed(dir); err != nil {
 		return r, err
 	}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -63,36 +64,33 @@ func lastLine(text string) string {
 	return text[strings.LastIndexByte(text, '\n')+1:]
 }
 
-// trim removes directories that were not used for longest until the place is within its limit. That
-// of keep stays.
+// trim evicts directories of a local area.
 func (p Area) trim(keep string) {
 	entries, err := os.ReadDir(p.Dir)
 	if err != nil {
 		return // it is tried again with the next rows
 	}
-	type folder struct {
-		path string
-		used time.Time
-		size int64
-	}
-	var all []folder
-	var total int64
+	usage := map[string]usageRecord{}
 	for _, e := range entries {
 		path := filepath.Join(p.Dir, e.Name())
 		info, err := e.Info()
-		if err != nil || !e.IsDir() || !isStaged(path) {
-			continue
+		if err == nil && e.IsDir() && isStaged(path) {
+			usage[path] = usageRecord{sizeOf(path), info.ModTime()}
 		}
-		f := folder{path, info.ModTime(), sizeOf(path)}
-		all, total = append(all, f), total+f.size
 	}
-	slices.SortFunc(all, func(a, b folder) int { return cmp.Or(a.used.Compare(b.used), cmp.Compare(a.path, b.path)) })
-	for _, f := range all {
-		if total <= p.Limit {
-			return
-		}
-		if f.path != keep && os.RemoveAll(f.path) == nil {
-			total -= f.size
+	p.evict(usage, keep, os.RemoveAll)
+}
+
+// evict removes the least recently used directories but keep, until the area is within its limit.
+func (p Area) evict(usage map[string]usageRecord, keep string, remove func(folder string) error) {
+	var total int64
+	for _, u := range usage {
+		total += u.Bytes
+	}
+	older := func(a, b string) int { return cmp.Or(usage[a].Used.Compare(usage[b].Used), cmp.Compare(a, b)) }
+	for _, folder := range slices.SortedFunc(maps.Keys(usage), older) {
+		if total > p.Limit && folder != keep && remove(folder) == nil {
+			total -= usage[folder].Bytes
 		}
 	}
 }

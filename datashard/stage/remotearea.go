@@ -1,7 +1,6 @@
 package stage
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -96,12 +95,7 @@ func (p Area) trimRemote(ctx context.Context, all checkpoint.Store, keep string)
 	if err != nil {
 		return err
 	}
-	type old struct {
-		folder string
-		usageRecord
-	}
-	var olds []old
-	total := int64(0)
+	usage := map[string]usageRecord{}
 	for _, name := range names {
 		in, file := path.Split(name)
 		var u usageRecord
@@ -109,20 +103,12 @@ func (p Area) trimRemote(ctx context.Context, all checkpoint.Store, keep string)
 			continue
 		}
 		if file == usedFile {
-			olds, total = append(olds, old{in, u}), total+u.Bytes
+			usage[in] = u
 		} else if time.Since(u.Used) > abandonedAfter {
 			_ = removeAll(ctx, all, within(names, in)) // it is tried again with the next rows
 		}
 	}
-	slices.SortFunc(olds, func(a, b old) int { return cmp.Or(a.Used.Compare(b.Used), cmp.Compare(a.folder, b.folder)) })
-	for _, o := range olds {
-		if total <= p.Limit {
-			break
-		}
-		if o.folder != keep && removeAll(ctx, all, within(names, o.folder)) == nil {
-			total -= o.Bytes
-		}
-	}
+	p.evict(usage, keep, func(folder string) error { return removeAll(ctx, all, within(names, folder)) })
 	return nil
 }
 

@@ -77,44 +77,19 @@ func NewBuilder(fields []columnar.Field, each func(*table.Batch) error) *Builder
 }
 
 // Number sets the next cell of a column of numbers.
-func (b *Builder) Number(column int, x float64) {
-	c := b.column(column, false)
-	c.Numbers = append(c.Numbers, x)
-}
+func (b *Builder) Number(column int, x float64) { b.batch.Columns[column].AddNumber(x) }
 
 // Time sets the next cell of a column of times.
-func (b *Builder) Time(column int, t int64) {
-	c := b.column(column, false)
-	c.Times = append(c.Times, t)
-}
+func (b *Builder) Time(column int, t int64) { b.batch.Columns[column].AddTime(t) }
 
 // Text sets the next cell of a column of texts.
 func (b *Builder) Text(column int, text []byte) {
-	c := b.column(column, false)
-	c.Start = append(c.Start, uint32(len(c.Text)))
-	c.Text = append(c.Text, text...)
-	c.End = append(c.End, uint32(len(c.Text)))
+	b.batch.Columns[column].AddText(text)
 	b.text += len(text)
 }
 
 // Missing sets the next cell of any column to no value.
-func (b *Builder) Missing(column int) {
-	c := b.column(column, true)
-	switch c.Kind {
-	case table.Number:
-		c.Numbers = append(c.Numbers, 0)
-	case table.Time:
-		c.Times = append(c.Times, 0)
-	default:
-		c.Start, c.End = append(c.Start, uint32(len(c.Text))), append(c.End, uint32(len(c.Text)))
-	}
-}
-
-func (b *Builder) column(i int, missing bool) *table.Column {
-	c := &b.batch.Columns[i]
-	c.Missing = append(c.Missing, missing)
-	return c
-}
+func (b *Builder) Missing(column int) { b.batch.Columns[column].AddMissing() }
 
 // EndRow ends a row, of which all cells were set.
 func (b *Builder) EndRow() error {
@@ -132,9 +107,7 @@ func (b *Builder) Flush() error {
 	err := b.each(&b.batch)
 	b.batch.Rows, b.text = 0, 0
 	for i := range b.batch.Columns {
-		c := &b.batch.Columns[i]
-		c.Text, c.Start, c.End = c.Text[:0], c.Start[:0], c.End[:0]
-		c.Numbers, c.Times, c.Missing = c.Numbers[:0], c.Times[:0], c.Missing[:0]
+		b.batch.Columns[i].Clear()
 	}
 	return err
 }

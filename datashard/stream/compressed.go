@@ -2,16 +2,12 @@ package stream
 
 import (
 	"bufio"
-	"compress/bzip2"
 	"context"
 	"errors"
 	"io"
 	"os"
 	"path"
 	"strings"
-
-	"github.com/klauspost/compress/gzip"
-	"github.com/klauspost/compress/zstd"
 
 	"parley/datashard"
 )
@@ -30,22 +26,7 @@ func isCompressed(name string) bool { return plainName(name) != name }
 // decompress copies the text of a file, given the suffix of its compression.
 func decompress(dst io.Writer, file datashard.Object, suffix string) (int64, error) {
 	r := bufio.NewReaderSize(io.NewSectionReader(file, 0, file.Size()), int(min(file.Size(), 4<<20))) // it may be remote
-	switch suffix {
-	case ".gz":
-		z, err := gzip.NewReader(r)
-		if err != nil {
-			return 0, err
-		}
-		return io.Copy(dst, z)
-	case ".zst":
-		z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1))
-		if err != nil {
-			return 0, err
-		}
-		defer z.Close()
-		return io.Copy(dst, z)
-	}
-	return io.Copy(dst, bzip2.NewReader(r))
+	return datashard.Decompress(dst, r, suffix)
 }
 
 // textOf returns the text of a file, which the caller closes. That of a compressed file is in a temporary file, and is

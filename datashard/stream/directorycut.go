@@ -69,7 +69,7 @@ func (c *directoryCut) outdated() bool {
 			return false
 		}
 		info, err := os.Stat(c.root + f.Name)
-		return err == nil && (info.Size() < f.size || inode(info) != f.inode)
+		return err == nil && (info.Size() < f.size || datashard.StampOf(info).Inode != f.inode)
 	})
 }
 

@@ -5,10 +5,11 @@ import (
 	"cmp"
 	"context"
 	"crypto/md5"
-	"encoding/binary"
 	"fmt"
 	"strconv"
 	"strings"
+
+	"parley/datashard/store/protobuf"
 )
 
 const (
@@ -141,24 +142,13 @@ func appendRecord(dst []message, r kinesisRecord) []message {
 	return dst
 }
 
-// protoFields returns the values of a field of a protobuf message that has only varints and bytes.
-func protoFields(text []byte, field uint64) (values [][]byte) {
-	const lengthDelimited = 2
-	for {
-		tag, n := binary.Uvarint(text)
-		if n <= 0 {
-			return values
-		}
-		size, m := binary.Uvarint(text[n:])
-		if m <= 0 {
-			return values
-		}
-		if text = text[n+m:]; tag&7 == lengthDelimited {
-			size = min(size, uint64(len(text)))
-			if tag>>3 == field {
-				values = append(values, text[:size])
-			}
-			text = text[size:]
+// protoFields returns the values of a repeated field of a protobuf message, as far as it is well-formed.
+func protoFields(message []byte, number int32) (values [][]byte) {
+	fields, _ := protobuf.Parse(nil, message)
+	for _, f := range fields {
+		if int32(f.Field) == number {
+			values = append(values, f.Bytes)
 		}
 	}
+	return values
 }

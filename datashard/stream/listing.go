@@ -94,7 +94,7 @@ func (d *directory) listOnce() (files []listedFile, skipped []string, err error)
 			}
 			return nil, nil, err
 		}
-		f := listedFile{size: info.Size(), changed: changeTime(info), inode: inode(info)}
+		f := listedFile{size: info.Size(), changed: datashard.StampOf(info).Changed, inode: datashard.StampOf(info).Inode}
 		f.fileOrder = fileOrder{info.ModTime().UnixNano(), strings.TrimPrefix(name, d.root)}
 		f.unmatched = i >= len(tree.Files)+len(tree.Nested)
 		f.nested = i >= len(tree.Files) && !f.unmatched

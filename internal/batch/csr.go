@@ -188,3 +188,36 @@ type Row struct {
 	Part uint32 // which CSR
 	Row  uint32 // which of its rows
 }
+
+// AddRow appends row i of other rows, with the given nonzeros in place of its own. c must have its first offset.
+func (c *CSR) AddRow(rows *CSR, i int, columns []uint32, values []float32) {
+	if rows.Weights != nil || c.Weights != nil { // in vw data only some shards may have weights
+		c.Weights = join(c.Weights, c.Rows(), []float32{float32(Weight(rows.Weights, i))}, 1)
+	}
+	if rows.Exposure != nil {
+		c.Exposure = append(c.Exposure, rows.Exposure[i])
+	}
+	if rows.Folds != nil {
+		c.Folds = append(c.Folds, rows.Folds[i])
+	}
+	c.Labels = append(c.Labels, rows.Labels[i])
+	c.Columns, c.Values = append(c.Columns, columns...), append(c.Values, values...)
+	c.Offsets = append(c.Offsets, uint32(len(c.Columns)))
+}
+
+// Reserve makes room for more rows and nonzeros, and adds the first offset if it is missing.
+func (c *CSR) Reserve(rows, nonzeros int) {
+	if len(c.Offsets) == 0 {
+		c.Offsets = append(growExactly(c.Offsets, rows+1), 0)
+	}
+	c.Labels, c.Offsets = growExactly(c.Labels, rows), growExactly(c.Offsets, rows)
+	c.Columns, c.Values = growExactly(c.Columns, nonzeros), growExactly(c.Values, nonzeros)
+}
+
+// growExactly is slices.Grow without rounding up, since caches do not count spare capacity.
+func growExactly[T any](s []T, n int) []T {
+	if cap(s)-len(s) >= n {
+		return s
+	}
+	return append(make([]T, 0, len(s)+n), s...)
+}

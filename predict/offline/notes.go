@@ -30,11 +30,10 @@ func (d *Dataset) notesOf(b *Batch) Notes {
 	if n.Bad > 0 {
 		n.FirstBad = b.Bad[0]
 	}
-	rows, bad := &b.Features, b.Bad
+	rows := &b.Features
 	unseen := d.set.Transform().NewUnseen()
 	for row := range rows.Rows() {
-		if len(bad) > 0 && bad[0].Row == rows.FirstRow+int64(row) {
-			bad = bad[1:]
+		if b.BadRow(row) != nil {
 			continue
 		}
 		unseen.Add(rows, row)

@@ -9,7 +9,6 @@ import (
 
 	"parley/datashard/convert"
 	"parley/datashard/format/columnar"
-	"parley/internal/table"
 	"parley/predict"
 	"parley/predict/offline"
 )
@@ -77,13 +76,7 @@ type chunk struct {
 	data []byte // of no use if Seen gives other columns than the guess
 }
 
-// tableWriter encodes rows that have the columns of the output.
-type tableWriter interface {
-	Table(*table.Batch) error
-	Close() error
-}
-
-func (s *scorer) newTableWriter(to *bytes.Buffer, fields []columnar.Field) (tableWriter, error) {
+func (s *scorer) newTableWriter(to *bytes.Buffer, fields []columnar.Field) (convert.TableWriter, error) {
 	switch s.Format {
 	case "parquet":
 		return columnar.NewParquetWriter(to, columnar.Schema{Fields: fields})
@@ -160,7 +153,7 @@ func (s *scorer) newJoiner(w io.Writer, e evidence) (columnar.Joiner, error) {
 	}
 	packed, err := convert.Compress(w, s.Compression)
 	if err == nil && (s.Format == "csv" || s.Format == "tsv") {
-		_, err = packed.Write(header(s.Format, s.fields(e)))
+		_, err = packed.Write(convert.Header(s.Format, namesOf(s.fields(e))))
 	}
 	return textJoiner{packed}, err
 }

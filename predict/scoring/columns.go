@@ -99,15 +99,14 @@ func newTableBuilder(s *scorer, e evidence) *tableBuilder {
 func (t *tableBuilder) fill(ctx context.Context, b *offline.Batch, scores *predict.Scores) error {
 	kept := copy(t.Columns, b.Cells.Columns)
 	for i := range t.Columns[kept:] {
-		c := &t.Columns[kept+i]
-		c.Text, c.Start, c.End, c.Numbers, c.Missing = c.Text[:0], c.Start[:0], c.End[:0], c.Numbers[:0], c.Missing[:0]
+		t.Columns[kept+i].Clear()
 	}
 	t.Rows = scores.Rows
-	for row, bad := 0, b.Bad; row < t.Rows; row++ {
-		if t.next = kept; len(bad) > 0 && bad[0].Row == b.Features.FirstRow+int64(row) {
+	for row := range t.Rows {
+		t.next = kept
+		if bad := b.BadRow(row); bad != nil {
 			t.nullsUpTo(len(t.Columns) - 1)
-			t.text(strings.ToValidUTF8(reason(bad[0]), "\uFFFD"))
-			bad = bad[1:]
+			t.text(strings.ToValidUTF8(reason(*bad), "\uFFFD"))
 			continue
 		}
 		t.addPrediction(scores, row)
@@ -161,25 +160,18 @@ func (t *tableBuilder) addExplanation(ctx context.Context, b *offline.Batch, row
 }
 
 func (t *tableBuilder) number(x float64) {
-	c := &t.Columns[t.next]
-	c.Numbers, c.Missing, t.next = append(c.Numbers, x), append(c.Missing, false), t.next+1
+	t.Columns[t.next].AddNumber(x)
+	t.next++
 }
 
 func (t *tableBuilder) text(x string) {
-	c := &t.Columns[t.next]
-	c.Start, c.Text = append(c.Start, uint32(len(c.Text))), append(c.Text, x...)
-	c.End, c.Missing, t.next = append(c.End, uint32(len(c.Text))), append(c.Missing, false), t.next+1
+	t.Columns[t.next].AddText([]byte(x))
+	t.next++
 }
 
 // nullsUpTo leaves the cells before a column missing.
 func (t *tableBuilder) nullsUpTo(end int) {
-	for t.next < end {
-		c := &t.Columns[t.next]
-		if c.Kind == table.Number {
-			t.number(0)
-		} else {
-			t.text("")
-		}
-		c.Missing[len(c.Missing)-1] = true
+	for ; t.next < end; t.next++ {
+		t.Columns[t.next].AddMissing()
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/datashard/format/columnar"
+	"parley/internal/decimal"
 	"parley/internal/table"
 )
 
@@ -40,7 +41,7 @@ func inferredColumn(name, format string) keptColumn {
 	}
 	return keptColumn{name: name, types: inferredTypes, empty: stringType, fits: func(c *table.Column, row int) typeSet {
 		json := c.Plain != nil
-		if json && (!c.Plain[row] || format == "jsonl") { // textWriter copies the values of JSON as they are
+		if json && (!c.Plain[row] || format == "jsonl") { // cellFormatter copies the values of JSON as they are
 			return 0
 		}
 		cell := c.Cell(row)
@@ -107,24 +108,10 @@ func literalTypes(cell []byte, json bool) typeSet {
 	return only(asInt, isInt(cell)) | only(asFloat, isFloat(cell, json))
 }
 
-// cutDigits splits a text after its leading digits.
-func cutDigits(text []byte) (digits, rest []byte) {
-	n := 0
-	for n < len(text) && text[n]-'0' <= 9 {
-		n++
-	}
-	return text[:n], text[n:]
-}
-
-// cutWhole splits a number after the digits of its whole part, which must not have leading zeros.
-func cutWhole(cell []byte) (digits, rest []byte, ok bool) {
-	digits, rest = cutDigits(bytes.TrimPrefix(cell, []byte{'-'}))
-	return digits, rest, len(digits) == 1 || len(digits) > 1 && digits[0] != '0'
-}
-
 func isInt(cell []byte) bool {
-	digits, rest, ok := cutWhole(cell)
-	if ok = ok && len(rest) == 0 && string(cell) != "-0"; !ok || len(digits) < 19 {
+	digits, fraction, rest, ok := decimal.CutMantissa(cell)
+	ok = ok && len(fraction)+len(rest) == 0 && string(cell) != "-0"
+	if !ok || len(digits) < 19 {
 		return ok
 	}
 	_, err := strconv.ParseInt(string(cell), 10, 64)
@@ -134,12 +121,7 @@ func isInt(cell []byte) bool {
 // isFloat reports whether a text is a number whose digits a float64 keeps. Without anyExponent, an exponent must have a
 // sign, as programs write it: 12e3 may be an id.
 func isFloat(cell []byte, anyExponent bool) bool {
-	whole, rest, ok := cutWhole(cell)
-	var fraction []byte
-	if len(rest) > 0 && rest[0] == '.' {
-		fraction, rest = cutDigits(rest[1:])
-		ok = ok && len(fraction) > 0
-	}
+	whole, fraction, rest, ok := decimal.CutMantissa(cell)
 	if !ok || len(rest) == 0 && len(whole)+len(fraction) <= 15 {
 		return ok
 	}

@@ -23,9 +23,9 @@ func (s *scorer) encodeLines(ctx context.Context, u offline.Unit) (c *chunk, err
 		if err := s.score(&scores, b); err != nil {
 			return err
 		}
-		for row, bad := 0, b.Bad; row < scores.Rows; row++ {
-			if len(bad) > 0 && bad[0].Row == b.Features.FirstRow+int64(row) {
-				c.data, bad = s.appendBadLine(c.data, bad[0]), bad[1:]
+		for row := range scores.Rows {
+			if bad := b.BadRow(row); bad != nil {
+				c.data = s.appendBadLine(c.data, *bad)
 			} else {
 				c.data = s.appendLine(c.data, &scores, row, unsafe)
 			}

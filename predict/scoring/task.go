@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"parley/internal/param"
 	"parley/internal/plan"
@@ -46,9 +47,7 @@ func NewTask(d *offline.Dataset, model *predict.Scorer, o Options, out *Output) 
 	if o.Directory { // enough parts to keep a cluster busy, but of up to 8 million rows
 		each = min(max(1, len(s.chunks)/64), 64)
 	}
-	for first := 0; first < len(s.chunks); first += each {
-		t.units = append(t.units, s.chunks[first:min(first+each, len(s.chunks))])
-	}
+	t.units = slices.Collect(slices.Chunk(s.chunks, each))
 	return t, nil
 }
 

@@ -4,117 +4,74 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"io"
 
+	"parley/datashard/convert"
 	"parley/datashard/format/columnar"
-	"parley/datashard/format/csv"
 	"parley/datashard/format/jsonl"
 	"parley/internal/param"
 	"parley/internal/table"
 	"parley/predict/offline"
 )
 
-// textWriter writes the rows of a table as csv, tsv or jsonl, without a header.
-type textWriter struct {
-	to     *bytes.Buffer
-	fields []columnar.Field
-	comma  byte     // 0 for jsonl
-	keys   [][]byte // of jsonl: what comes before each value
-	cell   []byte
+// cellFormatter formats cells by the exact types of their fields.
+type cellFormatter struct {
+	fields  []columnar.Field
+	scratch []byte
 }
 
-func separator(format string) byte { return map[string]byte{"csv": ',', "tsv": '\t'}[format] }
-
-func newTextWriter(to *bytes.Buffer, format string, fields []columnar.Field) *textWriter {
-	w := &textWriter{to: to, fields: fields, comma: separator(format)}
-	for i, f := range fields {
-		w.keys = append(w.keys, jsonl.AppendName(nil, f.Name, i == 0))
+func newTextWriter(to io.Writer, format string, fields []columnar.Field) *convert.TextWriter {
+	f := &cellFormatter{fields: fields}
+	w := convert.NewTextWriter(to, format, namesOf(fields))
+	w.Value = f.appendText
+	if format == "jsonl" {
+		w.Value = f.appendJSON
+		w.OptionalLast = true // only bad rows have the field error
 	}
 	return w
 }
 
-// header returns the first line of csv or tsv.
-func header(format string, fields []columnar.Field) (line []byte) {
+func namesOf(fields []columnar.Field) (names []string) {
 	for _, f := range fields {
-		line = append(csv.AppendCell(line, []byte(f.Name), separator(format), false), separator(format))
+		names = append(names, f.Name)
 	}
-	return append(line[:len(line)-1], '\n')
+	return names
 }
 
-func (w *textWriter) Table(b *table.Batch) (err error) {
-	appendRow := w.appendCSV
-	if w.comma == 0 {
-		appendRow = w.appendJSON
+// appendText appends a cell of field i that is not missing.
+func (f *cellFormatter) appendText(dst []byte, i int, c *table.Column, row int) ([]byte, error) {
+	field := &f.fields[i]
+	dst, ok := field.Exact.AppendText(dst, c, row)
+	if !ok {
+		return nil, param.Errorf(param.Invalid, "column %s: %s is not a valid %v: correct it, or omit the column",
+			table.Quote(field.Name), table.Quote(c.AppendText(nil, row)), field.Exact)
 	}
-	for row := range b.Rows {
-		line, err := appendRow(w.to.AvailableBuffer(), b, row)
-		if err != nil {
-			return err
-		}
-		w.to.Write(line)
-	}
-	return nil
-}
-
-func (w *textWriter) Close() error { return nil }
-
-// format sets w.cell to the text of a cell that is not missing.
-func (w *textWriter) format(b *table.Batch, i, row int) error {
-	f, c, ok := &w.fields[i], &b.Columns[i], false
-	if w.cell, ok = f.Exact.AppendText(w.cell[:0], c, row); !ok {
-		return param.Errorf(param.Invalid, "column %s: %s is not a valid %v: correct it, or omit the column", table.Quote(f.Name), table.Quote(c.AppendText(nil, row)), f.Exact)
-	}
-	return nil
-}
-
-func (w *textWriter) appendCSV(dst []byte, b *table.Batch, row int) ([]byte, error) {
-	for i := range b.Columns {
-		if !b.Columns[i].IsMissing(row) {
-			if err := w.format(b, i, row); err != nil {
-				return nil, err
-			}
-			dst = csv.AppendCell(dst, w.cell, w.comma, false)
-		}
-		dst = append(dst, w.comma)
-	}
-	dst[len(dst)-1] = '\n'
 	return dst, nil
 }
 
-// appendJSON leaves out the last field, the error, unless the row has one.
-func (w *textWriter) appendJSON(dst []byte, b *table.Batch, row int) (_ []byte, err error) {
-	for i := range b.Columns {
-		if i < len(b.Columns)-1 || !b.Columns[i].IsMissing(row) {
-			if dst, err = w.appendValue(append(dst, w.keys[i]...), b, i, row); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return append(dst, '}', '\n'), nil
-}
-
-// appendValue appends a cell as JSON, which has no NaN and no infinity: the first is null, and the others are strings.
-func (w *textWriter) appendValue(dst []byte, b *table.Batch, i, row int) ([]byte, error) {
-	c := &b.Columns[i]
+// appendJSON appends a cell as JSON, which has no NaN and no infinity: the first is null, and the others are strings.
+func (f *cellFormatter) appendJSON(dst []byte, i int, c *table.Column, row int) (_ []byte, err error) {
 	if c.IsMissing(row) {
 		return append(dst, "null"...), nil
 	}
-	if err := w.format(b, i, row); err != nil {
+	f.scratch, err = f.appendText(f.scratch[:0], i, c, row)
+	if err != nil {
 		return nil, err
 	}
 	quoted := c.Plain == nil || !c.Plain[row]
-	switch w.fields[i].Exact.ID {
+	switch f.fields[i].Exact.ID {
 	case columnar.FloatType:
-		if string(w.cell) == "NaN" {
+		if string(f.scratch) == "NaN" {
 			return append(dst, "null"...), nil
 		}
-		quoted = bytes.HasSuffix(w.cell, []byte("Inf"))
+		quoted = bytes.HasSuffix(f.scratch, []byte("Inf"))
 	case columnar.IntType, columnar.UintType, columnar.DecimalType, columnar.BoolType:
 		quoted = false
 	}
 	if quoted {
-		return jsonl.AppendQuoted(dst, w.cell), nil
+		return jsonl.AppendQuoted(dst, f.scratch), nil
 	}
-	return append(dst, w.cell...), nil
+	return append(dst, f.scratch...), nil
 }
 
 // KeptValues returns the kept cells of some rows, which count from 0: as JSON values, or else as text that is empty if they
@@ -129,16 +86,15 @@ func KeptValues(ctx context.Context, d *offline.Dataset, rows []int64, asJSON bo
 	if err != nil {
 		return nil, err
 	}
-	w := newTextWriter(nil, format, fields)
+	f := &cellFormatter{fields: fields}
 	for _, row := range rows {
 		cells := make([]json.RawMessage, len(fields))
 		_, err = d.Read(ctx, offline.Unit{First: row, Rows: 1}, func(b *offline.Batch) (err error) {
 			for i := 0; i < len(cells) && err == nil; i++ {
-				if asJSON {
-					cells[i], err = w.appendValue(nil, &b.Cells, i, 0)
-				} else if !b.Cells.Columns[i].IsMissing(0) {
-					err = w.format(&b.Cells, i, 0)
-					cells[i] = bytes.Clone(w.cell)
+				if c := &b.Cells.Columns[i]; asJSON {
+					cells[i], err = f.appendJSON(nil, i, c, 0)
+				} else if !c.IsMissing(0) {
+					cells[i], err = f.appendText(nil, i, c, 0)
 				}
 			}
 			return err

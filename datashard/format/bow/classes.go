@@ -2,6 +2,7 @@ package bow
 
 import (
 	"io"
+	"maps"
 	"slices"
 
 	"parley/internal/decimal"
@@ -48,10 +49,5 @@ func ReadClasses(r io.Reader, name string) ([]string, error) {
 		return nil, param.Errorf(param.Invalid, "mixed label types: label %s (%s:%d) is a number, but label %s (%s:%d) is a string: use one type, or data.label.map",
 			number, name, numberLine, table.Quote(class), name, classLine)
 	}
-	var classes []string
-	for c := range seen {
-		classes = append(classes, c)
-	}
-	slices.Sort(classes)
-	return classes, nil
+	return slices.Sorted(maps.Keys(seen)), nil
 }

@@ -10,10 +10,7 @@ import (
 	"parley/internal/table"
 )
 
-var (
-	isWhole  = regexp.MustCompile(`^[0-9]+$`)
-	isNumber = regexp.MustCompile(`^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?$`)
-)
+var isWhole = regexp.MustCompile(`^[0-9]+$`)
 
 // explainHeader returns why a line of the header is no number.
 func explainHeader(line []byte, what string) string {
@@ -75,7 +72,7 @@ func explainLabel(token string) string {
 	switch {
 	case isBinary([]byte(token)):
 		return "is binary data, not text: give one label per line"
-	case !isNumber.MatchString(token):
+	case !table.DecimalSyntax.MatchString(token):
 		return fmt.Sprintf("label %s is not a number: write it in plain decimal digits", table.Quote(token))
 	}
 	return fmt.Sprintf("label %s is outside the range of 32-bit floats", table.Quote(token))

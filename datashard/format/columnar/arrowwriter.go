@@ -5,7 +5,6 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/decimal128"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
@@ -45,49 +44,19 @@ func NewArrowWriter(w io.Writer, s Schema) (Writer, error) {
 	return &arrowWriter{writerState: p, w: file, builder: array.NewRecordBuilder(memory.DefaultAllocator, schema)}, nil
 }
 
-func (p *writerState) arrowFields() []arrow.Field {
+func (p *writerState) arrowFields() (fields []arrow.Field) {
 	if p.schema.Sparse {
-		fields := []arrow.Field{{Name: "label", Type: arrow.PrimitiveTypes.Float32}}
-		if p.weight {
-			fields = append(fields, arrow.Field{Name: "weight", Type: arrow.PrimitiveTypes.Float32})
-		}
-		if p.exposure {
-			fields = append(fields, arrow.Field{Name: "exposure", Type: arrow.PrimitiveTypes.Float32})
+		for _, name := range p.scalarNames() {
+			fields = append(fields, arrow.Field{Name: name, Type: arrow.PrimitiveTypes.Float32})
 		}
 		return append(fields,
 			arrow.Field{Name: "indices", Type: arrow.ListOfNonNullable(arrow.PrimitiveTypes.Uint32)},
 			arrow.Field{Name: "values", Type: arrow.ListOfNonNullable(arrow.PrimitiveTypes.Float32)})
 	}
-	fields := make([]arrow.Field, len(p.schema.Fields))
-	for i, field := range p.schema.Fields {
-		fields[i] = arrow.Field{Name: field.Name, Type: arrowType(field), Nullable: true}
+	for _, t := range p.types {
+		fields = append(fields, arrow.Field{Name: t.field.Name, Type: t.arrow(), Nullable: true})
 	}
 	return fields
-}
-
-func arrowType(field Field) arrow.DataType {
-	digits, scale, isDecimal := decimalOf(field)
-	switch {
-	case field.Exact != nil:
-		return field.Exact.arrow()
-	case field.isTimed() && field.Type == Day:
-		return arrow.FixedWidthTypes.Date32
-	case field.isTimed() && field.Type == LocalTime:
-		return &arrow.TimestampType{Unit: arrow.Microsecond}
-	case field.isTimed():
-		return &arrow.TimestampType{Unit: arrow.Microsecond, TimeZone: "UTC"}
-	case field.Kind == table.Time:
-		return &arrow.TimestampType{Unit: arrow.Nanosecond, TimeZone: "UTC"}
-	case isDecimal:
-		return &arrow.Decimal128Type{Precision: int32(digits), Scale: int32(scale)}
-	case field.Kind == table.Text && field.Type == Bool:
-		return arrow.FixedWidthTypes.Boolean
-	case field.Type == Int64:
-		return arrow.PrimitiveTypes.Int64
-	case field.Kind == table.Text:
-		return arrow.BinaryTypes.String
-	}
-	return arrow.PrimitiveTypes.Float64
 }
 
 func (w *arrowWriter) Table(b *table.Batch) error {
@@ -99,8 +68,8 @@ func (w *arrowWriter) Table(b *table.Batch) error {
 			continue
 		}
 		for i := range b.Columns {
-			if err := w.cell(i, &b.Columns[i], row); err != nil {
-				return err
+			if !w.cell(i, &b.Columns[i], row) {
+				return w.errCellType(i, &b.Columns[i], row)
 			}
 		}
 		if err := w.finishRow(); err != nil {
@@ -108,54 +77,6 @@ func (w *arrowWriter) Table(b *table.Batch) error {
 		}
 	}
 	w.rows += int64(b.Rows)
-	return nil
-}
-
-func (w *arrowWriter) cell(i int, c *table.Column, row int) error {
-	if c.IsMissing(row) {
-		w.builder.Field(i).AppendNull()
-		return nil
-	}
-	field := &w.schema.Fields[i]
-	if field.Exact != nil {
-		return w.exactCell(i, c, row)
-	}
-	switch builder := w.builder.Field(i).(type) {
-	case *array.Float64Builder:
-		builder.Append(c.Numbers[row])
-	case *array.Int64Builder:
-		var v int64
-		var err error
-		if field.Kind == table.Text {
-			v, err = w.parseInt64(field, row, c.Cell(row))
-		} else {
-			v, err = w.toInt64(field, row, c.Numbers[row])
-		}
-		if err != nil {
-			return err
-		}
-		builder.Append(v)
-	case *array.TimestampBuilder:
-		builder.Append(arrow.Timestamp(c.Times[row]))
-	case *array.Date32Builder:
-		builder.Append(arrow.Date32(floorDiv(c.Times[row], dayMicros)))
-	case *array.BooleanBuilder:
-		is, err := w.parseBool(field, row, c.Cell(row))
-		if err != nil {
-			return err
-		}
-		builder.Append(is)
-	case *array.Decimal128Builder:
-		x, err := w.unscaledText(field, row, c.Cell(row), w.decimals[i])
-		if err != nil {
-			return err
-		}
-		builder.Append(decimal128.FromBigInt(x))
-	case *array.StringBuilder:
-		text := c.Cell(row)
-		w.bytes += len(text)
-		builder.BinaryBuilder.Append(text)
-	}
 	return nil
 }
 
@@ -170,10 +91,10 @@ func (w *arrowWriter) Sparse(rows *batch.CSR) error {
 	for row, label := range rows.Labels {
 		floats(0, label)
 		if w.weight {
-			floats(1, orOne(rows.Weights, row))
+			floats(1, float32(batch.Weight(rows.Weights, row)))
 		}
 		if w.exposure {
-			floats(last-2, orOne(rows.Exposure, row))
+			floats(last-2, float32(batch.Weight(rows.Exposure, row)))
 		}
 		start, end := rows.Offsets[row], rows.Offsets[row+1]
 		indices.Append(true)

@@ -23,14 +23,3 @@ func respell(c *table.Column, spelling string) {
 		}
 	}
 }
-
-// parseBool returns a cell that is true or false, in small or large letters.
-func (p *writerState) parseBool(field *Field, row int, cell []byte) (bool, error) {
-	switch {
-	case bytes.EqualFold(cell, []byte("true")):
-		return true, nil
-	case bytes.EqualFold(cell, []byte("false")):
-		return false, nil
-	}
-	return false, p.errCellType(field, row, cell)
-}

@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"parley/internal/table"
+	"parley/internal/decimal"
 )
 
 // TestShortDecimals: what is read fast is what the big numbers say.
@@ -16,7 +16,7 @@ func TestShortDecimals(t *testing.T) {
 	short := 0
 	for range 20_000 {
 		digits := 1 + r.IntN(20)
-		d := decimalType{digits, r.IntN(digits + 1), true}
+		d := &Type{Digits: digits, Scale: r.IntN(digits + 1)}
 		cell := fmt.Sprintf("%d", r.Int64N(1<<r.IntN(62)+1)-r.Int64N(100))
 		if n := r.IntN(len(cell) + 1); r.IntN(2) == 0 {
 			cell = cell[:n] + "." + cell[n:]
@@ -29,12 +29,12 @@ func TestShortDecimals(t *testing.T) {
 			continue
 		}
 		short++
-		want, err := new(writerState).unscaledText(&Field{Name: "x", Kind: table.Text}, 0, []byte(cell), d)
+		want, ok := unscaledText([]byte(cell), d)
 		if cell == "." || cell == "-." {
 			t.Fatalf("%q was taken for a number", cell)
 		}
-		if err != nil || !want.IsInt64() || want.Int64() != x {
-			t.Fatalf("%q with %d digits, %d behind the point: %d, want %v (%v)", cell, d.digits, d.scale, x, want, err)
+		if !ok || !want.IsInt64() || want.Int64() != x {
+			t.Fatalf("%q with %d digits, %d behind the point: %d, want %v (%v)", cell, d.Digits, d.Scale, x, want, ok)
 		}
 	}
 	if short < 2000 {
@@ -46,8 +46,8 @@ func TestShortDecimals(t *testing.T) {
 func TestAppendShortDecimal(t *testing.T) {
 	for _, x := range []int64{0, 1, -1, 9, 10, 99, -100, 123456789, -1000000007, math.MaxInt64, math.MinInt64} {
 		for scale := range maxInt64Digits + 1 {
-			want := string(AppendDecimal(nil, big.NewInt(x), scale))
-			if got := string(appendShortDecimal(nil, x, scale)); got != want {
+			want := string(decimal.AppendScaled(nil, big.NewInt(x), scale))
+			if got := string(AppendShortDecimal(nil, x, scale)); got != want {
 				t.Errorf("%d with %d digits behind the point: got %s, want %s", x, scale, got, want)
 			}
 		}

@@ -5,29 +5,21 @@ import (
 	"github.com/parquet-go/parquet-go/deprecated"
 	"github.com/parquet-go/parquet-go/encoding/thrift"
 	"github.com/parquet-go/parquet-go/format"
-
-	"parley/internal/table"
 )
 
 // describe makes the schema of the file, and a chunk for each of its columns.
 func (w *parquetWriter) describe() {
 	if !w.schema.Sparse {
 		w.addGroup("schema", nil, len(w.schema.Fields))
-		for i := range w.schema.Fields {
-			field := &w.schema.Fields[i]
-			to := w.addColumn(leafType(field), format.Optional, field.Name)
-			w.cells = append(w.cells, w.cellWriter(field, w.decimals[i], to))
+		for _, t := range w.types {
+			t = t.inParquet()
+			to := w.addColumn(t.parquet(), format.Optional, t.field.Name)
+			w.cells = append(w.cells, t.cellWriter(to))
 		}
 		return
 	}
 	float := parquet.FloatType
-	numbers := []string{"label"}
-	if w.weight {
-		numbers = append(numbers, "weight")
-	}
-	if w.exposure {
-		numbers = append(numbers, "exposure")
-	}
+	numbers := w.scalarNames()
 	w.addGroup("schema", nil, len(numbers)+2)
 	for _, name := range numbers {
 		w.addColumn(float, format.Required, name)
@@ -75,30 +67,4 @@ func (w *parquetWriter) addColumn(t parquet.Type, as format.FieldRepetitionType,
 	c := &chunkWriter{physical: e.Type.V, optional: as == format.Optional, path: path}
 	w.columns = append(w.columns, c)
 	return c
-}
-
-// leafType returns the type that the file has for a column of a table.
-func leafType(field *Field) parquet.Type {
-	digits, scale, isDecimal := decimalOf(*field)
-	switch {
-	case field.Exact != nil && !isDecimal:
-		return field.Exact.parquet()
-	case field.isTimed() && field.Type == Day:
-		return parquet.Date().Type()
-	case field.Kind == table.Time:
-		return parquet.TimestampAdjusted(parquet.Microsecond, field.Type != LocalTime).Type()
-	case isDecimal && digits <= maxInt32Digits:
-		return parquet.Decimal(scale, digits, parquet.Int32Type).Type()
-	case isDecimal && digits <= maxInt64Digits:
-		return parquet.Decimal(scale, digits, parquet.Int64Type).Type()
-	case isDecimal:
-		return parquet.Decimal(scale, digits, parquet.FixedLenByteArrayType(16)).Type()
-	case field.Kind == table.Text && field.Type == Bool:
-		return parquet.BooleanType
-	case field.Type == Int64:
-		return parquet.Int64Type
-	case field.Kind == table.Text:
-		return parquet.String().Type()
-	}
-	return parquet.DoubleType
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/parquet-go/parquet-go/encoding"
 	"github.com/parquet-go/parquet-go/format"
 
+	"parley/internal/decimal"
 	"parley/internal/table"
 )
 
@@ -247,21 +248,9 @@ func parquetDecimals(kind parquet.Kind, precision, scale int) (table.Kind, func(
 			case encoding.Int64:
 				return shortDecimals(precision, scale, v.Int64())
 			}
-			return decimals(precision, scale, unscaled(v))
+			at := byteStrings(v)
+			return decimals(precision, scale, func(i int) *big.Int { return decimal.Unscaled(at(i)) })
 		}
 	}
 	return table.Text, nil
-}
-
-// unscaled returns access to the integers that long decimals are kept as.
-func unscaled(v parquetValues) func(i int) *big.Int {
-	at := byteStrings(v)
-	return func(i int) *big.Int {
-		b := at(i) // two's complement, the highest byte first
-		x := new(big.Int).SetBytes(b)
-		if len(b) > 0 && b[0] >= 0x80 {
-			x.Sub(x, new(big.Int).Lsh(big.NewInt(1), uint(8*len(b))))
-		}
-		return x
-	}
 }

@@ -93,8 +93,8 @@ func (w *parquetWriter) tableRows(b *table.Batch, start, end int) error {
 			if to.define.add(is); !is {
 				continue
 			}
-			if err := write(c, row); err != nil {
-				return err
+			if !write(c, row) {
+				return w.errCellType(i, c, row)
 			}
 		}
 		written = to.define.n - before
@@ -131,10 +131,10 @@ func (w *parquetWriter) sparseRows(rows *batch.CSR, start, end int) error {
 	}
 	floats(func(i int) float32 { return rows.Labels[i] })
 	if w.weight {
-		floats(func(i int) float32 { return orOne(rows.Weights, i) })
+		floats(func(i int) float32 { return float32(batch.Weight(rows.Weights, i)) })
 	}
 	if w.exposure {
-		floats(func(i int) float32 { return orOne(rows.Exposure, i) })
+		floats(func(i int) float32 { return float32(batch.Weight(rows.Exposure, i)) })
 	}
 	offsets := rows.Offsets[start : end+1]
 	indices, values, base := next(), next(), w.base()

@@ -13,7 +13,7 @@ import (
 // Int returns a cell of a type that is stored as an integer: also dates (in days), timestamps (in their unit), and booleans.
 // Unsigned integers keep their bits. ok is false if the cell is not exactly a value of the type. No method on cells
 // may be called for a missing one.
-func (t Type) Int(c *table.Column, row int) (x int64, ok bool) {
+func (t *Type) Int(c *table.Column, row int) (x int64, ok bool) {
 	switch {
 	case t.ID == DateType:
 		return timeCell(c, row, 24*time.Hour)
@@ -63,7 +63,7 @@ func timeCell(c *table.Column, row int, unit time.Duration) (int64, bool) {
 }
 
 // Float returns a cell of floats.
-func (t Type) Float(c *table.Column, row int) (x float64, ok bool) {
+func (t *Type) Float(c *table.Column, row int) (x float64, ok bool) {
 	if c.Kind != table.Text {
 		return c.Numbers[row], true
 	}

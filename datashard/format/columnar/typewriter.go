@@ -3,7 +3,6 @@ package columnar
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/hex"
 	"slices"
 	"time"
 
@@ -15,8 +14,6 @@ import (
 
 	"parley/internal/table"
 )
-
-// This file writes the columns that have a Field.Exact.
 
 var (
 	arrowInts = map[int][2]arrow.DataType{
@@ -50,20 +47,25 @@ func (t Type) arrow() arrow.DataType {
 	return arrow.BinaryTypes.String
 }
 
-// inParquet returns the type that Parquet can hold, which has no timestamps in seconds.
-func (t Type) inParquet() Type {
-	t.Unit = min(t.Unit, time.Millisecond)
-	return t
-}
-
-// parquet returns the type of a column that is not one of decimals.
-func (t Type) parquet() parquet.Type {
+// parquet returns the column's type in Parquet.
+func (t *writeColumn) parquet() parquet.Type {
 	switch t.ID {
 	case BinaryType, HexType:
 		return parquet.ByteArrayType
 	case BoolType:
 		return parquet.BooleanType
+	case DecimalType:
+		physical := parquet.FixedLenByteArrayType(16)
+		if t.Digits <= maxInt32Digits {
+			physical = parquet.Int32Type
+		} else if t.Digits <= maxInt64Digits {
+			physical = parquet.Int64Type
+		}
+		return parquet.Decimal(t.Scale, t.Digits, physical).Type()
 	case IntType:
+		if t.field.Exact == nil {
+			return parquet.Int64Type
+		}
 		return parquet.Int(t.Bits).Type()
 	case UintType:
 		return parquet.Uint(t.Bits).Type()
@@ -75,7 +77,7 @@ func (t Type) parquet() parquet.Type {
 	case DateType:
 		return parquet.Date().Type()
 	case TimestampType:
-		return parquet.TimestampAdjusted(parquetUnits[t.inParquet().Unit], t.Zone != "").Type()
+		return parquet.TimestampAdjusted(parquetUnits[t.Unit], t.Zone != "").Type()
 	}
 	return parquet.String().Type()
 }
@@ -91,81 +93,29 @@ func (p *writerState) arrowSchema() (string, error) {
 	return base64.StdEncoding.EncodeToString(stream.Bytes()), err
 }
 
-// exactBytes returns the bytes of a string or a binary value, or the text of a decimal. They are valid until the next call.
-func (p *writerState) exactBytes(t Type, c *table.Column, row int) (value []byte, ok bool) {
-	switch {
-	case c.Kind != table.Text:
-		p.scratch, ok = t.AppendText(p.scratch[:0], c, row)
-		return p.scratch, ok
-	case t.ID == HexType:
-		var err error
-		p.scratch, err = hex.AppendDecode(p.scratch[:0], c.Cell(row))
-		return p.scratch, err == nil
+// cell appends a cell to column i, and reports whether it fits the type.
+func (w *arrowWriter) cell(i int, c *table.Column, row int) (ok bool) {
+	if c.IsMissing(row) {
+		w.builder.Field(i).AppendNull()
+		return true
 	}
-	return c.Cell(row), true
-}
-
-func (p *writerState) checkExact(ok bool, field *Field, c *table.Column, row int) error {
-	if ok {
-		return nil
-	}
-	return p.errCellType(&Field{Name: field.Name, Type: field.Exact.String()}, row, c.AppendText(nil, row))
-}
-
-func (w *parquetWriter) exactCellWriter(field *Field, d decimalType, to *chunkWriter) cellWriter {
-	t := field.Exact.inParquet()
-	to.unsigned = t.ID == UintType
-	switch t.ID {
-	case StringType, BinaryType, HexType, DecimalType:
-		return func(c *table.Column, row int) error {
-			value, ok := w.exactBytes(t, c, row)
-			if t.ID == DecimalType {
-				return w.decimal(field, d, to, row, value)
-			}
-			to.text(value)
-			return w.checkExact(ok, field, c, row)
-		}
-	case FloatType:
-		return func(c *table.Column, row int) error {
-			x, ok := t.Float(c, row)
-			if t.Bits == 32 {
-				to.float(float32(x))
-			} else {
-				to.reals = append(to.reals, x)
-			}
-			return w.checkExact(ok, field, c, row)
-		}
-	}
-	return func(c *table.Column, row int) error {
-		x, ok := t.Int(c, row)
-		switch {
-		case t.ID == BoolType:
-			to.boolean(x != 0)
-		case t.ID == TimestampType || t.Bits == 64:
-			to.longs = append(to.longs, x)
-		default:
-			to.ints = append(to.ints, int32(x))
-		}
-		return w.checkExact(ok, field, c, row)
-	}
-}
-
-func (w *arrowWriter) exactCell(i int, c *table.Column, row int) error {
-	field, ok := &w.schema.Fields[i], false
 	var value []byte
 	var x float64
-	switch t := *field.Exact; builder := w.builder.Field(i).(type) {
+	switch t := w.types[i]; builder := w.builder.Field(i).(type) {
 	case *array.StringBuilder:
-		value, ok = w.exactBytes(t, c, row)
+		value, ok = t.bytes(c, row)
 		builder.BinaryBuilder.Append(value)
 	case *array.BinaryBuilder:
-		value, ok = w.exactBytes(t, c, row)
+		value, ok = t.bytes(c, row)
 		builder.Append(value)
 	case *array.Decimal128Builder:
-		value, ok = w.exactBytes(t, c, row)
-		unscaled, err := w.unscaledText(field, row, value, w.decimals[i])
-		if err != nil {
-			return err
+		value, ok = t.bytes(c, row)
+		unscaled, fits := unscaledText(value, &t.Type)
+		if !fits {
+			return false
+		}
+		if t.field.Exact == nil { // its digits do not count towards arrowBytes
+			value = nil
 		}
 		builder.Append(decimal128.FromBigInt(unscaled))
 	case *array.Float32Builder:
@@ -176,11 +126,11 @@ func (w *arrowWriter) exactCell(i int, c *table.Column, row int) error {
 		builder.Append(x)
 	default:
 		var n int64
-		n, ok = t.Int(c, row)
+		n, ok = t.integer(c, row)
 		appendInt(builder, n)
 	}
 	w.bytes += len(value)
-	return w.checkExact(ok, field, c, row)
+	return ok
 }
 
 func appendInt(to array.Builder, x int64) {
@@ -208,4 +158,14 @@ func appendInt(to array.Builder, x int64) {
 	case *array.TimestampBuilder:
 		b.Append(arrow.Timestamp(x))
 	}
+}
+
+// inParquet returns a copy of the column with a time unit that Parquet can hold, which has no seconds. Only an exact
+// type keeps nanoseconds, since Spark rejects them.
+func (t writeColumn) inParquet() *writeColumn {
+	t.Unit = min(t.Unit, time.Millisecond)
+	if t.Unit == time.Nanosecond && t.field.Exact == nil {
+		t.Unit, t.timeDivisor = time.Microsecond, 1000
+	}
+	return &t
 }

@@ -4,9 +4,9 @@ import (
 	"math"
 	"math/big"
 	"strconv"
-	"strings"
 	"time"
 
+	"parley/internal/decimal"
 	"parley/internal/linalg"
 )
 
@@ -116,7 +116,7 @@ func typeAlone(name string) valueAccessors { return texts(func(int) string { ret
 func decimals(precision, scale int, at func(i int) *big.Int) valueAccessors {
 	v := valueAccessors{
 		size: func(int) int { return 100 + max(scale, -scale) },
-		text: func(dst []byte, i int) []byte { return AppendDecimal(dst, at(i), scale) },
+		text: func(dst []byte, i int) []byte { return decimal.AppendScaled(dst, at(i), scale) },
 	}
 	if exactDecimal(precision, scale) { // beyond its precision only in a corrupt file
 		v.number = func(i int) (float64, bool) {
@@ -131,13 +131,13 @@ func decimals(precision, scale int, at func(i int) *big.Int) valueAccessors {
 func shortDecimals[T int32 | int64](precision, scale int, x []T) valueAccessors {
 	v := decimals(precision, scale, func(i int) *big.Int { return big.NewInt(int64(x[i])) })
 	if scale <= maxInt64Digits {
-		v.text = func(dst []byte, i int) []byte { return appendShortDecimal(dst, int64(x[i]), scale) }
+		v.text = func(dst []byte, i int) []byte { return AppendShortDecimal(dst, int64(x[i]), scale) }
 	}
 	return v
 }
 
-// appendShortDecimal is AppendDecimal for few digits after the point.
-func appendShortDecimal(dst []byte, x int64, scale int) []byte {
+// AppendShortDecimal is decimal.AppendScaled for up to 18 digits after the point.
+func AppendShortDecimal(dst []byte, x int64, scale int) []byte {
 	rest := uint64(x)
 	if x < 0 {
 		dst, rest = append(dst, '-'), -rest
@@ -161,23 +161,3 @@ func exactDecimal(precision, scale int) bool { return scale == 0 && precision <=
 // maxScale bounds the zeros that a decimal's scale can ask for; the formats have
 // at most 76 digits.
 const maxScale = 128
-
-// AppendDecimal appends the integer x of 10^-scale as a decimal.
-func AppendDecimal(dst []byte, x *big.Int, scale int) []byte {
-	if x.Sign() < 0 {
-		dst, x = append(dst, '-'), new(big.Int).Neg(x)
-	}
-	digits := x.String()
-	if scale <= 0 {
-		if digits != "0" {
-			digits += strings.Repeat("0", -scale)
-		}
-		return append(dst, digits...)
-	}
-	if short := scale + 1 - len(digits); short > 0 {
-		digits = strings.Repeat("0", short) + digits
-	}
-	point := len(digits) - scale
-	dst = append(dst, digits[:point]...)
-	return append(append(dst, '.'), digits[point:]...)
-}

@@ -2,6 +2,7 @@ package columnar
 
 import (
 	"encoding/json"
+	"fmt"
 	"math"
 	"strconv"
 
@@ -28,9 +29,8 @@ type Writer interface {
 type writerState struct {
 	schema           Schema
 	weight, exposure bool
-	rows             int64         // written so far, for messages
-	decimals         []decimalType // by column
-	scratch          []byte        // for a cell that has to be converted
+	rows             int64          // written so far, for messages
+	types            []*writeColumn // by field
 }
 
 // newWriterState checks a schema. Of a sparse one the fields say only whether there are
@@ -38,8 +38,7 @@ type writerState struct {
 func newWriterState(s Schema) (writerState, error) {
 	p := writerState{schema: s}
 	for _, field := range s.Fields {
-		digits, scale, ok := decimalOf(field)
-		p.decimals = append(p.decimals, decimalType{digits, scale, ok})
+		p.types = append(p.types, newWriteColumn(&field))
 		if s.Sparse {
 			p.weight = p.weight || field.Name == "weight"
 			p.exposure = p.exposure || field.Name == "exposure"
@@ -129,18 +128,27 @@ func (p *writerState) checkSparse(rows *batch.CSR) error {
 	return nil
 }
 
-// toInt64 returns a number of an int64 column.
-func (p *writerState) toInt64(field *Field, row int, v float64) (int64, error) {
-	if v != math.Trunc(v) || math.Abs(v) > maxExactInt {
-		return 0, param.Errorf(param.Invalid, "row %d: column %s: %v is not an integer of at most 2^53: write the column as floats", p.rows+int64(row)+1, table.Quote(field.Name), v)
+// errCellType says that a cell is not of the type of column i.
+func (p *writerState) errCellType(i int, c *table.Column, row int) error {
+	field := &p.schema.Fields[i]
+	at := fmt.Sprintf("row %d: column %s", p.rows+int64(row)+1, table.Quote(field.Name))
+	name := field.Type
+	if field.Exact != nil {
+		name = field.Exact.String()
+	} else if c.Kind == table.Number {
+		return param.Errorf(param.Invalid, "%s: %v is not an integer of at most 2^53: write the column as floats", at, c.Numbers[row])
 	}
-	return int64(v), nil
+	return param.Errorf(param.Invalid, "%s: %s is not a valid %s: write the column as text", at, table.Quote(c.AppendText(nil, row)), name)
 }
 
-// orOne returns v[i], 1 where v is nil.
-func orOne(v []float32, i int) float32 {
-	if v == nil {
-		return 1
+// scalarNames returns the float32 columns of a sparse file, which precede its indices and values.
+func (p *writerState) scalarNames() []string {
+	names := []string{"label"}
+	if p.weight {
+		names = append(names, "weight")
 	}
-	return v[i]
+	if p.exposure {
+		names = append(names, "exposure")
+	}
+	return names
 }

@@ -2,11 +2,11 @@ package columnar
 
 import (
 	"bytes"
+	"encoding/hex"
 	"fmt"
 	"math/big"
-	"strconv"
+	"time"
 
-	"parley/internal/param"
 	"parley/internal/table"
 )
 
@@ -35,29 +35,6 @@ const (
 	dayMicros      = dayNanos / 1000
 )
 
-// decimalType is the precision and scale of a type that Decimal returned.
-type decimalType struct {
-	digits, scale int
-	ok            bool // the column is one of decimals
-}
-
-// decimalOf returns the digits and the scale of a type that Decimal made.
-func decimalOf(field Field) (digits, scale int, ok bool) {
-	if t := field.Exact; t != nil {
-		return t.Digits, t.Scale, t.ID == DecimalType
-	}
-	if field.Kind != table.Text || field.Type == "" {
-		return 0, 0, false
-	}
-	n, _ := fmt.Sscanf(field.Type, "decimal(%d,%d)", &digits, &scale)
-	return digits, scale, n == 2 && digits >= 1 && digits <= MaxDigits && scale >= 0 && scale <= digits
-}
-
-// isTimed reports whether a column's times are in microseconds.
-func (f *Field) isTimed() bool {
-	return f.Kind == table.Time && (f.Type == Day || f.Type == LocalTime || f.Type == UTCTime)
-}
-
 func floorDiv(a, b int64) int64 {
 	q := a / b
 	if a%b < 0 {
@@ -67,22 +44,19 @@ func floorDiv(a, b int64) int64 {
 }
 
 // unscaledText returns a decimal as an integer of 10^-scale.
-func (p *writerState) unscaledText(field *Field, row int, cell []byte, d decimalType) (*big.Int, error) {
+func unscaledText(cell []byte, d *Type) (*big.Int, bool) {
 	before, after, _ := bytes.Cut(cell, []byte{'.'})
 	x, ok := new(big.Int).SetString(string(before)+string(after), 10)
-	if !ok || len(after) > d.scale || bytes.ContainsRune(after, '-') {
-		return nil, p.errCellType(field, row, cell)
+	if !ok || len(after) > d.Scale || bytes.ContainsRune(after, '-') {
+		return nil, false
 	}
-	x.Mul(x, new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(d.scale-len(after))), nil))
-	if len(new(big.Int).Abs(x).String()) > d.digits {
-		return nil, p.errCellType(field, row, cell)
-	}
-	return x, nil
+	x.Mul(x, new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(d.Scale-len(after))), nil))
+	return x, len(new(big.Int).Abs(x).String()) <= d.Digits
 }
 
 // unscaledShort is unscaledText for decimals of up to maxInt64Digits digits that are written plainly;
 // ok is false for others, which may be right too.
-func unscaledShort(cell []byte, d decimalType) (x int64, ok bool) {
+func unscaledShort(cell []byte, d *Type) (x int64, ok bool) {
 	digits := cell
 	if len(cell) > 0 && cell[0] == '-' {
 		digits = cell[1:]
@@ -102,13 +76,13 @@ func unscaledShort(cell []byte, d decimalType) (x int64, ok bool) {
 		}
 	}
 	behind = max(behind, 0)
-	if d.digits > maxInt64Digits || n == 0 || behind > d.scale || n+d.scale-behind > maxInt64Digits {
+	if d.Digits > maxInt64Digits || n == 0 || behind > d.Scale || n+d.Scale-behind > maxInt64Digits {
 		return 0, false
 	}
-	for range d.scale - behind {
+	for range d.Scale - behind {
 		x *= 10
 	}
-	if x >= powersOfTen[d.digits] {
+	if x >= powersOfTen[d.Digits] {
 		return 0, false
 	}
 	if len(digits) < len(cell) {
@@ -124,16 +98,58 @@ var powersOfTen = func() (all [maxInt64Digits + 1]int64) {
 	return all
 }()
 
-// parseInt64 returns a text as the integer that it is.
-func (p *writerState) parseInt64(field *Field, row int, cell []byte) (int64, error) {
-	x, err := strconv.ParseInt(string(cell), 10, 64)
-	if err != nil {
-		return 0, p.errCellType(field, row, cell)
-	}
-	return x, nil
+// writeColumn converts the cells of one field to the type that a writer gives it.
+type writeColumn struct {
+	Type
+	field *Field
+	// timeDivisor, if not 0, converts table.Column.Times to the unit of the type, rounding down.
+	timeDivisor int64
+	scratch     []byte
 }
 
-// errCellType says that a cell is not of the type of its column.
-func (p *writerState) errCellType(field *Field, row int, cell []byte) error {
-	return param.Errorf(param.Invalid, "row %d: column %s: %s is not a valid %s: write the column as text", p.rows+int64(row)+1, table.Quote(field.Name), table.Quote(cell), field.Type)
+// newWriteColumn takes the type from Field.Exact, or else from Field.Kind and Field.Type.
+func newWriteColumn(f *Field) *writeColumn {
+	c := &writeColumn{field: f}
+	named, _ := ParseType(f.Type, "")
+	switch {
+	case f.Exact != nil:
+		c.Type = *f.Exact
+	case f.Kind == table.Time && f.Type == Day:
+		c.Type, c.timeDivisor = named, dayMicros
+	case f.Kind == table.Time && f.Type == LocalTime:
+		c.Type, c.timeDivisor = Type{ID: TimestampType, Unit: time.Microsecond}, 1
+	case f.Kind == table.Time && f.Type == UTCTime:
+		c.Type, c.timeDivisor = Type{ID: TimestampType, Unit: time.Microsecond, Zone: "UTC"}, 1
+	case f.Kind == table.Time:
+		c.Type, c.timeDivisor = Type{ID: TimestampType, Unit: time.Nanosecond, Zone: "UTC"}, 1
+	case f.Type == Int64:
+		c.Type = named
+	case f.Kind == table.Number:
+		c.Type = Type{ID: FloatType, Bits: 64}
+	case f.Type == Bool, named.ID == DecimalType && named.Writable():
+		c.Type = named
+	}
+	return c
+}
+
+// integer is Type.Int for the cells that the field's writer is given.
+func (t *writeColumn) integer(c *table.Column, row int) (int64, bool) {
+	if t.timeDivisor != 0 {
+		return floorDiv(c.Times[row], t.timeDivisor), true
+	}
+	return t.Int(c, row)
+}
+
+// bytes returns the bytes of a string or a binary value, or the text of a decimal. They are valid until the next call.
+func (t *writeColumn) bytes(c *table.Column, row int) (value []byte, ok bool) {
+	switch {
+	case c.Kind != table.Text:
+		t.scratch, ok = t.AppendText(t.scratch[:0], c, row)
+		return t.scratch, ok
+	case t.ID == HexType:
+		var err error
+		t.scratch, err = hex.AppendDecode(t.scratch[:0], c.Cell(row))
+		return t.scratch, err == nil
+	}
+	return c.Cell(row), true
 }

@@ -80,7 +80,7 @@ func TestCellsThatDoNotFit(t *testing.T) {
 			}
 		}
 	}
-	if _, _, ok := decimalOf(Field{Type: Decimal(39, 0)}); ok {
+	if newWriteColumn(&Field{Type: Decimal(39, 0)}).ID == DecimalType {
 		t.Error("a decimal of 39 digits")
 	}
 }

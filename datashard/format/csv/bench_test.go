@@ -46,7 +46,7 @@ func BenchmarkParse(b *testing.B) {
 		text := benchText(c.columns, c.cell)
 		b.Run(c.name, func(b *testing.B) {
 			b.SetBytes(int64(len(text)))
-			p, rows := &Parser{Dialect: Dialect{Comma: ','}, Columns: c.columns, Want: upTo(c.columns)}, new(table.Batch)
+			p, rows := &Parser{Dialect: Dialect{Comma: ','}, Columns: c.columns, Want: table.FirstColumns(c.columns)}, new(table.Batch)
 			for b.Loop() {
 				p.Parse(rows, nil, text)
 			}
@@ -60,7 +60,7 @@ func BenchmarkFloats(b *testing.B) {
 		text := benchText(c.columns, c.cell)
 		b.Run(c.name, func(b *testing.B) {
 			b.SetBytes(int64(len(text)))
-			p, rows := &Parser{Dialect: Dialect{Comma: ','}, Columns: c.columns, Want: upTo(c.columns)}, new(table.Batch)
+			p, rows := &Parser{Dialect: Dialect{Comma: ','}, Columns: c.columns, Want: table.FirstColumns(c.columns)}, new(table.Batch)
 			for b.Loop() {
 				p.Parse(rows, nil, text)
 				for i := range rows.Columns {

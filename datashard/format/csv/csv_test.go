@@ -45,7 +45,7 @@ func parse(t *testing.T, text string, comma byte, columns int) (*table.Batch, *t
 
 func parseAs(t *testing.T, text string, d Dialect, columns int) (*table.Batch, *table.RowOffsets) {
 	t.Helper()
-	p := &Parser{Dialect: d, Columns: columns, Want: upTo(columns)}
+	p := &Parser{Dialect: d, Columns: columns, Want: table.FirstColumns(columns)}
 	b, at, only := new(table.Batch), new(table.RowOffsets), new(table.RowOffsets)
 	p.Parse(b, at, []byte(text))
 	if p.Rows(only, []byte(text)); !cmp.Equal(at, only) {
@@ -350,7 +350,7 @@ func TestAppendCell(t *testing.T) {
 // TestMemory checks that rows without cells do not take the room of full ones
 // at the start, and that a parser does not allocate by rows.
 func TestMemory(t *testing.T) {
-	p := &Parser{Dialect: Dialect{Comma: ','}, Columns: 1000, Want: upTo(1000)}
+	p := &Parser{Dialect: Dialect{Comma: ','}, Columns: 1000, Want: table.FirstColumns(1000)}
 	b := new(table.Batch)
 	if p.Parse(b, nil, bytes.Repeat([]byte("\n"), 1<<20)); cap(b.Columns[0].Start) > 1<<11 {
 		t.Errorf("room for %d rows of none", cap(b.Columns[0].Start))

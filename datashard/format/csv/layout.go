@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"parley/internal/param"
+	"parley/internal/table"
 )
 
 // Layout is the dialect and the columns of a file, as inferred from its beginning.
@@ -71,7 +72,7 @@ func (l Layout) named(text []byte, begin int, cut bool, names []string) Layout {
 	l.Names, l.Columns = names, len(names)
 	if rows := sample(text[l.Next:], l.Dialect, cut, sampleRows); rows.width(l.Columns) > l.Columns && rows.empty(l.Columns) {
 		l.Columns = rows.width(l.Columns)
-		l.Cells = upTo(len(names))
+		l.Cells = table.FirstColumns(len(names))
 	}
 	return l
 }
@@ -115,12 +116,4 @@ func (l Layout) headed(text []byte, begin int, cut bool) (Layout, error) {
 		l.Cells = nil
 	}
 	return l, nil
-}
-
-func upTo(n int) []int {
-	all := make([]int, n)
-	for i := range all {
-		all[i] = i
-	}
-	return all
 }

@@ -52,3 +52,14 @@ func needsQuotes(cell []byte, comma byte) bool {
 	first, last := cell[0], cell[len(cell)-1]
 	return first == ' ' || first == '\t' || last == ' ' || last == '\t' || bytes.HasPrefix(cell, byteOrderMark)
 }
+
+// Header returns the line with the names of some columns.
+func Header(names []string, comma byte) (line []byte) {
+	for i, name := range names {
+		if i > 0 {
+			line = append(line, comma)
+		}
+		line = AppendCell(line, []byte(name), comma, false)
+	}
+	return append(line, '\n')
+}

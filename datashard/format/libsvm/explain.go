@@ -27,7 +27,7 @@ func (p *Parser) explain(line []byte) (code, reason string) {
 		return "label", `has "::" between its cells, like the MovieLens tables: use the format csv, and name the columns`
 	}
 	if labelled := !strings.Contains(tokens[0], ":"); labelled {
-		if reason := explainNumber("label", tokens[0]); reason != "" {
+		if reason := table.ExplainNumber("label", tokens[0], ""); reason != "" {
 			return "label", reason
 		}
 		tokens = tokens[1:]
@@ -72,28 +72,10 @@ func (p *Parser) explainFeature(token string, seen map[int64]bool) (int64, strin
 	case value == "":
 		return 0, fmt.Sprintf("feature %s has no value", table.Quote(token))
 	}
-	return id, explainNumber("value", value)
+	return id, table.ExplainNumber("value", value, "")
 }
 
-var (
-	isDigits = regexp.MustCompile(`^[0-9]+$`)
-	isNumber = regexp.MustCompile(`^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?$`)
-	isNaNInf = regexp.MustCompile(`(?i)^[+-]?(nan|inf|infinity)$`)
-)
-
-// explainNumber returns what is wrong with a label or value, if anything is.
-func explainNumber(what, token string) string {
-	switch {
-	case isNaNInf.MatchString(token):
-		return fmt.Sprintf("%s %s is not finite: remove the row or the feature", what, table.Quote(token))
-	case !isNumber.MatchString(token):
-		return fmt.Sprintf("%s %s is not a number: write it in plain decimal digits", what, table.Quote(token))
-	}
-	if _, err := strconv.ParseFloat(token, 32); err != nil {
-		return fmt.Sprintf("%s %s is outside the range of 32-bit floats", what, table.Quote(token))
-	}
-	return ""
-}
+var isDigits = regexp.MustCompile(`^[0-9]+$`)
 
 // binary reports that a line has bytes which text has not.
 func binary(line []byte) bool {

@@ -8,6 +8,8 @@ import (
 	"io"
 	"slices"
 	"strconv"
+
+	"parley/internal/table"
 )
 
 // libffm and xLearn write features as field:id:value. Ids are those of all fields together, so
@@ -97,7 +99,7 @@ func AppendWithoutFields(dst, line []byte) []byte {
 	slices.SortStableFunc(all, func(a, b ffmFeature) int { return cmp.Compare(a.id, b.id) })
 	dst = append(dst, label...)
 	for i, t := range all {
-		if i+1 < len(all) && all[i+1].id == t.id && isNumber.Match(t.value) && isNumber.Match(all[i+1].value) {
+		if i+1 < len(all) && all[i+1].id == t.id && table.DecimalSyntax.Match(t.value) && table.DecimalSyntax.Match(all[i+1].value) {
 			x, _ := strconv.ParseFloat(string(t.value), 64) // Parse rejects a sum that is not finite
 			y, _ := strconv.ParseFloat(string(all[i+1].value), 64)
 			all[i+1].value = strconv.AppendFloat(nil, x+y, 'g', -1, 64)

@@ -89,20 +89,7 @@ func reserve(dst *batch.CSR, text []byte) {
 	}
 	rows := min(bytes.Count(text, []byte{'\n'}), len(text)/2+1)
 	nonzeros := min(bytes.Count(text, []byte{':'}), len(text)/4+1)
-	if len(dst.Offsets) == 0 {
-		dst.Offsets = append(grow(dst.Offsets, rows+1), 0)
-	}
-	dst.Labels, dst.Offsets = grow(dst.Labels, rows), grow(dst.Offsets, rows)
-	dst.Columns, dst.Values = grow(dst.Columns, nonzeros), grow(dst.Values, nonzeros)
-}
-
-// grow makes room for exactly n more elements, where slices.Grow rounds up:
-// what is cached is counted without spare room.
-func grow[T any](s []T, n int) []T {
-	if cap(s)-len(s) >= n {
-		return s
-	}
-	return append(make([]T, 0, len(s)+n), s...)
+	dst.Reserve(rows, nonzeros)
 }
 
 // plainRoom is how many features of a row plainFeatures may take.

@@ -60,18 +60,20 @@ func (n *Writer) Add(rows *batch.CSR) error {
 		return param.Errorf(param.Invalid, "row %d: only some rows have weights or exposures: give them to all rows or to none", n.rows+1)
 	}
 	start := rows.Offsets[0]
-	for _, end := range rows.Offsets[1:] {
-		n.indptr.uint64(uint64(n.nonzeros + int64(end-start)))
+	ends := make([]int64, rows.Rows())
+	for i, end := range rows.Offsets[1:] {
+		ends[i] = n.nonzeros + int64(end-start)
 	}
+	n.indptr.write(ends)
 	end := rows.Offsets[rows.Rows()]
 	for _, column := range rows.Columns[start:end] {
 		n.least = max(n.least, int64(column)+1)
-		n.indices.uint32(column)
 	}
-	n.data.floats(rows.Values[start:end])
-	n.labels.floats(rows.Labels)
-	n.weights.floats(rows.Weights)
-	n.exposure.floats(rows.Exposure)
+	n.indices.write(rows.Columns[start:end])
+	n.data.write(rows.Values[start:end])
+	n.labels.write(rows.Labels)
+	n.weights.write(rows.Weights)
+	n.exposure.write(rows.Exposure)
 	n.rows, n.nonzeros = n.rows+int64(rows.Rows()), n.nonzeros+int64(end-start)
 	return n.failed()
 }

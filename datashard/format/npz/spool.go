@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
-	"math"
 	"os"
 )
 
@@ -29,28 +28,11 @@ func newSpool(dir string) (*spool, error) {
 	return &spool{file: file, out: bufio.NewWriterSize(file, bufferSize)}, nil
 }
 
-func (s *spool) write(b []byte) {
+// write appends a slice of fixed-size numbers.
+func (s *spool) write(numbers any) {
 	if s.err == nil {
-		_, s.err = s.out.Write(b)
-		s.size += int64(len(b))
-	}
-}
-
-func (s *spool) uint32(v uint32) {
-	var b [4]byte
-	binary.LittleEndian.PutUint32(b[:], v)
-	s.write(b[:])
-}
-
-func (s *spool) uint64(v uint64) {
-	var b [8]byte
-	binary.LittleEndian.PutUint64(b[:], v)
-	s.write(b[:])
-}
-
-func (s *spool) floats(values []float32) {
-	for _, v := range values {
-		s.uint32(math.Float32bits(v))
+		s.err = binary.Write(s.out, binary.LittleEndian, numbers)
+		s.size += int64(binary.Size(numbers))
 	}
 }
 

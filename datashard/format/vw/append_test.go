@@ -2,7 +2,6 @@ package vw
 
 import (
 	"math"
-	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -17,7 +16,7 @@ func roundTrip(t *testing.T, rows *batch.CSR, bits int) {
 	t.Helper()
 	var text []byte
 	for i := range rows.Rows() {
-		text = Append(text, rows, i, nil)
+		text = Append(text, rows, i)
 	}
 	got, bad := new(batch.CSR), table.BadRows(nil)
 	(&Parser{Bits: bits}).Parse(got, nil, &bad, text)
@@ -47,22 +46,13 @@ func TestAppend(t *testing.T) {
 		Values:  []float32{1, 0.25, 0, float32(math.Copysign(0, -1)), 1e-5},
 	}
 	roundTrip(t, rows, MaxBits)
-	names := func(column uint32) string { return []string{"city=New York", "", "a:b|c\td", "\x00é"}[column%4] }
-	for row, want := range []struct{ numbers, names string }{
-		{"1 | 0 7:0.25 268435455:0", "1 | city=New_York _é:0.25 _é:0"},
-		{"-0.5 2.5 | 3:-0", "-0.5 2.5 | _é:-0"},
-		{"0 0 |", "0 0 |"},
-		{"1e-45 3.4028235e+38 | 2:1e-05", "1e-45 3.4028235e+38 | a_b_c_d:1e-05"},
-	} {
-		if got := string(Append(nil, rows, row, nil)); got != want.numbers+"\n" {
-			t.Errorf("row %d: %q, want %q", row, got, want.numbers)
-		}
-		if got := strings.TrimSuffix(string(Append([]byte("x\n"), rows, row, names)), "\n"); got != "x\n"+want.names {
-			t.Errorf("row %d: %q, want %q", row, got, want.names)
+	for row, want := range []string{"1 | 0 7:0.25 268435455:0", "-0.5 2.5 | 3:-0", "0 0 |", "1e-45 3.4028235e+38 | 2:1e-05"} {
+		if got := string(Append(nil, rows, row)); got != want+"\n" {
+			t.Errorf("row %d: %q, want %q", row, got, want)
 		}
 	}
 	rows.Weights = nil
-	if got := string(Append(nil, rows, 1, func(uint32) string { return "" })); got != "-0.5 | _:-0\n" {
+	if got := string(Append(nil, rows, 1)); got != "-0.5 | 3:-0\n" {
 		t.Errorf("got %q", got)
 	}
 }

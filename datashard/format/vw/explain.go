@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -46,21 +45,21 @@ func (p *Parser) explainHead(head string) (code, reason string) {
 	switch {
 	case len(words) == 0 && p.Unlabeled:
 		return "", ""
-	case len(words) == 0 && isNumber.MatchString(tag):
+	case len(words) == 0 && table.DecimalSyntax.MatchString(tag):
 		return "label", fmt.Sprintf("missing label: %s touches the bar, which makes it a tag: put a space before the bar", table.Quote(tag))
 	case len(words) == 0:
 		return "label", "missing label: write rows such as 1 | price:0.23 2006"
 	case words[0] == "shared" || strings.Contains(words[0], ":"):
 		return "label", fmt.Sprintf("label %s is a cost-sensitive or contextual bandit label, which is not supported: write one number", table.Quote(words[0]))
 	}
-	if reason := explainNumber("label", words[0]); reason != "" || len(words) == 1 {
+	if reason := table.ExplainNumber("label", words[0], ""); reason != "" || len(words) == 1 {
 		return "label", reason
 	}
 	return "weight", explainImportance(words[1:])
 }
 
 func explainImportance(words []string) string {
-	reason := explainNumber("importance", words[0])
+	reason := table.ExplainNumber("importance", words[0], "")
 	switch {
 	case reason != "":
 		return reason
@@ -85,7 +84,7 @@ func explainSection(section string) (code, reason string) {
 			return "feature", fmt.Sprintf("%s touches the bar but has no namespace name: write |name:weight, or a space after the bar", table.Quote(tokens[0]))
 		}
 		if colon {
-			if reason := explainNumber("namespace weight", text); reason != "" {
+			if reason := table.ExplainNumber("namespace weight", text, ""); reason != "" {
 				return "value", reason
 			}
 			scale, weight = number(text), text
@@ -102,7 +101,7 @@ func explainSection(section string) (code, reason string) {
 		case !colon:
 			text = "1"
 		}
-		if reason := explainNumber("value", text); reason != "" {
+		if reason := table.ExplainNumber("value", text, ", or make a string value part of the name, as name=text"); reason != "" {
 			return "value", reason
 		}
 		if product := number(text) * scale; math.IsInf(float64(product), 0) {
@@ -112,28 +111,7 @@ func explainSection(section string) (code, reason string) {
 	return "", ""
 }
 
-var (
-	isNumber = regexp.MustCompile(`^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?$`)
-	isNaNInf = regexp.MustCompile(`(?i)^[+-]?(nan|inf|infinity)$`)
-)
-
-// explainNumber returns what is wrong with a number, if anything is.
-func explainNumber(what, token string) string {
-	switch {
-	case isNaNInf.MatchString(token):
-		return fmt.Sprintf("%s %s is not finite: remove the row or the feature", what, table.Quote(token))
-	case !isNumber.MatchString(token) && what == "value":
-		return fmt.Sprintf("value %s is not a number: write it in plain decimal digits, or make a string value part of the name, as name=text", table.Quote(token))
-	case !isNumber.MatchString(token):
-		return fmt.Sprintf("%s %s is not a number: write it in plain decimal digits", what, table.Quote(token))
-	}
-	if _, err := strconv.ParseFloat(token, 32); err != nil {
-		return fmt.Sprintf("%s %s is outside the range of 32-bit floats", what, table.Quote(token))
-	}
-	return ""
-}
-
-// number returns a number that explainNumber has found right.
+// number returns a number that table.ExplainNumber has found right.
 func number(token string) float32 {
 	x, _ := strconv.ParseFloat(token, 32)
 	return float32(x)

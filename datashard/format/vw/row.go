@@ -2,6 +2,7 @@ package vw
 
 import (
 	"math"
+	"slices"
 
 	"parley/internal/batch"
 	"parley/internal/decimal"
@@ -68,7 +69,7 @@ func (p *Parser) head(text []byte, i int) (label, weight float32, next int) {
 			break
 		}
 		number, numberEnd := decimal.Float32(text, i)
-		if numberEnd != end || after == end || words > 1 || !bar && hasTab(text[end:after]) {
+		if numberEnd != end || after == end || words > 1 || !bar && slices.Contains(text[end:after], '\t') {
 			return 0, 0, -1
 		}
 		if words == 0 {
@@ -185,15 +186,6 @@ func skipBlanks(text []byte, i int) int {
 		i++
 	}
 	return i
-}
-
-func hasTab(blanks []byte) bool {
-	for _, c := range blanks {
-		if c == '\t' {
-			return true
-		}
-	}
-	return false
 }
 
 // blankEnd returns the start of the next line if nothing is left of this one,

@@ -332,11 +332,9 @@ func (d *decoder) value(s *schema, keep bool) any {
 		}
 		return string(b)
 	case "union":
-		n := d.long()
-		if d.short = d.short || n < 0 || n >= int64(len(s.branches)); d.short {
-			return nil
+		if i := d.index(len(s.branches)); !d.short {
+			return d.value(s.branches[i], keep)
 		}
-		return d.value(s.branches[n], keep)
 	case "array", "map":
 		var items []any
 		d.blocks(func() {

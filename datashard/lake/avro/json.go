@@ -6,11 +6,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"math/big"
 	"strconv"
 	"strings"
 	"time"
 
+	"parley/internal/decimal"
 	"parley/internal/param"
 )
 
@@ -164,15 +164,11 @@ func AppendDecimal(dst, b []byte, scale int) (_ []byte, ok bool) {
 	if len(b) > longest || scale > 3*longest || scale < -3*longest {
 		return dst, false
 	}
-	n := new(big.Int).SetBytes(b)
-	if len(b) > 0 && b[0] >= 0x80 { // two's complement
-		n.Sub(n, new(big.Int).Lsh(big.NewInt(1), uint(8*len(b))))
-	}
+	n := decimal.Unscaled(b)
 	if scale < 0 {
 		return fmt.Appendf(dst, "%de%d", n, -scale), true
 	}
-	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(scale)), nil)
-	return append(dst, new(big.Rat).SetFrac(n, unit).FloatString(scale)...), true
+	return decimal.AppendScaled(dst, n, scale), true
 }
 
 func appendString(dst, text []byte) []byte {

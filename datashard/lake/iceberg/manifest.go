@@ -3,13 +3,13 @@ package iceberg
 import (
 	"context"
 	"fmt"
-	"math/big"
 	"slices"
 	"strings"
 	"time"
 
 	"parley/datashard/lake"
 	"parley/datashard/lake/avro"
+	"parley/internal/decimal"
 	"parley/internal/param"
 	"parley/internal/table"
 )
@@ -153,7 +153,7 @@ func (r *snapshotReader) addEntry(manifest, entry avro.Record) error {
 	for _, by := range r.partitionsOf(f.spec) {
 		value := values[by.ID]
 		if bytes, ok := value.(string); ok && by.decimal { // their number grows when the column is widened
-			value = unscaled(bytes).String()
+			value = decimal.Unscaled([]byte(bytes)).String()
 		}
 		f.partition += fmt.Sprintf("%d=%#v;", by.ID, value)
 	}
@@ -228,7 +228,7 @@ func cellOf(t lake.Type, value any) lake.Scalar {
 		text = fmt.Sprint(v)
 	case string:
 		if text = v; t.IsDecimal() {
-			text = t.Scaled(unscaled(v))
+			text = t.Scaled(decimal.Unscaled([]byte(v)))
 		}
 	case float64:
 		text = string(table.AppendNumber(nil, v))
@@ -237,13 +237,4 @@ func cellOf(t lake.Type, value any) lake.Scalar {
 	}
 	c, _ := t.Cell(text)
 	return c
-}
-
-// unscaled returns the digits of a decimal, which Avro has in two's complement.
-func unscaled(bytes string) *big.Int {
-	x := new(big.Int).SetBytes([]byte(bytes))
-	if len(bytes) > 0 && bytes[0] >= 0x80 {
-		x.Sub(x, new(big.Int).Lsh(big.NewInt(1), uint(8*len(bytes))))
-	}
-	return x
 }

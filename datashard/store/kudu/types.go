@@ -7,12 +7,13 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math"
-	"math/big"
+	"slices"
 	"strconv"
 
 	"parley/datashard/format/columnar"
 	"parley/datashard/store"
 	"parley/datashard/store/protobuf"
+	"parley/internal/decimal"
 	"parley/internal/table"
 )
 
@@ -131,24 +132,10 @@ func compareWhole(a, b []byte) int {
 
 // decimalText writes an integer of 10^-scale.
 func decimalText(v []byte, scale int) []byte {
-	var digits []byte
-	if len(v) <= 8 {
-		digits = strconv.AppendInt(nil, wholeOf(v), 10)
-	} else {
-		x := big.NewInt(wholeOf(v[8:]))
-		x.Lsh(x, 64).Add(x, new(big.Int).SetUint64(binary.LittleEndian.Uint64(v)))
-		digits = x.Append(nil, 10)
+	if len(v) <= 8 && 0 <= scale && scale <= 18 {
+		return columnar.AppendShortDecimal(nil, wholeOf(v), scale)
 	}
-	if scale == 0 {
-		return digits
-	}
-	sign := 0
-	if digits[0] == '-' {
-		sign = 1
-	}
-	for len(digits)-sign <= scale { // a digit stands before the point
-		digits = append(digits[:sign], append([]byte{'0'}, digits[sign:]...)...)
-	}
-	point := len(digits) - scale
-	return append(digits[:point:point], append([]byte{'.'}, digits[point:]...)...)
+	bigEndian := bytes.Clone(v)
+	slices.Reverse(bigEndian)
+	return decimal.AppendScaled(nil, decimal.Unscaled(bigEndian), scale)
 }

@@ -113,6 +113,3 @@ func (t *Table) readRows(rows *pgconn.ResultReader, b *store.Builder) error {
 	}
 	return nil
 }
-
-// misfit says that a value has no place in a column of files.
-func misfit(what, remedy string) error { return fmt.Errorf("%s: %s", what, remedy) }

@@ -120,7 +120,7 @@ func timeColumn(name, kind string, size int, read func(v []byte) (micros int64, 
 		}
 		t, finite := read(v)
 		if !finite {
-			return misfit("a timestamp is infinity, which cannot be stored in a file", "replace it, for example with nullif in a query")
+			return errors.New("a timestamp is infinity, which cannot be stored in a file: replace it, for example with nullif in a query")
 		}
 		b.Time(i, t)
 		return nil

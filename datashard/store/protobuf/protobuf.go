@@ -1,5 +1,5 @@
-// Package protobuf encodes and decodes Protocol Buffers messages field by field, for the Kudu and
-// HBase readers. They refer to fields by number, so no generated types are needed.
+// Package protobuf encodes and decodes Protocol Buffers messages field by field, for the Kudu, HBase
+// and Kinesis readers. They refer to fields by number, so no generated types are needed.
 package protobuf
 
 import (
