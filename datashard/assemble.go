@@ -27,7 +27,7 @@ func (sc *Scanner) assemble(ctx context.Context, splits []plan.Split, all *unitS
 	if err := sc.source.checkRows(m); err != nil {
 		return nil, err
 	}
-	if sc.schema.format.name == "libsvm" || sc.schema.format.name == "vw" { // which are scanned again only to fail
+	if sc.schema.format.name == "libsvm" || sc.schema.format.name == "vw" { // these are rescanned only to report an error
 		if len(splits) != len(scanned) {
 			return nil, param.Errorf(param.Corrupt, "%s: has changed while it was scanned: do not modify it while a job reads it, and restart the job", sc.source.Path)
 		}
@@ -68,7 +68,8 @@ func (sc *Scanner) rescan(ctx context.Context, splits []plan.Split, scans []spli
 	scans = make([]splitScan, len(splits))
 	var again []int
 	for i, s := range splits {
-		if scans[i] = byID[s.SplitID]; scans[i].header == nil {
+		scans[i] = byID[s.SplitID]
+		if scans[i].header == nil {
 			again = append(again, i)
 		}
 	}
@@ -87,18 +88,24 @@ func (sc *Scanner) rescan(ctx context.Context, splits []plan.Split, scans []spli
 func (l *Listing) addSplits(m *plan.Manifest, scans []splitScan) []*fileHeader {
 	var hash rowsHash
 	var lines int64
-	headers, distinct := make([]*fileHeader, len(l.files)), headerSet{}
+	headers := make([]*fileHeader, len(l.files))
+	distinct := newHeaderSet()
 	for i, scan := range scans {
 		s := &m.Splits[i]
 		f := &m.Files[s.File]
 		if s.Part == 0 {
 			*f = plan.File{Path: l.files[s.File].path, Stored: l.files[s.File].stored,
 				HeaderCRC32C: scan.header.CRC, Quotes: uint8(scan.Quotes), Header: distinct.add(scan.header)}
-			headers[s.File], lines = distinct.list[f.Header], 0
+			headers[s.File] = distinct.list[f.Header]
+			lines = 0
 		}
-		s.Rows, s.Line, s.Digest, s.Holder = scan.Rows, lines, scan.digest(), scan.holder
+		s.Rows = scan.Rows
+		s.Line = lines
+		s.Digest = scan.digest()
+		s.Holder = scan.holder
 		lines += scan.Lines
-		f.Rows, f.Bytes = f.Rows+scan.Rows, f.Bytes+scan.Bytes
+		f.Rows += scan.Rows
+		f.Bytes += scan.Bytes
 		m.Rows += scan.Rows
 		m.Unlabelled += scan.Unlabelled
 		m.Filtered += scan.Filter.Excluded
@@ -106,7 +113,7 @@ func (l *Listing) addSplits(m *plan.Manifest, scans []splitScan) []*fileHeader {
 		hash.join(scan.Hash, scan.Rows)
 	}
 	m.SHA256 = hash.hex(m.Rows)
-	m.Headers, _ = json.Marshal(distinct.list) // plain values
+	m.Headers, _ = json.Marshal(distinct.list) // these types always marshal
 	return headers
 }
 

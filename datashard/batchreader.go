@@ -63,8 +63,8 @@ type BatchReader struct {
 	batch    Batch
 }
 
-// NewBatchReader returns a reader of a dataset that has its manifest. The error is Invalid if the rows do not fit the
-// model, or if a column of Source.Keep does not exist.
+// NewBatchReader returns a new reader. The error is Invalid if the rows do not fit the model, or if a column of
+// Source.Keep does not exist.
 func (l *Loader) NewBatchReader() (*BatchReader, error) {
 	if err := l.checkTransform(); err != nil {
 		return nil, err
@@ -85,7 +85,8 @@ func (l *Loader) NewBatchReader() (*BatchReader, error) {
 // keptColumns returns the positions of the columns Source.Keep.
 func (s *Schema) keptColumns() (positions []int, err error) {
 	for i, name := range s.source.Keep {
-		at, quoted := slices.Index(s.names, name), table.Quote(name)
+		at := slices.Index(s.names, name)
+		quoted := table.Quote(name)
 		switch {
 		case s.format.sparse:
 			return nil, param.Errorf(param.Invalid, "%s: has no column %s, because %s rows have no named columns: identify the rows by their order", s.source.Path, quoted, s.source.Format)
@@ -110,14 +111,16 @@ func (s *Schema) keptColumns() (positions []int, err error) {
 func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, error) {
 	b, p := &r.batch, r.features
 	b.Features.Reset()
-	b.Cells.Rows, b.Bad, b.Blank, b.Skipped, b.FirstSkipped = 0, b.Bad[:0], 0, 0, ""
-	b.Raw.Rows = 0
+	b.Cells.Rows, b.Raw.Rows = 0, 0
+	b.Bad = b.Bad[:0]
+	b.Blank, b.Skipped, b.FirstSkipped = 0, 0, ""
 	for i := range b.Inputs {
 		b.Inputs[i].Reset()
 	}
 	var size int64
 	err := r.loader.locator.runs(ctx, first, rows, &p.buffer, func(run rowRun) (err error) {
-		if size += int64(len(run.text)); size > math.MaxUint32 {
+		size += int64(len(run.text))
+		if size > math.MaxUint32 {
 			return param.Errorf(param.Invalid, "%s:%d: the %d rows around this one have more than 4 GiB: shorten them", run.file.path, run.line, rows)
 		}
 		if b.Bad, err = p.appendRun(&b.Features, b.Bad, run, nil); err != nil {
@@ -127,13 +130,14 @@ func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, erro
 		r.appendInputs(run)
 		return r.appendCells(run)
 	})
-	if b.Features.FirstRow = first; p.applier != nil {
+	b.Features.FirstRow = first
+	if p.applier != nil {
 		b.Terms, b.Dropped = p.applier.TakeTermCounts()
 	}
 	return b, err
 }
 
-// countBlank counts the rows and lines without any value in the run that was parsed last. Only csv and tsv files have lines of units.
+// countBlank counts the empty rows and separator-only lines of the last run, which may be a csv file's line of units.
 func (r *BatchReader) countBlank(run rowRun) {
 	p, b := r.features, &r.batch
 	if s := p.schema.source; !s.Unlabeled || s.Format != "csv" && s.Format != "tsv" {
@@ -148,7 +152,8 @@ func (r *BatchReader) countBlank(run rowRun) {
 		return
 	}
 	skipped := func(first, count int64) {
-		b.Skipped, b.FirstSkipped = b.Skipped+count, cmp.Or(b.FirstSkipped, fmt.Sprintf("%s:%d", run.file.path, first))
+		b.Skipped += count
+		b.FirstSkipped = cmp.Or(b.FirstSkipped, fmt.Sprintf("%s:%d", run.file.path, first))
 	}
 	if next := run.layout.Lines + 1; run.top && run.line > next { // no run has the lines between the header and the first row
 		skipped(next, run.line-next)
@@ -178,7 +183,7 @@ func (r *BatchReader) appendCells(run rowRun) error {
 	return nil
 }
 
-// appendColumn copies the cells of src to the end of dst, which has before of them.
+// appendColumn appends the cells of src to dst, whose current length is before.
 func appendColumn(dst *table.Column, before int, src *table.Column, rows int) {
 	src.Expand()
 	if before == 0 {
@@ -207,7 +212,7 @@ func appendColumn(dst *table.Column, before int, src *table.Column, rows int) {
 	}
 }
 
-// appendFlags appends rows flags to before of them. Either slice may be empty for flags that are all false.
+// appendFlags appends src, of length rows, to dst, of length before. An empty slice stands for all false.
 func appendFlags(dst []bool, before int, src []bool, rows int) []bool {
 	dst = append(dst, make([]bool, before+rows-len(dst))...)
 	copy(dst[before:], src)

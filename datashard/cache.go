@@ -16,7 +16,7 @@ type shardCache struct {
 		sync.Mutex
 		bytes   int64
 		entries map[int]*shardCacheEntry
-		recent  *list.List // of *entry that are loaded, the last used first
+		recent  *list.List // the loaded entries, most recently used first
 	}
 }
 
@@ -35,9 +35,8 @@ func newShardCache(limit int64) *shardCache {
 	return c
 }
 
-// get returns a shard from the cache or from load, which is called once however
-// many ask at the same time. One whose loader was cancelled is loaded by the
-// next who waits for it.
+// get returns a shard from the cache or from load. Concurrent callers share one load; if that is canceled, the next
+// waiter retries it.
 func (c *shardCache) get(ctx context.Context, id int, load func() (*batch.CSR, error)) (*batch.CSR, error) {
 	for {
 		e, mine := c.claim(id)
@@ -79,7 +78,7 @@ func (c *shardCache) fill(e *shardCacheEntry, load func() (*batch.CSR, error)) (
 	return e.rows, e.err
 }
 
-// keep puts a loaded entry into the cache if it fits, in place of others.
+// keep caches a loaded entry if it fits, and evicts the least recently used ones.
 func (c *shardCache) keep(e *shardCacheEntry) {
 	if e.err == nil {
 		compact(e.rows)
@@ -98,7 +97,7 @@ func (c *shardCache) keep(e *shardCacheEntry) {
 	e.used = c.mu.recent.PushFront(e)
 }
 
-// put adds a shard that was parsed on another way.
+// put adds a shard that was parsed elsewhere.
 func (c *shardCache) put(id int, rows *batch.CSR) {
 	if e, mine := c.claim(id); mine {
 		_, _ = c.fill(e, func() (*batch.CSR, error) { return rows, nil })

@@ -9,10 +9,8 @@ import (
 	"parley/internal/table"
 )
 
-// Cells reads the cells of the wanted columns (positions in Columns) of all rows as text,
-// in order, and hands them to each in batches; first is the position of a batch's
-// first row. The batch and what is in it are valid during the call. The dataset
-// must have its manifest, from Use or Describe. An error of each ends it.
+// Cells calls each with the wanted columns (positions in Schema.Columns) of all rows, as text and in order. first is
+// the position of the batch's first row. A batch is valid during the call.
 func (l *Loader) Cells(ctx context.Context, want []int, each func(b *table.Batch, first int64) error) error {
 	r := l.schema.newRowParser(l.manifest)
 	for shards := range slices.Chunk(l.manifest.Shards, l.shardsPerBlock) {
@@ -30,9 +28,7 @@ func (l *Loader) Cells(ctx context.Context, want []int, each func(b *table.Batch
 	return nil
 }
 
-// Place returns where the row at a position of the dataset is, for messages: its
-// file and its first line, counted from 1. The dataset must have its manifest. It
-// reads the row.
+// Place reads a row to return its file and its first line, counted from 1, for messages.
 func (l *Loader) Place(ctx context.Context, row int64) (file string, line int64, err error) {
 	m := l.manifest
 	if row < 0 || row >= m.Rows {

@@ -11,19 +11,17 @@ import (
 
 // sizeLimits are the sizes that bound reading. Only tests use other values than defaultLimits.
 type sizeLimits struct {
-	// chunk is the piece of a file that is looked at at once: small enough
-	// to stay in the processor's cache.
+	// chunk is how much of a file is scanned at once. It fits the CPU cache.
 	chunk int64
 	// line is the longest row allowed: each core holds one at a time. It is no
 	// less than chunk, so only the last row of a chunk can be longer.
 	line int64
-	// block is how much text is parsed and kept together, if shards are smaller: to
-	// make a file costs as much as to parse some hundred KB. More would be read in
-	// vain, as shards are asked for in random order.
+	// block is how much text is parsed and cached together if shards are smaller, since creating a cache file costs
+	// as much as parsing a few hundred KB. Larger blocks would be wasted, as shards are read in random order.
 	block int64
 	// split is the size from which a file is divided into splits.
 	split int64
-	// bomb is what a file of no size may become when it is unpacked.
+	// bomb is the decompressed size that any file may have, however small it is: see bombRatio.
 	bomb int64
 }
 
@@ -38,18 +36,19 @@ type scanChunk struct {
 	lines     lineRange
 	at        table.RowOffsets
 	canonical []byte // the rows' text as the dataset's hash sees it
-	ends      []int  // of each row in it
+	ends      []int  // the end of each row in canonical
 	peek      libsvm.RowPreview
 	labels    labelCounts
-	quotes    bool // there are some in the text
-	// unlabelled counts the lines that are no rows since they have no label.
+	quotes    bool // the text has quote characters
+	// unlabelled counts the lines that were skipped for lack of a label.
 	unlabelled int64
 
 	copied []byte // the memory of canonical, if that is not the text itself
 }
 
 func (st *SplitStore) newScanChunk(s *decodedSplit) *scanChunk {
-	c := &scanChunk{format: st.listing.formatOfRows(&s.header.Unpacked), vw: st.listing.source.newVWParser(), csv: st.listing.source.newCSVParser(&s.header.Unpacked)}
+	c := &scanChunk{format: st.listing.formatOfRows(&s.header.Unpacked),
+		vw: st.listing.source.newVWParser(), csv: st.listing.source.newCSVParser(&s.header.Unpacked)}
 	c.csv.Dialect, c.csv.Columns = s.header.Dialect, s.header.Cells
 	c.csv.Quotes = s.scan.Quotes
 	return c
@@ -62,8 +61,7 @@ func (c *scanChunk) findRows() {
 	c.format.rows(c)
 }
 
-// canonicalize sets the text that is hashed: the rows, each ended by \n. Mostly
-// that is the text itself.
+// canonicalize sets the text that is hashed: the rows, each terminated by \n. Usually that needs no copy.
 func (c *scanChunk) canonicalize() {
 	text := c.lines.text
 	c.quotes = c.format.quotes && c.csv.Quotes != csv.Plain && bytes.IndexByte(text, '"') >= 0
@@ -89,8 +87,7 @@ func (c *scanChunk) canonicalize() {
 	c.canonical = c.copied
 }
 
-// rowEnd returns where row i's text ends, with the lines after it that are no
-// rows.
+// rowEnd returns the end of row i, including the blank or comment lines after it.
 func (c *scanChunk) rowEnd(i int) int {
 	if i+1 < len(c.at.Starts) {
 		return int(c.at.Starts[i+1])

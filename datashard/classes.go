@@ -53,7 +53,7 @@ func (d *decoder) numberLabel(ctx context.Context) (func(dst, label []byte) ([]b
 	}
 	return func(dst, label []byte) ([]byte, string) {
 		i, ok := slices.BinarySearch(d.classes, string(label))
-		if !ok && (d.source.Spec.Target != feature.NoTarget || d.source.Evaluation) { // of test data
+		if !ok && (d.source.Spec.Target != feature.NoTarget || d.source.Evaluation) { // test data may have new classes
 			i, ok = feature.UnseenClass, true
 		}
 		if !ok {

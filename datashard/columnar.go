@@ -45,7 +45,7 @@ func (d *decoder) openColumnar(ctx context.Context, f *textFile, id plan.SplitID
 	return s, err
 }
 
-// openTable decodes the columns that are needed of a table that is stored in size bytes.
+// openTable decodes the needed columns of a table. size is that of its file.
 func (d *decoder) openTable(ctx context.Context, c columnSource, path string, size int64) (*openSplit, error) {
 	if d.source.ShowTypes {
 		c.ShowTypes()
@@ -89,7 +89,8 @@ func (d *decoder) describeColumns(schema columnar.Schema) unpackedInfo {
 		if zone := f.Zone(); zone != "" {
 			u.Zones[f.Name] = zone
 		}
-		if u.Kinds[f.Name] = string(kindOf(f)); cells.Has(f.Name) {
+		u.Kinds[f.Name] = string(kindOf(f))
+		if cells.Has(f.Name) {
 			u.Kinds[f.Name] = string(cell.Undecided)
 		}
 		if f.Categorical && kindOf(f) == cell.AsNumber && d.listing.rules().Has(compat.TypedCategories) {
@@ -105,8 +106,7 @@ func (d *decoder) describeColumns(schema columnar.Schema) unpackedInfo {
 	return u
 }
 
-// kindOf returns what a column of a typed file is. Decimals come as text, so that they lose
-// nothing, and booleans as words.
+// kindOf classifies a column of a typed file. Decimals are numeric although they are read as text, to keep all digits.
 func kindOf(f columnar.Field) cell.Reading {
 	switch {
 	case f.Unsupported:
@@ -123,8 +123,7 @@ func kindOf(f columnar.Field) cell.Reading {
 	return cell.AsCategory
 }
 
-// hint says which columns cannot be read, for the message of one that is not
-// found.
+// hint lists the unsupported columns, for the error about a column that is not found.
 func (u *unpackedInfo) hint() string {
 	if len(u.Unread) == 0 {
 		return ""
@@ -132,8 +131,7 @@ func (u *unpackedInfo) hint() string {
 	return fmt.Sprintf("; columns of unsupported types are not read: %s: store them as numbers, text or timestamps", nameList(u.Unread))
 }
 
-// unpackSparse writes libsvm text, with weights after the labels if the file has
-// some.
+// unpackSparse writes libsvm text, with a weight after each label if the file has weights.
 func (d *decoder) unpackSparse(ctx context.Context, c *columnar.File, path string, to io.Writer) (unpackedInfo, error) {
 	s := c.Schema()
 	u := unpackedInfo{Format: "libsvm", ZeroBased: s.ZeroBased, Columns: s.Columns}
@@ -176,8 +174,8 @@ func sparseText(s columnar.Schema) (base libsvm.Base, weighted bool) {
 	return base, slices.ContainsFunc(s.Fields, func(f columnar.Field) bool { return f.Name == "weight" })
 }
 
-// chooseColumns returns the names of the columns that the dataset has of a table, and the positions of
-// those that are read, which come first. The others are ignored by the job: they have no values.
+// chooseColumns returns the names of a table's columns in the dataset, and the positions of the fields to decode.
+// Ignored columns come last, and are not decoded.
 func (d *decoder) chooseColumns(fields []columnar.Field, path string, u *unpackedInfo) (chosen []string, want []int, err error) {
 	var all []int
 	var names, ignored []string
@@ -204,8 +202,7 @@ func (d *decoder) chooseColumns(fields []columnar.Field, path string, u *unpacke
 	return append(chosen, ignored...), want, nil
 }
 
-// needed returns the positions of the columns that rows are made of; all of them
-// where that is not to be told, as of a job that names a column which is not there.
+// needed returns the positions of the columns that the features use. It returns all if the job does not compile.
 func (d *decoder) needed(names, ignored []string) []int {
 	known := slices.Concat(names, ignored, d.listing.keyNames)
 	var want []int

@@ -20,7 +20,7 @@ const countsSampleRows, maxDetectedRows = 1 << 18, groupRows
 // indexNames are those of columns that number the rows of a table.
 var indexNames = []string{"", "id", "index", "unnamed: 0"}
 
-// DetectCounts sets Counted and WhyCounted in the manifest of a scan.
+// DetectCounts decides whether the weights are frequencies, and sets Counted and WhyCounted in the manifest.
 func (s *ScanResult) DetectCounts(ctx context.Context, w *job.Weight) error {
 	m := s.Manifest
 	if w.Counts != nil && !*w.Counts {
@@ -48,7 +48,8 @@ func (s *ScanResult) DetectCounts(ctx context.Context, w *job.Weight) error {
 func (s *ScanResult) grouping(ctx context.Context, weight string) (*datastats.Grouping, error) {
 	m := s.Manifest
 	want, label := s.schema.plan.Want(), s.schema.plan.LabelColumn()
-	g, r := datastats.NewGrouping(), s.schema.newRowParser(m)
+	g := datastats.NewGrouping()
+	r := s.schema.newRowParser(m)
 	add := func(r *rowParser, _ rowRun) error {
 		r.table.Expand()
 		for row := range r.table.Rows {
@@ -80,7 +81,7 @@ func (s *ScanResult) grouping(ctx context.Context, weight string) (*datastats.Gr
 	return g, nil
 }
 
-// singleRowShare returns the share of its single rows that keeps a ReadSample within its size.
+// singleRowShare returns the sampling rate that keeps a ReadSample within size after rows are repeated by their counts.
 func (l *Loader) singleRowShare(ctx context.Context, size int64) (float64, error) {
 	if !l.manifest.Counted {
 		return 1, nil
@@ -94,7 +95,7 @@ func (l *Loader) singleRowShare(ctx context.Context, size int64) (float64, error
 	return min(1, float64(size)/float64(total.Load())), err
 }
 
-// singleRows repeats each of some rows for a share of its count, by systematic sampling.
+// singleRows repeats each row about share times its count, by systematic sampling.
 func singleRows(b *Batch, rows []int, share float64) (repeated []int) {
 	due := 0.5
 	for _, row := range rows {

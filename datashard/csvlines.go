@@ -9,16 +9,15 @@ import (
 	"parley/internal/table"
 )
 
-// csvLines writes typed rows as lines of csv. It goes column by column, so the loop over the cells
-// has no branch on their kind, and each value of a dictionary-encoded column is formatted once.
+// csvLines renders typed rows as csv for the data hash, so its output must never change. It works by column: the inner
+// loop has no branch on the kind, and each dictionary value is formatted once.
 type csvLines struct {
 	lines     [][]byte
 	formatted table.Column
 	legacy    bool // numbers are written by table.AppendLegacyNumber
 }
 
-// of returns the rows of a batch, each with some empty cells after its own, and a newline.
-// They are valid until the next call.
+// of returns one line per row, padded with empty cells. The lines are valid until the next call.
 func (w *csvLines) of(b *table.Batch, empty int) [][]byte {
 	const largeLine = 64 << 10
 	for len(w.lines) < b.Rows {
@@ -26,7 +25,8 @@ func (w *csvLines) of(b *table.Batch, empty int) [][]byte {
 	}
 	lines := w.lines[:b.Rows]
 	for i, line := range lines {
-		if lines[i] = line[:0]; cap(line) > max(largeLine, 4*len(line)) { // or each would keep the size of its longest row
+		lines[i] = line[:0]
+		if cap(line) > max(largeLine, 4*len(line)) { // or each would keep the size of its longest row
 			lines[i] = nil
 		}
 	}
@@ -58,7 +58,8 @@ func (w *csvLines) format(c *table.Column) csvCells {
 	f := &w.formatted
 	text, starts, ends := f.Text[:0], f.Start[:0], f.End[:0]
 	for row := range c.Len() {
-		if starts = append(starts, uint32(len(text))); c.Kind == table.Text && !c.IsMissing(row) {
+		starts = append(starts, uint32(len(text)))
+		if c.Kind == table.Text && !c.IsMissing(row) {
 			text = csv.AppendCell(text, c.Cell(row), ',', false)
 		} else if w.legacy && c.Kind == table.Number && !c.IsMissing(row) {
 			text = table.AppendLegacyNumber(text, c.Numbers[row])

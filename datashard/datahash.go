@@ -42,7 +42,8 @@ func mulMod(a, b uint64) uint64 {
 }
 
 func reduce(x uint64) uint64 {
-	if x = x>>61 + x&hashPrime; x >= hashPrime {
+	x = x>>61 + x&hashPrime
+	if x >= hashPrime {
 		x -= hashPrime
 	}
 	return x

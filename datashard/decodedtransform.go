@@ -11,7 +11,7 @@ import (
 // DecodedTransform is the transform of a manifest. A large vocabulary takes seconds to decode and hundreds of
 // megabytes to hold, so datasets may share one. It is immutable.
 type DecodedTransform struct {
-	transform *feature.Transform // nil where rows are taken as they are
+	transform *feature.Transform // nil if rows are used unchanged
 	digest    xxh3.Uint128       // of its JSON
 }
 

@@ -58,7 +58,7 @@ func (d *decoder) openSplit(ctx context.Context, id plan.SplitID) (*openSplit, e
 		}
 		return d.filterText(ctx, s, &d.listing.files[id.File])
 	}
-	defer f.close() // read only: nothing is lost
+	defer f.close() // read only
 	if err := d.checkStored(f); err != nil {
 		return nil, err
 	}
@@ -76,11 +76,12 @@ func (d *decoder) openPlain(ctx context.Context, p fileLocation) (*textFile, err
 	}
 	sequential := p.object != nil && p.object.Sequential()
 	if codec == nil && !sequential {
-		if codec, err = f.isPacked(p); codec == nil || err != nil {
+		codec, err = f.isPacked(p)
+		if codec == nil || err != nil {
 			return f, err
 		}
 	}
-	defer f.close() // read only: nothing is lost
+	defer f.close() // read only
 	if codec == nil {
 		codec = plainCopy
 	}
@@ -93,8 +94,7 @@ func (d *decoder) openPlain(ctx context.Context, p fileLocation) (*textFile, err
 	return decompress(ctx, codec, stored, d.spooler.newSpool(p.path, size))
 }
 
-// checkType rejects a file whose first bytes say that it is of another format, or of a type
-// that cannot be read.
+// checkType rejects a file whose signature belongs to another format, or to an unsupported one.
 func (d *decoder) checkType(f *textFile, head []byte) error {
 	return datafile.TypeOf(head[:min(len(head), datafile.HeadBytes)]).Check(f.path, d.listing.stored.name)
 }

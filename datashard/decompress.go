@@ -22,29 +22,27 @@ type compressionCodec struct {
 	name string
 	// open starts reading; the reader may fail later too.
 	open func(io.Reader) (io.Reader, func(), error)
-	// magics are how its data may begin: what begins otherwise is something else
-	// altogether, not corrupt.
+	// magics are the possible signatures. Data without one is reported as another format, not as corrupt.
 	magics []string
 }
 
 var codecs = map[string]*compressionCodec{
 	".gz":  {name: "gzip", open: openGzip, magics: []string{"\x1F\x8B"}},
-	".zst": {name: "zstd", open: openZstd, magics: []string{"\x28\xB5\x2F\xFD", "\x50\x2A\x4D\x18"}}, // a frame, one to skip
+	".zst": {name: "zstd", open: openZstd, magics: []string{"\x28\xB5\x2F\xFD", "\x50\x2A\x4D\x18"}}, // a normal and a skippable frame
 	".bz2": {name: "bzip2", open: openBzip2, magics: []string{"BZh"}},
 }
 
-// plainCopy is for what is not compressed, but can be read once alone.
+// plainCopy spools uncompressed input that has no random access.
 var plainCopy = &compressionCodec{name: "plain", open: func(r io.Reader) (io.Reader, func(), error) { return r, func() {}, nil }, magics: []string{""}}
 
-// begins reports that data, of which head are the first bytes, may be the
-// codec's. It may be shorter than the magic.
+// begins reports whether head matches one of the codec's signatures, or a prefix of one.
 func (c *compressionCodec) begins(head []byte) bool {
 	return slices.ContainsFunc(c.magics, func(magic string) bool {
 		return strings.HasPrefix(magic, string(head[:min(len(head), len(magic))]))
 	})
 }
 
-// unsupported are suffixes of files that are surely no text.
+// unsupported lists the suffixes of archives and compression formats that cannot be read.
 var unsupported = map[string]bool{
 	".xz": true, ".lzma": true, ".lz4": true, ".lz": true, ".br": true, ".sz": true, ".snappy": true, ".z": true,
 	".zip": true, ".7z": true, ".rar": true, ".tar": true, ".tgz": true, ".tbz2": true, ".txz": true, ".zstd": true,
@@ -67,8 +65,7 @@ func openGzip(r io.Reader) (io.Reader, func(), error) {
 	return z, func() {}, err
 }
 
-// openZstd bounds the window as the zstd program does, so that a header cannot
-// ask for gigabytes.
+// openZstd limits the window as the zstd program does, so that a header cannot ask for gigabytes.
 func openZstd(r io.Reader) (io.Reader, func(), error) {
 	z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(128<<20))
 	if err != nil {
@@ -102,8 +99,7 @@ func decompress(ctx context.Context, c *compressionCodec, compressed io.Reader, 
 	return nil, c.explain(to.path, err)
 }
 
-// explain turns an error of decompression into one that says what is wrong with
-// the file.
+// explain rewords a decompression error for users.
 func (c *compressionCodec) explain(path string, err error) error {
 	var spooling *spoolError
 	switch {

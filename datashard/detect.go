@@ -10,9 +10,8 @@ import (
 	"parley/internal/job"
 )
 
-// FormatOf returns the format of the data at a path, for callers who were not told: what the
-// names of its files say, else what the first bytes of the first file say, else what the name of
-// the path says, and libsvm if nothing does. The errors are those of Open.
+// FormatOf detects the format of the data at a path: from the file names, else from the first file's content, else from
+// the path. The fallback is libsvm. The errors are those of Open.
 func FormatOf(ctx context.Context, path string, options Options) (string, error) {
 	found, folder, err := locate(ctx, path, &options)
 	if err != nil {
@@ -46,8 +45,7 @@ func formatOf(ctx context.Context, path string, found []fileLocation, options *O
 	return cmp.Or(datafile.Guess(head), job.FormatOf(path), "libsvm"), nil
 }
 
-// headOf returns the first bytes of a file's text, unpacked. It returns nothing of a file
-// that cannot be unpacked: who opens it says why.
+// headOf returns the first decompressed bytes of a file. Decompression errors are left for the scan to report.
 func headOf(ctx context.Context, p fileLocation, options *Options) ([]byte, error) {
 	f, codec, err := openPacked(p, options)
 	if err != nil {
@@ -73,13 +71,13 @@ func headOf(ctx context.Context, p fileLocation, options *Options) ([]byte, erro
 	return head[:n], nil
 }
 
-// peek returns what is there of the first bytes: who reads on learns of errors.
+// peek returns the available first bytes. A later read reports any error.
 func peek(r *bufio.Reader) []byte {
 	head, _ := r.Peek(datafile.HeadBytes)
 	return head
 }
 
-// codecInside returns the compression that the first bytes of a file say, nil for none.
+// codecInside detects compression from a file's first bytes. It returns nil for none.
 func codecInside(head []byte) *compressionCodec {
 	if t := datafile.TypeOf(head); t != nil {
 		return codecs[t.Suffix]
@@ -87,8 +85,7 @@ func codecInside(head []byte) *compressionCodec {
 	return nil
 }
 
-// openPacked opens a file as it is stored, and returns the compression that its suffix says,
-// nil for none.
+// openPacked opens a file without decompressing it, and returns the codec of its suffix, or nil.
 func openPacked(p fileLocation, options *Options) (*textFile, *compressionCodec, error) {
 	codec, err := codecOf(p.path)
 	if err != nil {
@@ -102,7 +99,7 @@ func openPacked(p fileLocation, options *Options) (*textFile, *compressionCodec,
 	return f, codec, f.openLocal(options)
 }
 
-// stream returns what reads a stored file from its beginning.
+// stream returns a sequential reader of the stored bytes, and a function that closes it.
 func (f *textFile) stream(ctx context.Context, p fileLocation) (io.Reader, func()) {
 	if p.object != nil {
 		r := p.object.Stream(ctx)
@@ -111,8 +108,7 @@ func (f *textFile) stream(ctx context.Context, p fileLocation) (io.Reader, func(
 	return io.NewSectionReader(f.at, 0, f.size), func() {}
 }
 
-// isPacked returns the compression of a file whose suffix says none. Only its first bytes can
-// tell. An object whose name says a format is not asked for them: that takes a request.
+// isPacked detects compression by content. It skips remote objects with a known suffix, to save a request.
 func (f *textFile) isPacked(p fileLocation) (*compressionCodec, error) {
 	if p.object != nil && job.FormatOf(p.path) != "" {
 		return nil, nil

@@ -40,7 +40,7 @@ func (r *BatchReader) appendInputs(run rowRun) {
 	}
 }
 
-// NewApplier returns what makes features of Batch.Raw, or nil if rows are sparse.
+// NewApplier returns the feature extractor for Batch.Raw, or nil if rows are sparse.
 func (l *Loader) NewApplier() *feature.Applier {
 	r, err := l.NewBatchReader()
 	if err != nil || l.schema.format.sparse {
@@ -49,12 +49,12 @@ func (l *Loader) NewApplier() *feature.Applier {
 	return r.features.applier
 }
 
-// SamplePieces is the most batches of ReadSample.
+// SamplePieces is the maximum number of batches in ReadSample.
 const SamplePieces = 256
 
-// ReadSample reads about so many rows, or all if they are not more, on all cores. It takes a run of rows from a random
-// position in each of SamplePieces equal parts, so that sorted data is represented. each gets the number of the part, the
-// batch with its Inputs, and Raw if raw is set, and the rows of it that are not bad. It is called concurrently.
+// ReadSample reads about the given number of rows in parallel. It takes a run from a random position in each of
+// SamplePieces equal parts, so that sorted data is represented. each is called concurrently with the part's number, its
+// batch (with Inputs, and Raw if raw is set), and the indices of the valid rows.
 func (l *Loader) ReadSample(ctx context.Context, rows int64, raw bool, each func(piece int, b *Batch, good []int)) error {
 	m := l.manifest
 	pieces := min(SamplePieces, (m.Rows+1023)/1024)
@@ -68,7 +68,9 @@ func (l *Loader) ReadSample(ctx context.Context, rows int64, raw bool, each func
 			if r, err = l.NewBatchReader(); err != nil {
 				return err
 			}
-			r.keep, r.batch.Cells.Columns, r.raw = nil, nil, raw
+			r.keep = nil
+			r.batch.Cells.Columns = nil
+			r.raw = raw
 			r.observeInputs()
 		}
 		defer readers.Put(r)
@@ -112,7 +114,7 @@ func (l *Loader) RowWidth(ctx context.Context) (int64, error) {
 const baselineValues, baselineLeastRows, baselineMostRows = 1 << 20, 1 << 12, 1 << 16
 
 // Baseline returns the histograms of the training data, as the JSON of a drift.Baseline. It is nil for hashed sparse
-// rows, whose features have no names. The dataset must use its final manifest.
+// rows, whose features have no names.
 func (l *Loader) Baseline(ctx context.Context) ([]byte, error) {
 	m := l.manifest
 	if m.Sparse && (m.Hashed || l.source.Spec.Hash != nil) {
@@ -139,7 +141,8 @@ func (l *Loader) Baseline(ctx context.Context) ([]byte, error) {
 		}
 		adding.Lock()
 		defer adding.Unlock()
-		if builder.Add(b.Inputs, good); m.Sparse {
+		builder.Add(b.Inputs, good)
+		if m.Sparse {
 			builder.AddSparse(&b.Features, good)
 		}
 	})

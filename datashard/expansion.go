@@ -18,8 +18,7 @@ const (
 	groupRows, groupNonzeros = 1 << 20, 1 << 24
 )
 
-// Expand reads all rows, whose weights are counts, and returns their expansion. It is nil if all counts are 0.
-// The dataset must use its final manifest.
+// Expand reads all rows, whose weights are counts, and plans how they are repeated. It returns nil if all counts are 0.
 func (l *Loader) Expand(ctx context.Context) (*plan.Expansion, error) {
 	m := l.manifest
 	var total, nonzeros int64
@@ -37,7 +36,8 @@ func (l *Loader) Expand(ctx context.Context) (*plan.Expansion, error) {
 	}
 	e := &plan.Expansion{Holdout: l.source.Spec.Holdout, Fold: l.source.Spec.Fold, GroupShards: 1}
 	e.MaxWeight = max(1, total/max(minCopies, copiesPerRow*m.Rows))
-	if e.ShardRows = plan.ShardRows(total / e.MaxWeight); m.Rows <= groupRows && nonzeros <= groupNonzeros {
+	e.ShardRows = plan.ShardRows(total / e.MaxWeight)
+	if m.Rows <= groupRows && nonzeros <= groupNonzeros {
 		e.GroupShards = len(m.Shards)
 	}
 	for n := range len(m.Shards) / e.GroupShards {
@@ -50,7 +50,7 @@ func (l *Loader) Expand(ctx context.Context) (*plan.Expansion, error) {
 	return e, nil
 }
 
-// expandedGroup is a group of an expansion.
+// expandedGroup holds the rows of consecutive shards, and their shuffled copies.
 type expandedGroup struct {
 	number int
 	rows   batch.CSR
@@ -75,8 +75,10 @@ func (g *expandedGroup) countInto(e *plan.Expansion) {
 	for shard := range slices.Chunk(g.copies, int(e.ShardRows)) {
 		folds := make([]uint8, len(shard))
 		for i, c := range shard {
-			if folds[i] = c.Fold; c.Fold != plan.FoldHeldOut {
-				e.TrainCopies, e.TrainRows = e.TrainCopies+1, e.TrainRows+c.Weight
+			folds[i] = c.Fold
+			if c.Fold != plan.FoldHeldOut {
+				e.TrainCopies++
+				e.TrainRows += c.Weight
 				e.TrainNonzeros += float64(c.Weight * int64(g.rows.Offsets[c.Row+1]-g.rows.Offsets[c.Row]))
 			}
 		}
@@ -89,13 +91,15 @@ func appendCopies(dst, rows *batch.CSR, copies []plan.Copy, factor float64) {
 	for _, c := range copies {
 		last := dst.Rows()
 		sampleRow(dst, rows, int(c.Row))
-		dst.Weights[last], dst.Folds = float32(float64(c.Weight)*factor), append(dst.Folds[:last], c.Fold)
+		dst.Weights[last] = float32(float64(c.Weight) * factor)
+		dst.Folds = append(dst.Folds[:last], c.Fold)
 	}
 }
 
-// sampleExpanded appends about so many single training rows to dst, in random order. Each has the mean weight of a copy.
+// sampleExpanded appends about size training rows, drawn by count and shuffled. Each gets the mean weight of a copy.
 func (l *Loader) sampleExpanded(ctx context.Context, dst *batch.CSR, e *plan.Expansion, size int) error {
-	m, drawn := l.manifest, &batch.CSR{Offsets: []uint32{0}}
+	m := l.manifest
+	drawn := &batch.CSR{Offsets: []uint32{0}}
 	share := min(1, float64(size)/float64(e.TrainRows), sampleNonzeros/e.TrainNonzeros)
 	for rows, err := range l.loadEach(ctx, m.Shards) {
 		if err != nil {
@@ -138,7 +142,8 @@ func (x *ExpandedRows) Load(ctx context.Context, id param.ShardID, _ *batch.RowB
 		x.recent.Store(g)
 	})
 	return x.cache.get(ctx, int(id), func() (_ *batch.CSR, err error) {
-		s, g := x.manifest.Shards[id], x.recent.Load()
+		s := x.manifest.Shards[id]
+		g := x.recent.Load()
 		next, _ := slices.BinarySearch(x.starts, s.FirstRow+1)
 		if g == nil || g.number != next-1 {
 			if g, err = x.data.expandGroup(ctx, x.manifest.Expansion, next-1); err != nil {

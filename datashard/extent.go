@@ -78,7 +78,8 @@ func (st *SplitStore) readExtent(s *decodedSplit, r ExtentRequest, buffer *[]byt
 	for s.marks[end].row < r.To && s.marks[end+1].offset-s.marks[first].offset <= extentBytes {
 		end++
 	}
-	marks, lines := s.marks[first:end+1], s.header.Lines+r.Line
+	marks := s.marks[first : end+1]
+	lines := s.header.Lines + r.Line
 	data, err := s.data.view(buffer, marks[0].offset, s.marks[end].offset)
 	if err != nil {
 		return nil, err
@@ -88,9 +89,11 @@ func (st *SplitStore) readExtent(s *decodedSplit, r ExtentRequest, buffer *[]byt
 			return nil, param.Errorf(param.Corrupt, "%s:%d: the file has changed since it was scanned, in the %d rows from here on: do not modify it while a job reads it, and restart the job", s.data.path, lines+m.line, marks[i+1].row-m.row)
 		}
 	}
-	e := &Extent{Data: data, Rows: min(r.To, s.marks[end].row) - r.From, Skip: r.From - marks[0].row, Line: lines + marks[0].line, Offset: marks[0].offset, Digest: s.digest}
+	e := &Extent{Data: data, Rows: min(r.To, s.marks[end].row) - r.From, Skip: r.From - marks[0].row,
+		Line: lines + marks[0].line, Offset: marks[0].offset, Digest: s.digest}
 	if s.table != nil {
-		e.Line, e.Offset = e.Line+e.Skip, 0
+		e.Line += e.Skip
+		e.Offset = 0
 		return e, nil
 	}
 	return e, st.trim(s, e, marks)
@@ -103,18 +106,21 @@ func segment(data []byte, marks []rowMark, i int) []byte {
 
 // trim removes the text of the rows that were not requested, from the first and the last segment.
 func (st *SplitStore) trim(s *decodedSplit, e *Extent, marks []rowMark) error {
-	data, c := e.Data, (*scanChunk)(nil)
+	data := e.Data
+	var c *scanChunk
 	locate := func(i int, row int64) (offset, line int64, ok bool) {
 		if c == nil {
 			c = st.newScanChunk(s)
 		}
 		c.lines.text = endLine(segment(data, marks, i))
-		if c.findRows(); int64(len(c.at.Starts)) != marks[i+1].row-marks[i].row {
+		c.findRows()
+		if int64(len(c.at.Starts)) != marks[i+1].row-marks[i].row {
 			return 0, 0, false
 		}
 		return marks[i].offset - marks[0].offset + int64(c.at.Starts[row]), int64(c.at.Lines[row]) - 1, true
 	}
-	last, to := len(marks)-2, marks[0].row+e.Skip+e.Rows
+	last := len(marks) - 2
+	to := marks[0].row + e.Skip + e.Rows
 	begin, end, lines, ok := int64(0), int64(len(data)), int64(0), true
 	if to < marks[last+1].row {
 		end, _, ok = locate(last, to-marks[last].row)
@@ -125,6 +131,9 @@ func (st *SplitStore) trim(s *decodedSplit, e *Extent, marks []rowMark) error {
 	if !ok {
 		return param.Errorf(param.Corrupt, "%s:%d: the rows from here on are not those that were scanned", s.data.path, e.Line)
 	}
-	e.Data, e.Skip, e.Line, e.Offset = data[begin:end], 0, e.Line+lines, e.Offset+begin
+	e.Data = data[begin:end]
+	e.Skip = 0
+	e.Line += lines
+	e.Offset += begin
 	return nil
 }

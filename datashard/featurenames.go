@@ -21,7 +21,8 @@ var errFirstRunOnly = errors.New("datashard: stop after the first run")
 // FeatureOf returns the name of the feature that has given a column to a row of the batch. It is empty for terms and
 // sparse rows. It is fast if rows are asked for in order.
 func (b *Batch) FeatureOf(ctx context.Context, row int, column uint32) (string, error) {
-	n, at := &b.namer, b.Features.FirstRow+int64(row)
+	n := &b.namer
+	at := b.Features.FirstRow + int64(row)
 	if n.parser == nil {
 		n.parser = n.loader.readers.Get().(*rowParser)
 	}

@@ -22,7 +22,7 @@ type textFile struct {
 	mem   []byte
 	at    io.ReaderAt
 	end   io.Closer // nil where nothing is to be closed
-	begin int64     // of the first row's line: after a byte order mark and a header
+	begin int64     // the offset of the first row, after a byte order mark and a header
 }
 
 func (f *textFile) close() error {
@@ -32,14 +32,12 @@ func (f *textFile) close() error {
 	return f.end.Close()
 }
 
-// view returns the bytes [from, to), from memory without a copy or read into
-// *buf, which grows as needed. They are valid until *buf is used again and may
-// not be written to.
+// view returns the bytes [from, to), which must not be modified. They may be in *buf, which grows as needed.
 func (f *textFile) view(buf *[]byte, from, to int64) ([]byte, error) {
 	if f.at == nil {
 		return f.mem[from:to:to], nil
 	}
-	if int64(cap(*buf)) < to-from { // slices.Grow would copy what is dead
+	if int64(cap(*buf)) < to-from { // slices.Grow would copy the old contents
 		*buf = make([]byte, to-from)
 	}
 	*buf = (*buf)[:to-from]
@@ -50,7 +48,7 @@ func (f *textFile) view(buf *[]byte, from, to int64) ([]byte, error) {
 	if errors.Is(err, io.EOF) {
 		return nil, param.Errorf(param.Corrupt, "%s: was truncated after it was opened: do not modify it while a job reads it, and restart the job", f.path)
 	}
-	if kind := param.KindOf(err); kind == param.Corrupt || kind == param.Invalid { // a remote object says more
+	if kind := param.KindOf(err); kind == param.Corrupt || kind == param.Invalid { // a remote object's error is more specific
 		return nil, err
 	}
 	return nil, openError(f.path, err)
@@ -69,9 +67,8 @@ type lineRange struct {
 	tooLong bool // the row that follows the text is longer than allowed
 }
 
-// read sets l to the rows that begin in [lo, hi), lo < hi, with the lines between
-// them, up to the first that is longer than longest. Chunks that follow each other
-// therefore hold every row once, wherever they are cut.
+// read sets l to the lines that begin in [lo, hi), stopping at one that exceeds longest. Consecutive chunks therefore
+// hold every row exactly once, wherever they are cut.
 func (l *lineRange) read(f *textFile, buf *[]byte, lo, hi, longest int64) error {
 	from := lo
 	if lo > f.begin { // a row begins at lo if a newline is before it
@@ -85,7 +82,8 @@ func (l *lineRange) read(f *textFile, buf *[]byte, lo, hi, longest int64) error 
 		}
 		last, start := hi-from-1, 0 // a row that ends at last or later is the last one
 		if lo > f.begin {
-			if start = bytes.IndexByte(view[:last], '\n') + 1; start == 0 {
+			start = bytes.IndexByte(view[:last], '\n') + 1
+			if start == 0 {
 				*l = lineRange{offset: lo} // no row begins here
 				return nil
 			}
@@ -105,8 +103,8 @@ func (l *lineRange) read(f *textFile, buf *[]byte, lo, hi, longest int64) error 
 
 // whole sets l to the bytes from lo to hi, which are whole rows.
 func (l *lineRange) whole(f *textFile, buf *[]byte, lo, hi, longest int64) error {
-	*l = lineRange{offset: lo}
-	if l.tooLong = hi-lo > longest; l.tooLong {
+	*l = lineRange{offset: lo, tooLong: hi-lo > longest}
+	if l.tooLong {
 		return nil
 	}
 	view, err := f.view(buf, lo, hi)
@@ -114,12 +112,12 @@ func (l *lineRange) whole(f *textFile, buf *[]byte, lo, hi, longest int64) error
 	return err
 }
 
-// cut takes the text, but for a last row that is too long. The others are not: a
-// chunk is no longer than a row may be.
+// cut sets the text, without its last row if that is too long. Earlier rows fit into a chunk, so they cannot be.
 func (l *lineRange) cut(text []byte, longest int64) {
 	body := bytes.TrimSuffix(text, []byte{'\n'})
 	last := bytes.LastIndexByte(body, '\n') + 1
-	if l.tooLong = int64(len(body)-last) > longest; l.tooLong {
+	l.tooLong = int64(len(body)-last) > longest
+	if l.tooLong {
 		l.text = text[:last]
 		return
 	}
@@ -148,8 +146,8 @@ func (f *textFile) openLocal(options *Options) error {
 	return nil
 }
 
-// inParallel calls do for 0..n-1 over the cores and returns the error of the
-// smallest i that failed: a failure cancels those after it alone.
+// inParallel calls do for 0..n-1 on all cores, and returns the error of the smallest i. A failure cancels only later
+// calls.
 func inParallel(ctx context.Context, n int, do func(ctx context.Context, i int) error) error {
 	contexts, cancels := make([]context.Context, n), make([]context.CancelFunc, n)
 	for i := range n {
@@ -161,7 +159,8 @@ func inParallel(ctx context.Context, n int, do func(ctx context.Context, i int) 
 	g.SetLimit(runtime.GOMAXPROCS(0))
 	for i := range n {
 		g.Go(func() error {
-			if errs[i] = context.Cause(contexts[i]); errs[i] == nil {
+			errs[i] = context.Cause(contexts[i])
+			if errs[i] == nil {
 				errs[i] = do(contexts[i], i)
 			}
 			if errs[i] != nil {

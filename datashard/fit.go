@@ -68,8 +68,8 @@ func (f *Fitter) Fit(ctx context.Context, unit plan.Unit, limit int64) (*datasta
 	return part, nil
 }
 
-// fitBlock parses a block of a sparse format. Its rows are those that Load will
-// give, unless features are made of them: so they are kept, unless other trainers will learn from them.
+// fitBlock parses a block of a sparse format. It caches the rows if they need no transform and are not for other
+// trainers.
 func (f *Fitter) fitBlock(ctx context.Context, n int, fit *feature.Fit) ([]plan.BadRow, error) {
 	block, bad, err := f.rows.parseBlock(ctx, n, fit, new(batch.CSR))
 	if err == nil && !f.rows.schema.plan.NeedsFit() && !f.rows.shared {

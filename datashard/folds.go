@@ -12,8 +12,7 @@ import (
 	"parley/internal/plan"
 )
 
-// CountKeys reads the column of data.split in one unit, for a pass of a datastats.FoldSearch. The dataset
-// must use the manifest of that pass.
+// CountKeys reads the column of data.split in one unit, for the pass of a datastats.FoldSearch that made the manifest.
 func (f *Fitter) CountKeys(ctx context.Context, unit plan.Unit) ([]byte, error) {
 	if f.rows.manifest.Folds == nil {
 		return nil, param.Errorf(param.Invalid, "%s: unit %d: the manifest has no split", f.rows.source.Path, unit.Number)
@@ -33,8 +32,7 @@ func (f *Fitter) CountKeys(ctx context.Context, unit plan.Unit) ([]byte, error) 
 	return datastats.CountKeys(all, keys.Kinds, f.rows.manifest.Folds.Pending)
 }
 
-// eachKeys reads the sort keys of consecutive shards, and calls each after every run of rows with the
-// position of its first one.
+// eachKeys reads the sort keys of consecutive shards, and calls each with the first position of every run.
 func (l *Loader) eachKeys(ctx context.Context, shards []plan.Shard, keys *datastats.SplitKeys, each func(r *rowParser, first int64)) error {
 	want := []int{slices.Index(l.schema.names, l.manifest.Folds.Column)}
 	return l.eachCells(ctx, shards, want, func(r *rowParser, run rowRun) error {
@@ -61,7 +59,8 @@ func (f *Fitter) newSplitFit(unit plan.Unit, part *datastats.UnitStats) *splitFi
 func (s *splitFit) add(r *rowParser, run rowRun) {
 	s.keys.Read(&r.table, s.fitter.plan.SplitColumn())
 	s.folds = appendFolds(s.folds, s.fitter.rows.manifest.Folds, s.keys.Keys, run.first)
-	folds, origin := s.folds[len(s.folds)-r.table.Rows:], r.locateRows(run)
+	folds := s.folds[len(s.folds)-r.table.Rows:]
+	origin := r.locateRows(run)
 	s.part.Fit.AddOnly(&r.table, origin, func(row int) bool { return folds[row] < plan.FoldHeldOut })
 	s.part.Split.Others.AddOnly(&r.table, origin, func(row int) bool { return folds[row] >= plan.FoldHeldOut })
 	for _, bad := range r.table.Bad {

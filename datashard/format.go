@@ -14,24 +14,21 @@ import (
 	"parley/internal/table"
 )
 
-// formatSpec describes an input format: how its rows are found, and how a binary file is converted
-// to text.
+// formatSpec describes an input format: how its rows are found, or how its files are decoded.
 type formatSpec struct {
 	name   string
-	sparse bool // rows are features as they are; otherwise there are columns
-	quotes bool // a newline in quotes ends no row
-	comma  byte // between cells; 0 if the first file says it
+	sparse bool // rows are sparse features, not raw columns
+	quotes bool // quoted cells may contain newlines
+	comma  byte // the separator; 0 if it is detected from the first file
 	// rows notes where the rows of c's text begin.
 	rows func(c *scanChunk)
-	// unpack says how a file that is not text becomes text; the rows are then in
-	// the format that it returns.
+	// unpack converts a file that cannot be read by lines to text.
 	unpack unpacker
 	// columnar opens a file of typed columns.
 	columnar func(r io.ReaderAt, size int64, name string) (*columnar.File, error)
 }
 
-// formats are all formats, by the names that jobs use. Those with unpack or columnar are
-// only how files are stored: see formatOfRows.
+// formats has all formats by name. Those with unpack or columnar are decoded to another one: see formatOfRows.
 var formats = map[string]*formatSpec{
 	"libsvm":  {name: "libsvm", sparse: true, rows: libsvmRows},
 	"vw":      {name: "vw", sparse: true, rows: vwRows},

@@ -18,15 +18,15 @@ import (
 	"parley/internal/plan"
 )
 
-// headBytes is read of a file to learn its columns.
+// headBytes is how much of a file is read to find its columns.
 const headBytes = 1 << 20
 
 // fileHeader is what the beginning or the schema of one file says about its rows. The manifest has the
 // distinct headers of a dataset, so that a trainer can parse rows of files that it has never opened.
 type fileHeader struct {
 	Names []string `json:",omitempty"` // of the columns that are read
-	// Cells is the number of cells in a row: of csv text with those of no column, and of typed rows
-	// without the last Names, which have no values.
+	// Cells is the number of cells in a row. For csv it includes skipped columns; for typed rows it excludes the
+	// ignored columns at the end of Names, which are not stored.
 	Cells     int               `json:",omitempty"`
 	Positions []int             `json:",omitempty"` // the cell of each of Names; nil: they are in order
 	Dropped   map[string]string `json:",omitempty"` // kinds of the columns that are not read, as in plan.Manifest
@@ -35,8 +35,8 @@ type fileHeader struct {
 	Blanks    int64             `json:",omitempty"` // empty lines at its very beginning
 	CRC       uint32            `json:",omitempty"` // CRC32C of the lines before the first row
 	Blank     bool              `json:",omitempty"` // it is an empty part of a csv dataset
-	FFM       bool              `json:",omitempty"` // it is of libffm,
-	SharedIDs bool              `json:",omitempty"` // and its fields use the same ids
+	FFM       bool              `json:",omitempty"` // the file is in libffm format
+	SharedIDs bool              `json:",omitempty"` // its libffm fields share feature ids
 	Colons    bool              `json:",omitempty"` // it has "::" between its cells
 	Unpacked  unpackedInfo      `json:",omitzero"`
 	// Fields are those in the beginning of a jsonl file. They are kept only where the scan does not find all.
@@ -45,7 +45,7 @@ type fileHeader struct {
 	all csv.Layout // of a csv file, with the columns that are not read
 }
 
-// fits reports whether a file was read with the dataset's separator. One without a header was not.
+// fits reports whether a file was read with the dataset's separator. It is false for a nil header.
 func (h *fileHeader) fits(separator byte) bool {
 	return h != nil && (separator == 0 || h.Blank || h.Dialect.Comma == separator)
 }
@@ -57,18 +57,21 @@ type headerSet struct {
 	byValue map[*fileHeader]int
 }
 
+func newHeaderSet() *headerSet {
+	return &headerSet{byText: map[string]int{}, byValue: map[*fileHeader]int{}}
+}
+
 // add returns the index of the header that equals h.
 func (s *headerSet) add(h *fileHeader) int {
-	if s.list == nil {
-		s.byText, s.byValue = map[string]int{}, map[*fileHeader]int{}
-	}
 	i, known := s.byValue[h]
 	if known {
 		return i
 	}
-	text, _ := json.Marshal(h) // plain values
-	if i, known = s.byText[string(text)]; !known {
-		i, s.list = len(s.list), append(s.list, h)
+	text, _ := json.Marshal(h) // these types always marshal
+	i, known = s.byText[string(text)]
+	if !known {
+		i = len(s.list)
+		s.list = append(s.list, h)
 		s.byText[string(text)] = i
 	}
 	s.byValue[h] = i
@@ -85,8 +88,7 @@ func (l *Listing) mayNeedSeparator(id plan.SplitID, err error) bool {
 	return l.stored.detectsSeparator() && id.File > 0 && id.Separator == 0 && errors.As(err, new(headerError))
 }
 
-// openText reads the header of a text file, which it takes over. unpacked says what the text was
-// converted from, if anything.
+// openText reads the header of a text file, and takes ownership of it. unpacked describes its binary origin, if any.
 func (d *decoder) openText(ctx context.Context, f *textFile, unpacked unpackedInfo, separator byte) (*openSplit, error) {
 	h := &fileHeader{Unpacked: unpacked}
 	f, head, err := d.recode(ctx, f, h)
@@ -98,7 +100,8 @@ func (d *decoder) openText(ctx context.Context, f *textFile, unpacked unpackedIn
 		head = head[f.begin:]
 	}
 	if len(d.listing.files) > 1 && d.listing.formatOfRows(&unpacked).quotes && len(bytes.TrimLeft(head, "\r\n ")) == 0 {
-		f.begin, h.Blank = f.size, true // programs that write in parts leave empty ones
+		f.begin = f.size
+		h.Blank = true // programs that write in parts leave empty ones
 	} else if err := d.readColumns(f, h, head, separator); err != nil {
 		_ = f.close() // read only
 		return nil, headerError{param.Errorf(param.Invalid, "%s: %w", h.position(f.path, head), err)}
@@ -125,7 +128,8 @@ func (d *decoder) readColumns(f *textFile, h *fileHeader, head []byte, separator
 	case h.Unpacked.Format == "csv":
 		var next int
 		h.Names, next, err = csv.Names(head)
-		h.Dialect.Comma, h.Cells = ',', len(h.Names)
+		h.Dialect.Comma = ','
+		h.Cells = len(h.Names)
 		h.skip(f, head[:next])
 	case format.quotes:
 		return d.readLayout(f, h, head, cmp.Or(separator, format.comma))
@@ -168,8 +172,7 @@ func (d *decoder) readLayout(f *textFile, h *fileHeader, head []byte, separator 
 	return nil
 }
 
-// dropColumns leaves out columns that are not selected, and those that pandas made of the names of
-// rows, unless the job names them. It returns their kinds.
+// dropColumns removes unselected columns, and pandas index columns that the job does not name. It returns their kinds.
 func (s *Source) dropColumns(l *csv.Layout) map[string]string {
 	var names []string
 	var cells []int
@@ -183,7 +186,8 @@ func (s *Source) dropColumns(l *csv.Layout) map[string]string {
 			dropped[name] = string(cell.OfIndex)
 			continue
 		}
-		if names = append(names, name); l.Cells != nil {
+		names = append(names, name)
+		if l.Cells != nil {
 			i = l.Cells[i]
 		}
 		cells = append(cells, i)

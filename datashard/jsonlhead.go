@@ -10,8 +10,7 @@ import (
 	"parley/internal/table"
 )
 
-// head reads the beginning of a file: headBytes, or of jsonl a first line that is
-// longer.
+// head reads the first headBytes of a file, or the whole first line of jsonl if that is longer.
 func (l *Listing) head(f *textFile, buffer *[]byte) ([]byte, error) {
 	for n := int64(headBytes); ; n *= 2 {
 		head, err := f.view(buffer, 0, min(f.size, n))
@@ -21,8 +20,7 @@ func (l *Listing) head(f *textFile, buffer *[]byte) ([]byte, error) {
 	}
 }
 
-// noFields says why the files have no fields: they begin with something else than
-// objects, with a line that is too long, or not at all.
+// noFields returns the error for jsonl files without fields: invalid JSON, an overlong line, or no rows.
 func (sc *Scanner) noFields(ctx context.Context) error {
 	var buffer []byte
 	for i := range sc.listing.files {

@@ -15,7 +15,7 @@ import (
 	"parley/internal/table"
 )
 
-// unreadKinds are the kinds of fields that are no columns.
+// unreadKinds maps the reason why a JSON field is skipped to its kind in the manifest.
 var unreadKinds = map[jsonl.SkipReason]cell.Reading{
 	jsonl.OtherArray: cell.OfArrays, jsonl.UnevenArray: cell.OfUnevenArrays, jsonl.LongArray: cell.OfLongArrays,
 	jsonl.Nameless: cell.OfNameless, jsonl.BeyondLimit: cell.OfTooMany,
@@ -120,8 +120,7 @@ func (sc *Scanner) readSplitFields(ctx context.Context, f *textFile, id plan.Spl
 	})
 }
 
-// Unread lists the fields of jsonl files that are not columns, with the reasons. rows is the
-// dataset's row count.
+// Unread lists the skipped fields of jsonl files, with the reasons. rows is the dataset's row count.
 func (s *Schema) Unread(rows int64) (all []coltype.Decision) {
 	if s.format.name != "jsonl" {
 		return nil
@@ -132,7 +131,7 @@ func (s *Schema) Unread(rows int64) (all []coltype.Decision) {
 	return all
 }
 
-// unreadHint names the first of these, for the message of a column that is not found.
+// unreadHint names the first skipped fields, for the error about a column that is not found.
 func (s *Schema) unreadHint() (hint string) {
 	all := s.Unread(0)
 	for _, field := range all[:min(len(all), 3)] {
@@ -141,8 +140,7 @@ func (s *Schema) unreadHint() (hint string) {
 	return hint
 }
 
-// withRare returns the columns of the dataset, and after them the inputs of a model that JSON
-// lines may lack altogether, since most rows of the training data did.
+// withRare returns the columns, followed by the model's rare inputs, which jsonl data may lack altogether.
 func (s *Schema) withRare(t *feature.Transform) []string {
 	names := slices.Clip(s.names)
 	if s.format.name != "jsonl" {

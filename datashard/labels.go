@@ -13,12 +13,12 @@ import (
 // labelCounts counts distinct labels in order of first occurrence, unless there are too many
 // (param.TooManyLabels). -0 and 0 are one label, 0.
 type labelCounts struct {
-	labels []plan.Label
-	places map[float32]int // of the labels, once they are more than a few
-	parts  bool            // some label is not an integer
-	more   bool            // there were too many; labels is empty
-	last   int             // the label seen last: mostly there are few, in runs
-	least  *plan.Label     // the smallest one, where it was first; nil without labels
+	labels     []plan.Label
+	index      map[float32]int // index into labels, built beyond maxLinearSearch
+	fractional bool            // some label is not an integer
+	more       bool            // there were too many; labels is empty
+	last       int             // the index of the previous label, which often repeats
+	least      *plan.Label     // the smallest label at its first occurrence; nil without labels
 }
 
 // maxLinearSearch is the number of labels up to which looking at each is as fast as a map.
@@ -43,33 +43,33 @@ func (t *labelCounts) add(value float32, rows int64, file int, line int64) {
 	}
 	t.last = len(t.labels)
 	t.labels = append(t.labels, plan.Label{Value: value + 0, Rows: rows, File: file, Line: line})
-	t.parts = t.parts || float64(value) != math.Trunc(float64(value))
-	if t.places != nil {
-		t.places[value+0] = t.last
+	t.fractional = t.fractional || float64(value) != math.Trunc(float64(value))
+	if t.index != nil {
+		t.index[value+0] = t.last
 	}
-	if param.TooManyLabels(len(t.labels), !t.parts) {
-		t.labels, t.places, t.more, t.last = t.labels[:0], nil, true, 0
+	if param.TooManyLabels(len(t.labels), !t.fractional) {
+		t.labels, t.index, t.more, t.last = t.labels[:0], nil, true, 0
 	}
 }
 
-// find returns the place of a label, -1 if it is new.
+// find returns the index of a label, or -1.
 func (t *labelCounts) find(value float32) int {
 	if len(t.labels) <= maxLinearSearch {
 		return slices.IndexFunc(t.labels, func(l plan.Label) bool { return l.Value == value })
 	}
-	if t.places == nil {
-		t.places = make(map[float32]int, 2*len(t.labels))
+	if t.index == nil {
+		t.index = make(map[float32]int, 2*len(t.labels))
 		for i, l := range t.labels {
-			t.places[l.Value] = i
+			t.index[l.Value] = i
 		}
 	}
-	if i, ok := t.places[value+0]; ok {
+	if i, ok := t.index[value+0]; ok {
 		return i
 	}
 	return -1
 }
 
-// merge adds the labels of rows behind t's. locate translates the File and Line of each.
+// merge adds the labels of the rows that follow. locate translates the File and Line of each.
 func (t *labelCounts) merge(u *labelCounts, locate func(plan.Label) (file int, line int64)) {
 	for _, l := range u.labels {
 		file, line := locate(l)
@@ -80,11 +80,11 @@ func (t *labelCounts) merge(u *labelCounts, locate func(plan.Label) (file int, l
 		t.least = &plan.Label{Value: l.Value, File: file, Line: line}
 	}
 	if u.more {
-		t.labels, t.places, t.more = nil, nil, true
+		t.labels, t.index, t.more = nil, nil, true
 	}
 }
 
-// within reports whether all labels are in one of so many files.
+// within reports whether the file index of every label is below files.
 func (t *labelCounts) within(files int) bool {
 	outside := func(l plan.Label) bool { return l.File < 0 || l.File >= files }
 	return !slices.ContainsFunc(t.labels, outside) && (!t.more || t.least != nil && !outside(*t.least))

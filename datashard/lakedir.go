@@ -107,8 +107,7 @@ func (b *bucketDir) Open(ctx context.Context, path string) (lake.File, error) {
 	return found[0], nil
 }
 
-// errOutsideTable is the error for a file that a table's metadata names, but that cannot be reached
-// from the table's location.
+// errOutsideTable is the error for a data file that cannot be reached from its table's location.
 func errOutsideTable(folder, path string) error {
 	return param.Errorf(param.Invalid, "%s: the table has files in another location, such as %s, which cannot be read from here: read the table where it was written, or copy it with its files using the tool that writes it", folder, path)
 }

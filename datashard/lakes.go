@@ -46,16 +46,16 @@ func (l *Listing) TableWarnings() []param.Warning {
 	return l.lake.Warnings
 }
 
-// readers read the records of tables, by their kinds.
+// readers read table metadata, by table format.
 var readers = map[string]func(context.Context, lake.Directory, lake.VersionSelector) (*lake.Table, error){"Delta": delta.Read, "Iceberg": iceberg.Read}
 
 // locate returns the files that a path stands for, or the directory of the table that it is.
 func locate(ctx context.Context, name string, options *Options) (found []fileLocation, folder *lakeDir, err error) {
-	// The name of an object is first taken for one. That it may be a table is only found out if
-	// there is no such object, or an empty one, which some tools make for a directory.
+	// A URL is first tried as an object. Only if that is missing or empty (a directory marker) is it tried as a table.
 	object := isURL.MatchString(name) && !strings.HasSuffix(name, "/")
 	if file, _ := datafile.MetadataFile(name); !object || file != "" {
-		if folder, err = lakeAt(ctx, name, options); folder != nil {
+		folder, err = lakeAt(ctx, name, options)
+		if folder != nil {
 			return nil, folder, err
 		}
 	}
@@ -69,8 +69,7 @@ func locate(ctx context.Context, name string, options *Options) (found []fileLoc
 	return found, nil, cmp.Or(resolveErr, err)
 }
 
-// lakeAt returns the directory of the table that a path is, or nil. It also returns that of a table
-// that cannot be read, with the error.
+// lakeAt returns the table at a path, or nil. For an unsupported table format it returns the table and an error.
 func lakeAt(ctx context.Context, name string, options *Options) (folder *lakeDir, err error) {
 	folder = new(lakeDir)
 	if table, records := datafile.MetadataFile(name); table != "" {
@@ -106,8 +105,7 @@ func lakeAt(ctx context.Context, name string, options *Options) (folder *lakeDir
 	return folder, err
 }
 
-// checkPart rejects a URL that stands for some of the files of a table: a glob in its directory, or
-// one of the directories in it.
+// checkPart rejects a URL that selects only part of a table: a glob in its directory, or a subdirectory.
 func checkPart(ctx context.Context, url string, options *Options) error {
 	glob := strings.IndexAny(url, "*?[")
 	if glob < 0 && !strings.HasSuffix(url, "/") {
@@ -117,9 +115,9 @@ func checkPart(ctx context.Context, url string, options *Options) error {
 		url = url[:glob]
 	}
 	folder := strings.TrimRight(url[:strings.LastIndexByte(url, '/')+1], "/")
-	for seen := glob < 0; ; seen = false { // whether the directory is a table, who asks for all of it has found out
+	for seen := glob < 0; ; seen = false { // without a glob, locate has checked the directory itself
 		if !seen {
-			if table, _ := lakeAt(ctx, folder, options); table != nil { // who lists the files says what is wrong
+			if table, _ := lakeAt(ctx, folder, options); table != nil { // listing the files reports any error
 				return datafile.RefuseTable(url, table.kind)
 			}
 		}
@@ -131,7 +129,7 @@ func checkPart(ctx context.Context, url string, options *Options) error {
 	}
 }
 
-// openLake reads the records of a table, and returns the places of its parts.
+// openLake reads a table's metadata, and returns the locations of its data files.
 func (l *Listing) openLake(ctx context.Context, folder *lakeDir) ([]fileLocation, error) {
 	want := lake.VersionSelector{Records: folder.records, Known: l.source.Where != ""}
 	if n, ok := l.source.Version.Number(); ok {
@@ -154,7 +152,7 @@ func (l *Listing) openLake(ctx context.Context, folder *lakeDir) ([]fileLocation
 	return l.useLake(t, folder)
 }
 
-// useLake makes a table that of the dataset, and returns the places of its parts.
+// useLake applies Source.Where to a table, and returns the locations of its remaining data files.
 func (l *Listing) useLake(t *lake.Table, folder lake.Directory) ([]fileLocation, error) {
 	if l.source.Where != "" {
 		if err := t.Where(l.source.Where); err != nil {
@@ -162,7 +160,7 @@ func (l *Listing) useLake(t *lake.Table, folder lake.Directory) ([]fileLocation,
 		}
 	}
 	l.lake = &lakeTable{t, folder}
-	if len(t.Parts) == 0 { // then there are columns at least
+	if len(t.Parts) == 0 { // an empty table still has a schema
 		return []fileLocation{{path: folder.Name(), part: new(lake.DataFile)}}, nil
 	}
 	all := make([]fileLocation, len(t.Parts))

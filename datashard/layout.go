@@ -73,7 +73,8 @@ func (s *Schema) findColumns() error {
 
 // matchColumns checks that text files have the columns of the first one, in any order.
 func (s *Schema) matchColumns(layouts []*fileLayout) error {
-	s.names, s.separator = slices.Clip(layouts[0].Names), cmp.Or(s.listing.stored.comma, layouts[0].Dialect.Comma)
+	s.names = slices.Clip(layouts[0].Names)
+	s.separator = cmp.Or(s.listing.stored.comma, layouts[0].Dialect.Comma)
 	for _, l := range layouts[1:] {
 		order, err := orderOf(l.Names, s.names, layouts[0].path)
 		if err != nil {
@@ -127,7 +128,8 @@ func (s *Schema) addNames(names []string) {
 	known := table.NewIndex(s.names)
 	for _, name := range names {
 		if !known.Has(name) {
-			known[name], s.names = len(s.names), append(s.names, name)
+			known[name] = len(s.names)
+			s.names = append(s.names, name)
 		}
 	}
 }
@@ -143,19 +145,21 @@ func (s *Schema) addKeys() error {
 			return param.Errorf(param.Invalid, "%s: the partition key %s is also the name of a column: rename one of them", s.listing.files[0].path, table.Quote(key))
 		}
 	}
-	s.names, s.keys = append(s.names, keys...), len(keys)
+	s.names = append(s.names, keys...)
+	s.keys = len(keys)
 	return nil
 }
 
-// orderOf returns where a file has each of the columns, nil if all are where the
-// first file has them.
+// orderOf returns the position in names of each wanted column, or nil if the order is the same.
 func orderOf(names, want []string, first string) ([]int, error) {
 	if slices.Equal(names, want) {
 		return nil, nil
 	}
-	order, index := make([]int, len(want)), table.NewIndex(names)
+	order := make([]int, len(want))
+	index := table.NewIndex(names)
 	for i, name := range want {
-		if order[i] = index.Of(name); order[i] < 0 {
+		order[i] = index.Of(name)
+		if order[i] < 0 {
 			return nil, fmt.Errorf("has no column %s, which %s has: all files must have the same columns (this one has %s)", table.Quote(name), first, nameList(names))
 		}
 	}
@@ -175,8 +179,7 @@ func nameList(names []string) string {
 	return text
 }
 
-// checkUnpacked checks that decoded and converted files agree with each other, and sets the format of
-// the dataset's rows.
+// checkUnpacked checks that all decoded files have the same kind of rows, and sets the row format.
 func (s *Schema) checkUnpacked() error {
 	s.unpacked = s.distinct[0].Unpacked
 	s.unpacked.Types = maps.Clone(s.unpacked.Types)
@@ -198,8 +201,7 @@ func (s *Schema) checkUnpacked() error {
 	return nil
 }
 
-// addKinds takes over what the schema of a file says of its columns. Where two files say
-// different things, the cells tell.
+// addKinds merges the declared column kinds of a file. Where files disagree, the kind is inferred from the values.
 func (s *Schema) addKinds(kinds map[string]string) {
 	if s.kinds == nil {
 		s.kinds = maps.Clone(kinds)

@@ -54,8 +54,11 @@ func addPiece(s *plan.Shard, run rowRun, fileBytes int64) {
 	if n := len(s.Pieces); n == 0 || s.Pieces[n-1].File != run.index {
 		s.Pieces = append(s.Pieces, plan.ShardPiece{File: run.index, Offset: run.offset, Line: run.line})
 	}
-	p, text := &s.Pieces[len(s.Pieces)-1], run.text[:min(int64(len(run.text)), fileBytes-run.offset)]
-	p.Bytes, p.Rows, p.CRC32C = p.Bytes+int64(len(text)), p.Rows+run.rows, crc32.Update(p.CRC32C, castagnoli, text)
+	p := &s.Pieces[len(s.Pieces)-1]
+	text := run.text[:min(int64(len(run.text)), fileBytes-run.offset)]
+	p.Bytes += int64(len(text))
+	p.Rows += run.rows
+	p.CRC32C = crc32.Update(p.CRC32C, castagnoli, text)
 }
 
 // locatePieces fills the locator of a manifest with pieces. Each file is a split, and each piece a segment.
@@ -120,9 +123,8 @@ func writeCSV(ctx context.Context, c columnSource, names []string, want []int, t
 	return context.Cause(ctx)
 }
 
-// withoutEmpty returns a manifest without the files that have no bytes, if that leaves as
-// many files as there are. Jobs that began under earlier versions of Parley have these
-// files in their manifests, since a dataset had empty files such as _SUCCESS then.
+// withoutEmpty drops empty files from a manifest, if that leaves the given number of files. Earlier releases listed
+// files such as _SUCCESS.
 func withoutEmpty(m *plan.Manifest, files int) *plan.Manifest {
 	if len(m.Files) <= files {
 		return m

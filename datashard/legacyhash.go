@@ -32,8 +32,10 @@ func (h *legacyHash) add(text []byte, ends []int) {
 	begin := 0
 	for len(ends) > 0 {
 		n := min(hashRows-h.rows, len(ends))
-		_, _ = h.part.Write(text[begin:ends[n-1]]) // of a hash
-		begin, ends, h.rows = ends[n-1], ends[n:], h.rows+n
+		_, _ = h.part.Write(text[begin:ends[n-1]]) // a hash never fails
+		begin = ends[n-1]
+		ends = ends[n:]
+		h.rows += n
 		if h.rows == hashRows {
 			h.flush()
 		}
@@ -55,9 +57,8 @@ func (h *legacyHash) sum() string {
 	return hex.EncodeToString(sum[:])
 }
 
-// HashParts returns the hash of the rows of Parquet files, which is the legacy hash of these
-// files in this order. The files have the same columns. They are read at once: the footers say
-// how many rows there are, and so which of them are hashed together.
+// HashParts returns the legacy hash of the rows of Parquet files with equal columns. It reads them in parallel, since
+// the row counts in the footers determine which rows are hashed together.
 func HashParts(ctx context.Context, paths []string) (string, error) {
 	parts := make([]hashedPart, len(paths))
 	first := int64(0)
@@ -145,8 +146,7 @@ func (p *hashedPart) add(ctx context.Context, h *legacyHash, from, to int64) err
 	})
 }
 
-// rowBatchFunc reads the next batch. It returns the number of rows, and a function that appends one
-// row as a line.
+// rowBatchFunc reads the next batch. It returns the row count, and a function that appends one row as a line.
 type rowBatchFunc func() (rows int, line func(dst []byte, row int) []byte, err error)
 
 func tableLines(c *columnar.File) rowBatchFunc {

@@ -10,7 +10,7 @@ import (
 	"parley/internal/table"
 )
 
-// likeFields returns the fields of jsonl rows that are read like those of Source.Like, whichever they have.
+// likeFields returns the jsonl fields of Source.Like, which replace those that the rows have.
 func (l *Listing) likeFields() *jsonFields {
 	like := l.source.Like
 	if !l.infersFields() {
@@ -55,9 +55,11 @@ func (s *Schema) uniteColumns(layouts []*fileLayout) {
 	}
 	s.addNames(s.listing.expectedNames())
 	for _, l := range layouts {
-		own, order := table.NewIndex(l.Names), make([]int, len(s.names))
+		own := table.NewIndex(l.Names)
+		order := make([]int, len(s.names))
 		for k, name := range s.names {
-			if order[k] = own.Of(name); order[k] != absent {
+			order[k] = own.Of(name)
+			if order[k] != absent {
 				order[k] = l.cell(order[k])
 			}
 		}
@@ -73,7 +75,8 @@ func (s *Schema) Unlike(t *feature.Transform) (added, lacking []string) {
 	if s.format.sparse || t == nil {
 		return nil, nil
 	}
-	known, inputs := table.NewIndex(like.Names), t.Inputs()
+	known := table.NewIndex(like.Names)
+	inputs := t.Inputs()
 	for i, l := range s.layouts {
 		if l.Blank || i > 0 && l == s.layouts[i-1] {
 			continue

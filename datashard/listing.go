@@ -86,8 +86,7 @@ func (l *Listing) prepare(ctx context.Context, folder *lakeDir) (err error) {
 	return nil
 }
 
-// selectKeys notes the keys of the directories that files are in, and leaves out those that are not
-// selected.
+// selectKeys drops the partition keys that are not selected.
 func (l *Listing) selectKeys() {
 	for i := range l.files {
 		p := &l.files[i]

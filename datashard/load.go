@@ -10,19 +10,12 @@ import (
 	"parley/internal/plan"
 )
 
-// Load returns the rows of a data shard of the manifest. They are shared with
-// other callers: nobody may change them. They stay valid as long as somebody
-// holds them, also when the cache has let them go. Rows that are set aside are
-// there, without values.
+// Load returns the rows of a shard. They are shared, must not be changed, and stay valid after eviction from the cache.
+// Quarantined rows are present, without values. If spare is not nil, uncached rows may be put there, and are valid
+// until it is used again.
 //
-// Unless it is nil, spare is memory of the caller's that the rows may be put into, if
-// nobody else will want them soon. They are valid until the caller uses it again.
-//
-// The error is Corrupt and names file and rows when the bytes are not those that
-// were scanned, and Invalid when a row is bad that is not set aside, when there is
-// no such shard or no manifest yet. Callers who ask for one shard at the same time
-// share one parse and its error, but for a cancellation, which is its caller's
-// alone.
+// The error is Corrupt if the file has changed since the scan, and Invalid for an unknown shard or a bad row that is
+// not quarantined. Concurrent callers share one parse and its error, unless that is a cancellation.
 func (l *Loader) Load(ctx context.Context, id param.ShardID, spare *batch.RowBuffer) (*batch.CSR, error) {
 	rows, err := l.load(ctx, id, spare)
 	if err != nil {
@@ -48,7 +41,7 @@ func (l *Loader) load(ctx context.Context, id param.ShardID, spare *batch.RowBuf
 	}
 	s := l.manifest.Shards[id]
 	rows := slice(block, int(s.FirstRow-block.FirstRow), int(s.Rows))
-	if l.bypassCache { // the block is about to go, and would stay for the sake of a part
+	if l.bypassCache { // a slice would keep the whole evicted block alive
 		rows = spare.Copy(rows)
 	}
 	return rows, nil
@@ -87,14 +80,13 @@ func (l *Loader) shards(n int) []plan.Shard {
 // maxBlockBytes bounds the text of a block, so that its nonzeros can be counted in 32 bits.
 const maxBlockBytes = 8 << 30
 
-// loadBlock reads a block from disk, or else parses it and, with keep, writes it there. It is put
-// into the memory of dst.
+// loadBlock reads a block into dst from the disk cache. On a miss it parses the block, and caches it if keep is set.
 func (l *Loader) loadBlock(ctx context.Context, n int, dst *batch.RowBuffer, keep bool) (*batch.CSR, error) {
 	first, rows := rowSpan(l.shards(n))
 	setAside := l.manifest.BadIn(first, rows)
 	if l.options.Blocks != nil {
 		if block, err := l.options.Blocks.Get(l.blockName(setAside), uint64(n), first, rows, dst); err == nil && block != nil {
-			return block, nil // a cache that fails is as good as none
+			return block, nil // cache errors count as misses
 		}
 	}
 	block, bad, err := l.parseBlock(ctx, n, nil, &dst.Rows)
@@ -112,8 +104,7 @@ func (l *Loader) loadBlock(ctx context.Context, n int, dst *batch.RowBuffer, kee
 	return block, nil
 }
 
-// keepBlock writes a block to disk, of which some rows are bad. If it cannot be, it
-// is parsed again next time.
+// keepBlock writes a block to the disk cache. bad lists its quarantined rows. A failure only costs another parse.
 func (l *Loader) keepBlock(n int, block *batch.CSR, bad []int64) {
 	if l.options.Blocks != nil {
 		_ = l.options.Blocks.Put(l.blockName(bad), uint64(n), block) // the cache counts its failures
@@ -134,7 +125,8 @@ func (l *Loader) parseBlock(ctx context.Context, n int, fit *feature.Fit, dst *b
 	var all []plan.BadRow
 	first, rows := rowSpan(l.shards(n))
 	err := l.locator.runs(ctx, first, rows, &r.buffer, func(run rowRun) (err error) {
-		if size += int64(len(run.text)); size > maxBlockBytes {
+		size += int64(len(run.text))
+		if size > maxBlockBytes {
 			return param.Errorf(param.Invalid, "%s:%d: the data shard with this row has more than the limit of %d bytes", run.file.path, run.line, int64(maxBlockBytes))
 		}
 		all, err = r.appendRun(block, all, run, fit)
@@ -207,7 +199,7 @@ func (r *rowParser) locateRows(run rowRun) feature.BatchOrigin {
 	return feature.BatchOrigin{Row: run.first, File: run.index, Line: func(i int) int64 { return run.line + int64(r.at.Lines[i]) - 1 }}
 }
 
-// compact gives back spare room that is more than a little.
+// compact reallocates slices that have much unused capacity.
 func compact(c *batch.CSR) {
 	c.Labels, c.Offsets = compacted(c.Labels), compacted(c.Offsets)
 	c.Columns, c.Values = compacted(c.Columns), compacted(c.Values)

@@ -116,7 +116,7 @@ func (l *Loader) bindParsers() error {
 	l.readers.Put(r)
 	l.readers.New = func() any {
 		r := l.schema.newRowParser(l.manifest)
-		_ = r.bind(l.transform) // it went well above
+		_ = r.bind(l.transform) // it succeeded above
 		return r
 	}
 	return nil

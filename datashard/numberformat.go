@@ -19,7 +19,7 @@ func (s *ScanResult) detectNumberFormat(ctx context.Context) error {
 	m := s.Manifest
 	t := new(feature.Transform)
 	if !s.schema.format.quotes || s.schema.unpacked.Format != "" || len(m.Shards) == 0 || json.Unmarshal(m.Transform, t) != nil {
-		return nil // Use rejects what is no transform
+		return nil // Scanner.Loader reports a malformed transform
 	}
 	var names []string
 	var want []int

@@ -14,13 +14,10 @@ import (
 // Options limit the memory of a dataset, and connect it to caches and URLs. The zero
 // value is usable.
 type Options struct {
-	// TempDir is the directory of temporary files, for decompressed files that are
-	// too large for MemoryLimit. Their names are removed at once, so that nothing
-	// is left behind by a process that is killed. Empty means os.TempDir().
+	// TempDir holds decoded data beyond MemoryLimit. Its files are unlinked at once, so a killed process leaves
+	// nothing behind. Empty means os.TempDir().
 	TempDir string
-	// MemoryLimit is the number of decompressed bytes that the whole dataset may
-	// keep in memory; what goes beyond is spooled to TempDir. More memory saves
-	// disk traffic alone. 0 means 64 MiB, negative none.
+	// MemoryLimit bounds the decoded bytes in memory. More only saves disk traffic. 0 means 64 MiB, negative none.
 	MemoryLimit int64
 	// CacheBytes bounds the parsed rows that are kept in memory for the next Load. A
 	// dataset that fits is parsed once. 0 means 256 MiB, or 32 MiB with Blocks, from which rows come
@@ -28,7 +25,7 @@ type Options struct {
 	CacheBytes int64
 	// Blocks keeps parsed rows on disk, nil for none.
 	Blocks BlockCache
-	// Remote opens URLs, nil where there are none.
+	// Remote opens URLs, or is nil if only local files are read.
 	Remote Remote
 	// Permit says which files and URLs may be read, nil for all.
 	Permit *permit.Policy
@@ -42,14 +39,12 @@ type Options struct {
 
 // BlockCache is a cache of parsed rows that outlives the dataset.
 type BlockCache interface {
-	// Get returns the rows of a block, or nil if it has none. It may put them into the
-	// memory of dst.
+	// Get returns the rows of a block, or nil on a miss. It may use the memory of dst.
 	Get(key string, block uint64, firstRow, rows int64, dst *batch.RowBuffer) (*batch.CSR, error)
 	// Put keeps the rows of a block.
 	Put(key string, block uint64, rows *batch.CSR) error
-	// Recall returns the text that is kept under a key, or nil and, unless none may be kept,
-	// what keeps one. It is made of files of which the last was changed at a time that is in
-	// the key.
+	// Recall returns the text cached under a key. On a miss it returns a function that stores one, unless the source
+	// file's modification time, changed, is too recent to be trusted.
 	Recall(key string, changed time.Time) (text []byte, keep func(text []byte))
 }
 
@@ -63,11 +58,11 @@ type Remote interface {
 type Object interface {
 	io.ReaderAt
 	io.Closer
-	// Name is the URL, as people may see it.
+	// Name is the URL, for messages.
 	Name() string
 	// Size in bytes.
 	Size() int64
-	// Sequential says that it can be read from its beginning alone, with Stream.
+	// Sequential says that it has no random access, only Stream.
 	Sequential() bool
 	// Stream reads the object from its beginning.
 	Stream(ctx context.Context) io.ReadCloser

@@ -8,8 +8,7 @@ import (
 	"parley/internal/plan"
 )
 
-// withoutOutliers returns rows with 0 in place of the outliers that plan.Manifest.Absurd lists. It
-// does not modify shared memory.
+// withoutOutliers replaces the values that plan.Manifest.Absurd reports by 0, in a copy of the rows.
 func withoutOutliers(rows *batch.CSR, m *plan.Manifest) *batch.CSR {
 	if m == nil || m.Absurd() == "" {
 		return rows

@@ -6,9 +6,8 @@ import (
 	"parley/datashard/format/csv"
 )
 
-// cutQuoted cuts a file into chunks of whole rows, which takes reading it from the beginning. With
-// detect it also finds out what quotes mean: until a row tells, all meanings give the same rows. There
-// are no cuts if quotes are ordinary characters.
+// cutQuoted reads a file sequentially to cut it into chunks of whole rows. With detect it also finds the quoting style;
+// all styles agree up to the first row that distinguishes them. There are no cuts for csv.Plain.
 func (o *openSplit) cutQuoted(ctx context.Context, s sizeLimits, quotes csv.Quotes, detect bool) (csv.Quotes, []int64, error) {
 	if quotes == csv.Plain {
 		return quotes, nil, nil
@@ -28,7 +27,8 @@ func (o *openSplit) cutQuoted(ctx context.Context, s sizeLimits, quotes csv.Quot
 		}
 		if detect {
 			found, sure := csv.DetectQuotes(endLine(view), dialect.Comma, o.header.Cells, hi < f.size)
-			if detect = !sure; found != csv.Doubled {
+			detect = !sure
+			if found != csv.Doubled {
 				return o.cutQuoted(ctx, s, found, false)
 			}
 		}

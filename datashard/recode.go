@@ -15,11 +15,11 @@ import (
 	"parley/datashard/format/libsvm"
 )
 
-// recoder returns the function that rewrites a text file as UTF-8 with \n at the end of lines, if its
-// beginning shows that it is UTF-16, has other line ends, has JSON objects that are not one a line, is of
-// libffm, or has "::" between its cells. It notes the last two in h. It is nil for ordinary text.
+// recoder returns a function that normalizes a file, or nil if it needs none. It handles UTF-16, unusual line endings,
+// multi-line JSON, libffm and "::" separators, and notes the last two in h.
 func (l *Listing) recoder(head []byte, h *fileHeader) func(to *bufio.Writer, from *bufio.Reader) error {
-	order, text := utf16ByteOrder(head), bytes.TrimPrefix(head, byteOrderMark)
+	order := utf16ByteOrder(head)
+	text := bytes.TrimPrefix(head, byteOrderMark)
 	switch {
 	case order != nil:
 		return func(to *bufio.Writer, from *bufio.Reader) error { return fromUTF16(to, from, order) }
@@ -37,8 +37,7 @@ func (l *Listing) recoder(head []byte, h *fileHeader) func(to *bufio.Writer, fro
 	return nil
 }
 
-// recode returns a file as ordinary text, and the beginning of that. It takes the file over: one that
-// is replaced is closed, also after an error.
+// recode returns a file as normalized text, and its first bytes. It closes f if it replaces it or fails.
 func (d *decoder) recode(ctx context.Context, f *textFile, h *fileHeader) (*textFile, []byte, error) {
 	converted := h.Unpacked.Format != ""
 	head, err := d.listing.head(f, new([]byte))
@@ -128,8 +127,8 @@ func fromUTF16(to *bufio.Writer, from *bufio.Reader, order binary.ByteOrder) err
 	}
 }
 
-// oddLineEnds reports that lines end in \r alone, as on old Macs, or in \r\r\n, as after a
-// conversion too many. With quotes, a \n within them ends no line.
+// oddLineEnds reports whether lines end in \r (classic Mac OS) or \r\r\n (converted twice). With quotes, a quoted \n is
+// ignored.
 func oddLineEnds(head []byte, quotes bool) bool {
 	first := bytes.IndexByte(head, '\r')
 	if first < 0 || bytes.HasPrefix(head[first:], []byte("\r\n")) {
@@ -168,7 +167,7 @@ func endLines(to *bufio.Writer, from *bufio.Reader) error {
 			return err
 		}
 		if next, _ := from.Peek(2); bytes.HasPrefix(next, []byte("\r\n")) {
-			_, _ = from.Discard(2) // they are there
+			_, _ = from.Discard(2) // Peek has buffered them
 		} else if bytes.HasPrefix(next, []byte("\n")) {
 			_, _ = from.Discard(1)
 		}

@@ -33,8 +33,7 @@ type fileLocation struct {
 
 var isURL = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+.-]*://`)
 
-// resolve returns the files that a source's path stands for, sorted by name. A
-// name that exists is taken as it is, even if it holds characters of a glob.
+// resolve returns the files of a path, sorted by name. An existing name is never treated as a glob.
 func resolve(ctx context.Context, path string, options *Options) ([]fileLocation, error) {
 	if path == "" {
 		return nil, param.Errorf(param.Invalid, "no data path given")
@@ -42,7 +41,7 @@ func resolve(ctx context.Context, path string, options *Options) ([]fileLocation
 	if isURL.MatchString(path) {
 		return objects(ctx, path, options)
 	}
-	if err := options.Permit.Read(path); err != nil { // also whether it is there is not told
+	if err := options.Permit.Read(path); err != nil { // before Stat, so that the existence of a file is not revealed
 		return nil, err
 	}
 	info, err := os.Stat(path)
@@ -91,8 +90,8 @@ func inDirectory(path string) ([]fileLocation, error) {
 	return locationsOf(path, names)
 }
 
-// matches returns the files that match a glob. Files that programs keep beside their data
-// match only if the pattern's last part begins as they do.
+// matches returns the files that match a glob. Sidecars such as _SUCCESS match only a pattern with their first
+// character.
 func matches(pattern string) ([]fileLocation, error) {
 	found, err := filepath.Glob(pattern)
 	if err != nil {
@@ -119,8 +118,7 @@ func matches(pattern string) ([]fileLocation, error) {
 	return locationsOf(filepath.Dir(root+"x"), names)
 }
 
-// locationsOf returns the locations of files, with the partition keys of the directories below
-// root.
+// locationsOf returns the locations of files, with the partition keys of the directories below root.
 func locationsOf(root string, names []string) ([]fileLocation, error) {
 	slices.Sort(names)
 	var all []fileLocation
@@ -137,8 +135,7 @@ func locationsOf(root string, names []string) ([]fileLocation, error) {
 	return sameKeys(all)
 }
 
-// noValue stands for the value of a directory whose rows have none. No name of a directory
-// has this byte.
+// noValue marks a null partition value. No directory name can contain this byte.
 const noValue = "\x00"
 
 // hiveKeys parses the key=value directories of a path. Hive and compatible writers have a special
@@ -150,7 +147,8 @@ func hiveKeys(path string) (keys, values []string) {
 		if !ok || key == "" {
 			continue
 		}
-		if value = lake.Unescape(value); value == "__HIVE_DEFAULT_PARTITION__" {
+		value = lake.Unescape(value)
+		if value == "__HIVE_DEFAULT_PARTITION__" {
 			value = noValue
 		}
 		keys, values = append(keys, lake.Unescape(key)), append(values, value)
@@ -158,8 +156,7 @@ func hiveKeys(path string) (keys, values []string) {
 	return keys, values
 }
 
-// withRows leaves out files without a byte: parts without rows, as some writers leave
-// them. If all files are such, they stay, for a message that names one.
+// withRows drops empty files, which some writers leave. If all are empty they stay, so that an error can name one.
 func withRows(all []fileLocation) []fileLocation {
 	if !slices.ContainsFunc(all, func(p fileLocation) bool { return !p.empty }) {
 		return all
@@ -167,9 +164,7 @@ func withRows(all []fileLocation) []fileLocation {
 	return slices.DeleteFunc(all, func(p fileLocation) bool { return p.empty })
 }
 
-// sameKeys rejects files that are below directories of different keys: their rows
-// would have different columns. Nor may a key be there twice, or a value be no
-// text.
+// sameKeys drops empty files, and checks that all others have the same partition keys, unique and in UTF-8.
 func sameKeys(all []fileLocation) ([]fileLocation, error) {
 	all = withRows(all)
 	for _, p := range all {

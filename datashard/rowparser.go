@@ -23,7 +23,7 @@ type rowParser struct {
 	vw       vw.Parser
 	csv      csv.Parser
 	jsonl    jsonl.Parser
-	applier  *feature.Applier // nil where rows are taken as they are
+	applier  *feature.Applier // nil if rows are used unchanged
 	table    table.Batch
 	at       table.RowOffsets
 	bad      table.BadRows
@@ -32,7 +32,7 @@ type rowParser struct {
 	more     batch.CSR // rows that are appended to those of an earlier run
 }
 
-// newRowParser returns a reader. What it parses into model rows needs bind too.
+// newRowParser returns a parser of raw cells. To produce features it also needs bind.
 func (s *Schema) newRowParser(m *plan.Manifest) *rowParser {
 	r := &rowParser{schema: s, manifest: m, names: s.names}
 	r.libsvm = libsvm.Parser{Unlabeled: s.source.Unlabeled, Weighted: s.unpacked.Weighted}
@@ -53,7 +53,7 @@ func (s *Source) newCSVParser(u *unpackedInfo) csv.Parser {
 	return csv.Parser{Named: len(s.Columns) > 0, Written: u.Format == "csv"}
 }
 
-// bind makes the reader one of a view.
+// bind prepares the parser to produce features with a transform, which may be nil.
 func (r *rowParser) bind(t *feature.Transform) (err error) {
 	r.libsvm.Base = libsvm.OneBased
 	if r.manifest.ZeroBased {
@@ -77,8 +77,7 @@ func (r *rowParser) bind(t *feature.Transform) (err error) {
 	return err
 }
 
-// sparse appends the rows of a sparse format's text to dst. r.bad has the bad
-// ones of dst, r.at their places.
+// sparse appends the rows of sparse text to dst, and records their offsets in r.at and the bad ones in r.bad.
 func (r *rowParser) sparse(dst *batch.CSR, text []byte) {
 	if r.schema.format.name == "vw" {
 		r.vw.Parse(dst, &r.at, &r.bad, text)
@@ -87,7 +86,7 @@ func (r *rowParser) sparse(dst *batch.CSR, text []byte) {
 	r.libsvm.Parse(dst, &r.at, &r.bad, text)
 }
 
-// labelTexts returns how the labels of the rows that sparse has parsed are written.
+// labelTexts gives access to the raw labels of the rows that sparse has parsed.
 func (r *rowParser) labelTexts(text []byte) feature.SparseLabels {
 	return func(row int) []byte {
 		line := bytes.TrimLeft(text[r.at.Starts[row]:], " \t")
@@ -95,8 +94,7 @@ func (r *rowParser) labelTexts(text []byte) feature.SparseLabels {
 	}
 }
 
-// cells sets r.table to the wanted columns of the run's rows, and r.at to their
-// places.
+// cells sets r.table to the wanted columns of a run, and r.at to the offsets of its rows.
 func (r *rowParser) cells(run rowRun, want []int) error {
 	r.at.Reset()
 	switch r.schema.format.name {
@@ -144,8 +142,7 @@ func (r *rowParser) columns(run rowRun, want []int) error {
 	return nil
 }
 
-// numberRows makes each row of a table that was converted to csv its own line, so that messages count
-// the rows of the file.
+// numberRows numbers a converted table by rows instead of lines, so that messages match the original file.
 func numberRows(p *csv.Parser, at *table.RowOffsets) {
 	if !p.Written {
 		return
@@ -156,8 +153,7 @@ func numberRows(p *csv.Parser, at *table.RowOffsets) {
 	at.Total = len(at.Lines)
 }
 
-// split tells which of the wanted columns are in the file, and whether others are
-// keys of directories.
+// split returns the wanted columns that come from the file, and whether any partition key is wanted.
 func (r *rowParser) split(want []int) (own []int, keys bool) {
 	for _, i := range want {
 		if i < len(r.schema.names)-r.schema.keys || i >= len(r.schema.names) {
@@ -169,13 +165,13 @@ func (r *rowParser) split(want []int) (own []int, keys bool) {
 	return own, keys
 }
 
-// addKeys puts the columns of directory keys where they were asked for, and those that the file
-// lacks.
+// addKeys inserts the wanted partition keys, and the columns that the file lacks, into r.table.
 func (r *rowParser) addKeys(run rowRun, want []int, keys bool) {
 	if !keys {
 		return
 	}
-	own, fromFile := r.table.Columns, len(r.schema.names)-r.schema.keys
+	own := r.table.Columns
+	fromFile := len(r.schema.names) - r.schema.keys
 	columns := make([]table.Column, 0, len(want))
 	for _, i := range want {
 		if i < fromFile && run.layout.cell(i) == absent {
@@ -199,8 +195,7 @@ func constantCells(value string, rows int) table.Column {
 	return table.Constant(value, rows)
 }
 
-// documents makes a column of the lines of text. Bytes that are no UTF-8 separate
-// words (docs/text.md), but NUL bytes are of no text.
+// documents makes a column with one cell per line. Invalid UTF-8 is allowed (docs/text.md), but NUL makes a row bad.
 func documents(dst *table.Batch, at *table.RowOffsets, text []byte) {
 	if len(dst.Columns) != 1 {
 		dst.Columns = make([]table.Column, 1)

@@ -34,7 +34,7 @@ type rowLocator struct {
 	splits  []plan.Split
 	first   []int64 // position of each split's first row
 	rows    int64
-	indexed []*decodedSplit // beside splits, if the manifest itself has their index
+	indexed []*decodedSplit // by split, for a legacy manifest, which has the row index
 }
 
 // locate returns the locator of a manifest.
@@ -53,7 +53,9 @@ func (sc *Scanner) locate(m *plan.Manifest) (*rowLocator, error) {
 }
 
 func (l *rowLocator) add(s plan.Split) {
-	l.splits, l.first, l.rows = append(l.splits, s), append(l.first, l.rows), l.rows+s.Rows
+	l.splits = append(l.splits, s)
+	l.first = append(l.first, l.rows)
+	l.rows += s.Rows
 }
 
 // runs calls each with the rows [first, first+rows), in order. A run is valid during the call.
@@ -68,7 +70,8 @@ func (l *rowLocator) runs(ctx context.Context, first, rows int64, buffer *[]byte
 			return err
 		}
 		file := l.splits[i].File
-		run := rowRun{file: &l.files[file], layout: l.layouts[file], index: file, text: e.Data, skip: e.Skip, offset: e.Offset, line: e.Line, first: first, rows: e.Rows}
+		run := rowRun{file: &l.files[file], layout: l.layouts[file], index: file,
+			text: e.Data, skip: e.Skip, offset: e.Offset, line: e.Line, first: first, rows: e.Rows}
 		run.top = first == l.first[i] && l.splits[i].Part == 0
 		if run.typed() {
 			err = eachBlock(run, each)
@@ -119,7 +122,7 @@ func excerpt(text []byte) string {
 	return string(bytes.ToValidUTF8(line, []byte("\uFFFD"))) + more
 }
 
-// describe is the message of a bad row that ends something.
+// describe formats a bad row for an error message.
 func describe(b plan.BadRow) string { return fmt.Sprintf("%s:%d: %s", b.File, b.Line, b.Reason) }
 
 // cells parses the wanted columns of consecutive shards into r.table, and calls each after every run.

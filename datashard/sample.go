@@ -15,12 +15,11 @@ import (
 	"parley/internal/scaling"
 )
 
-// A sample is complete with so many rows or nonzeros. Scales need not be exact: they change how
-// fast training converges and what the automatic penalty means, not what a model can be.
+// SampleRows and sampleNonzeros bound a sample. Feature scales need not be exact: they affect convergence and the
+// automatic penalty, but not which models can be represented.
 const SampleRows, sampleNonzeros = 1 << 17, 1 << 23
 
-// SampleOf returns about so many of the rows that a job trains on. e is nil unless their weights are counts. The
-// dataset must use its final manifest.
+// SampleOf returns about sampleRows of the training rows. e is nil unless their weights are counts.
 func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion, sampleRows int) (*scaling.Sample, error) {
 	m := l.manifest
 	s := &scaling.Sample{Rows: &batch.CSR{Offsets: []uint32{0}}, Columns: m.Columns, Labels: m.LabelValues(), Raw: m.Sparse && data.Text == nil}
@@ -30,7 +29,8 @@ func (l *Loader) SampleOf(ctx context.Context, data *job.Data, e *plan.Expansion
 			s.Categories = append(s.Categories, scaling.ColumnSpan{First: first, End: end})
 		})
 	}
-	if s.Expanded = e != nil; s.Expanded {
+	s.Expanded = e != nil
+	if s.Expanded {
 		return s, l.sampleExpanded(ctx, s.Rows, e, sampleRows)
 	}
 	weighing := 0

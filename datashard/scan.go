@@ -20,8 +20,8 @@ type splitScan struct {
 	Layout     int          `json:",omitempty"` // index of its header in unitScan.Headers
 	Rows       int64        `json:",omitempty"`
 	Lines      int64        `json:",omitempty"`
-	Unlabelled int64        `json:",omitempty"` // lines that are no rows since they have no label
-	Bytes      int64        `json:",omitempty"` // that it adds to those of its plan.File
+	Unlabelled int64        `json:",omitempty"` // lines that were skipped for lack of a label
+	Bytes      int64        `json:",omitempty"` // its share of plan.File.Bytes
 	Hash       uint64       `json:",omitempty"` // the sum of a rowsHash
 	ZeroID     bool         `json:",omitempty"` // a libsvm row has the feature id 0
 	Quotes     csv.Quotes   `json:",omitempty"`
@@ -49,7 +49,7 @@ type unitScan struct {
 	Fields  *jsonl.Schema `json:",omitempty"`
 }
 
-// ErrNoRows says that a dataset has none.
+// ErrNoRows reports an empty dataset.
 var ErrNoRows = errors.New("no rows: give data with at least one")
 
 func noRows(path string) error { return param.Errorf(param.Invalid, "%s: %w", path, ErrNoRows) }
@@ -118,7 +118,8 @@ func decodeUnitScan(text []byte, splits int) (*unitScan, error) {
 	}
 	for i := range u.Splits {
 		s := &u.Splits[i]
-		if s.holder = u.Holder; s.Again {
+		s.holder = u.Holder
+		if s.Again {
 			continue
 		}
 		if s.Layout < 0 || s.Layout >= len(u.Headers) || u.Headers[s.Layout] == nil || s.Rows < 0 {
@@ -149,7 +150,8 @@ func (sc *Scanner) scanSplits(ctx context.Context, splits []plan.Split) (*unitSc
 	if err != nil {
 		return nil, err
 	}
-	all, headers := new(unitScan), headerSet{}
+	all := new(unitScan)
+	headers := newHeaderSet()
 	for _, u := range each {
 		if s := &u.Splits[0]; !s.Again {
 			s.Layout = headers.add(s.header)

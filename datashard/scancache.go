@@ -13,7 +13,7 @@ import (
 type FileStamp struct {
 	Device, Inode uint64
 	Size          int64
-	Changed       int64 // in nanoseconds: nobody but the kernel sets it, with every change
+	Changed       int64 // the ctime in nanoseconds, which programs cannot forge
 }
 
 // scanOnce returns the cached scan of a split if its file is unchanged since then, and scans it
@@ -48,9 +48,10 @@ func (sc *Scanner) recall(id plan.SplitID) (text []byte, keep func(text []byte))
 		return nil, nil
 	}
 	source, err := sc.sourceKey()
-	if err != nil { // of a transform that is no JSON, which Use rejects
+	if err != nil { // Scanner.Loader reports the malformed transform
 		return nil, nil
 	}
-	key, _ := keyOf([]any{generation, source, sc.listing.keyNames, len(sc.listing.files) > 1, sc.listed != nil, path, f.stamp, id.Part, id.Parts, id.Separator}) // plain values
+	key, _ := keyOf([]any{generation, source, sc.listing.keyNames, len(sc.listing.files) > 1, sc.listed != nil,
+		path, f.stamp, id.Part, id.Parts, id.Separator}) // these types always marshal
 	return sc.listing.options.Blocks.Recall(key, time.Unix(0, f.stamp.Changed))
 }

@@ -89,7 +89,7 @@ func (sc *Scanner) openAll(ctx context.Context) error {
 	if headers, err = sc.openHeaders(ctx, sc.listed, false); err != nil {
 		return err
 	}
-	distinct := headerSet{}
+	distinct := newHeaderSet()
 	for i, h := range headers {
 		n := distinct.add(h)
 		headers[i] = distinct.list[n]

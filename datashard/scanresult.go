@@ -25,13 +25,20 @@ type ScanResult struct {
 // addColumns adds what the headers and the job say about the columns.
 func (s *ScanResult) addColumns(ctx context.Context) error {
 	m := s.Manifest
-	m.ZeroBased, m.FFM, m.Names = m.ZeroBased || s.schema.unpacked.ZeroBased || s.schema.ffm, s.schema.ffm, s.schema.names
-	m.Sparse, m.Hashed, m.Columns, m.Pixels = s.schema.format.sparse, s.schema.hashed() > 0, max(s.schema.hashed(), s.schema.unpacked.Columns), s.schema.unpacked.Pixels
+	m.ZeroBased = m.ZeroBased || s.schema.unpacked.ZeroBased || s.schema.ffm
+	m.FFM = s.schema.ffm
+	m.Names = s.schema.names
+	m.Sparse = s.schema.format.sparse
+	m.Hashed = s.schema.hashed() > 0
+	m.Columns = max(s.schema.hashed(), s.schema.unpacked.Columns)
+	m.Pixels = s.schema.unpacked.Pixels
 	if !m.Sparse && s.source.Spec.Rules.Has(compat.TypeInference) && s.source.Fitted == nil {
 		m.Commas = s.schema.Commas()
-		m.Rules, m.Kinds, m.Label = s.source.Spec.Rules, s.schema.allKinds(), datastats.UsualLabel(s.source.Spec, s.schema.names)
+		m.Rules = s.source.Spec.Rules
+		m.Kinds = s.schema.allKinds()
+		m.Label = datastats.UsualLabel(s.source.Spec, s.schema.names)
 	}
-	if s.schema.plan != nil && s.schema.plan.Earlier() != nil { // new rows may lack the id 0, and hashes are of ids as they are
+	if s.schema.plan != nil && s.schema.plan.Earlier() != nil { // new rows may lack the id 0, and hashing uses the raw ids
 		m.ZeroBased = s.schema.plan.Earlier().ZeroBased || m.ZeroBased && !m.Hashed
 	}
 	m.NameLabels()
@@ -64,9 +71,9 @@ func (s *ScanResult) NeedsFit() bool {
 		return true
 	}
 	if s.schema.format.sparse {
-		return s.schema.hashed() == 0 // how many columns there are
+		return s.schema.hashed() == 0 // to count the columns
 	}
-	return spec.Label == nil || spec.Label.Above == nil && spec.Label.Map == nil // which labels there are
+	return spec.Label == nil || spec.Label.Above == nil && spec.Label.Map == nil // to find the classes
 }
 
 // plainLabels reports whether the scan has seen all labels of rows that are used as they are, and
@@ -74,7 +81,8 @@ func (s *ScanResult) NeedsFit() bool {
 func (s *ScanResult) plainLabels() bool {
 	m := s.Manifest
 	const largest = 1 << 10
-	spec, n := s.source.Spec, len(m.Labels)
+	spec := s.source.Spec
+	n := len(m.Labels)
 	if !s.schema.format.sparse || spec.Scale != 0 && spec.Scale != 1 || n < 2 {
 		return false
 	}

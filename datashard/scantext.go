@@ -83,7 +83,8 @@ func (t *textScan) add(quoted bool) error {
 	if c.lines.tooLong {
 		return t.tooLong(quoted)
 	}
-	if c.canonicalize(); c.quotes && !quoted {
+	c.canonicalize()
+	if c.quotes && !quoted {
 		return errQuotes
 	}
 	begin := 0

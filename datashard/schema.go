@@ -27,11 +27,10 @@ type Schema struct {
 	ffm       bool              // some files are in libffm format
 }
 
-// Columns returns the names of the raw data's columns, nil for formats without.
+// Columns returns the names of the raw columns, or nil if the format has none.
 func (s *Schema) Columns() []string { return s.names }
 
-// Kinds returns what the schema of typed files says of the columns, by name, as in
-// plan.Manifest. The caller must not change it.
+// Kinds returns the declared kinds of columns by name, as in plan.Manifest. The caller must not change it.
 func (s *Schema) Kinds() map[string]string { return s.kinds }
 
 // allKinds returns the kinds of columns for the manifest, including csv columns that are not read.
@@ -61,8 +60,7 @@ func (s *Schema) LacksLabelFile() bool {
 	return s.source.Labels == "" && (s.listing.stored.name == "uci-bow" || s.listing.stored.name == "idx")
 }
 
-// Types returns the Arrow or Parquet type of each column by name, for data in these formats. A type
-// is empty if it differs between files.
+// Types returns the Arrow or Parquet type of each column by name. A type is empty if the files disagree.
 func (s *Schema) Types() map[string]string { return s.unpacked.Types }
 
 // ColumnType is the type that the schema of a file gives a column, as in columnar.Field.
@@ -78,8 +76,7 @@ func (s *Schema) ColumnTypes(column string) (all []ColumnType) {
 	return all
 }
 
-// Zone returns the time zone of a column of typed files, as table.Column has it. It is empty where
-// the files have different ones.
+// Zone returns the time zone of a column, as in table.Column. It is empty if the files disagree.
 func (s *Schema) Zone(column string) string {
 	zone := s.unpacked.Zones[column]
 	if slices.ContainsFunc(s.layouts, func(l *fileLayout) bool { return l.Unpacked.Zones[column] != zone }) {
@@ -93,8 +90,7 @@ func (s *Schema) IsCategorical(column string) bool {
 	return !slices.ContainsFunc(s.layouts, func(l *fileLayout) bool { return !slices.Contains(l.Unpacked.Categorical, column) })
 }
 
-// hashed returns the number of columns of a format whose reader hashes, 0 if it
-// does not.
+// hashed returns the number of columns if the parser hashes feature ids, and otherwise 0.
 func (s *Schema) hashed() int64 {
 	switch {
 	case s.format.name == "vw":
@@ -105,11 +101,12 @@ func (s *Schema) hashed() int64 {
 	return 0
 }
 
-// warnings tell of what the files have and the rows do not.
+// warnings reports data in the files that is ignored or merged.
 func (s *Schema) warnings() (all []param.Warning) {
 	all = append(all, s.listing.unlisted...)
 	if slices.ContainsFunc(s.distinct, func(l *fileLayout) bool { return l.SharedIDs }) {
-		all = append(all, param.Warning{Code: "shared_feature_ids", Message: s.source.Path + ": the fields of its libffm rows share feature ids, and fields are ignored, so such features are merged: give each field its own feature ids"})
+		all = append(all, param.Warning{Code: "shared_feature_ids",
+			Message: s.source.Path + ": the fields of its libffm rows share feature ids, and fields are ignored, so such features are merged: give each field its own feature ids"})
 	}
 	return append(all, coltype.Unread(s.source.Path, s.kinds)...)
 }
@@ -138,7 +135,7 @@ func (s *Schema) checkSelected() error {
 	return nil
 }
 
-// lacks is the error of a column that is selected, and is not there or cannot be read.
+// lacks is the error for a selected column that is missing or unsupported.
 func (u *unpackedInfo) lacks(path, name string) error {
 	if slices.Contains(u.Schema, name) {
 		return param.Errorf(param.Invalid, "%s: the selected column %s cannot be read%s", path, table.Quote(name), u.hint())

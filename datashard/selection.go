@@ -65,8 +65,7 @@ func locationOf(o Object, root string) fileLocation {
 	return p
 }
 
-// TableAt returns the directory and the kind ("Delta" or "Iceberg") of the table at a path, or nil if the
-// path is no table.
+// TableAt returns the directory and the kind ("Delta" or "Iceberg") of the table at a path, or nil if there is none.
 func TableAt(ctx context.Context, path string, options Options) (dir lake.Directory, kind string, err error) {
 	found, err := lakeAt(ctx, path, &options)
 	if found == nil || err != nil {

@@ -14,10 +14,8 @@ import (
 
 // Source describes a dataset: its location, its format, and the features to extract from it.
 type Source struct {
-	// Path of a file, of a directory (its regular files that are not hidden, and
-	// those of its key=value subdirectories, in the order of their names), a glob
-	// (its matches in the order of their names) or a URL. A suffix .gz, .zst or .bz2
-	// of a file says that it is compressed.
+	// Path is a file, a directory, a glob or a URL. A directory includes its key=value subdirectories, but no hidden
+	// files. Files are read in name order, and may be compressed as .gz, .zst or .bz2.
 	Path string
 	// Format of the rows, as in the job file. Empty means that of FormatOf.
 	Format string
@@ -26,53 +24,48 @@ type Source struct {
 	// Version and AsOf choose a version of a table: by its number or name, or the newest one at a time. If neither is set, the newest version is read.
 	Version job.TableVersion
 	AsOf    string
-	// Where is a condition on the rows, of formats with columns; "": none (see datashard/lake/condition).
+	// Where is an optional row filter for formats with columns (see datashard/lake/condition).
 	Where string
-	// Select are the columns that are read, of formats with columns; nil: all.
+	// Select lists the columns to read; nil means all.
 	Select []string
 	// Columns are the names of the columns of csv and tsv files without a header.
 	Columns []string
-	// Labels and Vocab are further files of uci-bow and idx, or empty.
+	// Labels and Vocab are the optional label and vocabulary files of uci-bow and idx.
 	Labels, Vocab string
-	// Classes is the file of labels whose names are the classes, that of the training
-	// data: empty is Labels.
+	// Classes is the training data's label file, which defines the classes. Empty means Labels.
 	Classes string
-	// Spec is what is to be made of the rows.
+	// Spec defines the features and the label.
 	Spec feature.Spec
-	// Fitted, if not nil, says how the rows of a model are made of the data: Spec is
-	// not looked at then, and nothing is fitted.
+	// Fitted, if not nil, has a trained model's preprocessing, which is applied instead of fitting Spec.
 	Fitted *FittedInput
 	// Like, if not nil, is the manifest of the head of a stream that these rows belong to. Spec is that of its job. Scan
 	// then returns a final manifest with the features of the head, and nothing is fitted.
 	Like *plan.Manifest `json:"-"`
 	// Keep are columns whose raw values a BatchReader returns beside the rows of the model Fitted.
 	Keep []string
-	// Evaluation says that the rows measure the model Fitted: see feature.Applier.ForEvaluation and Batch.Inputs.
+	// Evaluation says that the rows evaluate the model Fitted: see feature.Applier.ForEvaluation and Batch.Inputs.
 	Evaluation bool `json:",omitempty"`
-	// Unlabeled takes rows without labels, as prediction does.
+	// Unlabeled accepts rows without labels, as prediction does.
 	Unlabeled bool
-	// ShowTypes has columns of types that are not read, such as lists, which are left out
-	// otherwise. Their cells have the type instead of a value.
+	// ShowTypes includes columns of unsupported types, such as lists. Their cells hold the type's name.
 	ShowTypes bool
 	// Legacy reads the data of a job that an earlier release submitted: see legacy.go. It requires Open.
 	Legacy bool
 }
 
-// FittedInput describes the input that a model was trained on, so that new data is read the same
-// way.
+// FittedInput describes the input that a model was trained on, so that new data is read the same way.
 type FittedInput struct {
 	Transform json.RawMessage // as in plan.Manifest
 	ZeroBased bool
 	Columns   int64
-	// Bags says that this were bags of words, whose numbers have a meaning: the columns'.
-	// Words are these, nil if they are not known.
+	// Bags says that it was a bag of words, with one column per word id. Words is its vocabulary, or nil.
 	Bags  bool
 	Words []string
 	// Classes are the names in the training data's file of labels, in place of Source.Classes.
 	Classes []string `json:",omitempty"`
 }
 
-// checkVersion rejects choices that the data does not have.
+// checkVersion rejects version and as_of together, and either one for data that is not a table.
 func (s *Source) checkVersion(isTable bool) error {
 	switch {
 	case s.Version != "" && s.AsOf != "":
@@ -83,14 +76,13 @@ func (s *Source) checkVersion(isTable bool) error {
 	return nil
 }
 
-// rules returns the version of the rules by which columns are read: that of the job or the model,
-// and 0 where there is neither.
+// rules returns data.rules of the job or the model, and 0 if there is neither.
 func (s *Source) rules() compat.DataRules {
 	if s.Fitted == nil {
 		return s.Spec.Rules
 	}
 	saved := struct{ Version compat.DataRules }{job.Rules}
-	_ = json.Unmarshal(s.Fitted.Transform, &saved) // Use rejects what is no transform
+	_ = json.Unmarshal(s.Fitted.Transform, &saved) // Scanner.Loader reports a malformed transform
 	return saved.Version
 }
 
@@ -99,7 +91,7 @@ func (s *Source) selects(name string) bool {
 	return len(s.Select) == 0 || slices.Contains(s.Select, name)
 }
 
-// ignores reports whether the job names a column to say that it is no feature.
+// ignores reports whether the job explicitly ignores a column.
 func (s *Source) ignores(name string) bool {
 	return s.Fitted == nil && slices.ContainsFunc(s.Spec.Features, func(f job.Feature) bool { return f.Ignore != "" && slices.Contains(f.Columns(), name) })
 }
@@ -120,8 +112,7 @@ func (s *Source) isOptIn(f columnar.Field) bool {
 	return !hasRole && spec.Text == nil && !slices.ContainsFunc(spec.Features, func(f job.Feature) bool { return f.Ignore == "" })
 }
 
-// labelBits is the precision with which labels are written as libsvm text. The text is part of the data's
-// hash, so jobs that do not keep labels exact write it as they did.
+// labelBits is the precision of labels in generated libsvm text. That text is hashed, so older jobs keep 32 bits.
 func (s *Source) labelBits() int {
 	if s.Spec.Target == feature.NoTarget && !s.Evaluation {
 		return 32

@@ -13,7 +13,7 @@ import (
 // is closed.
 type spillFile struct {
 	sync.Mutex
-	file  *os.File // nil where there is no text
+	file  *os.File // open while texts > 0
 	size  int64
 	texts int
 }
@@ -92,7 +92,8 @@ func (t *spilledText) Close() error {
 		return os.ErrClosed
 	}
 	t.closed = true
-	if t.spill.texts--; t.spill.texts > 0 {
+	t.spill.texts--
+	if t.spill.texts > 0 {
 		return nil
 	}
 	return t.file.Close()

@@ -123,7 +123,8 @@ func (st *SplitStore) decode(ctx context.Context, id plan.SplitID) (*decodedSpli
 			s, err = st.scanText(ctx, id, opened)
 		}
 		if err == nil {
-			s.scan.Filter, s.digest = opened.filtered, s.scan.digest()
+			s.scan.Filter = opened.filtered
+			s.digest = s.scan.digest()
 			state.decoded.Store(s)
 		}
 		return err

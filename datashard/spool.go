@@ -65,12 +65,10 @@ func (e *spoolError) Error() string {
 }
 func (e *spoolError) Unwrap() error { return e.err }
 
-// bombRatio is how many times its size a file may become when it is unpacked, beside
-// sizes.bomb: gzip does not do more, and a bomb shall not fill the disk.
+// bombRatio limits decompression bombs: a file may expand by this factor, gzip's maximum, plus sizeLimits.bomb.
 const bombRatio = 1024
 
-// newSpool returns the spool of a file of so many bytes, negative if that is not
-// known.
+// newSpool returns a spool for the content of a file. size is its stored size, or negative if unknown.
 func (p *spooler) newSpool(path string, size int64) *spool {
 	s := &spool{path: path, shared: p, limit: math.MaxInt64}
 	if size >= 0 && size < math.MaxInt64/(2*bombRatio) {
@@ -86,7 +84,8 @@ func (s *spool) errTooLarge() error {
 
 // Write implements io.Writer.
 func (s *spool) Write(p []byte) (int, error) {
-	if s.full = s.full || s.size+int64(len(p)) > s.limit; s.full {
+	s.full = s.full || s.size+int64(len(p)) > s.limit
+	if s.full {
 		return 0, s.errTooLarge()
 	}
 	if s.disk == nil && (s.size == 0 && s.shared.exceeded.Load() || !s.pages.reserve(s.size, len(p), s.shared)) {
@@ -150,7 +149,7 @@ func (s *spool) discard() {
 	}
 }
 
-// spool returns the bytes that write makes of a file of some size.
+// spool collects the output of write. path and size are those of the input file.
 func (p *spooler) spool(path string, size int64, write func(w *bufio.Writer) error) (*textFile, error) {
 	s := p.newSpool(path, size)
 	w := bufio.NewWriterSize(s, 128<<10)

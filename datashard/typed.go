@@ -38,7 +38,8 @@ func decodeTable(ctx context.Context, c columnSource, h *fileHeader, want []int,
 		if errors.Is(err, io.EOF) {
 			s := w.split
 			s.marks = append(s.marks, rowMark{row: s.scan.Rows, offset: w.size})
-			s.scan.Lines, s.scan.Hash = s.scan.Rows, w.hash.sum
+			s.scan.Lines = s.scan.Rows
+			s.scan.Hash = w.hash.sum
 			return s, nil
 		}
 		if err == nil {
@@ -72,7 +73,8 @@ func (w *tableWriter) add(b *table.Batch) error {
 func trimBlocks(e *Extent, all rowRun, columns int) error {
 	var b table.Batch
 	want := table.FirstColumns(columns)
-	e.Data, e.Skip = make([]byte, 0, min(len(all.text), len(all.text)/blockRows*int(all.rows+blockRows/8))), 0
+	e.Data = make([]byte, 0, min(len(all.text), len(all.text)/blockRows*int(all.rows+blockRows/8)))
+	e.Skip = 0
 	return eachBlock(all, func(run rowRun) error {
 		if _, rows, _ := table.CutBlock(run.text); run.rows == int64(rows) {
 			e.Data = append(e.Data, run.text...)
@@ -98,7 +100,11 @@ func eachBlock(all rowRun, each func(rowRun) error) error {
 		if err := each(run); err != nil {
 			return err
 		}
-		data, all.skip, all.rows, all.first, all.line = data[len(block):], 0, all.rows-run.rows, all.first+run.rows, all.line+run.rows
+		data = data[len(block):]
+		all.skip = 0
+		all.rows -= run.rows
+		all.first += run.rows
+		all.line += run.rows
 	}
 	return nil
 }

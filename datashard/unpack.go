@@ -17,13 +17,13 @@ type unpackedInfo struct {
 	Format    string            `json:",omitempty"` // of the result: libsvm, typed, or csv for legacy jobs
 	ZeroBased bool              `json:",omitempty"` // of libsvm text
 	Weighted  bool              `json:",omitempty"` // libsvm text with a weight after the label
-	Columns   int64             `json:",omitempty"` // that sparse rows may have, 0 if unknown
-	Pixels    int64             `json:",omitempty"` // of each image, 0 of other rows
+	Columns   int64             `json:",omitempty"` // the declared width of sparse rows, or 0
+	Pixels    int64             `json:",omitempty"` // per image, or 0
 	Schema    []string          `json:",omitempty"` // all columns of a table, also those that are not read
 	Unread    []string          `json:",omitempty"` // columns of types that cannot be read, and the types
 	Kinds     map[string]string `json:",omitempty"` // of the columns of a table, as in plan.Manifest
-	Types     map[string]string `json:",omitempty"` // of the columns of a table, in the words of its format
-	Zones     map[string]string `json:",omitempty"` // of its columns of times, as in table.Column
+	Types     map[string]string `json:",omitempty"` // column types, as the file format names them
+	Zones     map[string]string `json:",omitempty"` // time zones by column, as in table.Column
 
 	Categorical []string `json:",omitempty"` // columns that had pandas' categorical dtype
 }
@@ -31,7 +31,7 @@ type unpackedInfo struct {
 // unpacker converts a binary file to text in one streaming pass.
 type unpacker func(ctx context.Context, d *decoder, f *textFile, to io.Writer) (unpackedInfo, error)
 
-// convertToText opens the text that write makes of a file of some bytes.
+// convertToText spools the output of write, and opens it as a text split. size is that of the input file.
 func (d *decoder) convertToText(ctx context.Context, path string, size int64, write func(w io.Writer) (unpackedInfo, error)) (*openSplit, error) {
 	var what unpackedInfo
 	text, err := d.spooler.spool(path, size, func(w *bufio.Writer) (err error) {
@@ -60,8 +60,7 @@ func unpackBow(ctx context.Context, d *decoder, f *textFile, to io.Writer) (u un
 	return u, err
 }
 
-// numberWords returns the numbers that the words of a file have in the bags of words that
-// a model learned from, nil where they are the same.
+// numberWords maps a file's word ids to those of the model's vocabulary. It returns nil if they are the same.
 func (d *decoder) numberWords(ctx context.Context, path string, words int64) (numbers []uint64, err error) {
 	m := d.source.Fitted
 	switch {

@@ -71,7 +71,8 @@ type rowFilter struct {
 // newRowFilter finds the columns of the condition among those of a file and its partition keys. Case is
 // ignored if no name matches exactly.
 func (d *decoder) newRowFilter(file *fileLocation, columns []string) *rowFilter {
-	f, all := new(rowFilter), slices.Concat(columns, file.allKeys)
+	f := new(rowFilter)
+	all := slices.Concat(columns, file.allKeys)
 	names := slices.Clone(d.listing.where.Names)
 	for i, name := range names {
 		at := slices.Index(all, name)
@@ -83,9 +84,12 @@ func (d *decoder) newRowFilter(file *fileLocation, columns []string) *rowFilter 
 		case at >= len(columns):
 			names[i], *value = all[at], file.allValues[at-len(columns)]
 		case at >= 0:
-			names[i], value, f.want = all[at], nil, append(f.want, at)
+			names[i] = all[at]
+			value = nil
+			f.want = append(f.want, at)
 		}
-		f.Has, f.fixed = append(f.Has, at >= 0), append(f.fixed, value)
+		f.Has = append(f.Has, at >= 0)
+		f.fixed = append(f.fixed, value)
 	}
 	f.Matcher = d.listing.where.Matcher(names, condition.Notation{Missing: d.source.Spec.Missing, Read: d.source.Spec.Read, NoNull: d.listing.stored.quotes})
 	return f
@@ -155,7 +159,8 @@ func (t *filteredTable) NextTable(dst *table.Batch, want []int) error {
 		if len(passed) == 0 {
 			continue
 		}
-		dst.Rows, dst.Columns = len(passed), append(dst.Columns[:0], t.read.Columns[:len(want)]...)
+		dst.Rows = len(passed)
+		dst.Columns = append(dst.Columns[:0], t.read.Columns[:len(want)]...)
 		for i := range dst.Columns {
 			lake.KeepRows(&dst.Columns[i], passed)
 		}
@@ -182,7 +187,8 @@ func (d *decoder) filterText(ctx context.Context, s *openSplit, file *fileLocati
 		return s, nil
 	}
 	defer s.data.close() // read only
-	t, cuts := &textFilter{d: d, from: s, lines: s.header.Lines}, []int64(nil)
+	t := &textFilter{d: d, from: s, lines: s.header.Lines}
+	var cuts []int64
 	if d.listing.stored.quotes {
 		cuts, err = t.prepareCSV(ctx, file)
 	} else {
@@ -218,7 +224,8 @@ func (t *textFilter) prepareCSV(ctx context.Context, file *fileLocation) (cuts [
 // prepareJSON takes each name that is no partition key for a field, which any line may have.
 func (t *textFilter) prepareJSON(file *fileLocation) {
 	fields := slices.DeleteFunc(slices.Clone(t.d.listing.where.Names), func(name string) bool { return slices.Contains(file.allKeys, name) })
-	t.rowFilter, t.jsonl = t.d.newRowFilter(file, fields), jsonl.Parser{Want: fields, Arrays: true}
+	t.rowFilter = t.d.newRowFilter(file, fields)
+	t.jsonl = jsonl.Parser{Want: fields, Arrays: true}
 	for i, value := range t.fixed {
 		t.Has[i] = value != nil
 	}

@@ -16,7 +16,7 @@ type TableWriter interface {
 	Close() error
 }
 
-// cells converts columns of cells.
+// cells converts raw columns.
 func (c *conversion) cells(ctx context.Context) error {
 	scan, err := c.scanner.Scan(ctx)
 	if err != nil {
@@ -52,7 +52,7 @@ func (c *conversion) cells(ctx context.Context) error {
 	return out.Close()
 }
 
-// eachCells reads all cells. Rows that cannot be read or written end it.
+// eachCells reads all cells. It fails at the first row that cannot be read or written.
 func (c *conversion) eachCells(ctx context.Context, do func(b *table.Batch) error) error {
 	want := table.FirstColumns(len(c.manifest.Names))
 	return c.rows.Cells(ctx, want, func(b *table.Batch, first int64) error {
@@ -71,17 +71,17 @@ func (c *conversion) eachCells(ctx context.Context, do func(b *table.Batch) erro
 	})
 }
 
-// unwritable returns the first row with a cell that the format cannot hold, or -1.
-// Whole texts are looked at first, which columns mostly share.
+// unwritable returns the first row with a cell that the format cannot store, or -1. It first checks whole text buffers,
+// which columns usually share.
 func (c *conversion) unwritable(b *table.Batch) (row int, reason string) {
 	row = -1
-	var sound []byte
+	var valid []byte
 	for i := range b.Columns {
 		column := &b.Columns[i]
-		if text := column.Text; len(text) == 0 || len(sound) == len(text) && &sound[0] == &text[0] {
+		if text := column.Text; len(text) == 0 || len(valid) == len(text) && &valid[0] == &text[0] {
 			continue
 		} else if c.holds(text) {
-			sound = text
+			valid = text
 			continue
 		}
 		for r := range b.Rows {
@@ -101,7 +101,7 @@ func (c *conversion) holds(text []byte) bool {
 	return utf8.Valid(text) && (c.to.Format == "jsonl" || bytes.IndexByte(text, 0) < 0)
 }
 
-// cellWriter returns the writer of these columns, which csv and tsv do not need.
+// cellWriter returns the target's writer. columns may be nil for csv and tsv.
 func (c *conversion) cellWriter(columns []outputColumn) (TableWriter, error) {
 	switch c.to.Format {
 	case "csv", "tsv":
@@ -120,7 +120,7 @@ func (c *conversion) cellWriter(columns []outputColumn) (TableWriter, error) {
 	return &typedCellWriter{w: w, columns: columns}, nil
 }
 
-// schemaOf returns the columns as files with types have them.
+// schemaOf returns the Arrow or Parquet schema of some columns.
 func schemaOf(columns []outputColumn) columnar.Schema {
 	schema := columnar.Schema{Truths: map[string]string{}, Zones: map[string]string{}}
 	for _, column := range columns {

@@ -60,7 +60,7 @@ func (t *typedCellWriter) Table(b *table.Batch) error {
 
 func (t *typedCellWriter) Close() error { return t.w.Close() }
 
-// convert makes numbers or times of cells. What is neither stands for no value.
+// convert parses text cells as numbers or datetimes. Other cells become missing.
 func (c *outputColumn) convert(to, from *table.Column, rows int) {
 	to.Clear()
 	to.Kind = c.field.Kind
@@ -76,8 +76,7 @@ func (c *outputColumn) convert(to, from *table.Column, rows int) {
 	}
 }
 
-// number reads a cell of a column of numbers. Typed files have infinite ones, and their NaN
-// stays what it is.
+// number parses a numeric cell. It keeps the infinities and NaNs of typed files.
 func (c *outputColumn) number(cell []byte) (float64, bool) {
 	x, ok := c.reading.Number(cell)
 	if !ok && !c.cells {

@@ -18,13 +18,13 @@ type outputColumn struct {
 	field columnar.Field
 	// reading is how the cells of numbers and times are read. It is AsCategory for all others.
 	reading cell.Reading
-	// cells says that the column is not from a typed file: its cells tell what they are.
+	// cells says that the column has no declared type, so readers infer one from its values.
 	cells bool
 	// far says that some times are before 1677 or after 2262. Readers take them for texts.
 	far bool
 	// truth is how a column of booleans spells true.
 	truth string
-	// zone is that of the times of a typed file, unless it is UTC.
+	// zone is the declared time zone, unless it is UTC.
 	zone string
 }
 
@@ -35,12 +35,12 @@ func textColumn(name string, kind cell.Reading) outputColumn {
 
 // columnStats summarizes the cells of a column, to infer its output type.
 type columnStats struct {
-	look   coltype.Profile
-	truths boolSpellings
-	parts  bool              // some number is not written as a whole one
-	long   bool              // some integer is beyond 2^53, where doubles lose digits
-	longer bool              // some integer is beyond 64 bits
-	known  map[string]*int64 // cells that were seen, and how often again
+	profile    coltype.Profile
+	truths     boolSpellings
+	fractional bool              // some number has a fraction or an exponent
+	long       bool              // some integer is beyond 2^53, where doubles lose digits
+	longer     bool              // some integer is beyond 64 bits
+	known      map[string]*int64 // how often each distinct cell was repeated
 }
 
 // maxKnown and longestKnown bound the cells that are counted instead of looked at each time.
@@ -49,7 +49,7 @@ const maxKnown, longestKnown = 4096, 64
 func (s *columnStats) add(c *table.Column, rows int) {
 	for row := range rows {
 		if c.IsMissing(row) {
-			s.look.Missing++
+			s.profile.Missing++
 			continue
 		}
 		cell := c.Cell(row)
@@ -64,21 +64,21 @@ func (s *columnStats) add(c *table.Column, rows int) {
 	}
 }
 
-// finish counts the cells that were there before.
+// finish adds the repeated cells to the profile.
 func (s *columnStats) finish() {
 	for cell, n := range s.known {
 		if *n > 0 {
-			s.look.Add([]byte(cell), *n)
+			s.profile.Add([]byte(cell), *n)
 		}
 	}
 	s.known = nil
 }
 
 func (s *columnStats) observe(cell []byte) {
-	s.look.Add(cell, 1)
+	s.profile.Add(cell, 1)
 	s.truths |= boolSpellingOf(cell)
 	if !isWhole(cell) {
-		s.parts = s.parts || isNumber(cell)
+		s.fractional = s.fractional || isNumber(cell)
 	} else if len(cell) > 15 {
 		x, err := strconv.ParseInt(string(cell), 10, 64)
 		s.long = s.long || err != nil || x < -1<<53 || x > 1<<53
@@ -86,11 +86,10 @@ func (s *columnStats) observe(cell []byte) {
 	}
 }
 
-// boolSpellings is a set of spellings of booleans. Cells that are not booleans count as one more
-// spelling.
+// boolSpellings is a bit set of the spellings of booleans, with one more bit for all other cells.
 type boolSpellings uint8
 
-// spellings are how a column writes true that writes all its cells in one way.
+// spellings gives the word for true in a column that has a single spelling.
 var spellings = map[boolSpellings]string{1: "true", 2: "True", 4: "TRUE"}
 
 func boolSpellingOf(cell []byte) boolSpellings {
@@ -110,18 +109,19 @@ func isNumber(text []byte) bool {
 	return ok
 }
 
-// decide says what a column is to be: what training takes it for, if all its cells can be
-// written so, or else texts. The schema of a typed file says a kind and a type. Both are empty
-// for files of text.
+// decide chooses the output type: the one that training infers if all cells fit it, and otherwise text. kind and typed
+// come from the input's schema, and are empty for text files.
 func (s *columnStats) decide(name string, kind cell.Reading, typed string) outputColumn {
-	if kind == cell.OfIndex { // it has a type as others
+	if kind == cell.OfIndex { // a pandas index is typed like any other column
 		out := s.decide(name, cell.Undecided, typed)
 		out.field.Index = true
 		return out
 	}
-	l, text, typed := &s.look, textColumn(name, kind), strings.ToLower(typed)
+	l := &s.profile
+	text := textColumn(name, kind)
+	typed = strings.ToLower(typed)
 	isInteger := strings.HasPrefix(typed, "int") || strings.HasPrefix(typed, "uint")
-	if kind == cell.AsCategory && !s.longer && !s.parts && s.long && isInteger && l.Others == 0 && l.SpelledMissing() == 0 { // ids beyond 2^53
+	if kind == cell.AsCategory && !s.longer && !s.fractional && s.long && isInteger && l.Others == 0 && l.SpelledMissing() == 0 { // ids beyond 2^53
 		text.field.Type = columnar.Int64
 		return text
 	}
@@ -147,22 +147,21 @@ func (s *columnStats) decide(name string, kind cell.Reading, typed string) outpu
 	case decimalType(typed) != "":
 		text.field.Type, text.cells, text.reading = decimalType(typed), false, reading
 		return text
-	case s.long && !s.parts && !s.longer && l.SpelledMissing() == 0 && l.Point+l.Comma+l.Large == 0:
-		text.field.Type, text.reading = columnar.Int64, reading // readers take such a column for ids, unless its cells tell
+	case s.long && !s.fractional && !s.longer && l.SpelledMissing() == 0 && l.Point+l.Comma+l.Large == 0:
+		text.field.Type, text.reading = columnar.Int64, reading // text keeps all digits
 		return text
 	case s.long: // a double would lose digits
 		text.cells, text.reading = true, reading
 		return text
-	case !s.parts && l.Point+l.Comma+l.Large == 0 && !isFloat(typed):
+	case !s.fractional && l.Point+l.Comma+l.Large == 0 && !isFloat(typed):
 		out.field.Type = columnar.Int64
 	}
 	return out
 }
 
-// fits reports whether all cells are numbers that can be written as such, or stand for no
-// value. A currency or a percent sign would be lost.
+// fits reports whether all cells are plain numbers or missing. A currency or percent sign would be lost.
 func (s *columnStats) fits(r cell.Reading) bool {
-	l, signs := &s.look, int64(0)
+	l, signs := &s.profile, int64(0)
 	for _, n := range l.Units[1:] {
 		signs += n
 	}
@@ -177,7 +176,7 @@ func (s *columnStats) fits(r cell.Reading) bool {
 	return false
 }
 
-// decimalType returns the type of a column of decimals that comes from one, or nothing.
+// decimalType returns the output type for an input type that is a writable decimal, and otherwise "".
 func decimalType(typed string) string {
 	t, _ := columnar.ParseType(typed, "")
 	if !strings.HasPrefix(typed, "decimal(") || t.ID != columnar.DecimalType || !t.Writable() {
@@ -191,8 +190,7 @@ func isFloat(typed string) bool {
 	return strings.Contains(typed, "float") || strings.Contains(typed, "double")
 }
 
-// timeType returns the type of a column of times that comes from one, or nothing if the cells
-// must tell.
+// timeType returns the output type for the input type of datetimes, or "" if it must be inferred.
 func timeType(typed string) string {
 	switch {
 	case typed == "":

@@ -10,8 +10,7 @@ import (
 	"parley/internal/table"
 )
 
-// columns decides what all columns are to be. That takes a pass over the cells, and another
-// one if there are times: only all of them tell what they have.
+// columns infers the output types in one pass over all cells, and a second one if there are datetimes.
 func (c *conversion) columns(ctx context.Context) ([]outputColumn, error) {
 	schema := c.rows.Schema()
 	names := schema.Columns()
@@ -47,12 +46,11 @@ func (c outputColumn) isTime() bool { return c.field.Kind == table.Time }
 type timeStats struct {
 	zones [offset + 1]bool
 	hours bool // some have a time of day
-	text  bool // some are no times, or cannot be written as such
-	far   bool // as that of column
+	text  bool // some cells are not datetimes, or are too precise
+	far   bool // as in outputColumn
 }
 
-// readTimes finds the types of the columns of times. Those with another zone than UTC stay
-// texts: as instants they would lose the hour that their clocks showed.
+// readTimes infers the types of datetime columns. Those with a UTC offset stay text, which keeps the local hour.
 func (c *conversion) readTimes(ctx context.Context, columns []outputColumn) error {
 	all := make([]timeStats, len(columns))
 	if err := c.eachCells(ctx, func(b *table.Batch) error {
@@ -97,7 +95,7 @@ func (c *outputColumn) setTimeType(t *timeStats) {
 	switch {
 	case t.text || t.zones[offset] || t.zones[utc] && t.zones[noZone]:
 		*c = textColumn(c.field.Name, cell.Undecided)
-	case c.field.Type != "": // its file has said it
+	case c.field.Type != "": // declared by the input file
 	case !t.hours:
 		c.field.Type = columnar.Day
 	case t.zones[utc]:

@@ -27,12 +27,10 @@ import (
 
 // Options say how rows are converted. The zero value is usable.
 type Options struct {
-	// Features writes the rows that training would see, also of data with columns of
-	// cells, whose cells are written otherwise.
+	// Features writes the extracted features instead of the raw columns.
 	Features bool
-	// Amounts says that labels are numbers to predict. Without it, labels 0 and 1 are taken
-	// for classes, which vw text has as -1 and 1: Vowpal Wabbit learns nothing from rows with
-	// the label 0 when it learns classes.
+	// Amounts says that labels are regression targets. Otherwise vw output has -1 and 1 for the classes 0 and 1,
+	// since Vowpal Wabbit ignores the label 0 in classification.
 	Amounts bool
 	// TempDir is for the temporary files of npz. Empty means os.TempDir().
 	TempDir string
@@ -43,12 +41,10 @@ type Result struct {
 	Rows    int64 // written
 	Left    int64 // bad rows that were left out, as data.quality allows
 	Bytes   int64 // of the source's text, after decompression
-	Columns int64 // of sparse rows, those without a value too; else of cells
-	// Used is how many columns a reader of the values alone would find: one more than
-	// the largest column with a value. It is 0 for columns of cells.
+	Columns int64 // the width of sparse rows, including unused columns, or the number of raw columns
+	// Used is one more than the largest column with a value. It is 0 for raw columns.
 	Used int64
-	// Unknown counts the values that were left out since the model being processed has no
-	// column for them.
+	// Unknown counts the values that were dropped because the model has no column for them.
 	Unknown int64
 	// Signed reports that labels 0 and 1 were written as -1 and 1.
 	Signed bool
@@ -60,15 +56,12 @@ type Result struct {
 	Schema columnar.Schema
 }
 
-// bufferBytes is between the loops over rows and the file.
+// bufferBytes is the size of the output buffer.
 const bufferBytes = 1 << 20
 
-// Run writes all rows of a dataset to w, in the format and compression of the
-// target. It does not close w. The dataset was just opened: Run describes it.
+// Run scans a dataset from datashard.Open, and writes all rows to w in the target's format. It does not close w.
 //
-// Errors are Invalid if the target cannot hold such rows, if a row or cell is not
-// what it should be (then they name file and line), or those of datashard's Describe
-// and Load. What was written until then is of no use.
+// The error is Invalid if the target cannot hold the rows, or if a row is malformed. The output is then incomplete.
 func Run(ctx context.Context, d *datashard.Scanner, to Target, w io.Writer, o Options) (*Result, error) {
 	c := &conversion{scanner: d, to: to, options: o}
 	cells := !d.Schema().Sparse() && !o.Features
@@ -92,9 +85,7 @@ func Run(ctx context.Context, d *datashard.Scanner, to Target, w io.Writer, o Op
 	return &c.result, buffer.Flush()
 }
 
-// RunParts writes the rows of a dataset with columns of cells to Parquet files, one after the
-// other, with about as many rows each. name is that of the dataset, for messages. create makes the
-// file of a part.
+// RunParts writes raw columns to several Parquet files with about equal row counts. name is for messages.
 func RunParts(ctx context.Context, d *datashard.Scanner, name string, parts int, create func(part int) (io.WriteCloser, error)) (*Result, error) {
 	if d.Schema().Sparse() {
 		return nil, param.Errorf(param.Invalid, "%s: only data with named columns can be split into parts: convert sparse rows to a single file", name)

@@ -21,7 +21,7 @@ const (
 type parsedTime struct {
 	micros int64 // since 1970, whatever the zone
 	zone   zoneKind
-	hours  bool // there is a time of day, be it midnight
+	hours  bool // there is a time of day, even if it is midnight
 	fine   bool // it is finer than a microsecond
 }
 
@@ -75,11 +75,10 @@ func zoneOf(text []byte) zoneKind {
 	return noZone
 }
 
-// isLocal reports whether the times of a column with a zone, as table.Column has it, are shown by
-// another clock than that of UTC.
+// isLocal reports whether a table.Column.Zone is a real time zone other than UTC.
 func isLocal(zone string) bool { return zone != "" && zone != table.WallClock && zone != "UTC" }
 
-// localize writes such times with their offsets, so that a text keeps the hour that training reads.
+// localize rewrites datetimes with their zone's offset, so that text keeps the local hour that training uses.
 func localize(c *table.Column, rows int) {
 	c.Rewrite(rows, func(dst []byte, row int) []byte { return append(dst, cell.LocalTime(c.Cell(row), c.Zone)...) })
 }

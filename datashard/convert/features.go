@@ -14,14 +14,15 @@ type rowWriter interface {
 	Close() error
 }
 
-// features converts rows that are features, or that features are made of.
+// features converts sparse rows, or the features extracted from raw columns.
 func (c *conversion) features(ctx context.Context) error {
 	rows, err := c.scanner.Describe(ctx)
 	if err != nil {
 		return err
 	}
 	c.begin(rows)
-	c.result.Columns, c.result.Left = c.manifest.Columns, int64(len(c.manifest.Bad))
+	c.result.Columns = c.manifest.Columns
+	c.result.Left = int64(len(c.manifest.Bad))
 	names := c.manifest.Names
 	if t := rows.Transform(); t != nil {
 		names = t.Names()
@@ -44,8 +45,7 @@ func (c *conversion) features(ctx context.Context) error {
 	return out.Close()
 }
 
-// eachRows loads all rows, without those that are set aside and without values in
-// columns that there are not, as long as do returns true.
+// eachRows calls do with the kept rows of each shard, until it returns false.
 func (c *conversion) eachRows(ctx context.Context, do func(rows *batch.CSR) (bool, error)) error {
 	c.result.Unknown = 0
 	for _, s := range c.manifest.Shards {
@@ -60,7 +60,7 @@ func (c *conversion) eachRows(ctx context.Context, do func(rows *batch.CSR) (boo
 	return nil
 }
 
-// kept returns the rows to be written: mostly they are rows.
+// kept drops quarantined rows and the values of unknown columns. It copies only if there are any.
 func (c *conversion) kept(rows *batch.CSR) *batch.CSR {
 	first := rows.FirstRow
 	if len(c.manifest.BadIn(first, int64(rows.Rows()))) == 0 && used(rows) <= c.manifest.Columns {
@@ -88,8 +88,7 @@ func used(rows *batch.CSR) (n int64) {
 	return n
 }
 
-// factors reports whether rows have weights or exposures. Rows of vw have weights
-// from the first that is not 1 on, all others in all rows or in none.
+// factors reports whether rows have weights or exposures. The first shard decides, except in vw data.
 func (c *conversion) factors(ctx context.Context) (weight, exposure bool, err error) {
 	late := c.manifest.Sparse && c.manifest.Hashed
 	err = c.eachRows(ctx, func(rows *batch.CSR) (bool, error) {
@@ -108,7 +107,7 @@ func (c *conversion) usesFirst(ctx context.Context) (used bool, err error) {
 	return used, err
 }
 
-// abort releases what a writer holds that is not to be completed.
+// abort releases the temporary files of an unfinished writer.
 func abort(w rowWriter) {
 	if a, ok := w.(interface{ Abort() error }); ok {
 		_ = a.Abort() // temporary files: the error that led here says more

@@ -59,7 +59,8 @@ func (p *partsWriter) Table(b *table.Batch) error {
 		if err := p.out.Table(sliceBatch(b, from, to)); err != nil {
 			return err
 		}
-		p.rows, from = p.rows+int64(to-from), to
+		p.rows += int64(to - from)
+		from = to
 	}
 	return nil
 }

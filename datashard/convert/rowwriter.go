@@ -14,8 +14,7 @@ import (
 	"parley/internal/param"
 )
 
-// maxDense is the most columns of csv and jsonl, whose rows have a cell for each. With label,
-// weight and exposure they are no more than the names that are found in jsonl.
+// maxDense limits the columns of dense output, so that the jsonl reader's limit on fields is not exceeded.
 const maxDense = 9_990
 
 // rowWriter returns the writer of the format.
@@ -51,8 +50,7 @@ func (c *conversion) rowWriter(ctx context.Context) (rowWriter, error) {
 	return c.columnar(schema)
 }
 
-// libsvm keeps ids that count from 0 where they will be told from those that count
-// from 1: by a 0 among them.
+// libsvm returns a libsvm writer. Ids stay zero-based only if id 0 occurs, by which readers detect the base.
 func (c *conversion) libsvm(ctx context.Context) (rowWriter, error) {
 	w := &libsvmWriter{textBuffer: textBuffer{w: c.w}, name: c.to.Name, base: libsvm.OneBased}
 	if !c.manifest.ZeroBased {
@@ -111,7 +109,8 @@ func (v *vwWriter) Sparse(rows *batch.CSR) error {
 		for _, label := range rows.Labels {
 			v.labels = append(v.labels, 2*label-1)
 		}
-		signed.Labels, rows = v.labels, &signed
+		signed.Labels = v.labels
+		rows = &signed
 	}
 	for i := range rows.Rows() {
 		v.rows = vw.Append(v.rows, rows, i)
@@ -128,8 +127,7 @@ type denseWriter struct {
 	weight, exposure bool
 }
 
-// newDense returns the writer of rows whose columns are label, weight and exposure if rows
-// have them, c0, c1, …; csv begins with a header of these names.
+// newDense returns a writer of the columns label, weight and exposure if present, and c0, c1, and so on.
 func newDense(c *conversion, weight, exposure bool) *denseWriter {
 	names := []string{"label"}
 	if weight {
@@ -188,10 +186,11 @@ type npzWriter struct {
 }
 
 func (n *npzWriter) Sparse(rows *batch.CSR) error {
-	if n.weight && rows.Weights == nil { // vw has none up to the first that is not 1
+	if n.weight && rows.Weights == nil { // vw shards whose weights are all 1 have none
 		filled := *rows
 		filled.Weights = append(n.ones[:0], slices.Repeat([]float32{1}, rows.Rows())...)
-		n.ones, rows = filled.Weights, &filled
+		n.ones = filled.Weights
+		rows = &filled
 	}
 	return n.w.Add(rows)
 }

@@ -19,10 +19,10 @@ type Target struct {
 	suffix string // of the compression, empty for none
 }
 
-// formatNPZ is the format that is written alone.
+// formatNPZ can be written, but not read.
 const formatNPZ = "npz"
 
-// writable are the formats that there are writers of, by whether they are text.
+// writable has the output formats. The value says whether the format is text.
 var writable = map[string]bool{
 	"libsvm": true, "vw": true, "csv": true, "tsv": true, "jsonl": true,
 	"arrow": false, "parquet": false, formatNPZ: false,
@@ -30,8 +30,7 @@ var writable = map[string]bool{
 
 const suffixes = "end the name in .svm, .vw, .csv, .tsv or .jsonl (followed by .gz or .zst to compress), .arrow, .parquet or .npz"
 
-// TargetOf returns what the suffix of a file's name or URL asks for. The errors
-// are Invalid.
+// TargetOf infers the target from the suffix of a file name or URL. The errors are Invalid.
 func TargetOf(name string) (Target, error) {
 	t := Target{Name: name}
 	base := strings.ToLower(path.Base(name))
@@ -41,7 +40,8 @@ func TargetOf(name string) (Target, error) {
 	case ".bz2":
 		return t, param.Errorf(param.Invalid, "%s: cannot compress to .bz2: use .gz or .zst", name)
 	}
-	if t.Format = job.FormatOf(base); path.Ext(base) == ".npz" {
+	t.Format = job.FormatOf(base)
+	if path.Ext(base) == ".npz" {
 		t.Format = formatNPZ
 	}
 	text, ok := writable[t.Format]
@@ -56,7 +56,7 @@ func TargetOf(name string) (Target, error) {
 	return t, nil
 }
 
-// holdsCells reports whether the format has columns of cells.
+// holdsCells reports whether the format can store raw columns.
 func (t Target) holdsCells() bool {
 	return t.Format != "libsvm" && t.Format != "vw" && t.Format != formatNPZ
 }

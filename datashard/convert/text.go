@@ -8,8 +8,7 @@ import (
 	"parley/internal/table"
 )
 
-// flushBytes is how much text is gathered before it goes on to be compressed or
-// written.
+// flushBytes is how much text is buffered before it is compressed or written.
 const flushBytes = 64 << 10
 
 // textBuffer buffers rows of text before they are written.
@@ -63,7 +62,8 @@ func NewTextWriter(w io.Writer, format string, names []string) *TextWriter {
 	t := &TextWriter{textBuffer: textBuffer{w: w}, comma: separators[format], before: make([][]byte, len(names)), end: "\n"}
 	for i, name := range names {
 		if t.comma == 0 {
-			t.before[i], t.end = jsonl.AppendName(nil, name, i == 0), "}\n"
+			t.before[i] = jsonl.AppendName(nil, name, i == 0)
+			t.end = "}\n"
 		} else if i > 0 {
 			t.before[i] = []byte{t.comma}
 		}

@@ -13,8 +13,8 @@ import (
 	"parley/predict/offline"
 )
 
-// evidence is what some rows say about the columns of a table. That of more rows is the union. If all rows give other
-// columns than the first ones, their evidence is known after one pass.
+// evidence records what determines the output schema in some rows. It merges by union, so one pass over all rows
+// corrects a wrong guess.
 type evidence struct {
 	Kept []typeSet // for each kept column
 	Bad  bool      // some row is bad
@@ -48,7 +48,7 @@ func (s *scorer) guess(ctx context.Context) (e evidence, err error) {
 	return e, err
 }
 
-// sameColumns reports whether two bodies of evidence give the same output. In JSON only bad rows have the field error.
+// sameColumns reports whether a and b give the same output schema. In JSON only bad rows have the field error.
 func (s *scorer) sameColumns(a, b evidence) bool {
 	for i := range s.kept {
 		if s.kept[i].typeFor(a.Kept[i]) != s.kept[i].typeFor(b.Kept[i]) {
@@ -58,7 +58,7 @@ func (s *scorer) sameColumns(a, b evidence) bool {
 	return a.Bad == b.Bad || s.Format == Lines || s.Format == "jsonl"
 }
 
-// summary is what is known of some rows after they were scored.
+// summary holds the evidence and the warning counts of scored rows.
 type summary struct {
 	Seen  evidence // includes that of the guess
 	Notes offline.Notes
@@ -73,7 +73,7 @@ func (s *scorer) merge(sum *summary, next summary) error {
 // chunk is consecutive rows in the output format: lines without a header, or a whole Parquet or Arrow file.
 type chunk struct {
 	summary
-	data []byte // of no use if Seen gives other columns than the guess
+	data []byte // invalid if Seen contradicts the guess
 }
 
 func (s *scorer) newTableWriter(to *bytes.Buffer, fields []columnar.Field) (convert.TableWriter, error) {
@@ -100,7 +100,8 @@ func (s *scorer) encode(ctx context.Context, guess evidence, u offline.Unit) (c 
 	c = &chunk{summary: summary{Seen: guess.union(evidence{})}}
 	var scores predict.Scores
 	c.Notes, err = s.data.Read(ctx, u, func(b *offline.Batch) error {
-		if s.observe(&c.Seen, b); !s.sameColumns(guess, c.Seen) {
+		s.observe(&c.Seen, b)
+		if !s.sameColumns(guess, c.Seen) {
 			return nil
 		}
 		if err := s.score(&scores, b); err != nil {

@@ -15,7 +15,7 @@ import (
 
 const errorColumn = "error"
 
-// hasClassColumn reports whether the predictions are probabilities, of which a threshold makes classes.
+// hasClassColumn reports whether a decision threshold turns the predicted probabilities into classes.
 func (s *scorer) hasClassColumn() bool {
 	return s.model.Threshold != nil && s.model.Output == predict.Number
 }

@@ -65,7 +65,7 @@ const (
 	allDecimals       = hasValues - 1<<writtenDecimals
 )
 
-// decimalsOf returns these bits of a number.
+// decimalsOf returns the writtenDecimals and shortenedDecimals bits of a number.
 func decimalsOf(cell []byte) (set typeSet) {
 	if bytes.ContainsAny(cell, "eE") {
 		return 0
@@ -82,7 +82,7 @@ func (e typeSet) mayMerge() bool {
 	return (e>>writtenDecimals)&((e&allDecimals)>>shortenedDecimals) != 0
 }
 
-// labelType returns the type of a column of class labels. Their cells are text, so it is not one of floats.
+// labelType returns the type of a column of class labels: integer, boolean or string.
 func labelType(labels []string) columnar.Type {
 	fits := typeSet(1<<asInt | 1<<asBool)
 	for _, label := range labels {
@@ -136,7 +136,7 @@ func isFloat(cell []byte, anyExponent bool) bool {
 	return err == nil && (len(digits) == 0 || x != 0 && len(digits) <= 15 || sameDigits(digits, x))
 }
 
-// sameDigits reports whether significant digits are those of x: its shortest ones, or as many as there are, as %.17g gives them.
+// sameDigits reports whether digits are the significant digits of x, in its shortest form or rounded as by %.17g.
 func sameDigits(digits []byte, x float64) bool {
 	for _, precision := range []int{-1, len(digits) - 1} {
 		mantissa, _, _ := bytes.Cut(strconv.AppendFloat(nil, max(x, -x), 'e', precision, 64), []byte{'e'})
@@ -147,7 +147,7 @@ func sameDigits(digits []byte, x float64) bool {
 	return false
 }
 
-// timeTypes returns which of the types of times a cell fits. Times with an offset stay strings, which keep it.
+// timeTypes returns the date or timestamp type that a cell fits. Times with an offset stay strings, which keep it.
 func timeTypes(cell []byte, c *table.Column, row int) typeSet {
 	as := asLocalTime
 	switch n := len(cell); {

@@ -14,17 +14,17 @@ import (
 
 func isTyped(format string) bool { return format == "parquet" || format == "arrow" }
 
-// keptColumn is a column of the input that the output has too.
+// keptColumn is an input column that is copied to the output.
 type keptColumn struct {
 	name string
-	// types are those that it may get: the first one that all cells fit, or else the last one.
+	// types are the candidates. It gets the first one that all cells fit, or else the last one.
 	types []columnar.Type
 	// fits returns which of the types a cell fits. It is nil if there is only one.
 	fits  func(c *table.Column, row int) typeSet
-	empty columnar.Type // if it has no values
+	empty columnar.Type // the type if all cells are missing
 }
 
-// typeSet has a bit for each of the types of a keptColumn. As evidence, it has those that some cell does not fit, and hasValues.
+// typeSet is a bit set over keptColumn.types. As evidence it has the types that some cell rules out, and hasValues.
 type typeSet uint16
 
 const hasValues typeSet = 1 << 15
@@ -37,7 +37,7 @@ func (k *keptColumn) typeFor(e typeSet) columnar.Type {
 	return k.types[min(bits.TrailingZeros16(uint16(^e)), len(k.types)-1)]
 }
 
-// observe returns the evidence e with that of some cells.
+// observe adds the evidence of some cells to e.
 func (k *keptColumn) observe(e typeSet, c *table.Column, rows int) typeSet {
 	others := typeSet(1)<<(len(k.types)-1) - 1
 	for row := 0; row < rows && e&others != others; row++ {
@@ -85,12 +85,14 @@ func declaredColumn(name string, declared []datashard.ColumnType) (k keptColumn,
 		case !known:
 			common, first, known = t, d, true
 		default:
-			if common, ok = widen(common, t); !ok {
+			common, ok = widen(common, t)
+			if !ok {
 				return k, false, param.Errorf(param.Invalid, "--keep %s: has the type %s in %s, but %s in %s: give it the same type in all files", name, first.Name, first.File, d.Name, d.File)
 			}
 		}
 	}
-	if k = fixedColumn(name, common); first.Name == "int96" { // nanoseconds, of which Spark uses and reads only microseconds
+	k = fixedColumn(name, common)
+	if first.Name == "int96" { // nanoseconds, of which Spark uses and reads only microseconds
 		k.types = append(k.types, columnar.Type{ID: columnar.TimestampType, Unit: time.Nanosecond, Zone: common.Zone})
 		k.fits = func(c *table.Column, row int) typeSet {
 			_, ok := common.Int(c, row)
@@ -111,7 +113,7 @@ func widen(a, b columnar.Type) (columnar.Type, bool) {
 	return a, ok
 }
 
-// checkKept rejects the cells of a batch that would change without the writers noticing.
+// checkKept rejects cells that the writers would silently alter.
 func (s *scorer) checkKept(e evidence, b *offline.Batch) error {
 	for i := range s.kept {
 		k, c := &s.kept[i], &b.Cells.Columns[i]

@@ -128,7 +128,7 @@ func (o *Output) Check(ctx context.Context) error {
 	return nil
 }
 
-// begin takes the output over for a run.
+// begin makes a run the owner of the output, and removes the leftovers of earlier runs.
 func (o *Output) begin(ctx context.Context, run string) error {
 	if err := o.Check(ctx); err != nil {
 		return err
@@ -225,7 +225,7 @@ func (o *Output) commitParts(ctx context.Context, run string, attempt int, m *ma
 	})
 }
 
-// removeParts removes the manifest, and then all parts but some.
+// removeParts removes the manifest, and then all parts except those in but.
 func (o *Output) removeParts(ctx context.Context, but []partInfo) error {
 	if err := o.store.Remove(ctx, stage.ManifestFile); err != nil {
 		return err
@@ -260,7 +260,7 @@ func (o *Output) clean(ctx context.Context) (err error) {
 	return o.store.Remove(ctx, o.marker)
 }
 
-// Abort removes what a run that has failed has written. It leaves an output alone that the run does not own.
+// Abort removes the files of a failed run, if that run still owns the output.
 func (o *Output) Abort(ctx context.Context, run string) error {
 	if text, err := o.read(ctx, o.marker); err != nil || !strings.HasPrefix(string(text), run+" ") {
 		return nil

@@ -105,7 +105,8 @@ func newScorer(d *offline.Dataset, model *predict.Scorer, o Options) (s *scorer,
 	}
 	if o.Threshold != nil {
 		changed := *model
-		changed.Threshold, model = o.Threshold, &changed
+		changed.Threshold = o.Threshold
+		model = &changed
 	}
 	s = &scorer{Options: o, data: d, model: &predict.Model{Scorer: model}}
 	if o.MaxBadRows != nil {
@@ -206,7 +207,7 @@ func Write(ctx context.Context, d *offline.Dataset, model *predict.Scorer, o Opt
 	if err != nil {
 		return nil, err
 	}
-	if o.Format == Lines { // which have the same bytes in any chunks, and should appear soon
+	if o.Format == Lines { // small chunks give the same bytes, and output starts sooner
 		s.chunks = d.Units(offline.BatchRows)
 	}
 	seen, err := s.guess(ctx)

@@ -43,7 +43,8 @@ func NewTask(d *offline.Dataset, model *predict.Scorer, o Options, out *Output) 
 	if err != nil {
 		return nil, err
 	}
-	t, each := &task{scorer: s, out: out}, 1
+	t := &task{scorer: s, out: out}
+	each := 1
 	if o.Directory { // enough parts to keep a cluster busy, but of up to 8 million rows
 		each = min(max(1, len(s.chunks)/64), 64)
 	}
@@ -75,14 +76,16 @@ func (t *task) Next(ctx context.Context, last []byte, results [][]byte) (pass pl
 		return t.finish(ctx, state, results)
 	}
 	if pass.State, err = json.Marshal(state.Result); err == nil {
-		pass.Done, err = true, t.out.clean(ctx)
+		pass.Done = true
+		err = t.out.clean(ctx)
 	}
 	return pass, err
 }
 
-// finish makes the files of all units the output, unless they have to be written again.
+// finish commits the files of all units, or plans another attempt if the guessed schema was wrong.
 func (t *task) finish(ctx context.Context, state taskState, results [][]byte) (pass plan.Pass, err error) {
-	sum, files := summary{Seen: state.Guess}, []partInfo{}
+	sum := summary{Seen: state.Guess}
+	files := []partInfo{}
 	for i, text := range results {
 		var r unitResult
 		if err := json.Unmarshal(text, &r); err != nil {

@@ -99,7 +99,8 @@ func KeptValues(ctx context.Context, d *offline.Dataset, rows []int64, asJSON bo
 			}
 			return err
 		})
-		if values = append(values, cells); err != nil {
+		values = append(values, cells)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -119,7 +120,8 @@ func (s *scorer) keptFields(ctx context.Context) (fields []columnar.Field, err e
 				return nil
 			})
 		}
-		if fields = append(fields, field(k.name, k.typeFor(all))); err != nil {
+		fields = append(fields, field(k.name, k.typeFor(all)))
+		if err != nil {
 			return nil, err
 		}
 	}
