@@ -251,3 +251,17 @@ func TestCacheFailures(t *testing.T) {
 		synctest.Wait()
 	})
 }
+
+// TestSharedFolds: loaders of the same rows share cached folds only if their manifests split the rows alike.
+func TestSharedFolds(t *testing.T) {
+	var sc Scanner
+	folds := func(column string) *foldCache {
+		l := &Loader{manifest: &plan.Manifest{Folds: new(plan.Folds)}, folds: new(foldCache)}
+		l.manifest.Folds.Column = column
+		sc.shareCaches(l)
+		return l.folds
+	}
+	if first, same, other := folds("a"), folds("a"), folds("b"); same != first || other == first {
+		t.Errorf("got %p, then %p for the same split and %p for another", first, same, other)
+	}
+}

@@ -29,10 +29,10 @@ func (l *Listing) recoder(head []byte, h *fileHeader) func(to *bufio.Writer, fro
 		return endLines
 	case l.stored.name == "libsvm" && libsvm.IsFFM(text):
 		h.FFM, h.SharedIDs = true, libsvm.SharesIDs(text)
-		return libsvm.WithoutFields
+		return rewriteLines(libsvm.AppendWithoutFields)
 	case l.stored.name == "csv" && csv.HasColons(text, len(l.source.Columns)):
 		h.Colons = true
-		return csv.FromColons
+		return rewriteLines(csv.AppendFromColons)
 	}
 	return nil
 }
@@ -173,6 +173,25 @@ func endLines(to *bufio.Writer, from *bufio.Reader) error {
 		}
 		if err := to.WriteByte('\n'); err != nil {
 			return err
+		}
+	}
+}
+
+// rewriteLines returns a recoder that converts each line. convert appends the new line without its newline.
+func rewriteLines(convert func(dst, line []byte) []byte) func(*bufio.Writer, *bufio.Reader) error {
+	return func(to *bufio.Writer, from *bufio.Reader) error {
+		for {
+			line, err := from.ReadBytes('\n')
+			if err != nil && !errors.Is(err, io.EOF) {
+				return err
+			}
+			if len(line) == 0 {
+				return nil
+			}
+			line = convert(to.AvailableBuffer(), bytes.TrimPrefix(line, byteOrderMark))
+			if _, err := to.Write(append(line, '\n')); err != nil {
+				return err
+			}
 		}
 	}
 }

@@ -98,3 +98,21 @@ func Nearest(versions []string) string {
 	}
 	return strings.Join(slices.Concat(versions[:1], []string{"…"}, versions[len(versions)-few+2:]), ", ")
 }
+
+// ReadRange returns size bytes of a file from an offset on, and the file's name. origin says what gave the range, for the
+// error if the file is too short.
+func ReadRange(ctx context.Context, d Directory, path string, at, size int64, origin string) (data []byte, name string, err error) {
+	file, err := d.Open(ctx, path)
+	if err != nil {
+		return nil, "", Missing(d.Name(), path, err)
+	}
+	defer file.Close() // read only
+	if at < 0 || size < 0 || size > file.Size()-at {
+		return nil, "", param.Errorf(param.Corrupt, "%s: is shorter than %s says: copy it again", file.Name(), origin)
+	}
+	data = make([]byte, size)
+	if n, err := file.ReadAt(data, at); n < len(data) {
+		return nil, "", err
+	}
+	return data, file.Name(), nil
+}

@@ -15,6 +15,7 @@ import (
 	"parley/datashard"
 	"parley/internal/feature"
 	"parley/internal/param"
+	"parley/internal/segment"
 	"parley/internal/table"
 )
 
@@ -111,7 +112,7 @@ type reader struct {
 
 func newReader(t *testing.T, c Config) *reader {
 	s := open(t, c)
-	return &reader{t: t, config: c, source: s, at: must(s.Earliest(t.Context()))(t), column: "id"}
+	return &reader{t: t, config: c, source: s, at: must(s.Seek(t.Context(), segment.Start{}))(t), column: "id"}
 }
 
 func (r *reader) read(source Source, s Segment) []row {

@@ -52,10 +52,6 @@ func (m deltaMark) offset() Offset {
 
 func (d *deltaTable) Close() error { return nil }
 
-func (d *deltaTable) Earliest(ctx context.Context) (Position, error) {
-	return d.Seek(ctx, segment.Start{})
-}
-
 func (d *deltaTable) Latest(ctx context.Context) (Position, error) {
 	return d.Seek(ctx, segment.Start{Latest: true})
 }

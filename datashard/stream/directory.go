@@ -70,8 +70,6 @@ func openDirectory(c Config) (Source, error) {
 
 func (d *directory) Close() error { return nil }
 
-func (d *directory) Earliest(context.Context) (Position, error) { return Position{}, nil }
-
 func (d *directory) Latest(ctx context.Context) (Position, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -13,10 +13,6 @@ import (
 	"parley/internal/segment"
 )
 
-func (k *kafka) Earliest(ctx context.Context) (Position, error) {
-	return k.Seek(ctx, segment.Start{})
-}
-
 func (k *kafka) Latest(ctx context.Context) (Position, error) {
 	return k.Seek(ctx, segment.Start{Latest: true})
 }

@@ -112,10 +112,6 @@ func (k *kinesis) shards(ctx context.Context) (all []shard, now time.Time, err e
 	return all, now, nil
 }
 
-func (k *kinesis) Earliest(ctx context.Context) (Position, error) {
-	return k.Seek(ctx, segment.Start{})
-}
-
 func (k *kinesis) Latest(ctx context.Context) (Position, error) {
 	return k.Seek(ctx, segment.Start{Latest: true})
 }

@@ -33,12 +33,10 @@ import (
 
 // Source is a stream of rows in partitions. Rows are ordered within a partition.
 type Source interface {
-	// Earliest returns the position before the oldest row that the source has.
-	Earliest(ctx context.Context) (Position, error)
 	// Latest returns the position after the newest row.
 	Latest(ctx context.Context) (Position, error)
 	// Seek returns the position at which a job with a start begins. A time after the newest row is the latest.
-	// The error is Invalid if the source has no such partition or offset.
+	// The zero Start is the oldest row. The error is Invalid if the source has no such partition or offset.
 	Seek(ctx context.Context, start segment.Start) (Position, error)
 	// Cut returns the segment that follows a position, which is empty if nothing is new. The zero Position
 	// is the earliest. until is nil, or a result of Latest that no segment goes beyond.
@@ -109,7 +107,7 @@ func Open(ctx context.Context, c Config) (Source, error) {
 
 // cutFromEarliest is Cut for the zero Position, which stands for the earliest one.
 func cutFromEarliest(ctx context.Context, source Source, until *Position, limit Limit) (Segment, error) {
-	from, err := source.Earliest(ctx)
+	from, err := source.Seek(ctx, segment.Start{})
 	if err != nil {
 		return Segment{}, err
 	}

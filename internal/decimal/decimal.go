@@ -1,4 +1,4 @@
-// Package decimal reads decimal numbers from bytes. It is fast, rounds exactly, and
+// Package decimal parses and formats decimal numbers. Parsing is fast, rounds exactly, and
 // accepts nothing but plain decimal notation. The parsers of data formats and
 // internal/feature call it. The functions are pure.
 package decimal

@@ -28,12 +28,10 @@ func (w *parquetWriter) describe() {
 		name string
 		of   parquet.Type
 	}{{"indices", parquet.Uint(32).Type()}, {"values", float}} {
-		required := format.Required
-		w.addGroup(list.name, &required, 1)
+		w.addGroup(list.name, new(format.Required), 1)
 		e := &w.meta.Schema[len(w.meta.Schema)-1]
 		e.ConvertedType, e.LogicalType.Value = thrift.New(deprecated.List), new(format.ListType)
-		repeated := format.Repeated
-		w.addGroup("list", &repeated, 1)
+		w.addGroup("list", new(format.Repeated), 1)
 		w.addColumn(list.of, format.Required, list.name, "list", "element").isList = true
 	}
 }

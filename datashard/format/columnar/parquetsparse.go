@@ -177,22 +177,12 @@ func (l *listReader[T]) load() error {
 
 // parquetSparseType returns which of a sparse file's types a column has.
 func parquetSparseType(c *schemaNode) int {
-	if c.isLeaf() {
-		if !c.repeated() && plain(c.SchemaElement) && parquet.Kind(c.Type.V) == parquet.Float {
-			return float32Type
-		}
-		return otherType
-	}
-	if c.repeated() || len(c.children) != 1 || !c.children[0].repeated() || len(c.children[0].children) != 1 {
-		return otherType
-	}
-	e := c.children[0].children[0]
-	switch kind := parquet.Kind(e.Type.V); {
-	case e.repeated() || !e.isLeaf():
-		return otherType
-	case kind == parquet.Float && plain(e.SchemaElement):
+	switch {
+	case c.isLeaf() && !c.repeated() && plain(c.SchemaElement) && parquet.Kind(c.Type.V) == parquet.Float:
+		return float32Type
+	case isListOf(c, parquet.Float) && plain(c.children[0].children[0].SchemaElement):
 		return float32ListType
-	case kind == parquet.Int32 && typeIsUint32(e.SchemaElement):
+	case isListOf(c, parquet.Int32) && typeIsUint32(c.children[0].children[0].SchemaElement):
 		return uint32ListType
 	}
 	return otherType

@@ -1,11 +1,6 @@
 package csv
 
-import (
-	"bufio"
-	"bytes"
-	"errors"
-	"io"
-)
+import "bytes"
 
 var colons = []byte("::")
 
@@ -46,23 +41,10 @@ func evenly(lines [][]byte, separator []byte) (n int) {
 	return n
 }
 
-// FromColons copies such lines as records with commas.
-func FromColons(to *bufio.Writer, from *bufio.Reader) error {
-	for {
-		line, err := from.ReadBytes('\n')
-		if err != nil && !errors.Is(err, io.EOF) {
-			return err
-		}
-		if len(line) == 0 {
-			return nil
-		}
-		record := to.AvailableBuffer()
-		for cell := range bytes.SplitSeq(bytes.TrimRight(bytes.TrimPrefix(line, []byte("\uFEFF")), "\r\n"), colons) {
-			record = append(AppendCell(record, cell, ',', len(cell) == 0), ',')
-		}
-		record[len(record)-1] = '\n'
-		if _, err := to.Write(record); err != nil {
-			return err
-		}
+// AppendFromColons appends a line with "::" separators as a record with commas, without its newline.
+func AppendFromColons(dst, line []byte) []byte {
+	for cell := range bytes.SplitSeq(bytes.TrimRight(line, "\r\n"), colons) {
+		dst = append(AppendCell(dst, cell, ',', len(cell) == 0), ',')
 	}
+	return dst[:len(dst)-1]
 }

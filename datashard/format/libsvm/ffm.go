@@ -1,11 +1,8 @@
 package libsvm
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
-	"errors"
-	"io"
 	"slices"
 	"strconv"
 
@@ -109,21 +106,4 @@ func AppendWithoutFields(dst, line []byte) []byte {
 		dst = append(append(dst, ':'), t.value...)
 	}
 	return dst
-}
-
-// WithoutFields copies lines of libffm as lines of libsvm.
-func WithoutFields(to *bufio.Writer, from *bufio.Reader) error {
-	for {
-		line, err := from.ReadBytes('\n')
-		if err != nil && !errors.Is(err, io.EOF) {
-			return err
-		}
-		if len(line) == 0 {
-			return nil
-		}
-		line = bytes.TrimPrefix(line, []byte("\uFEFF"))
-		if _, err := to.Write(append(AppendWithoutFields(to.AvailableBuffer(), line), '\n')); err != nil {
-			return err
-		}
-	}
 }

@@ -37,7 +37,7 @@ func (v *deletionVector) read(ctx context.Context, folder lake.Directory) (*roar
 	var err error
 	if inFile {
 		data, name, err = v.fetch(ctx, folder)
-	} else if data = decodeZ85(v.PathOrInline); data == nil || int64(len(data)) < v.Size {
+	} else if data = decodeZ85(v.PathOrInline); data == nil || v.Size < 0 || int64(len(data)) < v.Size {
 		err = param.Errorf(param.Corrupt, "%s: the log of the Delta table has a corrupt deletion vector: copy the table again", name)
 	} else {
 		data = data[:v.Size] // the rest fills up to whole groups of letters
@@ -75,23 +75,11 @@ func (v *deletionVector) fetch(ctx context.Context, folder lake.Directory) (data
 	default:
 		return nil, "", param.Errorf(param.Invalid, "%s: the Delta table has deletion vectors of the unknown storage type %q", folder.Name(), v.StorageType)
 	}
-	file, err := folder.Open(ctx, path)
-	if err != nil {
-		return nil, "", lake.Missing(folder.Name(), path, err)
-	}
-	defer file.Close() // read only
 	at := int64(0)
 	if v.Offset != nil {
 		at = *v.Offset
 	}
-	if v.Size < 0 || at < 0 || at+v.Size+8 > file.Size() {
-		return nil, "", param.Errorf(param.Corrupt, "%s: is shorter than the log of the table says: copy it again", file.Name())
-	}
-	data = make([]byte, v.Size+8)
-	if n, err := file.ReadAt(data, at); n < len(data) {
-		return nil, "", err
-	}
-	return data, file.Name(), nil
+	return lake.ReadRange(ctx, folder, path, at, v.Size+8, "the log of the table")
 }
 
 // z85Alphabet are the digits of Z85 (https://rfc.zeromq.org/spec/32).

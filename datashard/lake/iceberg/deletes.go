@@ -114,23 +114,15 @@ func (d *deleteIndex) of(data *manifestEntry) func(context.Context) (lake.Delete
 
 // vector reads a deletion vector from its Puffin file. The manifest says where it is there.
 func (r *snapshotReader) vector(ctx context.Context, f *manifestEntry) (*roaring64.Bitmap, error) {
-	file, err := r.folder.Open(ctx, f.path)
-	if err != nil {
-		return nil, lake.Missing(r.metadata.folder, f.path, err)
-	}
-	defer file.Close() // read only
 	at, _ := f.Record[fileOffset].(int64)
 	size, _ := f.Record[fileSize].(int64)
-	if at < 0 || size < 0 || at > file.Size() || size > file.Size()-at {
-		return nil, param.Errorf(param.Corrupt, "%s: is shorter than the table metadata says: copy it again", file.Name())
-	}
-	data := make([]byte, size)
-	if n, err := file.ReadAt(data, at); n < len(data) {
+	data, name, err := lake.ReadRange(ctx, r.folder, f.path, at, size, "the table metadata")
+	if err != nil {
 		return nil, err
 	}
 	set, err := lake.ReadVector(data, true)
 	if err != nil {
-		return nil, param.Errorf(param.KindOf(err), "%s: %w", file.Name(), err)
+		return nil, param.Errorf(param.KindOf(err), "%s: %w", name, err)
 	}
 	return set, nil
 }
