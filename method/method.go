@@ -1,6 +1,6 @@
 // Package method joins the two halves of each training method: how a range applies the contributions to a
 // round (ps.Method), and how workers compute them. Packages ps and trainer do not import each other, so a
-// method with its own code on both sides is a subpackage of this one.
+// method with its own code on both sides is a package below this one, like the model kinds.
 //
 // A new method is such a package, an entry in the table of internal/kind, and a line in constructors.
 // docs/adr/0036-training-methods.md has the steps.
@@ -43,7 +43,7 @@ type Settings struct {
 	Job      *job.Job
 	Layers   plan.Layers // nil unless the model is a network
 	PerEpoch param.Round
-	// Penalized is the end of the parameters that are regularized. Of a topic model the tail begins there.
+	// Penalized is the end of the parameters that are regularized. The biases follow.
 	Penalized param.Key
 }
 

@@ -10,7 +10,7 @@ import (
 // NetworkOptions holds the keys of mlp and wide_deep. Streams of other kinds take MinCount and TTL too.
 type NetworkOptions struct {
 	Layers []int `json:"layers,omitempty" jsonschema:"minItems=1,maxItems=11,minimum=1,maximum=4294967295" jsonschema_description:"Layer sizes. For mlp: the inputs, the hidden layers, and the outputs (the number of classes, or 1 for losses other than softmax); inferred from the data and model.hidden by default. For wide_deep: the hidden layers, [64, 32] by default."`
-	// Package choice turns Hidden into Layers once the data is known.
+	// The Shape hook turns Hidden into Layers once the data is known.
 	Hidden     []int   `json:"hidden,omitempty" jsonschema:"minItems=1,maxItems=9,minimum=1,maximum=1000000" jsonschema_description:"Hidden layer sizes of an mlp whose inputs and outputs are inferred from the data; [64] by default, smaller for very many features."`
 	Dim        int     `json:"dim,omitempty" jsonschema:"minimum=1,maximum=256" jsonschema_description:"Embedding dimension, for wide_deep; 8 by default."`
 	FM         bool    `json:"fm,omitempty" jsonschema_description:"Whether wide_deep adds the pairwise interactions of a factorization machine (DeepFM); false by default."`

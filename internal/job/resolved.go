@@ -69,7 +69,7 @@ type AutoSettings struct {
 }
 
 // Search says that run.epochs is tuned by trials on a validation split of the training rows, and which
-// other hyperparameters are tuned with it. Package choice runs the search.
+// other hyperparameters are tuned with it. The kind's choice.Searcher runs the search.
 type Search struct {
 	L2       bool `json:"l2,omitempty"`
 	Batch    bool `json:"batch,omitempty"`

@@ -150,7 +150,7 @@ func (k *Kind) Supervised() bool { return len(k.Losses) > 0 }
 func (k *Kind) HasTopics() bool { return k.Component == "topic" }
 
 // IsConvex reports whether the loss is convex in the parameters, so that newton and lbfgs can minimize it.
-func (k *Kind) IsConvex() bool { return len(k.Losses) > 0 && k.Refuses["newton"] == "" }
+func (k *Kind) IsConvex() bool { return k.Supervised() && k.Method == "" && k.Refuses["newton"] == "" }
 
 // Guide says in one sentence what each kind is for.
 func Guide() string {
