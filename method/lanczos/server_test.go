@@ -271,3 +271,18 @@ func TestLayout(t *testing.T) {
 		t.Errorf("the states have the checksum %#x, and those of version 0.2.0 have %#x", got, want)
 	}
 }
+
+// TestFinishedRangeRestores: a range may be checkpointed or moved after its last round, while the job evaluates.
+func TestFinishedRangeRestores(t *testing.T) {
+	f := newFactorization(t, 2)
+	f.run(func(r *ps.Range) *ps.Range { return r })
+	for _, r := range f.ranges {
+		restored, err := ps.Restore(r.Spec(), r.Snapshot())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !slices.Equal(restored.Weights(nil), r.Weights(nil)) {
+			t.Errorf("range %d has other weights after it was restored", r.Spec().ID)
+		}
+	}
+}

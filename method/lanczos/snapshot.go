@@ -32,7 +32,7 @@ func (t *rangeState) Load(s *ps.Snapshot) error {
 	if err := t.memory().Decode(s.Memory); err != nil {
 		return err
 	}
-	nearFits := t.near <= t.m || t.stage == stageMeasure && t.near <= l.Topics
+	nearFits := t.near <= t.m || t.stage != stageIterate && t.near <= l.Topics
 	if t.stage < stageIterate || t.stage > stageDone || min(t.m, t.near) < 0 || t.m > l.Basis || !nearFits {
 		return errors.New("its stage or the size of its basis is invalid")
 	}
