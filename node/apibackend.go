@@ -55,10 +55,10 @@ func (r *apiBackend) Ready() error {
 // files, in bytes.
 const minFreeBytes = 64 << 20
 
-// leaderPollInterval is how often a call looks whether another coordinator leads.
+// leaderPollInterval is how often a call checks for a change of leader.
 const leaderPollInterval = 100 * time.Millisecond
 
-// call makes a call to the coordinator. If there are several, it goes on with the next leader until ctx ends.
+// call calls the coordinator. In a Raft group it retries on the next leader until ctx ends.
 func (r *apiBackend) call(ctx context.Context, do func(context.Context, parleyv1.JobsClient) error) error {
 	err := r.callOnce(ctx, do)
 	for r.waitForRetry(ctx, err) {
@@ -88,7 +88,7 @@ func (r *apiBackend) waitForRetry(ctx context.Context, err error) bool {
 	}
 }
 
-// callOnce gives a call up when another coordinator leads: the one that was asked may be stopped or cut off.
+// callOnce cancels the call if the leader changes, since the old one may be stopped or partitioned.
 func (r *apiBackend) callOnce(ctx context.Context, do func(context.Context, parleyv1.JobsClient) error) error {
 	bind, _ := r.node.members.Coordinator()
 	c, err := r.client(bind)
@@ -125,7 +125,6 @@ func (r *apiBackend) noLeaderError() error {
 	return param.Errorf(param.Retryable, "%s", why)
 }
 
-// client returns a client of the coordinator at an address.
 func (r *apiBackend) client(bind string) (parleyv1.JobsClient, error) {
 	if bind == "" {
 		return nil, param.Errorf(param.Retryable, "no node with the role coordinator is known")
@@ -198,8 +197,8 @@ func (r *apiBackend) Job(ctx context.Context, id string) (*httpapi.Job, error) {
 	return jobOfStatus(m.GetJobs()[0]), nil
 }
 
-// Submit implements httpapi.Controller. A job that is resumed writes where it did. One without a run gets one here,
-// so that the next leader takes it only if the one before has not.
+// Submit implements httpapi.JobController. A resumed job keeps its output. An empty run is replaced by a random one,
+// which makes a retry on the next leader idempotent.
 func (r *apiBackend) Submit(ctx context.Context, j *job.Job, resume bool, run string) (id string, known bool, err error) {
 	q := &parleyv1.SubmitRequest{Spec: j.Canonical(), Resume: resume, Run: cmp.Or(run, rand.Text()), Confined: !resume, Stays: true}
 	err = r.call(ctx, func(ctx context.Context, c parleyv1.JobsClient) error {
@@ -237,15 +236,15 @@ func (r *apiBackend) Scale(ctx context.Context, id string, servers, trainers int
 	})
 }
 
-// watchIdleTimeout is how long a coordinator, which speaks twice a second, may be silent.
+// watchIdleTimeout bounds the wait for an update. The coordinator sends two a second.
 const watchIdleTimeout = 5 * time.Second
 
-// watchIntervalMillis is how often a client is told something at most, in milliseconds: there may
-// be hundreds of them, and a job with short epochs has much to tell.
+// watchIntervalMillis is the minimum time between updates: there may be hundreds of clients, and short epochs cause
+// many events.
 const watchIntervalMillis = 500
 
-// Follow implements httpapi.Follower. It goes on with the next of several coordinators, and tells each event once.
-// While nobody leads, the status says so.
+// Follow implements httpapi.JobFollower. It continues across leader changes, and delivers each event once. While there
+// is no leader, the status says so.
 func (r *apiBackend) Follow(ctx context.Context, id string, tell func(httpapi.JobUpdate) error) error {
 	var last *httpapi.Job
 	for told, heard := 0, time.Now(); ; {
@@ -277,7 +276,7 @@ func (r *apiBackend) Follow(ctx context.Context, id string, tell func(httpapi.Jo
 	}
 }
 
-// watch tells what one coordinator says of a job, from its first event on.
+// watch streams a job's updates from one coordinator, starting at its first event.
 func watch(ctx context.Context, c parleyv1.JobsClient, id string, tell func(httpapi.JobUpdate) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -295,7 +294,7 @@ func watch(ctx context.Context, c parleyv1.JobsClient, id string, tell func(http
 		if err != nil {
 			return cmp.Or(context.Cause(ctx), err)
 		}
-		silence.Stop() // whoever is told may take its time
+		silence.Stop() // tell may block
 		u := httpapi.JobUpdate{Events: rawMessages(m.GetEvents()), Status: jobOfStatus(m.GetStatus()), Outcome: outcomeOf(m)}
 		if err := tell(u); err != nil || u.Outcome != nil {
 			return err

@@ -20,7 +20,7 @@ func (r *apiBackend) FetchModel(ctx context.Context, id string, write func(name 
 		return err
 	}
 	bind, _ := r.node.members.Coordinator()
-	conn, err := r.node.config.Network.Dial(bind, rpc.Data) // not the connection that statuses take
+	conn, err := r.node.config.Network.Dial(bind, rpc.Data) // so that status calls do not queue behind the model
 	if err != nil {
 		return err
 	}

@@ -13,14 +13,12 @@ import (
 // Remote gives access to remote storage: datasets, checkpoints and models at URLs.
 type Remote struct{ remote *source.Remote }
 
-// NewRemote returns what opens URLs, with credentials from the environment. It tells waits why
-// it waits for a busy store, and for how long; nil: nobody wants to know. Close lets idle
-// connections go.
+// NewRemote returns a Remote with credentials from the environment. waits, which may be nil, is source.Options.Waits.
 func NewRemote(logger *slog.Logger, waits func(why string, pause time.Duration)) *Remote {
 	return &Remote{source.New(source.Options{Logger: logger, Waits: waits})}
 }
 
-// Close lets idle connections go.
+// Close closes idle connections.
 func (r *Remote) Close() { r.remote.Close() }
 
 // List implements datashard.Remote. Reads end with ctx.
@@ -43,7 +41,6 @@ func (r *Remote) List(ctx context.Context, url string) ([]datashard.Object, erro
 	return objects, nil
 }
 
-// remoteObject is a remote file as datashard sees it.
 type remoteObject struct{ *source.File }
 
 func (o remoteObject) Name() string                             { return o.Object().Name }

@@ -8,7 +8,7 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// deliver writes the results of a job that is over to its output, if that is here.
+// deliver writes the results of a finished job to its output, if this node can reach it.
 func (n *Node) deliver(ctx context.Context, m *parleyv1.Deliver) (found bool, err error) {
 	cl, err := client.Connect(ctx, n.config.Network, n.address)
 	if err != nil {

@@ -5,8 +5,7 @@ import (
 	"syscall"
 )
 
-// disk returns the size of the file system of the node's files, and what is free of
-// it for this user.
+// disk returns the total and available bytes of the data directory's file system.
 func (n *Node) disk() (size, free int64, err error) {
 	var s syscall.Statfs_t
 	if err := syscall.Statfs(n.config.DataDir, &s); err != nil {

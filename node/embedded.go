@@ -16,7 +16,7 @@ import (
 	"parley/node/agent"
 )
 
-// DefaultStageLimit is the StageLimit of nodes that are not told another.
+// DefaultStageLimit is the default of Config.StageLimit.
 const DefaultStageLimit = 100 << 30
 
 // Embedded is a cluster within this process: a coordinator, servers and trainers
@@ -65,8 +65,7 @@ func NewEmbedded(servers, trainers int, version string, blocks datashard.BlockCa
 	return e, nil
 }
 
-// Slow makes a trainer, trainer-0 and so on, compute so many times as slowly, for
-// experiments. It is called before Run.
+// Slow slows down a trainer (trainer-0 and so on) by a factor, for experiments. Call it before Run.
 func (e *Embedded) Slow(name string, factor float64) error {
 	trainers := 0
 	for _, n := range e.nodes {

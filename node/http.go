@@ -14,7 +14,6 @@ import (
 	"parley/node/httpapi"
 )
 
-// listenHTTP takes the address of the HTTP endpoint.
 func (n *Node) listenHTTP() error {
 	if err := checkAddress("http", n.config.HTTP, n.config.Insecure || n.config.Keys != nil); err != nil {
 		return err
@@ -38,7 +37,6 @@ func (n *Node) HTTP() string {
 	return n.http.Addr().String()
 }
 
-// serveHTTP serves the endpoint until ctx ends.
 func (n *Node) serveHTTP(ctx context.Context) error {
 	r := &apiBackend{node: n}
 	defer r.close()
@@ -63,7 +61,7 @@ func (n *Node) serveHTTP(ctx context.Context) error {
 	return httpapi.Serve(ctx, l, httpapi.New(config), n.config.Logger)
 }
 
-// hosts returns the names by which the nodes of the cluster are known to those who run them.
+// hosts returns the host names in --join and --advertise.
 func (g *Gossip) hosts() (hosts []string) {
 	for _, join := range g.Join {
 		if host, _, err := net.SplitHostPort(join); err == nil {

@@ -25,10 +25,9 @@ type gossipMembership struct {
 	grouped atomic.Pointer[time.Time]
 
 	mu   sync.Mutex
-	meta gossip.Meta // what the node says of itself
+	meta gossip.Meta // this node's metadata
 }
 
-// updateMeta changes the gossip metadata of this node.
 func (g *gossipMembership) updateMeta(change func(*gossip.Meta)) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -60,9 +59,8 @@ func newGossip(n *Node) (*gossipMembership, error) {
 	return g, err
 }
 
-// gossipAddress is the one that was asked for, or the port after the bind
-// address's. When that port was picked by the system, the next one is anybody's,
-// so gossip has one picked too.
+// gossipAddress returns the configured address, or else the port after the bind port. If that is ephemeral, so is the
+// gossip port.
 func gossipAddress(n *Node) (host string, port int, err error) {
 	address := n.config.Gossip.Bind
 	if address == "" {
@@ -99,8 +97,8 @@ func (g *gossipMembership) Run(ctx context.Context) error {
 // Gossip is the address to join by.
 func (g *gossipMembership) Gossip() string { return g.cluster.Addr() }
 
-// Coordinator is the leader of the group of coordinators. Where there is no group, it is the oldest live member with the
-// role. It is a hint by which nodes find the same one: what it says counts by the sessions that it has.
+// Coordinator returns the Raft leader or, without a group, the oldest live coordinator. It is only a hint: the
+// coordinator's sessions are authoritative.
 func (g *gossipMembership) Coordinator() (bind string, self bool) {
 	if !g.cluster.Settled() {
 		return "", false // or each new node would lead itself for a moment
@@ -182,22 +180,22 @@ func leaderOf(members []gossip.Member, self string) (bind string) {
 	return bind
 }
 
-// announceJobs has gossip say that a coordinator which works alone has jobs, as soon as it does. No group begins without them then.
+// announceJobs publishes that a standalone coordinator has jobs, so that no Raft group is bootstrapped without them.
 func (g *gossipMembership) announceJobs(ctx context.Context, used <-chan struct{}) {
 	select {
 	case <-ctx.Done():
 	case <-used:
-		_ = g.updateMeta(func(m *gossip.Meta) { m.Council.Old = true }) // if gossip does not run yet, it begins with that
+		_ = g.updateMeta(func(m *gossip.Meta) { m.Council.Old = true }) // takes effect when gossip starts, if it does not run yet
 	}
 }
 
-// Replaced reports that another one of several coordinators leads in place of the one at an address.
+// Replaced reports whether another Raft member has taken over from the leader at address.
 func (g *gossipMembership) Replaced(address string) bool {
 	leader, _ := g.Coordinator()
 	return g.hadGroup() && replacedIn(g.cluster.Members(), leader, address)
 }
 
-// replacedIn does not trust gossip that has lost sight of the one at the address: it may know an earlier leader only.
+// replacedIn requires address to be a member: a view that has lost it may know only an earlier leader.
 func replacedIn(members []gossip.Member, leader, address string) bool {
 	return leader != "" && leader != address && slices.ContainsFunc(members, func(m gossip.Member) bool { return m.Bind == address })
 }

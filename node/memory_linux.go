@@ -9,8 +9,7 @@ import (
 	"syscall"
 )
 
-// MemoryLimit returns how many bytes this process may use: what its container allows, or what the
-// machine has. 0 means that nobody can tell.
+// MemoryLimit returns the bytes that this process may use: its cgroup's limit or the machine's memory. It is 0 if unknown.
 func MemoryLimit() int64 {
 	limit, _ := tightestGroup()
 	return limit
@@ -26,8 +25,8 @@ func tightestGroup() (limit int64, dir string) {
 	return leastLimit("/sys/fs/cgroup", string(groups), int64(machine.Totalram)*int64(machine.Unit))
 }
 
-// leastLimit returns the least limit below most of some groups and of those above them, and its group's directory. Within a
-// container the groups have other paths than outside, and the top is the container's own.
+// leastLimit returns the lowest limit below most among some cgroups and their ancestors, and that cgroup's directory.
+// In a container the paths differ from the host's, and the root is the container's cgroup.
 func leastLimit(root, groups string, most int64) (least int64, dir string) {
 	least = most
 	for line := range strings.Lines(groups) { // NUMBER:CONTROLLERS:PATH
@@ -44,7 +43,7 @@ func leastLimit(root, groups string, most int64) (least int64, dir string) {
 	return least, dir
 }
 
-// limitFiles are those of cgroup versions 2 and 1, by the controllers of a group.
+// limitFiles maps the controllers of a cgroup to its limit file, for cgroup v2 and v1.
 var limitFiles = map[string]string{"": "memory.max", "memory": "memory.limit_in_bytes"}
 
 // measureMemory returns how many bytes this process uses, and how many it may use now: no more than its

@@ -2,7 +2,7 @@
 
 package node
 
-// MemoryLimit is told on Linux alone.
+// MemoryLimit returns 0 except on Linux.
 func MemoryLimit() int64 { return 0 }
 
 func measureMemory() (used, limit int64) { return 0, 0 }

@@ -57,7 +57,6 @@ func (r *Remote) modelObjects(ctx context.Context, url string) ([]source.Object,
 	return found, nil
 }
 
-// download copies the objects of a model's directory.
 func (r *Remote) download(ctx context.Context, url, dir string) error {
 	found, err := r.modelObjects(ctx, url)
 	if err != nil {

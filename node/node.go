@@ -46,11 +46,10 @@ const (
 	Trainer     = "trainer"
 )
 
-// Roles are all of them.
+// Roles lists all roles.
 var Roles = []string{Coordinator, Server, Trainer}
 
-// Directories in that of a node's data: ModelsDir has the models that it keeps, CoordinatorDir is the
-// JobsDir of agents, CouncilDir has what a coordinator needs to agree with others, and KeysDir has the credentials of the cluster.
+// The subdirectories of a node's data directory: for models, the coordinator's jobs, the Raft log and the credentials.
 const (
 	ModelsDir      = agent.ModelsDir
 	CoordinatorDir = "coordinator"
@@ -65,23 +64,21 @@ type Config struct {
 	Roles   []string // at least one
 	Label   string   // of the cluster: nodes of another one are rejected
 	DataDir string   // for models and temporary files; made when it is missing
-	// Blocks keeps parsed rows on disk for jobs that want it; nil: nobody does.
+	// Blocks caches parsed rows on disk. It may be nil.
 	Blocks datashard.BlockCache
-	// StageLimit bounds the files with rows of stores that are kept for later jobs, in bytes.
+	// StageLimit bounds the bytes of staged rows that are kept for later jobs.
 	StageLimit int64
-	Exec       bool // jobs may have commands run, whose output is the rows
-	// JobsDir is where a coordinator writes its jobs down; empty: nowhere.
+	Exec       bool // jobs may read rows from the output of commands
+	// JobsDir is where a coordinator persists its jobs. If empty, it does not.
 	JobsDir string
-	// Coordinators is the size of the Raft group, so that another one goes on when one is gone; 0: this one
-	// alone, if it has the role and has never been in a group.
+	// Coordinators is the size of the Raft group. With 0, a coordinator runs standalone unless it has joined a group before.
 	Coordinators int
 	Version      string
 	Limits       coordinator.Limits
 	Room         coordserver.QueueLimits     // how many jobs a coordinator takes; the zero value is its default
-	Keep         coordserver.RetentionPolicy // how long it remembers those that are over; the zero value is its default
-	Insecure     bool                        // addresses may lie beyond loopback, for everybody who reaches them
-	// Keys say who the node is in a cluster with TLS. The node then speaks with members of the
-	// cluster alone, over TCP in place of Network.
+	Keep         coordserver.RetentionPolicy // how long finished jobs are kept; the zero value is the default
+	Insecure     bool                        // allow addresses beyond loopback without authentication
+	// Keys is the node's identity in a cluster with TLS. If set, mutual TLS over TCP replaces Network.
 	Keys  *pki.Identity
 	HTTP  string // host:port of the HTTP endpoint; empty for none
 	Pprof bool   // the endpoint serves profiles of the process
@@ -109,15 +106,15 @@ type Gossip struct {
 	Bind      string       // host:port; empty: Bind's host and the next port
 	Advertise string       // host that others dial; empty: Bind's
 	Join      []string     // bind addresses of some other nodes; a name may stand for several
-	Lookup    HostResolver // nil asks the system
+	Lookup    HostResolver // nil for the system's resolver
 }
 
-// Node is a node with all of its parts. New makes one, and Run makes it work.
+// Node is one member of a cluster, with the services of its roles.
 type Node struct {
 	config    Config
 	permit    *permit.Policy // what jobs may touch here
 	name      param.NodeID
-	address   string // others dial it
+	address   string // advertised
 	members   membership
 	listener  rpc.Listener
 	server    *rpc.Server
@@ -135,7 +132,7 @@ type membership interface {
 	// Coordinator returns the address of the coordinator, empty while there is
 	// none, and whether it is this node.
 	Coordinator() (bind string, self bool)
-	// Replaced reports that another one of several coordinators has taken over from the one at an address.
+	// Replaced reports whether another Raft member has taken over from the leader at address.
 	Replaced(address string) bool
 	// Group returns the addresses of the coordinators in the Raft group, if there are such.
 	Group() []string
@@ -143,8 +140,7 @@ type membership interface {
 	Members() []*parleyv1.Member
 }
 
-// New takes the addresses and assembles the node; Run makes it work. When the
-// address is taken the error is rpc.ErrInUse.
+// New binds the addresses and assembles the node, which Run starts. The error is rpc.ErrInUse if an address is taken.
 func New(config Config) (*Node, error) {
 	if err := validate(&config); err != nil {
 		return nil, err
@@ -203,14 +199,12 @@ func validate(c *Config) error {
 	return nil
 }
 
-// unspecified reports whether a host stands for all interfaces.
 func unspecified(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "" || ip != nil && ip.IsUnspecified()
 }
 
-// checkAddress rejects what is no host:port, and what lies beyond loopback without
-// the user's consent.
+// checkAddress requires host:port, and a loopback host unless insecure is set.
 func checkAddress(what, address string, insecure bool) error {
 	if _, _, err := net.SplitHostPort(address); err != nil {
 		return param.Errorf(param.Invalid, "%s address %q is not host:port, such as 127.0.0.1:7700", what, address)
@@ -250,7 +244,6 @@ func (n *Node) makeMembers() (membership, error) {
 
 func (n *Node) hasRole(role string) bool { return slices.Contains(n.config.Roles, role) }
 
-// assemble makes the services that the roles ask for.
 func (n *Node) assemble() {
 	logger := n.config.Logger.With("node", n.name)
 	ranges := psserver.New()
@@ -320,7 +313,7 @@ func (n *Node) Address() string { return n.address }
 // Registered is closed when the node has a coordinator for the first time.
 func (n *Node) Registered() <-chan struct{} { return n.agent.Registered() }
 
-// Close gives the addresses of a node back that was never run.
+// Close releases the addresses of a node that was never run.
 func (n *Node) Close() {
 	n.server.Kill()
 	n.remote.Close()

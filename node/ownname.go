@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	// ownNameTimeout is how long a node waits for its own name.
+	// ownNameTimeout is how long a node waits for its host name to resolve.
 	ownNameTimeout = time.Minute
-	// ownNameInterval is the time between two looks.
+	// ownNameInterval is the time between two lookups.
 	ownNameInterval = time.Second
 )
 

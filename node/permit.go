@@ -35,7 +35,7 @@ func permitOf(c *Config) (*permit.Policy, error) {
 	return p, nil
 }
 
-// absolute returns the places that a flag names, with whole paths. None stays nil.
+// absolute makes the local paths of a flag absolute. nil stays nil.
 func absolute(flag string, places []string) ([]string, error) {
 	places = slices.Clone(places)
 	for i, place := range places {
@@ -50,14 +50,14 @@ func absolute(flag string, places []string) ([]string, error) {
 	return places, nil
 }
 
-// outputs returns where a coordinator lets jobs write that come by HTTP.
+// outputs returns the locations to which jobs submitted by HTTP may write.
 func (n *Node) outputs() []string {
 	if n.permit.Writes != nil {
 		return n.permit.Writes
 	}
 	dir, err := filepath.Abs(n.config.DataDir)
 	if err != nil {
-		return nil // no place
+		return nil // no location is allowed
 	}
 	return []string{filepath.Join(dir, "outputs")}
 }

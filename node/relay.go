@@ -57,7 +57,7 @@ func (r *modelRelay) Fetch(q *parleyv1.FetchRequest, stream grpc.ServerStreaming
 			return err
 		}
 	}
-	if err == nil { // the answer says that it is not here
+	if err == nil { // Fetch reports that the model is missing
 		return n.agent.Models().Fetch(q, stream)
 	}
 	return err
@@ -95,8 +95,7 @@ func (r *modelRelay) forward(from, job string, stream grpc.ServerStreamingServer
 	return begun, err
 }
 
-// mayFetch rejects a trainer the model of a job whose results it is not to deliver. Only the coordinator
-// knows the jobs' passes.
+// mayFetch lets a trainer fetch only the models that it is to deliver. Only the coordinator can verify a job's pass.
 func (n *Node) mayFetch(by *pki.Caller, q *parleyv1.FetchRequest) error {
 	switch {
 	case by == nil || !by.Node || by.May(Coordinator, Server):

@@ -16,7 +16,7 @@ func interfaceOf(address string) string {
 	if ip.IsLoopback() {
 		return "lo"
 	}
-	devices, _ := net.Interfaces() // without them all count
+	devices, _ := net.Interfaces() // on error, trafficIn picks a device
 	for _, d := range devices {
 		addresses, _ := d.Addrs()
 		for _, a := range addresses {

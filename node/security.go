@@ -17,16 +17,15 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// Roles of those who have tokens, as they stand in methodRoles.
+// The token roles in methodRoles.
 const (
 	admin  = string(pki.Admin)
 	submit = string(pki.Submit)
 	read   = string(pki.Read)
 )
 
-// methodRoles says who may use each method in a cluster with TLS: nodes with some roles, and holders
-// of some tokens. Who submits jobs may change those of others only as an admin; the coordinator
-// looks at that.
+// methodRoles lists the node and token roles that may call each method in a cluster with TLS. The coordinator also
+// checks that only admins change the jobs of others.
 var methodRoles = map[string][]string{
 	parleyv1.Cluster_Describe_FullMethodName: {Coordinator, Server, Trainer, admin, submit, read},
 
@@ -37,7 +36,7 @@ var methodRoles = map[string][]string{
 	parleyv1.Jobs_Scale_FullMethodName:   {admin, submit},
 	parleyv1.Jobs_Remove_FullMethodName:  {admin, submit},
 	parleyv1.Jobs_Copying_FullMethodName: {admin, submit},
-	parleyv1.Jobs_Backup_FullMethodName:  {admin, Coordinator}, // which may have missed much
+	parleyv1.Jobs_Backup_FullMethodName:  {admin, Coordinator}, // a coordinator may need to catch up
 
 	parleyv1.Council_Step_FullMethodName:         {Coordinator},
 	parleyv1.Council_Copy_FullMethodName:         {Coordinator},
@@ -45,14 +44,14 @@ var methodRoles = map[string][]string{
 	parleyv1.Council_Coordinators_FullMethodName: {admin, submit, read},
 	parleyv1.Council_Dismiss_FullMethodName:      {admin},
 
-	parleyv1.Models_Fetch_FullMethodName: {Coordinator, Server, Trainer, admin, submit}, // trainers see those that mayFetch says
+	parleyv1.Models_Fetch_FullMethodName: {Coordinator, Server, Trainer, admin, submit}, // mayFetch restricts trainers
 
 	parleyv1.Control_Session_FullMethodName:     {Coordinator, Server, Trainer},
 	parleyv1.Parameters_Read_FullMethodName:     {Coordinator, Server, Trainer}, // the coordinator's node writes models
 	parleyv1.Handover_Adopt_FullMethodName:      {Server},
 	parleyv1.Handover_WriteBlock_FullMethodName: {Coordinator},
 	parleyv1.Rows_Get_FullMethodName:            {Trainer},
-	rpc.ExchangeMethod:                          {Trainer, Server}, // servers tell each other what changes copies
+	rpc.ExchangeMethod:                          {Trainer, Server}, // servers update replicas
 }
 
 // guard checks each call against methodRoles; nil where there are no keys.
@@ -77,8 +76,8 @@ func (n *Node) guard() rpc.Authorizer {
 	}
 }
 
-// serviceRoles says which roles a node must have that is asked for the methods of a service. Gossip only tells
-// what a node says of itself. Whoever has the key of a trainer must not pass as the coordinator.
+// serviceRoles lists the roles of which a server's certificate must have one, by service. Gossip metadata is
+// unverified, and a trainer's key must not suffice to impersonate the coordinator.
 var serviceRoles = map[string][]string{
 	parleyv1.Jobs_ServiceDesc.ServiceName:       {Coordinator},
 	parleyv1.Control_ServiceDesc.ServiceName:    {Coordinator},
@@ -102,11 +101,10 @@ func Secure(i *pki.Identity) rpc.TCP {
 	}}
 }
 
-// tokenKey is where calls have the token of somebody who has asked a node by HTTP. The node then asks
-// for that person, and not for itself.
+// tokenKey is the gRPC metadata key under which a node forwards the token of an HTTP client.
 const tokenKey = "parley-token"
 
-// onBehalf returns for whom a node asks.
+// onBehalf returns the holder of a forwarded token, or else the node itself.
 func (n *Node) onBehalf(ctx context.Context, node *pki.Caller) (*pki.Caller, error) {
 	if token := metadata.ValueFromIncomingContext(ctx, tokenKey); len(token) == 1 {
 		return n.config.Keys.Holder(ctx, token[0])
@@ -114,7 +112,7 @@ func (n *Node) onBehalf(ctx context.Context, node *pki.Caller) (*pki.Caller, err
 	return node, nil
 }
 
-// connectKeys has the node's keys and the gossip of its cluster know each other.
+// connectKeys connects the node's identity to gossip.
 func (n *Node) connectKeys() {
 	if n.config.Keys == nil {
 		return
@@ -126,7 +124,6 @@ func (n *Node) connectKeys() {
 	n.config.Keys.Connect(links)
 }
 
-// keyPeers tells which keys other nodes have.
 func (g *gossipMembership) keyPeers() (peers []pki.Peer) {
 	for _, m := range g.cluster.Members() {
 		if m.Name != string(g.node.name) {
@@ -136,7 +133,7 @@ func (g *gossipMembership) keyPeers() (peers []pki.Peer) {
 	return peers
 }
 
-// keysChanged tells gossip of new keys, and the others of their version.
+// keysChanged installs the gossip keys and announces the keyring's version.
 func (g *gossipMembership) keysChanged() {
 	k := g.node.config.Keys
 	if err := g.cluster.SetKeys(k.GossipKeys()); err != nil {

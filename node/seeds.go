@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	// describeTimeout bounds the question for a seed's gossip address.
+	// describeTimeout bounds the request for a seed's gossip address.
 	describeTimeout = 2 * time.Second
-	// lookupTimeout bounds the question for the addresses of a name.
+	// lookupTimeout bounds a DNS lookup.
 	lookupTimeout = 2 * time.Second
 	// seedsPerName is how many of the nodes behind one name are asked at a time. Each of them
 	// knows its whole cluster, so one would do. Several cost little, and some may be dead, or
@@ -39,7 +39,7 @@ var (
 // HostResolver returns the addresses of a host name.
 type HostResolver func(ctx context.Context, host string) ([]string, error)
 
-// addresses asks within a time. A nil Lookup asks the system.
+// addresses resolves host within lookupTimeout. A nil HostResolver uses the system's.
 func (l HostResolver) addresses(ctx context.Context, host string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
@@ -49,8 +49,7 @@ func (l HostResolver) addresses(ctx context.Context, host string) ([]string, err
 	return l(ctx, host)
 }
 
-// CheckSeeds asks the nodes of --join before the agent starts. It is an error
-// when one of them rejects this node; that none answers is not: they may come.
+// CheckSeeds returns an error if a node of --join rejects this one. Unreachable seeds are no error: they may start later.
 func (n *Node) CheckSeeds(ctx context.Context) error {
 	g, ok := n.members.(*gossipMembership)
 	if !ok {
@@ -86,9 +85,7 @@ func (g *gossipMembership) seeds(ctx context.Context) []string {
 	return seeds
 }
 
-// askSeeds asks nodes for their gossip addresses, all at once: where a node
-// was before it restarted, nobody answers. refused is the error of a node that is of
-// another cluster.
+// askSeeds asks nodes for their gossip addresses, concurrently because stale addresses time out. refused is a seed's rejection.
 func (g *gossipMembership) askSeeds(ctx context.Context, joins []string) (seeds []string, refused error) {
 	var group sync.WaitGroup
 	var mu sync.Mutex // guards the results

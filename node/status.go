@@ -11,8 +11,7 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// StatusOf returns what a coordinator tells as the HTTP API and the command line
-// have it in JSON.
+// StatusOf converts a coordinator's reply to the JSON form of the HTTP API and the command line.
 func StatusOf(m *parleyv1.StatusReply) *httpapi.Status {
 	s := &httpapi.Status{Coordinator: m.GetCoordinator(), Members: []httpapi.Member{}, Jobs: []httpapi.Job{},
 		CoordinatorsExpected: int(m.GetCoordinatorsExpected()), CoordinatorsActive: int(m.GetCoordinatorsActive())}

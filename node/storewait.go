@@ -15,11 +15,9 @@ type storeWaitTracker struct {
 	}
 }
 
-// storeResponseTime is how long after a pause a store is taken to be busy still: as long as an answer
-// to the next request may take.
+// storeResponseTime is how long after a pause a store still counts as busy, to cover the next request.
 const storeResponseTime = 2 * time.Second
 
-// recordWait notes that a read waits.
 func (b *storeWaitTracker) recordWait(why string, pause time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

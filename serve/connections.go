@@ -21,7 +21,6 @@ type connectionLimiter struct {
 	}
 }
 
-// listPosition is the position of a connection in one of the lists.
 type listPosition struct {
 	in *list.List
 	at *list.Element

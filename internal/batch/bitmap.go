@@ -2,7 +2,7 @@ package batch
 
 import "math/bits"
 
-// bitmap is a set of columns, in which a column's place is the number of columns before it.
+// bitmap is a set of columns with rank queries: a column's rank is the number of members below it.
 type bitmap []bitmapWord
 
 // bitmapWord covers 64 columns: which of them are present, and how many are present before them.
@@ -20,10 +20,10 @@ func (m bitmap) mark(columns []uint32) {
 	}
 }
 
-// listRoom is how many more numbers than there are columns list may write.
+// listRoom is how many elements list may write past its result.
 const listRoom = 2
 
-// list gives the columns their places, writes them to dst in ascending order, and returns their number.
+// list computes the ranks, writes the columns to dst in ascending order, and returns their number.
 func (m bitmap) list(dst []uint32) (n int) {
 	if n, taken := m.wideList(dst); taken {
 		return n
@@ -31,8 +31,7 @@ func (m bitmap) list(dst []uint32) (n int) {
 	for i := range m {
 		rest, first := m[i].present, uint32(i<<6)
 		m[i].before = uint32(n)
-		// Few words have more than two columns. What is written beyond is overwritten: so
-		// the processor has nothing to guess.
+		// Few words have more than two columns, so always writing two avoids branch mispredictions. The excess is overwritten.
 		two := dst[n : n+listRoom]
 		n += bits.OnesCount64(rest)
 		two[0] = first + uint32(bits.TrailingZeros64(rest))
@@ -46,7 +45,7 @@ func (m bitmap) list(dst []uint32) (n int) {
 	return n
 }
 
-// rank sets dst, which may be columns, to their places. Columns beyond the bitmap get the place beyond.
+// rank sets dst, which may be columns, to their ranks. Columns outside the bitmap get the value beyond.
 func (m bitmap) rank(dst, columns []uint32, beyond uint32) {
 	dst = dst[:len(columns)]
 	for j := m.wideRank(dst, columns); j < len(columns); j++ {

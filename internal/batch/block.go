@@ -15,10 +15,10 @@ import (
 // columns. The inner loops read from a buffer with len(Columns) entries, which fits into
 // the processor's cache.
 type Block struct {
-	Columns  []uint32 // sorted, unique; nil where the index is of the columns themselves
-	Seed     uint64   // of what a model draws for the batch
-	Round    int64    // that the batch is of
-	Worker   int      // whose batch it is
+	Columns  []uint32 // sorted, unique; nil if Index holds column numbers
+	Seed     uint64   // for the model's random draws in this batch
+	Round    int64
+	Worker   int
 	Labels   []float32
 	Weights  []float32 // one a row, or nil: all 1
 	Exposure []float32 // one a row, or nil: all 1
@@ -26,8 +26,7 @@ type Block struct {
 	Index    []uint32  // into Columns, ascending within a row
 	Values   []float32
 	Bounds   linalg.MeanBounds // of a stream
-	// Ready is what a model has made of the block before it learns from it; the next
-	// block in the same memory may use it again.
+	// Ready holds what a model has precomputed for the block. The next block may reuse its memory.
 	Ready any
 }
 
@@ -46,9 +45,8 @@ func (b *Block) Reset() {
 	b.Index, b.Values = b.Index[:0], b.Values[:0]
 }
 
-// Append copies rows of parts to the end of a block whose key list is not made yet: its
-// index is of the columns themselves. Each row gets the value 1 in the column bias behind its own,
-// which are all below.
+// Append appends rows of parts to a block whose Index still holds column numbers. Each row gets a 1 in the column bias,
+// which must be above all others.
 func (b *Block) Append(parts []*CSR, rows []Row, bias uint32) {
 	before := b.Rows()
 	b.Labels, b.Offsets = slices.Grow(b.Labels, len(rows)), slices.Grow(b.Offsets, len(rows))
@@ -112,10 +110,9 @@ func copyRows(index []uint32, values []float32, parts []*CSR, rows []Row, bias u
 	}
 }
 
-// fetch brings rows to the cache, by loads that do not wait for one another as those of
-// copies do.
+// fetch prefetches rows with independent loads, whose cache misses overlap.
 func fetch(spans []rowSpan) {
-	const line = 16 // numbers
+	const line = 16 // elements per cache line
 	sum := float32(0)
 	for _, s := range spans {
 		columns, values := unsafe.Slice(s.columns, s.n), unsafe.Slice(s.values, s.n)
@@ -126,8 +123,7 @@ func fetch(spans []rowSpan) {
 	runtime.KeepAlive(sum) // the compiler keeps the loads
 }
 
-// appendFactors appends the rows' weights or exposures to those of the rows before; nil
-// stands for ones, where no part has had some.
+// appendFactors appends the rows' weights or exposures. The result is nil, meaning all 1, while no part has any.
 func appendFactors(dst []float32, before int, parts []*CSR, rows []Row, of func(*CSR) []float32) []float32 {
 	if dst == nil && !slices.ContainsFunc(parts, func(p *CSR) bool { return of(p) != nil }) {
 		return nil

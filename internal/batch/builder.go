@@ -11,7 +11,7 @@ import (
 // it at a time.
 type Builder struct {
 	words  bitmap   // of all columns
-	pairs  []uint64 // nonzeros by column: the column, then where it is
+	pairs  []uint64 // column<<32 | position of the nonzero
 	sorter radix.Sorter
 }
 
@@ -24,21 +24,19 @@ func (b *Builder) Build(dst *Block, parts []*CSR, rows []Row, bias uint32) {
 	b.Number(dst, bias)
 }
 
-// Gather is Build without a key list: the index of dst is of the columns themselves.
+// Gather is Build without a key list: dst.Index holds column numbers.
 func (b *Builder) Gather(dst *Block, parts []*CSR, rows []Row, bias uint32) {
 	dst.Reset()
 	dst.Append(parts, rows, bias)
 	dst.Columns = nil
 }
 
-// Number makes the key list of a block whose index is of the columns themselves, up to
-// bias.
+// Number builds the key list of a block whose Index holds column numbers up to bias.
 func (b *Builder) Number(dst *Block, bias uint32) {
 	dst.Columns = b.number(dst.Columns[:0], dst.Index, bias)
 }
 
-// number replaces columns, up to last, by their places among the different ones of
-// them, which it returns in the memory of unique, sorted.
+// number replaces columns, which are at most last, by their ranks. It returns the sorted distinct columns, reusing unique.
 func (b *Builder) number(unique, columns []uint32, last uint32) []uint32 {
 	// The bitmap is walked from end to end: more words than nonzeros are not worth it.
 	if n := int(last>>6) + 1; n <= max(64, len(columns)) {
@@ -54,8 +52,7 @@ func (b *Builder) number(unique, columns []uint32, last uint32) []uint32 {
 	return b.sort(unique, columns, bits.Len32(last))
 }
 
-// sort is number for so many columns that a bitmap would be mostly
-// empty: a column has so many bits at most.
+// sort is number by sorting, for when a bitmap would be mostly empty. Columns have at most width bits.
 func (b *Builder) sort(unique, columns []uint32, width int) []uint32 {
 	n := len(columns)
 	b.pairs = slices.Grow(b.pairs[:0], n)[:n]

@@ -31,7 +31,7 @@ func NewColumnIndex(n int64) *ColumnIndex {
 	return &ColumnIndex{words: make(bitmap, (n+63)/64)}
 }
 
-// Mark adds columns; those that are beyond are left out.
+// Mark adds columns, ignoring those out of range.
 func (p *ColumnIndex) Mark(columns []uint32) {
 	if p.words != nil {
 		p.words.mark(columns)
@@ -72,7 +72,7 @@ func union[T uint32 | uint64](a []uint32, b []T) []uint32 {
 	return append(both, a...)
 }
 
-// Join adds the columns of another set of as many.
+// Join adds the columns of another set with the same limit.
 func (p *ColumnIndex) Join(other *ColumnIndex) {
 	if p.words == nil {
 		other.sortPending()
@@ -83,7 +83,7 @@ func (p *ColumnIndex) Join(other *ColumnIndex) {
 	}
 }
 
-// Number gives the columns that are there their places, and returns them.
+// Number computes the ranks, and returns the columns in ascending order.
 func (p *ColumnIndex) Number() []uint32 {
 	if p.words == nil {
 		return p.numberList()
@@ -110,8 +110,7 @@ func (p *ColumnIndex) numberList() []uint32 {
 	return append([]uint32{}, p.sorted...)
 }
 
-// Of appends the places of columns that are in the set; those that are beyond all columns
-// get the one behind the last.
+// Of appends the ranks of columns in the set. Columns out of range get the rank after the last.
 func (p *ColumnIndex) Of(dst, columns []uint32) []uint32 {
 	n := len(dst)
 	dst = slices.Grow(dst, len(columns))[:n+len(columns)]

@@ -20,15 +20,14 @@ type CSR struct {
 	Offsets  []uint32  // rows + 1 of them, from 0
 	Columns  []uint32
 	Values   []float32
-	// Names are the columns that those of Columns are places in, ascending; nil: they are
-	// columns themselves.
+	// Names, unless nil, lists the actual columns in ascending order, and Columns holds indices into it.
 	Names []uint32
 	// Folds has the fold of each row under data.split, as package plan numbers them, or is nil. Only the
 	// training data of a trainer has it.
 	Folds []uint8
 }
 
-// Reset empties the rows for others in the same memory.
+// Reset removes all rows and keeps the memory.
 func (c *CSR) Reset() {
 	*c = CSR{Labels: c.Labels[:0], Offsets: c.Offsets[:0], Columns: c.Columns[:0], Values: c.Values[:0]}
 }
@@ -40,8 +39,7 @@ type RowBuffer struct {
 	memory []uint32
 }
 
-// Room returns memory for n numbers, which hold anything: for who reads all of the rows
-// at once, and then cuts it up. The next call gives it out again.
+// Room returns an uninitialized buffer of n words, valid until the next call, for reading all rows at once.
 func (s *RowBuffer) Room(n int) []uint32 {
 	if have := cap(s.memory); have < n {
 		s.memory = make([]uint32, n, n+min(n, have)/8) // a little more where it is used again
@@ -161,8 +159,7 @@ func join(a []float32, n int, b []float32, m int) []float32 {
 	return append(a, b...)
 }
 
-// Own changes the rows to be over the columns below d that they have: Names. Nonzeros
-// beyond are of a place behind the last.
+// Own renumbers the columns as indices into Names, the used columns below d. Other columns get the index len(Names).
 func (c *CSR) Own(d int64) {
 	beyond := uint32(d)
 	for i, column := range c.Columns {

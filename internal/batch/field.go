@@ -8,7 +8,7 @@ type Field struct {
 	Trend  bool `json:",omitempty"` // a number that is the time, which later rows extrapolate
 }
 
-// FieldsOrOne returns the fields, or one of all columns where nobody knows them.
+// FieldsOrOne returns fields or, if there are none, one field of all columns.
 func FieldsOrOne(fields []Field) []Field {
 	if len(fields) > 0 {
 		return fields

@@ -28,8 +28,8 @@ func (s *RowSorter) Sort(columns []uint32, values []float32) (n int, finite bool
 	return s.merge(columns, values, s.pairs, bits.Len32(all))
 }
 
-// Append appends nonzeros to the last row of c, sorted. Each is a column, of so many bits, and
-// below it the bits of its value; their order changes.
+// Append sorts pairs and appends them to the last row of c. A pair is column<<32 | bits of the value, and columns have
+// width bits.
 func (s *RowSorter) Append(c *CSR, pairs []uint64, width int) {
 	begin, end := len(c.Columns), len(c.Columns)+len(pairs)
 	c.Columns, c.Values = slices.Grow(c.Columns, len(pairs)), slices.Grow(c.Values, len(pairs))
@@ -37,7 +37,7 @@ func (s *RowSorter) Append(c *CSR, pairs []uint64, width int) {
 	c.Columns, c.Values = c.Columns[:begin+n], c.Values[:begin+n]
 }
 
-// merge writes what the pairs come to, and returns what Sort does.
+// merge writes the pairs in column order, summing duplicates. Its results are those of Sort.
 func (s *RowSorter) merge(columns []uint32, values []float32, pairs []uint64, width int) (n int, finite bool) {
 	s.sorter.Sort(pairs, 32, width)
 	columns, values = columns[:len(pairs)], values[:len(pairs)]

@@ -26,21 +26,16 @@ import (
 	"parley/internal/param"
 )
 
-// Format is the version of the layout up to which this package writes and reads. The
-// first has no parts that stand on those of earlier checkpoints, and is what is written
-// where there are none.
+// Format is the newest format version. Checkpoints without incremental parts are written in format 1.
 const Format = 2
 
-// manifestFile is the name of a checkpoint's manifest; without it a directory is none.
+// manifestFile is the name of the file that makes a directory a checkpoint.
 const manifestFile = "manifest.json"
 
 // Store is the storage that checkpoints are kept in. Names are clean relative paths with slashes. A
 // Store may implement String to give its location for messages.
 type Store interface {
-	// Write makes a file of what write gives to its writer, or replaces one. It is
-	// durable when Write returns; before, and after an error, nothing of it is to be
-	// seen under the name and what was there before is still there. An error of
-	// write is returned, wrapped.
+	// Write creates or replaces a file atomically and durably. An error of write is returned, wrapped.
 	Write(ctx context.Context, name string, write func(io.Writer) error) error
 	// Open reads a file; the context bounds all reads. If there is none,
 	// errors.Is(err, fs.ErrNotExist).
@@ -53,11 +48,11 @@ type Store interface {
 	Remove(ctx context.Context, name string) error
 }
 
-// Dir returns the name of the directory, within a store, of a job's checkpoint at a
-// version. Names of higher versions sort behind.
+// Dir returns the name of the directory, within a store, of a job's checkpoint at a version. Names of higher versions
+// sort later.
 func Dir(job param.JobID, v param.Version) string { return fmt.Sprintf("%012d-%s", v, job) }
 
-// dirs are the names that Dir gives. Nothing that lies below others is ever removed.
+// dirs matches the names that Dir returns. Nothing in other directories is ever removed.
 var dirs = regexp.MustCompile(`^[0-9]{12,20}-[^/\\\x00]+$`)
 
 // checkDir rejects what is not a name of Dir.

@@ -17,10 +17,9 @@ type Entry struct {
 	Manifest *Manifest
 }
 
-// Complete returns all checkpoints that have a sound manifest and all of their parts,
-// the oldest first by Created, then Version. Those that are damaged, or of another
-// format, are told of in damaged, each with the name of its file. It fails if the
-// store cannot be reached: an older checkpoint must not be taken for the newest.
+// Complete returns all checkpoints that have a sound manifest and all of their parts, the oldest first by Created, then
+// Version. Those that are damaged, or of another format, are reported in damaged, each with the name of its file. It
+// fails if the store cannot be reached: an older checkpoint must not be taken for the newest.
 func Complete(ctx context.Context, s Store) (found []Entry, damaged []error, err error) {
 	c, err := listStore(ctx, s)
 	if err != nil {
@@ -34,17 +33,15 @@ func Complete(ctx context.Context, s Store) (found []Entry, damaged []error, err
 	return c.complete, damaged, nil
 }
 
-// storeListing is what a store contains.
 type storeListing struct {
-	files    map[string][]string // of each directory that Dir may have named, sorted
+	files    map[string][]string // by checkpoint directory, sorted
 	dirs     []string            // those directories, sorted
 	complete []Entry             // the oldest first
-	owners   map[string]Owner    // of those, by directory
+	owners   map[string]Owner    // of complete checkpoints, by directory
 	damaged  map[string]error    // by directory
 	probes   []param.JobID       // jobs that have a probe file: they run, or were killed
 }
 
-// listStore lists a store and reads its manifests.
 func listStore(ctx context.Context, s Store) (*storeListing, error) {
 	names, err := s.List(ctx, "")
 	if err != nil {
@@ -76,7 +73,6 @@ func listStore(ctx context.Context, s Store) (*storeListing, error) {
 	return c, nil
 }
 
-// add looks at a directory.
 func (c *storeListing) add(ctx context.Context, s Store, dir string) error {
 	if _, ok := slices.BinarySearch(c.files[dir], dir+"/"+manifestFile); !ok {
 		return nil
@@ -98,8 +94,8 @@ func (c *storeListing) add(ctx context.Context, s Store, dir string) error {
 	return nil
 }
 
-// parts makes sure that all parts are there. What the listing lacks may have come, with
-// its manifest, while it was made, or gone.
+// parts checks that all parts exist. If one is missing it lists again, since the listing may have raced with a commit
+// or a prune.
 func (c *storeListing) parts(ctx context.Context, s Store, dir string, m *Manifest) error {
 	var listed []string
 	for _, d := range m.dirs(dir) {

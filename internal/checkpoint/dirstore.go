@@ -35,19 +35,17 @@ type fileSystem interface {
 	syncDir(name string) error
 }
 
-// writableFile is a file that is being written.
 type writableFile interface {
 	io.WriteCloser
 	Sync() error
 }
 
-// temporary ends the names of files that are not finished.
+// temporary is the suffix of unfinished files.
 const temporary = ".tmp"
 
 // String returns the directory's name.
 func (f *dirStore) String() string { return f.dir }
 
-// path returns where a file lies.
 func (f *dirStore) path(name string) (string, error) {
 	local := filepath.FromSlash(name)
 	if !filepath.IsLocal(local) || filepath.Clean(local) != local {
@@ -202,7 +200,7 @@ func (f *dirStore) List(ctx context.Context, prefix string) ([]string, error) {
 	return names, nil
 }
 
-// visit takes a file whose name has the prefix and skips directories that have none.
+// visit collects a file that has the prefix, and skips directories that cannot contain one.
 func (f *dirStore) visit(path string, d fs.DirEntry, prefix string, names *[]string) error {
 	rel, err := filepath.Rel(f.dir, path)
 	if err != nil {
@@ -236,7 +234,7 @@ func (f *dirStore) Remove(ctx context.Context, name string) error {
 		return nil
 	}
 	if err == nil && !isMarker(name) {
-		// The order of removals has to be that on disk: a manifest goes before its parts.
+		// Removals must be durable in order: a manifest goes before its parts.
 		err = f.disk.syncDir(dir)
 	}
 	if err != nil {

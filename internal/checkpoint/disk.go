@@ -10,7 +10,6 @@ import (
 	"parley/internal/param"
 )
 
-// osFileSystem is the real fileSystem.
 type osFileSystem struct{}
 
 func (osFileSystem) create(name string) (writableFile, error) {
@@ -28,13 +27,12 @@ func (osFileSystem) syncDir(name string) error {
 	defer d.Close()
 	err = d.Sync()
 	if errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENOTSUP) {
-		return nil // some file systems of networks cannot, and need not
+		return nil // some network file systems neither support nor need it
 	}
 	return err
 }
 
-// storageError says what failed and what to do about it. Errors that have a kind, and
-// ends of contexts, are those of the caller and keep it.
+// storageError says what failed and what to do about it. Context errors and errors with a kind keep their kind.
 func storageError(what, path string, err error) error {
 	switch {
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):

@@ -38,13 +38,13 @@ type Manifest struct {
 	Rounds  param.Round   `json:"rounds"`
 	// Keys is the number of parameters.
 	Keys param.Key `json:"keys"`
-	// Created is when Commit was to be called.
+	// Created is set by the caller of Commit.
 	Created time.Time `json:"created"`
 	// Run names the run that it belongs to: jobs that were resumed keep it.
 	Run string `json:"run"`
 	// Parts are those of all ranges, 0 to the last.
 	Parts []Part `json:"parts"`
-	// Extra is the coordinator's.
+	// Extra is opaque state of the coordinator.
 	Extra json.RawMessage `json:"extra,omitempty"`
 }
 
@@ -59,11 +59,9 @@ type manifestEnvelope struct {
 // maxManifest bounds how much is read of a manifest, in bytes.
 const maxManifest = 64 << 20
 
-// Commit makes the checkpoint dir complete. It takes all parts to be durable, which
-// they are when their WritePart has returned, and looks whether they are there, since
-// the servers may not see the same place. Errors are Invalid if the manifest is at
-// fault, Retryable if a part is not there (yet), and those of the store. After an
-// error the checkpoint may be complete all the same.
+// Commit makes the checkpoint dir complete. All calls of WritePart must have returned. It checks that the parts exist,
+// since the servers may not share the storage. Errors are Invalid if the manifest is at fault, Retryable if a part is
+// not there (yet), and those of the store. After an error the checkpoint may be complete all the same.
 func Commit(ctx context.Context, s Store, dir string, m *Manifest) error {
 	name := dir + "/" + manifestFile
 	sealed := *m
@@ -85,7 +83,7 @@ func Commit(ctx context.Context, s Store, dir string, m *Manifest) error {
 	return s.Write(ctx, name, func(w io.Writer) error { return write(w, text) })
 }
 
-// seal returns the file of a manifest.
+// seal encodes a manifest in its envelope.
 func seal(format int, manifest any) ([]byte, error) {
 	text, err := json.Marshal(manifest)
 	if err != nil {
@@ -154,7 +152,6 @@ func (m *Manifest) check(dir string) error {
 	return nil
 }
 
-// check finds faults of a part by itself.
 func (p Part) check() error {
 	if p.File == "" || p.File == manifestFile || path.Base(p.File) != p.File || p.File == ".." || p.File == "." || p.Bytes <= 0 {
 		return param.Errorf(param.Invalid, "range %d: invalid part with the name %q and %d bytes", p.Range, p.File, p.Bytes)
@@ -162,7 +159,7 @@ func (p Part) check() error {
 	return nil
 }
 
-// format returns the first version of the layout that can tell what this does.
+// format returns the oldest format version that can represent m.
 func (m *Manifest) format() int {
 	if slices.ContainsFunc(m.Parts, func(p Part) bool { return p.On != nil }) {
 		return Format
@@ -218,7 +215,7 @@ func (m *Manifest) missing(dir string, names []string) (name string, p Part, mis
 	return "", Part{}, false
 }
 
-// readManifest reads that of a checkpoint. Errors name the file.
+// readManifest reads and verifies a checkpoint's manifest. Errors name the file.
 func readManifest(ctx context.Context, s Store, dir string) (*Manifest, error) {
 	name := dir + "/" + manifestFile
 	in, err := s.Open(ctx, name)

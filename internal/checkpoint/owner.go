@@ -154,7 +154,7 @@ func listIdleStore(ctx context.Context, s Store, id param.JobID, owner Owner) (*
 			return nil, err
 		}
 		i := slices.IndexFunc(c.probes, func(other param.JobID) bool {
-			held, _ := probeHeld(s, other) // if nobody can tell, the job may be resumed
+			held, _ := probeHeld(s, other) // without locks, the job may be resumed
 			return other != id && held && verifyProbe(ctx, s, ownerPrefix+string(other), owner.text()) == nil
 		})
 		switch {

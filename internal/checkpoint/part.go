@@ -15,18 +15,15 @@ import (
 type Part struct {
 	// Range is the range whose state it holds.
 	Range param.RangeID `json:"range"`
-	// File is its name within the checkpoint's directory. It tells the content, so that
-	// a version that is reached again, after a rewind, replaces no part of a
-	// checkpoint that is complete.
+	// File is its name in the checkpoint's directory. It contains the checksum, so that a version that is reached again
+	// after a rewind does not overwrite a part of a complete checkpoint.
 	File string `json:"file"`
 	// Bytes is its length.
 	Bytes int64 `json:"bytes"`
-	// CRC32C is that of its bytes up to the end of the head and of the checksums of
-	// its blocks, so that bytes are summed once. It must not be over the blocks too: a
-	// CRC of a block and its checksum is the same for all blocks of one length.
+	// CRC32C covers the header and the checksums of the blocks. It must not cover the blocks too: the CRC of a block
+	// followed by its checksum is the same for all blocks of one length.
 	CRC32C uint32 `json:"crc32c"`
-	// On is the part of an earlier checkpoint that this one only tells the changes of;
-	// nil: it tells all.
+	// On is the base of an incremental part, and nil for a full one.
 	On *BasePart `json:"on,omitempty"`
 }
 
@@ -39,7 +36,7 @@ type BasePart struct {
 // Section is a run of bytes of a part: parameters, or a slot of the optimizer.
 // It is an alias, so that the sections of packages ps and checkpoint have the same type.
 type Section = struct {
-	// Name is the caller's.
+	// Name is chosen by the caller.
 	Name string
 	// Data may be of any length.
 	Data []byte
@@ -47,7 +44,7 @@ type Section = struct {
 
 // The sizes of a part's pieces, in bytes.
 const (
-	blockSize = 1 << 20 // of a section: so much is verified at a time
+	blockSize = 1 << 20 // each block of a section has a checksum
 	sumSize   = 4
 	fixedSize = 16 // magic, format and the length of the head
 	maxHead   = 64 << 20
@@ -70,7 +67,6 @@ type partHeader struct {
 	Sections []sectionExtent `json:"sections"`
 }
 
-// sectionExtent is the name and length of a section.
 type sectionExtent struct {
 	Name  string `json:"name"`
 	Bytes int64  `json:"bytes"`
@@ -103,7 +99,7 @@ func WritePart(ctx context.Context, s Store, dir string, id param.RangeID, heade
 	if err != nil {
 		return Part{}, err
 	}
-	// The sums come first, since the last of them names the file.
+	// The checksums come first, since the file name contains the overall one.
 	p := Part{Range: id, Bytes: int64(len(start)) + sumSize}
 	sums := partChecksums{whole: crc32.Checksum(start[:len(start)-sumSize], castagnoli)}
 	for _, section := range sections {
@@ -143,13 +139,11 @@ func encodeHead(dir string, id param.RangeID, header any, sections []Section) ([
 	return binary.LittleEndian.AppendUint32(start, crc32.Checksum(start, castagnoli)), nil
 }
 
-// partChecksums are the checksums of a part.
 type partChecksums struct {
 	blocks []uint32 // of all sections' blocks
 	whole  uint32   // of the bytes up to the end of the head, and of blocks
 }
 
-// add takes in a section.
 func (s *partChecksums) add(data []byte) {
 	var sum [sumSize]byte
 	blocks(data, func(block []byte) error { // it returns no error
@@ -160,7 +154,6 @@ func (s *partChecksums) add(data []byte) {
 	})
 }
 
-// writePart writes all of a part.
 func writePart(w io.Writer, start []byte, sections []Section, sums partChecksums) error {
 	if err := write(w, start); err != nil {
 		return err
@@ -184,7 +177,7 @@ func writePart(w io.Writer, start []byte, sections []Section, sums partChecksums
 	return write(w, sum[:])
 }
 
-// write does not rely on a store to tell that it took fewer bytes.
+// write turns a silent short write into an error.
 func write(w io.Writer, p []byte) error {
 	n, err := w.Write(p)
 	if err == nil && n < len(p) {

@@ -12,7 +12,7 @@ import (
 	"parley/internal/param"
 )
 
-// tokens are what a probe may be told by.
+// tokens matches valid probe names.
 var tokens = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 
 const (
@@ -28,10 +28,8 @@ func probeFile(token string) (string, error) {
 	return probePrefix + token, nil
 }
 
-// Probe finds out, before there is anything to lose, whether checkpoints will be seen
-// by others. With write it makes a file named by the token, which must be new; without
-// it looks, on another node, for that file. An error says in words that the place
-// cannot be written, or that it is not the one that the writer sees.
+// Probe checks before training that nodes share the store. With write it creates a file named after the token, which
+// must be new. Without, it looks for that file from another node.
 func Probe(ctx context.Context, s Store, token string, write bool) error {
 	name, err := probeFile(token)
 	if err != nil {

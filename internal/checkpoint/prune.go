@@ -70,7 +70,7 @@ func keepNewest(pool []Entry, n int, protect []string) (left []Entry) {
 	}
 	for i := first - 1; i >= 0; i-- {
 		if slices.Contains(protect, pool[i].Dir) {
-			continue // it is among them
+			continue // already kept
 		}
 		if more := slices.Insert(slices.Clone(left), 0, pool[i]); !haveCommon(more) {
 			return more

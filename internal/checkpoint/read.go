@@ -48,7 +48,6 @@ func ReadPart(ctx context.Context, s Store, dir string, p Part, header any) ([]S
 	return sections, r.end(p)
 }
 
-// partReader reads a part from its beginning.
 type partReader struct {
 	in   io.Reader
 	name string
@@ -57,14 +56,13 @@ type partReader struct {
 	sum  uint32 // as in Part, of what is before pos
 }
 
-// read fills p with what the sum is made of.
+// read fills p and updates the part's checksum.
 func (r *partReader) read(p []byte) error {
 	err := r.fill(p)
 	r.sum = crc32.Update(r.sum, castagnoli, p)
 	return err
 }
 
-// fill fills p.
 func (r *partReader) fill(p []byte) error {
 	n, err := io.ReadFull(r.in, p)
 	r.pos += int64(n)
@@ -77,7 +75,7 @@ func (r *partReader) fill(p []byte) error {
 	return nil
 }
 
-// damaged is the error for bytes from an offset on.
+// damaged returns the error for a checksum mismatch in the bytes [from, r.pos).
 func (r *partReader) damaged(from int64, what string) error {
 	return param.Errorf(param.Corrupt, "%s: bytes %d to %d (%s) are corrupt: their checksum does not match; use an older checkpoint", r.name, from, r.pos, what)
 }
@@ -124,12 +122,12 @@ func (r *partReader) head() (*partHeader, error) {
 	return &h, nil
 }
 
-// otherFormat is the error for what another Parley has written.
+// otherFormat returns the error for an unsupported format version.
 func otherFormat(format int) error {
 	return param.Errorf(param.Invalid, "written in checkpoint format %d, and this Parley reads formats up to %d: use the release that wrote it", format, Format)
 }
 
-// check finds out whether it is the part that the manifest means.
+// check verifies the header against the manifest's entry.
 func (r *partReader) check(h *partHeader, dir string, p Part) error {
 	if h.Dir != dir || h.Range != p.Range {
 		return param.Errorf(param.Corrupt, "%s: holds range %d of checkpoint %s, not range %d of %s: files were swapped; restore the original ones", r.name, h.Range, h.Dir, p.Range, dir)
@@ -148,7 +146,7 @@ func (r *partReader) check(h *partHeader, dir string, p Part) error {
 	return nil
 }
 
-// section reads one, without a copy.
+// section reads a section and verifies its blocks.
 func (r *partReader) section(e sectionExtent) (Section, error) {
 	data := make([]byte, e.Bytes)
 	err := blocks(data, func(block []byte) error {
@@ -165,7 +163,7 @@ func (r *partReader) section(e sectionExtent) (Section, error) {
 	return Section{e.Name, data}, err
 }
 
-// end reads what stands behind the sections; there must be no more.
+// end verifies the trailing checksum, and that the file ends there.
 func (r *partReader) end(p Part) error {
 	if r.sum != p.CRC32C {
 		return param.Errorf(param.Corrupt, "%s: does not match the manifest (checksum %08x, not %08x): use an older checkpoint", r.name, r.sum, p.CRC32C)

@@ -30,30 +30,25 @@ import (
 )
 
 const (
-	// frameBytes is the size of the frames that are sent and taken: a megabyte of
-	// values with what goes before them. A frame is one system call.
+	// frameBytes is the maximum frame size: a megabyte of values plus headers. A frame takes one system call.
 	frameBytes = 1<<20 + 1<<16
-	// window is what a peer may send beyond what was granted, and refund what is
-	// granted at a time.
+	// window is the flow-control window, and refund the threshold for a WINDOW_UPDATE.
 	window            = 16 << 20
 	windowUpdateBytes = 4 << 20
-	// maxQueuedBytes bounds the messages that wait for Receive: with more, nothing is granted.
+	// maxQueuedBytes bounds the receive queue: beyond it, the window is not replenished.
 	maxQueuedBytes = 16 << 20
-	// maxQueuedMessages bounds their number. No peer of ours has as many open requests.
+	// maxQueuedMessages bounds the length of the receive queue. No Parley peer has as many open requests.
 	maxQueuedMessages = 1 << 16
 
-	// bufferBytes is what is read at a time of small messages. What is larger goes to
-	// its place at once, but for its beginning.
+	// bufferBytes is the size of the read buffer. Most of a larger message bypasses it.
 	bufferBytes = 16 << 10
 
-	// handshakeTimeout bounds what happens before a Stream is one.
+	// handshakeTimeout bounds Open and Accept.
 	handshakeTimeout = 2 * time.Second
-	// A connection on which nothing moves is asked for life after pingAfter, and given
-	// up after pingTimeout more.
+	// An idle connection is pinged after pingAfter, and closed after another pingTimeout.
 	pingAfter   = 10 * time.Second
 	pingTimeout = 10 * time.Second
-	// linger is how long a server waits for its peer to close, which must not lose the
-	// last words.
+	// linger is how long a server waits for its peer to close, so that the trailers are not lost.
 	linger = time.Second
 )
 
@@ -68,8 +63,7 @@ type Status struct {
 // Error returns the server's message.
 func (s *Status) Error() string { return s.Text }
 
-// Stream is one call. Ends of it are errors of Receive: io.EOF when the peer has said
-// all, a *Status that a server gave, or why the connection broke.
+// Stream is one call. Receive reports how it ended: with io.EOF, the server's *Status, or a connection error.
 type Stream struct {
 	conn   net.Conn
 	reader io.Reader // conn
@@ -78,44 +72,44 @@ type Stream struct {
 	path   string // of the call
 	hpack  headerCodec
 
-	ctx    context.Context // ends with the stream, for the cause
+	ctx    context.Context // its cause is why the stream ended
 	cancel context.CancelCauseFunc
 	group  sync.WaitGroup
 	moved  atomic.Int64 // system calls that moved bytes
 
 	writing struct {
-		sync.Mutex // for a frame
+		sync.Mutex // held while a frame is written
 		vector     [][]byte
 		out        net.Buffers
 		head       [frameHeaderBytes]byte
 		replies    []byte
-		closed     bool // after the last words
+		closed     bool // the final frame was written
 	}
 
-	// What Send alone uses.
+	// Used only by Send.
 	pieces [][]byte
 	before [prefixBytes]byte
 
-	// What the reader alone uses.
+	// Used only by readLoop.
 	scratch     [frameHeaderBytes]byte
-	prefix      []byte // of the message that comes
+	prefix      []byte // of the incoming message
 	body        *wire.Body
 	window      int  // what the peer may still send
-	headersSeen bool // the peer has: the call, or the answer to it
+	headersSeen bool // the peer's request or response headers have arrived
 
 	mu struct {
 		sync.Mutex
-		credit, all int // what the peer takes on the stream, and on the connection
-		initial     int // window of the peer's settings
-		largest     int // frame that the peer takes
+		credit, all int // send windows of the stream and of the connection
+		initial     int // the peer's SETTINGS_INITIAL_WINDOW_SIZE
+		largest     int // the peer's SETTINGS_MAX_FRAME_SIZE
 		greeted     bool
-		replies     []byte // frames that the reader has to say
+		replies     []byte // queued control frames
 		queue       []*wire.Body
-		taken       int   // of the queue
-		held        int   // bytes of what waits in it
-		owed        int   // read, and not granted again yet
-		granted     int   // that the reader has not counted
-		end         error // behind the queue; nil while more may come
+		taken       int   // messages consumed from the queue
+		held        int   // bytes in the queue
+		owed        int   // bytes read since the last WINDOW_UPDATE
+		granted     int   // window granted but not yet counted by readLoop
+		end         error // returned once the queue is empty; nil while the stream is open
 	}
 	room  chan struct{} // capacity 1: credit has grown, or the settings came
 	came  chan struct{} // capacity 1: the queue has grown, or the end came
@@ -134,16 +128,14 @@ func newStream(conn net.Conn, server bool) *Stream {
 	return s
 }
 
-// start begins the stream's goroutines.
 func (s *Stream) start() {
 	s.group.Go(s.readLoop)
 	s.group.Go(s.writeControlLoop)
 	s.group.Go(s.keepAlive)
 }
 
-// readLoop reads until the stream ends. What a server cannot make sense of is an error of
-// the call: the handler returns it, and until the peer has it the rest is dropped, since
-// a connection that is closed with bytes unread takes back what was written.
+// readLoop reads until the stream ends. After a protocol error a server discards input until the peer has the handler's
+// status: closing a socket with unread data resets it, which drops what was written.
 func (s *Stream) readLoop() {
 	err := s.read()
 	if s.server && param.KindOf(err) != param.Retryable {
@@ -159,7 +151,7 @@ func (s *Stream) Context() context.Context { return s.ctx }
 // Path is the method that was called.
 func (s *Stream) Path() string { return s.path }
 
-// Close breaks the connection, and returns when nothing of the stream is left.
+// Close closes the connection and waits for the stream's goroutines.
 func (s *Stream) Close() {
 	s.fail(context.Canceled)
 	s.group.Wait()
@@ -171,14 +163,13 @@ func (s *Stream) fail(err error) {
 	_ = s.conn.Close()
 }
 
-// end has Send refuse, and only then Receive say why: whoever has received the end cannot
-// send any more.
+// end fails Send before Receive, so that a caller who has seen the end cannot send any more.
 func (s *Stream) end(err error) {
 	s.cancel(err)
 	s.finish(context.Cause(s.ctx))
 }
 
-// finish notes what comes behind the last message.
+// finish records the error that Receive returns after the last message.
 func (s *Stream) finish(err error) {
 	s.mu.Lock()
 	if s.mu.end == nil {
@@ -230,13 +221,13 @@ func (s *Stream) keepAlive() {
 			return
 		default:
 			asked, next = true, pingTimeout
-			_ = s.queueControl(appendFrameHeader(nil, 8, framePing, 0, 0), make([]byte, 8)) // if there is no room, it is not heard
+			_ = s.queueControl(appendFrameHeader(nil, 8, framePing, 0, 0), make([]byte, 8)) // a full queue leads to the timeout
 		}
 		timer.Reset(next)
 	}
 }
 
-// connError makes an error of the connection one that may be tried again.
+// connError marks a connection error as retryable.
 func connError(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return param.Errorf(param.Retryable, "the peer closed the connection")

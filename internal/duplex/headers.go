@@ -15,7 +15,7 @@ import (
 
 const (
 	contentType = "application/grpc+parley"
-	// maxHeaderBytes bounds the heads of a call, and the frames of control.
+	// maxHeaderBytes bounds header blocks and control frames.
 	maxHeaderBytes = 64 << 10
 	// maxStatusText bounds the text of a status, so that all of it fits in a frame.
 	maxStatusText = 2 << 10
@@ -35,7 +35,7 @@ func (h *headerCodec) init() {
 	h.decoder.SetMaxStringLength(maxHeaderBytes)
 }
 
-// encode returns names and values in turn as a block, valid until the next.
+// encode encodes alternating names and values as a header block, valid until the next call.
 func (h *headerCodec) encode(fields ...string) []byte {
 	h.encoded.Reset()
 	for i := 0; i < len(fields); i += 2 {
@@ -61,7 +61,7 @@ func (h *headerCodec) trailers(end Status) []byte {
 	return h.encode(fields...)
 }
 
-// headers reads a block of heads, which may go on in further frames.
+// headers handles a HEADERS frame.
 func (s *Stream) headers(f frameHeader) error {
 	block, err := s.readHeaderBlock(f)
 	if err != nil {
@@ -87,7 +87,7 @@ func (s *Stream) headers(f frameHeader) error {
 	return s.handleResponseHeaders(f, values)
 }
 
-// readHeaderBlock returns the heads of a frame and those that continue them.
+// readHeaderBlock returns the header block of a frame and its CONTINUATION frames.
 func (s *Stream) readHeaderBlock(f frameHeader) ([]byte, error) {
 	all, err := s.payload(f)
 	if err != nil {
@@ -116,7 +116,7 @@ func (s *Stream) readHeaderBlock(f frameHeader) ([]byte, error) {
 	return all, nil
 }
 
-// handleRequestHeaders takes the call that a client makes, or its end.
+// handleRequestHeaders handles a client's headers or trailers.
 func (s *Stream) handleRequestHeaders(f frameHeader, heads map[string]string) error {
 	if !s.headersSeen {
 		s.headersSeen, s.path = true, heads[":path"]
@@ -134,7 +134,7 @@ func (s *Stream) handleRequestHeaders(f frameHeader, heads map[string]string) er
 	return nil
 }
 
-// handleResponseHeaders takes a server's first answer, or its status.
+// handleResponseHeaders handles a server's headers or trailers.
 func (s *Stream) handleResponseHeaders(f frameHeader, heads map[string]string) error {
 	if !s.headersSeen {
 		s.headersSeen = true
@@ -156,6 +156,6 @@ func (s *Stream) handleResponseHeaders(f frameHeader, heads map[string]string) e
 	if err != nil {
 		text = heads["grpc-message"]
 	}
-	details, _ := base64.RawStdEncoding.DecodeString(strings.TrimRight(heads["grpc-status-details-bin"], "=")) // without them there is the code
+	details, _ := base64.RawStdEncoding.DecodeString(strings.TrimRight(heads["grpc-status-details-bin"], "=")) // the code suffices without details
 	return s.handleEndStream(&Status{Code: code, Text: text, Details: details})
 }

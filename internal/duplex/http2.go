@@ -7,7 +7,7 @@ import (
 	"parley/internal/param"
 )
 
-// What HTTP/2 (RFC 9113) says.
+// Constants of HTTP/2 (RFC 9113).
 const (
 	preface          = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 	frameHeaderBytes = 9
@@ -22,7 +22,7 @@ const (
 	frameWindow       = 8
 	frameContinuation = 9
 
-	flagEnd        = 1 // of the stream; an acknowledgement for settings and pings
+	flagEnd        = 1 // END_STREAM, or ACK for SETTINGS and PING
 	flagEndHeaders = 4
 	flagPadded     = 8
 	flagPriority   = 32
@@ -42,11 +42,9 @@ const (
 	callStreamID = 1
 )
 
-// settingOurs marks, as the first of the first settings, a connection that asks for
-// this package: "PW". Who does not know a setting ignores it.
+// settingOurs ("PW"), as the first setting of a connection, selects this package. HTTP/2 peers ignore unknown settings.
 const settingOurs = 0x5057
 
-// appendFrameHeader appends the head of a frame.
 func appendFrameHeader(b []byte, n int, kind, flags byte, stream uint32) []byte {
 	b = append(b, byte(n>>16), byte(n>>8), byte(n), kind, flags)
 	return binary.BigEndian.AppendUint32(b, stream)
@@ -56,7 +54,7 @@ func appendWindow(b []byte, stream uint32, n int) []byte {
 	return binary.BigEndian.AppendUint32(appendFrameHeader(b, 4, frameWindow, 0, stream), uint32(n))
 }
 
-// appendHello appends what a connection begins with, of either side.
+// appendHello appends the initial frames of either side.
 func appendHello(b []byte) []byte {
 	settings := [][2]uint32{{settingOurs, 1}, {settingPush, 0}, {settingStreams, 1}, {settingWindow, window}, {settingFrame, frameBytes}}
 	b = appendFrameHeader(b, 6*len(settings), frameSettings, 0, 0)
@@ -66,14 +64,12 @@ func appendHello(b []byte) []byte {
 	return appendWindow(b, 0, window-initialWindow)
 }
 
-// frameHeader is the header of an HTTP/2 frame.
 type frameHeader struct {
 	size        int
 	kind, flags byte
 	stream      uint32
 }
 
-// readFrameHeader reads the head of the next frame.
 func (s *Stream) readFrameHeader() (frameHeader, error) {
 	b := s.scratch[:]
 	if _, err := io.ReadFull(s.in, b); err != nil {
@@ -86,7 +82,7 @@ func (s *Stream) readFrameHeader() (frameHeader, error) {
 	return f, nil
 }
 
-// payload reads what a frame has, which is little in all but data.
+// payload reads the payload of a frame other than DATA.
 func (s *Stream) payload(f frameHeader) ([]byte, error) {
 	if f.size > maxHeaderBytes {
 		return nil, param.Errorf(param.Invalid, "%d bytes in an HTTP/2 frame of type %d exceed the limit of %d", f.size, f.kind, maxHeaderBytes)

@@ -28,7 +28,7 @@ func Accept(conn net.Conn) (*Stream, error) {
 	return s, s.handshake(appendHello(nil), func() bool { return s.path != "" })
 }
 
-// handshake says hello, and reads until done.
+// handshake writes hello, and handles frames until done returns true.
 func (s *Stream) handshake(hello []byte, done func() bool) error {
 	_ = s.conn.SetDeadline(time.Now().Add(handshakeTimeout))
 	_, err := s.conn.Write(hello)
@@ -56,8 +56,8 @@ func (s *Stream) handshake(hello []byte, done func() bool) error {
 // opening is how connections of this package begin.
 var opening = appendHello([]byte(preface))[:len(preface)+frameHeaderBytes+2]
 
-// Sort reads how a connection begins, until it is clear whose it is. Ours is for Accept;
-// others returns any other one as if nothing had been read. The caller bounds the time.
+// Sort sniffs the first bytes of a connection. If it is ours, pass it to Accept. Otherwise others replays the bytes
+// that were read. The caller sets a deadline.
 func Sort(conn net.Conn) (ours bool, others net.Conn, err error) {
 	b := make([]byte, 0, len(opening))
 	for len(b) < len(opening) && bytes.HasPrefix(opening, b) {

@@ -10,15 +10,14 @@ import (
 // requested bytes have arrived: a wake-up per packet costs more than the copy.
 type lowWaterReader struct {
 	raw     syscall.RawConn
-	attempt func(fd uintptr) bool // of the struct, so that a call takes no memory
+	attempt func(fd uintptr) bool // the method value try, stored to avoid an allocation
 	p       []byte
 	n       int
 	err     error
-	low     int // what the system waits for
+	low     int // the current SO_RCVLOWAT
 }
 
-// newSocketReader returns a reader of conn that fills what it is given, but for small
-// buffers, which it returns with what there is.
+// newSocketReader returns a reader of conn that fills large buffers, and returns what is available for small ones.
 func newSocketReader(conn net.Conn) io.Reader {
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {

@@ -9,8 +9,7 @@ import (
 	"parley/internal/wire"
 )
 
-// Receive waits for the next message and makes f what it is. After the last one it
-// returns, each time, how the stream ended.
+// Receive waits for the next message and stores it in f. After the last one, each call returns how the stream ended.
 func (s *Stream) Receive(f *wire.Frame) error {
 	for {
 		b, end := s.dequeue()
@@ -25,7 +24,7 @@ func (s *Stream) Receive(f *wire.Frame) error {
 	}
 }
 
-// dequeue takes a message from the queue, or the end that is behind it.
+// dequeue returns the next message or, if there is none, the stream's end.
 func (s *Stream) dequeue() (*wire.Body, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -40,8 +39,7 @@ func (s *Stream) dequeue() (*wire.Body, error) {
 	return b, nil
 }
 
-// grantLocked counts n bytes that have been read, and lets the peer send as many
-// again, a good deal at a time and not while too much waits to be taken.
+// grantLocked returns n bytes to the peer's window. Updates are batched, and withheld while the receive queue is full.
 func (s *Stream) grantLocked(n int) {
 	if s.mu.owed += n; s.mu.owed < windowUpdateBytes || s.mu.held > maxQueuedBytes {
 		return
@@ -64,7 +62,7 @@ func (s *Stream) read() error {
 	}
 }
 
-// handle reads the rest of a frame. What it returns ends the connection.
+// handle reads and handles a frame's payload. An error ends the connection.
 func (s *Stream) handle(f frameHeader) error {
 	switch f.kind {
 	case frameData:
@@ -94,13 +92,13 @@ func (s *Stream) handle(f frameHeader) error {
 		if err == nil && (len(b) < 8 || binary.BigEndian.Uint32(b) < callStreamID || binary.BigEndian.Uint32(b[4:]) != 0) {
 			err = param.Errorf(param.Retryable, "the peer is closing the connection: %.200q", b)
 		}
-		return err // else it goes on with the stream, and takes no other
+		return err // a graceful GOAWAY lets the stream continue
 	}
-	_, err := s.payload(f) // such as are to be ignored
+	_, err := s.payload(f) // other frame types are ignored
 	return err
 }
 
-// data reads what a frame of data has: a part of a message, one, or several.
+// data reads a DATA frame, which may hold part of a message or several.
 func (s *Stream) data(f frameHeader) error {
 	if f.stream != callStreamID {
 		return param.Errorf(param.Invalid, "data on stream %d, which is not open", f.stream)
@@ -137,7 +135,7 @@ func (s *Stream) data(f frameHeader) error {
 	return param.Errorf(param.Retryable, "the server ended the stream without a status")
 }
 
-// consumeWindow takes the bytes of a frame from what the peer may send.
+// consumeWindow subtracts n bytes from the receive window.
 func (s *Stream) consumeWindow(n int) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -176,10 +174,9 @@ func (s *Stream) readMessagePart(n int) (int, error) {
 	return k, nil
 }
 
-// prefixBytes stand before a message: whether it is compressed, and its length.
+// prefixBytes is the size of gRPC's message prefix: a compression flag and the length.
 const prefixBytes = 5
 
-// begin makes room for a message whose prefix has come.
 func (s *Stream) begin() (err error) {
 	if s.prefix[0] != 0 {
 		return param.Errorf(param.Invalid, "unsupported compressed gRPC message")
@@ -189,7 +186,6 @@ func (s *Stream) begin() (err error) {
 	return err
 }
 
-// enqueue queues the message that is complete.
 func (s *Stream) enqueue() error {
 	b := s.body
 	s.body = nil
@@ -199,7 +195,7 @@ func (s *Stream) enqueue() error {
 		b.Release()
 		return nil
 	}
-	if s.mu.taken > len(s.mu.queue)/2 { // in the memory of those that are gone
+	if s.mu.taken > len(s.mu.queue)/2 { // reuse the consumed slots
 		s.mu.queue = s.mu.queue[:copy(s.mu.queue, s.mu.queue[s.mu.taken:])]
 		s.mu.taken = 0
 	}
@@ -211,8 +207,7 @@ func (s *Stream) enqueue() error {
 	return nil
 }
 
-// handleEndStream notes that the peer sends nothing more. A server may still send. The connection of
-// a client has served: what last returns ends it, in both directions.
+// handleEndStream handles END_STREAM. A server may still send. On a client, the returned error closes the connection.
 func (s *Stream) handleEndStream(end error) error {
 	if s.body != nil || len(s.prefix) > 0 {
 		return param.Errorf(param.Corrupt, "the stream ended in the middle of a message")
@@ -224,7 +219,6 @@ func (s *Stream) handleEndStream(end error) error {
 	return nil
 }
 
-// settings takes the peer's wishes.
 func (s *Stream) settings(f frameHeader) error {
 	b, err := s.readFixedPayload(f, 6)
 	if err != nil || f.flags&flagEnd != 0 {
@@ -252,7 +246,6 @@ func (s *Stream) settings(f frameHeader) error {
 	return s.queueControlLocked(appendFrameHeader(nil, 0, frameSettings, flagEnd, 0))
 }
 
-// handleWindowUpdate takes a window that has grown.
 func (s *Stream) handleWindowUpdate(f frameHeader) error {
 	b, err := s.readFixedPayload(f, 4)
 	if err != nil {
@@ -277,7 +270,7 @@ func (s *Stream) handleWindowUpdate(f frameHeader) error {
 	return nil
 }
 
-// maxControlBytes bounds the frames that a peer may ask for and not read.
+// maxControlBytes bounds the queue of control frames for a peer that does not read.
 const maxControlBytes = 64 << 10
 
 var errFlood = errors.New("the peer sends control frames without reading the responses")

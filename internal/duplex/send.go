@@ -9,9 +9,8 @@ import (
 	"parley/internal/wire"
 )
 
-// Send writes a message, from where it is, and returns when the system has all of it.
-// It waits while the peer takes no more. io.EOF means that the stream has ended:
-// Receive says how.
+// Send writes a message without copying it, and blocks on flow control. io.EOF means that the stream has ended: Receive
+// says how.
 func (s *Stream) Send(f *wire.Frame) error {
 	segments, err := f.Encode()
 	if err != nil {
@@ -42,7 +41,7 @@ func (s *Stream) Send(f *wire.Frame) error {
 	return nil
 }
 
-// awaitWindow waits until the peer takes some of n more bytes, and returns how many.
+// awaitWindow waits for the send window to open, and reserves up to n bytes of it.
 func (s *Stream) awaitWindow(n int) (int, error) {
 	for {
 		s.mu.Lock()
@@ -112,7 +111,7 @@ func (s *Stream) writeControlLoop() {
 	}
 }
 
-// flush writes what the reader has to say, and the last words if there are any.
+// flush writes the queued control frames, and then the stream's final frames in last, if any.
 func (s *Stream) flush(last []byte) error {
 	w := &s.writing
 	w.Lock()
@@ -138,8 +137,7 @@ func (s *Stream) CloseSend() {
 	}
 }
 
-// Finish ends the call of a server, and the connection with it, when the client has
-// closed it or after a moment. It returns when nothing of the stream is left.
+// Finish sends a server's status, waits up to linger for the client to close, and closes the stream.
 func (s *Stream) Finish(end Status) {
 	block := s.hpack.trailers(end)
 	b := append(appendFrameHeader(nil, len(block), frameHeaders, flagEnd|flagEndHeaders, callStreamID), block...)
@@ -149,7 +147,7 @@ func (s *Stream) Finish(end Status) {
 	defer late.Stop()
 	_ = s.flush(b) // a client that does not get it sees the connection end
 	if c, ok := s.conn.(interface{ CloseWrite() error }); ok {
-		_ = c.CloseWrite() // Close would take back what the client has not read
+		_ = c.CloseWrite() // Close could discard what the client has not read
 	}
 	s.finish(io.EOF)
 	s.group.Wait()

@@ -1,8 +1,7 @@
 package linalg
 
-// The products of tall matrices below are in float32 throughout: several times as
-// fast as with panels of float64 (panel.go), for what is small beside what it is taken out
-// of, or summed up further in float64. Matrices are row-major without gaps.
+// The products in this file use float32 throughout, which is several times as fast as panel.go. They suit small
+// corrections, and partial sums that are accumulated in float64. Matrices are dense and row-major.
 
 // MulTransposedSingles sets product, an m×n matrix, to that of a transposed matrix of m
 // columns and one of n:

@@ -15,7 +15,7 @@ func AddRows(margins []float64, index []uint32, values, weights []float32) {
 	NewRows([]uint32{0, uint32(len(index))}, index, values).AddProduct(margins, 0, 1, weights, len(margins))
 }
 
-// Largest returns the place of the largest element, the first of those that are equal.
+// Largest returns the index of the first maximum.
 func Largest[T float32 | float64](x []T) (at int) {
 	for i, v := range x {
 		if v > x[at] {

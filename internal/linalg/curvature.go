@@ -1,9 +1,8 @@
 package linalg
 
-// AddCurvature adds what a row says of a column's weight and its K factors. With respect to
-// them the row's margin has the derivatives x and h, so this is the gradient slope·(x, h), and
-// the symmetric matrix curve·(x, h)·(x, h)ᵀ. That is stored by the diagonals of its part of the
-// factors, so that hardly anything is there twice. With to[s] = sums[s*stride:]:
+// AddCurvature accumulates a row's gradient slope·(x, h) and Gauss-Newton Hessian curve·(x, h)·(x, h)ᵀ for one column,
+// where x and h are the derivatives of the margin with respect to its weight and its K factors. The factors' symmetric
+// block is stored by wrapped diagonals, which nearly halves it. With to[s] = sums[s*stride:]:
 //
 //	to[0][0] += slope * x      to[0][1+f]   += slope * h[f]
 //	to[1][0] += (curve*x) * x  to[1][1+f]   += (curve*x) * h[f]
@@ -32,8 +31,7 @@ func AddCurvature(sums []float64, stride int, x float64, twice []float64, slope,
 	}
 }
 
-// Curvature sets a to the matrix that AddCurvature has summed up, times a scale. It has
-// n = 1+K rows; sums are those behind the gradient.
+// Curvature unpacks the Hessian of AddCurvature into a, which has n = 1+K rows, and scales it. sums begins after the gradient.
 func Curvature(a []float64, n int, sums []float32, stride int, scale float64) {
 	for f, x := range sums[:n] {
 		a[f*n] = float64(scale * float64(x))

@@ -49,7 +49,7 @@ func Finite(x []float32) bool {
 	return finite && bad>>31 == 0
 }
 
-// BeginSum is AddTo to zeros, whatever dst has, and Finite of x in one:
+// BeginSum is AddTo on a zeroed dst, and also returns Finite(x):
 //
 //	dst[i] = 0 + x[i]
 func BeginSum(dst, x []float32) (finite bool) {

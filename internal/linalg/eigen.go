@@ -8,8 +8,8 @@ import (
 	"parley/internal/linalg/parallel"
 )
 
-// Small symmetric matrices, row-major. Every operation is rounded by itself and
-// done in a fixed order: the bits do not hang on the machine.
+// Small symmetric matrices, row-major. Every operation is rounded by itself and done in a fixed order: the bits do not
+// depend on the machine.
 
 const badMatrix = "linalg: a matrix of another shape"
 
@@ -34,7 +34,7 @@ func NewSpectrum(a []float64, n int) *Spectrum {
 		panic(badMatrix)
 	}
 	s := &Spectrum{n: n, diagonal: make([]float64, n), off: make([]float64, n), reflections: make([]float64, n*n), scales: make([]float64, n)}
-	var v, w []float64 // of the reflection before, from element k on; none: nothing to change
+	var v, w []float64 // of the previous reflection, from element k on; nil if there is none
 	memory := [2][]float64{make([]float64, n), make([]float64, n)}
 	for k := range n {
 		row := a[k*n+k : (k+1)*n]
@@ -134,8 +134,7 @@ func (s *Spectrum) Eigen(rows int) (values, vectors []float64) {
 	return sorted, vectors
 }
 
-// someRows returns so many rows of Q, transposed, with 0 behind them: unit vectors times
-// the reflections.
+// someRows returns some rows of Q, transposed and padded with zeros.
 func (s *Spectrum) someRows(first, rows int) []float64 {
 	n := s.n
 	t := make([]float64, n*turned)
@@ -178,20 +177,20 @@ func reflectRows(rows, v, next []float64, scales, sums *[turned]float64) {
 	}
 }
 
-// givensRotations are those of neighbouring rows, found first and then applied to all
-// stripes: finding one takes as long as applying it to a stripe.
+// givensRotations buffers rotations of adjacent rows, to apply them to all stripes: computing one costs as much as
+// applying it to a stripe.
 type givensRotations struct {
 	turns []float64
 	runs  []rotationRun
 }
 
-// rotationRun is a number of rotations that go up from a row, and the place behind their turns.
+// rotationRun is a sequence of rotations upwards from row low. end is where their coefficients end.
 type rotationRun struct{ low, end int }
 
-// mostTurns bounds the memory of rotations, but for those of a run.
+// mostTurns bounds the buffer of rotations, which one run may exceed.
 const mostTurns = 1 << 17
 
-// apply turns the rows of all stripes, and forgets the rotations.
+// apply rotates the rows of all stripes, and empties the buffer.
 func (r *givensRotations) apply(stripes [][]float64) {
 	parallel.Do(len(stripes), len(stripes)*len(r.turns)*2, func(i int) {
 		from := 0
@@ -203,11 +202,11 @@ func (r *givensRotations) apply(stripes [][]float64) {
 	r.turns, r.runs = r.turns[:0], r.runs[:0]
 }
 
-// turned is the number of columns of the rows that Turn turns.
+// turned is the width of a stripe.
 const turned = 32
 
-// Turn turns neighbouring rows in their planes. Turns are the cosine c and sine s of each,
-// the first of the row low and that above it, the next of this one and that above:
+// Turn applies Givens rotations to adjacent rows. turns has the cosine c and sine s of each. The first rotates row low
+// and the one above it, and each further one the next pair up:
 //
 //	above, below = c*above - s*below, s*above + c*below
 func Turn(rows []float64, low int, turns []float64) {
@@ -256,7 +255,7 @@ func implicitQL(d, off []float64, stripes [][]float64) {
 	list.apply(stripes)
 }
 
-// wilkinson takes the shift off the diagonal from l on, and returns it.
+// wilkinson subtracts the Wilkinson shift from d[l:], and returns it.
 func wilkinson(d, off []float64, l int) float64 {
 	g := d[l]
 	p := (d[l+1] - g) / float64(2*off[l])
@@ -275,7 +274,7 @@ func wilkinson(d, off []float64, l int) float64 {
 	return h
 }
 
-// chase rotates the block of rows l to m once, and appends the rotations.
+// chase does one QL sweep over the rows l to m, and appends its rotations.
 func chase(d, off []float64, l, m int, turns []float64) []float64 {
 	p, next, first := d[m], off[l+1], d[l+1]
 	c, c2, c3, s, s2 := 1.0, 1.0, 1.0, 0.0, 0.0

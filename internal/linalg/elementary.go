@@ -150,7 +150,7 @@ func CosPi(t float64) float64 {
 // cosTaylor is the Taylor polynomial of degree 16 of cos, for |x| ≤ π/4.
 func cosTaylor(x float64) float64 { return series(float64(x*x), 16) }
 
-// sinTaylor is that of degree 17 of sin.
+// sinTaylor is the Taylor polynomial of degree 17 of sin.
 func sinTaylor(x float64) float64 { return float64(x * series(float64(x*x), 17)) }
 
 // series is 1 - y/(d·(d-1))·(1 - …) for the even or odd d from 2 or 3 up to degree.

@@ -4,9 +4,8 @@ package linalg
 // machines", ICDM 2010): row i of the parameters, parameters[i*(1+K) : (i+1)*(1+K)], is the
 // weight of column i and then its K factors.
 
-// FactorSums sets sums and squares, of K elements, to what the factors of a sparse
-// row's columns come to, nonzero by nonzero in float32, and returns the row's linear
-// part, whose products are exact:
+// FactorSums sets sums and squares, of K elements, for a sparse row in float32, and returns the row's linear term,
+// whose products are exact:
 //
 //	linear     += float64(values[j]) * float64(weight of index[j])
 //	sums[k]    += values[j] * factor k of index[j]
@@ -98,8 +97,8 @@ func FactorsAdaGrad(parameters, squares []float32, index []uint32, values, sums 
 	}
 }
 
-// BeginFactors gives columns whose sums of squared gradients are 0 those of some gradients,
-// one for the weight and one for each of width-1 factors, times the column's scale.
+// BeginFactors initializes AdaGrad accumulators that are still 0: to weight for a column's weight and to factor for its
+// width-1 factors, each times the column's scale.
 func BeginFactors(squares, scales []float32, width int, weight, factor float32) {
 	if len(squares) != len(scales)*width {
 		panic(badLength)

@@ -54,12 +54,10 @@ func LogGamma(x float64) float64 {
 // LogTwoPi is ln(2π).
 const LogTwoPi = 1.8378770664093454835606594728112353
 
-// FiniteExp is Exp that stays finite in 32 bits: a row far from those of training has a mean that is absurd,
-// and can be seen to be.
+// FiniteExp is Exp capped at the largest float32, so that an extreme row gets a visibly absurd but finite mean.
 func FiniteExp(x float64) float64 { return min(Exp(x), math.MaxFloat32) }
 
-// WithExposure returns a margin with the exposure of row i: a row counts what happens
-// in that much time, so the logarithm of its mean is higher by that of the exposure.
+// WithExposure adds the offset log(exposure[i]) to a margin.
 func WithExposure(margin float64, exposure []float32, i int) float64 {
 	if exposure == nil {
 		return margin

@@ -1,8 +1,7 @@
 package linalg
 
-// Mix is the finaliser of SplitMix64 (Steele, Lea, Flood: "Fast splittable
-// pseudorandom number generators", 2014), a bijection of 64 bits. Numbers that look
-// random come from (seed, position) by it, whoever asks.
+// Mix is the finaliser of SplitMix64 (Steele, Lea, Flood: "Fast splittable pseudorandom number generators", 2014), a
+// bijection of 64 bits. It serves as a stateless generator, indexed by seed and position.
 func Mix(z uint64) uint64 {
 	z += 0x9E3779B97F4A7C15
 	z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9

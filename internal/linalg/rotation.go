@@ -2,11 +2,10 @@ package linalg
 
 import "math"
 
-// Rotation replaces a matrix a of n rows by the orthogonal matrix that is nearest to it: the
-// rotation, perhaps with a reflection, that turns the columns of x into those of y best, if a is
-// xᵀ·y (the orthogonal Procrustes problem). Directions of which a says nothing stay as they
-// are. It is Newton's iteration for the polar decomposition (Higham, "Computing the polar
-// decomposition – with applications", 1986).
+// Rotation replaces a matrix a of n rows by the orthogonal matrix that is nearest to it: the rotation, perhaps with a
+// reflection, that turns the columns of x into those of y best, if a is xᵀ·y (the orthogonal Procrustes problem).
+// Directions in the null space of a stay as they are. It is Newton's iteration for the polar decomposition (Higham,
+// "Computing the polar decomposition – with applications", 1986).
 func Rotation(a []float64, n int) {
 	norm := math.Sqrt(Dot(a, a))
 	if !(norm > 0) || norm > math.MaxFloat64 {
@@ -36,8 +35,8 @@ func Rotation(a []float64, n int) {
 	}
 }
 
-// invert sets the right half of work, which has n rows of 2n elements, to the inverse of a. It
-// takes a pivot that is 0 for a very small one.
+// invert sets the right half of work, which has n rows of 2n elements, to the inverse of a. A zero pivot is replaced by
+// a tiny one.
 func invert(work, a []float64, n int) {
 	clear(work)
 	for i := range n {

@@ -10,7 +10,7 @@ type Rows struct {
 	columns        int // with nonzeros
 }
 
-// NewRows returns the matrix of what it is made of, which must not change any more.
+// NewRows wraps slices in compressed sparse row form. They must not change afterwards.
 func NewRows(offsets, index []uint32, values []float32) Rows {
 	r := Rows{offsets: offsets, index: index, values: values}
 	if len(offsets) == 0 || !slices.IsSorted(offsets) || int(offsets[len(offsets)-1]) > len(index) || len(index) != len(values) {

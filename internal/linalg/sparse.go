@@ -84,8 +84,7 @@ func MaxSquares(dst []float32, index []uint32, values []float32) {
 	}
 	values = values[:len(index)]
 	for j, i := range index {
-		// As numbers that are not negative, they are in the order of their bits. The
-		// processor need not guess which is larger.
+		// Non-negative floats are ordered like their bits, and the integer max needs no branch.
 		v := math.Float32bits(values[j] * values[j])
 		dst[i] = math.Float32frombits(max(v, math.Float32bits(dst[i])))
 	}

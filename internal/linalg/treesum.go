@@ -12,7 +12,7 @@ import (
 // summation; Higham, "The accuracy of floating point summation", 1993).
 type TreeSum struct {
 	width int
-	parts []partialSum // no two that make a larger one are next to each other
+	parts []partialSum // adjacent siblings are always merged
 	spare [][]float64
 }
 
@@ -21,10 +21,10 @@ type partialSum struct {
 	sum          []float64 // nil: zeros
 }
 
-// NewTreeSum returns the empty sum of vectors of so many elements.
+// NewTreeSum returns the empty sum of vectors of width elements.
 func NewTreeSum(width int) *TreeSum { return &TreeSum{width: width} }
 
-// Reset makes the sum empty, and one of vectors of so many elements.
+// Reset empties the sum and sets its width.
 func (t *TreeSum) Reset(width int) {
 	for _, p := range t.parts {
 		if p.sum != nil {
@@ -34,10 +34,10 @@ func (t *TreeSum) Reset(width int) {
 	t.width, t.parts = width, t.parts[:0]
 }
 
-// Add adds the leaf of an index, the one behind the leaf or part added before.
+// Add adds a leaf. Leaves must be added in the order of their indices.
 func (t *TreeSum) Add(index int, leaf []float64) { t.add(0, index, leaf) }
 
-// Skip adds leaves of zeros from an index up to another one, in the time of a few.
+// Skip adds zero leaves for the indices [from, to), in logarithmic time.
 func (t *TreeSum) Skip(from, to int) {
 	for from < to {
 		level := bits.Len(uint(to-from)) - 1
@@ -86,8 +86,7 @@ func (t *TreeSum) room() []float64 {
 	return make([]float64, t.width)
 }
 
-// Append appends the parts that there are: for each its level, its index and its
-// elements. There are no more than two a level.
+// Append serializes the partial sums, at most two per level, each as its level, index and elements.
 func (t *TreeSum) Append(dst []float64) []float64 {
 	for _, p := range t.parts {
 		dst = append(append(dst, float64(p.level), float64(p.index)), p.sum...)
@@ -101,7 +100,7 @@ const maxIndex = 1 << 40
 
 var errParts = errors.New("malformed parts of a sum")
 
-// Merge adds what Append has written of the leaves behind those that were added.
+// Merge adds partial sums from Append. Their leaves must follow those added so far.
 func (t *TreeSum) Merge(parts []float64) error {
 	size := 2 + t.width
 	if len(parts)%size != 0 {

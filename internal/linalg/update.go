@@ -13,16 +13,15 @@ type GradientScale struct {
 	All   bool    // all keys step, even without L2
 }
 
-// of returns the gradient of a weight.
 func (m GradientScale) of(sum, w float32) float32 {
 	return float32(sum*m.Scale) + float32(m.L2*w)
 }
 
-// rests reports that a key which that many parts touched does not step.
+// rests reports whether a key is skipped, given how many contributions touched it.
 func (m GradientScale) rests(touched uint32) bool { return touched == 0 && !(m.L2 > 0) && !m.All }
 
-// GradientDescent takes a step of gradient descent. dst may be src; all slices
-// are as long as one another. In float32, g as in Mean:
+// GradientDescent takes a step of gradient descent. dst may be src; all slices are as long as one another. In float32,
+// g as in GradientScale:
 //
 //	dst[i] = src[i] - rate*g
 func GradientDescent(dst, src, sum []float32, touched []uint32, mean GradientScale, rate float32) {

@@ -12,7 +12,7 @@ var haveAVX2 = cpu.X86.HasAVX2 && cpu.X86.HasFMA && cpu.X86.HasF16C
 // The functions below do the work of a kernel on as many leading elements as its
 // AVX2 twin takes, and return their number. The lengths have been checked.
 
-// whole returns how many of n elements are taken at a width of 8.
+// whole returns how many of n elements the 8-wide kernels process.
 func whole(n int) int {
 	if !wide {
 		return 0
@@ -87,8 +87,7 @@ func wideSquares(x []float32, lanes *[8]float64) int {
 	return k
 }
 
-// sparse returns how many nonzeros of a row are tried 8 at a time, where columns are below
-// size: a call costs as much as it wins for a few.
+// sparse returns how many nonzeros to pass to an 8-wide kernel, for columns below size. Short rows are not worth the call.
 func sparse(nonzeros, size int) int {
 	if nonzeros < 16 || size == 0 || size > math.MaxUint32 {
 		return 0

@@ -1,7 +1,6 @@
 package linalg
 
-// The functions below return the size of the part that they have done, of the product
-// or of b: so many of its first rows, and of these so many columns.
+// The functions below return how many leading rows and columns of the result they have computed.
 
 func wideMulTransposedSingles(product, a []float32, m int, b []float32, n, rows int) (tall, broad int) {
 	step, kernel := 4, mulTransposedStripAVX2

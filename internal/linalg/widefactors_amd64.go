@@ -3,8 +3,7 @@ package linalg
 // The functions below return the number of leading factors of each column that they
 // have done.
 
-// wideFactors returns how many of the factors that is. It holds the row's columns
-// against the parameters, as the kernels look at no bounds.
+// wideFactors returns how many factors the kernels process. It checks the bounds of index, which they do not.
 func wideFactors(index []uint32, rank, parameters int) int {
 	if !wide || len(index) == 0 || rank < 8 {
 		return 0
@@ -44,7 +43,7 @@ func wideAddCurvature(sums []float64, stride int, twice []float64, slope, across
 	if !wide || done == 0 {
 		return 0
 	}
-	_ = sums[(2+n/2)*stride+n-1] // the kernel looks at no bounds
+	_ = sums[(2+n/2)*stride+n-1] // the kernel checks no bounds
 	scales := [3]float64{slope, across, curve}
 	for f := 0; f < done; f += 8 {
 		addCurvatureAVX2(&sums[f], stride, &twice[f], &scales, n/2+1)

@@ -16,7 +16,7 @@ const panelStrip = 8
 // take at a time, for twice as many columns of a panel.
 const wideTile = 12
 
-// wider says that these are used. It is set at start and by tests.
+// wider says that the AVX-512 kernels are used. It is set at start and by tests.
 var wider = wide && cpu.X86.HasAVX512F && cpu.X86.HasAVX512DQ && os.Getenv("PARLEY_KERNELS") == ""
 
 func wideMulTransposed[T float32 | float64](sum []float64, a []T, stride, m int, b []float64, n, rows int) int {

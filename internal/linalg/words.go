@@ -5,9 +5,8 @@ import (
 	"slices"
 )
 
-// AppendWords appends each float64 as two float32 with its bits, the lower ones
-// first, so that scalars travel with float32 values. They are to be copied alone:
-// most are no numbers.
+// AppendWords appends the bits of each float64 as two float32 words, low first, so that scalars can travel with float32
+// values. The words may only be copied, not computed with.
 func AppendWords(dst []float32, x []float64) []float32 {
 	dst = slices.Grow(dst, 2*len(x))
 	for _, v := range x {
@@ -26,7 +25,7 @@ func FromWords(dst []float64, words []float32) []float64 {
 	return dst
 }
 
-// AddMixed adds n numbers and, behind them, words to those of dst.
+// AddMixed adds x to dst. Both hold n float32 values, followed by float64 values as AppendWords encodes them.
 func AddMixed(dst, x []float32, n int) {
 	if len(x) != len(dst) || (len(x)-n)%2 != 0 {
 		panic(badLength)

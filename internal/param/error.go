@@ -27,13 +27,11 @@ const (
 	Corrupt
 	// Diverged errors report NaN or Inf in a contribution.
 	Diverged
-	// Full errors say that a bound is reached: the same call may succeed when
-	// something has come to its end.
+	// Full errors say that a limit is reached: the same call may succeed when capacity is freed.
 	Full
-	// Unauthenticated errors reject somebody who is not known: without a token, or with one
-	// that has ended.
+	// Unauthenticated errors reject a caller without a valid token.
 	Unauthenticated
-	// Denied errors reject what somebody who is known may not do.
+	// Denied errors reject an authenticated caller who lacks a permission.
 	Denied
 )
 
@@ -67,7 +65,7 @@ func Errorf(k ErrorKind, format string, args ...any) error {
 // KindOf returns the kind of the outermost Error in err's chain, or Unknown.
 func KindOf(err error) ErrorKind {
 	if err == nil {
-		return Unknown // without the memory that e takes
+		return Unknown // avoids allocating e
 	}
 	var e *Error
 	if errors.As(err, &e) {

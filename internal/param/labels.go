@@ -5,16 +5,14 @@ import (
 	"strconv"
 )
 
-// The distinct labels of a dataset are listed up to MaxLabels of them where they are names
-// or whole numbers, which may be classes. Of others, which are those of a regression mostly,
-// FewLabels are.
+// Up to MaxLabels distinct labels are listed if they are strings or integers, which may be classes, and otherwise up to
+// FewLabels.
 const (
 	MaxLabels = 1 << 16
 	FewLabels = 64
 )
 
-// TooManyLabels reports whether so many distinct labels are not listed; whole says that
-// all of them are whole numbers, or names.
+// TooManyLabels reports whether n distinct labels are too many to list. whole says that all are integers or strings.
 func TooManyLabels(n int, whole bool) bool { return n > MaxLabels || n > FewLabels && !whole }
 
 // FormatLabel writes the label of a class. Whole numbers that float32 holds exactly have no exponent.

@@ -12,8 +12,7 @@ import (
 // JobID names one training run within a cluster.
 type JobID string
 
-// With returns the name by which the nodes that work on a job ask for its parameters: the id, and a
-// pass that others do not know.
+// With returns the ID with the job's secret pass, which nodes need to access its parameters.
 func (id JobID) With(pass string) JobID {
 	if pass == "" {
 		return id
@@ -45,11 +44,10 @@ type RangeID uint32
 // ReplicaView distinguishes the successive replicas of a range.
 type ReplicaView uint16
 
-// Views is how many there are. Then they begin again.
+// Views is the number at which a ReplicaView wraps around.
 const Views = 1 << 15
 
-// Copy returns the number under which a replica of the range is asked for, on the server that has it. Who still
-// takes an earlier replica for the one that counts asks for another number.
+// Copy returns the ID of a replica of the range. It includes the view, so requests for a stale replica do not reach it.
 func (id RangeID) Copy(v ReplicaView) RangeID { return 1<<31 | RangeID(v%Views)<<16 | id }
 
 // IsCopy reports whether the number is that of a replica.
@@ -58,7 +56,7 @@ func (id RangeID) IsCopy() bool { return id>>31 == 1 }
 // View tells which replica of a range it is.
 func (id RangeID) View() ReplicaView { return ReplicaView(id>>16) % Views }
 
-// Original returns the number of the range, whose copy it may be.
+// Original returns the ID of the range, without the replica bits.
 func (id RangeID) Original() RangeID { return id & 0xffff }
 
 // ShardID numbers a dataset's data shards in logical row order.

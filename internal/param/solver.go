@@ -38,7 +38,7 @@ type NewtonSettings struct {
 // MaxLevels bounds NewtonSettings.Levels.
 const MaxLevels = 16
 
-// SmoothingAt returns the width of a rounded corner that was halved twice in each of some stages.
+// SmoothingAt returns the smoothing width of the pinball loss at a stage. Each stage divides it by four.
 func SmoothingAt(first float64, stage int) float64 { return first / float64(uint64(1)<<(2*stage)) }
 
 // ColumnRole says what inference does with a column that is a linear combination of others. Columns

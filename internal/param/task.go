@@ -4,22 +4,20 @@ package param
 // one round.
 type FullBatchTask int
 
-// The tasks. Slots are what workers read a key.
+// The tasks. A slot is one of the values that workers pull for each key.
 const (
 	Diagonal       FullBatchTask = iota // the gradient at slot 0, and the diagonal of the Hessian there
 	Gradient                            // the gradient at slot 0
 	Product                             // the Hessian at slot 1, the point of the last gradient, times slot 0
 	Hessian                             // the gradient at slot 0, and the columns of the Hessian there
 	Over                                // nothing: the method has ended
-	ValidationLoss                      // the loss at slot 0, of the rows that other tasks do without
+	ValidationLoss                      // the loss at slot 0 on the held-out fold
 	blocks                              // and the tasks above it: see Blocks and WeightHessian
 )
 
-// Blocks is the task of a method that solves for the parameters of each column by
-// itself, of which there are so many: the gradient at slot 0, and what the rows say of each
-// two parameters of the column (linalg.AddCurvature). A round is for some of the columns, and
-// the first one for the bias alone. There the others tell of their values instead: the sum of
-// the squares, and how many they are.
+// Blocks returns the task of a block method with width parameters per column: the gradient at slot 0, and each column's
+// block of the Hessian (linalg.AddCurvature). A round covers one group of columns. The first covers only the bias, and
+// collects the count and the sum of squares of the other columns' values.
 func Blocks(width int) FullBatchTask { return blocks + FullBatchTask(width) }
 
 // MostGroups bounds the groups of columns that rounds of Blocks are for.
@@ -49,7 +47,7 @@ func WeightHessian(keysPerWeight int) FullBatchTask {
 // KeysPerWeight is the inverse of WeightHessian, and 0 for other tasks.
 func (t FullBatchTask) KeysPerWeight() int { return int(max(0, t-weightHessians)) }
 
-// Parts is how many parts the rows are divided into, where tasks do without one of them.
+// Parts is the number of validation folds.
 const Parts = 5
 
 // PairPasses bounds the passes over the rows that the optimizer stagewise takes to fit factors.
@@ -65,8 +63,7 @@ func LinearPasses(stagewise int) int { return (stagewise - PairPasses) / 3 }
 // mostTasks is above all tasks: a column has up to 257 parameters.
 const mostTasks = 1024
 
-// In returns the word for a task that is without a part of the rows, from 1, or of it alone for
-// ValidationLoss. Part 0 is none.
+// In encodes a task with the fold that it holds out, or that ValidationLoss evaluates. Folds count from 1; 0 is none.
 func (t FullBatchTask) In(part int) int { return int(t) + mostTasks*part }
 
 // A part may carry the stage of smoothing (see SmoothingAt) in its higher bits.
@@ -83,7 +80,7 @@ func TaskIn(word int) (t FullBatchTask, part int) {
 	return FullBatchTask(word % mostTasks), word / mostTasks
 }
 
-// Pushed returns the floats a key of a contribution, of a model of so many keys.
+// Pushed returns the floats per key in a contribution, for a model with the given number of keys.
 func (t FullBatchTask) Pushed(keys int) int {
 	if width := t.Block(); width > 0 {
 		return 3 + (width-1)/2

@@ -18,7 +18,7 @@ type WorkerTeam struct {
 // full returns the number of leaves below the team's node.
 func (t WorkerTeam) full() int { return 1 << bits.Len(uint(t.Size-1)) }
 
-// Valid reports whether there is such a team among so many workers.
+// Valid reports whether the team is a node of the tree over workers.
 func (t WorkerTeam) Valid(workers int) bool {
 	if t.Size < 1 || t.Size > workers || int64(t.First)+int64(t.Size) > int64(workers) {
 		return false
@@ -26,8 +26,7 @@ func (t WorkerTeam) Valid(workers int) bool {
 	return int(t.First)%t.full() == 0 && (t.Size == t.full() || int(t.First)+t.Size == workers)
 }
 
-// Sibling returns the team that makes a larger one with this, which is one of so many
-// workers; none: it is all of them.
+// Sibling returns the team's sibling in the tree over workers, or false for the root.
 func (t WorkerTeam) Sibling(workers int) (sibling WorkerTeam, some bool) {
 	first := int(t.First)
 	for n := t.full(); n < workers; n *= 2 {
@@ -57,8 +56,8 @@ func NewTreeSum[T any](workers int) *TreeSum[T] {
 	return &TreeSum[T]{workers: workers, parts: map[WorkerTeam]T{}}
 }
 
-// Add takes what a team contributes, of which none is in the sum, and adds with add
-// what is complete. Of a sum over all workers, all, nothing is kept.
+// Add adds a team that is not in the sum yet, and combines siblings with add. When all workers are in, it returns the
+// total and true, and the TreeSum is empty again.
 func (s *TreeSum[T]) Add(t WorkerTeam, x T, add func(left, right T) T) (sum T, all bool) {
 	for {
 		sibling, some := t.Sibling(s.workers)

@@ -12,7 +12,7 @@ type WorkerTime struct {
 	Pull    time.Duration // from then on, until all ranges had answered
 }
 
-// Add adds what was spent elsewhere.
+// Add adds o to s.
 func (s *WorkerTime) Add(o WorkerTime) {
 	s.Rounds += o.Rounds
 	s.Read += o.Read
@@ -22,5 +22,5 @@ func (s *WorkerTime) Add(o WorkerTime) {
 	s.Pull += o.Pull
 }
 
-// Total is all of it.
+// Total returns the sum of all durations.
 func (s WorkerTime) Total() time.Duration { return s.Read + s.Compute + s.Push + s.Wait + s.Pull }

@@ -38,7 +38,7 @@ func (p *Policy) Write(place string) error {
 	if p == nil {
 		return nil
 	}
-	if slices.Contains(strings.Split(place, "/"), "..") { // behind a link, it leads elsewhere than it seems
+	if slices.Contains(strings.Split(place, "/"), "..") { // after a symbolic link, .. leads elsewhere than it seems
 		return param.Errorf(param.Invalid, "%s: the path must not contain ..: specify the directory directly", redacted(place))
 	}
 	_, _, err := p.check(place, p.Writes, "write to", "--outputs")
@@ -98,8 +98,7 @@ func (p *Policy) Open(path string) (*os.File, error) {
 	return folder.Open(name)
 }
 
-// check returns the path that a place leads to, and the root that it is below, "" if everything is
-// allowed.
+// check returns the resolved path and the root that contains it, which is "" if everything is allowed.
 func (p *Policy) check(place string, roots []string, verb, flag string) (real, root string, err error) {
 	if isURL.MatchString(place) {
 		return place, "", p.checkURL(place, roots, verb, flag)
@@ -133,7 +132,6 @@ func (p *Policy) isForbidden(path string) bool {
 	})
 }
 
-// notAllowedError is the error of a place that is below none of the roots.
 func notAllowedError(place string, roots []string, verb, flag string) error {
 	allowed := "nothing"
 	if len(roots) > 0 {
@@ -146,20 +144,19 @@ func notAllowedError(place string, roots []string, verb, flag string) error {
 	return param.Errorf(param.Invalid, "%s: on this node, jobs may %s %s: use an allowed location, or add this one to %s of the node's agent", redacted(place), verb, allowed, flag)
 }
 
-// below reports whether a path is a directory or lies in it. Both are absolute and clean.
+// below reports whether path is folder or inside it. Both are absolute and clean.
 func below(path, folder string) bool {
 	return strings.HasPrefix(strings.TrimRight(path, "/")+"/", strings.TrimRight(folder, "/")+"/")
 }
 
-// resolve returns where a path leads when all links in it are followed. What is not there yet, as
-// in a glob or a new directory, is taken as it is written.
+// resolve follows the symbolic links in a path. Elements that do not exist, such as globs, stay as they are.
 func resolve(path string) (string, error) {
 	at, err := filepath.Abs(path)
 	for rest := ""; err == nil; at, rest = filepath.Dir(at), filepath.Join(filepath.Base(at), rest) {
 		if real, err := filepath.EvalSymlinks(at); err == nil {
 			return filepath.Join(real, rest), nil
 		}
-		if _, err := os.Lstat(at); err == nil { // who writes there would make the file that it names
+		if _, err := os.Lstat(at); err == nil { // a write would create the link's target
 			return "", param.Errorf(param.Invalid, "%s: %s is a broken symbolic link: correct or remove it", path, at)
 		}
 		if at == filepath.Dir(at) {

@@ -11,21 +11,19 @@ import (
 
 var isURL = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+.-]*://`)
 
-// fileSchemes are the schemes of stores that have files. Nothing behind a host is special there, also no
-// question mark.
+// fileSchemes are the schemes of file stores. Their paths are literal, even a question mark.
 var fileSchemes = []string{"s3", "gs", "az", "hdfs", "webhdfs"}
 
 // safeOptions are those in addresses of databases that do not lead to another server, database or file.
 var safeOptions = []string{"user", "password", "sslmode", "ssl", "tls", "authsource", "authmechanism", "replicaset", "directconnection", "readpreference", "connect_timeout",
 	"sasl", "region", "registry"} // datashard/stream checks the URL of a registry
 
-// parsedURL is a URL in its parts.
 type parsedURL struct {
 	scheme string
 	hosts  []string // several for some databases
 	path   string   // without the / before it
 	query  string
-	unsure bool // readers of URLs differ in what the host is
+	unsure bool // URL parsers disagree about the host
 }
 
 func parseURL(text string) (a parsedURL) {
@@ -65,7 +63,7 @@ func (p *Policy) checkURL(place string, roots []string, verb, flag string) error
 	if !a.isStore() {
 		values, err = nil, nil
 	}
-	for _, files := range values { // with keys, passwords or addresses
+	for _, files := range values { // options may name files with keys or passwords
 		if i := slices.IndexFunc(files, p.isForbidden); i >= 0 {
 			return param.Errorf(param.Invalid, "%s: its options refer to %s, which contains the node's secrets: remove that option", redacted(place), files[i])
 		}

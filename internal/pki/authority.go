@@ -18,10 +18,9 @@ type Authority struct {
 	key     *ecdsa.PrivateKey
 	ring    *Keyring
 	signed  signedKeyring
-	modTime time.Time // when the file of the keyring was written that was read last
+	modTime time.Time // of the keyring file when it was last read
 }
 
-// newAuthority makes an authority without a directory, and the first two tokens.
 func newAuthority(life time.Duration) (a *Authority, join, admin Token, err error) {
 	a = &Authority{ring: &Keyring{Life: life}}
 	now := time.Now()
@@ -66,15 +65,13 @@ func (a *Authority) addCA(now, gossip time.Time) error {
 	return nil
 }
 
-// gossipBytes makes the key one of AES-256.
+// gossipBytes selects AES-256.
 const gossipBytes = 32
 
-// certificate is the newest authority's own.
 func (a *Authority) certificate() (*x509.Certificate, error) {
 	return x509.ParseCertificate(a.ring.Authorities[0].Certificate)
 }
 
-// signKeyring signs the keyring as a new version.
 func (a *Authority) signKeyring(now time.Time) (err error) {
 	a.ring.prune(now)
 	a.ring.Version = max(a.ring.Version+1, now.UnixMilli())
@@ -85,8 +82,8 @@ func (a *Authority) signKeyring(now time.Time) (err error) {
 // issuedCertificate is a new certificate with its chain, the trusted roots and, for nodes, the keyring.
 type issuedCertificate struct {
 	Certificate []byte         `json:"certificate"` // X.509
-	Chain       [][]byte       `json:"chain"`       // certificates that are shown with it
-	Roots       [][]byte       `json:"roots"`       // of the authorities that count
+	Chain       [][]byte       `json:"chain"`       // intermediate certificates
+	Roots       [][]byte       `json:"roots"`       // trusted CA certificates
 	Ring        *signedKeyring `json:"ring,omitempty"`
 }
 

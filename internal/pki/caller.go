@@ -15,15 +15,15 @@ type Caller struct {
 	Node  bool     // it is a node
 	Roles []string // of a node, or the one of the token
 
-	host, port string // where a node listens, as its certificate says; empty if that says nothing
+	host, port string // from a node's certificate; empty for an external certificate
 }
 
-// May tells whether a caller has one of some roles.
+// May reports whether the caller has any of the roles.
 func (c *Caller) May(roles ...string) bool {
 	return slices.ContainsFunc(c.Roles, func(r string) bool { return slices.Contains(roles, r) })
 }
 
-// Is rejects a node that says it is at another address than its certificate, or has other roles.
+// Is returns an error unless the node's certificate covers the address and roles that it claims.
 func (c *Caller) Is(address string, roles []string) error {
 	for _, r := range roles {
 		if !slices.Contains(c.Roles, r) {
@@ -39,7 +39,7 @@ func (c *Caller) Is(address string, roles []string) error {
 
 type callerKey struct{}
 
-// With returns a context that knows the caller.
+// With returns a context that carries the caller.
 func With(ctx context.Context, c *Caller) context.Context {
 	return context.WithValue(ctx, callerKey{}, c)
 }
@@ -110,12 +110,12 @@ func RolesOf(conn net.Conn) []string {
 	return subjectOf(c.ConnectionState().PeerCertificates[0]).Roles
 }
 
-// token returns what the keyring has of the token of a subject, nil if it has ended.
+// token returns the record of a subject's token, or nil if it has expired or was revoked.
 func (i *Identity) token(s Subject) *TokenRecord {
 	return i.trust.Load().ring.find(time.Now(), func(t *TokenRecord) bool { return t.Name == s.token && t.id() == s.id })
 }
 
-// Caller tells who is at the other end of a connection that Server has returned.
+// Caller identifies the peer of a connection that Server has returned.
 func (i *Identity) Caller(ctx context.Context, conn net.Conn) (*Caller, error) {
 	if c, is := conn.(*secureConn); is {
 		s := i.subject(c)
@@ -132,7 +132,7 @@ func (i *Identity) Caller(ctx context.Context, conn net.Conn) (*Caller, error) {
 	return i.authenticate(ctx, func() *TokenRecord { return i.token(v.subject) })
 }
 
-// Holder tells who has a token.
+// Holder authenticates a token and returns its holder.
 func (i *Identity) Holder(ctx context.Context, text string) (*Caller, error) {
 	t, err := ParseToken(text)
 	if err != nil {
@@ -141,7 +141,7 @@ func (i *Identity) Holder(ctx context.Context, text string) (*Caller, error) {
 	return i.authenticate(ctx, func() *TokenRecord { return i.trust.Load().ring.ofSecret(t.secret[:], time.Now()) })
 }
 
-// authenticate looks for a token, and again in the newest keyring if it is not known: it may be new.
+// authenticate looks up a token. An unknown one may be new, so it refreshes the keyring and tries again.
 func (i *Identity) authenticate(ctx context.Context, find func() *TokenRecord) (*Caller, error) {
 	t := find()
 	if t == nil && i.refreshForUnknownToken(ctx) {

@@ -11,11 +11,10 @@ import (
 	"parley/internal/param"
 )
 
-// gossipDelay is how long nodes have a new key of gossip before they use it.
+// gossipDelay is the time that a new gossip key has to reach all nodes before it becomes the primary key.
 const gossipDelay = 30 * time.Second
 
-// change does something to the keyring, and stores it with the files that do returns. An error leaves
-// all as it was.
+// change lets do modify the keyring, then signs it and stores it with the files that do returns. On error it rolls back.
 func (a *Authority) change(do func(now time.Time) (files map[string]string, err error)) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -32,18 +31,17 @@ func (a *Authority) change(do func(now time.Time) (files map[string]string, err 
 	}
 	if err != nil {
 		a.key, a.signed = key, signed
-		a.ring, _ = signed.verify(nil) // it was open before
+		a.ring, _ = signed.verify(nil) // it was verified before
 	}
 	return err
 }
 
-// tokenName is what names of tokens look like: they are in logs and in certificates.
+// tokenName restricts the names of tokens, which appear in logs and certificates.
 var tokenName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@-]*$`)
 
 // maxTokenName is not part of the pattern, whose repetition would be expanded at every start.
 const maxTokenName = 64
 
-// createToken makes the token that a change describes.
 func (a *Authority) createToken(c *Change) (t Token, issued TokenRecord, err error) {
 	if err := c.checkToken(); err != nil {
 		return t, issued, err
@@ -86,7 +84,6 @@ func kindList() string {
 	return strings.Join(names, ", ")
 }
 
-// addToken makes a token.
 func (a *Authority) addToken(c *Change, now time.Time) (Token, TokenRecord) {
 	t := newToken(c.Role, a.ring.Authorities[0].Certificate)
 	hash := sha256.Sum256(t.secret[:])
@@ -101,14 +98,14 @@ func (a *Authority) addToken(c *Change, now time.Time) (Token, TokenRecord) {
 	return t, i
 }
 
-// addInitialTokens makes the tokens that are in the CA's directory.
+// addInitialTokens creates the tokens that are stored in the CA's directory.
 func (a *Authority) addInitialTokens(now time.Time) (join, admin Token) {
 	join, _ = a.addToken(&Change{Role: Join}, now)
 	admin, _ = a.addToken(&Change{Role: Admin}, now)
 	return join, admin
 }
 
-// revokeToken ends a token, and with it the certificates that its holder has got.
+// revokeToken revokes a token, and with it the certificates issued to its holder.
 func (a *Authority) revokeToken(name string) error {
 	return a.change(func(now time.Time) (map[string]string, error) {
 		if a.ring.find(now, func(i *TokenRecord) bool { return i.Name == name }) == nil {
@@ -119,7 +116,7 @@ func (a *Authority) revokeToken(name string) error {
 	})
 }
 
-// tokens lists the tokens that count, without what only nodes have to know.
+// tokens lists the valid tokens, without their hashes.
 func (a *Authority) tokens() (list []TokenRecord) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -132,8 +129,7 @@ func (a *Authority) tokens() (list []TokenRecord) {
 	return list
 }
 
-// rotate replaces all keys, and the tokens in the CA's directory. What was there before counts
-// for some time longer, in which nodes take new certificates by themselves.
+// rotate replaces all keys and the initial tokens. The old ones stay valid for keep, while nodes renew their certificates.
 func (a *Authority) rotate(keep time.Duration) (join, admin Token, until time.Time, err error) {
 	if keep < LeastKeep {
 		return join, admin, until, param.Errorf(param.Invalid, "nodes need at least %v to receive the new credentials, so the old ones must stay valid that long", LeastKeep)
@@ -150,7 +146,7 @@ func (a *Authority) rotate(keep time.Duration) (join, admin Token, until time.Ti
 	return join, admin, until, err
 }
 
-// expireAllBy has all that there is end at some time, if it does not end before.
+// expireAllBy makes all CAs, gossip keys and tokens expire no later than until.
 func (a *Authority) expireAllBy(until time.Time) {
 	sooner := func(t *time.Time) {
 		if t.IsZero() || t.After(until) {
@@ -169,5 +165,5 @@ func (a *Authority) expireAllBy(until time.Time) {
 	}
 }
 
-// LeastKeep is the shortest time for which old keys count beside new ones.
+// LeastKeep is the shortest grace period of old keys after a rotation.
 const LeastKeep = 2 * gossipDelay

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// requestTimeout bounds a question at one address.
+	// requestTimeout bounds a request to one node.
 	requestTimeout = 3 * time.Second
-	// probeTimeout bounds the question whether a node wants a token.
+	// probeTimeout bounds a call of Wanted.
 	probeTimeout = 500 * time.Millisecond
 )
 
@@ -30,7 +30,7 @@ type credentialClient struct {
 	roots       *x509.CertPool // of the certificate's cluster
 }
 
-// send puts a request to one node. others are whom to ask instead.
+// send sends a request to one node. others are the addresses that it redirects to.
 func (a credentialClient) send(ctx context.Context, address string, r credentialRequest) (found *credentialResponse, others []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -74,8 +74,7 @@ func hasCARole(c *tls.Conn) bool {
 	return slices.Contains(subjectOf(c.ConnectionState().PeerCertificates[0]).Roles, caRole)
 }
 
-// sendToAny asks the nodes at some addresses, and those that they name, until one answers. It also
-// returns the address of that one.
+// sendToAny tries the addresses in turn, following redirects, and returns the first response and its sender.
 func (a credentialClient) sendToAny(ctx context.Context, addresses []string, r credentialRequest) (*credentialResponse, string, error) {
 	var failed error
 	for _, address := range addresses {
@@ -116,7 +115,7 @@ func dialCredentialService(ctx context.Context, address string, config *tls.Conf
 
 var errOtherCluster = errors.New("the node's certificate does not belong to the token's cluster")
 
-// check sees whether a connection leads to a node of the token's cluster.
+// check verifies that the peer is a node of the token's cluster.
 func (t *Token) check(s tls.ConnectionState) error {
 	for _, c := range s.PeerCertificates {
 		if sha256.Sum256(c.Raw) == t.authority {
@@ -128,7 +127,7 @@ func (t *Token) check(s tls.ConnectionState) error {
 	return errOtherCluster
 }
 
-// Ask has a node of the cluster change keys or tokens, for the holder of an admin token.
+// Ask sends a Change to the cluster. It requires an admin token.
 func Ask(ctx context.Context, address string, t Token, c *Change) (*ChangeResult, error) {
 	a, _, err := credentialClient{token: &t}.sendToAny(ctx, []string{address}, credentialRequest{Change: c})
 	if err != nil {
@@ -137,8 +136,8 @@ func Ask(ctx context.Context, address string, t Token, c *Change) (*ChangeResult
 	return a.Changed, nil
 }
 
-// Wanted tells whether the node at an address wants a token, and which one of some fits its cluster,
-// nil for none. Nothing is shown to it.
+// Wanted reports whether the node at address requires a token, and which of tokens, if any, belongs to its cluster. No
+// secret is sent.
 func Wanted(ctx context.Context, address string, tokens ...Token) (wanted bool, fits *Token) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()

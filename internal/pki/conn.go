@@ -8,10 +8,9 @@ import (
 )
 
 const (
-	// recordBytes is the most that TLS encrypts at a time.
+	// recordBytes is the maximum plaintext size of a TLS record.
 	recordBytes = 16 << 10
-	// batchBytes is what is written at a time. A system call for each record would take a good
-	// part of the time.
+	// batchBytes is the size of a write. One system call per record would be too slow.
 	batchBytes = 128 << 10
 )
 
@@ -24,7 +23,7 @@ type secureConn struct {
 	plain *bufio.Writer // on Conn
 }
 
-// newSecureConn takes a connection whose peer is known.
+// newSecureConn wraps a connection whose handshake is complete.
 func newSecureConn(c *tls.Conn) *secureConn {
 	return &secureConn{Conn: c, batch: c.NetConn().(*batchingConn), plain: bufio.NewWriterSize(c, recordBytes)}
 }
@@ -52,8 +51,7 @@ func (c *secureConn) WriteBuffers(pieces net.Buffers) error {
 	return err
 }
 
-// Close closes the connection at once. That of crypto/tls waits up to 5 s for a peer that does
-// not read, to tell it the end. Those above know of it by what they have received.
+// Close skips TLS's close_notify, which blocks for up to 5 s if the peer does not read. The protocols above mark their own end.
 func (c *secureConn) Close() error { return c.batch.Close() }
 
 // batchingConn is the connection below TLS. Between hold and release it batches records into large writes.
@@ -78,7 +76,7 @@ func (l *batchingConn) Write(b []byte) (int, error) {
 	return len(b), l.flush()
 }
 
-// hold has what is written wait, until there is much of it or release comes.
+// hold buffers writes, up to batchBytes at a time, until release.
 func (l *batchingConn) hold() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -92,7 +90,7 @@ func (l *batchingConn) release() error {
 	return l.flush()
 }
 
-// flush writes what has waited. The lock is held.
+// flush writes the buffer. The caller holds the lock.
 func (l *batchingConn) flush() error {
 	if len(l.out) == 0 {
 		return nil

@@ -35,7 +35,7 @@ func clockError(whose string, c *x509.Certificate) error {
 		whose, c.NotBefore.UTC().Format(time.RFC3339), c.NotAfter.UTC().Format(time.RFC3339), time.Now().UTC().Format(time.RFC3339))
 }
 
-// rejectionLogInterval bounds the lines of the log about strangers, who may try all the time.
+// rejectionLogInterval limits the rate at which rejected connections are logged.
 const rejectionLogInterval = 10 * time.Second
 
 // logRejection logs a rejected connection, at a limited rate. Port probes are not logged.

@@ -15,14 +15,14 @@ import (
 // ExternalCert names the PEM files of a certificate from an external CA (--tls-cert). A node presents it instead of the
 // one that the cluster issues.
 type ExternalCert struct {
-	Certificate string // and those between it and the authority's
+	Certificate string // followed by its intermediates
 	Key         string
-	Authority   string // certificates of who has given it out
+	Authority   string // the certificates of the issuing CA
 
-	written time.Time // of the certificate that was read last
+	written time.Time // modification time of the certificate last loaded
 }
 
-// load reads the certificate, if it is a new one.
+// load reads the certificate if its file has changed.
 func (o *ExternalCert) load(i *Identity) error {
 	info, err := os.Stat(o.Certificate)
 	if err != nil {
@@ -50,7 +50,7 @@ func (o *ExternalCert) load(i *Identity) error {
 	return nil
 }
 
-// check makes sure that other nodes will take the certificate.
+// check verifies that other nodes will accept the certificate.
 func (o *ExternalCert) check(c *tls.Certificate, authorities [][]byte) error {
 	roots, between := poolOf(authorities), poolOf(c.Certificate[1:])
 	for _, use := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
@@ -61,7 +61,7 @@ func (o *ExternalCert) check(c *tls.Certificate, authorities [][]byte) error {
 	return nil
 }
 
-// poolOf takes certificates up, but for those that are damaged.
+// poolOf returns a pool of DER certificates, skipping malformed ones.
 func poolOf(list [][]byte) *x509.CertPool {
 	pool := x509.NewCertPool()
 	for _, der := range list {
@@ -72,7 +72,7 @@ func poolOf(list [][]byte) *x509.CertPool {
 	return pool
 }
 
-// presentedIsTrusted tells whether other nodes know the authority of the certificate that this one shows.
+// presentedIsTrusted reports whether the cluster trusts the CA of the certificate that this node presents.
 func (i *Identity) presentedIsTrusted() bool {
 	shown := i.presented.Load()
 	chain := []*x509.Certificate{shown.Leaf}
@@ -84,7 +84,6 @@ func (i *Identity) presentedIsTrusted() bool {
 	return verify(chain, i.trust.Load().roots) == nil
 }
 
-// authorities reads the certificates of the authority.
 func (o *ExternalCert) authorities() (list [][]byte, err error) {
 	text, err := os.ReadFile(o.Authority)
 	if err != nil {
@@ -105,7 +104,7 @@ func (o *ExternalCert) authorities() (list [][]byte, err error) {
 	return list, nil
 }
 
-// trust tells all nodes of the authority that the user has brought.
+// trust adds an external CA to the keyring.
 func (a *Authority) trust(o *ExternalCert) error {
 	list, err := o.authorities()
 	if err != nil {

@@ -17,21 +17,21 @@ import (
 type Identity struct {
 	issuer    certIssuer
 	self      Subject
-	external  *ExternalCert // nil without a certificate that the user has brought
+	external  *ExternalCert // nil without --tls-cert
 	current   atomic.Pointer[tls.Certificate]
-	presented atomic.Pointer[tls.Certificate] // on all connections but those for certificates
+	presented atomic.Pointer[tls.Certificate] // on all connections but those of the credential service
 	trust     atomic.Pointer[trustState]
 	hooks     Hooks
 
 	mu                 sync.Mutex
-	tokenConns         map[*tokenConn]struct{} // connections of people
-	lastKeyringRequest time.Time               // when somebody was asked for a newer keyring, as a token was unknown
-	lastRejectionLog   time.Time               // when the log was told last of somebody who was rejected
+	tokenConns         map[*tokenConn]struct{} // open connections of token holders
+	lastKeyringRequest time.Time               // when an unknown token last caused a refresh
+	lastRejectionLog   time.Time
 }
 
 // certIssuer issues certificates, or knows which nodes do.
 type certIssuer interface {
-	// issue returns a certificate for a public key. until then the identity has current, or nil.
+	// issue returns a certificate for a public key. current is the one being renewed, or nil.
 	issue(ctx context.Context, s Subject, public []byte, current *tls.Certificate) (*issuedCertificate, error)
 	// issuerAddresses lists the addresses of nodes that issue certificates; none if the issuer does.
 	issuerAddresses() []string
@@ -39,17 +39,16 @@ type certIssuer interface {
 
 // trustState is an immutable snapshot of the keyring and the TLS configurations derived from it.
 type trustState struct {
-	ring        *Keyring // nil for people
+	ring        *Keyring // nil for token holders
 	signed      signedKeyring
 	roots       *x509.CertPool
 	count       int // of roots
 	client      *tls.Config
 	server      *tls.Config
-	credentials *tls.Config // for connections that ask for certificates
-	accept      *tls.Config // one of the last two
+	credentials *tls.Config // for the credential service
+	accept      *tls.Config // selects server or credentials by ALPN
 }
 
-// newIdentity gets the first certificate.
 func newIdentity(ctx context.Context, from certIssuer, self Subject, own *ExternalCert) (*Identity, error) {
 	i := &Identity{issuer: from, self: self, external: own, tokenConns: map[*tokenConn]struct{}{}}
 	if own != nil {
@@ -95,7 +94,7 @@ func (i *Identity) renew(ctx context.Context) error {
 	return nil
 }
 
-// updateTrust takes what counts from a keyring, or from a list of authorities where there is none.
+// updateTrust installs the trusted CAs of a keyring, or roots if s is nil.
 func (i *Identity) updateTrust(s *signedKeyring, roots [][]byte) error {
 	k := &trustState{roots: x509.NewCertPool()}
 	if s != nil {
@@ -122,12 +121,11 @@ func (i *Identity) updateTrust(s *signedKeyring, roots [][]byte) error {
 	return nil
 }
 
-// configure sets how connections begin.
 func (k *trustState) configure(i *Identity) {
 	shown := func() (*tls.Certificate, error) { return i.presented.Load(), nil }
 	k.client = &tls.Config{
 		MinVersion: tls.VersionTLS13, DynamicRecordSizingDisabled: true,
-		InsecureSkipVerify: true, VerifyConnection: k.checkNode, // which names the authorities, but no host
+		InsecureSkipVerify: true, VerifyConnection: k.checkNode, // verifies the chain, but no host name
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return shown() },
 	}
 	k.server = &tls.Config{
@@ -147,8 +145,7 @@ func (k *trustState) configure(i *Identity) {
 	}
 }
 
-// checkNode makes sure that a connection leads to a node of the cluster. Certificates of people
-// are not for servers.
+// checkNode verifies that the peer is a node of the cluster. Certificates of token holders are not valid for servers.
 func (k *trustState) checkNode(s tls.ConnectionState) error {
 	return verify(s.PeerCertificates, k.roots)
 }
@@ -165,21 +162,19 @@ func verify(chain []*x509.Certificate, roots *x509.CertPool) error {
 	return err
 }
 
-// Ends is when the certificate of this process ends, unless it is renewed. late says that it should
-// have been.
+// Ends returns when the certificate of this process expires, and whether its renewal is overdue.
 func (i *Identity) Ends() (at time.Time, late bool) {
 	leaf := i.presented.Load().Leaf
 	return leaf.NotAfter, time.Until(leaf.NotAfter) < leaf.NotAfter.Sub(leaf.NotBefore.Add(clockSkew))/3
 }
 
-// GossipKeys are the keys with which the nodes of the cluster encrypt gossip. The first is the one
-// to use, the others are understood.
+// GossipKeys returns the valid gossip encryption keys, primary first.
 func (i *Identity) GossipKeys() [][]byte { return i.trust.Load().ring.gossipKeys(time.Now()) }
 
-// Version tells which ring the node has. One that is larger is newer.
+// Version returns the version of the node's keyring. Higher is newer.
 func (i *Identity) Version() int64 { return i.trust.Load().ring.Version }
 
-// Client makes sure that a connection leads to a node of the cluster, and encrypts it.
+// Client performs the client's TLS handshake, and verifies that the peer is a node of the cluster.
 func (i *Identity) Client(ctx context.Context, conn net.Conn) (net.Conn, error) {
 	c := tls.Client(newBatchingConn(conn), i.trust.Load().client)
 	if err := c.HandshakeContext(ctx); err != nil {
@@ -188,9 +183,9 @@ func (i *Identity) Client(ctx context.Context, conn net.Conn) (net.Conn, error) 
 	return newSecureConn(c), nil
 }
 
-// Server makes sure that a connection comes from a member of the cluster, and encrypts it. It
-// returns nil for that of somebody who wanted a certificate: the connection is over. The caller
-// bounds the time, and closes conn after an error.
+// Server performs the server's TLS handshake, and verifies that the peer is a member of the cluster. It serves
+// connections to the credential service itself, and returns nil for them. The caller sets a deadline, and closes conn
+// after an error.
 func (i *Identity) Server(conn net.Conn) (net.Conn, error) {
 	c := tls.Server(newBatchingConn(conn), i.trust.Load().accept)
 	if err := c.Handshake(); err != nil {

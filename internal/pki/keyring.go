@@ -17,7 +17,7 @@ import (
 // Keyring is the security state that all nodes share: CAs, gossip keys and tokens. It is replaced as a whole
 // by a higher version.
 type Keyring struct {
-	Version     int64         `json:"version"`     // when it was made, in milliseconds since 1970, or one more than before
+	Version     int64         `json:"version"`     // creation time in Unix milliseconds, strictly increasing
 	Life        time.Duration `json:"life"`        // of certificates
 	Authorities []trustedCA   `json:"authorities"` // the newest first: it signs certificates and the keyring
 	Foreign     [][]byte      `json:"foreign,omitempty"`
@@ -27,12 +27,12 @@ type Keyring struct {
 
 // trustedCA is a CA whose certificates are accepted.
 type trustedCA struct {
-	Certificate []byte    `json:"certificate"`     // signed by its own key
-	Cross       []byte    `json:"cross,omitempty"` // signed by the authority before it, for those who only know that one
+	Certificate []byte    `json:"certificate"`     // self-signed
+	Cross       []byte    `json:"cross,omitempty"` // cross-signed by the previous CA, for peers that trust only that one
 	Until       time.Time `json:"until,omitzero"`  // zero for the newest
 }
 
-// gossipKey encrypts gossip. All nodes have it for a while before the first uses it.
+// gossipKey encrypts gossip. It is distributed ahead of From, when it becomes the primary key.
 type gossipKey struct {
 	Key   []byte    `json:"key"`
 	From  time.Time `json:"from"`
@@ -41,7 +41,7 @@ type gossipKey struct {
 
 // TokenRecord is a token as the nodes store it, without its secret.
 type TokenRecord struct {
-	Name    string    `json:"name"` // no two tokens have the same
+	Name    string    `json:"name"` // unique
 	Role    Kind      `json:"role"`
 	Created time.Time `json:"created"`
 	Expires time.Time `json:"expires,omitzero"` // zero: never
@@ -49,14 +49,14 @@ type TokenRecord struct {
 	Hash    []byte    `json:"hash,omitempty"`   // SHA-256 of the secret
 }
 
-// id tells two tokens apart that had the same name one after the other.
+// id distinguishes tokens that reuse a name.
 func (t *TokenRecord) id() string { return hex.EncodeToString(t.Hash[:8]) }
 
 func (t *TokenRecord) ended(now time.Time) bool { return passed(t.Expires, now) }
 
 func passed(until, now time.Time) bool { return !until.IsZero() && !now.Before(until) }
 
-// find returns the token that a test is true for and that has not ended, nil if there is none.
+// find returns the first unexpired token that matches, or nil.
 func (r *Keyring) find(now time.Time, is func(*TokenRecord) bool) *TokenRecord {
 	for i := range r.Tokens {
 		if t := &r.Tokens[i]; is(t) && !t.ended(now) {
@@ -66,20 +66,20 @@ func (r *Keyring) find(now time.Time, is func(*TokenRecord) bool) *TokenRecord {
 	return nil
 }
 
-// ofSecret returns the token with a secret. Whoever asks learns nothing by how long it takes, since hashes are compared.
+// ofSecret returns the token with a secret. It compares hashes, so its timing reveals nothing of the secret.
 func (r *Keyring) ofSecret(secret []byte, now time.Time) *TokenRecord {
 	hash := sha256.Sum256(secret)
 	return r.find(now, func(t *TokenRecord) bool { return bytes.Equal(t.Hash, hash[:]) })
 }
 
-// prune removes what does not count any more.
+// prune removes expired CAs, keys and tokens.
 func (r *Keyring) prune(now time.Time) {
 	r.Authorities = slices.DeleteFunc(r.Authorities, func(a trustedCA) bool { return passed(a.Until, now) })
 	r.Gossip = slices.DeleteFunc(r.Gossip, func(k gossipKey) bool { return passed(k.Until, now) })
 	r.Tokens = slices.DeleteFunc(r.Tokens, func(t TokenRecord) bool { return t.ended(now) })
 }
 
-// gossipKeys are those that count, with the one first that encrypts.
+// gossipKeys returns the valid keys, primary first.
 func (r *Keyring) gossipKeys(now time.Time) (list [][]byte) {
 	using := slices.IndexFunc(r.Gossip, func(k gossipKey) bool { return !now.Before(k.From) })
 	for i, k := range r.Gossip {
@@ -93,8 +93,7 @@ func (r *Keyring) gossipKeys(now time.Time) (list [][]byte) {
 	return list
 }
 
-// chain is what a certificate of the newest authority is shown with: the way to each authority
-// that somebody may know.
+// chain returns the certificates that link the newest CA to each earlier one.
 func (r *Keyring) chain() (list [][]byte) {
 	for _, a := range r.Authorities {
 		if a.Cross != nil {
@@ -105,7 +104,7 @@ func (r *Keyring) chain() (list [][]byte) {
 	return list
 }
 
-// roots returns the certificates of the authorities that count.
+// roots returns the certificates of the trusted CAs.
 func (r *Keyring) roots(now time.Time) (list [][]byte) {
 	for _, a := range r.Authorities {
 		if !passed(a.Until, now) {

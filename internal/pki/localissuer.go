@@ -31,7 +31,7 @@ func (o *localIssuer) issue(_ context.Context, s Subject, public []byte, _ *tls.
 	return o.issueCertificate(s, public, time.Now())
 }
 
-// refresh looks whether the directory was changed, and returns the keyring.
+// refresh reloads the directory if it has changed, and returns the keyring.
 func (a *Authority) refresh() (signedKeyring, int64, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -51,7 +51,7 @@ func (a *Authority) ofSecret(secret []byte) *TokenRecord {
 	return &found
 }
 
-// export is what another node needs to be an authority too.
+// export returns the CA key and the keyring, for another node that issues certificates.
 func (a *Authority) export() (storedAuthority, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -59,8 +59,7 @@ func (a *Authority) export() (storedAuthority, error) {
 	return storedAuthority{key, a.signed}, err
 }
 
-// adopt takes what another node with the CA's directory has changed. Where the directory cannot
-// be written to, it counts until this process ends.
+// adopt installs the changes of another node with the CA key. If they cannot be saved, they last until the process ends.
 func (a *Authority) adopt(s storedAuthority, logger *slog.Logger) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -78,11 +77,11 @@ type Change struct {
 	Do    string        `json:"do"`
 	Role  Kind          `json:"role,omitempty"`  // of a new token
 	Name  string        `json:"name,omitempty"`  // of the token
-	Time  time.Duration `json:"time,omitempty"`  // until the new token ends, or for which old keys count
+	Time  time.Duration `json:"time,omitempty"`  // lifetime of the new token, or grace period of the old keys
 	Nodes []string      `json:"nodes,omitempty"` // of a new join token: the roles that nodes may have; none: all
 }
 
-// What a Change can do.
+// The values of Change.Do.
 const (
 	ListTokens  = "list"
 	CreateToken = "create"
@@ -94,10 +93,10 @@ const (
 type ChangeResult struct {
 	Tokens []TokenRecord `json:"tokens,omitempty"` // the new one, or all
 	Texts  []string      `json:"texts,omitempty"`  // of new tokens
-	Until  time.Time     `json:"until,omitzero"`   // the end of old keys
+	Until  time.Time     `json:"until,omitzero"`   // when the old keys expire
 }
 
-// Apply carries a change out.
+// Apply executes a change.
 func (a *Authority) Apply(c *Change) (*ChangeResult, error) {
 	switch c.Do {
 	case CreateToken:

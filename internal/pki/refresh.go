@@ -11,33 +11,31 @@ import (
 )
 
 const (
-	// checkInterval is how often Run looks whether there is something to do. A timer for that time
-	// would stand still while the machine sleeps.
+	// checkInterval is how often Run polls. A timer set to the renewal time would stand still while the machine sleeps.
 	checkInterval = time.Second
 	// renewRetryInterval is the time between two tries to renew a certificate.
 	renewRetryInterval = 10 * time.Second
-	// minRefreshInterval bounds how often others are asked because of a token that is not known.
+	// minRefreshInterval limits the rate of refreshes that unknown tokens cause.
 	minRefreshInterval = time.Second
-	// pollInterval is how often a node asks for a newer keyring of which it has not heard. It may have
-	// been away for so long that it cannot read gossip any more.
+	// pollInterval is how often a node asks for a newer keyring unprompted: after a long absence it cannot decrypt gossip.
 	pollInterval = 30 * time.Second
 )
 
-// Peer is another node, as gossip tells of it.
+// Peer is another node as seen through gossip.
 type Peer struct {
 	Address string
 	Version int64 // of the keyring that it has
-	Keeps   bool  // it says that it has the CA's directory; tokens are shown only if its certificate says so too
+	Keeps   bool  // it claims to hold the CA key; tokens are sent only if its certificate agrees
 }
 
 // Hooks connect an Identity to the rest of its node.
 type Hooks struct {
-	Peers   func() []Peer // nil: nobody is known
-	Changed func()        // is called after the first look, and when keys of gossip or the version have changed
+	Peers   func() []Peer // may be nil
+	Changed func()        // called at the start, and when the gossip keys or the keyring's version change
 	Logger  *slog.Logger
 }
 
-// Connect sets the links of a node's identity, before it is used.
+// Connect sets the hooks. Call it before the identity is used.
 func (i *Identity) Connect(l Hooks) {
 	i.hooks = l
 	if g, is := i.issuer.(*remoteIssuer); is {
@@ -65,8 +63,7 @@ func (i *Identity) peers() []Peer {
 	return i.hooks.Peers()
 }
 
-// Run renews the certificate until ctx ends, and keeps the keyring of a node the newest. While that
-// fails it says so, and tries on.
+// Run renews the certificate and refreshes a node's keyring until ctx ends. Failures are logged and retried.
 func (i *Identity) Run(ctx context.Context) {
 	tick := time.NewTicker(checkInterval)
 	defer tick.Stop()
@@ -99,7 +96,7 @@ func (i *Identity) Run(ctx context.Context) {
 	}
 }
 
-// keyringState is what others have to hear of when it changes.
+// keyringState returns a fingerprint of the state that Hooks.Changed reports on.
 func (i *Identity) keyringState() []byte {
 	r := i.trust.Load().ring
 	return append(bytes.Join(r.gossipKeys(time.Now()), nil), time.UnixMilli(r.Version).String()...)
@@ -124,8 +121,8 @@ func (i *Identity) renewalDue() bool {
 	return err == nil && !bytes.Equal(newest.SubjectKeyId, leaf.AuthorityKeyId)
 }
 
-// refreshForUnknownToken asks for a newer keyring because of a token that is not known, and tells whether there was
-// one. It does so once in a while: strangers could have the node ask all the time.
+// refreshForUnknownToken reports whether it has fetched a newer keyring. It is rate-limited, since unauthenticated
+// clients trigger it.
 func (i *Identity) refreshForUnknownToken(ctx context.Context) bool {
 	i.mu.Lock()
 	often := time.Since(i.lastKeyringRequest) < minRefreshInterval
@@ -140,8 +137,8 @@ func (i *Identity) refreshForUnknownToken(ctx context.Context) bool {
 	return i.Version() != before
 }
 
-// refresh takes a newer keyring from the CA's directory, from nodes that have announced one, and if
-// all is set also from those that issue certificates. What has ended does not count any more.
+// refresh looks for a newer keyring in the CA's directory, on peers that have announced one and, if all is set, on the
+// issuers. It also stops trusting expired CAs.
 func (i *Identity) refresh(ctx context.Context, all bool) {
 	i.reread()
 	if all {
@@ -163,7 +160,7 @@ func (i *Identity) refresh(ctx context.Context, all bool) {
 	}
 }
 
-// reread takes what has changed in the CA's directory, if the node has it.
+// reread adopts changes in the CA's directory, if the node has it.
 func (i *Identity) reread() {
 	o, is := i.issuer.(*localIssuer)
 	if !is {
@@ -183,7 +180,7 @@ func (i *Identity) adopt(s *signedKeyring) {
 	}
 }
 
-// fetchKeyring asks a node for a newer keyring. Only an authority that is known can have changed it.
+// fetchKeyring asks a node for a newer keyring, which must be signed by a trusted CA.
 func (i *Identity) fetchKeyring(ctx context.Context, address string) error {
 	k := i.trust.Load()
 	a := credentialClient{certificate: i.current.Load(), roots: k.roots}

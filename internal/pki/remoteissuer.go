@@ -10,8 +10,7 @@ import (
 	"parley/internal/param"
 )
 
-// JoinAt makes the identity of a process that has a token, by asking the nodes at some addresses
-// until one answers. An error that is param.Retryable says that none does.
+// JoinAt exchanges a token for an identity at the first address that responds. The error is param.Retryable if none does.
 func JoinAt(ctx context.Context, addresses []string, t Token, s Subject, own *ExternalCert) (*Identity, error) {
 	i, err := newIdentity(ctx, &remoteIssuer{token: t, addresses: addresses}, s, own)
 	if err == nil && own != nil && !i.presentedIsTrusted() {
@@ -30,8 +29,7 @@ type remoteIssuer struct {
 	from string // who has issued the last certificate
 }
 
-// issuerAddresses names first who is known to issue certificates: those that gossip tells of, since the node by which this one has
-// joined may be gone.
+// issuerAddresses lists the issuers known from gossip first, since the node through which this one joined may be gone.
 func (g *remoteIssuer) issuerAddresses() (addresses []string) {
 	if g.peers != nil {
 		for _, p := range g.peers() {
@@ -50,8 +48,8 @@ func (g *remoteIssuer) issuerAddresses() (addresses []string) {
 	return addresses
 }
 
-// issue asks with the certificate that the process has, as long as it is valid: the token may have
-// ended meanwhile. People show their token each time.
+// issue authenticates a node by its certificate while that is valid, since its token may have expired. Other clients
+// always send their token.
 func (g *remoteIssuer) issue(ctx context.Context, s Subject, public []byte, current *tls.Certificate) (*issuedCertificate, error) {
 	r := credentialRequest{Public: public, Subject: s}
 	if s.Node != "" && current != nil && time.Now().Before(current.Leaf.NotAfter) {

@@ -11,16 +11,16 @@ import (
 	"parley/internal/param"
 )
 
-// credentialProtocol is what a connection asks for, by ALPN, that is about keys. On it the node says
-// first who issues certificates, and then a request is answered. All are JSON.
+// credentialProtocol is the ALPN name of the credential service. A connection carries a greeting, a request and a
+// response, all in JSON.
 const credentialProtocol = "parley-keys/1"
 
-// maxCredentialMessage bounds what either side says.
+// maxCredentialMessage bounds the size of a message, in either direction.
 const maxCredentialMessage = 1 << 20
 
 // serverGreeting is the first message of the credential service.
 type serverGreeting struct {
-	Ask []string `json:"ask,omitempty"` // who issues certificates, unless the node does
+	Ask []string `json:"ask,omitempty"` // addresses of the issuers, unless this node is one
 }
 
 // credentialRequest asks for a certificate, the newest keyring, or a Change.
@@ -51,9 +51,8 @@ func errorResponse(err error) credentialResponse {
 	return credentialResponse{Refused: err.Error(), Kind: kind}
 }
 
-// serveCredentials answers one request on a connection.
 func (i *Identity) serveCredentials(c *tls.Conn) error {
-	var node *Subject // who asks, if it is a node
+	var node *Subject // the client, if it is a node
 	if shown := c.ConnectionState().PeerCertificates; len(shown) > 0 {
 		if s := subjectOf(shown[0]); s.Node != "" {
 			node = &s
@@ -82,7 +81,7 @@ func (i *Identity) handleRequest(r *credentialRequest, node *Subject) credential
 		return errorResponse(param.Errorf(param.Retryable, "this node does not issue certificates"))
 	}
 	if node != nil && r.Secret == nil {
-		r.Subject = *node // whatever the node says that it is now
+		r.Subject = *node // a renewal cannot change the subject
 		return o.respondWithCertificate(r)
 	}
 	o.refresh()
@@ -111,7 +110,6 @@ func (i *Identity) handleRequest(r *credentialRequest, node *Subject) credential
 	return o.respondWithCertificate(r)
 }
 
-// respondWithCertificate answers with a certificate.
 func (o *localIssuer) respondWithCertificate(r *credentialRequest) credentialResponse {
 	g, err := o.issueCertificate(r.Subject, r.Public, time.Now())
 	if err != nil {

@@ -15,8 +15,7 @@ import (
 	"parley/internal/param"
 )
 
-// Names of the files in the directory of an authority. All of it is in the first. The others have what
-// people need of it.
+// The files in the CA's directory. authorityFile holds the whole state, and the others are extracts for users.
 const (
 	authorityFile   = "authority.json"
 	certificateFile = "ca.crt"
@@ -48,8 +47,7 @@ func tokenFiles(tokens ...Token) map[string]string {
 	return files
 }
 
-// Create makes an authority with keys of its own, in a new directory. Only the user can read it. The
-// certificates that it issues are valid for some time.
+// Create creates a CA in a new directory that only the user can read. life is the lifetime of the certificates that it issues.
 func Create(dir string, life time.Duration) (*Authority, error) {
 	if _, err := os.Lstat(dir); err == nil {
 		return nil, param.Errorf(param.Invalid, "%s already exists: credentials are never overwritten. Choose another directory", dir)
@@ -64,7 +62,7 @@ func Create(dir string, life time.Duration) (*Authority, error) {
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return nil, param.Errorf(param.Invalid, "credentials directory: %w", err)
 	}
-	// The directory gets its name in one step: nobody finds half of the keys.
+	// The directory is renamed into place, so that it appears atomically.
 	a.dir, err = os.MkdirTemp(filepath.Dir(dir), ".keys-")
 	if err != nil {
 		return nil, param.Errorf(param.Invalid, "credentials directory: %w", err)
@@ -104,7 +102,7 @@ func (a *Authority) store(files map[string]string) error {
 	return a.recordModTime()
 }
 
-// write replaces a file in one step.
+// write replaces a file atomically.
 func (a *Authority) write(name string, text []byte) error {
 	begun := filepath.Join(a.dir, name+".new")
 	err := writeSynced(begun, text)
@@ -117,8 +115,7 @@ func (a *Authority) write(name string, text []byte) error {
 	return nil
 }
 
-// writeSynced writes a file that only the user can read. It is on the disk before it gets its name, so a power
-// cut leaves the old keys or the new ones.
+// writeSynced writes and syncs a private file, so that a power cut after its rename cannot lose the keys.
 func writeSynced(path string, text []byte) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
@@ -128,8 +125,8 @@ func writeSynced(path string, text []byte) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// Files returns the files of the CA's directory by name, as they are between two changes. The node
-// must have that directory: see [Identity.Keeps].
+// Files returns the files of the CA's directory by name, as a consistent snapshot. The node must have that directory:
+// see [Identity.Keeps].
 func (i *Identity) Files() (map[string][]byte, error) {
 	a := i.issuer.(*localIssuer)
 	a.mu.Lock()
@@ -140,14 +137,13 @@ func (i *Identity) Files() (map[string][]byte, error) {
 		switch {
 		case err == nil:
 			files[name] = data
-		case name == authorityFile || !errors.Is(err, fs.ErrNotExist): // people may have put the others away
+		case name == authorityFile || !errors.Is(err, fs.ErrNotExist): // users may have moved the others
 			return nil, fmt.Errorf("credentials in %s: %w", a.dir, err)
 		}
 	}
 	return files, nil
 }
 
-// recordModTime notes when the file of the authority was written.
 func (a *Authority) recordModTime() error {
 	info, err := os.Stat(filepath.Join(a.dir, authorityFile))
 	if err == nil {

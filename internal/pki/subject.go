@@ -9,18 +9,18 @@ import (
 	"time"
 )
 
-// caRole is the role of nodes that have the CA's directory. Secrets are shown to them alone.
+// caRole is the role of nodes that hold the CA key. Tokens are sent only to them.
 const caRole = "keys"
 
 // Subject is the entity that a certificate is issued to. The zero value stands for the holder of a token.
 type Subject struct {
-	Node  string   `json:"node,omitempty"`  // the address that it was told to listen on
+	Node  string   `json:"node,omitempty"`  // a node's bind address
 	Roles []string `json:"roles,omitempty"` // of a node
-	Hosts []string `json:"hosts,omitempty"` // names and addresses by which browsers ask the node
+	Hosts []string `json:"hosts,omitempty"` // subject alternative names, for HTTPS
 
-	token   string // the name of the token, of its holder
+	token   string // the name of a holder's token
 	id      string // of the token
-	foreign bool   // the certificate is of an authority that the user has brought
+	foreign bool   // the certificate is from an external CA
 }
 
 // NodeRoles are the roles that nodes can have. Those whose certificates say nothing of roles have all.
@@ -40,8 +40,7 @@ func (s Subject) uri() *url.URL {
 	return &url.URL{Scheme: scheme, Host: nodeHost, Path: "/" + s.Node, RawQuery: url.Values{"role": s.Roles}.Encode()}
 }
 
-// subjectOf reads the name in a certificate. One without is of an authority that the user has
-// brought, which gives certificates to nodes alone.
+// subjectOf returns the subject of a certificate. One without a parley:// URI is from an external CA, and belongs to a node.
 func subjectOf(c *x509.Certificate) Subject {
 	for _, u := range c.URIs {
 		if u.Scheme != scheme {

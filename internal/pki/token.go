@@ -21,7 +21,7 @@ const (
 	Read   Kind = "read"   // sees nodes, jobs and metrics
 )
 
-// Kinds are all of them.
+// Kinds lists all kinds of tokens.
 var Kinds = []Kind{Join, Admin, Submit, Read}
 
 // secretBytes is enough that nobody guesses a token.
@@ -41,10 +41,10 @@ func newToken(k Kind, authority []byte) Token {
 	return t
 }
 
-// Kind is what the token is good for.
+// Kind returns the token's role.
 func (t Token) Kind() Kind { return t.kind }
 
-// Text is what people pass on: the kind, and 64 characters.
+// Text returns the token with its secret: the kind, a dash and 64 characters.
 func (t Token) Text() string {
 	return string(t.kind) + "-" + base64.RawURLEncoding.EncodeToString(append(t.authority[:], t.secret[:]...))
 }

@@ -11,15 +11,15 @@ import (
 	"parley/internal/param"
 )
 
-// Version is that of what nodes tell each other, and of what several coordinators write down together.
+// Version is the version of the messages between nodes and of the Raft log's entries.
 //
 // Builds of neighbouring versions work together, so that the nodes of a cluster can be replaced one
 // after the other while jobs run. Raise it for a change that an older build would misunderstand. The
 // new build must leave this change out as long as it speaks with nodes of the version before.
 const Version = 3
 
-// Splits is the version from which on nodes run jobs that are not legacy jobs, and encode data statistics as they
-// do now. Earlier nodes get no such work.
+// Splits is the version from which nodes run jobs that are not legacy jobs, and encode data statistics as they do now.
+// Earlier nodes get no such work.
 const Splits = 3
 
 // OrphanAge is how long nodes go on with their work without a coordinator. A restart takes seconds, so one that is gone for
@@ -30,7 +30,7 @@ const OrphanAge = 2 * time.Minute
 type Build struct {
 	Node    string
 	Release string // such as 0.2.0
-	Version uint32 // 0: an old build, which says nothing of it
+	Version uint32 // 0 for releases that do not send it
 }
 
 // Own returns the build of this process.
@@ -38,7 +38,7 @@ func Own(node param.NodeID, release string) Build {
 	return Build{Node: string(node), Release: release, Version: Version}
 }
 
-// Of returns the build that a message tells of.
+// Of returns the build of a message's sender.
 func Of(m interface {
 	GetNode() string
 	GetVersion() string
@@ -57,7 +57,7 @@ func Check(node Build, others ...Build) error {
 	return nil
 }
 
-// String is for people.
+// String describes the build for error messages.
 func (b Build) String() string {
 	return fmt.Sprintf("%s runs Parley %s (protocol %d)", cmp.Or(b.Node, "a node"), cmp.Or(b.Release, "of a version before 0.2.0"), b.Version)
 }

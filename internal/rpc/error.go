@@ -55,10 +55,9 @@ var byCode = map[codes.Code]param.ErrorKind{
 	codes.DataLoss:          param.Corrupt,
 }
 
-// Error turns a handler's error into the one that travels: a gRPC status with
-// err's text and, in its details, err's kind. An error that has a status and no
-// kind keeps its status; context errors keep their code. Servers of this package
-// apply it to all that handlers return; io.EOF and nil pass.
+// Error turns a handler's error into a gRPC status with err's text and, in its details, err's kind. An error that has a
+// status and no kind keeps its status; context errors keep their code. Servers of this package apply it to all that
+// handlers return; io.EOF and nil pass.
 func Error(err error) error {
 	var kinded *param.Error
 	switch {
@@ -77,7 +76,6 @@ func Error(err error) error {
 	return withKind(param.Unknown, err.Error())
 }
 
-// withKind returns the status error of kind k.
 func withKind(k param.ErrorKind, message string) error {
 	w, ok := kinds[k]
 	if !ok {
@@ -134,7 +132,7 @@ type callError struct{ st *status.Status }
 func (e *callError) Error() string              { return e.st.Message() }
 func (e *callError) GRPCStatus() *status.Status { return e.st }
 
-// Is tells the context errors, which gRPC replaces by its own.
+// Is matches the context errors, which gRPC replaces by status codes.
 func (e *callError) Is(target error) bool {
 	switch target {
 	case context.Canceled:

@@ -110,7 +110,7 @@ func notFrame(v any) error {
 func statusOf(end *duplex.Status) error {
 	p := status.New(codes.Code(end.Code), end.Text).Proto()
 	if len(end.Details) > 0 {
-		_ = proto.Unmarshal(end.Details, p) // without them there is the code
+		_ = proto.Unmarshal(end.Details, p) // the code suffices without details
 	}
 	return status.ErrorProto(p)
 }
@@ -150,8 +150,7 @@ func newExchangeAcceptor(in interceptors, security Security) *exchangeAcceptor {
 // Clone implements credentials.TransportCredentials.
 func (e *exchangeAcceptor) Clone() credentials.TransportCredentials { return e }
 
-// ServerHandshake implements credentials.TransportCredentials: it makes connections secure,
-// and keeps those that are ours. gRPC bounds its time.
+// ServerHandshake secures a connection, and takes it over if it is a duplex one. gRPC sets the deadline.
 func (e *exchangeAcceptor) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	if e.security != nil {
 		secured, err := e.security.Server(conn)
@@ -186,7 +185,7 @@ func (e *exchangeAcceptor) ServerHandshake(conn net.Conn) (net.Conn, credentials
 	return nil, nil, credentials.ErrConnDispatched
 }
 
-// enter counts a connection in, unless no more are taken.
+// enter registers a connection, unless the acceptor is closed.
 func (e *exchangeAcceptor) enter(conn net.Conn) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -205,14 +204,13 @@ func (e *exchangeAcceptor) leave(conn net.Conn) {
 	e.group.Done()
 }
 
-// refuse takes no more connections.
 func (e *exchangeAcceptor) refuse() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.mu.closed = true
 }
 
-// kill breaks those that are open.
+// kill closes the acceptor and all open connections.
 func (e *exchangeAcceptor) kill() {
 	e.refuse()
 	e.mu.Lock()

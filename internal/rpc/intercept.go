@@ -17,8 +17,7 @@ import (
 // Authorizer decides whether a caller may use a method. PeerOf identifies the caller.
 type Authorizer func(ctx context.Context, method string) (context.Context, error)
 
-// serverInterceptors have a guard see each call, and turn panics and errors of handlers into
-// statuses.
+// serverInterceptors authorize each call, and turn panics and errors of handlers into statuses.
 func serverInterceptors(log *slog.Logger, guard Authorizer) interceptors {
 	if guard == nil {
 		guard = func(ctx context.Context, _ string) (context.Context, error) { return ctx, nil }
@@ -93,9 +92,7 @@ func (c *errorMappingConn) NewStream(ctx context.Context, desc *grpc.StreamDesc,
 	return &errorMappingStream{cs, c, ctx}, nil
 }
 
-// mapped is FromError, where it is known who cancelled a call: if not the
-// caller's context and not Close, it was the peer, as it stopped; that is worth
-// another try.
+// mapped is FromError, but makes a cancellation retryable if it came from a stopping peer, not from ctx or Close.
 func (c *errorMappingConn) mapped(ctx context.Context, err error) error {
 	if status.Code(err) == codes.Canceled && ctx.Err() == nil && !c.closed.Load() {
 		err = status.Error(codes.Unavailable, "the peer ended the call: "+status.Convert(err).Message())
@@ -103,7 +100,6 @@ func (c *errorMappingConn) mapped(ctx context.Context, err error) error {
 	return FromError(err)
 }
 
-// errorMappingStream maps the errors of a stream.
 type errorMappingStream struct {
 	grpc.ClientStream
 	conn *errorMappingConn

@@ -16,7 +16,6 @@ type Copier interface {
 	CopyFrom(src any) error
 }
 
-// copyMessage makes dst a deep copy of src.
 func copyMessage(dst, src any) error {
 	if c, ok := dst.(Copier); ok {
 		return c.CopyFrom(src)
@@ -34,7 +33,6 @@ func copyMessage(dst, src any) error {
 	return nil
 }
 
-// cloneMessage returns a deep copy of m.
 func cloneMessage(m any) (any, error) {
 	if c, ok := m.(Copier); ok {
 		fresh := reflect.New(reflect.TypeOf(c).Elem()).Interface().(Copier)

@@ -20,8 +20,8 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// packer and unpacker are made once, when they are needed: each takes longer than a small
-// value. They have channels, so tests that have synctest bubbles pack something before.
+// packer and unpacker are shared, since creating one costs more than packing a small value. They hold channels, so
+// tests must use them once before entering a synctest bubble.
 var (
 	packer   = sync.OnceValue(func() *zstd.Encoder { return newPacker(1) })
 	unpacker = sync.OnceValue(func() *zstd.Decoder {

@@ -12,11 +12,10 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// pipeConn is a connection of an InProcess network.
 type pipeConn struct {
 	net  *InProcess
 	addr string
-	// life ends with Close and takes the calls along.
+	// life ends with Close, which cancels all calls.
 	life  context.Context
 	close context.CancelFunc
 }
@@ -64,12 +63,11 @@ func (c *pipeConn) Invoke(ctx context.Context, method string, req, reply any, op
 	call := &pipeCall{e: e, conn: c, req: req, done: make(chan struct{})}
 	call.sts.method = method
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // whoever gives up on the call ends its handler
+	defer cancel() // cancels the handler if the caller gives up
 	go call.run(ctx, s.impl, s.methods[name])
 	return call.wait(ctx, reply, opts)
 }
 
-// pipeCall is one unary call.
 type pipeCall struct {
 	e    *pipeEngine
 	conn *pipeConn
@@ -107,7 +105,7 @@ func (p *pipeCall) decode(dst any) error {
 func (p *pipeCall) wait(ctx context.Context, reply any, opts []grpc.CallOption) error {
 	err := p.outcome(ctx)
 	if err != nil {
-		p.mu.Lock() // not before a copy under way has ended
+		p.mu.Lock() // waits for a copy in progress
 		p.req = nil
 		p.mu.Unlock()
 	}
@@ -184,8 +182,7 @@ func (t *pipeMetadata) headers() (header, trailer metadata.MD) {
 	return t.mu.header.Copy(), t.mu.trailer.Copy()
 }
 
-// fill answers the call options that ask for something. The others concern
-// encoding and connections, which do not exist here.
+// fill sets the call options that return a header, trailer or peer. Other options do not apply in process.
 func (t *pipeMetadata) fill(opts []grpc.CallOption, addr string) {
 	header, trailer := t.headers()
 	for _, o := range opts {

@@ -75,7 +75,6 @@ func (e *pipeEngine) serve() error {
 	return nil
 }
 
-// refuse takes no more calls.
 func (e *pipeEngine) refuse() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -146,7 +145,6 @@ func (e *pipeEngine) handlerContext(ctx context.Context, sts grpc.ServerTranspor
 	return sctx, func() { unlink(); cancel(); end() }
 }
 
-// pipeAddr is the net.Addr of an in-process peer.
 type pipeAddr string
 
 func (pipeAddr) Network() string  { return "inprocess" }

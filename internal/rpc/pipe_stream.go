@@ -103,7 +103,7 @@ func (c *pipeClient) CloseSend() error {
 	return nil
 }
 
-// Header waits for the handler's first sign.
+// Header waits until the handler sends a header or a message, or returns.
 func (c *pipeClient) Header() (metadata.MD, error) {
 	select {
 	case <-c.head:

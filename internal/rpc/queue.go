@@ -5,14 +5,13 @@ import (
 	"sync"
 )
 
-// Queue holds messages on their way to one stream, so that those who have something to
-// say never wait for the network. It has no limit of its own. Use it only where something
-// else limits the number of messages: a worker, for example, has at most one pull and one
-// push open at each range.
+// Queue holds messages on their way to one stream, so that senders never wait for the network. It has no limit of its
+// own. Use it only where something else limits the number of messages: a worker, for example, has at most one pull and
+// one push open at each range.
 //
 // Put is safe for concurrent use. Only one goroutine may call Drain.
 type Queue[T any] struct {
-	wake chan struct{} // capacity 1: there is something
+	wake chan struct{} // signals new items
 	mu   struct {
 		sync.Mutex
 		items  []T

@@ -67,7 +67,7 @@ type Network interface {
 type Listener interface {
 	// Addr is the address to dial, with the actual port.
 	Addr() string
-	// Close gives the address back.
+	// Close releases the address.
 	Close() error
 
 	// engine makes what serves calls on the listener. It is not exported: other

@@ -17,8 +17,7 @@ type ServerConfig struct {
 	// Services register themselves, e.g.
 	//	func(r grpc.ServiceRegistrar) { pb.RegisterHealthServer(r, h) }
 	Services []func(grpc.ServiceRegistrar)
-	// Guard sees each call before its handler, which gets the context that Guard returns. An
-	// error rejects the call. nil lets everybody do everything.
+	// Guard authorizes each call and returns its handler's context. nil allows everything.
 	Guard Authorizer
 	// Logger gets panics, with their stack. The default discards.
 	Logger *slog.Logger
@@ -80,8 +79,7 @@ func (s *Server) Run(ctx context.Context) error {
 	return s.outcome(quiet, &err)
 }
 
-// outcome is Run's error; err is that of serving, which may still be written
-// unless quiet.
+// outcome returns Run's error. *err is the result of serve, and may be read only if quiet.
 func (s *Server) outcome(quiet bool, err *error) error {
 	switch {
 	case !quiet:
@@ -94,9 +92,7 @@ func (s *Server) outcome(quiet bool, err *error) error {
 	return nil
 }
 
-// Kill ends the server as the death of its process would: streams break,
-// nobody is told. It does not wait; Run does. Without Run it gives up the
-// address.
+// Kill simulates a crash: it breaks all streams and closes the listener. It does not wait; Run does.
 func (s *Server) Kill() {
 	s.once.Do(func() { close(s.killed) })
 	_ = s.cfg.Listener.Close()

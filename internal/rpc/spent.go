@@ -7,7 +7,7 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// Spent packs what a worker's time went into.
+// Spent packs the breakdown of a worker's time into a message.
 func Spent(s param.WorkerTime) *parleyv1.Spent {
 	return &parleyv1.Spent{Rounds: s.Rounds, Read: int64(s.Read), Compute: int64(s.Compute), Push: int64(s.Push), Wait: int64(s.Wait), Pull: int64(s.Pull)}
 }

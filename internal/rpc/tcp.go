@@ -28,17 +28,16 @@ type TCP struct {
 	// Security, if set, lets nobody but members of the cluster connect, and encrypts all
 	// that is sent. A pki.Identity does.
 	Security Security
-	// Callee, if set, sees the connection to a server before a method is called on it. An error
-	// keeps the call back.
+	// Callee, if set, verifies the server before each call. An error prevents the call.
 	Callee func(server net.Conn, method string) error
 }
 
-// Security makes connections secure, before anything is sent on them.
+// Security authenticates and encrypts new connections.
 type Security interface {
-	// Client takes a connection that was dialled. It bounds the time by ctx.
+	// Client secures an outgoing connection, within ctx.
 	Client(ctx context.Context, conn net.Conn) (net.Conn, error)
-	// Server takes one that has arrived, whose time the caller bounds. It returns nil for
-	// one that it has dealt with to the end.
+	// Server secures an incoming connection, whose deadline the caller sets. It returns nil if it has served the
+	// connection itself.
 	Server(conn net.Conn) (net.Conn, error)
 }
 
@@ -57,13 +56,12 @@ const (
 	serverBuffer = 64 << 10
 
 	connectTimeout = 2 * time.Second
-	unansweredFor  = 1500 * time.Millisecond // systems ask twice in this time
+	unansweredFor  = 1500 * time.Millisecond // allows for one retransmitted SYN
 	redialFirst    = 50 * time.Millisecond
 	redialMax      = time.Second
 
-	// A client asks a silent connection for life after pingAfter, which gRPC
-	// clamps to 10 s at the least; heartbeats above notice sooner. It is there so
-	// that a connection to a machine that vanished is given up in the end.
+	// A client pings an idle connection after pingAfter, gRPC's minimum. Heartbeats detect failures sooner; this only
+	// closes connections to vanished machines eventually.
 	pingAfter   = 10 * time.Second
 	pingTimeout = 10 * time.Second
 )
@@ -80,8 +78,7 @@ func (t TCP) Listen(addr string) (Listener, error) {
 	return &tcpListener{lis: lis, security: t.Security}, nil
 }
 
-// Vanished reports that nobody is at an address any more: its machine refuses connections, or does not answer
-// within unansweredFor. The system of a busy machine answers, also for a process that is stopped.
+// Vanished reports whether connecting to addr is refused or times out. The kernel still accepts for a busy or stopped process.
 func (TCP) Vanished(addr string) bool {
 	conn, err := net.DialTimeout("tcp", addr, unansweredFor)
 	if err == nil {
@@ -112,14 +109,14 @@ func (t TCP) dialOptions(class Class) []grpc.DialOption {
 		window, buffer = dataWindow, dataBuffer
 	}
 	return []grpc.DialOption{
-		grpc.WithTransportCredentials(connRecordingCredentials{insecure.NewCredentials()}), // connect has what there is of them
+		grpc.WithTransportCredentials(connRecordingCredentials{insecure.NewCredentials()}), // connect does the TLS handshake
 		grpc.WithPerRPCCredentials(serverCheck(t.Callee)),
 		grpc.WithNoProxy(), // peers are addressed directly, whatever the environment says
 		grpc.WithDisableServiceConfig(),
 		grpc.WithIdleTimeout(0),
 		grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(window),
 		grpc.WithReadBufferSize(buffer), grpc.WithWriteBufferSize(buffer),
-		experimental.WithBufferPool(&wire.Buffers), // gRPC's own clears what it hands out
+		experimental.WithBufferPool(&wire.Buffers), // gRPC's pool zeroes its buffers
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessage), grpc.MaxCallSendMsgSize(MaxMessage)),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: redialFirst, Multiplier: 1.6, Jitter: 0.2, MaxDelay: redialMax},

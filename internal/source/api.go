@@ -32,7 +32,7 @@ func (r *statusError) Error() string {
 	return fmt.Sprintf("the server returned %d (%s)", r.status, http.StatusText(r.status))
 }
 
-// do returns a response that grants a request. Errors are transient, final or a statusError.
+// do returns a successful response, or an error that is transient, permanent or a statusError.
 func (a restClient) do(at location, req *http.Request) (*http.Response, error) {
 	resp, err := a.client.Do(req)
 	if err != nil {
@@ -45,11 +45,10 @@ func (a restClient) do(at location, req *http.Request) (*http.Response, error) {
 	if err := transientStatus(resp.StatusCode, resp.Header); err != nil {
 		return nil, err
 	}
-	body, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10)) // what came will do
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10)) // a partial body is enough
 	return nil, &statusError{resp.StatusCode, resp.Header, body}
 }
 
-// get makes a request for a URL.
 func (a restClient) get(ctx context.Context, at location, address string, edit func(*http.Request) error) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
@@ -61,7 +60,7 @@ func (a restClient) get(ctx context.Context, at location, address string, edit f
 	return a.do(at, req)
 }
 
-// part asks for the bytes [from, to) of an object.
+// part requests the bytes [from, to) of an object.
 func (a restClient) part(ctx context.Context, at location, address string, from, to int64, edit func(*http.Request) error) (*rangeResponse, http.Header, error) {
 	resp, err := a.get(ctx, at, address, func(req *http.Request) error {
 		req.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", from, to-1))
@@ -85,8 +84,7 @@ func (a restClient) part(ctx context.Context, at location, address string, from,
 	return found, resp.Header, err
 }
 
-// escaped returns a key as a URL has it in its path. More is escaped than has to be: servers in
-// Java take what follows a ; for something else.
+// escaped escapes a key for a URL path, semicolons included: Java servers take them for path parameters.
 func escaped(key string) string { return strings.ReplaceAll(url.PathEscape(key), "%2F", "/") }
 
 // read decodes the response to a request for a URL, as JSON or XML.

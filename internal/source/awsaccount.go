@@ -17,8 +17,8 @@ import (
 
 // awsAccount holds the credentials, region and endpoint for an AWS service.
 type awsAccount struct {
-	key, secret, token string    // all empty: nobody
-	source             string    // of the credentials, as a user may be told
+	key, secret, token string    // all empty for anonymous access
+	source             string    // origin of the credentials, for messages
 	region             string    // empty if not given
 	endpoint           string    // empty for Amazon
 	payer              string    // "requester" if the account pays for what it reads
@@ -95,7 +95,7 @@ func (p *awsProfile) setting(key string) string { return first(p.credentials[key
 // configSection holds the settings of one section. Nested settings have dotted names.
 type configSection map[string]string
 
-// maxConfig bounds the files of profiles.
+// maxConfig bounds the size of an AWS config or credentials file.
 const maxConfig = 1 << 20
 
 // readSections reads a file of profiles; one that does not exist has none.
@@ -115,9 +115,8 @@ func readSections(name string) (map[string]configSection, error) {
 	return sections, nil
 }
 
-// parseSections parses what the tools of Amazon write: "[section]" and "key =
-// value", lines that are indented below a key, and comments. Other lines are
-// ignored, as those tools do.
+// parseSections parses the INI format of AWS: sections, keys, indented subkeys and comments. Like the AWS CLI, it
+// ignores other lines.
 func parseSections(r io.Reader) (map[string]configSection, error) {
 	sections := map[string]configSection{}
 	var section configSection
@@ -173,7 +172,7 @@ func sectionOf(of map[string]configSection, kind, name string) configSection {
 	return nil
 }
 
-// unquoted takes the quotes of shells away: 'a b' is a b, and so is "a b".
+// unquoted removes shell quotes.
 func unquoted(text string) string {
 	var b strings.Builder
 	for text != "" {
@@ -190,7 +189,6 @@ func unquoted(text string) string {
 	return b.String()
 }
 
-// first returns the first that is not empty.
 func first(values ...string) string {
 	for _, v := range values {
 		if v != "" {

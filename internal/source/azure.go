@@ -21,7 +21,7 @@ func newAzureStore(getenv func(string) string, transport http.RoundTripper) (*az
 	return &azureStore{newRESTClient(transport), account}, err
 }
 
-// url is that of an object, or of the container if the key is empty.
+// url returns the URL of an object, or of the container if the key is empty.
 func (s *azureStore) url(at location, key string, query url.Values) string {
 	address, more := s.account.endpoint+"/"+at.bucket, query.Encode()
 	if key != "" {
@@ -50,7 +50,6 @@ func (s *azureStore) get(ctx context.Context, at location, tag string, from, to 
 	return a, nil
 }
 
-// blobListPage is a page of a listing.
 type blobListPage struct {
 	Blobs struct {
 		Blob []struct {

@@ -20,7 +20,7 @@ type azureAccount struct {
 	key       []byte // signs requests; empty: none is signed
 	signature string // a shared access signature, which is a query; or empty
 	endpoint  string // without a / at its end
-	source    string // of the credentials, as a user may be told
+	source    string // origin of the credentials, for messages
 }
 
 // readAzureAccount reads the variables that the tools of Azure use. A connection string wins.
@@ -70,8 +70,7 @@ func (a *azureAccount) isAnonymous() bool { return len(a.key) == 0 && a.signatur
 // azureVersion is that of the REST API. Later ones write names in listings in another way.
 const azureVersion = "2020-12-06"
 
-// sign adds what the API asks for to a request: its version and, with a key, a signature of
-// all that counts (the scheme is called Shared Key).
+// sign adds the API version to a request and, if there is a key, a Shared Key signature.
 func (a *azureAccount) sign(req *http.Request) error {
 	req.Header.Set("X-Ms-Version", azureVersion)
 	if len(a.key) == 0 {
@@ -88,7 +87,7 @@ func (a *azureAccount) sign(req *http.Request) error {
 var signedHeaders = []string{"Content-Encoding", "Content-Language", "Content-Length", "Content-Md5", "Content-Type", "Date",
 	"If-Modified-Since", "If-Match", "If-None-Match", "If-Unmodified-Since", "Range"}
 
-// signed is the text that a signature is for.
+// signed returns the string to sign.
 func (a *azureAccount) signed(req *http.Request) string {
 	lines := []string{req.Method}
 	for _, name := range signedHeaders {

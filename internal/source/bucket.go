@@ -18,17 +18,14 @@ const maxListed = 1 << 20
 // listableStore is a store whose objects can be listed.
 type listableStore interface {
 	store
-	// pages returns what lists the objects whose keys begin with a prefix; if it is not
-	// deep, it may leave out those with a / after the prefix.
+	// pages lists the objects whose keys have a prefix. Unless deep is set, it may omit those with a / after the prefix.
 	pages(at location, prefix string, deep bool) listPager
 }
 
-// listPager returns the next objects of a listing, and whether there may be more. Objects may
-// come together with an error. After one that is transient, the next call goes on behind
-// what has come.
+// listPager returns the next objects of a listing, and whether there may be more. Objects may come together with an
+// error. After a transient error, the next call resumes the listing.
 type listPager func(ctx context.Context) (found []listEntry, more bool, err error)
 
-// listEntry is an object in a listing.
 type listEntry struct {
 	key      string
 	size     int64
@@ -55,7 +52,7 @@ func (r *Remote) listBucket(ctx context.Context, s listableStore, at location) (
 
 func isGlob(key string) bool { return strings.ContainsAny(key, "*?[") }
 
-// below returns the objects below a prefix, but for hidden ones.
+// below returns the objects under a prefix, except hidden ones.
 func (r *Remote) below(ctx context.Context, s listableStore, at location) ([]Object, error) {
 	table, unfinished := "", false
 	objects, err := r.list(ctx, s, at, at.key, true, func(key string) bool {
@@ -89,7 +86,7 @@ func (r *Remote) matching(ctx context.Context, s listableStore, at location) ([]
 	prefix := at.key[:strings.IndexAny(at.key, `*?[\`)]
 	deep := strings.Contains(at.key[len(prefix):], "/")
 	shown := path.Base(at.key)[:1]
-	tables := map[string]string{} // the kinds of those that were seen, by their directories
+	tables := map[string]string{} // table formats by root directory
 	unfinished := map[string]bool{}
 	objects, err := r.list(ctx, s, at, prefix, deep, func(key string) bool {
 		if kind := datafile.TableOf(key); kind != "" {
@@ -100,7 +97,7 @@ func (r *Remote) matching(ctx context.Context, s listableStore, at location) ([]
 		unfinished[folder] = unfinished[folder] || base == datafile.Unfinished
 		return matched && (!datafile.IsSidecar(base) || strings.HasPrefix(base, shown))
 	})
-	if folder, base := path.Split(prefix); base != "" && !deep && len(objects) > 0 { // the mark was not listed
+	if folder, base := path.Split(prefix); base != "" && !deep && len(objects) > 0 { // the listing has not covered the marker file
 		_, missing := r.probe(ctx, s, at.with(folder+datafile.Unfinished))
 		unfinished[folder] = missing == nil
 	}

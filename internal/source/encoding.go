@@ -12,12 +12,11 @@ import (
 	"parley/internal/param"
 )
 
-// packedSuffixes are those of files that are compressed by their own account. Servers
-// label some of them with a Content-Encoding too, but they are compressed once.
+// packedSuffixes are the extensions of compressed files. Servers may add a Content-Encoding, but such files are
+// compressed only once.
 var packedSuffixes = []string{".gz", ".tgz", ".zst", ".bz2"}
 
-// isPacked reports whether an object must be unpacked to be what its name says, which a
-// header Content-Encoding tells. Other encodings than gzip are rejected.
+// isPacked reports whether an object's Content-Encoding must be decoded. Compressions other than gzip are rejected.
 func isPacked(name, encoding string) (bool, error) {
 	if slices.Contains(packedSuffixes, strings.ToLower(path.Ext(name))) {
 		return false, nil

@@ -23,7 +23,7 @@ var errClosed = errors.New("the file is closed")
 // Object returns the object that the file reads.
 func (f *File) Object() Object { return f.object }
 
-// Close ends all reads that go on. It returns nil.
+// Close cancels all reads. It returns nil.
 func (f *File) Close() error {
 	f.cancel(errClosed)
 	f.remote.readAhead.forget(f)
@@ -62,7 +62,7 @@ func (f *File) ReadAt(p []byte, off int64) (int, error) {
 	return n, err
 }
 
-// request reads the bytes from a position on, which are in the file, by a request of their own.
+// request fills p from off, bypassing the read-ahead cache. The range must lie within the file.
 func (f *File) request(p []byte, off int64) (int, error) {
 	s := f.section(f.ctx, off, off+int64(len(p)))
 	defer s.drop()
@@ -77,9 +77,8 @@ func noRanges(name string) error {
 	return param.Errorf(param.Invalid, "%s: the server does not support range requests: the file can only be read sequentially, so download it and give the file, or use a server that supports ranges", name)
 }
 
-// Stream returns a reader of the whole object from its beginning, of which either
-// context ends the reads. Errors are those of [File.ReadAt]; servers without
-// ranges will do. What is Packed comes unpacked. The caller closes it.
+// Stream returns a reader of the whole object, decompressed if it is Packed. It needs no range requests, and ends with
+// ctx or the file's context. Errors are those of [File.ReadAt]. The caller closes it.
 func (f *File) Stream(ctx context.Context) io.ReadCloser {
 	ctx, cancel := context.WithCancelCause(ctx)
 	unbind := context.AfterFunc(f.ctx, func() { cancel(context.Cause(f.ctx)) })
@@ -92,7 +91,6 @@ func (f *File) Stream(ctx context.Context) io.ReadCloser {
 	return r
 }
 
-// objectStream is a rangeReader that can be closed.
 type objectStream struct {
 	*rangeReader
 	end func()
@@ -111,9 +109,9 @@ type rangeReader struct {
 	*File
 	ctx      context.Context
 	pos, end int64
-	skips    bool // reads over what comes before pos, if all comes
+	skips    bool // discard the bytes before pos if the server ignores the range
 	body     io.ReadCloser
-	whole    bool  // the body goes on behind end
+	whole    bool  // the body is the whole object
 	failure  error // of the body, to be dealt with at the next read
 	attempts retryState
 }
@@ -151,7 +149,7 @@ func (s *rangeReader) Read(p []byte) (int, error) {
 	return 0, nil
 }
 
-// try reads once from the body, which it asks for if there is none.
+// try reads once from the body, which it requests if necessary.
 func (s *rangeReader) try(p []byte) (int, error) {
 	if err := s.failure; err != nil {
 		s.failure = nil
@@ -178,7 +176,6 @@ func (s *rangeReader) try(p []byte) (int, error) {
 	return n, err
 }
 
-// request asks for what is left.
 func (s *rangeReader) request() error {
 	a, err := s.store.get(s.ctx, s.at, s.object.Tag, s.pos, s.end)
 	if err != nil {
@@ -207,7 +204,7 @@ func (s *rangeReader) finish() error {
 		return nil
 	}
 	var more [1]byte
-	n, _ := s.body.Read(more[:]) // an error is of no account: all bytes are here
+	n, _ := s.body.Read(more[:]) // all bytes were read, so an error does not matter
 	s.drop()
 	if n > 0 {
 		return param.Errorf(param.Corrupt, "%s: the server sent more bytes than requested: it violates HTTP, so copy the file to another server", s.at.name)
@@ -215,10 +212,9 @@ func (s *rangeReader) finish() error {
 	return nil
 }
 
-// drop gives up the body.
 func (s *rangeReader) drop() {
 	if s.body != nil {
-		s.body.Close() // nothing is lost
+		s.body.Close()
 		s.body = nil
 	}
 }

@@ -21,8 +21,7 @@ type googleStore struct {
 	login *googleAuth
 }
 
-// newGoogleStore returns a client for the account that the environment describes, or for an
-// emulator. The name of this machine tells whether it is one of Google's.
+// newGoogleStore returns a client for the account that the environment describes, or for an emulator.
 func newGoogleStore(getenv func(string) string, transport http.RoundTripper) (*googleStore, error) {
 	g := &googleStore{restClient: newRESTClient(transport), base: "https://storage.googleapis.com"}
 	if host := getenv("STORAGE_EMULATOR_HOST"); host != "" {
@@ -41,7 +40,7 @@ func newGoogleStore(getenv func(string) string, transport http.RoundTripper) (*g
 	return g, err
 }
 
-// objects is the URL of those of a bucket.
+// objects returns the URL of a bucket's object collection.
 func (g *googleStore) objects(at location) string {
 	return g.base + "/storage/v1/b/" + url.PathEscape(at.bucket) + "/o"
 }
@@ -111,11 +110,11 @@ func (g *googleStore) explain(ctx context.Context, at location, err error) error
 		return &transientError{now: true, err: err}
 	}
 	var said struct{ Error struct{ Message string } }
-	_ = json.Unmarshal(r.body, &said) // errors of data are plain text
+	_ = json.Unmarshal(r.body, &said) // download errors are plain text
 	return param.Errorf(param.Invalid, "%s: the server rejected the request (%d): %.200q", at.name, r.status, cmp.Or(said.Error.Message, string(r.body)))
 }
 
-// hasBucket reports whether a bucket is there, unless nobody can tell.
+// hasBucket returns false only if the bucket is known not to exist.
 func (g *googleStore) hasBucket(ctx context.Context, at location) bool {
 	resp, err := g.restClient.get(ctx, at, g.objects(at)+"?maxResults=1", g.login.sign)
 	if err == nil {

@@ -20,9 +20,9 @@ import (
 
 // googleAuth provides the OAuth tokens for requests to Google Cloud Storage.
 type googleAuth struct {
-	source string                                       // of the credentials, as a user may be told
-	fetch  func(context.Context) (*oauth2.Token, error) // nil: nobody asks
-	turn   chan *oauth2.Token                           // holds the last token while nobody asks for one
+	source string                                       // origin of the credentials, for messages
+	fetch  func(context.Context) (*oauth2.Token, error) // nil for anonymous access
+	turn   chan *oauth2.Token                           // holds the cached token; receiving it acts as a lock
 }
 
 func newGoogleAuth(source string, fetch func(context.Context) (*oauth2.Token, error)) *googleAuth {
@@ -31,10 +31,10 @@ func newGoogleAuth(source string, fetch func(context.Context) (*oauth2.Token, er
 	return l
 }
 
-// readOnly is what the tokens are good for.
+// readOnly is the OAuth scope of the tokens.
 const readOnly = "https://www.googleapis.com/auth/devstorage.read_only"
 
-// readGoogleAuth looks where Google's own clients look for credentials, in their order.
+// readGoogleAuth searches for Application Default Credentials.
 func readGoogleAuth(getenv func(string) string, client *http.Client) (*googleAuth, error) {
 	name := getenv("GOOGLE_APPLICATION_CREDENTIALS")
 	source := "the credentials in GOOGLE_APPLICATION_CREDENTIALS"
@@ -50,7 +50,7 @@ func readGoogleAuth(getenv func(string) string, client *http.Client) (*googleAut
 	case given || !errors.Is(err, fs.ErrNotExist):
 		return nil, param.Errorf(param.Invalid, "credentials for Google: %w", err)
 	}
-	if host := getenv("GCE_METADATA_HOST"); host != "" { // nobody asks for an account that was not named
+	if host := getenv("GCE_METADATA_HOST"); host != "" { // the metadata server is used only on request
 		return newGoogleAuth("the service account of this machine", fetchByMachine(host, client)), nil
 	}
 	return newGoogleAuth("an anonymous request (there are no credentials in GOOGLE_APPLICATION_CREDENTIALS or from gcloud auth application-default login)", nil), nil
@@ -67,8 +67,8 @@ func gcloudFile(getenv func(string) string) string {
 	return filepath.Join(folder, "application_default_credentials.json")
 }
 
-// fetchByFile returns what gets tokens for the credentials in a file. It reads the file again for
-// each token: it may have been renewed.
+// fetchByFile returns a token source for a credentials file. It rereads the file for each token, since it may have been
+// renewed.
 func fetchByFile(name string, text []byte, client *http.Client) (func(context.Context) (*oauth2.Token, error), error) {
 	login := func(ctx context.Context) (*googleauth.Credentials, error) {
 		var file struct{ Type googleauth.CredentialsType }
@@ -92,8 +92,7 @@ func fetchByFile(name string, text []byte, client *http.Client) (func(context.Co
 	}, nil
 }
 
-// fetchByMachine returns what gets tokens for the service account of one of Google's machines,
-// or none if it has no such account.
+// fetchByMachine returns a token source for the machine's service account. Tokens are empty if it has none.
 func fetchByMachine(host string, client *http.Client) func(context.Context) (*oauth2.Token, error) {
 	return func(ctx context.Context) (*oauth2.Token, error) {
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+host+"/computeMetadata/v1/instance/service-accounts/default/token", nil)
@@ -121,10 +120,9 @@ func fetchByMachine(host string, client *http.Client) func(context.Context) (*oa
 	}
 }
 
-// tokenExpiryMargin is how long before its end a token is no longer used.
+// tokenExpiryMargin is how long before its expiry a token is replaced.
 const tokenExpiryMargin = time.Minute
 
-// sign adds a token to a request.
 func (l *googleAuth) sign(req *http.Request) error {
 	if l.fetch == nil {
 		return nil
@@ -150,14 +148,13 @@ func (l *googleAuth) sign(req *http.Request) error {
 	return nil
 }
 
-// forget has the next request get a new token: the server does not take the last one, which may
-// have been withdrawn before its end.
+// forget drops a cached token that the server has rejected: it may have been revoked.
 func (l *googleAuth) forget() {
 	<-l.turn
 	l.turn <- new(oauth2.Token)
 }
 
-// explain turns the error of a login into one that is transient or final.
+// explain classifies a login error as transient or permanent.
 func (l *googleAuth) explain(err error) error {
 	var refusal *oauth2.RetrieveError
 	if !errors.As(err, &refusal) || refusal.Response == nil {

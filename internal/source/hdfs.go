@@ -11,7 +11,7 @@ import (
 	"parley/internal/param"
 )
 
-// This file has what is alike for the two ways to read HDFS.
+// This file has the code that hdfs:// and webhdfs:// share.
 
 // hdfsNode is a file or a directory.
 type hdfsNode struct {
@@ -25,7 +25,7 @@ type hdfsNode struct {
 // hdfsTag identifies a version of a file: a new file may have the time of an old one.
 func hdfsTag(modified, id int64) string { return fmt.Sprintf("%d-%d", modified, id) }
 
-// answer is one to a request for the bytes [from, to) of the file.
+// answer builds the response for the bytes [from, to) of the file.
 func (n *hdfsNode) answer(body io.ReadCloser, from, to int64) *rangeResponse {
 	a := &rangeResponse{body: body, first: from, last: min(to, n.size) - 1, total: n.size, tag: n.tag}
 	if a.last < a.first {
@@ -34,8 +34,7 @@ func (n *hdfsNode) answer(body io.ReadCloser, from, to int64) *rangeResponse {
 	return a
 }
 
-// hadoopUser is the name that goes with requests. Namenodes believe it, unless they want
-// Kerberos.
+// hadoopUser returns the user name for Hadoop's simple authentication.
 func hadoopUser(getenv func(string) string) string {
 	return first(getenv("HADOOP_USER_NAME"), getenv("USER"), getenv("LOGNAME"), getenv("USERNAME"), "nobody")
 }
@@ -48,8 +47,8 @@ func withPort(address, port string) string {
 	return address
 }
 
-// hdfsPages lists a tree of directories, one after the other. The function gives some of the
-// nodes of a directory, in order, after the one of a given name, and whether there are more.
+// hdfsPages walks a directory tree. list returns the page of a directory's entries that follows after, and whether
+// there are more.
 func hdfsPages(prefix string, deep bool, list func(ctx context.Context, folder, after string) ([]hdfsNode, bool, error)) listPager {
 	folders, after := []string{prefix[:strings.LastIndexByte(prefix, '/')+1]}, ""
 	return func(ctx context.Context) (found []listEntry, more bool, err error) {
@@ -87,7 +86,7 @@ func isFolder(at location) error {
 	return missing("%s: is a directory: to read everything under it, end the URL with /", at.name)
 }
 
-// explainHDFS says what to do about an exception of Hadoop, by the last part of its name.
+// explainHDFS turns a Hadoop exception, given by its unqualified name, into an error that says what to do.
 func explainHDFS(at location, user, exception, message string) error {
 	switch exception {
 	case "FileNotFoundException":

@@ -28,7 +28,7 @@ type nativeHDFS struct {
 func newNativeHDFS(getenv func(string) string, patience time.Duration) (*nativeHDFS, error) {
 	h := &nativeHDFS{user: hadoopUser(getenv), patience: patience}
 	if folder := getenv("HADOOP_CONF_DIR"); folder != "" {
-		_, err := os.Stat(folder) // of a directory that is not there, the package reads nothing
+		_, err := os.Stat(folder) // hadoopconf silently ignores a missing directory
 		if err == nil {
 			h.conf, err = hadoopconf.Load(folder)
 		}
@@ -46,7 +46,7 @@ type hdfsSession struct {
 	end context.CancelCauseFunc
 }
 
-// namenodes returns the addresses of those that a URL names.
+// namenodes resolves the host or nameservice of a URL.
 func (h *nativeHDFS) namenodes(at location) []string {
 	if all := h.conf.NamenodesForNameservice(at.bucket); len(all) > 0 {
 		return all
@@ -54,7 +54,6 @@ func (h *nativeHDFS) namenodes(at location) []string {
 	return []string{withPort(at.bucket, "8020")}
 }
 
-// options are those of a client for a URL.
 func (h *nativeHDFS) options(at location) hdfs.ClientOptions {
 	byName := strings.EqualFold(strings.TrimSpace(h.conf["dfs.client.use.datanode.hostname"]), "true")
 	return hdfs.ClientOptions{Addresses: h.namenodes(at), User: h.user, UseDatanodeHostname: byName}
@@ -111,7 +110,6 @@ func (c *idleTimeoutConn) Close() error {
 	return c.Conn.Close()
 }
 
-// hdfsBody is the body of a range of an HDFS file.
 type hdfsBody struct {
 	io.Reader
 	*hdfsSession
@@ -147,7 +145,7 @@ func (h *nativeHDFS) open(s *hdfsSession, at location, from, to int64) (*rangeRe
 			return nil, err
 		}
 	}
-	// The status comes second: if it is the one that was listed, so were the blocks.
+	// Stat after opening: if the file is still the listed version, so are the opened blocks.
 	is, err := s.Stat("/" + at.key)
 	if err != nil {
 		return nil, err

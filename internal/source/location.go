@@ -9,15 +9,13 @@ import (
 	"parley/internal/param"
 )
 
-// location is a parsed URL.
 type location struct {
-	name   string   // may be shown
+	name   string   // without credentials, for messages
 	url    *url.URL // of http and https
-	bucket string   // of all others; of HDFS, the namenode
-	key    string   // in the bucket: as it is written, nothing in it is escaped
+	bucket string   // for other schemes; the namenode for HDFS
+	key    string   // literal, not URL-escaped
 }
 
-// scheme is that of a bucket.
 func (l location) scheme() string {
 	scheme, _, _ := strings.Cut(l.name, "://")
 	return scheme
@@ -84,8 +82,7 @@ func (l location) address() string {
 	return l.name
 }
 
-// secrets are the parts of URLs that may not be shown: what is before the host
-// and what is after the path.
+// secrets matches the user info and the query of URLs.
 var secrets = regexp.MustCompile(`//[^/@\s"]*@|\?[^\s"]*`)
 
 // redactedError is an error whose text has no credentials from URLs.

@@ -9,12 +9,11 @@ import (
 // errRetagged marks errors that say that an object has another ETag than when it was listed.
 var errRetagged = errors.New("another ETag")
 
-// retagged is changed, of an object that has another ETag.
+// retagged is like changed, but the error also matches errRetagged.
 func retagged(name, was, is string) error {
 	return &param.Error{Kind: param.Corrupt, Err: &etagChangedError{changed(name, was, is)}}
 }
 
-// etagChangedError is an error that matches errRetagged.
 type etagChangedError struct{ error }
 
 func (m *etagChangedError) Is(target error) bool { return target == errRetagged }
@@ -24,8 +23,7 @@ func (m *etagChangedError) Unwrap() error        { return m.error }
 // two mirrors that take turns at random, one answers alone in one case of 16.
 const mirrorTries = 5
 
-// whyChanged returns an error that says that an object changed, or one that says why it
-// only seems so: servers behind one name may give the same file different ETags.
+// whyChanged replaces an ETag mismatch by a better error if its cause is mirrors that give one file different ETags.
 func (s *rangeReader) whyChanged(err error) error {
 	if !errors.Is(err, errRetagged) || s.object.Tag == "" {
 		return err

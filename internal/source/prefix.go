@@ -16,9 +16,7 @@ type Prefix struct {
 	at     location // its key is empty or ends with /
 }
 
-// Prefix returns what lies below an s3:// URL, which may end with / or not. It makes
-// no request. Errors are Invalid: the URL is malformed, not of S3, or the credentials
-// are.
+// Prefix returns the store under an s3:// URL, with or without a trailing slash. It makes no request. Errors are Invalid.
 func (r *Remote) Prefix(url string) (*Prefix, error) {
 	at, store, err := r.open(url)
 	if err != nil {
@@ -37,12 +35,10 @@ func (r *Remote) Prefix(url string) (*Prefix, error) {
 // String returns the URL, without a / at its end.
 func (p *Prefix) String() string { return strings.TrimSuffix(p.at.name, "/") }
 
-// object is where an object of a name lies.
 func (p *Prefix) object(name string) location { return p.at.with(p.at.key + name) }
 
-// Write makes an object of what write gives to its writer: all of it, or nothing has
-// changed. An error may also mean that the last response was lost, and the object is
-// there. 16 MB of it are in memory at a time.
+// Write creates an object atomically, buffering 16 MB at a time. After an error it may exist all the same, if the last
+// response was lost.
 func (p *Prefix) Write(ctx context.Context, name string, write func(io.Writer) error) error {
 	u, err := p.remote.Create(ctx, p.object(name).name)
 	if err != nil {

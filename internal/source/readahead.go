@@ -5,15 +5,14 @@ import (
 	"sync"
 )
 
-// A request takes some ten milliseconds, however little it asks for. Rows are mostly read in
-// small pieces, one after the other, and often by several goroutines in different places. So
-// reads that follow each other get more than they want, in steps: what was read in vain is never
-// much more than what was wanted.
+// A request takes tens of milliseconds regardless of its size, and rows are mostly read in small sequential pieces, by
+// several goroutines. So sequential reads trigger read-ahead, which doubles each time: the waste is never much more
+// than what was used.
 const (
-	smallRead        = 512 << 10 // longer reads get what they want, by a request of their own
-	initialReadAhead = 256 << 10 // what is asked for when the first reads have followed each other
-	maxReadAhead     = 4 << 20   // it doubles up to here
-	aheadLimit       = 64 << 20  // of what all files keep
+	smallRead        = 512 << 10 // larger reads bypass the cache
+	initialReadAhead = 256 << 10
+	maxReadAhead     = 4 << 20  // it doubles up to here
+	aheadLimit       = 64 << 20 // total over all files
 )
 
 // readAheadCache holds the read-ahead buffers of all files. A goroutine removes a buffer while it
@@ -21,8 +20,8 @@ const (
 type readAheadCache struct {
 	mu struct {
 		sync.Mutex
-		idle  []*readAheadBuffer // the one used last is the last one
-		bytes int                // that they keep
+		idle  []*readAheadBuffer // least recently used first
+		bytes int                // total capacity of idle
 	}
 }
 
@@ -31,7 +30,7 @@ type readAheadBuffer struct {
 	file   *File
 	from   int64
 	data   []byte
-	follow int // requests that followed another one
+	follow int // number of sequential refills
 }
 
 // acquire returns the buffer that contains the byte at a position or ends there, or else a new one.
@@ -63,7 +62,6 @@ func (r *readAheadCache) release(x *readAheadBuffer) {
 	}
 }
 
-// forget drops what is kept of a file.
 func (r *readAheadCache) forget(f *File) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -75,8 +73,7 @@ func (r *readAheadCache) forget(f *File) {
 	})
 }
 
-// read fills p with the bytes from a position on, which are in the file. It asks for those that
-// it does not have, and if it had some twice, for more.
+// read fills p from a range within the file. From the second sequential refill on, it reads ahead.
 func (x *readAheadBuffer) read(p []byte, at int64) (int, error) {
 	n := copy(p, x.data[at-x.from:])
 	if n == len(p) {
@@ -86,7 +83,7 @@ func (x *readAheadBuffer) read(p []byte, at int64) (int, error) {
 	if len(x.data) > 0 {
 		x.follow++
 	}
-	if x.follow > 1 { // one may do so by chance, where pieces are read in an order of chance
+	if x.follow > 1 { // with random access, one sequential read may be chance
 		size = max(size, min(max(2*len(x.data), initialReadAhead), maxReadAhead))
 	}
 	x.from = at + int64(n)

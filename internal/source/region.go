@@ -6,7 +6,7 @@ import (
 	"parley/internal/param"
 )
 
-// of returns the client that asks for a bucket in its region.
+// of returns the client for a bucket's region.
 func (s *s3Store) of(bucket string) *minio.Core {
 	s.elsewhere.Lock()
 	defer s.elsewhere.Unlock()
@@ -16,8 +16,7 @@ func (s *s3Store) of(bucket string) *minio.Core {
 	return s.client
 }
 
-// moved notes the region that a server names for a bucket. The error that it returns
-// has the request made again there, at once.
+// moved records a bucket's region, and returns an error that causes an immediate retry there.
 func (s *s3Store) moved(at location, region string) error {
 	options := s.options
 	options.Region = region

@@ -15,16 +15,14 @@ import (
 // rangeResponse is a server's response to a range request.
 type rangeResponse struct {
 	body  io.ReadCloser
-	whole bool // all of the object comes, the range was ignored
-	// The bytes [first, last] of total come; -1 is not known. Of an empty object
-	// there are none.
+	whole bool // the server has ignored the range
+	// The body has the bytes [first, last] of total. They are -1 if unknown, and first and last also for an empty object.
 	first, last, total int64
 	tag                string
 	encoding           string // the header Content-Encoding
 }
 
-// newRangeResponse reads the header of a response whose body is data, from its beginning
-// if nothing says that it is a part.
+// newRangeResponse parses the header of a data response. Without Content-Range, the body is the whole object.
 func newRangeResponse(name string, header http.Header, body io.ReadCloser) (*rangeResponse, error) {
 	a := &rangeResponse{body: body, tag: tagOf(header), encoding: header.Get("Content-Encoding")}
 	if value := header.Get("Content-Range"); value != "" {
@@ -82,7 +80,7 @@ func contentRange(value string) (first, last, total int64, ok bool) {
 	return first, last, total, found && first >= 0 && last >= first && (total < 0 || last < total)
 }
 
-// number returns a number in decimal digits, or -1.
+// number parses a decimal number, or returns -1.
 func number(s string) int64 {
 	n, err := strconv.ParseUint(s, 10, 63)
 	if err != nil {
@@ -96,7 +94,7 @@ func changed(name, was, is string) error {
 	return param.Errorf(param.Corrupt, "%s: the object changed since it was listed (it was %s, now it is %s): do not modify data that is in use; start again to use the new version", name, was, is)
 }
 
-// check holds a response to what was asked for: the bytes [from, to) of o.
+// check verifies that the response is for the bytes [from, to) of o.
 func (a *rangeResponse) check(o Object, name string, from, to int64) error {
 	switch {
 	case o.Tag != "" && a.tag != o.Tag:
@@ -121,7 +119,6 @@ func missing(format string, args ...any) error {
 	return &param.Error{Kind: param.Invalid, Err: &notExistError{param.Errorf(param.Invalid, format, args...)}}
 }
 
-// notExistError is an error that matches fs.ErrNotExist.
 type notExistError struct{ error }
 
 func (a *notExistError) Is(target error) bool { return target == fs.ErrNotExist }
@@ -145,7 +142,7 @@ func (r *Remote) probe(ctx context.Context, store store, at location) (Object, e
 	return o, err
 }
 
-// describeObject is what a response to a request for the first byte says of it.
+// describeObject interprets the response to a probe.
 func (a *rangeResponse) describeObject(at location) (Object, error) {
 	if a.total < 0 {
 		return Object{}, param.Errorf(param.Invalid, "%s: the server does not report its size: download it and give the file", at.name)

@@ -15,9 +15,9 @@ import (
 // transientError is an error after which a request can be retried.
 type transientError struct {
 	err   error
-	after time.Duration // how long the server wants to be left alone, or 0
-	now   bool          // trying again needs no pause, and err says all if that does not help
-	busy  bool          // the store is there, but will not serve anybody for a while
+	after time.Duration // from Retry-After, or 0
+	now   bool          // retry without backoff; if that fails, return err as it is
+	busy  bool          // the store is throttling or temporarily unavailable
 }
 
 func (p *transientError) Error() string { return p.err.Error() }
@@ -61,7 +61,7 @@ func transientStatus(status int, header http.Header) *transientError {
 	}
 }
 
-// retryAfter reads a header of that name: seconds or a date.
+// retryAfter parses a Retry-After header: seconds or a date.
 func retryAfter(value string) time.Duration {
 	if seconds, err := strconv.ParseUint(value, 10, 31); err == nil {
 		return time.Duration(seconds) * time.Second
@@ -77,14 +77,13 @@ type retryState struct {
 	*Remote
 	name   string
 	failed int       // in a row, without progress
-	broken int       // those of them since the store has last said that it is busy
-	busy   time.Time // when it said so first, since the last progress
+	broken int       // failures since the last busy response
+	busy   time.Time // time of the first busy response since the last progress
 }
 
 func (r *Remote) attempts(name string) retryState { return retryState{Remote: r, name: name} }
 
-// progress is called when an attempt brought something, even if it fails later.
-// That failure is not counted.
+// progress resets the counts when an attempt has transferred data. A later failure of that attempt is not counted.
 func (a *retryState) progress() { a.failed, a.broken, a.busy = -1, -1, time.Time{} }
 
 // waitToRetry waits before the next attempt, or returns the error with which the

@@ -25,8 +25,7 @@ type s3Store struct {
 	writing minio.PutObjectOptions
 	// beganInOutage says that no credentials could be obtained at first.
 	beganInOutage bool
-	// elsewhere has the clients of buckets that are in another region than the one that
-	// they were first looked for in.
+	// elsewhere has the clients of buckets outside the configured region.
 	elsewhere struct {
 		sync.Mutex
 		clients map[string]*minio.Core
@@ -34,7 +33,6 @@ type s3Store struct {
 	client *minio.Core // of all other buckets
 }
 
-// newS3Store returns a client for the account that the environment describes.
 func newS3Store(getenv func(string) string, transport *IdleTimeoutTransport) (*s3Store, error) {
 	l, err := NewAWSLogin(getenv, "s3")
 	if err != nil {
@@ -51,7 +49,7 @@ func newS3Store(getenv func(string) string, transport *IdleTimeoutTransport) (*s
 		Secure:     secure,
 		Transport:  &s3RetryTransport{transport},
 		Region:     a.region, // if empty, each bucket is asked for its own
-		MaxRetries: 1,        // the package has a way of its own
+		MaxRetries: 1,        // this package does the retries
 	}}
 	if s.client, err = minio.NewCore(host, &s.options); err != nil {
 		return nil, param.Errorf(param.Invalid, "the S3 endpoint %s is invalid: %w: correct AWS_ENDPOINT_URL", host, redact(err))
@@ -127,7 +125,7 @@ func (s *s3Store) pages(at location, prefix string, deep bool) listPager {
 				return found, true, nil
 			}
 		}
-		return found, false, context.Cause(ctx) // which just ends the iterator
+		return found, false, context.Cause(ctx) // cancellation ends the iterator without an error
 	}
 }
 
@@ -148,7 +146,7 @@ func (s *s3Store) directoryPages(at location, prefix string, deep bool) listPage
 	}
 }
 
-// empty is the response to a request for a range of an object that does not have it.
+// empty builds the response for an unsatisfiable range.
 func (s *s3Store) empty(ctx context.Context, at location) (*rangeResponse, error) {
 	info, err := s.of(at.bucket).StatObject(ctx, at.bucket, at.key, s.reading())
 	if err != nil {
@@ -188,7 +186,7 @@ func (s *s3Store) explain(at location, err error) error {
 	return s.explainStatus(at, refusal)
 }
 
-// explainStatus explains those that the status tells.
+// explainStatus is explain for errors that are identified by their HTTP status.
 func (s *s3Store) explainStatus(at location, r minio.ErrorResponse) error {
 	if err := transientStatus(r.StatusCode, nil); err != nil {
 		return err

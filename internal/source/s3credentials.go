@@ -11,11 +11,11 @@ import (
 	"parley/internal/param"
 )
 
-// expiredToken is how S3 says that the session of the keys has ended.
+// expiredToken is S3's error code for expired session credentials.
 const expiredToken = "ExpiredToken"
 
-// credentialsMaxAge is how old keys may become before they are read again. Those of a session end, and
-// a file does not say when, so whoever renews it does so some minutes before.
+// credentialsMaxAge is how often credentials are reloaded. A file does not say when its session expires, but is renewed
+// minutes before.
 const credentialsMaxAge = time.Minute
 
 // awsCredentials is the credentials.Provider that signs requests to S3. It reloads the credentials
@@ -37,8 +37,7 @@ func newAWSCredentials(getenv func(string) string, a awsAccount) *awsCredentials
 	return l
 }
 
-// source says where the keys are from, as a user may be told, and whether others may be there
-// later.
+// source returns the origin of the credentials, for messages, and whether a reload may find others.
 func (l *awsCredentials) source() (name string, renewable bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -79,7 +78,7 @@ func (l *awsCredentials) current(reload bool) awsAccount {
 	return l.mu.account
 }
 
-// RetrieveWithCredContext returns the keys. Its first call follows their first reading at once.
+// RetrieveWithCredContext returns the credentials, reloading them unless they are fresh and unused.
 func (l *awsCredentials) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
 	a := l.current(l.used.Swap(true) || l.IsExpired())
 	if a.key == "" {
@@ -91,15 +90,14 @@ func (l *awsCredentials) RetrieveWithCredContext(*credentials.CredContext) (cred
 // Retrieve implements the rest of credentials.Provider.
 func (l *awsCredentials) Retrieve() (credentials.Value, error) { return l.RetrieveWithCredContext(nil) }
 
-// explainExpired explains that a server does not know the keys any more, and has them read again. Their
-// session has ended, or they are about to be replaced. So a profile is given some time.
+// explainExpired handles rejected credentials. Renewable ones are reloaded, and an expired session is given time to be renewed.
 func (s *s3Store) explainExpired(at location, r minio.ErrorResponse) error {
 	source, renewable := s.login.source()
 	switch {
 	case renewable && r.Code == expiredToken:
 		s.options.Creds.Expire()
 		return &transientError{busy: true, err: param.Errorf(param.Retryable, "the session of %s has expired, and they have not been renewed yet (%d %s)", source, r.StatusCode, r.Code)}
-	case renewable: // they may just be wrong, so nobody waits for others
+	case renewable: // they may just be wrong, so do not wait
 		s.options.Creds.Expire()
 		return &transientError{now: true, err: s.denied(at, r)}
 	case r.Code == expiredToken:

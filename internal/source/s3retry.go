@@ -26,7 +26,7 @@ func (p *s3RetryTransport) RoundTrip(req *http.Request) (*http.Response, error) 
 		return resp, nil
 	}
 	defer resp.Body.Close()
-	body, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10)) // what came will do
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10)) // a partial body is enough
 	if code := codeOfError.FindSubmatch(body); code != nil {
 		later.err = param.Errorf(param.Retryable, "the server returned %d (%s)", resp.StatusCode, code[1])
 	}

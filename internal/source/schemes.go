@@ -17,10 +17,10 @@ type schemeInfo struct {
 	make               func(*Remote) (listableStore, error)
 }
 
-// buckets has them by their schemes.
+// buckets maps URL schemes to their kinds of store.
 var buckets map[string]*schemeInfo
 
-func init() { // the functions in it refer to it
+func init() { // avoids an initialization cycle
 	hdfsLogin := "the user name comes from HADOOP_USER_NAME"
 	buckets = map[string]*schemeInfo{
 		"s3": {"bucket", "bucket", "key", "S3 credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or from AWS_PROFILE", s3utils.CheckValidBucketName,
@@ -42,12 +42,12 @@ func init() { // the functions in it refer to it
 	}
 }
 
-// watched returns the transport of a store.
+// watched returns the shared transport with an idle timeout.
 func (r *Remote) watched() *stallTransport {
 	return &stallTransport{next: r.transport, patience: r.options.Timeout}
 }
 
-// asBucket makes sure that a store that could not be made is nil.
+// asBucket avoids an interface that holds a nil pointer.
 func asBucket[B listableStore](b B, err error) (listableStore, error) {
 	if err != nil {
 		return nil, err

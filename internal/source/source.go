@@ -45,7 +45,7 @@ type Object struct {
 	// Only an object that was asked for by its name is known to be packed.
 	Packed bool
 
-	address string // what is asked for; may hold credentials
+	address string // the full URL, which may hold credentials
 }
 
 // String returns the name, so that no log shows the credentials of an address.
@@ -65,11 +65,9 @@ type Options struct {
 	// Tries is how many attempts in a row may fail without any progress before
 	// an operation does. Default 5.
 	Tries int
-	// Patience is how long an operation waits instead for a store that answers, but
-	// has too much to do. Default 5 minutes.
+	// Patience replaces Tries for a store that is throttling: it is how long an operation keeps trying. Default 5 minutes.
 	Patience time.Duration
-	// Waits is told why an operation begins a pause for such a store, and how long the
-	// pause is. Many goroutines call it. Default: nobody is told.
+	// Waits, if set, is called with the reason and length of each pause for a throttling store, from many goroutines.
 	Waits func(why string, pause time.Duration)
 	// Backoff is the pause after a first failure. It doubles with every further
 	// one, up to the Timeout, and is shortened at random by up to half so that
@@ -80,7 +78,6 @@ type Options struct {
 	Getenv func(string) string
 }
 
-// withDefaults fills in what is not set.
 func (o Options) withDefaults() Options {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -141,7 +138,7 @@ type store interface {
 	get(ctx context.Context, at location, tag string, from, to int64) (*rangeResponse, error)
 }
 
-// open returns where a URL leads and the store that has it.
+// open parses a URL and returns its store.
 func (r *Remote) open(url string) (location, store, error) {
 	at, err := parse(url)
 	if err != nil {

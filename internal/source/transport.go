@@ -70,7 +70,7 @@ func (w *stallTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// stalled returns err, or why the context ended it.
+// stalled returns errStalled if the idle timeout caused err, and err otherwise.
 func stalled(ctx context.Context, err error) error {
 	if errors.Is(context.Cause(ctx), errStalled) {
 		return errStalled

@@ -17,11 +17,11 @@ import (
 // partSize is how much of an upload is kept in memory to be sent at a time.
 const partSize = 16 << 20
 
-// sizeOfPart returns that of part i: S3 takes 10,000, and some stores want all to be
-// of one length, so they grow behind 64 GB alone. That makes 2 TB.
+// sizeOfPart returns the size of part i. Some stores require equal parts, so they grow only after 64 GB. maxParts of
+// them hold 2 TB.
 func sizeOfPart(i int) int { return partSize << max(0, i/1000-3) }
 
-// maxParts is how many S3 takes.
+// maxParts is S3's limit for a multipart upload.
 const maxParts = 10_000
 
 // Upload writes an S3 object atomically: it becomes visible, and replaces an existing object, only
@@ -36,7 +36,7 @@ type Upload struct {
 	parts []minio.CompletePart
 	part  []byte // to be sent next
 	size  int64
-	err   error // ends it, whether it was committed or failed
+	err   error // set once the upload is committed or has failed
 }
 
 var (
@@ -55,7 +55,6 @@ func (r *Remote) Create(ctx context.Context, url string) (*Upload, error) {
 	return &Upload{remote: r, ctx: ctx, store: s, at: at}, nil
 }
 
-// writable returns where to write a URL.
 func (r *Remote) writable(url string) (location, *s3Store, error) {
 	at, store, err := r.open(url)
 	if err != nil {
@@ -71,7 +70,7 @@ func (r *Remote) writable(url string) (location, *s3Store, error) {
 	return at, s, nil
 }
 
-// readOnlyStore is the error of somebody who wants to write to another store than S3.
+// readOnlyStore is the error for a write to a store other than S3.
 func readOnlyStore(at location, instead string) error {
 	if at.url != nil {
 		return param.Errorf(param.Invalid, "%s: cannot write to http and https: use %s", at.name, instead)
@@ -102,7 +101,6 @@ func (u *Upload) Write(p []byte) (int, error) {
 	return written, nil
 }
 
-// send sends the part.
 func (u *Upload) send() error {
 	if len(u.parts) == maxParts {
 		return param.Errorf(param.Invalid, "%s: the object exceeds the limit of %d bytes: split it into several", u.at.name, u.size)
@@ -127,7 +125,7 @@ func (u *Upload) send() error {
 	})
 }
 
-// sum is the Content-MD5 by which the server knows that all arrived as it was.
+// sum returns the Content-MD5 of p.
 func sum(p []byte) string {
 	s := md5.Sum(p)
 	return base64.StdEncoding.EncodeToString(s[:])
@@ -168,7 +166,7 @@ func (u *Upload) Commit() error {
 	return nil
 }
 
-// whole sends an object of one part.
+// whole uploads an object that fits into one part.
 func (u *Upload) whole() error {
 	sum := sum(u.part)
 	return u.retry(func() error {
@@ -192,15 +190,14 @@ func (u *Upload) complete() error {
 	})
 }
 
-// isThere reports that the object is of this length and this number of parts.
+// isThere reports whether the object exists with the upload's size and number of parts.
 func (u *Upload) isThere() bool {
 	info, err := u.store.of(u.at.bucket).StatObject(u.ctx, u.at.bucket, u.at.key, u.store.reading())
 	return err == nil && info.Size == u.size && strings.HasSuffix(info.ETag, fmt.Sprintf("-%d", len(u.parts)))
 }
 
-// Abort gives the upload up, unless it was committed, and makes the server forget
-// its parts, even if the context has ended. Errors of that alone are returned: the
-// parts stay until the bucket's rules remove them.
+// Abort cancels the upload unless it was committed, and deletes its parts even if the context has ended. After an
+// error, the parts stay until the bucket's lifecycle rules remove them.
 func (u *Upload) Abort() error {
 	if errors.Is(u.err, errCommitted) {
 		return nil
@@ -228,7 +225,7 @@ func (u *Upload) forget() error {
 	})
 }
 
-// Delete removes the object of an s3:// URL. That there is none is no error.
+// Delete removes the object of an s3:// URL. A missing object is not an error.
 func (r *Remote) Delete(ctx context.Context, url string) error {
 	at, s, err := r.writable(url)
 	if err != nil {

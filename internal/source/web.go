@@ -9,7 +9,6 @@ import (
 	"parley/internal/param"
 )
 
-// maxRedirects are followed for one request.
 const maxRedirects = 5
 
 // webStore reads http:// and https:// URLs.
@@ -19,8 +18,7 @@ func newWebStore(transport http.RoundTripper) *webStore {
 	return &webStore{&http.Client{Transport: transport, CheckRedirect: redirect}}
 }
 
-// redirect rejects too many of them, and those that would send on in the clear
-// what was asked for under TLS.
+// redirect limits the number of redirects, and rejects a downgrade from https.
 func redirect(req *http.Request, via []*http.Request) error {
 	if len(via) > maxRedirects {
 		return param.Errorf(param.Invalid, "the server redirects more than %d times: give the final URL", maxRedirects)

@@ -49,7 +49,7 @@ func (s *fileStatus) node() hdfsNode {
 
 func (w *webHDFS) get(ctx context.Context, at location, tag string, from, to int64) (*rangeResponse, error) {
 	resp, failed := w.open(ctx, at, from, to)
-	// The status comes second: if it is the one that was listed, so was what has been opened.
+	// Stat after opening: if the file is still the listed version, so is the opened one.
 	var is struct{ FileStatus fileStatus }
 	err := w.read(ctx, at, w.url(at, at.key, "GETFILESTATUS", nil), asIs, &is)
 	node := is.FileStatus.node()

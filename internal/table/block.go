@@ -109,7 +109,6 @@ func isASCII(text []byte) bool {
 	return all&0x8080808080808080 == 0
 }
 
-// isUTF8 reports whether the cells [from, to) of a Text column are valid UTF-8.
 func (c *Column) isUTF8(from, to int) bool {
 	for row := from; row < to; row++ {
 		if !c.IsMissing(row) && !utf8.Valid(c.Cell(row)) {

@@ -16,7 +16,7 @@ import (
 type RowOffsets struct {
 	Starts []uint32 // offset of each row's first byte
 	Lines  []uint32 // number of its first line, from 1 within the text
-	Total  int      // lines of the text, those that are no rows too
+	Total  int      // lines of the text, including those that are not rows
 }
 
 // Reset empties p and keeps its memory.
@@ -80,7 +80,7 @@ type Column struct {
 	Start, End []uint32
 	Numbers    []float64
 	Times      []int64 // nanoseconds since 1970 in UTC
-	Missing    []bool  // nil: none is missing. What else is there of such a cell is undefined
+	Missing    []bool  // nil: none is missing. The value of a missing cell is undefined
 	// Plain marks the cells of a Text column that were numbers of JSON or of a program: their point is a
 	// decimal point, however the column is read otherwise. nil: none was.
 	Plain []bool

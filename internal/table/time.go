@@ -2,7 +2,7 @@ package table
 
 import "time"
 
-// layouts are how people and records write times.
+// layouts are the formats that ParseTime accepts.
 var layouts = []string{time.RFC3339Nano, "2006-01-02 15:04:05.999999999Z07:00", "2006-01-02 15:04:05.999999999", "2006-01-02T15:04:05.999999999", "2006-01-02 15:04", time.DateOnly}
 
 // ParseTime reads a date, or a date and a time. They are in UTC unless a zone stands after them.

@@ -77,7 +77,7 @@ func nextToken(classes *charClassTable, text []byte, i int) (class uint8, end, p
 		return class, i + size, 1
 	case classBrahmic:
 		class = classLetter
-	case classMark: // with nothing to belong to
+	case classMark: // without a base character
 		class = classSymbol
 	}
 	for end, points = i+size, 1; end < len(text); end, points = end+size, points+1 {

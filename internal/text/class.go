@@ -18,7 +18,7 @@ const (
 	classBrahmic          // Devanagari, Tamil and others: words between spaces
 )
 
-// classes is made when the first document needs it.
+// classes is built on first use.
 var classes = sync.OnceValue(func() *charClassTable {
 	flat, kinds := make([]uint8, utf8.MaxRune+1), kinds()
 	for c := range flat {

@@ -37,7 +37,6 @@ type Counter struct {
 	scanner   *tokenizer
 }
 
-// termCount holds the frequencies of one term or column.
 type termCount struct {
 	documents uint64
 	total     uint64 // occurrences; in bags of words, times bagUnit
@@ -48,10 +47,9 @@ type termCount struct {
 // fractions, but only sums of integers do not depend on their order.
 const bagUnit = 1 << 16
 
-// mostTotal is where totals stop growing, so that they cannot wrap around.
+// mostTotal is where totals saturate.
 const mostTotal = math.MaxUint64 / 2
 
-// note counts n occurrences in a document.
 func (c *termCount) note(document, n uint64) {
 	if c.last != document {
 		c.last = document
@@ -125,7 +123,7 @@ func (c *Counter) addHash(term []byte) {
 	c.at(key[:]).note(c.documents, 1)
 }
 
-// at returns the count of a term, to be changed at once.
+// at returns a pointer to a term's count, valid until the next insertion.
 func (c *Counter) at(term []byte) *termCount {
 	id := c.terms.Add(term)
 	if id == len(c.counts) {

@@ -14,8 +14,7 @@ import (
 // counterVersion begins the binary form of a Counter; docs/formats/text.md describes it.
 const counterVersion = "parley text counts 1\n"
 
-// mostDocuments is more than there are, and few enough that sums of corrupt
-// numbers do not wrap around.
+// mostDocuments is above any real count, but low enough that sums of corrupt counts do not overflow.
 const mostDocuments = 1 << 48
 
 // MarshalBinary returns c in a form that depends only on what was counted, not
@@ -147,7 +146,7 @@ func (r *countsReader) termCounts(d *Counter, n uint64) {
 	}
 }
 
-// term returns the term behind last. Both may be one memory.
+// term reads the term that follows last, and may reuse its memory.
 func (r *countsReader) term(last []byte) []byte {
 	shared := r.number()
 	suffix := r.bytes(r.number())

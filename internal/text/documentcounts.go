@@ -24,7 +24,6 @@ type documentCountSlot struct {
 // mostIdle is how many slots are kept from one document to the next.
 const mostIdle = 1 << 20
 
-// reset forgets all counts.
 func (t *documentCounts) reset() {
 	t.touched = t.touched[:0]
 	if t.epoch++; t.epoch == 0 || len(t.slots) == 0 || len(t.slots) > mostIdle {
@@ -75,8 +74,7 @@ func (t *documentCounts) grow() {
 	}
 }
 
-// sorted returns the columns with a count, ascending, each with what count wants
-// in the lower half.
+// sorted returns the entries of touched in column order.
 func (t *documentCounts) sorted() []uint64 {
 	all := uint32(0)
 	for _, v := range t.touched {

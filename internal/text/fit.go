@@ -113,8 +113,8 @@ func share(bound float64, fraction bool, documents float64) float64 {
 	return bound
 }
 
-// mostFrequent narrows a filter that admits up to n terms to the most that occur most; of equal ones, the
-// first. A most of 0 is no limit. The result must be called once for each term, in order.
+// mostFrequent narrows a filter that admits up to n terms to the most frequent ones, at most most of them (0 is no
+// limit). Ties go to the first. The result must be called once for each term, in order.
 func mostFrequent(all sortedRun, n, most int, admits termFilter) termFilter {
 	if most == 0 || most >= n {
 		return admits

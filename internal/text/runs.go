@@ -7,8 +7,7 @@ import (
 	"parley/internal/dictionary"
 )
 
-// mostShared bounds what a term takes over from the one before it, so that a few
-// corrupt bytes cannot claim much memory.
+// mostShared bounds the prefix shared with the previous term, so that a few corrupt bytes cannot claim much memory.
 const mostShared = 255
 
 // sortedRun holds the counts of distinct terms in bytewise order, encoded as in the binary form of a

@@ -30,7 +30,7 @@ whereas whereby wherein whereupon wherever whether which while whither who whoev
 with within without would yet you your yours yourself yourselves
 `
 
-// english is made when it is first asked for, and only read after.
+// english is built on first use.
 var english = sync.OnceValue(func() *dictionary.Dictionary {
 	return dictionary.Of(strings.Fields(englishWords))
 })

@@ -89,7 +89,7 @@ func (s *tokenizer) field(f Field) {
 // another, shorter ones first.
 func (s *tokenizer) scan(doc []byte) {
 	if cap(s.buf) > mostIdle {
-		s.buf = nil // of a word, or words, out of the ordinary
+		s.buf = nil // do not keep an unusually large buffer
 	}
 	s.buf, s.starts = s.buf[:0], s.starts[:0]
 	switch {

@@ -6,11 +6,10 @@ import (
 	"unicode/utf8"
 )
 
-// What is a letter and what its lower case is follows Unicode 14 as Python 3.11
-// has it, not package unicode: a model's columns must not change with the
-// version of Go, and stay equal to scikit-learn's.
+// Letters and case mappings follow Unicode 14, as in Python 3.11, and not package unicode: a model's columns must match
+// scikit-learn's, and not change with the version of Go.
 
-// kindWord and the others are bits of what a code point is.
+// The property bits of a code point.
 const (
 	kindWord      = 1 << iota // \w: letters, numbers and the underscore
 	kindCased                 // has a case, for the rule of the final sigma
@@ -28,7 +27,7 @@ type lowerRange struct{ first, last, step, delta rune }
 
 const pageBits = 8
 
-// charClassTable has kinds by code point in two steps: most pages are equal.
+// charClassTable is a two-level table by code point, in which equal pages are shared.
 type charClassTable struct {
 	page  [(utf8.MaxRune + 1) >> pageBits]uint16
 	pages [][1 << pageBits]uint8

@@ -7,8 +7,7 @@ import (
 	"parley/internal/param"
 )
 
-// Vectorizer knows the terms and what they weigh. It does not change once it is
-// made.
+// Vectorizer holds the vocabulary and its weights. It is immutable.
 type Vectorizer struct {
 	options   Options
 	source    inputKind // nothing: without a fit
@@ -37,7 +36,6 @@ func NewVectorizer(o Options) (*Vectorizer, error) {
 	return v, nil
 }
 
-// prepare makes what is looked up from what is stored.
 func (v *Vectorizer) prepare() {
 	terms, columns := v.terms, v.columns
 	v.numbers = sync.OnceValue(func() *dictionary.Dictionary {
@@ -72,8 +70,7 @@ func (v *Vectorizer) Terms() []string { return v.terms.Strings() }
 // Vocabulary is Terms without a copy. The caller must not change it.
 func (v *Vectorizer) Vocabulary() *dictionary.List { return &v.terms }
 
-// TakesDocuments reports whether encoders of v may Append: whoever reads a
-// Vectorizer of unknown origin asks first.
+// TakesDocuments reports whether encoders of v support Append. Check it for a Vectorizer of unknown origin.
 func (v *Vectorizer) TakesDocuments() bool { return v.source != bags }
 
 // TakesBags reports whether encoders of v may Weigh.

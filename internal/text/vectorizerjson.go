@@ -15,7 +15,6 @@ import (
 
 const vectorizerVersion = 1
 
-// vectorizerHead is the beginning of the JSON form of a Vectorizer.
 type vectorizerHead struct {
 	Version   int      `json:"version"`
 	Options   Options  `json:"options"`

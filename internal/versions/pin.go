@@ -73,7 +73,7 @@ func (o *Output) modelFile(ctx context.Context, dir string) []byte {
 		return nil
 	}
 	defer f.Close()          // read only
-	text, _ := io.ReadAll(f) // a part equals no model
+	text, _ := io.ReadAll(f) // a partial read matches no model
 	return text
 }
 

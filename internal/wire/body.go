@@ -10,10 +10,9 @@ import (
 )
 
 const (
-	// firstBytes is the memory that a peer gets for a claim alone; more comes with
-	// the bytes.
+	// firstBytes bounds what is allocated on a peer's declared length alone. The buffer grows as data arrives.
 	firstBytes = 2 << 20
-	// pieceBytes are read at a time, so that they are summed while the cache has them.
+	// pieceBytes is the size of a read, so that data is checksummed while it is in the CPU cache.
 	pieceBytes = 256 << 10
 )
 
@@ -22,7 +21,7 @@ const (
 // be called concurrently.
 type Body struct {
 	buf  *[]byte
-	size int // when all has come
+	size int // of the complete frame
 	have int
 	sum  uint32
 	refs atomic.Int32
@@ -30,8 +29,7 @@ type Body struct {
 
 var bodies = sync.Pool{New: func() any { return new(Body) }}
 
-// NewBody returns a body for a frame of n bytes. The error is Corrupt if no frame
-// has as many.
+// NewBody returns a body for a frame of n bytes. The error is Corrupt for an invalid size.
 func NewBody(n int) (*Body, error) {
 	if n < headerBytes || n > MaxMessage {
 		return nil, param.Errorf(param.Corrupt, "a frame of %d bytes: the size must be %d to %d", n, headerBytes, MaxMessage)
@@ -45,7 +43,7 @@ func NewBody(n int) (*Body, error) {
 // Size returns the bytes of the whole frame.
 func (b *Body) Size() int { return b.size }
 
-// Next returns where the next bytes are to go, and nothing when all have come.
+// Next returns the buffer for the next read. It is empty when the frame is complete.
 func (b *Body) Next() []byte {
 	if b.have == len(*b.buf) && b.have < b.size {
 		larger := Buffers.Get(min(b.size, 4*b.have))
@@ -56,7 +54,7 @@ func (b *Body) Next() []byte {
 	return (*b.buf)[b.have:min(len(*b.buf), b.have+pieceBytes)]
 }
 
-// Add counts n bytes in that were read to Next.
+// Add records that n bytes were read into the result of Next.
 func (b *Body) Add(n int) {
 	from := max(b.have, checkedBehind)
 	if b.have += n; b.have > from {
@@ -64,7 +62,7 @@ func (b *Body) Add(n int) {
 	}
 }
 
-// Release gives the memory back, but for what is held.
+// Release drops a reference. The last one frees the buffer.
 func (b *Body) Release() {
 	if b == nil || b.refs.Add(-1) > 0 {
 		return

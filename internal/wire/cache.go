@@ -17,11 +17,11 @@ type keyListID struct {
 // keeps only the ids.
 type keyListCache struct {
 	entries  map[keyListID]*list_.Element
-	segments [2]cacheSegment // of lists that came up to twice, and of the others
+	segments [2]cacheSegment // lists used up to twice, and the others
 }
 
 type cacheSegment struct {
-	order *list_.List // of *entry, the one used last in front
+	order *list_.List // of *cacheEntry, most recently used first
 	bytes int
 }
 
@@ -31,20 +31,19 @@ type cacheEntry struct {
 	uses int // beyond the first
 }
 
-// segment returns the index of the segment that the list belongs to.
 func (e *cacheEntry) segment() int { return min(e.uses/2, 1) }
 
 // segmentBytes are the capacities of the segments.
 var segmentBytes = [2]int{CacheBytes / 4, CacheBytes - CacheBytes/4}
 
-// cost is what a list counts, with what it takes to find it.
+// cost returns the bytes that a cached list takes, with overhead.
 func (n keyListID) cost() int { return 4*int(n.count) + 256 }
 
 func newCache() keyListCache {
 	return keyListCache{entries: map[keyListID]*list_.Element{}, segments: [2]cacheSegment{{order: list_.New()}, {order: list_.New()}}}
 }
 
-// find returns a list as used now, and whether it is there.
+// find looks up a list and marks it as recently used.
 func (c *keyListCache) find(n keyListID) (*keyList, bool) {
 	at := c.entries[n]
 	if at == nil {
@@ -61,8 +60,7 @@ func (c *keyListCache) find(n keyListID) (*keyList, bool) {
 	return e.list, true
 }
 
-// add takes over the caller's reference to a list. One that is larger than the
-// whole room stays until the next comes.
+// add takes over the caller's reference to a list. One that is larger than its segment stays until the next is added.
 func (c *keyListCache) add(n keyListID, l *keyList) {
 	c.remove(n)
 	c.pushFront(&cacheEntry{id: n, list: l})
@@ -77,7 +75,6 @@ func (c *keyListCache) pushFront(e *cacheEntry) {
 	}
 }
 
-// unlink removes a list from its segment.
 func (c *keyListCache) unlink(at *list_.Element, room int) {
 	e, r := at.Value.(*cacheEntry), &c.segments[room]
 	r.order.Remove(at)
@@ -93,7 +90,6 @@ func (c *keyListCache) remove(n keyListID) {
 	}
 }
 
-// clear forgets all lists.
 func (c *keyListCache) clear() {
 	for n := range c.entries {
 		c.remove(n)

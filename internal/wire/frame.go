@@ -15,7 +15,7 @@ const (
 	headerBytes   = 16
 	requestBytes  = 80 // before its keys and values
 	replyBytes    = 16
-	checkedBehind = 8 // what the checksum covers begins here
+	checkedBehind = 8 // offset at which the checksummed bytes begin
 )
 
 // Frame is one message of a stream: requests or replies. To send one, set either
@@ -29,7 +29,7 @@ type Frame struct {
 
 	body   *Body // as received, nil if it came from this process
 	read   int   // bytes of body or items that were read
-	err    error // of what has come
+	err    error // why a received frame is invalid
 	count  int
 	copied int
 }
@@ -53,8 +53,7 @@ func (f *Frame) Encode() ([]Segment, error) {
 	return segments, err
 }
 
-// Take makes the frame what has come in as a body, which is the frame's from then on.
-// What is wrong with it is what Open returns.
+// Take makes the frame the owner of a received body. Open reports whether it is valid.
 func (f *Frame) Take(b *Body) {
 	f.Release()
 	f.body, f.read, f.Requests, f.Replies, f.err = b, 0, nil, nil, b.check()
@@ -69,15 +68,14 @@ func (f *Frame) Size() int {
 	return f.copied
 }
 
-// Release gives back the memory of a received frame, but for what is held.
+// Release frees a received frame's memory, unless a BufferRef still holds it.
 func (f *Frame) Release() {
 	f.body.Release()
 	f.body = nil
 }
 
-// CopyFrom makes the frame a copy of another of the same process (rpc.Copier). Values that have an owner to go
-// back to change hands, and the others are copied. Values become what their encoding would make of them, so a
-// process is as precise as a cluster.
+// CopyFrom implements rpc.Copier. Values with an owner are handed over, and others copied. They are rounded as their
+// encoding would round them, so that one process gives the same results as a cluster.
 func (f *Frame) CopyFrom(src any) error {
 	s, ok := src.(*Frame)
 	if !ok {

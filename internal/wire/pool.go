@@ -10,10 +10,8 @@ import (
 // smallest and largest are the logarithms of the sizes that are pooled.
 const smallest, largest = 10, 26
 
-// Pool hands out byte buffers whose lengths are rounded up to powers of two and
-// whose contents are what they were. It is the pool of gRPC's connections too
-// (google.golang.org/grpc/mem.BufferPool), and safe for concurrent use. What is
-// never given back is garbage like any other.
+// Pool hands out uninitialized byte buffers with capacities that are powers of two. It implements gRPC's
+// mem.BufferPool, and is safe for concurrent use. Returning a buffer is optional.
 type Pool struct {
 	tiers [largest - smallest + 1]sync.Pool
 }
@@ -55,7 +53,7 @@ type BufferOwner interface{ Put(b *[]byte) }
 // when the memory may be reused.
 type ReleaseFunc func()
 
-// Put keeps the header alone.
+// Put calls the function, and recycles only the slice header.
 func (l ReleaseFunc) Put(b *[]byte) {
 	*b = nil
 	headers.Put(b)
@@ -110,7 +108,7 @@ func floatBytes(f []float32) []byte {
 	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(f))), 4*len(f))
 }
 
-// byteFloats is its inverse; b is aligned to 4 bytes.
+// byteFloats is the inverse of floatBytes. b must be aligned to 4 bytes.
 func byteFloats(b []byte) []float32 {
 	return unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(b))), len(b)/4)
 }
@@ -123,7 +121,7 @@ type BufferRef struct {
 	values   []float32   // unpacked, of the pool
 	lender   ReleaseFunc // of values that were not copied
 	released atomic.Bool
-	// Done is Release as a value, so that handing it on costs no memory.
+	// Done is the method value Release, stored so that passing it does not allocate.
 	Done func()
 }
 
@@ -143,8 +141,8 @@ func newHold(b *Body) *BufferRef {
 	return h
 }
 
-// borrow returns values of this process as their encoding would deliver them, valid until Release. They are the
-// same memory if the encoding changes nothing and the lender wants to be told.
+// borrow returns in-process values as their encoding would round them, valid until Release. It does not copy if the
+// encoding is lossless and there is a lender.
 func (h *BufferRef) borrow(values []float32, e Encoding, lender ReleaseFunc) []float32 {
 	if e == F32 && lender != nil {
 		h.lender = lender
@@ -156,8 +154,7 @@ func (h *BufferRef) borrow(values []float32, e Encoding, lender ReleaseFunc) []f
 	return h.values
 }
 
-// Release gives the memory back: neither keys nor values may be used any more. It
-// must be called once at the most. A nil Hold has nothing.
+// Release frees the keys and values. Call it at most once. It does nothing on nil.
 func (h *BufferRef) Release() {
 	if h == nil || !h.released.CompareAndSwap(false, true) {
 		return

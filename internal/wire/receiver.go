@@ -17,7 +17,7 @@ type Receiver struct {
 // NewReceiver returns the receiver of a new stream. Close ends it.
 func NewReceiver() *Receiver { return &Receiver{lists: newCache()} }
 
-// Close gives the remembered key lists back; what is held of them stays.
+// Close releases the cached key lists. Those that requests still hold stay valid.
 func (v *Receiver) Close() { v.lists.clear() }
 
 // packedKeys are a request's keys as they came.
@@ -64,7 +64,6 @@ func (v *Receiver) Open(f *Frame) (int, error) {
 	return f.count, err
 }
 
-// next returns the next n bytes.
 func (f *Frame) next(n int) ([]byte, error) {
 	b := (*f.body.buf)[f.read:]
 	if n > len(b) {
@@ -74,7 +73,7 @@ func (f *Frame) next(n int) ([]byte, error) {
 	return b[:n:n], nil
 }
 
-// kind rejects a frame that has something else.
+// kind rejects a frame of another kind than want.
 func (f *Frame) kind(want byte) error {
 	if (*f.body.buf)[2] != want {
 		return param.Errorf(param.Invalid, "a frame of kind %q where one of kind %q is expected", (*f.body.buf)[2], want)
@@ -172,7 +171,7 @@ func (v *Receiver) Keys(r *Request, limit int64) (unknown bool, err error) {
 		if !known {
 			return true, nil
 		}
-		if last := int64(l.keys[len(l.keys)-1]); last >= limit { // named for another range
+		if last := int64(l.keys[len(l.keys)-1]); last >= limit { // cached for a larger range
 			return false, beyond(last, limit)
 		}
 		r.retain(l)
@@ -211,8 +210,7 @@ func (r *Request) retain(l *keyList) {
 	r.Offsets = l.keys
 }
 
-// run returns the list of a run, which is kept: its ends are sent each time, and
-// written out once.
+// run returns the keys of a contiguous run. Only its bounds are sent, so the expanded list is cached.
 func (v *Receiver) run(n keyListID, limit int64) (*keyList, error) {
 	n.run = true
 	if end := n.hash + uint64(n.count); n.count == 0 || n.hash > 1<<32 || end > uint64(limit) {

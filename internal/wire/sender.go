@@ -10,18 +10,17 @@ import (
 	"parley/internal/param"
 )
 
-// forms of a key list in a request.
+// The encodings of a key list in a request.
 const (
 	formNone  = iota // no keys
-	formKept         // packed; the receiver keeps it under its name
-	formNamed        // by name alone
-	formRun          // count keys from the one that stands in place of the name on
-	formPlain        // packed, too short to be worth a name
+	formKept         // packed; the receiver caches it under its ID
+	formNamed        // only the ID of a cached list
+	formRun          // a contiguous run, with its first key in place of the ID
+	formPlain        // packed, too short to cache
 	forms
 )
 
-// plainKeys is the number of keys up to which a list has no name: it would save
-// little and cost memory on both sides.
+// plainKeys is the length up to which lists are not cached: it would save little and cost memory on both sides.
 const plainKeys = 32
 
 // apart is the size from which values are a segment of their own, not copied.
@@ -30,7 +29,7 @@ const apart = 16 << 10
 // Sender encodes the frames of one direction of a stream.
 type Sender struct {
 	jobs  map[param.JobID]uint32
-	lists keyListCache // of names
+	lists keyListCache // IDs only
 	names []param.JobID
 
 	segments []Segment
@@ -43,12 +42,12 @@ func NewSender() *Sender {
 	return &Sender{jobs: map[param.JobID]uint32{}, lists: newCache()}
 }
 
-// Bound returns at least the bytes that a request takes in a frame.
+// Bound returns an upper bound on the request's encoded size.
 func (r *Request) Bound() int {
 	return requestBytes + 8*len(r.Others) + 5*len(r.Offsets) + padding + r.Encoding.Size(len(r.Values)) + 16
 }
 
-// Bound returns at least the bytes that a reply takes in a frame.
+// Bound returns an upper bound on the reply's encoded size.
 func (r *Reply) Bound() int {
 	n := replyBytes + r.Encoding.Size(len(r.Values)) + 8
 	if r.Refused != nil {
@@ -92,7 +91,6 @@ func (s *Sender) encode(f *Frame) ([]Segment, error) {
 	return s.segments, nil
 }
 
-// seal writes the checksum.
 func (s *Sender) seal() {
 	sum := uint32(0)
 	for i, x := range s.segments {
@@ -128,7 +126,7 @@ func (s *Sender) newJobs(h []byte, requests []Request) ([]byte, error) {
 	return s.pad(h), nil
 }
 
-// pad fills up to eight bytes of the frame, of which h is the last segment.
+// pad pads the frame, whose last segment is h, to a multiple of eight bytes.
 func (s *Sender) pad(h []byte) []byte {
 	for (s.size+len(h))%8 != 0 {
 		h = append(h, 0)
@@ -211,7 +209,7 @@ func (s *Sender) form(r *Request) (byte, keyListID) {
 	return formKept, named
 }
 
-// maxFault bounds the text of a refusal.
+// maxFault bounds the length of an error message in a reply.
 const maxFault = 4 << 10
 
 func (s *Sender) reply(h []byte, r *Reply) []byte {

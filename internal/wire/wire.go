@@ -20,27 +20,26 @@ const (
 	MaxList = MaxMessage
 	// CacheBytes bounds the key lists that are remembered for a stream.
 	CacheBytes = 64 << 20
-	// maxNames and maxName bound what a peer may make a Receiver remember of jobs.
+	// maxNames and maxName bound the number and length of the job names that a Receiver caches.
 	maxNames = 1024
 	maxName  = 512
 )
 
 // Request is a pull or a push.
 type Request struct {
-	ID       uint64 // the sender's name for it, unique on the stream
+	ID       uint64 // chosen by the sender, unique on the stream
 	Job      param.JobID
 	Range    param.RangeID
 	Worker   param.Worker
 	Term     param.Term
-	Others   []param.Term // of a push of several workers: those behind the first
+	Others   []param.Term // in a combined push, the terms of the workers after the first
 	Round    param.Round
 	Push     bool
 	Encoding Encoding // of the values of a push, or of those that a pull asks for
 	Rows     int64
 	Loss     float64
-	// Offsets are keys minus the range's lowest, strictly ascending, which is the
-	// sender's promise, as it is that they never change: within a process they are not
-	// copied. Of a received request they are set by Receiver.Keys.
+	// Offsets are keys relative to the range's first. They must be strictly ascending and never change, since they are
+	// not copied within a process. Receiver.Keys sets those of a received request.
 	Offsets []uint32
 	Values  []float32 // of a push, slot-major
 	// Done, unless it is nil, is called at most once, when Values are not read any more. Within a process they
@@ -54,7 +53,7 @@ type Request struct {
 
 	keys  packedKeys
 	hold  *BufferRef
-	local bool // it never was bytes
+	local bool // passed within the process, without encoding
 }
 
 // Reply is the answer to the request of the same ID.
@@ -72,9 +71,8 @@ type Reply struct {
 	hold    *BufferRef
 }
 
-// Hold returns what keeps the memory of a received request, for its receiver to
-// release; nil means that there is nothing to do.
+// Hold returns the reference to a received request's memory, which the receiver must release. It may be nil.
 func (r *Request) Hold() *BufferRef { return r.hold }
 
-// Hold returns what keeps the memory of a received reply's values.
+// Hold returns the reference to the memory of a received reply's values.
 func (r *Reply) Hold() *BufferRef { return r.hold }

@@ -33,7 +33,6 @@ const (
 	latestFormat = 2 // with credentials; a backup without them has format 1, which older releases read
 )
 
-// header is the first entry of a backup.
 type header struct {
 	Format int       `json:"format"`
 	Parley string    `json:"parley"` // version

@@ -22,7 +22,7 @@ import (
 // claimPrefix begins the names of claims.
 const claimPrefix = ".parley-claim-"
 
-// claimText tells who finds a claim what it is.
+// claimText is the content of a claim file.
 const claimText = "A Parley job will write its results here. The node that finds this file writes the results and then removes it.\n"
 
 // claimLocation is the output directory or URL of a job, in which a claim file marks where the results belong.
@@ -98,12 +98,12 @@ func (p claimLocation) remove(ctx context.Context, c *parleyv1.Claim) error {
 	}
 	err := os.Remove(filepath.Join(p.output, c.GetFile()))
 	if c.GetFresh() {
-		os.Remove(p.output) // fails where there is anything
+		os.Remove(p.output) // fails unless it is empty
 	}
 	return err
 }
 
-// Claim leaves a claim in an output, for a job that nobody follows.
+// Claim writes a claim file to the output of a detached job.
 func Claim(ctx context.Context, output string, force bool, options source.Options) (*parleyv1.Claim, error) {
 	p := claimLocationOf(output, options)
 	defer p.close()
@@ -112,15 +112,15 @@ func Claim(ctx context.Context, output string, force bool, options source.Option
 	return c, p.write(ctx, c.GetFile())
 }
 
-// Unclaim removes a claim of a job that was not taken.
+// Unclaim removes the claim of a job that was rejected.
 func Unclaim(ctx context.Context, output string, c *parleyv1.Claim, options source.Options) {
 	p := claimLocationOf(output, options)
 	defer p.close()
 	_ = p.remove(ctx, c) // a file too many does no harm
 }
 
-// mayWrite rejects an output if jobs may not write to it, or to one of its files that grow while a job
-// runs. The others replace what is there.
+// mayWrite checks the policy for an output and the files that are appended to. Other files are replaced, so links do
+// not matter.
 func mayWrite(permit *permit.Policy, output string) error {
 	for _, file := range []string{"", "/" + artifact.EventsFile, "/" + artifact.QuarantineFile} {
 		if err := permit.Write(output + file); err != nil {

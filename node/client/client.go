@@ -21,23 +21,22 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// ErrUnreachable says that nobody answers as a cluster at the given address.
+// ErrUnreachable says that no cluster responds at the given address.
 var ErrUnreachable = errors.New("cluster unreachable")
 
-// Patience: a cluster has to answer within connectTimeout; a coordinator that is
-// silent for idleTimeout (it speaks twice a second) is looked for anew, and lost when
-// it is not back after restartTimeout. Where nobody listens, that is known before refusedWithin.
+// A cluster must respond within connectTimeout, and a refused connection fails within refusedWithin. The coordinator
+// sends two updates a second: after idleTimeout without one the client reconnects, and after restartTimeout it gives
+// up.
 const (
 	connectTimeout = 4 * time.Second
 	refusedWithin  = time.Second
 	idleTimeout    = 5 * time.Second
 	restartTimeout = 30 * time.Second
-	// electionTimeout is how long a command that changes something waits for the next of several coordinators.
+	// electionTimeout is how long a command that changes something waits for a new leader.
 	electionTimeout   = 10 * time.Second
 	retryInterval     = 100 * time.Millisecond
-	slowRetryInterval = time.Second // of a coordinator that is away
-	// maxAttemptTime is the most that a try to hear it counts. More passes only when this process
-	// was stopped, or its machine slept, and that is no fault of the coordinator's.
+	slowRetryInterval = time.Second // while a standalone coordinator is down
+	// maxAttemptTime caps what one attempt adds to an outage. It takes longer only if this process was suspended.
 	maxAttemptTime = idleTimeout + connectTimeout + slowRetryInterval
 )
 
@@ -46,7 +45,7 @@ type Client struct {
 	// Kept, if set, returns the directory of this machine in which a node keeps the model of a
 	// job, so that Fetch need not copy it.
 	Kept        func(node, job string) (string, error)
-	pass        string // opens the model of a job to a node that delivers it
+	pass        string // authorizes a delivering node to fetch the job's model
 	copies      string // the job that was submitted with SubmitRequest.Copies
 	network     rpc.Network
 	group       *leaderTracker
@@ -65,8 +64,7 @@ func (c *Client) Submit(ctx context.Context, j *job.Job, resume bool) (string, e
 	return reply.GetJob(), err
 }
 
-// SubmitAs is Submit for those who want to say more, or to know more than the id. If the coordinator
-// goes away it has a while to come back, and takes the job once.
+// SubmitAs is Submit with the full request and reply. It retries while the coordinator is unavailable, and is idempotent.
 func (c *Client) SubmitAs(ctx context.Context, j *job.Job, r *parleyv1.SubmitRequest) (*parleyv1.SubmitReply, error) {
 	r.Spec, r.User, r.Run = j.Canonical(), userName(), cmp.Or(r.GetRun(), rand.Text())
 	var reply *parleyv1.SubmitReply
@@ -106,7 +104,7 @@ func (c *Client) checkRules(ctx context.Context, j *job.Job) error {
 	return param.Errorf(param.Invalid, "the coordinator at %s runs an earlier release than this command: upgrade the cluster, or submit the job with the cluster's release", c.coordinator)
 }
 
-// retryDelay is the time between two tries to reach a coordinator that is away. One of several is replaced in a moment.
+// retryDelay is the time between attempts to reach the coordinator. An election is quicker than a restart.
 func (c *Client) retryDelay() time.Duration {
 	if c.group.replicated() {
 		return retryInterval
@@ -116,7 +114,7 @@ func (c *Client) retryDelay() time.Duration {
 
 func (c *Client) jobs() parleyv1.JobsClient { return parleyv1.NewJobsClient(c.conn) }
 
-// userName is what the system calls who runs this process, "" if it does not know.
+// userName returns the name of the current user, or "".
 func userName() string {
 	if u, err := user.Current(); err == nil {
 		return u.Username
@@ -130,7 +128,7 @@ func (c *Client) Status(ctx context.Context, id string) (*parleyv1.StatusReply, 
 	return c.status(ctx, id, connectTimeout)
 }
 
-// AwaitStatus is Status for somebody who waits for a job. It waits for a majority of several coordinators as long as the nodes do.
+// AwaitStatus is Status, but waits for a Raft quorum as long as the nodes do.
 func (c *Client) AwaitStatus(ctx context.Context, id string) (*parleyv1.StatusReply, error) {
 	return c.status(ctx, id, protocol.OrphanAge)
 }
@@ -193,8 +191,8 @@ func (c *Client) Scale(ctx context.Context, id string, servers, trainers int) er
 	})
 }
 
-// Remove forgets a job that is over. A leader may do that and die before it answers, so the next one
-// is told that a missing job is no error. A job that never was there is noticed before.
+// Remove deletes a finished job. It first checks that the job exists, and then tolerates its absence, since a leader
+// may delete it and fail before responding.
 func (c *Client) Remove(ctx context.Context, id string) error {
 	if _, err := c.status(ctx, id, electionTimeout); err != nil {
 		return err

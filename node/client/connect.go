@@ -24,8 +24,8 @@ func Connect(ctx context.Context, network rpc.Network, address string) (*Client,
 		d, at, err := describe(ctx, network, address)
 		switch {
 		case param.KindOf(err) == param.Retryable && ctx.Err() == nil && time.Since(asked) > refusedWithin:
-			continue // somebody is there, and busy or stopped
-		case err != nil && ctx.Err() != nil && leaderless != nil: // the time is up, and it did answer
+			continue // the node is listening, but busy or stopped
+		case err != nil && ctx.Err() != nil && leaderless != nil: // timed out after an earlier response
 			return nil, leaderless
 		case err != nil:
 			return nil, unreachable(address, err)
@@ -55,7 +55,7 @@ func (c *Client) reconnect(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	if c.group.replicated() {
-		_ = c.use(c.group.findLeader(ctx)) // else it stays with the one that it has
+		_ = c.use(c.group.findLeader(ctx)) // on error the connection stays
 		return
 	}
 	for _, address := range append([]string{c.group.address}, c.group.others()...) {
@@ -84,7 +84,7 @@ func (c *Client) use(d *parleyv1.DescribeReply, at string) error {
 	return nil
 }
 
-// unreachable leaves out what gRPC tells of a connection that was refused.
+// unreachable wraps ErrUnreachable, omitting gRPC's details of a refused connection.
 func unreachable(address string, err error) error {
 	if param.KindOf(err) == param.Retryable {
 		return fmt.Errorf("%w: no response from %s: is an agent running there?", ErrUnreachable, address)

@@ -9,14 +9,14 @@ import (
 // EventWriter writes a job's events.jsonl, starting at the first assignment, so that a job that fails earlier leaves
 // no files. It is a [Watcher].
 type EventWriter struct {
-	Job *job.Job // is written beside, for parley resume. Its tables are at the versions that were read
-	Err error    // what went wrong first
+	Job *job.Job // saved for parley resume, with its tables pinned to the versions that were read
+	Err error    // the first error
 	// Replaces says that the job may replace the model in its output. It is written down for
 	// parley resume.
 	Replaces bool
 
 	output string
-	resume bool // events of before stay
+	resume bool // append to the existing events
 	early  []artifact.Event
 	log    *artifact.EventLog
 }
@@ -48,7 +48,7 @@ func (l *EventWriter) Event(e artifact.Event) {
 		if l.Replaces {
 			l.early = append(l.early, artifact.Event{Time: e.Time, Kind: artifact.EventReplace, Message: "the finished model in the output is to be replaced"})
 		}
-		for _, e := range l.early { // rows that were set aside among them
+		for _, e := range l.early { // including quarantine events
 			if l.Err = l.log.Append(e); l.Err != nil {
 				return
 			}
@@ -67,8 +67,7 @@ func (l *EventWriter) Close() {
 	}
 }
 
-// Replaces reports whether the last job of an output was to replace the model there, and did not
-// come to it.
+// Replaces reports whether the last job of an output was to replace the model there, but ended before it did.
 func Replaces(output string) (is bool) {
 	err := artifact.EachEvent(output, func(e artifact.Event) {
 		is = is && e.Kind != artifact.EventSaved || e.Kind == artifact.EventReplace

@@ -15,12 +15,11 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// directFetchTimeout is how long the node that keeps a model has to begin with it, before
-// the coordinator is asked to relay.
+// directFetchTimeout bounds the wait for a model's first piece, after which the coordinator is asked to relay.
 const directFetchTimeout = 10 * time.Second
 
-// Fetch copies the model of a job into output/model from the node that keeps it. Where
-// node is empty that is the coordinator, which has a while to come back if it is away.
+// Fetch copies the model of a job into output/model from the node that keeps it. An empty node means the coordinator,
+// which is retried for restartTimeout.
 func (c *Client) Fetch(ctx context.Context, id, node, output string, force bool) (*artifact.Model, error) {
 	if c.Kept != nil {
 		dir, err := c.Kept(cmp.Or(node, c.coordinator), id)

@@ -16,15 +16,14 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// Watcher is told what happens to a job.
+// Watcher receives the events and statuses of a job.
 type Watcher interface {
 	Event(e artifact.Event)
 	Status(s *parleyv1.JobStatus)
 }
 
-// Follow watches a job to its end. A connection that breaks is opened again
-// without missing an event, also to a coordinator that was started again; when it
-// stays away it is lost, and the job with it.
+// Follow watches a job to its end. It reconnects without missing an event, also after a restart of the coordinator, and
+// fails if the outage lasts too long.
 func (c *Client) Follow(ctx context.Context, id string, w Watcher) (*parleyv1.Outcome, error) {
 	f := &jobFollower{client: c, id: id, watcher: w, heard: time.Now()}
 	for away := time.Duration(0); ; {
@@ -78,7 +77,7 @@ type jobFollower struct {
 	status  *parleyv1.JobStatus // the last one
 }
 
-// reportWaiting tells that the job's coordinator is away.
+// reportWaiting tells the watcher that the coordinator is unreachable.
 func (f *jobFollower) reportWaiting() {
 	if f.status == nil {
 		return
@@ -116,7 +115,7 @@ func (f *jobFollower) watch(ctx context.Context) (*parleyv1.Outcome, error) {
 		silence.Reset(idleTimeout)
 		heard()
 		f.client.group.join(m.GetGroup())
-		if received++; received > 1 { // one that says a word and falls silent is not back
+		if received++; received > 1 { // a single message does not end an outage
 			f.heard = time.Now()
 		}
 		for _, line := range m.GetEvents() {
@@ -135,7 +134,7 @@ func (f *jobFollower) watch(ctx context.Context) (*parleyv1.Outcome, error) {
 
 func (f *jobFollower) event(line []byte) {
 	var e artifact.Event
-	if json.Unmarshal(line, &e) == nil { // what a newer coordinator adds is not for us
+	if json.Unmarshal(line, &e) == nil { // skip events of a newer release that do not decode
 		f.watcher.Event(e)
 	}
 }

@@ -32,11 +32,11 @@ type leaderTracker struct {
 		sync.Mutex
 		binds   []string // of nodes with the role coordinator
 		several bool     // they form a Raft group, so that another one may lead at any time
-		waits   string   // what they have said that they wait for, at the last look
+		waits   string   // the last reported reason why there is no leader
 	}
 }
 
-// learn takes what a node tells of the coordinators.
+// learn records the coordinators that a node knows.
 func (g *leaderTracker) learn(d *parleyv1.DescribeReply) {
 	g.join(d.GetGroup())
 	g.mu.Lock()
@@ -48,7 +48,7 @@ func (g *leaderTracker) learn(d *parleyv1.DescribeReply) {
 	}
 }
 
-// join adds members of a group. Those of before stay, since a node may not know all that are there.
+// join adds Raft members. Known ones stay, since a node's view may be incomplete.
 func (g *leaderTracker) join(binds []string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -133,8 +133,8 @@ func (g *leaderTracker) noLeaderError() error {
 
 var errReplaced = param.Errorf(param.Retryable, "the leader has changed")
 
-// watchLeader returns the context for a call to the leader at bind. It ends with errReplaced when that is silent and
-// another one leads. heard says that the leader has spoken.
+// watchLeader returns a context that is canceled with errReplaced if the leader at bind is silent and another has taken
+// over. Call heard on each message.
 func (g *leaderTracker) watchLeader(ctx context.Context, bind string) (_ context.Context, heard, end func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	silence := time.NewTimer(leaderCheckDelay)
@@ -158,7 +158,7 @@ func (g *leaderTracker) watchLeader(ctx context.Context, bind string) (_ context
 	return ctx, heard, func() { cancel(nil); looking.Wait(); silence.Stop() }
 }
 
-// callOnce makes a call to the coordinator, and gives it up when another one leads.
+// callOnce calls the coordinator, and cancels the call if the leader changes.
 func (c *Client) callOnce(ctx context.Context, call func(context.Context) error) error {
 	ctx, _, end := c.group.watchLeader(ctx, c.bind)
 	defer end()

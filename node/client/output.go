@@ -25,7 +25,7 @@ type Output struct {
 	remote *source.Remote
 }
 
-// OpenOutput rejects a place that cannot take the results. options are for object stores.
+// OpenOutput opens an output and checks that it can take the results. options are for object stores.
 func OpenOutput(ctx context.Context, output string, force bool, options source.Options) (*Output, error) {
 	if !strings.Contains(output, "://") {
 		return &Output{Dir: output}, artifact.CheckOutput(output, force)

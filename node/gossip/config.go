@@ -20,9 +20,8 @@ type Config struct {
 	// At most 255 bytes; empty is a label too.
 	Label string
 
-	// Keys encrypt all gossip, and refuse nodes that have others or none: each has 32 bytes, for
-	// AES-256. The first one encrypts, and all are understood. None is plain text.
-	// Cluster.SetKeys changes them.
+	// Keys are the AES-256 keys of gossip, 32 bytes each, primary first. Nodes without a matching key are rejected.
+	// Without keys, gossip is plain text. Cluster.SetKeys changes them.
 	Keys [][]byte
 
 	// BindAddr is the IP address to gossip on, TCP and UDP; the default is
@@ -34,10 +33,10 @@ type Config struct {
 	// node. The default is BindAddr or, if that means all interfaces, the first
 	// private address of this machine.
 	AdvertiseAddr string
-	// AdvertisePort goes with it; the default is the actual port.
+	// AdvertisePort is the port of AdvertiseAddr; the default is the bound port.
 	AdvertisePort int
 
-	// Meta is what the node says of itself; Cluster.SetMeta changes it.
+	// Meta is the node's metadata; Cluster.SetMeta changes it.
 	Meta Meta
 
 	// Seeds returns gossip addresses ("host:port") of nodes to join. It is asked
@@ -45,15 +44,15 @@ type Config struct {
 	// joined: this is how a cluster heals after a partition or a restart. It may
 	// take its time until ctx ends. nil means to wait for others.
 	Seeds func(ctx context.Context) []string
-	// RejoinEvery is the time between two looks at the seeds. Less heals faster
-	// and costs a connection to each seed. Default 5 s.
+	// RejoinEvery is the interval at which the seeds are contacted. A shorter one heals faster, at a connection per
+	// seed. Default 5 s.
 	RejoinEvery time.Duration
 
 	// OnEvent is called with every change of membership, in order, from one
 	// goroutine of Run. It may block; events then wait. The first event is the
 	// node's own Joined. nil ignores them.
 	OnEvent func(Event)
-	// Logger gets what memberlist has to say, and ours. The default discards.
+	// Logger also receives memberlist's log. The default discards.
 	Logger *slog.Logger
 }
 
@@ -105,10 +104,8 @@ func (c *Config) validate() error {
 	return errors.Join(faults...)
 }
 
-// tuned returns memberlist's settings for a death to be known everywhere in about 3 s.
-// With memberlist's LAN defaults that takes 7 s. Nothing waits for it: what a node did goes
-// elsewhere when its session with the coordinator ends. So gossip may be slow, and takes a
-// tenth of what half a second would cost.
+// tuned returns settings that detect a failure in about 3 s; memberlist's LAN defaults take 7 s. Failover depends on
+// sessions with the coordinator, not on gossip, so half a second is not worth ten times the cost.
 func (c *Config) tuned() *memberlist.Config {
 	mc := memberlist.DefaultLANConfig()
 	mc.Name, mc.Label = c.Name, c.Label
@@ -119,9 +116,8 @@ func (c *Config) tuned() *memberlist.Config {
 	mc.AwarenessMaxMultiplier = 4
 	mc.GossipInterval = 200 * time.Millisecond
 	mc.GossipNodes = 4
-	// A full exchange with one random member repairs what gossip has missed: a
-	// name that moved to another address while its last life was still suspect
-	// comes back with the next one. It is one small TCP exchange a node.
+	// A full state exchange with one random member repairs what gossip has missed, such as a node that changed its
+	// address while it was suspect. It costs one small TCP exchange per node.
 	mc.PushPullInterval = 5 * time.Second
 	mc.TCPTimeout = 2 * time.Second
 	// A dead node's name can be taken over, from another address too, at once.

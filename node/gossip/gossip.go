@@ -31,9 +31,9 @@ var (
 )
 
 const (
-	// joinTime bounds the wait for a join under way before the goodbye.
+	// joinTime bounds the wait for a pending join before leaving.
 	joinTime = 100 * time.Millisecond
-	// leaveTime bounds the goodbye. It takes a few gossip rounds of 20 ms.
+	// leaveTime bounds the broadcast of the leave message.
 	leaveTime = 400 * time.Millisecond
 	// announceTime bounds the wait until a changed Meta has been sent. To a single neighbour that takes four
 	// gossip rounds of 200 ms.
@@ -48,7 +48,7 @@ type Cluster struct {
 	keys      *memberlist.Keyring // nil without keys
 	killed    chan struct{}
 	kill      sync.Once
-	asked     atomic.Bool // the seeds, once
+	asked     atomic.Bool // the seeds were contacted at least once
 
 	mu struct {
 		sync.Mutex
@@ -90,14 +90,11 @@ func (c *Cluster) Addr() string { return c.transport.advertised() }
 // name. Their events have been delivered or are on the way. Callers must not change them.
 func (c *Cluster) Members() []Member { return c.members.list() }
 
-// Settled tells whether the seeds have been asked: until then, that this node
-// knows nobody says nothing.
+// Settled reports whether the seeds have been contacted. Until then, the absence of other members means nothing.
 func (c *Cluster) Settled() bool { return c.asked.Load() || len(c.Members()) > 1 }
 
-// Run is a member until ctx ends; then it says goodbye, for half a second at
-// most, and returns nil. After Kill it returns ErrKilled, without a goodbye. It
-// can be called once. Timers inside memberlist may fire for a moment after; they
-// reach nobody.
+// Run gossips until ctx ends, then leaves within half a second and returns nil. After Kill it returns ErrKilled. It can
+// be called once. Timers of memberlist may still fire afterwards, without effect.
 func (c *Cluster) Run(ctx context.Context) error {
 	list, err := c.start()
 	if err != nil {
@@ -147,8 +144,7 @@ func (c *Cluster) start() (*memberlist.Memberlist, error) {
 	return list, nil
 }
 
-// leave says goodbye. It lets a join under way end first, or there would be
-// nobody yet to say it to.
+// leave announces the departure. It waits for a pending join first, or there might be no peer to tell.
 func (c *Cluster) leave(list *memberlist.Memberlist, joining <-chan struct{}) {
 	select {
 	case <-joining:
@@ -160,8 +156,7 @@ func (c *Cluster) leave(list *memberlist.Memberlist, joining <-chan struct{}) {
 	}
 }
 
-// Kill ends the membership as the death of the process would: the sockets
-// close, nobody is told. It does not wait; Run does.
+// Kill simulates a crash: it closes the sockets without leaving. It does not wait; Run does.
 func (c *Cluster) Kill() {
 	c.kill.Do(func() {
 		close(c.killed)
@@ -169,7 +164,7 @@ func (c *Cluster) Kill() {
 	})
 }
 
-// SetMeta changes what the node says of itself and tells the others.
+// SetMeta changes and broadcasts the node's metadata.
 func (c *Cluster) SetMeta(m Meta) error {
 	b, err := m.pack()
 	if err != nil {
@@ -188,7 +183,7 @@ func (c *Cluster) SetMeta(m Meta) error {
 	return nil
 }
 
-// SetKeys replaces the credentials of a cluster with TLS: the first one encrypts from now on.
+// SetKeys replaces the encryption keys. The first becomes the primary key.
 func (c *Cluster) SetKeys(keys [][]byte) error {
 	for _, k := range keys {
 		if err := c.keys.AddKey(k); err != nil {

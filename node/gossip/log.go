@@ -21,7 +21,7 @@ const (
 	// warnAfterRepeats lines of a kind within repeatWindow are worth a warning. Fewer come from
 	// nodes that are busy, and the next packet repairs what they tell of.
 	warnAfterRepeats = 20
-	// maxTracked bounds the memory of what was said.
+	// maxTracked bounds the maps that suppress repeated lines.
 	maxTracked = 1024
 )
 
@@ -39,7 +39,6 @@ type logWriter struct {
 	}
 }
 
-// repeatCount counts the occurrences of a log line since a point in time.
 type repeatCount struct {
 	since time.Time
 	times int
@@ -60,9 +59,7 @@ func newLogWriter(to *slog.Logger) *logWriter {
 	return w
 }
 
-// levels are ours for memberlist's: what it calls an error is one packet or one
-// connection that failed, and is repaired by the next. It has no other form of
-// telling what it rejects than these lines.
+// levels maps memberlist's log levels to ours. Its errors concern one packet or connection, so they are only warnings.
 var levels = map[string]slog.Level{
 	"DEBUG": slog.LevelDebug,
 	"INFO":  slog.LevelInfo,

@@ -17,9 +17,9 @@ type EventKind int
 const (
 	// Joined: the member is new, or came back after it had Left.
 	Joined EventKind = iota + 1
-	// Updated: the member lives and says something else of itself.
+	// Updated: the member's metadata has changed.
 	Updated
-	// Left: the member said goodbye or is taken for dead.
+	// Left: the member has left or is presumed dead.
 	Left
 )
 
@@ -42,7 +42,7 @@ type Member struct {
 	Name string
 	// Gossip is its gossip address, as the others reach it.
 	Gossip string
-	// Meta is what it says of itself.
+	// Meta is the metadata that it publishes.
 	Meta
 }
 
@@ -65,7 +65,7 @@ type memberTable struct {
 		byName map[string]Member
 		sorted []Member // by name; nil after a change
 		queue  []Event
-		muted  bool // this node is leaving: what follows concerns it no more
+		muted  bool // this node is leaving, and ignores further changes
 		closed bool
 	}
 }
@@ -92,8 +92,7 @@ func (ms *memberTable) NotifyLeave(n *memberlist.Node) {
 	}
 }
 
-// member translates a node. One that says nonsense of itself is a member
-// without roles: it must not be dialled, but it is there.
+// member converts a node. One with malformed metadata becomes a member without roles.
 func (ms *memberTable) member(n *memberlist.Node) Member {
 	meta, err := unpackMeta(n.Meta)
 	if err != nil {
@@ -103,7 +102,6 @@ func (ms *memberTable) member(n *memberlist.Node) Member {
 	return Member{Name: n.Name, Gossip: n.Address(), Meta: meta}
 }
 
-// put notes that m is a member, in its present form.
 func (ms *memberTable) put(m Member) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
@@ -123,7 +121,6 @@ func (ms *memberTable) put(m Member) {
 	}
 }
 
-// pushLocked notes a change.
 func (ms *memberTable) pushLocked(e Event) {
 	ms.mu.queue, ms.mu.sorted = append(ms.mu.queue, e), nil
 	ms.signal()
@@ -146,7 +143,6 @@ func (ms *memberTable) list() []Member {
 	return ms.mu.sorted
 }
 
-// mute stops taking in changes.
 func (ms *memberTable) mute() {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()

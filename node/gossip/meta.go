@@ -19,16 +19,15 @@ type Meta struct {
 	Bind string `json:"b"`
 	// HTTP is the address of the member's HTTP endpoint, if it has one.
 	HTTP string `json:"h,omitempty"`
-	// Started is when the process started, in Unix nanoseconds: the order of
-	// seniority, and what tells two lives of one name apart.
+	// Started is when the process started, in Unix nanoseconds. It orders members by age, and reveals restarts.
 	Started int64 `json:"s"`
 	// Version is the build that the member runs.
 	Version string `json:"v,omitempty"`
-	// Keys is the version of the cluster's keys that the member has, in a cluster with TLS.
+	// Keys is the version of the member's keyring, in a cluster with TLS.
 	Keys int64 `json:"k,omitempty"`
-	// Keeps says that the member has the directory of these keys, and issues certificates.
+	// Keeps says that the member holds the CA key, and issues certificates.
 	Keeps bool `json:"a,omitempty"`
-	// Council is the member's seat among several coordinators, if it has one.
+	// Council is a coordinator's state in the Raft group.
 	Council RaftState `json:"c,omitzero"`
 }
 

@@ -8,8 +8,7 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// aloneRetryInterval is the most time between two looks at the seeds of a node that knows nobody. It
-// may have started before the others, or before their names could be looked up.
+// aloneRetryInterval caps RejoinEvery for a node without peers, which may have started before them or their DNS records.
 const aloneRetryInterval = time.Second
 
 // rejoin joins the seeds that are no members, at once and then periodically.

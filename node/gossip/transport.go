@@ -20,9 +20,8 @@ const maxPacket = 64 << 10
 // receiveBuffer holds the packets of a burst; the kernel may grant less.
 const receiveBuffer = 2 << 20
 
-// transport is memberlist's way to the network. memberlist has one of its own,
-// but that starts goroutines as it takes the sockets, hides the reason when it
-// cannot, and leaves connections open that a shutdown should cut.
+// transport implements memberlist.Transport. memberlist's own starts goroutines when it binds, hides the cause of bind
+// errors, and leaves connections open on shutdown.
 type transport struct {
 	tcp    *net.TCPListener
 	udp    *net.UDPConn
@@ -30,7 +29,7 @@ type transport struct {
 	packet chan *memberlist.Packet
 	stream chan net.Conn
 
-	ctx context.Context // ends with cut, and the dials under way with it
+	ctx context.Context // ends with closeAll, which cancels pending dials
 	end context.CancelFunc
 	wg  sync.WaitGroup
 
@@ -40,7 +39,7 @@ type transport struct {
 	}
 }
 
-// listen takes the TCP and UDP port of the configuration.
+// listen binds the TCP and UDP port of the configuration.
 func listen(cfg *Config) (*transport, error) {
 	ip, err := netip.ParseAddr(cfg.BindAddr)
 	if err != nil {
@@ -90,7 +89,6 @@ func bindError(err error, ip netip.Addr, port int, proto string) error {
 
 func (t *transport) advertised() string { return t.addr.String() }
 
-// run starts to receive.
 func (t *transport) run() {
 	t.wg.Go(t.accept)
 	t.wg.Go(t.receive)
@@ -198,7 +196,6 @@ func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Durati
 	return t.DialTimeout(a.Addr, timeout)
 }
 
-// track notes a connection for cut.
 func (t *transport) track(c net.Conn) net.Conn {
 	tc := &trackedConn{Conn: c, t: t}
 	t.mu.Lock()

@@ -13,10 +13,10 @@ import (
 type accessLevel int
 
 const (
-	accessUnset  accessLevel = iota // is no access of a route, but of one that somebody has forgotten
-	accessPublic                    // everybody: the route tells nothing of the cluster
+	accessUnset  accessLevel = iota // the zero value, which no route may have
+	accessPublic                    // the route reveals nothing about the cluster
 	accessRead                      // tokens of all roles but join
-	accessSubmit                    // tokens that may submit. The coordinator looks whose job it is.
+	accessSubmit                    // submit and admin tokens; the coordinator checks job ownership
 	accessAdmin                     // admin tokens
 )
 
@@ -27,7 +27,7 @@ var allowedRoles = map[accessLevel][]string{
 	accessAdmin:  {string(pki.Admin)},
 }
 
-// authorize has a route answer only those who have a right to it.
+// authorize wraps a route's handler in its access check.
 func (a *api) authorize(r route) http.HandlerFunc {
 	if a.Holder == nil || r.access == accessPublic {
 		return r.handle
@@ -62,17 +62,15 @@ func bearer(q *http.Request) string {
 	return strings.TrimSpace(token)
 }
 
-// tokenKey is the key of the caller's token in the context of a request.
 type tokenKey struct{}
 
-// Token returns the token for which something is asked, empty in a cluster without TLS. Whoever asks
-// other nodes passes it on, so that they know for whom it is.
+// Token returns the request's token, to be forwarded in calls to other nodes. It is empty in a cluster without TLS.
 func Token(ctx context.Context) string {
 	token, _ := ctx.Value(tokenKey{}).(string)
 	return token
 }
 
-// authenticate tells who has the token of a context, as long as it counts. It is nil in a cluster without TLS.
+// authenticate returns the holder of the context's token if it is still valid, and nil in a cluster without TLS.
 func (a *api) authenticate(ctx context.Context) (*pki.Caller, error) {
 	if a.Holder == nil {
 		return nil, nil

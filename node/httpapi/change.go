@@ -10,8 +10,7 @@ import (
 	"parley/internal/job"
 )
 
-// resume submits a job that is over, and not done, again: it goes on from its last
-// checkpoint.
+// resume resubmits a failed or stopped job, which continues from its last checkpoint.
 func (a *api) resume(w http.ResponseWriter, q *http.Request) {
 	if _, ok := readBody(w, q, jsonOnly); !ok {
 		return
@@ -71,7 +70,7 @@ func (a *api) scale(w http.ResponseWriter, q *http.Request) {
 	writeJSON(w, http.StatusAccepted, map[string]string{"job": found.ID})
 }
 
-// remove forgets a job that is over.
+// remove deletes a finished job.
 func (a *api) remove(w http.ResponseWriter, q *http.Request) {
 	found, err := a.find(q)
 	if err != nil {

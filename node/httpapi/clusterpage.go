@@ -18,7 +18,6 @@ import (
 // The first page lists jobsPerPage jobs, and the firstNodes nodes that need attention most.
 const jobsPerPage, firstNodes = 20, 10
 
-// clusterView is the input of the first page.
 type clusterView struct {
 	pageData
 	nodeTable

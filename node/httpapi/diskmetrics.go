@@ -14,7 +14,6 @@ var (
 	freeDesc = prometheus.NewDesc("parley_node_disk_free_bytes", "Free space available to the node on the file system of the data directory.", nil, nil)
 )
 
-// cacheMetric is a metric of the cache of parsed rows.
 type cacheMetric struct {
 	desc  *prometheus.Desc
 	kind  prometheus.ValueType

@@ -23,19 +23,15 @@ import (
 const (
 	// maxStreams bounds the open event streams.
 	maxStreams = 256
-	// streamWriteTimeout is how long a client may read nothing of an event stream while the
-	// buffers of its connection are full. Nothing is kept for it: it asks for the events
-	// that it missed when it comes back.
+	// streamWriteTimeout drops a client that stops reading. It gets the missed events when it reconnects.
 	streamWriteTimeout = 10 * time.Second
-	// sendBytes is the buffer that the system has for what an event stream sends. By
-	// itself it would take megabytes before it tells that a client does not read.
+	// sendBytes is the socket send buffer of an event stream. The default of megabytes would hide a stalled client.
 	sendBytes = 8 << 10
-	// pausePerStream is how long a stream is silent after it has told something, for each stream
-	// that is open: hundreds of them take no more from the training than fifty.
+	// pausePerStream, times the number of open streams, is the pause after a write. So hundreds of streams cost no more
+	// than fifty.
 	pausePerStream = 10 * time.Millisecond
-	// outcomeID is the id of an outcome, far above those of events. Browsers open a stream
-	// again that has ended, and say which id they have seen last: this one tells that there
-	// is nothing more to hear.
+	// outcomeID is the event ID of an outcome. Browsers reopen a closed stream with Last-Event-ID, and this one says
+	// that it is complete.
 	outcomeID = 1<<31 - 1
 )
 
@@ -54,7 +50,7 @@ func (a *api) events(w http.ResponseWriter, q *http.Request) {
 			return
 		}
 		if at.events == outcomeID {
-			w.WriteHeader(http.StatusNoContent) // a browser does not come back after it
+			w.WriteHeader(http.StatusNoContent) // stops the browser from reconnecting
 			return
 		}
 	}
@@ -89,7 +85,7 @@ func askToRetry(w http.ResponseWriter, q *http.Request) bool {
 		return false
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
-	io.WriteString(w, "retry: 5000\n\n") // who has gone needs no answer
+	io.WriteString(w, "retry: 5000\n\n")
 	return true
 }
 
@@ -97,12 +93,11 @@ func askToRetry(w http.ResponseWriter, q *http.Request) bool {
 type eventStream struct {
 	w       http.ResponseWriter
 	control *http.ResponseController
-	pause   func() time.Duration // after something was told
+	pause   func() time.Duration // after each write
 	started bool
 }
 
-// writeBuffers are what streams write, for as long as that takes: one that waits holds no memory
-// for it.
+// writeBuffers are pooled, so that idle streams hold no buffer.
 var writeBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 // follow writes a feed from a cursor on, until the job ends or the client disconnects or stops reading.
@@ -127,7 +122,7 @@ func (s *eventStream) follow(ctx context.Context, told *eventFeed, at feedCursor
 		if news {
 			select {
 			case <-time.After(s.pause()):
-			case <-told.done: // the end is told at once
+			case <-told.done: // the outcome is sent without a pause
 			case <-ctx.Done():
 				return nil
 			}
@@ -155,7 +150,7 @@ func (s *eventStream) write(ctx context.Context, text []byte) error {
 	return err
 }
 
-// begin writes the header. The limits of short answers do not hold for a stream.
+// begin writes the header, and lifts the read deadline of short requests.
 func (s *eventStream) begin(ctx context.Context) {
 	s.started = true
 	c := ctx.Value(connKey{})

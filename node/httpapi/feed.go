@@ -17,7 +17,7 @@ import (
 // feed ends when the token does.
 type eventFeed struct {
 	end  context.CancelFunc
-	done chan struct{} // closed when nobody follows the coordinator any more
+	done chan struct{} // closed when the feed's goroutine has ended
 	// readers is how many streams there are; the lock of feedRegistry guards it.
 	readers int
 
@@ -27,7 +27,7 @@ type eventFeed struct {
 	statusCount int      // how many statuses there were
 	outcome     []byte
 	over        bool
-	err         error         // why there is no more, but for an outcome
+	err         error         // why the feed ended without an outcome
 	changed     chan struct{} // closed when there is more
 }
 
@@ -37,7 +37,7 @@ type feedKey struct{ job, token string }
 // feedRegistry holds the eventFeeds that have readers.
 type feedRegistry struct {
 	follower     JobFollower
-	authenticate func(context.Context) (*pki.Caller, error) // fails when the token has ended
+	authenticate func(context.Context) (*pki.Caller, error) // fails once the token is invalid
 	mu           sync.Mutex
 	open         map[feedKey]*eventFeed
 }
@@ -133,7 +133,7 @@ func (s *eventFeed) next(b *bytes.Buffer, at *feedCursor) (more <-chan struct{},
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if param.KindOf(s.err) == param.Unauthenticated {
-		return nil, true, s.err // also what was told before is not for somebody whose token has ended
+		return nil, true, s.err // an invalid token does not get buffered events either
 	}
 	for ; at.events < len(s.events); at.events++ {
 		if b.Len() >= pieceBytes {

@@ -43,7 +43,6 @@ func (c *JobFilter) Of(all []Job, now time.Time) []Job {
 	return wanted
 }
 
-// filterOf reads the query of a request.
 func filterOf(query url.Values) (c JobFilter, err error) {
 	c.Phase, c.User = query.Get("phase"), query.Get("user")
 	if text := query.Get("limit"); text != "" {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// count writes a number of things with three digits.
+// count formats a count with three significant digits.
 func count(n any) string { return scaled(number(n), "", " k", " M", " G", " T") }
 
 func byteCount(n any) string { return scaled(number(n), " B", " kB", " MB", " GB", " TB", " PB") }
@@ -76,7 +76,7 @@ func lossText(l *float64) string {
 
 func figure(x float64) string { return strconv.FormatFloat(x, 'g', 5, 64) }
 
-// percent writes a share. Only a whole is 100%.
+// percent formats a fraction, without rounding up to 100%.
 func percent(share float64) string {
 	if share > 0 && share < 0.01 {
 		return "<1%"

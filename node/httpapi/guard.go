@@ -16,8 +16,7 @@ import (
 // contentSecurityPolicy lets pages load what this node serves, and nothing else. Charts size their bars by style attributes.
 const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; style-src-attr 'unsafe-inline'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// guard rejects requests that a page from elsewhere has made a browser send, and
-// keeps pages of this node from loading anything from there.
+// guard sets the security headers, and rejects cross-site requests and unknown hosts.
 func (a *api) guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		h := w.Header()
@@ -48,10 +47,7 @@ func hostOf(hostport string) string {
 	return hostport
 }
 
-// knownHost reports whether the node may be asked by this host. A page from elsewhere
-// could send requests to a name that it has bound to this machine (DNS rebinding),
-// so only addresses, which cannot be bound, and the node's own names count. Over TLS
-// browsers look for the name in the certificate instead.
+// knownHost prevents DNS rebinding: it accepts only IP addresses and the node's own names. With TLS the certificate does that.
 func (a *api) knownHost(host string) bool {
 	_, err := netip.ParseAddr(trimBrackets(host))
 	return err == nil || host == "localhost" || slices.Contains(a.Hosts, host)
@@ -69,7 +65,7 @@ func trimBrackets(host string) string {
 // another site. Programs that are no browsers say nothing.
 func crossSite(q *http.Request) bool {
 	if site := q.Header.Get("Sec-Fetch-Site"); site == "cross-site" && (q.Method != http.MethodGet || q.Header.Get("Sec-Fetch-Mode") != "navigate") {
-		return true // to follow a link to a page is no harm
+		return true // following a link is exempt
 	}
 	origin := q.Header.Get("Origin")
 	if origin == "" {
@@ -79,7 +75,7 @@ func crossSite(q *http.Request) bool {
 	return err != nil || u.Host != q.Host
 }
 
-// problem writes an error as RFC 9457 has it.
+// problem writes an RFC 9457 problem response.
 func problem(w http.ResponseWriter, code int, detail string) { writeProblem(w, code, detail, nil) }
 
 // writeError writes an error; invalid is the code for those that blame the input.

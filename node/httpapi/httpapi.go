@@ -28,23 +28,20 @@ type StatusReporter interface {
 	Ready() error
 	// Status tells what the coordinator knows of members and jobs.
 	Status(ctx context.Context) (*Status, error)
-	// Job tells of one job, with its last events and its job file. One that the
-	// coordinator does not know is a param.Invalid error.
+	// Job returns a job with its last events and its job file. The error is param.Invalid for an unknown job.
 	Job(ctx context.Context, id string) (*Job, error)
 }
 
 // JobController starts, changes and deletes jobs.
 type JobController interface {
-	// Submit starts a job, with resume from its last checkpoint. What a new one writes must
-	// lie where the coordinator allows it; else the error is param.Invalid. A run that was
-	// submitted before, by the client's name of it, is not started again; the empty
-	// name is no name.
+	// Submit starts a job, with resume from its last checkpoint. The error is param.Invalid if the coordinator does not
+	// allow a new job's output. run, unless empty, is an idempotency key.
 	Submit(ctx context.Context, j *job.Job, resume bool, run string) (id string, known bool, err error)
 	// Scale bounds how many servers and trainers a job uses; 0 leaves that as it is.
 	Scale(ctx context.Context, id string, servers, trainers int) error
 	// Stop asks a job to end.
 	Stop(ctx context.Context, id, reason string) error
-	// Remove forgets a job that is over.
+	// Remove deletes a finished job.
 	Remove(ctx context.Context, id string) error
 }
 
@@ -62,46 +59,43 @@ type ModelFetcher interface {
 	FetchModel(ctx context.Context, id string, write func(name string, size int64, piece []byte) error) error
 }
 
-// Config says for whom the endpoint speaks.
+// Config connects the endpoint to its node.
 type Config struct {
 	Reporter   StatusReporter
 	Controller JobController
 	Follower   JobFollower
 	Models     ModelFetcher
 	TempDir    string // for copies of models; empty for that of the system
-	// Leads reports whether the node is the coordinator that jobs go to. Metrics of
-	// the cluster are told by that one alone: sums over nodes count them once.
+	// Leads reports whether the node is the leading coordinator. Only that one exports cluster metrics, so sums count
+	// them once.
 	Leads   func() bool
 	Node    string   // its name
 	Version string   // of Parley
-	Hosts   []string // names by which the node may be asked, beside addresses and localhost
+	Hosts   []string // accepted in the Host header, besides IP addresses and localhost
 	Pprof   bool     // serve /debug/pprof/
-	// Disk returns the size of the file system that the node's files are on, and what is
-	// free of it; nil where nobody can tell.
+	// Disk returns the total and available bytes of the data directory's file system. It is nil if unsupported.
 	Disk func() (size, free int64, err error)
-	// Cache returns what the cache of parsed rows did; nil without one.
+	// Cache returns the statistics of the cache of parsed rows; nil without one.
 	Cache func() shardcache.Stats
-	// Holder tells who has a token. It is nil in a cluster without TLS, where nobody needs one.
+	// Holder authenticates a token. It is nil in a cluster without TLS.
 	Holder func(ctx context.Context, token string) (*pki.Caller, error)
-	// Ends is when the certificate of the node ends; nil without one.
+	// Ends returns when the node's certificate expires; nil without one.
 	Ends func() time.Time
 }
 
-// coordinatorTimeout bounds a question to the coordinator.
+// coordinatorTimeout bounds a call to the coordinator.
 const coordinatorTimeout = 3 * time.Second
 
-// api is what the handlers share.
 type api struct {
 	Config
 	runs       runCache
 	metrics    *metrics
-	streams    chan struct{} // holds one token an event stream
+	streams    chan struct{} // semaphore for event streams
 	feeds      feedRegistry
 	modelViews modelViews
 }
 
-// route is a pattern of http.ServeMux, whom it answers and what does. Routes are written without
-// names of fields, so that none of them compiles without its access.
+// route is an http.ServeMux pattern with its handler. Literals are unkeyed, so that none compiles without an access level.
 type route struct {
 	pattern string
 	access  accessLevel
@@ -122,7 +116,7 @@ func New(c Config) http.Handler {
 	return a.metrics.count(a.guard(mux))
 }
 
-// profiles are of the process, and tell much of it: they are served on request.
+// profiles reveal much about the process, so they are served only with Config.Pprof.
 var profiles = []route{
 	{"GET /debug/pprof/", accessAdmin, pprof.Index},
 	{"GET /debug/pprof/cmdline", accessAdmin, pprof.Cmdline},
@@ -134,7 +128,6 @@ var profiles = []route{
 //go:embed web
 var web embed.FS
 
-// file serves an embedded file.
 func file(name, kind string) http.HandlerFunc {
 	text, err := web.ReadFile("web/" + name)
 	if err != nil {
@@ -183,7 +176,6 @@ func (a *api) ready(w http.ResponseWriter, _ *http.Request) {
 	writeText(w, http.StatusOK, "ready")
 }
 
-// status asks the coordinator for members and jobs.
 func (a *api) status(q *http.Request) (*Status, error) {
 	ctx, cancel := context.WithTimeout(q.Context(), coordinatorTimeout)
 	defer cancel()
@@ -213,7 +205,6 @@ func (a *api) job(w http.ResponseWriter, q *http.Request) {
 	writeJSON(w, http.StatusOK, j)
 }
 
-// find asks for the job that a request names.
 func (a *api) find(q *http.Request) (*Job, error) {
 	id, err := idOf(q)
 	if err != nil {
@@ -224,8 +215,7 @@ func (a *api) find(q *http.Request) (*Job, error) {
 	return a.Reporter.Job(ctx, id)
 }
 
-// jobID is what ids of jobs look like: the job's name and six digits. The length is a
-// number beside it, since a count in a pattern takes a state for each when parley starts.
+// jobID matches job IDs. The length is checked separately, since a counted repetition is slow to compile at every start.
 var jobID = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
 
 const maxIDLength = 80
@@ -244,7 +234,7 @@ func writeText(w http.ResponseWriter, code int, text string) {
 	w.Write([]byte(text + "\n"))
 }
 
-// writeJSON writes plain values; whoever went away does not want them.
+// writeJSON ignores write errors, which mean that the client has disconnected.
 func writeJSON(w http.ResponseWriter, code int, v any) {
 	text, err := json.Marshal(v)
 	if err != nil {

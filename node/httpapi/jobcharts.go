@@ -196,7 +196,7 @@ func (p *jobView) Timeline() chart.HTML {
 	for _, node := range slices.Sorted(maps.Keys(lanes)) {
 		c.Lanes = append(c.Lanes, chart.Lane{Name: string(node), Slices: lanes[node]})
 	}
-	if len(t.Slices) < 3 { // they would say nothing about when
+	if len(t.Slices) < 3 { // too few to show a course over time
 		c.Lanes = nil
 	}
 	var note chart.HTML

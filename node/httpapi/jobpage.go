@@ -17,7 +17,6 @@ import (
 	"parley/predict/scoring"
 )
 
-// jobView is the input of the pages of a job.
 type jobView struct {
 	pageData
 	Tab     string // overview, model, file or clone
@@ -81,12 +80,12 @@ func (a *api) showFile(w http.ResponseWriter, q *http.Request, tab string) {
 	show(w, http.StatusOK, "job.html", p)
 }
 
-// MayStop reports whether the job runs, and the coordinator would let the one who looks stop it.
+// MayStop reports whether the job runs, and the coordinator would let the viewer stop it.
 func (p *jobView) MayStop() bool {
 	return !p.Job.Over() && p.MayChange() && (p.Caller == nil || p.Job.User == "" || p.Job.User == p.Caller.Name || p.Caller.May(allowedRoles[accessAdmin]...))
 }
 
-// MayResume reports whether the job can be resumed by the one who looks.
+// MayResume reports whether the job can be resumed by the viewer.
 func (p *jobView) MayResume() bool {
 	return p.MayChange() && p.Job.Over() && !p.Job.Done() && p.Job.Task == ""
 }
@@ -116,7 +115,7 @@ func (p *jobView) Failures() []*report.EventGroup {
 	return all[:min(len(all), most)]
 }
 
-// longWait is from how many seconds on a wait is shown. During training a job always waits for somebody.
+// longWait is the shortest wait, in seconds, that is shown. During training a job always waits for some node.
 const longWait = 2
 
 // Waits reports whether the page says whom the job waits for.

@@ -15,8 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// metrics are what the endpoint tells Prometheus. docs/metrics.md says what each
-// means.
+// metrics are the endpoint's Prometheus metrics; see docs/metrics.md.
 type metrics struct {
 	config   Config
 	registry *prometheus.Registry
@@ -59,15 +58,13 @@ func (m *metrics) handler() http.Handler {
 	return &scrapeCache{next: http.HandlerFunc(m.gather), last: map[string]*cachedResponse{}}
 }
 
-// gather answers a scrape. The coordinator is asked for whoever wants to know, also if that
-// one goes away, since others get the same answer.
+// gather answers a scrape. It ignores cancellation, since the response is cached for other clients.
 func (m *metrics) gather(w http.ResponseWriter, q *http.Request) {
 	cluster := prometheus.NewRegistry()
 	cluster.MustRegister(clusterCollector{m.config, context.WithoutCancel(q.Context())})
 	promhttp.HandlerFor(prometheus.Gatherers{m.registry, cluster}, promhttp.HandlerOpts{}).ServeHTTP(w, q)
 }
 
-// count counts the requests.
 func (m *metrics) count(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		c := &statusRecorder{ResponseWriter: w, code: http.StatusOK}
@@ -76,7 +73,6 @@ func (m *metrics) count(next http.Handler) http.Handler {
 	})
 }
 
-// statusRecorder is an http.ResponseWriter that records the status code.
 type statusRecorder struct {
 	http.ResponseWriter
 	code int
@@ -105,7 +101,6 @@ var (
 	activeDesc   = prometheus.NewDesc("parley_cluster_coordinators_active", "Voters of the Raft group that the leader hears from, itself included.", nil, nil)
 )
 
-// jobMetric is a metric of each job.
 type jobMetric struct {
 	desc  *prometheus.Desc
 	kind  prometheus.ValueType

@@ -128,7 +128,6 @@ func (m *modelArchive) header(size int64) error {
 	return m.tar.WriteHeader(&tar.Header{Name: artifact.ModelDir + "/" + m.name, Size: size, Mode: 0o644, ModTime: m.time})
 }
 
-// flush writes a spooled file.
 func (m *modelArchive) flush() error {
 	if m.spool == nil {
 		return nil

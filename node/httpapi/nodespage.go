@@ -26,7 +26,7 @@ type nodeRow struct {
 const (
 	// lateAfter is when a node is shown as late, in seconds. One without work is heard only every second.
 	lateAfter = 2.5
-	// fullShare is from where on memory and disk are called full.
+	// fullShare is the usage from which memory and disk count as full.
 	fullShare = 0.9
 )
 

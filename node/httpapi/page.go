@@ -19,8 +19,8 @@ const (
 	styleSheet = "text/css; charset=utf-8"
 )
 
-// pages lists what people look at. All of a page is rendered here, its charts too. To keep it up to date, its script
-// requests it again and applies the differences: see web/shared.js.
+// pages lists the routes of the web pages. All of a page is rendered here, its charts too. To keep it up to date, its
+// script requests it again and applies the differences: see web/shared.js.
 func (a *api) pages() []route {
 	topicStyle, topicScript := topics.Assets()
 	return []route{
@@ -60,7 +60,7 @@ type frame struct{ Title, Section, Script string }
 // pageData is what all pages have. The input of a page's template embeds it.
 type pageData struct {
 	Node, Version string
-	Caller        *pki.Caller // who looks at it; nil in a cluster without TLS
+	Caller        *pki.Caller // the viewer; nil in a cluster without TLS
 	Problem       string      // why there is nothing else to show
 }
 
@@ -68,7 +68,7 @@ func (a *api) page(q *http.Request) pageData {
 	return pageData{Node: a.Node, Version: a.Version, Caller: pki.CallerOf(q.Context())}
 }
 
-// MayChange reports whether the one who looks may submit jobs and download models.
+// MayChange reports whether the viewer may submit jobs and download models.
 func (p pageData) MayChange() bool {
 	return p.Caller == nil || p.Caller.May(allowedRoles[accessSubmit]...)
 }

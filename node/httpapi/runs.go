@@ -23,7 +23,6 @@ import (
 // maxRuns is how many of the latest runs the page compares.
 const maxRuns = 500
 
-// runsView is the input of runs.html.
 type runsView struct {
 	pageData
 	Shown, Done int // jobs

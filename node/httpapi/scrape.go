@@ -8,15 +8,15 @@ import (
 	"time"
 )
 
-// scrapeAge is how old the metrics may be that a scrape gets. To gather them takes a
-// millisecond and a question to the coordinator, so many scrapers would slow the training.
+// scrapeAge is how long metrics are cached. Gathering takes a millisecond and a call to the coordinator, so many
+// scrapers would slow training.
 const scrapeAge = 500 * time.Millisecond
 
 // scrapeCache serves the last metrics response while it is fresh. Only one request at a time refreshes it.
 type scrapeCache struct {
 	next http.Handler
 	mu   sync.Mutex
-	last map[string]*cachedResponse // by the form that the client takes
+	last map[string]*cachedResponse // by Accept and Accept-Encoding
 }
 
 // cachedResponse is an http.ResponseWriter that records the response.
@@ -31,7 +31,7 @@ func (a *cachedResponse) Header() http.Header         { return a.header }
 func (a *cachedResponse) WriteHeader(code int)        { a.code = code }
 func (a *cachedResponse) Write(p []byte) (int, error) { return a.body.Write(p) }
 
-// maxCachedFormats bounds the forms that are kept: Prometheus asks for one or two.
+// maxCachedFormats bounds the cache. Prometheus asks for one or two formats.
 const maxCachedFormats = 4
 
 func (s *scrapeCache) ServeHTTP(w http.ResponseWriter, q *http.Request) {

@@ -17,11 +17,9 @@ const (
 	headerBytes     = 16 << 10
 )
 
-// connKey is the key of a request's connection in its context.
 type connKey struct{}
 
-// Serve serves on a listener until ctx ends, and all requests with it. It logs connections that do not
-// become secure, with the reason.
+// Serve serves until ctx ends, which also cancels all requests. It logs failed TLS handshakes.
 func Serve(ctx context.Context, l net.Listener, h http.Handler, logger *slog.Logger) error {
 	s := &http.Server{Handler: h, ErrorLog: slog.NewLogLogger(logger.Handler(), slog.LevelWarn), ReadHeaderTimeout: headerTimeout, ReadTimeout: headerTimeout, WriteTimeout: 2 * coordinatorTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: headerBytes,
 		BaseContext: func(net.Listener) context.Context { return ctx },

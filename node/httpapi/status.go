@@ -35,10 +35,10 @@ type Member struct {
 	Node    string   `json:"node"`
 	Bind    string   `json:"bind"`
 	Roles   []string `json:"roles"`
-	Silent  float64  `json:"silent"`  // seconds since it was heard
+	Silent  float64  `json:"silent"`  // seconds since its last heartbeat
 	Workers []string `json:"workers"` // job/number, of jobs that run
 	Ranges  []string `json:"ranges"`
-	Copies  []string `json:"copies,omitempty"` // of ranges, that could take over
+	Copies  []string `json:"copies,omitempty"` // replicas of ranges
 	// In a cluster with TLS, when the node's certificate ends, in seconds since 1970, and whether it should
 	// have been renewed by now.
 	CertificateEnds int64  `json:"certificate_ends,omitempty"`
@@ -73,15 +73,15 @@ type Score struct {
 	Value  float64 `json:"value"`
 }
 
-// Job is how a job stands.
+// Job is the status of a job.
 type Job struct {
 	ID       string   `json:"job"`
 	Name     string   `json:"name"`
 	Phase    string   `json:"phase"`
 	Place    int      `json:"place"` // in the queue, from 1; 0: not there
-	Owner    string   `json:"owner"` // who is waited for
-	Why      string   `json:"why"`   // and what for
-	Since    float64  `json:"since"` // seconds
+	Owner    string   `json:"owner"` // the nodes or resource that it waits for
+	Why      string   `json:"why"`   // the reason of the wait
+	Since    float64  `json:"since"` // seconds of the wait
 	Round    uint64   `json:"round"`
 	Rounds   uint64   `json:"rounds"` // 0 while they are not known
 	Epoch    int      `json:"epoch"`  // running, from 1
@@ -96,13 +96,12 @@ type Job struct {
 	Warning  string   `json:"warning"`
 	// Undelivered says why the results of a job that is done are not in its output.
 	Undelivered string `json:"undelivered,omitempty"`
-	// Unsaved is for how many seconds the job has trained since what its last checkpoint
-	// holds, 0 while it does not train or is to have none.
+	// Unsaved is the seconds of training since the last checkpoint. It is 0 outside training, or if checkpoints are disabled.
 	Unsaved     float64         `json:"unsaved"`
-	Interval    float64         `json:"interval"`         // seconds, of its checkpoints; 0: it is to have none
-	Quarantined int64           `json:"quarantined"`      // rows that were set aside
+	Interval    float64         `json:"interval"`         // seconds between checkpoints; 0 if disabled
+	Quarantined int64           `json:"quarantined"`      // invalid rows that were skipped
 	Task        string          `json:"task,omitempty"`   // the command of a job that applies a model instead of training one
-	User        string          `json:"user"`             // who has submitted it, "" if nobody knows
+	User        string          `json:"user"`             // the submitter, or ""
 	Stream      json.RawMessage `json:"stream,omitempty"` // artifact.Stream, of a stream job; only with its last window in a list of jobs
 	// These are as in coordinator.Outlook, with times in seconds.
 	Left       float64  `json:"left,omitempty"`
@@ -116,20 +115,18 @@ type Job struct {
 	Data   string `json:"data,omitempty"`   // where its rows are
 	Score  *Score `json:"score,omitempty"`  // of a job that is done
 	// History is report.History as JSON, where one job is asked for and the coordinator's release has it.
-	History json.RawMessage `json:"-"`
-	// Submitted is when it was submitted.
-	Submitted time.Time `json:"submitted"`
-	// KeptUntil is when the cluster forgets a job that is over and the model that it keeps of it.
+	History   json.RawMessage `json:"-"`
+	Submitted time.Time       `json:"submitted"`
+	// KeptUntil is when the cluster deletes a finished job and its copy of the model.
 	KeptUntil time.Time `json:"kept_until,omitzero"`
-	// Events are the last ones, lines of events.jsonl without those of epochs. They,
-	// Spec, which is the job file as JSON, and Report, which is report.json of a job that
-	// is done, are there where one job is asked for.
+	// These are set only if a single job is requested: the last lines of events.jsonl without epoch events, the job
+	// file as JSON, and the report.json of a job that is done.
 	Events []json.RawMessage `json:"events,omitempty"`
 	Spec   json.RawMessage   `json:"spec,omitempty"`
 	Report json.RawMessage   `json:"report,omitempty"`
 }
 
-// Phases are those of a job, in order.
+// phases lists the phases of a job, in order.
 var phases = []coordinator.Phase{coordinator.Queued, coordinator.Waiting, coordinator.Scanning, coordinator.Fitting, coordinator.Preparing, coordinator.Training,
 	coordinator.Recovering, coordinator.Evaluating, coordinator.Scoring, coordinator.Saving, coordinator.Done, coordinator.Failed, coordinator.Stopped}
 
@@ -148,7 +145,7 @@ type JobOutcome struct {
 
 // JobUpdate is one batch of news about a job.
 type JobUpdate struct {
-	Events  []json.RawMessage // lines of events.jsonl: the first Update has the first of the job, the others go on
+	Events  []json.RawMessage // the lines of events.jsonl since the previous update
 	Status  *Job
 	Outcome *JobOutcome // nil before the last Update
 }

@@ -30,7 +30,6 @@ var (
 		adaptedDesc, adaptedTotalDesc, failedDesc, windowDesc, driftDesc}
 )
 
-// collectStream reports a stream job.
 func collectStream(j *Job, out chan<- prometheus.Metric) {
 	s := j.StreamState()
 	if s == nil {

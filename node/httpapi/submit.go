@@ -22,10 +22,10 @@ const maxBody = 1 << 20
 // them.
 var jobTypes = []string{"application/json", "application/yaml", "application/x-yaml", "text/yaml"}
 
-// jsonOnly is of what else is posted.
+// jsonOnly is the content type of all other request bodies.
 var jsonOnly = []string{"application/json"}
 
-// runID is what clients may call a run. It allows all run IDs of Airflow.
+// runID matches idempotency keys. It allows all run IDs of Airflow.
 var runID = regexp.MustCompile(`^[A-Za-z0-9._:+~/=-]+$`)
 
 const maxRunLength = 255
@@ -66,7 +66,7 @@ func (a *api) submitJob(w http.ResponseWriter, q *http.Request, j *job.Job, resu
 	writeJSON(w, code, map[string]string{"job": id})
 }
 
-// parseJob reads a job file that comes from no directory.
+// parseJob parses a job file that has no base directory for relative paths.
 func parseJob(text []byte) (*job.Job, error) {
 	j, err := job.Parse("job.yaml", text, nil)
 	if err != nil {
@@ -78,7 +78,6 @@ func parseJob(text []byte) (*job.Job, error) {
 	return j, j.CheckSources()
 }
 
-// stop asks a job to end.
 func (a *api) stop(w http.ResponseWriter, q *http.Request) {
 	id, err := idOf(q)
 	if err != nil {

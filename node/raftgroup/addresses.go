@@ -4,9 +4,8 @@ import (
 	"encoding/json"
 )
 
-// Gossip forgets a node that is gone. So a member writes down where it has seen the others last. It can then say whom it
-// misses, and find them after a restart without the node by which it once joined. The addresses are hints: nothing
-// fails if they cannot be read or written.
+// Gossip stores the last known addresses of the other members, since gossip forgets dead nodes. It lets a member name
+// missing peers, and find them after a restart without its seed. It is only a hint, so I/O errors are tolerated.
 
 const addressFile = "addresses"
 
@@ -31,7 +30,7 @@ func readAddresses(d fileSystem) (known map[ID]string) {
 	return known
 }
 
-// saveAddresses takes those that gossip tells of, and keeps the earlier ones of members.
+// saveAddresses merges the addresses from gossip into addressFile.
 func (c *Group) saveAddresses() {
 	known := c.Addresses()
 	for _, m := range c.config.Others() {

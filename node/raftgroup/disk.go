@@ -9,13 +9,12 @@ import (
 
 // fileSystem holds a member's files. The simulated one loses unsynced writes in a crash.
 type fileSystem interface {
-	// open returns a file to read and write, and makes it if there is none. The name stays after a crash.
+	// open opens a file for reading and writing, and creates it durably if necessary.
 	open(name string) (syncFile, error)
-	// rename gives a file the name of another one, in one step that stays after a crash.
+	// rename replaces a file atomically and durably.
 	rename(from, to string) error
 }
 
-// syncFile is an open file that can be truncated and synced.
 type syncFile interface {
 	io.ReadWriteSeeker
 	Truncate(size int64) error

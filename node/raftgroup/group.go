@@ -28,34 +28,34 @@ import (
 	"parley/internal/param"
 )
 
-// The leader speaks at each tick. Who has not heard it for electionTicks wants another one.
+// The leader sends a heartbeat at each tick. electionTicks is the election timeout.
 const (
 	tickInterval  = 40 * time.Millisecond
 	electionTicks = 10
-	// reconcileInterval is how often a member looks whether others are missing, and tries again what has failed.
+	// reconcileInterval is how often a member checks for missing members and retries failed writes.
 	reconcileInterval = 500 * time.Millisecond
-	// formTicks bounds the time for which a new group decides nothing, because not all of its members count yet.
+	// formTicks bounds how long a new group holds back proposals until all members are voters.
 	formTicks = 125
 )
 
 // Config connects a member to its transport, its state machine and gossip.
 type Config struct {
-	Dir  string // for the member's number and log
+	Dir  string // for the member's ID and log
 	Size int    // the members that the group is to have; 0 leaves that to those who want to join
 	// Old says that there are existing jobs, which the group has to begin with.
 	Old bool
-	// Others returns the coordinators that gossip tells of, without this one.
+	// Others returns the other coordinators known from gossip.
 	Others func() []Member
-	// Settled reports whether gossip has asked the nodes that it was told of. Before, it knows nobody. nil: it has.
+	// Settled reports whether gossip has contacted its seeds. nil means that it has.
 	Settled func() bool
-	// Send brings a message to a member, or loses it. It does not wait. Several goroutines call it.
+	// Send sends a message without blocking, and may drop it. It is called concurrently.
 	Send func(to ID, message []byte)
-	// Apply does what an entry says. After a restart some entries come again. An error that is param.Invalid is the
-	// entry's own, and the same at all members. After any other, such as that of a full disk, the entry comes again.
+	// Apply applies a committed entry. Entries may be replayed after a restart. A param.Invalid error must be the same
+	// on all members, and consumes the entry. After any other error, such as a full disk, it is retried.
 	Apply func(entry []byte) error
-	// Fetch replaces all that was applied by what another member has. That one rejects unless it HasApplied the index.
+	// Fetch replaces the state by a snapshot from another member, which must have applied index.
 	Fetch func(ctx context.Context, from ID, index uint64) error
-	// Lead is called when this member begins to lead, and all entries of before are applied, and when it ends.
+	// Lead is called when this member has become the leader and applied all earlier entries, and when it steps down.
 	Lead   func(leads bool)
 	Logger *slog.Logger
 }
@@ -69,24 +69,24 @@ type Group struct {
 	pending       pendingReady
 	repeater      heartbeatRepeater
 	bootstrapping bool // at the last reconcile, this member was the one to begin the group
-	growing       bool // it leads, and another member is on its way in
+	growing       bool // as the leader, it is adding a member
 	retryLater    bool // something has failed, and is tried again after the next reconcile
-	writeFailed   bool // something could not be written, and was not since
+	writeFailed   bool // the last write has failed
 
 	mu struct {
 		sync.Mutex
 		node      *raft.RawNode // nil before the member is in a group
 		members   *raftpb.ConfState
-		changed   uint64 // the entry that has changed them last
+		changed   uint64 // index of the last configuration change
 		leader    ID
 		term      uint64
 		leads     bool
 		applied   uint64
 		waits     map[uint64]chan error // for proposals of this member, by their numbers
-		last      uint64                // number of a proposal
+		last      uint64                // number of the last proposal
 		ticks     int                   // since the start
 		formedBy  int                   // the tick until which a new group waits for its members; 0: it does not wait
-		heard     map[ID]int            // the tick at which each member has spoken last
+		heard     map[ID]int            // the tick of each member's last message
 		addresses map[ID]string         // see addresses.go
 		damage    error                 // why the member cannot go on
 	}
@@ -147,7 +147,7 @@ type snapshotStorage struct {
 
 // Snapshot implements raft.Storage. The library calls it from its own methods, so the lock is held.
 func (s snapshotStorage) Snapshot() (*raftpb.Snapshot, error) {
-	if s.group.mu.applied < s.group.mu.changed { // the members are ahead of the directory
+	if s.group.mu.applied < s.group.mu.changed { // the configuration is ahead of the applied state
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
 	snapshot, err := s.CreateSnapshot(s.group.mu.applied, s.group.mu.members, nil)
@@ -162,7 +162,7 @@ func (s snapshotStorage) Snapshot() (*raftpb.Snapshot, error) {
 	return snapshot, nil
 }
 
-// ID returns the member's number.
+// ID returns the member's ID.
 func (c *Group) ID() ID { return c.id }
 
 // Run takes part in the group until ctx ends.
@@ -201,7 +201,6 @@ func (c *Group) Run(ctx context.Context) error {
 	}
 }
 
-// tick advances Raft's logical clock.
 func (c *Group) tick() {
 	if c.growing {
 		c.addMembers()
@@ -240,7 +239,7 @@ func (c *Group) Step(message []byte) error {
 		return c.mu.damage
 	}
 	c.mu.heard[ID(m.GetFrom())] = c.mu.ticks
-	_ = c.mu.node.Step(m) // it rejects what is out of date, which is nobody's fault
+	_ = c.mu.node.Step(m) // only stale messages are rejected
 	return nil
 }
 

@@ -16,11 +16,10 @@ const maxDiskStall = 3 * time.Second
 // any message too.
 type heartbeatRepeater struct {
 	mu    sync.Mutex
-	since time.Time // when the turn at hand began; zero between turns
+	since time.Time // when the current call of processReady began, or zero
 	last  map[ID]sentHeartbeat
 }
 
-// sentHeartbeat is the last heartbeat or heartbeat response sent to one member.
 type sentHeartbeat struct {
 	text []byte
 	sent time.Time

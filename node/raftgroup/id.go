@@ -16,7 +16,7 @@ import (
 // ID identifies a member. It is stored in the data directory.
 type ID uint64
 
-// String returns the number as people see it, and as ParseID reads it.
+// String returns the ID in hexadecimal.
 func (id ID) String() string { return fmt.Sprintf("%012x", uint64(id)) }
 
 // randomID returns a random non-zero ID of 48 bits, which is short enough to type.
@@ -26,7 +26,7 @@ func randomID() ID {
 	return ID(binary.BigEndian.Uint64(b[:])) | 1
 }
 
-// ParseID reads the number of a member as people write it.
+// ParseID is the inverse of ID.String.
 func ParseID(text string) (ID, error) {
 	n, err := strconv.ParseUint(text, 16, 64)
 	if err != nil {
@@ -59,7 +59,8 @@ func (c *Group) loadID(d fileSystem) error {
 	return nil
 }
 
-// HowToJoin tells people how a coordinator with a past becomes a new member. Its data directory may also have the credentials of the cluster.
+// HowToJoin is the advice for rejoining with a used data directory. That may also hold the credentials, so only parts
+// are deleted.
 const HowToJoin = "To discard a coordinator's jobs and rejoin it as a new member, delete the directories council and coordinator from its --data-dir and start it with --coordinators"
 
 // rejoinAdvice explains how a coordinator with an unusable data directory rejoins the group.

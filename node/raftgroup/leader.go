@@ -17,7 +17,7 @@ func (c *Group) updateLeader() {
 	c.mu.Lock()
 	before, status := c.mu.leads, c.mu.node.BasicStatus()
 	c.mu.leader, c.mu.term = ID(status.Lead), status.HardState.GetTerm()
-	if !slices.Contains(c.votersLocked(), c.id) { // the library does not notice when such a member hears its leader no more
+	if !slices.Contains(c.votersLocked(), c.id) { // a non-voter has no election timeout, and would keep a stale leader
 		c.mu.leader = 0
 	}
 	term, _ := c.wal.memory.Term(c.mu.applied)
@@ -59,7 +59,7 @@ var (
 	errNoQuorum  = param.Errorf(param.Retryable, "no quorum: a majority of the coordinators did not respond")
 )
 
-// electIfAloneLocked has the only member of a group lead at once. There is no other leader that it could wait for.
+// electIfAloneLocked makes the only voter campaign without waiting for the election timeout.
 func (c *Group) electIfAloneLocked() {
 	if slices.Equal(c.votersLocked(), []ID{c.id}) && c.mu.node.BasicStatus().RaftState == raft.StateFollower {
 		_ = c.mu.node.Campaign() // the next tick tries again
@@ -78,13 +78,12 @@ func (c *Group) checkQuorumLocked() {
 	}
 }
 
-// shutDown steps down and closes the log.
 func (c *Group) shutDown() {
 	c.stepDown()
 	_ = c.wal.file.Close()
 }
 
-// Leader returns the member that leads, 0 if there is none, and the term in which this one does, 0 if it does not.
+// Leader returns the leader, or 0 if there is none. term is 0 unless this member is the leader.
 func (c *Group) Leader() (id ID, term uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -97,16 +96,16 @@ func (c *Group) Leader() (id ID, term uint64) {
 	return c.mu.leader, 0
 }
 
-// proposal is an entry, with the number by which the member that has proposed it waits for it.
+// proposal is the payload of a log entry. By and Number identify the waiting call of Propose.
 type proposal struct {
 	By     ID
 	Number uint64
 	Data   []byte
 }
 
-// Propose has all members apply an entry, and returns when this one has. It rejects unless this member still leads in
-// the term, since another one may have decided something in between. An error that is param.Retryable says that nobody
-// knows whether the entry will be applied.
+// Propose replicates an entry, and returns when this member has applied it. It fails unless the member still leads in
+// term, since another leader may have committed entries in between. After a param.Retryable error the outcome is
+// unknown.
 func (c *Group) Propose(ctx context.Context, term uint64, data []byte) error {
 	for c.forming() {
 		select {
@@ -131,7 +130,7 @@ func (c *Group) Propose(ctx context.Context, term uint64, data []byte) error {
 	}
 }
 
-// propose gives an entry to the library, and returns where this member says that it has applied it.
+// propose submits an entry to Raft. done receives the result of applying it.
 func (c *Group) propose(term uint64, data []byte) (number uint64, done chan error, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -20,10 +20,9 @@ const (
 	snapshotRecord
 )
 
-// logFile is the name of the log in a member's directory.
 const logFile = "log"
 
-// compactBytes is the size of the log file from which on it is written anew, without what all have.
+// compactBytes is the size above which the log file is compacted.
 const compactBytes = 16 << 20
 
 // writeAheadLog is the Raft log on disk. A record consists of a type, a length, a CRC32C and a protobuf
@@ -32,8 +31,8 @@ type writeAheadLog struct {
 	disk   fileSystem
 	file   syncFile
 	size   int64
-	limit  int64               // compactBytes, but in tests
-	memory *raft.MemoryStorage // the same, for the library
+	limit  int64               // compactBytes, except in tests
+	memory *raft.MemoryStorage // the log's contents, for raft.RawNode
 }
 
 // openLog reads the log, which is empty for a member that is in no group.
@@ -46,9 +45,9 @@ func openLog(d fileSystem) (*writeAheadLog, error) {
 	j.size, err = j.read()
 	state, _, _ := j.memory.InitialState()
 	first, _ := j.memory.FirstIndex()
-	if raft.IsEmptyHardState(state) { // the first that was written is not whole: nobody was told of it
+	if raft.IsEmptyHardState(state) { // the first write was torn, and so never acknowledged
 		j.size, j.memory = 0, raft.NewMemoryStorage()
-	} else if last := first - 1; state.GetCommit() < last { // what was written behind a snapshot is not whole
+	} else if last := first - 1; state.GetCommit() < last { // the write after a snapshot was torn
 		state.Commit = &last
 	}
 	if err == nil {
@@ -62,7 +61,7 @@ func openLog(d fileSystem) (*writeAheadLog, error) {
 	return j, nil
 }
 
-// read takes up all whole records, and returns where they end.
+// read replays all complete records, and returns the offset of their end.
 func (j *writeAheadLog) read() (end int64, err error) {
 	in := bufio.NewReader(j.file)
 	for {
@@ -114,7 +113,6 @@ func (j *writeAheadLog) replay(kind byte, body []byte) error {
 	return fmt.Errorf("unknown record type %d", kind)
 }
 
-// append adds a record to the file.
 func (j *writeAheadLog) append(kind byte, m proto.Message) error {
 	body, err := proto.Marshal(m)
 	if err != nil {
@@ -129,7 +127,7 @@ func (j *writeAheadLog) append(kind byte, m proto.Message) error {
 	return err
 }
 
-// save writes what the library wants to be there before anybody hears of it.
+// save persists the snapshot, entries and hard state of r. It must precede sending r's messages.
 func (j *writeAheadLog) save(r *raft.Ready) error {
 	if !raft.IsEmptySnap(r.Snapshot) {
 		if err := errors.Join(j.append(snapshotRecord, r.Snapshot), j.memory.ApplySnapshot(r.Snapshot)); err != nil {
@@ -158,8 +156,7 @@ func (j *writeAheadLog) uncompacted() bool {
 	return first == 1
 }
 
-// compact writes the file anew without the entries up to an index, whose effects are in the members' directories. A
-// member that needs one of them copies a directory.
+// compact rewrites the file without the applied entries up to index. A member that needs them gets a snapshot.
 func (j *writeAheadLog) compact(index uint64, members *raftpb.ConfState) error {
 	snapshot, err := j.memory.CreateSnapshot(index, members, nil)
 	if errors.Is(err, raft.ErrSnapOutOfDate) { // one was made for a member that is behind

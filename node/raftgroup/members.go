@@ -15,11 +15,11 @@ import (
 
 // Member is a coordinator as seen through gossip.
 type Member struct {
-	ID      ID     // 0: it works alone, and wants no group
-	Address string // at which it answers
-	Size    int    // as in Config
-	Belong  bool   // it is in a group
-	Old     bool   // as in Config
+	ID      ID // 0 for a standalone coordinator
+	Address string
+	Size    int  // as in Config
+	Belong  bool // it is in a group
+	Old     bool // as in Config
 }
 
 // Joined reports whether this member is, or has been, in a group.
@@ -59,7 +59,7 @@ func (c *Group) IsActive(id ID) bool {
 	return c.heardLocked(id, c.mu.ticks-2*electionTicks)
 }
 
-// heardLocked reports whether a member has spoken since a tick.
+// heardLocked reports whether a member has sent a message since a tick.
 func (c *Group) heardLocked(id ID, since int) bool {
 	tick, ever := c.mu.heard[id]
 	return id == c.id || ever && tick >= since
@@ -89,7 +89,7 @@ func (c *Group) reconcile() error {
 	c.config.Logger.Info("bootstrapping a new Raft group", "id", c.id, "size", c.config.Size)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.mu.node != nil { // another member has spoken to it just now
+	if c.mu.node != nil { // a message from a group has just arrived
 		return nil
 	}
 	if err := c.startRaftLocked(); err != nil {
@@ -101,8 +101,8 @@ func (c *Group) reconcile() error {
 	return c.mu.node.Bootstrap([]raft.Peer{{ID: uint64(c.id)}})
 }
 
-// forming reports whether the group has just begun, and is still taking in its members. It decides nothing meanwhile,
-// because a group of two survives no death.
+// forming reports whether a new group is still adding members. Proposals wait meanwhile, since a group of two tolerates
+// no failure.
 func (c *Group) forming() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

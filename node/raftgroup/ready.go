@@ -14,7 +14,7 @@ import (
 // pendingReady is the work from raft.Ready that is not finished yet.
 type pendingReady struct {
 	ready  *raft.Ready
-	queue  []*raftpb.Entry // that all have decided, and this member has to apply
+	queue  []*raftpb.Entry // committed, but not yet applied
 	failed bool            // the first of them could not be applied
 }
 
@@ -27,7 +27,7 @@ func (c *Group) processReady(ctx context.Context) error {
 			return err
 		}
 		switch {
-		case c.pending.failed && c.retryLater: // it says nothing, so that another one leads
+		case c.pending.failed && c.retryLater: // stay silent, so that another member is elected
 			return nil
 		case c.pending.ready != nil && !c.pending.failed:
 			if err := c.handleReady(ctx); err != nil {
@@ -126,8 +126,7 @@ func (c *Group) reportWriteFailure(err error) {
 	c.writeFailed = true
 }
 
-// reopen goes back to what is in the log, as a restart does, when the log could not be written: nobody was told of
-// the rest.
+// reopen restarts Raft from the log after a failed write. What is lost was never acknowledged.
 func (c *Group) reopen() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -204,8 +203,8 @@ func (c *Group) apply(e *raftpb.Entry) error {
 	return nil
 }
 
-// compact makes the log short when it has become long. It waits until this member has applied what it has in hand, or most
-// of the log would stay. The first leader does so at once: newcomers then copy its directory, which may have existing jobs.
+// compact compacts a long log once all committed entries are applied. The first leader does so at once, so that new
+// members get a snapshot, which includes jobs from before the group.
 func (c *Group) compact() error {
 	c.mu.Lock()
 	applied, members, leads := c.mu.applied, c.mu.members, c.mu.leads

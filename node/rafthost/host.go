@@ -29,9 +29,9 @@ import (
 )
 
 const (
-	// commitTimeout bounds the time until a majority has something.
+	// commitTimeout bounds the wait for a proposal to commit.
 	commitTimeout = 10 * time.Second
-	// leaderlessFor is how long a coordinator knows no leader before its log says what it waits for.
+	// leaderlessFor is how long a coordinator is without a leader before it logs why.
 	leaderlessFor = 5 * time.Second
 )
 
@@ -103,8 +103,7 @@ func New(config Config) (*Host, error) {
 // They are not in Config because both are made with methods of the Host.
 func (h *Host) Attach(coord *coordserver.Server, a *agent.Agent) { h.coord, h.agent = coord, a }
 
-// others returns the other coordinators that gossip tells of. A coordinator that has just been started again
-// is there twice, and the newer entry counts.
+// others returns the other coordinators known from gossip. A restarted one may appear twice, and the newer entry wins.
 func (h *Host) others() (others []raftgroup.Member) {
 	var members []gossip.Member
 	for _, m := range h.config.Gossip.Peers() {
@@ -122,7 +121,7 @@ func (h *Host) others() (others []raftgroup.Member) {
 	return others
 }
 
-// LiveAddress returns the address of a coordinator that gossip tells of now, "" if it does not.
+// LiveAddress returns a coordinator's address from gossip, or "".
 func (h *Host) LiveAddress(id raftgroup.ID) string {
 	if id == h.ID() {
 		return h.config.Address
@@ -135,10 +134,10 @@ func (h *Host) LiveAddress(id raftgroup.ID) string {
 	return ""
 }
 
-// AddressOf returns where a coordinator is, or was seen last; "" if nobody knows.
+// AddressOf returns a coordinator's current or last known address, or "".
 func (h *Host) AddressOf(id raftgroup.ID) string { return cmp.Or(h.LiveAddress(id), h.Addresses()[id]) }
 
-// PeerAddresses returns those of the other members. It is nil without a group.
+// PeerAddresses returns the addresses of the other members. It is nil without a group.
 func (h *Host) PeerAddresses() []string {
 	if h == nil {
 		return nil
@@ -188,14 +187,13 @@ func (h *Host) Run(ctx context.Context) error {
 	return errors.Join(err, h.tasks.Wait())
 }
 
-// raftState returns the state that this coordinator announces.
 func (h *Host) raftState() gossip.RaftState {
 	_, term := h.Leader()
 	return gossip.RaftState{ID: uint64(h.ID()), Size: h.config.Size, Belongs: h.Joined(), Out: h.Removed(), Old: h.hasJobs, Leads: term}
 }
 
-// leaderAnnouncements is how often a new leader says so. Gossip misses about one node in fifty, which would hear of it seconds later,
-// when it has been taken for lost.
+// leaderAnnouncements is how often a new leader announces itself. One broadcast misses about one node in fifty, which
+// would be declared lost before it found the leader.
 const leaderAnnouncements = 3
 
 // announceChanges publishes each change of the Raft state.
@@ -254,7 +252,7 @@ func (h *Host) lead(leads bool) {
 	})
 }
 
-// apply changes the directory of jobs as the group has decided.
+// apply applies a committed entry to the directory of jobs.
 func (h *Host) apply(entry []byte) error {
 	change, err := coordserver.ApplyEntry(h.config.JobsDir, entry)
 	if change.Ends() {

@@ -12,8 +12,8 @@ import (
 	parleyv1 "parley/proto/parley/v1"
 )
 
-// Each of several coordinators keeps the models of all jobs that are done, so that any of them may be lost. It looks for
-// models that it lacks after a job has ended. If some could not be copied, it tries again, less and less often.
+// Every Raft member keeps the models of all finished jobs. It looks for missing ones after a job ends, and retries
+// failed copies with exponential backoff.
 const (
 	modelSyncInterval = time.Second
 	firstRetryDelay   = 15 * time.Second
@@ -70,7 +70,7 @@ func (h *Host) copyModel(ctx context.Context, id param.JobID, from string) error
 	return err
 }
 
-// dropModel removes the model of a job that the group has forgotten. The leader tells that only to the nodes that are there.
+// dropModel deletes the model of a removed job. The leader's own request reaches only connected nodes.
 func (h *Host) dropModel(job string) {
 	h.tasks.Go(func() error { h.agent.Forget(job); return nil })
 }
@@ -86,7 +86,7 @@ func (h *Host) ReplicateModel(ctx context.Context, job param.JobID) {
 	within, cancel := context.WithTimeout(ctx, replicateTimeout)
 	defer cancel()
 	members := h.Voters()
-	answers := make(chan error, len(members)) // nobody waits to answer
+	answers := make(chan error, len(members)) // senders never block
 	for _, id := range members {
 		asking.Go(func() { answers <- h.requestCopy(within, id, job) })
 	}

@@ -105,7 +105,6 @@ func recoverJobs(dir string) error {
 	return nil
 }
 
-// appendToFile adds a piece of a file to a directory.
 func appendToFile(dir string, m *parleyv1.FetchReply) error {
 	if !filepath.IsLocal(m.GetName()) {
 		return param.Errorf(param.Invalid, "invalid file name %q in a snapshot", m.GetName())
@@ -122,8 +121,7 @@ func appendToFile(dir string, m *parleyv1.FetchReply) error {
 	return errors.Join(err, f.Close())
 }
 
-// syncFiles makes the files of a directory durable. They may be ten thousands, and a disk takes hardly longer for many at a
-// time than for one.
+// syncFiles syncs the files of a directory concurrently: there may be tens of thousands, and the disk batches syncs.
 func syncFiles(dir string) error {
 	var group errgroup.Group
 	group.SetLimit(64)

@@ -13,7 +13,7 @@ import (
 const (
 	// sendTimeout bounds the time that a message to another coordinator takes.
 	sendTimeout = 2 * time.Second
-	// sendQueueLength bounds those that wait for a coordinator that is slow. Raft repeats what is lost.
+	// sendQueueLength bounds the messages queued for a slow peer. Raft resends dropped ones.
 	sendQueueLength = 256
 )
 
