@@ -31,7 +31,7 @@ type apiBackend struct {
 	}
 }
 
-// Ready implements httpapi.Reporter.
+// Ready implements httpapi.StatusReporter.
 func (r *apiBackend) Ready() error {
 	if bind, _ := r.node.members.Coordinator(); bind == "" {
 		if waits := r.node.raft.WaitReason(); waits != "" {
@@ -179,7 +179,7 @@ func (r *apiBackend) fetchStatus(ctx context.Context, id string) (reply *parleyv
 	return reply, err
 }
 
-// Status implements httpapi.Reporter.
+// Status implements httpapi.StatusReporter.
 func (r *apiBackend) Status(ctx context.Context) (*httpapi.Status, error) {
 	m, err := r.fetchStatus(ctx, "")
 	if err != nil {
@@ -188,7 +188,7 @@ func (r *apiBackend) Status(ctx context.Context) (*httpapi.Status, error) {
 	return StatusOf(m), nil
 }
 
-// Job implements httpapi.Reporter.
+// Job implements httpapi.StatusReporter.
 func (r *apiBackend) Job(ctx context.Context, id string) (*httpapi.Job, error) {
 	m, err := r.fetchStatus(ctx, id)
 	if err != nil {
@@ -209,7 +209,7 @@ func (r *apiBackend) Submit(ctx context.Context, j *job.Job, resume bool, run st
 	return id, known, err
 }
 
-// Stop implements httpapi.Controller.
+// Stop implements httpapi.JobController.
 func (r *apiBackend) Stop(ctx context.Context, id, reason string) error {
 	return r.call(ctx, func(ctx context.Context, c parleyv1.JobsClient) error {
 		_, err := c.Stop(ctx, &parleyv1.StopRequest{Job: id, Reason: reason})
@@ -217,7 +217,7 @@ func (r *apiBackend) Stop(ctx context.Context, id, reason string) error {
 	})
 }
 
-// Remove implements httpapi.Controller. It looks for the job first, as client.Client.Remove does.
+// Remove implements httpapi.JobController. It looks for the job first, as client.Client.Remove does.
 func (r *apiBackend) Remove(ctx context.Context, id string) error {
 	if _, err := r.fetchStatus(ctx, id); err != nil {
 		return err
@@ -228,7 +228,7 @@ func (r *apiBackend) Remove(ctx context.Context, id string) error {
 	})
 }
 
-// Scale implements httpapi.Controller.
+// Scale implements httpapi.JobController.
 func (r *apiBackend) Scale(ctx context.Context, id string, servers, trainers int) error {
 	return r.call(ctx, func(ctx context.Context, c parleyv1.JobsClient) error {
 		_, err := c.Scale(ctx, &parleyv1.ScaleRequest{Job: id, Servers: uint32(servers), Trainers: uint32(trainers)})

@@ -66,7 +66,7 @@ func jobOfStatus(m *parleyv1.JobStatus) *httpapi.Job {
 	if until := m.GetKeptUntil(); until != 0 {
 		j.KeptUntil = time.UnixMilli(until).UTC()
 	}
-	if loss := m.GetLoss(); j.Rows > 0 && !math.IsNaN(loss) && !math.IsInf(loss, 0) {
+	if loss := m.GetLoss(); j.Rows > 0 && linalg.FiniteScalar(loss) {
 		j.Loss = &loss
 	}
 	return j

@@ -62,7 +62,8 @@ type inputInfo struct {
 func (s *Server) catalog() any {
 	details := map[string]*modelInfo{}
 	for _, m := range s.models {
-		if details[m.name] = m.live.info(); m.shadow != nil {
+		details[m.name] = m.live.info()
+		if m.shadow != nil {
 			details[m.name].Shadow = m.shadow.info()
 		}
 	}

@@ -88,7 +88,8 @@ func send(w http.ResponseWriter, status int, contentType []string, parts ...[]by
 		size += len(part)
 	}
 	const counted = 2048 // net/http sets Content-Length itself up to this size, unless the response is flushed
-	if w.Header()["Content-Type"] = contentType; size >= counted || status != http.StatusOK {
+	w.Header()["Content-Type"] = contentType
+	if size >= counted || status != http.StatusOK {
 		w.Header().Set("Content-Length", strconv.Itoa(size))
 	}
 	w.WriteHeader(status)

@@ -63,7 +63,8 @@ func (s *Server) runShadows(ctx context.Context) {
 		case c := <-s.shadows:
 			c.ctx, c.version, c.deadline = ctx, c.model.shadow.current.Load(), time.Now().Add(s.config.Limits.Time)
 			if err := c.run((*call).compareWithLive, false); err != nil && ctx.Err() == nil {
-				if c.model.metrics.shadow.failed.Inc(); time.Since(warned) > time.Minute {
+				c.model.metrics.shadow.failed.Inc()
+				if time.Since(warned) > time.Minute {
 					warned = time.Now()
 					s.config.Logger.Warn("the shadow model failed on a request that the live model served", "model", c.model.name, "error", err)
 				}

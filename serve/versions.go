@@ -150,7 +150,8 @@ func (w *reloadingModel) update(ctx context.Context) (swapped bool, err error) {
 	if err == nil && old != nil && stamp == w.stamp {
 		return false, nil
 	}
-	if w.stamp = "not checked"; err != nil {
+	w.stamp = "not checked"
+	if err != nil {
 		return false, err
 	}
 	if old != nil {
@@ -173,7 +174,8 @@ func (w *reloadingModel) update(ctx context.Context) (swapped bool, err error) {
 	if err := warmUp(next.Model); err != nil {
 		return false, err
 	}
-	if w.rejected.Store(nil); old != nil && sameModel(old.Model, next.Model) {
+	w.rejected.Store(nil)
+	if old != nil && sameModel(old.Model, next.Model) {
 		return false, nil
 	}
 	w.current.Store(next)

@@ -59,7 +59,8 @@ func union[T uint32 | uint64](a []uint32, b []T) []uint32 {
 	both := make([]uint32, 0, len(a)+len(b))
 	for len(a) > 0 && len(b) > 0 {
 		x, y := a[0], uint32(b[0])
-		if both = append(both, min(x, y)); x <= y {
+		both = append(both, min(x, y))
+		if x <= y {
 			a = a[1:]
 		}
 		if y <= x {

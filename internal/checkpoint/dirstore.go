@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,7 +78,8 @@ func (f *dirStore) Write(ctx context.Context, name string, write func(io.Writer)
 	if err := f.disk.rename(temp, path); err != nil {
 		return storageError("write", path, err)
 	}
-	if renamed = true; isMarker(name) {
+	renamed = true
+	if isMarker(name) {
 		return nil
 	}
 	if err := f.disk.syncDir(filepath.Dir(path)); err != nil {
@@ -105,10 +107,7 @@ func (f *dirStore) fill(ctx context.Context, temp string, write func(io.Writer) 
 	if err == nil && durable {
 		err = out.Sync()
 	}
-	if closed := out.Close(); err == nil {
-		err = closed
-	}
-	return err
+	return cmp.Or(err, out.Close())
 }
 
 // contextWriter fails once its context is done.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"slices"
 
 	"parley/internal/param"
 )
@@ -75,18 +76,6 @@ type sectionExtent struct {
 // size returns how many bytes a section takes with its checksums.
 func (e sectionExtent) size() int64 { return e.Bytes + sumSize*((e.Bytes+blockSize-1)/blockSize) }
 
-// blocks gives a section's data block by block.
-func blocks(data []byte, do func(block []byte) error) error {
-	for len(data) > 0 {
-		n := min(len(data), blockSize)
-		if err := do(data[:n]); err != nil {
-			return err
-		}
-		data = data[n:]
-	}
-	return nil
-}
-
 // WritePart writes a range's part of the checkpoint dir (see [Dir]): a header, which
 // is anything that encoding/json can write, and sections, which are not copied and
 // must not change meanwhile. It returns, when the part is durable, what the manifest
@@ -146,12 +135,11 @@ type partChecksums struct {
 
 func (s *partChecksums) add(data []byte) {
 	var sum [sumSize]byte
-	blocks(data, func(block []byte) error { // it returns no error
+	for block := range slices.Chunk(data, blockSize) {
 		s.blocks = append(s.blocks, crc32.Checksum(block, castagnoli))
 		binary.LittleEndian.PutUint32(sum[:], s.blocks[len(s.blocks)-1])
 		s.whole = crc32.Update(s.whole, castagnoli, sum[:])
-		return nil
-	})
+	}
 }
 
 func writePart(w io.Writer, start []byte, sections []Section, sums partChecksums) error {
@@ -161,16 +149,15 @@ func writePart(w io.Writer, start []byte, sections []Section, sums partChecksums
 	next := 0
 	var sum [sumSize]byte
 	for _, section := range sections {
-		err := blocks(section.Data, func(block []byte) error {
+		for block := range slices.Chunk(section.Data, blockSize) {
 			binary.LittleEndian.PutUint32(sum[:], sums.blocks[next])
 			next++
 			if err := write(w, block); err != nil {
 				return err
 			}
-			return write(w, sum[:])
-		})
-		if err != nil {
-			return err
+			if err := write(w, sum[:]); err != nil {
+				return err
+			}
 		}
 	}
 	binary.LittleEndian.PutUint32(sum[:], sums.whole)

@@ -11,9 +11,9 @@ import (
 // directories of its incomplete ones whose version is below that of its newest complete one.
 // Checkpoints of other jobs stay, except for those that the job supersedes: these count as its own.
 //
-// Parts that those which stay stand on stay too; and if all of these have one in common,
-// so does the newest checkpoint that does without it, so that a damaged file never takes
-// them all. Folders in protect (those that are being written, or read) stay, and so do
+// The base parts of kept checkpoints stay too. If all kept ones share a part, the newest
+// checkpoint without it also stays, so that one damaged file cannot ruin them all.
+// Directories in protect (those that are being written, or read) stay, and so do
 // those whose manifest is damaged or of another format: [Complete] describes them. All
 // manifests go before any part, so that what is left at any moment is complete or none.
 // Names that [Dir] does not give are never touched. It returns the complete checkpoints
@@ -84,7 +84,8 @@ func haveCommon(all []Entry) bool {
 	uses := map[string]int{}
 	for _, e := range all {
 		for name := range e.Manifest.files(e.Dir) {
-			if uses[name]++; uses[name] == len(all) && len(all) > 1 {
+			uses[name]++
+			if uses[name] == len(all) && len(all) > 1 {
 				return true
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"io"
 	"io/fs"
+	"slices"
 
 	"parley/internal/param"
 )
@@ -149,18 +150,20 @@ func (r *partReader) check(h *partHeader, dir string, p Part) error {
 // section reads a section and verifies its blocks.
 func (r *partReader) section(e sectionExtent) (Section, error) {
 	data := make([]byte, e.Bytes)
-	err := blocks(data, func(block []byte) error {
+	for block := range slices.Chunk(data, blockSize) {
 		from := r.pos
 		if err := r.fill(block); err != nil {
-			return err
+			return Section{}, err
 		}
 		var sum [sumSize]byte
 		want := crc32.Checksum(block, castagnoli)
 		binary.LittleEndian.PutUint32(sum[:], want)
 		r.sum = crc32.Update(r.sum, castagnoli, sum[:])
-		return r.verify(want, from, "section "+e.Name)
-	})
-	return Section{e.Name, data}, err
+		if err := r.verify(want, from, "section "+e.Name); err != nil {
+			return Section{}, err
+		}
+	}
+	return Section{e.Name, data}, nil
 }
 
 // end verifies the trailing checksum, and that the file ends there.

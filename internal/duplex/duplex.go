@@ -32,7 +32,7 @@ import (
 const (
 	// frameBytes is the maximum frame size: a megabyte of values plus headers. A frame takes one system call.
 	frameBytes = 1<<20 + 1<<16
-	// window is the flow-control window, and refund the threshold for a WINDOW_UPDATE.
+	// window is the flow-control window, and windowUpdateBytes the threshold for a WINDOW_UPDATE.
 	window            = 16 << 20
 	windowUpdateBytes = 4 << 20
 	// maxQueuedBytes bounds the receive queue: beyond it, the window is not replenished.

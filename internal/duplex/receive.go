@@ -41,7 +41,8 @@ func (s *Stream) dequeue() (*wire.Body, error) {
 
 // grantLocked returns n bytes to the peer's window. Updates are batched, and withheld while the receive queue is full.
 func (s *Stream) grantLocked(n int) {
-	if s.mu.owed += n; s.mu.owed < windowUpdateBytes || s.mu.held > maxQueuedBytes {
+	s.mu.owed += n
+	if s.mu.owed < windowUpdateBytes || s.mu.held > maxQueuedBytes {
 		return
 	}
 	s.mu.granted += s.mu.owed

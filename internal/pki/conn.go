@@ -2,6 +2,7 @@ package pki
 
 import (
 	"bufio"
+	"cmp"
 	"crypto/tls"
 	"net"
 	"sync"
@@ -45,10 +46,7 @@ func (c *secureConn) WriteBuffers(pieces net.Buffers) error {
 		_, _ = c.plain.Write(b) // Flush has the error
 	}
 	err := c.plain.Flush()
-	if sent := c.batch.release(); err == nil {
-		err = sent
-	}
-	return err
+	return cmp.Or(err, c.batch.release())
 }
 
 // Close skips TLS's close_notify, which blocks for up to 5 s if the peer does not read. The protocols above mark their own end.

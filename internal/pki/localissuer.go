@@ -47,8 +47,7 @@ func (a *Authority) ofSecret(secret []byte) *TokenRecord {
 	if t == nil {
 		return nil
 	}
-	found := *t
-	return &found
+	return new(*t)
 }
 
 // export returns the CA key and the keyring, for another node that issues certificates.

@@ -43,10 +43,12 @@ type Reassembler struct {
 // Add takes the next piece. If that is the last one of a message, it sets m to the message. The error
 // is Invalid.
 func (j *Reassembler) Add(p *parleyv1.Piece, m proto.Message) error {
-	if j.size += max(len(p.GetData()), pieceBytes); j.size > maxPacked {
+	j.size += max(len(p.GetData()), pieceBytes)
+	if j.size > maxPacked {
 		return param.Errorf(param.Invalid, "message exceeds %d bytes", maxPacked)
 	}
-	if j.parts = append(j.parts, p.GetData()); !p.GetLast() {
+	j.parts = append(j.parts, p.GetData())
+	if !p.GetLast() {
 		return nil
 	}
 	data := bytes.Join(j.parts, nil)

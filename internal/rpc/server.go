@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -45,9 +46,7 @@ func NewServer(cfg ServerConfig) *Server {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	if cfg.Grace == 0 {
-		cfg.Grace = StopGrace
-	}
+	cfg.Grace = cmp.Or(cfg.Grace, StopGrace)
 	s := &Server{cfg: cfg, killed: make(chan struct{})}
 	s.engine = cfg.Listener.engine(serverInterceptors(cfg.Logger, cfg.Guard))
 	for _, register := range cfg.Services {
@@ -109,12 +108,10 @@ func (s *Server) isKilled() bool {
 
 // await waits for done, at most d, and reports whether it came.
 func await(d time.Duration, done <-chan struct{}) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	select {
 	case <-done:
 		return true
-	case <-timer.C:
+	case <-time.After(d):
 		return false
 	}
 }

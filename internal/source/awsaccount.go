@@ -2,6 +2,7 @@ package source
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"io"
 	"io/fs"
@@ -34,8 +35,8 @@ func readAWSAccount(getenv func(string) string, service string) (awsAccount, err
 		return awsAccount{}, err
 	}
 	a := awsAccount{
-		region:   first(getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION"), p.setting("region")),
-		endpoint: first(getenv("AWS_ENDPOINT_URL_"+strings.ToUpper(service)), getenv("AWS_ENDPOINT_URL"), p.services[service+".endpoint_url"], p.setting("endpoint_url")),
+		region:   cmp.Or(getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION"), p.setting("region")),
+		endpoint: cmp.Or(getenv("AWS_ENDPOINT_URL_"+strings.ToUpper(service)), getenv("AWS_ENDPOINT_URL"), p.services[service+".endpoint_url"], p.setting("endpoint_url")),
 	}
 	switch payer := getenv("AWS_REQUEST_PAYER"); strings.ToLower(payer) {
 	case "", "requester":
@@ -66,13 +67,13 @@ type awsProfile struct {
 }
 
 func readProfile(getenv func(string) string) (*awsProfile, error) {
-	p := &awsProfile{name: first(getenv("AWS_PROFILE"), getenv("AWS_DEFAULT_PROFILE"))}
+	p := &awsProfile{name: cmp.Or(getenv("AWS_PROFILE"), getenv("AWS_DEFAULT_PROFILE"))}
 	if p.named = p.name != ""; !p.named {
 		p.name = "default"
 	}
-	home := first(getenv("HOME"), getenv("USERPROFILE"))
-	p.credentialsFile = first(getenv("AWS_SHARED_CREDENTIALS_FILE"), filepath.Join(home, ".aws", "credentials"))
-	p.configFile = first(getenv("AWS_CONFIG_FILE"), filepath.Join(home, ".aws", "config"))
+	home := cmp.Or(getenv("HOME"), getenv("USERPROFILE"))
+	p.credentialsFile = cmp.Or(getenv("AWS_SHARED_CREDENTIALS_FILE"), filepath.Join(home, ".aws", "credentials"))
+	p.configFile = cmp.Or(getenv("AWS_CONFIG_FILE"), filepath.Join(home, ".aws", "config"))
 	credentials, err := readSections(p.credentialsFile)
 	if err != nil {
 		return nil, err
@@ -90,7 +91,7 @@ func readProfile(getenv func(string) string) (*awsProfile, error) {
 }
 
 // setting returns a value of the profile. The credentials file wins, as in the AWS CLI.
-func (p *awsProfile) setting(key string) string { return first(p.credentials[key], p.config[key]) }
+func (p *awsProfile) setting(key string) string { return cmp.Or(p.credentials[key], p.config[key]) }
 
 // configSection holds the settings of one section. Nested settings have dotted names.
 type configSection map[string]string
@@ -138,7 +139,8 @@ func parseSections(r io.Reader) (map[string]configSection, error) {
 			continue
 		}
 		key, value, found := strings.Cut(text, "=")
-		if key = strings.ToLower(strings.TrimSpace(key)); !found || section == nil {
+		key = strings.ToLower(strings.TrimSpace(key))
+		if !found || section == nil {
 			continue
 		}
 		switch indent := len(line) - len(text); {
@@ -187,13 +189,4 @@ func unquoted(text string) string {
 		text = text[1:]
 	}
 	return b.String()
-}
-
-func first(values ...string) string {
-	for _, v := range values {
-		if v != "" {
-			return v
-		}
-	}
-	return ""
 }

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -41,7 +42,7 @@ func (p *awsProfile) retrieve(getenv func(string) string, region string) (aws.Cr
 	}
 	options := []func(*config.LoadOptions) error{
 		config.WithSharedCredentialsFiles([]string{p.credentialsFile}), config.WithSharedConfigFiles([]string{p.configFile}),
-		config.WithRegion(first(region, "us-east-1")), config.WithLogger(logging.Nop{}),
+		config.WithRegion(cmp.Or(region, "us-east-1")), config.WithLogger(logging.Nop{}),
 		config.WithEC2IMDSEndpoint(getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT")),
 	}
 	if p.named {
@@ -84,7 +85,8 @@ func (a *awsAccount) use(p *awsProfile, getenv func(string) string) error {
 	switch {
 	case err == nil && c.HasKeys():
 		a.key, a.secret, a.token, a.renewable = c.AccessKeyID, c.SecretAccessKey, c.SessionToken, true
-		if a.source = "the credentials of the profile " + p.name; p.credentials == nil && p.config == nil {
+		a.source = "the credentials of the profile " + p.name
+		if p.credentials == nil && p.config == nil {
 			a.source = "the credentials of the IAM role"
 		}
 		if c.CanExpire {
@@ -135,7 +137,7 @@ func readCABundle(getenv func(string) string) (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	name := first(getenv("AWS_CA_BUNDLE"), p.setting("ca_bundle"))
+	name := cmp.Or(getenv("AWS_CA_BUNDLE"), p.setting("ca_bundle"))
 	if name == "" {
 		return nil, nil
 	}

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
@@ -35,7 +36,7 @@ func readAzureAccount(getenv func(string) string) (*azureAccount, error) {
 		}
 		a.name, a.signature, a.endpoint = parts["accountname"], parts["sharedaccesssignature"], parts["blobendpoint"]
 		if a.endpoint == "" && a.name != "" {
-			a.endpoint = first(parts["defaultendpointsprotocol"], "https") + "://" + a.name + ".blob." + first(parts["endpointsuffix"], "core.windows.net")
+			a.endpoint = cmp.Or(parts["defaultendpointsprotocol"], "https") + "://" + a.name + ".blob." + cmp.Or(parts["endpointsuffix"], "core.windows.net")
 		}
 		if a.endpoint == "" {
 			return nil, param.Errorf(param.Invalid, "AZURE_STORAGE_CONNECTION_STRING has neither AccountName nor BlobEndpoint: copy it again; for an emulator, write BlobEndpoint=http://host:port/account;AccountName=account;AccountKey=key")

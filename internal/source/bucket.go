@@ -127,7 +127,8 @@ func (r *Remote) list(ctx context.Context, s listableStore, at location, prefix 
 		var err error
 		found, more, err = next(ctx)
 		for _, e := range found {
-			if seen++; seen > maxListed {
+			seen++
+			if seen > maxListed {
 				return nil, param.Errorf(param.Invalid, "%s: there are more than %d objects to list: give a longer prefix", at.name, maxListed)
 			}
 			a.progress()

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -36,7 +37,7 @@ func (n *hdfsNode) answer(body io.ReadCloser, from, to int64) *rangeResponse {
 
 // hadoopUser returns the user name for Hadoop's simple authentication.
 func hadoopUser(getenv func(string) string) string {
-	return first(getenv("HADOOP_USER_NAME"), getenv("USER"), getenv("LOGNAME"), getenv("USERNAME"), "nobody")
+	return cmp.Or(getenv("HADOOP_USER_NAME"), getenv("USER"), getenv("LOGNAME"), getenv("USERNAME"), "nobody")
 }
 
 // withPort returns the address with a port, if it has none.

@@ -28,7 +28,8 @@ func parse(text string) (location, error) {
 	if !found {
 		return location{}, param.Errorf(param.Invalid, "not a URL: write it as https://host/file or s3://bucket/key")
 	}
-	switch scheme = strings.ToLower(scheme); {
+	scheme = strings.ToLower(scheme)
+	switch {
 	case scheme == "http" || scheme == "https":
 		return parseHTTP(text)
 	case buckets[scheme] != nil:

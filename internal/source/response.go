@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -58,10 +59,7 @@ func ranged(name string, resp *http.Response) (*rangeResponse, error) {
 
 // tagOf returns what identifies a version.
 func tagOf(header http.Header) string {
-	if tag := header.Get("ETag"); tag != "" {
-		return tag
-	}
-	return header.Get("Last-Modified")
+	return cmp.Or(header.Get("ETag"), header.Get("Last-Modified"))
 }
 
 // contentRange parses "bytes 0-9/100", where the total may be *, and "bytes */100",
@@ -98,20 +96,13 @@ func changed(name, was, is string) error {
 func (a *rangeResponse) check(o Object, name string, from, to int64) error {
 	switch {
 	case o.Tag != "" && a.tag != o.Tag:
-		return retagged(name, "version "+o.Tag, "version "+orNone(a.tag))
+		return retagged(name, "version "+o.Tag, "version "+cmp.Or(a.tag, "none"))
 	case a.total >= 0 && a.total != o.Size:
 		return changed(name, strconv.FormatInt(o.Size, 10)+" bytes", strconv.FormatInt(a.total, 10)+" bytes")
 	case !a.whole && (a.first != from || a.last >= to):
 		return param.Errorf(param.Corrupt, "%s: the server sent bytes %d to %d instead of %d to %d: it violates HTTP, so copy the file to another server", name, a.first, a.last, from, to-1)
 	}
 	return nil
-}
-
-func orNone(tag string) string {
-	if tag == "" {
-		return "none"
-	}
-	return tag
 }
 
 // missing returns an Invalid error that is fs.ErrNotExist too.

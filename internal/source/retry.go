@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -50,10 +51,7 @@ func transientStatus(status int, header http.Header) *transientError {
 			return nil
 		}
 	}
-	text := http.StatusText(status)
-	if text == "" {
-		text = "unknown status"
-	}
+	text := cmp.Or(http.StatusText(status), "unknown status")
 	return &transientError{
 		err:   param.Errorf(param.Retryable, "the server returned %d (%s)", status, text),
 		after: retryAfter(header.Get("Retry-After")),
@@ -104,10 +102,8 @@ func (a *retryState) waitToRetry(ctx context.Context, err error) error {
 	if p.busy {
 		a.options.Waits(a.name+": "+p.err.Error(), pause)
 	}
-	timer := time.NewTimer(pause)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(pause):
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
@@ -127,7 +123,8 @@ func (a *retryState) count(p *transientError) error {
 		}
 		return nil
 	}
-	if a.broken++; a.broken < a.options.Tries {
+	a.broken++
+	if a.broken < a.options.Tries {
 		return nil
 	}
 	if p.now {

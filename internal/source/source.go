@@ -14,6 +14,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -191,11 +192,7 @@ func (r *Remote) Exists(ctx context.Context, url string) (bool, error) {
 // bounds all reads of the file. The object comes from [Remote.List]; one that was
 // made by hand is read from its Name.
 func (r *Remote) Open(ctx context.Context, o Object) (*File, error) {
-	address := o.address
-	if address == "" {
-		address = o.Name
-	}
-	at, store, err := r.open(address)
+	at, store, err := r.open(cmp.Or(o.address, o.Name))
 	if err != nil {
 		return nil, err
 	}

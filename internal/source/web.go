@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -60,7 +61,7 @@ func (w *webStore) answer(name, tag string, resp *http.Response) (*rangeResponse
 	case http.StatusOK, http.StatusPartialContent, http.StatusRequestedRangeNotSatisfiable:
 		return ranged(name, resp)
 	case http.StatusPreconditionFailed:
-		return nil, retagged(name, "version "+orNone(tag), "another")
+		return nil, retagged(name, "version "+cmp.Or(tag, "none"), "another")
 	case http.StatusNotFound, http.StatusGone:
 		return nil, missing("%s: the server has no such file (%d): correct the URL", name, resp.StatusCode)
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusProxyAuthRequired:

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -27,9 +28,7 @@ func newWebHDFS(getenv func(string) string, transport http.RoundTripper) *webHDF
 // url is that of an operation on a path.
 func (w *webHDFS) url(at location, path, operation string, more url.Values) string {
 	query := url.Values{"op": {operation}, "user.name": {w.user}}
-	for name, values := range more {
-		query[name] = values
-	}
+	maps.Copy(query, more)
 	return "http://" + withPort(at.bucket, "9870") + "/webhdfs/v1/" + escaped(path) + "?" + query.Encode()
 }
 

@@ -217,7 +217,8 @@ func appendScatteredTexts(dst, text []byte, starts, ends []uint32, missing []boo
 		if missing == nil || !missing[i] {
 			cell = text[start:ends[i]]
 		}
-		if dst = append(dst, cell...); width == 1 {
+		dst = append(dst, cell...)
+		if width == 1 {
 			dst[lengths+i] = byte(len(cell))
 		} else {
 			le.PutUint32(dst[lengths+4*i:], uint32(len(cell)))

@@ -1,5 +1,7 @@
 package table
 
+import "slices"
+
 // Index finds columns by name in constant time. Tables may have hundreds of thousands of columns,
 // so code that looks up each of them must not search a list.
 type Index map[string]int
@@ -7,8 +9,8 @@ type Index map[string]int
 // NewIndex indexes names. A name that is repeated has its first position.
 func NewIndex(names []string) Index {
 	x := make(Index, len(names))
-	for i := len(names) - 1; i >= 0; i-- {
-		x[names[i]] = i
+	for i, name := range slices.Backward(names) {
+		x[name] = i
 	}
 	return x
 }

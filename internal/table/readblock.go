@@ -115,7 +115,8 @@ func (b *Batch) readCoded(c *Column, codes, values []byte, n int) (flags byte, o
 	if flags, ok = b.readColumn(c.Values, values, n, 0, n); !ok {
 		return 0, false
 	}
-	if c.Codes = codes; len(codes) < n {
+	c.Codes = codes
+	if len(codes) < n {
 		c.Expand()
 	} else {
 		c.Codes = b.keep(codes)

@@ -7,7 +7,7 @@ import "slices"
 // Rows, and calls End.
 func (b *Batch) Begin(columns int) {
 	b.Rows, b.Bad = 0, b.Bad[:0]
-	b.Columns = slices.Grow(b.Columns[:0], columns)[:columns]
+	b.Columns = resize(b.Columns, columns)
 	for i := range b.Columns {
 		c := &b.Columns[i]
 		c.Kind, c.Text, c.Codes = Text, nil, nil

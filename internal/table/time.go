@@ -39,7 +39,8 @@ func appendTime(dst []byte, ns int64) []byte {
 	month := (inYear*5 + 2) / 153
 	day := inYear - (month*153+2)/5 + 1
 	year += century * 100
-	if month += 3; month > 12 {
+	month += 3
+	if month > 12 {
 		year, month = year+1, month-12
 	}
 	dst = appendTwo(appendTwo(dst, year/100), year%100)

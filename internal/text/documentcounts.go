@@ -26,7 +26,8 @@ const mostIdle = 1 << 20
 
 func (t *documentCounts) reset() {
 	t.touched = t.touched[:0]
-	if t.epoch++; t.epoch == 0 || len(t.slots) == 0 || len(t.slots) > mostIdle {
+	t.epoch++
+	if t.epoch == 0 || len(t.slots) == 0 || len(t.slots) > mostIdle {
 		t.epoch = 1
 		t.resize(256)
 	}

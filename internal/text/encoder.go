@@ -56,7 +56,8 @@ func (e *Encoder) addTerm(term []byte) {
 const cachedTerms, queueLength = 1 << 18, 64
 
 func (e *Encoder) queueTerm(term []byte) {
-	if e.queued.Append(term); e.queued.Len() == queueLength {
+	e.queued.Append(term)
+	if e.queued.Len() == queueLength {
 		e.addQueued()
 	}
 }
@@ -114,7 +115,8 @@ func (e *Encoder) merge(columns []uint32, values []float32) ([]uint32, []float32
 
 func (e *Encoder) appendField(columns []uint32, values []float32, f Field) ([]uint32, []float32) {
 	e.counts.reset()
-	if e.scanner.field(f); e.queued.Len() > 0 {
+	e.scanner.field(f)
+	if e.queued.Len() > 0 {
 		e.addQueued()
 	}
 	e.row = e.row[:0]

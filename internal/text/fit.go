@@ -70,7 +70,8 @@ func isWordLike(term []byte) bool {
 	term = term[bytes.IndexByte(term, ':')+1:]
 	table, characters := classes(), 0
 	for _, r := range string(bytes.TrimSpace(term)) {
-		if characters++; table.of(r) == classSymbol {
+		characters++
+		if table.of(r) == classSymbol {
 			return false
 		}
 	}

@@ -61,7 +61,8 @@ func (c *runCursor) share(n int) {
 func uvarintAt(b []byte, at int) (n uint64, end int) {
 	for shift := 0; ; shift += 7 {
 		n |= uint64(b[at]&0x7f) << (shift & 63)
-		if at++; b[at-1] < 0x80 {
+		at++
+		if b[at-1] < 0x80 {
 			return n, at
 		}
 	}

@@ -50,7 +50,8 @@ func (o *Output) list(ctx context.Context) (complete []int, files map[int][]stri
 	for _, name := range names {
 		number, file, _ := strings.Cut(strings.TrimPrefix(name, Dir+"/"), "/")
 		if n, ok := artifact.VersionOf(number); ok {
-			if files[n] = append(files[n], name); file == artifact.ModelFile {
+			files[n] = append(files[n], name)
+			if file == artifact.ModelFile {
 				complete = append(complete, n)
 			}
 		}
@@ -222,15 +223,10 @@ func (o *Output) replaceModel(ctx context.Context, model *artifact.Model, report
 	return o.uploadReport(ctx, "", report)
 }
 
-// filesOf returns the files of a model, model.json last.
-func filesOf(model *artifact.Model) []string {
-	return model.FileNames()
-}
-
 // copyModel replaces the model in a local output.
 func copyModel(output string, model *artifact.Model) (*artifact.Model, error) {
 	return artifact.Receive(output, true, func(create func(name string) (io.WriteCloser, error)) error {
-		for _, name := range filesOf(model) {
+		for _, name := range model.FileNames() {
 			to, err := create(name)
 			if err != nil {
 				return err
@@ -254,7 +250,7 @@ func copyFile(to io.Writer, path string) error {
 }
 
 func (o *Output) upload(ctx context.Context, dir string, model *artifact.Model) error {
-	for _, name := range filesOf(model) {
+	for _, name := range model.FileNames() {
 		if err := o.store.Write(ctx, dir+"/"+name, func(w io.Writer) error { return copyFile(w, filepath.Join(model.Dir(), name)) }); err != nil {
 			return err
 		}

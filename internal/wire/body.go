@@ -57,7 +57,8 @@ func (b *Body) Next() []byte {
 // Add records that n bytes were read into the result of Next.
 func (b *Body) Add(n int) {
 	from := max(b.have, checkedBehind)
-	if b.have += n; b.have > from {
+	b.have += n
+	if b.have > from {
 		b.sum = checksum.Update(b.sum, (*b.buf)[from:b.have])
 	}
 }

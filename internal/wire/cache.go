@@ -51,7 +51,8 @@ func (c *keyListCache) find(n keyListID) (*keyList, bool) {
 	}
 	e := at.Value.(*cacheEntry)
 	from := e.segment()
-	if e.uses++; e.segment() == from {
+	e.uses++
+	if e.segment() == from {
 		c.segments[from].order.MoveToFront(at)
 	} else {
 		c.unlink(at, from)

@@ -55,7 +55,8 @@ func packGroup(dst []byte, gaps []uint32, w int) []byte {
 	acc, filled := uint64(0), 0
 	for _, d := range gaps {
 		acc |= uint64(d) << filled
-		if filled += w; filled >= 32 {
+		filled += w
+		if filled >= 32 {
 			binary.LittleEndian.PutUint32(dst[at:], uint32(acc))
 			acc >>= 32
 			filled -= 32

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -120,10 +121,7 @@ func leaderOf(d *parleyv1.DescribeReply, asked string) string {
 
 // leads reports whether a node says that it is the coordinator itself.
 func leads(d *parleyv1.DescribeReply) bool {
-	for _, m := range d.GetMembers() {
-		if m.GetNode() == d.GetNode() && m.GetBind() == d.GetCoordinator() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(d.GetMembers(), func(m *parleyv1.Member) bool {
+		return m.GetNode() == d.GetNode() && m.GetBind() == d.GetCoordinator()
+	})
 }

@@ -122,7 +122,8 @@ func receive(recv func() (*parleyv1.FetchReply, error), create func(string) (io.
 			return rerr
 		}
 		if file == nil || m.GetName() != name {
-			if finish(); err != nil {
+			finish()
+			if err != nil {
 				file = nil
 				return err
 			}

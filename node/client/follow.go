@@ -115,11 +115,13 @@ func (f *jobFollower) watch(ctx context.Context) (*parleyv1.Outcome, error) {
 		silence.Reset(idleTimeout)
 		heard()
 		f.client.group.join(m.GetGroup())
-		if received++; received > 1 { // a single message does not end an outage
+		received++
+		if received > 1 { // a single message does not end an outage
 			f.heard = time.Now()
 		}
 		for _, line := range m.GetEvents() {
-			if at++; at > f.seen {
+			at++
+			if at > f.seen {
 				f.seen = at
 				f.event(line)
 			}

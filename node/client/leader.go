@@ -53,7 +53,8 @@ func (g *leaderTracker) join(binds []string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, bind := range binds {
-		if g.mu.several = true; !slices.Contains(g.mu.binds, bind) {
+		g.mu.several = true
+		if !slices.Contains(g.mu.binds, bind) {
 			g.mu.binds = append(g.mu.binds, bind)
 		}
 	}
@@ -97,7 +98,8 @@ func (g *leaderTracker) findLeader(ctx context.Context) (leader *parleyv1.Descri
 func (g *leaderTracker) awaitLeadership(ctx context.Context, address string) (d *parleyv1.DescribeReply, at string) {
 	for {
 		d, at, err := describe(ctx, g.network, address)
-		if g.learn(d); err == nil && leads(d) {
+		g.learn(d)
+		if err == nil && leads(d) {
 			return d, at
 		}
 		if d.GetWaits() != "" {

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,12 +60,8 @@ type Config struct {
 const keyBytes = 32
 
 func (c *Config) setDefaults() {
-	if c.BindAddr == "" {
-		c.BindAddr = "127.0.0.1"
-	}
-	if c.RejoinEvery == 0 {
-		c.RejoinEvery = 5 * time.Second
-	}
+	c.BindAddr = cmp.Or(c.BindAddr, "127.0.0.1")
+	c.RejoinEvery = cmp.Or(c.RejoinEvery, 5*time.Second)
 	if c.Seeds == nil {
 		c.Seeds = func(context.Context) []string { return nil }
 	}

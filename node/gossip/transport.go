@@ -1,11 +1,13 @@
 package gossip
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -120,7 +122,7 @@ func (t *transport) receive() {
 		if n == 0 {
 			continue
 		}
-		p := &memberlist.Packet{Buf: append([]byte(nil), buf[:n]...), From: from, Timestamp: time.Now()}
+		p := &memberlist.Packet{Buf: slices.Clone(buf[:n]), From: from, Timestamp: time.Now()}
 		select {
 		case t.packet <- p:
 		case <-t.ctx.Done():
@@ -222,9 +224,7 @@ func (c *trackedConn) Close() error {
 // advertise finds the address under which the others reach this node, which is
 // bound to ip and port.
 func advertise(cfg *Config, ip netip.Addr, port int) (netip.AddrPort, error) {
-	if cfg.AdvertisePort != 0 {
-		port = cfg.AdvertisePort
-	}
+	port = cmp.Or(cfg.AdvertisePort, port)
 	var err error
 	switch {
 	case cfg.AdvertiseAddr != "":

@@ -82,7 +82,8 @@ func (a *api) clusterPage(w http.ResponseWriter, q *http.Request) {
 	number, _ := strconv.Atoi(p.Query("page"))
 	number = max(1, min(number, (len(found)+jobsPerPage-1)/jobsPerPage))
 	p.Matches, p.From, p.To = len(found), (number-1)*jobsPerPage+1, min(len(found), number*jobsPerPage)
-	if p.Jobs = found[p.From-1 : p.To]; number > 1 {
+	p.Jobs = found[p.From-1 : p.To]
+	if number > 1 {
 		p.Previous = p.With("page", strconv.Itoa(number-1))
 	}
 	if p.To < p.Matches {
@@ -97,7 +98,8 @@ func (p *clusterView) filter(all []Job) (found []*Job) {
 	for i := range slices.Backward(all) {
 		j := &all[i]
 		state := j.state()
-		switch p.ShowsUsers = p.ShowsUsers || j.User != ""; state {
+		p.ShowsUsers = p.ShowsUsers || j.User != ""
+		switch state {
 		case "running":
 			p.Running++
 		case "queued":
@@ -107,7 +109,8 @@ func (p *clusterView) filter(all []Job) (found []*Job) {
 			continue
 		}
 		counts["all"]++
-		if counts[state]++; wanted == "all" || wanted == state {
+		counts[state]++
+		if wanted == "all" || wanted == state {
 			found = append(found, j)
 		}
 	}

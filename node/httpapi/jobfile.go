@@ -202,10 +202,7 @@ func (f *jobFile) differences() (paths []string, err error) {
 		}
 		delete(got, path)
 	}
-	for path := range got {
-		paths = append(paths, path)
-	}
-	return paths, nil
+	return slices.AppendSeq(paths, maps.Keys(got)), nil
 }
 
 // Text returns the file as YAML.

@@ -72,7 +72,8 @@ func (a *api) showFile(w http.ResponseWriter, q *http.Request, tab string) {
 		return
 	}
 	if j, err := job.Decode(p.Job.Spec); err == nil && j.Task == nil {
-		if p.File = newJobFile(j.WithoutEarlier().Canonical()); tab == "clone" {
+		p.File = newJobFile(j.WithoutEarlier().Canonical())
+		if tab == "clone" {
 			p.Run = rand.Text()
 			p.File.redirect(j.Name + "-" + strings.ToLower(p.Run[:6]))
 		}

@@ -204,7 +204,8 @@ func (c clusterCollector) collectJobs(list []Job, out chan<- prometheus.Metric) 
 		for _, m := range jobMetrics {
 			out <- prometheus.MustNewConstMetric(m.desc, m.kind, m.value(j), j.ID)
 		}
-		if collectStream(j, out); j.Owner == "" || j.Over() {
+		collectStream(j, out)
+		if j.Owner == "" || j.Over() {
 			continue
 		}
 		for _, owner := range strings.Split(j.Owner, ", ") {

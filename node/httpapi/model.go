@@ -105,7 +105,8 @@ func (m *modelArchive) write(name string, size int64, piece []byte) (err error) 
 		if err = m.flush(); err != nil {
 			return err
 		}
-		if m.name = name; size > 0 {
+		m.name = name
+		if size > 0 {
 			err = m.header(size)
 		} else {
 			m.spool, err = os.CreateTemp(m.tempDir, "download-")

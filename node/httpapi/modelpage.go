@@ -100,7 +100,8 @@ func (a *api) copyModel(ctx context.Context, id, dir string) (*artifact.Model, e
 	return artifact.Receive(dir, false, func(create func(string) (io.WriteCloser, error)) error {
 		files, total := map[string]io.WriteCloser{}, int64(0)
 		err := a.Models.FetchModel(ctx, id, func(name string, size int64, piece []byte) (err error) {
-			if total += int64(len(piece)); max(total, size) > maxViewedBytes {
+			total += int64(len(piece))
+			if max(total, size) > maxViewedBytes {
 				return errTooLarge
 			}
 			if files[name] == nil {

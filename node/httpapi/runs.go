@@ -44,7 +44,8 @@ func (a *api) runsPage(w http.ResponseWriter, q *http.Request) {
 		if !j.Done() {
 			continue
 		}
-		if p.Done++; len(ids) < maxRuns && (!selected || slices.Contains(wanted, j.ID)) {
+		p.Done++
+		if len(ids) < maxRuns && (!selected || slices.Contains(wanted, j.ID)) {
 			ids = append(ids, j.ID)
 		}
 	}

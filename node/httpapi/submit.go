@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -95,9 +96,7 @@ func (a *api) stop(w http.ResponseWriter, q *http.Request) {
 		problem(w, http.StatusBadRequest, `the body must be {} or {"reason": "..."}, with a reason of at most 200 characters`)
 		return
 	}
-	if order.Reason == "" {
-		order.Reason = "on request"
-	}
+	order.Reason = cmp.Or(order.Reason, "on request")
 	ctx, cancel := context.WithTimeout(q.Context(), coordinatorTimeout)
 	defer cancel()
 	if err := a.Controller.Stop(ctx, id, order.Reason); err != nil {

@@ -207,7 +207,8 @@ func (c *Group) tick() {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.mu.ticks++; c.mu.node != nil {
+	c.mu.ticks++
+	if c.mu.node != nil {
 		c.mu.node.Tick()
 		c.electIfAloneLocked()
 		c.checkQuorumLocked()

@@ -78,7 +78,8 @@ func (c *Group) silentLocked(members []ID, since int) []ID {
 // failed writes to be retried.
 func (c *Group) reconcile() error {
 	c.retryLater = false
-	if c.saveAddresses(); c.Joined() {
+	c.saveAddresses()
+	if c.Joined() {
 		c.addMembers()
 		return nil
 	}
@@ -154,7 +155,8 @@ func (c *Group) addMembers() {
 	others := c.config.Others()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.growing = false; !c.mu.leads || c.wal.uncompacted() {
+	c.growing = false
+	if !c.mu.leads || c.wal.uncompacted() {
 		return
 	}
 	status := c.mu.node.Status()

@@ -36,7 +36,8 @@ func (c *Group) processReady(ctx context.Context) error {
 		case len(c.pending.queue) == 0:
 			return nil
 		default:
-			if c.applyNext(); len(c.pending.queue) > 0 && !c.pending.failed {
+			c.applyNext()
+			if len(c.pending.queue) > 0 && !c.pending.failed {
 				c.wakeUp()
 				return nil
 			}
@@ -109,7 +110,8 @@ func (c *Group) applyConfChangeLocked(e *raftpb.Entry) error {
 // applyNext applies the first entry of the queue. What cannot be written is tried again later.
 func (c *Group) applyNext() {
 	err := c.apply(c.pending.queue[0])
-	if c.pending.failed = err != nil; err != nil {
+	c.pending.failed = err != nil
+	if err != nil {
 		c.reportWriteFailure(err)
 		c.retryLater = true
 		return

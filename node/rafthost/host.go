@@ -230,7 +230,8 @@ func (h *Host) logWaitReason(ctx context.Context) {
 			now = "this coordinator waits for " + now
 		}
 		if now == before && now != said {
-			if said = now; now != "" {
+			said = now
+			if now != "" {
 				h.config.Logger.Warn(now, "id", h.ID())
 			}
 		}

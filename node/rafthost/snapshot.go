@@ -41,7 +41,8 @@ func (h *Host) fetch(ctx context.Context, from raftgroup.ID, index uint64) error
 	silence := time.AfterFunc(snapshotIdleTimeout, cancel)
 	defer silence.Stop()
 	stream, err := parleyv1.NewCouncilClient(conn).Copy(ctx, &parleyv1.CopyRequest{Applied: index})
-	if silence.Stop(); err != nil {
+	silence.Stop()
+	if err != nil {
 		return err
 	}
 	next := h.config.JobsDir + newSuffix
@@ -51,7 +52,8 @@ func (h *Host) fetch(ctx context.Context, from raftgroup.ID, index uint64) error
 	for {
 		silence.Reset(snapshotIdleTimeout)
 		m, err := stream.Recv()
-		if silence.Stop(); errors.Is(err, io.EOF) {
+		silence.Stop()
+		if errors.Is(err, io.EOF) {
 			return h.installSnapshot(next)
 		}
 		if err == nil {
