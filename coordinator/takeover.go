@@ -39,7 +39,7 @@ type PersistentState struct {
 	Again              int           `json:",omitempty"` // as in recoveryStats
 	Rewinds, Takeovers RetryCounter  `json:",omitzero"`
 	Stream             *StreamState  `json:",omitempty"`
-	Started            time.Time     `json:",omitzero"` // as in lifecycle; 225cd29 has only Times
+	Started            time.Time     `json:",omitzero"` // as in lifecycle; 0.2.1 has only Times
 	// Times says when the phases of the job began.
 	Times  map[Phase]time.Time
 	Timing *Timing     `json:",omitempty"` // set once the job is over, like the fields below

@@ -14,7 +14,7 @@ import (
 	"parley/internal/table"
 )
 
-// This file serves jobs that were submitted to release dfe018b or earlier (Source.Legacy). They resume
+// This file serves jobs that were submitted to release 0.2.0 or earlier (Source.Legacy). They resume
 // from their checkpoints, and run on clusters with nodes of that release, so their manifests must stay
 // as they were: typed rows are csv text, the data hash is that of legacyhash.go, and each shard lists
 // the pieces of text that hold its rows. Every trainer decodes all files.

@@ -35,7 +35,7 @@ func cars() string {
 	return b.String()
 }
 
-// TestRulesOfVersion1: commit 617e3c4 has written the files in testdata, on these cars. Jobs
+// TestRulesOfVersion1: version 0.1.0 has written the files in testdata, on these cars. Jobs
 // that were interrupted then go on with the columns that they began with, of csv and of
 // Parquet, and its model predicts the same bytes.
 func TestRulesOfVersion1(t *testing.T) {

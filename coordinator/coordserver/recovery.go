@@ -92,7 +92,7 @@ func (s *Server) loadJob(dir string, r *jobRecord) (begin func(time.Time), err e
 		r.over = true
 		r.written.outcome, r.written.delivered = true, r.delivery.result()
 		r.ended, r.bytes = x.Ended, x.Bytes
-		if r.ended.IsZero() { // versions up to 617e3c4 have not written it down
+		if r.ended.IsZero() { // versions up to 0.1.0 have not written it down
 			r.ended = time.Now()
 		}
 		r.machine = coordinator.Ended(x.ID, j, s.config.Limits, x.State)

@@ -28,7 +28,7 @@ type jobStateFile struct {
 	Run       string `json:",omitempty"` // the client's run ID
 	User      string `json:",omitempty"`
 	Owner     string `json:",omitempty"` // the token that has submitted it
-	Pass      string `json:",omitempty"` // versions up to 617e3c4 have none
+	Pass      string `json:",omitempty"` // versions up to 0.1.0 have none
 	Spec      json.RawMessage
 	SpecLost  bool `json:",omitempty"` // with state that was set aside
 	Submitted time.Time

@@ -80,7 +80,7 @@ func namesColumn(j *job.Job, name string) bool {
 	return listed || inWhere || spec.Mentions(name) || slices.Contains(j.Data.Train.Select, name)
 }
 
-// layoutOf returns the layout of a stream. One that 225cd29 has begun has its columns for a reader schema.
+// layoutOf returns the layout of a stream. One that 0.2.1 has begun has its columns for a reader schema.
 func layoutOf(head *plan.Manifest) segment.Layout {
 	layout := head.Layout
 	if len(layout.Records) > 0 || head.Sparse {

@@ -260,7 +260,7 @@ func TestDecimalsWithoutScaleAreReported(t *testing.T) {
 	}
 }
 
-// The entries are as 225cd29 logs them.
+// The entries are as 0.2.1 logs them.
 func TestOlderStreamsKeepTheirRows(t *testing.T) {
 	resume := func(k *topicJob, rows int, digest string) {
 		const text = `{"Number":0,"Segment":{"ranges":[{"partition":"0","from":{"at":0},"to":{"at":80}}]},"Rows":%d,"Digest":%q}`

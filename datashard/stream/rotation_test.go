@@ -125,7 +125,7 @@ func TestNewFileMayRepeatRows(t *testing.T) {
 	}
 }
 
-// TestNestedDirectories continues a position of 225cd29, which did not list them.
+// TestNestedDirectories continues a position of 0.2.1, which did not list them.
 func TestNestedDirectories(t *testing.T) {
 	d := newTestDir(t)
 	d.append("07/part-0", jsonRows(0, 2))

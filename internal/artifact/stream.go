@@ -78,7 +78,7 @@ func AddVersion(list []StreamVersion, v StreamVersion, keep int) []StreamVersion
 	return list[max(0, len(list)-min(keep, RecentVersions)):]
 }
 
-// Newest describes the version whose report has s. Reports of 225cd29 list no versions.
+// Newest describes the version whose report has s. Reports of 0.2.1 list no versions.
 func (s *Stream) Newest() StreamVersion {
 	if n := len(s.Versions); n > 0 {
 		return s.Versions[n-1]

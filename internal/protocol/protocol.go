@@ -63,7 +63,7 @@ func (b Build) String() string {
 }
 
 // RulesOf returns the newest version of the training rules (job.RunRules) that the sender of a message knows. A node
-// would train a job with newer rules incorrectly. Releases up to 225cd29 do not send the version.
+// would train a job with newer rules incorrectly. Releases up to 0.2.1 do not send the version.
 func RulesOf(m interface {
 	GetProtocol() uint32
 	GetRules() uint32

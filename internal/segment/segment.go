@@ -50,7 +50,7 @@ type Segment struct {
 	Forget []string `json:"forget,omitempty"`
 	// State is that of the position after the segment.
 	State json.RawMessage `json:"state,omitempty"`
-	// Rules is the version of the rules by which messages are decoded. A segment that 225cd29 has logged has 0, and
+	// Rules is the version of the rules by which messages are decoded. A segment that 0.2.1 has logged has 0, and
 	// keeps its digest: it is read without headers, subjects and Layout. The reader of a segment sets Layout.
 	Rules  int    `json:"rules,omitempty"`
 	Layout Layout `json:"-"`

@@ -95,7 +95,7 @@ func (c *Client) SubmitAs(ctx context.Context, j *job.Job, r *parleyv1.SubmitReq
 	}
 }
 
-// checkRules rejects a job that is newer than the coordinator. One of 225cd29 would accept it, and apply its own rules.
+// checkRules rejects a job that is newer than the coordinator. One of 0.2.1 would accept it, and apply its own rules.
 func (c *Client) checkRules(ctx context.Context, j *job.Job) error {
 	d, err := parleyv1.NewClusterClient(c.conn).Describe(ctx, &parleyv1.DescribeRequest{})
 	if err != nil || d.GetProtocol() < protocol.Splits || protocol.RulesOf(d) >= j.Run.Rules { // earlier ones reject it themselves

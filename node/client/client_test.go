@@ -33,7 +33,7 @@ type fakeCoordinator struct {
 	group bool // it is one of several
 	away  int  // so often it says that another one leads
 	still bool // it is stopped, and goes on before it is asked again
-	older bool // it runs 225cd29
+	older bool // it runs 0.2.1
 	mu    sync.Mutex
 	calls int
 }
