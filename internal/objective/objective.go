@@ -86,6 +86,24 @@ func (o *Objective) Smoothed(s Smoothing) Function {
 	return o.Function
 }
 
+// Clipped returns the objective with the results of Gradient limited to ±bound, or o itself for the bound 0.
+func (o *Objective) Clipped(bound float64) *Objective {
+	if bound == 0 {
+		return o
+	}
+	return &Objective{o.Loss, clipped{o.Function, bound}}
+}
+
+type clipped struct {
+	Function
+	bound float64
+}
+
+func (c clipped) Gradient(margin float64, label float32) (loss, gradient float64) {
+	loss, gradient = c.Function.Gradient(margin, label)
+	return loss, max(-c.bound, min(gradient, c.bound))
+}
+
 // TypicalSquaredGradient returns that of an untrained model, or 0 if it depends on the scale of the labels.
 func (o *Objective) TypicalSquaredGradient() float64 {
 	if f, ok := o.Function.(interface{ typicalSquaredGradient() float64 }); ok {

@@ -243,3 +243,11 @@ func TestSaturated(t *testing.T) {
 		}
 	}
 }
+
+func TestClipped(t *testing.T) {
+	o := Of("tweedie").New(testSettings).Clipped(5)
+	for margin, want := range map[float64]float64{-20: -5, 0: -2, 20: 5} {
+		_, gradient := o.Gradient(margin, 3)
+		expect(t, "gradient", []float64{want}, gradient)
+	}
+}

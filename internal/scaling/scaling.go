@@ -204,6 +204,16 @@ func (s *Scaling) Intercept() float64 {
 	return x
 }
 
+// MaxGradient returns the bound of a row's gradient in a job with a LossScale, and else 0. That gradient grows
+// exponentially with the error of the margin, so one row could ruin the model. At the true mean its tail has the
+// scale of the dispersion, so the bound hardly biases the predictions.
+func (s *Scaling) MaxGradient(stats *Statistics) float64 {
+	if s == nil || s.LossScale == 0 {
+		return 0
+	}
+	return 15 * max(stats.Curvature, stats.Dispersion)
+}
+
 // RawLoss converts a loss of standardized rows to the label's units.
 func (s *Scaling) RawLoss(loss float64) float64 {
 	if s == nil {

@@ -65,6 +65,8 @@ type Settings struct {
 	Shares []float64     // of the classes among the rows, where each is balanced against the rest
 	Clip   []float32     // the least and the greatest prediction, nil for no bounds
 	Offset bool          // the last column is data.offset
+	// MaxGradient clips the gradient of each row; 0 for no bound.
+	MaxGradient float64
 	// Rule is nil if the model takes no local steps.
 	Rule Rule
 }
@@ -113,11 +115,13 @@ func newSoftmax(s *Settings) (trainer.Model, error) {
 }
 
 func newFM(s *Settings) (trainer.Model, error) {
-	return fm.New(fm.Settings{Loss: s.Model.Objective(s.Labels), Rank: s.Model.Rank, Labels: s.Labels, Absent: s.Absent, Clip: s.Clip}, s.Rule)
+	return fm.New(fm.Settings{Loss: s.Model.Objective(s.Labels).Clipped(s.MaxGradient),
+		Rank: s.Model.Rank, Labels: s.Labels, Absent: s.Absent, Clip: s.Clip}, s.Rule)
 }
 
 func newNetwork(s *Settings) (trainer.Model, error) {
 	m := &s.Model
-	return neural.New(neural.Settings{Layers: s.Layers, Activation: m.Activation, Loss: m.Objective(s.Labels), Dropout: m.Dropout,
-		Labels: s.Labels, Absent: s.Absent, Offset: s.Offset, Dim: m.Dim, Fields: s.Fields, Pairs: m.FM})
+	return neural.New(neural.Settings{Layers: s.Layers, Activation: m.Activation, Loss: m.Objective(s.Labels).Clipped(s.MaxGradient),
+		Dropout: m.Dropout,
+		Labels:  s.Labels, Absent: s.Absent, Offset: s.Offset, Dim: m.Dim, Fields: s.Fields, Pairs: m.FM})
 }
