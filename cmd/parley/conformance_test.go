@@ -11,7 +11,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -29,14 +31,15 @@ var otherBuild = flag.String("build", "",
 const (
 	conformanceDir     = "testdata/conformance/"
 	conformanceResults = conformanceDir + "results.tsv"
-	conformanceRows    = 40 // of the training data are predicted
+	conformanceRows    = 40 // are predicted
 )
 
 // conformanceCase is an entry of cases.yaml, which documents the fields.
 type conformanceCase struct {
-	Job           map[string]any
-	Link, Command string
-	Short         bool
+	Job                 map[string]any
+	Link, Command, Rows string
+	Before, Reports     []string
+	Short               bool
 }
 
 func readConformanceCases(t *testing.T) (full, variants map[string]conformanceCase) {
@@ -103,7 +106,7 @@ func TestConformanceHasAllKindsAndMethods(t *testing.T) {
 // conformanceResult has a value for each of resultColumns.
 type conformanceResult map[string]string
 
-var resultColumns = []string{"kind", "method", "model", "files", "predictions", "report"}
+var resultColumns = []string{"kind", "method", "model", "files", "predictions", "figures", "report"}
 
 // storedResults are the lines of results.tsv, by the name of their case.
 type storedResults map[string]conformanceResult
@@ -160,16 +163,21 @@ func trainConformanceCase(t *testing.T, c conformanceCase) *conformanceRun {
 	succeed(t, err)
 	r.write("job.yaml", string(text)+"output: out\n")
 	file := c.Job["data"].(map[string]any)["train"].(string)
-	rows := readFile(t, conformanceDir+file)
-	r.write(file, rows)
-	r.write("new.csv", strings.Join(strings.SplitAfter(rows, "\n")[:1+conformanceRows], ""))
+	r.write(file, readFile(t, conformanceDir+file))
+	rows := strings.SplitAfter(readFile(t, conformanceDir+cmp.Or(c.Rows, file)), "\n")
+	newFile := "new" + filepath.Ext(file)
+	r.write(newFile, strings.Join(rows[:1+conformanceRows], ""))
 
+	for _, command := range c.Before {
+		r.execute(strings.Fields(command)...)
+	}
 	r.execute("train", "job.yaml", "--servers=1", "--trainers=1", "--cache-limit=0")
-	succeed(t, os.Rename(r.path("out/model"), r.path("moved")))
+	succeed(t, os.CopyFS(r.path("moved"), os.DirFS(r.path("out/model"))))
+	succeed(t, os.RemoveAll(r.path("out/model")))
 	if c.Command != "" {
-		r.predictions = r.execute(c.Command, "moved", "new.csv")
+		r.predictions = r.execute(c.Command, "moved", newFile)
 	} else {
-		r.predictions = r.execute("predict", "moved", "new.csv", "--explain=10", "--out-format=jsonl")
+		r.predictions = r.execute("predict", "moved", newFile, "--explain=10", "--out-format=jsonl")
 	}
 	return r
 }
@@ -208,8 +216,39 @@ func (r *conformanceRun) result() conformanceResult {
 		"model":       report.ModelSHA256[:12],
 		"files":       modelFilesDigest(r.t, r.path("moved")),
 		"predictions": shortDigest([]byte(r.predictions)),
+		"figures":     r.figuresDigest(report),
 		"report":      reportSummary(report),
 	}
+}
+
+var (
+	figure = regexp.MustCompile(`-?\d+(\.\d+)?(e[-+]?\d+)?`)
+	// incidental matches digits that are not results: in styles, code, hashes and versions, and the fields of model.json
+	// that depend on the machine.
+	incidental = regexp.MustCompile(`(?s)<style.*?</style>|<script( type="module")?>.*?</script>|\b[0-9a-f]{64}\b|\d+\.\d+\.\d+|avx2`)
+)
+
+// figuresDigest covers the numbers in the job's report, and in the output and pages of the case's Reports. It ignores
+// their wording, and digits beyond the fifth, which may depend on the processor.
+func (r *conformanceRun) figuresDigest(report *artifact.Report) string {
+	encoded, err := json.Marshal([]any{report.Metrics, report.Threshold, report.Evaluation, report.Warnings})
+	succeed(r.t, err)
+	text := string(encoded)
+	for _, command := range r.Reports {
+		text += "\n" + r.execute(strings.Fields(command)...)
+		if _, page, ok := strings.Cut(command, "--html="); ok {
+			text += r.read(page)
+		}
+	}
+	text = incidental.ReplaceAllString(strings.ReplaceAll(text, r.dir, ""), "")
+	succeed(r.t, os.WriteFile(filepath.Join(r.t.ArtifactDir(), "figures.txt"), []byte(text), 0o644))
+	var rounded []byte
+	for _, digits := range figure.FindAllString(text, -1) {
+		if x, _ := strconv.ParseFloat(digits, 64); math.Abs(x) > 1e-9 {
+			rounded = fmt.Appendf(rounded, "%.5g ", float32(x))
+		}
+	}
+	return shortDigest(rounded)
 }
 
 func shortDigest(data []byte) string { return fmt.Sprintf("%.6x", sha256.Sum256(data)) }

@@ -43,7 +43,7 @@ func checkThroughFaults(t *testing.T, dir string) {
 	self, err := os.Executable()
 	succeed(t, err)
 	c := exec.CommandContext(t.Context(), self, "-test.run=^TestCaseThroughFaults$", "-test.timeout=5m")
-	c.Env = append(os.Environ(), conformanceRunVariable+"="+dir)
+	c.Env = append(os.Environ(), conformanceRunVariable+"="+dir, "GOMAXPROCS=1") // cheaper, and must not change the model
 	if output, err := c.CombinedOutput(); err != nil {
 		t.Errorf("through faults: %v\n%s", err, output)
 	}

@@ -17,10 +17,11 @@ import (
 
 // exempt lists the directories and files on which no model depends, with the reason. All others are checked.
 var exempt = map[string]string{
-	"coordinator/loss.go":    "estimates the progress for display",
+	"coordinator/loss.go":           "estimates the progress for display",
 	"datashard/parsebench":          "generates data for a benchmark",
 	"datashard/survey":              "profiles data and drafts a job file, which is an input of training",
 	"internal/chart":                "draws charts",
+	"internal/glm":                  "fits for the warnings of selfcheck and the drafts of survey",
 	"internal/inference/summary.go": "derives p-values and intervals from a saved model",
 	"internal/report":               "describes saved models",
 	"internal/leakage":              "only warns",

@@ -3,15 +3,21 @@
 #
 #   go test ./cmd/parley -run TestConformance/NAME -update
 #
-#   job      a job file without its output. data.train is a csv file in this directory (see generate.py).
+#   job      a job file without its output. data.train is a file in this directory (see generate.py), and csv in a full case.
 #   link     turns a prediction into the margin to which the contributions add up: identity, logit or log.
 #            Leave it out for a model whose contributions are not additive.
 #   command  the command that applies the model, if that is not predict.
+#   rows     the file whose first rows are copied to new.csv or new.svm and predicted, if that is not data.train.
+#   before   commands that run before training.
+#   reports  commands on the trained model, which is in "moved". The column "figures" is a digest of their numbers.
+#            To see what has changed, run both versions with -artifacts, and compare their figures.txt.
 #   short    the case also runs with -short.
 
 data:
   - &table {train: table.csv, features: [{numeric: a}, {numeric: b}, {category: city}, {category: item}]}
   - &narrow {train: table.csv, features: [{numeric: a}, {numeric: b}, {category: city}]}
+  - &awkward {train: awkward.csv, features: [{numeric: [large, twin, tail, rare], transform: []}]}
+  - &dated {train: dated.csv, features: [{time: date, parts: [trend, month]}, {category: shop}]}
   - &ratings {train: ratings.csv, label: rating}
   - &documents {train: documents.csv, text: {field: text}}
 
@@ -73,6 +79,8 @@ full:
       optimizer: {kind: adagrad}
       run: *minibatch
   logistic-newton:
+    reports:
+      - model show moved --html=page.html
     link: logit
     job:
       data: {<<: *table, label: sold, hash: 12}
@@ -85,6 +93,8 @@ full:
       data: {<<: *narrow, label: sold}
       model: {kind: logistic}
   linear-gam:
+    reports:
+      - model show moved --html=page.html
     link: identity
     short: true
     job:
@@ -132,6 +142,11 @@ full:
       model: {kind: wide_deep, loss: mse, dim: 2, layers: [5], min_count: 3, ttl: 2}
       optimizer: {kind: adagrad, rate: 0.05}
       run: *minibatch
+  wide_deep-gamma:
+    job:
+      data: {<<: *table, label: amount, offset: years}
+      model: {kind: wide_deep, loss: gamma, dim: 2, layers: [5], fm: true}
+      run: *minibatch
   lsi:
     command: transform
     job:
@@ -139,12 +154,17 @@ full:
       model: {kind: lsi, topics: 9, block: 8, tolerance: 1e-5}
       run: {workers: 3, ranges: 2}
   lda:
+    reports:
+      - topics moved --json --corpus=documents.csv --html=page.html
+      - evaluate moved new.csv --json
     command: transform
     job:
       data: *documents
       model: {kind: lda, topics: 5, passes: 12}
       run: {workers: 3, ranges: 2}
   nmf:
+    reports:
+      - topics moved --json --corpus=documents.csv --html=page.html
     command: transform
     short: true
     job:
@@ -185,15 +205,6 @@ variants:
       model: {kind: fm, loss: softmax, rank: 2, init_scale: 0.2, l2: 1e-3}
       optimizer: {kind: adam, rate: 0.03}
       run: {epochs: 2, batch: 32, seed: 5}
-  fm-stagewise-quantile:
-    job:
-      data: {<<: *narrow, label: price, offset: years}
-      model: {kind: fm, quantile: 0.8, rank: 2}
-  mlp-tweedie:
-    job:
-      data: {<<: *table, label: claim, offset: years}
-      model: {kind: mlp, loss: tweedie, hidden: [6], l2: 1e-3}
-      run: {epochs: 2}
   fm-poisson:
     job:
       data: {<<: *table, label: visits, exposure: years}
@@ -211,6 +222,8 @@ variants:
       optimizer: {kind: gibbs}
       run: {epochs: 100, seed: 5}
   fm-stagewise-logistic:
+    reports:
+      - evaluate moved new.csv --json
     job:
       data: {<<: *narrow, label: sold, weight: years}
       model: {kind: fm, rank: 2}
@@ -220,6 +233,11 @@ variants:
       data: {<<: *narrow, label: grade}
       model: {kind: fm, rank: 2, loss: softmax}
   logistic-defaults:
+    before:
+      - train job.yaml output=other model.l2=0.1
+    reports:
+      - evaluate moved table.csv --json --by=city --importance --against=other --html=page.html
+      - model show moved --html=page.html
     job:
       data: {<<: *table, label: sold, weight: years, holdout: 0.2}
       model: {kind: logistic, class_weight: balanced, threshold: f1}
@@ -244,6 +262,8 @@ variants:
       data: {<<: *table, label: sold, offset: years}
       model: {kind: logistic, l1: 1e-2}
   hinge-defaults:
+    reports:
+      - evaluate moved new.csv --json --threshold=0.2
     job:
       data: {<<: *table, label: sold, weight: years}
       model: {kind: hinge}
@@ -279,6 +299,10 @@ variants:
       model: {kind: tweedie, power: 1.7}
       run: {epochs: 3}
   tweedie-defaults:
+    before:
+      - train job.yaml output=other model.power=1.2
+    reports:
+      - evaluate moved table.csv --json --against=other --html=page.html
     job:
       data: {<<: *table, label: claim, exposure: years}
       model: {kind: tweedie, power: 1.7}
@@ -287,10 +311,15 @@ variants:
       data: {<<: *narrow, label: price, offset: years}
       model: {kind: quantile, quantile: 0.2}
   softmax-gam:
+    reports:
+      - model show moved --html=page.html
     job:
       data: {<<: *narrow, label: grade}
       model: {kind: softmax, gam: true, interactions: 1}
   softmax-ovr:
+    reports:
+      - model show moved --html=page.html
+      - evaluate moved table.csv --json --importance
     job:
       data: {<<: *table, label: grade, weight: years}
       model: {kind: softmax, multi_class: ovr}
@@ -314,6 +343,9 @@ variants:
       model: {kind: lda, topics: 4, alpha: 0.3, eta: 0.05}
       run: {batch: 16, seed: 5}
   lsi-seed:
+    reports:
+      - topics moved --json --corpus=documents.csv --html=page.html
+      - similar moved documents.csv ab,cz --json
     command: transform
     job:
       data: *documents
@@ -325,3 +357,170 @@ variants:
       data: *documents
       model: {kind: nmf, topics: 3, tolerance: 1e-3}
       run: {seed: 5}
+
+  # Forecasts.
+  dated-trend:
+    rows: later.csv
+    reports:
+      - model show moved --html=page.html
+      - evaluate moved new.csv --json
+    job:
+      data: {<<: *dated, label: trending}
+      model: {kind: linear, gam: true}
+  dated-shift:
+    rows: later.csv
+    job:
+      data: {<<: *dated, label: shifted, holdout: 0.2, split: {time: date}}
+      model: {kind: poisson, gam: true}
+  dated-years:
+    rows: later.csv
+    job:
+      data: {train: dated.csv, label: trending, features: [{numeric: year}, {category: shop}]}
+      model: {kind: quantile, quantile: 0.7, gam: true}
+  dated-linear:
+    rows: later.csv
+    job:
+      data: {<<: *dated, label: trending}
+      model: {kind: linear}
+
+  # Standardization, and its inverse in the saved model.
+  awkward-linear:
+    reports:
+      - evaluate moved awkward.csv --json --importance
+    job:
+      data: {<<: *awkward, label: stamp}
+      model: {kind: linear, l2: 1e-2, l1: 1e-2}
+  awkward-counts:
+    reports:
+      - evaluate moved awkward.csv --json
+    job:
+      data: {<<: *awkward, label: fraud, weight: {column: count, counts: true}}
+      model: {kind: logistic, threshold: {precision: 0.7}}
+  awkward-poisson:
+    job:
+      data: {<<: *awkward, label: cost, exposure: count}
+      model: {kind: poisson, l2: 1e-3, penalize_bias: true}
+      run: {epochs: 3}
+  awkward-gam:
+    job:
+      data: {<<: *awkward, label: cost}
+      model: {kind: tweedie, gam: true}
+  awkward-fm:
+    job:
+      data: {<<: *awkward, label: stamp}
+      model: {kind: fm, loss: squared, rank: 2}
+      run: {epochs: 3}
+  awkward-mlp:
+    job:
+      data: {<<: *awkward, label: stamp}
+      model: {kind: mlp, loss: mse, hidden: [4]}
+      run: {epochs: 3}
+  awkward-wide_deep:
+    job:
+      data: {<<: *awkward, label: fraud}
+      model: {kind: wide_deep, loss: logistic, dim: 2, layers: [4], fm: true}
+      run: {epochs: 3}
+  sparse-logistic:
+    reports:
+      - evaluate moved sparse.svm --json --importance
+      - model show moved --html=page.html
+    job:
+      data: {train: sparse.svm}
+      model: {kind: logistic}
+  sparse-fm:
+    job:
+      data: {train: sparse.svm}
+      model: {kind: fm, loss: logistic, rank: 2}
+      run: {epochs: 3}
+
+  # Streams, which clip outliers.
+  stream-linear:
+    job:
+      data: {<<: *awkward, label: cost, hash: 8, weight: count}
+      model: {kind: linear}
+      run: {until: now}
+  stream-sparse:
+    job:
+      data: {train: sparse.svm, hash: 10}
+      model: {kind: logistic, class_weight: balanced}
+      run: {until: now}
+  stream-lda:
+    command: transform
+    job:
+      data: *documents
+      model: {kind: lda, topics: 3}
+      run: {until: now}
+
+  # Warm starts.
+  warm-fm:
+    before:
+      - train job.yaml output=other model.init=null run.seed=2
+    job:
+      data: {<<: *awkward, label: stamp}
+      model: {kind: fm, loss: squared, rank: 2, init: other}
+      run: {epochs: 3}
+  warm-mlp:
+    before:
+      - train job.yaml output=other model.init=null run.seed=2
+    job:
+      data: {<<: *awkward, label: stamp}
+      model: {kind: mlp, loss: mse, hidden: [4], init: other}
+      run: {epochs: 3}
+  warm-lda:
+    before:
+      - train job.yaml output=other model.init=null run.seed=2
+    command: transform
+    job:
+      data: *documents
+      model: {kind: lda, topics: 3, passes: 2, init: other}
+
+  # Paths that only some sizes and penalties take.
+  wide_deep-small-label:
+    job:
+      data: {<<: *narrow, label: sold}
+      model: {kind: wide_deep, loss: mse, dim: 2, layers: [4, 3], l2: 1e-6}
+      run: {epochs: 3}
+  softmax-server-momentum:
+    job:
+      data: {<<: *table, label: grade}
+      model: {kind: softmax}
+      optimizer: {kind: adagrad}
+      run: {epochs: 3, batch: 4, workers: 24}
+  fm-gibbs-refit:
+    job:
+      data: {<<: *narrow, label: price}
+      model: {kind: fm, rank: 2}
+      optimizer: {kind: gibbs}
+      run: {workers: 1}
+  fm-stagewise-poisson:
+    job:
+      data: {<<: *narrow, label: visits, exposure: years}
+      model: {kind: fm, loss: poisson, rank: 2}
+      run: {workers: 1}
+
+  # The losses and offsets of GLMs in other kinds.
+  fm-stagewise-quantile:
+    job:
+      data: {<<: *narrow, label: price, offset: years}
+      model: {kind: fm, quantile: 0.8, rank: 2}
+  mlp-tweedie:
+    job:
+      data: {<<: *table, label: claim, offset: years}
+      model: {kind: mlp, loss: tweedie, hidden: [6], l2: 1e-3}
+      run: {epochs: 2}
+  fm-gamma:
+    job:
+      data: {<<: *table, label: amount, offset: years}
+      model: {kind: fm, loss: gamma, rank: 2}
+      run: {epochs: 2}
+  fm-tweedie:
+    job:
+      data: {<<: *table, label: claim, exposure: years}
+      model: {kind: fm, power: 1.3, rank: 2}
+      optimizer: {kind: sgd}
+      run: {epochs: 2}
+  mlp-quantile:
+    job:
+      data: {<<: *table, label: price, offset: years}
+      model: {kind: mlp, quantile: 0.8, hidden: [6]}
+      run: {epochs: 2}
