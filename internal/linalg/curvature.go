@@ -1,32 +1,32 @@
 package linalg
 
-// AddCurvature accumulates a row's gradient slope·(x, h) and Gauss-Newton Hessian curve·(x, h)·(x, h)ᵀ for one column,
+// AddCurvature accumulates a row's gradient gradient·(x, h) and Gauss-Newton Hessian hessian·(x, h)·(x, h)ᵀ for one column,
 // where x and h are the derivatives of the margin with respect to its weight and its K factors. The factors' symmetric
 // block is stored by wrapped diagonals, which nearly halves it. With to[s] = sums[s*stride:]:
 //
-//	to[0][0] += slope * x      to[0][1+f]   += slope * h[f]
-//	to[1][0] += (curve*x) * x  to[1][1+f]   += (curve*x) * h[f]
-//	                           to[2+s][1+f] += (curve*h[f]) * h[(f+s) mod K]   for s from 0 to K/2
+//	to[0][0] += gradient * x     to[0][1+f]   += gradient * h[f]
+//	to[1][0] += (hessian*x) * x  to[1][1+f]   += (hessian*x) * h[f]
+//	                             to[2+s][1+f] += (hessian*h[f]) * h[(f+s) mod K]   for s from 0 to K/2
 //
 // twice has the elements of h two times, one behind the other.
-func AddCurvature(sums []float64, stride int, x float64, twice []float64, slope, curve float64) {
-	n, across := len(twice)/2, float64(curve*x)
-	sums[0] += float64(slope * x)
+func AddCurvature(sums []float64, stride int, x float64, twice []float64, gradient, hessian float64) {
+	n, across := len(twice)/2, float64(hessian*x)
+	sums[0] += float64(gradient * x)
 	sums[stride] += float64(across * x)
-	done := wideAddCurvature(sums[1:], stride, twice, slope, across, curve)
+	done := wideAddCurvature(sums[1:], stride, twice, gradient, across, hessian)
 	if done == n {
 		return
 	}
 	h := twice[done:n]
 	first, second := sums[1+done:][:len(h)], sums[stride+1+done:][:len(h)]
 	for f, y := range h {
-		first[f] += float64(slope * y)
+		first[f] += float64(gradient * y)
 		second[f] += float64(across * y)
 	}
 	for s := range n/2 + 1 {
 		to, turned := sums[(2+s)*stride+1+done:][:len(h)], twice[s+done:][:len(h)]
 		for f, y := range h {
-			to[f] += float64(float64(curve*y) * turned[f])
+			to[f] += float64(float64(hessian*y) * turned[f])
 		}
 	}
 }

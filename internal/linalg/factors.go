@@ -88,10 +88,10 @@ func FactorsAdaGrad(parameters, squares []float32, index []uint32, values, sums 
 	for j, i := range index {
 		x := values[j]
 		row, squares := rowOf(parameters, i, width), rowOf(squares, i, width)
-		slope := float32(gradient * x)
-		adaGradKey(&row[0], &squares[0], slope, rate, epsilon)
+		scaled := float32(gradient * x)
+		adaGradKey(&row[0], &squares[0], scaled, rate, epsilon)
 		for k := done; k < len(sums); k++ {
-			g := float32(slope * (sums[k] - float32(row[1+k]*x)))
+			g := float32(scaled * (sums[k] - float32(row[1+k]*x)))
 			adaGradKey(&row[1+k], &squares[1+k], g, rate, epsilon)
 		}
 	}
@@ -134,10 +134,10 @@ func FactorsGradient(sum, parameters []float32, index []uint32, values, sums []f
 	for j, i := range index {
 		x := values[j]
 		row, to := rowOf(parameters, i, width), rowOf(sum, i, width)
-		slope := float32(gradient * x)
-		to[0] += slope
+		scaled := float32(gradient * x)
+		to[0] += scaled
 		for k, s := range sums {
-			to[1+k] += float32(slope * (s - float32(row[1+k]*x)))
+			to[1+k] += float32(scaled * (s - float32(row[1+k]*x)))
 		}
 	}
 }

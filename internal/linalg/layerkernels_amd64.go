@@ -57,10 +57,10 @@ func mulRows1AVX2(dst *float32, dstStride int, n int, bounds *uint32, step int, 
 //go:noescape
 func reluAVX2(dst *float32, x *float32, of *float32, n int)
 
-// reluSlopeAVX2 is ReLUSlope.
+// reluGradientAVX2 is ReLUGradient.
 //
 //go:noescape
-func reluSlopeAVX2(dst *float32, x *float32, of *float32, n int)
+func reluGradientAVX2(dst *float32, x *float32, of *float32, n int)
 
 // gatherRowsAVX2 is Table.Gather. It stops at a row that is out of bounds.
 //

@@ -573,9 +573,9 @@ loop:
 	VZEROUPPER
 	RET
 
-// func reluSlopeAVX2(dst *float32, x *float32, of *float32, n int)
+// func reluGradientAVX2(dst *float32, x *float32, of *float32, n int)
 // Requires: AVX, AVX2
-TEXT ·reluSlopeAVX2(SB), NOSPLIT, $0-32
+TEXT ·reluGradientAVX2(SB), NOSPLIT, $0-32
 	MOVQ         n+24(FP), CX
 	MOVQ         dst+0(FP), DX
 	MOVQ         x+8(FP), BX

@@ -24,8 +24,8 @@ func Logistic(margin float64, positive bool) (loss, gradient float64) {
 	return loss, gradient
 }
 
-// LogisticCurved is Logistic with the second derivative p * (1 - p), where p is Sigmoid(margin).
-func LogisticCurved(margin float64, positive bool) (loss, gradient, curvature float64) {
+// LogisticDerivatives is Logistic with the second derivative p * (1 - p), where p is Sigmoid(margin).
+func LogisticDerivatives(margin float64, positive bool) (loss, gradient, curvature float64) {
 	loss, gradient, e := logistic(margin, positive)
 	p := [2]float64{1, e}[math.Float64bits(margin)>>63] / (1 + e)
 	return loss, gradient, float64(p * (1 - p))

@@ -148,12 +148,12 @@ func TestMaxMagnitudes(t *testing.T) {
 	}
 }
 
-func TestLogisticCurvedHasTheBitsOfItsParts(t *testing.T) {
+func TestLogisticDerivativesHasTheBitsOfItsParts(t *testing.T) {
 	for _, margin := range []float64{-800, -30, -0.3, math.Copysign(0, -1), 0, 1e-9, 2.5, 40, math.Inf(1)} {
 		for _, positive := range []bool{false, true} {
 			loss, gradient := Logistic(margin, positive)
 			p := Sigmoid(margin)
-			if l, g, c := LogisticCurved(margin, positive); l != loss || g != gradient || c != float64(p*(1-p)) {
+			if l, g, c := LogisticDerivatives(margin, positive); l != loss || g != gradient || c != float64(p*(1-p)) {
 				t.Errorf("margin %v, positive %v: %v, %v, %v", margin, positive, l, g, c)
 			}
 		}

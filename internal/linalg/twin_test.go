@@ -94,7 +94,7 @@ var kernels = map[string]func(o operands){
 	"Add":                       func(o operands) { Add(o.f[0], o.f[1], o.f[2]) },
 	"AddTo":                     func(o operands) { AddTo(o.f[0], o.f[1]) },
 	"ReLU":                      func(o operands) { ReLU(o.f[0], o.f[1]) },
-	"ReLUSlope":                 func(o operands) { ReLUSlope(o.f[0], o.f[1], o.f[2]) },
+	"ReLUGradient":              func(o operands) { ReLUGradient(o.f[0], o.f[1], o.f[2]) },
 	"SubFrom":                   func(o operands) { SubFrom(o.f[0], o.f[1]) },
 	"AddMean":                   func(o operands) { AddMean(o.f[0], o.f[1], o.f[2], o.u) },
 	"Shrink":                    func(o operands) { Shrink(o.f[0], o.u, 0.3, shares) },

@@ -37,14 +37,14 @@ func wideFactorsAdaGrad(parameters, squares []float32, index []uint32, values, s
 	return done
 }
 
-func wideAddCurvature(sums []float64, stride int, twice []float64, slope, across, curve float64) int {
+func wideAddCurvature(sums []float64, stride int, twice []float64, gradient, across, hessian float64) int {
 	n := len(twice) / 2
 	done := n &^ 7
 	if !wide || done == 0 {
 		return 0
 	}
 	_ = sums[(2+n/2)*stride+n-1] // the kernel checks no bounds
-	scales := [3]float64{slope, across, curve}
+	scales := [3]float64{gradient, across, hessian}
 	for f := 0; f < done; f += 8 {
 		addCurvatureAVX2(&sums[f], stride, &twice[f], &scales, n/2+1)
 	}

@@ -39,10 +39,10 @@ func wideReLU(dst, x []float32) int {
 	return k
 }
 
-func wideReLUSlope(dst, dy, y []float32) int {
+func wideReLUGradient(dst, dy, y []float32) int {
 	k := whole(len(y))
 	if k > 0 {
-		reluSlopeAVX2(&dst[0], &dy[0], &y[0], k)
+		reluGradientAVX2(&dst[0], &dy[0], &y[0], k)
 	}
 	return k
 }

@@ -8,6 +8,6 @@ func wideMulRows(Strided, *SparseRows, Strided, int) bool { return false }
 
 func wideReLU(_, _ []float32) int { return 0 }
 
-func wideReLUSlope(_, _, _ []float32) int { return 0 }
+func wideReLUGradient(_, _, _ []float32) int { return 0 }
 
 func wideIsSum([]float32) (int, bool) { return 0, true }

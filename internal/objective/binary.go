@@ -34,7 +34,7 @@ func (logistic) Hessian(margin float64, _ float32) float64 {
 }
 
 func (l logistic) Derivatives(margin float64, label float32) (loss, gradient, hessian float64) {
-	return linalg.LogisticCurved(margin, label == l.positive)
+	return linalg.LogisticDerivatives(margin, label == l.positive)
 }
 
 func (logistic) HessianFromGradient(gradient float64, _ float32) float64 {

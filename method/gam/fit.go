@@ -45,7 +45,7 @@ type term struct {
 // output is the model of one margin. Copies share the slices that are only ever replaced.
 type output struct {
 	margins    []float64
-	curvatures []float64 // of the rows' losses, at some earlier margins
+	hessians   []float64 // of the rows' losses, at some earlier margins
 	lines      part      // the bias, and the slope of each curve
 	gram       []float64 // the Hessian of lines; nil if it is not known
 	columns    []float64 // weights, which the groups have parts of
@@ -70,16 +70,16 @@ type fit struct {
 
 // scratch is the memory of a sweep.
 type scratch struct {
-	// slopes are the derivatives of the quadratic model of the rows' losses, and change what the sweep has added to the margins.
-	slopes, fresh, change, step []float64
-	rest, trial                 []float64 // of a multinomial model: see setRest and lossAt
-	cells                       [][4]float64
-	moments                     [][9]float64
-	factor                      factor
+	// gradients are the derivatives of the quadratic model of the rows' losses, and change what the sweep has added to the margins.
+	gradients, fresh, change, step []float64
+	rest, trial                    []float64 // of a multinomial model: see setRest and lossAt
+	cells                          [][4]float64
+	moments                        [][9]float64
+	factor                         factor
 }
 
 func newScratch(n int) *scratch {
-	return &scratch{slopes: make([]float64, n), fresh: make([]float64, n), change: make([]float64, n), step: make([]float64, n), rest: make([]float64, n), trial: make([]float64, n)}
+	return &scratch{gradients: make([]float64, n), fresh: make([]float64, n), change: make([]float64, n), step: make([]float64, n), rest: make([]float64, n), trial: make([]float64, n)}
 }
 
 // newFit returns the null model of the rows that are not in a fold.
@@ -186,7 +186,7 @@ func (f *fit) sweep(learn bool) (gain float64) {
 		for _, p := range o.parts() {
 			p.old = slices.Clone(p.w)
 		}
-		total := sum(o.curvatures)
+		total := sum(o.hessians)
 		s := &solver{fit: f, output: o, learn: learn, total: total + 1e-100}
 		s.solveLines()
 		for g := range o.groups {
@@ -203,16 +203,16 @@ func (f *fit) sweep(learn bool) (gain float64) {
 func (f *fit) refresh(o *output) {
 	var off, total float64
 	overshoots := false
-	for i, h := range o.curvatures {
+	for i, h := range o.hessians {
 		off, total = off+math.Abs(h-f.fresh[i]), total+f.fresh[i]
-		if slope := math.Abs(f.slopes[i]); f.vanishingCurvature && slope > 3*maxNewtonStep*h && slope > 0.05*f.weights[i] {
+		if g := math.Abs(f.gradients[i]); f.vanishingCurvature && g > 3*maxNewtonStep*h && g > 0.05*f.weights[i] {
 			overshoots = true
 		}
 	}
-	if o.curvatures != nil && off <= staleShare*total && !overshoots {
+	if o.hessians != nil && off <= staleShare*total && !overshoots {
 		return
 	}
-	o.curvatures, o.gram = slices.Clone(f.fresh), nil
+	o.hessians, o.gram = slices.Clone(f.fresh), nil
 	for _, t := range o.terms {
 		t.hessian = nil
 	}

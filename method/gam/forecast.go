@@ -159,7 +159,7 @@ func (f *fit) fitOffsets(k int, group []int, n int) []float64 {
 		f.derive(k)
 		moves := make([]float64, n)
 		for i, g := range group {
-			moves[g] -= f.slopes[i]
+			moves[g] -= f.gradients[i]
 		}
 		for g, x := range moves {
 			offsets[g] += math.Copysign(step, x)

@@ -81,8 +81,8 @@ func TestAlgebra(t *testing.T) {
 	linalg.AddScaled(h, slices.Repeat([]float64{1}, 200), 1)
 	for term, s := range l.shapes {
 		x, sums, moments := all[6+l.First(term):][:s.size], make([][4]float64, s.size), make([][9]float64, s.size)
-		s.sumSlopes(sums, d, g)
-		s.sumCurvatures(moments, d, h)
+		s.sumGradients(sums, d, g)
+		s.sumHessians(moments, d, h)
 		gradient, hessian, dense := make([]float64, s.size), s.toHessian(moments), gramOf(x, h)
 		s.toGradient(gradient, sums)
 		var f factor
@@ -199,5 +199,5 @@ func TestRowFarOnTheWrongSide(t *testing.T) {
 		f.derive(0)
 		f.refresh(o)
 	}
-	same(t, "the step", []float64{f.slopes[0] / o.curvatures[0]}, []float64{maxNewtonStep})
+	same(t, "the step", []float64{f.gradients[0] / o.hessians[0]}, []float64{maxNewtonStep})
 }

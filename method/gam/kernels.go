@@ -41,8 +41,8 @@ func (s *shape) addTo(margins []float64, d *design, cells [][4]float64) {
 	}
 }
 
-// sumSlopes adds g, g·v, g·u and g·u·v of each row to its cell.
-func (s *shape) sumSlopes(sums [][4]float64, d *design, g []float64) {
+// sumGradients adds g, g·v, g·u and g·u·v of each row to its cell.
+func (s *shape) sumGradients(sums [][4]float64, d *design, g []float64) {
 	inner := d.places[s.inner][:len(g)]
 	if s.outer < 0 {
 		for i, p := range inner {
@@ -63,7 +63,7 @@ func (s *shape) sumSlopes(sums [][4]float64, d *design, g []float64) {
 	}
 }
 
-// toGradient sets the gradient at the nodes from the sums of sumSlopes.
+// toGradient sets the gradient at the nodes from the sums of sumGradients.
 func (s *shape) toGradient(gradient []float64, sums [][4]float64) {
 	clear(gradient)
 	for node := range gradient {
@@ -81,8 +81,8 @@ func (s *shape) toGradient(gradient []float64, sums [][4]float64) {
 	}
 }
 
-// sumCurvatures adds h·uᵖ·vᵠ of each row to element 3p+q of its cell, for p and q up to 2.
-func (s *shape) sumCurvatures(sums [][9]float64, d *design, h []float64) {
+// sumHessians adds h·uᵖ·vᵠ of each row to element 3p+q of its cell, for p and q up to 2.
+func (s *shape) sumHessians(sums [][9]float64, d *design, h []float64) {
 	inner := d.places[s.inner][:len(h)]
 	add := func(c *[3]float64, x float64, p basis.Place) {
 		y := float64(x * p.Next())
@@ -106,7 +106,7 @@ func (s *shape) sumCurvatures(sums [][9]float64, d *design, h []float64) {
 	}
 }
 
-// toHessian returns the Hessian at the nodes from the sums of sumCurvatures.
+// toHessian returns the Hessian at the nodes from the sums of sumHessians.
 func (s *shape) toHessian(sums [][9]float64) []stencil {
 	// products turns the sums of 1, x and x² into those of (1-x)², (1-x)·x and x².
 	products := func(a, b, c float64) (float64, float64, float64) { return a - b - (b - c), b - c, c }

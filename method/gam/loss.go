@@ -60,26 +60,26 @@ func (f *fit) at(i, k int) (loss, gradient, hessian float64) {
 // which weakens the penalty, and would have the whole sweep halved until nothing is left of it.
 const maxNewtonStep = 5
 
-// derive sets the slopes, the fresh curvatures and the dispersion of an output, and returns the loss.
+// derive sets the gradients, the fresh Hessians and the dispersion of an output, and returns the loss.
 func (f *fit) derive(k int) (loss float64) {
 	o := f.outputs[k]
 	f.setRest(k)
 	var variance, total, rows, squares float64
 	for i, weight := range f.weights {
 		if weight == 0 {
-			f.slopes[i], f.fresh[i] = 0, 0
+			f.gradients[i], f.fresh[i] = 0, 0
 			continue
 		}
 		l, g, h := f.at(i, k)
 		g, h = float64(g*weight), float64(h*weight)
-		f.slopes[i], f.fresh[i], loss, total, rows = g, h, loss+float64(l*weight), total+h, rows+1
+		f.gradients[i], f.fresh[i], loss, total, rows = g, h, loss+float64(l*weight), total+h, rows+1
 		variance, squares = variance+float64(h*weight), squares+float64(g*g)
 	}
 	if !f.likelihood {
 		variance = squares
 	}
 	if f.vanishingCurvature {
-		for i, g := range f.slopes {
+		for i, g := range f.gradients {
 			f.fresh[i] = max(f.fresh[i], math.Abs(g)/maxNewtonStep)
 		}
 	}

@@ -115,7 +115,7 @@ func (f *fit) effectSizes() map[uint32]float64 {
 	return sizes
 }
 
-// promise estimates the log of the Bayes factor of a pair from the slopes and curvatures of rows, summed in its
+// promise estimates the log of the Bayes factor of a pair from the gradients and Hessians of rows, summed in its
 // bins (Lou, Caruana, Gehrke and Hooker, 2013). Neighbouring bins are merged too, which finds weak smooth effects.
 func (p *pair) promise(sums [][2]float64, rows [][2]float64, dispersion float64) (best float64) {
 	a, b := *p.a, *p.b
@@ -185,7 +185,7 @@ func (f *fit) screen(pairs []*pair, each int) (all []proposal) {
 	for k, o := range f.outputs {
 		f.derive(k)
 		for i := range rows {
-			rows[i] = [2]float64{f.slopes[i], f.fresh[i]}
+			rows[i] = [2]float64{f.gradients[i], f.fresh[i]}
 		}
 		var own []proposal
 		for i, p := range pairs {

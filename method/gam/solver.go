@@ -66,12 +66,12 @@ func (s *solver) updates(p *part) int {
 	return 0
 }
 
-// move adds the step to the change of the margins, and updates the slopes.
+// move adds the step to the change of the margins, and updates the gradients.
 func (s *solver) move() {
-	change, slopes, curvatures := s.change[:len(s.step)], s.slopes[:len(s.step)], s.curvatures[:len(s.step)]
+	change, gradients, hessians := s.change[:len(s.step)], s.gradients[:len(s.step)], s.hessians[:len(s.step)]
 	for i, x := range s.step {
 		change[i] += x
-		slopes[i] += float64(curvatures[i] * x)
+		gradients[i] += float64(hessians[i] * x)
 		s.step[i] = 0
 	}
 }
@@ -80,11 +80,11 @@ func (s *solver) move() {
 func (s *solver) solveLines() {
 	p, n := &s.output.lines, len(s.lineColumns)
 	if s.gram == nil {
-		s.gram = gramOf(s.lineColumns, s.curvatures)
+		s.gram = gramOf(s.lineColumns, s.hessians)
 	}
 	target := make([]float64, n)
 	for j, column := range s.lineColumns {
-		target[j] = linalg.Dot(s.gram[j*n:][:n], p.w) - linalg.Dot(column, s.slopes)
+		target[j] = linalg.Dot(s.gram[j*n:][:n], p.w) - linalg.Dot(column, s.gradients)
 	}
 	for range s.updates(p) {
 		w, freedom := solveRidge(s.gram, target, p.penalty, true)
@@ -157,8 +157,8 @@ func (s *solver) solveGroup(index int) {
 		var gradient, hessian float64
 		for j, row := range rows {
 			x := float64(values[j])
-			gradient += float64(x * s.slopes[row])
-			hessian += float64(float64(x*x) * s.curvatures[row])
+			gradient += float64(x * s.gradients[row])
+			hessian += float64(float64(x*x) * s.hessians[row])
 		}
 		target := float64(hessian*s.columns[c]) - gradient
 		own := target / (hessian + p.penalty)
@@ -169,7 +169,7 @@ func (s *solver) solveGroup(index int) {
 		for j, row := range rows {
 			x := float64(step * float64(values[j]))
 			s.change[row] += x
-			s.slopes[row] += float64(x * s.curvatures[row])
+			s.gradients[row] += float64(x * s.hessians[row])
 		}
 	}
 	if updates > 0 && freedom > 0 {
@@ -195,11 +195,11 @@ func (s *solver) solveTerms() {
 func (s *solver) solveTerm(t *term) bool {
 	if t.hessian == nil {
 		s.moments = zeros(s.moments, t.size)
-		t.sumCurvatures(s.moments, s.design, s.curvatures)
+		t.sumHessians(s.moments, s.design, s.hessians)
 		t.hessian = t.toHessian(s.moments)
 	}
 	s.cells = zeros(s.cells, t.size)
-	t.sumSlopes(s.cells, s.design, s.slopes)
+	t.sumGradients(s.cells, s.design, s.gradients)
 	target, w := make([]float64, t.size), make([]float64, t.size)
 	t.toGradient(w, s.cells)
 	t.times(target, t.hessian, t.w)

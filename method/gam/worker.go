@@ -131,10 +131,10 @@ type pass struct {
 	trained int64
 	totals
 	// gradient and diagonal are of the columns and the bias. cellGradients and moments are like cells.
-	gradient, diagonal  []float64
-	cellGradients       [][][4]float64
-	moments             [][][9]float64
-	margins, curvatures []float64 // of a block, by output; margins become derivatives
+	gradient, diagonal []float64
+	cellGradients      [][][4]float64
+	moments            [][][9]float64
+	margins, hessians  []float64 // of a block, by output; margins become derivatives
 }
 
 func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error) {
@@ -170,13 +170,13 @@ func (p *pass) add(b block) {
 	n := b.rows()
 	p.trained += b.trained
 	p.margins = zeros(p.margins, n*p.outputs)
-	p.curvatures = zeros(p.curvatures, n*p.outputs)
+	p.hessians = zeros(p.hessians, n*p.outputs)
 	for k := range p.outputs {
 		p.setMargins(p.margins[k*n:][:n], b.design, k)
 	}
 	p.derive(b.design)
 	for k := range p.outputs {
-		g, h, gradient := p.margins[k*n:][:n], p.curvatures[k*n:][:n], p.output(p.gradient, k)
+		g, h, gradient := p.margins[k*n:][:n], p.hessians[k*n:][:n], p.output(p.gradient, k)
 		gradient[p.each-1] += sum(g)
 		for i := 0; i < n && len(b.plain.Columns) > 0; i++ {
 			columns, values := b.row(i)
@@ -190,9 +190,9 @@ func (p *pass) add(b block) {
 		}
 		for term, s := range p.shapes {
 			if at := k*len(p.shapes) + term; p.cells[at] != nil {
-				s.sumSlopes(p.cellGradients[at], b.design, g)
+				s.sumGradients(p.cellGradients[at], b.design, g)
 				if p.Round == 0 {
-					s.sumCurvatures(p.moments[at], b.design, h)
+					s.sumHessians(p.moments[at], b.design, h)
 				}
 			}
 		}
@@ -233,7 +233,7 @@ func (p *pass) derive(d *design) {
 			loss = p.classes.Derive(g, h, d.labels[i])
 		}
 		for k := range g {
-			p.margins[k*n+i], p.curvatures[k*n+i] = g[k]*weight, h[k]*weight
+			p.margins[k*n+i], p.hessians[k*n+i] = g[k]*weight, h[k]*weight
 		}
 		p.loss += float64(loss * weight)
 		p.weight += weight

@@ -219,7 +219,7 @@ func (relu) cost() int { return 0 } // too cheap to parallelize
 
 func (relu) value(y, z []float32) { linalg.ReLU(y, z) }
 
-func (relu) gradient(dz, dy, _, y []float32) { linalg.ReLUSlope(dz, dy, y) }
+func (relu) gradient(dz, dy, _, y []float32) { linalg.ReLUGradient(dz, dy, y) }
 
 type tanh struct{}
 

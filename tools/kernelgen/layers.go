@@ -118,7 +118,7 @@ func relu(c *build.Context) {
 	for _, f := range []struct {
 		name, of  string
 		predicate uint8
-	}{{"reluAVX2", "ReLU, with x and of the same", notLessEqual}, {"reluSlopeAVX2", "ReLUSlope", above}} {
+	}{{"reluAVX2", "ReLU, with x and of the same", notLessEqual}, {"reluGradientAVX2", "ReLUGradient", above}} {
 		k := begin(c, f.name, "func(dst, x, of *float32, n int)", f.name+" is "+f.of+".")
 		dst, x, of, zero := k.pointer("dst"), k.pointer("x"), k.pointer("of"), k.all(0)
 		k.loop(8, func() {
