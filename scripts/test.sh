@@ -154,7 +154,7 @@ test_cpu_bound() {
 
 test_portable_kernels() {
 	# -count=1: the test cache does not see variables that are read during initialization.
-	PARLEY_KERNELS=portable go_test -short -count=1 ./internal/linalg ./ps/optim ./method/mlp ./method/neural
+	PARLEY_KERNELS=portable go_test -short -count=1 ./internal/linalg ./ps/optim ./method/neural/mlp ./method/neural
 }
 
 # nested DIRECTORY [GO TEST FLAGS...] vets and tests a nested module. Their large dependencies compile faster

@@ -125,7 +125,7 @@ def main():
                   "dropout 0.2, cosine": curve(work, "run.epochs=15", "model.dropout=0.2", "optimizer.schedule=cosine")}
         steps = []
         for _ in range(runs):
-            bench = subprocess.run(["go", "test", "./method/mlp", "-run", "^$", "-bench", "Learn/256x784-256-10/share=1$"], cwd=f"{HERE}/../..", capture_output=True, text=True)
+            bench = subprocess.run(["go", "test", "./method/neural/mlp", "-run", "^$", "-bench", "Learn/256x784-256-10/share=1$"], cwd=f"{HERE}/../..", capture_output=True, text=True)
             ours = re.search(r"([\d.]+) GFLOP/s", bench.stdout)
             numpy = subprocess.run([sys.executable, "-c", STEP], capture_output=True, text=True, check=True)
             steps.append((float(ours.group(1)), float(numpy.stdout)))

@@ -26,7 +26,7 @@ var families = []family{
 	{names: []string{"logistic", "softmax", "linear", "hinge", "poisson", "gamma", "tweedie", "quantile",
 		"newton", "lbfgs", "irls", "additive"},
 		marks: []string{"Inference", "GAM", "Basis != nil", "Effects != 0", "HasTerms()", "Additive()", "IsAdditive()", "IsLinear()"},
-		places: []string{"method/linear", "method/softmax", "method/irls", "method/gam", "method/additive",
+		places: []string{"method/linear", "method/softmax", "method/irls", "method/gam",
 			"internal/basis", "internal/inference", "internal/report/effects", "internal/artifact/linear.go",
 			"internal/job/linear.go", "internal/job/additive.go", "internal/job/glm.go"}},
 	{names: []string{"fm", "gibbs", "stagewise"},
@@ -34,10 +34,10 @@ var families = []family{
 		places: []string{"method/fm", "internal/job/fm.go"}},
 	{names: []string{"mlp", "wide_deep"},
 		marks:  []string{"Dim != 0", "Layers != nil", "Hidden != nil", "FM", "IsNetwork()"},
-		places: []string{"method/neural", "method/mlp", "internal/job/network.go", "internal/plan/layers.go"}},
+		places: []string{"method/neural", "internal/job/network.go", "internal/plan/layers.go"}},
 	{names: []string{"lsi", "lda", "nmf", "lanczos", "online_em", "hals"},
 		marks: []string{"Topics != 0", "Components != 0", "HasTopics()"},
-		places: []string{"method/topic", "method/lsi", "method/lda", "method/nmf", "method/lanczos", "method/onlineem", "method/hals",
+		places: []string{"method/topic", "method/lsi", "method/lda", "method/nmf",
 			"internal/report/topics", "internal/report/explain/topics.go", "internal/job/lsi.go", "internal/job/lda.go"}},
 }
 

@@ -56,9 +56,9 @@ var order = [][]string{
 
 	// Model kinds and training methods, which join code for servers and for trainers.
 	{"method/linear", "method/softmax", "method/fm", "method/neural", "method/lsi", "method/lda", "method/nmf", "method/topic"},
-	{"method/mlp", "method/additive"},
+	{"method/neural/mlp", "method/gam/additive"},
 	{"method/models"},
-	{"method/lanczos", "method/onlineem", "method/hals", "method/irls", "method/gam"},
+	{"method/lsi/lanczos", "method/lda/onlineem", "method/nmf/hals", "method/irls", "method/gam"},
 	{"method"},
 
 	// What has trained models answer.
@@ -180,9 +180,9 @@ var dependencies = []dependency{
 	{"github.com/aws/smithy-go", below("internal/source"), "the logger of the AWS SDK"},
 	{"github.com/colinmarc/hdfs/v2", below("internal/source"), "files in HDFS, by its own protocol"},
 	{"golang.org/x/oauth2", below("internal/source"), "logs in to Google as its own clients do"},
-	{"gorgonia.org/gorgonia", below("method/mlp"), "differentiates the expression of a network"},
-	{"gorgonia.org/tensor", below("method/mlp"), "shapes and types of gorgonia's values"},
-	{"github.com/chewxy/hm", below("method/mlp"), "types of gorgonia's operations"},
+	{"gorgonia.org/gorgonia", below("method/neural/mlp"), "differentiates the expression of a network"},
+	{"gorgonia.org/tensor", below("method/neural/mlp"), "shapes and types of gorgonia's values"},
+	{"github.com/chewxy/hm", below("method/neural/mlp"), "types of gorgonia's operations"},
 	{"gonum.org/v1/gonum", below("internal/glm", "internal/tune", "internal/inference", "internal/selfcheck", "internal/leakage",
 		"datashard/survey", "predict/evaluate"), "statistics and linear algebra on which no model hash depends"},
 	{"github.com/prometheus/client_golang", below("node/httpapi", "serve"), "metrics, and what the Go runtime and the process say of themselves"},

@@ -11,7 +11,7 @@ import (
 	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/method/additive"
+	"parley/method/gam/additive"
 	"parley/method/softmax"
 	"parley/trainer"
 )

@@ -1,6 +1,6 @@
 // Package lda is latent Dirichlet allocation (Blei, Ng and Jordan, 2003). Model infers the topics of
 // documents and measures perplexity. Learner also computes the expected counts of a mini-batch, which
-// package method/onlineem averages (docs/adr/0037-topic-models.md).
+// package method/lda/onlineem averages (docs/adr/0037-topic-models.md).
 //
 // The parameters are K numbers for each term, and then a Tail. In a saved model they are the
 // probabilities of the term in each topic. On the servers they are expected counts (see Finish).

@@ -1,7 +1,7 @@
 // Package lsi has the model that finds topics: latent semantic indexing (Deerwester et
 // al., "Indexing by latent semantic analysis", 1990). It is the truncated singular value
 // decomposition A ≈ U·Σ·Vᵀ of the matrix A of all rows, with a row for each document and
-// a column for each term. Package method/lanczos finds V and Σ.
+// a column for each term. Package method/lsi/lanczos finds V and Σ.
 // This package uses the result: it finds the topics of documents.
 //
 // The weights of a model are V, with the K topics of a column next to each other. Behind

@@ -8,8 +8,8 @@ import (
 	"parley/internal/objective"
 	"parley/internal/param"
 	"parley/method/lda"
-	"parley/method/mlp"
 	"parley/method/neural"
+	"parley/method/neural/mlp"
 	"parley/trainer"
 )
 

@@ -1,5 +1,5 @@
 // Package nmf is non-negative matrix factorization: X ≈ W·H, where X has a row for each document and a
-// column for each term, and W and H have no negative element. The model is H, which package method/hals
+// column for each term, and W and H have no negative element. The model is H, which package method/nmf/hals
 // finds. A document's row of W is the solution of a non-negative least squares problem.
 //
 // The parameters are the K numbers of each term, and then the K column sums of W.
