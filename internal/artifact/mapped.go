@@ -148,7 +148,8 @@ func (p *Mapped) Gather(dst []float32, columns []uint32) error {
 	width := p.layout.Width
 	clear(dst[:len(columns)*width])
 	for at, parts := 0, p.parts; at < len(columns); {
-		if parts = parts[sort.Search(len(parts), func(i int) bool { return parts[i].last >= columns[at] }):]; len(parts) == 0 {
+		parts = parts[sort.Search(len(parts), func(i int) bool { return parts[i].last >= columns[at] }):]
+		if len(parts) == 0 {
 			break
 		}
 		part, end := &parts[0], at+1

@@ -226,7 +226,8 @@ func (x *Problem) searchPenalty(j *job.Job) {
 	if s.Dispersion > 0 {
 		unit = s.Dispersion / s.Rows
 	}
-	if s.Prior = j.Model.Init != ""; s.Exact && x.asymptotic() {
+	s.Prior = j.Model.Init != ""
+	if s.Exact && x.asymptotic() {
 		s.Criterion, j.Model.L2 = true, unit
 		return
 	}
