@@ -57,3 +57,16 @@ func TestMergeRefusesConfusion(t *testing.T) {
 		}
 	}
 }
+
+// A class that is predicted but that no row has counts as 0 in the macro averages, as in scikit-learn.
+// Class 1 occurs nowhere, so it does not count.
+func TestMacroAveragesIncludePredictedClasses(t *testing.T) {
+	s := NewSummary(0)
+	s.AddClasses(MulticlassRows{Losses: []float64{1, 1, 1}, Actual: []int{0, 0, 2}, Predicted: []int{0, 3, 2}})
+	got := s.Metrics()
+	for name, want := range map[string]float64{"precision": 2. / 3, "recall": 0.5, "f1": 5. / 9} {
+		if !(math.Abs(got[name]-want) <= 1e-15) {
+			t.Errorf("%s: %v, want %v", name, got[name], want)
+		}
+	}
+}
