@@ -35,9 +35,8 @@ def check_serve(job):
 
         def check(values, oracle):
             if job.task in ("softmax", "hinge"):
-                return same(
-                    job.numbers(values), job.predicted.argmax(1) if job.predicted.ndim > 1 else job.predicted, oracle
-                )
+                classes = job.most_probable(job.test, job.predicted) if job.task == "softmax" else job.predicted
+                return same(job.numbers(values), classes, oracle)
             same(np.array(values) - job.shift, job.predicted, oracle)
 
         rows = [{"features": x} for x in job.sparse(job.test)] if job.form == "libsvm" else job.records(job.test)

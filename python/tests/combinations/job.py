@@ -93,6 +93,14 @@ class Job(Problem):
         )
         return self.numbers(out.split()) if self.task == "hinge" else np.loadtxt(out.splitlines()) - self.shift
 
+    def most_probable(self, f, p):
+        """The classes of some rows. Where the printed probabilities tie, the margins decide, which only predict has."""
+        best = p == p.max(1, keepdims=True)
+        if best.sum() == len(p):
+            return p.argmax(1)
+        chosen = self.numbers(self.run("predict", "out", self.write(f, "tied." + self.form)).split())
+        return np.where(best[np.arange(len(p)), chosen], chosen, p.argmax(1))
+
     def numbers(self, labels):
         require(set(map(str, labels)) <= set(self.classes), "labels", str(set(labels)))
         return np.array([self.classes.index(str(v)) for v in labels])
@@ -144,7 +152,7 @@ class Job(Problem):
         y, w, task = f._y.values, f._w.values, self.task
         if task in (*BINARY, "softmax"):
             guess = (
-                p.argmax(1)
+                self.most_probable(f, p)
                 if task == "softmax"
                 else p
                 if task == "hinge"
