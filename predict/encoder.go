@@ -211,7 +211,11 @@ func (r *RowEncoder) Last() (*batch.CSR, error) {
 	}
 	for i, last := range r.fields.last {
 		if in := &r.schema.Inputs[i]; last == 0 && !in.Optional && !in.Rare {
-			return nil, param.Errorf(param.Invalid, "no row has the field %q: add it, with null for a missing value%s", in.Name, r.ignoredFieldsHint())
+			advice := "with null for a missing value"
+			if in.Name == r.schema.offset {
+				advice = "since the model needs the offset of every row"
+			}
+			return nil, param.Errorf(param.Invalid, "no row has the field %q: add it, %s%s", in.Name, advice, r.ignoredFieldsHint())
 		}
 	}
 	return r.Batch()

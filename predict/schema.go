@@ -28,6 +28,7 @@ type Schema struct {
 	index     map[string]int     // the places in Inputs by name
 	within    map[string][]int   // the inputs below a name: user.age is below user
 	columns   int
+	offset    string         // the field of data.offset, which must not be missing
 	names     [][]byte       // of the columns, nil if they have none
 	words     map[string]int // the ids of the words of a bag of words
 	firstID   int            // the feature id of the first column
@@ -50,6 +51,9 @@ func newSchema(stored *artifact.Model, j *job.Job) (*Schema, error) {
 	}
 	if s.Sparse {
 		s.describeSparse(stored, j)
+	}
+	if j.Data.Offset != nil {
+		s.offset = j.Data.Offset.Column
 	}
 	s.indexInputs()
 	s.inputContract = newInputContract(s.Inputs, s.columns, j.Data.Train.Columns)
