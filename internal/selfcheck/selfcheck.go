@@ -203,6 +203,10 @@ func miscalibrated(r *Result, s *metric.Summary) *param.Warning {
 		unit = min(label, 1-label)
 	case metric.Counts:
 		unit = label
+	case metric.Amounts: // even at the optimum the means are only close
+		if !r.Plan.Job.Method().FullBatch() {
+			unit = 4 * label
+		}
 	}
 	if off := s.Excess / s.Weight; m.ClassWeight == "" && !m.PenalizeBias && unit > 0 && math.Abs(off) > farMean*unit {
 		return warning("mean_prediction", "the mean prediction on the training rows is %.6g, and the mean label is %.6g, so predictions are biased: %s", label+off, label, trainingAdvice(r.Plan.Job))
@@ -236,10 +240,16 @@ func wrongClassShares(r *Result, s *metric.Summary) *param.Warning {
 // So only a stochastic optimizer, on labels with many values, is judged by it.
 func wrongCoverage(r *Result, s *metric.Summary) *param.Warning {
 	p, covered, stats := r.Plan, s.Covered/s.Weight, r.Plan.Train.Statistics
-	if p.Job.Method().FullBatch() || p.Job.Model.PenalizeBias || len(p.Train.Labels) > 0 || stats == nil || stats.LabelQuantile == 0 {
+	labels := p.Train.LabelRows()
+	few := len(labels) > 0 && len(labels) <= param.FewLabels
+	if p.Job.Method().FullBatch() || p.Job.Model.PenalizeBias || few || stats == nil || stats.LabelQuantile == 0 {
 		return nil
 	}
-	if math.Abs(covered-s.Shape) <= 4*farMean*min(s.Shape, 1-s.Shape)+float64(stats.Used+1)/float64(s.Rows) {
+	tied := float64(stats.Used+1) / float64(s.Rows)
+	if len(labels) > 0 {
+		tied += float64(slices.Max(labels)) / float64(p.Train.Rows)
+	}
+	if math.Abs(covered-s.Shape) <= 4*farMean*min(s.Shape, 1-s.Shape)+tied {
 		return nil
 	}
 	return warning("mean_prediction", "%.3g of the training labels are at most their prediction, but model.quantile is %g, so predictions are biased: %s", covered, s.Shape, trainingAdvice(p.Job))

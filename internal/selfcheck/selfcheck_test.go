@@ -147,3 +147,19 @@ func TestWrongClassShares(t *testing.T) {
 		}
 	}
 }
+
+func TestBiasedAmountsAndQuantilesOfIntegers(t *testing.T) {
+	train := &plan.Manifest{Rows: 1000, Labels: slices.Repeat([]plan.Label{{Rows: 10}}, 100)}
+	train.Statistics = &scaling.Statistics{LabelQuantile: 90}
+	for s, want := range map[*metric.Summary]bool{
+		{Kind: metric.Quantiles, Shape: 0.9, Covered: 930}: false,
+		{Kind: metric.Quantiles, Shape: 0.9, Covered: 935}: true,
+		{Kind: metric.Amounts, LabelSum: 100, Excess: -19}: false,
+		{Kind: metric.Amounts, LabelSum: 100, Excess: -21}: true,
+	} {
+		s.Rows, s.Weight = 1000, 1000
+		if got := miscalibrated(&Result{Plan: &plan.Plan{Job: new(job.Job), Train: train}}, s); (got != nil) != want {
+			t.Errorf("%+v: %v", s, got)
+		}
+	}
+}
