@@ -19,7 +19,7 @@ per line:
   hinge          the predicted class
   softmax        the predicted class; with --probabilities, the probabilities of all classes,
                  tab-separated, in the order of the labels in model.json
-  fm, mlp,       depends on the loss: as softmax, as logistic, or as linear for squared and mse
+  fm, mlp,       as the kind that is named like their loss, and as linear for squared and mse
   wide_deep
 
 With --json each line is an object: {"prediction": NUMBER or LABEL}. --probabilities adds

@@ -122,6 +122,5 @@ func newFM(s *Settings) (trainer.Model, error) {
 func newNetwork(s *Settings) (trainer.Model, error) {
 	m := &s.Model
 	return neural.New(neural.Settings{Layers: s.Layers, Activation: m.Activation, Loss: m.Objective(s.Labels).Clipped(s.MaxGradient),
-		Dropout: m.Dropout,
-		Labels:  s.Labels, Absent: s.Absent, Offset: s.Offset, Dim: m.Dim, Fields: s.Fields, Pairs: m.FM})
+		Dropout: m.Dropout, Labels: s.Labels, Absent: s.Absent, Offset: s.Offset, Dim: m.Dim, Fields: s.Fields, Pairs: m.FM})
 }

@@ -1,5 +1,5 @@
 // Package lanczos is the training method of model.kind lsi: a truncated singular value
-// decomposition by block Lanczos (docs/adr/0017-panels.md).
+// decomposition by block Lanczos (docs/adr/0017-block-lanczos.md).
 //
 // Lanczos has the settings and the small dense algebra (solver.go). Each range holds some rows of
 // the basis (rangeState, a ps.State). Workers multiply panels by AᵀA of their rows, and worker 0
