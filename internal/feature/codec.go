@@ -86,7 +86,7 @@ func (f *Fit) code(c *stats.Codec) {
 		g.quantiles.Code(c)
 		g.dictionary.code(c)
 		g.coarse = c.Flag(g.coarse)
-		if c.Decoding() && parts > 1 {
+		if c.Decoding() && !c.Failed() && parts > 1 {
 			c.Require(g.dictionary.splits(parts))
 		}
 	}
