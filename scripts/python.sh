@@ -53,7 +53,7 @@ if [ -n "$checks" ]; then
 	"$venv/bin/pip" check || failed=1
 fi
 if [ -n "$tests" ]; then
-	# One thread for each of the two processes: idle BLAS and OpenMP threads spin.
-	OMP_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1 "$venv/bin/pytest" --quiet --numprocesses 2 --dist worksteal "$@" || failed=1
+	# Three processes keep two cores busy. Each has one thread, since idle BLAS and OpenMP threads spin.
+	OMP_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1 "$venv/bin/pytest" --quiet --numprocesses 3 --dist worksteal "$@" || failed=1
 fi
 exit $failed

@@ -92,7 +92,8 @@ go_test() { go test -vet=off -timeout 25m "$@"; }
 
 race_test() {
 	if [ "$has_cgo" = 1 ]; then
-		CGO_ENABLED=1 go_test -race -gcflags=all=-dwarf=false "$@"
+		# By default each process sleeps for a second before it exits.
+		GORACE=atexit_sleep_ms=0 CGO_ENABLED=1 go_test -race -gcflags=all=-dwarf=false "$@"
 	else
 		echo "no C compiler: running without the race detector"
 		go_test "$@"
