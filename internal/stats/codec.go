@@ -66,6 +66,14 @@ func (c *Codec) Uvarint(v uint64) uint64 {
 
 // Count codes a non-negative integer below 2^62.
 func (c *Codec) Count(n int64) int64 {
+	if !c.decoding {
+		c.data = binary.AppendUvarint(c.data, uint64(n))
+		return n
+	}
+	if data := c.data; len(data) > 0 && data[0] < 0x80 { // most counts of a large dictionary have one byte
+		c.data = data[1:]
+		return int64(data[0])
+	}
 	v := c.Uvarint(uint64(n))
 	c.Require(v < 1<<62)
 	if c.failed {
@@ -134,13 +142,16 @@ func (c *Codec) Bounded(x, limit float64) float64 {
 
 // Bytes codes a length and that many bytes. A decoder returns a slice of its data.
 func (c *Codec) Bytes(b []byte) []byte {
-	n := c.Len(len(b), 1)
-	if c.decoding {
-		b = c.data[:n]
-		c.data = c.data[n:]
-	} else {
-		c.data = append(c.data, b...)
+	if !c.decoding {
+		c.data = append(binary.AppendUvarint(c.data, uint64(len(b))), b...)
+		return b
 	}
+	n := c.Count(0)
+	c.Require(n <= int64(len(c.data)))
+	if c.failed {
+		return nil
+	}
+	b, c.data = c.data[:n], c.data[n:]
 	return b
 }
 
@@ -150,7 +161,8 @@ func (c *Codec) Text(s string) string { return string(c.Bytes([]byte(s))) }
 // CodeMap codes the entries of m in the order of their keys, with one function for keys and one for values.
 func CodeMap[K cmp.Ordered, V any](c *Codec, m map[K]V, key func(K) K, value func(V) V) {
 	n := c.Len(len(m), 1)
-	keys := slices.Sorted(maps.Keys(m))
+	keys := slices.AppendSeq(make([]K, 0, len(m)), maps.Keys(m))
+	slices.Sort(keys)
 	for i := 0; i < n && !c.failed; i++ {
 		var k K
 		if !c.decoding {

@@ -110,11 +110,16 @@ func (s *ExactSum) propagate() {
 func (s *ExactSum) units() *big.Int {
 	s.propagate()
 	total := big.NewInt(s.chunk[chunks-1])
+	var shift uint
 	for i := chunks - 2; i >= 0; i-- {
-		total.Lsh(total, 32)
-		total.Add(total, big.NewInt(s.chunk[i]))
+		shift += 32
+		if s.chunk[i] != 0 { // few are
+			total.Lsh(total, shift)
+			total.Add(total, big.NewInt(s.chunk[i]))
+			shift = 0
+		}
 	}
-	return total
+	return total.Lsh(total, shift)
 }
 
 // setUnits is the inverse of units. It reports whether the value fits.

@@ -167,16 +167,20 @@ func (s *MagnitudeHistogram) ManyFar() bool { return s.Far() > MaxOutliers }
 
 // Code encodes or decodes s, without its empty bins.
 func (s *MagnitudeHistogram) Code(c *Codec) {
-	filled := map[int64]int64{}
-	for i, n := range s.Orders {
+	filled := make([]int64, 0, orders)
+	for i, n := range &s.Orders {
 		if n > 0 {
-			filled[int64(i)] = n
+			filled = append(filled, int64(i))
 		}
 	}
-	CodeMap(c, filled, c.Count, c.Positive)
-	for i, n := range filled {
+	n := c.Len(len(filled), 2)
+	c.Require(n <= orders)
+	for _, i := range filled[:min(n, orders)] {
+		i = c.Count(i)
 		c.Require(i < orders)
-		s.Orders[min(i, orders-1)] = n
+		if !c.Failed() {
+			s.Orders[i] = c.Positive(s.Orders[i])
+		}
 	}
 	s.Largest = c.Bounded(s.Largest, math.MaxFloat32)
 }
