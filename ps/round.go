@@ -82,9 +82,8 @@ func (g *roundCollector) join(left, right *Push) *Push {
 		linalg.AddMixed(sum.Change, other.Change, len(state.Floats(sum)))
 	}
 	sum.Rows, sum.Loss = left.Rows+right.Rows, left.Loss+right.Loss
-	sum.Worker = left.Worker
-	sum.Term = left.Term
-	sum.Others = slices.Concat(left.Others, []param.Term{right.Term}, right.Others)
+	sum.Others = slices.Concat(left.Others, []param.Term{right.Term}, right.Others) // first, since sum may be right
+	sum.Worker, sum.Term = left.Worker, left.Term
 	other.Release()
 	return sum
 }
