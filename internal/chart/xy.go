@@ -183,7 +183,7 @@ func newScale(low, high, from, to float64) scale {
 
 func (s scale) at(value float64) float64 {
 	first, last := s.ticks[0], s.ticks[len(s.ticks)-1]
-	return s.from + (value-first)/(last-first)*(s.to-s.from)
+	return s.from + float64((value-first)/(last-first)*(s.to-s.from)) // not fused, so that pixels round alike on arm64
 }
 
 // label writes a tick with the digits that tell it from its neighbours.
