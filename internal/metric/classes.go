@@ -2,6 +2,7 @@ package metric
 
 import (
 	"parley/internal/batch"
+	"parley/internal/linalg"
 	"parley/internal/param"
 )
 
@@ -58,9 +59,7 @@ func (r *MulticlassRows) Add(rows *batch.CSR, i, actual, predicted int, loss flo
 // addScaled adds factor·x to sum, which it extends to the length of x.
 func addScaled(sum, x []float64, factor float64) []float64 {
 	sum = append(sum, make([]float64, max(0, len(x)-len(sum)))...)
-	for k := range x {
-		sum[k] += float64(factor * x[k])
-	}
+	linalg.AddScaled(sum[:len(x)], x, factor)
 	return sum
 }
 
