@@ -115,12 +115,17 @@ func Softmax(p, margins []float64) (logSum float64) {
 	}
 	top := math.Inf(-1)
 	for _, m := range margins {
-		top = max(top, m)
+		if m > top { // a NaN spreads through the sum
+			top = m
+		}
 	}
-	sum := 0.0
 	for k, m := range margins {
-		p[k] = Exp(m - top)
-		sum += p[k]
+		p[k] = m - top
+	}
+	ExpAll(p)
+	sum := 0.0
+	for _, x := range p {
+		sum += x
 	}
 	for k := range p {
 		p[k] /= sum

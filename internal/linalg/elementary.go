@@ -33,6 +33,13 @@ func Exp(x float64) float64 {
 	return scale(1+(r+(low+q)), int(k))
 }
 
+// ExpAll replaces each element by its Exp.
+func ExpAll(x []float64) {
+	for i := wideExp(x); i < len(x); i++ {
+		x[i] = Exp(x[i])
+	}
+}
+
 // expTail returns (exp(r) - 1 - r) / r² in Estrin's scheme: pairs of
 // coefficients, then pairs of pairs.
 func expTail(r float64) float64 {

@@ -57,6 +57,26 @@ func addAVX2(dst *float32, a *float32, b *float32, n int)
 //go:noescape
 func subAVX2(dst *float32, a *float32, b *float32, n int)
 
+// multiplyAVX2 is Multiply.
+//
+//go:noescape
+func multiplyAVX2(dst *float32, a *float32, b *float32, n int)
+
+// axpyAVX2 is Axpy.
+//
+//go:noescape
+func axpyAVX2(dst *float32, y *float32, x *float32, n int, c *[1]float32)
+
+// invertAVX2 is Invert.
+//
+//go:noescape
+func invertAVX2(x *float32, n int)
+
+// dotSinglesAVX2 sets lanes to the 8 partial sums of DotSingles. The products are exact, so they may be fused.
+//
+//go:noescape
+func dotSinglesAVX2(x *float32, y *float32, n int, lanes *[8]float64)
+
 // finiteAVX2 returns 0 if, and only if, all of x are finite.
 //
 //go:noescape

@@ -422,6 +422,95 @@ loop:
 	VZEROUPPER
 	RET
 
+// func multiplyAVX2(dst *float32, a *float32, b *float32, n int)
+// Requires: AVX
+TEXT ·multiplyAVX2(SB), NOSPLIT, $0-32
+	MOVQ n+24(FP), CX
+	MOVQ dst+0(FP), DX
+	MOVQ a+8(FP), BX
+	MOVQ b+16(FP), SI
+	XORQ AX, AX
+
+loop:
+	VMOVUPS (BX)(AX*4), Y0
+	VMULPS  (SI)(AX*4), Y0, Y0
+	VMOVUPS Y0, (DX)(AX*4)
+	ADDQ    $0x08, AX
+	CMPQ    AX, CX
+	JLT     loop
+	VZEROUPPER
+	RET
+
+// func axpyAVX2(dst *float32, y *float32, x *float32, n int, c *[1]float32)
+// Requires: AVX
+TEXT ·axpyAVX2(SB), NOSPLIT, $0-40
+	MOVQ         n+24(FP), CX
+	MOVQ         dst+0(FP), DX
+	MOVQ         y+8(FP), BX
+	MOVQ         x+16(FP), SI
+	MOVQ         c+32(FP), AX
+	VBROADCASTSS (AX), Y0
+	XORQ         AX, AX
+
+loop:
+	VMULPS  (SI)(AX*4), Y0, Y1
+	VADDPS  (BX)(AX*4), Y1, Y1
+	VMOVUPS Y1, (DX)(AX*4)
+	ADDQ    $0x08, AX
+	CMPQ    AX, CX
+	JLT     loop
+	VZEROUPPER
+	RET
+
+// func invertAVX2(x *float32, n int)
+// Requires: AVX, AVX2
+TEXT ·invertAVX2(SB), NOSPLIT, $0-16
+	MOVQ         n+8(FP), CX
+	MOVQ         x+0(FP), DX
+	MOVL         $0x3f800000, AX
+	VMOVD        AX, X0
+	VPBROADCASTD X0, Y0
+	XORQ         AX, AX
+
+loop:
+	VDIVPS  (DX)(AX*4), Y0, Y1
+	VMOVUPS Y1, (DX)(AX*4)
+	ADDQ    $0x08, AX
+	CMPQ    AX, CX
+	JLT     loop
+	VZEROUPPER
+	RET
+
+// func dotSinglesAVX2(x *float32, y *float32, n int, lanes *[8]float64)
+// Requires: AVX, AVX2, FMA3
+TEXT ·dotSinglesAVX2(SB), NOSPLIT, $0-32
+	MOVQ         n+16(FP), CX
+	MOVQ         x+0(FP), DX
+	MOVQ         y+8(FP), BX
+	MOVQ         lanes+24(FP), SI
+	MOVL         $0x00000000, AX
+	VMOVD        AX, X0
+	VPBROADCASTD X0, Y0
+	MOVL         $0x00000000, AX
+	VMOVD        AX, X1
+	VPBROADCASTD X1, Y1
+	XORQ         AX, AX
+
+loop:
+	VCVTPS2PD   (DX)(AX*4), Y2
+	VCVTPS2PD   (BX)(AX*4), Y3
+	VFMADD231PD Y2, Y3, Y0
+	VCVTPS2PD   16(DX)(AX*4), Y2
+	VCVTPS2PD   16(BX)(AX*4), Y3
+	VFMADD231PD Y2, Y3, Y1
+	ADDQ        $0x08, AX
+	CMPQ        AX, CX
+	JLT         loop
+	VMOVUPD     Y0, (SI)
+	VMOVUPD     Y1, 32(SI)
+	VZEROUPPER
+	RET
+
 // func finiteAVX2(x *float32, n int) (bad uint32)
 // Requires: AVX, AVX2
 TEXT ·finiteAVX2(SB), NOSPLIT, $0-20

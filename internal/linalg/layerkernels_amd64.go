@@ -81,3 +81,13 @@ func takeRowsAVX2(table *float32, height int, index *uint32, first uint32, packe
 //
 //go:noescape
 func addToRowsAVX2(table *float32, height int, index *uint32, first uint32, packed *float32, width int, n int) (taken int)
+
+// expAVX2 is ExpAll.
+//
+//go:noescape
+func expAVX2(x *float64, n int)
+
+// logAVX2 is Log of positive normal numbers.
+//
+//go:noescape
+func logAVX2(x *float64, n int)

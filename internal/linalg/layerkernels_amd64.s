@@ -853,3 +853,213 @@ end:
 	MOVQ AX, taken+56(FP)
 	VZEROUPPER
 	RET
+
+DATA expAVX2Constants<>+0(SB)/8, $0xc087500000000000
+DATA expAVX2Constants<>+8(SB)/8, $0x4086300000000000
+DATA expAVX2Constants<>+16(SB)/8, $0x3ff71547652b82fe
+DATA expAVX2Constants<>+24(SB)/8, $0x3fe0000000000000
+DATA expAVX2Constants<>+32(SB)/8, $0x3fe62e42fee00000
+DATA expAVX2Constants<>+40(SB)/8, $0x3dea39ef35793c76
+DATA expAVX2Constants<>+48(SB)/8, $0x3e5ae64567f544e4
+DATA expAVX2Constants<>+56(SB)/8, $0x3e927e4fb7789f5c
+DATA expAVX2Constants<>+64(SB)/8, $0x3de6124613a86d09
+DATA expAVX2Constants<>+72(SB)/8, $0x3e21eed8eff8d898
+DATA expAVX2Constants<>+80(SB)/8, $0x3f2a01a01a01a01a
+DATA expAVX2Constants<>+88(SB)/8, $0x3f56c16c16c16c17
+DATA expAVX2Constants<>+96(SB)/8, $0x3ec71de3a556c734
+DATA expAVX2Constants<>+104(SB)/8, $0x3efa01a01a01a01a
+DATA expAVX2Constants<>+112(SB)/8, $0x3fc5555555555555
+DATA expAVX2Constants<>+120(SB)/8, $0x3fe0000000000000
+DATA expAVX2Constants<>+128(SB)/8, $0x3f81111111111111
+DATA expAVX2Constants<>+136(SB)/8, $0x3fa5555555555555
+DATA expAVX2Constants<>+144(SB)/8, $0x3fe0000000000000
+DATA expAVX2Constants<>+152(SB)/8, $0x3ff0000000000000
+DATA expAVX2Constants<>+160(SB)/8, $0x43300000000003ff
+DATA expAVX2Constants<>+168(SB)/8, $0x43300000000003ff
+GLOBL expAVX2Constants<>(SB), RODATA|NOPTR, $176
+
+// func expAVX2(x *float64, n int)
+// Requires: AVX, AVX2
+TEXT ·expAVX2(SB), NOSPLIT, $0-16
+	MOVQ n+8(FP), CX
+	MOVQ x+0(FP), DX
+	XORQ AX, AX
+
+loop:
+	VMOVUPD      (DX)(AX*8), Y0
+	VBROADCASTSD expAVX2Constants<>+0(SB), Y1
+	VMAXPD       Y0, Y1, Y0
+	VBROADCASTSD expAVX2Constants<>+8(SB), Y1
+	VMINPD       Y0, Y1, Y0
+	VBROADCASTSD expAVX2Constants<>+16(SB), Y1
+	VMULPD       Y1, Y0, Y1
+	VBROADCASTSD expAVX2Constants<>+24(SB), Y2
+	VADDPD       Y2, Y1, Y1
+	VROUNDPD     $0x09, Y1, Y1
+	VBROADCASTSD expAVX2Constants<>+32(SB), Y2
+	VMULPD       Y2, Y1, Y2
+	VSUBPD       Y2, Y0, Y0
+	VBROADCASTSD expAVX2Constants<>+40(SB), Y2
+	VMULPD       Y2, Y1, Y2
+	VSUBPD       Y2, Y0, Y3
+	VSUBPD       Y3, Y0, Y0
+	VSUBPD       Y2, Y0, Y0
+	VMULPD       Y3, Y3, Y2
+	VMULPD       Y2, Y2, Y4
+	VBROADCASTSD expAVX2Constants<>+48(SB), Y5
+	VMULPD       Y3, Y5, Y5
+	VBROADCASTSD expAVX2Constants<>+56(SB), Y6
+	VADDPD       Y6, Y5, Y5
+	VBROADCASTSD expAVX2Constants<>+64(SB), Y6
+	VMULPD       Y3, Y6, Y6
+	VBROADCASTSD expAVX2Constants<>+72(SB), Y7
+	VADDPD       Y7, Y6, Y6
+	VMULPD       Y2, Y6, Y6
+	VADDPD       Y6, Y5, Y5
+	VMULPD       Y4, Y5, Y5
+	VBROADCASTSD expAVX2Constants<>+80(SB), Y6
+	VMULPD       Y3, Y6, Y6
+	VBROADCASTSD expAVX2Constants<>+88(SB), Y7
+	VADDPD       Y7, Y6, Y6
+	VBROADCASTSD expAVX2Constants<>+96(SB), Y7
+	VMULPD       Y3, Y7, Y7
+	VBROADCASTSD expAVX2Constants<>+104(SB), Y8
+	VADDPD       Y8, Y7, Y7
+	VMULPD       Y2, Y7, Y7
+	VADDPD       Y7, Y6, Y6
+	VADDPD       Y6, Y5, Y5
+	VMULPD       Y4, Y5, Y4
+	VBROADCASTSD expAVX2Constants<>+112(SB), Y5
+	VMULPD       Y3, Y5, Y5
+	VBROADCASTSD expAVX2Constants<>+120(SB), Y6
+	VADDPD       Y6, Y5, Y5
+	VBROADCASTSD expAVX2Constants<>+128(SB), Y6
+	VMULPD       Y3, Y6, Y6
+	VBROADCASTSD expAVX2Constants<>+136(SB), Y7
+	VADDPD       Y7, Y6, Y6
+	VMULPD       Y2, Y6, Y2
+	VADDPD       Y2, Y5, Y2
+	VADDPD       Y2, Y4, Y2
+	VMULPD       Y3, Y3, Y4
+	VMULPD       Y4, Y2, Y2
+	VBROADCASTSD expAVX2Constants<>+144(SB), Y4
+	VMULPD       Y4, Y1, Y4
+	VROUNDPD     $0x09, Y4, Y4
+	VADDPD       Y2, Y0, Y0
+	VADDPD       Y0, Y3, Y0
+	VBROADCASTSD expAVX2Constants<>+152(SB), Y2
+	VADDPD       Y2, Y0, Y0
+	VBROADCASTSD expAVX2Constants<>+160(SB), Y2
+	VADDPD       Y2, Y4, Y2
+	VPSLLQ       $0x34, Y2, Y2
+	VMULPD       Y2, Y0, Y0
+	VSUBPD       Y4, Y1, Y1
+	VBROADCASTSD expAVX2Constants<>+168(SB), Y2
+	VADDPD       Y2, Y1, Y1
+	VPSLLQ       $0x34, Y1, Y1
+	VMULPD       Y1, Y0, Y0
+	VMOVUPD      Y0, (DX)(AX*8)
+	ADDQ         $0x04, AX
+	CMPQ         AX, CX
+	JLT          loop
+	VZEROUPPER
+	RET
+
+DATA logAVX2Constants<>+0(SB)/8, $0x00095f619980c433
+DATA logAVX2Constants<>+8(SB)/8, $0x4330000000000000
+DATA logAVX2Constants<>+16(SB)/8, $0x43300000000003ff
+DATA logAVX2Constants<>+24(SB)/8, $0x000fffffffffffff
+DATA logAVX2Constants<>+32(SB)/8, $0x3fe6a09e667f3bcd
+DATA logAVX2Constants<>+40(SB)/8, $0x3ff0000000000000
+DATA logAVX2Constants<>+48(SB)/8, $0x4000000000000000
+DATA logAVX2Constants<>+56(SB)/8, $0x3fe0000000000000
+DATA logAVX2Constants<>+64(SB)/8, $0x3fb8618618618618
+DATA logAVX2Constants<>+72(SB)/8, $0x3fbaf286bca1af28
+DATA logAVX2Constants<>+80(SB)/8, $0x3fc3b13b13b13b14
+DATA logAVX2Constants<>+88(SB)/8, $0x3fc745d1745d1746
+DATA logAVX2Constants<>+96(SB)/8, $0x3fbe1e1e1e1e1e1e
+DATA logAVX2Constants<>+104(SB)/8, $0x3fc1111111111111
+DATA logAVX2Constants<>+112(SB)/8, $0x3fd999999999999a
+DATA logAVX2Constants<>+120(SB)/8, $0x3fe5555555555555
+DATA logAVX2Constants<>+128(SB)/8, $0x3fcc71c71c71c71c
+DATA logAVX2Constants<>+136(SB)/8, $0x3fd2492492492492
+DATA logAVX2Constants<>+144(SB)/8, $0x3dea39ef35793c76
+DATA logAVX2Constants<>+152(SB)/8, $0x3fe62e42fee00000
+GLOBL logAVX2Constants<>(SB), RODATA|NOPTR, $160
+
+// func logAVX2(x *float64, n int)
+// Requires: AVX, AVX2
+TEXT ·logAVX2(SB), NOSPLIT, $0-16
+	MOVQ n+8(FP), CX
+	MOVQ x+0(FP), DX
+	XORQ AX, AX
+
+loop:
+	VMOVUPD      (DX)(AX*8), Y0
+	VBROADCASTSD logAVX2Constants<>+0(SB), Y1
+	VPADDQ       Y0, Y1, Y0
+	VPSRLQ       $0x34, Y0, Y1
+	VBROADCASTSD logAVX2Constants<>+8(SB), Y2
+	VORPD        Y1, Y2, Y1
+	VBROADCASTSD logAVX2Constants<>+16(SB), Y2
+	VSUBPD       Y2, Y1, Y1
+	VBROADCASTSD logAVX2Constants<>+24(SB), Y2
+	VANDPD       Y0, Y2, Y0
+	VBROADCASTSD logAVX2Constants<>+32(SB), Y2
+	VPADDQ       Y0, Y2, Y0
+	VBROADCASTSD logAVX2Constants<>+40(SB), Y2
+	VSUBPD       Y2, Y0, Y0
+	VBROADCASTSD logAVX2Constants<>+48(SB), Y2
+	VADDPD       Y2, Y0, Y2
+	VDIVPD       Y2, Y0, Y2
+	VMULPD       Y0, Y0, Y3
+	VBROADCASTSD logAVX2Constants<>+56(SB), Y4
+	VMULPD       Y4, Y3, Y3
+	VMULPD       Y2, Y2, Y4
+	VMULPD       Y4, Y4, Y5
+	VMULPD       Y5, Y5, Y6
+	VBROADCASTSD logAVX2Constants<>+64(SB), Y7
+	VMULPD       Y4, Y7, Y7
+	VBROADCASTSD logAVX2Constants<>+72(SB), Y8
+	VADDPD       Y8, Y7, Y7
+	VMULPD       Y6, Y7, Y7
+	VBROADCASTSD logAVX2Constants<>+80(SB), Y8
+	VMULPD       Y4, Y8, Y8
+	VBROADCASTSD logAVX2Constants<>+88(SB), Y9
+	VADDPD       Y9, Y8, Y8
+	VBROADCASTSD logAVX2Constants<>+96(SB), Y9
+	VMULPD       Y4, Y9, Y9
+	VBROADCASTSD logAVX2Constants<>+104(SB), Y10
+	VADDPD       Y10, Y9, Y9
+	VMULPD       Y5, Y9, Y9
+	VADDPD       Y9, Y8, Y8
+	VADDPD       Y8, Y7, Y7
+	VMULPD       Y6, Y7, Y6
+	VBROADCASTSD logAVX2Constants<>+112(SB), Y7
+	VMULPD       Y4, Y7, Y7
+	VBROADCASTSD logAVX2Constants<>+120(SB), Y8
+	VADDPD       Y8, Y7, Y7
+	VBROADCASTSD logAVX2Constants<>+128(SB), Y8
+	VMULPD       Y4, Y8, Y8
+	VBROADCASTSD logAVX2Constants<>+136(SB), Y9
+	VADDPD       Y9, Y8, Y8
+	VMULPD       Y5, Y8, Y5
+	VADDPD       Y5, Y7, Y5
+	VADDPD       Y5, Y6, Y5
+	VMULPD       Y5, Y4, Y4
+	VADDPD       Y4, Y3, Y4
+	VMULPD       Y4, Y2, Y2
+	VBROADCASTSD logAVX2Constants<>+144(SB), Y4
+	VMULPD       Y4, Y1, Y4
+	VADDPD       Y4, Y2, Y2
+	VBROADCASTSD logAVX2Constants<>+152(SB), Y4
+	VMULPD       Y4, Y1, Y1
+	VSUBPD       Y2, Y3, Y2
+	VSUBPD       Y0, Y2, Y0
+	VSUBPD       Y0, Y1, Y0
+	VMOVUPD      Y0, (DX)(AX*8)
+	ADDQ         $0x04, AX
+	CMPQ         AX, CX
+	JLT          loop
+	VZEROUPPER
+	RET

@@ -36,6 +36,54 @@ func wideSub(dst, a, b []float32) int {
 	return k
 }
 
+func wideDotSingles(x, y []float32, lanes *[8]float64) int {
+	k := whole(len(x))
+	if k > 0 {
+		dotSinglesAVX2(&x[0], &y[0], k, lanes)
+	}
+	return k
+}
+
+func wideAxpy(dst, y, x []float32, scale float32) int {
+	k := whole(len(x))
+	if k > 0 {
+		axpyAVX2(&dst[0], &y[0], &x[0], k, &[1]float32{scale})
+	}
+	return k
+}
+
+func wideMultiply(dst, x, y []float32) int {
+	k := whole(len(x))
+	if k > 0 {
+		multiplyAVX2(&dst[0], &x[0], &y[0], k)
+	}
+	return k
+}
+
+func wideInvert(x []float32) int {
+	k := whole(len(x))
+	if k > 0 {
+		invertAVX2(&x[0], k)
+	}
+	return k
+}
+
+func wideExp(x []float64) int {
+	if !wide || len(x) < 4 {
+		return 0
+	}
+	expAVX2(&x[0], len(x)&^3)
+	return len(x) &^ 3
+}
+
+func wideLog(x []float64) int {
+	if !wide || len(x) < 4 {
+		return 0
+	}
+	logAVX2(&x[0], len(x)&^3)
+	return len(x) &^ 3
+}
+
 func wideAddMean(dst, src, change []float32, touched []uint32) int {
 	k := whole(len(touched))
 	if k > 0 {

@@ -10,6 +10,18 @@ func wideAdd([]float32, []float32, []float32) int { return 0 }
 
 func wideSub([]float32, []float32, []float32) int { return 0 }
 
+func wideDotSingles(_, _ []float32, _ *[8]float64) int { return 0 }
+
+func wideAxpy(_, _, _ []float32, _ float32) int { return 0 }
+
+func wideMultiply(_, _, _ []float32) int { return 0 }
+
+func wideInvert(_ []float32) int { return 0 }
+
+func wideExp([]float64) int { return 0 }
+
+func wideLog([]float64) int { return 0 }
+
 func wideAddMean([]float32, []float32, []float32, []uint32) int { return 0 }
 
 func wideShrink([]float32, []uint32, float64, []float64) int { return 0 }

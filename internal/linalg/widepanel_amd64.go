@@ -128,6 +128,11 @@ func wideAddRows(sums []float64, offsets, index []uint32, values, matrix []float
 	for ; width-done >= 4; done += 4 {
 		addRows4AVX2(&sums[done], &matrix[done], &offsets[0], &index[0], &values[0], width, n)
 	}
+	if 0 < done && done < width && n == 1 { // the last four again, in a copy
+		last := [4]float64(sums[width-4:])
+		addRows4AVX2(&last[0], &matrix[width-4], &offsets[0], &index[0], &values[0], width, n)
+		return done + copy(sums[done:], last[4-(width-done):])
+	}
 	return done
 }
 
@@ -144,6 +149,12 @@ func wideScatterRows(sum []float64, index []uint32, values []float32, row []floa
 	}
 	for ; width-done >= 4; done += 4 {
 		scatterRows4AVX2(&sum[done], &row[done], &index[0], &values[0], width, len(index))
+	}
+	if 0 < done && done < width { // the last four again, with zeros for those that are done
+		var last [4]float64
+		copy(last[4-(width-done):], row[done:])
+		scatterRows4AVX2(&sum[width-4], &last[0], &index[0], &values[0], width, len(index))
+		return width
 	}
 	return done
 }

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"math"
+
 	"github.com/mmcloughlin/avo/build"
 	"github.com/mmcloughlin/avo/operand"
 	"github.com/mmcloughlin/avo/reg"
@@ -10,6 +12,10 @@ import (
 func vectors(c *build.Context) {
 	elementwise(c, "addAVX2", "addAVX2 is Add: dst[i] = a[i] + b[i].", (*kernel).add)
 	elementwise(c, "subAVX2", "subAVX2 is dst[i] = a[i] - b[i].", (*kernel).sub)
+	elementwise(c, "multiplyAVX2", "multiplyAVX2 is Multiply.", (*kernel).mul)
+	axpy(c)
+	invert(c)
+	dotSingles(c)
 	finite(c)
 	isSum(c)
 	beginSum(c)
@@ -127,5 +133,44 @@ func sumSquares(ctx *build.Context) {
 	}, func() {
 		k.VMOVUPD(low, operand.Mem{Base: lanes})
 		k.VMOVUPD(high, operand.Mem{Base: lanes, Disp: 32})
+	})
+}
+
+func axpy(ctx *build.Context) {
+	k := begin(ctx, "axpyAVX2", "func(dst, y, x *float32, n int, c *[1]float32)", "axpyAVX2 is Axpy.")
+	dst, y, x, scale := k.pointer("dst"), k.pointer("y"), k.pointer("x"), k.constants(1)[0]
+	k.loop(8, func() {
+		v := k.YMM()
+		k.mul(v, scale, k.at(x, 4))
+		k.add(v, v, k.at(y, 4))
+		k.store(dst, v)
+	}, nil)
+}
+
+func invert(ctx *build.Context) {
+	k := begin(ctx, "invertAVX2", "func(x *float32, n int)", "invertAVX2 is Invert.")
+	x, one := k.pointer("x"), k.all(math.Float32bits(1))
+	k.loop(8, func() {
+		v := k.YMM()
+		k.div(v, one, k.at(x, 4))
+		k.store(x, v)
+	}, nil)
+}
+
+func dotSingles(ctx *build.Context) {
+	k := begin(ctx, "dotSinglesAVX2", "func(x, y *float32, n int, lanes *[8]float64)",
+		"dotSinglesAVX2 sets lanes to the 8 partial sums of DotSingles. The products are exact, so they may be fused.")
+	x, y, lanes := k.pointer("x"), k.pointer("y"), k.pointer("lanes")
+	sums := []reg.VecVirtual{k.all(0), k.all(0)}
+	k.loop(8, func() {
+		for half, sum := range sums {
+			a, b := k.YMM(), k.YMM()
+			k.VCVTPS2PD(k.at(x, 4).Offset(16*half), a)
+			k.VCVTPS2PD(k.at(y, 4).Offset(16*half), b)
+			k.VFMADD231PD(a, b, sum)
+		}
+	}, func() {
+		k.VMOVUPD(sums[0], operand.Mem{Base: lanes})
+		k.VMOVUPD(sums[1], operand.Mem{Base: lanes, Disp: 32})
 	})
 }

@@ -1,0 +1,42 @@
+package linalg
+
+// DotSingles returns the dot product of two vectors in float64, in 8 lanes, the products exact.
+func DotSingles(x, y []float32) float64 {
+	if len(x) != len(y) {
+		panic(badLength)
+	}
+	var s [8]float64
+	for i := wideDotSingles(x, y, &s); i < len(x); i++ {
+		s[i&7] += product(x[i], y[i])
+	}
+	return tree(s[0], s[1], s[2], s[3], s[4], s[5], s[6], s[7])
+}
+
+// Axpy sets dst, which may be y, to y plus a multiple of x:
+//
+//	dst[i] = y[i] + scale*x[i]
+func Axpy(dst, y, x []float32, scale float32) {
+	if len(dst) != len(y) || len(dst) != len(x) {
+		panic(badLength)
+	}
+	for i := wideAxpy(dst, y, x, scale); i < len(dst); i++ {
+		dst[i] = y[i] + float32(scale*x[i])
+	}
+}
+
+// Multiply sets dst, which may be a or b, to their elementwise product.
+func Multiply(dst, a, b []float32) {
+	if len(dst) != len(a) || len(dst) != len(b) {
+		panic(badLength)
+	}
+	for i := wideMultiply(dst, a, b); i < len(dst); i++ {
+		dst[i] = a[i] * b[i]
+	}
+}
+
+// Invert replaces each element by its reciprocal.
+func Invert(x []float32) {
+	for i := wideInvert(x); i < len(x); i++ {
+		x[i] = 1 / x[i]
+	}
+}

@@ -1,0 +1,111 @@
+package main
+
+import (
+	"math"
+
+	"github.com/mmcloughlin/avo/attr"
+	"github.com/mmcloughlin/avo/build"
+	"github.com/mmcloughlin/avo/operand"
+)
+
+// formula writes arithmetic on 4 float64s as expressions. Its constants are in a table.
+type formula struct {
+	*kernel
+	table operand.Mem
+	size  int
+}
+
+// mapDoubles writes a kernel that replaces each element of a slice by a function of it.
+func mapDoubles(ctx *build.Context, name, doc string, function func(f *formula, x operand.Op) operand.Op) {
+	f := &formula{table: ctx.StaticGlobal(name + "Constants")}
+	ctx.DataAttributes(attr.RODATA | attr.NOPTR)
+	f.kernel = begin(ctx, name, "func(x *float64, n int)", name+" "+doc)
+	x := f.pointer("x")
+	f.loop(4, func() { f.VMOVUPD(function(f, f.op(f.VMOVUPD, f.at(x, 8))), f.at(x, 8)) }, nil)
+}
+
+// op returns the result of an instruction, whose operands are in the assembler's order.
+func (f *formula) op(instruction func(...operand.Op), operands ...operand.Op) operand.Op {
+	y := f.YMM()
+	instruction(append(operands, y)...)
+	return y
+}
+
+func (f *formula) bits(x uint64) operand.Op {
+	f.AddDatum(f.size, operand.U64(x))
+	f.size += 8
+	return f.op(f.VBROADCASTSD, f.table.Offset(f.size-8))
+}
+
+func (f *formula) number(x float64) operand.Op      { return f.bits(math.Float64bits(x)) }
+func (f *formula) plus(a, b operand.Op) operand.Op  { return f.op(f.VADDPD, b, a) }
+func (f *formula) minus(a, b operand.Op) operand.Op { return f.op(f.VSUBPD, b, a) }
+func (f *formula) times(a, b operand.Op) operand.Op { return f.op(f.VMULPD, b, a) }
+
+func (f *formula) floor(x operand.Op) operand.Op {
+	y := f.YMM()
+	f.VROUNDPD(operand.U8(9), x, y)
+	return y
+}
+
+// estrin evaluates a polynomial of 10 or 12 coefficients as linalg's expTail and atanhTail do.
+func (f *formula) estrin(x operand.Op, c []float64) operand.Op {
+	x2 := f.times(x, x)
+	x4 := f.times(x2, x2)
+	two := func(c []float64) operand.Op { return f.plus(f.times(f.number(c[1]), x), f.number(c[0])) }
+	four := func(c []float64) operand.Op {
+		if len(c) == 2 {
+			return two(c)
+		}
+		return f.plus(two(c), f.times(two(c[2:]), x2))
+	}
+	high := f.plus(f.times(four(c[8:]), x4), four(c[4:]))
+	return f.plus(f.times(high, x4), four(c))
+}
+
+const (
+	ln2High, ln2Low = 6.93147180369123816490e-01, 1.90821492927058770002e-10
+	// exponentBias plus a small integer has that integer's biased exponent in its low bits.
+	exponentBias = 1<<52 + 1023
+)
+
+// elementary writes linalg's Exp and Log for slices, operation by operation.
+func elementary(c *build.Context) {
+	mapDoubles(c, "expAVX2", "is ExpAll.", (*formula).exp)
+	mapDoubles(c, "logAVX2", "is Log of positive normal numbers.", (*formula).log)
+}
+
+func (f *formula) exp(x operand.Op) operand.Op {
+	x = f.op(f.VMINPD, f.op(f.VMAXPD, x, f.number(-746)), f.number(710)) // in this order NaN stays
+	k := f.floor(f.plus(f.times(x, f.number(math.Log2E)), f.number(0.5)))
+	high, low := f.minus(x, f.times(k, f.number(ln2High))), f.times(k, f.number(ln2Low))
+	r := f.minus(high, low)
+	low = f.minus(f.minus(high, r), low)
+	var series []float64
+	for n, factorial := 2.0, 2.0; n <= 13; n, factorial = n+1, factorial*(n+1) {
+		series = append(series, 1/factorial)
+	}
+	q := f.times(f.estrin(r, series), f.times(r, r))
+	power := func(k operand.Op) operand.Op {
+		return f.op(f.VPSLLQ, operand.U8(52), f.plus(k, f.number(exponentBias)))
+	}
+	half := f.floor(f.times(k, f.number(0.5)))
+	y := f.plus(f.plus(r, f.plus(low, q)), f.number(1))
+	return f.times(f.times(y, power(half)), power(f.minus(k, half)))
+}
+
+func (f *formula) log(x operand.Op) operand.Op {
+	const sqrtHalf = 0x3fe6a09e667f3bcd
+	b := f.op(f.VPADDQ, x, f.bits(math.Float64bits(1)-sqrtHalf))
+	k := f.minus(f.op(f.VORPD, f.op(f.VPSRLQ, operand.U8(52), b), f.number(1<<52)), f.number(exponentBias))
+	m := f.minus(f.op(f.VPADDQ, f.op(f.VANDPD, b, f.bits(1<<52-1)), f.bits(sqrtHalf)), f.number(1))
+	s := f.op(f.VDIVPD, f.plus(m, f.number(2)), m)
+	h, z := f.times(f.times(m, m), f.number(0.5)), f.times(s, s)
+	var series []float64
+	for n := 3.0; n <= 21; n += 2 {
+		series = append(series, 2/n)
+	}
+	r := f.times(z, f.estrin(z, series))
+	small := f.plus(f.times(s, f.plus(h, r)), f.times(k, f.number(ln2Low)))
+	return f.minus(f.times(k, f.number(ln2High)), f.minus(f.minus(h, small), m))
+}
