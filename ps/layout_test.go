@@ -44,7 +44,7 @@ func TestOptimizerLayouts(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, moves := range []bool{false, true} {
-			if got := layoutChecksum(t, OptimizerMethod{optimizer.On(c.lo, layoutKeys)}, s.Kind, moves); got != c.want {
+			if got := layoutChecksum(t, OptimizerMethod{FullBatch: optimizer.On(c.lo, layoutKeys)}, s.Kind, moves); got != c.want {
 				t.Errorf("%s, moves %v: checksum %#x, want %#x", c.name, moves, got, c.want)
 			}
 		}

@@ -22,10 +22,10 @@ func programSpecs(t testing.TB, kind string, workers int) []Spec {
 	if err != nil {
 		t.Fatal(err)
 	}
-	spec := Spec{Width: 1, Workers: workers, Penalized: quadraticKeys - 1, PerTally: 2, Method: OptimizerMethod{p}}
+	spec := Spec{Width: 1, Workers: workers, Penalized: quadraticKeys - 1, PerTally: 2, Method: OptimizerMethod{FullBatch: p}}
 	if kind == "newton, whole" {
 		spec.Span.Hi = quadraticKeys
-		spec.Method = OptimizerMethod{p.On(0, quadraticKeys)}
+		spec.Method = OptimizerMethod{FullBatch: p.On(0, quadraticKeys)}
 		return []Spec{spec}
 	}
 	a, b := spec, spec

@@ -81,7 +81,7 @@ const (
 func (s Spec) Validate() error {
 	rule, fullBatch := s.rule(), s.FullBatch()
 	most := param.Key(MaxKeys)
-	if _, sparse := fullBatch.(OptimizerMethod); s.Wide && (sparse || rule != nil && rule.Lazy() && !s.Dense) {
+	if _, sparse := fullBatch.(interface{ sparse() }); s.Wide && (sparse || rule != nil && rule.Lazy() && !s.Dense) {
 		most = MaxWideKeys
 	}
 	switch {

@@ -52,4 +52,4 @@ func (r *Range) recordStep(before *optim.Progress) {
 }
 
 // Progress implements ProgressReporter.
-func (t *optimizerState) Progress(int64) optim.Progress { return t.optimizer.Progress() }
+func (t *solverState) Progress(rows int64) optim.Progress { return t.solver.Progress(rows) }

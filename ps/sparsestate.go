@@ -1,0 +1,220 @@
+package ps
+
+import (
+	"slices"
+
+	"parley/internal/param"
+	"parley/internal/record"
+	"parley/ps/optim"
+)
+
+// SparseSolver is the server half of a full-batch method that keeps some vectors for the parameters in use. Slot 0 is the
+// point that workers evaluate, and slot 1 the model. Some rounds are passes over the rows. In the others, worker 0 relays
+// the sums of the ranges' attachments to all of them.
+type SparseSolver interface {
+	ProgressReporter
+	// Begin gives the solver its vectors. It is called again if they are reallocated.
+	Begin(optim.Vectors)
+	// Memory lists the rest of the state that checkpoints store.
+	Memory() record.Fields
+	// Penalty returns the current L2 regularization strength.
+	Penalty() float64
+	// Sums describes the contributions to the current round.
+	Sums(round param.Round) SumLayout
+	// Step computes the next version from the slot-major sums of the stored keys, and the words of the scalars.
+	Step(round param.Round, sums, scalars []float32)
+	// Attachment computes that of the current version, which is v, from the state.
+	Attachment(v param.Version) []float32
+}
+
+// SumLayout describes the contributions to a round of a SparseSolver.
+type SumLayout struct {
+	PerKey  int  // float32s for each listed key; 0 if only worker 0 contributes
+	Scalars int  // float64s that follow them
+	AllKeys bool // every key of the range must be listed
+}
+
+// SparseMethod is embedded by a FullBatch whose ranges come from NewSparseState.
+type SparseMethod struct{}
+
+// Bytes implements FullBatch. A new range holds no parameters yet.
+func (SparseMethod) Bytes(Spec) int64 { return 0 }
+
+func (SparseMethod) sparse() {}
+
+// solverState implements SparseState for a SparseSolver. A key that occurs in no row stays zero in all slots. So, unlike a
+// DenseState, the range holds only the keys of the first round's contributions.
+type solverState struct {
+	activeKeys
+	method      Method
+	solver      SparseSolver
+	allKeys     bool
+	factors     factorLookup
+	lowest      param.Key    // of the span
+	state       []float32    // slot-major
+	old         []float32    // what workers read of the previous version
+	attachments [2][]float32 // of the version, and of the one before
+}
+
+// NewSparseState returns the state of a range at version 0. With allKeys it also stores the keys that no worker lists.
+func NewSparseState(spec Spec, solver SparseSolver, allKeys bool) SparseState {
+	t := &solverState{activeKeys: activeKeys{span: spec.Span.Len(), below: spec.penalized(), open: true, keys: []uint32{}},
+		method: spec.Method, solver: solver, allKeys: allKeys, factors: spec.factors(), lowest: spec.Span.Lo}
+	t.attachments[0] = solver.Attachment(0)
+	return t
+}
+
+// allocate creates a zero state for some keys of the span, or for all if keys is nil.
+func (t *solverState) allocate(keys []uint32) {
+	t.activate(keys)
+	t.state, t.old = make([]float32, t.n*t.method.Slots()), make([]float32, t.n*t.method.Pulled())
+	AdviseHugePages(t.state)
+	factors := t.factors.of(t.keys)
+	if t.keys == nil {
+		factors = t.factors.all()
+	}
+	key := func(place int) uint32 { return uint32(t.lowest) + uint32(t.offset(place)) }
+	t.solver.Begin(optim.Vectors{State: t.state, Keys: t.n, Penalized: t.penalized, Factors: factors, Key: key})
+}
+
+// admit adds the keys of the first round to those that have initial weights.
+func (t *solverState) admit(offsets []uint32) {
+	if t.allKeys {
+		t.start(nil, t.spread(t.state[:t.n]))
+		return
+	}
+	if t.n == 0 {
+		t.allocate(append([]uint32{}, offsets...))
+		return
+	}
+	weights := t.state[:t.n]
+	keys, places := unionKeys(t.keys, offsets)
+	t.allocate(keys)
+	for i, at := range places[0] {
+		t.state[at], t.state[t.n+int(at)] = weights[i], weights[i]
+	}
+}
+
+func (t *solverState) Apply(p *Push) {
+	t.attachments[1] = t.attachments[0]
+	sums := t.Floats(p)
+	scalars := p.Change[len(sums):]
+	if perKey := t.solver.Sums(p.Round).PerKey; perKey > 0 {
+		if t.open {
+			t.admit(p.Offsets)
+		}
+		copy(t.old, t.state) // only passes pull parameters
+		sums = t.expand(sums, p.Offsets, perKey)
+	}
+	t.solver.Step(p.Round, sums, scalars)
+	p.Release()
+	t.attachments[0] = t.solver.Attachment(param.Version(p.Round + 1))
+}
+
+func (t *solverState) Read(dst []float32, offsets []uint32, previous bool) {
+	if previous {
+		t.gather(dst, t.old, offsets)
+	} else {
+		t.gather(dst, t.state, offsets)
+	}
+}
+
+// Weights are those of the point that was accepted last, in slot 1.
+func (t *solverState) Weights(dst []float32) []float32 {
+	return append(dst, t.spread(t.state[t.n:2*t.n])...)
+}
+
+func (t *solverState) SetWeights(w []float32) { t.start(nil, w) }
+
+func (t *solverState) SetKeys(offsets []uint32, w []float32) {
+	t.start(append([]uint32{}, offsets...), w)
+}
+
+func (t *solverState) start(keys []uint32, w []float32) {
+	t.allocate(keys)
+	copy(t.state, w)
+	copy(t.state[t.n:], w)
+	t.open = t.keys != nil
+	t.attachments[0] = t.solver.Attachment(0)
+}
+
+func (t *solverState) Stored() []uint32 { return t.keys }
+
+func (t *solverState) ReadWeights(dst []float32, offsets []uint32) {
+	weights, at := t.state[t.n:2*t.n], 0
+	for i, o := range offsets {
+		at = t.seek(at, o)
+		if at < t.n && t.offset(at) == int(o) {
+			dst[i] = weights[at]
+		}
+	}
+}
+
+func (t *solverState) Save(s *Snapshot) {
+	s.Offsets = slices.Clone(t.keys)
+	s.State = resize(s.State, len(t.state))
+	copy(s.State, t.state)
+	s.Memory = t.solver.Memory().Append(nil)
+}
+
+func (t *solverState) Load(s *Snapshot) error {
+	if err := t.solver.Memory().Decode(s.Memory); err != nil {
+		return err
+	}
+	t.allocate(slices.Clone(s.Offsets))
+	copy(t.state, s.State)
+	copy(t.old, t.state)
+	t.open = s.Version == 0 && t.keys != nil
+	t.attachments[0] = t.solver.Attachment(s.Version)
+	return nil
+}
+
+// Undo returns the pulled slots and the attachment of the previous version.
+func (t *solverState) Undo() []float32 { return slices.Concat(t.old, t.attachments[1]) }
+
+func (t *solverState) LoadUndo(values []float32) bool {
+	n := copy(t.old, values)
+	t.attachments[1] = slices.Clone(values[n:])
+	return n == len(t.old) && len(values[n:])%2 == 0
+}
+
+func (t *solverState) Attachment(_ param.Worker, previous bool) [][]float32 {
+	if previous {
+		return t.attachments[1:]
+	}
+	return t.attachments[:1]
+}
+
+func (t *solverState) Accepts(p *Push) bool {
+	layout := t.solver.Sums(p.Round)
+	if layout.PerKey == 0 && p.Worker != 0 {
+		layout.Scalars = 0
+	}
+	switch {
+	case len(p.Change) != len(p.Offsets)*layout.PerKey+2*layout.Scalars:
+		return false
+	case layout.PerKey == 0:
+		return len(p.Offsets) == 0
+	case layout.AllKeys:
+		return len(p.Offsets) == t.span
+	}
+	return t.open || t.contains(p.Offsets)
+}
+
+func (t *solverState) Floats(p *Push) []float32 {
+	return p.Change[:len(p.Offsets)*t.solver.Sums(p.Round).PerKey]
+}
+
+func (t *solverState) Close() {}
+
+func (t *solverState) Bytes() int64 { return 4 * int64(len(t.state)+len(t.old)) }
+
+func (t *solverState) PendingKeyBytes() int64 {
+	if !t.open {
+		return 0
+	}
+	return 4 * int64(t.method.Slots()+t.method.Pulled())
+}
+
+// L2 implements Range.L2.
+func (t *solverState) L2() float64 { return t.solver.Penalty() }
