@@ -19,6 +19,7 @@ import (
 	"parley/method/irls"
 	"parley/method/lda/onlineem"
 	"parley/method/linear"
+	"parley/method/linear/quasinewton"
 	"parley/method/lsi/lanczos"
 	"parley/method/neural/mlp"
 	"parley/method/nmf/hals"
@@ -60,7 +61,8 @@ var constructors = map[string]func(Settings) (Method, error){
 	"online_em": func(s Settings) (Method, error) {
 		return onlineem.Method{Job: s.Job, PerEpoch: int64(s.PerEpoch), Tail: s.Penalized}, nil
 	},
-	"hals": func(s Settings) (Method, error) { return hals.Method{Job: s.Job, Tail: s.Penalized}, nil },
+	"quasi_newton": func(s Settings) (Method, error) { return quasinewton.New(s.Job), nil },
+	"hals":         func(s Settings) (Method, error) { return hals.Method{Job: s.Job, Tail: s.Penalized}, nil },
 }
 
 // New returns the training method of a job. The error is param.Invalid.

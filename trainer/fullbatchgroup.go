@@ -47,6 +47,17 @@ type Contribution struct {
 	Pool      *BufferPool[float32] // recycles the Parts that were added to others; may be nil
 	partition *ColumnPartition     // the keys of the parts; nil: those of the round
 	team      param.WorkerTeam
+	extra     int // further float64s at the end of the last part
+}
+
+// Append appends the words of some scalars to each part, and further scalars to the last part alone.
+func (c *Contribution) Append(words []float32, extra []float64) {
+	c.Scalars, c.extra = len(words)/2, len(extra)
+	for i, part := range c.Parts {
+		c.Parts[i] = append(part, words...)
+	}
+	last := &c.Parts[len(c.Parts)-1]
+	*last = linalg.AppendWords(*last, extra)
 }
 
 // join adds the contribution of the sibling team. Either may have empty parts.
@@ -56,7 +67,11 @@ func (c *Contribution) join(right *Contribution) *Contribution {
 		case len(c.Parts[i]) == 0:
 			c.Parts[i] = x
 		case len(x) > 0:
-			linalg.AddMixed(c.Parts[i], x, len(x)-2*c.Scalars)
+			floats := len(x) - 2*c.Scalars
+			if i == len(c.Parts)-1 {
+				floats -= 2 * c.extra
+			}
+			linalg.AddMixed(c.Parts[i], x, floats)
 			if right.Pool != nil {
 				right.Pool.Put(x)
 			}

@@ -33,7 +33,7 @@ type optimizerWorkers struct {
 
 // NewOptimizerWorkers returns the worker half of an optim.FullBatchOptimizer with the given number of terms.
 func NewOptimizerWorkers(h *Host, terms int) FullBatch {
-	return &optimizerWorkers{host: h, terms: terms, rows: newHostRowCache(h), none: h.ranges.None()}
+	return &optimizerWorkers{host: h, terms: terms, rows: newHostRowCache(h, false), none: h.ranges.None()}
 }
 
 func (p *optimizerWorkers) Keys(round param.Round) *ColumnPartition {

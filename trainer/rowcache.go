@@ -15,6 +15,7 @@ import (
 // summed or pushed.
 type hostRowCache struct {
 	host    *Host
+	exact   bool               // no unused column is listed
 	columns []uint32           // in use; nil if that is all or nearly all
 	places  *batch.ColumnIndex // numbers those columns; nil if they are
 	mu      struct {
@@ -50,8 +51,8 @@ func skipsUnusedColumns(p *plan.Plan) bool {
 	return p.Keys > fewKeys && (p.Job.Run.Solver == nil || !p.Job.Run.Solver.Exact)
 }
 
-func newHostRowCache(h *Host) *hostRowCache {
-	a := &hostRowCache{host: h}
+func newHostRowCache(h *Host, exact bool) *hostRowCache {
+	a := &hostRowCache{host: h, exact: exact}
 	a.mu.workers = map[param.Worker]*workerRowCache{}
 	return a
 }
@@ -105,7 +106,7 @@ func (a *hostRowCache) partition() (keys *ColumnPartition, changed bool) {
 			a.places.Join(o.places)
 		}
 		a.columns = a.places.Number()
-		if int64(len(a.columns)) >= p.Train.Columns/16*15 { // few would be spared
+		if used := int64(len(a.columns)); used == p.Train.Columns || !a.exact && used >= p.Train.Columns/16*15 { // few would be spared
 			a.places, a.columns = nil, nil
 		}
 	}

@@ -23,7 +23,7 @@ type Describer interface {
 func Model(j *job.Job, hooks kind.Hooks, machine *coordinator.Machine, version string, metrics map[plan.Set]map[string]float64) artifact.ModelDescription {
 	p, linear := machine.SavedPlan()
 	train := p.Train
-	m := &artifact.Model{Kind: j.Model.Kind, Parley: version, Job: p.Job.Public().WithoutEarlier().Canonical(), DataSHA256: train.SHA256,
+	m := &artifact.Model{Kind: j.Model.Kind, Parley: version, Job: p.Job.Public().WithoutEarlier().WithoutPath().Canonical(), DataSHA256: train.SHA256,
 		Kernels: linalg.Kernels(), Columns: train.Columns, ZeroBased: train.ZeroBased,
 		Metrics: metricsOf(metrics), Threshold: machine.Threshold(),
 		LabelOffset: train.LabelOffset, MultiClass: j.Model.MultiClass, Tensors: artifact.TensorsOf(p.Layout)}

@@ -17,8 +17,7 @@ import (
 )
 
 const (
-	// With so many rows, of which so many are in the smaller of two classes, one pass of adagrad
-	// learns what there is to learn, unless the exact Hessian is affordable.
+	// Before compat.QuasiNewton, so many rows, of which so many are in the smaller of two classes, got one pass of adagrad.
 	onePassRows, onePassMinority = 5_000_000, 100_000
 	// A warm start with fewer than freeBiasRows has a prior on the bias too: their mean label is noisy.
 	freeBiasRows = 500
@@ -31,6 +30,8 @@ const (
 	thoroughKeys = 256
 	// The tolerances of newton with the exact Hessian, where digits are cheap, and without it.
 	exactTolerance, iterativeTolerance = 1e-3, 1e-2
+	// Up to smallPassWork operations in a pass, hundreds of passes take about a second.
+	smallPassWork = 3e6
 	// totalWork bounds the operations of all passes of newton, within these numbers of passes.
 	totalWork, minPasses, maxPasses = 2e11, 200, 10_000
 )
@@ -119,6 +120,9 @@ func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 	if open.Given && j.Optimizer.Kind == "adagrad" {
 		return j, adagrad(j, open, x, p)
 	}
+	if open.Given && j.Model.L1 != 0 {
+		return j, x.lasso(j, p)
+	}
 	fullBatch := j.Method().FullBatch() // other keys of the job have selected such an optimizer, with its defaults
 	solver := x.solver(float64(p.Keys), open.L2)
 	if why := TooWideForFullBatch(p); why != "" && !open.Given {
@@ -154,7 +158,21 @@ func Linear(j *job.Job, p *plan.Plan) (*job.Job, []Decision) {
 			j.Model.PenalizeBias = true
 		}
 	}
+	if !solver.Exact && j.Has(compat.QuasiNewton) {
+		x.followPath(j, p)
+		why = "with a quasi-Newton approximation of the Hessian"
+	}
 	return j, []Decision{{"optimizer.kind", "newton", why + ", until the model has converged"}}
+}
+
+// lasso chooses the method of a job whose model.l1 has selected lbfgs. Small data can afford that optimizer's many passes.
+func (x *Problem) lasso(j *job.Job, p *plan.Plan) []Decision {
+	if x.PassWork() <= smallPassWork {
+		return nil
+	}
+	j.Run.Solver = x.solver(math.Inf(1), false)
+	x.followPath(j, p)
+	return []Decision{{"optimizer.kind", "lbfgs", "preconditioned, until the loss has converged; set run.tolerance for more digits"}}
 }
 
 // TooWideForFullBatch says why a model is not trained by a method whose trainers hold all parameters in use, or returns "".
@@ -178,7 +196,7 @@ func (x *Problem) prefersAdaGrad(j *job.Job, train *plan.Manifest, solver *param
 	switch {
 	case solver.Thorough:
 	case train.Expansion != nil && len(train.Expansion.Groups) > 1: // the copies are nearly as sorted as the table
-	case x.loss.Labels == objective.TwoClasses && x.TrainRows >= onePassRows && x.informative() >= onePassMinority:
+	case !j.Has(compat.QuasiNewton) && x.loss.Labels == objective.TwoClasses && x.TrainRows >= onePassRows && x.informative() >= onePassMinority:
 		j.Run.Epochs = 1
 		return fmt.Sprintf("one pass over %.0f rows comes close to the optimum; set run.tolerance for the exact optimum", x.TrainRows)
 	case x.loss.Margins && (train.Sparse || j.Data.Text != nil) && x.sparse():
@@ -218,33 +236,38 @@ func (x *Problem) solver(keys float64, searches bool) *param.NewtonSettings {
 	return s
 }
 
-// searchPenalty has newton choose model.l2, and sets the one that it begins with. The natural unit
-// of the penalty is dispersion/rows: that of a standard normal prior on standardized weights.
+// searchPenalty has newton choose model.l2, and sets the one that it begins with.
 func (x *Problem) searchPenalty(j *job.Job) {
 	s := j.Run.Solver
-	unit := 1 / s.Rows
-	if s.Dispersion > 0 {
-		unit = s.Dispersion / s.Rows
-	}
+	unit := penaltyUnit(s)
 	s.Prior = j.Model.Init != ""
 	if s.Exact && x.asymptotic() {
 		s.Criterion, j.Model.L2 = true, unit
 		return
 	}
-	// The search begins where the model is nearly the null model, or the earlier one.
-	first, usual := max(1000*unit, 10*s.NullLoss), 10*unit
+	first, usual := x.penaltyRange(j)
+	j.Model.L2, s.Levels, s.MinLevels = first, min(param.MaxLevels, levels(first, min(1e-4*unit, 1e-8*s.NullLoss))), levels(first, usual)
+	j.Run.Parts = 1
+	if x.PassWork() <= smallPassWork || x.informative() < 1000 && x.PassWork() <= 5e7 {
+		j.Run.Parts = x.folds.Validating()
+	}
+}
+
+// penaltyUnit returns the L2 strength of a standard normal prior on standardized weights.
+func penaltyUnit(s *param.NewtonSettings) float64 { return cmp.Or(s.Dispersion, 1) / s.Rows }
+
+// penaltyRange returns an L2 strength that leaves nearly the null model, or the earlier one, and a usual strength.
+func (x *Problem) penaltyRange(j *job.Job) (first, usual float64) {
+	s := j.Run.Solver
+	unit := penaltyUnit(s)
 	switch {
 	case s.Prior:
 	case x.documents(j):
-		first, usual = 10*unit, 0.1*unit // their values are small
+		return 10 * unit, 0.1 * unit // their values are small
 	case x.Nonzeros < 0.01*float64(x.Used):
-		first = 1000 * unit
+		return 1000 * unit, 10 * unit
 	}
-	j.Model.L2, s.Levels, s.MinLevels = first, min(param.MaxLevels, levels(first, min(1e-4*unit, 1e-8*s.NullLoss))), levels(first, usual)
-	j.Run.Parts = 1
-	if x.PassWork() <= 3e6 || x.informative() < 1000 && x.PassWork() <= 5e7 {
-		j.Run.Parts = x.folds.Validating()
-	}
+	return max(1000*unit, 10*s.NullLoss), 10 * unit
 }
 
 // levels counts the powers of ten from one penalty down to another.

@@ -84,6 +84,8 @@ func (d *decoder) autoSettings(j *Job) *AutoSettings {
 		return nil
 	case key == "" || j.Additive():
 		return &AutoSettings{Rules: OpenRules, L2: !d.given("model.l2")}
+	case key == "model.l1" && j.Optimizer.Kind == "lbfgs":
+		open.SelectedBy = key
 	case j.Optimizer.Kind == "newton":
 		if !d.givenAny("optimizer.kind", "model.l2") {
 			open.SelectedBy = "run.tolerance"
@@ -103,6 +105,20 @@ func (d *decoder) autoSettings(j *Job) *AutoSettings {
 // OneAgainstRest reports whether each class has a loss of its own.
 func (m *Model) OneAgainstRest() bool { return m.MultiClass == "ovr" }
 
+// FollowsPath reports whether the quasi-Newton method trains the job.
+func (j *Job) FollowsPath() bool { return j.Run.Solver != nil && j.Run.Solver.Path != nil }
+
+// WithoutPath returns the job without the settings of that method, which a saved model does not need.
+func (j *Job) WithoutPath() *Job {
+	if !j.FollowsPath() {
+		return j
+	}
+	saved, solver := *j, *j.Run.Solver
+	solver.Path = nil
+	saved.Run.Solver = &solver
+	return &saved
+}
+
 // linearMethod returns the training method that replaces the optimizer of a linear kind, or "".
 func (j *Job) linearMethod() string {
 	switch {
@@ -110,6 +126,8 @@ func (j *Job) linearMethod() string {
 		return "irls"
 	case j.Model.Basis.HasTerms():
 		return "additive"
+	case j.FollowsPath():
+		return "quasi_newton"
 	}
 	return ""
 }

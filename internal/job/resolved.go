@@ -64,7 +64,7 @@ type AutoSettings struct {
 	Batch   bool `json:"batch,omitempty"`
 	Rate    bool `json:"rate,omitempty"`
 	Workers bool `json:"workers,omitempty"`
-	// SelectedBy is the key that selected adagrad, or unregularized newton, in a job that names no optimizer.
+	// SelectedBy is the key that selected adagrad, lbfgs or unregularized newton, in a job that names no optimizer.
 	SelectedBy string `json:"selected_by,omitempty"`
 }
 

@@ -83,6 +83,8 @@ var methods = []Method{
 	// A sweep takes a pass for each group of columns.
 	optimizer(Method{Name: "gibbs", Epochs: 10_000, Stochastic: true, SelfTuning: true, AlignColumns: 16}),
 	optimizer(Method{Name: "stagewise", Epochs: 500, Tolerance: 1e-6, SelfTuning: true, AlignColumns: 16}),
+	// It replaces an automatic newton without the exact Hessian. Its ranges are aligned as param.PathSettings says.
+	{Name: "quasi_newton", Optimizer: true, Dense: true, Rounds: 5, Loss: "training loss", LossMetric: "loss"},
 	// model.inference selects it, in place of newton. All its parameters are in one range.
 	{Name: "irls", Optimizer: true, Unscaled: true, Rounds: 1, Epochs: 500, Workers: 4, Tolerance: 1e-6,
 		AlignKeys: 2 * MaxInferenceColumns, Loss: "training loss", LossMetric: "loss"},

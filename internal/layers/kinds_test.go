@@ -24,7 +24,7 @@ type family struct{ names, marks, places []string }
 
 var families = []family{
 	{names: []string{"logistic", "softmax", "linear", "hinge", "poisson", "gamma", "tweedie", "quantile",
-		"newton", "lbfgs", "irls", "additive"},
+		"newton", "lbfgs", "quasi_newton", "irls", "additive"},
 		marks: []string{"Inference", "GAM", "Basis != nil", "Effects != 0", "HasTerms()", "Additive()", "IsAdditive()", "IsLinear()"},
 		places: []string{"method/linear", "method/softmax", "method/irls", "method/gam",
 			"internal/basis", "internal/inference", "internal/report/effects", "internal/artifact/linear.go",

@@ -58,7 +58,7 @@ var order = [][]string{
 	{"method/linear", "method/softmax", "method/fm", "method/neural", "method/lsi", "method/lda", "method/nmf", "method/topic"},
 	{"method/neural/mlp", "method/gam/additive"},
 	{"method/models"},
-	{"method/lsi/lanczos", "method/lda/onlineem", "method/nmf/hals", "method/irls", "method/gam"},
+	{"method/lsi/lanczos", "method/lda/onlineem", "method/nmf/hals", "method/irls", "method/linear/quasinewton", "method/gam"},
 	{"method"},
 
 	// What has trained models answer.

@@ -11,6 +11,7 @@ package objective
 
 import (
 	"parley/internal/batch"
+	"parley/internal/linalg"
 	"parley/internal/metric"
 )
 
@@ -67,6 +68,19 @@ func (o *Objective) Derive(gradients, hessians, margins []float64, labels, weigh
 		sum += float64(loss * weight)
 	}
 	return sum
+}
+
+// DeriveAll sets the unweighted losses and Hessians of rows, and replaces their margins by the gradients. It may round
+// differently from Derivatives.
+func DeriveAll(f Function, losses, margins, hessians []float64, labels []float32) {
+	switch f := f.(type) {
+	case logistic:
+		linalg.LogisticAll(losses, margins, hessians, labels, f.positive)
+	default:
+		for i, margin := range margins {
+			losses[i], margins[i], hessians[i] = f.Derivatives(margin, labels[i])
+		}
+	}
 }
 
 // Smoothing says how the corner of a loss is rounded.

@@ -33,7 +33,38 @@ type NewtonSettings struct {
 	Smoothing float64 `json:"smoothing,omitempty"`
 	// Roles has the ColumnRole of each column, under model.inference.
 	Roles string `json:"roles,omitempty"`
+	// Path selects the quasi-Newton method in place of conjugate gradients.
+	Path *PathSettings `json:"path,omitempty"`
 }
+
+// PathSettings configure the quasi-Newton method.
+type PathSettings struct {
+	// The model has Outputs weights for each of its Columns, and then as many biases.
+	Columns int64 `json:"columns"`
+	Outputs int   `json:"outputs"`
+	// Ranges begin at multiples of BlockColumns. With AllKeys they also store the columns that no row has.
+	BlockColumns int  `json:"block_columns"`
+	AllKeys      bool `json:"all_keys,omitempty"`
+	// History is the number of steps that L-BFGS remembers.
+	History int `json:"history"`
+	// Strengths are the levels of the regularization path, descending. Those up to the index Strong rarely overfit, and a
+	// search goes up to the index Usual unless the loss clearly rises.
+	Strengths []float64 `json:"strengths,omitempty"`
+	Strong    int       `json:"strong,omitempty"`
+	Usual     int       `json:"usual,omitempty"`
+	// Damping is the least L2 strength in the preconditioner.
+	Damping float64 `json:"damping"`
+	// BoundSteps says that the curvature changes much when a weight changes by a few units.
+	BoundSteps bool `json:"bound_steps,omitempty"`
+	// Head has the columns whose correlations precondition the steps, ascending. These are measured on SampleRate of the rows.
+	Head       []uint32 `json:"head,omitempty"`
+	SampleRate float64  `json:"sample_rate,omitempty"`
+	// Means is NewtonSettings.Mean for each output, or empty.
+	Means []float64 `json:"means,omitempty"`
+}
+
+// BlockKeys returns the number of parameters of BlockColumns.
+func (s *PathSettings) BlockKeys() int { return s.BlockColumns * s.Outputs }
 
 // MaxLevels bounds NewtonSettings.Levels.
 const MaxLevels = 16

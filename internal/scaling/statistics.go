@@ -1,6 +1,7 @@
 package scaling
 
 import (
+	"cmp"
 	"slices"
 
 	"parley/internal/batch"
@@ -50,6 +51,8 @@ type Statistics struct {
 	Categories []ColumnSpan `json:",omitempty"`
 	// WeakTrends is the result of the function of that name.
 	WeakTrends []uint32 `json:",omitempty"`
+	// Frequent is the result of Sample.Frequent.
+	Frequent []uint32 `json:",omitempty"`
 	// Precision is the result of choice.Pilot.
 	Precision float64 `json:",omitempty"`
 	// Optimum bounds the share of the null model's loss that a converged linear model leaves; 0 if it
@@ -98,6 +101,28 @@ func (s *Sample) Places() []uint32 {
 		s.places = s.index.Of(make([]uint32, 0, len(s.Rows.Columns)), s.Rows.Columns)
 	}
 	return s.places
+}
+
+// Frequent returns up to 1,024 columns that the most rows have, the most frequent first.
+func (s *Sample) Frequent() []uint32 {
+	const most, leastRows = 1024, 8
+	used := s.Used()
+	counts := make([]uint32, len(used)+1)
+	for _, place := range s.Places() {
+		counts[place]++
+	}
+	var places []uint32
+	for place, n := range counts[:len(used)] {
+		if n >= leastRows {
+			places = append(places, uint32(place))
+		}
+	}
+	slices.SortFunc(places, func(a, b uint32) int { return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b)) })
+	var columns []uint32
+	for _, place := range places[:min(most, len(places))] {
+		columns = append(columns, used[place])
+	}
+	return columns
 }
 
 // MeasureBytes estimates the memory that Measure takes beside Used and Places.

@@ -59,3 +59,8 @@ func (m *Model) Sharpen() { m.smooth = m.loss.Smoothed(objective.Smoothing{Sharp
 
 // Smooth implements trainer.Smoother.
 func (m *Model) Smooth(width float64) { m.smooth = m.loss.Smoothed(objective.Smoothing{Width: width}) }
+
+// DeriveAll is objective.DeriveAll with the smoothed loss.
+func (m *Model) DeriveAll(losses, margins, hessians []float64, labels []float32) {
+	objective.DeriveAll(m.smooth, losses, margins, hessians, labels)
+}

@@ -230,3 +230,11 @@ func (m *Model) hessianDiagonal(derivatives []float64, label float32, weight flo
 		derivatives[k] = mean
 	}
 }
+
+// DeriveAll is Derive for many rows.
+func (m *Model) DeriveAll(losses, margins, diagonals []float64, labels []float32) {
+	n := len(m.labels)
+	for i, label := range labels {
+		losses[i] = m.Derive(margins[i*n:][:n], diagonals[i*n:][:n], label)
+	}
+}

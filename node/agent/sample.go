@@ -7,6 +7,7 @@ import (
 	"parley/datashard"
 	"parley/datashard/feed"
 	"parley/internal/choice"
+	"parley/internal/compat"
 	"parley/internal/datastats"
 	"parley/internal/job"
 	"parley/internal/objective"
@@ -87,6 +88,9 @@ func (w *jobData) statistics(d *datashard.Loader, j *job.Job, train *plan.Manife
 		return found, nil
 	}
 	s.WeakTrends = scaling.WeakTrends(sample, train.Fields, labels == objective.Classes)
+	if j.Has(compat.QuasiNewton) && !j.IsStream() {
+		s.Frequent = sample.Frequent()
+	}
 	s.Optimum = selfcheck.Optimum(shaped, sample, s)
 	if h, ok := hooks.(preparer); ok {
 		err = h.Prepare(w.ctx, &choice.Sample{Sample: sample, Job: shaped, Train: train, Transform: d.Transform(),

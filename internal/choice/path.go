@@ -1,0 +1,82 @@
+package choice
+
+import (
+	"math"
+	"slices"
+
+	"parley/internal/job"
+	"parley/internal/objective"
+	"parley/internal/param"
+	"parley/internal/plan"
+)
+
+// followPath has the quasi-Newton method train a job that has its solver and its folds.
+func (x *Problem) followPath(j *job.Job, p *plan.Plan) {
+	const blocks, minBlockColumns, maxBlockKeys = 1024, 256, 1 << 22
+	s := &param.PathSettings{Columns: p.Train.Columns, Outputs: p.Width, History: 8, AllKeys: !p.Train.Sparse && !p.Hashed() && !p.Wide()}
+	s.BlockColumns = max(1, min(max(minBlockColumns, int(s.Columns/blocks)), maxBlockKeys/s.Outputs))
+	if x.keys > 1<<17 { // the history would take longer than the rows
+		s.History = 4
+	}
+	solver := j.Run.Solver
+	switch {
+	case j.Model.PenalizeBias || solver.Mean == 0:
+	case x.loss.Labels == objective.Classes:
+		s.Means = x.shares
+	default:
+		s.Means = []float64{solver.Mean}
+	}
+	x.setStrengths(s, j)
+	s.BoundSteps = !x.documents(j) && !x.loss.IsLeastSquares()
+	// Terms are hardly correlated, and with L1 each class would need a matrix for its own nonzero weights.
+	if !x.documents(j) && (j.Model.L1 == 0 || s.Outputs == 1) {
+		x.setHead(s)
+	}
+	solver.Path = s
+}
+
+// setStrengths sets the regularization path. It has powers of ten, and half of them where the best strength usually is.
+func (x *Problem) setStrengths(s *param.PathSettings, j *job.Job) {
+	solver := j.Run.Solver
+	unit := penaltyUnit(solver)
+	first, usual := x.penaltyRange(j)
+	s.Damping = 1e-7 * usual
+	if j.Run.Parts == 0 { // the path only leads to the job's own penalty
+		s.Damping = 1e-3 * usual
+		for strength := 100 * usual; j.Model.Init == "" && strength > 2*max(j.Model.L2, s.Damping); strength /= 10 {
+			s.Strengths = append(s.Strengths, strength)
+		}
+		return
+	}
+	strength := 100 * usual
+	for strength < min(first, 1e5*unit)/2 {
+		strength *= 10
+	}
+	s.Strengths, s.Strong, s.Usual = []float64{100 * strength}, 1, 1 // it stands for the prior itself
+	for strength > min(1e-6*unit, 1e-8*solver.NullLoss)/2 && len(s.Strengths) < 2*param.MaxLevels {
+		s.Strengths = append(s.Strengths, strength)
+		if strength > 2*usual {
+			s.Usual++
+		}
+		if strength > 20*usual {
+			s.Strong++
+		}
+		if strength > 20*usual || strength < usual/500 {
+			strength /= 10
+		} else {
+			strength /= math.Sqrt(10)
+		}
+	}
+}
+
+// setHead chooses as many head columns and sampled rows as cost a fraction of the passes.
+func (x *Problem) setHead(s *param.PathSettings) {
+	const maxEntries = 1 << 15
+	n := float64(min(len(x.Frequent), maxEntries/s.Outputs))
+	for n > thoroughKeys && n*n*n > 4*x.PassWork() {
+		n--
+	}
+	s.Head = slices.Sorted(slices.Values(x.Frequent[:int(n)]))
+	rowWork := max(1, min(x.Squares/2, n*n/32))
+	s.SampleRate = max(16*n, min(64*n, x.PassWork()/rowWork)) / max(1, x.TrainRows)
+}

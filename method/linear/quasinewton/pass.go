@@ -1,0 +1,142 @@
+package quasinewton
+
+import (
+	"math"
+	"slices"
+
+	"parley/internal/batch"
+	"parley/internal/linalg"
+	"parley/internal/plan"
+	"parley/trainer"
+)
+
+// pass is the state of one worker's pass over its rows.
+type pass struct {
+	*workers
+	*passSums
+	sums    []float64 // the gradient, and then the moments
+	sampler gramSampler
+	rows    int64
+
+	// The rows of the current shard that count: first those that are trained on, and then those that validate.
+	selected, validating []int
+	labels               []float32
+	losses               []float64
+	gradients, hessians  []float64 // for each output
+}
+
+// add takes a shard in separate loops, so that the cache misses of successive rows overlap.
+func (p *pass) add(rows *batch.CSR) {
+	outputs := p.method.Outputs
+	columns := len(p.weights)/outputs - 1
+	trained := p.selectRows(rows)
+	p.setMargins(rows, columns)
+	p.model.DeriveAll(p.losses, p.gradients, p.hessians, p.labels)
+	for at, i := range p.validating {
+		weight := batch.Weight(rows.Weights, i)
+		p.validationLoss += float64(weight * p.losses[len(trained)+at])
+		p.validationWeight += weight
+	}
+	for at, i := range trained {
+		weight, gradient := batch.Weight(rows.Weights, i), p.gradients[at*outputs:][:outputs]
+		p.loss += float64(weight * p.losses[at])
+		p.weight += weight
+		p.squaredGradients += float64(weight * gradient[0] * gradient[0])
+		for k, hessian := range p.hessians[at*outputs:][:outputs] {
+			gradient[k] = float64(weight * gradient[k])
+			p.biasGradient[k] += gradient[k]
+			p.biasCurvature[k] += float64(weight * hessian)
+		}
+		index, values, _ := rows.Known(i, columns)
+		if outputs == 1 {
+			linalg.ScatterAxpy(p.sums, index, values, gradient[0])
+		} else {
+			linalg.ScatterRows(p.sums, index, values, gradient)
+		}
+	}
+	if p.task.refresh {
+		p.measure(rows, trained, columns)
+	}
+}
+
+// selectRows counts and selects the rows of a shard, and returns those that are trained on.
+func (p *pass) selectRows(rows *batch.CSR) (trained []int) {
+	trains := p.Plan.Members(plan.SetTrain, rows.FirstRow, rows.Folds)
+	all := p.Plan.TrainRows == p.Plan.Train.Rows
+	trained, p.validating = p.selected[:0], p.validating[:0]
+	for i := range rows.Labels {
+		if !all && !trains(i) {
+			continue
+		}
+		p.rows++
+		switch {
+		case batch.Weight(rows.Weights, i) == 0:
+		case p.task.fold > 0 && p.Plan.Part(rows, i) == p.task.fold:
+			p.validating = append(p.validating, i)
+		default:
+			trained = append(trained, i)
+		}
+	}
+	p.selected = append(trained, p.validating...)
+	return trained
+}
+
+func resized[T any](x []T, n int) []T { return slices.Grow(x[:0], n)[:n] }
+
+// setMargins puts the margins of the selected rows into gradients.
+func (p *pass) setMargins(rows *batch.CSR, columns int) {
+	n, outputs := len(p.selected), p.method.Outputs
+	p.labels, p.losses = resized(p.labels, n), resized(p.losses, n)
+	p.gradients, p.hessians = resized(p.gradients, n*outputs), resized(p.hessians, n*outputs)
+	biases := linalg.Doubles(p.weights[columns*outputs:])
+	for at, i := range p.selected {
+		p.labels[at] = rows.Labels[i]
+		index, values, _ := rows.Known(i, columns)
+		if outputs == 1 {
+			p.gradients[at] = linalg.WithExposure(biases[0]+linalg.GatherDot(index, values, p.weights), rows.Exposure, i)
+			continue
+		}
+		margins := p.gradients[at*outputs:][:outputs]
+		copy(margins, biases)
+		linalg.AddRows(margins, index, values, p.weights)
+	}
+}
+
+// measure adds a shard to the statistics of the preconditioner. The Gram matrix samples rows in proportion to their
+// curvature, since a few may have most of it.
+func (p *pass) measure(rows *batch.CSR, trained []int, columns int) {
+	m, curvatures := p.method, make([]float64, len(trained))
+	for at, i := range trained {
+		curvatures[at] = batch.Weight(rows.Weights, i) * meanOf(p.hessians[at*m.Outputs:][:m.Outputs])
+	}
+	first := p.sums[len(p.weights):]
+	second, threshold := first[m.secondMoment(len(p.weights)):], meanOf(curvatures)/m.SampleRate
+	for at, i := range trained {
+		index, values, _ := rows.Known(i, columns)
+		curvature := curvatures[at]
+		for j, column := range index {
+			x := float64(values[j])
+			weighted := float64(curvature * x)
+			first[int(column)*m.Outputs] += weighted
+			second[int(column)*m.Outputs] += float64(weighted * x)
+		}
+		const stream = 0x6772616d // keeps the sample independent of the folds
+		if draw := float64(linalg.Mix(stream^linalg.Mix(uint64(rows.FirstRow)+uint64(i)))>>11) / (1 << 53); curvature > draw*threshold {
+			p.sampler.add(index, values, max(curvature, threshold))
+		}
+	}
+}
+
+// contribution rounds the sums. If they overflow it reports trainer.OverflowLoss, on which the ranges backtrack.
+func (p *pass) contribution() *trainer.Contribution {
+	copy(p.sums[len(p.weights)-p.method.Outputs:], p.biasGradient)
+	p.sampler.flush()
+	c, loss := p.Round(p.sums, p.loss)
+	p.loss = loss
+	if !(math.Abs(p.validationLoss) < trainer.OverflowLoss) {
+		p.validationLoss = trainer.OverflowLoss
+	}
+	c.Rows = p.rows
+	c.Append(p.fields().Append(nil), p.sampler.gram)
+	return c
+}

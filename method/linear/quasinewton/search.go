@@ -1,0 +1,117 @@
+package quasinewton
+
+import (
+	"math"
+	"slices"
+
+	"parley/internal/linalg"
+)
+
+const (
+	// A level has settled when a step changes the losses by less than this share of what the level has changed.
+	settledShare, maxLevelSteps = 0.25, 12
+	// The validation loss has clearly risen if by clearRise of the null model's loss. A thorough search goes on up to
+	// steepRise, since nearly collinear features may have a signal that only a much weaker penalty lets through.
+	clearRise, steepRise = 0.01, 0.25
+	// A level that promises less than this share of the gain is not tried.
+	littleGain = 0.001
+	// Levels whose total losses differ by less than tieNats are equally good. Each one beyond the usual ones has to gain
+	// weakCost, since the loss of a category without events falls for ever.
+	tieNats, weakCost = 0.3, 0.25
+)
+
+// search continues the search for the L2 strength.
+func (p *path) search(pass *passSums) action {
+	loss, before := pass.loss/pass.weight, p.validation
+	p.validation = pass.validationLoss / max(pass.validationWeight, math.SmallestNonzeroFloat32)
+	if p.level > 0 && !p.stuck() && !p.underfits(pass) && !p.settled(p.validation-before) {
+		return takeStep
+	}
+	p.losses[p.level] = p.validation
+	p.lossBefore, p.validationBefore = loss, p.validation
+	late := 3*p.passes > 2*p.maxPasses // the rest is for the final fit
+	if !late && p.triesWeaker() {
+		p.enter(p.level + 1)
+		return takeStep
+	}
+	for level := range p.totals { // levels that were not reached count as the last one
+		p.totals[level] += float64(pass.validationWeight * p.losses[min(level, p.level)])
+	}
+	p.weight += pass.validationWeight
+	if !late && p.fold < p.folds {
+		p.fold++
+		p.enter(0)
+		return startOver
+	}
+	return p.endSearch(pass)
+}
+
+// underfits reports whether the level is clearly too strong: much of what the training rows have gained shows in the
+// validation rows too. The last step must not have been catching up with the path, or a slow fit would pass the best level.
+func (p *path) underfits(pass *passSums) bool {
+	const generalizes, onPath = 0.4, 0.6 // following the path gains up to 0.47 of the penalty for half a power of ten
+	penalty := p.strength() / 2 * pass.trial[termDistance]
+	return p.steps > 0 && p.validationBefore-p.validation >= generalizes*math.Abs(p.lossBefore-pass.loss/pass.weight) &&
+		(p.level <= p.Strong || p.decreases[0] <= onPath*penalty)
+}
+
+// settled reports whether the validation loss of the level is known well enough. change is that of the last step.
+func (p *path) settled(change float64) bool {
+	gain := p.validationBefore - p.validation
+	bound := max(settledShare*math.Abs(gain), roughShare*p.scale(p.validation))
+	overfits := gain < 0 && change > 0 && p.decreases[0] < p.decreases[1]
+	return p.steps >= maxLevelSteps || p.steps >= 2 && (overfits || max(p.decreases[0], math.Abs(change)) <= bound)
+}
+
+// triesWeaker reports whether the next level is worth its passes.
+func (p *path) triesWeaker() bool {
+	rise := p.validation - slices.Min(p.losses[:p.level+1])
+	switch {
+	case p.level+1 == len(p.Strengths):
+		return false
+	case p.level <= slices.Index(p.totals, slices.Min(p.totals)): // other folds went further
+		return true
+	case p.Thorough:
+		return rise <= steepRise*p.NullLoss
+	case p.level < p.Usual:
+		return rise <= clearRise*p.NullLoss
+	}
+	gain := p.losses[p.level-1] - p.validation
+	if before := p.losses[max(0, p.level-2)] - p.losses[p.level-1]; 0 < gain && gain < before {
+		gain *= gain / before // that of the next level
+	}
+	return gain > littleGain*min(p.losses[0]-p.validation+rise, p.scale(p.validation))
+}
+
+// endSearch starts the final fit. A fold was trained on a share of the rows, and the prior's precision, strength times
+// rows, carries over.
+func (p *path) endSearch(pass *passSums) action {
+	share := pass.weight / (pass.weight + pass.validationWeight)
+	p.chosen, p.fold = share*p.bestStrength(), 0
+	// A model that nearly interpolates its rows is a bad start for more rows, and so is one that predicts worse than the prior.
+	if interpolates := p.Deviance == 0 && p.validation > 3*p.objective; interpolates || !(p.validation <= p.losses[0]) {
+		p.enter(1)
+		return startOver
+	}
+	p.enter(len(p.Strengths))
+	return reevaluate
+}
+
+// bestStrength returns the strongest penalty that the folds cannot tell from the best one, refined by a parabola.
+func (p *path) bestStrength() float64 {
+	totals := slices.Clone(p.totals)
+	nat := float64(p.noise(slices.Min(totals)/max(p.weight, math.SmallestNonzeroFloat32)) * p.weight)
+	for level := range totals {
+		totals[level] += float64(weakCost * nat * float64(max(0, level-p.Usual)))
+	}
+	good := slices.Min(totals) + float64(tieNats*nat)
+	best := max(0, slices.IndexFunc(totals, func(total float64) bool { return total <= good }))
+	strength := p.Strengths[best]
+	if best == 0 || best+1 == len(totals) || p.totals[best+1] == p.totals[best] {
+		return strength
+	}
+	// The slopes halfway to the two neighbours, on a logarithmic scale, are interpolated to 0.
+	up, down := linalg.Log(p.Strengths[best-1]/strength), linalg.Log(p.Strengths[best+1]/strength)
+	above, below := (totals[best-1]-totals[best])/up, min(0, (totals[best+1]-totals[best])/down)
+	return strength * linalg.Exp((up+float64((down-up)*(above/(above-below))))/2)
+}

@@ -1,0 +1,267 @@
+package quasinewton
+
+import (
+	"math"
+
+	"parley/internal/linalg"
+	"parley/internal/param"
+	"parley/internal/record"
+	"parley/ps"
+	"parley/ps/optim"
+	"parley/trainer"
+)
+
+// solver is the server half for one range. It implements ps.SparseSolver. Its objective is the mean loss, plus the job's
+// penalties, plus an L2 penalty whose strength the path sets.
+type solver struct {
+	*Method
+	vectors
+	path      *path
+	recursion recursion
+	head      *headSolver // nil on all ranges but the last
+
+	weight     float64   // of the training rows
+	curvature  []float64 // the mean second derivative of each output at the accepted point
+	age        int       // accepted points since the preconditioner was refreshed
+	stepLength float64   // of the trial point along the direction; 0 if it is the accepted point
+	backtracks int
+	recurses   bool // this epoch computes a new direction
+
+	shown   optim.Progress // changes in the last round of an epoch, as a range expects
+	scratch trainer.BufferPool[float32]
+}
+
+func newSolver(m *Method, span param.Span) *solver {
+	s := &solver{Method: m, vectors: vectors{span: span, blockKeys: param.Key(m.BlockKeys())}, path: newPath(m),
+		recursion: newRecursion(m), curvature: make([]float64, m.Outputs)}
+	if _, last := s.biases(); last {
+		s.head = newHeadSolver(len(m.Head), m.Outputs)
+	}
+	return s
+}
+
+// biases returns the keys of the biases, if the range has them.
+func (s *solver) biases() (b block, has bool) {
+	return s.between(s.Keys-s.Outputs, s.Keys), s.span.Hi > param.Key(s.Columns)*param.Key(s.Outputs)
+}
+
+func (s *solver) Memory() record.Fields {
+	fields := record.Fields{s.path.fields(), s.recursion.fields(), &s.weight, s.curvature, &s.age, &s.stepLength, &s.backtracks, &s.recurses}
+	if s.head != nil {
+		fields = append(fields, s.head.fields())
+	}
+	return fields
+}
+
+func (s *solver) Penalty() float64 { return s.l2 + s.path.strength() }
+
+func (s *solver) Progress(int64) optim.Progress { return s.shown }
+
+// task refreshes the preconditioner for new rows and after a rejected step, and otherwise at growing intervals.
+func (s *solver) task() task {
+	t := s.path.task
+	t.refresh = s.stepLength == 0 || s.backtracks > 0 && s.age > 0 || s.age >= min(8, 2+s.path.passes/3)
+	return t
+}
+
+// relayed returns how many terms and entries the ranges exchange in a round.
+func (s *solver) relayed(round param.Round) (terms, entries int) {
+	switch phase := round % rounds; {
+	case phase == roundPass:
+		return trialTerms, 0
+	case !s.recurses:
+		return 0, 0
+	case phase == roundFirstLoop:
+		return len(s.recursion.products), len(s.recursion.biases)
+	case phase == roundSolveHead:
+		return 1, len(s.Head) * (2*s.Outputs + 1)
+	case phase == roundApplyHead:
+		return 0, len(s.Head)*s.Outputs + 1
+	}
+	return s.History + s.Outputs, 0
+}
+
+func (s *solver) Sums(round param.Round) ps.SumLayout {
+	if round%rounds != roundPass {
+		terms, entries := s.relayed(round)
+		return ps.SumLayout{Scalars: terms + entries}
+	}
+	layout := ps.SumLayout{PerKey: s.pushed(s.task()), Scalars: newPassSums(s.Outputs).fields().Len()}
+	if s.head != nil && s.task().refresh {
+		layout.Scalars += len(s.head.gram)
+	}
+	return layout
+}
+
+func (s *solver) Attachment(v param.Version) []float32 {
+	terms, entries := s.relayed(param.Round(v))
+	own := share{task: s.task(), terms: terms, entries: make([]float64, entries)}
+	switch phase := v % rounds; {
+	case phase == roundPass:
+		own.partialSums = s.sum(terms, s.sumTrial)
+	case !s.recurses:
+	case phase == roundFirstLoop:
+		own.partialSums = s.sum(terms, s.sumFirstLoop)
+		s.shareBiases(own.entries)
+	case phase == roundSolveHead:
+		own.partialSums = s.sum(terms, s.sumChange)
+		s.shareHead(own.entries)
+	case phase == roundApplyHead && s.head != nil:
+		own.entries = s.head.solution
+	case phase == roundSecondLoop:
+		own.partialSums = s.sum(terms, s.sumSecondLoop)
+	}
+	return own.encode()
+}
+
+func (s *solver) Step(round param.Round, sums, scalars []float32) {
+	if round%rounds == roundPass {
+		s.evaluate(sums, scalars)
+		return
+	}
+	totals := linalg.FromWords(nil, scalars)
+	switch phase := round % rounds; {
+	case !s.recurses:
+	case phase == roundFirstLoop:
+		s.firstLoop(totals)
+	case phase == roundSolveHead && s.head != nil:
+		s.head.solve(totals[0], totals[1:])
+	case phase == roundApplyHead:
+		s.applyHead(totals)
+	case phase == roundSecondLoop:
+		s.secondLoop(totals)
+	}
+	if round%rounds == rounds-1 {
+		s.shown = s.path.progress()
+	}
+}
+
+// The terms of a trial point.
+const (
+	termDistance = iota // its squared distance from the prior
+	termPenalty         // the job's penalties
+	termSlope           // the change of the objective from the accepted point, to first order
+	trialTerms
+)
+
+func (s *solver) sumTrial(b block, terms []float64) {
+	gradient := b.slot(slotGradient)
+	terms[termSlope] = linalg.DotSingles(gradient, b.slot(slotTrial)) - linalg.DotSingles(gradient, b.slot(slotPoint))
+	b = b.penalized()
+	if !s.Prior && s.l1 == 0 && len(b.Factors) == 0 {
+		terms[termDistance] = linalg.SumSquares(b.slot(slotTrial))
+		terms[termPenalty] = s.l2 / 2 * terms[termDistance]
+		return
+	}
+	point, prior := b.slot(slotPoint), b.slot(slotPrior)
+	for i, x := range b.slot(slotTrial) {
+		f, distance, size := b.factor(i), float64(x-prior[i]), math.Abs(float64(x))
+		terms[termDistance] += float64(distance * distance)
+		terms[termPenalty] += float64(s.l2/2*f*f*distance*distance) + float64(s.l1*f*size)
+		terms[termSlope] += float64(s.l1 * f * (size - math.Abs(float64(point[i]))))
+	}
+}
+
+const (
+	armijo        = 1e-4 // the fraction of the predicted decrease that a step must achieve
+	maxBacktracks = 20
+)
+
+// evaluate takes the sums of a pass, and accepts the trial point or shortens the step.
+func (s *solver) evaluate(sums, scalars []float32) {
+	pass := newPassSums(s.Outputs)
+	gram, _ := pass.fields().Cut(scalars) // Sums has fixed the length
+	if s.path.passes == 0 && s.Prior {
+		s.each(func(b block) { copy(b.slot(slotPrior), b.slot(slotTrial)) })
+		clear(pass.trial[:])
+	}
+	refresh := s.task().refresh
+	s.path.passes++
+	pass.weight = max(pass.weight, math.SmallestNonzeroFloat32)
+	s.weight, s.recurses = pass.weight, false
+	s.shown.Fold, s.shown.Weight = s.path.fold, s.weight
+	change, slope := s.path.objectiveOf(pass)-s.path.objective, pass.trial[termSlope]
+	if s.stepLength > 0 && !(change < min(0, armijo*slope)) {
+		s.backtrack(change, slope)
+		return
+	}
+	for k, sum := range pass.biasCurvature {
+		s.curvature[k] = sum / s.weight
+	}
+	s.age++
+	if refresh {
+		s.refresh(sums[s.Keys:], gram)
+	}
+	s.accept(sums[:s.Keys], pass)
+}
+
+// backtrack shortens the step by quadratic interpolation. When it is lost in rounding, the history is dropped.
+func (s *solver) backtrack(change, slope float64) {
+	factor := 0.1
+	if rise := change - slope; rise > 0 && rise <= math.MaxFloat64 {
+		factor = min(0.5, max(factor, -slope/(2*rise)))
+	}
+	s.stepLength *= factor
+	s.backtracks++
+	if s.backtracks >= maxBacktracks || max(math.Abs(slope), change) <= s.path.roundingError() {
+		s.stepLength, s.recursion.pairs = 0, 0
+		s.path.stalls++
+	}
+	s.each(s.setTrial)
+}
+
+// accept makes the trial point the accepted one, and lets the path decide what follows.
+func (s *solver) accept(sums []float32, pass *passSums) {
+	stepped, before := s.stepLength > 0, s.path.strength()
+	if stepped {
+		s.recursion.pairs++
+	}
+	next := s.path.advance(pass, stepped)
+	s.each(func(b block) {
+		gradient := b.slot(slotWork)
+		clear(gradient)
+		linalg.Axpy(gradient, gradient, sums[b.lo:b.hi], float32(1/s.weight))
+		s.addPenalty(b.penalized(), slotWork, s.l2, before)
+		if stepped {
+			step, change := s.pair(b, 0)
+			linalg.Axpy(step, b.slot(slotTrial), b.slot(slotPoint), -1)
+			linalg.Axpy(change, gradient, b.slot(slotGradient), -1)
+		}
+		copy(b.slot(slotGradient), gradient)
+		if next == startOver {
+			copy(b.slot(slotTrial), b.slot(slotPrior))
+		}
+		copy(b.slot(slotPoint), b.slot(slotTrial))
+		s.changeStrength(b.penalized(), s.path.strength()-before)
+		s.setPseudoGradient(b)
+	})
+	if next == startOver {
+		s.recursion.pairs = 0
+	}
+	s.recurses, s.stepLength, s.backtracks = next == takeStep, 0, 0
+}
+
+// addPenalty adds the gradient of two L2 penalties at the trial point to a slot. The penalty factors apply to the first.
+func (s *solver) addPenalty(b block, slot int, l2, strength float64) {
+	dst, prior := b.slot(slot), b.slot(slotPrior)
+	if !s.Prior && len(b.Factors) == 0 {
+		linalg.Axpy(dst, dst, b.slot(slotTrial), float32(l2+strength))
+		return
+	}
+	for i, x := range b.slot(slotTrial) {
+		f := b.factor(i)
+		dst[i] += float32((float64(l2*f*f) + strength) * float64(x-prior[i]))
+	}
+}
+
+// changeStrength adapts the gradient and the history to a change of the L2 strength, which needs no pass.
+func (s *solver) changeStrength(b block, by float64) {
+	if by == 0 {
+		return
+	}
+	s.addPenalty(b, slotGradient, 0, by)
+	for age := range s.kept() {
+		step, change := s.pair(b, age)
+		linalg.Axpy(change, change, step, float32(by))
+	}
+}

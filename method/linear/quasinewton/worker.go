@@ -1,0 +1,99 @@
+package quasinewton
+
+import (
+	"slices"
+
+	"parley/internal/linalg"
+	"parley/internal/param"
+	"parley/trainer"
+)
+
+// model is a linear model with any number of outputs.
+type model interface {
+	// DeriveAll sets the losses of rows and the diagonals of their Hessians, and replaces their margins by the gradients.
+	DeriveAll(losses, margins, diagonals []float64, labels []float32)
+}
+
+// workers is the worker half for a host.
+type workers struct {
+	*trainer.SparseWorkers
+	method *Method
+	model  model
+
+	task    task
+	passes  bool      // the round is roundPass
+	weights []float32 // of the host's columns, and then the biases
+	totals  []float64 // of the ranges' shares
+	head    []int16   // see gramSampler.places
+}
+
+// Worker implements method.Method.
+func (m *Method) Worker(h *trainer.Host) trainer.FullBatch {
+	w := &workers{SparseWorkers: trainer.NewSparseWorkers(h, !m.AllKeys), method: m}
+	w.model = w.Model.(model)
+	return w
+}
+
+func (w *workers) Keys(round param.Round) *trainer.ColumnPartition {
+	w.passes = round%rounds == roundPass
+	return w.Partition(w.passes)
+}
+
+func (w *workers) Read(front *trainer.Worker) (over bool, err error) {
+	if err := w.addShares(front); err != nil || !w.passes {
+		return false, err
+	}
+	w.weights = front.State()
+	w.Plan.Scaling.AddOffsets(w.weights)
+	if first := w.method.Smoothing; first > 0 {
+		w.model.(trainer.Smoother).Smooth(param.SmoothingAt(first, w.task.stage))
+	}
+	if w.task.refresh {
+		w.head = make([]int16, len(w.weights)/w.method.Outputs)
+		for i, column := range w.method.Head {
+			if at, used := w.Place(column); used {
+				w.head[at] = int16(i + 1)
+			}
+		}
+	}
+	return w.task.over, nil
+}
+
+// addShares decodes the ranges' attachments, and sets the task and the totals.
+func (w *workers) addShares(front *trainer.Worker) error {
+	var tree *linalg.TreeSum
+	var entries []float64
+	for id := range w.Plan.Ranges {
+		s, err := decodeShare(front.Attachment(param.RangeID(id)))
+		if err != nil {
+			return param.Errorf(param.Invalid, "range %d: %w", id, err)
+		}
+		if id == 0 {
+			w.task, tree, entries = s.task, linalg.NewTreeSum(s.terms), make([]float64, len(s.entries))
+		}
+		if s.task != w.task || len(s.entries) != len(entries) || tree.Merge(s.partialSums) != nil {
+			return param.Errorf(param.Invalid, "range %d: its solver state differs from that of range 0", id)
+		}
+		linalg.AddScaled(entries, s.entries, 1)
+	}
+	w.totals = slices.Concat(tree.Total(), entries)
+	return nil
+}
+
+func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error) {
+	if !w.passes {
+		return w.Relay(a, w.totals), nil
+	}
+	m := w.method
+	p := &pass{workers: w, passSums: newPassSums(m.Outputs), sums: w.Sums(len(w.weights) * m.pushed(w.task))}
+	if w.task.refresh {
+		p.sampler = gramSampler{gram: newPackedGram(len(m.Head)), n: len(m.Head), places: w.head}
+	}
+	if a.Worker() == 0 {
+		copy(p.trial[:], w.totals)
+	}
+	if err := w.EachShard(a, p.add); err != nil {
+		return nil, err
+	}
+	return p.contribution(), nil
+}
