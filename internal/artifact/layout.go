@@ -129,19 +129,29 @@ func readColumns(file *TensorFile, columns []float32, width int, t *kind.Tensor)
 	}
 	// The tensor is read in pieces, so that a model takes its memory once.
 	all := len(columns) / width
-	size := max(1, min(all, pieceBytes/4/t.Width))
+	const pieceValues = 200_000 // enough that each of hundreds of runs is worth a system call
+	size := max(1, min(all, pieceValues/t.Width))
 	runs, keys := 1, t.Width // the file has so many runs through all columns, each with so many keys of a column
 	if t.Across {
 		runs, keys = t.Width, 1
 	}
-	piece := make([]float32, size*keys)
+	piece := make([]float32, size*t.Width)
 	for at := 0; at < all; at += size {
-		values := piece[:min(size, all-at)*keys]
+		n := min(size, all-at) * keys
 		for run := range runs {
-			if err := file.ReadFloat32(values, t.Name, int64((run*all+at)*keys)); err != nil {
+			if err := file.ReadFloat32(piece[run*n:][:n], t.Name, int64((run*all+at)*keys)); err != nil {
 				return err
 			}
-			scatter(columns[at*width:], width, t.First+run, values, keys)
+		}
+		if !t.Across {
+			scatter(columns[at*width:], width, t.First, piece[:n], keys)
+			continue
+		}
+		for i := range n {
+			column := columns[(at+i)*width+t.First:][:runs]
+			for run := range column {
+				column[run] = piece[run*n+i]
+			}
 		}
 	}
 	return nil

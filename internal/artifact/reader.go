@@ -82,8 +82,9 @@ func (f *TensorFile) ReadFloat32(dst []float32, name string, from int64) error {
 		return err
 	}
 	return f.read(e, from, int64(len(dst)), func(at int64, p []byte) {
-		for i := range len(p) / 4 {
-			dst[at-from+int64(i)] = math.Float32frombits(binary.LittleEndian.Uint32(p[4*i:]))
+		values := dst[at-from:][:len(p)/4]
+		for i := range values {
+			values[i] = math.Float32frombits(binary.LittleEndian.Uint32(p[4*i : 4*i+4 : 4*i+4]))
 		}
 	})
 }
