@@ -23,7 +23,6 @@ import (
 	"parley/method/lsi/lanczos"
 	"parley/method/neural/mlp"
 	"parley/method/nmf/hals"
-	"parley/method/topic"
 	"parley/ps"
 	"parley/trainer"
 )
@@ -77,7 +76,7 @@ var hooks = map[string]kind.Hooks{
 	"wide_deep": mlp.Hooks{},
 	"lsi":       lanczos.Hooks{},
 	"lda":       onlineem.Hooks{},
-	"nmf":       topic.Hooks{},
+	"nmf":       hals.Hooks{},
 }
 
 // HooksOf returns the hooks of a job's model, or nil.

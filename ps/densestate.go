@@ -8,7 +8,8 @@ import (
 )
 
 // Solver is the server half of a full-batch method whose ranges hold all of their parameters, and whose
-// messages list no keys. DenseState adds snapshots and undo. A Solver may also be a ProgressReporter or a ResultState.
+// messages list no keys. DenseState adds snapshots and undo. A Solver may also be a ProgressReporter, a ResultState
+// or a PriorState.
 type Solver interface {
 	// Weights returns the range's parameters. Restores and warm starts write to the result, so it must be the
 	// solver's own slice, unless the parameters follow from Memory.

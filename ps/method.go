@@ -97,6 +97,19 @@ func (r *Range) Result() []float32 {
 	return nil
 }
 
+// PriorState is a State or Solver that needs more of an earlier model than its parameters.
+type PriorState interface {
+	// SetPrior follows SetWeights in a warm start. The values are the same on all ranges.
+	SetPrior(values []float32)
+}
+
+// SetPrior passes values to a PriorState. Other ranges ignore them.
+func (r *Range) SetPrior(values []float32) {
+	if s, ok := r.solver().(PriorState); ok {
+		s.SetPrior(values)
+	}
+}
+
 // solver returns the value that implements the optional interfaces of a full-batch method, or nil.
 func (r *Range) solver() any {
 	state := stateOf(r.parameters)

@@ -4,7 +4,6 @@ import (
 	"parley/internal/batch"
 	"parley/internal/param"
 	"parley/internal/plan"
-	"parley/internal/record"
 )
 
 // DenseWorkers is the common part of the worker halves whose messages list no keys, such as those of a
@@ -21,17 +20,6 @@ func (*DenseWorkers) Prepare(Assignment) error { return nil }
 func (w *DenseWorkers) Keys(round param.Round) *ColumnPartition {
 	w.Round = round
 	return emptyPartition(len(w.Plan.Ranges))
-}
-
-// ReadWeights reads attachments that consist of a range's parameters and a record, which is the same on all
-// ranges. It copies the parameters of all ranges to weights, and decodes the record. The error is param.Invalid.
-func (w *DenseWorkers) ReadWeights(front *Worker, weights []float32, fields record.Fields) error {
-	for id, span := range w.Plan.Ranges {
-		if err := front.DecodeAttachment(param.RangeID(id), weights[span.Lo:span.Hi], fields); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // EachShard is a pass over a worker's rows. It calls add with each shard, and with the filter for its training rows.

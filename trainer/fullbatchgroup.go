@@ -41,7 +41,7 @@ type GroupMember struct {
 // Contribution is what a team gives to a round.
 type Contribution struct {
 	Parts     [][]float32 // by range: float32s, followed by scalars
-	Scalars   int         // the number of float64s at the end of each part (linalg.AppendWords)
+	Scalars   int         // the number of float64s at the end of each part (linalg.AppendWords); a shorter part has only such
 	Rows      int64
 	Loss      float64
 	Pool      *BufferPool[float32] // recycles the Parts that were added to others; may be nil
@@ -71,7 +71,7 @@ func (c *Contribution) join(right *Contribution) *Contribution {
 			if i == len(c.Parts)-1 {
 				floats -= 2 * c.extra
 			}
-			linalg.AddMixed(c.Parts[i], x, floats)
+			linalg.AddMixed(c.Parts[i], x, max(0, floats))
 			if right.Pool != nil {
 				right.Pool.Put(x)
 			}

@@ -69,6 +69,9 @@ func (m *Model) checkCompatible(to *Model, named bool) error {
 		return param.Errorf(param.Invalid, "%s has %d %ss, but the job's model.%[3]ss is %d: set it to %[2]d",
 			m.dir, was.Components, kind.Of(m.Kind).Component, is.Components)
 	}
+	if was.Centered != is.Centered {
+		return param.Errorf(param.Invalid, "%s was trained with model.center: %t: set the same in the job", m.dir, was.Centered)
+	}
 	if has := m.Files[VocabularyFile] != ""; has != named {
 		with, without := "the columns of "+m.dir+" have names", "those of the data have none"
 		if named {

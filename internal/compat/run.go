@@ -24,6 +24,7 @@ const (
 	PenaltyFactors  RunBehavior = 3 // jobs with an explicit penalty are standardized too
 	PooledCurvature RunBehavior = 3 // lbfgs has one preconditioner for all classes
 	QuasiNewton     RunBehavior = 3 // the quasi-Newton method replaces automatic conjugate gradients, and one epoch on large data
+	NMFUpdates      RunBehavior = 3 // nmf stores its Hessian, by which a warm start remembers the earlier documents
 	PilotFit        RunBehavior = 3 // a fit on a sample chooses the penalty of adagrad
 	WeightsAsCounts RunBehavior = 3 // sample weights may be frequency weights
 	EvenPairLevels  RunBehavior = 3 // the pairs of an additive model are centered with equal weights for all categories

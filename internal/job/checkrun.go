@@ -121,9 +121,6 @@ func (c *checker) ownMethod(j *Job) {
 			c.fault(path, "does nothing for model.kind %s; remove it", m.Kind)
 		}
 	}
-	if m.Init != "" && lacks("model.init") {
-		c.fault("model.init", "is not for model.kind %s; remove it", m.Kind)
-	}
 	if m.About().Values != kind.AnyValues && j.Data.Hash != nil && j.Data.Text != nil {
 		c.fault("data.hash", "gives half of all terms negative values, which model.kind %s cannot use; remove it, and limit the vocabulary with data.text.max_terms", m.Kind)
 	}

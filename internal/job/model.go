@@ -83,5 +83,5 @@ func (m *Model) Adapts() bool { return m.About().IsAdaptive(m.Loss) }
 // Layout returns where the model has its parameters, given the sizes that follow from the data.
 func (m *Model) Layout(columns int64, classes int, layers []int) *kind.Layout {
 	return m.About().Layout(kind.ModelSizes{Columns: columns, Classes: classes, Layers: layers,
-		Factors: m.Rank + m.Dim, Outputs: m.Outputs, Effects: m.Basis.Effects(), Components: m.Topics})
+		Factors: m.Rank + m.Dim, Outputs: m.Outputs, Effects: m.Basis.Effects(), Components: m.Topics, Centered: m.Center})
 }

@@ -51,7 +51,7 @@ func modelKindOf(tree *yamlNode) *kind.Kind {
 }
 
 // lossKeys are the keys that only apply to model kinds that minimize a loss.
-var lossKeys = []string{"optimizer", "model.l1", "model.l2", "model.penalize_bias", "model.init", "run.epochs", "run.batch", "run.tolerance", "run.stop"}
+var lossKeys = []string{"optimizer", "model.l1", "model.l2", "model.penalize_bias", "run.epochs", "run.batch", "run.tolerance", "run.stop"}
 
 // applies reports whether the key at path applies to a model kind. All keys apply to an unknown kind.
 func applies(k *kind.Kind, path string) bool {

@@ -46,7 +46,7 @@ type Kind struct {
 	// Method names the kind's own training method. With "", optimizer.kind selects one (see MethodFor).
 	Method string
 
-	// TrainingKeys lists the keys of kinds with a loss, such as model.init, that a kind without one has too.
+	// TrainingKeys lists the keys of kinds with a loss, such as model.l2, that a kind without one has too.
 	TrainingKeys []string
 	// Metrics are those of a kind without a loss, as in Loss.
 	Metrics []string

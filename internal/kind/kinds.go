@@ -36,17 +36,17 @@ var kinds = []Kind{
 		Streams: true, LegacyMaxKeys: math.MaxUint32, tensors: embeddedTensors}),
 
 	{Name: "lsi", For: "topics", Component: "topic", Dense: true, Method: "lanczos", tensors: topicTensors,
-		Keys:    map[string]string{"topics": "100", "tolerance": "1e-6", "block": "16", "passes": "200"},
+		Keys:    map[string]string{"topics": "100", "tolerance": "1e-6", "block": "16", "passes": "200", "center": Optional},
 		Workers: 4}, // few, since each sends a panel in every pass
 
 	{Name: "lda", For: "topics", Component: "topic", Dense: true, Method: "online_em", tensors: dirichletTensors,
 		Keys:         map[string]string{"topics": "100", "alpha": Optional, "eta": Optional, "tolerance": Optional, "passes": "100"},
-		TrainingKeys: []string{"model.init", "run.batch", "run.stop"}, Workers: 4, Streams: true, OwnTail: true,
+		TrainingKeys: []string{"run.batch", "run.stop"}, Workers: 4, Streams: true, OwnTail: true,
 		Values: TermCounts, Metrics: []string{"perplexity"}, MeasuredRows: 512, EmptyVector: "equal shares"},
 
 	{Name: "nmf", For: "topics", Component: "topic", Dense: true, Method: "hals", tensors: factorizationTensors,
 		Keys:         map[string]string{"topics": "100", "tolerance": "1e-5", "passes": "500"},
-		TrainingKeys: []string{"model.init", "model.l1", "model.l2"}, Workers: 4,
+		TrainingKeys: []string{"model.l1", "model.l2"}, Workers: 4,
 		Values: Nonnegative, Metrics: []string{"explained"}},
 }
 

@@ -12,6 +12,7 @@ type ModelSizes struct {
 	Factors    int   // numbers that a column has beside its weight: model.rank or model.dim
 	Outputs    int   // classes of a factorization machine with the softmax loss, else 0
 	Components int   // see Kind.Component
+	Centered   bool  // the components are those of centered rows
 	Effects    int   // of the curves and pairs of an additive model, for each output
 	Layers     []int // units from the inputs, which are the columns, to the outputs
 }
@@ -95,8 +96,16 @@ func factorTensors(s ModelSizes) []Tensor {
 	return []Tensor{columnWeights("weights", s.Columns), columnRows("factors", s.Columns, s.Factors), behind("bias", 1), behind("", s.Factors)}
 }
 
+// topicTensors are those of lsi. Its tail has the keys of two columns.
 func topicTensors(s ModelSizes) []Tensor {
-	return []Tensor{across("components", s.Components, s.Columns), behind("singular_values", s.Components), behind("residuals", s.Components)}
+	components := across("components", s.Components, s.Columns)
+	values, residuals := behind("singular_values", s.Components), behind("residuals", s.Components)
+	if !s.Centered {
+		return []Tensor{components, values, residuals}
+	}
+	mean := columnWeights("mean", s.Columns)
+	mean.Format = 6
+	return []Tensor{components, mean, values, behind("rows", 1), residuals, behind("", 1)}
 }
 
 // TrainingState is the number of parameters in which lda keeps its progress on the servers.
@@ -154,6 +163,8 @@ func (s *ModelSizes) Read(k *Kind, name string, shape []int64) {
 		s.Outputs, s.Factors = int(shape[1]), int(shape[2])
 	case len(shape) == 2 && k.Component != "" && name == k.tensors(*s)[0].Name:
 		s.Components = int(shape[0])
+	case name == "mean":
+		s.Centered = true
 	case len(shape) == 1 && strings.HasPrefix(name, "layer"):
 		s.Layers = append(s.Layers, int(shape[0]))
 	}

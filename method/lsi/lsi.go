@@ -7,10 +7,14 @@
 // The weights of a model are V, with the K topics of a column next to each other. Behind
 // the last column come the K singular values and the K residuals. In topic space a
 // document x is the vector Vᵀ·x. If x is a row of A, this is its row of U·Σ.
+//
+// With model.center it is a principal component analysis. Each column then has its mean μ behind
+// its topics, and the vector is Vᵀ·x - Vᵀ·μ, so that x stays sparse.
 package lsi
 
 import (
 	"slices"
+	"sync"
 
 	"parley/internal/batch"
 	"parley/internal/linalg"
@@ -22,29 +26,79 @@ import (
 const MaxTopics = 2000
 
 // Model evaluates and transforms. It holds no parameters, and is safe for concurrent use.
-type Model struct{ topics int }
+type Model struct {
+	topics int
+	stride int // the parameters of a column
+	mu     struct {
+		sync.Mutex
+		of     *float32 // the weights that center is of. They must not change.
+		center []float64
+	}
+}
 
 // New returns a model of K topics. The error is Invalid.
-func New(topics int) (*Model, error) {
+func New(topics int, centered bool) (*Model, error) {
 	if topics < 1 || topics > MaxTopics {
 		return nil, param.Errorf(param.Invalid, "model lsi needs 1 to %d topics, not %d", MaxTopics, topics)
 	}
-	return &Model{topics}, nil
+	m := &Model{topics: topics, stride: topics}
+	if centered {
+		m.stride++
+	}
+	return m, nil
+}
+
+// center returns Vᵀ·μ followed by ‖μ‖², or nil if the model is not centered.
+func (m *Model) center(weights []float32) []float64 {
+	if m.stride == m.topics {
+		return nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.mu.of != &weights[0] {
+		m.mu.of, m.mu.center = &weights[0], make([]float64, m.stride)
+		for column := range slices.Chunk(weights[:len(weights)-2*m.stride], m.stride) {
+			for i, v := range column {
+				m.mu.center[i] += float64(float64(v) * float64(column[m.topics]))
+			}
+		}
+	}
+	return m.mu.center
 }
 
 // Evaluate adds the squared norms of the kept rows and of their projections to a summary. Values in unknown
 // columns count only in the row's norm.
 func (m *Model) Evaluate(rows *batch.CSR, keep func(i int) bool, weights []float32, into *metric.Summary) {
-	y := make([]float64, m.topics)
+	k, y, center := m.topics, make([]float64, m.stride), m.center(weights)
 	for i := range rows.Rows() {
 		if !keep(i) {
 			continue
 		}
-		unknown := m.transform(y, rows, i, weights)
+		unknown := m.transform(y, rows, i, weights, center)
 		into.Unknown += int64(unknown)
-		all := rows.Values[rows.Offsets[i]:rows.Offsets[i+1]]
-		into.AddProjected(linalg.SumSquares(all), linalg.Dot(y, y))
+		length := linalg.SumSquares(rows.Values[rows.Offsets[i]:rows.Offsets[i+1]])
+		if center != nil { // ‖x - μ‖² = ‖x‖² - ‖μ‖² - 2·μᵀ(x - μ)
+			length -= center[k] + float64(2*y[k])
+			if length < 1e-6*center[k] { // too many digits have cancelled
+				length = m.distance(rows, i, weights)
+			}
+		}
+		into.AddProjected(length, linalg.Dot(y[:k], y[:k]))
 	}
+}
+
+// distance returns ‖x - μ‖² of a row, by a sum over all columns.
+func (m *Model) distance(rows *batch.CSR, i int, weights []float32) (sum float64) {
+	next, end := rows.Offsets[i], rows.Offsets[i+1]
+	for column := range len(weights)/m.stride - 2 {
+		d := float64(weights[column*m.stride+m.topics])
+		if next < end && int(rows.Columns[next]) == column {
+			d -= float64(rows.Values[next])
+			next++
+		}
+		sum += float64(d * d)
+	}
+	return sum + linalg.SumSquares(rows.Values[next:end])
 }
 
 // Dim returns K, the number of topics.
@@ -53,17 +107,22 @@ func (m *Model) Dim() int { return m.topics }
 // Transform appends the vectors of the rows in topic space to dst, K elements each.
 // Weights are as in Evaluate.
 func (m *Model) Transform(dst []float64, rows *batch.CSR, weights []float32) []float64 {
+	center := m.center(weights)
 	for i := range rows.Rows() {
-		dst = slices.Grow(dst, m.topics)[:len(dst)+m.topics]
-		m.transform(dst[len(dst)-m.topics:], rows, i, weights)
+		at := len(dst)
+		dst = slices.Grow(dst, m.stride)[:at+m.topics]
+		m.transform(dst[at:at+m.stride], rows, i, weights, center)
 	}
 	return dst
 }
 
-// transform sets y to Vᵀ·x of a row and returns its nonzeros of unknown columns.
-func (m *Model) transform(y []float64, rows *batch.CSR, i int, weights []float32) (unknown int) {
-	index, values, unknown := rows.Known(i, len(weights)/m.topics-2)
+// transform sets y to Vᵀ·x of a row, or to Vᵀ·(x - μ) and μᵀ(x - μ). It returns the nonzeros of unknown columns.
+func (m *Model) transform(y []float64, rows *batch.CSR, i int, weights []float32, center []float64) (unknown int) {
+	index, values, unknown := rows.Known(i, len(weights)/m.stride-2)
 	clear(y)
 	linalg.AddRows(y, index, values, weights)
+	for j, x := range center {
+		y[j] -= x
+	}
 	return unknown
 }

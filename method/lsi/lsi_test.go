@@ -17,14 +17,14 @@ func all(int) bool { return true }
 
 func TestNew(t *testing.T) {
 	for _, k := range []int{0, -1, MaxTopics + 1} {
-		if _, err := New(k); param.KindOf(err) != param.Invalid {
+		if _, err := New(k, false); param.KindOf(err) != param.Invalid {
 			t.Errorf("%d topics: %v", k, err)
 		}
 	}
 }
 
 func TestTransformAndEvaluate(t *testing.T) {
-	m, err := New(2)
+	m, err := New(2, false)
 	if err != nil {
 		t.Fatal(err)
 	}

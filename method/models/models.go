@@ -84,7 +84,7 @@ var constructors = map[string]func(s *Settings) (trainer.Model, error){
 	"fm":        newFM,
 	"mlp":       newNetwork,
 	"wide_deep": newNetwork,
-	"lsi":       func(s *Settings) (trainer.Model, error) { return lsi.New(s.Model.Topics) },
+	"lsi":       func(s *Settings) (trainer.Model, error) { return lsi.New(s.Model.Topics, s.Model.Center) },
 	"lda":       func(s *Settings) (trainer.Model, error) { return lda.New(s.Model.Topics), nil },
 	"nmf":       func(s *Settings) (trainer.Model, error) { return nmf.New(s.Model.Topics, s.Model.L1, s.Model.L2), nil },
 }

@@ -27,6 +27,10 @@ type (
 		// Each depends only on the job and its key. layers and penalized are those of the plan.
 		Init(j *job.Job, layers plan.Layers, penalized param.Key) func(values []float32, lo param.Key)
 	}
+	priorReader interface {
+		// Prior returns what a ps.PriorState needs of the model of a warm start.
+		Prior(earlier *artifact.Model) ([]float32, error)
+	}
 	learnerMaker interface {
 		// Learner returns the model that workers train with, given the one that predicts.
 		Learner(*plan.Plan, trainer.Model) trainer.Model

@@ -12,6 +12,7 @@ import (
 	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/internal/rpc"
+	"parley/method"
 	parleyv1 "parley/proto/parley/v1"
 	"parley/ps"
 )
@@ -41,6 +42,7 @@ func (w *jobRanges) applyWarmStart(m *parleyv1.Create, ranges []*ps.Range) error
 		if err := b.set(r, drawn); err != nil {
 			return fmt.Errorf("model.init: %w", err)
 		}
+		r.SetPrior(b.prior)
 	}
 	return nil
 }
@@ -108,6 +110,9 @@ func openWarmStart(dir string, j *job.Job, m *parleyv1.Create) (*warmStart, erro
 		return nil, err
 	}
 	w, err := newWarmStart(b, to, j)
+	if h, ok := method.HooksOf(j).(priorReader); ok && err == nil {
+		w.prior, err = h.Prior(earlier)
+	}
 	if err != nil {
 		b.Close()
 	}

@@ -21,6 +21,7 @@ type allHooks interface {
 	choice.Defaulter
 	choice.Searcher
 	initializer
+	priorReader
 	learnerMaker
 	converter
 	linearEmbedder

@@ -21,6 +21,7 @@ type warmStart struct {
 	conversion *scaling.Conversion // nil for a job that trains on raw rows
 	finisher   trainer.Finisher    // nil for most kinds
 	tail       []float32           // of the earlier model, for the finisher
+	prior      []float32           // see priorReader
 	correction float32             // that the job will add to the output bias: see plan.Correction
 }
 

@@ -195,6 +195,9 @@ func (s *scorer) result(n offline.Notes) *Result {
 	r := &Result{Rows: s.data.Rows, BadRows: n.Bad, Warnings: append([]string{}, s.data.Warnings(n)...)}
 	if s.Vectors && n.Empty > 0 {
 		vector := cmp.Or(s.model.Job.Model.About().EmptyVector, "0")
+		if s.model.Job.Model.Center {
+			vector = "that of a row of zeros"
+		}
 		r.Warnings = append(r.Warnings, fmt.Sprintf("%d of %d documents have no terms in the model's vocabulary: their vectors are %s", n.Empty, r.Rows, vector))
 	}
 	return r

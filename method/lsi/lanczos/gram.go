@@ -18,10 +18,10 @@ import (
 type gramMultiplier struct {
 	plan    *plan.Plan
 	shards  []param.ShardID // that are not cached
-	rows    linalg.Rows     // of the cached shards
+	rows    linalg.Rows     // the training rows of the cached shards
 	columns linalg.Rows     // the same, transposed
-	learned int64           // the number of cached training rows; other rows are left empty
 	found   []float32       // A·P of the cached shards
+	center  centering       // of the current product
 }
 
 // cachedRowBytes is the memory of a host for cached rows. Their transpose takes as much again.
@@ -49,30 +49,29 @@ func newGramMultiplier(p *plan.Plan, a trainer.Assignment, most int64) (*gramMul
 	}
 	all := batch.CSR{Offsets: make([]uint32, 1, rows+1), Columns: make([]uint32, 0, nonzeros), Values: make([]float32, 0, nonzeros)}
 	for _, rows := range slices.Backward(last) {
-		g.learned += g.add(&all, rows)
+		g.add(&all, rows)
 	}
 	g.rows = linalg.NewRows(all.Offsets, all.Columns, all.Values)
 	g.columns = linalg.NewRows(all.Transposed(int(p.Train.Columns)))
 	return g, nil
 }
 
-// add appends rows, leaving all but the training rows empty. It returns the number of training rows.
-func (g *gramMultiplier) add(to, rows *batch.CSR) (learned int64) {
+// add appends the training rows among some rows.
+func (g *gramMultiplier) add(to, rows *batch.CSR) {
 	trains := g.plan.Members(plan.SetTrain, rows.FirstRow, rows.Folds)
-	to.Add(rows, func(i int) bool {
-		if !trains(i) {
-			return false
+	for i := range rows.Rows() {
+		if lo, hi := rows.Offsets[i], rows.Offsets[i+1]; trains(i) {
+			to.Columns, to.Values = append(to.Columns, rows.Columns[lo:hi]...), append(to.Values, rows.Values[lo:hi]...)
+			to.Labels, to.Offsets = append(to.Labels, 0), append(to.Offsets, uint32(len(to.Columns)))
 		}
-		learned++
-		return true
-	})
-	return learned
+	}
 }
 
 // multiply computes AᵀA·P for a panel of n columns, and stores it in parts, starting at column from. A·P is rounded to
-// float32, and sums are in float64. It returns the number of training rows.
-func (g *gramMultiplier) multiply(a trainer.Assignment, panel []float32, n int, parts [][]float32, from, width int,
+// float32, and sums are in float64. A is centered unless mean is empty. It returns the number of training rows.
+func (g *gramMultiplier) multiply(a trainer.Assignment, mean, panel []float32, n int, parts [][]float32, from, width int,
 	sums *trainer.BufferPool[float64]) (rows int64, err error) {
+	g.center = newCentering(mean, panel, n)
 	var sum []float64 // of the shards that are not cached
 	if len(g.shards) > 0 {
 		sum = sums.Get(len(panel))
@@ -83,10 +82,10 @@ func (g *gramMultiplier) multiply(a trainer.Assignment, panel []float32, n int, 
 		}
 	}
 	a.Compute(func() {
-		g.found = appendProduct(g.found[:0], g.rows, panel, n)
+		g.found = g.appendProduct(g.found[:0], g.rows, panel, n)
 		g.gather(parts, from, width, n, sum)
 	})
-	return rows + g.learned, nil
+	return rows + int64(g.rows.Len()), nil
 }
 
 // scatter adds AᵀA·P of the shards that are not cached to sum.
@@ -102,8 +101,10 @@ func (g *gramMultiplier) scatter(a trainer.Assignment, panel []float32, n int, s
 		}
 		a.Compute(func() {
 			shard.Reset()
-			learned += g.add(&shard, rows)
-			found = appendProduct(found[:0], linalg.NewRows(shard.Offsets, shard.Columns, shard.Values), panel, n)
+			shard.Offsets = append(shard.Offsets, 0)
+			g.add(&shard, rows)
+			learned += int64(shard.Rows())
+			found = g.appendProduct(found[:0], linalg.NewRows(shard.Offsets, shard.Columns, shard.Values), panel, n)
 			for i := range shard.Rows() {
 				lo, hi := shard.Offsets[i], shard.Offsets[i+1]
 				row = linalg.AppendDoubles(row[:0], found[i*n:(i+1)*n])
@@ -126,18 +127,22 @@ func (b *sumBuffer) rows(n, lo, end int) (sums []float64, hi int) {
 }
 
 // appendProduct appends A·P for some rows and a panel of n columns.
-func appendProduct(dst []float32, rows linalg.Rows, panel []float32, n int) []float32 {
+func (g *gramMultiplier) appendProduct(dst []float32, rows linalg.Rows, panel []float32, n int) []float32 {
 	at := len(dst)
 	dst = slices.Grow(dst, rows.Len()*n)[:at+rows.Len()*n]
 	parallelRows(rows.Len(), func(lo, end int) {
 		var memory sumBuffer
 		for lo < end {
 			sums, hi := memory.rows(n, lo, end)
+			for i := 0; i < len(sums) && g.center.shift != nil; i += n {
+				copy(sums[i:], g.center.shift)
+			}
 			rows.AddProduct(sums, lo, hi, panel, n)
 			linalg.Round(dst[at+lo*n:at+hi*n], sums)
 			lo = hi
 		}
 	})
+	g.center.observe(dst[at:])
 	return dst
 }
 
@@ -159,6 +164,9 @@ func (g *gramMultiplier) gather(parts [][]float32, from, width, n int, sum []flo
 			}
 			if last := min(hi, g.columns.Len()); lo < last {
 				g.columns.AddProduct(sums[:(last-lo)*n], lo, last, g.found, n)
+				if g.center.mean != nil {
+					linalg.AddMul(sums[:(last-lo)*n], g.center.mean[lo:last], 1, 1, g.center.total, n)
+				}
 			}
 			if part := parts[i][(lo-first)*width:]; n == width {
 				linalg.Round(part[:len(sums)], sums)

@@ -60,6 +60,11 @@ func rowAt(row int64) (columns []uint32, values []float32) {
 // TestGram compares products with those by hand, and has the same bits however many of the
 // shards are listed.
 func TestGram(t *testing.T) {
+	t.Run("plain", func(t *testing.T) { testGram(t, 0) })
+	t.Run("centered", func(t *testing.T) { testGram(t, 3) })
+}
+
+func testGram(t *testing.T, center float32) {
 	p := planOf(t, 700)
 	a := assignment{plan: p}
 	const width, from, n = 5, 1, 3
@@ -68,6 +73,10 @@ func TestGram(t *testing.T) {
 	for i := range panel {
 		panel[i] = float32(math.Sin(float64(i)))
 	}
+	var mean []float32
+	if center != 0 {
+		mean = append(slices.Repeat([]float32{center}, all-2), 0, 0)
+	}
 	want, learned := make([]float64, all*n), int64(0)
 	for row := range p.Train.Rows {
 		if !p.Trains(row) || int(row/p.Train.Shards[0].Rows)%p.Job.Run.Workers != 1 {
@@ -75,6 +84,9 @@ func TestGram(t *testing.T) {
 		}
 		learned++
 		columns, values := rowAt(row)
+		for c, m := range mean {
+			columns, values = append(columns, uint32(c)), append(values, -m)
+		}
 		for k := range n {
 			y := 0.0
 			for j, c := range columns {
@@ -96,7 +108,7 @@ func TestGram(t *testing.T) {
 			t.Errorf("%d bytes: %d shards are listed and %d are not", most, listed, len(g.shards))
 		}
 		parts := [][]float32{make([]float32, 16*width), make([]float32, (all-16)*width)}
-		rows, err := g.multiply(a, panel, n, parts, from, width, new(trainer.BufferPool[float64]))
+		rows, err := g.multiply(a, mean, panel, n, parts, from, width, new(trainer.BufferPool[float64]))
 		if err != nil || rows != learned {
 			t.Errorf("%d rows of %d, %v", rows, learned, err)
 		}

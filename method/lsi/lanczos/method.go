@@ -18,7 +18,8 @@ import (
 // ForJob returns the method with the settings of a job. The error is Invalid.
 func ForJob(j *job.Job) (*Lanczos, error) {
 	m := &j.Model
-	return New(Lanczos{Topics: m.Topics, Block: m.Panel(), Tolerance: m.Tolerance, Passes: m.Passes, Together: job.MeasuredTogether, Seed: j.Run.Seed})
+	return New(Lanczos{Topics: m.Topics, Block: m.Panel(), Tolerance: m.Tolerance, Passes: m.Passes,
+		Together: job.MeasuredTogether, Seed: j.Run.Seed, Center: m.Center, Update: m.Init != ""})
 }
 
 // Server returns the server half, which is the same for all ranges.
@@ -26,7 +27,11 @@ func (l *Lanczos) Server(param.Span) ps.Method { return l }
 
 // Worker returns the worker half for a host.
 func (l *Lanczos) Worker(h *trainer.Host) trainer.FullBatch {
-	return &hostWorkers{DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}, solver: l}
+	p := &hostWorkers{DenseWorkers: trainer.DenseWorkers{Plan: h.Plan()}, solver: l}
+	if l.Center {
+		p.mean = make([]float32, p.rows())
+	}
+	return p
 }
 
 // Pulled is 1, although pulls name no parameters.
@@ -34,10 +39,10 @@ func (l *Lanczos) Pulled() int { return 1 }
 
 // Check implements ps.FullBatch.
 func (l *Lanczos) Check(spec ps.Spec) error {
-	if leaf := param.Key(leafRows * l.Topics); spec.Span.Lo%leaf != 0 {
+	if leaf := param.Key(leafRows * l.stride()); spec.Span.Lo%leaf != 0 {
 		return fmt.Errorf("parameters %v do not start at a multiple of %d", spec.Span, leaf)
 	}
-	if spec.Span.Len()%l.Topics != 0 {
+	if spec.Span.Len()%l.stride() != 0 {
 		return fmt.Errorf("parameters %v do not form whole columns of %d topics", spec.Span, l.Topics)
 	}
 	return nil

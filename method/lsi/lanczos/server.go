@@ -11,11 +11,11 @@ import (
 )
 
 // rangeState implements ps.State. It is no ps.DenseState, because worker 0 has messages of its own, and panels are too
-// large to copy. Row i of the matrices belongs to the keys i·Topics to (i+1)·Topics-1. Its attachment is:
+// large to copy. Row i of the matrices belongs to the keys i·stride to (i+1)·stride-1. Its attachment is:
 //
 //	always:                          position.header
-//	in phase 0:                      the range's rows of the panel
-//	in other phases, for worker 0:   the length of the partial sums, the sums, and from the first range forWorker0
+//	in phase 0:                      the range's rows of the mean, if any, and of the panel
+//	for worker 0, if there are sums: the length of the partial sums, the sums, and from the first range forWorker0
 //
 // In phase 0 all workers push AᵀA·P, after it worker 0 pushes Lanczos.answer
 // and the others nothing.
@@ -32,6 +32,8 @@ type rangeState struct {
 	work        []float32 // W: rows × Block; when measuring, rows × Topics
 	release     func()    // releases the contribution whose memory work uses, or is nil
 	vectors     []float32 // rows × Topics: X
+	mean        []float32 // with Center: rows × 1; the row of the singular values has the number of documents
+	earlier     []float32 // with Update: rows × stride: E, and the tail of the earlier model
 	measured    []singularValue
 	solverState workerState // of worker 0, in the first range
 	decision    decision    // worker 0's in phase 2
@@ -74,13 +76,19 @@ type panelAttachment struct {
 
 // NewState implements ps.FullBatch.
 func (l *Lanczos) NewState(spec ps.Spec) ps.State {
-	k := l.Topics
+	k := l.stride()
 	t := &rangeState{method: l, rows: spec.Span.Len() / k, lowest: int(spec.Span.Lo) / k, first: spec.Span.Lo == 0}
 	t.values = int(spec.Penalized)/k - t.lowest
 	t.columns = min(max(0, t.values), t.rows)
 	t.basis = make([]float32, t.rows*l.Basis)
 	ps.AdviseHugePages(t.basis)
-	t.measured = make([]singularValue, k)
+	t.measured = make([]singularValue, l.Topics)
+	if l.Center {
+		t.stage, t.mean = stageMean, make([]float32, t.rows)
+	}
+	if l.Update {
+		t.earlier = make([]float32, spec.Span.Len())
+	}
 	if t.first {
 		t.solverState = workerState{h: make([]float64, l.Basis*l.Block), r: make([]float64, l.Block*l.Block),
 			t: make([]float64, l.Basis*l.Basis)}
@@ -109,14 +117,16 @@ func (t *rangeState) initialPanel() []float32 {
 // attachment returns the attachment of the current version. It reuses the memory of sums.
 func (t *rangeState) attachment(sums []float32) (attachment panelAttachment) {
 	attachment.head = t.header().Append(nil)
-	switch {
-	case t.stage == stageDone:
-	case t.phase() == 0:
-		attachment.panel = t.panel()
-	case t.method.terms(t.position, t.phase()) > 0:
-		parts := t.parts()
+	if t.stage == stageDone {
+		return attachment
+	}
+	if t.phase() == 0 {
+		attachment.head, attachment.panel = append(attachment.head, t.mean...), t.panel()
+	}
+	if t.method.terms(t.position, t.phase()) > 0 {
+		parts := t.parts(attachment.panel)
 		attachment.sums = record.Fields{new(len(parts)), parts}.Append(sums[:0])
-		if t.first && t.stage == stageIterate {
+		if t.first && t.stage == stageIterate && t.phase() > 0 {
 			attachment.sums = t.forWorker0().Append(attachment.sums)
 		}
 	}
@@ -126,6 +136,8 @@ func (t *rangeState) attachment(sums []float32) (attachment panelAttachment) {
 // panel returns what workers multiply in this epoch.
 func (t *rangeState) panel() []float32 {
 	switch {
+	case t.stage == stageMean:
+		return nil
 	case t.stage == stageMeasure:
 		return t.nextVectors()
 	case t.m == 0:
@@ -177,8 +189,10 @@ func (t *rangeState) Accepts(p *ps.Push) bool {
 		return false
 	case t.stage == stageDone:
 		return len(p.Change) == 0
+	case t.phase() == 0 && t.stage == stageMean:
+		return len(p.Change) == 2*(t.rows+1+t.method.terms(t.position, 0))
 	case t.phase() == 0:
-		return len(p.Change) == t.rows*t.method.width(t.position)
+		return len(p.Change) == t.rows*t.method.width(t.position)+2*t.method.terms(t.position, 0)
 	case p.Worker > 0 || t.method.terms(t.position, t.phase()) == 0:
 		return len(p.Change) == 0
 	}
@@ -187,8 +201,8 @@ func (t *rangeState) Accepts(p *ps.Push) bool {
 
 // Floats returns the products of phase 0. Contributions to the other phases are all float64s.
 func (t *rangeState) Floats(p *ps.Push) []float32 {
-	if t.phase() == 0 {
-		return p.Change
+	if t.phase() == 0 && t.stage != stageDone {
+		return p.Change[:t.rows*t.method.width(t.position)]
 	}
 	return nil
 }
@@ -226,14 +240,20 @@ func (t *rangeState) answerLength() int {
 // add takes the sum of a round's contributions.
 func (t *rangeState) add(p *ps.Push) {
 	defer p.Release()
+	product := t.Floats(p)
+	if t.method.Update && len(product) > 0 {
+		t.addEarlierProduct(product, linalg.FromWords(nil, p.Change[len(product):]))
+	}
 	switch {
 	case t.phase() > 0:
 		t.decodeAnswer(p.Change) // Accepts has checked it
+	case t.stage == stageMean:
+		t.setMean(linalg.FromWords(nil, p.Change))
 	case t.stage == stageMeasure:
-		t.storeProduct(p.Change)
+		t.storeProduct(product)
 	case t.stage == stageIterate: // W takes over the memory of the contribution
 		t.releaseWork()
-		t.work, t.release, p.Done = p.Change, p.Done, nil
+		t.work, t.release, p.Done = product, p.Done, nil
 	}
 }
 
@@ -263,6 +283,10 @@ func (t *rangeState) Apply(sum *ps.Push) {
 	t.attachments[1] = t.attachments[0]
 	switch {
 	case t.stage == stageDone || t.phase() == 0 || t.stage == stageMeasure && t.near < t.method.Topics:
+	case t.stage == stageMean:
+		if t.phase() == 2 {
+			t.stage = stageIterate
+		}
 	case t.stage == stageMeasure:
 		t.measure()
 	case t.phase() == 1:
@@ -280,25 +304,32 @@ func (t *rangeState) phase() int { return int(t.version % PhaseRounds) }
 // Read has nothing to do: pulls name no parameters.
 func (t *rangeState) Read([]float32, []uint32, bool) {}
 
-// Weights are X, followed by a row of singular values and a row of residuals. They are 0 until X is found.
+// Weights are X, followed by a row of singular values and a row of residuals. The mean, if any, is a further column.
+// They are 0 until X is found.
 func (t *rangeState) Weights(dst []float32) []float32 {
+	k, n := t.method.Topics, t.rows*t.method.stride()
 	if t.vectors == nil {
-		return append(dst, make([]float32, t.rows*t.method.Topics)...)
+		return append(dst, make([]float32, n)...)
 	}
-	dst = append(slices.Grow(dst, t.rows*t.method.Topics), t.vectors[:t.columns*t.method.Topics]...)
-	for row := t.columns; row < t.rows; row++ {
-		for _, x := range t.measured {
-			if row == t.values {
-				dst = append(dst, float32(x.Value))
-			} else {
-				dst = append(dst, float32(x.Residual))
-			}
+	var values, residuals []float32
+	for _, x := range t.measured {
+		values, residuals = append(values, float32(x.Value)), append(residuals, float32(x.Residual))
+	}
+	dst = slices.Grow(dst, n)
+	for row := range t.rows {
+		switch {
+		case row < t.columns:
+			dst = append(dst, t.vectors[row*k:][:k]...)
+		case row == t.values:
+			dst = append(dst, values...)
+		default:
+			dst = append(dst, residuals...)
+		}
+		if t.method.Center {
+			dst = append(dst, t.mean[row])
 		}
 	}
 	return dst
 }
-
-// SetWeights does nothing: lsi has no warm start.
-func (t *rangeState) SetWeights([]float32) {}
 
 func (t *rangeState) Close() { t.releaseWork() }

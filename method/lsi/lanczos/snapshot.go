@@ -22,8 +22,8 @@ func (t *rangeState) memory() record.Fields {
 
 func (t *rangeState) Save(s *ps.Snapshot) {
 	s.Offsets = nil
-	s.State = slices.Concat(t.vectors, t.basis, t.work)
-	s.State = append(s.State, make([]float32, t.rows*t.method.Topics*t.method.Slots()-len(s.State))...)
+	s.State = slices.Concat(t.earlier, t.mean, t.vectors, t.basis, t.work)
+	s.State = append(s.State, make([]float32, t.rows*t.method.stride()*t.method.Slots()-len(s.State))...)
 	s.Memory = t.memory().Append(nil)
 }
 
@@ -33,17 +33,19 @@ func (t *rangeState) Load(s *ps.Snapshot) error {
 		return err
 	}
 	nearFits := t.near <= t.m || t.stage != stageIterate && t.near <= l.Topics
-	if t.stage < stageIterate || t.stage > stageDone || min(t.m, t.near) < 0 || t.m > l.Basis || !nearFits {
+	if t.stage < stageIterate || t.stage > stageMean || min(t.m, t.near) < 0 || t.m > l.Basis || !nearFits {
 		return errors.New("its stage or the size of its basis is invalid")
 	}
-	if t.stage == stageIterate {
-		n := copy(t.basis, s.State)
-		t.work = slices.Clone(s.State[n:][:t.rows*l.Block])
+	state := s.State[copy(t.earlier, s.State):]
+	state = state[copy(t.mean, state):]
+	if t.stage == stageIterate || t.stage == stageMean {
+		n := copy(t.basis, state)
+		t.work = slices.Clone(state[n:][:t.rows*l.Block])
 	} else {
-		t.basis, t.vectors = nil, slices.Clone(s.State[:t.rows*l.Topics])
+		t.basis, t.vectors = nil, slices.Clone(state[:t.rows*l.Topics])
 	}
 	if t.stage == stageMeasure {
-		t.work = slices.Clone(s.State[len(t.vectors):][:len(t.vectors)])
+		t.work = slices.Clone(state[len(t.vectors):][:len(t.vectors)])
 	}
 	t.version = s.Version
 	t.attachments[0] = t.attachment(nil)

@@ -38,6 +38,8 @@ type Lanczos struct {
 	Passes    int     // over the rows, at most; the last ones measure
 	Together  int     // columns of X that a pass measures; a panel of all of them could dominate the memory
 	Seed      uint64  // of the first panel
+	Center    bool    // A is centered, after a pass that finds its mean: see centering
+	Update    bool    // A also has the rows of an earlier model: see update.go
 }
 
 // PhaseRounds is the number of rounds of an epoch of Lanczos.
@@ -49,6 +51,7 @@ const (
 	stageIterate stage = iota
 	stageMeasure
 	stageDone
+	stageMean // precedes stageIterate, with Center
 )
 
 // position is how far the method has come. It is the same on all ranges.
@@ -113,15 +116,32 @@ const (
 	MaxBlock  = 256
 )
 
-// Slots returns the floats per parameter, rounded up, that hold V (later X) and W. A row has Topics parameters.
-func (l *Lanczos) Slots() int { return (l.Basis + l.Block + l.Topics - 1) / l.Topics }
+// stride returns the number of parameters of a row: the topics, and with Center the mean.
+func (l *Lanczos) stride() int {
+	if l.Center {
+		return l.Topics + 1
+	}
+	return l.Topics
+}
+
+// Slots returns the floats per parameter, rounded up, that hold the earlier model, the mean, V (later X) and W.
+func (l *Lanczos) Slots() int {
+	floats := l.stride() - l.Topics + l.Basis + l.Block
+	if l.Update {
+		floats += l.stride()
+	}
+	return (floats + l.stride() - 1) / l.stride()
+}
 
 // measuring returns the epochs that it takes to measure X.
 func (l *Lanczos) measuring() int { return (l.Topics + l.Together - 1) / l.Together }
 
 // width returns the number of columns in the panel that workers multiply next.
 func (l *Lanczos) width(p position) int {
-	if p.stage == stageMeasure {
+	switch p.stage {
+	case stageMean:
+		return 0
+	case stageMeasure:
 		return min(l.Together, l.Topics-p.near)
 	}
 	return l.Block
@@ -131,6 +151,8 @@ func (l *Lanczos) width(p position) int {
 func (l *Lanczos) terms(p position, phase int) int {
 	b := l.Block
 	switch {
+	case phase == 0 && l.Update:
+		return l.stride() * (1 + l.width(p))
 	case p.stage == stageIterate:
 		return []int{0, (p.near + b) * b, (p.m + b) * b}[phase]
 	case p.stage == stageMeasure && p.near >= l.Topics:
@@ -143,6 +165,9 @@ func (l *Lanczos) terms(p position, phase int) int {
 // phase 2 it also returns the largest residual of a wanted triplet. The error is Invalid.
 func (l *Lanczos) answer(p position, round param.Round, attachments [][]float32) (answer record.Fields, residual float64, err error) {
 	b, phase := l.Block, int(round)%PhaseRounds
+	if p.stage == stageMean && phase == 2 {
+		return nil, 1, nil
+	}
 	if l.terms(p, phase) == 0 {
 		return nil, 0, nil
 	}

@@ -17,7 +17,7 @@ const (
 )
 
 // parts returns the range's partial sums (linalg.TreeSum.Append). They are valid until the next call.
-func (t *rangeState) parts() []float64 {
+func (t *rangeState) parts(panel []float32) []float64 {
 	terms := t.method.terms(t.position, t.phase())
 	t.tree.Reset(terms)
 	first, end := t.lowest/leafRows, (t.lowest+t.rows+leafRows-1)/leafRows
@@ -31,7 +31,7 @@ func (t *rangeState) parts() []float64 {
 				s.terms = slices.Grow(s.terms[:0], terms)[:terms]
 				clear(s.terms)
 				lo := leaf*leafRows - t.lowest
-				t.addTerms(s, lo, min(t.rows, lo+leafRows))
+				t.addTerms(s, panel, lo, min(t.rows, lo+leafRows))
 				s.tree.Add(leaf, s.terms)
 			}
 			t.sums[i] = s.tree.Append(t.sums[i][:0])
@@ -47,8 +47,12 @@ func (t *rangeState) parts() []float64 {
 }
 
 // addTerms adds the terms of rows lo to hi-1.
-func (t *rangeState) addTerms(s *leafScratch, lo, hi int) {
+func (t *rangeState) addTerms(s *leafScratch, panel []float32, lo, hi int) {
 	b, square, terms := t.method.Block, t.method.Block*t.method.Block, s.terms
+	if t.phase() == 0 {
+		t.addEarlierTerms(s, panel, lo, hi)
+		return
+	}
 	if t.stage == stageMeasure {
 		t.addMeasured(terms, lo, hi)
 		return

@@ -15,7 +15,8 @@ type hostWorkers struct {
 	position
 	solver      *Lanczos
 	panel       []float32   // in phase 0, stripe by stripe
-	attachments [][]float32 // by range, without their headers
+	mean        []float32   // with Center, for each row of the panel
+	attachments [][]float32 // by range, from their partial sums on
 	sums        trainer.BufferPool[float64]
 	parts       trainer.BufferPool[float32]
 	grams       sync.Map // of param.Worker to *gramMultiplier
@@ -32,11 +33,16 @@ func (p *hostWorkers) Read(front *trainer.Worker) (done bool, err error) {
 		if p.Round%PhaseRounds > 0 || p.stage == stageDone {
 			continue
 		}
-		if rows, width := span.Len()/p.Plan.Width, p.solver.width(p.position); len(rest) != rows*width {
+		first, rows, width := int(span.Lo)/p.Plan.Width, span.Len()/p.Plan.Width, p.solver.width(p.position)
+		if p.solver.Center {
+			rest = rest[copy(p.mean[first:first+rows], rest):]
+		}
+		if len(rest) < rows*width || len(rest) > rows*width && !p.solver.Update {
 			return false, param.Errorf(param.Invalid, "range %d: the response has %d values for a panel of %d rows and %d columns",
 				id, len(rest), rows, width)
 		}
-		p.setPanelRows(rest, int(span.Lo)/p.Plan.Width)
+		p.attachments[id] = rest[rows*width:]
+		p.setPanelRows(rest[:rows*width], first)
 	}
 	return p.stage == stageDone, nil
 }
@@ -78,7 +84,7 @@ func (p *hostWorkers) stripes(f func(from, to int)) {
 	const together = 16
 	width := p.solver.width(p.position)
 	most := max(sumsAtOnce/p.rows()/together*together, p.solver.Block)
-	n := (width + most - 1) / most
+	n := max(1, (width+most-1)/most)
 	step := (width + n*together - 1) / (n * together) * together
 	for from := 0; from < width; from += step {
 		f(from, min(from+step, width))
@@ -88,7 +94,15 @@ func (p *hostWorkers) stripes(f func(from, to int)) {
 func (p *hostWorkers) Contribute(a trainer.Assignment) (_ *trainer.Contribution, err error) {
 	switch {
 	case p.Round%PhaseRounds == 0:
-		return p.multiply(a)
+		pass := p.multiply
+		if p.stage == stageMean {
+			pass = p.sumColumns
+		}
+		c, err := pass(a)
+		if err != nil {
+			return nil, err
+		}
+		return c, p.appendEarlierTotals(c, a.Worker())
 	case a.Worker() > 0:
 		return &trainer.Contribution{Parts: make([][]float32, len(p.Plan.Ranges))}, nil
 	}
@@ -112,7 +126,7 @@ func (p *hostWorkers) multiply(a trainer.Assignment) (c *trainer.Contribution, e
 	g, _ := p.grams.Load(a.Worker())
 	p.stripes(func(from, to int) {
 		if err == nil {
-			c.Rows, err = g.(*gramMultiplier).multiply(a, p.panel[from*all:to*all], to-from, c.Parts, from, width, &p.sums)
+			c.Rows, err = g.(*gramMultiplier).multiply(a, p.mean, p.panel[from*all:to*all], to-from, c.Parts, from, width, &p.sums)
 		}
 	})
 	return c, err

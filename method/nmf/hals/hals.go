@@ -10,6 +10,7 @@ package hals
 import (
 	"fmt"
 
+	"parley/internal/compat"
 	"parley/internal/job"
 	"parley/internal/linalg/topicmath"
 	"parley/internal/param"
@@ -26,6 +27,11 @@ type Method struct {
 }
 
 func (m Method) topics() int { return m.Job.Model.Topics }
+
+// updates reports whether the job has a prior.
+func (m Method) updates() bool {
+	return m.Job.Model.Init != "" && m.Job.Run.Rules.Has(compat.NMFUpdates)
+}
 
 // penalties returns l1 and l2 of a round. They are 0 in the first rounds, which bring W and H to one scale:
 // a penalty on random factors would erase them.
@@ -75,7 +81,15 @@ func (m Method) Worker(h *trainer.Host) trainer.FullBatch {
 }
 
 // Bytes implements ps.FullBatch.
-func (Method) Bytes(spec ps.Spec) int64 { return 2 * spec.FullBytes() }
+func (m Method) Bytes(spec ps.Spec) int64 { return 2 * m.pulledWords() * spec.FullBytes() }
+
+// pulledWords returns the float32s that a parameter has in an attachment.
+func (m Method) pulledWords() int64 {
+	if m.updates() {
+		return 3
+	}
+	return 1
+}
 
 // Check implements ps.FullBatch.
 func (m Method) Check(spec ps.Spec) error {

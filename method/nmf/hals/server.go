@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"parley/internal/compat"
 	"parley/internal/linalg"
 	"parley/internal/linalg/parallel"
 	"parley/internal/linalg/topicmath"
@@ -20,12 +21,18 @@ type solver struct {
 	columns int       // terms in the range
 	h       []float32 // their columns of H; in the last range the column sums of W follow
 	sums    sums
+	prior   prior
+	hessian []float64 // of the last round, as in prior
 }
 
 // NewState implements ps.FullBatch. H starts with random numbers.
 func (m Method) NewState(spec ps.Spec) ps.State {
 	n := int(min(spec.Span.Hi, m.Tail) - spec.Span.Lo)
 	s := &solver{Method: m, columns: n / m.topics(), h: make([]float32, spec.Span.Len()), sums: newSums(m.topics())}
+	s.prior = m.newPrior(len(s.h))
+	if m.Job.Run.Rules.Has(compat.NMFUpdates) {
+		s.hessian = make([]float64, len(s.sums.gram))
+	}
 	if m.Job.Model.Init == "" { // in a warm start, new terms start at 0
 		first := linalg.Mix(m.Job.Run.Seed) + uint64(spec.Span.Lo)
 		for i := range s.columns * m.topics() {
@@ -36,15 +43,33 @@ func (m Method) NewState(spec ps.Spec) ps.State {
 }
 
 func (s *solver) Weights() []float32                    { return s.h }
-func (s *solver) Memory() record.Fields                 { return s.progress.fields() }
-func (s *solver) Attachment() [][]float32               { return [][]float32{s.h, s.Memory().Append(nil)} }
+func (s *solver) Memory() record.Fields                 { return record.Fields{s.pulled(), s.hessian} }
+func (s *solver) Attachment() [][]float32               { return [][]float32{s.h, s.pulled().Append(nil)} }
 func (s *solver) Sums(param.Round) (int, record.Fields) { return len(s.h), s.sums.fields() }
+
+// pulled lists what follows H in an attachment.
+func (s *solver) pulled() record.Fields {
+	return record.Fields{s.progress.fields(), s.prior.hessian, s.prior.h}
+}
+
+// Result implements ps.ResultState.
+func (s *solver) Result() []float32 { return linalg.AppendWords(nil, s.hessian) }
+
+// SetPrior implements ps.PriorState.
+func (s *solver) SetPrior(hessian []float32) {
+	copy(s.prior.hessian, linalg.Doubles(hessian))
+	copy(s.prior.h, linalg.Doubles(s.h))
+}
 
 // Step updates H from XᵀW, and ends training if the objective has stopped falling.
 func (s *solver) Step(round param.Round, xtw []float32) {
 	k, weight := s.topics(), s.sums.weight
 	l1, l2 := s.penalties(round)
 	nnls := topicmath.NewLeastSquares(s.sums.gram, k, l2*weight)
+	copy(s.hessian, s.sums.gram)
+	for i := 0; i < len(s.hessian); i += k + 1 {
+		s.hessian[i] += float64(l2 * weight)
+	}
 	scales := s.scales(round)
 	parallel.Spans(s.columns, 8*topicmath.Lanes, len(s.h)*k, func(first, end int) {
 		x, b := make([]float32, k*topicmath.Lanes), make([]float32, k*topicmath.Lanes)

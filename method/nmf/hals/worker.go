@@ -8,6 +8,7 @@ import (
 	"parley/internal/linalg"
 	"parley/internal/linalg/topicmath"
 	"parley/internal/param"
+	"parley/internal/record"
 	"parley/method/nmf"
 	"parley/trainer"
 )
@@ -18,6 +19,7 @@ type workers struct {
 	trainer.DenseWorkers
 	h      []float32 // all parameters, and padding
 	gram   []float64 // H·Hᵀ
+	prior  prior
 	solver *topicmath.LeastSquares
 	parts  trainer.BufferPool[float32]
 	tables trainer.BufferPool[float32]
@@ -27,16 +29,23 @@ type workers struct {
 // running worker has a table and its parts, and a partial sum waits on each level of the tree.
 func (w *workers) RoundBytes(workers, concurrent int) int64 {
 	sums := min(workers, concurrent+bits.Len(uint(workers-1)))
-	return 4 * int64(w.Plan.Keys) * int64(3+concurrent+sums)
+	return 4 * int64(w.Plan.Keys) * (3*w.pulledWords() + int64(concurrent+sums))
 }
 
 func (w *workers) Read(front *trainer.Worker) (done bool, err error) {
 	if w.h == nil {
 		w.h = make([]float32, int(w.Plan.Keys)+topicmath.Padded(1))
+		w.prior = w.newPrior(int(w.Plan.Keys))
 	}
 	var p progress
-	if err := w.ReadWeights(front, w.h, p.fields()); err != nil {
-		return false, err
+	for id, span := range w.Plan.Ranges {
+		fields := p.fields()
+		if w.updates() {
+			fields = record.Fields{fields, w.prior.hessian, w.prior.h[span.Lo:span.Hi]}
+		}
+		if err := front.DecodeAttachment(param.RangeID(id), w.h[span.Lo:span.Hi], fields); err != nil {
+			return false, err
+		}
 	}
 	k := w.topics()
 	w.gram = make([]float64, k*k)
@@ -163,6 +172,9 @@ func (p *pass) finish(worker param.Worker) {
 	p.out.Loss = p.loss
 	if worker > 0 {
 		return
+	}
+	if p.updates() {
+		p.addPrior()
 	}
 	for i := range k {
 		p.norms[i] = p.workers.gram[i*k+i]

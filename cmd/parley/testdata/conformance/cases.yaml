@@ -153,6 +153,22 @@ full:
       data: *documents
       model: {kind: lsi, topics: 9, block: 8, tolerance: 1e-5}
       run: {workers: 3, ranges: 2}
+  pca-update:
+    before:
+      - train job.yaml output=other model.init=null data.holdout=0.5 data.text.max_terms=60
+    command: transform
+    job:
+      data: *documents
+      model: {kind: lsi, topics: 5, center: true, tolerance: 1e-5, init: other}
+      run: {workers: 3, ranges: 2}
+  nmf-update:
+    before:
+      - train job.yaml output=other model.init=null data.holdout=0.5 data.text.max_terms=60
+    command: transform
+    job:
+      data: *documents
+      model: {kind: nmf, topics: 5, l2: 1e-4, tolerance: 1e-9, passes: 12, init: other}
+      run: {workers: 3, ranges: 2}
   lda:
     reports:
       - topics moved --json --corpus=documents.csv --html=page.html
@@ -351,6 +367,11 @@ variants:
       data: *documents
       model: {kind: lsi, topics: 3, block: 17, passes: 4}
       run: {seed: 5}
+  pca:
+    command: transform
+    job:
+      data: *awkward
+      model: {kind: lsi, topics: 2, center: true}
   nmf-seed:
     command: transform
     job:
@@ -466,6 +487,13 @@ variants:
       data: {<<: *awkward, label: stamp}
       model: {kind: mlp, loss: mse, hidden: [4], init: other}
       run: {epochs: 3}
+  warm-lsi:
+    before:
+      - train job.yaml output=other model.init=null data.holdout=0.5 data.text.max_terms=60
+    command: transform
+    job:
+      data: *documents
+      model: {kind: lsi, topics: 3, init: other}
   warm-lda:
     before:
       - train job.yaml output=other model.init=null run.seed=2

@@ -1,0 +1,83 @@
+package lanczos
+
+import (
+	"parley/internal/batch"
+	"parley/internal/linalg"
+	"parley/internal/record"
+	"parley/trainer"
+)
+
+// centering turns a worker's product with its sparse rows A into one with A - 1·μᵀ:
+//
+//	Y = A·P - 1·(μᵀP),   W = AᵀY - μ·(1ᵀY)
+//
+// Both differences are taken in float64. Subtracting n·μ·μᵀP from the float32 products on the ranges would be
+// simpler, but loses all digits of a column whose mean is thousands of times its standard deviation.
+type centering struct {
+	mean  []float32 // μ; empty without model.center, and then the others are too
+	shift []float64 // -μᵀP
+	total []float64 // -1ᵀY of the rows so far
+}
+
+// newCentering returns the centering for a panel of n columns.
+func newCentering(mean, panel []float32, n int) centering {
+	if len(mean) == 0 {
+		return centering{}
+	}
+	c := centering{mean, make([]float64, n), make([]float64, n)}
+	for i, m := range mean {
+		for j, x := range panel[i*n : (i+1)*n] {
+			c.shift[j] -= float64(float64(m) * float64(x))
+		}
+	}
+	return c
+}
+
+// observe takes the next rows of Y.
+func (c centering) observe(y []float32) {
+	for n := len(c.total); n > 0 && len(y) > 0; y = y[n:] {
+		for j, x := range y[:n] {
+			c.total[j] -= float64(x)
+		}
+	}
+}
+
+// sumColumns returns a worker's contribution to stageMean: the sums of the columns, and the number of rows.
+func (p *hostWorkers) sumColumns(a trainer.Assignment) (*trainer.Contribution, error) {
+	sums := make([]float64, p.rows())
+	c := &trainer.Contribution{Scalars: len(sums) + 1}
+	err := p.EachShard(a, func(rows *batch.CSR, trains func(i int) bool) {
+		for i := range rows.Rows() {
+			if trains(i) {
+				index, values, _ := rows.Known(i, int(p.Plan.Train.Columns))
+				linalg.ScatterAxpy(sums, index, values, 1)
+				c.Rows++
+			}
+		}
+	})
+	for _, span := range p.Plan.Ranges {
+		own := sums[int(span.Lo)/p.Plan.Width : int(span.Hi)/p.Plan.Width]
+		c.Parts = append(c.Parts, record.Fields{own, &c.Rows}.Append(nil))
+	}
+	return c, err
+}
+
+// setMean takes the totals of sumColumns. In an update the diagonal of D follows them, and the mean is that of the
+// earlier and the new rows.
+func (t *rangeState) setMean(totals []float64) {
+	k, rows, earlierRows := t.method.Topics, totals[t.rows], 0.0
+	if t.method.Update {
+		earlierRows = totals[len(totals)-1]
+	}
+	for i, sum := range totals[:t.columns] {
+		t.mean[i] = float32(sum / rows)
+		if t.method.Update {
+			earlier := &t.earlier[i*(k+1)+k]
+			t.mean[i] = float32((sum + float64(earlierRows*float64(*earlier))) / (rows + earlierRows))
+			*earlier -= t.mean[i]
+		}
+	}
+	if 0 <= t.values && t.values < t.rows {
+		t.mean[t.values] = float32(rows + earlierRows)
+	}
+}

@@ -1,0 +1,64 @@
+package lanczos
+
+import (
+	"parley/internal/linalg"
+	"parley/internal/param"
+	"parley/trainer"
+)
+
+// An update (model.init) appends the earlier Σ·Vᵀ to the rows A, so it decomposes AᵀA + E·D·Eᵀ with E = V and D = Σ².
+// With centering, E has one more column, the earlier mean minus the new one, and D the number of earlier rows (Ross,
+// Lim, Lin, Yang, "Incremental learning for robust visual tracking", 2008).
+//
+// E stays on the ranges. They attach their partial sums of EᵀP to the panel P, and worker 0 returns the totals behind
+// its product. Only one range has the diagonal of D, so that is passed along in the same way.
+
+// SetWeights takes the earlier model.
+func (t *rangeState) SetWeights(w []float32) {
+	copy(t.earlier, w)
+	t.attachments[0] = t.attachment(nil)
+}
+
+// addEarlierTerms adds what rows lo to hi-1 have of the diagonal of D, and then of EᵀP.
+func (t *rangeState) addEarlierTerms(s *leafScratch, panel []float32, lo, hi int) {
+	stride, n := t.method.stride(), t.method.width(t.position)
+	if lo <= t.values && t.values < hi {
+		linalg.AppendDoubles(s.terms[:0], t.earlier[t.values*stride:][:stride])
+		for i, value := range s.terms[:t.method.Topics] {
+			s.terms[i] = value * value
+		}
+	}
+	if n > 0 { // the panel is 0 in the rows of the tail
+		s.w = linalg.AppendDoubles(s.w[:0], panel[lo*n:hi*n])
+		linalg.AddMulTransposed(s.terms[stride:], t.earlier[lo*stride:hi*stride], stride, stride, s.w, n)
+	}
+}
+
+// addEarlierProduct adds E·D·EᵀP to AᵀA·P. It overwrites the totals of addEarlierTerms.
+func (t *rangeState) addEarlierProduct(product []float32, totals []float64) {
+	stride, n := t.method.stride(), t.method.width(t.position)
+	diagonal, projected := totals[:stride], totals[stride:]
+	for i := range projected {
+		projected[i] *= diagonal[i/n]
+	}
+	t.leaves(func(s *leafScratch, lo, hi int) {
+		if hi = min(hi, t.columns); lo < hi {
+			s.w = linalg.AppendDoubles(s.w[:0], product[lo*n:hi*n])
+			linalg.AddMul(s.w, t.earlier[lo*stride:hi*stride], stride, stride, projected, n)
+			linalg.Round(product[lo*n:hi*n], s.w)
+		}
+	})
+}
+
+// appendEarlierTotals appends the totals of addEarlierTerms to the parts of worker 0, and zeros to those of others.
+func (p *hostWorkers) appendEarlierTotals(c *trainer.Contribution, w param.Worker) (err error) {
+	totals := make([]float64, p.solver.terms(p.position, 0))
+	if w == 0 && p.solver.Update {
+		totals, _, err = mergeSums(len(totals), p.attachments)
+	}
+	for i, part := range c.Parts {
+		c.Parts[i] = linalg.AppendWords(part, totals)
+	}
+	c.Scalars += len(totals)
+	return err
+}

@@ -1,0 +1,101 @@
+package hals
+
+import (
+	"bytes"
+	"math"
+	"path/filepath"
+
+	"parley/internal/artifact"
+	"parley/internal/job"
+	"parley/internal/linalg"
+	"parley/internal/linalg/gemm"
+	"parley/internal/param"
+	"parley/method/nmf"
+	"parley/method/topic"
+)
+
+// prior stands for the earlier documents in an update (model.init). With their W fixed, their objective around its
+// minimum H₀ is about ½·tr((H - H₀)ᵀ·G·(H - H₀)), for the Hessian G = WᵀW + n·l2·I. In other jobs a prior is empty.
+type prior struct {
+	hessian []float64 // G
+	h       []float64 // the earlier parameters: H₀, and then the column sums of W
+}
+
+// newPrior returns a prior with room for a number of parameters.
+func (m Method) newPrior(keys int) prior {
+	if !m.updates() {
+		return prior{}
+	}
+	return prior{make([]float64, m.topics()*m.topics()), make([]float64, keys)}
+}
+
+// addPrior adds the earlier documents to the sums of a pass whose table has been flushed.
+func (p *pass) addPrior() {
+	k, h := p.topics(), linalg.Singles(p.prior.h[:p.Tail])
+	gemm.Float32(gemm.AsIs, gemm.AsIs, len(h)/k, k, k, h, k, linalg.Singles(p.prior.hessian), k, p.table, k)
+	p.flush()
+	linalg.AddScaled(p.sums.gram, p.prior.hessian, 1)
+	linalg.AddScaled(p.totals, p.prior.h[p.Tail:], 1)
+	linalg.SubFrom(h, p.h[:p.Tail])
+	moved := make([]float64, k*k)
+	nmf.AddGram(moved, h, k)
+	p.loss += float64(linalg.Dot(moved, p.prior.hessian) / 2)
+}
+
+// hessianFile has G. It is not among the parameters, so that earlier releases can use the model.
+const hessianFile = "hessian.safetensors"
+
+// Hooks are the kind.Hooks of nmf.
+type Hooks struct{ topic.Hooks }
+
+// Finish adds the Hessian to a model's files.
+func (Hooks) Finish(files map[string][]byte, j *job.Job, _ artifact.ModelDescription, result func(param.RangeID) ([]float32, error)) error {
+	words, err := result(0)
+	if err != nil || len(words) == 0 {
+		return err
+	}
+	var out bytes.Buffer
+	k := int64(j.Model.Topics)
+	w, err := artifact.NewWriter(&out, []artifact.Tensor{{Name: "hessian", DType: artifact.Float32, Shape: []int64{k, k}}})
+	if err != nil {
+		return err
+	}
+	_ = w.Float32(linalg.Singles(linalg.FromWords(nil, words))) // Close returns its error
+	_, err = w.Close()
+	files[hessianFile] = out.Bytes()
+	return err
+}
+
+// Prior returns the Hessian of a model.
+func (Hooks) Prior(m *artifact.Model) ([]float32, error) {
+	if m.Files[hessianFile] == "" {
+		return estimateHessian(m)
+	}
+	if _, err := artifact.Verify(m.Dir()); err != nil {
+		return nil, err
+	}
+	file, err := artifact.OpenTensors(filepath.Join(m.Dir(), hessianFile))
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	hessian := make([]float32, m.Sizes().Components*m.Sizes().Components)
+	return hessian, file.ReadFloat32(hessian, "hessian", 0)
+}
+
+// estimateHessian returns a diagonal Hessian for the model of an earlier release. The first rounds of training gave a
+// topic h and its column w of W the same root mean square. If one document in k has the topic, its weight there is
+// ‖h‖·√(k/terms), and ‖w‖² is that times the sum of w.
+func estimateHessian(m *artifact.Model) ([]float32, error) {
+	keys, err := m.Keys()
+	if err != nil {
+		return nil, err
+	}
+	k := m.Sizes().Components
+	gram, hessian := make([]float64, k*k), make([]float32, k*k)
+	nmf.AddGram(gram, keys[:len(keys)-k], k)
+	for i, total := range keys[len(keys)-k:] {
+		hessian[i*k+i] = total * float32(math.Sqrt(gram[i*k+i]*float64(k)/float64(m.Columns)))
+	}
+	return hessian, nil
+}
