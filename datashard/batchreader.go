@@ -137,6 +137,19 @@ func (r *BatchReader) Read(ctx context.Context, first, rows int64) (*Batch, erro
 	return b, err
 }
 
+// KeptCells calls each with the Batch.Cells of all rows, so many at a time. It computes no features.
+func (l *Loader) KeptCells(ctx context.Context, rows int64, each func(*table.Batch) error) error {
+	r, err := l.NewBatchReader()
+	for first := int64(0); first < l.manifest.Rows && err == nil; first += rows {
+		r.batch.Cells.Rows = 0
+		err = l.locator.runs(ctx, first, min(rows, l.manifest.Rows-first), &r.features.buffer, r.appendCells)
+		if err == nil {
+			err = each(&r.batch.Cells)
+		}
+	}
+	return err
+}
+
 // countBlank counts the empty rows and separator-only lines of the last run, which may be a csv file's line of units.
 func (r *BatchReader) countBlank(run rowRun) {
 	p, b := r.features, &r.batch

@@ -16,10 +16,12 @@ type Neighbour struct {
 
 // Search finds the rows whose vectors are most like a query's.
 type Search struct {
+	// Rows is the number of rows before the next one. Raising it skips rows.
+	Rows int64
+
 	query []float64
 	norm  float64
 	top   int
-	rows  int64
 	found []Neighbour
 }
 
@@ -33,9 +35,9 @@ func (s *Search) Add(vectors []float64) {
 	for k := len(s.query); len(vectors) >= k; vectors = vectors[k:] {
 		v := vectors[:k]
 		if norm := math.Sqrt(linalg.Dot(v, v)); norm > 0 {
-			s.put(Neighbour{Row: s.rows + 1, Cosine: linalg.Dot(s.query, v) / float64(norm*s.norm)})
+			s.put(Neighbour{Row: s.Rows + 1, Cosine: linalg.Dot(s.query, v) / float64(norm*s.norm)})
 		}
-		s.rows++
+		s.Rows++
 	}
 }
 

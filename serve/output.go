@@ -165,7 +165,8 @@ func (c *call) list(s signature, features *batch.CSR, row int) ([]byte, error) {
 	if s == similar {
 		query := c.scores.Vector(row)
 		search := predict.NewSearch(query, c.top)
-		if slices.ContainsFunc(query, func(x float64) bool { return x != 0 }) {
+		terms, _, _ := features.Known(row, int(c.version.Stored.Columns))
+		if len(terms) > 0 && slices.ContainsFunc(query, func(x float64) bool { return x != 0 }) {
 			search.Add(c.version.Corpus)
 		}
 		return json.Marshal(search.Found())

@@ -19,10 +19,13 @@ type dataOptions struct {
 }
 
 func (o *dataOptions) addFlags(c *cobra.Command, dir string) {
-	f := c.Flags()
-	f.StringVar(&o.dir, "data-dir", "", dir)
+	c.Flags().StringVar(&o.dir, "data-dir", "", dir)
 	completeFlag(c, "data-dir", directories)
-	f.Float64Var(&o.limit, "cache-limit", 10, "size limit in GiB of the cache of parsed rows, which evicts the least recently used rows; 0 disables the cache")
+	o.addLimitFlag(c, "parsed rows")
+}
+
+func (o *dataOptions) addLimitFlag(c *cobra.Command, content string) {
+	c.Flags().Float64Var(&o.limit, "cache-limit", 10, "size limit in GiB of the cache of "+content+", which evicts the least recently used rows; 0 disables the cache")
 }
 
 // maxGiB bounds size limits, so that they fit in an int64 of bytes.
@@ -35,9 +38,17 @@ func (o *dataOptions) check() error {
 	return nil
 }
 
-// blocks opens the cache of parsed rows. It returns nil if there is none; jobs also run without it. With trim the
-// whole cache is scanned and reduced to its limit, which agents do at startup but a single job need not wait for.
+// blocks returns the result of cache as an interface, which is nil if that is.
 func (o *dataOptions) blocks(trim bool) datashard.BlockCache {
+	if cache := o.cache(trim); cache != nil {
+		return cache
+	}
+	return nil
+}
+
+// cache opens the cache of parsed rows. It returns nil if there is none; jobs also run without it. With trim the
+// whole cache is scanned and reduced to its limit, which agents do at startup but a single job need not wait for.
+func (o *dataOptions) cache(trim bool) *shardcache.Cache {
 	if o.limit <= 0 {
 		return nil
 	}

@@ -26,6 +26,7 @@ type serveOptions struct {
 	memberOptions
 	models           []string
 	shadows, corpora []string
+	data             dataOptions
 	require, rows    []string
 	watch            time.Duration
 	limits           serve.Limits
@@ -70,6 +71,7 @@ already in use; 4 a model fails --require at the start.`,
 	f.StringArrayVar(&o.models, "model", nil, "`[NAME=]MODEL` to serve, like a positional argument; for containers whose command line must end in serve, as on SageMaker")
 	completeFlag(c, "model", directories)
 	f.StringArrayVar(&o.shadows, "shadow", nil, "`[NAME=]MODEL` to run as a shadow of model NAME: it receives the same rows, and /metrics reports how the predictions differ")
+	o.data.addLimitFlag(c, "corpus vectors and parsed rows")
 	f.StringArrayVar(&o.corpora, "corpus", nil, "`[NAME=]PATH` of the documents that topic model NAME searches for similar ones")
 	f.StringArrayVar(&o.require, "require", nil, "`[NAME=]REQUIREMENT` that each version must meet on --require-data, such as 'auc>=0.8', as in parley evaluate; the old version stays if a new one fails")
 	f.StringArrayVar(&o.rows, "require-data", nil, "`[NAME=]PATH` of the labeled rows for --require")

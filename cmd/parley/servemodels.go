@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/datashard/shardcache"
 	"parley/internal/job"
 	"parley/internal/require"
 	"parley/node"
@@ -35,10 +36,17 @@ func (o *serveOptions) entries(args []string, remote *node.Remote) ([]serve.Entr
 	if err != nil {
 		return nil, err
 	}
+	if err := o.data.check(); err != nil {
+		return nil, usageErrorf("%v", err)
+	}
+	var cache *shardcache.Cache
+	if len(o.corpora) > 0 {
+		cache = o.data.cache(false)
+	}
 	entries := make([]serve.Entry, len(args))
 	for i := range entries {
 		entries[i] = serve.Entry{Name: names[i], Loader: loader.Loader{Store: remote, Path: paths[i], Corpus: corpora[i], Warn: printWarning,
-			Require: required[i], RequireData: rows[i]}}
+			Cache: cache, Require: required[i], RequireData: rows[i]}}
 		if shadows[i] != "" {
 			entries[i].Shadow = loader.Loader{Store: remote, Path: shadows[i]}
 		}

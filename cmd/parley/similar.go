@@ -15,21 +15,30 @@ import (
 	"parley/internal/display"
 	"parley/internal/report/explain"
 	"parley/predict"
+	"parley/predict/corpus"
 	"parley/predict/offline"
-	"parley/predict/scoring"
 )
 
+// similarOptions are the flags of parley similar.
+type similarOptions struct {
+	rows   predictRows
+	data   dataOptions
+	top    int
+	asJSON bool
+}
+
 func similarCommand() *cobra.Command {
-	var rows predictRows
-	var asJSON bool
-	var top int
+	var o similarOptions
 	c := &cobra.Command{
 		Use:   "similar MODEL CORPUS QUERY",
 		Short: "Find the documents of a corpus that are most similar to a query",
 		Long: `Similar ranks the documents of CORPUS by their cosine similarity to QUERY in topic space. It prints
 the number of each document, counted from 1, and its similarity, highest first. QUERY is a text, the
 name of a text file, or - for standard input. Documents without known terms are never returned.
---keep adds columns of the corpus, such as an id or a title.
+--keep adds columns of the corpus, such as an id or a title. On a terminal it also shows a header,
+and each document's path, title and beginning.
+
+The vectors of the corpus are cached, so further queries are fast until the model or the corpus changes.
 
 Exit codes: 0 success; 1 the model is corrupt; 2 usage error, model not found, or the corpus or
 query cannot be read.`,
@@ -39,49 +48,38 @@ query cannot be read.`,
 		Args:              exactArgs("MODEL", "CORPUS", "QUERY"),
 		ValidArgsFunction: completeArgs(directories, anyFile, anyFile),
 	}
-	rowFlags(c, &rows)
-	keepFlag(c, &rows)
-	c.Flags().IntVar(&top, "top", 10, "number of documents")
-	c.Flags().BoolVar(&asJSON, "json", false, "print a JSON array with an object for each document")
-	c.RunE = func(c *cobra.Command, args []string) error {
-		if top < 1 {
-			return usageErrorf("--top must be at least 1")
-		}
-		if asJSON && (slices.Contains(rows.Keep, "row") || slices.Contains(rows.Keep, "cosine")) {
-			return usageErrorf("--keep: the JSON objects have the fields row and cosine already: rename that column in the data, or omit --json")
-		}
-		rows.setPath(c, args[1])
-		text, err := queryText(args[2], c.InOrStdin())
-		if err != nil {
-			return err
-		}
-		var found []similarDocument
-		if err := withInput(c, &rows.Path, &rows.store, func() (err error) {
-			found, err = similar(c.Context(), args[0], rows, text, top, asJSON)
-			return err
-		}); err != nil {
-			return err
-		}
-		if asJSON {
-			return printJSON(os.Stdout, found)
-		}
-		for _, n := range found {
-			display.Printf("%d\t%.6f", n.Row, n.Cosine)
-			for _, value := range n.values {
-				display.Printf("\t%s", string(value))
-			}
-			display.Println()
-		}
-		return nil
-	}
+	rowFlags(c, &o.rows)
+	keepFlag(c, &o.rows)
+	o.data.addLimitFlag(c, "corpus vectors and parsed rows")
+	c.Flags().IntVar(&o.top, "top", 10, "number of documents")
+	c.Flags().BoolVar(&o.asJSON, "json", false, "print a JSON array with an object for each document")
+	c.RunE = o.run
 	return c
+}
+
+func (o *similarOptions) run(c *cobra.Command, args []string) error {
+	if o.top < 1 {
+		return usageErrorf("--top must be at least 1")
+	}
+	if o.asJSON && (slices.Contains(o.rows.Keep, "row") || slices.Contains(o.rows.Keep, "cosine")) {
+		return usageErrorf("--keep: the JSON objects have the fields row and cosine already: rename that column in the data, or omit --json")
+	}
+	if err := o.data.check(); err != nil {
+		return usageErrorf("%v", err)
+	}
+	o.rows.setPath(c, args[1])
+	text, err := queryText(args[2], c.InOrStdin())
+	if err != nil {
+		return err
+	}
+	return withInput(c, &o.rows.Path, &o.rows.store, func() error { return o.search(c.Context(), args[0], text) })
 }
 
 // similarDocument is a document that was found, with its kept columns.
 type similarDocument struct {
 	predict.Neighbour
 	names  []string
-	values []json.RawMessage // as scoring.KeptValues gives them
+	values []string // as JSON
 }
 
 // MarshalJSON adds the kept columns to the fields of the neighbor.
@@ -121,54 +119,74 @@ func queryText(query string, in io.Reader) (string, error) {
 	return line, nil
 }
 
-func similar(ctx context.Context, path string, corpus predictRows, query string, top int, asJSON bool) (found []similarDocument, err error) {
-	stored, done, err := openModel(ctx, path)
+func (o *similarOptions) search(ctx context.Context, model, query string) error {
+	stored, done, err := openModel(ctx, model)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer done()
 	if err := explain.RequireTopics(stored); err != nil {
-		return nil, err
+		return err
 	}
 	m, err := predict.New(stored)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	vector, err := queryVector(m, query)
 	if err != nil {
-		return nil, err
-	}
-	search := predict.NewSearch(vector, top)
-	err = corpus.read(func(r offline.Reader, in offline.Input) error {
-		d, err := r.Open(ctx, stored, in)
-		if err != nil {
-			return err
-		}
-		defer d.Close()
-		notes, err := d.Vectors(ctx, m.Scorer, search.Add)
-		if err != nil {
-			return err
-		}
-		for _, message := range d.Warnings(notes) {
-			printWarning(message)
-		}
-		found, err = withKeptValues(ctx, d, search.Found(), asJSON)
 		return err
+	}
+	return o.rows.read(func(r offline.Reader, in offline.Input) error {
+		documents := &corpus.Corpus{Reader: r, Input: in, Model: m.Scorer, Cache: o.data.cache(false)}
+		defer documents.Close()
+		found, err := documents.Search(ctx, vector, o.top)
+		if err != nil {
+			return err
+		}
+		return o.print(ctx, documents, found, m.Document())
 	})
-	return found, err
 }
 
-func withKeptValues(ctx context.Context, d *offline.Dataset, neighbors []predict.Neighbour, asJSON bool) ([]similarDocument, error) {
+func (o *similarOptions) print(ctx context.Context, documents *corpus.Corpus, found []predict.Neighbour, textColumn string) error {
+	const captionBytes = 256
 	var rows []int64
-	for _, n := range neighbors {
+	for _, n := range found {
 		rows = append(rows, n.Row-1)
 	}
-	values, err := scoring.KeptValues(ctx, d, rows, asJSON)
-	found := []similarDocument{}
-	for i := range values {
-		found = append(found, similarDocument{neighbors[i], d.Keep(), values[i]})
+	kept, err := documents.Kept(ctx, rows, o.asJSON)
+	switch {
+	case err != nil:
+		return err
+	case o.asJSON:
+		objects := make([]similarDocument, len(found))
+		for i, n := range found {
+			objects[i] = similarDocument{n, o.rows.Keep, kept[i]}
+		}
+		return printJSON(os.Stdout, objects)
+	case terminalWidth() > 0:
+		captions, err := documents.Beginnings(ctx, rows, captionBytes, "path", "title", textColumn)
+		if err == nil {
+			showSimilar(os.Stdout, terminalWidth(), found, o.rows.Keep, kept, captions)
+		}
+		return err
 	}
-	return found, err
+	for i, n := range found {
+		display.Printf("%d\t%.6f", n.Row, n.Cosine)
+		for _, value := range kept[i] {
+			display.Printf("\t%s", value)
+		}
+		display.Println()
+	}
+	return nil
+}
+
+// showSimilar prints a table for a terminal of some width.
+func showSimilar(out io.Writer, width int, found []predict.Neighbour, names []string, kept, captions [][]string) {
+	rows := [][]string{slices.Concat([]string{"row", "cosine"}, names, []string{"document"})}
+	for i, n := range found {
+		rows = append(rows, slices.Concat([]string{fmt.Sprint(n.Row), fmt.Sprintf("%.3f", n.Cosine)}, kept[i], captions[i]))
+	}
+	showTable(out, width, rows)
 }
 
 // queryVector returns the vector of a text.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"os"
 
@@ -23,8 +24,9 @@ func transformCommand() *cobra.Command {
 		Long: `Transform reads raw documents, vectorizes them as in training, and writes one vector per line, with
 one tab-separated number per topic. For lda these are the shares of the topics, which sum to 1. For
 nmf they are the document's row of W. For lsi the vector of a document x is Vᵀx, which is its row of
-U·Σ if the model was trained on x. Out-of-vocabulary terms are ignored. A document without known
-terms gives zeros, or equal shares for lda, and the number of such documents is reported at the end.
+U·Σ if the model was trained on x; with model.center, the mean is subtracted from x first.
+Out-of-vocabulary terms are ignored. A document without known terms counts as a row of zeros, which
+gives equal shares for lda, and the number of such documents is reported at the end.
 If PATH is -, documents are read from standard input.
 
 With --keep, or if --out is a .parquet or .arrow file or a directory, the output is a table with the
@@ -55,7 +57,8 @@ func topicsCommand() *cobra.Command {
 		Long: `Topics lists the topics of an lda, nmf or lsi model, each with the terms that have the largest
 absolute weights. It shows a topic's share of the training data, or for lsi its singular value. With
 --corpus it also measures topic coherence, that is, how often these terms co-occur in the documents
-of a corpus, as u_mass and npmi averaged over pairs of terms.
+of a corpus, as u_mass and npmi averaged over pairs of terms. On a terminal the terms come first,
+with their signs only; --json and piped output also have their weights.
 
 With --html it also writes a topic browser: one file that works offline, with a map of the topics,
 their terms by relevance and, with --corpus, excerpts of example documents.
@@ -107,6 +110,10 @@ cannot be read.`,
 		}
 		if asJSON {
 			return printJSON(os.Stdout, topics)
+		}
+		if width := terminalWidth(); width > 0 {
+			showTopics(os.Stdout, width, topics, corpus.Path != "")
+			return nil
 		}
 		return printTopics(os.Stdout, topics, corpus.Path != "")
 	}
@@ -160,4 +167,50 @@ func printTopics(out io.Writer, topics []explain.Topic, coherence bool) error {
 		display.Fprintln(w)
 	}
 	return w.Flush()
+}
+
+// showTopics prints a table for a terminal of some width. Terms that do not fit continue on the next line.
+func showTopics(out io.Writer, width int, topics []explain.Topic, coherence bool) {
+	const numberWidth, sizeWidth, coherenceWidth = 7, 11, 17 // with the gaps between the columns
+	head, room := []string{"topic", "terms", "share"}, width-numberWidth-sizeWidth
+	if coherence {
+		head, room = append(head, "u_mass", "npmi"), room-coherenceWidth
+	}
+	rows := [][]string{head}
+	for _, t := range topics {
+		lines := wrapTerms(t.Terms, max(room, 20))
+		row := []string{fmt.Sprint(t.Topic), lines[0], ""}
+		if t.Triplet != nil {
+			head[2], row[2] = "sigma", fmt.Sprintf("%.4g", t.SingularValue)
+		} else {
+			row[2] = fmt.Sprintf("%.2f%%", 100**t.Share)
+		}
+		if c := t.Coherence; c != nil {
+			row = append(row, fmt.Sprintf("%.3f", c.UMass), fmt.Sprintf("%.3f", c.NPMI))
+		}
+		rows = append(rows, row)
+		for _, line := range lines[1:] {
+			rows = append(rows, []string{"", line})
+		}
+	}
+	showTable(out, width, rows)
+}
+
+// wrapTerms lists terms on one or more lines of some width. Those of negative weight get a minus sign.
+func wrapTerms(terms []explain.Weight, width int) (lines []string) {
+	line := ""
+	for i, term := range terms {
+		word := printable(term.Feature)
+		if term.Weight < 0 {
+			word = "-" + word
+		}
+		if i < len(terms)-1 {
+			word += ","
+		}
+		if line != "" && textWidth(line+word) > width {
+			lines, line = append(lines, line), ""
+		}
+		line += fitWidth(word, width) + " "
+	}
+	return append(lines, line)
 }

@@ -66,6 +66,7 @@ var order = [][]string{
 	{"predict", "predict/export"},
 	{"predict/offline", "model", "serve/decode"},
 	{"predict/evaluate", "predict/scoring"},
+	{"predict/corpus"},
 	{"serve"},
 	{"serve/loader"},
 
@@ -165,7 +166,7 @@ var dependencies = []dependency{
 	{"github.com/klauspost/compress", below("datashard", "internal/rpc", "internal/checkpoint", "internal/source"), "zstd, and a faster gzip"},
 	{"github.com/google/renameio", below("internal/artifact", "internal/checkpoint", "coordinator/coordserver", "cmd/parley"), "files that are replaced in one step"},
 	{"github.com/zeebo/xxh3", below("datashard", "internal/wire", "internal/feature", "internal/datastats"), "hashes rows and key lists at memory speed"},
-	{"golang.org/x/text", below("internal/text", "internal/feature", "internal/datastats"), "Unicode normalization"},
+	{"golang.org/x/text", below("internal/text", "internal/feature", "internal/datastats", "cmd/parley"), "Unicode normalization and display widths"},
 	{"github.com/twmb/murmur3", below("internal/text", "internal/feature", "internal/datastats", "datashard"), "the hash of features that scikit-learn and Vowpal Wabbit use"},
 	{"github.com/apache/arrow-go/v18", below("datashard/format/columnar", "datashard/shardcache"), "Arrow IPC files"},
 	{"github.com/andybalholm/brotli", below("datashard/format/columnar"), "Parquet pages"},

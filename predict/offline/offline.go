@@ -2,8 +2,8 @@
 // to the raw rows of files or URLs, with the readers of training.
 //
 // [Reader.Open] returns a [Dataset], whose rows are divided into units that can be read independently. [Scan] reads
-// them on all cores, and hands over their results in order. The commands predict, transform, topics and similar use
-// this package, and serve/loader reads a corpus with it. Readers and Datasets are safe for concurrent use.
+// them on all cores, and hands over their results in order. The commands predict, transform and topics use
+// this package, and so does predict/corpus. Readers and Datasets are safe for concurrent use.
 package offline
 
 import (
@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"parley/datashard"
 	"parley/internal/artifact"
@@ -56,35 +57,18 @@ func (r Reader) Rows(ctx context.Context, m *artifact.Model, in Input, f func(*b
 	}
 	defer d.Close()
 	notes, err := d.Read(ctx, Unit{Rows: d.Rows}, func(b *Batch) error { return f(&b.Features) })
-	if err == nil {
-		r.warn(d.Warnings(notes))
-	}
-	return err
-}
-
-func (r Reader) warn(messages []string) {
-	for _, message := range messages {
-		r.Warn(message)
-	}
-}
-
-// Vectors calls f with the topic vectors of consecutive documents, in order. Documents without known terms have zeros.
-func (r Reader) Vectors(ctx context.Context, s *predict.Scorer, corpus Input, f func(vectors []float64)) error {
-	d, err := r.Open(ctx, s.Stored, corpus)
 	if err != nil {
 		return err
 	}
-	defer d.Close()
-	notes, err := d.Vectors(ctx, s, f)
-	if err == nil {
-		r.warn(d.Warnings(notes))
+	for _, message := range d.Warnings(notes) {
+		r.Warn(message)
 	}
-	return err
+	return nil
 }
 
-// Vectors is [Reader.Vectors] for a dataset that is open.
-func (d *Dataset) Vectors(ctx context.Context, s *predict.Scorer, f func(vectors []float64)) (Notes, error) {
-	return Scan(ctx, d, d.Units(BatchRows), func(vectors *[]float64, b *Batch) error {
+// Vectors calls f with the topic vectors of each unit, in order. Documents without known terms have zeros.
+func (d *Dataset) Vectors(ctx context.Context, s *predict.Scorer, units []Unit, f func(vectors []float64)) (Notes, error) {
+	return Scan(ctx, d, units, func(vectors *[]float64, b *Batch) error {
 		var scores predict.Scores
 		if err := s.Score(&scores, &b.Features, false); err != nil {
 			return err
@@ -124,6 +108,15 @@ func Source(m *artifact.Model) (s datashard.Source, err error) {
 		}
 	}
 	return datashard.Source{Format: j.Data.Train.RowFormat(), Columns: j.Data.Train.Columns, Spec: feature.Spec{Hash: j.Data.Hash}, Fitted: fitted}, nil
+}
+
+// Stamp is datashard.Stamp for the input as a model reads it.
+func (in Input) Stamp(ctx context.Context, m *artifact.Model) (stamp string, changed time.Time) {
+	source, err := in.source(m)
+	if err != nil { // Reader.Open reports it
+		return "", changed
+	}
+	return datashard.Stamp(ctx, source)
 }
 
 // source returns how a model reads the input.

@@ -3,7 +3,6 @@ package scoring
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"io"
 
 	"parley/datashard/convert"
@@ -74,56 +73,47 @@ func (f *cellFormatter) appendJSON(dst []byte, i int, c *table.Column, row int) 
 	return append(dst, f.scratch...), nil
 }
 
-// KeptValues returns the kept cells of some rows, which count from 0: as JSON values, or else as text that is empty if they
+// KeptValues calls add with the kept cells of each row, in order: as JSON values, or else as text that is empty if they
 // are missing.
-func KeptValues(ctx context.Context, d *offline.Dataset, rows []int64, asJSON bool) (values [][]json.RawMessage, err error) {
-	format := map[bool]string{true: "jsonl", false: "tsv"}[asJSON]
-	s := &scorer{data: d}
-	if s.kept, err = keptColumns(d, format); err != nil {
-		return nil, err
-	}
-	fields, err := s.keptFields(ctx)
+func KeptValues(ctx context.Context, d *offline.Dataset, asJSON bool, add func(cells []string)) error {
+	fields, err := keptFields(ctx, d, map[bool]string{true: "jsonl", false: "tsv"}[asJSON])
 	if err != nil {
-		return nil, err
+		return err
 	}
 	f := &cellFormatter{fields: fields}
-	for _, row := range rows {
-		cells := make([]json.RawMessage, len(fields))
-		_, err = d.Read(ctx, offline.Unit{First: row, Rows: 1}, func(b *offline.Batch) (err error) {
-			for i := 0; i < len(cells) && err == nil; i++ {
-				if c := &b.Cells.Columns[i]; asJSON {
-					cells[i], err = f.appendJSON(nil, i, c, 0)
-				} else if !c.IsMissing(0) {
-					cells[i], err = f.appendText(nil, i, c, 0)
+	return d.Data().KeptCells(ctx, offline.BatchRows, func(b *table.Batch) (err error) {
+		for row := range b.Rows {
+			cells := make([]string, len(fields))
+			for i := range cells {
+				var text []byte
+				if c := &b.Columns[i]; asJSON {
+					text, err = f.appendJSON(nil, i, c, row)
+				} else if !c.IsMissing(row) {
+					text, err = f.appendText(nil, i, c, row)
 				}
+				if err != nil {
+					return err
+				}
+				cells[i] = string(text)
 			}
-			return err
-		})
-		values = append(values, cells)
-		if err != nil {
-			return nil, err
+			add(cells)
 		}
-	}
-	return values, nil
+		return nil
+	})
 }
 
 // keptFields returns the kept columns with the types of all their rows.
-func (s *scorer) keptFields(ctx context.Context) (fields []columnar.Field, err error) {
-	for i, k := range s.kept {
+func keptFields(ctx context.Context, d *offline.Dataset, format string) (fields []columnar.Field, err error) {
+	kept, err := keptColumns(d, format)
+	for i, k := range kept {
 		var all typeSet
-		if k.fits != nil {
-			_, err = offline.Scan(ctx, s.data, s.units(offline.BatchRows), func(e *typeSet, b *offline.Batch) error {
-				*e = k.observe(*e, &b.Cells.Columns[i], b.Cells.Rows)
-				return nil
-			}, func(e *typeSet) error {
-				all |= *e
+		if k.fits != nil && err == nil {
+			err = d.Data().KeptCells(ctx, offline.BatchRows, func(b *table.Batch) error {
+				all |= k.observe(0, &b.Columns[i], b.Rows)
 				return nil
 			})
 		}
 		fields = append(fields, field(k.name, k.typeFor(all)))
-		if err != nil {
-			return nil, err
-		}
 	}
-	return fields, nil
+	return fields, err
 }

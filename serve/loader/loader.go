@@ -10,11 +10,13 @@ import (
 	"strings"
 
 	"parley/datashard"
+	"parley/datashard/shardcache"
 	"parley/internal/job"
 	"parley/internal/param"
 	"parley/internal/report/explain"
 	"parley/internal/require"
 	"parley/predict"
+	"parley/predict/corpus"
 	"parley/predict/evaluate"
 	"parley/predict/offline"
 	"parley/serve"
@@ -32,9 +34,10 @@ type Store interface {
 // Loader loads the model at one location.
 type Loader struct {
 	Store  Store
-	Path   string       // directory or URL of the model
-	Corpus string       // documents for similarity search with a topic model; empty for none
-	Warn   func(string) // receives warnings about the corpus and RequireData
+	Path   string            // directory or URL of the model
+	Corpus string            // documents for similarity search with a topic model; empty for none
+	Cache  *shardcache.Cache // for the vectors of Corpus; nil for none
+	Warn   func(string)      // receives warnings about the corpus and RequireData
 
 	// Require is what each version must meet on the labelled rows at RequireData, which are read anew each time.
 	Require     require.List
@@ -79,7 +82,9 @@ func (l Loader) Load(ctx context.Context) (m serve.Loaded, err error) {
 		return m, fmt.Errorf("--corpus: %w", err)
 	}
 	reader := offline.Reader{Remote: l.Store, Warn: l.Warn}
-	err = reader.Vectors(ctx, m.Scorer, offline.Input{Path: l.Corpus}, func(vectors []float64) { m.Corpus = append(m.Corpus, vectors...) })
+	documents := corpus.Corpus{Reader: reader, Input: offline.Input{Path: l.Corpus}, Model: m.Scorer, Cache: l.Cache}
+	defer documents.Close()
+	err = documents.Vectors(ctx, func(vectors []float64) { m.Corpus = append(m.Corpus, vectors...) })
 	return m, err
 }
 

@@ -1,0 +1,30 @@
+package datashard
+
+import (
+	"context"
+	"time"
+)
+
+// Stamp identifies a source and the versions of its files without reading them, and returns the time of their last
+// change. It is empty unless all rows come from plain local files that have a FileStamp. It does not cover
+// Source.Fitted, which is large, and of which a model has the hashes.
+func Stamp(ctx context.Context, source Source) (stamp string, changed time.Time) {
+	l, err := List(ctx, source, Options{}) // which rejects URLs
+	if err != nil {
+		return "", changed
+	}
+	defer closeLocations(l.files)
+	source.Fitted = nil
+	parts, last := []any{generation, source}, int64(0)
+	for _, f := range l.files {
+		if f.stamp == (FileStamp{}) || l.lake != nil || source.Vocab != "" || source.Labels != "" {
+			return "", changed
+		}
+		parts, last = append(parts, f.path, f.stamp), max(last, f.stamp.Changed)
+	}
+	stamp, _ = keyOf(parts) // these types always marshal
+	return stamp, time.Unix(0, last)
+}
+
+// ContentKey returns a hash of the rows and of how they become features.
+func (l *Loader) ContentKey() string { return l.key }

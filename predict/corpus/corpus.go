@@ -1,0 +1,154 @@
+// Package corpus provides the documents of a similarity search, for parley similar and parley serve: their topic
+// vectors, and the cells of those that were found. It caches both on disk (docs/formats/cache.md), and opens the data
+// only for what the cache lacks. A Corpus is not safe for concurrent use, but processes may share a cache.
+package corpus
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"unsafe"
+
+	"parley/datashard/shardcache"
+	"parley/internal/artifact"
+	"parley/internal/param"
+	"parley/predict"
+	"parley/predict/offline"
+)
+
+// version is part of all keys. It must be raised when the layout of an entry, or a model's vectors, change.
+const version = 1
+
+// Corpus is a dataset as a topic model reads it. The caller sets the exported fields.
+type Corpus struct {
+	Reader offline.Reader
+	Input  offline.Input
+	Model  *predict.Scorer
+	Cache  *shardcache.Cache // nil for none
+
+	filesKey string           // of the model and the stamps of the files; empty if these cannot be trusted
+	rowsKey  string           // of the model and the hash of the rows
+	data     *offline.Dataset // nil until it is needed
+}
+
+// summary is cached when all rows have been read without an error.
+type summary struct {
+	Rows     int64
+	Warnings []string
+}
+
+// key returns the cache key for the model and an identity of the data. Without the latter, it is empty.
+func (c *Corpus) key(data string) string {
+	if data == "" {
+		return ""
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendln(nil, version, c.Model.Stored.JobSHA256, c.Model.Stored.Files, data)))
+}
+
+// identify sets the keys. It reads the data unless the cache knows these versions of its files.
+func (c *Corpus) identify(ctx context.Context) error {
+	stamp, changed := c.Input.Stamp(ctx, c.Model.Stored)
+	if c.Cache.Trusts(changed) {
+		c.filesKey = c.key(stamp)
+	}
+	c.rowsKey = string(c.Cache.Load(c.filesKey, "key", nil))
+	if c.rowsKey != "" {
+		return nil
+	}
+	return c.open(ctx)
+}
+
+func (c *Corpus) open(ctx context.Context) (err error) {
+	if c.data != nil {
+		return nil
+	}
+	if c.data, err = c.Reader.Open(ctx, c.Model.Stored, c.Input); err != nil {
+		return err
+	}
+	key := c.key(c.data.Data().ContentKey())
+	if c.rowsKey != "" && c.rowsKey != key {
+		return param.Errorf(param.Retryable, "%s: has changed during the search: try again", c.Input.Path)
+	}
+	c.rowsKey = key
+	c.Cache.Store(c.filesKey, "key", []byte(key))
+	return nil
+}
+
+// Close releases the files of the data.
+func (c *Corpus) Close() {
+	if c.data != nil {
+		c.data.Close()
+	}
+}
+
+// Vectors calls f with the vectors of consecutive documents, in order. They are valid during the call. Documents
+// without known terms have zeros.
+func (c *Corpus) Vectors(ctx context.Context, f func(vectors []float64)) error {
+	if err := c.identify(ctx); err != nil {
+		return err
+	}
+	return c.vectors(ctx, f, func(int) bool { return false })
+}
+
+// vectors is Vectors once the keys are set. It asks skip before it loads a block from the cache.
+func (c *Corpus) vectors(ctx context.Context, f func([]float64), skip func(block int) bool) error {
+	var s summary
+	var blocks int
+	known := json.Unmarshal(c.Cache.Load(c.rowsKey, "summary", nil), &s) == nil
+	if known {
+		blocks = c.loadVectors(f, skip)
+	}
+	if !known || int64(blocks)*offline.BatchRows < s.Rows {
+		notes, err := c.computeVectors(ctx, blocks, f)
+		if err != nil {
+			return err
+		}
+		if !known {
+			s = summary{c.data.Rows, c.data.Warnings(notes)}
+			text, _ := json.Marshal(s) // these types always marshal
+			c.Cache.Store(c.rowsKey, "summary", text)
+		}
+	}
+	for _, message := range s.Warnings {
+		c.Reader.Warn(message)
+	}
+	return nil
+}
+
+// loadVectors passes the cached blocks to f, up to the first one that is missing, and returns their number.
+func (c *Corpus) loadVectors(f func([]float64), skip func(block int) bool) (blocks int) {
+	var entry []byte
+	for ; ; blocks++ {
+		if skip(blocks) {
+			continue
+		}
+		entry = c.Cache.Load(c.rowsKey, fmt.Sprint("vectors-", blocks), entry)
+		if entry == nil {
+			return blocks
+		}
+		f(view[float64](entry))
+	}
+}
+
+// computeVectors passes the vectors from a block on to f, and caches them.
+func (c *Corpus) computeVectors(ctx context.Context, block int, f func([]float64)) (offline.Notes, error) {
+	if err := c.open(ctx); err != nil {
+		return offline.Notes{}, err
+	}
+	if _, err := artifact.Verify(c.Model.Stored.Dir()); err != nil {
+		c.Cache = nil // a damaged copy has the same keys as the intact model
+	}
+	return c.data.Vectors(ctx, c.Model, c.data.Units(offline.BatchRows)[block:], func(vectors []float64) {
+		c.Cache.Store(c.rowsKey, fmt.Sprint("vectors-", block), view[byte](vectors))
+		c.Cache.Store(c.rowsKey, fmt.Sprint("sketch-", block), view[byte](sketch(vectors, c.Model.Dim)))
+		block++
+		f(vectors)
+	})
+}
+
+// view returns the memory of a slice as another type. Entries have the byte order of the machine, as cached rows do.
+func view[To, From byte | uint16 | float64](s []From) []To {
+	size := uintptr(len(s)) * unsafe.Sizeof(From(0))
+	return unsafe.Slice((*To)(unsafe.Pointer(unsafe.SliceData(s))), size/unsafe.Sizeof(To(0)))
+}

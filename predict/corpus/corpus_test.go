@@ -1,0 +1,88 @@
+package corpus
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"parley/datashard/shardcache"
+	"parley/predict"
+	"parley/predict/offline"
+)
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+// writeDocuments writes six blocks of documents, to a file whose size does not depend on the seed.
+func writeDocuments(t *testing.T, path string, m *predict.Model, seed uint64) {
+	words, random := must(m.Stored.ColumnNames()), rand.New(rand.NewPCG(seed, 0))
+	var text strings.Builder
+	for row := range 5*offline.BatchRows + 500 {
+		fmt.Fprintf(&text, `{"id": %d, "text": "%30s %30s"}`+"\n", row+1, words[random.IntN(len(words))], words[random.IntN(len(words))])
+	}
+	if err := os.WriteFile(path, []byte(text.String()), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestCache: whatever the state of the cache, the results are those without one.
+func TestCache(t *testing.T) {
+	m, path, dir := must(predict.Open("../../model/testdata/news")), filepath.Join(t.TempDir(), "corpus.jsonl"), t.TempDir()
+	later := func() time.Time { return time.Now().Add(time.Minute) }
+	cache, random := must(shardcache.Open(dir, 1<<30, later)), rand.New(rand.NewPCG(1, 2))
+	check := func(state string, wantOpened bool) {
+		t.Helper()
+		query := make([]float64, m.Dim)
+		for i := range query {
+			query[i] = random.NormFloat64()
+		}
+		var results []any
+		for _, cache := range []*shardcache.Cache{nil, cache} {
+			c := Corpus{Input: offline.Input{Path: path, Keep: []string{"id"}}, Model: m.Scorer, Cache: cache}
+			defer c.Close()
+			found := must(c.Search(t.Context(), query, 3))
+			rows := []int64{found[0].Row - 1, found[2].Row - 1, 5*offline.BatchRows + 499}
+			ids := must(c.Kept(t.Context(), rows, true))
+			results = append(results, []any{found, ids, must(c.Beginnings(t.Context(), rows, 9, "title", "text"))})
+			if ids[0][0] != fmt.Sprint(found[0].Row) {
+				t.Errorf("%s: ids %v of %v", state, ids, found)
+			}
+			if opened := c.data != nil; cache != nil && runtime.GOOS == "linux" && opened != wantOpened {
+				t.Errorf("%s: the data was opened: %t", state, opened)
+			}
+		}
+		if diff := cmp.Diff(results[0], results[1]); diff != "" {
+			t.Errorf("%s: %s", state, diff)
+		}
+	}
+	writeDocuments(t, path, m, 1)
+	check("empty", true)
+	for range 5 {
+		check("filled", false)
+	}
+	for _, name := range must(filepath.Glob(dir + "/*/*-2")) {
+		if err := os.Truncate(name, 20); err != nil {
+			t.Fatal(err)
+		}
+	}
+	check("damaged", true)
+	check("repaired", false)
+	writeDocuments(t, path, m, 2)
+	check("other documents", true)
+	m.Stored.JobSHA256 = "other"
+	check("other model", true)
+	cache = must(shardcache.Open(t.TempDir(), 10<<10, later))
+	check("too small", true)
+	check("still too small", true)
+}
