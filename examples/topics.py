@@ -5,7 +5,6 @@
 
 # %%
 import numpy as np
-from sklearn.metrics.pairwise import cosine_similarity
 from sklearn.model_selection import cross_val_score
 from sklearn.pipeline import make_pipeline
 
@@ -25,12 +24,12 @@ print(documents[0])
 
 # %% Parley tokenizes the documents, applies TF-IDF weighting, and finds the topics.
 lsi = parley.LSI(3, data={"text": {"stop": "english"}})
-vectors = lsi.fit_transform(documents)
+lsi.fit(documents)
 for topic in lsi.model_.topics(top=5):
     print(f"{topic['singular_value']:5.1f}", *(f"{term['weight']:+.2f} {term['feature']}" for term in topic["terms"]))
 
 # %% Documents on a query's subject are similar to it, even if they share no words with it.
-nearest = cosine_similarity(lsi.transform(["a telescope on the moon"]), vectors)[0].argsort()[::-1][:3]
+nearest = [found["row"] - 1 for found in lsi.model_.similar(documents, "a telescope on the moon", top=3)]
 for row in nearest:
     print(f"{subjects[row]}: {documents[row]}")
 

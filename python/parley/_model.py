@@ -1,6 +1,7 @@
 """A trained model."""
 
 import contextlib
+import hashlib
 import io
 import json
 import os
@@ -196,10 +197,55 @@ class Model:
         """Return what `parley transform` prints, with the shape (rows, topics)."""
         return self._numbers(rows, self.info["job"]["model"].get("topics", 0), "transform")
 
-    def topics(self, top: int = 10) -> list[dict[str, Any]]:
-        """Return the topics with their `top` most important terms, as `parley topics --json` does."""
+    def topics(
+        self, top: int = 10, *, terms: Any = None, corpus: Any = None, html: StrPath | None = None
+    ) -> list[dict[str, Any]]:
+        """Return the topics with their `top` most important terms, as `parley topics --json` does.
+
+        `terms` names the columns of a model of a matrix: it is a fitted vectorizer, or a list. `html` is a file for
+        the topic browser. `corpus` adds each topic's coherence, and example documents to the browser.
+        """
+        flags = ["--json", f"--top={top}"]
+        if html is not None:
+            flags.append(f"--html={Path(html).expanduser()}")
         with self._on_disk() as scratch:
-            return list(json.loads(_command.run("topics", "--json", f"--top={top}", scratch, scratch=scratch)))
+            if terms is not None:
+                self._write_terms(terms, scratch / "model")
+            if corpus is not None:
+                flags.append(f"--corpus={os.fspath(self._source(corpus, scratch)[0])}")
+            return list(json.loads(_command.run("topics", *flags, scratch, scratch=scratch)))
+
+    def _write_terms(self, terms: Any, directory: Path) -> None:
+        """Add a vocabulary to a copy of the model."""
+        if "vocabulary.txt" in self._files:
+            raise InputError("the model has its own terms: omit terms")
+        if isinstance(terms, str | dict | set):  # The keys of a vocabulary_ are not in the order of the columns.
+            raise InputError("terms must be a fitted vectorizer, or a list in the order of the columns")
+        names = terms.get_feature_names_out() if hasattr(terms, "get_feature_names_out") else list(terms)
+        if len(names) != self.info["columns"]:
+            raise InputError(f"terms has {len(names)} names, but the model has {self.info['columns']} columns")
+        text = "".join(str(name).replace("\n", r"\n").replace("\r", r"\r") + "\n" for name in names).encode()
+        files = self.info["files"] | {"vocabulary.txt": hashlib.sha256(text).hexdigest()}
+        (directory / "vocabulary.txt").write_bytes(text)
+        # The job must keep its spelling, so only the last field is written anew.
+        head, key, _ = self._files["model.json"].rpartition(b'"files":')
+        (directory / "model.json").write_bytes(head + key + json.dumps(files).encode() + b"}")
+
+    def similar(
+        self, corpus: Any, query: str, top: int = 10, *, keep: str | Sequence[str] = ()
+    ) -> list[dict[str, Any]]:
+        """Return the `top` documents that are most similar to a text, as `parley similar --json` does.
+
+        Each has its `row`, counted from 1, its `cosine`, and the columns `keep`. The corpus's vectors are cached.
+        """
+        if not isinstance(query, str):
+            raise InputError("the query must be a text: for rows of a matrix, compare the results of transform")
+        flags = ["--json", f"--top={top}", *(f"--keep={quoted(name)}" for name in listed(keep))]
+        with self._on_disk() as scratch:
+            source, _ = self._source(corpus, scratch)
+            (scratch / "query").write_text(query, encoding="utf-8")  # As an argument, it might name a file.
+            found = _command.run("similar", *flags, "--", scratch, source, scratch / "query", scratch=scratch)
+        return list(json.loads(found))
 
     def summary(self, *, robust: bool = False, confidence: float = 0.95) -> Any:
         """Return the coefficients of a model trained with `model.inference`, as `parley model summary` does.

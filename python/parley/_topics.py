@@ -1,5 +1,6 @@
 """The scikit-learn transformers for topic models."""
 
+import copy
 import math
 import os
 from dataclasses import KW_ONLY, dataclass
@@ -13,6 +14,7 @@ from sklearn.utils.validation import check_array, check_is_fitted, check_non_neg
 from ._completion import complete
 from ._errors import InputError
 from ._estimator import Estimator
+from ._scratch import scratch_directory
 from ._table import content_of, is_table, table_of
 
 Self = TypeVar("Self", bound="TopicModel")
@@ -35,6 +37,19 @@ class TopicModel(ClassNamePrefixFeaturesOutMixin, TransformerMixin, Estimator): 
         section = {"topics": self.n_components, "tolerance": self.tolerance, "passes": self.passes} | self._section()
         own = {f"model.{key}": value for key, value in section.items()}
         self._train(self._job(self._begin(X, as_matrix=numbers) | own))
+        return self
+
+    def partial_fit(self: Self, X: Any, y: Any = None) -> Self:
+        """Update the topics with new rows, without forgetting the earlier ones. The first call is `fit`."""
+        if not self.__sklearn_is_fitted__():
+            return self.fit(X)
+        self._rows(X)  # It rejects other columns than before.
+        updated = copy.copy(self)  # A failed update leaves the model as it was.
+        with scratch_directory(self.shared) as scratch:
+            self.model_.save(scratch)
+            updated.model = {**(self.model or {}), "init": scratch}
+            updated.fit(X)
+        self.__dict__.update(updated.__dict__, model=self.model)
         return self
 
     def transform(self, X: Any) -> NDArray[np.float64]:
@@ -65,12 +80,20 @@ class TopicModel(ClassNamePrefixFeaturesOutMixin, TransformerMixin, Estimator): 
         return values
 
 
+@dataclass(repr=False, eq=False, kw_only=True)
 class LSI(TopicModel):
     """Finds `n_components` topics by an exact truncated singular value decomposition.
 
     A matrix or a numeric table is decomposed as it is, like TruncatedSVD. Documents get tf-idf weights
-    first. docs/python.md describes the other parameters.
+    first. With `center` it is a PCA, also of a sparse matrix. docs/python.md describes the other parameters.
     """
+
+    center: bool = False
+
+    @property
+    def mean_(self) -> NDArray[np.float64]:
+        """What is subtracted from each column: its mean with `center`, and otherwise 0."""
+        return self.model_.arrays().get("mean", np.zeros(self.model_.info["columns"])).astype(float)
 
     @property
     def components_(self) -> NDArray[np.float64]:
@@ -83,7 +106,7 @@ class LSI(TopicModel):
         return self._tensor("singular_values")
 
     def _section(self) -> dict[str, Any]:
-        return {"kind": "lsi"}
+        return {"kind": "lsi", "center": self.center or None}
 
 
 @dataclass(repr=False, eq=False)

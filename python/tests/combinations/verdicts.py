@@ -53,7 +53,6 @@ REFUSALS = [
     ("gap", "chosen threshold on a stream with data.test", r"threshold: must be a number with run.until"),
     ("gap", "mlp, nmf or lsi on a stream", r"cannot be trained on a stream"),
     ("gap", "lda or nmf with hashed text", r"data.hash: gives half of all terms"),
-    ("gap", "warm start of lsi", r"^lsi,warm"),
     ("meaningless", "keys of supervised models in topic models", r"^(lsi|lda|nmf),(l1|l2|stop|weights):"),
     ("gap", "l1 in fm and networks", r"^(fm|mlp|wide_deep).*model.l1: is only for"),
     ("meaningless", "validation rows or several passes on a stream", r"cannot be used with run.until"),
