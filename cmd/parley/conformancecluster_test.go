@@ -168,6 +168,8 @@ func (c *caseCluster) drain(n *caseNode) {
 func (c *caseCluster) submit(output string, resume bool, overrides ...string) {
 	j, err := job.Load(filepath.Join(c.dir, "job.yaml"), append(overrides, "output="+output))
 	succeed(c.t, err)
+	_, err = applyWarmStart(c.t.Context(), j)
+	succeed(c.t, err)
 	c.job, err = c.client.Submit(c.t.Context(), j, resume)
 	succeed(c.t, err)
 }
