@@ -20,7 +20,7 @@ import (
 // version is part of all keys. It must be raised when the layout of an entry, or a model's vectors, change.
 const version = 1
 
-// Corpus is a dataset as a topic model reads it. The caller sets the exported fields.
+// Corpus is a dataset as a topic model reads it. The caller sets the exported fields, and searches it once.
 type Corpus struct {
 	Reader offline.Reader
 	Input  offline.Input

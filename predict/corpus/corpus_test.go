@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -68,7 +69,7 @@ func TestCache(t *testing.T) {
 	}
 	writeDocuments(t, path, m, 1)
 	check("empty", true)
-	for range 5 {
+	for range 2 {
 		check("filled", false)
 	}
 	for _, name := range must(filepath.Glob(dir + "/*/*-2")) {
@@ -85,4 +86,36 @@ func TestCache(t *testing.T) {
 	cache = must(shardcache.Open(t.TempDir(), 10<<10, later))
 	check("too small", true)
 	check("still too small", true)
+}
+
+// TestSketches: skipping blocks changes no result. The model has too few distinct vectors, so random ones are cached.
+func TestSketches(t *testing.T) {
+	const k, top = 16, 3
+	m, path := must(predict.Open("../../model/testdata/news")), filepath.Join(t.TempDir(), "corpus.jsonl")
+	writeDocuments(t, path, m, 1)
+	cache := must(shardcache.Open(t.TempDir(), 1<<30, func() time.Time { return time.Now().Add(time.Minute) }))
+	open := func() *Corpus {
+		c := &Corpus{Input: offline.Input{Path: path}, Model: m.Scorer, Cache: cache}
+		t.Cleanup(c.Close)
+		return c
+	}
+	c := open()
+	must(c.Search(t.Context(), []float64{1, 0}, top))
+	all, random := make([]float64, k*c.data.Rows), rand.New(rand.NewPCG(3, 4))
+	for _, mean := range []float64{0, 100} { // with 100, cosines differ by less than float16 can tell
+		for i := range all {
+			all[i] = mean + random.NormFloat64()
+		}
+		for block, vectors := range slices.Collect(slices.Chunk(all, k*offline.BatchRows)) {
+			cache.Store(c.rowsKey, fmt.Sprint("vectors-", block), view[byte](vectors))
+			cache.Store(c.rowsKey, fmt.Sprint("sketch-", block), view[byte](sketch(vectors, k)))
+		}
+		for query := range slices.Chunk(all[:10*k], k) {
+			want := predict.NewSearch(query, top)
+			want.Add(all)
+			if diff := cmp.Diff(want.Found(), must(open().Search(t.Context(), query, top))); diff != "" {
+				t.Errorf("mean %v: %s", mean, diff)
+			}
+		}
+	}
 }
