@@ -25,6 +25,7 @@ const (
 	PooledCurvature RunBehavior = 3 // lbfgs has one preconditioner for all classes
 	QuasiNewton     RunBehavior = 3 // the quasi-Newton method replaces automatic conjugate gradients, and one epoch on large data
 	NMFUpdates      RunBehavior = 3 // nmf stores its Hessian, by which a warm start remembers the earlier documents
+	DampedTextSteps RunBehavior = 3 // adagrad damps the steps of softmax on text too
 	PilotFit        RunBehavior = 3 // a fit on a sample chooses the penalty of adagrad
 	WeightsAsCounts RunBehavior = 3 // sample weights may be frequency weights
 	EvenPairLevels  RunBehavior = 3 // the pairs of an additive model are centered with equal weights for all categories
