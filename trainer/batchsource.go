@@ -1,6 +1,7 @@
 package trainer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -109,16 +110,17 @@ func (f *batchSource) load(ctx context.Context, n int, dst *windowRows) error {
 	}
 	window := f.windows[n]
 	f.cached = -1
-	dst.parts = dst.parts[:0]
-	for i, id := range window.Shards {
-		if i == len(dst.memory) {
-			dst.memory = append(dst.memory, new(batch.RowBuffer))
-		}
+	dst.parts = slices.Grow(dst.parts[:0], len(window.Shards))[:len(window.Shards)]
+	for len(dst.memory) < len(window.Shards) {
+		dst.memory = append(dst.memory, new(batch.RowBuffer))
+	}
+	for _, i := range inFileOrder(window.Shards) {
+		id := window.Shards[i]
 		rows, err := f.shards.Load(ctx, id, dst.memory[i])
 		if err != nil {
 			return fmt.Errorf("load data shard %d: %w", id, err)
 		}
-		dst.parts = append(dst.parts, rows)
+		dst.parts[i] = rows
 	}
 	f.cached = n
 	dst.order = f.plan.Order(f.epoch, f.worker, n, window, dst.parts)
@@ -126,6 +128,17 @@ func (f *batchSource) load(ctx context.Context, n int, dst *windowRows) error {
 		dst.order = slices.DeleteFunc(dst.order, func(r batch.Row) bool { return int(r.Row) >= dst.parts[r.Part].Rows() })
 	}
 	return nil
+}
+
+// inFileOrder returns the positions of shards by ascending id. Small shards are stored together, so in this order
+// one read serves several.
+func inFileOrder(shards []param.ShardID) []int {
+	positions := make([]int, len(shards))
+	for i := range positions {
+		positions[i] = i
+	}
+	slices.SortFunc(positions, func(a, b int) int { return cmp.Compare(shards[a], shards[b]) })
+	return positions
 }
 
 // namedShards bounds the data shards that a message names: a window may have

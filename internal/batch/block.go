@@ -125,7 +125,7 @@ func fetch(spans []rowSpan) {
 
 // appendFactors appends the rows' weights or exposures. The result is nil, meaning all 1, while no part has any.
 func appendFactors(dst []float32, before int, parts []*CSR, rows []Row, of func(*CSR) []float32) []float32 {
-	if dst == nil && !slices.ContainsFunc(parts, func(p *CSR) bool { return of(p) != nil }) {
+	if dst == nil && !mayHaveFactors(parts, rows, of) {
 		return nil
 	}
 	for len(dst) < before {
@@ -139,6 +139,14 @@ func appendFactors(dst []float32, before int, parts []*CSR, rows []Row, of func(
 		dst = append(dst, x)
 	}
 	return dst
+}
+
+// mayHaveFactors searches the shorter list: a small batch can come from a shuffle window of thousands of parts.
+func mayHaveFactors(parts []*CSR, rows []Row, of func(*CSR) []float32) bool {
+	if len(rows) < len(parts) {
+		return slices.ContainsFunc(rows, func(r Row) bool { return of(parts[r.Part]) != nil })
+	}
+	return slices.ContainsFunc(parts, func(p *CSR) bool { return of(p) != nil })
 }
 
 func weightsOf(p *CSR) []float32 { return p.Weights }
