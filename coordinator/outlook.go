@@ -10,7 +10,7 @@ import (
 // Outlook says how far a job has come, and how long its training or scoring will still take.
 type Outlook struct {
 	// Left is an estimate, if the amount of work is known. Otherwise LeftAtMost is the time up to the limit
-	// of epochs. Each is 0 while it is unknown.
+	// of epochs, which is for the API alone: it can be hundreds of times the real time. Each is 0 while it is unknown.
 	Left, LeftAtMost time.Duration `json:"-"`
 	// Progress is from 0 to 1, and nil if it is unknown.
 	Progress *float64 `json:",omitempty"`

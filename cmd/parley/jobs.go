@@ -91,7 +91,7 @@ func printJobs(out io.Writer, jobs []httpapi.Job) error {
 		}
 		display.Fprintf(w, "%s\t%s\t%s\t%s\t%d/%d\t%s\t%s\t%d\t%s\t%s\n", j.ID, cmp.Or(j.User, "-"), j.Submitted.Local().Format("2006-01-02 15:04"),
 			j.Phase, j.Epoch, j.Epochs, digits(j.Loss, 5), took, j.Restarts, kept,
-			formatWaitReason(j.Cause, j.Owner, j.Why, j.Since, timeLeft(j.Left, j.LeftAtMost)))
+			formatWaitReason(j.Cause, j.Owner, j.Why, j.Since, timeLeft(j.Left)))
 	}
 	if err := w.Flush(); err != nil {
 		return err

@@ -100,7 +100,7 @@ const longWait = 2.0
 
 func (p *progress) Status(s *parleyv1.JobStatus) {
 	now := time.Now()
-	p.left = timeLeft(s.GetLeft(), s.GetLeftAtMost())
+	p.left = timeLeft(s.GetLeft())
 	// Row counts arrive with the nodes' heartbeats. Keep the rate between heartbeats, and let it drop to zero only
 	// after a long pause.
 	switch dt, rows := now.Sub(p.at).Seconds(), s.GetRows()-p.rows; {
@@ -134,6 +134,8 @@ func (p *progress) draw(s *parleyv1.JobStatus, wait string) {
 	}
 	if p.left != "" {
 		text += "  " + p.left
+	} else if s.GetStage() != "" && wait == "" {
+		text += "  " + s.GetStage()
 	}
 	if x := new(artifact.Stream); s.GetRows() > 0 && json.Unmarshal(s.GetStream(), x) == nil {
 		text = fmt.Sprintf("%s rows  %s rows/s  %s %.4g  lag %s %s",
@@ -169,14 +171,10 @@ func epochOf(s *parleyv1.JobStatus) string {
 	return fmt.Sprintf("epoch %d/%d", s.GetEpoch(), s.GetEpochs())
 }
 
-// timeLeft describes the seconds that a job has left, or has at most. It returns "" if both are unknown.
-func timeLeft(left, atMost float64) string {
-	round := func(seconds float64) time.Duration { return time.Duration(math.Ceil(seconds)) * time.Second }
-	switch {
-	case left > 0:
-		return fmt.Sprintf("%v left", round(left))
-	case atMost > 0:
-		return fmt.Sprintf("at most %v left", round(atMost))
+// timeLeft describes the seconds that a job has left, or returns "" if they are unknown.
+func timeLeft(seconds float64) string {
+	if seconds > 0 {
+		return fmt.Sprintf("%v left", time.Duration(math.Ceil(seconds))*time.Second)
 	}
 	return ""
 }

@@ -113,6 +113,8 @@ func TestJobPage(t *testing.T) {
 	if strings.Index(text, "rounds advance") > strings.LastIndex(text, "was lost") {
 		t.Error("the newest event is not the first")
 	}
+	f.job.Left, f.job.LeftAtMost, f.job.Converges = 0, 40_000, true
+	checkText(t, ask(f.handler(), "GET", "/jobs/j-1", "").Body.String(), `<dt>Time left</dt><dd>– <small>until the model stops improving`)
 	f.job.Phase = "stopped"
 	checkText(t, ask(f.handler(), "GET", "/jobs/j-1", "").Body.String(), `!id="stop"`, `id="resume"`, "!Waiting for", "!Time left", "!data-live")
 }
