@@ -96,6 +96,9 @@ output: plain
 	if r.Metrics.Train["rmse"] > 0.4 || !strings.Contains(fmt.Sprintf("%s", r.Decisions), "stagewise") {
 		t.Errorf("rmse %v, decisions %s", r.Metrics.Train["rmse"], r.Decisions)
 	}
+	if penalty := float64(r.Objective) - r.Metrics.Train["mse"]/2; penalty < -1e-6 || penalty > 0.1 {
+		t.Errorf("the objective %v has the penalty %v", r.Objective, penalty)
+	}
 	p.write("new.csv", "who,what\nnobody,nothing\n")
 	if v, err := strconv.ParseFloat(strings.TrimSpace(p.ok("predict", "plain", "new.csv")), 64); err != nil || v < 2 || v > 4 {
 		t.Errorf("the prediction for new names is %v, %v", v, err)

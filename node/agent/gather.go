@@ -93,6 +93,9 @@ func (g *parameterWriter) penalized() bool { return (g.l1 != 0 || g.l2 != 0) && 
 
 // factored returns the parameters from a column on, times their penalty factors.
 func (g *parameterWriter) factored(column uint32, values []float32) []float32 {
+	if g.job.Stagewise() {
+		values = withoutLatentFactors(&g.job.Model, values)
+	}
 	if g.factors == nil {
 		return values
 	}
@@ -101,6 +104,17 @@ func (g *parameterWriter) factored(column uint32, values []float32) []float32 {
 		products[i] *= x
 	}
 	return products
+}
+
+// withoutLatentFactors returns whole columns of a factorization machine with 0 for all but the weights. Under
+// stagewise, model.l2 applies to these alone, and may be thousands of times the penalty of the latent factors.
+func withoutLatentFactors(m *job.Model, columns []float32) []float32 {
+	width, weights := m.FactorWidth()
+	columns = slices.Clone(columns)
+	for column := range slices.Chunk(columns, width) {
+		clear(column[min(weights, len(column)):])
+	}
+	return columns
 }
 
 // finishTail adds the tail to the norm and converts it, when all columns have been observed.
