@@ -17,6 +17,9 @@ func method(j *job.Job) string {
 		return fmt.Sprintf("%s, %d epochs, %d workers, batch %d, l2 %g", j.Optimizer.Kind, j.Run.Epochs, j.Run.Workers, j.Run.Batch, j.Model.L2)
 	}
 	text := map[bool]string{true: "exact", false: "iterative"}[s.Exact]
+	if j.FollowsPath() {
+		text = "path"
+	}
 	switch {
 	case s.Criterion:
 		text += ", criterion"
@@ -39,11 +42,14 @@ func TestLinear(t *testing.T) {
 		{100_000, 10, 10, 10, "", "exact, 5 folds"},
 		{600_000, 30_000, 309, 9, "model.l2=5e-6", "exact, l2 5e-06"},
 		{600_000, 30_000, 309, 9, "run.tolerance=1e-6", "exact, l2 0"},
-		{100_000, 50_000, 1500, 1500, "", "iterative, 1 folds"},
-		{100_000, 50_000, 50_000, 40, "", "iterative, 1 folds"},
+		{100_000, 50_000, 1500, 1500, "", "path, 1 folds"},
+		{100_000, 50_000, 50_000, 40, "", "path, 1 folds"},
 		{10_000, 5000, 10, 10, "model.init=earlier", "exact, criterion, prior"},
 		{10_000, 5000, 10, 10, "model.init=earlier model.l2=1", "exact, l2 1"},
-		{10_000_000, 2_000_000, 50_000, 40, "", "adagrad, 1 epochs, 16 workers, batch 8192, l2 0"},
+		{10_000_000, 2_000_000, 50_000, 40, "", "path, 1 folds"},
+		{100_000, 50_000, 50_000, 40, "run.tolerance=1e-6", "iterative, l2 0"},
+		{100_000, 50_000, 50_000, 40, "model.l1=1e-5", "path, l2 0"},
+		{100_000, 50_000, 50_000, 40, "model.l1=1e-5 run.tolerance=1e-6", "lbfgs, 500 epochs, 4 workers, batch 1024, l2 0"},
 		{400, 200, 4, 4, "run.epochs=10", "adagrad, 10 epochs, 1 workers, batch 40, l2 0"},
 		{400, 200, 4, 4, "run.epochs=10 run.workers=2", "adagrad, 10 epochs, 2 workers, batch 20, l2 0"},
 		{8000, 2000, 30_000, 40, "run.epochs=10", "adagrad, 10 epochs, 4 workers, batch 200, l2 0.001"},

@@ -132,6 +132,14 @@ var kernels = map[string]func(o operands){
 			o.h[0] = uint16(bits ^ bits>>16 ^ bits>>32 ^ bits>>48)
 		}
 	},
+	"DotSingles": func(o operands) {
+		if dot := DotSingles(o.f[1], o.f[2]); len(o.h) > 1 {
+			o.f[0][0], o.f[0][1] = float32(dot), float32(dot-float64(float32(dot)))
+		}
+	},
+	"Axpy":         func(o operands) { Axpy(o.f[0], o.f[1], o.f[2], 0.3) },
+	"Multiply":     func(o operands) { Multiply(o.f[0], o.f[1], o.f[2]) },
+	"Invert":       func(o operands) { Invert(o.f[0]) },
 	"ToFloat16":    func(o operands) { ToFloat16(o.h, o.f[0]) },
 	"FromFloat16":  func(o operands) { FromFloat16(o.f[0], o.h) },
 	"ToBFloat16":   func(o operands) { ToBFloat16(o.h, o.f[0]) },

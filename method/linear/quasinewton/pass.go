@@ -6,6 +6,7 @@ import (
 
 	"parley/internal/batch"
 	"parley/internal/linalg"
+	"parley/internal/param"
 	"parley/internal/plan"
 	"parley/trainer"
 )
@@ -23,6 +24,18 @@ type pass struct {
 	labels               []float32
 	losses               []float64
 	gradients, hessians  []float64 // for each output
+}
+
+func (w *workers) newPass(worker param.Worker) *pass {
+	m := w.method
+	p := &pass{workers: w, passSums: newPassSums(m.Outputs), sums: w.Sums(len(w.weights) * m.pushed(w.task))}
+	if w.task.refresh {
+		p.sampler = gramSampler{gram: newPackedGram(len(m.Head)), n: len(m.Head), places: w.head}
+	}
+	if worker == 0 {
+		copy(p.trial[:], w.totals)
+	}
+	return p
 }
 
 // add takes a shard in separate loops, so that the cache misses of successive rows overlap.
@@ -127,10 +140,15 @@ func (p *pass) measure(rows *batch.CSR, trained []int, columns int) {
 	}
 }
 
-// contribution rounds the sums. If they overflow it reports trainer.OverflowLoss, on which the ranges backtrack.
-func (p *pass) contribution() *trainer.Contribution {
+// complete ends the sums after the last shard.
+func (p *pass) complete() {
 	copy(p.sums[len(p.weights)-p.method.Outputs:], p.biasGradient)
 	p.sampler.flush()
+}
+
+// contribution rounds the sums. If they overflow it reports trainer.OverflowLoss, on which the ranges backtrack.
+func (p *pass) contribution() *trainer.Contribution {
+	p.complete()
 	c, loss := p.Round(p.sums, p.loss)
 	p.loss = loss
 	if !(math.Abs(p.validationLoss) < trainer.OverflowLoss) {

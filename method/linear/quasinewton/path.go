@@ -168,7 +168,7 @@ func (p *path) scale(loss float64) float64 {
 // negligible returns the largest decrease of the objective that does not matter.
 func (p *path) negligible() float64 {
 	scale, standardError := p.scale(p.objective), p.noise(p.objective)*math.Sqrt(p.Rows/2)
-	if p.Thorough || p.folds > 1 { // passes are cheap
+	if p.Thorough || p.folds != 1 { // passes are cheap, or the job asks for one optimum
 		standardError = 0
 	}
 	return max(leastShare*scale, min(mostShare*scale, errorShare*standardError), p.roundingError())

@@ -40,7 +40,7 @@ func (w *workers) Keys(round param.Round) *trainer.ColumnPartition {
 }
 
 func (w *workers) Read(front *trainer.Worker) (over bool, err error) {
-	if err := w.addShares(front); err != nil || !w.passes {
+	if err := w.addShares(front.Attachment); err != nil || !w.passes {
 		return false, err
 	}
 	w.weights = front.State()
@@ -60,11 +60,11 @@ func (w *workers) Read(front *trainer.Worker) (over bool, err error) {
 }
 
 // addShares decodes the ranges' attachments, and sets the task and the totals.
-func (w *workers) addShares(front *trainer.Worker) error {
+func (w *workers) addShares(attachment func(param.RangeID) []float32) error {
 	var tree *linalg.TreeSum
 	var entries []float64
 	for id := range w.Plan.Ranges {
-		s, err := decodeShare(front.Attachment(param.RangeID(id)))
+		s, err := decodeShare(attachment(param.RangeID(id)))
 		if err != nil {
 			return param.Errorf(param.Invalid, "range %d: %w", id, err)
 		}
@@ -84,14 +84,7 @@ func (w *workers) Contribute(a trainer.Assignment) (*trainer.Contribution, error
 	if !w.passes {
 		return w.Relay(a, w.totals), nil
 	}
-	m := w.method
-	p := &pass{workers: w, passSums: newPassSums(m.Outputs), sums: w.Sums(len(w.weights) * m.pushed(w.task))}
-	if w.task.refresh {
-		p.sampler = gramSampler{gram: newPackedGram(len(m.Head)), n: len(m.Head), places: w.head}
-	}
-	if a.Worker() == 0 {
-		copy(p.trial[:], w.totals)
-	}
+	p := w.newPass(a.Worker())
 	if err := w.EachShard(a, p.add); err != nil {
 		return nil, err
 	}

@@ -87,6 +87,11 @@ full:
       model: {kind: logistic, l2: 1e-3}
       optimizer: {kind: newton}
       run: {tolerance: 1e-3, workers: 3, ranges: 2}
+  softmax-quasi-newton:
+    job:
+      data: {<<: *table, label: grade, hash: 13}
+      model: {kind: softmax, l2: 1e-3}
+      run: {workers: 3, ranges: 3}
   logistic-cross-validated:
     link: logit
     job:
@@ -190,6 +195,10 @@ full:
 
 # These cover further losses and options, and are only compared with their stored results.
 variants:
+  logistic-quasi-newton:
+    job:
+      data: {<<: *table, label: sold, weight: years, hash: 12}
+      model: {kind: logistic}
   # 1 - rate * weight_decay is 0 only if the product is rounded, so a fused multiply-add changes this model.
   mlp-fused-decay:
     job:

@@ -1,0 +1,208 @@
+package quasinewton
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"parley/internal/batch"
+	"parley/internal/choice"
+	"parley/internal/job"
+	"parley/internal/linalg"
+	"parley/internal/param"
+	"parley/internal/plan"
+	"parley/internal/scaling"
+	"parley/method/models"
+	"parley/ps/optim"
+	"parley/trainer"
+)
+
+const denseColumns, categories, groups = 12, 2100, 30
+const allColumns = denseColumns + groups + categories
+
+// generate returns rows with strongly correlated numbers, and a category that is nested in a group. The weights of the
+// categories are normal with the given standard deviation.
+func generate(n, classes int, deviation float64) *batch.CSR {
+	r, rows := rand.New(rand.NewPCG(1, 2)), &batch.CSR{Offsets: []uint32{0}}
+	truth := make([]float32, allColumns*classes)
+	for i := range truth {
+		if i%classes > 0 {
+			truth[i] = float32(deviation * r.NormFloat64())
+		}
+	}
+	for range n {
+		first, x := len(rows.Columns), r.NormFloat64()
+		for column := range uint32(denseColumns) {
+			x = 0.99*x + 0.14*r.NormFloat64()
+			rows.Columns, rows.Values = append(rows.Columns, column), append(rows.Values, float32(x))
+		}
+		category := uint32(r.Float64() * r.Float64() * categories)
+		rows.Columns = append(rows.Columns, denseColumns+category%groups, denseColumns+groups+category)
+		rows.Values = append(rows.Values, 1, 1)
+		utilities := make([]float64, classes)
+		for k := range utilities {
+			utilities[k] = -math.Log(r.ExpFloat64())
+		}
+		linalg.AddRows(utilities, rows.Columns[first:], rows.Values[first:], truth)
+		rows.Labels = append(rows.Labels, float32(linalg.Largest(utilities)))
+		rows.Offsets = append(rows.Offsets, uint32(len(rows.Columns)))
+	}
+	return rows
+}
+
+// fit steps the ranges of a job, with one worker that has all rows.
+type fit struct {
+	workers
+	t       *testing.T
+	rows    *batch.CSR
+	solvers []*solver
+	restore bool // each round has new solvers, with the memory of the earlier ones
+}
+
+func newFit(t *testing.T, rows *batch.CSR, overrides ...string) *fit {
+	j, err := job.Parse("job.yaml", []byte("{data: a.svm, model: {kind: logistic}, output: out}"), overrides)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n := int64(rows.Rows())
+	train := &plan.Manifest{Rows: n, Columns: allColumns, Shards: plan.Shards{{Rows: n}}}
+	for k := range 1 + int(slices.Max(rows.Labels)) {
+		train.Labels = append(train.Labels, plan.Label{Value: float32(k)})
+	}
+	sample := &scaling.Sample{Rows: rows, Columns: allColumns, Labels: train.LabelValues()}
+	train.Statistics = scaling.Measure(sample)
+	train.Statistics.Frequent = sample.Frequent()
+	j, _ = choice.Of(nil, plan.New(j, train))
+	if !j.FollowsPath() || j.Method().Rounds != rounds {
+		t.Fatalf("the job has the method %+v", j.Method())
+	}
+	p := plan.New(j, train)
+	learner, err := models.ForPlan(p, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := &fit{t: t, rows: rows, workers: workers{SparseWorkers: &trainer.SparseWorkers{Plan: p}, method: New(j), model: learner.(model)}}
+	f.head = make([]int16, allColumns)
+	for i, column := range f.method.Head {
+		f.head[column] = int16(i + 1)
+	}
+	for _, r := range p.Ranges {
+		s := newSolver(f.method, r.Span)
+		s.Begin(optim.Vectors{State: make([]float32, r.Len()*s.Slots()), Keys: r.Len(), Penalized: int(min(r.Hi, p.Penalized()) - r.Lo),
+			Key: func(i int) uint32 { return uint32(r.Lo) + uint32(i) }})
+		f.solvers = append(f.solvers, s)
+	}
+	return f
+}
+
+// run returns the model and the number of passes.
+func (f *fit) run() (weights []float32, passes int) {
+	for round := range param.Round(300 * rounds) {
+		if err := f.addShares(func(id param.RangeID) []float32 { return f.solvers[id].Attachment(param.Version(round)) }); err != nil {
+			f.t.Fatal(err)
+		}
+		switch {
+		case round%rounds != roundPass:
+			for _, s := range f.solvers {
+				s.Step(round, nil, linalg.AppendWords(nil, f.totals))
+			}
+		case f.task.over:
+			return f.gather(slotPoint), int(round / rounds)
+		default:
+			f.pass(round)
+		}
+		if f.restore {
+			f.restoreSolvers()
+		}
+	}
+	f.t.Fatal("no convergence")
+	return nil, 0
+}
+
+func (f *fit) gather(slot int) (weights []float32) {
+	for _, s := range f.solvers {
+		weights = append(weights, s.between(0, s.Keys).slot(slot)...)
+	}
+	f.Plan.Scaling.AddOffsets(weights)
+	return weights
+}
+
+func (f *fit) pass(round param.Round) {
+	f.weights = f.gather(slotTrial)
+	p := f.newPass(0)
+	p.add(f.rows)
+	p.complete()
+	for _, s := range f.solvers {
+		var sums []float32
+		for slot := range slices.Chunk(p.sums, len(f.weights)) {
+			sums = append(sums, linalg.Singles(slot[s.span.Lo:s.span.Hi])...)
+		}
+		s.Step(round, sums, linalg.AppendWords(p.fields().Append(nil), p.sampler.gram)[:2*s.Sums(round).Scalars])
+	}
+}
+
+func (f *fit) restoreSolvers() {
+	for i, old := range f.solvers {
+		f.solvers[i] = newSolver(f.method, old.span)
+		if err := f.solvers[i].Memory().Decode(old.Memory().Append(nil)); err != nil {
+			f.t.Fatal(err)
+		}
+		f.solvers[i].Begin(old.Vectors)
+	}
+}
+
+// suboptimality bounds how far the objective at a model is above its minimum, by the gradient and the strong convexity l2.
+func (f *fit) suboptimality(weights []float32, l2 float64) (bound float64) {
+	gradient := make([]float64, len(weights))
+	n, _ := f.model.(trainer.GradientAccumulator).Accumulate(f.rows, func(int) bool { return true }, weights, gradient, nil, nil)
+	for i, w := range weights[:f.Plan.Bias()] {
+		g := gradient[i]/float64(n) + l2*float64(w)
+		bound += g * g / (2 * l2)
+	}
+	return bound
+}
+
+func TestConvergesInFewPasses(t *testing.T) {
+	for kind, classes := range map[string]int{"logistic": 2, "softmax": 5, "linear": 2, "poisson": 3} {
+		f := newFit(t, generate(8000, classes, 0.7), "model.kind="+kind, "model.l2=3e-4")
+		weights, passes := f.run()
+		gap := f.suboptimality(weights, 3e-4)
+		if passes > 14 || !(gap < 2e-3) {
+			t.Errorf("%s: %d passes leave up to %.2g of the objective", kind, passes, gap)
+		}
+	}
+}
+
+func TestSearchFindsThePriorOfTheWeights(t *testing.T) {
+	const n = 64_000
+	for _, deviation := range []float64{0, 0.25, 1.5} {
+		f := newFit(t, generate(n, 2, deviation))
+		_, passes := f.run()
+		found := 1 / math.Sqrt(f.solvers[0].Penalty()*n)
+		if passes > 20 || math.Abs(found-deviation) > max(0.05, 0.4*deviation) {
+			t.Errorf("%d passes find a standard deviation of %.3g, want %g", passes, found, deviation)
+		}
+	}
+}
+
+func TestSameBitsWithOtherRangesAndRestoresInEveryRound(t *testing.T) {
+	for kind, classes := range map[string]int{"logistic": 2, "softmax": 3, "poisson": 3} {
+		rows := generate(600, classes, 1)
+		want, _ := newFit(t, rows, "model.kind="+kind, "run.ranges=1").run()
+		f := newFit(t, rows, "model.kind="+kind, "run.ranges=7")
+		f.restore = true
+		if got, _ := f.run(); len(f.solvers) != 7 || !slices.Equal(got, want) {
+			t.Errorf("%s: %d ranges give another model", kind, len(f.solvers))
+		}
+	}
+}
+
+func TestMalformedSharesAreRejected(t *testing.T) {
+	words := share{terms: 2, partialSums: []float64{0, 0, 1, 2}, entries: []float64{3}}.encode()
+	for _, n := range []int{0, 5, 12, 14, len(words) - 1} {
+		if _, err := decodeShare(words[:n]); err == nil {
+			t.Errorf("%d of %d words are accepted", n, len(words))
+		}
+	}
+}
